@@ -119,7 +119,7 @@ func TestDeleteAccount(t *testing.T) {
 		reported := func(ids ...string) {
 			t.Helper()
 			for _, id := range ids {
-				if err := c.Report(ctx, []plan.Status{{ID: id, State: "absent", Ended: true}}); err != nil {
+				if err := c.report(ctx, []plan.Status{{ID: id, State: "absent", Ended: true}}); err != nil {
 					t.Fatal(err)
 				}
 			}

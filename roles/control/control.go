@@ -133,7 +133,7 @@ func (c *Control) stepWaiting(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// ReportFrom is Report for what the node name says: of machines that are not
+// ReportFrom takes what the node name says, and returns once that is durable. Of machines that are not
 // on it, it may say nothing but that it has removed what was left of them. For a
 // node that was lost comes back with guests that were started elsewhere since, and
 // that theirs have ended there must not end the new ones.
@@ -203,11 +203,11 @@ func (c *Control) ReportFrom(ctx context.Context, name string, statuses []plan.S
 			c.opt.Removed()
 		}
 	}
-	return c.Report(ctx, own)
+	return c.report(ctx, own)
 }
 
-// Report takes what nodes say of their machines. It returns once that is durable.
-func (c *Control) Report(ctx context.Context, statuses []plan.Status) error {
+// report takes what a node says of machines that are on it.
+func (c *Control) report(ctx context.Context, statuses []plan.Status) error {
 	items := map[string][]item[plan.Status]{} // by kind
 	for n := range statuses {
 		kind := cloud.ResourceType(statuses[n].ID)

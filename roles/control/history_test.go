@@ -39,7 +39,7 @@ func newControl(t *testing.T) *Control {
 func report(t *testing.T, c *Control, s plan.Status) {
 	t.Helper()
 	s.ID = instance
-	if err := c.Report(t.Context(), []plan.Status{s}); err != nil {
+	if err := c.report(t.Context(), []plan.Status{s}); err != nil {
 		t.Fatal(err)
 	}
 }

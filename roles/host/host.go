@@ -163,7 +163,8 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, w.close()) }()
 	h.troubles = f.DB().Troubles()
-	err = h.open(c, hostOptions{name: name, tunnels: w, machines: true, leased: true, report: f.Control.Report,
+	err = h.open(c, hostOptions{name: name, tunnels: w, machines: true, leased: true,
+		report:  func(ctx context.Context, s []plan.Status) error { return f.Control.ReportFrom(ctx, name, s) },
 		volumes: volume.For{Server: volumes, Host: name},
 		moves: moves{node: f.Node, volumes: func() (volume.For, error) {
 			return volume.For{Server: volumes, Host: name}, nil
