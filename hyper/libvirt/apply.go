@@ -48,6 +48,10 @@ func (d *Driver) Apply(ctx context.Context, m hyper.Machine) error {
 
 // applyRunning makes a running machine do what m.Power says.
 func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvirt.Domain) error {
+	// First of all, for eucad may have made them anew: QEMU does next to nothing while it waits for a disk.
+	if err := d.lendSockets(ctx, m); err != nil {
+		return err
+	}
 	if half, err := d.halfStarted(ctx, m.ID, dom); err != nil || half {
 		if err == nil {
 			err = d.cut(ctx, m.ID, dom)
@@ -73,12 +77,8 @@ func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvir
 	case m.Power == hyper.Off:
 		return d.shutDown(ctx, m.ID, dom)
 	case r.state.Boot < m.Boot:
-		if err := d.reset(ctx, m.ID, dom); errors.Is(err, errStuck) {
-			if err := d.cut(ctx, m.ID, dom); err != nil {
-				return err
-			}
-			return d.start(ctx, m)
-		} else if err != nil {
+		err := d.signal(ctx, m.ID, "reset", func(l *golibvirt.Libvirt) error { return l.DomainReset(dom, 0) })
+		if err != nil {
 			return err
 		}
 		r.state.Boot, r.state.Since = m.Boot, time.Now().UTC()
@@ -86,9 +86,6 @@ func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvir
 		if err := d.keep(r); err != nil {
 			return err
 		}
-	}
-	if err := d.lendSockets(ctx, m); err != nil { // eucad may have made them anew
-		return err
 	}
 	if !slices.Equal(r.machine.Machine.Disks, m.Disks) {
 		if err := d.setDisks(ctx, r, m, dom); err != nil {
@@ -108,19 +105,6 @@ func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvir
 		}
 	}
 	return d.resume(ctx, m.ID, dom)
-}
-
-// resetTime is for a reset, which takes milliseconds. QEMU waits before it for what is on its way to
-// disks, and hangs for ever if their volume server goes away just then: it has to be started anew.
-const resetTime = 5 * time.Second
-
-var errStuck = errors.New("QEMU does not reset it")
-
-// reset starts a machine again as its reset button does: errStuck when QEMU hangs.
-func (d *Driver) reset(ctx context.Context, id string, dom golibvirt.Domain) error {
-	within, cancel := context.WithTimeoutCause(ctx, resetTime, errStuck)
-	defer cancel()
-	return d.signal(within, id, "reset", func(l *golibvirt.Libvirt) error { return l.DomainReset(dom, 0) })
 }
 
 // setMeta replaces what is kept with a running domain.

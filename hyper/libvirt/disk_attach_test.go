@@ -126,8 +126,12 @@ func TestDisksWhileRunning(t *testing.T) {
 		stops[i] = serveVolume(t, s, disk.ID, disk.Path)
 		defer stops[i]()
 	}
+	m.Boot++ // QEMU resets it only once it has its answer
 	set(disks...)
 	if err := <-read; err != nil {
 		t.Error(err)
+	}
+	if now, _, err := d.find(t.Context(), m.ID, m.UUID); err != nil || now.ID != dom.ID {
+		t.Errorf("it is domain %d, %v; it was %d, and that has its taps", now.ID, err, dom.ID)
 	}
 }
