@@ -46,7 +46,8 @@ type Options struct {
 type Driver struct {
 	dir    string // of the machines
 	logDir string
-	moves  string // Options.Sockets
+	moves  string        // Options.Sockets
+	pause  time.Duration // movePause, but for tests
 	log    *slog.Logger
 	client *client
 	boot   string // id of this boot of the host
@@ -102,7 +103,7 @@ func New(o Options) (*Driver, error) {
 		}
 	}
 	return &Driver{
-		dir: dir, logDir: o.LogDir, moves: o.Sockets, log: o.Log, boot: boot, recs: recs,
+		dir: dir, logDir: o.LogDir, moves: o.Sockets, pause: movePause, log: o.Log, boot: boot, recs: recs,
 		client: newClient(sockets, o.URI, o.Log),
 		hints:  map[string]hyper.State{},
 		asked:  map[string]time.Time{},

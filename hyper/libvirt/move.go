@@ -28,7 +28,8 @@ import (
 
 const (
 	moveRate     = 10 << 30               // bytes a second: the network is the limit
-	movePause    = 300                    // milliseconds that a guest may stand still for the rest of its memory
+	movePause    = 300 * time.Millisecond // that a guest may stand still for the rest of its memory
+	pauseMost    = 2000 * time.Second     // the same, as QEMU bounds it
 	moveLook     = 10 * time.Millisecond  // between looks whether QEMU has done what it was told
 	moveTime     = 30 * time.Second       // for that
 	chunkMost    = 4 << 20                // bytes
@@ -150,13 +151,17 @@ func (d *Driver) sendState(ctx context.Context, id string, dom golibvirt.Domain,
 	if err := errors.Join(os.Chmod(path, 0o600), os.Chown(path, int(qemu.uid), int(qemu.gid))); err != nil {
 		return err
 	}
+	pause, err := d.downtime(ctx)
+	if err != nil {
+		return err
+	}
 	capabilities := []any{map[string]any{"capability": "auto-converge", "state": true}}
 	for _, order := range []struct {
 		what string
 		args map[string]any
 	}{
 		{"migrate-set-capabilities", map[string]any{"capabilities": capabilities}},
-		{"migrate-set-parameters", map[string]any{"max-bandwidth": moveRate, "downtime-limit": movePause}},
+		{"migrate-set-parameters", map[string]any{"max-bandwidth": moveRate, "downtime-limit": pause.Milliseconds()}},
 		{"migrate", map[string]any{"uri": "unix:" + path}},
 	} {
 		if err := d.monitor(ctx, dom, order.what, order.args, nil); err != nil {
@@ -194,6 +199,30 @@ func (d *Driver) sendState(ctx context.Context, id string, dom golibvirt.Domain,
 		}
 		return now.Status == "completed", err
 	})
+}
+
+// downtime returns how little of a guest's memory must be left, in the time that it takes to send,
+// before QEMU stops the guest for the rest.
+//
+// Each time that QEMU looks what is left, its emulation before 9.0 goes blind to writes to the pages
+// that are in use (mended by its commit 03bfc2188f): the guest would go on with some old memory. So
+// nothing may be sent between such a look and the stop.
+func (d *Driver) downtime(ctx context.Context) (time.Duration, error) {
+	if kind, err := d.kind(ctx); err != nil || kind != "qemu" {
+		return d.pause, err
+	}
+	var version uint64
+	err := d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) (err error) {
+		version, err = l.ConnectGetVersion()
+		return err
+	})
+	switch major := version / 1_000_000; {
+	case major < 8: // all is sent once, without a look, and then what has changed
+		return 0, err
+	case major < 9: // may look even then: the first look is the last
+		return pauseMost, err
+	}
+	return d.pause, err
 }
 
 // await asks for something until it is so.
@@ -287,8 +316,7 @@ func (d *Driver) receive(ctx context.Context, m hyper.Machine, r io.Reader) erro
 	return d.keepState(rec)
 }
 
-// unpack returns the domain of p as this host has it. Its devices stay as they are, and
-// where they are: the guest knows them.
+// unpack returns the domain of p as this host has it.
 func (d *Driver) unpack(ctx context.Context, p parcel, m hyper.Machine) (*libvirtxml.Domain, error) {
 	kind, err := d.kind(ctx)
 	if err != nil {
@@ -308,36 +336,50 @@ func (d *Driver) unpack(ctx context.Context, p parcel, m hyper.Machine) (*libvir
 				strings.Join(lacks, ", "))
 		}
 	}
-	dir := d.machineDir(m.ID)
-	ours, err := domain(kind, m, dir)
+	ours, err := domain(kind, m, d.machineDir(m.ID))
 	if err != nil {
 		return nil, err
 	}
-	x := &libvirtxml.Domain{}
-	if err := x.Unmarshal(p.Domain); err != nil {
+	ours.QEMUCommandline = &libvirtxml.DomainQEMUCommandline{Args: []libvirtxml.DomainQEMUCommandlineArg{
+		{Value: "-incoming"}, {Value: "defer"}}}
+	theirs := &libvirtxml.Domain{}
+	if err := theirs.Unmarshal(p.Domain); err != nil {
 		return nil, err
 	}
-	if x.Name != m.ID || x.UUID != m.UUID || x.OS == nil || x.Devices == nil || len(x.Devices.Disks) != len(m.Disks) ||
-		len(x.Devices.Interfaces) != len(m.NICs) || len(x.Devices.Serials) != 1 {
-		return nil, errors.New("what comes is not what is to be here: it is being changed")
+	return ours, arrange(ours, theirs)
+}
+
+var errOther = errors.New("what comes is not what is to be here: it is being changed")
+
+// arrange puts the devices of a domain where the guest knows them from another host. Nothing else
+// is taken from there: who may describe a domain to libvirt has its host.
+func arrange(ours, theirs *libvirtxml.Domain) error {
+	to, from := ours.Devices, theirs.Devices
+	if theirs.UUID != ours.UUID || theirs.OS == nil || theirs.OS.Type == nil || from == nil ||
+		len(from.Disks) != len(to.Disks) || len(from.Interfaces) != len(to.Interfaces) || len(from.Videos) != 1 ||
+		len(from.RNGs) != 1 || from.MemBalloon == nil {
+		return errOther
 	}
-	for i := range x.Devices.Disks {
-		disk := &x.Devices.Disks[i]
-		at := slices.IndexFunc(ours.Devices.Disks, func(o libvirtxml.DomainDisk) bool { return o.Serial == disk.Serial })
-		if at < 0 || m.Disks[at].Epoch == 0 {
-			return nil, fmt.Errorf("its disk %s is not to be here", disk.Serial)
+	ours.OS.Type.Machine, to.Controllers = theirs.OS.Type.Machine, from.Controllers
+	to.Videos[0].Address, to.RNGs[0].Address = from.Videos[0].Address, from.RNGs[0].Address
+	to.MemBalloon.Address = from.MemBalloon.Address
+	for i, disk := range to.Disks {
+		at := slices.IndexFunc(from.Disks, func(o libvirtxml.DomainDisk) bool { return o.Serial == disk.Serial })
+		if at < 0 || disk.Source.Network == nil {
+			return errOther
 		}
-		disk.Source = ours.Devices.Disks[at].Source
+		to.Disks[i].Address = from.Disks[at].Address
 	}
-	x.Metadata, x.OS.Kernel, x.OS.Initrd = ours.Metadata, ours.OS.Kernel, ours.OS.Initrd
-	if x.OS.NVRam != nil && ours.OS.NVRam != nil {
-		x.OS.NVRam.NVRam = ours.OS.NVRam.NVRam
+	for i, nic := range to.Interfaces {
+		at := slices.IndexFunc(from.Interfaces, func(o libvirtxml.DomainInterface) bool {
+			return o.MAC != nil && o.MAC.Address == nic.MAC.Address
+		})
+		if at < 0 {
+			return errOther
+		}
+		to.Interfaces[i].Address = from.Interfaces[at].Address
 	}
-	x.Devices.Serials[0].Log = ours.Devices.Serials[0].Log
-	x.Devices.Consoles = nil // the same
-	x.QEMUCommandline = &libvirtxml.DomainQEMUCommandline{Args: []libvirtxml.DomainQEMUCommandlineArg{
-		{Value: "-incoming"}, {Value: "defer"}}}
-	return x, nil
+	return nil
 }
 
 // receiveState has QEMU read the state of a machine.
@@ -397,9 +439,6 @@ func appendTo(path string, b []byte) error {
 
 // goOn has a machine go on that stands still.
 func (d *Driver) goOn(ctx context.Context, r record, m hyper.Machine, dom golibvirt.Domain) error {
-	if err := d.lendSockets(ctx, m); err != nil {
-		return err
-	}
 	if err := d.signal(ctx, m.ID, "go on with",
 		func(l *golibvirt.Libvirt) error { return l.DomainResume(dom) }); err != nil {
 		return err
