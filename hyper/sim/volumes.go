@@ -93,13 +93,18 @@ func (v *Volumes) Lend(ctx context.Context, volume, host string, epoch uint64, t
 	})
 }
 
-// Pass gives the lease on a volume to whom it is lent.
+// Pass gives the lease on a volume to whom it is lent, and those on all that are by the same ticket.
 func (v *Volumes) Pass(ctx context.Context, volume, host string, epoch uint64, ticket string) error {
 	return v.owned(ctx, volume, host, epoch, func(l *lease) error {
 		if l.to == "" || l.ticket != ticket {
 			return fmt.Errorf("volume %s is not lent by this ticket", volume)
 		}
-		*l = lease{holder: l.to, epoch: epoch + 1}
+		for id, o := range v.leases {
+			if o.ticket == ticket {
+				v.leases[id] = lease{holder: o.to, epoch: o.epoch + 1}
+			}
+		}
+		*l = v.leases[volume]
 		return nil
 	})
 }

@@ -177,7 +177,7 @@ func (c *Control) ReportFrom(ctx context.Context, name string, statuses []plan.S
 				return err
 			case left && s.Ended:
 				gone = append(gone, stray)
-			case ok && !left:
+			case ok && !left && !s.Ended: // it may say twice that its copy is gone
 				slog.Warn("node reports of what is not on it", "node", name, "id", s.ID)
 			}
 		}

@@ -28,7 +28,8 @@ type Moves interface {
 	// before ("": nobody). It reports whether this node has the lease, and changes nothing if not.
 	Lend(ctx context.Context, d hyper.Disk, to, ticket string) (mine bool, err error)
 
-	// Pass gives the lease to the node that the disk is lent to by this ticket.
+	// Pass gives the lease to the node that the disk is lent to by this ticket, and those on
+	// all other disks that are: from then on there is no way back.
 	Pass(ctx context.Context, d hyper.Disk, ticket string) error
 
 	// Send has the agent of another node Receive the state of a machine. Its error is
@@ -92,7 +93,7 @@ func (a *Agent) tryMove(ctx context.Context, want plan.Machine, known hyper.Stat
 	case !mine && known.State != hyper.Still:
 		return known, false, fmt.Errorf("%s runs here, and its volume server has it elsewhere", want.ID)
 	case !mine:
-		return known, true, a.pass(ctx, want, rand.Text())
+		return known, true, nil
 	}
 	now, err = a.apply(ctx, want, known, &stopwatch{clock: a.clock, last: a.clock.Now()})
 	if err != nil || want.To == "" || want.Power != hyper.On || now.State != hyper.Running {
@@ -101,7 +102,7 @@ func (a *Agent) tryMove(ctx context.Context, want plan.Machine, known hyper.Stat
 	ticket := rand.Text()
 	if err = a.send(ctx, want, ticket); err == nil {
 		now.State = hyper.Still
-		err = a.pass(ctx, want, ticket)
+		err = a.opt.Moves.Pass(ctx, want.Disks[0], ticket)
 	}
 	if err == nil {
 		return now, true, nil
@@ -164,22 +165,6 @@ func (c *counted) Read(b []byte) (int, error) {
 		c.told(int(c.n >> 20))
 	}
 	return n, err
-}
-
-// pass gives the disks of a machine to the node where it goes on, the first one first: from
-// then on there is no way back, and the others follow.
-func (a *Agent) pass(ctx context.Context, want plan.Machine, ticket string) error {
-	for n, d := range want.Disks {
-		if n > 0 && want.To != "" { // it may have been lent by the ticket of an earlier life
-			if mine, err := a.opt.Moves.Lend(ctx, d, want.To, ticket); err != nil || !mine {
-				continue // that node gets it all the same, once nobody here has it open
-			}
-		}
-		if err := a.opt.Moves.Pass(ctx, d, ticket); n == 0 && err != nil {
-			return fmt.Errorf("pass %s: %w", d.ID, err)
-		}
-	}
-	return nil
 }
 
 // Receive takes the state of a machine that the node from sends, and that the plan has come

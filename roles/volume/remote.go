@@ -58,6 +58,7 @@ type task struct {
 type answer struct {
 	Done, Total int64    `json:",omitempty"`
 	Kept        bool     `json:",omitempty"`
+	Others      bool     `json:",omitempty"` // have the lease
 	IDs         []string `json:",omitempty"`
 }
 
@@ -78,7 +79,11 @@ func Handler(s Server) http.Handler {
 		return a, s.Fence(ctx, t.ID, t.Holder, t.Epoch)
 	}, peer.FrontEnd)
 	on("lend", func(ctx context.Context, t task) (a answer, err error) {
-		return a, s.Lend(ctx, t.ID, peer.Caller(ctx).Name, t.Epoch, t.Holder, t.Ticket)
+		err = s.Lend(ctx, t.ID, peer.Caller(ctx).Name, t.Epoch, t.Holder, t.Ticket)
+		if errors.Is(err, block.ErrFenced) { // nodes ask so in each move: it is no refusal for the log
+			return answer{Others: true}, nil
+		}
+		return a, err
 	}, peer.Node)
 	on("pass", func(ctx context.Context, t task) (a answer, err error) {
 		return a, s.Pass(ctx, t.ID, peer.Caller(ctx).Name, t.Epoch, t.Ticket)
@@ -127,7 +132,8 @@ type There struct{ *peer.Client }
 var _ Server = There{}
 
 func (c There) do(ctx context.Context, what string, t task) (a answer, err error) {
-	return a, decoded(c.Call(ctx, http.MethodPost, Path+what, t, &a))
+	err = c.Call(ctx, http.MethodPost, Path+what, t, &a)
+	return a, decoded(err)
 }
 
 // Make makes a volume, or has it grow.
@@ -150,7 +156,10 @@ func (c There) Fence(ctx context.Context, id, holder string, epoch uint64) error
 
 // Lend lets another host read a volume. The server knows by our certificate who we are.
 func (c There) Lend(ctx context.Context, id, _ string, epoch uint64, to, ticket string) error {
-	_, err := c.do(ctx, "lend", task{ID: id, Holder: to, Epoch: epoch, Ticket: ticket})
+	a, err := c.do(ctx, "lend", task{ID: id, Holder: to, Epoch: epoch, Ticket: ticket})
+	if a.Others {
+		return block.ErrFenced
+	}
 	return err
 }
 

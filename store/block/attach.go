@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 )
@@ -105,7 +107,7 @@ func (v *volume) grant(guest string, to lease) error {
 		v.about.setLease(guest, was)
 		return err
 	}
-	v.loan = loan{}
+	v.setLoan(loan{})
 	return nil
 }
 
@@ -123,6 +125,25 @@ func (v *volume) hangUp(which func(*attachment) bool) {
 	for _, c := range over {
 		<-c
 	}
+}
+
+// Knows reports whether Serve would decide by the leases and loans that it has. Else it takes
+// the host's word that the cloud has given it a later lease.
+func (s *Server) Knows(name, host string, epoch uint64) bool {
+	id, guest, _ := strings.Cut(name, "/")
+	v, err := s.find(id)
+	if err != nil {
+		return false
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	a := &attachment{holder: host, guest: guest, epoch: epoch}
+	return v.lentTo(a) || !v.about.precedes(a)
+}
+
+// precedes reports whether an attachment is by a later lease than is known.
+func (a *about) precedes(at *attachment) bool {
+	return at.epoch > max(a.leaseOf(at.guest).Epoch, a.Epoch)
 }
 
 // Serve serves a volume to a host that has this epoch of the lease of that name (see Fence),
@@ -145,6 +166,9 @@ func (s *Server) Serve(ctx context.Context, c net.Conn, name, host string, epoch
 		v.leave()
 		v.mu.Lock()
 		delete(v.attached, a)
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(v.attached)), v.about.admits) && v.about.admits(a) {
+			v.recall() // else whom it is lent to could only read it, should it be theirs some day
+		}
 		v.mu.Unlock()
 		close(a.over)
 	}()
@@ -172,9 +196,9 @@ func (v *volume) admit(ctx context.Context, a *attachment) (size int64, err erro
 	}
 	l := v.about.leaseOf(a.guest)
 	switch {
-	case a.guest == "" && a.holder == v.loan.to && a.epoch == v.about.Epoch+1:
+	case v.lentTo(a):
 		a.reads.Store(true)
-	case a.epoch > max(l.Epoch, v.about.Epoch): // the cloud has told the host first
+	case v.about.precedes(a): // the cloud has told the host first
 		for other := range v.attached {
 			shared := other.guest != a.guest && other.guest != "" && a.guest != ""
 			if other.holder != a.holder && !shared {

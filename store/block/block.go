@@ -109,7 +109,8 @@ type Server struct {
 	volumes map[string]*volume
 	damaged map[string]error // those of which nothing is known
 	bases   map[string]*base
-	stalled map[string]int // volumes whose writes wait for room, and how many do
+	lent    map[*volume]string // and by which ticket
+	stalled map[string]int     // volumes whose writes wait for room, and how many do
 
 	floor floor
 
@@ -143,7 +144,7 @@ func Open(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{opt: o, boot: strings.TrimSpace(string(boot)), volumes: map[string]*volume{},
-		bases: map[string]*base{}, stalled: map[string]int{}}
+		bases: map[string]*base{}, lent: map[*volume]string{}, stalled: map[string]int{}}
 	if o.Key != nil {
 		k, err := aes.NewCipher(o.Key)
 		if err != nil {
@@ -219,6 +220,17 @@ func (s *Server) find(id string) (*volume, error) {
 		return nil, err
 	}
 	return nil, fmt.Errorf("%s: %w", id, ErrNoVolume)
+}
+
+// Has reports whether a volume is there with at least so many bytes, and Make has nothing to do.
+func (s *Server) Has(id string, size int64) bool {
+	v, err := s.find(id)
+	if err != nil {
+		return false
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.about.Size >= size
 }
 
 // Make makes a volume, or has it grow.

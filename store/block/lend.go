@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"maps"
 	"sync/atomic"
 	"syscall"
 )
@@ -19,8 +21,8 @@ type loan struct {
 }
 
 // Lend lets the host to read a volume beside host, which has this epoch of the lease. It
-// comes with the next one. A loan ends with the next, which may be to nobody. ErrFenced
-// says that host has the lease no more.
+// comes with the next one. A loan ends with the next, which may be to nobody, and when host closes
+// the volume. ErrFenced says that host has the lease no more.
 func (s *Server) Lend(_ context.Context, id, host string, epoch uint64, to, ticket string) error {
 	v, err := s.find(id)
 	if err != nil {
@@ -31,41 +33,99 @@ func (s *Server) Lend(_ context.Context, id, host string, epoch uint64, to, tick
 	if err := v.owns(host, epoch); err != nil {
 		return err
 	}
-	v.loan = loan{to: to, ticket: ticket}
+	if l := (loan{to: to, ticket: ticket}); l != v.loan {
+		v.recall()
+		v.setLoan(l)
+	}
 	return nil
 }
 
-// Pass gives the lease on a volume from host to whom it is lent by the ticket. A volume that
-// host has not any more is ErrFenced, also when it was passed before.
+// lentTo reports whether an attachment is by a loan. v.mu is held.
+func (v *volume) lentTo(a *attachment) bool {
+	return a.guest == "" && a.holder == v.loan.to && a.epoch == v.about.Epoch+1
+}
+
+// setLoan notes to whom the volume is lent. v.mu is held.
+func (v *volume) setLoan(l loan) {
+	v.loan = l
+	v.s.mu.Lock()
+	defer v.s.mu.Unlock()
+	if v.s.lent[v] = l.ticket; l.to == "" {
+		delete(v.s.lent, v)
+	}
+}
+
+// recall ends a loan, and the connections that were made by it. v.mu is held.
+func (v *volume) recall() {
+	if v.loan.to == "" {
+		return
+	}
+	v.setLoan(loan{})
+	for a := range v.attached {
+		if a.reads.Load() {
+			a.cancel()
+		}
+	}
+}
+
+// Pass gives the lease on a volume from host to whom it is lent by the ticket, and those on all
+// others that are. A volume that host has not any more is ErrFenced, also when it was passed before.
 func (s *Server) Pass(_ context.Context, id, host string, epoch uint64, ticket string) error {
-	v, err := s.find(id)
+	first, err := s.find(id)
 	if err != nil {
 		return err
 	}
+	if err := first.pass(host, epoch, ticket); err != nil {
+		return err
+	}
+	defer first.passed() // last: by this one a node knows that its guest may go on
+	s.mu.Lock()
+	lent := maps.Clone(s.lent)
+	s.mu.Unlock()
+	for v, by := range lent {
+		if by != ticket {
+			continue
+		}
+		v.mu.Lock()
+		epoch := v.about.Epoch
+		v.mu.Unlock()
+		if err := v.pass(host, epoch, ticket); err != nil { // there is no way back
+			slog.Warn("a guest that has moved waits until it gets a volume anew", "volume", v.about.ID, "err", err)
+			continue
+		}
+		v.passed()
+	}
+	return nil
+}
+
+// pass gives the lease on, and returns when nothing of host's is under way any more.
+func (v *volume) pass(host string, epoch uint64, ticket string) error {
 	v.mu.Lock()
-	to := v.loan.to
-	err = v.owns(host, epoch)
-	if err == nil && (v.loan.ticket != ticket || to == "") {
-		err = fmt.Errorf("%s is not lent by this ticket: %w", id, ErrBusy)
+	err := v.owns(host, epoch)
+	if err == nil && (v.loan.ticket != ticket || v.loan.to == "") {
+		err = fmt.Errorf("%s is not lent by this ticket: %w", v.about.ID, ErrBusy)
 	}
 	if err == nil {
-		err = v.grant("", lease{to, epoch + 1})
-	}
-	if err == nil { // nobody is told so before the last one has ended: its guest would go on, and see errors
-		v.loan.passing = true
+		if err = v.grant("", lease{v.loan.to, epoch + 1}); err != nil {
+			v.recall()
+		}
+		v.loan.passing = err == nil
 	}
 	v.mu.Unlock()
-	if err != nil {
-		return err
+	if err == nil {
+		v.hangUp(func(a *attachment) bool { return a.epoch <= epoch })
 	}
-	v.hangUp(func(a *attachment) bool { return a.epoch <= epoch })
+	return err
+}
+
+// passed lets the new holder write, and know that it may.
+func (v *volume) passed() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for a := range v.attached {
 		a.reads.Store(false)
 	}
 	v.loan.passing = false
-	return nil
 }
 
 // owns returns an error unless host alone has this epoch of the lease. v.mu is held.

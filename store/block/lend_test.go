@@ -89,3 +89,41 @@ func TestPassWaits(t *testing.T) {
 	must(t, s.Lend(ctx, "vol-1", "n2", 2, "", ""))
 	must(t, second.write(fill(1, 2), 0))
 }
+
+// All volumes of a machine change hands together: its guest goes on once it has the first.
+func TestPassAll(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, t.TempDir(), Options{})
+	defer s.close()
+	tickets := map[string]string{"vol-1": "x", "vol-2": "x", "vol-3": "another machine's"}
+	borrowed := map[string]*client{}
+	for id, ticket := range tickets {
+		must(t, s.Make(t.Context(), Spec{ID: id, Size: BlockSize}))
+		must(t, s.Fence(t.Context(), id, "n1", 1))
+		must(t, s.Lend(t.Context(), id, "n1", 1, "n2", ticket))
+		c, err := s.open(id, "n2", 2)
+		must(t, err)
+		borrowed[id] = c
+	}
+	must(t, s.Pass(t.Context(), "vol-1", "n1", 1, "x"))
+	for id, c := range borrowed {
+		if err := c.write(fill(1, 1), 0); (err == nil) != (tickets[id] == "x") {
+			t.Errorf("n2 writes to %s: %v", id, err)
+		}
+	}
+}
+
+// A volume of a machine that did not move is attached to another one, on the host that it was lent to.
+func TestLoanEnds(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, t.TempDir(), Options{})
+	defer s.close()
+	must(t, s.Make(t.Context(), Spec{ID: "vol-1", Size: BlockSize}))
+	_, err := s.open("vol-1", "n1", 1)
+	must(t, err)
+	must(t, s.Lend(t.Context(), "vol-1", "n1", 1, "n2", "x"))
+	s.volumes["vol-1"].hangUp(func(*attachment) bool { return true })
+	c, err := s.open("vol-1", "n2", 2)
+	must(t, err)
+	must(t, c.write(fill(1, 1), 0))
+}
