@@ -7,6 +7,8 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"net/http"
+	"strings"
 	"sync"
 
 	"eucad/roles/peer"
@@ -84,7 +86,7 @@ func (f *FrontEnd) contents() storage.Contents {
 }
 
 // Snapshots returns what volume servers make volumes of; nil when the cloud keeps none.
-func (f *FrontEnd) Snapshots() volume.Keyring {
+func (f *FrontEnd) Snapshots() volume.Cloud {
 	if f.objects == nil {
 		return nil
 	}
@@ -135,6 +137,39 @@ func (c *contents) Key(ctx context.Context, id string) (key []byte, err error) {
 		return err
 	})
 	return key, err
+}
+
+// Confirm returns an error unless the store has a volume as a node says; see volume.Cloud.
+func (c *contents) Confirm(ctx context.Context, claim volume.Claim) error {
+	id, guest, _ := strings.Cut(cmp.Or(claim.Lease, claim.Spec.ID), "/")
+	return c.db.Read(ctx, func(rx store.Rx) error {
+		v, ok, err := store.Volumes.Find(ctx, rx, id)
+		if err != nil {
+			return err
+		}
+		if who := peer.Caller(ctx); who.Role != "" && who.Zone != v.Zone || v.State == cloud.VolumeDeleting {
+			ok = false
+		}
+		if claim.Lease == "" { // it may have grown since
+			ok = ok && claim.Spec == block.Spec{ID: v.ID, Size: min(claim.Spec.Size, v.SizeGiB<<30), Snapshot: v.Content(),
+				Encrypted: v.Encrypted, PlainBase: v.PlainBase}
+		} else {
+			v.TurnTo(guest)
+			ok = ok && v.Lease() == claim.Lease && v.Holder == claim.Holder && v.Epoch == claim.Epoch
+		}
+		if ok && claim.To != "" {
+			i, _, err := store.Instances.Find(ctx, rx, v.InstanceID)
+			if err != nil {
+				return err
+			}
+			ok = i.Next() == claim.To
+		}
+		if !ok {
+			return peer.Errorf(http.StatusConflict, peer.WrongHost,
+				"the cloud does not have %.80s as a node says: its plan is old, or it is in somebody else's hands", id)
+		}
+		return nil
+	})
 }
 
 // Copy makes a snapshot that has what another one has; see storage.Contents.

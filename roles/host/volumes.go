@@ -30,7 +30,7 @@ const (
 )
 
 // openVolumes opens the volume server of the zone whose head this host is.
-func openVolumes(ctx context.Context, c config.Config, s volume.Keyring, t *trouble.List) (volume.Here, error) {
+func openVolumes(ctx context.Context, c config.Config, s volume.Cloud, t *trouble.List) (volume.Here, error) {
 	o := block.Options{Snapshots: s, Troubles: t, Keys: s.Key}
 	switch pool, is := strings.CutPrefix(c.Volumes, "rbd:"); {
 	case !is:
@@ -58,7 +58,7 @@ func openVolumes(ctx context.Context, c config.Config, s volume.Keyring, t *trou
 		}
 	}
 	t.Clear(what)
-	return volume.Here{Server: b}, err
+	return volume.Here{Server: b, Cloud: s}, err
 }
 
 // atHead are the volumes that the head of a remote host's zone has.

@@ -79,7 +79,7 @@ func (s *sockets) open(ctx context.Context, m *hyper.Machine) error {
 		if err != nil {
 			return fmt.Errorf("socket of %s: %w", d.ID, err)
 		}
-		if k.made < d.SizeBytes {
+		if k.made < d.SizeBytes && m.Power == hyper.On { // a guest can stop without its volume server
 			if err := s.volumes.Make(ctx, *d); err != nil {
 				return fmt.Errorf("volume %s: %w", d.ID, err)
 			}

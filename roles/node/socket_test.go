@@ -39,7 +39,7 @@ func TestDiskIsMadeLater(t *testing.T) {
 	s.init(Options{Sockets: t.TempDir(), Volumes: v}, slog.New(slog.DiscardHandler), clock.System)
 	defer s.close()
 	for _, size := range []int64{1, 2} {
-		m := &hyper.Machine{ID: "i-1", Disks: []hyper.Disk{{ID: "vol-1", SizeBytes: size, Epoch: 1}}}
+		m := &hyper.Machine{ID: "i-1", Power: hyper.On, Disks: []hyper.Disk{{ID: "vol-1", SizeBytes: size, Epoch: 1}}}
 		v.down = errors.New("it is down")
 		if err := s.open(t.Context(), m); !errors.Is(err, v.down) {
 			t.Errorf("while the server is down: %v", err)

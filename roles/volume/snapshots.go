@@ -31,19 +31,22 @@ type listing struct {
 	Has  []byte
 }
 
-// A Keyring has what volume servers need of a cloud.
-type Keyring interface {
+// A Cloud is what volume servers need of the front end.
+type Cloud interface {
 	block.Snapshots
 
 	// Key returns the key of an encrypted volume.
 	Key(ctx context.Context, volume string) ([]byte, error)
+
+	// Confirm returns an error unless the cloud has it as a node says.
+	Confirm(ctx context.Context, c Claim) error
 }
 
 // A key is that of a volume.
 type key struct{ Key []byte }
 
 // SnapshotHandler serves s to the heads of zones.
-func SnapshotHandler(s Keyring) http.Handler {
+func SnapshotHandler(s Cloud) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+SnapshotPath+"{volume}/key", func(w http.ResponseWriter, r *http.Request) {
 		peer.Handle(func(ctx context.Context, _ struct{}) (k key, err error) {
@@ -51,6 +54,9 @@ func SnapshotHandler(s Keyring) http.Handler {
 			return k, err
 		})(w, r)
 	})
+	mux.HandleFunc("POST "+SnapshotPath+"confirm", peer.Handle(func(ctx context.Context, c Claim) (struct{}, error) {
+		return struct{}{}, s.Confirm(ctx, c)
+	}))
 	mux.HandleFunc("POST "+SnapshotPath+"{id}/begin", peer.Handle(func(ctx context.Context, b begin) (out begun,
 		err error) {
 		out.Has, err = s.Begin(ctx, b.ID, b.Parent, b.Size)
@@ -105,13 +111,18 @@ func serveBlock(w http.ResponseWriter, r *http.Request, s block.Snapshots) error
 // Snapshots are those of a front end on another host.
 type Snapshots struct{ *peer.Client }
 
-var _ Keyring = Snapshots{}
+var _ Cloud = Snapshots{}
 
 // Key returns the key of an encrypted volume.
 func (c Snapshots) Key(ctx context.Context, volume string) ([]byte, error) {
 	var k key
 	err := c.Call(ctx, http.MethodGet, SnapshotPath+volume+"/key", nil, &k)
 	return k.Key, err
+}
+
+// Confirm asks whether the cloud has it as a node says.
+func (c Snapshots) Confirm(ctx context.Context, claim Claim) error {
+	return c.Call(ctx, http.MethodPost, SnapshotPath+"confirm", claim, nil)
 }
 
 // Blocks returns which blocks a snapshot has.

@@ -9,6 +9,7 @@ import (
 	"net"
 
 	"eucad/hyper"
+	"eucad/roles/peer"
 	"eucad/store/block"
 )
 
@@ -46,20 +47,55 @@ type Server interface {
 	Serve(ctx context.Context, c net.Conn, host string, d hyper.Disk) error
 }
 
-// Here is a Server of this process.
-type Here struct{ *block.Server }
+// A Claim is what a node says that its plan has of a volume: a Spec or a lease.
+type Claim struct {
+	Spec block.Spec `json:",omitzero"` // what it is to be made as
+
+	Lease  string `json:",omitempty"` // see block.Server.Fence
+	Holder string `json:",omitempty"`
+	Epoch  uint64 `json:",omitempty"`
+	To     string `json:",omitempty"` // the node where its machine goes on
+}
+
+// Here is a Server of this process. It takes no node's word for what is new to it: that could
+// have anybody's volume, or one of anybody's snapshot. What it knows needs no front end.
+type Here struct {
+	*block.Server
+	Cloud Cloud
+}
 
 var _ Server = Here{}
 
 // Make makes a volume, or has it grow.
 func (h Here) Make(ctx context.Context, d hyper.Disk) error {
-	return h.Server.Make(ctx, block.Spec{ID: d.ID, Size: d.SizeBytes, Snapshot: d.Base,
-		Encrypted: d.Encrypted, PlainBase: d.PlainBase})
+	want := block.Spec{ID: d.ID, Size: d.SizeBytes, Snapshot: d.Base, Encrypted: d.Encrypted, PlainBase: d.PlainBase}
+	if peer.Caller(ctx).Role == peer.Node && !h.Has(want.ID, want.Size) {
+		if err := h.Cloud.Confirm(ctx, Claim{Spec: want}); err != nil {
+			return err
+		}
+	}
+	return h.Server.Make(ctx, want)
+}
+
+// Lend lets another host read a volume.
+func (h Here) Lend(ctx context.Context, id, host string, epoch uint64, to, ticket string) error {
+	if to != "" {
+		if err := h.Cloud.Confirm(ctx, Claim{Lease: id, Holder: host, Epoch: epoch, To: to}); err != nil {
+			return err
+		}
+	}
+	return h.Server.Lend(ctx, id, host, epoch, to, ticket)
 }
 
 // Serve serves a volume to a host.
 func (h Here) Serve(ctx context.Context, c net.Conn, host string, d hyper.Disk) error {
-	return h.Server.Serve(ctx, c, cmp.Or(d.Lease, d.ID), host, d.Epoch)
+	lease := cmp.Or(d.Lease, d.ID)
+	if !h.Knows(lease, host, d.Epoch) {
+		if err := h.Cloud.Confirm(ctx, Claim{Lease: lease, Holder: host, Epoch: d.Epoch}); err != nil {
+			return errors.Join(err, c.Close())
+		}
+	}
+	return h.Server.Serve(ctx, c, lease, host, d.Epoch)
 }
 
 // For are the volumes of a Server as one host has them; see node.Volumes.
