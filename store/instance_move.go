@@ -16,8 +16,8 @@ import (
 const askAgain = 10 * time.Minute
 
 // Relocate has a running instance, all of whose volumes are on the network, go on on another
-// node that has room for it. When none can take it that is noted in its Relocation.
-func (tx Tx) Relocate(ctx context.Context, i *cloud.Instance, p place.Policy) error {
+// node that has room for it. When none can take it, it returns why.
+func (tx Tx) Relocate(ctx context.Context, i *cloud.Instance, p place.Policy) (stays string, err error) {
 	if t := i.Relocation; t != nil && tx.Now().Sub(t.Since) > askAgain {
 		i.Relocation = nil
 	}
@@ -31,14 +31,14 @@ func (tx Tx) Relocate(ctx context.Context, i *cloud.Instance, p place.Policy) er
 		for _, o := range next.Not {
 			why = append(why, o.Node+": "+o.Why)
 		}
-		return tx.Stay(ctx, i, strings.Join(why, "; "))
+		return strings.Join(why, "; "), nil
 	}
 	if err != nil {
-		return err
+		return "", err
 	}
 	next.To = choice.Node
 	i.Relocation = &next
-	return Instances.Put(ctx, tx, *i)
+	return "", Instances.Put(ctx, tx, *i)
 }
 
 // Stay notes why an instance stays on its node, which is drained.

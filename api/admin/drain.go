@@ -12,16 +12,18 @@ import (
 type Resident = store.Resident
 
 // drain answers POST /nodes/{name}/drain: nothing is placed on the node any more, and its
-// stopped instances are placed elsewhere when they start. With live=true those that run go on
-// on others meanwhile, with restart=true they are shut down and started there, and with
-// stop=true they are stopped.
+// stopped instances are placed elsewhere when they start. Those that run go on on others
+// meanwhile, or else are shut down and started there. With live=true only the first is done, with
+// restart=true only the second, and with stop=true they are stopped.
 func (s *Server) drain(r *http.Request) ([]Resident, error) {
 	ctx, name := audit(r, "DrainNode"), r.PathValue("name")
 	if _, err := s.setCordon(ctx, name, true); err != nil {
 		return nil, err
 	}
-	how := cloud.DrainStopped
+	how := cloud.DrainAll
 	switch {
+	case r.FormValue("stop") == "true":
+		how = cloud.DrainStopped
 	case r.FormValue("live") == "true":
 		how = cloud.DrainLive
 	case r.FormValue("restart") == "true":
@@ -29,7 +31,7 @@ func (s *Server) drain(r *http.Request) ([]Resident, error) {
 	}
 	var all []Resident
 	err := s.DB.Write(ctx, func(tx store.Tx) (err error) {
-		if r.FormValue("stop") == "true" {
+		if how == cloud.DrainStopped {
 			if err := stopAll(ctx, tx, name); err != nil {
 				return err
 			}

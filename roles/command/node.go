@@ -24,11 +24,11 @@ func nodeCommand() *cli.Command {
 			{Name: "uncordon", Usage: "place instances on a node again", ArgsUsage: "NAME",
 				Flags: []cli.Flag{jsonFlag}, Action: cordonNode},
 			{
-				Name: "drain", Usage: "cordon a node, have its instances leave it, and tell which stay",
-				ArgsUsage: "NAME",
-				Flags: []cli.Flag{&cli.BoolFlag{Name: "restart", Usage: "shut down those that run, and start them elsewhere"},
-					&cli.BoolFlag{Name: "live", Usage: "have those that run go on elsewhere meanwhile: new, and not to be relied on " +
-						"yet"},
+				Name: "drain", ArgsUsage: "NAME",
+				Usage: "cordon a node, and move its instances: while they run where that can be, else by a restart",
+				Flags: []cli.Flag{
+					&cli.BoolFlag{Name: "live", Usage: "restart none: those stay that can't move while they run"},
+					&cli.BoolFlag{Name: "restart", Usage: "shut down all that run, and start them elsewhere"},
 					&cli.BoolFlag{Name: "stop", Usage: "stop all"}, jsonFlag},
 				Action: drainNode,
 			},

@@ -86,22 +86,52 @@ func (r *Rescuer) leave(ctx context.Context, tx store.Tx, id, node string) error
 	case i.State != cloud.Running || i.Restarts():
 		return nil
 	}
-	shared := slices.IndexFunc(vols, func(v cloud.Volume) bool { return v.MultiAttach })
-	switch {
-	case n.Drain == cloud.DrainStopped:
-		return tx.Stay(ctx, &i, "it runs: --restart has it start elsewhere")
-	case n.Drain == cloud.DrainLive && shared >= 0:
-		return tx.Stay(ctx, &i, vols[shared].ID+" may be in use by several instances, and does not move while they run")
-	case n.Drain == cloud.DrainLive:
-		return tx.Relocate(ctx, &i, r.opt.Policy)
+	return r.leaveRunning(ctx, tx, i, vols, n.Drain)
+}
+
+// leaveRunning is leave for an instance that runs, with these volumes.
+func (r *Rescuer) leaveRunning(
+	ctx context.Context, tx store.Tx, i cloud.Instance, vols []cloud.Volume, how cloud.Drain,
+) error {
+	if soon, err := tidying(ctx, tx.Rx, i.ID); err != nil || soon {
+		return err
+	}
+	var stays string
+	var err error
+	switch shared := slices.IndexFunc(vols, func(v cloud.Volume) bool { return v.MultiAttach }); {
+	case how == cloud.DrainRestart:
+	case how == cloud.DrainStopped:
+		stays = "it runs: drain the node again"
+	case shared >= 0:
+		stays = vols[shared].ID + " may be in use by several instances, and does not move while they run"
+	default:
+		if stays, err = tx.Relocate(ctx, &i, r.opt.Policy); stays == "" {
+			return err
+		}
+	}
+	if how == cloud.DrainStopped || how == cloud.DrainLive {
+		return tx.Stay(ctx, &i, stays)
 	}
 	if _, err := tx.PlaceElsewhere(ctx, &i, r.opt.Policy); err != nil { // it runs on, rather than wait for room
 		return tx.Stay(ctx, &i, reasonOf(err))
 	}
-	slog.Info("instance is shut down, to start on another node than the one that is drained", "instance", id, "node", node)
+	slog.Info("instance is shut down, to start on another node than the one that is drained", "instance", i.ID,
+		"node", i.Node, "why", stays)
 	i.Relocation = &cloud.Relocation{Restart: true, Since: tx.Now()}
 	return tx.StopInstance(ctx, &i, false, &cloud.StateReason{Code: "Server.ScheduledStop",
 		Message: "Server.ScheduledStop: Stopped to start on another host, for its own is taken out of service"})
+}
+
+// tidying reports whether a node that is heard of has yet to remove what was left there of an
+// instance: it may take the instance in a moment.
+func tidying(ctx context.Context, rx store.Rx, id string) (bool, error) {
+	left, err := rx.StraysOfInstance(ctx, id)
+	for _, s := range left {
+		if n, ok, err := store.Nodes.Find(ctx, rx, s.Node); err != nil || ok && !n.Lost && !n.Cordoned {
+			return true, err
+		}
+	}
+	return false, err
 }
 
 // restartDrained starts an instance that was shut down for that, once there is room.

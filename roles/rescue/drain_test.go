@@ -115,6 +115,21 @@ func TestDrainRefused(t *testing.T) {
 	})
 }
 
+// Unless the operator says otherwise, instances are restarted that can't move while they run, and no others.
+func TestDrainAll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, "n1", "n2")
+		one, two := s.launch(1, "n1", cloud.PoolNetwork, nil), s.launch(2, "n1", cloud.PoolNetwork, nil)
+		s.hosts["n2"].Driver.FailStarts(1, fmt.Errorf("%w: the CPU here lacks avx", hyper.ErrInvalid))
+		s.drain("n1", cloud.DrainAll)
+		s.settled(one, "n2", 2*time.Minute)
+		s.settled(two, "n2", 2*time.Minute)
+		if a, b := s.instance(one).Boot, s.instance(two).Boot; a+b != 3 {
+			t.Errorf("they were started %d and %d times, and one was refused", a, b)
+		}
+	})
+}
+
 // Whatever fails while an instance moves, it runs once, and goes on with the boot that it had.
 func TestDrainInterrupted(t *testing.T) {
 	const takes = 10 * time.Second

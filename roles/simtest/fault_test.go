@@ -151,7 +151,7 @@ func (w *world) cordon(h *host) {
 		n.Cordoned = !n.Cordoned
 		n.Drain = ""
 		if n.Cordoned {
-			n.Drain = []cloud.Drain{"", cloud.DrainLive, cloud.DrainRestart}[w.rand.IntN(3)]
+			n.Drain = []cloud.Drain{"", cloud.DrainAll, cloud.DrainRestart}[w.rand.IntN(3)]
 		}
 		w.logf("%s cordoned: %v, drained: %q", n.Name, n.Cordoned, n.Drain)
 		return store.Nodes.Put(context.Background(), tx, n)

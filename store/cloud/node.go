@@ -29,6 +29,7 @@ type Drain string
 
 // Ways of leaving a node.
 const (
+	DrainAll     Drain = "all"     // as DrainLive, and those that can't as DrainRestart
 	DrainStopped Drain = "stopped" // those that run stay
 	DrainLive    Drain = "live"    // those that can go on on another one while they run
 	DrainRestart Drain = "restart" // those that run are shut down, and started there
