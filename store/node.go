@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 
 	"eucad/store/cloud"
@@ -48,6 +47,8 @@ type Resident struct {
 	// What becomes of it while the node is drained, and whether it is on its way.
 	What   string `json:"what,omitempty"`
 	Leaves bool   `json:"leaves,omitempty"`
+
+	Percent int64 `json:"percent,omitempty"` // of its memory that was sent
 }
 
 // newResident returns what is told of an instance on a node.
@@ -55,10 +56,8 @@ func newResident(i *cloud.Instance, n *cloud.Node) Resident {
 	r := Resident{ID: i.ID, Account: i.AccountID, State: string(i.State), Leaves: n.Drain != "" && !n.Lost}
 	switch t := i.Relocation; {
 	case !r.Leaves:
-	case i.Next() != "" && t.Sent > 0:
-		r.What = fmt.Sprintf("goes on on %s: %d MiB of its %d MiB of memory were sent", t.To, t.Sent, i.MemoryMiB)
 	case i.Next() != "":
-		r.What = "goes on on " + t.To
+		r.What, r.Percent = "goes on on "+t.To, i.PercentSent()
 	case i.Restarts():
 		r.What = "is shut down, and starts on another node"
 	case t != nil && t.Stays != "":

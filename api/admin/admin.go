@@ -71,6 +71,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("DELETE /nodes/{name}", answer(s.removeNode))
 	mux.Handle("POST /nodes/{name}/drain", answer(s.drain))
 	mux.Handle("GET /nodes/{name}/drain", answer(s.draining))
+	mux.Handle("GET /tasks", answer(s.listTasks))
 	mux.Handle("GET /troubles", TroublesHandler(s.DB.Troubles()))
 	mux.Handle("GET /tokens", answer(s.listTokens))
 	mux.Handle("POST /tokens", answer(s.createToken))

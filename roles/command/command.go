@@ -51,7 +51,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 		},
 		Commands: []*cli.Command{accountCommand(), backupCommand(p), checkCommand(p), credentialsCommand(),
 			doctorCommand(p), explainCommand(), imageCommand(), membersCommand(), nodeCommand(), orphanCommand(),
-			purgeCommand(p), restoreCommand(p), tokenCommand()},
+			purgeCommand(p), restoreCommand(p), tasksCommand(), tokenCommand()},
 	}
 	complete(app.Commands)
 	return app

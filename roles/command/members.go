@@ -54,6 +54,9 @@ func drainNode(c *cli.Context) error {
 	}
 	for slices.ContainsFunc(left, func(r admin.Resident) bool { return r.Leaves }) {
 		for _, r := range left {
+			if r.Percent > 0 {
+				r.What += " " + bar(r.Percent)
+			}
 			if r.Leaves && said[r.ID] != r.What {
 				fmt.Fprintf(c.App.ErrWriter, "%s %s\n", r.ID, r.What)
 				said[r.ID] = r.What

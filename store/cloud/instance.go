@@ -128,6 +128,15 @@ func (i *Instance) Next() string {
 	return i.Relocation.To
 }
 
+// PercentSent returns about how much of its memory is on the Next node: what the guest has never
+// used is not sent, and what it changes is sent again.
+func (i *Instance) PercentSent() int64 {
+	if i.Next() == "" {
+		return 0
+	}
+	return int64(min(100*i.Relocation.Sent/max(i.MemoryMiB, 1), 99))
+}
+
 // Restarts reports whether the instance is shut down only to start on another node.
 func (i *Instance) Restarts() bool { return i.Relocation != nil && i.Relocation.Restart }
 
