@@ -396,7 +396,7 @@ func (k *Keeper) follow(ctx context.Context, s cloud.Snapshot) error {
 		if lost || done == total {
 			return k.write(ctx, []cloud.Snapshot{s}, func(s *cloud.Snapshot) {
 				if s.State, s.Percent = cloud.SnapshotCompleted, 100; lost {
-					s.State, s.Why = cloud.SnapshotError, "its volume's host went down while it was copied: make another one"
+					s.State, s.Why = cloud.SnapshotError, block.ErrLost.Error()+": make another one"
 				}
 			})
 		}

@@ -74,6 +74,26 @@ func (s *Server) base(ctx context.Context, id string) (*base, error) {
 	return b, nil
 }
 
+// resumeBases goes on fetching what volumes are made of, though nobody may open these for long.
+func (s *Server) resumeBases(of []about) {
+	seen := map[string]bool{"": true}
+	for _, v := range of {
+		if seen[v.Base] {
+			continue
+		}
+		seen[v.Base] = true
+		if a, err := (&base{dir: filepath.Join(s.basesDir(), v.Base)}).about(); err != nil || a.Whole {
+			continue
+		}
+		b, err := s.base(s.ctx, v.Base)
+		if err != nil {
+			s.opt.Troubles.Set("snapshot "+v.Base, err, "")
+			continue
+		}
+		s.leave(b)
+	}
+}
+
 // about returns what is kept about a base: fs.ErrNotExist if that is nothing.
 func (b *base) about() (a baseAbout, err error) {
 	text, err := os.ReadFile(filepath.Join(b.dir, "about"))

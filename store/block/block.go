@@ -132,12 +132,12 @@ var (
 	// ErrBusy says that something else has to end before.
 	ErrBusy = errors.New("the volume is busy")
 
-	// ErrLost says that a snapshot can't be: the host went down while it was copied.
-	ErrLost = errors.New("its volume's host went down while it was copied")
+	// ErrLost says that a snapshot can't be: the host went down while it was copied, or its disk failed.
+	ErrLost = errors.New("its volume's host went down while it was copied, or could not read the volume")
 )
 
 // Open opens the volumes of a directory, which it makes if there is none, and goes on
-// with the snapshots that were being made.
+// with the snapshots that were being made or fetched.
 func Open(o Options) (*Server, error) {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
@@ -181,6 +181,7 @@ func Open(o Options) (*Server, error) {
 			s.opt.Troubles.Set("snapshot "+v.about.Snapshot, err, "")
 		}
 	}
+	s.resumeBases(all)
 	return s, nil
 }
 

@@ -2,6 +2,7 @@ package block
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -127,7 +129,7 @@ func (s *Server) unfreeze() {
 func (v *volume) resume() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.about.Snapshot == "" {
+	if v.about.Snapshot == "" || v.about.Snapshot == v.copies {
 		return nil
 	}
 	if err := v.use(v.s.ctx); err != nil {
@@ -144,6 +146,7 @@ func (v *volume) resume() error {
 // copy copies what the snapshot needs, and leaves then. v.mu is held.
 func (v *volume) copy() {
 	id := v.about.Snapshot
+	v.copies = id
 	v.s.running.Go(func() {
 		v.copyOut(v.s.ctx, id)
 		v.leave()
@@ -258,6 +261,10 @@ func (v *volume) copyOut(ctx context.Context, id string) {
 		if ctx.Err() != nil {
 			return
 		}
+		if errors.Is(err, errUnreadable) {
+			v.s.opt.Troubles.Set("volume "+v.about.ID, err, "see to the disk of "+v.s.opt.Dir)
+			err = v.giveUp()
+		}
 		v.s.opt.Troubles.Note(what, err, "")
 		if err == nil {
 			return
@@ -268,6 +275,23 @@ func (v *volume) copyOut(ctx context.Context, id string) {
 		case <-time.After(copyAgain):
 		}
 	}
+}
+
+// errUnreadable is what no further try will mend.
+var errUnreadable = errors.New("the disk can't read it")
+
+// giveUp ends a snapshot that has begun. The next one needs what that has copied, too.
+func (v *volume) giveUp() error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if err := v.changeActive(); err != nil {
+		return err
+	}
+	v.about.Lost, v.about.Frozen = v.about.Snapshot, false
+	if err := errors.Join(v.thaw(), v.save.Truncate(0)); err != nil { // it is over all the same
+		slog.Warn("a snapshot that was given up is not tidied away", "volume", v.about.ID, "err", err)
+	}
+	return nil
 }
 
 var zeros [BlockSize]byte
@@ -282,7 +306,9 @@ func (v *volume) tryCopy(ctx context.Context, id string) error {
 			}
 			b := bufferOf(BlockSize)
 			defer free(b)
-			if err := v.frozen(gctx, n, b); err != nil {
+			if err := v.frozen(gctx, n, b); errors.Is(err, syscall.EIO) {
+				return fmt.Errorf("block %d: %w: %w", n, errUnreadable, err)
+			} else if err != nil {
 				return fmt.Errorf("read %s: %w", v.about.ID, err)
 			}
 			content := b
@@ -296,7 +322,7 @@ func (v *volume) tryCopy(ctx context.Context, id string) error {
 			return v.now.change(n, 0, isWanted|isSaved)
 		})
 	}
-	if err := g.Wait(); err != nil {
+	if err := cmp.Or(g.Wait(), ctx.Err()); err != nil { // which may have ended between two blocks
 		return err
 	}
 	if err := v.s.opt.Snapshots.End(ctx, id); err != nil {
@@ -329,6 +355,9 @@ func (v *volume) complete() error {
 // complete when it says so of all; ErrLost says that it never will be.
 func (s *Server) Progress(_ context.Context, id, snapshot string) (done, total int64, err error) {
 	v, err := s.find(id)
+	if err == nil {
+		err = v.resume() // which may have failed when this process began
+	}
 	if err != nil {
 		return 0, 0, err
 	}

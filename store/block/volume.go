@@ -35,7 +35,7 @@ type about struct {
 	With []string `json:",omitempty"`
 
 	Blocks int64  `json:",omitempty"` // that it needed
-	Lost   string `json:",omitempty"` // the snapshot that ended when the host went down
+	Lost   string `json:",omitempty"` // the last snapshot that was given up; see ErrLost
 
 	// Boot is of the host when the volume was last opened: the table is good for that
 	// one. When it was closed well it is good for any, and Boot is "".
@@ -58,6 +58,7 @@ type volume struct {
 	about    about
 	loan     loan // to a host where its machine is to go on
 	gone     bool
+	copies   string // the last snapshot that this process has begun to copy
 	attached map[*attachment]bool
 	users    int    // attachments and others who need its files
 	vault    *vault // once it was needed
@@ -253,6 +254,17 @@ func (v *volume) recover() error {
 			}
 		}
 	}
+	if err := v.changeActive(); err != nil {
+		return err
+	}
+	if v.about.Snapshot != "" {
+		v.about.Lost, v.about.Snapshot, v.about.Frozen = v.about.Snapshot, "", false
+	}
+	return v.save.Truncate(0)
+}
+
+// changeActive has all blocks count as changed that may be, by what is durable.
+func (v *volume) changeActive() (err error) {
 	for n := v.about.First; n <= v.about.Last; n++ {
 		f := v.changed
 		if n < v.about.Last {
@@ -273,10 +285,7 @@ func (v *volume) recover() error {
 			}
 		}
 	}
-	if v.about.Snapshot != "" {
-		v.about.Lost, v.about.Snapshot, v.about.Frozen = v.about.Snapshot, "", false
-	}
-	return v.save.Truncate(0)
+	return nil
 }
 
 // activeIn returns the GiBs that a file changed-N names.
