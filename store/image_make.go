@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"eucad/store/cloud"
 )
@@ -86,6 +87,10 @@ func (tx Tx) StepImage(ctx context.Context, id string) (start *cloud.Instance, e
 	case lacks && i.State != cloud.Stopped:
 		return nil, nil // its guest is being shut down
 	case lacks:
+		busy, err := tx.SnapshotsAtWork(ctx)
+		if err != nil || slices.ContainsFunc(busy, m.WaitsFor) {
+			return nil, err
+		}
 		if err := tx.SnapImage(ctx, &m); err != nil {
 			return fail(err.Error())
 		}

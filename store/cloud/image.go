@@ -113,3 +113,10 @@ func (m *Image) VisibleTo(account string) bool {
 func (m *Image) NeedsSnapshot() bool {
 	return m.Type == "machine" && !m.InstanceStore && len(m.Mappings) == 0
 }
+
+// WaitsFor reports whether s is of a volume of which the image needs a snapshot yet: a volume is
+// copied to one at a time.
+func (m *Image) WaitsFor(s Snapshot) bool {
+	return s.VolumeID != "" &&
+		slices.ContainsFunc(m.Mappings, func(im ImageMapping) bool { return im.VolumeID == s.VolumeID })
+}

@@ -1,0 +1,35 @@
+package store
+
+import (
+	"errors"
+	"testing"
+
+	"eucad/store/cloud"
+)
+
+// An image whose instance was shut down for it waits for a snapshot that is being made of a volume.
+func TestImageWaitsForSnapshot(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), open(t)
+	for _, other := range []string{cloud.SnapshotPending, cloud.SnapshotCompleted} {
+		err := db.Write(ctx, func(tx Tx) error {
+			put := errors.Join(
+				Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),
+				Instances.Put(ctx, tx, cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Stopped}),
+				Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-00000001", AccountID: "a", State: cloud.VolumeInUse,
+					Pool: cloud.PoolNetwork}),
+				Snapshots.Put(ctx, tx, cloud.Snapshot{ID: "snap-1", AccountID: "a", State: other, VolumeID: "vol-00000001"}),
+				Images.Put(ctx, tx, cloud.Image{ID: "ami-1", AccountID: "a", State: cloud.ImagePending, Instance: "i-1",
+					Mappings: []cloud.ImageMapping{{VolumeID: "vol-00000001"}}}))
+			_, step := tx.StepImage(ctx, "ami-1")
+			m, _, err := Images.Find(ctx, tx, "ami-1")
+			if m.State != cloud.ImagePending || (m.Mappings[0].SnapshotID == "") != (other == cloud.SnapshotPending) {
+				t.Errorf("beside a snapshot that is %s the image is %+v", other, m)
+			}
+			return errors.Join(put, step, err)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
