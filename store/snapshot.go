@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"unicode/utf8"
@@ -11,11 +12,12 @@ import (
 // Snapshots are contents of disks.
 var Snapshots = newTable(
 	Noun{Kind: KindSnapshot, Prefixes: []string{"snap"}, Describe: "DescribeSnapshots",
-		Uses:        []Use{takesOne(cloud.QuotaSnapshots)},
+		Uses:        []Use{takesOne(cloud.QuotaSnapshots), {"'" + cloud.QuotaSnapshotGiB + "'", "row.size_gib"}},
 		NotForHosts: "a launch copies what it needs of it into its volumes"},
 	func(s *cloud.Snapshot) (id, account string) { return s.ID, s.AccountID },
 	column[cloud.Snapshot]{"hash", func(s *cloud.Snapshot) any { return s.Needs() }},
 	column[cloud.Snapshot]{"at_work", func(s *cloud.Snapshot) any { return s.AtWork() }},
+	column[cloud.Snapshot]{"size_gib", func(s *cloud.Snapshot) any { return s.SizeGiB }},
 ).seenBy((*cloud.Snapshot).VisibleTo).
 	listed(`id IN (SELECT id FROM snapshot WHERE account_id = ?1 UNION ALL SELECT snapshot_id FROM snapshot_share
 		WHERE account_id = ?1 OR account_id = 'all')`).
@@ -23,7 +25,8 @@ var Snapshots = newTable(
 		if w != adding {
 			return nil
 		}
-		return tx.Allow(ctx, s.AccountID, cloud.QuotaSnapshots, 1)
+		return cmp.Or(tx.Allow(ctx, s.AccountID, cloud.QuotaSnapshots, 1),
+			tx.Allow(ctx, s.AccountID, cloud.QuotaSnapshotGiB, s.SizeGiB))
 	}).
 	afterWriting(keepShares)
 

@@ -58,6 +58,7 @@ const (
 	QuotaRules            = "rules-per-security-group"
 	QuotaInterfaceGroups  = "security-groups-per-interface"
 	QuotaSnapshots        = "snapshots"
+	QuotaSnapshotGiB      = "snapshot-gib"
 	QuotaBuckets          = "buckets"
 	QuotaObjects          = "object-gib"
 	QuotaRequests         = "request-rate"
@@ -100,6 +101,9 @@ var quotas = []Quota{
 	{"standard-gib", "ebs", "L-9CF3C2EB", "Storage for Magnetic (standard) volumes, in TiB", 50 << 10,
 		"GiB of standard volumes", "account", 0, "VolumeLimitExceeded"},
 	{QuotaSnapshots, "ebs", "L-309BACF6", "Snapshots per Region", 100_000, "snapshots", "account", 0,
+		"SnapshotLimitExceeded"},
+	// EC2 has a price instead. Each counts with the size of its volume, which is the most that it can take.
+	{QuotaSnapshotGiB, "", "", "Storage for snapshots, in GiB", 1 << 20, "GiB of snapshots", "account", 0,
 		"SnapshotLimitExceeded"},
 	{QuotaVpcs, "vpc", "L-F678F1CE", "VPCs per Region", 5, "VPCs", "account", 0, "VpcLimitExceeded"},
 	{QuotaVpcRanges, "vpc", "L-83CA0A9D", "IPv4 CIDR blocks per VPC", 5, "ranges of IPv4 addresses", "VPC", 50,
