@@ -140,6 +140,10 @@ func (d *digest) check() (sum checksum, err error) {
 	if want == "" {
 		want = d.c.body.Trailer.Get(d.alg.header())
 	}
+	if want == "" && strings.EqualFold(d.c.Header.Get("X-Amz-Trailer"), d.alg.header()) {
+		return sum, cloud.Faultf("InvalidRequest", "x-amz-trailer says that a %s follows the body, and none does.",
+			d.alg.name)
+	}
 	if want != "" && want != sum.Value {
 		return sum, cloud.Faultf("BadDigest", "The %s you specified did not match the calculated checksum.", d.alg.name)
 	}
