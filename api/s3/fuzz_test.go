@@ -148,7 +148,7 @@ func FuzzSetting(f *testing.F) {
 			now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 			for _, r := range all.Rule {
 				v := object.Version{Name: "k", Latest: true, Modified: now}
-				if _, gone := new(expiry).next(&r, &v, true, now); gone && r.Expiration.Date.IsZero() {
+				if _, gone := new(expiry).next([]rule{r}, &v, true, now); gone && r.Expiration.Date.IsZero() {
 					t.Errorf("an object ends at once by %+v", r.Expiration)
 				}
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"eucad/store/cloud"
@@ -74,6 +75,9 @@ func (r *rule) prefix() string { return r.Prefix + r.Filter.Prefix + r.Filter.An
 
 // has reports whether a rule is about an object.
 func (r *rule) has(v *object.Version) bool {
+	if !strings.HasPrefix(v.Name, r.prefix()) {
+		return false
+	}
 	for _, s := range []sizes{r.Filter.sizes, r.Filter.And.sizes} {
 		if s.ObjectSizeGreaterThan > 0 && v.Size <= s.ObjectSizeGreaterThan ||
 			s.ObjectSizeLessThan > 0 && v.Size >= s.ObjectSizeLessThan {
@@ -108,23 +112,38 @@ func (s *Server) Expire(ctx context.Context, now time.Time) error {
 		if text := b.Settings["lifecycle"]; text == "" || parse([]byte(text), &all) != nil {
 			continue
 		}
-		for i := range all.Rule {
-			if r := &all.Rule[i]; r.Status == "Enabled" {
-				n, err := s.expire(ctx, b, r, now)
-				if errs = append(errs, err); n > 0 {
-					slog.Info("objects have expired", "bucket", b.Name, "rule", r.ID, "count", n)
-				}
-			}
+		n, err := s.expire(ctx, b, slices.DeleteFunc(all.Rule, func(r rule) bool { return r.Status != "Enabled" }), now)
+		if errs = append(errs, err); n > 0 {
+			slog.Info("objects have expired", "bucket", b.Name, "count", n)
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func (s *Server) expire(ctx context.Context, b *object.Bucket, r *rule, now time.Time) (count int, err error) {
-	if err := s.expireUploads(ctx, b, r, now); err != nil {
-		return 0, err
+// expire looks at each object of a bucket once, however many rules are about it.
+func (s *Server) expire(ctx context.Context, b *object.Bucket, all []rule, now time.Time) (count int, err error) {
+	for i := range all {
+		if err := s.expireUploads(ctx, b, &all[i], now); err != nil {
+			return 0, err
+		}
 	}
-	q := object.Query{Prefix: r.prefix(), Most: maxKeys, All: true}
+	slices.SortFunc(all, func(a, b rule) int { return strings.Compare(a.prefix(), b.prefix()) })
+	for len(all) > 0 {
+		below := 1
+		for below < len(all) && strings.HasPrefix(all[below].prefix(), all[0].prefix()) {
+			below++
+		}
+		n, err := s.expireBelow(ctx, b, all[:below], now)
+		if count, all = count+n, all[below:]; err != nil {
+			return count, err
+		}
+	}
+	return count, nil
+}
+
+// expireBelow is expire for rules whose objects are all below the prefix of the first.
+func (s *Server) expireBelow(ctx context.Context, b *object.Bucket, all []rule, now time.Time) (count int, err error) {
+	q := object.Query{Prefix: all[0].prefix(), Most: maxKeys, All: true}
 	var w expiry
 	for {
 		l, err := s.Store.List(ctx, b, q)
@@ -135,7 +154,7 @@ func (s *Server) expire(ctx context.Context, b *object.Bucket, r *rule, now time
 		for i := range l.Versions {
 			v := &l.Versions[i]
 			last := i == len(l.Versions)-1 && !l.More || i < len(l.Versions)-1 && l.Versions[i+1].Name != v.Name
-			if t, ok := w.next(r, v, last, now); ok {
+			if t, ok := w.next(all, v, last, now); ok {
 				gone = append(gone, t)
 			}
 		}
@@ -161,28 +180,33 @@ type expiry struct {
 
 // next says what has to go with a version, if anything has. last says that the object
 // has no older one.
-func (w *expiry) next(r *rule, v *object.Version, last bool, now time.Time) (t object.Target, gone bool) {
+func (w *expiry) next(all []rule, v *object.Version, last bool, now time.Time) (t object.Target, gone bool) {
 	before := w.before
 	w.before = *v
 	if !v.Latest && before.Name == v.Name {
-		n := r.NoncurrentVersionExpiration
-		keep := w.newer < n.NewerNoncurrentVersions
 		w.newer++
-		return object.Target{Name: v.Name, ID: v.ID}, !keep && over(before.Modified, n.NoncurrentDays, now) && r.has(v)
+		return object.Target{Name: v.Name, ID: v.ID}, slices.ContainsFunc(all, func(r rule) bool {
+			n := r.NoncurrentVersionExpiration
+			return w.newer > n.NewerNoncurrentVersions && over(before.Modified, n.NoncurrentDays, now) && r.has(v)
+		})
 	}
 	w.newer = 0
-	e := r.Expiration
 	if v.Marker { // of which nothing is left
-		return object.Target{Name: v.Name, ID: v.ID}, last && e.ExpiredObjectDeleteMarker
+		return object.Target{Name: v.Name, ID: v.ID}, last && slices.ContainsFunc(all, func(r rule) bool {
+			return r.Expiration.ExpiredObjectDeleteMarker && strings.HasPrefix(v.Name, r.prefix())
+		})
 	}
-	due := over(v.Modified, e.Days, now) || !e.Date.IsZero() && !now.Before(e.Date)
+	due := slices.ContainsFunc(all, func(r rule) bool {
+		e := r.Expiration
+		return (over(v.Modified, e.Days, now) || !e.Date.IsZero() && !now.Before(e.Date)) && r.has(v)
+	})
 	unchanged := func(now *object.Version) error {
 		if now == nil || now.ETag != v.ETag || !now.Modified.Equal(v.Modified) {
 			return errChanged
 		}
 		return nil
 	}
-	return object.Target{Name: v.Name, If: unchanged}, due && r.has(v)
+	return object.Target{Name: v.Name, If: unchanged}, due
 }
 
 // errChanged says that somebody replaced what was about to expire: the next pass sees it.
