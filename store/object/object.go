@@ -42,10 +42,11 @@ type Store struct {
 	blobs    Blobs
 	troubles *trouble.List
 
-	buckets sync.Map // name → *Bucket, as committed
-	read    chan *sqlite.Conn
-	writes  chan *write
-	last    int64 // number of a blob that was given out; of the writer
+	buckets  sync.Map // name → *Bucket, as committed
+	arriving sync.Map // owner → *atomic.Int64: bytes on their way
+	read     chan *sqlite.Conn
+	writes   chan *write
+	last     int64 // number of a blob that was given out; of the writer
 
 	spareMu sync.Mutex
 	spare   []int64 // numbers that are listed as loose, for files to come

@@ -42,7 +42,7 @@ type New struct {
 
 // Put stores an object. When it returns, that is durable.
 func (s *Store) Put(ctx context.Context, b *Bucket, n New) (v Version, err error) {
-	c, err := s.take(ctx, n.Body, n.Size)
+	c, err := s.receive(ctx, b.Owner, n)
 	if err != nil {
 		return v, err
 	}

@@ -107,7 +107,7 @@ func (s *Store) PutPart(ctx context.Context, b *Bucket, id string, number int, n
 	if _, err := s.Upload(ctx, b, n.Name, id); err != nil { // before all of Body arrives
 		return p, err
 	}
-	c, err := s.take(ctx, n.Body, n.Size)
+	c, err := s.receive(ctx, b.Owner, n)
 	if err != nil {
 		return p, err
 	}
