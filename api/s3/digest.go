@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"eucad/store/cloud"
 )
@@ -71,7 +72,7 @@ type digest struct {
 	least int64 // bytes that it is to have
 	most  int64
 	size  int64
-	md5   hash.Hash
+	md5   sideHash
 	alg   *algorithm // that the client wants; nil for none
 	sum   hash.Hash
 }
@@ -80,7 +81,7 @@ const maxObject = 5 << 30 // bytes that may come in one piece; AWS's limit
 
 // digest returns the body of a request, to be read and then checked.
 func (c *call) digest() (*digest, error) {
-	d := &digest{c: c, in: c.body, most: maxObject, md5: md5.New()}
+	d := &digest{c: c, in: c.body, most: maxObject, md5: sideHash{hash: md5.New()}}
 	if c.body.Size > maxObject {
 		return nil, errTooLarge
 	}
@@ -110,7 +111,7 @@ func (d *digest) Read(p []byte) (int, error) {
 	if d.size += int64(n); d.size > d.most {
 		return n, errTooLarge
 	}
-	d.md5.Write(p[:n])
+	d.md5.write(p[:n])
 	if d.sum != nil {
 		d.sum.Write(p[:n])
 	}
@@ -128,7 +129,7 @@ func (d *digest) check() (sum checksum, err error) {
 		if err != nil || len(raw) != md5.Size {
 			return sum, cloud.Faultf("InvalidDigest", "The Content-MD5 you specified was invalid.")
 		}
-		if want != base64.StdEncoding.EncodeToString(d.md5.Sum(nil)) {
+		if want != base64.StdEncoding.EncodeToString(d.md5.sum()) {
 			return sum, cloud.Faultf("BadDigest", "The Content-MD5 you specified did not match what we received.")
 		}
 	}
@@ -150,7 +151,32 @@ func (d *digest) check() (sum checksum, err error) {
 	return sum, nil
 }
 
-func (d *digest) etag() string { return hex.EncodeToString(d.md5.Sum(nil)) }
+func (d *digest) etag() string { return hex.EncodeToString(d.md5.sum()) }
+
+// A sideHash hashes on another processor: MD5 takes as long as all else that is done with a body.
+type sideHash struct {
+	hash       hash.Hash
+	next, last []byte // what waits, and what is being hashed
+	busy       sync.WaitGroup
+}
+
+const sidePiece = 512 << 10 // bytes that are worth another goroutine
+
+func (h *sideHash) write(b []byte) {
+	if h.next = append(h.next, b...); len(h.next) < sidePiece {
+		return
+	}
+	h.busy.Wait()
+	h.next, h.last = h.last[:0], h.next
+	h.busy.Go(func() { h.hash.Write(h.last) })
+}
+
+func (h *sideHash) sum() []byte {
+	h.busy.Wait()
+	h.hash.Write(h.next)
+	h.next = nil
+	return h.hash.Sum(nil)
+}
 
 // join returns the CRC of two texts, the second of so many bytes, after the other:
 // that of the first moves on by as many zeros as the second has bits.
