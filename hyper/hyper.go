@@ -47,6 +47,10 @@ type Machine struct {
 	NICs      []NIC
 	Meta      []byte // kept with the domain, so that a lost store can be rebuilt; JSON
 	Shares    Shares `json:",omitzero"`
+
+	// Leaving are disks of a volume server that it is not to have any more, and may have still.
+	// A guest lets go of none before it has an answer to all that it has asked of it.
+	Leaving []Disk `json:",omitempty"`
 }
 
 // Shares say what a Machine may take of its host. A driver heeds them when it starts
@@ -121,6 +125,9 @@ type Status struct {
 	Boot  uint64 // of the machine as last started
 	Since time.Time
 	Meta  []byte
+
+	// Volumes are the ids of the disks that it was last given of a volume server; List tells them.
+	Volumes []string
 }
 
 // A Driver runs Machines on one host. Its methods may be called at once from

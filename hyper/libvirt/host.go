@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -171,10 +172,8 @@ func (d *Driver) lend(ctx context.Context, m hyper.Machine) error {
 
 // lendSockets lets QEMU's user, and nobody else, connect to the servers of m's disks.
 func (d *Driver) lendSockets(ctx context.Context, m hyper.Machine) error {
-	for _, disk := range m.Disks {
-		if disk.Epoch == 0 {
-			continue
-		}
+	served := slices.DeleteFunc(slices.Clone(m.Disks), func(disk hyper.Disk) bool { return disk.Epoch == 0 })
+	for _, disk := range append(served, m.Leaving...) {
 		qemu, err := d.qemuAccount(ctx)
 		if err != nil {
 			return err

@@ -40,6 +40,11 @@ func (d *Driver) List(ctx context.Context) ([]hyper.Status, error) {
 			}
 		}
 		s := status(r)
+		for _, disk := range r.machine.Machine.Disks {
+			if disk.Epoch != 0 {
+				s.Volumes = append(s.Volumes, disk.ID)
+			}
+		}
 		if ok && !r.state.alive() && dom.Name == id { // started, but we were killed before we noted it
 			half, err := d.endHalf(ctx, id, dom)
 			if err != nil {

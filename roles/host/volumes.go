@@ -94,9 +94,9 @@ func (r atHead) Make(ctx context.Context, d hyper.Disk) error {
 
 // Serve serves a volume to this host.
 func (r atHead) Serve(ctx context.Context, c net.Conn, d hyper.Disk) error {
-	s, err := r.server()
+	s, err := r.own()
 	if err != nil {
 		return err
 	}
-	return s.Serve(ctx, c, r.creds.Identity().Name, d)
+	return s.Serve(ctx, c, d)
 }

@@ -142,9 +142,7 @@ func (a *Agent) cut(ctx context.Context, guests []plan.Machine) {
 		limit <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-limit }()
-			m := g.Machine
-			m.Power, m.Disks, m.Kernel, m.Initrd = hyper.Cut, nil, "", "" // paths need images, and those a front end
-			if err := a.opt.Driver.Apply(ctx, m); err != nil {
+			if err := a.opt.Driver.Apply(ctx, unplugged(g.Machine)); err != nil {
 				a.log.Error("a guest that may be started elsewhere does not stop", "instance", g.ID, "err", err)
 				return
 			}

@@ -190,7 +190,7 @@ func (a *Agent) Receive(ctx context.Context, from, id string, state io.Reader) e
 }
 
 func (a *Agent) receive(ctx context.Context, want plan.Machine, state io.Reader) error {
-	if err := a.resolve(ctx, &want.Machine); err != nil {
+	if err := a.resolve(ctx, &want.Machine, nil); err != nil {
 		return err
 	}
 	for i, n := range want.NICs {

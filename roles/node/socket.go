@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ type Volumes interface {
 	Make(ctx context.Context, d hyper.Disk) error
 
 	// Serve serves a disk to the hypervisor behind c until one of them hangs up. ctx ends it.
+	// One without an Epoch was taken from its machine: all that is asked of it fails.
 	Serve(ctx context.Context, c net.Conn, d hyper.Disk) error
 }
 
@@ -84,6 +86,36 @@ func (s *sockets) open(ctx context.Context, m *hyper.Machine) error {
 				return fmt.Errorf("volume %s: %w", d.ID, err)
 			}
 			k.made = d.SizeBytes
+		}
+	}
+	return nil
+}
+
+// leave has the disks that a machine is to let go of answer until it has, and notes them in its
+// Leaving. Those that it had, and that the plan names not even so, were taken from it by force.
+func (s *sockets) leave(m *hyper.Machine, had []string) error {
+	if s.volumes == nil {
+		return nil
+	}
+	had = slices.Clone(had)
+	s.mu.Lock()
+	for _, k := range s.all {
+		if k.machine == m.ID {
+			had = append(had, k.disk.ID)
+		}
+	}
+	s.mu.Unlock()
+	m.Leaving = slices.Clone(m.Leaving)
+	for _, id := range had {
+		if !slices.ContainsFunc(slices.Concat(m.Disks, m.Leaving), func(d hyper.Disk) bool { return d.ID == id }) {
+			m.Leaving = append(m.Leaving, hyper.Disk{ID: id})
+		}
+	}
+	for i := range m.Leaving {
+		d := &m.Leaving[i]
+		d.Path = s.path(m.ID, d.ID)
+		if _, err := s.listen(m.ID, *d); err != nil {
+			return fmt.Errorf("socket of %s: %w", d.ID, err)
 		}
 	}
 	return nil

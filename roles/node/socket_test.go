@@ -16,7 +16,7 @@ import (
 type farVolumes struct {
 	down   error
 	made   int64
-	served chan struct{}
+	served chan hyper.Disk
 }
 
 func (v *farVolumes) Make(_ context.Context, d hyper.Disk) error {
@@ -26,8 +26,8 @@ func (v *farVolumes) Make(_ context.Context, d hyper.Disk) error {
 	return v.down
 }
 
-func (v *farVolumes) Serve(context.Context, net.Conn, hyper.Disk) error {
-	v.served <- struct{}{}
+func (v *farVolumes) Serve(_ context.Context, _ net.Conn, d hyper.Disk) error {
+	v.served <- d
 	return nil
 }
 
@@ -48,6 +48,30 @@ func TestDiskIsMadeLater(t *testing.T) {
 		if err := s.open(t.Context(), m); err != nil || v.made != size {
 			t.Errorf("then it has %d bytes, %v; want %d", v.made, err, size)
 		}
+	}
+}
+
+// An eucad that starts serves a disk that is being detached, and answers for one that was taken away.
+func TestDisksThatLeave(t *testing.T) {
+	t.Parallel()
+	v := &farVolumes{served: make(chan hyper.Disk)}
+	var s sockets
+	s.init(Options{Sockets: t.TempDir(), Volumes: v}, slog.New(slog.DiscardHandler), clock.System)
+	defer s.close()
+	m := &hyper.Machine{ID: "i-1", Disks: []hyper.Disk{{ID: "vol-1", Epoch: 1}},
+		Leaving: []hyper.Disk{{ID: "vol-2", Epoch: 2}}}
+	if err := s.leave(m, []string{"vol-1", "vol-2", "vol-3"}); err != nil || len(m.Leaving) != 2 {
+		t.Fatalf("%v leave, %v", m.Leaving, err)
+	}
+	for i, want := range []uint64{2, 0} {
+		c, err := net.Dial("unix", m.Leaving[i].Path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d := <-v.served; d.Epoch != want {
+			t.Errorf("%s is served with epoch %d, want %d", d.ID, d.Epoch, want)
+		}
+		c.Close()
 	}
 }
 
@@ -72,7 +96,7 @@ func TestAcceptAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := &farVolumes{served: make(chan struct{}, 1)}
+	v := &farVolumes{served: make(chan hyper.Disk, 1)}
 	var s sockets
 	s.init(Options{Volumes: v}, slog.New(slog.DiscardHandler), clock.System)
 	k := &socket{live: &tired{Listener: l}}

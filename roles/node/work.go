@@ -186,7 +186,7 @@ func (a *Agent) apply(ctx context.Context, want plan.Machine, known hyper.Status
 	if !a.mayStart(want, known) {
 		return known, nil
 	}
-	if err := a.resolve(ctx, &want.Machine); err != nil {
+	if err := a.resolve(ctx, &want.Machine, known.Volumes); err != nil {
 		return known, err
 	}
 	w.lap("image")
@@ -245,6 +245,10 @@ func (a *Agent) start(ctx context.Context, want plan.Machine, known hyper.Status
 			}
 		}
 	}
+	if known.State == hyper.Running && len(want.Disks) > 1 {
+		// One may have been attached since, which an older plan would take away after a crash.
+		_ = a.keepNow() // keepPlan tells what is wrong
+	}
 	if !a.mayStart(want, known) { // image and ports took their time
 		return known, nil
 	}
@@ -271,8 +275,8 @@ func (a *Agent) plug(ctx context.Context, ports []fabric.Port) error {
 	return errors.Join(errs...)
 }
 
-// resolve turns content hashes into paths on this host.
-func (a *Agent) resolve(ctx context.Context, m *hyper.Machine) error {
+// resolve turns content hashes into paths on this host. The machine may have the volumes had.
+func (a *Agent) resolve(ctx context.Context, m *hyper.Machine, had []string) error {
 	m.Disks = slices.Clone(m.Disks)
 	paths := []*string{&m.Kernel, &m.Initrd}
 	for i := range m.Disks {
@@ -291,19 +295,14 @@ func (a *Agent) resolve(ctx context.Context, m *hyper.Machine) error {
 		}
 		*p = path
 	}
-	return a.sockets.open(ctx, m)
+	return errors.Join(a.sockets.leave(m, had), a.sockets.open(ctx, m))
 }
 
 // end removes the guest, its disks but those to keep, and its ports.
 func (a *Agent) end(ctx context.Context, want plan.Machine, known hyper.Status) (hyper.Status, error) {
 	a.postConsole(ctx, want.ID, true) // it goes with the machine
 	if len(want.Keep) > 0 && known.State == hyper.Running {
-		cut := want.Machine
-		cut.Power = hyper.Cut
-		cut.Disks = nil
-		cut.Kernel = ""
-		cut.Initrd = ""
-		if err := a.opt.Driver.Apply(ctx, cut); err != nil {
+		if err := a.opt.Driver.Apply(ctx, unplugged(want.Machine)); err != nil {
 			return known, err
 		}
 	}
@@ -316,6 +315,13 @@ func (a *Agent) end(ctx context.Context, want plan.Machine, known hyper.Status) 
 	a.sockets.keep(want.ID, nil)
 	gone := hyper.Status{ID: want.ID, State: hyper.Absent, Boot: known.Boot}
 	return gone, a.net.unplug(ctx, want.VpcID, want.Ports)
+}
+
+// unplugged returns a machine that is to stop at once. It names no paths: they need images, and
+// those a front end.
+func unplugged(m hyper.Machine) hyper.Machine {
+	m.Power, m.Disks, m.Leaving, m.Kernel, m.Initrd = hyper.Cut, nil, nil, "", ""
+	return m
 }
 
 // keep moves the disks that outlive the machine out of its way.

@@ -49,6 +49,7 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 	for n, mapping := range i.Volumes {
 		if v, ok := find(r.Volumes, func(v cloud.Volume) bool { return v.ID == mapping.VolumeID }); ok {
 			if v.Attachment == cloud.Detaching {
+				m.Leaving = append(m.Leaving, disk(mapping.At(n), v))
 				continue
 			}
 			m.Disks = append(m.Disks, disk(mapping.At(n), v))

@@ -124,5 +124,8 @@ func (f For) Pass(ctx context.Context, d hyper.Disk, ticket string) error {
 
 // Serve serves a volume to the host.
 func (f For) Serve(ctx context.Context, c net.Conn, d hyper.Disk) error {
+	if d.Epoch == 0 {
+		return block.ServeGone(ctx, c, d.ID)
+	}
 	return f.Server.Serve(ctx, c, f.Host, d)
 }
