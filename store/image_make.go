@@ -100,6 +100,8 @@ func (tx Tx) StepImage(ctx context.Context, id string) (start *cloud.Instance, e
 		if i.State == cloud.Stopped {
 			start = &i
 		}
+	case !whole:
+		return nil, nil // and no write, which would have this called again at once
 	}
 	if whole {
 		m.State = cloud.ImageAvailable

@@ -32,4 +32,13 @@ func TestImageWaitsForSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	changed := db.Changed()
+	if err := db.Write(ctx, func(tx Tx) error { _, err := tx.StepImage(ctx, "ami-1"); return err }); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-changed:
+		t.Error("an image that waits for its own snapshot wakes whoever steps it")
+	default:
+	}
 }
