@@ -15,7 +15,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"time"
@@ -50,10 +49,6 @@ const (
 	hostDiskPercent  = 5
 	hostMemoryFactor = 20
 )
-
-// memorySoftLimit is where the garbage collector starts to work harder: an
-// idle eucad should leave the host's memory to guests.
-const memorySoftLimit = 24 << 20
 
 // A host is this machine as a node: its hypervisor and its network.
 type host struct {
@@ -114,7 +109,6 @@ type driver interface {
 // in its store. What it is given of the host goes by h, which is filled in before
 // f.Run lets the first request in.
 func Run(ctx context.Context, c config.Config) (err error) {
-	debug.SetMemoryLimit(memorySoftLimit)
 	zone := c.Region + "a"
 	images, err := disk.OpenStore(disk.StoreOptions{Dir: filepath.Join(c.Dir, "images")})
 	if err != nil {
