@@ -54,13 +54,20 @@ func beside(a netip.Addr) netip.Addr {
 	return netip.AddrFrom16(b)
 }
 
+// addIPv6 is the command that gives a device an address. The kernel sends from that at once, and
+// takes packets for it a little later, when it has the route: a first answer would be lost.
+func addIPv6(addr, device string) string {
+	return fmt.Sprintf("ip -6 addr replace %s/128 dev %s nodad && "+
+		"until ip -6 route show table local %[1]s | grep -q .; do sleep 0.01; done", addr, device)
+}
+
 // dualStack has the guest's kernel do IPv6, and waits until it knows its router. Its
 // address is what DHCPv6 would tell (see package dhcp).
 func (g *guest) dualStack() *guest { return g.ownIPv6(beside(g.port.Addr).String()) }
 
 func (g *guest) ownIPv6(addr string) *guest {
 	g.t.Helper()
-	g.sh("sysctl -qw net.ipv6.conf.all.disable_ipv6=0 && ip -6 addr add %s/128 dev eth0 nodad", addr)
+	g.sh("sysctl -qw net.ipv6.conf.all.disable_ipv6=0 && %s", addIPv6(addr, "eth0"))
 	deadline := time.Now().Add(10 * time.Second)
 	for !strings.Contains(g.sh("ip -6 route show default"), "proto ra") {
 		if time.Now().After(deadline) {
@@ -119,7 +126,7 @@ func TestIPv6(t *testing.T) {
 	if got, err := ga.get("GET", "http://[fd00:ec2::254]/"); err != nil || got != "2001:2:0:1::a" {
 		t.Errorf("metadata by IPv6: %q, %v", got, err)
 	}
-	run(t, "ip -6 addr replace 2001:db8::1/128 dev lo nodad")
+	run(t, addIPv6("2001:db8::1", "lo"))
 	if got, err := askFrom("[2001:2:0:1::a]:80"); err != nil {
 		t.Errorf("the host does not reach a guest: %q, %v", got, err)
 	}
