@@ -162,7 +162,10 @@ func (k *socket) update(d hyper.Disk) {
 	k.disk = d
 }
 
-const refusedWait = time.Second // before QEMU, which comes again at once, may
+const (
+	refusedWait = time.Second // before QEMU, which comes again at once, may
+	answerRoom  = 2 << 20     // bytes that QEMU has yet to read: the answer to its largest request
+)
 
 // accept serves the hypervisor whenever it comes.
 func (k *socket) accept(s *sockets) {
@@ -175,6 +178,9 @@ func (k *socket) accept(s *sockets) {
 			s.log.Error("a guest does not reach its volume, and waits", "instance", k.machine, "err", err)
 			clock.Sleep(context.Background(), s.clock, refusedWait)
 			continue
+		}
+		if u, ok := c.(*net.UnixConn); ok {
+			_ = u.SetWriteBuffer(answerRoom) // without it large reads are slower, and no more
 		}
 		k.mu.Lock()
 		ctx, d := k.ctx, k.disk
