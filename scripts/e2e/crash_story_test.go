@@ -36,6 +36,8 @@ func newStory(c *crasher) *story {
 	c.credentials()
 	blank := filepath.Join(c.Dir, "blank.qcow2") // its guests wait for a disk to boot from, at no cost
 	c.ok("qemu-img", "create", "-q", "-f", "qcow2", blank, "1M")
+	c.bucket("disks")
+	c.upload("disks", "blank", blank)
 	return &story{crasher: c, file: blank, image: c.ok(c.eucad, "image", "import", "--name", "blank", blank)}
 }
 
@@ -223,6 +225,12 @@ func (s *story) begin() []operation {
 			"Action=DeleteSnapshot&SnapshotId=")},
 		{name: "make an image", done: s.says(made, "<imageState>available<"), do: s.asks(
 			ofInstance("Action=CreateImage&Name=made&InstanceId=%s"))},
+		{name: "export", done: s.transferred("Action=DescribeExportImageTasks", token),
+			do: s.asks(form("Action=ExportImage&ImageId=%s&DiskImageFormat=VMDK&S3ExportLocation.S3Bucket=disks"+
+				"&ClientToken=%s&Description=%[2]s", s.image, token))},
+		{name: "import a snapshot", done: s.transferred("Action=DescribeImportSnapshotTasks", token),
+			do: s.asks(form("Action=ImportSnapshot&DiskContainer.UserBucket.S3Bucket=disks"+
+				"&DiskContainer.UserBucket.S3Key=blank&Encrypted=true&ClientToken=%s&Description=%[1]s", token))},
 		{name: "delete the image", done: s.says(made, "<imagesSet/>"), do: s.ends(made, "imageId",
 			"Action=DeregisterImage&DeleteAssociatedSnapshots=true&ImageId=")},
 		{name: "start", done: s.is("running"), do: s.asks(ofInstance("Action=StartInstances&InstanceId.1=%s"))},
@@ -267,6 +275,18 @@ func (s *story) says(form, text string) func() error {
 		body, err := s.call(form)
 		if err == nil && !strings.Contains(body, text) {
 			err = fmt.Errorf("no %s in %s", text, body)
+		}
+		return err
+	}
+}
+
+// transferred returns what waits until all transfers of a kind are complete, and the described one among them.
+func (s *story) transferred(form, description string) func() error {
+	return func() error {
+		body, err := s.call(form)
+		if err == nil && (!strings.Contains(body, ">"+description+"<") ||
+			strings.Count(body, "<status>") != strings.Count(body, "<status>completed<")) {
+			err = fmt.Errorf("%s is not complete: %s", description, body)
 		}
 		return err
 	}

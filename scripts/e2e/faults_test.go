@@ -115,9 +115,11 @@ func TestAccounts(t *testing.T) {
 	h.clean()
 }
 
-// A full disk: what can't be kept is refused, and all goes on once there is room. Volumes
-// are on a disk of their own, which is the first to be full.
+// A full disk: what can't be kept is refused, and all goes on once there is room. Volumes and
+// objects are on disks of their own, which are the first to be full. What else may befall a volume
+// is tried with the same guest.
 func TestDiskFull(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	image := h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "tiny", h.tiny)
 	h.stop(15)
@@ -125,7 +127,8 @@ func TestDiskFull(t *testing.T) {
 	h.ok(
 		"sh", "-ec", fmt.Sprintf(
 			"cp -a %[1]s %[1]s.keep; mount -t tmpfs -o size=2500m,mode=711 full %[1]s; cp -a %[1]s.keep/. %[1]s/; "+
-				"mkdir -p %[1]s/volumes; mount -t tmpfs -o size=600m,mode=700 volumes %[1]s/volumes", h.dir,
+				"mkdir -p %[1]s/volumes; mount -t tmpfs -o size=600m,mode=700 volumes %[1]s/volumes; "+
+				"mount -t tmpfs -o size=600m,mode=700 objects %[1]s/objects", h.dir,
 		),
 	)
 	h.start()
@@ -138,6 +141,12 @@ func TestDiskFull(t *testing.T) {
 	vol := h.volume(one, "--size", "1")
 	attachAgain(g, vol)
 	fillVolumes(h, g, vol)
+	g.install("pattern")
+	vol = h.volume(one, "--size", "1")
+	g.attach(vol, "/dev/sdg")
+	w := g.write("write", vol)
+	damageBlocks(h, g, fillObjects(h, w))
+	takeAway(w)
 
 	h.try("dd", "if=/dev/zero", "of="+h.dir+"/filler", "bs=1M") // until nothing more fits
 	refused := func(args ...string) {

@@ -3,7 +3,6 @@ package e2e
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 )
@@ -97,13 +96,9 @@ func TestSecondHost(t *testing.T) {
 	}
 	h.ec2("authorize-security-group-ingress", "--group-id", group, "--protocol", "icmp", "--port", "-1", "--cidr",
 		"0.0.0.0/0")
-	if got := h.ok("eucad", "node", "drain", "second"); !strings.Contains(got, b.id) {
-		t.Errorf("drain:\n%s", got)
-	}
-	if os.Getenv("EUCAD_SLOW") != "" { // one in ten guests is not reached after that, yet
-		movesTwice(h, b)
-	}
-	h.terminate(a.id, b.id)
+	h.terminate(a.id)
+	movesAbout(h, b)
+	h.terminate(b.id)
 	l.clean("first", "second")
 
 	h.ok("eucad", "node", "remove", "second")
@@ -118,16 +113,22 @@ func TestSecondHost(t *testing.T) {
 	})
 }
 
-// movesTwice has a guest go on on the first host while it runs, and on the second one again.
-func movesTwice(h *machine, b guest) {
+// movesAbout has a guest go on on the first host while it runs, and on each of both again.
+func movesAbout(h *machine, g guest) {
 	h.t.Helper()
+	g.up()
+	g.install("pattern")
+	vol := h.volume(g.id, "--size", "1")
+	g.attach(vol, "/dev/sdf")
+	b := g.write("busy", vol)
 	goesOn(h, b, "second", "first")
 	if text := h.ec2("get-console-output", "--instance-id", b.id, "--query", "Output"); !strings.Contains(text,
 		"ready instance="+b.id) {
 		h.t.Errorf("what the guest has said did not go with it: %s", text)
 	}
-	h.ok("eucad", "node", "uncordon", "second")
 	goesOn(h, b, "first", "second")
+	goesOn(h, b, "second", "first")
+	b.end()
 	if got := b.sh("imds meta-data/instance-id"); got != b.id {
 		h.t.Errorf("metadata after the guest has moved: %s", got)
 	}

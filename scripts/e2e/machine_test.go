@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -81,6 +82,28 @@ func (m *machine) ec2Fails(code string, args ...string) {
 	}
 }
 
+// says waits until AWS's command line answers so; "aws ec2 wait" looks only every 15 s.
+func (m *machine) says(want string, args ...string) {
+	m.t.Helper()
+	m.eventually(strings.Join(args, " ")+" says "+want, func() error {
+		if got := m.ec2(args...); got != want {
+			return errors.New(got)
+		}
+		return nil
+	})
+}
+
+// tells waits until a command of eucad's has the words in what it prints.
+func (m *machine) tells(words string, args ...string) {
+	m.t.Helper()
+	m.eventually("eucad "+args[0]+" says "+words, func() error {
+		if got, _ := m.try(m.eucad, args...); !strings.Contains(got, words) {
+			return errors.New(got)
+		}
+		return nil
+	})
+}
+
 // terminate ends instances, and waits for their end.
 func (m *machine) terminate(ids ...string) {
 	m.t.Helper()
@@ -128,6 +151,7 @@ func (m *machine) letPing(group string) {
 // A guest is an instance that one can log in to.
 type guest struct {
 	from    *machine // from which one logs in
+	cloud   *machine // that has its API
 	id, key string
 	public  string
 	private string
@@ -138,7 +162,7 @@ func (m *machine) guest(id, key string) guest {
 	m.t.Helper()
 	f := strings.Fields(m.ec2("describe-instances", "--instance-ids", id, "--query",
 		"Reservations[0].Instances[0].[PublicIpAddress,PrivateIpAddress]"))
-	return guest{m, id, key, f[0], f[1]}
+	return guest{m, m, id, key, f[0], f[1]}
 }
 
 func (g guest) ssh(addr, command string, more ...string) (string, error) {

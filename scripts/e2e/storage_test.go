@@ -52,6 +52,10 @@ id=`+id+` ip=`+g.public+`
 	two.up()
 	shared := shareVolume(t, g, two)
 	h.ok("eucad", "node", "uncordon", "second")
+	g.install("pattern")
+	vol := h.volume(id, "--size", "1")
+	g.attach(vol, "/dev/sdj")
+	flushed := g.write("write", vol).flushed()
 	l.do("crash", "second")
 	two.put(shared, 7, "written while the other host is lost")
 	h.eventually("the instance goes on elsewhere", func() error {
@@ -65,6 +69,7 @@ id=`+id+` ip=`+g.public+`
 	if got := g.sh("cat /root/flushed"); got != "three" {
 		t.Errorf("what was flushed is %q", got)
 	}
+	g.has(vol, flushed)
 	if got := g.get(shared, 7); got != "written while the other host is lost" {
 		t.Errorf("the volume that both have reads %q", got)
 	}

@@ -3,10 +3,8 @@ package e2e
 import (
 	"crypto/md5"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,20 +19,30 @@ func (m *machine) volume(id string, args ...string) string {
 	zone := m.ec2("describe-instances", "--instance-ids", id, "--query",
 		"Reservations[0].Instances[0].Placement.AvailabilityZone")
 	vol := m.ec2(append([]string{"create-volume", "--availability-zone", zone, "--query", "VolumeId"}, args...)...)
-	m.ec2("wait", "volume-available", "--volume-ids", vol)
+	m.available(vol)
 	return vol
+}
+
+func (m *machine) available(vol string) {
+	m.t.Helper()
+	m.says("available", "describe-volumes", "--volume-ids", vol, "--query", "Volumes[0].State")
+}
+
+func (m *machine) completed(snapshot string) {
+	m.t.Helper()
+	m.says("completed", "describe-snapshots", "--snapshot-ids", snapshot, "--query", "Snapshots[0].State")
 }
 
 // attach gives a guest a volume, and waits until it has found it.
 func (g guest) attach(vol, device string) {
 	g.from.t.Helper()
-	g.from.ec2("attach-volume", "--volume-id", vol, "--instance-id", g.id, "--device", device)
+	g.cloud.ec2("attach-volume", "--volume-id", vol, "--instance-id", g.id, "--device", device)
 	g.sh("until [ -e " + diskOf(vol) + " ]; do sleep 0.1; done")
 }
 
 func (g guest) detach(vol string) {
 	g.from.t.Helper()
-	g.from.ec2("detach-volume", "--volume-id", vol, "--instance-id", g.id)
+	g.cloud.ec2("detach-volume", "--volume-id", vol, "--instance-id", g.id)
 }
 
 // put writes a line into a sector of a disk, and get reads it: both past the guest's cache.
@@ -51,16 +59,13 @@ func (g guest) get(vol string, sector int) string {
 		diskOf(vol), sector)), "\x00"))
 }
 
-// attachAgain gives a guest a volume and takes it away, again and again: each time it finds what it
-// has written the last time. With EUCAD_SLOW it does so 100 times, else 5.
+// attachAgain gives a guest a volume and takes it away, 100 times: each time it finds what it
+// has written the last time.
 func attachAgain(g guest, vol string) {
 	g.from.t.Helper()
-	rounds, was := 5, ""
-	if os.Getenv("EUCAD_SLOW") != "" {
-		rounds = 100
-	}
-	for n := range rounds {
-		g.from.ec2("attach-volume", "--volume-id", vol, "--instance-id", g.id, "--device", "/dev/sdf")
+	was := ""
+	for n := range 100 {
+		g.cloud.ec2("attach-volume", "--volume-id", vol, "--instance-id", g.id, "--device", "/dev/sdf")
 		line := fmt.Sprint("round ", n)
 		got := g.sh(fmt.Sprintf("until [ -e %[1]s ]; do sleep 0.1; done; dd if=%[1]s bs=512 count=1 iflag=direct "+
 			"status=none; printf '%%-511s\\n' '%[2]s' | dd of=%[1]s bs=512 conv=notrunc oflag=direct status=none", diskOf(vol),
@@ -70,7 +75,7 @@ func attachAgain(g guest, vol string) {
 		}
 		was = line
 		g.detach(vol)
-		g.from.ec2("wait", "volume-available", "--volume-ids", vol)
+		g.cloud.available(vol)
 	}
 }
 
@@ -81,14 +86,8 @@ func fillVolumes(h *host, g guest, vol string) {
 	const mib = 48
 	status := func(want string) {
 		h.t.Helper()
-		h.eventually("the volume's status is "+want, func() error {
-			got := h.ec2("describe-volume-status", "--volume-ids", vol, "--query",
-				"VolumeStatuses[0].[VolumeStatus.Status,Events[0].EventType]")
-			if got != want {
-				return errors.New(got)
-			}
-			return nil
-		})
+		h.says(want, "describe-volume-status", "--volume-ids", vol, "--query",
+			"VolumeStatuses[0].[VolumeStatus.Status,Events[0].EventType]")
 	}
 	filler := filepath.Join(h.dir, "volumes/filler")
 	h.ok("sh", "-c", "dd if=/dev/zero of="+filler+" bs=1M 2>/dev/null; truncate -s -16M "+filler)
@@ -117,11 +116,74 @@ func fillVolumes(h *host, g guest, vol string) {
 	}
 }
 
+// fillObjects has the disk of a host's objects run full: an upload is refused, and a snapshot waits
+// for room, with its instant, while its guest goes on. It returns the snapshot.
+func fillObjects(h *host, w writer) shot {
+	h.t.Helper()
+	filler := filepath.Join(h.dir, "objects/filler")
+	h.ok("sh", "-c", "dd if=/dev/zero of="+filler+" bs=1M 2>/dev/null; truncate -s -4M "+filler)
+	s := w.snapshot()
+	h.tells("snapshot "+s.id, "doctor", "--dir", h.dir)
+	h.tells("%  snapshot of "+w.vol, "tasks", "--dir", h.dir)
+	h.bucket("mine")
+	upload := []string{"s3api", "put-object", "--bucket", "mine", "--key", "k", "--body", w.key}
+	if out, err := h.aws(upload...); err == nil || !strings.Contains(out, "disk for objects is full") {
+		h.t.Errorf("an upload to a full disk: %v %s", err, out)
+	}
+	w.flushed()
+	h.ok("rm", filler)
+	h.upload("mine", "k", w.key)
+	h.completed(s.id)
+	return s
+}
+
+func (m *machine) bucket(name string) {
+	m.t.Helper()
+	if out, err := m.aws("s3api", "create-bucket", "--bucket", name); err != nil {
+		m.t.Fatalf("%v %s", err, out)
+	}
+}
+
+func (m *machine) upload(bucket, key, file string) {
+	m.t.Helper()
+	if out, err := m.aws("s3api", "put-object", "--bucket", bucket, "--key", key, "--body", file); err != nil {
+		m.t.Fatalf("%v %s", err, out)
+	}
+}
+
+// damageBlocks damages all blocks of a snapshot of which no volume was made yet. That is named, and
+// nothing of it gets into a volume, which is whole once the files are restored.
+func damageBlocks(h *host, g guest, s shot) {
+	h.t.Helper()
+	blobs, copies := filepath.Join(h.dir, "objects/blobs"), filepath.Join(h.Dir, "blobs")
+	h.ok("cp", "-a", blobs, copies)
+	h.ok("sh", "-ec", "for f in "+blobs+"/*/*; do head -c 524288 /dev/urandom >$f; done")
+	vol := h.volume(g.id, "--snapshot-id", s.id)
+	h.tells("damaged", "doctor", "--dir", h.dir)
+	h.ok("cp", "-a", copies+"/.", blobs)
+	g.finds(vol, s)
+}
+
+// takeAway takes a volume from a guest that writes to it: that can't be by deleting it, and by force
+// loses nothing that was flushed. Then the volume is deleted right after a snapshot was asked for.
+func takeAway(w writer) {
+	c := w.cloud
+	c.t.Helper()
+	c.ec2Fails("VolumeInUse", "delete-volume", "--volume-id", w.vol)
+	s := shot{least: w.flushed()}
+	c.ec2("detach-volume", "--volume-id", w.vol, "--force")
+	c.available(w.vol)
+	s.most = 1 + w.number("while pidof pattern >/dev/null; do sleep 0.1; done; grep -x '[0-9]*' /dev/written | tail -1")
+	s.id = c.ec2("create-snapshot", "--volume-id", w.vol, "--query", "SnapshotId")
+	c.ec2("delete-volume", "--volume-id", w.vol)
+	w.restores(s)
+}
+
 // shareVolume has guests of two hosts have one volume: each reads at once what the other one has
 // written. It returns the volume, which they keep.
 func shareVolume(t *testing.T, one, two guest) string {
 	t.Helper()
-	vol := one.from.volume(one.id, "--size", "4", "--volume-type", "io2", "--iops", "1000", "--multi-attach-enabled")
+	vol := one.cloud.volume(one.id, "--size", "4", "--volume-type", "io2", "--iops", "1000", "--multi-attach-enabled")
 	one.attach(vol, "/dev/sdh")
 	two.attach(vol, "/dev/sdi")
 	for n := range 4 {

@@ -71,35 +71,6 @@ func TestZones(t *testing.T) {
 		return nil
 	})
 
-	// What a volume has in one zone is in the other by a snapshot.
-	disk := func(g guest, args ...string) (id, path string) {
-		zone := front.ec2("describe-instances", "--instance-ids", g.id, "--query",
-			"Reservations[0].Instances[0].Placement.AvailabilityZone")
-		id = front.ec2(append([]string{"create-volume", "--availability-zone", zone, "--query", "VolumeId"}, args...)...)
-		front.ec2("wait", "volume-available", "--volume-ids", id)
-		front.ec2("attach-volume", "--volume-id", id, "--instance-id", g.id, "--device", "/dev/sdf")
-		path = "/dev/disk/by-id/virtio-" + strings.Replace(id, "-", "", 1)
-		g.sh("until [ -e " + path + " ]; do sleep 0.1; done")
-		return id, path
-	}
-	const sum = "dd bs=1M count=20 2>/dev/null if=%s | sha256sum"
-	one, path := disk(guests[0], "--size", "1", "--encrypted")
-	written := guests[0].sh("dd if=/dev/urandom bs=1M count=20 2>/dev/null of=" + path + " && sync && " +
-		fmt.Sprintf(sum, path))
-	snap := front.ec2("create-snapshot", "--volume-id", one, "--query", "SnapshotId")
-	guests[0].sh("dd if=/dev/zero bs=1M count=20 2>/dev/null of=" + path)
-	front.eventually("the snapshot is complete", func() error {
-		if state := front.ec2("describe-snapshots", "--snapshot-ids", snap, "--query", "Snapshots[0].State"); state !=
-			"completed" {
-			return errors.New(state)
-		}
-		return nil
-	})
-	two, path := disk(guests[1], "--snapshot-id", snap)
-	if got := guests[1].sh(fmt.Sprintf(sum, path)); got != written {
-		t.Errorf("the other zone has %s of a snapshot of %s", got, written)
-	}
-
 	// Head and front end go: guests and traffic go on, and they are found again.
 	l.do("kill", "h2")
 	l.do("kill", "front")
@@ -122,10 +93,9 @@ func TestZones(t *testing.T) {
 		t.Errorf("the guest of a host that crashed never went down: boot %s", boot)
 	}
 
+	front.terminate(ids[2])
+	longOperations(l, guests[1], guests[0], group)
 	front.terminate(ids...)
-	for _, id := range []string{one, two} {
-		front.ec2("delete-volume", "--volume-id", id)
-	}
 	l.clean("h1", "n1a", "n1b", "h2", "n2a", "n2b")
 }
 
