@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -100,8 +101,8 @@ func BenchmarkDisk(b *testing.B) {
 }
 
 // BenchmarkSnapshot makes snapshots of a volume of 10 GiB that has changed in 100 MiB since
-// the last, and volumes of them. pause-ms is the longest that a write took meanwhile, and
-// x-small how long it takes until a volume is read beside one of 64 MiB.
+// the last, and volumes of them. pause-ms is the longest that a write took at their instants,
+// copy-pause-ms while they were copied, and x-small how long it takes until a volume is read beside one of 64 MiB.
 func BenchmarkSnapshot(b *testing.B) {
 	s := newSite(b, b.TempDir(), Options{})
 	defer s.close()
@@ -122,12 +123,14 @@ func BenchmarkSnapshot(b *testing.B) {
 		}
 		return err
 	}
-	snapshot := func(id string) (frozen, whole, pause time.Duration) {
+	snapshot := func(id string) (frozen, whole time.Duration, pause [2]time.Duration) {
+		var phase atomic.Int32 // 1: it is being copied
 		begin := time.Now()
 		over := make(chan error)
 		go func() {
 			err := s.Freeze(ctx, map[string]string{"vol-1": id})
 			frozen = time.Since(begin)
+			phase.Store(1)
 			over <- errors.Join(err, copied("vol-1", id))
 		}()
 		for n := int64(0); ; n++ {
@@ -137,9 +140,9 @@ func BenchmarkSnapshot(b *testing.B) {
 				return frozen, time.Since(begin), pause
 			default:
 			}
-			at := time.Now()
+			at, in := time.Now(), phase.Load()
 			must(b, c.write(fill(1, write), 5<<30+n%1000*sector))
-			pause = max(pause, time.Since(at))
+			pause[in] = max(pause[in], time.Since(at))
 			time.Sleep(100 * time.Microsecond)
 		}
 	}
@@ -160,7 +163,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	}
 	fillAll(0, 1<<30)
 	_, first, _ := snapshot("snap-0")
-	var instants, wholes, pauses, volumes, small []float64
+	var instants, wholes, pauses, later, volumes, small []float64
 	for n := 1; b.Loop(); n++ {
 		fillAll(int64(n%10)*100<<20, int64(n%10+1)*100<<20)
 		id := fmt.Sprint("snap-", n)
@@ -169,7 +172,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		must(b, copied("vol-2", "small-"+id))
 		volumes, small = append(volumes, firstRead(id, 10<<30)), append(small, firstRead("small-"+id, 64<<20))
 		instants, wholes = append(instants, frozen.Seconds()*1000), append(wholes, whole.Seconds()*1000)
-		pauses = append(pauses, pause.Seconds()*1000)
+		pauses, later = append(pauses, pause[0].Seconds()*1000), append(later, pause[1].Seconds()*1000)
 	}
 	median := func(v []float64) float64 { slices.Sort(v); return v[len(v)/2] }
 	b.ReportMetric(0, "ns/op")
@@ -177,6 +180,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	b.ReportMetric(median(wholes), "complete-ms")
 	b.ReportMetric(first.Seconds()*1000, "first-of-1GiB-ms")
 	b.ReportMetric(slices.Max(pauses), "pause-ms")
+	b.ReportMetric(slices.Max(later), "copy-pause-ms")
 	b.ReportMetric(median(volumes), "volume-read-ms")
 	b.ReportMetric(median(volumes)/median(small), "x-small")
 }
