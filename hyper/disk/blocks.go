@@ -15,9 +15,9 @@ const (
 )
 
 // An Image reads the content of a disk that a Store has made: a qcow2 without
-// compression, and without other files.
+// compression, and without other files. What is damaged of it is an error.
 type Image struct {
-	f       *os.File
+	f       checked
 	size    int64
 	cluster int64
 	tables  []int64 // where each table of clusters is; 0 for one of zeros
@@ -25,16 +25,20 @@ type Image struct {
 
 // OpenImage opens the image at path, for the caller to close.
 func OpenImage(path string) (_ *Image, err error) {
-	f, err := os.Open(path)
+	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			f.Close()
+			file.Close()
 			err = fmt.Errorf("%s: %w", path, err)
 		}
 	}()
+	f, err := check(file)
+	if err != nil {
+		return nil, err
+	}
 	head := make([]byte, 512)
 	if _, err := f.ReadAt(head, 0); err != nil {
 		return nil, err
@@ -68,7 +72,7 @@ func (m *Image) perTable() int64 { return m.cluster / 8 * m.cluster }
 func (m *Image) Size() int64 { return m.size }
 
 // Close closes the file.
-func (m *Image) Close() error { return m.f.Close() }
+func (m *Image) Close() error { return m.f.file.Close() }
 
 // Has reports for each block of so many bytes, a multiple of a cluster's, whether it may
 // have anything but zeros: a bit each, the lowest of each byte first.

@@ -2,6 +2,9 @@ package disk
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,7 +29,14 @@ func TestImage(t *testing.T) {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
-	m, err := OpenImage(path)
+	if _, err := OpenImage(path); !errors.Is(err, errDamaged) {
+		t.Errorf("a file without sums, whose hash is not its name: %v", err)
+	}
+	kept := filepath.Join(dir, fmt.Sprintf("%x.qcow2", sha256.Sum256(read(t, path))))
+	if err := os.Rename(path, kept); err != nil {
+		t.Fatal(err)
+	}
+	m, err := OpenImage(kept)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,5 +60,49 @@ func TestImage(t *testing.T) {
 		if is := has[n/8]&(1<<(n%8)) != 0; is != !bytes.Equal(b, make([]byte, block)) {
 			t.Errorf("it has block %d: %v", n, is)
 		}
+	}
+}
+
+// Wherever a bit of an imported image turns, what is read of it is right, or an error.
+func TestDamagedImage(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("qemu-img"); err != nil {
+		t.Skip("no qemu-img: install qemu-utils to run this")
+	}
+	want := bytes.Repeat([]byte{0x55, 0xaa}, 512<<10)
+	s := openStore(t, StoreOptions{})
+	c, err := importBytes(t, s, want, "machine")
+	if err != nil {
+		t.Fatal(err)
+	}
+	path, _ := s.Path(c.Hash)
+	sound := read(t, path)
+	try := func(file []byte) error {
+		if err := os.WriteFile(path, file, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		m, err := OpenImage(path)
+		if err != nil {
+			return err
+		}
+		defer m.Close()
+		got := make([]byte, len(want))
+		if _, err = m.ReadAt(got, 0); err == nil && !bytes.Equal(got, want) {
+			t.Error("what is damaged is served")
+		}
+		return err
+	}
+	if err := try(sound); err != nil {
+		t.Fatal(err)
+	}
+	for at := 5; at < len(sound); at += madeCluster { // in a table that is a part of where the first cluster is
+		damaged := bytes.Clone(sound)
+		damaged[at] ^= 4
+		if err := try(damaged); err != nil && !errors.Is(err, errDamaged) {
+			t.Errorf("byte %d: %v", at, err)
+		}
+	}
+	if err := try(sound[:len(sound)-1]); !errors.Is(err, errDamaged) {
+		t.Errorf("cut short: %v", err)
 	}
 }

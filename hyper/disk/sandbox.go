@@ -61,7 +61,7 @@ func chownAll(dir string, id int) error {
 // that a guest sees of it. It is no better than what a stranger brings: neither it,
 // nor a link in its place, leads to another file.
 func openMade(path string) (*os.File, int64, error) {
-	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	f, err := os.OpenFile(path, os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, 0, err
 	}

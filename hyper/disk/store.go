@@ -167,6 +167,9 @@ func (s *Store) importDisk(ctx context.Context, in *input, tmp string) (c Conten
 	if err := s.checkSize(c.SizeBytes); err != nil { // what QEMU found
 		return c, err
 	}
+	if err := addSums(ctx, out); err != nil {
+		return c, err
+	}
 	c.Hash, err = s.keep(ctx, out, ".qcow2", in.say)
 	return c, err
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -109,6 +110,7 @@ func (c *contents) image(hash string) (Image, error) {
 		return nil, cloud.Faultf("UnsupportedOperation", "A simulated cloud has no content of images.")
 	}
 	m, err := c.open(hash)
+	c.db.Troubles().Note(imageTrouble+hash, err, imageMend)
 	if err != nil {
 		return nil, err
 	}
@@ -121,6 +123,24 @@ func (c *contents) image(hash string) (Image, error) {
 	}
 	c.images[hash] = m
 	return m, nil
+}
+
+const (
+	imageTrouble = "the image with the content "
+	imageMend    = "put a copy of its file in its place, or import it again"
+)
+
+// failed makes known that an image can't be read, if err says so. The next one opens it anew, and
+// finds what an operator has put in its place.
+func (c *contents) failed(hash string, m Image, err error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err == nil || c.images[hash] != m { // it was closed meanwhile
+		return err
+	}
+	c.db.Troubles().Set(imageTrouble+hash, err, imageMend)
+	delete(c.images, hash)
+	return errors.Join(err, m.Close())
 }
 
 // Key returns the key of an encrypted volume, to the front end and to the head of its zone.
@@ -193,7 +213,7 @@ func (c *contents) Blocks(ctx context.Context, id string) (size int64, has []byt
 		return 0, nil, err
 	}
 	has, err = m.Has(block.BlockSize)
-	return (m.Size() + block.BlockSize - 1) / block.BlockSize * block.BlockSize, has, err
+	return (m.Size() + block.BlockSize - 1) / block.BlockSize * block.BlockSize, has, c.failed(id, m, err)
 }
 
 // Changed returns which blocks two snapshots may not have in common; see ebs.Contents.
@@ -227,5 +247,5 @@ func (c *contents) ReadBlock(ctx context.Context, id string, n int64) ([]byte, e
 	}
 	b := make([]byte, block.BlockSize)
 	_, err = m.ReadAt(b, n*block.BlockSize)
-	return b, err
+	return b, c.failed(id, m, err)
 }
