@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"eucad/store/cloud"
 	"eucad/store/crash"
 	"eucad/store/sqlite"
 )
@@ -88,7 +89,23 @@ func (db *DB) Renew(ctx context.Context, contents []string) (unknown []string, e
 			return err
 		}
 		next := max(was+1, uint64(tx.Now().Unix()))
+		if err := tx.outdateLeases(ctx, next); err != nil {
+			return err
+		}
 		return errors.Join(tx.PutSetting(ctx, epochSetting, strconv.FormatUint(next, 10)),
 			tx.c.exec(ctx, `DELETE FROM stray`))
 	})
+}
+
+// outdateLeases has the next lease on each volume come after an epoch. Its server may know later
+// ones than a copy of the store does, and would refuse to have it attached, moved or deleted.
+func (tx Tx) outdateLeases(ctx context.Context, epoch uint64) error {
+	all, err := Volumes.All(ctx, tx)
+	for _, v := range all {
+		if err == nil && v.Pool == cloud.PoolNetwork {
+			v.LastEpoch = max(v.LastEpoch, epoch)
+			err = Volumes.Put(ctx, tx, v)
+		}
+	}
+	return err
 }
