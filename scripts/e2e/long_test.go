@@ -35,8 +35,8 @@ func longOperations(l *lab, g, other guest, group string) {
 			"copy-"+victim, "--query", "ImageId")
 		image = front.ec2("create-image", "--instance-id", g.id, "--name", "without-"+victim, "--no-reboot",
 			"--block-device-mappings", "DeviceName=/dev/sdf,NoDevice=", "--query", "ImageId")
-		front.ok("sh", "-c", "eucad node drain --live "+node+" </dev/null >/dev/null 2>&1 &")
-		front.tells("cordoned", "node", "list")
+		front.ok("sh", "-c", "rm -f /run/drain; eucad node drain --live "+node+" </dev/null >/run/drain 2>&1 & "+
+			"until [ -s /run/drain ]; do sleep 0.05; done")
 		tasks := front.ok("eucad", "tasks")
 		l.do("kill", victim)
 		l.t.Logf("%s was killed during\n%s", victim, tasks)
