@@ -49,7 +49,7 @@ func (d *Driver) Apply(ctx context.Context, m hyper.Machine) error {
 // applyRunning makes a running machine do what m.Power says.
 func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvirt.Domain) error {
 	// First of all, for eucad may have made them anew: QEMU does next to nothing while it waits for a disk.
-	if err := d.lendSockets(ctx, m); err != nil {
+	if err := d.lendSockets(ctx, m); err != nil && m.Power != hyper.Cut {
 		return err
 	}
 	if half, err := d.halfStarted(ctx, m.ID, dom); err != nil || half {
