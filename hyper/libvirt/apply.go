@@ -237,6 +237,11 @@ func (d *Driver) start(ctx context.Context, m hyper.Machine) error {
 	crash.Before("start", m.ID)
 	err = d.create(ctx, x, m)
 	crash.After("start", m.ID)
+	if isCode(err, golibvirt.ErrOperationInvalid) { // libvirtd may have gone on with a start whose caller has gone
+		if dom, running, _ := d.find(ctx, m.ID, m.UUID); running {
+			return d.applyRunning(ctx, m, dom)
+		}
+	}
 	if err != nil {
 		return fmt.Errorf("start machine %s: %w", m.ID, errors.Join(err, d.explain(ctx, m, err)))
 	}

@@ -1,6 +1,7 @@
 package libvirt
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -92,4 +93,17 @@ func TestConformance(t *testing.T) {
 		Stop:     func(t *testing.T) { dm.Kill(t) },
 		Start:    func(t *testing.T) { dm.Start(t) },
 	})
+}
+
+// libvirtd goes on with a start whose caller has gone, and may be done just before the next one asks.
+func TestStartOvertaken(t *testing.T) {
+	dm := libvirttest.NewPrivate(t)
+	d, m := open(t, dm), machine(dm.Dir)
+	x := qemuDomain("qemu", m, d.machineDir(m.ID))
+	if err := errors.Join(d.prepare(t.Context(), m), d.create(t.Context(), x, m)); err != nil {
+		t.Fatal(err)
+	}
+	if err := d.start(t.Context(), m); err != nil || d.record(m.ID).state.State != hyper.Running {
+		t.Errorf("it is %s, %v", d.record(m.ID).state.State, err)
+	}
 }
