@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/roles/volume"
 	"eucad/store/clock"
+	"eucad/store/metric"
 )
 
 // Codes of refusals.
@@ -71,9 +72,11 @@ func (l *Leases) Grant(node string) error {
 	defer l.mu.Unlock()
 	now := l.nodes[node]
 	if now.fenced {
+		metric.Leases.WithLabelValues("refused").Inc()
 		return peer.Errorf(http.StatusConflict, isFenced,
 			"%s was lost and is fenced off: it has no lease until it has removed what was started elsewhere", node)
 	}
+	metric.Leases.WithLabelValues("granted").Inc()
 	now.granted = l.clock.Now()
 	l.nodes[node] = now
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"eucad/store/clock"
+	"eucad/store/metric"
 	"eucad/store/trouble"
 )
 
@@ -57,9 +58,14 @@ func (l *Loop) RunOn(ctx context.Context, changed func() <-chan struct{}) error 
 		case <-change:
 		}
 		change = changed() // before the pass, which then sees all that came earlier
+		begun := l.clock.Now()
 		err := l.do(ctx)
 		if ctx.Err() != nil {
 			return nil
+		}
+		metric.LoopTime.WithLabelValues(l.name).Observe(clock.Since(l.clock, begun).Seconds())
+		if err != nil {
+			metric.LoopErrors.WithLabelValues(l.name).Inc()
 		}
 		l.troubles.Note("the pass of "+l.name, err, "")
 		if rest = min(max(2*rest, RetryMin), RetryMax); err == nil {
