@@ -16,6 +16,8 @@ type Account struct {
 
 	EncryptVolumes bool `json:",omitempty"` // that are new, whatever a request says
 
+	Suspended bool `json:",omitempty"` // its calls are refused, and what it has stays
+
 	State AccountState `json:",omitempty"`
 	Since time.Time    `json:",omitzero"`  // of State, when it is not active
 	Late  string       `json:",omitempty"` // what State waits for, once that takes longer than usual
@@ -43,6 +45,14 @@ const (
 	AccountPurging  AccountState = "purging"  // they have ended, and all else of it is about to go
 	AccountDeleted  AccountState = "deleted"  // there is no row of it any more
 )
+
+// Standing tells in a word how the account is.
+func (a *Account) Standing() string {
+	if a.State == AccountActive && a.Suspended {
+		return "suspended"
+	}
+	return cmp.Or(string(a.State), "active")
+}
 
 // Move changes the state.
 func (a *Account) Move(to AccountState, now time.Time) { a.State, a.Since, a.Late = to, now, "" }

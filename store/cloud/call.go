@@ -12,6 +12,8 @@ type Call struct {
 	Action    string // "RunInstances"
 	Source    string // the client's address
 	DryRun    bool
+
+	Changed *[]string // takes the ids of the rows that it writes; may be nil
 }
 
 type callKey struct{}

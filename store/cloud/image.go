@@ -20,6 +20,7 @@ type Image struct {
 	KernelID    string `json:",omitempty"`
 	RamdiskID   string `json:",omitempty"`
 	UEFI        bool   `json:",omitempty"`
+	Paravirtual bool   `json:",omitempty"` // made for Xen, and runs nowhere else
 	Hash        string // of the content: names the file in the object store
 
 	// InstanceStore has instances boot from the disks of their nodes, by Hash, and not from a
@@ -85,12 +86,15 @@ var imageName = regexp.MustCompile(`^[A-Za-z0-9()\[\] ./\-'@_]{3,128}$`)
 
 const maxImageText = 255 // characters of a description, as on EC2
 
-// Check returns a Fault when name or description are not what EC2 allows.
+// Check returns a Fault when name, boot mode or description are not what EC2 allows.
 func (m *Image) Check() error {
 	if !imageName.MatchString(m.Name) {
 		return Faultf("InvalidAMIName.Malformed",
 			"AMI names must be between 3 and 128 characters long, and may contain letters, numbers, '(', ')', "+
 				"'.', '-', '/' and '_'")
+	}
+	if m.Paravirtual && m.UEFI {
+		return Faultf("InvalidParameterCombination", "A paravirtual image has no firmware: the boot mode uefi is for hvm.")
 	}
 	return m.Describe(m.Description)
 }

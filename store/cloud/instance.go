@@ -61,6 +61,7 @@ type Instance struct {
 	KernelHash  string `json:",omitempty"` // content of KernelID
 	RamdiskHash string `json:",omitempty"` // content of RamdiskID
 	UEFI        bool   `json:",omitempty"`
+	Paravirtual bool   `json:",omitempty"` // as its image
 	RootDevice  string // "/dev/sda1", from the image
 
 	// InstanceStore says that its root device is on the disk of its node: it runs there until

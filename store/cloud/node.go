@@ -10,7 +10,7 @@ type Node struct {
 	Name      string
 	Zone      string
 	Arch      string
-	Kind      string // hypervisor: "kvm", "qemu", "xen", "sim"
+	Kind      string // hypervisor: "kvm", "qemu", Xen, XenPV, "sim"
 	CPUs      int    // for instances, over-commit included
 	MemoryMiB int
 	DiskGiB   int64
@@ -22,6 +22,17 @@ type Node struct {
 	Seen      time.Time
 	Version   string `json:",omitempty"` // of its eucad, when it has told
 	Net       Net    `json:",omitzero"`
+}
+
+// Standing tells in a word or two whether the node takes instances.
+func (n *Node) Standing() string {
+	switch {
+	case n.Lost:
+		return "lost"
+	case n.Cordoned:
+		return "cordoned"
+	}
+	return "in service"
 }
 
 // A Drain says how instances leave a node.
@@ -69,6 +80,9 @@ const (
 	Xen = "xen"
 )
 
+// XenPV is the Kind of a node whose Xen runs paravirtual images only, for its CPU can't virtualize.
+const XenPV = "xen-pv"
+
 // HypervisorType is what the EC2 API says of every instance and image, whatever
 // runs it: the API reference has the value xen "for both Xen and Nitro", and
 // typed clients know no other.
@@ -76,7 +90,7 @@ const HypervisorType = "xen"
 
 // Hypervisor returns the family of what the node runs.
 func (n *Node) Hypervisor() string {
-	if n.Kind == Xen {
+	if n.Kind == Xen || n.Kind == XenPV {
 		return Xen
 	}
 	return KVM

@@ -2,6 +2,7 @@ package cloud
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,6 +32,17 @@ type Type struct {
 	Current   bool // of the current generation
 
 	DisksGiB []int64 // of its instance store: ephemeral0, and so on
+
+	Hypervisor string // KVM or Xen, if a site wants it on those nodes alone
+}
+
+// RunsOn returns a Fault unless instances of the type run on the hypervisor that they need ("": any).
+func (t Type) RunsOn(hypervisor string) error {
+	if t.Hypervisor != "" && hypervisor != "" && t.Hypervisor != hypervisor {
+		return Faultf("InvalidParameterCombination", "Instances of type '%s' run on %s, and this one needs %s.", t.Name,
+			t.Hypervisor, hypervisor)
+	}
+	return nil
 }
 
 // MaxInterfaces returns how many network interfaces an instance may have. It
@@ -156,7 +168,8 @@ const maxTypesFile = 1 << 20
 
 // LoadTypes returns EC2's instance types with those of a JSON list added, or
 // replaced where they have the same name: [{"Name": "x1.tiny", "CPUs": 1,
-// "MemoryMiB": 256, "Arch": "x86_64", "DisksGiB": [10]}]; the last two may be left out.
+// "MemoryMiB": 256, "Arch": "x86_64", "DisksGiB": [10], "Hypervisor": "xen"}]; the last three may
+// be left out.
 func LoadTypes(r io.Reader) (*Types, error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxTypesFile+1))
 	if err != nil {
@@ -177,6 +190,7 @@ func (t *Types) extend(b []byte) error {
 	}
 	var more []struct {
 		Name, Arch      string
+		Hypervisor      string
 		CPUs, MemoryMiB int
 		DisksGiB        []int64
 	}
@@ -196,6 +210,8 @@ func (t *Types) extend(b []byte) error {
 			return fmt.Errorf("%s: %d CPUs; 1 to 1024 are possible", m.Name, m.CPUs)
 		case m.MemoryMiB < 32 || m.MemoryMiB > 64<<20:
 			return fmt.Errorf("%s: %d MiB of memory; 32 MiB to 64 TiB are possible", m.Name, m.MemoryMiB)
+		case m.Hypervisor != "" && m.Hypervisor != KVM && m.Hypervisor != Xen:
+			return fmt.Errorf("%s: the hypervisor %q; kvm and xen are possible, and none for both", m.Name, m.Hypervisor)
 		case m.Arch != "" && m.Arch != "x86_64" && m.Arch != "arm64":
 			return fmt.Errorf("%s: the architecture %q; x86_64, the default, and arm64 are possible", m.Name, m.Arch)
 		}
@@ -203,16 +219,12 @@ func (t *Types) extend(b []byte) error {
 			return fmt.Errorf("%s: the disks %v; up to %d of at least 1 GiB are possible", m.Name, m.DisksGiB, maxTypeDisks)
 		}
 		t.add(m.Name, m.CPUs, m.MemoryMiB)
+		v := t.byName[m.Name]
 		if m.DisksGiB != nil {
-			v := t.byName[m.Name]
 			v.DisksGiB = m.DisksGiB
-			t.byName[m.Name] = v
 		}
-		if m.Arch != "" {
-			v := t.byName[m.Name]
-			v.Arch = m.Arch
-			t.byName[m.Name] = v
-		}
+		v.Arch, v.Hypervisor = cmp.Or(m.Arch, v.Arch), m.Hypervisor
+		t.byName[m.Name] = v
 	}
 	t.sort()
 	return nil

@@ -32,6 +32,7 @@ var told = []struct {
 }{
 	{tooSmall, "have too little room"}, {isCordoned, "are cordoned"}, {isLost, "are not heard of"},
 	{otherArch, "have another architecture"}, {otherHypervisor, "have another hypervisor"},
+	{onlyParavirtual, "run paravirtual images only"},
 	{fenced, "are not for its placement group"}, {fits, "would do"}, {otherZone, "are in another zone"},
 }
 
@@ -75,7 +76,12 @@ func (c *Choice) whyNot(i int, v verdict) string {
 	case otherArch:
 		return "has the architecture " + n.Arch
 	case otherHypervisor:
+		if c.need.Paravirtual {
+			return "has the hypervisor " + n.Hypervisor() + ", and a paravirtual image needs Xen"
+		}
 		return "has the hypervisor " + n.Hypervisor()
+	case onlyParavirtual:
+		return "runs paravirtual images only"
 	case fenced:
 		if c.need.fence.in {
 			return "has none of its placement group"

@@ -1,12 +1,17 @@
 package place
 
-import "unique"
+import (
+	"unique"
+
+	"eucad/store/cloud"
+)
 
 // A kind is what a node is but for its room. Nodes of a kind are judged alike,
 // and there are few kinds: a thousand nodes cost a thousand comparisons of a
 // pointer, not of their texts.
 type kind struct {
 	zone, arch, hypervisor string
+	onlyParavirtual        bool
 	cordoned, lost         bool
 }
 
@@ -20,6 +25,7 @@ const (
 	isLost
 	otherArch
 	otherHypervisor
+	onlyParavirtual
 	otherZone
 	fenced
 	otherNode
@@ -43,8 +49,10 @@ func (n *Need) judgeKind(k kind) verdict {
 		return otherZone
 	case n.Arch != "" && n.Arch != k.arch:
 		return otherArch
-	case n.Hypervisor != "" && n.Hypervisor != k.hypervisor:
+	case n.Hypervisor != "" && n.Hypervisor != k.hypervisor, n.Paravirtual && k.hypervisor != cloud.Xen:
 		return otherHypervisor
+	case k.onlyParavirtual && !n.Paravirtual:
+		return onlyParavirtual
 	case k.cordoned:
 		return isCordoned
 	case k.lost:

@@ -15,15 +15,16 @@ import (
 
 // A Need is what an instance wants of a node.
 type Need struct {
-	Type       string // for messages
-	Zone       string // "" for any
-	Node       string // the only one that will do, for its disk is there; "" for any
-	Arch       string // "" for any
-	Hypervisor string // KVM or Xen; "" for any
-	CPUs       int
-	MemoryMiB  int
-	DiskGiB    int64
-	Last       string // for policies: the node of the zone that was last given a new instance, or ""
+	Type        string // for messages
+	Zone        string // "" for any
+	Node        string // the only one that will do, for its disk is there; "" for any
+	Arch        string // "" for any
+	Hypervisor  string // KVM or Xen; "" for any
+	Paravirtual bool   // as its image: it needs Xen, and no CPU that virtualizes
+	CPUs        int
+	MemoryMiB   int
+	DiskGiB     int64
+	Last        string // for policies: the node of the zone that was last given a new instance, or ""
 
 	fence *fence // of its placement group; nil for none
 }
@@ -40,7 +41,7 @@ type Candidate struct {
 // NewCandidate returns the node n, which has so much in use.
 func NewCandidate(n *cloud.Node, use cloud.Use, turn int64) Candidate {
 	return Candidate{Node: n, Use: use, Turn: turn,
-		kind: unique.Make(kind{n.Zone, n.Arch, n.Hypervisor(), n.Cordoned, n.Lost})}
+		kind: unique.Make(kind{n.Zone, n.Arch, n.Hypervisor(), n.Kind == cloud.XenPV, n.Cordoned, n.Lost})}
 }
 
 // Free returns what is left for instances.
@@ -193,6 +194,14 @@ func (n *Need) short(c *Choice) error {
 		return n.insufficient(n.lacks(&c.fleet[best]), "")
 	case c.count[fenced] > 0:
 		return n.insufficient("its placement group bars all nodes that have room", "")
+	case c.count[otherHypervisor] > 0 && n.Paravirtual:
+		return n.insufficient("no node with Xen is in service",
+			" A paravirtual image needs a host with Xen, and none is in service; an hvm image would work.")
+	case c.count[otherHypervisor] > 0:
+		return n.insufficient("no node with "+n.Hypervisor+" is in service", "")
+	case c.count[onlyParavirtual] > 0:
+		return n.insufficient("the nodes in service run paravirtual images only",
+			" The hosts in service run paravirtual images only.")
 	case n.Arch != "":
 		return n.insufficient("no node of "+n.Arch+" is in service", "")
 	}
@@ -237,4 +246,20 @@ func (n *Need) lacks(c *Candidate) string {
 	check("CPUs", int64(n.CPUs), int64(f.CPUs))
 	check("GiB of disk", n.DiskGiB, f.DiskGiB)
 	return strings.Join(all, ", ")
+}
+
+// Room returns how many more instances of a type fit on the nodes of a zone that take any, and how many
+// would if these were empty.
+func (f Fleet) Room(zone string, t cloud.Type) (free, most int) {
+	need := Need{Zone: zone, Arch: t.Arch, Hypervisor: t.Hypervisor}
+	fit := func(cpus, mib int) int { return max(min(cpus/t.CPUs, mib/t.MemoryMiB), 0) }
+	for i := range f {
+		c := &f[i]
+		need.Paravirtual = c.Node.Kind == cloud.XenPV // of an image that suits the node
+		if need.judgeKind(c.kind.Value()) == fits {
+			free += fit(c.Free().CPUs, c.Free().MemoryMiB)
+			most += fit(c.Node.CPUs, c.Node.MemoryMiB)
+		}
+	}
+	return free, most
 }

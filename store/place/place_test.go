@@ -293,3 +293,31 @@ func BenchmarkPlace(b *testing.B) {
 		})
 	}
 }
+
+func TestHypervisors(t *testing.T) {
+	for _, tt := range []struct {
+		kind string
+		need Need
+		says string // "": it fits
+	}{
+		{"kvm", Need{Paravirtual: true}, "A paravirtual image needs a host with Xen"},
+		{"kvm", Need{Hypervisor: cloud.Xen}, "no node with xen"},
+		{cloud.Xen, Need{}, ""},
+		{cloud.Xen, Need{Paravirtual: true}, ""},
+		{cloud.XenPV, Need{}, "paravirtual images only"},
+		{cloud.XenPV, Need{Paravirtual: true, Hypervisor: cloud.Xen}, ""},
+	} {
+		_, err := Fleet{NewCandidate(&cloud.Node{Kind: tt.kind}, cloud.Use{}, 0)}.Place(DefaultPolicy, tt.need)
+		if (err == nil) != (tt.says == "") || !strings.Contains(fmt.Sprint(err), tt.says) {
+			t.Errorf("%+v on %s: %v, want %q", tt.need, tt.kind, err, tt.says)
+		}
+	}
+}
+
+// What is left on several nodes makes no room for one instance.
+func TestRoom(t *testing.T) {
+	f := Fleet{node("n1", 4000, 2500, 1), node("n2", 4000, 3500, 1), node("n3", 64000, 0, 6)}
+	if free, most := f.Room("a", cloud.Type{CPUs: 1, MemoryMiB: 1000}); free != 1+0+2 || most != 4+4+8 {
+		t.Errorf("Room = %d of %d", free, most)
+	}
+}
