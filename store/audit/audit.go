@@ -1,0 +1,81 @@
+// Package audit keeps the trail of all calls, as lines of JSON in the form of AWS CloudTrail's records.
+//
+// Calls that have changed the cloud, and the operator's, are in files of their own: no flood of others pushes
+// them out. No call waits for the disk, or fails for it. What can't be written is counted, and the trail
+// tells the number when it goes on.
+package audit
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"eucad/store/cloud"
+)
+
+// An Event is one call (CloudTrail User Guide: "CloudTrail record contents").
+type Event struct {
+	Version    string            `json:"eventVersion"`
+	Who        Identity          `json:"userIdentity"`
+	Time       time.Time         `json:"eventTime"`
+	Source     string            `json:"eventSource"` // "ec2.amazonaws.com"
+	Name       string            `json:"eventName"`
+	Region     string            `json:"awsRegion"`
+	From       string            `json:"sourceIPAddress"`
+	Agent      string            `json:"userAgent,omitempty"`
+	Error      string            `json:"errorCode,omitempty"` // and no message: that may quote what the caller sent
+	Parameters map[string]string `json:"requestParameters"`
+	RequestID  string            `json:"requestID"`
+	ID         string            `json:"eventID"`
+	ReadOnly   bool              `json:"readOnly"`
+	Resources  []Resource        `json:"resources,omitempty"` // that it has changed
+	Type       string            `json:"eventType"`
+	Category   string            `json:"eventCategory"`
+	Recipient  string            `json:"recipientAccountId,omitempty"`
+}
+
+// Categories of events.
+const (
+	Management = "Management"
+	Data       = "Data" // about objects, or blocks of snapshots
+)
+
+// An Identity is who has called.
+type Identity struct {
+	Type    string `json:"type"` // Root for an account, Unknown without a good signature, or Operator
+	ARN     string `json:"arn,omitempty"`
+	Account string `json:"accountId,omitempty"`
+	Key     string `json:"accessKeyId,omitempty"`
+	User    string `json:"userName,omitempty"` // of an operator, on the front end
+}
+
+// A Resource is something that a call has made, changed or deleted.
+type Resource struct {
+	ARN string `json:"ARN"`
+}
+
+// OperatorService is the service of the calls that eucad's own commands make.
+const OperatorService = "admin"
+
+const operator = "Operator"
+
+// New returns the event of a call that has worked.
+func New(c cloud.Call, at time.Time) Event {
+	e := Event{Version: "1.08", Type: "AwsApiCall", Category: Management, Time: at.UTC().Truncate(time.Second),
+		Source: c.Service + ".amazonaws.com", Name: cloud.Clip(c.Action), From: c.Source, RequestID: c.RequestID,
+		ID: c.RequestID, Recipient: c.AccountID, Who: Identity{Type: "Unknown", Account: c.AccountID, Key: c.AccessKey}}
+	switch {
+	case c.Service == OperatorService:
+		e.Source, e.Who.Type = "admin.eucad", operator
+	case c.AccountID != "":
+		e.Who.Type, e.Who.ARN = "Root", "arn:aws:iam::"+c.AccountID+":root"
+	}
+	e.ReadOnly = slices.ContainsFunc([]string{"Describe", "Get", "Head", "List"},
+		func(verb string) bool { return strings.HasPrefix(c.Action, verb) })
+	return e
+}
+
+// changes reports whether the call has changed the cloud; one that failed may have in part.
+func (e *Event) changes() bool {
+	return !e.ReadOnly && e.Category == Management && (e.Error == "" || e.Resources != nil)
+}

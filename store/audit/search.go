@@ -1,0 +1,117 @@
+package audit
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A Query says which events are wanted; zero values say nothing.
+type Query struct {
+	From, To time.Time
+	Account  string
+	Action   string // a pattern, such as "Delete*"
+	Text     string // that stands anywhere in it: an id, an address, a key
+	Failed   bool
+	Changes  bool // only calls that have changed the cloud
+}
+
+func (q *Query) wants(e *Event) bool {
+	named, _ := path.Match(cmp.Or(q.Action, "*"), strings.ReplaceAll(e.Name, "/", "_"))
+	return named && !e.Time.Before(q.From) && (q.To.IsZero() || e.Time.Before(q.To)) &&
+		(q.Account == "" || q.Account == e.Who.Account || q.Account == e.Recipient) && (!q.Failed || e.Error != "") &&
+		(!q.Changes || e.changes())
+}
+
+// Search returns the last events that are wanted, up to so many, oldest first.
+func (t *Trail) Search(ctx context.Context, q Query, most int) ([]Event, error) {
+	t.Flush()
+	all, err := t.changes.search(ctx, &q, most)
+	if err == nil {
+		var more []Event
+		more, err = t.others.search(ctx, &q, most)
+		all = append(all, more...)
+	}
+	slices.SortStableFunc(all, func(a, b Event) int { return a.Time.Compare(b.Time) })
+	return all[max(len(all)-most, 0):], err
+}
+
+func (j *journal) search(ctx context.Context, q *Query, most int) (all []Event, err error) {
+	for _, n := range slices.Backward(j.numbers()) {
+		err := backward(j.path(n), func(line []byte) bool {
+			if q.Changes && bytes.Contains(line, []byte(`"readOnly":true`)) { // most are, and need not be parsed
+				return true
+			}
+			var e Event
+			if bytes.Contains(line, []byte(q.Text)) && bytes.Contains(line, []byte(q.Account)) &&
+				json.Unmarshal(line, &e) == nil && q.wants(&e) {
+				all = append(all, e)
+			}
+			return len(all) < most && ctx.Err() == nil
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // it may have been the oldest
+			return nil, err
+		}
+		if len(all) >= most {
+			break
+		}
+	}
+	slices.Reverse(all)
+	return all, ctx.Err()
+}
+
+// backward calls f with the lines of a file, the last one first, for as long as it returns true.
+func backward(name string, f func(line []byte) bool) error {
+	in, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	at, err := in.Seek(0, io.SeekEnd)
+	var rest []byte // of a line whose beginning is not read yet
+	for err == nil && at > 0 {
+		b := make([]byte, min(at, 256<<10))
+		at -= int64(len(b))
+		_, err = in.ReadAt(b, at)
+		lines := bytes.Split(append(b, rest...), []byte("\n"))
+		if at > 0 {
+			rest, lines = lines[0], lines[1:]
+		}
+		for _, line := range slices.Backward(lines) {
+			if !f(line) {
+				return err
+			}
+		}
+	}
+	return err
+}
+
+// Mend adds those of the last calls that have changed the cloud which the trail does not have: they were
+// done, and the process ended before it could tell.
+func (t *Trail) Mend(ctx context.Context, last []Event) error {
+	most := 2*len(last) + 1 // the trail has calls of S3, too
+	have, err := t.changes.search(ctx, &Query{}, most)
+	if err != nil {
+		return err
+	}
+	known := map[string]bool{"": true}
+	for _, e := range have {
+		known[e.RequestID] = true
+	}
+	for _, e := range last {
+		if e.changes() && !known[e.RequestID] && (len(have) < most || e.Time.After(have[0].Time)) {
+			known[e.RequestID] = true
+			t.Add(e)
+		}
+	}
+	return nil
+}
