@@ -7,6 +7,7 @@ import (
 	"math/big"
 
 	"eucad/store/cloud"
+	"eucad/store/usage"
 )
 
 // Accounts are those that own resources.
@@ -14,7 +15,8 @@ var Accounts = newTable(
 	Noun{Kind: KindAccount, NotForHosts: "hosts know what runs, not whose it is"},
 	func(a *cloud.Account) (id, account string) { return a.ID, a.ID },
 	column[cloud.Account]{"name", func(a *cloud.Account) any { return a.Name }},
-	column[cloud.Account]{"state", func(a *cloud.Account) any { return string(a.State) }})
+	column[cloud.Account]{"state", func(a *cloud.Account) any { return string(a.State) }},
+).stated((*cloud.Account).Standing)
 
 var accountByName = Accounts.where("name = ?")
 
@@ -48,7 +50,7 @@ func (tx Tx) AddAccount(ctx context.Context, name string) (cloud.Account, error)
 }
 
 // DeleteAccount forgets the account with every row that still belongs to it,
-// but the audit trail, which is the cloud's. Its instances must be terminated before.
+// but the audit trail and its usage, which are the cloud's. Its instances must be terminated before.
 func (tx Tx) DeleteAccount(ctx context.Context, a cloud.Account) error {
 	for _, n := range registry {
 		if err := n.deleteAll(ctx, tx, a.ID); err != nil {
@@ -60,6 +62,7 @@ func (tx Tx) DeleteAccount(ctx context.Context, a cloud.Account) error {
 			return err
 		}
 	}
+	tx.Meter(usage.Event{Op: usage.Deleted, Account: a.ID})
 	tx.c.pools = pools{} // its addresses went without a word to them
 	return nil
 }

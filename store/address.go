@@ -23,7 +23,7 @@ var Addresses = newTable(
 	column[cloud.Address]{"interface_id", func(a *cloud.Address) any { return a.InterfaceID }},
 	column[cloud.Address]{"instance_id", func(a *cloud.Address) any { return a.InstanceID }},
 ).seenBy(func(a *cloud.Address, account string) bool { return a.AccountID == account && !a.Auto }).
-	beforeWriting(leadAddress).afterWriting(claimPublic)
+	metered(addressHolds).beforeWriting(leadAddress).afterWriting(claimPublic)
 
 // leadAddress marks the interfaces that a led to and leads to as changed, and notes whether it has a
 // name there.

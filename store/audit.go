@@ -35,3 +35,22 @@ func (tx Tx) ExpireAudit(ctx context.Context, before time.Time) error {
 		(SELECT rowid FROM audit WHERE at >= ? ORDER BY rowid LIMIT 1),
 		(SELECT MAX(rowid) + 1 FROM audit))`, before.UnixMilli())
 }
+
+// LastCalls calls f with the last calls that have changed the cloud, up to so many, oldest first.
+func (rx Rx) LastCalls(ctx context.Context, most int, f func(cloud.Call, time.Time)) error {
+	rows, err := rx.c.query(ctx, `SELECT at, account_id, access_key, service, action, request_id, source FROM audit
+		WHERE rowid > (SELECT MAX(rowid) FROM audit) - ? ORDER BY rowid`, most)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var c cloud.Call
+		var at int64
+		if err := rows.Scan(&at, &c.AccountID, &c.AccessKey, &c.Service, &c.Action, &c.RequestID, &c.Source); err != nil {
+			return err
+		}
+		f(c, time.UnixMilli(at).UTC())
+	}
+	return rows.Err()
+}

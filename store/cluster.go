@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 
@@ -10,7 +11,8 @@ import (
 // Clusters are the zones of the cloud and their heads, by zone.
 var Clusters = newTable(
 	Noun{Kind: KindCluster, Describe: "DescribeAvailabilityZones"},
-	func(c *cloud.Cluster) (id, account string) { return c.Zone, "" })
+	func(c *cloud.Cluster) (id, account string) { return c.Zone, "" }).
+	stated(func(k *cloud.Cluster) string { return "has the head " + cmp.Or(k.Head, "none") })
 
 // PublicRange returns where interfaces in a zone get public addresses from: the
 // zone's own range, or else that of the cloud.

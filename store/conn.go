@@ -25,6 +25,8 @@ type conn struct {
 	wrote   bool   // since the open savepoint began
 	changes []byte // lines of the change feed, of the open batch
 	changed int    // how many
+	used    []byte // its events of usage
+	mark    bool   // it is to note the meter's reading
 
 	written map[Kind]uint64 // revision of the last change of each kind, pendingRev while it is not durable
 }
@@ -71,7 +73,7 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 	if c.wrote = false; c.fleet != nil {
 		c.fleet.own = false
 	}
-	changes, changed := len(c.changes), c.changed
+	changes, changed, used := len(c.changes), c.changed, len(c.used)
 	err := w.run(Tx{Rx{c: c, now: now}})
 	if err == nil && cloud.CallFrom(w.ctx).DryRun {
 		err = cloud.ErrDryRun
@@ -80,9 +82,12 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 		err = c.exec(w.ctx, `RELEASE w`)
 	}
 	if err == nil {
+		if cloud.CallFrom(w.ctx).Changed != nil {
+			w.changes = string(c.changes[changes:])
+		}
 		return nil
 	}
-	c.changes, c.changed = c.changes[:changes], changed
+	c.changes, c.changed, c.used = c.changes[:changes], changed, c.used[:used]
 	c.forget()
 	c.pools.rollBack()
 	if !lost(err) {

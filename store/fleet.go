@@ -91,3 +91,16 @@ func (f *fleet) set(c *conn, name string, use cloud.Use, turn int64, body []byte
 	f.nodes, f.bodies = slices.Insert(f.nodes, i, n), slices.Insert(f.bodies, i, string(body))
 	return nil
 }
+
+// ReadFleet is Fleet for those who only look.
+func (rx Rx) ReadFleet(ctx context.Context) (f place.Fleet, err error) {
+	nodes, err := Nodes.All(ctx, rx)
+	if err != nil {
+		return nil, err
+	}
+	use, err := rx.Use(ctx)
+	for i := range nodes {
+		f = append(f, place.NewCandidate(&nodes[i], use[nodes[i].Name], 0))
+	}
+	return f, err
+}

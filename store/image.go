@@ -19,7 +19,8 @@ var Images = newTable(
 ).seenBy((*cloud.Image).VisibleTo).
 	listed(`id IN (SELECT id FROM image WHERE account_id = ?1 UNION ALL SELECT id FROM image WHERE public = 1
 		UNION ALL SELECT image_id FROM image_launch WHERE account_id = ?1)`).
-	afterWriting(keepLaunchTo)
+	afterWriting(keepLaunchTo).
+	stated(func(m *cloud.Image) string { return m.State })
 
 // keepLaunchTo keeps who may launch m where List finds it.
 func keepLaunchTo(ctx context.Context, tx Tx, w writing, m *cloud.Image) error {

@@ -29,7 +29,19 @@ var Instances = newTable(
 		i.UserData = nil
 	}
 	return nil
-})
+}).stated(instanceState).metered(instanceHolds)
+
+func instanceState(i *cloud.Instance) string {
+	if i.Holds() {
+		return string(i.State) + " on " + i.Node
+	}
+	return string(i.State)
+}
+
+// InstancesByState counts the instances of all accounts.
+func (rx Rx) InstancesByState(ctx context.Context) (map[string]int64, error) {
+	return rx.counts(ctx, `SELECT state, COUNT(*) FROM instance GROUP BY state`)
+}
 
 // userData is what user data is sealed as: one launch may make many instances.
 const userData = "user data"

@@ -18,6 +18,9 @@ const askAgain = 10 * time.Minute
 // Relocate has a running instance, all of whose volumes are on the network, go on on another
 // node that has room for it. When none can take it, it returns why.
 func (tx Tx) Relocate(ctx context.Context, i *cloud.Instance, p place.Policy) (stays string, err error) {
+	if i.Hypervisor == cloud.Xen {
+		return "guests of Xen do not move while they run", nil
+	}
 	if t := i.Relocation; t != nil && tx.Now().Sub(t.Since) > askAgain {
 		i.Relocation = nil
 	}

@@ -25,7 +25,8 @@ func (tx Tx) PlaceAgain(ctx context.Context, i *cloud.Instance, p place.Policy) 
 			"Invalid value '%s' for instanceId. Instance does not have a volume attached at root (%s)", i.ID, i.RootDevice)
 	}
 	// Its disks take no room that they have not taken already.
-	need := place.Need{Type: i.Type, Node: i.Node, Arch: i.Arch, CPUs: i.CPUs, MemoryMiB: i.MemoryMiB}
+	need := place.Need{Type: i.Type, Node: i.Node, Arch: i.Arch, Hypervisor: i.Hypervisor, Paravirtual: i.Paravirtual,
+		CPUs: i.CPUs, MemoryMiB: i.MemoryMiB}
 	group, err := tx.Placing(ctx, i.PlacementGroup, i.ID)
 	if err != nil {
 		return place.Choice{}, err
@@ -66,7 +67,7 @@ func (tx Tx) placeBut(ctx context.Context, i *cloud.Instance, p place.Policy, no
 		return place.Choice{}, err
 	}
 	return group.Place(fleet.Without(left), p, place.Need{Type: i.Type, Zone: i.Zone, Arch: i.Arch,
-		Hypervisor: i.Hypervisor, CPUs: i.CPUs, MemoryMiB: i.MemoryMiB})
+		Hypervisor: i.Hypervisor, Paravirtual: i.Paravirtual, CPUs: i.CPUs, MemoryMiB: i.MemoryMiB})
 }
 
 // StartAgain has an instance that is stopped, or whose node is lost, begin

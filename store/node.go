@@ -36,7 +36,8 @@ var Nodes = newTable(
 		}
 	}
 	return tx.c.exec(ctx, `DELETE FROM stray WHERE node = ?`, n.Name)
-})
+}).
+	stated((*cloud.Node).Standing)
 
 // A Resident is an instance, or a volume that none has, whose disk is on a node.
 type Resident struct {

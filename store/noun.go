@@ -71,6 +71,7 @@ type noun interface {
 	noun() Noun
 	has(column string) bool
 	readAll(ctx context.Context, rx Rx) error
+	meterAll(ctx context.Context, tx Tx) error
 	deleteAll(ctx context.Context, tx Tx, account string) error
 	owns(ctx context.Context, rx Rx, account, id string) (bool, error)
 	partPrefixes() []string

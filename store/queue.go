@@ -124,3 +124,13 @@ func (q *queue) done(account string, took time.Duration, now time.Time) {
 		l.rest = now.Add(restFactor * (took - shortWrite))
 	}
 }
+
+// Waiting returns how many writes wait for their turn.
+func (db *DB) Waiting() (n int) {
+	db.queue.mu.Lock()
+	defer db.queue.mu.Unlock()
+	for _, l := range db.queue.lines {
+		n += len(l.writes)
+	}
+	return n
+}

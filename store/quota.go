@@ -94,21 +94,7 @@ func (u *Use) count(script *strings.Builder, table string, i int) {
 // Used returns what an account has of each kind of quota that is counted by the
 // account.
 func (rx Rx) Used(ctx context.Context, account string) (map[string]int64, error) {
-	rows, err := rx.c.query(ctx, `SELECT kind, used FROM account_use WHERE account_id = ?`, account)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	used := map[string]int64{}
-	for rows.Next() {
-		var kind string
-		var n int64
-		if err := rows.Scan(&kind, &n); err != nil {
-			return nil, err
-		}
-		used[kind] = n
-	}
-	return used, rows.Err()
+	return rx.counts(ctx, `SELECT kind, used FROM account_use WHERE account_id = ?`, account)
 }
 
 // Limits returns what an account may have. Who is no account has a new one's.

@@ -28,6 +28,7 @@ var Snapshots = newTable(
 		return cmp.Or(tx.Allow(ctx, s.AccountID, cloud.QuotaSnapshots, 1),
 			tx.Allow(ctx, s.AccountID, cloud.QuotaSnapshotGiB, s.SizeGiB))
 	}).
+	stated(func(s *cloud.Snapshot) string { return string(s.State) }).metered(snapshotHolds).
 	afterWriting(keepShares)
 
 // keepShares keeps who may see s where List finds it, and what has to go once it is deleted.

@@ -27,6 +27,7 @@ import (
 	"eucad/store/crash"
 	"eucad/store/sqlite"
 	"eucad/store/trouble"
+	"eucad/store/usage"
 )
 
 const (
@@ -47,6 +48,7 @@ type DB struct {
 	queue *queue
 	rev   atomic.Uint64 // of the last committed change
 	clock clock.Clock
+	meter meter
 	stop  chan struct{}
 	done  chan struct{}
 
@@ -62,6 +64,7 @@ type write struct {
 	ctx     context.Context
 	account string // whose it is
 	fn      func(Tx) error
+	changes string // its lines of the feed, if its caller wants to know
 	err     error
 	done    chan struct{}
 }
@@ -118,6 +121,9 @@ func (db *DB) start() error {
 	}
 	w.seal = db.seal
 	if err := sealOld(ctx, w); err != nil {
+		return err
+	}
+	if err := db.openMeter(ctx, w); err != nil {
 		return err
 	}
 	var rev sql.NullInt64
@@ -226,6 +232,7 @@ func (db *DB) Write(ctx context.Context, fn func(Tx) error) error {
 	}
 	select {
 	case <-w.done:
+		w.tellChanged()
 		return w.err
 	case <-db.done:
 		select {
@@ -289,8 +296,12 @@ func (db *DB) batch(c *conn, first *write) {
 			w, now = db.more(now)
 		}
 	}
+	var metered usage.Moment
 	if err == nil {
-		rev, err = c.keepChanges(ctx, rev)
+		metered, err = db.meter.keep(ctx, c)
+	}
+	if err == nil {
+		rev, err = c.keepChanges(ctx, rev, db.Now())
 	}
 	if err == nil && rev/changeCut != began/changeCut {
 		err = c.exec(ctx, `DELETE FROM change WHERE rev < ?`, int64(rev)-changeMax)
@@ -300,7 +311,10 @@ func (db *DB) batch(c *conn, first *write) {
 		err = c.exec(ctx, `COMMIT`)
 		crash.After("commit", "")
 	}
-	if err != nil {
+	if err == nil {
+		db.meter.last = metered
+	} else {
+		c.used = nil
 		c.fleet, c.pools, c.changes, c.changed = nil, pools{}, c.changes[:0], 0
 		c.exec(ctx, `ROLLBACK`)
 		err = db.fault(err)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"eucad/store/cloud"
+	"eucad/store/usage"
 )
 
 // A Reader is a transaction, be it an Rx or a Tx: what only reads takes either.
@@ -28,6 +29,8 @@ type Table[T any] struct {
 	// What not all nouns have; nil where a noun does not.
 	visible func(v *T, account string) bool // who may read it, if not its owner alone
 	parts   []parts[T]
+	state   func(*T) string
+	holds   func(*T) (usage.Kind, int64)
 	before  func(ctx context.Context, tx Tx, w writing, v *T) error // before the row is written
 	after   func(ctx context.Context, tx Tx, w writing, v *T) error // afterwards
 
@@ -90,6 +93,12 @@ func (t *Table[T]) seenBy(visible func(v *T, account string) bool) *Table[T] {
 func (t *Table[T]) listed(cond string) *Table[T] {
 	t.of = t.where(cond)
 	t.next = t.where("("+cond+") AND id >= ?2") + " LIMIT ?3"
+	return t
+}
+
+// stated has the change feed tell the state of rows.
+func (t *Table[T]) stated(state func(*T) string) *Table[T] {
+	t.state = state
 	return t
 }
 
@@ -341,7 +350,23 @@ func (t *Table[T]) write(ctx context.Context, tx Tx, w writing, query string, v 
 	if err := tx.c.exec(ctx, query, args...); err != nil {
 		return fmt.Errorf("put %s %s: %w", t.Kind, id, err)
 	}
-	tx.touch(account, t.Kind, id)
+	return t.written(ctx, tx, w, v)
+}
+
+// written does what follows on a row that came, changed or went.
+func (t *Table[T]) written(ctx context.Context, tx Tx, w writing, v *T) error {
+	is := ""
+	switch {
+	case w == deleting:
+		is = Deleted
+	case t.state != nil:
+		is = t.state(v)
+	case w == adding:
+		is = Created
+	}
+	id, account := t.key(v)
+	tx.touchAs(account, t.Kind, id, is)
+	t.meter(tx, w, v)
 	if t.after != nil {
 		return t.after(ctx, tx, w, v)
 	}
@@ -369,11 +394,7 @@ func (t *Table[T]) Delete(ctx context.Context, tx Tx, v T) error {
 	if err := tx.c.exec(ctx, t.remove, id); err != nil {
 		return fmt.Errorf("delete %s %s: %w", t.Kind, id, err)
 	}
-	tx.touch(account, t.Kind, id)
-	if t.after != nil {
-		return t.after(ctx, tx, deleting, &v)
-	}
-	return nil
+	return t.written(ctx, tx, deleting, &v)
 }
 
 // deleteAll forgets all rows of account.
@@ -383,7 +404,7 @@ func (t *Table[T]) deleteAll(ctx context.Context, tx Tx, account string) error {
 		return err
 	}
 	for _, id := range ids {
-		tx.touch(account, t.Kind, id)
+		tx.touchAs(account, t.Kind, id, Deleted)
 	}
 	return tx.c.exec(ctx, "DELETE FROM "+string(t.Kind)+" WHERE account_id = ?", account)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"eucad/store/cloud"
+	"eucad/store/usage"
 )
 
 // Tags returns the tags of account's resources, by resource id and key in
@@ -78,6 +79,7 @@ func (tx Tx) PutTag(ctx context.Context, account string, t cloud.Tag) error {
 		return err
 	}
 	tx.touch(account, KindTag, t.ResourceID)
+	tx.meterTag(usage.Tagged, account, t)
 	return nil
 }
 
@@ -88,6 +90,7 @@ func (tx Tx) DeleteTag(ctx context.Context, account, resource, key string) error
 		return err
 	}
 	tx.touch(account, KindTag, resource)
+	tx.meterTag(usage.Untagged, account, cloud.Tag{ResourceID: resource, Key: key})
 	return nil
 }
 

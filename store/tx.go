@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"eucad/store/cloud"
 )
 
 // An Rx is a transaction that may read.
@@ -40,12 +43,59 @@ func (rx Rx) texts(ctx context.Context, query string, args ...any) ([]string, er
 	return out, rows.Err()
 }
 
+// counts returns the numbers of a SELECT by the texts before them.
+func (rx Rx) counts(ctx context.Context, query string, args ...any) (map[string]int64, error) {
+	rows, err := rx.c.query(ctx, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	all := map[string]int64{}
+	for rows.Next() {
+		var key string
+		var n int64
+		if err := rows.Scan(&key, &n); err != nil {
+			return nil, err
+		}
+		all[key] = n
+	}
+	return all, rows.Err()
+}
+
 // A Change is one line of the change feed: something that became different.
 type Change struct {
 	Rev       uint64
 	AccountID string
 	Kind      Kind
 	ID        string // of the row
+
+	At time.Time
+	Is string // the row's state where it has one, Created or Deleted; else ""
+}
+
+// What became of a row that has no state, or none any more.
+const (
+	Created = "created"
+	Deleted = "deleted"
+)
+
+func changeOf(line string) (c Change) {
+	var kind string
+	for _, field := range []*string{&c.AccountID, &kind, &c.ID, &c.Is} {
+		*field, line, _ = strings.Cut(line, "\t")
+	}
+	c.Kind = Kind(kind)
+	return c
+}
+
+// tellChanged tells the call of a write that is over which rows it has changed.
+func (w *write) tellChanged() {
+	ids := cloud.CallFrom(w.ctx).Changed
+	for line := range strings.SplitSeq(w.changes, "\n") {
+		if line != "" && w.err == nil {
+			*ids = append(*ids, changeOf(line).ID)
+		}
+	}
 }
 
 // ErrTooOld says that the change feed no longer reaches back to the revision
@@ -54,13 +104,16 @@ var ErrTooOld = errors.New("change feed does not reach back so far")
 
 // touch adds a line to the change feed. The batch writes it at its end, with
 // those of the others: no transaction sees lines of its own.
-func (tx Tx) touch(account string, kind Kind, id string) {
+func (tx Tx) touch(account string, kind Kind, id string) { tx.touchAs(account, kind, id, "") }
+
+// touchAs is touch that tells what the row Is now.
+func (tx Tx) touchAs(account string, kind Kind, id, is string) {
 	c := tx.c
 	c.written[kind] = pendingRev
 	if c.changed++; len(c.changes) > 0 {
 		c.changes = append(c.changes, '\n')
 	}
-	for n, s := range [...]string{account, string(kind), id} {
+	for n, s := range [...]string{account, string(kind), id, is} {
 		if n > 0 {
 			c.changes = append(c.changes, '\t')
 		}
@@ -92,13 +145,13 @@ func (c *conn) settled(began, rev uint64) {
 // keepChanges writes what transactions have touched, after revision rev, and
 // returns the revision after it. It is one row a commit: one each would cost a
 // tenth of a launch.
-func (c *conn) keepChanges(ctx context.Context, rev uint64) (uint64, error) {
+func (c *conn) keepChanges(ctx context.Context, rev uint64, now time.Time) (uint64, error) {
 	if c.changed == 0 {
 		return rev, nil
 	}
 	first, last := rev+1, rev+uint64(c.changed)
-	err := c.exec(ctx, `INSERT INTO change (rev, first, lines) VALUES (?, ?, ?)`, int64(last), int64(first),
-		string(c.changes))
+	err := c.exec(ctx, `INSERT INTO change (rev, first, lines, wall) VALUES (?, ?, ?, ?)`, int64(last), int64(first),
+		string(c.changes), now.UnixMilli())
 	c.changes, c.changed = c.changes[:0], 0
 	return last, err
 }
@@ -110,18 +163,20 @@ func (rx Rx) Rev(ctx context.Context) (uint64, error) {
 	return uint64(rev.Int64), err
 }
 
+// OldestRev returns the revision after which the feed has all changes.
+func (rx Rx) OldestRev(ctx context.Context) (rev uint64, err error) {
+	err = rx.c.queryRow(ctx, `SELECT COALESCE((SELECT first - 1 FROM change ORDER BY rev LIMIT 1), 0)`).Scan(&rev)
+	return rev, err
+}
+
 // Changes returns what changed after the revision since, oldest first, at
 // most limit lines. It returns ErrTooOld when lines in between are gone.
 func (rx Rx) Changes(ctx context.Context, since uint64, limit int) ([]Change, error) {
-	var oldest sql.NullInt64
-	if err := rx.c.queryRow(ctx, `SELECT first FROM change ORDER BY rev LIMIT 1`).Scan(&oldest); err != nil &&
-		!errors.Is(err, sql.ErrNoRows) {
-		return nil, err
+	if oldest, err := rx.OldestRev(ctx); err != nil || oldest > since {
+		return nil, cmp.Or(err, ErrTooOld)
 	}
-	if oldest.Valid && uint64(oldest.Int64) > since+1 {
-		return nil, ErrTooOld
-	}
-	rows, err := rx.c.query(ctx, `SELECT first, lines FROM change WHERE rev > ? ORDER BY rev LIMIT ?`, int64(since), limit)
+	rows, err := rx.c.query(ctx, `SELECT first, lines, wall FROM change WHERE rev > ? ORDER BY rev LIMIT ?`,
+		int64(since), limit)
 	if err != nil {
 		return nil, err
 	}
@@ -130,14 +185,15 @@ func (rx Rx) Changes(ctx context.Context, since uint64, limit int) ([]Change, er
 	for rows.Next() && len(out) < limit {
 		var rev uint64
 		var lines string
-		if err := rows.Scan(&rev, &lines); err != nil {
+		var wall int64
+		if err := rows.Scan(&rev, &lines, &wall); err != nil {
 			return nil, err
 		}
 		for line := range strings.SplitSeq(lines, "\n") {
 			if rev > since && len(out) < limit {
-				account, rest, _ := strings.Cut(line, "\t")
-				kind, id, _ := strings.Cut(rest, "\t")
-				out = append(out, Change{rev, account, Kind(kind), id})
+				c := changeOf(line)
+				c.Rev, c.At = rev, time.UnixMilli(wall).UTC()
+				out = append(out, c)
 			}
 			rev++
 		}

@@ -22,6 +22,7 @@ var Volumes = newTable(
 	return v.AccountID == account && v.Type != cloud.InstanceStore
 }).
 	listed("account_id = ?1 AND type <> '" + cloud.InstanceStore + "'").
+	stated(func(v *cloud.Volume) string { return string(v.State) }).metered(volumeHolds).
 	afterWriting(keepSharers)
 
 // keepSharers keeps which instances have a volume beside the first, for VolumesOfInstance.
@@ -114,4 +115,9 @@ func (tx Tx) EndVolume(ctx context.Context, v cloud.Volume) error {
 	}
 	v.State = cloud.VolumeDeleting
 	return Volumes.Put(ctx, tx, v)
+}
+
+// VolumesByZone counts the volumes of all accounts.
+func (rx Rx) VolumesByZone(ctx context.Context) (map[string]int64, error) {
+	return rx.counts(ctx, `SELECT body ->> 'Zone', COUNT(*) FROM volume GROUP BY 1`)
 }

@@ -77,6 +77,28 @@ func (s *Store) Buckets(owner string) (out []*Bucket) {
 // Use is what an account has.
 type Use struct{ Buckets, Bytes int64 }
 
+// Bytes returns how many each account has that ever had a bucket.
+func (s *Store) Bytes(ctx context.Context) (map[string]int64, error) {
+	all := map[string]int64{}
+	err := s.view(ctx, func(c *sqlite.Conn) error {
+		rows, err := c.Query(`SELECT id, bytes FROM owner`)
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		for rows.Next() {
+			var id string
+			var n int64
+			if err := rows.Scan(&id, &n); err != nil {
+				return err
+			}
+			all[id] = n
+		}
+		return rows.Err()
+	})
+	return all, err
+}
+
 // An Allow says why an account may not have as much.
 type Allow func(Use) error
 
