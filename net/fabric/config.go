@@ -80,6 +80,11 @@ type Router struct {
 	// has the other among its Peers, and passes packets on to ports of its own VPC only.
 	Peers []string `json:",omitempty"`
 
+	// For Readings: the ranges of VPCs that this one is joined with, and the subnets of all these that have
+	// ports in other zones.
+	Joined []netip.Prefix `json:",omitempty"`
+	Far    []netip.Prefix `json:",omitempty"`
+
 	Tables []Table `json:",omitempty"` // of subnets that name one; see Subnet
 	Ways   []Way   `json:",omitempty"`
 	ACLs   []ACL   `json:",omitempty"`

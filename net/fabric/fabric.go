@@ -60,6 +60,10 @@ type Network interface {
 	// what a router does not tell for an error.
 	Flows(ctx context.Context) ([]Flow, bool, error)
 
+	// Readings returns how much has passed taps, since before eucad was started. The last
+	// ones of routers that are gone come first, once.
+	Readings(ctx context.Context) ([]Reading, error)
+
 	// Close stops answering DHCP, DNS and metadata, and leaves routers and
 	// traffic as they are: restarting eucad must not disturb a guest.
 	Close() error
@@ -108,6 +112,18 @@ type Flow struct {
 	Passed   Tally          `json:",omitzero"`
 	Dropped  Tally          `json:",omitzero"` // by a security group or network ACL
 }
+
+// A Reading is how many bytes of one of TrafficKinds have passed a tap. One that is less than the
+// one before, or follows on a Last one, has begun at 0 again.
+type Reading struct {
+	Tap, Kind string
+	Bytes     uint64
+	Last      bool
+}
+
+// TrafficKinds are what is counted, as the guest sees it: with addresses that are not of its VPC or
+// a peered one, and with those in other zones.
+var TrafficKinds = []string{"public-in", "public-out", "zones-in", "zones-out"}
 
 // A Tally counts packets.
 type Tally struct{ Packets, Bytes uint64 }

@@ -131,6 +131,16 @@ func (c *Conn) Up(index uint32, mtu int) error {
 	return nil
 }
 
+// Down sets the device down.
+func (c *Conn) Down(index uint32) error {
+	down := &rtnetlink.LinkMessage{Index: index, Change: unix.IFF_UP}
+	err := effect("set down", "a device", func() error { return c.rt.Link.Set(down) })
+	if err != nil && !errors.Is(err, unix.ENODEV) {
+		return fmt.Errorf("set device %d down: %w", index, err)
+	}
+	return nil
+}
+
 // Move moves the device of that name into another namespace.
 func (c *Conn) Move(name string, to *NS) error {
 	d, ok, err := c.Device(name)

@@ -35,7 +35,7 @@ func (c *Conn) Tap(t Tap) error {
 			return err
 		}
 		defer f.Close()
-		if err := c.dress(t); err != nil {
+		if err := c.Dress(t); err != nil {
 			return err
 		}
 		if err := unix.IoctlSetInt(int(f.Fd()), unix.TUNSETOWNER, 0); err != nil {
@@ -52,8 +52,8 @@ func (c *Conn) Tap(t Tap) error {
 	return nil
 }
 
-// dress gives a tap that is there what t says, in one step.
-func (c *Conn) dress(t Tap) error {
+// Dress gives a device that is there what t says, in one step.
+func (c *Conn) Dress(t Tap) error {
 	d, ok, err := c.Device(t.Name)
 	if err == nil && !ok {
 		err = os.ErrNotExist

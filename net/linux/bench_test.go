@@ -3,6 +3,7 @@ package linux_test
 import (
 	"fmt"
 	"net/netip"
+	"os"
 	"runtime"
 	"slices"
 	"testing"
@@ -129,7 +130,11 @@ func BenchmarkManyVPCs(b *testing.B) {
 	hosts := cable(b, 1)
 	var took [2][]time.Duration
 	var all [2][]fabric.Router
-	for i, vpcs := range []int{1, 1000} {
+	many := 1000
+	if os.Getenv("EUCAD_SLOW") == "" { // as scripts/bench says; the others only see that it works
+		many = 20
+	}
+	for i, vpcs := range []int{1, many} {
 		hosts[i].open()
 		for k := range vpcs {
 			r := fabrictest.Router(fmt.Sprintf("vpc-%05x000000000000", k), 1)
@@ -148,7 +153,7 @@ func BenchmarkManyVPCs(b *testing.B) {
 		}
 	}
 	median(b, "one", took[0])
-	median(b, "of-1000", took[1])
+	median(b, fmt.Sprint("of-", many), took[1])
 	b.ReportMetric(float64(took[1][len(took[1])/2])/float64(took[0][len(took[0])/2]), "x-of-one")
 }
 

@@ -1,9 +1,11 @@
 package linux
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"eucad/net/fabric"
 )
@@ -51,4 +53,40 @@ func (r *router) counts() bool {
 		}
 	}
 	return false
+}
+
+// Readings returns how much has passed taps; see Network.
+func (f *Fabric) Readings(ctx context.Context) ([]fabric.Reading, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.closed {
+		return nil, errClosed
+	}
+	all := slices.Clone(f.final)
+	for _, r := range f.routers {
+		more, err := r.readings(false)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return nil, fmt.Errorf("traffic of router %s: %w", r.id, err)
+		}
+		all = append(all, more...)
+	}
+	f.final = nil
+	return all, nil
+}
+
+// readLast keeps the readings of a router that is about to go, as far as they can be had.
+func (f *Fabric) readLast(r *router) {
+	last, _ := r.readings(true)
+	f.final = append(f.final, last...)
+}
+
+func (r *router) readings(last bool) (all []fabric.Reading, err error) {
+	if r.ns == nil {
+		return nil, nil
+	}
+	read, err := r.filters.Readings()
+	for _, x := range read {
+		all = append(all, fabric.Reading{Tap: x.Device, Kind: x.Kind, Bytes: x.Bytes, Last: last})
+	}
+	return all, err
 }

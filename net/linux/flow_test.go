@@ -2,6 +2,8 @@ package linux_test
 
 import (
 	"fmt"
+	"maps"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -85,5 +87,39 @@ func TestFlows(t *testing.T) {
 	}
 	if len(got) > 0 {
 		t.Errorf("and there are %v", got)
+	}
+}
+
+// Traffic is counted by where its other end is, over a restart of eucad, and until its router goes.
+func TestReadings(t *testing.T) {
+	needHost(t)
+	f := newFabric(t, linux.Options{})
+	r := vpc("vpc-1", port(1, 10), port(1, 11), port(1, 12))
+	r.Groups[0].Ingress, r.Far = r.Groups[0].Egress, []netip.Prefix{netip.MustParsePrefix("10.0.0.12/32")}
+	r.Ports[0].Public, r.Ports[1].Public = publicNet.Addr().Next().Next(), publicNet.Addr().Next().Next().Next()
+	apply(t, f, r)
+	var a *guest
+	for _, p := range slices.Backward(r.Ports) {
+		a = boot(t, f, p).static(subnetA)
+	}
+	ping := func(bytes int, to any) { a.sh("busybox ping -c 1 -W 30 -s %d %s", bytes-28, to) }
+	ping(999, "10.0.0.11")
+	ping(100, "10.0.0.12")
+	ping(500, r.Ports[1].Public)
+	f.Close()
+	f = newFabric(t, linux.Options{})
+	apply(t, f, r)
+	ping(100, "10.0.0.12")
+	apply(t, f)
+	all, err := f.Readings(t.Context())
+	got := map[string]uint64{}
+	for _, x := range all {
+		if x.Tap == r.Ports[0].Tap && x.Last && slices.Contains(fabric.TrafficKinds, x.Kind) {
+			got[x.Kind] += x.Bytes
+		}
+	}
+	want := map[string]uint64{"public-in": 500, "public-out": 500, "zones-in": 200, "zones-out": 200}
+	if again, _ := f.Readings(t.Context()); err != nil || !maps.Equal(got, want) || len(again) > 0 {
+		t.Errorf("Readings = %v, %v, and then %v; want %v", got, err, again, want)
 	}
 }

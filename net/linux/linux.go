@@ -66,6 +66,7 @@ type Fabric struct {
 	mu      sync.Mutex
 	routers map[string]*router
 	byPort  map[string]*router  // by port id, of the last Config
+	final   []fabric.Reading    // of routers that are gone
 	waiting map[string]waiting  // taps in the host's namespace, by port id
 	transit map[netip.Addr]bool // host's ends of links in use
 	closed  bool
@@ -433,6 +434,7 @@ func (f *Fabric) remove(r *router) error {
 			return fmt.Errorf("remove router %s: %w", r.id, err)
 		}
 	}
+	f.readLast(r)
 	closed := r.close()
 	f.routers[r.id] = &router{id: r.id, f: f, outer: r.outer} // what is left, should the rest fail
 	err := errors.Join(closed, f.links.Delete(vethName(r.id)), link.DeleteNS(f.prefix+r.id))

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+
+	"github.com/google/nftables"
 )
 
 // Options say how a Fabric meets the host's network. The zero value works.
@@ -56,6 +58,9 @@ type Options struct {
 	// Ethernet, 1370 on a mesh over it. Without a tunnel it is 1450.
 	MTU int
 
+	// Vifs says that the hypervisor makes the devices of ports, as Xen does: OpenPort makes no tap.
+	Vifs bool
+
 	// Taken, when not nil, is told whenever it changes which public addresses lead to
 	// no guest, for others have them: who does. It must not call the Fabric.
 	Taken func(map[netip.Addr]string)
@@ -87,4 +92,10 @@ func WithRouterID(ctx context.Context, id string) context.Context {
 func RouterID(ctx context.Context) string {
 	id, _ := ctx.Value(routerKey{}).(string)
 	return id
+}
+
+// CanFilter reports whether this host's kernel has nftables, and lets us ask.
+func CanFilter() bool {
+	_, err := new(nftables.Conn).ListTables()
+	return err == nil
 }

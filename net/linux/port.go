@@ -31,6 +31,8 @@ func (f *Fabric) OpenPort(ctx context.Context, p fabric.Port) error {
 		return errClosed
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case f.opt.Vifs:
+		return nil
 	}
 	if err := f.openPort(p); err != nil {
 		return fmt.Errorf("open port %s: %w", p.ID, err)
@@ -113,6 +115,11 @@ func (f *Fabric) Plug(ctx context.Context, id string) error {
 	p, ok := r.ports[id]
 	if !ok {
 		return fmt.Errorf("plug %s: router %s could not be made", id, r.id)
+	}
+	if f.opt.Vifs {
+		if err := r.takeVif(p); err != nil {
+			return fmt.Errorf("plug %s: %w", id, err)
+		}
 	}
 	if _, ok := r.taps[id]; ok {
 		return nil
@@ -219,7 +226,7 @@ func (r *router) applyPorts(cfg fabric.Router) error {
 	for id, p := range old {
 		if _, ok := r.ports[id]; !ok {
 			r.forget(id)
-			errs = append(errs, r.links.Delete(p.Tap)) // one that waits is swept
+			errs = append(errs, r.dropPort(p.Tap)) // one that waits is swept
 		}
 	}
 	for id, p := range r.ports {
@@ -255,7 +262,7 @@ func (r *router) sweep() error {
 		switch {
 		case d.Name == "lo" || d.Name == uplink || d.Name == tunnelDevice || strings.HasPrefix(d.Name, peerPrefix):
 		case !ok:
-			errs = append(errs, r.links.Delete(d.Name))
+			errs = append(errs, r.dropPort(d.Name))
 		default:
 			if _, err := r.plug(p); err != nil {
 				errs = append(errs, fmt.Errorf("port %s: %w", p.ID, err))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
@@ -319,6 +320,7 @@ func (r *router) compile(cfg fabric.Router) nft.Router {
 		out.Gateway = cfg.Gateway
 		out.Behind = r.f.behind()
 	}
+	out.Private, out.Far = slices.Concat(cfg.CIDRs, cfg.Joined), cfg.Far
 	out.Strict, out.IPv6 = cfg.Strict, hasIPv6(&cfg)
 	if len(cfg.Peers) > 0 {
 		out.Peers = peerPrefix + "*"

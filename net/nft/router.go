@@ -31,6 +31,9 @@ type Router struct {
 
 	Peers string // devices towards other VPCs of this host, as a pattern; "" for none
 
+	// Traffic with addresses that are not Private counts as public, and with Far ones as between zones.
+	Private, Far []netip.Prefix
+
 	IPv6   bool                  // it has a table for IPv6 as well; see CompileIPv6
 	Strict bool                  // nobody leaves without a public IPv4 address
 	Tables []RouteTable          // of ports that name one

@@ -15,7 +15,7 @@ import (
 	"eucad/store/crash"
 )
 
-// tableName is that of all our tables: one per family and namespace.
+// tableName is that of our tables of filters: one per family and namespace.
 const tableName = "eucad"
 
 // A Table keeps one table of the kernel as it is told. It is for one goroutine
@@ -71,9 +71,13 @@ func (t *Table) Apply(want *Ruleset) error {
 			return nil
 		}
 	}
-	t.conn.AddTable(t.table) // so that there is one to delete
-	t.conn.DelTable(t.table)
-	t.conn.AddTable(t.table)
+	t.conn.AddTable(t.table) // so that there is one to empty
+	if t.table.Name == meterName {
+		t.conn.FlushTable(t.table) // of its rules: what its sets have counted stays
+	} else {
+		t.conn.DelTable(t.table)
+		t.conn.AddTable(t.table)
+	}
 	b.change(&Ruleset{}, want)
 	if err := t.flush(); err != nil {
 		return err
@@ -93,7 +97,7 @@ func (t *Table) flush() error {
 	err := t.conn.Flush()
 	crash.After("change the filters", "")
 	if err != nil {
-		return fmt.Errorf("nftables: change table %s: %w", tableName, err)
+		return fmt.Errorf("nftables: change table %s: %w", t.table.Name, err)
 	}
 	return nil
 }
@@ -276,6 +280,7 @@ func diff(have, want []Element) (gone, fresh []Element) {
 // Filters are the tables of one router.
 type Filters struct {
 	inet, arp, ipv6 *Table
+	meter           *Table // by the connection of inet
 	four, dual      census
 	compiler        compiler
 	six             bool // the one for IPv6 may be there
@@ -295,7 +300,8 @@ func OpenFilters(nsfd int) (*Filters, error) {
 	if err != nil {
 		return nil, errors.Join(err, inet.Close(), arp.Close())
 	}
-	return &Filters{inet: inet, arp: arp, ipv6: ipv6, six: true}, nil
+	meter := &Table{conn: inet.conn, table: &nftables.Table{Name: meterName, Family: nftables.TableFamilyINet}}
+	return &Filters{meter: meter, inet: inet, arp: arp, ipv6: ipv6, six: true}, nil
 }
 
 // Apply puts the filters of r in place. Applying the same r again does nothing.
@@ -306,7 +312,7 @@ func (f *Filters) Apply(r Router) error {
 		}
 		f.six = true
 	}
-	err := errors.Join(f.inet.Apply(f.compiler.compile(r)), f.arp.Apply(CompileARP(r)))
+	err := errors.Join(f.inet.Apply(f.compiler.compile(r)), f.arp.Apply(CompileARP(r)), f.meter.Apply(compileMeter(r)))
 	if !r.IPv6 && f.six && err == nil {
 		err = f.ipv6.Delete()
 		f.six = err != nil

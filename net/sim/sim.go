@@ -193,6 +193,9 @@ func (n *Network) Flows(ctx context.Context) ([]fabric.Flow, bool, error) {
 	return nil, true, n.may(ctx, "flows", "")
 }
 
+// Readings returns none; see fabric.Network.
+func (n *Network) Readings(context.Context) ([]fabric.Reading, error) { return nil, nil }
+
 // Close ends the network; see fabric.Network.
 func (n *Network) Close() error {
 	n.mu.Lock()
