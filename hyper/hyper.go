@@ -18,6 +18,12 @@ import (
 // than its base).
 var ErrInvalid = errors.New("invalid machine")
 
+// A Refusal is in the chain of an error whose cause the machine's owner may be told: it says
+// nothing of the host's files, or of other machines.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
 // A Power says what a machine should be doing.
 type Power string
 
@@ -48,6 +54,9 @@ type Machine struct {
 	Meta      []byte // kept with the domain, so that a lost store can be rebuilt; JSON
 	Shares    Shares `json:",omitzero"`
 
+	// Paravirtual says that its system is made for Xen, and boots without a PC's firmware.
+	Paravirtual bool `json:",omitempty"`
+
 	// Leaving are disks of a volume server that it is not to have any more, and may have still.
 	// A guest lets go of none before it has an answer to all that it has asked of it.
 	Leaving []Disk `json:",omitempty"`
@@ -72,7 +81,7 @@ type Disk struct {
 	Format    string // "qcow2" or "raw"; never guessed
 	Base      string // path of the immutable qcow2 the disk is an overlay of, or ""
 	SizeBytes int64  // at least the base's
-	Target    string // "vda", "vdb", …: its place in the guest
+	Target    string // "vda", "vdb", …: its place in the guest; on Xen with an x before it
 
 	// Epoch is that of the host's lease on the disk at its volume server,
 	// which refuses older ones; 0 for a disk that is a file of this host.
@@ -94,7 +103,8 @@ type Disk struct {
 	Ops   Pace `json:",omitzero"`
 }
 
-// A NIC joins a Machine to a tap device that the host's network made.
+// A NIC joins a Machine to a tap device that the host's network made. Xen makes a device
+// of that name itself, a vif, which is there and down when Apply returns.
 type NIC struct {
 	Tap string // exists, in the host's network namespace, when Apply starts the machine
 	MAC string
@@ -125,6 +135,9 @@ type Status struct {
 	Boot  uint64 // of the machine as last started
 	Since time.Time
 	Meta  []byte
+
+	// Due says of an event that the machine may need Apply, as one does on Xen whose guest reboots.
+	Due bool
 
 	// Volumes are the ids of the disks that it was last given of a volume server; List tells them.
 	Volumes []string
@@ -182,6 +195,6 @@ type Host struct {
 	MemoryMiB int
 	DiskBytes int64  // free and ours, where disks are kept
 	Arch      string // "x86_64"
-	Kind      string // "kvm", "qemu" (plain emulation), "sim"
+	Kind      string // "kvm", "qemu" (plain emulation), "xen", "xen-pv" (for paravirtual machines only), "sim"
 	Warning   string // one sentence, when the host works but not as it should
 }

@@ -32,7 +32,7 @@ var guestInit string
 var guestModules = strings.Fields(`drivers/virtio/virtio_ring drivers/virtio/virtio drivers/virtio/virtio_pci_legacy_dev
 	drivers/virtio/virtio_pci_modern_dev drivers/virtio/virtio_pci drivers/block/virtio_blk net/core/failover
 	drivers/net/net_failover drivers/net/virtio_net drivers/acpi/button drivers/input/evdev
-	drivers/misc/pvpanic/pvpanic drivers/misc/pvpanic/pvpanic-mmio`)
+	drivers/misc/pvpanic/pvpanic drivers/misc/pvpanic/pvpanic-mmio drivers/block/xen-blkfront drivers/net/xen-netfront`)
 
 var guestOnce = sync.OnceValues(buildGuest)
 
@@ -62,7 +62,7 @@ func buildGuest() (Guest, error) {
 		return Guest{}, fmt.Errorf("install busybox-static: %w", err)
 	}
 	var c cpio
-	for _, dir := range []string{"bin", "dev", "proc", "sys", "mod"} {
+	for _, dir := range []string{"bin", "sbin", "dev", "proc", "sys", "mod"} {
 		c.add(dir, fs.ModeDir|0o755, nil)
 	}
 	c.add("init", 0o755, []byte(guestInit))

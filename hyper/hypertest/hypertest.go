@@ -34,8 +34,10 @@ type Rig struct {
 	// Crash kills the machine's emulator.
 	Crash func(t *testing.T, id string)
 	// Moves returns a machine as it is on the Driver's host and on another one, whose
-	// driver that is.
+	// driver that is. It is nil when the driver moves none.
 	Moves func(t *testing.T) (other hyper.Driver, here, there hyper.Machine)
+	// Blind says that the machines have no display.
+	Blind bool
 	// Stop and Start take the hypervisor's daemon down and up again. They
 	// are nil when there is none.
 	Stop, Start func(t *testing.T)

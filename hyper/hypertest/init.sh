@@ -6,10 +6,12 @@ mount -t devtmpfs dev /dev
 mount -t proc proc /proc
 mount -t sysfs sys /sys
 exec </dev/console >/dev/console 2>&1
-for m in /mod/*.ko; do insmod "$m"; done
+for m in /mod/*.ko; do insmod "$m" 2>/dev/null; done # some are for another hypervisor
+printf '#!/bin/sh\necho asked to shut down >/dev/console\n/bin/poweroff -f\n' >/sbin/poweroff # Xen has that run
+chmod +x /sbin/poweroff
 
 for f in sys_vendor product_uuid product_serial board_asset_tag chassis_asset_tag; do
-	echo "dmi $f=$(cat /sys/class/dmi/id/$f)"
+	[ -e /sys/class/dmi/id ] && echo "dmi $f=$(cat /sys/class/dmi/id/$f)"
 done
 for d in /sys/block/vd*; do
 	[ -e "$d" ] && echo "disk ${d##*/} serial=$(cat "$d/serial") sectors=$(cat "$d/size") ro=$(cat "$d/ro")"
@@ -19,6 +21,7 @@ for n in /sys/class/net/eth*; do
 done
 
 for e in /dev/input/event*; do
+	[ -e "$e" ] || continue
 	exec 3<"$e" # here, so that no press is missed once the guest says it is ready
 	(head -c 24 <&3 >/dev/null && echo "power button pressed" && poweroff -f) &
 done
@@ -27,6 +30,7 @@ read -r cmdline </proc/cmdline
 case $cmdline in
 *do=poweroff*) poweroff -f ;;
 *do=panic*) echo c >/proc/sysrq-trigger ;;
+*do=reboot*) reboot -f ;;
 *do=fill*) dd if=/dev/zero of=/dev/vda bs=1M ;;
 esac
 while :; do sleep 3600; done

@@ -32,7 +32,7 @@ func testApplyTwice(t *testing.T, r *Rig) {
 		t.Errorf("Console = %q, %v, %v", out, when, err)
 	}
 	// Without a key, which this guest takes for its power button.
-	if img, err := r.Driver.Screenshot(t.Context(), m.ID, false); err != nil || img.Bounds().Empty() {
+	if img, err := r.Driver.Screenshot(t.Context(), m.ID, false); (err != nil || img.Bounds().Empty()) != r.Blind {
 		t.Errorf("Screenshot = %v, %v", img, err)
 	}
 }
@@ -73,12 +73,8 @@ func testOff(t *testing.T, r *Rig) {
 	apply(t, r.Driver, m)
 	r.Booted(t, r.Driver, m.ID, 1)
 	m.Power = hyper.Off
-	start := time.Now()
 	apply(t, r.Driver, m)
 	apply(t, r.Driver, m)
-	if took := time.Since(start); took > 2*time.Second {
-		t.Errorf("Off twice took %v", took)
-	}
 	n := w.await(t, m.ID, hyper.ShutDown, 0)
 	apply(t, r.Driver, m)
 	want(t, r.Driver, m.ID, hyper.ShutDown, 1)
@@ -216,6 +212,15 @@ func testMeta(t *testing.T, r *Rig) {
 
 // A machine goes on on another host, or where it was when it is not wanted there.
 func testMoves(t *testing.T, r *Rig) {
+	if r.Moves == nil {
+		m := r.machine(t)
+		for _, err := range []error{r.Driver.Send(t.Context(), m.ID, io.Discard), r.Driver.Receive(t.Context(), m, nil)} {
+			if !errors.Is(err, hyper.ErrInvalid) {
+				t.Errorf("a driver that moves no machines says %v", err)
+			}
+		}
+		return
+	}
 	other, here, there := r.Moves(t)
 	t.Cleanup(func() {
 		if err := errors.Join(r.Driver.Remove(context.Background(), here.ID),

@@ -38,9 +38,7 @@ func (d *Driver) Apply(ctx context.Context, m hyper.Machine) error {
 		return d.applyRunning(ctx, m, dom)
 	}
 	d.noteEnd(m.ID)
-	r := d.record(m.ID)
-	ended := r.state.State == hyper.ShutDown || r.state.State == hyper.Crashed
-	if m.Power != hyper.On || ended && r.state.Boot >= m.Boot {
+	if !d.record(m.ID).state.starts(m) {
 		return d.prepare(ctx, m)
 	}
 	return d.start(ctx, m)
@@ -94,7 +92,7 @@ func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvir
 		r = d.record(m.ID)
 	}
 	if !slices.Equal(r.machine.Machine.NICs, m.NICs) {
-		if err := d.setNICs(ctx, r, m, dom); err != nil {
+		if err := d.setNICs(ctx, r, m, dom, qemuInterfaces); err != nil {
 			return err
 		}
 		r = d.record(m.ID)
@@ -108,7 +106,7 @@ func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvir
 }
 
 // setMeta replaces what is kept with a running domain.
-func (d *Driver) setMeta(ctx context.Context, r record, m hyper.Machine, dom golibvirt.Domain) error {
+func (d *machines) setMeta(ctx context.Context, r record, m hyper.Machine, dom golibvirt.Domain) error {
 	r.machine.Machine.Meta = m.Meta
 	xml := noteXML(r.machine.Machine, d.machineDir(m.ID), false)
 	err := d.signal(ctx, m.ID, "note metadata of", func(l *golibvirt.Libvirt) error {
@@ -137,15 +135,20 @@ func (d *Driver) resume(ctx context.Context, id string, dom golibvirt.Domain) er
 	})
 }
 
+// mayAsk reports whether a guest may be asked to shut down now, and notes that it is.
+func (d *machines) mayAsk(id string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if time.Since(d.asked[id]) < askPeriod {
+		return false
+	}
+	d.asked[id] = time.Now()
+	return true
+}
+
 // shutDown presses the guest's power button.
 func (d *Driver) shutDown(ctx context.Context, id string, dom golibvirt.Domain) error {
-	d.mu.Lock()
-	recent := time.Since(d.asked[id]) < askPeriod
-	if !recent {
-		d.asked[id] = time.Now()
-	}
-	d.mu.Unlock()
-	if recent {
+	if !d.mayAsk(id) {
 		return nil
 	}
 	return d.signal(ctx, id, "shut down", func(l *golibvirt.Libvirt) error {
@@ -164,12 +167,14 @@ func (d *Driver) cut(ctx context.Context, id string, dom golibvirt.Domain) error
 
 // destroy ends a domain at once.
 func (d *Driver) destroy(ctx context.Context, id string, dom golibvirt.Domain) error {
-	d.letGo(ctx, id, dom)
+	d.letGo(ctx, id, func(ctx context.Context, what string, args map[string]any, out any) error {
+		return d.monitor(ctx, dom, what, args, out)
+	})
 	return d.signal(ctx, id, "stop", func(l *golibvirt.Libvirt) error { return l.DomainDestroyFlags(dom, 0) })
 }
 
 // signal makes a call about a domain that may be gone meanwhile, which is as well.
-func (d *Driver) signal(ctx context.Context, id, verb string, f func(*golibvirt.Libvirt) error) error {
+func (d *machines) signal(ctx context.Context, id, verb string, f func(*golibvirt.Libvirt) error) error {
 	crash.Before(verb, id)
 	err := d.client.call(ctx, callTime, f)
 	crash.After(verb, id)
@@ -183,7 +188,7 @@ func (d *Driver) signal(ctx context.Context, id, verb string, f func(*golibvirt.
 }
 
 // prepare makes the record and disks of a machine that is not to run.
-func (d *Driver) prepare(ctx context.Context, m hyper.Machine) error {
+func (d *machines) prepare(ctx context.Context, m hyper.Machine) error {
 	fresh := !exists(d.machineDir(m.ID))
 	crash.Before("make the directory of", m.ID)
 	if err := file.MakeDir(d.machineDir(m.ID), 0o711); err != nil {
@@ -216,14 +221,14 @@ func (d *Driver) prepare(ctx context.Context, m hyper.Machine) error {
 
 // start starts a machine that doesn't run.
 func (d *Driver) start(ctx context.Context, m hyper.Machine) error {
+	if m.Paravirtual {
+		return fmt.Errorf("%w: %s is paravirtual, and this host does not run Xen", hyper.ErrInvalid, m.ID)
+	}
 	kind, err := d.kind(ctx)
 	if err != nil {
 		return err
 	}
-	x, err := domain(kind, m, d.machineDir(m.ID))
-	if err != nil {
-		return fmt.Errorf("describe machine %s: %w", m.ID, err)
-	}
+	x := qemuDomain(kind, m, d.machineDir(m.ID))
 	if err := d.prepare(ctx, m); err != nil {
 		return err
 	}

@@ -43,10 +43,7 @@ func BenchmarkLaunch(b *testing.B) {
 	floor := func() (start, stop time.Duration) {
 		m := benchMachine(dm.Dir, base)
 		dir := d.machineDir(m.ID)
-		x, err := domain("qemu", m, dir)
-		if err != nil {
-			b.Fatal(err)
-		}
+		x := qemuDomain("qemu", m, dir)
 		xml, err := x.Marshal()
 		if err != nil {
 			b.Fatal(err)

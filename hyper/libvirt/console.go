@@ -19,7 +19,7 @@ const (
 
 // Console returns the end of what the guest wrote to its first serial port;
 // see hyper.Driver.
-func (d *Driver) Console(ctx context.Context, id string) ([]byte, time.Time, error) {
+func (d *machines) Console(ctx context.Context, id string) ([]byte, time.Time, error) {
 	if err := hyper.CheckID(id); err != nil {
 		return nil, time.Time{}, err
 	}

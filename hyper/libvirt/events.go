@@ -14,9 +14,17 @@ import (
 // a Status that says that List should be read, and says so again each time it
 // has found libvirtd again; see hyper.Driver.
 func (d *Driver) Events(ctx context.Context, f func(hyper.Status)) error {
+	return d.follow(ctx, f, d.event)
+}
+
+// A reading notes what an event of libvirt's says, and returns the Status to pass on, if any.
+type reading func(context.Context, golibvirt.DomainEventLifecycleMsg) (hyper.Status, bool)
+
+// follow passes events on until ctx ends, over one connection after the other.
+func (d *machines) follow(ctx context.Context, f func(hyper.Status), read reading) error {
 	wait := minBackoff
 	for {
-		begun, err := d.watch(ctx, f)
+		begun, err := d.watch(ctx, f, read)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -36,7 +44,7 @@ var errEventsLost = errors.New("the connection for events was lost")
 
 // watch passes events on over one connection of its own, and says whether it
 // came so far as to receive any.
-func (d *Driver) watch(ctx context.Context, f func(hyper.Status)) (begun bool, err error) {
+func (d *machines) watch(ctx context.Context, f func(hyper.Status), read reading) (begun bool, err error) {
 	cn, err := d.client.dial(ctx)
 	if err != nil {
 		return false, err
@@ -69,7 +77,7 @@ func (d *Driver) watch(ctx context.Context, f func(hyper.Status)) (begun bool, e
 			if !ok {
 				return true, errEventsLost
 			}
-			if s, ok := d.event(ctx, e); ok {
+			if s, ok := read(ctx, e); ok {
 				f(s)
 			}
 		case <-ping.C:
@@ -83,7 +91,7 @@ func (d *Driver) watch(ctx context.Context, f func(hyper.Status)) (begun bool, e
 }
 
 // ping makes sure that libvirtd still answers on the events' connection.
-func (d *Driver) ping(ctx context.Context, cn *conn) error {
+func (d *machines) ping(ctx context.Context, cn *conn) error {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	return cn.do(ctx, func(l *golibvirt.Libvirt) error {
@@ -92,7 +100,7 @@ func (d *Driver) ping(ctx context.Context, cn *conn) error {
 	})
 }
 
-// event notes what e says, and returns the Status to pass on, if any.
+// event is the reading of QEMU's events.
 func (d *Driver) event(ctx context.Context, e golibvirt.DomainEventLifecycleMsg) (hyper.Status, bool) {
 	id := e.Dom.Name
 	d.mu.Lock()

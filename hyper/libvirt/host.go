@@ -28,15 +28,11 @@ func (d *Driver) Host(ctx context.Context) (hyper.Host, error) {
 	if err != nil {
 		return hyper.Host{}, err
 	}
-	h := hyper.Host{Arch: "x86_64", Kind: kind, Warning: d.warning}
-	err = d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
-		_, _, cpus, _, _, _, _, _, err := l.NodeGetInfo()
-		h.CPUs = int(cpus)
-		return err
-	})
+	h, err := d.host(ctx)
 	if err != nil {
-		return hyper.Host{}, fmt.Errorf("ask libvirt about the host: %w", err)
+		return h, err
 	}
+	h.Kind, h.Warning = kind, d.warning
 	// libvirt adds up what the kernel shows of NUMA nodes, where memory that
 	// was plugged in later may be missing.
 	var mem unix.Sysinfo_t
@@ -45,6 +41,20 @@ func (d *Driver) Host(ctx context.Context) (hyper.Host, error) {
 	}
 	total := mem.Totalram * uint64(mem.Unit)
 	h.MemoryMiB = int((total - min(total/spareMemory, spareMost)) >> 20)
+	return h, nil
+}
+
+// host returns the host's CPUs and disk.
+func (d *machines) host(ctx context.Context) (hyper.Host, error) {
+	h := hyper.Host{Arch: "x86_64"}
+	err := d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
+		_, _, cpus, _, _, _, _, _, err := l.NodeGetInfo()
+		h.CPUs = int(cpus)
+		return err
+	})
+	if err != nil {
+		return hyper.Host{}, fmt.Errorf("ask libvirt about the host: %w", err)
+	}
 	var fs syscall.Statfs_t
 	if err := syscall.Statfs(d.dir, &fs); err != nil {
 		return hyper.Host{}, fmt.Errorf("measure the file system of %s: %w", d.dir, err)
@@ -248,16 +258,7 @@ func (d *Driver) qemuAccount(ctx context.Context) (account, error) {
 	if known != nil {
 		return *known, nil
 	}
-	var text string
-	err := d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
-		var err error
-		text, err = l.ConnectGetCapabilities()
-		return err
-	})
-	var caps libvirtxml.Caps
-	if err == nil {
-		err = xml.Unmarshal([]byte(text), &caps)
-	}
+	caps, err := d.capabilities(ctx)
 	if err != nil {
 		return account{}, fmt.Errorf("ask libvirt whom it runs QEMU as: %w", err)
 	}
@@ -280,4 +281,16 @@ func accountOf(caps libvirtxml.Caps) (a account) {
 		}
 	}
 	return account{}
+}
+
+func (d *machines) capabilities(ctx context.Context) (caps libvirtxml.Caps, err error) {
+	var text string
+	err = d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) (err error) {
+		text, err = l.ConnectGetCapabilities()
+		return err
+	})
+	if err == nil {
+		err = xml.Unmarshal([]byte(text), &caps)
+	}
+	return caps, err
 }

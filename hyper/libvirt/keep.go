@@ -19,7 +19,7 @@ import (
 )
 
 // record returns a copy of what is kept of a machine.
-func (d *Driver) record(id string) record {
+func (d *machines) record(id string) record {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if r := d.recs[id]; r != nil {
@@ -30,12 +30,12 @@ func (d *Driver) record(id string) record {
 
 // keep keeps both halves of r: first the one by which a machine is reset, so that
 // a kill in between does not have that done twice.
-func (d *Driver) keep(r record) error {
+func (d *machines) keep(r record) error {
 	return errors.Join(d.keepState(r), d.keepMachine(r))
 }
 
 // keepMachine keeps what the machine is.
-func (d *Driver) keepMachine(r record) error {
+func (d *machines) keepMachine(r record) error {
 	id := r.machine.Machine.ID
 	d.mu.Lock()
 	kept := d.recs[id]
@@ -50,7 +50,7 @@ func (d *Driver) keepMachine(r record) error {
 
 // keepState keeps what became of the machine. It need not be on the disk at
 // once: should the host go down, the machine starts again either way.
-func (d *Driver) keepState(r record) error {
+func (d *machines) keepState(r record) error {
 	id := r.machine.Machine.ID
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -65,7 +65,7 @@ func (d *Driver) keepState(r record) error {
 func sameMade(a, b made) bool { return reflect.DeepEqual(a, b) }
 
 // end notes how a machine that ran has ended. Only the first word on an end counts.
-func (d *Driver) end(id string, how hyper.State) {
+func (d *machines) end(id string, how hyper.State) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r := d.recs[id]
@@ -130,7 +130,7 @@ func loggedEnd(path string) hyper.State {
 
 // adopt makes sure that a running domain is noted as running: we may have been
 // killed before we could, or lost our records.
-func (d *Driver) adopt(ctx context.Context, m hyper.Machine, dom golibvirt.Domain) error {
+func (d *machines) adopt(ctx context.Context, m hyper.Machine, dom golibvirt.Domain) error {
 	r := d.record(m.ID)
 	if r.state.alive() {
 		return nil
@@ -161,7 +161,7 @@ func (d *Driver) adopt(ctx context.Context, m hyper.Machine, dom golibvirt.Domai
 }
 
 // note returns what start wrote into the domain's metadata.
-func (d *Driver) note(ctx context.Context, dom golibvirt.Domain) (n note, err error) {
+func (d *machines) note(ctx context.Context, dom golibvirt.Domain) (n note, err error) {
 	var text string
 	err = d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
 		var err error

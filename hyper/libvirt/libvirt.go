@@ -1,5 +1,5 @@
-// Package libvirt runs machines by libvirtd: on KVM where it really works,
-// else by QEMU's plain emulation.
+// Package libvirt runs machines by libvirtd: a Driver on KVM where it really works,
+// else by QEMU's plain emulation, and Xen where this host is Xen's Domain-0.
 //
 // Domains are transient, so libvirt has nothing to forget; what must outlive
 // them is kept in one directory per machine. Nothing here holds a guest up or
@@ -27,57 +27,76 @@ type Options struct {
 	// Dir holds machines/<id>/ with each machine's disks and records. QEMU's
 	// user must be able to search it and all above it.
 	Dir string
-	// Socket is libvirtd's. The default is that of virtqemud, where
+	// Socket is libvirtd's. The default is that of virtqemud or virtxend, where
 	// there is one, else that of libvirtd, both in /run/libvirt.
 	Socket string
-	// URI is the driver to open there, by default qemu:///system.
-	URI string
 	// Sockets is where machines' states come and go, by default /run/libvirt/eucad. Where
 	// AppArmor holds QEMU in, it must be below /run/libvirt.
 	Sockets string
-	// LogDir is where libvirt keeps QEMU's logs, by default
-	// /var/log/libvirt/qemu. They tell how a guest ended while we were away.
+	// LogDir is where libvirt keeps its logs of domains, by default qemu or libxl
+	// in /var/log/libvirt. They tell how a guest ended while we were away, or why it did not start.
 	LogDir string
 	// Log takes what an operator should know, by default slog's default.
 	Log *slog.Logger
 }
 
-// A Driver runs machines through one libvirtd.
-type Driver struct {
-	dir    string // of the machines
-	logDir string
-	moves  string        // Options.Sockets
-	pause  time.Duration // movePause, but for tests
-	log    *slog.Logger
-	client *client
-	boot   string // id of this boot of the host
+// machines are those of one libvirtd, and what is done with them alike whatever runs them.
+type machines struct {
+	dir     string // of the machines
+	logDir  string
+	sockets string // Options.Sockets
+	log     *slog.Logger
+	client  *client
+	boot    string // id of this boot of the host
 
 	locks keyed // one operation at a time on each machine
 
-	mu      sync.Mutex
-	recs    map[string]*record
-	hints   map[string]hyper.State // how a guest that is about to stop does it, from events
-	asked   map[string]time.Time   // when a guest was last asked to shut down
-	virt    string                 // "kvm" or "qemu", once found out
-	qemu    *account               // that libvirt runs QEMU as, once it has said
-	warning string
+	mu    sync.Mutex
+	recs  map[string]*record
+	hints map[string]hyper.State // how a guest that is about to stop does it, from events
+	asked map[string]time.Time   // when a guest was last asked to shut down
+}
 
+// A Driver runs machines by QEMU.
+type Driver struct {
+	*machines
+	pause time.Duration // movePause, but for tests
+
+	// Under mu:
+	virt     string   // "kvm" or "qemu", once found out
+	qemu     *account // that libvirt runs QEMU as, once it has said
+	warning  string
 	noGroups bool // libvirt has no control groups
 }
 
-var _ hyper.Driver = (*Driver)(nil)
+// A Hypervisor is a Driver or a Xen.
+type Hypervisor interface {
+	hyper.Driver
+	Close() error
+}
+
+// Open returns the driver that this host calls for.
+func Open(o Options) (Hypervisor, error) {
+	if OnXen() {
+		return NewXen(o)
+	}
+	return New(o)
+}
 
 // New returns a driver for the machines below o.Dir. libvirtd need not be
 // there yet.
 func New(o Options) (*Driver, error) {
-	sockets := []string{"/run/libvirt/virtqemud-sock", "/run/libvirt/libvirt-sock"}
+	o.LogDir = cmp.Or(o.LogDir, "/var/log/libvirt/qemu")
+	all, err := openMachines(o, "qemu")
+	return &Driver{machines: all, pause: movePause}, err
+}
+
+// openMachines reads what is kept of the machines of libvirt's driver of that name.
+func openMachines(o Options, driver string) (*machines, error) {
+	sockets := []string{"/run/libvirt/virt" + driver + "d-sock", "/run/libvirt/libvirt-sock"}
 	if o.Socket != "" {
 		sockets = []string{o.Socket}
 	}
-	if o.URI == "" {
-		o.URI = string(golibvirt.QEMUSystem)
-	}
-	o.LogDir = cmp.Or(o.LogDir, "/var/log/libvirt/qemu")
 	o.Sockets = cmp.Or(o.Sockets, "/run/libvirt/eucad")
 	if o.Log == nil {
 		o.Log = slog.Default()
@@ -102,26 +121,26 @@ func New(o Options) (*Driver, error) {
 			return nil, fmt.Errorf("close the files of machine %s: %w", id, err)
 		}
 	}
-	return &Driver{
-		dir: dir, logDir: o.LogDir, moves: o.Sockets, pause: movePause, log: o.Log, boot: boot, recs: recs,
-		client: newClient(sockets, o.URI, o.Log),
+	return &machines{
+		dir: dir, logDir: o.LogDir, sockets: o.Sockets, log: o.Log, boot: boot, recs: recs,
+		client: newClient(sockets, driver+":///system", o.Log),
 		hints:  map[string]hyper.State{},
 		asked:  map[string]time.Time{},
 	}, nil
 }
 
 // Close closes the driver's connections. Guests go on.
-func (d *Driver) Close() error {
+func (d *machines) Close() error {
 	d.client.close()
 	return nil
 }
 
 // machineDir is where all of one machine's files are.
-func (d *Driver) machineDir(id string) string { return filepath.Join(d.dir, id) }
+func (d *machines) machineDir(id string) string { return filepath.Join(d.dir, id) }
 
 // find returns the running domain of the machine id, and whether there is one.
 // The UUID may be unknown, then it goes by name.
-func (d *Driver) find(ctx context.Context, id, uuid string) (dom golibvirt.Domain, ok bool, err error) {
+func (d *machines) find(ctx context.Context, id, uuid string) (dom golibvirt.Domain, ok bool, err error) {
 	err = d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
 		var err error
 		if u, perr := hyper.ParseUUID(uuid); perr == nil {
@@ -175,4 +194,11 @@ func (k *keyed) lock(ctx context.Context, key string) (unlock func(), err error)
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// idle reports whether no lock is held.
+func (k *keyed) idle() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return len(k.held) == 0
 }

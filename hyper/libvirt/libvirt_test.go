@@ -53,6 +53,19 @@ func machine(dir string) hyper.Machine {
 	}
 }
 
+func booted(t *testing.T, d hyper.Driver, id string, n int) {
+	hypertest.AwaitConsole(t, d, id, hypertest.Ready, n)
+}
+
+func suicidal(m hyper.Machine, panics bool) hyper.Machine {
+	if panics {
+		m.Cmdline += " do=panic"
+	} else {
+		m.Cmdline += " do=poweroff"
+	}
+	return m
+}
+
 func TestConformance(t *testing.T) {
 	dm := libvirttest.NewPrivate(t)
 	guest := hypertest.NewGuest(t)
@@ -75,18 +88,9 @@ func TestConformance(t *testing.T) {
 			m.NICs = []hyper.NIC{{Tap: tap, MAC: fmt.Sprintf("02:00:00:00:00:%02x", n), MTU: 1400}}
 			return m
 		},
-		Moves: func(t *testing.T) (hyper.Driver, hyper.Machine, hyper.Machine) { return moves(t, dm, guest) },
-		Booted: func(t *testing.T, d hyper.Driver, id string, n int) {
-			hypertest.AwaitConsole(t, d, id, hypertest.Ready, n)
-		},
-		Suicidal: func(m hyper.Machine, panics bool) hyper.Machine {
-			if panics {
-				m.Cmdline += " do=panic"
-			} else {
-				m.Cmdline += " do=poweroff"
-			}
-			return m
-		},
+		Moves:    func(t *testing.T) (hyper.Driver, hyper.Machine, hyper.Machine) { return moves(t, dm, guest) },
+		Booted:   booted,
+		Suicidal: suicidal,
 		PowerOff: func(*testing.T, string) {},
 		Panic:    func(*testing.T, string) {},
 		Crash:    func(t *testing.T, id string) { dm.Crash(t, id) },

@@ -39,12 +39,7 @@ func (d *Driver) List(ctx context.Context) ([]hyper.Status, error) {
 				r = d.record(id)
 			}
 		}
-		s := status(r)
-		for _, disk := range r.machine.Machine.Disks {
-			if disk.Epoch != 0 {
-				s.Volumes = append(s.Volumes, disk.ID)
-			}
-		}
+		s := listed(r)
 		if ok && !r.state.alive() && dom.Name == id { // started, but we were killed before we noted it
 			half, err := d.endHalf(ctx, id, dom)
 			if err != nil {
@@ -56,12 +51,19 @@ func (d *Driver) List(ctx context.Context) ([]hyper.Status, error) {
 		}
 		out = append(out, s)
 	}
+	return d.withUnrecorded(ctx, out, running)
+}
+
+// withUnrecorded adds to a list those domains that are ours though we have no record of them.
+func (d *machines) withUnrecorded(
+	ctx context.Context, out []hyper.Status, running map[string]golibvirt.Domain,
+) ([]hyper.Status, error) {
 	for id, dom := range running {
 		n, err := d.note(ctx, dom)
 		if err != nil {
 			return nil, fmt.Errorf("list machines: %s: %w", id, err)
 		}
-		if n.Dir == d.machineDir(id) { // ours, but the record is lost
+		if n.Dir == d.machineDir(id) {
 			out = append(out, hyper.Status{ID: id, State: hyper.Running, Boot: n.Boot, Meta: []byte(n.Meta)})
 		}
 	}
@@ -69,7 +71,7 @@ func (d *Driver) List(ctx context.Context) ([]hyper.Status, error) {
 }
 
 // domains returns the running domains whose names are a machine's.
-func (d *Driver) domains(ctx context.Context) (map[string]golibvirt.Domain, error) {
+func (d *machines) domains(ctx context.Context) (map[string]golibvirt.Domain, error) {
 	var all []golibvirt.Domain
 	err := d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
 		var err error
@@ -94,4 +96,15 @@ func status(r record) hyper.Status {
 		ID: r.machine.Machine.ID, State: r.state.State, Boot: r.state.Boot,
 		Since: r.state.Since, Meta: r.machine.Machine.Meta,
 	}
+}
+
+// listed is status with what only List tells.
+func listed(r record) hyper.Status {
+	s := status(r)
+	for _, disk := range r.machine.Machine.Disks {
+		if disk.Epoch != 0 {
+			s.Volumes = append(s.Volumes, disk.ID)
+		}
+	}
+	return s
 }

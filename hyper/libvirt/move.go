@@ -135,10 +135,10 @@ func (d *Driver) sendState(ctx context.Context, id string, dom golibvirt.Domain,
 	if err != nil {
 		return err
 	}
-	if err := file.MakeDir(d.moves, 0o711); err != nil {
+	if err := file.MakeDir(d.sockets, 0o711); err != nil {
 		return err
 	}
-	path := filepath.Join(d.moves, stateSocket+"dest."+id)
+	path := filepath.Join(d.sockets, stateSocket+"dest."+id)
 	os.Remove(path) // of an eucad that died
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err != nil {
@@ -336,10 +336,7 @@ func (d *Driver) unpack(ctx context.Context, p parcel, m hyper.Machine) (*libvir
 				strings.Join(lacks, ", "))
 		}
 	}
-	ours, err := domain(kind, m, d.machineDir(m.ID))
-	if err != nil {
-		return nil, err
-	}
+	ours := qemuDomain(kind, m, d.machineDir(m.ID))
 	ours.QEMUCommandline = &libvirtxml.DomainQEMUCommandline{Args: []libvirtxml.DomainQEMUCommandlineArg{
 		{Value: "-incoming"}, {Value: "defer"}}}
 	theirs := &libvirtxml.Domain{}
@@ -388,8 +385,8 @@ func (d *Driver) receiveState(ctx context.Context, id string, dom golibvirt.Doma
 	if err != nil {
 		return err
 	}
-	dir := filepath.Join(d.moves, id) // where QEMU may make its socket
-	if err := errors.Join(file.MakeDir(d.moves, 0o711), file.MakeDir(dir, 0o700)); err != nil {
+	dir := filepath.Join(d.sockets, id) // where QEMU may make its socket
+	if err := errors.Join(file.MakeDir(d.sockets, 0o711), file.MakeDir(dir, 0o700)); err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)

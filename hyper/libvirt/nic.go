@@ -18,14 +18,17 @@ var errHolds = errors.New("the guest has not let go of its network interface yet
 
 // setNICs gives a running domain the network interfaces that m has, and takes the others
 // away. What the record says may have been interrupted, so the domain is asked.
-func (d *Driver) setNICs(ctx context.Context, r record, m hyper.Machine, dom golibvirt.Domain) error {
+func (d *machines) setNICs(
+	ctx context.Context, r record, m hyper.Machine, dom golibvirt.Domain,
+	describe func(...hyper.NIC) []libvirtxml.DomainInterface,
+) error {
 	have, err := d.nics(ctx, dom)
 	if err != nil {
 		return err
 	}
 	for _, n := range m.NICs {
 		if !slices.Contains(have, n.MAC) {
-			if err := d.changeNIC(ctx, m.ID, "attach", n, func(l *golibvirt.Libvirt, xml string) error {
+			if err := d.changeNIC(ctx, m.ID, "attach", describe(n)[0], func(l *golibvirt.Libvirt, xml string) error {
 				return l.DomainAttachDeviceFlags(dom, xml, uint32(golibvirt.DomainDeviceModifyLive))
 			}); err != nil {
 				return err
@@ -38,7 +41,8 @@ func (d *Driver) setNICs(ctx context.Context, r record, m hyper.Machine, dom gol
 			continue
 		}
 		gone = true
-		if err := d.changeNIC(ctx, m.ID, "detach", hyper.NIC{MAC: mac}, func(l *golibvirt.Libvirt, xml string) error {
+		x := describe(hyper.NIC{MAC: mac})[0]
+		if err := d.changeNIC(ctx, m.ID, "detach", x, func(l *golibvirt.Libvirt, xml string) error {
 			return l.DomainDetachDeviceFlags(dom, xml, uint32(golibvirt.DomainDeviceModifyLive))
 		}); err != nil {
 			return err
@@ -57,7 +61,7 @@ func (d *Driver) setNICs(ctx context.Context, r record, m hyper.Machine, dom gol
 }
 
 // nics returns the MAC addresses of a domain's interfaces.
-func (d *Driver) nics(ctx context.Context, dom golibvirt.Domain) ([]string, error) {
+func (d *machines) nics(ctx context.Context, dom golibvirt.Domain) ([]string, error) {
 	x, err := d.devices(ctx, dom)
 	if err != nil {
 		return nil, err
@@ -72,7 +76,7 @@ func (d *Driver) nics(ctx context.Context, dom golibvirt.Domain) ([]string, erro
 }
 
 // devices returns what a domain has now.
-func (d *Driver) devices(ctx context.Context, dom golibvirt.Domain) (*libvirtxml.DomainDeviceList, error) {
+func (d *machines) devices(ctx context.Context, dom golibvirt.Domain) (*libvirtxml.DomainDeviceList, error) {
 	var text string
 	err := d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) (err error) {
 		text, err = l.DomainGetXMLDesc(dom, 0)
@@ -92,10 +96,10 @@ func (d *Driver) devices(ctx context.Context, dom golibvirt.Domain) (*libvirtxml
 }
 
 // changeNIC calls do with an interface's XML.
-func (d *Driver) changeNIC(
-	ctx context.Context, id, verb string, n hyper.NIC, do func(l *golibvirt.Libvirt, xml string) error,
+func (d *machines) changeNIC(
+	ctx context.Context, id, verb string, x libvirtxml.DomainInterface, do func(*golibvirt.Libvirt, string) error,
 ) error {
-	xml, err := qemuInterfaces([]hyper.NIC{n})[0].Marshal()
+	xml, err := x.Marshal()
 	if err != nil {
 		return err
 	}
@@ -103,7 +107,7 @@ func (d *Driver) changeNIC(
 	err = d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error { return do(l, xml) })
 	crash.After(verb+" an interface of", id)
 	if err != nil {
-		return fmt.Errorf("%s the interface %s of machine %s: %w", verb, n.MAC, id, err)
+		return fmt.Errorf("%s the interface %s of machine %s: %w", verb, x.MAC.Address, id, err)
 	}
 	return nil
 }

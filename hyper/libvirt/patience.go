@@ -64,7 +64,7 @@ func (d *Driver) endHalf(ctx context.Context, id string, dom golibvirt.Domain) (
 
 // letGo has QEMU know that connections to volume servers have ended which went away. Else it would
 // wait for these when it is to end, until libvirt kills it ten seconds later.
-func (d *Driver) letGo(ctx context.Context, id string, dom golibvirt.Domain) {
+func (d *machines) letGo(ctx context.Context, id string, qemu monitor) {
 	if !onNetwork(d.record(id).machine.Machine) {
 		return
 	}
@@ -75,10 +75,10 @@ func (d *Driver) letGo(ctx context.Context, id string, dom golibvirt.Domain) {
 		Node string `json:"node-name,omitempty"`
 	}
 	var all []instance
-	err := d.monitor(ctx, dom, "query-yank", nil, &all)
+	err := qemu(ctx, "query-yank", nil, &all)
 	all = slices.DeleteFunc(all, func(i instance) bool { return i.Type != "block-node" })
 	if err == nil && len(all) > 0 {
-		err = d.monitor(ctx, dom, "yank", map[string]any{"instances": all}, nil)
+		err = qemu(ctx, "yank", map[string]any{"instances": all}, nil)
 	}
 	if err != nil {
 		d.log.Debug("QEMU may wait for volume servers before it ends", "instance", id, "err", err)
@@ -177,11 +177,7 @@ func (d *Driver) reconnect(ctx context.Context, dom golibvirt.Domain, disk hyper
 
 // monitor has QEMU do what libvirt has no word for.
 func (d *Driver) monitor(ctx context.Context, dom golibvirt.Domain, what string, args map[string]any, out any) error {
-	order := map[string]any{"execute": what}
-	if args != nil {
-		order["arguments"] = args
-	}
-	text, err := json.Marshal(order)
+	text, err := json.Marshal(qmpOrder{what, args})
 	if err != nil {
 		return err
 	}
@@ -193,18 +189,9 @@ func (d *Driver) monitor(ctx context.Context, dom golibvirt.Domain, what string,
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	var a struct {
-		Return json.RawMessage        `json:"return"`
-		Error  *struct{ Desc string } `json:"error"`
-	}
+	var a qmpAnswer
 	if err := json.Unmarshal([]byte(answer), &a); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	if a.Error != nil {
-		return fmt.Errorf("%s: QEMU says: %s", what, a.Error.Desc)
-	}
-	if out == nil {
-		return nil
-	}
-	return json.Unmarshal(a.Return, out)
+	return a.read(what, out)
 }

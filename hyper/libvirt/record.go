@@ -40,6 +40,12 @@ type state struct {
 // alive reports whether the machine has a domain, as far as was known.
 func (s state) alive() bool { return s.State == hyper.Running || s.State == hyper.Still }
 
+// starts reports whether m is to be started, which has no domain.
+func (s state) starts(m hyper.Machine) bool {
+	ended := s.State == hyper.ShutDown || s.State == hyper.Crashed
+	return m.Power == hyper.On && (!ended || s.Boot < m.Boot)
+}
+
 const (
 	machineFile = "machine.json"
 	stateFile   = "state.json"

@@ -36,7 +36,7 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 }
 
 // erase deletes what was made for a machine that doesn't run.
-func (d *Driver) erase(r record) error {
+func (d *machines) erase(r record) error {
 	id := r.machine.Machine.ID
 	d.mu.Lock()
 	delete(d.recs, id)

@@ -42,10 +42,11 @@ func group(x *libvirtxml.Domain, m hyper.Machine) {
 		GlobalQuota:  &libvirtxml.DomainCPUTuneQuota{Value: cpuPeriod * int64(m.CPUs+1)},
 	}
 	if m.Shares.CPU > 0 {
-		weight := min(max(m.Shares.CPU*weightPerCPU/100, minWeight), maxWeight)
-		x.CPUTune.Shares = &libvirtxml.DomainCPUTuneShares{Value: uint(weight)}
+		x.CPUTune.Shares = &libvirtxml.DomainCPUTuneShares{Value: uint(weightOf(m.Shares))}
 	}
 }
+
+func weightOf(s hyper.Shares) int { return min(max(s.CPU*weightPerCPU/100, minWeight), maxWeight) }
 
 // throttle bounds what a machine's disks read and write, together. QEMU does it.
 func throttle(s hyper.Shares) *libvirtxml.DomainDiskIOTune {
@@ -112,7 +113,7 @@ func (d *Driver) create(ctx context.Context, x *libvirtxml.Domain, m hyper.Machi
 	return nil
 }
 
-func (d *Driver) createXML(ctx context.Context, x *libvirtxml.Domain, flags golibvirt.DomainCreateFlags) error {
+func (d *machines) createXML(ctx context.Context, x *libvirtxml.Domain, flags golibvirt.DomainCreateFlags) error {
 	xml, err := x.Marshal()
 	if err != nil {
 		return err

@@ -2,7 +2,6 @@ package libvirt
 
 import (
 	"encoding/xml"
-	"fmt"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -14,26 +13,6 @@ import (
 
 // metadataURI names the element of a domain's metadata that is ours.
 const metadataURI = "https://eucad.org/xmlns/machine/1"
-
-// A builder describes a machine to one kind of hypervisor.
-type builder func(m hyper.Machine, dir string) *libvirtxml.Domain
-
-// builders holds a builder for each kind. Xen's guests have other disks,
-// consoles and interfaces, so they get a builder of their own.
-var builders = map[string]builder{
-	"kvm":  func(m hyper.Machine, dir string) *libvirtxml.Domain { return qemuDomain("kvm", m, dir) },
-	"qemu": func(m hyper.Machine, dir string) *libvirtxml.Domain { return qemuDomain("qemu", m, dir) },
-}
-
-// domain returns the domain of m on a hypervisor of this kind. The machine's own
-// files are in dir.
-func domain(kind string, m hyper.Machine, dir string) (*libvirtxml.Domain, error) {
-	build, ok := builders[kind]
-	if !ok {
-		return nil, fmt.Errorf("there is no way to describe a machine to %q", kind)
-	}
-	return build(m, dir), nil
-}
 
 // qemuDomain describes m to QEMU. Virtual hardware is q35, the newer of
 // QEMU's two PCs; the firmware is SeaBIOS, or OVMF with m.UEFI.
@@ -65,7 +44,7 @@ func qemuDomain(kind string, m hyper.Machine, dir string) *libvirtxml.Domain {
 
 		Devices: &libvirtxml.DomainDeviceList{
 			Disks:      qemuDisks(m),
-			Interfaces: qemuInterfaces(m.NICs),
+			Interfaces: qemuInterfaces(m.NICs...),
 			Serials:    []libvirtxml.DomainSerial{serial(dir)},
 			Channels:   []libvirtxml.DomainChannel{agent()},
 			Graphics: []libvirtxml.DomainGraphic{
@@ -184,7 +163,7 @@ func serialOf(volume string) string { return strings.ReplaceAll(volume, "-", "")
 
 // qemuInterfaces joins the guest to taps that are there already. Their MTU is
 // told to the guest; libvirt's managed='no' leaves the tap itself alone.
-func qemuInterfaces(nics []hyper.NIC) []libvirtxml.DomainInterface {
+func qemuInterfaces(nics ...hyper.NIC) []libvirtxml.DomainInterface {
 	var out []libvirtxml.DomainInterface
 	for _, n := range nics {
 		x := libvirtxml.DomainInterface{

@@ -87,6 +87,10 @@ disk() {
 	mcopy -m -i "$fat" "$kernel" ::vmlinuz
 	mcopy -m -i "$fat" "$initrd" ::initrd
 	mcopy -m -i "$fat" "$work/syslinux.cfg" ::syslinux.cfg
+	# For the GRUB that Xen starts in place of a BIOS.
+	printf 'linux /vmlinuz %s\ninitrd /initrd\nboot\n' "${cmdline/ttyS0/hvc0}" >"$work/grub.cfg"
+	mmd -i "$fat" ::grub
+	mcopy -m -i "$fat" "$work/grub.cfg" ::grub/grub.cfg
 	syslinux --install "$fat"
 
 	truncate -s $((1 + boot + size))M "$raw"
