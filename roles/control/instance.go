@@ -143,13 +143,13 @@ func stepPending(i cloud.Instance, s *plan.Status, waited time.Duration, now tim
 	case s != nil && ended(i, s):
 		return guestEnded(i, s, now)
 	case s != nil && s.Final && s.Err != "" && !stale(i, s):
-		return launchFailed(i, s.Err, now)
+		return launchFailed(i, s.Err, s.Refusal, now)
 	case waited > launchTime:
-		why := "its node has not answered"
+		why, told := "its node has not answered", hyper.Refusal("")
 		if s != nil && s.Err != "" {
-			why = s.Err
+			why, told = s.Err, s.Refusal
 		}
-		return launchFailed(i, fmt.Sprintf("not running after %s: %s", launchTime, why), now)
+		return launchFailed(i, fmt.Sprintf("not running after %s: %s", launchTime, why), told, now)
 	}
 	return i
 }
@@ -186,9 +186,12 @@ func guestEnded(i cloud.Instance, s *plan.Status, now time.Time) cloud.Instance 
 
 // launchFailed gives up a start: a first launch is terminated, a later one
 // goes back to stopped, for its disk may hold data.
-func launchFailed(i cloud.Instance, why string, now time.Time) cloud.Instance {
+func launchFailed(i cloud.Instance, why string, told hyper.Refusal, now time.Time) cloud.Instance {
 	const code = "Server.InternalError"
 	i.Reason = &cloud.StateReason{Code: code, Message: code + ": The instance could not be started.", Detail: why}
+	if told != "" {
+		i.Reason.Message = code + ": The instance could not be started: " + string(told)
+	}
 	to := cloud.ShuttingDown
 	if i.Boot > 1 {
 		to, i.Cut = cloud.Stopping, true

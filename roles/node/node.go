@@ -54,6 +54,9 @@ type Options struct {
 	// Flows takes what ports sent and were sent that are to be counted; nil: nobody asks.
 	Flows func(ctx context.Context, f plan.Flows) error
 
+	// Traffic takes how much guests sent and received; nil: nobody asks.
+	Traffic func(ctx context.Context, t plan.Traffic) error
+
 	// Hosts, when not nil, is told who is in the cloud whenever that changes.
 	Hosts func(plan.Hosts)
 
@@ -96,6 +99,7 @@ type Agent struct {
 	looked   bool                    // the driver has said once what runs here
 	heard    map[string]bool         // machines of which there is news since learn asked; nil when it doesn't ask
 	byAddr   map[addrKey]string      // instance by router and address, for its metadata
+	taps     map[string]string       // see tapsSince
 	queue    []string                // machines to work on
 	some     *sync.Cond              // queue is not empty, or stopped
 	stopped  bool
@@ -182,6 +186,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	if a.opt.Driver == nil {
 		g.Go(func() error { return a.net.run(ctx) })
 		return g.Wait()
+	}
+	if a.opt.Traffic != nil {
+		g.Go(func() error { return a.tellTraffic(ctx) })
 	}
 	g.Go(func() error { return a.watch(ctx) })
 	g.Go(func() error { return a.reports.run(ctx, a.opt.Report, a.clock, a.log) })
@@ -332,7 +339,7 @@ func (a *Agent) untrackMissing(named []plan.Machine) {
 	}
 }
 
-// setAddresses notes at which addresses the machine asks for its metadata.
+// setAddresses notes at which addresses the machine asks for its metadata, and which taps it had.
 func (a *Agent) setAddresses(m *machine, next plan.Machine) {
 	each := func(w plan.Machine, f func(addrKey)) {
 		if w.Metadata == nil {
@@ -344,6 +351,7 @@ func (a *Agent) setAddresses(m *machine, next plan.Machine) {
 			}
 		}
 	}
+	a.noteTaps(m.want)
 	each(m.want, func(k addrKey) { delete(a.byAddr, k) })
 	each(next, func(k addrKey) { a.byAddr[k] = next.ID })
 }
@@ -509,6 +517,9 @@ func (a *Agent) event(s hyper.Status) {
 	a.consoleDue(m, m.known, s)
 	m.observe(s)
 	a.reports.add(m.status())
+	if s.Due {
+		a.enqueue(s.ID, m)
+	}
 }
 
 // observe takes what the driver says of m.

@@ -18,6 +18,7 @@ import (
 	"eucad/store/clock"
 	"eucad/store/cloud"
 	"eucad/store/crash"
+	"eucad/store/metric"
 )
 
 // askAgain is after what time a guest that was asked to shut down is asked again.
@@ -75,6 +76,9 @@ func (a *Agent) work(ctx context.Context) {
 		a.images.leave(want.ID)
 		if err != nil || known.State == hyper.Running || now.State != hyper.Running {
 			w.phases = nil // they tell of starts
+		}
+		for _, p := range w.phases {
+			metric.PhaseTime.WithLabelValues(p.Name).Observe(p.Took.Seconds())
 		}
 		a.done(m, want, known, now, w.phases, err)
 	}
@@ -135,6 +139,7 @@ func (a *Agent) done(m *machine, want plan.Machine, was, now hyper.Status, phase
 	switch {
 	case err != nil:
 		st.Err, st.Final = err.Error(), final(err)
+		st.Refusal, _ = errors.AsType[hyper.Refusal](err)
 		retry = min(loop.RetryMin<<min(m.retries, 5), loop.RetryMax)
 		m.retries++
 	case !want.Ended && want.Power == hyper.Off && now.State == hyper.Running:

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 
@@ -35,24 +36,28 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 	m := Machine{
 		Machine: hyper.Machine{
 			ID: i.ID, UUID: i.UUID(), Power: power(i), Boot: i.Boot,
-			CPUs: i.CPUs, MemoryMiB: i.MemoryMiB, UEFI: i.UEFI,
+			CPUs: i.CPUs, MemoryMiB: i.MemoryMiB, UEFI: i.UEFI, Paravirtual: i.Paravirtual,
 			Kernel: i.KernelHash, Initrd: i.RamdiskHash,
 			Shares: hyper.Shares{CPU: share.CPU, DiskBytes: hyper.Pace(share.DiskBytes), DiskOps: hyper.Pace(share.DiskOps)},
 		},
 		VpcID: i.VpcID, Since: i.Since, To: i.Next(),
 		Ended: i.State == cloud.ShuttingDown || i.State == cloud.Terminated,
 	}
-	if m.Kernel != "" {
+	switch {
+	case m.Kernel != "" && i.Hypervisor == cloud.Xen:
+		m.Cmdline = "root=/dev/xvda1 ro console=hvc0"
+	case m.Kernel != "":
 		m.Cmdline = "root=/dev/vda1 ro console=ttyS0"
 	}
 	m.Movable = !i.NoAutoRecovery && cloud.OnNetwork(r.Volumes)
+	names := targets(&i)
 	for n, mapping := range i.Volumes {
 		if v, ok := find(r.Volumes, func(v cloud.Volume) bool { return v.ID == mapping.VolumeID }); ok {
 			if v.Attachment == cloud.Detaching {
-				m.Leaving = append(m.Leaving, disk(mapping.At(n), v))
+				m.Leaving = append(m.Leaving, disk(names[n], v))
 				continue
 			}
-			m.Disks = append(m.Disks, disk(mapping.At(n), v))
+			m.Disks = append(m.Disks, disk(names[n], v))
 			if !mapping.DeleteOnTermination && v.Pool != cloud.PoolNetwork {
 				m.Keep = append(m.Keep, mapping.VolumeID)
 			}
@@ -91,8 +96,8 @@ func power(i cloud.Instance) hyper.Power {
 	return hyper.Cut
 }
 
-func disk(at int, v cloud.Volume) hyper.Disk {
-	d := hyper.Disk{ID: v.ID, Format: "qcow2", Base: v.Hash, SizeBytes: v.SizeGiB << 30, Target: target(at)}
+func disk(name string, v cloud.Volume) hyper.Disk {
+	d := hyper.Disk{ID: v.ID, Format: "qcow2", Base: v.Hash, SizeBytes: v.SizeGiB << 30, Target: name}
 	if v.Pool == cloud.PoolNetwork {
 		bytes, ops := v.Paces()
 		d.Format, d.Base, d.Epoch = "raw", v.Content(), v.Epoch
@@ -102,6 +107,28 @@ func disk(at int, v cloud.Volume) hyper.Disk {
 		d.Bytes, d.Ops = hyper.Pace(bytes), hyper.Pace(ops)
 	}
 	return d
+}
+
+// spareTargets is where the places of disks begin that no device name of EC2's stands for: vdea.
+const spareTargets = 5 * 26
+
+// targets returns the names of an instance's disks. A guest of Xen sees no serial numbers, so
+// there they follow the device names, as on EC2: /dev/sdf is xvdf, unless another disk is.
+func targets(i *cloud.Instance) (names []string) {
+	for n, m := range i.Volumes {
+		name := target(m.At(n))
+		if i.Hypervisor == cloud.Xen {
+			_, letters, _ := strings.Cut(path.Base(m.Device), "d")
+			if name = "vd" + strings.TrimRight(letters, "0123456789"); n == 0 {
+				name = target(0)
+			}
+			for at := spareTargets + m.At(n); slices.Contains(names, name); at++ {
+				name = target(at)
+			}
+		}
+		names = append(names, name)
+	}
+	return names
 }
 
 // target returns the name of a guest's disk, as Linux counts: vda to vdz, vdaa, ….

@@ -141,7 +141,7 @@ func TestNewMachine(t *testing.T) {
 		{"no disks", func(r *InstanceRows) { r.Volumes, r.Instance.Volumes = nil, nil },
 			func(m *Machine) { m.Disks, m.Keep, m.Metadata.Mappings = nil, nil, nil }},
 		{"Xen", func(r *InstanceRows) { r.Instance.Hypervisor = cloud.Xen },
-			func(m *Machine) { m.Metadata.System = "xen" }},
+			func(m *Machine) { m.Metadata.System, m.Disks[1].Target = "xen", "vdf" }},
 		{"a node that doesn't say", func(r *InstanceRows) { r.Instance.Hypervisor = "" }, func(*Machine) {}},
 		{"detailed monitoring", func(r *InstanceRows) { r.Instance.Monitoring = true },
 			func(m *Machine) { m.Metadata.Monitoring = true }},
@@ -207,5 +207,15 @@ func TestNewStray(t *testing.T) {
 		Power: hyper.Cut}, VpcID: "vpc-1", Ports: []string{"eni-1"}, Ended: true}
 	if d := cmp.Diff(want, got, addrs); d != "" {
 		t.Errorf("machine (-want +got):\n%s", d)
+	}
+}
+
+func TestTargetsOnXen(t *testing.T) {
+	i := cloud.Instance{Hypervisor: cloud.Xen}
+	for device := range strings.FieldsSeq("/dev/sda1 /dev/sdd xvdba /dev/xvdd /dev/sda2 hdc1") {
+		i.Volumes = append(i.Volumes, cloud.Mapping{Device: device})
+	}
+	if got, want := strings.Join(targets(&i), " "), "vda vdd vdba vded vdee vdc"; got != want {
+		t.Errorf("targets = %s, want %s", got, want)
 	}
 }

@@ -62,10 +62,13 @@ const (
 
 	RefusedPath = "/plan/refused" // takes a Refused
 	FlowsPath   = "/flows"        // takes Flows
+	TrafficPath = "/traffic"      // takes Traffic
 	S3Path      = "/s3"           // takes connections of guests to S3, which speak S3Protocol
 
 	ConsolePath = "/console/" // of a node, and an instance id
 	ScreenPath  = "/screen/"  // the same; "?wake=true" presses a key before
+
+	DoctorPath = "/doctor" // of any host: what eucad doctor says there
 
 	MovePath = "/move/" // and an instance id: a node takes the state of a guest that comes from another one
 )
@@ -85,6 +88,14 @@ type Flows struct {
 	Part         bool  // some of it is not known
 	Flows        []fabric.Flow
 	Silent       []string // ports that are counted, and had none
+}
+
+// Traffic is what guests of a host sent and received since it last told. The host sends it until it
+// is taken, and no other meanwhile; it counts once.
+type Traffic struct {
+	Number int64                        // larger than that of the one before
+	Life   string                       // another one when the host has forgotten that number
+	Bytes  map[string]map[string]uint64 // by instance, and by one of fabric.TrafficKinds
 }
 
 // A Refused tells that a host does not take its plan.

@@ -56,6 +56,9 @@ type Status struct {
 	Err   string    // what stands in the way; "" when nothing does
 	Final bool      // trying again will not help
 
+	// Refusal is the part of Err that the instance's owner may read.
+	Refusal hyper.Refusal `json:",omitempty"`
+
 	// Disks are the ids of those that its guest has; nil when nothing is known of them.
 	Disks []string `json:",omitempty"`
 
@@ -92,6 +95,7 @@ func (s *Status) Bound() {
 	if len(s.Err) > text {
 		s.Err = strings.ToValidUTF8(s.Err[:text], "") + "…"
 	}
+	s.Refusal = hyper.Refusal(strings.ToValidUTF8(string(s.Refusal[:min(len(s.Refusal), text)]), ""))
 	if s.Stays != nil {
 		s.Stays.Why = cloud.Clip(s.Stays.Why)
 	}

@@ -66,9 +66,36 @@ func NewRouter(v *Vpc, others map[string]*Vpc, hosts *Hosts, me string) (fabric.
 	case regime == Head && !head:
 		out.Exit = hosts.Hosts[hosts.Zones[zone].Head].Tunnel
 	}
+	out.Far = v.far(hosts, zone)
+	for _, p := range v.Peers {
+		if o := others[p.Vpc]; o != nil {
+			out.Joined, out.Far = append(out.Joined, o.CIDRs...), append(out.Far, o.far(hosts, zone)...)
+		}
+	}
 	lead(&out, v, others, hosts, me)
 	arrange(&out)
 	return out, out.Wanted()
+}
+
+// far returns the ranges of the subnets that have ports in another zone than this one.
+func (v *Vpc) far(hosts *Hosts, zone string) (ranges []netip.Prefix) {
+	if len(hosts.Zones) < 2 {
+		return nil
+	}
+	far := map[string]bool{}
+	for _, n := range v.Ifaces {
+		if h, known := hosts.Hosts[n.Host]; known && h.Zone != zone {
+			far[n.Port.Subnet] = true
+		}
+	}
+	for _, s := range v.Subnets {
+		for _, p := range []netip.Prefix{s.Prefix, s.IPv6} {
+			if far[s.ID] && p.IsValid() {
+				ranges = append(ranges, p)
+			}
+		}
+	}
+	return ranges
 }
 
 // foreignGroups returns the groups of peered VPCs that rules of v name: who is in them.
