@@ -26,6 +26,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/metric"
 )
 
 const benchKey, benchSecret = "AKIABENCHBENCHBENCH1", "secret"
@@ -161,11 +162,7 @@ func do(tb testing.TB, r *http.Request, form string) []byte {
 // BenchmarkDescribePages reads all pages of an account with many instances, a
 // thousand on each, as AWS's paginators do, while the account's view is there.
 func BenchmarkDescribePages(b *testing.B) {
-	sizes := []int{5000}
-	if os.Getenv("EUCAD_SLOW") != "" { // as scripts/bench says; the others only see that it works
-		sizes = append(sizes, 25000)
-	}
-	for _, n := range sizes {
+	for _, n := range []int{full(5000), full(25_000)} {
 		b.Run(fmt.Sprintf("n=%d", n), func(b *testing.B) {
 			_, handler := benchSite(b, n)
 			srv := httptest.NewServer(handler)
@@ -219,7 +216,7 @@ func readPages(b *testing.B, u string, see func(page []byte)) {
 // BenchmarkDescribeOne describes one instance of many, while the account's
 // view is there (warm) and not (cold).
 func BenchmarkDescribeOne(b *testing.B) {
-	for _, n := range []int{100, 10_000} {
+	for _, n := range []int{100, full(10_000)} {
 		c, _ := benchSite(b, n)
 		for _, warm := range []bool{false, true} {
 			b.Run(fmt.Sprintf("of=%d/warm=%v", n, warm), func(b *testing.B) {
@@ -247,6 +244,19 @@ func BenchmarkRunInstances(b *testing.B) {
 
 // BenchmarkRunInstancesOn1000Nodes does the same in a cloud of that size.
 func BenchmarkRunInstancesOn1000Nodes(b *testing.B) { benchRunInstances(b, 1000, 0) }
+
+// BenchmarkMetrics tells what part of that the metrics of a call are. Runs with and without would differ by more than
+// that by chance.
+func BenchmarkMetrics(b *testing.B) {
+	benchRunInstances(b, 2, 0)
+	b.StopTimer()
+	const calls = 100_000
+	begun := time.Now()
+	for range calls {
+		metric.Call("ec2", "RunInstances", "OK", time.Millisecond)
+	}
+	b.ReportMetric(100*(time.Since(begun).Seconds()/calls)/(b.Elapsed().Seconds()/float64(b.N)), "%-metrics")
+}
 
 // benchRunInstances launches at rate a second, as fast as it can for 0.
 func benchRunInstances(b *testing.B, nodes int, rate float64) {
@@ -352,4 +362,12 @@ func cpuTime() time.Duration {
 	var u syscall.Rusage
 	syscall.Getrusage(syscall.RUSAGE_SELF, &u)
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// full returns n for scripts/bench, and less for those who only see that a benchmark works.
+func full(n int) int {
+	if os.Getenv("EUCAD_SLOW") == "" {
+		return n / 20
+	}
+	return n
 }

@@ -74,7 +74,7 @@ func BenchmarkTenants(b *testing.B) {
 			if attack.prepare != nil {
 				attack.prepare(c)
 			}
-			idle := c.timeWrites("bob", vpc, 500)
+			idle := c.timeWrites("bob", vpc, full(500))
 			var wg sync.WaitGroup
 			var n atomic.Int64
 			var stop atomic.Bool
@@ -85,7 +85,7 @@ func BenchmarkTenants(b *testing.B) {
 					}
 				})
 			}
-			c.timeWrites("bob", vpc, 100) // she has begun
+			c.timeWrites("bob", vpc, full(100)) // she has begun
 			b.ResetTimer()
 			busy := c.timeWrites("bob", vpc, b.N)
 			b.StopTimer()

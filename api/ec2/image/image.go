@@ -97,7 +97,7 @@ func wireImage(m *cloud.Image, tags []cloud.Tag) wire.Image {
 		RootDeviceType:      new(RootDeviceType(m.InstanceStore)),
 		RootDeviceName:      action.Opt(m.RootDevice),
 		BlockDeviceMappings: wireImageMappings(m.Mappings),
-		VirtualizationType:  new("hvm"),
+		VirtualizationType:  new(VirtualizationType(m.Paravirtual)),
 		Hypervisor:          new(cloud.HypervisorType),
 		EnaSupport:          &m.EnaSupport,
 		ImdsSupport:         action.Opt(m.ImdsSupport),
@@ -231,7 +231,7 @@ var imageFilters = query.Fields[action.Tagged[cloud.Image]]{
 	"state-reason-message": action.Field(func(m *cloud.Image) string { return m.Why }),
 	"tpm-support":          noImageField,
 	"usage-operation":      action.Field(func(*cloud.Image) string { return "RunInstances" }),
-	"virtualization-type":  action.Field(func(*cloud.Image) string { return "hvm" }),
+	"virtualization-type":  action.Field(func(m *cloud.Image) string { return VirtualizationType(m.Paravirtual) }),
 }
 
 // RootDeviceType is the word for where a machine's root device is.
@@ -248,4 +248,12 @@ func BootMode(uefi bool) string {
 		return "uefi"
 	}
 	return "legacy-bios"
+}
+
+// VirtualizationType returns EC2's word for what an image, or an instance of it, is made for.
+func VirtualizationType(paravirtual bool) string {
+	if paravirtual {
+		return "paravirtual"
+	}
+	return "hvm"
 }

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -73,11 +74,13 @@ func newImage(in *wire.RegisterImageInput) (m cloud.Image, err error) {
 	}
 	switch v := query.Val(in.VirtualizationType); v {
 	case "", "hvm":
+	case "paravirtual":
+		m.Paravirtual = true
 	default:
-		return m, action.Unsupported("The virtualization type '" + cloud.Clip(v) + "'")
+		return m, action.Invalid("VirtualizationType", v, "It is hvm or paravirtual.")
 	}
-	if m.UEFI, err = bootsUEFI(in.BootMode); err != nil {
-		return m, err
+	if m.UEFI, err = bootsUEFI(in.BootMode); err != nil || m.Check() != nil {
+		return m, cmp.Or(err, m.Check())
 	}
 	switch v := query.Val(in.ImdsSupport); v {
 	case "", "v2.0":

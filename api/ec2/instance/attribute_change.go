@@ -115,6 +115,9 @@ func (s *Server) changeType(in *wire.ModifyInstanceAttributeInput) attributeChan
 			// the API reference has this code
 			return cloud.Faultf("InvalidInstanceAttributeValue", "Invalid value '%s' for InstanceType.", cloud.Clip(name))
 		}
+		if err := t.RunsOn(i.Hypervisor); err != nil {
+			return err
+		}
 		if most := t.MaxInterfaces(); len(i.Interfaces) > most {
 			return cloud.Faultf("AttachmentLimitExceeded",
 				"The instance has %d network interfaces; a %s has up to %d.", len(i.Interfaces), name, most)

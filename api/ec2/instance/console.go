@@ -98,6 +98,9 @@ func (s *Server) getConsoleScreenshot(
 	case i.State != cloud.Running:
 		return nil, cloud.Faultf("IncorrectInstanceState", "The instance '%s' is %s; only a running one has a display.", i.ID,
 			i.State)
+	case i.Hypervisor == cloud.Xen && (i.Paravirtual || i.KernelHash != ""):
+		return nil, cloud.Faultf("UnsupportedOperation",
+			"The instance '%s' runs on Xen without a PC's hardware, and has no display; GetConsoleOutput works.", i.ID)
 	case query.DryRun(ctx):
 		return &wire.GetConsoleScreenshotOutput{}, nil
 	}

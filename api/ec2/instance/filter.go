@@ -237,8 +237,10 @@ var instanceFilters = join(nicFilters,
 		"tpm-support":                 none,
 		"usage-operation":             constant("RunInstances"),
 		"usage-operation-update-time": func(it *instanceItem) []string { return action.Instant(it.Created) },
-		"virtualization-type":         constant("hvm"),
-		"vpc-id":                      func(it *instanceItem) []string { return action.Some(it.VpcID) },
+		"virtualization-type": func(it *instanceItem) []string {
+			return action.One(image.VirtualizationType(it.Paravirtual))
+		},
+		"vpc-id": func(it *instanceItem) []string { return action.Some(it.VpcID) },
 
 		"instance.group-id":   ofPrimary(groupIDs),
 		"instance.group-name": ofPrimary(groupNamesOf),

@@ -39,7 +39,8 @@ func (s *Server) place(
 	if err != nil {
 		return cloud.Subnet{}, nil, err
 	}
-	need := place.Need{Type: l.typ.Name, Arch: m.Arch, CPUs: l.typ.CPUs, MemoryMiB: l.typ.MemoryMiB}
+	need := place.Need{Type: l.typ.Name, Arch: m.Arch, Hypervisor: l.typ.Hypervisor, Paravirtual: m.Paravirtual,
+		CPUs: l.typ.CPUs, MemoryMiB: l.typ.MemoryMiB}
 	for _, d := range disks {
 		if d.Virtual != "" {
 			need.DiskGiB += d.Volume.SizeGiB

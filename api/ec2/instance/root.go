@@ -164,6 +164,9 @@ func (s *Server) imageOfRoot(
 		return m, cloud.Faultf("InvalidParameterValue", "The image '%s' is for %s, and the instance '%s' for %s.", m.ID,
 			m.Arch,
 			i.ID, i.Arch)
+	case m.Paravirtual != i.Paravirtual:
+		return m, cloud.Faultf("InvalidParameterValue",
+			"The image '%s' has another virtualization type than the instance '%s'.", m.ID, i.ID)
 	case m.KernelID != i.KernelID || m.RamdiskID != i.RamdiskID:
 		return m, action.Unsupported("A root volume of an image that boots with another kernel or ramdisk")
 	}

@@ -153,12 +153,15 @@ func (s *Server) launch(ctx context.Context, tx store.Tx, l *launch) ([]*instanc
 // instances.
 func (l *launch) useImage(f *found) error {
 	m, b := &f.image, &l.base
+	if err := l.typ.RunsOn(cloud.Xen); m.Paravirtual && err != nil {
+		return err
+	}
 	b.ImageID = m.ID
 	b.Arch = m.Arch
 	b.RootDevice = m.RootDevice
 	b.InstanceStore = m.InstanceStore
 	b.ShutdownTerminates = b.ShutdownTerminates || m.InstanceStore // it can't be stopped
-	b.UEFI = m.UEFI
+	b.UEFI, b.Paravirtual = m.UEFI, m.Paravirtual
 	b.EnaSupport = m.EnaSupport
 	b.KernelID = f.kernelID
 	b.KernelHash = f.kernelHash

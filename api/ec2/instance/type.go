@@ -67,7 +67,7 @@ func wireType(t cloud.Type) wire.InstanceTypeInfo {
 		FreeTierEligible:             new(false),
 		SupportedUsageClasses:        []string{"on-demand"},
 		SupportedRootDeviceTypes:     []string{"ebs", "instance-store"},
-		SupportedVirtualizationTypes: []string{"hvm"},
+		SupportedVirtualizationTypes: virtualizationTypes(t),
 		SupportedBootModes:           []string{"legacy-bios", "uefi"},
 		BareMetal:                    new(false),
 		ProcessorInfo:                &wire.ProcessorInfo{SupportedArchitectures: []string{t.Arch}},
@@ -237,7 +237,7 @@ var typeFilters = query.Fields[cloud.Type]{
 	"supported-boot-mode":                         func(cloud.Type) []string { return []string{"legacy-bios", "uefi"} },
 	"supported-root-device-type":                  func(cloud.Type) []string { return []string{"ebs", "instance-store"} },
 	"supported-usage-class":                       typeIs("on-demand"),
-	"supported-virtualization-type":               typeIs("hvm"),
+	"supported-virtualization-type":               virtualizationTypes,
 	"vcpu-info.default-cores":                     func(t cloud.Type) []string { return action.Number(int64(t.CPUs)) },
 	"vcpu-info.default-threads-per-core":          typeIs("1"),
 	"vcpu-info.default-vcpus":                     func(t cloud.Type) []string { return action.Number(int64(t.CPUs)) },
@@ -289,4 +289,12 @@ func (s *Server) describeInstanceTypeOfferings(
 			wire.InstanceTypeOffering{InstanceType: &o.typ, Location: &o.place, LocationType: &kind})
 	}
 	return out, nil
+}
+
+// virtualizationTypes returns those of images that run as instances of a type.
+func virtualizationTypes(t cloud.Type) []string {
+	if t.RunsOn(cloud.Xen) != nil {
+		return []string{"hvm"}
+	}
+	return []string{"hvm", "paravirtual"}
 }

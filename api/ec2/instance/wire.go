@@ -30,7 +30,7 @@ func (s *Server) wireInstance(it *instanceItem) wire.Instance {
 		RootDeviceType:        new(image.RootDeviceType(it.InstanceStore)),
 		RootDeviceName:        &it.RootDevice,
 		BlockDeviceMappings:   wireMappings(it.Volumes),
-		VirtualizationType:    new("hvm"),
+		VirtualizationType:    new(image.VirtualizationType(it.Paravirtual)),
 		ClientToken:           &it.ClientToken,
 		Tags:                  action.WireTags(it.tags),
 		Hypervisor:            new(cloud.HypervisorType),

@@ -1,7 +1,9 @@
 package region
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -21,6 +23,10 @@ var zoneActions = action.Table[*Server]{
 func (s *Server) describeAvailabilityZones(
 	ctx context.Context, rx store.Rx, in *wire.DescribeAvailabilityZonesInput,
 ) (*wire.DescribeAvailabilityZonesOutput, error) {
+	verbose := slices.Equal(in.ZoneNames, []string{"verbose"})
+	if verbose {
+		in.ZoneNames = nil
+	}
 	serves, own := map[string]bool{}, map[string]bool{} // by zone: has a node in service, has public addresses of its own
 	nodes, err := store.Nodes.All(ctx, rx)
 	if err != nil {
@@ -85,7 +91,28 @@ func (s *Server) describeAvailabilityZones(
 			ZoneType: new("availability-zone"), GroupName: &s.Cfg.Region, GroupLongName: &s.Cfg.Region,
 			NetworkBorderGroup: new(border(zone)), OptInStatus: new("opt-in-not-required")})
 	}
+	if verbose {
+		return out, s.addRoom(ctx, rx, out.AvailabilityZones)
+	}
 	return out, nil
+}
+
+// addRoom has the messages of zones tell how many instances of each type fit, as Eucalyptus did for
+// the zone name "verbose", and as there only to the operator: others would learn what their neighbours do.
+func (s *Server) addRoom(ctx context.Context, rx store.Rx, zones []wire.AvailabilityZone) error {
+	if a, _, err := rx.AccountByName(ctx, "admin"); err != nil || a.ID != action.Account(ctx) {
+		return cmp.Or(err, unknown("availability zone", []string{"verbose"}, nil))
+	}
+	fleet, err := rx.ReadFleet(ctx)
+	for n := range zones {
+		for _, t := range s.Cfg.Types.All() {
+			if free, most := fleet.Room(*zones[n].ZoneName, t); most > 0 {
+				text := fmt.Sprintf("%-14s %04d / %04d free, %d CPUs, %d MiB", t.Name, free, most, t.CPUs, t.MemoryMiB)
+				zones[n].Messages = append(zones[n].Messages, wire.AvailabilityZoneMessage{Message: &text})
+			}
+		}
+	}
+	return err
 }
 
 // unknown returns the Fault of the names of something that are none of those there
