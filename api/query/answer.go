@@ -129,6 +129,7 @@ func (h *Handler) writeError(w http.ResponseWriter, s *Service, req *Request, er
 	if f.Detail != "" {
 		h.log().Info("call refused", "req", req.ID, "account", req.Account, "action", req.Action, "err", f)
 	}
+	req.Code = f.Code
 	status := statusOf(f.Code)
 	write(w, req, status, func(b []byte, _ func([]byte) []byte) []byte {
 		b = append(b, xmlHead...)
@@ -181,6 +182,7 @@ func statusOf(fault string) int {
 
 var statuses = map[string]int{
 	"AuthFailure":                http.StatusUnauthorized,
+	"Blocked":                    http.StatusForbidden,
 	"OptInRequired":              http.StatusForbidden,
 	"AccessDenied":               http.StatusForbidden,
 	"UnauthorizedOperation":      http.StatusForbidden,

@@ -39,6 +39,8 @@ type Handler struct {
 	// Admit says whether the account may make one more call now; nil: it always may.
 	Admit func(ctx context.Context, r *Request) error
 
+	Done Done // may be nil; S3 has its own
+
 	// PageKey authenticates the tokens of Page. All front ends of a cloud must
 	// have the same, or a client that changes front ends starts over.
 	PageKey []byte
@@ -67,8 +69,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		req.RemoteAddr = host
 	}
 	start := time.Now()
+	if h.Done != nil {
+		defer func() { h.Done(r, req, time.Since(start)) }()
+	}
 	if s, operation := h.jsonService(r); s != nil {
-		req.Service, req.Action = s.Name, operation
+		req.Service, req.Action, req.Known = s.Name, operation, s.Operations[operation] != nil
 		h.serveJSON(w, r, req, s)
 		return
 	}
@@ -80,6 +85,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	other, foreign := h.foreign(r)
 	svc := h.Services[max(0, slices.IndexFunc(h.Services, func(s *Service) bool { return s.Name == other.service }))]
 	if foreign && other.protocol != protocolQuery {
+		req.Service, req.Code = other.service, "UnsupportedOperation"
 		h.refuse(w, r, req, other)
 		h.log().Debug("call of a service that is not served", "req", req.ID, "service", other.service)
 		return
@@ -237,7 +243,7 @@ func (h *Handler) choose(req *Request, ps []param, svc **Service) {
 	if (*svc).refuse == nil {
 		*svc = h.service(req, *svc)
 	}
-	req.Service = (*svc).Name
+	req.Service, req.Known = (*svc).Name, (*svc).Known[req.Action]
 }
 
 // service tells which API a request is for, as far as it says so.

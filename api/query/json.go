@@ -57,6 +57,7 @@ func (h *Handler) serveJSON(w http.ResponseWriter, r *http.Request, req *Request
 	status := http.StatusOK
 	if err != nil {
 		f := h.faultOf(req, err)
+		req.Code = f.Code
 		status, body = statusOf(f.Code), jsonError(f.Code, f.Msg)
 	}
 	w.Header().Set("Content-Type", mimeJSON)

@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"eucad/store/cloud"
 )
@@ -20,8 +22,48 @@ type Request struct {
 	AccessKeyID string
 	RemoteAddr  string // address of the client, without port
 
+	// For whoever is told of it when it is done:
+	Known   bool     // the service has the action, whose name is thus none that the caller has made up
+	Code    string   // of the error that it was answered with; "" for none
+	Changed []string // ids of the rows that it wrote
+	Objects *Objects // of a call of S3's
+
 	params  []param // sorted; without those of the protocol
 	pageKey []byte
+}
+
+// Objects says what a call of S3's was about.
+type Objects struct {
+	Bucket, Key string
+	Owner       string // of the bucket
+	In, Out     int64  // bytes
+}
+
+// A Done is told of each call once it is answered, or refused.
+type Done func(r *http.Request, req *Request, took time.Duration)
+
+// plainEnds are how the names of parameters end that hold no secrets. Values of tags may, and so
+// may user data, tokens, URLs and whatever EC2 adds next.
+var plainEnds = []string{"Id", "Name", "Type", "Count", "Zone", "Size", "Device", "Attribute", "Force", "DryRun",
+	"Ip", "IpAddress", "Ipv6", "CidrBlock", "Port", "Protocol", "Group", "RuleAction", "RuleNumber"}
+
+// Plain returns the first parameters that anybody may read, cut short.
+func (r *Request) Plain() (plain map[string]string) {
+	const most = 50
+	for _, p := range r.params {
+		name := p.name
+		if list := strings.TrimRight(name, "0123456789"); strings.HasSuffix(list, ".") {
+			name = list[:len(list)-1]
+		}
+		if len(plain) < most &&
+			slices.ContainsFunc(plainEnds, func(end string) bool { return strings.HasSuffix(name, end) }) {
+			if plain == nil {
+				plain = map[string]string{}
+			}
+			plain[cloud.Clip(p.name)] = cloud.Clip(p.value)
+		}
+	}
+	return plain
 }
 
 type requestKey struct{}
@@ -37,15 +79,15 @@ func FromContext(ctx context.Context) *Request {
 // withRequest returns ctx carrying r for actions, and its part that the store needs.
 func withRequest(ctx context.Context, r *Request, dryRun bool) context.Context {
 	ctx = context.WithValue(ctx, requestKey{}, r)
-	return cloud.WithCall(ctx, cloud.Call{
-		RequestID: r.ID,
-		AccountID: r.Account,
-		AccessKey: r.AccessKeyID,
-		Service:   r.Service,
-		Action:    r.Action,
-		Source:    r.RemoteAddr,
-		DryRun:    dryRun,
-	})
+	c := r.Call()
+	c.DryRun = dryRun
+	return cloud.WithCall(ctx, c)
+}
+
+// Call returns who asks for what.
+func (r *Request) Call() cloud.Call {
+	return cloud.Call{RequestID: r.ID, AccountID: r.Account, AccessKey: r.AccessKeyID, Service: r.Service,
+		Action: r.Action, Source: r.RemoteAddr, Changed: &r.Changed}
 }
 
 // DryRun tells whether the caller only asks whether the action would work. An

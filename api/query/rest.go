@@ -49,6 +49,7 @@ func (h *Handler) serveREST(w http.ResponseWriter, r *http.Request, req *Request
 	head := w.Header()
 	if err != nil {
 		f := h.faultOf(req, err)
+		req.Code = f.Code
 		a = &RESTAnswer{Status: statusOf(f.Code), Bytes: jsonError(f.Code, f.Msg)}
 		head.Set("X-Amzn-Errortype", f.Code)
 	}
@@ -71,7 +72,7 @@ func (h *Handler) doREST(w http.ResponseWriter, r *http.Request, req *Request, s
 	if name == "" {
 		return nil, cloud.Faultf("ValidationException", "%s %s is not served.", r.Method, cloud.Clip(r.URL.Path))
 	}
-	req.Action = name
+	req.Action, req.Known = name, true
 	ctx := withRequest(r.Context(), req, false)
 	if h.Admit != nil {
 		if err := h.Admit(ctx, req); err != nil {

@@ -108,6 +108,7 @@ var errTooLarge = cloud.Faultf("EntityTooLarge",
 
 func (d *digest) Read(p []byte) (int, error) {
 	n, err := d.in.Read(p)
+	d.c.received += int64(n)
 	if d.size += int64(n); d.size > d.most {
 		return n, errTooLarge
 	}

@@ -23,7 +23,7 @@ var statuses = map[string]int{
 	"ObjectLockConfigurationNotFoundError": 404, "OwnershipControlsNotFoundError": 404, "PreconditionFailed": 412,
 	"ServiceQuotaExceededException": 403, "ReplicationConfigurationNotFoundError": 404, "RequestTimeTooSkewed": 403,
 	"ServerSideEncryptionConfigurationNotFoundError": 404, "ServiceUnavailable": 503, "SignatureDoesNotMatch": 403,
-	"InvalidPartNumber": 416, "SlowDown": 503,
+	"InvalidPartNumber": 416, "SlowDown": 503, "AccountProblem": 403,
 }
 
 // codes are those for a signature that is refused.
@@ -69,6 +69,7 @@ func (c *call) refuse(err error) {
 		return
 	}
 	f := c.faultOf(err)
+	c.code = f.Code
 	status := statuses[f.Code]
 	if status == 0 {
 		status = http.StatusBadRequest

@@ -81,10 +81,10 @@ func (c *call) getObject() error {
 	if c.Method == http.MethodHead || n == 0 {
 		return c.empty(status)
 	}
-	out := &lateWriter{ResponseWriter: c.w, status: status}
+	out := &lateWriter{ResponseWriter: c.w, status: status, sent: &c.sent}
 	if err = o.Read(c.Context(), out, start, n); err != nil && out.begun {
-		c.faultOf(err)              // which has it logged
-		panic(http.ErrAbortHandler) // the client sees that it is not all
+		c.code = c.faultOf(err).Code // which has it logged
+		panic(http.ErrAbortHandler)  // the client sees that it is not all
 	}
 	if err != nil {
 		clear(h)
@@ -97,6 +97,7 @@ type lateWriter struct {
 	http.ResponseWriter
 	status int
 	begun  bool
+	sent   *int64
 }
 
 func (w *lateWriter) Write(b []byte) (int, error) {
@@ -104,7 +105,9 @@ func (w *lateWriter) Write(b []byte) (int, error) {
 		w.begun = true
 		w.WriteHeader(w.status)
 	}
-	return w.ResponseWriter.Write(b)
+	n, err := w.ResponseWriter.Write(b)
+	*w.sent += int64(n)
+	return n, err
 }
 
 func ifRange(text string, v *object.Version) bool {
@@ -245,7 +248,7 @@ func (s *Server) Fetch(ctx context.Context, account, bucket, key string) (io.Rea
 		return nil, 0, err
 	}
 	c := &call{s: s, Request: (&http.Request{}).WithContext(ctx), bucket: b, who: sigv4.Identity{AccountID: account}}
-	if !c.allowed(b, "s3:GetObject", key) {
+	if !c.allowed(b, "s3:GetObject", key) || s.Suspended(b.Owner) {
 		return nil, 0, denied()
 	}
 	o, err := s.Store.Get(ctx, b, key, "")
@@ -279,7 +282,7 @@ func (c *call) source() (*object.Object, *meta, error) {
 	}
 	of := *c // wants to read that version, whatever it writes
 	of.params = url.Values{"versionId": {version}}
-	if !of.allowed(b, right, key) {
+	if !of.allowed(b, right, key) || c.s.Suspended(b.Owner) {
 		return nil, nil, denied()
 	}
 	o, err := c.s.Store.Get(c.Context(), b, key, version)
@@ -391,6 +394,9 @@ func (c *call) deleteObjects() error {
 			continue
 		}
 		targets = append(targets, object.Target{Name: o.Key, ID: o.VersionId})
+	}
+	if len(targets) == 0 { // the answer is OK all the same
+		c.code = "AccessDenied"
 	}
 	gone, err := c.s.Store.Delete(c.Context(), c.bucket, targets...)
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	"net/url"
 	"runtime/debug"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"eucad/api/query"
@@ -46,6 +47,11 @@ type Server struct {
 	// Admit says whether an account may make one more call now.
 	Admit func(ctx context.Context, r *query.Request) error
 
+	// Suspended reports whether nothing is done for an account, or with its buckets.
+	Suspended func(account string) bool
+
+	Done query.Done
+
 	// Welcome is called for a request without a signature that its bucket allows.
 	Welcome func(ctx context.Context)
 }
@@ -63,6 +69,9 @@ type call struct {
 	bucket *object.Bucket // nil: it is about no bucket, or about one that is to be made
 	name   string         // of the bucket
 	key    string         // of the object, or ""
+	code   string         // of the error that it is answered with
+
+	received, sent int64 // bytes of objects
 }
 
 // ServeHTTP answers a request.
@@ -71,11 +80,24 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rand.Read(id[:])
 	c := &call{Request: r, s: s, w: w, id: strings.ToUpper(hex.EncodeToString(id[:])), params: r.URL.Query()}
 	w.Header().Set("X-Amz-Request-Id", c.id)
+	defer c.done(time.Now())
 	err := c.serve()
 	if err != nil {
 		c.refuse(err)
 	}
 	slog.Debug("call", "req", c.id, "account", c.who.AccountID, "action", c.action(), "err", err)
+}
+
+// done tells of a call that is over.
+func (c *call) done(begun time.Time) {
+	req := query.Request{ID: c.id, Service: "s3", Action: c.action(), Known: c.op != nil, Code: c.code,
+		Account: c.who.AccountID, AccessKeyID: c.who.AccessKeyID,
+		Objects: &query.Objects{Bucket: c.name, Key: c.key, Owner: c.who.AccountID, In: c.received, Out: c.sent}}
+	req.RemoteAddr, _, _ = net.SplitHostPort(c.RemoteAddr)
+	if c.bucket != nil {
+		req.Objects.Owner = c.bucket.Owner
+	}
+	c.s.Done(c.Request, &req, time.Since(begun))
 }
 
 func (c *call) action() string {
@@ -161,6 +183,9 @@ func (c *call) admit() (err error) {
 			return denied()
 		}
 	}
+	if c.s.Suspended(c.who.AccountID) || c.bucket != nil && c.s.Suspended(c.bucket.Owner) {
+		return errSuspended
+	}
 	if c.bucket == nil && (c.who.AccountID == "" || !c.passes("s3:"+c.op.right, "arn:aws:s3:::"+cmp.Or(c.name, "*"))) ||
 		c.bucket != nil && c.op.right != "" && !c.allowed(c.bucket, "s3:"+c.versioned(c.op.right), c.key) {
 		return denied()
@@ -173,6 +198,9 @@ func (c *call) admit() (err error) {
 	}
 	return c.s.Admit(c.Context(), &query.Request{ID: c.id, Service: "s3", Action: c.op.name, Account: c.who.AccountID})
 }
+
+var errSuspended = cloud.Faultf("AccountProblem",
+	"Your account, or that of the bucket's owner, is suspended. Ask the operator of this cloud.")
 
 func denied() error { return cloud.Faultf("AccessDenied", "Access Denied") }
 

@@ -2,8 +2,10 @@ package s3
 
 import (
 	"context"
+	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"eucad/api/query"
 	"eucad/api/sigv4"
@@ -40,6 +42,7 @@ func newSite(t testing.TB) *site {
 		return sigv4.Credential{Secret: "secret", AccountID: account}, nil
 	}}
 	s := &site{t: t, dir: dir, Server: &Server{Store: all, Region: "eucad-1", Host: "s3.test", Open: v.Open,
+		Suspended: func(string) bool { return false }, Done: func(*http.Request, *query.Request, time.Duration) {},
 		OpenForm: v.OpenForm,
 		Limits: func(_ context.Context, account string) (cloud.Limits, error) {
 			if account == otherAccount {
