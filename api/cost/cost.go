@@ -1,0 +1,219 @@
+// Package cost serves GetCostAndUsage of AWS Cost Explorer: what the caller's account has used, and
+// what the site asks for it.
+package cost
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+	"time"
+
+	"eucad/api/query"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/usage"
+)
+
+// Service returns the API of the usage in a store; prices is a file of usage.Prices, or "".
+func Service(db *store.DB, region, prices string) *query.JSONService {
+	s := &server{db: db, region: region, prices: prices, turn: make(chan struct{}, 1)}
+	return &query.JSONService{Name: "ce", Target: "AWSInsightsIndexService",
+		Operations: map[string]query.Operation{"GetCostAndUsage": query.JSON(s.getCostAndUsage)}}
+}
+
+type server struct {
+	db             *store.DB
+	region, prices string
+	turn           chan struct{} // one sum at a time: it takes a reader of the store, and memory
+}
+
+type (
+	interval   struct{ Start, End string }
+	definition struct{ Type, Key string }
+	value      struct{ Amount, Unit string }
+
+	input struct {
+		TimePeriod    interval
+		Granularity   string
+		Metrics       []string
+		GroupBy       []definition
+		Filter        *expression
+		NextPageToken string
+	}
+	output struct {
+		GroupDefinitions         []definition `json:",omitempty"`
+		ResultsByTime            []result
+		DimensionValueAttributes [0]struct{}
+	}
+	result struct {
+		TimePeriod interval
+		Total      map[string]value
+		Groups     []group
+		Estimated  bool
+	}
+	group struct {
+		Keys    []string
+		Metrics map[string]value
+	}
+)
+
+func invalid(format string, args ...any) error {
+	return cloud.Faultf("ValidationException", format, args...)
+}
+
+const (
+	periodsMost = 1000
+	sumsMost    = 100_000 // in one answer, which has no pages
+	keysMost    = 2       // to group by, as at AWS
+)
+
+// A period is a result while it is summed up.
+type period struct {
+	from, to time.Time
+	sums     map[[keysMost]string]*sum
+	unsure   bool
+}
+
+// A sum of amounts that have different units has none.
+type sum struct {
+	amount, cost float64
+	unit         string
+}
+
+const noUnit = "N/A"
+
+func (s *server) getCostAndUsage(ctx context.Context, in *input) (*output, error) {
+	periods, form, err := in.periods()
+	keys, kerr := s.keys(in.GroupBy)
+	wanted, ferr := s.filter(in.Filter, new(int))
+	if err := cmp.Or(err, kerr, ferr, in.check()); err != nil {
+		return nil, err
+	}
+	prices, err := usage.LoadPrices(s.prices)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+		return nil, cloud.Faultf("LimitExceededException", "Too many ask for their usage at once. Try again.")
+	}
+	sums := 0
+	err = s.db.Usage(ctx, query.FromContext(ctx).Account, periods[0].from, periods[len(periods)-1].to, func(u usage.Use) {
+		// AWS has no such lines, and sums of hours would count an instance several times.
+		beside := u.What == usage.VCPU || u.What == usage.Memory || u.What == usage.Instance && u.State != usage.Running
+		price := prices.Of(u.Kind)
+		if beside && price == 0 || sums > sumsMost || !wanted(u) {
+			return
+		}
+		p := &periods[sort.Search(len(periods), func(n int) bool { return u.Hour.Before(periods[n].to) })]
+		sums += p.add(keys(u), u, price)
+	})
+	if sums > sumsMost {
+		return nil, invalid("The answer would have more than %d groups; ask for a shorter TimePeriod.", sumsMost)
+	}
+	out := &output{GroupDefinitions: in.GroupBy}
+	for _, p := range periods {
+		r := p.result(in, cmp.Or(prices.Currency, "USD"))
+		r.TimePeriod, r.Estimated = interval{p.from.Format(form), p.to.Format(form)}, p.unsure || p.to.After(s.db.Now())
+		out.ResultsByTime = append(out.ResultsByTime, r)
+	}
+	return out, err
+}
+
+// add adds a use to its sum, and returns 1 if that is a new one.
+func (p *period) add(keys [keysMost]string, u usage.Use, price float64) (fresh int) {
+	amount, unit := quantity(u)
+	s := p.sums[keys]
+	if s == nil {
+		s, fresh = &sum{unit: unit}, 1
+		p.sums[keys] = s
+	}
+	if s.unit != unit {
+		s.unit = noUnit
+	}
+	s.amount += amount
+	s.cost += u.Amount * price
+	p.unsure = p.unsure || u.Unsure
+	return fresh
+}
+
+func (p *period) result(in *input, currency string) result {
+	values := func(s *sum) map[string]value {
+		all := map[string]value{}
+		for _, name := range in.Metrics {
+			n, unit := s.cost, currency
+			if name == "UsageQuantity" {
+				n, unit = s.amount, s.unit
+			}
+			all[name] = value{strconv.FormatFloat(math.Round(n*1e10)/1e10, 'f', -1, 64), unit}
+		}
+		return all
+	}
+	r := result{Total: map[string]value{}, Groups: []group{}}
+	if len(in.GroupBy) == 0 || len(p.sums) == 0 {
+		r.Total = values(cmp.Or(p.sums[[keysMost]string{}], &sum{unit: noUnit}))
+		return r
+	}
+	for keys, s := range p.sums {
+		r.Groups = append(r.Groups, group{keys[:len(in.GroupBy)], values(s)})
+	}
+	slices.SortFunc(r.Groups, func(a, b group) int { return slices.Compare(a.Keys, b.Keys) })
+	return r
+}
+
+// metrics are those that there are. Without discounts and reservations, all costs are the same.
+var metrics = []string{"AmortizedCost", "BlendedCost", "NetAmortizedCost", "NetUnblendedCost", "UnblendedCost",
+	"UsageQuantity"}
+
+// check checks what is left of a request, and spells its metrics as answers do: AWS takes UNBLENDED_COST, too.
+func (in *input) check() error {
+	if in.NextPageToken != "" {
+		return cloud.Faultf("InvalidNextTokenException", "This cloud has given out no NextPageToken.")
+	}
+	if len(in.Metrics) == 0 || len(in.Metrics) > len(metrics) {
+		return invalid("Metrics are some of %s.", strings.Join(metrics, ", "))
+	}
+	for n, name := range in.Metrics {
+		name = strings.ReplaceAll(name, "_", "")
+		at := slices.IndexFunc(metrics, func(m string) bool { return strings.EqualFold(m, name) })
+		if at < 0 {
+			return invalid("The metric %s is none of %s.", cloud.Clip(name), strings.Join(metrics, ", "))
+		}
+		in.Metrics[n] = metrics[at]
+	}
+	return nil
+}
+
+// periods returns those that are asked for, and the form of their times.
+func (in *input) periods() (all []period, form string, err error) {
+	var next func(time.Time) time.Time
+	switch form = time.DateOnly; in.Granularity {
+	case "HOURLY":
+		form, next = "2006-01-02T15:04:05Z", func(t time.Time) time.Time { return t.Add(time.Hour) }
+	case "DAILY":
+		next = func(t time.Time) time.Time { return t.AddDate(0, 0, 1) }
+	case "MONTHLY":
+		next = func(t time.Time) time.Time { return t.AddDate(0, 1, 1-t.Day()) }
+	default:
+		return nil, "", invalid("Granularity is HOURLY, DAILY or MONTHLY, not '%s'.", cloud.Clip(in.Granularity))
+	}
+	from, ferr := time.Parse(form, in.TimePeriod.Start)
+	to, terr := time.Parse(form, in.TimePeriod.End)
+	if from, to = from.Truncate(time.Hour), to.Truncate(time.Hour); ferr != nil || terr != nil || !from.Before(to) {
+		return nil, "", invalid("A TimePeriod that is %s has a Start and a later End like %s.", in.Granularity, form)
+	}
+	for ; from.Before(to); from = next(from) {
+		if len(all) == periodsMost {
+			return nil, "", invalid("The TimePeriod has more than %d parts; ask for a shorter one.", periodsMost)
+		}
+		all = append(all, period{from: from, to: next(from), sums: map[[keysMost]string]*sum{}})
+	}
+	all[len(all)-1].to = to
+	return all, form, nil
+}

@@ -1,0 +1,184 @@
+package cost
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"eucad/store/cloud"
+	"eucad/store/usage"
+)
+
+// The services of AWS's bills.
+const (
+	compute = "Amazon Elastic Compute Cloud - Compute"
+	other   = "EC2 - Other"
+	vpc     = "Amazon Virtual Private Cloud"
+	s3      = "Amazon Simple Storage Service"
+)
+
+// lines are the service and usage type of what is used, by What and State, or by What alone. A
+// type that ends in : or . goes on with that of the instance or volume.
+var lines = map[[2]string]struct{ service, usageType string }{
+	{usage.Instance, usage.Running}: {compute, "BoxUsage:"},
+	{usage.Instance}:                {compute, "UnusedBox:"},
+	{usage.VCPU}:                    {compute, "vCPU-Hours"},
+	{usage.Memory}:                  {compute, "Memory-GB-Hours"},
+	{usage.Volume}:                  {other, "EBS:VolumeUsage."},
+	{usage.Snapshot}:                {other, "EBS:SnapshotUsage"},
+	{usage.Address, usage.InUse}:    {vpc, "PublicIPv4:InUseAddress"},
+	{usage.Address, usage.Idle}:     {vpc, "PublicIPv4:IdleAddress"},
+	{usage.Traffic, "public-in"}:    {compute, "DataTransfer-In-Bytes"},
+	{usage.Traffic, "public-out"}:   {compute, "DataTransfer-Out-Bytes"},
+	{usage.Traffic}:                 {other, "DataTransfer-Regional-Bytes"},
+	{usage.S3Storage}:               {s3, "TimedStorage-ByteHrs"},
+	{usage.S3Requests, "write"}:     {s3, "Requests-Tier1"},
+	{usage.S3Requests, "read"}:      {s3, "Requests-Tier2"},
+	{usage.S3Traffic, "in"}:         {s3, "DataTransfer-In-Bytes"},
+	{usage.S3Traffic, "out"}:        {s3, "DataTransfer-Out-Bytes"},
+}
+
+func lineOf(u usage.Use) (service, usageType string) {
+	l := cmp.Or(lines[[2]string{u.What, u.State}], lines[[2]string{u.What}])
+	if strings.TrimRight(l.usageType, ":.") != l.usageType {
+		l.usageType += u.Type
+	}
+	return l.service, l.usageType
+}
+
+// quantity returns an amount in AWS's unit.
+func quantity(u usage.Use) (float64, string) {
+	switch u.What {
+	case usage.Volume, usage.Snapshot, usage.S3Storage:
+		days := u.Hour.AddDate(0, 1, -u.Hour.Day()).Day()
+		return u.Amount / float64(24*days), "GB-Month"
+	case usage.Traffic, usage.S3Traffic:
+		return u.Amount, "GB"
+	case usage.S3Requests:
+		return u.Amount, "Requests"
+	case usage.Memory:
+		return u.Amount, "GB-Hours"
+	}
+	return u.Amount, "Hrs"
+}
+
+// dimension returns what reads the one of that name.
+func (s *server) dimension(name string) (func(usage.Use) string, error) {
+	all := map[string]func(usage.Use) string{
+		"AZ":             func(u usage.Use) string { return cmp.Or(u.Zone, "NoAZ") },
+		"LINKED_ACCOUNT": func(u usage.Use) string { return u.Account },
+		"RECORD_TYPE":    func(usage.Use) string { return "Usage" },
+		"REGION":         func(usage.Use) string { return s.region },
+		"SERVICE":        func(u usage.Use) string { service, _ := lineOf(u); return service },
+		"USAGE_TYPE":     func(u usage.Use) string { _, usageType := lineOf(u); return usageType },
+		"INSTANCE_TYPE": func(u usage.Use) string {
+			if u.CPUs == 0 {
+				return "NoInstanceType"
+			}
+			return u.Type
+		},
+	}
+	if all[name] == nil {
+		return nil, invalid("The dimension '%s' is not supported by this cloud; it has %s.", cloud.Clip(name),
+			strings.Join(slices.Sorted(maps.Keys(all)), ", "))
+	}
+	return all[name], nil
+}
+
+// keys returns what tells the group of a use.
+func (s *server) keys(by []definition) (func(usage.Use) [keysMost]string, error) {
+	if len(by) > keysMost {
+		return nil, invalid("Only two values for GroupBy are allowed.")
+	}
+	read := make([]func(usage.Use) string, len(by))
+	for n, d := range by {
+		var err error
+		switch d.Type {
+		case "DIMENSION":
+			read[n], err = s.dimension(d.Key)
+		case "TAG":
+			read[n] = func(u usage.Use) string { return fmt.Sprintf("%.128s$%s", d.Key, u.Tags.Get(d.Key)) }
+		default:
+			err = invalid("Groups are by a DIMENSION or a TAG, not by '%s'.", cloud.Clip(d.Type))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return func(u usage.Use) (keys [keysMost]string) {
+		for n := range read {
+			keys[n] = read[n](u)
+		}
+		return keys
+	}, nil
+}
+
+// An expression has one of its fields.
+type expression struct {
+	And, Or          []*expression
+	Not              *expression
+	Dimensions, Tags *struct {
+		Key                  string
+		Values, MatchOptions []string
+	}
+}
+
+// partsMost bounds the expressions of a filter.
+const partsMost = 500
+
+// filter returns what tells whether a use is wanted; parts counts those of the filter.
+func (s *server) filter(e *expression, parts *int) (func(usage.Use) bool, error) {
+	if *parts++; *parts > partsMost {
+		return nil, invalid("The Filter has more than %d parts.", partsMost)
+	}
+	if e == nil {
+		return func(usage.Use) bool { return true }, nil
+	}
+	given := []bool{e.And != nil, e.Or != nil, e.Not != nil, e.Dimensions != nil, e.Tags != nil}
+	switch {
+	case len(slices.DeleteFunc(given, func(is bool) bool { return !is })) != 1:
+		return nil, invalid("An expression has one of And, Or, Not, Dimensions and Tags.")
+	case e.Not != nil:
+		is, err := s.filter(e.Not, parts)
+		return func(u usage.Use) bool { return !is(u) }, err
+	case e.Dimensions != nil || e.Tags != nil:
+		return s.match(e)
+	}
+	var all []func(usage.Use) bool
+	for _, part := range append(e.And, e.Or...) {
+		is, err := s.filter(part, parts)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, is)
+	}
+	decides := e.Or != nil // one part that is so
+	return func(u usage.Use) bool {
+		return slices.ContainsFunc(all, func(is func(usage.Use) bool) bool { return is(u) == decides }) == decides
+	}, nil
+}
+
+// match is filter for the values of a dimension or tag.
+func (s *server) match(e *expression) (_ func(usage.Use) bool, err error) {
+	m := cmp.Or(e.Dimensions, e.Tags)
+	read := func(u usage.Use) string { return u.Tags.Get(m.Key) }
+	if e.Dimensions != nil {
+		read, err = s.dimension(m.Key)
+	}
+	wanted := map[string]bool{}
+	for _, v := range m.Values {
+		wanted[v] = true
+	}
+	for _, option := range m.MatchOptions {
+		switch option {
+		case "EQUALS", "CASE_SENSITIVE":
+		case "ABSENT":
+			wanted[""] = true
+		default:
+			return nil, invalid("MatchOptions are EQUALS, CASE_SENSITIVE or ABSENT, not '%s'.", cloud.Clip(option))
+		}
+	}
+	return func(u usage.Use) bool { return wanted[read(u)] }, err
+}
