@@ -95,7 +95,7 @@ func (s *Server) createAccount(r *http.Request) (Credentials, error) {
 		return Credentials{}, cloud.Faultf("InvalidParameterValue",
 			"An account's name has lower-case letters, digits and dashes, at most 63: %q is none.", name)
 	}
-	ctx := audit(r, "CreateAccount")
+	ctx := audited(r, "CreateAccount")
 	err := s.DB.Write(ctx, func(tx store.Tx) error {
 		if _, _, _, err := AddAccount(ctx, tx, name, s.Zones()); err != nil {
 			return err
@@ -131,7 +131,7 @@ func find(ctx context.Context, rx store.Rx, name string) (cloud.Account, error) 
 }
 
 func (s *Server) credentials(r *http.Request) (c Credentials, err error) {
-	ctx := r.Context()
+	ctx := audited(r, "GetCredentials")
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		a, err := findActive(ctx, rx, r.PathValue("name"))
 		if err != nil {
@@ -165,7 +165,7 @@ func (s *Server) credentials(r *http.Request) (c Credentials, err error) {
 // returns at once: the rest is the business of roles/control. It is idempotent
 // until the account is gone.
 func (s *Server) deleteAccount(r *http.Request) (out Account, err error) {
-	ctx := audit(r, "DeleteAccount")
+	ctx := audited(r, "DeleteAccount")
 	err = s.DB.Write(ctx, func(tx store.Tx) error {
 		a, err := find(ctx, tx.Rx, r.PathValue("name"))
 		if err != nil {

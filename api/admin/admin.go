@@ -1,4 +1,4 @@
-// Package admin is the administrators' API: accounts, credentials, images and nodes.
+// Package admin is the administrators' API: accounts, images, nodes and instances, and what was used and done.
 // It is served on a unix socket that only the cloud's own user may open, and
 // has no other protection. The command line of eucad is its client.
 package admin
@@ -10,8 +10,10 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"time"
 
 	"eucad/store"
+	"eucad/store/audit"
 	"eucad/store/cloud"
 	"eucad/store/trouble"
 )
@@ -24,6 +26,17 @@ type Server struct {
 	Import  Importer
 	Orphans Orphans // nil: this host has no guests
 	Hosts   Hosts   // nil: the cloud takes no other hosts
+
+	Types   *cloud.Types
+	Prices  string // file of usage.Prices; "" for none
+	Trail   *audit.Trail
+	Metrics http.Handler
+
+	// Console asks the node of an instance what that has written.
+	Console func(context.Context, cloud.Instance) ([]byte, time.Time, error)
+
+	// Suspended is called when an account was suspended, or is no longer.
+	Suspended func(context.Context) error
 
 	PowerSave bool   // nodes without instances may sleep
 	CABundle  string // see Credentials
@@ -80,7 +93,21 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("GET /nodes", answer(s.listNodes))
 	mux.Handle("POST /nodes/{name}/cordon", answer(s.cordon))
 	mux.Handle("POST /nodes/{name}/uncordon", answer(s.uncordon))
-	return mux
+	mux.Handle("POST /accounts/{name}/suspend", answer(s.suspend))
+	mux.Handle("POST /accounts/{name}/resume", answer(s.resume))
+	mux.Handle("GET /instances", answer(s.listInstances))
+	mux.Handle("POST /instances/{id}/stop", answer(s.stopInstance))
+	mux.Handle("POST /instances/{id}/terminate", answer(s.terminateInstance))
+	mux.Handle("GET /instances/{id}/console", answer(s.console))
+	mux.Handle("GET /overview", answer(func(r *http.Request) (Overview, error) { return s.overview(r.Context()) }))
+	mux.Handle("GET /room", answer(s.listRoom))
+	mux.Handle("GET /events", answer(s.listEvents))
+	mux.Handle("GET /usage", answer(s.usage))
+	mux.Handle("GET /audit", answer(s.searchTrail))
+	mux.Handle("GET /cloud", answer(s.cloud))
+	mux.Handle("GET /cloud/doctor", answer(s.doctorAll))
+	mux.Handle("GET /metrics", s.Metrics)
+	return s.trailed(mux)
 }
 
 // answer serves what f returns as JSON. A Fault is the caller's; any other
@@ -90,6 +117,7 @@ func answer[T any](f func(r *http.Request) (T, error)) http.Handler {
 		v, err := f(r)
 		w.Header().Set("Content-Type", "application/json")
 		if err != nil {
+			failed(r, err)
 			w.WriteHeader(status(err))
 			json.NewEncoder(w).Encode(errorOf(err))
 			return
@@ -119,11 +147,6 @@ func status(err error) int {
 		return http.StatusBadRequest
 	}
 	return http.StatusInternalServerError
-}
-
-// audit marks ctx as an administrator's call for the audit trail.
-func audit(r *http.Request, action string) context.Context {
-	return cloud.WithCall(r.Context(), cloud.Call{Service: "admin", Action: action, Source: "local"})
 }
 
 // drain reads what is left of a body, so that the client sees the answer.

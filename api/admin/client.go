@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,8 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"net/url"
+	"os"
 	"path/filepath"
 	"syscall"
 )
@@ -36,6 +39,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body io.Reader, le
 	if err != nil {
 		return nil, err
 	}
+	r.Header.Set(operatorHeader, url.QueryEscape(cmp.Or(os.Getenv("SUDO_USER"), os.Getenv("USER"))))
 	if length > 0 {
 		r.ContentLength = length
 	}
@@ -52,6 +56,9 @@ func (c *Client) Do(ctx context.Context, method, path string, body io.Reader, le
 		defer resp.Body.Close()
 		e := &Error{}
 		if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(e); err != nil || e.Message == "" {
+			if resp.StatusCode == http.StatusNotFound {
+				return nil, fmt.Errorf("the eucad in %s is no front end, or an older one; ask on the front end", c.dir)
+			}
 			return nil, fmt.Errorf("eucad answered %s", resp.Status)
 		}
 		return nil, e

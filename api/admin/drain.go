@@ -16,7 +16,7 @@ type Resident = store.Resident
 // meanwhile, or else are shut down and started there. With live=true only the first is done, with
 // restart=true only the second, and with stop=true they are stopped.
 func (s *Server) drain(r *http.Request) ([]Resident, error) {
-	ctx, name := audit(r, "DrainNode"), r.PathValue("name")
+	ctx, name := audited(r, "DrainNode"), r.PathValue("name")
 	if _, err := s.setCordon(ctx, name, true); err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (s *Server) removeNode(r *http.Request) (Member, error) {
 	if err != nil {
 		return Member{}, err
 	}
-	ctx, name := audit(r, "RemoveNode"), r.PathValue("name")
+	ctx, name := audited(r, "RemoveNode"), r.PathValue("name")
 	if r.FormValue("lost") == "true" {
 		if err := s.DB.Write(ctx, func(tx store.Tx) error { return tx.Bury(ctx, name) }); err != nil {
 			return Member{}, err

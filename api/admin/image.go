@@ -36,7 +36,7 @@ type Progress struct {
 
 // importImage takes a disk image as the body of a POST with the parameters
 // account, name, description, kind (machine, kernel, ramdisk), arch, kernel,
-// ramdisk, public, uefi, sha256 (of the body); it answers with lines of Progress.
+// ramdisk, public, uefi, paravirtual, sha256 (of the body); it answers with lines of Progress.
 func (s *Server) importImage(w http.ResponseWriter, r *http.Request) {
 	defer drain(r.Body)
 	rc := http.NewResponseController(w)
@@ -52,10 +52,11 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) {
 		out.Encode(p)
 		rc.Flush()
 	}
-	m, err := s.doImport(audit(r, "ImportImage"), r, func(step string, done, total int64) {
+	m, err := s.doImport(audited(r, "ImportImage"), r, func(step string, done, total int64) {
 		say(Progress{Step: step, Done: done, Total: total})
 	})
 	if err != nil {
+		failed(r, err)
 		say(Progress{Error: errorOf(err)})
 		return
 	}
@@ -70,6 +71,7 @@ func (s *Server) doImport(
 		Name: q.Get("name"), Description: q.Get("description"), Type: q.Get("kind"), Arch: q.Get("arch"), State: "available",
 		RootDevice: "/dev/sda1", KernelID: q.Get("kernel"), RamdiskID: q.Get("ramdisk"),
 		UEFI: q.Get("uefi") == "true", Public: q.Get("public") == "true", EnaSupport: true,
+		Paravirtual: q.Get("paravirtual") == "true",
 	}
 	switch {
 	case cloud.ImagePrefix(m.Type) == "":

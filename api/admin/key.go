@@ -30,7 +30,7 @@ func newKey(k cloud.AccessKey, secret string) Key {
 }
 
 func (s *Server) createKey(r *http.Request) (out Key, err error) {
-	ctx := audit(r, "CreateAccessKey")
+	ctx := audited(r, "CreateAccessKey")
 	err = s.DB.Write(ctx, func(tx store.Tx) error {
 		a, err := findActive(ctx, tx.Rx, r.PathValue("name"))
 		if err != nil {
@@ -105,7 +105,7 @@ func (s *Server) deleteKey(r *http.Request) (Key, error) {
 func (s *Server) changeKey(
 	r *http.Request, action string, change func(context.Context, store.Tx, *cloud.AccessKey) error,
 ) (out Key, err error) {
-	ctx := audit(r, action)
+	ctx := audited(r, action)
 	err = s.DB.Write(ctx, func(tx store.Tx) error {
 		k, ok, err := store.AccessKeys.Find(ctx, tx, r.PathValue("id"))
 		if err == nil && !ok {

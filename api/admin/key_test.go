@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
@@ -26,7 +27,8 @@ func TestListKeysOnFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{DB: db, NoteKeyUse: func(context.Context) error { return errors.New("the disk is full") }}
+	s := &Server{DB: db, Metrics: http.NotFoundHandler(),
+		NoteKeyUse: func(context.Context) error { return errors.New("the disk is full") }}
 	w := httptest.NewRecorder()
 	s.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/accounts/alice/keys", nil))
 	if w.Code != 200 || !strings.Contains(w.Body.String(), "AKIA") {

@@ -35,7 +35,7 @@ func (s *Server) limits(r *http.Request) (out []Limit, err error) {
 // setLimits answers POST /accounts/{name}/limits with the parameters set, each as
 // cloud.Limits.Change has it. What the account has already stays.
 func (s *Server) setLimits(r *http.Request) (out []Limit, err error) {
-	ctx := audit(r, "SetLimits")
+	ctx := audited(r, "SetLimits")
 	err = s.DB.Write(ctx, func(tx store.Tx) error {
 		a, err := findActive(ctx, tx.Rx, r.PathValue("name"))
 		if err != nil {

@@ -38,18 +38,12 @@ func (s *Server) listNodes(r *http.Request) ([]Node, error) {
 	ctx := r.Context()
 	list := []Node{}
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		nodes, err := store.Nodes.All(ctx, rx)
+		fleet, err := rx.ReadFleet(ctx)
 		if err != nil {
 			return err
 		}
-		use, err := rx.Use(ctx)
-		if err != nil {
-			return err
-		}
-		var fleet place.Fleet
-		for i := range nodes {
-			fleet = append(fleet, place.NewCandidate(&nodes[i], use[nodes[i].Name], 0))
-			list = append(list, newNode(nodes[i], use[nodes[i].Name]))
+		for _, c := range fleet {
+			list = append(list, newNode(*c.Node, c.Use))
 		}
 		if s.PowerSave {
 			for _, name := range place.Sleepers(fleet) {
@@ -71,11 +65,11 @@ func newNode(n cloud.Node, u cloud.Use) Node {
 }
 
 func (s *Server) cordon(r *http.Request) (Node, error) {
-	return s.setCordon(audit(r, "CordonNode"), r.PathValue("name"), true)
+	return s.setCordon(audited(r, "CordonNode"), r.PathValue("name"), true)
 }
 
 func (s *Server) uncordon(r *http.Request) (Node, error) {
-	return s.setCordon(audit(r, "UncordonNode"), r.PathValue("name"), false)
+	return s.setCordon(audited(r, "UncordonNode"), r.PathValue("name"), false)
 }
 
 // setCordon says whether a node takes new instances. Those it has stay.
@@ -86,7 +80,7 @@ func (s *Server) setCordon(ctx context.Context, name string, cordoned bool) (out
 			return err
 		}
 		if !ok {
-			return cloud.Faultf(cloud.NoSuchEntity, "There is no node %q; eucad node list names them.", name)
+			return noNode(name)
 		}
 		if n.Cordoned = cordoned; !cordoned {
 			n.Drain = ""
@@ -102,4 +96,8 @@ func (s *Server) setCordon(ctx context.Context, name string, cordoned bool) (out
 		return tx.Audit(ctx)
 	})
 	return out, err
+}
+
+func noNode(name string) error {
+	return cloud.Faultf(cloud.NoSuchEntity, "There is no node %q; eucad node list names them.", name)
 }

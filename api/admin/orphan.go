@@ -36,7 +36,7 @@ func HandleOrphans(mux *http.ServeMux, o Orphans) {
 			if err != nil {
 				return struct{}{}, err
 			}
-			return struct{}{}, o.RemoveOrphan(r.Context(), id)
+			return struct{}{}, o.RemoveOrphan(audited(r, "RemoveOrphan"), id)
 		}))
 	}
 }

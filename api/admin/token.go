@@ -23,6 +23,12 @@ type Hosts interface {
 	// out of the cloud: it is not welcome again without a new token.
 	RemoveHost(ctx context.Context, name string) error
 
+	// Terms returns what a host must know to join.
+	Terms() Terms
+
+	// Doctor returns what eucad doctor says on another host.
+	Doctor(ctx context.Context, h Host) ([]Finding, error)
+
 	// RevokeToken takes a token back that was not used yet.
 	RevokeToken(ctx context.Context, id string) error
 }
@@ -41,7 +47,7 @@ const (
 func (s *Server) hosts() (Hosts, error) {
 	if s.Hosts == nil {
 		return nil, cloud.Faultf("UnsupportedOperation",
-			"This cloud takes no other hosts: start its front end with --peer-listen ADDRESS:8774.")
+			"This cloud takes no other hosts: its front end needs --peer-listen ADDRESS:8774, such as by eucad setup.")
 	}
 	return s.Hosts, nil
 }
@@ -66,7 +72,7 @@ func (s *Server) createToken(r *http.Request) (Token, error) {
 		return Token{}, cloud.Faultf("InvalidParameterValue",
 			"A zone's name has lower-case letters, digits and dashes, at most 63: %q is none.", zone)
 	}
-	t, err := h.CreateToken(audit(r, "CreateToken"), role, zone, r.FormValue("name"), life)
+	t, err := h.CreateToken(audited(r, "CreateToken"), role, zone, r.FormValue("name"), life)
 	return Token{t}, err
 }
 
@@ -86,5 +92,5 @@ func (s *Server) revokeToken(r *http.Request) (Token, error) {
 	if err != nil {
 		return Token{}, err
 	}
-	return Token{r.PathValue("id")}, h.RevokeToken(audit(r, "RevokeToken"), r.PathValue("id"))
+	return Token{r.PathValue("id")}, h.RevokeToken(audited(r, "RevokeToken"), r.PathValue("id"))
 }

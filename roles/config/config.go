@@ -28,6 +28,11 @@ type Config struct {
 
 	BackupEvery time.Duration // after which a front end makes another backup of itself; 0 makes none
 
+	Prices    string        // file of usage.Prices, read whenever it is needed; "": nothing costs
+	KeepUsage time.Duration // for how long
+
+	Metrics string // address where Prometheus reads them; "": only eucad metrics does
+
 	Host
 	Sim Sim
 }
@@ -85,8 +90,8 @@ type Sim struct {
 	Speed float64
 }
 
-// Version is of this eucad; CHANGELOG.md tells what is in it.
-const Version = "0.6.0"
+// Version is of this eucad; CHANGELOG.md tells what is in it. scripts/package may set another.
+var Version = "0.7.0"
 
 // Default returns the settings that work without being told.
 func Default() Config {
@@ -102,6 +107,7 @@ func Default() Config {
 		Policy: place.DefaultPolicy.Name(),
 
 		BackupEvery: time.Hour,
+		KeepUsage:   400 * 24 * time.Hour, // a year, and the same month of the one before
 		Host: Host{
 			Hypervisor: "libvirt",
 			Overcommit: cloud.Overcommit{CPU: 4, Memory: 1, Disk: 1},

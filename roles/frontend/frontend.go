@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/api/admin"
+	"eucad/api/cost"
 	"eucad/api/ebs"
 	"eucad/api/ec2"
 	"eucad/api/ec2/action"
@@ -43,11 +44,13 @@ import (
 	"eucad/roles/transfer"
 	"eucad/roles/volume"
 	"eucad/store"
+	"eucad/store/audit"
 	"eucad/store/backup"
 	"eucad/store/clock"
 	"eucad/store/cloud"
 	"eucad/store/crash"
 	"eucad/store/file"
+	"eucad/store/metric"
 	"eucad/store/place"
 )
 
@@ -79,6 +82,8 @@ type Options struct {
 	Guests action.Guests
 
 	Moves http.Handler // takes guests that come to this host from others; nil for one without guests
+
+	Gauges func(metric.Set) // of this host's node; nil for none
 
 	Orphans admin.Orphans // of this host; nil for one without guests
 
@@ -132,6 +137,11 @@ type FrontEnd struct {
 	objects  *objects // nil: it has no S3
 	storage  *storage.Keeper
 	mover    *transfer.Mover // nil: it has no S3, or no images
+
+	trail     *audit.Trail
+	books     books
+	throttle  throttle.Throttle
+	suspended suspensions
 }
 
 // StoreFile is the name of the store in the directory of its front end.
@@ -218,6 +228,9 @@ func (f *FrontEnd) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := f.prepareCalls(ctx); err != nil {
+		return err
+	}
 	if f.cfg.PeerListen != "" {
 		if err := f.openPeers(ctx); err != nil {
 			return err
@@ -236,12 +249,13 @@ func (f *FrontEnd) prepare(ctx context.Context) error {
 	env := &action.Env{DB: f.db, Guests: f, Cfg: action.Config{
 		Site: f.cfg.Site, Zones: f.zones, Types: f.types, Policy: f.policy,
 	}}
-	calls := &throttle.Throttle{Factor: f.requestRate}
 	api := &query.Handler{
 		Services: []*query.Service{ec2.Service(env), sts.Service()},
-		JSON:     []*query.JSONService{quotas.Service(f.db, f.cfg.Region)},
-		Admit:    calls.Admit,
-		PageKey:  []byte(pageKey),
+		JSON: []*query.JSONService{quotas.Service(f.db, f.cfg.Region),
+			cost.Service(f.db, f.cfg.Region, f.cfg.Prices)},
+		Admit:   f.admit,
+		Done:    f.done,
+		PageKey: []byte(pageKey),
 	}
 	verify := f.opt.Verify
 	if verify == nil {
@@ -250,7 +264,7 @@ func (f *FrontEnd) prepare(ctx context.Context) error {
 		f.gate = &gate{verifier: v, db: f.db, uses: map[string]use{}}
 		verify, api.Look = f.gate.Verify, f.gate.Look
 		if !f.opt.Silent {
-			if err := f.openObjects(calls.Admit); err != nil {
+			if err := f.openObjects(); err != nil {
 				return err
 			}
 			api.S3, env.BucketOwner = &f.objects.Server, f.bucketOwner
@@ -274,6 +288,8 @@ func (f *FrontEnd) prepare(ctx context.Context) error {
 		Hosts:     f.Hosts(),
 		PowerSave: f.policy.Name() == "powersave",
 		Drained:   f.Rescuer.Wake,
+		Types:     f.types, Prices: f.cfg.Prices, Trail: f.trail, Console: f.Console, Suspended: f.suspended.read,
+		Metrics: Metrics(f.db.Troubles(), f.gauges),
 	}
 	if f.gate != nil {
 		f.admin.NoteKeyUse = f.gate.write
@@ -395,6 +411,7 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 		g.Go(func() error {
 			return serve(ctx, &http.Server{Handler: f.admin.Handler(), ReadHeaderTimeout: headerTime}, local)
 		})
+		g.Go(func() error { return ServeMetrics(ctx, f.cfg.Metrics, f.db.Troubles(), f.admin.Metrics) })
 	}
 	g.Go(func() error { return f.Control.Run(ctx) })
 	g.Go(func() error { return f.Sender.Run(ctx) })
@@ -406,6 +423,10 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 	g.Go(func() error {
 		return loop.New(clock.System, f.db.Troubles(), "images", collectEvery, f.collectImages).Run(ctx)
 	})
+	g.Go(func() error {
+		return loop.New(f.db.Clock(), f.db.Troubles(), "usage", bookEvery, f.books.pass).Run(ctx)
+	})
+	g.Go(func() error { return f.trail.Run(ctx) })
 	if f.cfg.BackupEvery > 0 && !f.opt.Silent {
 		g.Go(func() error { return f.backUpEvery(ctx, f.cfg.BackupEvery) })
 	}
@@ -422,7 +443,12 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 		g.Go(func() error { return f.peers.run(ctx) })
 	}
 	slog.Info("ready", "endpoint", f.cfg.Endpoint)
-	return g.Wait()
+	err := g.Wait()
+	f.trail.Flush()
+	if err := f.books.note(context.WithoutCancel(ctx), true); err != nil {
+		slog.Warn("the last minute of S3's usage is not noted", "err", err)
+	}
+	return err
 }
 
 // Close closes the store. It is called once, after Run.

@@ -2,11 +2,14 @@ package frontend
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"time"
 
 	"eucad/api/admin"
+	"eucad/net/fabric"
 	"eucad/roles/peer"
+	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -46,6 +49,27 @@ func (p *peers) Members() []admin.Member {
 		out = append(out, admin.Member{Role: string(m.Role), Name: m.Name, Zone: m.Zone, Address: m.Addr, Version: m.Version})
 	}
 	return out
+}
+
+// Terms returns what a host must know to join; see admin.Hosts.
+func (p *peers) Terms() admin.Terms {
+	c := p.f.cfg
+	return admin.Terms{FrontEnd: p.f.opt.Name, Version: p.f.opt.Version, Address: c.PeerListen, CA: p.creds.CA(),
+		Mesh: c.Mesh, Reserved: []netip.Prefix{plan.MeshPrefix, fabric.Transit}, PublicRange: c.PublicRange}
+}
+
+// Doctor asks another host what is wrong with it; see admin.Hosts.
+func (p *peers) Doctor(ctx context.Context, h admin.Host) (found []admin.Finding, err error) {
+	var c *peer.Client
+	if h.Head {
+		c, err = p.f.headClient(ctx, h.Zone)
+	} else {
+		c, err = p.node(ctx, h.Name)
+	}
+	if err == nil {
+		err = c.Call(ctx, "GET", plan.DoctorPath, nil, &found)
+	}
+	return found, err
 }
 
 // RemoveHost lets a host out of the cloud; see admin.Hosts. A host may be a node,

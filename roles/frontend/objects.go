@@ -14,7 +14,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"eucad/api/query"
 	"eucad/api/s3"
 	"eucad/net/guard"
 	"eucad/roles/loop"
@@ -45,7 +44,7 @@ type knownLimits struct {
 // openObjects opens the store of objects. It is served at the address of the other
 // APIs: every client of S3's shows that it is one, and so one port, one certificate
 // and one way in are enough.
-func (f *FrontEnd) openObjects(admit func(context.Context, *query.Request) error) error {
+func (f *FrontEnd) openObjects() error {
 	opt := object.Options{Troubles: f.db.Troubles()}
 	if f.cfg.Objects != "" {
 		b, err := remote.Open(f.cfg.Objects, os.Getenv)
@@ -63,7 +62,7 @@ func (f *FrontEnd) openObjects(admit func(context.Context, *query.Request) error
 	}
 	o := &objects{f: f, limits: map[string]knownLimits{}}
 	o.Server = s3.Server{Store: all, Region: f.cfg.Region, Open: f.gate.Open, OpenForm: f.gate.OpenForm,
-		Limits: o.limitsOf, Admit: admit, Welcome: guard.Welcome}
+		Limits: o.limitsOf, Admit: f.admit, Suspended: f.suspended.has, Done: f.done, Welcome: guard.Welcome}
 	if u, err := url.Parse(f.cfg.Endpoint); err == nil {
 		o.Host = u.Hostname()
 	}

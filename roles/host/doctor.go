@@ -18,6 +18,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/hyper/libvirt"
+	"eucad/net/linux"
 	"eucad/roles/config"
 	"eucad/store/trouble"
 )
@@ -25,7 +26,8 @@ import (
 // doctorTime bounds what the host is given to answer.
 const doctorTime = 15 * time.Second
 
-// Doctor looks at this host and says what is broken, and how to fix it.
+// Doctor looks at this host and says what is broken, and how to fix it: of what its roles need, or
+// without any, of what each would.
 func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 	ctx, cancel := context.WithTimeout(ctx, doctorTime)
 	defer cancel()
@@ -37,15 +39,51 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 		out = append(out, admin.Finding{OK: ok, What: what, Fix: fix})
 	}
 	say(os.Geteuid() == 0, "runs as the superuser", "run it by sudo: guests and their networks need it")
-	for _, tool := range []string{"qemu-img", "qemu-system-x86_64", "prlimit"} {
-		_, err := exec.LookPath(tool)
-		say(err == nil, tool+" is installed", "apt-get install qemu-utils qemu-system-x86 util-linux")
+	for _, need := range []struct {
+		roles []string
+		look  func(say func(bool, string, string))
+	}{
+		{[]string{"frontend", "node"}, lookAtTools},
+		{[]string{"cluster", "node"}, lookAtKernel},
+		{[]string{"node"}, lookAtHypervisor},
+		{[]string{"node"}, func(say func(bool, string, string)) { lookAtLibvirt(ctx, c, say) }},
+	} {
+		has := func(role string) bool { return role == "all" || slices.Contains(need.roles, role) }
+		if c.Hypervisor != "sim" && (len(c.Roles) == 0 || slices.ContainsFunc(c.Roles, has)) {
+			need.look(func(ok bool, what, fix string) { say(ok, strings.Join(need.roles, ", ")+": "+what, fix) })
+		}
 	}
-	lookAtKVM(say)
-	lookAtLibvirt(ctx, c, say)
 	lookAtDir(c.Dir, say)
 	askRunning(ctx, c.Dir, say)
 	return out
+}
+
+func lookForTool(say func(bool, string, string), tool, in string) {
+	_, err := exec.LookPath(tool)
+	say(err == nil, tool+" is installed", "install the package "+in)
+}
+
+func lookAtTools(say func(bool, string, string)) {
+	lookForTool(say, "qemu-img", "qemu-utils")
+	lookForTool(say, "prlimit", "util-linux")
+}
+
+func lookAtKernel(say func(bool, string, string)) {
+	_, err := os.Stat("/dev/net/tun")
+	say(err == nil, "the kernel has taps", "modprobe tun")
+	say(linux.CanFilter(), "the kernel has nftables", "modprobe nf_tables")
+}
+
+func lookAtHypervisor(say func(bool, string, string)) {
+	if libvirt.OnXen() {
+		lookForTool(say, "xenstore-read", "xenstore-utils")
+		lookForTool(say, "ip", "iproute2")
+		return
+	}
+	if _, err := os.Stat("/usr/libexec/qemu-kvm"); err != nil { // as EL has it
+		lookForTool(say, "qemu-system-x86_64", "qemu-system-x86")
+	}
+	lookAtKVM(say)
 }
 
 // lookAtKVM knows of a trap: where /dev/kvm is there and libvirt's QEMU can't
@@ -90,7 +128,7 @@ func lookAtLibvirt(ctx context.Context, c config.Config, say func(bool, string, 
 	}
 	defer os.RemoveAll(scratch)
 	quiet := slog.New(slog.DiscardHandler)
-	d, err := libvirt.New(libvirt.Options{Dir: scratch, Socket: c.Libvirt, Log: quiet})
+	d, err := libvirt.Open(libvirt.Options{Dir: scratch, Socket: c.Libvirt, Log: quiet})
 	if err != nil {
 		say(false, "libvirt can be asked: "+err.Error(), "see what that says")
 		return
@@ -103,7 +141,10 @@ func lookAtLibvirt(ctx context.Context, c config.Config, say func(bool, string, 
 	}
 	say(true, fmt.Sprintf("libvirtd answers: %d CPUs, %d MiB of memory, guests run by %s", host.CPUs,
 		host.MemoryMiB, host.Kind), "")
-	if host.Warning != "" {
+	switch {
+	case host.Warning != "" && libvirt.OnXen():
+		say(false, host.Warning, "")
+	case host.Warning != "":
 		say(false, host.Warning, "nothing but speed is lost; on hardware with vmx or svm, load kvm_intel or kvm_amd")
 	}
 }
@@ -129,7 +170,7 @@ func askRunning(ctx context.Context, dir string, say func(bool, string, string))
 	cl := admin.NewClient(dir)
 	if err := cl.Call(ctx, "GET", "/troubles", &troubles); err != nil {
 		say(false, "eucad answers in "+dir+": "+err.Error(),
-			"start it: eucad --role all, or as its unit is called; else look at its log")
+			"eucad setup --role all starts it, or eucad install on a front end; if it should run: journalctl -u eucad")
 		return
 	}
 	say(true, "eucad runs in "+dir, "")

@@ -40,6 +40,7 @@ import (
 	"eucad/store/clock"
 	"eucad/store/cloud"
 	"eucad/store/file"
+	"eucad/store/metric"
 	"eucad/store/trouble"
 )
 
@@ -130,8 +131,8 @@ func Run(ctx context.Context, c config.Config) (err error) {
 		},
 		Import: importTo(images), ImagePath: images.Path, OpenImage: openFrom(images), Export: images.Export,
 		IsBase:  func(hash string) bool { return disk.IsBase(filepath.Join(c.Dir, "node"), hash) },
-		Orphans: h,
-		Moves:   http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.moveHandler().ServeHTTP(w, r) }),
+		Orphans: h, Gauges: func(set metric.Set) { h.agent.Gauges(set) },
+		Moves: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.moveHandler().ServeHTTP(w, r) }),
 	})
 	if err != nil {
 		return err
@@ -163,8 +164,9 @@ func Run(ctx context.Context, c config.Config) (err error) {
 		moves: moves{node: f.Node, volumes: func() (volume.For, error) {
 			return volume.For{Server: volumes, Host: name}, nil
 		}},
-		flows: func(ctx context.Context, in plan.Flows) error { return f.FlowLogs.Take(ctx, name, in) },
-		s3:    f.ServeS3,
+		flows:   func(ctx context.Context, in plan.Flows) error { return f.FlowLogs.Take(ctx, name, in) },
+		traffic: func(ctx context.Context, t plan.Traffic) error { return f.TakeTraffic(ctx, name, zone, t) },
+		s3:      f.ServeS3,
 		image: func(_ context.Context, hash string) (string, error) {
 			path, ok := images.Path(hash)
 			if !ok {
@@ -199,6 +201,7 @@ type hostOptions struct {
 	moves    node.Moves   // to other nodes
 	report   func(ctx context.Context, s []plan.Status) error
 	flows    func(ctx context.Context, f plan.Flows) error
+	traffic  func(ctx context.Context, t plan.Traffic) error
 	s3       func(ctx context.Context, c net.Conn, vpc string, from netip.Addr) // see linux.Options
 }
 
@@ -217,8 +220,7 @@ func (h *host) open(c config.Config, o hostOptions) (err error) {
 		return err
 	}
 	no := node.Options{Name: h.name, Dir: h.dir, Report: o.report, Image: o.image, Leased: o.leased, Volumes: o.volumes,
-		Moves: o.moves,
-		Flows: o.flows, Hosts: o.tunnels.follow}
+		Moves: o.moves, Traffic: o.traffic, Flows: o.flows, Hosts: o.tunnels.follow}
 	if c.Hypervisor == "sim" {
 		no.Network, err = h.openSim(o)
 	} else {
@@ -240,7 +242,7 @@ func (h *host) open(c config.Config, o hostOptions) (err error) {
 // openReal opens libvirt, and the network of this machine.
 func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) {
 	if o.machines {
-		d, err := libvirt.New(libvirt.Options{Dir: h.dir, Socket: c.Libvirt})
+		d, err := libvirt.Open(libvirt.Options{Dir: h.dir, Socket: c.Libvirt})
 		if err != nil {
 			return nil, err
 		}
@@ -255,7 +257,7 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 		Tunnel:   linux.Tunnel{Addr: o.tunnels.addr, Mesh: o.tunnels.mesh != nil},
 		Metadata: metadata, ConnContext: imds.NewServer(metadata).ConnContext,
 		HostPorts: apiPort(c.Listen), Narrow: c.Narrow, Reach: c.Reach,
-		Taken: h.addressesTaken,
+		Taken: h.addressesTaken, Vifs: libvirt.OnXen(),
 		S3: func(ctx context.Context, c net.Conn, vpc string) {
 			if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
 				o.s3(ctx, c, vpc, from.Addr().Unmap())

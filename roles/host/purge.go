@@ -22,7 +22,7 @@ func Purge(ctx context.Context, c config.Config) error {
 		return err
 	}
 	defer lock.Close()
-	d, err := libvirt.New(libvirt.Options{Dir: filepath.Join(c.Dir, "node"), Socket: c.Libvirt})
+	d, err := libvirt.Open(libvirt.Options{Dir: filepath.Join(c.Dir, "node"), Socket: c.Libvirt})
 	if err != nil {
 		return err
 	}
@@ -45,5 +45,10 @@ func Purge(ctx context.Context, c config.Config) error {
 	if err != nil {
 		return err
 	}
-	return os.RemoveAll(c.Dir)
+	if err := os.RemoveAll(c.Dir); err != nil {
+		if left, _ := os.ReadDir(c.Dir); len(left) > 0 { // else it is where a disk is mounted
+			return err
+		}
+	}
+	return nil
 }

@@ -30,6 +30,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/roles/volume"
 	"eucad/store/clock"
+	"eucad/store/metric"
 	"eucad/store/trouble"
 )
 
@@ -139,7 +140,9 @@ func RunRemote(ctx context.Context, c config.Config) (err error) {
 	defer local.Close()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return r.run(ctx) })
-	g.Go(func() error { return r.local(ctx, local) })
+	metrics := frontend.Metrics(&r.troubles, func(_ context.Context, set metric.Set) { r.host.agent.Gauges(set) })
+	g.Go(func() error { return r.local(ctx, local, metrics) })
+	g.Go(func() error { return frontend.ServeMetrics(ctx, c.Metrics, &r.troubles, metrics) })
 	g.Go(func() error { return r.host.agent.Run(ctx) })
 	g.Go(func() error { return r.server().Serve(ctx, l) })
 	g.Go(func() error { return r.follow(ctx) })
@@ -161,6 +164,9 @@ func (r *remote) openHost() error {
 		},
 		flows: func(ctx context.Context, f plan.Flows) error {
 			return r.up.Call(ctx, "POST", plan.FlowsPath, f, nil)
+		},
+		traffic: func(ctx context.Context, t plan.Traffic) error {
+			return r.up.Call(ctx, "POST", plan.TrafficPath, t, nil)
 		},
 		machines: slices.Contains(r.c.Roles, "node"), s3: r.toS3,
 	}
@@ -188,9 +194,10 @@ func (r *remote) toS3(ctx context.Context, c net.Conn, vpc string, from netip.Ad
 	}
 }
 
-// local answers eucad doctor on this host.
-func (r *remote) local(ctx context.Context, l net.Listener) error {
+// local answers eucad doctor and eucad metrics on this host.
+func (r *remote) local(ctx context.Context, l net.Listener, metrics http.Handler) error {
 	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", metrics)
 	admin.HandleOrphans(mux, &r.host)
 	mux.Handle("GET /troubles", admin.TroublesHandler(&r.troubles))
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
@@ -206,6 +213,10 @@ func (r *remote) server() *peer.Server {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+plan.ConsolePath+"{id}", r.console)
 	mux.HandleFunc("GET "+plan.ScreenPath+"{id}", r.screen)
+	mux.HandleFunc("GET "+plan.DoctorPath, func(w http.ResponseWriter, req *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		json.NewEncoder(w).Encode(Doctor(req.Context(), r.c))
+	})
 	all := http.NewServeMux()
 	all.Handle("/", peer.Only(mux, peer.FrontEnd, peer.Cluster))
 	o := peer.ServerOptions{Credentials: r.creds, Version: config.Version, Handler: all}

@@ -182,6 +182,9 @@ func (c *Credentials) Server() (id Identity, address string) {
 // Certificate returns the newest certificate.
 func (c *Credentials) Certificate() *x509.Certificate { return c.current().Leaf }
 
+// CA returns the certificate of the cloud's CA, in DER.
+func (c *Credentials) CA() []byte { return c.ca.Raw }
+
 func (c *Credentials) current() *tls.Certificate {
 	c.mu.Lock()
 	defer c.mu.Unlock()

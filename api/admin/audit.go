@@ -1,0 +1,93 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"net/http"
+	"strconv"
+
+	"eucad/store/audit"
+	"eucad/store/cloud"
+)
+
+// operatorHeader says who has run the command. That is the superuser's word, who could write the trail as well.
+const operatorHeader = "Eucad-Operator"
+
+// A trailing is what the audit trail is to say of a request.
+type trailing struct {
+	call cloud.Call // without an Action it only looks at the cloud, and is not in the trail
+	code string
+}
+
+type trailingKey struct{}
+
+func trailingOf(r *http.Request) *trailing {
+	t, _ := r.Context().Value(trailingKey{}).(*trailing)
+	return cmp.Or(t, &trailing{}) // a host that is no front end has no trail
+}
+
+// audited returns the context of a call that changes the cloud, or shows an account's secrets.
+func audited(r *http.Request, action string) context.Context {
+	t := trailingOf(r)
+	if t.call.Action == "" {
+		t.call = cloud.Call{Service: audit.OperatorService, Action: action, Source: "local", RequestID: rand.Text()}
+	}
+	return cloud.WithCall(r.Context(), t.call)
+}
+
+// failed notes how a call has failed.
+func failed(r *http.Request, err error) {
+	trailingOf(r).code = cmp.Or(cloud.FaultCode(err), "InternalError")
+}
+
+// trailed has the calls that were audited be in the trail. None of them takes a secret.
+func (s *Server) trailed(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var t trailing
+		r = r.WithContext(context.WithValue(r.Context(), trailingKey{}, &t))
+		if h.ServeHTTP(w, r); t.call.Action == "" {
+			return
+		}
+		e := audit.New(t.call, s.DB.Now())
+		e.Who.User, e.Error, e.Parameters = r.Header.Get(operatorHeader), t.code, map[string]string{}
+		given := r.URL.Query()
+		for _, name := range []string{"id", "name"} {
+			given.Add(name, r.PathValue(name))
+		}
+		for name, values := range given {
+			if v := cmp.Or(values...); v != "" {
+				e.Parameters[name] = v
+			}
+		}
+		s.Trail.Add(e)
+	})
+}
+
+// Calls are what a search of the audit trail finds.
+type Calls struct {
+	Records []audit.Event
+	Lost    int // of which the trail could not tell yet
+}
+
+// searchTrail answers GET /audit with the parameters from, to, account, action, text, failed, changes and last.
+func (s *Server) searchTrail(r *http.Request) (found Calls, err error) {
+	q := audit.Query{Action: r.FormValue("action"), Text: r.FormValue("text"), Failed: r.FormValue("failed") == "true",
+		Changes: r.FormValue("changes") == "true"}
+	if q.From, q.To, err = period(r); err != nil {
+		return found, err
+	}
+	if q.Account, err = s.accountID(r); err != nil {
+		return found, err
+	}
+	found.Records, err = s.Trail.Search(r.Context(), q, last(r))
+	found.Lost = s.Trail.Lost()
+	return found, err
+}
+
+// last returns how many lines a request asks for.
+func last(r *http.Request) int {
+	const most = 100_000
+	n, _ := strconv.Atoi(r.FormValue("last"))
+	return min(max(n, 0), most)
+}

@@ -1,0 +1,114 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"eucad/store"
+)
+
+// Terms are what a host must know of a cloud to join it.
+type Terms struct {
+	FrontEnd string // its name
+	Version  string // of its eucad
+	Address  string // where it listens for hosts; may be 0.0.0.0:PORT
+	CA       []byte // by which the cloud is known, in DER
+	Mesh     string // on or off
+
+	Reserved    []netip.Prefix // that eucad takes on every host
+	PublicRange netip.Prefix
+}
+
+// A Cloud is its hosts, and how to become one.
+type Cloud struct {
+	Terms
+	Hosts []Host // by name; the front end is one only if it has another role
+}
+
+// A Host is a node, the head of a zone, or both.
+type Host struct {
+	Name, Zone, Address, Version string
+	Node, Head                   bool
+	Kind                         string // of a node's hypervisor
+	Lost                         bool
+	Volumes                      int // that a head has
+}
+
+// cloud answers GET /cloud; Volumes are counted with volumes=true.
+func (s *Server) cloud(r *http.Request) (c Cloud, err error) {
+	h, err := s.hosts()
+	if err != nil {
+		return c, err
+	}
+	ctx, hosts := r.Context(), map[string]Host{}
+	err = s.DB.Read(ctx, func(rx store.Rx) error {
+		nodes, err := store.Nodes.All(ctx, rx)
+		if err != nil {
+			return err
+		}
+		for _, n := range nodes {
+			hosts[n.Name] = Host{Name: n.Name, Zone: n.Zone, Address: n.Net.Addr, Version: n.Version, Node: true, Kind: n.Kind,
+				Lost: n.Lost}
+		}
+		var volumes map[string]int64
+		if r.FormValue("volumes") == "true" {
+			if volumes, err = rx.VolumesByZone(ctx); err != nil {
+				return err
+			}
+		}
+		clusters, err := store.Clusters.All(ctx, rx)
+		for _, k := range clusters {
+			h := cmp.Or(hosts[k.Head], Host{Name: k.Head, Zone: k.Zone, Address: k.Net.Addr, Version: k.Version})
+			if h.Head, h.Volumes = true, int(volumes[k.Zone]); k.Head != "" {
+				hosts[k.Head] = h
+			}
+		}
+		return err
+	})
+	byName := func(a, b Host) int { return cmp.Compare(a.Name, b.Name) }
+	return Cloud{h.Terms(), slices.SortedFunc(maps.Values(hosts), byName)}, err
+}
+
+// doctorAll answers GET /cloud/doctor with what all other hosts say of themselves.
+func (s *Server) doctorAll(r *http.Request) ([]Finding, error) {
+	if s.Hosts == nil {
+		return nil, nil
+	}
+	c, err := s.cloud(r)
+	found := make([][]Finding, len(c.Hosts))
+	var g errgroup.Group
+	g.SetLimit(64)
+	for n, h := range c.Hosts {
+		if h.Name != c.FrontEnd {
+			g.Go(func() error {
+				found[n] = s.doctor(r.Context(), h, c.Version)
+				return nil
+			})
+		}
+	}
+	err = cmp.Or(g.Wait(), err)
+	return slices.Concat(found...), err
+}
+
+func (s *Server) doctor(ctx context.Context, h Host, version string) []Finding {
+	ctx, cancel := context.WithTimeout(ctx, hostTime)
+	defer cancel()
+	found, err := s.Hosts.Doctor(ctx, h)
+	if err != nil {
+		found = []Finding{{What: "does not answer: " + err.Error(), Fix: "see that it is up, and run eucad doctor there"}}
+	}
+	if h.Version != version {
+		found = append(found, Finding{What: "has eucad " + h.Version + ", and the front end " + version,
+			Fix: "eucad upgrade"})
+	}
+	for n := range found {
+		found[n].Host = h.Name
+	}
+	return found
+}

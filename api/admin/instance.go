@@ -1,0 +1,153 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// An Instance is one as administrators see it.
+type Instance struct {
+	ID        string     `json:"id"`
+	Account   string     `json:"account"` // its name
+	Type      string     `json:"type"`
+	State     string     `json:"state"`
+	Since     time.Time  `json:"since"`
+	Zone      string     `json:"zone"`
+	Node      string     `json:"node,omitempty"`
+	PrivateIP netip.Addr `json:"private_ip"`
+	Why       string     `json:"why,omitempty"` // it is in its state, or what it waits for
+}
+
+func (n names) instance(i cloud.Instance) Instance {
+	out := Instance{i.ID, n.of(i.AccountID), i.Type, string(i.State), i.Since, i.Zone, i.Node, i.PrivateIP, ""}
+	if why := i.Why(); why != nil {
+		out.Why = why.Message
+	} else if i.Impaired {
+		out.Why = "its node is not heard of"
+	}
+	return out
+}
+
+// listInstances answers GET /instances with the parameters account, node and state.
+func (s *Server) listInstances(r *http.Request) ([]Instance, error) {
+	ctx, list := r.Context(), []Instance{}
+	account, err := s.accountID(r)
+	if err != nil {
+		return nil, err
+	}
+	names, err := s.accountNames(ctx)
+	if err != nil {
+		return nil, err
+	}
+	is := func(wanted, has string) bool { return wanted == "" || wanted == has }
+	err = s.DB.Read(ctx, func(rx store.Rx) error {
+		all, err := store.Instances.All(ctx, rx)
+		for _, i := range all {
+			if is(account, i.AccountID) && is(r.FormValue("node"), i.Node) && is(r.FormValue("state"), string(i.State)) {
+				list = append(list, names.instance(i))
+			}
+		}
+		return err
+	})
+	return list, err
+}
+
+func findInstance(ctx context.Context, rx store.Rx, id string) (cloud.Instance, error) {
+	i, ok, err := store.Instances.Find(ctx, rx, id)
+	if err == nil && !ok {
+		err = cloud.Faultf(cloud.NoSuchEntity, "There is no instance %q; eucad instances --all-accounts names them.", id)
+	}
+	return i, err
+}
+
+// byOperator returns what the owner of an instance reads of why it is stopped or ended.
+func byOperator(what string) *cloud.StateReason {
+	return &cloud.StateReason{Code: "Server.ScheduledStop", Message: "Server.ScheduledStop: " + what}
+}
+
+// stopInstance answers POST /instances/{id}/stop; with force=true its guest is not asked.
+func (s *Server) stopInstance(r *http.Request) (Instance, error) {
+	ctx, force := audited(r, "StopInstance"), r.FormValue("force") == "true"
+	return s.changeInstance(ctx, r.PathValue("id"), func(tx store.Tx, i *cloud.Instance) error {
+		if i.StopProtected && !force {
+			return protected(i)
+		}
+		return tx.StopInstance(ctx, i, force, byOperator("Stopped by the operator of this cloud"))
+	})
+}
+
+// terminateInstance answers POST /instances/{id}/terminate.
+func (s *Server) terminateInstance(r *http.Request) (Instance, error) {
+	ctx, force := audited(r, "TerminateInstance"), r.FormValue("force") == "true"
+	return s.changeInstance(ctx, r.PathValue("id"), func(tx store.Tx, i *cloud.Instance) error {
+		if i.TerminationProtected && !force {
+			return protected(i)
+		}
+		return tx.EndInstance(ctx, i, byOperator("Terminated by the operator of this cloud"))
+	})
+}
+
+func protected(i *cloud.Instance) error {
+	return cloud.Faultf("OperationNotPermitted",
+		"The owner of %s has protected it from that; --force overrules them.", i.ID)
+}
+
+func (s *Server) changeInstance(
+	ctx context.Context, id string, change func(store.Tx, *cloud.Instance) error,
+) (out Instance, err error) {
+	names, err := s.accountNames(ctx)
+	if err != nil {
+		return out, err
+	}
+	err = s.DB.Write(ctx, func(tx store.Tx) error {
+		i, err := findInstance(ctx, tx.Rx, id)
+		if err == nil {
+			err = change(tx, &i)
+		}
+		if err != nil {
+			return err
+		}
+		out = names.instance(i)
+		return tx.Audit(ctx)
+	})
+	return out, err
+}
+
+// A Console is what a guest has written last.
+type Console struct {
+	Output string    `json:"output"`
+	At     time.Time `json:"at,omitzero"`
+}
+
+// hostTime bounds the wait for another host.
+const hostTime = 20 * time.Second
+
+// console answers GET /instances/{id}/console: what its node has, or else has posted.
+func (s *Server) console(r *http.Request) (Console, error) {
+	ctx, cancel := context.WithTimeout(audited(r, "GetConsole"), hostTime)
+	defer cancel()
+	var i cloud.Instance
+	var posted cloud.Console
+	var kept bool
+	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		if i, err = findInstance(ctx, rx, r.PathValue("id")); err == nil {
+			posted, kept, err = rx.Console(ctx, i.ID)
+		}
+		return err
+	})
+	var text []byte
+	var at time.Time
+	if err == nil && i.Node != "" && i.State != cloud.Terminated {
+		text, at, err = s.Console(ctx, i)
+	}
+	if len(text) == 0 && kept {
+		at = posted.At
+		text, err = posted.Output()
+	}
+	return Console{string(text), at}, err
+}

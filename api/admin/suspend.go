@@ -1,0 +1,84 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"eucad/store"
+	"eucad/store/clock"
+	"eucad/store/cloud"
+)
+
+// A Suspension tells what became of the instances of an account that was suspended.
+type Suspension struct {
+	Account  string            `json:"account"`
+	Stopping []string          `json:"stopping,omitempty"` // or stopped
+	GoOn     map[string]string `json:"go_on,omitempty"`    // by id: why it could not be stopped, or ""
+}
+
+// suspend answers POST /accounts/{name}/suspend. With stop=true its instances are stopped, once
+// it can start no others.
+func (s *Server) suspend(r *http.Request) (Suspension, error) {
+	ctx, stop := audited(r, "SuspendAccount"), r.FormValue("stop") == "true"
+	a, err := s.setSuspended(ctx, r.PathValue("name"), true)
+	if err != nil {
+		return Suspension{}, err
+	}
+	// An instance can't be stopped before it has run once, and each launch has a deadline.
+	for {
+		out, launching, err := s.suspendInstances(ctx, a, stop)
+		if err != nil || !launching || !clock.Sleep(ctx, s.DB.Clock(), time.Second) {
+			return out, err
+		}
+	}
+}
+
+func (s *Server) suspendInstances(
+	ctx context.Context, a cloud.Account, stop bool,
+) (out Suspension, launching bool, err error) {
+	out = Suspension{Account: a.Name, GoOn: map[string]string{}}
+	err = s.DB.Write(ctx, func(tx store.Tx) error {
+		all, err := store.Instances.List(ctx, tx, a.ID)
+		for _, i := range all {
+			if i.Ending() || i.State == cloud.Stopped && !stop {
+				continue
+			}
+			if !stop {
+				out.GoOn[i.ID] = ""
+				continue
+			}
+			switch err := tx.StopInstance(ctx, &i, false, byOperator("Stopped because its account is suspended")); {
+			case err == nil:
+				out.Stopping = append(out.Stopping, i.ID)
+			case cloud.FaultCode(err) != "":
+				out.GoOn[i.ID] = errorOf(err).Message
+				launching = launching || i.State == cloud.Pending
+			default:
+				return err
+			}
+		}
+		return err
+	})
+	return out, launching, err
+}
+
+// resume answers POST /accounts/{name}/resume.
+func (s *Server) resume(r *http.Request) (cloud.Account, error) {
+	return s.setSuspended(audited(r, "ResumeAccount"), r.PathValue("name"), false)
+}
+
+func (s *Server) setSuspended(ctx context.Context, name string, suspended bool) (a cloud.Account, err error) {
+	err = s.DB.Write(ctx, func(tx store.Tx) (err error) {
+		if a, err = findActive(ctx, tx.Rx, name); err != nil {
+			return err
+		}
+		a.Suspended = suspended
+		return errors.Join(store.Accounts.Put(ctx, tx, a), tx.Audit(ctx))
+	})
+	if err != nil {
+		return a, err
+	}
+	return a, s.Suspended(context.WithoutCancel(ctx))
+}

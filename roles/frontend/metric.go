@@ -1,0 +1,49 @@
+package frontend
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+
+	"eucad/net/guard"
+	"eucad/roles/config"
+	"eucad/store/metric"
+	"eucad/store/trouble"
+)
+
+// gauges tells how the cloud is, and this host.
+func (f *FrontEnd) gauges(ctx context.Context, set metric.Set) {
+	set(metric.Queue, float64(f.db.Waiting()), "writes")
+	if f.opt.Gauges != nil {
+		f.opt.Gauges(set)
+	}
+	if err := f.admin.Gauges(ctx, set); err != nil && ctx.Err() == nil {
+		slog.Warn("metrics of the cloud are left out", "err", err)
+	}
+}
+
+// Metrics returns the handler of /metrics of a host, whatever its roles.
+func Metrics(troubles *trouble.List, look func(context.Context, metric.Set)) http.Handler {
+	return metric.Handler(func(ctx context.Context, set metric.Set) {
+		set(metric.Build, 1, config.Version)
+		set(metric.Troubles, float64(len(troubles.All())))
+		look(ctx, set)
+	})
+}
+
+// ServeMetrics serves them to whoever reaches an address, until ctx ends; "" is none. An address that
+// can't be had is no reason for guests to be without their eucad.
+func ServeMetrics(ctx context.Context, addr string, troubles *trouble.List, metrics http.Handler) error {
+	if addr == "" {
+		return nil
+	}
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		troubles.Set("the address for metrics", err, "give --metrics another one")
+		return nil
+	}
+	mux, door := http.NewServeMux(), guard.New()
+	mux.Handle("GET /metrics", metrics)
+	return serve(ctx, door.Server(mux), door.Listen(l, guard.Source))
+}
