@@ -1,0 +1,83 @@
+package deploy
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"eucad/api/admin"
+)
+
+var site = admin.Cloud{
+	Terms: admin.Terms{FrontEnd: "front", Address: "0.0.0.0:8774", CA: []byte("ca"),
+		PublicRange: netip.MustParsePrefix("192.0.2.0/24")},
+	Hosts: []admin.Host{{Name: "a1", Zone: "a", Node: true}, {Name: "a2", Zone: "a"}, {Name: "a3", Zone: "a"},
+		{Name: "b1", Zone: "b"}, {Name: "front", Zone: "b", Head: true, Address: "10.9.0.1:8774"},
+		{Name: "ha", Zone: "a", Head: true, Address: "10.9.0.2:8774"}},
+}
+
+// What the lab's servers can't be: they share this machine's clock, CPU and distribution.
+func TestChecks(t *testing.T) {
+	const good = "system=debian release=12 systemd=yes arch=x86_64 format=deb name=new free=9999 join=x:1 mtu=1500 "
+	for has, says := range map[string]string{
+		"":                                     "<nil>",
+		"system=rocky like=rhel release=9.4":   "<nil>",
+		"system=alpine release=3.20":           "it has alpine 3.20",
+		"system=ubuntu like=debian release=20": "it has ubuntu 20",
+		"clock=1000":                           "its clock is",
+		"arch=aarch64":                         "it needs eucad's .deb for aarch64\nits CPU is aarch64",
+		"name=localhost.localdomain":           "is no name",
+		"name=a1":                              "another host has the name a1",
+		"name=a1 ca=Y2E= version=0.1.0":        "<nil>",
+		"name=b1 ca=Y2E=":                      "another role or zone",
+		"name=twin":                            "as other does",
+		"frontend=yes":                         "front end of another cloud",
+		"join=":                                "does not reach 10.9.0.2:8774 or where ssh comes from:8774",
+		"routes=192.0.2.0/25":                  "public addresses",
+		"mtu=1300":                             "need 1410",
+	} {
+		in := installation{Deployment: &Deployment{Tell: func(Progress) {}}, packages: []Package{{Kind: "deb x86_64"}}}
+		in.names.Store("twin", "other")
+		j := in.newJob("host", shell{`sh -c 'printf "%s\n" clock=$(date +%s) ` + good + has + "'", "host"})
+		err := in.check(t.Context(), site, j, &Target{Zone: "a", Settings: map[string]string{"role": "node"}})
+		if !strings.Contains(fmt.Sprint(err), says) {
+			t.Errorf("%s: %v, want %s", has, err, says)
+		}
+	}
+}
+
+func TestWaves(t *testing.T) {
+	got := ""
+	for _, wave := range waves(site) {
+		for _, h := range wave {
+			got += h.Name + " "
+		}
+		got += "| "
+	}
+	if want := "a1 | a2 a3 | ha | b1 | front | "; got != want {
+		t.Errorf("waves = %s, want %s", got, want)
+	}
+	if neighbours("0.9.5", "0.10.0") != nil || neighbours("0.7.0", "0.9.0") == nil || neighbours("1.7.0", "0.7.0") == nil {
+		t.Error("other versions than neighbours talk")
+	}
+}
+
+func TestParseTargets(t *testing.T) {
+	for list, want := range map[string]string{
+		"# all\na\n\nme@b role=cluster zone=y # one": "[{a z map[role:node]} {me@b y map[role:cluster]}]",
+		"a role=all": "the role is", "a colour=red": "is not zone=ZONE", "a\na": "twice", "": "name the hosts",
+	} {
+		got := fmt.Sprint(ParseTargets(list, "role=node zone=z", func(name string) bool { return name == "role" }))
+		if !strings.Contains(got, want) {
+			t.Errorf("%q: %s, want %s", list, got, want)
+		}
+	}
+}
+
+func TestConf(t *testing.T) {
+	c := Conf("# a\n#A=1\n#B=1\n B='2'\n").With("A", `x "y"`).With("C", "$1")
+	if want := Conf("# a\nA=\"x \\\"y\\\"\"\n#B=1\n B='2'\n\nC=$1\n"); c != want || c.Get("A")+c.Get("B") != `x "y"2` {
+		t.Errorf("it is %q, want %q", c, want)
+	}
+}

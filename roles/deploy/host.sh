@@ -1,0 +1,183 @@
+# shellcheck shell=bash
+# What eucad install, upgrade and uninstall do on a host, as its superuser. The
+# first argument names a function. Each can be done again, and one that changes
+# something goes on to its end when the connection is cut. The last line on
+# standard error says why it failed.
+set -u
+export LC_ALL=C DEBIAN_FRONTEND=noninteractive PATH=/usr/sbin:/usr/bin:/sbin:/bin
+unset EUCAD_DIR
+umask 022
+cache=/var/cache/eucad
+format=rpm
+! command -v apt-get >/dev/null || format=deb
+
+die() {
+	echo "$*" >&2
+	exit 1
+}
+
+installed() {
+	case $format in
+	deb) dpkg-query -W -f '${db:Status-Status} ${Version}' eucad 2>/dev/null | sed -n 's/^installed //p' ;;
+	rpm) rpm -q --quiet eucad && rpm -q --qf '%{VERSION}' eucad ;;
+	esac
+}
+
+state_dir() { sed -n 's/^EUCAD_DIR=//p' /etc/eucad/eucad.conf 2>/dev/null | tr -d "\"'" | tail -1 | grep . || echo /var/lib/eucad; }
+
+on_xen() { grep -qs control_d /proc/xen/capabilities; }
+
+# facts [ADDRESS:PORT…] prints NAME=VALUE of the host, and of its way to the first of these that answers.
+facts() {
+	local dir at
+	dir=$(state_dir)
+	echo "clock=$(date +%s)"
+	# shellcheck disable=SC1091
+	(. /etc/os-release && printf '%s\n' "system=${ID-}" "like=${ID_LIKE-}" "release=${VERSION_ID-}")
+	printf '%s\n' "arch=$(uname -m)" "format=$format" "version=$(installed)" "previous=$(cat $cache/previous)"
+	echo "name=$(cat "$dir/name" || uname -n)"
+	echo "ca=$(sed -n 's/.*"ca":"\([^"]*\)".*/\1/p' "$dir/peer/host.json")"
+	[ ! -e "$dir/eucad.db" ] || echo frontend=yes
+	[ ! -d /run/systemd/system ] || echo systemd=yes
+	! systemctl -q is-active eucad || echo active=yes
+	if on_xen; then echo hypervisor=xen; elif grep -qwE 'vmx|svm' /proc/cpuinfo && [ -e /dev/kvm ]; then echo hypervisor=kvm; fi
+	echo "guests=$(find "$dir"/{node/machines,node/volumes,volumes} -maxdepth 1 -name 'i-*' -o -name 'vol-*' | wc -l)"
+	echo "free=$(df -Pm /usr /var/cache /var/lib "$dir" | awk 'NR > 1 { print $4 }' | sort -n | head -1)"
+	echo "routes=$(ip -4 route | cut -d' ' -f1 | xargs)"
+	for at in "$@"; do
+		timeout 5 bash -c ": </dev/tcp/${at%:*}/${at##*:}" || continue
+		echo "join=$at"
+		way_to "${at%:*}"
+		break
+	done
+} 2>/dev/null
+
+# way_to ADDRESS prints the MTU of the device that leads there, and whether packets so large get lost.
+way_to() {
+	local mtu
+	mtu=$(ip -o link show "$(ip -o route get "$1" | sed 's/.* dev \([^ ]*\).*/\1/')" | sed 's/.* mtu \([0-9]*\).*/\1/')
+	echo "mtu=$mtu"
+	if ping -c 1 -w 2 "$1" >/dev/null && ! ping -c 1 -w 3 -M 'do' -s $((mtu - 28)) "$1" >/dev/null; then echo narrow=yes; fi
+}
+
+# describe FILE prints the version and architecture of a package.
+describe() {
+	# shellcheck disable=SC2016 # for dpkg
+	case $1 in
+	*.rpm) rpm -qp --qf '%{NAME} %{VERSION} %{ARCH}' "$1" ;;
+	*) dpkg-deb -W --showformat '${Package} ${Version} ${Architecture}' "$1" ;;
+	esac
+}
+
+# keep has the installed package be in the cache, and prints its path. One that
+# came by apt is packed again.
+keep() {
+	local file tree path
+	file=$cache/eucad-$(installed).$format
+	if ! [ -e "$file" ]; then
+		{ [ $format = deb ] && [ -n "$(installed)" ]; } || die "the file of the package that is installed here is not at hand"
+		mkdir -p $cache && tree=$(mktemp -d) && chmod 0755 "$tree" && mkdir "$tree/DEBIAN" || exit
+		dpkg-query -L eucad | while read -r path; do [ ! -f "$path" ] || cp --parents "$path" "$tree" || exit; done || exit
+		cp /usr/share/eucad/eucad.conf "$tree/etc/eucad/eucad.conf" || exit # not ours, which may hold secrets
+		for path in conffiles md5sums postinst prerm postrm; do cp "/var/lib/dpkg/info/eucad.$path" "$tree/DEBIAN/$path"; done
+		dpkg-query -s eucad | grep -vE '^(Status|Conffiles|Config-Version):|^ /' >"$tree/DEBIAN/control"
+		dpkg-deb -Zgzip -z1 --build "$tree" "$file.part" >/dev/null && mv "$file.part" "$file"
+		rm -rf "$tree"
+	fi
+	ls "$file"
+}
+
+# alone waits for whoever else changes this host, and has nothing end it from then on.
+alone() {
+	trap '' HUP PIPE
+	mkdir -p $cache && exec 9<$cache && flock 9 || exit
+}
+
+# receive VERSION SUM takes a package from standard input.
+receive() {
+	local file=$cache/eucad-$1.$format
+	mkdir -p $cache || exit
+	if ! cat >"$file.$$" || [ "$(sha256sum <"$file.$$")" != "$2  -" ]; then
+		rm -f "$file.$$"
+		die "the package did not arrive whole"
+	fi
+	mv "$file.$$" "$file"
+}
+
+# put VERSION installs a package of the cache, and what it needs.
+put() {
+	local all=("$cache/eucad-$1.$format") log=$cache/log
+	local apt=(apt-get -y -q -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove)
+	[ $format = rpm ] || ! on_xen || all+=(libvirt-daemon-driver-xen qemu-system-xen grub-xen-host)
+	[ $format = rpm ] || all+=(ovmf)
+	if [ $format = deb ]; then
+		dpkg --force-confold --configure -a # after a power cut
+		"${apt[@]}" --allow-downgrades install "${all[@]}" ||
+			{ apt-get -q update --error-on=any && "${apt[@]}" --allow-downgrades install "${all[@]}"; }
+	else
+		dnf -y install "${all[@]}" && { systemctl enable --now virtqemud.socket || systemctl enable --now libvirtd; }
+	fi </dev/null >$log 2>&1 9<&- || die "$(grep -E '^(E: [^S]|Error|dpkg: error)' $log | tail -1) (see $log)"
+}
+
+# install VERSION SUM
+install() {
+	receive "$@"
+	alone
+	put "$1"
+}
+
+# join SETTING… takes a token from standard input.
+join() {
+	alone
+	eucad setup --token /dev/stdin "$@" >/dev/null
+}
+
+# await SECONDS returns when the service answers, or with its last words when it has ended.
+await() {
+	local pid end=$((SECONDS + $1))
+	pid=$(systemctl show --value -p MainPID eucad)
+	while [ -e "/proc/$pid" ] && [ $SECONDS -lt $end ]; do
+		timeout "$1" eucad metrics >/dev/null 2>&1 && return
+		sleep 0.1
+	done
+	journalctl --sync
+	die "eucad does not start: $(journalctl -q -o cat -n 1 -t eucad | sed 's/^eucad: //')"
+}
+
+# change VERSION [SUM] goes over to another version, and back at once if that does not
+# start: a node that is away for long loses its guests to others.
+change() {
+	local was why time=15 # less than a lease lasts
+	[ ! -e "$(state_dir)/eucad.db" ] || time=600 # a store may have to be changed
+	[ $# = 1 ] || receive "$@"
+	alone
+	was=$(installed)
+	if [ "$was" = "$1" ]; then
+		systemctl restart eucad && await $time
+		return
+	fi
+	[ -z "$was" ] || keep >/dev/null || exit
+	if why=$({ put "$1" && await $time; } 2>&1); then
+		echo "$was" >$cache/previous
+		find $cache -name 'eucad-*' ! -name "eucad-$was.$format" ! -name "eucad-$1.$format" -delete
+		return
+	fi
+	put "$was" && systemctl restart eucad && await $time && die "$why; it has $was again"
+}
+
+backup() { eucad backup; }
+
+remove() {
+	alone
+	if command -v eucad >/dev/null; then
+		systemctl -q disable --now eucad
+		[ ! -e "$(state_dir)" ] || eucad purge --yes || exit
+	fi
+	case $format in
+	deb) dpkg --purge eucad ;;
+	rpm) ! rpm -q --quiet eucad || rpm -e eucad ;;
+	esac >/dev/null || exit
+	rm -rf $cache /etc/eucad /run/libvirt/eucad
+}
+
+"$@"

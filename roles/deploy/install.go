@@ -1,0 +1,233 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"eucad/api/admin"
+)
+
+// A Target is a host that is to be in the cloud.
+type Target struct {
+	Host     string            // as ssh knows it
+	Zone     string            // "": the only one
+	Settings map[string]string // flags of its eucad; role is one
+}
+
+func (t Target) has(role string) bool {
+	return slices.Contains(strings.Split(t.Settings["role"], ","), role)
+}
+
+// ParseTargets reads lines of HOST [NAME=VALUE…], with comments after #. all has such words for all
+// hosts. A NAME is zone, or that of a setting.
+func ParseTargets(list, all string, isSetting func(string) bool) (targets []Target, err error) {
+	for line := range strings.Lines(list) {
+		line, _, _ = strings.Cut(line, "#")
+		words := strings.Fields(line)
+		if len(words) == 0 {
+			continue
+		}
+		t := Target{Host: words[0], Settings: map[string]string{}}
+		for _, word := range append(strings.Fields(all), words[1:]...) {
+			switch name, value, ok := strings.Cut(word, "="); {
+			case ok && name == "zone":
+				t.Zone = value
+			case ok && isSetting(name):
+				t.Settings[name] = value
+			default:
+				return nil, fmt.Errorf("%s: %q is not zone=ZONE, nor an option of eucad such as log=debug", t.Host, word)
+			}
+		}
+		if role := t.Settings["role"]; !slices.Contains([]string{"node", "cluster", "cluster,node", "node,cluster"}, role) {
+			return nil, fmt.Errorf("%s: the role is node, cluster, or cluster,node; not %q", t.Host, role)
+		}
+		if slices.ContainsFunc(targets, func(o Target) bool { return o.Host == t.Host }) {
+			return nil, fmt.Errorf("%s is named twice", t.Host)
+		}
+		targets = append(targets, t)
+	}
+	if len(targets) == 0 {
+		return nil, errors.New("name the hosts, or a file of them by --hosts")
+	}
+	return targets, nil
+}
+
+// An installation is an Install under way.
+type installation struct {
+	*Deployment
+	packages []Package
+	targets  []Target
+	names    sync.Map // who has each, of the targets
+}
+
+// Install has the targets be in service: heads, then nodes. One that fails stops no other.
+func (d *Deployment) Install(ctx context.Context, targets []Target) error {
+	c, end, err := d.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	in := installation{Deployment: d, targets: targets}
+	if in.packages, err = ReadPackages(ctx, d.Packages); err != nil {
+		return err
+	}
+	if err := neighbours(in.packages[0].Version, c.Version); err != nil {
+		return err
+	}
+	var all []*job
+	for _, heads := range []bool{true, false} {
+		if c, err = d.cloud(ctx); err != nil {
+			return err
+		}
+		of, from := map[*job]Target{}, len(all)
+		for _, t := range targets {
+			if t.has("cluster") == heads {
+				all = append(all, d.newJob(t.Host, shell{d.SSH, t.Host}))
+				of[all[len(all)-1]] = t
+			}
+		}
+		each(all[from:], func(j *job) error { return in.install(ctx, c, j, of[j]) })
+	}
+	return failures(all, "mend that, and run the same again")
+}
+
+func (in *installation) install(ctx context.Context, c admin.Cloud, j *job, t Target) error {
+	if err := in.check(ctx, c, j, &t); err != nil {
+		return err
+	}
+	f, version := j.facts, in.packages[0].Version
+	h := member(c, f["name"])
+	serves := h.Name != "" && !h.Lost && f["active"] != "" && f["version"] != ""
+	switch {
+	case serves:
+		j.step("in service already, with eucad %s", h.Version)
+	case in.DryRun:
+		j.step("would join %s as %s, with eucad %s", t.Zone, t.Settings["role"], version)
+	}
+	if in.DryRun {
+		return nil
+	}
+	if err := in.remember(f["name"], t.Host); err != nil || serves {
+		return err
+	}
+	if f["version"] != version {
+		j.step("installing eucad %s", version)
+		if err := j.send(ctx, "install", in.packages); err != nil {
+			return err
+		}
+	}
+	j.step("joining %s", f["join"])
+	token, err := NewToken(ctx, in.api, f["name"], t, serviceTime+time.Minute)
+	if err == nil {
+		_, err = j.run(ctx, strings.NewReader(token), append([]string{"join"}, t.Flags(c, f["join"])...)...)
+	}
+	if err == nil {
+		h, err = in.await(ctx, f["name"], version)
+	}
+	if err == nil {
+		j.step("in service: %s in %s (%s)", h.Name, h.Zone, cmp.Or(h.Kind, "head"))
+	}
+	return err
+}
+
+// NewToken returns one by which the host of that name joins as t says, also if it was removed once.
+func NewToken(ctx context.Context, api *admin.Client, name string, t Target, life time.Duration) (string, error) {
+	q := url.Values{"role": {"node"}, "zone": {t.Zone}, "name": {name}, "life": {life.String()}}
+	if t.has("cluster") {
+		q.Set("role", "cluster")
+	}
+	var token admin.Token
+	err := api.Call(ctx, "POST", "/tokens?"+q.Encode(), &token)
+	return token.Token, err
+}
+
+// Flags returns those of eucad setup for a target that joins c at an address.
+func (t Target) Flags(c admin.Cloud, join string) []string {
+	all := map[string]string{"join": join, "mesh": c.Mesh}
+	maps.Copy(all, t.Settings)
+	var flags []string
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		flags = append(flags, "--"+name+"="+all[name])
+	}
+	return flags
+}
+
+// check returns all that keeps a target from joining. It fills in the zone.
+func (in *installation) check(ctx context.Context, c admin.Cloud, j *job, t *Target) error {
+	addresses, err := t.Ways(c, caller)
+	headComes := in.DryRun && !t.has("cluster") &&
+		slices.ContainsFunc(in.targets, func(o Target) bool { return o.has("cluster") && o.Zone == t.Zone })
+	if err != nil && !headComes {
+		return err
+	}
+	if err := j.look(ctx, addresses...); err != nil {
+		return err
+	}
+	f := j.facts
+	if err := cmp.Or(f.checkSystem(), f.checkOwner(c)); err != nil {
+		return err
+	}
+	_, err = packageFor(f, in.packages)
+	errs := []error{err, f.checkCPU(*t), f.checkClock(), f.checkDisk(), f.checkName(c, *t), f.checkRoutes(c, *t)}
+	if addresses != nil {
+		errs = append(errs, f.checkWay(addresses))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	if other, taken := in.names.LoadOrStore(f["name"], t.Host); taken {
+		return problemf("hostnamectl set-hostname NAME", "it has the name %s, as %s does", f["name"], other)
+	}
+	if h := headOf(c, t.Zone); t.has("cluster") && h.Name != "" && h.Name != f["name"] {
+		return problemf("name another --zone", "the zone %s has the head %s", t.Zone, h.Name)
+	}
+	if t.has("node") && f["hypervisor"] == "" {
+		j.Findings = append(j.Findings, admin.Finding{OK: true,
+			What: "it has neither KVM nor Xen: its guests are emulated, and slow", Fix: "turn on VT-x or AMD-V in its BIOS"})
+	}
+	return nil
+}
+
+func headOf(c admin.Cloud, zone string) admin.Host {
+	if at := slices.IndexFunc(c.Hosts, func(h admin.Host) bool { return h.Head && h.Zone == zone }); at >= 0 {
+		return c.Hosts[at]
+	}
+	return admin.Host{}
+}
+
+// Ways fills in the target's zone, and returns where it may reach the host that it has to join,
+// the best first. near is an address in the target's own network that may be that host's.
+func (t *Target) Ways(c admin.Cloud, near string) ([]string, error) {
+	heads := slices.DeleteFunc(slices.Clone(c.Hosts), func(h admin.Host) bool { return !h.Head })
+	if t.Zone == "" && (len(heads) != 1 || t.has("cluster")) {
+		return nil, problemf("name it by --zone", "it is not clear in which zone it is to be")
+	}
+	if t.Zone == "" {
+		t.Zone = heads[0].Zone
+	}
+	address := c.Address
+	if !t.has("cluster") {
+		address = headOf(c, t.Zone).Address
+	}
+	host, port, err := net.SplitHostPort(address)
+	switch {
+	case err != nil:
+		return nil, problemf("eucad install --role cluster --zone "+t.Zone+" HOST", "the zone %s has no head", t.Zone)
+	case t.Settings["join"] != "":
+		return []string{t.Settings["join"]}, nil
+	case host == "" || net.ParseIP(host).IsUnspecified():
+		return []string{near + ":" + port}, nil
+	case address == c.Address:
+		return []string{address}, nil
+	}
+	return []string{address, near + ":" + port}, nil
+}

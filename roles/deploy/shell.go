@@ -1,0 +1,117 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"io"
+	"os/exec"
+	"regexp"
+	"strings"
+	"syscall"
+	"time"
+)
+
+//go:embed host.sh
+var script string
+
+// A shell runs the functions of host.sh on a host.
+type shell struct {
+	ssh  string // a command for sh
+	host string // as ssh knows it
+}
+
+// local is this host's.
+var local shell
+
+// sshOptions come after the operator's own, which thus count. Nothing is asked, for many run at once, and
+// so a host whose key is not known is refused.
+const sshOptions = "-T -o BatchMode=yes -o ConnectTimeout=20 -o ServerAliveInterval=10 -o ServerAliveCountMax=6"
+
+// asRoot runs its arguments as the superuser.
+const asRoot = `[ "$(id -u)" = 0 ] || set -- sudo -n "$@"; exec "$@"`
+
+// caller stands in arguments for the address that the host sees the login come from.
+const caller = "\x00"
+
+// runTime bounds a function, such as one that installs libvirt from a slow mirror.
+const runTime = 30 * time.Minute
+
+// run returns what a function prints. Its error is a *problem.
+func (s shell) run(ctx context.Context, in io.Reader, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, runTime)
+	defer cancel()
+	command := append([]string{"bash", "-c", script, "eucad"}, args...)
+	if s != local {
+		line := strings.ReplaceAll(Quote(append([]string{"sh", "-c", asRoot, "eucad"}, command...)...), caller,
+			`'"${SSH_CONNECTION%% *}"'`)
+		command = []string{"sh", "-c", "exec " + s.ssh + " " + sshOptions + ` -- "$@"`, "ssh", s.host, line}
+	}
+	c := exec.CommandContext(ctx, command[0], command[1:]...)
+	var out, said lastBytes
+	c.Stdin, c.Stdout, c.Stderr, c.WaitDelay = in, &out, &said, time.Second
+	if s == local { // as on other hosts, it goes on to its end without us
+		c.SysProcAttr, c.Cancel, c.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, nil, 0
+	}
+	if err := c.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a ControlMaster may keep the pipes
+		return "", s.explain(cmp.Or(strings.TrimSpace(string(said)), err.Error()), c.ProcessState.ExitCode())
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+// Quote returns words as a shell reads them.
+func Quote(words ...string) string {
+	quoted := make([]string, len(words))
+	for n, w := range words {
+		quoted[n] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
+	}
+	return strings.Join(quoted, " ")
+}
+
+// lastBytes keeps the end of what a host says.
+type lastBytes []byte
+
+func (b *lastBytes) Write(p []byte) (int, error) {
+	const most = 1 << 20
+	*b = append((*b)[max(len(*b)-most, 0):], p...)
+	return len(p), nil
+}
+
+// mends are those of what ssh, sudo and the package managers say; HOST stands for the host.
+var mends = []struct {
+	says *regexp.Regexp
+	fix  string
+}{
+	{regexp.MustCompile(`IDENTIFICATION HAS CHANGED`),
+		"its key is another one than is known: if that is right, ssh-keygen -R"},
+	{regexp.MustCompile(`Host key verification failed`), "log in once, and check its fingerprint: ssh HOST"},
+	{regexp.MustCompile(`Permission denied \(`), "ssh-copy-id HOST; for your agent under sudo: sudo -E eucad …"},
+	{regexp.MustCompile(`Could not resolve hostname`), "name it by its address, or in ~/.ssh/config"},
+	{regexp.MustCompile(`connect to host`), "see that it is up, and runs sshd"},
+	{regexp.MustCompile(`sudo: (a password|not found|.* not allowed)|sudoers`),
+		"log in as root, or let this user sudo without a password"},
+	{regexp.MustCompile(`bash: (command )?not found`), supported},
+	{regexp.MustCompile(`No space left|enough free space`), "free some space there"},
+	{regexp.MustCompile(`Failed to (fetch|download)|Unable to (fetch|locate|correct)|no installation candidate`),
+		"give it a mirror of its distribution that it reaches"},
+	{regexp.MustCompile(`written by a newer eucad`),
+		"stop eucad, install the older package of /var/cache/eucad, and eucad restore the backup from before the upgrade"},
+	{regexp.MustCompile(`is not at hand`), "name it by --package, or copy it to /var/cache/eucad/eucad-VERSION.rpm"},
+}
+
+// explain makes a problem of what a function said that ended with this status.
+func (s shell) explain(said string, status int) *problem {
+	const sshFailed = 255
+	p := &problem{What: strings.TrimPrefix(said[strings.LastIndexByte(said, '\n')+1:], "eucad: ")}
+	for _, m := range mends {
+		if m.says.MatchString(said) {
+			p.Fix = strings.ReplaceAll(m.fix, "HOST", s.host)
+			return p
+		}
+	}
+	if status == sshFailed || status < 0 {
+		p.What, p.Fix = "the connection was cut: "+p.What, "run the same again"
+	}
+	return p
+}

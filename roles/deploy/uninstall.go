@@ -1,0 +1,80 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+
+	"eucad/api/admin"
+	"eucad/store/cloud"
+)
+
+// Uninstall lets hosts out of the cloud, and takes all of eucad's off them: nodes, then heads. They
+// are named as the cloud or ssh knows them. One that has anything of anybody's stays as it is.
+func (d *Deployment) Uninstall(ctx context.Context, hosts []string) error {
+	c, end, err := d.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	var jobs []*job
+	for _, name := range hosts {
+		jobs = append(jobs, d.jobOf(c, name))
+	}
+	each(jobs, func(j *job) error {
+		if err := j.look(ctx); err != nil {
+			return err
+		}
+		return cmp.Or(j.facts.checkOwner(c), j.checkSame())
+	})
+	for _, heads := range []bool{false, true} {
+		turn := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return member(c, j.facts["name"]).Head != heads })
+		each(turn, func(j *job) error { return d.uninstall(ctx, c, j) })
+		for _, j := range turn {
+			c.Hosts = slices.DeleteFunc(c.Hosts, func(h admin.Host) bool { return !j.Failed && h.Name == j.facts["name"] })
+		}
+	}
+	return failures(jobs, "one that is gone for good leaves the cloud by eucad node remove")
+}
+
+// checkSame returns an error if the job is named after a host, and ssh has reached another one: zones
+// may have the same addresses, and one that is free is given again.
+func (j *job) checkSame() error {
+	if j.named && j.facts["name"] != j.Host {
+		return problemf("eucad install HOST notes how it is reached", "ssh %s leads to %s", j.host, j.facts["name"])
+	}
+	return nil
+}
+
+func (d *Deployment) uninstall(ctx context.Context, c admin.Cloud, j *job) error {
+	name := j.facts["name"]
+	h := member(c, name)
+	switch {
+	case j.facts.number("guests") > 0:
+		return problemf("eucad node drain "+name+"; eucad orphan list names there what the cloud does not know",
+			"it has %s guests or disks", j.facts["guests"])
+	case h.Head && (h.Volumes > 0 ||
+		slices.ContainsFunc(c.Hosts, func(o admin.Host) bool { return o.Zone == h.Zone && o != h })):
+		return problemf("those go first", "it is the head of %s, which has nodes or volumes", h.Zone)
+	case d.DryRun:
+		j.step("would be removed")
+		return nil
+	}
+	j.step("removing")
+	if j.facts["ca"] != "" { // else it only has the name of a member
+		err := d.api.Call(ctx, "DELETE", "/nodes/"+url.PathEscape(name), new(admin.Member))
+		if e, ok := errors.AsType[*admin.Error](err); err != nil && (!ok || e.Code != cloud.NoSuchEntity) {
+			return err
+		}
+	}
+	if _, err := j.run(ctx, nil, "remove"); err != nil {
+		return err
+	}
+	j.step("removed")
+	if j.facts["ca"] == "" {
+		return nil
+	}
+	return d.remember(name, "")
+}

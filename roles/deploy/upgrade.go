@@ -1,0 +1,185 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"eucad/api/admin"
+	"eucad/store/file"
+)
+
+// waves returns the hosts in the order in which they get a new version; those of a wave side by side.
+//
+// The front end is last: only it has a store that an older eucad may not read, so until then all can go
+// back. Hosts of a newer version work for an older front end, which asks nothing new of them.
+func waves(c admin.Cloud) (all [][]admin.Host) {
+	const atOnce = 8
+	nodes, heads := map[string][]admin.Host{}, map[string][]admin.Host{}
+	var zones []string
+	for _, h := range c.Hosts {
+		switch zones = append(zones, h.Zone); {
+		case h.Name == c.FrontEnd:
+		case h.Head:
+			heads[h.Zone] = []admin.Host{h}
+		default:
+			nodes[h.Zone] = append(nodes[h.Zone], h)
+		}
+	}
+	slices.Sort(zones)
+	for _, zone := range slices.Compact(zones) {
+		if n := nodes[zone]; len(n) > 0 { // one goes first, in case that the version does not suit the site
+			all = slices.AppendSeq(append(all, n[:1]), slices.Chunk(n[1:], atOnce))
+		}
+		if heads[zone] != nil {
+			all = append(all, heads[zone])
+		}
+	}
+	return append(all, []admin.Host{{Name: c.FrontEnd, Version: c.Version}})
+}
+
+// Upgrade gives all hosts the version of the packages.
+func (d *Deployment) Upgrade(ctx context.Context) error {
+	c, end, err := d.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	packages, err := ReadPackages(ctx, d.Packages)
+	if err != nil {
+		return err
+	}
+	version, order := packages[0].Version, waves(c)
+	if compareVersions(version, c.Version) < 0 {
+		slices.Reverse(order)
+	}
+	if !d.DryRun {
+		if err := file.Write(filepath.Join(d.Dir, upgradeFile), []byte(version)); err != nil {
+			return err
+		}
+	}
+	return d.roll(ctx, c, order, change{
+		due: func(h admin.Host) bool { return h.Version != version },
+		version: func(f facts) (string, error) {
+			_, err := packageFor(f, packages)
+			return version, err
+		},
+		do: func(j *job) error { return j.send(ctx, "change", packages) },
+	})
+}
+
+// GoBack gives the hosts that the last Upgrade has changed the version that they had before.
+func (d *Deployment) GoBack(ctx context.Context) error {
+	c, end, err := d.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	order := waves(c)
+	slices.Reverse(order)
+	last, err := os.ReadFile(filepath.Join(d.Dir, upgradeFile))
+	if err != nil {
+		return fmt.Errorf("no upgrade is known; name the older package instead: %w", err)
+	}
+	return d.roll(ctx, c, order, change{
+		due: func(h admin.Host) bool { return h.Version == string(last) },
+		version: func(f facts) (string, error) {
+			if f["previous"] == "" {
+				return "", problemf("name the older package: eucad upgrade FILE", "it had no version before %s", last)
+			}
+			return f["previous"], nil
+		},
+		do: func(j *job) error {
+			_, err := j.run(ctx, nil, "change", j.facts["previous"])
+			return err
+		},
+	})
+}
+
+// A change is of versions: which hosts get one, which, and how.
+type change struct {
+	due     func(admin.Host) bool
+	version func(facts) (string, error)
+	do      func(*job) error
+}
+
+// roll looks at all hosts, and then changes wave after wave until one fails.
+func (d *Deployment) roll(ctx context.Context, c admin.Cloud, order [][]admin.Host, to change) error {
+	jobs := make([][]*job, len(order))
+	for n, wave := range order {
+		for _, h := range wave {
+			if j := d.jobOf(c, h.Name); to.due(h) {
+				jobs[n] = append(jobs[n], j)
+			} else {
+				j.step("has %s", h.Version)
+			}
+		}
+	}
+	all := slices.Concat(jobs...)
+	each(all, func(j *job) error { return j.checkChange(ctx, c, to) })
+	if err := failures(all, "nothing was changed"); err != nil || d.DryRun {
+		return err
+	}
+	for _, wave := range jobs {
+		each(wave, func(j *job) error { return d.change(ctx, j, to) })
+		if err := failures(all, "the same again goes on from there, and eucad upgrade --back takes it back"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *job) checkChange(ctx context.Context, c admin.Cloud, to change) error {
+	if member(c, j.Host).Lost {
+		return problemf("bring it back, or: eucad node remove "+j.Host, "it is lost")
+	}
+	if err := j.look(ctx); err != nil {
+		return err
+	}
+	f := j.facts
+	if j.shell != local {
+		if err := cmp.Or(f.checkOwner(c), j.checkSame()); err != nil {
+			return err
+		}
+	}
+	if f["active"] == "" {
+		return problemf("install the package there, and run eucad setup", "its eucad does not run as eucad.service")
+	}
+	version, err := to.version(f)
+	if err == nil {
+		err = errors.Join(f.checkDisk(), neighbours(cmp.Or(member(c, j.Host).Version, c.Version), version))
+	}
+	if err == nil {
+		j.step("has %s, and is to get %s", f["version"], version)
+	}
+	return err
+}
+
+func (d *Deployment) change(ctx context.Context, j *job, to change) error {
+	if j.shell == local {
+		j.step("making a backup")
+		path, err := j.run(ctx, nil, "backup")
+		if err != nil {
+			return err
+		}
+		j.Findings = append(j.Findings, admin.Finding{OK: true, What: "its backup from before is " + path})
+	}
+	version, _ := to.version(j.facts) // it was checked
+	j.step("installing eucad %s", version)
+	if err := to.do(j); err != nil {
+		return err
+	}
+	if _, err := d.await(ctx, j.Host, version); err != nil {
+		if ctx.Err() == nil { // the cloud does not know of its version, so GoBack would pass it over
+			_, back := j.run(ctx, nil, "change", j.facts["version"])
+			err = errors.Join(err, cmp.Or(back, problemf("", "it has %s again", j.facts["version"])))
+		}
+		return err
+	}
+	j.step("has %s", version)
+	return nil
+}
