@@ -23,7 +23,7 @@ var jsonFlag = &cli.BoolFlag{Name: "json", Usage: "print JSON"}
 func accountCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "account",
-		Usage: "create, list, limit and delete accounts",
+		Usage: "create, list, limit, suspend and delete accounts",
 		Subcommands: []*cli.Command{
 			{Name: "create", Usage: "make an account with keys and a default VPC", ArgsUsage: "NAME",
 				Flags: []cli.Flag{jsonFlag}, Action: createAccount},
@@ -41,6 +41,8 @@ func accountCommand() *cli.Command {
 			},
 			keyCommand(),
 			limitCommand(),
+			suspendCommand(),
+			resumeCommand(),
 		},
 	}
 }
@@ -90,7 +92,7 @@ func listAccounts(c *cli.Context) error {
 func accountState(a admin.Account) string {
 	switch {
 	case a.State == cloud.AccountActive:
-		return "active"
+		return a.Standing()
 	case a.Instances+a.Volumes == 0:
 		return string(a.State)
 	case a.Late != "":
@@ -217,7 +219,7 @@ func profile(cr admin.Credentials) string { return profileText(cr.Name, cr) }
 // served are the services that the cloud has, by the names that AWS's tools give
 // them. Only their endpoints are set: AWS_ENDPOINT_URL, and endpoint_url of a
 // profile, hold for every service, and would send here what is meant for AWS.
-var served = []string{"ebs", "ec2", "s3", "service_quotas", "sts"}
+var served = []string{"cost_explorer", "ebs", "ec2", "s3", "service_quotas", "sts"}
 
 // shellText sets what AWS's tools need in a shell. The region has two names, as boto3 reads
 // but the one, and the SDK for JavaScript but the other. AWS_ENDPOINT_URL is not

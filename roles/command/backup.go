@@ -89,6 +89,9 @@ func printFindings(c *cli.Context, found []admin.Finding) error {
 	}
 	bad := 0
 	for _, f := range found {
+		if f.Host != "" {
+			f.What, f.Fix = harmless(f.Host+": "+f.What, ""), harmless(f.Fix, "")
+		}
 		if f.OK {
 			fmt.Fprintln(c.App.Writer, "ok   ", f.What)
 			continue

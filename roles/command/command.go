@@ -3,9 +3,11 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -13,6 +15,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
+	"eucad/roles/deploy"
 )
 
 // A Program is what commands do on this host itself, without asking the eucad
@@ -36,22 +39,29 @@ func Run(ctx context.Context, args []string, out io.Writer, p Program) error {
 
 func newApp(out io.Writer, p Program) *cli.App {
 	app := &cli.App{
-		Name:            "eucad",
-		Usage:           "an Amazon EC2 of your own, on the machines you have",
-		UsageText:       "eucad --role all [options]\neucad COMMAND [options] [arguments]",
+		Name:      "eucad",
+		Usage:     "an Amazon EC2 of your own, on the machines you have",
+		UsageText: "eucad --role all [options]\neucad COMMAND [options] [arguments]",
+		Description: "Each option may be a variable of the environment: EUCAD_PEER_LISTEN for --peer-listen.\n" +
+			"The service has them in " + deploy.ConfFile + ", which eucad setup writes.",
 		HideHelpCommand: true,
 		Version:         version(),
 		Writer:          out,
 		Flags:           append([]cli.Flag{dirFlag}, serveFlags()...),
 		Action: func(c *cli.Context) error {
+			if err := fillIn(c, os.Getenv); err != nil {
+				return err
+			}
 			if c.Args().Present() || !c.IsSet("role") {
 				return noCommand(c)
 			}
 			return serve(c, p)
 		},
-		Commands: []*cli.Command{accountCommand(), backupCommand(p), checkCommand(p), credentialsCommand(),
-			doctorCommand(p), explainCommand(), imageCommand(), membersCommand(), nodeCommand(), orphanCommand(),
-			purgeCommand(p), restoreCommand(p), tasksCommand(), tokenCommand()},
+		Commands: []*cli.Command{accountCommand(), auditCommand(), backupCommand(p), checkCommand(p), credentialsCommand(),
+			doctorCommand(p), eventsCommand(), explainCommand(), imageCommand(), installCommand(), instanceCommand(),
+			instancesCommand(), membersCommand(), metricsCommand(), nodeCommand(), orphanCommand(), printCommand(),
+			purgeCommand(p), pxeCommand(), restoreCommand(p), setupCommand(), tasksCommand(), tokenCommand(), topCommand(),
+			uninstallCommand(), upgradeCommand(), usageCommand()},
 	}
 	complete(app.Commands)
 	return app
@@ -139,14 +149,15 @@ func width(flags []cli.Flag, option string) int {
 var dirFlag = &cli.StringFlag{Name: "dir", Value: "/var/lib/eucad", Usage: "where this host keeps its state",
 	EnvVars: []string{"EUCAD_DIR"}}
 
-// dir returns the --dir that was given anywhere on the command line.
+// dir returns the --dir that was given anywhere on the command line, or else that of the service.
 func dir(c *cli.Context) string {
 	for _, p := range c.Lineage() {
 		if p.IsSet("dir") {
 			return p.String("dir")
 		}
 	}
-	return dirFlag.Value
+	conf, _ := deploy.ReadConf() // there may be none
+	return cmp.Or(conf.Get(deploy.Variable("dir")), dirFlag.Value)
 }
 
 func serve(c *cli.Context, p Program) error {

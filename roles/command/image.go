@@ -35,6 +35,7 @@ func imageCommand() *cli.Command {
 				&cli.StringFlag{Name: "ramdisk", Usage: "with this ramdisk image (ari-…)"},
 				&cli.StringFlag{Name: "arch", Value: "x86_64", Usage: "architecture"},
 				&cli.BoolFlag{Name: "uefi", Usage: "boots by UEFI, not BIOS"},
+				&cli.BoolFlag{Name: "paravirtual", Usage: "runs on Xen alone, by --kernel or by its own /boot/grub/grub.cfg"},
 				&cli.StringFlag{Name: "sha256", Usage: "take the file only if it has this `SUM`, as it comes: packed, if it is"},
 				&cli.BoolFlag{Name: "public", Usage: "every account may launch it"},
 				jsonFlag,
@@ -58,7 +59,7 @@ func importImage(c *cli.Context) error {
 	for _, f := range []string{"name", "description", "account", "kind", "kernel", "ramdisk", "arch", "sha256"} {
 		q.Set(f, c.String(f))
 	}
-	for _, f := range []string{"uefi", "public"} {
+	for _, f := range []string{"uefi", "paravirtual", "public"} {
 		q.Set(f, strconv.FormatBool(c.Bool(f)))
 	}
 	bars := &bars{quiet: c.Bool("json") || !term.IsTerminal(int(os.Stderr.Fd()))}

@@ -19,19 +19,12 @@ func membersCommand() *cli.Command {
 		Usage: "list the hosts that gossip sees: front ends, heads, and nodes of the front end's own zone",
 		Flags: []cli.Flag{jsonFlag},
 		Action: func(c *cli.Context) error {
-			var all []admin.Member
-			if err := admin.NewClient(dir(c)).Call(c.Context, "GET", "/members", &all); err != nil {
-				return err
-			}
-			if c.Bool("json") {
-				return printJSON(c, all)
-			}
-			w := tabwriter.NewWriter(c.App.Writer, 0, 8, 2, ' ', 0)
-			fmt.Fprintln(w, "ROLE\tNAME\tZONE\tADDRESS\tVERSION")
-			for _, m := range all {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", m.Role, m.Name, orDash(m.Zone), m.Address, m.Version)
-			}
-			return w.Flush()
+			return show(c, "GET", "/members", func(t table, all []admin.Member) {
+				t.row("ROLE", "NAME", "ZONE", "ADDRESS", "VERSION")
+				for _, m := range all {
+					t.row(m.Role, m.Name, m.Zone, m.Address, m.Version)
+				}
+			})
 		},
 	}
 }

@@ -19,6 +19,11 @@ func nodeCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{Name: "list", Usage: "list nodes with what they have and what is used of it", Flags: []cli.Flag{jsonFlag},
 				Action: listNodes},
+			{Name: "room", Usage: "show how many more instances of each type fit: in each zone, or on a node",
+				ArgsUsage: "[NAME]", Action: showRoom,
+				Flags: []cli.Flag{&cli.StringFlag{Name: "type", Usage: "only those that match a `PATTERN`, such as t3.*"},
+					jsonFlag}},
+			approveCommand(),
 			{Name: "cordon", Usage: "place no more instances on a node; those it has stay", ArgsUsage: "NAME",
 				Flags: []cli.Flag{jsonFlag}, Action: cordonNode},
 			{Name: "uncordon", Usage: "place instances on a node again", ArgsUsage: "NAME",
@@ -55,6 +60,17 @@ func listNodes(c *cli.Context) error {
 			ago(n.Heard), orDash(n.Version), nodeState(n))
 	}
 	return w.Flush()
+}
+
+func showRoom(c *cli.Context) error {
+	q := given(c, "type")
+	q.Set("node", c.Args().First())
+	return show(c, "GET", "/room?"+q.Encode(), func(t table, all []admin.Room) {
+		t.row("ZONE", "TYPE", "FREE", "MAX", "CPUS", "MEMORY MIB")
+		for _, r := range all {
+			t.row(r.Zone, r.Type, r.Free, r.Max, r.CPUs, r.MemoryMiB)
+		}
+	})
 }
 
 func nodeState(n admin.Node) string {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -78,9 +79,14 @@ func serveFlags() []cli.Flag {
 				"hosts' own; the same on all hosts"},
 		&cli.DurationFlag{Name: "backup-every", Value: d.BackupEvery,
 			Usage: "how often the front end makes a backup of itself, in backups in --dir; 0: never"},
+		&cli.StringFlag{Name: "prices", Usage: "JSON `FILE` with what usage costs; it may change at any time"},
+		&cli.IntFlag{Name: "usage-days", Value: int(d.KeepUsage / day), Usage: "for how many days usage is kept"},
+		&cli.StringFlag{Name: "metrics", Usage: "`ADDRESS` where anybody, such as Prometheus, may read /metrics"},
 		&cli.StringFlag{Name: "log", Value: "info", Usage: "how much to log: debug, info, warn or error"},
 	}
 }
+
+const day = 24 * time.Hour
 
 // maxOvercommit bounds what a typing error may promise.
 const maxOvercommit = 1000
@@ -110,6 +116,11 @@ func settings(c *cli.Context) (config.Config, error) {
 	if cfg.BackupEvery = c.Duration("backup-every"); cfg.BackupEvery < 0 {
 		return cfg, fmt.Errorf("--backup-every is a time such as 1h, or 0, not %s", cfg.BackupEvery)
 	}
+	if days := c.Int("usage-days"); days < 1 || days > 36500 {
+		return cfg, fmt.Errorf("--usage-days is from 1 to 36500, not %d", days)
+	}
+	cfg.KeepUsage = time.Duration(c.Int("usage-days")) * day
+	cfg.Prices, cfg.Metrics = c.String("prices"), c.String("metrics")
 	cfg.Volumes, cfg.Objects, cfg.PeerListen = c.String("volumes"), c.String("objects"), c.String("peer-listen")
 	cfg.Join = c.String("join")
 	cfg.TokenFile = c.String("token")

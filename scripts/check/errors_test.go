@@ -65,6 +65,7 @@ var computed = map[string]string{
 var others = []string{
 	"roles/peer/", "roles/gossip/", // of calls between hosts
 	"api/ebs/", "api/query/rest.go", // of EBS's direct APIs, whose test has boto3 compare them
+	"api/cost/",            // of Cost Explorer
 	"api/query/foreign.go", // of services that are not served
 }
 

@@ -21,7 +21,11 @@ var rules = []struct{ pkg, may, why string }{
 		"decides where instances go from what it is given, so that a simulation and a policy can ask it as well"},
 	{"store/sqlite", "",
 		"a database, whatever is kept in it"},
-	{"store", "store/cloud store/place store/sqlite",
+	{"store/usage", "",
+		"arithmetic of events and hours, wherever they are kept"},
+	{"store/audit", "store/cloud",
+		"files of calls: they must be written when the store can't be"},
+	{"store", "store/cloud store/place store/sqlite store/usage",
 		"rows and the rules between nouns; it holds the fleet that placement reads, and knows neither API nor hosts"},
 	{"store/object", "store/cloud store/sqlite",
 		"objects, whoever serves them: neither HTTP nor the cloud's other rows"},
@@ -59,6 +63,8 @@ var rules = []struct{ pkg, may, why string }{
 		"rules to nftables; devices are names to it"},
 	{"net/dhcp", "net/link",
 		"a server on a tap of a namespace"},
+	{"net/boot", "",
+		"has firmware boot what it is told to, whatever that is"},
 	{"net/dns", "",
 		"a server on a socket that it is given"},
 	{"net/mesh", "net/link",
@@ -113,6 +119,8 @@ var rules = []struct{ pkg, may, why string }{
 		"the signature tells all: it needs no store"},
 	{"api/quotas", "api/query store store/cloud",
 		"tells what the store has of limits"},
+	{"api/cost", "api/query store store/cloud store/usage",
+		"tells what the store has of usage"},
 	{"api/ebs", "api/query store store/block store/cloud",
 		"EBS's direct APIs: what snapshots consist of is given to it"},
 	{"api/s3", "api/query api/sigv4 store/cloud store/object",
@@ -121,7 +129,7 @@ var rules = []struct{ pkg, may, why string }{
 		"counts calls: it knows EC2's names of them, and asks for what an account may"},
 	{"api/imds", "store/cloud",
 		"answers guests on their host, where there is no store"},
-	{"api/admin", "store store/cloud store/place",
+	{"api/admin", "store store/audit store/cloud store/place store/usage",
 		"what an operator asks for, beside EC2's API and not above it"},
 	{"roles/loop", "",
 		"when to look again; it does not know at what"},
@@ -156,7 +164,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"roles/frontend", "api/admin api/ebs api/ec2 api/ec2/action api/query api/quotas api/s3 api/sigv4 api/sts " +
 		"api/throttle net/guard roles/config roles/control roles/deliver roles/flowlog roles/gossip roles/loop roles/peer " +
 		"roles/plan roles/rescue roles/storage roles/transfer roles/volume store store/backup store/block store/cloud " +
-		"store/object store/object/remote store/place",
+		"store/object store/object/remote store/place api/cost net/fabric store/audit store/usage",
 		"the API and the loops over one store; hosts are peers to it"},
 	{"roles/host", "api/admin api/imds hyper hyper/disk hyper/libvirt hyper/sim net/fabric net/link " +
 		"net/linux net/mesh net/sim roles/cluster roles/config roles/frontend roles/gossip roles/loop " +
@@ -167,7 +175,11 @@ var rules = []struct{ pkg, may, why string }{
 		"a cloud in one process that needs no host: it must not link libvirt or Linux' network"},
 	{"roles", "roles/config roles/host roles/sim",
 		"picks what this process plays"},
-	{"roles/command", "api/admin roles/config store/cloud",
+	{"roles/deploy", "api/admin store/cloud",
+		"does what an operator would, by ssh and the administrators' API"},
+	{"roles/pxe", "api/admin net/boot roles/deploy",
+		"the same for machines without a system"},
+	{"roles/command", "api/admin roles/config roles/deploy roles/pxe store/cloud store/usage",
 		"the command line asks a running process; what runs is handed to it"},
 	{".", "roles roles/command roles/host",
 		"the only place that knows both"},
@@ -175,8 +187,9 @@ var rules = []struct{ pkg, may, why string }{
 
 // leaves may be imported by every package: whoever measures or tells the time
 // is handed a clock, whoever has an effect on the host marks it (crash), and
-// whoever keeps a file keeps it whole. Whoever leaves out what is wrong says so (trouble).
-var leaves = []string{"store/clock", "store/crash", "store/file", "store/trouble"}
+// whoever keeps a file keeps it whole. Whoever leaves out what is wrong says so (trouble), and
+// whoever counts does so in one place (metric).
+var leaves = []string{"store/clock", "store/crash", "store/file", "store/metric", "store/trouble"}
 
 const module = "eucad/"
 

@@ -57,7 +57,7 @@ var loaded = sync.OnceValues(func() (*code, error) {
 	// go list compiles what others wrote, so that only our own source is read here.
 	cmd := exec.Command("go", "list", "-export", "-deps",
 		"-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,Export,Standard", "./...")
-	cmd.Dir = root
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {

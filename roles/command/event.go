@@ -1,0 +1,79 @@
+package command
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"eucad/api/admin"
+	"eucad/store/clock"
+)
+
+func eventsCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "events",
+		Usage: "show what has changed in the cloud",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "and what does from now on"},
+			accountFlag, lastFlag, jsonFlag},
+		Action: showEvents,
+	}
+}
+
+func showEvents(c *cli.Context) error {
+	f := feed{client: admin.NewClient(dir(c)), query: given(c, "account"), last: map[string]admin.Change{}}
+	news, err := f.read(c.Context)
+	if err != nil {
+		return err
+	}
+	for news = news[len(news)-min(max(c.Int("last"), 0), len(news)):]; ; {
+		for _, e := range news {
+			if c.Bool("json") {
+				json.NewEncoder(c.App.Writer).Encode(e)
+				continue
+			}
+			fmt.Fprintf(c.App.Writer, "%s  %-12s  %-14s  %-26s  %s\n", e.At.Format(time.DateTime), orDash(e.Account), e.Kind,
+				e.ID, e.Is)
+		}
+		if !c.Bool("follow") || !clock.Sleep(c.Context, clock.System, followEvery) {
+			return nil
+		}
+		was := err
+		if news, err = f.read(c.Context); err != nil && was == nil && c.Context.Err() == nil {
+			fmt.Fprintln(c.App.ErrWriter, "waiting for eucad:", err)
+		}
+	}
+}
+
+// A feed is the store's, as far as it was read.
+type feed struct {
+	client *admin.Client
+	query  url.Values
+	last   map[string]admin.Change // by kind and id
+}
+
+// read returns what is new. A row that is written again in the same state, or at the same moment, is not.
+func (f *feed) read(ctx context.Context) (news []admin.Change, err error) {
+	for more := true; more; {
+		var page admin.Changes
+		if err := f.client.Call(ctx, "GET", "/events?"+f.query.Encode(), &page); err != nil {
+			return news, err
+		}
+		for _, e := range page.Changes {
+			key := e.Kind + " " + e.ID
+			if was := f.last[key]; e.Is == admin.Changed && !e.At.Equal(was.At) || e.Is != admin.Changed && e.Is != was.Is {
+				news, f.last[key] = append(news, e), e
+			}
+			if e.Is == admin.Deleted {
+				delete(f.last, key)
+			}
+		}
+		more = page.More
+		f.query.Set("after", strconv.FormatUint(page.Rev, 10))
+	}
+	return news, nil
+}

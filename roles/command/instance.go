@@ -1,0 +1,73 @@
+package command
+
+import (
+	"fmt"
+	"net/url"
+
+	"github.com/urfave/cli/v2"
+
+	"eucad/api/admin"
+)
+
+func instancesCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "instances",
+		Usage: "list instances with their owners and nodes",
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "all-accounts", Aliases: []string{"A"}, Usage: "of every account, not only of admin"},
+			accountFlag,
+			&cli.StringFlag{Name: "node", Usage: "those on the node of this `NAME`, whoever owns them"},
+			&cli.StringFlag{Name: "state", Usage: "only those that are running, stopped, …"}, jsonFlag,
+		},
+		Action: func(c *cli.Context) error {
+			q := given(c, "account", "node", "state")
+			if !c.Bool("all-accounts") && !c.IsSet("account") && !c.IsSet("node") {
+				q.Set("account", "admin")
+			}
+			return show(c, "GET", "/instances?"+q.Encode(), instanceRows)
+		},
+	}
+}
+
+func instanceRows(t table, all []admin.Instance) {
+	t.row("INSTANCE", "ACCOUNT", "TYPE", "ZONE", "NODE", "ADDRESS", "STATE", "SINCE", "WHY")
+	for _, i := range all {
+		t.row(i.ID, i.Account, i.Type, i.Zone, i.Node, i.PrivateIP, i.State, ago(i.Since), i.Why)
+	}
+}
+
+func instanceCommand() *cli.Command {
+	force := func(usage string) []cli.Flag { return []cli.Flag{&cli.BoolFlag{Name: "force", Usage: usage}, jsonFlag} }
+	return &cli.Command{
+		Name:  "instance",
+		Usage: "stop, terminate or look at an instance of any account; the audit trail tells of it",
+		Subcommands: []*cli.Command{
+			{Name: "stop", Usage: "shut an instance down", ArgsUsage: "ID", Action: changeInstance,
+				Flags: force("without asking its guest, and though it be protected")},
+			{Name: "terminate", Usage: "end an instance", ArgsUsage: "ID", Action: changeInstance,
+				Flags: force("though it be protected")},
+			{Name: "console", Usage: "print what its guest has written last", ArgsUsage: "ID", Action: showConsole,
+				Flags: []cli.Flag{jsonFlag}},
+		},
+	}
+}
+
+// changeInstance serves stop and terminate.
+func changeInstance(c *cli.Context) error {
+	id, err := argument(c)
+	if err != nil {
+		return err
+	}
+	return show(c, "POST", "/instances/"+url.PathEscape(id)+"/"+c.Command.Name+"?"+given(c, "force").Encode(),
+		func(t table, i admin.Instance) { t.row(i.ID + " of " + i.Account + " is " + i.State) })
+}
+
+func showConsole(c *cli.Context) error {
+	id, err := argument(c)
+	if err != nil {
+		return err
+	}
+	return show(c, "GET", "/instances/"+url.PathEscape(id)+"/console", func(_ table, out admin.Console) {
+		fmt.Fprint(c.App.Writer, harmless(out.Output, "\n\t"))
+	})
+}

@@ -1,0 +1,80 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"eucad/roles/deploy"
+)
+
+// printCommand makes what else tells of the command line, so that all of it says what the help does.
+func printCommand() *cli.Command {
+	return &cli.Command{
+		Name: "print", ArgsUsage: "bash|zsh|man|conf",
+		Usage: "print a shell's completions, the manual page, or the service's settings as they come",
+		Action: func(c *cli.Context) (err error) {
+			var text string
+			switch c.Args().First() {
+			case "bash":
+				text = fmt.Sprintf(bashCompletion, choices("", c.App.Flags, c.App.Commands))
+			case "zsh":
+				text = fmt.Sprintf(zshCompletion, choices("", c.App.Flags, c.App.Commands))
+			case "man":
+				text, err = c.App.ToMan()
+			case "conf":
+				text = freshConf()
+			default:
+				err = errors.New("usage: eucad print " + c.Command.ArgsUsage)
+			}
+			fmt.Fprint(c.App.Writer, text)
+			return err
+		},
+	}
+}
+
+const bashCompletion = `_eucad() {
+	local choices
+	case "${COMP_WORDS[*]:1:COMP_CWORD-1} " in
+%s	esac
+	mapfile -t COMPREPLY < <(compgen -W "$choices" -- "${COMP_WORDS[COMP_CWORD]}")
+}
+complete -o default -F _eucad eucad
+`
+
+const zshCompletion = `#compdef eucad
+	local choices
+	case "${words[2,CURRENT-1]} " in
+%s	esac
+	compadd -- ${=choices} || _files
+`
+
+// choices returns a shell's cases of what may follow on a command, and on those below it.
+func choices(command string, flags []cli.Flag, below []*cli.Command) (cases string) {
+	var words []string
+	for _, c := range below {
+		cases += choices(command+c.Name+" ", c.Flags, c.Subcommands)
+		words = append(words, c.Name)
+	}
+	for _, f := range flags {
+		words = append(words, "--"+f.Names()[0])
+	}
+	return cases + fmt.Sprintf("\t%q*) choices=%q ;;\n", command, strings.Join(words, " "))
+}
+
+// freshConf returns all settings with their help.
+func freshConf() string {
+	text := "# The settings of eucad.service, each one a flag of eucad. Change them by eucad setup, or here and\n" +
+		"# then: systemctl restart eucad\n"
+	lines := regexp.MustCompile(`(.{1,100})( |$)`)
+	for _, f := range append(serveFlags(), dirFlag) {
+		if name, doc := f.Names()[0], f.(cli.DocGenerationFlag); !strings.HasPrefix(name, "sim-") {
+			text += "\n" + lines.ReplaceAllString(strings.ReplaceAll(doc.GetUsage(), "`", ""), "# $1\n") +
+				"#" + deploy.Variable(name) + "=" + strings.Trim(doc.GetDefaultText(), `"`) + "\n"
+		}
+	}
+	return string(deploy.Conf(text).With("EUCAD_ROLE", "all").With("EUCAD_METRICS", "127.0.0.1:8778"))
+}

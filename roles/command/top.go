@@ -1,0 +1,108 @@
+package command
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/term"
+
+	"eucad/api/admin"
+	"eucad/store/clock"
+)
+
+func topCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "top",
+		Usage: "watch zones and nodes, how full they are, and what waits",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "once", Usage: "print it once, as without a terminal"}, jsonFlag},
+		Action: func(c *cli.Context) error {
+			if out, ok := terminal(c); ok && !c.Bool("once") && !c.Bool("json") {
+				return watch(c, out)
+			}
+			return show(c, "GET", "/overview", func(t table, o admin.Overview) { overviewRows(t, o, len(o.Waiting)) })
+		},
+	}
+}
+
+// terminal returns where a command prints, if that is a terminal.
+func terminal(c *cli.Context) (*os.File, bool) {
+	out, ok := c.App.Writer.(*os.File)
+	return out, ok && term.IsTerminal(int(out.Fd()))
+}
+
+// watch draws as much of the overview as the terminal has room for, each second.
+func watch(c *cli.Context, out *os.File) error {
+	const ownScreen, oldScreen = "\033[?1049h\033[?7l", "\033[?7h\033[?1049l" // on ours, long lines are cut off
+	fmt.Fprint(out, ownScreen)
+	defer fmt.Fprint(out, oldScreen)
+	client := admin.NewClient(dir(c))
+	for again := true; again; again = clock.Sleep(c.Context, clock.System, time.Second) {
+		_, height, _ := term.GetSize(int(out.Fd()))
+		height = cmp.Or(height, 24)
+		var o admin.Overview
+		var text strings.Builder
+		t := newTable(&text)
+		if err := client.Call(c.Context, "GET", "/overview", &o); err != nil {
+			t.row(err)
+		} else {
+			overviewRows(t, o, height/4)
+		}
+		t.Flush()
+		lines := strings.Split(text.String(), "\n")
+		fmt.Fprint(out, "\033[H\033[J", strings.Join(lines[:min(len(lines), height)], "\n"))
+	}
+	return nil
+}
+
+// overviewRows has what may need an operator come first, with at most so many instances that wait.
+func overviewRows(t table, o admin.Overview, most int) {
+	t.row(o.At.Format(time.TimeOnly) + " UTC   instances: " + counts(o.Instances) + "   launches: " + counts(o.Launches))
+	for _, x := range o.Troubles {
+		t.row("wrong: " + x.What + ": " + x.Why)
+	}
+	full := func(used, of int) string { return bar(int64(100 * used / max(of, 1))) }
+	t.row()
+	t.row("ZONE", "INSTANCES", "CPUS", "MEMORY", "NODES")
+	for _, z := range o.Zones {
+		t.row(z.Name, z.Instances, full(z.Used.CPUs, z.Capacity.CPUs), full(z.Used.MemoryMiB, z.Capacity.MemoryMiB),
+			counts(z.Nodes))
+	}
+	if len(o.Waiting) > 0 {
+		t.row()
+		t.row("WAITS", "ACCOUNT", "NODE", "STATE", "SINCE", "WHY")
+	}
+	for _, i := range o.Waiting[:min(len(o.Waiting), most)] {
+		t.row(i.ID, i.Account, i.Node, i.State, ago(i.Since), i.Why)
+	}
+	urgency := func(n admin.Node) float64 {
+		if n.Lost {
+			return math.Inf(1)
+		}
+		return float64(n.Used.MemoryMiB) / float64(max(n.Capacity.MemoryMiB, 1))
+	}
+	slices.SortStableFunc(o.Nodes, func(a, b admin.Node) int { return cmp.Compare(urgency(b), urgency(a)) })
+	t.row()
+	t.row("NODE", "INSTANCES", "CPUS", "MEMORY", "KIND", "STATE")
+	for _, n := range o.Nodes {
+		t.row(n.Name, n.Instances, full(n.Used.CPUs, n.Capacity.CPUs), full(n.Used.MemoryMiB, n.Capacity.MemoryMiB), n.Kind,
+			nodeState(n))
+	}
+}
+
+// counts returns such as "2 pending, 7 running".
+func counts(by map[string]int64) string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(by)) {
+		if by[name] > 0 {
+			all = append(all, fmt.Sprint(by[name], " ", name))
+		}
+	}
+	return cmp.Or(strings.Join(all, ", "), "none")
+}
