@@ -1,0 +1,70 @@
+- name: Copy the package
+  ansible.builtin.copy:
+    src: "{{ eucad_package }}"
+    dest: /var/cache/eucad/
+    mode: "0644"
+  register: eucad_copy
+
+- name: Install it (Debian, Ubuntu)
+  when: eucad_package is search('\.deb$')
+  block:
+    - name: Install what boots guests
+      ansible.builtin.apt:
+        name: "{{ ['ovmf'] + (eucad_xen if 'xen' in ansible_facts.virtualization_tech_host else []) }}"
+        install_recommends: false
+        update_cache: "{{ eucad_update_cache }}"
+      vars: {eucad_xen: [libvirt-daemon-driver-xen, qemu-system-xen, grub-xen-host]}
+    - name: Install the package
+      ansible.builtin.apt:
+        deb: "{{ eucad_copy.dest }}"
+        install_recommends: false
+
+- name: Install it (EL)
+  when: eucad_package is search('\.rpm$')
+  block:
+    - name: Install the package
+      ansible.builtin.dnf:
+        name: "{{ eucad_copy.dest }}"
+        disable_gpg_check: true # it is the operator's own file
+    - name: Start libvirt
+      ansible.builtin.systemd: {name: virtqemud.socket, enabled: true, state: started}
+
+- name: Look whether the host has joined
+  ansible.builtin.stat:
+    path: "{{ eucad_settings.dir | default('/var/lib/eucad') }}/peer/host.json"
+  register: eucad_identity
+
+- name: Make its token
+  ansible.builtin.command: >-
+    eucad token create --life 10m --zone {{ eucad_zone | quote }} --name {{ ansible_facts.nodename | quote }}
+    --role {{ 'cluster' if 'cluster' in eucad_role else 'node' }}
+  delegate_to: "{{ eucad_frontend }}"
+  when: inventory_hostname != eucad_frontend and not eucad_identity.stat.exists
+  register: eucad_token
+  no_log: true
+
+- name: Have it run
+  ansible.builtin.command:
+    cmd: >-
+      eucad setup --role {{ eucad_role | quote }} {{ '' if eucad_token is skipped else '--token /dev/stdin' }}
+      {% for name, value in eucad_settings.items() %} --{{ name }}={{ value | quote }}{% endfor %}
+    stdin: "{{ eucad_token.stdout | default(omit) }}"
+  register: eucad_setup
+  changed_when: "'as it did' not in eucad_setup.stdout"
+  failed_when: false
+  no_log: true # the host's journal would have the token
+
+- name: Say why it does not
+  ansible.builtin.fail:
+    msg: "{{ eucad_setup.stderr }}"
+  when: eucad_setup.rc | default(0) != 0
+
+- name: Wait until it is in service
+  ansible.builtin.command: eucad node list --json
+  delegate_to: "{{ eucad_frontend }}"
+  when: "'node' in eucad_role and not ansible_check_mode"
+  register: eucad_nodes
+  until: eucad_nodes.stdout | from_json | selectattr('name', '==', ansible_facts.nodename) | rejectattr('lost') | list | length > 0
+  retries: 60
+  delay: 2
+  changed_when: false
