@@ -72,7 +72,7 @@ func (l *lab) command(ctx context.Context, args ...string) *exec.Cmd {
 }
 
 func (l *lab) try(args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*patience) // servers may have to be built first
 	defer cancel()
 	out, err := l.command(ctx, args...).CombinedOutput()
 	return string(out), err

@@ -1,0 +1,282 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"eucad/roles/config"
+)
+
+// server returns one of the lab's, on which commands run by SSH: each is a line for its shell.
+func (l *lab) server(name string) *machine {
+	m := l.host(name)
+	m.command = func(ctx context.Context, line string, more ...string) *exec.Cmd {
+		return l.command(ctx, slices.Concat([]string{"ssh", name, line}, more)...)
+	}
+	m.said = func() string {
+		out, _ := m.try("journalctl -n 60 -u eucad")
+		return out
+	}
+	return m
+}
+
+// give copies a file of this machine to a server.
+func (m *machine) give(from, to string) {
+	m.t.Helper()
+	f, err := os.Open(from)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	defer f.Close()
+	c := m.command(m.t.Context(), "cat >"+to)
+	c.Stdin = f
+	if out, err := c.CombinedOutput(); err != nil {
+		m.t.Fatalf("%v: %s", err, out)
+	}
+}
+
+// fails runs a command that must fail, and say all that the patterns do.
+func (m *machine) fails(line string, patterns ...string) {
+	m.t.Helper()
+	out, err := m.try(line)
+	for _, p := range patterns {
+		if err == nil || !regexp.MustCompile(p).MatchString(out) {
+			m.t.Errorf("%s: %v, and not %q:\n%s", line, err, p, out)
+		}
+	}
+}
+
+// newHead raises servers, of which "head" is made one by the two lines of docs/growing.md. There is no mesh:
+// without the kernel's WireGuard it pauses while eucad restarts.
+func newHead(t testing.TB, layout string) (*lab, *machine) {
+	t.Helper()
+	l := newLab(t, layout)
+	head := l.server("head")
+	head.give(deb(t), "/tmp/eucad.deb")
+	const network = "ip -4 -br address; ip route; nft list ruleset"
+	before := head.ok(network)
+	if head.ok("apt-get install /tmp/eucad.deb"); head.ok(network) != before {
+		t.Errorf("the package has changed the network, which was:\n%s", before)
+	}
+	head.ok("eucad setup --peer-listen 10.77.0.1:8774 --regime head --mesh off")
+	return l, head
+}
+
+// A head and six nodes are installed from the package, upgraded, and uninstalled, with what may go wrong
+// on the way.
+func TestInstall(t *testing.T) {
+	t.Parallel()
+	l, head := newHead(t, "servers")
+	const traces = "ip -br link; ip netns; nft list tables; find / /run -xdev -iname '*eucad*' ! -path '/run/systemd/*'"
+	before := l.server("n1").ok(traces)
+	refusals(l, head)
+
+	// Cut off within the package, killed while hosts join, and then by two operators at once.
+	head.fails(`eucad install n1 --ssh 'sh -c "head -c 99999 | ssh \"\$@\"" cut'`, "did not arrive whole")
+	head.ok("eucad install n{1..3} >log 2>&1 & until grep -q 'joining\\|FAILED' log; do sleep 0.05; done; kill -KILL $!")
+	head.ok("eucad install n{1..5} op@n6 >log 2>&1 & eucad install n{1..5} op@n6 && wait $!")
+	front := l.front("head")
+	if err := inService(front, "head", "n1", "n2", "n3", "n4", "n5", "n6")(); err != nil {
+		t.Fatal(err)
+	}
+	l.server("n6").ok("! journalctl | grep 'eucad1\\.' && test ! -e /etc/eucad/token") // sudo logs command lines
+	l.server("n6").ok("busybox wget -qO- http://127.0.0.1:8778/metrics | grep ^eucad_lease_age_seconds")
+	head.tells("n6: node: libvirtd answers", "doctor", "--cloud")
+
+	head.ok("for n in head n{2..6}; do eucad node cordon $n; done")
+	key, group := front.access(l.dir)
+	front.ec2("authorize-security-group-ingress", "--group-id", group, "--protocol", "icmp", "--port", "-1",
+		"--cidr", "0.0.0.0/0")
+	g := front.newGuest(front.ok("eucad", "image", "import", "--name", "tiny", l.tiny), key, group)
+	upgrades(l, head, g)
+
+	head.fails("eucad uninstall n1 head", "n1: it has 1 guests", "head: it is the front end itself")
+	front.terminate(g.id)
+	head.ok("eucad uninstall n{1..6}")
+	if after := l.server("n1").ok(traces); after != before {
+		t.Errorf("n1 had:\n%s\nand has:\n%s", before, after)
+	}
+	if left := head.ok("eucad node list"); strings.Count(left, "\n") != 1 {
+		t.Errorf("the cloud has:\n%s", left)
+	}
+	head.ok("eucad install n1") // it is welcome again
+}
+
+// newGuest returns a guest that is up.
+func (m *machine) newGuest(image, key, group string) guest {
+	m.t.Helper()
+	id := m.ec2("run-instances", "--image-id", image, "--instance-type", "t2.nano", "--key-name", "mine",
+		"--security-group-ids", group, "--query", "Instances[0].InstanceId")
+	m.await("running", id)
+	g := m.guest(id, key)
+	g.up()
+	return g
+}
+
+// refusals has something be wrong with each server, which is said; and mends it.
+func refusals(l *lab, head *machine) {
+	l.t.Helper()
+	var says []string
+	for _, tt := range []struct{ host, spoil, mend, says string }{
+		{"n1", "ip link set lan mtu 9000; ip route add 100.126.4.0/24 dev lan",
+			"ip link set lan mtu 1500; ip route del 100.126.4.0/24", `route to 100.126.4.0/24.*\n.*\nn1: its MTU is 9000`},
+		{"n2", "mount -t tmpfs -o size=1M full /var/cache", "umount /var/cache", "1 MiB free"},
+		{"n3", "hostname head", "hostname n3", "another host has the name head"},
+		{"n4", `mkdir -p /var/lib/eucad/peer; echo '{"ca":"AAAA"}' >/var/lib/eucad/peer/host.json`, "rm -r /var/lib/eucad",
+			"belongs to another cloud"},
+		{"n5", "cp /var/lib/dpkg/status .; sed -i '/^Package: ovmf$/,/^$/d' /var/lib/dpkg/status\n" +
+			"echo 'Acquire::Retries 0;' >/etc/apt/apt.conf", "cp status /var/lib/dpkg", `\n +fix: give it a mirror`},
+		{"n6", "useradd -m -p '*' op; cp -r .ssh ~op; chown -R op ~op", "echo 'op ALL=NOPASSWD: ALL' >/etc/sudoers.d/op",
+			`\n +fix: log in as root`},
+	} {
+		l.server(tt.host).ok(tt.spoil)
+		defer l.server(tt.host).ok(tt.mend)
+		says = append(says, tt.host+": .*"+tt.says)
+	}
+	head.fails("eucad install n{1..5} op@n6 10.77.0.99", append(says, "see that it is up", "7 of 7 hosts failed")...)
+	head.fails("eucad install --dry-run --ssh 'ssh -o UserKnownHostsFile=/dev/null' n1", "check its fingerprint")
+}
+
+// caller asks the API, as often as a stranger may, until the file /run/enough is there, and prints how often,
+// and for how long at most, it had no answer.
+const caller = `
+import http.client, os, time
+gaps, last, away = [], time.monotonic(), False
+while not os.path.exists("/run/enough"):
+    try:
+        c = http.client.HTTPConnection("127.0.0.1", 8773)
+        c.request("GET", "/?Action=DescribeRegions")
+        c.getresponse().read()
+        gaps += [time.monotonic() - last] * away
+        last, away = time.monotonic(), False
+    except (OSError, http.client.HTTPException):
+        away = True
+    time.sleep(0.02)
+print("the API was away %d times, for %d ms" % (len(gaps), 1000 * max(gaps)))`
+
+// upgrades rolls the next version over the cloud, beside a guest that answers pings.
+func upgrades(l *lab, head *machine, g guest) {
+	t := l.t
+	t.Helper()
+	var major, minor int
+	fmt.Sscanf(config.Version, "%d.%d", &major, &minor)
+	next := fmt.Sprintf("%d.%d.0", major, minor+1)
+	newer, err := packed("EUCAD_VERSION=" + next)
+	if err != nil {
+		t.Fatal(err)
+	}
+	head.give(newer, "/tmp/next.deb")
+	have := func(n int, version string) {
+		t.Helper()
+		if list := head.ok("eucad node list"); strings.Count(list, " "+version+" ") != n {
+			t.Fatalf("not %d hosts have %s:\n%s", n, version, list)
+		}
+	}
+	boot := g.sh("cat /proc/sys/kernel/random/boot_id")
+	pings, stop := g.from.background("ping -D -n -i 0.05 " + g.public)
+	g.from.hears(pings, "icmp_seq=1 ")
+
+	const spoiled = "/run/systemd/system/eucad.service.d"
+	l.server("n1").ok("mkdir " + spoiled + `; printf '[Service]\nExecStartPre=sh -c "eucad -v | grep -vF ` +
+		next + `"' >` + spoiled + "/old.conf")
+	head.fails("eucad upgrade /tmp/next.deb", "n1: eucad does not start.*it has "+config.Version+" again")
+	have(7, config.Version)
+	l.server("n1").ok("rm -r " + spoiled)
+
+	calls, _ := g.from.background("python3 -c '" + caller + "'")
+	head.ok("eucad upgrade /tmp/next.deb")
+	have(7, next)
+	g.from.ok("touch", "/run/enough")
+	g.from.hears(calls, "away 1 times")
+	t.Log(calls)
+	head.ok("eucad upgrade --back && eucad upgrade --back") // and no further
+	have(7, config.Version)
+
+	if g.sh("echo >/flushed; sync; cat /proc/sys/kernel/random/boot_id") != boot {
+		t.Error("the guest was started again")
+	}
+	stop()
+	all := pong.FindAllStringSubmatch(pings.String(), -1)
+	if len(all) == 0 || all[len(all)-1][2] != strconv.Itoa(len(all)) {
+		t.Errorf("only %d pings were answered", len(all))
+	}
+}
+
+// servers returns a layout with a head and so many others.
+func servers(n int) string {
+	layout := "host outside -\nserver head - lan=10.77.0.1/24\n"
+	for i := 1; i <= n; i++ {
+		layout += fmt.Sprintf("server n%d - lan=10.77.0.%d/24\n", i, 10+i)
+	}
+	return layout
+}
+
+// A zone with a network of its own is installed through its head, and goes again, the head last.
+func TestInstallZone(t *testing.T) {
+	t.Parallel()
+	_, head := newHead(t, servers(0)+"server h - lan=10.77.0.2/24 own=10.0.0.1/24\nserver n - own=10.0.0.2/24\n")
+	head.ok(`printf 'Host n\nProxyJump h\n' >>.ssh/config; printf 'n\nh role=cluster regime=head # first\n' >hosts`)
+	head.ok("eucad install --zone far --hosts hosts --dry-run && ! ssh h which eucad")
+	head.ok("eucad install --zone far --hosts hosts")
+	head.tells("n: eucad runs", "doctor", "--cloud")
+	head.fails("eucad uninstall h", "the head of far")
+	head.ok("eucad uninstall h n")
+}
+
+func TestAnsible(t *testing.T) {
+	if os.Getenv("EUCAD_SLOW") == "" {
+		t.Skip("Ansible is installed by scripts/test --slow")
+	}
+	t.Parallel()
+	l := newLab(t, servers(1))
+	inventory := filepath.Join(l.dir, "hosts.yml")
+	if err := os.WriteFile(inventory, []byte(`
+all: {vars: {eucad_update_cache: false, eucad_package: `+deb(t)+`}}
+frontend: {hosts: {head: {eucad_settings: {peer-listen: "10.77.0.1:8774", regime: head}}}}
+nodes: {hosts: {n1: }, vars: {eucad_settings: {join: "10.77.0.1:8774"}}}
+`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	play := func() string {
+		return l.host("head").ok("env", "HOME="+l.dir, "LC_ALL=C.UTF-8", "ansible-playbook", "-i", inventory,
+			"--ssh-common-args=-F "+l.dir+"/lab/ssh_config", "../ansible/site.yml")
+	}
+	play()
+	if err := inService(l.host("head"), "head", "n1")(); err != nil {
+		t.Error(err)
+	}
+	if again := play(); strings.Count(again, "changed=0") != 2 {
+		t.Errorf("a second run changes something:\n%s", again)
+	}
+}
+
+// BenchmarkInstall compares the installation of twenty hosts with that of one. All share this machine's CPUs, as
+// real ones do not: head-x-one is the time that the head's own CPUs work for twenty, beside all the time for one.
+func BenchmarkInstall(b *testing.B) {
+	if os.Getenv("EUCAD_SLOW") == "" {
+		b.Skip("twenty servers take a minute; scripts/bench")
+	}
+	_, head := newHead(b, servers(21))
+	head.ok("eucad install --dry-run n1") // which packs the package
+	install := func(hosts string) (took, worked float64) {
+		var system float64
+		fmt.Sscan(head.ok("TIMEFORMAT='%R %U %S'; time eucad install "+hosts+" >log"), &took, &worked, &system)
+		return took, worked + system
+	}
+	for b.Loop() {
+		one, _ := install("n21")
+		twenty, worked := install("n{1..20}")
+		b.ReportMetric(one, "one-s")
+		b.ReportMetric(twenty/one, "x-one")
+		b.ReportMetric(worked/one, "head-x-one")
+		head.ok("eucad uninstall n{1..21}")
+	}
+}
