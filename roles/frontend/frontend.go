@@ -397,6 +397,9 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 // Run serves until ctx ends, and then lets answers under way finish.
 func (f *FrontEnd) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
+	if f.peers != nil {
+		ctx = endsAfter(ctx, g, f.peers.pools.Run) // gossip's goodbye takes longer than all the rest of a restart
+	}
 	if !f.opt.Silent {
 		local, err := ListenUnix(filepath.Join(f.cfg.Dir, "eucad.sock"))
 		if err != nil {
@@ -449,6 +452,16 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 		slog.Warn("the last minute of S3's usage is not noted", "err", err)
 	}
 	return err
+}
+
+// endsAfter runs first in g until ctx ends, and returns a context that ends when first has returned.
+func endsAfter(ctx context.Context, g *errgroup.Group, first func(context.Context) error) context.Context {
+	later, end := context.WithCancel(context.WithoutCancel(ctx))
+	g.Go(func() error {
+		defer end()
+		return first(ctx)
+	})
+	return later
 }
 
 // Close closes the store. It is called once, after Run.

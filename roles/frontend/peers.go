@@ -144,7 +144,6 @@ func (p *peers) run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.Serve(ctx, p.listener) })
 	g.Go(func() error { return p.creds.Run(ctx, p.authority.Renew) })
-	g.Go(func() error { return p.pools.Run(ctx) })
 	g.Go(func() error { return p.rotateKeys(ctx) })
 	g.Go(func() error { return p.f.Rescuer.Watch(ctx) })
 	return g.Wait()

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"eucad/roles/gossip"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
@@ -251,5 +253,24 @@ func TestGossipAddress(t *testing.T) {
 	}
 	if got := p.Members(); len(got) != 1 || got[0].Address != own.String() {
 		t.Errorf("it says that it is at %v, want %s", got, own)
+	}
+}
+
+// The API once ended with the signal, and so was away for all the time of gossip's goodbye.
+func TestGoodbyeComesFirst(t *testing.T) {
+	t.Parallel()
+	var g errgroup.Group
+	ctx, stop := context.WithCancel(t.Context())
+	said := make(chan error)
+	rest := endsAfter(ctx, &g, func(ctx context.Context) error {
+		<-ctx.Done()
+		return <-said
+	})
+	if stop(); rest.Err() != nil {
+		t.Error("the rest has ended before the goodbye")
+	}
+	close(said)
+	if err := g.Wait(); err != nil || rest.Err() == nil {
+		t.Errorf("the rest goes on after it: %v", err)
 	}
 }
