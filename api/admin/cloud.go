@@ -36,6 +36,7 @@ type Host struct {
 	Name, Zone, Address, Version string
 	Node, Head                   bool
 	Kind                         string // of a node's hypervisor
+	MemoryMiB                    int    // that a node has for guests
 	Lost                         bool
 	Volumes                      int // that a head has
 }
@@ -54,7 +55,7 @@ func (s *Server) cloud(r *http.Request) (c Cloud, err error) {
 		}
 		for _, n := range nodes {
 			hosts[n.Name] = Host{Name: n.Name, Zone: n.Zone, Address: n.Net.Addr, Version: n.Version, Node: true, Kind: n.Kind,
-				Lost: n.Lost}
+				MemoryMiB: n.MemoryMiB, Lost: n.Lost}
 		}
 		var volumes map[string]int64
 		if r.FormValue("volumes") == "true" {

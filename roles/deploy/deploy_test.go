@@ -81,3 +81,15 @@ func TestConf(t *testing.T) {
 		t.Errorf("it is %q, want %q", c, want)
 	}
 }
+
+// A Xen host whose Domain-0 has all the memory was in service without a word.
+func TestNodeWithoutMemory(t *testing.T) {
+	t.Parallel()
+	for h, want := range map[admin.Host]int{{Node: true}: 1, {Node: true, MemoryMiB: 512}: 0, {Head: true}: 0} {
+		var told Progress
+		j := job{tell: func(p Progress) { told = p }}
+		if j.joined(h); len(told.Findings) != want {
+			t.Errorf("of %+v the operator is told %+v", h, told)
+		}
+	}
+}

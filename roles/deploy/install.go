@@ -134,9 +134,18 @@ func (in *installation) install(ctx context.Context, c admin.Cloud, j *job, t Ta
 		h, err = in.await(ctx, f["name"], version)
 	}
 	if err == nil {
-		j.step("in service: %s in %s (%s)", h.Name, h.Zone, cmp.Or(h.Kind, "head"))
+		j.joined(h)
 	}
 	return err
+}
+
+// joined tells as what the host is in service.
+func (j *job) joined(h admin.Host) {
+	if h.Node && h.MemoryMiB == 0 {
+		j.Findings = append(j.Findings, admin.Finding{OK: true, What: "it has no memory to spare, and gets no guests",
+			Fix: "give it more; if it runs Xen, boot that with dom0_mem=2G,max:2G"})
+	}
+	j.step("in service: %s in %s (%s)", h.Name, h.Zone, cmp.Or(h.Kind, "head"))
 }
 
 // NewToken returns one by which the host of that name joins as t says, also if it was removed once.
