@@ -43,10 +43,12 @@ func (m *meter) after(last usage.Moment) usage.Moment {
 // openMeter goes on from the last reading. Without one it begins, with all that there is.
 func (db *DB) openMeter(ctx context.Context, c *conn) error {
 	m := &db.meter
-	m.clock, m.opened = db.clock, db.clock.Now()
+	// Its milliseconds begin with those of the wall, or each restart would lose the part of one.
+	wall := db.clock.Wall()
+	m.clock, m.opened = db.clock, db.clock.Now().Add(-time.Duration(wall.Nanosecond())%time.Millisecond)
 	err := c.queryRow(ctx, `SELECT at, wall FROM usage_event ORDER BY seq DESC LIMIT 1`).Scan(&m.last.At, &m.last.Wall)
 	if !errors.Is(err, sql.ErrNoRows) {
-		m.first = m.last.At + min(max(db.Now().UnixMilli()-m.last.Wall, 0), awayMost.Milliseconds())
+		m.first = m.last.At + min(max(wall.UnixMilli()-m.last.Wall, 0), awayMost.Milliseconds())
 		return err
 	}
 	if err := (Tx{Rx{c: c}}).meterAll(ctx); err != nil {

@@ -94,6 +94,24 @@ y vcpu/running 12?4`
 	})
 }
 
+// Each restart once lost a part of a millisecond, which over many instances were seconds.
+func TestMeterKeepsUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file, begun := filepath.Join(t.TempDir(), "db"), time.Now()
+		for range 4 {
+			db, err := Open(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(700 * time.Microsecond)
+			err = errors.Join(db.Write(t.Context(), func(tx Tx) error { tx.MarkMeter(); return nil }), db.Close())
+			if got := db.meter.last.At; err != nil || got != time.Since(begun).Milliseconds() {
+				t.Fatalf("after %v it reads %d ms; %v", time.Since(begun), got, err)
+			}
+		}
+	})
+}
+
 // A ledger that is damaged is named, and counting goes on.
 func TestDamagedLedger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -157,7 +157,8 @@ func (m *month) step() {
 		m.pass()
 		m.frontEnd = m.begin()
 	case 1:
-		m.off.Store(m.rand.Int64N(int64(96*time.Hour)) - int64(48*time.Hour))
+		by := time.Duration(m.rand.Int64N(int64(96*time.Hour))) - 48*time.Hour
+		m.off.Store(int64(by.Round(time.Millisecond))) // the meter tells no finer
 	case 2:
 		h := m.cloud.Hosts()[m.rand.IntN(3)]
 		guests, _ := h.Driver.List(context.Background())
@@ -165,7 +166,7 @@ func (m *month) step() {
 		for _, cut := range []bool{true, false} {
 			h.CutHead(cut)
 			h.CutFrontEnd(cut)
-			m.pass()
+			time.Sleep(5 * time.Minute)
 		}
 	case 3:
 		do("TerminateInstances")
