@@ -104,6 +104,10 @@ func (a *Agent) keepLease(ctx context.Context) error {
 		}
 		a.mu.Lock()
 		start, keep := a.lease.allows(a.clock.Now())
+		if keep && !a.lease.owed {
+			a.mu.Unlock()
+			continue
+		}
 		var run []plan.Machine
 		for _, id := range slices.Sorted(maps.Keys(a.machines)) {
 			m := a.machines[id]
