@@ -192,6 +192,9 @@ func (c *client) dialOnce(ctx context.Context) (*conn, error) {
 	}
 	if err != nil {
 		nc.Close()
+		if strings.Contains(err.Error(), "libxenlight state driver is not active") {
+			err = fmt.Errorf("%w (if it started before xenstored: systemctl restart libvirtd)", err)
+		}
 		return nil, fmt.Errorf("open %s at libvirtd: %w", c.uri, err)
 	}
 	return cn, nil

@@ -56,6 +56,7 @@ func needsXen(t testing.TB) {
 func TestXen(t *testing.T) {
 	x := newXenLab(t)
 	h := x.front
+	x.dom0.ok("systemctl show -p After libvirtd | grep -w xen.service") // or some boots leave it without Xen
 	g := h.newGuest(x.image, x.key, x.group)
 	if got := g.sh("cat /sys/hypervisor/guest_type; imds meta-data/instance-id"); got != "PV\n"+g.id {
 		t.Errorf("the guest is %q", got)
@@ -222,7 +223,8 @@ func inDom0(t testing.TB, flags string) string {
 	for _, path := range []string{tests, guest.Kernel, guest.Initrd} {
 		dom0.give(path, filepath.Base(path))
 	}
-	out, err := dom0.within(10*patience, "chmod +x tests; EUCAD_TEST_GUEST=$PWD ./tests -test.v "+flags)
+	out, err := dom0.within(10*patience, "systemctl restart libvirtd; "+ // as the package would
+		"chmod +x tests; EUCAD_TEST_GUEST=$PWD ./tests -test.v "+flags)
 	if err != nil || strings.Contains(out, "SKIP") {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -14,6 +14,7 @@ contents:
   - {src: usr/bin/eucad, dst: /usr/bin/eucad}
   - {src: usr/share/**/*, dst: /usr/share}
   - {src: eucad.service, dst: /usr/lib/systemd/system/eucad.service}
+  - {src: libvirtd.conf, dst: /usr/lib/systemd/system/libvirtd.service.d/eucad.conf, packager: deb}
   - {src: _eucad, dst: /usr/share/zsh/vendor-completions/_eucad, packager: deb}
   - {src: _eucad, dst: /usr/share/zsh/site-functions/_eucad, packager: rpm}
   - {src: usr/share/eucad/eucad.conf, dst: /etc/eucad/eucad.conf, type: config|noreplace, file_info: {mode: 0600}}
