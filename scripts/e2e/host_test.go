@@ -17,7 +17,7 @@ import (
 )
 
 // patience bounds every wait: a busy machine that emulates guests is slow.
-const patience = 3 * time.Minute
+const patience = 5 * time.Minute
 
 // files are what a cloud needs.
 type files struct{ eucad, tiny string }

@@ -188,7 +188,7 @@ func TestXenFirmware(t *testing.T) {
 			g := h.guest(h.ec2("run-instances", "--image-id", image, "--instance-type", "t2.nano", "--key-name", "mine",
 				"--security-group-ids", x.group, "--query", "Instances[0].InstanceId"), x.key)
 			lives := func() bool { return !strings.Contains(h.ok("eucad", "explain", g.id), "Server.InternalError") }
-			for end := time.Now().Add(4 * patience); got != tt[0] && time.Now().Before(end) && lives(); time.Sleep(time.Second) {
+			for end := time.Now().Add(2 * patience); got != tt[0] && time.Now().Before(end) && lives(); time.Sleep(time.Second) {
 				got, _ = g.ssh(g.public, "cat /sys/hypervisor/guest_type")
 			}
 			t.Logf("%s: %s\n%s", tt[0], got, h.ok("eucad", "explain", g.id))
