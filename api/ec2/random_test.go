@@ -43,6 +43,7 @@ func TestRandomRequests(t *testing.T) {
 	if *seed == 0 {
 		*seed = uint64(time.Now().UnixNano())
 	}
+	t.Logf("to replay: go test ./api/ec2 -run TestRandomRequests -seed %d", *seed)
 	heard := new(answers)
 	play(t, func(t *testing.T, c *site) {
 		c.addNetworks()
@@ -62,9 +63,6 @@ func TestRandomRequests(t *testing.T) {
 		}
 		r.report()
 	})
-	if t.Failed() {
-		t.Logf("to replay: go test ./api/ec2 -run TestRandomRequests -seed %d", *seed)
-	}
 	heard.parse(t)
 }
 

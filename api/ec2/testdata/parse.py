@@ -22,12 +22,16 @@ SAID_ANYWAY = {("AttachmentStatus", "available"), ("State", "available"), ("Netw
 # Of these there are more each year.
 GROWS = {"InstanceType"}
 
+# These tell a caller's own words: a launch template is looked at when it is launched.
+ECHOES = {"CreateLaunchTemplateVersion", "DescribeLaunchTemplateVersions"}
+
 
 class Parser(botocore.parsers.EC2QueryParser):
     """Botocore's parser, which also notes what it passes over."""
 
     def parse_noting(self, answer, shape):
         self.faults = []
+        self.echoes = answer["action"] in ECHOES
         parsed = self.parse({"body": answer["body"].encode(), "headers": {}, "status_code": answer["status"]}, shape)
         if answer["status"] < 300:
             self.check_root(answer, shape)
@@ -70,7 +74,9 @@ class Parser(botocore.parsers.EC2QueryParser):
 
     def _handle_string(self, shape, node):
         value = super()._handle_string(shape, node)
-        if shape.enum and shape.name not in GROWS and value not in shape.enum and (shape.name, value) not in SAID_ANYWAY:
+        if self.echoes or shape.name in GROWS:
+            return value
+        if shape.enum and value not in shape.enum and (shape.name, value) not in SAID_ANYWAY:
             self.faults.append(f"{value!r} is no {shape.name}")
         return value
 
