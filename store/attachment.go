@@ -39,7 +39,7 @@ func (tx Tx) AttachInterface(
 	n.InstanceID, n.DeviceIndex, n.AttachmentID = i.ID, index, cloud.NewID("eni-attach")
 	n.Attached, n.DeleteOnTermination = tx.now, false
 	i.Interfaces = append(i.Interfaces, n.ID)
-	return errors.Join(tx.moveAddresses(ctx, n), Interfaces.Put(ctx, tx, *n), Instances.Put(ctx, tx, *i))
+	return errors.Join(tx.MoveInterface(ctx, n), Instances.Put(ctx, tx, *i))
 }
 
 // DetachInterface takes an interface, but for the first one, from its instance.
@@ -60,11 +60,11 @@ func (tx Tx) DetachInterface(ctx context.Context, n *cloud.Interface) error {
 	}
 	i.Interfaces = slices.DeleteFunc(i.Interfaces, func(id string) bool { return id == n.ID })
 	n.InstanceID, n.AttachmentID, n.DeviceIndex = "", "", 0
-	return errors.Join(tx.moveAddresses(ctx, n), Interfaces.Put(ctx, tx, *n), Instances.Put(ctx, tx, i))
+	return errors.Join(tx.MoveInterface(ctx, n), Instances.Put(ctx, tx, i))
 }
 
-// moveAddresses has the Elastic IPs of an interface go by its instance.
-func (tx Tx) moveAddresses(ctx context.Context, n *cloud.Interface) error {
+// MoveInterface stores an interface that has another instance now, or none. Its Elastic IPs go with it.
+func (tx Tx) MoveInterface(ctx context.Context, n *cloud.Interface) error {
 	as, err := tx.AddressesOfInterface(ctx, n.ID)
 	if err != nil {
 		return err
@@ -75,5 +75,5 @@ func (tx Tx) moveAddresses(ctx context.Context, n *cloud.Interface) error {
 			return err
 		}
 	}
-	return nil
+	return Interfaces.Put(ctx, tx, *n)
 }

@@ -78,7 +78,7 @@ func addNIC(ctx context.Context, tx store.Tx, l *launch, i *cloud.Instance, p *n
 	n.Attached = tx.Now()
 	n.DeleteOnTermination = !p.keep
 	if p.attach {
-		return n, store.Interfaces.Put(ctx, tx, n)
+		return n, tx.MoveInterface(ctx, &n)
 	}
 	if err := tx.NewInterface(ctx, p.subnet, &n, p.more, p.subnet.IPv6For(p.ipv6.Count, len(p.ipv6.Named))); err != nil {
 		return n, err
