@@ -396,15 +396,18 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 
 // Run serves until ctx ends, and then lets answers under way finish.
 func (f *FrontEnd) Run(ctx context.Context) error {
+	var local net.Listener
+	if !f.opt.Silent {
+		var err error
+		if local, err = ListenUnix(filepath.Join(f.cfg.Dir, "eucad.sock")); err != nil {
+			return fmt.Errorf("listen for administrators: %w", err)
+		}
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	if f.peers != nil {
 		ctx = endsAfter(ctx, g, f.peers.pools.Run) // gossip's goodbye takes longer than all the rest of a restart
 	}
 	if !f.opt.Silent {
-		local, err := ListenUnix(filepath.Join(f.cfg.Dir, "eucad.sock"))
-		if err != nil {
-			return fmt.Errorf("listen for administrators: %w", err)
-		}
 		door := guard.New()
 		api, way := door.Server(f.api), door.Listen(f.listener, guard.Source)
 		if f.tls != nil {
