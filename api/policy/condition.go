@@ -61,12 +61,13 @@ func (o operator) not() operator {
 
 var (
 	stringEquals = operator{match: func(e *evaluation, has, want string) bool {
-		want, ok := e.text(want)
-		return ok && has == want
+		text, ok := e.text(want)
+		return ok && has == string(text)
 	}}
 	stringEqualsFold = operator{match: func(e *evaluation, has, want string) bool {
-		want, ok := e.text(want)
-		return ok && strings.EqualFold(has, want)
+		text, ok := e.text(want)
+		e.folded = append(e.folded[:0], has...)
+		return ok && bytes.EqualFold(e.folded, text)
 	}}
 	stringLike = operator{match: (*evaluation).stringLike}
 	arnLike    = operator{match: (*evaluation).arnLike}
@@ -93,7 +94,7 @@ var operators = map[string]operator{
 	"ArnLike": arnLike, "ArnNotLike": arnLike.not(),
 
 	"IpAddress": ipAddress, "NotIpAddress": ipAddress.not(),
-	"BinaryEquals": ordered(parseBinary, bytes.Compare, 0),
+	"BinaryEquals": {match: stringEquals.match, valid: isBase64},
 	"Bool":         boolean,
 	"Null":         boolean, // of whether the key is absent
 }
@@ -129,7 +130,8 @@ func (e *evaluation) holds(c *Condition) bool {
 		return false
 	}
 	if c.base == "Null" {
-		values = []string{strconv.FormatBool(len(values) == 0)}
+		absent := strconv.FormatBool(len(values) == 0)
+		return slices.ContainsFunc(c.Values, func(want string) bool { return o.match(e, absent, want) })
 	}
 	if len(values) == 0 {
 		return c.ifExists || c.set == forAll || c.set == "" && o.negated
@@ -144,28 +146,31 @@ func (e *evaluation) holds(c *Condition) bool {
 }
 
 func (e *evaluation) stringLike(has, want string) bool {
+	if !strings.Contains(want, "?") && !strings.Contains(want, "$") {
+		return matchStars(want, has)
+	}
 	p, ok := e.pattern(want)
-	return ok && p.matches(e.characters(has))
+	return ok && e.like(p, has)
 }
 
 // arnLike matches the six parts of an ARN separately, so that a wildcard stays within its part.
 func (e *evaluation) arnLike(has, want string) bool {
 	p, ok := e.pattern(want)
-	parts := strings.SplitN(has, ":", 6)
-	if !ok || len(parts) < 6 {
+	if !ok || strings.Count(has, ":") < 5 {
 		return false
 	}
 	if want == "*" {
 		return true
 	}
-	for _, part := range parts[:5] {
+	for range 5 {
+		part, rest, _ := strings.Cut(has, ":")
 		end := slices.Index(p, ':')
-		if end < 0 || !p[:end].matches(e.characters(part)) {
+		if end < 0 || !e.like(p[:end], part) {
 			return false
 		}
-		p = p[end+1:]
+		p, has = p[end+1:], rest
 	}
-	return p.matches(e.characters(parts[5]))
+	return e.like(p, has)
 }
 
 func inRange(_ *evaluation, has, want string) bool {
@@ -196,8 +201,9 @@ func parses[T any](parse func(string) (T, bool)) func(string) bool {
 }
 
 func parseRange(text string) (netip.Prefix, bool) {
-	if a, err := netip.ParseAddr(text); err == nil {
-		return netip.PrefixFrom(a, a.BitLen()), true
+	if !strings.Contains(text, "/") {
+		a, err := netip.ParseAddr(text)
+		return netip.PrefixFrom(a, a.BitLen()), err == nil
 	}
 	p, err := netip.ParsePrefix(text)
 	return p, err == nil
@@ -208,18 +214,26 @@ func parseNumber(text string) (float64, bool) {
 	return n, err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
 }
 
-// parseDate reads a date of ISO 8601's W3C profile, or seconds since 1970.
+// parseDate reads a date of ISO 8601's W3C profile, or seconds since 1970. It selects the format
+// first, because a parser that fails allocates its error.
 func parseDate(text string) (time.Time, bool) {
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", time.DateOnly, "2006-01", "2006"} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return t, true
-		}
+	layout := time.RFC3339
+	switch {
+	case len(text) != len("2006") && isDigits(strings.TrimLeft(text, "+-")):
+		seconds, err := strconv.ParseInt(text, 10, 48)
+		return time.Unix(seconds, 0), err == nil
+	case len(text) <= len(time.DateOnly):
+		layout = time.DateOnly[:len(text)]
+	case len(text) > len(toTheMinute) && text[len(toTheMinute)] != ':':
+		layout = toTheMinute + "Z07:00"
 	}
-	seconds, err := strconv.ParseInt(text, 10, 48)
-	return time.Unix(seconds, 0), err == nil
+	t, err := time.Parse(layout, text)
+	return t, err == nil && (len(text) >= len(time.DateOnly) || layout == "2006" || layout == "2006-01")
 }
 
-func parseBinary(text string) ([]byte, bool) {
-	b, err := base64.StdEncoding.DecodeString(text)
-	return b, err == nil
+const toTheMinute = "2006-01-02T15:04"
+
+func isBase64(text string) bool {
+	_, err := base64.StdEncoding.DecodeString(text)
+	return err == nil
 }

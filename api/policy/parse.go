@@ -89,6 +89,7 @@ func decode(text string, locate func(index int) string) (*Policy, error) {
 		}
 		s := Statement{Effect: in.Effect, Principal: in.Principal, NotPrincipal: in.NotPrincipal, Action: in.Action,
 			NotAction: in.NotAction, Resource: in.Resource, NotResource: in.NotResource, sid: in.Sid, location: locate(i)}
+		s.actions, s.notActions = compileActions(s.Action), compileActions(s.NotAction)
 		for _, operator := range slices.Sorted(maps.Keys(in.Condition)) {
 			for _, key := range slices.Sorted(maps.Keys(in.Condition[operator])) {
 				s.Conditions = append(s.Conditions, newCondition(operator, key, in.Condition[operator][key]))

@@ -15,15 +15,32 @@ const (
 	anyCharacter
 )
 
-// maxSubstituted bounds the bytes that variables add to one pattern, and so the cost of a match.
-const maxSubstituted = 4096
-
 // Match reports whether text matches a pattern in which * is any text and ? any one character.
 func Match(wildcards, text string) bool {
-	if !strings.ContainsAny(wildcards, "*?") {
-		return wildcards == text
+	if !strings.Contains(wildcards, "?") {
+		return matchStars(wildcards, text)
 	}
-	return withWildcards([]rune(wildcards)).matches([]rune(text))
+	var m matcher
+	return m.matches(withWildcards([]rune(wildcards)), []rune(text))
+}
+
+// matchStars is Match for a pattern without ?. The leftmost match of each segment between two
+// stars leaves the most text for the others, so it never backtracks.
+func matchStars(wildcards, text string) bool {
+	first, wildcards, starred := strings.Cut(wildcards, "*")
+	text, ok := strings.CutPrefix(text, first)
+	if !starred {
+		return ok && text == ""
+	}
+	for ok {
+		segment, rest, more := strings.Cut(wildcards, "*")
+		if !more {
+			return strings.HasSuffix(text, segment)
+		}
+		_, text, ok = strings.Cut(text, segment)
+		wildcards = rest
+	}
+	return false
 }
 
 func withWildcards(text []rune) pattern {
@@ -38,30 +55,84 @@ func withWildcards(text []rune) pattern {
 	return text
 }
 
-func (p pattern) matches(text []rune) bool {
-	star, resume := -1, 0 // the last *, and where the text continues if it has to cover more
-	i := 0
-	for t := 0; t < len(text); {
-		switch {
-		case i < len(p) && p[i] == anyText:
-			star, resume = i, t
-			i++
-		case i < len(p) && (p[i] == anyCharacter || p[i] == text[t]):
-			i++
-			t++
-		case star >= 0:
-			resume++
-			i, t = star+1, resume
-		default:
-			return false
-		}
-	}
-	return !slices.ContainsFunc(p[i:], func(r rune) bool { return r != anyText })
+// A matcher holds the buffers for matching patterns.
+type matcher struct {
+	masks   []uint64
+	offsets map[rune]int // of each character's mask
 }
 
-// characters splits text into the units that ? matches. Each invalid byte stays distinct.
-func (e *evaluation) characters(text string) []rune {
-	out := make([]rune, 0, len(text))
+// matches is matchStars for any pattern.
+func (m *matcher) matches(p pattern, text []rune) bool {
+	star := slices.Index(p, anyText)
+	if star < 0 {
+		return p.equals(text)
+	}
+	if star > len(text) || !p[:star].equals(text[:star]) {
+		return false
+	}
+	for text = text[star:]; ; {
+		p = p[star+1:]
+		if star = slices.Index(p, anyText); star < 0 {
+			return len(p) <= len(text) && p.equals(text[len(text)-len(p):])
+		}
+		end := m.search(p[:star], text)
+		if end < 0 {
+			return false
+		}
+		text = text[end:]
+	}
+}
+
+// equals matches a pattern without stars.
+func (p pattern) equals(text []rune) bool {
+	return slices.EqualFunc(p, text, func(want, has rune) bool { return want == has || want == anyCharacter })
+}
+
+// search returns where the first match of a segment without stars ends, or -1. It is the shift-and
+// algorithm: it reads each character of text once, and compares it with 64 of the segment in one step.
+func (m *matcher) search(segment pattern, text []rune) int {
+	if len(segment) == 0 {
+		return 0
+	}
+	if len(segment) > len(text) {
+		return -1
+	}
+	if m.offsets == nil {
+		m.offsets = map[rune]int{}
+	}
+	clear(m.offsets)
+	words := (len(segment) + 63) / 64
+	m.masks = m.masks[:0]
+	addMask := func() int {
+		for range words {
+			m.masks = append(m.masks, 0)
+		}
+		return len(m.masks) - words
+	}
+	addMask() // at offset 0, for the characters that the segment lacks
+	state := addMask()
+	for i, r := range segment {
+		if m.offsets[r] == 0 {
+			m.offsets[r] = addMask()
+		}
+		m.masks[m.offsets[r]+i/64] |= 1 << (i % 64)
+	}
+	wild, last := m.offsets[anyCharacter], len(segment)-1
+	for i, r := range text {
+		mask, carry := m.offsets[r], uint64(1)
+		for w := range words {
+			was := m.masks[state+w]
+			m.masks[state+w], carry = (was<<1|carry)&(m.masks[mask+w]|m.masks[wild+w]), was>>63
+		}
+		if m.masks[state+last/64]&(1<<(last%64)) != 0 {
+			return i + 1
+		}
+	}
+	return -1
+}
+
+// appendCharacters splits text into the units that ? matches. Each invalid byte stays distinct.
+func (e *evaluation) appendCharacters(out []rune, text string) []rune {
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
 		if r >= utf8.RuneSelf && (e.legacy || size == 1) {
@@ -72,92 +143,8 @@ func (e *evaluation) characters(text string) []rune {
 	return out
 }
 
-// A variable is ${key}, ${key, 'default'}, or one of the escapes ${*}, ${?} and ${$}.
-type variable struct {
-	key, fallback string
-	hasFallback   bool
-}
-
-// cutVariable splits text around its first variable. v is nil if there is none, and ok is false
-// if it is malformed.
-func cutVariable(text string) (before string, v *variable, after string, ok bool) {
-	before, rest, found := strings.Cut(text, "${")
-	if !found {
-		return text, nil, "", true
-	}
-	inner, after, closed := strings.Cut(rest, "}")
-	if inner == "*" || inner == "?" || inner == "$" {
-		return before, &variable{fallback: inner, hasFallback: true}, after, closed
-	}
-	key, quoted, hasFallback := strings.Cut(inner, ",")
-	fallback, opened := strings.CutPrefix(strings.TrimSpace(quoted), "'")
-	fallback, ended := strings.CutSuffix(fallback, "'")
-	v = &variable{strings.TrimSpace(key), fallback, hasFallback}
-	return before, v, after, closed && v.key != "" && (!hasFallback || opened && ended)
-}
-
-// variablesIn returns the keys of the variables in text, and whether all are well-formed.
-func variablesIn(text string) (keys []string, ok bool) {
-	for {
-		_, v, after, ok := cutVariable(text)
-		if v == nil || !ok {
-			return keys, ok
-		}
-		if text = after; v.key != "" {
-			keys = append(keys, v.key)
-		}
-	}
-}
-
-// expand passes the pieces of a template to add, replacing its variables. It returns false if
-// one has no value; such a template matches nothing.
-func (e *evaluation) expand(template string, add func(text string, substituted bool)) bool {
-	for size := 0; e.variables; {
-		before, v, after, ok := cutVariable(template)
-		if v == nil {
-			break
-		}
-		value, found, known := v.fallback, v.hasFallback, true
-		if ok && v.key != "" {
-			var values []string
-			if values, known = e.Context(v.key); len(values) == 1 {
-				value, found = values[0], true
-			}
-		}
-		if size += len(value); !ok || !known || size > maxSubstituted {
-			e.undecided = true
-			return false
-		}
-		if !found {
-			return false
-		}
-		add(before, false)
-		add(value, true)
-		template = after
-	}
-	add(template, false)
-	return true
-}
-
-// text returns a template with its variables replaced.
-func (e *evaluation) text(template string) (text string, ok bool) {
-	ok = e.expand(template, func(piece string, _ bool) { text += piece })
-	return text, ok
-}
-
-// pattern returns a template with its variables replaced and its wildcards marked.
-func (e *evaluation) pattern(template string) (p pattern, ok bool) {
-	ok = e.expand(template, func(piece string, substituted bool) {
-		characters := e.characters(piece)
-		if !substituted {
-			characters = withWildcards(characters)
-		}
-		p = append(p, characters...)
-	})
-	return p, ok
-}
-
-// isFixed reports whether a value has neither wildcards nor variables.
-func isFixed(value string) bool {
-	return !strings.ContainsAny(value, "*?") && !strings.Contains(value, "${")
+// like reports whether text matches p.
+func (e *evaluation) like(p pattern, text string) bool {
+	e.characters = e.appendCharacters(e.characters[:0], text)
+	return e.matches(p, e.characters)
 }

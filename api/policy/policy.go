@@ -7,7 +7,7 @@ package policy
 
 import (
 	"slices"
-	"strings"
+	"sync"
 )
 
 // A Policy is a parsed policy document. The zero Policy allows and denies nothing.
@@ -17,6 +17,10 @@ type Policy struct {
 	// Legacy evaluates a policy as eucad 0.7 did, so that an upgrade never widens a stored one:
 	// ${...} is literal text, and the wildcard ? matches one byte.
 	Legacy bool
+
+	// Bindings has the unique ID of each user and role that the policy named when it was stored, by
+	// ARN. A later user or role of the same name then gains nothing. If it is nil, ARNs match as text.
+	Bindings map[string]string
 
 	version string
 }
@@ -31,11 +35,8 @@ type Statement struct {
 
 	sid      string
 	location string // for messages: "statement 2, line 14"
-}
 
-// Principals are those to whom a statement applies. The principal "*" is AWS: ["*"].
-type Principals struct {
-	AWS, CanonicalUser, Federated, Service Values
+	actions, notActions []actionPattern
 }
 
 // Values are a JSON value or a list of them, as strings.
@@ -45,6 +46,8 @@ type Values []string
 type Request struct {
 	Account string // of the caller; "" for a service or an anonymous caller
 	Service string // the calling service, such as "logging.s3.amazonaws.com"
+
+	Identity Identity
 
 	Action   string // "s3:GetObject"
 	Resource string // an ARN
@@ -64,42 +67,72 @@ const (
 	Deny
 )
 
+// A Result is a Decision and the reason for it.
+type Result struct {
+	Decision  Decision
+	Statement int    // the index of the statement that decided
+	Naming    Naming // the most specific of all statements that allow
+}
+
 // Evaluate returns what the policy says about r.
-func (p *Policy) Evaluate(r *Request) Decision {
-	e := evaluation{Request: r, legacy: p.Legacy, variables: p.version == currentVersion && !p.Legacy}
-	decision := NoMatch
+func (p *Policy) Evaluate(r *Request) Decision { return p.Explain(r).Decision }
+
+// Explain returns what the policy says about r, and why. It allocates no memory.
+func (p *Policy) Explain(r *Request) (result Result) {
+	e := evaluations.Get().(*evaluation)
+	e.Request, e.bindings = r, p.Bindings
+	e.legacy, e.variables = p.Legacy, p.version == currentVersion && !p.Legacy
 	for i := range p.Statements {
-		if s := &p.Statements[i]; e.applies(s) {
-			switch s.Effect {
-			case "Deny":
-				return Deny
-			case "Allow":
-				decision = Allow
-			}
+		s := &p.Statements[i]
+		if !e.coversAction(s) {
+			continue
+		}
+		naming := e.naming(s)
+		if naming == NotNamed || !e.applies(s) {
+			continue
+		}
+		if s.Effect == "Deny" {
+			result = Result{Decision: Deny, Statement: i}
+			break
+		}
+		if s.Effect == "Allow" && naming > result.Naming {
+			result = Result{Allow, i, naming}
 		}
 	}
-	return decision
+	e.Request, e.bindings = nil, nil
+	evaluations.Put(e)
+	return result
 }
 
 // An evaluation matches statements against one request.
 type evaluation struct {
 	*Request
+	bindings          map[string]string
 	legacy, variables bool
 
 	undecided bool // the current test needed something that cannot be determined
+
+	// Buffers, which are kept between evaluations.
+	matcher
+	wildcards        pattern
+	characters       []rune
+	expanded, folded []byte
 }
 
+var evaluations = sync.Pool{New: func() any { return new(evaluation) }}
+
+// applies tests a statement's resources and conditions.
 func (e *evaluation) applies(s *Statement) bool {
-	switch {
-	case s.Principal != nil && !s.Principal.include(e.Request),
-		s.NotPrincipal != nil && s.NotPrincipal.include(e.Request),
-		s.Action != nil && !s.Action.MatchAction(e.Action),
-		s.NotAction != nil && s.NotAction.MatchAction(e.Action),
-		s.Resource != nil && !e.failSafe(s, e.matchesResource(s.Resource)),
-		s.NotResource != nil && !e.failSafe(s, !e.matchesResource(s.NotResource)):
+	if s.Resource != nil && !e.failSafe(s, e.matchesResource(s.Resource)) ||
+		s.NotResource != nil && !e.failSafe(s, !e.matchesResource(s.NotResource)) {
 		return false
 	}
-	return !slices.ContainsFunc(s.Conditions, func(c Condition) bool { return !e.failSafe(s, e.holds(&c)) })
+	for i := range s.Conditions {
+		if !e.failSafe(s, e.holds(&s.Conditions[i])) {
+			return false
+		}
+	}
+	return true
 }
 
 // failSafe returns the result of a test or, if it was undecided, the one that grants less.
@@ -113,27 +146,4 @@ func (e *evaluation) failSafe(s *Statement, result bool) bool {
 
 func (e *evaluation) matchesResource(patterns Values) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return e.stringLike(e.Resource, p) })
-}
-
-// MatchAction reports whether one of the patterns matches an action, ignoring case.
-func (v Values) MatchAction(action string) bool {
-	action = strings.ToLower(action)
-	return slices.ContainsFunc(v, func(p string) bool { return Match(strings.ToLower(p), action) })
-}
-
-func (p *Principals) include(r *Request) bool {
-	if slices.Contains(p.AWS, "*") || r.Service != "" && slices.Contains(p.Service, r.Service) {
-		return true
-	}
-	return r.Account != "" && (slices.Contains(p.CanonicalUser, r.Account) ||
-		slices.ContainsFunc(p.AWS, func(name string) bool { return Account(name) == r.Account }))
-}
-
-// Account returns the account that a principal names by its ID or by the ARN of its root user, or "".
-func Account(principal string) string {
-	id := strings.TrimSuffix(strings.TrimPrefix(principal, "arn:aws:iam::"), ":root")
-	if len(id) != 12 || strings.Trim(id, "0123456789") != "" {
-		return ""
-	}
-	return id
 }

@@ -1,0 +1,66 @@
+package policy
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// MatchAction reports whether one of the patterns matches an action, ignoring case.
+func (v Values) MatchAction(action string) bool {
+	e := evaluation{Request: &Request{Action: action}}
+	return e.matchesAction(compileActions(v))
+}
+
+// An actionPattern is an element of Action or NotAction.
+type actionPattern struct {
+	prefix string  // up to the first wildcard
+	rest   pattern // in lower case
+}
+
+func compileActions(v Values) (patterns []actionPattern) {
+	for _, text := range v {
+		end := strings.IndexAny(text+"*", "*?")
+		patterns = append(patterns, actionPattern{text[:end], withWildcards([]rune(strings.ToLower(text[end:])))})
+	}
+	return patterns
+}
+
+func (e *evaluation) matchesAction(patterns []actionPattern) bool {
+	for i := range patterns {
+		p := &patterns[i]
+		n := len(p.prefix)
+		if n > len(e.Action) || len(p.rest) == 0 && n < len(e.Action) || !strings.EqualFold(p.prefix, e.Action[:n]) {
+			continue
+		}
+		e.characters = e.characters[:0]
+		for _, r := range e.Action[n:] {
+			e.characters = append(e.characters, unicode.ToLower(r))
+		}
+		if e.matches(p.rest, e.characters) {
+			return true
+		}
+	}
+	return false
+}
+
+// coversAction tests a statement's Action or NotAction.
+func (e *evaluation) coversAction(s *Statement) bool {
+	return (s.Action == nil || e.matchesAction(s.actions)) && !e.matchesAction(s.notActions)
+}
+
+// Consider says what the policy says about an action whose resources and condition keys are not
+// known yet: Deny if it denies the action on all resources, and Allow if some statement may allow it.
+func (p *Policy) Consider(action string) (decision Decision) {
+	e := evaluation{Request: &Request{Action: action}}
+	for i := range p.Statements {
+		switch s := &p.Statements[i]; {
+		case !e.coversAction(s):
+		case s.Effect == "Allow":
+			decision = Allow
+		case s.Conditions == nil && s.Principal == nil && s.NotPrincipal == nil && slices.Contains(s.Resource, "*"):
+			return Deny
+		}
+	}
+	return decision
+}
