@@ -9,7 +9,7 @@ import (
 // decodeFunc names the method of query.Decoder, and the encoder, of a scalar.
 func decodeFunc(typ string) string {
 	return map[string]string{"string": "String", "int": "Int", "bool": "Bool", "float": "Float", "time": "Time",
-		"blob": "Blob"}[typ]
+		"blob": "Blob", "map[string]": "Map", "map[int]": "Map"}[typ]
 }
 
 // decoder writes the DecodeQuery method of a struct.

@@ -201,6 +201,8 @@ func typeName(e ast.Expr) string {
 			return "[]" + n
 		}
 		return "blob"
+	case *ast.MapType:
+		return "map[" + typeName(t.Value) + "]"
 	}
 	return "?"
 }
@@ -421,6 +423,9 @@ func (x *extractor) sdkOnly(name string, fields []field) bool {
 
 // scalar replaces enums by string: a server knows better which values it serves.
 func (x *extractor) scalar(typ string) string {
+	if value, ok := strings.CutPrefix(typ, "map["); ok {
+		return "map[" + x.scalar(strings.TrimSuffix(value, "]")) + "]"
+	}
 	elem := strings.TrimLeft(typ, "[]")
 	if x.enums[elem] != nil {
 		return strings.TrimSuffix(typ, elem) + "string"

@@ -43,6 +43,9 @@ var scalars = map[string]string{
 	"float":  "*float64",
 	"time":   "*time.Time",
 	"blob":   "[]byte",
+
+	"map[string]": "map[string]string",
+	"map[int]":    "map[string]int64",
 }
 
 const licenseNote = "Names and types extracted from the AWS SDK for Go v2. Copyright Amazon.com, Inc. or " +

@@ -19,6 +19,29 @@ func (v *IamInstanceProfile) AppendXML(b []byte) []byte {
 	return b
 }
 
+// IamInstanceProfileAssociation is AWS's type of that name.
+type IamInstanceProfileAssociation struct {
+	AssociationId      *string
+	IamInstanceProfile *IamInstanceProfile
+	InstanceId         *string
+	State              *string
+	Timestamp          *time.Time
+}
+
+// AppendXML appends the elements of v to b.
+func (v *IamInstanceProfileAssociation) AppendXML(b []byte) []byte {
+	b = query.AppendString(b, "<associationId>", v.AssociationId, "</associationId>")
+	if v.IamInstanceProfile != nil {
+		b = append(b, "<iamInstanceProfile>"...)
+		b = v.IamInstanceProfile.AppendXML(b)
+		b = append(b, "</iamInstanceProfile>"...)
+	}
+	b = query.AppendString(b, "<instanceId>", v.InstanceId, "</instanceId>")
+	b = query.AppendString(b, "<state>", v.State, "</state>")
+	b = query.AppendTime(b, "<timestamp>", v.Timestamp, "</timestamp>")
+	return b
+}
+
 // IamInstanceProfileSpecification is AWS's type of that name.
 type IamInstanceProfileSpecification struct {
 	Arn  *string
