@@ -95,7 +95,7 @@ type Sim struct {
 }
 
 // Version is of this eucad; CHANGELOG.md tells what is in it. scripts/package may set another.
-var Version = "0.8.0"
+var Version = "0.9.0"
 
 // Default returns the settings that work without being told.
 func Default() Config {
