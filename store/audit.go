@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"eucad/store/cloud"
@@ -13,9 +14,13 @@ func (tx Tx) Audit(ctx context.Context) error {
 	if c.Action == "" {
 		return nil
 	}
-	return tx.c.exec(ctx,
-		`INSERT INTO audit (at, account_id, access_key, service, action, request_id, source) VALUES (?, ?, ?, ?, ?, ?, ?)`,
-		tx.now.UnixMilli(), c.AccountID, c.AccessKey, c.Service, c.Action, c.RequestID, c.Source)
+	var principal []byte
+	if c.Principal != nil {
+		principal, _ = json.Marshal(c.Principal.Summary()) // strings and times cannot fail
+	}
+	return tx.c.exec(ctx, `INSERT INTO audit (at, account_id, access_key, service, action, request_id, source, principal)
+		VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
+		tx.now.UnixMilli(), c.AccountID, c.AccessKey, c.Service, c.Action, c.RequestID, c.Source, string(principal))
 }
 
 // CallsTooOld reports whether there is a client token older than tokens, or a
@@ -38,8 +43,8 @@ func (tx Tx) ExpireAudit(ctx context.Context, before time.Time) error {
 
 // LastCalls calls f with the last calls that have changed the cloud, up to so many, oldest first.
 func (rx Rx) LastCalls(ctx context.Context, most int, f func(cloud.Call, time.Time)) error {
-	rows, err := rx.c.query(ctx, `SELECT at, account_id, access_key, service, action, request_id, source FROM audit
-		WHERE rowid > (SELECT MAX(rowid) FROM audit) - ? ORDER BY rowid`, most)
+	rows, err := rx.c.query(ctx, `SELECT at, account_id, access_key, service, action, request_id, source, principal
+		FROM audit WHERE rowid > (SELECT MAX(rowid) FROM audit) - ? ORDER BY rowid`, most)
 	if err != nil {
 		return err
 	}
@@ -47,7 +52,12 @@ func (rx Rx) LastCalls(ctx context.Context, most int, f func(cloud.Call, time.Ti
 	for rows.Next() {
 		var c cloud.Call
 		var at int64
-		if err := rows.Scan(&at, &c.AccountID, &c.AccessKey, &c.Service, &c.Action, &c.RequestID, &c.Source); err != nil {
+		var principal []byte
+		err := rows.Scan(&at, &c.AccountID, &c.AccessKey, &c.Service, &c.Action, &c.RequestID, &c.Source, &principal)
+		if err == nil && len(principal) > 0 {
+			err = json.Unmarshal(principal, &c.Principal)
+		}
+		if err != nil {
 			return err
 		}
 		f(c, time.UnixMilli(at).UTC())

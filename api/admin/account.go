@@ -137,7 +137,7 @@ func (s *Server) credentials(r *http.Request) (c Credentials, err error) {
 		if err != nil {
 			return err
 		}
-		keys, err := store.AccessKeys.List(ctx, rx, a.ID)
+		keys, err := rx.AccessKeysOf(ctx, a.ID, "")
 		if err != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ func (s *Server) createKey(r *http.Request) (out Key, err error) {
 		if err != nil {
 			return err
 		}
-		have, err := store.AccessKeys.List(ctx, tx, a.ID)
+		have, err := tx.AccessKeysOf(ctx, a.ID, "")
 		if err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ func (s *Server) listKeys(r *http.Request) ([]Key, error) {
 		if err != nil {
 			return err
 		}
-		all, err := store.AccessKeys.List(ctx, rx, a.ID)
+		all, err := rx.AccessKeysOf(ctx, a.ID, "")
 		for _, k := range all {
 			out = append(out, newKey(k, ""))
 		}

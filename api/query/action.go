@@ -25,6 +25,9 @@ func Handle[S, In, Out any, PI Input[In], PO OutputOf[Out]](do func(S, context.C
 		if err := d.Err(); err != nil {
 			return nil, err
 		}
+		if err := authorize(ctx, in); err != nil {
+			return nil, err
+		}
 		out, err := do(s, ctx, in)
 		if err != nil {
 			return nil, err
@@ -63,6 +66,7 @@ type Service struct {
 type Exception struct {
 	KeepEmpty      []string // parameters whose empty value differs from none
 	MaxClientToken int      // 0 for the usual limit
+	Unsigned       bool     // it needs no signature; the request then has no Account
 }
 
 // NewService returns def with actions served by s.

@@ -203,6 +203,13 @@ var statuses = map[string]int{
 	"ResourceNotFoundException":     http.StatusNotFound,
 	"NoSuchEntity":                  http.StatusNotFound, // of IAM
 	"EntityAlreadyExists":           http.StatusConflict,
+	"DeleteConflict":                http.StatusConflict,
+	"LimitExceeded":                 http.StatusConflict,
+	"EntityTemporarilyUnmodifiable": http.StatusConflict,
+	"InvalidAuthenticationCode":     http.StatusForbidden,
+	"ReportNotPresent":              http.StatusGone,
+	"ReportExpired":                 http.StatusGone,
+	"ExpiredToken":                  http.StatusForbidden,
 	"ServiceUnavailable":            http.StatusServiceUnavailable,
 	"Unavailable":                   http.StatusServiceUnavailable,
 }
@@ -219,7 +226,9 @@ func authFault(d Dialect, err error) error {
 		return cloud.Faultf("MissingAuthenticationToken", "Request is missing Authentication Token: %s", e.Detail)
 	case e.Reason == sigv4.Incomplete:
 		return cloud.Faultf("IncompleteSignature", "%s", e.Detail)
-	case e.Reason == sigv4.Expired && d == EC2:
+	case e.Reason == sigv4.ExpiredToken && d != EC2:
+		return cloud.Faultf("ExpiredToken", "%s", e.Detail)
+	case (e.Reason == sigv4.Expired || e.Reason == sigv4.ExpiredToken) && d == EC2:
 		return cloud.Faultf("RequestExpired", "Request has expired. %s", e.Detail)
 	case e.Reason == sigv4.Expired:
 		return cloud.Faultf("SignatureDoesNotMatch", "Signature expired: %s", e.Detail)

@@ -26,7 +26,8 @@ func (h *Handler) Call(ctx context.Context, service, action string, params url.V
 	}
 	svc := h.Services[i]
 	req := &Request{ID: newRequestID(), Service: service, Action: action, Version: svc.Version, Known: svc.Known[action],
-		Account: outer.Account, AccessKeyID: outer.AccessKeyID, RemoteAddr: outer.RemoteAddr, pageKey: h.PageKey}
+		Account: outer.Account, AccessKeyID: outer.AccessKeyID, Principal: outer.Principal, RemoteAddr: outer.RemoteAddr,
+		pageKey: h.PageKey}
 	if h.Done != nil {
 		// CloudTrail names the calling service in the user agent.
 		r := &http.Request{URL: &url.URL{}, Header: http.Header{"User-Agent": {outer.Service + ".amazonaws.com"}}}

@@ -37,6 +37,13 @@ type Handler struct {
 	// stranger's body is not read, or but a small one. Nil reads every body.
 	Look func(r *http.Request) (named bool, err error)
 
+	// Identify returns the context in which an authenticated request runs, with what Authorize needs.
+	Identify func(r *http.Request, req *Request) (context.Context, error)
+
+	// Authorize decides on a call before its action runs. input is what the action would get: a
+	// pointer to its decoded parameters, or the *http.Request of a RESTService.
+	Authorize func(ctx context.Context, r *Request, input any) error
+
 	// Admit says whether the account may make one more call now; nil: it always may.
 	Admit func(ctx context.Context, r *Request) error
 
@@ -109,11 +116,17 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // svc that serves nothing stays.
 func (h *Handler) serve(w http.ResponseWriter, r *http.Request, req *Request, svc **Service) (Output, error) {
 	who, ps, err := h.read(w, r, req, svc)
+	if cloud.FaultCode(err) == "MissingAuthenticationToken" && (*svc).Exceptions[req.Action].Unsigned {
+		err = sortParams(ps)
+	}
 	if err != nil {
 		return nil, err
 	}
-	req.Account, req.AccessKeyID = who.AccountID, who.AccessKeyID
-	return h.run(r.Context(), req, *svc, ps)
+	ctx, err := h.identify(r, req, who)
+	if err != nil {
+		return nil, err
+	}
+	return h.run(ctx, req, *svc, ps)
 }
 
 // run admits and runs an authenticated call with sorted parameters.
@@ -125,7 +138,7 @@ func (h *Handler) run(ctx context.Context, req *Request, svc *Service, ps []para
 	ps = slices.DeleteFunc(ps, func(p param) bool { return isProtocolParam(p.name) })
 	exception := svc.Exceptions[req.Action]
 	params, sorted := newTree(ps, exception.KeepEmpty...)
-	req.params = sorted
+	req.params, req.authorizer = sorted, h.Authorize
 	if h.Admit != nil {
 		if err := h.Admit(ctx, req); err != nil {
 			return nil, err
@@ -172,7 +185,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, req *Request, svc
 		return checkVersion(req, *svc)
 	})
 	if err != nil {
-		return who, nil, authFault((*svc).Dialect, err)
+		return who, ps, authFault((*svc).Dialect, err)
 	}
 	return who, ps, sortParams(ps)
 }

@@ -31,6 +31,9 @@ func JSON[In, Out any](do func(context.Context, *In) (*Out, error)) Operation {
 			return nil, cloud.Faultf("SerializationException", "The request body is not valid JSON for this operation: %v",
 				err)
 		}
+		if err := authorize(ctx, in); err != nil {
+			return nil, err
+		}
 		return do(ctx, in)
 	}
 }
@@ -96,13 +99,16 @@ func (h *Handler) doJSON(w http.ResponseWriter, r *http.Request, req *Request, s
 	if err != nil {
 		return nil, authFault(AWSQuery, err)
 	}
-	req.Account, req.AccessKeyID = who.AccountID, who.AccessKeyID
+	ctx, err := h.identify(r, req, who)
+	if err != nil {
+		return nil, err
+	}
 	do := s.Operations[req.Action]
 	if do == nil {
 		return nil, cloud.Faultf("UnknownOperationException", "The operation %s is not supported by this cloud.",
 			cloud.Clip(req.Action))
 	}
-	ctx := withRequest(r.Context(), req, false)
+	ctx = withRequest(ctx, req, false)
 	if h.Admit != nil {
 		if err := h.Admit(ctx, req); err != nil {
 			return nil, err

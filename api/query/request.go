@@ -22,6 +22,8 @@ type Request struct {
 	AccessKeyID string
 	RemoteAddr  string // address of the client, without port
 
+	Principal *cloud.Principal // nil for the account's root user
+
 	// For whoever is told of it when it is done:
 	Known   bool     // the service has the action, whose name is thus none that the caller has made up
 	Code    string   // of the error that it was answered with; "" for none
@@ -31,6 +33,8 @@ type Request struct {
 
 	params  []param // sorted; without those of the protocol
 	pageKey []byte
+
+	authorizer func(ctx context.Context, r *Request, input any) error
 }
 
 // Objects says what a call of S3's was about.
@@ -88,7 +92,7 @@ func withRequest(ctx context.Context, r *Request, dryRun bool) context.Context {
 // Call returns who asks for what.
 func (r *Request) Call() cloud.Call {
 	return cloud.Call{RequestID: r.ID, AccountID: r.Account, AccessKey: r.AccessKeyID, Service: r.Service,
-		Action: r.Action, Source: r.RemoteAddr, Changed: &r.Changed}
+		Action: r.Action, Source: r.RemoteAddr, Principal: r.Principal, Changed: &r.Changed}
 }
 
 // DryRun tells whether the caller only asks whether the action would work. An
@@ -126,10 +130,13 @@ func (r *Request) Narrow() bool {
 // RequestHash returns the SHA-256, in hex, over the action and its parameters, whatever
 // their order: equal requests have equal hashes. ClientToken, DryRun and all
 // that belongs to the signature are left out, so that a retry equals its
-// first try.
+// first try. The hash includes the user or role, so that nobody can replay another's token.
 func RequestHash(ctx context.Context) string {
 	r := FromContext(ctx)
 	b := append(make([]byte, 0, 1024), r.Action...)
+	if r.Principal != nil && r.Principal.ID != "" {
+		b = append(append(b, ' '), r.Principal.ID...)
+	}
 	for _, p := range r.params {
 		if p.name == "ClientToken" || p.name == "DryRun" {
 			continue

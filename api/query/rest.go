@@ -69,18 +69,26 @@ func (h *Handler) doREST(w http.ResponseWriter, r *http.Request, req *Request, s
 	if err != nil {
 		return nil, authFault(AWSQuery, err)
 	}
-	req.Account, req.AccessKeyID = who.AccountID, who.AccessKeyID
+	ctx, err := h.identify(r, req, who)
+	if err != nil {
+		return nil, err
+	}
 	name, do := s.Find(r)
 	if name == "" {
 		return nil, cloud.Faultf("ValidationException", "%s %s is not supported by this cloud.",
 			r.Method, cloud.Clip(r.URL.Path))
 	}
 	req.Action, req.Known = name, true
-	ctx := withRequest(r.Context(), req, false)
+	ctx = withRequest(ctx, req, false)
 	if h.Admit != nil {
 		if err := h.Admit(ctx, req); err != nil {
 			return nil, err
 		}
 	}
-	return call(func() (*RESTAnswer, error) { return do(ctx, body) })
+	return call(func() (*RESTAnswer, error) {
+		if err := authorize(ctx, r); err != nil {
+			return nil, err
+		}
+		return do(ctx, body)
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"time"
 
+	"eucad/api/authz"
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -22,6 +23,13 @@ type Service struct {
 
 	API   query.API // answers its requests
 	Loops []Loop
+
+	// Permissions declare what each action requires. An action without a declaration is denied.
+	Permissions authz.Declarations
+
+	// ResourcePolicies says that resources have policies of their own, which also bind the root user.
+	// Without them, the declarations do not run for an unrestricted caller.
+	ResourcePolicies bool
 
 	// Blockers name what the service must still remove before an account can be deleted. Rows
 	// of a store.Module need none: they are deleted with the account.
@@ -49,9 +57,8 @@ type Deps struct {
 	DB   *store.DB
 	Site cloud.Site
 
-	// Authorizer has already allowed the action when a handler runs. A handler asks it only
-	// for further permissions that the request needs.
-	Authorizer Authorizer
+	Directory Directory
+	Keys      Keys
 
 	// Client is how a service uses another one; it never reads the other's tables.
 	Client Client
@@ -59,20 +66,6 @@ type Deps struct {
 
 // Store implements Server.
 func (d Deps) Store() *store.DB { return d.DB }
-
-// A Permission is an action that an account wants to perform on a resource.
-type Permission struct {
-	Account  string
-	Service  string // "ec2"
-	Action   string // "RunInstances"
-	Resource string // an ARN, or "*"
-}
-
-// An Authorizer decides what callers may do.
-type Authorizer interface {
-	// Authorize returns a cloud.Fault if the permission is denied.
-	Authorize(ctx context.Context, p Permission) error
-}
 
 // A Client calls other services as the caller of the current request; see query.Handler.Call.
 type Client interface {
@@ -83,7 +76,7 @@ type Client interface {
 func Call[Out any, PO query.OutputOf[Out]](
 	ctx context.Context, c Client, service, action string, params url.Values,
 ) (*Out, error) {
-	out, err := c.Call(ctx, service, action, params)
+	out, err := c.Call(authz.Via(ctx, query.FromContext(ctx).Service), service, action, params)
 	if err != nil {
 		return nil, err
 	}

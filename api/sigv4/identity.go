@@ -3,6 +3,8 @@ package sigv4
 import (
 	"errors"
 	"fmt"
+
+	"eucad/store/cloud"
 )
 
 // A Credential is a secret and whose it is.
@@ -10,7 +12,12 @@ type Credential struct {
 	Secret    string
 	AccountID string
 	Token     string // session token that must come with the key; "" for a permanent key
+
+	Principal *cloud.Principal // nil for a root key
 }
+
+// ErrExpiredToken is what Verifier.Session returns for temporary credentials that have expired.
+var ErrExpiredToken = errors.New("the session token has expired")
 
 // ErrNoKey is what Verifier.Key returns for an access key that does not exist
 // or is not active.
@@ -20,6 +27,7 @@ var ErrNoKey = errors.New("no such access key")
 type Identity struct {
 	AccessKeyID string
 	AccountID   string
+	Principal   *cloud.Principal // nil for a root key
 }
 
 // A Reason is why a request was refused. Each API has its own code for it.
@@ -34,6 +42,7 @@ const (
 	Expired                    // too old, or too far in the future
 	Unsigned                   // a header that counts is not signed
 	WrongBody                  // the body is not what was signed
+	ExpiredToken               // the temporary credentials have expired
 )
 
 // An Error tells why a request was refused. Detail may be shown to the caller.

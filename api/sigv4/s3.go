@@ -77,7 +77,7 @@ func (v *Verifier) Open(r *http.Request, bucket string) (Identity, *Body, error)
 		takeHeaders(r, query)
 	}
 	body, err := newBody(r, payload, chain)
-	return Identity{AccessKeyID: keyID, AccountID: cred.AccountID}, body, err
+	return Identity{AccessKeyID: keyID, AccountID: cred.AccountID, Principal: cred.Principal}, body, err
 }
 
 // takeHeaders gives r the headers that its query has in their place. A checksum is none of
@@ -248,7 +248,7 @@ func (v *Verifier) OpenForm(ctx context.Context, form map[string]string) (Identi
 		if err == nil && !equal(hmacSHA1(cred.Secret, form["policy"]), form["signature"]) {
 			err = refuse(BadSignature, "The signature does not match the form's policy.")
 		}
-		return Identity{form["awsaccesskeyid"], cred.AccountID}, err
+		return Identity{form["awsaccesskeyid"], cred.AccountID, cred.Principal}, err
 	}
 	s := &signature{sum: form["x-amz-signature"], token: form["x-amz-security-token"]}
 	if form["x-amz-algorithm"] != algorithm {
@@ -265,5 +265,5 @@ func (v *Verifier) OpenForm(ctx context.Context, form map[string]string) (Identi
 	if !equal(hex.EncodeToString(hmacSHA256(key, []byte(form["policy"]))), s.sum) {
 		return Identity{}, refuse(BadSignature, "The signature does not match the form's policy.")
 	}
-	return Identity{s.keyID, cred.AccountID}, nil
+	return Identity{s.keyID, cred.AccountID, cred.Principal}, nil
 }

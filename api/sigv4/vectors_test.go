@@ -107,7 +107,7 @@ func TestVectors(t *testing.T) {
 				if err != nil {
 					t.Fatalf("%v\nsuite's canonical requests:\n%s\n\n%s", err, v.HeaderCanonical, v.QueryCanonical)
 				}
-				if want := (Identity{"AKIDEXAMPLE", "123456789012"}); who != want {
+				if want := (Identity{"AKIDEXAMPLE", "123456789012", nil}); who != want {
 					t.Errorf("identity = %v, want %v", who, want)
 				}
 			})

@@ -34,6 +34,10 @@ type Verifier struct {
 	// Key finds the secret of an access key; ErrNoKey when there is none.
 	Key func(ctx context.Context, accessKeyID string) (Credential, error)
 
+	// Session opens temporary credentials, which their token contains. It returns ErrNoKey or
+	// ErrExpiredToken for those that are not valid. If it is nil, Key is asked.
+	Session func(ctx context.Context, accessKeyID, token string) (Credential, error)
+
 	// Now is the clock; time.Now when nil.
 	Now func() time.Time
 
@@ -70,7 +74,7 @@ func (v *Verifier) Verify(r *http.Request, body []byte) (Identity, error) {
 	if err := c.check(v, r, body, cred.Secret); err != nil {
 		return Identity{}, err
 	}
-	return Identity{AccessKeyID: keyID, AccountID: cred.AccountID}, nil
+	return Identity{AccessKeyID: keyID, AccountID: cred.AccountID, Principal: cred.Principal}, nil
 }
 
 // Look refuses r for what its head alone shows, so that nobody need read the
@@ -323,7 +327,14 @@ func (s *signature) matches(key, request []byte) bool {
 
 // credentialOf finds the credential of a key and checks the session token.
 func (v *Verifier) credentialOf(ctx context.Context, keyID, token string) (Credential, error) {
-	cred, err := v.Key(ctx, keyID)
+	find := v.Key
+	if token != "" && v.Session != nil {
+		find = func(ctx context.Context, keyID string) (Credential, error) { return v.Session(ctx, keyID, token) }
+	}
+	cred, err := find(ctx, keyID)
+	if errors.Is(err, ErrExpiredToken) {
+		return cred, refuse(ExpiredToken, "The security token included in the request is expired")
+	}
 	if errors.Is(err, ErrNoKey) {
 		return cred, refuse(UnknownKey, "The access key does not exist or is not active.")
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"eucad/api/authz"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
@@ -84,8 +85,8 @@ func Reader(d service.Deps) func(context.Context, store.Rx, string) (value strin
 		if err != nil {
 			return "", false, nil // EC2 has one error for all bad references
 		}
-		if err := s.Authorizer.Authorize(ctx, service.Permission{Account: caller(ctx), Service: "ssm",
-			Action: "GetParameters", Resource: ssm.ARN(s.Site.Region, caller(ctx), ref.name)}); err != nil {
+		if err := authz.Check(authz.Via(ctx, "ec2"), authz.Permission{Action: "ssm:GetParameters",
+			Resource: ssm.ARN(s.Site.Region, caller(ctx), ref.name)}); err != nil {
 			return "", false, err
 		}
 		p, ok, err := find(ctx, rx, ref)

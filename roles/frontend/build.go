@@ -160,8 +160,9 @@ func (f *FrontEnd) build(
 	repair := storage.Repair{DB: db, Contents: contents, Disks: contents.Disks, Trail: calls.trail}
 	wakeControl := make(loop.Signal, 1)
 	api := &query.Handler{Verify: gate.Verify, Look: gate.Look, Admit: calls.admit, Done: calls.done,
-		PageKey: []byte(pageKey)}
-	services := newServices(service.Deps{DB: db, Site: cfg.Site, Authorizer: calls.authorizer, Client: api}, serviceParts{
+		Identify: calls.authorizer.identify, Authorize: calls.authorizer.authorize, PageKey: []byte(pageKey)}
+	deps := service.Deps{DB: db, Site: cfg.Site, Directory: calls.authorizer.directory, Client: api}
+	services := newServices(deps, serviceParts{
 		ec2: &action.Env{DB: db, Guests: f, BucketOwner: objects.bucketOwner, AcceptsFlowLog: objects.AcceptsFlowLog,
 			Cfg: action.Config{Site: cfg.Site, Zones: f.zones, Types: types, Policy: policy}},
 		ec2Loops: []service.Loop{
@@ -177,6 +178,7 @@ func (f *FrontEnd) build(
 		if err := api.Add(s.API); err != nil {
 			return err
 		}
+		calls.authorizer.services[s.API.SigningName()] = s
 		blockers = append(blockers, s.Blockers...)
 	}
 

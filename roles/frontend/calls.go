@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/api/throttle"
 	"eucad/roles/config"
 	"eucad/store"
@@ -31,13 +30,13 @@ type calls struct {
 	trail      *audit.Trail
 	throttle   throttle.Throttle
 	suspended  suspensions
-	authorizer service.Authorizer
+	authorizer *authorizer
 }
 
 func openCalls(ctx context.Context, db *store.DB, cfg config.Config, books *books) (*calls, error) {
 	c := &calls{db: db, region: cfg.Region, books: books,
 		trail: audit.Open(filepath.Join(cfg.Dir, "audit"), cfg.Region, db.Troubles())}
-	c.throttle.Factor, c.suspended.db, c.authorizer = c.requestRate, db, &c.suspended
+	c.throttle.Factor, c.suspended.db, c.authorizer = c.requestRate, db, newAuthorizer(db, cfg.Region)
 	if err := c.mendTrail(ctx); err != nil {
 		slog.Warn("the audit trail may be missing the last requests before this start", "err", err)
 	}
@@ -149,20 +148,10 @@ func (s *suspensions) read(ctx context.Context) error {
 
 func (s *suspensions) has(account string) bool { return slices.Contains(*s.ids.Load(), account) }
 
-// Authorize implements service.Authorizer. Every access key has all permissions of its
-// account, unless the account is suspended.
-func (s *suspensions) Authorize(_ context.Context, p service.Permission) error {
-	if s.has(p.Account) {
-		return cloud.Faultf("Blocked", "The account %s is suspended. Ask the operator of this cloud.", p.Account)
-	}
-	return nil
-}
-
 // admit says whether an account may make a call now.
 func (c *calls) admit(ctx context.Context, r *query.Request) error {
-	p := service.Permission{Account: r.Account, Service: r.Service, Action: r.Action, Resource: "*"}
-	if err := c.authorizer.Authorize(ctx, p); err != nil {
-		return err
+	if c.suspended.has(r.Account) {
+		return cloud.Faultf("Blocked", "The account %s is suspended. Ask the operator of this cloud.", r.Account)
 	}
 	return c.throttle.Admit(ctx, r)
 }

@@ -39,7 +39,7 @@ func (e *endpoints) prepare(f *FrontEnd) {
 	e.region = f.cfg.Region
 	e.certs = &endpointCertificates{dir: filepath.Join(f.cfg.Dir, "api")}
 	e.api = &query.Handler{Services: api.Services, JSON: api.JSON, REST: api.REST, Verify: api.Verify, Look: api.Look,
-		Done: api.Done, PageKey: api.PageKey,
+		Identify: api.Identify, Authorize: api.Authorize, Done: api.Done, PageKey: api.PageKey,
 		S3: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // no policy, so nothing is allowed
 			e.server.ServeHTTP(w, r.WithContext(s3.ByEndpoint(r.Context(), cloud.Endpoint{})))
 		}),

@@ -1,14 +1,17 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
 	"eucad/api/sigv4"
 	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/iam"
 )
 
-// A keyring finds secrets. What it found stays good until an access key is written.
+// A keyring finds secrets. What it found stays good until an access key or a user is written.
 type keyring struct {
 	db    *store.DB
 	mu    sync.Mutex
@@ -17,13 +20,13 @@ type keyring struct {
 
 type knownKey struct {
 	cred sigv4.Credential
-	rev  uint64
+	rev  [2]uint64
 }
 
-const keyringMax = 1024 // keys that are remembered
+const keyringMax = 1 << 16 // keys that are remembered
 
 func (k *keyring) find(ctx context.Context, id string) (sigv4.Credential, error) {
-	rev := k.db.RevOf(store.KindAccessKey)
+	rev := [...]uint64{k.db.RevOf(store.KindAccessKey), k.db.RevOf(iam.Entities.Kind)}
 	k.mu.Lock()
 	was, ok := k.known[id]
 	k.mu.Unlock()
@@ -40,6 +43,15 @@ func (k *keyring) find(ctx context.Context, id string) (sigv4.Credential, error)
 			return sigv4.ErrNoKey
 		}
 		cred = sigv4.Credential{Secret: secret, AccountID: key.AccountID}
+		if key.UserID == "" {
+			return nil
+		}
+		user, ok, err := iam.Entities.Find(ctx, rx, key.UserID)
+		if !ok {
+			return cmp.Or(err, sigv4.ErrNoKey)
+		}
+		cred.Principal = &cloud.Principal{Type: cloud.IAMUser, Account: user.AccountID, ID: user.ID, ARN: user.ARN(),
+			Name: user.Name}
 		return nil
 	})
 	if err != nil {

@@ -24,7 +24,7 @@ func (c *Cloud) Key(ctx context.Context, account string) (k Key, err error) {
 		return k, nil
 	}
 	err = c.Read(ctx, func(ctx context.Context, rx store.Rx) error {
-		keys, err := store.AccessKeys.List(ctx, rx, account)
+		keys, err := rx.AccessKeysOf(ctx, account, "")
 		if err != nil {
 			return err
 		}

@@ -14,7 +14,8 @@ type Account struct {
 
 	Metadata MetadataDefaults `json:",omitzero"` // of instances whose launch says nothing of it
 
-	EncryptVolumes bool `json:",omitempty"` // that are new, whatever a request says
+	EncryptVolumes bool   `json:",omitempty"` // that are new, whatever a request says
+	VolumeKey      string `json:",omitempty"` // the ARN of their default KMS key; "" for aws/ebs
 
 	BlockPublicSnapshots string `json:",omitempty"` // BlockAllSharing, BlockNewSharing or ""
 	BlockPublicImages    bool   `json:",omitempty"`
@@ -81,9 +82,11 @@ func (a *Account) Move(to AccountState, now time.Time) { a.State, a.Since, a.Lat
 type AccessKey struct {
 	ID        string // "AKIA" and 16 characters
 	AccountID string
+	UserID    string `json:",omitempty"` // the unique ID of its IAM user; "" for a root key
 	Sealed    []byte // the secret, encrypted with the key beside the store
 	Inactive  bool
 	Created   time.Time
 	Used      time.Time `json:",omitzero"`  // last, to within minutes
 	UsedFrom  string    `json:",omitempty"` // the address of who did
+	UsedFor   string    `json:",omitempty"` // the service that it was last used for
 }

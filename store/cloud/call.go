@@ -8,9 +8,10 @@ type Call struct {
 	RequestID string
 	AccountID string
 	AccessKey string
-	Service   string // "ec2"
-	Action    string // "RunInstances"
-	Source    string // the client's address
+	Principal *Principal // nil for the account's root user
+	Service   string     // "ec2"
+	Action    string     // "RunInstances"
+	Source    string     // the client's address
 	DryRun    bool
 
 	Changed *[]string // takes the ids of the rows that it writes; may be nil

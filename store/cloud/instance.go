@@ -97,6 +97,8 @@ type Instance struct {
 
 	Relocation *Relocation `json:",omitempty"` // from its node, which is drained
 
+	Profile *ProfileAssociation `json:",omitempty"`
+
 	Spot     Spot        `json:",omitzero"`
 	Reserved ReservedUse `json:",omitzero"`
 

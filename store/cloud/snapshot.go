@@ -36,6 +36,7 @@ type Snapshot struct {
 	Created     time.Time
 
 	Key       []byte `json:",omitempty"` // sealed; what it has is encrypted by that
+	KMSKey    string `json:",omitempty"` // the ARN of the KMS key that wraps Key; "" if the store's key seals it
 	PlainCopy bool   `json:",omitempty"` // what CopyOf names is not
 
 	Vendor Vendor `json:",omitzero"` // of one that the operator published

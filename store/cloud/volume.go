@@ -87,6 +87,7 @@ type Volume struct {
 	// is made of is not encrypted.
 	Encrypted bool   `json:",omitempty"`
 	Key       []byte `json:",omitempty"`
+	KMSKey    string `json:",omitempty"` // the ARN of the KMS key that wraps Key; "" if the store's key seals it
 	PlainBase bool   `json:",omitempty"`
 
 	Change *VolumeChange `json:",omitempty"` // the last modification

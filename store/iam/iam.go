@@ -3,16 +3,30 @@ package iam
 
 import (
 	"context"
+	"strings"
 
 	"eucad/store"
+	"eucad/store/cloud"
 )
 
 // Module is IAM's part of the store.
 var Module = store.Module{
-	Name:       "iam",
-	Tables:     []store.AnyTable{Aliases},
+	Name:   "iam",
+	Tables: []store.AnyTable{Aliases, Entities, Policies, AccountPolicies},
+	Quotas: []cloud.Quota{
+		quota("iam-users", "Users", 5000),
+		quota("iam-groups", "Groups", 300),
+		quota("iam-roles", "Roles", 1000),
+		quota("iam-instance-profiles", "Instance profiles", 1000),
+		quota("iam-policies", "Customer managed policies", 1500),
+	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkAliases},
 	ARN:        arn,
+}
+
+func quota(kind, name string, limit int64) cloud.Quota {
+	return cloud.Quota{Kind: kind, Name: name + " per account", Default: limit, Unit: strings.ToLower(name),
+		Per: "account", Fault: "LimitExceeded"}
 }
 
 // arn names a resource. IAM is global, so its ARNs have no region. An alias is an attribute of

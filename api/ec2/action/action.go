@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/place"
@@ -37,6 +38,9 @@ type Env struct {
 
 	// Parameter reads the SSM parameters that stand for image ids.
 	Parameter ParameterReader
+
+	Directory service.Directory
+	Keys      service.Keys
 
 	holds holds
 }

@@ -1,0 +1,72 @@
+package authz
+
+import (
+	"context"
+	"fmt"
+
+	"eucad/api/policy"
+	"eucad/store/cloud"
+)
+
+// A Declaration calls Check with the permissions that a request needs. It runs before the action, and so
+// before a client token is replayed or a dry run is answered. It has no transaction, and may open one to read.
+type Declaration func(ctx context.Context, input any) error
+
+// Declarations holds the Declaration of each action of a service.
+type Declarations map[string]Declaration
+
+// Declare makes a Declaration of a function that takes the action's input type.
+func Declare[In any](check func(context.Context, *In) error) Declaration {
+	return func(ctx context.Context, input any) error {
+		in, ok := input.(*In)
+		if !ok {
+			return fmt.Errorf("the permissions are declared for a %T, but the input is a %T", in, input)
+		}
+		return check(ctx, in)
+	}
+}
+
+// OnAny declares an action that has no resource-level permissions.
+func OnAny(action string) Declaration {
+	return func(ctx context.Context, _ any) error { return Check(ctx, Permission{Action: action, Resource: "*"}) }
+}
+
+// Public declares an action that AWS lets every caller perform, such as GetCallerIdentity.
+func Public(ctx context.Context, _ any) error {
+	if c := From(ctx); c != nil {
+		c.checks.Add(1)
+	}
+	return nil
+}
+
+// InHandler declares an action whose resources are only known once its handler has resolved them.
+// It refuses callers whom no statement could allow the action. The handler must call Check.
+func InHandler(action string) Declaration {
+	return func(ctx context.Context, _ any) error {
+		c := From(ctx)
+		if c == nil {
+			return nil
+		}
+		c.checks.Add(1)
+		p := Permission{Action: action, Resource: "*"}
+		if d := c.decide(&p, func(of *policy.Policy) policy.Result {
+			return policy.Result{Decision: of.Consider(action), Naming: policy.Directly}
+		}); !d.Allowed {
+			return c.Refuse(&p, d)
+		}
+		return nil
+	}
+}
+
+// Run runs the declaration of an action. One that is missing, or that checks nothing, denies the request.
+func (d Declarations) Run(ctx context.Context, action string, input any) error {
+	c := From(ctx)
+	before := c.checks.Load()
+	if declaration := d[action]; declaration != nil {
+		if err := declaration(ctx, input); err != nil || c.checks.Load() != before {
+			return err
+		}
+	}
+	return &cloud.Fault{Code: c.deniedCode(), Detail: "its declaration checked no permission; report this as a bug",
+		Msg: fmt.Sprintf("User: %s is not authorized to perform: %s:%s", c.Name(), c.Service, action)}
+}

@@ -1,0 +1,41 @@
+package authz
+
+import (
+	"fmt"
+
+	"eucad/store/cloud"
+)
+
+// Refuse returns the Fault for a permission that d denies. It is worded as on AWS, and so names the kind
+// of policy but not the policy, which the caller may have no right to know. The Detail names it for the operator.
+func (c *Caller) Refuse(p *Permission, d Decision) *cloud.Fault {
+	f := &cloud.Fault{Code: c.deniedCode(), Detail: "implicit deny"}
+	reason := fmt.Sprintf("because no %s allows the %s action", d.Kind, p.Action)
+	if d.Explicit {
+		article := "a"
+		if d.Kind == IdentityPolicy {
+			article = "an"
+		}
+		reason = fmt.Sprintf("with an explicit deny in %s %s", article, d.Kind)
+		f.Detail = fmt.Sprintf("statement %d", d.Statement+1)
+		if d.Policy != "" {
+			f.Detail += " of " + d.Policy
+		}
+	}
+	f.Msg = fmt.Sprintf("User: %s is not authorized to perform: %s on resource: %.2048s %s", c.Name(), p.Action,
+		p.Resource, reason)
+	if c.Service == "ec2" {
+		f.Msg = "You are not authorized to perform this operation. " + f.Msg + "."
+	}
+	return f
+}
+
+func (c *Caller) deniedCode() string {
+	switch c.Service {
+	case "ec2":
+		return "UnauthorizedOperation"
+	case "iam", "s3", "sts":
+		return "AccessDenied"
+	}
+	return "AccessDeniedException"
+}

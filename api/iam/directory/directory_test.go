@@ -1,0 +1,17 @@
+package directory_test
+
+import (
+	"testing"
+
+	"eucad/api/iam/iamtest"
+)
+
+func TestUserWithoutPolicies(t *testing.T) {
+	t.Parallel()
+	s := iamtest.New(t)
+	user := s.Root.AddUser("nobody")
+	s.Root.Query("ec2:DescribeVpcs").OK("<vpcId>")
+	user.Query("ec2:DescribeVpcs").Fails("UnauthorizedOperation", "user/nobody", "ec2:DescribeVpcs")
+	user.Query("iam:ListAccountAliases").Fails("AccessDenied")
+	user.JSON("ssm:DescribeParameters", "{}").Fails("AccessDeniedException")
+}

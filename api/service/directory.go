@@ -1,0 +1,24 @@
+package service
+
+import (
+	"context"
+
+	"eucad/api/policy"
+	"eucad/store"
+)
+
+// A Directory is what other services may know of IAM's users and roles. It checks no permissions.
+type Directory interface {
+	// Bind returns the Bindings to store with a resource's new policy. If the policy names a user or
+	// role that does not exist, missing is its ARN.
+	Bind(ctx context.Context, rx store.Rx, p *policy.Policy) (bindings map[string]string, missing string, err error)
+
+	// InstanceProfile returns the account's instance profile of that name or ARN, and whether it exists.
+	InstanceProfile(ctx context.Context, rx store.Rx, account, name string) (InstanceProfile, bool, error)
+}
+
+// An InstanceProfile passes a role to instances.
+type InstanceProfile struct {
+	ID, ARN string
+	RoleARN string // "" while it has no role
+}
