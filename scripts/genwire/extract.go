@@ -22,7 +22,8 @@ import (
 // list, with the element names. They are generated from AWS's model by a
 // template, so a few shapes of statement cover all of them.
 type extractor struct {
-	structs map[string][]field           // in declaration order
+	structs map[string][]field // in declaration order
+	unions  []string
 	enums   map[string][]string          // string type → its values
 	in, out map[string]map[string]string // struct → member → wire name
 	listOf  map[string]map[string]string // struct → member → name of its list in the SDK's functions
@@ -141,6 +142,8 @@ func (x *extractor) types(d *ast.GenDecl) {
 				}
 			}
 			x.structs[ts.Name.Name] = fields
+		case *ast.InterfaceType:
+			x.unions = append(x.unions, ts.Name.Name)
 		case *ast.Ident:
 			if t.Name == "string" {
 				x.enums[ts.Name.Name] = []string{}
@@ -392,6 +395,9 @@ func (x *extractor) model(source, protocol string) *Model {
 		}
 		members := []Member{}
 		for _, f := range fields {
+			if slices.Contains(x.unions, strings.TrimLeft(f.typ, "[]")) {
+				continue // unions are not generated, so a request with one is refused
+			}
 			members = append(members, Member{
 				Name: f.name,
 				Type: x.scalar(f.typ),
