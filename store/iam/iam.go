@@ -11,14 +11,18 @@ import (
 
 // Module is IAM's part of the store.
 var Module = store.Module{
-	Name:   "iam",
-	Tables: []store.AnyTable{Aliases, Entities, Policies, AccountPolicies},
+	Name: "iam",
+	Tables: []store.AnyTable{Aliases, Entities, Policies, AccountPolicies,
+		AccountSettings, LoginProfiles, MFADevices, OIDCProviders, ServerCertificates},
 	Quotas: []cloud.Quota{
 		quota("iam-users", "Users", 5000),
 		quota("iam-groups", "Groups", 300),
 		quota("iam-roles", "Roles", 1000),
 		quota("iam-instance-profiles", "Instance profiles", 1000),
 		quota("iam-policies", "Customer managed policies", 1500),
+		quota("iam-mfa-devices", "Virtual MFA devices", 5000),
+		quota("iam-oidc-providers", "OpenID Connect providers", 100),
+		quota("iam-server-certificates", "Server certificates", 20),
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkAliases},
 	ARN:        arn,
