@@ -227,8 +227,6 @@ func checkOverride(fleetType string, o *wire.FleetLaunchTemplateOverridesRequest
 		return invalidConfig("An override of a fleet of the type instant can have only one subnet ID.")
 	case hasEmptyEntry(query.Val(o.SubnetId)): // which would mean the default subnets
 		return invalidConfig("The list of subnet IDs has an empty entry.")
-	case o.IamInstanceProfile != nil:
-		return action.Unsupported("IamInstanceProfile")
 	case fleetType != cloud.FleetInstant && (o.KeyName != nil || o.MetadataOptions != nil || o.BlockDeviceMappings != nil):
 		return invalidConfig("Overrides of KeyName, MetadataOptions and BlockDeviceMappings require the fleet type instant.")
 	}

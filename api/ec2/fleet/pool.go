@@ -181,7 +181,7 @@ func (f *fleet) launchInput(p *pool, spot bool, count int64) (*wire.RunInstances
 	o := p.override
 	in, err := convert[*wire.RunInstancesInput](&wire.FleetLaunchTemplateOverridesRequest{ImageId: o.ImageId,
 		KeyName: o.KeyName, MetadataOptions: o.MetadataOptions, BlockDeviceMappings: o.BlockDeviceMappings,
-		Placement: cmp.Or(o.Placement, &wire.Placement{}), SubnetId: o.SubnetId})
+		Placement: cmp.Or(o.Placement, &wire.Placement{}), SubnetId: o.SubnetId, IamInstanceProfile: o.IamInstanceProfile})
 	if err != nil {
 		return nil, err
 	}

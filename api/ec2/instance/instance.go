@@ -12,8 +12,8 @@ import (
 
 // Actions are what the family serves: each file has a table of its own.
 var Actions = action.Join(
-	attributeActions, consoleActions, cpuActions, describeActions, optionsActions, placeActions, privateDNSActions,
-	reservationActions, rootActions, runActions,
+	associationActions, attributeActions, consoleActions, cpuActions, describeActions, optionsActions, placeActions,
+	privateDNSActions, reservationActions, rootActions, runActions,
 	stateActions, statusActions, typeActions,
 )
 

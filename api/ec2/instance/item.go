@@ -58,6 +58,7 @@ func (s *Server) bareItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag
 	i.State = shownState(&i)
 	if i.State == cloud.Terminated { // EC2 forgets its network: filters must not find it by that
 		i.VpcID, i.SubnetID, i.PrivateIP = "", "", netip.Addr{}
+		i.Profile = nil
 	}
 	slices.SortFunc(nics, func(a, b network.NIC) int { return int(a.DeviceIndex - b.DeviceIndex) })
 	it := &instanceItem{Instance: i, cfg: &s.Cfg, key: instanceKey(&i), nics: nics, tags: tags}

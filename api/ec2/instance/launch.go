@@ -7,6 +7,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -41,6 +42,9 @@ type launch struct {
 	accepted  cloud.Event
 	slots     []store.IdleSlots // of the Capacity Reservations that its instances can use
 	spot      *spotLaunch       // nil unless it launches Spot instances
+
+	profileRef profileRef
+	profile    service.InstanceProfile // what profileRef names
 }
 
 // newLaunch checks a request.
@@ -115,7 +119,11 @@ func (s *Server) readLaunch(in *wire.RunInstancesInput, spot *cloud.SpotRequest)
 	if err := l.readNICs(in); err != nil {
 		return nil, err
 	}
-	var err error // a template that tags Spot requests may also launch on demand
+	var err error
+	if l.profileRef, err = readProfile(in.IamInstanceProfile); err != nil {
+		return nil, err
+	}
+	// A template that tags Spot requests may also launch on demand.
 	l.tags, err = action.ReadTagSpecifications(in.TagSpecifications, "instance", "volume", "network-interface",
 		spotRequestTags)
 	if t := in.LaunchTemplate; t != nil && err == nil { // clients find by these what an instance came of
@@ -265,8 +273,6 @@ func refuseLaunch(in *wire.RunInstancesInput) error {
 		asked bool
 		what  string
 	}{
-		{in.IamInstanceProfile != nil &&
-			query.Val(in.IamInstanceProfile.Arn)+query.Val(in.IamInstanceProfile.Name) != "", "IamInstanceProfile"},
 		{in.HibernationOptions != nil && query.Val(in.HibernationOptions.Configured), "HibernationOptions.Configured=true"},
 		{in.EnclaveOptions != nil && query.Val(in.EnclaveOptions.Enabled), "EnclaveOptions.Enabled=true"},
 		{len(in.ElasticGpuSpecification) > 0, "ElasticGpuSpecification"},

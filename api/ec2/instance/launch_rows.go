@@ -25,6 +25,9 @@ func (s *Server) addInstance(
 	i.Hypervisor = at.node.Hypervisor()
 	i.Tenancy.Bind(at.node.Dedication)
 	i.PlacementGroup = i.PlacementGroup.In(at.partition)
+	if l.profileRef != "" {
+		i.Profile = newAssociation(tx, l.profile)
+	}
 	if nics[0].subnet.IPv6Only() && (l.metadata == nil || l.metadata.HttpProtocolIpv6 == nil) {
 		i.Metadata.IPv6 = "enabled"
 	}

@@ -122,6 +122,11 @@ func (s *Server) launch(ctx context.Context, tx store.Tx, l *launch) ([]*instanc
 	if err != nil {
 		return nil, err
 	}
+	if l.profileRef != "" {
+		if l.profile, err = s.findProfile(ctx, tx.Rx, l.profileRef); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.findSlots(ctx, tx, l, f.subnets); err != nil {
 		return nil, err
 	}

@@ -23,6 +23,7 @@ func (s *Server) wireInstance(it *instanceItem) wire.Instance {
 		InstanceType:          &it.Type,
 		LaunchTime:            &it.Launched,
 		Placement:             s.wirePlacement(&it.Instance),
+		IamInstanceProfile:    wireProfile(it.Profile),
 		KernelId:              action.Opt(it.KernelID),
 		RamdiskId:             action.Opt(it.RamdiskID),
 		Monitoring:            wireMonitoring(it.Monitoring),

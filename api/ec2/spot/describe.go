@@ -103,7 +103,8 @@ func wireLaunch(in *wire.RunInstancesInput) *wire.LaunchSpecification {
 	s := &wire.LaunchSpecification{BlockDeviceMappings: in.BlockDeviceMappings, EbsOptimized: in.EbsOptimized,
 		ImageId: in.ImageId, InstanceType: in.InstanceType, KernelId: in.KernelId, KeyName: in.KeyName,
 		NetworkInterfaces: in.NetworkInterfaces, RamdiskId: in.RamdiskId, SubnetId: in.SubnetId,
-		Monitoring: cmp.Or(in.Monitoring, &wire.RunInstancesMonitoringEnabled{Enabled: new(false)})}
+		IamInstanceProfile: in.IamInstanceProfile,
+		Monitoring:         cmp.Or(in.Monitoring, &wire.RunInstancesMonitoringEnabled{Enabled: new(false)})}
 	for _, id := range in.SecurityGroupIds {
 		s.SecurityGroups = append(s.SecurityGroups, wire.GroupIdentifier{GroupId: &id})
 	}

@@ -372,7 +372,7 @@ var versionFilters = func() query.Fields[action.Tagged[versionRow]] {
 		"http-endpoint":             metadata(func(o *options) *string { return o.HttpEndpoint }),
 		"http-protocol-ipv4":        none,
 		"http-tokens":               metadata(func(o *options) *string { return o.HttpTokens }),
-		"iam-instance-profile":      none,
+		"iam-instance-profile":      data(profileARN),
 		"image-id":                  data(func(d *wire.ResponseLaunchTemplateData) *string { return d.ImageId }),
 		"instance-type":             data(func(d *wire.ResponseLaunchTemplateData) *string { return d.InstanceType }),
 		"is-default-version":        action.Truth(func(r *versionRow) bool { return r.Number == r.template.Default }),
@@ -382,6 +382,10 @@ var versionFilters = func() query.Fields[action.Tagged[versionRow]] {
 		"ram-disk-id":               data(func(d *wire.ResponseLaunchTemplateData) *string { return d.RamDiskId }),
 	}
 }()
+
+func profileARN(d *wire.ResponseLaunchTemplateData) *string {
+	return query.Val(d.IamInstanceProfile).Arn
+}
 
 // getLaunchTemplateData tells what a template would have to say for an instance like one
 // that there is.
@@ -406,6 +410,9 @@ func (s *Server) getLaunchTemplateData(
 	}
 	if o := i.CPUOptions; o != (cloud.CPUOptions{}) {
 		d.CpuOptions = &wire.LaunchTemplateCpuOptions{CoreCount: new(int64(o.Cores)), ThreadsPerCore: new(int64(o.Threads))}
+	}
+	if p := i.Profile; p != nil {
+		d.IamInstanceProfile = &wire.LaunchTemplateIamInstanceProfileSpecification{Arn: &p.ProfileARN}
 	}
 	if i.CreditSpec != "" {
 		d.CreditSpecification = &wire.CreditSpecification{CpuCredits: &i.CreditSpec}

@@ -1,0 +1,186 @@
+package instance
+
+import (
+	"context"
+	"slices"
+
+	"eucad/api/ec2/action"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+var associationActions = action.Table[*Server]{
+	"AssociateIamInstanceProfile":            action.Write((*Server).associateProfile),
+	"DescribeIamInstanceProfileAssociations": action.Call((*Server).describeAssociations),
+	"DisassociateIamInstanceProfile":         action.Prepare((*Server).readDisassociate, (*Server).disassociateProfile),
+	"ReplaceIamInstanceProfileAssociation":   action.Prepare((*Server).readReplace, (*Server).replaceAssociation),
+}
+
+func (s *Server) associateProfile(
+	ctx context.Context, tx store.Tx, in *wire.AssociateIamInstanceProfileInput,
+) (*wire.AssociateIamInstanceProfileOutput, error) {
+	ref, err := requireProfile(in.IamInstanceProfile)
+	if err != nil {
+		return nil, err
+	}
+	i, err := getInstance(ctx, tx.Rx, in.InstanceId)
+	if err != nil {
+		return nil, err
+	}
+	if i.Profile != nil && !i.Ending() {
+		return nil, cloud.Faultf("IncorrectState", "There is an existing association for instance %s", i.ID)
+	}
+	w, err := s.setProfile(ctx, tx, i, ref)
+	return &wire.AssociateIamInstanceProfileOutput{IamInstanceProfileAssociation: w}, err
+}
+
+func requireProfile(spec *wire.IamInstanceProfileSpecification) (profileRef, error) {
+	ref, err := readProfile(spec)
+	if err == nil && ref == "" {
+		err = action.Missing("IamInstanceProfile")
+	}
+	return ref, err
+}
+
+// setProfile stores i with a new association.
+func (s *Server) setProfile(
+	ctx context.Context, tx store.Tx, i cloud.Instance, ref profileRef,
+) (*wire.IamInstanceProfileAssociation, error) {
+	p, err := s.findProfile(ctx, tx.Rx, ref)
+	if err != nil {
+		return nil, err
+	}
+	if state := shownState(&i); state != cloud.Running && state != cloud.Stopped {
+		return nil, cloud.Faultf("IncorrectInstanceState",
+			"The instance '%s' is not in the 'running' or 'stopped' states.", i.ID)
+	}
+	i.Profile = newAssociation(tx, p)
+	return wireProfileAssociation(&i, "associating"), store.Instances.Put(ctx, tx, i)
+}
+
+// An associationChange is a request to replace or remove an association.
+type associationChange struct {
+	id         string
+	instanceID string     // that had the association when the request arrived; "" for none
+	profile    profileRef // the replacement
+}
+
+// readChange searches the account's cached instances, so that the write transaction has only one row to read.
+func (s *Server) readChange(ctx context.Context, id string, profile profileRef) (associationChange, error) {
+	c := associationChange{id: id, profile: profile}
+	items, err := s.selectInstances(ctx, nil)
+	if n := slices.IndexFunc(items, hasAssociation(id)); n >= 0 {
+		c.instanceID = items[n].ID
+	}
+	return c, err
+}
+
+func hasAssociation(id string) func(*instanceItem) bool {
+	return func(it *instanceItem) bool { return it.Profile != nil && it.Profile.ID == id }
+}
+
+// instance returns the instance that has the association now.
+func (c associationChange) instance(ctx context.Context, rx store.Rx) (cloud.Instance, error) {
+	i, ok, err := store.Instances.Find(ctx, rx, c.instanceID)
+	if err == nil && (!ok || i.Profile == nil || i.Profile.ID != c.id) {
+		err = associationNotFound(c.id)
+	}
+	return i, err
+}
+
+func associationNotFound(id string) error {
+	return cloud.Faultf("InvalidAssociationID.NotFound", "An invalid association-id of '%s' was given", cloud.Clip(id))
+}
+
+func (s *Server) readReplace(
+	ctx context.Context, in *wire.ReplaceIamInstanceProfileAssociationInput,
+) (associationChange, error) {
+	ref, err := requireProfile(in.IamInstanceProfile)
+	if err != nil {
+		return associationChange{}, err
+	}
+	return s.readChange(ctx, *in.AssociationId, ref)
+}
+
+func (s *Server) replaceAssociation(
+	ctx context.Context, tx store.Tx, c associationChange,
+) (*wire.ReplaceIamInstanceProfileAssociationOutput, error) {
+	i, err := c.instance(ctx, tx.Rx)
+	if err != nil {
+		return nil, err
+	}
+	w, err := s.setProfile(ctx, tx, i, c.profile)
+	return &wire.ReplaceIamInstanceProfileAssociationOutput{IamInstanceProfileAssociation: w}, err
+}
+
+func (s *Server) readDisassociate(
+	ctx context.Context, in *wire.DisassociateIamInstanceProfileInput,
+) (associationChange, error) {
+	return s.readChange(ctx, *in.AssociationId, "")
+}
+
+func (s *Server) disassociateProfile(
+	ctx context.Context, tx store.Tx, c associationChange,
+) (*wire.DisassociateIamInstanceProfileOutput, error) {
+	i, err := c.instance(ctx, tx.Rx)
+	if err != nil {
+		return nil, err
+	}
+	w := wireProfileAssociation(&i, "disassociating")
+	i.Profile = nil
+	return &wire.DisassociateIamInstanceProfileOutput{IamInstanceProfileAssociation: w}, store.Instances.Put(ctx, tx, i)
+}
+
+// A change takes effect with its transaction, so only the answer to it shows another state.
+const associated = "associated"
+
+var associationFilters = query.Fields[*instanceItem]{
+	"instance-id": func(it *instanceItem) []string { return action.One(it.ID) },
+	"state":       func(*instanceItem) []string { return action.One(associated) },
+}
+
+// describeAssociations reads the account's cached instances, and so opens no transaction of its own.
+func (s *Server) describeAssociations(
+	ctx context.Context, in *wire.DescribeIamInstanceProfileAssociationsInput,
+) (*wire.DescribeIamInstanceProfileAssociationsOutput, error) {
+	match, err := query.Compile(wire.Filters(in.Filters), associationFilters, nil)
+	if err != nil {
+		return nil, err
+	}
+	items, err := s.selectInstances(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	found := make(map[string]bool, len(in.AssociationIds))
+	for _, id := range in.AssociationIds {
+		found[id] = false
+	}
+	items = action.Keep(items, func(it *instanceItem) bool {
+		if it.Profile == nil || len(in.AssociationIds) == 0 {
+			return it.Profile != nil
+		}
+		_, named := found[it.Profile.ID]
+		found[it.Profile.ID] = named
+		return named
+	})
+	for _, id := range in.AssociationIds {
+		if !found[id] {
+			return nil, associationNotFound(id)
+		}
+	}
+	page, next, err := query.Page(ctx, action.Keep(items, match), (*instanceItem).pageKey, in.MaxResults, in.NextToken,
+		query.Thousand)
+	out := &wire.DescribeIamInstanceProfileAssociationsOutput{NextToken: next}
+	for _, it := range page {
+		out.IamInstanceProfileAssociations = append(out.IamInstanceProfileAssociations,
+			*wireProfileAssociation(&it.Instance, associated))
+	}
+	return out, err
+}
+
+func wireProfileAssociation(i *cloud.Instance, state string) *wire.IamInstanceProfileAssociation {
+	return &wire.IamInstanceProfileAssociation{AssociationId: &i.Profile.ID, IamInstanceProfile: wireProfile(i.Profile),
+		InstanceId: &i.ID, State: &state, Timestamp: &i.Profile.Since}
+}
