@@ -19,6 +19,7 @@ import (
 
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/api/sts"
 	"eucad/store/cloud"
@@ -85,7 +86,7 @@ func newTestHandler(log io.Writer) *query.Handler {
 				"StartInstances":    query.Handle(testServer.startInstances),
 				"StopInstances":     query.Handle(testServer.stopInstances),
 			}),
-			sts.Service(),
+			sts.New(service.Deps{}).API.(*query.Service),
 		},
 		JSON: []*query.JSONService{{Name: "servicequotas", Target: "T", Operations: map[string]query.Operation{
 			"Panic": func(context.Context, []byte) (any, error) { panic("oops: secret") },

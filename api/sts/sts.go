@@ -1,44 +1,43 @@
-// Package sts implements AWS's Security Token Service as far as an account has
-// only its own keys: who is calling? Most tools ask this first.
+// Package sts serves the AWS Security Token Service, which issues temporary credentials.
+//
+// https://docs.aws.amazon.com/STS/latest/APIReference/
 package sts
 
 import (
-	"context"
-
+	"eucad/api/authz"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/sts/wire"
 )
 
-// New returns STS.
-func New() service.Service { return service.Service{Title: "STS", SDKID: "sts", API: Service()} }
+type server struct{ service.Deps }
 
-// Service returns the STS API. It has no state: the signature tells all.
-func Service() *query.Service {
-	return query.NewService(query.Service{
+// New returns STS.
+func New(d service.Deps) service.Service {
+	api := query.NewService(query.Service{
 		Name:      "sts",
 		Dialect:   query.AWSQuery,
 		Version:   wire.Version,
 		Namespace: "https://sts.amazonaws.com/doc/",
 		Known:     wire.Known,
-	}, server{}, actions)
+	}, &server{d}, actions)
+	return service.Service{Title: "STS", SDKID: "sts", API: api, Permissions: permissions, ResourcePolicies: true}
 }
 
-type server struct{}
-
-var actions = map[string]query.Action[server]{
-	"GetCallerIdentity": query.Handle(server.getCallerIdentity),
+var actions = map[string]query.Action[*server]{
+	"AssumeRole":         query.Handle((*server).assumeRole),
+	"GetAccessKeyInfo":   service.Read((*server).getAccessKeyInfo),
+	"GetCallerIdentity":  query.Handle((*server).getCallerIdentity),
+	"GetFederationToken": query.Handle((*server).getFederationToken),
+	"GetSessionToken":    query.Handle((*server).getSessionToken),
 }
 
-// getCallerIdentity names the account of the access key. Every key is its
-// account's own, which AWS calls root; the root user's id is the account's.
-func (server) getCallerIdentity(
-	ctx context.Context, _ *wire.GetCallerIdentityInput,
-) (*wire.GetCallerIdentityOutput, error) {
-	account := query.FromContext(ctx).Account
-	return &wire.GetCallerIdentityOutput{
-		Account: &account,
-		Arn:     new("arn:aws:iam::" + account + ":root"),
-		UserId:  &account,
-	}, nil
+var permissions = authz.Declarations{
+	// A trust policy alone can allow it, and may ask for an MFA code, which works only once. See checkTrust.
+	"AssumeRole": authz.Public,
+
+	"GetAccessKeyInfo":   authz.OnAny("sts:GetAccessKeyInfo"),
+	"GetCallerIdentity":  authz.Public,
+	"GetFederationToken": authz.Declare(mayFederate),
+	"GetSessionToken":    authz.Public,
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/api/sts"
 )
@@ -26,7 +27,7 @@ func TestAWSCLI(t *testing.T) {
 		}
 		return sigv4.Credential{Secret: "right", AccountID: "123456789012"}, nil
 	}}
-	srv := httptest.NewServer(&query.Handler{Services: []*query.Service{sts.Service()}, Verify: v.Verify})
+	srv := httptest.NewServer(&query.Handler{Services: []*query.Service{sts.New(service.Deps{}).API.(*query.Service)}, Verify: v.Verify})
 	defer srv.Close()
 	for _, tt := range []struct{ key, secret, want string }{
 		{"AKIAEXAMPLE", "right", "123456789012\tarn:aws:iam::123456789012:root\t123456789012"},

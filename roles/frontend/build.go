@@ -147,12 +147,12 @@ func (f *FrontEnd) build(
 	contents := &contents{Disks: objectStore.Disks(), db: db, open: f.opt.OpenImage, images: map[string]Image{}}
 
 	// Authentication, and what else every call passes through.
-	gate := newGate(db)
 	books := newBooks(db, objectStore, cfg, types, f.zones)
 	calls, err := openCalls(ctx, db, cfg, books)
 	if err != nil {
 		return err
 	}
+	gate := newGate(db, calls.authorizer.directory)
 
 	// Services.
 	objects := newObjects(db, cfg.Site, objectStore, contents, gate, calls)

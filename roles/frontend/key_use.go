@@ -10,7 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"eucad/api/iam/directory"
 	"eucad/api/sigv4"
+	"eucad/api/sts/token"
 	"eucad/net/guard"
 	"eucad/store"
 	"eucad/store/clock"
@@ -32,9 +34,10 @@ type gate struct {
 	uses map[string]use // by key, since they were last written down
 }
 
-func newGate(db *store.DB) *gate {
+func newGate(db *store.DB, d *directory.Directory) *gate {
+	sessions := token.NewVerifier(db, d)
 	keys := &keyring{db: db, known: map[string]knownKey{}}
-	return &gate{verifier: &sigv4.Verifier{Key: keys.find}, db: db, uses: map[string]use{}}
+	return &gate{verifier: &sigv4.Verifier{Key: keys.find, Session: sessions.Find}, db: db, uses: map[string]use{}}
 }
 
 // A use is the last one of a key.

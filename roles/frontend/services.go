@@ -38,7 +38,7 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 		ebs.New(d, p.contents),
 		s3.New(d, p.s3, p.emptied),
 		iam.New(d),
-		sts.New(),
+		sts.New(d),
 		ssm.New(d),
 		quotas.New(d),
 		cost.New(d, p.prices, p.usage),

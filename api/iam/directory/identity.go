@@ -29,7 +29,8 @@ type cachedIdentity struct {
 func (d *Directory) Identity(ctx context.Context, keyID, account string, p *cloud.Principal) (*authz.Identity, error) {
 	revision := [...]uint64{d.db.RevOf(iam.Entities.Kind), d.db.RevOf(iam.Policies.Kind),
 		d.db.RevOf(iam.AccountPolicies.Kind), d.db.RevOf(store.Accounts.Kind)}
-	if c, ok := d.identities.get(keyID); ok && c.revision == revision {
+	// Two sessions may have the same key ID, so the principal must be the same too.
+	if c, ok := d.identities.get(keyID); ok && c.revision == revision && c.Principal == p {
 		return c.Identity, nil
 	}
 	var id *authz.Identity

@@ -22,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	eucadsts "eucad/api/sts"
 	wire "eucad/scripts/genwire/conformance/all"
@@ -41,7 +42,7 @@ func newHandler(last *exchange) *query.Handler {
 		fill(reflect.ValueOf(out).Elem(), "", 0)
 		*last = exchange{in, out}
 	})))
-	return &query.Handler{Services: []*query.Service{svc, eucadsts.Service()}, Verify: verifier.Verify}
+	return &query.Handler{Services: []*query.Service{svc, eucadsts.New(service.Deps{}).API.(*query.Service)}, Verify: verifier.Verify}
 }
 
 // client is the transport of an SDK client that calls a handler directly.
@@ -135,9 +136,10 @@ func TestErrors(t *testing.T) {
 	if err != nil || aws.ToString(out.Arn) != "arn:aws:iam::123456789012:root" {
 		t.Errorf("GetCallerIdentity: %+v, %v", out, err)
 	}
-	if _, err := sts.New(opts).GetSessionToken(t.Context(), nil); err == nil ||
-		!strings.Contains(err.Error(), "api error UnsupportedOperation: The action GetSessionToken") {
-		t.Errorf("GetSessionToken: %v", err)
+	if _, err := sts.New(opts).GetDelegatedAccessToken(t.Context(),
+		&sts.GetDelegatedAccessTokenInput{TradeInToken: aws.String("token")}); err == nil ||
+		!strings.Contains(err.Error(), "api error UnsupportedOperation: The action GetDelegatedAccessToken") {
+		t.Errorf("GetDelegatedAccessToken: %v", err)
 	}
 	h.Verify = func(r *http.Request, body []byte) (sigv4.Identity, error) {
 		r.Host = "other"

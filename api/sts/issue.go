@@ -1,0 +1,89 @@
+package sts
+
+import (
+	"context"
+	"time"
+	"unicode/utf8"
+
+	"eucad/api/policy"
+	"eucad/api/query"
+	"eucad/api/sts/token"
+	"eucad/api/sts/wire"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/iam"
+)
+
+// AWS's limits on session policies.
+const (
+	maxPolicyText = 2048 // characters of the inline policy and the ARNs together
+	maxPolicyARNs = 10
+)
+
+// setPolicies validates session policies and adds them to s.
+func setPolicies(s *cloud.Session, document *string, managed []wire.PolicyDescriptorType) error {
+	if err := policyText.check("policy", document); err != nil {
+		return err
+	}
+	if len(managed) > maxPolicyARNs {
+		return violation("policyArns", "have at most %d elements", maxPolicyARNs)
+	}
+	if document != nil {
+		if _, err := policy.Parse(*document); err != nil {
+			return cloud.Faultf("MalformedPolicyDocument", "%v", err)
+		}
+		s.Policy = *document
+	}
+	size := utf8.RuneCountInString(s.Policy)
+	for _, p := range managed {
+		s.PolicyARNs = append(s.PolicyARNs, query.Val(p.Arn))
+		size += len(query.Val(p.Arn))
+	}
+	if size > maxPolicyText {
+		return cloud.Faultf("PackedPolicyTooLarge",
+			"The session policy and the policy ARNs have %d characters together. The limit is %d.", size, maxPolicyText)
+	}
+	return nil
+}
+
+// An issued session has the members that all of STS's responses with credentials share.
+type issued struct {
+	credentials       *wire.Credentials
+	size, utilization *int64
+}
+
+// issue starts the session of p. Call it only for an authorized caller: it reveals which managed policies exist.
+func (s *server) issue(ctx context.Context, p *cloud.Principal, d time.Duration, minSize *int64) (issued, error) {
+	size := query.Val(minSize)
+	if size < 0 || size > token.MaxSize {
+		return issued{}, violation("minimumSessionTokenSize", "have a value between 0 and %d", token.MaxSize)
+	}
+	if err := s.DB.Read(ctx, func(rx store.Rx) error { return checkPolicyARNs(ctx, rx, p) }); err != nil {
+		return issued{}, err
+	}
+	p.Session.Issued = s.DB.Now().UTC().Truncate(time.Second)
+	p.Session.Expires = p.Session.Issued.Add(d)
+	c, err := token.Issue(s.DB, p, int(size))
+	if err != nil {
+		return issued{}, err
+	}
+	return issued{
+		credentials: &wire.Credentials{AccessKeyId: &c.KeyID, SecretAccessKey: &c.Secret, SessionToken: &c.Token,
+			Expiration: &p.Session.Expires},
+		size: new(int64(len(c.Token))), utilization: new(int64(c.Utilization())),
+	}, nil
+}
+
+func checkPolicyARNs(ctx context.Context, rx store.Rx, p *cloud.Principal) error {
+	for _, arn := range p.Session.PolicyARNs {
+		_, ok, err := iam.FindPolicy(ctx, rx, p.Account, arn)
+		if err != nil {
+			return err
+		}
+		if !ok {
+			return cloud.Faultf("MalformedPolicyDocument", "The policy %s does not exist in account %s.",
+				cloud.Clip(arn), p.Account)
+		}
+	}
+	return nil
+}

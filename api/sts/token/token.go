@@ -1,0 +1,118 @@
+// Package token issues and verifies temporary credentials.
+//
+// A session has no row. Its token holds the principal and the secret, sealed with the store's key,
+// so issuing one writes nothing, and sessions survive a restart.
+package token
+
+import (
+	"bytes"
+	"compress/flate"
+	"crypto/rand"
+	"encoding/base32"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// MaxSize is the size limit of a token in bytes. Every request carries it in a header or a URL.
+const MaxSize = 4096
+
+const keyPrefix = "ASIA"
+
+// Credentials are the temporary credentials of a session.
+type Credentials struct{ KeyID, Secret, Token string }
+
+// content is what a token holds. Tokens outlive an upgrade, so its JSON must stay readable.
+type content struct {
+	Secret    string
+	Principal *cloud.Principal
+}
+
+// Issue returns credentials for p, which must have a Session. The token is padded to at least minSize bytes.
+func Issue(db *store.DB, p *cloud.Principal, minSize int) (Credentials, error) {
+	keyID, err := newKeyID(p.Account)
+	if err != nil {
+		return Credentials{}, err
+	}
+	var secret [30]byte
+	rand.Read(secret[:])
+	c := Credentials{KeyID: keyID, Secret: base64.StdEncoding.EncodeToString(secret[:])}
+	packed, err := pack(content{c.Secret, p})
+	if err != nil {
+		return Credentials{}, fmt.Errorf("encode a session: %w", err)
+	}
+	sealed := db.Seal(packed, label(keyID))
+	if short := (minSize+3)/4*3 - len(sealed); short > 0 { // the decompressor stops before the padding
+		sealed = db.Seal(append(packed, make([]byte, short)...), label(keyID))
+	}
+	if c.Token = base64.StdEncoding.EncodeToString(sealed); len(c.Token) > MaxSize {
+		return Credentials{}, cloud.Faultf("PackedPolicyTooLarge",
+			"The session policies and tags consume %d%% of the allotted space. Use fewer or shorter ones.",
+			c.Utilization())
+	}
+	return c, nil
+}
+
+// Utilization returns the size of the token as a percentage of MaxSize, rounded up.
+func (c Credentials) Utilization() int { return (100*len(c.Token) + MaxSize - 1) / MaxSize }
+
+func pack(c content) ([]byte, error) {
+	var b bytes.Buffer
+	w, err := flate.NewWriter(&b, flate.BestSpeed)
+	if err != nil {
+		return nil, err
+	}
+	if err := json.NewEncoder(w).Encode(c); err != nil {
+		return nil, err
+	}
+	err = w.Close()
+	return b.Bytes(), err
+}
+
+// open returns the content of a token, if Issue made it for this key.
+func open(db *store.DB, keyID, token string) (c content, ok bool) {
+	if len(token) > MaxSize {
+		return c, false
+	}
+	sealed, err := base64.StdEncoding.Strict().DecodeString(token)
+	if err != nil {
+		return c, false
+	}
+	packed, err := db.Unseal(sealed, label(keyID))
+	if err != nil {
+		return c, false
+	}
+	err = json.NewDecoder(flate.NewReader(bytes.NewReader(packed))).Decode(&c)
+	return c, err == nil
+}
+
+// label ties a token to its key, and keeps other sealed data from passing for one.
+func label(keyID string) string { return "session token " + keyID }
+
+// newKeyID returns a key ID of 80 bits: 40 for the account, and 40 random ones. It need not be unique.
+func newKeyID(account string) (string, error) {
+	n, err := strconv.ParseUint(account, 10, 40)
+	if err != nil {
+		return "", fmt.Errorf("encode the account in a key ID: %w", err)
+	}
+	var b [10]byte
+	binary.BigEndian.PutUint64(b[:], n<<24)
+	rand.Read(b[5:])
+	return keyPrefix + base32.StdEncoding.EncodeToString(b[:]), nil
+}
+
+// Account returns the account in a temporary key ID, or "" for any other text. It does not prove that the key exists.
+func Account(keyID string) string {
+	encoded, ok := strings.CutPrefix(keyID, keyPrefix)
+	b, err := base32.StdEncoding.DecodeString(encoded)
+	if !ok || err != nil || len(b) != 10 {
+		return ""
+	}
+	return fmt.Sprintf("%012d", binary.BigEndian.Uint64(b)>>24)
+}

@@ -1,0 +1,87 @@
+package sts
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"eucad/api/authz"
+	"eucad/api/policy"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/iam"
+)
+
+// checkTrust returns the role, if the caller of ctx may start the session s in it by that action.
+// keys are the action's own condition keys. A role that does not exist is one that trusts nobody.
+func checkTrust(
+	ctx context.Context, rx store.Rx, action, arn string, s *cloud.Session, keys authz.Keys,
+) (iam.Entity, error) {
+	role, trust, err := findRole(ctx, rx, arn)
+	if err != nil {
+		return iam.Entity{}, err
+	}
+	keys = append(tagKeys(s), keys...)
+	keys.Add("sts:RoleSessionName", s.Name)
+	keys.AddIfSet("sts:SourceIdentity", s.SourceIdentity)
+	for _, t := range role.Tags {
+		keys.Add("aws:ResourceTag/"+t.Key, t.Value)
+		keys.Add("iam:ResourceTag/"+t.Key, t.Value)
+	}
+	needed := []string{action}
+	if len(s.Tags) > 0 {
+		needed = append(needed, "sts:TagSession")
+	}
+	if s.SourceIdentity != "" {
+		needed = append(needed, "sts:SetSourceIdentity")
+	}
+	for _, action := range needed {
+		if err := authz.Check(ctx, authz.Permission{Action: action, Resource: arn, Keys: keys, Owner: accountOf(arn),
+			Policy: trust, Kind: authz.TrustPolicy}); err != nil {
+			return iam.Entity{}, err
+		}
+	}
+	return role, nil
+}
+
+// accountOf returns the account in an ARN that has the format roleARN.
+func accountOf(arn string) string { return strings.Split(arn, ":")[4] }
+
+// findRole returns a role and its trust policy, which is nil if nobody can assume the role.
+func findRole(ctx context.Context, rx store.Rx, arn string) (iam.Entity, *policy.Policy, error) {
+	role, ok, err := iam.FindEntityByARN(ctx, rx, arn)
+	if !ok || role.Type != iam.Role || role.LinkedService != "" {
+		return iam.Entity{}, nil, err
+	}
+	account, ok, err := store.Accounts.Find(ctx, rx, role.AccountID)
+	if !ok || account.State != cloud.AccountActive {
+		return iam.Entity{}, nil, err
+	}
+	trust, err := policy.Load(role.Trust)
+	if err != nil {
+		return iam.Entity{}, nil, fmt.Errorf("load the trust policy of %s: %w", arn, err)
+	}
+	trust.Bindings = role.TrustBindings
+	return role, trust, nil
+}
+
+// AWS's limits on the duration of a role session.
+const (
+	defaultRoleDuration = time.Hour
+	maxChainedDuration  = time.Hour
+	maxRoleDuration     = 12 * time.Hour
+)
+
+func checkDuration(role *iam.Entity, d time.Duration) error {
+	if d > max(role.MaxSession, defaultRoleDuration) {
+		return cloud.Faultf("ValidationError",
+			"The requested DurationSeconds exceeds the MaxSessionDuration set for this role.")
+	}
+	return nil
+}
+
+func rolePrincipal(role *iam.Entity, s *cloud.Session) *cloud.Principal {
+	return &cloud.Principal{Type: cloud.AssumedRole, Account: role.AccountID, ID: role.ID, ARN: role.ARN(),
+		Name: role.Name, Session: s}
+}
