@@ -33,7 +33,7 @@ func New(e *action.Env, prices string, loops ...service.Loop) service.Service {
 	market := spot.NewMarket(e, func() (*usage.Prices, error) { return usage.LoadPrices(prices) })
 	loops = append(loops, market.Loop(), reservation.Loop(e), (&host.Server{Env: e}).Loop(), fleet.New(e).Loop())
 	return service.Service{Title: "EC2", SDKID: "ec2", API: serve(e, market, prices), Loops: loops,
-		Blockers: []service.Blocker{host.Blocker}}
+		Blockers: []service.Blocker{host.Blocker}, Permissions: permissions(e)}
 }
 
 func serve(e *action.Env, market *spot.Market, prices string) *query.Service {

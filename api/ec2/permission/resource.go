@@ -1,0 +1,154 @@
+package permission
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"sync"
+
+	"eucad/api/authz"
+	"eucad/api/ec2/action"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// A resource is the subject of a permission.
+type resource struct {
+	kind, arn string
+	owner     authz.Keys // aws:ResourceAccount, if that may not be the caller's
+	values    func(key string) ([]string, error)
+}
+
+// ARN returns the ARN of a resource of the caller's. Those of images and snapshots have no account.
+func (c *Checker) ARN(kind, id string) string { return c.arn(action.Account(c.ctx), kind, id) }
+
+func (c *Checker) arn(account, kind, id string) string {
+	if kind == "image" || kind == "snapshot" {
+		account = ""
+	}
+	return *c.Env.ARN(account, kind, id)
+}
+
+// absent returns a resource that has no row: it is missing, or about to be created.
+func (c *Checker) absent(kind, name string) *resource {
+	return &resource{kind: kind, arn: c.ARN(kind, name), values: func(key string) ([]string, error) {
+		switch {
+		case strings.EqualFold(key, "ec2:Region"):
+			return []string{c.Cfg.Region}, nil
+		case strings.EqualFold(key, kinds[kind].nameKey):
+			return []string{name}, nil
+		}
+		return nil, nil
+	}}
+}
+
+// resource returns a resource whose row and tags are read when a policy first asks for them.
+// One that the caller cannot see is like one that is missing.
+func (c *Checker) resource(kind, id string) *resource {
+	row := sync.OnceValues(func() (any, error) {
+		if get := kinds[kind].get; get != nil {
+			return get(c.ctx, c.Rx, id)
+		}
+		return nil, nil
+	})
+	r := c.absent(kind, id)
+	if kinds[kind].eager {
+		v, err := row()
+		c.Found(err)
+		switch v := v.(type) {
+		case *cloud.KeyPair:
+			r = c.absent(kind, v.Name)
+		case *cloud.PlacementGroup:
+			r = c.absent(kind, v.Name)
+		case *cloud.PrefixList:
+			r.arn = c.arn(cmp.Or(v.AccountID, "aws"), kind, id)
+		case *cloud.Image:
+			r.owner = authz.Keys{Key("aws:ResourceAccount", v.Owner().ID)}
+		case *cloud.Snapshot:
+			r.owner = authz.Keys{Key("aws:ResourceAccount", v.Owner().ID)}
+		}
+	}
+	tags := sync.OnceValues(func() ([]cloud.Tag, error) { return action.Tags(c.ctx, c.Rx, "", id) })
+	keys := sync.OnceValues(func() (authz.Keys, error) {
+		v, err := row()
+		return c.KeysOf(v), err
+	})
+	basic := r.values
+	r.values = func(key string) (values []string, err error) {
+		if prefix, name, _ := strings.Cut(key, "/"); strings.EqualFold(prefix, "aws:ResourceTag") ||
+			strings.EqualFold(prefix, "ec2:ResourceTag") {
+			all, err := tags()
+			for _, t := range all {
+				if strings.EqualFold(t.Key, name) {
+					values = append(values, t.Value)
+				}
+			}
+			return values, err
+		}
+		if values, _ = basic(key); values != nil {
+			return values, nil
+		}
+		all, err := keys()
+		values, _ = all.Find(key)
+		return values, err
+	}
+	return r
+}
+
+// kinds describes the types of resources that have condition keys besides tags.
+var kinds = map[string]struct {
+	nameKey string // the key whose value is the last part of the ARN
+	get     getter // for Checker.KeysOf
+	eager   bool   // the ARN or the owner depends on the row
+}{
+	"capacity-reservation":   {get: from(store.CapacityReservations)},
+	"dedicated-host":         {get: from(store.DedicatedHosts)},
+	"dhcp-options":           {nameKey: "ec2:DhcpOptionsID"},
+	"elastic-ip":             {nameKey: "ec2:AllocationId", get: from(store.Addresses)},
+	"image":                  {nameKey: "ec2:ImageID", get: from(store.Images), eager: true},
+	"instance":               {nameKey: "ec2:InstanceID", get: from(store.Instances)},
+	"internet-gateway":       {nameKey: "ec2:InternetGatewayID"},
+	"key-pair":               {nameKey: "ec2:KeyPairName", get: from(store.KeyPairs), eager: true},
+	"natgateway":             {get: from(store.NatGateways)},
+	"network-acl":            {nameKey: "ec2:NetworkAclID", get: from(store.Acls)},
+	"network-interface":      {nameKey: "ec2:NetworkInterfaceID", get: from(store.Interfaces)},
+	"placement-group":        {nameKey: "ec2:PlacementGroupName", get: from(store.PlacementGroups), eager: true},
+	"prefix-list":            {get: from(store.PrefixLists), eager: true},
+	"route-table":            {nameKey: "ec2:RouteTableID", get: from(store.RouteTables)},
+	"security-group":         {nameKey: "ec2:SecurityGroupID", get: from(store.Groups)},
+	"snapshot":               {nameKey: "ec2:SnapshotID", get: from(store.Snapshots), eager: true},
+	"subnet":                 {nameKey: "ec2:SubnetID", get: from(store.Subnets)},
+	"volume":                 {nameKey: "ec2:VolumeID", get: from(store.Volumes)},
+	"vpc":                    {nameKey: "ec2:VpcID", get: from(store.Vpcs)},
+	"vpc-peering-connection": {nameKey: "ec2:VpcPeeringConnectionID", get: from(store.Peerings)},
+}
+
+// A getter returns a pointer to a row, or nil if the caller sees none with that ID.
+type getter func(ctx context.Context, rx store.Rx, id string) (any, error)
+
+func from[T any](t *store.Table[T]) getter {
+	return func(ctx context.Context, rx store.Rx, id string) (any, error) {
+		v, err := action.Get(ctx, rx, t, id)
+		switch {
+		case err == nil:
+			return &v, nil
+		case cloud.FaultCode(err) != "":
+			return nil, nil
+		}
+		return nil, err
+	}
+}
+
+// idByName returns the ID of the caller's resource with that name, or "".
+func idByName(ctx context.Context, rx store.Rx, kind, name string) (string, error) {
+	switch kind {
+	case "key-pair":
+		k, err := action.KeyPair(ctx, rx, name)
+		return k.ID, err
+	case "placement-group":
+		g, _, err := action.PlacementGroup(ctx, rx, name)
+		return g.ID, err
+	}
+	t, _, err := action.Template(ctx, rx, name)
+	return t.ID, err
+}
