@@ -4,49 +4,46 @@ import (
 	"context"
 
 	"eucad/api/iam/wire"
-	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/cloud"
 	"eucad/store/iam"
 )
 
-var aliasActions = map[string]query.Action[*server]{
-	"CreateAccountAlias": service.Write((*server).createAccountAlias),
-	"DeleteAccountAlias": service.Write((*server).deleteAccountAlias),
-	"ListAccountAliases": service.Read((*server).listAccountAliases),
+var aliasActions = actions{
+	"CreateAccountAlias": write((*server).createAccountAlias),
+	"DeleteAccountAlias": write((*server).deleteAccountAlias),
+	"ListAccountAliases": read((*server).listAccountAliases),
 }
 
 func (*server) createAccountAlias(
 	ctx context.Context, tx store.Tx, in *wire.CreateAccountAliasInput,
 ) (*wire.CreateAccountAliasOutput, error) {
-	return nil, iam.SetAlias(ctx, tx, query.FromContext(ctx).Account, *in.AccountAlias)
+	if err := authorizeAccount(ctx); err != nil {
+		return nil, err
+	}
+	return nil, iam.SetAlias(ctx, tx, accountOf(ctx), *in.AccountAlias)
 }
 
 func (*server) deleteAccountAlias(
 	ctx context.Context, tx store.Tx, in *wire.DeleteAccountAliasInput,
 ) (*wire.DeleteAccountAliasOutput, error) {
-	return nil, iam.DeleteAlias(ctx, tx, query.FromContext(ctx).Account, *in.AccountAlias)
+	if err := authorizeAccount(ctx); err != nil {
+		return nil, err
+	}
+	return nil, iam.DeleteAlias(ctx, tx, accountOf(ctx), *in.AccountAlias)
 }
 
-// maxItems is the largest page that IAM's list actions accept.
-const maxItems = 1000
-
-// listAccountAliases returns at most one alias. It never issues a marker, so none is valid.
+// listAccountAliases returns at most one alias.
 func (*server) listAccountAliases(
 	ctx context.Context, rx store.Rx, in *wire.ListAccountAliasesInput,
 ) (*wire.ListAccountAliasesOutput, error) {
-	if in.MaxItems != nil && (*in.MaxItems < 1 || *in.MaxItems > maxItems) {
-		return nil, cloud.Faultf("ValidationError", "1 validation error detected: Value '%d' at 'maxItems' failed to "+
-			"satisfy constraint: Member must have value between 1 and %d", *in.MaxItems, maxItems)
+	if err := authorizeAccount(ctx); err != nil {
+		return nil, err
 	}
-	if in.Marker != nil {
-		return nil, cloud.Faultf("ValidationError", "Invalid Marker.")
+	aliases, err := iam.Aliases.List(ctx, rx, accountOf(ctx))
+	if err != nil {
+		return nil, err
 	}
-	a, ok, err := iam.Aliases.Find(ctx, rx, query.FromContext(ctx).Account)
-	out := &wire.ListAccountAliasesOutput{AccountAliases: []string{}, IsTruncated: new(false)}
-	if ok {
-		out.AccountAliases = append(out.AccountAliases, a.Name)
-	}
-	return out, err
+	name := func(a *iam.Alias) string { return a.Name }
+	p, err := paginate(aliases, name, in.Marker, in.MaxItems)
+	return &wire.ListAccountAliasesOutput{AccountAliases: convert(p.items, name), IsTruncated: p.truncated}, err
 }

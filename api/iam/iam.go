@@ -1,10 +1,16 @@
-// Package iam serves AWS Identity and Access Management. It has account aliases, but no
-// users, roles or policies.
+// Package iam serves AWS Identity and Access Management.
+//
+// Names are not case-sensitive and do not include the path, so a request does not tell its resource's ARN.
+// Each handler therefore authorizes the stored resource, in the transaction that uses it; see authorize.go.
 //
 // https://docs.aws.amazon.com/IAM/latest/APIReference/
 package iam
 
 import (
+	"context"
+	"maps"
+
+	"eucad/api/authz"
 	"eucad/api/iam/wire"
 	"eucad/api/query"
 	"eucad/api/service"
@@ -12,14 +18,51 @@ import (
 
 type server struct{ service.Deps }
 
+// actions is a file's table of actions. Its entries come from read and write.
+type actions = map[string]query.Action[*server]
+
 // New returns IAM.
 func New(d service.Deps) service.Service {
+	all := actions{}
+	for _, table := range []actions{
+		aliasActions,
+		inlineActions,
+		profileActions,
+		roleActions,
+		userActions,
+	} {
+		maps.Copy(all, table)
+	}
+	permissions := authz.Declarations{}
+	for name := range all {
+		permissions[name] = authz.InHandler("iam:" + name)
+	}
 	api := query.NewService(query.Service{
 		Name:      "iam",
 		Dialect:   query.AWSQuery,
 		Version:   wire.Version,
 		Namespace: "https://iam.amazonaws.com/doc/",
 		Known:     wire.Known,
-	}, &server{d}, aliasActions)
-	return service.Service{Title: "IAM", SDKID: "iam", API: api}
+	}, &server{d}, all)
+	return service.Service{Title: "IAM", SDKID: "iam", API: api, Permissions: permissions}
+}
+
+// accountOf returns the caller's account.
+func accountOf(ctx context.Context) string { return query.FromContext(ctx).Account }
+
+// convert returns the result of f for each element.
+func convert[T, U any](all []T, f func(*T) U) []U {
+	out := make([]U, len(all))
+	for i := range all {
+		out[i] = f(&all[i])
+	}
+	return out
+}
+
+// optional returns nil for "", which leaves the element out of a response.
+func optional(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
 }

@@ -3,6 +3,7 @@ package iam
 import (
 	"context"
 	"crypto/rand"
+	"slices"
 	"strings"
 	"time"
 
@@ -59,7 +60,12 @@ var Entities = store.NewTable(
 	store.Column[Entity]{Name: "name", Value: func(e *Entity) any { return strings.ToLower(e.Name) }},
 )
 
-var entityByName = Entities.Where("account_id = ? AND type = ? AND name = ?")
+var (
+	entityByName     = Entities.Where("account_id = ? AND type = ? AND name = ?")
+	entitiesWithText = Entities.Where("account_id = ? AND instr(body, ?) > 0")
+	entitiesFromName = Entities.Where("id IN (SELECT id FROM iam_entity WHERE account_id = ? AND type = ? AND name >= ? " +
+		"AND instr(body ->> 'Path', ?) = 1 ORDER BY name LIMIT ?)")
+)
 
 // ARN returns the entity's ARN.
 func (e *Entity) ARN() string { return ARN(e.AccountID, string(e.Type), e.Path, e.Name) }
@@ -96,4 +102,21 @@ func FindEntityByARN(ctx context.Context, r store.Reader, arn string) (Entity, b
 		return Entity{}, false, err
 	}
 	return e, true, nil
+}
+
+// ListEntities returns, in no particular order, the first entities under a path prefix whose names in lower
+// case are not before from.
+func ListEntities(
+	ctx context.Context, r store.Reader, account string, t EntityType, pathPrefix, from string, limit int,
+) ([]Entity, error) {
+	return Entities.Query(ctx, r, entitiesFromName, account, string(t), from, pathPrefix, limit)
+}
+
+// Referrers returns the entities that refer to a group or role by its ID, or to a managed policy by its ARN.
+func Referrers(ctx context.Context, r store.Reader, account, ref string) ([]Entity, error) {
+	// The search of the text saves decoding most rows. JSON escapes no character of IDs and policies' ARNs.
+	candidates, err := Entities.Query(ctx, r, entitiesWithText, account, ref)
+	return slices.DeleteFunc(candidates, func(e Entity) bool {
+		return e.RoleID != ref && e.Boundary != ref && !slices.Contains(e.Groups, ref) && !slices.Contains(e.Attached, ref)
+	}), err
 }

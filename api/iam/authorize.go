@@ -1,0 +1,113 @@
+package iam
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"eucad/api/authz"
+	"eucad/api/iam/wire"
+	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/store"
+	"eucad/store/iam"
+)
+
+// read makes an action of a handler that only reads. The handler starts by calling authorize, directly or
+// through a function such as target, so that a denied caller learns nothing from other errors.
+func read[In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
+	do func(*server, context.Context, store.Rx, *In) (*Out, error),
+) query.Action[*server] {
+	return service.Read[*server, In, Out, PI, PO](guarded(do))
+}
+
+// write is read for a handler that changes the store.
+func write[In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
+	do func(*server, context.Context, store.Tx, *In) (*Out, error),
+) query.Action[*server] {
+	return service.Write[*server, In, Out, PI, PO](guarded(do))
+}
+
+type authorizedKey struct{}
+
+// guarded makes a handler fail, and its transaction roll back, if it has not called authorize.
+func guarded[T, In, Out any](
+	do func(*server, context.Context, T, In) (*Out, error),
+) func(*server, context.Context, T, In) (*Out, error) {
+	return func(s *server, ctx context.Context, tx T, in In) (*Out, error) {
+		authorized := false
+		out, err := do(s, context.WithValue(ctx, authorizedKey{}, &authorized), tx, in)
+		if err == nil && !authorized {
+			return nil, errors.New("the handler checked no permission")
+		}
+		return out, err
+	}
+}
+
+// A resource is what an action is authorized on.
+type resource struct {
+	arn   string
+	shown string // replaces arn in a denial, if the stored path or spelling would show that the resource exists
+	tags  []iam.Tag
+	keys  authz.Keys // the action's other condition keys
+}
+
+// authorize checks the request's own action on a resource.
+func authorize(ctx context.Context, r resource) error {
+	return authorizeAs(ctx, query.FromContext(ctx).Action, r)
+}
+
+// authorizeAccount checks an action that has no resource-level permissions.
+func authorizeAccount(ctx context.Context) error { return authorize(ctx, resource{arn: "*"}) }
+
+// authorizeCreate checks the creation of a resource. With tags, it also needs tagAction, such as "TagUser".
+func authorizeCreate(ctx context.Context, r resource, tagAction string, tags []wire.Tag) error {
+	r.keys = append(requestTagKeys(tags), r.keys...)
+	if err := authorize(ctx, r); err != nil || len(tags) == 0 {
+		return err
+	}
+	return authorizeAs(ctx, tagAction, r)
+}
+
+// authorizeAs checks one of IAM's actions, such as "PassRole".
+func authorizeAs(ctx context.Context, action string, r resource) error {
+	if authorized, ok := ctx.Value(authorizedKey{}).(*bool); ok {
+		*authorized = true
+	}
+	if !authz.Restricted(ctx) {
+		return nil
+	}
+	p := authz.Permission{Action: "iam:" + action, Resource: r.arn, Keys: append(authz.Keys(nil), r.keys...)}
+	_, resourceType, _, _ := iam.ParseARN(r.arn)
+	for _, t := range r.tags {
+		p.Keys.Add("aws:ResourceTag/"+t.Key, t.Value)
+		if resourceType == string(iam.User) || resourceType == string(iam.Role) {
+			p.Keys.Add("iam:ResourceTag/"+t.Key, t.Value)
+		}
+	}
+	caller := authz.From(ctx)
+	d := caller.Decide(&p)
+	if d.Allowed {
+		return nil
+	}
+	return caller.Refuse(&authz.Permission{Action: p.Action, Resource: cmp.Or(r.shown, r.arn), Keys: r.keys}, d)
+}
+
+// conditionKey returns one condition key, or none if the value is empty.
+func conditionKey(name, value string) (keys authz.Keys) {
+	keys.AddIfSet(name, value)
+	return keys
+}
+
+// requestTagKeys returns aws:RequestTag and aws:TagKeys for an action that sets tags.
+func requestTagKeys(tags []wire.Tag) (keys authz.Keys) {
+	for _, t := range tags[:min(len(tags), maxTags+1)] { // a longer list is refused anyway
+		keys.AddRequestTag(*t.Key, query.Val(t.Value))
+	}
+	return keys
+}
+
+// removedTagKeys returns aws:TagKeys for an action that removes tags.
+func removedTagKeys(names []string) authz.Keys {
+	return authz.Keys{{Name: "aws:TagKeys", Values: names}}
+}

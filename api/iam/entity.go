@@ -1,0 +1,207 @@
+package iam
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"eucad/api/authz"
+	"eucad/api/iam/wire"
+	"eucad/api/query"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/iam"
+)
+
+// entityTypes has what differs between users, groups, roles and instance profiles.
+var entityTypes = map[iam.EntityType]struct {
+	title, parameter string // in messages
+	name             textRule
+	idPrefix         string
+	tagAction        string
+	tagKeys          keyMatch
+	inlineSize       int // of all inline policies together
+}{
+	iam.User:            {"User", "userName", shortName, "AIDA", "TagUser", strings.EqualFold, 2048},
+	iam.Group:           {"Group", "groupName", longName, "AGPA", "", exactKeys, 5120},
+	iam.Role:            {"Role", "roleName", shortName, "AROA", "TagRole", strings.EqualFold, 10240},
+	iam.InstanceProfile: {"Instance Profile", "instanceProfileName", longName, "AIPA", "TagInstanceProfile", exactKeys, 0},
+}
+
+// boundaryActions are the actions whose iam:PermissionsBoundary is the entity's current boundary.
+// For those that set a boundary, it is the new one.
+var boundaryActions = []string{
+	"AttachRolePolicy", "AttachUserPolicy", "DeleteRole", "DeleteRolePermissionsBoundary", "DeleteRolePolicy",
+	"DeleteUserPermissionsBoundary", "DeleteUserPolicy", "DetachRolePolicy", "DetachUserPolicy", "GetRole",
+	"PutRolePolicy", "PutUserPolicy", "UpdateAssumeRolePolicy", "UpdateRole", "UpdateRoleDescription",
+}
+
+// target authorizes the request's action on an entity of the caller's account, and returns the entity.
+func target(ctx context.Context, r store.Reader, t iam.EntityType, name string, keys ...authz.Key) (iam.Entity, error) {
+	return targetAs(ctx, r, query.FromContext(ctx).Action, t, name, keys...)
+}
+
+// targetAs is target for any of IAM's actions.
+func targetAs(
+	ctx context.Context, r store.Reader, action string, t iam.EntityType, name string, keys ...authz.Key,
+) (iam.Entity, error) {
+	e, ok, err := iam.FindEntity(ctx, r, accountOf(ctx), t, name)
+	if err != nil {
+		return e, err
+	}
+	res := resource{arn: iam.ARN(accountOf(ctx), string(t), "/", cloud.Clip(name)), keys: keys}
+	if ok {
+		res.arn, res.shown, res.tags = e.ARN(), res.arn, e.Tags
+	}
+	if slices.Contains(boundaryActions, action) {
+		res.keys.AddIfSet("iam:PermissionsBoundary", e.Boundary)
+	}
+	if err := authorizeAs(ctx, action, res); err != nil {
+		return iam.Entity{}, err
+	}
+	return e, checkFound(t, name, ok)
+}
+
+// modifiable is target for a change that only its service may make to a service-linked role.
+func modifiable(
+	ctx context.Context, tx store.Tx, t iam.EntityType, name string, keys ...authz.Key,
+) (iam.Entity, error) {
+	e, err := target(ctx, tx, t, name, keys...)
+	return e, cmp.Or(err, checkUnlinked(&e))
+}
+
+func checkUnlinked(e *iam.Entity) error {
+	if e.LinkedService == "" {
+		return nil
+	}
+	return cloud.Faultf("UnmodifiableEntity",
+		"Cannot perform the operation on the protected role '%s': it is linked to %s.", e.Name, e.LinkedService)
+}
+
+// findEntity returns an entity that the request names but is not authorized on.
+func findEntity(ctx context.Context, r store.Reader, t iam.EntityType, name string) (iam.Entity, error) {
+	e, ok, err := iam.FindEntity(ctx, r, accountOf(ctx), t, name)
+	return e, cmp.Or(err, checkFound(t, name, ok))
+}
+
+func checkFound(t iam.EntityType, name string, found bool) error {
+	if err := longName.check(entityTypes[t].parameter, &name); err != nil || found {
+		return err
+	}
+	return cloud.Faultf("NoSuchEntity", "The %s with name %s cannot be found.", strings.ToLower(entityTypes[t].title), name)
+}
+
+// newEntity authorizes and validates the creation of an entity, and returns it without storing it.
+func newEntity(
+	ctx context.Context, tx store.Tx, t iam.EntityType, name string, path, boundary *string, tags []wire.Tag,
+) (e iam.Entity, err error) {
+	rules := entityTypes[t]
+	e = iam.Entity{ID: iam.NewID(rules.idPrefix), AccountID: accountOf(ctx), Type: t, Name: name,
+		Path: pathOrRoot(path), Created: tx.Now(), Boundary: query.Val(boundary)}
+	if err := cmp.Or(rules.name.check(rules.parameter, &name), pathRule.check("path", path)); err != nil {
+		return e, err
+	}
+	res := resource{arn: e.ARN(), keys: conditionKey("iam:PermissionsBoundary", e.Boundary)}
+	if err := authorizeCreate(ctx, res, rules.tagAction, tags); err != nil {
+		return e, err
+	}
+	if e.Tags, err = mergeTags(nil, tags, rules.tagKeys); err != nil || boundary == nil {
+		return e, err
+	}
+	return e, checkAttachable(ctx, tx, e.Boundary)
+}
+
+// addEntity stores a new entity, if its name is free and the quota allows it.
+func addEntity(ctx context.Context, tx store.Tx, e *iam.Entity) error {
+	if err := cmp.Or(checkNameFree(ctx, tx, e), tx.Allow(ctx, e.AccountID, "iam-"+string(e.Type)+"s", 1)); err != nil {
+		return err
+	}
+	return iam.Entities.Add(ctx, tx, *e)
+}
+
+func checkNameFree(ctx context.Context, tx store.Tx, e *iam.Entity) error {
+	other, ok, err := iam.FindEntity(ctx, tx, e.AccountID, e.Type, e.Name)
+	if ok && other.ID != e.ID {
+		return cloud.Faultf("EntityAlreadyExists", "%s with name %s already exists.", entityTypes[e.Type].title, e.Name)
+	}
+	return err
+}
+
+// renameEntity changes a name or path. The caller needs the permission on both the old and the new ARN.
+func renameEntity(ctx context.Context, tx store.Tx, t iam.EntityType, name string, newName, newPath *string) error {
+	e, err := target(ctx, tx, t, name)
+	rules := entityTypes[t]
+	if err := cmp.Or(err, rules.name.check("new"+rules.title+"Name", newName), pathRule.check("newPath", newPath)); err != nil {
+		return err
+	}
+	e.Name, e.Path = cmp.Or(query.Val(newName), e.Name), cmp.Or(query.Val(newPath), e.Path)
+	if err := cmp.Or(authorize(ctx, resource{arn: e.ARN(), tags: e.Tags}), checkNameFree(ctx, tx, &e)); err != nil {
+		return err
+	}
+	return iam.Entities.Put(ctx, tx, e)
+}
+
+// deleteEntity deletes an entity that has no policies. Its boundary and tags go with it.
+func deleteEntity(ctx context.Context, tx store.Tx, e *iam.Entity) error {
+	switch {
+	case len(e.Attached) > 0:
+		return deleteConflict("detach all policies")
+	case len(e.Inline) > 0:
+		return deleteConflict("delete policies")
+	}
+	return iam.Entities.Delete(ctx, tx, *e)
+}
+
+func deleteConflict(remedy string) error {
+	return cloud.Faultf("DeleteConflict", "Cannot delete entity, must %s first.", remedy)
+}
+
+// listEntities authorizes a list action and returns its page.
+func listEntities(
+	ctx context.Context, rx store.Rx, t iam.EntityType, prefix, marker *string, limit *int64,
+) (page[iam.Entity], error) {
+	from, size, err := parsePage(marker, limit)
+	if err := cmp.Or(authorizeAccount(ctx), err, pathPrefixRule.check("pathPrefix", prefix)); err != nil {
+		return page[iam.Entity]{}, err
+	}
+	some, err := iam.ListEntities(ctx, rx, accountOf(ctx), t, pathOrRoot(prefix), from, size+1)
+	if err != nil {
+		return page[iam.Entity]{}, err
+	}
+	return paginate(some, entityKey, marker, limit)
+}
+
+// pageOfReferrers returns the users of a group, or the instance profiles of a role.
+func pageOfReferrers(
+	ctx context.Context, rx store.Rx, e *iam.Entity, marker *string, limit *int64,
+) (page[iam.Entity], error) {
+	all, err := iam.Referrers(ctx, rx, e.AccountID, e.ID)
+	if err != nil {
+		return page[iam.Entity]{}, err
+	}
+	return paginate(all, entityKey, marker, limit)
+}
+
+func entityKey(e *iam.Entity) string { return strings.ToLower(e.Name) }
+
+// checkAttachable checks that a managed policy exists and may be attached or be a boundary.
+func checkAttachable(ctx context.Context, tx store.Tx, arn string) error {
+	p, ok, err := iam.FindPolicy(ctx, tx, accountOf(ctx), arn)
+	switch {
+	case err != nil:
+		return err
+	case !ok:
+		return cloud.Faultf("NoSuchEntity", "Policy %s does not exist or is not attachable.", cloud.Clip(arn))
+	case strings.HasPrefix(p.Path, linkedPath):
+		return cloud.Faultf("PolicyNotAttachable", "Cannot attach the policy %s: it is for a service-linked role.", arn)
+	}
+	return nil
+}
+
+func wireBoundary(e *iam.Entity) *wire.AttachedPermissionsBoundary {
+	if e.Boundary == "" {
+		return nil
+	}
+	return &wire.AttachedPermissionsBoundary{PermissionsBoundaryArn: &e.Boundary, PermissionsBoundaryType: new("Policy")}
+}

@@ -1,0 +1,58 @@
+package policydoc
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"eucad/api/policy"
+)
+
+var (
+	actionForm   = regexp.MustCompile(`^(\*|\*:\*|[A-Za-z0-9-]+:[\w*?-]+)$`)
+	accountForm  = regexp.MustCompile(`^(|aws|\d{12}|.*[*?].*)$`)
+	variableForm = regexp.MustCompile(`\$\{[^}]*\}`)
+	identityForm = regexp.MustCompile(`^arn:aws:(iam::\d{12}:(user|role)/[!-~]+|` +
+		`sts::\d{12}:(assumed-role/[\w+=,.@-]+|federated-user)/[\w+=,.@-]+)$`)
+	providerForm = regexp.MustCompile(`^(arn:aws:iam::\d{12}:(oidc|saml)-provider/[^*\s]+|[a-z0-9-]+(\.[a-z0-9-]+)+)$`)
+)
+
+func checkActions(s *policy.Statement) error {
+	for _, action := range slices.Concat(s.Action, s.NotAction) {
+		if !actionForm.MatchString(action) {
+			return s.Errorf(`Action %.100q must be "*" or a service and a name, such as "ec2:RunInstances"`, action)
+		}
+	}
+	return nil
+}
+
+// checkResource returns why no resource can match a pattern. Its errors continue a sentence.
+func checkResource(pattern string) error {
+	pattern = variableForm.ReplaceAllString(pattern, "*")
+	if pattern == "*" {
+		return nil
+	}
+	const fields = 6 // arn:partition:service:region:account:resource
+	arn := strings.SplitN(pattern, ":", fields)
+	for len(arn) < fields && strings.HasSuffix(pattern, "*") { // the wildcard covers the remaining fields
+		arn = append(arn, "*")
+	}
+	if len(arn) < fields || arn[0] != "arn" || arn[2] == "" {
+		return errors.New(`must be in ARN format or "*"`)
+	}
+	partition, service, region, account, resource := arn[1], arn[2], arn[3], arn[4], arn[5]
+	switch {
+	case !policy.Match(partition, "aws"):
+		return errors.New(`must be in the partition "aws"`)
+	case !slices.Contains([]string{"ec2", "iam", "kms", "s3", "ssm", "sts"}, service):
+		return nil // other services have forms of their own
+	case resource == "":
+		return errors.New("names no resource")
+	case !accountForm.MatchString(account):
+		return errors.New("has an account ID that is not 12 digits")
+	case (service == "iam" || service == "s3" && account == "") && !policy.Match(region, ""):
+		return errors.New("cannot contain region information")
+	}
+	return nil
+}

@@ -1,0 +1,109 @@
+// Package policydoc validates new policy documents by IAM's rules, which go beyond the grammar.
+//
+// It also refuses statements that can never apply. Its errors are for the policy's author and name the
+// statement and its line; callers add their own error code and size limit.
+package policydoc
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"eucad/api/policy"
+)
+
+// maxLength is the limit on a document including its white space.
+const maxLength = 131072
+
+// Size returns the size that counts against IAM's limits: the characters other than white space.
+func Size(text string) (n int) {
+	for _, r := range text {
+		if !unicode.IsSpace(r) {
+			n++
+		}
+	}
+	return n
+}
+
+// Identity parses a policy that applies to whoever has it: an inline or managed policy, a session
+// policy, or the policy of an account.
+func Identity(text string) (*policy.Policy, error) { return parse(text, checkIdentity) }
+
+// Trust parses the trust policy of a role. It does not check that the principals exist.
+func Trust(text string) (*policy.Policy, error) { return parse(text, checkTrust) }
+
+func parse(text string, check func(*policy.Statement) error) (*policy.Policy, error) {
+	if len(text) > maxLength {
+		return nil, fmt.Errorf("%s %d characters", "The policy is longer than", maxLength)
+	}
+	if i := strings.IndexFunc(text, func(r rune) bool { return r > unicode.MaxLatin1 }); i >= 0 {
+		return nil, fmt.Errorf("%s (line %d)", "The policy may contain only characters up to U+00FF",
+			1+strings.Count(text[:i], "\n"))
+	}
+	p, err := policy.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	for i := range p.Statements {
+		if err := check(&p.Statements[i]); err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
+}
+
+func checkIdentity(s *policy.Statement) error {
+	switch {
+	case s.Principal != nil || s.NotPrincipal != nil:
+		return s.Errorf("Policy document should not specify a principal")
+	case s.Resource == nil && s.NotResource == nil:
+		return s.Errorf("Policy statement must contain resources")
+	case slices.Contains(s.NotAction, "*"), slices.Contains(s.NotResource, "*"):
+		return s.Errorf(`A statement that excludes "*" can never apply`)
+	}
+	for _, resource := range slices.Concat(s.Resource, s.NotResource) {
+		if err := checkResource(resource); err != nil {
+			return s.Errorf("Resource %.200q %v", resource, err)
+		}
+	}
+	return checkActions(s)
+}
+
+func checkTrust(s *policy.Statement) error {
+	switch {
+	case s.Resource != nil || s.NotResource != nil:
+		return s.Errorf("Has prohibited field Resource")
+	case s.NotPrincipal != nil:
+		return s.Errorf("Has prohibited field NotPrincipal")
+	case s.Principal == nil:
+		return s.Errorf("Missing required field Principal")
+	}
+	if err := checkPrincipals(s.Principal); err != nil {
+		return s.Errorf("Invalid principal in policy: %v", err)
+	}
+	for _, action := range slices.Concat(s.Action, s.NotAction) {
+		if !strings.HasPrefix(strings.ToLower(action), "sts:") {
+			return s.Errorf("A trust policy may only specify STS actions, not %.100q", action)
+		}
+	}
+	return checkActions(s)
+}
+
+func checkPrincipals(p *policy.Principals) error {
+	if p.CanonicalUser != nil {
+		return errors.New("a canonical user cannot assume a role")
+	}
+	for _, name := range p.AWS {
+		if name != "*" && policy.Account(name) == "" && !identityForm.MatchString(name) {
+			return fmt.Errorf(`"AWS":%.200q`, name)
+		}
+	}
+	for _, name := range p.Federated {
+		if !providerForm.MatchString(name) {
+			return fmt.Errorf(`"Federated":%.200q`, name)
+		}
+	}
+	return nil
+}
