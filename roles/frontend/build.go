@@ -15,6 +15,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/ec2/action"
+	"eucad/api/kms"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/roles/config"
@@ -161,7 +162,8 @@ func (f *FrontEnd) build(
 	wakeControl := make(loop.Signal, 1)
 	api := &query.Handler{Verify: gate.Verify, Look: gate.Look, Admit: calls.admit, Done: calls.done,
 		Identify: calls.authorizer.identify, Authorize: calls.authorizer.authorize, PageKey: []byte(pageKey)}
-	deps := service.Deps{DB: db, Site: cfg.Site, Directory: calls.authorizer.directory, Client: api}
+	deps := service.Deps{DB: db, Site: cfg.Site, Directory: calls.authorizer.directory, Client: api,
+		Keys: kms.NewKeys(cfg.Site.Region)}
 	services := newServices(deps, serviceParts{
 		ec2: &action.Env{DB: db, Guests: f, BucketOwner: objects.bucketOwner, AcceptsFlowLog: objects.AcceptsFlowLog,
 			Cfg: action.Config{Site: cfg.Site, Zones: f.zones, Types: types, Policy: policy}},

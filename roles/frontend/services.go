@@ -8,6 +8,7 @@ import (
 	"eucad/api/ec2"
 	"eucad/api/ec2/action"
 	"eucad/api/iam"
+	"eucad/api/kms"
 	"eucad/api/quotas"
 	"eucad/api/s3"
 	"eucad/api/service"
@@ -39,6 +40,7 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 		s3.New(d, p.s3, p.emptied),
 		iam.New(d),
 		sts.New(d),
+		kms.New(d),
 		ssm.New(d),
 		quotas.New(d),
 		cost.New(d, p.prices, p.usage),

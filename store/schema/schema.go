@@ -8,11 +8,12 @@ import (
 
 	"eucad/store"
 	"eucad/store/iam"
+	"eucad/store/kms"
 	"eucad/store/ssm"
 )
 
 // Modules returns the modules of all services that have tables of their own.
-func Modules() []store.Module { return []store.Module{iam.Module, ssm.Module} }
+func Modules() []store.Module { return []store.Module{iam.Module, kms.Module, ssm.Module} }
 
 // Open is store.Open with all modules.
 func Open(name string, options ...store.Option) (*store.DB, error) {
