@@ -63,7 +63,7 @@ func NewCaller(id *Identity, service string, keys Keys) *Caller {
 
 // NewHTTPCaller returns the caller of r.
 func NewHTTPCaller(id *Identity, service, region string, r *http.Request, now time.Time) *Caller {
-	const most = 10 // keys below
+	const most = 11 // keys below
 	keys, values := make(Keys, 0, most), make([]string, 0, most)
 	add := func(name, value string) {
 		if n := len(values); value != "" {
@@ -84,14 +84,15 @@ func NewHTTPCaller(id *Identity, service, region string, r *http.Request, now ti
 	if err != nil {
 		address = r.RemoteAddr
 	}
-	e, private := r.Context().Value(endpointKey{}).(*Endpoint)
-	if !private {
+	e := EndpointOf(r.Context())
+	if e == nil {
 		add("aws:SourceIp", address)
 		return NewCaller(id, service, keys)
 	}
 	add("aws:VpcSourceIp", address) // any tenant can choose it, so it must not pass for aws:SourceIp
 	add("aws:SourceVpc", e.VpcID)
 	add("aws:SourceVpce", e.Name)
+	add("aws:VpceAccount", e.Account)
 	c := NewCaller(id, service, keys)
 	c.Endpoint = &e.Source
 	return c
@@ -100,7 +101,7 @@ func NewHTTPCaller(id *Identity, service, region string, r *http.Request, now ti
 // An Endpoint is a VPC endpoint. The name of its Source is its ID.
 type Endpoint struct {
 	Source
-	VpcID string
+	VpcID, Account string
 }
 
 type (
@@ -111,6 +112,12 @@ type (
 // WithEndpoint returns the context of an HTTP request that came through a VPC endpoint.
 func WithEndpoint(ctx context.Context, e *Endpoint) context.Context {
 	return context.WithValue(ctx, endpointKey{}, e)
+}
+
+// EndpointOf returns the VPC endpoint that the request of ctx came through, or nil.
+func EndpointOf(ctx context.Context) *Endpoint {
+	e, _ := ctx.Value(endpointKey{}).(*Endpoint)
+	return e
 }
 
 // With returns ctx carrying c.

@@ -31,12 +31,26 @@ func OnAny(action string) Declaration {
 	return func(ctx context.Context, _ any) error { return Check(ctx, Permission{Action: action, Resource: "*"}) }
 }
 
-// Public declares an action that AWS lets every caller perform, such as GetCallerIdentity.
+// Public declares an action that every caller may start, because its handler makes the decision.
 func Public(ctx context.Context, _ any) error {
 	if c := From(ctx); c != nil {
 		c.checks.Add(1)
 	}
 	return nil
+}
+
+// EndpointOnly declares an action that needs no permission, but that a VPC endpoint's policy can refuse.
+func EndpointOnly(action string) Declaration {
+	return func(ctx context.Context, input any) error {
+		if c := From(ctx); c != nil && c.Endpoint != nil {
+			bare, p := *c, Permission{Action: action, Resource: "*"}
+			bare.Identity = &Identity{Account: c.Account, Names: c.Names, Keys: c.Keys}
+			if d := bare.Decide(&p); d.Kind == EndpointPolicy {
+				return c.Refuse(&p, d)
+			}
+		}
+		return Public(ctx, input)
+	}
 }
 
 // InHandler declares an action whose resources are only known once its handler has resolved them.

@@ -1,27 +1,34 @@
 package s3
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
 
+	"eucad/api/authz"
 	"eucad/api/policy"
 	"eucad/store/object"
 )
 
-// allowed reports whether the caller may perform an action, such as s3:GetObject, on a bucket
-// or, if key is not empty, on an object in it.
-func (c *call) allowed(b *object.Bucket, action, key string) bool {
-	return c.allowedVersion(b, action, key, c.params.Get("versionId"))
+// require returns a denial unless the caller may perform an action, such as s3:GetObject, on a bucket
+// or, if key is not empty, on an object in it. b is nil for an action on the account or a new bucket.
+func (c *call) require(b *object.Bucket, action, key string) error {
+	return c.requireVersion(b, action, key, c.params.Get("versionId"))
 }
 
-// allowedVersion is allowed for a version that the request's query does not name.
-func (c *call) allowedVersion(b *object.Bucket, action, key, version string) bool {
-	k := &accessCheck{c: c, bucket: b, action: action, key: key, version: version}
+// requireVersion is require for a version that the request's query does not name.
+func (c *call) requireVersion(b *object.Bucket, action, key, version string) error {
+	k := c.newCheck(b, action, key)
+	k.version = version
 	if strings.HasPrefix(action, "s3:GetObject") || objectPermissions[action] != "" {
 		c.objectCheck = k
 	}
-	return k.decide()
+	return k.run()
+}
+
+func (c *call) allowed(b *object.Bucket, action, key string) bool {
+	return c.require(b, action, key) == nil
 }
 
 // confirmRead repeats the last check of an object if it depended on a version other than v.
@@ -31,10 +38,8 @@ func (c *call) confirmRead(v *object.Version) error {
 	if k == nil || !k.loaded || k.key != v.Name || k.meta != nil && k.stored == v.Meta {
 		return nil
 	}
-	if k.setObject(v, nil); !k.decide() {
-		return denied()
-	}
-	return nil
+	k.setObject(v, nil)
+	return k.run()
 }
 
 // versionedRights are those that have another name when the request names a version.
@@ -53,70 +58,115 @@ func (c *call) versioned(right string) string {
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/how-s3-evaluates-access-control.html
 type accessCheck struct {
 	c                    *call
-	bucket               *object.Bucket // nil for ListBuckets and CreateBucket
+	bucket               *object.Bucket // nil for an action on the account or a new bucket
 	action, key, version string
 	creating             bool // the action is on the object that this request creates
+
+	// ownPoliciesOnly is for a permission that older releases did not ask of the bucket, so that its
+	// stored policy cannot be expected to grant it.
+	ownPoliciesOnly bool
 
 	// The object, read only if the decision depends on it.
 	loaded bool
 	meta   *meta // nil if there is no such object
 	stored string
-	failed bool // the index could not be read
+	err    error // of a lookup that the decision needed
 }
 
-func (k *accessCheck) decide() bool {
-	return k.passesEndpoint(k.resource()) && k.allowedByBucket() && !k.failed
+func (c *call) newCheck(b *object.Bucket, action, key string) *accessCheck {
+	return &accessCheck{c: c, bucket: b, action: action, key: key}
+}
+
+// run returns nil if the action is allowed, and otherwise the error to answer with.
+func (k *accessCheck) run() error {
+	if k.ownPoliciesOnly && !k.c.hasOwnPolicies() {
+		return nil
+	}
+	d := k.decide()
+	// A caller who may list the bucket is told that an object does not exist.
+	if !d.Allowed && !d.Explicit && d.Kind != authz.EndpointPolicy &&
+		(k.action == "s3:GetObject" || k.action == "s3:GetObjectVersion") {
+		d.Allowed = k.c.allowed(k.bucket, "s3:ListBucket", "") && k.object() == nil
+	}
+	return k.result(d)
+}
+
+func (k *accessCheck) result(d authz.Decision) error {
+	switch {
+	case d.Allowed || k.err != nil:
+		return k.err
+	case k.c.who.AccountID == "":
+		return denied()
+	}
+	caller, p := k.c.caller(), &authz.Permission{Action: k.action, Resource: k.resource()}
+	f := caller.Refuse(p, d)
+	// A Deny can depend on an object's tags, and would tell another account that the object exists.
+	if d.Explicit && d.Kind == authz.ResourcePolicy && k.loaded && caller.Account != k.bucket.Owner {
+		f.Msg = caller.Refuse(p, authz.Decision{Kind: d.Kind}).Msg
+	}
+	return f
 }
 
 func (k *accessCheck) resource() string {
-	if k.key == "" {
+	switch {
+	case k.bucket == nil:
+		return arnPrefix + cmp.Or(k.c.name, "*")
+	case k.key == "":
 		return arnPrefix + k.bucket.Name
 	}
 	return arnPrefix + k.bucket.Name + "/" + k.key
 }
 
-func (k *accessCheck) request(resource string, legacy bool) *policy.Request {
-	return &policy.Request{Account: k.c.who.AccountID, Service: k.c.service, Action: k.action, Resource: resource,
-		Context: keyContext{k, legacy}.values}
-}
-
-// policyDecision asks the bucket's policy.
-func (k *accessCheck) policyDecision() policy.Decision {
-	p := k.c.policyOf(k.bucket)
-	if len(p.Statements) == 0 {
-		return policy.NoMatch
-	}
-	return p.Evaluate(k.request(k.resource(), p.Legacy))
-}
-
-func (k *accessCheck) allowedByBucket() bool {
+// decide gives authz what the bucket and the object say, and lets it combine that with the caller's policies.
+func (k *accessCheck) decide() authz.Decision {
 	c, b := k.c, k.bucket
-	isOwner := c.who.AccountID == b.Owner
-	if isOwner && strings.HasSuffix(k.action, "BucketPolicy") { // so that no policy locks the owner out for good
-		return true
+	if b == nil {
+		return c.caller().Decide(&authz.Permission{Action: k.action, Resource: k.resource(), Lookup: k.lookup})
 	}
-	decision := k.policyDecision()
-	if decision == policy.Deny {
-		return false
+	// The bucket's owner and its policy can grant nothing on the data and ACL of another account's object.
+	foreignObject := objectPermissions[k.action] != "" && !k.creating && writersOwnObjects(b) && k.owner() != b.Owner
+	own := c.policyOf(b)
+	if c.isRootOf(b) && strings.HasSuffix(k.action, "BucketPolicy") { // so that no policy locks the owner out for good
+		own = nil
 	}
-	// The bucket's owner and its policy have no say over the data and ACL of another account's object.
-	if objectPermissions[k.action] == "" || k.creating || !writersOwnObjects(b) || k.owner() == b.Owner {
-		if isOwner || decision == policy.Allow && !k.restricted() {
-			return true
+	if own == nil && !foreignObject && c.isRootOf(b) && !c.hasOwnPolicies() && authz.EndpointOf(c.Context()) == nil {
+		return authz.Decision{Allowed: true}
+	}
+
+	caller := c.caller()
+	p := authz.Permission{Action: k.action, Resource: k.resource(), Owner: b.Owner, Policy: own, Lookup: k.lookup}
+	if own != nil && own.Legacy {
+		r := k.askLegacy(own)
+		if r.Decision == policy.Deny && !k.ownPoliciesOnly {
+			return authz.Decision{Kind: authz.ResourcePolicy, Explicit: true, Statement: r.Statement}
 		}
+		p.Policy, p.Grant = nil, r.Naming
 	}
-	if aclsEnabled(b) && k.allowedByACL() {
-		c.aclRequired = true
-		return true
+	d := caller.Decide(&p)
+	if d.Explicit {
+		return d
 	}
-	// A caller who may list the bucket is told that an object does not exist.
-	isRead := k.action == "s3:GetObject" || k.action == "s3:GetObjectVersion"
-	return isRead && c.allowed(b, "s3:ListBucket", "") && k.object() == nil
+	if foreignObject || k.restricted() { // only the policy's Deny statements count
+		p.Policy, p.Grant = nil, policy.NotNamed
+		if foreignObject && caller.Account == b.Owner {
+			p.Owner, p.Keys = k.owner(), keysOf("aws:ResourceAccount", b.Owner)
+		}
+		d = caller.Decide(&p)
+	}
+	// An ACL grants to accounts, each of which must then delegate to its users.
+	if !d.Allowed && d.Kind == authz.ResourcePolicy && (k.ownPoliciesOnly || aclsEnabled(b) && k.allowedByACL()) {
+		p.Grant = policy.ByAccount
+		d = caller.Decide(&p)
+		c.aclRequired = c.aclRequired || d.Allowed && !k.ownPoliciesOnly
+	}
+	return d
 }
 
 // restricted reports whether the public access block cancels what the bucket's policy allows.
 func (k *accessCheck) restricted() bool {
-	return k.c.service == "" && k.c.s.publicAccessOf(k.bucket).RestrictPublicBuckets && k.c.policyOf(k.bucket).Public()
+	id, p := k.c.identity(), k.c.policyOf(k.bucket)
+	return p != nil && id.Account != k.bucket.Owner && id.ServicePrincipal == "" &&
+		k.c.s.publicAccessOf(k.bucket).RestrictPublicBuckets && p.Public()
 }
 
 // The ACL permissions that allow actions, when granted on the bucket and on the object.
@@ -204,6 +254,6 @@ func (k *accessCheck) upload() (m *meta) {
 // noteError makes the check fail if a lookup did, so that an error never passes for "no such object".
 func (k *accessCheck) noteError(err error) {
 	if err != nil && statusOf(err) != http.StatusNotFound && statusOf(err) != http.StatusMethodNotAllowed {
-		k.failed, k.c.checkErr = true, err
+		k.err = err
 	}
 }

@@ -74,7 +74,7 @@ func TestPolicyValidation(t *testing.T) {
 	anonymous.expectText("data", "GET /demo/k")
 	inVPC := anonymous // a tenant's private address that happens to be in the range
 	inVPC.prepare = func(r *http.Request) *http.Request {
-		return r.WithContext(ByEndpoint(r.Context(), cloud.Endpoint{ID: "vpce-1", Policy: cloud.AnyEndpointPolicy}))
+		return throughEndpoint(r, cloud.AnyEndpointPolicy)
 	}
 	inVPC.expect(forbidden, "GET /demo/k", "")
 	me.expect("204", "DELETE /demo?publicAccessBlock", "")

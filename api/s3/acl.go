@@ -122,7 +122,7 @@ func (c *call) isGranted(grants []grant, p permission) bool {
 	return slices.ContainsFunc(grants, func(g grant) bool {
 		return (g.Permission == p || g.Permission == permFull) && (g.Grantee == allUsers ||
 			account != "" && (g.Grantee == account || g.Grantee == authenticatedUsers) ||
-			c.service == loggingService && g.Grantee == logDelivery)
+			c.identity().ServicePrincipal == loggingService && g.Grantee == logDelivery)
 	})
 }
 

@@ -147,12 +147,38 @@ func (c *call) createBucket() error {
 	if err != nil {
 		return err
 	}
+	if err := c.authorizeSettings(acl(set["acl"]), in.Tags); err != nil {
+		return err
+	}
 	if err := c.storeOrReset(set); err != nil {
 		return err
 	}
 	c.w.Header().Set("Location", "/"+c.name)
 	c.w.Header().Set("X-Amz-Bucket-Arn", arnPrefix+c.name)
 	return c.empty(http.StatusOK)
+}
+
+// authorizeSettings checks the permissions that a new bucket's settings need beyond s3:CreateBucket.
+func (c *call) authorizeSettings(a acl, tags []tag) error {
+	locks := strings.EqualFold(c.Header.Get("X-Amz-Bucket-Object-Lock-Enabled"), "true")
+	for _, p := range []struct {
+		action string
+		needed bool
+	}{
+		{"s3:PutBucketAcl", a.grantsMore()},
+		{"s3:PutBucketObjectLockConfiguration", locks},
+		{"s3:PutBucketVersioning", locks},
+		{"s3:PutBucketOwnershipControls", c.Header.Get("X-Amz-Object-Ownership") != ""},
+		{"s3:TagResource", len(tags) > 0},
+	} {
+		if !p.needed {
+			continue
+		}
+		if err := c.require(nil, p.action, ""); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // storeOrReset creates the bucket. In us-east-1 only, its owner may create it again, which
@@ -179,8 +205,8 @@ func (c *call) storeOrReset(settings map[string]string) error {
 	if settings["acl"] == b.Settings["acl"] {
 		return nil
 	}
-	if !c.allowed(b, "s3:PutBucketAcl", "") {
-		return denied()
+	if err := c.require(b, "s3:PutBucketAcl", ""); err != nil {
+		return err
 	}
 	c.bucket = b
 	return c.storeSettings(map[string]string{"acl": settings["acl"]})

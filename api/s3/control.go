@@ -71,7 +71,7 @@ func (c *call) deniedByLegacyPolicy() bool {
 	if c.Method == http.MethodGet {
 		k.action = "s3:GetBucketTagging"
 	}
-	return c.policyOf(c.bucket).Legacy && k.policyDecision() == policy.Deny
+	return c.hasLegacyPolicy(c.bucket) && k.askLegacy(c.policyOf(c.bucket)).Decision == policy.Deny
 }
 
 func (c *call) listResourceTags() error {

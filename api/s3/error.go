@@ -25,7 +25,7 @@ var statuses = map[string]int{
 	"ServiceQuotaExceededException": 403, "ReplicationConfigurationNotFoundError": 404, "RequestTimeTooSkewed": 403,
 	"ServerSideEncryptionConfigurationNotFoundError": 404, "ServiceUnavailable": 503, "SignatureDoesNotMatch": 403,
 	"InvalidPartNumber": 416, "SlowDown": 503, "AccountProblem": 403, "NoSuchResource": 404,
-	"NoSuchConfiguration": 404, "AccessForbidden": 403,
+	"NoSuchConfiguration": 404, "AccessForbidden": 403, "ExpiredToken": 400,
 }
 
 // statusOf returns the HTTP status of an error. Only a Fault is the client's.
@@ -42,7 +42,7 @@ var codes = map[sigv4.Reason]string{
 	sigv4.Missing: "AccessDenied", sigv4.Incomplete: "AuthorizationHeaderMalformed",
 	sigv4.UnknownKey:   "InvalidAccessKeyId",
 	sigv4.BadSignature: "SignatureDoesNotMatch", sigv4.Expired: "RequestTimeTooSkewed", sigv4.Unsigned: "AccessDenied",
-	sigv4.WrongBody: "XAmzContentSHA256Mismatch",
+	sigv4.WrongBody: "XAmzContentSHA256Mismatch", sigv4.ExpiredToken: "ExpiredToken",
 }
 
 // A notModified is no error to S3, but no success either.
@@ -80,7 +80,7 @@ func (c *call) refuse(err error) {
 		return
 	}
 	f := c.faultOf(err)
-	c.code = f.Code
+	c.noteFault(f)
 	status := statusOf(f)
 	if c.Method == http.MethodHead {
 		c.w.WriteHeader(status)
@@ -111,6 +111,13 @@ func (c *call) refuse(err error) {
 	}
 	c.answer(status, document{Code: f.Code, Message: f.Msg, BucketName: c.name, Key: c.key, Resource: c.URL.Path,
 		RequestId: c.id, HostId: c.id})
+}
+
+// noteFault records why the request failed, for metrics and the audit trail.
+func (c *call) noteFault(f *cloud.Fault) {
+	if c.code = f.Code; f.Detail != "" {
+		c.refusal = f.Msg + " (" + f.Detail + ")"
+	}
 }
 
 // answer writes a document.

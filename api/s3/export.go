@@ -1,12 +1,9 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"io"
-	"net/http"
 
-	"eucad/api/sigv4"
 	"eucad/store/cloud"
 )
 
@@ -25,10 +22,14 @@ func (s *Server) CheckExport(ctx context.Context, account, bucket, key string) e
 	if err != nil {
 		return err
 	}
-	c := &call{s: s, Request: new(http.Request).WithContext(ctx), bucket: b, who: sigv4.Identity{AccountID: account}}
-	if b.Owner == account && (c.policyOf(b).Legacy || c.allowed(b, "s3:PutObject", key)) {
-		return nil
+	c, err := s.accountCall(ctx, b, account)
+	if err != nil {
+		return err
 	}
-	return cmp.Or(c.checkErr,
-		cloud.Faultf("AccessDenied", "The bucket %s denies s3:PutObject to your account.", bucket))
+	k := c.newCheck(b, "s3:PutObject", key)
+	k.ownPoliciesOnly = c.hasLegacyPolicy(b)
+	if err = k.run(); b.Owner != account || cloud.FaultCode(err) != "" {
+		return cloud.Faultf("AccessDenied", "The bucket %s denies s3:PutObject to your account.", bucket)
+	}
+	return err
 }

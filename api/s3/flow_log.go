@@ -3,9 +3,7 @@ package s3
 import (
 	"context"
 	"io"
-	"net/http"
 
-	"eucad/api/policy"
 	"eucad/store/cloud"
 )
 
@@ -35,19 +33,11 @@ func (s *Server) checkFlowLog(ctx context.Context, account, bucket, key string) 
 	if b.Owner != account {
 		return cloud.Faultf("AccessDenied", "The bucket %s belongs to another account.", bucket)
 	}
-	c := s.serviceCall(ctx, flowLogService, "arn:aws:logs:"+s.Region+":"+account+":*", account)
-	k := accessCheck{c: c, bucket: b, action: "s3:PutObject", key: key}
-	if !c.policyOf(b).Legacy && k.policyDecision() == policy.Deny {
+	c := s.serviceCall(ctx, b, flowLogService, "arn:aws:logs:"+s.Region+":"+account+":*", account)
+	k := c.newCheck(b, "s3:PutObject", key)
+	if !c.hasLegacyPolicy(b) && k.decide().Explicit {
 		return cloud.Faultf("AccessDenied", "The policy of bucket %s denies s3:PutObject to %s.", bucket,
 			flowLogService)
 	}
-	return c.checkErr
-}
-
-// serviceCall returns an upload that a service makes in its own name, on behalf of a resource.
-func (s *Server) serviceCall(ctx context.Context, service, sourceARN, sourceAccount string) *call {
-	c := &call{s: s, Request: new(http.Request).WithContext(ctx), service: service, sourceARN: sourceARN,
-		sourceAccount: sourceAccount}
-	c.Header = http.Header{"X-Amz-Acl": {string(bucketOwnerFullControl)}} // policies written for AWS may require it
-	return c
+	return k.err
 }

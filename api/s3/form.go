@@ -103,8 +103,10 @@ func (c *call) authenticateForm(form map[string]string) (err error) {
 		}
 	}
 	c.authType = authForm
-	c.who, err = c.s.OpenForm(c.Context(), form)
-	return err
+	if c.who, err = c.s.OpenForm(c.Context(), form); err != nil {
+		return err
+	}
+	return c.identify()
 }
 
 // expandFilename replaces ${filename} in the fields, before the policy sees them.

@@ -120,7 +120,7 @@ func (c *call) logRecord(b *object.Bucket, begun time.Time, operation, key, vers
 		aclRequired = "Yes"
 	}
 	fields := []string{b.Owner, b.Name, begun.UTC().Format("[02/Jan/2006:15:04:05 -0700]"),
-		logField(c.from().String()), logField(c.who.AccountID), c.id, logField(operation), logField(escapeKey(key)),
+		logField(c.from().String()), logField(c.requester()), c.id, logField(operation), logField(escapeKey(key)),
 		quotedLogField(c.Method + " " + c.redactedURI() + " " + c.Proto), strconv.Itoa(cmp.Or(w.status, http.StatusOK)),
 		logField(c.code), logCount(w.sent), c.loggedSize(), fmt.Sprint(now.Sub(begun).Milliseconds()),
 		fmt.Sprint(cmp.Or(w.answered, now).Sub(begun).Milliseconds()), quotedLogField(c.Referer()),

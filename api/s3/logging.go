@@ -156,9 +156,9 @@ func (s *Server) deliverLog(ctx context.Context, from logSource, records []byte)
 		return err
 	}
 	key := t.key(from, s.Region, time.Now().UTC())
-	c := s.serviceCall(ctx, loggingService, arnPrefix+from.bucket, from.owner)
-	if !c.allowed(b, "s3:PutObject", key) {
-		return cmp.Or(c.checkErr, cloud.Faultf("AccessDenied", "%s does not allow %s to write", b.Name, loggingService))
+	c := s.serviceCall(ctx, b, loggingService, arnPrefix+from.bucket, from.owner)
+	if err := c.require(b, "s3:PutObject", key); err != nil {
+		return fmt.Errorf("write to %s as %s: %w", b.Name, loggingService, err)
 	}
 	err = s.Deliver(ctx, from.owner, b.Name, key, "text/plain", bytes.NewReader(records))
 	if err != nil || t.TargetGrants == nil {

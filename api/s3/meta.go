@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/authz"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -175,8 +176,12 @@ func (c *call) missing(v object.Version, err error) error {
 	if cloud.FaultCode(err) == "" {
 		return err
 	}
-	if !c.allowed(c.bucket, "s3:ListBucket", "") {
-		return denied()
+	if refusal := c.require(c.bucket, "s3:ListBucket", ""); refusal != nil {
+		if c.who.AccountID == c.bucket.Owner || cloud.FaultCode(refusal) == "" {
+			return refusal
+		}
+		// Another account gets the message that a forbidden object would give.
+		return c.newCheck(c.bucket, "s3:"+c.versioned(c.op.right), c.key).result(authz.Decision{Kind: authz.ResourcePolicy})
 	}
 	if v.Marker {
 		c.nameVersion(v.ID)

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"eucad/api/sigv4"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -222,9 +221,15 @@ func (s *Server) Fetch(ctx context.Context, account, bucket, key string) (io.Rea
 	if err != nil {
 		return nil, 0, err
 	}
-	c := &call{s: s, Request: (&http.Request{}).WithContext(ctx), bucket: b, who: sigv4.Identity{AccountID: account}}
-	if !c.allowed(b, "s3:GetObject", key) || s.Suspended(b.Owner) {
+	if s.Suspended(b.Owner) {
 		return nil, 0, denied()
+	}
+	c, err := s.accountCall(ctx, b, account)
+	if err == nil {
+		err = c.require(b, "s3:GetObject", key)
+	}
+	if err != nil {
+		return nil, 0, err
 	}
 	o, err := s.Store.Get(ctx, b, key, "")
 	if err == nil {

@@ -50,8 +50,11 @@ func (c *call) source() (*object.Object, *meta, error) {
 	}
 	of := *c // wants to read that version, whatever it writes
 	of.params = url.Values{"versionId": {version}}
-	if !of.allowed(b, right, key) || c.s.Suspended(b.Owner) {
+	if c.s.Suspended(b.Owner) {
 		return nil, nil, denied()
+	}
+	if err := of.require(b, right, key); err != nil {
+		return nil, nil, err
 	}
 	o, err := c.s.Store.Get(c.Context(), b, key, version)
 	if err == nil {
@@ -119,8 +122,8 @@ func (c *call) inherit(m, old *meta) error {
 		}
 	}
 	if !strings.EqualFold(tags, "REPLACE") {
-		if !c.mayCopyTags(old.Tags) {
-			return cmp.Or(c.checkErr, denied())
+		if err := c.authorizeCopiedTags(old.Tags); err != nil {
+			return err
 		}
 		m.Tags = old.Tags
 	}
@@ -151,18 +154,27 @@ func (c *call) inherit(m, old *meta) error {
 // copiedTagsKey is the context key of the tags that a copy takes from its source.
 type copiedTagsKey struct{}
 
-// mayCopyTags reports whether a copy may take these tags from its source. They were unknown when
+// authorizeCopiedTags checks that a copy may take these tags from its source. They were unknown when
 // s3:PutObject was first checked, so that check is repeated.
-func (c *call) mayCopyTags(tags []tag) bool {
-	if len(tags) == 0 || c.policyOf(c.bucket).Legacy {
-		return true
+func (c *call) authorizeCopiedTags(tags []tag) error {
+	if len(tags) == 0 {
+		return nil
+	}
+	name, key, version, _ := sourceOf(c.Header.Get("X-Amz-Copy-Source"))
+	from, err := c.s.bucket(name)
+	if err != nil {
+		return err
+	}
+	read := accessCheck{c: c, bucket: from, action: "s3:GetObjectTagging", key: key, version: version,
+		ownPoliciesOnly: true}
+	if version != "" {
+		read.action = "s3:GetObjectVersionTagging"
 	}
 	with := *c
 	with.Request = c.WithContext(context.WithValue(c.Context(), copiedTagsKey{}, tags))
-	put := accessCheck{c: &with, bucket: c.bucket, action: "s3:PutObject", key: c.key}
-	tagging := accessCheck{c: &with, bucket: c.bucket, action: "s3:PutObjectTagging", key: c.key, creating: true}
-	defer func() { c.checkErr = with.checkErr }()
-	return put.decide() && tagging.decide()
+	put := with.newCheck(c.bucket, "s3:PutObject", c.key)
+	put.ownPoliciesOnly = c.hasLegacyPolicy(c.bucket)
+	return cmp.Or(read.run(), put.run(), with.authorizeNewTags())
 }
 
 // canShareBytes reports whether a copy can use its source's stored bytes and data key. A data key

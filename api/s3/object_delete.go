@@ -56,6 +56,7 @@ func (c *call) deleteObjects() error {
 		Error   []failure
 	}
 	var targets []object.Target
+	var refusal error
 	for _, o := range in.Objects {
 		if err := checkKey(o.Key); err != nil || o.Key == "" {
 			return cmp.Or(err, cloud.Faultf("MalformedXML", "Each Object must have a Key."))
@@ -64,15 +65,16 @@ func (c *call) deleteObjects() error {
 		if o.VersionId != "" {
 			right += "Version"
 		}
-		if !c.allowedVersion(c.bucket, right, o.Key, o.VersionId) {
-			out.Error = append(out.Error, failure{o.Key, o.VersionId, "AccessDenied", "Access Denied"})
+		if refusal = c.requireVersion(c.bucket, right, o.Key, o.VersionId); refusal != nil {
+			f := c.faultOf(refusal)
+			out.Error = append(out.Error, failure{o.Key, o.VersionId, f.Code, f.Msg})
 			continue
 		}
 		targets = append(targets, object.Target{Name: o.Key, ID: o.VersionId, If: precondition(o.ETag, ""),
 			Bypass: c.bypasses(o.Key, o.VersionId)})
 	}
 	if len(targets) == 0 { // the answer is OK all the same
-		c.code = "AccessDenied"
+		c.noteFault(c.faultOf(refusal))
 	}
 	gone, err := c.s.Store.DeleteEach(c.Context(), c.bucket, targets)
 	if err != nil {

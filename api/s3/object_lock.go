@@ -98,11 +98,15 @@ func (c *call) requestedLock() (l object.Lock, err error) {
 		return l, cloud.Faultf("InvalidArgument", "The object lock mode must be GOVERNANCE or COMPLIANCE.")
 	case l.Hold != "" && !isHoldStatus(l.Hold):
 		return l, cloud.Faultf("InvalidArgument", "Legal Hold must be either of 'ON' or 'OFF'")
-	case l.Mode != "" && !c.allowed(c.bucket, "s3:PutObjectRetention", c.key),
-		l.Hold != "" && !c.allowed(c.bucket, "s3:PutObjectLegalHold", c.key):
-		return l, denied()
-	case until == "":
-		return l, nil
+	}
+	if l.Hold != "" {
+		err = c.require(c.bucket, "s3:PutObjectLegalHold", c.key)
+	}
+	if err != nil || until == "" {
+		return l, err
+	}
+	if err := c.require(c.bucket, "s3:PutObjectRetention", c.key); err != nil {
+		return l, err
 	}
 	if l.Until, err = time.Parse(time.RFC3339, until); err != nil {
 		return l, cloud.Faultf("InvalidArgument", "The retain until date must be provided in ISO 8601 format")
@@ -138,7 +142,7 @@ func (c *call) describeLock(l object.Lock) {
 // bypasses reports whether the request asks to bypass governance mode for a version, and may.
 func (c *call) bypasses(key, version string) bool {
 	return strings.EqualFold(c.Header.Get("X-Amz-Bypass-Governance-Retention"), "true") &&
-		c.allowedVersion(c.bucket, "s3:BypassGovernanceRetention", key, version)
+		c.requireVersion(c.bucket, "s3:BypassGovernanceRetention", key, version) == nil
 }
 
 func (c *call) findLock() (object.Lock, error) {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/store/cloud"
 	"eucad/store/object"
 )
 
@@ -127,6 +126,7 @@ func TestEveryOperation(t *testing.T) {
 			p := newProbe(t, name, all[name])
 			before := p.state()
 			p.checkCallers()
+			p.checkUsers()
 			p.checkTargets()
 			p.checkVersions()
 			p.checkBody()
@@ -210,13 +210,12 @@ func (p probe) success() string {
 }
 
 // isDenied checks for AccessDenied, which DeleteObjects reports for each key.
-func (p probe) isDenied() {
+func (p probe) isDenied() string {
 	p.t.Helper()
 	if p.name == "DeleteObjects" {
-		p.gives("200 AccessDenied")
-	} else {
-		p.gives(forbidden)
+		return p.gives("200 AccessDenied")
 	}
+	return p.gives(forbidden)
 }
 
 func (p probe) checkCallers() {
@@ -226,14 +225,36 @@ func (p probe) checkCallers() {
 
 	inVPC := p
 	inVPC.prepare = func(r *http.Request) *http.Request {
-		return r.WithContext(ByEndpoint(r.Context(), cloud.Endpoint{
-			Policy: policyText(statementText("Allow", `"*"`, "*", `"arn:aws:s3:::else"`, ""))}))
+		return throughEndpoint(r, policyText(statementText("Allow", `"*"`, "*", `"arn:aws:s3:::else"`, "")))
 	}
 	inVPC.isDenied()
 
 	p.site.Suspended = func(account string) bool { return account == myAccount }
 	p.gives("403 AccountProblem")
 	p.site.Suspended = func(string) bool { return false }
+}
+
+// checkUsers checks that a user needs the operation's permission on the resource, and is told so.
+func (p probe) checkUsers() {
+	right := cmp.Or(p.right, "DeleteObject")
+	refused := func(reason string) func() {
+		return func() {
+			want := "User: arn:aws:iam::" + p.account + ":user/ann is not authorized to perform: s3:" + right + " on"
+			if got := p.isDenied(); p.method != http.MethodHead &&
+				(!strings.Contains(got, want) || !strings.Contains(got, reason)) {
+				p.t.Errorf("denial = %s, want %q and %q", got, want, reason)
+			}
+		}
+	}
+	all := statementText("Allow", `"*"`, "*", `"*"`, "")
+	p.asUser(refused("no identity-based policy"))
+	p.asUser(refused("no identity-based policy"), statementText("Allow", `"*"`, "*", `"arn:aws:s3:::else*"`, ""))
+	p.asUser(refused("explicit deny in an identity-based policy"), all, statementText("Deny", `"*"`, right, `"*"`, ""))
+	if (p.method == http.MethodGet || p.method == http.MethodHead) && !strings.HasPrefix(p.parameter, "policy") {
+		p.asUser(func() { p.gives(p.success()) }, statementText("Allow", `"*"`, right, `"arn:aws:s3:::demo*"`, ""))
+	}
+	p.account = otherAccount
+	p.asUser(refused("no resource-based policy"), all)
 }
 
 // checkTargets asks for a bucket, a key, an upload and a source that do not exist.

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"net/http"
 	"strings"
 
@@ -100,6 +99,15 @@ func objectOwner(b *object.Bucket, stored string) string {
 	return b.Owner
 }
 
+// grantsMore reports whether creating a resource with this ACL also needs the permission to set ACLs.
+func (a acl) grantsMore() bool { return a != "" && a != "private" && a != bucketOwnerFullControl }
+
+// authorizeNewTags checks that the caller may tag the object that it creates.
+func (c *call) authorizeNewTags() error {
+	return (&accessCheck{c: c, bucket: c.bucket, action: "s3:PutObjectTagging", key: c.key, creating: true,
+		ownPoliciesOnly: c.hasLegacyPolicy(c.bucket)}).run()
+}
+
 // newObjectAccess returns the owner and the ACL of the object that a request creates. It checks
 // the permissions that an ACL and tags need beyond s3:PutObject.
 func (c *call) newObjectAccess() (a objectAccess, err error) {
@@ -110,12 +118,14 @@ func (c *call) newObjectAccess() (a objectAccess, err error) {
 	if err := c.s.checkACL(b, a.ACL); err != nil {
 		return a, err
 	}
-	may := func(action string) bool {
-		return (&accessCheck{c: c, bucket: b, action: action, key: c.key, creating: true}).decide()
+	if a.ACL.grantsMore() {
+		err = (&accessCheck{c: c, bucket: b, action: "s3:PutObjectAcl", key: c.key, creating: true}).run()
 	}
-	if a.ACL != "" && a.ACL != "private" && a.ACL != bucketOwnerFullControl && !may("s3:PutObjectAcl") ||
-		c.Header.Get("X-Amz-Tagging") != "" && !c.policyOf(b).Legacy && !may("s3:PutObjectTagging") {
-		return a, cmp.Or(c.checkErr, denied())
+	if err == nil && c.Header.Get(tagsHeader) != "" {
+		err = c.authorizeNewTags()
+	}
+	if err != nil {
+		return a, err
 	}
 	other := c.who.AccountID
 	if other == b.Owner {

@@ -2,14 +2,17 @@ package s3
 
 import (
 	"cmp"
+	"encoding/json"
 	"encoding/xml"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"eucad/api/policy"
+	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -19,28 +22,62 @@ const maxPolicy = 20 << 10 // bytes, without indentation
 // currentPolicy is the setting that marks a policy as stored after release 0.7; see policy.Policy.Legacy.
 const currentPolicy = "currentPolicy"
 
-// policyOf returns the policy of b. A request parses it once, however many objects it checks.
+// policyBindings is the setting that holds policy.Policy.Bindings, as JSON.
+const policyBindings = "policyBindings"
+
+// policyOf returns the policy of b, or nil. It is parsed only when it has changed.
 func (c *call) policyOf(b *object.Bucket) *policy.Policy {
+	if b.Settings["policy"] == "" {
+		return nil
+	}
 	if c.policyBucket != b {
-		c.policyBucket, c.policy = b, loadPolicy(b)
+		p := *object.Parsed(b, "policy", loadPolicy) // the same text can be stored again with other bindings
+		p.Legacy, p.Bindings = b.Settings[currentPolicy] == "", object.Parsed(b, policyBindings, loadBindings)
+		c.policyBucket, c.policy = b, &p
 	}
 	return c.policy
 }
 
-func loadPolicy(b *object.Bucket) *policy.Policy {
-	text := b.Settings["policy"]
-	if text == "" {
-		return new(policy.Policy)
-	}
+func (c *call) hasLegacyPolicy(b *object.Bucket) bool {
+	p := c.policyOf(b)
+	return p != nil && p.Legacy
+}
+
+func loadPolicy(text string) *policy.Policy {
 	p, err := policy.Load(text)
 	if err != nil { // it was valid when it was stored; without it, its Deny statements would be lost
 		return &policy.Policy{Statements: []policy.Statement{{Effect: "Deny"}}}
 	}
-	p.Legacy = b.Settings[currentPolicy] == ""
 	return p
 }
 
-// ownerOnly wraps an operation on the policy itself, which no policy can delegate.
+// loadBindings never returns nil, so that a policy from before there were users grants nothing to them by name.
+func loadBindings(text string) map[string]string {
+	bindings := map[string]string{}
+	if text != "" {
+		_ = json.Unmarshal([]byte(text), &bindings) // bind wrote it
+	}
+	return bindings
+}
+
+// bind returns the stored form of the unique IDs of the users and roles that a new policy names.
+func (c *call) bind(p *policy.Policy) (text string, err error) {
+	if len(p.NamedIdentities()) == 0 {
+		return "", nil
+	}
+	err = c.s.deps.DB.Read(c.Context(), func(rx store.Rx) error {
+		bindings, missing, err := c.s.deps.Directory.Bind(c.Context(), rx, p)
+		if missing != "" {
+			return cloud.Faultf("MalformedPolicy", "Invalid principal in policy: %s does not exist", cloud.Clip(missing))
+		}
+		b, _ := json.Marshal(bindings) // strings always marshal
+		text = string(b)
+		return err
+	})
+	return text, err
+}
+
+// ownerOnly wraps an operation on the policy itself, which no policy can delegate to another account.
 func ownerOnly(do func(*call) error) func(*call) error {
 	return func(c *call) error {
 		if c.who.AccountID != c.bucket.Owner {
@@ -74,13 +111,18 @@ func (c *call) putPolicy() error {
 		return cloud.Faultf("AccessDenied", "Access Denied: the policy is public, and public policies are blocked by "+
 			"the BlockPublicPolicy setting of the bucket or its account.")
 	}
-	return c.storePolicy(string(text))
+	bindings, err := c.bind(p)
+	if err != nil {
+		return err
+	}
+	return c.storePolicy(string(text), bindings)
 }
 
-func (c *call) deletePolicy() error { return c.storePolicy("") }
+func (c *call) deletePolicy() error { return c.storePolicy("", "") }
 
-func (c *call) storePolicy(text string) error {
-	if err := c.storeSettings(map[string]string{"policy": text, currentPolicy: "true"}); err != nil {
+func (c *call) storePolicy(text, bindings string) error {
+	err := c.storeSettings(map[string]string{"policy": text, policyBindings: bindings, currentPolicy: "true"})
+	if err != nil {
 		return err
 	}
 	return c.empty(http.StatusNoContent)
@@ -126,14 +168,18 @@ func parseBucketPolicy(bucket, text string) (*policy.Policy, error) {
 	return p, nil
 }
 
+// identityARN matches the ARN of a user, a role or a session. A principal cannot have wildcards.
+var identityARN = regexp.MustCompile(`^arn:aws:(iam::\d{12}:(user|role)/[^*?]+|` +
+	`sts::\d{12}:(assumed-role/[\w+=,.@-]+|federated-user)/[\w+=,.@-]+)$`)
+
 func checkPrincipals(s *policy.Statement) error {
 	p := cmp.Or(s.Principal, s.NotPrincipal)
 	if p == nil {
 		return s.Errorf("Missing required field Principal")
 	}
 	for _, name := range p.AWS {
-		if name != "*" && policy.Account(name) == "" {
-			return s.Errorf("Invalid principal in policy: %s. This cloud has no IAM users or roles; name an account",
+		if name != "*" && policy.Account(name) == "" && !identityARN.MatchString(name) {
+			return s.Errorf("Invalid principal in policy: %s. Name an account, a user, a role or a session, without wildcards",
 				cloud.Clip(name))
 		}
 	}
@@ -189,7 +235,7 @@ func checkActions(s *policy.Statement, bucket string) error {
 
 func checkKeys(s *policy.Statement) error {
 	for _, key := range s.Keys() {
-		if conditionKey(key) == nil {
+		if conditionKey(key) == nil && bucketKey(key) == nil && !isCallerKey(key) && !isSessionKey(key) {
 			return s.Errorf("Policy has an invalid condition key: %s", cloud.Clip(key))
 		}
 	}

@@ -1,11 +1,9 @@
 package s3
 
 import (
-	"cmp"
 	"crypto/tls"
 	"math"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,14 +19,19 @@ type keyContext struct {
 // A keyFunc returns the values of a condition key; none means that the request lacks it.
 type keyFunc func(keyContext) []string
 
-func (x keyContext) values(key string) (values []string, known bool) {
-	if f := conditionKey(key); f != nil {
-		return f(x), true
+// lookup supplies S3's own condition keys; see authz.Permission.
+func (k *accessCheck) lookup(key string) (values []string, known bool) {
+	f := conditionKey(key)
+	if f == nil {
+		f = bucketKey(key)
 	}
-	return nil, false
+	if f != nil {
+		values = f(keyContext{accessCheck: k})
+	}
+	return values, true
 }
 
-// conditionKey returns the function for a key that policies can use, or nil.
+// conditionKey returns the function for a key about a request or its object, or nil.
 func conditionKey(key string) keyFunc {
 	name, tagKey, hasTag := strings.Cut(key, "/")
 	name = strings.ToLower(name)
@@ -37,15 +40,13 @@ func conditionKey(key string) keyFunc {
 		return func(x keyContext) []string { return tagValue(x.existingTags(), tagKey) }
 	case hasTag && name == "s3:requestobjecttag":
 		return func(x keyContext) []string { return tagValue(x.requestTags(), tagKey) }
-	case hasTag && name == "aws:principaltag", !hasTag && slices.Contains(absentKeys, name):
-		return func(keyContext) []string { return nil }
 	case hasTag:
 		return nil
 	case name == "s3:requestobjecttagkeys":
 		return keyContext.requestTagKeys
 	case slices.Contains(listKeys, name):
 		return func(x keyContext) []string {
-			if !x.legacy && !slices.Contains(listActions, x.action) {
+			if !x.legacy && (!slices.Contains(listActions, x.action) || x.c.key != "") {
 				return nil
 			}
 			values := x.c.params[name[len("s3:"):]]
@@ -62,14 +63,51 @@ func conditionKey(key string) keyFunc {
 	return nil
 }
 
-// absentKeys are valid, but describe things that this cloud does not have. No request has them,
-// just as on AWS for an account without organizations, users, access points or KMS keys.
-var absentKeys = strings.Fields(`aws:calledvia aws:calledviafirst aws:calledvialast aws:ec2instancesourceprivateipv4
-	aws:ec2instancesourcevpc aws:federatedprovider aws:multifactorauthage aws:multifactorauthpresent
-	aws:principalorgid aws:principalorgpaths aws:resourceorgid aws:resourceorgpaths aws:sourceidentity
-	aws:sourceorgid aws:sourceorgpaths aws:tokenissuetime aws:username aws:vpceorgid aws:vpceorgpaths
+// bucketKey returns the function for a key about the creation or the tags of a bucket, or nil.
+func bucketKey(key string) keyFunc {
+	name, tagKey, hasTag := strings.Cut(key, "/")
+	switch name = strings.ToLower(name); {
+	case hasTag && name == "aws:requesttag":
+		return func(x keyContext) []string { return tagValue(x.bucketRequest().Tags, tagKey) }
+	case hasTag:
+		return nil
+	case name == "aws:tagkeys":
+		return func(x keyContext) []string {
+			if x.c.action() == "UntagResource" {
+				return x.c.params["tagKeys"]
+			}
+			return tagKeys(x.bucketRequest().Tags)
+		}
+	case name == "s3:locationconstraint":
+		return func(x keyContext) []string { return present(x.bucketRequest().LocationConstraint) }
+	case name == "s3:x-amz-bucket-namespace":
+		return func(x keyContext) []string { return present(x.c.Header.Get("X-Amz-Bucket-Namespace")) }
+	}
+	return nil
+}
+
+// callerKeys are those that authz supplies, and those that no request has because this cloud has no
+// organizations or access points.
+var callerKeys = strings.Fields(`aws:calledvia aws:calledviafirst aws:calledvialast aws:currenttime
+	aws:ec2instancesourceprivateipv4 aws:ec2instancesourcevpc aws:epochtime aws:federatedprovider
+	aws:multifactorauthage aws:multifactorauthpresent aws:principalaccount aws:principalarn aws:principalisawsservice
+	aws:principalorgid aws:principalorgpaths aws:principalservicename aws:principalservicenameslist aws:principaltype
+	aws:referer aws:requestedregion aws:resourceaccount aws:resourceorgid aws:resourceorgpaths aws:securetransport
+	aws:sourceaccount aws:sourcearn aws:sourceidentity aws:sourceip aws:sourceorgid aws:sourceorgpaths
+	aws:sourceowner aws:sourcevpc aws:sourcevpce aws:tokenissuetime aws:useragent aws:userid aws:username
+	aws:viaawsservice aws:vpceaccount aws:vpceorgid aws:vpceorgpaths aws:vpcsourceip
 	s3:accessgrantsinstancearn s3:accesspointnetworkorigin s3:dataaccesspointaccount s3:dataaccesspointarn
 	s3:locationconstraint`)
+
+func isCallerKey(key string) bool {
+	key = strings.ToLower(key)
+	return slices.Contains(callerKeys, key) || strings.HasPrefix(key, "aws:principaltag/")
+}
+
+// isSessionKey reports whether a key is one that the credentials of an instance carry.
+func isSessionKey(key string) bool {
+	return strings.EqualFold(key, "ec2:SourceInstanceARN") || strings.EqualFold(key, "ec2:RoleDelivery")
+}
 
 var listKeys = []string{"s3:delimiter", "s3:max-keys", "s3:prefix"}
 
@@ -88,31 +126,6 @@ var uploadHeaders = []string{"X-Amz-Acl", "X-Amz-Grant-Full-Control", "X-Amz-Gra
 
 // singleKeys are the remaining keys, in lower case. Their value is "" if the request lacks them.
 var singleKeys = map[string]func(keyContext) string{
-	"aws:currenttime":           func(keyContext) string { return time.Now().UTC().Format(time.RFC3339) },
-	"aws:epochtime":             func(keyContext) string { return strconv.FormatInt(time.Now().Unix(), 10) },
-	"aws:principalaccount":      keyContext.principalAccount,
-	"aws:principalarn":          keyContext.principalARN,
-	"aws:principalisawsservice": keyContext.principalIsService,
-	"aws:principalservicename":  func(x keyContext) string { return x.c.service },
-	"aws:principaltype":         keyContext.principalType,
-	"aws:referer":               func(x keyContext) string { return x.c.Referer() },
-	"aws:requestedregion":       func(x keyContext) string { return x.c.s.Region },
-	"aws:resourceaccount":       keyContext.resourceAccount,
-	"aws:securetransport":       keyContext.secureTransport,
-	"aws:sourceaccount":         func(x keyContext) string { return x.c.sourceAccount },
-	"aws:sourcearn":             func(x keyContext) string { return x.c.sourceARN },
-	"aws:sourceip":              keyContext.sourceIP,
-	"aws:sourceowner":           func(x keyContext) string { return x.c.sourceAccount },
-	"aws:sourcevpc":             func(x keyContext) string { return x.c.endpoint().VpcID },
-	"aws:sourcevpce":            func(x keyContext) string { return x.c.endpoint().ID },
-	"aws:useragent":             func(x keyContext) string { return x.c.UserAgent() },
-	"aws:userid":                keyContext.principalAccount,
-	"aws:viaawsservice":         keyContext.viaService,
-	"aws:vpceaccount":           func(x keyContext) string { return x.c.endpoint().AccountID },
-	"aws:vpcsourceip":           keyContext.vpcSourceIP,
-
-	"aws:principalservicenameslist": func(x keyContext) string { return x.c.service },
-
 	"s3:authtype":                      func(x keyContext) string { return x.c.authType },
 	"s3:object-lock-legal-hold":        func(x keyContext) string { return x.lock().Status },
 	"s3:object-lock-mode":              func(x keyContext) string { return x.lock().Mode },
@@ -157,74 +170,11 @@ func (c *call) startHeaders() map[string]string {
 	return found
 }
 
-func (x keyContext) principalAccount() string {
-	if x.legacy || x.c.service != "" {
-		return x.c.who.AccountID
-	}
-	return cmp.Or(x.c.who.AccountID, "anonymous")
-}
-
-func (x keyContext) principalARN() string {
-	if x.c.who.AccountID == "" {
-		return ""
-	}
-	return "arn:aws:iam::" + x.c.who.AccountID + ":root"
-}
-
-func (x keyContext) principalType() string {
-	switch {
-	case x.c.service != "":
-		return ""
-	case x.c.who.AccountID == "":
-		return "Anonymous"
-	}
-	return "Account"
-}
-
-func (x keyContext) principalIsService() string {
-	if x.c.service == "" && x.c.who.AccountID == "" {
-		return ""
-	}
-	return strconv.FormatBool(x.c.service != "")
-}
-
 func (x keyContext) resourceAccount() string {
 	if x.bucket == nil {
 		return x.c.who.AccountID
 	}
 	return x.bucket.Owner
-}
-
-// isInternal reports whether the cloud makes the request itself, without a network.
-func (c *call) isInternal() bool { return c.RemoteAddr == "" }
-
-// from returns the address of the client.
-func (c *call) from() netip.Addr {
-	ap, _ := netip.ParseAddrPort(c.RemoteAddr)
-	return ap.Addr().Unmap()
-}
-
-func (x keyContext) viaService() string {
-	return strconv.FormatBool(x.c.isInternal() && x.c.service == "")
-}
-
-func (x keyContext) secureTransport() string {
-	return strconv.FormatBool(x.c.TLS != nil || x.c.isInternal() && !x.legacy)
-}
-
-// sourceIP is absent behind a VPC endpoint, because any tenant can choose any private address.
-func (x keyContext) sourceIP() string {
-	if !x.legacy && (x.c.isInternal() || x.c.endpoint().ID != "") {
-		return ""
-	}
-	return x.c.from().String()
-}
-
-func (x keyContext) vpcSourceIP() string {
-	if x.c.endpoint().ID == "" {
-		return ""
-	}
-	return x.c.from().String()
 }
 
 // tlsVersion returns a number such as 1.3, or "" for plain HTTP.
@@ -260,6 +210,19 @@ func (x keyContext) readBody(operation string, v any) bool {
 	}
 	_ = x.c.readXML(v)
 	return true
+}
+
+// A bucketRequest is what the body of CreateBucket or TagResource has of condition keys.
+type bucketRequest struct {
+	LocationConstraint string
+	Tags               []tag `xml:"Tags>Tag"`
+}
+
+func (x keyContext) bucketRequest() (r bucketRequest) {
+	if !x.readBody("CreateBucket", &r) {
+		x.readBody("TagResource", &r)
+	}
+	return r
 }
 
 // A lockRequest is the retention or the legal hold that a request sets.
@@ -310,8 +273,10 @@ func (x keyContext) requestTags() []tag {
 	return tags
 }
 
-func (x keyContext) requestTagKeys() (keys []string) {
-	for _, t := range x.requestTags() {
+func (x keyContext) requestTagKeys() []string { return tagKeys(x.requestTags()) }
+
+func tagKeys(tags []tag) (keys []string) {
+	for _, t := range tags {
 		keys = append(keys, t.Key)
 	}
 	return keys

@@ -9,8 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"eucad/api/authz"
+	"eucad/api/policy"
 	"eucad/api/sigv4"
 	"eucad/api/sigv4/sigv4test"
+	"eucad/store/cloud"
 )
 
 const thirdAccount = "333333333333"
@@ -83,6 +86,23 @@ func (r requester) expectText(want, request string, headers ...string) {
 	if got := r.expect("200", request, "", headers...); !strings.Contains(got, want) {
 		r.t.Errorf("%s = %s, want it to contain %s", request, got, want)
 	}
+}
+
+func throughEndpoint(r *http.Request, document string) *http.Request {
+	return r.WithContext(authz.WithEndpoint(r.Context(),
+		&authz.Endpoint{Source: authz.Source{Name: "vpce-1", Policy: loadPolicy(document)}}))
+}
+
+// asUser runs f while the keys of all accounts stand for a user named ann, who has these statements.
+func (r requester) asUser(f func(), statements ...string) {
+	r.site.Identify = func(_ context.Context, who sigv4.Identity) (*authz.Identity, error) {
+		arn := "arn:aws:iam::" + who.AccountID + ":user/ann"
+		return &authz.Identity{Account: who.AccountID, Names: policy.Identity{ARN: arn, ID: "AIDAANN"},
+			Principal: &cloud.Principal{Type: cloud.IAMUser, Account: who.AccountID, ID: "AIDAANN", ARN: arn},
+			Policies:  []authz.Source{{Policy: loadPolicy(policyText(statements...))}}}, nil
+	}
+	defer func() { r.site.Identify = identifyRoot }()
+	f()
 }
 
 const forbidden = "403 AccessDenied"

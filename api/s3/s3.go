@@ -3,12 +3,11 @@
 // let everybody in.
 //
 // A request is told apart in three steps: which operation it is (operations), whether
-// its maker may do that (allowed), and what it does, a method of call's. What S3 has
+// its maker may do that (require), and what it does, a method of call's. What S3 has
 // and this does not is refused as NotImplemented, by name.
 package s3
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -24,8 +23,10 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"eucad/api/authz"
 	"eucad/api/policy"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
 	"eucad/store/object"
@@ -41,6 +42,9 @@ type Server struct {
 	// OpenForm does so for the form of a browser.
 	Open     func(r *http.Request, bucket string) (sigv4.Identity, *sigv4.Body, error)
 	OpenForm func(ctx context.Context, form map[string]string) (sigv4.Identity, error)
+
+	// Identify returns the policies of a signer or, if who has no access key, of the account's root user.
+	Identify func(ctx context.Context, who sigv4.Identity) (*authz.Identity, error)
 
 	// Limits returns what an account may have.
 	Limits func(ctx context.Context, account string) (cloud.Limits, error)
@@ -58,6 +62,8 @@ type Server struct {
 
 	// Welcome is called for a request without a signature that its bucket allows.
 	Welcome func(ctx context.Context)
+
+	deps service.Deps // set by New
 }
 
 // A call is one request.
@@ -87,13 +93,13 @@ type call struct {
 
 	authType, signature string // as the condition keys s3:authType and s3:signatureversion; "" if unsigned
 
-	// A service that calls in its own name, and the resource on whose behalf it does.
-	service, sourceARN, sourceAccount string
+	signer      *authz.Identity // nil if unsigned; see identity
+	knownCaller *authz.Caller   // see caller
+	refusal     string          // for the audit trail; see query.Request
 
 	policyBucket *object.Bucket // whose policy is parsed
 	policy       *policy.Policy
 	objectCheck  *accessCheck // see confirmRead
-	checkErr     error        // a lookup for an access check failed
 	aclRequired  bool         // only an ACL allowed the request
 }
 
@@ -115,7 +121,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // done tells of a call that is over.
 func (c *call) done(begun time.Time) {
 	req := query.Request{ID: c.id, Service: "s3", Action: c.action(), Known: c.op != nil, Code: c.code,
-		Account: c.who.AccountID, AccessKeyID: c.who.AccessKeyID,
+		Account: c.who.AccountID, AccessKeyID: c.who.AccessKeyID, Principal: c.who.Principal, Refusal: c.refusal,
 		Objects: &query.Objects{Bucket: c.name, Key: c.key, Owner: c.who.AccountID, In: c.received, Out: c.sent}}
 	req.RemoteAddr, _, _ = net.SplitHostPort(c.RemoteAddr)
 	if c.bucket != nil {
@@ -177,7 +183,10 @@ const (
 
 // authenticate checks the signature, if there is one. inHost is the bucket that the host names.
 func (c *call) authenticate(inHost string) (err error) {
-	if c.who, c.body, err = c.s.Open(c.Request, inHost); err != nil {
+	if c.who, c.body, err = c.s.Open(c.Request, inHost); err == nil {
+		err = c.identify()
+	}
+	if err != nil {
 		c.w.Header().Set("Connection", "close") // or the server would read the unauthenticated body
 		return err
 	}
@@ -244,8 +253,8 @@ func (c *call) admit() (err error) {
 	if c.s.Suspended(c.who.AccountID) || c.bucket != nil && c.s.Suspended(c.bucket.Owner) {
 		return errSuspended
 	}
-	if !c.authorized() {
-		return cmp.Or(c.checkErr, denied())
+	if err := c.authorize(); err != nil {
+		return err
 	}
 	if c.who.AccountID == "" {
 		if c.op.right != "" {
@@ -256,13 +265,12 @@ func (c *call) admit() (err error) {
 	return c.s.Admit(c.Context(), &query.Request{ID: c.id, Service: "s3", Action: c.op.name, Account: c.who.AccountID})
 }
 
-// authorized reports whether the caller may perform the request's operation.
-func (c *call) authorized() bool {
-	action := "s3:" + c.versioned(c.op.right)
-	if c.bucket == nil {
-		return c.who.AccountID != "" && (&accessCheck{c: c, action: action}).passesEndpoint(arnPrefix+cmp.Or(c.name, "*"))
+// authorize returns a denial unless the caller may perform the request's operation.
+func (c *call) authorize() error {
+	if c.op.right == "" { // DeleteObjects asks for each key
+		return nil
 	}
-	return c.op.right == "" || c.allowed(c.bucket, action, c.key)
+	return c.require(c.bucket, "s3:"+c.versioned(c.op.right), c.key)
 }
 
 var errSuspended = cloud.Faultf("AccountProblem",

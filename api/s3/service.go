@@ -14,6 +14,7 @@ import (
 
 // New returns S3, served by s. It calls emptied when it has removed buckets of a deleted account.
 func New(d service.Deps, s *Server, emptied func()) service.Service {
+	s.deps = d
 	c := &cleanup{db: d.DB, server: s, emptied: emptied, wake: make(chan struct{}, 1)}
 	expire := func(ctx context.Context) error { return s.Expire(ctx, time.Now()) }
 	return service.Service{

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"eucad/api/authz"
 	"eucad/api/query"
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
@@ -53,6 +54,12 @@ func (k masterKey) Unseal(sealed []byte, label string) ([]byte, error) {
 	return k.aead.Open(nil, nil, sealed, []byte(label))
 }
 
+func identifyRoot(_ context.Context, who sigv4.Identity) (*authz.Identity, error) {
+	a := who.AccountID
+	return &authz.Identity{Account: a, Keys: keysOf("aws:PrincipalAccount", a, "aws:userid", a,
+		"aws:PrincipalArn", cloud.RootARN(a), "aws:PrincipalType", "Account")}, nil
+}
+
 func newSite(t testing.TB, changes ...func(*Server)) *site {
 	t.Helper()
 	dir := t.TempDir()
@@ -69,7 +76,7 @@ func newSite(t testing.TB, changes ...func(*Server)) *site {
 	}}
 	s := &site{t: t, dir: dir, Server: &Server{Store: all, Region: "eucad-1", Host: "s3.test", Open: v.Open,
 		Suspended: func(string) bool { return false }, Done: func(*http.Request, *query.Request, time.Duration) {},
-		OpenForm: v.OpenForm,
+		OpenForm: v.OpenForm, Identify: identifyRoot,
 		Limits: func(_ context.Context, account string) (cloud.Limits, error) {
 			if account == otherAccount {
 				return cloud.Limits{Set: map[string]int64{cloud.QuotaBuckets: 1, cloud.QuotaObjects: 0}}, nil

@@ -108,8 +108,8 @@ func (c *call) findPage(key string) (*meta, error) {
 	if err := checkKey(key); err != nil {
 		return nil, err
 	}
-	if !c.allowed(c.bucket, "s3:GetObject", key) {
-		return nil, cmp.Or(c.checkErr, denied())
+	if err := c.require(c.bucket, "s3:GetObject", key); err != nil {
+		return nil, err
 	}
 	v, err := c.s.Store.Find(c.Context(), c.bucket, key, "")
 	if err = c.missing(v, err); err == nil {

@@ -37,7 +37,7 @@ var permissions = authz.Declarations{
 	"AssumeRole": authz.Public,
 
 	"GetAccessKeyInfo":   authz.OnAny("sts:GetAccessKeyInfo"),
-	"GetCallerIdentity":  authz.Public,
+	"GetCallerIdentity":  authz.EndpointOnly("sts:GetCallerIdentity"),
 	"GetFederationToken": authz.Declare(mayFederate),
-	"GetSessionToken":    authz.Public,
+	"GetSessionToken":    authz.EndpointOnly("sts:GetSessionToken"),
 }

@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"eucad/api/iam/directory"
 	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/api/sigv4"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -40,6 +42,18 @@ func (a *authorizer) identify(r *http.Request, req *query.Request) (_ context.Co
 		return nil, err
 	}
 	return authz.With(r.Context(), authz.NewHTTPCaller(id, req.Service, a.region, r, a.db.Now())), nil
+}
+
+// identifyForS3 returns the policies of a signer; see s3.Server.
+func (a *authorizer) identifyForS3(ctx context.Context, who sigv4.Identity) (*authz.Identity, error) {
+	id, err := a.directory.Identity(ctx, cmp.Or(who.AccessKeyID, who.AccountID), who.AccountID, who.Principal)
+	switch {
+	case !errors.Is(err, directory.ErrDeleted):
+		return id, err
+	case who.Principal != nil && who.Principal.Session != nil:
+		return nil, cloud.Faultf("InvalidToken", "The provided token is malformed or otherwise invalid.")
+	}
+	return nil, cloud.Faultf("InvalidAccessKeyId", "The AWS Access Key Id you provided does not exist in our records.")
 }
 
 // authorize runs the declaration of a call's action; see query.Handler.

@@ -166,7 +166,8 @@ func (f *FrontEnd) build(
 		Keys: kms.NewKeys(cfg.Site.Region)}
 	services := newServices(deps, serviceParts{
 		ec2: &action.Env{DB: db, Guests: f, BucketOwner: objects.bucketOwner, AcceptsFlowLog: objects.AcceptsFlowLog,
-			Cfg: action.Config{Site: cfg.Site, Zones: f.zones, Types: types, Policy: policy}},
+			CheckObjectAccess: objects.CheckAccess,
+			Cfg:               action.Config{Site: cfg.Site, Zones: f.zones, Types: types, Policy: policy}},
 		ec2Loops: []service.Loop{
 			{Name: "flow logs", Every: flowlog.FinishEvery, Do: flowLogs.Finish},
 			{Name: "images", Every: collectEvery, RealTime: true, Do: f.collectImages},

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"sync"
 
+	"eucad/api/authz"
+	"eucad/api/policy"
 	"eucad/api/query"
 	"eucad/api/s3"
 	"eucad/net/fabric"
@@ -22,9 +24,10 @@ import (
 // connection, and relays it with its VPC and addresses. An endpoint serves only its own service,
 // and only what its policy allows.
 type endpoints struct {
-	db     *store.DB
-	server s3.Server // as instances know it
-	conns  chan net.Conn
+	db       *store.DB
+	server   *s3.Server
+	conns    chan net.Conn
+	policies endpointPolicies
 
 	once   sync.Once // sets the rest, which only interface endpoints need
 	api    *query.Handler
@@ -101,14 +104,50 @@ func (e *endpoints) run(ctx context.Context) error {
 func (e *endpoints) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := r.Context().Value(guestKey{}).(*guestConn)
 	by, n, err := e.find(r.Context(), c)
-	switch {
-	case err != nil:
+	if err != nil {
 		http.Error(w, "the VPC endpoint cannot be looked up; try again", http.StatusServiceUnavailable)
-	case by.IsGateway():
-		e.server.ServeHTTP(w, r.WithContext(s3.ByEndpoint(r.Context(), by)))
-	default:
+		return
+	}
+	r = r.WithContext(authz.WithEndpoint(r.Context(), &authz.Endpoint{VpcID: by.VpcID, Account: by.AccountID,
+		Source: authz.Source{Name: by.ID, Policy: e.policies.compile(by.Policy)}}))
+	if by.IsGateway() {
+		e.serveS3(w, r, cloud.S3Host(cloud.PrivateDomain(e.server.Region)))
+	} else {
 		e.serveInterface(w, r, by, n.Endpoint)
 	}
+}
+
+// serveS3 answers a request for S3, which the instance knows by the name host.
+func (e *endpoints) serveS3(w http.ResponseWriter, r *http.Request, host string) {
+	server := *e.server
+	server.Host = host
+	server.ServeHTTP(w, r)
+}
+
+// maxEndpointPolicies limits the cache of compiled policies, which is emptied when it is full.
+const maxEndpointPolicies = 1024
+
+type endpointPolicies struct {
+	mu     sync.Mutex
+	byText map[string]*policy.Policy
+}
+
+// compile returns the policy of a document. One that cannot be read allows nothing.
+func (c *endpointPolicies) compile(text string) *policy.Policy {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p := c.byText[text]; p != nil {
+		return p
+	}
+	p, err := policy.Load(text)
+	if err != nil {
+		p = new(policy.Policy)
+	}
+	if c.byText == nil || len(c.byText) >= maxEndpointPolicies {
+		c.byText = map[string]*policy.Policy{}
+	}
+	c.byText[text] = p
+	return p
 }
 
 // find returns the endpoint of a connection and, for an interface endpoint, the network interface.

@@ -8,14 +8,13 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"eucad/api/authz"
 	"eucad/api/policy"
 	"eucad/api/query"
-	"eucad/api/s3"
 	"eucad/roles/peer"
 	"eucad/store/cloud"
 )
@@ -24,13 +23,8 @@ import (
 // endpoints. No public CA would sign for amazonaws.com.
 const endpointCAPath = "/.well-known/eucad/ca.pem"
 
-// An endpointCall is a request through an interface endpoint, in the context of that request.
-type endpointCall struct {
-	endpoint cloud.Endpoint
-	request  *http.Request
-}
-
-type endpointCallKey struct{}
+// endpointServiceKey is the context key of the service that a request's interface endpoint is for.
+type endpointServiceKey struct{}
 
 // prepare makes what interface endpoints need: the API with one more check, and certificates.
 // Calls between services use the front end's own handler, and so are not subject to that check.
@@ -40,48 +34,31 @@ func (e *endpoints) prepare(f *FrontEnd) {
 	e.certs = &endpointCertificates{dir: filepath.Join(f.cfg.Dir, "api")}
 	e.api = &query.Handler{Services: api.Services, JSON: api.JSON, REST: api.REST, Verify: api.Verify, Look: api.Look,
 		Identify: api.Identify, Authorize: api.Authorize, Done: api.Done, PageKey: api.PageKey,
-		S3: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // no policy, so nothing is allowed
-			e.server.ServeHTTP(w, r.WithContext(s3.ByEndpoint(r.Context(), cloud.Endpoint{})))
+		S3: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // the endpoint is for another service
+			closed := *authz.EndpointOf(r.Context())
+			closed.Policy = new(policy.Policy)
+			e.server.ServeHTTP(w, r.WithContext(authz.WithEndpoint(r.Context(), &closed)))
 		}),
 		Admit: func(ctx context.Context, r *query.Request) error {
-			if err := e.authorize(ctx.Value(endpointCallKey{}).(*endpointCall), r); err != nil {
+			if err := checkEndpointService(ctx, r); err != nil {
 				return err
 			}
 			return api.Admit(ctx, r)
 		}}
 }
 
-func (e *endpoints) authorize(c *endpointCall, r *query.Request) error {
-	action, why := r.Service+":"+r.Action, ""
-	switch {
-	case r.Service != c.endpoint.Service:
-		why = "the VPC endpoint " + c.endpoint.ID + " is for " + c.endpoint.Service
-	case !c.allows(r, action):
-		why = "no VPC endpoint policy allows the action"
-	default:
+// checkEndpointService refuses a call to another service than that of its interface endpoint.
+func checkEndpointService(ctx context.Context, r *query.Request) error {
+	service := ctx.Value(endpointServiceKey{}).(string)
+	if r.Service == service {
 		return nil
 	}
-	const format = "Account %s is not authorized to perform: %s because %s"
+	const format = "User: %s is not authorized to perform: %s:%s because the VPC endpoint %s is for %s"
+	args := []any{authz.From(ctx).Name(), r.Service, r.Action, authz.EndpointOf(ctx).Name, service}
 	if r.Service == "ec2" {
-		return cloud.Faultf("UnauthorizedOperation", format, r.Account, action, why)
+		return cloud.Faultf("UnauthorizedOperation", format, args...)
 	}
-	return cloud.Faultf("AccessDenied", format, r.Account, action, why)
-}
-
-// allows reports whether the endpoint's policy allows a call.
-func (c *endpointCall) allows(r *query.Request, action string) bool {
-	keys := map[string]string{
-		"aws:principalaccount": r.Account, "aws:securetransport": strconv.FormatBool(c.request.TLS != nil),
-		"aws:sourcevpc": c.endpoint.VpcID, "aws:sourcevpce": c.endpoint.ID, "aws:vpcsourceip": r.RemoteAddr,
-	}
-	p, err := policy.Load(c.endpoint.Policy)
-	return err == nil && p.Evaluate(&policy.Request{Account: r.Account, Action: action, Resource: "*",
-		Context: func(key string) ([]string, bool) {
-			if value, ok := keys[strings.ToLower(key)]; ok {
-				return []string{value}, true
-			}
-			return nil, false
-		}}) == policy.Allow
+	return cloud.Faultf("AccessDenied", format, args...)
 }
 
 // serveInterface answers a request to an interface endpoint that has these DNS names.
@@ -96,11 +73,9 @@ func (e *endpoints) serveInterface(w http.ResponseWriter, r *http.Request, by cl
 		w.Header().Set("Content-Type", "application/x-pem-file")
 		w.Write(ca.PEM())
 	case by.Service == "s3":
-		server := e.server
-		server.Host = s3Host(r.Host, append(dns.All(), cloud.ServiceHosts("s3", e.region)...))
-		server.ServeHTTP(w, r.WithContext(s3.ByEndpoint(r.Context(), by)))
+		e.serveS3(w, r, s3Host(r.Host, append(dns.All(), cloud.ServiceHosts("s3", e.region)...)))
 	default:
-		e.api.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), endpointCallKey{}, &endpointCall{by, r})))
+		e.api.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), endpointServiceKey{}, by.Service)))
 	}
 }
 

@@ -61,13 +61,11 @@ func newObjects(
 	o := &objects{db: db, contents: contents, limits: map[string]knownLimits{}}
 	o.Server = s3.Server{Store: all, Region: site.Region, Open: gate.Open, OpenForm: gate.OpenForm,
 		Limits: o.limitsOf, Admit: calls.admit, Suspended: calls.suspended.has, Done: calls.done, Welcome: guard.Welcome,
-		AccessLogs: new(s3.AccessLogs)}
+		AccessLogs: new(s3.AccessLogs), Identify: calls.authorizer.identifyForS3}
 	if u, err := url.Parse(site.Endpoint); err == nil {
 		o.Host = u.Hostname()
 	}
-	inside := o.Server
-	inside.Host = cloud.S3Host(cloud.PrivateDomain(site.Region))
-	o.endpoints = &endpoints{db: db, server: inside, conns: make(chan net.Conn)}
+	o.endpoints = &endpoints{db: db, server: &o.Server, conns: make(chan net.Conn)}
 	return o
 }
 

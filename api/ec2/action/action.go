@@ -33,6 +33,9 @@ type Env struct {
 	// BucketOwner returns the account that owns an S3 bucket.
 	BucketOwner func(bucket string) (account string, ok bool)
 
+	// CheckObjectAccess refuses a caller who may not itself perform s3:GetObject or s3:PutObject on an object.
+	CheckObjectAccess func(ctx context.Context, rx store.Rx, action, bucket, key string) error
+
 	// AcceptsFlowLog reports whether a bucket would accept a flow log file of an account now.
 	AcceptsFlowLog func(ctx context.Context, account, bucket, key string) bool
 

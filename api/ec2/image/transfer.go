@@ -42,6 +42,13 @@ func (s *Server) addTransfer(
 	if err := tx.AddTransfer(ctx, prefix, t); err != nil {
 		return nil, err
 	}
+	needs, key := "s3:GetObject", t.Key
+	if prefix == cloud.ExportImage {
+		needs, key = "s3:PutObject", t.Key+t.ID+"."+strings.ToLower(t.Format)
+	}
+	if err := s.CheckObjectAccess(ctx, tx.Rx, needs, t.Bucket, key); err != nil {
+		return nil, err
+	}
 	return action.WireTags(named[kind]), named.Put(ctx, tx, kind, t.ID)
 }
 

@@ -42,6 +42,9 @@ func (s *Server) createFlowLogs(
 			"LogDestination: the bucket %s belongs to another account",
 			cloud.Clip(name))
 	}
+	if err := s.CheckObjectAccess(ctx, tx.Rx, "s3:PutObject", name, l.File(s.Cfg.Region, tx.Now(), "")); err != nil {
+		return nil, err
+	}
 	out := &wire.CreateFlowLogsOutput{ClientToken: in.ClientToken, FlowLogIds: []string{},
 		Unsuccessful: []wire.UnsuccessfulItem{}}
 	for _, id := range in.ResourceIds {

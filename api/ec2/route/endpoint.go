@@ -160,15 +160,8 @@ func readPolicy(e *cloud.Endpoint, text string) (string, error) {
 	if e.IsGateway() {
 		return text, nil
 	}
-	p, err := policy.Parse(text)
-	if err != nil {
+	if _, err := policy.Parse(text); err != nil {
 		return "", cloud.Faultf("InvalidPolicyDocument", "%v", err)
-	}
-	// Only S3 knows the resource of a request when it is authorized. A Deny that never matched would be a hole.
-	for _, s := range p.Statements {
-		if e.Service != "s3" && (s.NotResource != nil || s.Resource != nil && !slices.Contains(s.Resource, "*")) {
-			return "", action.Unsupported(`A Resource other than "*" in the policy of an endpoint for ` + e.Service)
-		}
 	}
 	return text, nil
 }

@@ -1,0 +1,25 @@
+package s3
+
+import (
+	"context"
+
+	"eucad/api/authz"
+	"eucad/store"
+)
+
+// CheckAccess returns a Fault unless the caller of ctx may itself perform s3:GetObject or s3:PutObject on an
+// object. EC2 asks before it starts a task, because the task then runs with the rights of the account.
+func (s *Server) CheckAccess(ctx context.Context, _ store.Rx, action, bucket, key string) error {
+	caller := authz.From(authz.Via(ctx, "ec2"))
+	if caller == nil || caller.Principal == nil {
+		return nil
+	}
+	b, err := s.bucket(bucket)
+	if err != nil {
+		return err
+	}
+	c := s.internalCall(ctx, b, caller.Identity, nil)
+	c.key, c.knownCaller = key, caller
+	k := c.newCheck(b, action, key)
+	return k.result(k.decide())
+}
