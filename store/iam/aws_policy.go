@@ -6,6 +6,8 @@ import (
 	"sync"
 )
 
+// scripts/genpolicies writes this file, whose first line gives its origin.
+//
 //go:embed aws_policies.json
 var awsPolicies []byte
 
