@@ -28,17 +28,37 @@ func write[In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
 	return service.Write[*server, In, Out, PI, PO](guarded(do))
 }
 
-type authorizedKey struct{}
+// Context keys of lists of ARNs: those that a handler has authorized, and those that a request has changed.
+type (
+	authorizedKey struct{}
+	changedKey    struct{}
+)
 
 // guarded makes a handler fail, and its transaction roll back, if it has not called authorize.
 func guarded[T, In, Out any](
 	do func(*server, context.Context, T, In) (*Out, error),
 ) func(*server, context.Context, T, In) (*Out, error) {
 	return func(s *server, ctx context.Context, tx T, in In) (*Out, error) {
-		authorized := false
+		var authorized []string
 		out, err := do(s, context.WithValue(ctx, authorizedKey{}, &authorized), tx, in)
-		if err == nil && !authorized {
+		if err == nil && len(authorized) == 0 {
 			return nil, errors.New("the handler checked no permission")
+		}
+		if _, writes := any(tx).(store.Tx); writes {
+			*ctx.Value(changedKey{}).(*[]string) = authorized
+		}
+		return out, err
+	}
+}
+
+// audited gives the audit trail the ARNs on which a committed write was authorized. The trail could not find
+// them by the rows' IDs, because a row may be deleted or renamed by then.
+func audited(action query.Action[*server]) query.Action[*server] {
+	return func(ctx context.Context, s *server, params *query.Node) (query.Output, error) {
+		var arns []string
+		out, err := action(context.WithValue(ctx, changedKey{}, &arns), s, params)
+		if r := query.FromContext(ctx); err == nil {
+			r.Changed = append(r.Changed, arns...)
 		}
 		return out, err
 	}
@@ -71,8 +91,8 @@ func authorizeCreate(ctx context.Context, r resource, tagAction string, tags []w
 
 // authorizeAs checks one of IAM's actions, such as "PassRole".
 func authorizeAs(ctx context.Context, action string, r resource) error {
-	if authorized, ok := ctx.Value(authorizedKey{}).(*bool); ok {
-		*authorized = true
+	if authorized, ok := ctx.Value(authorizedKey{}).(*[]string); ok {
+		*authorized = append(*authorized, r.arn)
 	}
 	if !authz.Restricted(ctx) {
 		return nil

@@ -15,12 +15,6 @@ import (
 	"eucad/store/iam"
 )
 
-// Limits on the size of documents; see policydoc.Size. Those of inline policies are in entityTypes.
-const (
-	maxTrustSize   = 2048
-	maxManagedSize = 6144
-)
-
 // encodeDocument percent-encodes a policy for a response. Clients decode it by RFC 3986, where + is no space.
 func encodeDocument(text string) *string {
 	return new(strings.ReplaceAll(url.QueryEscape(text), "+", "%20"))
@@ -36,9 +30,8 @@ func checkDocument(text string) error {
 
 // setTrust validates a role's new trust policy, and binds it to the users and roles that it names.
 func (s *server) setTrust(ctx context.Context, tx store.Tx, role *iam.Entity, text string) error {
-	if size := policydoc.Size(text); size > maxTrustSize {
-		return cloud.Faultf("LimitExceeded", "Cannot exceed quota for ACLSizePerRole: %d. The policy has %d characters.",
-			maxTrustSize, size)
+	if err := tx.Allow(ctx, role.AccountID, iam.QuotaTrustSize, int64(policydoc.Size(text))); err != nil {
+		return err
 	}
 	p, err := policydoc.Trust(text)
 	if err != nil {

@@ -23,15 +23,16 @@ var entityTypes = map[iam.EntityType]struct {
 	tagKeys          keyMatch
 	inlineSize       int // of all inline policies together
 }{
-	iam.User:            {"User", "userName", shortName, "AIDA", "TagUser", strings.EqualFold, 2048},
-	iam.Group:           {"Group", "groupName", longName, "AGPA", "", exactKeys, 5120},
-	iam.Role:            {"Role", "roleName", shortName, "AROA", "TagRole", strings.EqualFold, 10240},
-	iam.InstanceProfile: {"Instance Profile", "instanceProfileName", longName, "AIPA", "TagInstanceProfile", exactKeys, 0},
+	iam.User:  {"User", "userName", shortName, "AIDA", "TagUser", strings.EqualFold, 2048},
+	iam.Group: {"Group", "groupName", longName, "AGPA", "", exactKeys, 5120},
+	iam.Role:  {"Role", "roleName", shortName, "AROA", "TagRole", strings.EqualFold, 10240},
+	iam.InstanceProfile: {"Instance Profile", "instanceProfileName", longName, "AIPA", "TagInstanceProfile",
+		exactKeys, 0},
 }
 
-// boundaryActions are the actions whose iam:PermissionsBoundary is the entity's current boundary.
+// currentBoundaryActions are the actions whose iam:PermissionsBoundary is the entity's current boundary.
 // For those that set a boundary, it is the new one.
-var boundaryActions = []string{
+var currentBoundaryActions = []string{
 	"AttachRolePolicy", "AttachUserPolicy", "DeleteRole", "DeleteRolePermissionsBoundary", "DeleteRolePolicy",
 	"DeleteUserPermissionsBoundary", "DeleteUserPolicy", "DetachRolePolicy", "DetachUserPolicy", "GetRole",
 	"PutRolePolicy", "PutUserPolicy", "UpdateAssumeRolePolicy", "UpdateRole", "UpdateRoleDescription",
@@ -54,7 +55,7 @@ func targetAs(
 	if ok {
 		res.arn, res.shown, res.tags = e.ARN(), res.arn, e.Tags
 	}
-	if slices.Contains(boundaryActions, action) {
+	if slices.Contains(currentBoundaryActions, action) {
 		res.keys.AddIfSet("iam:PermissionsBoundary", e.Boundary)
 	}
 	if err := authorizeAs(ctx, action, res); err != nil {
@@ -89,7 +90,8 @@ func checkFound(t iam.EntityType, name string, found bool) error {
 	if err := longName.check(entityTypes[t].parameter, &name); err != nil || found {
 		return err
 	}
-	return cloud.Faultf("NoSuchEntity", "The %s with name %s cannot be found.", strings.ToLower(entityTypes[t].title), name)
+	return cloud.Faultf("NoSuchEntity", "The %s with name %s cannot be found.",
+		strings.ToLower(entityTypes[t].title), name)
 }
 
 // newEntity authorizes and validates the creation of an entity, and returns it without storing it.
@@ -99,11 +101,10 @@ func newEntity(
 	rules := entityTypes[t]
 	e = iam.Entity{ID: iam.NewID(rules.idPrefix), AccountID: accountOf(ctx), Type: t, Name: name,
 		Path: pathOrRoot(path), Created: tx.Now(), Boundary: query.Val(boundary)}
-	if err := cmp.Or(rules.name.check(rules.parameter, &name), pathRule.check("path", path)); err != nil {
-		return e, err
-	}
 	res := resource{arn: e.ARN(), keys: conditionKey("iam:PermissionsBoundary", e.Boundary)}
-	if err := authorizeCreate(ctx, res, rules.tagAction, tags); err != nil {
+	err = cmp.Or(authorizeCreate(ctx, res, rules.tagAction, tags), rules.name.check(rules.parameter, &name),
+		pathRule.check("path", path))
+	if err != nil {
 		return e, err
 	}
 	if e.Tags, err = mergeTags(nil, tags, rules.tagKeys); err != nil || boundary == nil {
@@ -132,7 +133,8 @@ func checkNameFree(ctx context.Context, tx store.Tx, e *iam.Entity) error {
 func renameEntity(ctx context.Context, tx store.Tx, t iam.EntityType, name string, newName, newPath *string) error {
 	e, err := target(ctx, tx, t, name)
 	rules := entityTypes[t]
-	if err := cmp.Or(err, rules.name.check("new"+rules.title+"Name", newName), pathRule.check("newPath", newPath)); err != nil {
+	err = cmp.Or(err, rules.name.check("new"+rules.title+"Name", newName), pathRule.check("newPath", newPath))
+	if err != nil {
 		return err
 	}
 	e.Name, e.Path = cmp.Or(query.Val(newName), e.Name), cmp.Or(query.Val(newPath), e.Path)
@@ -151,6 +153,17 @@ func deleteEntity(ctx context.Context, tx store.Tx, e *iam.Entity) error {
 		return deleteConflict("delete policies")
 	}
 	return iam.Entities.Delete(ctx, tx, *e)
+}
+
+// deleteUnreferenced is deleteEntity for a group, which must have no users, or a role, which must be in no profile.
+func deleteUnreferenced(ctx context.Context, tx store.Tx, e *iam.Entity, remedy string) error {
+	switch referrers, err := iam.Referrers(ctx, tx, e.AccountID, e.ID); {
+	case err != nil:
+		return err
+	case len(referrers) > 0:
+		return deleteConflict(remedy)
+	}
+	return deleteEntity(ctx, tx, e)
 }
 
 func deleteConflict(remedy string) error {
@@ -184,24 +197,3 @@ func pageOfReferrers(
 }
 
 func entityKey(e *iam.Entity) string { return strings.ToLower(e.Name) }
-
-// checkAttachable checks that a managed policy exists and may be attached or be a boundary.
-func checkAttachable(ctx context.Context, tx store.Tx, arn string) error {
-	p, ok, err := iam.FindPolicy(ctx, tx, accountOf(ctx), arn)
-	switch {
-	case err != nil:
-		return err
-	case !ok:
-		return cloud.Faultf("NoSuchEntity", "Policy %s does not exist or is not attachable.", cloud.Clip(arn))
-	case strings.HasPrefix(p.Path, linkedPath):
-		return cloud.Faultf("PolicyNotAttachable", "Cannot attach the policy %s: it is for a service-linked role.", arn)
-	}
-	return nil
-}
-
-func wireBoundary(e *iam.Entity) *wire.AttachedPermissionsBoundary {
-	if e.Boundary == "" {
-		return nil
-	}
-	return &wire.AttachedPermissionsBoundary{PermissionsBoundaryArn: &e.Boundary, PermissionsBoundaryType: new("Policy")}
-}

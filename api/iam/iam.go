@@ -21,28 +21,44 @@ type server struct{ service.Deps }
 // actions is a file's table of actions. Its entries come from read and write.
 type actions = map[string]query.Action[*server]
 
+// keepEmpty are the parameters whose empty value must not pass for an absent one. An empty Description clears
+// it. The others are refused, or a script's unset variable would select the caller, or omit a boundary.
+var keepEmpty = []string{"Description", "PermissionsBoundary", "UserName"}
+
 // New returns IAM.
 func New(d service.Deps) service.Service {
 	all := actions{}
 	for _, table := range []actions{
 		aliasActions,
+		attachmentActions,
+		boundaryActions,
+		detailActions,
+		groupActions,
 		inlineActions,
+		linkedRoleActions,
+		policyActions,
+		policyUseActions,
 		profileActions,
 		roleActions,
+		summaryActions,
+		tagActions,
 		userActions,
+		versionActions,
 	} {
 		maps.Copy(all, table)
 	}
-	permissions := authz.Declarations{}
-	for name := range all {
+	permissions, exceptions := authz.Declarations{}, map[string]query.Exception{}
+	for name, action := range all {
+		all[name], exceptions[name] = audited(action), query.Exception{KeepEmpty: keepEmpty}
 		permissions[name] = authz.InHandler("iam:" + name)
 	}
 	api := query.NewService(query.Service{
-		Name:      "iam",
-		Dialect:   query.AWSQuery,
-		Version:   wire.Version,
-		Namespace: "https://iam.amazonaws.com/doc/",
-		Known:     wire.Known,
+		Name:       "iam",
+		Dialect:    query.AWSQuery,
+		Version:    wire.Version,
+		Namespace:  "https://iam.amazonaws.com/doc/",
+		Known:      wire.Known,
+		Exceptions: exceptions,
 	}, &server{d}, all)
 	return service.Service{Title: "IAM", SDKID: "iam", API: api, Permissions: permissions}
 }

@@ -64,7 +64,8 @@ func putInline(ctx context.Context, tx store.Tx, t iam.EntityType, owner, name, 
 	}
 	if limit := entityTypes[t].inlineSize; size > limit {
 		return cloud.Faultf("LimitExceeded",
-			"Maximum policy size of %d bytes exceeded for %s %s. Its inline policies would have %d.", limit, t, e.Name, size)
+			"Maximum policy size of %d bytes exceeded for %s %s. Its inline policies would have %d.",
+			limit, t, e.Name, size)
 	}
 	if err := checkDocument(document); err != nil {
 		return err

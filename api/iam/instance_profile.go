@@ -70,7 +70,8 @@ func (*server) listInstanceProfilesForRole(
 		return nil, err
 	}
 	out, err := listedProfiles(ctx, rx, p.items...)
-	return &wire.ListInstanceProfilesForRoleOutput{InstanceProfiles: out, Marker: p.marker, IsTruncated: p.truncated}, err
+	return &wire.ListInstanceProfilesForRoleOutput{InstanceProfiles: out, Marker: p.marker,
+		IsTruncated: p.truncated}, err
 }
 
 func (*server) addRoleToInstanceProfile(

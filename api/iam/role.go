@@ -95,7 +95,9 @@ func (s *server) updateRoleDescription(
 	return &wire.UpdateRoleDescriptionOutput{Role: new(s.wireRole(&r))}, err
 }
 
-func changeRole(ctx context.Context, tx store.Tx, name string, description *string, maxSession *int64) (iam.Entity, error) {
+func changeRole(
+	ctx context.Context, tx store.Tx, name string, description *string, maxSession *int64,
+) (iam.Entity, error) {
 	r, err := target(ctx, tx, iam.Role, name)
 	if err == nil && maxSession != nil {
 		err = checkUnlinked(&r)
@@ -124,14 +126,7 @@ func (*server) deleteRole(ctx context.Context, tx store.Tx, in *wire.DeleteRoleI
 	if err != nil {
 		return nil, err
 	}
-	profiles, err := iam.Referrers(ctx, tx, r.AccountID, r.ID)
-	if err != nil {
-		return nil, err
-	}
-	if len(profiles) > 0 {
-		return nil, deleteConflict("remove roles from instance profile")
-	}
-	return nil, deleteEntity(ctx, tx, &r)
+	return nil, deleteUnreferenced(ctx, tx, &r, "remove roles from instance profile")
 }
 
 // listedRole leaves out the tags, the boundary and the last use, as AWS's lists do.

@@ -55,7 +55,8 @@ func (*server) getUser(ctx context.Context, rx store.Rx, in *wire.GetUserInput) 
 		return &wire.GetUserOutput{User: new(wireUser(&u))}, nil
 	}
 	a, _, err := store.Accounts.Find(ctx, rx, u.AccountID)
-	return &wire.GetUserOutput{User: &wire.User{Arn: new(authz.From(ctx).Name()), UserId: &a.ID, CreateDate: &a.Created}}, err
+	root := wire.User{Arn: new(authz.From(ctx).Name()), UserId: &a.ID, CreateDate: &a.Created}
+	return &wire.GetUserOutput{User: &root}, err
 }
 
 func (*server) listUsers(ctx context.Context, rx store.Rx, in *wire.ListUsersInput) (*wire.ListUsersOutput, error) {

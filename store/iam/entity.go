@@ -63,8 +63,8 @@ var Entities = store.NewTable(
 var (
 	entityByName     = Entities.Where("account_id = ? AND type = ? AND name = ?")
 	entitiesWithText = Entities.Where("account_id = ? AND instr(body, ?) > 0")
-	entitiesFromName = Entities.Where("id IN (SELECT id FROM iam_entity WHERE account_id = ? AND type = ? AND name >= ? " +
-		"AND instr(body ->> 'Path', ?) = 1 ORDER BY name LIMIT ?)")
+	entitiesFromName = Entities.Where("id IN (SELECT id FROM iam_entity WHERE account_id = ? AND type = ? " +
+		"AND name >= ? AND instr(body ->> 'Path', ?) = 1 ORDER BY name LIMIT ?)")
 )
 
 // ARN returns the entity's ARN.
@@ -117,6 +117,7 @@ func Referrers(ctx context.Context, r store.Reader, account, ref string) ([]Enti
 	// The search of the text saves decoding most rows. JSON escapes no character of IDs and policies' ARNs.
 	candidates, err := Entities.Query(ctx, r, entitiesWithText, account, ref)
 	return slices.DeleteFunc(candidates, func(e Entity) bool {
-		return e.RoleID != ref && e.Boundary != ref && !slices.Contains(e.Groups, ref) && !slices.Contains(e.Attached, ref)
+		return e.RoleID != ref && e.Boundary != ref &&
+			!slices.Contains(e.Groups, ref) && !slices.Contains(e.Attached, ref)
 	}), err
 }

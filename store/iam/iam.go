@@ -23,8 +23,12 @@ var Module = store.Module{
 		quota("iam-mfa-devices", "Virtual MFA devices", 5000),
 		quota("iam-oidc-providers", "OpenID Connect providers", 100),
 		quota("iam-server-certificates", "Server certificates", 20),
+		attachmentQuota(User, 10, 20),
+		attachmentQuota(Group, 10, 10),
+		attachmentQuota(Role, 10, 25),
+		trustSizeQuota,
 	},
-	Invariants: []func(context.Context, store.Rx) ([]string, error){checkAliases},
+	Invariants: []func(context.Context, store.Rx) ([]string, error){checkAliases, checkEntities, checkPolicies},
 	ARN:        arn,
 }
 
@@ -34,10 +38,13 @@ func quota(kind, name string, limit int64) cloud.Quota {
 }
 
 // arn names a resource. IAM is global, so its ARNs have no region. An alias is an attribute of
-// the account and has no ARN of its own.
+// the account and has no ARN of its own. A unique ID does not tell an ARN, so handlers report those themselves.
 func arn(_, account, id string) string {
-	if id != account {
-		return ""
+	switch {
+	case id == account:
+		return "arn:aws:iam::" + account + ":root"
+	case strings.HasPrefix(id, "arn:aws:iam::"+account+":"):
+		return id
 	}
-	return "arn:aws:iam::" + account + ":root"
+	return ""
 }

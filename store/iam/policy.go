@@ -59,11 +59,16 @@ func FindPolicy(ctx context.Context, r store.Reader, account, arn string) (Polic
 		return p, true, nil
 	}
 	_, _, _, name := ParseARN(arn)
-	p, ok, err := Policies.First(ctx, r, policyByName, account, strings.ToLower(name))
+	p, ok, err := FindPolicyByName(ctx, r, account, name)
 	if !ok || p.ARN() != arn {
 		return Policy{}, false, err
 	}
 	return p, true, nil
+}
+
+// FindPolicyByName returns the account's own policy of that name, ignoring case, and whether it exists.
+func FindPolicyByName(ctx context.Context, r store.Reader, account, name string) (Policy, bool, error) {
+	return Policies.First(ctx, r, policyByName, account, strings.ToLower(name))
 }
 
 // An AccountPolicy is the operator's limit on all principals of an account, including its root user.

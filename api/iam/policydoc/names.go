@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"eucad/api/authz/reference"
 	"eucad/api/policy"
 )
 
@@ -23,8 +24,23 @@ func checkActions(s *policy.Statement) error {
 		if !actionForm.MatchString(action) {
 			return s.Errorf(`Action %.100q must be "*" or a service and a name, such as "ec2:RunInstances"`, action)
 		}
+		if isMisspelt(strings.ToLower(action)) {
+			return s.Errorf("Action %.100q matches no action of that service", action)
+		}
 	}
 	return nil
+}
+
+// isMisspelt reports whether a pattern in lower case matches none of its service's actions on AWS, whether or
+// not eucad serves them. The actions of services that eucad does not have are unknown, and so all accepted.
+func isMisspelt(pattern string) bool {
+	service, _, _ := strings.Cut(pattern, ":")
+	actions := reference.Actions(service)
+	prefix := pattern[:strings.IndexAny(pattern+"*", "*?")]
+	return actions != nil && !slices.ContainsFunc(actions, func(a reference.Action) bool {
+		return len(a.Name) >= len(prefix) && strings.EqualFold(a.Name[:len(prefix)], prefix) &&
+			policy.Match(pattern, strings.ToLower(a.Name))
+	})
 }
 
 // checkResource returns why no resource can match a pattern. Its errors continue a sentence.
