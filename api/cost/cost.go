@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/authz"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
@@ -22,7 +23,7 @@ import (
 // New returns Cost Explorer. Its loops record the usage that it reports.
 func New(d service.Deps, prices string, loops ...service.Loop) service.Service {
 	return service.Service{Title: "Cost Explorer", SDKID: "cost_explorer", API: Service(d.DB, d.Site.Region, prices),
-		Loops: loops}
+		Loops: loops, Permissions: authz.Declarations{"GetCostAndUsage": authz.OnAny("ce:GetCostAndUsage")}}
 }
 
 // Service returns the API of the usage in a store; prices is a file of usage.Prices, or "".

@@ -41,7 +41,8 @@ type server struct {
 
 // New returns the EBS direct APIs.
 func New(d service.Deps, contents Contents) service.Service {
-	return service.Service{Title: "EBS direct APIs", SDKID: "ebs", API: Service(d.DB, contents, d.Site.Region)}
+	return service.Service{Title: "EBS direct APIs", SDKID: "ebs", API: Service(d.DB, contents, d.Site.Region),
+		Permissions: (&server{db: d.DB, region: d.Site.Region}).permissions()}
 }
 
 // Service returns the direct APIs of the snapshots in db.
@@ -80,10 +81,20 @@ type do = func(context.Context, []byte) (*query.RESTAnswer, error)
 
 // find tells by method and path what a request is for.
 func (s *server) find(r *http.Request) (string, do) {
+	o, key := s.parse(r)
+	route, ok := routes[key]
+	if !ok {
+		return "", nil
+	}
+	return route.name, func(ctx context.Context, body []byte) (*query.RESTAnswer, error) { return route.do(o, ctx, body) }
+}
+
+// parse returns a request's operation and its key in routes.
+func (s *server) parse(r *http.Request) (*operation, string) {
 	o := &operation{server: s, params: r.URL.Query(), header: r.Header}
 	path := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
 	if path[0] != "snapshots" || len(path) > 4 {
-		return "", nil
+		return o, ""
 	}
 	path = append(path[1:], "", "", "")
 	what := path[1]
@@ -93,11 +104,7 @@ func (s *server) find(r *http.Request) (string, do) {
 	if o.block != "" {
 		what += "/N"
 	}
-	route, ok := routes[r.Method+" "+what]
-	if !ok {
-		return "", nil
-	}
-	return route.name, func(ctx context.Context, body []byte) (*query.RESTAnswer, error) { return route.do(o, ctx, body) }
+	return o, r.Method + " " + what
 }
 
 func invalid(format string, args ...any) error {

@@ -76,6 +76,9 @@ func (o *operation) start(ctx context.Context, body []byte) (*query.RESTAnswer, 
 	if err := checkTags(in.Tags); err != nil {
 		return nil, err
 	}
+	if err := o.authorizeStart(ctx, &in); err != nil {
+		return nil, err
+	}
 	want := cloud.Snapshot{AccountID: account, SizeGiB: in.VolumeSize, Description: in.Description,
 		Direct: &cloud.DirectWrite{Parent: in.ParentSnapshotId, Timeout: time.Duration(in.Timeout) * time.Minute}}
 	var s cloud.Snapshot

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"eucad/api/authz"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
@@ -14,7 +15,26 @@ import (
 
 // New returns Service Quotas.
 func New(d service.Deps) service.Service {
-	return service.Service{Title: "Service Quotas", SDKID: "service_quotas", API: Service(d.DB, d.Site.Region)}
+	return service.Service{Title: "Service Quotas", SDKID: "service_quotas", API: Service(d.DB, d.Site.Region),
+		Permissions: permissions(d.Site.Region)}
+}
+
+func permissions(region string) authz.Declarations {
+	return authz.Declarations{
+		"GetAWSDefaultServiceQuota": authz.OnAny("servicequotas:GetAWSDefaultServiceQuota"),
+		"GetServiceQuota": authz.Declare(func(ctx context.Context, in *one) error {
+			return authz.Check(ctx, authz.Permission{Action: "servicequotas:GetServiceQuota",
+				Resource: quotaARN(region, query.FromContext(ctx).Account, in.ServiceCode, in.QuotaCode),
+				Keys:     authz.Keys{{Name: "servicequotas:service", Values: []string{in.ServiceCode}}}})
+		}),
+		"ListAWSDefaultServiceQuotas": authz.OnAny("servicequotas:ListAWSDefaultServiceQuotas"),
+		"ListServiceQuotas":           authz.OnAny("servicequotas:ListServiceQuotas"),
+		"ListServices":                authz.OnAny("servicequotas:ListServices"),
+	}
+}
+
+func quotaARN(region, account, service, code string) string {
+	return "arn:aws:servicequotas:" + region + ":" + account + ":" + service + "/" + code
 }
 
 // Service returns the Service Quotas API of the cloud in db.
@@ -155,7 +175,7 @@ func (s server) quotas(ctx context.Context, of string, applied bool) ([]quota, e
 			continue
 		}
 		w := quota{ServiceCode: of, ServiceName: services[at].ServiceName, QuotaCode: q.Code, QuotaName: q.Name,
-			QuotaArn: "arn:aws:servicequotas:" + s.region + ":" + account + ":" + of + "/" + q.Code,
+			QuotaArn: quotaARN(s.region, account, of, q.Code),
 			Value:    unlimited, Unit: "None", Adjustable: true}
 		if n := limits.Of(q.Kind); n != cloud.NoLimit {
 			w.Value = float64(n) / float64(q.Scale())
@@ -163,7 +183,7 @@ func (s server) quotas(ctx context.Context, of string, applied bool) ([]quota, e
 		if applied {
 			w.QuotaAppliedAtLevel = "ACCOUNT"
 		} else {
-			w.QuotaArn = "arn:aws:servicequotas:" + s.region + "::" + of + "/" + q.Code
+			w.QuotaArn = quotaARN(s.region, "", of, q.Code)
 		}
 		out = append(out, w)
 	}

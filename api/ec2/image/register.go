@@ -245,8 +245,14 @@ func (s *Server) deregisterImage(
 			continue
 		}
 		code := "success"
-		err := volume.EndSnapshot(ctx, tx, im.SnapshotID)
+		denied := s.mayDeleteSnapshot(ctx, tx.Rx, im.SnapshotID)
+		err := denied
+		if err == nil {
+			err = volume.EndSnapshot(ctx, tx, im.SnapshotID)
+		}
 		switch {
+		case cloud.FaultCode(denied) != "":
+			code = "missing-permissions"
 		case cloud.FaultCode(err) != "":
 			code = "skipped"
 		case err != nil:

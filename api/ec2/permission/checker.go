@@ -1,8 +1,8 @@
 // Package permission authorizes EC2 requests: it finds the ARN and the condition keys of each resource
 // that a request names or creates. Each family of actions lists those resources in a Table.
 //
-// A policy sees only the keys that AWS's reference lists for the action and the type of resource,
-// so that it decides as it would on AWS.
+// Apart from a resource's tags, a policy sees only the keys that AWS's reference lists for the action and
+// the type of resource, so that it decides as it would on AWS.
 package permission
 
 import (
@@ -68,10 +68,28 @@ func (c *Checker) Found(err error) bool {
 	return err == nil
 }
 
+// Find returns the caller's row with that ID, or the zero row if there is none.
+func Find[T any](c *Checker, t *store.Table[T], id *string) T {
+	v, err := action.Get(c.ctx, c.Rx, t, query.Val(id))
+	c.Found(err)
+	return v
+}
+
+// First returns the first of the caller's rows that matches, or the zero row if none does.
+func First[T any](c *Checker, t *store.Table[T], match func(T) bool) (v T) {
+	all, err := action.List(c.ctx, c.Rx, t)
+	if at := slices.IndexFunc(all, match); c.Found(err) && at >= 0 {
+		return all[at]
+	}
+	return v
+}
+
 // Existing checks the resource with that ID, whether or not it exists. An empty ID checks "kind/*",
-// which stands for a resource whose indirect name matches nothing.
+// which stands for a resource whose indirect name matches nothing. An empty kind is taken from the ID.
 func (c *Checker) Existing(kind, id string, keys ...authz.Key) {
-	c.check(c.action, c.resource(kind, cmp.Or(id, "*")), keys)
+	if c.err == nil {
+		c.check(c.action, c.resource(cmp.Or(kind, cloud.ResourceType(id), "*"), cmp.Or(id, "*")), keys)
+	}
 }
 
 // Optional is Existing for a parameter that may be absent.
@@ -105,17 +123,44 @@ func (c *Checker) New(kind string, specs []wire.TagSpecification, keys ...authz.
 
 // NewNamed is New for a key pair or a placement group, whose ARN has the name that the request gives it.
 func (c *Checker) NewNamed(kind, name string, specs []wire.TagSpecification, keys ...authz.Key) {
-	var tags []wire.Tag
+	c.check(c.action, c.absent(kind, name), slices.Concat(keys, c.RequestTags(tagsFor(kind, specs))))
+	c.tagged(kind, name, specs, keys)
+}
+
+// Tagged is the part of New that checks ec2:CreateTags, for a kind on which the action itself is not authorized.
+func (c *Checker) Tagged(kind string, specs []wire.TagSpecification) { c.tagged(kind, "*", specs, nil) }
+
+func (c *Checker) tagged(kind, name string, specs []wire.TagSpecification, keys authz.Keys) {
+	if tags := c.RequestTags(tagsFor(kind, specs)); len(tags) > 0 {
+		tags.Add("ec2:CreateAction", strings.TrimPrefix(c.action.Name, "ec2:"))
+		c.check(listed("CreateTags"), c.absent(kind, name), slices.Concat(keys, tags))
+	}
+}
+
+func tagsFor(kind string, specs []wire.TagSpecification) (tags []wire.Tag) {
 	for _, spec := range specs {
 		if query.Val(spec.ResourceType) == kind {
 			tags = append(tags, spec.Tags...)
 		}
 	}
-	r, keys := c.absent(kind, name), slices.Concat(keys, c.RequestTags(tags))
+	return tags
+}
+
+// WithCopies returns specs for New with the tags that a request copies from a source. They count as the
+// request's own, because a caller could otherwise create a resource with tags that it may not set.
+func WithCopies(kind string, specs []wire.TagSpecification, source []cloud.Tag) []wire.TagSpecification {
+	own := tagsFor(kind, specs)
+	source = slices.DeleteFunc(slices.Clone(source), func(t cloud.Tag) bool {
+		return action.Reserved(t.Key) || slices.ContainsFunc(own, func(o wire.Tag) bool { return query.Val(o.Key) == t.Key })
+	})
+	return []wire.TagSpecification{{ResourceType: &kind, Tags: append(own, action.WireTags(source)...)}}
+}
+
+// Account checks an action that has no resource-level permissions, but has condition keys.
+func (c *Checker) Account(keys ...authz.Key) {
+	r := c.absent("", "")
+	r.arn = "*"
 	c.check(c.action, r, keys)
-	if len(tags) > 0 {
-		c.check(listed("CreateTags"), r, append(keys, Key("ec2:CreateAction", strings.TrimPrefix(c.action.Name, "ec2:"))))
-	}
 }
 
 // maxRequestTags bounds the work of RequestTags, which is quadratic. It is far above the tags that a
@@ -139,6 +184,9 @@ func (c *Checker) RequestTags(tags []wire.Tag) (keys authz.Keys) {
 	return keys
 }
 
+// The reference omits these for a few resources, such as the source of CopySnapshot. A Deny by tag must hold there too.
+var resourceTags = reference.Keys{"aws:ResourceTag/*", "ec2:ResourceTag/*"}
+
 func (c *Checker) check(a *reference.Action, r *resource, request authz.Keys) {
 	if c.err != nil {
 		return
@@ -150,7 +198,7 @@ func (c *Checker) check(a *reference.Action, r *resource, request authz.Keys) {
 	}
 	var failed error
 	p := authz.Permission{Action: a.Name, Resource: r.arn, Keys: r.owner, Lookup: func(key string) ([]string, bool) {
-		if !ofKind.Has(key) && !a.Keys.Has(key) {
+		if !ofKind.Has(key) && !a.Keys.Has(key) && !resourceTags.Has(key) {
 			return nil, true
 		}
 		if values, _ := request.Find(key); len(values) > 0 {

@@ -75,8 +75,7 @@ func (c *Checker) resource(kind, id string) *resource {
 	})
 	basic := r.values
 	r.values = func(key string) (values []string, err error) {
-		if prefix, name, _ := strings.Cut(key, "/"); strings.EqualFold(prefix, "aws:ResourceTag") ||
-			strings.EqualFold(prefix, "ec2:ResourceTag") {
+		if _, name, _ := strings.Cut(key, "/"); resourceTags.Has(key) {
 			all, err := tags()
 			for _, t := range all {
 				if strings.EqualFold(t.Key, name) {

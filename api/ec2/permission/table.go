@@ -14,7 +14,8 @@ import (
 
 // A Rule names the resources of one action's requests.
 type Rule struct {
-	action  string
+	Input reflect.Type // such as wire.StopInstancesInput, which also names the action
+
 	declare func(*action.Env) authz.Declaration
 }
 
@@ -23,8 +24,8 @@ type Table []Rule
 
 // For returns the Rule of the action whose input is an In. It calls check in a read transaction.
 func For[In any](check func(ctx context.Context, c *Checker, in *In)) Rule {
-	name := strings.TrimSuffix(reflect.TypeFor[In]().Name(), "Input")
-	return Rule{name, func(e *action.Env) authz.Declaration {
+	name := actionOf(reflect.TypeFor[In]())
+	return Rule{reflect.TypeFor[In](), func(e *action.Env) authz.Declaration {
 		return authz.Declare(func(ctx context.Context, in *In) error {
 			return e.DB.Read(ctx, func(rx store.Rx) error {
 				c := NewChecker(ctx, e, rx, name)
@@ -36,6 +37,8 @@ func For[In any](check func(ctx context.Context, c *Checker, in *In)) Rule {
 		})
 	}}
 }
+
+func actionOf(input reflect.Type) string { return strings.TrimSuffix(input.Name(), "Input") }
 
 // unnamed checks a request that names no resource, which its handler will refuse.
 func (c *Checker) unnamed() {
@@ -56,7 +59,7 @@ func Declarations(e *action.Env, tables ...Table) authz.Declarations {
 		}
 	}
 	for _, rule := range slices.Concat(tables...) {
-		all[rule.action] = rule.declare(e)
+		all[actionOf(rule.Input)] = rule.declare(e)
 	}
 	return all
 }

@@ -89,11 +89,11 @@ func (s *Server) replaceRouteTableAssociation(
 }
 
 // findAssociation returns the subnet, or the main table, that an association is of.
-func findAssociation(ctx context.Context, tx store.Tx, id string) (*cloud.Subnet, *cloud.RouteTable, error) {
+func findAssociation(ctx context.Context, r store.Reader, id string) (*cloud.Subnet, *cloud.RouteTable, error) {
 	if err := action.CheckIDs("rtbassoc", id); err != nil {
 		return nil, nil, err
 	}
-	subnets, err := action.List(ctx, tx, store.Subnets)
+	subnets, err := action.List(ctx, r, store.Subnets)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -102,7 +102,7 @@ func findAssociation(ctx context.Context, tx store.Tx, id string) (*cloud.Subnet
 			return &subnets[i], nil, nil
 		}
 	}
-	tables, err := action.List(ctx, tx, store.RouteTables)
+	tables, err := action.List(ctx, r, store.RouteTables)
 	for i := range tables {
 		if tables[i].AssociationID == id {
 			return nil, &tables[i], nil

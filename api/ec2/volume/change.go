@@ -91,14 +91,9 @@ func (s *Server) createVolume(ctx context.Context, tx store.Tx, in volumeRequest
 	if err != nil {
 		return nil, err
 	}
-	v := cloud.Volume{SizeGiB: query.Val(in.Size), Type: query.Val(in.VolumeType), IOPS: query.Val(in.Iops),
-		Throughput: query.Val(in.Throughput), SnapshotID: query.Val(in.SnapshotId),
-		MultiAttach: query.Val(in.MultiAttachEnabled), InitializationRate: query.Val(in.VolumeInitializationRate)}
+	v := requestedVolume(in.CreateVolumeInput)
 	if v.SizeGiB == 0 && v.SnapshotID == "" {
 		return nil, action.Missing("size or snapshotId")
-	}
-	if v.Type == "" {
-		v.Type = "gp2" // EC2 API Reference: "CreateVolume"; launches have gp3 here
 	}
 	d, err := PlanDisk(Own(ctx, tx), "the volume", v)
 	if err == nil {
@@ -120,6 +115,14 @@ func (s *Server) createVolume(ctx context.Context, tx store.Tx, in volumeRequest
 		return nil, err
 	}
 	return s.created(&v, tags["volume"]), tags.Put(ctx, tx, "volume", v.ID)
+}
+
+func requestedVolume(in *wire.CreateVolumeInput) cloud.Volume {
+	return cloud.Volume{
+		Type:    cmp.Or(query.Val(in.VolumeType), "gp2"), // EC2 API Reference: "CreateVolume"; launches have gp3 here
+		SizeGiB: query.Val(in.Size), IOPS: query.Val(in.Iops), Throughput: query.Val(in.Throughput),
+		SnapshotID: query.Val(in.SnapshotId), MultiAttach: query.Val(in.MultiAttachEnabled),
+		InitializationRate: query.Val(in.VolumeInitializationRate)}
 }
 
 // created returns the answer of CreateVolume.

@@ -17,7 +17,7 @@ var shareActions = action.Table[*Server]{
 	"ResetSnapshotAttribute":    action.Write((*Server).resetSnapshotAttribute),
 }
 
-const permission = "createVolumePermission"
+const createVolumePermission = "createVolumePermission"
 
 // describeSnapshotAttribute tells who may make volumes of a snapshot of the caller's.
 func (s *Server) describeSnapshotAttribute(
@@ -29,7 +29,7 @@ func (s *Server) describeSnapshotAttribute(
 	}
 	out := &wire.DescribeSnapshotAttributeOutput{SnapshotId: &v.ID}
 	switch *in.Attribute {
-	case permission:
+	case createVolumePermission:
 		out.CreateVolumePermissions = []wire.CreateVolumePermission{}
 		if v.Public {
 			out.CreateVolumePermissions = append(out.CreateVolumePermissions, wire.CreateVolumePermission{Group: new("all")})
@@ -50,31 +50,15 @@ func (s *Server) describeSnapshotAttribute(
 func (s *Server) modifySnapshotAttribute(
 	ctx context.Context, tx store.Tx, in *wire.ModifySnapshotAttributeInput,
 ) (*wire.ModifySnapshotAttributeOutput, error) {
-	change := in.CreateVolumePermission
-	if name := query.Val(in.Attribute); name != "" && name != permission {
-		return nil, action.Invalid("attribute", name, "It is "+permission+".")
+	if name := query.Val(in.Attribute); name != "" && name != createVolumePermission {
+		return nil, action.Invalid("attribute", name, "It is "+createVolumePermission+".")
 	}
 	if op := query.Val(in.OperationType); op != "" && op != "add" && op != "remove" {
 		return nil, action.Invalid("operationType", op, "It must be add or remove.")
 	}
-	if change == nil {
-		var list []wire.CreateVolumePermission
-		for _, id := range in.UserIds {
-			list = append(list, wire.CreateVolumePermission{UserId: &id})
-		}
-		for _, g := range in.GroupNames {
-			list = append(list, wire.CreateVolumePermission{Group: &g})
-		}
-		switch op := query.Val(in.OperationType); {
-		case len(list) == 0:
-			return nil, cloud.Faultf("InvalidParameterCombination", "No attributes specified.")
-		case op == "add":
-			change = &wire.CreateVolumePermissionModifications{Add: list}
-		case op == "remove":
-			change = &wire.CreateVolumePermissionModifications{Remove: list}
-		default:
-			return nil, action.Invalid("operationType", op, "It must be add or remove.")
-		}
+	change, err := sharingChange(in)
+	if err != nil {
+		return nil, err
 	}
 	namesAccount := func(p wire.CreateVolumePermission) bool { return p.UserId != nil }
 	switch {
@@ -113,6 +97,31 @@ const maxShareChanges = 500 // in one call, as on EC2
 
 const sharesMost = 1000 // accounts that one snapshot is shared with, as on EC2
 
+// sharingChange returns what a request changes, in whichever of its two forms.
+func sharingChange(in *wire.ModifySnapshotAttributeInput) (change wire.CreateVolumePermissionModifications, err error) {
+	if in.CreateVolumePermission != nil {
+		return *in.CreateVolumePermission, nil
+	}
+	var list []wire.CreateVolumePermission
+	for _, id := range in.UserIds {
+		list = append(list, wire.CreateVolumePermission{UserId: &id})
+	}
+	for _, g := range in.GroupNames {
+		list = append(list, wire.CreateVolumePermission{Group: &g})
+	}
+	switch op := query.Val(in.OperationType); {
+	case len(list) == 0:
+		err = cloud.Faultf("InvalidParameterCombination", "No attributes specified.")
+	case op == "add":
+		change.Add = list
+	case op == "remove":
+		change.Remove = list
+	default:
+		err = action.Invalid("operationType", op, "It must be add or remove.")
+	}
+	return change, err
+}
+
 // share gives or takes one permission.
 func share(v *cloud.Snapshot, p wire.CreateVolumePermission, add bool) error {
 	group, id := query.Val(p.Group), query.Val(p.UserId)
@@ -138,8 +147,8 @@ func share(v *cloud.Snapshot, p wire.CreateVolumePermission, add bool) error {
 func (s *Server) resetSnapshotAttribute(
 	ctx context.Context, tx store.Tx, in *wire.ResetSnapshotAttributeInput,
 ) (*wire.ResetSnapshotAttributeOutput, error) {
-	if *in.Attribute != permission {
-		return nil, action.Invalid("attribute", *in.Attribute, "It is "+permission+".")
+	if *in.Attribute != createVolumePermission {
+		return nil, action.Invalid("attribute", *in.Attribute, "It is "+createVolumePermission+".")
 	}
 	v, err := action.Own(ctx, tx, store.Snapshots, *in.SnapshotId)
 	if err != nil {

@@ -1,0 +1,13 @@
+package fleet
+
+import (
+	"eucad/api/ec2/permission"
+	"eucad/api/ec2/wire"
+)
+
+// Permissions names the resources on which the family's actions are authorized.
+var Permissions = permission.Table{
+	permission.On[wire.DeleteFleetsInput]("FleetIds"),
+	permission.On[wire.DescribeFleetHistoryInput]("FleetId"),
+	permission.On[wire.DescribeFleetInstancesInput]("FleetId"),
+}

@@ -1,0 +1,118 @@
+package network
+
+import (
+	"context"
+	"slices"
+
+	"eucad/api/ec2/group"
+	"eucad/api/ec2/permission"
+	"eucad/api/ec2/wire"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// Permissions names the resources on which the family's actions are authorized.
+var Permissions = permission.Table{
+	permission.On[wire.AssignIpv6AddressesInput]("NetworkInterfaceId"),
+	permission.On[wire.AssignPrivateIpAddressesInput]("NetworkInterfaceId"),
+	permission.On[wire.AssociateDhcpOptionsInput]("DhcpOptionsId", "VpcId"),
+	permission.On[wire.AssociateSubnetCidrBlockInput]("SubnetId"),
+	permission.On[wire.AssociateVpcCidrBlockInput]("VpcId"),
+	permission.On[wire.AttachNetworkInterfaceInput]("InstanceId", "NetworkInterfaceId"),
+	permission.Creates[wire.CreateDhcpOptionsInput]("dhcp-options"),
+	permission.Creates[wire.CreateFlowLogsInput]("vpc-flow-log", "ResourceIds"),
+	permission.Creates[wire.CreateManagedPrefixListInput]("prefix-list"),
+	permission.Creates[wire.CreateNetworkAclInput]("network-acl", "VpcId"),
+	permission.On[wire.CreateNetworkAclEntryInput]("NetworkAclId"),
+	permission.For(checkCreateNetworkInterface),
+	permission.Creates[wire.CreateSubnetInput]("subnet", "VpcId"),
+	permission.For(checkCreateSubnetCidrReservation),
+	permission.Creates[wire.CreateVpcInput]("vpc"),
+	permission.On[wire.DeleteDhcpOptionsInput]("DhcpOptionsId"),
+	permission.On[wire.DeleteFlowLogsInput]("FlowLogIds"),
+	permission.On[wire.DeleteManagedPrefixListInput]("PrefixListId"),
+	permission.On[wire.DeleteNetworkAclInput]("NetworkAclId"),
+	permission.On[wire.DeleteNetworkAclEntryInput]("NetworkAclId"),
+	permission.On[wire.DeleteNetworkInterfaceInput]("NetworkInterfaceId"),
+	permission.On[wire.DeleteSubnetInput]("SubnetId"),
+	permission.On[wire.DeleteVpcInput]("VpcId"),
+	permission.On[wire.DescribeVpcAttributeInput]("VpcId"),
+	permission.For(checkDetachNetworkInterface),
+	permission.For(checkDisassociateSubnetCidrBlock),
+	permission.For(checkDisassociateVpcCidrBlock),
+	permission.On[wire.GetManagedPrefixListAssociationsInput]("PrefixListId"),
+	permission.On[wire.GetManagedPrefixListEntriesInput]("PrefixListId"),
+	permission.For(func(_ context.Context, c *permission.Checker, in *wire.ModifyManagedPrefixListInput) {
+		c.Modified("prefix-list", *in.PrefixListId, in, "PrefixListId", "CurrentVersion")
+	}),
+	permission.For(checkModifyNetworkInterfaceAttribute),
+	permission.Modifies[wire.ModifySubnetAttributeInput]("SubnetId"),
+	permission.Modifies[wire.ModifyVpcAttributeInput]("VpcId"),
+	permission.Modifies[wire.ModifyVpcTenancyInput]("VpcId"),
+	permission.For(checkReplaceNetworkAclAssociation),
+	permission.On[wire.ReplaceNetworkAclEntryInput]("NetworkAclId"),
+	permission.On[wire.ResetNetworkInterfaceAttributeInput]("NetworkInterfaceId"),
+	permission.On[wire.RestoreManagedPrefixListVersionInput]("PrefixListId"),
+	permission.On[wire.UnassignIpv6AddressesInput]("NetworkInterfaceId"),
+	permission.On[wire.UnassignPrivateIpAddressesInput]("NetworkInterfaceId"),
+}
+
+func checkCreateNetworkInterface(ctx context.Context, c *permission.Checker, in *wire.CreateNetworkInterfaceInput) {
+	c.New("network-interface", in.TagSpecifications)
+	c.Existing("subnet", *in.SubnetId)
+	group.CheckMembership(ctx, c, permission.Find(c, store.Subnets, in.SubnetId).VpcID, in.Groups)
+}
+
+func checkCreateSubnetCidrReservation(
+	_ context.Context, c *permission.Checker, in *wire.CreateSubnetCidrReservationInput,
+) {
+	c.Existing("subnet", *in.SubnetId)
+	c.Tagged("subnet-cidr-reservation", in.TagSpecifications)
+}
+
+func checkDetachNetworkInterface(_ context.Context, c *permission.Checker, in *wire.DetachNetworkInterfaceInput) {
+	n := permission.First(c, store.Interfaces, func(n cloud.Interface) bool { return n.AttachmentID == *in.AttachmentId })
+	c.Existing("network-interface", n.ID)
+	c.Existing("instance", n.InstanceID)
+}
+
+func checkDisassociateSubnetCidrBlock(
+	_ context.Context, c *permission.Checker, in *wire.DisassociateSubnetCidrBlockInput,
+) {
+	s := permission.First(c, store.Subnets, func(s cloud.Subnet) bool { return s.IPv6AssociationID == *in.AssociationId })
+	c.Existing("subnet", s.ID)
+}
+
+func checkDisassociateVpcCidrBlock(_ context.Context, c *permission.Checker, in *wire.DisassociateVpcCidrBlockInput) {
+	v := permission.First(c, store.Vpcs, func(v cloud.Vpc) bool {
+		return slices.ContainsFunc(v.Ranges(), func(r cloud.VpcRange) bool { return r.AssociationID == *in.AssociationId })
+	})
+	c.Existing("vpc", v.ID)
+}
+
+func checkModifyNetworkInterfaceAttribute(
+	_ context.Context, c *permission.Checker, in *wire.ModifyNetworkInterfaceAttributeInput,
+) {
+	c.Modified("network-interface", *in.NetworkInterfaceId, in, "NetworkInterfaceId")
+	c.Each("security-group", in.Groups)
+	if in.Attachment != nil {
+		c.Existing("instance", permission.Find(c, store.Interfaces, in.NetworkInterfaceId).InstanceID)
+	}
+}
+
+func checkReplaceNetworkAclAssociation(
+	ctx context.Context, c *permission.Checker, in *wire.ReplaceNetworkAclAssociationInput,
+) {
+	c.Existing("network-acl", *in.NetworkAclId)
+	all, err := c.Rx.AclsOfVpc(ctx, permission.Find(c, store.Acls, in.NetworkAclId).VpcID)
+	c.Found(err)
+	subnet := ""
+	for _, acl := range all {
+		for _, a := range acl.Associations {
+			if a.ID == *in.AssociationId {
+				subnet = a.SubnetID
+			}
+		}
+	}
+	c.Existing("subnet", subnet)
+}

@@ -1,0 +1,11 @@
+package spot
+
+import (
+	"eucad/api/ec2/permission"
+	"eucad/api/ec2/wire"
+)
+
+// Permissions names the resources on which the family's actions are authorized.
+var Permissions = permission.Table{
+	permission.On[wire.CancelSpotInstanceRequestsInput]("SpotInstanceRequestIds"),
+}
