@@ -65,6 +65,8 @@ func (c *cloud) prepare(configuration string) {
 		c.write(filepath.Base(name), text)
 	}
 	c.write("disk.raw", bootableDisk())
+	c.run(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example.com \
+		-keyout key.pem -out certificate.pem`)
 	c.run(`eucad image import --name ubuntu/images/hvm-ssd/ubuntu-jammy-22.04-amd64-server-20260101 \
 		--owner 099720109477 --owner-alias amazon --image-id ami-0123456789abcdef0 \
 		--parameter /aws/service/canonical/ubuntu/server/22.04/stable/current/amd64/hvm/ebs-gp2/ami-id disk.raw
