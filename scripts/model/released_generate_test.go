@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/xml"
+	"errors"
 	"flag"
 	"fmt"
 	"io/fs"
@@ -19,6 +20,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/hyper/libvirt/libvirttest"
+	"eucad/store/sqlite"
 )
 
 var updateReleased = flag.Bool("update-released", false, "rewrite testdata/released with the binaries of the releases")
@@ -187,6 +189,11 @@ func (c *cloud) fill(r release) manifest {
 		c.fillObjects(&m)
 		a.stop(m.Instance)
 	}
+	if r.secrets {
+		a.ssm("PutParameter", `{"Name": "/secret", "Type": "SecureString", "Value": "`+secureString+`"}`)
+		m.Objects["/bucket/encrypted"] = storedObject{34, 1000}
+		a.call("s3", "PUT", "/bucket/encrypted", pattern(34, 1000), "X-Amz-Server-Side-Encryption=AES256")
+	}
 	a.terminate(other)
 	for _, action := range []string{"Addresses", "Images", "KeyPairs", "NetworkInterfaces", "SecurityGroups", "Snapshots",
 		"Subnets", "Tags", "Volumes", "Vpcs", "Instances"} {
@@ -277,6 +284,11 @@ func (c *cloud) saveFixture(r release, m manifest) {
 	const home = "/var/lib/eucad"
 	dir := c.t.TempDir()
 	c.run("cp", append([]string{"-a", "--sparse=always", "-t", dir, c.front.dir, c.head.dir}, c.files("backup")...)...)
+	if r.secrets { // from the same release on, the object index records where it is
+		index, err := sqlite.Open(filepath.Join(dir, "front/objects/index.db"), waitMax)
+		c.must(err)
+		c.must(errors.Join(index.Script(`UPDATE origin SET home = '*'; VACUUM`), index.Close()))
+	}
 	text, err := json.MarshalIndent(m, "", "\t")
 	c.must(err)
 	c.must(os.WriteFile(filepath.Join(dir, "manifest.json"), text, 0o600))

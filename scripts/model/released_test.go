@@ -24,11 +24,16 @@ import (
 type release struct {
 	commit     string
 	localDisks bool // volumes are qcow2 files on nodes, and there are no snapshots of them, objects or backups
+	secrets    bool // it has SecureString parameters and encrypted objects
 }
 
 var (
 	firstRelease = release{commit: "14ec411", localDisks: true} // store schema 5
-	releases     = []release{firstRelease, {commit: "468d8a1"}} // 0.7.0, store schema 29
+	releases     = []release{
+		firstRelease,
+		{commit: "468d8a1"},                // 0.7.0, store schema 29
+		{commit: "0126c1a", secrets: true}, // 0.8.0, store schema 65
+	}
 )
 
 // A manifest says what a release was given. Content is named by the seeds that patternDisk and pattern expand.
@@ -50,6 +55,8 @@ type storedObject struct {
 }
 
 const userData = "#!/bin/sh\necho a secret of the owner\n"
+
+const secureString = "a password of the owner"
 
 // pattern returns bytes that compress well, but differ from seed to seed and from page to page.
 func pattern(seed uint64, size int) []byte {
@@ -205,6 +212,13 @@ func (c *cloud) verifyRelease(r release, m manifest) {
 			c.t.Errorf("object %s: %v", path, err)
 		}
 	}
+	if r.secrets {
+		var out struct{ Parameter struct{ Value string } }
+		c.must(json.Unmarshal(a.ssm("GetParameter", `{"Name": "/secret", "WithDecryption": true}`), &out))
+		if out.Parameter.Value != secureString {
+			c.t.Errorf("the SecureString is %q", out.Parameter.Value)
+		}
+	}
 	for id, seeds := range m.Snapshots {
 		c.await("the snapshot "+id+" is readable", func() error { // empty copies are being repaired
 			_, err := a.readSnapshot(id)
@@ -236,6 +250,11 @@ func (c *cloud) verifyRelease(r release, m manifest) {
 		c.t.Errorf("there are orphans:\n%s", orphans)
 	}
 	c.eucad("check")
+}
+
+func (a *account) ssm(action, body string) []byte {
+	a.c.t.Helper()
+	return a.call("ssm", "POST", "/", []byte(body), "X-Amz-Target=AmazonSSM."+action)
 }
 
 func (a *account) snapshotOf(volume string) string {
