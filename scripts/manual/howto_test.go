@@ -30,6 +30,9 @@ var howTos = map[string]howTo{
 		want: ` full .* records `},
 	"docs/checking.md":      {before: "start_cloud", want: `^ok .*1 image`},
 	"docs/configuration.md": {before: "start_cloud", after: "eucad node list", want: `in service`},
+	"docs/identities.md": {before: "start_cloud",
+		want: `\ni-[0-9a-f]+\n.*\(UnauthorizedOperation\).*user/intern .*no identity-based policy allows the ` +
+			`ec2:RunInstances.*instance-profile/reader\n.*t2\.nano\st2\.nano\n$`},
 	"docs/images.md": {before: `start_cloud; printf '%510s\x55\xaa' "" | tee disk.qcow2 >amzn2.qcow2
 		truncate -s 1M disk.qcow2 amzn2.qcow2`, after: "eucad image list | grep -c amzn2 || true",
 		want: `ami-0123456789abcdef0 .*137112412989.*\n0\n$`},
