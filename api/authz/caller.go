@@ -1,6 +1,7 @@
 package authz
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/http"
@@ -40,7 +41,7 @@ type Identity struct {
 // Name returns the ARN by which messages name the identity.
 func (id *Identity) Name() string {
 	if id.Account == "" {
-		return "anonymous"
+		return cmp.Or(id.Names.Provider, "anonymous")
 	}
 	arn, _ := id.Principal.Identity(id.Account)
 	return arn
@@ -52,6 +53,9 @@ type Caller struct {
 	Service  string  // that serves the request, and whose error code a denial has
 	Endpoint *Source // the policy of the VPC endpoint that the request came through
 	Request  Keys    // aws:SourceIp, aws:CurrentTime and the other keys that describe the request
+
+	// Encode, if set, seals the explanation of a denial for an account. It returns "" for one that is too large.
+	Encode func(account string, explanation any) string
 
 	checks *atomic.Int32 // how often Check has decided; see Declarations.Run
 }

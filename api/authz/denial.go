@@ -26,6 +26,9 @@ func (c *Caller) Refuse(p *Permission, d Decision) *cloud.Fault {
 		p.Resource, reason)
 	if c.Service == "ec2" {
 		f.Msg = "You are not authorized to perform this operation. " + f.Msg + "."
+		if c.Encode != nil {
+			f.Encoded = c.encodeDenial(p, d)
+		}
 	}
 	return f
 }

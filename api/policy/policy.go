@@ -39,6 +39,9 @@ type Statement struct {
 	actions, notActions []actionPattern
 }
 
+// ID returns the statement's Sid, or "".
+func (s *Statement) ID() string { return s.sid }
+
 // Values are a JSON value or a list of them, as strings.
 type Values []string
 

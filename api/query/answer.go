@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strconv"
 	"sync"
+	"time"
 
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
@@ -128,9 +129,8 @@ func (h *Handler) writeError(w http.ResponseWriter, s *Service, req *Request, er
 	}
 	if f.Detail != "" {
 		h.log().Info("call refused", "req", req.ID, "account", req.Account, "action", req.Action, "err", f)
-		req.Refusal = f.Msg + " (" + f.Detail + ")"
 	}
-	req.Code = f.Code
+	req.Code, req.Refusal = f.Code, Refusal(f)
 	status := statusOf(f.Code)
 	write(w, req, status, func(b []byte, _ func([]byte) []byte) []byte {
 		b = append(b, xmlHead...)
@@ -148,6 +148,9 @@ func appendEC2Error(b []byte, req *Request, f *cloud.Fault) []byte {
 	b = AppendText(b, f.Code)
 	b = append(b, "</Code><Message>"...)
 	b = AppendText(b, f.Msg)
+	if f.Encoded != "" {
+		b = append(append(b, " Encoded authorization failure message: "...), f.Encoded...)
+	}
 	b = append(b, "</Message></Error></Errors><RequestID>"...)
 	b = append(b, req.ID...)
 	return append(b, "</RequestID></Response>"...)
@@ -156,7 +159,11 @@ func appendEC2Error(b []byte, req *Request, f *cloud.Fault) []byte {
 func appendQueryError(b []byte, s *Service, req *Request, f *cloud.Fault, status int) []byte {
 	b = append(b, `<ErrorResponse xmlns="`...)
 	b = append(b, s.Namespace...)
-	b = append(b, req.Version...)
+	if _, err := time.Parse(time.DateOnly, req.Version); err == nil {
+		b = append(b, req.Version...)
+	} else { // the request was refused before its version was checked
+		b = append(b, s.Version...)
+	}
 	b = append(b, `/"><Error><Type>`...)
 	if status >= 500 {
 		b = append(b, "Receiver"...)

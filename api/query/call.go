@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -34,6 +35,9 @@ func (h *Handler) Call(ctx context.Context, service, action string, params url.V
 		defer func(start time.Time) {
 			if req.Code = cloud.FaultCode(err); err != nil && req.Code == "" {
 				req.Code = "InternalError"
+			}
+			if f, ok := errors.AsType[*cloud.Fault](err); ok {
+				req.Refusal = Refusal(f)
 			}
 			h.Done(r.WithContext(ctx), req, time.Since(start))
 		}(time.Now())

@@ -117,7 +117,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) serve(w http.ResponseWriter, r *http.Request, req *Request, svc **Service) (Output, error) {
 	who, ps, err := h.read(w, r, req, svc)
 	if cloud.FaultCode(err) == "MissingAuthenticationToken" && (*svc).Exceptions[req.Action].Unsigned {
-		err = sortParams(ps)
+		err = cmp.Or(checkVersion(req, *svc), sortParams(ps))
 	}
 	if err != nil {
 		return nil, err

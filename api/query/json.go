@@ -74,7 +74,7 @@ func (h *Handler) serveJSON(w http.ResponseWriter, r *http.Request, req *Request
 	status := http.StatusOK
 	if err != nil {
 		f := h.faultOf(req, err)
-		req.Code = f.Code
+		req.Code, req.Refusal = f.Code, Refusal(f)
 		status, body = statusOf(f.Code), jsonError(f.Code, f.Msg)
 	}
 	w.Header().Set("Content-Type", mimeJSON)

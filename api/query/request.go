@@ -27,9 +27,10 @@ type Request struct {
 	// For whoever is told of it when it is done:
 	Known   bool     // the service has the action, whose name is thus none that the caller has made up
 	Code    string   // of the error that it was answered with; "" for none
-	Refusal string   // the error's message and Detail, if it has a Detail
+	Refusal string   // see the function Refusal
 	Changed []string // ids of the rows that it wrote
 	Objects *Objects // of a call of S3's
+	Session *Session // of a call that asks STS for credentials
 
 	params  []param // sorted; without those of the protocol
 	pageKey []byte
@@ -44,13 +45,34 @@ type Objects struct {
 	In, Out     int64  // bytes
 }
 
+// A Session says which session a call has asked for, as far as the call got.
+type Session struct {
+	Account           string
+	Provider, Subject string // of a verified web identity
+
+	KeyID     string
+	Principal *cloud.Principal // nil unless it was issued
+}
+
+// Refusal returns what the audit trail says about an error: the reason for a denial, or for an error with a
+// Detail. Other messages may quote a secret parameter.
+func Refusal(f *cloud.Fault) string {
+	switch {
+	case f.Detail != "":
+		return f.Msg + " (" + f.Detail + ")"
+	case f.Code == "AccessDenied", f.Code == "AccessDeniedException", f.Code == "UnauthorizedOperation":
+		return f.Msg
+	}
+	return ""
+}
+
 // A Done is told of each call once it is answered, or refused.
 type Done func(r *http.Request, req *Request, took time.Duration)
 
 // plainEnds are how the names of parameters end that hold no secrets. Values of tags may, and so
 // may user data, tokens, URLs and whatever EC2 adds next.
 var plainEnds = []string{"Id", "Name", "Type", "Count", "Zone", "Size", "Device", "Attribute", "Force", "DryRun",
-	"Ip", "IpAddress", "Ipv6", "CidrBlock", "Port", "Protocol", "Group", "RuleAction", "RuleNumber"}
+	"Ip", "IpAddress", "Ipv6", "CidrBlock", "Port", "Protocol", "Group", "RuleAction", "RuleNumber", "Arn", ".arn"}
 
 // Plain returns the first parameters that anybody may read, cut short.
 func (r *Request) Plain() (plain map[string]string) {
@@ -60,7 +82,7 @@ func (r *Request) Plain() (plain map[string]string) {
 		if list := strings.TrimRight(name, "0123456789"); strings.HasSuffix(list, ".") {
 			name = list[:len(list)-1]
 		}
-		if len(plain) < most &&
+		if len(plain) < most && name != "ExternalId" && // some use it as a password
 			slices.ContainsFunc(plainEnds, func(end string) bool { return strings.HasSuffix(name, end) }) {
 			if plain == nil {
 				plain = map[string]string{}

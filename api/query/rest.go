@@ -51,7 +51,7 @@ func (h *Handler) serveREST(w http.ResponseWriter, r *http.Request, req *Request
 	head := w.Header()
 	if err != nil {
 		f := h.faultOf(req, err)
-		req.Code = f.Code
+		req.Code, req.Refusal = f.Code, Refusal(f)
 		a = &RESTAnswer{Status: statusOf(f.Code), Bytes: jsonError(f.Code, f.Msg)}
 		head.Set("X-Amzn-Errortype", f.Code)
 	}

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"eucad/api/query"
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
 )
@@ -115,9 +116,7 @@ func (c *call) refuse(err error) {
 
 // noteFault records why the request failed, for metrics and the audit trail.
 func (c *call) noteFault(f *cloud.Fault) {
-	if c.code = f.Code; f.Detail != "" {
-		c.refusal = f.Msg + " (" + f.Detail + ")"
-	}
+	c.code, c.refusal = f.Code, query.Refusal(f)
 }
 
 // answer writes a document.

@@ -24,6 +24,7 @@ func (s *server) assumeRole(ctx context.Context, in *wire.AssumeRoleInput) (*wir
 	if err != nil {
 		return nil, err
 	}
+	noteSession(ctx).Account = accountOf(*in.RoleArn)
 	var keys authz.Keys
 	keys.AddIfSet("sts:ExternalId", query.Val(in.ExternalId))
 	verified, err := s.verifyMFA(ctx, in.SerialNumber, in.TokenCode)

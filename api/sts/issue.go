@@ -5,7 +5,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"eucad/api/policy"
+	"eucad/api/iam/policydoc"
 	"eucad/api/query"
 	"eucad/api/sts/token"
 	"eucad/api/sts/wire"
@@ -29,7 +29,7 @@ func setPolicies(s *cloud.Session, document *string, managed []wire.PolicyDescri
 		return violation("policyArns", "have at most %d elements", maxPolicyARNs)
 	}
 	if document != nil {
-		if _, err := policy.Parse(*document); err != nil {
+		if _, err := policydoc.Identity(*document); err != nil {
 			return cloud.Faultf("MalformedPolicyDocument", "%v", err)
 		}
 		s.Policy = *document
@@ -67,11 +67,22 @@ func (s *server) issue(ctx context.Context, p *cloud.Principal, d time.Duration,
 	if err != nil {
 		return issued{}, err
 	}
+	noted := noteSession(ctx)
+	noted.Account, noted.KeyID, noted.Principal = p.Account, c.KeyID, p
 	return issued{
 		credentials: &wire.Credentials{AccessKeyId: &c.KeyID, SecretAccessKey: &c.Secret, SessionToken: &c.Token,
 			Expiration: &p.Session.Expires},
-		size: new(int64(len(c.Token))), utilization: new(int64(c.Utilization())),
+		size: new(int64(len(c.Token))), utilization: new(int64(token.Utilization(c.Token))),
 	}, nil
+}
+
+// noteSession returns the place for what the audit trail should know about the request's session.
+func noteSession(ctx context.Context) *query.Session {
+	r := query.FromContext(ctx)
+	if r.Session == nil {
+		r.Session = new(query.Session)
+	}
+	return r.Session
 }
 
 func checkPolicyARNs(ctx context.Context, rx store.Rx, p *cloud.Principal) error {

@@ -21,6 +21,7 @@ var (
 	accessKeyID   = format{16, 128, regexp.MustCompile(`^\w*$`)}
 	externalID    = format{2, 1224, regexp.MustCompile(`^[\w+=,.@:/-]*$`)}
 	federatedName = format{2, 32, namePattern}
+	identityToken = format{4, 20000, regexp.MustCompile(`^[\s!-~]*$`)}
 	policyText    = format{1, maxPolicyText, regexp.MustCompile(`^[\t\n\r\x20-\xFF]*$`)}
 	roleARN       = format{20, 2048, regexp.MustCompile(`^arn:aws:iam::\d{12}:[!-~]+$`)}
 	serialNumber  = format{9, 256, regexp.MustCompile(`^[\w+=/:,.@-]*$`)}

@@ -5,6 +5,7 @@ package throttle
 
 import (
 	"context"
+	"net/netip"
 	"strconv"
 	"strings"
 	"sync"
@@ -80,9 +81,9 @@ const (
 
 // Admit takes the tokens that a request costs, or returns RequestLimitExceeded.
 func (t *Throttle) Admit(ctx context.Context, r *query.Request) error {
-	now := time.Now()
+	now, caller := time.Now(), callerOf(r)
 	t.mu.Lock()
-	a := t.accounts[r.Account]
+	a := t.accounts[caller]
 	fresh := a != nil && now.Sub(a.read) < factorTime
 	t.mu.Unlock()
 	var factor int64
@@ -94,8 +95,8 @@ func (t *Throttle) Admit(ctx context.Context, r *query.Request) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if a = t.accounts[r.Account]; a == nil {
-		a = t.add(r.Account, now)
+	if a = t.accounts[caller]; a == nil {
+		a = t.add(caller, now)
 	}
 	if a.used = now; !fresh {
 		a.factor, a.read = factor, now
@@ -113,6 +114,18 @@ func (t *Throttle) Admit(ctx context.Context, r *query.Request) error {
 		a.buckets[c.bucket] = bucket{max(a.has(c, now)-c.tokens, 0), now}
 	}
 	return nil
+}
+
+// callerOf returns whose buckets a request uses. Unsigned requests count by source, so that a stranger
+// cannot use up those of everyone else. An IPv6 host may have a whole /64.
+func callerOf(r *query.Request) string {
+	if r.Account != "" {
+		return r.Account
+	}
+	if ip, err := netip.ParseAddr(r.RemoteAddr); err == nil && ip.Unmap().Is6() {
+		return netip.PrefixFrom(ip, 64).Masked().String()
+	}
+	return r.RemoteAddr
 }
 
 // add remembers another account, and forgets those that have not asked for long.

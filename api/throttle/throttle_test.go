@@ -16,6 +16,24 @@ import (
 	"eucad/store/cloud"
 )
 
+func TestUnsignedCallsCountBySource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		throttle := &Throttle{Factor: func(context.Context, string) (int64, error) { return 1, nil }}
+		for _, tt := range []struct {
+			source string
+			want   int
+		}{{"192.0.2.1", 50}, {"192.0.2.2", 50}, {"2001:db8::1", 50}, {"2001:db8::2", 0}, {"2001:db8:0:1::1", 50}} {
+			r, got := &query.Request{Service: "sts", Action: "AssumeRoleWithWebIdentity", RemoteAddr: tt.source}, 0
+			for got < 100 && throttle.Admit(t.Context(), r) == nil {
+				got++
+			}
+			if got != tt.want {
+				t.Errorf("%d calls from %s succeed, want %d", got, tt.source, tt.want)
+			}
+		}
+	})
+}
+
 // Calls go by the bucket that EC2 has for them, which fills up with time.
 func TestThrottle(t *testing.T) {
 	for _, tt := range []struct {

@@ -41,6 +41,9 @@ func searchTrail(c *cli.Context) error {
 				about = append(about, name+"="+e.Parameters[name])
 			}
 			who := cmp.Or(e.Who.Account, strings.TrimSpace(strings.ToLower(e.Who.Type)+" "+e.Who.User+e.Who.Key))
+			if name := e.Who.Principal(); name != "" {
+				who += ":" + name
+			}
 			t.row(e.Time.Format(time.DateTime), who, e.From, e.Name, cmp.Or(e.Error, "OK"), e.RequestID,
 				strings.Join(about, " "))
 		}

@@ -136,6 +136,9 @@ func explainRequest(c *cli.Context, id string) error {
 	}
 	lines := []string{fmt.Sprintf("%s by account %s at %s %s", e.Name, cmp.Or(e.Who.Account, "unknown"),
 		e.Time.Format("2006-01-02 15:04:05 MST"), outcome)}
+	if e.Who.Principal() != "" {
+		lines = append(lines, "Caller: "+e.Who.ARN)
+	}
 	if e.Message != "" {
 		lines = append(lines, e.Message)
 	}

@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/sigv4"
+	"eucad/api/sts/token"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -21,10 +22,12 @@ type authorizer struct {
 	region    string
 	directory *directory.Directory
 	services  map[string]service.Service // by signing name; filled before the first request
+	encode    func(account string, explanation any) string
 }
 
 func newAuthorizer(db *store.DB, region string) *authorizer {
-	return &authorizer{db: db, region: region, directory: directory.New(db), services: map[string]service.Service{}}
+	return &authorizer{db: db, region: region, directory: directory.New(db), services: map[string]service.Service{},
+		encode: func(account string, explanation any) string { return token.EncodeMessage(db, account, explanation) }}
 }
 
 // identify returns the context of a request with its caller; see query.Handler.
@@ -41,7 +44,9 @@ func (a *authorizer) identify(r *http.Request, req *query.Request) (_ context.Co
 	case err != nil:
 		return nil, err
 	}
-	return authz.With(r.Context(), authz.NewHTTPCaller(id, req.Service, a.region, r, a.db.Now())), nil
+	c := authz.NewHTTPCaller(id, req.Service, a.region, r, a.db.Now())
+	c.Encode = a.encode
+	return authz.With(r.Context(), c), nil
 }
 
 // identifyForS3 returns the policies of a signer; see s3.Server.

@@ -69,6 +69,12 @@ func (c *calls) done(r *http.Request, req *query.Request, took time.Duration) {
 	if req.Account == "" {
 		e.Who.Key = keyID.FindString(claimedKey(r, nil))
 	}
+	if !keyID.MatchString(e.Parameters["AccessKeyId"]) {
+		delete(e.Parameters, "AccessKeyId")
+	}
+	if req.Session != nil {
+		addSession(&e, req.Session)
+	}
 	e.Resources = c.resources(req)
 	if o := req.Objects; o != nil {
 		e.Recipient, e.Parameters = o.Owner, map[string]string{"bucketName": cloud.Clip(o.Bucket)}
@@ -86,6 +92,24 @@ func (c *calls) done(r *http.Request, req *query.Request, took time.Duration) {
 	c.trail.Add(e)
 }
 
+// addSession records which credentials STS has issued, so that their calls can be traced back to this one.
+func addSession(e *audit.Event, s *query.Session) {
+	if e.Recipient = s.Account; s.Provider != "" {
+		e.Who = audit.Identity{Type: "WebIdentityUser", User: cloud.Clip(s.Subject), Provider: s.Provider}
+	}
+	p := s.Principal
+	if p == nil {
+		return
+	}
+	e.Response = map[string]any{"credentials": map[string]any{"accessKeyId": s.KeyID, "expiration": p.Session.Expires}}
+	switch arn, id := p.Identity(p.Account); p.Type {
+	case cloud.AssumedRole:
+		e.Response["assumedRoleUser"] = map[string]any{"arn": arn, "assumedRoleId": id}
+	case cloud.FederatedUser:
+		e.Response["federatedUser"] = map[string]any{"arn": arn, "federatedUserId": id}
+	}
+}
+
 // aboutData reports whether a call is about objects or blocks, and not about what holds them.
 func aboutData(req *query.Request) bool {
 	if req.Service == "s3" {
@@ -96,7 +120,7 @@ func aboutData(req *query.Request) bool {
 }
 
 // keyID is the form of the id of a key. Who mixes it up with the secret shall not find that in the trail.
-var keyID = regexp.MustCompile(`^AKIA[A-Z0-9]{16}$`)
+var keyID = regexp.MustCompile(`^A[KS]IA[A-Z0-9]{16}$`)
 
 // resources returns the ARNs of the rows that a call has changed.
 func (c *calls) resources(req *query.Request) (all []audit.Resource) {

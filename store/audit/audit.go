@@ -24,9 +24,9 @@ type Event struct {
 	From       string            `json:"sourceIPAddress"`
 	Agent      string            `json:"userAgent,omitempty"`
 	Error      string            `json:"errorCode,omitempty"`
-	Message    string            `json:"errorMessage,omitempty"` // only of admission and placement: no secrets
+	Message    string            `json:"errorMessage,omitempty"` // only of denials and placement: no secrets
 	Parameters map[string]string `json:"requestParameters"`
-	Response   map[string]any    `json:"responseElements,omitempty"` // only IDs; the Trail fills it in
+	Response   map[string]any    `json:"responseElements,omitempty"` // only IDs; by default the Trail fills it in
 	RequestID  string            `json:"requestID"`
 	ID         string            `json:"eventID"`
 	ReadOnly   bool              `json:"readOnly"`
@@ -42,15 +42,6 @@ const (
 	Data       = "Data" // about objects, or blocks of snapshots
 )
 
-// An Identity is who has called.
-type Identity struct {
-	Type    string `json:"type"` // Root for an account, Unknown without a good signature, or Operator
-	ARN     string `json:"arn,omitempty"`
-	Account string `json:"accountId,omitempty"`
-	Key     string `json:"accessKeyId,omitempty"`
-	User    string `json:"userName,omitempty"` // of an operator, on the front end
-}
-
 // A Resource is something that a call has made, changed or deleted.
 type Resource struct {
 	ARN string `json:"ARN"`
@@ -61,6 +52,10 @@ const OperatorService = "admin"
 
 const operator = "Operator"
 
+// readVerbs begin the names of the actions that change nothing.
+var readVerbs = []string{"Describe", "Get", "Head", "List", "AssumeRole", "DecodeAuthorizationMessage", "Simulate",
+	"Decrypt", "Encrypt", "GenerateDataKey", "GenerateRandom", "ReEncrypt"}
+
 // New returns the event of a call that has worked.
 func New(c cloud.Call, at time.Time) Event {
 	e := Event{Version: "1.08", Type: "AwsApiCall", Category: Management, Time: at.UTC().Truncate(time.Second),
@@ -70,10 +65,9 @@ func New(c cloud.Call, at time.Time) Event {
 	case c.Service == OperatorService:
 		e.Source, e.Who.Type = "admin.eucad", operator
 	case c.AccountID != "":
-		e.Who.Type, e.Who.ARN = "Root", "arn:aws:iam::"+c.AccountID+":root"
+		e.Who = identityOf(c)
 	}
-	e.ReadOnly = slices.ContainsFunc([]string{"Describe", "Get", "Head", "List"},
-		func(verb string) bool { return strings.HasPrefix(c.Action, verb) })
+	e.ReadOnly = slices.ContainsFunc(readVerbs, func(verb string) bool { return strings.HasPrefix(c.Action, verb) })
 	return e
 }
 

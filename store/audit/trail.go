@@ -91,7 +91,9 @@ func (t *Trail) affords(e *Event, n int) bool {
 }
 
 func (t *Trail) line(e Event) []byte {
-	e.Region, e.Response = t.region, e.responseElements()
+	if e.Region = t.region; e.Response == nil {
+		e.Response = e.responseElements()
+	}
 	b, _ := json.Marshal(&e) // of texts, and a time of ours
 	return append(inert.JSON(b), '\n')
 }

@@ -13,6 +13,8 @@ type Fault struct {
 	Code   string
 	Msg    string
 	Detail string // for the cloud's operator, in the log; "": there is none
+
+	Encoded string // of a denial by EC2: the input for DecodeAuthorizationMessage
 }
 
 func (f *Fault) Error() string {

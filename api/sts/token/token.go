@@ -1,17 +1,14 @@
-// Package token issues and verifies temporary credentials.
+// Package token seals what STS hands out: session tokens and encoded authorization messages.
 //
 // A session has no row. Its token holds the principal and the secret, sealed with the store's key,
 // so issuing one writes nothing, and sessions survive a restart.
 package token
 
 import (
-	"bytes"
-	"compress/flate"
 	"crypto/rand"
 	"encoding/base32"
 	"encoding/base64"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -25,9 +22,6 @@ const MaxSize = 4096
 
 const keyPrefix = "ASIA"
 
-// Credentials are the temporary credentials of a session.
-type Credentials struct{ KeyID, Secret, Token string }
-
 // content is what a token holds. Tokens outlive an upgrade, so its JSON must stay readable.
 type content struct {
 	Secret    string
@@ -35,45 +29,28 @@ type content struct {
 }
 
 // Issue returns credentials for p, which must have a Session. The token is padded to at least minSize bytes.
-func Issue(db *store.DB, p *cloud.Principal, minSize int) (Credentials, error) {
+func Issue(db *store.DB, p *cloud.Principal, minSize int) (cloud.Credentials, error) {
 	keyID, err := newKeyID(p.Account)
 	if err != nil {
-		return Credentials{}, err
+		return cloud.Credentials{}, err
 	}
 	var secret [30]byte
 	rand.Read(secret[:])
-	c := Credentials{KeyID: keyID, Secret: base64.StdEncoding.EncodeToString(secret[:])}
-	packed, err := pack(content{c.Secret, p})
+	c := cloud.Credentials{KeyID: keyID, Secret: base64.StdEncoding.EncodeToString(secret[:]), Expires: p.Session.Expires}
+	sealed, err := seal(db, label(keyID), content{c.Secret, p}, (minSize+3)/4*3)
 	if err != nil {
-		return Credentials{}, fmt.Errorf("encode a session: %w", err)
-	}
-	sealed := db.Seal(packed, label(keyID))
-	if short := (minSize+3)/4*3 - len(sealed); short > 0 { // the decompressor stops before the padding
-		sealed = db.Seal(append(packed, make([]byte, short)...), label(keyID))
+		return cloud.Credentials{}, fmt.Errorf("encode a session: %w", err)
 	}
 	if c.Token = base64.StdEncoding.EncodeToString(sealed); len(c.Token) > MaxSize {
-		return Credentials{}, cloud.Faultf("PackedPolicyTooLarge",
+		return cloud.Credentials{}, cloud.Faultf("PackedPolicyTooLarge",
 			"The session policies and tags consume %d%% of the allotted space. Use fewer or shorter ones.",
-			c.Utilization())
+			Utilization(c.Token))
 	}
 	return c, nil
 }
 
-// Utilization returns the size of the token as a percentage of MaxSize, rounded up.
-func (c Credentials) Utilization() int { return (100*len(c.Token) + MaxSize - 1) / MaxSize }
-
-func pack(c content) ([]byte, error) {
-	var b bytes.Buffer
-	w, err := flate.NewWriter(&b, flate.BestSpeed)
-	if err != nil {
-		return nil, err
-	}
-	if err := json.NewEncoder(w).Encode(c); err != nil {
-		return nil, err
-	}
-	err = w.Close()
-	return b.Bytes(), err
-}
+// Utilization returns the size of a token as a percentage of MaxSize, rounded up.
+func Utilization(token string) int { return (100*len(token) + MaxSize - 1) / MaxSize }
 
 // open returns the content of a token, if Issue made it for this key.
 func open(db *store.DB, keyID, token string) (c content, ok bool) {
@@ -81,15 +58,8 @@ func open(db *store.DB, keyID, token string) (c content, ok bool) {
 		return c, false
 	}
 	sealed, err := base64.StdEncoding.Strict().DecodeString(token)
-	if err != nil {
-		return c, false
-	}
-	packed, err := db.Unseal(sealed, label(keyID))
-	if err != nil {
-		return c, false
-	}
-	err = json.NewDecoder(flate.NewReader(bytes.NewReader(packed))).Decode(&c)
-	return c, err == nil
+	ok = err == nil && unseal(db, label(keyID), sealed, &c)
+	return c, ok
 }
 
 // label ties a token to its key, and keeps other sealed data from passing for one.
