@@ -118,7 +118,8 @@ func (s *server) putToken(w http.ResponseWriter, r *http.Request, m cloud.Metada
 
 // get answers an entry or a list of entries.
 func (s *server) get(w http.ResponseWriter, r *http.Request, m cloud.Metadata) {
-	switch token, given := r.Header[http.CanonicalHeaderKey(tokenHeader)]; {
+	token, given := r.Header[http.CanonicalHeaderKey(tokenHeader)]
+	switch {
 	case given:
 		left, ok := s.tokens.check(token[0], m.InstanceID)
 		if !ok {
@@ -133,7 +134,7 @@ func (s *server) get(w http.ResponseWriter, r *http.Request, m cloud.Metadata) {
 	var e entry
 	ok := len(r.URL.Path) <= maxPath
 	if ok {
-		e, ok = find(s.tree(m), r.URL.Path)
+		e, ok = find(s.tree(m, given), r.URL.Path)
 	}
 	if !ok {
 		fail(w, http.StatusNotFound)

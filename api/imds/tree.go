@@ -100,13 +100,13 @@ func lines[T fmt.Stringer](name string, list []T) entry {
 	return value(name, strings.Join(s, "\n"))
 }
 
-// tree is all that instance m may read.
-func (s *server) tree(m cloud.Metadata) entry {
+// tree is all that instance m may read, with a session token or without.
+func (s *server) tree(m cloud.Metadata, withToken bool) entry {
 	var user entry
 	if len(m.UserData) > 0 {
 		user = entry{name: "user-data", raw: true, body: func() ([]byte, error) { return m.UserData, nil }}
 	}
-	all := folder("", folder("dynamic", monitoring(m), s.identity(m)), metaData(m), user).kids
+	all := folder("", folder("dynamic", monitoring(m), s.identity(m)), metaData(m, withToken), user).kids
 	root := entry{kids: make([]entry, 0, len(versions))}
 	for _, v := range versions {
 		root.kids = append(root.kids, entry{name: v, kids: all})
@@ -114,7 +114,7 @@ func (s *server) tree(m cloud.Metadata) entry {
 	return root
 }
 
-func metaData(m cloud.Metadata) entry {
+func metaData(m cloud.Metadata, withToken bool) entry {
 	var first cloud.MetadataInterface
 	if len(m.Interfaces) > 0 {
 		first = m.Interfaces[0]
@@ -126,6 +126,7 @@ func metaData(m cloud.Metadata) entry {
 		blockDevices(m),
 		events(m),
 		value("hostname", m.Hostname),
+		instanceProfile(m, withToken),
 		value("instance-action", "none"),
 		value("instance-id", m.InstanceID),
 		value("instance-life-cycle", lifeCycle(m)),

@@ -170,6 +170,9 @@ func Run(ctx context.Context, c config.Config) (err error) {
 		flows:   func(ctx context.Context, in plan.Flows) error { return f.FlowLogs.Take(ctx, name, in) },
 		traffic: func(ctx context.Context, t plan.Traffic) error { return f.TakeTraffic(ctx, name, zone, t) },
 		s3:      f.ServeS3,
+		roles: func(ctx context.Context, held plan.HeldRoles) (plan.Roles, error) {
+			return f.InstanceRoles(ctx, name, held)
+		},
 		image: func(_ context.Context, hash string) (string, error) {
 			path, ok := images.Path(hash)
 			if !ok {
@@ -206,6 +209,7 @@ type hostOptions struct {
 	report   func(ctx context.Context, s []plan.Status) error
 	flows    func(ctx context.Context, f plan.Flows) error
 	traffic  func(ctx context.Context, t plan.Traffic) error
+	roles    func(ctx context.Context, held plan.HeldRoles) (plan.Roles, error)
 	s3       func(ctx context.Context, c net.Conn, vpc string, from netip.Addr) // see linux.Options
 }
 
@@ -227,7 +231,7 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 		return err
 	}
 	no := node.Options{Name: h.name, Dir: h.dir, Report: o.report, Image: o.image, Leased: o.leased, Volumes: o.volumes,
-		Moves: o.moves, Traffic: o.traffic, Flows: o.flows, Hosts: o.tunnels.follow, Lender: h.lender}
+		Moves: o.moves, Traffic: o.traffic, Flows: o.flows, Roles: o.roles, Hosts: o.tunnels.follow, Lender: h.lender}
 	if c.Hypervisor == "sim" {
 		no.Network, err = h.openSim(o)
 	} else {

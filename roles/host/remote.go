@@ -170,6 +170,10 @@ func (r *remote) openHost(ctx context.Context) error {
 		traffic: func(ctx context.Context, t plan.Traffic) error {
 			return r.up.Call(ctx, "POST", plan.TrafficPath, t, nil)
 		},
+		roles: func(ctx context.Context, held plan.HeldRoles) (roles plan.Roles, err error) {
+			err = r.up.Call(ctx, "POST", plan.RolesPath, held, &roles)
+			return roles, err
+		},
 		machines: slices.Contains(r.c.Roles, "node"), s3: r.toS3,
 	}
 	r.host.troubles = &r.troubles

@@ -19,6 +19,7 @@ import (
 	"eucad/hyper"
 	"eucad/net/fabric"
 	"eucad/roles/lend"
+	"eucad/roles/loop"
 	"eucad/roles/plan"
 	"eucad/store/clock"
 	"eucad/store/cloud"
@@ -58,6 +59,9 @@ type Options struct {
 	// Traffic takes how much guests sent and received; nil: nobody asks.
 	Traffic func(ctx context.Context, t plan.Traffic) error
 
+	// Roles fetches the credentials of instances that have a profile; nil: they get none.
+	Roles func(ctx context.Context, held plan.HeldRoles) (plan.Roles, error)
+
 	// Hosts, when not nil, is told who is in the cloud whenever that changes.
 	Hosts func(plan.Hosts)
 
@@ -86,7 +90,8 @@ type Agent struct {
 	clock clock.Clock
 	log   *slog.Logger
 
-	changed chan struct{} // the plan is not as it was kept
+	changed         chan struct{} // the plan is not as it was kept
+	profilesChanged loop.Signal   // wakes keepRoles
 
 	keepMu sync.Mutex // one writer of Options.Keep at a time
 	kept   uint64     // what of told is in it; under keepMu
@@ -147,7 +152,8 @@ type machine struct {
 	stays   *cloud.Other   // the node that it can't go on on, and why; nil: none
 	console *cloud.Console // what it had written when it was removed; nil before
 
-	eviction *plan.Eviction // the notice that this workstation has given it; nil: none
+	eviction *plan.Eviction      // the notice that this workstation has given it; nil: none
+	role     *cloud.InstanceRole // see currentRole
 }
 
 // New returns an Agent that does nothing before Run.
@@ -158,6 +164,7 @@ func New(opt Options) *Agent {
 	a := &Agent{
 		opt: opt, clock: clock.Or(opt.Clock), log: slog.With("node", opt.Name), changed: make(chan struct{}, 1),
 		machines: map[string]*machine{}, others: map[string]hyper.Status{}, byAddr: map[addrKey]string{},
+		profilesChanged: make(loop.Signal, 1),
 	}
 	a.lease.start = a.clock.Now()
 	a.some = sync.NewCond(&a.mu)
@@ -201,6 +208,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	if a.opt.Traffic != nil {
 		g.Go(func() error { return a.tellTraffic(ctx) })
+	}
+	if a.opt.Roles != nil {
+		g.Go(func() error { return a.keepRoles(ctx) })
 	}
 	g.Go(func() error { return a.watch(ctx) })
 	g.Go(func() error { return a.reports.run(ctx, a.report, a.clock, a.log) })
@@ -297,6 +307,9 @@ func (a *Agent) deliver(b plan.Batch, told bool) error {
 			m = a.track(w.ID)
 		}
 		a.setAddresses(m, w)
+		if association(&w) != association(&m.want) {
+			a.profilesChanged.Wake()
+		}
 		if was := &m.want; w.To != was.To || w.Power != was.Power || w.Boot != was.Boot || w.Ended {
 			if m.leave != nil {
 				m.leave()

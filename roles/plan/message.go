@@ -67,6 +67,7 @@ const (
 	RefusedPath = "/plan/refused" // takes a Refused
 	FlowsPath   = "/flows"        // takes Flows
 	TrafficPath = "/traffic"      // takes Traffic
+	RolesPath   = "/roles"        // takes HeldRoles and returns Roles
 	S3Path      = "/s3"           // takes connections of guests to S3, which speak S3Protocol
 
 	ConsolePath = "/console/" // of a node, and an instance id
@@ -101,6 +102,12 @@ type Traffic struct {
 	Life   string                       // another one when the host has forgotten that number
 	Bytes  map[string]map[string]uint64 // by instance, and by one of fabric.TrafficKinds
 }
+
+// HeldRoles has an entry for each instance of a node that has a profile: the version that the node holds, if any.
+type HeldRoles map[string]cloud.RoleVersion
+
+// Roles replace the held ones that are not current, by instance.
+type Roles map[string]*cloud.InstanceRole
 
 // A Refused tells that a host does not take its plan.
 type Refused struct{ Why string }

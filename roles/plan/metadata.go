@@ -18,7 +18,7 @@ func metadata(s cloud.Site, r InstanceRows) *cloud.Metadata {
 		Region: s.Region, Zone: i.Zone, ZoneID: cloud.ZoneID(s.Region, i.Zone), Domain: s.Domain, Launched: i.Launched,
 		Hostname: cloud.PrivateName(i.PrivateIP, s.Region), UserData: i.UserData,
 		KeyName: i.KeyName, PublicKey: i.PublicKey, Tags: r.Tags, Options: i.Metadata,
-		Monitoring: i.Monitoring, System: system(i), Spot: i.Spot.Metadata(),
+		Monitoring: i.Monitoring, System: system(i), Spot: i.Spot.Metadata(), Profile: i.Profile,
 	}
 	for n, v := range i.Volumes {
 		name := cmp.Or(v.Virtual, fmt.Sprintf("ebs%d", n))

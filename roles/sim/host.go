@@ -172,7 +172,7 @@ func (h *Host) Boot() {
 			}
 			return h.report(ctx, all)
 		},
-		Flows: h.flows, Moves: moves{h},
+		Flows: h.flows, Roles: h.roles, Moves: moves{h},
 	})
 	h.agent = a
 	h.kill = h.c.play(func(ctx context.Context, g *errgroup.Group) {

@@ -133,6 +133,19 @@ func (h *Host) flows(ctx context.Context, all plan.Flows) error {
 	return f.FlowLogs.Take(ctx, h.Name, all)
 }
 
+// roles asks the front end for the credentials of the host's instances.
+func (h *Host) roles(ctx context.Context, held plan.HeldRoles) (plan.Roles, error) {
+	if h.cut.Load() {
+		return nil, errNoWay
+	}
+	f, leave := h.c.enter()
+	if f == nil {
+		return nil, errNoWay
+	}
+	defer leave()
+	return f.InstanceRoles(ctx, h.Name, held)
+}
+
 // live tells the front end and the head that the host is there, until ctx ends.
 // It does so on the dot, unlike node.Agent's HoldLease, so that a simulation replays.
 func (h *Host) live(ctx context.Context, a *node.Agent) error {

@@ -81,6 +81,7 @@ func TestAWS(t *testing.T) {
 			t.Errorf("user data by version 1: %q", got)
 		}
 	})
+	t.Run("instance profile", func(t *testing.T) { h.readsThroughRole(t, a) })
 	t.Run("security groups", func(t *testing.T) {
 		ping := func() error {
 			_, err := a.ssh(a.public, "ping -c 1 -W 1 "+b.private+" >/dev/null")

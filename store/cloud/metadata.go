@@ -35,6 +35,9 @@ type Metadata struct {
 	Tags           []Tag
 	Options        MetadataOptions
 	Spot           *SpotMetadata `json:",omitempty"` // nil for other instances
+
+	Profile *ProfileAssociation `json:",omitempty"`
+	Role    *InstanceRole       `json:"-"` // never in a plan: the node fetches it
 }
 
 // A MetadataMapping is one line of block-device-mapping: "ami" → "sda1".

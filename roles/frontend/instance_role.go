@@ -1,0 +1,40 @@
+package frontend
+
+import (
+	"context"
+	"log/slog"
+
+	"eucad/api/sts"
+	"eucad/roles/peer"
+	"eucad/roles/plan"
+	"eucad/store"
+)
+
+// InstanceRoles returns new credentials for those instances of a node whose held ones are not current.
+// A node gets nothing for an instance that neither runs on it nor is migrating to it.
+func (f *FrontEnd) InstanceRoles(ctx context.Context, node string, held plan.HeldRoles) (plan.Roles, error) {
+	roles := plan.Roles{}
+	err := f.db.Read(ctx, func(rx store.Rx) error {
+		for id, version := range held {
+			i, ok, err := store.Instances.Find(ctx, rx, id)
+			if ok && i.Profile != nil && i.Holds() && (i.Node == node || i.Next() == node) {
+				roles[id], err = sts.InstanceRole(ctx, f.db, rx, f.cfg.Region, &i, version)
+			}
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			if err != nil { // one damaged row must not let the credentials of the node's other instances expire
+				slog.Error("cannot issue the credentials of an instance", "instance", id, "err", err)
+			}
+			if err != nil || roles[id] == nil {
+				delete(roles, id)
+			}
+		}
+		return nil
+	})
+	return roles, err
+}
+
+func (p *peers) roles(ctx context.Context, held plan.HeldRoles) (plan.Roles, error) {
+	return p.f.InstanceRoles(ctx, peer.Caller(ctx).Name, held)
+}
