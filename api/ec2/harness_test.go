@@ -270,7 +270,7 @@ func (c *site) rest() {
 func (c *site) name(random, stable string) { c.stable[random], c.random[stable] = stable, random }
 
 var (
-	randomThing = regexp.MustCompile(`\b(?:(?P<id>(?:[ei][mx]port-)?[a-z]+(?:-attach)?)-[0-9a-f]{17}\b` +
+	randomThing = regexp.MustCompile(`\b(?:(?P<id>(?:[ei][mx]port-|iip-)?[a-z]+(?:-attach)?)-[0-9a-f]{17}\b` +
 		`|(?P<account>[0-9]{12})\b` +
 		`|(?P<ip>172[.-]31[.-][0-9]+[.-][0-9]+\b)(?P<slash>/?)` +
 		`|(?P<pub>198[.-]18[.-][01][.-][0-9]+\b)(?P<slash2>/?)` +
@@ -278,7 +278,7 @@ var (
 		`|(?P<net6>2001:db8:0:f[0-9a-f])` +
 		`|(?P<mac>02(?::[0-9a-f]{2}){5})` +
 		`|(?P<time>20[0-9]{2}-[0-9]{2}-[0-9]{2}[T ][0-9:.]{8,12}(?:Z| GMT)))`)
-	stableThing = regexp.MustCompile(`\b(?:(?:[ei][mx]port-)?[a-z]+(?:-attach)?-#[0-9]+` +
+	stableThing = regexp.MustCompile(`\b(?:(?:[ei][mx]port-|iip-)?[a-z]+(?:-attach)?-#[0-9]+` +
 		`|ALICE|BOB|(?:IP|IPV6|PUB|MAC|TOKEN)#[0-9]+)\b|2001:db8:1:b[1-9]`)
 	secretThing = regexp.MustCompile(`<(requestId|RequestID|keyMaterial|keyFingerprint)>[^<]*<`)
 	tokenThing  = regexp.MustCompile(`<nextToken>([^<]*)<`)
@@ -442,6 +442,12 @@ var commands = map[string]func(c *site, args []string) error{
 	"range": func(c *site, args []string) error {
 		k := cloud.Cluster{Zone: args[0], Head: "head-" + args[0], PublicRange: netip.MustParsePrefix(args[1])}
 		return c.db().Write(c.ctx(), func(tx store.Tx) error { return store.Clusters.Put(c.ctx(), tx, k) })
+	},
+	// profile ACCOUNT NAME [ROLE]: adds an IAM instance profile
+	"profile": func(c *site, args []string) error {
+		return c.db().Write(c.ctx(), func(tx store.Tx) error {
+			return addProfile(c.ctx(), tx, c.account[args[0]], args[1], strings.Join(args[2:], ""))
+		})
 	},
 	// limit ACCOUNT KIND=N…: as eucad account limit
 	"limit": func(c *site, args []string) error {

@@ -44,5 +44,10 @@ var rules = []permission.Table{
 // permissions joins the declarations of all families.
 func permissions(e *action.Env) authz.Declarations {
 	all := permission.Declarations(e, rules...)
+	// Their handlers check what the request resolves to, inside the transaction that acts on it.
+	for _, name := range []string{"AssociateIamInstanceProfile", "DisassociateIamInstanceProfile",
+		"ReplaceIamInstanceProfileAssociation", "RunInstances"} {
+		all[name] = authz.InHandler("ec2:" + name)
+	}
 	return all
 }

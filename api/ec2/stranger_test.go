@@ -14,7 +14,7 @@ import (
 var (
 	// What is somebody's. Kernels, ramdisks and snapshots are seen by whoever sees
 	// the image that they are of.
-	ownedThing = regexp.MustCompile(`^(?:[a-z]+(?:-attach)?|PUB)-?#[0-9]+$`)
+	ownedThing = regexp.MustCompile(`^(?:(?:iip-)?[a-z]+(?:-attach)?|PUB)-?#[0-9]+$`)
 	imagePart  = regexp.MustCompile(`^(?:snap|aki|ari)-`)
 
 	reads  = regexp.MustCompile(`\bAction=(?:Describe|Get)`)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/authz"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/instance"
 	"eucad/api/ec2/wire"
@@ -44,12 +45,20 @@ const maxDeletions = 100
 // A fleet is a stored fleet with its decoded configuration.
 type fleet struct {
 	cloud.Fleet
-	config *wire.CreateFleetInput
+	config   *wire.CreateFleetInput
+	approval approval
+}
+
+// A storedConfig is the content of cloud.Fleet.Config.
+type storedConfig struct {
+	*wire.CreateFleetInput
+	Approval approval `json:",omitzero"`
 }
 
 func decode(row cloud.Fleet) (*fleet, error) {
-	f := &fleet{Fleet: row}
-	return f, json.Unmarshal(row.Config, &f.config)
+	c := storedConfig{CreateFleetInput: new(wire.CreateFleetInput)}
+	err := json.Unmarshal(row.Config, &c)
+	return &fleet{row, c.CreateFleetInput, c.Approval}, err
 }
 
 func get(ctx context.Context, rx store.Rx, id string) (*fleet, error) {
@@ -61,7 +70,7 @@ func get(ctx context.Context, rx store.Rx, id string) (*fleet, error) {
 }
 
 func (f *fleet) put(ctx context.Context, tx store.Tx) (err error) {
-	if f.Config, err = json.Marshal(f.config); err != nil {
+	if f.Config, err = json.Marshal(storedConfig{f.config, f.approval}); err != nil {
 		return err
 	}
 	return store.Fleets.Put(ctx, tx, f.Fleet)
@@ -79,7 +88,7 @@ func (s *Server) createFleet(
 	if err := checkConfig(f.Type, in, tx.Now()); err != nil {
 		return nil, err
 	}
-	if err := s.checkPools(ctx, tx.Rx, f); err != nil {
+	if err := s.authorize(ctx, tx, f, "CreateFleet"); err != nil {
 		return nil, err
 	}
 	f.move(cloud.FleetSubmitted, tx.Now())
@@ -87,7 +96,7 @@ func (s *Server) createFleet(
 	if f.Type == cloud.FleetInstant {
 		out, err = s.launchInstant(ctx, tx, f)
 	} else if err = action.Allow(ctx, tx.Rx, cloud.QuotaFleets, 1); err == nil {
-		err = s.reconcile(ctx, tx, f)
+		err = s.reconcile(withoutCaller(ctx), tx, f)
 	}
 	if err != nil {
 		return nil, err
@@ -138,7 +147,7 @@ func (s *Server) modifyFleet(
 			"The fleet '%s' is of the type %s and is %s. Only an active fleet of the type maintain can be modified.",
 			f.ID, f.Type, f.State)
 	}
-	c := f.config
+	c, onDemand, spot := f.config, f.market(false).target, f.market(true).target
 	c.Context = cmp.Or(in.Context, c.Context)
 	c.ExcessCapacityTerminationPolicy = cmp.Or(in.ExcessCapacityTerminationPolicy, c.ExcessCapacityTerminationPolicy)
 	if to, t := in.TargetCapacitySpecification, c.TargetCapacitySpecification; to != nil {
@@ -156,14 +165,17 @@ func (s *Server) modifyFleet(
 	if err := checkConfig(f.Type, c, f.Created); err != nil {
 		return nil, err
 	}
-	if len(in.LaunchTemplateConfigs) > 0 {
-		if err := s.checkPools(ctx, tx.Rx, f); err != nil {
+	replaces := len(in.LaunchTemplateConfigs) > 0
+	if replaces || f.market(false).target > onDemand || f.market(true).target > spot {
+		// A root key may raise the target while a template is missing or wrong. The fleet then keeps its approval.
+		err := s.authorize(ctx, tx, f, "ModifyFleet")
+		if err != nil && (replaces || authz.Restricted(ctx) || cloud.FaultCode(err) == "") {
 			return nil, err
 		}
 	}
 	f.Backoff, f.Resume = 0, time.Time{} // the change may be the fix
 	f.Record(cloud.FleetEvent{At: tx.Now(), Type: fleetChange, SubType: "modify_succeeded"})
-	if err := s.reconcile(ctx, tx, f); err != nil {
+	if err := s.reconcile(withoutCaller(ctx), tx, f); err != nil {
 		return nil, err
 	}
 	return &wire.ModifyFleetOutput{Return: new(true)}, f.put(ctx, tx)

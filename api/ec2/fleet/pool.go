@@ -55,13 +55,12 @@ func convert[To any](from any) (to To, err error) {
 	return to, err
 }
 
-// pools lists the pools of a fleet in the order of its configuration. "$Latest" and "$Default" are resolved each time.
+// pools lists the pools of a fleet in the order of its configuration. "$Latest" and "$Default" are resolved each time,
+// unless the fleet's approval pins them.
 func (s *Server) pools(ctx context.Context, rx store.Rx, f *fleet) (all []pool, err error) {
-	for _, c := range f.config.LaunchTemplateConfigs {
+	for n, c := range f.config.LaunchTemplateConfigs {
 		p := pool{spec: c.LaunchTemplateSpecification}
-		p.template, err = template.Resolve(ctx, rx, &wire.LaunchTemplateSpecification{Version: p.spec.Version,
-			LaunchTemplateId: p.spec.LaunchTemplateId, LaunchTemplateName: p.spec.LaunchTemplateName})
-		if err != nil {
+		if p.template, err = template.Resolve(ctx, rx, f.templateSpec(n)); err != nil {
 			return nil, err
 		}
 		for _, p.override = range bySubnet(c.Overrides) {
@@ -157,12 +156,12 @@ func (s *Server) zoneOf(ctx context.Context, rx store.Rx, p *pool) (string, erro
 	return "", nil
 }
 
-// checkPools returns the Fault of a missing template. An instant fleet lists other mistakes in its answer; the other
-// types get them here, because their caller would otherwise see them only in the history.
-func (s *Server) checkPools(ctx context.Context, rx store.Rx, f *fleet) error {
+// checkPools returns the pools, or the Fault of a missing template. An instant fleet lists other mistakes in its
+// answer; the other types get them here, because their caller would otherwise see them only in the history.
+func (s *Server) checkPools(ctx context.Context, rx store.Rx, f *fleet) ([]pool, error) {
 	pools, err := s.pools(ctx, rx, f)
 	if err != nil || f.Type == cloud.FleetInstant {
-		return err
+		return pools, err
 	}
 	for n := range pools {
 		in, err := f.launchInput(&pools[n], false, 1)
@@ -170,10 +169,10 @@ func (s *Server) checkPools(ctx context.Context, rx store.Rx, f *fleet) error {
 			_, err = s.instances.Check(ctx, rx, in)
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return pools, nil
 }
 
 // launchInput returns the request that launches up to count instances in a pool.
@@ -186,6 +185,7 @@ func (f *fleet) launchInput(p *pool, spot bool, count int64) (*wire.RunInstances
 		return nil, err
 	}
 	in.LaunchTemplate, in.InstanceType = p.template.LaunchTemplate, &p.typ.Name
+	in.ImageId = cmp.Or(action.Opt(f.approval.Images[p.image()]), in.ImageId)
 	in.MinCount, in.MaxCount, in.UserData = new(int64(1)), &count, p.spec.LaunchTemplateSpecificationUserData
 	in.Placement.AvailabilityZone, in.Placement.AvailabilityZoneId = action.Opt(p.zone), nil
 	if o.SubnetId != nil && len(p.template.NetworkInterfaces) > 0 { // RunInstances refuses both together

@@ -1,12 +1,16 @@
 package instance
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
+	"eucad/api/authz"
 	"eucad/api/ec2/action"
+	"eucad/api/ec2/permission"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -25,6 +29,10 @@ func (s *Server) associateProfile(
 	if err != nil {
 		return nil, err
 	}
+	p, err := s.authorizeChange(ctx, tx.Rx, query.Val(in.InstanceId), ref)
+	if err != nil {
+		return nil, err
+	}
 	i, err := getInstance(ctx, tx.Rx, in.InstanceId)
 	if err != nil {
 		return nil, err
@@ -32,7 +40,7 @@ func (s *Server) associateProfile(
 	if i.Profile != nil && !i.Ending() {
 		return nil, cloud.Faultf("IncorrectState", "There is an existing association for instance %s", i.ID)
 	}
-	w, err := s.setProfile(ctx, tx, i, ref)
+	w, err := setProfile(ctx, tx, i, p)
 	return &wire.AssociateIamInstanceProfileOutput{IamInstanceProfileAssociation: w}, err
 }
 
@@ -44,14 +52,29 @@ func requireProfile(spec *wire.IamInstanceProfileSpecification) (profileRef, err
 	return ref, err
 }
 
-// setProfile stores i with a new association.
-func (s *Server) setProfile(
-	ctx context.Context, tx store.Tx, i cloud.Instance, ref profileRef,
-) (*wire.IamInstanceProfileAssociation, error) {
-	p, err := s.findProfile(ctx, tx.Rx, ref)
-	if err != nil {
-		return nil, err
+// authorizeChange checks the request's action on an instance, which may be missing. Unless ref is "", it returns
+// that profile, whose role the caller must be allowed to pass.
+func (s *Server) authorizeChange(
+	ctx context.Context, rx store.Rx, instanceID string, ref profileRef,
+) (p service.InstanceProfile, err error) {
+	if ref != "" {
+		p, err = s.findProfile(ctx, rx, ref)
 	}
+	if !authz.Restricted(ctx) {
+		return p, err
+	}
+	c := permission.NewChecker(ctx, s.Env, rx, query.FromContext(ctx).Action)
+	c.Existing("instance", instanceID, permission.Key("ec2:NewInstanceProfile", p.ARN))
+	if err := cmp.Or(c.Err(), err); err != nil || ref == "" {
+		return p, err
+	}
+	return p, s.passRole(ctx, p, cmp.Or(instanceID, "*"))
+}
+
+// setProfile stores i with a new association.
+func setProfile(
+	ctx context.Context, tx store.Tx, i cloud.Instance, p service.InstanceProfile,
+) (*wire.IamInstanceProfileAssociation, error) {
 	if state := shownState(&i); state != cloud.Running && state != cloud.Stopped {
 		return nil, cloud.Faultf("IncorrectInstanceState",
 			"The instance '%s' is not in the 'running' or 'stopped' states.", i.ID)
@@ -107,11 +130,15 @@ func (s *Server) readReplace(
 func (s *Server) replaceAssociation(
 	ctx context.Context, tx store.Tx, c associationChange,
 ) (*wire.ReplaceIamInstanceProfileAssociationOutput, error) {
+	p, err := s.authorizeChange(ctx, tx.Rx, c.instanceID, c.profile)
+	if err != nil {
+		return nil, err
+	}
 	i, err := c.instance(ctx, tx.Rx)
 	if err != nil {
 		return nil, err
 	}
-	w, err := s.setProfile(ctx, tx, i, c.profile)
+	w, err := setProfile(ctx, tx, i, p)
 	return &wire.ReplaceIamInstanceProfileAssociationOutput{IamInstanceProfileAssociation: w}, err
 }
 
@@ -124,6 +151,9 @@ func (s *Server) readDisassociate(
 func (s *Server) disassociateProfile(
 	ctx context.Context, tx store.Tx, c associationChange,
 ) (*wire.DisassociateIamInstanceProfileOutput, error) {
+	if _, err := s.authorizeChange(ctx, tx.Rx, c.instanceID, ""); err != nil {
+		return nil, err
+	}
 	i, err := c.instance(ctx, tx.Rx)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package instance
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -43,22 +44,38 @@ type launch struct {
 	slots     []store.IdleSlots // of the Capacity Reservations that its instances can use
 	spot      *spotLaunch       // nil unless it launches Spot instances
 
+	asked      *wire.RunInstancesInput // the request without its template
+	templateID string
 	profileRef profileRef
 	profile    service.InstanceProfile // what profileRef names
 }
 
 // newLaunch checks a request.
-func (s *Server) newLaunch(ctx context.Context, in *wire.RunInstancesInput) (*launch, error) {
-	if in.LaunchTemplate != nil || action.IsImageAlias(query.Val(in.ImageId)) {
-		err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
-			in, err = s.resolve(ctx, rx, in)
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
+func (s *Server) newLaunch(ctx context.Context, in *wire.RunInstancesInput) (l *launch, err error) {
+	if in.LaunchTemplate == nil && !action.IsImageAlias(query.Val(in.ImageId)) {
+		return s.readLaunch(in, nil)
 	}
-	return s.readLaunch(in, nil)
+	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		if l, err = s.resolveLaunch(ctx, rx, in); err != nil { // the error may describe the template
+			err = cmp.Or(s.AuthorizeTemplate(ctx, rx, in.LaunchTemplate), err)
+		}
+		return err
+	})
+	return l, err
+}
+
+// resolveLaunch checks a request that may name a launch template or an image alias.
+func (s *Server) resolveLaunch(ctx context.Context, rx store.Rx, asked *wire.RunInstancesInput) (*launch, error) {
+	in, err := s.resolve(ctx, rx, asked)
+	if err != nil {
+		return nil, err
+	}
+	l, err := s.readLaunch(in, nil)
+	if err != nil {
+		return nil, err
+	}
+	l.asked = asked
+	return l, nil
 }
 
 // resolve returns the request with its launch template applied and its image alias replaced.
@@ -86,7 +103,7 @@ func (s *Server) readLaunch(in *wire.RunInstancesInput, spot *cloud.SpotRequest)
 	l := &launch{accepted: accepted, token: query.Val(in.ClientToken), imageID: query.Val(in.ImageId),
 		keyName:  query.Val(in.KeyName),
 		kernelID: query.Val(in.KernelId), ramdiskID: query.Val(in.RamdiskId), metadata: in.MetadataOptions,
-		disks: in.BlockDeviceMappings}
+		disks: in.BlockDeviceMappings, asked: in, templateID: query.Val(query.Val(in.LaunchTemplate).LaunchTemplateId)}
 	if err := l.readCounts(in); err != nil {
 		return nil, err
 	}

@@ -278,11 +278,7 @@ func (l *launch) planNICs(ctx context.Context, tx store.Tx, sub cloud.Subnet, na
 					return nil, err
 				}
 			}
-			// Without a pool the subnet's wish comes to nothing; the caller's is
-			// refused. One of several interfaces gets none by itself (EC2 docs:
-			// "Public IPv4 addresses").
-			p.publicN = query.Val(n.public) ||
-				n.public == nil && len(l.nics) == 1 && p.subnet.MapPublic && l.public.Prefix.IsValid()
+			p.publicN = l.getsPublicIP(&n, &p.subnet, l.public)
 			if p.publicN && p.subnet.IPv6Only() {
 				return nil, cloud.Faultf("InvalidParameterCombination",
 					"The subnet %s is IPv6-only; an instance in it cannot have a public IPv4 address.", p.subnet.ID)
@@ -296,6 +292,12 @@ func (l *launch) planNICs(ctx context.Context, tx store.Tx, sub cloud.Subnet, na
 		plans[i] = p
 	}
 	return plans, nil
+}
+
+// getsPublicIP reports whether a new interface is to get a public address. The subnet's setting applies only if there
+// is a pool, and not to one of several interfaces (EC2 docs: "Public IPv4 addresses").
+func (l *launch) getsPublicIP(n *nicSpec, subnet *cloud.Subnet, pool cloud.PublicRange) bool {
+	return query.Val(n.public) || n.public == nil && len(l.nics) == 1 && subnet.MapPublic && pool.Prefix.IsValid()
 }
 
 // freeInterface returns an interface that can be attached.

@@ -2,9 +2,13 @@ package instance
 
 import (
 	"context"
+	"errors"
 	"slices"
 
+	"eucad/api/authz"
+	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
+	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -19,15 +23,55 @@ type Launch struct {
 // Check applies the launch template of a request and validates the result. It does not look up the image, subnet or
 // other resources.
 func (s *Server) Check(ctx context.Context, rx store.Rx, in *wire.RunInstancesInput) (*Launch, error) {
-	in, err := s.resolve(ctx, rx, in)
-	if err != nil {
-		return nil, err
-	}
-	l, err := s.readLaunch(in, nil)
+	l, err := s.resolveLaunch(ctx, rx, in)
 	if err != nil {
 		return nil, err
 	}
 	return &Launch{s, l}, nil
+}
+
+// Authorize checks now what Run could not check without a caller: the permissions of the launch, for RunInstances
+// and the named action, and the KMS keys of its volumes. If policies restrict the caller, all resources must exist.
+func (c *Launch) Authorize(ctx context.Context, tx store.Tx, name string) error {
+	disks, err := c.s.prepare(ctx, tx, c.l, name)
+	if cloud.FaultCode(err) != "" && !authz.Restricted(ctx) && !c.l.namesKey() {
+		return nil // the launch will report it
+	}
+	if err != nil {
+		return err
+	}
+	err = tx.Try(ctx, func() error {
+		i := cloud.Instance{ID: cloud.NewID("i"), AccountID: action.Account(ctx), Zone: c.l.found.subnets[0].Zone}
+		for n := range disks {
+			if disks[n].Virtual != "" {
+				continue
+			}
+			if err := c.s.addDisk(ctx, tx, c.l, &i, &disks[n]); err != nil {
+				return err
+			}
+		}
+		return errRollBack
+	})
+	if errors.Is(err, errRollBack) {
+		return nil
+	}
+	return err
+}
+
+var errRollBack = errors.New("the volumes were added only to check their keys")
+
+// namesKey reports whether the request names a KMS key, whose policy can deny even a root key.
+func (l *launch) namesKey() bool {
+	return slices.ContainsFunc(l.disks, func(m wire.BlockDeviceMapping) bool { return query.Val(m.Ebs).KmsKeyId != nil })
+}
+
+// ProfileARN returns the ARN of the launch's instance profile, or "" if it has none.
+func (c *Launch) ProfileARN(ctx context.Context, rx store.Rx) (string, error) {
+	if c.l.profileRef == "" {
+		return "", nil
+	}
+	p, err := c.s.findProfile(ctx, rx, c.l.profileRef)
+	return p.ARN, err
 }
 
 // Tag adds tags to the instances. Their keys may start with "aws:".

@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 
+	"eucad/api/authz"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -49,6 +50,14 @@ func (s *Server) findProfile(ctx context.Context, rx store.Rx, ref profileRef) (
 		err = cloud.Faultf("InvalidParameterValue", "IAM Instance Profile \"%s\" has no associated IAM Roles", p.ARN)
 	}
 	return p, err
+}
+
+// passRole checks that the caller may give a profile's role to an instance, whose ID is "*" at its launch.
+func (s *Server) passRole(ctx context.Context, p service.InstanceProfile, instanceID string) error {
+	return authz.Check(ctx, authz.Permission{Action: "iam:PassRole", Resource: p.RoleARN, Keys: authz.Keys{
+		{Name: "iam:PassedToService", Values: []string{"ec2.amazonaws.com"}},
+		{Name: "iam:AssociatedResourceArn", Values: []string{*s.ARN(action.Account(ctx), "instance", instanceID)}},
+	}})
 }
 
 func newAssociation(tx store.Tx, p service.InstanceProfile) *cloud.ProfileAssociation {

@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 
+	"eucad/api/authz"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/group"
 	"eucad/api/ec2/placement"
+	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
 	"eucad/store"
@@ -33,6 +35,11 @@ func (s *Server) runInstances(ctx context.Context, tx store.Tx, l *launch) (*lau
 // now. When nothing of it is left the caller has to choose another token (EC2
 // docs: "Error codes", IdempotentInstanceTerminated).
 func (s *Server) runAgain(ctx context.Context, tx store.Tx, l *launch, reservation string) (*launched, error) {
+	if authz.Restricted(ctx) { // its rights may have changed; that a resource has gone since is no reason to refuse
+		if _, err := s.prepare(ctx, tx, l); IsDenial(err) || err != nil && cloud.FaultCode(err) == "" {
+			return nil, err
+		}
+	}
 	list, err := action.Reservation(ctx, tx.Rx, reservation)
 	if err != nil {
 		return nil, err
@@ -109,8 +116,8 @@ func beginning(w *wire.Instance) {
 	}
 }
 
-// launch starts as many instances as fit, up to l.max.
-func (s *Server) launch(ctx context.Context, tx store.Tx, l *launch) ([]*instanceItem, error) {
+// lookUp finds what a launch names, and returns its disks.
+func (s *Server) lookUp(ctx context.Context, tx store.Tx, l *launch) ([]volume.Disk, error) {
 	f, err := s.find(ctx, tx, l)
 	if err != nil {
 		return nil, err
@@ -118,26 +125,27 @@ func (s *Server) launch(ctx context.Context, tx store.Tx, l *launch) ([]*instanc
 	if err := l.useImage(f); err != nil {
 		return nil, err
 	}
-	disks, err := l.planDisks(ctx, tx, f.disks)
-	if err != nil {
-		return nil, err
-	}
-	if l.profileRef != "" {
-		if l.profile, err = s.findProfile(ctx, tx.Rx, l.profileRef); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.findSlots(ctx, tx, l, f.subnets); err != nil {
-		return nil, err
-	}
-	if err := l.bound(ctx, tx, disks); err != nil {
-		return nil, err
-	}
 	if p := l.placement; p != nil {
 		if l.base.PlacementGroup, err = placement.Join(ctx, tx, tx.Rx, p.GroupId, p.GroupName,
 			p.PartitionNumber); err != nil {
 			return nil, err
 		}
+	}
+	return l.planDisks(ctx, tx, f.disks)
+}
+
+// launch starts as many instances as fit, up to l.max.
+func (s *Server) launch(ctx context.Context, tx store.Tx, l *launch) ([]*instanceItem, error) {
+	disks, err := s.prepare(ctx, tx, l)
+	if err != nil {
+		return nil, err
+	}
+	f := l.found
+	if err := s.findSlots(ctx, tx, l, f.subnets); err != nil {
+		return nil, err
+	}
+	if err := l.bound(ctx, tx, disks); err != nil {
+		return nil, err
 	}
 	if err := checkTenancy(ctx, tx, &l.base, l.spot != nil, f.subnets); err != nil {
 		return nil, err

@@ -11,7 +11,8 @@ import (
 	"eucad/store/cloud"
 )
 
-// NewSpotRequest returns a request, not yet stored, that launches in on the given terms; see SpotTerms.
+// NewSpotRequest returns a request, not yet stored, that launches in on the given terms; see SpotTerms. It
+// authorizes that launch for the caller of RequestSpotInstances.
 func (s *Server) NewSpotRequest(
 	ctx context.Context, tx store.Tx, in *wire.RunInstancesInput, terms cloud.SpotRequest,
 ) (cloud.SpotRequest, error) {
@@ -21,6 +22,9 @@ func (s *Server) NewSpotRequest(
 	}
 	l, err := s.readLaunch(in, &terms)
 	if err != nil {
+		return terms, err
+	}
+	if err := (&Launch{s, l}).Authorize(ctx, tx, "RequestSpotInstances"); err != nil {
 		return terms, err
 	}
 	return l.spot.newRequest(ctx, tx)

@@ -44,12 +44,15 @@ func (c *Checker) absent(kind, name string) *resource {
 
 // resource returns a resource whose row and tags are read when a policy first asks for them.
 // One that the caller cannot see is like one that is missing.
-func (c *Checker) resource(kind, id string) *resource {
+func (c *Checker) resource(kind, id string) *resource { return c.loaded(kind, id, nil) }
+
+// loaded is resource for a caller that may have the row already.
+func (c *Checker) loaded(kind, id string, known any) *resource {
 	row := sync.OnceValues(func() (any, error) {
-		if get := kinds[kind].get; get != nil {
+		if get := kinds[kind].get; get != nil && known == nil {
 			return get(c.ctx, c.Rx, id)
 		}
-		return nil, nil
+		return known, nil
 	})
 	r := c.absent(kind, id)
 	if kinds[kind].eager {

@@ -1,0 +1,140 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"eucad/api/authz"
+	"eucad/api/ec2/action"
+	"eucad/api/ec2/instance"
+	"eucad/api/ec2/template"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// An approval is what the last check of a fleet's launches covered. The fleet launches later without a caller, and
+// must stay within it even if its launch templates change.
+type approval struct {
+	Profiles []string `json:",omitempty"` // ARNs of the instance profiles that it may pass
+
+	// If policies restrict the caller, any change could violate them, so the fleet keeps what was checked.
+	Templates []*wire.LaunchTemplateSpecification `json:",omitempty"` // for each of its LaunchTemplateConfigs
+	Images    map[string]string                   `json:",omitempty"` // by SSM alias
+}
+
+// authorize validates the fleet's pools, and checks that the caller of the action verb may launch in each of them.
+// It replaces the fleet's approval only if it succeeds.
+func (s *Server) authorize(ctx context.Context, tx store.Tx, f *fleet, verb string) error {
+	restricted, next := authz.Restricted(ctx), &fleet{Fleet: f.Fleet, config: f.config}
+	for n := range f.config.LaunchTemplateConfigs {
+		if err := s.instances.AuthorizeTemplate(ctx, tx.Rx, next.templateSpec(n), verb); err != nil {
+			return err
+		}
+	}
+	pools, err := s.checkPools(ctx, tx.Rx, next)
+	if err != nil || f.Type == cloud.FleetInstant && !restricted {
+		return err
+	}
+	for n := range pools {
+		for _, spot := range next.marketsInUse() {
+			if err := s.authorizePool(ctx, tx, next, &pools[n], spot, verb); err != nil {
+				return err
+			}
+		}
+	}
+	if restricted && f.Type != cloud.FleetInstant {
+		if err := s.pin(ctx, tx.Rx, next, pools); err != nil {
+			return err
+		}
+	}
+	f.approval = next.approval
+	return nil
+}
+
+// marketsInUse reports, for each market with a target, whether it is Spot. Without any target it uses the default.
+func (f *fleet) marketsInUse() []bool {
+	used := slices.DeleteFunc([]bool{false, true}, func(spot bool) bool { return f.market(spot).target == 0 })
+	if len(used) == 0 {
+		return []bool{query.Val(f.config.TargetCapacitySpecification.DefaultTargetCapacityType) == "spot"}
+	}
+	return used
+}
+
+// authorizePool checks one launch, and adds its instance profile to the approval.
+func (s *Server) authorizePool(ctx context.Context, tx store.Tx, f *fleet, p *pool, spot bool, verb string) error {
+	in, err := f.launchInput(p, spot, 1)
+	if err != nil {
+		return err
+	}
+	l, err := s.instances.Check(ctx, tx.Rx, in)
+	switch {
+	case err == nil:
+		err = l.Authorize(ctx, tx, verb)
+	case cloud.FaultCode(err) != "" && !authz.Restricted(ctx):
+		return nil // only the Spot market refuses it, which the fleet's history will show
+	}
+	if f.Type == cloud.FleetInstant && cloud.FaultCode(err) != "" && !instance.IsDenial(err) {
+		return nil // its answer lists the error, and its launches are authorized again
+	}
+	if err != nil || f.Type == cloud.FleetInstant {
+		return err
+	}
+	arn, err := l.ProfileARN(ctx, tx.Rx)
+	if arn != "" && !slices.Contains(f.approval.Profiles, arn) {
+		f.approval.Profiles = append(f.approval.Profiles, arn)
+	}
+	return err
+}
+
+// pin adds the current template versions and images to the approval.
+func (s *Server) pin(ctx context.Context, rx store.Rx, f *fleet, pools []pool) (err error) {
+	a := &f.approval
+	for n := range f.config.LaunchTemplateConfigs {
+		data, err := template.Resolve(ctx, rx, f.templateSpec(n))
+		if err != nil {
+			return err
+		}
+		a.Templates = append(a.Templates, data.LaunchTemplate)
+	}
+	a.Images = map[string]string{}
+	for n := range pools {
+		if alias := pools[n].image(); action.IsImageAlias(alias) && a.Images[alias] == "" {
+			if a.Images[alias], err = s.ResolveImage(ctx, rx, alias); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// templateSpec names the template version of the fleet's nth configuration.
+func (f *fleet) templateSpec(n int) *wire.LaunchTemplateSpecification {
+	if n < len(f.approval.Templates) {
+		return f.approval.Templates[n]
+	}
+	spec := f.config.LaunchTemplateConfigs[n].LaunchTemplateSpecification
+	return &wire.LaunchTemplateSpecification{Version: spec.Version, LaunchTemplateId: spec.LaunchTemplateId,
+		LaunchTemplateName: spec.LaunchTemplateName}
+}
+
+// image returns the ID or the SSM alias of the pool's image.
+func (p *pool) image() string { return query.Val(cmp.Or(p.override.ImageId, p.template.ImageId)) }
+
+// checkProfile refuses a launch with an instance profile that the fleet's approval does not cover.
+func (f *fleet) checkProfile(ctx context.Context, rx store.Rx, l *instance.Launch) error {
+	if f.Type == cloud.FleetInstant { // it launches as its caller
+		return nil
+	}
+	arn, err := l.ProfileARN(ctx, rx)
+	if err != nil || arn == "" || slices.Contains(f.approval.Profiles, arn) {
+		return err
+	}
+	return cloud.Faultf("UnauthorizedOperation", "The launch template now names the instance profile %s, which this "+
+		"fleet was not authorized to pass. To allow it, call ModifyFleet with the fleet's LaunchTemplateConfigs.", arn)
+}
+
+// withoutCaller returns the context in which a fleet acts on its approval, as it does in the background.
+func withoutCaller(ctx context.Context) context.Context { return authz.With(ctx, nil) }
