@@ -87,6 +87,15 @@ func (rx Rx) Restored(ctx context.Context) (bool, error) {
 	return at != "", err
 }
 
+// RestoredAt returns when the store was last restored from a backup, or the zero time.
+func (rx Rx) RestoredAt(ctx context.Context) (time.Time, error) {
+	at, err := rx.Setting(ctx, restoredSetting)
+	if at == "" {
+		return time.Time{}, err
+	}
+	return time.Parse(time.RFC3339, at)
+}
+
 // IsolatedFrom returns the hosts that have not connected since the store was restored. The
 // front end must not contact them: it may be a rehearsal, and they may belong to the live cloud.
 func (rx Rx) IsolatedFrom(ctx context.Context) ([]string, error) {

@@ -51,8 +51,7 @@ type use struct {
 func (a *access) open(ctx context.Context, rx store.Rx, account, name string, u use) (*kms.Key, error) {
 	n := a.parseName(account, name)
 	if n.alias != "" && !slices.Contains(acceptAliases, u.action) {
-		return nil, cmp.Or(a.checkMissing(ctx, n, u),
-			cloud.Faultf("InvalidArnException", "Key aliases are not supported for this operation."))
+		return nil, cmp.Or(a.checkMissing(ctx, n, u), aliasNotSupported())
 	}
 	u.keys.AddIfSet("kms:RequestAlias", n.alias)
 	k, ok, err := a.find(ctx, rx, n)
@@ -123,7 +122,7 @@ func (a *access) permissionOn(ctx context.Context, rx store.Rx, k *kms.Key, u us
 		}
 		return names, err == nil
 	}
-	if account := callerAccount(ctx); account == k.AccountID || slices.Contains(crossAccount, u.action) {
+	if callerAccount(ctx) == k.AccountID || slices.Contains(crossAccount, u.action) {
 		p.Policy, err = a.policies.compile(a.document(k), k.Bindings)
 	}
 	return p, err
@@ -165,7 +164,7 @@ func callerAccount(ctx context.Context) string {
 func namingOf(c *authz.Caller, p kms.Principal) policy.Naming {
 	switch {
 	case p.ID == "":
-	case p.ID == c.Names.SessionARN, p.ID == c.ServicePrincipal, p.ID == c.Names.ID && c.Names.SessionARN == "":
+	case p.ID == c.Names.SessionARN, p.ID == c.Names.ID && c.Names.SessionARN == "":
 		return policy.Directly
 	case p.ID == c.Names.ID:
 		return policy.ByIssuer
@@ -177,7 +176,7 @@ func namingOf(c *authz.Caller, p kms.Principal) policy.Naming {
 
 // grantedTo returns how the most specific grant that allows a use names the caller.
 func grantedTo(ctx context.Context, rx store.Rx, c *authz.Caller, k *kms.Key, u use) (policy.Naming, error) {
-	for _, id := range [...]string{c.ServicePrincipal, c.Names.SessionARN, c.Names.ID, c.Account} {
+	for _, id := range [...]string{c.Names.SessionARN, c.Names.ID, c.Account} {
 		if id == "" {
 			continue
 		}

@@ -25,19 +25,6 @@ var identityARN = regexp.MustCompile(
 // managedVia has the services with an AWS managed key, and the service through which each key is used.
 var managedVia = map[string]string{"ebs": "ec2", "s3": "s3", "ssm": "ssm"}
 
-// defaultPolicy delegates to the IAM policies of an account.
-const defaultPolicy = `{
-  "Version": "2012-10-17",
-  "Id": "key-default-1",
-  "Statement": [{
-    "Sid": "Enable IAM User Permissions",
-    "Effect": "Allow",
-    "Principal": {"AWS": "arn:aws:iam::%s:root"},
-    "Action": "kms:*",
-    "Resource": "*"
-  }]
-}`
-
 // managedPolicy allows nobody to change the key. Its arguments are the account, the service and the region.
 const managedPolicy = `{
   "Version": "2012-10-17",

@@ -3,10 +3,11 @@ package kms
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"strings"
 	"unicode/utf8"
 
 	"eucad/api/authz"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/kms"
 )
@@ -86,7 +87,8 @@ func (s *server) createKey(ctx context.Context, tx store.Tx, in *createKeyInput)
 	if err := cmp.Or(in.authorize(ctx, &k), in.check(), addTags(&k, in.Tags)); err != nil {
 		return nil, err
 	}
-	k.Description, k.Policy = in.Description, fmt.Sprintf(defaultPolicy, k.AccountID)
+	k.Description = in.Description
+	k.ResetPolicy()
 	if in.Policy != nil {
 		if err := s.setPolicy(ctx, tx.Rx, &k, *in.Policy, in.BypassPolicyLockoutSafetyCheck); err != nil {
 			return nil, err
@@ -104,4 +106,75 @@ func setState(state kms.State) func(context.Context, store.Rx, *kms.Key, *keyInp
 		k.State = state
 		return &empty{}, nil
 	}
+}
+
+type describeInput struct {
+	keyInput
+	GrantTokens []string
+}
+
+// describeKey creates an AWS managed key when it is first asked for by its alias, as AWS does.
+func (s *server) describeKey(ctx context.Context, in *describeInput) (out *keyOutput, err error) {
+	read := func(rx store.Rx) error {
+		k, err := s.requestedKey(ctx, rx, in)
+		if err == nil {
+			out, err = describe(k), checkTokens(in.GrantTokens)
+		}
+		return err
+	}
+	n := s.parseName(caller(ctx), in.KeyId)
+	owner := strings.TrimPrefix(n.alias, kms.ManagedPrefix)
+	create := managedVia[owner] != "" && n.account == caller(ctx) && n.region == s.region
+	err = s.DB.Read(ctx, func(rx store.Rx) error {
+		if create {
+			_, exists, err := s.find(ctx, rx, n)
+			if create = !exists; create {
+				return err
+			}
+		}
+		return read(rx)
+	})
+	if err != nil || !create {
+		return out, err
+	}
+	err = service.Audited(ctx, s, func(tx store.Tx) error {
+		if _, err := kms.ManagedKey(ctx, tx, s.region, n.account, owner); err != nil {
+			return err
+		}
+		return read(tx.Rx)
+	})
+	return out, err
+}
+
+type (
+	keyEntry   struct{ KeyId, KeyArn string }
+	keysOutput struct {
+		Keys []keyEntry
+		pageOutput
+	}
+)
+
+func listKeys(ctx context.Context, rx store.Rx, in *pageInput) (*keysOutput, error) {
+	keys, next, err := page(ctx, in, func(k kms.Key) string { return k.ID },
+		func(after string, limit int) ([]kms.Key, error) {
+			return kms.ListKeys(ctx, rx, caller(ctx), after, limit)
+		})
+	out := &keysOutput{[]keyEntry{}, next}
+	for _, k := range keys {
+		out.Keys = append(out.Keys, keyEntry{k.ID, k.ARN})
+	}
+	return out, err
+}
+
+type descriptionInput struct {
+	keyInput
+	Description *string
+}
+
+func updateKeyDescription(_ context.Context, _ store.Rx, k *kms.Key, in *descriptionInput) (*empty, error) {
+	if in.Description == nil {
+		return nil, violation("description", "not be null")
+	}
+	k.Description = *in.Description
+	return &empty{}, cmp.Or(checkDescription(k.Description), k.CheckNotPending())
 }

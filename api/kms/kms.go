@@ -10,7 +10,6 @@ import (
 	"eucad/api/authz"
 	"eucad/api/query"
 	"eucad/api/service"
-	"eucad/store"
 	"eucad/store/kms"
 )
 
@@ -23,69 +22,58 @@ type server struct {
 func New(d service.Deps) service.Service {
 	s := &server{d, newAccess(d.Site.Region)}
 	operations := map[string]query.Operation{
-		"CreateKey":  service.WriteJSON(s, s.createKey),
-		"DisableKey": changeKey(s, setState(kms.Disabled)),
-		"EnableKey":  changeKey(s, setState(kms.Enabled)),
+		"CancelKeyDeletion":               changeKey(s, cancelKeyDeletion),
+		"CreateAlias":                     service.WriteJSON(s, s.createAlias),
+		"CreateGrant":                     service.WriteJSON(s, s.createGrant),
+		"CreateKey":                       service.WriteJSON(s, s.createKey),
+		"Decrypt":                         service.ReadJSON(s, s.decrypt),
+		"DeleteAlias":                     service.WriteJSON(s, s.deleteAlias),
+		"DescribeKey":                     query.JSON(s.describeKey),
+		"DisableKey":                      changeKey(s, setState(kms.Disabled)),
+		"DisableKeyRotation":              changeKey(s, disableKeyRotation),
+		"EnableKey":                       changeKey(s, setState(kms.Enabled)),
+		"EnableKeyRotation":               changeKey(s, enableKeyRotation),
+		"Encrypt":                         service.ReadJSON(s, s.encrypt),
+		"GenerateDataKey":                 service.ReadJSON(s, s.generateDataKey),
+		"GenerateDataKeyWithoutPlaintext": service.ReadJSON(s, s.generateDataKeyWithoutPlaintext),
+		"GenerateRandom":                  query.JSON(generateRandom),
+		"GetKeyPolicy":                    readKey(s, s.getKeyPolicy),
+		"GetKeyRotationStatus":            readKey(s, getKeyRotationStatus),
+		"ListAliases":                     service.ReadJSON(s, s.listAliases),
+		"ListGrants":                      readKey(s, s.listGrants),
+		"ListKeyPolicies":                 readKey(s, listKeyPolicies),
+		"ListKeyRotations":                readKey(s, listKeyRotations),
+		"ListKeys":                        service.ReadJSON(s, listKeys),
+		"ListResourceTags":                readKey(s, listResourceTags),
+		"ListRetirableGrants":             service.ReadJSON(s, s.listRetirableGrants),
+		"PutKeyPolicy":                    changeKey(s, s.putKeyPolicy),
+		"ReEncrypt":                       service.ReadJSON(s, s.reEncrypt),
+		"RetireGrant":                     service.WriteJSON(s, s.retireGrant),
+		"RevokeGrant":                     service.WriteJSON(s, s.revokeGrant),
+		"RotateKeyOnDemand":               changeKey(s, rotateKeyOnDemand),
+		"ScheduleKeyDeletion":             changeKey(s, scheduleKeyDeletion),
+		"TagResource":                     changeKey(s, tagResource),
+		"UntagResource":                   changeKey(s, untagResource),
+		"UpdateAlias":                     service.WriteJSON(s, s.updateAlias),
+		"UpdateKeyDescription":            changeKey(s, updateKeyDescription),
 	}
 	permissions := authz.Declarations{}
 	for name := range operations {
 		permissions[name] = inTransaction
 	}
+	for _, name := range []string{"GenerateRandom", "ListAliases", "ListKeys", "ListRetirableGrants"} {
+		permissions[name] = authz.OnAny("kms:" + name)
+	}
 	return service.Service{
 		Title: "Key Management Service", SDKID: "kms", Permissions: permissions, ResourcePolicies: true,
-		API: &query.JSONService{Name: "kms", Target: "TrentService", Operations: operations},
+		API:   &query.JSONService{Name: "kms", Target: "TrentService", Operations: operations},
+		Loops: []service.Loop{{Name: "KMS keys", Every: time.Minute, Do: s.advance}},
 	}
 }
 
 // inTransaction declares an action that is authorized in the transaction that performs it. Otherwise an
 // alias could be moved to another key between the decision and the action.
 var inTransaction authz.Declaration = authz.Public
-
-// keyInput is the part of a request that names its key.
-type keyInput struct{ KeyId string }
-
-func (in keyInput) keyName() string { return in.KeyId }
-
-// A keyRequest is the input of an action on one key.
-type keyRequest interface{ keyName() string }
-
-// A conditioned request has condition keys of its own.
-type conditioned interface{ conditionKeys() authz.Keys }
-
-// requestedKey returns the key of the current call if the caller may perform the call's action on it.
-func (s *server) requestedKey(ctx context.Context, rx store.Rx, in keyRequest) (*kms.Key, error) {
-	u := use{action: query.FromContext(ctx).Action}
-	if c, ok := in.(conditioned); ok {
-		u.keys = c.conditionKeys()
-	}
-	return s.key(ctx, rx, in.keyName(), u)
-}
-
-// key is access.open for the current call, and names the key in the audit trail.
-func (s *server) key(ctx context.Context, rx store.Rx, name string, u use) (*kms.Key, error) {
-	k, err := s.open(ctx, rx, caller(ctx), name, u)
-	if err == nil {
-		query.FromContext(ctx).Note("KeyId", k.ARN)
-	}
-	return k, err
-}
-
-// changeKey makes an operation that authorizes the caller, changes a key and saves it.
-func changeKey[In keyRequest, Out any](
-	s *server, change func(context.Context, store.Rx, *kms.Key, *In) (*Out, error),
-) query.Operation {
-	return service.WriteJSON(s, func(ctx context.Context, tx store.Tx, in *In) (*Out, error) {
-		k, err := s.requestedKey(ctx, tx.Rx, *in)
-		if err != nil {
-			return nil, err
-		}
-		out, err := change(ctx, tx.Rx, k, in)
-		if err != nil {
-			return nil, err
-		}
-		return out, k.Save(ctx, tx)
-	})
-}
 
 // empty is the answer of an operation that returns nothing.
 type empty struct{}

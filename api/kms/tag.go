@@ -1,10 +1,15 @@
 package kms
 
 import (
+	"cmp"
+	"context"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"eucad/api/authz"
+	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/kms"
 )
@@ -50,4 +55,50 @@ func addTags(k *kms.Key, tags []tag) error {
 		k.Tags[t.TagKey], seen[t.TagKey] = t.TagValue, true
 	}
 	return checkTagCount(len(k.Tags))
+}
+
+type tagInput struct {
+	keyInput
+	Tags []tag
+}
+
+func (in tagInput) conditionKeys() (authz.Keys, error) {
+	if err := checkTagCount(len(in.Tags)); err != nil {
+		return nil, err
+	}
+	return requestTags(in.Tags), nil
+}
+
+func tagResource(_ context.Context, _ store.Rx, k *kms.Key, in *tagInput) (*empty, error) {
+	return &empty{}, cmp.Or(k.CheckNotPending(), addTags(k, in.Tags))
+}
+
+type untagInput struct {
+	keyInput
+	TagKeys []string
+}
+
+func (in untagInput) conditionKeys() (authz.Keys, error) {
+	return authz.Keys{{Name: "aws:TagKeys", Values: in.TagKeys}}, checkTagCount(len(in.TagKeys))
+}
+
+func untagResource(_ context.Context, _ store.Rx, k *kms.Key, in *untagInput) (*empty, error) {
+	for _, key := range in.TagKeys {
+		delete(k.Tags, key)
+	}
+	return &empty{}, nil
+}
+
+type tagsOutput struct {
+	Tags []tag
+	pageOutput
+}
+
+func listResourceTags(ctx context.Context, _ store.Rx, k *kms.Key, in *keyPageInput) (*tagsOutput, error) {
+	keys, next, err := pageOf(ctx, &in.pageInput, slices.Sorted(maps.Keys(k.Tags)), itself)
+	out := &tagsOutput{[]tag{}, next}
+	for _, key := range keys {
+		out.Tags = append(out.Tags, tag{key, k.Tags[key]})
+	}
+	return out, err
 }

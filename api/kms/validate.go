@@ -1,6 +1,15 @@
 package kms
 
-import "eucad/store/cloud"
+import (
+	"eucad/store/cloud"
+	"eucad/store/kms"
+)
+
+// Limits of an encryption context, whose pairs become condition keys.
+const (
+	maxContextPairs = 100
+	maxContextBytes = 8 << 10
+)
 
 // violation returns the Fault for a member that breaks a constraint of AWS's model. It does not repeat
 // the member's value, which may be a secret.
@@ -33,4 +42,27 @@ func valueOr[T any](p *T, otherwise T) T {
 		return otherwise
 	}
 	return *p
+}
+
+func aliasNotSupported() error {
+	return cloud.Faultf("InvalidArnException", "Key aliases are not supported for this operation.")
+}
+
+func checkContext(c kms.Context) error {
+	size := 0
+	for key, value := range c {
+		size += len(key) + len(value)
+	}
+	if len(c) > maxContextPairs || size > maxContextBytes {
+		return violation("encryptionContext", "have at most %d pairs and %d bytes", maxContextPairs, maxContextBytes)
+	}
+	return nil
+}
+
+// dryRun returns the Fault that ends a successful dry run, and so rolls back its transaction.
+func dryRun(requested bool) error {
+	if requested {
+		return cloud.Faultf("DryRunOperationException", "The request would have succeeded, but the DryRun option is set.")
+	}
+	return nil
 }

@@ -18,7 +18,7 @@ type Keys interface {
 	// Authorize returns a Fault if the key is not enabled, or the caller may not use it in this way.
 	Authorize(ctx context.Context, rx store.Rx, use KeyUse) error
 
-	// Encrypt is Authorize, and then encrypts up to 4 KiB.
+	// Encrypt is Authorize, and then encrypts a key or another small secret.
 	Encrypt(ctx context.Context, rx store.Rx, use KeyUse, plaintext []byte) ([]byte, error)
 
 	// Decrypt opens what Encrypt returned. It needs kms:Decrypt and the same encryption context.

@@ -38,6 +38,7 @@ func accountCommand() *cli.Command {
 			limitCommand(),
 			suspendCommand(),
 			resumeCommand(),
+			resetKeyPolicyCommand(),
 		},
 	}
 }

@@ -139,3 +139,13 @@ func Unavailable(err error) bool {
 	code := cloud.FaultCode(err)
 	return code == "DisabledException" || code == "KMSInvalidStateException" || code == "NotFoundException"
 }
+
+// CustomerKey returns a customer managed key of an account, or a Fault.
+func CustomerKey(ctx context.Context, r store.Reader, account, id string) (Key, error) {
+	k, ok, err := keys.Find(ctx, r, id)
+	if err == nil && (!ok || k.AccountID != account || k.Managed()) {
+		err = cloud.Faultf("NotFoundException", "The account %s has no customer managed key with the ID '%s'.",
+			account, cloud.Clip(id))
+	}
+	return k, err
+}

@@ -2,6 +2,7 @@ package kms
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"time"
@@ -68,4 +69,9 @@ func (k *Key) RotateOnDemand(rx store.Rx) error {
 	}
 	k.addMaterial(rx, true)
 	return nil
+}
+
+// MaterialID returns the public identifier of an element of k.Materials. It does not depend on the secret.
+func (k *Key) MaterialID(rotation int) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(k.sealLabel(uint32(rotation)))))
 }

@@ -8,6 +8,10 @@ import (
 	"eucad/store/cloud"
 )
 
+// afterRestore is how long no key is deleted after a restore. Its owner may have cancelled the deletion
+// after the backup was made, and needs time to do so again.
+const afterRestore = 7 * day
+
 var keysDue = keys.Where("due BETWEEN 1 AND ?1")
 
 // ScheduleDeletion makes k unusable, and due for deletion in so many days.
@@ -51,6 +55,13 @@ func Advance(ctx context.Context, tx store.Tx, id string) (deleted bool, err err
 		return false, err
 	}
 	if k.State == PendingDeletion {
+		restored, err := tx.RestoredAt(ctx)
+		if err != nil {
+			return false, err
+		}
+		if k.Deletion = restored.Add(afterRestore); k.Deletion.After(tx.Now()) {
+			return false, k.Save(ctx, tx)
+		}
 		return true, k.destroy(ctx, tx)
 	}
 	k.addMaterial(tx.Rx, false)

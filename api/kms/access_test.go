@@ -1,0 +1,164 @@
+package kms_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"eucad/api/iam/iamtest"
+)
+
+// KMS authorizes in its handlers, so nothing but this test notices one that does not.
+func TestEveryActionIsAuthorized(t *testing.T) {
+	s := newSite(t)
+	key := s.newKey()
+	request := with{"AliasName": "alias/a", "TargetKeyId": key["KeyId"], "DestinationKeyId": key["KeyId"],
+		"Operations": []string{"Decrypt"}, "GranteePrincipal": s.Root.Account}
+	call(s.Root, "CreateAlias", request).OK()
+	request["GrantId"] = call(s.Root, "CreateGrant", key, request).OK().Field("GrantId")
+	blob, nobody := encrypt(s.Root, key), s.Root.AddUser("nobody")
+	for _, service := range s.FrontEnd().Services() {
+		if service.SDKID != "kms" {
+			continue
+		}
+		for _, action := range service.API.Actions() {
+			call(nobody, action, key, blob, request).Fails(denied)
+			call(nobody, action, blob, request, with{"KeyId": "missing"}).Fails(denied)
+			if r := call(s.Other, action, key, blob, request); r.Code() == "" && strings.Contains(r.Body, s.Root.Account) {
+				t.Errorf("%s tells another account: %s", action, r.Body)
+			}
+		}
+	}
+	call(nobody, "Decrypt", blob).Fails(denied)
+	call(s.Other, "Decrypt", blob).Fails(denied)
+	if r := call(nobody, "DescribeKey", with{"KeyId": "alias/a"}); strings.Contains(r.Body, ":key/") {
+		t.Errorf("the denial names the alias's key: %s", r.Body)
+	}
+	call(s.Root, "ListGrants", key).OK(request["GrantId"].(string))
+	call(s.Root, "DescribeKey", with{"KeyId": "alias/a"}).OK(`"Enabled":true`)
+}
+
+func TestKeyPolicy(t *testing.T) {
+	s := newSite(t)
+	named, admin := s.Root.AddUser("named"), s.Root.AddUser("admin", allow("kms:*"))
+	key := s.newKey()
+	blob := encrypt(admin, key)
+	call(named, "Decrypt", blob).Fails(denied)
+
+	only := with{"Policy": iamtest.Policy(allowTo(s.userARN("named"), "kms:*"))}
+	call(s.Root, "CreateKey", only).Fails("MalformedPolicyDocumentException", "in the future")
+	call(s.Root, "PutKeyPolicy", key, only).Fails("MalformedPolicyDocumentException", "in the future")
+	call(s.Root, "PutKeyPolicy", key, only, with{"BypassPolicyLockoutSafetyCheck": true}).OK()
+	call(named, "Decrypt", blob).OK(hello)
+	call(named, "GetKeyPolicy", key).OK("user/named")
+	call(named, "ListKeyPolicies", key).OK(`["default"]`)
+	call(admin, "Decrypt", blob).Fails(denied, "no key policy allows")
+	call(s.Root, "Decrypt", blob).Fails(denied, "no key policy allows")
+
+	for statement, want := range map[string]string{
+		allowTo(s.userARN("missing"), "kms:*"):                  "does not exist",
+		allowTo("someone", "kms:*"):                             "invalid principals",
+		allowTo("*", "Decrypt"):                                 "statement 2, line 1",
+		`"Effect": "Allow", "Action": "kms:*", "Resource": "*"`: "no principal",
+		`"Effect": "Allow", "Action": "*", "Principal": "*"`:    "field Resource",
+	} {
+		call(named, "PutKeyPolicy", key, with{"Policy": iamtest.Policy(allowTo("*", "*"), statement)}).
+			Fails("MalformedPolicyDocumentException", want)
+	}
+}
+
+func TestLaterUserOfTheSameNameGainsNothing(t *testing.T) {
+	s := newSite(t)
+	s.Root.Query("iam:CreateUser", "UserName", "u").OK()
+	key := s.newKey(with{"Policy": iamtest.Policy(allowTo(s.Root.Account, "kms:*"), allowTo(s.userARN("u"), "kms:*"))})
+	call(s.Root, "CreateGrant", key, with{"Operations": []string{"Decrypt"}, "GranteePrincipal": s.userARN("u")}).OK()
+	s.Root.Query("iam:DeleteUser", "UserName", "u").OK()
+	call(s.Root.AddUser("u"), "Decrypt", encrypt(s.Root, key)).Fails(denied)
+}
+
+func TestOtherAccount(t *testing.T) {
+	s := newSite(t)
+	key := s.newKey(with{"Policy": iamtest.Policy(allowTo(s.Root.Account, "kms:*"), allowTo(s.Other.Account, "kms:*"))})
+	blob := encrypt(s.Other, key)
+	call(s.Other.AddUser("allowed", allow("kms:Decrypt")), "Decrypt", blob).OK(hello)
+	call(s.Other.AddUser("nobody"), "Decrypt", blob).Fails(denied)
+	call(s.Other, "DisableKey", key).Fails(denied)
+	call(s.Root, "CreateAlias", with{"AliasName": "alias/a", "TargetKeyId": key["KeyId"]}).OK()
+	encrypt(s.Other, with{"KeyId": "arn:aws:kms:test-1:" + s.Root.Account + ":alias/a"})
+	call(s.Other, "DescribeKey", with{"KeyId": "alias/a"}).Fails("NotFoundException")
+}
+
+func TestConditionKeys(t *testing.T) {
+	s := newSite(t)
+	key := s.newKey(with{"Tags": []with{{"TagKey": "team", "TagValue": "red"}}})
+	other := s.newKey()
+	call(s.Root, "CreateAlias", with{"AliasName": "alias/a", "TargetKeyId": key["KeyId"]}).OK()
+	base := with{"Plaintext": hello, "GranteePrincipal": s.Other.Account, "Operations": []string{"Decrypt"}}
+	bound, tagged := with{"EncryptionContext": with{"app": "shop"}}, with{"Tags": []with{{"TagKey": "k", "TagValue": "v"}}}
+	for i, tt := range []struct {
+		action, condition string
+		meets, fails      with
+	}{
+		{"Encrypt", `"StringEquals": {"kms:EncryptionContext:app": "shop"}`, bound, nil},
+		{"Encrypt", `"ForAnyValue:StringEquals": {"kms:EncryptionContextKeys": "app"}`, bound, nil},
+		{"Encrypt", `"StringEquals": {"kms:RequestAlias": "alias/a"}`, with{"KeyId": "alias/a"}, nil},
+		{"Encrypt", `"ForAnyValue:StringEquals": {"kms:ResourceAliases": "alias/a"}`, nil, other},
+		{"Encrypt", `"StringEquals": {"aws:ResourceTag/team": "red", "kms:KeySpec": "SYMMETRIC_DEFAULT",
+			"kms:CallerAccount": "` + s.Root.Account + `"}, "Null": {"kms:ViaService": "true"}`, nil, other},
+		{"CreateGrant", `"ForAllValues:StringEquals": {"kms:GrantOperations": "Decrypt"},
+			"Bool": {"kms:GrantIsForAWSResource": "false"}`, nil, with{"Operations": []string{"Decrypt", "Encrypt"}}},
+		{"TagResource", `"StringEquals": {"aws:RequestTag/k": "v"}`, tagged, nil},
+		{"CreateKey", `"StringEquals": {"aws:RequestTag/k": "v"}`, tagged, nil},
+		{"ScheduleKeyDeletion", `"NumericGreaterThan": {"kms:ScheduleKeyDeletionPendingWindowInDays": "20"}`, nil,
+			with{"PendingWindowInDays": 7}},
+	} {
+		user := s.Root.AddUser(fmt.Sprint("user", i), allow("kms:*", tt.condition))
+		call(user, tt.action, key, base, tt.fails).Fails(denied)
+		call(user, tt.action, key, base, tt.meets).OK()
+	}
+	call(s.Root.AddUser("creator", allow("kms:CreateKey")), "CreateKey", tagged).Fails(denied, "kms:TagResource")
+	call(s.Root.AddUser("mover", allow("kms:ReEncryptFrom")), "ReEncrypt", encrypt(s.Root, other),
+		with{"DestinationKeyId": other["KeyId"]}).Fails(denied, "kms:ReEncryptTo")
+}
+
+func TestGrants(t *testing.T) {
+	s := newSite(t)
+	key := s.newKey()
+	grantee, child, retirer := s.Root.AddUser("grantee"), s.Root.AddUser("child"), s.Root.AddUser("retirer")
+	shop := with{"app": "shop"}
+	bound := with{"EncryptionContext": with{"app": "shop", "more": "x"}}
+	blob := encrypt(s.Root, key, bound)
+	grant := with{"Name": "g", "GranteePrincipal": s.userARN("grantee"), "RetiringPrincipal": s.userARN("retirer"),
+		"Operations": []string{"Decrypt", "CreateGrant"}, "Constraints": with{"EncryptionContextSubset": shop}}
+
+	call(s.Root, "CreateGrant", key, grant, with{"DryRun": true}).Fails("DryRunOperationException")
+	call(grantee, "Decrypt", blob, bound).Fails(denied)
+	created := call(s.Root, "CreateGrant", key, grant).OK()
+	id, token := created.Field("GrantId"), created.Field("GrantToken")
+	call(s.Root, "CreateGrant", key, grant).OK(id)
+	call(grantee, "Decrypt", blob, bound, with{"GrantTokens": []string{token}}).OK(hello)
+	call(grantee, "Decrypt", encrypt(s.Root, key)).Fails(denied)
+	call(grantee, "Encrypt", key, bound).Fails(denied)
+	call(s.Root, "ListGrants", key, with{"GrantId": id}).OK(`"EncryptionContextSubset":{"app":"shop"}`)
+	call(s.Root, "ListRetirableGrants", grant).OK(id)
+
+	// A grantee passes on no more than it has.
+	less := with{"GranteePrincipal": s.userARN("child"), "Operations": []string{"Decrypt"},
+		"Constraints": with{"EncryptionContextEquals": shop}}
+	call(grantee, "CreateGrant", key, less, with{"Constraints": nil}).Fails(denied)
+	call(grantee, "CreateGrant", key, less, with{"Operations": []string{"Encrypt"}}).Fails(denied)
+	second := with{"GrantId": call(grantee, "CreateGrant", key, less).OK().Field("GrantId")}
+	exact := with{"EncryptionContext": shop}
+	call(child, "Decrypt", blob, bound).Fails(denied)
+	call(child, "Decrypt", encrypt(s.Root, key, exact), exact).OK(hello)
+	if got := s.list("ListGrants", "GrantId", key); len(got) != 2 {
+		t.Errorf("grants = %v, want two", got)
+	}
+
+	call(s.Root, "RevokeGrant", s.newKey(), second).Fails("NotFoundException")
+	call(s.Root, "RevokeGrant", key, second).OK()
+	call(child, "Decrypt", encrypt(s.Root, key, exact), exact).Fails(denied)
+	call(grantee, "RetireGrant", with{"GrantToken": token}).Fails(denied)
+	call(retirer, "RetireGrant", with{"GrantToken": token}).OK()
+	call(grantee, "Decrypt", blob, bound).Fails(denied)
+}

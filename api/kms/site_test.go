@@ -1,0 +1,117 @@
+package kms_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"eucad/api/iam/iamtest"
+	"eucad/roles/sim"
+	"eucad/store/clock"
+	"eucad/store/schema"
+)
+
+const (
+	denied = "AccessDeniedException"
+	hello  = "aGVsbG8=" // in base64
+)
+
+// with holds the members of a request.
+type with map[string]any
+
+// call sends an action with the members of all parts.
+func call(c *iamtest.Client, action string, parts ...with) *iamtest.Response {
+	members := with{}
+	for _, part := range parts {
+		maps.Copy(members, part)
+	}
+	body, err := json.Marshal(members)
+	c.Site.Must(err)
+	return c.JSON("kms:"+action, string(body))
+}
+
+// A site is a cloud whose calendar a test can advance.
+type site struct {
+	*iamtest.Site
+	t    *testing.T
+	days atomic.Int64
+}
+
+func newSite(t *testing.T) *site {
+	t.Parallel()
+	s := &site{t: t}
+	s.Site = iamtest.New(t, func(o *sim.Options) {
+		o.Clock = clock.WithWall(nil, func() time.Time { return time.Now().AddDate(0, 0, int(s.days.Load())) })
+	})
+	t.Cleanup(func() {
+		if problems := s.check(); len(problems) > 0 && !t.Failed() {
+			t.Errorf("eucad check: %v", problems)
+		}
+	})
+	return s
+}
+
+// pass advances the calendar and runs the loop of KMS once.
+func (s *site) pass(days int64) {
+	s.days.Add(days)
+	for _, service := range s.FrontEnd().Services() {
+		if service.SDKID == "kms" {
+			s.Must(service.Loops[0].Do(s.t.Context()))
+		}
+	}
+}
+
+// newKey creates a key in the first account, and returns the member that names it by its ARN.
+func (s *site) newKey(parts ...with) with {
+	s.t.Helper()
+	return with{"KeyId": call(s.Root, "CreateKey", parts...).OK().Field("Arn")}
+}
+
+// encrypt returns the member that holds a ciphertext of hello.
+func encrypt(c *iamtest.Client, parts ...with) with {
+	r := call(c, "Encrypt", append(parts, with{"Plaintext": hello})...)
+	return with{"CiphertextBlob": r.OK().Field("CiphertextBlob")}
+}
+
+// allow returns a policy that allows actions on all resources, under optional conditions.
+func allow(actions string, conditions ...string) string {
+	statement := `"Effect": "Allow", "Resource": "*", "Action": "` + actions + `"`
+	for _, c := range conditions {
+		statement += `, "Condition": {` + c + `}`
+	}
+	return iamtest.Policy(statement)
+}
+
+// allowTo returns a statement of a key policy.
+func allowTo(principal, actions string) string {
+	return `"Effect": "Allow", "Resource": "*", "Principal": {"AWS": "` + principal + `"}, "Action": "` + actions + `"`
+}
+
+func (s *site) userARN(name string) string { return "arn:aws:iam::" + s.Root.Account + ":user/" + name }
+
+func (s *site) check() []string {
+	problems, err := schema.Check(context.WithoutCancel(s.t.Context()), s.StoreFile())
+	s.Must(err)
+	var texts []string
+	for _, p := range problems {
+		texts = append(texts, fmt.Sprint(p))
+	}
+	return texts
+}
+
+// list follows all pages of a listing, one item at a time, and returns one member of each item.
+func (s *site) list(action, member string, request with) (values []string) {
+	for marker := (with{}); ; {
+		r := call(s.Root, action, request, marker, with{"Limit": 1}).OK()
+		values = append(values, r.Field(member))
+		if marker["Marker"] = r.Field("NextMarker"); marker["Marker"] == "" {
+			r.OK(`"Truncated":false`)
+			return values
+		}
+		r.OK(`"Truncated":true`)
+	}
+}
