@@ -1,6 +1,7 @@
 package ssm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -37,16 +38,18 @@ func detailsOf(p *ssm.Parameter, v ssm.Version) details {
 	d := details{Name: p.Name, Type: v.Type, Tier: tierOf(v), DataType: v.DataType, Version: v.Number,
 		LastModifiedDate: epoch(v.Modified), KeyID: v.KeyID, Description: v.Description, AllowedPattern: v.AllowedPattern}
 	if p.AccountID != "" {
-		d.LastModifiedUser = "arn:aws:iam::" + p.AccountID + ":root"
+		d.LastModifiedUser = cmp.Or(v.ModifiedBy, cloud.RootARN(p.AccountID))
 	}
 	return d
 }
 
-func (s *server) valueOf(rx store.Rx, p *ssm.Parameter, v ssm.Version, decrypt bool) (out value, err error) {
+func (s *server) valueOf(
+	ctx context.Context, rx store.Rx, p *ssm.Parameter, v ssm.Version, decrypt bool,
+) (out value, err error) {
 	out = value{Name: p.Name, Type: v.Type, Value: v.Value, ARN: ssm.ARN(s.Site.Region, p.AccountID, p.Name),
 		DataType: v.DataType, Version: v.Number, LastModifiedDate: epoch(v.Modified)}
-	if decrypt {
-		out.Value, err = p.Decrypt(rx, v)
+	if decrypt && v.Type == ssm.SecureString {
+		out.Value, err = s.decrypt(ctx, rx, p, v)
 	}
 	return out, err
 }
@@ -71,7 +74,7 @@ func (s *server) get(ctx context.Context, rx store.Rx, text string, decrypt bool
 	if !ok {
 		return value{}, p.VersionNotFound(ref.selector)
 	}
-	out, err := s.valueOf(rx, &p, v, decrypt)
+	out, err := s.valueOf(ctx, rx, &p, v, decrypt)
 	if ref.selector != "" {
 		out.Selector = ":" + ref.selector
 	}
@@ -120,7 +123,7 @@ func (s *server) getParameters(ctx context.Context, rx store.Rx, in *namesInput)
 	out := &getManyOutput{Parameters: []value{}, InvalidParameters: []string{}}
 	for _, name := range names {
 		switch v, err := s.get(ctx, rx, name, in.WithDecryption); {
-		case cloud.FaultCode(err) != "":
+		case cloud.FaultCode(err) != "" && !isKeyFault(err):
 			out.InvalidParameters = append(out.InvalidParameters, name)
 		case err != nil:
 			return nil, err
@@ -181,7 +184,7 @@ func (s *server) getParameterHistory(ctx context.Context, rx store.Rx, in *histo
 	}
 	out := &historyOutput{Parameters: []historyItem{}, NextToken: next}
 	for _, v := range page {
-		shown, err := s.valueOf(rx, &p, v, in.WithDecryption)
+		shown, err := s.valueOf(ctx, rx, &p, v, in.WithDecryption)
 		if err != nil {
 			return nil, err
 		}

@@ -106,7 +106,7 @@ func (s *server) getParametersByPath(ctx context.Context, rx store.Rx, in *byPat
 	}
 	out := &byPathOutput{Parameters: make([]value, len(page)), NextToken: next}
 	for i, m := range page {
-		if out.Parameters[i], err = s.valueOf(rx, m.parameter, m.version, in.WithDecryption); err != nil {
+		if out.Parameters[i], err = s.valueOf(ctx, rx, m.parameter, m.version, in.WithDecryption); err != nil {
 			return nil, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"eucad/api/ec2/wire"
+	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -24,11 +25,9 @@ const (
 	maxStandardValue = 4 << 10 // bytes
 	maxAdvancedValue = 8 << 10
 	maxText          = 1024 // characters of a description or an allowed pattern
+	maxKeyID         = 256
 
 	dataImage = "aws:ec2:image"
-
-	// defaultKey is what AWS calls an account's default key. There is no KMS here to hold others.
-	defaultKey = "alias/aws/ssm"
 )
 
 var types = []string{ssm.SecureString, ssm.StringList, ssm.String}
@@ -83,6 +82,11 @@ func (s *server) putParameter(ctx context.Context, in *putInput) (*putOutput, er
 		if v.AllowedPattern != checked.AllowedPattern || v.DataType != checked.DataType {
 			return cloud.Faultf("TooManyUpdates", "There are concurrent updates for this parameter. Try again.")
 		}
+		if v.Type == ssm.SecureString {
+			if err := s.encrypt(ctx, tx, &p, &v); err != nil {
+				return err
+			}
+		}
 		if err := p.Put(ctx, tx, v); err != nil {
 			return err
 		}
@@ -121,14 +125,12 @@ func (s *server) checkPut(ctx context.Context, in *putInput) error {
 			cloud.Clip(in.DataType))
 	case !slices.Contains([]string{"", "[]", "[{}]"}, policies): // the last two remove all policies
 		return cloud.Faultf("InvalidPolicyTypeException", "Parameter policies are not supported by this cloud.")
+	case len(in.KeyID) > maxKeyID:
+		return violation("keyId", "have length less than or equal to %d", maxKeyID)
 	case in.Overwrite && len(in.Tags) > 0:
 		return ssm.Invalid("Invalid request: tags and overwrite can't be used together. To create a parameter with " +
 			"tags, please remove overwrite flag. To update tags for an existing parameter, please use " +
 			"AddTagsToResource or RemoveTagsFromResource.")
-	case !slices.Contains([]string{"", defaultKey,
-		"arn:aws:kms:" + s.Site.Region + ":" + caller(ctx) + ":" + defaultKey}, in.KeyID):
-		return cloud.Faultf("InvalidKeyId", "The key '%s' does not exist. This cloud has only the key %s.",
-			cloud.Clip(in.KeyID), defaultKey)
 	}
 	return nil
 }
@@ -154,6 +156,8 @@ func (s *server) nextVersion(ctx context.Context, r store.Reader, in *putInput) 
 		p = ssm.Parameter{AccountID: caller(ctx), Name: in.Name}
 	}
 	v.Value, v.Type, v.DataType = in.Value, cmp.Or(in.Type, v.Type), cmp.Or(in.DataType, v.DataType, ssm.DataText)
+	v.EncryptedFor = ""
+	v.ModifiedBy, _ = query.FromContext(ctx).Principal.Identity(caller(ctx))
 	v.Description = *cmp.Or(in.Description, &v.Description)
 	v.AllowedPattern = *cmp.Or(in.AllowedPattern, &v.AllowedPattern)
 	v.Advanced = v.Advanced || in.Tier == tierAdvanced || in.Tier == tierIntelligent && len(v.Value) > maxStandardValue

@@ -85,8 +85,7 @@ func Reader(d service.Deps) func(context.Context, store.Rx, string) (value strin
 		if err != nil {
 			return "", false, nil // EC2 has one error for all bad references
 		}
-		if err := authz.Check(authz.Via(ctx, "ec2"), authz.Permission{Action: "ssm:GetParameters",
-			Resource: ssm.ARN(s.Site.Region, caller(ctx), ref.name)}); err != nil {
+		if err := s.check(authz.Via(ctx, "ec2"), rx, "ssm:GetParameters", text, nil); err != nil {
 			return "", false, err
 		}
 		p, ok, err := find(ctx, rx, ref)

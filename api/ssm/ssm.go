@@ -17,7 +17,7 @@ type server struct{ service.Deps }
 // New returns Parameter Store.
 func New(d service.Deps) service.Service {
 	s := &server{d}
-	return service.Service{Title: "Systems Manager", SDKID: "ssm", API: &query.JSONService{
+	api := &query.JSONService{
 		Name: "ssm", Target: "AmazonSSM",
 		Operations: map[string]query.Operation{
 			"AddTagsToResource":       service.WriteJSON(s, s.addTagsToResource),
@@ -34,7 +34,8 @@ func New(d service.Deps) service.Service {
 			"RemoveTagsFromResource":  service.WriteJSON(s, s.removeTagsFromResource),
 			"UnlabelParameterVersion": service.WriteJSON(s, s.unlabelParameterVersion),
 		},
-	}}
+	}
+	return service.Service{Title: "Systems Manager", SDKID: "ssm", API: api, Permissions: s.permissions()}
 }
 
 // empty is the answer of an operation that returns nothing.

@@ -1,9 +1,7 @@
 package ssm
 
 import (
-	"cmp"
 	"context"
-	"encoding/base64"
 	"fmt"
 	"strconv"
 	"time"
@@ -37,13 +35,18 @@ type Parameter struct {
 type Version struct {
 	Number         int64
 	Type           string
-	Value          string // of a SecureString: the ciphertext in base64; see Parameter.Decrypt
+	Value          string // of a SecureString: the ciphertext in base64
 	DataType       string
 	Description    string `json:",omitempty"`
 	AllowedPattern string `json:",omitempty"`
 	KeyID          string `json:",omitempty"`
 	Advanced       bool   `json:",omitempty"` // the tier
 	Modified       time.Time
+	ModifiedBy     string `json:",omitempty"` // an ARN; empty before 0.9, when only the root user existed
+
+	// EncryptedFor is the ARN in a SecureString's encryption context. It is empty for a value that 0.8
+	// sealed with the store's key instead of a KMS key.
+	EncryptedFor string `json:",omitempty"`
 }
 
 // An earlier is a version that has been overwritten.
@@ -100,7 +103,7 @@ func List(ctx context.Context, r store.Reader, account, prefix, after string, li
 	return parameters.Query(ctx, r, parametersBetween, max(first, account+after+" "), first+afterAll, limit)
 }
 
-// Put stores v, whose Value is plain text, as the next version of p. A new parameter has no Latest.
+// Put stores v as the next version of p. A new parameter has no Latest.
 func (p *Parameter) Put(ctx context.Context, tx store.Tx, v Version) error {
 	if p.Latest.Number == 0 || p.Latest.Advanced != v.Advanced {
 		tier := quotaStandard
@@ -112,10 +115,6 @@ func (p *Parameter) Put(ctx context.Context, tx store.Tx, v Version) error {
 		}
 	}
 	v.Number, v.Modified = p.Latest.Number+1, tx.Now()
-	if v.Type == SecureString {
-		sealed := tx.Seal([]byte(v.Value), versionID(p.AccountID, p.Name, v.Number))
-		v.Value = base64.StdEncoding.EncodeToString(sealed)
-	}
 	if err := p.archive(ctx, tx); err != nil {
 		return err
 	}
@@ -189,17 +188,4 @@ func (p *Parameter) Select(ctx context.Context, r store.Reader, selector string)
 	}
 	e, ok, err := versions.Find(ctx, r, versionID(p.AccountID, p.Name, number))
 	return e.Version, ok, err
-}
-
-// Decrypt returns the plain text of a version of p.
-func (p *Parameter) Decrypt(rx store.Rx, v Version) (string, error) {
-	if v.Type != SecureString {
-		return v.Value, nil
-	}
-	sealed, badText := base64.StdEncoding.DecodeString(v.Value)
-	plain, err := rx.Unseal(sealed, versionID(p.AccountID, p.Name, v.Number))
-	if err = cmp.Or(badText, err); err != nil {
-		return "", fmt.Errorf("decrypt version %d of parameter %s of account %s: %w", v.Number, p.Name, p.AccountID, err)
-	}
-	return string(plain), nil
 }

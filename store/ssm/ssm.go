@@ -46,7 +46,7 @@ func ARN(region, account, name string) string {
 	return "arn:aws:ssm:" + region + ":" + account + ":parameter" + Path(name)
 }
 
-// checkParameters reports secrets that cannot be decrypted and labels of missing versions.
+// checkParameters reports damaged secrets and labels of missing versions.
 func checkParameters(ctx context.Context, rx store.Rx) (problems []string, err error) {
 	all, err := parameters.All(ctx, rx)
 	if err != nil {
@@ -60,7 +60,7 @@ func checkParameters(ctx context.Context, rx store.Rx) (problems []string, err e
 		exists := map[int64]bool{}
 		for _, v := range history {
 			exists[v.Number] = true
-			if _, err := p.Decrypt(rx, v); err != nil {
+			if err := p.verify(ctx, rx, v); err != nil {
 				problems = append(problems, err.Error())
 			}
 		}

@@ -8,7 +8,8 @@ import (
 	"eucad/store/cloud"
 )
 
-const maxTags = 50 // of a parameter, as on AWS
+// MaxTags is how many tags a parameter can have, as on AWS.
+const MaxTags = 50
 
 // Tag adds tags to p, or replaces their values.
 func (p *Parameter) Tag(ctx context.Context, tx store.Tx, tags map[string]string) error {
@@ -16,8 +17,8 @@ func (p *Parameter) Tag(ctx context.Context, tx store.Tx, tags map[string]string
 		p.Tags = map[string]string{}
 	}
 	maps.Copy(p.Tags, tags)
-	if len(p.Tags) > maxTags {
-		return cloud.Faultf("TooManyTagsError", "A parameter can have at most %d tags.", maxTags)
+	if len(p.Tags) > MaxTags {
+		return cloud.Faultf("TooManyTagsError", "A parameter can have at most %d tags.", MaxTags)
 	}
 	return p.grow(ctx, tx)
 }

@@ -1,0 +1,43 @@
+package ssm
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"fmt"
+
+	"eucad/store"
+	"eucad/store/kms"
+)
+
+// EncryptionContext returns the context with which KMS encrypts a SecureString.
+func (v Version) EncryptionContext() map[string]string {
+	return map[string]string{"PARAMETER_ARN": v.EncryptedFor}
+}
+
+// Unseal returns the plain text of a SecureString that has no EncryptedFor.
+func (p *Parameter) Unseal(rx store.Rx, v Version) (string, error) {
+	sealed, badText := base64.StdEncoding.DecodeString(v.Value)
+	plain, err := rx.Unseal(sealed, versionID(p.AccountID, p.Name, v.Number))
+	return string(plain), p.damaged(v, cmp.Or(badText, err))
+}
+
+// verify returns an error if v is a damaged SecureString. A key that is disabled or deleted is no damage.
+func (p *Parameter) verify(ctx context.Context, rx store.Rx, v Version) error {
+	switch {
+	case v.Type != SecureString:
+		return nil
+	case v.EncryptedFor == "":
+		_, err := p.Unseal(rx, v)
+		return err
+	}
+	ciphertext, badText := base64.StdEncoding.DecodeString(v.Value)
+	return p.damaged(v, cmp.Or(badText, kms.Verify(ctx, rx, ciphertext, v.EncryptionContext())))
+}
+
+func (p *Parameter) damaged(v Version, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("decrypt version %d of parameter %s of account %s: %w", v.Number, p.Name, p.AccountID, err)
+}
