@@ -55,6 +55,17 @@ func (s *Site) addAccount(name string) *Client {
 	s.t.Helper()
 	account, err := s.AddAccount(s.t.Context(), name)
 	s.Must(err)
+	return s.rootOf(account)
+}
+
+// RootOf returns the root user of an account in a cloud that the test has started itself.
+func RootOf(t testing.TB, c *sim.Cloud, account string) *Client {
+	t.Helper()
+	return (&Site{Cloud: c, t: t}).rootOf(account)
+}
+
+func (s *Site) rootOf(account string) *Client {
+	s.t.Helper()
 	k, err := s.Key(s.t.Context(), account)
 	s.Must(err)
 	return &Client{Site: s, Account: account, KeyID: k.ID, Secret: k.Secret}

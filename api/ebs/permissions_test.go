@@ -1,0 +1,49 @@
+package ebs_test
+
+import (
+	"net/http"
+	"testing"
+
+	"eucad/api/iam/iamtest"
+)
+
+func TestPermissions(t *testing.T) {
+	const (
+		denied = "AccessDeniedException"
+		blue   = `{"VolumeSize": 1, "Tags": [{"Key": "team", "Value": "blue"}]}`
+		start  = `"Effect": "Allow", "Action": "ebs:StartSnapshot", "Resource": "arn:aws:ec2:test-1::snapshot/*",
+			"Condition": {"NumericLessThan": {"ebs:VolumeSize": "2"}}`
+	)
+	s := iamtest.New(t)
+	begin := func(c *iamtest.Client, body string) *iamtest.Response {
+		return c.REST("ebs", http.MethodPost, "/snapshots", body)
+	}
+	complete := func(c *iamtest.Client, id string) *iamtest.Response {
+		return c.REST("ebs", http.MethodPost, "/snapshots/completion/"+id, "", "X-Amz-ChangedBlocksCount", "0")
+	}
+	begin(s.Root.AddUser("untagged", iamtest.Policy(start)), blue).Fails(denied, "ec2:CreateTags")
+
+	u := s.Root.AddUser("blue", iamtest.Policy(start,
+		`"Effect": "Allow", "Action": "ec2:CreateTags", "Resource": "*",
+			"Condition": {"StringEquals": {"ec2:CreateAction": "StartSnapshot"}}`,
+		`"Effect": "Allow", "Action": ["ebs:List*", "ebs:Get*", "ebs:Put*", "ebs:Complete*"], "Resource": "*",
+			"Condition": {"StringEquals": {"aws:ResourceTag/team": "blue"}}`,
+		`"Effect": "Deny", "Action": "ebs:StartSnapshot", "Resource": "*",
+			"Condition": {"StringEquals": {"aws:ResourceTag/team": "red"}}`))
+	begin(u, `{"VolumeSize": 2}`).Fails(denied)
+	own := begin(u, blue).OK().Field("SnapshotId")
+	other := begin(s.Root, `{"VolumeSize": 1, "Tags": [{"Key": "team", "Value": "red"}]}`).OK().Field("SnapshotId")
+	u.REST("ebs", http.MethodPut, "/snapshots/"+other+"/blocks/0", "").Fails(denied, other)
+	complete(u, other).Fails(denied, other)
+	complete(u, own).OK()
+	complete(s.Root, other).OK()
+
+	begin(u, `{"VolumeSize": 1, "ParentSnapshotId": "`+other+`"}`).Fails(denied, other)
+	for _, path := range []string{other + "/blocks", other + "/blocks/0", "snap-0/blocks",
+		own + "/changedblocks?firstSnapshotId=" + other, other + "/changedblocks?firstSnapshotId=" + own} {
+		u.REST("ebs", http.MethodGet, "/snapshots/"+path, "").Fails(denied)
+	}
+	if r := u.REST("ebs", http.MethodGet, "/snapshots/"+own+"/blocks", ""); r.Code() == denied {
+		t.Errorf("listing the user's own snapshot = %s, want it allowed", r.Body)
+	}
+}
