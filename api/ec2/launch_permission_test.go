@@ -174,7 +174,8 @@ func TestLaunchConditionKeys(t *testing.T) {
 	for n, tt := range []struct{ resource, condition, denied, allowed string }{
 		{"instance/*", `"StringEquals": {"ec2:InstanceMarketType": "spot"}`, spot, ""},
 		{"instance/*", `"StringNotEquals": {"ec2:Tenancy": "default"}`, "Placement.Tenancy=host", ""},
-		{"instance/*", `"StringNotEquals": {"ec2:MetadataHttpTokens": "required"}`, "", "MetadataOptions.HttpTokens=required"},
+		{"instance/*", `"StringNotEquals": {"ec2:MetadataHttpTokens": "required"}`,
+			"", "MetadataOptions.HttpTokens=required"},
 		{"instance/*", `"ArnLike": {"ec2:InstanceProfile": "arn:aws:iam::*:instance-profile/web"}`,
 			"IamInstanceProfile.Name=web", ""},
 		{"instance/*", `"StringEquals": {"aws:RequestTag/team": "db"}`, template, template + teamTag + "web"},
@@ -326,19 +327,25 @@ func TestChangedTemplateGainsFleetNothing(t *testing.T) {
 		time.Sleep(2 * time.Minute) // virtual
 		launchCall(user, "DescribeFleetInstances", "FleetId="+users).OK("t2.nano")
 		launchCall(user, "DescribeFleetHistory", "FleetId="+roots, "StartTime=2000-01-01T00:00:00Z").OK(launchDenied)
-		launchCall(user, "ModifyFleet", "FleetId="+roots, fleetTarget+"1").OK()
-		launchCall(user, "ModifyFleet", "FleetId="+users, fleetTarget+"2").Fails(launchDenied)
+		launchCall(user, "ModifyFleet", "FleetId="+roots, fleetTarget+"2").Fails(launchDenied)
+
+		// Scaling approves nothing new, even if the caller could pass the role.
+		admin := s.launcher("admin", `"Effect": "Allow", "Action": "iam:PassRole", "Resource": "*"`)
+		for n, c := range []*iamtest.Client{s.Root, admin} {
+			launchCall(c, "ModifyFleet", "FleetId="+roots, fmt.Sprint(fleetTarget, n+2)).OK()
+			launchCall(c, "ModifyFleet", "FleetId="+users, fmt.Sprint(fleetTarget, n+2)).OK()
+		}
 		time.Sleep(time.Minute)
 		count := func() []int {
 			return []int{s.instances("iam-instance-profile.name", "web"), s.instances("iam-instance-profile.name", "admin")}
 		}
-		if got := count(); !slices.Equal(got, []int{1, 0}) {
-			t.Errorf("instances with web and admin = %d, want [1 0]", got)
+		if got := count(); !slices.Equal(got, []int{3, 0}) {
+			t.Errorf("instances with web and admin = %d, want [3 0]", got)
 		}
 		const spec = "LaunchTemplateConfig.1.LaunchTemplateSpecification."
 		launchCall(s.Root, "ModifyFleet", "FleetId="+roots, spec+"LaunchTemplateName=shared", spec+"Version=$Latest").OK()
-		if got := count(); !slices.Equal(got, []int{1, 1}) {
-			t.Errorf("after root's ModifyFleet, instances with web and admin = %d, want [1 1]", got)
+		if got := count(); !slices.Equal(got, []int{3, 3}) {
+			t.Errorf("after root's ModifyFleet, instances with web and admin = %d, want [3 3]", got)
 		}
 	})
 }

@@ -26,31 +26,28 @@ type approval struct {
 }
 
 // authorize validates the fleet's pools, and checks that the caller of the action verb may launch in each of them.
-// It replaces the fleet's approval only if it succeeds.
+// It adds what it has checked to the fleet's approval.
 func (s *Server) authorize(ctx context.Context, tx store.Tx, f *fleet, verb string) error {
-	restricted, next := authz.Restricted(ctx), &fleet{Fleet: f.Fleet, config: f.config}
+	restricted := authz.Restricted(ctx)
 	for n := range f.config.LaunchTemplateConfigs {
-		if err := s.instances.AuthorizeTemplate(ctx, tx.Rx, next.templateSpec(n), verb); err != nil {
+		if err := s.instances.AuthorizeTemplate(ctx, tx.Rx, f.templateSpec(n), verb); err != nil {
 			return err
 		}
 	}
-	pools, err := s.checkPools(ctx, tx.Rx, next)
+	pools, err := s.checkPools(ctx, tx.Rx, f)
 	if err != nil || f.Type == cloud.FleetInstant && !restricted {
 		return err
 	}
 	for n := range pools {
-		for _, spot := range next.marketsInUse() {
-			if err := s.authorizePool(ctx, tx, next, &pools[n], spot, verb); err != nil {
+		for _, spot := range f.marketsInUse() {
+			if err := s.authorizePool(ctx, tx, f, &pools[n], spot, verb); err != nil {
 				return err
 			}
 		}
 	}
-	if restricted && f.Type != cloud.FleetInstant {
-		if err := s.pin(ctx, tx.Rx, next, pools); err != nil {
-			return err
-		}
+	if restricted && f.Type != cloud.FleetInstant && f.approval.Templates == nil {
+		return s.pin(ctx, tx.Rx, f, pools)
 	}
-	f.approval = next.approval
 	return nil
 }
 

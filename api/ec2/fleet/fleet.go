@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -165,13 +166,17 @@ func (s *Server) modifyFleet(
 	if err := checkConfig(f.Type, c, f.Created); err != nil {
 		return nil, err
 	}
-	replaces := len(in.LaunchTemplateConfigs) > 0
-	if replaces || f.market(false).target > onDemand || f.market(true).target > spot {
-		// A root key may raise the target while a template is missing or wrong. The fleet then keeps its approval.
-		err := s.authorize(ctx, tx, f, "ModifyFleet")
-		if err != nil && (replaces || authz.Restricted(ctx) || cloud.FaultCode(err) == "") {
-			return nil, err
-		}
+	if len(in.LaunchTemplateConfigs) > 0 {
+		f.approval = approval{}
+		err = s.authorize(ctx, tx, f, "ModifyFleet")
+	} else if authz.Restricted(ctx) && (f.market(false).target > onDemand || f.market(true).target > spot) {
+		// Raising the target must not approve a profile that somebody else has put in a template.
+		profiles := slices.Clip(f.approval.Profiles)
+		err = s.authorize(ctx, tx, f, "ModifyFleet")
+		f.approval.Profiles = profiles
+	}
+	if err != nil {
+		return nil, err
 	}
 	f.Backoff, f.Resume = 0, time.Time{} // the change may be the fix
 	f.Record(cloud.FleetEvent{At: tx.Now(), Type: fleetChange, SubType: "modify_succeeded"})
