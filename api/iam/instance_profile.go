@@ -126,7 +126,7 @@ func (*server) deleteInstanceProfile(
 
 func profileWithoutRole(p *iam.Entity) wire.InstanceProfile {
 	return wire.InstanceProfile{Arn: new(p.ARN()), CreateDate: &p.Created, InstanceProfileId: &p.ID,
-		InstanceProfileName: &p.Name, Path: &p.Path}
+		InstanceProfileName: &p.Name, Path: &p.Path, Roles: []wire.Role{}}
 }
 
 // listedProfiles returns instance profiles with their roles, and without tags.

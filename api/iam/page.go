@@ -31,7 +31,8 @@ func paginate[T any](items []T, key func(*T) string, marker *string, limit *int6
 	if err != nil {
 		return page[T]{}, err
 	}
-	items = slices.DeleteFunc(slices.Clone(items), func(item T) bool { return key(&item) < from })
+	items = append([]T{}, items...) // not nil, which a response would leave out although clients require it
+	items = slices.DeleteFunc(items, func(item T) bool { return key(&item) < from })
 	slices.SortFunc(items, func(a, b T) int { return strings.Compare(key(&a), key(&b)) })
 	if len(items) <= size {
 		return page[T]{items: items, truncated: new(false)}, nil

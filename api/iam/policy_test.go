@@ -25,6 +25,7 @@ func TestInlinePolicies(t *testing.T) {
 	newRole(root, "RoleName=x").OK()
 	for noun, limit := range map[string]int{"User": 2048, "Group": 5120, "Role": 10240} {
 		named := noun + "Policy " + noun + "Name=x PolicyName="
+		do(root, "List"+noun+"Policies "+noun+"Name=x").OK("<PolicyNames/>")
 		do(root, "Put"+named+"a", "PolicyDocument", ec2Trust).Fails("MalformedPolicyDocument", "statement 1, line 1")
 		do(root, "Put"+named+"a", "PolicyDocument", policyOfSize(limit)).OK()
 		do(root, "Put"+named+"a", "PolicyDocument", policyOfSize(limit-200)).OK()
