@@ -161,7 +161,8 @@ func (f *FrontEnd) build(
 	repair := storage.Repair{DB: db, Contents: contents, Disks: contents.Disks, Trail: calls.trail}
 	wakeControl := make(loop.Signal, 1)
 	api := &query.Handler{Verify: gate.Verify, Look: gate.Look, Admit: calls.admit, Done: calls.done,
-		Identify: calls.authorizer.identify, Authorize: calls.authorizer.authorize, PageKey: []byte(pageKey)}
+		Identify: gate.noting(calls.authorizer.identify), Authorize: calls.authorizer.authorize,
+		PageKey: []byte(pageKey)}
 	deps := service.Deps{DB: db, Site: cfg.Site, Directory: calls.authorizer.directory, Client: api,
 		Keys: kms.NewKeys(cfg.Site.Region)}
 	services := newServices(deps, serviceParts{

@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"eucad/api/iam/directory"
+	"eucad/api/query"
 	"eucad/api/sigv4"
 	"eucad/api/sts/token"
 	"eucad/net/guard"
 	"eucad/store"
 	"eucad/store/clock"
 	"eucad/store/cloud"
+	"eucad/store/iam"
 )
 
 // useEvery is how often it is written down when keys were last used: a write for
@@ -31,7 +33,7 @@ type gate struct {
 	refusals
 
 	mu   sync.Mutex
-	uses map[string]use // by key, since they were last written down
+	uses map[string]use // by access key or role, since they were last written down
 }
 
 func newGate(db *store.DB, d *directory.Directory) *gate {
@@ -40,10 +42,12 @@ func newGate(db *store.DB, d *directory.Directory) *gate {
 	return &gate{verifier: &sigv4.Verifier{Key: keys.find, Session: sessions.Find}, db: db, uses: map[string]use{}}
 }
 
-// A use is the last one of a key.
+// A use is the last one of an access key or a role.
 type use struct {
-	at   time.Time
-	from string
+	at      time.Time
+	from    string
+	service string
+	ofRole  bool
 }
 
 // Look refuses a request for what its head shows; see query.Handler.
@@ -60,7 +64,6 @@ func (g *gate) Verify(r *http.Request, body []byte) (sigv4.Identity, error) {
 		g.tell(r, body, err)
 		return who, err
 	}
-	g.note(who, r)
 	guard.Trust(r.Context())
 	return who, nil
 }
@@ -71,7 +74,7 @@ func (g *gate) Open(r *http.Request, bucket string) (sigv4.Identity, *sigv4.Body
 	if err != nil {
 		g.tell(r, nil, err)
 	} else if who.AccountID != "" {
-		g.note(who, r)
+		g.note(who, caller(r), "s3")
 		guard.Trust(r.Context())
 	}
 	return who, body, err
@@ -81,15 +84,38 @@ func (g *gate) Open(r *http.Request, bucket string) (sigv4.Identity, *sigv4.Body
 func (g *gate) OpenForm(ctx context.Context, form map[string]string) (sigv4.Identity, error) {
 	who, err := g.verifier.OpenForm(ctx, form)
 	if err == nil && who.AccountID != "" {
+		g.note(who, query.FromContext(ctx).RemoteAddr, "s3")
 		guard.Trust(ctx)
 	}
 	return who, err
 }
 
-func (g *gate) note(who sigv4.Identity, r *http.Request) {
+type identifier = func(*http.Request, *query.Request) (context.Context, error)
+
+// noting returns identify, which also notes the use of the request's key. Verify cannot, because it does
+// not know the service.
+func (g *gate) noting(identify identifier) identifier {
+	return func(r *http.Request, req *query.Request) (context.Context, error) {
+		if req.AccessKeyID != "" {
+			g.note(sigv4.Identity{AccessKeyID: req.AccessKeyID, Principal: req.Principal}, caller(r), req.Service)
+		}
+		return identify(r, req)
+	}
+}
+
+// note remembers a use. Temporary keys are not stored and there is no limit to their number, so that of a role
+// session counts as its role's, and others are not noted.
+func (g *gate) note(who sigv4.Identity, from, service string) {
+	id, u := who.AccessKeyID, use{at: g.db.Now(), from: from, service: service}
+	if p := who.Principal; p != nil && p.Session != nil {
+		if p.Type != cloud.AssumedRole {
+			return
+		}
+		id, u.ofRole = p.ID, true
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.uses[who.AccessKeyID] = use{g.db.Now(), caller(r)}
+	g.uses[id] = u
 }
 
 // tell has the log tell of a refusal, if err is one. Who signs nothing at all does
@@ -130,20 +156,30 @@ func (g *gate) write(ctx context.Context) error {
 	}
 	return g.db.Write(ctx, func(tx store.Tx) error {
 		for id, u := range uses {
-			k, ok, err := store.AccessKeys.Find(ctx, tx, id)
-			if err != nil {
-				return err
-			}
-			if !ok { // it was deleted meanwhile
-				continue
-			}
-			k.Used, k.UsedFrom = u.at, u.from
-			if err := store.AccessKeys.Put(ctx, tx, k); err != nil {
+			if err := u.store(ctx, tx, id); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
+}
+
+// store records u in its access key or role, unless that has been deleted.
+func (u use) store(ctx context.Context, tx store.Tx, id string) error {
+	if u.ofRole {
+		role, ok, err := iam.Entities.Find(ctx, tx, id)
+		if !ok {
+			return err
+		}
+		role.Used = u.at
+		return iam.Entities.Put(ctx, tx, role)
+	}
+	k, ok, err := store.AccessKeys.Find(ctx, tx, id)
+	if !ok {
+		return err
+	}
+	k.Used, k.UsedFrom, k.UsedFor = u.at, u.from, u.service
+	return store.AccessKeys.Put(ctx, tx, k)
 }
 
 // keyForm finds the access key in a header, a query or a form.
