@@ -23,23 +23,32 @@ type actions = map[string]query.Action[*server]
 
 // keepEmpty are the parameters whose empty value must not pass for an absent one. An empty Description clears
 // it. The others are refused, or a script's unset variable would select the caller, or omit a boundary.
-var keepEmpty = []string{"Description", "PermissionsBoundary", "UserName"}
+var keepEmpty = []string{"Description", "Password", "PermissionsBoundary", "UserName"}
 
 // New returns IAM.
 func New(d service.Deps) service.Service {
 	all := actions{}
 	for _, table := range []actions{
+		accessKeyActions,
 		aliasActions,
 		attachmentActions,
 		boundaryActions,
+		certificateActions,
 		detailActions,
 		groupActions,
 		inlineActions,
 		linkedRoleActions,
+		loginProfileActions,
+		mfaActions,
+		oidcActions,
+		otherCredentialActions,
+		passwordPolicyActions,
 		policyActions,
 		policyUseActions,
 		profileActions,
+		reportActions,
 		roleActions,
+		simulationActions,
 		summaryActions,
 		tagActions,
 		userActions,
@@ -52,6 +61,7 @@ func New(d service.Deps) service.Service {
 		all[name], exceptions[name] = audited(action), query.Exception{KeepEmpty: keepEmpty}
 		permissions[name] = authz.InHandler("iam:" + name)
 	}
+	permissions["ChangePassword"] = authz.Public // the password policy can allow it too, so only its handler decides
 	api := query.NewService(query.Service{
 		Name:       "iam",
 		Dialect:    query.AWSQuery,

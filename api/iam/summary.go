@@ -2,7 +2,9 @@ package iam
 
 import (
 	"context"
+	"maps"
 	"math"
+	"slices"
 
 	"eucad/api/iam/wire"
 	"eucad/store"
@@ -66,5 +68,25 @@ func (*server) getAccountSummary(
 			summary[names.limit] = min(limits.OfQuota(&q), math.MaxInt32) // clients read 32 bits
 		}
 	}
-	return &wire.GetAccountSummaryOutput{SummaryMap: summary}, nil
+	return &wire.GetAccountSummaryOutput{SummaryMap: summary}, summarizeCredentials(ctx, rx, summary)
+}
+
+// summarizeCredentials adds the entries about credentials. Those that begin with "Account" are the root user's.
+func summarizeCredentials(ctx context.Context, rx store.Rx, summary map[string]int64) error {
+	rootKeys, err := rx.AccessKeysOf(ctx, accountOf(ctx), "")
+	if err != nil {
+		return err
+	}
+	devices, err := iam.MFADevices.List(ctx, rx, accountOf(ctx))
+	inUse := slices.DeleteFunc(devices, func(d iam.MFADevice) bool { return d.UserID == "" })
+	maps.Copy(summary, map[string]int64{
+		"AccessKeysPerUserQuota":            maxAccessKeys,
+		"AccountAccessKeysPresent":          int64(min(len(rootKeys), 1)),
+		"AccountMFAEnabled":                 0,
+		"AccountPasswordPresent":            0,
+		"AccountSigningCertificatesPresent": 0,
+		"MFADevicesInUse":                   int64(len(inUse)),
+		"SigningCertificatesPerUserQuota":   0,
+	})
+	return err
 }

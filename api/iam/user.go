@@ -73,12 +73,18 @@ func (*server) deleteUser(ctx context.Context, tx store.Tx, in *wire.DeleteUserI
 	if err != nil {
 		return nil, err
 	}
-	keys, err := tx.AccessKeysOf(ctx, u.AccountID, u.ID)
-	switch {
+	keys, keysErr := tx.AccessKeysOf(ctx, u.AccountID, u.ID)
+	_, hasPassword, passwordErr := iam.LoginProfiles.Find(ctx, tx, u.ID)
+	devices, devicesErr := iam.MFADevicesOf(ctx, tx, u.AccountID, u.ID)
+	switch err := cmp.Or(keysErr, passwordErr, devicesErr); {
 	case err != nil:
 		return nil, err
 	case len(keys) > 0:
 		return nil, deleteConflict("delete access keys")
+	case hasPassword:
+		return nil, deleteConflict("delete login profile")
+	case len(devices) > 0:
+		return nil, deleteConflict("delete MFA device")
 	case len(u.Groups) > 0:
 		return nil, deleteConflict("remove users from group")
 	}

@@ -28,8 +28,9 @@ var Module = store.Module{
 		attachmentQuota(Role, 10, 25),
 		trustSizeQuota,
 	},
-	Invariants: []func(context.Context, store.Rx) ([]string, error){checkAliases, checkEntities, checkPolicies},
-	ARN:        arn,
+	Invariants: []func(context.Context, store.Rx) ([]string, error){checkAliases, checkEntities, checkPolicies,
+		checkCredentials},
+	ARN: arn,
 }
 
 func quota(kind, name string, limit int64) cloud.Quota {

@@ -20,7 +20,7 @@ type MFADevice struct {
 	Sealed    []byte // the seed
 	Tags      []Tag  `json:",omitempty"`
 
-	UserID  string    `json:",omitempty"` // its user's unique ID, the account's ID for the root user, or ""
+	UserID  string    `json:",omitempty"` // its user's unique ID, or "" while it is unassigned
 	Enabled time.Time `json:",omitzero"`
 
 	Drift    int64     `json:",omitempty"` // how many time steps the device's clock is ahead
@@ -59,8 +59,11 @@ func (d *MFADevice) NewSeed(tx store.Tx) []byte {
 	return seed
 }
 
-// MFADevicesOf returns the devices whose UserID is userID.
+// MFADevicesOf returns the devices of a user. The root user, whose ID is "", has none.
 func MFADevicesOf(ctx context.Context, r store.Reader, account, userID string) ([]MFADevice, error) {
+	if userID == "" {
+		return nil, nil
+	}
 	return MFADevices.Query(ctx, r, devicesOfUser, account, userID)
 }
 
@@ -94,15 +97,12 @@ func (d *MFADevice) Synchronize(tx store.Tx, first, second string) (bool, error)
 }
 
 // UseMFACode reports whether code is a current code of the device serial, and the device belongs to the
-// user. userID is the user's unique ID, or "" or the account's ID for the root user. Each code is accepted once.
+// user with the unique ID userID. Each code is accepted once.
 //
 // Commit the transaction also if the result is false: wrong codes are counted, and lock the device for a while.
 func UseMFACode(ctx context.Context, tx store.Tx, account, userID, serial, code string) (bool, error) {
-	if userID == "" {
-		userID = account
-	}
 	d, ok, err := MFADevices.Find(ctx, tx, serial)
-	if err != nil || !ok || d.AccountID != account || d.UserID != userID {
+	if err != nil || !ok || d.AccountID != account || d.UserID == "" || d.UserID != userID {
 		return false, err
 	}
 	if d.Failures >= maxFailures && tx.Now().Sub(d.Failed) < lockout {

@@ -59,8 +59,9 @@ type PasswordPolicy struct {
 
 // Settings are what IAM keeps once for each account.
 type Settings struct {
-	AccountID      string
-	PasswordPolicy *PasswordPolicy `json:",omitempty"`
+	AccountID       string
+	PasswordPolicy  *PasswordPolicy `json:",omitempty"`
+	ReportRequested time.Time       `json:",omitzero"` // the last GenerateCredentialReport
 }
 
 // AccountSettings has at most one row for each account, whose id is the account's.

@@ -1,0 +1,176 @@
+package iam
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"eucad/api/authz"
+	"eucad/api/iam/wire"
+	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/iam"
+)
+
+var certificateActions = actions{
+	"DeleteServerCertificate":   write((*server).deleteCertificate),
+	"GetServerCertificate":      read((*server).getCertificate),
+	"ListServerCertificateTags": read((*server).listCertificateTags),
+	"ListServerCertificates":    read((*server).listCertificates),
+	"TagServerCertificate":      write((*server).tagCertificate),
+	"UntagServerCertificate":    write((*server).untagCertificate),
+	"UpdateServerCertificate":   write((*server).updateCertificate),
+	"UploadServerCertificate":   service.Prepare((*server).newCertificate, guarded((*server).addCertificate)),
+}
+
+// newCertificate authorizes and verifies an upload, which is too slow for the write transaction.
+func (s *server) newCertificate(
+	ctx context.Context, in *wire.UploadServerCertificateInput,
+) (c iam.ServerCertificate, err error) {
+	c = iam.ServerCertificate{ID: iam.NewID("ASCA"), AccountID: accountOf(ctx), Name: *in.ServerCertificateName,
+		Path: pathOrRoot(in.Path), Body: *in.CertificateBody, Chain: query.Val(in.CertificateChain), Uploaded: s.DB.Now()}
+	if err := cmp.Or(authorizeCreate(ctx, resource{arn: c.ARN()}, "TagServerCertificate", in.Tags),
+		longName.check("serverCertificateName", &c.Name), pathRule.check("path", in.Path)); err != nil {
+		return c, err
+	}
+	if c.Tags, err = mergeTags(nil, in.Tags, exactKeys); err != nil {
+		return c, err
+	}
+	c.SealedKey = s.DB.Seal([]byte(*in.PrivateKey), c.ID)
+	c.Expires, err = checkCertificate(c.Body, *in.PrivateKey, c.Chain, c.Uploaded)
+	return c, err
+}
+
+func (*server) addCertificate(
+	ctx context.Context, tx store.Tx, c iam.ServerCertificate,
+) (*wire.UploadServerCertificateOutput, error) {
+	again := resource{arn: c.ARN(), keys: requestTagKeys(wireTags(c.Tags))} // for guarded, which names it in the trail
+	err := cmp.Or(authorize(ctx, again), checkCertificateName(ctx, tx, &c),
+		tx.Allow(ctx, c.AccountID, "iam-server-certificates", 1))
+	if err != nil {
+		return nil, err
+	}
+	return &wire.UploadServerCertificateOutput{ServerCertificateMetadata: new(certificateMetadata(&c)),
+		Tags: wireTags(c.Tags)}, iam.ServerCertificates.Add(ctx, tx, c)
+}
+
+func checkCertificateName(ctx context.Context, tx store.Tx, c *iam.ServerCertificate) error {
+	other, ok, err := iam.FindServerCertificate(ctx, tx, c.AccountID, c.Name)
+	if ok && other.ID != c.ID {
+		return cloud.Faultf("EntityAlreadyExists", "The Server Certificate with name %s already exists.", c.Name)
+	}
+	return err
+}
+
+// targetCertificate authorizes the request's action on a certificate of the caller's account, and returns it.
+func targetCertificate(
+	ctx context.Context, r store.Reader, name string, keys ...authz.Key,
+) (iam.ServerCertificate, error) {
+	c, ok, err := iam.FindServerCertificate(ctx, r, accountOf(ctx), name)
+	res := resource{arn: iam.ARN(accountOf(ctx), "server-certificate", "/", cloud.Clip(name)), keys: keys}
+	if ok {
+		res.arn, res.shown, res.tags = c.ARN(), res.arn, c.Tags
+	} else if err == nil {
+		err = cloud.Faultf("NoSuchEntity", "The Server Certificate with name %s cannot be found.", cloud.Clip(name))
+	}
+	return c, cmp.Or(authorize(ctx, res), longName.check("serverCertificateName", &name), err)
+}
+
+func (*server) getCertificate(
+	ctx context.Context, rx store.Rx, in *wire.GetServerCertificateInput,
+) (*wire.GetServerCertificateOutput, error) {
+	c, err := targetCertificate(ctx, rx, *in.ServerCertificateName)
+	return &wire.GetServerCertificateOutput{ServerCertificate: &wire.ServerCertificate{CertificateBody: &c.Body,
+		CertificateChain: optional(c.Chain), ServerCertificateMetadata: new(certificateMetadata(&c)),
+		Tags: wireTags(c.Tags)}}, err
+}
+
+func (*server) listCertificates(
+	ctx context.Context, rx store.Rx, in *wire.ListServerCertificatesInput,
+) (*wire.ListServerCertificatesOutput, error) {
+	if err := cmp.Or(authorizeAccount(ctx), pathPrefixRule.check("pathPrefix", in.PathPrefix)); err != nil {
+		return nil, err
+	}
+	all, err := iam.ServerCertificates.List(ctx, rx, accountOf(ctx))
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(c iam.ServerCertificate) bool {
+		return !strings.HasPrefix(c.Path, pathOrRoot(in.PathPrefix))
+	})
+	name := func(c *iam.ServerCertificate) string { return strings.ToLower(c.Name) }
+	p, err := paginate(all, name, in.Marker, in.MaxItems)
+	return &wire.ListServerCertificatesOutput{ServerCertificateMetadataList: convert(p.items, certificateMetadata),
+		Marker: p.marker, IsTruncated: p.truncated}, err
+}
+
+// updateCertificate changes a name or path. The caller needs the permission on both the old and the new ARN.
+func (*server) updateCertificate(
+	ctx context.Context, tx store.Tx, in *wire.UpdateServerCertificateInput,
+) (*wire.UpdateServerCertificateOutput, error) {
+	c, err := targetCertificate(ctx, tx, *in.ServerCertificateName)
+	if err := cmp.Or(err, longName.check("newServerCertificateName", in.NewServerCertificateName),
+		pathRule.check("newPath", in.NewPath)); err != nil {
+		return nil, err
+	}
+	c.Name, c.Path = cmp.Or(query.Val(in.NewServerCertificateName), c.Name), cmp.Or(query.Val(in.NewPath), c.Path)
+	if err := cmp.Or(authorize(ctx, resource{arn: c.ARN(), tags: c.Tags}), checkCertificateName(ctx, tx, &c)); err != nil {
+		return nil, err
+	}
+	return nil, iam.ServerCertificates.Put(ctx, tx, c)
+}
+
+func (*server) deleteCertificate(
+	ctx context.Context, tx store.Tx, in *wire.DeleteServerCertificateInput,
+) (*wire.DeleteServerCertificateOutput, error) {
+	c, err := targetCertificate(ctx, tx, *in.ServerCertificateName)
+	if err != nil {
+		return nil, err
+	}
+	return nil, iam.ServerCertificates.Delete(ctx, tx, c)
+}
+
+func (*server) tagCertificate(
+	ctx context.Context, tx store.Tx, in *wire.TagServerCertificateInput,
+) (*wire.TagServerCertificateOutput, error) {
+	c, err := targetCertificate(ctx, tx, *in.ServerCertificateName, requestTagKeys(in.Tags)...)
+	if err != nil {
+		return nil, err
+	}
+	if c.Tags, err = mergeTags(c.Tags, in.Tags, exactKeys); err != nil {
+		return nil, err
+	}
+	return nil, iam.ServerCertificates.Put(ctx, tx, c)
+}
+
+func (*server) untagCertificate(
+	ctx context.Context, tx store.Tx, in *wire.UntagServerCertificateInput,
+) (*wire.UntagServerCertificateOutput, error) {
+	c, err := targetCertificate(ctx, tx, *in.ServerCertificateName, removedTagKeys(in.TagKeys)...)
+	if err != nil {
+		return nil, err
+	}
+	if c.Tags, err = removeTags(c.Tags, in.TagKeys, exactKeys); err != nil {
+		return nil, err
+	}
+	return nil, iam.ServerCertificates.Put(ctx, tx, c)
+}
+
+func (*server) listCertificateTags(
+	ctx context.Context, rx store.Rx, in *wire.ListServerCertificateTagsInput,
+) (*wire.ListServerCertificateTagsOutput, error) {
+	c, err := targetCertificate(ctx, rx, *in.ServerCertificateName)
+	if err != nil {
+		return nil, err
+	}
+	p, err := pageOfTags(c.Tags, in.Marker, in.MaxItems)
+	return &wire.ListServerCertificateTagsOutput{Tags: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+}
+
+func certificateMetadata(c *iam.ServerCertificate) wire.ServerCertificateMetadata {
+	return wire.ServerCertificateMetadata{Arn: new(c.ARN()), Path: &c.Path, ServerCertificateId: &c.ID,
+		ServerCertificateName: &c.Name, Expiration: &c.Expires, UploadDate: &c.Uploaded}
+}

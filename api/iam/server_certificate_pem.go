@@ -1,0 +1,110 @@
+package iam
+
+import (
+	"crypto"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"strings"
+	"time"
+
+	"eucad/store/cloud"
+)
+
+const (
+	maxPEMSize = 16384 // of a certificate's body and of its key
+
+	// AWS has no such limits. They bound the time that verification takes.
+	maxChainLength = 10
+	maxRSABits     = 8192
+)
+
+// checkCertificate verifies a certificate that is valid now, its key and its chain, and returns its expiry.
+// Its errors never repeat the input, which may hold the key in the wrong place.
+func checkCertificate(body, key, chain string, now time.Time) (time.Time, error) {
+	if len(body) > maxPEMSize || len(key) > maxPEMSize {
+		return time.Time{}, cloud.Faultf("ValidationError",
+			"The certificate body and the private key must each have at most %d characters.", maxPEMSize)
+	}
+	leaves, err := parseCertificates(body, 1)
+	if err != nil {
+		return time.Time{}, cloud.Faultf("MalformedCertificate", "Unable to parse certificate: %v.", err)
+	}
+	leaf := leaves[0]
+	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
+		return time.Time{}, cloud.Faultf("MalformedCertificate", "The certificate is valid only from %s to %s.",
+			leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
+	}
+	signer := parsePrivateKey(key)
+	if signer == nil {
+		return time.Time{}, cloud.Faultf("MalformedCertificate",
+			"Unable to parse private key. It must be in PEM format and not encrypted.")
+	}
+	if public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool }); !ok || !public.Equal(leaf.PublicKey) {
+		return time.Time{}, cloud.Faultf("KeyPairMismatch", "The private key did not match the public key provided.")
+	}
+	if err := checkChain(leaf, chain); err != nil {
+		return time.Time{}, cloud.Faultf("MalformedCertificate", "Unable to validate certificate chain: %v.", err)
+	}
+	return leaf.NotAfter, nil
+}
+
+// checkChain verifies that each certificate of a chain has signed the one before it. The chain may be empty.
+func checkChain(child *x509.Certificate, chain string) error {
+	if chain == "" {
+		return nil
+	}
+	parents, err := parseCertificates(chain, maxChainLength)
+	for i, parent := range parents {
+		if parent.CheckSignature(child.SignatureAlgorithm, child.RawTBSCertificate, child.Signature) != nil {
+			return fmt.Errorf("certificate %d did not sign the one before it; start with the immediate issuer", i+1)
+		}
+		child = parent
+	}
+	return err
+}
+
+// parseCertificates returns at least one certificate and at most limit.
+func parseCertificates(text string, limit int) (all []*x509.Certificate, err error) {
+	blocks := strings.Count(text, "-----BEGIN") // pem.Decode skips damaged ones
+	if blocks == 0 || blocks > limit {
+		return nil, fmt.Errorf("found %d PEM blocks; at least 1 and at most %d are allowed", blocks, limit)
+	}
+	rest := []byte(text)
+	for n := 1; n <= blocks; n++ {
+		var block *pem.Block
+		if block, rest = pem.Decode(rest); block == nil || block.Type != "CERTIFICATE" {
+			return nil, fmt.Errorf("block %d is not a certificate in PEM format", n)
+		}
+		c, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return nil, fmt.Errorf("block %d is not a valid X.509 certificate", n)
+		}
+		if k, ok := c.PublicKey.(*rsa.PublicKey); ok && k.N.BitLen() > maxRSABits {
+			return nil, fmt.Errorf("the RSA key of block %d has more than %d bits", n, maxRSABits)
+		}
+		all = append(all, c)
+	}
+	return all, nil
+}
+
+// parsePrivateKey returns the first key in PKCS #8, PKCS #1 or SEC 1 form, or nil.
+func parsePrivateKey(text string) crypto.Signer {
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		var key any
+		var err error
+		switch block.Type {
+		case "PRIVATE KEY":
+			key, err = x509.ParsePKCS8PrivateKey(block.Bytes)
+		case "RSA PRIVATE KEY":
+			key, err = x509.ParsePKCS1PrivateKey(block.Bytes)
+		case "EC PRIVATE KEY":
+			key, err = x509.ParseECPrivateKey(block.Bytes)
+		}
+		if signer, ok := key.(crypto.Signer); ok && err == nil {
+			return signer
+		}
+	}
+	return nil
+}

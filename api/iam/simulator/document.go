@@ -1,0 +1,93 @@
+package simulator
+
+import (
+	"encoding/json"
+	"strings"
+	"unicode/utf8"
+
+	"eucad/api/iam/wire"
+	"eucad/api/policy"
+)
+
+// A Document is a policy with its text and origin.
+type Document struct {
+	*policy.Policy
+	Text     string
+	ID, Type string // as in SourcePolicyId and SourcePolicyType
+}
+
+// ContextKeys returns the condition keys that the documents read, in the order of their first use.
+func ContextKeys(documents []Document) []string {
+	var keys keySet
+	for _, d := range documents {
+		for i := range d.Statements {
+			keys.add(d.Statements[i].Keys()...)
+		}
+	}
+	return keys.names
+}
+
+// A keySet holds names of condition keys, which are not case-sensitive.
+type keySet struct {
+	names []string
+	seen  map[string]bool
+}
+
+func (k *keySet) add(names ...string) {
+	if k.seen == nil {
+		k.seen = map[string]bool{}
+	}
+	for _, name := range names {
+		if lower := strings.ToLower(name); !k.seen[lower] {
+			k.seen[lower], k.names = true, append(k.names, name)
+		}
+	}
+}
+
+// A statement is one statement of a Document.
+type statement struct {
+	alone     policy.Policy // a policy of only this statement
+	reference wire.Statement
+}
+
+func (d *Document) split() []statement {
+	all, bounds := make([]statement, len(d.Statements)), statementBounds(d.Text)
+	for i := range all {
+		s := &all[i]
+		s.alone, s.reference = *d.Policy, wire.Statement{SourcePolicyId: &d.ID, SourcePolicyType: &d.Type}
+		s.alone.Statements = d.Statements[i : i+1]
+		if len(bounds) == 2*len(all) {
+			s.reference.StartPosition, s.reference.EndPosition = &bounds[2*i], &bounds[2*i+1]
+		}
+	}
+	return all
+}
+
+// statementBounds returns the positions of the opening and the closing brace of each statement of a valid
+// policy. Statements are the only objects directly inside a policy's.
+func statementBounds(text string) (bounds []wire.Position) {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	var depth int
+	var done, line, column int64 = 0, 1, 0
+	for {
+		token, err := decoder.Token()
+		if err != nil {
+			return bounds
+		}
+		if token == json.Delim('{') {
+			depth++
+		}
+		if depth == 2 && (token == json.Delim('{') || token == json.Delim('}')) {
+			passed := text[done:decoder.InputOffset()]
+			if last := strings.LastIndexByte(passed, '\n'); last >= 0 {
+				line, column, passed = line+int64(strings.Count(passed, "\n")), 0, passed[last+1:]
+			}
+			done, column = decoder.InputOffset(), column+int64(utf8.RuneCountInString(passed))
+			bounds = append(bounds, wire.Position{Line: new(line), Column: new(column)})
+		}
+		if token == json.Delim('}') {
+			depth--
+		}
+	}
+}
