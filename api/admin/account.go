@@ -146,7 +146,8 @@ func (s *Server) credentials(r *http.Request) (c Credentials, err error) {
 		keys = slices.DeleteFunc(keys, func(k cloud.AccessKey) bool { return k.Inactive })
 		if len(keys) == 0 {
 			return cloud.Faultf(cloud.NoSuchEntity,
-				"The account %s has no active access key; create one: eucad account key create %s", a.Name, a.Name)
+				"The account %s has no active access key of its root user; "+
+					"create one: eucad account key create %s", a.Name, a.Name)
 		}
 		newest := slices.MaxFunc(keys, func(a, b cloud.AccessKey) int { return a.Created.Compare(b.Created) })
 		c.AccessKeyID = newest.ID

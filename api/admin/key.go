@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -8,9 +9,10 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/iam"
 )
 
-// keysMax bounds the access keys of an account: two are enough to change to
+// keysMax bounds the root keys of an account: two are enough to change to
 // another one, and a few more tell who uses them.
 const keysMax = 10
 
@@ -23,10 +25,13 @@ type Key struct {
 	Created  time.Time `json:"created"`
 	Used     time.Time `json:"last_used,omitzero"`  // to within minutes
 	UsedFrom string    `json:"used_from,omitempty"` // address
+	UsedFor  string    `json:"used_for,omitempty"`  // service
+	User     string    `json:"user,omitempty"`      // in lists: the name of its IAM user; "" for a root key
 }
 
 func newKey(k cloud.AccessKey, secret string) Key {
-	return Key{k.ID, secret, !k.Inactive, k.Created, k.Used, k.UsedFrom}
+	return Key{ID: k.ID, Secret: secret, Active: !k.Inactive, Created: k.Created, Used: k.Used, UsedFrom: k.UsedFrom,
+		UsedFor: k.UsedFor}
 }
 
 func (s *Server) createKey(r *http.Request) (out Key, err error) {
@@ -41,8 +46,8 @@ func (s *Server) createKey(r *http.Request) (out Key, err error) {
 			return err
 		}
 		if len(have) >= keysMax {
-			return cloud.Faultf("LimitExceeded", "The limit is %d access keys per account; delete a key of %s first.",
-				keysMax, a.Name)
+			return cloud.Faultf("LimitExceeded", "The limit is %d access keys per root user; delete one first. "+
+				"eucad account key list %s shows which are in use.", keysMax, a.Name)
 		}
 		k, secret, err := tx.NewAccessKey(ctx, a.ID)
 		if err != nil {
@@ -54,22 +59,39 @@ func (s *Server) createKey(r *http.Request) (out Key, err error) {
 	return out, err
 }
 
-func (s *Server) listKeys(r *http.Request) ([]Key, error) {
-	ctx := r.Context()
+// flushKeyUse stores the uses of keys and roles that are only in memory.
+func (s *Server) flushKeyUse(ctx context.Context) {
 	if s.NoteKeyUse != nil {
 		if err := s.NoteKeyUse(ctx); err != nil { // a full disk, say: what was written down before is told
 			slog.Warn("cannot record when access keys were last used", "err", err)
 		}
 	}
+}
+
+// listKeys answers GET /accounts/{name}/keys with the root keys. With users=true it adds those of IAM users.
+func (s *Server) listKeys(r *http.Request) ([]Key, error) {
+	ctx := r.Context()
+	s.flushKeyUse(ctx)
 	out := []Key{}
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
 		a, err := find(ctx, rx, r.PathValue("name"))
 		if err != nil {
 			return err
 		}
-		all, err := rx.AccessKeysOf(ctx, a.ID, "")
+		all, err := store.AccessKeys.List(ctx, rx, a.ID)
 		for _, k := range all {
-			out = append(out, newKey(k, ""))
+			key := newKey(k, "")
+			if k.UserID != "" {
+				if r.FormValue("users") != "true" {
+					continue
+				}
+				user, _, err := iam.Entities.Find(ctx, rx, k.UserID)
+				if err != nil {
+					return err
+				}
+				key.User = cmp.Or(user.Name, k.UserID)
+			}
+			out = append(out, key)
 		}
 		return err
 	})

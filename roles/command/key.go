@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"text/tabwriter"
@@ -33,12 +34,16 @@ func keyCommand() *cli.Command {
 		Name:  "key",
 		Usage: "manage access keys",
 		Subcommands: []*cli.Command{
-			{Name: "create", Usage: "create an additional access key for an account", ArgsUsage: "ACCOUNT",
+			{Name: "create", Usage: "create an access key for an account's root user", ArgsUsage: "ACCOUNT",
 				Description: "To rotate a key, create a new one and give it to the clients. When eucad account key list shows\n" +
-					"that the old key is no longer used, disable it, then delete it.",
+					"that the old key is no longer used, disable it, then delete it. The command also restores access\n" +
+					"to an account whose root keys are all lost, disabled or deleted.",
 				Flags: []cli.Flag{jsonFlag}, Action: createKey},
 			{Name: "list", Usage: "list the access keys of an account, and when they were last used", ArgsUsage: "ACCOUNT",
-				Flags: []cli.Flag{jsonFlag}, Action: listKeys},
+				Flags: []cli.Flag{
+					&cli.BoolFlag{Name: "users", Usage: "list the keys of IAM users too, not only the root user's"},
+					jsonFlag,
+				}, Action: listKeys},
 			change("disable", "deactivate an access key",
 				"disabled: requests signed with it are rejected", "POST", "/disable"),
 			change("enable", "reactivate an access key", "enabled", "POST", "/enable"),
@@ -69,7 +74,8 @@ func listKeys(c *cli.Context) error {
 		return err
 	}
 	var all []admin.Key
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", "/accounts/"+url.PathEscape(name)+"/keys", &all); err != nil {
+	route := fmt.Sprintf("/accounts/%s/keys?users=%t", url.PathEscape(name), c.Bool("users"))
+	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", route, &all); err != nil {
 		return err
 	}
 	if c.Bool("json") {
@@ -77,7 +83,7 @@ func listKeys(c *cli.Context) error {
 	}
 	const minute = "2006-01-02 15:04"
 	w := tabwriter.NewWriter(c.App.Writer, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(w, "ACCESS KEY\tSTATE\tCREATED\tLAST USED\tFROM")
+	fmt.Fprintln(w, "ACCESS KEY\tSTATE\tCREATED\tLAST USED\tFROM\tUSER")
 	for _, k := range all {
 		state, used := "active", "never"
 		if !k.Active {
@@ -86,7 +92,8 @@ func listKeys(c *cli.Context) error {
 		if !k.Used.IsZero() {
 			used = k.Used.Format(minute)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", k.ID, state, k.Created.Format(minute), used, k.UsedFrom)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", k.ID, state, k.Created.Format(minute), used, k.UsedFrom,
+			cmp.Or(k.User, "(root)"))
 	}
 	return w.Flush()
 }
