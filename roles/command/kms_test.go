@@ -21,7 +21,7 @@ func TestResetKeyPolicy(t *testing.T) {
 		t.Fatal(err)
 	}
 	kms := func(action, body string) string {
-		r, _ := http.NewRequest("POST", c.cred.Endpoint+"/", strings.NewReader(body))
+		r, _ := http.NewRequest("POST", strings.TrimSuffix(c.cred.Endpoint, "/")+"/", strings.NewReader(body))
 		r.Header.Set("X-Amz-Target", "TrentService."+action)
 		sigv4test.SignFor("kms", r, fmt.Sprintf("%x", sha256.Sum256([]byte(body))), alice.AccessKeyID, alice.SecretAccessKey)
 		resp, err := http.DefaultClient.Do(r)
