@@ -1,12 +1,14 @@
 package s3
 
 import (
+	"context"
 	"crypto/tls"
 	"net/http"
 	"regexp"
 	"strings"
 	"testing"
 
+	"eucad/api/sigv4"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -253,4 +255,34 @@ func TestCreateAndListBuckets(t *testing.T) {
 	me.expect("200", "PUT /aaa", "")
 	me.expectText("data", "GET /aaa/k")
 	other.expect("409 BucketAlreadyExists", "PUT /aaa", "")
+}
+
+// The old values of condition keys are for the old bucket policy, and do not reach a user's policies.
+func TestUsersAndLegacyPolicy(t *testing.T) {
+	t.Parallel()
+	me, other, _ := newRequesters(t)
+	const fromRange = `"IpAddress": {"aws:SourceIp": "192.0.2.0/24"}`
+	stored := map[string]string{"policy": policyText(statementText("Allow", toOther, "*Object", demoObjects, fromRange))}
+	if err := me.site.Store.CreateBucket(t.Context(), "demo", myAccount, stored, nil); err != nil {
+		t.Fatal(err)
+	}
+	other.prepare = func(r *http.Request) *http.Request { return throughEndpoint(r, cloud.AnyEndpointPolicy) }
+	other.expect("200", "PUT /demo/k", "")
+	other.asUser(func() { other.expect(forbidden, "GET /demo/k", "") },
+		statementText("Allow", `"*"`, "*", demoObjects, fromRange))
+	other.asUser(func() {
+		other.expect("200", "PUT /demo/k", "")
+		other.expect(forbidden, "PUT /demo/k", "", "X-Amz-Tagging: a=b")
+	}, statementText("Allow", `"*"`, "PutObject", demoObjects, ""))
+	other.asUser(func() { other.expect("200", "PUT /demo/k", "", "X-Amz-Tagging: a=b") },
+		statementText("Allow", `"*"`, "*", demoObjects, ""))
+}
+
+func TestExpiredSession(t *testing.T) {
+	t.Parallel()
+	me, _, _ := newRequesters(t)
+	me.site.Open = (&sigv4.Verifier{Session: func(context.Context, string, string) (sigv4.Credential, error) {
+		return sigv4.Credential{}, sigv4.ErrExpiredToken
+	}}).Open
+	me.expect("400 ExpiredToken", "GET /", "", "X-Amz-Security-Token: old")
 }

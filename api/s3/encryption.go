@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"crypto/md5"
 	"encoding/base64"
 	"encoding/hex"
@@ -14,8 +15,9 @@ import (
 
 // An encryption is how an object is encrypted. It is stored as part of its meta.
 type encryption struct {
-	Key      []byte `json:"k"`           // the object's data key, wrapped
-	Customer bool   `json:"c,omitempty"` // by the customer's key, and not by the cloud's
+	Key      []byte         `json:"k"`           // the object's data key, wrapped
+	Customer bool           `json:"c,omitempty"` // by the customer's key, and not by the cloud's
+	KMS      *kmsEncryption `json:"m,omitempty"` // or by a KMS key
 }
 
 const (
@@ -28,17 +30,16 @@ const (
 	blockedCustomerID = "SSE-C"
 )
 
-var errNoKMS = cloud.Faultf("NotImplemented",
-	"This cloud has no KMS. Use the encryption method AES256, or your own key.")
+var errNoDSSE = cloud.Faultf("NotImplemented", "This cloud does not support dual-layer encryption. Use aws:kms.")
 
 var errWrongKey = cloud.Faultf("AccessDenied", "The key that you provided is not the one that encrypts this object.")
 
 func checkEncryptionMethod(name string) error {
 	switch name {
-	case aes256:
+	case aes256, awsKMS:
 		return nil
-	case "aws:kms", "aws:kms:dsse":
-		return errNoKMS
+	case "aws:kms:dsse":
+		return errNoDSSE
 	}
 	return cloud.Faultf("InvalidArgument", "The encryption method specified is not supported: %s", cloud.Clip(name))
 }
@@ -73,7 +74,7 @@ func (c *call) chooseEncryption(m *meta) error {
 	if err != nil {
 		return err
 	}
-	method, config := c.Header.Get(sseHeader), object.Parsed(c.bucket, encryptionSetting, parseSetting[encryptionConfig])
+	method, config := c.Header.Get(sseHeader), encryptionOf(c.bucket)
 	if method != "" {
 		if customer != nil {
 			return cloud.Faultf("InvalidArgument",
@@ -83,14 +84,18 @@ func (c *call) chooseEncryption(m *meta) error {
 			return err
 		}
 	}
-	switch {
-	case c.Header.Get(sseHeader+"-Aws-Kms-Key-Id")+c.Header.Get(sseHeader+"-Context") != "":
+	switch key, byDefault := config.defaultKey(c.bucket); {
+	case method == awsKMS:
+		return c.encryptWithKMS(m, kmsKey{c.who.AccountID, cmp.Or(c.Header.Get(kmsKeyHeader), managedKey)}, config)
+	case c.Header.Get(kmsKeyHeader)+c.Header.Get(kmsContextHeader) != "":
 		return cloud.Faultf("InvalidArgument",
 			"Server Side Encryption with AWS KMS managed key requires HTTP header x-amz-server-side-encryption : aws:kms")
 	case customer != nil && config.blocksCustomerKeys():
 		return cloud.Faultf("AccessDenied", "This bucket has blocked uploads that are encrypted with a customer's key.")
 	case customer == nil && method == "" && !config.hasDefault():
 		return nil
+	case customer == nil && method == "" && byDefault:
+		return c.encryptWithKMS(m, key, config)
 	}
 	return c.encrypt(m, customer)
 }
@@ -115,6 +120,8 @@ func (c *call) unwrapKey(m *meta, prefix string) error {
 			"The correct parameters must be provided to retrieve the object.")
 	case m.Encryption == nil:
 		return nil
+	case m.hasKMSKey():
+		return c.unwrapWithKMS(m)
 	}
 	if m.key, err = c.s.Store.UnwrapKey(m.Encryption.Key, customer); errors.Is(err, object.ErrWrongKey) {
 		return errWrongKey
@@ -124,18 +131,23 @@ func (c *call) unwrapKey(m *meta, prefix string) error {
 
 func (m *meta) hasCustomerKey() bool { return m.Encryption != nil && m.Encryption.Customer }
 
-// etag returns the ETag of content with this MD5. Under a customer's key it does not reveal the MD5.
+func (m *meta) hasKMSKey() bool { return m.Encryption != nil && m.Encryption.KMS != nil }
+
+// hasTenantKey reports whether the data key is protected by a key that the tenant controls.
+func (m *meta) hasTenantKey() bool { return m.hasCustomerKey() || m.hasKMSKey() }
+
+// etag returns the ETag of content with this MD5. Under a tenant's key it does not reveal the MD5.
 func (m *meta) etag(sum string) string {
-	if m.hasCustomerKey() {
+	if m.hasTenantKey() {
 		return hex.EncodeToString(m.key.Derive("etag "+sum, md5.Size))
 	}
 	return sum
 }
 
-// maskSum converts between a checksum and its stored form. Under a customer's key, the checksum
+// maskSum converts between a checksum and its stored form. Under a tenant's key, the checksum
 // of an object that was uploaded in one piece is encrypted, because it would reveal a short one.
 func (m *meta) maskSum(s checksum) checksum {
-	if !m.hasCustomerKey() || len(m.Parts) > 0 {
+	if !m.hasTenantKey() || len(m.Parts) > 0 {
 		return s
 	}
 	raw, _ := base64.StdEncoding.DecodeString(s.Value) // the server encoded it
@@ -154,6 +166,8 @@ func (c *call) describeEncryption(m *meta) {
 		if sum := c.Header.Get(customerHeaders + "Key-Md5"); sum != "" {
 			h.Set(customerHeaders+"Key-Md5", sum)
 		}
+	case m.hasKMSKey():
+		c.describeKMS(m.Encryption.KMS)
 	case m.Encryption != nil:
 		h.Set(sseHeader, aes256)
 	}
@@ -164,6 +178,12 @@ type encryptionConfig struct{ Rule []encryptionRule }
 type encryptionRule struct {
 	Default *struct{ SSEAlgorithm, KMSMasterKeyID string } `xml:"ApplyServerSideEncryptionByDefault"`
 	Blocked []string                                       `xml:"BlockedEncryptionTypes>EncryptionType"`
+
+	BucketKeyEnabled string // not a bool: release 0.8 stored it unchecked
+}
+
+func encryptionOf(b *object.Bucket) encryptionConfig {
+	return object.Parsed(b, encryptionSetting, parseSetting[encryptionConfig])
 }
 
 func (e encryptionConfig) hasDefault() bool { return len(e.Rule) > 0 && e.Rule[0].Default != nil }
@@ -190,14 +210,19 @@ func (c *call) putEncryption() error {
 	}
 	if d := in.Rule[0].Default; d != nil {
 		switch err := checkEncryptionMethod(d.SSEAlgorithm); {
-		case errors.Is(err, errNoKMS):
+		case errors.Is(err, errNoDSSE):
 			return err
 		case err != nil:
-			return malformedXML("SSEAlgorithm must be AES256")
-		case d.KMSMasterKeyID != "":
+			return malformedXML("SSEAlgorithm must be AES256 or aws:kms")
+		case len(d.KMSMasterKeyID) > maxKeyName:
+			return cloud.Faultf("InvalidArgument", "KMSMasterKeyID can have at most %d characters.", maxKeyName)
+		case d.KMSMasterKeyID != "" && d.SSEAlgorithm != awsKMS:
 			return cloud.Faultf("InvalidArgument",
 				"a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms or aws:kms:dsse")
 		}
+	}
+	if v := in.Rule[0].BucketKeyEnabled; v != "" && v != "true" && v != "false" {
+		return malformedXML("BucketKeyEnabled must be true or false")
 	}
 	for _, kind := range in.Rule[0].Blocked {
 		if kind != blockedCustomerID && kind != "NONE" {

@@ -157,10 +157,14 @@ func (s *Server) deliverLog(ctx context.Context, from logSource, records []byte)
 	}
 	key := t.key(from, s.Region, time.Now().UTC())
 	c := s.serviceCall(ctx, b, loggingService, arnPrefix+from.bucket, from.owner)
+	if b.Owner != from.owner {
+		return cloud.Faultf("AccessDenied", "The bucket %s belongs to another account.", b.Name)
+	}
+	c.key = key
 	if err := c.require(b, "s3:PutObject", key); err != nil {
 		return fmt.Errorf("write to %s as %s: %w", b.Name, loggingService, err)
 	}
-	err = s.Deliver(ctx, from.owner, b.Name, key, "text/plain", bytes.NewReader(records))
+	err = c.deliver("text/plain", bytes.NewReader(records))
 	if err != nil || t.TargetGrants == nil {
 		return err
 	}

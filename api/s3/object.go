@@ -31,7 +31,11 @@ func (c *call) getObject() error {
 	if err := c.confirmRead(&o.Version); err != nil {
 		return err
 	}
-	m, err := c.openObject(o, customerHeaders)
+	m, err := metaOf(&o.Version)
+	if err == nil && !c.describesWithoutKMS(m) {
+		err = c.unwrapKey(m, customerHeaders)
+		o.Key = m.key
+	}
 	if err != nil {
 		return err
 	}
@@ -56,11 +60,20 @@ func (c *call) getObject() error {
 	return err
 }
 
+// describesWithoutKMS reports whether the request is a HEAD that needs nothing that a KMS key protects.
+func (c *call) describesWithoutKMS(m *meta) bool {
+	return m.hasKMSKey() && c.Method == http.MethodHead && c.who.AccountID != "" && !c.wantsSum()
+}
+
+func (c *call) wantsSum() bool {
+	return strings.EqualFold(c.Header.Get("X-Amz-Checksum-Mode"), "ENABLED")
+}
+
 // sendObject answers with the object, or with the part or range that the request names.
 func (c *call) sendObject(o *object.Object, m *meta) (err error) {
 	c.describe(&o.Version, m)
 	h := c.w.Header()
-	wantsSum := strings.EqualFold(c.Header.Get("X-Amz-Checksum-Mode"), "ENABLED")
+	wantsSum := c.wantsSum()
 	for param, name := range overrides {
 		if v := c.params.Get(param); v != "" {
 			if c.who.AccountID == "" {
@@ -227,6 +240,9 @@ func (s *Server) Fetch(ctx context.Context, account, bucket, key string) (io.Rea
 	c, err := s.accountCall(ctx, b, account)
 	if err == nil {
 		err = c.require(b, "s3:GetObject", key)
+	}
+	if cloud.FaultCode(err) == "AccessDenied" { // the message would name a root user who made no request
+		err = denied()
 	}
 	if err != nil {
 		return nil, 0, err

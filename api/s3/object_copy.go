@@ -178,9 +178,9 @@ func (c *call) authorizeCopiedTags(tags []tag) error {
 }
 
 // canShareBytes reports whether a copy can use its source's stored bytes and data key. A data key
-// that a customer's key protects is never shared.
+// that a tenant's key protects is never shared.
 func canShareBytes(from, to *meta) bool {
-	return (from.Encryption == nil) == (to.Encryption == nil) && !from.hasCustomerKey() && !to.hasCustomerKey()
+	return (from.Encryption == nil) == (to.Encryption == nil) && !from.hasTenantKey() && !to.hasTenantKey()
 }
 
 // rewrite stores the content of o as a new object. Its checksum is by algorithm, unless the request names one.

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"context"
 	"crypto/md5"
 	"encoding/hex"
 	"io"
@@ -62,22 +61,14 @@ func (c *call) put(d *digest, m *meta) (object.Version, error) {
 	return v, err
 }
 
-// Deliver stores an object in a bucket of an account's, for a service of the cloud's.
-func (s *Server) Deliver(ctx context.Context, account, bucket, key, kind string, in io.Reader) error {
-	b, err := s.bucket(bucket)
-	if err != nil {
-		return err
-	}
-	if b.Owner != account {
-		return cloud.Faultf("AccessDenied", "The bucket %s belongs to another account.", bucket)
-	}
-	c := &call{s: s, Request: (&http.Request{}).WithContext(ctx), bucket: b}
+// deliver stores the object of an internal call.
+func (c *call) deliver(kind string, in io.Reader) error {
 	m, sum := &meta{Headers: map[string]string{"Content-Type": kind}}, md5.New()
 	if err := c.chooseEncryption(m); err != nil {
 		return err
 	}
-	_, err = s.Store.Put(ctx, b, object.New{Name: key, Body: io.TeeReader(in, sum), Size: -1, Allow: c.allow(),
+	_, err := c.s.Store.Put(c.Context(), c.bucket, object.New{Name: c.key, Body: io.TeeReader(in, sum), Size: -1, Allow: c.allow(),
 		Key: m.key, Lock: c.takeLock(m),
-		Seal: func() (string, string, error) { return hex.EncodeToString(sum.Sum(nil)), m.text(), nil }})
+		Seal: func() (string, string, error) { return m.etag(hex.EncodeToString(sum.Sum(nil))), m.text(), nil }})
 	return err
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"eucad/store"
+
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -81,7 +83,7 @@ func TestAccountBlockIsEnforced(t *testing.T) {
 func TestFlowLogsObeyDeny(t *testing.T) {
 	t.Parallel()
 	me, _, _ := newRequesters(t)
-	accepts := func() bool { return me.site.AcceptsFlowLog(t.Context(), myAccount, "demo", "k") }
+	accepts := func() bool { return me.site.AcceptsFlowLog(t.Context(), store.Rx{}, myAccount, "demo", "k") }
 	if accepts() {
 		t.Error("a missing bucket accepts flow logs")
 	}

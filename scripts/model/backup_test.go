@@ -79,6 +79,7 @@ func TestRestoreWithExternalBackend(t *testing.T) {
 	a.call("s3", "PUT", "/bucket", nil)
 	a.call("s3", "PUT", "/bucket/large", data)
 	a.call("s3", "PUT", "/bucket/small", []byte("in the index"))
+	a.call("s3", "PUT", "/bucket/kms", data, "X-Amz-Server-Side-Encryption", "aws:kms")
 	backup := c.eucad("backup", "--to", c.path("backups"))
 	full := c.eucad("backup", "--all", "--to", "s3://far/backups")
 	key := c.loseFrontEnd()
@@ -89,6 +90,7 @@ func TestRestoreWithExternalBackend(t *testing.T) {
 	a.wantSnapshot(snapshot, content)
 	a.wantObjectData("/bucket/large", data)
 	a.wantObjectData("/bucket/small", []byte("in the index"))
+	a.wantObjectData("/bucket/kms", data)
 	before := blobs()
 	a.call("s3", "PUT", "/bucket/new", data)
 	a.call("s3", "DELETE", "/bucket/new", nil)
@@ -106,6 +108,7 @@ func TestRestoreWithExternalBackend(t *testing.T) {
 	s.eucad("restore", "--key", key, full)
 	s.start(s.front)
 	s.account("admin").wantObjectData("/bucket/large", data)
+	s.account("admin").wantObjectData("/bucket/kms", data)
 	s.account("admin").wantSnapshot(snapshot, content)
 }
 

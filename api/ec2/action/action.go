@@ -37,7 +37,7 @@ type Env struct {
 	CheckObjectAccess func(ctx context.Context, rx store.Rx, action, bucket, key string) error
 
 	// AcceptsFlowLog reports whether a bucket would accept a flow log file of an account now.
-	AcceptsFlowLog func(ctx context.Context, account, bucket, key string) bool
+	AcceptsFlowLog func(ctx context.Context, rx store.Rx, account, bucket, key string) bool
 
 	// Parameter reads the SSM parameters that stand for image ids.
 	Parameter ParameterReader

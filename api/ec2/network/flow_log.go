@@ -182,7 +182,8 @@ func (s *Server) describeFlowLogs(
 	sel := action.Selection{Param: "flowLogIds", Prefix: "fl", IDs: in.FlowLogIds, Filters: in.Filter,
 		Lax: true, Max: in.MaxResults, Token: in.NextToken}
 	status := func(l *cloud.FlowLog) string {
-		if bucket, _ := l.Bucket(); !s.AcceptsFlowLog(ctx, l.AccountID, bucket, l.File(s.Cfg.Region, rx.Now(), "")) {
+		bucket, _ := l.Bucket()
+		if !s.AcceptsFlowLog(ctx, rx, l.AccountID, bucket, l.File(s.Cfg.Region, rx.Now(), "")) {
 			return "FAILED"
 		}
 		return "SUCCESS"
