@@ -44,7 +44,10 @@ func (c *Caller) Decide(p *Permission) Decision {
 	r := &e.request
 	r.Account, r.Service, r.Identity, r.Action, r.Resource = c.Account, c.ServicePrincipal, c.Names, p.Action, p.Resource
 	d := c.decide(&e.permission, func(of *policy.Policy) policy.Result {
-		e.ofEndpoint = c.Endpoint != nil && of == c.Endpoint.Policy
+		r.Identity.Provider = c.Names.Provider
+		if e.ofEndpoint = c.Endpoint != nil && of == c.Endpoint.Policy; e.ofEndpoint {
+			r.Identity.Provider = "" // there, unlike in a trust policy, "*" includes web identities
+		}
 		return of.Explain(r)
 	})
 	e.caller, e.permission = nil, Permission{}

@@ -1,0 +1,29 @@
+package authz
+
+import (
+	"testing"
+
+	"eucad/api/policy"
+)
+
+func TestWebIdentityThroughEndpoint(t *testing.T) {
+	t.Parallel()
+	allowing := func(principal, resource string) *policy.Policy {
+		p, err := policy.Parse(`{"Statement": {"Effect": "Allow", "Action": "sts:*", "Principal": ` + principal +
+			`, "Resource": "` + resource + `"}}`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	const provider, role = "arn:aws:iam::111122223333:oidc-provider/example.test", "arn:aws:iam::111122223333:role/ci"
+	c := NewCaller(&Identity{Names: policy.Identity{Provider: provider}}, "sts", nil)
+	p := Permission{Action: "sts:AssumeRoleWithWebIdentity", Resource: role, Kind: TrustPolicy,
+		Policy: allowing(`{"Federated": "`+provider+`"}`, "*")}
+	for resource, want := range map[string]bool{"*": true, role: true, role + "-other": false} {
+		c.Endpoint = &Source{Policy: allowing(`"*"`, resource)}
+		if d := c.Decide(&p); d.Allowed != want {
+			t.Errorf("through an endpoint for %s: %+v, want allowed = %t", resource, d, want)
+		}
+	}
+}
