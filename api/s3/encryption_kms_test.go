@@ -93,7 +93,8 @@ func TestKMSKeyGuardsObjects(t *testing.T) {
 		wantKey(t, send(me, "GET /demo/"+name, "").OK(want), key)
 	}
 	const sum = "X-Amz-Checksum-Crc64nvme"
-	if got := send(me, "HEAD /demo/put", "", "X-Amz-Checksum-Mode", "ENABLED").Header.Get(sum); got != put.Header.Get(sum) {
+	head := send(me, "HEAD /demo/put", "", "X-Amz-Checksum-Mode", "ENABLED")
+	if got := head.Header.Get(sum); got != put.Header.Get(sum) {
 		t.Errorf("checksum = %s, want %s", got, put.Header.Get(sum))
 	}
 

@@ -67,8 +67,8 @@ func (c *call) deliver(kind string, in io.Reader) error {
 	if err := c.chooseEncryption(m); err != nil {
 		return err
 	}
-	_, err := c.s.Store.Put(c.Context(), c.bucket, object.New{Name: c.key, Body: io.TeeReader(in, sum), Size: -1, Allow: c.allow(),
-		Key: m.key, Lock: c.takeLock(m),
+	_, err := c.s.Store.Put(c.Context(), c.bucket, object.New{Name: c.key, Body: io.TeeReader(in, sum), Size: -1,
+		Allow: c.allow(), Key: m.key, Lock: c.takeLock(m),
 		Seal: func() (string, string, error) { return m.etag(hex.EncodeToString(sum.Sum(nil))), m.text(), nil }})
 	return err
 }

@@ -135,7 +135,8 @@ func TestRequestsNeedEachPermission(t *testing.T) {
 		tt.do(addUser(s.Root, fmt.Sprint("allowed", i), granted...)).OK()
 	}
 
-	locked := "DELETE /locked/k?versionId=" + url.QueryEscape(send(s.Root, "GET /locked/k", "").Header.Get("X-Amz-Version-Id"))
+	version := send(s.Root, "GET /locked/k", "").Header.Get("X-Amz-Version-Id")
+	locked := "DELETE /locked/k?versionId=" + url.QueryEscape(version)
 	const bypass = "X-Amz-Bypass-Governance-Retention"
 	send(addUser(s.Root, "deleter", allow("DeleteObjectVersion", "*")), locked, "", bypass, "true").Fails(denied)
 	send(addUser(s.Root, "governor", allow("DeleteObjectVersion", "*"), allow("BypassGovernanceRetention", "*")),
@@ -237,7 +238,8 @@ func TestRoleSessions(t *testing.T) {
 func TestACLsGrantToAccounts(t *testing.T) {
 	t.Parallel()
 	s := iamtest.New(t)
-	send(s.Root, "PUT /demo", "", "X-Amz-Object-Ownership", "ObjectWriter", "X-Amz-Grant-Write", "id="+s.Other.Account).OK()
+	send(s.Root, "PUT /demo", "", "X-Amz-Object-Ownership", "ObjectWriter",
+		"X-Amz-Grant-Write", "id="+s.Other.Account).OK()
 	eve, joe := addUser(s.Other, "eve"), addUser(s.Other, "joe", allow("*", "*"))
 	bob := addUser(s.Root, "bob", allow("*", "*"))
 	send(eve, "PUT /demo/k", "").Fails(denied)
