@@ -35,9 +35,6 @@ func (tx Tx) RecreateAccount(ctx context.Context, a cloud.Account, zones []strin
 	return a, tx.AddNetwork(ctx, &network)
 }
 
-// SealDiskKey returns the Key of a volume whose clear key has come from its server.
-func (tx Tx) SealDiskKey(key []byte) []byte { return tx.c.seal.seal(key, diskKey) }
-
 // ImageNameTaken reports whether an account has an image of that name.
 func (rx Rx) ImageNameTaken(ctx context.Context, account, name string) (bool, error) {
 	_, taken, err := Images.First(ctx, rx, imageByName, account, name)

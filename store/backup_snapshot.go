@@ -70,10 +70,15 @@ func (tx Tx) AddBackupSnapshots(ctx context.Context, volumes []cloud.Volume) (ou
 	group := backupGroup + rand.Text()
 	for _, was := range volumes {
 		v, ok, err := Volumes.Find(ctx, tx, was.ID)
+		if err != nil {
+			return out, err
+		}
+		keyDeleted, err := tx.KMSKeyIsDeleted(ctx, v.KMSKey)
 		switch {
 		case err != nil:
 			return out, err
 		case !ok || !holdsData(v): // it was deleted meanwhile
+		case keyDeleted: // no restore could decrypt it
 		case v.Pool != cloud.PoolNetwork:
 			out.Skipped = append(out.Skipped, fmt.Sprintf("%s: it is still on the local disk of node %s", v.ID, v.Node))
 		case !v.Missing.IsZero():
@@ -81,7 +86,7 @@ func (tx Tx) AddBackupSnapshots(ctx context.Context, volumes []cloud.Volume) (ou
 		default:
 			s := cloud.Snapshot{ID: cloud.NewID("snap"), AccountID: v.AccountID, State: cloud.SnapshotPending,
 				VolumeID: v.ID, Zone: v.Zone, SizeGiB: v.SizeGiB, SizeBytes: v.SizeGiB << 30, Group: group, Key: v.Key,
-				Description: "Created by eucad backup; the next backup replaces it", Created: tx.Now()}
+				KMSKey: v.KMSKey, Description: "Created by eucad backup; the next backup replaces it", Created: tx.Now()}
 			if err := Snapshots.Put(ctx, tx, s); err != nil {
 				return out, err
 			}

@@ -211,8 +211,7 @@ func checkSecrets(ctx context.Context, rx Rx) (problems []string, err error) {
 	}
 	for _, v := range volumes {
 		if v.Encrypted {
-			_, err := rx.DiskKey(v.Key)
-			note(err)
+			note(rx.checkDiskKey(ctx, v.ID, v.DiskKey()))
 		}
 	}
 	snapshots, err := Snapshots.All(ctx, rx)
@@ -221,8 +220,7 @@ func checkSecrets(ctx context.Context, rx Rx) (problems []string, err error) {
 	}
 	for _, s := range snapshots {
 		if s.Encrypted() {
-			_, err := rx.DiskKey(s.Key)
-			note(err)
+			note(rx.checkDiskKey(ctx, s.ID, s.DiskKey()))
 		}
 	}
 	all, err := Instances.All(ctx, rx)

@@ -101,7 +101,8 @@ func (tx Tx) ImportImage(ctx context.Context, m *cloud.Image, rootGiB int64, roo
 	m.Source = cmp.Or(m.Source, cmp.Or(m.Owner().Alias, m.Owner().ID)+"/"+m.Name)
 	if m.NeedsSnapshot() {
 		snap, err := tx.ImportSnapshot(ctx, cloud.Snapshot{AccountID: m.AccountID, Vendor: m.Vendor,
-			Public: m.AccountID == "", Hash: m.Hash, SizeBytes: m.SizeBytes, Description: "Imported for " + m.ID}, false)
+			Public: m.AccountID == "", Hash: m.Hash, SizeBytes: m.SizeBytes, Description: "Imported for " + m.ID},
+			cloud.Encryption{})
 		if err != nil {
 			return err
 		}

@@ -27,6 +27,9 @@ type Module struct {
 
 	// ARN returns the name of the resource in the row id, or "" if it has none.
 	ARN func(region, account, id string) string
+
+	// KeyWrapper is set by the module that holds KMS keys.
+	KeyWrapper KeyWrapper
 }
 
 // AnyTable is a *Table of any row type.

@@ -29,21 +29,35 @@ func ReadReplaced(files ...string) Replaced {
 	r := Replaced{map[string]cloud.Account{}, map[string]cloud.Instance{}, map[string]cloud.Interface{},
 		map[string]cloud.Volume{}, map[string]cloud.Snapshot{}, map[string]cloud.Image{},
 		map[string][]cloud.Tag{}}
+	readEach(files, func(c *sqlite.Conn) error {
+		return errors.Join(salvage(c, KindAccount, r.Accounts), salvage(c, KindInstance, r.Instances),
+			salvage(c, KindInterface, r.Interfaces), salvage(c, KindVolume, r.Volumes),
+			salvage(c, KindSnapshot, r.Snapshots), salvage(c, KindImage, r.Images), r.salvageTags(c))
+	})
+	return r
+}
+
+// ReadReplacedRows is ReadReplaced for one file and the table of a Module.
+func ReadReplacedRows[T any](t *Table[T], file string) map[string]T {
+	rows := map[string]T{}
+	readEach([]string{file}, func(c *sqlite.Conn) error { return salvage(c, t.Kind, rows) })
+	return rows
+}
+
+// readEach calls read with each of the store files that exists.
+func readEach(files []string, read func(*sqlite.Conn) error) {
 	for _, name := range files {
 		if _, err := os.Stat(name); err != nil { // opening would create it
 			continue
 		}
 		c, err := sqlite.Open(name, lockWait)
 		if err == nil {
-			err = errors.Join(salvage(c, KindAccount, r.Accounts), salvage(c, KindInstance, r.Instances),
-				salvage(c, KindInterface, r.Interfaces), salvage(c, KindVolume, r.Volumes),
-				salvage(c, KindSnapshot, r.Snapshots), salvage(c, KindImage, r.Images), r.salvageTags(c), c.Close())
+			err = errors.Join(read(c), c.Close())
 		}
 		if err != nil {
 			slog.Debug("a replaced store is not fully readable", "file", name, "err", err)
 		}
 	}
-	return r
 }
 
 // salvage reads a table up to its first damaged page.

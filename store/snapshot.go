@@ -125,9 +125,15 @@ func (tx Tx) AddSnapshot(ctx context.Context, v cloud.Volume, text, group string
 	if err := tx.allowSnapshot(ctx, v); err != nil {
 		return s, err
 	}
+	// Blocks are copied as they are, so a disabled key is no obstacle. Nobody could read them under a deleted one.
+	if v.KMSKey != "" {
+		if _, _, err := tx.wrapper(ctx, v.KMSKey); err != nil {
+			return s, err
+		}
+	}
 	s = cloud.Snapshot{ID: cloud.NewID("snap"), AccountID: v.AccountID, State: cloud.SnapshotPending, VolumeID: v.ID,
 		Zone: v.Zone, SizeGiB: v.SizeGiB, SizeBytes: v.SizeGiB << 30, Description: text, Group: group, Key: v.Key,
-		Created: tx.Now()}
+		KMSKey: v.KMSKey, Created: tx.Now()}
 	return s, Snapshots.Add(ctx, tx, s)
 }
 
@@ -150,9 +156,9 @@ func (rx Rx) allowSnapshot(ctx context.Context, v cloud.Volume) error {
 }
 
 // CopySnapshot adds a snapshot of an account's that has what another one has. It is encrypted
-// if that is, or if it shall.
+// if that is, or if e says so, and in both cases under the KMS key of e.
 func (tx Tx) CopySnapshot(
-	ctx context.Context, from cloud.Snapshot, account, text string, encrypt bool,
+	ctx context.Context, from cloud.Snapshot, account, text string, e cloud.Encryption,
 ) (s cloud.Snapshot, err error) {
 	if from.State != cloud.SnapshotCompleted {
 		return s, cloud.Faultf("IncorrectState", "The snapshot '%s' is %s, not completed.", from.ID, from.State)
@@ -162,9 +168,12 @@ func (tx Tx) CopySnapshot(
 	}
 	s = cloud.Snapshot{ID: cloud.NewID("snap"), AccountID: account, State: cloud.SnapshotPending, Hash: from.Hash,
 		CopyOf: from.Content(), Frozen: true, SizeGiB: from.SizeGiB, SizeBytes: from.SizeBytes, Description: text,
-		Key: from.Key, Created: tx.Now()}
-	if encrypt && s.Key == nil {
-		s.Hash, s.Key, s.PlainCopy = "", tx.newDiskKey(), true
+		Created: tx.Now()}
+	if e.Enabled || from.Encrypted() {
+		s.Hash, s.KMSKey, s.PlainCopy = "", e.KMSKey, !from.Encrypted()
+		if s.Key, err = tx.deriveDiskKey(ctx, from.DiskKey(), e.KMSKey); err != nil {
+			return s, err
+		}
 	}
 	if s.Hash != "" { // the content is a file that is there once
 		s.State, s.CopyOf = cloud.SnapshotCompleted, ""
@@ -173,12 +182,16 @@ func (tx Tx) CopySnapshot(
 }
 
 // ImportSnapshot adds a snapshot whose content is a file that was imported.
-func (tx Tx) ImportSnapshot(ctx context.Context, s cloud.Snapshot, encrypt bool) (cloud.Snapshot, error) {
+func (tx Tx) ImportSnapshot(ctx context.Context, s cloud.Snapshot, e cloud.Encryption) (cloud.Snapshot, error) {
 	s.ID, s.State, s.Created = cloud.NewID("snap"), cloud.SnapshotCompleted, tx.Now()
 	s.SizeGiB = (s.SizeBytes + 1<<30 - 1) >> 30
-	if encrypt {
-		s.State, s.CopyOf, s.Hash, s.PlainCopy, s.Key, s.Frozen = cloud.SnapshotPending, s.Hash, "", true, tx.newDiskKey(),
-			true
+	if e.Enabled {
+		key, err := tx.deriveDiskKey(ctx, cloud.DiskKey{}, e.KMSKey)
+		if err != nil {
+			return s, err
+		}
+		s.Key, s.KMSKey = key, e.KMSKey
+		s.State, s.CopyOf, s.Hash, s.PlainCopy, s.Frozen = cloud.SnapshotPending, s.Hash, "", true, true
 	}
 	return s, Snapshots.Add(ctx, tx, s)
 }

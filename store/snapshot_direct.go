@@ -8,8 +8,8 @@ import (
 )
 
 // StartSnapshot adds a snapshot that its account is about to write block by block. It begins
-// with what its parent has, and is encrypted if that is, or if it shall.
-func (tx Tx) StartSnapshot(ctx context.Context, s cloud.Snapshot, encrypt bool) (cloud.Snapshot, error) {
+// with what its parent has, and has its parent's encryption. Without a parent, e applies.
+func (tx Tx) StartSnapshot(ctx context.Context, s cloud.Snapshot, e cloud.Encryption) (cloud.Snapshot, error) {
 	const mostGiB = 64 << 10 // of any volume
 	switch {
 	case s.SizeGiB < 1 || s.SizeGiB > mostGiB:
@@ -29,14 +29,13 @@ func (tx Tx) StartSnapshot(ctx context.Context, s cloud.Snapshot, encrypt bool) 
 			return s, cloud.Faultf("InvalidParameterValue", "The parent '%s' has %d GiB, more than %d.", id, p.SizeGiB,
 				s.SizeGiB)
 		}
-		s.Key = p.Key
-	}
-	a, _, err := Accounts.Find(ctx, tx, s.AccountID)
-	if err != nil {
-		return s, err
-	}
-	if s.Direct.Parent == "" && (encrypt || a.EncryptVolumes) {
-		s.Key = tx.newDiskKey()
+		s.Key, s.KMSKey = p.Key, p.KMSKey
+	} else if e.Enabled {
+		key, err := tx.deriveDiskKey(ctx, cloud.DiskKey{}, e.KMSKey)
+		if err != nil {
+			return s, err
+		}
+		s.Key, s.KMSKey = key, e.KMSKey
 	}
 	s.ID, s.State, s.Created, s.SizeBytes = cloud.NewID("snap"), cloud.SnapshotPending, tx.Now(), s.SizeGiB<<30
 	s.Direct.Until = tx.Now().Add(s.Direct.Timeout)

@@ -106,7 +106,7 @@ func (tx Tx) FinishImport(ctx context.Context, t *cloud.Transfer, hash string, s
 	}
 	text := cmp.Or(t.Description, "Imported by "+t.ID)
 	s, err := tx.ImportSnapshot(ctx, cloud.Snapshot{AccountID: t.AccountID, Hash: hash, SizeBytes: size,
-		Description: text}, t.Encrypt)
+		Description: text}, cloud.Encryption{Enabled: t.Encrypt, KMSKey: t.KMSKey})
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (rx Rx) RootContent(ctx context.Context, account, image string) (content st
 		}
 		s, err := Snapshots.Get(ctx, rx, m.AccountID, im.SnapshotID)
 		if err == nil && s.Encrypted() {
-			key, err = rx.DiskKey(s.Key)
+			key, err = rx.OpenDiskKey(ctx, s.DiskKey())
 		}
 		return s.Content(), key, err
 	}

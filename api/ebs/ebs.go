@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/diskkey"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
@@ -36,18 +37,19 @@ type Contents interface {
 type server struct {
 	db       *store.DB
 	contents Contents
+	keys     service.Keys
 	region   string
 }
 
 // New returns the EBS direct APIs.
 func New(d service.Deps, contents Contents) service.Service {
-	return service.Service{Title: "EBS direct APIs", SDKID: "ebs", API: Service(d.DB, contents, d.Site.Region),
+	return service.Service{Title: "EBS direct APIs", SDKID: "ebs", API: Service(d.DB, contents, d.Keys, d.Site.Region),
 		Permissions: (&server{db: d.DB, region: d.Site.Region}).permissions()}
 }
 
 // Service returns the direct APIs of the snapshots in db.
-func Service(db *store.DB, contents Contents, region string) *query.RESTService {
-	s := &server{db, contents, region}
+func Service(db *store.DB, contents Contents, keys service.Keys, region string) *query.RESTService {
+	s := &server{db, contents, keys, region}
 	api := &query.RESTService{Name: "ebs", Find: s.find}
 	for _, r := range routes {
 		api.Operations = append(api.Operations, r.name)
@@ -114,6 +116,8 @@ func invalid(format string, args ...any) error {
 // told returns err as these APIs have it.
 func told(err error) error {
 	switch code := cloud.FaultCode(err); {
+	case code == diskkey.Denied:
+		return cloud.Faultf("AccessDeniedException", "%s", err)
 	case strings.HasSuffix(code, ".NotFound"):
 		return cloud.Faultf("ResourceNotFoundException", "%s", err)
 	case code == store.TokenMismatch:
@@ -128,23 +132,35 @@ func told(err error) error {
 
 var snapshotID = regexp.MustCompile(`^snap-[0-9a-f]{1,59}$`)
 
-// open returns a snapshot that the caller may read, with its key, if it is encrypted.
-func (o *operation) open(ctx context.Context, id string) (s cloud.Snapshot, key []byte, err error) {
+// open returns a snapshot that the caller may read.
+func (o *operation) open(ctx context.Context, id string) (s cloud.Snapshot, err error) {
 	if !snapshotID.MatchString(id) {
-		return s, nil, invalid("'%s' is not a snapshot id.", cloud.Clip(id))
+		return s, invalid("'%s' is not a snapshot id.", cloud.Clip(id))
 	}
 	account := query.FromContext(ctx).Account
 	err = o.db.Read(ctx, func(rx store.Rx) (err error) {
-		if s, err = store.Snapshots.Get(ctx, rx, account, id); err != nil || !s.Encrypted() {
-			return err
-		}
-		key, err = rx.DiskKey(s.Key)
+		s, err = store.Snapshots.Get(ctx, rx, account, id)
 		return err
 	})
 	if err == nil && s.State != cloud.SnapshotCompleted {
 		err = invalid("The snapshot '%s' is %s, not completed.", id, s.State)
 	}
-	return s, key, told(err)
+	return s, told(err)
+}
+
+// dataKey returns the key of a snapshot's blocks if the caller may use it, or nil if they are not encrypted.
+func (o *operation) dataKey(ctx context.Context, s *cloud.Snapshot) (key []byte, err error) {
+	if !s.Encrypted() {
+		return nil, nil
+	}
+	err = o.db.Read(ctx, func(rx store.Rx) (err error) {
+		if err := diskkey.AllowRead(ctx, rx, o.keys, s); err != nil {
+			return err
+		}
+		key, err = rx.OpenDiskKey(ctx, s.DiskKey())
+		return err
+	})
+	return key, told(err)
 }
 
 // index returns which block a request is about.

@@ -10,11 +10,13 @@ import (
 	"testing"
 
 	"eucad/api/ebs"
+	"eucad/api/kms"
 	"eucad/api/query"
 	"eucad/api/sigv4"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/object"
+	"eucad/store/schema"
 )
 
 // TestAPI has boto3 write and read snapshots, over TLS: then it does not sign blocks.
@@ -28,7 +30,7 @@ func TestAPI(t *testing.T) {
 		t.Skip("no " + python + " with boto3: install python3-boto3 to run this")
 	}
 	dir := t.TempDir()
-	db, err := store.Open(filepath.Join(dir, "db"))
+	db, err := schema.Open(filepath.Join(dir, "db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +51,7 @@ func TestAPI(t *testing.T) {
 		return sigv4.Credential{Secret: "right", AccountID: a.ID}, nil
 	}}
 	srv := httptest.NewTLSServer(&query.Handler{
-		REST: []*query.RESTService{ebs.Service(db, objects.Disks(), "test-1")}, Verify: v.Verify,
+		REST: []*query.RESTService{ebs.Service(db, objects.Disks(), kms.NewKeys("test-1"), "test-1")}, Verify: v.Verify,
 	})
 	defer srv.Close()
 	ca := filepath.Join(dir, "ca.pem")

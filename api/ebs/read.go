@@ -35,7 +35,7 @@ func (o *operation) answer(l listing) *query.RESTAnswer {
 
 // list serves ListSnapshotBlocks: those that somebody has written.
 func (o *operation) list(ctx context.Context, _ []byte) (*query.RESTAnswer, error) {
-	s, _, err := o.open(ctx, o.snapshot)
+	s, err := o.open(ctx, o.snapshot)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (o *operation) list(ctx context.Context, _ []byte) (*query.RESTAnswer, erro
 
 // changed serves ListChangedBlocks: those in which a snapshot differs from an earlier one.
 func (o *operation) changed(ctx context.Context, _ []byte) (*query.RESTAnswer, error) {
-	second, _, err := o.open(ctx, o.snapshot)
+	second, err := o.open(ctx, o.snapshot)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (o *operation) changed(ctx context.Context, _ []byte) (*query.RESTAnswer, e
 	if id == "" {
 		return nil, invalid("firstSnapshotId is required. To list the blocks of one snapshot, use ListSnapshotBlocks.")
 	}
-	first, _, err := o.open(ctx, id)
+	first, err := o.open(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (o *operation) changed(ctx context.Context, _ []byte) (*query.RESTAnswer, e
 
 // get serves GetSnapshotBlock.
 func (o *operation) get(ctx context.Context, _ []byte) (*query.RESTAnswer, error) {
-	s, key, err := o.open(ctx, o.snapshot)
+	s, err := o.open(ctx, o.snapshot)
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +101,10 @@ func (o *operation) get(ctx context.Context, _ []byte) (*query.RESTAnswer, error
 	}
 	if o.params.Get("blockToken") != tokenOf(s.ID, n) {
 		return nil, invalid("The blockToken is invalid for block %d of %s. Get one from ListSnapshotBlocks.", n, s.ID)
+	}
+	key, err := o.dataKey(ctx, &s)
+	if err != nil {
+		return nil, err
 	}
 	b, err := o.contents.ReadBlock(ctx, s.Content(), n)
 	if err == nil && key != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"eucad/api/diskkey"
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/block"
@@ -59,12 +60,11 @@ func (o *operation) start(ctx context.Context, body []byte) (*query.RESTAnswer, 
 		return nil, invalid("The request body is not valid JSON for StartSnapshot: %v", err)
 	}
 	account := query.FromContext(ctx).Account
-	key := "arn:aws:kms:" + o.region + ":" + account + ":alias/aws/ebs"
 	switch {
 	case in.Timeout < leastTimeout || in.Timeout > mostTimeout:
 		return nil, invalid("Timeout must be from %d to %d minutes, not %d.", leastTimeout, mostTimeout, in.Timeout)
-	case in.KmsKeyArn != "" && in.KmsKeyArn != key:
-		return nil, invalid("KmsKeyArn must be %s: an account has one key in this cloud.", key)
+	case in.KmsKeyArn != "" && !strings.HasPrefix(in.KmsKeyArn, "arn:"):
+		return nil, invalid("KmsKeyArn must be the ARN of a KMS key or alias.")
 	case in.KmsKeyArn != "" && (in.Encrypted == nil || !*in.Encrypted):
 		return nil, invalid("KmsKeyArn requires Encrypted to be true.")
 	case len(in.ClientToken) > maxClientToken:
@@ -95,7 +95,11 @@ func (o *operation) start(ctx context.Context, body []byte) (*query.RESTAnswer, 
 				return err
 			}
 		}
-		if s, err = tx.StartSnapshot(ctx, want, in.Encrypted != nil && *in.Encrypted); err != nil {
+		e, err := o.encryption(ctx, tx.Rx, &in)
+		if err != nil {
+			return err
+		}
+		if s, err = tx.StartSnapshot(ctx, want, e); err != nil {
 			return err
 		}
 		for _, t := range in.Tags {
@@ -118,12 +122,27 @@ func (o *operation) start(ctx context.Context, body []byte) (*query.RESTAnswer, 
 	if err != nil {
 		return nil, told(err)
 	}
-	if !s.Encrypted() {
-		key = ""
+	key := ""
+	if s.Encrypted() {
+		key = diskkey.ARN(o.region, account, s.KMSKey)
 	}
 	return &query.RESTAnswer{Status: http.StatusCreated, JSON: startOutput{Description: s.Description, SnapshotId: s.ID,
 		OwnerId: s.AccountID, Status: s.State, StartTime: seconds(s.Created), VolumeSize: s.SizeGiB,
 		BlockSize: block.BlockSize, Tags: in.Tags, ParentSnapshotId: in.ParentSnapshotId, KmsKeyArn: key}}, nil
+}
+
+// encryption returns how a new snapshot is encrypted, if the caller may use the key.
+func (o *operation) encryption(ctx context.Context, rx store.Rx, in *startInput) (e cloud.Encryption, err error) {
+	account := query.FromContext(ctx).Account
+	if in.ParentSnapshotId == "" {
+		return diskkey.Choose(ctx, rx, o.keys,
+			diskkey.Request{Account: account, Encrypt: query.Val(in.Encrypted), Key: in.KmsKeyArn})
+	}
+	parent, err := store.Snapshots.Get(ctx, rx, account, in.ParentSnapshotId)
+	if err != nil {
+		return e, err
+	}
+	return e, diskkey.AllowRead(ctx, rx, o.keys, &parent) // the store passes on the parent's key
 }
 
 // checkTags holds tags to EC2's limits ("Tag restrictions").
@@ -147,7 +166,7 @@ func checkTags(all []tag) error {
 }
 
 // begun returns a snapshot that is being written, and notes that somebody still does.
-func (o *operation) begun(ctx context.Context) (s cloud.Snapshot, key []byte, err error) {
+func (o *operation) begun(ctx context.Context) (s cloud.Snapshot, err error) {
 	account := query.FromContext(ctx).Account
 	late := false
 	read := func(rx store.Rx) (err error) {
@@ -158,10 +177,7 @@ func (o *operation) begun(ctx context.Context) (s cloud.Snapshot, key []byte, er
 			return invalid("The snapshot '%s' was not created by StartSnapshot, or is already completed.", s.ID)
 		}
 		late = s.Direct.Until.Sub(o.db.Now()) < s.Direct.Timeout-time.Minute
-		if s.Encrypted() {
-			key, err = rx.DiskKey(s.Key)
-		}
-		return err
+		return nil
 	}
 	err = o.db.Read(ctx, read)
 	if err == nil && late {
@@ -173,12 +189,12 @@ func (o *operation) begun(ctx context.Context) (s cloud.Snapshot, key []byte, er
 			return store.Snapshots.Put(ctx, tx, s)
 		})
 	}
-	return s, key, told(err)
+	return s, told(err)
 }
 
 // put serves PutSnapshotBlock.
 func (o *operation) put(ctx context.Context, body []byte) (*query.RESTAnswer, error) {
-	s, key, err := o.begun(ctx)
+	s, err := o.begun(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -196,6 +212,10 @@ func (o *operation) put(ctx context.Context, body []byte) (*query.RESTAnswer, er
 	case err != nil || !bytes.Equal(want, sum[:]):
 		return nil, invalid("The checksum of block %d does not match the data received.", n)
 	}
+	key, err := o.dataKey(ctx, &s)
+	if err != nil {
+		return nil, err
+	}
 	if key != nil {
 		if err := block.EncryptBlock(key, body, n); err != nil {
 			return nil, err
@@ -211,7 +231,7 @@ func (o *operation) put(ctx context.Context, body []byte) (*query.RESTAnswer, er
 // complete serves CompleteSnapshot. Where the snapshot has no parent, and so nothing else
 // than what was put, that is compared with what the client says.
 func (o *operation) complete(ctx context.Context, _ []byte) (*query.RESTAnswer, error) {
-	s, key, err := o.begun(ctx)
+	s, err := o.begun(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -233,7 +253,7 @@ func (o *operation) complete(ctx context.Context, _ []byte) (*query.RESTAnswer, 
 			return nil, invalid("The snapshot '%s' has %d blocks, not %d.", s.ID, len(sums), count)
 		}
 		// An encrypted one has other sums; each block was compared when it came.
-		if want := o.header.Get("X-Amz-Checksum"); want != "" && key == nil {
+		if want := o.header.Get("X-Amz-Checksum"); want != "" && !s.Encrypted() {
 			all := sha256.Sum256(bytes.Join(sums, nil))
 			if want != base64.StdEncoding.EncodeToString(all[:]) {
 				return nil, invalid("The checksum does not match the aggregate of the block checksums in index order.")

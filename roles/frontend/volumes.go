@@ -161,7 +161,8 @@ func (c *contents) Key(ctx context.Context, id string) (key []byte, err error) {
 		if who := peer.Caller(ctx); !ok || who.Role != "" && who.Zone != v.Zone {
 			return fmt.Errorf("%s has no volume %s", cmp.Or(who.Zone, "the cloud"), id)
 		}
-		key, err = rx.DiskKey(v.Key)
+		// A head that takes over needs the keys of running guests and of backups, even if a KMS key is disabled.
+		key, err = rx.UnwrapDiskKey(ctx, v.DiskKey())
 		return err
 	})
 	return key, err

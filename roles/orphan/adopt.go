@@ -11,7 +11,6 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/volume"
 	"eucad/store"
-	"eucad/store/block"
 	"eucad/store/cloud"
 )
 
@@ -93,14 +92,15 @@ func (a *adoption) askServer(ctx context.Context, o *orphan) error {
 		return fmt.Errorf("list the volumes of zone %s: %w", zone, err)
 	}
 	for _, id := range ids {
-		if !a.volumes[id].Encrypted || a.find(id) == nil || a.records.Volumes[id].Key != nil {
+		r := a.records.Volumes[id]
+		if !a.volumes[id].Encrypted || a.find(id) == nil || r.Key != nil && r.KMSKey == "" {
 			continue
 		}
 		server, err := a.m.Server(ctx, zone)
 		if err == nil {
 			a.keys[id], err = volume.Key(ctx, server, id)
 		}
-		if err != nil {
+		if err != nil && r.Key == nil { // with a record, the server's key is only a last resort
 			return fmt.Errorf("get the key of %s from its volume server: %w", id, err)
 		}
 	}
@@ -114,6 +114,11 @@ func (a *adoption) owner(ctx context.Context, id, former string) (string, error)
 	if want == "" {
 		return "", refuse("The owner of %s is unknown: specify an account with --account.", id)
 	}
+	return a.account(ctx, want)
+}
+
+// account returns want once that account exists, and recreates it if it is newer than the backup.
+func (a *adoption) account(ctx context.Context, want string) (string, error) {
 	account, ok, err := store.Accounts.Find(ctx, a.tx, want)
 	switch {
 	case err != nil:
@@ -185,12 +190,12 @@ func (a *adoption) volume(ctx context.Context, o *orphan) (v cloud.Volume, err e
 	} else {
 		v.Hash = info.Base
 	}
-	if key := a.keys[o.ID]; key != nil {
-		v.Key = a.tx.SealDiskKey(key)
-	} else if v.Encrypted {
-		if v.Key, err = a.checkKey(o.ID, r.Key); err != nil {
+	if v.Encrypted {
+		key, err := a.recoverKey(ctx, o.ID, r.DiskKey())
+		if err != nil {
 			return v, err
 		}
+		v.Key, v.KMSKey = key.Wrapped, key.KMSKey
 	}
 	if v.AccountID, err = a.owner(ctx, o.ID, o.Account); err != nil {
 		return v, err
@@ -199,14 +204,6 @@ func (a *adoption) volume(ctx context.Context, o *orphan) (v cloud.Volume, err e
 		return v, err
 	}
 	return v, a.adopted(ctx, "volume", v.ID, v.AccountID)
-}
-
-// checkKey returns a sealed key from a replaced store if this store can open it.
-func (a *adoption) checkKey(id string, sealed []byte) ([]byte, error) {
-	if key, err := a.tx.DiskKey(sealed); err != nil || len(key) != block.KeySize {
-		return nil, refuse("The recorded key of %s cannot be decrypted with this cloud's eucad.db.key.", id)
-	}
-	return sealed, nil
 }
 
 // snapshot adds a snapshot whose blocks are in the object store.
@@ -218,38 +215,40 @@ func (a *adoption) snapshot(ctx context.Context, o *orphan) (err error) {
 	s := cloud.Snapshot{ID: o.ID, State: cloud.SnapshotCompleted, Frozen: true, Percent: 100, SizeBytes: o.SizeBytes,
 		SizeGiB: max(r.SizeGiB, (o.SizeBytes+1<<30-1)>>30), VolumeID: r.VolumeID, Zone: r.Zone,
 		Description: r.Description, Created: cmp.Or(r.Created, a.tx.Now())}
+	var key cloud.DiskKey
 	switch {
 	case !recorded:
-		s.Key, err = a.keyFrom(ctx, o.ID)
+		key, err = a.keyFrom(ctx, o.ID)
 	case r.Encrypted():
-		s.Key, err = a.checkKey(o.ID, r.Key)
+		key, err = a.recoverKey(ctx, o.ID, r.DiskKey())
 	}
 	if err != nil {
 		return err
 	}
+	s.Key, s.KMSKey = key.Wrapped, key.KMSKey
 	return a.addSnapshot(ctx, s, r.AccountID)
 }
 
 // keyFrom returns the key that the operator names. Blocks do not show whether they are encrypted.
-func (a *adoption) keyFrom(ctx context.Context, id string) ([]byte, error) {
+func (a *adoption) keyFrom(ctx context.Context, id string) (none cloud.DiskKey, err error) {
 	switch a.opt.KeyFrom {
 	case "none":
-		return nil, nil
+		return none, nil
 	case "":
-		return nil, refuse("It is unknown whether %s is encrypted. Pass --key-from none if it is not, or else "+
+		return none, refuse("It is unknown whether %s is encrypted. Pass --key-from none if it is not, or else "+
 			"--key-from with the ID of its volume.", id)
 	}
 	v, _, err := store.Volumes.Find(ctx, a.tx, a.opt.KeyFrom)
 	s, _, serr := store.Snapshots.Find(ctx, a.tx, a.opt.KeyFrom)
 	switch {
 	case err != nil || serr != nil:
-		return nil, errors.Join(err, serr)
+		return none, errors.Join(err, serr)
 	case v.Key != nil:
-		return v.Key, nil
+		return v.DiskKey(), nil
 	case s.Key != nil:
-		return s.Key, nil
+		return s.DiskKey(), nil
 	}
-	return nil, refuse("--key-from %s is not an encrypted volume or snapshot of this cloud; "+
+	return none, refuse("--key-from %s is not an encrypted volume or snapshot of this cloud; "+
 		"adopt it first if it is an orphan.", cloud.Clip(a.opt.KeyFrom))
 }
 

@@ -44,7 +44,7 @@ type deletion struct {
 // An emptyCopy is a copy that something still needs, and that has no content.
 type emptyCopy struct {
 	id  string
-	key []byte // sealed; nil if it is not encrypted
+	key cloud.DiskKey
 }
 
 // The descriptions that CopySnapshot and CopyImage give by default.
@@ -167,21 +167,21 @@ func (l *lineage) isCopy(id string) bool {
 // emptyCopies returns the completed copies without content, and the deleted ones that a volume or
 // a pending copy still needs.
 func (l *lineage) emptyCopies() (all []emptyCopy) {
-	keys := map[string][]byte{}
+	keys := map[string]cloud.DiskKey{}
 	for id, v := range l.volumes {
-		if keys[id] = v.Key; v.PlainBase {
-			keys[id] = nil
+		if keys[id] = v.DiskKey(); v.PlainBase {
+			keys[id] = cloud.DiskKey{}
 		}
 	}
 	for _, s := range l.snapshots {
 		if s.CopyOf != "" && s.AtWork() {
-			if keys[s.CopyOf] = s.Key; s.PlainCopy {
-				keys[s.CopyOf] = nil
+			if keys[s.CopyOf] = s.DiskKey(); s.PlainCopy {
+				keys[s.CopyOf] = cloud.DiskKey{}
 			}
 		}
 	}
 	for id, s := range l.snapshots {
-		if keys[id] = s.Key; s.State != cloud.SnapshotCompleted {
+		if keys[id] = s.DiskKey(); s.State != cloud.SnapshotCompleted {
 			delete(keys, id)
 		}
 	}
@@ -209,8 +209,8 @@ func (l *lineage) origin(c emptyCopy) (content string, encrypt, ok bool) {
 	case id == "":
 		return "", false, false
 	case l.hash(id) != "":
-		return l.hash(id), true, c.key != nil // a plain copy of a file has no blocks of its own
-	case c.key == nil:
+		return l.hash(id), true, c.key.Wrapped != nil // a plain copy of a file has no blocks of its own
+	case c.key.Wrapped == nil:
 		return id, false, true
 	case exists:
 		return id, !root.Encrypted(), true

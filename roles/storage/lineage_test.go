@@ -93,7 +93,7 @@ func TestOrigin(t *testing.T) {
 		for _, e := range tt.events {
 			l.note(e)
 		}
-		got, encrypt, ok := l.origin(emptyCopy{"snap-c", tt.rows[0].Key})
+		got, encrypt, ok := l.origin(emptyCopy{"snap-c", tt.rows[0].DiskKey()})
 		if !ok {
 			got = ""
 		}

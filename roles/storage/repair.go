@@ -68,7 +68,7 @@ func (r Repair) fill(ctx context.Context, l *lineage, c emptyCopy) error {
 	var key []byte
 	if encrypt {
 		err := r.DB.Read(ctx, func(rx store.Rx) (err error) {
-			key, err = rx.DiskKey(c.key)
+			key, err = rx.UnwrapDiskKey(ctx, c.key)
 			return err
 		})
 		if err != nil {

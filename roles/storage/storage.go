@@ -351,7 +351,7 @@ func (k *Keeper) doSnapshots(ctx context.Context, all []cloud.Snapshot) error {
 		return k.fail(ctx, all, whyMissing)
 	}
 	if err != nil {
-		return err
+		return errors.Join(err, k.failIfKeyDeleted(ctx, all))
 	}
 	return k.write(ctx, all, func(s *cloud.Snapshot) {
 		if s.Frozen = true; volumes[s.VolumeID] == "" {
@@ -362,7 +362,10 @@ func (k *Keeper) doSnapshots(ctx context.Context, all []cloud.Snapshot) error {
 
 // copy gives a pending copy the content of its source.
 func (k *Keeper) copy(ctx context.Context, s cloud.Snapshot) error {
-	key, err := k.keyOfCopy(ctx, s)
+	key, err := k.keyOfCopy(ctx, s) // under a disabled KMS key, the copy stays pending
+	if cloud.FaultCode(err) == store.KMSKeyDeleted {
+		return k.fail(ctx, []cloud.Snapshot{s}, whyKeyDeleted)
+	}
 	if err == nil {
 		err = k.opt.Contents.Copy(ctx, s.CopyOf, s.ID, key, k.percent(ctx, s))
 	}
@@ -384,7 +387,7 @@ func (k *Keeper) keyOfCopy(ctx context.Context, s cloud.Snapshot) (key []byte, e
 		return nil, nil
 	}
 	err = k.db.Read(ctx, func(rx store.Rx) (err error) {
-		key, err = rx.DiskKey(s.Key)
+		key, err = rx.OpenDiskKey(ctx, s.DiskKey())
 		return err
 	})
 	return key, err
@@ -416,7 +419,32 @@ func (k *Keeper) write(ctx context.Context, all []cloud.Snapshot, change func(*c
 	})
 }
 
-const whyMissing = "the data of its volume is missing or damaged"
+const (
+	whyMissing    = "the data of its volume is missing or damaged"
+	whyKeyDeleted = "its KMS key was deleted"
+)
+
+// failIfKeyDeleted fails the snapshots whose KMS key is deleted. A volume server that lacks their data key can
+// never get it, and they would hold up their group and the deletion of their volume.
+func (k *Keeper) failIfKeyDeleted(ctx context.Context, all []cloud.Snapshot) error {
+	var lost []cloud.Snapshot
+	err := k.db.Read(ctx, func(rx store.Rx) error {
+		for _, s := range all {
+			deleted, err := rx.KMSKeyIsDeleted(ctx, s.KMSKey)
+			if err != nil {
+				return err
+			}
+			if deleted {
+				lost = append(lost, s)
+			}
+		}
+		return nil
+	})
+	if err != nil || len(lost) == 0 {
+		return err
+	}
+	return k.fail(ctx, lost, whyKeyDeleted)
+}
 
 // fail marks snapshots that are still pending as failed.
 func (k *Keeper) fail(ctx context.Context, all []cloud.Snapshot, why string) error {
@@ -452,7 +480,7 @@ func (k *Keeper) follow(ctx context.Context, s cloud.Snapshot) error {
 		case errors.Is(err, block.ErrMissing), errors.Is(err, block.ErrNoVolume):
 			return k.fail(ctx, []cloud.Snapshot{s}, whyMissing)
 		case err != nil:
-			return err
+			return errors.Join(err, k.failIfKeyDeleted(ctx, []cloud.Snapshot{s}))
 		case done == total:
 			return k.write(ctx, []cloud.Snapshot{s}, func(s *cloud.Snapshot) {
 				s.State, s.Percent = cloud.SnapshotCompleted, 100

@@ -80,6 +80,7 @@ type ImageMapping struct {
 	NoDevice            bool   `json:",omitempty"`
 	Virtual             string `json:",omitempty"` // "ephemeral0"
 	Encrypted           bool   `json:",omitempty"`
+	KMSKey              string `json:",omitempty"` // of a blank volume: an ARN, alias/aws/ebs, or "" for the default
 }
 
 // imagePrefixes are those of ids, by an image's type.

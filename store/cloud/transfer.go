@@ -33,6 +33,7 @@ type Transfer struct {
 	Ended       time.Time `json:",omitzero"`
 
 	Encrypt    bool   `json:",omitempty"`
+	KMSKey     string `json:",omitempty"` // as in DiskKey
 	SizeBytes  int64  `json:",omitempty"` // of the object that came
 	SnapshotID string `json:",omitempty"` // that was made
 	ImageID    string `json:",omitempty"` // that was made, that waits for its content, or that goes out

@@ -32,6 +32,7 @@ var Module = store.Module{
 		{Kind: quotaGrants, Name: "Grants on KMS keys", Default: 50_000, Unit: "grants", Per: "account",
 			Fault: "LimitExceededException"},
 	},
+	KeyWrapper: diskWrapper{},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkKeys, checkReferences},
 	ARN: func(region, account, id string) string {
 		if alias, ok := strings.CutPrefix(id, account+"/"); ok {

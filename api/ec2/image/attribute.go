@@ -117,6 +117,9 @@ func (s *Server) modifyImageAttribute(
 		if err != nil {
 			return nil, err
 		}
+		if err := s.checkShareable(ctx, tx.Rx, &m, p.Add); err != nil {
+			return nil, err
+		}
 		was := m.Public
 		for _, change := range []struct {
 			list []wire.LaunchPermission
@@ -141,9 +144,6 @@ func (s *Server) modifyImageAttribute(
 func setLaunch(m *cloud.Image, p wire.LaunchPermission, add bool, limits *cloud.Limits) error {
 	group, id := query.Val(p.Group), query.Val(p.UserId)
 	switch {
-	case add && slices.ContainsFunc(m.Mappings, func(im cloud.ImageMapping) bool { return im.Encrypted }):
-		return cloud.Faultf("InvalidParameter", "Snapshots encrypted with the AWS Managed CMK can't be shared. Specify "+
-			"another snapshot.")
 	case query.Val(p.OrganizationArn) != "" || query.Val(p.OrganizationalUnitArn) != "":
 		return action.Unsupported("A launch permission for an organization")
 	case group == "all" && id == "":

@@ -156,7 +156,7 @@ func wireImageMappings(ms []cloud.ImageMapping) []wire.BlockDeviceMapping {
 			out[i].Ebs = &wire.EbsBlockDevice{SnapshotId: action.Opt(m.SnapshotID), VolumeSize: &m.SizeGiB,
 				VolumeType: action.Opt(m.VolumeType),
 				Iops:       action.Opt(m.IOPS), Throughput: action.Opt(m.Throughput),
-				DeleteOnTermination: &m.DeleteOnTermination, Encrypted: &m.Encrypted}
+				DeleteOnTermination: &m.DeleteOnTermination, Encrypted: &m.Encrypted, KmsKeyId: action.Opt(m.KMSKey)}
 		}
 	}
 	return out

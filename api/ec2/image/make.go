@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
@@ -123,7 +124,7 @@ func (s *Server) mapInstance(
 			out = slices.Delete(out, at, at+1)
 			continue
 		case at < 0:
-			im, _, err := imageMapping(ctx, tx, i.RootDevice, change)
+			im, _, err := s.imageMapping(ctx, tx, i.RootDevice, change)
 			if err != nil {
 				return nil, err
 			}
@@ -138,6 +139,9 @@ func (s *Server) mapInstance(
 			continue
 		}
 		im := &out[at]
+		if err := s.checkSameKey(ctx, tx.Rx, im, query.Val(ebs.KmsKeyId)); err != nil {
+			return nil, err
+		}
 		v := cloud.Volume{SizeGiB: im.SizeGiB, Type: im.VolumeType, IOPS: im.IOPS, Throughput: im.Throughput,
 			VolumeAttachment: cloud.VolumeAttachment{DeleteOnTermination: im.DeleteOnTermination}}
 		volume.Overlay(&v, ebs)
@@ -196,10 +200,6 @@ func (s *Server) copyImage(
 	if err != nil {
 		return nil, err
 	}
-	encrypt, err := volume.Encrypts(ctx, tx.Rx, in.Encrypted)
-	if err != nil {
-		return nil, err
-	}
 	from, err := action.Get(ctx, tx, store.Images, *in.SourceImageId)
 	if err != nil {
 		return nil, err
@@ -223,13 +223,21 @@ func (s *Server) copyImage(
 	for n := range m.Mappings {
 		im := &m.Mappings[n]
 		if im.SnapshotID == "" {
+			if acct != from.AccountID { // the key of a blank volume is the other account's choice
+				im.KMSKey = ""
+			}
 			continue
 		}
 		snap, err := volume.Of(ctx, tx, &from)(im.SnapshotID)
 		if err != nil {
 			return nil, err
 		}
-		c, err := tx.CopySnapshot(ctx, snap, acct, "Copied for "+m.Name+" from "+from.ID+" of "+s.Cfg.Region, encrypt)
+		e, err := diskkey.Choose(ctx, tx.Rx, s.Keys, diskkey.Request{Account: acct, DiskID: snap.ID,
+			Encrypt: query.Val(in.Encrypted), Key: query.Val(in.KmsKeyId), Source: snap})
+		if err != nil {
+			return nil, err
+		}
+		c, err := tx.CopySnapshot(ctx, snap, acct, "Copied for "+m.Name+" from "+from.ID+" of "+s.Cfg.Region, e)
 		if err != nil {
 			return nil, err
 		}

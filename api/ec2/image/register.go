@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
@@ -32,7 +33,7 @@ func (s *Server) registerImage(
 	if err != nil {
 		return nil, err
 	}
-	if err := mapDevices(ctx, tx, &m, in.BlockDeviceMappings); err != nil {
+	if err := s.mapDevices(ctx, tx, &m, in.BlockDeviceMappings); err != nil {
 		return nil, err
 	}
 	m.AccountID = action.Account(ctx)
@@ -150,11 +151,13 @@ func bootsUEFI(mode *string) (bool, error) {
 
 // mapDevices resolves the devices that the image brings, of which the root
 // device is its content.
-func mapDevices(ctx context.Context, tx store.Tx, m *cloud.Image, mappings []wire.BlockDeviceMapping) error {
+func (s *Server) mapDevices(
+	ctx context.Context, tx store.Tx, m *cloud.Image, mappings []wire.BlockDeviceMapping,
+) error {
 	m.Mappings = nil
 	root := false
 	for i := range mappings {
-		im, snap, err := imageMapping(ctx, tx, m.RootDevice, &mappings[i])
+		im, snap, err := s.imageMapping(ctx, tx, m.RootDevice, &mappings[i])
 		if err != nil {
 			return err
 		}
@@ -181,7 +184,7 @@ func mapDevices(ctx context.Context, tx store.Tx, m *cloud.Image, mappings []wir
 
 // imageMapping reads one BlockDeviceMapping of an image; snap is the zero
 // Snapshot when it names none.
-func imageMapping(
+func (s *Server) imageMapping(
 	ctx context.Context, tx store.Tx, root string, in *wire.BlockDeviceMapping,
 ) (im cloud.ImageMapping, snap cloud.Snapshot, err error) {
 	im = cloud.ImageMapping{Device: query.Val(in.DeviceName), NoDevice: in.NoDevice != nil,
@@ -214,6 +217,12 @@ func imageMapping(
 		return im, snap, err
 	}
 	im.SnapshotID, im.Encrypted = vol.SnapshotID, d.Volume.Encrypted || snap.Encrypted()
+	if vol.KMSKey != "" {
+		if im.KMSKey, err = diskkey.Resolve(ctx, tx.Rx, s.Keys, action.Account(ctx), vol.KMSKey); err != nil {
+			return im, snap, err
+		}
+		im.KMSKey = cmp.Or(im.KMSKey, diskkey.DefaultAlias)
+	}
 	im.SizeGiB = d.Volume.SizeGiB
 	im.DeleteOnTermination = d.Volume.DeleteOnTermination
 	im.VolumeType, im.IOPS, im.Throughput = d.Volume.Type, vol.IOPS, vol.Throughput

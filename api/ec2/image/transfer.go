@@ -88,8 +88,7 @@ func (s *Server) importSnapshot(
 	if err := source(&t, in.DiskContainer.UserBucket, in.DiskContainer.Url, in.DiskContainer.Format); err != nil {
 		return nil, err
 	}
-	var err error
-	if t.Encrypt, err = volume.Encrypts(ctx, tx.Rx, in.Encrypted); err != nil {
+	if err := s.encryptImport(ctx, tx.Rx, &t, in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
 	tags, err := s.addTransfer(ctx, tx, cloud.ImportSnapshot, &t, in.TagSpecifications)
@@ -101,7 +100,7 @@ func snapshotTask(t *cloud.Transfer) *wire.SnapshotTaskDetail {
 	return &wire.SnapshotTaskDetail{Description: action.Opt(t.Description),
 		DiskImageSize: action.Opt(float64(t.SizeBytes)),
 		Encrypted:     &t.Encrypt, Format: action.Opt(t.Format), Progress: percentOf(t), SnapshotId: action.Opt(t.SnapshotID),
-		Status: &t.State, StatusMessage: action.Opt(t.Message),
+		Status: &t.State, StatusMessage: action.Opt(t.Message), KmsKeyId: action.Opt(t.KMSKey),
 		UserBucket: &wire.UserBucketDetails{S3Bucket: &t.Bucket, S3Key: &t.Key}}
 }
 
@@ -141,7 +140,7 @@ func (s *Server) importImage(
 		t.BIOS = query.Val(in.BootMode) == "legacy-bios"
 	}
 	if err == nil {
-		t.Encrypt, err = volume.Encrypts(ctx, tx.Rx, in.Encrypted)
+		err = s.encryptImport(ctx, tx.Rx, &t, in.Encrypted, in.KmsKeyId)
 	}
 	if err != nil {
 		return nil, err
@@ -150,13 +149,13 @@ func (s *Server) importImage(
 	w := imageTask(&t, nil)
 	return &wire.ImportImageOutput{ImportTaskId: w.ImportTaskId, Architecture: w.Architecture, Description: w.Description,
 		Encrypted: w.Encrypted, Progress: w.Progress, SnapshotDetails: w.SnapshotDetails, Status: w.Status,
-		StatusMessage: w.StatusMessage, Tags: tags}, err
+		StatusMessage: w.StatusMessage, KmsKeyId: w.KmsKeyId, Tags: tags}, err
 }
 
 func imageTask(t *cloud.Transfer, tags []cloud.Tag) wire.ImportImageTask {
 	return wire.ImportImageTask{ImportTaskId: &t.ID, Architecture: &t.Arch, Description: action.Opt(t.Description),
 		Encrypted: &t.Encrypt, ImageId: action.Opt(t.ImageID), Platform: new("Linux"), Progress: percentOf(t),
-		Status: &t.State, StatusMessage: action.Opt(t.Message), Tags: action.WireTags(tags),
+		Status: &t.State, StatusMessage: action.Opt(t.Message), Tags: action.WireTags(tags), KmsKeyId: action.Opt(t.KMSKey),
 		SnapshotDetails: []wire.SnapshotDetail{{DiskImageSize: action.Opt(float64(t.SizeBytes)), Format: action.Opt(t.Format),
 			SnapshotId: action.Opt(t.SnapshotID), Status: &t.State,
 			UserBucket: &wire.UserBucketDetails{S3Bucket: &t.Bucket, S3Key: &t.Key}}}}
@@ -180,6 +179,9 @@ func (s *Server) exportImage(
 	}
 	if i.State != cloud.ImageAvailable || i.Type != "machine" {
 		return nil, cloud.Faultf("InvalidAMIID.Unavailable", "The image ID '%s' is not an available machine image.", i.ID)
+	}
+	if err := s.allowExport(ctx, tx.Rx, &i); err != nil {
+		return nil, err
 	}
 	t.Bucket, t.Key = *in.S3ExportLocation.S3Bucket, query.Val(in.S3ExportLocation.S3Prefix)
 	tags, err := s.addTransfer(ctx, tx, cloud.ExportImage, &t, in.TagSpecifications)

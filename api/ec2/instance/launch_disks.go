@@ -42,7 +42,7 @@ func imageDisks(ctx context.Context, tx store.Tx, m cloud.Image) ([]volume.Disk,
 		}
 		d, err := volume.PlanDisk(volume.Of(ctx, tx, &m), im.Device,
 			cloud.Volume{SizeGiB: im.SizeGiB, SnapshotID: im.SnapshotID,
-				Type: im.VolumeType, IOPS: im.IOPS, Throughput: im.Throughput, Encrypted: im.Encrypted,
+				Type: im.VolumeType, IOPS: im.IOPS, Throughput: im.Throughput, Encrypted: im.Encrypted, KMSKey: im.KMSKey,
 				VolumeAttachment: cloud.VolumeAttachment{DeleteOnTermination: im.DeleteOnTermination}})
 		if err != nil {
 			return nil, err

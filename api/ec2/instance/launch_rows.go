@@ -122,6 +122,11 @@ func (s *Server) addDisk(ctx context.Context, tx store.Tx, l *launch, i *cloud.I
 	v.Device = d.Device
 	v.Attached = tx.Now()
 	v.Created = tx.Now()
+	if v.Encrypted || v.SnapshotID != "" && v.Hash == "" { // most launches need no key, and are spared its queries
+		if err := volume.ChooseKey(ctx, tx.Rx, s.Keys, &v); err != nil {
+			return err
+		}
+	}
 	if err := tx.AddVolume(ctx, &v); err != nil {
 		return err
 	}

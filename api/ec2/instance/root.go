@@ -1,9 +1,11 @@
 package instance
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
@@ -66,6 +68,9 @@ func (s *Server) createReplaceRootVolumeTask(
 		v, err = existingRoot(ctx, tx, *in.VolumeId, &root)
 	} else {
 		v, err = s.newRoot(ctx, tx, &i, &root, before, &r, query.Val(in.VolumeInitializationRate))
+	}
+	if err == nil {
+		err = diskkey.AllowAttach(ctx, tx.Rx, s.Keys, &v)
 	}
 	if err != nil {
 		return nil, err
@@ -175,10 +180,15 @@ func (s *Server) newRoot(
 	}
 	v.ID, v.AccountID, v.Zone, v.Pool = cloud.NewID("vol"), i.AccountID, i.Zone, cloud.PoolNetwork
 	v.State, v.Created = cloud.VolumeCreating, tx.Now()
-	if v.Encrypted, err = volume.Encrypts(ctx, tx.Rx, &v.Encrypted); err != nil {
+	source, _, err := store.Snapshots.Find(ctx, tx, v.SnapshotID)
+	if err != nil {
 		return v, err
 	}
-	return v, tx.AddVolume(ctx, &v)
+	// Only an encrypted image or snapshot that the request names brings its own key.
+	if root.Encrypted && (!source.Encrypted() || r.ImageID+r.SnapshotID == "") {
+		v.KMSKey = cmp.Or(root.KMSKey, diskkey.DefaultAlias)
+	}
+	return v, volume.Add(ctx, tx, s.Keys, &v)
 }
 
 // imageOfRoot returns the image that r names, if the instance can go on with it.

@@ -3,6 +3,7 @@ package instance
 import (
 	"context"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -150,6 +151,9 @@ func (s *Server) startInstances(
 // found again. why is empty when its owner asks, and price is nil unless it is a Spot instance.
 func (s *Server) start(ctx context.Context, tx store.Tx, i *cloud.Instance, why string, price *cloud.Decision) error {
 	if err := s.allowStart(ctx, tx, i); err != nil {
+		return err
+	}
+	if err := diskkey.AllowStart(ctx, tx.Rx, s.Keys, i.ID); err != nil {
 		return err
 	}
 	choice, err := tx.PlaceAgain(ctx, i, s.policy())

@@ -182,7 +182,7 @@ func holdingStatus(code string) string {
 // permanent reports whether an error code says that the request is wrong, so that waiting cannot help.
 func permanent(code string) bool {
 	switch code {
-	case "SpotMaxPriceTooLow", "MaxSpotInstanceCountExceeded", "OperationNotPermitted":
+	case "SpotMaxPriceTooLow", "MaxSpotInstanceCountExceeded", "OperationNotPermitted", "InvalidKMSKey.InvalidState":
 		return false
 	}
 	return !slices.ContainsFunc([]string{"Insufficient", "LimitExceeded", "InUse", "Unavailable"},

@@ -457,7 +457,7 @@ func (s *Server) getLaunchTemplateData(
 		d.BlockDeviceMappings = append(d.BlockDeviceMappings, wire.LaunchTemplateBlockDeviceMapping{DeviceName: &v.Device,
 			Ebs: &wire.LaunchTemplateEbsBlockDevice{DeleteOnTermination: &v.DeleteOnTermination, Encrypted: &v.Encrypted,
 				SnapshotId: action.Opt(v.SnapshotID), VolumeSize: &v.SizeGiB, VolumeType: &v.Type,
-				Iops: action.Opt(v.IOPS), Throughput: action.Opt(v.Throughput)}})
+				Iops: action.Opt(v.IOPS), Throughput: action.Opt(v.Throughput), KmsKeyId: action.Opt(v.KMSKey)}})
 	}
 	tags, err := action.Tags(ctx, rx, "", i.ID)
 	tags = slices.DeleteFunc(tags, func(t cloud.Tag) bool { return action.Reserved(t.Key) })

@@ -2,7 +2,9 @@ package volume
 
 import (
 	"context"
+	"errors"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -35,6 +37,14 @@ func (s *Server) attachVolume(
 		return nil, err
 	}
 	v, err := action.Get(ctx, tx, store.Volumes, *in.VolumeId)
+	if err != nil {
+		return nil, err
+	}
+	err = diskkey.AllowAttach(ctx, tx.Rx, s.Keys, &v)
+	if f, ok := errors.AsType[*cloud.Fault](err); ok {
+		return nil, cloud.Faultf("CustomerKeyHasBeenRevoked",
+			"Volume %s cannot be attached. The encrypted volume was unable to access the KMS key. %s", v.ID, f.Msg)
+	}
 	if err != nil {
 		return nil, err
 	}

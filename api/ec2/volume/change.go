@@ -108,10 +108,8 @@ func (s *Server) createVolume(ctx context.Context, tx store.Tx, in volumeRequest
 	}
 	v.ID, v.AccountID, v.Zone, v.Pool = cloud.NewID("vol"), action.Account(ctx), in.zone, cloud.PoolNetwork
 	v.State, v.Created = cloud.VolumeCreating, tx.Now()
-	if v.Encrypted, err = Encrypts(ctx, tx.Rx, in.Encrypted); err != nil {
-		return nil, err
-	}
-	if err := tx.AddVolume(ctx, &v); err != nil {
+	v.Encrypted, v.KMSKey = query.Val(in.Encrypted), query.Val(in.KmsKeyId)
+	if err := Add(ctx, tx, s.Keys, &v); err != nil {
 		return nil, err
 	}
 	return s.created(&v, tags["volume"]), tags.Put(ctx, tx, "volume", v.ID)

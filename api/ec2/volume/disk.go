@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -16,7 +17,7 @@ import (
 type Disk struct {
 	Device  string
 	Virtual string       // "" for a volume; else what cloud.Mapping says
-	Volume  cloud.Volume // without ids and times
+	Volume  cloud.Volume // without ids and times; its KMSKey is as requested, until ChooseKey
 }
 
 // Defaults and bounds of EC2's volume types ("Amazon EBS volume types"): size
@@ -52,6 +53,7 @@ func Overlay(vol *cloud.Volume, in *wire.EbsBlockDevice) {
 		vol.InitializationRate = *in.VolumeInitializationRate
 	}
 	vol.Encrypted = vol.Encrypted || query.Val(in.Encrypted)
+	vol.KMSKey = cmp.Or(query.Val(in.KmsKeyId), vol.KMSKey)
 	if in.DeleteOnTermination != nil {
 		vol.DeleteOnTermination = *in.DeleteOnTermination
 	}

@@ -1,12 +1,14 @@
 package volume
 
 import (
+	"cmp"
 	"context"
-	"regexp"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -14,48 +16,54 @@ import (
 var keyActions = action.Table[*Server]{
 	"DisableEbsEncryptionByDefault": action.Write((*Server).disableEbsEncryptionByDefault),
 	"EnableEbsEncryptionByDefault":  action.Write((*Server).enableEbsEncryptionByDefault),
-	"GetEbsDefaultKmsKeyId":         action.Call((*Server).getEbsDefaultKmsKeyId),
+	"GetEbsDefaultKmsKeyId":         action.Read((*Server).getEbsDefaultKmsKeyId),
 	"GetEbsEncryptionByDefault":     action.Read((*Server).getEbsEncryptionByDefault),
-	"ModifyEbsDefaultKmsKeyId":      action.Call((*Server).modifyEbsDefaultKmsKeyId),
-	"ResetEbsDefaultKmsKeyId":       action.Call((*Server).resetEbsDefaultKmsKeyId),
+	"ModifyEbsDefaultKmsKeyId":      action.Write((*Server).modifyEbsDefaultKmsKeyId),
+	"ResetEbsDefaultKmsKeyId":       action.Write((*Server).resetEbsDefaultKmsKeyId),
 }
 
-// KeyAlias names the key by which an account's volumes are encrypted. There is one, as on EC2
-// when nobody makes others; behind it each volume has its own, which nobody sees.
-const KeyAlias = "alias/aws/ebs"
-
-var keyName = regexp.MustCompile(`^(arn:aws:kms:[a-z0-9-]+:[0-9]{12}:)?` + KeyAlias + `$`)
-
-// CheckKey returns a Fault for a key that there is not, or that is named for nothing.
+// CheckKey returns a Fault if a request names a key without asking for encryption.
 func CheckKey(encrypted *bool, id *string) error {
-	switch v := query.Val(id); {
-	case v == "":
-		return nil
-	case !keyName.MatchString(v):
-		return action.Invalid("KmsKeyId", v, "This cloud has only the key "+KeyAlias+".")
-	case !query.Val(encrypted):
+	if query.Val(id) != "" && !query.Val(encrypted) {
 		return cloud.Faultf("InvalidParameterDependency",
 			"The parameter KmsKeyId requires the parameter Encrypted to be set.")
 	}
 	return nil
 }
 
-// Encrypts reports whether a new volume or snapshot of the caller's is encrypted that was
-// asked for so.
-func Encrypts(ctx context.Context, rx store.Rx, asked *bool) (bool, error) {
-	if query.Val(asked) {
-		return true, nil
+// Add adds a planned volume, with the key that ChooseKey selects.
+func Add(ctx context.Context, tx store.Tx, keys service.Keys, v *cloud.Volume) error {
+	if err := ChooseKey(ctx, tx.Rx, keys, v); err != nil {
+		return err
 	}
-	a, err := action.Caller(ctx, rx)
-	return a.EncryptVolumes, err
+	return tx.AddVolume(ctx, v)
+}
+
+// ChooseKey settles the encryption of a planned volume, or returns a Fault if the caller cannot use its key.
+// Until then, v.Encrypted and v.KMSKey are what the request asked for: the key may be an ID, an alias or an ARN.
+func ChooseKey(ctx context.Context, rx store.Rx, keys service.Keys, v *cloud.Volume) (err error) {
+	if v.Type == cloud.InstanceStore {
+		return nil
+	}
+	r := diskkey.Request{Account: v.AccountID, DiskID: v.ID, Encrypt: v.Encrypted, Key: v.KMSKey}
+	if v.SnapshotID != "" && v.Hash == "" {
+		if r.Source, _, err = store.Snapshots.Find(ctx, rx, v.SnapshotID); err != nil {
+			return err
+		}
+	}
+	e, err := diskkey.Choose(ctx, rx, keys, r)
+	if v.Encrypted, v.KMSKey = e.Enabled, e.KMSKey; err != nil || v.State != cloud.VolumeInUse {
+		return err
+	}
+	return diskkey.AllowAttach(ctx, rx, keys, v)
 }
 
 // keyOf names the key of what is encrypted.
-func (s *Server) keyOf(account string, encrypted bool) *string {
-	if !encrypted {
+func (s *Server) keyOf(account string, k cloud.DiskKey) *string {
+	if k.Wrapped == nil {
 		return nil
 	}
-	return new("arn:aws:kms:" + s.Cfg.Region + ":" + account + ":" + KeyAlias)
+	return new(diskkey.ARN(s.Cfg.Region, account, k.KMSKey))
 }
 
 // getEbsEncryptionByDefault tells whether all new volumes of the account's are encrypted.
@@ -80,21 +88,31 @@ func (s *Server) disableEbsEncryptionByDefault(
 	return &wire.DisableEbsEncryptionByDefaultOutput{EbsEncryptionByDefault: new(false)}, err
 }
 
-// getEbsDefaultKmsKeyId tells by which key volumes are encrypted: there is one.
+// getEbsDefaultKmsKeyId returns the key of new volumes whose request names none.
 func (s *Server) getEbsDefaultKmsKeyId(
-	context.Context, *wire.GetEbsDefaultKmsKeyIdInput,
+	ctx context.Context, rx store.Rx, _ *wire.GetEbsDefaultKmsKeyIdInput,
 ) (*wire.GetEbsDefaultKmsKeyIdOutput, error) {
-	return &wire.GetEbsDefaultKmsKeyIdOutput{KmsKeyId: new(KeyAlias)}, nil
+	a, err := action.Caller(ctx, rx)
+	return &wire.GetEbsDefaultKmsKeyIdOutput{KmsKeyId: new(cmp.Or(a.VolumeKey, diskkey.DefaultAlias))}, err
 }
 
 func (s *Server) modifyEbsDefaultKmsKeyId(
-	_ context.Context, in *wire.ModifyEbsDefaultKmsKeyIdInput,
+	ctx context.Context, tx store.Tx, in *wire.ModifyEbsDefaultKmsKeyIdInput,
 ) (*wire.ModifyEbsDefaultKmsKeyIdOutput, error) {
-	return &wire.ModifyEbsDefaultKmsKeyIdOutput{KmsKeyId: in.KmsKeyId}, CheckKey(new(true), in.KmsKeyId)
+	arn, err := diskkey.Resolve(ctx, tx.Rx, s.Keys, action.Account(ctx), *in.KmsKeyId)
+	if err == nil {
+		err = tx.CheckKMSKey(ctx, arn)
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = action.ChangeAccount(ctx, tx, func(a *cloud.Account) error { a.VolumeKey = arn; return nil })
+	return &wire.ModifyEbsDefaultKmsKeyIdOutput{KmsKeyId: new(cmp.Or(arn, *in.KmsKeyId))}, err
 }
 
 func (s *Server) resetEbsDefaultKmsKeyId(
-	context.Context, *wire.ResetEbsDefaultKmsKeyIdInput,
+	ctx context.Context, tx store.Tx, _ *wire.ResetEbsDefaultKmsKeyIdInput,
 ) (*wire.ResetEbsDefaultKmsKeyIdOutput, error) {
-	return &wire.ResetEbsDefaultKmsKeyIdOutput{KmsKeyId: new(KeyAlias)}, nil
+	err := action.ChangeAccount(ctx, tx, func(a *cloud.Account) error { a.VolumeKey = ""; return nil })
+	return &wire.ResetEbsDefaultKmsKeyIdOutput{KmsKeyId: new(diskkey.DefaultAlias)}, err
 }

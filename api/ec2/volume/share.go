@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -71,11 +72,20 @@ func (s *Server) modifySnapshotAttribute(
 	if err != nil {
 		return nil, err
 	}
+	toAll := slices.ContainsFunc(change.Add, func(p wire.CreateVolumePermission) bool {
+		return query.Val(p.Group) == "all"
+	})
 	if v.Encrypted() && len(change.Add) > 0 {
-		return nil, cloud.Faultf("OperationNotPermitted", "Encrypted snapshots with EBS default key cannot be shared")
+		switch ok, err := diskkey.Shareable(ctx, tx.Rx, s.Keys, v.AccountID, v.KMSKey); {
+		case err != nil:
+			return nil, err
+		case !ok:
+			return nil, cloud.Faultf("OperationNotPermitted", "Encrypted snapshots with EBS default key cannot be shared")
+		case toAll:
+			return nil, cloud.Faultf("OperationNotPermitted", "Encrypted snapshots cannot be shared publicly.")
+		}
 	}
-	if slices.ContainsFunc(change.Add, func(p wire.CreateVolumePermission) bool { return query.Val(p.Group) == "all" }) &&
-		!v.Public {
+	if toAll && !v.Public {
 		if err := checkMayPublish(ctx, tx.Rx); err != nil {
 			return nil, err
 		}

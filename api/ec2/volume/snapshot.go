@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -218,15 +219,16 @@ func (s *Server) copySnapshot(
 	if err != nil {
 		return nil, err
 	}
-	encrypt, err := Encrypts(ctx, tx.Rx, in.Encrypted)
-	if err != nil {
-		return nil, err
-	}
 	from, err := action.Get(ctx, tx, store.Snapshots, *in.SourceSnapshotId)
 	if err != nil {
 		return nil, err
 	}
-	to, err := tx.CopySnapshot(ctx, from, action.Account(ctx), query.Val(in.Description), encrypt)
+	e, err := diskkey.Choose(ctx, tx.Rx, s.Keys, diskkey.Request{Account: action.Account(ctx), DiskID: from.ID,
+		Encrypt: query.Val(in.Encrypted), Key: query.Val(in.KmsKeyId), Source: from})
+	if err != nil {
+		return nil, err
+	}
+	to, err := tx.CopySnapshot(ctx, from, action.Account(ctx), query.Val(in.Description), e)
 	if err != nil {
 		return nil, err
 	}
@@ -296,7 +298,7 @@ func restorableBy(v *cloud.Snapshot, account string, users []string) bool {
 func (s *Server) wireSnapshot(v *cloud.Snapshot, tags []cloud.Tag) wire.Snapshot {
 	return wire.Snapshot{SnapshotId: &v.ID, VolumeId: new(volumeOf(v)), State: &v.State, StartTime: &v.Created,
 		Progress: new(progress(v)), OwnerId: new(v.Owner().ID), VolumeSize: &v.SizeGiB, Description: &v.Description,
-		Encrypted: new(v.Encrypted()), KmsKeyId: s.keyOf(v.AccountID, v.Encrypted()), StorageTier: new("standard"),
+		Encrypted: new(v.Encrypted()), KmsKeyId: s.keyOf(v.AccountID, v.DiskKey()), StorageTier: new("standard"),
 		OwnerAlias: action.Opt(v.Owner().Alias), StateMessage: action.Opt(v.Why), Tags: action.WireTags(tags)}
 }
 

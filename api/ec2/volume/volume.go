@@ -88,7 +88,7 @@ func (s *Server) wireVolume(v *cloud.Volume, tags []cloud.Tag) wire.Volume {
 		Iops:               action.Opt(v.IOPS),
 		Throughput:         action.Opt(v.Throughput),
 		Encrypted:          &v.Encrypted,
-		KmsKeyId:           s.keyOf(v.AccountID, v.Encrypted),
+		KmsKeyId:           s.keyOf(v.AccountID, v.DiskKey()),
 		MultiAttachEnabled: &v.MultiAttach,
 		Tags:               action.WireTags(tags),
 	}

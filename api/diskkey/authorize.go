@@ -1,0 +1,77 @@
+package diskkey
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"eucad/api/authz"
+	"eucad/api/service"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// Denied is the code of the Fault for a key that the caller may not use.
+const Denied = "AuthFailure"
+
+// AllowAttach returns a Fault unless the caller can give an instance the use of a volume.
+func AllowAttach(ctx context.Context, rx store.Rx, keys service.Keys, v *cloud.Volume) error {
+	return user{keys, rx, v.AccountID}.allow(ctx, v.KMSKey, "CreateGrant", v.ID)
+}
+
+// AllowStart is AllowAttach for all volumes of an instance. A start in the background needs only enabled keys,
+// because the volumes' attachment was authorized.
+func AllowStart(ctx context.Context, rx store.Rx, keys service.Keys, instance string) error {
+	volumes, err := rx.VolumesOfInstance(ctx, instance)
+	for n := 0; err == nil && n < len(volumes); n++ {
+		if authz.From(ctx) == nil {
+			err = rx.CheckKMSKey(ctx, volumes[n].KMSKey)
+		} else {
+			err = AllowAttach(ctx, rx, keys, &volumes[n])
+		}
+	}
+	return err
+}
+
+// AllowRead returns a Fault unless the caller can use the data key of a snapshot.
+func AllowRead(ctx context.Context, rx store.Rx, keys service.Keys, s *cloud.Snapshot) error {
+	return user{keys, rx, s.AccountID}.allow(ctx, s.KMSKey, "Decrypt", s.ID)
+}
+
+// A user uses keys for the disks of an account.
+type user struct {
+	keys    service.Keys
+	rx      store.Rx
+	account string
+}
+
+// allow returns a Fault unless a key is enabled and the caller may have EC2 use it for a disk.
+func (u user) allow(ctx context.Context, arn, action, diskID string) error {
+	if err := u.rx.CheckKMSKey(ctx, arn); err != nil || arn == "" {
+		return err
+	}
+	if authz.From(ctx) == nil && !ownedBy(arn, u.account) {
+		// A fleet launches without a caller, and its template may have changed since anybody was authorized.
+		// Another account's key must then allow the whole account.
+		ctx = authz.With(ctx, accountCaller(u.account, arn))
+	}
+	use := service.KeyUse{ARN: arn, Action: action}
+	if diskID != "" {
+		use.Context = map[string]string{"aws:ebs:id": diskID}
+	}
+	err := u.keys.Authorize(authz.Via(ctx, "ec2"), u.rx, use)
+	if f, ok := errors.AsType[*cloud.Fault](err); ok {
+		return cloud.Faultf("AuthFailure", "Not authorized to use the KMS key: %s", f.Msg)
+	}
+	return err
+}
+
+// accountCaller returns the root user of an account, as a caller in the region of a key.
+func accountCaller(account, arn string) *authz.Caller {
+	id := &authz.Identity{Account: account}
+	id.Keys.Add("aws:PrincipalArn", id.Name())
+	id.Keys.Add("aws:PrincipalAccount", account)
+	var request authz.Keys
+	request.Add("aws:RequestedRegion", strings.Split(arn, ":")[3])
+	return authz.NewCaller(id, "ec2", request)
+}

@@ -1,0 +1,242 @@
+package diskkey_test
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"testing"
+
+	"eucad/api/iam/iamtest"
+	"eucad/store"
+	"eucad/store/kms"
+)
+
+func TestChoiceOfKey(t *testing.T) {
+	play(t, func(s *site) {
+		c := s.Root
+		a, b := s.addKey(c, "a"), s.addKey(c, "b")
+		prefix := "arn:aws:kms:test-1:" + c.Account + ":"
+		standard := prefix + "alias/aws/ebs"
+		for _, name := range []string{a, path.Base(a), "alias/a", prefix + "alias/a"} {
+			createVolume(c, with(name)...).OK(a)
+		}
+		createVolume(c, with("alias/none")...).Fails("InvalidParameterValue")
+		createVolume(c, "Encrypted", "true").OK(standard)
+
+		c.Query("ec2:ModifyEbsDefaultKmsKeyId", "KmsKeyId", "alias/b").OK(b)
+		c.Query("ec2:GetEbsDefaultKmsKeyId").OK(b)
+		createVolume(c).OK("<encrypted>false")
+		createVolume(c, "Encrypted", "true").OK(b)
+		createVolume(c, with("alias/aws/ebs")...).OK(standard)
+		c.REST("ebs", "POST", "/snapshots", `{"VolumeSize": 1, "Encrypted": true}`).OK(b)
+		wantKey(c, launch(c, s.image, rootKey("", "")...).OK().Field("volumeId"), b)
+
+		volume := s.id(createVolume(c, with(a)...), "volumeId")
+		snapshot := s.id(c.Query("ec2:CreateSnapshot", "VolumeId", volume).OK(a), "snapshotId")
+		createVolume(c, "SnapshotId", snapshot).OK(a)
+		createVolume(c, with(b, "SnapshotId", snapshot)...).OK(b)
+		wantKey(c, s.id(copySnapshot(c, snapshot), "snapshotId"), a)
+		wantKey(c, s.id(copySnapshot(c, snapshot, with(standard)...), "snapshotId"), standard)
+
+		c.Query("ec2:ResetEbsDefaultKmsKeyId").OK("alias/aws/ebs")
+		createVolume(c, "Encrypted", "true").OK(standard)
+	})
+}
+
+func TestKeysOfImagesAndTemplates(t *testing.T) {
+	play(t, func(s *site) {
+		c := s.Root
+		a, b := s.addKey(c, "a"), s.addKey(c, "b")
+		image := s.id(copyImage(c, s.image, "under a", with(a)...), "imageId")
+		wantKey(c, launch(c, image).OK().Field("volumeId"), a)
+
+		c.Query("ec2:CreateLaunchTemplate",
+			append(rootKey("LaunchTemplateData.", "alias/b"), "LaunchTemplateName", "under-b")...).OK()
+		launched := launch(c, image, "LaunchTemplate.LaunchTemplateName", "under-b")
+		instance := s.id(launched, "instanceId")
+		wantKey(c, launched.Field("volumeId"), b)
+		c.Query("ec2:GetLaunchTemplateData", "InstanceId", instance).OK(b)
+
+		s.id(c.Query("ec2:CreateReplaceRootVolumeTask", "InstanceId", instance), "")
+		root := c.Query("ec2:DescribeInstances", "InstanceId.1", instance).Field("volumeId")
+		if root == launched.Field("volumeId") {
+			s.t.Fatal("the root volume was not replaced")
+		}
+		wantKey(c, root, b)
+
+		create := []string{"InstanceId", instance, "Name", "created", "NoReboot", "true"}
+		c.Query("ec2:CreateImage", append(rootKey("", a), create...)...).Fails("InvalidBlockDeviceMapping")
+		const blank = "BlockDeviceMapping.1."
+		image = s.id(c.Query("ec2:CreateImage", append(create, blank+"DeviceName", "/dev/sdf", blank+"Ebs.VolumeSize", "1",
+			blank+"Ebs.Encrypted", "true", blank+"Ebs.KmsKeyId", "alias/a")...), "imageId")
+		instance = launch(c, image).OK().Field("instanceId")
+		c.Query("ec2:DescribeVolumes", "Filter.1.Name", "attachment.instance-id", "Filter.1.Value.1", instance).OK(a, b)
+	})
+}
+
+func TestDisabledAndDeletedKey(t *testing.T) {
+	play(t, func(s *site) {
+		c := s.Root
+		key := s.addKey(c, "a")
+		image := s.id(copyImage(c, s.image, "encrypted", with(key)...), "imageId")
+		running, stopped := launch(c, image).Field("instanceId"), s.id(launch(c, image), "instanceId")
+		c.Query("ec2:StopInstances", "InstanceId.1", stopped).OK()
+		volume := s.id(createVolume(c, with(key)...), "volumeId")
+		snapshot := s.id(c.Query("ec2:CreateSnapshot", "VolumeId", volume), "snapshotId")
+		attach := []string{"VolumeId", volume, "InstanceId", running, "Device", "/dev/sdf"}
+		refused := func(code string) {
+			c.Query("ec2:AttachVolume", attach...).Fails("CustomerKeyHasBeenRevoked")
+			c.Query("ec2:StartInstances", "InstanceId.1", stopped).Fails(code)
+			launch(c, image).Fails(code)
+			launch(c, image, rootKey("", "alias/aws/ebs")...).Fails(code)
+			createVolume(c, "SnapshotId", snapshot).Fails(code)
+			copySnapshot(c, snapshot).Fails(code)
+			copySnapshot(c, snapshot, with("alias/aws/ebs")...).Fails(code)
+			copyImage(c, image, "copy").Fails(code)
+			c.Query("ec2:ExportImage", "ImageId", image, "DiskImageFormat", "RAW", "S3ExportLocation.S3Bucket", "b").Fails(code)
+			s.settle()
+			c.Query("ec2:DescribeInstances", "InstanceId.1", running).OK("<name>running")
+			s.wantIntact()
+		}
+
+		spot := s.id(c.Query("ec2:RequestSpotInstances", "LaunchSpecification.ImageId", image,
+			"LaunchSpecification.InstanceType", "t3.micro", "ValidFrom", soon()), "spotInstanceRequestId")
+		s.setState(key, kms.Disabled)
+		refused("InvalidKMSKey.InvalidState")
+		createVolume(c, with(key)...).Fails("InvalidKMSKey.InvalidState")
+		c.Query("ec2:ImportSnapshot", with(key, "DiskContainer.Url", "s3://b/k")...).Fails("InvalidKMSKey.InvalidState")
+		c.Query("ec2:CreateReplaceRootVolumeTask", "InstanceId", running).Fails("InvalidKMSKey.InvalidState")
+		taken := s.id(c.Query("ec2:CreateSnapshot", "VolumeId", volume), "snapshotId")
+		c.Query("ec2:DescribeSpotInstanceRequests", "SpotInstanceRequestId.1", spot).OK("<state>open")
+
+		s.setState(key, kms.Enabled)
+		createVolume(c, "SnapshotId", taken).OK()
+		s.id(c.Query("ec2:StartInstances", "InstanceId.1", stopped), "")
+		s.id(c.Query("ec2:StopInstances", "InstanceId.1", stopped), "")
+		c.Query("ec2:DescribeSpotInstanceRequests", "SpotInstanceRequestId.1", spot).OK("<state>active")
+
+		s.deleteKey(key)
+		refused("InvalidKMSKey.NotFound")
+		c.Query("ec2:CreateSnapshot", "VolumeId", volume).Fails("InvalidKMSKey.NotFound")
+		c.Query("ec2:DeleteSnapshot", "SnapshotId", snapshot).OK()
+		s.id(c.Query("ec2:DeleteVolume", "VolumeId", volume), "")
+		c.Query("ec2:DescribeVolumes", "VolumeId.1", volume).Fails("InvalidVolume.NotFound")
+	})
+}
+
+func TestCheckFindsDamageUnderDisabledKey(t *testing.T) {
+	play(t, func(s *site) {
+		key := s.addKey(s.Root, "a")
+		id := s.id(createVolume(s.Root, with(key)...), "volumeId")
+		s.setState(key, kms.Disabled)
+		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+			v, _, err := store.Volumes.Find(ctx, tx, id)
+			s.Must(err)
+			v.Key[len(v.Key)-1]++
+			return store.Volumes.Put(ctx, tx, v)
+		}))
+		if got := s.problems(); len(got) != 1 {
+			s.t.Errorf("problems = %v, want one about %s", got, id)
+		}
+	})
+}
+
+func TestPermissionsOfUsers(t *testing.T) {
+	play(t, func(s *site) {
+		key, other := s.addKey(s.Root, "a"), s.addKey(s.Root, "b")
+		users := 0
+		user := func(actions string) *iamtest.Client {
+			users++
+			return s.Root.AddUser(fmt.Sprint("user", users), iamtest.Policy(
+				`"Effect": "Allow", "Action": ["ec2:*", "ebs:*"], "Resource": "*"`,
+				`"Effect": "Allow", "Action": [`+actions+`], "Resource": "*", "Condition": {"StringLike": `+
+					`{"kms:ViaService": "ec2.test-1.amazonaws.com", "kms:EncryptionContext:aws:ebs:id": "*-*"}}`))
+		}
+		none, creator := user(`"kms:ListKeys"`), user(`"kms:GenerateDataKey*"`)
+		all := user(`"kms:GenerateDataKey*", "kms:CreateGrant", "kms:ReEncrypt*"`)
+
+		createVolume(none, "Encrypted", "true").OK()
+		createVolume(none, with(key)...).Fails("AuthFailure", "kms:GenerateDataKeyWithoutPlaintext")
+		volume := s.id(createVolume(creator, with(key)...), "volumeId")
+		launch(creator, s.image, rootKey("", key)...).Fails("AuthFailure", "kms:CreateGrant")
+		instance := s.id(launch(all, s.image, rootKey("", key)...), "instanceId")
+		attach := []string{"VolumeId", volume, "InstanceId", instance, "Device", "/dev/sdf"}
+		creator.Query("ec2:AttachVolume", attach...).Fails("CustomerKeyHasBeenRevoked", "kms:CreateGrant")
+		s.id(all.Query("ec2:AttachVolume", attach...), "")
+		s.id(none.Query("ec2:StopInstances", "InstanceId.1", instance), "")
+		creator.Query("ec2:StartInstances", "InstanceId.1", instance).Fails("AuthFailure")
+		all.Query("ec2:StartInstances", "InstanceId.1", instance).OK()
+
+		snapshot := s.id(none.Query("ec2:CreateSnapshot", "VolumeId", volume), "snapshotId")
+		copySnapshot(none, snapshot, with("alias/aws/ebs")...).Fails("AuthFailure", "kms:ReEncryptFrom")
+		copySnapshot(all, snapshot, with(other)...).OK()
+
+		// Launches that wait must not escape the check.
+		creator.Query("ec2:RequestSpotInstances", append(rootKey("LaunchSpecification.", key), "LaunchSpecification.ImageId",
+			s.image, "LaunchSpecification.InstanceType", "t3.micro", "SpotPrice", "0.001")...).Fails("AuthFailure")
+		s.Root.Query("ec2:CreateLaunchTemplate", append(rootKey("LaunchTemplateData.", key), "LaunchTemplateName", "fleet",
+			"LaunchTemplateData.ImageId", s.image, "LaunchTemplateData.InstanceType", "t3.micro")...).OK()
+		const template = "LaunchTemplateConfigs.1.LaunchTemplateSpecification."
+		creator.Query("ec2:CreateFleet", template+"LaunchTemplateName", "fleet", template+"Version", "1",
+			"TargetCapacitySpecification.TotalTargetCapacity", "1",
+			"TargetCapacitySpecification.DefaultTargetCapacityType", "on-demand").Fails("AuthFailure")
+	})
+}
+
+func TestSharing(t *testing.T) {
+	play(t, func(s *site) {
+		owner, other := s.Root, s.Other
+		key, theirs := s.addKey(owner, "a"), s.addKey(other, "b")
+		var managed kms.Key
+		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) (err error) {
+			managed, err = kms.ManagedKey(ctx, tx, "test-1", owner.Account, "ebs")
+			return err
+		}))
+		share := func(id, kind, whom string) *iamtest.Response {
+			if id[0] == 'a' {
+				return owner.Query("ec2:ModifyImageAttribute", "ImageId", id, "LaunchPermission.Add.1."+kind, whom)
+			}
+			return owner.Query("ec2:ModifySnapshotAttribute", "SnapshotId", id, "CreateVolumePermission.Add.1."+kind, whom)
+		}
+		for n, name := range []string{"alias/aws/ebs", managed.ARN} {
+			snapshot := s.id(copySnapshot(owner, s.snapshot, with(name)...), "snapshotId")
+			share(snapshot, "UserId", other.Account).Fails("OperationNotPermitted")
+			image := s.id(copyImage(owner, s.image, fmt.Sprint("default", n), with(name)...), "imageId")
+			share(image, "UserId", other.Account).Fails("InvalidParameter")
+		}
+		snapshot := s.id(copySnapshot(owner, s.snapshot, with(key)...), "snapshotId")
+		image := s.id(copyImage(owner, s.image, "shared", with(key)...), "imageId")
+		share(snapshot, "Group", "all").Fails("OperationNotPermitted")
+		share(image, "Group", "all").Fails("InvalidParameter", "encrypted")
+		share(snapshot, "UserId", other.Account).OK()
+		share(image, "UserId", other.Account).OK()
+
+		alias := "arn:aws:kms:test-1:" + owner.Account + ":alias/a"
+		createVolume(other, "SnapshotId", snapshot).Fails("AuthFailure")
+		createVolume(other, with(key)...).Fails("AuthFailure")
+		createVolume(other, with(alias)...).Fails("InvalidParameterValue")
+		launch(other, image).Fails("AuthFailure")
+
+		s.changeKey(key, func(k *kms.Key) { k.Policy = allow(owner, other) })
+		createVolume(other, "SnapshotId", snapshot).OK(other.Account + ":alias/aws/ebs")
+		createVolume(other, with(alias)...).OK(key)
+		launch(other, image).OK()
+		copied := s.id(copySnapshot(other, snapshot, with(theirs)...), "snapshotId")
+
+		// A launch without a caller still needs the other account's consent.
+		spot := func() string {
+			return s.id(other.Query("ec2:RequestSpotInstances", "LaunchSpecification.ImageId", image,
+				"LaunchSpecification.InstanceType", "t3.micro", "ValidFrom", soon()), "spotInstanceRequestId")
+		}
+		allowed := spot()
+		s.settle()
+		other.Query("ec2:DescribeSpotInstanceRequests", "SpotInstanceRequestId.1", allowed).OK("<state>active")
+		denied := spot()
+		s.changeKey(key, func(k *kms.Key) { k.Policy = allow(owner) })
+		s.settle()
+		other.Query("ec2:DescribeSpotInstanceRequests", "SpotInstanceRequestId.1", denied).OK("AuthFailure")
+
+		s.deleteKey(key)
+		createVolume(other, "SnapshotId", copied).OK(theirs)
+	})
+}

@@ -1,0 +1,20 @@
+package cloud
+
+// A DiskKey is the data key of an encrypted volume or snapshot, as it is stored. Equal data keys can have
+// different wrappings.
+type DiskKey struct {
+	Wrapped []byte // nil if the disk is not encrypted
+	KMSKey  string // the ARN of the KMS key that wraps it; "" if the store's key does
+}
+
+// DiskKey returns the volume's data key.
+func (v *Volume) DiskKey() DiskKey { return DiskKey{v.Key, v.KMSKey} }
+
+// DiskKey returns the snapshot's data key.
+func (s *Snapshot) DiskKey() DiskKey { return DiskKey{s.Key, s.KMSKey} }
+
+// An Encryption says how a new volume or snapshot is encrypted.
+type Encryption struct {
+	Enabled bool
+	KMSKey  string // as in DiskKey
+}
