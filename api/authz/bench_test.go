@@ -13,6 +13,7 @@ import (
 	"eucad/api/authz"
 	"eucad/api/iam/directory"
 	"eucad/api/iam/iamtest"
+	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -45,7 +46,7 @@ func fiftyStatements() (policies []string) {
 func BenchmarkUserRate(b *testing.B) {
 	s := iamtest.New(b)
 	_, err := s.AddHosts(b.Context(), sim.HostOptions{Node: sim.Node("node", "test-1a",
-		cloud.Capacity{CPUs: 1 << 14, MemoryMiB: 1 << 24, DiskGiB: 1 << 20}, cloud.Overcommit{})})
+		cloud.Capacity{CPUs: 1 << 14, MemoryMiB: 1 << 24, DiskGiB: 1 << 20}, config.Default().Overcommit)})
 	s.Must(err)
 	image, _, err := s.AddImage(b.Context(), s.Root.Account, "image", 1)
 	s.Must(err)

@@ -1,0 +1,226 @@
+package authz_test
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"eucad/api/iam/iamtest"
+	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/roles/config"
+	"eucad/roles/sim"
+	"eucad/store/cloud"
+)
+
+// marker is in the tags, descriptions and contents of the fixture, and in no request of the matrix.
+const marker = "confidential"
+
+// A fixture is an account with resources, and the value by which each parameter names one of them.
+type fixture struct {
+	*iamtest.Site
+	values map[string]string
+}
+
+func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
+	f := &fixture{Site: iamtest.New(t, change), values: map[string]string{}}
+	root := f.Root
+	_, err := f.AddHosts(t.Context(), sim.HostOptions{Node: sim.Node("node", "test-1a",
+		cloud.Capacity{CPUs: 8, MemoryMiB: 8192, DiskGiB: 100}, config.Default().Overcommit)})
+	f.Must(err)
+	image, _, err := f.AddImage(t.Context(), root.Account, "image", 1)
+	f.Must(err)
+	f.values["ImageId"] = image.ID
+	create := func(parameter, action string, parameters ...string) string {
+		id := root.Query("ec2:"+action, parameters...).OK().Field(strings.ToLower(parameter[:1]) + parameter[1:])
+		root.Query("ec2:CreateTags", "ResourceId.1", id, "Tag.1.Key", "note", "Tag.1.Value", marker).OK()
+		f.values[parameter] = id
+		return id
+	}
+	vpc := create("VpcId", "CreateVpc", "CidrBlock", "10.0.0.0/16")
+	subnet := create("SubnetId", "CreateSubnet", "VpcId", vpc, "CidrBlock", "10.0.0.0/24")
+	create("GroupId", "CreateSecurityGroup", "VpcId", vpc, "GroupName", "group", "GroupDescription", marker)
+	create("RouteTableId", "CreateRouteTable", "VpcId", vpc)
+	create("NetworkAclId", "CreateNetworkAcl", "VpcId", vpc)
+	create("InternetGatewayId", "CreateInternetGateway")
+	create("NetworkInterfaceId", "CreateNetworkInterface", "SubnetId", subnet)
+	create("KeyPairId", "CreateKeyPair", "KeyName", "key", "KeyType", "ed25519")
+	create("LaunchTemplateId", "CreateLaunchTemplate", "LaunchTemplateName", "template", "VersionDescription", marker,
+		"LaunchTemplateData.ImageId", image.ID, "LaunchTemplateData.InstanceType", "t2.nano")
+	create("VolumeId", "CreateVolume", "AvailabilityZone", "test-1a", "Size", "1")
+	f.values["ResourceId"] = create("InstanceId", "RunInstances", "ImageId", image.ID, "InstanceType", "t2.nano",
+		"MinCount", "1", "MaxCount", "1")
+	f.values["SnapshotId"] = root.REST("ebs", http.MethodPost, "/snapshots",
+		`{"VolumeSize": 1, "Description": "`+marker+`"}`).OK().Field("SnapshotId")
+
+	document := iamtest.Policy(`"Sid": "` + marker + `", "Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"`)
+	tags := []string{"Tags.member.1.Key", "note", "Tags.member.1.Value", marker}
+	user := root.Query("iam:CreateUser", append(tags, "UserName", "target")...).OK().Field("Arn")
+	root.Query("iam:CreateGroup", "GroupName", "target").OK()
+	root.Query("iam:CreateInstanceProfile", append(tags, "InstanceProfileName", "target")...).OK()
+	root.Query("iam:PutUserPolicy", "UserName", "target", "PolicyName", "target", "PolicyDocument", document).OK()
+	key := root.JSON("kms:CreateKey", `{"Description": "`+marker+`"}`).OK().Field("Arn")
+	root.JSON("kms:CreateAlias", `{"AliasName": "alias/target", "TargetKeyId": "`+key+`"}`).OK()
+	root.JSON("ssm:PutParameter", `{"Name": "/target", "Type": "String", "Value": "`+marker+`"}`).OK()
+	root.REST("s3", http.MethodPut, "/target", "").OK()
+	root.REST("s3", http.MethodPut, "/target/key", marker).OK()
+	for names, value := range map[string]string{
+		"UserName RoleName InstanceProfileName PolicyName": "target", "PolicySourceArn": user, "KeyId": key,
+		"RoleArn":     f.addRole("target", marker),
+		"PolicyArn":   root.Query("iam:CreatePolicy", "PolicyName", "target", "PolicyDocument", document).OK().Field("Arn"),
+		"AccessKeyId": root.Query("iam:CreateAccessKey", "UserName", "target").OK().Field("AccessKeyId"),
+		"CiphertextBlob": root.JSON("kms:Encrypt", `{"KeyId": "`+key+`", "Plaintext": "AAAA"}`).OK().
+			Field("CiphertextBlob"),
+	} {
+		for name := range strings.FieldsSeq(names) {
+			f.values[name] = value
+		}
+	}
+	return f
+}
+
+// addRole adds a role that may do everything and that the account may assume, and returns its ARN.
+func (f *fixture) addRole(name, description string) string {
+	arn := f.Root.Query("iam:CreateRole", "RoleName", name, "Description", description, "AssumeRolePolicyDocument",
+		iamtest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "`+f.Root.Account+`"}`)).
+		OK().Field("Arn")
+	f.Root.Query("iam:PutRolePolicy", "RoleName", name, "PolicyName", "all", "PolicyDocument",
+		iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)).OK()
+	return arn
+}
+
+// A request is one row of the matrix.
+type request struct {
+	name string
+	send func(*iamtest.Client) *iamtest.Response
+}
+
+// requests returns a request for each action of a service.
+func (f *fixture) requests(s service.Service) (all []request) {
+	name := s.API.SigningName()
+	switch s.API.(type) {
+	case *query.S3Service:
+		return f.s3Requests()
+	case *query.RESTService:
+		return f.ebsRequests()
+	case *query.JSONService:
+		for _, action := range s.API.Actions() {
+			all = append(all, request{name + ":" + action, func(c *iamtest.Client) *iamtest.Response {
+				return c.JSON(name+":"+action, f.jsonBody(action))
+			}})
+		}
+		return all
+	}
+	var m model
+	text, err := os.ReadFile("../../scripts/genwire/model/" + name + ".json")
+	f.Must(cmp.Or(err, json.Unmarshal(text, &m)))
+	for _, action := range s.API.Actions() {
+		parameters := f.parameters(&m, action+"Input", "")
+		all = append(all, request{name + ":" + action, func(c *iamtest.Client) *iamtest.Response {
+			return c.Query(name+":"+action, parameters...)
+		}})
+	}
+	return all
+}
+
+// A model is what scripts/genwire knows of a Query API.
+type model struct {
+	Structs map[string][]struct {
+		Type, In string
+		Must     bool
+	}
+}
+
+// parameters returns those that a request must have, and those that can name one of the fixture's resources.
+func (f *fixture) parameters(m *model, structure, prefix string) (pairs []string) {
+	placeholders := map[string]string{"string": "target", "int": "1", "bool": "true", "float": "1", "blob": "AAAA",
+		"time": "2030-01-01T00:00:00Z"}
+	for _, member := range m.Structs[structure] {
+		value, known := f.values[member.In]
+		if !member.Must && (!known || prefix != "") {
+			continue
+		}
+		name := prefix + member.In
+		element, isList := strings.CutPrefix(member.Type, "[]")
+		if isList {
+			name += ".1"
+		}
+		if placeholders[element] != "" {
+			pairs = append(pairs, name, cmp.Or(value, placeholders[element]))
+			continue
+		}
+		inner := f.parameters(m, element, name+".")
+		for _, optional := range m.Structs[element] { // a structure without members would count as absent
+			if inner == nil && placeholders[optional.Type] != "" {
+				inner = []string{name + "." + optional.In, cmp.Or(f.values[optional.In], placeholders[optional.Type])}
+			}
+		}
+		pairs = append(pairs, inner...)
+	}
+	return pairs
+}
+
+// jsonBody has the members of all actions, because the JSON protocol ignores those that an action lacks.
+func (f *fixture) jsonBody(action string) string {
+	key := f.values["KeyId"]
+	body := map[string]any{"KeyId": key, "TargetKeyId": key, "DestinationKeyId": key, "AliasName": "alias/target",
+		"CiphertextBlob": f.values["CiphertextBlob"], "Plaintext": "AAAA", "NumberOfBytes": 16, "GrantId": "target",
+		"GranteePrincipal": f.values["RoleArn"], "RetiringPrincipal": f.values["RoleArn"], "Operations": []string{"Decrypt"},
+		"Name": "/target", "Names": []string{"/target"}, "Path": "/", "ResourceType": "Parameter", "ResourceId": "/target",
+		"Value": "new", "Overwrite": true, "Labels": []string{"label"}, "ParameterVersion": 1, "Description": "new",
+		"TagKeys": []string{"note"}, "ServiceCode": "ec2", "QuotaCode": "L-1216C47A"}
+	if action == "PutParameter" {
+		delete(body, "KeyId")
+	}
+	text, _ := json.Marshal(body)
+	return string(text)
+}
+
+func rest(service, method, path, body string, headers ...string) request {
+	return request{service + ":" + method + " " + path, func(c *iamtest.Client) *iamtest.Response {
+		return c.REST(service, method, path, body, headers...)
+	}}
+}
+
+func (f *fixture) ebsRequests() []request {
+	id := f.values["SnapshotId"]
+	return []request{
+		rest("ebs", http.MethodPost, "/snapshots", `{"VolumeSize": 1, "ParentSnapshotId": "`+id+`"}`),
+		rest("ebs", http.MethodPut, "/snapshots/"+id+"/blocks/0", ""),
+		rest("ebs", http.MethodPost, "/snapshots/completion/"+id, "", "X-Amz-Changedblockscount", "0"),
+		rest("ebs", http.MethodGet, "/snapshots/"+id+"/blocks", ""),
+		rest("ebs", http.MethodGet, "/snapshots/"+id+"/blocks/0", ""),
+		rest("ebs", http.MethodGet, "/snapshots/"+id+"/changedblocks", ""),
+	}
+}
+
+// s3Requests returns every combination of method, target and subresource. Many of them are no operation.
+func (f *fixture) s3Requests() []request {
+	all := []request{
+		rest("s3", http.MethodGet, "/", ""),
+		rest("s3", http.MethodGet, "/target?list-type=2", ""),
+		rest("s3", http.MethodPut, "/target/copy", "", "X-Amz-Copy-Source", "/target/key"),
+		rest("s3", http.MethodPut, "/target/copy?partNumber=1&uploadId=", "", "X-Amz-Copy-Source", "/target/key"),
+		rest("s3", http.MethodPost, "/target?delete=", "<Delete><Object><Key>key</Key></Object></Delete>"),
+	}
+	subresources := strings.Fields(`abac accelerate acl analytics attributes cors encryption intelligent-tiering inventory
+		legal-hold lifecycle location logging metrics notification object-lock ownershipControls policy policyStatus
+		publicAccessBlock replication requestPayment restore retention tagging uploadId uploads versioning versions website`)
+	for method := range strings.FieldsSeq("GET HEAD PUT POST DELETE") {
+		for _, path := range []string{"/target", "/target/key"} {
+			all = append(all, rest("s3", method, path, ""))
+			for _, name := range subresources {
+				if method != http.MethodHead {
+					all = append(all, rest("s3", method, path+"?"+name+"=", ""))
+				}
+			}
+		}
+		for _, path := range []string{"tags/arn%3Aaws%3As3%3A%3A%3Atarget", "configuration/publicAccessBlock"} {
+			all = append(all, rest("s3", method, "/v20180820/"+path, "", "X-Amz-Account-Id", f.Root.Account))
+		}
+	}
+	return all
+}
