@@ -19,21 +19,25 @@ var (
 	providerForm = regexp.MustCompile(`^(arn:aws:iam::\d{12}:(oidc|saml)-provider/[^*\s]+|[a-z0-9-]+(\.[a-z0-9-]+)+)$`)
 )
 
+// checkActions refuses an unknown action unless it is merely superfluous, beside a real one that the statement
+// allows. AWS accepts all of them, and published policies have names such as s3:ListObjects.
 func checkActions(s *policy.Statement) error {
+	tolerant := s.Effect == "Allow" && slices.ContainsFunc(s.Action, func(a string) bool { return !isMisspelt(a) })
 	for _, action := range slices.Concat(s.Action, s.NotAction) {
 		if !actionForm.MatchString(action) {
 			return s.Errorf(`Action %.100q must be "*" or a service and a name, such as "ec2:RunInstances"`, action)
 		}
-		if isMisspelt(strings.ToLower(action)) {
+		if !tolerant && isMisspelt(action) {
 			return s.Errorf("Action %.100q matches no action of that service", action)
 		}
 	}
 	return nil
 }
 
-// isMisspelt reports whether a pattern in lower case matches none of its service's actions on AWS, whether or
+// isMisspelt reports whether a pattern matches none of its service's actions on AWS, whether or
 // not eucad serves them. The actions of services that eucad does not have are unknown, and so all accepted.
 func isMisspelt(pattern string) bool {
+	pattern = strings.ToLower(pattern)
 	service, _, _ := strings.Cut(pattern, ":")
 	actions := reference.Actions(service)
 	prefix := pattern[:strings.IndexAny(pattern+"*", "*?")]

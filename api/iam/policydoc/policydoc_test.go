@@ -26,14 +26,16 @@ const anything = `"Action": "*", "Resource": "*"`
 
 func TestIdentity(t *testing.T) {
 	for statement, want := range map[string]string{
-		`"NotAction": "iam:*", "NotResource": "arn:aws:s3:::b"`: "",
-		anything + `, "Principal": "*"`:                         "should not specify a principal",
-		`"Action": "*"`:                                         "must contain resources",
-		`"Action": "*", "Resource": []`:                         "must contain resources",
-		`"Action": [], "Resource": "*"`:                         "Missing required field Action",
-		`"NotAction": "*", "Resource": "*"`:                     "can never apply",
-		`"Action": "*", "NotResource": "*"`:                     "can never apply",
-		anything + `, "Sid": "€"`:                               "U+00FF",
+		`"NotAction": "iam:*", "NotResource": "arn:aws:s3:::b"`:             "",
+		anything + `, "Principal": "*"`:                                     "should not specify a principal",
+		`"Action": ["s3:ListObjects", "s3:ListBucket"], "Resource": "*"`:    "",
+		`"NotAction": ["s3:ListObjects", "s3:ListBucket"], "Resource": "*"`: "matches no action",
+		`"Action": "*"`:                     "must contain resources",
+		`"Action": "*", "Resource": []`:     "must contain resources",
+		`"Action": [], "Resource": "*"`:     "Missing required field Action",
+		`"NotAction": "*", "Resource": "*"`: "can never apply",
+		`"Action": "*", "NotResource": "*"`: "can never apply",
+		anything + `, "Sid": "€"`:           "U+00FF",
 	} {
 		expect(t, Identity, document(anything, statement), want)
 	}
