@@ -116,6 +116,17 @@ func TestBindings(t *testing.T) {
 	}
 }
 
+// The long s folds to s but has more bytes. It must not hide the real tag from a Deny.
+func TestLookAlikeTagHidesNothing(t *testing.T) {
+	t.Parallel()
+	var keys Keys
+	keys.AddRequestTag("\u017ftage", "test")
+	keys.AddRequestTag("stage", "prod")
+	if got, _ := keys.Find("aws:RequestTag/stage"); !slices.Contains(got, "prod") {
+		t.Errorf("the values are %q", got)
+	}
+}
+
 func TestUndeclaredActionsAreDenied(t *testing.T) {
 	t.Parallel()
 	id := newIdentity("user")

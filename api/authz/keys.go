@@ -38,7 +38,7 @@ func (k *Keys) AddRequestTag(key, value string) {
 // Find returns the values of a key, and whether it is there.
 func (k Keys) Find(name string) ([]string, bool) {
 	for i := range k {
-		if len(k[i].Name) == len(name) && strings.EqualFold(k[i].Name, name) {
+		if strings.EqualFold(k[i].Name, name) {
 			return k[i].Values, true
 		}
 	}
