@@ -51,6 +51,9 @@ func (s *server) getSessionToken(
 }
 
 func mayFederate(ctx context.Context, in *wire.GetFederationTokenInput) error {
+	if len(in.Tags) > maxTags { // first, because adding keys takes quadratic time
+		return violation("tags", "have at most %d elements", maxTags)
+	}
 	p := authz.Permission{Action: "sts:GetFederationToken",
 		Resource: "arn:aws:sts::" + query.FromContext(ctx).Account + ":federated-user/" + *in.Name}
 	for _, t := range in.Tags {

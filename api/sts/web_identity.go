@@ -83,6 +83,13 @@ func (s *server) verifyToken(ctx context.Context, account, text string) (who web
 		return who, err
 	}
 	if err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		a, _, err := store.Accounts.Find(ctx, rx, account)
+		if err != nil {
+			return err
+		}
+		if a.Suspended {
+			return cloud.Faultf("Blocked", "The account %s is suspended. Ask the operator of this cloud.", account)
+		}
 		for _, url := range []string{t.Issuer(), strings.TrimSuffix(t.Issuer(), "/")} {
 			var ok bool
 			if who.provider, ok, err = iam.FindOIDCProvider(ctx, rx, account, url); ok || err != nil {

@@ -57,6 +57,7 @@ type Throttle struct {
 
 	mu       sync.Mutex
 	accounts map[string]*account
+	swept    time.Time
 }
 
 // An account has the buckets that it has used, by their names.
@@ -130,7 +131,8 @@ func callerOf(r *query.Request) string {
 
 // add remembers another account, and forgets those that have not asked for long.
 func (t *Throttle) add(id string, now time.Time) *account {
-	if len(t.accounts) >= accountsMax {
+	if len(t.accounts) >= accountsMax && now.Sub(t.swept) > time.Minute { // every call waits for the sweep
+		t.swept = now
 		for old, a := range t.accounts {
 			if now.Sub(a.used) > forgetTime {
 				delete(t.accounts, old)
