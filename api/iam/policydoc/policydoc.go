@@ -17,14 +17,18 @@ import (
 // maxLength is the limit on a document including its white space.
 const maxLength = 131072
 
-// Size returns the size that counts against IAM's limits: the characters other than white space.
+// maxPadding is how many times its size a document may take in the store.
+const maxPadding = 8
+
+// Size returns the size that counts against IAM's limits: the characters other than white space. Documents
+// are stored as written, so padding beyond any indentation counts too.
 func Size(text string) (n int) {
 	for _, r := range text {
 		if !unicode.IsSpace(r) {
 			n++
 		}
 	}
-	return n
+	return max(n, len(text)/maxPadding)
 }
 
 // Identity parses a policy that applies to whoever has it: an inline or managed policy, a session

@@ -22,6 +22,12 @@ func expect(t *testing.T, parse func(string) (*policy.Policy, error), text, want
 	}
 }
 
+func TestSizeCountsExcessivePadding(t *testing.T) {
+	if indented, padded := Size("{\n    }"), Size("{"+strings.Repeat(" ", 7998)+"}"); indented != 2 || padded != 1000 {
+		t.Errorf("sizes = %d and %d, want 2 and 1000", indented, padded)
+	}
+}
+
 const anything = `"Action": "*", "Resource": "*"`
 
 func TestIdentity(t *testing.T) {
