@@ -71,7 +71,9 @@ func New(c cloud.Call, at time.Time) Event {
 	return e
 }
 
-// changes reports whether the call has changed the cloud; one that failed may have in part.
+// changes reports whether the call has changed the cloud; one that failed may have in part. Issuing
+// credentials counts, because only that record links a session's later changes to whoever obtained it.
 func (e *Event) changes() bool {
-	return !e.ReadOnly && e.Category == Management && (e.Error == "" || e.Resources != nil)
+	return e.Response["credentials"] != nil ||
+		!e.ReadOnly && e.Category == Management && (e.Error == "" || e.Resources != nil)
 }

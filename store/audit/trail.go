@@ -86,8 +86,9 @@ func (t *Trail) affords(e *Event, n int) bool {
 	if day := e.Time.YearDay(); day != t.day {
 		t.day, t.spent = day, map[string]int64{}
 	}
-	t.spent[e.Who.Account] += int64(n)
-	return t.spent[e.Who.Account] <= t.changes.most
+	account := cmp.Or(e.Who.Account, e.Recipient) // a web identity has no account of its own
+	t.spent[account] += int64(n)
+	return t.spent[account] <= t.changes.most
 }
 
 func (t *Trail) line(e Event) []byte {
