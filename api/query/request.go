@@ -156,8 +156,11 @@ func (r *Request) Narrow() bool {
 func RequestHash(ctx context.Context) string {
 	r := FromContext(ctx)
 	b := append(make([]byte, 0, 1024), r.Action...)
-	if r.Principal != nil && r.Principal.ID != "" {
-		b = append(append(b, ' '), r.Principal.ID...)
+	switch p := r.Principal; {
+	case p != nil && p.Type == cloud.FederatedUser:
+		b = append(b, " "+p.ID+":"+p.Session.Name...)
+	case p != nil && p.ID != "": // a role's sessions share tokens, because an SDK may renew one between two tries
+		b = append(b, " "+p.ID...)
 	}
 	for _, p := range r.params {
 		if p.name == "ClientToken" || p.name == "DryRun" {
