@@ -178,11 +178,14 @@ func TestConditionKeys(t *testing.T) {
 		snapshot, image := "SnapshotId="+s.random["snap-#1"], "ImageId="+s.random["ami-#1"]
 		const zone, friend = "AvailabilityZone=test-1a", "111111111111"
 		share := snapshot + " CreateVolumePermission.Add.1.UserId=" + friend
+		key := s.root.JSON("kms:CreateKey", `{}`).OK().Field("Arn")
 		snapshots := "InstanceSpecification." + instance
 		for _, tt := range []struct{ operator, key, value, action, allowed, denied string }{
 			{"NumericGreaterThan", "ec2:VolumeSize", "1", "CreateVolume", zone + " Size=1", zone + " Size=2"},
 			{"StringEquals", "ec2:VolumeType", "gp2", "CreateVolume", zone + " Size=1 VolumeType=gp3", zone + " Size=1"},
 			{"Bool", "ec2:Encrypted", "false", "CreateVolume", zone + " Size=1 Encrypted=true", zone + " Size=1"},
+			{"ArnNotEquals", "ec2:KmsKeyId", key, "CreateVolume",
+				zone + " Size=1 Encrypted=true KmsKeyId=" + key[strings.Index(key, "/")+1:], zone + " Size=1 Encrypted=true"},
 			{"StringEquals", "ec2:Attribute/InstanceType", "t2.large", "ModifyInstanceAttribute",
 				instance + " InstanceType.Value=t2.small", instance + " Attribute=instanceType Value=t2.large"},
 			{"StringEquals", "ec2:Attribute/DisableApiStop", "false", "ModifyInstanceAttribute",

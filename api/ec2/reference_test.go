@@ -50,7 +50,6 @@ var absentKeys = map[string]string{
 	"ec2:IpamPrefixListResolverTargetId":                               "there is no IPAM",
 	"ec2:ManagedResourceOperator":                                      "no resource has an operator",
 	"ec2:NewInstanceProfile":                                           "only the actions on instance profiles change it",
-	"ec2:KmsKeyId":                                                     "an account has one key",
 	"snapshot ec2:Attribute/*, vpc-peering-connection ec2:Attribute/*": "their attributes are structures",
 	"ec2:ProductCode":                                                  "there is no Marketplace",
 	"ec2:CpuOptionsAmdSevSnp, ec2:InstanceBandwidthWeighting":          "instances do not have these options",
@@ -58,7 +57,7 @@ var absentKeys = map[string]string{
 	"capacity-reservation ec2:PlacementGroup":                          "a reservation cannot be in a placement group",
 	"snapshot ec2:AvailabilityZone":                                    "all snapshots are regional",
 	"volume ec2:ParentVolume":                                          "volumes cannot be copied",
-	"ec2:CreateAction":                                                 "only the actions that create a resource have it; see TestTagOnCreation",
+	"ec2:CreateAction":                                                 "only actions that create resources have it",
 	"ec2:VpceMultiRegion":                                              "there is one region",
 	"ec2:VpcePrivateDnsPreference, ec2:VpcePrivateDnsSpecifiedDomains": "there are no endpoints for resources",
 }
@@ -136,6 +135,8 @@ func (p *prober) fill(v reflect.Value, action, name string) {
 		v.Set(reflect.ValueOf(time.Now()))
 	case v.Kind() == reflect.String:
 		v.SetString(cmp.Or(text, "x"))
+	case v.Kind() == reflect.Bool:
+		v.SetBool(name == "Encrypted")
 	case v.Kind() == reflect.Int64:
 		v.SetInt(100)
 	case v.Kind() == reflect.Pointer:

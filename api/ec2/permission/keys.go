@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"eucad/api/authz"
+	"eucad/api/diskkey"
+	"eucad/api/ec2/action"
 	"eucad/store/cloud"
 )
 
@@ -95,8 +97,9 @@ func (c *Checker) KeysOf(row any) authz.Keys {
 	case *cloud.Subnet:
 		return c.ZoneKeys(v.Zone, vpc(v.VpcID))
 	case *cloud.Volume:
+		kmsKey := either(v.Encrypted, diskkey.ARN(c.Cfg.Region, action.Account(c.ctx), v.KMSKey), "")
 		return c.ZoneKeys(v.Zone, Key("ec2:Encrypted", v.Encrypted), Key("ec2:VolumeSize", v.SizeGiB),
-			Key("ec2:VolumeType", v.Type), Key("ec2:VolumeIops", positive(v.IOPS)),
+			Key("ec2:KmsKeyId", kmsKey), Key("ec2:VolumeType", v.Type), Key("ec2:VolumeIops", positive(v.IOPS)),
 			Key("ec2:VolumeThroughput", positive(v.Throughput)),
 			Key("ec2:VolumeInitializationRate", positive(v.InitializationRate)),
 			c.ARNKey("ec2:ParentSnapshot", "snapshot", v.SnapshotID))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/permission"
 	"eucad/api/ec2/wire"
@@ -39,7 +40,10 @@ func checkCreateVolume(ctx context.Context, c *permission.Checker, in *wire.Crea
 	c.Optional("snapshot", in.SnapshotId)
 	from, v := permission.Find(c, store.Snapshots, in.SnapshotId), requestedVolume(in)
 	v.SizeGiB = cmp.Or(v.SizeGiB, from.SizeGiB)
-	v.Encrypted = encrypts(ctx, c, in.Encrypted, &from)
+	e, err := diskkey.Choose(ctx, c.Rx, c.Keys, diskkey.Request{Account: action.Account(ctx), Source: from,
+		Encrypt: query.Val(in.Encrypted), Key: query.Val(in.KmsKeyId)})
+	c.Found(err)
+	v.Encrypted, v.KMSKey = e.Enabled, e.KMSKey
 	v.Zone, _ = c.Zone(in.AvailabilityZone, in.AvailabilityZoneId) // the handler reports a bad one
 	c.Found(Check("the volume", "", &v))
 	c.New("volume", in.TagSpecifications, c.KeysOf(&v)...)
