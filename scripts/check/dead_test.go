@@ -19,6 +19,7 @@ var alive = map[string]string{
 	"api/quotas":                       "fields are read by who parses the answers, which are JSON",
 	"api/cost":                         "fields are read by who parses the answers, which are JSON",
 	"api/ebs":                          "fields are read by who parses the answers, which are JSON",
+	"api/kms":                          "fields are read by who parses the answers, which are JSON",
 	"api/ssm":                          "fields are read by who parses the answers, which are JSON",
 	"api/s3":                           "fields are read by who parses the answers, which are XML",
 	"api/query.AppendBlob":             "genwire writes calls of it when an action answers a blob",

@@ -47,9 +47,9 @@ var rules = []struct{ pkg, may, why string }{
 		"decodes the JSON of rows, whatever their types"},
 	{"store/sla", "store/usage",
 		"compares usage events with service-level targets; it reads no store"},
-	{"store/schema", "store store/iam store/ssm",
+	{"store/schema", "store store/iam store/ssm store/kms",
 		"the one list of the store's modules"},
-	{"store/ssm", "store store/cloud",
+	{"store/ssm", "store store/cloud store/kms",
 		"Parameter Store's tables, as a module of the store"},
 	{"hyper", "",
 		"the idea of a machine, of which plans are made too"},
@@ -97,7 +97,7 @@ var rules = []struct{ pkg, may, why string }{
 		"signs for tests"},
 	{"api/query", "api/sigv4 store/cloud",
 		"the protocol of all services: it knows no action, and of the store only what a Fault is"},
-	{"api/service", "api/query store store/cloud",
+	{"api/service", "api/query store store/cloud api/authz api/policy",
 		"defines a service and wraps its actions, so it knows no service"},
 	{"api/ec2/wire", "api/query",
 		"generated: requests and answers, nothing that acts"},
@@ -107,69 +107,101 @@ var rules = []struct{ pkg, may, why string }{
 		"generated, as api/ec2/wire"},
 	{"api/ec2/action", "api/query api/ec2/wire store store/cloud store/place api/service",
 		"what all families are made with, so it knows no family"},
-	{"api/ec2/address", "api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/address", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/permission",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
-	{"api/ec2/group", "api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/group", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/permission",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
-	{"api/ec2/image", "api/ec2/volume api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/image", "api/ec2/volume api/ec2/action api/ec2/wire api/query store store/cloud api/authz " +
+		"api/diskkey api/ec2/permission",
 		"an image is made of volumes' snapshots"},
-	{"api/ec2/key", "api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/key", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/permission",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
-	{"api/ec2/network", "api/ec2/group api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/network", "api/ec2/group api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/permission",
 		"an interface is in security groups"},
-	{"api/ec2/placement", "api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/placement", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/permission",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
-	{"api/ec2/region", "api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/region", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/permission",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
-	{"api/ec2/route", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/group api/policy",
+	{"api/ec2/route", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/group api/policy " +
+		"api/ec2/permission",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
-	{"api/ec2/host", "api/ec2/action api/ec2/wire api/query api/service store store/cloud store/place",
+	{"api/ec2/host", "api/ec2/action api/ec2/wire api/query api/service store store/cloud store/place " +
+		"api/ec2/permission",
 		"Dedicated Hosts"},
 	{"api/ec2/reservation", "api/ec2/action api/ec2/wire api/query api/service store store/cloud store/place " +
-		"store/usage",
+		"store/usage api/ec2/permission",
 		"Capacity Reservations and Capacity Blocks"},
 	{"api/ec2/spot", "api/ec2/action api/ec2/instance api/ec2/wire api/query api/service store store/cloud " +
-		"store/place store/usage",
+		"store/place store/usage api/ec2/permission",
 		"Spot requests and prices; it launches through the instance family"},
 	{"api/ec2/fleet", "api/ec2/action api/ec2/instance api/ec2/template api/ec2/wire api/policy api/query " +
-		"api/service store store/cloud",
+		"api/service store store/cloud api/authz api/ec2/permission",
 		"fleets; it launches through the instance family"},
-	{"api/ec2/tag", "api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/tag", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/permission",
 		"tags are of every noun, which store knows"},
-	{"api/ec2/template", "api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/template", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/permission",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
-	{"api/ec2/volume", "api/ec2/action api/ec2/wire api/query store store/cloud",
+	{"api/ec2/volume", "api/ec2/action api/ec2/wire api/query store store/cloud api/diskkey api/ec2/permission " +
+		"api/service",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
-	{"api/ec2/instance", "api/ec2/address api/ec2/group api/ec2/image api/ec2/network " +
-		"api/ec2/placement api/ec2/template api/ec2/volume store/place api/ec2/action api/ec2/wire api/query store " +
-		"store/cloud",
+	{"api/ec2/instance", "api/ec2/address api/ec2/group api/ec2/image api/ec2/network api/ec2/placement " +
+		"api/ec2/template api/ec2/volume store/place api/ec2/action api/ec2/wire api/query store " +
+		"store/cloud api/authz api/diskkey api/ec2/permission api/service",
 		"a launch brings all of them together"},
 	{"api/ec2", "api/query api/ec2/wire api/ec2/action api/ec2/address api/ec2/group api/ec2/image " +
-		"api/ec2/instance api/ec2/key api/ec2/network api/ec2/placement api/ec2/region api/ec2/route api/ec2/tag " +
-		"api/ec2/template api/ec2/volume api/service api/ec2/host api/ec2/reservation api/ec2/spot store/usage " +
-		"api/ec2/fleet",
+		"api/ec2/instance api/ec2/key api/ec2/network api/ec2/placement api/ec2/region api/ec2/route " +
+		"api/ec2/tag api/ec2/template api/ec2/volume api/service api/ec2/host api/ec2/reservation " +
+		"api/ec2/spot store/usage api/ec2/fleet api/authz api/ec2/permission",
 		"the service: the families put together"},
-	{"api/sts", "api/query api/sts/wire api/service",
+	{"api/sts", "api/query api/sts/wire api/service api/authz api/iam/policydoc api/policy api/sts/oidc " +
+		"api/sts/token store store/cloud store/iam",
 		"the signature tells all: it needs no store"},
-	{"api/iam", "api/iam/wire api/query api/service store store/cloud store/iam",
+	{"api/iam", "api/iam/wire api/query api/service store store/cloud store/iam api/authz api/iam/directory " +
+		"api/iam/policydoc api/iam/simulator api/policy",
 		"IAM's actions over its own tables"},
+	{"api/authz", "api/policy store/cloud",
+		"decides from policies that it is given, so it reads no store"},
+	{"api/authz/reference", "",
+		"AWS's list of actions, resource types and condition keys: data only"},
+	{"api/diskkey", "api/authz api/service store store/cloud",
+		"the KMS keys of volumes and snapshots, for EC2 and the EBS direct APIs"},
+	{"api/ec2/permission", "api/authz api/authz/reference api/diskkey api/ec2/action api/ec2/wire api/query store " +
+		"store/cloud",
+		"finds the ARNs and condition keys of EC2's resources; it knows no action's handler"},
+	{"api/iam/directory", "api/authz api/policy api/service store store/cloud store/iam",
+		"loads principals' policies for every service, and serves no action"},
+	{"api/iam/iamtest", "api/sigv4/sigv4test roles/config roles/sim store store/iam",
+		"a simulated cloud with clients, for tests of permissions"},
+	{"api/iam/policydoc", "api/authz/reference api/policy",
+		"validates new policies, wherever they are stored"},
+	{"api/iam/simulator", "api/authz api/iam/policydoc api/iam/wire api/policy api/query store/cloud store/iam",
+		"answers policy simulations through the real evaluator"},
+	{"api/kms", "api/authz api/policy api/query api/service store store/cloud store/kms",
+		"KMS's actions over its own tables"},
+	{"api/sts/oidc", "store/cloud",
+		"verifies an identity provider's tokens; it knows no account"},
+	{"api/sts/token", "api/iam/directory api/sigv4 store store/cloud",
+		"seals and opens temporary credentials"},
+	{"store/kms", "store store/cloud",
+		"KMS's tables and ciphertexts, as a module of the store"},
 	{"api/policy", "",
 		"parses and evaluates policies; each service supplies the request's context"},
-	{"api/ssm", "api/ec2/wire api/query api/service store store/cloud store/ssm",
+	{"api/ssm", "api/ec2/wire api/query api/service store store/cloud store/ssm api/authz",
 		"Parameter Store's actions over its own tables"},
-	{"api/quotas", "api/query store store/cloud api/service",
+	{"api/quotas", "api/query store store/cloud api/service api/authz",
 		"tells what the store has of limits"},
-	{"api/cost", "api/query store store/cloud store/usage api/service",
+	{"api/cost", "api/query store store/cloud store/usage api/service api/authz",
 		"tells what the store has of usage"},
-	{"api/ebs", "api/query store store/block store/cloud api/service",
+	{"api/ebs", "api/query store store/block store/cloud api/service api/authz api/diskkey",
 		"EBS's direct APIs: what snapshots consist of is given to it"},
-	{"api/s3", "api/query api/sigv4 store/cloud store/object api/service store api/policy",
+	{"api/s3", "api/query api/sigv4 store/cloud store/object api/service store api/policy api/authz",
 		"S3's protocol over objects; of the cloud it is told who asks and what they may have"},
 	{"api/throttle", "api/query store/cloud",
 		"counts calls: it knows EC2's names of them, and asks for what an account may"},
 	{"api/imds", "store/cloud",
 		"answers guests on their host, where there is no store"},
-	{"api/admin", "store store/audit store/cloud store/place store/usage store/ssm store/sla",
+	{"api/admin", "store store/audit store/cloud store/place store/usage store/ssm store/sla api/iam/policydoc " +
+		"api/policy store/iam store/kms",
 		"what an operator asks for, beside EC2's API and not above it"},
 	{"roles/loop", "",
 		"when to look again; it does not know at what"},
@@ -200,8 +232,8 @@ var rules = []struct{ pkg, may, why string }{
 		"does what rows say of objects and disks, by ways that it is given"},
 	{"roles/localdisk", "hyper hyper/disk roles/node roles/peer roles/volume store store/block store/cloud",
 		"moves node-local volumes to a volume server, over connections that it is given"},
-	{"roles/orphan", "api/admin roles/peer roles/volume store store/backup store/block store/cloud " +
-		"store/content store/object",
+	{"roles/orphan", "api/admin roles/peer roles/volume store store/backup store/block store/cloud store/content " +
+		"store/object store/kms",
 		"lists, adopts and removes data that the store has no record of"},
 	{"roles/catalog", "store/cloud",
 		"finds and downloads vendors' images; the command line imports them"},
@@ -219,11 +251,12 @@ var rules = []struct{ pkg, may, why string }{
 	{"roles/node", "hyper net/fabric roles/loop roles/plan store/cloud roles/lend",
 		"makes its host what the plan says, by drivers that it is given: no libvirt, no Linux, no store"},
 	{"roles/frontend", "api/admin api/ebs api/ec2 api/ec2/action api/query api/quotas api/s3 api/sigv4 api/sts " +
-		"api/throttle net/guard roles/config roles/control roles/deliver roles/flowlog roles/gossip roles/loop " +
-		"roles/peer roles/plan roles/rescue roles/storage roles/transfer roles/volume store store/backup " +
-		"store/block store/cloud store/object store/object/remote store/place api/cost net/fabric store/audit " +
-		"store/usage api/iam api/service roles/localdisk roles/orphan store/content store/schema api/policy " +
-		"api/ssm store/sla",
+		"api/throttle net/guard roles/config roles/control roles/deliver roles/flowlog roles/gossip " +
+		"roles/loop roles/peer roles/plan roles/rescue roles/storage roles/transfer roles/volume " +
+		"store store/backup store/block store/cloud store/object store/object/remote store/place " +
+		"api/cost net/fabric store/audit store/usage api/iam api/service roles/localdisk " +
+		"roles/orphan store/content store/schema api/policy api/ssm store/sla api/authz " +
+		"api/iam/directory api/kms api/sts/token store/iam",
 		"the API and the loops over one store; hosts are peers to it"},
 	{"roles/host", "api/admin api/imds hyper hyper/disk hyper/libvirt hyper/sim net/fabric net/link net/linux " +
 		"net/mesh net/sim roles/cluster roles/config roles/frontend roles/gossip roles/loop roles/node roles/peer " +
