@@ -31,7 +31,9 @@ func (s *server) newCertificate(
 	ctx context.Context, in *wire.UploadServerCertificateInput,
 ) (c iam.ServerCertificate, err error) {
 	c = iam.ServerCertificate{ID: iam.NewID("ASCA"), AccountID: accountOf(ctx), Name: *in.ServerCertificateName,
-		Path: pathOrRoot(in.Path), Body: *in.CertificateBody, Chain: query.Val(in.CertificateChain), Uploaded: s.DB.Now()}
+		Path: pathOrRoot(in.Path), Uploaded: s.DB.Now(),
+		// AWS trims these, and Terraform would otherwise replace the certificate on each apply.
+		Body: strings.TrimSpace(*in.CertificateBody), Chain: strings.TrimSpace(query.Val(in.CertificateChain))}
 	if err := cmp.Or(authorizeCreate(ctx, resource{arn: c.ARN()}, "TagServerCertificate", in.Tags),
 		longName.check("serverCertificateName", &c.Name), pathRule.check("path", in.Path)); err != nil {
 		return c, err

@@ -91,20 +91,16 @@ func writeAnswer(w http.ResponseWriter, s *Service, req *Request, out Output) {
 	})
 }
 
-// appendResult writes an answer as STS and IAM do; an empty one has no result element.
+// appendResult writes an answer as STS and IAM do. The SDKs require the result element of some empty
+// answers, such as UpdateRole's, and ignore it in the others.
 func appendResult(b []byte, req *Request, out Output) []byte {
-	before := len(b)
 	b = append(b, '<')
 	b = append(b, req.Action...)
 	b = append(b, "Result>"...)
-	empty := len(b)
-	if b = out.AppendXML(b); len(b) == empty {
-		b = b[:before]
-	} else {
-		b = append(b, "</"...)
-		b = append(b, req.Action...)
-		b = append(b, "Result>"...)
-	}
+	b = out.AppendXML(b)
+	b = append(b, "</"...)
+	b = append(b, req.Action...)
+	b = append(b, "Result>"...)
 	b = append(b, "<ResponseMetadata><RequestId>"...)
 	b = append(b, req.ID...)
 	return append(b, "</RequestId></ResponseMetadata>"...)
