@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"unicode"
@@ -24,6 +25,35 @@ func compileActions(v Values) (patterns []actionPattern) {
 		patterns = append(patterns, actionPattern{text[:end], withWildcards([]rune(strings.ToLower(text[end:])))})
 	}
 	return patterns
+}
+
+// An actionFilter is a Bloom filter of actions, by their service and first letter. It lets an evaluation skip most
+// statements, and whole policies, without comparing any text.
+type actionFilter uint64
+
+// filterOf returns the filter of the actions that begin with prefix.
+func filterOf(prefix string) actionFilter {
+	end := strings.IndexByte(prefix, ':') + 2
+	if end < 2 || end > len(prefix) {
+		return math.MaxUint64
+	}
+	var hash uint
+	for _, c := range []byte(prefix[:end]) {
+		hash = hash*33 + uint(c|0x20) // in lower case
+	}
+	return 1 << (hash % 61)
+}
+
+// excluded returns the complement of the filter of a statement's actions, so that the zero value excludes nothing.
+func (s *Statement) excluded() actionFilter {
+	if s.Action == nil {
+		return 0
+	}
+	var filter actionFilter
+	for _, p := range s.actions {
+		filter |= filterOf(p.prefix)
+	}
+	return ^filter
 }
 
 func (e *evaluation) matchesAction(patterns []actionPattern) bool {
@@ -51,11 +81,11 @@ func (e *evaluation) coversAction(s *Statement) bool {
 
 // Consider says what the policy says about an action whose resources and condition keys are not
 // known yet: Deny if it denies the action on all resources, and Allow if some statement may allow it.
-func (p *Policy) Consider(action string) (decision Decision) {
-	e := evaluation{Request: &Request{Action: action}}
+func (p *Policy) Consider(action string) Decision {
+	e, decision, filter := evaluation{Request: &Request{Action: action}}, NoMatch, filterOf(action)
 	for i := range p.Statements {
 		switch s := &p.Statements[i]; {
-		case !e.coversAction(s):
+		case filter&^s.excludes == 0 || !e.coversAction(s):
 		case s.Effect == "Allow":
 			decision = Allow
 		case s.Conditions == nil && s.Principal == nil && s.NotPrincipal == nil && slices.Contains(s.Resource, "*"):

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -75,7 +76,7 @@ func decode(text string, locate func(index int) string) (*Policy, error) {
 	if err := json.Unmarshal([]byte(text), &document); err != nil {
 		return nil, invalid("line 1", "%s", describe(err))
 	}
-	p := &Policy{version: document.Version}
+	p := &Policy{version: document.Version, excludes: math.MaxUint64}
 	for i, raw := range elements(document.Statement) {
 		var in struct {
 			Sid, Effect             string
@@ -90,6 +91,8 @@ func decode(text string, locate func(index int) string) (*Policy, error) {
 		s := Statement{Effect: in.Effect, Principal: in.Principal, NotPrincipal: in.NotPrincipal, Action: in.Action,
 			NotAction: in.NotAction, Resource: in.Resource, NotResource: in.NotResource, sid: in.Sid, location: locate(i)}
 		s.actions, s.notActions = compileActions(s.Action), compileActions(s.NotAction)
+		s.excludes = s.excluded()
+		p.excludes &= s.excludes
 		for _, operator := range slices.Sorted(maps.Keys(in.Condition)) {
 			for _, key := range slices.Sorted(maps.Keys(in.Condition[operator])) {
 				s.Conditions = append(s.Conditions, newCondition(operator, key, in.Condition[operator][key]))

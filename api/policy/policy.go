@@ -22,7 +22,8 @@ type Policy struct {
 	// ARN. A later user or role of the same name then gains nothing. If it is nil, ARNs match as text.
 	Bindings map[string]string
 
-	version string
+	version  string
+	excludes actionFilter
 }
 
 // A Statement allows or denies actions. Of each pair such as Action and NotAction, one is nil.
@@ -37,6 +38,7 @@ type Statement struct {
 	location string // for messages: "statement 2, line 14"
 
 	actions, notActions []actionPattern
+	excludes            actionFilter
 }
 
 // ID returns the statement's Sid, or "".
@@ -82,12 +84,16 @@ func (p *Policy) Evaluate(r *Request) Decision { return p.Explain(r).Decision }
 
 // Explain returns what the policy says about r, and why. It allocates no memory.
 func (p *Policy) Explain(r *Request) (result Result) {
+	filter := filterOf(r.Action)
+	if filter&^p.excludes == 0 {
+		return result
+	}
 	e := evaluations.Get().(*evaluation)
 	e.Request, e.bindings = r, p.Bindings
 	e.legacy, e.variables = p.Legacy, p.version == currentVersion && !p.Legacy
 	for i := range p.Statements {
 		s := &p.Statements[i]
-		if !e.coversAction(s) {
+		if filter&^s.excludes == 0 || !e.coversAction(s) {
 			continue
 		}
 		naming := e.naming(s)
