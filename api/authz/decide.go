@@ -98,7 +98,7 @@ func (c *Caller) decide(p *Permission, ask func(*policy.Policy) policy.Result) D
 		return explicit
 	case !limit.Allowed:
 		return limit
-	case !endpoint.Allowed:
+	case !endpoint.Allowed && c.serves(p.Action): // a policy of "ec2:*" need not allow iam:PassRole
 		return endpoint
 	case c.Account == "": // a service, a web identity or an anonymous caller has no policies of its own
 		return resource
@@ -120,6 +120,12 @@ func (c *Caller) decide(p *Permission, ask func(*policy.Policy) policy.Result) D
 		return session
 	}
 	return identity
+}
+
+// serves reports whether an action belongs to the service that was called.
+func (c *Caller) serves(action string) bool {
+	service, _, _ := strings.Cut(action, ":")
+	return service == c.Service
 }
 
 // sessionPermits applies the limits of "Compare AWS STS credentials" in the IAM User Guide, which no policy lifts.

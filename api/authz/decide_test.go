@@ -102,6 +102,17 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+func TestEndpointNeedNotAllowOtherServices(t *testing.T) {
+	t.Parallel()
+	c := NewCaller(newIdentity("root"), "ec2", nil)
+	c.Endpoint = new(source(t, `"Effect": "Allow", "Action": "ec2:RunInstances"`, `"Effect": "Deny", "Action": "kms:*"`))
+	for action, want := range map[string]bool{"iam:PassRole": true, "ec2:CreateTags": false, "kms:Decrypt": false} {
+		if d := c.Decide(&Permission{Action: action}); d.Allowed != want {
+			t.Errorf("%s: %+v", action, d)
+		}
+	}
+}
+
 // A policy that named a deleted user must not apply to a new user of that name, unless it denies.
 func TestBindings(t *testing.T) {
 	t.Parallel()
