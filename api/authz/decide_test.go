@@ -143,7 +143,8 @@ func TestUndeclaredActionsAreDenied(t *testing.T) {
 	id := newIdentity("user")
 	id.Policies = []Source{source(t, `"Effect": "Allow", "Action": "*", "Resource": "*"`)}
 	ctx := With(t.Context(), NewCaller(id, "iam", nil))
-	declarations := Declarations{"Declared": OnAny("iam:Declared"), "Empty": func(context.Context, any) error { return nil }}
+	declarations := Declarations{"Declared": OnAny("iam:Declared"),
+		"Empty": func(context.Context, any) error { return nil }}
 	for action, want := range map[string]string{"Declared": "", "Empty": "AccessDenied", "Missing": "AccessDenied"} {
 		if err := declarations.Run(ctx, action, nil); cloud.FaultCode(err) != want {
 			t.Errorf("%s: %v, want %q", action, err, want)
@@ -166,7 +167,8 @@ func TestDecideAllocatesNothing(t *testing.T) {
 		"DateGreaterThan": {"aws:CurrentTime": ["2999-01-01", "1000000000"]}, "NumericLessThan": {"aws:EpochTime": 1e12},
 		"Null": {"absent": true}, "ForAllValues:StringLike": {"aws:TagKeys": "a*"}}`)}
 	c := NewHTTPCaller(id, "s3", "test-1", httptest.NewRequest("GET", "/", nil), time.Unix(1_800_000_000, 0))
-	p := Permission{Action: "s3:GetObject", Resource: "arn:aws:s3:::b/alice/wxyz", Keys: Keys{{"aws:TagKeys", []string{"a"}}}}
+	p := Permission{Action: "s3:GetObject", Resource: "arn:aws:s3:::b/alice/wxyz",
+		Keys: Keys{{"aws:TagKeys", []string{"a"}}}}
 	if n := testing.AllocsPerRun(100, func() {
 		if d := c.Decide(&p); !d.Allowed {
 			t.Fatalf("denied: %+v", d)

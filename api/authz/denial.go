@@ -36,9 +36,9 @@ func (c *Caller) Refuse(p *Permission, d Decision) *cloud.Fault {
 func (c *Caller) deniedCode() string {
 	switch c.Service {
 	case "ec2":
-		return "UnauthorizedOperation"
+		return cloud.Unauthorized
 	case "iam", "s3", "sts":
-		return "AccessDenied"
+		return cloud.AccessDenied
 	}
-	return "AccessDeniedException"
+	return cloud.AccessDeniedJSON
 }

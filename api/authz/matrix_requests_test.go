@@ -60,7 +60,8 @@ func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
 	tags := []string{"Tags.member.1.Key", "note", "Tags.member.1.Value", marker}
 	user := root.Query("iam:CreateUser", append(tags, "UserName", "target")...).OK().Field("Arn")
 	root.Query("iam:CreateGroup", "GroupName", "target").OK()
-	root.Query("iam:CreateInstanceProfile", append(tags, "InstanceProfileName", "target")...).OK()
+	f.values["Arn"] = root.Query("iam:CreateInstanceProfile", append(tags, "InstanceProfileName", "target")...).OK().
+		Field("Arn")
 	root.Query("iam:PutUserPolicy", "UserName", "target", "PolicyName", "target", "PolicyDocument", document).OK()
 	key := root.JSON("kms:CreateKey", `{"Description": "`+marker+`"}`).OK().Field("Arn")
 	root.JSON("kms:CreateAlias", `{"AliasName": "alias/target", "TargetKeyId": "`+key+`"}`).OK()
@@ -119,6 +120,11 @@ func (f *fixture) requests(s service.Service) (all []request) {
 	f.Must(cmp.Or(err, json.Unmarshal(text, &m)))
 	for _, action := range s.API.Actions() {
 		parameters := f.parameters(&m, action+"Input", "")
+		if action == "CreateFleet" { // the model does not say that it requires a template
+			parameters = append(parameters, "LaunchTemplateConfigs.1.LaunchTemplateSpecification.LaunchTemplateName",
+				"template", "LaunchTemplateConfigs.1.LaunchTemplateSpecification.Version", "1",
+				"TargetCapacitySpecification.DefaultTargetCapacityType", "on-demand")
+		}
 		all = append(all, request{name + ":" + action, func(c *iamtest.Client) *iamtest.Response {
 			return c.Query(name+":"+action, parameters...)
 		}})

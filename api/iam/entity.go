@@ -124,7 +124,7 @@ func addEntity(ctx context.Context, tx store.Tx, e *iam.Entity) error {
 func checkNameFree(ctx context.Context, tx store.Tx, e *iam.Entity) error {
 	other, ok, err := iam.FindEntity(ctx, tx, e.AccountID, e.Type, e.Name)
 	if ok && other.ID != e.ID {
-		return cloud.Faultf("EntityAlreadyExists", "%s with name %s already exists.", entityTypes[e.Type].title, e.Name)
+		return cloud.Faultf(cloud.EntityExists, "%s with name %s already exists.", entityTypes[e.Type].title, e.Name)
 	}
 	return err
 }

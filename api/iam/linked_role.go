@@ -70,7 +70,7 @@ func (*server) createServiceLinkedRole(
 		return nil, cloud.Faultf("InvalidInput", "Custom suffix is not allowed for %s", service)
 	}
 	err = addEntity(ctx, tx, &r)
-	if cloud.FaultCode(err) == "EntityAlreadyExists" { // clients that create the role on demand match this text
+	if cloud.FaultCode(err) == cloud.EntityExists { // clients that create the role on demand match this text
 		return nil, cloud.Faultf("InvalidInput",
 			"Service role name %s has been taken in this account, please try a different suffix.", r.Name)
 	}

@@ -73,7 +73,7 @@ func missing(name string, n keyName) error {
 	case name == "":
 		return violation("keyId", "not be null")
 	case n.id == "" && n.alias == "":
-		return cloud.Faultf("InvalidArnException", "'%s' is not the ARN of a key or an alias.", cloud.Clip(name))
+		return cloud.Faultf(cloud.KeyInvalidARN, "'%s' is not the ARN of a key or an alias.", cloud.Clip(name))
 	}
 	return kms.NotFound(n.arn)
 }

@@ -226,7 +226,7 @@ func authFault(d Dialect, err error) error {
 	}
 	switch {
 	case e.Reason == sigv4.Missing:
-		return cloud.Faultf("MissingAuthenticationToken", "Request is missing Authentication Token: %s", e.Detail)
+		return cloud.Faultf(cloud.NotSigned, "Request is missing Authentication Token: %s", e.Detail)
 	case e.Reason == sigv4.Incomplete:
 		return cloud.Faultf("IncompleteSignature", "%s", e.Detail)
 	case e.Reason == sigv4.ExpiredToken && d != EC2:

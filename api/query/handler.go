@@ -116,7 +116,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // svc that serves nothing stays.
 func (h *Handler) serve(w http.ResponseWriter, r *http.Request, req *Request, svc **Service) (Output, error) {
 	who, ps, err := h.read(w, r, req, svc)
-	if cloud.FaultCode(err) == "MissingAuthenticationToken" && (*svc).Exceptions[req.Action].Unsigned {
+	if cloud.FaultCode(err) == cloud.NotSigned && (*svc).Exceptions[req.Action].Unsigned {
 		err = cmp.Or(checkVersion(req, *svc), sortParams(ps))
 	}
 	if err != nil {

@@ -60,7 +60,7 @@ func Refusal(f *cloud.Fault) string {
 	switch {
 	case f.Detail != "":
 		return f.Msg + " (" + f.Detail + ")"
-	case f.Code == "AccessDenied", f.Code == "AccessDeniedException", f.Code == "UnauthorizedOperation":
+	case f.Code == cloud.AccessDenied, f.Code == cloud.AccessDeniedJSON, f.Code == cloud.Unauthorized:
 		return f.Msg
 	}
 	return ""

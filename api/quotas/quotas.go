@@ -33,8 +33,8 @@ func permissions(region string) authz.Declarations {
 	}
 }
 
-func quotaARN(region, account, service, code string) string {
-	return "arn:aws:servicequotas:" + region + ":" + account + ":" + service + "/" + code
+func quotaARN(region, account, service, quota string) string {
+	return "arn:aws:servicequotas:" + region + ":" + account + ":" + service + "/" + quota
 }
 
 // Service returns the Service Quotas API of the cloud in db.

@@ -178,13 +178,13 @@ func kmsError(err error) error {
 		return err
 	}
 	switch f.Code {
-	case "DisabledException":
+	case cloud.KeyDisabled:
 		return cloud.Faultf("KMS.DisabledException", "%s", f.Msg)
-	case "KMSInvalidStateException":
+	case cloud.KeyInvalidState:
 		return cloud.Faultf("KMS.KMSInvalidStateException", "%s", f.Msg)
-	case "NotFoundException", "InvalidArnException":
+	case cloud.KeyNotFound, cloud.KeyInvalidARN:
 		return cloud.Faultf("KMS.NotFoundException", "%s", f.Msg)
-	case "InvalidCiphertextException": // it was stored by S3, so this is damage and not the caller's mistake
+	case cloud.InvalidCiphertext: // it was stored by S3, so this is damage and not the caller's mistake
 		return fmt.Errorf("unwrap the data key: %s", f.Msg)
 	}
 	return err

@@ -241,7 +241,7 @@ func (s *Server) Fetch(ctx context.Context, account, bucket, key string) (io.Rea
 	if err == nil {
 		err = c.require(b, "s3:GetObject", key)
 	}
-	if cloud.FaultCode(err) == "AccessDenied" { // the message would name a root user who made no request
+	if cloud.FaultCode(err) == cloud.AccessDenied { // the message would name a root user who made no request
 		err = denied()
 	}
 	if err != nil {

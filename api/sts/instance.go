@@ -73,7 +73,7 @@ func profileRole(
 	keys.Add("aws:SourceArn", instanceARN)
 	keys.Add("aws:CurrentTime", s.Issued.Format(time.RFC3339))
 	ctx = authz.With(ctx, authz.NewCaller(&authz.Identity{ServicePrincipal: ec2}, "sts", keys))
-	if _, err = checkTrust(ctx, rx, "sts:AssumeRole", role.ARN(), s, nil); cloud.FaultCode(err) == "AccessDenied" {
+	if _, err = checkTrust(ctx, rx, "sts:AssumeRole", role.ARN(), s, nil); cloud.FaultCode(err) == cloud.AccessDenied {
 		return role, false, nil
 	}
 	return role, err == nil, err

@@ -27,7 +27,8 @@ func TestAWSCLI(t *testing.T) {
 		}
 		return sigv4.Credential{Secret: "right", AccountID: "123456789012"}, nil
 	}}
-	srv := httptest.NewServer(&query.Handler{Services: []*query.Service{sts.New(service.Deps{}).API.(*query.Service)}, Verify: v.Verify})
+	api := sts.New(service.Deps{}).API.(*query.Service)
+	srv := httptest.NewServer(&query.Handler{Services: []*query.Service{api}, Verify: v.Verify})
 	defer srv.Close()
 	for _, tt := range []struct{ key, secret, want string }{
 		{"AKIAEXAMPLE", "right", "123456789012\tarn:aws:iam::123456789012:root\t123456789012"},

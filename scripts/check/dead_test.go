@@ -22,7 +22,7 @@ var alive = map[string]string{
 	"api/kms":                          "fields are read by who parses the answers, which are JSON",
 	"api/ssm":                          "fields are read by who parses the answers, which are JSON",
 	"api/s3":                           "fields are read by who parses the answers, which are XML",
-	"api/query.AppendBlob":             "genwire writes calls of it when an action answers a blob",
+	"api/authz":                        "fields are read by who decodes a denial, which is JSON",
 	"api/service":                      "what services are given, whether or not today's need it",
 	"roles/frontend.FrontEnd.Services": "docs/actions.md is generated from it",
 	"store/cloud.Limits.Change":        "tests set EC2's limits by it",

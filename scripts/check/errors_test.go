@@ -51,17 +51,20 @@ var sayIAM = []string{"api/admin/", "api/iam/", "api/sts/", "roles/frontend/", "
 // sayQuotas are where those of Service Quotas may.
 var sayQuotas = []string{"api/quotas/", "api/query/json.go"}
 
-// sayS3 are where S3's may.
-var sayS3 = []string{"api/s3/", "store/object/", "store/cloud/quota.go", "roles/frontend/endpoint_interface.go"}
+// sayS3 are where S3's may. IAM and STS share some of them.
+var sayS3 = []string{"api/s3/", "store/object/", "store/cloud/quota.go", "roles/frontend/endpoint_interface.go",
+	"roles/frontend/authorize.go", "api/iam/", "api/sts/", "api/query/answer.go"}
 
 // computed are the calls whose code is no literal, with who holds it to the list.
 var computed = map[string]string{
-	"api/ec2/spot/request.go": "the launch, whose fault it passes on",
-	"api/ec2/spot/fulfil.go":  "the launch, whose fault it classifies",
-	"store/cloud/id.go":       "TestCodesOfIDs",
-	"store/cloud/quota.go":    "TestCodesOfQuotas",
-	"api/s3/error.go":         "its TestCodes",
-	"api/s3/setting.go":       "its TestCodes",
+	"api/ec2/spot/request.go":  "the launch, whose fault it passes on",
+	"api/ec2/spot/fulfil.go":   "the launch, whose fault it classifies",
+	"store/cloud/id.go":        "TestCodesOfIDs",
+	"store/cloud/quota.go":     "TestCodesOfQuotas",
+	"api/authz/denial.go":      "TestDenialMatrix",
+	"api/authz/declaration.go": "TestUndeclaredActionsAreDenied",
+	"api/s3/error.go":          "its TestCodes",
+	"api/s3/setting.go":        "its TestCodes",
 }
 
 // others are where codes are not EC2's.
@@ -70,6 +73,7 @@ var others = []string{
 	"api/ebs/", "api/query/rest.go", // of EBS's direct APIs, whose test has boto3 compare them
 	"api/ssm/", "store/ssm/", // of SSM, whose test has boto3 compare them
 	"api/kms/", "store/kms/", // of KMS
+	"api/iam/iamtest/",     // that tests expect
 	"api/cost/",            // of Cost Explorer
 	"api/query/foreign.go", // of services that are not served
 }

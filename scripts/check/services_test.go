@@ -68,6 +68,7 @@ func TestOnlySchemaOpensTheStore(t *testing.T) {
 var coreUsers = map[string]string{
 	"admin":   "the operator's API covers the whole cloud",
 	"cost":    "reports the usage ledger",
+	"diskkey": "chooses the keys of EC2's disks",
 	"ebs":     "reads and writes EC2's snapshots",
 	"ec2":     "they are its own",
 	"s3":      "looks for accounts that are being deleted",
@@ -75,7 +76,15 @@ var coreUsers = map[string]string{
 }
 
 // sharedMethods are the methods of transactions that every service may call.
-var sharedMethods = []string{"Allow", "Limits", "Meter", "Now", "Quotas", "Seal", "Unseal", "Used"}
+var sharedMethods = []string{"Allow", "Audit", "Limits", "Meter", "Now", "Quotas", "RestoredAt", "Seal", "Unseal",
+	"Used"}
+
+// borrowed are the further names that a service may use: "iam" stands for all of store/iam.
+var borrowed = map[string][]string{
+	"iam": {"store.AccessKeys", "store.AccessKeysOf", "store.NewUserKey"}, // root keys are older than IAM
+	"sts": {"store.AccessKeys", "iam"},                                    // it issues the credentials of IAM's roles
+	"ssm": {"kms.Verify"},                                                 // eucad check has no caller
+}
 
 // A service that read another's tables would bypass its permissions and its audit trail.
 func TestServicesKeepToTheirTables(t *testing.T) {
@@ -102,7 +111,8 @@ func TestServicesKeepToTheirTables(t *testing.T) {
 			rule := receiver(o) == "Rx" || receiver(o) == "Tx"
 			foreign = table && o.Name() != "Accounts" || rule && !slices.Contains(sharedMethods, o.Name())
 		}
-		if foreign {
+		may := borrowed[name]
+		if foreign && !slices.Contains(may, path.Base(owner)) && !slices.Contains(may, path.Base(owner)+"."+o.Name()) {
 			t.Errorf("%s: %s.%s belongs to another service: use service.Call", c.place(id.Pos()), path.Base(owner), o.Name())
 		}
 	})

@@ -54,6 +54,20 @@ const (
 	NoKeyPair     = "InvalidKeyPair.NotFound"
 	NoSuchEntity  = "NoSuchEntity"
 	TooManyCalls  = "RequestLimitExceeded"
+
+	EntityExists = "EntityAlreadyExists"
+	NotSigned    = "MissingAuthenticationToken"
+
+	// A denial in EC2, in the other XML protocols, and in the JSON protocols.
+	Unauthorized     = "UnauthorizedOperation"
+	AccessDenied     = "AccessDenied"
+	AccessDeniedJSON = "AccessDeniedException"
+
+	KeyDisabled       = "DisabledException"
+	KeyInvalidState   = "KMSInvalidStateException"
+	KeyNotFound       = "NotFoundException"
+	KeyInvalidARN     = "InvalidArnException"
+	InvalidCiphertext = "InvalidCiphertextException"
 )
 
 // FaultCode returns the code of the Fault in err's chain, or "".

@@ -75,8 +75,8 @@ func MFACode(seed []byte, t time.Time) string {
 	return fmt.Sprintf("%06d", binary.BigEndian.Uint32(sum[sum[len(sum)-1]&0xf:])&0x7fffffff%1_000_000)
 }
 
-func isCode(seed []byte, step int64, code string) bool {
-	return hmac.Equal([]byte(MFACode(seed, time.Unix(step*stepSeconds, 0))), []byte(code))
+func isCode(seed []byte, step int64, otp string) bool {
+	return hmac.Equal([]byte(MFACode(seed, time.Unix(step*stepSeconds, 0))), []byte(otp))
 }
 
 // Synchronize reports whether first and second are consecutive, unused codes of the device. If so, it
@@ -100,7 +100,7 @@ func (d *MFADevice) Synchronize(tx store.Tx, first, second string) (bool, error)
 // user with the unique ID userID. Each code is accepted once.
 //
 // Commit the transaction also if the result is false: wrong codes are counted, and lock the device for a while.
-func UseMFACode(ctx context.Context, tx store.Tx, account, userID, serial, code string) (bool, error) {
+func UseMFACode(ctx context.Context, tx store.Tx, account, userID, serial, otp string) (bool, error) {
 	d, ok, err := MFADevices.Find(ctx, tx, serial)
 	if err != nil || !ok || d.AccountID != account || d.UserID == "" || d.UserID != userID {
 		return false, err
@@ -114,7 +114,7 @@ func UseMFACode(ctx context.Context, tx store.Tx, account, userID, serial, code 
 	}
 	now := tx.Now().Unix()/stepSeconds + d.Drift
 	for step := max(now-1, d.LastStep+1); step <= now+1; step++ {
-		if isCode(seed, step, code) {
+		if isCode(seed, step, otp) {
 			d.LastStep, d.Failures = step, 0
 			return true, MFADevices.Put(ctx, tx, d)
 		}

@@ -57,7 +57,7 @@ type Ciphertext struct {
 }
 
 func invalidCiphertext() error {
-	return cloud.Faultf("InvalidCiphertextException",
+	return cloud.Faultf(cloud.InvalidCiphertext,
 		"The ciphertext is damaged, or the encryption context is not the one that it was encrypted with.")
 }
 

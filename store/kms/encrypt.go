@@ -3,28 +3,9 @@ package kms
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"eucad/store"
 )
-
-// Encrypt encrypts with the key that an ID or ARN names. See Unavailable for its errors.
-func Encrypt(ctx context.Context, rx store.Rx, key string, plaintext []byte, c Context) ([]byte, error) {
-	k, err := getKey(ctx, rx, key[strings.LastIndexByte(key, '/')+1:])
-	if err != nil {
-		return nil, err
-	}
-	return k.Encrypt(rx, plaintext, c)
-}
-
-// Decrypt decrypts with the key that the ciphertext names. See Unavailable for its errors.
-func Decrypt(ctx context.Context, rx store.Rx, ciphertext []byte, c Context) ([]byte, error) {
-	k, m, err := KeyOf(ctx, rx, ciphertext)
-	if err != nil {
-		return nil, err
-	}
-	return k.Decrypt(rx, m, c)
-}
 
 // Verify returns an error if a stored ciphertext is damaged, whatever the state of its key.
 // Once the key is deleted, it can only check the header.

@@ -115,7 +115,7 @@ func ManagedKey(ctx context.Context, tx store.Tx, region, account, service strin
 // CheckNotPending returns a Fault if k is pending deletion.
 func (k *Key) CheckNotPending() error {
 	if k.State == PendingDeletion {
-		return cloud.Faultf("KMSInvalidStateException", "%s is pending deletion.", k.ARN)
+		return cloud.Faultf(cloud.KeyInvalidState, "%s is pending deletion.", k.ARN)
 	}
 	return nil
 }
@@ -123,28 +123,28 @@ func (k *Key) CheckNotPending() error {
 // CheckEnabled returns a Fault unless k is enabled.
 func (k *Key) CheckEnabled() error {
 	if k.State == Disabled {
-		return cloud.Faultf("DisabledException", "%s is disabled.", k.ARN)
+		return cloud.Faultf(cloud.KeyDisabled, "%s is disabled.", k.ARN)
 	}
 	return k.CheckNotPending()
 }
 
 // NotFound returns the Fault for a key or an alias that does not exist.
 func NotFound(name string) error {
-	return cloud.Faultf("NotFoundException", "Key '%.2048s' does not exist", name)
+	return cloud.Faultf(cloud.KeyNotFound, "Key '%.2048s' does not exist", name)
 }
 
 // Unavailable reports whether err says that a key is disabled, pending deletion or deleted.
 // That is its owner's decision. Any other error of Decrypt means damage or the wrong context.
 func Unavailable(err error) bool {
 	code := cloud.FaultCode(err)
-	return code == "DisabledException" || code == "KMSInvalidStateException" || code == "NotFoundException"
+	return code == cloud.KeyDisabled || code == cloud.KeyInvalidState || code == cloud.KeyNotFound
 }
 
 // CustomerKey returns a customer managed key of an account, or a Fault.
 func CustomerKey(ctx context.Context, r store.Reader, account, id string) (Key, error) {
 	k, ok, err := keys.Find(ctx, r, id)
 	if err == nil && (!ok || k.AccountID != account || k.Managed()) {
-		err = cloud.Faultf("NotFoundException", "The account %s has no customer managed key with the ID '%s'.",
+		err = cloud.Faultf(cloud.KeyNotFound, "The account %s has no customer managed key with the ID '%s'.",
 			account, cloud.Clip(id))
 	}
 	return k, err

@@ -20,7 +20,7 @@ import (
 const runInstances = "RunInstances"
 
 // IsDenial reports whether err says that the caller lacks a permission.
-func IsDenial(err error) bool { return cloud.FaultCode(err) == "UnauthorizedOperation" }
+func IsDenial(err error) bool { return cloud.FaultCode(err) == cloud.Unauthorized }
 
 // prepare looks up what a launch names, and authorizes the result for RunInstances and each of the other actions. It
 // returns the launch's disks. It writes nothing, and does not depend on quotas or capacity.

@@ -45,7 +45,9 @@ func (d *Directory) Identity(ctx context.Context, keyID, account string, p *clou
 }
 
 // Load reads the identity of a principal, or of the account's root user if p is nil.
-func (d *Directory) Load(ctx context.Context, rx store.Rx, account string, p *cloud.Principal) (*authz.Identity, error) {
+func (d *Directory) Load(
+	ctx context.Context, rx store.Rx, account string, p *cloud.Principal,
+) (*authz.Identity, error) {
 	a, ok, err := store.Accounts.Find(ctx, rx, account)
 	if err != nil {
 		return nil, err
@@ -138,7 +140,7 @@ func (d *Directory) loadLimits(ctx context.Context, rx store.Rx, id *authz.Ident
 	return err
 }
 
-// denyAll stands for a managed policy that is gone, as a session's can be. Leaving it out would lose its Deny statements.
+// denyAll stands for a managed policy that is gone, as a session's can be. Skipping it would lose its Deny statements.
 const denyAll = `{"Statement": {"Effect": "Deny", "Action": "*", "Resource": "*"}}`
 
 func (d *Directory) appendManaged(

@@ -42,7 +42,8 @@ func newHandler(last *exchange) *query.Handler {
 		fill(reflect.ValueOf(out).Elem(), "", 0)
 		*last = exchange{in, out}
 	})))
-	return &query.Handler{Services: []*query.Service{svc, eucadsts.New(service.Deps{}).API.(*query.Service)}, Verify: verifier.Verify}
+	return &query.Handler{Services: []*query.Service{svc, eucadsts.New(service.Deps{}).API.(*query.Service)},
+		Verify: verifier.Verify}
 }
 
 // client is the transport of an SDK client that calls a handler directly.
