@@ -1,10 +1,14 @@
 package ebs_test
 
 import (
+	"context"
+	"crypto/sha256"
+	"fmt"
 	"net/http"
 	"testing"
 
 	"eucad/api/iam/iamtest"
+	"eucad/store"
 )
 
 func TestPermissions(t *testing.T) {
@@ -46,4 +50,24 @@ func TestPermissions(t *testing.T) {
 	if r := u.REST("ebs", http.MethodGet, "/snapshots/"+own+"/blocks", ""); r.Code() == denied {
 		t.Errorf("listing the user's own snapshot = %s, want it allowed", r.Body)
 	}
+}
+
+func TestClientTokenBelongsToItsCaller(t *testing.T) {
+	s := iamtest.New(t)
+	body := func(token string) string { return `{"VolumeSize": 1, "ClientToken": "` + token + `"}` }
+	begin := func(c *iamtest.Client, token string) *iamtest.Response {
+		return c.REST("ebs", http.MethodPost, "/snapshots", body(token))
+	}
+	all := iamtest.Policy(`"Effect": "Allow", "Action": "ebs:*", "Resource": "*"`)
+	ann, bob := s.Root.AddUser("ann", all), s.Root.AddUser("bob", all)
+	id := begin(ann, "t").OK().Field("SnapshotId")
+	begin(ann, "t").OK(id)
+	begin(bob, "t").Fails("ConflictException")
+
+	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error { // as 0.8.0 stored it
+		hash := fmt.Sprintf("%x", sha256.Sum256([]byte(body("old"))))
+		return tx.KeepToken(ctx, s.Root.Account, "StartSnapshot", "old", hash, id)
+	}))
+	begin(s.Root, "old").OK(id)
+	begin(ann, "old").Fails("ConflictException")
 }

@@ -83,10 +83,10 @@ func (o *operation) start(ctx context.Context, body []byte) (*query.RESTAnswer, 
 		Direct: &cloud.DirectWrite{Parent: in.ParentSnapshotId, Timeout: time.Duration(in.Timeout) * time.Minute}}
 	var s cloud.Snapshot
 	err := o.db.Write(ctx, func(tx store.Tx) (err error) {
-		hash := sha256.Sum256(body)
+		hash := startHash(ctx, body)
 		const action = "StartSnapshot"
 		if in.ClientToken != "" {
-			id, found, err := tx.Idempotent(ctx, account, action, in.ClientToken, hex.EncodeToString(hash[:]))
+			id, found, err := tx.Idempotent(ctx, account, action, in.ClientToken, hash)
 			if err != nil {
 				return err
 			}
@@ -110,7 +110,7 @@ func (o *operation) start(ctx context.Context, body []byte) (*query.RESTAnswer, 
 		if in.ClientToken == "" {
 			return nil
 		}
-		return tx.KeepToken(ctx, account, action, in.ClientToken, hex.EncodeToString(hash[:]), s.ID)
+		return tx.KeepToken(ctx, account, action, in.ClientToken, hash, s.ID)
 	})
 	has := false
 	if err == nil {
@@ -129,6 +129,17 @@ func (o *operation) start(ctx context.Context, body []byte) (*query.RESTAnswer, 
 	return &query.RESTAnswer{Status: http.StatusCreated, JSON: startOutput{Description: s.Description, SnapshotId: s.ID,
 		OwnerId: s.AccountID, Status: s.State, StartTime: seconds(s.Created), VolumeSize: s.SizeGiB,
 		BlockSize: block.BlockSize, Tags: in.Tags, ParentSnapshotId: in.ParentSnapshotId, KmsKeyArn: key}}, nil
+}
+
+// startHash identifies a StartSnapshot request and its user or role, so that nobody can replay another's client token.
+// That of a root key covers only the body, like those that 0.8.0 stored.
+func startHash(ctx context.Context, body []byte) string {
+	h := sha256.New()
+	h.Write(body)
+	if query.FromContext(ctx).Principal != nil {
+		h.Write([]byte(query.RequestHash(ctx)))
+	}
+	return hex.EncodeToString(h.Sum(nil))
 }
 
 // encryption returns how a new snapshot is encrypted, if the caller may use the key.
