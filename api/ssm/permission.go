@@ -43,11 +43,8 @@ func (s *server) permissions() authz.Declarations {
 		"GetParameterHistory": authz.Declare(func(ctx context.Context, in *historyInput) error {
 			return s.require(ctx, nil, in.Name)
 		}),
-		"GetParameters": many,
-		"GetParametersByPath": authz.Declare(func(ctx context.Context, in *byPathInput) error {
-			return authz.Check(ctx, authz.Permission{Action: "ssm:GetParametersByPath", Resource: s.arnOf(ctx, in.Path),
-				Keys: authz.Keys{boolKey("ssm:Recursive", in.Recursive)}})
-		}),
+		"GetParameters":         many,
+		"GetParametersByPath":   authz.Declare(s.requirePath),
 		"LabelParameterVersion": label,
 		"ListTagsForResource": authz.Declare(func(ctx context.Context, in *tagsInput) error {
 			return s.require(ctx, nil, in.ResourceID)
@@ -86,6 +83,26 @@ func (s *server) requirePut(ctx context.Context, in *putInput) error {
 		}
 		return s.check(ctx, rx, "ssm:AddTagsToResource", in.Name, keys)
 	})
+}
+
+// requirePath checks a path as it was given. It lists the same parameters with and without a trailing slash, so a
+// Deny of either form applies.
+func (s *server) requirePath(ctx context.Context, in *byPathInput) error {
+	p := authz.Permission{Action: "ssm:GetParametersByPath", Resource: s.arnOf(ctx, in.Path),
+		Keys: authz.Keys{boolKey("ssm:Recursive", in.Recursive)}}
+	c := authz.From(ctx)
+	if err := authz.Check(ctx, p); err != nil || c == nil || in.Path == "/" {
+		return err
+	}
+	other, hadSlash := strings.CutSuffix(in.Path, "/")
+	if !hadSlash {
+		other += "/"
+	}
+	p.Resource = s.arnOf(ctx, other)
+	if d := c.Decide(&p); d.Explicit {
+		return c.Refuse(&p, d)
+	}
+	return nil
 }
 
 // require checks the current call's action on each parameter that it names.

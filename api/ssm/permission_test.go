@@ -70,6 +70,18 @@ func TestPermissions(t *testing.T) {
 	send(s.Root, `GetParameterHistory {"Name":"/app/b"}`).OK(`:user/user0"`)
 }
 
+func TestDenyOfPathIgnoresTrailingSlash(t *testing.T) {
+	t.Parallel()
+	s := iamtest.New(t)
+	for i, resource := range []string{"secret", "secret/*"} {
+		user := s.Root.AddUser(fmt.Sprint("user", i), iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`,
+			`"Effect": "Deny", "Action": "ssm:*", "Resource": "arn:aws:ssm:*:*:parameter/`+resource+`"`))
+		send(user, `GetParametersByPath {"Path":"/secret"}`).Fails(denied)
+		send(user, `GetParametersByPath {"Path":"/secret/"}`).Fails(denied)
+		send(user, `GetParametersByPath {"Path":"/secrets/"}`).OK()
+	}
+}
+
 func TestSecureStringUsesItsKey(t *testing.T) {
 	t.Parallel()
 	s := iamtest.New(t)
