@@ -55,12 +55,21 @@ func TestKeyPolicy(t *testing.T) {
 	call(admin, "Decrypt", blob).Fails(denied, "no key policy allows")
 	call(s.Root, "Decrypt", blob).Fails(denied, "no key policy allows")
 
+	const deny = `"Effect": "Deny", "Principal": "*", "Action": `
+	own := `"` + key["KeyId"].(string) + `"`
+	call(named, "PutKeyPolicy", key,
+		with{"Policy": iamtest.Policy(allowTo("*", "*"), deny+`"kms:Decrypt", "Resource": `+own)}).OK()
+	call(named, "Decrypt", blob).Fails(denied, "explicit deny")
 	for statement, want := range map[string]string{
-		allowTo(s.userARN("missing"), "kms:*"):                  "does not exist",
-		allowTo("someone", "kms:*"):                             "invalid principals",
-		allowTo("*", "Decrypt"):                                 "statement 2, line 1",
-		`"Effect": "Allow", "Action": "kms:*", "Resource": "*"`: "no principal",
-		`"Effect": "Allow", "Action": "*", "Principal": "*"`:    "field Resource",
+		deny + `"kms:Decript", "Resource": "*"`:                   "matches no action",
+		deny + `"kms:*", "Resource": "arn:aws:kms:*:*:alias/a"`:   "do not include this key",
+		deny + `"kms:*", "Resource": "arn:aws:kms:*:*:key/other"`: "do not include this key",
+		deny + `"kms:*", "NotResource": ` + own:                   "do not include this key",
+		allowTo(s.userARN("missing"), "kms:*"):                    "does not exist",
+		allowTo("someone", "kms:*"):                               "invalid principals",
+		allowTo("*", "Decrypt"):                                   "statement 2, line 1",
+		`"Effect": "Allow", "Action": "kms:*", "Resource": "*"`:   "no principal",
+		`"Effect": "Allow", "Action": "*", "Principal": "*"`:      "field Resource",
 	} {
 		call(named, "PutKeyPolicy", key, with{"Policy": iamtest.Policy(allowTo("*", "*"), statement)}).
 			Fails("MalformedPolicyDocumentException", want)

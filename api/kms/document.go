@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"eucad/api/authz"
+	"eucad/api/iam/policydoc"
 	"eucad/api/policy"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -61,7 +62,7 @@ func (s *server) setPolicy(ctx context.Context, rx store.Rx, k *kms.Key, documen
 	}
 	p, err := policy.Parse(document)
 	for i := 0; err == nil && i < len(p.Statements); i++ {
-		err = checkStatement(&p.Statements[i])
+		err = checkStatement(&p.Statements[i], k.ARN)
 	}
 	if err != nil {
 		return malformed("%v", err)
@@ -92,8 +93,8 @@ func malformed(format string, args ...any) error {
 	return cloud.Faultf("MalformedPolicyDocumentException", format, args...)
 }
 
-// checkStatement applies the rules that are particular to key policies.
-func checkStatement(s *policy.Statement) error {
+// checkStatement applies the rules for the policy of the key with this ARN.
+func checkStatement(s *policy.Statement, arn string) error {
 	principals := cmp.Or(s.Principal, s.NotPrincipal)
 	switch {
 	case principals == nil:
@@ -112,6 +113,16 @@ func checkStatement(s *policy.Statement) error {
 		if action != "*" && !strings.Contains(action, ":") {
 			return s.Errorf("The action %.100q needs a prefix, such as kms:", action)
 		}
+	}
+	return cmp.Or(checkCoversKey(s, arn), policydoc.CheckNames(s))
+}
+
+// checkCoversKey refuses a statement whose resources leave out the key, which is all that its policy is asked about.
+func checkCoversKey(s *policy.Statement, arn string) error {
+	matches := func(pattern string) bool { return policy.Match(pattern, arn) }
+	mayMatch := func(pattern string) bool { return matches(pattern) || strings.Contains(pattern, "${") }
+	if s.Resource != nil && !slices.ContainsFunc(s.Resource, mayMatch) || slices.ContainsFunc(s.NotResource, matches) {
+		return s.Errorf(`The statement's resources do not include this key; in a key policy, "*" means this key`)
 	}
 	return nil
 }

@@ -67,6 +67,11 @@ func checkIdentity(s *policy.Statement) error {
 	case slices.Contains(s.NotAction, "*"), slices.Contains(s.NotResource, "*"):
 		return s.Errorf(`A statement that excludes "*" can never apply`)
 	}
+	return CheckNames(s)
+}
+
+// CheckNames refuses a statement, of any kind of policy, with actions or resources that no request can have.
+func CheckNames(s *policy.Statement) error {
 	for _, resource := range slices.Concat(s.Resource, s.NotResource) {
 		if err := checkResource(resource); err != nil {
 			return s.Errorf("Resource %.200q %v", resource, err)
