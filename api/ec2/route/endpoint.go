@@ -8,6 +8,7 @@ import (
 
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
+	"eucad/api/iam/policydoc"
 	"eucad/api/policy"
 	"eucad/api/query"
 	"eucad/store"
@@ -157,10 +158,17 @@ func readPolicy(e *cloud.Endpoint, text string) (string, error) {
 		return "", cloud.Faultf("InvalidPolicyDocument",
 			"The policy must be a JSON document with a Statement and at most %d characters.", maxPolicy)
 	}
-	if e.IsGateway() {
+	if text == e.Policy { // an earlier release may have stored one that the checks refuse
 		return text, nil
 	}
-	if _, err := policy.Parse(text); err != nil {
+	if p, err := policy.Load(text); e.IsGateway() && err == nil && len(p.Statements) == 0 { // it closes the endpoint
+		return text, nil
+	}
+	p, err := policy.Parse(text)
+	for i := 0; err == nil && i < len(p.Statements); i++ {
+		err = policydoc.CheckNames(&p.Statements[i])
+	}
+	if err != nil {
 		return "", cloud.Faultf("InvalidPolicyDocument", "%v", err)
 	}
 	return text, nil
