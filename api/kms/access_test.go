@@ -30,7 +30,11 @@ func TestEveryActionIsAuthorized(t *testing.T) {
 		}
 	}
 	call(nobody, "Decrypt", blob).Fails(denied)
-	call(s.Other, "Decrypt", blob).Fails(denied)
+	for _, action := range []string{"Decrypt", "ReEncrypt"} {
+		if r := call(s.Other, action, blob).Fails(denied, "does not exist"); strings.Contains(r.Body, s.Root.Account) {
+			t.Errorf("the denial of %s names the key's account: %s", action, r.Body)
+		}
+	}
 	if r := call(nobody, "DescribeKey", with{"KeyId": "alias/a"}); strings.Contains(r.Body, ":key/") {
 		t.Errorf("the denial names the alias's key: %s", r.Body)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"strconv"
 
 	"eucad/api/authz"
@@ -111,11 +112,20 @@ func (s *server) unseal(ctx context.Context, rx store.Rx, name string, u use, ci
 func (s *server) keyOf(ctx context.Context, rx store.Rx, m kms.Ciphertext, u use) (*kms.Key, error) {
 	k, ok, err := kms.FindKey(ctx, rx, m.KeyID)
 	if !ok {
-		return nil, cmp.Or[error](err, cloud.Faultf("AccessDeniedException", "The ciphertext refers to a key that does "+
-			"not exist, does not exist in this region, or you are not allowed to access."))
+		return nil, cmp.Or(err, inaccessibleKey(""))
+	}
+	err = s.authorize(ctx, rx, &k, u)
+	if f, denied := errors.AsType[*cloud.Fault](err); denied && callerAccount(ctx) != k.AccountID {
+		return nil, inaccessibleKey(f.Detail) // neither the message nor the caller's audit trail may name the owner
 	}
 	noteKey(ctx, u, k.ARN)
-	return &k, s.authorize(ctx, rx, &k, u)
+	return &k, err
+}
+
+// inaccessibleKey returns the Fault for a ciphertext whose key is missing, or another account's and denied.
+func inaccessibleKey(detail string) error {
+	return &cloud.Fault{Code: "AccessDeniedException", Detail: detail, Msg: "The ciphertext refers to a key that does " +
+		"not exist, does not exist in this region, or you are not allowed to access."}
 }
 
 type decryptInput struct {
