@@ -10,6 +10,7 @@ import (
 	"eucad/api/ec2/instance"
 	"eucad/api/ec2/template"
 	"eucad/api/ec2/wire"
+	"eucad/api/policy"
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -28,6 +29,7 @@ type approval struct {
 // authorize validates the fleet's pools, and checks that the caller of the action verb may launch in each of them.
 // It adds what it has checked to the fleet's approval.
 func (s *Server) authorize(ctx context.Context, tx store.Tx, f *fleet, verb string) error {
+	ctx = withoutOpenEndpoint(ctx)
 	restricted := authz.Restricted(ctx)
 	for n := range f.config.LaunchTemplateConfigs {
 		if err := s.instances.AuthorizeTemplate(ctx, tx.Rx, f.templateSpec(n), verb); err != nil {
@@ -135,3 +137,27 @@ func (f *fleet) checkProfile(ctx context.Context, rx store.Rx, l *instance.Launc
 
 // withoutCaller returns the context in which a fleet acts on its approval, as it does in the background.
 func withoutCaller(ctx context.Context) context.Context { return authz.With(ctx, nil) }
+
+// withoutOpenEndpoint drops the caller's VPC endpoint if its policy allows everything, as the default one does. Such an
+// endpoint restricts nobody, and so is no reason to pin a fleet.
+func withoutOpenEndpoint(ctx context.Context) context.Context {
+	c := authz.From(ctx)
+	if c == nil || c.Endpoint == nil || !allowsEverything(c.Endpoint.Policy) {
+		return ctx
+	}
+	direct := *c
+	direct.Endpoint = nil
+	return authz.With(ctx, &direct)
+}
+
+func allowsEverything(p *policy.Policy) bool {
+	open := false
+	for _, s := range p.Statements {
+		if s.Effect != "Allow" {
+			return false
+		}
+		open = open || s.Principal != nil && slices.Contains(s.Principal.AWS, "*") && slices.Contains(s.Action, "*") &&
+			slices.Contains(s.Resource, "*") && len(s.Conditions) == 0
+	}
+	return open
+}

@@ -166,10 +166,11 @@ func (s *Server) modifyFleet(
 	if err := checkConfig(f.Type, c, f.Created); err != nil {
 		return nil, err
 	}
+	raised := f.market(false).target > onDemand || f.market(true).target > spot
 	if len(in.LaunchTemplateConfigs) > 0 {
 		f.approval = approval{}
 		err = s.authorize(ctx, tx, f, "ModifyFleet")
-	} else if authz.Restricted(ctx) && (f.market(false).target > onDemand || f.market(true).target > spot) {
+	} else if raised && authz.Restricted(withoutOpenEndpoint(ctx)) {
 		// Raising the target must not approve a profile that somebody else has put in a template.
 		profiles := slices.Clip(f.approval.Profiles)
 		err = s.authorize(ctx, tx, f, "ModifyFleet")
