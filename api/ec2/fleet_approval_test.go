@@ -2,6 +2,8 @@ package ec2_test
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"eucad/api/authz"
 	"eucad/api/iam/iamtest"
 	"eucad/api/policy"
+	"eucad/roles/sim"
 	"eucad/store/cloud"
 )
 
@@ -45,5 +48,33 @@ func TestOnlyRestrictiveEndpointPinsFleet(t *testing.T) {
 		for want, id := range fleets {
 			launchCall(s.Root, "DescribeFleetInstances", id).OK(want)
 		}
+	})
+}
+
+func TestPinnedFleetIgnoresNewTypes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "types.json")
+		offer := func(types string) {
+			if err := os.WriteFile(file, []byte("["+types+"]"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		const old = `{"Name": "zz1.old", "CPUs": 1, "MemoryMiB": 512}`
+		offer(old)
+		s := newLaunchSite(t, func(o *sim.Options) { o.Config.TypesFile = file })
+		s.template(s.Root, "CreateLaunchTemplate", "plain", "")
+		create := func(c *iamtest.Client) string {
+			const needs = fleetOverride + "1.InstanceRequirements."
+			return "FleetId=" + s.fleet(c, "plain", "ValidFrom="+time.Now().Add(time.Minute).UTC().Format(time.RFC3339),
+				needs+"VCpuCount.Min=1", needs+"MemoryMiB.Min=1", needs+"AllowedInstanceType.1=zz1.*").OK().Field("fleetId")
+		}
+		users, roots := create(s.launcher("dev")), create(s.Root)
+		s.Must(s.Stop())
+		offer(old + `, {"Name": "zz1.new", "CPUs": 1, "MemoryMiB": 256}`)
+		s.Must(s.Start(t.Context()))
+		time.Sleep(2 * time.Minute) // virtual
+		launchCall(s.Root, "DescribeFleetInstances", users).OK("zz1.old")
+		launchCall(s.Root, "DescribeFleetInstances", roots).OK("zz1.new")
 	})
 }

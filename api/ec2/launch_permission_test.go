@@ -28,9 +28,9 @@ type launchSite struct {
 	image, subnet, otherSubnet string
 }
 
-func newLaunchSite(t testing.TB) *launchSite {
+func newLaunchSite(t testing.TB, change ...func(*sim.Options)) *launchSite {
 	t.Helper()
-	s := &launchSite{Site: iamtest.New(t)}
+	s := &launchSite{Site: iamtest.New(t, change...)}
 	_, err := s.AddHosts(t.Context(), sim.HostOptions{Node: cloud.Node{Name: "n1", Zone: "test-1a", Arch: "x86_64",
 		Kind: "sim", CPUs: 64, MemoryMiB: 65536, DiskGiB: 1000}})
 	s.Must(err)

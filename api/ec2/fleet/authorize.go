@@ -24,6 +24,7 @@ type approval struct {
 	// If policies restrict the caller, any change could violate them, so the fleet keeps what was checked.
 	Templates []*wire.LaunchTemplateSpecification `json:",omitempty"` // for each of its LaunchTemplateConfigs
 	Images    map[string]string                   `json:",omitempty"` // by SSM alias
+	Types     map[int][]string                    `json:",omitempty"` // that met InstanceRequirements, by pool.origin
 }
 
 // authorize validates the fleet's pools, and checks that the caller of the action verb may launch in each of them.
@@ -88,7 +89,7 @@ func (s *Server) authorizePool(ctx context.Context, tx store.Tx, f *fleet, p *po
 	return err
 }
 
-// pin adds the current template versions and images to the approval.
+// pin adds the current template versions, images and instance types to the approval.
 func (s *Server) pin(ctx context.Context, rx store.Rx, f *fleet, pools []pool) (err error) {
 	a := &f.approval
 	for n := range f.config.LaunchTemplateConfigs {
@@ -98,8 +99,11 @@ func (s *Server) pin(ctx context.Context, rx store.Rx, f *fleet, pools []pool) (
 		}
 		a.Templates = append(a.Templates, data.LaunchTemplate)
 	}
-	a.Images = map[string]string{}
+	a.Images, a.Types = map[string]string{}, map[int][]string{}
 	for n := range pools {
+		if p := &pools[n]; p.requirements() != nil {
+			a.Types[p.origin] = append(a.Types[p.origin], p.typ.Name)
+		}
 		if alias := pools[n].image(); action.IsImageAlias(alias) && a.Images[alias] == "" {
 			if a.Images[alias], err = s.ResolveImage(ctx, rx, alias); err != nil {
 				return err
@@ -107,6 +111,11 @@ func (s *Server) pin(ctx context.Context, rx store.Rx, f *fleet, pools []pool) (
 		}
 	}
 	return nil
+}
+
+// covers reports whether a pool may have a type that meets its InstanceRequirements.
+func (a *approval) covers(p *pool, t cloud.Type) bool {
+	return a.Templates == nil || slices.Contains(a.Types[p.origin], t.Name)
 }
 
 // templateSpec names the template version of the fleet's nth configuration.

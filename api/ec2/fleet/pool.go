@@ -25,6 +25,7 @@ type pool struct {
 	spec     *wire.FleetLaunchTemplateSpecificationRequest
 	template *template.Data
 	override *wire.FleetLaunchTemplateOverridesRequest
+	origin   int        // numbers the fleet's overrides, once for each of their subnets
 	typ      cloud.Type // only its name, if the cloud has no such type
 	zone     string     // "" for any
 	weight   float64
@@ -58,19 +59,22 @@ func convert[To any](from any) (to To, err error) {
 // pools lists the pools of a fleet in the order of its configuration. "$Latest" and "$Default" are resolved each time,
 // unless the fleet's approval pins them.
 func (s *Server) pools(ctx context.Context, rx store.Rx, f *fleet) (all []pool, err error) {
+	origin := 0
 	for n, c := range f.config.LaunchTemplateConfigs {
 		p := pool{spec: c.LaunchTemplateSpecification}
 		if p.template, err = template.Resolve(ctx, rx, f.templateSpec(n)); err != nil {
 			return nil, err
 		}
 		for _, p.override = range bySubnet(c.Overrides) {
+			p.origin = origin
+			origin++
 			if p.zone, err = s.zoneOf(ctx, rx, &p); err != nil {
 				return nil, err
 			}
 			if err := checkRequirements(p.requirements()); err != nil { // a template's are not checked when it is created
 				return nil, err
 			}
-			for _, p.typ = range s.typesOf(&p) {
+			for _, p.typ = range s.typesOf(f, &p) {
 				p.weight = weightOf(&p, unitOf(f.config.TargetCapacitySpecification))
 				all = append(all, p)
 			}
@@ -107,9 +111,11 @@ func (p *pool) requirements() *wire.InstanceRequirementsRequest {
 	return p.template.InstanceRequirements
 }
 
-func (s *Server) typesOf(p *pool) []cloud.Type {
+func (s *Server) typesOf(f *fleet, p *pool) []cloud.Type {
 	if r := p.requirements(); r != nil {
-		return slices.DeleteFunc(slices.Clone(s.Cfg.Types.All()), func(t cloud.Type) bool { return !meets(t, r) })
+		return slices.DeleteFunc(slices.Clone(s.Cfg.Types.All()), func(t cloud.Type) bool {
+			return !meets(t, r) || !f.approval.covers(p, t)
+		})
 	}
 	name := cmp.Or(query.Val(p.override.InstanceType), query.Val(p.template.InstanceType), cloud.DefaultType)
 	t, _ := s.Cfg.Types.Get(name)
