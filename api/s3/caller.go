@@ -71,6 +71,7 @@ func (c *call) from() netip.Addr {
 
 // internalCall returns a request that the cloud makes itself, without a network.
 func (s *Server) internalCall(ctx context.Context, b *object.Bucket, id *authz.Identity, keys authz.Keys) *call {
+	ctx = authz.WithEndpoint(ctx, nil) // it may be that of a request to another service
 	c := &call{s: s, Request: new(http.Request).WithContext(ctx), bucket: b, name: b.Name, signer: id,
 		who: sigv4.Identity{AccountID: id.Account, Principal: id.Principal}}
 	keys.Add("aws:SecureTransport", "true")

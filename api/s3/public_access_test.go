@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -78,6 +79,17 @@ func TestAccountBlockIsEnforced(t *testing.T) {
 	me.setAccountBlock("BlockPublicAcls")
 	me.expect("200", "PUT /demo?publicAccessBlock", "<C><RestrictPublicBuckets>true</RestrictPublicBuckets></C>")
 	anonymous.expect(forbidden, "GET /demo/by-policy", "")
+}
+
+func TestFlowLogsDoNotPassThroughTheCallersEndpoint(t *testing.T) {
+	t.Parallel()
+	me, _, _ := newRequesters(t)
+	me.expect("200", "PUT /demo", "")
+	r := throughEndpoint(new(http.Request).WithContext(t.Context()),
+		`{"Statement": {"Effect": "Deny", "Principal": "*", "NotAction": "ec2:*", "Resource": "*"}}`)
+	if !me.site.AcceptsFlowLog(r.Context(), store.Rx{}, myAccount, "demo", "k") {
+		t.Error("the policy of an endpoint for EC2 stops the delivery of flow logs")
+	}
 }
 
 func TestFlowLogsObeyDeny(t *testing.T) {
