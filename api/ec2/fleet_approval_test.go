@@ -12,6 +12,7 @@ import (
 	"eucad/api/iam/iamtest"
 	"eucad/api/policy"
 	"eucad/roles/sim"
+	"eucad/store"
 	"eucad/store/cloud"
 )
 
@@ -77,4 +78,35 @@ func TestPinnedFleetIgnoresNewTypes(t *testing.T) {
 		launchCall(s.Root, "DescribeFleetInstances", users).OK("zz1.old")
 		launchCall(s.Root, "DescribeFleetInstances", roots).OK("zz1.new")
 	})
+}
+
+func TestLaterLaunchesNeedTheAccountsDefaultKey(t *testing.T) {
+	t.Parallel()
+	s := newLaunchSite(t)
+	launchCall(s.Root, "ModifyEbsDefaultKmsKeyId", "KmsKeyId="+s.Root.JSON("kms:CreateKey", "{}").OK().Field("Arn")).OK()
+	launchCall(s.Root, "EnableEbsEncryptionByDefault").OK()
+	s.template(s.Root, "CreateLaunchTemplate", "plain", "")
+	roots := "FleetId=" + s.fleet(s.Root, "plain").OK().Field("fleetId")
+	for code, user := range map[string]*iamtest.Client{
+		"AuthFailure": s.launcher("stranger"),
+		"":            s.launcher("trusted", `"Effect": "Allow", "Action": "kms:*", "Resource": "*"`),
+	} {
+		s.fleet(user, "plain", "Type=request").Fails(code)
+		s.fleet(user, "plain", "Type=maintain").Fails(code)
+		launchCall(user, "RequestSpotInstances", "LaunchSpecification.InstanceType=t2.nano",
+			"LaunchSpecification.ImageId="+s.image).Fails(code)
+	}
+	launchCall(s.launcher("raiser"), "ModifyFleet", roots, fleetTarget+"2").Fails("AuthFailure")
+}
+
+func TestFleetIsNotRefusedForOneZonesVolumeLimit(t *testing.T) {
+	t.Parallel()
+	s := newLaunchSite(t)
+	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
+		return tx.PutVolumeLimit(ctx, "test-1a", 20)
+	}))
+	s.template(s.Root, "CreateLaunchTemplate", "large",
+		"BlockDeviceMapping.1.DeviceName=/dev/sdf BlockDeviceMapping.1.Ebs.VolumeSize=30")
+	id := s.fleet(s.Root, "large").OK().Field("fleetId")
+	launchCall(s.Root, "DescribeFleetHistory", "FleetId="+id, "StartTime=2000-01-01T00:00:00Z").OK("too large")
 }

@@ -105,8 +105,10 @@ func addNIC(ctx context.Context, tx store.Tx, l *launch, i *cloud.Instance, p *n
 	return n, l.tags.Put(ctx, tx, "network-interface", n.ID)
 }
 
-// addDisk makes a volume of instance i.
-func (s *Server) addDisk(ctx context.Context, tx store.Tx, l *launch, i *cloud.Instance, d *volume.Disk) error {
+// newVolume returns the volume for a disk of instance i, if the caller may use its KMS key. It stores nothing.
+func (s *Server) newVolume(
+	ctx context.Context, tx store.Tx, l *launch, i *cloud.Instance, d *volume.Disk,
+) (_ cloud.Volume, err error) {
 	v := d.Volume
 	v.ID = cloud.NewID("vol")
 	v.AccountID = i.AccountID
@@ -123,9 +125,16 @@ func (s *Server) addDisk(ctx context.Context, tx store.Tx, l *launch, i *cloud.I
 	v.Attached = tx.Now()
 	v.Created = tx.Now()
 	if v.Encrypted || v.SnapshotID != "" && v.Hash == "" { // most launches need no key, and are spared its queries
-		if err := volume.ChooseKey(ctx, tx.Rx, s.Keys, &v); err != nil {
-			return err
-		}
+		err = volume.ChooseKey(ctx, tx.Rx, s.Keys, &v)
+	}
+	return v, err
+}
+
+// addDisk makes a volume of instance i.
+func (s *Server) addDisk(ctx context.Context, tx store.Tx, l *launch, i *cloud.Instance, d *volume.Disk) error {
+	v, err := s.newVolume(ctx, tx, l, i, d)
+	if err != nil {
+		return err
 	}
 	if err := tx.AddVolume(ctx, &v); err != nil {
 		return err

@@ -2,7 +2,6 @@ package instance
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"eucad/api/authz"
@@ -40,25 +39,17 @@ func (c *Launch) Authorize(ctx context.Context, tx store.Tx, name string) error 
 	if err != nil {
 		return err
 	}
-	err = tx.Try(ctx, func() error {
-		i := cloud.Instance{ID: cloud.NewID("i"), AccountID: action.Account(ctx), Zone: c.l.found.subnets[0].Zone}
-		for n := range disks {
-			if disks[n].Virtual != "" {
-				continue
-			}
-			if err := c.s.addDisk(ctx, tx, c.l, &i, &disks[n]); err != nil {
-				return err
-			}
+	i := cloud.Instance{AccountID: action.Account(ctx)}
+	for n := range disks {
+		if disks[n].Virtual != "" {
+			continue
 		}
-		return errRollBack
-	})
-	if errors.Is(err, errRollBack) {
-		return nil
+		if _, err := c.s.newVolume(ctx, tx, c.l, &i, &disks[n]); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
-
-var errRollBack = errors.New("the volumes were added only to check their keys")
 
 // namesKey reports whether the request names a KMS key, whose policy can deny even a root key.
 func (l *launch) namesKey() bool {
