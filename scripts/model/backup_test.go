@@ -79,7 +79,7 @@ func TestRestoreWithExternalBackend(t *testing.T) {
 	a.call("s3", "PUT", "/bucket", nil)
 	a.call("s3", "PUT", "/bucket/large", data)
 	a.call("s3", "PUT", "/bucket/small", []byte("in the index"))
-	a.call("s3", "PUT", "/bucket/kms", data, "X-Amz-Server-Side-Encryption", "aws:kms")
+	a.call("s3", "PUT", "/bucket/kms", data, "X-Amz-Server-Side-Encryption=aws:kms")
 	backup := c.eucad("backup", "--to", c.path("backups"))
 	full := c.eucad("backup", "--all", "--to", "s3://far/backups")
 	key := c.loseFrontEnd()
