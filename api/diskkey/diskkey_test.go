@@ -221,6 +221,17 @@ func TestSharing(t *testing.T) {
 		createVolume(other, "SnapshotId", snapshot).OK(other.Account + ":alias/aws/ebs")
 		createVolume(other, with(alias)...).OK(key)
 		launch(other, image).OK()
+
+		// A blank volume of a shared image does not get the key that the image's owner chose.
+		const blank = "BlockDeviceMapping.1."
+		withBlank := s.id(owner.Query("ec2:CreateImage", "InstanceId", s.id(launch(owner, image), "instanceId"),
+			"Name", "with blank", "NoReboot", "true", blank+"DeviceName", "/dev/sdf", blank+"Ebs.VolumeSize", "1",
+			blank+"Ebs.Encrypted", "true", blank+"Ebs.KmsKeyId", key), "imageId")
+		share(withBlank, "UserId", other.Account).OK()
+		other.Query("ec2:DescribeVolumes", "Filter.1.Name", "attachment.device", "Filter.1.Value.1", "/dev/sdf",
+			"Filter.2.Name", "attachment.instance-id", "Filter.2.Value.1", launch(other, withBlank).OK().Field("instanceId")).
+			OK(other.Account + ":alias/aws/ebs")
+
 		copied := s.id(copySnapshot(other, snapshot, with(theirs)...), "snapshotId")
 
 		// A launch without a caller still needs the other account's consent.

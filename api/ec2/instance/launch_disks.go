@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"eucad/api/ec2/action"
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -39,6 +40,9 @@ func imageDisks(ctx context.Context, tx store.Tx, m cloud.Image) ([]volume.Disk,
 		case im.Virtual != "":
 			disks = append(disks, volume.Disk{Device: im.Device, Virtual: im.Virtual})
 			continue
+		}
+		if m.AccountID != action.Account(ctx) { // the image's owner could revoke its key, and with it the new volume
+			im.KMSKey = ""
 		}
 		d, err := volume.PlanDisk(volume.Of(ctx, tx, &m), im.Device,
 			cloud.Volume{SizeGiB: im.SizeGiB, SnapshotID: im.SnapshotID,
