@@ -37,27 +37,44 @@ func ReadReplaced(files ...string) Replaced {
 	return r
 }
 
-// ReadReplacedRows is ReadReplaced for one file and the table of a Module.
-func ReadReplacedRows[T any](t *Table[T], file string) map[string]T {
+// ReadReplacedRows is ReadReplaced for one file and the table of a Module. If the file is missing or damaged, it
+// returns an error with the rows that it could read. A store that is older than the table has no rows.
+func ReadReplacedRows[T any](t *Table[T], file string) (map[string]T, error) {
 	rows := map[string]T{}
-	readEach([]string{file}, func(c *sqlite.Conn) error { return salvage(c, t.Kind, rows) })
-	return rows
+	return rows, readFile(file, func(c *sqlite.Conn) error {
+		var isStore, hasTable bool
+		err := c.Row(`SELECT COUNT(*) > 0, COUNT(*) FILTER (WHERE name = ?) > 0 FROM sqlite_schema`, string(t.Kind)).
+			Scan(&isStore, &hasTable)
+		switch {
+		case err != nil:
+			return err
+		case !isStore:
+			return errors.New("the file is empty")
+		case !hasTable:
+			return nil
+		}
+		return salvage(c, t.Kind, rows)
+	})
 }
 
 // readEach calls read with each of the store files that exists.
 func readEach(files []string, read func(*sqlite.Conn) error) {
 	for _, name := range files {
-		if _, err := os.Stat(name); err != nil { // opening would create it
-			continue
-		}
-		c, err := sqlite.Open(name, lockWait)
-		if err == nil {
-			err = errors.Join(read(c), c.Close())
-		}
-		if err != nil {
+		if err := readFile(name, read); err != nil {
 			slog.Debug("a replaced store is not fully readable", "file", name, "err", err)
 		}
 	}
+}
+
+func readFile(name string, read func(*sqlite.Conn) error) error {
+	if _, err := os.Stat(name); err != nil { // opening would create it
+		return err
+	}
+	c, err := sqlite.Open(name, lockWait)
+	if err != nil {
+		return err
+	}
+	return errors.Join(read(c), c.Close())
 }
 
 // salvage reads a table up to its first damaged page.

@@ -37,6 +37,7 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 		r.say("The files that it replaced are in %s.", done.Kept)
 	}
 	r.records(done)
+	r.kmsKeys(done)
 	r.volumes(done)
 	r.content(ctx, c, done)
 	r.isolation(c, done)
@@ -67,6 +68,27 @@ func (r *report) records(done backup.Restored) {
 	}
 	if len(done.FailedSnapshots) > 0 {
 		r.say("These snapshots were pending and are now in the state error: %s.", strings.Join(done.FailedSnapshots, ", "))
+	}
+}
+
+func (r *report) kmsKeys(done backup.Restored) {
+	keys := done.KMSKeys
+	if n := len(keys.Added) + len(keys.Updated); n > 0 {
+		r.say("KMS keys that were created, rotated or saved from deletion after the backup are kept: %d.", n)
+	}
+	if len(keys.Ownerless) > 0 {
+		r.say("These KMS keys belong to accounts that are newer than the backup, and come back when eucad orphan adopt "+
+			"recreates the account. Until then, only %s has them: %s.", done.Kept, strings.Join(keys.Ownerless, ", "))
+	}
+	if len(keys.Conflicts) > 0 {
+		r.say("MISSING: the replaced store has damaged or conflicting material for these KMS keys, so objects that they "+
+			"encrypted after the backup may be unreadable: %s.", strings.Join(keys.Conflicts, ", "))
+	}
+	if done.KMSUnreadable != nil {
+		r.say("Warning: the KMS keys of the replaced store cannot be read (%v). Keys and rotations that are newer than "+
+			"the backup may be lost, including an account's first alias/aws/s3, and with them the aws:kms objects, "+
+			"snapshots and ciphertexts that they encrypted. If there is a newer backup, restore it before you start eucad.",
+			done.KMSUnreadable)
 	}
 }
 

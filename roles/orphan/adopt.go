@@ -12,6 +12,7 @@ import (
 	"eucad/roles/volume"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/kms"
 )
 
 // An adoption writes the rows of one orphan and of its parts, in one transaction.
@@ -21,7 +22,8 @@ type adoption struct {
 	opt  admin.Adoption
 	keys map[string][]byte // of encrypted volumes, from their servers
 
-	diskBytes int64 // of the disk in an image file that has no record
+	diskBytes  int64    // of the disk in an image file that has no record
+	bucketKeys []string // the KMS keys of the objects in adopted buckets
 
 	tx  store.Tx
 	out outcome
@@ -40,6 +42,11 @@ func (m *Manager) Adopt(ctx context.Context, id string, opt admin.Adoption) (adm
 		return admin.Outcome{}, err
 	}
 	a := &adoption{survey: s, m: m, opt: opt, keys: map[string][]byte{}}
+	if o.Kind == admin.OrphanBucket {
+		if err := a.findBucketKeys(ctx, o); err != nil {
+			return admin.Outcome{}, err
+		}
+	}
 	if o.Kind == admin.OrphanBucket && opt.Account != "" {
 		return a.transferBucket(ctx, o)
 	}
@@ -137,7 +144,7 @@ func (a *adoption) account(ctx context.Context, want string) (string, error) {
 	for _, b := range a.m.Objects.Buckets(want) {
 		a.out.say("adopted the bucket %s for account %s", b.Name, want)
 	}
-	return want, nil
+	return want, a.mergeKeys(ctx, func(k kms.Key) bool { return k.AccountID == want })
 }
 
 // adopted restores the tags of a resource that has its row now, and reports it.
@@ -153,14 +160,29 @@ func (a *adoption) adopted(ctx context.Context, kind, id, account string) error 
 
 // buckets recreates the owner of a bucket, which makes all its buckets reachable again.
 func (a *adoption) buckets(ctx context.Context, o *orphan) error {
-	_, err := a.owner(ctx, o.ID, o.Account)
-	return err
+	if _, err := a.owner(ctx, o.ID, o.Account); err != nil {
+		return err
+	}
+	return a.restoreBucketKeys(ctx)
 }
 
 func (a *adoption) transferBucket(ctx context.Context, o *orphan) (admin.Outcome, error) {
 	b, err := a.m.Objects.Bucket(strings.TrimPrefix(o.ID, bucketPrefix))
 	if err != nil {
 		return admin.Outcome{}, err
+	}
+	err = a.m.DB.Write(ctx, func(tx store.Tx) error {
+		a.tx, a.out = tx, nil
+		if err := a.restoreBucketKeys(ctx); err != nil || len(a.out) == 0 {
+			return err
+		}
+		return tx.Audit(ctx)
+	})
+	if err != nil {
+		return admin.Outcome{}, err
+	}
+	for _, arn := range a.bucketKeys {
+		a.out.say("reading some of its objects needs permission to use the KMS key %s", arn)
 	}
 	a.out.say("adopted the bucket %s for account %s; its policy and other settings are unchanged", b.Name, a.opt.Account)
 	return admin.Outcome{Lines: a.out}, a.m.Objects.TransferBucket(ctx, b, a.opt.Account)

@@ -2,6 +2,8 @@ package orphan
 
 import (
 	"context"
+	"path"
+	"slices"
 
 	"eucad/store/block"
 	"eucad/store/cloud"
@@ -16,12 +18,14 @@ func (a *adoption) recoverKey(ctx context.Context, id string, recorded cloud.Dis
 	}
 	var key []byte
 	if recorded.KMSKey != "" {
-		if key, k.KMSKey, err = a.unwrapWithReplaced(ctx, recorded); err != nil {
-			return k, err
-		}
+		key = kms.UnwrapWithReplaced(a.tx.Rx, recorded.Wrapped, a.m.replacedStores())
 	}
 	switch {
-	case key != nil:
+	case key != nil: // it is wrapped anew, because this store may have other material for that rotation
+		k.KMSKey = recorded.KMSKey
+		if _, err := a.restoreKey(ctx, k.KMSKey); err != nil {
+			return k, err
+		}
 	case a.keys[id] != nil:
 		key = a.keys[id]
 		if recorded.KMSKey != "" {
@@ -37,27 +41,71 @@ func (a *adoption) recoverKey(ctx context.Context, id string, recorded cloud.Dis
 	return k, err
 }
 
-// unwrapWithReplaced decrypts a data key whose KMS key was created or rotated after the backup, and returns the KMS
-// key to wrap it with, which it restores if necessary. key is nil if no replaced store can decrypt it.
-func (a *adoption) unwrapWithReplaced(ctx context.Context, recorded cloud.DiskKey) (key []byte, arn string, err error) {
-	former, key := kms.UnwrapWithReplaced(a.tx.Rx, recorded.Wrapped, a.m.replacedStores())
-	if key == nil {
-		return nil, "", nil
+// restoreKey makes sure that the store has a KMS key and its account, if a replaced store has that key.
+// It reports whether the key exists.
+func (a *adoption) restoreKey(ctx context.Context, arn string) (exists bool, err error) {
+	if _, exists, err = kms.FindKey(ctx, a.tx, path.Base(arn)); err != nil || exists {
+		return exists, err
 	}
-	if _, exists, err := kms.FindKey(ctx, a.tx, former.ID); err != nil || exists {
-		return key, former.ARN, err
+	var owner string
+	err = a.mergeKeys(ctx, func(k kms.Key) bool {
+		if k.ARN == arn {
+			owner = k.AccountID
+		}
+		return k.ARN == arn
+	})
+	if err == nil && owner != "" {
+		_, err = a.account(ctx, owner) // a recreated account gets all its keys
 	}
-	if former.Managed() { // its alias may name a newer key by now
-		return key, "", nil
+	if err != nil {
+		return false, err
 	}
-	if _, err := a.account(ctx, former.AccountID); err != nil {
-		return nil, "", err
-	}
-	if former.State == kms.PendingDeletion { // the date may have passed, and the adopted data would be lost at once
-		if err := former.CancelDeletion(); err != nil {
-			return nil, "", err
+	_, exists, err = kms.FindKey(ctx, a.tx, path.Base(arn))
+	return exists, err
+}
+
+// mergeKeys takes the matching KMS keys from the replaced stores, the newest first.
+func (a *adoption) mergeKeys(ctx context.Context, match func(kms.Key) bool) error {
+	for _, file := range slices.Backward(a.m.replacedStores()) {
+		source, _ := kms.ReadSource(file) // the restore has reported damage
+		merged, err := source.Select(match).Merge(ctx, a.tx)
+		if err != nil {
+			return err
+		}
+		for _, arn := range merged.Added {
+			a.out.say("restored the KMS key %s", arn)
 		}
 	}
-	a.out.say("restored the KMS key %s (%s), without its aliases and grants", former.ARN, former.State)
-	return key, former.ARN, former.Save(ctx, a.tx)
+	return nil
+}
+
+// restoreBucketKeys restores the KMS keys that encrypt a bucket's objects, and reports those that are lost.
+func (a *adoption) restoreBucketKeys(ctx context.Context) error {
+	for _, arn := range a.bucketKeys {
+		exists, err := a.restoreKey(ctx, arn)
+		if err != nil {
+			return err
+		}
+		if !exists {
+			a.out.say("the KMS key %s is lost, so the objects that it encrypts are unreadable", arn)
+		}
+	}
+	return nil
+}
+
+// findBucketKeys scans the buckets that adopting o makes reachable, before the transaction begins.
+func (a *adoption) findBucketKeys(ctx context.Context, o *orphan) error {
+	for _, b := range a.m.Objects.Buckets(o.Account) {
+		if a.opt.Account != "" && bucketPrefix+b.Name != o.ID {
+			continue
+		}
+		arns, err := a.m.BucketKeys(ctx, a.m.Objects, b)
+		if err != nil {
+			return err
+		}
+		a.bucketKeys = append(a.bucketKeys, arns...)
+	}
+	slices.Sort(a.bucketKeys)
+	a.bucketKeys = slices.Compact(a.bucketKeys)
+	return nil
 }

@@ -42,6 +42,8 @@ type Manager struct {
 	ImageSize    func(hash string) (int64, error) // of the disk in a machine image
 	IsBase       func(hash string) bool           // of a node-local disk on this host
 
+	BucketKeys func(context.Context, *object.Store, *object.Bucket) ([]string, error) // the ARNs of its KMS keys
+
 	mu sync.Mutex // one adoption or removal at a time
 }
 

@@ -37,7 +37,7 @@ var rules = []struct{ pkg, may, why string }{
 		"volumes, whoever opens them: hypervisors by a protocol that anybody speaks, and snapshots by an interface"},
 	{"store/block/cephtest", "",
 		"a Ceph cluster of a test's own"},
-	{"store/backup", "store store/object store/object/remote store/schema store/sqlite",
+	{"store/backup", "store store/kms store/object store/object/remote store/schema store/sqlite",
 		"the files of a front end, of which the store is one, made into one and back; whether eucad runs it does not know"},
 	{"store/content", "store store/block store/cloud store/object",
 		"compares the store's records with the stored bytes, whether eucad runs or not"},

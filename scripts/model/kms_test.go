@@ -25,6 +25,24 @@ func (a *account) kms(action, key string) (arn string) {
 
 func (a *account) createKey() (arn string) { return a.kms("CreateKey", "") }
 
+// createSharedKey returns a key that another account may use too.
+func (a *account) createSharedKey(other *account) (arn string) {
+	a.c.t.Helper()
+	arn = a.createKey()
+	policy := fmt.Sprintf(`{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "kms:*",
+		"Resource": "*", "Principal": {"AWS": ["arn:aws:iam::%s:root", "arn:aws:iam::%s:root"]}}]}`,
+		a.Account, other.Account)
+	a.call("kms", "POST", "/", fmt.Appendf(nil, `{"KeyId":%q,"Policy":%q}`, arn, policy),
+		"X-Amz-Target=TrentService.PutKeyPolicy")
+	return arn
+}
+
+func (a *account) putUnder(key, path string, data []byte) {
+	a.c.t.Helper()
+	a.call("s3", "PUT", path, data, "X-Amz-Server-Side-Encryption=aws:kms",
+		"X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id="+key)
+}
+
 func (a *account) copyUnder(key, snapshot string) string {
 	a.c.t.Helper()
 	id := a.ec2("CopySnapshot", "SourceRegion="+zone[:len(zone)-1], "SourceSnapshotId="+snapshot, "Encrypted=true",
@@ -79,7 +97,7 @@ func TestKMSKeys(t *testing.T) {
 	}
 }
 
-// Adoption recovers data whose KMS key was created or rotated after the backup.
+// A restore and adoption recover data whose KMS key was created or rotated after the backup.
 func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t).boot()
@@ -89,6 +107,10 @@ func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 	instance, _ := a.launch(image)
 	want := patternDisk(12)
 	plain := a.putSnapshot(want, false)
+	saved := a.createKey()
+	a.call("s3", "PUT", "/bucket", nil)
+	a.putUnder(saved, "/bucket/saved", pattern(1, 100))
+	a.kms("ScheduleKeyDeletion", saved)
 	backup := c.backUpStore()
 
 	a.kms("RotateKeyOnDemand", rotated)
@@ -98,10 +120,34 @@ func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 		"KmsKeyId="+newer).VolumeID
 	a.awaitVolume(volume, "available")
 
+	a.kms("CancelKeyDeletion", saved)
+	a.kms("EnableKey", saved)
+	a.putUnder(rotated, "/bucket/rotated", pattern(2, 100))
+	a.putUnder(newer, "/bucket/newer", pattern(3, 100))
+	a.putUnder("alias/aws/s3", "/bucket/managed", pattern(4, 100))
+	c.eucad("account", "create", "carol")
+	carol := c.account("carol")
+	carol.call("s3", "PUT", "/carol", nil)
+	carol.putUnder("alias/aws/s3", "/carol/managed", pattern(5, 100))
+	c.eucad("account", "create", "dave")
+	dave := c.account("dave")
+	shared := dave.createSharedKey(a)
+	dave.call("s3", "PUT", "/dave", nil)
+	dave.putUnder(shared, "/dave/shared", pattern(6, 100))
+
 	c.restoreStore(backup, false)
-	c.awaitOrphans(snapshot, volume)
+	a.kms("RotateKeyOnDemand", rotated)
+	a.kms("DescribeKey", "alias/aws/s3")
+	for n, name := range []string{"saved", "rotated", "newer", "managed"} {
+		a.wantObjectData("/bucket/"+name, pattern(uint64(n+1), 100))
+	}
+	c.awaitOrphans(snapshot, volume, "s3://carol", "s3://dave")
+	c.wantParts(c.eucad("orphan", "adopt", "carol"), "restored the KMS key")
+	c.account("carol").wantObjectData("/carol/managed", pattern(5, 100))
+	c.wantParts(c.eucad("orphan", "adopt", "--account", "admin", "dave"), "restored the KMS key "+shared)
+	a.wantObjectData("/dave/shared", pattern(6, 100))
 	c.eucad("orphan", "adopt", snapshot)
-	c.wantParts(c.eucad("orphan", "adopt", volume), "restored the KMS key "+newer)
+	c.eucad("orphan", "adopt", volume)
 	a.wantSnapshot(snapshot, want)
 	a.awaitInstance(instance, "running")
 	a.attach(volume, instance, "/dev/sdf")
@@ -109,4 +155,8 @@ func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 	a.kms("DisableKey", newer)
 	a.wantLocked(a.snapshotOf(volume))
 	c.wantCheckPasses()
+
+	c.front.stop(syscall.SIGTERM)
+	c.must(os.WriteFile(c.path("front/eucad.db"), pattern(7, 8192), 0o600))
+	c.wantParts(c.eucad("restore", backup), "the KMS keys of the replaced store cannot be read")
 }

@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/crash"
 	"eucad/store/file"
+	"eucad/store/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
 )
@@ -54,6 +55,9 @@ type Restored struct {
 	Unknown int     // images on this host that the backup does not know
 
 	Unconfirmed int // see store.DB.ProtectKeptVolumes
+
+	KMSKeys       kms.Merged // from the replaced store
+	KMSUnreadable error      // why that store's keys could not all be read
 
 	Index        IndexAction
 	TakenBuckets []string // were not restored, because another account now has their name
@@ -196,6 +200,9 @@ func (out *Restored) renew(ctx context.Context, name, dir string, haveSnapshots 
 	}
 	out.Unknown = len(unknown)
 	if out.Renewal, err = db.MarkRestored(ctx, haveSnapshots); err != nil {
+		return err
+	}
+	if err := out.restoreKMSKeys(ctx, db, dir); err != nil {
 		return err
 	}
 	out.Unconfirmed, err = db.ProtectKeptVolumes(ctx, filepath.Join(dir, StoreFile))

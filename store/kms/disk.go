@@ -41,19 +41,20 @@ func (diskWrapper) Unwrap(ctx context.Context, rx store.Rx, arn string, wrapped 
 	return k.open(rx, m, diskContext)
 }
 
-// UnwrapWithReplaced decrypts a disk's data key with the KMS key that one of the replaced store files has, and
-// returns both. The data key is nil if none of them can decrypt it.
-func UnwrapWithReplaced(rx store.Rx, wrapped []byte, files []string) (Key, []byte) {
+// UnwrapWithReplaced decrypts a disk's data key with the KMS key that one of the replaced store files has.
+// It returns nil if none of them can decrypt it.
+func UnwrapWithReplaced(rx store.Rx, wrapped []byte, files []string) []byte {
 	m, err := ParseCiphertext(wrapped)
 	if err != nil {
-		return Key{}, nil
+		return nil
 	}
 	// After several restores, each store may have different material for the same rotation.
 	for _, file := range slices.Backward(files) {
-		k := store.ReadReplacedRows(keys, file)[m.KeyID]
+		readable, _ := store.ReadReplacedRows(keys, file) // the caller has other sources
+		k := readable[m.KeyID]
 		if key, err := k.open(rx, m, diskContext); err == nil {
-			return k, key
+			return key
 		}
 	}
-	return Key{}, nil
+	return nil
 }
