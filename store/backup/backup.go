@@ -67,7 +67,7 @@ func Make(ctx context.Context, dir string, now time.Time) (path string, err erro
 	if err != nil {
 		return "", err
 	}
-	if err := errors.Join(copyDatabases(dir, tmp), hold.Close()); err != nil {
+	if err := errors.Join(copyDatabases(ctx, dir, tmp), hold.Close()); err != nil {
 		return "", err
 	}
 	if err := checkCopy(ctx, dir, tmp); err != nil {
@@ -133,9 +133,29 @@ func holdDeletions(dir string) (io.Closer, error) {
 	return object.Hold(filepath.Join(dir, objectsDir))
 }
 
-// copyDatabases copies the store and then the object index of dir to tmp. In this order,
-// and while deletions are held, the index has every snapshot that the store calls completed.
-func copyDatabases(dir, tmp string) error {
+// copyAttempts bounds how often a backup starts over because an account was created and used KMS meanwhile.
+const copyAttempts = 5
+
+// copyDatabases copies the store and the object index of dir to tmp, with the KMS keys of all objects in the index.
+func copyDatabases(ctx context.Context, dir, tmp string) error {
+	for range copyAttempts {
+		if err := copyStoreThenIndex(dir, tmp); err != nil {
+			return err
+		}
+		if complete, err := addNewerKMSKeys(ctx, dir, tmp); err != nil || complete {
+			return err
+		}
+		err := errors.Join(os.Remove(filepath.Join(tmp, StoreFile)), os.RemoveAll(filepath.Join(tmp, objectsDir)))
+		if err != nil {
+			return err
+		}
+	}
+	return errors.New("new accounts kept creating KMS keys while the store was copied; run the backup again")
+}
+
+// copyStoreThenIndex copies both databases. In this order, and while deletions are held,
+// the index has every snapshot that the store calls completed.
+func copyStoreThenIndex(dir, tmp string) error {
 	if err := store.Copy(filepath.Join(dir, StoreFile), filepath.Join(tmp, StoreFile)); err != nil {
 		return err
 	}

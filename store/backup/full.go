@@ -82,7 +82,7 @@ func MakeFull(ctx context.Context, dir string, o Options, remote BlobReader, now
 		return out, err
 	}
 	defer hold.Close()
-	if err := copyDatabases(dir, tmp); err != nil {
+	if err := copyDatabases(ctx, dir, tmp); err != nil {
 		return out, err
 	}
 	p := &packer{repo: repo, dir: dir, remote: remote}

@@ -41,6 +41,16 @@ func (s Source) Select(match func(Key) bool) Source {
 	return s
 }
 
+// Exceeds reports whether s has key material that older lacks.
+func (s Source) Exceeds(older Source) bool {
+	for id, k := range s.keys {
+		if len(k.Materials) > len(older.keys[id].Materials) {
+			return true
+		}
+	}
+	return false
+}
+
 // Merged lists keys by what Merge did with them, as ARNs.
 type Merged struct {
 	Added     []string
