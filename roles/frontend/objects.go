@@ -106,6 +106,7 @@ func (o *objects) bucketOwner(name string) (account string, ok bool) {
 }
 
 // checkDeletion refuses to delete an account that has locked objects: without its keys nobody could lift a legal hold.
+// It also protects other accounts' data under its KMS keys.
 func (o *objects) checkDeletion(ctx context.Context, account string) error {
 	for _, b := range o.Store.Buckets(account) {
 		n, err := o.Store.CountLocked(ctx, b)
@@ -117,5 +118,5 @@ func (o *objects) checkDeletion(ctx context.Context, account string) error {
 				"versions. Remove their legal holds and wait until their retention ends, or suspend the account.", b.Name, n)
 		}
 	}
-	return nil
+	return o.checkSharedKeys(ctx, account)
 }

@@ -256,7 +256,7 @@ var rules = []struct{ pkg, may, why string }{
 		"store store/backup store/block store/cloud store/object store/object/remote store/place " +
 		"api/cost net/fabric store/audit store/usage api/iam api/service roles/localdisk " +
 		"roles/orphan store/content store/schema api/policy api/ssm store/sla api/authz " +
-		"api/iam/directory api/kms api/sts/token store/iam",
+		"api/iam/directory api/kms api/sts/token store/iam store/kms store/ssm",
 		"the API and the loops over one store; hosts are peers to it"},
 	{"roles/host", "api/admin api/imds hyper hyper/disk hyper/libvirt hyper/sim net/fabric net/link net/linux " +
 		"net/mesh net/sim roles/cluster roles/config roles/frontend roles/gossip roles/loop roles/node roles/peer " +

@@ -83,7 +83,7 @@ var sharedMethods = []string{"Allow", "Audit", "Limits", "Meter", "Now", "Quotas
 var borrowed = map[string][]string{
 	"iam": {"store.AccessKeys", "store.AccessKeysOf", "store.NewUserKey"}, // root keys are older than IAM
 	"sts": {"store.AccessKeys", "iam"},                                    // it issues the credentials of IAM's roles
-	"ssm": {"kms.Verify"},                                                 // eucad check has no caller
+	"ssm": {"kms.Verify", "kms.ParseCiphertext", "kms.KeyID"},             // operator commands have no caller
 }
 
 // A service that read another's tables would bypass its permissions and its audit trail.

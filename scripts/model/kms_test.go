@@ -95,6 +95,23 @@ func TestKMSKeys(t *testing.T) {
 			restored.wantSnapshot(got.ID, want)
 		}
 	}
+
+	// Deleting an account does not destroy a key that encrypts another account's data.
+	shared := c.bob.createSharedKey(a)
+	dependent := a.copyUnder(shared, copied)
+	volume := a.ec2("CreateVolume", "AvailabilityZone="+zone, "Size=1", "Encrypted=true", "KmsKeyId="+shared).VolumeID
+	a.awaitVolume(volume, "available")
+	a.ec2("ModifyEbsDefaultKmsKeyId", "KmsKeyId="+shared)
+	a.call("s3", "PUT", "/bucket", nil)
+	a.putUnder(shared, "/bucket/object", pattern(1, 100))
+	a.call("ssm", "POST", "/", fmt.Appendf(nil, `{"Name":"secret","Type":"SecureString","Value":"x","KeyId":%q}`, shared),
+		"X-Amz-Target=AmazonSSM.PutParameter")
+	_, err := c.try("account", "delete", "bob")
+	c.wantParts(fmt.Sprint(err), dependent, volume, "default volume encryption", "bucket bucket", "parameter secret")
+	a.wantSnapshot(dependent, want)
+	a.wantObjectData("/bucket/object", pattern(1, 100))
+	c.bob.kms("ScheduleKeyDeletion", shared)
+	c.eucad("account", "delete", "bob")
 }
 
 // A restore and adoption recover data whose KMS key was created or rotated after the backup.

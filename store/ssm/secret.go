@@ -41,3 +41,25 @@ func (p *Parameter) damaged(v Version, err error) error {
 	}
 	return fmt.Errorf("decrypt version %d of parameter %s of account %s: %w", v.Number, p.Name, p.AccountID, err)
 }
+
+// EachKeyUse calls fn with the KMS key ID of each version of each SecureString in the cloud.
+func EachKeyUse(ctx context.Context, r store.Reader, fn func(account, name, keyID string)) error {
+	visit := func(account, name string, v Version) {
+		ciphertext, _ := base64.StdEncoding.DecodeString(v.Value) // eucad check reports damage
+		if m, err := kms.ParseCiphertext(ciphertext); err == nil && v.Type == SecureString {
+			fn(account, name, m.KeyID)
+		}
+	}
+	latest, err := parameters.All(ctx, r)
+	if err != nil {
+		return err
+	}
+	for _, p := range latest {
+		visit(p.AccountID, p.Name, p.Latest)
+	}
+	history, err := versions.All(ctx, r)
+	for _, e := range history {
+		visit(e.AccountID, e.Name, e.Version)
+	}
+	return err
+}

@@ -1,0 +1,93 @@
+package frontend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"eucad/api/s3"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/kms"
+	"eucad/store/ssm"
+)
+
+const maxNamedKeyUses = 20 // in one error message
+
+// keyUses collects what other accounts have under the KMS keys of one account.
+type keyUses struct {
+	owner  string
+	keys   map[string]string // ARNs by ID
+	active map[string]string // the names of accounts that are not being deleted, by ID
+	found  []string
+}
+
+// add records a resource if it counts. key is an ARN, an ID or "".
+func (u *keyUses) add(account, resource, key string) {
+	name, active := u.active[account]
+	if arn := u.keys[path.Base(key)]; arn != "" && active && account != u.owner {
+		u.found = append(u.found, fmt.Sprintf("%s of account %s uses %s", resource, name, arn))
+	}
+}
+
+// read looks through the store.
+func (u *keyUses) read(ctx context.Context, rx store.Rx) (err error) {
+	u.found, u.active = nil, map[string]string{}
+	if u.keys, err = kms.RetainedKeys(ctx, rx, u.owner); err != nil || len(u.keys) == 0 {
+		return err
+	}
+	accounts, accountsErr := store.Accounts.All(ctx, rx)
+	for _, a := range accounts {
+		if a.State == cloud.AccountActive {
+			u.active[a.ID] = a.Name
+			u.add(a.ID, "the default volume encryption", a.VolumeKey)
+		}
+	}
+	volumes, volumesErr := store.Volumes.All(ctx, rx)
+	for _, v := range volumes {
+		if v.State != cloud.VolumeDeleting {
+			u.add(v.AccountID, v.ID, v.KMSKey)
+		}
+	}
+	snapshots, snapshotsErr := store.Snapshots.All(ctx, rx)
+	for _, s := range snapshots {
+		u.add(s.AccountID, s.ID, s.KMSKey)
+	}
+	return errors.Join(accountsErr, volumesErr, snapshotsErr,
+		ssm.EachKeyUse(ctx, rx, func(account, name, key string) { u.add(account, "the parameter "+name, key) }))
+}
+
+// checkSharedKeys refuses to delete an account whose KMS keys encrypt other accounts' data, which would be lost with
+// them. A key that is pending deletion does not count: its owner has decided that already.
+func (o *objects) checkSharedKeys(ctx context.Context, account string) error {
+	u := keyUses{owner: account}
+	if err := o.db.Read(ctx, func(rx store.Rx) error { return u.read(ctx, rx) }); err != nil || len(u.keys) == 0 {
+		return err
+	}
+	for _, b := range o.Store.Buckets("") {
+		if b.Owner == account {
+			continue
+		}
+		arns, err := s3.KMSKeysOf(ctx, o.Store, b)
+		if err != nil {
+			return err
+		}
+		for _, arn := range arns {
+			u.add(b.Owner, "the bucket "+b.Name, arn)
+		}
+	}
+	slices.Sort(u.found)
+	found := slices.Compact(u.found)
+	if len(found) == 0 {
+		return nil
+	}
+	if more := len(found) - maxNamedKeyUses; more > 0 {
+		found = append(found[:maxNamedKeyUses], fmt.Sprintf("and %d more", more))
+	}
+	return cloud.Faultf("InvalidParameterValue", "The account cannot be deleted, because other accounts depend on its "+
+		"KMS keys: %s. Their owners can copy the data to other keys and delete the originals. To give that data up, call "+
+		"ScheduleKeyDeletion for these keys as this account. Or suspend the account instead.", strings.Join(found, "; "))
+}
