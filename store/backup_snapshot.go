@@ -54,6 +54,7 @@ func (rx Rx) VolumeGroups(ctx context.Context) (groups [][]cloud.Volume, err err
 type BackupSnapshots struct {
 	Added   []cloud.Snapshot
 	Skipped []string // volumes that cannot be snapshotted, with the reason
+	Keyless []string // notes on volumes whose KMS key is deleted; that is no failure, because a tenant can cause it
 	Busy    bool     // a volume has a pending snapshot, so nothing was done
 }
 
@@ -78,7 +79,9 @@ func (tx Tx) AddBackupSnapshots(ctx context.Context, volumes []cloud.Volume) (ou
 		case err != nil:
 			return out, err
 		case !ok || !holdsData(v): // it was deleted meanwhile
-		case keyDeleted: // no restore could decrypt it
+		case keyDeleted:
+			out.Keyless = append(out.Keyless, fmt.Sprintf("%s is not in the backup: its KMS key %s is deleted, so no "+
+				"restore could decrypt it", v.ID, v.KMSKey))
 		case v.Pool != cloud.PoolNetwork:
 			out.Skipped = append(out.Skipped, fmt.Sprintf("%s: it is still on the local disk of node %s", v.ID, v.Node))
 		case !v.Missing.IsZero():

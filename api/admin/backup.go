@@ -16,21 +16,26 @@ import (
 
 // Backups is what eucad backup, a separate process, needs of a running front end.
 type Backups interface {
-	// SnapshotVolumes snapshots all volumes and waits, reporting progress in bytes. It
-	// returns why some volumes have no new snapshot.
-	SnapshotVolumes(ctx context.Context, progress func(done, total int64)) (failures []string, err error)
+	// SnapshotVolumes snapshots all volumes and waits, reporting progress in bytes.
+	SnapshotVolumes(ctx context.Context, progress func(done, total int64)) (SnapshotReport, error)
 
 	// ReadBlob reads from the external S3 backend, for which only the front end has credentials.
 	ReadBlob(ctx context.Context, id, start, n int64) (io.ReadCloser, error)
 }
 
+// A SnapshotReport says why some volumes have no new snapshot.
+type SnapshotReport struct {
+	Failures []string `json:"failures,omitempty"`
+	Notes    []string `json:"notes,omitempty"` // these do not fail the backup
+}
+
 // A snapshotUpdate is one line of the answer to POST /backup/snapshots.
 type snapshotUpdate struct {
-	Done     int64    `json:"done"`
-	Total    int64    `json:"total"`
-	Finished bool     `json:"finished,omitempty"`
-	Failures []string `json:"failures,omitempty"`
-	Error    *Error   `json:"error,omitempty"`
+	Done     int64  `json:"done"`
+	Total    int64  `json:"total"`
+	Finished bool   `json:"finished,omitempty"`
+	Error    *Error `json:"error,omitempty"`
+	SnapshotReport
 }
 
 const (
@@ -44,11 +49,11 @@ func BackupHandler(b Backups) http.Handler {
 	mux.HandleFunc("POST /backup/snapshots", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/x-ndjson")
 		out := json.NewEncoder(w)
-		failures, err := b.SnapshotVolumes(audited(r, "SnapshotVolumes"), func(done, total int64) {
+		report, err := b.SnapshotVolumes(audited(r, "SnapshotVolumes"), func(done, total int64) {
 			out.Encode(snapshotUpdate{Done: done, Total: total})
 			http.NewResponseController(w).Flush()
 		})
-		last := snapshotUpdate{Finished: true, Failures: failures}
+		last := snapshotUpdate{Finished: true, SnapshotReport: report}
 		if err != nil {
 			failed(r, err)
 			last.Error = errorOf(err)
@@ -95,21 +100,21 @@ func readBlob(b Backups, r *http.Request) ([]byte, error) {
 }
 
 // SnapshotVolumes calls Backups.SnapshotVolumes in the running front end.
-func (c *Client) SnapshotVolumes(ctx context.Context, progress func(done, total int64)) ([]string, error) {
+func (c *Client) SnapshotVolumes(ctx context.Context, progress func(done, total int64)) (SnapshotReport, error) {
 	body, err := c.Do(ctx, http.MethodPost, "/backup/snapshots", nil, 0)
 	if err != nil {
-		return nil, err
+		return SnapshotReport{}, err
 	}
 	defer body.Close()
 	for lines := json.NewDecoder(body); ; {
 		var u snapshotUpdate
 		switch err := lines.Decode(&u); {
 		case err != nil:
-			return nil, fmt.Errorf("the front end stopped answering: %w", err)
+			return SnapshotReport{}, fmt.Errorf("the front end stopped answering: %w", err)
 		case u.Error != nil:
-			return nil, u.Error
+			return SnapshotReport{}, u.Error
 		case u.Finished:
-			return u.Failures, nil
+			return u.SnapshotReport, nil
 		}
 		progress(u.Done, u.Total)
 	}

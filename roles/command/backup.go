@@ -77,6 +77,9 @@ func runBackup(c *cli.Context, p Program) error {
 			progress.note("the current data of volumes is not included; see --snapshot-volumes")
 		}
 	}
+	for _, note := range result.Notes {
+		progress.note("%s", note)
+	}
 	fmt.Fprintln(c.App.Writer, result.Path)
 	return err
 }

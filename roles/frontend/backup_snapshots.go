@@ -39,12 +39,14 @@ func (b *backupSupport) ReadBlob(ctx context.Context, id, start, n int64) (io.Re
 }
 
 // SnapshotVolumes implements admin.Backups.
-func (b *backupSupport) SnapshotVolumes(ctx context.Context, progress func(done, total int64)) ([]string, error) {
+func (b *backupSupport) SnapshotVolumes(
+	ctx context.Context, progress func(done, total int64),
+) (admin.SnapshotReport, error) {
 	select {
 	case b.turn <- struct{}{}:
 		defer func() { <-b.turn }()
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return admin.SnapshotReport{}, ctx.Err()
 	}
 	r := &snapshotRun{db: b.db, running: map[string]cloud.Snapshot{}, fresh: map[string]string{},
 		advanced: map[string]advance{}, unanswered: map[string]int{}}
@@ -65,7 +67,7 @@ func (b *backupSupport) SnapshotVolumes(ctx context.Context, progress func(done,
 	}
 	ctx = context.WithoutCancel(ctx) // interrupted runs must not pile up snapshots either
 	expired := b.db.Write(ctx, func(tx store.Tx) error { return tx.ExpireBackupSnapshots(ctx, r.fresh) })
-	return r.failures, cmp.Or(err, expired)
+	return admin.SnapshotReport{Failures: r.failures, Notes: r.notes}, cmp.Or(err, expired)
 }
 
 // A snapshotRun snapshots all volumes, a few groups at a time.
@@ -75,6 +77,7 @@ type snapshotRun struct {
 	running  map[string]cloud.Snapshot // by id
 	fresh    map[string]string         // completed snapshots, by volume
 	failures []string
+	notes    []string
 
 	advanced   map[string]advance // by snapshot, including those of users that we wait for
 	unanswered map[string]int     // snapshots in a row that a zone's server did not begin
@@ -199,5 +202,6 @@ func (r *snapshotRun) start(
 		r.running[s.ID] = s
 	}
 	r.failures = append(r.failures, started.Skipped...)
+	r.notes = append(r.notes, started.Keyless...)
 	return !started.Busy, nil
 }

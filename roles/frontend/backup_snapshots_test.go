@@ -58,12 +58,12 @@ func TestSnapshotVolumes(t *testing.T) {
 
 		run := func() map[string]cloud.Snapshot {
 			t.Helper()
-			failures, err := newBackupSupport(db, nil).SnapshotVolumes(ctx, func(int64, int64) {
+			report, err := newBackupSupport(db, nil).SnapshotVolumes(ctx, func(int64, int64) {
 				time.Sleep(10 * time.Second)
 				write(func(tx store.Tx) error { return completeSnapshots(ctx, tx, "up") })
 			})
-			if err != nil || len(failures) != 1 || !strings.HasPrefix(failures[0], "vol-away: ") {
-				t.Errorf("failures %q, %v; want only vol-away", failures, err)
+			if err != nil || len(report.Failures) != 1 || !strings.HasPrefix(report.Failures[0], "vol-away: ") {
+				t.Errorf("failures %q, %v; want only vol-away", report.Failures, err)
 			}
 			byVolume := map[string]cloud.Snapshot{}
 			write(func(tx store.Tx) error {
@@ -146,7 +146,7 @@ func TestBackupWaitsForQueuedSnapshots(t *testing.T) {
 		})
 
 		oldest := queue[1]
-		failures, err := newBackupSupport(db, nil).SnapshotVolumes(ctx, func(int64, int64) {
+		report, err := newBackupSupport(db, nil).SnapshotVolumes(ctx, func(int64, int64) {
 			time.Sleep(snapshotStallMax / 2)
 			write(func(tx store.Tx) error {
 				if oldest.Percent += 20; oldest.Percent < 100 {
@@ -155,8 +155,8 @@ func TestBackupWaitsForQueuedSnapshots(t *testing.T) {
 				return completeSnapshots(ctx, tx, "up")
 			})
 		})
-		if err != nil || len(failures) > 0 {
-			t.Errorf("failures %q, %v; want none", failures, err)
+		if err != nil || len(report.Failures) > 0 {
+			t.Errorf("failures %q, %v; want none", report.Failures, err)
 		}
 	})
 }

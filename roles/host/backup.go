@@ -37,8 +37,9 @@ func Backup(ctx context.Context, c config.Config, o backup.Options) (backup.Resu
 		return backup.Result{}, err
 	}
 	var unprotected error
+	var snapshots admin.SnapshotReport
 	if o.SnapshotVolumes {
-		failures, err := admin.NewClient(c.Dir).SnapshotVolumes(ctx, func(done, total int64) {
+		snapshots, err = admin.NewClient(c.Dir).SnapshotVolumes(ctx, func(done, total int64) {
 			if o.Progress != nil {
 				o.Progress("snapshotting volumes", done, total)
 			}
@@ -46,12 +47,13 @@ func Backup(ctx context.Context, c config.Config, o backup.Options) (backup.Resu
 		if err != nil {
 			return backup.Result{}, fmt.Errorf("--snapshot-volumes: %w", err)
 		}
-		if len(failures) > 0 {
+		if len(snapshots.Failures) > 0 {
 			unprotected = fmt.Errorf("the backup has no current snapshot of these volumes:\n  %s",
-				strings.Join(failures, "\n  "))
+				strings.Join(snapshots.Failures, "\n  "))
 		}
 	}
 	result, err := backup.MakeFull(ctx, c.Dir, o, blobs, time.Now())
+	result.Notes = snapshots.Notes
 	return result, errors.Join(err, unprotected)
 }
 

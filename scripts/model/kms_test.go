@@ -112,6 +112,8 @@ func TestKMSKeys(t *testing.T) {
 	a.wantObjectData("/bucket/object", pattern(1, 100))
 	c.bob.kms("ScheduleKeyDeletion", shared)
 	c.eucad("account", "delete", "bob")
+	c.wantParts(c.eucad("backup", "--all", "--snapshot-volumes", "--json", "--to", c.path("backups")),
+		volume+" is not in the backup")
 }
 
 // A restore and adoption recover data whose KMS key was created or rotated after the backup.

@@ -37,6 +37,8 @@ type Result struct {
 	Path   string `json:"path"`                   // what to pass to eucad restore
 	Bytes  int64  `json:"bytes,omitempty"`        // of the content in a full backup
 	Copied int64  `json:"copied_bytes,omitempty"` // of that, new in the target
+
+	Notes []string `json:"notes,omitempty"` // on what was left out without being a failure
 }
 
 // fullPrefix begins the name of a full backup's work directory in Dir.
