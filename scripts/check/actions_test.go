@@ -28,6 +28,10 @@ func (c *code) actions(folder string) map[string]served {
 		}
 		for _, f := range u.files {
 			ast.Inspect(f, func(n ast.Node) bool {
+				if lit, ok := n.(*ast.CompositeLit); ok && lit.Type != nil &&
+					types.ExprString(lit.Type) == "authz.Declarations" {
+					return false // it has the same names, but no handlers
+				}
 				if kv, ok := n.(*ast.KeyValueExpr); ok {
 					if s, ok := c.entry(kv); ok {
 						found[s.name] = s

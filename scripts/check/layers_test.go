@@ -123,7 +123,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"api/ec2/region", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/permission",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
 	{"api/ec2/route", "api/ec2/action api/ec2/wire api/query store store/cloud api/ec2/group api/policy " +
-		"api/ec2/permission",
+		"api/ec2/permission api/iam/policydoc",
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
 	{"api/ec2/host", "api/ec2/action api/ec2/wire api/query api/service store store/cloud store/place " +
 		"api/ec2/permission",
@@ -176,7 +176,7 @@ var rules = []struct{ pkg, may, why string }{
 		"validates new policies, wherever they are stored"},
 	{"api/iam/simulator", "api/authz api/iam/policydoc api/iam/wire api/policy api/query store/cloud store/iam",
 		"answers policy simulations through the real evaluator"},
-	{"api/kms", "api/authz api/policy api/query api/service store store/cloud store/kms",
+	{"api/kms", "api/authz api/policy api/query api/service store store/cloud store/kms api/iam/policydoc",
 		"KMS's actions over its own tables"},
 	{"api/sts/oidc", "store/cloud",
 		"verifies an identity provider's tokens; it knows no account"},
