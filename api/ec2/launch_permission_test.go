@@ -308,7 +308,7 @@ func TestFleetsAndSpotRequestsNeedRunInstances(t *testing.T) {
 
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 		m, err := store.Images.Get(ctx, tx, s.Root.Account, s.image)
-		m.State = "pending"
+		m.State = "failed" // the controller would make a pending one available
 		return cmp.Or(err, store.Images.Put(ctx, tx, m))
 	}))
 	launchCall(user, "RequestSpotInstances", large).Fails("InvalidAMIID.Unavailable")

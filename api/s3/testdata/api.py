@@ -72,7 +72,7 @@ refused("404", me.head_object, **b, Key="none")
 refused("NoSuchKey", me.get_object, **b, Key="none")
 refused("BadDigest", me.put_object, **b, Key="x", Body=b"a", ContentMD5="1B2M2Y8AsgTpgAmY7PhCfg==")
 refused("InvalidStorageClass", me.put_object, **b, Key="x", Body=b"a", StorageClass="COLD")
-refused("NotImplemented", me.put_object, **b, Key="x", Body=b"a", ServerSideEncryption="aws:kms")
+refused("NotImplemented", me.put_object, **b, Key="x", Body=b"a", ServerSideEncryption="aws:kms:dsse")
 me.put_object(**b, Key="empty")
 same(me.get_object(**b, Key="empty")["Body"].read(), b"")
 
@@ -175,7 +175,7 @@ same(head["x-amz-transition-default-minimum-object-size"], "all_storage_classes_
 refused("EntityTooLarge", me.put_bucket_cors, **b, CORSConfiguration={"CORSRules": [
     {"AllowedOrigins": ["https://" + "x" * 70_000], "AllowedMethods": ["GET"]}]})
 refused("NotImplemented", me.put_bucket_encryption, **b, ServerSideEncryptionConfiguration={"Rules": [
-    {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms"}}]})
+    {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms:dsse"}}]})
 refused("ServerSideEncryptionConfigurationNotFoundError", me.get_bucket_encryption, **b)
 same(me.get_bucket_request_payment(**b)["Payer"], "BucketOwner")
 
