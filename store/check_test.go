@@ -89,6 +89,9 @@ func TestReferencesAreWhole(t *testing.T) {
 		"tag.resource_id": "of any kind", "audit.account_id": "it outlives the account",
 		"audit.request_id":           "it is no row",
 		"snapshot_share.snapshot_id": "SQLite holds it", "snapshot_share.account_id": "any account",
+
+		"access_key.user_id": "IAM's invariants look at it", "iam_mfa_device.user_id": "IAM's invariants look at it",
+		"kms_alias.key_id": "KMS's invariants look at it", "kms_grant.key_id": "KMS's invariants look at it",
 	}
 	for _, r := range references {
 		excused[string(r.kind)+"."+r.value] = "it is looked at"

@@ -144,7 +144,8 @@ func TestAuditExpires(t *testing.T) {
 		}{{1, 5, false}, {3, 3, true}, {3, 3, false}, {9, 0, true}, {9, 0, false}} {
 			if tt.want == 5 {
 				for at := range 5 {
-					if err := tx.c.Exec(`INSERT INTO audit VALUES (?, 'a', 'k', 'ec2', 'X', 'r', 's')`, at+1); err != nil {
+					if err := tx.c.Exec(`INSERT INTO audit (at, account_id, access_key, service, action, request_id, source)
+				VALUES (?, 'a', 'k', 'ec2', 'X', 'r', 's')`, at+1); err != nil {
 						return err
 					}
 				}
