@@ -71,7 +71,7 @@ func newRoleSession(caller *cloud.Principal, in *wire.AssumeRoleInput) (*cloud.S
 		return nil, err
 	}
 	if len(in.ProvidedContexts) > 0 {
-		return nil, cloud.Faultf("ValidationError", "ProvidedContexts is not supported: it needs IAM Identity Center.")
+		return nil, cloud.Faultf("UnsupportedOperation", "ProvidedContexts is not supported: it needs IAM Identity Center.")
 	}
 	s := &cloud.Session{Name: *in.RoleSessionName, SourceIdentity: query.Val(in.SourceIdentity)}
 	if caller != nil && caller.Session != nil {
