@@ -63,6 +63,9 @@ func (e *evaluation) matchesAction(patterns []actionPattern) bool {
 		if n > len(e.Action) || len(p.rest) == 0 && n < len(e.Action) || !strings.EqualFold(p.prefix, e.Action[:n]) {
 			continue
 		}
+		if len(p.rest) == 0 || len(p.rest) == 1 && p.rest[0] == anyText {
+			return true
+		}
 		e.characters = e.characters[:0]
 		for _, r := range e.Action[n:] {
 			e.characters = append(e.characters, unicode.ToLower(r))

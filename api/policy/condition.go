@@ -24,7 +24,8 @@ type Condition struct {
 	base     string // "StringLike"
 	set      string // forAll, forAny or ""
 	ifExists bool
-	scalars  bool // every value was a JSON string, number or boolean
+	compare  *operator // nil if IAM has no such operator
+	scalars  bool      // every value was a JSON string, number or boolean
 }
 
 const (
@@ -40,6 +41,9 @@ func newCondition(operator, key string, values json.RawMessage) Condition {
 		}
 	}
 	c.base, c.ifExists = strings.CutSuffix(c.base, "IfExists")
+	if o, ok := operators[c.base]; ok && !(c.base == "Null" && c.ifExists) {
+		c.compare = &o
+	}
 	c.Values.add(values)
 	c.scalars = !slices.ContainsFunc(elements(values), func(v json.RawMessage) bool {
 		return v[0] == '{' || v[0] == '[' || v[0] == 'n'
@@ -99,17 +103,11 @@ var operators = map[string]operator{
 	"Null":         boolean, // of whether the key is absent
 }
 
-// operator returns the condition's operator, if IAM has it.
-func (c *Condition) operator() (o operator, ok bool) {
-	o, ok = operators[c.base]
-	return o, ok && !(c.base == "Null" && c.ifExists)
-}
-
 // problem says why a condition is invalid, or returns "".
 func (c *Condition) problem() string {
-	o, ok := c.operator()
+	o := c.compare
 	switch {
-	case !ok:
+	case o == nil:
 		return fmt.Sprintf("Invalid Condition type: %.100s", c.Operator)
 	case len(c.Values) == 0 || !c.scalars:
 		return fmt.Sprintf("The condition on %.100s needs one or more strings, numbers or booleans", c.Key)
@@ -123,9 +121,9 @@ func (c *Condition) problem() string {
 }
 
 func (e *evaluation) holds(c *Condition) bool {
-	o, ok := c.operator()
+	o := c.compare
 	values, known := e.Context(c.Key)
-	if !ok || !known {
+	if o == nil || !known {
 		e.undecided = true
 		return false
 	}
@@ -146,7 +144,10 @@ func (e *evaluation) holds(c *Condition) bool {
 }
 
 func (e *evaluation) stringLike(has, want string) bool {
-	if !strings.Contains(want, "?") && !strings.Contains(want, "$") {
+	if want == "*" {
+		return true
+	}
+	if strings.IndexByte(want, '?') < 0 && strings.IndexByte(want, '$') < 0 {
 		return matchStars(want, has)
 	}
 	p, ok := e.pattern(want)
