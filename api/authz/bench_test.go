@@ -3,6 +3,7 @@ package authz_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -33,7 +34,8 @@ func fiftyStatements() (policies []string) {
 			`"Effect": "Allow", "Action": "iam:*AccessKey*", "Resource": "arn:aws:iam::*:user/${aws:username}"`))
 	}
 	return append(policies, iamtest.Policy(
-		`"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": {"NotIpAddress": {"aws:SourceIp": "192.0.2.0/24"}}`,
+		`"Effect": "Deny", "Action": "*", "Resource": "*",
+			"Condition": {"NotIpAddress": {"aws:SourceIp": ["127.0.0.0/8", "192.0.2.0/24"]}}`,
 		`"Effect": "Allow", "Action": "ec2:Describe*", "Resource": "*"`,
 		`"Effect": "Allow", "Action": "ec2:RunInstances", "NotResource": "arn:aws:ec2:*:*:instance/*"`,
 		`"Effect": "Allow", "Action": "ec2:RunInstances", "Resource": "arn:aws:ec2:*:*:instance/*",
@@ -41,10 +43,27 @@ func fiftyStatements() (policies []string) {
 		`"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::bucket/*"`))
 }
 
-// BenchmarkUserRate makes the same calls as the root user and as a user, in turns. The calls stay in this
-// process, so that no network hides the difference.
+// BenchmarkUserRate makes the same calls as the root user and as a user, in turns.
 func BenchmarkUserRate(b *testing.B) {
-	s := iamtest.New(b)
+	b.Run("loopback", func(b *testing.B) {
+		s := iamtest.New(b)
+		server := httptest.NewServer(s.API())
+		defer server.Close()
+		s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.URL.Host, r.RequestURI = server.Listener.Addr().String(), ""
+			response, err := server.Client().Do(r)
+			s.Must(err)
+			defer response.Body.Close()
+			w.WriteHeader(response.StatusCode)
+			_, err = io.Copy(w, response.Body)
+			s.Must(err)
+		})
+		compareRates(b, s)
+	})
+	b.Run("in-process", func(b *testing.B) { compareRates(b, iamtest.New(b)) }) // where HTTP hides nothing
+}
+
+func compareRates(b *testing.B, s *iamtest.Site) {
 	_, err := s.AddHosts(b.Context(), sim.HostOptions{Node: sim.Node("node", "test-1a",
 		cloud.Capacity{CPUs: 1 << 14, MemoryMiB: 1 << 24, DiskGiB: 1 << 20}, config.Default().Overcommit)})
 	s.Must(err)

@@ -25,7 +25,11 @@ import (
 type Site struct {
 	*sim.Cloud
 	Root, Other *Client
-	t           testing.TB
+
+	// Handler, if set, gets the clients' requests instead of the cloud's API.
+	Handler http.Handler
+
+	t testing.TB
 }
 
 // New starts a Site, which ends with the test. Each of change may adjust its options first.
@@ -155,7 +159,7 @@ func (c *Client) REST(service, method, path, body string, headers ...string) *Re
 		sigv4test.SignFor(service, r, hex.EncodeToString(sum[:]), c.KeyID, c.Secret)
 	}
 	w := httptest.NewRecorder()
-	c.Site.API().ServeHTTP(w, r)
+	cmp.Or(c.Site.Handler, c.Site.API()).ServeHTTP(w, r)
 	return &Response{Status: w.Code, Header: w.Header(), Body: w.Body.String(), t: c.Site.t, request: method + " " + path}
 }
 
