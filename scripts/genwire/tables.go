@@ -84,13 +84,14 @@ func (t *tables) fault(at ast.Node, format string, args ...any) {
 	t.errs = append(t.errs, fmt.Errorf("%s: %s", t.fset.Position(at.Pos()), fmt.Sprintf(format, args...)))
 }
 
-// isTable tells whether a type is that of a table of actions: action.Table[S] or
-// map[string]query.Action[S].
+// isTable tells whether a type is that of a table of actions: action.Table[S],
+// map[string]query.Action[S], or a package's alias of it named actions.
 func isTable(typ ast.Expr) bool {
 	if m, ok := typ.(*ast.MapType); ok {
 		return isGeneric(m.Value, "Action")
 	}
-	return isGeneric(typ, "Table")
+	alias, ok := typ.(*ast.Ident)
+	return ok && alias.Name == "actions" || isGeneric(typ, "Table")
 }
 
 // isGeneric tells whether a type is package.name[…].
