@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"eucad/api/sigv4"
@@ -11,6 +12,9 @@ import (
 func (h *Handler) identify(r *http.Request, req *Request, who sigv4.Identity) (context.Context, error) {
 	req.Account, req.AccessKeyID, req.Principal = who.AccountID, who.AccessKeyID, who.Principal
 	req.authorizer = h.Authorize
+	if who.Principal != nil && (h.Identify == nil || h.Authorize == nil) { // or it would act as the root user
+		return nil, errors.New("the handler cannot authorize users and roles")
+	}
 	if h.Identify == nil {
 		return r.Context(), nil
 	}
