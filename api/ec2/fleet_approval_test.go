@@ -88,7 +88,7 @@ func TestLaterLaunchesNeedTheAccountsDefaultKey(t *testing.T) {
 	s.template(s.Root, "CreateLaunchTemplate", "plain", "")
 	roots := "FleetId=" + s.fleet(s.Root, "plain").OK().Field("fleetId")
 	for code, user := range map[string]*iamtest.Client{
-		"AuthFailure": s.launcher("stranger"),
+		"AuthFailure": s.launcher("no-key-access"),
 		"":            s.launcher("trusted", `"Effect": "Allow", "Action": "kms:*", "Resource": "*"`),
 	} {
 		s.fleet(user, "plain", "Type=request").Fails(code)

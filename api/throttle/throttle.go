@@ -117,7 +117,7 @@ func (t *Throttle) Admit(ctx context.Context, r *query.Request) error {
 	return nil
 }
 
-// callerOf returns whose buckets a request uses. Unsigned requests count by source, so that a stranger
+// callerOf returns whose buckets a request uses. Unsigned requests count by source, so that one client
 // cannot use up those of everyone else. An IPv6 host may have a whole /64.
 func callerOf(r *query.Request) string {
 	if r.Account != "" {

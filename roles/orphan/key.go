@@ -21,7 +21,7 @@ func (a *adoption) recoverKey(ctx context.Context, id string, recorded cloud.Dis
 		key = kms.UnwrapWithReplaced(a.tx.Rx, recorded.Wrapped, a.m.replacedStores())
 	}
 	switch {
-	case key != nil: // it is wrapped anew, because this store may have other material for that rotation
+	case key != nil: // it is wrapped again, because this store may have other material for that rotation
 		k.KMSKey = recorded.KMSKey
 		if _, err := a.restoreKey(ctx, k.KMSKey); err != nil {
 			return k, err
