@@ -34,6 +34,10 @@ type Config struct {
 
 	SLA string // file of sla.Targets, read whenever it is needed; "": the default targets
 
+	Console    string // listen address of the web console; "" for none
+	ConsoleURL string // at which browsers reach it; "": derived from Console and Endpoint
+	SerialSSH  string // listen address of the SSH server for serial consoles; "" for none
+
 	Metrics string // address where Prometheus reads them; "": only eucad metrics does
 
 	Host
@@ -95,7 +99,7 @@ type Sim struct {
 }
 
 // Version is of this eucad; CHANGELOG.md tells what is in it. scripts/package may set another.
-var Version = "0.9.0"
+var Version = "0.10.0"
 
 // Default returns the settings that work without being told.
 func Default() Config {
