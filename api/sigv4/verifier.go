@@ -314,6 +314,11 @@ func (s *signature) isBlock(r *http.Request) bool {
 
 // matches tells whether the signature is that of a canonical request by key.
 func (s *signature) matches(key, request []byte) bool {
+	return subtle.ConstantTimeCompare([]byte(s.compute(key, request)), []byte(strings.ToLower(s.sum))) == 1
+}
+
+// compute returns the signature of a canonical request, in hex.
+func (s *signature) compute(key, request []byte) string {
 	hash := sha256.Sum256(request)
 	b := append(make([]byte, 0, 256), algorithm+"\n"...)
 	b = append(b, s.at.UTC().Format(basicTime)...)
@@ -321,8 +326,7 @@ func (s *signature) matches(key, request []byte) bool {
 	b = append(b, s.scope()...)
 	b = append(b, '\n')
 	b = hex.AppendEncode(b, hash[:])
-	sum := hex.EncodeToString(hmacSHA256(key, b))
-	return subtle.ConstantTimeCompare([]byte(sum), []byte(strings.ToLower(s.sum))) == 1
+	return hex.EncodeToString(hmacSHA256(key, b))
 }
 
 // credentialOf finds the credential of a key and checks the session token.
