@@ -65,6 +65,10 @@ func write(w http.ResponseWriter, req *Request, status int, appendTo func(b []by
 
 // writeAnswer sends the answer of an action that succeeded.
 func writeAnswer(w http.ResponseWriter, s *Service, req *Request, out Output) {
+	if r, ok := w.(Receiver); ok {
+		r.Receive(out)
+		return
+	}
 	write(w, req, http.StatusOK, func(b []byte, flush func([]byte) []byte) []byte {
 		b = append(b, xmlHead...)
 		b = append(b, '<')

@@ -39,7 +39,7 @@ func (s *Server) describeInstances(ctx context.Context, in *wire.DescribeInstanc
 	if err != nil {
 		return nil, err
 	}
-	return &instancesAnswer{page, next}, nil
+	return &instancesAnswer{s, page, next}, nil
 }
 
 // instanceFields returns the filters of a call: those by tags of interfaces,
@@ -73,8 +73,23 @@ func (it *instanceItem) tagMap() map[string]string { return it.tagged }
 // instancesAnswer is a wire.DescribeInstancesOutput whose instances are
 // encoded already.
 type instancesAnswer struct {
+	s     *Server
 	items []*instanceItem
 	next  *string
+}
+
+// Wire implements query.Lazy.
+func (a *instancesAnswer) Wire() query.Output {
+	out := &wire.DescribeInstancesOutput{NextToken: a.next}
+	for i, it := range a.items {
+		if i == 0 || it.ReservationID != a.items[i-1].ReservationID {
+			out.Reservations = append(out.Reservations,
+				wire.Reservation{ReservationId: &it.ReservationID, OwnerId: &it.AccountID})
+		}
+		last := &out.Reservations[len(out.Reservations)-1]
+		last.Instances = append(last.Instances, a.s.wireInstance(it))
+	}
+	return out
 }
 
 // AppendXML writes what a wire.DescribeInstancesOutput would; a test compares.

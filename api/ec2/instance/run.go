@@ -91,6 +91,13 @@ func (a *launched) AppendXML(b []byte) []byte { return a.StreamXML(b, query.Keep
 
 // StreamXML is AppendXML in pieces.
 func (a *launched) StreamXML(b []byte, flush func([]byte) []byte) []byte {
+	return a.output().StreamXML(b, flush)
+}
+
+// Wire implements query.Lazy.
+func (a *launched) Wire() query.Output { return a.output() }
+
+func (a *launched) output() *wire.RunInstancesOutput {
 	first := a.items[0]
 	out := &wire.RunInstancesOutput{OwnerId: &first.AccountID, ReservationId: &first.ReservationID}
 	for _, it := range a.items {
@@ -100,7 +107,7 @@ func (a *launched) StreamXML(b []byte, flush func([]byte) []byte) []byte {
 		}
 		out.Instances = append(out.Instances, w)
 	}
-	return out.StreamXML(b, flush)
+	return out
 }
 
 // beginning shows an instance as EC2 answers its launch, when nothing of it is
