@@ -131,7 +131,7 @@ func (c *Caller) serves(action string) bool {
 // sessionPermits applies the limits of "Compare AWS STS credentials" in the IAM User Guide, which no policy lifts.
 func (c *Caller) sessionPermits(action string) bool {
 	p := c.Principal
-	if p == nil || p.Session == nil || p.Type == cloud.AssumedRole {
+	if p == nil || p.Session == nil || p.Session.Console || p.Type == cloud.AssumedRole {
 		return true
 	}
 	switch service, name, _ := strings.Cut(action, ":"); service {

@@ -63,13 +63,22 @@ func InHandler(action string) Declaration {
 		}
 		c.checks.Add(1)
 		p := Permission{Action: action, Resource: "*"}
-		if d := c.decide(&p, func(of *policy.Policy) policy.Result {
-			return policy.Result{Decision: of.Consider(action), Naming: policy.Directly}
-		}); !d.Allowed {
+		if d := c.consider(&p); !d.Allowed {
 			return c.Refuse(&p, d)
 		}
 		return nil
 	}
+}
+
+// MayAttempt reports whether the caller's own policies allow an action on some resource under some condition.
+func (c *Caller) MayAttempt(action string) bool {
+	return c.consider(&Permission{Action: action, Resource: "*"}).Allowed
+}
+
+func (c *Caller) consider(p *Permission) Decision {
+	return c.decide(p, func(of *policy.Policy) policy.Result {
+		return policy.Result{Decision: of.Consider(p.Action), Naming: policy.Directly}
+	})
 }
 
 // Run runs the declaration of an action. One that is missing, or that checks nothing, denies the request.

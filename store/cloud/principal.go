@@ -32,6 +32,7 @@ type Session struct {
 	Issued, Expires time.Time
 	MFA             time.Time `json:",omitzero"` // when the user gave an MFA code
 	SourceIdentity  string    `json:",omitempty"`
+	Console         bool      `json:",omitempty"` // a login to the web console; its credentials never leave eucad
 
 	Policy     string   `json:",omitempty"`
 	PolicyARNs []string `json:",omitempty"`
@@ -59,11 +60,14 @@ func (p *Principal) Identity(account string) (arn, userID string) {
 	return p.ARN, p.ID
 }
 
+// FromConsole reports whether p acts through the web console. p may be nil.
+func (p *Principal) FromConsole() bool { return p != nil && p.Session != nil && p.Session.Console }
+
 // Summary returns p without its session's policies and tags, for the audit trail.
 func (p Principal) Summary() Principal {
 	if s := p.Session; s != nil {
 		p.Session = &Session{Name: s.Name, Issued: s.Issued, Expires: s.Expires, MFA: s.MFA,
-			SourceIdentity: s.SourceIdentity}
+			SourceIdentity: s.SourceIdentity, Console: s.Console}
 	}
 	return p
 }

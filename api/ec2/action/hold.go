@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"eucad/api/query"
 )
 
 const (
@@ -22,7 +24,7 @@ type holds struct{ n atomic.Int32 }
 func (e *Env) Hold(ctx context.Context, look func() (rest bool, err error)) error {
 	changed := e.DB.Changed()
 	rest, err := look()
-	if err != nil || rest {
+	if err != nil || rest || query.FromContext(ctx).Principal.FromConsole() { // a page refreshes itself
 		return err
 	}
 	defer e.holds.n.Add(-1)
