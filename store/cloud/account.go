@@ -20,6 +20,8 @@ type Account struct {
 	BlockPublicSnapshots string `json:",omitempty"` // BlockAllSharing, BlockNewSharing or ""
 	BlockPublicImages    bool   `json:",omitempty"`
 
+	SerialConsole bool `json:",omitempty"` // its users may connect to serial ports and screens
+
 	Suspended bool `json:",omitempty"` // its calls are refused, and what it has stays
 
 	State AccountState `json:",omitempty"`
