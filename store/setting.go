@@ -11,7 +11,7 @@ import (
 
 // secretSettings are those that would let a stranger in who has a copy of the
 // store: they are kept sealed.
-var secretSettings = []string{"gossip-lan", "gossip-wan", "page-key"}
+var secretSettings = []string{"gossip-lan", "gossip-wan", "page-key", "ssh-host-key"}
 
 // sealedPrefix begins the value of a setting that is sealed.
 const sealedPrefix = "sealed:"

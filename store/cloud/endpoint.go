@@ -30,7 +30,8 @@ type Endpoint struct {
 func (e *Endpoint) IsGateway() bool { return e.Service == "" }
 
 // EndpointServices are the signing names of the services that interface endpoints can be for.
-var EndpointServices = []string{"ce", "ebs", "ec2", "iam", "kms", "s3", "servicequotas", "ssm", "sts"}
+var EndpointServices = []string{"ce", "ebs", "ec2", "ec2-instance-connect", "iam", "kms", "s3", "servicequotas", "ssm",
+	"sts"}
 
 // EndpointServiceName returns the name by which CreateVpcEndpoint knows a service.
 func (s *Site) EndpointServiceName(service string) string {
