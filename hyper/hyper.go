@@ -217,6 +217,13 @@ type Driver interface {
 	// pressed before, so that a display that sleeps shows something.
 	Screenshot(ctx context.Context, id string, wake bool) (image.Image, error)
 
+	// Attach connects to attach.Serial or attach.Screen of a running guest, or fails with
+	// attach.ErrNotRunning or an attach.Refusal. The stream ends when it is closed, with ctx,
+	// and when the guest stops or is sent away. A guest never waits for the reader: serial
+	// output that is not read in time is dropped, though Console has it. A new serial stream
+	// ends the older one with attach.ErrReplaced.
+	Attach(ctx context.Context, id, port string) (io.ReadWriteCloser, error)
+
 	// Host reports what the host has to give.
 	Host(ctx context.Context) (Host, error)
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // Console returns a boot log made up from what the machine is, always the
-// same one for the same machine, which says that it is simulated; see
-// hyper.Driver.
+// same one for the same machine, which says that it is simulated, and then
+// what its shell has printed; see hyper.Driver.
 func (d *Driver) Console(ctx context.Context, id string) ([]byte, time.Time, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, time.Time{}, err
@@ -23,7 +23,7 @@ func (d *Driver) Console(ctx context.Context, id string) ([]byte, time.Time, err
 	if m == nil || m.Boot == 0 {
 		return nil, time.Time{}, nil
 	}
-	return m.console(), m.Since, nil
+	return m.console(d.transcripts[id]), m.Since, nil
 }
 
 // Screenshot returns a dark display: no guest runs here.
@@ -36,7 +36,7 @@ func (d *Driver) Screenshot(ctx context.Context, id string, _ bool) (image.Image
 	return image.NewGray(image.Rect(0, 0, 720, 400)), ctx.Err()
 }
 
-func (m *machine) console() []byte {
+func (m *machine) console(transcript []byte) []byte {
 	var b bytes.Buffer
 	line := func(at float64, format string, args ...any) {
 		fmt.Fprintf(&b, "[%12.6f] "+format+"\r\n", append([]any{at}, args...)...)
@@ -54,6 +54,7 @@ func (m *machine) console() []byte {
 	}
 	line(0.904417, "Run /sbin/init as init process")
 	fmt.Fprintf(&b, "\r\nSimulated GNU/Linux %s ttyS0\r\n\r\n%s login: ", m.ID, m.ID)
+	b.Write(transcript)
 	switch m.State {
 	case hyper.ShutDown:
 		b.WriteString("\r\n")

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	"eucad/hyper/attach"
 	"eucad/store/clock"
 )
 
@@ -49,6 +50,7 @@ type Driver struct {
 	name    string
 	volumes *Volumes
 	clock   clock.Clock
+	streams attach.Table
 
 	mu         sync.Mutex
 	host       hyper.Host
@@ -59,6 +61,8 @@ type Driver struct {
 	machines   map[string]*machine
 	starting   map[string]chan struct{} // closed when the start is over
 	watchers   map[*watcher]struct{}
+
+	transcripts map[string][]byte // what each machine's shell has printed since the machine started
 }
 
 var _ hyper.Driver = (*Driver)(nil)
@@ -91,6 +95,7 @@ func New(o Options) (*Driver, error) {
 		name: o.Name, volumes: o.Volumes, clock: clock.Or(o.Clock),
 		startDelay: o.StartDelay, stopDelay: o.StopDelay,
 		machines: map[string]*machine{}, starting: map[string]chan struct{}{}, watchers: map[*watcher]struct{}{},
+		transcripts: map[string][]byte{},
 	}
 	d.SetHost(o.Host)
 	if o.Dir != "" {
@@ -116,6 +121,7 @@ func (d *Driver) Close() error {
 	for _, m := range d.machines {
 		m.cancelStop()
 	}
+	d.streams.Close()
 	return d.journal.close()
 }
 
@@ -312,6 +318,11 @@ func (d *Driver) end(id string, boot uint64, how hyper.State) bool {
 func (d *Driver) put(m *machine, event bool) error {
 	was := d.machines[m.ID]
 	d.machines[m.ID] = m
+	if m.State != hyper.Running {
+		d.streams.End(m.ID)
+	} else if was != nil && was.Boot != m.Boot {
+		delete(d.transcripts, m.ID)
+	}
 	if m.State != hyper.Running && m.State != hyper.Still {
 		m.Halted, m.Paused = false, false
 		d.closeDisks(was)
@@ -344,6 +355,8 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 	}
 	m.cancelStop()
 	d.closeDisks(m)
+	d.streams.End(id)
+	delete(d.transcripts, id)
 	delete(d.machines, id)
 	return d.journal.write(&machine{ID: id, State: hyper.Absent}, d.machines)
 }

@@ -19,7 +19,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/api/admin"
-	"eucad/api/ec2/action"
 	"eucad/api/service"
 	"eucad/net/guard"
 	"eucad/roles/config"
@@ -56,7 +55,7 @@ type Options struct {
 	Silent bool
 
 	// Guests are those of this process, ErrNotHere for others; nil when it has none.
-	Guests action.Guests
+	Guests Guests
 
 	Moves http.Handler // takes guests that come to this host from others; nil for one without guests
 

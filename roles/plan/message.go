@@ -72,6 +72,8 @@ const (
 
 	ConsolePath = "/console/" // of a node, and an instance id
 	ScreenPath  = "/screen/"  // the same; "?wake=true" presses a key before
+	SamplesPath = "/samples/" // the same; returns a list of cloud.Sample
+	AttachPath  = "/attach/"  // the same, a slash and a port; upgrades the connection
 
 	DoctorPath = "/doctor" // of any host: what eucad doctor says there
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"path/filepath"
 	"sync"
@@ -243,6 +244,22 @@ func (g guests) Screenshot(ctx context.Context, i cloud.Instance, wake bool) ([]
 		return nil, err
 	}
 	return a.Screenshot(ctx, i.ID, wake)
+}
+
+func (g guests) Attach(ctx context.Context, i cloud.Instance, port string) (io.ReadWriteCloser, error) {
+	a, err := g.agent(i)
+	if err != nil {
+		return nil, err
+	}
+	return a.Attach(ctx, i.ID, port)
+}
+
+func (g guests) Samples(_ context.Context, i cloud.Instance) ([]cloud.Sample, error) {
+	a, err := g.agent(i)
+	if err != nil {
+		return nil, err
+	}
+	return a.Samples(i.ID), nil
 }
 
 func (g guests) agent(i cloud.Instance) (*node.Agent, error) {

@@ -284,9 +284,9 @@ var rules = []struct{ pkg, may, why string }{
 // is handed a clock, whoever has an effect on the host marks it (crash), and
 // whoever keeps a file keeps it whole. Whoever leaves out what is wrong says so (trouble), and
 // whoever counts does so in one place (metric). Operators' files have one reader (textfile), and tenants' text is
-// escaped in one place (inert).
+// escaped in one place (inert). Drivers, nodes and the API share the ports and errors of live consoles (attach).
 var leaves = []string{"store/clock", "store/crash", "store/file", "store/inert", "store/metric", "store/textfile",
-	"store/trouble"}
+	"store/trouble", "hyper/attach"}
 
 const module = "eucad/"
 

@@ -1,0 +1,21 @@
+package hyper
+
+import (
+	"context"
+	"time"
+)
+
+// Counters say how much a guest has used. Each may start again at zero: when the machine starts, when it
+// arrives from another host, or when it loses a disk.
+type Counters struct {
+	CPUs                int
+	CPUTime             time.Duration // of all its vCPUs together
+	DiskRead, DiskWrite uint64        // bytes, of all its disks
+}
+
+// A Meter is a Driver whose guests use real resources.
+type Meter interface {
+	// Counters returns the counters of the running machines, by ID. It does not wait for a machine that is
+	// busy, and leaves it out.
+	Counters(ctx context.Context) (map[string]Counters, error)
+}
