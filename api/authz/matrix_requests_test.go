@@ -19,6 +19,8 @@ import (
 // marker is in the tags, descriptions and contents of the fixture, and in no request of the matrix.
 const marker = "confidential"
 
+const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+
 // A fixture is an account with resources, and the value by which each parameter names one of them.
 type fixture struct {
 	*iamtest.Site
@@ -177,7 +179,8 @@ func (f *fixture) jsonBody(action string) string {
 		"GranteePrincipal": f.values["RoleArn"], "RetiringPrincipal": f.values["RoleArn"], "Operations": []string{"Decrypt"},
 		"Name": "/target", "Names": []string{"/target"}, "Path": "/", "ResourceType": "Parameter", "ResourceId": "/target",
 		"Value": "new", "Overwrite": true, "Labels": []string{"label"}, "ParameterVersion": 1, "Description": "new",
-		"TagKeys": []string{"note"}, "ServiceCode": "ec2", "QuotaCode": "L-1216C47A"}
+		"TagKeys": []string{"note"}, "ServiceCode": "ec2", "QuotaCode": "L-1216C47A",
+		"InstanceId": f.values["InstanceId"], "SSHPublicKey": publicKey}
 	if action == "PutParameter" {
 		delete(body, "KeyId")
 	}

@@ -65,7 +65,8 @@ func profile(cr admin.Credentials) string { return profileText(cr.Name, cr) }
 
 // served lists the cloud's services by the names that AWS's tools use in their settings. Each gets its
 // own endpoint besides the global one, to override whatever the user had set for that service.
-var served = []string{"cost_explorer", "ebs", "ec2", "iam", "kms", "s3", "service_quotas", "ssm", "sts"}
+var served = []string{"cost_explorer", "ebs", "ec2", "ec2_instance_connect", "iam", "kms", "s3", "service_quotas",
+	"ssm", "sts"}
 
 // s3ControlEndpoint returns the API's URL with a host name in place of an IP address, because
 // S3 Control clients put the account ID in front of the host. No public DNS server answers for

@@ -95,6 +95,8 @@ func serveFlags() []cli.Flag {
 		&cli.StringFlag{Name: "prices", Usage: "JSON `FILE` with prices for usage reports; changes apply without a restart"},
 		&cli.StringFlag{Name: "sla", Usage: "JSON `FILE` with service-level targets; changes apply without a restart"},
 		&cli.IntFlag{Name: "usage-days", Value: int(d.KeepUsage / day), Usage: "number of `DAYS` to keep usage records"},
+		&cli.StringFlag{Name: "serial-ssh", Usage: "listen `ADDRESS` for SSH connections to instances' serial consoles, " +
+			"such as 0.0.0.0:8776"},
 		&cli.StringFlag{Name: "metrics", Usage: "listen `ADDRESS` for Prometheus metrics at /metrics, without " +
 			"authentication"},
 		&cli.StringFlag{Name: "log", Value: "info", Usage: "log `LEVEL`: debug, info, warn or error"},
@@ -137,6 +139,7 @@ func settings(c *cli.Context) (config.Config, error) {
 	cfg.KeepUsage = time.Duration(c.Int("usage-days")) * day
 	cfg.Prices, cfg.Metrics = c.String("prices"), c.String("metrics")
 	cfg.SLA = c.String("sla")
+	cfg.SerialSSH = c.String("serial-ssh")
 	cfg.Volumes, cfg.Objects, cfg.PeerListen = c.String("volumes"), c.String("objects"), c.String("peer-listen")
 	cfg.Join = c.String("join")
 	cfg.TokenFile = c.String("token")

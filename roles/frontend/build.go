@@ -76,6 +76,11 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 		return nil, err
 	}
 	opened = append(opened, f.db.Close)
+	if !opt.Silent && cfg.SerialSSH != "" {
+		if err := f.openSerialSSH(ctx); err != nil {
+			return nil, err
+		}
+	}
 	objectStore, err := openObjectStore(ctx, f.cfg, f.db)
 	if err != nil {
 		return nil, err
@@ -165,6 +170,7 @@ func (f *FrontEnd) build(
 		PageKey: []byte(pageKey)}
 	deps := service.Deps{DB: db, Site: cfg.Site, Directory: calls.authorizer.directory, Client: api,
 		Keys: kms.NewKeys(cfg.Site.Region)}
+	streams := f.newConnect(gate, calls)
 	services := newServices(deps, serviceParts{
 		ec2: &action.Env{DB: db, Guests: f, BucketOwner: objects.bucketOwner, AcceptsFlowLog: objects.AcceptsFlowLog,
 			CheckObjectAccess: objects.CheckAccess,
@@ -174,7 +180,7 @@ func (f *FrontEnd) build(
 			{Name: "images", Every: collectEvery, RealTime: true, Do: f.collectImages},
 			{Name: "snapshot repair", Every: time.Hour, RealTime: true, Do: repair.Run},
 		},
-		s3: &objects.Server, emptied: wakeControl.Wake, contents: contents,
+		s3: &objects.Server, emptied: wakeControl.Wake, contents: contents, connect: streams,
 		prices: cfg.Prices, usage: service.Loop{Name: "usage", Every: bookEvery, Do: books.pass},
 	})
 	var blockers []control.Blocker
@@ -213,7 +219,10 @@ func (f *FrontEnd) build(
 	f.Control, f.Sender, f.Rescuer, f.FlowLogs = controller, sender, rescuer, flowLogs
 	f.tasks = []func(context.Context) error{
 		controller.Run, sender.Run, rescuer.Run, keeper.Run, mover.Run, calls.trail.Run, gate.run, objects.endpoints.run,
-		orphans.Reconcile, rescuer.Consolidate,
+		orphans.Reconcile, rescuer.Consolidate, streams.Run,
+	}
+	if s := f.ssh; s != nil {
+		f.tasks = append(f.tasks, func(ctx context.Context) error { return streams.ServeSSH(ctx, s.listener, s.hostKey) })
 	}
 	return nil
 }

@@ -108,6 +108,7 @@ type FrontEnd struct {
 	listener net.Listener // nil: it is silent
 	tls      *tls.Config  // of the API; nil: plain HTTP
 	bundle   string       // file with its CA; "" when clients know it without
+	ssh      *serialSSH   // nil without --serial-ssh
 	admin    *admin.Server
 	api      http.Handler
 	peers    *peers // nil: the cloud has no other hosts
@@ -272,6 +273,9 @@ func (f *FrontEnd) Close() error {
 }
 
 func (f *FrontEnd) hangUp() error {
+	if f.ssh != nil {
+		f.ssh.listener.Close() // Run may have closed it already
+	}
 	if f.listener == nil {
 		return nil
 	}

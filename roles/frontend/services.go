@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 
+	"eucad/api/connect"
 	"eucad/api/cost"
 	"eucad/api/ebs"
 	"eucad/api/ec2"
@@ -28,6 +29,7 @@ type serviceParts struct {
 	contents ebs.Contents
 	prices   string
 	usage    service.Loop
+	connect  *connect.Server
 }
 
 // newServices is the only list of services. Routing, background loops, the deletion of accounts
@@ -36,6 +38,7 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 	p.ec2.Parameter, p.ec2.Directory, p.ec2.Keys = ssm.Reader(d), d.Directory, d.Keys
 	return []service.Service{
 		ec2.New(p.ec2, p.prices, p.ec2Loops...),
+		connect.New(p.connect),
 		ebs.New(d, p.contents),
 		s3.New(d, p.s3, p.emptied),
 		iam.New(d),

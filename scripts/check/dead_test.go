@@ -17,6 +17,7 @@ var alive = map[string]string{
 	"api/admin":                        "fields are read by who asks the socket: eucad's JSON output",
 	"api/imds":                         "fields are read by who parses the signed document, as ASN.1",
 	"api/quotas":                       "fields are read by who parses the answers, which are JSON",
+	"api/connect":                      "fields are read by who parses the answers, which are JSON",
 	"api/cost":                         "fields are read by who parses the answers, which are JSON",
 	"api/ebs":                          "fields are read by who parses the answers, which are JSON",
 	"api/kms":                          "fields are read by who parses the answers, which are JSON",

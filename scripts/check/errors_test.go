@@ -74,6 +74,7 @@ var others = []string{
 	"api/ssm/", "store/ssm/", // of SSM, whose test has boto3 compare them
 	"api/kms/", "store/kms/", // of KMS
 	"api/iam/iamtest/",     // that tests expect
+	"api/connect/",         // of EC2 Instance Connect
 	"api/cost/",            // of Cost Explorer
 	"api/query/foreign.go", // of services that are not served
 }

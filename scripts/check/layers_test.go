@@ -190,6 +190,8 @@ var rules = []struct{ pkg, may, why string }{
 		"Parameter Store's actions over its own tables"},
 	{"api/quotas", "api/query store store/cloud api/service api/authz",
 		"tells what the store has of limits"},
+	{"api/connect", "api/authz api/query api/service hyper/attach net/guard store store/audit store/cloud",
+		"authorizes and relays streams; the route to a guest is given to it"},
 	{"api/cost", "api/query store store/cloud store/usage api/service api/authz",
 		"tells what the store has of usage"},
 	{"api/ebs", "api/query store store/block store/cloud api/service api/authz api/diskkey",
@@ -256,7 +258,7 @@ var rules = []struct{ pkg, may, why string }{
 		"store store/backup store/block store/cloud store/object store/object/remote store/place " +
 		"api/cost net/fabric store/audit store/usage api/iam api/service roles/localdisk " +
 		"roles/orphan store/content store/schema api/policy api/ssm store/sla api/authz " +
-		"api/iam/directory api/kms api/sts/token store/iam store/kms store/ssm",
+		"api/iam/directory api/kms api/sts/token store/iam store/kms store/ssm api/connect",
 		"the API and the loops over one store; hosts are peers to it"},
 	{"roles/host", "api/admin api/imds hyper hyper/disk hyper/libvirt hyper/sim net/fabric net/link net/linux " +
 		"net/mesh net/sim roles/cluster roles/config roles/frontend roles/gossip roles/loop roles/node roles/peer " +

@@ -20,7 +20,7 @@ import (
 
 const output = "api/authz/reference"
 
-var services = []string{"ce", "ebs", "ec2", "iam", "kms", "s3", "servicequotas", "ssm", "sts"}
+var services = []string{"ce", "ebs", "ec2", "ec2-instance-connect", "iam", "kms", "s3", "servicequotas", "ssm", "sts"}
 
 type action struct {
 	Name          string

@@ -17,9 +17,10 @@ var settingActions = action.Table[*Server]{
 	"DescribeAggregateIdFormat":      action.Call((*Server).describeAggregateIdFormat),
 	"DescribeIdFormat":               action.Call((*Server).describeIdFormat),
 	"DescribeIdentityIdFormat":       action.Call((*Server).describeIdentityIdFormat),
-	"DisableSerialConsoleAccess":     action.Call((*Server).disableSerialConsoleAccess),
+	"DisableSerialConsoleAccess":     action.Write((*Server).disableSerialConsoleAccess),
+	"EnableSerialConsoleAccess":      action.Write((*Server).enableSerialConsoleAccess),
 	"GetInstanceMetadataDefaults":    action.Read((*Server).getInstanceMetadataDefaults),
-	"GetSerialConsoleAccessStatus":   action.Call((*Server).getSerialConsoleAccessStatus),
+	"GetSerialConsoleAccessStatus":   action.Read((*Server).getSerialConsoleAccessStatus),
 	"ModifyIdFormat":                 action.Call((*Server).modifyIdFormat),
 	"ModifyIdentityIdFormat":         action.Call((*Server).modifyIdentityIdFormat),
 	"ModifyInstanceMetadataDefaults": action.Write((*Server).modifyInstanceMetadataDefaults),
@@ -91,17 +92,27 @@ func (s *Server) modifyIdentityIdFormat(
 	return nil, wantLong(in.Resource, in.UseLongIds)
 }
 
-// getSerialConsoleAccessStatus tells that nobody logs in by a serial port.
 func (s *Server) getSerialConsoleAccessStatus(
-	context.Context, *wire.GetSerialConsoleAccessStatusInput,
+	ctx context.Context, rx store.Rx, _ *wire.GetSerialConsoleAccessStatusInput,
 ) (*wire.GetSerialConsoleAccessStatusOutput, error) {
-	return &wire.GetSerialConsoleAccessStatusOutput{SerialConsoleAccessEnabled: new(false), ManagedBy: new("account")}, nil
+	a, err := action.Caller(ctx, rx)
+	return &wire.GetSerialConsoleAccessStatusOutput{SerialConsoleAccessEnabled: &a.SerialConsole,
+		ManagedBy: new("account")}, err
 }
 
+func (s *Server) enableSerialConsoleAccess(
+	ctx context.Context, tx store.Tx, _ *wire.EnableSerialConsoleAccessInput,
+) (*wire.EnableSerialConsoleAccessOutput, error) {
+	err := action.ChangeAccount(ctx, tx, func(a *cloud.Account) error { a.SerialConsole = true; return nil })
+	return &wire.EnableSerialConsoleAccessOutput{SerialConsoleAccessEnabled: new(true)}, err
+}
+
+// disableSerialConsoleAccess also ends the account's open streams, which api/connect rechecks.
 func (s *Server) disableSerialConsoleAccess(
-	context.Context, *wire.DisableSerialConsoleAccessInput,
+	ctx context.Context, tx store.Tx, _ *wire.DisableSerialConsoleAccessInput,
 ) (*wire.DisableSerialConsoleAccessOutput, error) {
-	return &wire.DisableSerialConsoleAccessOutput{SerialConsoleAccessEnabled: new(false)}, nil
+	err := action.ChangeAccount(ctx, tx, func(a *cloud.Account) error { a.SerialConsole = false; return nil })
+	return &wire.DisableSerialConsoleAccessOutput{SerialConsoleAccessEnabled: new(false)}, err
 }
 
 // getInstanceMetadataDefaults tells what the account's new instances are like whose launch

@@ -119,7 +119,7 @@ func (c *Client) Session(r *Response) *Client {
 var (
 	versions = map[string]string{"ec2": "2016-11-15", "iam": "2010-05-08", "sts": "2011-06-15"}
 	targets  = map[string]string{"kms": "TrentService", "ssm": "AmazonSSM", "ce": "AWSInsightsIndexService",
-		"servicequotas": "ServiceQuotasV20190624"}
+		"servicequotas": "ServiceQuotasV20190624", "ec2-instance-connect": "AWSEC2InstanceConnectService"}
 )
 
 // Query calls an action of a Query API, such as "iam:GetUser". Parameters are pairs of name and value.
