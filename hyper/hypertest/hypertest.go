@@ -65,6 +65,8 @@ func Test(t *testing.T, r *Rig) {
 		{"reopen", testReopen},
 		{"ends while away", testEndsWhileAway},
 		{"metadata", testMeta},
+		{"serial port", testSerial},
+		{"screen", testScreen},
 		{"moves", testMoves},
 		{"cancelled", testCancelled},
 		{"at once", testAtOnce},
@@ -194,7 +196,7 @@ func want(t *testing.T, d hyper.Driver, id string, state hyper.State, boot uint6
 }
 
 // AwaitConsole waits until the machine's console holds text at least n times.
-func AwaitConsole(t *testing.T, d hyper.Driver, id, text string, n int) string {
+func AwaitConsole(t testing.TB, d hyper.Driver, id, text string, n int) string {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()

@@ -33,4 +33,5 @@ case $cmdline in
 *do=reboot*) reboot -f ;;
 *do=fill*) dd if=/dev/zero of=/dev/vda bs=1M ;;
 esac
+while read -r line; do eval "$line"; done # what is typed on the console
 while :; do sleep 3600; done

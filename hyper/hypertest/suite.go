@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	"eucad/hyper/attach"
 )
 
 func testApplyTwice(t *testing.T, r *Rig) {
@@ -328,9 +329,12 @@ func testMoves(t *testing.T, r *Rig) {
 		t.Errorf("half of a machine is %s", got)
 	}
 	for range 2 {
+		serial, screen := Attach(t, r.Driver, here.ID, attach.Serial), Attach(t, r.Driver, here.ID, attach.Screen)
 		if err := send(math.MaxInt64); err != nil {
 			t.Fatal(err)
 		}
+		wantEnd(t, serial)
+		wantEnd(t, screen)
 		want(t, r.Driver, here.ID, hyper.Still, 1)
 		want(t, other, here.ID, hyper.Still, 1)
 		r.Driver = r.Reopen(t)
@@ -350,6 +354,7 @@ func testMoves(t *testing.T, r *Rig) {
 	w.await(t, here.ID, hyper.Running, 0)
 	want(t, other, here.ID, hyper.Running, 1)
 	r.Booted(t, other, here.ID, 1) // what it has said before has come, too
+	Type(t, Attach(t, other, here.ID, attach.Serial), "echo over   there\r", "over there\r\n")
 	there.Boot = 2
 	apply(t, other, there)
 	r.Booted(t, other, here.ID, 2)

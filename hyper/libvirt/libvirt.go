@@ -18,6 +18,7 @@ import (
 	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"eucad/hyper"
+	"eucad/hyper/attach"
 	"eucad/store/file"
 )
 
@@ -49,7 +50,8 @@ type machines struct {
 	client  *client
 	boot    string // id of this boot of the host
 
-	locks keyed // one operation at a time on each machine
+	locks   keyed // one operation at a time on each machine
+	streams attach.Table
 
 	mu    sync.Mutex
 	recs  map[string]*record
@@ -61,6 +63,7 @@ type machines struct {
 type Driver struct {
 	*machines
 	pause time.Duration // movePause, but for tests
+	root  string        // prefix of the paths that libvirt reports; only tests, whose libvirtd has its own mounts, set it
 
 	// Under mu:
 	virt     string   // "kvm" or "qemu", once found out
@@ -75,6 +78,7 @@ type Driver struct {
 // A Hypervisor is a Driver or a Xen.
 type Hypervisor interface {
 	hyper.Driver
+	hyper.Meter
 	Close() error
 }
 
@@ -134,6 +138,7 @@ func openMachines(o Options, driver string) (*machines, error) {
 
 // Close closes the driver's connections. Guests go on.
 func (d *machines) Close() error {
+	d.streams.Close()
 	d.client.close()
 	return nil
 }

@@ -29,6 +29,7 @@ func open(t testing.TB, dm *libvirttest.Daemon) *Driver {
 	if err != nil {
 		t.Fatal(err)
 	}
+	d.root = dm.Root()
 	t.Cleanup(func() { d.Close() })
 	return d
 }

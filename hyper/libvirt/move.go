@@ -101,6 +101,7 @@ func (d *Driver) Send(ctx context.Context, id string, w io.Writer) error {
 		defer cancel()
 		return fmt.Errorf("send machine %s: %w", id, errors.Join(err, d.resume(ctx, id, dom)))
 	}
+	d.streams.End(id) // QEMU stays until the machine is removed
 	return nil
 }
 

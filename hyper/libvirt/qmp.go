@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -24,9 +25,12 @@ type qmpAnswer struct {
 	Error  *struct{ Desc string } `json:"error"`
 }
 
+// errQEMU is in the chain of an error that QEMU answered with.
+var errQEMU = errors.New("QEMU says")
+
 func (a qmpAnswer) read(what string, out any) error {
 	if a.Error != nil {
-		return fmt.Errorf("%s: QEMU says: %s", what, a.Error.Desc)
+		return fmt.Errorf("%s: %w: %s", what, errQEMU, a.Error.Desc)
 	}
 	if out == nil {
 		return nil

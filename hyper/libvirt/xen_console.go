@@ -11,12 +11,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
+	"sync/atomic"
 	"time"
 
 	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"eucad/hyper"
+	"eucad/hyper/attach"
 )
 
 const (
@@ -35,6 +36,8 @@ type tender struct {
 	stop   context.CancelFunc
 	copied chan struct{} // closed when its console is not read any more
 	qemu   int           // its process id, when it was first seen
+
+	viewer atomic.Pointer[xenConsole] // gets a copy of the output; nil: nobody is attached
 }
 
 // replaced reports whether the machine has another QEMU now. So it has after a guest's kexec, of which libvirt tells
@@ -51,12 +54,12 @@ func (x *Xen) tend(ctx context.Context, dom golibvirt.Domain) *tender {
 	}
 	lasting := context.WithoutCancel(ctx)
 	ctx, stop := context.WithCancel(lasting)
-	t := &tender{stop, make(chan struct{}), x.emulator(id)}
+	t := &tender{stop: stop, copied: make(chan struct{}), qemu: x.emulator(id)}
 	x.tending[id] = t
 	x.tenders.Go(func() {
 		defer close(t.copied)
 		for again := true; again; again = sleep(ctx, callTime) == nil { // xenconsoled or libvirtd may have been away
-			if err := x.copyConsole(ctx, dom); err != nil {
+			if err := x.copyConsole(ctx, dom, t); err != nil {
 				x.log.Warn("cannot save a guest's console output", "instance", id, "err", err)
 			}
 		}
@@ -85,12 +88,13 @@ func (x *Xen) untend(id string) {
 		t.stop()
 		<-t.copied
 	}
+	x.streams.End(id)
 }
 
 // copyConsole appends what a guest writes to Xen's console to its file, until ctx ends or the domain
 // goes. xenconsoled holds a MiB of it while nobody reads. A PC has a serial port, too, which QEMU
 // writes to the same file.
-func (x *Xen) copyConsole(ctx context.Context, dom golibvirt.Domain) error {
+func (x *Xen) copyConsole(ctx context.Context, dom golibvirt.Domain, t *tender) error {
 	to, err := os.OpenFile(filepath.Join(x.machineDir(dom.Name), consoleFile), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
@@ -99,19 +103,14 @@ func (x *Xen) copyConsole(ctx context.Context, dom golibvirt.Domain) error {
 	if err := to.Chmod(0o600); err != nil { // QEMU makes it for all to read
 		return err
 	}
-	terminal, err := terminalOf(ctx, dom)
-	if err != nil {
-		return err
+	from, err := openXenTerminal(ctx, dom)
+	if errors.Is(err, attach.ErrNotRunning) {
+		return nil
 	}
-	// Once the domain is gone another one may get that terminal, so Xen is asked again when it is open.
-	from, err := os.OpenFile(terminal, os.O_RDONLY|syscall.O_NOCTTY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
-	if still, err := terminalOf(ctx, dom); still != terminal {
-		return err
-	}
 	hurry := func() { from.SetReadDeadline(time.Now().Add(lastWordsQuiet)) }
 	defer context.AfterFunc(ctx, func() {
 		hurry()
@@ -123,10 +122,33 @@ func (x *Xen) copyConsole(ctx context.Context, dom golibvirt.Domain) error {
 			return nil
 		}
 		_, _ = to.Write(b[:n]) // on a full disk that is lost, and what comes later is not
-		if sleep(ctx, consoleRest) != nil {
+		rest := consoleRest
+		if viewer := t.viewer.Load(); viewer != nil {
+			viewer.output.Write(b[:n])
+			rest = 0 // it would delay the echo
+		}
+		if sleep(ctx, rest); ctx.Err() != nil {
 			hurry()
 		}
 	}
+}
+
+// openXenTerminal opens the terminal of a domain's console.
+func openXenTerminal(ctx context.Context, dom golibvirt.Domain) (*os.File, error) {
+	terminal, err := terminalOf(ctx, dom)
+	if err != nil {
+		return nil, err
+	}
+	// Once the domain is gone another one may get that terminal, so Xen is asked again when it is open.
+	f, err := openTerminal(terminal)
+	if err != nil {
+		return nil, err
+	}
+	if still, err := terminalOf(ctx, dom); still != terminal {
+		f.Close()
+		return nil, cmp.Or(err, attach.ErrNotRunning)
+	}
+	return f, nil
 }
 
 // terminalOf returns where xenconsoled has a domain's console.

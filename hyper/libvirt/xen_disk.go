@@ -18,6 +18,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
+	"eucad/hyper/attach"
 )
 
 // A domain's disks are served by its QEMU (qdisk). libxl can tell that of files only: not of NBD, of
@@ -236,7 +237,8 @@ func (x *Xen) clearAway(ctx context.Context, id string) error {
 			return fmt.Errorf("the QEMU of machine %s does not exit: %w", id, err)
 		}
 	}
-	os.Remove(x.runFile(id, "pid")) // one that was killed leaves them
-	os.Remove(x.runFile(id, "qmp"))
+	for _, kind := range []string{"pid", "qmp", attach.Serial, attach.Screen} {
+		os.Remove(x.runFile(id, kind)) // one that was killed leaves them
+	}
 	return nil
 }

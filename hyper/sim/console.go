@@ -33,7 +33,7 @@ func (d *Driver) Screenshot(ctx context.Context, id string, _ bool) (image.Image
 	if m := d.machines[id]; m == nil || m.State != hyper.Running {
 		return nil, fmt.Errorf("machine %s is not running", id)
 	}
-	return image.NewGray(image.Rect(0, 0, 720, 400)), ctx.Err()
+	return image.NewGray(image.Rect(0, 0, screenWidth, screenHeight)), ctx.Err()
 }
 
 func (m *machine) console(transcript []byte) []byte {

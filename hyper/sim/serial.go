@@ -30,7 +30,7 @@ func (d *Driver) Attach(ctx context.Context, id, port string) (io.ReadWriteClose
 		return nil, fmt.Errorf("machine %s: %w", id, attach.ErrNotRunning)
 	}
 	if port == attach.Screen {
-		return nil, attach.Refusal("a simulated instance has no screen")
+		return d.streams.Add(ctx, id, port, openScreen(id)), nil
 	}
 	s := &shell{Buffer: attach.NewBuffer(), d: d, id: id}
 	s.print("\r\n" + s.prompt())

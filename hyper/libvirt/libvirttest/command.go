@@ -31,6 +31,9 @@ func (d *Daemon) Command(ctx context.Context, name string, args ...string) *exec
 	return c
 }
 
+// Root returns the directory where this process finds the daemon's file system, with its own mounts.
+func (d *Daemon) Root() string { return fmt.Sprintf("/proc/%d/root", d.cmd.Process.Pid) }
+
 // killEntered kills what an nsenter runs, and thereby has nsenter end.
 func killEntered(nsenter int) error {
 	// Stopped it can't fork between our look at its children and our signal.
