@@ -2,9 +2,13 @@ package frontend
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 
 	"eucad/api/ec2/action"
+	"eucad/hyper/attach"
+	"eucad/roles/guest"
 	"eucad/store/cloud"
 )
 
@@ -18,17 +22,43 @@ type Guests interface {
 // Attach connects to attach.Serial or attach.Screen of a running instance. The caller closes the stream, which
 // also ends with ctx. Package attach describes the errors of the call and of the stream.
 func (f *FrontEnd) Attach(ctx context.Context, i cloud.Instance, port string) (io.ReadWriteCloser, error) {
-	if f.opt.Guests == nil {
-		return nil, ErrNotHere
+	if i.Node == "" {
+		return nil, attach.ErrNotRunning
 	}
-	return f.opt.Guests.Attach(ctx, i, port)
+	if f.opt.Guests != nil {
+		if s, err := f.opt.Guests.Attach(ctx, i, port); !errors.Is(err, ErrNotHere) {
+			return s, err
+		}
+	}
+	node, err := f.Node(ctx, i.Node)
+	if err != nil {
+		return nil, err
+	}
+	s, err := guest.Attach(ctx, node, i.ID, port)
+	if err != nil {
+		return nil, fmt.Errorf("attach to %s on %s: %w", i.ID, i.Node, err)
+	}
+	return s, nil
 }
 
 // Samples asks an instance's node for its resource use in the last hour, oldest first. A node that is too old to
 // take samples causes an attach.Refusal.
 func (f *FrontEnd) Samples(ctx context.Context, i cloud.Instance) ([]cloud.Sample, error) {
-	if f.opt.Guests == nil {
-		return nil, ErrNotHere
+	if i.Node == "" {
+		return nil, nil
 	}
-	return f.opt.Guests.Samples(ctx, i)
+	if f.opt.Guests != nil {
+		if samples, err := f.opt.Guests.Samples(ctx, i); !errors.Is(err, ErrNotHere) {
+			return samples, err
+		}
+	}
+	node, err := f.Node(ctx, i.Node)
+	if err != nil {
+		return nil, err
+	}
+	samples, err := guest.Samples(ctx, node, i.ID)
+	if err != nil {
+		return nil, fmt.Errorf("samples of %s on %s: %w", i.ID, i.Node, err)
+	}
+	return samples, nil
 }

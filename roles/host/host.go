@@ -242,6 +242,7 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 	}
 	if h.driver != nil {
 		no.Driver = h.driver
+		no.Meter, _ = h.driver.(hyper.Meter)
 	}
 	if o.keep != "" {
 		no.Keep = filepath.Join(h.dir, o.keep)

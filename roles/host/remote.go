@@ -25,6 +25,7 @@ import (
 	"eucad/roles/cluster"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/roles/guest"
 	"eucad/roles/loop"
 	"eucad/roles/node"
 	"eucad/roles/peer"
@@ -225,6 +226,7 @@ func (r *remote) server() *peer.Server {
 		json.NewEncoder(w).Encode(Doctor(req.Context(), r.c))
 	})
 	r.host.handleMaintenance(mux)
+	guest.Handle(mux, r.host.agent, r.creds.Identity().Zone)
 	all := http.NewServeMux()
 	all.Handle("/", peer.Only(mux, peer.FrontEnd, peer.Cluster))
 	o := peer.ServerOptions{Credentials: r.creds, Version: config.Version, Handler: all}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"eucad/hyper/attach"
@@ -13,7 +14,7 @@ func (a *Agent) Attach(ctx context.Context, id, port string) (io.ReadWriteCloser
 		return nil, attach.ErrNotRunning
 	}
 	if a.isPaused(id) {
-		return nil, errPaused
+		return nil, fmt.Errorf("%w: %w", attach.ErrNotRunning, errPaused)
 	}
 	return a.opt.Driver.Attach(ctx, id, port)
 }

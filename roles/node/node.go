@@ -30,6 +30,7 @@ type Options struct {
 	Name    string
 	Driver  hyper.Driver   // nil: no machines, as on a head that is no node
 	Network fabric.Network // nil: machines have no network
+	Meter   hyper.Meter    // nil: machines are simulated, and so are their samples
 
 	// Dir holds the disks of machines in machines/<id>/, as the driver keeps
 	// them, and in volumes/ those that outlived their machine.
@@ -154,6 +155,7 @@ type machine struct {
 
 	eviction *plan.Eviction      // the notice that this workstation has given it; nil: none
 	role     *cloud.InstanceRole // see currentRole
+	history  history
 }
 
 // New returns an Agent that does nothing before Run.
@@ -208,6 +210,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	if a.opt.Traffic != nil {
 		g.Go(func() error { return a.tellTraffic(ctx) })
+	}
+	if a.opt.Meter != nil {
+		g.Go(func() error { return a.takeSamples(ctx) })
 	}
 	if a.opt.Roles != nil {
 		g.Go(func() error { return a.keepRoles(ctx) })

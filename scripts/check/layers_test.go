@@ -225,6 +225,8 @@ var rules = []struct{ pkg, may, why string }{
 		"hosts that trust each other, for tests"},
 	{"roles/gossip", "net/guard roles/loop roles/peer",
 		"who is there: it needs to know who is who"},
+	{"roles/guest", "roles/peer roles/plan store/cloud",
+		"carries consoles and samples between hosts; it knows no driver"},
 	{"roles/volume", "hyper net/guard roles/peer store/block store/cloud",
 		"calls of volume servers, by which hosts reach them"},
 	{"roles/storage", "hyper roles/loop roles/volume store store/block store/cloud store/place store/audit " +
@@ -254,7 +256,7 @@ var rules = []struct{ pkg, may, why string }{
 		"makes its host what the plan says, by drivers that it is given: no libvirt, no Linux, no store"},
 	{"roles/frontend", "api/admin api/ebs api/ec2 api/ec2/action api/query api/quotas api/s3 api/sigv4 api/sts " +
 		"api/throttle net/guard roles/config roles/control roles/deliver roles/flowlog roles/gossip " +
-		"roles/loop roles/peer roles/plan roles/rescue roles/storage roles/transfer roles/volume " +
+		"roles/guest roles/loop roles/peer roles/plan roles/rescue roles/storage roles/transfer roles/volume " +
 		"store store/backup store/block store/cloud store/object store/object/remote store/place " +
 		"api/cost net/fabric store/audit store/usage api/iam api/service roles/localdisk " +
 		"roles/orphan store/content store/schema api/policy api/ssm store/sla api/authz " +
@@ -263,7 +265,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"roles/host", "api/admin api/imds hyper hyper/disk hyper/libvirt hyper/sim net/fabric net/link net/linux " +
 		"net/mesh net/sim roles/cluster roles/config roles/frontend roles/gossip roles/loop roles/node roles/peer " +
 		"roles/plan roles/volume store/backup store/block store/cloud net/firewall roles/deploy roles/localdisk " +
-		"roles/orphan store store/content store/object store/object/remote roles/lend",
+		"roles/orphan store store/content store/object store/object/remote roles/lend roles/guest",
 		"assembles a host of roles, drivers and networks: the one place that picks between real and simulated"},
 	{"roles/sim", "api/admin hyper hyper/sim net/fabric roles/cluster roles/config roles/deliver roles/frontend " +
 		"roles/node roles/plan roles/rescue roles/volume store store/cloud api/sigv4/sigv4test roles/localdisk " +

@@ -1,0 +1,107 @@
+package guest
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"eucad/hyper/attach"
+	"eucad/roles/peer"
+	"eucad/roles/plan"
+	"eucad/store/cloud"
+)
+
+// lingerTime is how long a replaced client has to read that it was replaced.
+const lingerTime = time.Minute
+
+// A Node has guests; see node.Agent.
+type Node interface {
+	Attach(ctx context.Context, id, port string) (io.ReadWriteCloser, error)
+	Samples(id string) []cloud.Sample
+}
+
+// Handle serves the guests of n, a node of zone. It answers the front end, and the head of that zone, which
+// relays to nodes for nobody else.
+func Handle(mux *http.ServeMux, n Node, zone string) {
+	handle := func(pattern string, serve func(http.ResponseWriter, *http.Request, Node) error) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			id := peer.Caller(r.Context())
+			if id.Role != peer.FrontEnd && (id.Role != peer.Cluster || id.Zone != zone) {
+				peer.ServeError(w, r, peer.Errorf(http.StatusForbidden, peer.WrongRole, "%s may not access guests", id))
+			} else if err := serve(w, r, n); err != nil {
+				peer.ServeError(w, r, err)
+			}
+		})
+	}
+	handle("GET "+plan.AttachPath+"{id}/{port}", serveAttach)
+	handle("GET "+plan.SamplesPath+"{id}", serveSamples)
+}
+
+func serveSamples(w http.ResponseWriter, r *http.Request, n Node) error {
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(n.Samples(r.PathValue("id")))
+	return nil
+}
+
+func serveAttach(w http.ResponseWriter, r *http.Request, n Node) error {
+	port, err := n.Attach(r.Context(), r.PathValue("id"), r.PathValue("port"))
+	if why, ok := errors.AsType[attach.Refusal](err); ok {
+		return peer.Errorf(http.StatusConflict, codeRefused, "%s", why)
+	}
+	if errors.Is(err, attach.ErrNotRunning) {
+		return peer.Errorf(http.StatusConflict, codeNotRunning, "%s", err)
+	}
+	if err != nil {
+		return err
+	}
+	defer port.Close()
+	c, err := peer.Upgrade(w, r, protocol)
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(r.Context(), func() { c.Close() })()
+	bridge(c, port)
+	return nil
+}
+
+// bridge joins a client to a port until either ends, and closes both.
+func bridge(c net.Conn, port io.ReadWriteCloser) {
+	clientGone := make(chan struct{})
+	go func() {
+		defer close(clientGone)
+		io.Copy(port, c)
+		io.Copy(io.Discard, c) // closing with unread input would reset the connection, and lose the last frame
+		c.Close()
+		port.Close()
+	}()
+	if err := writeFrames(c, port); errors.Is(err, attach.ErrReplaced) {
+		c.SetDeadline(time.Now().Add(lingerTime))
+		c.Write(make([]byte, headerSize))
+		<-clientGone
+	}
+	c.Close()
+	port.Close()
+	<-clientGone
+}
+
+// writeFrames sends each read of r at once, in one write, until either fails.
+func writeFrames(w io.Writer, r io.Reader) error {
+	frame := make([]byte, headerSize+maxFrame)
+	for {
+		n, err := r.Read(frame[headerSize:])
+		if n > 0 {
+			binary.BigEndian.PutUint16(frame, uint16(n))
+			if _, err := w.Write(frame[:headerSize+n]); err != nil {
+				return err
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
