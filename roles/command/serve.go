@@ -96,7 +96,7 @@ func serveFlags() []cli.Flag {
 		&cli.StringFlag{Name: "sla", Usage: "JSON `FILE` with service-level targets; changes apply without a restart"},
 		&cli.IntFlag{Name: "usage-days", Value: int(d.KeepUsage / day), Usage: "number of `DAYS` to keep usage records"},
 		&cli.StringFlag{Name: "serial-ssh", Usage: "listen `ADDRESS` for SSH connections to instances' serial consoles, " +
-			"such as 0.0.0.0:8776"},
+			"such as 0.0.0.0:8722; gossip takes the two ports after that of --peer-listen"},
 		&cli.StringFlag{Name: "metrics", Usage: "listen `ADDRESS` for Prometheus metrics at /metrics, without " +
 			"authentication"},
 		&cli.StringFlag{Name: "log", Value: "info", Usage: "log `LEVEL`: debug, info, warn or error"},
