@@ -76,6 +76,19 @@ install_javascript_sdk() {
 		"@aws-sdk/client-ec2@$javascript_sdk_version" >/dev/null || { rm -rf "$dir" && return 1; }
 }
 
+# install_node_modules installs the packages of scripts/browser/package.json, and checks their hashes.
+install_node_modules() {
+	local dir=$build/browser from=$root/scripts/browser
+	node_modules=$dir/node_modules
+	[ -d "$node_modules" ] && cmp -s "$from/package-lock.json" "$dir/package-lock.json" && return
+	command -v npm >/dev/null || packages npm
+	step "installing the console's libraries and checkers"
+	mkdir -p "$dir"
+	cp "$from"/package{,-lock}.json "$dir"
+	npm ci --prefix "$dir" --loglevel error --no-audit --no-fund --ignore-scripts >/dev/null ||
+		{ rm -rf "$dir" && die "npm cannot install the packages of scripts/browser/package.json"; }
+}
+
 # find_go puts a Go of at least go_version on the PATH. Debian 12's own is too
 # old to build eucad but not to fetch a newer one, which comes as a module.
 find_go() {
