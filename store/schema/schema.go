@@ -7,13 +7,16 @@ import (
 	"context"
 
 	"eucad/store"
+	"eucad/store/console"
 	"eucad/store/iam"
 	"eucad/store/kms"
 	"eucad/store/ssm"
 )
 
 // Modules returns the modules of all services that have tables of their own.
-func Modules() []store.Module { return []store.Module{iam.Module, kms.Module, ssm.Module} }
+func Modules() []store.Module {
+	return []store.Module{iam.Module, kms.Module, ssm.Module, console.Module}
+}
 
 // Open is store.Open with all modules.
 func Open(name string, options ...store.Option) (*store.DB, error) {

@@ -1,0 +1,29 @@
+// Package console holds the sessions of the web console. They are stored, so that they outlast a restart.
+package console
+
+import (
+	"time"
+
+	"eucad/store"
+)
+
+// Module is the console's part of the store.
+var Module = store.Module{Name: "console", Tables: []store.AnyTable{Sessions}}
+
+// A Session is a login. It has no secret: the browser has a token, of which ID is the hash.
+type Session struct {
+	ID        string
+	AccountID string
+	UserID    string `json:",omitempty"` // "" for the root user
+	Operator  bool   `json:",omitempty"`
+
+	Created, Expires time.Time
+	MFA              time.Time `json:",omitzero"`
+}
+
+// Sessions holds the sessions by ID.
+var Sessions = store.NewTable(
+	store.Noun{Kind: "console_session", NotForHosts: "only the front end serves the console"},
+	func(s *Session) (id, account string) { return s.ID, s.AccountID },
+	store.Column[Session]{Name: "expires", Value: func(s *Session) any { return s.Expires.Unix() }},
+)
