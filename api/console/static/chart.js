@@ -1,0 +1,107 @@
+// Draws the charts that ui.Chart describes.
+
+import uPlot from "./vendor/uplot/uPlot.esm.js";
+
+/**
+ * @typedef {object} Chart
+ * @property {string} unit
+ * @property {boolean} bars
+ * @property {number[]} times in Unix seconds
+ * @property {{label: string, values: number[]}[]} series
+ */
+
+const colours = ["#0d9488", "#d97706", "#6366f1", "#db2777", "#65a30d", "#0284c7", "#9333ea", "#78716c"];
+const height = 180;
+
+/** @type {WeakMap<Element, {plot: uPlot, source: string}>} */
+const drawn = new WeakMap();
+
+const resizer = new ResizeObserver((entries) => {
+  for (const { target } of entries) drawn.get(target)?.plot.setSize({ width: target.clientWidth, height });
+});
+
+document.head.append(Object.assign(document.createElement("link"), {
+  rel: "stylesheet",
+  href: new URL("vendor/uplot/uPlot.min.css", import.meta.url).href,
+}));
+
+/**
+ * @param {number | null | undefined} value
+ * @param {string} unit
+ * @returns {string}
+ */
+function format(value, unit) {
+  if (value === null || value === undefined) return "–";
+  if (unit === "B/s") {
+    const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), 3);
+    return format(value / 1024 ** power, `${["", "Ki", "Mi", "Gi"][power] ?? ""}B`) + "/s";
+  }
+  return `${value.toLocaleString("en", { maximumSignificantDigits: 3 })} ${unit}`;
+}
+
+/**
+ * Returns the heights to draw. Bars are stacked by painting the sums, the tallest first.
+ * @param {Chart} chart
+ * @returns {number[][]}
+ */
+function heights({ bars, series, times }) {
+  return series.map(({ values }, i) => bars
+    ? times.map((_, t) => series.slice(i).reduce((sum, s) => sum + (s.values[t] ?? 0), 0))
+    : values);
+}
+
+/**
+ * @param {Element} box
+ * @param {Chart} chart
+ * @returns {uPlot}
+ */
+function draw(box, chart) {
+  const { unit, bars, times } = chart;
+  const lines = { stroke: "#88888833", width: 1 };
+  const axis = { stroke: () => getComputedStyle(box).color, grid: lines, ticks: lines };
+  const step = (times[1] ?? 0) - (times[0] ?? 0);
+  const margin = step > 0 ? step / 2 : 43200; // the outer bars need room too
+  const least = unit === "B/s" ? 1024 : unit === "%" ? 10 : 0.01;
+  return new uPlot({
+    width: box.clientWidth,
+    height,
+    tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC"),
+    cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
+    scales: {
+      x: { range: (_, min, max) => bars ? [min - margin, max + margin] : [Math.min(min, max - 60), max] },
+      y: { range: (_, __, max) => [0, Math.max(max * 1.1, least)] },
+    },
+    axes: [
+      { ...axis, space: 80, size: 30, values: [[86400, "{MMM} {D}"], [60, "{HH}:{mm}"], [1, "{HH}:{mm}:{ss}"]] },
+      { ...axis, size: 80, values: (_, ticks) => ticks.map((tick) => format(tick, unit)) },
+    ],
+    series: [
+      { label: "UTC", value: "{MMM} {D} {HH}:{mm}" },
+      ...chart.series.map(({ label, values }, i) => {
+        const colour = colours[i % colours.length] ?? "";
+        return {
+          label,
+          stroke: colour,
+          fill: bars ? colour : `${colour}22`,
+          width: bars ? 1 : 2,
+          points: { show: !bars && times.length === 1 },
+          paths: bars ? uPlot.paths.bars?.({ size: [0.7, 40] }) : undefined,
+          /** @type {uPlot.Series.Value} */
+          value: (_, __, ___, at) => format(values[at ?? values.length - 1], unit),
+        };
+      }),
+    ],
+  }, [times, ...heights(chart)], /** @type {HTMLElement} */ (box));
+}
+
+/** Draws the charts that are new or whose data has changed. */
+export function drawCharts() {
+  for (const figure of document.querySelectorAll("[data-chart]")) {
+    const box = figure.querySelector(".plot");
+    const source = figure.getAttribute("data-chart") ?? "";
+    if (!box || drawn.get(box)?.source === source) continue;
+    drawn.get(box)?.plot.destroy();
+    drawn.set(box, { plot: draw(box, JSON.parse(source)), source });
+    resizer.observe(box);
+  }
+}

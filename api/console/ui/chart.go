@@ -1,0 +1,55 @@
+package ui
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A Chart draws series over time.
+type Chart struct {
+	Title  string
+	Unit   string // "%", "B/s", or any other text to follow the numbers
+	Bars   bool   // stacked, instead of lines
+	Times  []time.Time
+	Series []Series
+	Empty  string // shown when there are no Times
+}
+
+// A Series has a value for each of its chart's Times.
+type Series struct {
+	Label  string    `json:"label"`
+	Values []float64 `json:"values"`
+}
+
+func (Chart) templateName() string { return "chart" }
+
+// Data returns the chart as static/chart.js reads it.
+func (c Chart) Data() (string, error) {
+	times := make([]int64, len(c.Times))
+	for i, t := range c.Times {
+		times[i] = t.Unix()
+	}
+	b, err := json.Marshal(map[string]any{"unit": c.Unit, "bars": c.Bars, "times": times, "series": c.Series})
+	return string(b), err
+}
+
+// Summary describes the chart for those who cannot see it.
+func (c Chart) Summary() string {
+	format := func(v float64) string {
+		if c.Unit == "B/s" {
+			return formatBytes(v) + "/s"
+		}
+		return fmt.Sprintf("%.2f %s", v, c.Unit)
+	}
+	parts := []string{c.Title + "."}
+	for _, s := range c.Series {
+		if n := len(s.Values); n > 0 {
+			parts = append(parts,
+				fmt.Sprintf("%s: latest %s, highest %s.", s.Label, format(s.Values[n-1]), format(slices.Max(s.Values))))
+		}
+	}
+	return strings.Join(parts, " ")
+}

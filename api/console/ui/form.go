@@ -1,0 +1,79 @@
+package ui
+
+// A Form posts to the URL of its page; see page.Mux.Form.
+type Form struct {
+	Fields []Field
+	After  []Component // between the fields and the buttons
+
+	Submit     string // the button's label, a verb
+	Danger     bool
+	Permission string // the IAM action without which the button is disabled
+
+	// Dynamic forms are rendered again whenever a field changes, so that other parts can depend on it.
+	Dynamic bool
+
+	// Set by package page:
+	Error    *Notice
+	Disabled string
+	Token    string
+}
+
+// A Field is one input of a Form.
+type Field struct {
+	Name  string // preferably that of the API's parameter, because errors that name it are shown here
+	Label string
+	Type  FieldType // "" is a line of text
+	Help  string
+
+	Value  string   // the default; "true" checks a Checkbox
+	Values []string // the default of Checkboxes
+
+	Options      []Option // of Select, Radios and Checkboxes; suggestions for a line of text
+	Required     bool
+	Placeholder  string
+	Autocomplete string // an HTML autocomplete token; "off" by default
+	Heading      string // starts a group of fields
+
+	// Causes are parts of the error codes or messages that this field causes, beyond its name and its value.
+	Causes []string
+	Error  string
+}
+
+// A FieldType is the kind of an input.
+type FieldType string
+
+// The types of fields.
+const (
+	Integer    FieldType = "number"
+	Password   FieldType = "password" // never sent back to the browser
+	Date       FieldType = "date"
+	DateTime   FieldType = "datetime-local"
+	Hidden     FieldType = "hidden"
+	TextArea   FieldType = "textarea"
+	Select     FieldType = "select"
+	Radios     FieldType = "radio"
+	Checkbox   FieldType = "checkbox"
+	Checkboxes FieldType = "checkboxes"
+)
+
+// An Option is one choice of a Field.
+type Option struct{ Value, Label string }
+
+// Options returns choices that are labelled by their values.
+func Options(values ...string) []Option {
+	options := make([]Option, len(values))
+	for i, v := range values {
+		options[i] = Option{v, v}
+	}
+	return options
+}
+
+// Has reports whether value is chosen.
+func (f Field) Has(value string) bool {
+	for _, v := range f.Values {
+		if v == value {
+			return true
+		}
+	}
+	return f.Values == nil && f.Value == value
+}

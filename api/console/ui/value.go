@@ -1,0 +1,178 @@
+package ui
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A Value is inline content: a table cell, or the right side of a Detail. The zero Value shows as a dash.
+type Value struct {
+	Text string
+	URL  string
+	Mono bool   // in a fixed-width font
+	Tone Tone   // makes it a badge, or colours a meter
+	Note string // smaller, below the text
+
+	Order float64 // sorts before Text does
+
+	Meter   bool // a bar that is filled to the fraction Order
+	Items   []Value
+	Actions []Action
+}
+
+// A Tone says how good a state is. The text must say so too, because not everybody sees colours.
+type Tone string
+
+// The tones.
+const (
+	Good    Tone = "good"
+	Busy    Tone = "busy"
+	Warning Tone = "warning"
+	Bad     Tone = "bad"
+	Neutral Tone = "neutral"
+)
+
+// Text returns plain text.
+func Text(s string) Value { return Value{Text: s} }
+
+// Textf returns formatted plain text.
+func Textf(format string, args ...any) Value { return Text(fmt.Sprintf(format, args...)) }
+
+// Mono returns an address, an ARN or other text that people copy.
+func Mono(s string) Value { return Value{Text: s, Mono: true} }
+
+// Link returns a link. The caller escapes tenants' text within url.
+func Link(text, url string) Value { return Value{Text: text, URL: url} }
+
+// Badge returns a short text in a colour.
+func Badge(text string, tone Tone) Value { return Value{Text: text, Tone: tone} }
+
+// State returns a badge for a resource's state as the API names it.
+func State(state string) Value {
+	switch strings.ToLower(state) {
+	case "running", "available", "in-use", "completed", "active", "attached", "associated", "enabled", "ok", "fulfilled":
+		return Badge(state, Good)
+	case "pending", "creating", "stopping", "shutting-down", "deleting", "attaching", "detaching", "open", "scheduled":
+		return Badge(state, Busy)
+	case "error", "failed", "impaired", "blackhole", "lost":
+		return Badge(state, Bad)
+	}
+	return Badge(state, Neutral)
+}
+
+// YesNo returns "Yes" or "No".
+func YesNo(b bool) Value {
+	if b {
+		return Text("Yes")
+	}
+	return Text("No")
+}
+
+// Time returns a time in UTC, to the minute.
+func Time(t time.Time) Value {
+	if t.IsZero() {
+		return Value{}
+	}
+	return Value{Text: t.UTC().Format("2006-01-02 15:04 UTC"), Order: float64(t.UnixMilli())}
+}
+
+// Number returns an integer that sorts by its size.
+func Number(n int64) Value { return Value{Text: strconv.FormatInt(n, 10), Order: float64(n)} }
+
+// Bytes returns a size in binary units.
+func Bytes(n int64) Value { return Value{Text: formatBytes(float64(n)), Order: float64(n)} }
+
+func formatBytes(n float64) string {
+	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"}
+	for ; n >= 1024 && len(units) > 1; units = units[1:] {
+		n /= 1024
+	}
+	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', 1, 64), ".0") + " " + units[0]
+}
+
+// Meter returns a bar that shows how full something is, and warns when little is left.
+func Meter(used, total float64, text string) Value {
+	v := Progress(used, total, text)
+	switch {
+	case v.Order >= 0.95:
+		v.Tone = Bad
+	case v.Order >= 0.8:
+		v.Tone = Warning
+	}
+	return v
+}
+
+// Progress returns a bar that shows how much of a task is done.
+func Progress(done, total float64, text string) Value {
+	v := Value{Text: text, Meter: true, Tone: Busy}
+	if total > 0 {
+		v.Order = min(done/total, 1)
+	}
+	return v
+}
+
+// List returns several values, one below the other.
+func List(items ...Value) Value { return Value{Items: items} }
+
+// Buttons returns the actions of a row.
+func Buttons(actions ...Action) Value { return Value{Actions: actions} }
+
+// Named returns a link to an EC2 resource that shows its name above its ID, or only the ID if it has no name.
+func Named(id, name string) Value {
+	v := Resource(id)
+	if name != "" {
+		v.Text, v.Note, v.Mono = name, id, false
+	}
+	return v
+}
+
+// Contains reports whether v has the text lower, which is in lower case, in any case.
+func (v *Value) Contains(lower string) bool {
+	for i := range v.Items {
+		if v.Items[i].Contains(lower) {
+			return true
+		}
+	}
+	return strings.Contains(strings.ToLower(v.Text), lower) || strings.Contains(strings.ToLower(v.Note), lower)
+}
+
+// Compare orders two values of a column.
+func (v *Value) Compare(w *Value) int {
+	if len(v.Items) > 0 && len(w.Items) > 0 {
+		return v.Items[0].Compare(&w.Items[0])
+	}
+	return cmp.Or(cmp.Compare(v.Order, w.Order), cmp.Compare(len(v.Items), len(w.Items)),
+		strings.Compare(strings.ToLower(v.Text), strings.ToLower(w.Text)))
+}
+
+// An Action is a button. Make it with page.Request.Action, which knows the user's permissions.
+type Action struct {
+	Label, URL string
+	Style      Style
+	Post       bool   // it acts at once, instead of leading to a form
+	Disabled   string // why it cannot be used
+}
+
+// A Style makes a button stand out.
+type Style string
+
+// The styles. A page has at most one Primary button.
+const (
+	Primary Style = "primary"
+	Danger  Style = "danger"
+)
+
+// As returns a with a style.
+func (a Action) As(s Style) Action {
+	a.Style = s
+	return a
+}
+
+// Immediate returns a as a button that posts to its URL; see page.Mux.Action.
+func (a Action) Immediate() Action {
+	a.Post = true
+	return a
+}
