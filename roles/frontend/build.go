@@ -224,6 +224,7 @@ func (f *FrontEnd) build(
 	if s := f.ssh; s != nil {
 		f.tasks = append(f.tasks, func(ctx context.Context) error { return streams.ServeSSH(ctx, s.listener, s.hostKey) })
 	}
+	f.buildWebConsole(api)
 	return nil
 }
 

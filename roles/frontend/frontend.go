@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/api/admin"
+	websession "eucad/api/console/session"
 	"eucad/api/service"
 	"eucad/net/guard"
 	"eucad/roles/config"
@@ -100,6 +101,7 @@ type FrontEnd struct {
 	Sender    *deliver.Sender
 	Rescuer   *rescue.Rescuer
 	FlowLogs  *flowlog.Writer
+	Sessions  *websession.Manager
 	zoneNames atomic.Pointer[[]string]
 
 	cfg      config.Config
@@ -116,6 +118,8 @@ type FrontEnd struct {
 	objects  *objects
 	calls    *calls
 	tasks    []func(context.Context) error // controllers and other work that belongs to no service
+
+	webConsole http.Handler
 }
 
 // StoreFile is the name of the store in the directory of its front end.

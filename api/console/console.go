@@ -1,0 +1,43 @@
+// Package console serves the web console: it joins the packages of pages, and sets the headers that protect them.
+package console
+
+import (
+	"net/http"
+
+	"eucad/api/console/page"
+	"eucad/api/console/session"
+	"eucad/api/console/static"
+	"eucad/api/query"
+	"eucad/store/cloud"
+)
+
+// Options are what the console works with.
+type Options struct {
+	Site     cloud.Site
+	API      *query.Handler
+	Sessions *session.Manager
+	Revision func() uint64 // of the store
+}
+
+// New returns the console's handler.
+func New(o Options) http.Handler {
+	pages := &page.Mux{API: o.API, Site: o.Site, Authenticate: o.Sessions.Authenticate, Revision: o.Revision}
+	register(pages, o)
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET "+static.Prefix, static.Serve)
+	mux.Handle("/", pages)
+	// SameSite cookies are not enough: S3 serves tenants' HTML from the same site, on another port.
+	return withHeaders(http.NewCrossOriginProtection().Handler(mux))
+}
+
+func withHeaders(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := w.Header()
+		h.Set("Content-Security-Policy", page.ContentSecurityPolicy)
+		h.Set("Cache-Control", "no-store")
+		h.Set("Cross-Origin-Resource-Policy", "same-origin")
+		h.Set("Referrer-Policy", "same-origin")
+		h.Set("X-Content-Type-Options", "nosniff")
+		next.ServeHTTP(w, r)
+	})
+}

@@ -1,0 +1,123 @@
+// Package consoletest runs the console of a simulated cloud, and uses it as a browser without JavaScript would.
+//
+// Every page that it loads is checked for markup that could run, such as that of Hostile.
+package consoletest
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+
+	"eucad/api/iam/iamtest"
+	"eucad/roles/sim"
+	"eucad/store"
+	"eucad/store/console"
+)
+
+// Hostile is a name that would add markup or script to a page, or break a URL, if it were not escaped.
+const Hostile = `"'></textarea><hostile onclick=alert(1)><script>alert(1)</script>{{.}}&x=%2F?#`
+
+// Origin is the console's address in requests. Nothing dials it.
+const Origin = "http://localhost"
+
+// A Site is a simulated cloud with a console.
+type Site struct {
+	*iamtest.Site
+	t testing.TB
+}
+
+// New starts a Site, which ends with the test. Each of change may adjust its options first.
+func New(t testing.TB, change ...func(*sim.Options)) *Site {
+	t.Helper()
+	return &Site{Site: iamtest.New(t, change...), t: t}
+}
+
+// ReadOnlyUser adds a user with AWS's policy ReadOnlyAccess to the account of Root.
+func (s *Site) ReadOnlyUser() *iamtest.Client {
+	s.t.Helper()
+	user := s.Root.AddUser("reader")
+	s.Root.Query("iam:AttachUserPolicy", "UserName", "reader", "PolicyArn", "arn:aws:iam::aws:policy/ReadOnlyAccess").OK()
+	return user
+}
+
+// A Browser sends requests with the cookies that it has been given.
+type Browser struct {
+	Cookies map[string]*http.Cookie
+
+	site *Site
+}
+
+// Browser returns a Browser that is not logged in.
+func (s *Site) Browser() *Browser { return &Browser{Cookies: map[string]*http.Cookie{}, site: s} }
+
+// Login returns a Browser that is logged in as the owner of a client's access key.
+func (s *Site) Login(c *iamtest.Client) *Browser {
+	s.t.Helper()
+	return s.login(c, false)
+}
+
+// Operator returns a Browser that is logged in as an operator, in the account of Root.
+func (s *Site) Operator() *Browser {
+	s.t.Helper()
+	return s.login(s.Root, true)
+}
+
+func (s *Site) login(c *iamtest.Client, operator bool) *Browser {
+	s.t.Helper()
+	row := console.Session{AccountID: c.Account, Operator: operator}
+	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) error {
+		key, _, err := store.AccessKeys.Find(ctx, rx, c.KeyID)
+		row.UserID = key.UserID
+		return err
+	}))
+	cookie, err := s.FrontEnd().Sessions.Start(s.t.Context(), row)
+	s.Must(err)
+	b := s.Browser()
+	b.Cookies[cookie.Name] = cookie
+	return b
+}
+
+// Send sends one request, and does not follow a redirection. Headers are pairs of name and value.
+func (b *Browser) Send(method, path string, body io.Reader, headers ...string) *httptest.ResponseRecorder {
+	r := httptest.NewRequestWithContext(b.site.t.Context(), method, Origin+path, body)
+	r.Header.Set("Sec-Fetch-Site", "same-origin")
+	for i := 0; i < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
+	for _, c := range b.Cookies {
+		r.AddCookie(c)
+	}
+	w := httptest.NewRecorder()
+	b.site.FrontEnd().WebConsole().ServeHTTP(w, r)
+	for _, c := range w.Result().Cookies() {
+		if b.Cookies[c.Name] = c; c.MaxAge < 0 {
+			delete(b.Cookies, c.Name)
+		}
+	}
+	return w
+}
+
+// Get loads a page.
+func (b *Browser) Get(path string) *Page {
+	b.site.t.Helper()
+	return b.arrive(path, b.Send(http.MethodGet, path, nil))
+}
+
+// Post posts a form without loading it first. Headers are pairs of name and value.
+func (b *Browser) Post(path string, form url.Values, headers ...string) *Page {
+	b.site.t.Helper()
+	return b.arrive(path, b.Send(http.MethodPost, path, strings.NewReader(form.Encode()),
+		append([]string{"Content-Type", "application/x-www-form-urlencoded"}, headers...)...))
+}
+
+func (b *Browser) arrive(path string, w *httptest.ResponseRecorder) *Page {
+	b.site.t.Helper()
+	if next := w.Header().Get("Location"); next != "" {
+		return b.Get(next)
+	}
+	return newPage(b, path, w)
+}

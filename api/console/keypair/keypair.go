@@ -1,0 +1,134 @@
+// Package keypair has the console's pages for EC2 key pairs.
+package keypair
+
+import (
+	"encoding/base64"
+	"net/url"
+
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// Register adds the pages.
+func Register(o page.Router) {
+	o.Page("/key-pairs", list)
+	o.Page("/key-pairs/{id}", detail)
+	o.Form("/key-pairs/create", createForm, create)
+	o.Form("/key-pairs/import", importForm, importKey)
+	o.Form("/key-pairs/delete", deleteForm, remove)
+}
+
+var parent = ui.Link("Key pairs", "/key-pairs")
+
+func describe(r *page.Request, ids ...string) ([]wire.KeyPairInfo, error) {
+	out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs",
+		page.Members(url.Values{"IncludePublicKey": {"true"}}, "KeyPairId", ids))
+	if err != nil {
+		return nil, err
+	}
+	return out.KeyPairs, nil
+}
+
+func list(r *page.Request) (*ui.Page, error) {
+	keys, err := describe(r)
+	if err != nil {
+		return nil, err
+	}
+	create := r.Action("Create key pair", "/key-pairs/create", "ec2:CreateKeyPair")
+	t := ui.Table{Label: "Key pairs", Columns: []string{"Name", "Type", "Fingerprint", "Created"},
+		Bulk: []ui.Action{r.Action("Delete", "/key-pairs/delete", "ec2:DeleteKeyPair").As(ui.Danger)},
+		Empty: ui.Empty{Text: "No key pairs yet. Create or import one to log in to new instances over SSH.",
+			Actions: []ui.Action{create}}}
+	for _, k := range keys {
+		id := query.Val(k.KeyPairId)
+		t.Add(id, ui.Named(id, query.Val(k.KeyName)), ui.Text(query.Val(k.KeyType)), ui.Mono(query.Val(k.KeyFingerprint)),
+			ui.Time(query.Val(k.CreateTime)))
+	}
+	return &ui.Page{Title: "Key pairs", Live: true, Body: []ui.Component{r.List(t, "Type")},
+		Actions: []ui.Action{r.Action("Import", "/key-pairs/import", "ec2:ImportKeyPair"), create.As(ui.Primary)}}, nil
+}
+
+func detail(r *page.Request) (*ui.Page, error) {
+	id := r.PathValue("id")
+	keys, err := describe(r, id)
+	if err != nil {
+		return nil, err
+	}
+	k := keys[0] // a missing one is an error
+	var d ui.Details
+	d.Add("ID", ui.Mono(id))
+	d.Add("Type", ui.Text(query.Val(k.KeyType)))
+	d.Add("Fingerprint", ui.Mono(query.Val(k.KeyFingerprint)))
+	d.Add("Created", ui.Time(query.Val(k.CreateTime)))
+	return &ui.Page{Title: query.Val(k.KeyName), Parent: parent,
+		Actions: []ui.Action{r.Action("Delete", page.URL("/key-pairs/delete", "id", id), "ec2:DeleteKeyPair").As(ui.Danger)},
+		Body: []ui.Component{
+			ui.Box("Details", d, ui.Code{Label: "Public key", Text: query.Val(k.PublicKey)}),
+			tag.Section(r, id, k.Tags),
+		}}, nil
+}
+
+var nameField = ui.Field{Name: "KeyName", Label: "Name", Required: true, Causes: []string{"InvalidKeyPair.Duplicate"}}
+
+func createForm(*page.Request) (*ui.Page, error) {
+	return &ui.Page{Title: "Create key pair", Parent: parent,
+		Form: &ui.Form{Submit: "Create", Permission: "ec2:CreateKeyPair", Fields: []ui.Field{
+			nameField,
+			{Name: "KeyType", Label: "Type", Type: ui.Radios, Value: "ed25519", Options: ui.Options("ed25519", "rsa")},
+			{Name: "KeyFormat", Label: "File format", Type: ui.Radios, Value: "pem",
+				Options: []ui.Option{{Value: "pem", Label: ".pem, for OpenSSH"}, {Value: "ppk", Label: ".ppk, for PuTTY"}}},
+		}}}, nil
+}
+
+func create(r *page.Request) (page.Outcome, error) {
+	name, format := r.Value("KeyName"), r.Value("KeyFormat")
+	out, err := page.Call[wire.CreateKeyPairOutput](r, "ec2:CreateKeyPair",
+		page.Params("KeyName", name, "KeyType", r.Value("KeyType"), "KeyFormat", format))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	return page.Outcome{Page: &ui.Page{Title: "Created the key pair " + name, Parent: parent, Body: []ui.Component{
+		ui.Notice{Tone: ui.Warning, Text: "Download the private key now. It is not stored and cannot be shown again."},
+		ui.Code{Label: "Private key", Text: query.Val(out.KeyMaterial), Filename: name + "." + format},
+	}}}, nil
+}
+
+func importForm(*page.Request) (*ui.Page, error) {
+	return &ui.Page{Title: "Import key pair", Parent: parent,
+		Form: &ui.Form{Submit: "Import", Permission: "ec2:ImportKeyPair", Fields: []ui.Field{
+			nameField,
+			{Name: "PublicKeyMaterial", Label: "Public key", Type: ui.TextArea, Required: true,
+				Help: "Paste the content of a file such as ~/.ssh/id_ed25519.pub.", Causes: []string{"InvalidKey.Format"}},
+		}}}, nil
+}
+
+func importKey(r *page.Request) (page.Outcome, error) {
+	err := r.Do("ec2:ImportKeyPair", "KeyName", r.Value("KeyName"),
+		"PublicKeyMaterial", base64.StdEncoding.EncodeToString([]byte(r.Text("PublicKeyMaterial"))))
+	return page.Done(parent.URL, "Imported the key pair %s.", r.Value("KeyName")), err
+}
+
+func deleteForm(r *page.Request) (*ui.Page, error) {
+	ids, err := r.IDs()
+	if err != nil {
+		return nil, err
+	}
+	keys, err := describe(r, ids...)
+	if err != nil {
+		return nil, err
+	}
+	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes:"}
+	for _, k := range keys {
+		deleted.Items = append(deleted.Items, ui.Named(query.Val(k.KeyPairId), query.Val(k.KeyName)))
+	}
+	return &ui.Page{Title: "Delete key pairs?", Parent: parent, Body: []ui.Component{deleted},
+		Intro: "Nothing else is deleted. Instances that were launched with a key still accept it.",
+		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteKeyPair"}}, nil
+}
+
+func remove(r *page.Request) (page.Outcome, error) {
+	return r.Each(parent.URL, "Deleted", func(id string) error { return r.Do("ec2:DeleteKeyPair", "KeyPairId", id) })
+}

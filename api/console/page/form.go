@@ -1,0 +1,177 @@
+package page
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"eucad/api/console/ui"
+	"eucad/store/cloud"
+)
+
+// maxForm is the size limit of a posted form in bytes.
+const maxForm = 1 << 20
+
+// An Outcome is what follows an action: another URL with a message, or a page.
+type Outcome struct {
+	URL     string
+	Message *ui.Notice
+	Page    *ui.Page // for a secret that is shown once, or the result of a check
+}
+
+// Done returns the Outcome of a successful action.
+func Done(url, format string, args ...any) Outcome {
+	return Outcome{URL: url, Message: &ui.Notice{Tone: ui.Good, Text: fmt.Sprintf(format, args...)}}
+}
+
+// Partly returns the Outcome of an action whose first step succeeded, as text says, and whose next one failed.
+func Partly(url, text string, err error) Outcome {
+	return Outcome{URL: url, Message: &ui.Notice{Tone: ui.Warning, Title: text, Text: ui.Failed(err).Text}}
+}
+
+// A Submitter performs the action of a form.
+type Submitter func(*Request) (Outcome, error)
+
+// Form registers a page that has a Form. If submit fails, the page is built again and shows
+// what the user entered, with the error beside the field that caused it.
+func (o Router) Form(path string, build Builder, submit Submitter) {
+	show := func(r *Request, failure error) error {
+		p, err := build(r)
+		if err != nil {
+			return errors.Join(failure, err)
+		}
+		if p.Form == nil && failure != nil {
+			return failure
+		}
+		r.fill(p.Form)
+		if failure == nil {
+			return r.Render(http.StatusOK, p)
+		}
+		blame(p.Form, failure)
+		return r.Render(http.StatusUnprocessableEntity, p)
+	}
+	o.Handle("GET "+path, func(_ http.ResponseWriter, r *Request) error { return show(r, nil) })
+	o.Handle("POST "+path, func(_ http.ResponseWriter, r *Request) error {
+		if err := r.parseForm(); err != nil {
+			return err
+		}
+		if r.partial() { // a field of a Dynamic form has changed
+			return show(r, nil)
+		}
+		outcome, err := submit(r)
+		if err != nil {
+			return show(r, err)
+		}
+		return r.follow(outcome)
+	})
+}
+
+// Action registers the target of a button that acts at once. An error is shown on the button's page.
+func (o Router) Action(path string, submit Submitter) {
+	o.Handle("POST "+path, func(_ http.ResponseWriter, r *Request) error {
+		if err := r.parseForm(); err != nil {
+			return err
+		}
+		outcome, err := submit(r)
+		if err != nil {
+			outcome = Outcome{URL: r.Back(), Message: new(ui.Failed(err))}
+		}
+		return r.follow(outcome)
+	})
+}
+
+func (r *Request) parseForm() error {
+	r.Body = http.MaxBytesReader(r.w, r.Body, maxForm)
+	if t := r.Header.Get("Content-Type"); strings.HasPrefix(t, "multipart/") || r.ParseForm() != nil {
+		return cloud.Faultf("InvalidRequest", "The form is malformed, or larger than %d bytes.", maxForm)
+	}
+	return nil
+}
+
+func (r *Request) follow(o Outcome) error {
+	if o.Page != nil {
+		r.fill(o.Page.Form)
+		return r.Render(http.StatusOK, o.Page)
+	}
+	if o.Message != nil && r.Session != nil {
+		r.mux.messages.put(r.Session.ID, o.Message)
+	}
+	r.w.Header().Set("Location", o.URL) // http.Redirect would clean the path, in which a key may have ".."
+	r.w.WriteHeader(http.StatusSeeOther)
+	return nil
+}
+
+// Back returns the console's page that the request came from, or the start page.
+func (r *Request) Back() string {
+	u, err := url.Parse(r.Referer())
+	if err != nil {
+		return "/"
+	}
+	return LocalURL(u.RequestURI())
+}
+
+// LocalURL returns s if it is a path on the console, and "/" otherwise.
+func LocalURL(s string) string {
+	control := strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == '\\' }) // browsers drop or convert them
+	if control || !strings.HasPrefix(s, "/") || strings.HasPrefix(s, "//") {
+		return "/"
+	}
+	return s
+}
+
+// ClientToken returns the posted form's idempotency token, which makes a second click harmless.
+func (r *Request) ClientToken() string { return r.PostFormValue("client-token") }
+
+// fill completes a form, which may be nil. One that was posted keeps the user's input.
+func (r *Request) fill(f *ui.Form) {
+	if f == nil {
+		return
+	}
+	f.Token, f.Disabled = rand.Text(), r.refusal(f.Permission)
+	for i := range f.Fields {
+		field := &f.Fields[i]
+		values, posted := r.PostForm[field.Name]
+		switch {
+		case r.Method != http.MethodPost, field.Type == ui.Password, field.Type == ui.Hidden:
+		case field.Type == ui.Checkboxes:
+			field.Value, field.Values = "", append([]string{}, values...)
+		case posted, field.Type == ui.Checkbox: // an unchecked box is not posted
+			field.Value = r.PostForm.Get(field.Name)
+		}
+	}
+}
+
+// IDs returns the resources that an action is about: the selected rows of a table, or those in the URL.
+func (r *Request) IDs() ([]string, error) {
+	if ids := r.Values("id"); len(ids) > 0 {
+		return ids, nil
+	}
+	return nil, cloud.Faultf("MissingParameter", "Select at least one row first.")
+}
+
+// Each calls do for each of IDs, and reports which ones failed. done is a past participle, such as "Deleted".
+func (r *Request) Each(next, done string, do func(id string) error) (Outcome, error) {
+	ids, err := r.IDs()
+	if err != nil {
+		return Outcome{}, err
+	}
+	var failures []ui.Value
+	for _, id := range ids {
+		if err = do(id); err != nil {
+			failures = append(failures, ui.Text(id+": "+ui.Failed(err).Text))
+		}
+	}
+	switch {
+	case len(ids) == 1 && err != nil:
+		return Outcome{}, err
+	case len(ids) == 1:
+		return Done(next, "%s %s.", done, ids[0]), nil
+	case failures == nil:
+		return Done(next, "%s all %d.", done, len(ids)), nil
+	}
+	return Outcome{URL: next, Message: &ui.Notice{Tone: ui.Bad, Items: failures,
+		Title: fmt.Sprintf("%s %d of %d. These failed:", done, len(ids)-len(failures), len(ids))}}, nil
+}
