@@ -6,8 +6,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"eucad/hyper"
 	"eucad/hyper/attach"
@@ -22,7 +24,7 @@ import (
 	"eucad/store/cloud"
 )
 
-// A guestHost is a testHost with one simulated guest.
+// A guestHost is a host with one simulated guest. It does not gossip, which takes seconds to stop.
 type guestHost struct {
 	*testHost
 	driver   *sim.Driver
@@ -34,10 +36,27 @@ func (g guestHost) Attach(ctx context.Context, id, port string) (io.ReadWriteClo
 	return g.f.Attach(ctx, cloud.Instance{ID: id, Node: g.instance.Node}, port)
 }
 
-// addGuest gives a host a guest, and the peer server that RunRemote has. A head knows the given hosts.
-func (f *testFront) addGuest(h *testHost, regime plan.Regime, hosts plan.Hosts) guestHost {
+// joinWithGuest has a host join at another, and gives it the peer server of RunRemote. hosts has all addresses.
+func (f *testFront) joinWithGuest(role peer.Role, name, at string, regime plan.Regime, hosts plan.Hosts) guestHost {
 	t := f.t
 	t.Helper()
+	token, err := f.Hosts().CreateToken(t.Context(), string(role), "az1", "", time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	creds, err := peer.Join(t.Context(),
+		peer.JoinOptions{Token: token, Address: at, Name: name, Dir: t.TempDir(), Version: config.Version})
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, _ := creds.Server()
+	up := peer.NewClient(peer.ClientOptions{Address: at, Peer: server, Credentials: creds, Version: config.Version})
+	t.Cleanup(up.Close)
+	if server.Role == peer.Cluster {
+		up = up.Under("/frontend")
+	}
+	h := &testHost{f: f, addr: netip.MustParseAddrPort(hosts.Hosts[name].Addr), uplink: &uplink{creds: creds, up: up},
+		stop: func() {}}
 	self := h.creds.Identity()
 	hello := plan.Hello{Version: config.Version, Net: cloud.Net{Addr: h.addr.String()},
 		Node: &plan.NodeHello{Arch: "x86_64", Kind: "sim", Host: cloud.Capacity{CPUs: 1, MemoryMiB: 1024, DiskGiB: 1}}}
@@ -80,26 +99,24 @@ func TestRemoteConsoles(t *testing.T) {
 		t.Run(string(regime), func(t *testing.T) {
 			t.Parallel()
 			f := newFront(t)
-			h1 := f.join(peer.Cluster, "h1", f.addr)
-			n1 := f.join(peer.Node, "n1", h1.addr)
-			hosts := plan.Hosts{Hosts: map[string]plan.Host{"n1": {Zone: "az1", Addr: n1.addr.String()}}}
-			head := f.addGuest(h1, regime, hosts)
-			n1.reaches()
-			relayed := f.addGuest(n1, regime, hosts)
-			refusesNodes(t, relayed, head)
+			hosts := plan.Hosts{Hosts: map[string]plan.Host{
+				"h1": {Zone: "az1", Addr: freeAddr().String()}, "n1": {Zone: "az1", Addr: freeAddr().String()}}}
+			head := f.joinWithGuest(peer.Cluster, "h1", f.addr.String(), regime, hosts)
+			n1 := f.joinWithGuest(peer.Node, "n1", head.addr.String(), regime, hosts)
+			refusesNodes(t, n1, head)
 			useConsoles(t, head)
-			useConsoles(t, relayed)
+			useConsoles(t, n1)
 
 			n1.serve(peer.NewServer(peer.ServerOptions{Credentials: n1.creds, Version: "0.9.0", Handler: http.NewServeMux()}))
 			f.eventually(func() bool { // the head may try a connection to the old server first
-				_, attachErr := f.Attach(t.Context(), relayed.instance, attach.Serial)
-				_, samplesErr := f.Samples(t.Context(), relayed.instance)
+				_, attachErr := f.Attach(t.Context(), n1.instance, attach.Serial)
+				_, samplesErr := f.Samples(t.Context(), n1.instance)
 				return attach.Permanent(samplesErr) && attach.Permanent(attachErr) &&
 					strings.Contains(attachErr.Error(), "upgrade")
 			}, func() string { return "a node of 0.9.0 causes a refusal" })
 
 			n1.stop()
-			if _, err := f.Attach(t.Context(), relayed.instance, attach.Serial); err == nil || attach.Permanent(err) {
+			if _, err := f.Attach(t.Context(), n1.instance, attach.Serial); err == nil || attach.Permanent(err) {
 				t.Errorf("Attach on a node that is down = %v, want an error that is worth a retry", err)
 			}
 		})
