@@ -219,7 +219,8 @@ func TestSSH(t *testing.T) {
 		s.Must(err)
 		trail = append(trail, b...)
 	}
-	for _, name := range []string{"SendSerialConsoleSSHPublicKey", "StartSerialConsoleSession", "EndSerialConsoleSession"} {
+	for _, name := range []string{"SendSerialConsoleSSHPublicKey", "StartSerialConsoleSession",
+		"EndSerialConsoleSession"} {
 		found := false
 		for line := range strings.Lines(string(trail)) {
 			found = found || strings.Contains(line, `"eventName":"`+name) && strings.Contains(line, `"userName":"ann"`) &&

@@ -143,8 +143,9 @@ func (c *sshClient) Describe() (source, agent string) {
 	return source, string(c.conn.ClientVersion())
 }
 
+// Ready writes to standard output, because OpenSSH may print standard error after the guest's first bytes.
 func (c *sshClient) Ready() error {
-	_, err := fmt.Fprintf(c.Stderr(),
+	_, err := fmt.Fprintf(c,
 		"Connected to the serial console of %s. Press Enter for a prompt. To leave, press Enter and type ~.\r\n",
 		c.instance)
 	return err
