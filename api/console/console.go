@@ -7,6 +7,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/session"
 	"eucad/api/console/static"
+	"eucad/api/console/stream"
 	"eucad/api/query"
 	"eucad/store/cloud"
 )
@@ -15,6 +16,7 @@ import (
 type Options struct {
 	Site     cloud.Site
 	API      *query.Handler
+	Streams  stream.Options
 	Sessions *session.Manager
 	Revision func() uint64 // of the store
 }

@@ -5,6 +5,7 @@ import (
 
 	"eucad/api/console/keypair"
 	"eucad/api/console/page"
+	"eucad/api/console/stream"
 	"eucad/api/console/tag"
 )
 
@@ -14,6 +15,7 @@ func register(m *page.Mux, o Options) {
 
 	// Compute.
 	keypair.Register(tenant)
+	stream.Register(tenant, o.Streams)
 	tag.Register(tenant)
 
 	// Storage.

@@ -215,7 +215,7 @@ func (f *FrontEnd) build(
 		CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
 		CheckContent: f.checkContent(objectStore), Backup: admin.BackupHandler(newBackupSupport(db, objectStore)),
 	}
-	f.api, f.services, f.objects, f.calls = api, services, objects, calls
+	f.api, f.services, f.objects, f.calls, f.streams = api, services, objects, calls, streams
 	f.Control, f.Sender, f.Rescuer, f.FlowLogs = controller, sender, rescuer, flowLogs
 	f.tasks = []func(context.Context) error{
 		controller.Run, sender.Run, rescuer.Run, keeper.Run, mover.Run, calls.trail.Run, gate.run, objects.endpoints.run,

@@ -12,6 +12,7 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/connect"
+	"eucad/api/console/stream"
 	"eucad/api/iam/directory"
 	"eucad/api/sigv4"
 	"eucad/store"
@@ -57,6 +58,12 @@ func (f *FrontEnd) SerialSSH() (net.Addr, ssh.PublicKey) {
 		return nil, nil
 	}
 	return f.ssh.listener.Addr(), f.ssh.hostKey.PublicKey()
+}
+
+// streamOptions returns what the web console's serial console and screen need.
+func (f *FrontEnd) streamOptions() stream.Options {
+	address, hostKey := f.SerialSSH()
+	return stream.Options{Connect: f.streams, ConsoleURL: f.cfg.ConsoleURL, SSHAddress: address, SSHHostKey: hostKey}
 }
 
 func (f *FrontEnd) newConnect(g *gate, c *calls) *connect.Server {

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/api/admin"
+	"eucad/api/connect"
 	websession "eucad/api/console/session"
 	"eucad/api/service"
 	"eucad/net/guard"
@@ -115,6 +116,7 @@ type FrontEnd struct {
 	api      http.Handler
 	peers    *peers // nil: the cloud has no other hosts
 	services []service.Service
+	streams  *connect.Server
 	objects  *objects
 	calls    *calls
 	tasks    []func(context.Context) error // controllers and other work that belongs to no service

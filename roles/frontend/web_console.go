@@ -14,6 +14,7 @@ func (f *FrontEnd) buildWebConsole(api *query.Handler) {
 	f.webConsole = console.New(console.Options{
 		Site:     f.cfg.Site,
 		API:      api,
+		Streams:  f.streamOptions(),
 		Sessions: f.Sessions,
 		Revision: f.db.Rev,
 	})
