@@ -25,7 +25,7 @@ var clocked = []string{
 // ownTime are the functions of clocked packages that call package time (or
 // package context for a deadline) nevertheless.
 var ownTime = []struct{ file, function, why string }{
-	{"api/ec2/action/hold.go", "Hold", "real callers, who wait for an answer by their own time"},
+	{"api/ec2/action/hold.go", "Await", "real callers, who wait for an answer by their own time"},
 	{"api/ec2/instance/console.go", "askConsole", "the node answers over a socket, or not"},
 	{"api/ec2/instance/console.go", "getConsoleScreenshot", "as askConsole"},
 	{"api/ec2/instance/view.go", "viewed", "a cache of this process: real callers, real memory"},

@@ -22,9 +22,18 @@ type holds struct{ n atomic.Int32 }
 // called again after every commit; it reports whether all is at rest. The time is
 // the caller's own, at whatever speed the cloud goes: clients give up by theirs.
 func (e *Env) Hold(ctx context.Context, look func() (rest bool, err error)) error {
+	if query.FromContext(ctx).Principal.FromConsole() { // a page refreshes itself
+		_, err := look()
+		return err
+	}
+	return e.Await(ctx, look)
+}
+
+// Await is Hold for an action whose result depends on the wait, so it also holds the web console's calls.
+func (e *Env) Await(ctx context.Context, look func() (rest bool, err error)) error {
 	changed := e.DB.Changed()
 	rest, err := look()
-	if err != nil || rest || query.FromContext(ctx).Principal.FromConsole() { // a page refreshes itself
+	if err != nil || rest {
 		return err
 	}
 	defer e.holds.n.Add(-1)

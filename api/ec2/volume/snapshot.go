@@ -163,7 +163,7 @@ func AwaitInstants(ctx context.Context, e *action.Env, ids ...string) error {
 		return left.ID == "", err
 	}
 	for range instantTries {
-		if err := e.Hold(ctx, look); err != nil || left.ID == "" {
+		if err := e.Await(ctx, look); err != nil || left.ID == "" {
 			return err
 		}
 	}
@@ -172,7 +172,7 @@ func AwaitInstants(ctx context.Context, e *action.Env, ids ...string) error {
 		left.Zone, left.ID)
 }
 
-const instantTries = 5 // of which each takes as long as Env.Hold does
+const instantTries = 5 // of which each takes as long as Env.Await does
 
 // deleteSnapshot deletes a snapshot. Volumes that were made of it stay as they are.
 func (s *Server) deleteSnapshot(
