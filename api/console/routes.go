@@ -3,10 +3,13 @@ package console
 import (
 	"net/http"
 
+	"eucad/api/console/image"
 	"eucad/api/console/keypair"
 	"eucad/api/console/page"
+	"eucad/api/console/snapshot"
 	"eucad/api/console/stream"
 	"eucad/api/console/tag"
+	"eucad/api/console/volume"
 )
 
 // register is the only list of the packages of pages.
@@ -19,6 +22,9 @@ func register(m *page.Mux, o Options) {
 	tag.Register(tenant)
 
 	// Storage.
+	image.Register(tenant)
+	snapshot.Register(tenant)
+	volume.Register(tenant)
 
 	// Network.
 

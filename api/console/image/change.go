@@ -1,0 +1,97 @@
+package image
+
+import (
+	"cmp"
+	"strconv"
+
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+)
+
+func createForm(r *page.Request) (*ui.Page, error) {
+	p := &ui.Page{Title: "Create image", Parent: parent}
+	params := lookup.Filters("instance-state-name", "running,stopped", "root-device-type", "ebs")
+	if id := r.Value("instance"); id != "" {
+		params.Set("InstanceId.1", id)
+		p.Parent = ui.Resource(id)
+	}
+	instances, err := lookup.Instances(r, params)
+	if err != nil {
+		return nil, err
+	}
+	if len(instances) == 0 {
+		p.Body = []ui.Component{ui.Empty{Text: "An image needs a running or stopped instance with an EBS root volume.",
+			Actions: []ui.Action{r.Action("Launch instance", "/instances/launch", "ec2:RunInstances")}}}
+		return p, nil
+	}
+	instance := ui.Field{Name: "InstanceId", Label: "Instance", Type: ui.Select}
+	for _, i := range instances {
+		instance.Options = append(instance.Options, ui.Option{Value: *i.InstanceId, Label: tag.Label(*i.InstanceId, i.Tags)})
+	}
+	p.Intro = "The image gets a snapshot of each of the instance's volumes."
+	p.Form = &ui.Form{Submit: "Create", Permission: "ec2:CreateImage", Fields: []ui.Field{
+		instance,
+		{Name: "Name", Label: "Name", Required: true, Causes: []string{"InvalidAMIName"}},
+		{Name: "Description", Label: "Description"},
+		{Name: "Reboot", Label: "Reboot a running instance", Type: ui.Checkbox, Value: "true",
+			Help: "Without a reboot, the image lacks what the instance has not yet written to disk."},
+	}}
+	return p, nil
+}
+
+func create(r *page.Request) (page.Outcome, error) {
+	out, err := page.Call[wire.CreateImageOutput](r, "ec2:CreateImage", page.Params("InstanceId", r.Value("InstanceId"),
+		"Name", r.Value("Name"), "Description", r.Value("Description"),
+		"NoReboot", strconv.FormatBool(r.Value("Reboot") == "")))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	return page.Done(ui.Resource(*out.ImageId).URL, "Creating the image %s.", *out.ImageId), nil
+}
+
+func deregisterForm(r *page.Request) (*ui.Page, error) {
+	m, err := get(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Deregister " + cmp.Or(*m.Name, *m.ImageId) + "?", Parent: ui.Resource(*m.ImageId),
+		Intro: "Nobody can launch it afterwards. Existing instances and their volumes are not affected.",
+		Form:  &ui.Form{Submit: "Deregister", Danger: true, Permission: "ec2:DeregisterImage"}}
+	snapshots := ui.Notice{Tone: ui.Warning, Title: "Its snapshots are kept, unless you delete them too:"}
+	for _, b := range m.BlockDeviceMappings {
+		if b.Ebs != nil && b.Ebs.SnapshotId != nil {
+			snapshots.Items = append(snapshots.Items, lookup.Link(r, *b.Ebs.SnapshotId))
+		}
+	}
+	if snapshots.Items != nil {
+		p.Body = []ui.Component{snapshots}
+		p.Form.Fields = []ui.Field{{Name: "DeleteAssociatedSnapshots", Label: "Also delete its snapshots",
+			Type: ui.Checkbox, Help: "A snapshot that another image uses is kept."}}
+	}
+	return p, nil
+}
+
+func deregister(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	out, err := page.Call[wire.DeregisterImageOutput](r, "ec2:DeregisterImage",
+		page.Params("ImageId", id, "DeleteAssociatedSnapshots", r.Value("DeleteAssociatedSnapshots")))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	outcome := page.Done(parent.URL, "Deregistered %s.", id)
+	for _, s := range out.DeleteSnapshotResults {
+		text := "Deleted %s."
+		switch *s.ReturnCode {
+		case "success":
+		case "missing-permissions":
+			text, outcome.Message.Tone = "Kept %s: you are not allowed to delete it.", ui.Warning
+		default:
+			text, outcome.Message.Tone = "Did not delete %s: another image uses it, or it is not yours.", ui.Warning
+		}
+		outcome.Message.Items = append(outcome.Message.Items, ui.Textf(text, *s.SnapshotId))
+	}
+	return outcome, nil
+}

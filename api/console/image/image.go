@@ -1,0 +1,140 @@
+// Package image has the console's pages for machine images (AMIs).
+package image
+
+import (
+	"cmp"
+	"time"
+
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/sharing"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// Register adds the pages.
+func Register(o page.Router) {
+	o.Page("/images", list)
+	o.Page("/images/{id}", detail)
+	o.Form("/images/create", createForm, create)
+	o.Form("/images/{id}/deregister", deregisterForm, deregister)
+	shares.Register(o)
+}
+
+var parent = ui.Link("Images", "/images")
+
+var shares = sharing.Kind{Path: parent.URL, Action: "ec2:ModifyImageAttribute", IDName: "ImageId",
+	Attribute: "LaunchPermission", Accounts: sharedWith,
+	Effect: "Others can then launch instances from the image, and read all its data."}
+
+func sharedWith(r *page.Request, id string) (accounts []string, err error) {
+	out, err := page.Call[wire.DescribeImageAttributeOutput](r, "ec2:DescribeImageAttribute",
+		page.Params("ImageId", id, "Attribute", "launchPermission"))
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range out.LaunchPermissions {
+		accounts = append(accounts, cmp.Or(query.Val(p.UserId), sharing.Everyone))
+	}
+	return accounts, nil
+}
+
+func get(r *page.Request) (*wire.Image, error) {
+	images, err := lookup.Images(r, page.Params("ImageId.1", r.PathValue("id")))
+	if err != nil || len(images) == 0 {
+		return nil, cmp.Or(err, page.ErrNotFound)
+	}
+	return &images[0], nil
+}
+
+func owned(r *page.Request, m *wire.Image) bool { return *m.OwnerId == r.Session.Viewer.Account }
+
+func source(r *page.Request, m *wire.Image) string {
+	switch {
+	case owned(r, m):
+		return "Own"
+	case *m.Public:
+		return "Public"
+	}
+	return "Shared"
+}
+
+func date(s *string) ui.Value {
+	t, _ := time.Parse(time.RFC3339, query.Val(s)) // a missing date shows as a dash
+	return ui.Time(t)
+}
+
+// launch returns no button for a kernel, a ramdisk or an image that is not available.
+func launch(r *page.Request, m *wire.Image, style ui.Style) []ui.Action {
+	if *m.State != "available" || *m.ImageType != "machine" {
+		return nil
+	}
+	return []ui.Action{r.Action("Launch", page.URL("/instances/launch", "image", *m.ImageId), "ec2:RunInstances").As(style)}
+}
+
+func list(r *page.Request) (*ui.Page, error) {
+	images, err := lookup.Images(r, page.Params("IncludeDisabled", "true"))
+	if err != nil {
+		return nil, err
+	}
+	t := ui.Table{Label: "Images", Columns: []string{"Image", "State", "Source", "Architecture", "Created", ""},
+		Empty: ui.Empty{Text: "No images yet. Instances start from an image. The cloud's operator adds one for all " +
+			"accounts with “eucad image pull debian-12” or “eucad image import FILE --name NAME --public”. " +
+			"You can also import a disk from a bucket with “aws ec2 import-image”."}}
+	for _, m := range images {
+		t.Add(*m.ImageId, ui.Named(*m.ImageId, *m.Name), ui.State(*m.State), ui.Text(source(r, &m)),
+			ui.Text(*m.Architecture), date(m.CreationDate), ui.Buttons(launch(r, &m, "")...))
+	}
+	return &ui.Page{Title: "Images", Live: true, Body: []ui.Component{r.List(t, "Source", "State")},
+		Actions: []ui.Action{r.Action("Create image", "/images/create", "ec2:CreateImage").As(ui.Primary)}}, nil
+}
+
+func detail(r *page.Request) (*ui.Page, error) {
+	m, err := get(r)
+	if err != nil {
+		return nil, err
+	}
+	id := *m.ImageId
+	var d ui.Details
+	d.Add("ID", ui.Mono(id))
+	d.Add("Description", ui.Text(query.Val(m.Description)))
+	d.Add("Owner", ui.Value{Text: *m.OwnerId, Mono: true, Note: query.Val(m.ImageOwnerAlias)})
+	d.Add("Public", ui.YesNo(*m.Public))
+	d.Add("Architecture", ui.Text(*m.Architecture))
+	d.Add("Boot mode", ui.Text(query.Val(m.BootMode)))
+	d.Add("Root device", ui.Value{Text: query.Val(m.RootDeviceName), Mono: true, Note: *m.RootDeviceType})
+	if m.SourceInstanceId != nil {
+		d.Add("Source instance", lookup.Link(r, *m.SourceInstanceId))
+	}
+	d.Add("Created", date(m.CreationDate))
+	if m.DeprecationTime != nil {
+		d.Add("Deprecated from", date(m.DeprecationTime))
+	}
+	p := &ui.Page{Title: cmp.Or(*m.Name, id), Parent: parent, Status: ui.State(*m.State), Live: true,
+		Actions: launch(r, m, ui.Primary)}
+	if m.StateReason != nil {
+		p.Body = append(p.Body, ui.Notice{Tone: ui.Bad, Text: query.Val(m.StateReason.Message)})
+	}
+	p.Body = append(p.Body, ui.Box("Details", d), disks(r, m))
+	if owned(r, m) {
+		p.Body = append(p.Body, shares.Section(r, id))
+		p.Actions = append(p.Actions,
+			r.Action("Deregister", parent.URL+"/"+id+"/deregister", "ec2:DeregisterImage").As(ui.Danger))
+	}
+	p.Body = append(p.Body, tag.Section(r, id, m.Tags))
+	return p, nil
+}
+
+func disks(r *page.Request, m *wire.Image) ui.Section {
+	t := ui.Table{Label: "Volumes", Columns: []string{"Device", "Size", "Type", "Snapshot", "Deleted with the instance"},
+		Empty: ui.Empty{Text: "Instances of this image get no EBS volumes from it."}}
+	for _, b := range m.BlockDeviceMappings {
+		if e := b.Ebs; e != nil {
+			t.Add("", ui.Mono(*b.DeviceName), ui.Bytes(*e.VolumeSize<<30), ui.Text(query.Val(e.VolumeType)),
+				lookup.Link(r, query.Val(e.SnapshotId)), ui.YesNo(*e.DeleteOnTermination))
+		}
+	}
+	return ui.Box("Volumes", t)
+}

@@ -1,0 +1,147 @@
+// Package lookup reads the EC2 resources that pages of several packages refer to.
+package lookup
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// Filters returns the parameters for pairs of a filter's name and its comma-separated values. It omits
+// filters without values.
+func Filters(pairs ...string) url.Values {
+	params, n := url.Values{}, 0
+	for pair := range slices.Chunk(pairs, 2) {
+		if pair[1] == "" {
+			continue
+		}
+		n++
+		params.Set(fmt.Sprintf("Filter.%d.Name", n), pair[0])
+		page.Members(params, fmt.Sprintf("Filter.%d.Value", n), strings.Split(pair[1], ","))
+	}
+	return params
+}
+
+// Volumes calls DescribeVolumes. Like the other Describe actions here, it returns all matches on one page
+// unless MaxResults is set, and fails if a resource that params name by ID is missing.
+func Volumes(r *page.Request, params url.Values) ([]wire.Volume, error) {
+	out, err := page.Call[wire.DescribeVolumesOutput](r, "ec2:DescribeVolumes", params)
+	if err != nil {
+		return nil, err
+	}
+	return out.Volumes, nil
+}
+
+// Snapshots calls DescribeSnapshots.
+func Snapshots(r *page.Request, params url.Values) ([]wire.Snapshot, error) {
+	out, err := page.Call[wire.DescribeSnapshotsOutput](r, "ec2:DescribeSnapshots", params)
+	if err != nil {
+		return nil, err
+	}
+	return out.Snapshots, nil
+}
+
+// Images calls DescribeImages.
+func Images(r *page.Request, params url.Values) ([]wire.Image, error) {
+	out, err := page.Call[wire.DescribeImagesOutput](r, "ec2:DescribeImages", params)
+	if err != nil {
+		return nil, err
+	}
+	return out.Images, nil
+}
+
+// Instances calls DescribeInstances.
+func Instances(r *page.Request, params url.Values) ([]wire.Instance, error) {
+	out, err := page.Call[wire.DescribeInstancesOutput](r, "ec2:DescribeInstances", params)
+	if err != nil {
+		return nil, err
+	}
+	var instances []wire.Instance
+	for _, reservation := range out.Reservations {
+		instances = append(instances, reservation.Instances...)
+	}
+	return instances, nil
+}
+
+// Instance returns one instance.
+func Instance(r *page.Request, id string) (*wire.Instance, error) {
+	instances, err := Instances(r, url.Values{"InstanceId.1": {id}})
+	if err != nil || len(instances) == 0 {
+		return nil, cmp.Or(err, page.ErrNotFound)
+	}
+	return &instances[0], nil
+}
+
+// Link returns the ID of a volume, a snapshot, an image or an instance. It is a link only if the user can
+// see that resource, because references outlive their targets.
+func Link(r *page.Request, id string) ui.Value {
+	var err error
+	switch prefix, _, _ := strings.Cut(id, "-"); prefix {
+	case "vol":
+		err = r.Do("ec2:DescribeVolumes", "VolumeId.1", id)
+	case "snap":
+		err = r.Do("ec2:DescribeSnapshots", "SnapshotId.1", id)
+	case "ami":
+		var images []wire.Image // a deregistered image can be missing without an error
+		if images, err = Images(r, page.Params("ImageId.1", id)); len(images) == 0 {
+			return ui.Mono(id)
+		}
+	case "i":
+		_, err = Instance(r, id)
+	}
+	if err != nil {
+		return ui.Mono(id)
+	}
+	return ui.Resource(id)
+}
+
+// Zones returns the names of the availability zones.
+func Zones(r *page.Request) ([]ui.Option, error) {
+	out, err := page.Call[wire.DescribeAvailabilityZonesOutput](r, "ec2:DescribeAvailabilityZones", nil)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, z := range out.AvailabilityZones {
+		names = append(names, query.Val(z.ZoneName))
+	}
+	return ui.Options(names...), nil
+}
+
+// InstanceTypes returns the instance types, the smallest first.
+func InstanceTypes(r *page.Request) ([]ui.Option, error) {
+	out, err := page.Call[wire.DescribeInstanceTypesOutput](r, "ec2:DescribeInstanceTypes", nil)
+	if err != nil {
+		return nil, err
+	}
+	types := slices.Clone(out.InstanceTypes) // the API may share its slice
+	slices.SortStableFunc(types, func(a, b wire.InstanceTypeInfo) int {
+		return cmp.Or(cmp.Compare(*a.MemoryInfo.SizeInMiB, *b.MemoryInfo.SizeInMiB),
+			cmp.Compare(*a.VCpuInfo.DefaultVCpus, *b.VCpuInfo.DefaultVCpus))
+	})
+	var options []ui.Option
+	for _, t := range types {
+		options = append(options, ui.Option{Value: *t.InstanceType, Label: fmt.Sprintf("%s (%d vCPU, %s)",
+			*t.InstanceType, *t.VCpuInfo.DefaultVCpus, ui.Bytes(*t.MemoryInfo.SizeInMiB<<20).Text)})
+	}
+	return options, nil
+}
+
+// Choice returns f as a list of the options that read returns. If they cannot be read, the user can still
+// type a value.
+func Choice(r *page.Request, f ui.Field, read func(*page.Request) ([]ui.Option, error)) ui.Field {
+	options, err := read(r)
+	if err != nil {
+		f.Help = "The choices cannot be listed. " + ui.Failed(err).Text
+		return f
+	}
+	f.Type, f.Options = ui.Select, append(f.Options, options...)
+	return f
+}

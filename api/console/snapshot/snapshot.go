@@ -1,0 +1,187 @@
+// Package snapshot has the console's pages for EBS snapshots.
+package snapshot
+
+import (
+	"cmp"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/sharing"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// Register adds the pages.
+func Register(o page.Router) {
+	o.Page("/snapshots", list)
+	o.Page("/snapshots/{id}", detail)
+	o.Form("/snapshots/create", createForm, create)
+	o.Form("/snapshots/delete", deleteForm, remove)
+	shares.Register(o)
+}
+
+var parent = ui.Link("Snapshots", "/snapshots")
+
+// noVolume is EC2's volume ID for a snapshot that was imported or copied.
+const noVolume = "vol-ffffffff"
+
+var shares = sharing.Kind{Path: parent.URL, Action: "ec2:ModifySnapshotAttribute", IDName: "SnapshotId",
+	Attribute: "CreateVolumePermission", Accounts: sharedWith,
+	Effect: "Others can then create volumes from the snapshot, and read all its data."}
+
+func sharedWith(r *page.Request, id string) (accounts []string, err error) {
+	out, err := page.Call[wire.DescribeSnapshotAttributeOutput](r, "ec2:DescribeSnapshotAttribute",
+		page.Params("SnapshotId", id, "Attribute", "createVolumePermission"))
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range out.CreateVolumePermissions {
+		accounts = append(accounts, cmp.Or(query.Val(p.UserId), sharing.Everyone))
+	}
+	return accounts, nil
+}
+
+func named(s *wire.Snapshot) ui.Value { return ui.Named(*s.SnapshotId, tag.Name(s.Tags)) }
+
+func progress(s *wire.Snapshot) ui.Value {
+	percent, _ := strconv.ParseFloat(strings.TrimSuffix(*s.Progress, "%"), 64)
+	return ui.Progress(percent, 100, *s.Progress)
+}
+
+func list(r *page.Request) (*ui.Page, error) {
+	snapshots, err := lookup.Snapshots(r, page.Params("Owner.1", "self"))
+	if err != nil {
+		return nil, err
+	}
+	create := r.Action("Take snapshot", "/snapshots/create", "ec2:CreateSnapshot")
+	t := ui.Table{Label: "Snapshots", Columns: []string{"Snapshot", "State", "Progress", "Size", "Description", "Started"},
+		Bulk: []ui.Action{r.Action("Delete", "/snapshots/delete", "ec2:DeleteSnapshot").As(ui.Danger)},
+		Empty: ui.Empty{Text: "No snapshots yet. A snapshot is a copy of a volume, from which you can create new volumes.",
+			Actions: []ui.Action{create}}}
+	for _, s := range snapshots {
+		t.Add(*s.SnapshotId, named(&s), ui.State(*s.State), progress(&s), ui.Bytes(*s.VolumeSize<<30),
+			ui.Text(query.Val(s.Description)), ui.Time(*s.StartTime))
+	}
+	return &ui.Page{Title: "Snapshots", Live: true, Body: []ui.Component{r.List(t, "State")},
+		Actions: []ui.Action{create.As(ui.Primary)}}, nil
+}
+
+func detail(r *page.Request) (*ui.Page, error) {
+	id := r.PathValue("id")
+	found, err := lookup.Snapshots(r, page.Params("SnapshotId.1", id))
+	if err != nil || len(found) == 0 {
+		return nil, cmp.Or(err, page.ErrNotFound)
+	}
+	s := &found[0]
+	var d ui.Details
+	d.Add("ID", ui.Mono(id))
+	d.Add("Description", ui.Text(query.Val(s.Description)))
+	d.Add("Progress", progress(s))
+	d.Add("Size", ui.Bytes(*s.VolumeSize<<30))
+	if *s.VolumeId != noVolume {
+		d.Add("Source volume", lookup.Link(r, *s.VolumeId))
+	}
+	d.Add("Encrypted", ui.YesNo(*s.Encrypted))
+	d.Add("Owner", ui.Mono(*s.OwnerId))
+	d.Add("Started", ui.Time(*s.StartTime))
+	p := &ui.Page{Title: cmp.Or(tag.Name(s.Tags), id), Parent: parent, Status: ui.State(*s.State), Live: true,
+		Actions: []ui.Action{
+			r.Action("Create volume", page.URL("/volumes/create", "snapshot", id), "ec2:CreateVolume").As(ui.Primary)}}
+	if s.StateMessage != nil {
+		p.Body = append(p.Body, ui.Notice{Tone: ui.Bad, Text: *s.StateMessage})
+	}
+	p.Body = append(p.Body, ui.Box("Details", d))
+	if *s.OwnerId == r.Session.Viewer.Account {
+		p.Body = append(p.Body, shares.Section(r, id))
+		p.Actions = append(p.Actions,
+			r.Action("Delete", page.URL("/snapshots/delete", "id", id), "ec2:DeleteSnapshot").As(ui.Danger))
+	}
+	p.Body = append(p.Body, tag.Section(r, id, s.Tags))
+	return p, nil
+}
+
+func createForm(r *page.Request) (*ui.Page, error) {
+	id := r.Value("volume")
+	volumes, err := lookup.Volumes(r, page.Params("VolumeId.1", id))
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Take snapshot", Parent: parent}
+	if id != "" {
+		p.Parent = ui.Resource(id)
+	}
+	volume := ui.Field{Name: "VolumeId", Label: "Volume", Type: ui.Select}
+	for _, v := range volumes {
+		label := tag.Label(*v.VolumeId, v.Tags) + ", " + ui.Bytes(*v.Size<<30).Text
+		for _, a := range v.Attachments {
+			label += ", " + *a.Device + " of " + *a.InstanceId
+		}
+		if *v.State != "deleting" {
+			volume.Options = append(volume.Options, ui.Option{Value: *v.VolumeId, Label: label})
+		}
+	}
+	if volume.Options == nil {
+		p.Body = []ui.Component{ui.Empty{Text: "There is no volume to take a snapshot of.",
+			Actions: []ui.Action{r.Action("Create volume", "/volumes/create", "ec2:CreateVolume")}}}
+		return p, nil
+	}
+	p.Intro = "The volume can stay in use. The snapshot has what the instance has written to it so far."
+	p.Form = &ui.Form{Submit: "Take snapshot", Permission: "ec2:CreateSnapshot", Fields: []ui.Field{volume,
+		{Name: "Name", Label: "Name", Causes: []string{"tag"}}, {Name: "Description", Label: "Description"}}}
+	return p, nil
+}
+
+func create(r *page.Request) (page.Outcome, error) {
+	out, err := page.Call[wire.CreateSnapshotOutput](r, "ec2:CreateSnapshot", tag.WithName(
+		page.Params("VolumeId", r.Value("VolumeId"), "Description", r.Value("Description")), "snapshot", r.Value("Name")))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	return page.Done(ui.Resource(*out.SnapshotId).URL, "Started the snapshot %s.", *out.SnapshotId), nil
+}
+
+func deleteForm(r *page.Request) (*ui.Page, error) {
+	ids, err := r.IDs()
+	if err != nil {
+		return nil, err
+	}
+	snapshots, err := lookup.Snapshots(r, page.Members(url.Values{}, "SnapshotId", ids))
+	if err != nil {
+		return nil, err
+	}
+	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes:"}
+	for _, s := range snapshots {
+		deleted.Items = append(deleted.Items, named(&s))
+	}
+	return &ui.Page{Title: "Delete snapshots?", Parent: parent, Body: []ui.Component{deleted, users(r, ids)},
+		Intro: "Volumes that were created from them keep their data.",
+		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteSnapshot"}}, nil
+}
+
+// users says which images keep these snapshots from being deleted.
+func users(r *page.Request, ids []string) ui.Component {
+	params := lookup.Filters("block-device-mapping.snapshot-id", strings.Join(ids, ","))
+	params.Set("Owner.1", "self")
+	params.Set("IncludeDisabled", "true")
+	images, err := lookup.Images(r, params)
+	switch {
+	case err != nil:
+		return ui.Failed(err)
+	case len(images) == 0:
+		return ui.Paragraph("No image of this account uses them.")
+	}
+	n := ui.Notice{Tone: ui.Warning, Title: "A snapshot cannot be deleted while an image uses it. Deregister these first:"}
+	for _, m := range images {
+		n.Items = append(n.Items, ui.Named(*m.ImageId, *m.Name))
+	}
+	return n
+}
+
+func remove(r *page.Request) (page.Outcome, error) {
+	return r.Each(parent.URL, "Deleted", func(id string) error { return r.Do("ec2:DeleteSnapshot", "SnapshotId", id) })
+}

@@ -1,0 +1,211 @@
+package volume
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/store/cloud"
+)
+
+const (
+	newVolume = "new" // in place of a volume's ID
+
+	// The form waits for a new volume, and looks less and less often.
+	maxCreation        = 10 * time.Second
+	minDelay, maxDelay = 20 * time.Millisecond, time.Second
+)
+
+// fits reports whether v can be attached to i, now or as soon as it has been created.
+func fits(v *wire.Volume, i *wire.Instance) bool {
+	free := *v.State == "available" || *v.State == "creating" || *v.State == "in-use" && *v.MultiAttachEnabled
+	return free && *v.AvailabilityZone == *i.Placement.AvailabilityZone && !attachedTo(v, i)
+}
+
+func attachedTo(v *wire.Volume, i *wire.Instance) bool {
+	return slices.ContainsFunc(v.Attachments, func(a wire.VolumeAttachment) bool { return *a.InstanceId == *i.InstanceId })
+}
+
+// freeDevice returns the first unused name of those that EC2 recommends, or "" if all are in use.
+func freeDevice(i *wire.Instance) string {
+	used := map[string]bool{}
+	for _, m := range i.BlockDeviceMappings {
+		name := strings.TrimRight(strings.TrimPrefix(*m.DeviceName, "/dev/"), "0123456789")
+		used[strings.Replace(name, "xvd", "sd", 1)] = true
+	}
+	for letter := 'f'; letter <= 'z'; letter++ {
+		if name := "sd" + string(letter); !used[name] {
+			return "/dev/" + name
+		}
+	}
+	return ""
+}
+
+func volumeOption(v *wire.Volume) ui.Option {
+	return ui.Option{Value: *v.VolumeId, Label: tag.Label(*v.VolumeId, v.Tags) + ", " + size(v).Text}
+}
+
+// candidates returns the instances that the URL allows, and the volume that it names, if any.
+func candidates(r *page.Request) (instances []wire.Instance, v *wire.Volume, err error) {
+	filters := lookup.Filters("instance-state-name", "pending,running,stopping,stopped")
+	if id := r.Value("instance"); id != "" {
+		filters.Set("InstanceId.1", id)
+	}
+	instances, err = lookup.Instances(r, filters)
+	if err != nil || r.Value("volume") == "" {
+		return instances, nil, err
+	}
+	if v, err = get(r, r.Value("volume")); err != nil {
+		return nil, nil, err
+	}
+	return slices.DeleteFunc(instances, func(i wire.Instance) bool { return !fits(v, &i) }), v, nil
+}
+
+func attachForm(r *page.Request) (*ui.Page, error) {
+	instances, v, err := candidates(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Attach volume", Parent: parent}
+	if id := cmp.Or(r.Value("volume"), r.Value("instance")); id != "" {
+		p.Parent = ui.Resource(id)
+	}
+	if len(instances) == 0 {
+		p.Body = []ui.Component{noInstance(r, v)}
+		return p, nil
+	}
+	chosen := &instances[0]
+	instance := ui.Field{Name: "InstanceId", Label: "Instance", Type: ui.Select}
+	for n, i := range instances {
+		instance.Options = append(instance.Options, ui.Option{Value: *i.InstanceId,
+			Label: fmt.Sprintf("%s, %s", tag.Label(*i.InstanceId, i.Tags), *i.Placement.AvailabilityZone)})
+		if *i.InstanceId == r.Value("InstanceId") {
+			chosen = &instances[n]
+		}
+	}
+	fields, err := volumeFields(r, chosen, v)
+	if err != nil {
+		return nil, err
+	}
+	device := ui.Field{Name: "Device", Label: "Device", Placeholder: freeDevice(chosen), Causes: []string{"device"},
+		Help: "The default is the next free name. In the instance, the disk can have another one, such as /dev/vdb."}
+	p.Form = &ui.Form{Submit: "Attach", Permission: "ec2:AttachVolume", Dynamic: true,
+		Fields: slices.Concat([]ui.Field{instance}, fields, []ui.Field{device})}
+	return p, nil
+}
+
+func noInstance(r *page.Request, v *wire.Volume) ui.Empty {
+	text := "There is no instance to attach a volume to."
+	switch {
+	case v != nil && len(v.Attachments) > 0 && !*v.MultiAttachEnabled:
+		return ui.Empty{Text: "This volume is already attached. Detach it first."}
+	case v != nil:
+		text = "No instance in " + *v.AvailabilityZone + " can take this volume."
+	}
+	return ui.Empty{Text: text, Actions: []ui.Action{r.Action("Launch instance", "/instances/launch", "ec2:RunInstances")}}
+}
+
+// volumeFields offers only v, unless that is nil. Then it offers a new volume and those that fit i.
+func volumeFields(r *page.Request, i *wire.Instance, v *wire.Volume) ([]ui.Field, error) {
+	f := ui.Field{Name: "VolumeId", Label: "Volume", Type: ui.Select}
+	if v != nil {
+		f.Options = []ui.Option{volumeOption(v)}
+		return []ui.Field{f}, nil
+	}
+	volumes, err := lookup.Volumes(r, lookup.Filters("availability-zone", *i.Placement.AvailabilityZone))
+	if err != nil {
+		return nil, err
+	}
+	f.Options = []ui.Option{{Value: newVolume, Label: "A new, empty volume"}}
+	existing := false
+	for _, v := range volumes {
+		if fits(&v, i) {
+			f.Options = append(f.Options, volumeOption(&v))
+			existing = existing || *v.VolumeId == r.Value("VolumeId")
+		}
+	}
+	if existing {
+		return []ui.Field{f}, nil
+	}
+	return []ui.Field{f, nameField, sizeField}, nil
+}
+
+func attach(r *page.Request) (page.Outcome, error) {
+	i, err := lookup.Instance(r, r.Value("InstanceId"))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	if state := *i.State.Name; state != "running" && state != "stopped" { // before a volume is created in vain
+		return page.Outcome{}, page.Invalid("InstanceId", "The instance is %s. It must be running or stopped.", state)
+	}
+	id := r.Value("VolumeId")
+	if id != newVolume {
+		return attachWhenReady(r, id, i)
+	}
+	id, err = createVolume(r, page.Params("AvailabilityZone", *i.Placement.AvailabilityZone, "VolumeType", "gp3"))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	outcome, err := attachWhenReady(r, id, i)
+	if err != nil {
+		return page.Partly(ui.Resource(id).URL, "Created the volume "+id+", but could not attach it.", err), nil
+	}
+	return outcome, nil
+}
+
+func attachWhenReady(r *page.Request, id string, i *wire.Instance) (page.Outcome, error) {
+	v, err := awaitCreation(r, id)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	if attachedTo(v, i) { // by an earlier click
+		return page.Done(ui.Resource(id).URL, "The volume is already attached to %s.", *i.InstanceId), nil
+	}
+	device := cmp.Or(r.Value("Device"), freeDevice(i))
+	err = r.Do("ec2:AttachVolume", "VolumeId", id, "InstanceId", *i.InstanceId, "Device", device)
+	return page.Done(ui.Resource(id).URL, "Attaching the volume to %s as %s.", *i.InstanceId, device), err
+}
+
+func awaitCreation(r *page.Request, id string) (*wire.Volume, error) {
+	limit := time.After(maxCreation)
+	for delay := minDelay; ; delay = min(2*delay, maxDelay) {
+		v, err := get(r, id)
+		if err != nil || *v.State != "creating" {
+			return v, err
+		}
+		select {
+		case <-time.After(delay):
+		case <-limit:
+			return nil, cloud.Faultf("IncorrectState",
+				"The volume %s is still being created. Attach it when it is available.", id)
+		case <-r.Context().Done():
+			return nil, r.Context().Err()
+		}
+	}
+}
+
+func detachForm(r *page.Request) (*ui.Page, error) {
+	v, err := get(r, r.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	return &ui.Page{Title: "Detach " + tag.Label(*v.VolumeId, v.Tags) + "?", Parent: ui.Resource(*v.VolumeId),
+		Intro: "Unmount it in the instance first, or unwritten data is lost. The volume is kept. " +
+			"A root volume can be detached only while its instance is stopped.",
+		Form: &ui.Form{Submit: "Detach", Danger: true, Permission: "ec2:DetachVolume", Fields: []ui.Field{
+			{Name: "Force", Label: "Force, even if the instance does not release it", Type: ui.Checkbox},
+		}}}, nil
+}
+
+func detach(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	err := r.Do("ec2:DetachVolume", "VolumeId", id, "InstanceId", r.Value("instance"), "Force", r.Value("Force"))
+	return page.Done(ui.Resource(id).URL, "Detaching the volume."), err
+}
