@@ -6,7 +6,10 @@ import (
 	"eucad/api/console/image"
 	"eucad/api/console/keypair"
 	"eucad/api/console/page"
+	"eucad/api/console/parameter"
+	"eucad/api/console/reservation"
 	"eucad/api/console/snapshot"
+	"eucad/api/console/spot"
 	"eucad/api/console/stream"
 	"eucad/api/console/tag"
 	"eucad/api/console/volume"
@@ -19,10 +22,13 @@ func register(m *page.Mux, o Options) {
 	// Compute.
 	keypair.Register(tenant)
 	stream.Register(tenant, o.Streams)
+	reservation.Register(tenant)
+	spot.Register(tenant)
 	tag.Register(tenant)
 
 	// Storage.
 	image.Register(tenant)
+	parameter.Register(tenant)
 	snapshot.Register(tenant)
 	volume.Register(tenant)
 

@@ -1,0 +1,129 @@
+package reservation
+
+import (
+	"strconv"
+	"time"
+
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+const (
+	platform     = "Linux/UNIX" // the only one
+	resourceType = "capacity-reservation"
+	inputLayout  = "2006-01-02T15:04" // of a ui.DateTime field
+)
+
+var (
+	nameField  = ui.Field{Name: "Name", Label: "Name", Causes: []string{"tag"}}
+	typeField  = ui.Field{Name: "InstanceType", Label: "Instance type", Required: true}
+	countField = ui.Field{Name: "InstanceCount", Label: "Number of instances", Type: ui.Integer, Value: "1",
+		Required: true, Causes: []string{"InsufficientInstanceCapacity", "VcpuLimitExceeded", "reduced"}}
+	matchField = ui.Field{Name: "InstanceMatchCriteria", Label: "Used by", Type: ui.Radios, Value: "open",
+		Causes: []string{"match criteria"}, Options: []ui.Option{
+			{Value: "open", Label: "Any instance of this type and zone"},
+			{Value: "targeted", Label: "Only instances that name the reservation"}}}
+	startField = ui.Field{Name: "StartDate", Label: "Start (UTC)", Type: ui.DateTime, Causes: []string{"startDate"},
+		Help: "Leave it empty to start as soon as possible."}
+	endField = ui.Field{Name: "EndDate", Label: "End (UTC)", Type: ui.DateTime, Causes: []string{"endDate"},
+		Help: "Leave it empty to keep the reservation until you cancel it."}
+)
+
+// timestamp returns a ui.DateTime field in the API's format. The API refuses a malformed one.
+func timestamp(r *page.Request, name string) string {
+	if t, err := time.Parse(inputLayout, r.Value(name)); err == nil {
+		return t.Format(time.RFC3339)
+	}
+	return r.Value(name)
+}
+
+func input(t *time.Time) string {
+	if t == nil {
+		return ""
+	}
+	return t.UTC().Format(inputLayout)
+}
+
+func createForm(r *page.Request) (*ui.Page, error) {
+	return &ui.Page{Title: "Create reservation", Parent: parent,
+		Intro: "Reserved capacity counts against your quota. While it is active, it is charged whether or not you use it.",
+		Form: &ui.Form{Submit: "Create", Permission: "ec2:CreateCapacityReservation", Fields: []ui.Field{
+			nameField, lookup.Choice(r, typeField, lookup.InstanceTypes),
+			lookup.Choice(r, ui.Field{Name: "AvailabilityZone", Label: "Zone", Required: true}, lookup.Zones),
+			countField, matchField, startField, endField,
+		}}}, nil
+}
+
+func create(r *page.Request) (page.Outcome, error) {
+	params := page.Params("ClientToken", r.ClientToken(), "InstancePlatform", platform,
+		"InstanceType", r.Value("InstanceType"), "AvailabilityZone", r.Value("AvailabilityZone"),
+		"InstanceCount", r.Value("InstanceCount"), "InstanceMatchCriteria", r.Value("InstanceMatchCriteria"),
+		"StartDate", timestamp(r, "StartDate"), "EndDate", timestamp(r, "EndDate"))
+	out, err := page.Call[wire.CreateCapacityReservationOutput](r, "ec2:CreateCapacityReservation",
+		tag.WithName(params, resourceType, r.Value("Name")))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	id := *out.CapacityReservation.CapacityReservationId
+	return page.Done(ui.Resource(id).URL, "Created the reservation %s.", id), nil
+}
+
+func modifyForm(r *page.Request) (*ui.Page, error) {
+	c, err := get(r)
+	if err != nil {
+		return nil, err
+	}
+	count, match, start, end := countField, matchField, startField, endField
+	count.Value, match.Value = strconv.FormatInt(query.Val(c.TotalInstanceCount), 10), query.Val(c.InstanceMatchCriteria)
+	start.Value, start.Required, start.Help, end.Value = input(c.StartDate), true, "", input(c.EndDate)
+	fields := []ui.Field{count, match, end}
+	if *c.State == "scheduled" {
+		fields = []ui.Field{count, match, start, end}
+	}
+	id := *c.CapacityReservationId
+	return &ui.Page{Title: "Modify " + tag.Label(id, c.Tags), Parent: ui.Resource(id),
+		Form: &ui.Form{Submit: "Save", Permission: "ec2:ModifyCapacityReservation", Fields: fields}}, nil
+}
+
+func modify(r *page.Request) (page.Outcome, error) {
+	c, err := get(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	id := *c.CapacityReservationId
+	pairs := []string{"CapacityReservationId", id, "InstanceCount", r.Value("InstanceCount"),
+		"InstanceMatchCriteria", r.Value("InstanceMatchCriteria")}
+	// Unchanged times are not sent, because the fields drop their seconds.
+	if r.Value("StartDate") != input(c.StartDate) {
+		pairs = append(pairs, "StartDate", timestamp(r, "StartDate"))
+	}
+	switch r.Value("EndDate") {
+	case input(c.EndDate):
+	case "":
+		pairs = append(pairs, "EndDateType", "unlimited")
+	default:
+		pairs = append(pairs, "EndDateType", "limited", "EndDate", timestamp(r, "EndDate"))
+	}
+	return page.Done(ui.Resource(id).URL, "Saved the reservation."), r.Do("ec2:ModifyCapacityReservation", pairs...)
+}
+
+func cancelForm(r *page.Request) (*ui.Page, error) {
+	c, err := get(r)
+	if err != nil {
+		return nil, err
+	}
+	id := *c.CapacityReservationId
+	return &ui.Page{Title: "Cancel " + tag.Label(id, c.Tags) + "?", Parent: ui.Resource(id),
+		Intro: "Others can then take its unused capacity. Its instances keep running as on-demand instances.",
+		Form:  &ui.Form{Submit: "Cancel reservation", Danger: true, Permission: "ec2:CancelCapacityReservation"}}, nil
+}
+
+func cancel(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	err := r.Do("ec2:CancelCapacityReservation", "CapacityReservationId", id)
+	return page.Done(ui.Resource(id).URL, "Cancelled the reservation."), err
+}

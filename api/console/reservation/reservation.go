@@ -1,0 +1,124 @@
+// Package reservation has the console's pages for Capacity Reservations and Capacity Blocks.
+package reservation
+
+import (
+	"cmp"
+	"fmt"
+
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// Register adds the pages.
+func Register(o page.Router) {
+	o.Page("/reservations", list)
+	o.Page("/reservations/{id}", detail)
+	o.Form("/reservations/create", createForm, create)
+	o.Form("/reservations/purchase", purchaseForm, purchase)
+	o.Form("/reservations/{id}/modify", modifyForm, modify)
+	o.Form("/reservations/{id}/cancel", cancelForm, cancel)
+}
+
+var parent = ui.Link("Reservations", "/reservations")
+
+// describe returns the reservation with an ID, or all for "".
+func describe(r *page.Request, id string) ([]wire.CapacityReservation, error) {
+	out, err := page.Call[wire.DescribeCapacityReservationsOutput](r, "ec2:DescribeCapacityReservations",
+		page.Params("CapacityReservationId.1", id))
+	if err != nil {
+		return nil, err
+	}
+	return out.CapacityReservations, nil
+}
+
+func get(r *page.Request) (*wire.CapacityReservation, error) {
+	found, err := describe(r, r.PathValue("id"))
+	if err != nil || len(found) == 0 {
+		return nil, cmp.Or(err, page.ErrNotFound)
+	}
+	return &found[0], nil
+}
+
+func isBlock(c *wire.CapacityReservation) bool {
+	return query.Val(c.ReservationType) == "capacity-block"
+}
+
+func available(c *wire.CapacityReservation) ui.Value {
+	free := query.Val(c.AvailableInstanceCount)
+	return ui.Value{Text: fmt.Sprintf("%d of %d", free, query.Val(c.TotalInstanceCount)), Order: float64(free)}
+}
+
+func list(r *page.Request) (*ui.Page, error) {
+	reservations, err := describe(r, "")
+	if err != nil {
+		return nil, err
+	}
+	create := r.Action("Create reservation", "/reservations/create", "ec2:CreateCapacityReservation")
+	t := ui.Table{Label: "Reservations",
+		Columns: []string{"Reservation", "State", "Instance type", "Zone", "Available", "Starts", "Ends"},
+		Empty: ui.Empty{Text: "No reservations. Create one to be sure of capacity for instances that you launch later.",
+			Actions: []ui.Action{create}}}
+	for _, c := range reservations {
+		id, state := *c.CapacityReservationId, ui.State(*c.State)
+		if isBlock(&c) {
+			state.Note = "Capacity Block"
+		}
+		t.Add(id, ui.Named(id, tag.Name(c.Tags)), state, ui.Text(*c.InstanceType), ui.Text(*c.AvailabilityZone),
+			available(&c), ui.Time(query.Val(c.StartDate)), ui.Time(query.Val(c.EndDate)))
+	}
+	return &ui.Page{Title: "Reservations", Live: true, Body: []ui.Component{r.List(t, "State", "Zone")},
+		Actions: []ui.Action{r.Action("Purchase block", "/reservations/purchase", "ec2:PurchaseCapacityBlock"),
+			create.As(ui.Primary)}}, nil
+}
+
+func detail(r *page.Request) (*ui.Page, error) {
+	c, err := get(r)
+	if err != nil {
+		return nil, err
+	}
+	id := *c.CapacityReservationId
+	var d ui.Details
+	d.Add("ID", ui.Mono(id))
+	d.Add("Instance type", ui.Text(*c.InstanceType))
+	d.Add("Zone", ui.Text(*c.AvailabilityZone))
+	d.Add("Available", available(c))
+	d.Add("Instance matching", ui.Text(query.Val(c.InstanceMatchCriteria)))
+	d.Add("Starts", ui.Time(query.Val(c.StartDate)))
+	d.Add("Ends", ui.Time(query.Val(c.EndDate)))
+	if c.CommitmentInfo != nil {
+		d.Add("Committed until", ui.Time(query.Val(c.CommitmentInfo.CommitmentEndDate)))
+	}
+	p := &ui.Page{Title: cmp.Or(tag.Name(c.Tags), id), Parent: parent, Status: ui.State(*c.State), Live: true,
+		Body: []ui.Component{ui.Box("Details", d), instances(r, c), tag.Section(r, id, c.Tags)}}
+	switch base := ui.Resource(id).URL; {
+	case isBlock(c):
+		p.Intro = blockTerms
+	case *c.State == "active" || *c.State == "scheduled":
+		p.Actions = []ui.Action{r.Action("Modify", base+"/modify", "ec2:ModifyCapacityReservation"),
+			r.Action("Cancel reservation", base+"/cancel", "ec2:CancelCapacityReservation").As(ui.Danger)}
+	}
+	return p, nil
+}
+
+func instances(r *page.Request, c *wire.CapacityReservation) ui.Section {
+	found, err := lookup.Instances(r, lookup.Filters("capacity-reservation-id", *c.CapacityReservationId))
+	if err != nil {
+		return ui.Box("Instances", ui.Failed(err))
+	}
+	t := ui.Table{Label: "Instances", Columns: []string{"Instance", "State"}, Empty: ui.Empty{Text: "No instance uses it."}}
+	switch {
+	case *c.State != "active":
+	case query.Val(c.InstanceMatchCriteria) == "open":
+		t.Empty.Text += " Launch a " + *c.InstanceType + " instance in " + *c.AvailabilityZone + "."
+	default:
+		t.Empty.Text += " Name it in the --capacity-reservation-specification of “aws ec2 run-instances”."
+	}
+	for _, i := range found {
+		t.Add("", ui.Named(*i.InstanceId, tag.Name(i.Tags)), ui.State(*i.State.Name))
+	}
+	return ui.Box("Instances", t)
+}
