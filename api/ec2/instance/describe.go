@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"eucad/api/ec2/action"
+	"eucad/api/ec2/instance/summary"
 	"eucad/api/ec2/network"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -88,6 +89,15 @@ func (a *instancesAnswer) Wire() query.Output {
 		}
 		last := &out.Reservations[len(out.Reservations)-1]
 		last.Instances = append(last.Instances, a.s.wireInstance(it))
+	}
+	return out
+}
+
+// Summaries implements summary.Answer.
+func (a *instancesAnswer) Summaries() []*summary.Instance {
+	out := make([]*summary.Instance, len(a.items))
+	for i, it := range a.items {
+		out[i] = &it.summary
 	}
 	return out
 }

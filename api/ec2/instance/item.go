@@ -9,6 +9,7 @@ import (
 
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/group"
+	"eucad/api/ec2/instance/summary"
 	"eucad/api/ec2/network"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -26,6 +27,7 @@ type instanceItem struct {
 	privateName    string // DNS names; "" for none
 	publicName     string
 	xml            []byte // the instance as an element of instancesSet, without <item>
+	summary        summary.Instance
 }
 
 // instanceKey orders instances by age; those of a reservation follow each
@@ -40,6 +42,7 @@ func (s *Server) newItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag)
 	w := s.wireInstance(it)
 	it.privateName, it.publicName = *w.PrivateDnsName, *w.PublicDnsName
 	it.xml = slices.Clip(w.AppendXML(make([]byte, 0, 4096)))
+	it.summary = summary.Of(&w)
 	return it
 }
 
@@ -75,7 +78,9 @@ func (s *Server) bareItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag
 }
 
 // size is about how much memory the item takes.
-func (it *instanceItem) size() int { return len(it.xml) + 2048 + 512*len(it.nics) + 128*len(it.tags) }
+func (it *instanceItem) size() int {
+	return len(it.xml) + len(it.summary.Text) + 2304 + 512*len(it.nics) + 128*len(it.tags)
+}
 
 // readItem reads what i needs besides itself, one query for each kind.
 func (s *Server) readItem(

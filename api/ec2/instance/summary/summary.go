@@ -1,0 +1,63 @@
+// Package summary defines a short form of DescribeInstances' answer, for callers in the same process.
+//
+// Summaries are made when an instance changes, so a caller can search and sort thousands in a fraction of the time
+// that their wire types would take to build.
+package summary
+
+import (
+	"net/netip"
+	"strings"
+	"time"
+
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// An Answer is what DescribeInstances gives to a query.Receiver.
+type Answer interface {
+	// Summaries returns a new slice of the instances, in the order in which they were created.
+	Summaries() []*Instance
+}
+
+// An Instance has the members of a wire.Instance that lists show. Callers share it, so it is read-only.
+type Instance struct {
+	State, Type, Zone string
+	Text              string // the ID, type, addresses and tags (as key=value) in lower case, one per line
+	SortName          string // the name in lower case, or the ID if there is none
+	ID, Name          string
+
+	PrivateIP, PublicIP netip.Addr
+	Launched            time.Time
+	Spot                bool
+}
+
+// Of returns the summary of an instance.
+func Of(w *wire.Instance) Instance {
+	s := Instance{ID: *w.InstanceId, State: *w.State.Name, Type: *w.InstanceType, Zone: *w.Placement.AvailabilityZone,
+		Launched: *w.LaunchTime, Spot: w.SpotInstanceRequestId != nil}
+	s.PrivateIP, _ = netip.ParseAddr(query.Val(w.PrivateIpAddress)) // the zero Addr stands for none
+	s.PublicIP, _ = netip.ParseAddr(query.Val(w.PublicIpAddress))
+	lines := append(make([]string, 0, 8), s.ID, s.Type)
+	for _, n := range w.NetworkInterfaces {
+		for _, a := range n.PrivateIpAddresses {
+			lines = append(lines, query.Val(a.PrivateIpAddress))
+			if a.Association != nil {
+				lines = append(lines, query.Val(a.Association.PublicIp))
+			}
+		}
+		for _, a := range n.Ipv6Addresses {
+			lines = append(lines, query.Val(a.Ipv6Address))
+		}
+	}
+	for _, t := range w.Tags {
+		lines = append(lines, query.Val(t.Key)+"="+query.Val(t.Value))
+		if query.Val(t.Key) == "Name" {
+			s.Name = query.Val(t.Value)
+		}
+	}
+	s.Text, s.SortName = strings.ToLower(strings.Join(lines, "\n")), s.ID
+	if s.Name != "" {
+		s.SortName = strings.ToLower(s.Name)
+	}
+	return s
+}
