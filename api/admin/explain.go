@@ -74,8 +74,12 @@ type Rest struct {
 	Why   string `json:"why"`
 }
 
-func (s *Server) explain(r *http.Request) (e Explanation, err error) {
-	ctx, id := r.Context(), r.PathValue("id")
+func (s *Server) explain(r *http.Request) (Explanation, error) {
+	return s.Explain(r.Context(), r.PathValue("id"))
+}
+
+// Explain returns the Explanation of any account's instance or volume. It has details that only operators may see.
+func (s *Server) Explain(ctx context.Context, id string) (e Explanation, err error) {
 	if strings.HasPrefix(id, "vol-") {
 		return s.explainVolume(ctx, id)
 	}

@@ -4,6 +4,7 @@ package console
 import (
 	"net/http"
 
+	"eucad/api/console/instance"
 	"eucad/api/console/page"
 	"eucad/api/console/session"
 	"eucad/api/console/static"
@@ -19,6 +20,8 @@ type Options struct {
 	Streams  stream.Options
 	Sessions *session.Manager
 	Revision func() uint64 // of the store
+
+	Instances instance.Sources
 }
 
 // New returns the console's handler.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"eucad/api/console/image"
+	"eucad/api/console/instance"
 	"eucad/api/console/keypair"
 	"eucad/api/console/page"
 	"eucad/api/console/parameter"
@@ -20,6 +21,7 @@ func register(m *page.Mux, o Options) {
 	tenant := m.Tenant()
 
 	// Compute.
+	instance.Register(tenant, o.Instances)
 	keypair.Register(tenant)
 	stream.Register(tenant, o.Streams)
 	reservation.Register(tenant)

@@ -17,6 +17,8 @@ func (f *FrontEnd) buildWebConsole(api *query.Handler) {
 		Streams:  f.streamOptions(),
 		Sessions: f.Sessions,
 		Revision: f.db.Rev,
+
+		Instances: f.instanceSources(),
 	})
 }
 

@@ -58,7 +58,8 @@ func Resource(id string) Value {
 // InstanceTabs returns the tabs of an instance's pages.
 func InstanceTabs(id string) []Value {
 	base := Resource(id).URL
-	return []Value{Link("Overview", base), Link("Serial console", base+"/serial"), Link("Screen", base+"/screen")}
+	return []Value{Link("Overview", base), Link("Serial console", base+"/serial"), Link("Screen", base+"/screen"),
+		Link("Console output", base+"/output")}
 }
 
 // MenuLink returns the tenants' link in the sidebar that a path is at or below.

@@ -1,0 +1,232 @@
+package instance
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	iam "eucad/api/iam/wire"
+	"eucad/api/query"
+)
+
+// This file makes the fields whose choices come from the APIs, with their defaults.
+
+// unlisted turns f into a line of text if err says that the user may not list its choices. It returns other errors.
+func unlisted(f ui.Field, err error, what string) (ui.Field, error) {
+	if !ui.Denied(err) {
+		return f, err
+	}
+	f.Type, f.Options, f.Help = "", nil, "You are not allowed to list the choices. Enter "+what+"."
+	return f, nil
+}
+
+func describeImages(r *page.Request, params url.Values) ([]wire.Image, error) {
+	out, err := page.Call[wire.DescribeImagesOutput](r, "ec2:DescribeImages", params)
+	return query.Val(out).Images, err
+}
+
+// imageField also returns the images that it offers, among them the one that is asked for if it can be launched.
+func imageField(r *page.Request, asked string) (ui.Field, []wire.Image, error) {
+	f := ui.Field{Name: "ImageId", Label: "Image", Type: ui.Select, Required: true, Value: asked,
+		Causes: []string{"InvalidAMIID"}}
+	images, err := describeImages(r, where("image-type", "machine"))
+	if err != nil {
+		f, err = unlisted(f, err, "an image's ID")
+		return f, nil, err
+	}
+	if asked != "" && findImage(images, asked) == nil { // lists leave out deprecated images
+		more, _ := describeImages(r, page.Params("ImageId.1", asked)) // a failure is reported below
+		images = append(images, more...)
+	}
+	images = slices.DeleteFunc(images, func(m wire.Image) bool {
+		return query.Val(m.State) != "available" || query.Val(m.ImageType) != "machine"
+	})
+	if len(images) == 0 {
+		return f, nil, nil
+	}
+	account := r.Session.Viewer.Account
+	slices.SortFunc(images, func(a, b wire.Image) int { return compareImages(&a, &b, account) })
+	for _, m := range images {
+		label := query.Val(m.Name) + " (" + *m.ImageId
+		if owner := query.Val(m.OwnerId); owner != account {
+			label += ", from " + cmp.Or(query.Val(m.ImageOwnerAlias), owner)
+		}
+		f.Options = append(f.Options, ui.Option{Value: *m.ImageId, Label: label + ")"})
+	}
+	if f.Value = cmp.Or(asked, *images[0].ImageId); findImage(images, f.Value) == nil {
+		f.Options = slices.Insert(f.Options, 0, ui.Option{Value: asked, Label: asked})
+		f.Error = "This image does not exist or is not available. Choose another one."
+	}
+	return f, images, nil
+}
+
+// compareImages puts the best default first. Paravirtual images need Xen, so they come last. The account's own and
+// the vendors' images come first, newest first. The others are oldest first, so that no tenant can become everybody's
+// default by publishing an image.
+func compareImages(a, b *wire.Image, account string) int {
+	const trusted, foreign, paravirtual = 0, 1, 2
+	rank := func(m *wire.Image) int {
+		switch {
+		case query.Val(m.VirtualizationType) == "paravirtual":
+			return paravirtual
+		case query.Val(m.OwnerId) == account, m.ImageOwnerAlias != nil, m.PublicSsmParameterName != nil:
+			return trusted
+		}
+		return foreign
+	}
+	age := strings.Compare(query.Val(a.CreationDate), query.Val(b.CreationDate))
+	if rank(a) == trusted {
+		age = -age
+	}
+	return cmp.Or(rank(a)-rank(b), age, strings.Compare(*a.ImageId, *b.ImageId))
+}
+
+func findImage(images []wire.Image, id string) *wire.Image {
+	if n := slices.IndexFunc(images, func(m wire.Image) bool { return *m.ImageId == id }); n >= 0 {
+		return &images[n]
+	}
+	return nil
+}
+
+// defaultMemoryMiB is enough for the distributions' cloud images.
+const defaultMemoryMiB = 1024
+
+// typeField offers the types that suit an architecture and a kind of virtualization; "" stands for any.
+// The default is the smallest with enough memory, because it is the most likely to find room.
+func typeField(r *page.Request, architecture, virtualization string) (ui.Field, error) {
+	f := ui.Field{Name: "InstanceType", Label: "Type", Type: ui.Select, Required: true, Value: "t2.micro",
+		Causes: []string{"InsufficientInstanceCapacity", "VcpuLimitExceeded"}}
+	var types []wire.InstanceTypeInfo
+	for params := (url.Values{}); ; {
+		out, err := page.Call[wire.DescribeInstanceTypesOutput](r, "ec2:DescribeInstanceTypes", params)
+		if err != nil {
+			return unlisted(f, err, "a type's name")
+		}
+		if types = append(types, out.InstanceTypes...); out.NextToken == nil {
+			break
+		}
+		params.Set("NextToken", *out.NextToken)
+	}
+	slices.SortStableFunc(types, func(a, b wire.InstanceTypeInfo) int {
+		return cmp.Or(cmp.Compare(*a.VCpuInfo.DefaultVCpus, *b.VCpuInfo.DefaultVCpus),
+			cmp.Compare(*a.MemoryInfo.SizeInMiB, *b.MemoryInfo.SizeInMiB))
+	})
+	enough := false
+	for _, t := range types {
+		if architecture != "" && !slices.Contains(t.ProcessorInfo.SupportedArchitectures, architecture) ||
+			virtualization != "" && !slices.Contains(t.SupportedVirtualizationTypes, virtualization) {
+			continue
+		}
+		name, cpus, memory, unit := *t.InstanceType, *t.VCpuInfo.DefaultVCpus, *t.MemoryInfo.SizeInMiB, "vCPUs"
+		if cpus == 1 {
+			unit = "vCPU"
+		}
+		f.Options = append(f.Options,
+			ui.Option{Value: name, Label: fmt.Sprintf("%s (%d %s, %s)", name, cpus, unit, ui.Bytes(memory<<20).Text)})
+		if !enough {
+			f.Value, enough = name, memory >= defaultMemoryMiB
+		}
+	}
+	return f, nil
+}
+
+func keyField(r *page.Request) (ui.Field, error) {
+	f := ui.Field{Name: "KeyName", Label: "Key pair", Type: ui.Select, Causes: []string{"InvalidKeyPair"},
+		Help: "For logging in over SSH. You can create one on the page Key pairs."}
+	out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs", nil)
+	if err != nil {
+		return unlisted(f, err, "a key pair's name")
+	}
+	var newest wire.KeyPairInfo
+	for _, k := range out.KeyPairs {
+		f.Options = append(f.Options, ui.Option{Value: *k.KeyName, Label: *k.KeyName})
+		if !query.Val(k.CreateTime).Before(query.Val(newest.CreateTime)) {
+			newest = k
+		}
+	}
+	f.Value, f.Options = query.Val(newest.KeyName), append(f.Options, ui.Option{Label: "None"})
+	return f, nil
+}
+
+// subnetField also returns the VPC of each choice.
+func subnetField(r *page.Request) (f ui.Field, vpcs map[string]string, err error) {
+	f = ui.Field{Name: "SubnetId", Label: "Subnet", Type: ui.Select,
+		Causes: []string{"Subnet", "VPCIdNotSpecified"}}
+	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", nil)
+	if err != nil {
+		f, err = unlisted(f, err, "a subnet's ID, or nothing for a default subnet")
+		return f, nil, err
+	}
+	vpcs = map[string]string{}
+	for _, s := range out.Subnets {
+		if vpcs[*s.SubnetId] = *s.VpcId; query.Val(s.DefaultForAz) {
+			vpcs[""] = *s.VpcId
+		}
+		f.Options = append(f.Options, ui.Option{Value: *s.SubnetId, Label: fmt.Sprintf("%s, %s in %s",
+			tag.Label(*s.SubnetId, s.Tags), cmp.Or(query.Val(s.CidrBlock), "IPv6 only"), query.Val(s.AvailabilityZone))})
+	}
+	switch {
+	case vpcs[""] != "":
+		f.Options = slices.Insert(f.Options, 0, ui.Option{Label: "A default subnet, in a zone that has room"})
+	case f.Options == nil:
+		f.Options, f.Help = []ui.Option{{Label: "None"}}, "You have no subnet. Create one on the page VPCs first."
+	}
+	f.Value = f.Options[0].Value
+	return f, vpcs, nil
+}
+
+const groupsName = "SecurityGroupId"
+
+// groupsField offers the groups of a VPC, or all groups if the VPC is not known. The VPC's default group is chosen.
+func groupsField(r *page.Request, vpc string) (ui.Field, error) {
+	f := ui.Field{Name: groupsName, Label: "Security groups", Type: ui.Checkboxes,
+		Causes: []string{"InvalidGroup", "security group"}}
+	var params url.Values
+	if vpc != "" {
+		params = where("vpc-id", vpc)
+	}
+	out, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups", params)
+	if err != nil {
+		return unlisted(f, err, "the groups' IDs, separated by spaces")
+	}
+	for _, g := range out.SecurityGroups {
+		f.Options = append(f.Options, ui.Option{Value: *g.GroupId, Label: *g.GroupName + " (" + *g.GroupId + ")"})
+		if vpc != "" && *g.GroupName == "default" {
+			f.Values = []string{*g.GroupId}
+		}
+	}
+	slices.SortFunc(f.Options, func(a, b ui.Option) int { return strings.Compare(a.Label, b.Label) })
+	return f, nil
+}
+
+// setGroups chooses groups in a field of groupsField.
+func setGroups(f *ui.Field, ids []string) { f.Value, f.Values = strings.Join(ids, " "), ids }
+
+// postedGroups returns what is chosen in a field of groupsField.
+func postedGroups(r *page.Request) []string {
+	return strings.Fields(strings.Join(r.PostForm[groupsName], " "))
+}
+
+func profileField(r *page.Request) (ui.Field, error) {
+	f := ui.Field{Name: "IamInstanceProfile", Label: "Instance profile", Type: ui.Select,
+		Options: []ui.Option{{Label: "None"}}, Help: "Gives programs in the instance the permissions of a role."}
+	for params := page.Params("MaxItems", "1000"); ; {
+		out, err := page.Call[iam.ListInstanceProfilesOutput](r, "iam:ListInstanceProfiles", params)
+		if err != nil {
+			return unlisted(f, err, "a profile's name")
+		}
+		for _, p := range out.InstanceProfiles {
+			f.Options = append(f.Options, ui.Options(*p.InstanceProfileName)...)
+		}
+		if !query.Val(out.IsTruncated) {
+			return f, nil
+		}
+		params.Set("Marker", query.Val(out.Marker))
+	}
+}

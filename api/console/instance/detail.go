@@ -1,0 +1,185 @@
+package instance
+
+import (
+	"cmp"
+	"net/url"
+	"path"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+	"eucad/store/cloud"
+)
+
+func (s Sources) detail(r *page.Request) (*ui.Page, error) {
+	i, err := fromPath(r)
+	if err != nil {
+		return nil, err
+	}
+	id, state, image := *i.InstanceId, stateOf(i), imageOf(r, i)
+	p := &ui.Page{Title: title(i), Parent: parent, Status: ui.State(string(state)), Tabs: ui.InstanceTabs(id),
+		Actions: stateActions(r, id, state), Live: true}
+	if reason := i.StateReason; reason != nil && query.Val(reason.Code) != cloud.UserInitiated.Code {
+		p.Body = append(p.Body, ui.Notice{Tone: ui.Warning, Text: query.Val(reason.Message)})
+	}
+	if state == cloud.Terminated {
+		p.Body = append(p.Body, overview(r, i, image), tag.Section(r, id, i.Tags), s.timeline(r, id))
+		return p, nil
+	}
+	p.Body = append(p.Body, ui.Columns{overview(r, i, image), network(r, i)})
+	if state == cloud.Running {
+		p.Body = append(p.Body, connect(i, image), s.charts(r, id))
+	}
+	p.Body = append(p.Body, volumes(r, i), ui.Columns{tag.Section(r, id, i.Tags), s.timeline(r, id)})
+	return p, nil
+}
+
+func stateActions(r *page.Request, id string, state cloud.InstanceState) []ui.Action {
+	image := r.Action("Create image", page.URL("/images/create", "instance", id), "ec2:CreateImage")
+	switch state {
+	case cloud.Running:
+		return []ui.Action{stopAction(r, id), rebootAction(r, id), image, terminateAction(r, id)}
+	case cloud.Stopped:
+		return []ui.Action{startAction(r, id).As(ui.Primary), image, terminateAction(r, id)}
+	case cloud.Pending, cloud.Stopping:
+		return []ui.Action{stopAction(r, id), terminateAction(r, id)}
+	}
+	return nil
+}
+
+func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
+	id := *i.InstanceId
+	var d ui.Details
+	d.Add("ID", ui.Mono(id))
+	d.Add("Type", ui.Text(*i.InstanceType))
+	if image != nil {
+		d.Add("Image", ui.Named(*image.ImageId, query.Val(image.Name)))
+	} else {
+		d.Add("Image", ui.Mono(query.Val(i.ImageId)))
+	}
+	d.Add("Zone", ui.Text(query.Val(i.Placement.AvailabilityZone)))
+	d.Add("Launched", ui.Time(query.Val(i.LaunchTime)))
+	if reason := query.Val(i.StateTransitionReason); reason != "" {
+		d.Add("State reason", ui.Text(reason))
+	}
+	d.Add("Key pair", ui.Text(query.Val(i.KeyName)))
+	if profile := i.IamInstanceProfile; profile != nil {
+		d.Add("Instance profile", ui.Text(path.Base(query.Val(profile.Arn))))
+	}
+	if request := i.SpotInstanceRequestId; request != nil {
+		d.Add("Spot request", ui.Resource(*request))
+	}
+	if stateOf(i) == cloud.Terminated {
+		return ui.Box("Details", d)
+	}
+	protection := ui.YesNo(true)
+	if on, err := isProtected(r, id); err != nil {
+		protection = ui.Text(ui.Failed(err).Title)
+	} else if !on {
+		protection = ui.YesNo(false)
+	}
+	d.Add("Termination protection", protection)
+	base := ui.Resource(id).URL
+	return ui.Section{Title: "Details", Body: []ui.Component{d}, Actions: []ui.Action{
+		r.Action("Change type", base+"/type", modify), r.Action("Change protection", base+"/protection", modify)}}
+}
+
+func network(r *page.Request, i *wire.Instance) ui.Section {
+	var private, public, ipv6, groups []ui.Value
+	for _, n := range i.NetworkInterfaces {
+		for _, a := range n.PrivateIpAddresses {
+			private = append(private, ui.Mono(query.Val(a.PrivateIpAddress)))
+			if a.Association != nil {
+				public = append(public, ui.Mono(query.Val(a.Association.PublicIp)))
+			}
+		}
+		for _, a := range n.Ipv6Addresses {
+			ipv6 = append(ipv6, ui.Mono(query.Val(a.Ipv6Address)))
+		}
+	}
+	for _, g := range i.SecurityGroups {
+		groups = append(groups, ui.Named(query.Val(g.GroupId), query.Val(g.GroupName)))
+	}
+	var d ui.Details
+	d.Add("Public IP", ui.List(public...))
+	d.Add("Public DNS name", ui.Mono(query.Val(i.PublicDnsName)))
+	d.Add("Private IP", ui.List(private...))
+	d.Add("Private DNS name", ui.Mono(query.Val(i.PrivateDnsName)))
+	if ipv6 != nil {
+		d.Add("IPv6", ui.List(ipv6...))
+	}
+	d.Add("VPC", ui.Resource(query.Val(i.VpcId)))
+	d.Add("Subnet", ui.Resource(query.Val(i.SubnetId)))
+	d.Add("Security groups", ui.List(groups...))
+	return ui.Section{Title: "Network", Body: []ui.Component{d}, Actions: []ui.Action{
+		r.Action("Change security groups", ui.Resource(*i.InstanceId).URL+"/security-groups", groupsPermission(i))}}
+}
+
+func connect(i *wire.Instance, image *wire.Image) ui.Section {
+	s := ui.Section{Title: "Connect",
+		Actions: []ui.Action{{Label: "Open serial console", URL: ui.Resource(*i.InstanceId).URL + "/serial"}}}
+	host := cmp.Or(query.Val(i.PublicIpAddress), query.Val(i.Ipv6Address), query.Val(i.PrivateIpAddress))
+	if i.KeyName == nil || host == "" {
+		s.Body = []ui.Component{ui.Paragraph("This instance has no key pair for SSH. Use its serial console.")}
+		return s
+	}
+	help := "A security group must allow TCP port 22 from your address. The user name depends on the image."
+	if i.PublicIpAddress == nil && i.Ipv6Address == nil {
+		help = "The instance has no public address, so connect from within its VPC. " + help
+	}
+	s.Body = []ui.Component{
+		ui.Code{Label: "SSH", Text: "ssh -i " + quote(*i.KeyName+".pem") + " " + sshUser(image) + "@" + host},
+		ui.Paragraph(help)}
+	return s
+}
+
+// sshUser guesses the user that gets the key pair. image may be nil.
+func sshUser(image *wire.Image) string {
+	name := strings.ToLower(query.Val(query.Val(image).Name))
+	for _, known := range [][2]string{{"debian", "admin"}, {"ubuntu", "ubuntu"}, {"al2023", "ec2-user"},
+		{"rocky", "rocky"}, {"almalinux", "almalinux"}, {"fedora", "fedora"}} {
+		if strings.HasPrefix(name, known[0]) {
+			return known[1]
+		}
+	}
+	return "root"
+}
+
+func volumes(r *page.Request, i *wire.Instance) ui.Section {
+	var ids []string
+	for _, m := range i.BlockDeviceMappings {
+		ids = append(ids, *m.Ebs.VolumeId)
+	}
+	described := map[string]wire.Volume{}
+	var failure ui.Component
+	if ids != nil {
+		out, err := page.Call[wire.DescribeVolumesOutput](r, "ec2:DescribeVolumes",
+			page.Members(url.Values{}, "VolumeId", ids))
+		if err != nil {
+			failure = ui.Failed(err)
+		}
+		for _, v := range query.Val(out).Volumes {
+			described[*v.VolumeId] = v
+		}
+	}
+	t := ui.Table{Label: "Volumes", Columns: []string{"Volume", "Device", "Size", "Type", "On termination"},
+		Empty: ui.Empty{Text: "No volumes. Attach one for data that should outlast the instance."}}
+	for _, m := range i.BlockDeviceMappings {
+		v, size, device, fate := described[*m.Ebs.VolumeId], ui.Value{}, ui.Mono(*m.DeviceName), "Kept"
+		if v.Size != nil {
+			size = ui.Bytes(*v.Size << 30)
+		}
+		if *m.DeviceName == query.Val(i.RootDeviceName) {
+			device.Note = "Root"
+		}
+		if query.Val(m.Ebs.DeleteOnTermination) {
+			fate = "Deleted"
+		}
+		t.Add("", ui.Named(*m.Ebs.VolumeId, tag.Name(v.Tags)), device, size, ui.Text(query.Val(v.VolumeType)), ui.Text(fate))
+	}
+	return ui.Section{Title: "Volumes", Body: []ui.Component{t, failure}, Actions: []ui.Action{
+		r.Action("Attach volume", page.URL("/volumes/attach", "instance", *i.InstanceId), "ec2:AttachVolume")}}
+}

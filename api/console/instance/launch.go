@@ -1,0 +1,145 @@
+package instance
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// entered returns the value that a field shows: what the user has posted, or else its default.
+func entered(r *page.Request, f ui.Field) string {
+	value := r.PostForm.Get(f.Name)
+	offered := slices.ContainsFunc(f.Options, func(o ui.Option) bool { return o.Value == value })
+	if !r.PostForm.Has(f.Name) || f.Type == ui.Select && !offered {
+		return f.Value
+	}
+	return value
+}
+
+func launchForm(r *page.Request) (*ui.Page, error) {
+	p := &ui.Page{Title: "Launch instance", Parent: parent}
+	imageChoice, images, err := imageField(r, cmp.Or(r.PostForm.Get("ImageId"), r.URL.Query().Get("image")))
+	if err != nil {
+		return nil, err
+	}
+	if imageChoice.Type == ui.Select && len(images) == 0 {
+		p.Body = []ui.Component{ui.Empty{Actions: []ui.Action{{Label: "Go to images", URL: "/images"}},
+			Text: "There is no image to launch from yet. Ask the cloud's operator to add one, for example with the " +
+				"command “eucad image pull debian-12”, or import a disk of your own with “aws ec2 import-image”."}}
+		return p, nil
+	}
+	image := query.Val(findImage(images, imageChoice.Value))
+	kind, typeErr := typeField(r, query.Val(image.Architecture), query.Val(image.VirtualizationType))
+	key, keyErr := keyField(r)
+	subnet, vpcs, subnetErr := subnetField(r)
+	groups, groupsErr := groupsField(r, vpcs[entered(r, subnet)])
+	profile, profileErr := profileField(r)
+	if err := errors.Join(typeErr, keyErr, subnetErr, groupsErr, profileErr); err != nil {
+		return nil, err
+	}
+	key.Heading, subnet.Heading, profile.Heading = "Login", "Network", "More options"
+	groups.Help = cmp.Or(groups.Help, "With none chosen, the instance gets its VPC's default group.")
+	fields := []ui.Field{
+		{Name: "Name", Label: "Name", Causes: []string{"Tag value"}},
+		imageChoice,
+		kind,
+		{Name: "Count", Label: "Number of instances", Type: ui.Integer, Value: "1", Required: true,
+			Causes: []string{"minCount", "maxCount", "ResourceCountExceeded", "InstanceLimitExceeded"}},
+	}
+	if size := rootSize(&image); size > 0 {
+		fields = append(fields, ui.Field{Name: "VolumeSize", Label: "Root volume size in GiB", Type: ui.Integer,
+			Placeholder: strconv.FormatInt(size, 10), Help: fmt.Sprintf("The image needs at least %d GiB.", size),
+			Causes: []string{"InvalidBlockDeviceMapping", "VolumeLimitExceeded", "Volume of"}})
+	}
+	fields = append(fields, key, passwordField(r), subnet, groups,
+		ui.Field{Name: "AssociatePublicIpAddress", Label: "Public IP address", Type: ui.Select,
+			Causes: []string{"InsufficientAddressCapacity", "public IPv4"}, Options: []ui.Option{
+				{Label: "As the subnet specifies"}, {Value: "true", Label: "Yes"}, {Value: "false", Label: "No"}}},
+		profile,
+		ui.Field{Name: "Spot", Label: "Spot instance", Type: ui.Checkbox,
+			Help: "Runs on spare capacity, and is terminated when others need the room."},
+		ui.Field{Name: "UserData", Label: "User data", Type: ui.TextArea, Causes: []string{"User data"},
+			Help: "A script or a cloud-init configuration for the first boot."})
+	p.Form = &ui.Form{Fields: fields, Submit: "Launch", Permission: "ec2:RunInstances", Dynamic: true,
+		After: preview(r, fields, query.Val(image.RootDeviceName))}
+	return p, nil
+}
+
+// rootSize returns the size of an image's root volume in GiB, or 0 if a launch cannot choose it.
+func rootSize(image *wire.Image) int64 {
+	if query.Val(image.RootDeviceType) != "ebs" {
+		return 0
+	}
+	for _, m := range image.BlockDeviceMappings {
+		if query.Val(m.DeviceName) == query.Val(image.RootDeviceName) && m.Ebs != nil {
+			return max(query.Val(m.Ebs.VolumeSize), 1)
+		}
+	}
+	return 1
+}
+
+// preview returns the command for what the fields show.
+func preview(r *page.Request, fields []ui.Field, rootDevice string) []ui.Component {
+	values := map[string]string{}
+	var groups []string
+	for _, f := range fields {
+		if f.Name != groupsName {
+			values[f.Name] = entered(r, f)
+		} else if groups = f.Values; r.Method == http.MethodPost {
+			groups = slices.DeleteFunc(postedGroups(r), func(id string) bool { // those of the previous subnet's VPC
+				return f.Type == ui.Checkboxes && !slices.ContainsFunc(f.Options, func(o ui.Option) bool { return o.Value == id })
+			})
+		}
+	}
+	s, err := readSpec(func(name string) string { return values[name] })
+	if err != nil {
+		return []ui.Component{ui.Notice{Tone: ui.Warning, Text: ui.Failed(err).Text}}
+	}
+	s.groups, s.rootDevice = groups, rootDevice
+	shown := []ui.Component{ui.Code{Label: "The same with the AWS CLI", Text: s.request().command(r.Site)}}
+	if values[passwordName] != "" {
+		shown = append(shown, ui.Paragraph("The command does not set the serial console password."))
+	}
+	return shown
+}
+
+func launch(r *page.Request) (page.Outcome, error) {
+	s, err := readSpec(r.PostForm.Get)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	s.groups = postedGroups(r)
+	if s.rootSize > 0 {
+		images, err := describeImages(r, page.Params("ImageId.1", s.image))
+		if err != nil {
+			return page.Outcome{}, err
+		}
+		s.rootDevice = query.Val(query.Val(findImage(images, s.image)).RootDeviceName)
+	}
+	if password := r.PostForm.Get(passwordName); password != "" {
+		if s.userData, err = withPassword(s.userData, password, r.Session.ID+r.ClientToken()); err != nil {
+			return page.Outcome{}, err
+		}
+	}
+	params := s.request().params
+	if token := r.ClientToken(); token != "" {
+		params.Set("ClientToken", token)
+	}
+	out, err := page.Call[wire.RunInstancesOutput](r, "ec2:RunInstances", params)
+	switch {
+	case err != nil:
+		return page.Outcome{}, err
+	case len(out.Instances) == 1:
+		id := *out.Instances[0].InstanceId
+		return page.Done(ui.Resource(id).URL, "Launched %s.", id), nil
+	}
+	return page.Done(parent.URL, "Launched %d instances.", len(out.Instances)), nil
+}

@@ -1,0 +1,86 @@
+package instance
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/instance/summary"
+)
+
+var columns = []string{"Name", "State", "Type", "Zone", "Private IP", "Public IP", "Launched"}
+
+// list works on summaries and makes rows only for the visible page, because an account can have many instances.
+func list(r *page.Request) (*ui.Page, error) {
+	out, err := r.Query("ec2:DescribeInstances", nil)
+	if err != nil {
+		return nil, err
+	}
+	answer, ok := out.(summary.Answer)
+	if !ok {
+		return nil, fmt.Errorf("ec2:DescribeInstances: a %T has no summaries", out)
+	}
+	all := answer.Summaries()
+	slices.Reverse(all)
+	view := r.View(columns)
+	matches, filters := narrow(all, view)
+	launch := r.Action("Launch instance", "/instances/launch", "ec2:RunInstances")
+	t := ui.Table{Label: "Instances", Columns: columns, Controls: view.Controls(len(matches), filters),
+		Empty: ui.Empty{Text: "No instances yet. Launch one to get a virtual machine.", Actions: []ui.Action{launch}},
+		Bulk:  []ui.Action{startAction(r, ""), stopAction(r, ""), rebootAction(r, ""), terminateAction(r, "")}}
+	for _, i := range visible(matches, view) {
+		kind := ui.Text(i.Type)
+		if i.Spot {
+			kind.Note = "Spot"
+		}
+		t.Add(i.ID, ui.Named(i.ID, i.Name), ui.State(i.State), kind, ui.Text(i.Zone), address(i.PrivateIP),
+			address(i.PublicIP), ui.Time(i.Launched))
+	}
+	return &ui.Page{Title: "Instances", Live: true, Actions: []ui.Action{launch.As(ui.Primary)},
+		Body: []ui.Component{t}}, nil
+}
+
+func address(a netip.Addr) ui.Value {
+	if !a.IsValid() {
+		return ui.Value{}
+	}
+	return ui.Mono(a.String())
+}
+
+// narrow returns the instances that a view's search and filters match, and the choices for the filters.
+// It overwrites all.
+func narrow(all []*summary.Instance, v page.View) (matches []*summary.Instance, filters map[string][]string) {
+	states, types, zones := newFilter(v, "State"), newFilter(v, "Type"), newFilter(v, "Zone")
+	matches = all[:0]
+	for _, i := range all {
+		state, kind, zone := states.admits(i.State), types.admits(i.Type), zones.admits(i.Zone)
+		if state && kind && zone && strings.Contains(i.Text, v.Search) {
+			matches = append(matches, i)
+		}
+	}
+	return matches, map[string][]string{"State": states.choices(), "Type": types.choices(), "Zone": zones.choices()}
+}
+
+// A filter tests the values of a column, and collects them as its choices.
+type filter struct {
+	chosen string
+	seen   map[string]bool
+	last   string // neighbours tend to be alike, which saves most writes to seen
+}
+
+func newFilter(v page.View, column string) *filter {
+	return &filter{chosen: v.Filter(column), seen: map[string]bool{}}
+}
+
+func (f *filter) admits(value string) bool {
+	if value != f.last {
+		f.seen[value], f.last = true, value
+	}
+	return f.chosen == "" || f.chosen == value
+}
+
+func (f *filter) choices() []string { return slices.Sorted(maps.Keys(f.seen)) }

@@ -1,0 +1,123 @@
+package instance
+
+import (
+	"strconv"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+	"eucad/store/cloud"
+)
+
+const modify = "ec2:ModifyInstanceAttribute"
+
+func typeForm(r *page.Request) (*ui.Page, error) {
+	i, err := fromPath(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Change instance type", Parent: linkTo(i)}
+	if state := stateOf(i); state != cloud.Stopped {
+		notice := ui.Notice{Tone: ui.Warning,
+			Text: "The instance is " + string(state) + ". Its type can be changed only while it is stopped."}
+		if state == cloud.Running {
+			notice.Actions = []ui.Action{stopAction(r, *i.InstanceId)}
+		}
+		p.Body = []ui.Component{notice}
+		return p, nil
+	}
+	field, err := typeField(r, query.Val(i.Architecture), query.Val(i.VirtualizationType))
+	field.Value = *i.InstanceType
+	p.Form = &ui.Form{Submit: "Save", Permission: modify, Fields: []ui.Field{field}}
+	return p, err
+}
+
+func changeType(r *page.Request) (page.Outcome, error) {
+	id, name := r.PathValue("id"), r.Value("InstanceType")
+	if name == "" {
+		return page.Outcome{}, page.Invalid("InstanceType", "Choose a type.")
+	}
+	err := r.Do(modify, "InstanceId", id, "InstanceType.Value", name)
+	return page.Done(ui.Resource(id).URL, "Changed the type to %s.", name), err
+}
+
+// groupsPermission returns the action that changes the groups of an instance's primary interface.
+// ModifyInstanceAttribute refuses an instance with several interfaces.
+func groupsPermission(i *wire.Instance) string {
+	if len(i.NetworkInterfaces) > 1 {
+		return "ec2:ModifyNetworkInterfaceAttribute"
+	}
+	return modify
+}
+
+func groupsForm(r *page.Request) (*ui.Page, error) {
+	i, err := fromPath(r)
+	if err != nil {
+		return nil, err
+	}
+	if len(i.NetworkInterfaces) == 0 {
+		return nil, cloud.Faultf("IncorrectInstanceState", "The instance '%s' has no network interface.", *i.InstanceId)
+	}
+	field, err := groupsField(r, query.Val(i.VpcId))
+	var current []string
+	for _, g := range i.SecurityGroups {
+		current = append(current, query.Val(g.GroupId))
+	}
+	setGroups(&field, current)
+	return &ui.Page{Title: "Change security groups", Parent: linkTo(i),
+		Intro: "The groups apply to the primary network interface, at once.",
+		Form:  &ui.Form{Submit: "Save", Permission: groupsPermission(i), Fields: []ui.Field{field}}}, err
+}
+
+func changeGroups(r *page.Request) (page.Outcome, error) {
+	i, err := fromPath(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	groups := postedGroups(r)
+	if len(groups) == 0 {
+		return page.Outcome{}, page.Invalid(groupsName, "Choose at least one security group.")
+	}
+	params := page.Members(page.Params("InstanceId", *i.InstanceId), "GroupId", groups)
+	if len(i.NetworkInterfaces) > 1 {
+		params = page.Members(page.Params("NetworkInterfaceId", *i.NetworkInterfaces[0].NetworkInterfaceId),
+			"SecurityGroupId", groups)
+	}
+	_, err = r.Query(groupsPermission(i), params)
+	return page.Done(linkTo(i).URL, "Changed the security groups."), err
+}
+
+func isProtected(r *page.Request, id string) (bool, error) {
+	out, err := page.Call[wire.DescribeInstanceAttributeOutput](r, "ec2:DescribeInstanceAttribute",
+		page.Params("InstanceId", id, "Attribute", "disableApiTermination"))
+	if err != nil {
+		return false, err
+	}
+	return query.Val(query.Val(out.DisableApiTermination).Value), nil
+}
+
+func protectionForm(r *page.Request) (*ui.Page, error) {
+	i, err := fromPath(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Termination protection", Parent: linkTo(i)}
+	on, err := isProtected(r, *i.InstanceId)
+	if err != nil {
+		p.Body = []ui.Component{ui.Failed(err)}
+	}
+	p.Form = &ui.Form{Submit: "Save", Permission: modify, Fields: []ui.Field{
+		{Name: "DisableApiTermination", Label: "Protect from termination", Type: ui.Checkbox, Value: strconv.FormatBool(on),
+			Help: "Requests to terminate the instance fail until you turn this off."}}}
+	return p, nil
+}
+
+func changeProtection(r *page.Request) (page.Outcome, error) {
+	id, on, word := r.PathValue("id"), r.Value("DisableApiTermination") == "true", "off"
+	if on {
+		word = "on"
+	}
+	err := r.Do(modify, "InstanceId", id, "DisableApiTermination.Value", strconv.FormatBool(on))
+	return page.Done(ui.Resource(id).URL, "Turned termination protection %s.", word), err
+}

@@ -1,0 +1,158 @@
+package instance
+
+import (
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+	"eucad/store/cloud"
+)
+
+// These return the button for one instance or, if id is "", for the selected rows.
+
+func startAction(r *page.Request, id string) ui.Action {
+	return r.Action("Start", page.URL("/instances/start", "id", id), "ec2:StartInstances").Immediate()
+}
+
+func stopAction(r *page.Request, id string) ui.Action {
+	return r.Action("Stop", page.URL("/instances/stop", "id", id), "ec2:StopInstances")
+}
+
+func rebootAction(r *page.Request, id string) ui.Action {
+	return r.Action("Reboot", page.URL("/instances/reboot", "id", id), "ec2:RebootInstances")
+}
+
+func terminateAction(r *page.Request, id string) ui.Action {
+	return r.Action("Terminate", page.URL("/instances/terminate", "id", id), "ec2:TerminateInstances").As(ui.Danger)
+}
+
+// confirmation returns a page that asks before an action on the selected instances, and the instances.
+func confirmation(r *page.Request, form ui.Form) (*ui.Page, []wire.Instance, error) {
+	ids, err := r.IDs()
+	if err != nil {
+		return nil, nil, err
+	}
+	instances, err := describe(r, ids...)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(instances) == 1 {
+		i := &instances[0]
+		return &ui.Page{Title: form.Submit + " " + tag.Label(*i.InstanceId, i.Tags) + "?", Parent: linkTo(i), Form: &form},
+			instances, nil
+	}
+	t := ui.Table{Label: "Instances", Columns: []string{"Name", "State"}}
+	for _, i := range instances {
+		t.Add("", ui.Named(*i.InstanceId, tag.Name(i.Tags)), ui.State(*i.State.Name))
+	}
+	return &ui.Page{Title: form.Submit + " these instances?", Parent: parent, Body: []ui.Component{t}, Form: &form},
+		instances, nil
+}
+
+// afterwards returns the URL that follows a confirmed action.
+func afterwards(r *page.Request) string {
+	if ids := r.Values("id"); len(ids) == 1 {
+		return ui.Resource(ids[0]).URL
+	}
+	return parent.URL
+}
+
+func start(r *page.Request) (page.Outcome, error) {
+	return r.Each(r.Back(), "Starting", func(id string) error { return r.Do("ec2:StartInstances", "InstanceId.1", id) })
+}
+
+func stopForm(r *page.Request) (*ui.Page, error) {
+	p, _, err := confirmation(r, ui.Form{Submit: "Stop", Permission: "ec2:StopInstances", Fields: []ui.Field{
+		{Name: "Force", Label: "Power off at once", Type: ui.Checkbox,
+			Help: "The guest does not shut down, and may lose data that it has not written yet."}}})
+	if err != nil {
+		return nil, err
+	}
+	p.Intro = "Volumes and private addresses stay. Instance store is erased, " +
+		"and a public address is released unless it is an Elastic IP."
+	return p, nil
+}
+
+func stop(r *page.Request) (page.Outcome, error) {
+	return r.Each(afterwards(r), "Stopping", func(id string) error {
+		return r.Do("ec2:StopInstances", "InstanceId.1", id, "Force", r.Value("Force"))
+	})
+}
+
+func rebootForm(r *page.Request) (*ui.Page, error) {
+	p, _, err := confirmation(r, ui.Form{Submit: "Reboot", Permission: "ec2:RebootInstances"})
+	if err != nil {
+		return nil, err
+	}
+	p.Intro = "The guest shuts down and starts again. Its disks and addresses stay."
+	return p, nil
+}
+
+func reboot(r *page.Request) (page.Outcome, error) {
+	ids, err := r.IDs()
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	instances, err := describe(r, ids...)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	states := map[string]cloud.InstanceState{}
+	for n := range instances {
+		states[*instances[n].InstanceId] = stateOf(&instances[n])
+	}
+	return r.Each(afterwards(r), "Rebooting", func(id string) error {
+		if states[id] != cloud.Running { // the API reports success for some of these, and does nothing
+			return cloud.Faultf("IncorrectState", "The instance '%s' is %s and cannot be rebooted.", id, states[id])
+		}
+		return r.Do("ec2:RebootInstances", "InstanceId.1", id)
+	})
+}
+
+func terminateForm(r *page.Request) (*ui.Page, error) {
+	p, instances, err := confirmation(r, ui.Form{Submit: "Terminate", Danger: true, Permission: "ec2:TerminateInstances"})
+	if err != nil {
+		return nil, err
+	}
+	p.Intro = "A terminated instance cannot be started again, and its instance store is erased."
+	deleted := ui.Notice{Tone: ui.Bad, Title: "This also deletes:"}
+	kept := ui.Notice{Tone: ui.Neutral, Title: "These stay:"}
+	add := func(isDeleted bool, v ui.Value, note string) {
+		if v.Note = note; isDeleted {
+			deleted.Items = append(deleted.Items, v)
+		} else {
+			kept.Items = append(kept.Items, v)
+		}
+	}
+	for _, i := range instances {
+		of := " of " + title(&i)
+		for _, m := range i.BlockDeviceMappings {
+			add(query.Val(m.Ebs.DeleteOnTermination), ui.Resource(*m.Ebs.VolumeId), "Volume "+*m.DeviceName+of)
+		}
+		for _, n := range i.NetworkInterfaces {
+			add(query.Val(n.Attachment.DeleteOnTermination), ui.Mono(*n.NetworkInterfaceId), "Network interface"+of)
+			for _, a := range n.PrivateIpAddresses {
+				switch public := a.Association; {
+				case public == nil:
+				case query.Val(public.IpOwnerId) == query.Val(n.OwnerId):
+					add(false, ui.Mono(*public.PublicIp), "Elastic IP"+of)
+				default:
+					add(true, ui.Mono(*public.PublicIp), "Public address"+of)
+				}
+			}
+		}
+	}
+	for _, notice := range []ui.Notice{deleted, kept} {
+		if notice.Items != nil {
+			p.Body = append(p.Body, notice)
+		}
+	}
+	return p, nil
+}
+
+func terminate(r *page.Request) (page.Outcome, error) {
+	return r.Each(afterwards(r), "Terminating", func(id string) error {
+		return r.Do("ec2:TerminateInstances", "InstanceId.1", id)
+	})
+}

@@ -1,0 +1,55 @@
+package frontend
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"eucad/api/admin"
+	"eucad/api/console/instance"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// samplesTimeout is how long a page waits for a node. Without an answer it leaves its charts empty until its next update.
+const samplesTimeout = 300 * time.Millisecond
+
+func (f *FrontEnd) instanceSources() instance.Sources {
+	return instance.Sources{Timeline: f.launchTimeline, Samples: f.samplesByID}
+}
+
+// launchTimeline returns the latest launch or start of an instance. It passes on no step's text, because that can
+// name nodes, host paths and other tenants' instances.
+func (f *FrontEnd) launchTimeline(ctx context.Context, id string) (t instance.Timeline, err error) {
+	e, err := f.admin.Explain(ctx, id)
+	for _, start := range slices.Backward(e.Starts) {
+		accepted := func(s admin.Step) bool { return s.Phase == string(cloud.EventAccepted) }
+		if !slices.ContainsFunc(start.Timeline, accepted) { // a reboot
+			continue
+		}
+		t.Began = start.Began
+		for _, s := range start.Timeline {
+			t.Steps = append(t.Steps, instance.Step{Phase: s.Phase, Took: time.Duration(s.MS * float64(time.Millisecond))})
+		}
+		break
+	}
+	return t, err
+}
+
+func (f *FrontEnd) samplesByID(ctx context.Context, id string) ([]cloud.Sample, error) {
+	var i cloud.Instance
+	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
+		i, _, err = store.Instances.Find(ctx, rx, id)
+		return err
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case i.Impaired:
+		return nil, errors.New("the node is lost")
+	}
+	ctx, cancel := context.WithTimeout(ctx, samplesTimeout)
+	defer cancel()
+	return f.Samples(ctx, i)
+}
