@@ -76,6 +76,12 @@ install_javascript_sdk() {
 		"@aws-sdk/client-ec2@$javascript_sdk_version" >/dev/null || { rm -rf "$dir" && return 1; }
 }
 
+# browser_packages installs what the tests of the console need.
+browser_packages() {
+	packages chromium fonts-liberation fonts-dejavu-core
+	install_node_modules
+}
+
 # install_node_modules installs the packages of scripts/browser/package.json, and checks their hashes.
 install_node_modules() {
 	local dir=$build/browser from=$root/scripts/browser

@@ -23,9 +23,15 @@ function announce(text) {
   document.getElementById("announcement")?.replaceChildren(text);
 }
 
-/** @param {boolean} offline */
-function showOffline(offline) {
-  document.getElementById("offline")?.toggleAttribute("hidden", !offline);
+let failures = 0;
+
+/**
+ * Warns from the second failed request on, because leaving a page may cancel one.
+ * @param {boolean} failed
+ */
+function showOffline(failed) {
+  failures = failed ? failures + 1 : 0;
+  document.getElementById("offline")?.toggleAttribute("hidden", failures < 2);
 }
 
 /** @returns {NodeListOf<HTMLInputElement>} */
