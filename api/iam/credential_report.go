@@ -75,6 +75,7 @@ func (s *server) getCredentialReport(
 type userCredentials struct {
 	name, arn string
 	created   time.Time
+	loggedIn  time.Time // last, with a password
 	profile   *iam.LoginProfile
 	mfa       bool
 	keys      []cloud.AccessKey // oldest first
@@ -97,7 +98,7 @@ func credentialsOf(ctx context.Context, rx store.Rx, account string) ([]*userCre
 	byID := map[string]*userCredentials{"": all[0]}
 	for _, e := range entities {
 		if e.Type == iam.User {
-			byID[e.ID] = &userCredentials{name: e.Name, arn: e.ARN(), created: e.Created}
+			byID[e.ID] = &userCredentials{name: e.Name, arn: e.ARN(), created: e.Created, loggedIn: e.Used}
 			all = append(all, byID[e.ID])
 		}
 	}
@@ -122,7 +123,11 @@ func credentialsOf(ctx context.Context, rx store.Rx, account string) ([]*userCre
 func (s *server) reportRow(u *userCredentials, policy *iam.PasswordPolicy) []string {
 	row := []string{u.name, u.arn, reportTime(u.created)}
 	if p := u.profile; p != nil {
-		row = append(row, "true", "no_information", reportTime(p.Changed), reportTime(passwordExpiry(policy, p)))
+		used := "no_information"
+		if !u.loggedIn.IsZero() {
+			used = reportTime(u.loggedIn)
+		}
+		row = append(row, "true", used, reportTime(p.Changed), reportTime(passwordExpiry(policy, p)))
 	} else {
 		row = append(row, "false", notApplicable, notApplicable, notApplicable)
 	}

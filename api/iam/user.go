@@ -93,7 +93,11 @@ func (*server) deleteUser(ctx context.Context, tx store.Tx, in *wire.DeleteUserI
 
 // listedUser leaves out the tags and the boundary, as AWS's lists do.
 func listedUser(u *iam.Entity) wire.User {
-	return wire.User{Arn: new(u.ARN()), CreateDate: &u.Created, Path: &u.Path, UserId: &u.ID, UserName: &u.Name}
+	out := wire.User{Arn: new(u.ARN()), CreateDate: &u.Created, Path: &u.Path, UserId: &u.ID, UserName: &u.Name}
+	if !u.Used.IsZero() {
+		out.PasswordLastUsed = &u.Used
+	}
+	return out
 }
 
 func wireUser(u *iam.Entity) wire.User {

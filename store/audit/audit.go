@@ -34,6 +34,9 @@ type Event struct {
 	Type       string            `json:"eventType"`
 	Category   string            `json:"eventCategory"`
 	Recipient  string            `json:"recipientAccountId,omitempty"`
+
+	Additional  map[string]string `json:"additionalEventData,omitempty"`
+	FromConsole string            `json:"sessionCredentialFromConsole,omitempty"` // "true" or ""
 }
 
 // Categories of events.
@@ -66,6 +69,9 @@ func New(c cloud.Call, at time.Time) Event {
 		e.Source, e.Who.Type = "admin.eucad", operator
 	case c.AccountID != "":
 		e.Who = identityOf(c)
+	}
+	if c.Principal.FromConsole() {
+		e.FromConsole = "true"
 	}
 	e.ReadOnly = slices.ContainsFunc(readVerbs, func(verb string) bool { return strings.HasPrefix(c.Action, verb) })
 	return e
