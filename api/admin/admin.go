@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/console"
 	"eucad/store/trouble"
 )
 
@@ -59,6 +60,9 @@ type Server struct {
 
 	// NoteKeyUse writes down when access keys were last used; nil: nobody knows.
 	NoteKeyUse func(ctx context.Context) error
+
+	// LoginLink returns a one-time link that starts a session of the web console.
+	LoginLink func(console.Session) (string, error)
 
 	slaCache slaCache
 }
@@ -106,6 +110,7 @@ func (s *Server) Handler() http.Handler {
 	mux.HandleFunc("POST /images", s.importImage)
 	s.handlePublishedImages(mux)
 	HandleOrphans(mux, s.Orphans)
+	mux.Handle("POST /login-links", answer(s.createLoginLink))
 	mux.Handle("GET /members", answer(s.listMembers))
 	mux.Handle("DELETE /nodes/{name}", answer(s.removeNode))
 	mux.Handle("POST /nodes/{name}/drain", answer(s.drain))

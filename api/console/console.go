@@ -5,11 +5,13 @@ import (
 	"net/http"
 
 	"eucad/api/console/instance"
+	"eucad/api/console/login"
 	"eucad/api/console/page"
 	"eucad/api/console/session"
 	"eucad/api/console/static"
 	"eucad/api/console/stream"
 	"eucad/api/query"
+	"eucad/net/guard"
 	"eucad/store/cloud"
 )
 
@@ -19,6 +21,7 @@ type Options struct {
 	API      *query.Handler
 	Streams  stream.Options
 	Sessions *session.Manager
+	Login    *login.Server
 	Revision func() uint64 // of the store
 
 	Instances instance.Sources
@@ -29,7 +32,10 @@ func New(o Options) http.Handler {
 	pages := &page.Mux{API: o.API, Site: o.Site, Authenticate: o.Sessions.Authenticate, Revision: o.Revision}
 	register(pages, o)
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+static.Prefix, static.Serve)
+	mux.HandleFunc("GET "+static.Prefix, func(w http.ResponseWriter, r *http.Request) {
+		guard.Welcome(r.Context()) // one page may load 50 files
+		static.Serve(w, r)
+	})
 	mux.Handle("/", pages)
 	// SameSite cookies are not enough: S3 serves tenants' HTML from the same site, on another port.
 	return withHeaders(http.NewCrossOriginProtection().Handler(mux))

@@ -41,6 +41,7 @@ func register(m *page.Mux, o Options) {
 	// Operator.
 
 	// Login.
+	o.Login.Register(m)
 
 	tenant.Handle("GET /{$}", func(w http.ResponseWriter, r *page.Request) error {
 		http.Redirect(w, r.Request, "/instances", http.StatusSeeOther)

@@ -95,6 +95,10 @@ func serveFlags() []cli.Flag {
 		&cli.StringFlag{Name: "prices", Usage: "JSON `FILE` with prices for usage reports; changes apply without a restart"},
 		&cli.StringFlag{Name: "sla", Usage: "JSON `FILE` with service-level targets; changes apply without a restart"},
 		&cli.IntFlag{Name: "usage-days", Value: int(d.KeepUsage / day), Usage: "number of `DAYS` to keep usage records"},
+		&cli.StringFlag{Name: "console", Usage: "listen `ADDRESS` of the web console, such as 0.0.0.0:8780; it uses TLS " +
+			"by the same rules as the API"},
+		&cli.StringFlag{Name: "console-url", Usage: "`URL` at which browsers reach the web console, if it has its own " +
+			"host name or a proxy (default: derived from --console and --endpoint)"},
 		&cli.StringFlag{Name: "serial-ssh", Usage: "listen `ADDRESS` for SSH connections to instances' serial consoles, " +
 			"such as 0.0.0.0:8722; gossip takes the two ports after that of --peer-listen"},
 		&cli.StringFlag{Name: "metrics", Usage: "listen `ADDRESS` for Prometheus metrics at /metrics, without " +
@@ -139,7 +143,7 @@ func settings(c *cli.Context) (config.Config, error) {
 	cfg.KeepUsage = time.Duration(c.Int("usage-days")) * day
 	cfg.Prices, cfg.Metrics = c.String("prices"), c.String("metrics")
 	cfg.SLA = c.String("sla")
-	cfg.SerialSSH = c.String("serial-ssh")
+	cfg.Console, cfg.ConsoleURL, cfg.SerialSSH = c.String("console"), c.String("console-url"), c.String("serial-ssh")
 	cfg.Volumes, cfg.Objects, cfg.PeerListen = c.String("volumes"), c.String("objects"), c.String("peer-listen")
 	cfg.Join = c.String("join")
 	cfg.TokenFile = c.String("token")

@@ -129,7 +129,7 @@ func (f *FrontEnd) listen(ctx context.Context) (err error) {
 		f.cfg.Endpoint = endpoint(f.listener.Addr(), f.tls != nil)
 	}
 	f.cfg.Site.API = apiAddr(ctx, f.cfg.Endpoint, f.cfg.PeerListen)
-	return nil
+	return f.listenForConsole()
 }
 
 // build makes everything above the stores. Each part is a local variable until the end, so
@@ -224,7 +224,7 @@ func (f *FrontEnd) build(
 	if s := f.ssh; s != nil {
 		f.tasks = append(f.tasks, func(ctx context.Context) error { return streams.ServeSSH(ctx, s.listener, s.hostKey) })
 	}
-	f.buildWebConsole(api)
+	f.buildWebConsole(api, gate)
 	return nil
 }
 

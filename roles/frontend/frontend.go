@@ -20,7 +20,6 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/connect"
-	websession "eucad/api/console/session"
 	"eucad/api/service"
 	"eucad/net/guard"
 	"eucad/roles/config"
@@ -102,7 +101,6 @@ type FrontEnd struct {
 	Sender    *deliver.Sender
 	Rescuer   *rescue.Rescuer
 	FlowLogs  *flowlog.Writer
-	Sessions  *websession.Manager
 	zoneNames atomic.Pointer[[]string]
 
 	cfg      config.Config
@@ -122,6 +120,7 @@ type FrontEnd struct {
 	tasks    []func(context.Context) error // controllers and other work that belongs to no service
 
 	webConsole http.Handler
+	web        *webListener // nil without --console
 }
 
 // StoreFile is the name of the store in the directory of its front end.
@@ -279,6 +278,9 @@ func (f *FrontEnd) Close() error {
 }
 
 func (f *FrontEnd) hangUp() error {
+	if f.web != nil {
+		f.web.listener.Close() // Run may have closed it already
+	}
 	if f.ssh != nil {
 		f.ssh.listener.Close() // Run may have closed it already
 	}

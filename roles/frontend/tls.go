@@ -60,7 +60,8 @@ func (f *FrontEnd) certificates(at net.Addr) (config *tls.Config, bundle string,
 				"--acme needs an https --endpoint with the certificate's host name, such as https://ec2.example.com/")
 		}
 		m := autocert.Manager{Prompt: autocert.AcceptTOS, Cache: autocert.DirCache(filepath.Join(f.cfg.Dir, "acme")),
-			HostPolicy: autocert.HostWhitelist(u.Hostname()), Client: &acme.Client{DirectoryURL: f.cfg.ACME}}
+			HostPolicy: autocert.HostWhitelist(append(f.consoleNames(), u.Hostname())...),
+			Client:     &acme.Client{DirectoryURL: f.cfg.ACME}}
 		get := func(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			c, err := m.GetCertificate(h)
 			if h.ServerName == u.Hostname() && !slices.Contains(h.SupportedProtos, acme.ALPNProto) { // else it is no client's
@@ -96,6 +97,7 @@ func (f *FrontEnd) ownCertificates() (config *tls.Config, bundle string, err err
 		}
 	}
 	own.names = append(own.names, "*.s3-control.internal") // eucad credentials uses it if the endpoint is an IP address
+	own.names = append(own.names, f.consoleNames()...)
 	// Not the CA of the cloud's hosts: clients that trust it would take a host of
 	// that name for the API.
 	if own.ca, err = peer.OpenCA(filepath.Join(f.cfg.Dir, "api")); err != nil {

@@ -2,20 +2,35 @@ package frontend
 
 import (
 	"net/http"
+	"strings"
 
 	"eucad/api/console"
+	"eucad/api/console/login"
 	websession "eucad/api/console/session"
 	"eucad/api/query"
+	"eucad/api/sigv4"
 )
 
 // buildWebConsole makes the web console. It needs the rest of the front end.
-func (f *FrontEnd) buildWebConsole(api *query.Handler) {
-	f.Sessions = &websession.Manager{DB: f.db, Directory: f.calls.authorizer.directory, Region: f.cfg.Region}
+func (f *FrontEnd) buildWebConsole(api *query.Handler, gate *gate) {
+	sessions := &websession.Manager{DB: f.db, Directory: f.calls.authorizer.directory, Region: f.cfg.Region,
+		Secure: strings.HasPrefix(f.cfg.ConsoleURL, "https:"), Cloud: string(api.PageKey) + f.cfg.Console}
+	if f.opt.Clock != nil {
+		sessions.Speed = f.cfg.Sim.Speed
+	}
+	logins := &login.Server{DB: f.db, Sessions: sessions, Trail: f.calls.trail, URL: f.cfg.ConsoleURL,
+		KeyUsed: func(id, from string) { gate.note(sigv4.Identity{AccessKeyID: id}, from, "signin") }}
+	f.admin.LoginLink = logins.Link
+	f.tasks = append(f.tasks, sessions.Run)
+	if f.web != nil {
+		f.tasks = append(f.tasks, f.serveWebConsole)
+	}
 	f.webConsole = console.New(console.Options{
 		Site:     f.cfg.Site,
 		API:      api,
 		Streams:  f.streamOptions(),
-		Sessions: f.Sessions,
+		Sessions: sessions,
+		Login:    logins,
 		Revision: f.db.Rev,
 
 		Instances: f.instanceSources(),
@@ -24,3 +39,6 @@ func (f *FrontEnd) buildWebConsole(api *query.Handler) {
 
 // WebConsole returns the handler of the web console.
 func (f *FrontEnd) WebConsole() http.Handler { return f.webConsole }
+
+// Admin returns the handler of the admin socket.
+func (f *FrontEnd) Admin() http.Handler { return f.admin.Handler() }

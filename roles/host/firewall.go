@@ -68,6 +68,7 @@ func firewallNeeds(c config.Config) firewall.Needs {
 	}
 	if has("frontend") {
 		listen(c.Listen, anywhere, 0, "tcp")
+		listen(c.Console, anywhere, 0, "tcp")
 		listen(c.SerialSSH, anywhere, 0, "tcp")
 	}
 	peers, toward := c.PeerListen, cmp.Or(c.Join, anywhere)

@@ -17,6 +17,13 @@ type Session struct {
 	UserID    string `json:",omitempty"` // "" for the root user
 	Operator  bool   `json:",omitempty"`
 
+	// The session ends when the credential that it was started with does. One from a login link has neither.
+	AccessKeyID string `json:",omitempty"`
+	Password    string `json:",omitempty"` // a fingerprint of the login profile
+
+	// Restored is when the store had last been restored. Another restore ends the session, or it could undo a logout.
+	Restored time.Time `json:",omitzero"`
+
 	Created, Expires time.Time
 	MFA              time.Time `json:",omitzero"`
 }

@@ -4,18 +4,18 @@
 package consoletest
 
 import (
-	"context"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
+	"eucad/api/admin"
 	"eucad/api/iam/iamtest"
 	"eucad/roles/sim"
-	"eucad/store"
-	"eucad/store/console"
 )
 
 // Hostile is a name that would add markup or script to a page, or break a URL, if it were not escaped.
@@ -33,7 +33,12 @@ type Site struct {
 // New starts a Site, which ends with the test. Each of change may adjust its options first.
 func New(t testing.TB, change ...func(*sim.Options)) *Site {
 	t.Helper()
-	return &Site{Site: iamtest.New(t, change...), t: t}
+	withURL := func(o *sim.Options) {
+		if !o.Listen {
+			o.Config.ConsoleURL = Origin
+		}
+	}
+	return &Site{Site: iamtest.New(t, append(slices.Clip(change), withURL)...), t: t}
 }
 
 // ReadOnlyUser adds a user with AWS's policy ReadOnlyAccess to the account of Root.
@@ -54,30 +59,48 @@ type Browser struct {
 // Browser returns a Browser that is not logged in.
 func (s *Site) Browser() *Browser { return &Browser{Cookies: map[string]*http.Cookie{}, site: s} }
 
-// Login returns a Browser that is logged in as the owner of a client's access key.
+// Login returns a Browser that has logged in with a client's access key.
 func (s *Site) Login(c *iamtest.Client) *Browser {
 	s.t.Helper()
-	return s.login(c, false)
+	return s.login("/login/key", url.Values{"access-key-id": {c.KeyID}, "secret-access-key": {c.Secret}})
 }
 
-// Operator returns a Browser that is logged in as an operator, in the account of Root.
+// Operator returns a Browser that has logged in as an operator. It is in the account admin, not in that of Root.
 func (s *Site) Operator() *Browser {
 	s.t.Helper()
-	return s.login(s.Root, true)
+	link := s.Link("")
+	return s.login(link.Path, url.Values{"token": {link.Fragment}})
 }
 
-func (s *Site) login(c *iamtest.Client, operator bool) *Browser {
+// Link returns a login link, as eucad console does. The query may name an account and a user.
+func (s *Site) Link(query string) *url.URL {
 	s.t.Helper()
-	row := console.Session{AccountID: c.Account, Operator: operator}
-	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) error {
-		key, _, err := store.AccessKeys.Find(ctx, rx, c.KeyID)
-		row.UserID = key.UserID
-		return err
-	}))
-	cookie, err := s.FrontEnd().Sessions.Start(s.t.Context(), row)
+	var link admin.LoginLink
+	s.Must(json.Unmarshal(s.Admin(http.MethodPost, "/login-links?"+query), &link))
+	u, err := url.Parse(link.URL)
 	s.Must(err)
+	return u
+}
+
+// Admin returns the answer to a request of the admin API, which must succeed.
+func (s *Site) Admin(method, path string) []byte {
+	s.t.Helper()
+	w := httptest.NewRecorder()
+	s.FrontEnd().Admin().ServeHTTP(w, httptest.NewRequestWithContext(s.t.Context(), method, path, nil))
+	if w.Code != http.StatusOK {
+		s.t.Fatalf("%s %s: %s", method, path, w.Body)
+	}
+	return w.Body.Bytes()
+}
+
+// login does not load the start page, which would count against the account's request rate.
+func (s *Site) login(path string, form url.Values) *Browser {
+	s.t.Helper()
 	b := s.Browser()
-	b.Cookies[cookie.Name] = cookie
+	w := b.Send(http.MethodPost, path, strings.NewReader(form.Encode()), "Content-Type", "application/x-www-form-urlencoded")
+	if len(b.Cookies) == 0 {
+		newPage(b, path, w).fatalf("the login has failed")
+	}
 	return b
 }
 

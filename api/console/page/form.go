@@ -20,6 +20,7 @@ type Outcome struct {
 	URL     string
 	Message *ui.Notice
 	Page    *ui.Page // for a secret that is shown once, or the result of a check
+	Cookie  *http.Cookie
 }
 
 // Done returns the Outcome of a successful action.
@@ -92,6 +93,9 @@ func (r *Request) parseForm() error {
 }
 
 func (r *Request) follow(o Outcome) error {
+	if o.Cookie != nil {
+		http.SetCookie(r.w, o.Cookie)
+	}
 	if o.Page != nil {
 		r.fill(o.Page.Form)
 		return r.Render(http.StatusOK, o.Page)

@@ -1,0 +1,59 @@
+package login
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+
+	"eucad/api/console/page"
+	"eucad/store"
+	"eucad/store/audit"
+	"eucad/store/cloud"
+	"eucad/store/console"
+	"eucad/store/iam"
+)
+
+// These are CloudTrail's texts.
+const (
+	failedAuthentication = "Failed authentication"
+	hiddenUser           = "HIDDEN_DUE_TO_SECURITY_REASONS"
+)
+
+// record adds a login to the audit trail; failure is "" for one that succeeded. It records only names from the
+// store, because what was typed as a name may be a password.
+func (s *Server) record(r *page.Request, who console.Session, failure string) {
+	call := cloud.Call{Service: "signin", Action: "ConsoleLogin", RequestID: rand.Text(), Source: address(r).String(),
+		AccountID: who.AccountID, AccessKey: who.AccessKeyID}
+	ctx := context.WithoutCancel(r.Context()) // hanging up must not hide whose password was tried
+	var u iam.Entity
+	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		u, _, err = iam.Entities.Find(ctx, rx, who.UserID)
+		return err
+	})
+	if err != nil {
+		slog.Warn("cannot find the user of a console login for the audit trail", "err", err)
+	}
+	if u.ID != "" {
+		call.Principal = &cloud.Principal{Type: cloud.IAMUser, Account: u.AccountID, ID: u.ID, ARN: u.ARN(), Name: u.Name}
+	}
+	e := audit.New(call, s.DB.Now())
+	if u.ID == "" && (who.UserID != "" || who.Password != "") { // it was not the root user
+		e.Who = audit.Identity{Type: "IAMUser", Account: who.AccountID, User: hiddenUser}
+	}
+	e.Type, e.Agent, e.Response = "AwsConsoleSignIn", cloud.Clip(r.UserAgent()), map[string]any{"ConsoleLogin": "Success"}
+	e.Additional = map[string]string{"MFAUsed": yesNo(!who.MFA.IsZero()), "Operator": yesNo(who.Operator)}
+	if who.AccountID != "" {
+		e.Additional["LoginMethod"] = method(&who)
+	}
+	if failure != "" {
+		e.Error, e.Message, e.Response["ConsoleLogin"] = "AuthFailure", failure, "Failure"
+	}
+	s.Trail.Add(e)
+}
+
+func yesNo(b bool) string {
+	if b {
+		return "Yes"
+	}
+	return "No"
+}

@@ -1,0 +1,51 @@
+package login
+
+import (
+	"crypto/hmac"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/store"
+	"eucad/store/console"
+)
+
+func keyPage(r *page.Request) (*ui.Page, error) {
+	return &ui.Page{Title: "Log in", Tabs: tabs(r), Form: &ui.Form{Submit: "Log in", Fields: []ui.Field{
+		{Name: "access-key-id", Label: "Access key ID", Required: true, Autocomplete: "username", Placeholder: "AKIA…"},
+		{Name: "secret-access-key", Label: "Secret access key", Type: ui.Password, Required: true,
+			Autocomplete: "current-password"},
+	}}}, nil
+}
+
+func (s *Server) submitKey(r *page.Request) (page.Outcome, error) {
+	ctx, id := r.Context(), strings.TrimSpace(r.PostFormValue("access-key-id"))
+	if strings.HasPrefix(id, "ASIA") { // a session could outlast them, and would lack their limits
+		return page.Outcome{}, refuse("access-key-id", "Temporary credentials cannot log in. Use a long-term access key.")
+	}
+	succeeded, err := s.attempt(r, "key "+id)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	var who console.Session
+	var right bool
+	err = s.DB.Read(ctx, func(rx store.Rx) error {
+		key, secret, ok, err := rx.AccessKey(ctx, id)
+		if ok {
+			who = console.Session{AccountID: key.AccountID, UserID: key.UserID, AccessKeyID: key.ID}
+			given := strings.TrimSpace(r.PostFormValue("secret-access-key"))
+			right = hmac.Equal([]byte(given), []byte(secret)) && !key.Inactive
+		}
+		return err
+	})
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	if !right {
+		s.record(r, who, failedAuthentication)
+		return page.Outcome{}, refuse("secret-access-key", "The access key ID or the secret is wrong, or the key is inactive.")
+	}
+	succeeded()
+	s.KeyUsed(id, address(r).String())
+	return s.finish(r, who)
+}

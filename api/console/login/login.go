@@ -1,0 +1,99 @@
+// Package login has the pages that start and end a session: by password, by access key and by a one-time link.
+//
+// Unlike other pages, these read the store, because there is nobody yet to call the APIs as.
+package login
+
+import (
+	"errors"
+	"net/http"
+
+	"eucad/api/console/page"
+	"eucad/api/console/session"
+	"eucad/api/console/ui"
+	"eucad/net/guard"
+	"eucad/store"
+	"eucad/store/audit"
+	"eucad/store/cloud"
+	"eucad/store/console"
+)
+
+// A Server serves the login pages. Set its fields before the first request.
+type Server struct {
+	DB       *store.DB
+	Sessions *session.Manager
+	Trail    *audit.Trail
+	URL      string // of the console, without a path; "" if it is turned off
+
+	// KeyUsed is told of each login with an access key, and of the client's address.
+	KeyUsed func(id, from string)
+
+	links    links
+	throttle throttle
+}
+
+// Register adds the pages.
+func (s *Server) Register(m *page.Mux) {
+	m.Public().Form("/login", welcome(s.passwordPage), s.submitPasswordStep)
+	m.Public().Form("/login/key", welcome(keyPage), s.submitKey)
+	m.Public().Form(linkPath, welcome(linkPage), s.submitLink)
+	m.Public().Action("/logout", s.logout)
+	m.Tenant().Page("/account", s.accountPage)
+	m.Tenant().Form("/account/password", changePage, s.submitChange)
+}
+
+// welcome exempts loading a page from the guard's delays. Failed attempts are still delayed.
+func welcome(build page.Builder) page.Builder {
+	return func(r *page.Request) (*ui.Page, error) {
+		if r.Method == http.MethodGet {
+			guard.Welcome(r.Context())
+		}
+		return build(r)
+	}
+}
+
+// next returns the page that the user asked for before logging in, or "".
+func next(r *page.Request) string {
+	if url := page.LocalURL(r.URL.Query().Get("next")); url != "/" {
+		return url
+	}
+	return ""
+}
+
+func tabs(r *page.Request) []ui.Value {
+	return []ui.Value{
+		ui.Link("Password", page.URL("/login", "next", next(r))),
+		ui.Link("Access key", page.URL("/login/key", "next", next(r))),
+	}
+}
+
+// refuse returns an error that is shown beside a field.
+func refuse(field, message string) error {
+	return page.InField(field, cloud.Faultf("AuthFailure", "%s", message))
+}
+
+// errUnavailable is only for those who have proved who they are.
+var errUnavailable = cloud.Faultf("Blocked",
+	"The account is suspended, or the user or its credentials have just changed. Ask the operator of this cloud.")
+
+// finish starts a session for someone who has passed all checks.
+func (s *Server) finish(r *page.Request, who console.Session) (page.Outcome, error) {
+	_, cookie, err := s.Sessions.Start(r.Request, who)
+	if errors.Is(err, page.ErrNoSession) {
+		s.record(r, who, "The account is suspended, or the credentials have changed")
+		return page.Outcome{}, errUnavailable
+	}
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	guard.Trust(r.Context())
+	s.record(r, who, "")
+	return page.Outcome{URL: page.LocalURL(next(r)), Cookie: cookie}, nil
+}
+
+func (s *Server) logout(r *page.Request) (page.Outcome, error) {
+	cookie, err := s.Sessions.End(r.Request)
+	if err != nil { // the user must not believe that the session has ended
+		return page.Outcome{Page: &ui.Page{Title: "Not logged out", Body: []ui.Component{ui.Failed(err)}}}, nil
+	}
+	return page.Outcome{URL: "/login", Cookie: cookie}, nil
+}

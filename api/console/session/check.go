@@ -1,0 +1,58 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"eucad/api/console/page"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/console"
+	"eucad/store/iam"
+)
+
+// Fingerprint returns a text that changes whenever a password is set, even to the same one.
+func Fingerprint(p *iam.LoginProfile) string {
+	return hash(fmt.Sprint(p.Changed.UnixNano(), p.Hashes))[:32]
+}
+
+// An owner is whose a session is. The root user's user is zero.
+type owner struct {
+	account cloud.Account
+	user    iam.Entity
+}
+
+// expired is also true of a session from a time when the simulator's clock ran faster.
+func (m *Manager) expired(s *console.Session) bool {
+	return !m.DB.Now().Before(s.Expires) || s.Expires.Sub(s.Created) > m.lifetime()
+}
+
+// check returns the owner of s, or page.ErrNoSession if s has ended.
+func (m *Manager) check(ctx context.Context, rx store.Rx, s *console.Session) (o owner, err error) {
+	restored, err := rx.RestoredAt(ctx)
+	if err != nil || !restored.Equal(s.Restored) || m.expired(s) {
+		return o, cmp.Or(err, page.ErrNoSession)
+	}
+	var ok bool
+	o.account, ok, err = store.Accounts.Find(ctx, rx, s.AccountID)
+	if !ok || o.account.State != cloud.AccountActive || o.account.Suspended {
+		return o, cmp.Or(err, page.ErrNoSession)
+	}
+	if s.UserID != "" {
+		if o.user, ok, err = iam.Entities.Find(ctx, rx, s.UserID); !ok {
+			return o, cmp.Or(err, page.ErrNoSession)
+		}
+	}
+	if s.AccessKeyID != "" {
+		if key, ok, err := store.AccessKeys.Find(ctx, rx, s.AccessKeyID); !ok || key.Inactive {
+			return o, cmp.Or(err, page.ErrNoSession)
+		}
+	}
+	if s.Password != "" {
+		if p, ok, err := iam.LoginProfiles.Find(ctx, rx, s.UserID); !ok || Fingerprint(&p) != s.Password {
+			return o, cmp.Or(err, page.ErrNoSession)
+		}
+	}
+	return o, nil
+}
