@@ -3,6 +3,7 @@ package console
 import (
 	"net/http"
 
+	"eucad/api/console/iam"
 	"eucad/api/console/image"
 	"eucad/api/console/instance"
 	"eucad/api/console/keypair"
@@ -37,6 +38,7 @@ func register(m *page.Mux, o Options) {
 	// Network.
 
 	// Account.
+	iam.Register(tenant)
 
 	// Operator.
 

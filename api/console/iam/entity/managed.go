@@ -1,0 +1,158 @@
+package entity
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/iam/wire"
+	"eucad/api/query"
+)
+
+// SimulatorURL is the page of the policy simulator.
+const SimulatorURL = "/policies/simulator"
+
+const awsPolicies = "arn:aws:iam::aws:policy/"
+
+// IsAWSManaged reports whether a policy is one of AWS's, which no account can change.
+func IsAWSManaged(arn string) bool { return strings.HasPrefix(arn, awsPolicies) }
+
+// PolicyType says who manages a policy.
+func PolicyType(arn string) string {
+	if IsAWSManaged(arn) {
+		return "AWS managed"
+	}
+	return "Own"
+}
+
+// PolicyLink returns a link to the page of a managed policy.
+func PolicyLink(arn string) ui.Value {
+	return ui.Link(NameOf(arn), page.URL("/policies/view", "arn", arn))
+}
+
+// Policies returns the account's managed policies, and then AWS's.
+func Policies(r *page.Request) (all []wire.Policy, err error) {
+	err = Paginate(r, "iam:ListPolicies", url.Values{}, func(out query.Output) *string {
+		list := out.(*wire.ListPoliciesOutput)
+		all = append(all, list.Policies...)
+		return list.Marker
+	})
+	return all, err
+}
+
+// attached returns the ARNs of the entity's managed policies.
+func (e Ref) attached(r *page.Request) (arns []string, err error) {
+	err = Paginate(r, e.Kind.action("ListAttached*Policies"), e.Params(), func(out query.Output) (marker *string) {
+		var policies []wire.AttachedPolicy
+		switch out := out.(type) {
+		case *wire.ListAttachedUserPoliciesOutput:
+			policies, marker = out.AttachedPolicies, out.Marker
+		case *wire.ListAttachedGroupPoliciesOutput:
+			policies, marker = out.AttachedPolicies, out.Marker
+		case *wire.ListAttachedRolePoliciesOutput:
+			policies, marker = out.AttachedPolicies, out.Marker
+		}
+		for _, p := range policies {
+			arns = append(arns, query.Val(p.PolicyArn))
+		}
+		return marker
+	})
+	return arns, err
+}
+
+// RegisterPolicies adds the pages that change an entity's managed and inline policies.
+func (k Kind) RegisterPolicies(o page.Router) {
+	o.Form(k.Route("/policies/attach"), k.attachForm, func(r *page.Request) (page.Outcome, error) {
+		e, arn := k.Of(r), r.Value("PolicyArn")
+		return page.Done(e.URL(""), "Attached the policy %s.", NameOf(arn)),
+			page.InField("PolicyArn", e.Do(r, k.action("Attach*Policy"), "PolicyArn", arn))
+	})
+	k.Confirm(o, "/policies/detach", func(r *page.Request, e Ref) Question {
+		arn := r.Value("arn")
+		return Question{Title: "Detach the policy " + NameOf(arn) + "?", Submit: "Detach",
+			Intro:  "It will no longer apply to " + e.Name + ". The policy is not deleted.",
+			Done:   "Detached the policy " + NameOf(arn) + ".",
+			Action: k.action("Detach*Policy"), Params: []string{"PolicyArn", arn}}
+	})
+	k.registerInline(o)
+}
+
+func (k Kind) attachForm(r *page.Request) (*ui.Page, error) {
+	e := k.Of(r)
+	all, listErr := Policies(r)
+	attached, err := e.attached(r)
+	if err := cmp.Or(listErr, err); err != nil && !ui.Denied(err) {
+		return nil, err
+	}
+	field := ui.Field{Name: "PolicyArn", Label: "Policy ARN", Required: true}
+	if listErr == nil {
+		field.Label, field.Type, field.Options = "Policy", ui.Select, []ui.Option{{Label: "Choose a policy"}}
+		field.Help = "Your own policies come first."
+	}
+	for _, p := range all {
+		if arn := query.Val(p.Arn); query.Val(p.IsAttachable) && !slices.Contains(attached, arn) {
+			label := NameOf(arn)
+			if !IsAWSManaged(arn) {
+				label += " (own)"
+			}
+			field.Options = append(field.Options, ui.Option{Value: arn, Label: label})
+		}
+	}
+	return &ui.Page{Title: "Attach a policy to " + e.Name, Parent: e.Link(),
+		Form: &ui.Form{Submit: "Attach", Permission: k.action("Attach*Policy"), Fields: []ui.Field{field}}}, nil
+}
+
+// PolicySection shows the entity's managed and inline policies.
+func (e *Entity) PolicySection(r *page.Request) ui.Section {
+	action := e.Kind.action
+	s := ui.Section{Title: "Policies", Actions: []ui.Action{
+		e.Action(r, "Add inline policy", action("Put*Policy"), "/inline/create"),
+		e.Action(r, "Attach policy", action("Attach*Policy"), "/policies/attach")}}
+	t := ui.Table{Label: "Policies", Columns: []string{"Name", "Type", ""},
+		Empty: ui.Empty{Text: "No policies. Attach one to grant permissions."}}
+	attached, attachedErr := e.attached(r)
+	for _, arn := range attached {
+		t.Add("", PolicyLink(arn), ui.Text(PolicyType(arn)),
+			ui.Buttons(e.Action(r, "Detach", action("Detach*Policy"), "/policies/detach", "arn", arn)))
+	}
+	inline, inlineErr := e.inline(r)
+	for _, name := range inline {
+		t.Add("", e.InlineLink(name), ui.Text("Inline"),
+			ui.Buttons(e.Action(r, "Delete", action("Delete*Policy"), "/inline/delete", "policy", name)))
+	}
+	for _, err := range []error{attachedErr, inlineErr} {
+		if err != nil {
+			s.Body = append(s.Body, ui.Failed(err))
+		}
+	}
+	if t.Rows != nil || s.Body == nil {
+		s.Body = append(s.Body, t)
+	}
+	return s
+}
+
+// PermissionsField offers the most common policies to a new entity.
+func PermissionsField(chosen string) ui.Field {
+	return ui.Field{Name: "Permissions", Label: "Permissions", Type: ui.Radios, Value: chosen,
+		Help: "Read-only access includes the contents of buckets and parameters. You can attach other policies later.",
+		Options: []ui.Option{{Value: "ReadOnlyAccess", Label: "Read-only"},
+			{Value: "AdministratorAccess", Label: "Administrator"}, {Value: "", Label: "None"}}}
+}
+
+// Grant returns the steps that attach what was chosen in a PermissionsField.
+func (e *Entity) Grant(r *page.Request) []Step {
+	name := r.Value("Permissions")
+	if name == "" {
+		return nil
+	}
+	return []Step{e.Step("Attach the policy "+name, e.Kind.action("Attach*Policy"), "PolicyArn", awsPolicies+name)}
+}
+
+// NameField is the field for the name of a new entity or policy.
+func NameField(parameter string) ui.Field {
+	return ui.Field{Name: parameter, Label: "Name", Required: true, Causes: []string{"EntityAlreadyExists", parameter},
+		Help: "Letters, digits and + = , . @ _ -"}
+}

@@ -1,0 +1,104 @@
+// Package policy has the console's pages for IAM's managed policies, and the policy simulator.
+package policy
+
+import (
+	"cmp"
+
+	"eucad/api/console/iam/entity"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/iam/wire"
+	"eucad/api/query"
+)
+
+// Register adds the pages. They name a policy by its ARN, because a name alone does not identify one.
+func Register(o page.Router) {
+	o.Page("/policies", list)
+	o.Page("/policies/view", detail)
+	entity.RegisterEditor(o, "/policies/create", createForm, create)
+	entity.RegisterEditor(o, "/policies/edit", editForm, edit)
+	o.Form("/policies/delete", deleteForm, remove)
+	o.Action("/policies/versions/use", useVersion)
+	o.Form("/policies/versions/delete", deleteVersionForm, deleteVersion)
+	o.Form(entity.SimulatorURL, simulatorForm, submitSimulation)
+}
+
+var parent = ui.Link("Policies", "/policies")
+
+func get(r *page.Request) (*wire.Policy, error) {
+	out, err := page.Call[wire.GetPolicyOutput](r, "iam:GetPolicy", page.Params("PolicyArn", r.Value("arn")))
+	if err != nil {
+		return nil, err
+	}
+	return out.Policy, nil
+}
+
+func list(r *page.Request) (*ui.Page, error) {
+	all, err := entity.Policies(r)
+	if err != nil {
+		return nil, err
+	}
+	t := ui.Table{Label: "Policies", Columns: []string{"Name", "Type", "Attachments", "Updated"}}
+	for _, p := range all {
+		arn := query.Val(p.Arn)
+		t.Add(arn, entity.PolicyLink(arn), ui.Text(entity.PolicyType(arn)), ui.Number(query.Val(p.AttachmentCount)),
+			ui.Time(query.Val(p.UpdateDate)))
+	}
+	return &ui.Page{Title: "Policies", Body: []ui.Component{r.List(t, "Type")},
+		Intro: "A policy grants permissions to the users, groups and roles that it is attached to.",
+		Actions: []ui.Action{r.Action("Simulator", entity.SimulatorURL, ""),
+			r.Action("Create policy", "/policies/create", "iam:CreatePolicy").As(ui.Primary)}}, nil
+}
+
+func detail(r *page.Request) (*ui.Page, error) {
+	policy, err := get(r)
+	if err != nil {
+		return nil, err
+	}
+	arn, current := query.Val(policy.Arn), query.Val(policy.DefaultVersionId)
+	var d ui.Details
+	d.Add("ARN", ui.Mono(arn))
+	d.Add("Type", ui.Text(entity.PolicyType(arn)))
+	d.Add("Created", ui.Time(query.Val(policy.CreateDate)))
+	version := cmp.Or(r.Value("version"), current)
+	document, err := entity.VersionDocument(r, arn, version)
+	code := ui.Code{Label: "Version " + version, Text: entity.Indent(document)}
+	if version != current {
+		code.Label += ", which is not in use"
+	}
+	p := &ui.Page{Title: query.Val(policy.PolicyName), Parent: parent, Intro: query.Val(policy.Description),
+		Body: []ui.Component{ui.Box("Details", d), useSection(r, arn), entity.Section("Document", code, err)}}
+	if !entity.IsAWSManaged(arn) {
+		p.Body = append(p.Body, versionSection(r, arn))
+		p.Actions = []ui.Action{r.Action("Edit", page.URL("/policies/edit", "arn", arn), "iam:CreatePolicyVersion"),
+			r.Action("Delete", page.URL("/policies/delete", "arn", arn), "iam:DeletePolicy").As(ui.Danger)}
+	}
+	return p, nil
+}
+
+// useSection shows the entities that have a policy, also as their permissions boundary.
+func useSection(r *page.Request, arn string) ui.Section {
+	t := ui.Table{Label: "Used by", Columns: []string{"Name", "Type", "Used as"},
+		Empty: ui.Empty{Text: "Not in use. Attach it on the page of a user, group or role."}}
+	read := func(filter, use string) error {
+		add := func(k entity.Kind, name *string) {
+			t.Add("", k.Named(query.Val(name)).Link(), ui.Text(string(k)), ui.Text(use))
+		}
+		params := page.Params("PolicyArn", arn, "PolicyUsageFilter", filter)
+		return entity.Paginate(r, "iam:ListEntitiesForPolicy", params, func(out query.Output) *string {
+			list := out.(*wire.ListEntitiesForPolicyOutput)
+			for _, u := range list.PolicyUsers {
+				add(entity.User, u.UserName)
+			}
+			for _, g := range list.PolicyGroups {
+				add(entity.Group, g.GroupName)
+			}
+			for _, role := range list.PolicyRoles {
+				add(entity.Role, role.RoleName)
+			}
+			return list.Marker
+		})
+	}
+	err := cmp.Or(read("PermissionsPolicy", "Attached policy"), read("PermissionsBoundary", "Permissions boundary"))
+	return entity.Section("Used by", t, err)
+}

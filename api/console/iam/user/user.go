@@ -1,0 +1,68 @@
+// Package user has the console's pages for IAM users and their credentials.
+package user
+
+import (
+	"eucad/api/console/iam/entity"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/store/cloud"
+)
+
+const kind = entity.User
+
+// Register adds the pages.
+func Register(o page.Router) {
+	o.Page(kind.Index().URL, kind.ListPage("No users yet. Create one for each person or program that needs access."))
+	o.Page(kind.Route(""), detail)
+	o.Form(kind.CreateURL(), createForm, create)
+	kind.RegisterPolicies(o)
+	kind.RegisterMemberships(o)
+	kind.RegisterDelete(o, "The user loses all access at once. Resources that the user has created are kept.", cleanup)
+	registerPassword(o)
+	registerKeys(o)
+	registerMFA(o)
+}
+
+func detail(r *page.Request) (*ui.Page, error) {
+	p, u, err := kind.Of(r).Page(r)
+	if err != nil {
+		return nil, err
+	}
+	p.Body = append(p.Body, u.PolicySection(r), u.MembershipSection(r), passwordSection(r, u), mfaSection(r, u),
+		keySection(r, u))
+	return p, nil
+}
+
+// cleanup begins with the credentials, and leaves MFA on for as long as the password works.
+func cleanup(r *page.Request, u *entity.Entity) (steps []entity.Step, err error) {
+	if u.IsViewer(r) { // the first steps would take away the permissions for the last ones
+		return nil, cloud.Faultf(cloud.Unauthorized, "You are logged in as this user. Ask another administrator.")
+	}
+	profile, err := loginProfile(r, u.Ref)
+	if err != nil {
+		return nil, err
+	}
+	if profile != nil {
+		steps = append(steps, u.Step("Delete the console password", "iam:DeleteLoginProfile"))
+	}
+	keys, err := accessKeys(r, u.Ref)
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range keys {
+		id := *k.AccessKeyId
+		steps = append(steps, u.Step("Delete the access key "+id, "iam:DeleteAccessKey", "AccessKeyId", id))
+	}
+	devices, err := mfaDevices(r, u.Ref)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range devices {
+		steps = append(steps, deviceRemoval(u, *d.SerialNumber)...)
+	}
+	groups, err := u.Memberships(r)
+	for i := range groups {
+		steps = append(steps, entity.Leave(u.Ref, &groups[i]))
+	}
+	return steps, err
+}
