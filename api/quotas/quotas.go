@@ -22,6 +22,7 @@ func New(d service.Deps) service.Service {
 func permissions(region string) authz.Declarations {
 	return authz.Declarations{
 		"GetAWSDefaultServiceQuota": authz.OnAny("servicequotas:GetAWSDefaultServiceQuota"),
+		"GetQuotaUtilizationReport": authz.OnAny("servicequotas:GetQuotaUtilizationReport"),
 		"GetServiceQuota": authz.Declare(func(ctx context.Context, in *one) error {
 			return authz.Check(ctx, authz.Permission{Action: "servicequotas:GetServiceQuota",
 				Resource: quotaARN(region, query.FromContext(ctx).Account, in.ServiceCode, in.QuotaCode),
@@ -30,6 +31,7 @@ func permissions(region string) authz.Declarations {
 		"ListAWSDefaultServiceQuotas": authz.OnAny("servicequotas:ListAWSDefaultServiceQuotas"),
 		"ListServiceQuotas":           authz.OnAny("servicequotas:ListServiceQuotas"),
 		"ListServices":                authz.OnAny("servicequotas:ListServices"),
+		"StartQuotaUtilizationReport": authz.OnAny("servicequotas:StartQuotaUtilizationReport"),
 	}
 }
 
@@ -44,10 +46,12 @@ func Service(db *store.DB, region string) *query.JSONService {
 		Name: "servicequotas", Target: "ServiceQuotasV20190624",
 		Operations: map[string]query.Operation{
 			"GetAWSDefaultServiceQuota":   query.JSON(s.getAWSDefaultServiceQuota),
+			"GetQuotaUtilizationReport":   query.JSON(s.getQuotaUtilizationReport),
 			"GetServiceQuota":             query.JSON(s.getServiceQuota),
 			"ListAWSDefaultServiceQuotas": query.JSON(s.listAWSDefaultServiceQuotas),
 			"ListServiceQuotas":           query.JSON(s.listServiceQuotas),
 			"ListServices":                query.JSON(s.listServices),
+			"StartQuotaUtilizationReport": query.JSON(s.startQuotaUtilizationReport),
 		},
 	}
 }
@@ -98,8 +102,8 @@ var services = []quotaService{
 	{"vpc", "Amazon Virtual Private Cloud (Amazon VPC)"},
 }
 
-// unlimited is the value of a quota that there is none of: answers have to have a number.
-const unlimited = 1e9
+// Unlimited is the value of a quota that there is none of: answers have to have a number.
+const Unlimited = 1e9
 
 func (s server) listServices(_ context.Context, in *list) (*serviceList, error) {
 	page, next, err := pageOf(services, in, func(v *quotaService) string { return v.ServiceCode })
@@ -176,10 +180,7 @@ func (s server) quotas(ctx context.Context, of string, applied bool) ([]quota, e
 		}
 		w := quota{ServiceCode: of, ServiceName: services[at].ServiceName, QuotaCode: q.Code, QuotaName: q.Name,
 			QuotaArn: quotaARN(s.region, account, of, q.Code),
-			Value:    unlimited, Unit: "None", Adjustable: true}
-		if n := limits.Of(q.Kind); n != cloud.NoLimit {
-			w.Value = float64(n) / float64(q.Scale())
-		}
+			Value:    value(&q, limits.Of(q.Kind)), Unit: "None", Adjustable: true}
 		if applied {
 			w.QuotaAppliedAtLevel = "ACCOUNT"
 		} else {
