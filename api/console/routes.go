@@ -9,11 +9,13 @@ import (
 	"eucad/api/console/keypair"
 	"eucad/api/console/page"
 	"eucad/api/console/parameter"
+	"eucad/api/console/quota"
 	"eucad/api/console/reservation"
 	"eucad/api/console/snapshot"
 	"eucad/api/console/spot"
 	"eucad/api/console/stream"
 	"eucad/api/console/tag"
+	"eucad/api/console/usage"
 	"eucad/api/console/volume"
 )
 
@@ -39,6 +41,8 @@ func register(m *page.Mux, o Options) {
 
 	// Account.
 	iam.Register(tenant)
+	quota.Register(tenant)
+	usage.Register(tenant)
 
 	// Operator.
 
