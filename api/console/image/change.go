@@ -29,7 +29,8 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	}
 	instance := ui.Field{Name: "InstanceId", Label: "Instance", Type: ui.Select}
 	for _, i := range instances {
-		instance.Options = append(instance.Options, ui.Option{Value: *i.InstanceId, Label: tag.Label(*i.InstanceId, i.Tags)})
+		instance.Options = append(instance.Options,
+			ui.Option{Value: *i.InstanceId, Label: tag.Label(*i.InstanceId, i.Tags)})
 	}
 	p.Intro = "The image gets a snapshot of each of the instance's volumes."
 	p.Form = &ui.Form{Submit: "Create", Permission: "ec2:CreateImage", Fields: []ui.Field{

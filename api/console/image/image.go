@@ -71,7 +71,8 @@ func launch(r *page.Request, m *wire.Image, style ui.Style) []ui.Action {
 	if *m.State != "available" || *m.ImageType != "machine" {
 		return nil
 	}
-	return []ui.Action{r.Action("Launch", page.URL("/instances/launch", "image", *m.ImageId), "ec2:RunInstances").As(style)}
+	url := page.URL("/instances/launch", "image", *m.ImageId)
+	return []ui.Action{r.Action("Launch", url, "ec2:RunInstances").As(style)}
 }
 
 func list(r *page.Request) (*ui.Page, error) {

@@ -19,7 +19,8 @@ const resourceType = "Parameter"
 
 func tags(r *page.Request, name string) ui.Section {
 	var out struct{ TagList []tag }
-	if err := r.JSON("ssm:ListTagsForResource", tagsInput{ResourceType: resourceType, ResourceID: name}, &out); err != nil {
+	err := r.JSON("ssm:ListTagsForResource", tagsInput{ResourceType: resourceType, ResourceID: name}, &out)
+	if err != nil {
 		return ui.Box("Tags", ui.Failed(err))
 	}
 	t := ui.Table{Label: "Tags", Columns: []string{"Key", "Value", ""}, Empty: ui.Empty{Text: "No tags."}}

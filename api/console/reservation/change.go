@@ -1,7 +1,9 @@
 package reservation
 
 import (
+	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"eucad/api/console/lookup"
@@ -63,8 +65,10 @@ func create(r *page.Request) (page.Outcome, error) {
 		"InstanceType", r.Value("InstanceType"), "AvailabilityZone", r.Value("AvailabilityZone"),
 		"InstanceCount", r.Value("InstanceCount"), "InstanceMatchCriteria", r.Value("InstanceMatchCriteria"),
 		"StartDate", timestamp(r, "StartDate"), "EndDate", timestamp(r, "EndDate"))
-	out, err := page.Call[wire.CreateCapacityReservationOutput](r, "ec2:CreateCapacityReservation",
-		tag.WithName(params, resourceType, r.Value("Name")))
+	for name, values := range tag.WithName(url.Values{}, resourceType, r.Value("Name")) {
+		params[strings.Replace(name, ".", "s.", 1)] = values // this action calls them TagSpecifications
+	}
+	out, err := page.Call[wire.CreateCapacityReservationOutput](r, "ec2:CreateCapacityReservation", params)
 	if err != nil {
 		return page.Outcome{}, err
 	}

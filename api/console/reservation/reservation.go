@@ -109,7 +109,8 @@ func instances(r *page.Request, c *wire.CapacityReservation) ui.Section {
 	if err != nil {
 		return ui.Box("Instances", ui.Failed(err))
 	}
-	t := ui.Table{Label: "Instances", Columns: []string{"Instance", "State"}, Empty: ui.Empty{Text: "No instance uses it."}}
+	t := ui.Table{Label: "Instances", Columns: []string{"Instance", "State"},
+		Empty: ui.Empty{Text: "No instance uses it."}}
 	switch {
 	case *c.State != "active":
 	case query.Val(c.InstanceMatchCriteria) == "open":

@@ -76,7 +76,8 @@ func (k *Kind) share(r *page.Request) (page.Outcome, error) {
 	if public {
 		account = Everyone
 	}
-	return page.Done(ui.Resource(r.PathValue("id")).URL, "Shared with %s.", describe(account)), k.modify(r, "Add", account)
+	err := k.modify(r, "Add", account)
+	return page.Done(ui.Resource(r.PathValue("id")).URL, "Shared with %s.", describe(account)), err
 }
 
 func (k *Kind) unshareForm(r *page.Request) (*ui.Page, error) {

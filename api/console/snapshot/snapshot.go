@@ -59,8 +59,9 @@ func list(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	create := r.Action("Take snapshot", "/snapshots/create", "ec2:CreateSnapshot")
-	t := ui.Table{Label: "Snapshots", Columns: []string{"Snapshot", "State", "Progress", "Size", "Description", "Started"},
-		Bulk: []ui.Action{r.Action("Delete", "/snapshots/delete", "ec2:DeleteSnapshot").As(ui.Danger)},
+	t := ui.Table{Label: "Snapshots",
+		Columns: []string{"Snapshot", "State", "Progress", "Size", "Description", "Started"},
+		Bulk:    []ui.Action{r.Action("Delete", "/snapshots/delete", "ec2:DeleteSnapshot").As(ui.Danger)},
 		Empty: ui.Empty{Text: "No snapshots yet. A snapshot is a copy of a volume, from which you can create new volumes.",
 			Actions: []ui.Action{create}}}
 	for _, s := range snapshots {
@@ -175,7 +176,8 @@ func users(r *page.Request, ids []string) ui.Component {
 	case len(images) == 0:
 		return ui.Paragraph("No image of this account uses them.")
 	}
-	n := ui.Notice{Tone: ui.Warning, Title: "A snapshot cannot be deleted while an image uses it. Deregister these first:"}
+	n := ui.Notice{Tone: ui.Warning,
+		Title: "A snapshot cannot be deleted while an image uses it. Deregister these first:"}
 	for _, m := range images {
 		n.Items = append(n.Items, ui.Named(*m.ImageId, *m.Name))
 	}

@@ -30,7 +30,9 @@ func fits(v *wire.Volume, i *wire.Instance) bool {
 }
 
 func attachedTo(v *wire.Volume, i *wire.Instance) bool {
-	return slices.ContainsFunc(v.Attachments, func(a wire.VolumeAttachment) bool { return *a.InstanceId == *i.InstanceId })
+	return slices.ContainsFunc(v.Attachments, func(a wire.VolumeAttachment) bool {
+		return *a.InstanceId == *i.InstanceId
+	})
 }
 
 // freeDevice returns the first unused name of those that EC2 recommends, or "" if all are in use.
@@ -109,7 +111,8 @@ func noInstance(r *page.Request, v *wire.Volume) ui.Empty {
 	case v != nil:
 		text = "No instance in " + *v.AvailabilityZone + " can take this volume."
 	}
-	return ui.Empty{Text: text, Actions: []ui.Action{r.Action("Launch instance", "/instances/launch", "ec2:RunInstances")}}
+	return ui.Empty{Text: text,
+		Actions: []ui.Action{r.Action("Launch instance", "/instances/launch", "ec2:RunInstances")}}
 }
 
 // volumeFields offers only v, unless that is nil. Then it offers a new volume and those that fit i.

@@ -44,8 +44,9 @@ func list(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	create := r.Action("Create volume", "/volumes/create", "ec2:CreateVolume")
-	t := ui.Table{Label: "Volumes", Columns: []string{"Volume", "State", "Size", "Type", "Zone", "Attached to", "Created"},
-		Bulk: []ui.Action{r.Action("Delete", "/volumes/delete", "ec2:DeleteVolume").As(ui.Danger)},
+	t := ui.Table{Label: "Volumes",
+		Columns: []string{"Volume", "State", "Size", "Type", "Zone", "Attached to", "Created"},
+		Bulk:    []ui.Action{r.Action("Delete", "/volumes/delete", "ec2:DeleteVolume").As(ui.Danger)},
 		Empty: ui.Empty{Text: "No volumes yet. A volume is a disk that you can attach to an instance.",
 			Actions: []ui.Action{create}}}
 	for _, v := range volumes {
