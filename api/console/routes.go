@@ -3,6 +3,7 @@ package console
 import (
 	"net/http"
 
+	"eucad/api/console/address"
 	"eucad/api/console/iam"
 	"eucad/api/console/image"
 	"eucad/api/console/instance"
@@ -11,6 +12,7 @@ import (
 	"eucad/api/console/parameter"
 	"eucad/api/console/quota"
 	"eucad/api/console/reservation"
+	"eucad/api/console/securitygroup"
 	"eucad/api/console/snapshot"
 	"eucad/api/console/spot"
 	"eucad/api/console/stream"
@@ -38,6 +40,8 @@ func register(m *page.Mux, o Options) {
 	volume.Register(tenant)
 
 	// Network.
+	address.Register(tenant)
+	securitygroup.Register(tenant)
 
 	// Account.
 	iam.Register(tenant)

@@ -1,0 +1,102 @@
+package address
+
+import (
+	"slices"
+	"strings"
+
+	"eucad/api/console/nic"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// targets returns the private addresses that an Elastic IP can be associated with, as "INTERFACE/ADDRESS".
+func targets(r *page.Request) (options []ui.Option, err error) {
+	interfaces, err := nic.Describe(r, "", "")
+	if err != nil {
+		return nil, err
+	}
+	names := nic.InstanceNames(r)
+	for _, n := range interfaces {
+		if query.Val(n.RequesterManaged) { // that of a NAT gateway or an endpoint
+			continue
+		}
+		owner := names.Owner(&n)
+		if owner.Note != "" {
+			owner.Text += " (" + owner.Note + ")"
+		}
+		for _, private := range n.PrivateIpAddresses {
+			ip := query.Val(private.PrivateIpAddress)
+			label := owner.Text + ", " + ip
+			if private.Association != nil {
+				label += ", replaces " + query.Val(private.Association.PublicIp)
+			}
+			options = append(options, ui.Option{Value: query.Val(n.NetworkInterfaceId) + "/" + ip, Label: label})
+		}
+	}
+	slices.SortFunc(options, func(a, b ui.Option) int { return strings.Compare(a.Label, b.Label) })
+	return options, nil
+}
+
+func formPage(a *wire.Address, title string) *ui.Page {
+	return &ui.Page{Title: title, Parent: ui.Link(query.Val(a.PublicIp), link(a).URL)}
+}
+
+func associateForm(r *page.Request) (*ui.Page, error) {
+	a, err := load(r)
+	if err != nil {
+		return nil, err
+	}
+	options, err := targets(r)
+	if err != nil {
+		return nil, err
+	}
+	p := formPage(a, "Associate "+query.Val(a.PublicIp))
+	if options == nil {
+		p.Body = []ui.Component{ui.Empty{Text: "There is no instance to associate it with. Launch one first.",
+			Actions: []ui.Action{r.Action("Launch instance", "/instances/launch", "ec2:RunInstances")}}}
+		return p, nil
+	}
+	if len(options) > 1 { // a default could take the public address of the wrong instance
+		options = slices.Insert(options, 0, ui.Option{Label: "Choose one"})
+	}
+	p.Form = &ui.Form{Submit: "Associate", Permission: "ec2:AssociateAddress", Fields: []ui.Field{
+		{Name: "Target", Label: "Instance or interface", Type: ui.Select, Required: true, Options: options,
+			Causes: []string{"Gateway.NotAttached", "network interface", "MissingParameter"},
+			Help:   "Its VPC needs an internet gateway. Connections to its present public address will break."},
+	}}
+	return p, nil
+}
+
+func associate(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	interfaceID, private, _ := strings.Cut(r.Value("Target"), "/")
+	err := r.Do("ec2:AssociateAddress", "AllocationId", id, "NetworkInterfaceId", interfaceID,
+		"PrivateIpAddress", private, "AllowReassociation", "false")
+	return page.Done(ui.Resource(id).URL, "Associated the address with %s.", private), err
+}
+
+func disassociateForm(r *page.Request) (*ui.Page, error) {
+	a, err := load(r)
+	if err != nil {
+		return nil, err
+	}
+	p := formPage(a, "Disassociate "+query.Val(a.PublicIp)+"?")
+	if a.AssociationId == nil {
+		p.Body = []ui.Component{ui.Empty{Text: "This address is not associated with anything."}}
+		return p, nil
+	}
+	p.Intro = "The address stays in your account."
+	p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Title: "This will not be reachable at the address any more:",
+		Items: []ui.Value{target(a, nic.InstanceNames(r))}}}
+	// With the association's ID, the form fails if the address has been moved since it was shown.
+	p.Form = &ui.Form{Submit: "Disassociate", Danger: true, Permission: "ec2:DisassociateAddress",
+		Fields: []ui.Field{{Name: "AssociationId", Type: ui.Hidden, Value: *a.AssociationId}}}
+	return p, nil
+}
+
+func disassociate(r *page.Request) (page.Outcome, error) {
+	err := r.Do("ec2:DisassociateAddress", "AssociationId", r.Value("AssociationId"))
+	return page.Done(ui.Resource(r.PathValue("id")).URL, "Disassociated the address."), err
+}

@@ -1,0 +1,193 @@
+package securitygroup
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// A direction has what differs between inbound and outbound rules.
+type direction struct {
+	name, title, peerLabel string
+	egress                 bool
+	authorize, revoke      string // actions
+	empty                  string
+}
+
+var (
+	inbound = direction{name: "inbound", title: "Inbound rules", peerLabel: "Source",
+		authorize: "ec2:AuthorizeSecurityGroupIngress", revoke: "ec2:RevokeSecurityGroupIngress",
+		empty: "This group allows no inbound connections. Add a rule, for example for SSH."}
+	outbound = direction{name: "outbound", title: "Outbound rules", peerLabel: "Destination", egress: true,
+		authorize: "ec2:AuthorizeSecurityGroupEgress", revoke: "ec2:RevokeSecurityGroupEgress",
+		empty: "This group allows no outbound connections. Add a rule to let instances reach other hosts."}
+)
+
+const modifyRules = "ec2:ModifySecurityGroupRules"
+
+// A rule is one rule of a group.
+type rule struct {
+	id, description string
+	egress          bool
+	traffic         traffic
+	peer            peer
+}
+
+func describeRules(r *page.Request, groupID string) ([]rule, error) {
+	out, err := page.Call[wire.DescribeSecurityGroupRulesOutput](r, "ec2:DescribeSecurityGroupRules",
+		page.Params("Filter.1.Name", "group-id", "Filter.1.Value.1", groupID))
+	if err != nil {
+		return nil, err
+	}
+	var rules []rule
+	for _, w := range out.SecurityGroupRules {
+		rules = append(rules, rule{id: query.Val(w.SecurityGroupRuleId), description: query.Val(w.Description),
+			egress: query.Val(w.IsEgress), traffic: trafficOf(w.IpProtocol, w.FromPort, w.ToPort), peer: peerOf(&w)})
+	}
+	slices.SortFunc(rules, func(a, b rule) int {
+		return cmp.Or(cmp.Compare(a.traffic.protocol, b.traffic.protocol), cmp.Compare(a.traffic.from, b.traffic.from),
+			cmp.Compare(a.peer, b.peer))
+	})
+	return rules, nil
+}
+
+// section lists the rules of one direction, or shows why they could not be read.
+func (d direction) section(r *page.Request, g *group, rules []rule, err error) ui.Section {
+	base := g.url + "/" + d.name + "/"
+	s := ui.Section{Title: d.title, Actions: []ui.Action{r.Action("Add "+d.name+" rule", base+"add", d.authorize)}}
+	if err != nil {
+		s.Body = []ui.Component{ui.Failed(err)}
+		return s
+	}
+	t := ui.Table{Label: d.title, Columns: []string{"Traffic", d.peerLabel, "Description", ""},
+		Empty: ui.Empty{Text: d.empty}}
+	for _, rule := range rules {
+		if rule.egress == d.egress {
+			t.Add("", rule.traffic.value(), rule.peer.value(g), ui.Text(rule.description), ui.Buttons(
+				r.Action("Edit", base+rule.id+"/edit", modifyRules),
+				r.Action("Delete", base+rule.id+"/delete", d.revoke).As(ui.Danger)))
+		}
+	}
+	s.Body = []ui.Component{t}
+	return s
+}
+
+// load returns the group and the rule that the URL names.
+func (d direction) load(r *page.Request) (*group, rule, error) {
+	g, err := load(r, r.PathValue("id"))
+	if err != nil {
+		return nil, rule{}, err
+	}
+	rules, err := describeRules(r, g.id)
+	for _, rule := range rules {
+		if rule.id == r.PathValue("rule") && rule.egress == d.egress {
+			return g, rule, nil
+		}
+	}
+	return nil, rule{}, cmp.Or(err, page.ErrNotFound)
+}
+
+func (g *group) page(title string, f *ui.Form) *ui.Page {
+	return &ui.Page{Title: title, Parent: ui.Link(query.Val(g.GroupName), g.url), Form: f}
+}
+
+func (d direction) fields(r *page.Request, g *group, rule rule) []ui.Field {
+	fields := slices.Concat(trafficFields(r, rule.traffic), peerFields(r, g, d.peerLabel, rule.peer, rule.id != ""))
+	fields[0].Causes = []string{"InvalidPermission.Duplicate"}
+	return append(fields,
+		ui.Field{Name: "Description", Label: "Description", Value: rule.description, Causes: []string{"rule description"}})
+}
+
+// readRule returns the rule that the form describes.
+func readRule(r *page.Request) (rule, error) {
+	t, trafficErr := readTraffic(r)
+	p, peerErr := readPeer(r)
+	if t == ping && p.kind() == ipv6Peer { // ICMP would never match an IPv6 address
+		t = ping6
+	}
+	return rule{description: r.Value("Description"), traffic: t, peer: p}, cmp.Or(trafficErr, peerErr)
+}
+
+// params returns the parameters for t, whose names start with prefix.
+func (t traffic) params(prefix string) url.Values {
+	return page.Params(prefix+"IpProtocol", t.protocol,
+		prefix+"FromPort", strconv.FormatInt(t.from, 10), prefix+"ToPort", strconv.FormatInt(t.to, 10))
+}
+
+func (d direction) addForm(r *page.Request) (*ui.Page, error) {
+	g, err := load(r, r.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	suggested := rule{traffic: presets[0].traffic, peer: anywhere}
+	if d.egress {
+		suggested.traffic = presets[len(presets)-1].traffic
+	} else if p, loopback := browserPeer(r); p != "" && !loopback {
+		suggested.peer = p
+	}
+	return g.page("Add "+d.name+" rule",
+		&ui.Form{Submit: "Add rule", Permission: d.authorize, Dynamic: true, Fields: d.fields(r, g, suggested)}), nil
+}
+
+func (d direction) add(r *page.Request) (page.Outcome, error) {
+	rule, err := readRule(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	const prefix = "IpPermissions.1."
+	id, kind, params := r.PathValue("id"), rule.peer.kind(), rule.traffic.params(prefix)
+	params.Set("GroupId", id)
+	params.Set(prefix+kind.list+".1."+kind.member, string(rule.peer))
+	params.Set(prefix+kind.list+".1.Description", rule.description)
+	_, err = r.Query(d.authorize, params)
+	return page.Done(ui.Resource(id).URL, "Added the %s rule.", d.name), err
+}
+
+func (d direction) editForm(r *page.Request) (*ui.Page, error) {
+	g, rule, err := d.load(r)
+	if err != nil {
+		return nil, err
+	}
+	return g.page("Edit "+d.name+" rule",
+		&ui.Form{Submit: "Save", Permission: modifyRules, Dynamic: true, Fields: d.fields(r, g, rule)}), nil
+}
+
+// edit replaces a rule in one call, so that there is no moment without it.
+func (d direction) edit(r *page.Request) (page.Outcome, error) {
+	rule, err := readRule(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	const prefix = "SecurityGroupRule.1.SecurityGroupRule."
+	id, params := r.PathValue("id"), rule.traffic.params(prefix)
+	params.Set("GroupId", id)
+	params.Set("SecurityGroupRule.1.SecurityGroupRuleId", r.PathValue("rule"))
+	params.Set(prefix+rule.peer.kind().modify, string(rule.peer))
+	params.Set(prefix+"Description", rule.description)
+	_, err = r.Query(modifyRules, params)
+	return page.Done(ui.Resource(id).URL, "Saved the %s rule.", d.name), err
+}
+
+func (d direction) deleteForm(r *page.Request) (*ui.Page, error) {
+	g, rule, err := d.load(r)
+	if err != nil {
+		return nil, err
+	}
+	p := g.page("Delete this "+d.name+" rule?", &ui.Form{Submit: "Delete", Danger: true, Permission: d.revoke})
+	p.Intro = "This traffic will be blocked for everything that uses the group, unless another rule allows it."
+	p.Body = []ui.Component{ui.Details{{Label: "Traffic", Value: rule.traffic.value()},
+		{Label: d.peerLabel, Value: rule.peer.value(g)}, {Label: "Description", Value: ui.Text(rule.description)}}}
+	return p, nil
+}
+
+func (d direction) remove(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	err := r.Do(d.revoke, "GroupId", id, "SecurityGroupRuleId.1", r.PathValue("rule"))
+	return page.Done(ui.Resource(id).URL, "Deleted the %s rule.", d.name), err
+}

@@ -1,0 +1,158 @@
+// Package securitygroup has the console's pages for security groups and their rules.
+package securitygroup
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+
+	"eucad/api/console/nic"
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// Register adds the pages.
+func Register(o page.Router) {
+	o.Page("/security-groups", list)
+	o.Page("/security-groups/{id}", detail)
+	o.Form("/security-groups/create", createForm, create)
+	o.Form("/security-groups/delete", deleteForm, remove)
+	for _, d := range []direction{inbound, outbound} {
+		o.Form("/security-groups/{id}/"+d.name+"/add", d.addForm, d.add)
+		o.Form("/security-groups/{id}/"+d.name+"/{rule}/edit", d.editForm, d.edit)
+		o.Form("/security-groups/{id}/"+d.name+"/{rule}/delete", d.deleteForm, d.remove)
+	}
+}
+
+var parent = ui.Link("Security groups", "/security-groups")
+
+func describe(r *page.Request, params url.Values) ([]wire.SecurityGroup, error) {
+	out, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups", params)
+	if err != nil {
+		return nil, err
+	}
+	return out.SecurityGroups, nil
+}
+
+// A group is a security group with all groups of its VPC, which its rules can name.
+type group struct {
+	wire.SecurityGroup
+	id, url   string
+	neighbors []wire.SecurityGroup
+}
+
+func load(r *page.Request, id string) (*group, error) {
+	found, err := describe(r, url.Values{"GroupId.1": {id}})
+	if err != nil {
+		return nil, err
+	}
+	g := &group{SecurityGroup: found[0], id: id, url: ui.Resource(id).URL} // a missing one is an error
+	g.neighbors, err = describe(r, page.Params("Filter.1.Name", "vpc-id", "Filter.1.Value.1", query.Val(g.VpcId)))
+	return g, err
+}
+
+func link(g *wire.SecurityGroup) ui.Value {
+	return ui.Named(query.Val(g.GroupId), query.Val(g.GroupName))
+}
+
+// referrers returns the other groups whose rules name g.
+func (g *group) referrers() (links []ui.Value) {
+	namesGroup := func(p wire.IpPermission) bool {
+		return slices.ContainsFunc(p.UserIdGroupPairs, func(u wire.UserIdGroupPair) bool {
+			return query.Val(u.GroupId) == g.id
+		})
+	}
+	for _, other := range g.neighbors {
+		if query.Val(other.GroupId) != g.id &&
+			slices.ContainsFunc(slices.Concat(other.IpPermissions, other.IpPermissionsEgress), namesGroup) {
+			links = append(links, link(&other))
+		}
+	}
+	return links
+}
+
+func (g *group) isDefault() bool { return query.Val(g.GroupName) == "default" }
+
+func list(r *page.Request) (*ui.Page, error) {
+	groups, err := describe(r, nil)
+	if err != nil {
+		return nil, err
+	}
+	create := r.Action("Create security group", "/security-groups/create", "ec2:CreateSecurityGroup")
+	t := ui.Table{Label: "Security groups", Columns: []string{"Name", "Description", "Allows inbound", "VPC"},
+		Bulk: []ui.Action{r.Action("Delete", "/security-groups/delete", "ec2:DeleteSecurityGroup").As(ui.Danger)},
+		Empty: ui.Empty{Text: "No security groups yet. Create a VPC first; each one comes with a default group.",
+			Actions: []ui.Action{r.Action("Create VPC", "/vpcs/create", "ec2:CreateVpc")}}}
+	for _, g := range groups {
+		t.Add(query.Val(g.GroupId), link(&g), ui.Text(query.Val(g.Description)), summary(g.IpPermissions),
+			ui.Resource(query.Val(g.VpcId)))
+	}
+	return &ui.Page{Title: "Security groups", Live: true, Actions: []ui.Action{create.As(ui.Primary)},
+		Body: []ui.Component{r.List(t, "VPC")}}, nil
+}
+
+func detail(r *page.Request) (*ui.Page, error) {
+	g, err := load(r, r.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	var d ui.Details
+	d.Add("ID", ui.Mono(g.id))
+	d.Add("Description", ui.Text(query.Val(g.Description)))
+	d.Add("VPC", ui.Resource(query.Val(g.VpcId)))
+	d.Add("Named in the rules of", ui.List(g.referrers()...))
+	remove := r.Action("Delete group", page.URL("/security-groups/delete", "id", g.id), "ec2:DeleteSecurityGroup")
+	if g.isDefault() {
+		remove.Disabled = defaultStays
+	}
+	rules, err := describeRules(r, g.id)
+	return &ui.Page{Title: query.Val(g.GroupName), Parent: parent, Actions: []ui.Action{remove.As(ui.Danger)},
+		Body: []ui.Component{
+			ui.Box("Details", d),
+			inbound.section(r, g, rules, err),
+			outbound.section(r, g, rules, err),
+			nic.Section(r, "group-id", g.id, ui.Empty{Text: "Nothing uses this group. Choose it when you launch an instance."}),
+			tag.Section(r, g.id, g.Tags),
+		}}, nil
+}
+
+func createForm(r *page.Request) (*ui.Page, error) {
+	vpc := ui.Field{Name: "VpcId", Label: "VPC", Type: ui.Select, Value: r.Value("vpc")}
+	out, err := page.Call[wire.DescribeVpcsOutput](r, "ec2:DescribeVpcs", nil)
+	switch {
+	case ui.Denied(err):
+		vpc.Type, vpc.Help = "", "The ID of a VPC. Leave it empty for the default VPC."
+	case err != nil:
+		return nil, err
+	default:
+		for _, v := range out.Vpcs {
+			id := query.Val(v.VpcId)
+			label := tag.Label(id, v.Tags) + ", " + query.Val(v.CidrBlock)
+			if query.Val(v.IsDefault) {
+				label, vpc.Value = label+", default", cmp.Or(vpc.Value, id)
+			}
+			vpc.Options = append(vpc.Options, ui.Option{Value: id, Label: label})
+		}
+	}
+	return &ui.Page{Title: "Create security group", Parent: parent,
+		Intro: "A new group allows all outbound traffic and no inbound traffic. You can add rules in the next step.",
+		Form: &ui.Form{Submit: "Create", Permission: "ec2:CreateSecurityGroup", Fields: []ui.Field{
+			{Name: "GroupName", Label: "Name", Required: true, Causes: []string{"group name", "InvalidGroup.Duplicate"}},
+			{Name: "GroupDescription", Label: "Description", Causes: []string{"group description"},
+				Help: "The name and the description cannot be changed later."},
+			vpc,
+		}}}, nil
+}
+
+func create(r *page.Request) (page.Outcome, error) {
+	name := r.Value("GroupName")
+	out, err := page.Call[wire.CreateSecurityGroupOutput](r, "ec2:CreateSecurityGroup", page.Params("GroupName", name,
+		"GroupDescription", cmp.Or(r.Value("GroupDescription"), name), "VpcId", r.Value("VpcId")))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	return page.Done(ui.Resource(query.Val(out.GroupId)).URL, "Created the security group %s.", name), nil
+}
