@@ -19,6 +19,7 @@ import (
 	"eucad/api/console/tag"
 	"eucad/api/console/usage"
 	"eucad/api/console/volume"
+	"eucad/api/console/vpc"
 )
 
 // register is the only list of the packages of pages.
@@ -42,6 +43,7 @@ func register(m *page.Mux, o Options) {
 	// Network.
 	address.Register(tenant)
 	securitygroup.Register(tenant)
+	vpc.Register(tenant)
 
 	// Account.
 	iam.Register(tenant)

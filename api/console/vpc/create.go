@@ -1,0 +1,159 @@
+package vpc
+
+import (
+	"net/netip"
+	"net/url"
+	"slices"
+
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+func zoneField(r *page.Request, label string) ui.Field {
+	return lookup.Choice(r, ui.Field{Name: "AvailabilityZone", Label: label}, lookup.Zones)
+}
+
+func createForm(r *page.Request) (*ui.Page, error) {
+	return &ui.Page{Title: "Create VPC", Parent: parent,
+		Form: &ui.Form{Submit: "Create", Permission: "ec2:CreateVpc", Fields: []ui.Field{
+			nameField,
+			{Name: "CidrBlock", Label: "IPv4 range", Value: "10.0.0.0/16", Required: true, Causes: []string{"InvalidVpc.Range"},
+				Help: "From /16 to /28. VPCs can be peered only if their ranges do not overlap."},
+			{Name: "public-subnet", Label: "Add a public subnet and an internet gateway", Type: ui.Checkbox, Value: "true",
+				Help: "Instances in this subnet get a public IP address. Without a subnet, nothing can be launched yet."},
+			zoneField(r, "Zone of the subnet"),
+		}}}, nil
+}
+
+func create(r *page.Request) (page.Outcome, error) {
+	out, err := page.Call[wire.CreateVpcOutput](r, "ec2:CreateVpc",
+		tag.WithName(page.Params("CidrBlock", r.Value("CidrBlock")), "vpc", r.Value("Name")))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	id := query.Val(out.Vpc.VpcId)
+	done := progress{"created the VPC " + id}
+	if r.Value("public-subnet") != "" {
+		err = addPublicSubnet(r, &network{Vpc: *out.Vpc, id: id}, &done)
+	}
+	return done.outcome(ui.Resource(id).URL, "Created the VPC "+id+".", err)
+}
+
+// addPublicSubnet uses a table of its own, so that subnets that are added later are private.
+func addPublicSubnet(r *page.Request, n *network, done *progress) error {
+	subnet, err := newSubnet(r, page.Params("VpcId", n.id, "CidrBlock", n.freeBlock()), "public", done)
+	if err != nil {
+		return err
+	}
+	gateway, err := attachGateway(r, n.id, done)
+	if err != nil {
+		return err
+	}
+	table, err := newTable(r, n.id, "public")
+	if err != nil {
+		return err
+	}
+	done.add("created the route table " + table)
+	err = r.Do("ec2:CreateRoute", "RouteTableId", table, "DestinationCidrBlock", everywhere, "GatewayId", gateway)
+	if err != nil {
+		return err
+	}
+	done.add("added a route to the gateway")
+	return configureSubnet(r, subnet, table, true, done)
+}
+
+func newSubnet(r *page.Request, params url.Values, name string, done *progress) (id string, err error) {
+	if zone := r.Value("AvailabilityZone"); zone != "" {
+		params.Set("AvailabilityZone", zone)
+	}
+	out, err := page.Call[wire.CreateSubnetOutput](r, "ec2:CreateSubnet", tag.WithName(params, "subnet", name))
+	if err != nil {
+		return "", err
+	}
+	id = query.Val(out.Subnet.SubnetId)
+	done.add("created the subnet " + id)
+	return id, nil
+}
+
+// configureSubnet sets what CreateSubnet has no parameters for. table may be "".
+func configureSubnet(r *page.Request, id, table string, publicIP bool, done *progress) error {
+	if table != "" {
+		if err := r.Do("ec2:AssociateRouteTable", "RouteTableId", table, "SubnetId", id); err != nil {
+			return err
+		}
+		done.add("chose the subnet's route table")
+	}
+	if !publicIP {
+		return nil
+	}
+	return mapPublicIP(r, id, true)
+}
+
+// freeBlock suggests a subnet's IPv4 range: the first free /24, or a smaller one that leaves room for more.
+func (n *network) freeBlock() string {
+	const smallest = 28
+	var used []netip.Prefix
+	for _, s := range n.subnets {
+		if p, err := netip.ParsePrefix(query.Val(s.CidrBlock)); err == nil {
+			used = append(used, p)
+		}
+	}
+	for bits := 24; bits <= smallest; bits++ {
+		for _, b := range n.CidrBlockAssociationSet {
+			whole, err := netip.ParsePrefix(query.Val(b.CidrBlock))
+			if err != nil || bits < min(whole.Bits()+1, smallest) {
+				continue
+			}
+			for p := netip.PrefixFrom(whole.Addr(), bits); whole.Contains(p.Addr()); p = next(p) {
+				if !slices.ContainsFunc(used, p.Overlaps) {
+					return p.String()
+				}
+			}
+		}
+	}
+	return ""
+}
+
+// next returns the block of the same size that follows p, which has at most 256 addresses.
+func next(p netip.Prefix) netip.Prefix {
+	a := p.Addr()
+	for range 1 << (a.BitLen() - p.Bits()) {
+		a = a.Next()
+	}
+	return netip.PrefixFrom(a, p.Bits())
+}
+
+func createSubnetForm(r *page.Request) (*ui.Page, error) {
+	n, err := load(r, r.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	fields := []ui.Field{nameField, zoneField(r, "Zone"),
+		{Name: "CidrBlock", Label: "IPv4 range", Value: n.freeBlock(), Required: true,
+			Help: "A free part of the VPC's " + query.Val(n.CidrBlock) + ", from /16 to /28."}}
+	if len(n.Ipv6CidrBlockAssociationSet) > 0 {
+		fields = append(fields, ui.Field{Name: "Ipv6CidrBlock", Label: "IPv6 range", Causes: []string{"ipv6CidrBlock"},
+			Help: "A free /64 of the VPC's " + query.Val(n.Ipv6CidrBlockAssociationSet[0].Ipv6CidrBlock) + "."})
+	}
+	if tables := n.tableOptions(); len(tables) > 1 {
+		tables[0].Value = "" // the main table applies without an association
+		fields = append(fields, ui.Field{Name: "RouteTableId", Label: "Route table", Type: ui.Select, Options: tables})
+	}
+	return n.formPage("Create subnet", "",
+		&ui.Form{Submit: "Create", Permission: "ec2:CreateSubnet", Fields: append(fields, publicIPField(false))}), nil
+}
+
+func createSubnet(r *page.Request) (page.Outcome, error) {
+	var done progress
+	vpc := r.PathValue("id")
+	id, err := newSubnet(r, page.Params("VpcId", vpc, "CidrBlock", r.Value("CidrBlock"),
+		"Ipv6CidrBlock", r.Value("Ipv6CidrBlock")), r.Value("Name"), &done)
+	if err == nil {
+		err = configureSubnet(r, id, r.Value("RouteTableId"), r.Value("MapPublicIpOnLaunch") != "", &done)
+	}
+	return done.outcome(ui.Resource(vpc).URL, "Created the subnet "+id+".", err)
+}

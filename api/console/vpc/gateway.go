@@ -1,0 +1,192 @@
+package vpc
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// A kind is a kind of target of routes.
+type kind struct {
+	name      string
+	parameter string // of CreateRoute; "" if it cannot be chosen
+}
+
+var (
+	internetGateway = kind{"Internet gateway", "GatewayId"}
+	egressGateway   = kind{"Egress-only internet gateway", "EgressOnlyInternetGatewayId"}
+
+	kinds = map[string]kind{ // by the prefix of the ID
+		"igw": internetGateway, "eigw": egressGateway, "nat": {"NAT gateway", "NatGatewayId"},
+		"pcx": {"Peering connection", "VpcPeeringConnectionId"}, "vpce": {"Endpoint", ""},
+		"i": {"Instance", "InstanceId"}, "eni": {"Network interface", "NetworkInterfaceId"},
+	}
+)
+
+func kindOf(id string) kind {
+	prefix, _, _ := strings.Cut(id, "-")
+	return kinds[prefix]
+}
+
+// A gateway is a way out of a VPC.
+type gateway struct {
+	id, state string
+	tags      []wire.Tag
+	leadsTo   string
+	location  []string // the subnets that it is in
+	unrouted  bool     // it is reached by its address, without a route
+}
+
+func (g *gateway) value() ui.Value { return ui.Named(g.id, tag.Name(g.tags)) }
+
+func (n *network) readGateways(r *page.Request) {
+	for _, read := range []func(*page.Request) error{
+		n.readInternetGateway, n.readEgressGateways, n.readNATGateways, n.readEndpoints, n.readPeerings,
+	} {
+		if err := read(r); err != nil {
+			n.gatewayErrs = append(n.gatewayErrs, err)
+		}
+	}
+	n.gateways = slices.DeleteFunc(n.gateways, func(g gateway) bool { // the API lists these for a while
+		return slices.Contains([]string{"deleted", "failed", "rejected", "expired"}, strings.ToLower(g.state))
+	})
+}
+
+func (n *network) readInternetGateway(r *page.Request) error {
+	out, err := page.Call[wire.DescribeInternetGatewaysOutput](r, "ec2:DescribeInternetGateways",
+		filter("attachment.vpc-id", n.id))
+	for _, g := range query.Val(out).InternetGateways {
+		n.gateways = append(n.gateways, gateway{id: query.Val(g.InternetGatewayId), state: "attached", tags: g.Tags,
+			leadsTo: "The internet, in both directions"})
+	}
+	return err
+}
+
+func (n *network) readEgressGateways(r *page.Request) error {
+	out, err := page.Call[wire.DescribeEgressOnlyInternetGatewaysOutput](r, "ec2:DescribeEgressOnlyInternetGateways", nil)
+	for _, g := range query.Val(out).EgressOnlyInternetGateways { // it has no filter by VPC
+		if len(g.Attachments) > 0 && query.Val(g.Attachments[0].VpcId) == n.id {
+			n.gateways = append(n.gateways, gateway{id: query.Val(g.EgressOnlyInternetGatewayId), state: "attached",
+				tags: g.Tags, leadsTo: "The IPv6 internet, outbound only"})
+		}
+	}
+	return err
+}
+
+func (n *network) readNATGateways(r *page.Request) error {
+	out, err := page.Call[wire.DescribeNatGatewaysOutput](r, "ec2:DescribeNatGateways", filter("vpc-id", n.id))
+	for _, w := range query.Val(out).NatGateways {
+		g := gateway{id: query.Val(w.NatGatewayId), state: query.Val(w.State), tags: w.Tags,
+			leadsTo: "Private networks, outbound only", location: []string{query.Val(w.SubnetId)}}
+		if len(w.NatGatewayAddresses) > 0 && w.NatGatewayAddresses[0].PublicIp != nil {
+			g.leadsTo = "The internet, outbound only, as " + *w.NatGatewayAddresses[0].PublicIp
+			if s := n.subnet(g.location[0]); s != nil && s.table != nil && !s.table.public() {
+				g.leadsTo = "Not to the internet, because its own subnet is private"
+			}
+		}
+		n.gateways = append(n.gateways, g)
+	}
+	return err
+}
+
+func (n *network) readEndpoints(r *page.Request) error {
+	out, err := page.Call[wire.DescribeVpcEndpointsOutput](r, "ec2:DescribeVpcEndpoints", filter("vpc-id", n.id))
+	for _, e := range query.Val(out).VpcEndpoints {
+		n.gateways = append(n.gateways, gateway{id: query.Val(e.VpcEndpointId), state: query.Val(e.State), tags: e.Tags,
+			leadsTo: query.Val(e.ServiceName), location: e.SubnetIds, unrouted: query.Val(e.VpcEndpointType) != "Gateway"})
+	}
+	return err
+}
+
+func (n *network) readPeerings(r *page.Request) error {
+	out, err := page.Call[wire.DescribeVpcPeeringConnectionsOutput](r, "ec2:DescribeVpcPeeringConnections", nil)
+	for _, p := range query.Val(out).VpcPeeringConnections { // a filter would match only one side
+		near, far := query.Val(p.RequesterVpcInfo), query.Val(p.AccepterVpcInfo)
+		if query.Val(far.VpcId) == n.id {
+			near, far = far, near
+		}
+		if query.Val(near.VpcId) != n.id {
+			continue
+		}
+		other := label(ui.Value{Text: query.Val(far.VpcId), Note: query.Val(far.CidrBlock)})
+		if owner := query.Val(far.OwnerId); owner != query.Val(near.OwnerId) {
+			other += " of account " + owner
+		}
+		n.gateways = append(n.gateways, gateway{id: query.Val(p.VpcPeeringConnectionId), tags: p.Tags,
+			state: query.Val(query.Val(p.Status).Code), leadsTo: other})
+	}
+	return err
+}
+
+func (n *network) subnet(id string) *subnet {
+	for i := range n.subnets {
+		if n.subnets[i].id == id {
+			return &n.subnets[i]
+		}
+	}
+	return nil
+}
+
+func (n *network) gateway(id string) *gateway {
+	for i := range n.gateways {
+		if n.gateways[i].id == id {
+			return &n.gateways[i]
+		}
+	}
+	return nil
+}
+
+// tablesTo returns the route tables that have a route to a target.
+func (n *network) tablesTo(target string) (tables []ui.Value) {
+	for _, t := range n.tables {
+		if slices.ContainsFunc(t.Routes, func(w wire.Route) bool { return targetOf(&w) == target }) {
+			tables = append(tables, ui.Named(t.id, tag.Name(t.Tags)))
+		}
+	}
+	return tables
+}
+
+// leadsTo says where a gateway leads, and where it is.
+func (n *network) leadsTo(g *gateway) string {
+	var places []string
+	for _, id := range g.location {
+		places = append(places, nameOr(id, query.Val(n.subnet(id)).Tags))
+	}
+	if places == nil {
+		return g.leadsTo
+	}
+	return g.leadsTo + " (in " + strings.Join(places, ", ") + ")"
+}
+
+func (n *network) gatewaySection(r *page.Request) ui.Section {
+	s := ui.Section{Title: "Gateways",
+		Actions: []ui.Action{r.Action("Add internet gateway", n.url+"/internet-gateway/add", "ec2:CreateInternetGateway")}}
+	t := ui.Table{Label: "Gateways", Columns: []string{"Gateway", "State", "Leads to", "Route tables", ""},
+		Empty: ui.Empty{Text: "Nothing leads out of this VPC. Add an internet gateway to connect it to the internet."}}
+	for _, g := range n.gateways {
+		routes, buttons := ui.List(n.tablesTo(g.id)...), ui.Value{}
+		if routes.Items == nil && n.tablesErr == nil && !g.unrouted {
+			routes = ui.Badge("No route leads here", ui.Warning)
+		}
+		if kindOf(g.id) == internetGateway {
+			s.Actions = nil // a VPC has at most one
+			buttons = ui.Buttons(
+				r.Action("Remove", n.url+"/internet-gateway/"+g.id+"/delete", "ec2:DetachInternetGateway").As(ui.Danger))
+		}
+		t.Add("", ui.Value{Text: kindOf(g.id).name, Note: label(g.value())}, ui.State(g.state), ui.Text(n.leadsTo(&g)),
+			routes, buttons)
+	}
+	for _, err := range n.gatewayErrs {
+		s.Body = append(s.Body, ui.Failed(err))
+	}
+	if t.Rows != nil || cmp.Or(n.gatewayErrs...) == nil {
+		s.Body = append(s.Body, t)
+	}
+	return s
+}

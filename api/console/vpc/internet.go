@@ -1,0 +1,79 @@
+package vpc
+
+import (
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+const everywhere = "0.0.0.0/0"
+
+func addGatewayForm(r *page.Request) (*ui.Page, error) {
+	n, err := load(r, r.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	return n.formPage("Add internet gateway", "A subnet is public if its route table has a route to the gateway.",
+		&ui.Form{Submit: "Add", Permission: "ec2:CreateInternetGateway", Fields: []ui.Field{
+			{Name: "RouteTableId", Label: "Add a route to " + everywhere + " in", Type: ui.Select,
+				Options: append([]ui.Option{{Label: "No route table"}}, n.tableOptions()...),
+				Help:    "All subnets that use this table become public."},
+		}}), nil
+}
+
+// attachGateway gives a VPC a new internet gateway, and returns its ID.
+func attachGateway(r *page.Request, vpc string, done *progress) (string, error) {
+	out, err := page.Call[wire.CreateInternetGatewayOutput](r, "ec2:CreateInternetGateway", nil)
+	if err != nil {
+		return "", err
+	}
+	id := query.Val(out.InternetGateway.InternetGatewayId)
+	err = r.Do("ec2:AttachInternetGateway", "InternetGatewayId", id, "VpcId", vpc)
+	if err == nil {
+		done.add("added the internet gateway " + id)
+	} else if r.Do("ec2:DeleteInternetGateway", "InternetGatewayId", id) != nil { // no page would show it
+		done.add("created the internet gateway " + id + ", which is not attached")
+	}
+	return id, err
+}
+
+func addGateway(r *page.Request) (page.Outcome, error) {
+	var done progress
+	vpc := r.PathValue("id")
+	id, err := attachGateway(r, vpc, &done)
+	if table := r.Value("RouteTableId"); err == nil && table != "" {
+		err = r.Do("ec2:CreateRoute", "RouteTableId", table, "DestinationCidrBlock", everywhere, "GatewayId", id)
+	}
+	return done.outcome(ui.Resource(vpc).URL, "Added the internet gateway "+id+".", err)
+}
+
+func deleteGatewayForm(r *page.Request) (*ui.Page, error) {
+	n, err := load(r, r.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	id := r.PathValue("gateway")
+	p := n.formPage("Remove the internet gateway?",
+		"This detaches and deletes "+id+". All subnets become private. No instance may have a public IPv4 address.",
+		&ui.Form{Submit: "Remove", Danger: true, Permission: "ec2:DetachInternetGateway"})
+	if tables := n.tablesTo(id); tables != nil {
+		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Items: tables,
+			Title: "The routes to it stay in these route tables, and drop their traffic until you delete them:"}}
+	}
+	return p, nil
+}
+
+// gatewaySteps returns the calls that detach and delete an internet gateway.
+func gatewaySteps(vpc, id string) []step {
+	return []step{
+		{"ec2:DetachInternetGateway", page.Params("InternetGatewayId", id, "VpcId", vpc), "detached " + id},
+		{"ec2:DeleteInternetGateway", page.Params("InternetGatewayId", id), "deleted " + id},
+	}
+}
+
+func deleteGateway(r *page.Request) (page.Outcome, error) {
+	vpc := r.PathValue("id")
+	done, err := run(r, gatewaySteps(vpc, r.PathValue("gateway")))
+	return done.outcome(ui.Resource(vpc).URL, "Removed the internet gateway.", err)
+}

@@ -1,0 +1,160 @@
+package vpc
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+func destinationOf(w *wire.Route) string {
+	return query.Val(cmp.Or(w.DestinationCidrBlock, w.DestinationIpv6CidrBlock, w.DestinationPrefixListId))
+}
+
+func targetOf(w *wire.Route) string {
+	return query.Val(cmp.Or(w.GatewayId, w.EgressOnlyInternetGatewayId, w.NatGatewayId, w.VpcPeeringConnectionId,
+		w.InstanceId, w.NetworkInterfaceId))
+}
+
+func blackhole(w *wire.Route) bool { return query.Val(w.State) == "blackhole" }
+
+// destinationParameter returns the API's parameter for a destination.
+func destinationParameter(destination string) string {
+	switch {
+	case strings.HasPrefix(destination, "pl-"):
+		return "DestinationPrefixListId"
+	case strings.Contains(destination, ":"):
+		return "DestinationIpv6CidrBlock"
+	}
+	return "DestinationCidrBlock"
+}
+
+// loadTable returns the VPC and the route table that the URL names.
+func loadTable(r *page.Request) (*network, *table, error) {
+	n, err := load(r, r.PathValue("id"))
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, t := range n.tables {
+		if t.id == r.PathValue("table") {
+			return n, t, nil
+		}
+	}
+	return nil, nil, cmp.Or(n.tablesErr, page.ErrNotFound)
+}
+
+var nameField = ui.Field{Name: "Name", Label: "Name", Causes: []string{"tag value"}}
+
+func createTableForm(r *page.Request) (*ui.Page, error) {
+	n, err := load(r, r.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	return n.formPage("Create route table", "Add routes to the new table, and then choose it on the page of a subnet.",
+		&ui.Form{Submit: "Create", Permission: "ec2:CreateRouteTable", Fields: []ui.Field{nameField}}), nil
+}
+
+func newTable(r *page.Request, vpc, name string) (id string, err error) {
+	out, err := page.Call[wire.CreateRouteTableOutput](r, "ec2:CreateRouteTable",
+		tag.WithName(page.Params("VpcId", vpc, "ClientToken", r.ClientToken()), "route-table", name))
+	if err != nil {
+		return "", err
+	}
+	return query.Val(out.RouteTable.RouteTableId), nil
+}
+
+func createTable(r *page.Request) (page.Outcome, error) {
+	vpc := r.PathValue("id")
+	id, err := newTable(r, vpc, r.Value("Name"))
+	return page.Done(ui.Resource(vpc).URL, "Created the route table %s.", id), err
+}
+
+func deleteTableForm(r *page.Request) (*ui.Page, error) {
+	n, t, err := loadTable(r)
+	if err != nil {
+		return nil, err
+	}
+	p := n.formPage("Delete the route table "+t.label()+"?", "Its routes are deleted too. Their targets stay.",
+		&ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteRouteTable"})
+	if users := n.users(t); users != nil {
+		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Title: "First choose another table for:", Items: users}}
+	}
+	return p, nil
+}
+
+func deleteTable(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("table")
+	return page.Done(ui.Resource(r.PathValue("id")).URL, "Deleted the route table %s.", id),
+		r.Do("ec2:DeleteRouteTable", "RouteTableId", id)
+}
+
+func addRouteForm(r *page.Request) (*ui.Page, error) {
+	n, t, err := loadTable(r)
+	if err != nil {
+		return nil, err
+	}
+	destination := ui.Field{Name: "Destination", Label: "Destination", Required: true,
+		Causes: []string{"RouteAlreadyExists"},
+		Help:   "A range such as 192.168.0.0/16, or the ID of a prefix list. 0.0.0.0/0 and ::/0 match all other traffic."}
+	if !slices.ContainsFunc(t.Routes, func(w wire.Route) bool { return destinationOf(&w) == everywhere }) {
+		destination.Value = everywhere
+	}
+	target := ui.Field{Name: "Target", Label: "Target", Type: ui.Select}
+	for _, g := range n.gateways {
+		if k := kindOf(g.id); k.parameter != "" {
+			target.Options = append(target.Options, ui.Option{Value: g.id, Label: k.name + " " + label(g.value())})
+		}
+	}
+	if target.Options == nil {
+		target.Help = "This VPC has no gateway. To reach the internet, add an internet gateway first."
+	}
+	target.Options = append(target.Options, ui.Option{Value: otherTarget, Label: "An instance or a network interface"})
+	fields := []ui.Field{destination, target}
+	if cmp.Or(r.Value("Target"), target.Options[0].Value) == otherTarget {
+		fields = append(fields, ui.Field{Name: "TargetId", Label: "ID of the target", Required: true,
+			Help: "To forward traffic, it needs its source/destination check turned off."})
+	}
+	return n.formPage("Add route", "In the route table "+t.label()+". The most specific route that matches is used.",
+		&ui.Form{Submit: "Add route", Permission: "ec2:CreateRoute", Dynamic: true, Fields: fields}), nil
+}
+
+// otherTarget is the choice for a target whose ID is entered as text.
+const otherTarget = "other"
+
+func addRoute(r *page.Request) (page.Outcome, error) {
+	destination, target := r.Value("Destination"), r.Value("Target")
+	if target == otherTarget {
+		target = r.Value("TargetId")
+	}
+	if kindOf(target).parameter == "" {
+		return page.Outcome{}, page.Invalid("TargetId", "Enter an ID that starts with i- or eni-.")
+	}
+	err := r.Do("ec2:CreateRoute", "RouteTableId", r.PathValue("table"), destinationParameter(destination), destination,
+		kindOf(target).parameter, target)
+	return page.Done(ui.Resource(r.PathValue("id")).URL, "Added the route to %s.", destination), err
+}
+
+func deleteRouteForm(r *page.Request) (*ui.Page, error) {
+	n, t, err := loadTable(r)
+	if err != nil {
+		return nil, err
+	}
+	p := n.formPage("Delete the route to "+r.Value("destination")+"?",
+		"It is in the route table "+t.label()+". Its target is not deleted.",
+		&ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteRoute"})
+	if users := n.users(t); users != nil {
+		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Title: "These subnets lose the route:", Items: users}}
+	}
+	return p, nil
+}
+
+func deleteRoute(r *page.Request) (page.Outcome, error) {
+	destination := r.Value("destination")
+	err := r.Do("ec2:DeleteRoute", "RouteTableId", r.PathValue("table"), destinationParameter(destination), destination)
+	return page.Done(ui.Resource(r.PathValue("id")).URL, "Deleted the route to %s.", destination), err
+}

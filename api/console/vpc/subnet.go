@@ -1,0 +1,155 @@
+package vpc
+
+import (
+	"cmp"
+	"net/url"
+	"strconv"
+
+	"eucad/api/console/nic"
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// loadSubnet returns the subnet that the URL names, and the parts of its VPC.
+func loadSubnet(r *page.Request) (*network, *subnet, error) {
+	id := r.PathValue("id")
+	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", url.Values{"SubnetId.1": {id}})
+	if err != nil {
+		return nil, nil, err
+	}
+	vpc := query.Val(out.Subnets[0].VpcId) // a missing one is an error
+	n, err := load(r, vpc)
+	if ui.Denied(err) { // only the VPC's name is missing then
+		n, err = &network{id: vpc, url: ui.Resource(vpc).URL}, nil
+		n.readParts(r)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if s := n.subnet(id); s != nil {
+		return n, s, nil
+	}
+	return nil, nil, cmp.Or(n.subnetsErr, page.ErrNotFound)
+}
+
+// tableAction returns the action that gives the subnet another route table.
+func (s *subnet) tableAction() string {
+	if s.association == "" {
+		return "ec2:AssociateRouteTable"
+	}
+	return "ec2:ReplaceRouteTableAssociation"
+}
+
+func subnetDetail(r *page.Request) (*ui.Page, error) {
+	n, s, err := loadSubnet(r)
+	if err != nil {
+		return nil, err
+	}
+	var d ui.Details
+	d.Add("ID", ui.Mono(s.id))
+	d.Add("Zone", ui.Text(query.Val(s.AvailabilityZone)))
+	d.Add("Address ranges", monoList(s.blocks()))
+	d.Add("Free IPv4 addresses", ui.Number(query.Val(s.AvailableIpAddressCount)))
+	d.Add("New instances get a public IP", ui.YesNo(query.Val(s.MapPublicIpOnLaunch)))
+	d.Add("Default subnet of its zone", ui.YesNo(query.Val(s.DefaultForAz)))
+	base := s.link().URL
+	var routes ui.Component = ui.Custom{Template: mapTemplate, Data: []lane{n.lane(r, s.table, []subnet{*s})}}
+	if n.tablesErr != nil {
+		routes = ui.Failed(n.tablesErr)
+	}
+	return &ui.Page{Title: s.link().Text, Parent: n.link(), Status: s.access(), Styles: []string{mapStyles},
+		Actions: []ui.Action{r.Action("Change public IP setting", base+"/public-ip", "ec2:ModifySubnetAttribute"),
+			r.Action("Delete subnet", base+"/delete", "ec2:DeleteSubnet").As(ui.Danger)},
+		Body: []ui.Component{
+			ui.Box("Details", d),
+			ui.Section{Title: "Routes", Body: []ui.Component{routes},
+				Actions: []ui.Action{r.Action("Choose route table", base+"/route-table", s.tableAction())}},
+			nic.Section(r, "subnet-id", s.id, ui.Empty{Text: "This subnet is empty. Choose it when you launch an instance."}),
+			tag.Section(r, s.id, s.Tags),
+		}}, nil
+}
+
+func chooseTableForm(r *page.Request) (*ui.Page, error) {
+	n, s, err := loadSubnet(r)
+	if err != nil {
+		return nil, err
+	}
+	if n.tablesErr != nil {
+		return nil, n.tablesErr
+	}
+	return &ui.Page{Title: "Choose route table", Parent: s.link(),
+		Intro: "The new routes apply at once, which can break open connections.",
+		Form: &ui.Form{Submit: "Save", Permission: s.tableAction(), Fields: []ui.Field{
+			{Name: "RouteTableId", Label: "Route table", Type: ui.Select, Value: s.table.id, Options: n.tableOptions()},
+		}}}, nil
+}
+
+func chooseTable(r *page.Request) (page.Outcome, error) {
+	n, s, err := loadSubnet(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	if n.tablesErr != nil {
+		return page.Outcome{}, n.tablesErr
+	}
+	table, name, value := r.Value("RouteTableId"), "SubnetId", s.id
+	if s.association != "" {
+		name, value = "AssociationId", s.association
+	}
+	return page.Done(s.link().URL, "The subnet now uses the route table %s.", table),
+		r.Do(s.tableAction(), "RouteTableId", table, name, value)
+}
+
+func publicIPField(on bool) ui.Field {
+	return ui.Field{Name: "MapPublicIpOnLaunch", Label: "Give new instances a public IPv4 address", Type: ui.Checkbox,
+		Value: strconv.FormatBool(on), Help: "The address is reachable only if the subnet is public."}
+}
+
+func publicIPForm(r *page.Request) (*ui.Page, error) {
+	_, s, err := loadSubnet(r)
+	if err != nil {
+		return nil, err
+	}
+	return &ui.Page{Title: "Change public IP setting", Parent: s.link(), Intro: "Existing instances are not changed.",
+		Form: &ui.Form{Submit: "Save", Permission: "ec2:ModifySubnetAttribute",
+			Fields: []ui.Field{publicIPField(query.Val(s.MapPublicIpOnLaunch))}}}, nil
+}
+
+func mapPublicIP(r *page.Request, subnet string, on bool) error {
+	return r.Do("ec2:ModifySubnetAttribute", "SubnetId", subnet, "MapPublicIpOnLaunch.Value", strconv.FormatBool(on))
+}
+
+func setPublicIP(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	return page.Done(ui.Resource(id).URL, "Saved the setting."), mapPublicIP(r, id, r.Value("MapPublicIpOnLaunch") != "")
+}
+
+func deleteSubnetForm(r *page.Request) (*ui.Page, error) {
+	_, s, err := loadSubnet(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Delete the subnet " + s.link().Text + "?", Parent: s.link(),
+		Intro: "Its flow logs and CIDR reservations are deleted too. Its route table stays.",
+		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteSubnet",
+			Fields: []ui.Field{{Name: "vpc", Type: ui.Hidden, Value: query.Val(s.VpcId)}}}}
+	if interfaces, err := nic.Describe(r, "subnet-id", s.id); err != nil {
+		p.Body = []ui.Component{ui.Failed(err)}
+	} else if len(interfaces) > 0 {
+		p.Body = []ui.Component{inUse(r, interfaces)}
+	}
+	return p, nil
+}
+
+func inUse(r *page.Request, interfaces []wire.NetworkInterface) ui.Notice {
+	return ui.Notice{Tone: ui.Warning, Title: "It is in use. First terminate or delete:", Items: nic.Owners(r, interfaces)}
+}
+
+func deleteSubnet(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	return page.Done(cmp.Or(ui.Resource(r.Value("vpc")).URL, parent.URL), "Deleted the subnet %s.", id),
+		r.Do("ec2:DeleteSubnet", "SubnetId", id)
+}

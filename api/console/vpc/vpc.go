@@ -1,0 +1,116 @@
+// Package vpc has the console's pages for VPCs, with their subnets, route tables and gateways.
+package vpc
+
+import (
+	"cmp"
+	"net/url"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// Register adds the pages.
+func Register(o page.Router) {
+	o.Page("/vpcs", list)
+	o.Page("/vpcs/{id}", detail)
+	o.Form("/vpcs/create", createForm, create)
+	o.Form("/vpcs/{id}/delete", deleteForm, remove)
+
+	o.Form("/vpcs/{id}/internet-gateway/add", addGatewayForm, addGateway)
+	o.Form("/vpcs/{id}/internet-gateway/{gateway}/delete", deleteGatewayForm, deleteGateway)
+
+	o.Form("/vpcs/{id}/route-tables/create", createTableForm, createTable)
+	o.Form("/vpcs/{id}/route-tables/{table}/delete", deleteTableForm, deleteTable)
+	o.Form("/vpcs/{id}/route-tables/{table}/routes/add", addRouteForm, addRoute)
+	o.Form("/vpcs/{id}/route-tables/{table}/routes/delete", deleteRouteForm, deleteRoute)
+
+	o.Form("/vpcs/{id}/subnets/create", createSubnetForm, createSubnet)
+	o.Page("/subnets/{id}", subnetDetail)
+	o.Form("/subnets/{id}/route-table", chooseTableForm, chooseTable)
+	o.Form("/subnets/{id}/public-ip", publicIPForm, setPublicIP)
+	o.Form("/subnets/{id}/delete", deleteSubnetForm, deleteSubnet)
+}
+
+var parent = ui.Link("VPCs", "/vpcs")
+
+func filter(name, value string) url.Values {
+	return url.Values{"Filter.1.Name": {name}, "Filter.1.Value.1": {value}}
+}
+
+// blocks returns the CIDR blocks of a VPC, those of IPv4 first.
+func blocks(v *wire.Vpc) (cidrs []string) {
+	for _, b := range v.CidrBlockAssociationSet {
+		cidrs = append(cidrs, query.Val(b.CidrBlock))
+	}
+	for _, b := range v.Ipv6CidrBlockAssociationSet {
+		cidrs = append(cidrs, query.Val(b.Ipv6CidrBlock))
+	}
+	return cidrs
+}
+
+func monoList(texts []string) (v ui.Value) {
+	for _, text := range texts {
+		v.Items = append(v.Items, ui.Mono(text))
+	}
+	return v
+}
+
+func list(r *page.Request) (*ui.Page, error) {
+	out, err := page.Call[wire.DescribeVpcsOutput](r, "ec2:DescribeVpcs", nil)
+	if err != nil {
+		return nil, err
+	}
+	create := r.Action("Create VPC", "/vpcs/create", "ec2:CreateVpc")
+	t := ui.Table{Label: "VPCs", Columns: []string{"Name", "Address ranges", "Default"},
+		Empty: ui.Empty{Text: "No VPCs yet. Create one to give your instances a network.", Actions: []ui.Action{create}}}
+	for _, v := range out.Vpcs {
+		id := query.Val(v.VpcId)
+		t.Add(id, ui.Named(id, tag.Name(v.Tags)), monoList(blocks(&v)), ui.YesNo(query.Val(v.IsDefault)))
+	}
+	return &ui.Page{Title: "VPCs", Live: true, Actions: []ui.Action{create.As(ui.Primary)},
+		Body: []ui.Component{r.List(t)}}, nil
+}
+
+func detail(r *page.Request) (*ui.Page, error) {
+	n, err := load(r, r.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	var d ui.Details
+	d.Add("ID", ui.Mono(n.id))
+	d.Add("Address ranges", monoList(blocks(&n.Vpc)))
+	d.Add("Default VPC", ui.YesNo(query.Val(n.IsDefault)))
+	d.Add("Security groups", ui.Link("Show its groups", page.URL("/security-groups", "vpc", n.id)))
+	return &ui.Page{Title: n.link().Text, Parent: parent, Live: true, Styles: []string{mapStyles},
+		Actions: []ui.Action{r.Action("Delete VPC", n.url+"/delete", "ec2:DeleteVpc").As(ui.Danger)},
+		Body:    []ui.Component{ui.Box("Details", d), n.mapSection(r), n.gatewaySection(r), tag.Section(r, n.id, n.Tags)},
+	}, nil
+}
+
+// label returns how a sentence or a choice names a Value that has a name above an ID.
+func label(v ui.Value) string {
+	if v.Note == "" {
+		return v.Text
+	}
+	return v.Text + " (" + v.Note + ")"
+}
+
+// progress records the steps of an action that takes several calls, so that a failure can say what has been done.
+type progress []string
+
+func (p *progress) add(step string) { *p = append(*p, step) }
+
+// outcome reports success with text. After a failure that has changed nothing, the form is shown again.
+func (p progress) outcome(url, text string, err error) (page.Outcome, error) {
+	if err == nil || len(p) == 0 {
+		return page.Done(url, "%s", text), err
+	}
+	return page.Partly(url, "Only partly done: "+strings.Join(p, ", ")+". The next step failed:", err), nil
+}
+
+// nameOr returns the name in tags, or else the ID.
+func nameOr(id string, tags []wire.Tag) string { return cmp.Or(tag.Name(tags), id) }
