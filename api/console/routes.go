@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"eucad/api/console/address"
+	"eucad/api/console/bucket"
 	"eucad/api/console/iam"
 	"eucad/api/console/image"
 	"eucad/api/console/instance"
@@ -35,6 +36,7 @@ func register(m *page.Mux, o Options) {
 	tag.Register(tenant)
 
 	// Storage.
+	bucket.Register(tenant)
 	image.Register(tenant)
 	parameter.Register(tenant)
 	snapshot.Register(tenant)

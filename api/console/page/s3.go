@@ -1,11 +1,15 @@
 package page
 
 import (
+	"bytes"
 	"encoding/xml"
 	"io"
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
+
+	"eucad/store/cloud"
 )
 
 // An S3Request is a request to S3. Without a Bucket it is about the service.
@@ -17,19 +21,23 @@ type S3Request struct {
 	Size                int64 // of Body
 }
 
-// S3 sends a request, decodes the XML of its answer into out unless that is nil, and returns its header.
-func (r *Request) S3(call S3Request, out any) (http.Header, error) {
-	answer := newRecorder()
-	r.S3To(answer, call)
-	if err := answer.err(); err != nil || out == nil {
-		return answer.header, err
+// S3 sends a request, and decodes the XML of its answer into out unless that is nil.
+func (r *Request) S3(call S3Request, out any) error {
+	var body bytes.Buffer
+	_, err := r.S3To(call, func(int, http.Header) io.Writer { return &body })
+	if err != nil || out == nil {
+		return err
 	}
-	return answer.header, xml.Unmarshal(answer.body.Bytes(), out)
+	return xml.Unmarshal(body.Bytes(), out)
 }
 
-// S3To sends a request and streams the response to w. That has tenants' content and headers, so w must not be
-// the browser's ResponseWriter itself.
-func (r *Request) S3To(w http.ResponseWriter, call S3Request) {
+// S3To sends a request and returns the response's status. Unless that is an error, it calls start once and streams
+// the body to what start returns. The header and the body are tenants' content. If an object cannot be read
+// to its end, S3To panics with http.ErrAbortHandler.
+func (r *Request) S3To(call S3Request, start func(status int, header http.Header) io.Writer) (status int, err error) {
+	if strings.Contains(call.Bucket, "/") { // S3 would take the rest for a key
+		return http.StatusBadRequest, cloud.Faultf("InvalidParameterValue", "A bucket's name cannot have a slash.")
+	}
 	path := "/" + call.Bucket
 	if call.Key != "" {
 		path += "/" + call.Key
@@ -40,8 +48,47 @@ func (r *Request) S3To(w http.ResponseWriter, call S3Request) {
 		hr.Header[http.CanonicalHeaderKey(name)] = values
 	}
 	if call.Body != nil {
-		hr.Body, hr.ContentLength = io.NopCloser(call.Body), call.Size
+		hr.Body, hr.ContentLength = io.NopCloser(&sizedReader{call.Body, call.Size}), call.Size
 		hr.Header.Set("Content-Length", strconv.FormatInt(call.Size, 10))
 	}
+	w := &s3Writer{recorder: newRecorder(), start: start}
 	r.send(w, "s3", "UNSIGNED-PAYLOAD", hr)
+	w.WriteHeader(http.StatusOK) // if S3 has written nothing
+	return w.status, w.err()
+}
+
+// A sizedReader fails if its source ends early. S3 relies on net/http for that, which these requests do not pass.
+type sizedReader struct {
+	r    io.Reader
+	left int64
+}
+
+func (s *sizedReader) Read(b []byte) (int, error) {
+	n, err := s.r.Read(b)
+	if s.left -= int64(n); err == io.EOF && s.left > 0 {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
+
+// An s3Writer streams a successful response, and keeps an error.
+type s3Writer struct {
+	*recorder
+	start func(int, http.Header) io.Writer
+	to    io.Writer // nil until the status is known
+}
+
+func (w *s3Writer) WriteHeader(status int) {
+	if w.to != nil || status < http.StatusOK {
+		return
+	}
+	w.status, w.to = status, &w.body
+	if status < http.StatusBadRequest {
+		w.to = w.start(status, w.header)
+	}
+}
+
+func (w *s3Writer) Write(b []byte) (int, error) {
+	w.WriteHeader(http.StatusOK)
+	return w.to.Write(b)
 }

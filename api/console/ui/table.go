@@ -29,10 +29,14 @@ type Controls struct {
 	Filters  []Field  // of type Select
 	Kept     []Option // other parameters of the URL, which a search keeps; Label is the name
 	Narrowed bool     // a search or a filter is in use
-	Sorts    []Sort   // by column
+	Sorts    []Sort   // by column; nil if the table cannot be sorted
 
 	First, Last, Total int
 	Previous, Next     string // URLs
+
+	// For a list that the API searches and pages, and whose Total is not known:
+	SearchLabel string // says what the search can do
+	Start       string // the URL of the first page
 }
 
 // A Sort is the link in a column's heading.

@@ -1,0 +1,64 @@
+package bucket
+
+import (
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/policy"
+)
+
+// permission returns action for a button or a form, or "" if the bucket's policy may grant it to a user whose
+// own policies do not. The API has the last word.
+func (b *bucket) permission(action string) string {
+	if b.r.May(action) {
+		return action
+	}
+	if b.grants == nil {
+		b.grants = b.readGrants()
+	}
+	if b.grants(action) {
+		return ""
+	}
+	return action
+}
+
+func (b *bucket) action(label, url, action string) ui.Action {
+	return b.r.Action(label, url, b.permission(action))
+}
+
+// readGrants returns whether the bucket's policy allows the user an action on any key under any condition.
+// A policy that the user cannot read may allow anything.
+func (b *bucket) readGrants() func(action string) bool {
+	unknown := func(string) bool { return true }
+	if !b.r.May("s3:GetBucketPolicy") {
+		return unknown
+	}
+	var text strings.Builder
+	status, err := b.r.S3To(page.S3Request{Method: http.MethodGet, Bucket: b.name, Query: url.Values{"policy": {""}}},
+		func(int, http.Header) io.Writer { return &text })
+	if status == http.StatusNotFound {
+		return func(string) bool { return false }
+	} else if err != nil {
+		return unknown
+	}
+	p, err := policy.Load(text.String())
+	if err != nil {
+		return unknown
+	}
+	p.Statements = slices.DeleteFunc(p.Statements, func(s policy.Statement) bool { return s.Effect != "Allow" })
+	for i := range p.Statements {
+		s := &p.Statements[i]
+		s.Resource, s.NotResource, s.Conditions = policy.Values{"*"}, nil, nil
+	}
+	return func(action string) bool {
+		who := b.r.Session.Identity
+		result := p.Explain(&policy.Request{Account: who.Account, Identity: who.Names, Action: action,
+			Resource: "arn:aws:s3:::" + b.name})
+		return result.Naming > policy.ByAccount // naming the account leaves the decision to the user's own policies
+	}
+}

@@ -1,0 +1,135 @@
+package bucket
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+)
+
+const (
+	maxDeleted = 1000 // objects in one request, which is also the size of S3's largest page
+	maxNamed   = 50   // objects in a notice
+)
+
+// A selection is what a deletion is about.
+type selection struct {
+	folder  string   // in which it was made
+	keys    []string // with those in selected folders
+	tooMany bool
+}
+
+func (b *bucket) selection() (s selection, err error) {
+	ids, err := b.r.IDs()
+	if err != nil {
+		return s, err
+	}
+	if slices.Contains(ids, "") { // S3 would delete the bucket
+		return s, page.Invalid("id", "The URL does not name an object.")
+	}
+	s.folder, _ = split(decode(ids[0]))
+	for i := 0; i < len(ids) && !s.tooMany; i++ {
+		if key := decode(ids[i]); !strings.HasSuffix(key, "/") {
+			s.keys = append(s.keys, key)
+		} else if err := s.addFolder(b, key); err != nil {
+			return s, err
+		}
+		s.tooMany = s.tooMany || len(s.keys) > maxDeleted
+	}
+	return s, nil
+}
+
+// addFolder follows S3's pages, because one can be short without being the last.
+func (s *selection) addFolder(b *bucket, prefix string) error {
+	for token := ""; len(s.keys) <= maxDeleted; {
+		l, err := b.list(prefix, "", token, maxDeleted)
+		for _, o := range l.Objects {
+			s.keys = append(s.keys, o.Key)
+		}
+		if token = l.Next; err != nil || token == "" {
+			return err
+		}
+	}
+	return nil
+}
+
+func count(n int) string {
+	if n == 1 {
+		return "1 object"
+	}
+	return fmt.Sprintf("%d objects", n)
+}
+
+func firstFew(items []ui.Value) []ui.Value {
+	if more := len(items) - maxNamed; more > 0 {
+		return append(items[:maxNamed], ui.Textf("and %d more", more))
+	}
+	return items
+}
+
+// consequence says what deleting does in this bucket.
+func (b *bucket) consequence() string {
+	switch state, err := b.versioning(); {
+	case err != nil:
+		return "The bucket's versioning could not be read. Unless it is on, the objects are deleted permanently."
+	case state == "Enabled":
+		return "Versioning is on, so S3 only hides the objects behind delete markers. " +
+			"Their versions stay, use space, and can be restored with the AWS CLI."
+	case state == "Suspended":
+		return "Versioning is suspended. What was written while it was off is deleted permanently. Other versions stay."
+	}
+	return "Versioning is off, so the objects are deleted permanently."
+}
+
+func errTooMany() error {
+	return page.Invalid("id", "The console deletes at most %d objects at a time. For more, use aws s3 rm --recursive.",
+		maxDeleted)
+}
+
+func deleteObjectsForm(r *page.Request) (*ui.Page, error) {
+	b := of(r)
+	s, err := b.selection()
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Delete objects?", Parent: b.folderLink(s.folder)}
+	if s.tooMany {
+		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Text: ui.Failed(errTooMany()).Text}}
+		return p, nil
+	}
+	var keys []ui.Value
+	for _, key := range s.keys {
+		keys = append(keys, ui.Mono(display(key)))
+	}
+	p.Intro = b.consequence()
+	p.Body = []ui.Component{
+		ui.Notice{Tone: ui.Bad, Title: "This deletes " + count(len(keys)) + ":", Items: firstFew(keys)}}
+	p.Form = &ui.Form{Submit: "Delete", Danger: true, Permission: b.permission("s3:DeleteObject")}
+	return p, nil
+}
+
+// deleteObjects sends a request for each key, because the XML of DeleteObjects cannot hold every key.
+func deleteObjects(r *page.Request) (page.Outcome, error) {
+	b := of(r)
+	s, err := b.selection()
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	if s.tooMany {
+		return page.Outcome{}, errTooMany()
+	}
+	var failures []ui.Value
+	for _, key := range s.keys {
+		if err := r.S3(page.S3Request{Method: http.MethodDelete, Bucket: b.name, Key: key}, nil); err != nil {
+			failures = append(failures, ui.Text(display(key)+": "+ui.Failed(err).Text))
+		}
+	}
+	if failures == nil {
+		return page.Done(b.folderURL(s.folder), "Deleted %s.", count(len(s.keys))), nil
+	}
+	return page.Outcome{URL: b.folderURL(s.folder), Message: &ui.Notice{Tone: ui.Bad, Items: firstFew(failures),
+		Title: fmt.Sprintf("Deleted %d of %s. These failed:", len(s.keys)-len(failures), count(len(s.keys)))}}, nil
+}
