@@ -1,0 +1,90 @@
+package browser
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	chromium "github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/chromedp"
+
+	"eucad/api/console/consoletest"
+)
+
+// openAsRoot serves a site's console on loopback with the root user's session, and opens a path.
+func openAsRoot(t *testing.T, s *consoletest.Site, path string) *Browser {
+	t.Helper()
+	cookies := s.Login(s.Root).Cookies
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		for _, c := range cookies {
+			r.AddCookie(c)
+		}
+		s.FrontEnd().WebConsole().ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	b := Start(t)
+	b.Open(server.URL + path)
+	return b
+}
+
+func TestUploadAndDownload(t *testing.T) {
+	s := consoletest.New(t)
+	s.Root.REST("s3", "PUT", "/files", "").OK()
+	const existing, page = "50%25 big+.bin", "page.html"
+	s.Root.REST("s3", "PUT", "/files/a%0Ab/50%2525%20big%2B.bin", "old").OK()
+	data := make([]byte, 6<<20)
+	rand.NewChaCha8([32]byte{}).Read(data)
+	files := map[string][]byte{existing: data, page: []byte("<script>alert(1)</script>")}
+	from, to := t.TempDir(), t.TempDir()
+	for name, content := range files {
+		s.Must(os.WriteFile(filepath.Join(from, name), content, 0o600))
+	}
+
+	b := openAsRoot(t, s, "/buckets/files")
+	b.Follow(`"a\nb/"`)
+	b.Follow("Upload")
+	b.Do("choose files", chromedp.SetUploadFiles(chromedp.ID("files"),
+		[]string{filepath.Join(from, existing), filepath.Join(from, page)}))
+	b.Press("Upload")
+	b.Await("#upload-status", "Uploaded 1 of 2. 1 would replace an existing object.")
+	b.Inspect("bucket-upload")
+	b.Press("Replace " + existing)
+	b.Await("#upload-status", "Uploaded 2 of 2.")
+	b.Follow("Back to the folder")
+	b.Fill("Search by start of name", "50%") // the form must keep the line end in the folder's name
+	b.Until(`!document.querySelector("table").textContent.includes("page.html")`)
+	b.Has("6 MiB")
+	b.Inspect("bucket-folder")
+
+	b.Do("allow downloads", command(chromium.SetDownloadBehavior,
+		chromium.SetDownloadBehaviorParams{Behavior: chromium.SetDownloadBehaviorBehaviorAllow, DownloadPath: to}))
+	for name, want := range files {
+		b.Open("/buckets/files?prefix=a%250Ab/")
+		b.Follow(name)
+		b.Press("Download")
+		if got := awaitDownload(t, to); !bytes.Equal(got, want) {
+			t.Errorf("%s came back with %d bytes that differ", name, len(got))
+		}
+	}
+}
+
+// awaitDownload takes the one finished download out of dir. Chromium may change the file's name.
+func awaitDownload(t *testing.T, dir string) []byte {
+	t.Helper()
+	for start := time.Now(); time.Since(start) < patience; time.Sleep(20 * time.Millisecond) {
+		names, _ := filepath.Glob(filepath.Join(dir, "*"))
+		if len(names) != 1 || filepath.Ext(names[0]) != ".bin" && filepath.Ext(names[0]) != ".html" {
+			continue
+		}
+		if content, err := os.ReadFile(names[0]); err == nil && len(content) > 0 && os.Remove(names[0]) == nil {
+			return content
+		}
+	}
+	t.Fatal("no download has finished")
+	return nil
+}
