@@ -161,7 +161,7 @@ func (n *network) leadsTo(g *gateway) string {
 	if places == nil {
 		return g.leadsTo
 	}
-	return g.leadsTo + " (in " + strings.Join(places, ", ") + ")"
+	return g.leadsTo + " (in subnet " + strings.Join(places, ", ") + ")"
 }
 
 func (n *network) gatewaySection(r *page.Request) ui.Section {

@@ -100,7 +100,7 @@ func TestGatewaysAndDeletion(t *testing.T) {
 	call("AuthorizeSecurityGroupIngress", "", "GroupId", first, "IpPermissions.1.IpProtocol", "-1",
 		"IpPermissions.1.Groups.1.GroupId", second)
 
-	b.Get(vpc).Has("goes to NAT gateway "+nat+" The internet, outbound only, as 198.51.100.", "(in public)",
+	b.Get(vpc).Has("goes to NAT gateway "+nat+" The internet, outbound only, as 198.51.100.", "(in subnet public)",
 		"goes to Endpoint", "com.amazonaws.test-1.s3", "The IPv6 internet", "of account "+s.Other.Account).
 		Click("Delete VPC").Has("It is in use", nat)
 	b.Post(vpc+"/delete", nil).Has("Nothing was deleted")
