@@ -64,7 +64,14 @@ type Server struct {
 	// LoginLink returns a one-time link that starts a session of the web console.
 	LoginLink func(console.Session) (string, error)
 
+	// Doctor checks the front end's own host. A simulated cloud has none, and reports only its troubles.
+	Doctor func(context.Context) []Finding
+
+	LastBackup func() (LastBackup, error)
+
 	slaCache slaCache
+	checkups checkups
+	drains   drains
 }
 
 // Credentials are what an AWS client needs to use an account.
@@ -115,6 +122,8 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("DELETE /nodes/{name}", answer(s.removeNode))
 	mux.Handle("POST /nodes/{name}/drain", answer(s.drain))
 	mux.Handle("GET /nodes/{name}/drain", answer(s.draining))
+	mux.Handle("GET /nodes/{name}/drain/progress", answer(s.drainProgress))
+	mux.Handle("GET /nodes/{name}/guests", answer(s.listGuests))
 	mux.Handle("GET /tasks", answer(s.listTasks))
 	mux.Handle("GET /troubles", TroublesHandler(s.DB.Troubles()))
 	mux.Handle("GET /tokens", answer(s.listTokens))
@@ -140,6 +149,10 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("GET /audit", answer(s.searchTrail))
 	mux.Handle("GET /cloud", answer(s.cloud))
 	mux.Handle("GET /cloud/doctor", answer(s.doctorAll))
+	mux.Handle("GET /cloud/checkup", answer(s.checkup))
+	mux.Handle("POST /cloud/checkup", answer(s.checkup))
+	mux.Handle("GET /address-pools", answer(s.listAddressPools))
+	mux.Handle("GET /last-backup", answer(func(*http.Request) (LastBackup, error) { return s.LastBackup() }))
 	mux.Handle("GET /metrics", s.Metrics)
 	return s.trailed(mux)
 }

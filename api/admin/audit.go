@@ -14,6 +14,23 @@ import (
 // operatorHeader says who has run the command. That is the superuser's word, who could write the trail as well.
 const operatorHeader = "Eucad-Operator"
 
+// A ConsoleCaller is an operator who acts through the web console.
+type ConsoleCaller struct {
+	Session   string // its ID, which is not a secret
+	Address   string // of the browser
+	UserAgent string
+}
+
+// ConsoleUser is the user name that the audit trail gives to a ConsoleCaller.
+const ConsoleUser = "web-console"
+
+type consoleKey struct{}
+
+// FromConsole returns the context for a request of c. It is not a header, so no client of the socket can claim it.
+func FromConsole(ctx context.Context, c ConsoleCaller) context.Context {
+	return context.WithValue(ctx, consoleKey{}, c)
+}
+
 // A trailing is what the audit trail is to say of a request.
 type trailing struct {
 	call cloud.Call // without an Action it only looks at the cloud, and is not in the trail
@@ -32,6 +49,9 @@ func audited(r *http.Request, action string) context.Context {
 	t := trailingOf(r)
 	if t.call.Action == "" {
 		t.call = cloud.Call{Service: audit.OperatorService, Action: action, Source: "local", RequestID: rand.Text()}
+		if c, ok := r.Context().Value(consoleKey{}).(ConsoleCaller); ok {
+			t.call.Source = c.Address
+		}
 	}
 	return cloud.WithCall(r.Context(), t.call)
 }
@@ -51,6 +71,10 @@ func (s *Server) trailed(h http.Handler) http.Handler {
 		}
 		e := audit.New(t.call, s.DB.Now())
 		e.Who.User, e.Error, e.Parameters = r.Header.Get(operatorHeader), t.code, map[string]string{}
+		if c, ok := r.Context().Value(consoleKey{}).(ConsoleCaller); ok {
+			e.Who.User, e.Who.ID, e.Agent = ConsoleUser, c.Session, cloud.Clip(c.UserAgent)
+			e.FromConsole = "true"
+		}
 		given := r.URL.Query()
 		for _, name := range []string{"id", "name"} {
 			given.Add(name, r.PathValue(name))

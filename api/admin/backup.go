@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strconv"
+	"time"
 
 	"eucad/store/cloud"
 )
@@ -21,6 +22,13 @@ type Backups interface {
 
 	// ReadBlob reads from the external S3 backend, for which only the front end has credentials.
 	ReadBlob(ctx context.Context, id, start, n int64) (io.ReadCloser, error)
+}
+
+// A LastBackup is the newest backup in the front end's directory.
+type LastBackup struct {
+	Made      time.Time `json:"made,omitzero"` // zero if there is none
+	Automatic bool      `json:"automatic"`     // the front end makes backups by itself
+	Overdue   bool      `json:"overdue"`
 }
 
 // A SnapshotReport says why some volumes have no new snapshot.

@@ -42,12 +42,16 @@ type Host struct {
 }
 
 // cloud answers GET /cloud; Volumes are counted with volumes=true.
-func (s *Server) cloud(r *http.Request) (c Cloud, err error) {
+func (s *Server) cloud(r *http.Request) (Cloud, error) {
+	return s.readCloud(r.Context(), r.FormValue("volumes") == "true")
+}
+
+func (s *Server) readCloud(ctx context.Context, countVolumes bool) (c Cloud, err error) {
 	h, err := s.hosts()
 	if err != nil {
 		return c, err
 	}
-	ctx, hosts := r.Context(), map[string]Host{}
+	hosts := map[string]Host{}
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		nodes, err := store.Nodes.All(ctx, rx)
 		if err != nil {
@@ -58,7 +62,7 @@ func (s *Server) cloud(r *http.Request) (c Cloud, err error) {
 				MemoryMiB: n.MemoryMiB, Lost: n.Lost}
 		}
 		var volumes map[string]int64
-		if r.FormValue("volumes") == "true" {
+		if countVolumes {
 			if volumes, err = rx.VolumesByZone(ctx); err != nil {
 				return err
 			}
@@ -77,18 +81,20 @@ func (s *Server) cloud(r *http.Request) (c Cloud, err error) {
 }
 
 // doctorAll answers GET /cloud/doctor with what all other hosts say of themselves.
-func (s *Server) doctorAll(r *http.Request) ([]Finding, error) {
+func (s *Server) doctorAll(r *http.Request) ([]Finding, error) { return s.checkOtherHosts(r.Context()) }
+
+func (s *Server) checkOtherHosts(ctx context.Context) ([]Finding, error) {
 	if s.Hosts == nil {
 		return nil, nil
 	}
-	c, err := s.cloud(r)
+	c, err := s.readCloud(ctx, false)
 	found := make([][]Finding, len(c.Hosts))
 	var g errgroup.Group
 	g.SetLimit(64)
 	for n, h := range c.Hosts {
 		if h.Name != c.FrontEnd {
 			g.Go(func() error {
-				found[n] = s.doctor(r.Context(), h, c.Version)
+				found[n] = s.doctor(ctx, h, c.Version)
 				return nil
 			})
 		}

@@ -20,17 +20,14 @@ func (s *Server) drain(r *http.Request) ([]Resident, error) {
 	if _, err := s.setCordon(ctx, name, true); err != nil {
 		return nil, err
 	}
-	how := cloud.DrainAll
-	switch {
-	case r.FormValue("stop") == "true":
-		how = cloud.DrainStopped
-	case r.FormValue("live") == "true":
-		how = cloud.DrainLive
-	case r.FormValue("restart") == "true":
-		how = cloud.DrainRestart
-	}
+	how := drainMode(r)
 	var all []Resident
-	err := s.DB.Write(ctx, func(tx store.Tx) (err error) {
+	err := s.DB.Write(ctx, func(tx store.Tx) error {
+		instances, err := tx.InstancesOnNode(ctx, name)
+		if err != nil {
+			return err
+		}
+		s.drains.remember(name, instances)
 		if how == cloud.DrainStopped {
 			if err := stopAll(ctx, tx, name); err != nil {
 				return err
@@ -46,6 +43,18 @@ func (s *Server) drain(r *http.Request) ([]Resident, error) {
 		s.Drained()
 	}
 	return all, err
+}
+
+func drainMode(r *http.Request) cloud.Drain {
+	switch {
+	case r.FormValue("stop") == "true":
+		return cloud.DrainStopped
+	case r.FormValue("live") == "true":
+		return cloud.DrainLive
+	case r.FormValue("restart") == "true":
+		return cloud.DrainRestart
+	}
+	return cloud.DrainAll
 }
 
 // draining answers GET /nodes/{name}/drain: what is left, and what becomes of it.
@@ -87,5 +96,8 @@ func (s *Server) removeNode(r *http.Request) (Member, error) {
 			return Member{}, err
 		}
 	}
-	return Member{Name: name}, h.RemoveHost(ctx, name)
+	if err = h.RemoveHost(ctx, name); err == nil {
+		s.drains.forget(name)
+	}
+	return Member{Name: name}, err
 }

@@ -31,7 +31,26 @@ const (
 	Deleted = store.Deleted
 )
 
+// Seen has the last change of each row, by kind and ID.
+type Seen map[string]Change
+
+// News records changes, and returns the new ones. A row that is written again in the same state, or at the same
+// moment, is not new.
+func (s Seen) News(changes []Change) (news []Change) {
+	for _, e := range changes {
+		key := e.Kind + " " + e.ID
+		if was := s[key]; e.Is == Changed && !e.At.Equal(was.At) || e.Is != Changed && e.Is != was.Is {
+			news, s[key] = append(news, e), e
+		}
+		if e.Is == Deleted {
+			delete(s, key)
+		}
+	}
+	return news
+}
+
 // listEvents answers GET /events with what came after the revision in the parameter after, as far back as is kept.
+// With recent=N it goes back N revisions at most.
 func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 	const page = 10_000
 	ctx := r.Context()
@@ -44,6 +63,10 @@ func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 		return out, err
 	}
 	after, _ := strconv.ParseUint(r.FormValue("after"), 10, 64)
+	if recent, err := strconv.ParseUint(r.FormValue("recent"), 10, 64); err == nil {
+		now := s.DB.Rev()
+		after = max(after, now-min(recent, now))
+	}
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		oldest, err := rx.OldestRev(ctx)
 		if err != nil {

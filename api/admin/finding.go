@@ -1,6 +1,12 @@
 package admin
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"eucad/store/trouble"
+)
 
 // A Finding is what a look at a host says of one thing: whether it is right, and
 // if not, how to fix it.
@@ -12,6 +18,11 @@ type Finding struct {
 
 	Skipped bool `json:"skipped,omitempty"` // it could not be checked; OK is false, but it is not a failure
 	Note    bool `json:"note,omitempty"`    // OK is true, but an operator should know
+}
+
+// TroubleFinding returns a trouble of a running eucad as a Finding.
+func TroubleFinding(t trouble.Trouble) Finding {
+	return Finding{What: fmt.Sprintf("%s, since %s: %s", t.What, t.Since.Format(time.DateTime), t.Why), Fix: t.Fix}
 }
 
 // MarshalJSON repeats OK and Fix as "well" and "mend", the names that scripts written for the first release read.

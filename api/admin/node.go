@@ -26,6 +26,8 @@ type Node struct {
 	Version   string    `json:"version,omitempty"`   // of its eucad, if it has told
 	MaySleep  bool      `json:"may_sleep,omitempty"` // under the policy powersave
 	Lending   *Lending  `json:"lending,omitempty"`   // of a workstation
+
+	Drain cloud.Drain `json:"drain,omitempty"` // set from a drain until the node is uncordoned
 }
 
 // Lending is the state of a workstation; see cloud.Lending.
@@ -78,7 +80,7 @@ func newNode(n cloud.Node, u cloud.Use) Node {
 		Name: n.Name, Zone: n.Zone, Kind: n.Kind, Arch: n.Arch,
 		Host: Amount(n.Host), Capacity: Amount{n.CPUs, n.MemoryMiB, n.DiskGiB}, Used: Amount{u.CPUs, u.MemoryMiB, u.DiskGiB},
 		Instances: u.Instances, Cordoned: n.Cordoned, Lost: n.Lost, Heard: n.Seen, Version: n.Version,
-		Lending: NewLending(n.Lending),
+		Lending: NewLending(n.Lending), Drain: n.Drain,
 	}
 }
 
@@ -87,7 +89,11 @@ func (s *Server) cordon(r *http.Request) (Node, error) {
 }
 
 func (s *Server) uncordon(r *http.Request) (Node, error) {
-	return s.setCordon(audited(r, "UncordonNode"), r.PathValue("name"), false)
+	n, err := s.setCordon(audited(r, "UncordonNode"), r.PathValue("name"), false)
+	if err == nil {
+		s.drains.forget(n.Name)
+	}
+	return n, err
 }
 
 // setCordon says whether a node takes new instances. Those it has stay.

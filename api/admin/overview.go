@@ -37,7 +37,8 @@ type Zone struct {
 	Used      Amount           `json:"used"`
 }
 
-func (a *Amount) add(b Amount) {
+// Add adds b to a.
+func (a *Amount) Add(b Amount) {
 	a.CPUs += b.CPUs
 	a.MemoryMiB += b.MemoryMiB
 	a.DiskGiB += b.DiskGiB
@@ -83,8 +84,8 @@ func (o *Overview) addNode(c place.Candidate) {
 	z := o.Zones[at]
 	z.Nodes[c.Node.Standing()]++
 	if z.Instances += n.Instances; !n.Lost {
-		z.Capacity.add(n.Capacity)
-		z.Used.add(n.Used)
+		z.Capacity.Add(n.Capacity)
+		z.Used.Add(n.Used)
 	}
 }
 

@@ -81,39 +81,9 @@ func listAccounts(c *cli.Context) error {
 	w := tabwriter.NewWriter(c.App.Writer, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "ID\tNAME\tCREATED\tSTATE")
 	for _, a := range all {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", a.ID, a.Name, a.Created.Format("2006-01-02 15:04"), accountState(a))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", a.ID, a.Name, a.Created.Format("2006-01-02 15:04"), a.Status())
 	}
 	return w.Flush()
-}
-
-// accountState tells in a few words how an account is.
-func accountState(a admin.Account) string {
-	switch {
-	case a.State == cloud.AccountActive:
-		return a.Standing()
-	case a.Instances+a.Volumes == 0:
-		return string(a.State)
-	case a.Late != "":
-		return fmt.Sprintf("%s, with %s left; it takes longer than usual: %s", a.State, left(a), a.Late)
-	}
-	return fmt.Sprintf("%s, with %s left", a.State, left(a))
-}
-
-// left tells what has yet to end of an account.
-func left(a admin.Account) string {
-	count := func(n int, what string) string {
-		if n == 1 {
-			return "1 " + what
-		}
-		return fmt.Sprintf("%d %ss", n, what)
-	}
-	switch {
-	case a.Volumes == 0:
-		return count(a.Instances, "instance")
-	case a.Instances == 0:
-		return count(a.Volumes, "volume")
-	}
-	return count(a.Instances, "instance") + " and " + count(a.Volumes, "volume")
 }
 
 // followEvery is how often it is asked how far a deletion is.
@@ -131,7 +101,7 @@ func deleteAccount(c *cli.Context) error {
 		return err
 	}
 	for last := ""; !c.Bool("no-wait"); {
-		if state := accountState(a); state != last && !quiet {
+		if state := a.Status(); state != last && !quiet {
 			fmt.Fprintf(out, "account %s (%s) is %s\n", a.Name, a.ID, state)
 			last = state
 		}
@@ -159,7 +129,7 @@ func deleteAccount(c *cli.Context) error {
 		return printJSON(c, a)
 	}
 	if c.Bool("no-wait") {
-		fmt.Fprintf(out, "account %s (%s) is %s\n", a.Name, a.ID, accountState(a))
+		fmt.Fprintf(out, "account %s (%s) is %s\n", a.Name, a.ID, a.Status())
 	}
 	return nil
 }

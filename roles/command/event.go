@@ -24,7 +24,7 @@ func eventsCommand() *cli.Command {
 }
 
 func showEvents(c *cli.Context) error {
-	f := feed{client: admin.NewClient(dir(c)), query: given(c, "account"), last: map[string]admin.Change{}}
+	f := feed{client: admin.NewClient(dir(c)), query: given(c, "account"), last: admin.Seen{}}
 	news, err := f.read(c.Context)
 	if err != nil {
 		return err
@@ -52,25 +52,17 @@ func showEvents(c *cli.Context) error {
 type feed struct {
 	client *admin.Client
 	query  url.Values
-	last   map[string]admin.Change // by kind and id
+	last   admin.Seen
 }
 
-// read returns what is new. A row that is written again in the same state, or at the same moment, is not.
+// read returns what is new.
 func (f *feed) read(ctx context.Context) (news []admin.Change, err error) {
 	for more := true; more; {
 		var page admin.Changes
 		if err := f.client.Call(ctx, "GET", "/events?"+f.query.Encode(), &page); err != nil {
 			return news, err
 		}
-		for _, e := range page.Changes {
-			key := e.Kind + " " + e.ID
-			if was := f.last[key]; e.Is == admin.Changed && !e.At.Equal(was.At) || e.Is != admin.Changed && e.Is != was.Is {
-				news, f.last[key] = append(news, e), e
-			}
-			if e.Is == admin.Deleted {
-				delete(f.last, key)
-			}
-		}
+		news = append(news, f.last.News(page.Changes)...)
 		more = page.More
 		f.query.Set("after", strconv.FormatUint(page.Rev, 10))
 	}

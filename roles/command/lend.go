@@ -128,7 +128,7 @@ func printLending(c *cli.Context, s cloud.Lending) error {
 	}
 	w := c.App.Writer
 	at := func(t time.Time) string { return t.Local().Format("Mon 15:04:05 MST") }
-	fmt.Fprintln(w, "this workstation is", lendingState(admin.NewLending(s)))
+	fmt.Fprintln(w, "this workstation is", admin.NewLending(s).Status())
 	if s.State == cloud.LendingClosed {
 		fmt.Fprintf(w, "closed since %s; Spot instances leave within 5 minutes of that\n", at(s.Closed))
 	}
@@ -141,11 +141,4 @@ func printLending(c *cli.Context, s cloud.Lending) error {
 		fmt.Fprintln(w, "the window closes", at(s.Until))
 	}
 	return nil
-}
-
-func lendingState(l *admin.Lending) string {
-	if l.Reason == "" {
-		return l.State
-	}
-	return l.State + " (" + l.Reason + ")"
 }

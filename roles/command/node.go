@@ -3,7 +3,6 @@ package command
 import (
 	"fmt"
 	"net/url"
-	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -59,7 +58,7 @@ func listNodes(c *cli.Context) error {
 	for _, n := range all {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d/%d\t%d/%d\t%d/%d\t%s\t%s\t%s\n", n.Name, n.Zone, n.Kind, n.Arch, n.Instances,
 			n.Used.CPUs, n.Capacity.CPUs, n.Used.MemoryMiB, n.Capacity.MemoryMiB, n.Used.DiskGiB, n.Capacity.DiskGiB,
-			ago(n.Heard), orDash(n.Version), nodeState(n))
+			ago(n.Heard), orDash(n.Version), n.Status())
 	}
 	return w.Flush()
 }
@@ -73,25 +72,6 @@ func showRoom(c *cli.Context) error {
 			t.row(r.Zone, r.Type, r.Free, r.Max, r.CPUs, r.MemoryMiB)
 		}
 	})
-}
-
-func nodeState(n admin.Node) string {
-	var all []string
-	for _, s := range []struct {
-		is   bool
-		name string
-	}{{n.Lost, "lost"}, {n.Cordoned, "cordoned"}, {n.MaySleep, "may sleep"}} {
-		if s.is {
-			all = append(all, s.name)
-		}
-	}
-	if n.Lending != nil {
-		all = append(all, "workstation: "+lendingState(n.Lending))
-	}
-	if len(all) == 0 {
-		return "in service"
-	}
-	return strings.Join(all, ", ")
 }
 
 func orDash(s string) string {

@@ -2,15 +2,13 @@ package command
 
 import (
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"eucad/api/admin"
 	"eucad/store/sla"
-	"eucad/store/usage"
 )
 
 func slaCommand() *cli.Command {
@@ -58,59 +56,22 @@ func slaResults(t table, results []*sla.Result, periods bool) {
 	}
 	row("ACCOUNT", "PERIOD", "OBJECTIVE", "TARGET", "DELIVERED", "STATUS", "MISSED")
 	for _, x := range results {
-		target := strconv.FormatFloat(x.Target, 'f', -1, 64) + "%"
-		missed := slaAmount(x, x.Missed) + " of " + slaAmount(x, x.Total)
-		if x.Unit != sla.Seconds {
-			missed += " " + x.Unit
-		}
-		if s := x.StartTimes; s != nil {
-			target += fmt.Sprintf(" in %ds", s.Limit)
-			missed += fmt.Sprintf(" (median %ds, p99 %ds, max %ds)", s.Median, s.P99, s.Max)
-		}
-		// Rounded down, so that a breach never looks like its target.
-		delivered := strconv.FormatFloat(math.Floor(x.Delivered*1e4+1e-7)/1e4, 'f', -1, 64) + "%"
-		row(x.Account, x.Period, x.Objective, target, delivered, slaStatus(x), missed)
+		text := admin.FormatResult(x)
+		row(x.Account, x.Period, x.Objective, text.Target, text.Delivered, text.Status, text.Missed)
 	}
 }
 
 func slaIncidents(t table, results []*sla.Result) {
 	t.row("ACCOUNT", "OBJECTIVE", "STATUS", "TIME (UTC)", "RESOURCE", "MISSED", "CAUSE")
 	for _, x := range results {
+		text := admin.FormatResult(x)
 		for _, in := range x.Incidents {
-			missed := slaAmount(x, in.Missed)
-			if x.Objective == usage.Starts {
-				missed += " after " + shortDuration(in.To.Sub(in.From))
-			}
-			t.row(x.Account, x.Objective, slaStatus(x), in.From.Format(time.DateTime), in.Resource, missed, in.Cause)
+			t.row(x.Account, x.Objective, text.Status, in.From.Format(time.DateTime), in.Resource,
+				admin.FormatIncident(x, in), in.Cause)
 		}
 		if x.Unlisted > 0 {
-			t.row(x.Account, x.Objective, slaStatus(x), x.Period, "", slaAmount(x, x.Unlisted),
+			t.row(x.Account, x.Objective, text.Status, x.Period, "", text.Unlisted,
 				"further incidents, which are not listed")
 		}
 	}
-}
-
-func slaStatus(x *sla.Result) string {
-	if x.Breached {
-		return "breached"
-	}
-	return "met"
-}
-
-// slaAmount formats n, which is in the unit of x.
-func slaAmount(x *sla.Result, n float64) string {
-	switch {
-	case x.Unit != sla.Seconds:
-		return strconv.FormatFloat(n, 'f', -1, 64)
-	case n >= 100*3600: // a large account's total would overflow a time.Duration
-		return fmt.Sprintf("%.0fh", n/3600)
-	}
-	return shortDuration(time.Duration(n * float64(time.Second)))
-}
-
-func shortDuration(d time.Duration) string {
-	if d < 10*time.Second {
-		return d.Round(time.Millisecond).String()
-	}
-	return d.Round(time.Second).String()
 }

@@ -3,7 +3,6 @@ package command
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"os"
 	"slices"
@@ -64,7 +63,8 @@ func watch(c *cli.Context, out *os.File) error {
 
 // overviewRows has what may need an operator come first, with at most so many instances that wait.
 func overviewRows(t table, o admin.Overview, most int) {
-	t.row(o.At.Format(time.TimeOnly) + " UTC   instances: " + counts(o.Instances) + "   launches: " + counts(o.Launches))
+	t.row(o.At.Format(time.TimeOnly) + " UTC   instances: " + admin.Counts(o.Instances) +
+		"   launches: " + admin.Counts(o.Launches))
 	for _, x := range o.Troubles {
 		t.row("problem: " + x.What + ": " + x.Why)
 	}
@@ -73,7 +73,7 @@ func overviewRows(t table, o admin.Overview, most int) {
 	t.row("ZONE", "INSTANCES", "CPUS", "MEMORY", "NODES")
 	for _, z := range o.Zones {
 		t.row(z.Name, z.Instances, full(z.Used.CPUs, z.Capacity.CPUs), full(z.Used.MemoryMiB, z.Capacity.MemoryMiB),
-			counts(z.Nodes))
+			admin.Counts(z.Nodes))
 	}
 	if len(o.Waiting) > 0 {
 		t.row()
@@ -93,17 +93,6 @@ func overviewRows(t table, o admin.Overview, most int) {
 	t.row("NODE", "INSTANCES", "CPUS", "MEMORY", "KIND", "STATE")
 	for _, n := range o.Nodes {
 		t.row(n.Name, n.Instances, full(n.Used.CPUs, n.Capacity.CPUs), full(n.Used.MemoryMiB, n.Capacity.MemoryMiB), n.Kind,
-			nodeState(n))
+			n.Status())
 	}
-}
-
-// counts returns such as "2 pending, 7 running".
-func counts(by map[string]int64) string {
-	var all []string
-	for _, name := range slices.Sorted(maps.Keys(by)) {
-		if by[name] > 0 {
-			all = append(all, fmt.Sprint(by[name], " ", name))
-		}
-	}
-	return cmp.Or(strings.Join(all, ", "), "none")
 }

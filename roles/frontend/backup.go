@@ -1,12 +1,14 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"path/filepath"
 	"runtime/debug"
 	"time"
 
+	"eucad/api/admin"
 	"eucad/roles/loop"
 	"eucad/store/backup"
 	"eucad/store/clock"
@@ -26,12 +28,11 @@ func (f *FrontEnd) backUpEvery(ctx context.Context, every time.Duration) error {
 	if all, err := backup.List(filepath.Join(f.cfg.Dir, backup.Dir)); err == nil && len(all) > 0 {
 		last, _ = backup.Made(all[0])
 	}
-	var rev uint64
 	var tried time.Time // last, and what stood in the way
 	var failed error
 	return loop.New(clock.System, f.db.Troubles(), "backup", min(every, backupLook), func(ctx context.Context) error {
 		now := f.db.Rev() + f.objects.Store.Rev()
-		if time.Since(last).Abs() < every || now == rev { // the clock may have been wrong when that was made
+		if time.Since(last).Abs() < every || now == f.backedUp.Load() { // the clock may have been wrong at the last one
 			return nil
 		}
 		if failed != nil && time.Since(tried) < every/again {
@@ -43,7 +44,22 @@ func (f *FrontEnd) backUpEvery(ctx context.Context, every time.Duration) error {
 		}
 		slog.Info("backup created", "path", path)
 		debug.FreeOSMemory() // for an hour nothing needs as much
-		last, rev = time.Now(), now
+		last = time.Now()
+		f.backedUp.Store(now)
 		return nil
 	}).Run(ctx)
+}
+
+// lastBackup reports a backup as overdue after two intervals, or after a day without automatic backups. An idle
+// cloud needs no new one.
+func (f *FrontEnd) lastBackup() (admin.LastBackup, error) {
+	last := admin.LastBackup{Automatic: f.cfg.BackupEvery > 0}
+	all, err := backup.List(filepath.Join(f.cfg.Dir, backup.Dir))
+	if err != nil || len(all) == 0 {
+		return last, err
+	}
+	last.Made, _ = backup.Made(all[0])
+	changed := f.db.Rev()+f.objects.Store.Rev() != f.backedUp.Load()
+	last.Overdue = changed && time.Since(last.Made).Abs() > cmp.Or(2*f.cfg.BackupEvery, 24*time.Hour)
+	return last, nil
 }

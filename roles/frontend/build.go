@@ -212,6 +212,7 @@ func (f *FrontEnd) build(
 		PowerSave: policy.Name() == "powersave", Drained: rescuer.Wake, CheckDeletion: objects.checkDeletion,
 		Types: types, Prices: cfg.Prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
 		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,
+		Doctor: f.opt.Doctor, LastBackup: f.lastBackup,
 		CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
 		CheckContent: f.checkContent(objectStore), Backup: admin.BackupHandler(newBackupSupport(db, objectStore)),
 	}
@@ -219,7 +220,7 @@ func (f *FrontEnd) build(
 	f.Control, f.Sender, f.Rescuer, f.FlowLogs = controller, sender, rescuer, flowLogs
 	f.tasks = []func(context.Context) error{
 		controller.Run, sender.Run, rescuer.Run, keeper.Run, mover.Run, calls.trail.Run, gate.run, objects.endpoints.run,
-		orphans.Reconcile, rescuer.Consolidate, streams.Run,
+		orphans.Reconcile, rescuer.Consolidate, f.admin.RunCheckups, streams.Run,
 	}
 	if s := f.ssh; s != nil {
 		f.tasks = append(f.tasks, func(ctx context.Context) error { return streams.ServeSSH(ctx, s.listener, s.hostKey) })

@@ -64,6 +64,9 @@ type Options struct {
 
 	Orphans admin.Orphans // of this host; nil for one without guests
 
+	// Doctor checks this host, as eucad doctor does. It is nil on a simulated one.
+	Doctor func(context.Context) []admin.Finding
+
 	// LocalDisks returns the disks of a node that runs in this process, and nil for any other
 	// node. It is nil on a host without guests.
 	LocalDisks func(node string) localdisk.Node
@@ -121,6 +124,8 @@ type FrontEnd struct {
 
 	webConsole http.Handler
 	web        *webListener // nil without --console
+
+	backedUp atomic.Uint64 // the revision of the last automatic backup
 }
 
 // StoreFile is the name of the store in the directory of its front end.

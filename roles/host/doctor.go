@@ -63,6 +63,17 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 	return append(out, doctorContent(ctx, c)...)
 }
 
+// ownDoctor returns Doctor for a front end on the host that has this name.
+func ownDoctor(c config.Config, name string) func(context.Context) []admin.Finding {
+	return func(ctx context.Context) []admin.Finding {
+		found := Doctor(ctx, c)
+		for i := range found {
+			found[i].Host = name
+		}
+		return found
+	}
+}
+
 func lookForTool(say func(bool, string, string), tool, in string) {
 	_, err := exec.LookPath(tool)
 	say(err == nil, tool+" is installed", "install the package "+in)
@@ -189,7 +200,8 @@ func askRunning(ctx context.Context, dir string, say func(bool, string, string))
 	}
 	say(true, "eucad runs in "+dir, "")
 	for _, t := range troubles {
-		say(false, fmt.Sprintf("%s, since %s: %s", t.What, t.Since.Format(time.DateTime), t.Why), t.Fix)
+		f := admin.TroubleFinding(t)
+		say(false, f.What, f.Fix)
 	}
 	var orphans []string
 	if err := cl.Call(ctx, "GET", "/orphans", &orphans); err != nil {

@@ -34,5 +34,6 @@ func openFrontEnd(ctx context.Context, c config.Config, name string) (*frontend.
 		return nil, err
 	}
 	return frontend.Open(ctx, c, frontend.Options{Name: name, Version: config.Version, Import: importTo(images),
+		Doctor:    ownDoctor(c, name),
 		ImagePath: images.Path, OpenImage: openFrom(images), Export: images.Export})
 }

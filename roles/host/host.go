@@ -125,7 +125,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	}
 	var leases *cluster.Leases // nobody asks for it before f.Run
 	f, err := frontend.Open(ctx, c, frontend.Options{
-		Name: name, Version: config.Version, Zones: []string{zone}, Guests: h,
+		Name: name, Version: config.Version, Zones: []string{zone}, Guests: h, Doctor: ownDoctor(c, name),
 		Head: func(of string) frontend.Head {
 			if of != zone {
 				return nil

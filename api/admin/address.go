@@ -1,0 +1,39 @@
+package admin
+
+import (
+	"net/http"
+	"net/netip"
+
+	"eucad/store"
+)
+
+// An AddressPool is a range of public addresses.
+type AddressPool struct {
+	Zone  string       `json:"zone,omitempty"` // "" for the cloud's, which zones without their own share
+	Range netip.Prefix `json:"range"`
+	Size  int          `json:"size"`
+	Used  int          `json:"used"`
+}
+
+// listAddressPools answers GET /address-pools.
+func (s *Server) listAddressPools(r *http.Request) ([]AddressPool, error) {
+	ctx, pools := r.Context(), []AddressPool{}
+	err := s.DB.Read(ctx, func(rx store.Rx) error {
+		ranges, err := rx.PublicRanges(ctx, s.Site.PublicRange)
+		if err != nil {
+			return err
+		}
+		addresses, err := store.Addresses.All(ctx, rx)
+		for _, public := range ranges {
+			pool := AddressPool{Zone: public.Zone, Range: public.Prefix, Size: public.Size()}
+			for _, a := range addresses {
+				if public.Has(a.IP) {
+					pool.Used++
+				}
+			}
+			pools = append(pools, pool)
+		}
+		return err
+	})
+	return pools, err
+}

@@ -1,0 +1,40 @@
+package admin
+
+import (
+	"context"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestCheckupsAreSharedAndDoNotWaitForSlowHosts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		runs, hosts := 0, make(chan struct{})
+		s := &Server{Doctor: func(context.Context) []Finding {
+			runs++
+			<-hosts
+			return []Finding{{What: "slow"}}
+		}}
+		go s.RunCheckups(t.Context())
+		ask := func(method string, running bool, findings, wantRuns int) {
+			t.Helper()
+			c, _ := s.checkup(httptest.NewRequest(method, "/", nil))
+			synctest.Wait()
+			if c.Running != running || len(c.Findings) != findings || runs != wantRuns {
+				t.Fatalf("%s: %+v after %d runs, want running %v with %d findings after %d", method, c, runs, running,
+					findings, wantRuns)
+			}
+		}
+		ask("GET", true, 0, 1)
+		ask("POST", true, 0, 1)
+		hosts <- struct{}{}
+		synctest.Wait()
+		ask("GET", false, 1, 1)
+		<-time.After(checkupLifetime + time.Second) // of the bubble's clock
+		ask("GET", true, 1, 2)
+		close(hosts)
+		synctest.Wait()
+		ask("POST", false, 1, 3)
+	})
+}
