@@ -18,6 +18,15 @@ type Form struct {
 	Token    string
 }
 
+// A Filter is a form that changes nothing: it loads Path with its fields in the query, which can be bookmarked.
+type Filter struct {
+	Path   string
+	Fields []Field
+	Submit string // the button's label
+}
+
+func (Filter) templateName() string { return "filter" }
+
 // A Field is one input of a Form.
 type Field struct {
 	Name  string // preferably that of the API's parameter, because errors that name it are shown here
