@@ -22,6 +22,7 @@ type Options struct {
 	Streams  stream.Options
 	Sessions *session.Manager
 	Login    *login.Server
+	Admin    http.Handler  // the admin API, for the operators' pages
 	Revision func() uint64 // of the store
 
 	Instances instance.Sources

@@ -9,6 +9,7 @@ import (
 	"eucad/api/console/image"
 	"eucad/api/console/instance"
 	"eucad/api/console/keypair"
+	"eucad/api/console/operator"
 	"eucad/api/console/page"
 	"eucad/api/console/parameter"
 	"eucad/api/console/quota"
@@ -53,6 +54,7 @@ func register(m *page.Mux, o Options) {
 	usage.Register(tenant)
 
 	// Operator.
+	operator.Register(m.Operator(), o.Admin)
 
 	// Login.
 	o.Login.Register(m)

@@ -31,6 +31,7 @@ func (f *FrontEnd) buildWebConsole(api *query.Handler, gate *gate) {
 		Streams:  f.streamOptions(),
 		Sessions: sessions,
 		Login:    logins,
+		Admin:    f.Admin(),
 		Revision: f.db.Rev,
 
 		Instances: f.instanceSources(),

@@ -1,0 +1,93 @@
+package operator
+
+import (
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+
+	"eucad/api/admin"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/store/cloud"
+)
+
+// ownAccountWarning returns a warning if the session belongs to the account, and nil otherwise.
+func ownAccountWarning(r *page.Request, a admin.Account, consequence string) ui.Component {
+	if a.ID != r.Session.Viewer.Account {
+		return nil
+	}
+	return ui.Notice{Tone: ui.Warning, Title: "You are logged in to this account", Text: consequence}
+}
+
+func (p pages) suspendForm(r *page.Request) (*ui.Page, error) {
+	a, err := p.account(r)
+	return &ui.Page{Title: "Suspend " + a.Name + "?", Parent: accountLink(a),
+		Intro: "Its API calls and all requests to its buckets are rejected until you resume it. Nothing is deleted.",
+		Body: []ui.Component{ownAccountWarning(r, a,
+			"Suspending it ends your session. To resume it, run on the front end: eucad account resume "+a.Name)},
+		Form: &ui.Form{Submit: "Suspend", Danger: true,
+			Fields: []ui.Field{{Name: "stop", Label: "Also stop its instances", Type: ui.Checkbox}}}}, err
+}
+
+func (p pages) suspend(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	var s admin.Suspension
+	if err := p.post(r, page.URL(path("accounts", id, "suspend"), "stop", r.Value("stop")), &s); err != nil {
+		return page.Outcome{}, err
+	}
+	done := page.Done(accountURL(id), "Suspended %s. Instances stopping: %d, still running: %d.", s.Account,
+		len(s.Stopping), len(s.GoOn))
+	for _, instance := range slices.Sorted(maps.Keys(s.GoOn)) {
+		if why := s.GoOn[instance]; why != "" {
+			done.Message.Tone, done.Message.Items = ui.Warning, append(done.Message.Items, ui.Text(instance+": "+why))
+		}
+	}
+	return done, nil
+}
+
+func (p pages) resume(r *page.Request) (page.Outcome, error) {
+	var a cloud.Account
+	err := p.post(r, path("accounts", r.PathValue("id"), "resume"), &a)
+	return page.Done(accountURL(a.ID), "Resumed %s. Stopped instances stay stopped until their owner starts them.",
+		a.Name), err
+}
+
+func (p pages) deleteAccountForm(r *page.Request) (*ui.Page, error) {
+	a, err := p.account(r)
+	if err != nil {
+		return nil, err
+	}
+	var instances []admin.Instance
+	limits, err := p.limits(r, a)
+	if err := errors.Join(err, p.get(r, page.URL("/instances", "account", a.ID), &instances)); err != nil {
+		return nil, err
+	}
+	instances = slices.DeleteFunc(instances, func(i admin.Instance) bool { return i.State == string(cloud.Terminated) })
+	deleted := ui.Notice{Tone: ui.Bad, Title: "This permanently deletes everything that the account owns",
+		Text: "That includes its instances, volumes, snapshots, images, networks, buckets with their objects, " +
+			"parameters, keys, users and roles. It now uses:",
+		Items: []ui.Value{ui.Text(count(len(instances), "instance"))}}
+	for _, l := range limits {
+		if l.Used != nil && *l.Used > 0 {
+			deleted.Items = append(deleted.Items, ui.Textf("%s: %d %s", l.Name, *l.Used, l.Unit))
+		}
+	}
+	return &ui.Page{Title: "Delete " + a.Name + "?", Parent: accountLink(a),
+		Intro: "Its access keys stop working at once.",
+		Body:  []ui.Component{deleted, ownAccountWarning(r, a, "Deleting it ends your session.")},
+		Form: &ui.Form{Submit: "Delete", Danger: true, Fields: []ui.Field{{Name: "confirmation", Label: "Account name",
+			Required: true, Help: "Type " + a.Name + " to confirm."}}}}, nil
+}
+
+func (p pages) deleteAccount(r *page.Request) (page.Outcome, error) {
+	a, err := p.account(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	if r.Value("confirmation") != a.Name {
+		return page.Outcome{}, page.Invalid("confirmation", "This is not the name of the account.")
+	}
+	return page.Done(accountsLink.URL, "The account %s is being deleted.", a.Name),
+		p.call(r, http.MethodDelete, path("accounts", r.PathValue("id")), nil)
+}

@@ -1,0 +1,134 @@
+package operator
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"eucad/api/admin"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/store/audit"
+)
+
+var auditLink = ui.Link("Audit trail", "/operator/audit")
+
+// maxEvents bounds the results of one search.
+const maxEvents = 1000
+
+func (p pages) auditSearch(r *page.Request) (*ui.Page, error) {
+	accounts, err := p.accountLinks(r)
+	if err != nil {
+		return nil, err
+	}
+	filter := ui.Filter{Path: auditLink.URL, Submit: "Search", Fields: append(reportFields(accounts),
+		ui.Field{Name: "action", Label: "Action", Placeholder: "Delete*"},
+		ui.Field{Name: "text", Label: "Text", Placeholder: "ID, address or access key"},
+		ui.Field{Name: "failed", Label: "Only failed calls", Type: ui.Checkbox},
+		ui.Field{Name: "changes", Label: "Only changes", Type: ui.Checkbox})}
+	params := readFilter(r, &filter)
+	params.Set("last", strconv.Itoa(maxEvents))
+	out := &ui.Page{Title: auditLink.Text, Body: []ui.Component{filter}}
+	var found admin.Calls
+	if err := p.get(r, "/audit?"+params.Encode(), &found); err != nil {
+		out.Body = refused(filter, err)
+		return out, nil
+	}
+	if found.Lost > 0 {
+		out.Body = append(out.Body, ui.Notice{Tone: ui.Bad,
+			Text:    count(found.Lost, "call") + " could not be written to the audit trail.",
+			Actions: []ui.Action{{Label: "See the cause", URL: findingsURL}}})
+	}
+	if len(found.Records) == maxEvents {
+		out.Body = append(out.Body, ui.Notice{Tone: ui.Neutral,
+			Text: fmt.Sprintf("These are the latest %d matches. Narrow the search to see older ones.", maxEvents)})
+	}
+	t := ui.Table{Label: "Calls", Columns: []string{"Time", "Action", "Caller", "From", "Result"},
+		Empty: ui.Empty{Text: "No calls match. Widen the search."}}
+	for _, e := range slices.Backward(found.Records) {
+		action := ui.Text(e.Name)
+		if e.ID != "" && e.Name != "" {
+			action.URL = page.URL(auditLink.URL+path(e.ID), "time", e.Time.UTC().Format(time.RFC3339))
+		}
+		t.Add("", exactTime(e.Time), noted(action, subject(&e)), caller(&e, accounts), ui.Mono(e.From), result(&e))
+	}
+	out.Body = append(out.Body, r.List(t))
+	return out, nil
+}
+
+// subject names the first thing that a call has changed, or that an operator's call was about.
+func subject(e *audit.Event) string {
+	if len(e.Resources) == 0 {
+		return cmp.Or(e.Parameters["id"], e.Parameters["name"])
+	}
+	arn := e.Resources[0].ARN
+	return arn[strings.LastIndex(arn, ":")+1:]
+}
+
+func caller(e *audit.Event, accounts accountLinks) ui.Value {
+	if e.Who.Account == "" {
+		return noted(ui.Text(e.Who.Type), e.Who.User+e.Who.Key)
+	}
+	return noted(accounts.to(e.Who.Account), cmp.Or(e.Who.Principal(), strings.ToLower(e.Who.Type)))
+}
+
+func result(e *audit.Event) ui.Value {
+	if e.Error != "" {
+		return ui.Badge(e.Error, ui.Bad)
+	}
+	return ui.Badge("OK", ui.Good)
+}
+
+func (p pages) auditEvent(r *page.Request) (*ui.Page, error) {
+	id := r.PathValue("id")
+	params := page.Params("text", id, "last", strconv.Itoa(maxEvents))
+	// Without the time, later calls that quote the ID could crowd the event out.
+	if at, err := time.Parse(time.RFC3339, r.Value("time")); err == nil {
+		params.Set("from", at.UTC().Format(time.DateTime))
+		params.Set("to", at.UTC().Add(time.Second).Format(time.DateTime))
+	}
+	var found admin.Calls
+	if err := p.get(r, "/audit?"+params.Encode(), &found); err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(found.Records, func(e audit.Event) bool { return e.ID == id })
+	if i < 0 {
+		return nil, page.ErrNotFound
+	}
+	accounts, err := p.accountLinks(r)
+	if err != nil {
+		return nil, err
+	}
+	e := &found.Records[i]
+	var record strings.Builder
+	encoder := json.NewEncoder(&record)
+	encoder.SetEscapeHTML(false) // the template escapes it
+	encoder.SetIndent("", "  ")
+	if err := encoder.Encode(e); err != nil {
+		return nil, err
+	}
+	return &ui.Page{Title: e.Name, Parent: auditLink, Status: result(e), Body: []ui.Component{
+		ui.Box("Details", eventDetails(e, accounts)),
+		ui.Code{Label: "Record", Text: record.String()},
+	}}, nil
+}
+
+func eventDetails(e *audit.Event, accounts accountLinks) (d ui.Details) {
+	d.Add("Time", exactTime(e.Time))
+	d.Add("Caller", caller(e, accounts))
+	if e.Who.Account == "" && e.Who.User == admin.ConsoleUser && e.Who.ID != "" {
+		d.Add("Session", ui.Value{Text: e.Who.ID, Mono: true, URL: page.URL(auditLink.URL, "text", e.Who.ID)})
+	}
+	d.Add("From", ui.Mono(e.From))
+	d.Add("Service", ui.Text(e.Source))
+	d.Add("Request ID", ui.Mono(e.RequestID))
+	d.Add("User agent", ui.Text(e.Agent))
+	if e.Message != "" {
+		d.Add("Error", ui.Text(e.Message))
+	}
+	return d
+}

@@ -1,0 +1,76 @@
+package operator
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"eucad/api/admin"
+	"eucad/api/console/page"
+	"eucad/store/cloud"
+)
+
+// path joins segments, each of which stays one segment whatever it contains.
+func path(segments ...string) string {
+	var b strings.Builder
+	for _, s := range segments {
+		if s == "." || s == ".." { // PathEscape keeps these, and routers resolve them
+			b.WriteString("/" + strings.Repeat("%2E", len(s)))
+		} else {
+			b.WriteString("/" + url.PathEscape(s))
+		}
+	}
+	return b.String()
+}
+
+func (p pages) get(r *page.Request, target string, out any) error {
+	return p.call(r, http.MethodGet, target, out)
+}
+
+func (p pages) post(r *page.Request, target string, out any) error {
+	return p.call(r, http.MethodPost, target, out)
+}
+
+// call sends a request to the admin API and decodes the answer into out, which may be nil. The API's errors are
+// returned as a *cloud.Fault, internal ones too, because operators may see their causes.
+func (p pages) call(r *page.Request, method, target string, out any) error {
+	address, _, err := net.SplitHostPort(r.RemoteAddr)
+	if err != nil {
+		address = r.RemoteAddr
+	}
+	caller := admin.ConsoleCaller{Session: r.Session.ID, Address: address, UserAgent: r.UserAgent()}
+	request, err := http.NewRequestWithContext(admin.FromConsole(r.Context(), caller), method, target, http.NoBody)
+	if err != nil {
+		return fmt.Errorf("call the admin API: %w", err)
+	}
+	answer := &response{header: http.Header{}, status: http.StatusOK}
+	p.admin.ServeHTTP(answer, request)
+	if answer.status != http.StatusOK {
+		var e admin.Error
+		if json.Unmarshal(answer.body.Bytes(), &e) != nil { // the name in the path matches no route
+			return page.ErrNotFound
+		}
+		var f cloud.Fault
+		f.Code, f.Msg = e.Code, e.Message
+		return &f
+	}
+	if out == nil {
+		return nil
+	}
+	return json.Unmarshal(answer.body.Bytes(), out)
+}
+
+// A response keeps the admin API's answer.
+type response struct {
+	header http.Header
+	status int
+	body   bytes.Buffer
+}
+
+func (r *response) Header() http.Header         { return r.header }
+func (r *response) WriteHeader(status int)      { r.status = status }
+func (r *response) Write(b []byte) (int, error) { return r.body.Write(b) }

@@ -1,0 +1,147 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"eucad/api/admin"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+)
+
+var nodesLink = ui.Link("Nodes", "/operator/nodes")
+
+const noNodes = "No nodes yet. To add hosts, run eucad install HOST on the front end."
+
+func nodeLink(name string) ui.Value {
+	if name == "" {
+		return ui.Value{}
+	}
+	return ui.Link(name, nodesLink.URL+path(name))
+}
+
+func nodeState(n admin.Node) ui.Value {
+	switch {
+	case n.Lost:
+		return ui.Badge(n.Status(), ui.Bad)
+	case n.Cordoned:
+		return ui.Badge(n.Status(), ui.Warning)
+	case n.Lending != nil, n.MaySleep:
+		return ui.Badge(n.Status(), ui.Neutral)
+	}
+	return ui.Badge(n.Status(), ui.Good)
+}
+
+// ofHost returns the part of a checkup that is about one host.
+func ofHost(c admin.Checkup, name string) admin.Checkup {
+	var own []admin.Finding
+	for _, f := range c.Findings {
+		if f.Host == name {
+			own = append(own, f)
+		}
+	}
+	c.Findings = own
+	return c
+}
+
+func nodeHealth(n admin.Node, c admin.Checkup) ui.Value {
+	if n.Lost {
+		return noted(ui.Badge("No contact", ui.Bad), "last heard "+ago(n.Heard))
+	}
+	if c = ofHost(c, n.Name); c.Findings == nil { // doctor has not seen it
+		return ui.Badge("Up", ui.Good)
+	}
+	return findingsTile(c)
+}
+
+func (p pages) nodeList(r *page.Request) (*ui.Page, error) {
+	var nodes []admin.Node
+	found, err := p.checkup(r)
+	if err := errors.Join(err, p.get(r, "/nodes", &nodes)); err != nil {
+		return nil, err
+	}
+	t := ui.Table{Label: "Nodes", Empty: ui.Empty{Text: noNodes},
+		Columns: []string{"Name", "Zone", "State", "Health", "Instances", "vCPUs", "Memory", "Disk"}}
+	for _, n := range nodes {
+		cpus, memory, disk := meters(n.Used, n.Capacity)
+		t.Add(n.Name, noted(nodeLink(n.Name), n.Version), ui.Text(n.Zone), nodeState(n), nodeHealth(n, found),
+			ui.Number(int64(n.Instances)), cpus, memory, disk)
+	}
+	return &ui.Page{Title: "Nodes", Live: true, Body: []ui.Component{r.List(t, "Zone", "State")}}, nil
+}
+
+// node returns the node that the URL names.
+func (p pages) node(r *page.Request) (admin.Node, error) {
+	var nodes []admin.Node
+	if err := p.get(r, "/nodes", &nodes); err != nil {
+		return admin.Node{}, err
+	}
+	i := slices.IndexFunc(nodes, func(n admin.Node) bool { return n.Name == r.PathValue("name") })
+	if i < 0 {
+		return admin.Node{}, page.ErrNotFound
+	}
+	return nodes[i], nil
+}
+
+func (p pages) nodeDetail(r *page.Request) (*ui.Page, error) {
+	n, err := p.node(r)
+	if err != nil {
+		return nil, err
+	}
+	found, err1 := p.checkup(r)
+	accounts, err2 := p.accountLinks(r)
+	if err := errors.Join(err1, err2); err != nil {
+		return nil, err
+	}
+	var d ui.Details
+	d.Add("Zone", ui.Text(n.Zone))
+	d.Add("Health", nodeHealth(n, found))
+	d.Add("Last heard", ui.Time(n.Heard))
+	d.Add("Version", ui.Text(n.Version))
+	d.Add("Hypervisor", ui.Text(n.Kind+", "+n.Arch))
+	d.Add("Hardware", ui.Text(fmt.Sprintf("%s, %s of memory", count(n.Host.CPUs, "CPU"),
+		ui.Bytes(int64(n.Host.MemoryMiB)<<20).Text)))
+	body := []ui.Component{ui.Box("Details", d), ui.Box("Allocated capacity", capacityDetails(n.Used, n.Capacity))}
+	if own := atLeast(note, ofHost(found, n.Name).Findings); len(own) > 0 {
+		body = append(body, ui.Box("Findings", findingTable(found, own), ui.Paragraph(checkedAt(found))))
+	}
+	if n.Drain != "" { // its progress lists the instances
+		body = slices.Insert(body, 0, p.drainProgress(r, n, accounts))
+	} else {
+		body = append(body, ui.Box("Instances", p.guests(r, n, accounts)))
+	}
+	url := nodeLink(n.Name).URL
+	cordon := ui.Action{Label: "Cordon", URL: url + "/cordon", Post: true}
+	if n.Cordoned {
+		cordon.Label, cordon.URL = "Uncordon", url+"/uncordon"
+	}
+	return &ui.Page{Title: n.Name, Parent: nodesLink, Status: nodeState(n), Live: true, Body: body,
+		Actions: []ui.Action{cordon, {Label: "Drain", URL: url + "/drain"}}}, nil
+}
+
+func (p pages) guests(r *page.Request, n admin.Node, accounts accountLinks) ui.Component {
+	var guests []admin.Guest
+	if err := p.get(r, path("nodes", n.Name, "guests"), &guests); err != nil {
+		return ui.Failed(err)
+	}
+	t := ui.Table{Label: "Instances", Columns: []string{"Instance", "Account", "Type", "State", "Since"},
+		Empty: ui.Empty{Text: "This node has no instances."}}
+	for _, g := range guests {
+		t.Add(g.ID, resource(g.ID, g.Name), accounts.to(g.Account), ui.Text(g.Type), noted(ui.State(g.State), g.Why),
+			ui.Time(g.Since))
+	}
+	return r.List(t, "Account", "State")
+}
+
+func (p pages) cordon(r *page.Request) (page.Outcome, error) {
+	name := r.PathValue("name")
+	return page.Done(nodeLink(name).URL, "The node %s accepts no new instances. Those on it stay.", name),
+		p.post(r, path("nodes", name, "cordon"), nil)
+}
+
+func (p pages) uncordon(r *page.Request) (page.Outcome, error) {
+	name := r.PathValue("name")
+	return page.Done(nodeLink(name).URL, "The node %s accepts new instances again.", name),
+		p.post(r, path("nodes", name, "uncordon"), nil)
+}

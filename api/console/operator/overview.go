@@ -1,0 +1,155 @@
+package operator
+
+import (
+	"errors"
+	"slices"
+
+	"eucad/api/admin"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/store/cloud"
+)
+
+const (
+	overviewRows    = 8     // of each short list
+	recentRevisions = "500" // in which the recent events are looked for
+)
+
+func (p pages) overview(r *page.Request) (*ui.Page, error) {
+	var o admin.Overview
+	var pools []admin.AddressPool
+	found, err1 := p.checkup(r)
+	accounts, err2 := p.accountLinks(r)
+	if err := errors.Join(err1, err2, p.get(r, "/overview", &o), p.get(r, "/address-pools", &pools)); err != nil {
+		return nil, err
+	}
+	backup, warning := p.lastBackup(r)
+	tiles := ui.Tiles{{Label: "Nodes up", Value: nodesUp(o.Nodes)},
+		{Label: "Running instances", Value: runningInstances(o)},
+		{Label: "Findings", Value: findingsTile(found)}, {Label: "Last backup", Value: backup}}
+	body := []ui.Component{tiles, lostNodes(o.Nodes), warning, capacity(o.Zones, pools), worstFindings(found)}
+	if len(o.Waiting) > 0 {
+		body = append(body, waitingInstances(o.Waiting, accounts))
+	}
+	body = append(body, p.runningTasks(r, accounts), p.recentEvents(r, accounts))
+	return &ui.Page{Title: "Overview", Live: true, Body: body}, nil
+}
+
+func nodesUp(nodes []admin.Node) ui.Value {
+	up, cordoned := 0, 0
+	for _, n := range nodes {
+		if !n.Lost {
+			up++
+		}
+		if n.Cordoned {
+			cordoned++
+		}
+	}
+	v := ui.Textf("%d of %d", up, len(nodes))
+	v.URL = nodesLink.URL
+	v.Note = admin.Counts(map[string]int64{"lost": int64(len(nodes) - up), "cordoned": int64(cordoned)})
+	if up == len(nodes) && cordoned == 0 {
+		v.Note = ""
+	}
+	return v
+}
+
+func runningInstances(o admin.Overview) ui.Value {
+	v, others := ui.Number(o.Instances[string(cloud.Running)]), map[string]int64{}
+	for state, n := range o.Instances {
+		if n > 0 && state != string(cloud.Running) && state != string(cloud.Terminated) {
+			others[state] = n
+		}
+	}
+	if len(others) > 0 {
+		v.Note = "and " + admin.Counts(others)
+	}
+	return v
+}
+
+// lostNodes returns a warning, or nil if all nodes are up.
+func lostNodes(nodes []admin.Node) ui.Component {
+	var lost []ui.Value
+	for _, n := range nodes {
+		if n.Lost {
+			lost = append(lost, noted(nodeLink(n.Name), "last heard "+ago(n.Heard)))
+		}
+	}
+	if lost == nil {
+		return nil
+	}
+	return ui.Notice{Tone: ui.Bad, Title: "No contact with " + count(len(lost), "node"),
+		Items: lost[:min(len(lost), overviewRows)]}
+}
+
+// lastBackup returns its tile, and a warning or nil.
+func (p pages) lastBackup(r *page.Request) (ui.Value, ui.Component) {
+	var last admin.LastBackup
+	if err := p.get(r, "/last-backup", &last); err != nil {
+		return ui.Badge("Unknown", ui.Warning), ui.Failed(err)
+	}
+	advice := "Run eucad backup on the front end."
+	if !last.Automatic {
+		advice += " Automatic backups are off; --backup-every turns them on."
+	}
+	switch {
+	case last.Made.IsZero():
+		return ui.Badge("None", ui.Warning), ui.Notice{Tone: ui.Warning, Title: "There is no backup yet", Text: advice}
+	case last.Overdue:
+		return ui.Badge(ago(last.Made), ui.Warning),
+			ui.Notice{Tone: ui.Warning, Title: "The last backup is old", Text: advice}
+	}
+	return noted(ui.Text(ago(last.Made)), ui.Time(last.Made).Text), nil
+}
+
+func capacity(zones []*admin.Zone, pools []admin.AddressPool) ui.Section {
+	var usedAddresses, addresses int
+	byZone := map[string]ui.Value{}
+	for _, pool := range pools {
+		usedAddresses, addresses = usedAddresses+pool.Used, addresses+pool.Size
+		byZone[pool.Zone] = countMeter(pool.Used, pool.Size)
+	}
+	t := ui.Table{Label: "Zones",
+		Columns: []string{"Zone", "Nodes", "Instances", "vCPUs", "Memory", "Disk", "Public addresses"},
+		Empty:   ui.Empty{Text: noNodes}}
+	var used, total admin.Amount
+	for _, z := range zones {
+		used.Add(z.Used)
+		total.Add(z.Capacity)
+		public, own := byZone[z.Name]
+		if shared, ok := byZone[""]; ok && !own {
+			public = noted(shared, "the cloud's range")
+		}
+		cpus, memory, disk := meters(z.Used, z.Capacity)
+		t.Add("", ui.Link(z.Name, page.URL(nodesLink.URL, "zone", z.Name)), ui.Text(admin.Counts(z.Nodes)),
+			ui.Number(int64(z.Instances)), cpus, memory, disk, public)
+	}
+	d := capacityDetails(used, total)
+	d.Add("Public addresses", countMeter(usedAddresses, addresses))
+	return ui.Box("Allocated capacity", d, t)
+}
+
+func waitingInstances(waiting []admin.Instance, accounts accountLinks) ui.Section {
+	t := ui.Table{Label: "Instances in transition", Columns: []string{"Instance", "Account", "Node", "State", "Since"}}
+	for _, i := range waiting[:min(len(waiting), overviewRows)] {
+		t.Add("", ui.Mono(i.ID), accounts.to(i.Account), nodeLink(i.Node), noted(ui.State(i.State), i.Why),
+			ui.Text(ago(i.Since)))
+	}
+	return ui.Box("Instances longest in transition", t)
+}
+
+func (p pages) recentEvents(r *page.Request, accounts accountLinks) ui.Section {
+	const title = "Recent events"
+	var feed admin.Changes
+	if err := p.get(r, page.URL("/events", "recent", recentRevisions), &feed); err != nil {
+		return ui.Box(title, ui.Failed(err))
+	}
+	events := admin.Seen{}.News(feed.Changes)
+	slices.Reverse(events)
+	t := ui.Table{Label: title, Columns: []string{"Time", "Account", "Kind", "Resource", "Event"},
+		Empty: ui.Empty{Text: "Nothing has happened recently."}}
+	for _, e := range events[:min(len(events), overviewRows)] {
+		t.Add("", exactTime(e.At), accounts.to(e.Account), ui.Text(e.Kind), ui.Mono(e.ID), ui.State(e.Is))
+	}
+	return ui.Box(title, t)
+}

@@ -1,0 +1,112 @@
+package operator
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"eucad/api/admin"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/store/cloud"
+)
+
+// count returns a text such as "1 node" or "2 nodes".
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(n, " ", noun)
+}
+
+// ago returns the age of t in one unit.
+func ago(t time.Time) string {
+	switch age := time.Since(t); {
+	case t.IsZero():
+		return "never"
+	case age < time.Minute:
+		return count(max(int(age.Seconds()), 0), "second") + " ago"
+	case age < 2*time.Hour:
+		return count(int(age.Minutes()), "minute") + " ago"
+	case age < 48*time.Hour:
+		return count(int(age.Hours()), "hour") + " ago"
+	default:
+		return count(int(age.Hours()/24), "day") + " ago"
+	}
+}
+
+// exactTime is ui.Time to the second.
+func exactTime(t time.Time) ui.Value {
+	v := ui.Time(t)
+	v.Text = t.UTC().Format(time.DateTime) + " UTC"
+	return v
+}
+
+func noted(v ui.Value, note string) ui.Value {
+	v.Note = note
+	return v
+}
+
+func countMeter(used, total int) ui.Value {
+	return ui.Meter(float64(used), float64(total), fmt.Sprintf("%d of %d", used, total))
+}
+
+func byteMeter(used, total int64) ui.Value {
+	return ui.Meter(float64(used), float64(total), ui.Bytes(used).Text+" of "+ui.Bytes(total).Text)
+}
+
+// meters shows how much of a capacity is allocated to instances.
+func meters(used, capacity admin.Amount) (cpus, memory, disk ui.Value) {
+	return countMeter(used.CPUs, capacity.CPUs), byteMeter(int64(used.MemoryMiB)<<20, int64(capacity.MemoryMiB)<<20),
+		byteMeter(used.DiskGiB<<30, capacity.DiskGiB<<30)
+}
+
+func capacityDetails(used, capacity admin.Amount) ui.Details {
+	cpus, memory, disk := meters(used, capacity)
+	return ui.Details{{Label: "vCPUs", Value: cpus}, {Label: "Memory", Value: memory}, {Label: "Disk", Value: disk}}
+}
+
+// resource names an instance or a volume. It is no link, because only its own account can open its page.
+func resource(id, name string) ui.Value {
+	if name == "" {
+		return ui.Mono(id)
+	}
+	return noted(ui.Text(name), id)
+}
+
+// accountLinks has links to the accounts by ID and by name, because the admin API uses both.
+type accountLinks map[string]ui.Value
+
+func (p pages) accountLinks(r *page.Request) (accountLinks, error) {
+	var all []admin.Account
+	err := p.get(r, "/accounts", &all)
+	links := accountLinks{}
+	for _, a := range all {
+		links[a.Name], links[a.ID] = accountLink(a), accountLink(a)
+	}
+	return links, err
+}
+
+func (l accountLinks) to(account string) ui.Value {
+	if link, ok := l[account]; ok {
+		return link
+	}
+	return ui.Text(account)
+}
+
+func (l accountLinks) names() (names []string) {
+	for key, link := range l {
+		if key == link.Text {
+			names = append(names, key)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func accountLink(a admin.Account) ui.Value {
+	if a.State != cloud.AccountActive { // its page is about to go
+		return ui.Text(a.Name)
+	}
+	return ui.Link(a.Name, accountURL(a.ID))
+}
