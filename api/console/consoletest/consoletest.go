@@ -97,7 +97,8 @@ func (s *Site) Admin(method, path string) []byte {
 func (s *Site) login(path string, form url.Values) *Browser {
 	s.t.Helper()
 	b := s.Browser()
-	w := b.Send(http.MethodPost, path, strings.NewReader(form.Encode()), "Content-Type", "application/x-www-form-urlencoded")
+	w := b.Send(http.MethodPost, path, strings.NewReader(form.Encode()),
+		"Content-Type", "application/x-www-form-urlencoded")
 	if len(b.Cookies) == 0 {
 		newPage(b, path, w).fatalf("the login has failed")
 	}

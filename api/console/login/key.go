@@ -43,7 +43,8 @@ func (s *Server) submitKey(r *page.Request) (page.Outcome, error) {
 	}
 	if !right {
 		s.record(r, who, failedAuthentication)
-		return page.Outcome{}, refuse("secret-access-key", "The access key ID or the secret is wrong, or the key is inactive.")
+		return page.Outcome{}, refuse("secret-access-key",
+			"The access key ID or the secret is wrong, or the key is inactive.")
 	}
 	succeeded()
 	s.KeyUsed(id, address(r).String())

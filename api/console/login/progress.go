@@ -26,7 +26,8 @@ type progress struct {
 	user user
 }
 
-var errStartAgain = cloud.Faultf("AuthFailure", "The login took too long, or your credentials have changed. Start again.")
+var errStartAgain = cloud.Faultf("AuthFailure",
+	"The login took too long, or your credentials have changed. Start again.")
 
 func (p *progress) needsCode() bool { return len(p.user.devices) > 0 && p.Session.MFA.IsZero() }
 

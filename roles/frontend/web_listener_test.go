@@ -1,0 +1,45 @@
+package frontend
+
+import (
+	"net/netip"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"eucad/roles/config"
+)
+
+func TestConsoleAddress(t *testing.T) {
+	for _, tt := range []struct {
+		at, endpoint, given string
+		insecure            bool
+		want                string // the URL, or a part of the error
+	}{
+		{at: "127.0.0.1:8780", endpoint: "https://ec2.example.com/", want: "http://127.0.0.1:8780"},
+		{at: "10.0.0.1:8780", endpoint: "http://127.0.0.1:8773/", want: "https://10.0.0.1:8780"},
+		{at: "10.0.0.1:8780", insecure: true, want: "http://10.0.0.1:8780"},
+		{at: "[::]:8780", endpoint: "https://ec2.example.com:8773/", want: "https://ec2.example.com:8780"},
+		{at: "127.0.0.1:8780", given: "https://console.example.com/", want: "https://console.example.com"},
+		{at: "10.0.0.1:8780", given: "https://console.example.com", want: "https://console.example.com"},
+		{at: "10.0.0.1:8780", given: "http://console.example.com", want: "must begin with https://"},
+		{at: "127.0.0.1:8780", given: "https://example.com/console", want: "without a path"},
+		{at: "127.0.0.1:8780", given: "example.com", want: "without a path"},
+	} {
+		f := &FrontEnd{cfg: config.Config{Dir: t.TempDir(), ConsoleURL: tt.given}}
+		f.cfg.Endpoint, f.cfg.InsecureHTTP = tt.endpoint, tt.insecure
+		at := netip.MustParseAddrPort(tt.at)
+		server, err := f.consoleCertificates(at.Addr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := f.consoleURL(at, server != nil)
+		if got != tt.want && (err == nil || !strings.Contains(err.Error(), tt.want)) {
+			t.Errorf("%+v: got %q, %v", tt, got, err)
+		}
+		if server != nil && tt.given != "" {
+			if _, err := shake(t, server, "console.example.com", pool(t, filepath.Join(f.cfg.Dir, "api/ca.pem"))); err != nil {
+				t.Errorf("%+v: %v", tt, err)
+			}
+		}
+	}
+}
