@@ -64,13 +64,13 @@ func newApp(out io.Writer, p Program) *cli.App {
 			}
 			return serve(c, p)
 		},
-		Commands: []*cli.Command{accountCommand(), auditCommand(), backupCommand(p), checkCommand(p), consoleCommand(),
-			credentialsCommand(),
-			doctorCommand(p), eventsCommand(), explainCommand(), imageCommand(), installCommand(), instanceCommand(),
-			instancesCommand(), membersCommand(), metricsCommand(), nodeCommand(), orphanCommand(), printCommand(),
-			purgeCommand(p), pxeCommand(), replayCommand(), restoreCommand(p), setupCommand(), shutdownCommand(p.ShutDown),
-			slaCommand(), tasksCommand(), tokenCommand(), topCommand(), traceCommand(),
-			uninstallCommand(), upgradeCommand(), usageCommand(), volumeCommand()},
+		Commands: []*cli.Command{accountCommand(), auditCommand(), backupCommand(p), checkCommand(p),
+			consoleCommand(), credentialsCommand(), doctorCommand(p), eventsCommand(), explainCommand(),
+			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),
+			metricsCommand(), nodeCommand(), orphanCommand(), printCommand(), purgeCommand(p), pxeCommand(),
+			replayCommand(), restoreCommand(p), setupCommand(), shutdownCommand(p.ShutDown), slaCommand(),
+			tasksCommand(), tokenCommand(), topCommand(), traceCommand(), uninstallCommand(), upgradeCommand(),
+			usageCommand(), volumeCommand()},
 	}
 	complete(app.Commands)
 	return app

@@ -2,15 +2,21 @@ package command
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"net"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"eucad/roles/config"
 	"eucad/roles/deploy"
+	"eucad/store/backup"
 )
 
 func setupCommand() *cli.Command {
@@ -18,7 +24,9 @@ func setupCommand() *cli.Command {
 		Name:  "setup",
 		Usage: "configure and start the eucad service on this host, and enable it at boot",
 		Description: "It saves the given options in " + deploy.ConfFile + ", keeps the other settings there,\n" +
-			"and waits until eucad responds. By default, this host becomes a complete cloud.\n\n" +
+			"and waits until eucad responds. By default, this host becomes a complete cloud.\n" +
+			"A new front end also gets --console on port 8780 and --serial-ssh on port 8722, at the address\n" +
+			"of --listen. An empty value turns them off.\n\n" +
 			"Choose the region at the first setup. Use the one that your Terraform configurations and\n" +
 			"scripts name, because zone names and ARNs contain it:\n\n" +
 			"   eucad setup --region us-east-1\n\n" +
@@ -43,6 +51,9 @@ func setUp(c *cli.Context) error {
 		return err
 	}
 	fmt.Fprint(c.App.Writer, did, "\n", warning)
+	if address := conf.Get(deploy.Variable("console")); address != "" {
+		fmt.Fprintf(c.App.Writer, "the web console is on %s; for a link that logs you in, run: eucad console\n", address)
+	}
 	if _, err := os.Stat("/run/systemd/system"); err != nil { // in an installer's chroot the firewall is not the host's
 		return nil
 	}
@@ -75,8 +86,36 @@ func configure(c *cli.Context, conf deploy.Conf) (_ deploy.Conf, token, warning 
 	if err := fillIn(c, conf.Get); err != nil {
 		return "", "", "", err
 	}
-	_, err = settings(c)
-	return conf, token, warning, err
+	cfg, err := settings(c)
+	if err != nil {
+		return "", "", "", err
+	}
+	if isNewFrontEnd(cfg, conf) {
+		conf = withConsoles(c, conf, cfg.Listen)
+	}
+	return conf, token, warning, nil
+}
+
+// isNewFrontEnd reports whether this host is about to start a cloud. An existing one opens no port unasked.
+func isNewFrontEnd(cfg config.Config, conf deploy.Conf) bool {
+	_, err := os.Stat(filepath.Join(cmp.Or(conf.Get(deploy.Variable("dir")), cfg.Dir), backup.StoreFile))
+	return errors.Is(err, fs.ErrNotExist) &&
+		(len(cfg.Roles) == 0 || slices.Contains(cfg.Roles, "all") || slices.Contains(cfg.Roles, "frontend"))
+}
+
+// withConsoles turns on the web console and the SSH server for serial consoles, on the API's address, unless
+// the user has set their addresses or left them empty on the command line.
+func withConsoles(c *cli.Context, conf deploy.Conf, listen string) deploy.Conf {
+	host, _, err := net.SplitHostPort(listen)
+	if err != nil { // eucad will say so when it starts
+		return conf
+	}
+	for _, s := range []struct{ flag, port string }{{"console", "8780"}, {"serial-ssh", "8722"}} {
+		if !c.IsSet(s.flag) {
+			conf = conf.With(deploy.Variable(s.flag), net.JoinHostPort(host, s.port))
+		}
+	}
+	return conf
 }
 
 // flagText returns the value of a flag as its variable has it.

@@ -67,7 +67,8 @@ func TestQuickStart(t *testing.T) {
 		}
 	}
 	quickStart := doctest.Script(t, "../../README.md", "Quick start")
-	run(lineWith(t, quickStart, "scripts/up --region"), "is running. Log in to it")
+	run(lineWith(t, quickStart, "scripts/up --region"), "is running. Log in to it",
+		"http://127.0.0.1:8780/login/link#")
 	run("export PATH=$PWD/build:$PATH\n"+doctest.Script(t, "../../README.md", "Launch an instance")+
 		"echo; ssh -i mine.pem root@$ip imds meta-data/placement/availability-zone\n"+
 		"ec2 terminate-instances --instance-ids $id", "\ni-", "us-east-1a", "shutting-down")
