@@ -96,12 +96,16 @@ func (p *Page) Press(label string) *Page {
 		if text(button) != label || form == nil || has(button, "disabled") {
 			continue
 		}
+		values := p.values(form)
+		if name := attr(button, "name"); name != "" {
+			values.Add(name, attr(button, "value"))
+		}
 		action := cmp.Or(attr(button, "formaction"), attr(form, "action"))
 		if cmp.Or(attr(button, "formmethod"), attr(form, "method")) == "post" {
-			return p.browser.Post(action, p.values(form), "Referer", Origin+p.URL)
+			return p.browser.Post(action, values, "Referer", Origin+p.URL)
 		}
 		path, _, _ := strings.Cut(action, "?")
-		return p.browser.Get(path + "?" + p.values(form).Encode())
+		return p.browser.Get(path + "?" + values.Encode())
 	}
 	p.fatalf("there is no usable button %q", label)
 	return nil
@@ -146,6 +150,7 @@ func (p *Page) values(form *html.Node) url.Values {
 		name, kind := attr(n, "name"), attr(n, "type")
 		switch {
 		case name == "" || p.formOf(n) != form, (kind == "checkbox" || kind == "radio") && !has(n, "checked"):
+		case n.Data == "button": // Press adds the one that is pressed
 		case n.Data == "select":
 			if options := find(n, "option"); options != nil {
 				chosen := slices.IndexFunc(options, func(o *html.Node) bool { return has(o, "selected") })

@@ -41,7 +41,7 @@ func (q row) cells() []ui.Value {
 
 func show(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: "Quotas",
-		Intro: "To get a quota raised, tell the cloud's operator its short name, such as vcpus, and the limit that you need."}
+		Intro: "To get a quota raised, tell the cloud's operator its short name, such as vcpus, and the new limit."}
 	used, useErr := utilization(r)
 	rows, limitErr := serviceQuotas(r, used)
 	more, iamErr := iamQuotas(r)

@@ -84,7 +84,8 @@ func (r *report) table(v view, priced bool) ui.Table {
 	}
 	lines := slices.SortedStableFunc(slices.Values(r.lines), func(a, b line) int { return b.period - a.period })
 	for i, l := range lines {
-		cells := []ui.Value{ui.Text(r.times[l.period].Format(layout)), ui.Text(l.group), number(l.quantity), ui.Text(l.unit)}
+		cells := []ui.Value{ui.Text(r.times[l.period].Format(layout)), ui.Text(l.group),
+			number(l.quantity), ui.Text(l.unit)}
 		if priced {
 			cells = append(cells, amount(l.cost, r.currency))
 		}

@@ -53,7 +53,8 @@ func (e Ref) deletion(r *page.Request, cleanup Cleanup) ([]Step, error) {
 		return nil, err
 	}
 	for _, arn := range attached {
-		steps = append(steps, found.Step("Detach the policy "+NameOf(arn), e.Kind.action("Detach*Policy"), "PolicyArn", arn))
+		steps = append(steps,
+			found.Step("Detach the policy "+NameOf(arn), e.Kind.action("Detach*Policy"), "PolicyArn", arn))
 	}
 	inline, err := e.inline(r)
 	for _, name := range inline {

@@ -82,7 +82,8 @@ func (s *sources) find(sourceType, id string) source {
 	case "aws-managed", "user-managed":
 		all, _ := entity.Policies(s.r)
 		for _, p := range all {
-			if arn := query.Val(p.Arn); entity.NameOf(arn) == id && entity.IsAWSManaged(arn) == (sourceType == "aws-managed") {
+			arn := query.Val(p.Arn)
+			if entity.NameOf(arn) == id && entity.IsAWSManaged(arn) == (sourceType == "aws-managed") {
 				document, _ := entity.VersionDocument(s.r, arn, query.Val(p.DefaultVersionId))
 				return source{entity.PolicyLink(arn), document}
 			}

@@ -13,7 +13,7 @@ const kind = entity.Role
 
 // Register adds the pages.
 func Register(o page.Router) {
-	o.Page(kind.Index().URL, kind.ListPage("No roles yet. Create one to give permissions to instances or other accounts."))
+	o.Page(kind.Index().URL, kind.ListPage("No roles yet. Create one to give instances or other accounts access."))
 	o.Page(kind.Route(""), detail)
 	o.Form(kind.CreateURL(), createForm, create)
 	o.Form(kind.Route("/trust"), trustForm, setTrust)

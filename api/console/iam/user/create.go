@@ -50,7 +50,8 @@ func loginHelp(r *page.Request, title string, u entity.Ref) *ui.Notice {
 	if r.TLS != nil {
 		scheme = "https"
 	}
-	return &ui.Notice{Tone: ui.Good, Title: title, Text: "The user logs in at " + scheme + "://" + r.Host + "/login with:",
+	return &ui.Notice{Tone: ui.Good, Title: title,
+		Text: "The user logs in at " + scheme + "://" + r.Host + "/login with:",
 		Items: []ui.Value{ui.Text("Account: " + r.Session.Viewer.Account), ui.Text("User name: " + u.Name),
 			ui.Text("Password: the one that you have just set")}}
 }

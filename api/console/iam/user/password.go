@@ -53,7 +53,8 @@ func passwordSection(r *page.Request, u *entity.Entity) ui.Section {
 	d.Add("Created", ui.Time(query.Val(query.Val(profile).CreateDate)))
 	d.Add("Account to log in to", ui.Mono(r.Session.Viewer.Account))
 	d.Add("Must be changed", ui.YesNo(query.Val(query.Val(profile).PasswordResetRequired)))
-	return entity.Section(title, d, err, set, u.Action(r, "Remove password", "iam:DeleteLoginProfile", "/password/remove"))
+	return entity.Section(title, d, err, set,
+		u.Action(r, "Remove password", "iam:DeleteLoginProfile", "/password/remove"))
 }
 
 func passwordField(label string) ui.Field {
