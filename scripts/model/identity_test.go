@@ -44,6 +44,9 @@ func (a *account) addIdentities() identities {
 // wantReadOnly checks that both can read an object, and that neither can delete it.
 func (i identities) wantReadOnly(path string, data []byte) {
 	for a, headers := range map[*account][]string{i.user: nil, i.session: {"X-Amz-Security-Token=" + i.token}} {
+		if a == nil { // a release's fixture has no session, which would expire
+			continue
+		}
 		a.c.t.Helper()
 		a.c.must(compareBytes(a.call("s3", "GET", path, nil, headers...), data))
 		if _, err := a.rest("s3", "DELETE", path, nil, headers...); err == nil ||

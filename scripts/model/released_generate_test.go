@@ -194,6 +194,11 @@ func (c *cloud) fill(r release) manifest {
 		m.Objects["/bucket/encrypted"] = storedObject{34, 1000}
 		a.call("s3", "PUT", "/bucket/encrypted", pattern(34, 1000), "X-Amz-Server-Side-Encryption=AES256")
 	}
+	if r.identities {
+		m.User = a.addIdentities().user.Credentials
+		m.Objects["/bucket/kms"] = storedObject{35, 1000}
+		a.putUnder(a.createKey(), "/bucket/kms", pattern(35, 1000))
+	}
 	a.terminate(other)
 	for _, action := range []string{"Addresses", "Images", "KeyPairs", "NetworkInterfaces", "SecurityGroups", "Snapshots",
 		"Subnets", "Tags", "Volumes", "Vpcs", "Instances"} {

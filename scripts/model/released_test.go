@@ -25,6 +25,7 @@ type release struct {
 	commit     string
 	localDisks bool // volumes are qcow2 files on nodes, and there are no snapshots of them, objects or backups
 	secrets    bool // it has SecureString parameters and encrypted objects
+	identities bool // it has IAM and KMS
 }
 
 var (
@@ -33,6 +34,7 @@ var (
 		firstRelease,
 		{commit: "468d8a1"},                // 0.7.0, store schema 29
 		{commit: "0126c1a", secrets: true}, // 0.8.0, store schema 65
+		{commit: "0e14981", secrets: true, identities: true}, // 0.9.0, store schema 72
 	}
 )
 
@@ -47,6 +49,7 @@ type manifest struct {
 	Snapshots map[string][]uint64
 	Images    map[string][]uint64 // the content of their root devices
 	Objects   map[string]storedObject
+	User      admin.Credentials `json:",omitzero"` // may only read objects
 }
 
 type storedObject struct {
@@ -218,6 +221,10 @@ func (c *cloud) verifyRelease(r release, m manifest) {
 		if out.Parameter.Value != secureString {
 			c.t.Errorf("the SecureString is %q", out.Parameter.Value)
 		}
+	}
+	if r.identities {
+		m.User.Endpoint = a.Endpoint
+		identities{user: &account{m.User, c}}.wantReadOnly("/bucket/encrypted", pattern(34, 1000))
 	}
 	for id, seeds := range m.Snapshots {
 		c.await("the snapshot "+id+" is readable", func() error { // empty copies are being repaired
