@@ -103,9 +103,23 @@ func Eval[T any](b *Browser, expression string) T {
 // Until waits until a JavaScript expression is true, also across navigations.
 func (b *Browser) Until(expression string) {
 	b.t.Helper()
+	b.Repeat(expression, func() {})
+}
+
+// retryEvery is how long Repeat waits for the effect of one attempt.
+const retryEvery = 10 * time.Second
+
+// Repeat calls attempt, and again now and then, until a JavaScript expression is true.
+func (b *Browser) Repeat(expression string, attempt func()) {
+	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, patience)
 	defer cancel()
+	var attempted time.Time
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second/2) {
+		if time.Since(attempted) > retryEvery {
+			attempt()
+			attempted = time.Now()
+		}
 		ok, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("Boolean("+expression+")"))
 		if ok {
 			return

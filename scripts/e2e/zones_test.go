@@ -71,6 +71,9 @@ func TestZones(t *testing.T) {
 		return nil
 	})
 
+	front.ec2("enable-serial-console-access")
+	t.Run("consoles in both regimes", func(t *testing.T) { useConsoles(t, front, ids[0], ids[1]) })
+
 	// Head and front end go: guests and traffic go on, and they are found again.
 	l.do("kill", "h2")
 	l.do("kill", "front")
