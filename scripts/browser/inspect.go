@@ -39,6 +39,17 @@ func (b *Browser) show(l look) {
 // finding of axe, injected markup or a page that is wider than the window fails the test.
 func (b *Browser) Inspect(name string) {
 	b.t.Helper()
+	b.inspect(name, phone, dark, desktop)
+}
+
+// Check is Inspect in the light theme and without screenshots, which takes a fraction of the time.
+func (b *Browser) Check() {
+	b.t.Helper()
+	b.inspect("", phone, desktop)
+}
+
+func (b *Browser) inspect(name string, looks ...look) {
+	b.t.Helper()
 	b.Until(`[...document.querySelectorAll(".plot")].every(p => p.querySelector("canvas"))`)
 	b.Do("load axe", chromedp.Evaluate[chromedp.Void](b.axe))
 	// An update in the middle of axe's run would leave it with elements that are gone.
@@ -46,10 +57,13 @@ func (b *Browser) Inspect(name string) {
 	if err := os.MkdirAll(ScreenshotDir, 0o755); err != nil {
 		b.t.Fatal(err)
 	}
-	for _, l := range []look{phone, dark, desktop} {
+	for _, l := range looks {
 		b.show(l)
 		for _, finding := range Eval[[]string](b, fmt.Sprintf(findings, l.rules)) {
 			b.t.Errorf("%s (%s): %s", b.Path(), l.name, finding)
+		}
+		if name == "" {
+			continue
 		}
 		png := run(b, "take a screenshot", chromedp.FullScreenshot(100))
 		if err := os.WriteFile(filepath.Join(ScreenshotDir, name+"-"+l.name+".png"), png, 0o644); err != nil {

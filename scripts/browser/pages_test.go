@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,7 +16,7 @@ import (
 )
 
 // TestEveryPage inspects one page of each kind that links and bulk actions lead to. Every name, tag,
-// description and value that can be hostile is.
+// description and value that can be hostile is. A slow run adds the dark theme and screenshots.
 func TestEveryPage(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
@@ -49,18 +50,25 @@ const links = `[...document.querySelectorAll("a[href^='/']:not([download])")].ma
 func (s *site) crawl(seen map[string]bool, prefix string, queue ...string) {
 	for ; len(queue) > 0; queue = queue[1:] {
 		kind := kindOf(queue[0])
-		if seen[kind] || queue[0] == "/" || !strings.HasPrefix(queue[0], prefix) || strings.Contains(kind, "download") {
+		if seen[kind] || queue[0] == "/" || !strings.HasPrefix(queue[0], prefix) || kind == download {
 			continue
 		}
 		seen[kind] = true
 		s.Open(queue[0])
 		s.Until(`document.querySelector("#stream")?.dataset.state !== "waiting"`)
-		s.Inspect(kind)
+		if os.Getenv("EUCAD_SLOW") != "" {
+			s.Inspect(kind)
+		} else {
+			s.Check()
+		}
 		queue = append(queue, Eval[[]string](s.Browser, links)...)
 	}
 }
 
-var routeWord = regexp.MustCompile(`^[a-z-]+$`)
+// download is the kind of the links to objects, which are not pages.
+const download = "buckets-_-content+key"
+
+var routeWord = regexp.MustCompile(`^_?[a-z-]+$`)
 
 // kindOf returns a name for the pages that differ from a URL only in their resource or their view of a list.
 func kindOf(link string) string {
@@ -74,7 +82,7 @@ func kindOf(link string) string {
 	kind := strings.Join(parts, "-")
 	parameters, _ := url.ParseQuery(query)
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
-		if name != "sort" && name != "page" {
+		if name != "sort" && name != "page" && !strings.HasPrefix(path, "/usage") {
 			kind += "+" + name
 		}
 	}

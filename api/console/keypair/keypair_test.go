@@ -27,7 +27,7 @@ func TestKeyPairs(t *testing.T) {
 		Fill("Name", "second").Press("Import").Has("Imported the key pair second.")
 	b.Get("/key-pairs?q=SECOND").Has("1–1 of 1").Click("second").Has(public).
 		Click("Add tag").Fill("Key", consoletest.Hostile).Fill("Value", "red").Press("Save").Has("red").
-		Click("Edit").Fill("Value", "blue").Press("Save").Has("blue")
+		Click("Edit tag").Fill("Value", "blue").Press("Save").Has("blue")
 	id := s.Root.Query("ec2:DescribeKeyPairs", "KeyName.1", "second").OK("<value>blue<").Field("keyPairId")
 
 	reader := s.Login(s.ReadOnlyUser())

@@ -12,6 +12,7 @@ import uPlot from "./vendor/uplot/uPlot.esm.js";
 
 const colours = ["#0d9488", "#d97706", "#6366f1", "#db2777", "#65a30d", "#0284c7", "#9333ea", "#78716c"];
 const height = 180;
+const powersOfTwo = Array.from({ length: 40 }, (_, i) => 2 ** i); // round numbers of KiB and MiB
 
 /** @type {WeakMap<Element, {plot: uPlot, source: string}>} */
 const drawn = new WeakMap();
@@ -73,10 +74,11 @@ function draw(box, chart) {
     },
     axes: [
       { ...axis, space: 80, size: 30, values: [[86400, "{MMM} {D}"], [60, "{HH}:{mm}"], [1, "{HH}:{mm}:{ss}"]] },
-      { ...axis, size: 80, values: (_, ticks) => ticks.map((tick) => format(tick, unit)) },
+      { ...axis, size: 72, incrs: unit === "B/s" ? powersOfTwo : undefined,
+        values: (_, ticks) => ticks.map((tick) => format(tick, unit)) },
     ],
     series: [
-      { label: "UTC", value: "{MMM} {D} {HH}:{mm}" },
+      { label: "UTC", value: (_, t) => t ? new Date(t * 1000).toISOString().slice(0, 16).replace("T", " ") : "" },
       ...chart.series.map(({ label, values }, i) => {
         const colour = colours[i % colours.length] ?? "";
         return {

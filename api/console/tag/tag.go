@@ -53,8 +53,8 @@ func Section(r *page.Request, id string, tags []wire.Tag) ui.Section {
 	for _, tag := range tags {
 		key := query.Val(tag.Key)
 		t.Add("", ui.Text(key), ui.Text(query.Val(tag.Value)), ui.Buttons(
-			r.Action("Edit", page.URL(base+"/edit", "key", key), "ec2:CreateTags"),
-			r.Action("Delete", page.URL(base+"/delete", "key", key), "ec2:DeleteTags").As(ui.Danger)))
+			r.Action("Edit tag", page.URL(base+"/edit", "key", key), "ec2:CreateTags"),
+			r.Action("Delete tag", page.URL(base+"/delete", "key", key), "ec2:DeleteTags").As(ui.Danger)))
 	}
 	return ui.Section{Title: "Tags", Body: []ui.Component{t},
 		Actions: []ui.Action{r.Action("Add tag", base+"/edit", "ec2:CreateTags")}}
