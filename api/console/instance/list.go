@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"unique"
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -33,12 +34,12 @@ func list(r *page.Request) (*ui.Page, error) {
 		Empty: ui.Empty{Text: "No instances yet. Launch one to get a virtual machine.", Actions: []ui.Action{launch}},
 		Bulk:  []ui.Action{startAction(r, ""), stopAction(r, ""), rebootAction(r, ""), terminateAction(r, "")}}
 	for _, i := range visible(matches, view) {
-		kind := ui.Text(i.Type)
+		kind := ui.Text(i.Type.Value())
 		if i.Spot {
 			kind.Note = "Spot"
 		}
-		t.Add(i.ID, ui.Named(i.ID, i.Name), ui.State(i.State), kind, ui.Text(i.Zone), address(i.PrivateIP),
-			address(i.PublicIP), ui.Time(i.Launched))
+		t.Add(i.ID, ui.Named(i.ID, i.Name), ui.State(i.State.Value()), kind, ui.Text(i.Zone.Value()),
+			address(i.PrivateIP), address(i.PublicIP), ui.Time(i.Launched))
 	}
 	return &ui.Page{Title: "Instances", Live: true, Actions: []ui.Action{launch.As(ui.Primary)},
 		Body: []ui.Component{t}}, nil
@@ -69,18 +70,22 @@ func narrow(all []*summary.Instance, v page.View) (matches []*summary.Instance, 
 type filter struct {
 	chosen string
 	seen   map[string]bool
-	last   string // neighbours tend to be alike, which saves most writes to seen
+
+	// Neighbours tend to be alike, so most calls can repeat the last result.
+	last     unique.Handle[string]
+	admitted bool
 }
 
 func newFilter(v page.View, column string) *filter {
 	return &filter{chosen: v.Filter(column), seen: map[string]bool{}}
 }
 
-func (f *filter) admits(value string) bool {
+func (f *filter) admits(value unique.Handle[string]) bool {
 	if value != f.last {
-		f.seen[value], f.last = true, value
+		f.seen[value.Value()] = true
+		f.last, f.admitted = value, f.chosen == "" || f.chosen == value.Value()
 	}
-	return f.chosen == "" || f.chosen == value
+	return f.admitted
 }
 
 func (f *filter) choices() []string { return slices.Sorted(maps.Keys(f.seen)) }

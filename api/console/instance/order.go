@@ -13,9 +13,9 @@ import (
 // orders has the comparison for each of columns.
 var orders = []func(a, b *summary.Instance) int{
 	func(a, b *summary.Instance) int { return strings.Compare(a.SortName, b.SortName) },
-	func(a, b *summary.Instance) int { return strings.Compare(a.State, b.State) },
-	func(a, b *summary.Instance) int { return strings.Compare(a.Type, b.Type) },
-	func(a, b *summary.Instance) int { return strings.Compare(a.Zone, b.Zone) },
+	func(a, b *summary.Instance) int { return strings.Compare(a.State.Value(), b.State.Value()) },
+	func(a, b *summary.Instance) int { return strings.Compare(a.Type.Value(), b.Type.Value()) },
+	func(a, b *summary.Instance) int { return strings.Compare(a.Zone.Value(), b.Zone.Value()) },
 	func(a, b *summary.Instance) int { return a.PrivateIP.Compare(b.PrivateIP) },
 	func(a, b *summary.Instance) int { return a.PublicIP.Compare(b.PublicIP) },
 	func(a, b *summary.Instance) int { return a.Launched.Compare(b.Launched) },

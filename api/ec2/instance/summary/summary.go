@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+	"unique"
 
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -21,10 +22,12 @@ type Answer interface {
 
 // An Instance has the members of a wire.Instance that lists show. Callers share it, so it is read-only.
 type Instance struct {
-	State, Type, Zone string
-	Text              string // the ID, type, addresses and tags (as key=value) in lower case, one per line
-	SortName          string // the name in lower case, or the ID if there is none
-	ID, Name          string
+	// These are interned, so that a scan of all instances need not load their text.
+	State, Type, Zone unique.Handle[string]
+
+	Text     string // the ID, type, addresses and tags (as key=value) in lower case, one per line
+	SortName string // the name in lower case, or the ID if there is none
+	ID, Name string
 
 	PrivateIP, PublicIP netip.Addr
 	Launched            time.Time
@@ -33,11 +36,11 @@ type Instance struct {
 
 // Of returns the summary of an instance.
 func Of(w *wire.Instance) Instance {
-	s := Instance{ID: *w.InstanceId, State: *w.State.Name, Type: *w.InstanceType, Zone: *w.Placement.AvailabilityZone,
-		Launched: *w.LaunchTime, Spot: w.SpotInstanceRequestId != nil}
+	s := Instance{ID: *w.InstanceId, State: unique.Make(*w.State.Name), Type: unique.Make(*w.InstanceType),
+		Zone: unique.Make(*w.Placement.AvailabilityZone), Launched: *w.LaunchTime, Spot: w.SpotInstanceRequestId != nil}
 	s.PrivateIP, _ = netip.ParseAddr(query.Val(w.PrivateIpAddress)) // the zero Addr stands for none
 	s.PublicIP, _ = netip.ParseAddr(query.Val(w.PublicIpAddress))
-	lines := append(make([]string, 0, 8), s.ID, s.Type)
+	lines := append(make([]string, 0, 8), s.ID, *w.InstanceType)
 	for _, n := range w.NetworkInterfaces {
 		for _, a := range n.PrivateIpAddresses {
 			lines = append(lines, query.Val(a.PrivateIpAddress))
