@@ -12,7 +12,7 @@ import (
 	"eucad/store/cloud"
 )
 
-// samplesTimeout is how long a page waits for a node. Without an answer it leaves its charts empty until its next update.
+// samplesTimeout is how long a page waits for a node. Its next update asks again.
 const samplesTimeout = 300 * time.Millisecond
 
 func (f *FrontEnd) instanceSources() instance.Sources {

@@ -215,6 +215,7 @@ func postedGroups(r *page.Request) []string {
 
 func profileField(r *page.Request) (ui.Field, error) {
 	f := ui.Field{Name: "IamInstanceProfile", Label: "Instance profile", Type: ui.Select,
+		Causes:  []string{"Instance Profile", "IamInstanceProfile"},
 		Options: []ui.Option{{Label: "None"}}, Help: "Gives programs in the instance the permissions of a role."}
 	for params := page.Params("MaxItems", "1000"); ; {
 		out, err := page.Call[iam.ListInstanceProfilesOutput](r, "iam:ListInstanceProfiles", params)
@@ -222,7 +223,9 @@ func profileField(r *page.Request) (ui.Field, error) {
 			return unlisted(f, err, "a profile's name")
 		}
 		for _, p := range out.InstanceProfiles {
-			f.Options = append(f.Options, ui.Options(*p.InstanceProfileName)...)
+			if len(p.Roles) > 0 { // RunInstances refuses the others
+				f.Options = append(f.Options, ui.Options(*p.InstanceProfileName)...)
+			}
 		}
 		if !query.Val(out.IsTruncated) {
 			return f, nil

@@ -75,11 +75,10 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	if stateOf(i) == cloud.Terminated {
 		return ui.Box("Details", d)
 	}
-	protection := ui.YesNo(true)
-	if on, err := isProtected(r, id); err != nil {
+	on, err := isProtected(r, id)
+	protection := ui.YesNo(on)
+	if err != nil {
 		protection = ui.Text(ui.Failed(err).Title)
-	} else if !on {
-		protection = ui.YesNo(false)
 	}
 	d.Add("Termination protection", protection)
 	base := ui.Resource(id).URL

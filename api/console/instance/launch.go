@@ -14,11 +14,14 @@ import (
 	"eucad/api/query"
 )
 
+func offers(f ui.Field, value string) bool {
+	return slices.ContainsFunc(f.Options, func(o ui.Option) bool { return o.Value == value })
+}
+
 // entered returns the value that a field shows: what the user has posted, or else its default.
 func entered(r *page.Request, f ui.Field) string {
 	value := r.PostForm.Get(f.Name)
-	offered := slices.ContainsFunc(f.Options, func(o ui.Option) bool { return o.Value == value })
-	if !r.PostForm.Has(f.Name) || f.Type == ui.Select && !offered {
+	if !r.PostForm.Has(f.Name) || f.Type == ui.Select && !offers(f, value) {
 		return f.Value
 	}
 	return value
@@ -95,7 +98,7 @@ func preview(r *page.Request, fields []ui.Field, rootDevice string) []ui.Compone
 			values[f.Name] = entered(r, f)
 		} else if groups = f.Values; r.Method == http.MethodPost {
 			groups = slices.DeleteFunc(postedGroups(r), func(id string) bool { // those of the previous subnet's VPC
-				return f.Type == ui.Checkboxes && !slices.ContainsFunc(f.Options, func(o ui.Option) bool { return o.Value == id })
+				return f.Type == ui.Checkboxes && !offers(f, id)
 			})
 		}
 	}

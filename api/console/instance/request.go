@@ -59,7 +59,8 @@ func (s spec) request() *request {
 	q.text("--key-name", "KeyName", s.key)
 	s.addNetwork(q)
 	if s.rootSize > 0 {
-		q.add("--block-device-mappings", toJSON([]object{{"DeviceName": s.rootDevice, "Ebs": object{"VolumeSize": s.rootSize}}}),
+		root := object{"DeviceName": s.rootDevice, "Ebs": object{"VolumeSize": s.rootSize}}
+		q.add("--block-device-mappings", toJSON([]object{root}),
 			"BlockDeviceMapping.1.DeviceName", s.rootDevice, "BlockDeviceMapping.1.Ebs.VolumeSize", strconv.Itoa(s.rootSize))
 	}
 	if s.profile != "" {

@@ -1,6 +1,8 @@
 package instance
 
 import (
+	"slices"
+
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -58,8 +60,21 @@ func afterwards(r *page.Request) string {
 	return parent.URL
 }
 
+// batch calls an action for all ids at once, because the API allows few calls a second, and returns a function for
+// page.Request.Each. One instance can fail the whole call, so the function then tries each instance alone.
+func batch(r *page.Request, action string, ids []string, pairs ...string) func(id string) error {
+	call := func(ids ...string) error {
+		_, err := r.Query(action, page.Members(page.Params(pairs...), "InstanceId", ids))
+		return err
+	}
+	if len(ids) > 1 && call(ids...) == nil {
+		return func(string) error { return nil }
+	}
+	return func(id string) error { return call(id) }
+}
+
 func start(r *page.Request) (page.Outcome, error) {
-	return r.Each(r.Back(), "Starting", func(id string) error { return r.Do("ec2:StartInstances", "InstanceId.1", id) })
+	return r.Each(r.Back(), "Starting", batch(r, "ec2:StartInstances", r.Values("id")))
 }
 
 func stopForm(r *page.Request) (*ui.Page, error) {
@@ -69,15 +84,12 @@ func stopForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Intro = "Volumes and private addresses stay. Instance store is erased, " +
-		"and a public address is released unless it is an Elastic IP."
+	p.Intro = "Volumes and private addresses stay. A public address is released unless it is an Elastic IP."
 	return p, nil
 }
 
 func stop(r *page.Request) (page.Outcome, error) {
-	return r.Each(afterwards(r), "Stopping", func(id string) error {
-		return r.Do("ec2:StopInstances", "InstanceId.1", id, "Force", r.Value("Force"))
-	})
+	return r.Each(afterwards(r), "Stopping", batch(r, "ec2:StopInstances", r.Values("id"), "Force", r.Value("Force")))
 }
 
 func rebootForm(r *page.Request) (*ui.Page, error) {
@@ -102,11 +114,13 @@ func reboot(r *page.Request) (page.Outcome, error) {
 	for n := range instances {
 		states[*instances[n].InstanceId] = stateOf(&instances[n])
 	}
+	running := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return states[id] != cloud.Running })
+	rebootOne := batch(r, "ec2:RebootInstances", running)
 	return r.Each(afterwards(r), "Rebooting", func(id string) error {
 		if states[id] != cloud.Running { // the API reports success for some of these, and does nothing
 			return cloud.Faultf("IncorrectState", "The instance '%s' is %s and cannot be rebooted.", id, states[id])
 		}
-		return r.Do("ec2:RebootInstances", "InstanceId.1", id)
+		return rebootOne(id)
 	})
 }
 
@@ -152,7 +166,5 @@ func terminateForm(r *page.Request) (*ui.Page, error) {
 }
 
 func terminate(r *page.Request) (page.Outcome, error) {
-	return r.Each(afterwards(r), "Terminating", func(id string) error {
-		return r.Do("ec2:TerminateInstances", "InstanceId.1", id)
-	})
+	return r.Each(afterwards(r), "Terminating", batch(r, "ec2:TerminateInstances", r.Values("id")))
 }
