@@ -4,6 +4,7 @@
 package consoletest
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -107,7 +108,14 @@ func (s *Site) login(path string, form url.Values) *Browser {
 
 // Send sends one request, and does not follow a redirection. Headers are pairs of name and value.
 func (b *Browser) Send(method, path string, body io.Reader, headers ...string) *httptest.ResponseRecorder {
-	r := httptest.NewRequestWithContext(b.site.t.Context(), method, Origin+path, body)
+	return b.SendContext(b.site.t.Context(), method, path, body, headers...)
+}
+
+// SendContext is Send for a request that the browser gives up when ctx ends.
+func (b *Browser) SendContext(
+	ctx context.Context, method, path string, body io.Reader, headers ...string,
+) *httptest.ResponseRecorder {
+	r := httptest.NewRequestWithContext(ctx, method, Origin+path, body)
 	r.Header.Set("Sec-Fetch-Site", "same-origin")
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
