@@ -16,9 +16,9 @@ import (
 	"eucad/api/iam/iamtest"
 )
 
-// zones have room for 100,000 instances, at 4,091 addresses in each default subnet.
+// zones returns those besides test-1a that the default VPC has subnets for. Each subnet has 4,091 addresses.
 func zones() (names []string) {
-	for letter := 'b'; letter <= 'z'; letter++ {
+	for letter := 'b'; letter <= 'p'; letter++ {
 		names = append(names, "test-1"+string(letter))
 	}
 	return names
@@ -108,13 +108,14 @@ const (
 
 // launchUntil returns how many launches were answered before ctx ended.
 func (s *site) launchUntil(ctx context.Context, b *testing.B) int64 {
-	var launches atomic.Int64
+	var sent, launches atomic.Int64
+	all := append(zones(), "test-1a") // one subnet would run out of addresses
 	var clients sync.WaitGroup
 	for range 8 {
 		clients.Go(func() {
 			for ctx.Err() == nil {
 				r := s.Root.Query("ec2:RunInstances", "ImageId", s.image, "InstanceType", "t2.nano", "MinCount", "1",
-					"MaxCount", "1")
+					"MaxCount", "1", "Placement.AvailabilityZone", all[sent.Add(1)%int64(len(all))])
 				if r.Status != http.StatusOK {
 					b.Error(r.Body)
 					return
