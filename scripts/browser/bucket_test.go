@@ -3,8 +3,6 @@ package browser
 import (
 	"bytes"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,28 +10,11 @@ import (
 
 	chromium "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/chromedp"
-
-	"eucad/api/console/consoletest"
 )
 
-// openAsRoot serves a site's console on loopback with the root user's session, and opens a path.
-func openAsRoot(t *testing.T, s *consoletest.Site, path string) *Browser {
-	t.Helper()
-	cookies := s.Login(s.Root).Cookies
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for _, c := range cookies {
-			r.AddCookie(c)
-		}
-		s.FrontEnd().WebConsole().ServeHTTP(w, r)
-	}))
-	t.Cleanup(server.Close)
-	b := Start(t)
-	b.Open(server.URL + path)
-	return b
-}
-
 func TestUploadAndDownload(t *testing.T) {
-	s := consoletest.New(t)
+	t.Parallel()
+	s := newSite(t)
 	s.Root.REST("s3", "PUT", "/files", "").OK()
 	const existing, page = "50%25 big+.bin", "page.html"
 	s.Root.REST("s3", "PUT", "/files/a%0Ab/50%2525%20big%2B.bin", "old").OK()
@@ -45,28 +26,29 @@ func TestUploadAndDownload(t *testing.T) {
 		s.Must(os.WriteFile(filepath.Join(from, name), content, 0o600))
 	}
 
-	b := openAsRoot(t, s, "/buckets/files")
-	b.Follow(`"a\nb/"`)
-	b.Follow("Upload")
-	b.Do("choose files", chromedp.SetUploadFiles(chromedp.ID("files"),
+	s.login(s.Root.Account)
+	s.Open("/buckets/files")
+	s.Follow(`"a\nb/"`)
+	s.Follow("Upload")
+	s.Do("choose files", chromedp.SetUploadFiles(chromedp.ID("files"),
 		[]string{filepath.Join(from, existing), filepath.Join(from, page)}))
-	b.Press("Upload")
-	b.Await("#upload-status", "Uploaded 1 of 2. 1 would replace an existing object.")
-	b.Inspect("bucket-upload")
-	b.Press("Replace " + existing)
-	b.Await("#upload-status", "Uploaded 2 of 2.")
-	b.Follow("Back to the folder")
-	b.Fill("Search by start of name", "50%") // the form must keep the line end in the folder's name
-	b.Until(`!document.querySelector("table").textContent.includes("page.html")`)
-	b.Has("6 MiB")
-	b.Inspect("bucket-folder")
+	s.Press("Upload")
+	s.Await("#upload-status", "Uploaded 1 of 2. 1 would replace an existing object.")
+	s.Inspect("bucket-upload")
+	s.Press("Replace " + existing)
+	s.Await("#upload-status", "Uploaded 2 of 2.")
+	s.Follow("Back to the folder")
+	s.Fill("Search by start of name", "50%") // the form must keep the line end in the folder's name
+	s.Until(`!document.querySelector("table").textContent.includes("page.html")`)
+	s.Has("6 MiB")
+	s.Inspect("bucket-folder")
 
-	b.Do("allow downloads", command(chromium.SetDownloadBehavior,
+	s.Do("allow downloads", command(chromium.SetDownloadBehavior,
 		chromium.SetDownloadBehaviorParams{Behavior: chromium.SetDownloadBehaviorBehaviorAllow, DownloadPath: to}))
 	for name, want := range files {
-		b.Open("/buckets/files?prefix=a%250Ab/")
-		b.Follow(name)
-		b.Press("Download")
+		s.Open("/buckets/files?prefix=a%250Ab/")
+		s.Follow(name)
+		s.Press("Download")
 		if got := awaitDownload(t, to); !bytes.Equal(got, want) {
 			t.Errorf("%s came back with %d bytes that differ", name, len(got))
 		}

@@ -1,22 +1,20 @@
 package browser
 
 import (
-	"net/netip"
 	"path"
 	"testing"
 
 	"eucad/api/console/consoletest"
-	"eucad/roles/sim"
 )
 
 func TestMapAndRuleEditor(t *testing.T) {
-	s := consoletest.New(t, func(o *sim.Options) {
-		o.Zones, o.Config.PublicRange = []string{"test-1a", "test-1b"}, netip.MustParsePrefix("198.51.100.0/24")
-	})
-	b := openAsRoot(t, s, "/vpcs/create")
-	b.Fill("Name", "shop")
-	b.Follow("Create")
-	vpc := path.Base(b.Path())
+	t.Parallel()
+	s := newSite(t)
+	s.login(s.Root.Account)
+	s.Open("/vpcs/create")
+	s.Fill("Name", "shop")
+	s.Follow("Create")
+	vpc := path.Base(s.Path())
 	call := func(action, field string, params ...string) string {
 		return s.Root.Query("ec2:"+action, params...).OK().Field(field)
 	}
@@ -33,22 +31,22 @@ func TestMapAndRuleEditor(t *testing.T) {
 	call("CreateVpcEndpoint", "", "VpcId", vpc, "ServiceName", "com.amazonaws.test-1.s3", "RouteTableId.1", main)
 	call("CreateRouteTable", "", "VpcId", vpc)
 	for zone, name := range map[string]string{"test-1a": "database", "test-1b": consoletest.Hostile} {
-		b.Follow("Create subnet")
-		b.Fill("Name", name)
-		b.Choose("Zone", zone)
-		b.Follow("Create")
+		s.Follow("Create subnet")
+		s.Fill("Name", name)
+		s.Choose("Zone", zone)
+		s.Follow("Create")
 	}
-	b.Inspect("vpc-map")
+	s.Inspect("vpc-map")
 
-	b.Open("/security-groups/" + call("DescribeSecurityGroups", "groupId", inVPC...))
-	b.Follow("Add inbound rule")
-	b.Choose("Traffic", "Custom TCP")
-	b.Await("label", "Ports")
-	b.Fill("Ports", "8000-8080")
-	b.Choose("Source", "Another address")
-	b.Await("label", "Address or range")
-	b.Fill("Address or range", "203.0.113.7")
-	b.Follow("Add rule")
-	b.Has("TCP 8000-8080", "203.0.113.7/32")
-	b.Inspect("security-group-rules")
+	s.Open("/security-groups/" + call("DescribeSecurityGroups", "groupId", inVPC...))
+	s.Follow("Add inbound rule")
+	s.Choose("Traffic", "Custom TCP")
+	s.Await("label", "Ports")
+	s.Fill("Ports", "8000-8080")
+	s.Choose("Source", "Another address")
+	s.Await("label", "Address or range")
+	s.Fill("Address or range", "203.0.113.7")
+	s.Follow("Add rule")
+	s.Has("TCP 8000-8080", "203.0.113.7/32")
+	s.Inspect("security-group-rules")
 }

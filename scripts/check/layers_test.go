@@ -47,7 +47,7 @@ var rules = []struct{ pkg, may, why string }{
 		"decodes the JSON of rows, whatever their types"},
 	{"store/sla", "store/usage",
 		"compares usage events with service-level targets; it reads no store"},
-	{"store/schema", "store store/iam store/ssm store/kms",
+	{"store/schema", "store store/iam store/ssm store/kms store/console",
 		"the one list of the store's modules"},
 	{"store/ssm", "store store/cloud store/kms",
 		"Parameter Store's tables, as a module of the store"},
@@ -146,7 +146,8 @@ var rules = []struct{ pkg, may, why string }{
 		"a family of actions: what it shares with others is in action, and what ties nouns together in store"},
 	{"api/ec2/instance", "api/ec2/address api/ec2/group api/ec2/image api/ec2/network api/ec2/placement " +
 		"api/ec2/template api/ec2/volume store/place api/ec2/action api/ec2/wire api/query store " +
-		"store/cloud api/authz api/diskkey api/ec2/permission api/service",
+		"store/cloud api/authz api/diskkey api/ec2/permission api/service " +
+		"api/ec2/instance/summary",
 		"a launch brings all of them together"},
 	{"api/ec2", "api/query api/ec2/wire api/ec2/action api/ec2/address api/ec2/group api/ec2/image " +
 		"api/ec2/instance api/ec2/key api/ec2/network api/ec2/placement api/ec2/region api/ec2/route " +
@@ -184,6 +185,96 @@ var rules = []struct{ pkg, may, why string }{
 		"seals and opens temporary credentials"},
 	{"store/kms", "store store/cloud",
 		"KMS's tables and ciphertexts, as a module of the store"},
+	{"api/console", "api/console/address api/console/bucket api/console/iam api/console/image api/console/instance " +
+		"api/console/keypair api/console/login api/console/operator api/console/page " +
+		"api/console/parameter api/console/quota api/console/reservation api/console/securitygroup " +
+		"api/console/session api/console/snapshot api/console/spot api/console/static " +
+		"api/console/stream api/console/tag api/console/usage api/console/volume api/console/vpc " +
+		"api/query net/guard store/cloud",
+		"joins the packages of pages, and has none itself"},
+	{"api/console/address", "api/console/nic api/console/page api/console/tag api/console/ui api/ec2/wire " +
+		"api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/bucket", "api/console/page api/console/ui api/policy store/cloud",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/consoletest", "api/admin api/iam/iamtest roles/config roles/sim store/cloud",
+		"a simulated cloud with a browser, for tests of pages"},
+	{"api/console/iam", "api/console/iam/group api/console/iam/policy api/console/iam/role api/console/iam/user " +
+		"api/console/page",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/iam/entity", "api/authz api/console/page api/console/ui api/iam/wire api/query store/cloud",
+		"what the pages of users, groups and roles share"},
+	{"api/console/iam/group", "api/console/iam/entity api/console/page api/console/ui store/cloud",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/iam/policy", "api/console/iam/entity api/console/page api/console/ui api/iam/policydoc " +
+		"api/iam/wire api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/iam/role", "api/console/iam/entity api/console/page api/console/ui api/iam/wire api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/iam/user", "api/console/iam/entity api/console/page api/console/ui api/iam/wire api/query " +
+		"store/cloud",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/image", "api/console/lookup api/console/page api/console/sharing api/console/tag api/console/ui " +
+		"api/ec2/wire api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/instance", "api/console/page api/console/tag api/console/ui api/ec2/instance/summary " +
+		"api/ec2/wire api/iam/wire api/query store/cloud",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/keypair", "api/console/page api/console/tag api/console/ui api/ec2/wire api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/login", "api/console/page api/console/session api/console/ui net/guard store store/audit " +
+		"store/cloud store/console store/iam",
+		"checks passwords, codes and keys before there is a caller, so it reads the store"},
+	{"api/console/lookup", "api/console/page api/console/ui api/ec2/wire api/query",
+		"Describe calls that several packages of pages share"},
+	{"api/console/nic", "api/console/page api/console/ui api/ec2/wire api/query",
+		"names network interfaces for several packages of pages"},
+	{"api/console/operator", "api/admin api/console/page api/console/ui store/audit store/cloud store/sla",
+		"operators' pages: they call the admin API, and never read the store"},
+	{"api/console/page", "api/authz api/console/ui api/query api/sigv4 store/cloud",
+		"what pages are built on: it reaches the APIs only through their HTTP handler"},
+	{"api/console/parameter", "api/console/page api/console/ui",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/quota", "api/console/page api/console/ui api/iam/wire api/quotas store/cloud",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/reservation", "api/console/lookup api/console/page api/console/tag api/console/ui api/ec2/wire " +
+		"api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/securitygroup", "api/console/nic api/console/page api/console/tag api/console/ui api/ec2/wire " +
+		"api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/session", "api/console/page api/console/ui api/iam/directory api/sts/token net/guard store " +
+		"store/cloud store/console store/iam",
+		"issues the credentials that pages use, so it reads the store"},
+	{"api/console/sharing", "api/console/page api/console/ui",
+		"the forms that share images and snapshots"},
+	{"api/console/snapshot", "api/console/lookup api/console/page api/console/sharing api/console/tag " +
+		"api/console/ui api/ec2/wire api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/spot", "api/console/lookup api/console/page api/console/tag api/console/ui api/ec2/wire " +
+		"api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/static", "",
+		"files only"},
+	{"api/console/stream", "api/connect api/console/page api/console/ui api/ec2/wire api/query net/guard " +
+		"store/cloud",
+		"WebSockets to guests, which api/connect authorizes and relays"},
+	{"api/console/tag", "api/console/page api/console/ui api/ec2/wire api/query",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/ui", "api/console/static store/cloud",
+		"components and their templates: it knows no API"},
+	{"api/console/usage", "api/console/page api/console/ui",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/volume", "api/console/lookup api/console/page api/console/tag api/console/ui api/ec2/wire " +
+		"api/query store/cloud",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/console/vpc", "api/console/lookup api/console/nic api/console/page api/console/tag api/console/ui " +
+		"api/ec2/wire api/query store/cloud",
+		"pages of the console: they call the public APIs, and never read the store"},
+	{"api/ec2/instance/summary", "api/ec2/wire api/query",
+		"what a list shows of an instance, for the API and for the console"},
+	{"store/console", "store",
+		"the console's sessions, as a module of the store"},
 	{"api/policy", "",
 		"parses and evaluates policies; each service supplies the request's context"},
 	{"api/ssm", "api/ec2/wire api/query api/service store store/cloud store/ssm api/authz",
@@ -203,7 +294,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"api/imds", "store/cloud",
 		"answers guests on their host, where there is no store"},
 	{"api/admin", "store store/audit store/cloud store/place store/usage store/ssm store/sla api/iam/policydoc " +
-		"api/policy store/iam store/kms",
+		"api/policy store/iam store/kms store/console",
 		"what an operator asks for, beside EC2's API and not above it"},
 	{"roles/loop", "",
 		"when to look again; it does not know at what"},
@@ -256,11 +347,13 @@ var rules = []struct{ pkg, may, why string }{
 		"makes its host what the plan says, by drivers that it is given: no libvirt, no Linux, no store"},
 	{"roles/frontend", "api/admin api/ebs api/ec2 api/ec2/action api/query api/quotas api/s3 api/sigv4 api/sts " +
 		"api/throttle net/guard roles/config roles/control roles/deliver roles/flowlog roles/gossip " +
-		"roles/guest roles/loop roles/peer roles/plan roles/rescue roles/storage roles/transfer roles/volume " +
-		"store store/backup store/block store/cloud store/object store/object/remote store/place " +
-		"api/cost net/fabric store/audit store/usage api/iam api/service roles/localdisk " +
-		"roles/orphan store/content store/schema api/policy api/ssm store/sla api/authz " +
-		"api/iam/directory api/kms api/sts/token store/iam store/kms store/ssm api/connect",
+		"roles/guest roles/loop roles/peer roles/plan roles/rescue roles/storage roles/transfer " +
+		"roles/volume store store/backup store/block store/cloud store/object store/object/remote " +
+		"store/place api/cost net/fabric store/audit store/usage api/iam api/service " +
+		"roles/localdisk roles/orphan store/content store/schema api/policy api/ssm store/sla " +
+		"api/authz api/iam/directory api/kms api/sts/token store/iam store/kms store/ssm " +
+		"api/connect api/console api/console/instance api/console/login api/console/session " +
+		"api/console/stream",
 		"the API and the loops over one store; hosts are peers to it"},
 	{"roles/host", "api/admin api/imds hyper hyper/disk hyper/libvirt hyper/sim net/fabric net/link net/linux " +
 		"net/mesh net/sim roles/cluster roles/config roles/frontend roles/gossip roles/loop roles/node roles/peer " +

@@ -28,14 +28,14 @@ import (
 	"eucad/store/cloud"
 )
 
-// api returns a client of the EC2 API of the machine, whose network is not ours.
-func (h *host) api() func(form string) []byte {
+// httpClient returns a client in the machine's network, which is not ours.
+func (h *host) httpClient() *http.Client {
 	ns, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", h.Pid()))
 	if err != nil {
 		h.t.Fatal(err)
 	}
 	h.t.Cleanup(func() { ns.Close() })
-	client := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network,
+	return &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network,
 		addr string) (c net.Conn, err error) {
 		done := make(chan struct{})
 		go func() {
@@ -48,6 +48,11 @@ func (h *host) api() func(form string) []byte {
 		<-done
 		return c, err
 	}}}
+}
+
+// api returns a client of the machine's EC2 API.
+func (h *host) api() func(form string) []byte {
+	client := h.httpClient()
 	env := map[string]string{}
 	for _, kv := range h.env {
 		k, v, _ := strings.Cut(kv, "=")
