@@ -140,6 +140,7 @@ func (r *Request) fill(f *ui.Form) {
 		values, posted := r.PostForm[field.Name]
 		switch {
 		case r.Method != http.MethodPost, field.Type == ui.Password, field.Type == ui.Hidden:
+		case field.Type == ui.Select && !field.Offers(r.PostForm.Get(field.Name)): // another field has changed its options
 		case field.Type == ui.Checkboxes:
 			field.Value, field.Values = "", append([]string{}, values...)
 		case posted, field.Type == ui.Checkbox: // an unchecked box is not posted

@@ -60,7 +60,9 @@ function draw(box, chart) {
   const { unit, bars, times } = chart;
   const lines = { stroke: "#88888833", width: 1 };
   const axis = { stroke: () => getComputedStyle(box).color, grid: lines, ticks: lines };
-  const step = (times[1] ?? 0) - (times[0] ?? 0);
+  const first = times[0] ?? 0;
+  const last = times.at(-1) ?? 0;
+  const step = (times[1] ?? 0) - first;
   const margin = step > 0 ? step / 2 : 43200; // the outer bars need room too
   const least = unit === "B/s" ? 1024 : unit === "%" ? 10 : 0.01;
   return new uPlot({
@@ -69,7 +71,7 @@ function draw(box, chart) {
     tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC"),
     cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
     scales: {
-      x: { range: (_, min, max) => bars ? [min - margin, max + margin] : [Math.min(min, max - 60), max] },
+      x: { range: () => bars ? [first - margin, last + margin] : [Math.min(first, last - 60), last] },
       y: { range: (_, __, max) => [0, Math.max(max * 1.1, least)] },
     },
     axes: [

@@ -103,6 +103,33 @@ document.addEventListener("change", ({ target }) => {
   showSelection();
 });
 
+// A second submission would repeat the action, and its answer would replace a secret that is shown only once.
+const resubmitAfterMS = 30000; // the user may have stopped the first one
+let submitted = -Infinity;
+addEventListener("pageshow", () => { submitted = -Infinity; });
+document.addEventListener("submit", (event) => {
+  const form = /** @type {Element} */ (event.target);
+  const method = event.submitter?.getAttribute("formmethod") ?? form.getAttribute("method");
+  if (event.defaultPrevented || method !== "post") return;
+  if (performance.now() - submitted < resubmitAfterMS) event.preventDefault();
+  else submitted = performance.now();
+});
+
+// The answer for a dynamic form's earlier values would overwrite the newer ones.
+document.addEventListener("input", ({ target }) => {
+  if (target instanceof Element) target.closest("#form")?.dispatchEvent(new Event("htmx:abort"));
+}, { capture: true });
+
+/** Shows the choices that the server has made. An update reuses options by position, also the chosen one. */
+function syncChoices() {
+  for (const select of document.querySelectorAll("select")) {
+    select.selectedIndex = Math.max([...select.options].findIndex((option) => option.defaultSelected), 0);
+  }
+}
+
+onHtmx("before:response", ({ sourceElement, response }, event) => {
+  if (sourceElement.id === "form" && response.status >= 400) event.preventDefault(); // keep what was entered
+});
 onHtmx("before:request", ({ sourceElement, request }, event) => {
   const rendered = sourceElement.dataset.rendered;
   if (rendered && document.hidden) event.preventDefault();
@@ -113,6 +140,7 @@ onHtmx("after:request", ({ response }) => showOffline(response.status >= 500));
 onHtmx("error", () => showOffline(true));
 onHtmx("after:swap", ({ sourceElement }) => {
   if (sourceElement.id === "search") announce(document.querySelector(".pager span, .empty")?.textContent ?? "");
+  if (sourceElement.id === "form") syncChoices();
   void enhance();
 });
 

@@ -58,7 +58,7 @@ async function requestTicket() {
   } catch {
     // The front end may be restarting.
   }
-  return { message: "eucad does not answer. Trying again…", retry: true };
+  return { message: "Cannot reach the server. Trying again…", retry: true };
 }
 
 /**

@@ -35,9 +35,6 @@ func (d *Details) Add(label string, v Value) { *d = append(*d, Detail{label, v})
 // Tiles show a few important figures in large type.
 type Tiles Details
 
-// Add appends a labelled figure.
-func (t *Tiles) Add(label string, v Value) { *t = append(*t, Detail{label, v}) }
-
 // A Paragraph is running text.
 type Paragraph string
 

@@ -1,5 +1,7 @@
 package ui
 
+import "slices"
+
 // A Form posts to the URL of its page; see page.Mux.Form.
 type Form struct {
 	Fields []Field
@@ -55,7 +57,6 @@ type FieldType string
 const (
 	Integer    FieldType = "number"
 	Password   FieldType = "password" // never sent back to the browser
-	Date       FieldType = "date"
 	DateTime   FieldType = "datetime-local"
 	Hidden     FieldType = "hidden"
 	TextArea   FieldType = "textarea"
@@ -77,12 +78,12 @@ func Options(values ...string) []Option {
 	return options
 }
 
+// Offers reports whether value is that of an option.
+func (f Field) Offers(value string) bool {
+	return slices.ContainsFunc(f.Options, func(o Option) bool { return o.Value == value })
+}
+
 // Has reports whether value is chosen.
 func (f Field) Has(value string) bool {
-	for _, v := range f.Values {
-		if v == value {
-			return true
-		}
-	}
-	return f.Values == nil && f.Value == value
+	return slices.Contains(f.Values, value) || f.Values == nil && f.Value == value
 }
