@@ -17,12 +17,14 @@ func TestFirstInstance(t *testing.T) {
 	s := newSite(t)
 	s.login(s.Root.Account)
 	s.Follow("Launch instance")
+	s.Fill("Serial console password", "open sesame")
 	s.Fill("Name", "it's mine")
 	s.Await("pre", "s mine") // the command follows the form
+	s.Until(`document.querySelector("[type=password]").value === "open sesame"`)
 	s.Fill("Number of instances", "0")
 	s.Follow("Launch")
 	s.Expect("status 422")
-	s.Until(`document.activeElement.labels?.[0].textContent === "Number of instances" && document.activeElement.ariaInvalid`)
+	s.Until(`(e => e.labels?.[0].textContent === "Number of instances" && e.ariaInvalid)(document.activeElement)`)
 	s.Inspect("refused")
 	s.Fill("Number of instances", "1")
 	s.Follow("Launch")
@@ -69,7 +71,7 @@ func TestListUpdatesItself(t *testing.T) {
 	if got := s.Path(); !strings.Contains(got, "q=web") {
 		t.Errorf("the URL %s lacks the search", got)
 	}
-	if got := Eval[string](s.Browser, `[...document.querySelectorAll("td :checked:focus")].map(e => e.value).join()`); got != web {
+	if got := Eval[string](s.Browser, `document.querySelector("td :checked:focus")?.value ?? ""`); got != web {
 		t.Errorf("the selected and focused row is %q, want %s", got, web)
 	}
 	s.Follow("Stop")
@@ -83,6 +85,32 @@ func TestListUpdatesItself(t *testing.T) {
 	s.Await(".pager", "1–1 of 1")
 	s.Open(s.Path()) // as a bookmark
 	s.Has("web-1", "1–1 of 1")
+}
+
+// Neither a double click nor the Back button acts on more than the user meant.
+func TestDoubleClickAndBack(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	first := s.launch(s.Root, "first", "t3.nano")
+	s.login(s.Root.Account)
+	s.Toggle("Select " + first)
+	s.Follow("Terminate")
+	second := s.launch(s.Root, "second", "t3.nano")
+	Eval[bool](s.Browser, "history.back(), true")
+	s.Await("table", second)
+	s.Until(`document.readyState === "complete"`)
+	if Eval[bool](s.Browser, `document.getElementById("select-`+second+`").checked`) {
+		t.Error("the selection has moved to another row")
+	}
+
+	s.Open("/key-pairs/create")
+	s.Fill("Name", "mine")
+	if !Eval[bool](s.Browser, `(form => {
+		const submit = () => form.dispatchEvent(new SubmitEvent("submit", {bubbles: true, cancelable: true}));
+		return submit() && !submit();
+	})(document.getElementById("form"))`) {
+		t.Error("a form can be submitted twice")
+	}
 }
 
 // A user who is created with read-only rights can look and cannot change, and is logged out when deleted.
@@ -113,7 +141,8 @@ func TestReadOnlyUser(t *testing.T) {
 	}
 	s.Open("/instances/" + id)
 	s.Inspect("read-only")
-	if status := Eval[int](s.Browser, `fetch("/instances/terminate?id=`+id+`", {method: "POST"}).then(r => r.status)`); status != 422 {
+	status := Eval[int](s.Browser, `fetch("/instances/terminate?id=`+id+`", {method: "POST"}).then(r => r.status)`)
+	if status != 422 {
 		t.Errorf("terminating: status %d, want 422", status)
 	}
 	s.Expect("status 422")

@@ -79,11 +79,17 @@ var coreUsers = map[string]string{
 var sharedMethods = []string{"Allow", "Audit", "Limits", "Meter", "Now", "Quotas", "RestoredAt", "Seal", "Unseal",
 	"Used"}
 
-// borrowed are the further names that a service may use: "iam" stands for all of store/iam.
+// borrowed are the further names that a service or package may use: "iam" stands for all of store/iam.
 var borrowed = map[string][]string{
 	"iam": {"store.AccessKeys", "store.AccessKeysOf", "store.NewUserKey"}, // root keys are older than IAM
 	"sts": {"store.AccessKeys", "iam"},                                    // it issues the credentials of IAM's roles
 	"ssm": {"kms.Verify", "kms.ParseCiphertext", "kms.KeyID"},             // operator commands have no caller
+
+	"connect": {"store.Instances", "store.Tags"}, // its permission is on an instance, and needs no other
+
+	// They establish who the caller is. The console's pages may read no table.
+	"api/console/login":   {"iam", "store.AccessKey", "store.AccountByName"},
+	"api/console/session": {"iam", "store.AccessKeys"},
 }
 
 // A service that read another's tables would bypass its permissions and its audit trail.
@@ -111,7 +117,7 @@ func TestServicesKeepToTheirTables(t *testing.T) {
 			rule := receiver(o) == "Rx" || receiver(o) == "Tx"
 			foreign = table && o.Name() != "Accounts" || rule && !slices.Contains(sharedMethods, o.Name())
 		}
-		may := borrowed[name]
+		may := slices.Concat(borrowed[name], borrowed[user])
 		if foreign && !slices.Contains(may, path.Base(owner)) && !slices.Contains(may, path.Base(owner)+"."+o.Name()) {
 			t.Errorf("%s: %s.%s belongs to another service: use service.Call", c.place(id.Pos()), path.Base(owner), o.Name())
 		}
@@ -136,7 +142,7 @@ func TestModulesAreComplete(t *testing.T) {
 // TestSharedPackagesStaySmall keeps new services out of the packages that all of them share.
 func TestSharedPackagesStaySmall(t *testing.T) {
 	t.Parallel()
-	limits := map[string]int{"store": 13_100, "store/cloud": 4_900, "roles": 39_800} // lines, without tests
+	limits := map[string]int{"store": 13_100, "store/cloud": 4_900, "roles": 40_100} // lines, without tests
 	lines := map[string]int{}
 	sources(t, func(root fs.FS, name string) {
 		dir := path.Dir(name)

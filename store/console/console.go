@@ -8,7 +8,8 @@ import (
 )
 
 // Module is the console's part of the store.
-var Module = store.Module{Name: "console", Tables: []store.AnyTable{Sessions}}
+var Module = store.Module{Name: "console", Tables: []store.AnyTable{Sessions},
+	ARN: func(_, _, _ string) string { return "" }} // a session is no resource of an API
 
 // A Session is a login. It has no secret: the browser has a token, of which ID is the hash.
 type Session struct {
