@@ -78,13 +78,20 @@ func (d *Driver) openSerial(
 	if filepath.Dir(path) != "/dev/pts" {
 		return nil, attach.Refusal("the instance has no serial port that takes input")
 	}
+	// A stuck QEMU blocks the call below, which occupies one of the client's few slots and a worker of libvirtd.
+	// So a machine gets one call at a time, and a caller that disconnects does not make room for the next.
+	unlock, err := d.attaching.lock(ctx, dom.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
 	f, err := openTerminal(d.root + path)
 	if err != nil {
 		return nil, err
 	}
 	// When a QEMU exits, another guest's may get its terminal, even before libvirt notices. So the same QEMU
 	// must still answer now that the terminal is open. This call goes to its monitor.
-	err = d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
+	err = d.client.call(context.WithoutCancel(ctx), callTime, func(l *golibvirt.Libvirt) error {
 		if _, err := l.DomainMemoryStats(dom, 1, 0); err != nil {
 			return err
 		}

@@ -65,6 +65,8 @@ type Driver struct {
 	pause time.Duration // movePause, but for tests
 	root  string        // prefix of the paths that libvirt reports; only tests, whose libvirtd has its own mounts, set it
 
+	attaching keyed // see openSerial
+
 	// Under mu:
 	virt     string   // "kvm" or "qemu", once found out
 	qemu     *account // that libvirt runs QEMU as, once it has said
