@@ -112,3 +112,22 @@ func TestEmulatorPorts(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A flood is read once per consoleRest after the first burst, and a pause restores the burst.
+func TestReadBudget(t *testing.T) {
+	var budget readBudget
+	now := time.Unix(0, 0)
+	for range 2 {
+		for n := range 3 * consoleBurst {
+			want := consoleRest
+			if n < consoleBurst {
+				want = 0
+			}
+			if got := budget.spend(now); got != want {
+				t.Fatalf("read %d is followed by a wait of %s, want %s", n, got, want)
+			}
+			now = now.Add(want)
+		}
+		now = now.Add(time.Hour)
+	}
+}

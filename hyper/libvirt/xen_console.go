@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	tendEvery   = time.Second           // between two looks at a machine's QEMU and its console's size
-	consoleRest = 10 * time.Millisecond // after each read, so that a guest that never stops writing costs little
-	consoleMost = 1 << 20               // bytes from which on a console's file begins anew
+	tendEvery    = time.Second           // between two looks at a machine's QEMU and its console's size
+	consoleRest  = 10 * time.Millisecond // per read, so that a guest that never stops writing costs little
+	consoleBurst = 100                   // reads that a quiet guest saves up, so that its echo is not delayed
+	consoleMost  = 1 << 20               // bytes from which on a console's file begins anew
 
 	// What a guest wrote last may be on its way yet: it is read until nothing came for the one
 	// time, but no longer than the other.
@@ -116,21 +117,32 @@ func (x *Xen) copyConsole(ctx context.Context, dom golibvirt.Domain, t *tender) 
 		hurry()
 		time.AfterFunc(lastWordsTime, func() { from.Close() })
 	})()
+	var budget readBudget
 	for b := make([]byte, 4<<10); ; {
 		n, err := from.Read(b)
 		if err != nil {
 			return nil
 		}
 		_, _ = to.Write(b[:n]) // on a full disk that is lost, and what comes later is not
-		rest := consoleRest
 		if viewer := t.viewer.Load(); viewer != nil {
 			viewer.output.Write(b[:n])
-			rest = 0 // it would delay the echo
 		}
-		if sleep(ctx, rest); ctx.Err() != nil {
+		if sleep(ctx, budget.spend(time.Now())); ctx.Err() != nil {
 			hurry()
 		}
 	}
+}
+
+// A readBudget is a token bucket: it holds consoleBurst reads and gains one per consoleRest. The zero value is full.
+type readBudget struct{ full time.Time }
+
+// spend counts a read, and returns how long to wait before the next.
+func (b *readBudget) spend(now time.Time) time.Duration {
+	if b.full.Before(now) {
+		b.full = now
+	}
+	b.full = b.full.Add(consoleRest)
+	return max(0, b.full.Sub(now)-consoleBurst*consoleRest)
 }
 
 // openXenTerminal opens the terminal of a domain's console.
