@@ -47,6 +47,8 @@ func (f *FrontEnd) consoleCertificates(at netip.Addr) (*tls.Config, error) {
 	switch own := f.cfg.TLSCert == "" && f.cfg.ACME == ""; {
 	case own && (f.cfg.InsecureHTTP || at.IsLoopback()):
 		return nil, nil
+	case at.IsLoopback() && f.cfg.ConsoleURL == "": // the API's certificate is for a name that leads elsewhere
+		return nil, nil
 	case f.tls != nil:
 		return f.tls, nil
 	}
@@ -75,7 +77,8 @@ func (f *FrontEnd) consoleURL(at netip.AddrPort, secure bool) (string, error) {
 	}
 	// The endpoint has the name that clients know, and that a certificate of another CA is for.
 	api, err := url.Parse(f.cfg.Endpoint)
-	if err == nil && !isLocal(api.Hostname()) && (at.Addr().IsUnspecified() || f.cfg.TLSCert != "" || f.cfg.ACME != "") {
+	named := at.Addr().IsUnspecified() || !at.Addr().IsLoopback() && (f.cfg.TLSCert != "" || f.cfg.ACME != "")
+	if err == nil && named && !isLocal(api.Hostname()) {
 		u.Host = net.JoinHostPort(api.Hostname(), strconv.Itoa(int(at.Port())))
 	}
 	return u.Scheme + "://" + u.Host, nil

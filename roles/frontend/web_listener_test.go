@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"crypto/tls"
 	"net/netip"
 	"path/filepath"
 	"strings"
@@ -12,11 +13,15 @@ import (
 func TestConsoleAddress(t *testing.T) {
 	for _, tt := range []struct {
 		at, endpoint, given string
+		cert, acme          string
 		insecure            bool
 		want                string // the URL, or a part of the error
 	}{
 		{at: "127.0.0.1:8780", endpoint: "https://ec2.example.com/", want: "http://127.0.0.1:8780"},
 		{at: "10.0.0.1:8780", endpoint: "http://127.0.0.1:8773/", want: "https://10.0.0.1:8780"},
+		{at: "127.0.0.1:8780", endpoint: "https://ec2.example.com/", cert: "site.pem", want: "http://127.0.0.1:8780"},
+		{at: "[::1]:8780", endpoint: "https://ec2.example.com/", acme: "https://ca.example", want: "http://[::1]:8780"},
+		{at: "10.0.0.1:8780", endpoint: "https://ec2.example.com/", cert: "site.pem", want: "https://ec2.example.com:8780"},
 		{at: "10.0.0.1:8780", insecure: true, want: "http://10.0.0.1:8780"},
 		{at: "[::]:8780", endpoint: "https://ec2.example.com:8773/", want: "https://ec2.example.com:8780"},
 		{at: "127.0.0.1:8780", given: "https://console.example.com/", want: "https://console.example.com"},
@@ -27,6 +32,9 @@ func TestConsoleAddress(t *testing.T) {
 	} {
 		f := &FrontEnd{cfg: config.Config{Dir: t.TempDir(), ConsoleURL: tt.given}}
 		f.cfg.Endpoint, f.cfg.InsecureHTTP = tt.endpoint, tt.insecure
+		if f.cfg.TLSCert, f.cfg.ACME = tt.cert, tt.acme; tt.cert != "" || tt.acme != "" {
+			f.tls = new(tls.Config)
+		}
 		at := netip.MustParseAddrPort(tt.at)
 		server, err := f.consoleCertificates(at.Addr())
 		if err != nil {
