@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"eucad/hyper/attach"
 )
@@ -35,6 +37,28 @@ func FuzzFrames(f *testing.F) {
 		got, err := io.ReadAll(streamOf(iotest.HalfReader(&frames)))
 		if string(got) != text || !errors.Is(err, attach.ErrReplaced) {
 			t.Errorf("read %q, %v; want %q and ErrReplaced", got, err, text)
+		}
+	})
+}
+
+// An idle stream stays open. One whose guest stops reading ends, and its pending input is dropped.
+func TestBridgeEndsWhenInputIsStuck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, c := net.Pipe()
+		guest, port := net.Pipe()
+		go bridge(c, port)
+		for range 2 {
+			io.WriteString(client, "a")
+			if _, err := guest.Read(make([]byte, 1)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * writeTime)
+		}
+		io.WriteString(client, "reboot\r")
+		client.Close()
+		time.Sleep(2 * writeTime)
+		if late, _ := io.ReadAll(guest); len(late) > 0 {
+			t.Errorf("the guest read %q after the client had left", late)
 		}
 	})
 }

@@ -16,8 +16,11 @@ import (
 	"eucad/store/cloud"
 )
 
-// lingerTime is how long a replaced client has to read that it was replaced.
-const lingerTime = time.Minute
+const (
+	lingerTime = time.Minute      // for a replaced client to read that it was replaced
+	writeTime  = 10 * time.Second // for a guest to accept one write
+	maxWrite   = 1 << 10          // bytes; few enough for a slow serial port to accept them in that time
+)
 
 // A Node has guests; see node.Agent.
 type Node interface {
@@ -74,7 +77,7 @@ func bridge(c net.Conn, port io.ReadWriteCloser) {
 	clientGone := make(chan struct{})
 	go func() {
 		defer close(clientGone)
-		io.Copy(port, c)
+		copyInput(port, c)
 		io.Copy(io.Discard, c) // closing with unread input would reset the connection, and lose the last frame
 		c.Close()
 		port.Close()
@@ -87,6 +90,25 @@ func bridge(c net.Conn, port io.ReadWriteCloser) {
 	c.Close()
 	port.Close()
 	<-clientGone
+}
+
+// copyInput copies from client to port until either fails. It closes a port that stops accepting input: a blocked
+// write hides that the client has left, and the input queued behind it would reach the guest at any later time.
+func copyInput(port io.WriteCloser, client io.Reader) {
+	for b := make([]byte, maxWrite); ; {
+		n, err := client.Read(b)
+		if n > 0 {
+			stuck := time.AfterFunc(writeTime, func() { port.Close() })
+			_, err := port.Write(b[:n])
+			stuck.Stop()
+			if err != nil {
+				return
+			}
+		}
+		if err != nil {
+			return
+		}
+	}
 }
 
 // writeFrames sends each read of r at once, in one write, until either fails.
