@@ -67,5 +67,8 @@ func TestSetupTurnsTheConsoleOn(t *testing.T) {
 		if err != nil || conf.Get("EUCAD_CONSOLE") != tt.console || conf.Get("EUCAD_SERIAL_SSH") != tt.ssh {
 			t.Errorf("%q: %s, %v", tt.args, conf, err)
 		}
+		if again, _, err := trySetup(t, conf, "setup"); err != nil || again != conf {
+			t.Errorf("a second setup after %q: %s, %v", tt.args, again, err)
+		}
 	}
 }

@@ -91,7 +91,7 @@ func configure(c *cli.Context, conf deploy.Conf) (_ deploy.Conf, token, warning 
 		return "", "", "", err
 	}
 	if isNewFrontEnd(cfg, conf) {
-		conf = withConsoles(c, conf, cfg.Listen)
+		conf = withConsoles(conf, cfg.Listen)
 	}
 	return conf, token, warning, nil
 }
@@ -104,14 +104,14 @@ func isNewFrontEnd(cfg config.Config, conf deploy.Conf) bool {
 }
 
 // withConsoles turns on the web console and the SSH server for serial consoles, on the API's address, unless
-// the user has set their addresses or left them empty on the command line.
-func withConsoles(c *cli.Context, conf deploy.Conf, listen string) deploy.Conf {
+// conf has their addresses, which may be empty.
+func withConsoles(conf deploy.Conf, listen string) deploy.Conf {
 	host, _, err := net.SplitHostPort(listen)
 	if err != nil { // eucad will say so when it starts
 		return conf
 	}
 	for _, s := range []struct{ flag, port string }{{"console", "8780"}, {"serial-ssh", "8722"}} {
-		if !c.IsSet(s.flag) {
+		if !conf.Has(deploy.Variable(s.flag)) {
 			conf = conf.With(deploy.Variable(s.flag), net.JoinHostPort(host, s.port))
 		}
 	}

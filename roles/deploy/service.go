@@ -54,6 +54,16 @@ func (c Conf) Get(variable string) (value string) {
 	return strings.Trim(value, "'")
 }
 
+// Has reports whether a variable is set, even to an empty value.
+func (c Conf) Has(variable string) bool {
+	for line := range strings.Lines(string(c)) {
+		if name, _, ok := strings.Cut(line, "="); ok && strings.TrimSpace(name) == variable {
+			return true
+		}
+	}
+	return false
+}
+
 // With returns the text with a variable set: where it is, else where its default is shown, else at the end.
 func (c Conf) With(variable, value string) Conf {
 	if strings.ContainsAny(value, " \t\n\"'\\`") {
