@@ -46,8 +46,8 @@ type Client interface {
 	// Check is called periodically. An error ends the stream.
 	Check(ctx context.Context) error
 
-	// End tells the user why the stream has ended or could not start, and makes pending reads and writes
-	// return within seconds. See Explain.
+	// End tells the user why the stream has ended or could not start, and closes the connection within seconds,
+	// whatever the client does. That ends a pending Ready, Read or Write. See Explain.
 	End(reason error)
 }
 
@@ -76,13 +76,15 @@ func (s *Server) Relay(ctx context.Context, g *Grant, port string, c Client) {
 	s.audit("StartSerialConsoleSession", g, port, c, nil)
 
 	var copies sync.WaitGroup
-	if c.Ready() != nil {
-		end(errClientLeft)
-	} else {
-		copies.Go(func() { end(pump(c, guest, errGuestEnded, errClientLeft)) })
+	copies.Go(func() { // a client can block Ready as it can any write
+		if c.Ready() != nil {
+			end(errClientLeft)
+			return
+		}
 		copies.Go(func() { end(pump(guest, c, errClientLeft, errGuestEnded)) })
-		end(s.watch(ctx, g, c))
-	}
+		end(pump(c, guest, errGuestEnded, errClientLeft))
+	})
+	end(s.watch(ctx, g, c))
 	reason := context.Cause(ctx)
 	guest.Close()
 	s.audit("EndSerialConsoleSession", g, port, c, reason)

@@ -154,7 +154,7 @@ func (c *sshClient) Ready() error {
 func (*sshClient) Check(context.Context) error { return nil }
 
 func (c *sshClient) End(reason error) {
-	c.raw.SetDeadline(time.Now().Add(goodbyeTime))
+	time.AfterFunc(goodbyeTime, func() { c.raw.Close() }) // a deadline does not apply to waiting for the client's window
 	var exit struct{ Status uint32 }
 	if !errors.Is(reason, errClientLeft) {
 		exit.Status = 1
