@@ -1,6 +1,7 @@
 package page
 
 import (
+	"context"
 	"strconv"
 	"sync"
 	"time"
@@ -19,8 +20,7 @@ const (
 
 // updates decides when open pages are rendered again.
 type updates struct {
-	once sync.Once
-	turn chan struct{} // holds a value while an update runs or rests; waiters are served in order
+	queue queue // a turn lasts while an update runs or rests
 
 	mu       sync.Mutex
 	revision uint64
@@ -56,19 +56,17 @@ func (m *Mux) awaitUpdate(r *Request) (done func(), current bool) {
 	if !m.lastChange().After(rendered) && time.Since(rendered).Abs() < maxAge {
 		return nil, true
 	}
-	u := &m.updates
-	u.once.Do(func() { u.turn = make(chan struct{}, 1) })
-	limit := time.NewTimer(maxQueue)
-	defer limit.Stop()
-	select {
-	case u.turn <- struct{}{}:
-	case <-limit.C:
-		return nil, true
-	case <-r.Context().Done():
+	var account string
+	if r.Session != nil {
+		account = r.Session.Viewer.Account
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), maxQueue)
+	defer cancel()
+	if !m.updates.queue.wait(ctx, account, rendered) {
 		return nil, true
 	}
 	start := time.Now()
-	pass := time.AfterFunc(maxRest, func() { <-u.turn })
+	pass := time.AfterFunc(maxRest, m.updates.queue.pass)
 	return func() {
 		if took := time.Since(start); took*(rest+1) < maxRest && pass.Stop() {
 			pass.Reset(took * rest)
