@@ -54,7 +54,7 @@ func TestBuckets(t *testing.T) {
 	s.Login(s.Other).Get(p.URL).Has("Not allowed")
 
 	// Without a key, or with one in the bucket's name, these would reach another resource.
-	b.Post(p.URL+"/delete-objects?id=", nil).Has("does not name an object")
+	b.Post(p.URL+"/delete-objects?id=", nil).Has("empty ID")
 	put(t, b, p.URL+"/content", "", http.StatusBadRequest)
 	p.Click("Create folder").Fill("Name", "docs").Press("Create").Has("Created the folder docs.", "nothing here yet")
 	b.Post("/buckets/create%2Fdocs%2F/delete", nil).Is(http.StatusBadRequest)

@@ -3,7 +3,6 @@ package bucket
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"eucad/api/console/page"
@@ -26,9 +25,6 @@ func (b *bucket) selection() (s selection, err error) {
 	ids, err := b.r.IDs()
 	if err != nil {
 		return s, err
-	}
-	if slices.Contains(ids, "") { // S3 would delete the bucket
-		return s, page.Invalid("id", "The URL does not name an object.")
 	}
 	s.folder, _ = split(decode(ids[0]))
 	for i := 0; i < len(ids) && !s.tooMany; i++ {

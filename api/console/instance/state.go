@@ -52,9 +52,15 @@ func confirmation(r *page.Request, form ui.Form) (*ui.Page, []wire.Instance, err
 		instances, nil
 }
 
+// selected returns the request's IDs, or none if page.Request.Each will refuse them.
+func selected(r *page.Request) []string {
+	ids, _ := r.IDs()
+	return ids
+}
+
 // afterwards returns the URL that follows a confirmed action.
 func afterwards(r *page.Request) string {
-	if ids := r.Values("id"); len(ids) == 1 {
+	if ids := selected(r); len(ids) == 1 {
 		return ui.Resource(ids[0]).URL
 	}
 	return parent.URL
@@ -74,7 +80,7 @@ func batch(r *page.Request, action string, ids []string, pairs ...string) func(i
 }
 
 func start(r *page.Request) (page.Outcome, error) {
-	return r.Each(r.Back(), "Starting", batch(r, "ec2:StartInstances", r.Values("id")))
+	return r.Each(r.Back(), "Starting", batch(r, "ec2:StartInstances", selected(r)))
 }
 
 func stopForm(r *page.Request) (*ui.Page, error) {
@@ -89,7 +95,7 @@ func stopForm(r *page.Request) (*ui.Page, error) {
 }
 
 func stop(r *page.Request) (page.Outcome, error) {
-	return r.Each(afterwards(r), "Stopping", batch(r, "ec2:StopInstances", r.Values("id"), "Force", r.Value("Force")))
+	return r.Each(afterwards(r), "Stopping", batch(r, "ec2:StopInstances", selected(r), "Force", r.Value("Force")))
 }
 
 func rebootForm(r *page.Request) (*ui.Page, error) {
@@ -166,5 +172,5 @@ func terminateForm(r *page.Request) (*ui.Page, error) {
 }
 
 func terminate(r *page.Request) (page.Outcome, error) {
-	return r.Each(afterwards(r), "Terminating", batch(r, "ec2:TerminateInstances", r.Values("id")))
+	return r.Each(afterwards(r), "Terminating", batch(r, "ec2:TerminateInstances", selected(r)))
 }

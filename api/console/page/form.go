@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"eucad/api/console/ui"
@@ -86,7 +87,8 @@ func (o Router) Action(path string, submit Submitter) {
 
 func (r *Request) parseForm() error {
 	r.Body = http.MaxBytesReader(r.w, r.Body, maxForm)
-	if t := r.Header.Get("Content-Type"); strings.HasPrefix(t, "multipart/") || r.ParseForm() != nil {
+	r.Form, r.PostForm = nil, nil
+	if r.ParseForm() != nil || strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/") {
 		return cloud.Faultf("InvalidRequest", "The form is malformed, or larger than %d bytes.", maxForm)
 	}
 	return nil
@@ -150,11 +152,24 @@ func (r *Request) fill(f *ui.Form) {
 }
 
 // IDs returns the resources that an action is about: the selected rows of a table, or those in the URL.
+// There are at most PageSize, and none is empty or repeated.
 func (r *Request) IDs() ([]string, error) {
-	if ids := r.Values("id"); len(ids) > 0 {
-		return ids, nil
+	var ids []string
+	for _, id := range r.Values("id") {
+		switch {
+		case id == "": // an API may take it to mean all resources, or their parent
+			return nil, cloud.Faultf("InvalidParameterValue", "The request has an empty ID.")
+		case slices.Contains(ids, id):
+		case len(ids) == PageSize:
+			return nil, cloud.Faultf("InvalidParameterValue", "Select at most %d rows at a time.", PageSize)
+		default:
+			ids = append(ids, id)
+		}
 	}
-	return nil, cloud.Faultf("MissingParameter", "Select at least one row first.")
+	if ids == nil {
+		return nil, cloud.Faultf("MissingParameter", "Select at least one row first.")
+	}
+	return ids, nil
 }
 
 // Each calls do for each of IDs, and reports which ones failed. done is a past participle, such as "Deleted".
@@ -166,7 +181,7 @@ func (r *Request) Each(next, done string, do func(id string) error) (Outcome, er
 	var failures []ui.Value
 	for _, id := range ids {
 		if err = do(id); err != nil {
-			failures = append(failures, ui.Text(id+": "+ui.Failed(err).Text))
+			failures = append(failures, ui.Text(cloud.Clip(id)+": "+ui.Failed(err).Text))
 		}
 	}
 	switch {

@@ -7,6 +7,7 @@ package page
 
 import (
 	"errors"
+	"mime/multipart"
 	"net/http"
 	"net/url"
 	"strings"
@@ -78,9 +79,11 @@ func (m *Mux) Operator() Router { return Router{mux: m, operator: true} }
 // ServeHTTP implements http.Handler.
 func (m *Mux) ServeHTTP(w http.ResponseWriter, r *http.Request) { m.routes.ServeHTTP(w, r) }
 
-// Handle registers h for a pattern of http.ServeMux.
+// Handle registers h for a pattern of http.ServeMux. Its parameters are those of the URL, and the body is unread.
 func (o Router) Handle(pattern string, h Handler) {
 	o.mux.routes.HandleFunc(pattern, func(w http.ResponseWriter, hr *http.Request) {
+		// With these set, no method of hr parses the body, which it would do without a limit. Only parseForm does.
+		hr.Form, hr.PostForm, hr.MultipartForm = hr.URL.Query(), url.Values{}, &multipart.Form{}
 		r := &Request{Request: hr, Site: o.mux.Site, w: w, mux: o.mux}
 		err := o.admit(r)
 		if err == nil {
@@ -151,10 +154,7 @@ func (r *Request) refusal(permission string) string {
 func (r *Request) Value(name string) string { return strings.TrimSpace(r.FormValue(name)) }
 
 // Values returns all values of a parameter.
-func (r *Request) Values(name string) []string {
-	r.FormValue(name) // parses the form
-	return r.Form[name]
-}
+func (r *Request) Values(name string) []string { return r.Form[name] }
 
 // Text returns the content of a text area, with the line ends that the user typed.
 func (r *Request) Text(name string) string {
