@@ -1,6 +1,8 @@
 package login
 
 import (
+	"errors"
+
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/store/cloud"
@@ -60,15 +62,18 @@ func (s *Server) change(r *page.Request) (user, error) {
 	case password == old:
 		return user{}, page.Invalid("NewPassword", "The new password must differ from the current one.")
 	}
-	succeeded, err := s.attempt(r, throttleName(viewer.Account, viewer.User))
+	refund, err := s.attempt(r, throttleName(viewer.Account, viewer.User))
 	if err != nil {
 		return user{}, err
 	}
 	// The API reports a wrong password as a missing permission, so it is checked here.
-	if _, err := s.verify(r, old, refuse("OldPassword", "The current password is wrong.")); err != nil {
+	wrong := refuse("OldPassword", "The current password is wrong.")
+	if _, err = s.verify(r, old, wrong); !errors.Is(err, wrong) {
+		refund()
+	}
+	if err != nil {
 		return user{}, err
 	}
-	succeeded()
 	if err := r.Do("iam:ChangePassword", "OldPassword", old, "NewPassword", password); err != nil {
 		return user{}, err
 	}

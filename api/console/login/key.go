@@ -18,18 +18,16 @@ func keyPage(r *page.Request) (*ui.Page, error) {
 	}}}, nil
 }
 
+// submitKey is not throttled: a secret cannot be guessed, and a limit would let anyone who knows the key's ID or
+// shares its owner's address lock the owner out.
 func (s *Server) submitKey(r *page.Request) (page.Outcome, error) {
 	ctx, id := r.Context(), strings.TrimSpace(r.PostFormValue("access-key-id"))
 	if strings.HasPrefix(id, "ASIA") { // a session could outlast them, and would lack their limits
 		return page.Outcome{}, refuse("access-key-id", "Temporary credentials cannot log in. Use a long-term access key.")
 	}
-	succeeded, err := s.attempt(r, "key "+id)
-	if err != nil {
-		return page.Outcome{}, err
-	}
 	var who console.Session
 	var right bool
-	err = s.DB.Read(ctx, func(rx store.Rx) error {
+	err := s.DB.Read(ctx, func(rx store.Rx) error {
 		key, secret, ok, err := rx.AccessKey(ctx, id)
 		if ok {
 			who = console.Session{AccountID: key.AccountID, UserID: key.UserID, AccessKeyID: key.ID}
@@ -46,7 +44,6 @@ func (s *Server) submitKey(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, refuse("secret-access-key",
 			"The access key ID or the secret is wrong, or the key is inactive.")
 	}
-	succeeded()
 	s.KeyUsed(id, address(r).String())
 	return s.finish(r, who)
 }

@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"eucad/api/admin"
 	"eucad/api/console/consoletest"
+	"eucad/api/console/login"
 	"eucad/api/iam/iamtest"
 	"eucad/store"
 	"eucad/store/iam"
@@ -218,4 +220,34 @@ func TestOnlyTheLinkMakesAnOperator(t *testing.T) {
 	if all := trail(s, ""); strings.Contains(all, link.Fragment) || !strings.Contains(all, "CreateLoginLink") {
 		t.Errorf("the audit trail has the token, or lacks the link: %s", all)
 	}
+}
+
+func TestNobodyCanLockOutAKey(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	wrong := url.Values{"access-key-id": {s.Root.KeyID}, "secret-access-key": {"wrong"}}
+	for range 35 { // all browsers have one address, as behind a proxy
+		s.Browser().Post("/login/key", wrong).Refused("Secret access key", "wrong")
+	}
+	s.Login(s.Root)
+}
+
+// The test is not parallel, because all servers share the hash queue.
+func TestUncheckedPasswordsDoNotCount(t *testing.T) {
+	s := consoletest.New(t)
+	s.Root.AddUser("ann")
+	setPassword(t, s, "ann", nil)
+	b := s.Browser()
+	logIn(b, "first", "ann", password)
+	form := url.Values{"account": {"first"}, "username": {"ann"}, "password": {password},
+		"OldPassword": {password}, "NewPassword": {newPassword}, "repeated": {newPassword}}.Encode()
+	release := login.OccupyHashing()
+	for _, path := range slices.Repeat([]string{"/login", "/account/password"}, 5) {
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
+		b.SendContext(ctx, http.MethodPost, path, strings.NewReader(form),
+			"Content-Type", "application/x-www-form-urlencoded")
+		cancel()
+	}
+	release()
+	logIn(s.Browser(), "first", "ann", password).Has("user/ann")
 }

@@ -77,19 +77,20 @@ func (s *Server) submitPassword(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	succeeded, err := s.attempt(r, throttleName(cmp.Or(u.accountID, account), name))
+	refund, err := s.attempt(r, throttleName(cmp.Or(u.accountID, account), name))
 	if err != nil {
 		return page.Outcome{}, err
 	}
 	right, err := u.hasPassword(r.Context(), r.PostFormValue("password"))
 	if err != nil {
+		refund()
 		return page.Outcome{}, err
 	}
 	if !right {
 		s.record(r, u.session(), failedAuthentication)
 		return page.Outcome{}, refuse("password", "The account, user name or password is wrong.")
 	}
-	succeeded()
+	refund()
 	return s.advance(r, &progress{Session: u.session(), Name: u.entity.Name, Expires: time.Now().Add(stepsTime), user: u})
 }
 
@@ -112,7 +113,7 @@ func (s *Server) advance(r *page.Request, p *progress) (page.Outcome, error) {
 }
 
 func (s *Server) checkCode(r *page.Request, p *progress) error {
-	succeeded, err := s.attempt(r, throttleName(p.Session.AccountID, p.Name))
+	refund, err := s.attempt(r, throttleName(p.Session.AccountID, p.Name))
 	if err != nil {
 		return err
 	}
@@ -130,7 +131,7 @@ func (s *Server) checkCode(r *page.Request, p *progress) error {
 		s.record(r, p.Session, "Failed MFA authentication")
 		return refuse("code", "The code is wrong or has been used. Five wrong codes lock the device for three minutes.")
 	}
-	succeeded()
+	refund()
 	p.Session.MFA = s.DB.Now()
 	return nil
 }

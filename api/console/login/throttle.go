@@ -17,11 +17,13 @@ type rate struct {
 	interval time.Duration
 }
 
-// One address gets only a part of a user's rate, so it cannot lock the user out.
+// One address or network gets only a part of a user's rate, so it cannot lock the user out.
 var rates = [...]rate{
 	{5, time.Minute},       // of a user from an address
+	{10, time.Minute},      // of a user from a network
 	{20, 15 * time.Second}, // of a user
 	{30, 10 * time.Second}, // of an address
+	{60, 5 * time.Second},  // of a network
 }
 
 // slots is the number of token buckets for each rate. Names share them by a secret hash, so memory is
@@ -37,7 +39,7 @@ type throttle struct {
 }
 
 // take counts a failure, which refund takes back. If wait is positive, it has refused the attempt instead.
-func (t *throttle) take(user, source string, at time.Time) (refund func(), wait time.Duration) {
+func (t *throttle) take(user, source, network string, at time.Time) (refund func(), wait time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.full == nil {
@@ -45,7 +47,7 @@ func (t *throttle) take(user, source string, at time.Time) (refund func(), wait 
 	}
 	now := at.Sub(t.start)
 	var buckets [len(rates)]*time.Duration
-	for i, name := range [len(rates)]string{source + " " + user, user, source} {
+	for i, name := range [len(rates)]string{source + " " + user, network + " " + user, user, source, network} {
 		buckets[i] = &t.full[i][maphash.String(t.seed, name)%slots]
 		wait = max(wait, *buckets[i]-now-time.Duration(rates[i].burst-1)*rates[i].interval)
 	}
@@ -64,14 +66,21 @@ func (t *throttle) take(user, source string, at time.Time) (refund func(), wait 
 	}, 0
 }
 
-// attempt admits a guess at a user's secret. Call succeeded if it was right.
-func (s *Server) attempt(r *page.Request, user string) (succeeded func(), err error) {
-	succeeded, wait := s.throttle.take(user, guard.Source(address(r)), time.Now())
+// attempt admits a guess at a user's secret. Call refund if it was right, or was not checked.
+func (s *Server) attempt(r *page.Request, user string) (refund func(), err error) {
+	refund, wait := s.throttle.take(user, guard.Source(address(r)), network(address(r)), time.Now())
 	if wait > 0 {
 		return nil, cloud.Faultf("RequestLimitExceeded", "There were too many failed attempts. Try again in %s.",
 			wait.Truncate(time.Second)+time.Second)
 	}
-	return succeeded, nil
+	return refund, nil
+}
+
+// network returns an IPv4 address, or the /48 of an IPv6 address, which one customer of a provider may have.
+func network(a netip.Addr) string {
+	a = a.Unmap()
+	p, _ := a.Prefix(min(a.BitLen(), 48))
+	return p.String()
 }
 
 func address(r *page.Request) netip.Addr {

@@ -1,12 +1,15 @@
 package login
 
 import (
+	"net/http"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"eucad/api/console/page"
 	"eucad/store/console"
 )
 
@@ -19,7 +22,7 @@ func admitted(th *throttle, at time.Time, who func(i string) (user, source strin
 	for i := range 200 {
 		wg.Go(func() {
 			user, source := who(strconv.Itoa(i))
-			if _, wait := th.take(user, source, at); wait == 0 {
+			if _, wait := th.take(user, source, source, at); wait == 0 {
 				n.Add(1)
 			}
 		})
@@ -50,8 +53,8 @@ func TestOneAddressCannotLockAUserOut(t *testing.T) {
 	var th throttle
 	for second := range 3600 {
 		now := start.Add(time.Duration(second) * time.Second)
-		th.take("ann", "guesser", now)
-		refund, wait := th.take("ann", "home", now)
+		th.take("ann", "guesser", "guesser", now)
+		refund, wait := th.take("ann", "home", "home", now)
 		if wait > 0 {
 			t.Fatalf("after %d s, the user must wait for %s", second, wait)
 		}
@@ -69,4 +72,31 @@ func TestLinksExpire(t *testing.T) {
 	if l.add(console.Session{}, late); len(l.unused) != 1 {
 		t.Errorf("%d links are kept, want 1", len(l.unused))
 	}
+}
+
+func TestIPv6NetworksAreThrottled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s Server
+		admits := func(user, address string) bool {
+			_, err := s.attempt(&page.Request{Request: &http.Request{RemoteAddr: "[" + address + "]:1"}}, user)
+			return err == nil
+		}
+		var ofOne, ofMany int
+		for i := range 200 {
+			if admits("ann", "2001:db8:1:"+strconv.Itoa(i)+"::1") {
+				ofOne++
+			}
+		}
+		if !admits("ann", "2001:db8:2::1") {
+			t.Error("one /48 has locked a user out")
+		}
+		for i := range 200 {
+			if admits(strconv.Itoa(i), "2001:db8:3:"+strconv.Itoa(i)+"::1") {
+				ofMany++
+			}
+		}
+		if ofOne != 10 || ofMany != 60 {
+			t.Errorf("a /48 had %d guesses for one user and %d for many, want 10 and 60", ofOne, ofMany)
+		}
+	})
 }
