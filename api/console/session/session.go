@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -62,14 +63,21 @@ func (m *Manager) cookie(value string, maxAge int) *http.Cookie {
 // idOf returns the session that a request claims, or "". Of two cookies, one was planted by a page on another
 // port, and nothing tells which.
 func (m *Manager) idOf(r *http.Request) string {
-	cookies := r.CookiesNamed(m.cookieName())
-	if len(cookies) != 1 {
-		return ""
+	if ids := m.idsOf(r); len(ids) == 1 {
+		return ids[0]
 	}
-	return hash(cookies[0].Value)
+	return ""
 }
 
-// Start stores s in place of the request's session, and returns it with its cookie. It keeps an expiry that s
+// idsOf returns the sessions that a request's cookies name.
+func (m *Manager) idsOf(r *http.Request) (ids []string) {
+	for _, c := range r.CookiesNamed(m.cookieName()) {
+		ids = append(ids, hash(c.Value))
+	}
+	return ids
+}
+
+// Start stores s in place of the request's sessions, and returns it with its cookie. It keeps an expiry that s
 // has. The error is page.ErrNoSession if the account, user or credential of s is no longer valid.
 func (m *Manager) Start(r *http.Request, s console.Session) (*page.Session, *http.Cookie, error) {
 	ctx, secret := r.Context(), rand.Text()
@@ -77,14 +85,18 @@ func (m *Manager) Start(r *http.Request, s console.Session) (*page.Session, *htt
 	if s.Expires.IsZero() {
 		s.Expires = s.Created.Add(m.lifetime())
 	}
-	err := m.DB.Write(ctx, func(tx store.Tx) (err error) {
+	replaced, err := m.existing(ctx, m.idsOf(r))
+	if err != nil {
+		return nil, nil, fmt.Errorf("start a session: %w", err)
+	}
+	err = m.DB.Write(ctx, func(tx store.Tx) (err error) {
 		if s.Restored, err = tx.RestoredAt(ctx); err != nil {
 			return err
 		}
 		if _, err := m.check(ctx, tx.Rx, &s); err != nil {
 			return err
 		}
-		if err := remove(ctx, tx, m.idOf(r)); err != nil {
+		if err := remove(ctx, tx, replaced...); err != nil {
 			return err
 		}
 		if err := makeRoom(ctx, tx, &s); err != nil {
@@ -102,28 +114,46 @@ func (m *Manager) Start(r *http.Request, s console.Session) (*page.Session, *htt
 	return &e.session, m.cookie(secret, int(lifetime.Seconds())), nil
 }
 
-// End ends the request's session, if it has one, and returns the cookie that removes the browser's.
+// End ends the sessions of all the request's cookies, and returns the cookie that removes the browser's.
 func (m *Manager) End(r *http.Request) (*http.Cookie, error) {
-	return m.cookie("", -1), m.end(r.Context(), m.idOf(r))
+	return m.cookie("", -1), m.end(r.Context(), m.idsOf(r)...)
 }
 
 // end reads first, so that requests without a session do not occupy the store's writer.
-func (m *Manager) end(ctx context.Context, id string) error {
-	var exists bool
-	err := m.DB.Read(ctx, func(rx store.Rx) (err error) {
-		_, exists, err = console.Sessions.Find(ctx, rx, id)
-		return err
-	})
-	if !exists {
+func (m *Manager) end(ctx context.Context, ids ...string) error {
+	ids, err := m.existing(ctx, ids)
+	if err != nil || len(ids) == 0 {
 		return err
 	}
-	return m.DB.Write(ctx, func(tx store.Tx) error { return remove(ctx, tx, id) })
+	return m.DB.Write(ctx, func(tx store.Tx) error { return remove(ctx, tx, ids...) })
 }
 
-func remove(ctx context.Context, tx store.Tx, id string) error {
-	s, ok, err := console.Sessions.Find(ctx, tx, id)
-	if !ok {
-		return err
+// existing returns those of ids that name a stored session.
+func (m *Manager) existing(ctx context.Context, ids []string) (found []string, err error) {
+	err = m.DB.Read(ctx, func(rx store.Rx) error {
+		for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+			_, ok, err := console.Sessions.Find(ctx, rx, id)
+			if err != nil {
+				return err
+			}
+			if ok {
+				found = append(found, id)
+			}
+		}
+		return nil
+	})
+	return found, err
+}
+
+func remove(ctx context.Context, tx store.Tx, ids ...string) error {
+	for _, id := range ids {
+		s, ok, err := console.Sessions.Find(ctx, tx, id)
+		if ok {
+			err = console.Sessions.Delete(ctx, tx, s)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return console.Sessions.Delete(ctx, tx, s)
+	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -134,5 +136,21 @@ func TestCacheAndCookie(t *testing.T) {
 	if other, err := (&session.Manager{DB: db, Secure: true, Cloud: "other"}).End(r); err != nil ||
 		other.Name == cookie.Name {
 		t.Errorf("another cloud removes the cookie %v: %v", other, err)
+	}
+}
+
+func TestPlantedCookieKeepsNoSessionAlive(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	form := url.Values{"access-key-id": {s.Root.KeyID}, "secret-access-key": {s.Root.Secret}}.Encode()
+	for _, path := range []string{"/logout", "/login/key"} {
+		for name, c := range s.Login(s.Root).Cookies {
+			own := name + "=" + c.Value
+			s.Browser().Send(http.MethodPost, path, strings.NewReader(form), "Cookie", name+"=planted; "+own,
+				"Content-Type", "application/x-www-form-urlencoded")
+			if loggedIn(s.Browser(), "Cookie", own) {
+				t.Errorf("the session has outlasted %s", path)
+			}
+		}
 	}
 }
