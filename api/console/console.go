@@ -3,6 +3,9 @@ package console
 
 import (
 	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
 
 	"eucad/api/console/instance"
 	"eucad/api/console/login"
@@ -39,10 +42,11 @@ func New(o Options) http.Handler {
 	})
 	mux.Handle("/", pages)
 	// SameSite cookies are not enough: S3 serves tenants' HTML from the same site, on another port.
-	return withHeaders(http.NewCrossOriginProtection().Handler(mux))
+	return withHeaders(http.NewCrossOriginProtection().Handler(mux), o.Sessions.Secure)
 }
 
-func withHeaders(next http.Handler) http.Handler {
+// withHeaders sets the headers of every response. With secure, browsers use HTTPS, if only to a proxy.
+func withHeaders(next http.Handler, secure bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", page.ContentSecurityPolicy)
@@ -50,6 +54,18 @@ func withHeaders(next http.Handler) http.Handler {
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("X-Content-Type-Options", "nosniff")
+		if secure || r.TLS != nil || isLoopback(r.Host) { // elsewhere, browsers ignore it and log an error
+			h.Set("Cross-Origin-Opener-Policy", "same-origin")
+		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// isLoopback reports whether browsers trust plain HTTP to a host, which may have a port.
+func isLoopback(host string) bool {
+	name := (&url.URL{Host: host}).Hostname()
+	if a, err := netip.ParseAddr(name); err == nil {
+		return a.IsLoopback()
+	}
+	return name == "localhost" || strings.HasSuffix(name, ".localhost")
 }

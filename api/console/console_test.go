@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -100,4 +101,20 @@ func TestCrossSitePostsAreRefused(t *testing.T) {
 		}
 	}
 	b.Get("/account").Has(s.Root.Account)
+}
+
+func TestOpenerPolicy(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	for origin, want := range map[string]string{
+		"https://example.com": "same-origin", "http://localhost:8780": "same-origin", "http://a.localhost": "same-origin",
+		"http://127.0.0.1:8780": "same-origin", "http://[::1]": "same-origin",
+		"http://example.com": "", "http://192.0.2.1:8780": "",
+	} {
+		w := httptest.NewRecorder()
+		s.FrontEnd().WebConsole().ServeHTTP(w, httptest.NewRequest(http.MethodGet, origin+"/login", nil))
+		if got := w.Header().Get("Cross-Origin-Opener-Policy"); got != want {
+			t.Errorf("%s has the opener policy %q, want %q", origin, got, want)
+		}
+	}
 }
