@@ -202,3 +202,14 @@ func TestPermissions(t *testing.T) {
 	guest.Get("/buckets").Has("Not allowed", "/buckets/NAME")
 	guest.Get("/buckets/files").Select("a").Press("Delete").Press("Delete").Has("Deleted 1 object.")
 }
+
+func TestFolderChangesBeforeDeletion(t *testing.T) {
+	t.Parallel()
+	s, b := withBucket(t)
+	s.Root.REST("s3", "PUT", "/files/logs/old", "").OK()
+	p := b.Get("/buckets/files").Select("logs/").Press("Delete").Has("1 object")
+	s.Root.REST("s3", "PUT", "/files/logs/new", "").OK()
+	p = p.Press("Delete").Has("Nothing was deleted", "logs/new")
+	s.Root.REST("s3", "GET", "/files", "").OK("logs/old", "logs/new")
+	p.Press("Delete").Has("Deleted 2 objects.")
+}

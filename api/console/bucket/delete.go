@@ -1,6 +1,8 @@
 package bucket
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"net/http"
 	"strings"
@@ -18,7 +20,14 @@ const (
 type selection struct {
 	folder  string   // in which it was made
 	keys    []string // with those in selected folders
+	listed  bool     // some keys come from a folder's listing, so they can change while the URL does not
 	tooMany bool
+}
+
+// digest changes whenever the keys do.
+func (s *selection) digest() string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", s.keys))
+	return hex.EncodeToString(sum[:])
 }
 
 func (b *bucket) selection() (s selection, err error) {
@@ -40,6 +49,7 @@ func (b *bucket) selection() (s selection, err error) {
 
 // addFolder follows S3's pages, because one can be short without being the last.
 func (s *selection) addFolder(b *bucket, prefix string) error {
+	s.listed = true
 	for token := ""; len(s.keys) <= maxDeleted; {
 		l, err := b.list(prefix, "", token, maxDeleted)
 		for _, o := range l.Objects {
@@ -103,7 +113,8 @@ func deleteObjectsForm(r *page.Request) (*ui.Page, error) {
 	p.Intro = b.consequence()
 	p.Body = []ui.Component{
 		ui.Notice{Tone: ui.Bad, Title: "This deletes " + count(len(keys)) + ":", Items: firstFew(keys)}}
-	p.Form = &ui.Form{Submit: "Delete", Danger: true, Permission: b.permission("s3:DeleteObject")}
+	p.Form = &ui.Form{Submit: "Delete", Danger: true, Permission: b.permission("s3:DeleteObject"),
+		Fields: []ui.Field{{Name: "plan", Type: ui.Hidden, Value: s.digest()}}}
 	return p, nil
 }
 
@@ -116,6 +127,10 @@ func deleteObjects(r *page.Request) (page.Outcome, error) {
 	}
 	if s.tooMany {
 		return page.Outcome{}, errTooMany()
+	}
+	if s.listed && s.digest() != r.Value("plan") {
+		return page.Outcome{}, page.Invalid("plan",
+			"A folder has changed since this page was shown. Nothing was deleted. Check the list again.")
 	}
 	var failures []ui.Value
 	for _, key := range s.keys {
