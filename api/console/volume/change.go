@@ -31,13 +31,6 @@ func createForm(r *page.Request) (*ui.Page, error) {
 		p.Parent, p.Intro = ui.Resource(id), "It will hold the data of the snapshot "+tag.Label(id, found[0].Tags)+"."
 		size.Value = strconv.FormatInt(*found[0].VolumeSize, 10)
 	}
-	if id := r.Value("instance"); id != "" {
-		i, err := lookup.Instance(r, id)
-		if err != nil {
-			return nil, err
-		}
-		zone.Value = *i.Placement.AvailabilityZone
-	}
 	p.Form = &ui.Form{Submit: "Create", Permission: "ec2:CreateVolume", Fields: []ui.Field{
 		nameField, size, lookup.Choice(r, zone, lookup.Zones),
 		{Name: "VolumeType", Label: "Type", Type: ui.Select,
@@ -101,10 +94,9 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes these volumes and all their data:"}
 	attached := ui.Notice{Tone: ui.Warning, Title: "These are attached, and must be detached first:"}
 	for _, v := range volumes {
+		deleted.Items = append(deleted.Items, named(&v)) // an attached one too: it may be detached before the click
 		if len(v.Attachments) > 0 {
 			attached.Items = append(attached.Items, named(&v))
-		} else {
-			deleted.Items = append(deleted.Items, named(&v))
 		}
 	}
 	p := &ui.Page{Title: "Delete volumes?", Parent: parent, Intro: "Their snapshots are kept.",

@@ -45,6 +45,7 @@ func TestVolumes(t *testing.T) {
 		Get("/volumes/"+id).Is(http.StatusOK).Has(instance, "Not allowed")
 	s.Login(s.Other).Get("/volumes/" + id).Is(http.StatusNotFound)
 
+	b.Get("/volumes/delete?id=" + id).Has("This deletes these volumes and all their data: " + consoletest.Hostile)
 	b.Get("/volumes").Select(id, far).Press("Delete").Has("must be detached first").Press("Delete").Has("Deleted 1 of 2")
 	b.Get("/volumes/" + id).Click("Detach").Press("Detach")
 	await(id, "<status>available<")
