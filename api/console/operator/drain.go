@@ -74,16 +74,16 @@ func (p pages) drainForm(r *page.Request) (*ui.Page, error) {
 
 // drainCaveat names what cannot be known before the drain.
 func drainCaveat(mode string) ui.Paragraph {
-	const noRoom = "If no other node has room, an instance stays, and a Spot instance is interrupted."
+	const noCapacity = "If no other node has capacity, an instance stays, and a Spot instance is interrupted."
 	switch mode {
 	case "live":
-		return "If no other node has room or its migration fails, an instance keeps running here."
+		return "If no other node has capacity or its migration fails, an instance keeps running here."
 	case "restart":
-		return noRoom
+		return noCapacity
 	case "stop":
 		return "Instances with disks on the node stay on it while they are stopped."
 	}
-	return "If its migration fails, an instance is restarted. " + noRoom
+	return "If its migration fails, an instance is restarted. " + noCapacity
 }
 
 func (p pages) drain(r *page.Request) (page.Outcome, error) {

@@ -55,7 +55,8 @@ func (p pages) limitForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	title := "Set all limits of " + a.Name
-	field := ui.Field{Name: "limit", Label: "All limits", Type: ui.Radios, Value: "default",
+	field := ui.Field{Name: "limit", Label: "All limits", Type: ui.Radios,
+		Help:    "This replaces every custom limit of the account.",
 		Options: []ui.Option{{Value: "default", Label: "EC2's defaults"}, {Value: "unlimited", Label: "Unlimited"}}}
 	if kind := r.Value("kind"); kind != "" {
 		limits, err := p.limits(r, a)
@@ -77,6 +78,9 @@ func (p pages) limitForm(r *page.Request) (*ui.Page, error) {
 
 func (p pages) setLimit(r *page.Request) (page.Outcome, error) {
 	id, set := r.PathValue("id"), r.Value("limit")
+	if set == "" && r.Value("kind") == "" {
+		return page.Outcome{}, page.Invalid("limit", "Choose what to set all limits to.")
+	}
 	if set == "" {
 		return page.Outcome{}, page.Invalid("limit", "Enter a limit.")
 	}

@@ -158,7 +158,8 @@ func TestAccountsAndAudit(t *testing.T) {
 	b.Get(account+"?q=key-pairs").Click("Edit").Fill("Limit", "-1").Press("Save").Refused("Limit", "non-negative").
 		Fill("Limit", "1").Press("Save").Has("key-pairs 1 of 1")
 	s.Other.Query("ec2:CreateKeyPair", "KeyName", "another").Fails("KeyPairLimitExceeded")
-	b.Get(account).Click("Set all").Check("Unlimited", true).Press("Save").Has("key-pairs 1 unlimited")
+	b.Get(account).Click("Set all").Press("Save").Refused("All limits", "Choose").
+		Check("Unlimited", true).Press("Save").Has("key-pairs 1 unlimited")
 
 	suspended := b.Get(account).Click("Suspend").Press("Suspend").Has("Suspended second", "suspended")
 	if s.Other.Query("ec2:DescribeVpcs").Code() == "" {
