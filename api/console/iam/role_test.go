@@ -47,6 +47,6 @@ func TestRoles(t *testing.T) {
 		Press("Save").Has("Saved the trust policy.")
 	guest.Query("sts:AssumeRole", assume...).Fails(cloud.AccessDenied)
 
-	b.Get("/roles/~create").Fill("Name", "own").Check("Own trust policy", true).Changed().Press("Create").
+	b.Get("/roles/~create").Fill("Name", "own").Check("Custom trust policy", true).Changed().Press("Create").
 		Has(s.Root.Account + ":root")
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/nic"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
@@ -36,12 +37,25 @@ func run(r *page.Request, steps []step) (done progress, err error) {
 		}
 	}
 	for _, s := range steps {
-		if _, err := r.Query(s.action, s.params); err != nil {
+		out, err := r.Query(s.action, s.params)
+		if err = cmp.Or(err, unsuccessful(out)); err != nil {
 			return done, err
 		}
 		done.add(s.done)
 	}
 	return done, nil
+}
+
+// unsuccessful returns the failure that DeleteVpcEndpoints reports in a successful response, if there is one.
+func unsuccessful(out query.Output) error {
+	deleted, _ := out.(*wire.DeleteVpcEndpointsOutput)
+	if deleted == nil || len(deleted.Unsuccessful) == 0 {
+		return nil
+	}
+	e := query.Val(deleted.Unsuccessful[0].Error)
+	var f cloud.Fault
+	f.Code, f.Msg = query.Val(e.Code), query.Val(e.Message)
+	return &f
 }
 
 // A deletion is the plan for deleting a VPC. DeleteVpc itself deletes only the default group, table and ACL.
@@ -95,7 +109,7 @@ func (n *network) planDeletion(r *page.Request) (*deletion, error) {
 	for _, t := range n.tables {
 		d.add("Route table", t.id, tag.Name(t.Tags), unless(t.main, "ec2:DeleteRouteTable"), "RouteTableId")
 	}
-	acls, err := page.Call[wire.DescribeNetworkAclsOutput](r, "ec2:DescribeNetworkAcls", filter("vpc-id", n.id))
+	acls, err := page.Call[wire.DescribeNetworkAclsOutput](r, "ec2:DescribeNetworkAcls", lookup.Filters("vpc-id", n.id))
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +144,8 @@ func (n *network) planGateways(d *deletion) {
 
 // planGroups first revokes the rules that name other groups, because such a group cannot be deleted.
 func (n *network) planGroups(r *page.Request, d *deletion) error {
-	groups, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups", filter("vpc-id", n.id))
+	groups, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups",
+		lookup.Filters("vpc-id", n.id))
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -60,7 +61,7 @@ func (n *network) readGateways(r *page.Request) {
 
 func (n *network) readInternetGateway(r *page.Request) error {
 	out, err := page.Call[wire.DescribeInternetGatewaysOutput](r, "ec2:DescribeInternetGateways",
-		filter("attachment.vpc-id", n.id))
+		lookup.Filters("attachment.vpc-id", n.id))
 	for _, g := range query.Val(out).InternetGateways {
 		n.gateways = append(n.gateways, gateway{id: query.Val(g.InternetGatewayId), state: "attached", tags: g.Tags,
 			leadsTo: "The internet, in both directions"})
@@ -80,7 +81,7 @@ func (n *network) readEgressGateways(r *page.Request) error {
 }
 
 func (n *network) readNATGateways(r *page.Request) error {
-	out, err := page.Call[wire.DescribeNatGatewaysOutput](r, "ec2:DescribeNatGateways", filter("vpc-id", n.id))
+	out, err := page.Call[wire.DescribeNatGatewaysOutput](r, "ec2:DescribeNatGateways", lookup.Filters("vpc-id", n.id))
 	for _, w := range query.Val(out).NatGateways {
 		g := gateway{id: query.Val(w.NatGatewayId), state: query.Val(w.State), tags: w.Tags,
 			leadsTo: "Private networks, outbound only", location: []string{query.Val(w.SubnetId)}}
@@ -96,7 +97,8 @@ func (n *network) readNATGateways(r *page.Request) error {
 }
 
 func (n *network) readEndpoints(r *page.Request) error {
-	out, err := page.Call[wire.DescribeVpcEndpointsOutput](r, "ec2:DescribeVpcEndpoints", filter("vpc-id", n.id))
+	out, err := page.Call[wire.DescribeVpcEndpointsOutput](r, "ec2:DescribeVpcEndpoints",
+		lookup.Filters("vpc-id", n.id))
 	for _, e := range query.Val(out).VpcEndpoints {
 		n.gateways = append(n.gateways, gateway{id: query.Val(e.VpcEndpointId), state: query.Val(e.State), tags: e.Tags,
 			leadsTo: query.Val(e.ServiceName), location: e.SubnetIds, unrouted: query.Val(e.VpcEndpointType) != "Gateway"})
@@ -167,12 +169,12 @@ func (n *network) leadsTo(g *gateway) string {
 func (n *network) gatewaySection(r *page.Request) ui.Section {
 	s := ui.Section{Title: "Gateways",
 		Actions: []ui.Action{r.Action("Add internet gateway", n.url+"/internet-gateway/add", "ec2:CreateInternetGateway")}}
-	t := ui.Table{Label: "Gateways", Columns: []string{"Gateway", "State", "Leads to", "Route tables", ""},
-		Empty: ui.Empty{Text: "Nothing leads out of this VPC. Add an internet gateway to connect it to the internet."}}
+	t := ui.Table{Label: "Gateways", Columns: []string{"Gateway", "State", "Destination", "Route tables", ""},
+		Empty: ui.Empty{Text: "This VPC has no gateways. Add an internet gateway to connect it to the internet."}}
 	for _, g := range n.gateways {
 		routes, buttons := ui.List(n.tablesTo(g.id)...), ui.Value{}
 		if routes.Items == nil && n.tablesErr == nil && !g.unrouted {
-			routes = ui.Badge("No route leads here", ui.Warning)
+			routes = ui.Badge("No route", ui.Warning)
 		}
 		if kindOf(g.id) == internetGateway {
 			s.Actions = nil // a VPC has at most one

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -57,7 +58,7 @@ func (n *network) readParts(r *page.Request) {
 }
 
 func (n *network) readTables(r *page.Request) error {
-	out, err := page.Call[wire.DescribeRouteTablesOutput](r, "ec2:DescribeRouteTables", filter("vpc-id", n.id))
+	out, err := page.Call[wire.DescribeRouteTablesOutput](r, "ec2:DescribeRouteTables", lookup.Filters("vpc-id", n.id))
 	if err != nil {
 		return err
 	}
@@ -79,7 +80,7 @@ func (t *table) order() string {
 }
 
 func (n *network) readSubnets(r *page.Request) error {
-	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", filter("vpc-id", n.id))
+	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", lookup.Filters("vpc-id", n.id))
 	if err != nil {
 		return err
 	}

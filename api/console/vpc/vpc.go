@@ -3,7 +3,6 @@ package vpc
 
 import (
 	"cmp"
-	"net/url"
 	"strings"
 
 	"eucad/api/console/page"
@@ -36,10 +35,6 @@ func Register(o page.Router) {
 }
 
 var parent = ui.Link("VPCs", "/vpcs")
-
-func filter(name, value string) url.Values {
-	return url.Values{"Filter.1.Name": {name}, "Filter.1.Value.1": {value}}
-}
 
 // blocks returns the CIDR blocks of a VPC, those of IPv4 first.
 func blocks(v *wire.Vpc) (cidrs []string) {

@@ -56,7 +56,7 @@ func TestSubnetsAndRoutes(t *testing.T) {
 	reader.Get(p.URL).Disabled("Delete subnet", "Choose route table")
 	reader.Post(p.URL+"/delete", nil).Has("Not allowed")
 	s.Login(s.Root.AddUser("blind", allBut("ec2:DescribeRouteTables"))).Get(vpc).Is(http.StatusOK).
-		Has("Not allowed", "10.0.1.0/24", "Internet gateway").Lacks("Private", "Public", "No route leads here")
+		Has("Not allowed", "10.0.1.0/24", "Internet gateway").Lacks("Private", "Public", "No route")
 	s.Login(s.Other).Get(vpc).Is(http.StatusNotFound)
 
 	p.Click("Delete route").Has("lose the route: back").Press("Delete").Has("10.0.1.0/24 Private").
@@ -64,7 +64,7 @@ func TestSubnetsAndRoutes(t *testing.T) {
 	b.Get(vpc+"/route-tables/"+table+"/delete").Press("Delete").Has("Deleted the route table").
 		Click("Remove").Has("drop their traffic").Press("Remove").Has("Blackhole", "10.0.0.0/24 Private").
 		Click("Add internet gateway").Fill("Add a route to 0.0.0.0/0 in", tableOf("tag:Name", "public")).Press("Add").
-		Has("Only partly done: added the internet gateway", "already exists", "No route leads here")
+		Has("Only partly done: added the internet gateway", "already exists", "No route")
 }
 
 func TestPartialCreation(t *testing.T) {
@@ -74,7 +74,7 @@ func TestPartialCreation(t *testing.T) {
 	b.Get("/vpcs/create").Fill("IPv4 range", "10.0.0.0/28").Press("Create").
 		Has("Only partly done: created the VPC", "created the subnet", "ec2:AttachInternetGateway", "10.0.0.0/28 Private")
 	b.Get("/vpcs/create").Check("Add a public subnet and an internet gateway", false).Press("Create").
-		Has("Created the VPC", "No subnets yet", "Nothing leads out")
+		Has("Created the VPC", "No subnets yet", "This VPC has no gateways")
 }
 
 func TestGatewaysAndDeletion(t *testing.T) {

@@ -35,7 +35,7 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	trust := ui.Field{Name: "Trust", Label: "Who may assume it", Type: ui.Radios,
 		Value: cmp.Or(r.Value("Trust"), trustInstances),
 		Options: []ui.Option{{Value: trustInstances, Label: "EC2 instances"},
-			{Value: trustAccount, Label: "Another account"}, {Value: trustCustom, Label: "Own trust policy"}}}
+			{Value: trustAccount, Label: "Another account"}, {Value: trustCustom, Label: "Custom trust policy"}}}
 	var dependent []ui.Field
 	switch trust.Value {
 	case trustInstances:
