@@ -2,6 +2,7 @@ package parameter
 
 import (
 	"eucad/api/console/page"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 )
 
@@ -30,17 +31,16 @@ func createForm(r *page.Request) (*ui.Page, error) {
 // forgetValue keeps a refused form from sending a secret back to the browser.
 func forgetValue(r *page.Request) { r.PostForm.Del("Value") }
 
-// put adds the fields of both forms to in, and stores the parameter. Only a large value makes it an advanced one.
+// put stores a parameter whose other members are given. Only a large value makes it an advanced one.
 func put(r *page.Request, name string, in map[string]any) (page.Outcome, error) {
-	in["Name"], in["Value"], in["Description"] = name, r.Text("Value"), r.Value("Description")
-	in["Tier"] = "Intelligent-Tiering"
+	in["Name"], in["Tier"] = name, "Intelligent-Tiering"
 	var out struct{ Version int64 }
 	err := r.JSON("ssm:PutParameter", in, &out)
 	return page.Done(link(name).URL, "Saved version %d.", out.Version), err
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	in := map[string]any{"Type": r.Value("Type")}
+	in := map[string]any{"Type": r.Value("Type"), "Value": r.Text("Value"), "Description": r.Value("Description")}
 	if key := r.Value("KeyId"); key != "" {
 		in["KeyId"] = key
 	}
@@ -52,8 +52,7 @@ func editForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	value, description := valueField, descriptionField
-	description.Value = v.Description
+	value, description := valueField, textfield.With(descriptionField, v.Description)
 	if v.Type == secure {
 		forgetValue(r)
 		value.Help = "Enter the new secret. The current one is not shown here."
@@ -67,7 +66,22 @@ func editForm(r *page.Request) (*ui.Page, error) {
 }
 
 func edit(r *page.Request) (page.Outcome, error) {
-	return put(r, r.Value("name"), map[string]any{"Overwrite": true})
+	v, err := describe(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	value := r.Text("Value")
+	if v.Type != secure {
+		switch current, err := read(r, v.Name, false); {
+		case ui.Denied(err): // the form did not show the value either
+		case err != nil:
+			return page.Outcome{}, err
+		case textfield.Unchanged(r, "Value", current.Value):
+			value = current.Value
+		}
+	}
+	return put(r, v.Name, map[string]any{"Overwrite": true, "Value": value,
+		"Description": textfield.Value(r, "Description", v.Description)})
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {

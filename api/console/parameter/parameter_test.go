@@ -50,3 +50,15 @@ func TestSecretsAreShownOnlyOnRequest(t *testing.T) {
 	lister.Get(p.URL).Is(http.StatusOK).Has("Not allowed")
 	lister.Post(p.URL+"&version=2", nil, "Referer", consoletest.Origin+p.URL).Has("Not allowed").Lacks("hunter")
 }
+
+func TestEditKeepsUnchangedText(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	const value, description = `"\na\r\nb\rc\n"`, `" one\r\ntwo "`
+	s.Root.JSON("ssm:PutParameter", `{"Name":"p","Type":"String","Value":`+value+`,"Description":`+description+`}`).OK()
+	p := s.Login(s.Root).Get("/parameters/detail?name=p").Click("Edit").Press("Save").Has("Saved version 2")
+	s.Root.JSON("ssm:DescribeParameters", `{}`).OK(description)
+	p.Click("Edit").Fill("Description", "new").Press("Save").Has("Saved version 3")
+	s.Root.JSON("ssm:GetParameter", `{"Name":"p"}`).OK(value)
+	s.Root.JSON("ssm:DescribeParameters", `{}`).OK(`"new"`)
+}

@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"eucad/api/console/page"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -65,30 +66,46 @@ func parent(r *page.Request) ui.Value {
 	return ui.Link(id, cmp.Or(ui.Resource(id).URL, "/"))
 }
 
-func editForm(r *page.Request) (*ui.Page, error) {
-	title := "Add tag"
-	key := ui.Field{Name: "Key", Label: "Key", Required: true, Options: ui.Options("Name")}
-	value := ui.Field{Name: "Value", Label: "Value"}
-	if name := r.URL.Query().Get("key"); name != "" {
-		out, err := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags",
-			page.Params("Filter.1.Name", "resource-id", "Filter.1.Value.1", r.PathValue("id")))
-		if err != nil {
-			return nil, err
+// stored returns the value of a tag of the resource in the URL.
+func stored(r *page.Request, key string) (value string, exists bool, err error) {
+	out, err := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags",
+		page.Params("Filter.1.Name", "resource-id", "Filter.1.Value.1", r.PathValue("id")))
+	for _, t := range query.Val(out).Tags {
+		if query.Val(t.Key) == key {
+			return query.Val(t.Value), true, nil
 		}
-		for _, t := range out.Tags {
-			if query.Val(t.Key) == name {
-				value.Value = query.Val(t.Value)
-			}
-		}
-		title, key.Type, key.Value = "Edit tag "+name, ui.Hidden, name
 	}
-	return &ui.Page{Title: title, Parent: parent(r),
-		Form: &ui.Form{Fields: []ui.Field{key, value}, Submit: "Save", Permission: "ec2:CreateTags"}}, nil
+	return "", false, err
+}
+
+// editForm edits the tag that the URL names, or adds one.
+func editForm(r *page.Request) (*ui.Page, error) {
+	p := &ui.Page{Title: "Add tag", Parent: parent(r), Form: &ui.Form{Submit: "Save", Permission: "ec2:CreateTags"}}
+	field, key := ui.Field{Name: "Value", Label: "Value"}, r.URL.Query().Get("key")
+	value, _, err := stored(r, key)
+	if key != "" {
+		p.Title, p.Form.Fields = "Edit tag "+key, []ui.Field{textfield.With(field, value)}
+		return p, err
+	}
+	if ui.Denied(err) {
+		p.Intro = "It replaces a tag that has the same key."
+	}
+	p.Form.Fields = []ui.Field{{Name: "Key", Label: "Key", Required: true, Options: ui.Options("Name")}, field}
+	return p, nil
 }
 
 func edit(r *page.Request) (page.Outcome, error) {
-	key := r.FormValue("Key")
-	err := r.Do("ec2:CreateTags", "ResourceId.1", r.PathValue("id"), "Tag.1.Key", key, "Tag.1.Value", r.Value("Value"))
+	adding := r.URL.Query().Get("key") == ""
+	key := cmp.Or(r.URL.Query().Get("key"), r.FormValue("Key"))
+	value, exists, err := stored(r, key)
+	switch {
+	case err != nil && !ui.Denied(err):
+		return page.Outcome{}, err
+	case adding && exists:
+		return page.Outcome{}, page.Invalid("Key", "The resource already has this tag. Use Edit tag to change its value.")
+	}
+	err = r.Do("ec2:CreateTags", "ResourceId.1", r.PathValue("id"), "Tag.1.Key", key,
+		"Tag.1.Value", textfield.Value(r, "Value", value))
 	return page.Done(parent(r).URL, "Saved the tag %s.", key), err
 }
 

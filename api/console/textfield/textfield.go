@@ -1,0 +1,34 @@
+// Package textfield lets a form edit stored text without changing it by accident. Browsers drop the line breaks
+// of a one-line input, and convert those of a text area.
+package textfield
+
+import (
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+)
+
+// asParsed makes the changes that an HTML parser makes to text.
+var asParsed = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\x00", "\uFFFD")
+
+// With returns f with stored as its value, as a text area if stored has line breaks.
+func With(f ui.Field, stored string) ui.Field {
+	if f.Value = stored; strings.ContainsAny(stored, "\r\n") {
+		f.Type = ui.TextArea
+	}
+	return f
+}
+
+// Unchanged reports whether the user has posted a field of With as it was shown.
+func Unchanged(r *page.Request, name, stored string) bool {
+	return r.Text(name) == asParsed.Replace(stored)
+}
+
+// Value returns stored if the field is Unchanged, and otherwise the input without blanks at its ends.
+func Value(r *page.Request, name, stored string) string {
+	if Unchanged(r, name, stored) {
+		return stored
+	}
+	return strings.TrimSpace(r.Text(name))
+}
