@@ -3,8 +3,8 @@ package instance
 
 import (
 	"context"
-	"net/url"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -39,30 +39,13 @@ func Register(o page.Router, s Sources) {
 
 var parent = ui.Link("Instances", "/instances")
 
-// describe returns the named instances. It is an error if one of them does not exist.
-func describe(r *page.Request, ids ...string) (instances []wire.Instance, err error) {
-	out, err := page.Call[wire.DescribeInstancesOutput](r, "ec2:DescribeInstances",
-		page.Members(url.Values{}, "InstanceId", ids))
-	if err != nil {
-		return nil, err
-	}
-	for _, reservation := range out.Reservations {
-		instances = append(instances, reservation.Instances...)
-	}
-	return instances, nil
-}
-
 // fromPath returns the instance that the URL's path names.
 func fromPath(r *page.Request) (*wire.Instance, error) {
 	id := r.PathValue("id")
 	if cloud.CheckID("i", id) != nil {
 		return nil, page.ErrNotFound
 	}
-	instances, err := describe(r, id)
-	if err != nil {
-		return nil, err
-	}
-	return &instances[0], nil
+	return lookup.Instance(r, id)
 }
 
 func stateOf(i *wire.Instance) cloud.InstanceState { return cloud.InstanceState(*i.State.Name) }
@@ -76,14 +59,9 @@ func title(i *wire.Instance) string {
 
 func linkTo(i *wire.Instance) ui.Value { return ui.Link(title(i), ui.Resource(*i.InstanceId).URL) }
 
-// where returns the parameters of a filter.
-func where(name, value string) url.Values {
-	return page.Params("Filter.1.Name", name, "Filter.1.Value.1", value)
-}
-
 // imageOf returns an instance's image, or nil if it is gone or the user may not see it.
 func imageOf(r *page.Request, i *wire.Instance) *wire.Image {
-	images, err := describeImages(r, page.Params("ImageId.1", query.Val(i.ImageId)))
+	images, err := lookup.Images(r, page.Params("ImageId.1", query.Val(i.ImageId)))
 	if err != nil || len(images) == 0 {
 		return nil
 	}

@@ -124,7 +124,8 @@ func TestLife(t *testing.T) {
 	s.awaitAnswer("<status>available<", "ec2:DescribeVolumes", "VolumeId.1", data)
 	s.Root.Query("ec2:AttachVolume", "VolumeId", data, "InstanceId", id, "Device", "/dev/sdf").OK()
 	p.Click("Change protection").Check("Protect from termination", true).Press("Save").Has("Termination protection Yes").
-		Click("Terminate").Has("also deletes: "+root, "These stay: "+data).Press("Terminate").Has("disableApiTermination")
+		Click("Terminate").Has("also deletes: "+root, "These are kept: "+data).
+		Press("Terminate").Has("disableApiTermination")
 
 	reader := s.Login(s.ReadOnlyUser())
 	reader.Get("/instances").Has(id).Disabled("Launch instance", "Start", "Stop", "Reboot", "Terminate")
@@ -218,4 +219,13 @@ func TestList(t *testing.T) {
 	p.Press("Start").Has("Starting all 8")
 	p.Press("Terminate").Press("Terminate").Has("Terminating all 8")
 	s.await(ids[7], "terminated")
+}
+
+func TestUnreadableProtection(t *testing.T) {
+	t.Parallel()
+	s := newSite(t).addImage(t)
+	id := s.run(s.Root, 1, "protected", "DisableApiTermination", "true")
+	s.Login(s.Root.AddUser("writer", iamtest.Policy(
+		`"Effect": "Allow", "Action": ["ec2:ModifyInstanceAttribute", "ec2:DescribeInstances"], "Resource": "*"`))).
+		Get("/instances/"+id+"/protection").Has("Not allowed").Lacks("Protect from termination", "Save")
 }

@@ -8,28 +8,16 @@ import (
 	"slices"
 	"strconv"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
 )
 
-func offers(f ui.Field, value string) bool {
-	return slices.ContainsFunc(f.Options, func(o ui.Option) bool { return o.Value == value })
-}
-
-// entered returns the value that a field shows: what the user has posted, or else its default.
-func entered(r *page.Request, f ui.Field) string {
-	value := r.PostForm.Get(f.Name)
-	if !r.PostForm.Has(f.Name) || f.Type == ui.Select && !offers(f, value) {
-		return f.Value
-	}
-	return value
-}
-
 func launchForm(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: "Launch instance", Parent: parent}
-	imageChoice, images, err := imageField(r, cmp.Or(r.PostForm.Get("ImageId"), r.URL.Query().Get("image")))
+	imageChoice, images, err := lookup.ImageField(r, cmp.Or(r.PostForm.Get("ImageId"), r.URL.Query().Get("image")))
 	if err != nil {
 		return nil, err
 	}
@@ -39,12 +27,12 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 				"command “eucad image pull debian-12”, or import a disk of your own with “aws ec2 import-image”."}}
 		return p, nil
 	}
-	image := query.Val(findImage(images, imageChoice.Value))
-	kind, typeErr := typeField(r, query.Val(image.Architecture), query.Val(image.VirtualizationType))
-	key, keyErr := keyField(r)
-	subnet, vpcs, subnetErr := subnetField(r)
-	groups, groupsErr := groupsField(r, vpcs[entered(r, subnet)])
-	profile, profileErr := profileField(r)
+	image := query.Val(lookup.FindImage(images, imageChoice.Value))
+	kind, typeErr := lookup.TypeField(r, query.Val(image.Architecture), query.Val(image.VirtualizationType))
+	key, keyErr := lookup.KeyField(r)
+	subnet, vpcs, subnetErr := lookup.SubnetField(r)
+	groups, groupsErr := lookup.GroupsField(r, vpcs[lookup.Entered(r, subnet)])
+	profile, profileErr := lookup.ProfileField(r)
 	if err := errors.Join(typeErr, keyErr, subnetErr, groupsErr, profileErr); err != nil {
 		return nil, err
 	}
@@ -68,7 +56,7 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 				{Label: "As the subnet specifies"}, {Value: "true", Label: "Yes"}, {Value: "false", Label: "No"}}},
 		profile,
 		ui.Field{Name: "Spot", Label: "Spot instance", Type: ui.Checkbox,
-			Help: "Runs on spare capacity, and is terminated when others need the room."},
+			Help: "Runs on spare capacity, and is terminated when others need the capacity."},
 		ui.Field{Name: "UserData", Label: "User data", Type: ui.TextArea, Causes: []string{"User data"},
 			Help: "A script or a cloud-init configuration for the first boot."})
 	p.Form = &ui.Form{Fields: fields, Submit: "Launch", Permission: "ec2:RunInstances", Dynamic: true,
@@ -94,11 +82,11 @@ func preview(r *page.Request, fields []ui.Field, rootDevice string) []ui.Compone
 	values := map[string]string{}
 	var groups []string
 	for _, f := range fields {
-		if f.Name != groupsName {
-			values[f.Name] = entered(r, f)
+		if f.Name != lookup.GroupsName {
+			values[f.Name] = lookup.Entered(r, f)
 		} else if groups = f.Values; r.Method == http.MethodPost {
-			groups = slices.DeleteFunc(postedGroups(r), func(id string) bool { // those of the previous subnet's VPC
-				return f.Type == ui.Checkboxes && !offers(f, id)
+			groups = slices.DeleteFunc(lookup.PostedGroups(r), func(id string) bool { // those of the previous subnet's VPC
+				return f.Type == ui.Checkboxes && !lookup.Offers(f, id)
 			})
 		}
 	}
@@ -119,13 +107,13 @@ func launch(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	s.groups = postedGroups(r)
+	s.groups = lookup.PostedGroups(r)
 	if s.rootSize > 0 {
-		images, err := describeImages(r, page.Params("ImageId.1", s.image))
+		images, err := lookup.Images(r, page.Params("ImageId.1", s.image))
 		if err != nil {
 			return page.Outcome{}, err
 		}
-		s.rootDevice = query.Val(query.Val(findImage(images, s.image)).RootDeviceName)
+		s.rootDevice = query.Val(query.Val(lookup.FindImage(images, s.image)).RootDeviceName)
 	}
 	if password := r.PostForm.Get(passwordName); password != "" {
 		if s.userData, err = withPassword(s.userData, password, r.Session.ID+r.ClientToken()); err != nil {

@@ -3,6 +3,7 @@ package instance
 import (
 	"strconv"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -27,7 +28,7 @@ func typeForm(r *page.Request) (*ui.Page, error) {
 		p.Body = []ui.Component{notice}
 		return p, nil
 	}
-	field, err := typeField(r, query.Val(i.Architecture), query.Val(i.VirtualizationType))
+	field, err := lookup.TypeField(r, query.Val(i.Architecture), query.Val(i.VirtualizationType))
 	field.Value = *i.InstanceType
 	p.Form = &ui.Form{Submit: "Save", Permission: modify, Fields: []ui.Field{field}}
 	return p, err
@@ -59,12 +60,12 @@ func groupsForm(r *page.Request) (*ui.Page, error) {
 	if len(i.NetworkInterfaces) == 0 {
 		return nil, cloud.Faultf("IncorrectInstanceState", "The instance '%s' has no network interface.", *i.InstanceId)
 	}
-	field, err := groupsField(r, query.Val(i.VpcId))
+	field, err := lookup.GroupsField(r, query.Val(i.VpcId))
 	var current []string
 	for _, g := range i.SecurityGroups {
 		current = append(current, query.Val(g.GroupId))
 	}
-	setGroups(&field, current)
+	lookup.SetGroups(&field, current)
 	return &ui.Page{Title: "Change security groups", Parent: linkTo(i),
 		Intro: "The groups apply to the primary network interface, at once.",
 		Form:  &ui.Form{Submit: "Save", Permission: groupsPermission(i), Fields: []ui.Field{field}}}, err
@@ -75,9 +76,9 @@ func changeGroups(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	groups := postedGroups(r)
+	groups := lookup.PostedGroups(r)
 	if len(groups) == 0 {
-		return page.Outcome{}, page.Invalid(groupsName, "Choose at least one security group.")
+		return page.Outcome{}, page.Invalid(lookup.GroupsName, "Choose at least one security group.")
 	}
 	params := page.Members(page.Params("InstanceId", *i.InstanceId), "GroupId", groups)
 	if len(i.NetworkInterfaces) > 1 {
@@ -104,8 +105,9 @@ func protectionForm(r *page.Request) (*ui.Page, error) {
 	}
 	p := &ui.Page{Title: "Termination protection", Parent: linkTo(i)}
 	on, err := isProtected(r, *i.InstanceId)
-	if err != nil {
+	if err != nil { // saving an unchecked box would turn the protection off
 		p.Body = []ui.Component{ui.Failed(err)}
+		return p, nil
 	}
 	p.Form = &ui.Form{Submit: "Save", Permission: modify, Fields: []ui.Field{
 		{Name: "DisableApiTermination", Label: "Protect from termination", Type: ui.Checkbox, Value: strconv.FormatBool(on),

@@ -1,13 +1,14 @@
 package instance
 
 import (
+	"net/url"
 	"slices"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
-	"eucad/api/query"
 	"eucad/store/cloud"
 )
 
@@ -35,7 +36,7 @@ func confirmation(r *page.Request, form ui.Form) (*ui.Page, []wire.Instance, err
 	if err != nil {
 		return nil, nil, err
 	}
-	instances, err := describe(r, ids...)
+	instances, err := lookup.Instances(r, page.Members(url.Values{}, "InstanceId", ids))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -112,7 +113,7 @@ func reboot(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	instances, err := describe(r, ids...)
+	instances, err := lookup.Instances(r, page.Members(url.Values{}, "InstanceId", ids))
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -136,38 +137,7 @@ func terminateForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	p.Intro = "A terminated instance cannot be started again, and its instance store is erased."
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This also deletes:"}
-	kept := ui.Notice{Tone: ui.Neutral, Title: "These stay:"}
-	add := func(isDeleted bool, v ui.Value, note string) {
-		if v.Note = note; isDeleted {
-			deleted.Items = append(deleted.Items, v)
-		} else {
-			kept.Items = append(kept.Items, v)
-		}
-	}
-	for _, i := range instances {
-		of := " of " + title(&i)
-		for _, m := range i.BlockDeviceMappings {
-			add(query.Val(m.Ebs.DeleteOnTermination), ui.Resource(*m.Ebs.VolumeId), "Volume "+*m.DeviceName+of)
-		}
-		for _, n := range i.NetworkInterfaces {
-			add(query.Val(n.Attachment.DeleteOnTermination), ui.Mono(*n.NetworkInterfaceId), "Network interface"+of)
-			for _, a := range n.PrivateIpAddresses {
-				switch public := a.Association; {
-				case public == nil:
-				case query.Val(public.IpOwnerId) == query.Val(n.OwnerId):
-					add(false, ui.Mono(*public.PublicIp), "Elastic IP"+of)
-				default:
-					add(true, ui.Mono(*public.PublicIp), "Public address"+of)
-				}
-			}
-		}
-	}
-	for _, notice := range []ui.Notice{deleted, kept} {
-		if notice.Items != nil {
-			p.Body = append(p.Body, notice)
-		}
-	}
+	p.Body = append(p.Body, lookup.Termination(instances)...)
 	return p, nil
 }
 

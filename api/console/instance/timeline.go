@@ -28,7 +28,7 @@ var stepLabels = map[cloud.EventKind]string{
 	cloud.EventPlan:     "Sent to the host",
 	cloud.EventWaiting:  "Waiting",
 	cloud.EventRunning:  "Running",
-	cloud.EventEnding:   "Ended before it ran",
+	cloud.EventEnding:   "Terminated during launch",
 }
 
 func (s Sources) timeline(r *page.Request, id string) ui.Section {

@@ -1,4 +1,4 @@
-// Package lookup reads the EC2 resources that pages of several packages refer to.
+// Package lookup reads the EC2 resources that pages of several packages refer to, and offers them in forms.
 package lookup
 
 import (
@@ -113,35 +113,4 @@ func Zones(r *page.Request) ([]ui.Option, error) {
 		names = append(names, query.Val(z.ZoneName))
 	}
 	return ui.Options(names...), nil
-}
-
-// InstanceTypes returns the instance types, the smallest first.
-func InstanceTypes(r *page.Request) ([]ui.Option, error) {
-	out, err := page.Call[wire.DescribeInstanceTypesOutput](r, "ec2:DescribeInstanceTypes", nil)
-	if err != nil {
-		return nil, err
-	}
-	types := slices.Clone(out.InstanceTypes) // the API may share its slice
-	slices.SortStableFunc(types, func(a, b wire.InstanceTypeInfo) int {
-		return cmp.Or(cmp.Compare(*a.MemoryInfo.SizeInMiB, *b.MemoryInfo.SizeInMiB),
-			cmp.Compare(*a.VCpuInfo.DefaultVCpus, *b.VCpuInfo.DefaultVCpus))
-	})
-	var options []ui.Option
-	for _, t := range types {
-		options = append(options, ui.Option{Value: *t.InstanceType, Label: fmt.Sprintf("%s (%d vCPU, %s)",
-			*t.InstanceType, *t.VCpuInfo.DefaultVCpus, ui.Bytes(*t.MemoryInfo.SizeInMiB<<20).Text)})
-	}
-	return options, nil
-}
-
-// Choice returns f as a list of the options that read returns. If they cannot be read, the user can still
-// type a value.
-func Choice(r *page.Request, f ui.Field, read func(*page.Request) ([]ui.Option, error)) ui.Field {
-	options, err := read(r)
-	if err != nil {
-		f.Help = "The choices cannot be listed. " + ui.Failed(err).Text
-		return f
-	}
-	f.Type, f.Options = ui.Select, append(f.Options, options...)
-	return f
 }

@@ -3,18 +3,15 @@ package reservation
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
-	"eucad/api/console/lookup"
 	"eucad/api/console/page"
-	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 )
 
 const (
 	blockTerms = "A Capacity Block reserves capacity for a fixed period. It cannot be modified or cancelled, " +
-		"and its instances are terminated when it ends."
+		"and its instances are terminated when it expires."
 	defaultHours = "24"
 )
 
@@ -35,16 +32,16 @@ func offerings(r *page.Request, instanceType string) (options []ui.Option, err e
 }
 
 func purchaseForm(r *page.Request) (*ui.Page, error) {
-	types, instanceType := lookup.Choice(r, typeField, lookup.InstanceTypes), r.Value("InstanceType")
-	if instanceType == "" && len(types.Options) > 0 {
-		instanceType = types.Options[0].Value
+	types, err := typeField(r)
+	if err != nil {
+		return nil, err
 	}
 	f := &ui.Form{Submit: "Purchase", Permission: "ec2:PurchaseCapacityBlock", Dynamic: true, Fields: []ui.Field{
 		nameField, types, countField,
 		{Name: "CapacityDurationHours", Label: "Hours", Type: ui.Integer, Value: defaultHours, Required: true},
 		startField,
 	}}
-	switch options, err := offerings(r, instanceType); {
+	switch options, err := offerings(r, cmp.Or(r.Value("InstanceType"), types.Value)); {
 	case err != nil:
 		f.After = []ui.Component{ui.Failed(err)}
 	case options == nil:
@@ -53,23 +50,4 @@ func purchaseForm(r *page.Request) (*ui.Page, error) {
 		f.Fields = append(f.Fields, ui.Field{Name: "Offering", Label: "Offering", Type: ui.Select, Options: options})
 	}
 	return &ui.Page{Title: "Purchase Capacity Block", Parent: parent, Intro: blockTerms, Form: f}, nil
-}
-
-func purchase(r *page.Request) (page.Outcome, error) {
-	options, err := offerings(r, r.Value("InstanceType"))
-	if err != nil {
-		return page.Outcome{}, err
-	}
-	// A purchase is final, so the offering that the user saw must be one for what the other fields say now.
-	offering := r.Value("Offering")
-	if !slices.ContainsFunc(options, func(o ui.Option) bool { return o.Value == offering }) {
-		return page.Outcome{}, page.Invalid("Offering", "Nothing was purchased, because the offerings have changed.")
-	}
-	out, err := page.Call[wire.PurchaseCapacityBlockOutput](r, "ec2:PurchaseCapacityBlock", tag.WithName(
-		page.Params("CapacityBlockOfferingId", offering, "InstancePlatform", platform), resourceType, r.Value("Name")))
-	if err != nil {
-		return page.Outcome{}, err
-	}
-	id := *out.CapacityReservation.CapacityReservationId
-	return page.Done(ui.Resource(id).URL, "Purchased the Capacity Block %s.", id), nil
 }

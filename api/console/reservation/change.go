@@ -22,7 +22,6 @@ const (
 
 var (
 	nameField  = ui.Field{Name: "Name", Label: "Name", Causes: []string{"tag"}}
-	typeField  = ui.Field{Name: "InstanceType", Label: "Instance type", Required: true}
 	countField = ui.Field{Name: "InstanceCount", Label: "Number of instances", Type: ui.Integer, Value: "1",
 		Required: true, Causes: []string{"InsufficientInstanceCapacity", "VcpuLimitExceeded", "reduced"}}
 	matchField = ui.Field{Name: "InstanceMatchCriteria", Label: "Used by", Type: ui.Radios, Value: "open",
@@ -50,11 +49,21 @@ func input(t *time.Time) string {
 	return t.UTC().Format(inputLayout)
 }
 
+func typeField(r *page.Request) (ui.Field, error) {
+	f, err := lookup.TypeField(r, "", "")
+	f.Label, f.Causes = "Instance type", nil // countField reports a lack of capacity
+	return f, err
+}
+
 func createForm(r *page.Request) (*ui.Page, error) {
+	types, err := typeField(r)
+	if err != nil {
+		return nil, err
+	}
 	return &ui.Page{Title: "Create reservation", Parent: parent,
 		Intro: "Reserved capacity counts against your quota. While it is active, it is charged whether or not you use it.",
 		Form: &ui.Form{Submit: "Create", Permission: "ec2:CreateCapacityReservation", Fields: []ui.Field{
-			nameField, lookup.Choice(r, typeField, lookup.InstanceTypes),
+			nameField, types,
 			lookup.Choice(r, ui.Field{Name: "AvailabilityZone", Label: "Zone", Required: true}, lookup.Zones),
 			countField, matchField, startField, endField,
 		}}}, nil

@@ -2,10 +2,13 @@ package reservation_test
 
 import (
 	"path"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"eucad/api/console/consoletest"
+	"eucad/api/iam/iamtest"
 )
 
 func TestReservations(t *testing.T) {
@@ -34,4 +37,29 @@ func TestReservations(t *testing.T) {
 
 	p.Click("Cancel reservation").Has("keep running").Press("Cancel reservation")
 	s.Root.Query("ec2:DescribeCapacityReservations", "CapacityReservationId.1", id).OK("<state>cancelled<")
+}
+
+func TestRepeatedPurchaseBuysOnce(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	s.Equip()
+	form := func(c *iamtest.Client) *consoletest.Page {
+		return s.Login(c).Get("/reservations/purchase").Fill("Hours", "2").
+			Fill("Start (UTC)", time.Now().UTC().AddDate(0, 0, 1).Format("2006-01-02T15:04")).Changed()
+	}
+	p := form(s.Root)
+	var clicks sync.WaitGroup
+	for range 2 {
+		clicks.Go(func() { p.Press("Purchase") })
+	}
+	clicks.Wait()
+	repeated := p.Press("Purchase")
+	if n := strings.Count(s.Root.Query("ec2:DescribeCapacityReservations").OK().Body, ">capacity-block<"); n != 1 {
+		t.Fatalf("one form purchased %d blocks", n)
+	}
+	repeated.Has("already purchased")
+
+	form(s.Root.AddUser("untagged", iamtest.Policy(
+		`"Effect": "Allow", "Action": ["ec2:Describe*", "ec2:PurchaseCapacityBlock"], "Resource": "*"`))).
+		Press("Purchase").Has("Purchased the")
 }

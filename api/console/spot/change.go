@@ -1,6 +1,9 @@
 package spot
 
 import (
+	"errors"
+	"net/url"
+
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
@@ -9,63 +12,31 @@ import (
 	"eucad/api/query"
 )
 
-func images(r *page.Request) (options []ui.Option, err error) {
-	found, err := lookup.Images(r, lookup.Filters("state", "available", "image-type", "machine"))
-	for _, m := range found {
-		options = append(options, ui.Option{Value: *m.ImageId, Label: *m.Name + " (" + *m.ImageId + ")"})
-	}
-	return options, err
-}
-
-func keyPairs(r *page.Request) (options []ui.Option, err error) {
-	out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs", nil)
-	if err != nil {
-		return nil, err
-	}
-	for _, k := range out.KeyPairs {
-		options = append(options, ui.Option{Value: *k.KeyName, Label: *k.KeyName})
-	}
-	return append(options, ui.Option{Label: "None"}), nil
-}
-
-func subnets(r *page.Request) ([]ui.Option, error) {
-	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", nil)
-	if err != nil {
-		return nil, err
-	}
-	options := []ui.Option{{Label: "Any default subnet"}}
-	for _, s := range out.Subnets {
-		options = append(options, ui.Option{Value: *s.SubnetId,
-			Label: tag.Label(*s.SubnetId, s.Tags) + ", " + *s.AvailabilityZone + ", " + *s.VpcId})
-	}
-	return options, nil
-}
-
-func groups(r *page.Request) ([]ui.Option, error) {
-	out, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups", nil)
-	if err != nil {
-		return nil, err
-	}
-	options := []ui.Option{{Label: "The VPC's default group"}}
-	for _, g := range out.SecurityGroups {
-		options = append(options, ui.Option{Value: *g.GroupId, Label: *g.GroupName + ", " + query.Val(g.VpcId)})
-	}
-	return options, nil
-}
-
 func createForm(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: "Request Spot instances", Parent: parent}
-	image := lookup.Choice(r, ui.Field{Name: "ImageId", Label: "Image", Required: true}, images)
-	if image.Type == ui.Select && image.Options == nil {
+	image, images, err := lookup.ImageField(r, r.PostForm.Get("ImageId"))
+	if err != nil {
+		return nil, err
+	}
+	if image.Type == ui.Select && len(images) == 0 {
 		p.Body = []ui.Component{ui.Empty{Text: "There is no image to launch.",
 			Actions: []ui.Action{r.Action("See how to add one", "/images", "")}}}
 		return p, nil
 	}
+	chosen := query.Val(lookup.FindImage(images, image.Value))
+	types, typeErr := lookup.TypeField(r, query.Val(chosen.Architecture), query.Val(chosen.VirtualizationType))
+	key, keyErr := lookup.KeyField(r)
+	subnet, vpcs, subnetErr := lookup.SubnetField(r)
+	groups, groupsErr := lookup.GroupsField(r, vpcs[lookup.Entered(r, subnet)])
+	if err := errors.Join(typeErr, keyErr, subnetErr, groupsErr); err != nil {
+		return nil, err
+	}
+	types.Label, key.Heading = "Instance type", "Access"
 	p.Intro = "A request waits until there is spare capacity, and then launches its instance."
-	p.Form = &ui.Form{Submit: "Request", Permission: "ec2:RequestSpotInstances", Fields: []ui.Field{
+	p.Form = &ui.Form{Submit: "Request", Permission: "ec2:RequestSpotInstances", Dynamic: true, Fields: []ui.Field{
 		{Name: "Name", Label: "Name", Causes: []string{"tag"}},
 		image,
-		lookup.Choice(r, ui.Field{Name: "InstanceType", Label: "Instance type", Required: true}, lookup.InstanceTypes),
+		types,
 		{Name: "InstanceCount", Label: "Number of instances", Type: ui.Integer, Value: "1", Required: true,
 			Causes: []string{"CountExceeded"}},
 		{Name: "SpotPrice", Label: "Maximum price per hour", Causes: []string{"price"},
@@ -74,9 +45,7 @@ func createForm(r *page.Request) (*ui.Page, error) {
 			{Value: "end", Label: "Terminate the instance"},
 			{Value: "replace", Label: "Terminate it, and launch another when possible"},
 			{Value: "stop", Label: "Stop it, and start it again when possible"}}},
-		lookup.Choice(r, ui.Field{Name: "KeyName", Label: "Key pair", Heading: "Access"}, keyPairs),
-		lookup.Choice(r, ui.Field{Name: "SubnetId", Label: "Subnet"}, subnets),
-		lookup.Choice(r, ui.Field{Name: "GroupId", Label: "Security group"}, groups),
+		key, subnet, groups,
 	}}
 	return p, nil
 }
@@ -85,7 +54,8 @@ func create(r *page.Request) (page.Outcome, error) {
 	params := page.Params("ClientToken", r.ClientToken(), "InstanceCount", r.Value("InstanceCount"),
 		"SpotPrice", r.Value("SpotPrice"), "LaunchSpecification.ImageId", r.Value("ImageId"),
 		"LaunchSpecification.InstanceType", r.Value("InstanceType"), "LaunchSpecification.KeyName", r.FormValue("KeyName"),
-		"LaunchSpecification.SubnetId", r.Value("SubnetId"), "LaunchSpecification.SecurityGroupId.1", r.Value("GroupId"))
+		"LaunchSpecification.SubnetId", r.Value("SubnetId"))
+	page.Members(params, "LaunchSpecification.SecurityGroupId", lookup.PostedGroups(r))
 	switch r.Value("After") {
 	case "stop":
 		params.Set("InstanceInterruptionBehavior", "stop")
@@ -115,6 +85,7 @@ func cancelForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	cancelled := ui.Notice{Tone: ui.Bad, Title: "This cancels:"}
+	var stopped []string
 	for _, s := range requests {
 		item := named(&s)
 		switch *s.State {
@@ -122,10 +93,18 @@ func cancelForm(r *page.Request) (*ui.Page, error) {
 			item.Note = "Its instance " + query.Val(s.InstanceId) + " keeps running."
 		case "disabled":
 			item.Note = "Its stopped instance " + query.Val(s.InstanceId) + " is terminated."
+			stopped = append(stopped, query.Val(s.InstanceId))
 		}
 		cancelled.Items = append(cancelled.Items, item)
 	}
-	return &ui.Page{Title: "Cancel Spot requests?", Parent: parent, Body: []ui.Component{cancelled},
+	body := []ui.Component{cancelled}
+	if stopped != nil {
+		instances, err := lookup.Instances(r, page.Members(url.Values{}, "InstanceId", stopped))
+		if body = append(body, lookup.Termination(instances)...); err != nil {
+			body = append(body, ui.Failed(err))
+		}
+	}
+	return &ui.Page{Title: "Cancel Spot requests?", Parent: parent, Body: body,
 		Intro: "Running instances continue, and are charged, until you terminate them. Stopped instances are " +
 			"terminated, which deletes their volumes that are marked for deletion with the instance.",
 		Form: &ui.Form{Submit: "Cancel requests", Danger: true, Permission: "ec2:CancelSpotInstanceRequests"}}, nil

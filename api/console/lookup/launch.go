@@ -1,4 +1,4 @@
-package instance
+package lookup
 
 import (
 	"cmp"
@@ -15,33 +15,19 @@ import (
 	"eucad/api/query"
 )
 
-// This file makes the fields whose choices come from the APIs, with their defaults.
+// This file has the fields of forms that launch instances. Their choices and defaults come from the APIs.
 
-// unlisted turns f into a line of text if err says that the user may not list its choices. It returns other errors.
-func unlisted(f ui.Field, err error, what string) (ui.Field, error) {
-	if !ui.Denied(err) {
-		return f, err
-	}
-	f.Type, f.Options, f.Help = "", nil, "You are not allowed to list the choices. Enter "+what+"."
-	return f, nil
-}
-
-func describeImages(r *page.Request, params url.Values) ([]wire.Image, error) {
-	out, err := page.Call[wire.DescribeImagesOutput](r, "ec2:DescribeImages", params)
-	return query.Val(out).Images, err
-}
-
-// imageField also returns the images that it offers, among them the one that is asked for if it can be launched.
-func imageField(r *page.Request, asked string) (ui.Field, []wire.Image, error) {
+// ImageField offers the images that can be launched, and also returns them. The default is asked, unless that is "".
+func ImageField(r *page.Request, asked string) (ui.Field, []wire.Image, error) {
 	f := ui.Field{Name: "ImageId", Label: "Image", Type: ui.Select, Required: true, Value: asked,
 		Causes: []string{"InvalidAMIID"}}
-	images, err := describeImages(r, where("image-type", "machine"))
+	images, err := Images(r, Filters("image-type", "machine"))
 	if err != nil {
 		f, err = unlisted(f, err, "an image's ID")
 		return f, nil, err
 	}
-	if asked != "" && findImage(images, asked) == nil { // lists leave out deprecated images
-		more, _ := describeImages(r, page.Params("ImageId.1", asked)) // a failure is reported below
+	if asked != "" && FindImage(images, asked) == nil { // lists leave out deprecated images
+		more, _ := Images(r, page.Params("ImageId.1", asked)) // a failure is reported below
 		images = append(images, more...)
 	}
 	images = slices.DeleteFunc(images, func(m wire.Image) bool {
@@ -59,7 +45,7 @@ func imageField(r *page.Request, asked string) (ui.Field, []wire.Image, error) {
 		}
 		f.Options = append(f.Options, ui.Option{Value: *m.ImageId, Label: label + ")"})
 	}
-	if f.Value = cmp.Or(asked, *images[0].ImageId); findImage(images, f.Value) == nil {
+	if f.Value = cmp.Or(asked, *images[0].ImageId); FindImage(images, f.Value) == nil {
 		f.Options = slices.Insert(f.Options, 0, ui.Option{Value: asked, Label: asked})
 		f.Error = "This image does not exist or is not available. Choose another one."
 	}
@@ -87,7 +73,8 @@ func compareImages(a, b *wire.Image, account string) int {
 	return cmp.Or(rank(a)-rank(b), age, strings.Compare(*a.ImageId, *b.ImageId))
 }
 
-func findImage(images []wire.Image, id string) *wire.Image {
+// FindImage returns the image with an ID, or nil.
+func FindImage(images []wire.Image, id string) *wire.Image {
 	if n := slices.IndexFunc(images, func(m wire.Image) bool { return *m.ImageId == id }); n >= 0 {
 		return &images[n]
 	}
@@ -97,9 +84,9 @@ func findImage(images []wire.Image, id string) *wire.Image {
 // defaultMemoryMiB is enough for the distributions' cloud images.
 const defaultMemoryMiB = 1024
 
-// typeField offers the types that suit an architecture and a kind of virtualization; "" stands for any.
-// The default is the smallest with enough memory, because it is the most likely to find room.
-func typeField(r *page.Request, architecture, virtualization string) (ui.Field, error) {
+// TypeField offers the types that suit an architecture and a kind of virtualization; "" stands for any.
+// The default is the smallest with enough memory, because it is the most likely to find capacity.
+func TypeField(r *page.Request, architecture, virtualization string) (ui.Field, error) {
 	f := ui.Field{Name: "InstanceType", Label: "Type", Type: ui.Select, Required: true, Value: "t2.micro",
 		Causes: []string{"InsufficientInstanceCapacity", "VcpuLimitExceeded"}}
 	var types []wire.InstanceTypeInfo
@@ -136,7 +123,8 @@ func typeField(r *page.Request, architecture, virtualization string) (ui.Field, 
 	return f, nil
 }
 
-func keyField(r *page.Request) (ui.Field, error) {
+// KeyField offers the key pairs. The default is the newest.
+func KeyField(r *page.Request) (ui.Field, error) {
 	f := ui.Field{Name: "KeyName", Label: "Key pair", Type: ui.Select, Causes: []string{"InvalidKeyPair"},
 		Help: "For logging in over SSH. You can create one on the page Key pairs."}
 	out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs", nil)
@@ -154,8 +142,8 @@ func keyField(r *page.Request) (ui.Field, error) {
 	return f, nil
 }
 
-// subnetField also returns the VPC of each choice.
-func subnetField(r *page.Request) (f ui.Field, vpcs map[string]string, err error) {
+// SubnetField offers the subnets, and also returns the VPC of each choice.
+func SubnetField(r *page.Request) (f ui.Field, vpcs map[string]string, err error) {
 	f = ui.Field{Name: "SubnetId", Label: "Subnet", Type: ui.Select,
 		Causes: []string{"Subnet", "VPCIdNotSpecified"}}
 	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", nil)
@@ -173,7 +161,7 @@ func subnetField(r *page.Request) (f ui.Field, vpcs map[string]string, err error
 	}
 	switch {
 	case vpcs[""] != "":
-		f.Options = slices.Insert(f.Options, 0, ui.Option{Label: "A default subnet, in a zone that has room"})
+		f.Options = slices.Insert(f.Options, 0, ui.Option{Label: "A default subnet, in a zone that has capacity"})
 	case f.Options == nil:
 		f.Options, f.Help = []ui.Option{{Label: "None"}}, "You have no subnet. Create one on the page VPCs first."
 	}
@@ -181,17 +169,14 @@ func subnetField(r *page.Request) (f ui.Field, vpcs map[string]string, err error
 	return f, vpcs, nil
 }
 
-const groupsName = "SecurityGroupId"
+// GroupsName is the name of a GroupsField.
+const GroupsName = "SecurityGroupId"
 
-// groupsField offers the groups of a VPC, or all groups if the VPC is not known. The VPC's default group is chosen.
-func groupsField(r *page.Request, vpc string) (ui.Field, error) {
-	f := ui.Field{Name: groupsName, Label: "Security groups", Type: ui.Checkboxes,
+// GroupsField offers the groups of a VPC, or all groups if the VPC is not known. The VPC's default group is chosen.
+func GroupsField(r *page.Request, vpc string) (ui.Field, error) {
+	f := ui.Field{Name: GroupsName, Label: "Security groups", Type: ui.Checkboxes,
 		Causes: []string{"InvalidGroup", "security group"}}
-	var params url.Values
-	if vpc != "" {
-		params = where("vpc-id", vpc)
-	}
-	out, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups", params)
+	out, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups", Filters("vpc-id", vpc))
 	if err != nil {
 		return unlisted(f, err, "the groups' IDs, separated by spaces")
 	}
@@ -205,15 +190,16 @@ func groupsField(r *page.Request, vpc string) (ui.Field, error) {
 	return f, nil
 }
 
-// setGroups chooses groups in a field of groupsField.
-func setGroups(f *ui.Field, ids []string) { f.Value, f.Values = strings.Join(ids, " "), ids }
+// SetGroups chooses groups in a field of GroupsField.
+func SetGroups(f *ui.Field, ids []string) { f.Value, f.Values = strings.Join(ids, " "), ids }
 
-// postedGroups returns what is chosen in a field of groupsField.
-func postedGroups(r *page.Request) []string {
-	return strings.Fields(strings.Join(r.PostForm[groupsName], " "))
+// PostedGroups returns what is chosen in a field of GroupsField.
+func PostedGroups(r *page.Request) []string {
+	return strings.Fields(strings.Join(r.PostForm[GroupsName], " "))
 }
 
-func profileField(r *page.Request) (ui.Field, error) {
+// ProfileField offers the instance profiles that have a role.
+func ProfileField(r *page.Request) (ui.Field, error) {
 	f := ui.Field{Name: "IamInstanceProfile", Label: "Instance profile", Type: ui.Select,
 		Causes:  []string{"Instance Profile", "IamInstanceProfile"},
 		Options: []ui.Option{{Label: "None"}}, Help: "Gives programs in the instance the permissions of a role."}

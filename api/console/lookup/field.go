@@ -1,0 +1,43 @@
+package lookup
+
+import (
+	"slices"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+)
+
+// Offers reports whether value is one of a field's options.
+func Offers(f ui.Field, value string) bool {
+	return slices.ContainsFunc(f.Options, func(o ui.Option) bool { return o.Value == value })
+}
+
+// Entered returns the value that a field shows: what the user has posted, or else its default.
+func Entered(r *page.Request, f ui.Field) string {
+	value := r.PostForm.Get(f.Name)
+	if !r.PostForm.Has(f.Name) || f.Type == ui.Select && !Offers(f, value) {
+		return f.Value
+	}
+	return value
+}
+
+// unlisted turns f into a line of text if err says that the user may not list its choices. It returns other errors.
+func unlisted(f ui.Field, err error, what string) (ui.Field, error) {
+	if !ui.Denied(err) {
+		return f, err
+	}
+	f.Type, f.Options, f.Help = "", nil, "You are not allowed to list the choices. Enter "+what+"."
+	return f, nil
+}
+
+// Choice returns f as a list of the options that read returns. If they cannot be read, the user can still
+// type a value.
+func Choice(r *page.Request, f ui.Field, read func(*page.Request) ([]ui.Option, error)) ui.Field {
+	options, err := read(r)
+	if err != nil {
+		f.Help = "The choices cannot be listed. " + ui.Failed(err).Text
+		return f
+	}
+	f.Type, f.Options = ui.Select, append(f.Options, options...)
+	return f
+}
