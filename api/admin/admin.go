@@ -69,6 +69,10 @@ type Server struct {
 
 	LastBackup func() (LastBackup, error)
 
+	// StateSpace measures the front end's file system, and VolumeSpace the volume storage of a zone, in bytes.
+	StateSpace  func() (used, total int64, err error)
+	VolumeSpace func(ctx context.Context, zone string) (used, total int64, err error)
+
 	slaCache slaCache
 	checkups checkups
 	drains   drains
@@ -153,6 +157,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /cloud/checkup", answer(s.checkup))
 	mux.Handle("GET /address-pools", answer(s.listAddressPools))
 	mux.Handle("GET /last-backup", answer(func(*http.Request) (LastBackup, error) { return s.LastBackup() }))
+	mux.Handle("GET /storage", answer(s.storage))
 	mux.Handle("GET /metrics", s.Metrics)
 	return s.trailed(mux)
 }

@@ -212,7 +212,7 @@ func (f *FrontEnd) build(
 		PowerSave: policy.Name() == "powersave", Drained: rescuer.Wake, CheckDeletion: objects.checkDeletion,
 		Types: types, Prices: cfg.Prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
 		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,
-		Doctor: f.opt.Doctor, LastBackup: f.lastBackup,
+		Doctor: f.opt.Doctor, LastBackup: f.lastBackup, StateSpace: f.stateSpace, VolumeSpace: f.volumeSpace,
 		CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
 		CheckContent: f.checkContent(objectStore), Backup: admin.BackupHandler(newBackupSupport(db, objectStore)),
 	}

@@ -15,13 +15,14 @@ func (c *Cloud) blankHead(zone string) frontend.Head {
 	if h == nil {
 		return nil
 	}
-	return blankHead{h, c}
+	return blankHead{h, c, zone}
 }
 
 // A blankHead is a head whose volume server stores its snapshots.
 type blankHead struct {
 	frontend.Head
-	c *Cloud
+	c    *Cloud
+	zone string
 }
 
 // Volumes returns the volume server, while the head is up.
@@ -30,14 +31,38 @@ func (h blankHead) Volumes() volume.Server {
 	if s == nil {
 		return nil
 	}
-	return blankVolumes{s, h.c}
+	return blankVolumes{s, h.c, h.zone}
 }
 
 // blankVolumes stores each snapshot as a disk of zeros, because simulated volumes hold no
 // data. The front end then copies, checks and deletes it like any other snapshot.
 type blankVolumes struct {
 	volume.Server
-	c *Cloud
+	c    *Cloud
+	zone string
+}
+
+// volumeCapacity is the simulated size of each zone's volume storage, in bytes. It is not enforced.
+const volumeCapacity = 10 << 40
+
+// Space counts the zone's volumes at their full size. It reads the store, because one simulated
+// server stands in for those of all zones.
+func (v blankVolumes) Space(ctx context.Context) (used, total int64, err error) {
+	if _, err := v.Stalled(ctx); err != nil { // the server is down
+		return 0, 0, err
+	}
+	f := v.c.FrontEnd()
+	if f == nil {
+		return 0, 0, errors.New("the front end is down")
+	}
+	err = f.DB().Read(ctx, func(rx store.Rx) error {
+		all, err := rx.VolumesServedIn(ctx, v.zone)
+		for _, one := range all {
+			used += one.SizeGiB << 30
+		}
+		return err
+	})
+	return used, volumeCapacity, err
 }
 
 // Progress stores the snapshot before it reports it complete.

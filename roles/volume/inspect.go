@@ -23,6 +23,17 @@ func List(ctx context.Context, s Server) (block.Listing, error) {
 	return l.List(ctx)
 }
 
+// Space returns the used and total bytes of a server's storage, or errors.ErrUnsupported.
+func Space(ctx context.Context, s Server) (used, total int64, err error) {
+	m, ok := s.(interface {
+		Space(context.Context) (int64, int64, error)
+	})
+	if !ok {
+		return 0, 0, errors.ErrUnsupported
+	}
+	return m.Space(ctx)
+}
+
 // Verify reads a part of a volume, starting at offset. It returns where to continue, 0 at the end.
 func Verify(ctx context.Context, s Server, id string, offset int64) (next int64, err error) {
 	v, ok := s.(interface {
@@ -67,6 +78,12 @@ func restarted(ctx context.Context, s Server, lease, host string, epoch uint64) 
 func (c There) List(ctx context.Context) (block.Listing, error) {
 	a, err := c.do(ctx, "list", task{})
 	return a.Listing, unsupported(err)
+}
+
+// Space returns the used and total bytes of the server's storage.
+func (c There) Space(ctx context.Context) (used, total int64, err error) {
+	a, err := c.do(ctx, "space", task{})
+	return a.Used, a.Total, unsupported(err)
 }
 
 // Verify reads a part of a volume.

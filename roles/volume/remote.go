@@ -63,6 +63,7 @@ type task struct {
 // An answer is that of a task.
 type answer struct {
 	Done, Total int64    `json:",omitempty"`
+	Used        int64    `json:",omitempty"`
 	Kept        bool     `json:",omitempty"`
 	Others      bool     `json:",omitempty"` // have the lease
 	IDs         []string `json:",omitempty"`
@@ -118,6 +119,10 @@ func Handler(s Server) http.Handler {
 	}, peer.FrontEnd)
 	on("list", func(ctx context.Context, _ task) (a answer, err error) {
 		a.Listing, err = List(ctx, s)
+		return a, err
+	}, peer.FrontEnd)
+	on("space", func(ctx context.Context, _ task) (a answer, err error) {
+		a.Used, a.Total, err = Space(ctx, s)
 		return a, err
 	}, peer.FrontEnd)
 	on("verify", func(ctx context.Context, t task) (a answer, err error) {

@@ -120,8 +120,9 @@ type Server struct {
 	lent    map[*volume]string // and by which ticket
 	stalled map[stalled]int    // how many requests wait
 
-	floor floor
-	used  atomic.Bool // a volume or base has been opened or created
+	floor     floor
+	measuring chan struct{} // full while Space measures
+	used      atomic.Bool   // a volume or base has been opened or created
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -161,7 +162,8 @@ func Open(o Options) (*Server, error) {
 	o.readTimeout, o.idleFlush = cmp.Or(o.readTimeout, readTimeout), cmp.Or(o.idleFlush, idleFlush)
 	o.Snapshots = withDeadlines{o.Snapshots, o.readTimeout}
 	s := &Server{opt: o, boot: strings.TrimSpace(string(boot)), volumes: map[string]*volume{},
-		bases: map[string]*base{}, lent: map[*volume]string{}, stalled: map[stalled]int{}}
+		bases: map[string]*base{}, lent: map[*volume]string{}, stalled: map[stalled]int{},
+		measuring: make(chan struct{}, 1)}
 	if o.Key != nil {
 		k, err := aes.NewCipher(o.Key)
 		if err != nil {

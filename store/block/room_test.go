@@ -36,6 +36,9 @@ func TestFloor(t *testing.T) {
 	s := newSite(t, dir, Options{Troubles: &troubles})
 	defer s.close()
 	must(t, s.Make(t.Context(), Spec{ID: "vol-1", Size: 1 << 30}))
+	if used, total, err := s.Space(t.Context()); err != nil || used > 1<<20 || total != 64<<20-64<<20/20 {
+		t.Errorf("empty: %d of %d bytes are used (%v), want 64 MiB less the reserve free", used, total, err)
+	}
 	c, err := s.open("vol-1", "", 0)
 	must(t, err)
 	go func() {
@@ -44,6 +47,9 @@ func TestFloor(t *testing.T) {
 	}()
 	for len(troubles.All()) == 0 { // it waits
 		time.Sleep(time.Millisecond)
+	}
+	if used, total, err := s.Space(t.Context()); err != nil || used < 60<<20 || used != total {
+		t.Errorf("full: %d of %d bytes are used (%v), want all", used, total, err)
 	}
 	var fs unix.Statfs_t
 	must(t, unix.Statfs(dir, &fs))

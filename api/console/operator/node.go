@@ -62,7 +62,7 @@ func (p pages) nodeList(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	t := ui.Table{Label: "Nodes", Empty: ui.Empty{Text: noNodes},
-		Columns: []string{"Name", "Zone", "State", "Health", "Instances", "vCPUs", "Memory", "Disk"}}
+		Columns: []string{"Name", "Zone", "State", "Health", "Instances", "vCPUs", "Memory", "Node-local disk"}}
 	for _, n := range nodes {
 		cpus, memory, disk := meters(n.Used, n.Capacity)
 		t.Add(n.Name, noted(nodeLink(n.Name), n.Version), ui.Text(n.Zone), nodeState(n), nodeHealth(n, found),

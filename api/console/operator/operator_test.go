@@ -138,6 +138,16 @@ func TestOverviewAndFindings(t *testing.T) {
 	b.Get("/operator").Has("1 of 2 1 lost", "No contact with 1 node", "replace "+hostile).Click("n2").Has("No contact")
 }
 
+func TestStorage(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	b := s.Operator()
+	s.Root.Query("ec2:CreateVolume", "AvailabilityZone", "test-1a", "Size", "30").OK()
+	b.Get("/operator").Has("Volume storage in test-1a 30 GiB of 10 TiB", "Front end disk").Lacks("Not known")
+	s.Volumes.SetDown(errors.New(hostile))
+	b.Get("/operator").Has("Volume storage in test-1a Not known " + hostile).Lacks("Front end disk Not known")
+}
+
 func TestAccountsAndAudit(t *testing.T) {
 	t.Parallel()
 	s := consoletest.New(t)

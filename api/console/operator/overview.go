@@ -27,7 +27,8 @@ func (p pages) overview(r *page.Request) (*ui.Page, error) {
 	tiles := ui.Tiles{{Label: "Nodes up", Value: nodesUp(o.Nodes)},
 		{Label: "Running instances", Value: runningInstances(o)},
 		{Label: "Findings", Value: findingsTile(found)}, {Label: "Last backup", Value: backup}}
-	body := []ui.Component{tiles, lostNodes(o.Nodes), warning, capacity(o.Zones, pools), worstFindings(found)}
+	body := []ui.Component{tiles, lostNodes(o.Nodes), warning, p.storage(r), capacity(o.Zones, pools),
+		worstFindings(found)}
 	if len(o.Waiting) > 0 {
 		body = append(body, waitingInstances(o.Waiting, accounts))
 	}
@@ -110,7 +111,7 @@ func capacity(zones []*admin.Zone, pools []admin.AddressPool) ui.Section {
 		byZone[pool.Zone] = countMeter(pool.Used, pool.Size)
 	}
 	t := ui.Table{Label: "Zones",
-		Columns: []string{"Zone", "Nodes", "Instances", "vCPUs", "Memory", "Disk", "Public addresses"},
+		Columns: []string{"Zone", "Nodes", "Instances", "vCPUs", "Memory", "Node-local disk", "Public addresses"},
 		Empty:   ui.Empty{Text: noNodes}}
 	var used, total admin.Amount
 	for _, z := range zones {

@@ -63,7 +63,8 @@ func meters(used, capacity admin.Amount) (cpus, memory, disk ui.Value) {
 
 func capacityDetails(used, capacity admin.Amount) ui.Details {
 	cpus, memory, disk := meters(used, capacity)
-	return ui.Details{{Label: "vCPUs", Value: cpus}, {Label: "Memory", Value: memory}, {Label: "Disk", Value: disk}}
+	return ui.Details{{Label: "vCPUs", Value: cpus}, {Label: "Memory", Value: memory},
+		{Label: "Node-local disk", Value: disk}}
 }
 
 // resource names an instance or a volume. It is no link, because only its own account can open its page.

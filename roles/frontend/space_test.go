@@ -1,0 +1,49 @@
+package frontend
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"testing"
+
+	"eucad/roles/peer"
+	"eucad/roles/volume"
+	"eucad/store/block"
+)
+
+type fixedSpace struct{ volume.Server }
+
+func (fixedSpace) Space(context.Context) (used, total int64, err error) { return 3, 7, nil }
+
+func TestSpaceOfRemoteHead(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	head := s.join(peer.Cluster, "az1", "h1").creds
+	ask := func(h http.Handler) (used, total int64, err error) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		go peer.NewServer(peer.ServerOptions{Credentials: head, Version: testVersion, Handler: h}).Serve(t.Context(), l)
+		c, err := s.f.peers.client(l.Addr().String(), head.Identity())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return volume.Space(t.Context(), volume.There{Client: c})
+	}
+	if used, total, err := ask(volume.Handler(fixedSpace{})); used != 3 || total != 7 || err != nil {
+		t.Errorf("got %d of %d (%v), want 3 of 7", used, total, err)
+	}
+	b, err := block.Open(block.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close()
+	if used, total, err := ask(volume.Handler(volume.Here{Server: b})); total == 0 || err != nil {
+		t.Errorf("a directory: got %d of %d (%v)", used, total, err)
+	}
+	if _, _, err := ask(http.NewServeMux()); !errors.Is(err, errors.ErrUnsupported) {
+		t.Errorf("a head without the call: got %v, want ErrUnsupported", err)
+	}
+}
