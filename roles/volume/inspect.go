@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"eucad/roles/peer"
 	"eucad/store/block"
@@ -108,7 +109,8 @@ func (c There) Restarted(ctx context.Context, lease, _ string, epoch uint64) err
 }
 
 func unsupported(err error) error {
-	if peer.ErrorCode(err) == peer.NotFound {
+	// The router's answer to an unknown call has a status, but no code.
+	if e, ok := errors.AsType[*peer.Error](err); ok && e.Status == http.StatusNotFound {
 		return fmt.Errorf("the zone's head runs an older version: %w", errors.ErrUnsupported)
 	}
 	return err
