@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/console"
 )
 
 // A Change is something that happened to a row of the store.
@@ -76,7 +77,8 @@ func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 		all, err := rx.Changes(ctx, out.Rev, page)
 		for _, c := range all {
 			// Keys change whenever they are used, and an older eucad has noted no times.
-			dull := c.Kind == store.KindAccessKey && c.Is == "" || c.Kind == store.KindStray || c.At.Unix() == 0
+			dull := c.Kind == store.KindAccessKey && c.Is == "" || c.Kind == store.KindStray || c.At.Unix() == 0 ||
+				c.Kind == console.Sessions.Kind // logins are in the audit trail
 			if out.Rev = c.Rev; !dull && (account == "" || account == c.AccountID) {
 				out.Changes = append(out.Changes, Change{c.At, names.of(c.AccountID), string(c.Kind), c.ID, cmp.Or(c.Is, Changed)})
 			}

@@ -31,7 +31,8 @@ func TestEveryPage(t *testing.T) {
 	s.crawl(seen, "/operator", "/operator")
 
 	for _, want := range []string{"instances-_-serial", "instances-_-screen", "instances-terminate+id", "vpcs-_",
-		"spot-requests-_", "reservations-_", "usage", "operator-nodes-_-drain", "operator-audit-_"} {
+		"spot-requests-_", "reservations-_", "usage", "operator-nodes-_-drain", "operator-audit-_+time",
+		"users-_", "users-_-delete", "roles-_", "groups-_"} {
 		if !seen[want] {
 			t.Errorf("the crawl has missed %s; it has seen %v", want, slices.Sorted(maps.Keys(seen)))
 		}
@@ -68,7 +69,7 @@ func (s *site) crawl(seen map[string]bool, prefix string, queue ...string) {
 // download is the kind of the links to objects, which are not pages.
 const download = "buckets-_-content+key"
 
-var routeWord = regexp.MustCompile(`^_?[a-z-]+$`)
+var routeWord = regexp.MustCompile(`^[_~]?[a-z-]+$`)
 
 // kindOf returns a name for the pages that differ from a URL only in their resource or their view of a list.
 func kindOf(link string) string {

@@ -15,7 +15,6 @@ func TestReadmePictures(t *testing.T) {
 		t.Skip("only scripts/screenshots makes the README's pictures")
 	}
 	s := newSite(t)
-	s.Admin("POST", "/accounts/first/limits?set=unlimited")
 	s.Must(os.MkdirAll(dir, 0o755))
 	save := func(name string, l look) {
 		s.show(l)

@@ -7,7 +7,6 @@ const maxFirstPageKiB = 150
 // firstPageKiB returns what a browser with an empty cache receives from the login link to a full list of instances.
 func firstPageKiB(t testing.TB) float64 {
 	s := newSite(t)
-	s.Admin("POST", "/accounts/first/limits?set=unlimited")
 	s.launch(s.Root, "web", "t3.nano", "MinCount", "50", "MaxCount", "50", "InstanceType", "t2.nano")
 	s.login(s.Root.Account)
 	s.Has("1–50 of 50")

@@ -31,7 +31,7 @@ func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 	}
 	p.Body = append(p.Body, ui.Columns{overview(r, i, image), network(r, i)})
 	if state == cloud.Running {
-		p.Body = append(p.Body, connect(i, image), s.charts(r, id))
+		p.Body = append(p.Body, connect(r, i, image), s.charts(r, id))
 	}
 	p.Body = append(p.Body, volumes(r, i), ui.Columns{tag.Section(r, id, i.Tags), s.timeline(r, id)})
 	return p, nil
@@ -117,9 +117,10 @@ func network(r *page.Request, i *wire.Instance) ui.Section {
 		r.Action("Change security groups", ui.Resource(*i.InstanceId).URL+"/security-groups", groupsPermission(i))}}
 }
 
-func connect(i *wire.Instance, image *wire.Image) ui.Section {
+func connect(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	s := ui.Section{Title: "Connect",
-		Actions: []ui.Action{{Label: "Open serial console", URL: ui.Resource(*i.InstanceId).URL + "/serial"}}}
+		Actions: []ui.Action{r.Action("Open serial console", ui.Resource(*i.InstanceId).URL+"/serial",
+			"ec2-instance-connect:SendSerialConsoleSSHPublicKey")}}
 	host := cmp.Or(query.Val(i.PublicIpAddress), query.Val(i.Ipv6Address), query.Val(i.PrivateIpAddress))
 	if i.KeyName == nil || host == "" {
 		s.Body = []ui.Component{ui.Paragraph("This instance has no key pair for SSH. Use its serial console.")}

@@ -67,10 +67,10 @@ func (p pages) deleteAccountForm(r *page.Request) (*ui.Page, error) {
 	deleted := ui.Notice{Tone: ui.Bad, Title: "This permanently deletes everything that the account owns",
 		Text: "That includes its instances, volumes, snapshots, images, networks, buckets with their objects, " +
 			"parameters, keys, users and roles. It now uses:",
-		Items: []ui.Value{ui.Text(count(len(instances), "instance"))}}
+		Items: []ui.Value{ui.Textf("instances: %d", len(instances))}}
 	for _, l := range limits {
 		if l.Used != nil && *l.Used > 0 {
-			deleted.Items = append(deleted.Items, ui.Textf("%s: %d %s", l.Name, *l.Used, l.Unit))
+			deleted.Items = append(deleted.Items, ui.Textf("%s: %d", l.Unit, *l.Used))
 		}
 	}
 	return &ui.Page{Title: "Delete " + a.Name + "?", Parent: accountLink(a),

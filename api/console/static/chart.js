@@ -37,7 +37,7 @@ function format(value, unit) {
     const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), 3);
     return format(value / 1024 ** power, `${["", "Ki", "Mi", "Gi"][power] ?? ""}B`) + "/s";
   }
-  return `${value.toLocaleString("en", { maximumSignificantDigits: 3 })} ${unit}`;
+  return `${value.toLocaleString("en", { maximumSignificantDigits: 3 })} ${unit}`.trim();
 }
 
 /**
@@ -64,6 +64,7 @@ function draw(box, chart) {
   const last = times.at(-1) ?? 0;
   const step = (times[1] ?? 0) - first;
   const margin = step > 0 ? step / 2 : 43200; // the outer bars need room too
+  const axisUnit = unit === "B/s" || unit === "%" ? unit : ""; // the title has the others, which may be long
   const least = unit === "B/s" ? 1024 : unit === "%" ? 10 : 0.01;
   return new uPlot({
     width: box.clientWidth,
@@ -77,7 +78,7 @@ function draw(box, chart) {
     axes: [
       { ...axis, space: 80, size: 30, values: [[86400, "{MMM} {D}"], [60, "{HH}:{mm}"], [1, "{HH}:{mm}:{ss}"]] },
       { ...axis, size: 72, incrs: unit === "B/s" ? powersOfTwo : undefined,
-        values: (_, ticks) => ticks.map((tick) => format(tick, unit)) },
+        values: (_, ticks) => ticks.map((tick) => format(tick, axisUnit)) },
     ],
     series: [
       { label: "UTC", value: (_, t) => t ? new Date(t * 1000).toISOString().slice(0, 16).replace("T", " ") : "" },
@@ -87,7 +88,7 @@ function draw(box, chart) {
           label,
           stroke: colour,
           fill: bars ? colour : `${colour}22`,
-          width: bars ? 1 : 2,
+          width: bars ? 0 : 2,
           points: { show: !bars && times.length === 1 },
           paths: bars ? uPlot.paths.bars?.({ size: [0.7, 40] }) : undefined,
           /** @type {uPlot.Series.Value} */
