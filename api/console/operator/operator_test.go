@@ -189,7 +189,7 @@ func TestAccountsAndAudit(t *testing.T) {
 	search.Fill("Account", hostile).Press("Search").Has("There is no account")
 	b.Get("/operator/audit/missing").Is(http.StatusNotFound)
 
-	b.Get(account).Click("Delete").Has("0 instances", "buckets with their objects", ": 1 key pairs").
+	b.Get(account).Click("Delete").Has("instances: 0", "buckets with their objects", "key pairs: 1").
 		Fill("Account name", "first").Press("Delete").Refused("Account name", "not the name").
 		Fill("Account name", "second").Press("Delete").Has("The account second is being deleted.")
 	await(t, s, b, account, "There is no account").Is(http.StatusNotFound)
