@@ -1,27 +1,68 @@
 // Package static embeds and serves the console's scripts, styles and images.
 //
-// The files under vendor are unmodified copies of libraries, each with its licence. scripts/vendor updates them.
+// The files under vendor are unmodified libraries with their licences. scripts/vendor makes their archive.
 package static
 
 import (
+	"archive/tar"
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"io"
 	"io/fs"
 	"net/http"
 	"path"
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/klauspost/compress/zstd"
 )
 
 // Prefix starts the path of every file.
 const Prefix = "/static/"
 
-//go:embed *.css *.js *.svg vendor
+//go:embed *.css *.js *.svg vendor.tar.zst
 var files embed.FS
+
+// libraries unpacks the archive on first use.
+var libraries = sync.OnceValues(func() (map[string][]byte, error) {
+	f, err := files.Open("vendor.tar.zst")
+	if err != nil {
+		return nil, err
+	}
+	z, err := zstd.NewReader(f, zstd.WithDecoderConcurrency(1))
+	if err != nil {
+		return nil, err
+	}
+	defer z.Close()
+	all := map[string][]byte{}
+	for archive := tar.NewReader(z); ; {
+		h, err := archive.Next()
+		if err == io.EOF {
+			return all, nil
+		}
+		if err == nil && h.Typeflag == tar.TypeReg {
+			all[h.Name], err = io.ReadAll(archive)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+})
+
+func read(name string) ([]byte, error) {
+	if !strings.HasPrefix(name, "vendor/") {
+		return files.ReadFile(name)
+	}
+	all, err := libraries()
+	if err == nil && all[name] == nil {
+		err = fs.ErrNotExist
+	}
+	return all[name], err
+}
 
 // version is part of every URL, so that browsers can cache files for ever and still see an upgrade.
 var version = sync.OnceValue(func() string {
@@ -46,7 +87,7 @@ var compressed sync.Map // of []byte, by file name
 // Serve answers a request for a file.
 func Serve(w http.ResponseWriter, r *http.Request) {
 	asked, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
-	content, err := files.ReadFile(name)
+	content, err := read(name)
 	if err != nil {
 		http.NotFound(w, r)
 		return
