@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
-	"slices"
+	"sort"
 	"sync"
 
 	"eucad/store"
@@ -93,7 +93,7 @@ func (s *Server) drainProgress(r *http.Request) ([]Departure, error) {
 		}
 		return nil
 	})
-	slices.SortFunc(all, func(a, b Departure) int { return cmp.Compare(a.ID, b.ID) })
+	sort.Slice(all, func(i, j int) bool { return all[i].ID < all[j].ID })
 	return all, err
 }
 

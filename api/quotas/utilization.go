@@ -1,9 +1,9 @@
 package quotas
 
 import (
-	"cmp"
 	"context"
 	"slices"
+	"sort"
 
 	"eucad/api/query"
 	"eucad/store"
@@ -88,7 +88,7 @@ func (s server) utilizations(ctx context.Context) (all []utilization, err error)
 		}
 		all = append(all, u)
 	}
-	slices.SortStableFunc(all, func(a, b utilization) int { return cmp.Compare(b.Utilization, a.Utilization) })
+	sort.SliceStable(all, func(i, j int) bool { return all[i].Utilization > all[j].Utilization })
 	return all, err
 }
 

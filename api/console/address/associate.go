@@ -35,7 +35,7 @@ func targets(r *page.Request) (options []ui.Option, err error) {
 			options = append(options, ui.Option{Value: query.Val(n.NetworkInterfaceId) + "/" + ip, Label: label})
 		}
 	}
-	slices.SortFunc(options, func(a, b ui.Option) int { return strings.Compare(a.Label, b.Label) })
+	ui.SortFunc(options, func(a, b ui.Option) int { return strings.Compare(a.Label, b.Label) })
 	return options, nil
 }
 

@@ -138,7 +138,7 @@ func metadata(h http.Header) (d ui.Details) {
 			d.Add(name, ui.Text(strings.Join(values, ", ")))
 		}
 	}
-	slices.SortFunc(d, func(a, b ui.Detail) int { return strings.Compare(a.Label, b.Label) })
+	ui.SortFunc(d, func(a, b ui.Detail) int { return strings.Compare(a.Label, b.Label) })
 	return d
 }
 

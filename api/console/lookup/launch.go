@@ -37,7 +37,7 @@ func ImageField(r *page.Request, asked string) (ui.Field, []wire.Image, error) {
 		return f, nil, nil
 	}
 	account := r.Session.Viewer.Account
-	slices.SortFunc(images, func(a, b wire.Image) int { return compareImages(&a, &b, account) })
+	ui.SortFunc(images, func(a, b wire.Image) int { return compareImages(&a, &b, account) })
 	for _, m := range images {
 		label := query.Val(m.Name) + " (" + *m.ImageId
 		if owner := query.Val(m.OwnerId); owner != account {
@@ -100,7 +100,7 @@ func TypeField(r *page.Request, architecture, virtualization string) (ui.Field, 
 		}
 		params.Set("NextToken", *out.NextToken)
 	}
-	slices.SortStableFunc(types, func(a, b wire.InstanceTypeInfo) int {
+	ui.SortFunc(types, func(a, b wire.InstanceTypeInfo) int {
 		return cmp.Or(cmp.Compare(*a.VCpuInfo.DefaultVCpus, *b.VCpuInfo.DefaultVCpus),
 			cmp.Compare(*a.MemoryInfo.SizeInMiB, *b.MemoryInfo.SizeInMiB))
 	})
@@ -186,7 +186,7 @@ func GroupsField(r *page.Request, vpc string) (ui.Field, error) {
 			f.Values = []string{*g.GroupId}
 		}
 	}
-	slices.SortFunc(f.Options, func(a, b ui.Option) int { return strings.Compare(a.Label, b.Label) })
+	ui.SortFunc(f.Options, func(a, b ui.Option) int { return strings.Compare(a.Label, b.Label) })
 	return f, nil
 }
 

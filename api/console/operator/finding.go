@@ -39,7 +39,7 @@ func severityOf(f admin.Finding) severity {
 // checkup returns the admin API's cached findings, the worst first.
 func (p pages) checkup(r *page.Request) (c admin.Checkup, err error) {
 	err = p.get(r, "/cloud/checkup", &c)
-	slices.SortStableFunc(c.Findings, func(a, b admin.Finding) int { return cmp.Compare(severityOf(a), severityOf(b)) })
+	ui.SortFunc(c.Findings, func(a, b admin.Finding) int { return cmp.Compare(severityOf(a), severityOf(b)) })
 	return c, err
 }
 

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"eucad/api/admin"
@@ -75,7 +74,7 @@ func incidents(results []*sla.Result, accounts accountLinks) ui.Component {
 	if len(t.Rows) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(t.Rows, func(a, b ui.Row) int { return b.Cells[0].Compare(&a.Cells[0]) })
+	ui.SortFunc(t.Rows, func(a, b ui.Row) int { return b.Cells[0].Compare(&a.Cells[0]) })
 	if len(t.Rows) <= maxIncidents && !incomplete {
 		return ui.Box("Incidents", t)
 	}

@@ -25,6 +25,9 @@ type Outcome struct {
 }
 
 // Done returns the Outcome of a successful action.
+// Like ui.Details.Add, it is not inlined.
+//
+//go:noinline
 func Done(url, format string, args ...any) Outcome {
 	return Outcome{URL: url, Message: &ui.Notice{Tone: ui.Good, Text: fmt.Sprintf(format, args...)}}
 }

@@ -123,7 +123,7 @@ func (r *Request) List(t ui.Table, filtered ...string) ui.Table {
 		})
 	}
 	if v.Column >= 0 {
-		slices.SortFunc(rows, func(a, b ui.Row) int {
+		ui.SortFunc(rows, func(a, b ui.Row) int {
 			if v.Descending {
 				a, b = b, a
 			}

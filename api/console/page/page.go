@@ -109,7 +109,9 @@ func (o Router) admit(r *Request) (err error) {
 	return nil
 }
 
-// Page registers a page for GET requests to path.
+// Page registers a page for GET requests to path. Inlining would copy its closure for every route.
+//
+//go:noinline
 func (o Router) Page(path string, build Builder) {
 	o.Handle("GET "+path, func(w http.ResponseWriter, r *Request) error {
 		done, current := o.mux.awaitUpdate(r)
@@ -139,6 +141,9 @@ func (r *Request) May(permission string) bool {
 }
 
 // Action returns a button that is disabled if the user lacks the permission, which may be "".
+// Like ui.Details.Add, it is not inlined.
+//
+//go:noinline
 func (r *Request) Action(label, url, permission string) ui.Action {
 	return ui.Action{Label: label, URL: url, Disabled: r.refusal(permission)}
 }
@@ -151,6 +156,9 @@ func (r *Request) refusal(permission string) string {
 }
 
 // Value returns a parameter of the form or the URL, without blanks at its ends.
+// Like ui.Details.Add, it is not inlined.
+//
+//go:noinline
 func (r *Request) Value(name string) string { return strings.TrimSpace(r.FormValue(name)) }
 
 // Values returns all values of a parameter.

@@ -50,7 +50,7 @@ func describeRules(r *page.Request, groupID string) ([]rule, error) {
 		rules = append(rules, rule{id: query.Val(w.SecurityGroupRuleId), description: query.Val(w.Description),
 			egress: query.Val(w.IsEgress), traffic: trafficOf(w.IpProtocol, w.FromPort, w.ToPort), peer: peerOf(&w)})
 	}
-	slices.SortFunc(rules, func(a, b rule) int {
+	ui.SortFunc(rules, func(a, b rule) int {
 		return cmp.Or(cmp.Compare(a.traffic.protocol, b.traffic.protocol), cmp.Compare(a.traffic.from, b.traffic.from),
 			cmp.Compare(a.peer, b.peer))
 	})

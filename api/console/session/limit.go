@@ -2,8 +2,8 @@ package session
 
 import (
 	"context"
-	"slices"
 
+	"eucad/api/console/ui"
 	"eucad/store"
 	"eucad/store/console"
 )
@@ -46,7 +46,7 @@ func evict(all []console.Session, newcomer holder) *console.Session {
 	if most <= maxPerUser && len(all) < maxPerAccount {
 		return nil
 	}
-	slices.SortFunc(all, func(a, b console.Session) int { return a.Created.Compare(b.Created) })
+	ui.SortFunc(all, func(a, b console.Session) int { return a.Created.Compare(b.Created) })
 	for i := range all {
 		if h := holderOf(&all[i]); count[h] == most && (h == newcomer || count[newcomer] < most || most == 1) {
 			return &all[i]

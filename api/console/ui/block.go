@@ -29,7 +29,9 @@ type Detail struct {
 	Value Value
 }
 
-// Add appends a labelled value.
+// Add appends a labelled value. Pages call it so often that inlining would enlarge the binary noticeably.
+//
+//go:noinline
 func (d *Details) Add(label string, v Value) { *d = append(*d, Detail{label, v}) }
 
 // Tiles show a few important figures in large type.

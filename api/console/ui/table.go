@@ -19,7 +19,9 @@ type Row struct {
 	Cells []Value
 }
 
-// Add appends a row.
+// Add appends a row. It is not inlined, for the same reason as Details.Add.
+//
+//go:noinline
 func (t *Table) Add(id string, cells ...Value) { t.Rows = append(t.Rows, Row{id, cells}) }
 
 // Controls are the search form, the sort links and the pager of a Table.

@@ -39,6 +39,9 @@ const (
 func Text(s string) Value { return Value{Text: s} }
 
 // Textf returns formatted plain text.
+// Like Details.Add, it is not inlined.
+//
+//go:noinline
 func Textf(format string, args ...any) Value { return Text(fmt.Sprintf(format, args...)) }
 
 // Mono returns an address, an ARN or other text that people copy.
@@ -80,6 +83,9 @@ func Time(t time.Time) Value {
 }
 
 // Number returns an integer that sorts by its size.
+// Like Details.Add, it is not inlined.
+//
+//go:noinline
 func Number(n int64) Value { return Value{Text: strconv.FormatInt(n, 10), Order: float64(n)} }
 
 // Bytes returns a size in binary units.

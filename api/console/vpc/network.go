@@ -68,7 +68,7 @@ func (n *network) readTables(r *page.Request) error {
 		t.main = slices.ContainsFunc(w.Associations, func(a wire.RouteTableAssociation) bool { return query.Val(a.Main) })
 		n.tables = append(n.tables, t)
 	}
-	slices.SortFunc(n.tables, func(a, b *table) int { return cmp.Compare(a.order(), b.order()) })
+	ui.SortFunc(n.tables, func(a, b *table) int { return cmp.Compare(a.order(), b.order()) })
 	return nil
 }
 
@@ -98,7 +98,7 @@ func (n *network) readSubnets(r *page.Request) error {
 		}
 		n.subnets = append(n.subnets, s)
 	}
-	slices.SortFunc(n.subnets, func(a, b subnet) int {
+	ui.SortFunc(n.subnets, func(a, b subnet) int {
 		return cmp.Or(cmp.Compare(query.Val(a.AvailabilityZone), query.Val(b.AvailabilityZone)),
 			cmp.Compare(nameOr(a.id, a.Tags), nameOr(b.id, b.Tags)))
 	})
