@@ -111,7 +111,10 @@ func typeOnScreen(b *browser.Browser, id string) {
 
 // openConsole returns a browser that is logged in to a front end as its operator.
 func openConsole(t testing.TB, front *machine) *browser.Browser {
-	link := front.ok(front.eucad, "console")
+	return openLink(t, front, front.ok(front.eucad, "console"))
+}
+
+func openLink(t testing.TB, front *machine, link string) *browser.Browser {
 	address, rest, _ := strings.Cut(strings.TrimPrefix(link, "http://"), "/")
 	local := forward(t, front, address)
 	b := browser.Start(t)

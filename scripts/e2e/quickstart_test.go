@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -29,43 +30,10 @@ func TestQuickStart(t *testing.T) {
 		t.Skip("build/opentofu lacks OpenTofu and the AWS provider: scripts/test installs them with micromamba")
 	}
 	t.Parallel()
-	h := newMachine(t)
-	checkout := filepath.Join(h.Dir, "checkout")
-	h.said = func() string {
-		log, _ := os.ReadFile(filepath.Join(h.dir, "eucad.log"))
-		return string(log)
-	}
-	h.env = []string{"EUCAD_DIR=" + h.dir, "EUCAD_IMAGE_MIRROR=" + debianMirror(t),
-		"PATH=" + repo + "/build/opentofu/bin:" + os.Getenv("PATH"),
-		"TF_CLI_CONFIG_FILE=" + providerMirror(t, providers[0]), "TF_CLI_ARGS=-no-color"}
-	// scripts/up must not see this machine's systemd or lock files in /run, nor change the mode of its /dev/kvm.
-	h.ok("bash", "-ec", `
-		mkdir "$1"; mount -t tmpfs -o mode=0755 run "$1"
-		for d in libvirt netns; do mkdir "$1/$d"; mount --rbind /run/$d "$1/$d"; done
-		mount --no-mtab --move "$1" /run
-		if [ -e /dev/kvm ]; then cp -a /dev/kvm /run/kvm; mount --bind /run/kvm /dev/kvm; fi`,
-		"isolate", filepath.Join(h.Dir, "run"))
-	h.ok("bash", "-eo", "pipefail", "-c", `
-		mkdir -p "$2/build"
-		tar -C "$1" -c --exclude ./build --exclude ./.git --exclude '.terraform*' --exclude '*.tfstate*' . | tar -C "$2" -x
-		ln -s "$1/build/image" "$2/build/image"`, "copy", repo, checkout)
-
-	// run runs commands in a new shell, and checks that they print each of want.
-	run := func(script string, want ...string) {
-		t.Helper()
-		out, err := h.within(2*patience, "bash", "-ec", `cd "$1"
-			ssh() { command ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o ConnectTimeout=60 "$@"; }
-			`+script, "user", checkout)
-		t.Logf("%s\n%s", script, out)
-		if err != nil {
-			t.Fatalf("%v\neucad's log:\n%s", err, h.said())
-		}
-		for _, w := range want {
-			if !strings.Contains(out, w) {
-				t.Fatalf("the output lacks %q", w)
-			}
-		}
-	}
+	h, run := newCheckout(t, repo)
+	h.env = append(h.env, "EUCAD_IMAGE_MIRROR="+debianMirror(t),
+		"PATH="+repo+"/build/opentofu/bin:"+os.Getenv("PATH"),
+		"TF_CLI_CONFIG_FILE="+providerMirror(t, providers[0]), "TF_CLI_ARGS=-no-color")
 	quickStart := doctest.Script(t, "../../README.md", "Quick start")
 	run(lineWith(t, quickStart, "scripts/up --region"), "is running. Log in to it",
 		"http://127.0.0.1:8780/login/link#")
@@ -81,6 +49,85 @@ func TestQuickStart(t *testing.T) {
 	left := h.ok("sh", "-ec", `ip netns; ip route; virsh -q list --all; [ ! -e "$EUCAD_DIR" ] || ls -A "$EUCAD_DIR"`)
 	if left != "" {
 		t.Errorf("scripts/up --down left behind:\n%s", left)
+	}
+}
+
+// TestQuickStartInBrowser does what a new user does with the link that scripts/up prints.
+func TestQuickStartInBrowser(t *testing.T) {
+	if !slow() {
+		t.Skip("takes minutes: set EUCAD_SLOW=1, or run scripts/test --slow")
+	}
+	t.Parallel()
+	repo, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, run := newCheckout(t, repo)
+	b := openLink(t, &h.machine, regexp.MustCompile(`http://\S+#\w+`).FindString(run("scripts/up")))
+	b.Follow("Launch instance")
+	b.Follow("Launch")
+	instance := b.Path()
+	b.Follow("Serial console")
+	awaitShell(b)
+	shell(b, "test ! -e /dev/vdb")
+
+	b.Follow("Overview")
+	b.Follow("Attach volume")
+	b.Follow("Attach")
+	volume := b.Path()
+	b.Open(instance + "/serial")
+	shell(b, "test -b /dev/vdb && echo hello >/dev/vdb && sync")
+	b.Open(volume)
+	b.Follow("Take snapshot")
+	b.Follow("Take snapshot")
+	b.Await(".heading", "completed")
+	b.Open(instance)
+	b.Follow("Terminate")
+	b.Follow("Terminate")
+	b.Await("main .badge", "terminated")
+	b.Open("/operator")
+	b.Inspect("quick-start-overview")
+	b.Open("about:blank")
+	run("scripts/up --down")
+}
+
+// newCheckout returns a machine with a copy of the repository. run runs commands there in a new shell, checks that they
+// print each of want, and returns their output.
+func newCheckout(t *testing.T, repo string) (h *host, run func(script string, want ...string) string) {
+	h = newMachine(t)
+	checkout := filepath.Join(h.Dir, "checkout")
+	h.said = func() string {
+		log, _ := os.ReadFile(filepath.Join(h.dir, "eucad.log"))
+		return string(log)
+	}
+	h.env = []string{"EUCAD_DIR=" + h.dir}
+	// scripts/up must not see this machine's systemd or lock files in /run, nor change the mode of its /dev/kvm.
+	h.ok("bash", "-ec", `
+		mkdir "$1"; mount -t tmpfs -o mode=0755 run "$1"
+		for d in libvirt netns; do mkdir "$1/$d"; mount --rbind /run/$d "$1/$d"; done
+		mount --no-mtab --move "$1" /run
+		if [ -e /dev/kvm ]; then cp -a /dev/kvm /run/kvm; mount --bind /run/kvm /dev/kvm; fi`,
+		"isolate", filepath.Join(h.Dir, "run"))
+	h.ok("bash", "-eo", "pipefail", "-c", `
+		mkdir -p "$2/build"
+		tar -C "$1" -c --exclude ./build --exclude ./.git --exclude '.terraform*' --exclude '*.tfstate*' . | tar -C "$2" -x
+		ln -s "$1/build/image" "$2/build/image"`, "copy", repo, checkout)
+
+	return h, func(script string, want ...string) string {
+		t.Helper()
+		out, err := h.within(2*patience, "bash", "-ec", `cd "$1"
+			ssh() { command ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o ConnectTimeout=60 "$@"; }
+			`+script, "user", checkout)
+		t.Logf("%s\n%s", script, out)
+		if err != nil {
+			t.Fatalf("%v\neucad's log:\n%s", err, h.said())
+		}
+		for _, w := range want {
+			if !strings.Contains(out, w) {
+				t.Fatalf("the output lacks %q", w)
+			}
+		}
+		return out
 	}
 }
 
