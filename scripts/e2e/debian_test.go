@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,18 +13,7 @@ import (
 
 // A real Debian with systemd and stock cloud-init takes eucad for EC2.
 func TestDebian(t *testing.T) {
-	if os.Getenv("EUCAD_SLOW") == "" {
-		t.Skip("takes minutes: set EUCAD_SLOW=1, or run scripts/test --slow")
-	}
-	if _, err := exec.LookPath("mmdebstrap"); err != nil {
-		t.Skip("mmdebstrap is not installed")
-	}
-	h := newHost(t)
-	disk := filepath.Join(h.Dir, "debian.qcow2")
-	if out, err := exec.Command("../image/debian", "--build", "../../build/image", disk).CombinedOutput(); err != nil {
-		t.Fatalf("build the Debian guest: %v\n%s", err, out)
-	}
-	image := h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "debian-12", disk)
+	h, image := newDebianHost(t)
 	key, group := h.access(h.Dir)
 	id := h.ec2("run-instances", "--image-id", image, "--instance-type", "t3.small", "--key-name", "mine",
 		"--security-group-ids", group,
@@ -79,4 +69,42 @@ func TestDebian(t *testing.T) {
 	})
 	h.terminate(id)
 	h.clean()
+}
+
+// The launch form's password lets a user log in to a stock Debian, also beside user data of their own.
+func TestDebianInBrowser(t *testing.T) {
+	const password = "it's a $ecret"
+	h, _ := newDebianHost(t, "--console", "127.0.0.1:8780")
+	h.ec2("enable-serial-console-access")
+	b := openLink(t, &h.machine, h.ok(h.eucad, "console", "--dir", h.dir))
+	b.Follow("Launch instance")
+	b.Fill("Serial console password", password)
+	b.Fill("User data", "#cloud-config\nwrite_files:\n- path: /root/made\n  content: grün\n")
+	b.Follow("Launch")
+	id := path.Base(b.Path())
+	h.tells("finished at", "instance", "console", "--dir", h.dir, id) // cloud-init
+
+	b.Follow("Serial console")
+	b.Await("#stream-status", "Connected")
+	b.Type("root\r")
+	b.Await(terminalText, "Password:")
+	b.Type(password + "\r")
+	b.Await(terminalText, "root@")
+	shell(b, "test $(wc -c </root/made) = 5")
+}
+
+// newDebianHost returns a host that has a Debian image with cloud-init.
+func newDebianHost(t *testing.T, flags ...string) (h *host, image string) {
+	if os.Getenv("EUCAD_SLOW") == "" {
+		t.Skip("takes minutes: set EUCAD_SLOW=1, or run scripts/test --slow")
+	}
+	if _, err := exec.LookPath("mmdebstrap"); err != nil {
+		t.Skip("mmdebstrap is not installed")
+	}
+	h = newHost(t, flags...)
+	disk := filepath.Join(h.Dir, "debian.qcow2")
+	if out, err := exec.Command("../image/debian", "--build", "../../build/image", disk).CombinedOutput(); err != nil {
+		t.Fatalf("build the Debian guest: %v\n%s", err, out)
+	}
+	return h, h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "debian-12", disk)
 }
