@@ -20,8 +20,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// patience bounds each step. It is long, because guests are emulated and other tests share the machine.
-const patience = 5 * time.Minute
+// stepTimeout bounds each step. It is long, because guests are emulated and other tests share the machine.
+const stepTimeout = 5 * time.Minute
 
 // buildDir is the repository's directory build, as seen from a package in scripts.
 const buildDir = "../../build"
@@ -51,7 +51,7 @@ func Start(t testing.TB) *Browser {
 	}
 	t.Cleanup(func() { os.RemoveAll(home) }) // not t.TempDir, which fails if a child process still writes there
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.StartTimeout(patience),
+		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.StartTimeout(stepTimeout),
 		chromedp.UserDataDir(home), chromedp.Env("HOME="+home, "TMPDIR="+home),
 		chromedp.Flag("no-proxy-server", true), // with the next one, it reaches nothing but loopback
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
@@ -71,7 +71,7 @@ func Start(t testing.TB) *Browser {
 // run runs an action, and ends the test if it fails.
 func run[T any](b *Browser, what string, action chromedp.Action[T]) T {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
+	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
 	defer cancel()
 	v, err := chromedp.Run(ctx, action)
 	if err != nil {
@@ -112,7 +112,7 @@ const retryEvery = 10 * time.Second
 // Repeat calls attempt, and again now and then, until a JavaScript expression is true.
 func (b *Browser) Repeat(expression string, attempt func()) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
+	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
 	defer cancel()
 	var attempted time.Time
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second/2) {
@@ -125,7 +125,7 @@ func (b *Browser) Repeat(expression string, attempt func()) {
 			return
 		}
 		if ctx.Err() != nil {
-			b.fatalf("not within %s: %s: %v", patience, expression, err)
+			b.fatalf("not within %s: %s: %v", stepTimeout, expression, err)
 		}
 		time.Sleep(pause)
 	}

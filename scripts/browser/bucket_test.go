@@ -58,7 +58,7 @@ func TestUploadAndDownload(t *testing.T) {
 // awaitDownload takes the one finished download out of dir. Chromium may change the file's name.
 func awaitDownload(t *testing.T, dir string) []byte {
 	t.Helper()
-	for start := time.Now(); time.Since(start) < patience; time.Sleep(20 * time.Millisecond) {
+	for start := time.Now(); time.Since(start) < stepTimeout; time.Sleep(20 * time.Millisecond) {
 		names, _ := filepath.Glob(filepath.Join(dir, "*"))
 		if len(names) != 1 || filepath.Ext(names[0]) != ".bin" && filepath.Ext(names[0]) != ".html" {
 			continue

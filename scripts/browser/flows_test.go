@@ -43,7 +43,7 @@ func TestFirstInstance(t *testing.T) {
 	s.Follow("Attach volume")
 	s.Follow("Attach")
 	volume := path.Base(s.Path())
-	s.Await("main", "attached")
+	s.Await(`[aria-label="Attachments"] td`, "attached")
 	s.Root.Query("ec2:DescribeVolumes", "VolumeId.1", volume).OK(id)
 	s.Follow("Take snapshot")
 	s.Follow("Take snapshot")

@@ -68,7 +68,7 @@ func (s *site) launch(c *iamtest.Client, name, instanceType string, more ...stri
 func (s *site) await(c *iamtest.Client, text, action string, parameters ...string) {
 	s.t.Helper()
 	for start := time.Now(); !strings.Contains(c.Query(action, parameters...).Body, text); {
-		if time.Since(start) > patience {
+		if time.Since(start) > stepTimeout {
 			c.Query(action, parameters...).OK(text)
 		}
 		time.Sleep(50 * time.Millisecond)

@@ -10,6 +10,9 @@ func firstPageKiB(t testing.TB) float64 {
 	s.launch(s.Root, "web", "t3.nano", "MinCount", "50", "MaxCount", "50", "InstanceType", "t2.nano")
 	s.login(s.Root.Account)
 	s.Has("1–50 of 50")
+	if s.Received() == 0 {
+		t.Fatal("Chromium has reported no traffic")
+	}
 	return float64(s.Received()) / 1024
 }
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"eucad/scripts/browser"
@@ -31,9 +32,9 @@ func TestConsole(t *testing.T) {
 
 	user.Follow("Serial console")
 	user.Follow("Turn on and connect")
-	awaitShell(user)
+	awaitShell(front, id)
 	// Text that a guest prints must not become markup or a link.
-	shell(user, `kept=7; printf '<hostile>\033]8;;javascript:alert(1)\033\\link\033]8;;\033\\\n'`)
+	shell(user, `kept=7; printf \<hostile\>\\033]8\;\;javascript:alert\(1\)\\007link\\033]8\;\;\\007\\n`)
 	user.Inspect("guest-serial")
 
 	l.do("kill", "first")
@@ -72,28 +73,29 @@ func useConsoles(t *testing.T, front *machine, ids ...string) {
 	b := openConsole(t, front)
 	for _, id := range ids {
 		b.Open("/instances/" + id + "/serial")
-		awaitShell(b)
-		shell(b, "test $(imds meta-data/instance-id) = "+id)
+		awaitShell(front, id)
+		shell(b, "imds meta-data/instance-id | grep -q "+id)
 		typeOnScreen(b, id)
 	}
 }
 
 const terminalText = ".xterm-accessibility-tree"
 
-func awaitShell(b *browser.Browser) {
-	b.Await("#stream-status", "Connected")
-	b.Await(terminalText, "root shell")
-}
+// awaitShell waits until the tiny guest has booted. Earlier keys would go to its boot loader.
+func awaitShell(front *machine, id string) { front.tells("root shell", "instance", "console", id) }
+
+// shellCommands numbers the commands of shell, so that it recognizes each one's output.
+var shellCommands atomic.Int64
 
 // shell types a command on the serial console until it has succeeded. Keys that are pressed at the
 // moment of a disconnection are lost, as on a real line.
 func shell(b *browser.Browser, command string) {
-	n := browser.Eval[int](b, "Math.floor(Math.random() * 1e9)")
-	done := `document.querySelector("` + terminalText + `").textContent.includes("done-` + strconv.Itoa(n+1) + `")`
+	mark := strconv.FormatInt(shellCommands.Add(1), 10) + "-done"
+	done := `document.querySelector("` + terminalText + `").textContent.includes("status-0-` + mark + `")`
 	b.Repeat(done, func() {
 		b.Await("#stream-status", "Connected")
 		browser.Eval[bool](b, `document.querySelector(".xterm-helper-textarea").focus(), true`)
-		b.Type("\r" + command + " && echo done-$((" + strconv.Itoa(n) + "+1))\r")
+		b.Type("\r" + command + " && echo status-$?-" + mark + "\r")
 	})
 }
 
@@ -103,9 +105,9 @@ func typeOnScreen(b *browser.Browser, id string) {
 	b.Repeat(`(canvas => canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height).data.some(
 		(red, i, p) => i % 4 === 0 && red < 50 && p[i + 1] > 150 && p[i + 2] < 50))(document.querySelector("#display canvas"))`,
 		func() {
-			b.Await("#stream-status", "Connected")
+			b.Until(`!document.querySelector("#ctrl-alt-del").disabled`) // noVNC drops keys during its handshake
 			browser.Eval[bool](b, `document.querySelector("#display canvas").focus(), true`)
-			b.Type("\rprintf '\\033[42m green \\033[0m'\r")
+			b.Type("\r" + `printf \\033[42mgreen\\033[0m` + "\r") // no quotes, so a lost key spoils only one attempt
 		})
 }
 

@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -68,7 +69,7 @@ func TestQuickStartInBrowser(t *testing.T) {
 	b.Follow("Launch")
 	instance := b.Path()
 	b.Follow("Serial console")
-	awaitShell(b)
+	awaitShell(&h.machine, path.Base(instance))
 	shell(b, "test ! -e /dev/vdb")
 
 	b.Follow("Overview")
