@@ -46,7 +46,7 @@ func (s *Server) checkup(r *http.Request) (Checkup, error) {
 	c.mu.Lock()
 	if !c.last.Running && (r.Method == http.MethodPost || time.Since(c.last.Finished) > checkupLifetime) {
 		c.last.Running, c.started, c.done = true, time.Now(), make(chan struct{})
-		c.requests() <- struct{}{} // there is room, because none is running
+		c.requests() <- struct{}{} // it does not block, because none is running
 	}
 	done, limit := c.done, time.After(checkupWait-time.Since(c.started))
 	c.mu.Unlock()

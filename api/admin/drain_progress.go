@@ -101,7 +101,7 @@ func (s *Server) drainProgress(r *http.Request) ([]Departure, error) {
 func whereabouts(i *cloud.Instance, boot uint64) (what string, busy bool) {
 	switch {
 	case i.State == cloud.Stopped && i.Restarts():
-		return "waits for a node with room", true
+		return "waits for a node with capacity", true
 	case i.Node == "":
 		return "gets another node when it starts", false
 	case i.Boot == boot:

@@ -123,7 +123,7 @@ func (s *Server) checkLimit(g *Grant) error {
 	return checkStreams(s.streams[g.call.AccountID], g.instance, attach.Serial)
 }
 
-// checkStreams returns a Fault if an account's open streams leave no room for another. At the limit, one more may
+// checkStreams returns a Fault if an account's open streams have reached its limit. At the limit, one more may
 // take over a serial port, because that ends the stream which has it.
 func checkStreams(open []*stream, instance, port string) error {
 	limit := maxStreams

@@ -74,7 +74,7 @@ type Attacher interface {
 }
 
 // Attach returns a stream that is closed when the test ends. The test fails if the stream is still open after
-// the suite's patience.
+// the suite's time limit.
 func Attach(t testing.TB, d Attacher, id, port string) io.ReadWriteCloser {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

@@ -69,7 +69,7 @@ func (d *machines) attach(
 	return s, nil
 }
 
-// openSerial opens the pseudoterminal of a domain's serial port, which QEMU has put in raw mode. QEMU goes on
+// openSerial opens the pseudoterminal of a domain's serial port, which QEMU has put in raw mode. QEMU continues
 // logging the output. It notices a new reader within a second, and input waits until then.
 func (d *Driver) openSerial(
 	ctx context.Context, dom golibvirt.Domain, x *libvirtxml.Domain,
@@ -79,7 +79,7 @@ func (d *Driver) openSerial(
 		return nil, attach.Refusal("the instance has no serial port that takes input")
 	}
 	// A stuck QEMU blocks the call below, which occupies one of the client's few slots and a worker of libvirtd.
-	// So a machine gets one call at a time, and a caller that disconnects does not make room for the next.
+	// So a machine gets one call at a time, and a caller that disconnects does not free it for the next one.
 	unlock, err := d.attaching.lock(ctx, dom.Name)
 	if err != nil {
 		return nil, err

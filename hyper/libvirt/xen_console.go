@@ -24,7 +24,7 @@ const (
 	tendEvery    = time.Second           // between two looks at a machine's QEMU and its console's size
 	consoleRest  = 10 * time.Millisecond // per read, so that a guest that never stops writing costs little
 	consoleBurst = 100                   // reads that a quiet guest saves up, so that its echo is not delayed
-	consoleMost  = 1 << 20               // bytes from which on a console's file begins anew
+	consoleMost  = 1 << 20               // bytes from which on a console's file starts again
 
 	// What a guest wrote last may be on its way yet: it is read until nothing came for the one
 	// time, but no longer than the other.

@@ -13,7 +13,7 @@ import (
 
 const (
 	maxCommand    = 4096     // bytes of a line, as in Linux's terminals
-	maxTranscript = 32 << 10 // leaves room for the boot log in the 64 KiB of Console
+	maxTranscript = 32 << 10 // leaves space for the boot log in the 64 KiB of Console
 )
 
 // Attach connects to a made-up shell or screen; see hyper.Driver.

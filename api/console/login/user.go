@@ -76,7 +76,7 @@ func (u *user) passwordExpired(now time.Time) bool {
 	return u.policy.MaxAgeDays > 0 && now.After(u.profile.Changed.AddDate(0, 0, u.policy.MaxAgeDays))
 }
 
-// hashing bounds the concurrent hashes, so that strangers cannot occupy all CPUs.
+// hashing bounds the concurrent hashes, so that unauthenticated clients cannot occupy all CPUs.
 var hashing = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4))
 
 const maxHashWait = 15 * time.Second

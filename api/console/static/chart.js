@@ -63,7 +63,7 @@ function draw(box, chart) {
   const first = times[0] ?? 0;
   const last = times.at(-1) ?? 0;
   const step = (times[1] ?? 0) - first;
-  const margin = step > 0 ? step / 2 : 43200; // the outer bars need room too
+  const margin = step > 0 ? step / 2 : 43200; // the outer bars need space too
   const axisUnit = unit === "B/s" || unit === "%" ? unit : ""; // the title has the others, which may be long
   const least = unit === "B/s" ? 1024 : unit === "%" ? 10 : 0.01;
   return new uPlot({

@@ -17,7 +17,7 @@ type Section struct {
 // Box returns a Section without actions.
 func Box(title string, body ...Component) Section { return Section{Title: title, Body: body} }
 
-// Columns places components side by side where there is room.
+// Columns places components side by side if the window is wide enough.
 type Columns []Component
 
 // Details are labelled values.

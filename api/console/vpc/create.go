@@ -93,7 +93,7 @@ func configureSubnet(r *page.Request, id, table string, publicIP bool, done *pro
 	return mapPublicIP(r, id, true)
 }
 
-// freeBlock suggests a subnet's IPv4 range: the first free /24, or a smaller one that leaves room for more.
+// freeBlock suggests a subnet's IPv4 range: the first free /24, or a smaller one so that more fit.
 func (n *network) freeBlock() string {
 	const smallest = 28
 	var used []netip.Prefix
