@@ -85,7 +85,7 @@ var resourceTypes = map[string]resourceType{
 	"aws_ec2_instance_metadata_defaults": {actions: "ModifyInstanceMetadataDefaults", importID: notImportable,
 		permanent: true},
 	"aws_ec2_instance_state":        {localArguments: []string{"force"}},
-	"aws_ec2_serial_console_access": {permanent: true},
+	"aws_ec2_serial_console_access": {actions: "EnableSerialConsoleAccess", permanent: true},
 	"aws_instance": {actions: "RunInstances ModifyInstanceAttribute ModifyInstanceCreditSpecification " +
 		"ModifyInstanceMaintenanceOptions ModifyInstanceMetadataOptions ModifyInstancePlacement",
 		localArguments: []string{"force_destroy", "user_data_replace_on_change"}},
