@@ -24,7 +24,7 @@ type Server struct {
 	Trail    *audit.Trail
 	URL      string // of the console, without a path; "" if it is turned off
 
-	// KeyUsed is told of each login with an access key, and of the client's address.
+	// KeyUsed is called for each login with an access key, with the client's address.
 	KeyUsed func(id, from string)
 
 	links    links
