@@ -60,6 +60,8 @@ type DB struct {
 	troubles trouble.List
 	failed   atomic.Pointer[time.Time] // when the disk or the memory below the store last did; nil once it is over
 
+	paused atomic.Bool // see Pause
+
 	kindRevs sync.Map // Kind → uint64; see RevOf
 
 	watchMu sync.Mutex
@@ -288,7 +290,9 @@ func (db *DB) writer(c *conn) {
 		}
 		w, rest := db.queue.next(time.Now())
 		if w != nil {
-			db.batch(c, w)
+			if !db.refusePaused(w) {
+				db.batch(c, w)
+			}
 			continue
 		}
 		var rested <-chan time.Time

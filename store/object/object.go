@@ -61,6 +61,8 @@ type Store struct {
 	rev       atomic.Uint64 // commits since Open
 	inherited atomic.Int64  // see origin
 
+	paused atomic.Bool // see Pause
+
 	spareMu sync.Mutex
 	spare   []int64 // numbers that are listed as loose, for files to come
 

@@ -54,7 +54,9 @@ func (s *Store) writer(c *sqlite.Conn) {
 	for {
 		select {
 		case w := <-s.writes:
-			s.batch(c, w)
+			if !s.refusePaused(w) {
+				s.batch(c, w)
+			}
 		case <-trim.C:
 			s.troubles.Note("the size of the object index", trimIndex(c), "")
 		case <-s.life.Done():
