@@ -142,7 +142,7 @@ func (s *Server) credentials(r *http.Request) (c Credentials, err error) {
 			return err
 		}
 		c = Credentials{Account: a.ID, Name: a.Name, Region: s.Site.Region, Endpoint: s.Site.Endpoint,
-			CABundle: s.CABundle}
+			CABundle: s.caBundle(ctx)}
 		keys = slices.DeleteFunc(keys, func(k cloud.AccessKey) bool { return k.Inactive })
 		if len(keys) == 0 {
 			return cloud.Faultf(cloud.NoSuchEntity,

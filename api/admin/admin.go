@@ -31,6 +31,8 @@ type Server struct {
 	Orphans Orphans // nil: this host has no guests
 	Hosts   Hosts   // nil: the cloud takes no other hosts
 
+	FrontEnds FrontEnds
+
 	Types   *cloud.Types
 	Prices  string // file of usage.Prices; "" for none
 	SLA     string // file of sla.Targets; "" for the defaults
@@ -101,6 +103,7 @@ func (s *Server) Handler() http.Handler {
 	}))
 	s.handleCloudOrphans(mux, s.CloudOrphans)
 	s.handleLocalVolumes(mux, s.Migrate)
+	s.handleFrontEnds(mux)
 	mux.Handle("/backup/", s.Backup)
 	mux.Handle("GET /accounts", answer(s.listAccounts))
 	mux.Handle("POST /accounts/{name}", answer(s.createAccount))

@@ -81,8 +81,6 @@ func (s *Server) readCloud(ctx context.Context, countVolumes bool) (c Cloud, err
 }
 
 // doctorAll answers GET /cloud/doctor with what all other hosts say of themselves.
-func (s *Server) doctorAll(r *http.Request) ([]Finding, error) { return s.checkOtherHosts(r.Context()) }
-
 func (s *Server) checkOtherHosts(ctx context.Context) ([]Finding, error) {
 	if s.Hosts == nil {
 		return nil, nil

@@ -66,6 +66,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 		},
 		Commands: []*cli.Command{accountCommand(), auditCommand(), backupCommand(p), checkCommand(p),
 			consoleCommand(), credentialsCommand(), doctorCommand(p), eventsCommand(), explainCommand(),
+			frontEndCommand(),
 			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),
 			metricsCommand(), nodeCommand(), orphanCommand(), printCommand(), purgeCommand(p), pxeCommand(),
 			replayCommand(), restoreCommand(p), setupCommand(), shutdownCommand(p.ShutDown), slaCommand(),

@@ -208,7 +208,7 @@ func (f *FrontEnd) build(
 	}
 	f.admin = &admin.Server{
 		DB: db, Site: cfg.Site, Zones: f.zones, CABundle: f.bundle,
-		Import: f.opt.Import, Orphans: f.opt.Orphans, Hosts: f.Hosts(),
+		Import: f.opt.Import, Orphans: f.opt.Orphans, Hosts: f.Hosts(), FrontEnds: frontEnds{f},
 		PowerSave: policy.Name() == "powersave", Drained: rescuer.Wake, CheckDeletion: objects.checkDeletion,
 		Types: types, Prices: cfg.Prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
 		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,

@@ -55,6 +55,9 @@ type Options struct {
 	// Silent opens no sockets: requests arrive in this process, through API. Nothing else changes.
 	Silent bool
 
+	// Group is the election that this front end has won; nil: it is the cloud's only one.
+	Group Group
+
 	// Guests are those of this process, ErrNotHere for others; nil when it has none.
 	Guests Guests
 
