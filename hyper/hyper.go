@@ -107,6 +107,10 @@ type Disk struct {
 	// too; "": it is the disk's, and no other machine has that.
 	Lease string `json:",omitempty"`
 
+	// Server is the host that serves a disk of a shared pool. "" is this host if it has a server of that pool, and
+	// otherwise the zone's first server.
+	Server string `json:",omitempty"`
+
 	// Encrypted has the server encrypt it, and PlainBase says that what it is made of is
 	// not encrypted. No host but the server's has the key.
 	Encrypted bool `json:",omitempty"`

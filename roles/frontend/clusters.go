@@ -76,6 +76,7 @@ func (f *FrontEnd) AddCluster(ctx context.Context, c cloud.Cluster) error {
 				return err
 			}
 		}
+		keepPool(&c, was)
 		if err := store.Clusters.Put(ctx, tx, c); err != nil {
 			return err
 		}

@@ -27,6 +27,9 @@ type Host struct {
 
 	// MachineType is what its guests start with: the newest that all nodes of its zone have.
 	MachineType string `json:",omitempty"`
+
+	// SharesVolumes says that it runs a server of its zone's shared pool.
+	SharesVolumes bool `json:",omitempty"`
 }
 
 // A Regime says which hosts of a zone have the public network.
@@ -47,6 +50,8 @@ type Zone struct {
 	IPv6Range netip.Prefix `json:",omitzero"`
 	// where guests reach the EC2 API, though it may be at a host of the cloud
 	API netip.AddrPort `json:",omitzero"`
+	// the server of a directory pool, or the first one of a shared pool
+	VolumeServer string `json:",omitempty"`
 }
 
 // NewHosts returns who is in the cloud by its rows. A zone whose head was removed
@@ -72,6 +77,7 @@ func NewHosts(s cloud.Site, nodes []cloud.Node, clusters []cloud.Cluster) (Parts
 			add(k.Head, k.Zone, k.Net)
 		}
 	}
+	addVolumeServers(hosts, zones, clusters)
 	return hosts, zones
 }
 

@@ -107,7 +107,7 @@ func disk(name string, v cloud.Volume) hyper.Disk {
 	d.MustExist = v.Pool == cloud.PoolNode && v.Type != cloud.InstanceStore // no such volume is created any more
 	if v.Pool == cloud.PoolNetwork {
 		bytes, ops := v.Paces()
-		d.Format, d.Base, d.Epoch = "raw", v.Content(), v.Epoch
+		d.Format, d.Base, d.Epoch, d.Server = "raw", v.Content(), v.Epoch, v.Server
 		if d.Encrypted, d.PlainBase = v.Encrypted, v.PlainBase; v.MultiAttach {
 			d.Lease = v.Lease()
 		}

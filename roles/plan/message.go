@@ -34,6 +34,7 @@ type Hello struct {
 	Net     cloud.Net
 	Node    *NodeHello    `json:",omitempty"` // it runs guests
 	Cluster *ClusterHello `json:",omitempty"` // it is a zone's head
+	Volumes *VolumesHello `json:",omitempty"` // version 0.9.0 omits it
 }
 
 // A NodeHello is what a node has to give.

@@ -13,6 +13,8 @@ type Cluster struct {
 	PublicRange netip.Prefix // public addresses of its own; the zero Prefix: those of the cloud
 	Net         Net
 	Version     string `json:",omitempty"`
+
+	Volumes *VolumePool `json:",omitempty"` // read it with Pool
 }
 
 // A PublicRange is where public addresses come from: a zone's own, or else the

@@ -77,6 +77,12 @@ type Volume struct {
 
 	VolumeAttachment
 
+	// Server is the host that serves a volume of a shared pool; see VolumePool.ServerOf. ServerEpoch grows with each
+	// change of server. NextServer is set while Server is asked to release the volume.
+	Server      string `json:",omitempty"`
+	ServerEpoch uint64 `json:",omitempty"`
+	NextServer  string `json:",omitempty"`
+
 	// MultiAttach lets several instances have it, each by a lease of its own: Others are the
 	// attachments beside the first.
 	MultiAttach bool               `json:",omitempty"`

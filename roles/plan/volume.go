@@ -1,0 +1,41 @@
+package plan
+
+import (
+	"cmp"
+
+	"eucad/store/cloud"
+)
+
+// A VolumesHello says which volume pool a host has.
+type VolumesHello struct {
+	// Secret is read from a shared pool. It identifies the pool and proves that the host can reach it.
+	Secret string `json:",omitempty"`
+
+	// Directory says that the host was given a directory with --volumes.
+	Directory bool `json:",omitempty"`
+}
+
+func addVolumeServers(hosts Parts[Host], zones Parts[Zone], clusters []cloud.Cluster) {
+	for _, k := range clusters {
+		pool, z := k.Pool(), zones[k.Zone]
+		z.VolumeServer = pool.First()
+		zones[k.Zone] = z
+		for _, name := range pool.Servers {
+			if h, ok := hosts[name]; ok && pool.Shared != "" {
+				h.SharesVolumes = true
+				hosts[name] = h
+			}
+		}
+	}
+}
+
+// VolumeServer returns the host that a node asks for a disk whose plan names no server, or "" if that is not known.
+// It agrees with cloud.VolumePool.ServerOf.
+func (h *Hosts) VolumeServer(node string) string {
+	host := h.Hosts[node]
+	if host.SharesVolumes {
+		return node
+	}
+	z := h.Zones[host.Zone]
+	return cmp.Or(z.VolumeServer, z.Head) // a front end of version 0.9.0 names only the head
+}

@@ -1,0 +1,60 @@
+package cloud
+
+import "slices"
+
+// A VolumePool says which hosts of a zone run a volume server.
+type VolumePool struct {
+	// Shared identifies a pool in Ceph, which all Servers reach. It is "" for a directory, and for a head that runs
+	// version 0.9.0: those have at most one server.
+	Shared string `json:",omitempty"`
+
+	// Servers are host names, in the order in which they registered.
+	Servers []string `json:",omitempty"`
+
+	// OldNodes run version 0.9.0, and look for all volumes on the first server.
+	OldNodes []string `json:",omitempty"`
+}
+
+// Pool returns the zone's volume pool. A row of version 0.9.0 has none, because its only head was the server.
+func (c *Cluster) Pool() VolumePool {
+	switch {
+	case c.Volumes != nil:
+		return *c.Volumes
+	case c.Head != "":
+		return VolumePool{Servers: []string{c.Head}}
+	}
+	return VolumePool{}
+}
+
+// Has reports whether a host runs a server of the pool.
+func (p VolumePool) Has(host string) bool { return slices.Contains(p.Servers, host) }
+
+// First returns the server for nodes that have none of their own, or "".
+func (p VolumePool) First() string {
+	if len(p.Servers) == 0 {
+		return ""
+	}
+	return p.Servers[0]
+}
+
+// ServerOf returns the host that serves a volume, or that will once the volume is first used.
+func (p VolumePool) ServerOf(v *Volume) string {
+	switch {
+	case p.Shared == "":
+	case v.Server != "":
+		return v.Server
+	case p.Has(v.Holder):
+		return v.Holder
+	case p.Has(v.Node):
+		return v.Node
+	}
+	return p.First()
+}
+
+// Without returns the pool without a host.
+func (p VolumePool) Without(host string) VolumePool {
+	is := func(name string) bool { return name == host }
+	p.Servers = slices.DeleteFunc(slices.Clone(p.Servers), is)
+	p.OldNodes = slices.DeleteFunc(slices.Clone(p.OldNodes), is)
+	return p
+}
