@@ -373,12 +373,12 @@ func (ds *documents) forget(id string) {
 }
 
 // concerns reports whether a host must know of the VPC: it has a part of it, or
-// is the head of a zone that has and passes its packets on.
+// is the gateway of a zone that has and passes its packets on.
 func (doc *document) concerns(hosts *plan.Hosts, host string) bool {
 	if doc.on[host] > 0 || doc.Doc.Also[host] {
 		return true
 	}
-	if !hosts.IsHead(host) {
+	if !hosts.IsGateway(host) {
 		return false
 	}
 	zone := hosts.Hosts[host].Zone

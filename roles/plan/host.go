@@ -30,6 +30,9 @@ type Host struct {
 
 	// SharesVolumes says that it runs a server of its zone's shared pool.
 	SharesVolumes bool `json:",omitempty"`
+
+	Head     bool `json:",omitempty"` // it is one of its zone's heads; older front ends omit it, see IsHead
+	FrontEnd bool `json:",omitempty"` // that head runs inside the front end, and has that one's identity
 }
 
 // A Regime says which hosts of a zone have the public network.
@@ -37,12 +40,12 @@ type Regime string
 
 const (
 	Edge Regime = "edge" // every host
-	Head Regime = "head" // only the head
+	Head Regime = "head" // only the heads
 )
 
 // A Zone is how its hosts reach the others and the world.
 type Zone struct {
-	Head   string // the host that passes packets on to other zones; "" for none
+	Head   string // the gateway: the head that passes packets on to other zones; "" for none
 	Regime Regime
 	// of public addresses; the zero Prefix: what the host was told when it joined
 	PublicRange netip.Prefix `json:"Public,omitzero"`
@@ -50,6 +53,11 @@ type Zone struct {
 	IPv6Range netip.Prefix `json:",omitzero"`
 	// where guests reach the EC2 API, though it may be at a host of the cloud
 	API netip.AddrPort `json:",omitzero"`
+
+	// See cloud.Cluster. Older front ends omit them.
+	Term    uint64 `json:",omitempty"`
+	Leaving bool   `json:",omitempty"`
+	Growth  uint64 `json:",omitempty"`
 	// the server of a directory pool, or the first one of a shared pool
 	VolumeServer string `json:",omitempty"`
 }
@@ -68,13 +76,16 @@ func NewHosts(s cloud.Site, nodes []cloud.Node, clusters []cloud.Cluster) (Parts
 	}
 	for _, k := range clusters {
 		z := Zone{Head: k.Head, Regime: Regime(k.Regime), PublicRange: k.PublicRange, IPv6Range: s.IPv6Range,
-			API: s.API}
+			API: s.API, Term: k.Term, Leaving: k.Leaving, Growth: k.Growth}
 		if !z.PublicRange.IsValid() {
 			z.PublicRange = s.PublicRange
 		}
 		zones[k.Zone] = z
-		if k.Head != "" {
-			add(k.Head, k.Zone, k.Net)
+		for _, head := range k.AllHeads() {
+			add(head.Name, k.Zone, head.Net)
+			h := hosts[head.Name]
+			h.Head, h.FrontEnd = len(k.Heads) > 0, head.FrontEnd
+			hosts[head.Name] = h
 		}
 	}
 	addVolumeServers(hosts, zones, clusters)
@@ -133,13 +144,27 @@ func (h *Hosts) Addrs() []netip.Addr {
 	return slices.Compact(out)
 }
 
-// IsHead reports whether the host is the head of its zone.
-func (h *Hosts) IsHead(name string) bool {
+// IsHead reports whether the host is one of the heads of its zone.
+func (h *Hosts) IsHead(name string) bool { return h.Hosts[name].Head || h.IsGateway(name) }
+
+// Heads returns the names of a zone's heads, sorted.
+func (h *Hosts) Heads(zone string) (names []string) {
+	for name, v := range h.Hosts {
+		if v.Zone == zone && (v.Head || h.Zones[zone].Head == name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// IsGateway reports whether the host is the gateway of its zone.
+func (h *Hosts) IsGateway(name string) bool {
 	v, ok := h.Hosts[name]
 	return ok && h.Zones[v.Zone].Head == name
 }
 
-// Outlet returns the host that has the NAT gateways of a zone: its head, or while it has
+// Outlet returns the host that has the NAT gateways of a zone: its gateway, or while it has
 // none the first of its hosts by name.
 func (h *Hosts) Outlet(zone string) string {
 	if head := h.Zones[zone].Head; head != "" {
@@ -155,7 +180,7 @@ func (h *Hosts) Outlet(zone string) string {
 }
 
 // Via returns the tunnel address by which the host me reaches what the host
-// other has: its own within a zone, else that of the next head on the way. It
+// other has: its own within a zone, else that of the next gateway on the way. It
 // is the zero Addr when there is no way.
 func (h *Hosts) Via(me, other string) netip.Addr {
 	from, to := h.Hosts[me], h.Hosts[other]

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// A node holds a lease of its zone's head, which has the volumes of the zone's
-// network pool. The head renews it whenever the node asks, whether there is a
-// front end or not. A node whose lease has run out pauses those of its guests
+// A node holds a lease of any one of its zone's heads. A head renews it whenever
+// the node asks, whether there is a front end or not.
+// A node whose lease has run out pauses those of its guests
 // that are Movable, for they may be started elsewhere; the others go on. Both
 // sides go by their own clock of what has passed (Go's monotonic one), so that
 // a clock that is set, or wrong, changes nothing:
@@ -27,6 +27,10 @@ import (
 // A paused guest resumes only with a new lease, and after the volume server has
 // confirmed that the node still holds its root volume: a restarted head has
 // forgotten which nodes it fenced.
+//
+// In a zone with cloud.RedundantHeads heads or more, a head needs the lease of another
+// one, and can be fenced like any node. With fewer it grants its own, and its
+// guests never start elsewhere.
 const (
 	LeaseEvery = 3 * time.Second  // between a node's signs of life
 	LeaseTime  = 10 * time.Second // a node that says nothing for so long gets no more instances
@@ -49,6 +53,11 @@ const (
 	FencePath = "/fence"
 )
 
+// A Grant is a renewed lease.
+type Grant struct {
+	Term uint64 `json:",omitempty"` // the zone's, as far as the grantor knows; see GatewayAfter
+}
+
 // A Fence is what a front end wants of a zone's head: that a node gets no more
 // leases, or does again. It is the same however often it is asked for, and of
 // two for one node the larger Number is the newer one.
@@ -59,6 +68,14 @@ type Fence struct {
 
 	// Volumes get new holders once the node is fenced off.
 	Volumes []VolumeLease `json:",omitempty"`
+
+	// Gateway asks only how long Node may still answer as the gateway; Node keeps its lease. With a Term, the
+	// head first notes that this term has begun, so that its grants no longer renew an earlier one.
+	Gateway bool   `json:",omitempty"`
+	Term    uint64 `json:",omitempty"`
+
+	// Head names the head to ask; "": the zone's only one. It is not sent.
+	Head string `json:"-"`
 }
 
 // A VolumeLease is who alone may use a volume ("": nobody); see cloud.VolumeAttachment.

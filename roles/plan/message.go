@@ -21,6 +21,15 @@ type Message struct {
 type Welcome struct {
 	PublicRange netip.Prefix `json:",omitzero"` // of public addresses; the zero Prefix for none
 	Mesh        netip.Addr   `json:",omitzero"` // this host's own in MeshPrefix
+
+	// FrontEnds are those of a cloud with a database. Only the leader answers at its address.
+	FrontEnds []FrontEnd `json:",omitempty"`
+}
+
+// A FrontEnd is a host that may lead the cloud.
+type FrontEnd struct {
+	Name    string
+	Address string // of its peer API, host:port
 }
 
 // MeshPrefix are the addresses that hosts have in the mesh: of RFC 6598's
@@ -51,6 +60,7 @@ type NodeHello struct {
 type ClusterHello struct {
 	Regime      Regime
 	PublicRange netip.Prefix `json:",omitzero"`
+	Shares      bool         `json:",omitempty"` // see cloud.Head; older heads omit it
 }
 
 // Paths of the front end's peer API. Statuses go to ReportPath, a Hello to

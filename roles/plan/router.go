@@ -17,7 +17,7 @@ func NewRouter(v *Vpc, others map[string]*Vpc, hosts *Hosts, me string) (fabric.
 	zone := hosts.Hosts[me].Zone
 	out := fabric.Router{ID: v.ID, VNI: v.VNI, CIDRs: v.CIDRs, Subnets: v.Subnets, Domain: v.Domain,
 		DHCP: v.DHCP, NoDNS: v.NoDNS, Closed: v.Closed && v.Egress == "", Strict: hosts.Zones[zone].PublicRange.IsValid()}
-	regime, head := hosts.Zones[zone].Regime, hosts.IsHead(me)
+	regime, head := hosts.Zones[zone].Regime, hosts.IsGateway(me)
 	near, far := false, false // somebody in our zone, in another
 	see := func(host string) {
 		if other, known := hosts.Hosts[host]; known && host != me {

@@ -4,17 +4,26 @@ import (
 	"net/netip"
 )
 
-// A Cluster is an availability zone and the host at its head, which relays to
-// its nodes, caches images, and passes packets on to other zones.
+// A Cluster is an availability zone and its heads, which relay to its nodes and cache images. One of them is
+// the gateway: it has the NAT gateways and passes packets on to other zones.
 type Cluster struct {
 	Zone        string
-	Head        string       // name of the host
-	Regime      string       // "edge": every host has the public network; "head": only the head
+	Head        string       // name of the gateway
+	Regime      string       // "edge": every host has the public network; "head": only the heads
 	PublicRange netip.Prefix // public addresses of its own; the zero Prefix: those of the cloud
-	Net         Net
-	Version     string `json:",omitempty"`
+	Net         Net          // of the gateway
+	Version     string       `json:",omitempty"` // of the gateway
 
+	Heads   []Head      `json:",omitempty"` // see AllHeads
 	Volumes *VolumePool `json:",omitempty"` // read it with Pool
+
+	// A takeover raises Term and sets Leaving, which has the gateway withdraw. NameGateway ends it.
+	Term    uint64 `json:",omitempty"`
+	Leaving bool   `json:",omitempty"`
+
+	// Growth is raised when a further head makes the rules for leases stricter. A head that has not confirmed it
+	// may still follow the earlier rules, so nothing is taken from it.
+	Growth uint64 `json:",omitempty"`
 }
 
 // A PublicRange is where public addresses come from: a zone's own, or else the
