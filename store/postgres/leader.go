@@ -1,0 +1,157 @@
+package postgres
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+)
+
+// controlSchema is created by the first takeover. The advisory lock only serializes concurrent creators.
+const controlSchema = `
+SELECT pg_advisory_xact_lock(8773);
+CREATE SCHEMA IF NOT EXISTS eucad;
+CREATE SCHEMA IF NOT EXISTS eucad_store;
+CREATE SCHEMA IF NOT EXISTS eucad_objects;
+
+CREATE TABLE IF NOT EXISTS eucad.leader (
+	single  boolean PRIMARY KEY DEFAULT true CHECK (single),
+	term    bigint NOT NULL,
+	holder  text NOT NULL, -- '' when nobody leads
+	address text NOT NULL,
+	beats   bigint NOT NULL
+);
+INSERT INTO eucad.leader (term, holder, address, beats) VALUES (0, '', '', 0) ON CONFLICT DO NOTHING;
+
+-- A row for each writer, so that neither waits for the other, nor a heartbeat for them.
+CREATE TABLE IF NOT EXISTS eucad.fence (writer text PRIMARY KEY, term bigint NOT NULL);
+INSERT INTO eucad.fence VALUES ('eucad_store', 0), ('eucad_objects', 0) ON CONFLICT DO NOTHING;
+
+-- It raises an error, so that statements sent behind it in the same round trip do not run.
+CREATE OR REPLACE FUNCTION eucad.hold_fence(own_writer text, own_term bigint) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM FROM eucad.fence WHERE writer = own_writer AND term = own_term FOR UPDATE;
+	IF NOT FOUND THEN
+		RAISE 'term % has ended', own_term USING ERRCODE = '` + fenceClosed + `';
+	END IF;
+END $$;
+`
+
+// ErrNotElected says that the leader row changed between Election.Leader and Election.TakeOver.
+var ErrNotElected = errors.New("another front end leads")
+
+// A Leader is the leader row. It changes with every heartbeat.
+type Leader struct {
+	Term    int64  // 0 in a database that never had a leader
+	Holder  string // the name of the front end; "" when nobody leads
+	Address string // where other hosts reach it
+	Beats   int64
+}
+
+// An Election reads and changes the leader row, for one goroutine at a time. It keeps no time: its caller
+// decides how long a silent leader is waited for. A call is abandoned when its context ends.
+type Election struct {
+	db   *Database
+	conn *Conn // nil until it is needed
+	drop context.CancelCauseFunc
+}
+
+// Election returns an Election, which connects when it is first used.
+func (d *Database) Election() *Election { return &Election{db: d} }
+
+// Close closes the connection. A later call opens another.
+func (e *Election) Close() {
+	if e.conn != nil {
+		e.conn.Close()
+		e.drop(nil)
+		e.conn = nil
+	}
+}
+
+// with runs fn on the connection, and closes that if ctx ends meanwhile.
+func (e *Election) with(ctx context.Context, fn func(*Conn) error) error {
+	if e.conn == nil {
+		var life context.Context
+		life, e.drop = context.WithCancelCause(context.Background())
+		// The timeout frees the leader row of a front end that freezes during a takeover.
+		e.conn = &Conn{life: life, begin: `BEGIN`,
+			config: e.db.sessionConfig(Control, map[string]string{"idle_in_transaction_session_timeout": "5s"})}
+	}
+	drop := e.drop
+	keep := context.AfterFunc(ctx, func() { drop(context.Cause(ctx)) })
+	err := fn(e.conn)
+	if !keep() || Unavailable(err) { // the server may no longer be the primary
+		e.Close()
+	}
+	return err
+}
+
+// Leader returns the leader row.
+func (e *Election) Leader(ctx context.Context) (l Leader, err error) {
+	err = e.with(ctx, func(c *Conn) error {
+		return c.Row(`SELECT term, holder, address, beats FROM leader`).Scan(&l.Term, &l.Holder, &l.Address, &l.Beats)
+	})
+	if Code(err) == undefinedTable {
+		return Leader{}, nil
+	}
+	return l, err
+}
+
+// TakeOver starts the next term, unless the leader row differs from seen. Once it returns, no writer of an
+// earlier term can commit, and all that they committed is visible.
+func (e *Election) TakeOver(ctx context.Context, seen Leader, holder, address string) (*Term, error) {
+	t := &Term{Number: seen.Term + 1, db: e.db}
+	err := e.with(ctx, func(c *Conn) error {
+		return c.transaction(func() error {
+			if seen.Term == 0 {
+				if err := c.Script(controlSchema); err != nil {
+					return fmt.Errorf("create eucad's schemas (its user must own the database): %w", err)
+				}
+			}
+			err := c.Row(`UPDATE leader SET term = ?, holder = ?, address = ?, beats = 0
+				WHERE term = ? AND beats = ? RETURNING term`, t.Number, holder, address, seen.Term, seen.Beats).Scan(&t.Number)
+			if errors.Is(err, sql.ErrNoRows) {
+				return ErrNotElected
+			}
+			if err != nil {
+				return err
+			}
+			// A frozen leader may hold its fence rows.
+			if err := c.Exec(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+				WHERE datname = current_database() AND usename = current_user AND application_name = ?`, writerName); err != nil {
+				return err
+			}
+			return c.Exec(`UPDATE fence SET term = ?`, t.Number)
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	t.life, t.end = context.WithCancelCause(context.Background())
+	return t, nil
+}
+
+// Beat shows the other front ends that t's leader is alive. If t was superseded, it ends t.
+func (e *Election) Beat(ctx context.Context, t *Term) error {
+	if t.life.Err() != nil {
+		return context.Cause(t.life)
+	}
+	err := e.with(ctx, func(c *Conn) error {
+		var beats int64
+		return c.Row(`UPDATE leader SET beats = beats + 1 WHERE term = ? AND holder <> '' RETURNING beats`,
+			t.Number).Scan(&beats)
+	})
+	if errors.Is(err, sql.ErrNoRows) {
+		t.End(errSuperseded)
+		return context.Cause(t.life)
+	}
+	return err
+}
+
+// Resign ends t, and lets another front end take over at once. The caller must have stopped answering.
+func (e *Election) Resign(ctx context.Context, t *Term) error {
+	t.End(errors.New("it resigned"))
+	return e.with(ctx, func(c *Conn) error {
+		return c.Exec(`UPDATE leader SET holder = '', address = '', beats = beats + 1 WHERE term = ?`, t.Number)
+	})
+}

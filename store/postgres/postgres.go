@@ -1,0 +1,137 @@
+// Package postgres connects the store and the object index to PostgreSQL, and decides there
+// which front end may write.
+//
+// One row names the leader and numbers its term (leader.go). Every write transaction first locks
+// a row of the same term (term.go), so a former leader writes nothing once a takeover has committed.
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/sys/unix"
+)
+
+// A Schema holds the tables of one writer.
+type Schema string
+
+// The schemas in a cloud's database.
+const (
+	Control Schema = "eucad" // who leads
+	Store   Schema = "eucad_store"
+	Objects Schema = "eucad_objects"
+)
+
+const (
+	// connectTimeout is per host, and short so that a dead one leaves time for the next.
+	connectTimeout = 2 * time.Second
+
+	// deadPeerTimeout ends a connection whose server has stopped acknowledging packets.
+	deadPeerTimeout = 10 * time.Second
+)
+
+// A Database says how to reach a cloud's database. It holds no connection.
+type Database struct {
+	url    string
+	config *pgconn.Config
+}
+
+// Parse reads a URL in libpq's form, which may list several hosts. The password is the first line of
+// passwordFile; without that, it comes from PGPASSWORD, PGPASSFILE or ~/.pgpass.
+func Parse(rawURL, passwordFile string) (*Database, error) {
+	// No message repeats a URL before it is known to hold no password.
+	scheme, rest, _ := strings.Cut(rawURL, "://")
+	if scheme != "postgres" && scheme != "postgresql" {
+		return nil, errors.New("the database must be a URL such as postgres://eucad@db1,db2,db3/eucad")
+	}
+	if hasPassword(rest) {
+		return nil, errors.New("the database URL holds a password, which other users could read in the process list; " +
+			"use --database-password-file, PGPASSWORD or PGPASSFILE")
+	}
+	config, err := pgconn.ParseConfig(rawURL)
+	if err != nil {
+		return nil, fmt.Errorf("the database URL: %w", err)
+	}
+	if passwordFile != "" {
+		text, err := os.ReadFile(passwordFile)
+		if err != nil {
+			return nil, fmt.Errorf("read the database password: %w", err)
+		}
+		line, _, _ := strings.Cut(string(text), "\n")
+		if config.Password = strings.TrimSuffix(line, "\r"); config.Password == "" {
+			return nil, fmt.Errorf("the first line of %s must be the database password, and is empty", passwordFile)
+		}
+	}
+	if config.ConnectTimeout == 0 {
+		config.ConnectTimeout = connectTimeout
+	}
+	config.DialFunc = dialer.DialContext
+	config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // readers too: a standby lags
+	return &Database{url: rawURL, config: config}, nil
+}
+
+// hasPassword reports whether the part of a URL after its scheme holds a password.
+func hasPassword(rest string) bool {
+	if at := strings.LastIndex(rest, "@"); at >= 0 && strings.Contains(rest[:at], ":") {
+		return true
+	}
+	_, query, _ := strings.Cut(rest, "?")
+	for pair := range strings.SplitSeq(query, "&") {
+		name, _, _ := strings.Cut(pair, "=")
+		if name, _ = url.QueryUnescape(name); strings.HasSuffix(name, "password") {
+			return true
+		}
+	}
+	return false
+}
+
+var dialer = &net.Dialer{
+	KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second},
+	Control: func(network, _ string, raw syscall.RawConn) (err error) {
+		if network == "unix" {
+			return nil
+		}
+		control := raw.Control(func(fd uintptr) {
+			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(deadPeerTimeout.Milliseconds()))
+		})
+		return errors.Join(control, err)
+	},
+}
+
+// String returns the URL, which holds no password.
+func (d *Database) String() string { return d.url }
+
+// Through returns the same database, reached through connections that wrap returns.
+func (d *Database) Through(wrap func(net.Conn) (net.Conn, error)) *Database {
+	config := d.config.Copy()
+	config.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := d.config.DialFunc(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return wrap(c)
+	}
+	return &Database{url: d.url, config: config}
+}
+
+// sessionConfig returns the settings of a session that works in a schema.
+func (d *Database) sessionConfig(schema Schema, settings map[string]string) *pgconn.Config {
+	config := d.config.Copy()
+	maps.Copy(config.RuntimeParams, map[string]string{
+		"application_name": "eucad", "search_path": string(schema), "client_encoding": "UTF8",
+		// Whatever the site's defaults are, a commit is durable and is never cut short.
+		"synchronous_commit": "on", "statement_timeout": "0", "default_transaction_isolation": "read committed",
+		"jit": "off", // every statement is short
+	})
+	maps.Copy(config.RuntimeParams, settings)
+	return config
+}
