@@ -62,6 +62,10 @@ func serveFlags() []cli.Flag {
 			"while programs other than guests use more than this many `CPUS`; 0 ignores the load"},
 		&cli.StringFlag{Name: "volumes", Usage: "where a zone's head stores EBS volumes: a `DIRECTORY` on a local or " +
 			"shared file system, or rbd:POOL for Ceph (default: volumes in --dir)"},
+		&cli.StringFlag{Name: "database", Usage: "keep the cloud in PostgreSQL instead of SQLite, " +
+			"`postgres://USER@HOST,…/NAME`"},
+		&cli.StringFlag{Name: "database-password-file", Usage: "`FILE` with the database's password " +
+			"(default: PGPASSWORD, PGPASSFILE or ~/.pgpass)"},
 		&cli.StringFlag{Name: "objects", Usage: "external S3 backend for large objects and snapshots, " +
 			"`s3://BUCKET/PREFIX`; set AWS_ENDPOINT_URL_S3, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for it (default: " +
 			"objects in --dir)"},
@@ -144,6 +148,7 @@ func settings(c *cli.Context) (config.Config, error) {
 	cfg.Prices, cfg.Metrics = c.String("prices"), c.String("metrics")
 	cfg.SLA = c.String("sla")
 	cfg.Console, cfg.ConsoleURL, cfg.SerialSSH = c.String("console"), c.String("console-url"), c.String("serial-ssh")
+	cfg.Database, cfg.DatabasePasswordFile = c.String("database"), c.String("database-password-file")
 	cfg.Volumes, cfg.Objects, cfg.PeerListen = c.String("volumes"), c.String("objects"), c.String("peer-listen")
 	cfg.Join = c.String("join")
 	cfg.TokenFile = c.String("token")

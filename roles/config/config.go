@@ -27,6 +27,10 @@ type Config struct {
 	// snapshots; "" for a directory in Dir. AWS's variables say where it is, and the keys.
 	Objects string
 
+	// Database is the URL of the PostgreSQL database that holds the cloud; "" for SQLite in Dir. See ResolveDatabase.
+	Database             string
+	DatabasePasswordFile string // "": PostgreSQL's environment variables give the password
+
 	BackupEvery time.Duration // after which a front end makes another backup of itself; 0 makes none
 
 	Prices    string        // file of usage.Prices, read whenever it is needed; "": nothing costs

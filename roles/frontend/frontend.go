@@ -36,6 +36,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/crash"
 	"eucad/store/metric"
+	"eucad/store/postgres"
 )
 
 // Options are what a FrontEnd works with beside the settings of its process.
@@ -47,6 +48,9 @@ type Options struct {
 	// Clock is what the cloud goes by; nil: clock.System. What has to do with the
 	// world outside does not: requests' signatures, certificates, files, sockets.
 	Clock clock.Clock
+
+	// Term is this front end's term as the leader of a cloud in PostgreSQL; nil for a cloud in SQLite.
+	Term *postgres.Term
 
 	// Head returns the head of a zone that this process plays too, or nil; it is
 	// nil itself when there is none.
