@@ -19,7 +19,9 @@ CREATE TABLE IF NOT EXISTS eucad.leader (
 	term    bigint NOT NULL,
 	holder  text NOT NULL, -- '' when nobody leads
 	address text NOT NULL,
-	beats   bigint NOT NULL
+	beats   bigint NOT NULL,
+	copied  text NOT NULL DEFAULT '',
+	moved   text NOT NULL DEFAULT ''
 );
 INSERT INTO eucad.leader (term, holder, address, beats) VALUES (0, '', '', 0) ON CONFLICT DO NOTHING;
 
@@ -46,6 +48,9 @@ type Leader struct {
 	Holder  string // the name of the front end; "" when nobody leads
 	Address string // where other hosts reach it
 	Beats   int64
+
+	Copied string // names the copy that Database.Replace has made, until a front end leads
+	Moved  string // names the migration that has left the database outdated; see Database.MarkMoved
 }
 
 // An Election reads and changes the leader row, for one goroutine at a time. It keeps no time: its caller
@@ -89,7 +94,8 @@ func (e *Election) with(ctx context.Context, fn func(*Conn) error) error {
 // Leader returns the leader row.
 func (e *Election) Leader(ctx context.Context) (l Leader, err error) {
 	err = e.with(ctx, func(c *Conn) error {
-		return c.Row(`SELECT term, holder, address, beats FROM leader`).Scan(&l.Term, &l.Holder, &l.Address, &l.Beats)
+		return c.Row(`SELECT term, holder, address, beats, copied, moved FROM leader`).
+			Scan(&l.Term, &l.Holder, &l.Address, &l.Beats, &l.Copied, &l.Moved)
 	})
 	if Code(err) == undefinedTable {
 		return Leader{}, nil
@@ -102,33 +108,40 @@ func (e *Election) Leader(ctx context.Context) (l Leader, err error) {
 func (e *Election) TakeOver(ctx context.Context, seen Leader, holder, address string) (*Term, error) {
 	t := &Term{Number: seen.Term + 1, db: e.db}
 	err := e.with(ctx, func(c *Conn) error {
-		return c.transaction(func() error {
-			if seen.Term == 0 {
-				if err := c.Script(controlSchema); err != nil {
-					return fmt.Errorf("create eucad's schemas (its user must own the database): %w", err)
-				}
-			}
-			err := c.Row(`UPDATE leader SET term = ?, holder = ?, address = ?, beats = 0
-				WHERE term = ? AND beats = ? RETURNING term`, t.Number, holder, address, seen.Term, seen.Beats).Scan(&t.Number)
-			if errors.Is(err, sql.ErrNoRows) {
-				return ErrNotElected
-			}
-			if err != nil {
-				return err
-			}
-			// A frozen leader may hold its fence rows.
-			if err := c.Exec(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-				WHERE datname = current_database() AND usename = current_user AND application_name = ?`, writerName); err != nil {
-				return err
-			}
-			return c.Exec(`UPDATE fence SET term = ?`, t.Number)
-		})
+		return c.transaction(func() error { return startTerm(c, seen, holder, address) })
 	})
 	if err != nil {
 		return nil, err
 	}
 	t.life, t.end = context.WithCancelCause(context.Background())
 	return t, nil
+}
+
+// startTerm raises the term within the open transaction, and fences all writers.
+func startTerm(c *Conn, seen Leader, holder, address string) error {
+	if seen.Moved != "" {
+		return ErrMoved
+	}
+	term := seen.Term + 1
+	if seen.Term == 0 {
+		if err := c.Script(controlSchema); err != nil {
+			return fmt.Errorf("create eucad's schemas (its user must own the database): %w", err)
+		}
+	}
+	err := c.Row(`UPDATE leader SET term = ?, holder = ?, address = ?, beats = 0, copied = ''
+		WHERE term = ? AND beats = ? RETURNING term`, term, holder, address, seen.Term, seen.Beats).Scan(&term)
+	if errors.Is(err, sql.ErrNoRows) {
+		return ErrNotElected
+	}
+	if err != nil {
+		return err
+	}
+	// A frozen leader may hold its fence rows.
+	if err := c.Exec(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+		WHERE datname = current_database() AND usename = current_user AND application_name = ?`, writerName); err != nil {
+		return err
+	}
+	return c.Exec(`UPDATE fence SET term = ?`, term)
 }
 
 // Beat shows the other front ends that t's leader is alive. If t was superseded, it ends t.
