@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"encoding/base64"
 	"errors"
 	"slices"
 	"strings"
@@ -11,7 +10,7 @@ import (
 
 // secretSettings are those that would let a stranger in who has a copy of the
 // store: they are kept sealed.
-var secretSettings = []string{"gossip-lan", "gossip-wan", "page-key", "ssh-host-key"}
+var secretSettings = []string{"ca-api", "ca-hosts", "gossip-lan", "gossip-wan", "page-key", "ssh-host-key"}
 
 // sealedPrefix begins the value of a setting that is sealed.
 const sealedPrefix = "sealed:"
@@ -23,15 +22,10 @@ func (rx Rx) Setting(ctx context.Context, key string) (string, error) {
 	if errors.Is(err, sql.ErrNoRows) {
 		return "", nil
 	}
-	text, sealed := strings.CutPrefix(v, sealedPrefix)
-	if err != nil || !sealed {
-		return v, err
+	if err != nil {
+		return "", err
 	}
-	b, err := base64.StdEncoding.DecodeString(text)
-	if err == nil {
-		b, err = rx.c.seal.open(b, "setting "+key)
-	}
-	return string(b), err
+	return SettingKey{rx.c.seal}.Unseal(key, v)
 }
 
 // SettingWith returns the first setting whose key begins with prefix and that has
@@ -45,7 +39,7 @@ func (rx Rx) SettingWith(ctx context.Context, prefix, value string) (string, err
 // PutSetting keeps value under key.
 func (tx Tx) PutSetting(ctx context.Context, key, value string) error {
 	if value != "" && slices.Contains(secretSettings, key) {
-		value = sealedPrefix + base64.StdEncoding.EncodeToString(tx.c.seal.seal([]byte(value), "setting "+key))
+		value = SettingKey{tx.c.seal}.Seal(key, value)
 	}
 	return tx.c.exec(
 		ctx, `INSERT INTO setting (key, value) VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = excluded.value`, key,

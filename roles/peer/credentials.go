@@ -46,6 +46,14 @@ type kept struct {
 	Token   string   `json:"token"`   // id of the token that it brought; "" is not known
 }
 
+// ForgetCredentials deletes those that Join kept in dir, if there are any. The host's key stays.
+func ForgetCredentials(dir string) error {
+	if err := os.Remove(filepath.Join(dir, credentialsFile)); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
 // LoadCredentials returns those that Join kept in dir. The error is
 // fs.ErrNotExist when the host has not joined. They may have expired: Run
 // renews them.
@@ -181,6 +189,9 @@ func (c *Credentials) Server() (id Identity, address string) {
 
 // Certificate returns the newest certificate.
 func (c *Credentials) Certificate() *x509.Certificate { return c.current().Leaf }
+
+// Renewable reports whether a front end would still renew the certificate.
+func (c *Credentials) Renewable() bool { return time.Since(c.Certificate().NotAfter) < renewGrace }
 
 // CA returns the certificate of the cloud's CA, in DER.
 func (c *Credentials) CA() []byte { return c.ca.Raw }

@@ -26,6 +26,9 @@ type JoinOptions struct {
 	Dir     string // where to keep key and credentials
 	Version string // of eucad
 
+	// Transient keeps only the key in Dir. A front end needs the credentials just once, to fetch the cloud's keys.
+	Transient bool
+
 	// Dial makes connections; nil is the network's.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -85,6 +88,10 @@ func Join(ctx context.Context, o JoinOptions) (*Credentials, error) {
 	if cr.id != id {
 		return nil, fmt.Errorf("answer of %s: the certificate is for %s", k.Server, cr.id)
 	}
+	if o.Transient {
+		cr.dir = ""
+		return cr, nil
+	}
 	b, err := json.Marshal(k)
 	if err != nil {
 		return nil, err
@@ -93,6 +100,15 @@ func Join(ctx context.Context, o JoinOptions) (*Credentials, error) {
 		return nil, fmt.Errorf("save credentials: %w", err)
 	}
 	return cr, nil
+}
+
+// HostKeyHash identifies the key that Join keeps in dir, as a NameStore gets it. It creates a missing key.
+func HostKeyHash(dir string) (string, error) {
+	key, err := openKey(filepath.Join(dir, keyFile))
+	if err != nil {
+		return "", fmt.Errorf("read the host's key: %w", err)
+	}
+	return keyHash(&key.PublicKey)
 }
 
 // checkServer says whether the secret may go to whoever shows these

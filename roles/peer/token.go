@@ -41,6 +41,9 @@ func (t Token) String() string {
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(b, sum[:tokenSum]...))
 }
 
+// IsFor reports whether the token is of the cloud that issued c.
+func (t Token) IsFor(c *Credentials) bool { return sha256.Sum256(c.CA()) == t.CA }
+
 // ParseToken is the reverse of String.
 func ParseToken(s string) (Token, error) {
 	var t Token

@@ -42,6 +42,12 @@ func readKey(name string, may bool) (*age.X25519Identity, error) {
 		name, KeyFile)
 }
 
+// MakeKey creates the backup key of the front end in dir, unless it has one.
+func MakeKey(dir string) error {
+	_, err := readKey(filepath.Join(dir, KeyFile), true)
+	return err
+}
+
 // findKey returns the key in keyFile or, if that is "", the key of the front end in dir.
 func findKey(dir, keyFile string) (*age.X25519Identity, error) {
 	key, err := readKey(cmp.Or(keyFile, filepath.Join(dir, KeyFile)), false)
