@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"strings"
 
@@ -45,19 +46,8 @@ func Run(ctx context.Context, c config.Config) error {
 	if c.Hypervisor != "libvirt" && c.Hypervisor != "sim" {
 		return fmt.Errorf("--hypervisor must be libvirt or sim, not %q", c.Hypervisor)
 	}
-	play := host.Run
 	switch roles := strings.Join(c.Roles, ","); roles {
-	case "all":
-		if c.Hypervisor == "sim" {
-			play = sim.Run
-		}
-	case "frontend":
-		play = host.RunFrontEnd
-	case "node", "cluster", "cluster,node", "node,cluster":
-		if c.PeerListen == "" {
-			c.PeerListen = "0.0.0.0:8774"
-		}
-		play = host.RunRemote
+	case "all", "frontend", "node", "cluster", "cluster,node", "node,cluster":
 	default:
 		return fmt.Errorf("--role must be all, frontend, cluster, node, or cluster,node, not %s", roles)
 	}
@@ -66,11 +56,47 @@ func Run(ctx context.Context, c config.Config) error {
 		return err
 	}
 	defer lock.Close()
-	err = play(ctx, c)
+	for err = play(ctx, c); errors.Is(err, config.ErrRestart); err = play(ctx, c) {
+		if ctx.Err() != nil {
+			return nil
+		}
+		slog.Info("restarting the roles")
+	}
 	if errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 && c.Hypervisor != "sim" {
 		return fmt.Errorf(
 			"%w: guests and their networks need root; run eucad with sudo, or use --hypervisor sim", err,
 		)
 	}
 	return err
+}
+
+// play runs the roles of c once. Where a front end's store is may change between two calls.
+func play(ctx context.Context, c config.Config) error {
+	role := strings.Join(c.Roles, ",")
+	if role != "all" && role != "frontend" {
+		if c.PeerListen == "" {
+			c.PeerListen = "0.0.0.0:8774"
+		}
+		return host.RunRemote(ctx, c)
+	}
+	if err := host.JoinFrontEnd(ctx, c); err != nil {
+		return err
+	}
+	if err := c.ResolveDatabase(); err != nil {
+		return err
+	}
+	switch {
+	case role == "frontend":
+		return host.RunFrontEnd(ctx, c)
+	case c.Hypervisor == "sim" && !isSimulatedHost(c):
+		return sim.Run(ctx, c)
+	}
+	return host.Run(ctx, c)
+}
+
+// isSimulatedHost reports whether --role all --hypervisor sim is one host of a cloud with several front ends, and
+// not a whole simulated cloud.
+func isSimulatedHost(c config.Config) bool {
+	return c.Database != "" && (c.PeerListen != "" || c.Join != "") && c.Sim == config.Default().Sim &&
+		!host.IsSimulator(c.Dir)
 }

@@ -20,6 +20,7 @@ type Terms struct {
 	Address  string // where it listens for hosts; may be 0.0.0.0:PORT
 	CA       []byte // by which the cloud is known, in DER
 	Mesh     string // on or off
+	Shared   bool   // the store is in PostgreSQL, so there may be several front ends; FrontEnd is the leader
 
 	Reserved    []netip.Prefix // that eucad takes on every host
 	PublicRange netip.Prefix

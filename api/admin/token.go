@@ -65,10 +65,13 @@ func (s *Server) createToken(r *http.Request) (Token, error) {
 				"A token's lifetime must be a duration such as 24h, at most %s, not %q.", maxTokenLife, v)
 		}
 	}
-	if role != "node" && role != "cluster" {
-		return Token{}, cloud.Faultf("InvalidParameterValue", "A token's role must be node or cluster, not %q.", role)
-	}
-	if !nameForm.MatchString(zone) {
+	switch {
+	case role != "node" && role != "cluster" && role != "frontend":
+		return Token{}, cloud.Faultf("InvalidParameterValue", "A token's role must be node, cluster or frontend, not %q.",
+			role)
+	case role == "frontend" && zone != "":
+		return Token{}, cloud.Faultf("InvalidParameterValue", "A front end has no zone: omit --zone.")
+	case role != "frontend" && !nameForm.MatchString(zone):
 		return Token{}, cloud.Faultf("InvalidParameterValue",
 			"Invalid zone name %q: use up to 63 lower-case letters, digits and dashes.", zone)
 	}

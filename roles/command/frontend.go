@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
+	"eucad/roles/member"
 )
 
 func frontEndCommand() *cli.Command {
@@ -19,6 +20,8 @@ func frontEndCommand() *cli.Command {
 			{Name: "handover", Usage: "make a standby the leader, without failing any call", ArgsUsage: "[NAME]",
 				Action: handOver},
 			{Name: "remove", Usage: "remove a stopped front end from the cloud", ArgsUsage: "NAME", Action: removeFrontEnd},
+			{Name: "change-settings", Action: changeSettings,
+				Usage: "let this front end's next start change the settings that all front ends must share"},
 		},
 	}
 }
@@ -55,5 +58,13 @@ func removeFrontEnd(c *cli.Context) error {
 	}
 	fmt.Fprintf(c.App.Writer, "front end %s was removed; it still holds the cloud's keys and the database password, "+
 		"so erase its disk or run eucad purge --yes on it\n", name)
+	return nil
+}
+
+func changeSettings(c *cli.Context) error {
+	if err := member.AllowChange(dir(c)); err != nil {
+		return err
+	}
+	fmt.Fprintln(c.App.Writer, "restart this front end with the new settings, then the other standbys, then the leader")
 	return nil
 }

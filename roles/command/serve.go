@@ -80,10 +80,10 @@ func serveFlags() []cli.Flag {
 			Usage: "speed `FACTOR` of the simulator's clock; at 60, an hour passes in a minute"},
 		&cli.StringFlag{Name: "peer-listen",
 			Usage: "listen `ADDRESS` for the cloud's other hosts (default: 0.0.0.0:8774; --role all has no default, and needs " +
-				"one of this host's own addresses)"},
+				"one of this host's own addresses; with a database, its head listens 10 ports higher)"},
 		&cli.StringFlag{
-			Name: "join", Usage: "`HOST:PORT` of the front end or the zone's head; after joining, needed only if that host " +
-				"moves and is not rediscovered",
+			Name: "join", Usage: "`HOST:PORT` of the leading front end or the zone's head; after joining, needed only if " +
+				"that host moves and is not rediscovered",
 		},
 		&cli.StringFlag{Name: "token",
 			Usage: "`FILE` with a join token from eucad token create, or /dev/stdin to paste it; the token itself also works, " +

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"text/tabwriter"
@@ -22,8 +23,8 @@ func tokenCommand() *cli.Command {
 				Usage: "print a single-use join token for: eucad --role ROLE --join HOST:8774 --token FILE",
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "role", Value: "node",
-						Usage: "`ROLE` of the new host: node, or cluster (the head of a zone)"},
-					&cli.StringFlag{Name: "zone", Required: true, Usage: "availability `ZONE` of the new host"},
+						Usage: "`ROLE` of the new host: node, cluster (the head of a zone), or frontend (also for --role all)"},
+					&cli.StringFlag{Name: "zone", Usage: "availability `ZONE` of the new node or head (required for them)"},
 					&cli.StringFlag{Name: "name", Usage: "allow the removed host `NAME` to join again"},
 					&cli.DurationFlag{Name: "life", Value: 24 * time.Hour, Usage: "`DURATION` for which the token is valid"},
 					jsonFlag,
@@ -38,6 +39,9 @@ func tokenCommand() *cli.Command {
 }
 
 func createToken(c *cli.Context) error {
+	if c.String("role") != "frontend" && !c.IsSet("zone") {
+		return errors.New("--zone is required for the token of a node or head")
+	}
 	q := url.Values{"role": {c.String("role")}, "zone": {c.String("zone")},
 		"life": {c.Duration("life").String()}, "name": {c.String("name")}}
 	var t admin.Token

@@ -150,6 +150,9 @@ func (f *FrontEnd) build(
 	if err != nil {
 		return err
 	}
+	if err := f.publish(ctx); err != nil {
+		return err
+	}
 	contents := &contents{Disks: objectStore.Disks(), db: db, open: f.opt.OpenImage, images: map[string]Image{}}
 
 	// Authentication, and what else every call passes through.

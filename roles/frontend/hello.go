@@ -148,6 +148,12 @@ func (f *FrontEnd) meshAddr(ctx context.Context, id peer.Identity, has netip.Add
 		if at.IsValid() {
 			return nil
 		}
+		if at, err = sharedMeshAddr(ctx, tx, id); err != nil {
+			return err
+		}
+		if at.IsValid() {
+			return tx.PutSetting(ctx, key, at.String())
+		}
 		at, err = freeMeshAddr(ctx, tx)
 		if err != nil {
 			return fmt.Errorf("address of %s: %w", id, err)

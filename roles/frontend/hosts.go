@@ -24,6 +24,11 @@ func (f *FrontEnd) Hosts() admin.Hosts {
 
 // CreateToken returns a token by which one host may join; see admin.Hosts.
 func (p *peers) CreateToken(ctx context.Context, role, zone, name string, life time.Duration) (string, error) {
+	if peer.Role(role) == peer.FrontEnd {
+		if err := p.f.checkFrontEndsCanJoin(); err != nil {
+			return "", err
+		}
+	}
 	if name != "" {
 		id := peer.Identity{Role: peer.Role(role), Name: name, Zone: zone}.String()
 		if err := p.f.db.Write(ctx, func(tx store.Tx) error { return tx.AdmitHost(ctx, id) }); err != nil {
@@ -55,7 +60,8 @@ func (p *peers) Members() []admin.Member {
 func (p *peers) Terms() admin.Terms {
 	c := p.f.cfg
 	return admin.Terms{FrontEnd: p.f.opt.Name, Version: p.f.opt.Version, Address: c.PeerListen, CA: p.creds.CA(),
-		Mesh: c.Mesh, Reserved: []netip.Prefix{plan.MeshPrefix, fabric.Transit}, PublicRange: c.PublicRange}
+		Mesh: c.Mesh, Reserved: []netip.Prefix{plan.MeshPrefix, fabric.Transit}, PublicRange: c.PublicRange,
+		Shared: p.f.opt.Term != nil}
 }
 
 // Doctor asks another host what is wrong with it; see admin.Hosts.
@@ -76,6 +82,9 @@ func (p *peers) Doctor(ctx context.Context, h admin.Host) (found []admin.Finding
 // the head of its zone, both, or have joined and said nothing yet; all of it goes
 // at once. Its certificate is good until it runs out, so its identities are denied.
 func (p *peers) RemoveHost(ctx context.Context, name string) error {
+	if name == p.f.opt.Name && p.f.opt.Term != nil {
+		return cloud.Faultf("IncorrectState", "%s is the leading front end: run eucad frontend handover first.", name)
+	}
 	var gone []string
 	err := p.f.db.Write(ctx, func(tx store.Tx) error {
 		if n, ok, err := store.Nodes.Find(ctx, tx, name); err != nil {

@@ -93,14 +93,36 @@ func (s trust) Claim(ctx context.Context, id peer.Identity, key string) (ok bool
 			return err
 		}
 		for _, o := range others {
-			if o != id.String() {
-				return nameTaken(id.Name, o)
+			if o == id.String() {
+				continue
+			}
+			if err := shareName(ctx, tx, id, o, key); err != nil {
+				return err
 			}
 		}
 		ok, err = tx.ClaimHost(ctx, id.String(), key)
 		return err
 	})
 	return ok, err
+}
+
+// shareName returns an error unless id and other, which have one name, are the front end and the head of one host.
+// Both halves of --role all use the same key.
+func shareName(ctx context.Context, tx store.Tx, id peer.Identity, other, key string) error {
+	o, _ := peer.ParseIdentity(other) // a malformed one has no role
+	isHead := id.Role == peer.Cluster && o.Role == peer.FrontEnd
+	if !isHead && (id.Role != peer.FrontEnd || o.Role != peer.Cluster) {
+		return nameTaken(id.Name, other)
+	}
+	switch same, err := tx.ClaimHost(ctx, other, key); {
+	case err != nil:
+		return err
+	case !same:
+		return nameTaken(id.Name, other)
+	case isHead: // a host that was restored from a backup has a new key
+		return tx.FreeHost(ctx, id.String())
+	}
+	return nil
 }
 
 func nameTaken(name, by string) error {

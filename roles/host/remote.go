@@ -56,6 +56,7 @@ type remote struct {
 	volumes volume.Here // of the zone whose head this is; without a Server for others
 
 	troubles trouble.List
+	half     *headHalf // nil unless this process is also a front end
 
 	headMu     sync.Mutex
 	headAt     string       // where the zone's head is reached,
@@ -77,8 +78,7 @@ func (r *remote) close() {
 // and only a host that has a way to images and to its head takes guests in hand.
 // What was kept of the last life stands in until the front end answers, for this
 // host must come up without it.
-func RunRemote(ctx context.Context, c config.Config) (err error) {
-	r := &remote{c: c}
+func RunRemote(ctx context.Context, c config.Config) error {
 	if err := os.MkdirAll(c.Dir, 0o711); err != nil {
 		return err
 	}
@@ -86,6 +86,12 @@ func RunRemote(ctx context.Context, c config.Config) (err error) {
 	if err != nil {
 		return err
 	}
+	return (&remote{c: c}).play(ctx, creds)
+}
+
+// play is RunRemote for a host that has joined.
+func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) {
+	c := r.c
 	var w plan.Welcome
 	if err := json.Unmarshal(creds.Welcome().More, &w); err != nil {
 		return fmt.Errorf("read the settings received when this host joined: %w", err)
@@ -135,16 +141,21 @@ func RunRemote(ctx context.Context, c config.Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, r.host.close()) }()
 
-	local, err := frontend.ListenUnix(filepath.Join(c.Dir, "eucad.sock"))
-	if err != nil {
-		return err
-	}
-	defer local.Close()
 	g, ctx := errgroup.WithContext(ctx)
+	if r.half != nil {
+		r.half.host.Store(&r.host)
+		defer r.half.host.Store(nil)
+	} else {
+		local, err := frontend.ListenUnix(filepath.Join(c.Dir, "eucad.sock"))
+		if err != nil {
+			return err
+		}
+		defer local.Close()
+		metrics := frontend.Metrics(&r.troubles, func(_ context.Context, set metric.Set) { r.host.agent.Gauges(set) })
+		g.Go(func() error { return r.local(ctx, local, metrics) })
+		g.Go(func() error { return frontend.ServeMetrics(ctx, c.Metrics, &r.troubles, metrics) })
+	}
 	g.Go(func() error { return r.run(ctx) })
-	metrics := frontend.Metrics(&r.troubles, func(_ context.Context, set metric.Set) { r.host.agent.Gauges(set) })
-	g.Go(func() error { return r.local(ctx, local, metrics) })
-	g.Go(func() error { return frontend.ServeMetrics(ctx, c.Metrics, &r.troubles, metrics) })
 	g.Go(func() error { return r.host.agent.Run(ctx) })
 	g.Go(func() error { return r.host.serveShutdown(ctx, c.Dir) })
 	g.Go(func() error { return r.server().Serve(ctx, l) })
@@ -222,8 +233,12 @@ func (r *remote) server() *peer.Server {
 	mux.HandleFunc("GET "+plan.ConsolePath+"{id}", r.console)
 	mux.HandleFunc("GET "+plan.ScreenPath+"{id}", r.screen)
 	mux.HandleFunc("GET "+plan.DoctorPath, func(w http.ResponseWriter, req *http.Request) {
+		c := r.c
+		if r.half != nil {
+			c = r.half.settings
+		}
 		w.Header().Set("Content-Type", "application/json")
-		json.NewEncoder(w).Encode(Doctor(req.Context(), r.c))
+		json.NewEncoder(w).Encode(Doctor(req.Context(), c))
 	})
 	r.host.handleMaintenance(mux)
 	guest.Handle(mux, r.host.agent, r.creds.Identity().Zone)

@@ -1,0 +1,59 @@
+package frontend
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+
+	"eucad/roles/member"
+	"eucad/roles/peer"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// checkFrontEndsCanJoin returns why this cloud cannot have a further front end.
+func (f *FrontEnd) checkFrontEndsCanJoin() error {
+	switch {
+	case f.opt.Term == nil:
+		return cloud.Faultf("UnsupportedOperation", "A second front end needs PostgreSQL, but this cloud's store is in "+
+			"SQLite: run eucad database migrate first.")
+	case f.cfg.Objects == "":
+		return cloud.Faultf("UnsupportedOperation", "A second front end could not read the objects, snapshots and "+
+			"images on this one's disk: restart this front end with --objects s3://BUCKET/PREFIX first.")
+	}
+	return nil
+}
+
+// keys gives the cloud's keys to a front end that joins. Only such callers may reach it.
+func (p *peers) keys(ctx context.Context, _ struct{}) (member.Keys, error) {
+	if err := p.f.checkFrontEndsCanJoin(); err != nil { // the token may be older than the settings
+		return member.Keys{}, fault("%s", err)
+	}
+	slog.Info("sending the cloud's keys to a front end", "node", peer.Caller(ctx).Name)
+	return member.ReadKeys(p.f.cfg)
+}
+
+// publish stores what the front ends of a cloud with a database share.
+func (f *FrontEnd) publish(ctx context.Context) error {
+	if f.opt.Term == nil {
+		return nil
+	}
+	return f.db.Write(ctx, func(tx store.Tx) error { return member.Publish(ctx, tx, f.cfg, f.opt.Name) })
+}
+
+// sharedMeshAddr returns the mesh address that the front end of a head's host has, or the zero Addr. A --role all
+// host thus keeps its address when it is migrated to a database and back.
+func sharedMeshAddr(ctx context.Context, tx store.Tx, id peer.Identity) (netip.Addr, error) {
+	if id.Role != peer.Cluster {
+		return netip.Addr{}, nil
+	}
+	front := peer.Identity{Role: peer.FrontEnd, Name: id.Name}.String()
+	if names, err := tx.HostsNamed(ctx, id.Name); err != nil || len(names) < 2 { // else it joined with the same key
+		return netip.Addr{}, err
+	}
+	text, err := tx.Setting(ctx, meshSetting+front)
+	if err != nil || text == "" {
+		return netip.Addr{}, err
+	}
+	return netip.ParseAddr(text)
+}

@@ -1,0 +1,53 @@
+package host
+
+import (
+	"context"
+	"sync/atomic"
+
+	"eucad/api/admin"
+	"eucad/roles/config"
+	"eucad/store/cloud"
+	"eucad/store/metric"
+)
+
+// A headHalf shows the head and node on the admin socket and the metrics address, which the front end serves.
+type headHalf struct {
+	settings config.Config        // of the whole process
+	host     atomic.Pointer[host] // nil until the node is open
+}
+
+var _ admin.Orphans = (*headHalf)(nil)
+
+func (h *headHalf) gauges(set metric.Set) {
+	if host := h.host.Load(); host != nil {
+		host.agent.Gauges(set)
+	}
+}
+
+func errNodeStarting() error {
+	return cloud.Faultf("IncorrectState", "This host's node has not started yet; see eucad doctor.")
+}
+
+// Orphans implements admin.Orphans.
+func (h *headHalf) Orphans(ctx context.Context) ([]string, error) {
+	if host := h.host.Load(); host != nil {
+		return host.Orphans(ctx)
+	}
+	return nil, errNodeStarting()
+}
+
+// OrphanGuests implements admin.Orphans.
+func (h *headHalf) OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error) {
+	if host := h.host.Load(); host != nil {
+		return host.OrphanGuests(ctx)
+	}
+	return nil, errNodeStarting()
+}
+
+// RemoveOrphan implements admin.Orphans.
+func (h *headHalf) RemoveOrphan(ctx context.Context, id string) error {
+	if host := h.host.Load(); host != nil {
+		return host.RemoveOrphan(ctx, id)
+	}
+	return errNodeStarting()
+}
