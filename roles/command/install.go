@@ -30,10 +30,11 @@ func installCommand() *cli.Command {
 		Name: "install", ArgsUsage: "[USER@]HOST…",
 		Usage: "install eucad on other hosts over SSH and join them to the cloud (run on the front end)",
 		Description: "The command uses your ssh client, and must log in as root or as a user with passwordless sudo.\n" +
-			"Hosts without libvirt need access to a package mirror. It is safe to run the command again.",
+			"Hosts without libvirt need access to a package mirror. It is safe to run the command again.\n" +
+			"A further front end gets this one's settings, the files that they name, and its passwords.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "role", Value: "node", Usage: "`ROLE` of the hosts: node, cluster (the head of a zone), or " +
-				"cluster,node"},
+			&cli.StringFlag{Name: "role", Value: "node", Usage: "`ROLE` of the hosts: node, cluster (the head of a zone), " +
+				"cluster,node, frontend, or all"},
 			zoneFlag, setFlag,
 			&cli.StringFlag{Name: "hosts",
 				Usage: "`FILE` with one host per line: HOST [role=ROLE] [zone=ZONE] [SETTING=VALUE…]"},
@@ -70,9 +71,10 @@ func upgradeCommand() *cli.Command {
 	return &cli.Command{
 		Name: "upgrade", ArgsUsage: "[PACKAGE…]",
 		Usage: "upgrade all hosts while their instances keep running (run on the front end)",
-		Description: "Zones are upgraded one at a time: first one node, then the other nodes, then the head. The front\n" +
-			"end is backed up and upgraded last. If the new version does not start on a host, that host rolls\n" +
-			"back and the upgrade stops. Without PACKAGE, the hosts get the front end's version.",
+		Description: "Zones are upgraded one at a time: first one node, then the other nodes, then each head. After a\n" +
+			"backup the front ends follow: each standby, and then the leader, which first hands the lead over.\n" +
+			"If the new version does not start on a host, that host rolls back and the upgrade stops.\n" +
+			"Without PACKAGE, the hosts get this front end's version.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "back", Usage: "roll back the last upgrade, even if it is incomplete"},
 			packageFlag, sshFlag, dryRunFlag, jsonFlag,

@@ -57,6 +57,10 @@ func servePXE(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if targets[0].IsFrontEnd() {
+		return errors.New("eucad pxe cannot install front ends, because its network is not trusted with their keys; " +
+			"use eucad install")
+	}
 	keyFiles := []string{c.String("ssh-keys")}
 	if !c.IsSet("ssh-keys") {
 		keyFiles, _ = filepath.Glob(os.Getenv("HOME") + "/.ssh/id_*.pub")

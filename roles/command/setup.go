@@ -16,7 +16,9 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/deploy"
+	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/postgres"
 )
 
 func setupCommand() *cli.Command {
@@ -90,16 +92,36 @@ func configure(c *cli.Context, conf deploy.Conf) (_ deploy.Conf, token, warning 
 	if err != nil {
 		return "", "", "", err
 	}
+	if conf, err = checkDatabase(cfg, conf); err != nil {
+		return "", "", "", err
+	}
 	if isNewFrontEnd(cfg, conf) {
 		conf = withConsoles(conf, cfg.Listen)
 	}
 	return conf, token, warning, nil
 }
 
+// checkDatabase refuses a URL with a password before it is saved. The service has another working directory, so the
+// password file gets an absolute path.
+func checkDatabase(cfg config.Config, conf deploy.Conf) (deploy.Conf, error) {
+	if cfg.Database != "" {
+		if _, err := postgres.Parse(cfg.Database, cfg.DatabasePasswordFile); err != nil {
+			return "", err
+		}
+	}
+	if cfg.DatabasePasswordFile == "" {
+		return conf, nil
+	}
+	path, err := filepath.Abs(cfg.DatabasePasswordFile)
+	return conf.With(deploy.Variable("database-password-file"), path), err
+}
+
 // isNewFrontEnd reports whether this host is about to start a cloud. An existing one opens no port unasked.
 func isNewFrontEnd(cfg config.Config, conf deploy.Conf) bool {
-	_, err := os.Stat(filepath.Join(cmp.Or(conf.Get(deploy.Variable("dir")), cfg.Dir), backup.StoreFile))
-	return errors.Is(err, fs.ErrNotExist) &&
+	path := filepath.Join(cmp.Or(conf.Get(deploy.Variable("dir")), cfg.Dir), backup.StoreFile)
+	_, noStore := os.Stat(path)
+	_, noKey := os.Stat(path + store.KeySuffix) // all that a front end with a database has of the store
+	return errors.Is(noStore, fs.ErrNotExist) && errors.Is(noKey, fs.ErrNotExist) &&
 		(len(cfg.Roles) == 0 || slices.Contains(cfg.Roles, "all") || slices.Contains(cfg.Roles, "frontend"))
 }
 

@@ -84,6 +84,7 @@ func (f facts) checkDisk() error {
 func (f facts) checkOwner(c admin.Cloud) error {
 	const fix = "if its data is no longer needed, run on it: systemctl stop eucad; eucad purge --yes"
 	switch {
+	case c.Shared && f["ca"] == base64.StdEncoding.EncodeToString(c.CA):
 	case f["frontend"] != "" && f["name"] == c.FrontEnd:
 		return problemf("use eucad setup to reconfigure the front end, or eucad purge and the package manager to remove it",
 			"it is the front end itself")
@@ -102,7 +103,7 @@ func (f facts) checkName(c admin.Cloud, t Target) error {
 	switch h := member(c, name); {
 	case !HostName.MatchString(name) || strings.HasPrefix(name, "localhost"):
 		return problemf(fix, "%q is not a valid host name", name)
-	case name == c.FrontEnd || h.Name != "" && f["ca"] == "":
+	case name == c.FrontEnd && !c.Shared || h.Name != "" && f["ca"] == "":
 		return problemf(fix+"; or, if the other host no longer exists: eucad node "+
 			"remove "+name, "another host has the name %s", name)
 	case h.Name != "" && (h.Zone != t.Zone || h.Head != t.has("cluster") || h.Node != t.has("node")):

@@ -31,7 +31,9 @@ type Deployment struct {
 	DryRun   bool
 	Tell     func(Progress) // is called at once
 
-	api *admin.Client
+	api       *admin.Client
+	self      string           // this host's name
+	frontEnds []admin.FrontEnd // as they were at the beginning
 
 	mu     sync.Mutex
 	logins map[string]string // what ssh knows hosts as, by their names in the cloud
@@ -77,7 +79,10 @@ func (d *Deployment) begin(ctx context.Context) (c admin.Cloud, end func() error
 	if b, err := os.ReadFile(filepath.Join(d.Dir, loginsFile)); err == nil {
 		_ = json.Unmarshal(b, &d.logins) // else hosts go by their addresses
 	}
-	if err = d.api.Call(ctx, "GET", "/cloud?volumes=true", &c); err != nil {
+	if err = d.api.Call(ctx, "GET", "/cloud?volumes=true", &c); err == nil {
+		err = d.readFrontEnds(ctx, c)
+	}
+	if err != nil {
 		lock.Close()
 	}
 	return c, lock.Close, err
@@ -98,10 +103,10 @@ func member(c admin.Cloud, name string) admin.Host {
 
 // jobOf returns one with a host, which is reached as it was installed, else by its address if it is a member.
 func (d *Deployment) jobOf(c admin.Cloud, name string) *job {
-	if name == c.FrontEnd {
+	if name == d.self {
 		return d.newJob(name, local)
 	}
-	address, _, _ := net.SplitHostPort(member(c, name).Address)
+	address, _, _ := net.SplitHostPort(cmp.Or(member(c, name).Address, frontEnd(d.frontEnds, name).Address))
 	known := cmp.Or(d.logins[name], address)
 	j := d.newJob(name, shell{d.SSH, cmp.Or(known, name)})
 	j.named = known != ""
@@ -119,13 +124,18 @@ func (d *Deployment) remember(name, login string) error {
 	return file.Write(filepath.Join(d.Dir, loginsFile), b)
 }
 
+// roles are those in which a host is expected: as a front end, and as a head or node.
+type roles struct{ frontEnd, host bool }
+
 // await returns when the cloud has a host in service with this version.
-func (d *Deployment) await(ctx context.Context, name, version string) (admin.Host, error) {
+func (d *Deployment) await(ctx context.Context, name, version string, as roles) (admin.Host, error) {
 	ctx, cancel := context.WithTimeout(ctx, serviceTime)
 	defer cancel()
 	for again := true; again; again = clock.Sleep(ctx, clock.System, 200*time.Millisecond) {
 		c, _ := d.cloud(ctx) // it may be starting
-		if h := member(c, name); h.Version == version && !h.Lost || name == c.FrontEnd && c.Version == version {
+		all, _ := d.listFrontEnds(ctx, c)
+		h, f := member(c, name), frontEnd(all, name)
+		if (!as.host || h.Version == version && !h.Lost) && (!as.frontEnd || f.Version == version && f.Alive) {
 			return h, nil
 		}
 	}

@@ -53,13 +53,13 @@ func TestChecks(t *testing.T) {
 
 func TestWaves(t *testing.T) {
 	got := ""
-	for _, wave := range waves(site) {
+	for _, wave := range waves(site, []admin.FrontEnd{{Name: "a3"}, {Name: "front", Leader: true}, {Name: "z"}}, false) {
 		for _, h := range wave {
 			got += h.Name + " "
 		}
 		got += "| "
 	}
-	if want := "a1 | a2 a3 | ha | b1 | front | "; got != want {
+	if want := "a1 | a2 | ha | b1 | a3 | z | front | "; got != want {
 		t.Errorf("waves = %s, want %s", got, want)
 	}
 	if neighbours("0.9.5", "0.10.0") != nil || neighbours("0.7.0", "0.9.0") == nil || neighbours("1.7.0", "0.7.0") == nil {
@@ -70,7 +70,7 @@ func TestWaves(t *testing.T) {
 func TestParseTargets(t *testing.T) {
 	for list, want := range map[string]string{
 		"# all\na\n\nme@b role=cluster zone=y # one": "[{a z map[role:node]} {me@b y map[role:cluster]}]",
-		"a role=all": "the role must be", "a colour=red": "is not zone=ZONE", "a\nA": "f: line 2: A is listed twice",
+		"a role=head": "the role must be", "a colour=red": "is not zone=ZONE", "a\nA": "f: line 2: A is listed twice",
 		"": "no hosts", "a;role=node": "not a host name", "a\u200b": "invisible character",
 	} {
 		got := fmt.Sprint(ParseTargets(textfile.File{Name: "f", Text: list}.Lines(), "role=node zone=z",

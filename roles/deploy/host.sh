@@ -25,6 +25,9 @@ installed() {
 
 state_dir() { sed -n 's/^EUCAD_DIR=//p' /etc/eucad/eucad.conf 2>/dev/null | tr -d "\"'" | tail -1 | grep . || echo /var/lib/eucad; }
 
+# A front end with a database has only the store's key.
+is_front_end() { [ -e "$(state_dir)/eucad.db" ] || [ -e "$(state_dir)/eucad.db.key" ]; }
+
 on_xen() { grep -qs control_d /proc/xen/capabilities; }
 
 # facts [ADDRESS:PORT…] prints NAME=VALUE of the host, and of its way to the first of these that answers.
@@ -37,7 +40,10 @@ facts() {
 	printf '%s\n' "arch=$(uname -m)" "format=$format" "version=$(installed)" "previous=$(cat $cache/previous)"
 	echo "name=$(cat "$dir/name" || uname -n)"
 	echo "ca=$(sed -n 's/.*"ca":"\([^"]*\)".*/\1/p' "$dir/peer/host.json")"
-	[ ! -e "$dir/eucad.db" ] || echo frontend=yes
+	if is_front_end; then
+		echo frontend=yes
+		echo "ca=$(sed '1,/BEGIN CERTIFICATE/d; /END CERTIFICATE/,$d' "$dir/ca/ca.pem" | tr -d '\n')"
+	fi
 	[ ! -d /run/systemd/system ] || echo systemd=yes
 	[ -e /etc/eucad/selinux-policy-installed ] || echo "selinux=$(cat /sys/fs/selinux/enforce)"
 	! systemctl -q is-active eucad || echo active=yes
@@ -127,6 +133,28 @@ install() {
 	put "$1"
 }
 
+# place PATH takes a file from standard input, for root only. It replaces no file that has other content.
+place() {
+	local new
+	mkdir -p "${1%/*}/" && new=$(mktemp "$1.XXXXXX") && cat >"$new" || exit
+	[ -e "$1" ] || mv "$new" "$1" || exit
+	[ ! -e "$new" ] || cmp -s "$new" "$1" || {
+		rm -f "$new"
+		die "its $1 differs from this front end's; move it away, or name another file with --set"
+	}
+	rm -f "$new"
+}
+
+# environment [FILE] takes lines of NAME=VALUE from standard input, and sets them for the service.
+environment() {
+	local conf=${1-/etc/eucad/eucad.conf} line new
+	new=$(mktemp "$conf.XXXXXX") && cat "$conf" >"$new" || exit
+	while IFS= read -r line; do
+		sed -i "/^${line%%=*}=/d" "$new" && printf '%s\n' "$line" >>"$new" || exit
+	done
+	mv "$new" "$conf"
+}
+
 # join SETTING… takes a token from standard input.
 join() {
 	alone
@@ -149,7 +177,7 @@ await() {
 # start: a node that is away for long loses its guests to others.
 change() {
 	local was why time=15 # less than a lease lasts
-	[ ! -e "$(state_dir)/eucad.db" ] || time=600 # a store may have to be changed
+	! is_front_end || time=600 # a store may have to be changed
 	[ $# = 1 ] || receive "$@"
 	alone
 	was=$(installed)

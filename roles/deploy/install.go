@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"net/url"
@@ -23,18 +24,22 @@ type Target struct {
 }
 
 func (t Target) has(role string) bool {
-	return slices.Contains(strings.Split(t.Settings["role"], ","), role)
+	return t.Settings["role"] == "all" || slices.Contains(strings.Split(t.Settings["role"], ","), role)
 }
+
+// IsFrontEnd reports whether the target is to be a further front end.
+func (t Target) IsFrontEnd() bool { return t.Settings["role"] == "all" || t.Settings["role"] == "frontend" }
 
 // An installation is an Install under way.
 type installation struct {
 	*Deployment
 	packages []Package
 	targets  []Target
+	conf     Conf     // of this host's service, if a target is a front end
 	names    sync.Map // who has each, of the targets
 }
 
-// Install has the targets be in service: heads, then nodes. One that fails stops no other.
+// Install has the targets be in service: front ends and heads, then nodes. One that fails stops no other.
 func (d *Deployment) Install(ctx context.Context, targets []Target) error {
 	c, end, err := d.begin(ctx)
 	if err != nil {
@@ -48,6 +53,11 @@ func (d *Deployment) Install(ctx context.Context, targets []Target) error {
 	if err := neighbours(in.packages[0].Version, c.Version); err != nil {
 		return err
 	}
+	if slices.ContainsFunc(targets, Target.IsFrontEnd) {
+		if in.conf, err = ReadConf(); err != nil {
+			return fmt.Errorf("read the settings for the new front ends: %w", err)
+		}
+	}
 	var all []*job
 	for _, heads := range []bool{true, false} {
 		if c, err = d.cloud(ctx); err != nil {
@@ -55,7 +65,7 @@ func (d *Deployment) Install(ctx context.Context, targets []Target) error {
 		}
 		of, from := map[*job]Target{}, len(all)
 		for _, t := range targets {
-			if t.has("cluster") == heads {
+			if (t.has("cluster") || t.IsFrontEnd()) == heads {
 				all = append(all, d.newJob(t.Host, shell{d.SSH, t.Host}))
 				of[all[len(all)-1]] = t
 			}
@@ -70,14 +80,15 @@ func (in *installation) install(ctx context.Context, c admin.Cloud, j *job, t Ta
 		return err
 	}
 	f, version := j.facts, in.packages[0].Version
-	h := member(c, f["name"])
-	serves := h.Name != "" && !h.Lost && f["active"] != "" && f["version"] != ""
+	h, front := member(c, f["name"]), frontEnd(in.frontEnds, f["name"])
+	serves := f["active"] != "" && f["version"] != "" && (!t.IsFrontEnd() || front.Alive) &&
+		(t.Settings["role"] == "frontend" || h.Name != "" && !h.Lost)
 	switch {
 	case serves:
 		j.warnOfFirewalls(ctx)
-		j.step("already in service, with eucad %s", h.Version)
+		j.step("already in service, with eucad %s", cmp.Or(h.Version, front.Version))
 	case in.DryRun:
-		j.step("would join %s as %s, with eucad %s", t.Zone, t.Settings["role"], version)
+		j.step("would join %s as %s, with eucad %s", cmp.Or(t.Zone, "the cloud"), t.Settings["role"], version)
 	}
 	if in.DryRun {
 		return nil
@@ -91,6 +102,12 @@ func (in *installation) install(ctx context.Context, c admin.Cloud, j *job, t Ta
 			return err
 		}
 	}
+	if t.IsFrontEnd() {
+		j.step("copying the settings")
+		if err := in.copyTemplate(ctx, j, &t); err != nil {
+			return err
+		}
+	}
 	j.step("joining %s", f["join"])
 	token, err := NewToken(ctx, in.api, f["name"], t, serviceTime+time.Minute)
 	if err == nil {
@@ -98,9 +115,11 @@ func (in *installation) install(ctx context.Context, c admin.Cloud, j *job, t Ta
 	}
 	if err == nil {
 		j.warnOfFirewalls(ctx) // they may be why the wait fails
-		h, err = in.await(ctx, f["name"], version)
+		h, err = in.await(ctx, f["name"], version, roles{frontEnd: t.IsFrontEnd(), host: t.Settings["role"] != "frontend"})
 	}
-	if err == nil {
+	if err == nil && h.Name == "" {
+		j.step("in service: %s (front end)", f["name"])
+	} else if err == nil {
 		j.joined(h)
 	}
 	return err
@@ -121,6 +140,10 @@ func NewToken(ctx context.Context, api *admin.Client, name string, t Target, lif
 	if t.has("cluster") {
 		q.Set("role", "cluster")
 	}
+	if t.IsFrontEnd() {
+		q.Set("role", "frontend")
+		q.Del("zone")
+	}
 	var token admin.Token
 	err := api.Call(ctx, "POST", "/tokens?"+q.Encode(), &token)
 	return token.Token, err
@@ -139,6 +162,17 @@ func (t Target) Flags(c admin.Cloud, join string) []string {
 
 // check returns all that keeps a target from joining. It fills in the zone.
 func (in *installation) check(ctx context.Context, c admin.Cloud, j *job, t *Target) error {
+	if t.IsFrontEnd() {
+		if err := in.checkFrontEnd(c, *t); err != nil {
+			return err
+		}
+		if t.has("node") {
+			t.Zone = in.ownZone()
+		}
+	}
+	if leader := frontEnd(in.frontEnds, c.FrontEnd); leader.Address != "" {
+		c.Address = leader.Address // the login may come from a standby
+	}
 	addresses, err := t.Ways(c, caller)
 	headComes := in.DryRun && !t.has("cluster") &&
 		slices.ContainsFunc(in.targets, func(o Target) bool { return o.has("cluster") && o.Zone == t.Zone })
@@ -152,6 +186,10 @@ func (in *installation) check(ctx context.Context, c admin.Cloud, j *job, t *Tar
 	if err := cmp.Or(f.checkSystem(), f.checkOwner(c)); err != nil {
 		return err
 	}
+	if front := frontEnd(in.frontEnds, f["name"]); c.Shared && front.Name != "" && (f["ca"] == "" || !t.IsFrontEnd()) {
+		return problemf("rename the host, or run eucad frontend remove "+front.Name+" first",
+			"the cloud has a front end named %s", front.Name)
+	}
 	_, err = packageFor(f, in.packages)
 	errs := []error{err, f.checkCPU(*t), f.checkClock(), f.checkDisk(), f.checkName(c, *t), f.checkRoutes(c, *t),
 		f.checkSELinux(*t)}
@@ -164,7 +202,7 @@ func (in *installation) check(ctx context.Context, c admin.Cloud, j *job, t *Tar
 	if other, taken := in.names.LoadOrStore(f["name"], t.Host); taken {
 		return problemf("hostnamectl set-hostname NAME", "its host name %s is also used by %s", f["name"], other)
 	}
-	if h := headOf(c, t.Zone); t.has("cluster") && h.Name != "" && h.Name != f["name"] {
+	if h := headOf(c, t.Zone); t.has("cluster") && !c.Shared && h.Name != "" && h.Name != f["name"] {
 		return problemf("choose another --zone", "zone %s already has a head, %s", t.Zone, h.Name)
 	}
 	if t.has("node") && f["hypervisor"] == "" {
@@ -186,14 +224,15 @@ func headOf(c admin.Cloud, zone string) admin.Host {
 // the best first. near is an address in the target's own network that may be that host's.
 func (t *Target) Ways(c admin.Cloud, near string) ([]string, error) {
 	heads := slices.DeleteFunc(slices.Clone(c.Hosts), func(h admin.Host) bool { return !h.Head })
-	if t.Zone == "" && (len(heads) != 1 || t.has("cluster")) {
+	heads = slices.CompactFunc(heads, func(a, b admin.Host) bool { return a.Zone == b.Zone })
+	if t.Zone == "" && !t.IsFrontEnd() && (len(heads) != 1 || t.has("cluster")) {
 		return nil, problemf("choose a zone with --zone", "cannot tell which zone it should join")
 	}
-	if t.Zone == "" {
+	if t.Zone == "" && !t.IsFrontEnd() {
 		t.Zone = heads[0].Zone
 	}
 	address := c.Address
-	if !t.has("cluster") {
+	if !t.has("cluster") && !t.IsFrontEnd() {
 		address = headOf(c, t.Zone).Address
 	}
 	host, port, err := net.SplitHostPort(address)

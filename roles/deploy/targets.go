@@ -48,6 +48,7 @@ func parseTarget(words []string, defaults string, isSetting func(string) bool,
 	if strings.ContainsAny(t.Host, `=,;"'`) {
 		return t, fmt.Errorf("%q is not a host name; write HOST [NAME=VALUE…], separated by spaces and without quotes", t.Host)
 	}
+	var frontEndOnly []string
 	for _, group := range [][]string{strings.Fields(defaults), words[1:]} {
 		for i, word := range group {
 			name, value, ok := strings.Cut(word, "=")
@@ -60,7 +61,7 @@ func parseTarget(words []string, defaults string, isSetting func(string) bool,
 				return t, fmt.Errorf("%s: %q is not zone=ZONE or a setting of eucad such as log=debug", t.Host, word)
 			}
 			if slices.Contains(FrontEndOnly, name) {
-				warn("%s: %s has no effect on a head or node", t.Host, name)
+				frontEndOnly = append(frontEndOnly, name)
 			}
 			repeats := func(w string) bool { return strings.HasPrefix(w, name+"=") && slices.Contains(words[1:], w) }
 			if slices.ContainsFunc(group[:i], repeats) {
@@ -68,8 +69,14 @@ func parseTarget(words []string, defaults string, isSetting func(string) bool,
 			}
 		}
 	}
+	if t.IsFrontEnd() {
+		return t, nil
+	}
+	for _, name := range frontEndOnly {
+		warn("%s: %s has no effect on a head or node", t.Host, name)
+	}
 	if role := t.Settings["role"]; !slices.Contains([]string{"node", "cluster", "cluster,node", "node,cluster"}, role) {
-		return t, fmt.Errorf("%s: the role must be node, cluster, or cluster,node, not %q", t.Host, role)
+		return t, fmt.Errorf("%s: the role must be node, cluster, cluster,node, frontend or all, not %q", t.Host, role)
 	}
 	return t, nil
 }

@@ -53,6 +53,8 @@ func (d *Deployment) uninstall(ctx context.Context, c admin.Cloud, j *job) error
 	name := j.facts["name"]
 	h := member(c, name)
 	switch {
+	case name == d.self || frontEnd(d.frontEnds, name).Name != "":
+		return problemf("stop eucad on it, and run eucad frontend remove "+name+" on another front end", "it is a front end")
 	case j.facts.number("guests") > 0:
 		return problemf("eucad node drain "+name+"; eucad orphan list on that host shows guests that the cloud has no "+
 			"record of",

@@ -15,17 +15,18 @@ import (
 
 // waves returns the hosts in the order in which they get a new version; those of a wave side by side.
 //
-// The front end is last: only it has a store that an older eucad may not read, so until then all can go
-// back. Hosts of a newer version work for an older front end, which asks nothing new of them.
-func waves(c admin.Cloud) (all [][]admin.Host) {
+// The leader is last: only it migrates the store, which an older eucad may then not read, so until then all can go
+// back. Hosts of a newer version work for an older leader, which asks nothing new of them. A downgrade begins with
+// the front ends. Either way the standbys come before the leader, so that one of them can take over.
+func waves(c admin.Cloud, frontEnds []admin.FrontEnd, down bool) (all [][]admin.Host) {
 	const atOnce = 8
 	nodes, heads := map[string][]admin.Host{}, map[string][]admin.Host{}
 	var zones []string
 	for _, h := range c.Hosts {
 		switch zones = append(zones, h.Zone); {
-		case h.Name == c.FrontEnd:
+		case frontEnd(frontEnds, h.Name).Name != "":
 		case h.Head:
-			heads[h.Zone] = []admin.Host{h}
+			heads[h.Zone] = append(heads[h.Zone], h)
 		default:
 			nodes[h.Zone] = append(nodes[h.Zone], h)
 		}
@@ -35,11 +36,21 @@ func waves(c admin.Cloud) (all [][]admin.Host) {
 		if n := nodes[zone]; len(n) > 0 { // one goes first, in case that the version does not suit the site
 			all = slices.AppendSeq(append(all, n[:1]), slices.Chunk(n[1:], atOnce))
 		}
-		if heads[zone] != nil {
-			all = append(all, heads[zone])
+		all = slices.AppendSeq(all, slices.Chunk(heads[zone], 1))
+	}
+	var fronts [][]admin.Host
+	for _, leader := range []bool{false, true} {
+		for _, f := range frontEnds {
+			if f.Leader == leader {
+				fronts = append(fronts, []admin.Host{{Name: f.Name, Version: f.Version}})
+			}
 		}
 	}
-	return append(all, []admin.Host{{Name: c.FrontEnd, Version: c.Version}})
+	if down {
+		slices.Reverse(all)
+		return append(fronts, all...)
+	}
+	return append(all, fronts...)
 }
 
 // Upgrade gives all hosts the version of the packages.
@@ -53,10 +64,8 @@ func (d *Deployment) Upgrade(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	version, order := packages[0].Version, waves(c)
-	if compareVersions(version, c.Version) < 0 {
-		slices.Reverse(order)
-	}
+	version := packages[0].Version
+	order := waves(c, d.frontEnds, compareVersions(version, c.Version) < 0)
 	if !d.DryRun {
 		if err := file.Write(filepath.Join(d.Dir, upgradeFile), []byte(version)); err != nil {
 			return err
@@ -79,8 +88,7 @@ func (d *Deployment) GoBack(ctx context.Context) error {
 		return err
 	}
 	defer end()
-	order := waves(c)
-	slices.Reverse(order)
+	order := waves(c, d.frontEnds, true)
 	last, err := os.ReadFile(filepath.Join(d.Dir, upgradeFile))
 	if err != nil {
 		return fmt.Errorf("no previous upgrade is recorded; pass the older package instead: %w", err)
@@ -120,12 +128,22 @@ func (d *Deployment) roll(ctx context.Context, c admin.Cloud, order [][]admin.Ho
 		}
 	}
 	all := slices.Concat(jobs...)
-	each(all, func(j *job) error { return j.checkChange(ctx, c, to) })
+	each(all, func(j *job) error {
+		if f := frontEnd(d.frontEnds, j.Host); f.Name != "" && !f.Alive {
+			return problemf("bring it back online, or run: eucad frontend remove "+j.Host, "its front end is down")
+		}
+		return j.checkChange(ctx, c, to)
+	})
 	if err := failures(all, "nothing was changed"); err != nil || d.DryRun {
 		return err
 	}
+	backedUp := false
 	for _, wave := range jobs {
-		each(wave, func(j *job) error { return d.change(ctx, j, to) })
+		if !backedUp && len(wave) > 0 && frontEnd(d.frontEnds, wave[0].Host).Name != "" {
+			each(wave, func(j *job) error { return j.backUp(ctx) }) // even a standby may take over and migrate the store
+			backedUp = true
+		}
+		each(wave, func(j *job) error { return d.change(ctx, c, j, to) })
 		if err := failures(all, "run the command again to resume, or eucad upgrade --back to roll back"); err != nil {
 			return err
 		}
@@ -159,21 +177,30 @@ func (j *job) checkChange(ctx context.Context, c admin.Cloud, to change) error {
 	return err
 }
 
-func (d *Deployment) change(ctx context.Context, j *job, to change) error {
-	if j.shell == local {
-		j.step("creating a backup")
-		path, err := j.run(ctx, nil, "backup")
-		if err != nil {
-			return err
-		}
+// backUp makes a backup on the job's host, which is a front end.
+func (j *job) backUp(ctx context.Context) error {
+	j.step("creating a backup")
+	path, err := j.run(ctx, nil, "backup")
+	if err == nil {
 		j.Findings = append(j.Findings, admin.Finding{OK: true, What: "the pre-upgrade backup is " + path})
 	}
+	return err
+}
+
+func (d *Deployment) change(ctx context.Context, c admin.Cloud, j *job, to change) error {
 	version, _ := to.version(j.facts) // it was checked
+	as := roles{frontEnd: frontEnd(d.frontEnds, j.Host).Name != ""}
+	as.host = !as.frontEnd || c.Shared && member(c, j.Host).Name != ""
+	if as.frontEnd {
+		if err := d.handOver(ctx, j, version); err != nil {
+			return err
+		}
+	}
 	j.step("installing eucad %s", version)
 	if err := to.do(j); err != nil {
 		return err
 	}
-	if _, err := d.await(ctx, j.Host, version); err != nil {
+	if _, err := d.await(ctx, j.Host, version, as); err != nil {
 		if ctx.Err() == nil { // the cloud does not know of its version, so GoBack would pass it over
 			_, back := j.run(ctx, nil, "change", j.facts["version"])
 			err = errors.Join(err, cmp.Or(back, problemf("", "it rolled back to %s", j.facts["version"])))

@@ -4,4 +4,6 @@
   <description>Peer API, gossip and WireGuard. Allow it from the cloud's hosts only.</description>
   <port protocol="tcp" port="8774-8776"/>
   <port protocol="udp" port="8775-8777"/>
+  <port protocol="tcp" port="8784-8786"/>
+  <port protocol="udp" port="8785-8786"/>
 </service>
