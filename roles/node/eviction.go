@@ -140,7 +140,9 @@ func (m *machine) nextEviction(s cloud.Lending, now time.Time) *plan.Eviction {
 }
 
 // alive reports whether m has a guest that occupies the host.
-func (m *machine) alive() bool { return m.known.State == hyper.Running || m.known.State == hyper.Still }
+func (m *machine) alive() bool { return isAlive(m.known) }
+
+func isAlive(s hyper.Status) bool { return s.State == hyper.Running || s.State == hyper.Still }
 
 // evicted reports whether the notice period of m's eviction is over.
 func (m *machine) evicted() bool { return m.eviction != nil && !m.eviction.Expired.IsZero() }
@@ -168,7 +170,10 @@ func (a *Agent) withheld(want *plan.Machine, known hyper.Status) bool {
 	if m == nil || !isSpot(want) {
 		return false
 	}
-	if known.State == hyper.Running || known.State == hyper.Still {
+	if known.State == hyper.Still && want.From == "" {
+		return false // after a cancelled migration it resumes, so that it can shut down cleanly
+	}
+	if isAlive(known) {
 		return m.evicted()
 	}
 	return m.eviction != nil || a.opt.Lender.State().State == cloud.LendingClosed

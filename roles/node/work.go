@@ -125,6 +125,9 @@ func (a *Agent) done(m *machine, want plan.Machine, was, now hyper.Status, phase
 	if now.State == hyper.Running && m.dead >= now.Boot {
 		now = m.known // it ended by itself before we could look, or after a later start
 	}
+	if isAlive(was) && isAlive(now) && !m.alive() && m.known.Boot >= now.Boot && (want.Power != hyper.On || m.evicted()) {
+		now = m.known // it stopped meanwhile, and this worker cannot have started it again
+	}
 	a.consoleDue(m, m.known, now)
 	a.consoleLater(m, was, now) // a look at the host may have seen the start before we say so
 	m.known, m.ended = now, want.Ended && err == nil
@@ -225,6 +228,9 @@ func (a *Agent) apply(ctx context.Context, want plan.Machine, known hyper.Status
 	}
 	if err := a.opt.Driver.Apply(ctx, want.Machine); err != nil {
 		return known, err
+	}
+	if known.State == hyper.Still { // Apply has resumed it, so that it can shut down
+		known.State = hyper.Running
 	}
 	if want.Power == hyper.Cut && known.State == hyper.Running {
 		known.State = hyper.Stopped

@@ -250,7 +250,10 @@ func TestMigrationDoesNotPostponeEviction(t *testing.T) {
 					!stored.Deadline.Equal(deadline) {
 					t.Fatalf("the guest's deadline is %s, want one before %s; stored: %+v", deadline, latest, stored)
 				}
-				f.sleep(time.Until(latest))
+				f.ws.Driver.SetDelays(time.Hour, 20*time.Second)
+				f.sleep(time.Until(deadline.Add(10 * time.Second)))
+				f.expectGuest(f.ws, i, true) // it is shutting down, and keeps its power
+				f.sleep(15 * time.Second)
 				f.expectGuest(f.ws, i, false)
 				f.expectGuest(server, i, false)
 				f.sleep(10 * time.Second)
