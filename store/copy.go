@@ -103,6 +103,15 @@ func (tx Tx) Epoch(ctx context.Context) (uint64, error) {
 	return epoch, nil
 }
 
+// RaiseEpoch begins a later epoch for a new leader. Unlike Renew it changes nothing else: the store has lost nothing.
+func (tx Tx) RaiseEpoch(ctx context.Context) error {
+	was, err := tx.Epoch(ctx)
+	if err != nil {
+		return err
+	}
+	return tx.PutSetting(ctx, epochSetting, strconv.FormatUint(max(was+1, uint64(tx.Now().Unix())), 10))
+}
+
 // Renew begins another life of a store that is an older copy of the one that hosts
 // know. Of what came since it knows nothing, so nothing is removed for that: the
 // contents of images, of which there are those with these hashes, are kept, and so

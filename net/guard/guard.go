@@ -321,6 +321,9 @@ func Context(ctx context.Context, c net.Conn) context.Context {
 // Welcome says that a stranger's request was a right one: whoever sends such ones need
 // not rest in between.
 func Welcome(ctx context.Context) {
+	if v, ok := ctx.Value(connKey{}).(*Verdict); ok {
+		v.welcome.Store(true)
+	}
 	if c, ok := ctx.Value(connKey{}).(*conn); ok {
 		c.g.mu.Lock()
 		defer c.g.mu.Unlock()
@@ -331,6 +334,9 @@ func Welcome(ctx context.Context) {
 // Trust vouches for whoever made the request with the context ctx: it has signed,
 // or shown a certificate.
 func Trust(ctx context.Context) {
+	if v, ok := ctx.Value(connKey{}).(*Verdict); ok {
+		v.trusted.Store(true)
+	}
 	c, ok := ctx.Value(connKey{}).(*conn)
 	if !ok {
 		return

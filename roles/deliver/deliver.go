@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -46,6 +47,9 @@ type Sender struct {
 // Options are what a Sender works with.
 type Options struct {
 	Site cloud.Site
+
+	// OtherAPIs, if not nil, returns the API addresses of all front ends. It is read whenever a host or zone changes.
+	OtherAPIs func() []netip.AddrPort
 
 	// Started is told, when it is not nil, of starts (instance → boot) before
 	// their node is.

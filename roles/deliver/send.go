@@ -429,6 +429,9 @@ func (s *Sender) readHosts(ctx context.Context, rx store.Rx) error {
 		return err
 	}
 	hosts, zones := plan.NewHosts(s.opt.Site, nodes, clusters)
+	if s.opt.OtherAPIs != nil {
+		plan.AddAPIs(zones, s.opt.OtherAPIs())
+	}
 	s.docs.setHosts(hosts, zones, rev)
 	return nil
 }

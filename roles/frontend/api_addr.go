@@ -38,3 +38,18 @@ func apiAddr(ctx context.Context, endpoint, peers string) (none netip.AddrPort) 
 	}
 	return none
 }
+
+// ownAPIAddr returns where guests reach an API that listens at listen, on a host that other hosts know as peers. It
+// is the zero AddrPort if they cannot.
+func ownAPIAddr(listen net.Addr, peers string) (none netip.AddrPort) {
+	at, _ := netip.ParseAddrPort(listen.String())
+	a := at.Addr().Unmap()
+	if a.IsUnspecified() {
+		host, _ := netip.ParseAddrPort(peers)
+		a = host.Addr()
+	}
+	if !a.Is4() || a.IsLoopback() || a.IsUnspecified() {
+		return none
+	}
+	return netip.AddrPortFrom(a, at.Port())
+}

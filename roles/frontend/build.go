@@ -89,6 +89,9 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 	if err := f.build(ctx, objectStore, types, policy); err != nil {
 		return nil, err
 	}
+	if opt.Listeners != nil {
+		opt.Listeners.useCertificates(f)
+	}
 	if !opt.Silent {
 		if err := cfg.RecordRegion(); err != nil { // a full disk must not prevent a start
 			slog.Warn("cannot record the region in the state directory", "err", err)
@@ -119,7 +122,7 @@ func (o *Options) check() error {
 
 // listen claims the API's address, and derives the endpoint from it unless one is configured.
 func (f *FrontEnd) listen(ctx context.Context) (err error) {
-	if f.listener, err = net.Listen("tcp", f.cfg.Listen); err != nil {
+	if f.listener, err = f.claim(f.cfg.Listen, func(l *Listeners) net.Listener { return l.api }); err != nil {
 		return fmt.Errorf("listen for the API: %w", err)
 	}
 	if f.tls, f.bundle, err = f.certificates(f.listener.Addr()); err != nil {
@@ -144,6 +147,11 @@ func (f *FrontEnd) build(
 	err := db.Write(ctx, func(tx store.Tx) (err error) {
 		if pageKey, err = setting(ctx, tx, "page-key", newPageKey); err != nil {
 			return err
+		}
+		if f.opt.Group != nil { // hosts then refuse the plans of earlier leaders
+			if err := tx.RaiseEpoch(ctx); err != nil {
+				return err
+			}
 		}
 		return f.firstAccount(ctx, tx)
 	})
@@ -200,7 +208,8 @@ func (f *FrontEnd) build(
 	keeper := storage.New(db, storage.Options{Server: f.volumes, Zones: f.zones, Policy: policy, Contents: contents})
 	controller := control.New(db, control.Options{Removed: rescuer.Wake, Wake: wakeControl,
 		Blockers: blockers, PublicRange: cfg.PublicRange})
-	sender := deliver.New(db, deliver.Options{Site: cfg.Site, Started: controller.Started, Fencing: rescuer.Wake})
+	sender := deliver.New(db, deliver.Options{Site: cfg.Site, Started: controller.Started, Fencing: rescuer.Wake,
+		OtherAPIs: f.otherAPIs})
 	orphans := f.newOrphans(objectStore)
 	mover := newMover(db, cfg.Dir, objects, f.opt)
 
@@ -222,8 +231,12 @@ func (f *FrontEnd) build(
 	f.api, f.services, f.objects, f.calls, f.streams = api, services, objects, calls, streams
 	f.Control, f.Sender, f.Rescuer, f.FlowLogs = controller, sender, rescuer, flowLogs
 	f.tasks = []func(context.Context) error{
-		controller.Run, sender.Run, rescuer.Run, keeper.Run, mover.Run, calls.trail.Run, gate.run, objects.endpoints.run,
+		controller.Run, sender.Run, rescuer.Run, keeper.Run, mover.Run, calls.trail.Run, gate.run,
+		func(ctx context.Context) error { return objects.endpoints.run(ctx, f.whileLeading) },
 		orphans.Reconcile, rescuer.Consolidate, f.admin.RunCheckups, streams.Run,
+	}
+	if f.opt.Group != nil {
+		f.tasks = append(f.tasks, f.followGroup)
 	}
 	if s := f.ssh; s != nil {
 		f.tasks = append(f.tasks, func(ctx context.Context) error { return streams.ServeSSH(ctx, s.listener, s.hostKey) })

@@ -44,7 +44,7 @@ func (f *FrontEnd) openSerialSSH(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", f.cfg.SerialSSH)
+	l, err := f.claim(f.cfg.SerialSSH, func(l *Listeners) net.Listener { return l.SSH })
 	if err != nil {
 		return fmt.Errorf("listen for --serial-ssh: %w", err)
 	}

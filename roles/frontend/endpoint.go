@@ -89,8 +89,8 @@ func (f *FrontEnd) serveEndpoint(ctx context.Context, c net.Conn, vpc string, fr
 }
 
 // run serves until ctx ends.
-func (e *endpoints) run(ctx context.Context) error {
-	s := guard.New().Server(e)
+func (e *endpoints) run(ctx context.Context, wrap func(http.Handler) http.Handler) error {
+	s := guard.New().Server(wrap(e))
 	s.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
 		if secure, ok := c.(*tls.Conn); ok {
 			c = secure.NetConn()

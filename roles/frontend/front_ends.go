@@ -2,19 +2,33 @@ package frontend
 
 import (
 	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
 	"slices"
 	"time"
 
 	"eucad/api/admin"
 	"eucad/roles/peer"
+	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
 // A Group is the front ends that share a database; see roles/lead.
 type Group interface {
+	// Leads reports whether this front end is certain that no other has taken over.
+	Leads() bool
+
 	// Members returns the registered front ends, by name.
 	Members() []admin.FrontEnd
+
+	// APIs returns where guests reach the members' APIs.
+	APIs() []netip.AddrPort
+
+	// Changed signals that a member has come, gone or moved.
+	Changed() <-chan struct{}
 
 	// Handover asks this front end to hand the lead over to the named one. It returns at once.
 	Handover(name string)
@@ -116,4 +130,73 @@ func (e frontEnds) Remove(ctx context.Context, name string) error {
 		}
 	}
 	return f.opt.Group.Unregister(ctx, name)
+}
+
+// welcomeFrontEnds returns the front ends that hosts try in turn, the leader first.
+func (f *FrontEnd) welcomeFrontEnds() (all []plan.FrontEnd) {
+	if f.opt.Group == nil {
+		return nil
+	}
+	for _, m := range (frontEnds{f}).List() {
+		at := len(all)
+		if m.Leader {
+			at = 0
+		}
+		if m.Address != "" {
+			all = slices.Insert(all, at, plan.FrontEnd{Name: m.Name, Address: m.Address})
+		}
+	}
+	return all
+}
+
+// otherAPIs returns the addresses beside Site.API at which guests may call the API.
+func (f *FrontEnd) otherAPIs() []netip.AddrPort {
+	if f.opt.Group == nil {
+		return nil
+	}
+	return f.opt.Group.APIs()
+}
+
+// followGroup sends hosts the front ends and their API addresses whenever they change, until ctx ends.
+func (f *FrontEnd) followGroup(ctx context.Context) error {
+	for sent := f.otherAPIs(); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-f.opt.Group.Changed():
+		}
+		if f.peers != nil {
+			f.peers.changed.broadcast()
+		}
+		now := f.otherAPIs()
+		if slices.Equal(now, sent) {
+			continue
+		}
+		// Plans change only with the store's revision, and the addresses are in the plans of zones.
+		err := f.db.Write(ctx, func(tx store.Tx) error {
+			zones, err := store.Clusters.All(ctx, tx)
+			for _, k := range zones {
+				err = errors.Join(err, store.Clusters.Put(ctx, tx, k))
+			}
+			return err
+		})
+		if err == nil {
+			sent = now
+		} else if ctx.Err() == nil {
+			slog.Warn("guests cannot reach the API of a new front end until a host or the leader changes", "err", err)
+		}
+	}
+}
+
+// whileLeading refuses requests once another front end may have taken over: h could answer from an outdated cache.
+func (f *FrontEnd) whileLeading(h http.Handler) http.Handler {
+	if f.opt.Group == nil {
+		return h
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !f.opt.Group.Leads() {
+			panic(http.ErrAbortHandler) // the caller then does what it does when the leader is gone
+		}
+		h.ServeHTTP(w, r)
+	})
 }

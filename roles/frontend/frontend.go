@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/crypto/acme/autocert"
 	"golang.org/x/sync/errgroup"
 
 	"eucad/api/admin"
@@ -61,6 +62,15 @@ type Options struct {
 
 	// Group is the election that this front end has won; nil: it is the cloud's only one.
 	Group Group
+
+	// Listeners are the sockets of a member of a Group, which roles/lead serves; nil: Open and Run do that.
+	Listeners *Listeners
+
+	// Forwarded serves plan.ForwardPath, by which the other members of the Group pass calls on.
+	Forwarded http.Handler
+
+	// ACME keeps the account and the certificates of --acme; nil: a directory does.
+	ACME autocert.Cache
 
 	// Guests are those of this process, ErrNotHere for others; nil when it has none.
 	Guests Guests
@@ -225,17 +235,17 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 // Run serves until ctx ends, and then lets answers under way finish.
 func (f *FrontEnd) Run(ctx context.Context) error {
 	var local net.Listener
-	if !f.opt.Silent {
+	if f.ownsSockets() {
 		var err error
 		if local, err = ListenUnix(filepath.Join(f.cfg.Dir, "eucad.sock")); err != nil {
 			return fmt.Errorf("listen on the admin socket: %w", err)
 		}
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	if f.peers != nil {
+	if f.peers != nil && f.opt.Group == nil {
 		ctx = endsAfter(ctx, g, f.peers.pools.Run) // gossip's goodbye takes longer than all the rest of a restart
 	}
-	if !f.opt.Silent {
+	if f.ownsSockets() {
 		door := guard.New()
 		api, way := door.Server(f.api), door.Listen(f.listener, guard.Source)
 		if f.tls != nil {
@@ -273,6 +283,15 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 	return err
 }
 
+// Gossip gossips until ctx ends. A member of a Group calls it beside Run, so that a handover need not wait for
+// gossip's goodbye. It does not use the store.
+func (f *FrontEnd) Gossip(ctx context.Context) error {
+	if f.peers == nil {
+		return nil
+	}
+	return f.peers.pools.Run(ctx)
+}
+
 // endsAfter runs first in g until ctx ends, and returns a context that ends when first has returned.
 func endsAfter(ctx context.Context, g *errgroup.Group, first func(context.Context) error) context.Context {
 	later, end := context.WithCancel(context.WithoutCancel(ctx))
@@ -290,6 +309,9 @@ func (f *FrontEnd) Close() error {
 }
 
 func (f *FrontEnd) hangUp() error {
+	if f.peers != nil {
+		f.peers.listener.Close() // Run may have closed it already
+	}
 	if f.web != nil {
 		f.web.listener.Close() // Run may have closed it already
 	}

@@ -74,7 +74,7 @@ func (f *FrontEnd) openPeers(ctx context.Context) error {
 			if err != nil {
 				return peer.Welcome{}, err
 			}
-			more, err := json.Marshal(plan.Welcome{PublicRange: f.cfg.PublicRange, Mesh: at})
+			more, err := json.Marshal(plan.Welcome{PublicRange: f.cfg.PublicRange, Mesh: at, FrontEnds: f.welcomeFrontEnds()})
 			if err != nil {
 				return peer.Welcome{}, err
 			}
@@ -91,10 +91,10 @@ func (f *FrontEnd) openPeers(ctx context.Context) error {
 	if p.listener, err = net.Listen("tcp", f.cfg.PeerListen); err != nil {
 		return fmt.Errorf("listen for other hosts: %w", err)
 	}
+	f.peers = p
 	if err := p.readDenied(ctx); err != nil {
 		return err
 	}
-	f.peers = p
 	return p.openPools(ctx)
 }
 
@@ -137,13 +137,18 @@ func (p *peers) handler() http.Handler {
 	if p.f.opt.Moves != nil {
 		mux.Handle(plan.MovePath, p.f.opt.Moves)
 	}
-	return peer.Only(mux, peer.Node, peer.Cluster)
+	all := http.NewServeMux()
+	all.Handle("/", peer.Only(mux, peer.Node, peer.Cluster))
+	if p.f.opt.Forwarded != nil {
+		all.Handle("GET "+plan.ForwardPath, peer.Only(p.f.opt.Forwarded, peer.FrontEnd))
+	}
+	return all
 }
 
 func (p *peers) run(ctx context.Context) error {
 	defer p.hangUp()
 	s := peer.NewServer(peer.ServerOptions{Credentials: p.creds, Version: p.f.opt.Version, Open: p.authority,
-		Handler: p.handler()})
+		Handler: p.f.whileLeading(p.handler())})
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.Serve(ctx, p.listener) })
 	g.Go(func() error { return p.creds.Run(ctx, p.authority.Renew) })

@@ -62,6 +62,9 @@ func (f *FrontEnd) certificates(at net.Addr) (config *tls.Config, bundle string,
 		m := autocert.Manager{Prompt: autocert.AcceptTOS, Cache: autocert.DirCache(filepath.Join(f.cfg.Dir, "acme")),
 			HostPolicy: autocert.HostWhitelist(append(f.consoleNames(), u.Hostname())...),
 			Client:     &acme.Client{DirectoryURL: f.cfg.ACME}}
+		if f.opt.ACME != nil {
+			m.Cache = f.opt.ACME
+		}
 		get := func(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			c, err := m.GetCertificate(h)
 			if h.ServerName == u.Hostname() && !slices.Contains(h.SupportedProtos, acme.ALPNProto) { // else it is no client's

@@ -15,6 +15,9 @@ import (
 func (f *FrontEnd) buildWebConsole(api *query.Handler, gate *gate) {
 	sessions := &websession.Manager{DB: f.db, Directory: f.calls.authorizer.directory, Region: f.cfg.Region,
 		Secure: strings.HasPrefix(f.cfg.ConsoleURL, "https:"), Cloud: string(api.PageKey) + f.cfg.Console}
+	if f.opt.Group != nil { // each front end has another address, and the cookie must work on all
+		sessions.Cloud = string(api.PageKey)
+	}
 	if f.opt.Clock != nil {
 		sessions.Speed = f.cfg.Sim.Speed
 	}
@@ -22,7 +25,7 @@ func (f *FrontEnd) buildWebConsole(api *query.Handler, gate *gate) {
 		KeyUsed: func(id, from string) { gate.note(sigv4.Identity{AccessKeyID: id}, from, "signin") }}
 	f.admin.LoginLink = logins.Link
 	f.tasks = append(f.tasks, sessions.Run)
-	if f.web != nil {
+	if f.web != nil && f.ownsSockets() {
 		f.tasks = append(f.tasks, f.serveWebConsole)
 	}
 	f.webConsole = console.New(console.Options{

@@ -29,7 +29,7 @@ func (f *FrontEnd) listenForConsole() error {
 		}
 		return nil
 	}
-	l, err := net.Listen("tcp", f.cfg.Console)
+	l, err := f.claim(f.cfg.Console, func(l *Listeners) net.Listener { return l.console })
 	if err != nil {
 		return fmt.Errorf("listen for --console: %w", err)
 	}

@@ -264,9 +264,7 @@ func (n *network) config() (fabric.Config, uint64) {
 	defer n.mu.Unlock()
 	zone := n.hosts.Zones[n.hosts.Hosts[n.me].Zone]
 	c := fabric.Config{PublicRange: zone.PublicRange, IPv6Range: zone.IPv6Range, Hosts: n.addrs}
-	if zone.API.Addr().Is4() {
-		c.API = []netip.AddrPort{zone.API}
-	}
+	c.API = zone.APIs()
 	for _, z := range n.hosts.Zones {
 		if z.PublicRange.IsValid() {
 			c.PublicRanges = append(c.PublicRanges, z.PublicRange)

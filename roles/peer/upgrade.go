@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -54,6 +55,15 @@ func (c *Client) Connect(ctx context.Context, path, protocol string) (io.ReadWri
 		return nil, c.explain(http.MethodGet, path, fmt.Errorf("the peer does not speak %s", protocol))
 	}
 	return rw, nil
+}
+
+// Open is Connect for a protocol in which the caller speaks first. The connection outlives ctx and c.
+func (c *Client) Open(ctx context.Context, path, protocol string) (conn net.Conn, err error) {
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(i httptrace.GotConnInfo) { conn = i.Conn }})
+	if _, err := c.Connect(ctx, path, protocol); err != nil {
+		return nil, err
+	}
+	return conn, nil
 }
 
 // Splice has two connections be one, until either side has gone or ctx ends. Both are closed

@@ -53,6 +53,8 @@ type Zone struct {
 	IPv6Range netip.Prefix `json:",omitzero"`
 	// where guests reach the EC2 API, though it may be at a host of the cloud
 	API netip.AddrPort `json:",omitzero"`
+	// more such addresses, one for each front end, separated by spaces so that a Zone stays comparable
+	OtherAPIs string `json:",omitempty"`
 
 	// See cloud.Cluster. Older front ends omit them.
 	Term    uint64 `json:",omitempty"`
@@ -138,7 +140,9 @@ func (h *Hosts) Addrs() []netip.Addr {
 		}
 	}
 	for _, z := range h.Zones {
-		add(z.API.Addr())
+		for _, api := range z.APIs() {
+			add(api.Addr())
+		}
 	}
 	slices.SortFunc(out, netip.Addr.Compare)
 	return slices.Compact(out)

@@ -73,7 +73,8 @@ const (
 	LeasePath  = "/lease"
 
 	WelcomePath = "/welcome"
-	ImagePath   = "/image/" // and a content hash
+	ImagePath   = "/image/"  // and a content hash
+	ForwardPath = "/forward" // a standby opens a connection for the calls that it passes to the leader
 
 	RefusedPath = "/plan/refused" // takes a Refused
 	FlowsPath   = "/flows"        // takes Flows

@@ -1,0 +1,133 @@
+package frontend
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"path/filepath"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"eucad/net/guard"
+	"eucad/roles/config"
+)
+
+// Listeners are the sockets of a front end that has a database. They stay open for the life of the process, while
+// each term has a FrontEnd of its own; see roles/lead.
+type Listeners struct {
+	SSH      net.Listener   // nil without --serial-ssh
+	APIAddr  netip.AddrPort // where guests reach this host's API; zero if they cannot
+	CABundle string         // see admin.Credentials
+
+	api, console, admin net.Listener // console is nil without --console
+	apiTLS, consoleTLS  atomic.Pointer[tls.Config]
+}
+
+// Listen claims the addresses of the API, the web console and serial SSH, and the admin socket. It needs no database.
+func Listen(ctx context.Context, cfg config.Config, opt Options) (_ *Listeners, err error) {
+	f, l := &FrontEnd{cfg: cfg, opt: opt}, &Listeners{}
+	defer func() {
+		if err != nil {
+			f.hangUp()
+			l.Close()
+		}
+	}()
+	if err := f.listen(ctx); err != nil {
+		return nil, err
+	}
+	if l.api, l.CABundle = f.listener, f.bundle; f.web != nil {
+		l.console = f.web.listener
+	}
+	l.APIAddr = ownAPIAddr(l.api.Addr(), cfg.PeerListen)
+	l.useCertificates(f)
+	if cfg.SerialSSH != "" {
+		if l.SSH, err = net.Listen("tcp", cfg.SerialSSH); err != nil {
+			return nil, fmt.Errorf("listen for --serial-ssh: %w", err)
+		}
+	}
+	if l.admin, err = ListenUnix(filepath.Join(cfg.Dir, "eucad.sock")); err != nil {
+		return nil, fmt.Errorf("listen on the admin socket: %w", err)
+	}
+	slog.Info("listening", "endpoint", f.cfg.Endpoint, "console", f.cfg.ConsoleURL)
+	return l, nil
+}
+
+// useCertificates makes new connections use the certificates of f.
+func (l *Listeners) useCertificates(f *FrontEnd) {
+	if l.apiTLS.Store(f.tls); f.web != nil {
+		l.consoleTLS.Store(f.web.tls)
+	}
+}
+
+// Serve serves HTTP until ctx ends, and then lets the calls under way finish.
+func (l *Listeners) Serve(ctx context.Context, api, console, admin http.Handler) error {
+	g, ctx := errgroup.WithContext(ctx)
+	public := func(socket net.Listener, current *atomic.Pointer[tls.Config], h http.Handler) {
+		limits := guard.New()
+		socket = limits.Listen(socket, guard.Source)
+		if current.Load() != nil {
+			socket = tls.NewListener(socket, &tls.Config{MinVersion: tls.VersionTLS12,
+				GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current.Load(), nil }})
+		}
+		g.Go(func() error { return serve(ctx, limits.Server(h), socket) })
+	}
+	public(l.api, &l.apiTLS, api)
+	if l.console != nil {
+		public(l.console, &l.consoleTLS, console)
+	}
+	g.Go(func() error { return serve(ctx, &http.Server{Handler: admin, ReadHeaderTimeout: headerTime}, l.admin) })
+	return g.Wait()
+}
+
+// Close closes the sockets.
+func (l *Listeners) Close() {
+	for _, socket := range []net.Listener{l.api, l.console, l.admin, l.SSH} {
+		if socket != nil {
+			socket.Close() // Serve may have closed it already
+		}
+	}
+}
+
+// claim listens at addr. If the process owns the sockets, it returns a listener that has the address of the one that
+// pick returns, and that accepts only the connections which it is handed.
+func (f *FrontEnd) claim(addr string, pick func(*Listeners) net.Listener) (net.Listener, error) {
+	if f.opt.Listeners == nil {
+		return net.Listen("tcp", addr)
+	}
+	socket := pick(f.opt.Listeners)
+	if socket == nil {
+		return nil, errors.New("the process does not listen there")
+	}
+	return &borrowed{&handed{conns: make(chan net.Conn), closed: make(chan struct{})}, socket.Addr()}, nil
+}
+
+// A borrowed listener stands for one of Listeners during a term.
+type borrowed struct {
+	*handed
+	addr net.Addr
+}
+
+func (b *borrowed) Addr() net.Addr { return b.addr }
+
+// ServeSerialSSH passes a connection of Listeners.SSH, of this or another front end, to the SSH server.
+func (f *FrontEnd) ServeSerialSSH(c net.Conn) {
+	if f.ssh != nil {
+		if b, ok := f.ssh.listener.(*borrowed); ok {
+			select {
+			case b.conns <- c:
+				return
+			case <-b.closed:
+			}
+		}
+	}
+	c.Close()
+}
+
+// ownsSockets reports whether Run serves the API and the admin socket itself.
+func (f *FrontEnd) ownsSockets() bool { return !f.opt.Silent && f.opt.Listeners == nil }
