@@ -132,6 +132,14 @@ func (d *Database) sessionConfig(schema Schema, settings map[string]string) *pgc
 		"synchronous_commit": "on", "statement_timeout": "0", "default_transaction_isolation": "read committed",
 		"jit": "off", // every statement is short
 	})
+	if schema == Store {
+		// Its statements are written for SQLite's way of running them: nested loops over indexes. A plan is made once,
+		// and must still be good when a table that was empty has grown.
+		maps.Copy(config.RuntimeParams, map[string]string{
+			"plan_cache_mode": "force_generic_plan", "enable_seqscan": "off", "enable_bitmapscan": "off",
+			"enable_hashjoin": "off", "enable_mergejoin": "off", "max_parallel_workers_per_gather": "0",
+		})
+	}
 	maps.Copy(config.RuntimeParams, settings)
 	return config
 }
