@@ -111,10 +111,16 @@ func must(t testing.TB, err error) {
 // URL returns the URL of an empty database, which is dropped when the test ends.
 func URL(t testing.TB) string {
 	t.Helper()
+	return create(t, "template1")
+}
+
+// create copies a database for a test, and returns the copy's URL.
+func create(t testing.TB, template string) string {
+	t.Helper()
 	s, err := shared()
 	must(t, err)
 	name := fmt.Sprintf("test%d", s.databases.Add(1))
-	must(t, s.admin(`CREATE DATABASE `+name))
+	must(t, s.admin(`CREATE DATABASE `+name+` TEMPLATE `+template))
 	t.Cleanup(func() { must(t, s.admin(`DROP DATABASE `+name+` WITH (FORCE)`)) })
 	return s.url(name)
 }
