@@ -52,8 +52,8 @@ func leadAddress(ctx context.Context, tx Tx, w Writing, a *cloud.Address) error 
 }
 
 // namelessVpc asks whether the VPC of an interface gives public addresses no names.
-const namelessVpc = `SELECT v.body ->> 'DNSHostnames' IS 0 FROM interface n JOIN vpc v ON v.id = n.vpc_id
-  WHERE n.id = ? AND json_valid(v.body)`
+const namelessVpc = `SELECT COALESCE(v.body -> 'DNSHostnames', '') = 'false'
+  FROM interface n JOIN vpc v ON v.id = n.vpc_id WHERE n.id = ? AND json_valid(v.body)`
 
 var (
 	addressByIP          = Addresses.Where("ip = ? AND account_id = ?")
@@ -75,6 +75,9 @@ func (rx Rx) AddressByAssociation(ctx context.Context, account, association stri
 
 // AddressesOfInterface returns the public addresses that lead to an interface.
 func (rx Rx) AddressesOfInterface(ctx context.Context, id string) ([]cloud.Address, error) {
+	if all, ok := Addresses.preloadedChildren(rx, KindInterface, id); ok {
+		return all, nil
+	}
 	return Addresses.Query(ctx, rx, addressesOfInterface, id)
 }
 

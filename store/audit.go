@@ -26,11 +26,11 @@ func (tx Tx) Audit(ctx context.Context) error {
 // CallsTooOld reports whether there is a client token older than tokens, or a
 // line of the audit trail older than audit: whether it is worth a write to drop them.
 func (rx Rx) CallsTooOld(ctx context.Context, tokens, audit time.Time) (bool, error) {
-	var some int64
+	var some bool
 	err := rx.c.queryRow(ctx, `SELECT EXISTS (SELECT 1 FROM client_token WHERE created < ?)
-		OR COALESCE((SELECT at < ? FROM audit ORDER BY rowid LIMIT 1), 0)`,
+		OR COALESCE((SELECT at < ? FROM audit ORDER BY rowid LIMIT 1), FALSE)`,
 		tokens.UnixMilli(), audit.UnixMilli()).Scan(&some)
-	return some != 0, err
+	return some, err
 }
 
 // ExpireAudit drops lines of the audit trail that are older than before. They

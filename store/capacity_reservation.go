@@ -214,12 +214,13 @@ func (tx Tx) cancelReservations(ctx context.Context, account string) error {
 // expires or is deleted. next is zero if there are no reservations.
 func (rx Rx) ReservationsDue(ctx context.Context) (ids []string, next time.Time, err error) {
 	var due int64
-	err = rx.c.queryRow(ctx, `SELECT IFNULL(MIN(due), 0) FROM capacity_reservation`).Scan(&due)
+	err = rx.c.queryRow(ctx, `SELECT COALESCE(MIN(due), 0) FROM capacity_reservation`).Scan(&due)
 	if err != nil || due == 0 {
 		return nil, next, err
 	}
 	ids, err = rx.texts(ctx, `SELECT id FROM (SELECT id FROM capacity_reservation WHERE due <= ?
-		UNION ALL SELECT id FROM capacity_reservation WHERE freed) GROUP BY id`, rx.Now().UnixMilli())
+		UNION ALL SELECT id FROM capacity_reservation WHERE `+rx.c.dialect.isSet("freed")+`) due GROUP BY id ORDER BY id`,
+		rx.Now().UnixMilli())
 	return ids, time.UnixMilli(min(due, rx.Now().AddDate(1, 0, 0).UnixMilli())), err
 }
 

@@ -36,7 +36,8 @@ func (rx Rx) slotsOf(ctx context.Context, reservation string) (all []slot, err e
 
 // SlotCounts returns how many slots of a reservation have an instance, and how many are idle on a node.
 func (rx Rx) SlotCounts(ctx context.Context, reservation string) (used, available int, err error) {
-	err = rx.c.queryRow(ctx, `SELECT IFNULL(SUM(instance_id <> ''), 0), IFNULL(SUM(instance_id = '' AND node <> ''), 0)
+	err = rx.c.queryRow(ctx, `SELECT COUNT(*) FILTER (WHERE instance_id <> ''),
+		COUNT(*) FILTER (WHERE instance_id = '' AND node <> '')
 		FROM capacity_slot WHERE reservation_id = ?`, reservation).Scan(&used, &available)
 	return used, available, err
 }
@@ -49,7 +50,7 @@ func (tx Tx) addSlot(ctx context.Context, r *cloud.CapacityReservation) (id int6
 	err = tx.c.exec(ctx, `INSERT INTO capacity_slot (reservation_id, cpus, memory_mib, disk_gib) VALUES (?, ?, ?, ?)`,
 		r.ID, r.Size.CPUs, r.Size.MemoryMiB, r.Size.DiskGiB)
 	if err == nil {
-		err = tx.c.queryRow(ctx, `SELECT last_insert_rowid()`).Scan(&id)
+		err = tx.c.queryRow(ctx, `SELECT MAX(id) FROM capacity_slot`).Scan(&id)
 	}
 	return id, err
 }
@@ -112,7 +113,7 @@ func (tx Tx) RepairReservations(ctx context.Context, p place.Policy) error {
 	}
 	ids, err := tx.texts(ctx, `SELECT id FROM capacity_reservation WHERE id IN (
 		SELECT reservation_id FROM capacity_slot WHERE node `+amongThese+`
-		UNION ALL SELECT reservation_id FROM capacity_slot WHERE vacant AND instance_id <> ''
+		UNION ALL SELECT reservation_id FROM capacity_slot WHERE `+tx.c.dialect.isSet("vacant")+` AND instance_id <> ''
 		UNION ALL SELECT id FROM capacity_reservation WHERE missing > 0) ORDER BY state <> 'active', id`, these(unfit))
 	for _, id := range ids {
 		r, _, err := CapacityReservations.Find(ctx, tx, id)
@@ -398,7 +399,7 @@ func (tx Tx) slotsFor(ctx context.Context, i *cloud.Instance, orIdle bool) (slot
 	switch {
 	case i.InReservation() != "":
 		own, err := tx.texts(ctx,
-			`SELECT node FROM capacity_slot WHERE instance_id = ? AND instance_id <> '' AND vacant`, i.ID)
+			`SELECT node FROM capacity_slot WHERE instance_id = ? AND instance_id <> '' AND vacant = 1`, i.ID)
 		if len(own) == 0 {
 			return nil, err
 		}

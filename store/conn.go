@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"eucad/store/cloud"
+	"eucad/store/postgres"
+	"eucad/store/sqldb"
 	"eucad/store/sqlite"
 	"eucad/store/trouble"
 )
@@ -15,7 +17,10 @@ import (
 // the caller: each is short, and an interrupted one would take the whole batch
 // with it.
 type conn struct {
-	*sqlite.Conn
+	sqldb.Conn
+	dialect *dialect
+	file    *sqlite.Conn // the same connection, for what only SQLite does; nil on PostgreSQL
+
 	seal    sealer
 	modules []Module
 	scratch *scratch
@@ -24,6 +29,8 @@ type conn struct {
 
 	troubles *trouble.List // rows that cannot be read
 	writes   bool          // it is the writer's
+
+	preloaded preloaded // of a reader
 
 	fleet   *fleet // see Tx.Fleet
 	pools   pools
@@ -56,19 +63,103 @@ func newConn(file string, seal sealer, troubles *trouble.List) (*conn, error) {
 			return nil, errors.Join(fmt.Errorf("%s: %w", p, err), c.Close())
 		}
 	}
-	return &conn{Conn: c, seal: seal, troubles: troubles, written: map[Kind]uint64{}}, nil
+	return wrapConn(&sqlite.Engine{Conn: c}, seal, troubles), nil
 }
 
+func wrapConn(engine sqldb.Conn, seal sealer, troubles *trouble.List) *conn {
+	c := &conn{Conn: engine, dialect: &dialects[engine.Dialect()], seal: seal, troubles: troubles,
+		written: map[Kind]uint64{}}
+	if e, ok := engine.(*sqlite.Engine); ok {
+		c.file = e.Conn
+	}
+	return c
+}
+
+// newWriter connects the writer.
+func (db *DB) newWriter() (*conn, error) {
+	if db.term == nil {
+		return newConn(db.file, sealer{}, &db.troubles)
+	}
+	c, err := db.term.Writer(postgres.Store)
+	if err != nil {
+		return nil, err
+	}
+	return wrapConn(c, sealer{}, &db.troubles), nil
+}
+
+// newReader connects a reader.
+func (db *DB) newReader() (*conn, error) {
+	if db.term != nil {
+		c, err := db.term.Reader(postgres.Store)
+		if err != nil {
+			return nil, err
+		}
+		return wrapConn(c, db.seal, &db.troubles), nil
+	}
+	c, err := newConn(db.file, db.seal, &db.troubles)
+	if err != nil {
+		return nil, err
+	}
+	c.Conn, c.file.Polite = &sqlite.Engine{Conn: c.file, ReadOnly: true}, true
+	if err := c.Exec(`PRAGMA query_only = 1`); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+// exec runs a statement that writes. On PostgreSQL it is queued, and a later call may return its error.
 func (c *conn) exec(_ context.Context, query string, args ...any) error {
 	c.wrote = true
-	return c.Exec(query, args...)
+	return c.Queue(query, args...)
 }
 
-func (c *conn) query(_ context.Context, query string, args ...any) (*sqlite.Rows, error) {
+// insertNew runs an INSERT of one row, and reports false if its primary key is taken.
+func (c *conn) insertNew(ctx context.Context, query string, args ...any) (bool, error) {
+	if c.file != nil {
+		err := c.exec(ctx, query, args...)
+		if taken(err) {
+			return false, nil
+		}
+		return err == nil, err
+	}
+	c.wrote = true
+	added, err := Rx{c: c}.texts(ctx, query+` ON CONFLICT DO NOTHING RETURNING ''`, args...) // an error would abort
+	return len(added) > 0, err
+}
+
+// writeOn lets the transaction write again after it has read a damaged page.
+func (c *conn) writeOn() {
+	if c.file != nil {
+		c.file.WriteOn()
+	}
+}
+
+// transaction commits what fn does, or rolls it back.
+func (c *conn) transaction(fn func() error) error {
+	err := c.Begin()
+	if err == nil {
+		err = fn()
+	}
+	if err == nil {
+		err = c.Commit()
+	}
+	if err != nil {
+		c.Rollback() // SQLite may have done so already
+	}
+	return err
+}
+
+// endRead ends a reader's transaction.
+func (c *conn) endRead() {
+	c.preloaded = preloaded{}
+	c.Rollback()
+}
+
+func (c *conn) query(_ context.Context, query string, args ...any) (sqldb.Rows, error) {
 	return c.Query(query, args...)
 }
 
-func (c *conn) queryRow(_ context.Context, query string, args ...any) sqlite.Row {
+func (c *conn) queryRow(_ context.Context, query string, args ...any) sqldb.Row {
 	return c.Row(query, args...)
 }
 
@@ -87,7 +178,7 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 		err = cloud.ErrDryRun
 	}
 	if err == nil {
-		err = c.exec(w.ctx, `RELEASE w`)
+		err = c.Exec(`RELEASE w`) // not queued: it returns the error of any statement that was
 	}
 	if err == nil {
 		if cloud.CallFrom(w.ctx).Changed != nil {
@@ -98,14 +189,31 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 	c.changes, c.changed, c.used = c.changes[:changes], changed, c.used[:used]
 	c.forget()
 	c.pools.rollBack()
-	if !lost(err) {
-		undone := c.exec(w.ctx, `ROLLBACK TO w`)
-		if undone == nil && Damaged(err) { // the others of the batch have not met it
-			c.WriteOn()
-		}
-		err = errors.Join(err, undone, c.exec(w.ctx, `RELEASE w`))
+	if lost(err) {
+		return err
+	}
+	if undone := c.undo(`ROLLBACK TO w`, `RELEASE w`); undone != nil {
+		return undone // not the Fault of w, since the whole batch gets it
+	}
+	if Damaged(err) { // the others of the batch have not met it
+		c.writeOn()
 	}
 	return err
+}
+
+// undo rolls back to a savepoint and releases it. If that fails, the whole transaction is lost.
+func (c *conn) undo(rollBack, release string) error {
+	err := c.Exec(rollBack)
+	if err != nil && c.dialect.remote && !lost(err) { // a queued statement failed before it, and is undone too
+		err = c.Exec(rollBack)
+	}
+	if err == nil {
+		err = c.Queue(release)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", errNotUndone, err)
+	}
+	return nil
 }
 
 // forget drops what was read of nodes if some of that is being rolled back.

@@ -50,6 +50,6 @@ func (rx Rx) ConsolesTooMany(ctx context.Context, then time.Time) (bool, error) 
 // left while all of it together is too much.
 func (tx Tx) ExpireConsoles(ctx context.Context, then time.Time) error {
 	return tx.c.exec(ctx, `DELETE FROM console WHERE posted < ? OR id IN (
-  SELECT id FROM (SELECT id, SUM(size) OVER (ORDER BY posted DESC, id) AS total FROM console) WHERE total > ?)`,
+  SELECT id FROM (SELECT id, SUM(size) OVER (ORDER BY posted DESC, id) AS total FROM console) c WHERE total > ?)`,
 		then.UnixMilli(), consolesMax)
 }

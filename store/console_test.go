@@ -14,7 +14,8 @@ import (
 func TestConsolesExpire(t *testing.T) {
 	t.Parallel()
 	now := cloudTime
-	db, err := Open(filepath.Join(t.TempDir(), "db"), WithClock(clock.WithWall(nil, func() time.Time { return now })))
+	db, err := openSelected(t, filepath.Join(t.TempDir(), "db"),
+		WithClock(clock.WithWall(nil, func() time.Time { return now })))
 	if err != nil {
 		t.Fatal(err)
 	}

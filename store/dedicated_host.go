@@ -16,7 +16,7 @@ const KindDedicatedHost Kind = "dedicated_host"
 // DedicatedHosts reserve whole nodes. Write them with PutHost.
 var DedicatedHosts = NewTable(
 	Noun{Kind: KindDedicatedHost, Prefixes: []string{"h"}, Describe: "DescribeHosts",
-		Uses:        []Use{{"'" + cloud.QuotaHosts + "'", "(row.state <> 'released')"}},
+		Uses:        []Use{{"'" + cloud.QuotaHosts + "'", oneIf("row.state <> 'released'")}},
 		NotForHosts: "only placement reads them"},
 	func(h *cloud.DedicatedHost) (id, account string) { return h.ID, h.AccountID },
 	Column[cloud.DedicatedHost]{"state", func(h *cloud.DedicatedHost) any { return string(h.State) }},

@@ -18,7 +18,8 @@ var Endpoints = NewTable(
 	Column[cloud.Endpoint]{"vpc_id", func(e *cloud.Endpoint) any { return e.VpcID }})
 
 // isGatewayEndpoint counts for the quota. A damaged row must not fail the trigger that evaluates it.
-const isGatewayEndpoint = `(CASE WHEN json_valid(row.body) THEN row.body ->> '$.Service' IS NULL ELSE 1 END)`
+const isGatewayEndpoint = `CASE WHEN NOT json_valid(row.body) THEN 1 WHEN row.body ->> '$.Service' IS NULL THEN 1
+	ELSE 0 END`
 
 // LeadToEndpoint gives a route table of its VPC the route to an endpoint.
 func (tx Tx) LeadToEndpoint(ctx context.Context, e *cloud.Endpoint, t cloud.RouteTable) error {

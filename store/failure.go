@@ -10,6 +10,7 @@ import (
 
 	"eucad/store/clock"
 	"eucad/store/cloud"
+	"eucad/store/postgres"
 	"eucad/store/sqlite"
 )
 
@@ -36,8 +37,34 @@ var failures = []failure{
 		"check who owns the files, and whether the file system is mounted read-only, as happens after a disk error"},
 }
 
+// The failures of PostgreSQL.
+var (
+	commitUnknown = failure{nil, true, "its database did not confirm the request, which may or may not have taken " +
+		"effect; try again", databaseFix}
+	termEnded = failure{nil, true, "its front end is handing over to another; try again",
+		"this front end is now a standby; if no other takes over, " + databaseFix}
+	databaseFull = failure{nil, true, "its database's disk is full; its operator must free disk space",
+		"free space in the file system of PostgreSQL's data and WAL; eucad then recovers automatically"}
+	databaseDown = failure{nil, true, "its database is unavailable; try again", databaseFix}
+)
+
+const databaseFix = "check PostgreSQL's log, that it has a primary and a synchronous standby, and that this host " +
+	"reaches it; eucad then recovers automatically"
+
 // failureOf returns the failure that err tells of, or nil.
 func failureOf(err error) *failure {
+	switch {
+	case err == nil:
+		return nil
+	case MayHaveCommitted(err):
+		return &commitUnknown
+	case postgres.Code(err) == postgres.DiskFull:
+		return &databaseFull
+	case errors.Is(err, postgres.ErrTermEnded):
+		return &termEnded
+	case postgres.Unavailable(err):
+		return &databaseDown
+	}
 	e, ok := errors.AsType[*sqlite.Error](err)
 	if !ok {
 		return nil
@@ -52,10 +79,17 @@ func failureOf(err error) *failure {
 	return nil
 }
 
+// MayHaveCommitted reports whether a Write that returned err may have taken effect all the same. Its caller must then
+// not remove anything that the rows it wrote refer to.
+func MayHaveCommitted(err error) bool { return errors.Is(err, postgres.ErrUnknownOutcome) }
+
+// errNotUndone says that a failed write could not be rolled back alone.
+var errNotUndone = errors.New("roll back a write")
+
 // lost reports whether err means that the whole transaction is lost.
 func lost(err error) bool {
 	f := failureOf(err)
-	return f != nil && f.rolled
+	return f != nil && f.rolled || errors.Is(err, errNotUndone)
 }
 
 // storeFault turns a failure of the disk below the store into what a caller may
@@ -72,6 +106,8 @@ func storeFault(err error) error {
 const (
 	damagedPage = "a page of the store" // until a backup is brought back
 	failingDisk = "the store's disk or memory"
+
+	failingDatabase = "the store's database"
 )
 
 // failureOver is how long after a failure it is over, if writes go well: on a disk
@@ -89,15 +125,23 @@ func (db *DB) fault(err error) error {
 	default:
 		now := db.clock.Now()
 		db.failed.Store(&now)
-		db.troubles.Set(failingDisk, err, f.fix)
+		db.troubles.Set(db.failing(), err, f.fix)
 	}
 	return storeFault(err)
+}
+
+// failing names what is below the store.
+func (db *DB) failing() string {
+	if db.Postgres() {
+		return failingDatabase
+	}
+	return failingDisk
 }
 
 // recovered notes that a write went well.
 func (db *DB) recovered() {
 	if at := db.failed.Load(); at != nil && clock.Since(db.clock, *at) > failureOver && db.failed.CompareAndSwap(at, nil) {
-		db.troubles.Clear(failingDisk)
+		db.troubles.Clear(db.failing())
 	}
 }
 

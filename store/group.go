@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"math"
 	"slices"
 	"strings"
 
@@ -83,7 +84,7 @@ func (rx Rx) GroupByName(ctx context.Context, account, vpc, name string) (cloud.
 	return g[0], nil
 }
 
-var groupsNamed = Groups.Where("vpc_id = ? AND name = ? COLLATE NOCASE")
+var groupsNamed = Groups.Where("vpc_id = ? AND lower(name) = lower(?)")
 
 // GroupNameTaken reports whether vpc has a security group of that name, ignoring case.
 func (rx Rx) GroupNameTaken(ctx context.Context, vpc, name string) (bool, error) {
@@ -122,7 +123,7 @@ func (rx Rx) NextRules(ctx context.Context, account string, p *Part) ([]RuleAt, 
 	if p.IDs == nil {
 		most := p.Most
 		if most == 0 {
-			most = -1 // SQLite: no limit
+			most = math.MaxInt
 		}
 		all, err := rx.rules(ctx, nil, `SELECT id, group_id FROM group_rule WHERE account_id = ? AND id >= ?
 			ORDER BY id LIMIT ?`, account, p.From, most)

@@ -31,8 +31,8 @@ func keepLaunchTo(ctx context.Context, tx Tx, w Writing, m *cloud.Image) error {
 		return err
 	}
 	for _, a := range m.LaunchTo {
-		if err := tx.c.exec(ctx, `INSERT OR IGNORE INTO image_launch (image_id, account_id) VALUES (?, ?)`, m.ID,
-			a); err != nil {
+		if err := tx.c.exec(ctx, `INSERT INTO image_launch (image_id, account_id) VALUES (?, ?) ON CONFLICT DO NOTHING`,
+			m.ID, a); err != nil {
 			return err
 		}
 	}

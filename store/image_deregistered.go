@@ -18,8 +18,9 @@ func (tx Tx) DeregisterImage(ctx context.Context, m cloud.Image) error {
 	if err := Images.Delete(ctx, tx, m); err != nil {
 		return err
 	}
-	return tx.c.exec(ctx, `INSERT OR REPLACE INTO client_token (account_id, action, token, hash, result, created)
-		VALUES (?, ?, ?, '', '', ?)`, m.AccountID, deregistration, m.ID, tx.now.UnixMilli())
+	return tx.c.exec(ctx, `INSERT INTO client_token (account_id, action, token, hash, result, created)
+		VALUES (?, ?, ?, '', '', ?) ON CONFLICT (account_id, action, token) DO UPDATE SET created = excluded.created`,
+		m.AccountID, deregistration, m.ID, tx.now.UnixMilli())
 }
 
 // KnewImage reports whether an account deregistered an image recently, or still has instances of it.

@@ -101,7 +101,7 @@ var instancesTerminated = Instances.Where("state = 'terminated'")
 // InstancesTerminated returns the ids of all instances, of every account, that
 // are terminated.
 func (rx Rx) InstancesTerminated(ctx context.Context) ([]string, error) {
-	ids, err := rx.texts(ctx, `SELECT id FROM instance WHERE state = 'terminated'`)
+	ids, err := rx.texts(ctx, `SELECT id FROM instance WHERE state = 'terminated' ORDER BY since`)
 	if !Damaged(err) {
 		return ids, err
 	}
@@ -144,7 +144,7 @@ func (tx Tx) UpdateInstance(ctx context.Context, i cloud.Instance, events ...clo
 // change, because SQLite rewrites the index entries of every column that is set.
 const updateInstance = `UPDATE instance SET state = ?4, since = ?5, node = ?6, cpus = ?7, memory_mib = ?8,
 	placement_group = ?9, next_node = ?10, preemption = ?11, capacity_reservation = ?12, body = ?13, history = ?14
-	WHERE id = ?1`
+	WHERE id = ?1 AND +account_id = ?2 AND +reservation_id = ?3`
 
 // MoveInstance takes i, all of whose volumes are on the network, from its node
 // to another one ("": to none), and gives that the lease on the volumes. The
@@ -201,10 +201,8 @@ func (rx Rx) Use(ctx context.Context) (map[string]cloud.Use, error) {
 // VpcsWithInstances returns the VPCs with an interface of an instance that
 // holds its node, and all VPCs when that cannot be read of some.
 func (rx Rx) VpcsWithInstances(ctx context.Context) ([]string, error) {
-	ids, err := rx.texts(
-		ctx, `SELECT DISTINCT n.vpc_id FROM interface n JOIN instance i ON i.id = n.instance_id
-		WHERE i.cpus > 0`,
-	)
+	ids, err := rx.sortedIDs(ctx, `SELECT DISTINCT n.vpc_id FROM interface n JOIN instance i ON i.id = n.instance_id
+		WHERE i.cpus > 0`)
 	if Damaged(err) {
 		return rx.texts(ctx, `SELECT id FROM vpc`)
 	}
@@ -221,7 +219,7 @@ type Place struct {
 // their node, as far as they can be read.
 func (rx Rx) InstancesOfVpc(ctx context.Context, vpc string) ([]Place, error) {
 	out, err := rx.places(ctx, placesOf+`instance i WHERE i.cpus > 0 AND i.id IN (SELECT n.instance_id
-		FROM private_address p JOIN interface n ON n.id = p.interface_id WHERE p.vpc_id = ?)`, vpc)
+		FROM private_address p JOIN interface n ON n.id = p.interface_id WHERE p.vpc_id = ?) ORDER BY i.id`, vpc)
 	if !Damaged(err) {
 		return out, err
 	}
@@ -241,7 +239,7 @@ func (rx Rx) InstancesOfVpc(ctx context.Context, vpc string) ([]Place, error) {
 }
 
 // placesOf selects Places. What has no good body is of no type.
-const placesOf = `SELECT i.id, i.node, iif(json_valid(i.body), i.body ->> 'Type', ''), i.cpus FROM `
+const placesOf = `SELECT i.id, i.node, CASE WHEN json_valid(i.body) THEN i.body ->> 'Type' ELSE '' END, i.cpus FROM `
 
 func (rx Rx) places(ctx context.Context, query string, args ...any) ([]Place, error) {
 	rows, err := rx.c.query(ctx, query, args...)

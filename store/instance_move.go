@@ -12,16 +12,13 @@ import (
 	"eucad/store/place"
 )
 
-var instancesRestarting = Instances.Where(
-	"state = 'stopped' AND json_valid(body) AND json_extract(body, '$.Relocation.Restart')")
-
 // InstancesRestarting returns the instances that a drain has stopped and that are to start again.
 func (rx Rx) InstancesRestarting(ctx context.Context) ([]cloud.Instance, error) {
-	return Instances.Query(ctx, rx, instancesRestarting)
+	return Instances.Query(ctx, rx, Instances.Where("state = 'stopped' AND "+rx.c.dialect.restarting))
 }
 
 var instancesStoppingToRestart = Instances.Where(
-	isMoving + " AND json_valid(body) AND json_extract(body, '$.Relocation.Restart')")
+	isMoving + " AND json_valid(body) AND body -> '$.Relocation.Restart' = 'true'")
 
 // InstancesStoppingToRestart returns the instances that a drain is shutting down in order to start them again.
 func (rx Rx) InstancesStoppingToRestart(ctx context.Context) ([]cloud.Instance, error) {
@@ -29,7 +26,7 @@ func (rx Rx) InstancesStoppingToRestart(ctx context.Context) ([]cloud.Instance, 
 	return slices.DeleteFunc(all, func(i cloud.Instance) bool { return i.State != cloud.Stopping }), err
 }
 
-var instancesFencing = Instances.Where(isMoving + " AND json_valid(body) AND json_extract(body, '$.Fencing')")
+var instancesFencing = Instances.Where(isMoving + " AND json_valid(body) AND body -> 'Fencing' = 'true'")
 
 // InstancesFencing returns those of InstancesMoving that wait for their previous node to be fenced.
 func (rx Rx) InstancesFencing(ctx context.Context) ([]cloud.Instance, error) {

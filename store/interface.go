@@ -35,7 +35,7 @@ var Interfaces = NewTable(
 		return err
 	}
 	if n.LinkLocal.IsValid() {
-		if err := tx.claimLinkLocal(ctx, n); err != nil {
+		if err := tx.addPrivateAddress(ctx, n, "", n.LinkLocal); err != nil {
 			return err
 		}
 	}
@@ -225,17 +225,22 @@ func (tx Tx) releasePrivate(ctx context.Context, n *cloud.Interface, ip netip.Ad
 
 func (tx Tx) claimPrivate(ctx context.Context, n *cloud.Interface, ips ...netip.Addr) error {
 	for _, ip := range ips {
-		err := tx.c.exec(ctx, `INSERT INTO private_address (vpc_id, subnet_id, ip, interface_id) VALUES (?, ?, ?, ?)`,
-			n.VpcID, n.SubnetID, ip.String(), n.ID)
-		if taken(err) {
-			return addressInUse(ip)
-		}
-		if err != nil {
+		if err := tx.addPrivateAddress(ctx, n, n.SubnetID, ip); err != nil {
 			return err
 		}
 		tx.c.pools.claim(n.SubnetID, ip, true)
 	}
 	return nil
+}
+
+func (tx Tx) addPrivateAddress(ctx context.Context, n *cloud.Interface, subnet string, ip netip.Addr) error {
+	added, err := tx.c.insertNew(ctx,
+		`INSERT INTO private_address (vpc_id, subnet_id, ip, interface_id) VALUES (?, ?, ?, ?)`,
+		n.VpcID, subnet, ip.String(), n.ID)
+	if added || err != nil {
+		return err
+	}
+	return addressInUse(ip)
 }
 
 func addressInUse(ip netip.Addr) error {
@@ -249,6 +254,9 @@ var (
 
 // InterfacesOfInstance returns the interfaces attached to instance.
 func (rx Rx) InterfacesOfInstance(ctx context.Context, instance string) ([]cloud.Interface, error) {
+	if all, ok := Interfaces.preloadedChildren(rx, KindInstance, instance); ok {
+		return all, nil
+	}
 	return Interfaces.Query(ctx, rx, interfacesOfInstance, instance)
 }
 

@@ -53,11 +53,11 @@ func (tx Tx) AddIPv6Range(ctx context.Context, v *cloud.Vpc, of netip.Prefix) (r
 // nextIPv6Range finds the first number from ?1 on, and below ?2, that no VPC has. It looks
 // at those alone that are taken in a row from ?1 on.
 const nextIPv6Range = `SELECT n FROM (
-  SELECT ?1 AS n WHERE NOT EXISTS (SELECT 1 FROM ipv6_range WHERE number = ?1)
+  SELECT CAST(?1 AS bigint) AS n WHERE NOT EXISTS (SELECT 1 FROM ipv6_range WHERE number = ?1)
   UNION ALL
   SELECT * FROM (SELECT number + 1 FROM ipv6_range r WHERE number >= ?1
-    AND NOT EXISTS (SELECT 1 FROM ipv6_range o WHERE o.number = r.number + 1) ORDER BY number LIMIT 1)
-) WHERE n < ?2 LIMIT 1`
+    AND NOT EXISTS (SELECT 1 FROM ipv6_range o WHERE o.number = r.number + 1) ORDER BY number LIMIT 1) gap
+) free WHERE n < ?2 LIMIT 1`
 
 // takeIPv6Range gives a VPC a range that none has, the first one from a random place on.
 func (tx Tx) takeIPv6Range(ctx context.Context, vpc string, of netip.Prefix) (netip.Prefix, error) {

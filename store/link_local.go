@@ -24,12 +24,3 @@ func (tx Tx) freeLinkLocal(ctx context.Context, vpc string) (netip.Addr, error) 
 	return netip.Addr{}, cloud.Faultf("NetworkInterfaceLimitExceeded",
 		"The VPC %s has too many network interfaces in IPv6-only subnets.", vpc)
 }
-
-func (tx Tx) claimLinkLocal(ctx context.Context, n *cloud.Interface) error {
-	err := tx.c.exec(ctx, `INSERT INTO private_address (vpc_id, subnet_id, ip, interface_id) VALUES (?, '', ?, ?)`,
-		n.VpcID, n.LinkLocal.String(), n.ID)
-	if taken(err) {
-		return addressInUse(n.LinkLocal)
-	}
-	return err
-}

@@ -10,9 +10,10 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/schema"
+	"eucad/store/storetest"
 )
 
-func init() { store.AllModules = schema.Modules() }
+func init() { store.AllModules, store.TestTerm = schema.Modules(), storetest.Term }
 
 // A module gets quotas, write hooks and sealing. This one borrows a table that a migration makes.
 func TestModule(t *testing.T) {
@@ -31,7 +32,8 @@ func TestModule(t *testing.T) {
 		writes = append(writes, w)
 		return nil
 	})
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"), store.WithModules(store.Module{
+	file := filepath.Join(t.TempDir(), "db")
+	db, err := store.Open(file, store.WithPostgres(storetest.Term(t, file)), store.WithModules(store.Module{
 		Name: "test", Tables: []store.AnyTable{secrets},
 		Quotas: []cloud.Quota{{Kind: "secrets", Default: 1, Per: "account", Fault: "LimitExceeded"}},
 	}))

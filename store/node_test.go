@@ -15,7 +15,8 @@ import (
 // clock was set back; and from the clock on, for a store that is restored.
 func TestFencesGrow(t *testing.T) {
 	now := time.UnixMilli(1e12)
-	db, err := Open(filepath.Join(t.TempDir(), "db"), WithClock(clock.WithWall(nil, func() time.Time { return now })))
+	db, err := openSelected(t, filepath.Join(t.TempDir(), "db"),
+		WithClock(clock.WithWall(nil, func() time.Time { return now })))
 	if err != nil {
 		t.Fatal(err)
 	}

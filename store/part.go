@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"math"
 	"slices"
 )
 
@@ -24,7 +25,7 @@ func (t *Table[T]) Next(ctx context.Context, r Reader, account string, p *Part) 
 	}
 	most := p.Most
 	if most == 0 {
-		most = -1 // SQLite: no limit
+		most = math.MaxInt
 	}
 	all, err := t.rows(ctx, r, t.next, account, p.From, most)
 	if Damaged(err) && !r.reader().c.writes {
@@ -41,7 +42,7 @@ func (t *Table[T]) Next(ctx context.Context, r Reader, account string, p *Part) 
 // moved notes that n rows were returned, up to last.
 func (p *Part) moved(n int, last func() string) {
 	if p.More = p.Most > 0 && n == p.Most; p.More {
-		p.From = last() + "\x00"
+		p.From = last() + "\x01" // no id has a NUL, and PostgreSQL would sort one last
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 // Peerings join VPCs. Both owners see them.
 var Peerings = NewTable(
 	Noun{Kind: KindPeering, Prefixes: []string{"pcx"}, Describe: "DescribeVpcPeeringConnections",
-		Uses: []Use{{"'" + cloud.QuotaPeeringRequests + "'", "row.state = '" + string(cloud.PeeringPending) + "'"}}},
+		Uses: []Use{{"'" + cloud.QuotaPeeringRequests + "'", oneIf("row.state = '" + string(cloud.PeeringPending) + "'")}}},
 	func(p *cloud.Peering) (id, account string) { return p.ID, p.Requester.AccountID },
 	Column[cloud.Peering]{"requester", func(p *cloud.Peering) any { return p.Requester.VpcID }},
 	Column[cloud.Peering]{"accepter", func(p *cloud.Peering) any { return p.Accepter.VpcID }},

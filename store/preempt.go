@@ -125,8 +125,8 @@ func (tx Tx) Reclaim(ctx context.Context, i *cloud.Instance) error {
 // the node, waiting cannot help: the node has shrunk since the placement.
 const unblocked = `SELECT i.id FROM instance i JOIN node_use u ON u.node = i.node JOIN node n ON n.id = i.node
   WHERE i.preemption <> '' AND i.preemption = 'waiting' AND (u.leaving_instances = 0 OR json_valid(n.body) AND (
-    SELECT u.cpus - SUM(w.cpus) + i.cpus <= n.body ->> 'CPUs'
-      AND u.memory_mib - SUM(w.memory_mib) + i.memory_mib <= n.body ->> 'MemoryMiB'
+    SELECT u.cpus - SUM(w.cpus) + i.cpus <= CAST(n.body ->> 'CPUs' AS bigint)
+      AND u.memory_mib - SUM(w.memory_mib) + i.memory_mib <= CAST(n.body ->> 'MemoryMiB' AS bigint)
     FROM instance w WHERE w.preemption <> '' AND w.preemption = 'waiting' AND w.node = i.node))`
 
 // InstancesUnblocked returns the instances that no longer need to wait for preempted ones, oldest first.

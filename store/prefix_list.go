@@ -13,7 +13,7 @@ var PrefixLists = NewTable(
 		NotForHosts: "the security groups and route tables that name a list change with it"},
 	func(l *cloud.PrefixList) (id, account string) { return l.ID, l.AccountID },
 ).seenBy(func(l *cloud.PrefixList, account string) bool { return l.AccountID == account || l.AccountID == "" }).
-	listed("account_id IN (?, '')")
+	listed("account_id IN (?1, '')")
 
 var (
 	groupsWithList      = Groups.Where("account_id = ? AND instr(body, ?) > 0")

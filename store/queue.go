@@ -30,6 +30,8 @@ type queue struct {
 	lines map[string]*line
 	turns []*line // those in which somebody waits, the next one first
 
+	shortWrite time.Duration // the engine's
+
 	more chan struct{} // has something when a write came
 }
 
@@ -41,7 +43,9 @@ type line struct {
 	wrote   time.Time // last
 }
 
-func newQueue() *queue { return &queue{lines: map[string]*line{}, more: make(chan struct{}, 1)} }
+func newQueue() *queue {
+	return &queue{lines: map[string]*line{}, shortWrite: shortWrite, more: make(chan struct{}, 1)}
+}
 
 // add puts w at the end of its account's line, or says that too many wait there. An
 // account has less room the more others have writes waiting, but always some: none
@@ -121,8 +125,8 @@ func (q *queue) done(account string, took time.Duration, now time.Time) {
 		return
 	}
 	l.wrote = now
-	if took > shortWrite && account != "" {
-		l.rest = now.Add(restFactor * (took - shortWrite))
+	if took > q.shortWrite && account != "" {
+		l.rest = now.Add(restFactor * (took - q.shortWrite))
 	}
 }
 

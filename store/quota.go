@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"eucad/store/cloud"
@@ -14,11 +14,14 @@ import (
 // A Use is what a row takes of a limit of its account's.
 type Use struct {
 	Kind string // of quota, in SQL; the columns of the row are row.NAME
-	N    string // how much, in SQL too
+	N    string // how much, in SQL too: an integer, not a condition
 }
 
 // takesOne is the Use of a row that counts as one.
 func takesOne(kind string) Use { return Use{"'" + kind + "'", "1"} }
+
+// oneIf is the N of a Use that counts the rows for which a condition holds.
+func oneIf(cond string) string { return "CASE WHEN " + cond + " THEN 1 ELSE 0 END" }
 
 // useSetting holds the hash of what countUse has made.
 const useSetting = "counted-use"
@@ -27,62 +30,63 @@ const useSetting = "counted-use"
 // transaction that changes a row: an account with 25,000 instances launches as fast
 // as one with none. Where it counts otherwise than it did, it begins anew.
 func countUse(ctx context.Context, c *conn) error {
+	was, err := Rx{c: c}.Setting(ctx, useSetting)
+	if err != nil || was == useHash(c.modules) {
+		return err
+	}
+	return c.transaction(func() error { return recountUse(ctx, c) })
+}
+
+// recountUse replaces the triggers and the counts, inside the caller's transaction.
+func recountUse(ctx context.Context, c *conn) error {
+	tx := Tx{Rx{c: c}}
+	drop, err := tx.texts(ctx, c.dialect.useTriggers)
+	if err == nil {
+		err = c.Script(strings.Join(append(drop, "DELETE FROM account_use", useScript(c.dialect, c.modules)), ";\n"))
+	}
+	if err != nil {
+		return fmt.Errorf("count quota usage: %w", err)
+	}
+	return tx.PutSetting(ctx, useSetting, useHash(c.modules))
+}
+
+// useHash covers both engines' scripts, so that it stays valid in a copy on the other engine.
+func useHash(modules []Module) string {
+	sum := sha256.New()
+	for i := range dialects {
+		io.WriteString(sum, useScript(&dialects[i], modules))
+	}
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
+func useScript(d *dialect, modules []Module) string {
 	var script strings.Builder
-	for _, n := range tablesOf(c.modules) {
+	for _, n := range tablesOf(modules) {
 		for i, u := range n.noun().Uses {
-			u.count(&script, string(n.noun().Kind), i)
+			u.count(&script, d, string(n.noun().Kind), i)
 		}
 	}
-	sum := sha256.Sum256([]byte(script.String()))
-	hash := hex.EncodeToString(sum[:])
-	tx := Tx{Rx{c: c}}
-	was, err := tx.Setting(ctx, useSetting)
-	if err != nil || was == hash {
-		return err
-	}
-	old, err := tx.texts(ctx, `SELECT name FROM sqlite_schema WHERE type = 'trigger' AND name GLOB 'use_*'`)
-	if err != nil {
-		return err
-	}
-	drop := ""
-	for _, name := range old {
-		drop += "DROP TRIGGER " + name + ";\n"
-	}
-	if err := c.exec(ctx, `BEGIN IMMEDIATE`); err != nil {
-		return err
-	}
-	err = c.Script(drop + "DELETE FROM account_use;\n" + script.String())
-	if err == nil {
-		err = tx.PutSetting(ctx, useSetting, hash)
-	}
-	if err == nil {
-		err = c.exec(ctx, `COMMIT`)
-	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("count quota usage: %w", err), c.exec(ctx, `ROLLBACK`))
-	}
-	return nil
+	return script.String()
 }
 
 // count adds what counts the i-th Use of a table's rows: those there are, and
 // whatever comes, changes and goes.
-func (u *Use) count(script *strings.Builder, table string, i int) {
+func (u *Use) count(script *strings.Builder, d *dialect, table string, i int) {
 	of := func(row string) (kind, n string) {
-		in := strings.NewReplacer("row.", row+".")
-		return in.Replace(u.Kind), in.Replace(u.N)
+		return "(" + strings.ReplaceAll(u.Kind, "row.", row+".") + ")", "(" + strings.ReplaceAll(u.N, "row.", row+".") + ")"
 	}
+	// Several tables may count one kind.
+	const orAdd = " ON CONFLICT (account_id, kind) DO UPDATE SET used = account_use.used + excluded.used;"
 	kind, n := of(table)
 	fmt.Fprintf(script, "INSERT INTO account_use SELECT account_id, %s, SUM(%s) FROM %s WHERE %[2]s <> 0 GROUP BY 1, 2"+
-		" ON CONFLICT DO UPDATE SET used = used + excluded.used;\n", kind, n, table) // several tables may count one kind
+		orAdd+"\n", kind, n, table)
 	kind, n = of("NEW")
-	add := fmt.Sprintf("INSERT INTO account_use VALUES (NEW.account_id, %s, %s)"+
-		" ON CONFLICT DO UPDATE SET used = used + excluded.used;", kind, n)
+	add := fmt.Sprintf("INSERT INTO account_use VALUES (NEW.account_id, %s, %s)"+orAdd, kind, n)
 	oldKind, oldN := of("OLD")
 	take := fmt.Sprintf("UPDATE account_use SET used = used - %s WHERE account_id = OLD.account_id AND kind = %s;", oldN,
 		oldKind)
 	trigger := func(event, when, do string) {
-		fmt.Fprintf(script, "CREATE TRIGGER use_%s_%d_%s AFTER %[3]s ON %[1]s WHEN %[4]s BEGIN %[5]s END;\n", table, i,
-			event, when, do)
+		script.WriteString(d.createTrigger(fmt.Sprintf("use_%s_%d_%s", table, i, event), event, table, when, do))
 	}
 	trigger("INSERT", n+" <> 0", add)
 	trigger("DELETE", oldN+" <> 0", take)

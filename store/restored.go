@@ -36,7 +36,7 @@ func (db *DB) MarkRestored(ctx context.Context, haveSnapshots bool) (out Renewal
 			return err
 		}
 		out.Hosts, err = tx.texts(ctx, `SELECT id FROM node WHERE body ->> '$.Net.Addr' <> ''
-			UNION SELECT body ->> 'Head' FROM cluster WHERE body ->> 'Head' <> ''`)
+			UNION SELECT body ->> 'Head' FROM cluster WHERE body ->> 'Head' <> '' ORDER BY 1`)
 		if err != nil {
 			return err
 		}

@@ -32,9 +32,13 @@ func keyWithout(ctx context.Context, c *conn, store string) error {
 	if _, err := os.Stat(store + KeySuffix); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	var tables int
-	if err := c.queryRow(ctx, `SELECT COUNT(*) FROM sqlite_schema`).Scan(&tables); err != nil || tables > 0 {
+	if tables, err := (Rx{c: c}).texts(ctx, c.dialect.tables); err != nil || len(tables) > 0 {
 		return err
+	}
+	if c.file == nil {
+		return fmt.Errorf("the database is empty, but %s is the key of an existing cloud. Check the database's URL; "+
+			"move a cloud from SQLite with eucad database migrate; or restore a backup with eucad restore. "+
+			"Do not delete the key", store+KeySuffix)
 	}
 	return fmt.Errorf("the store is empty but its key file exists, so the cloud's store was lost. Restore a backup "+
 		"with eucad restore; or, to create a new cloud, move %s elsewhere. Do not delete it: only this key decrypts "+
@@ -49,8 +53,12 @@ func openSealer(ctx context.Context, c *conn, store string) (sealer, error) {
 		var sealed bool
 		// Access keys may all have been deleted. The setting tells of secrets since the first start; see sealOld.
 		if err := c.queryRow(ctx, `SELECT EXISTS (SELECT id FROM access_key) OR
-			EXISTS (SELECT key FROM setting WHERE key = ?)`, sealedSetting).Scan(&sealed); err != nil {
+			EXISTS (SELECT key FROM setting WHERE key IN (?, ?))`, sealedSetting, keyCheckSetting).Scan(&sealed); err != nil {
 			return sealer{}, err
+		}
+		if sealed && c.file == nil {
+			return sealer{}, fmt.Errorf("the database holds a cloud, but its key file %s is missing: join this host "+
+				"as a front end, or copy the file from another front end", name)
 		}
 		if sealed {
 			return sealer{}, fmt.Errorf("the store's key file %s is missing, and the secrets cannot be decrypted "+
@@ -75,6 +83,44 @@ func openSealer(ctx context.Context, c *conn, store string) (sealer, error) {
 	return sealer{aead}, err
 }
 
+// keyCheckSetting holds a sealed constant, which only the right key opens.
+const keyCheckSetting = "key-check"
+
+// checkKey refuses the key of another cloud. With PostgreSQL each front end has its own copy of the key, and one
+// with a wrong copy would seal secrets that no other can read.
+func checkKey(ctx context.Context, c *conn, store string) error {
+	if c.file != nil {
+		return nil
+	}
+	tx := Tx{Rx{c: c}}
+	check, err := tx.Setting(ctx, keyCheckSetting)
+	if err == nil && check == "" { // the store is new, or was copied from SQLite
+		err = trySecrets(ctx, tx.Rx)
+		if err == nil {
+			err = tx.PutSetting(ctx, keyCheckSetting, "1")
+		}
+	}
+	if errors.Is(err, errWrongKey) {
+		return fmt.Errorf("%s is not the key of the cloud in this database: check the database's URL, or copy the "+
+			"file from another front end", store+KeySuffix)
+	}
+	return err
+}
+
+// trySecrets opens the secret settings and one access key.
+func trySecrets(ctx context.Context, rx Rx) error {
+	for _, key := range secretSettings {
+		if _, err := rx.Setting(ctx, key); err != nil {
+			return err
+		}
+	}
+	k, ok, err := AccessKeys.First(ctx, rx, AccessKeys.all+" LIMIT 1")
+	if ok {
+		_, err = rx.Unseal(k.Sealed, k.ID)
+	}
+	return err
+}
+
 // Seal encrypts a secret with the key of the store. Unseal needs the same label, so use the
 // id of the row: a secret that is copied to another row then does not open.
 func (rx Rx) Seal(secret []byte, label string) []byte { return rx.c.seal.seal(secret, label) }
@@ -95,11 +141,12 @@ func (s sealer) seal(secret []byte, what string) []byte {
 	return s.aead.Seal(nil, nil, secret, []byte(what))
 }
 
+var errWrongKey = errors.New("the store's key file does not decrypt it; restore the matching key with eucad restore")
+
 func (s sealer) open(sealed []byte, what string) ([]byte, error) {
 	b, err := s.aead.Open(nil, nil, sealed, []byte(what))
 	if err != nil {
-		return nil, fmt.Errorf("secret of %s: the store's key file does not decrypt it; restore the matching key "+
-			"with eucad restore: %w", what, err)
+		return nil, fmt.Errorf("secret of %s: %w: %w", what, errWrongKey, err)
 	}
 	return b, nil
 }
@@ -119,7 +166,7 @@ func sealOld(ctx context.Context, c *conn) error {
 	if err := c.queryRow(ctx, `SELECT EXISTS (SELECT id FROM account)`).Scan(&some); err != nil {
 		return err
 	}
-	if some {
+	if some && c.file != nil { // no older eucad has used PostgreSQL
 		if err := c.sealRows(ctx, tx); err != nil {
 			return fmt.Errorf("encrypt secrets that an older eucad stored in plaintext: %w", err)
 		}

@@ -31,14 +31,14 @@ func (rx Rx) Setting(ctx context.Context, key string) (string, error) {
 // SettingWith returns the first setting whose key begins with prefix and that has
 // this value, or "".
 func (rx Rx) SettingWith(ctx context.Context, prefix, value string) (string, error) {
-	keys, err := rx.texts(ctx, `SELECT key FROM setting WHERE key >= ? AND key < ? AND value = ? LIMIT 1`,
+	keys, err := rx.texts(ctx, `SELECT key FROM setting WHERE key >= ? AND key < ? AND value = ? ORDER BY key LIMIT 1`,
 		prefix, prefix+"\x7f", value)
 	return strings.Join(keys, ""), err
 }
 
 // PutSetting keeps value under key.
 func (tx Tx) PutSetting(ctx context.Context, key, value string) error {
-	if value != "" && slices.Contains(secretSettings, key) {
+	if value != "" && (key == keyCheckSetting || slices.Contains(secretSettings, key)) {
 		value = SettingKey{tx.c.seal}.Seal(key, value)
 	}
 	return tx.c.exec(

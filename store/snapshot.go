@@ -50,15 +50,15 @@ func keepShares(ctx context.Context, tx Tx, w Writing, s *cloud.Snapshot) error 
 		if a == s.AccountID {
 			continue // it is listed anyway
 		}
-		if err := tx.c.exec(ctx, `INSERT OR IGNORE INTO snapshot_share (snapshot_id, account_id) VALUES (?, ?)`, s.ID,
-			a); err != nil {
+		if err := tx.c.exec(ctx, `INSERT INTO snapshot_share (snapshot_id, account_id) VALUES (?, ?) ON CONFLICT DO NOTHING`,
+			s.ID, a); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-var publicSnapshots = Snapshots.Where("account_id = ? AND json_extract(body, '$.Public')")
+var publicSnapshots = Snapshots.Where("account_id = ? AND body -> 'Public' = 'true'")
 
 // HidePublicSnapshots hides an account's public snapshots from other accounts, or shows them again.
 func (tx Tx) HidePublicSnapshots(ctx context.Context, account string, hide bool) error {
@@ -84,7 +84,7 @@ func (rx Rx) SnapshotsAtWork(ctx context.Context) ([]cloud.Snapshot, error) {
 
 // SnapshotsGone returns the ids of deleted snapshots whose content has yet to go.
 func (rx Rx) SnapshotsGone(ctx context.Context) ([]string, error) {
-	return rx.texts(ctx, `SELECT id FROM snapshot_gone`)
+	return rx.texts(ctx, `SELECT id FROM snapshot_gone ORDER BY id`)
 }
 
 // SnapshotsToCollect returns those of SnapshotsGone that no volume and no pending copy names. A
@@ -93,12 +93,12 @@ func (rx Rx) SnapshotsGone(ctx context.Context) ([]string, error) {
 func (rx Rx) SnapshotsToCollect(ctx context.Context) ([]string, error) {
 	return rx.texts(ctx, `SELECT id FROM snapshot_gone g
 		WHERE NOT EXISTS (SELECT 1 FROM volume WHERE json_extract(body, '$.SnapshotID') = +g.id AND hash = '')
-		AND NOT EXISTS (SELECT 1 FROM snapshot WHERE at_work = 1 AND json_extract(body, '$.CopyOf') = g.id)`)
+		AND NOT EXISTS (SELECT 1 FROM snapshot WHERE at_work = 1 AND json_extract(body, '$.CopyOf') = g.id) ORDER BY id`)
 }
 
 // DiscardSnapshot queues the content of a snapshot that has no row for collection.
 func (tx Tx) DiscardSnapshot(ctx context.Context, id string) error {
-	return tx.c.exec(ctx, `INSERT OR IGNORE INTO snapshot_gone (id) VALUES (?)`, id)
+	return tx.c.exec(ctx, `INSERT INTO snapshot_gone (id) VALUES (?) ON CONFLICT DO NOTHING`, id)
 }
 
 // ForgetSnapshot notes that the content of a deleted snapshot is gone.

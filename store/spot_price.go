@@ -78,8 +78,9 @@ func (tx Tx) SetSpotPrice(ctx context.Context, p SpotPrice) error {
 		return err
 	}
 	at := max(tx.Now().UnixMilli(), was.At.UnixMilli()) // the clock may have been set back
-	if err := tx.c.exec(ctx, `INSERT OR REPLACE INTO spot_price (type, zone, at, price, on_demand)
-		VALUES (?, ?, ?, ?, ?)`, p.Type, p.Zone, at, millionths(p.Price), millionths(p.OnDemand)); err != nil {
+	if err := tx.c.exec(ctx, `INSERT INTO spot_price (type, zone, at, price, on_demand)
+		VALUES (?, ?, ?, ?, ?) ON CONFLICT (type, zone, at) DO UPDATE SET price = excluded.price,
+		on_demand = excluded.on_demand`, p.Type, p.Zone, at, millionths(p.Price), millionths(p.OnDemand)); err != nil {
 		return err
 	}
 	// The price that was in effect when the history begins stays.

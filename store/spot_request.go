@@ -37,8 +37,8 @@ var SpotRequests = NewTable(
 ).stated(func(r *cloud.SpotRequest) string { return r.State })
 
 // instanceVCPUs is the quota that an instance counts against. Only Spot instances can be preempted or be leaving.
-const instanceVCPUs = "iif(row.preemption IN ('spot', 'leaving'), '" + cloud.QuotaSpotVCPUs + "', '" +
-	cloud.QuotaVCPUs + "')"
+const instanceVCPUs = "CASE WHEN row.preemption IN ('spot', 'leaving') THEN '" + cloud.QuotaSpotVCPUs + "' ELSE '" +
+	cloud.QuotaVCPUs + "' END"
 
 // followSpotRequest updates the request of an instance that is being written. Both change in one transaction, so a
 // crash can neither leave a request open beside its instance nor lose the end of the instance.

@@ -1,4 +1,4 @@
-// Package store keeps the state of the cloud in an embedded SQLite database.
+// Package store keeps the state of the cloud in an embedded SQLite database, or in PostgreSQL (WithPostgres).
 //
 // One goroutine writes. It takes as many waiting writes as it can into one
 // transaction, each in a savepoint of its own, so that the cost of making them
@@ -26,6 +26,7 @@ import (
 	"eucad/store/clock"
 	"eucad/store/cloud"
 	"eucad/store/crash"
+	"eucad/store/postgres"
 	"eucad/store/sqlite"
 	"eucad/store/trouble"
 	"eucad/store/usage"
@@ -42,6 +43,7 @@ const (
 // A DB is an open store. Its methods may be called at once.
 type DB struct {
 	file    string
+	term    *postgres.Term // nil on SQLite
 	modules []Module
 	scratch *scratch // nil for a durable store
 
@@ -84,17 +86,18 @@ type Option func(*DB)
 // WithClock has the store, and all who work on it, go by c; nil is clock.System.
 func WithClock(c clock.Clock) Option { return func(db *DB) { db.clock = clock.Or(c) } }
 
+// WithPostgres keeps the store in the database of a term, and only its key beside the name given to Open. When the
+// term ends, all reads and writes fail. A nil term selects SQLite.
+func WithPostgres(term *postgres.Term) Option { return func(db *DB) { db.term = term } }
+
+// Postgres reports whether the store is in PostgreSQL.
+func (db *DB) Postgres() bool { return db.term != nil }
+
 // Open opens the store in the file name and brings its schema up to date. A
 // name of ":memory:" is not supported: use a temporary directory.
 //
 // Production code calls schema.Open, which adds the modules.
 func Open(name string, options ...Option) (*DB, error) {
-	// SQLite gives its log the mode of the database: user data is nobody else's.
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", name, err)
-	}
-	f.Close()
 	d := &DB{
 		file:  name,
 		read:  idleReaders{ready: make(chan struct{}, readers)},
@@ -107,6 +110,16 @@ func Open(name string, options ...Option) (*DB, error) {
 	for _, o := range options {
 		o(d)
 	}
+	if d.term != nil {
+		name = "the store in " + d.term.Database().String()
+	} else {
+		// SQLite gives its log the mode of the database: user data is nobody else's.
+		f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
+		if err != nil {
+			return nil, fmt.Errorf("open %s: %w", name, err)
+		}
+		f.Close()
+	}
 	if err := d.start(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open %s: %w", name, storeFault(err)), d.closeConns(len(d.read.ready)))
 	}
@@ -116,11 +129,12 @@ func Open(name string, options ...Option) (*DB, error) {
 // start migrates, opens the key, makes the connections and starts the writer.
 func (db *DB) start() error {
 	ctx := context.Background()
-	w, err := newConn(db.file, sealer{}, &db.troubles)
+	w, err := db.newWriter()
 	if err != nil {
 		return err
 	}
 	db.write, w.writes, w.modules, w.spotNotice = w, true, db.modules, db.spotNotice
+	db.queue.shortWrite = w.dialect.shortWrite
 	if err := db.scratch.prepare(ctx, w); err != nil {
 		return err
 	}
@@ -134,6 +148,9 @@ func (db *DB) start() error {
 		return err
 	}
 	w.seal = db.seal
+	if err := checkKey(ctx, w, db.file); err != nil {
+		return err
+	}
 	if err := sealOld(ctx, w); err != nil {
 		return err
 	}
@@ -149,15 +166,12 @@ func (db *DB) start() error {
 		return beginScratch(ctx, w)
 	}
 	for range readers {
-		r, err := newConn(db.file, db.seal, &db.troubles)
+		r, err := db.newReader()
 		if err != nil {
 			return err
 		}
+		r.modules = db.modules
 		db.read.put(r)
-		r.Polite, r.modules = true, db.modules
-		if err := r.exec(ctx, `PRAGMA query_only = 1`); err != nil {
-			return err
-		}
 	}
 	go db.writer(w)
 	return nil
@@ -238,17 +252,17 @@ func (db *DB) Read(ctx context.Context, fn func(Rx) error) error {
 		return errClosed
 	}
 	defer db.read.put(c)
-	if err := c.exec(ctx, `BEGIN`); err != nil {
+	if err := c.Begin(); err != nil {
 		return db.fault(err)
 	}
-	defer c.exec(ctx, `ROLLBACK`)
+	defer c.endRead()
 	return db.fault(fn(Rx{c: c, now: db.Now()}))
 }
 
 var errClosed = cloud.Faultf("Unavailable", "The service is shutting down; try again.")
 
 // Write calls fn with the leave to write, and returns once what it wrote is
-// durable. When fn fails nothing of it stays. fn may run later and on another
+// durable. After an error nothing of it stays, unless MayHaveCommitted says so. fn may run later and on another
 // goroutine, must be quick, and must not call the DB again.
 //
 // When ctx carries a Call that is a dry run, nothing stays and a success is ErrDryRun.
@@ -310,7 +324,7 @@ func (db *DB) writer(c *conn) {
 // batch runs first and what else waits in one transaction.
 func (db *DB) batch(c *conn, first *write) {
 	ctx := context.Background()
-	err := c.exec(ctx, `BEGIN IMMEDIATE`)
+	err := c.Begin()
 	began := db.rev.Load()
 	rev := began
 	var all []*write
@@ -324,7 +338,7 @@ func (db *DB) batch(c *conn, first *write) {
 			if w.err = w.ctx.Err(); w.err == nil {
 				w.err = db.fault(c.savepoint(w, db.Now()))
 			}
-			if lost(w.err) { // SQLite may have rolled back everything by itself
+			if lost(w.err) { // the engine may have rolled back everything by itself
 				err = w.err
 			}
 		}
@@ -332,7 +346,7 @@ func (db *DB) batch(c *conn, first *write) {
 		now = time.Now()
 		db.queue.done(w.account, now.Sub(before), now)
 		shared = shared || w.account != first.account
-		if w = nil; len(all) < batchMax && (!shared || now.Sub(start) < limit) {
+		if w = nil; len(all) < c.dialect.batchMax && (!shared || now.Sub(start) < limit) {
 			w, now = db.more(now)
 		}
 	}
@@ -348,7 +362,7 @@ func (db *DB) batch(c *conn, first *write) {
 	}
 	if err == nil {
 		crash.Before("commit", "")
-		err = c.exec(ctx, `COMMIT`)
+		err = c.Commit()
 		crash.After("commit", "")
 	}
 	if err == nil {
@@ -356,7 +370,8 @@ func (db *DB) batch(c *conn, first *write) {
 	} else {
 		c.used = nil
 		c.fleet, c.pools, c.changes, c.changed = nil, pools{}, c.changes[:0], 0
-		c.exec(ctx, `ROLLBACK`)
+		// A commit of unknown outcome has ended the term, so nothing is ever built on the assumption that it failed.
+		c.Rollback()
 		err = db.fault(err)
 		for _, w := range all {
 			w.err = err

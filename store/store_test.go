@@ -15,7 +15,7 @@ import (
 
 func open(t testing.TB) *DB {
 	t.Helper()
-	db, err := Open(filepath.Join(t.TempDir(), "db"), WithModules(AllModules...))
+	db, err := openSelected(t, filepath.Join(t.TempDir(), "db"), WithModules(AllModules...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -129,8 +129,10 @@ func (t *Table[T]) Where(cond string) string {
 
 // Find returns the row id, whoever owns it, and whether it is there.
 func (t *Table[T]) Find(ctx context.Context, r Reader, id string) (v T, ok bool, err error) {
-	var body []byte
-	err = r.reader().c.queryRow(ctx, t.one, id).Scan(&body)
+	body := r.reader().c.preloaded.bodies[kindID{t.Kind, id}]
+	if body == nil {
+		err = r.reader().c.queryRow(ctx, t.one, id).Scan(&body)
+	}
 	if errors.Is(err, sql.ErrNoRows) {
 		return v, false, nil
 	}
@@ -233,7 +235,7 @@ func (t *Table[T]) All(ctx context.Context, r Reader) ([]T, error) {
 		return all, err
 	}
 	all, err = t.sound(ctx, r, t.all)
-	r.reader().c.WriteOn() // a Tx has only read the damage
+	r.reader().c.writeOn() // a Tx has only read the damage
 	return all, err
 }
 
@@ -401,7 +403,7 @@ func (t *Table[T]) Delete(ctx context.Context, tx Tx, v T) error {
 
 // deleteAll forgets all rows of account.
 func (t *Table[T]) deleteAll(ctx context.Context, tx Tx, account string) error {
-	ids, err := tx.texts(ctx, "SELECT id FROM "+string(t.Kind)+" WHERE account_id = ?", account)
+	ids, err := tx.texts(ctx, "SELECT id FROM "+string(t.Kind)+" WHERE account_id = ? ORDER BY id", account)
 	if err != nil || len(ids) == 0 {
 		return err
 	}

@@ -17,6 +17,10 @@ func (rx Rx) Tags(ctx context.Context, account, prefix string, ids ...string) ([
 	}
 	var out []cloud.Tag
 	for _, id := range ids {
+		if tags := rx.c.preloaded.tags; tags != nil && tags[account+"/"+id] != nil {
+			out = append(out, tags[account+"/"+id]...)
+			continue
+		}
 		if err := rx.tags(
 			ctx, &out, `SELECT resource_id, key, value FROM tag WHERE account_id = ? AND resource_id = ? ORDER BY key`,
 			account, id,
@@ -112,7 +116,8 @@ func (tx Tx) deletePartTags(ctx context.Context, account, prefix string, ids []s
 		return nil
 	}
 	tagged, err := tx.texts(ctx, `SELECT DISTINCT resource_id FROM tag
-		WHERE account_id = ? AND resource_id >= ? AND resource_id < ?`, account, prefix+"-", prefix+"-\x7f")
+		WHERE account_id = ? AND resource_id >= ? AND resource_id < ? ORDER BY resource_id`,
+		account, prefix+"-", prefix+"-\x7f")
 	if err != nil {
 		return err
 	}

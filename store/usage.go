@@ -123,15 +123,16 @@ func (tx Tx) meterAll(ctx context.Context) error {
 
 // meterSpotPrices notes the current Spot prices.
 func (tx Tx) meterSpotPrices(ctx context.Context) error {
-	rows, err := tx.c.query(ctx, `SELECT zone, type, price, MAX(at) FROM spot_price GROUP BY type, zone`)
+	rows, err := tx.c.query(ctx, `SELECT zone, type, price FROM spot_price
+		WHERE (type, zone, at) IN (SELECT type, zone, MAX(at) FROM spot_price GROUP BY type, zone) ORDER BY type, zone`)
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
 	for rows.Next() {
 		var zone, instanceType string
-		var price, at int64
-		if err := rows.Scan(&zone, &instanceType, &price, &at); err != nil {
+		var price int64
+		if err := rows.Scan(&zone, &instanceType, &price); err != nil {
 			return err
 		}
 		tx.MeterSpotPrice(zone, instanceType, float64(price)/1e6)

@@ -61,7 +61,7 @@ func (rx Rx) ledger(ctx context.Context) (*ledger, error) {
 // sheets calls f with those of some days, of one account or of all (""), one at a time.
 func (rx Rx) sheets(ctx context.Context, account string, first, last int64, f func(usage.Day, *usage.Sheet)) error {
 	rows, err := rx.c.query(ctx, `SELECT account, day, packed FROM usage_sheet
-		WHERE day BETWEEN ? AND ? AND ? IN ('', account)`, first, last, account)
+		WHERE day BETWEEN ? AND ? AND ? IN ('', account) ORDER BY day, account`, first, last, account)
 	if err != nil {
 		return err
 	}
@@ -160,7 +160,8 @@ func (db *DB) RollUpUsage(ctx context.Context, keep time.Duration) error {
 			return err // or somebody was quicker
 		}
 		for day, b := range sheets {
-			if err := tx.c.exec(ctx, `INSERT OR REPLACE INTO usage_sheet (day, account, at, packed) VALUES (?, ?, ?, ?)`,
+			if err := tx.c.exec(ctx, `INSERT INTO usage_sheet (day, account, at, packed) VALUES (?, ?, ?, ?)
+				ON CONFLICT (day, account) DO UPDATE SET at = excluded.at, packed = excluded.packed`,
 				day.Number, day.Account, l.Now.At, b); err != nil {
 				return err
 			}

@@ -37,7 +37,7 @@ func TestUsage(t *testing.T) {
 		var db *DB
 		reopen := func() {
 			var err error
-			db, err = Open(file, WithClock(clock.WithWall(nil,
+			db, err = openSelected(t, file, WithClock(clock.WithWall(nil,
 				func() time.Time { return time.Now().Add(time.Duration(off.Load())) })))
 			if err != nil {
 				t.Fatal(err)

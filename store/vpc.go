@@ -260,8 +260,8 @@ func (tx Tx) AddSubnet(ctx context.Context, v cloud.Vpc, s *cloud.Subnet) error 
 
 // EndSubnet deletes a subnet, DependencyViolation when an interface is in it.
 func (tx Tx) EndSubnet(ctx context.Context, s cloud.Subnet) error {
-	enis, err := tx.texts(ctx, `SELECT DISTINCT interface_id FROM private_address WHERE vpc_id = ? AND subnet_id = ? LIMIT ?`,
-		s.VpcID, s.ID, dependentsMost)
+	enis, err := tx.texts(ctx, `SELECT DISTINCT interface_id FROM private_address WHERE vpc_id = ? AND subnet_id = ?
+		ORDER BY interface_id LIMIT ?`, s.VpcID, s.ID, dependentsMost)
 	if err != nil {
 		return err
 	}
@@ -289,7 +289,7 @@ func (tx Tx) EndSubnet(ctx context.Context, s cloud.Subnet) error {
 func (tx Tx) AddMissingSubnets(ctx context.Context, account string, zones []string) error {
 	err := tx.addMissingSubnets(ctx, account, zones)
 	if Damaged(err) {
-		tx.c.WriteOn() // it has only read the damage
+		tx.c.writeOn() // it has only read the damage
 		tx.c.troubles.Set("the default VPC of account "+account, err, fixDamage)
 		return nil
 	}

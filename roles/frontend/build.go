@@ -72,7 +72,8 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 			return nil, err
 		}
 	}
-	if f.db, err = schema.Open(filepath.Join(cfg.Dir, StoreFile), store.WithClock(opt.Clock)); err != nil {
+	f.db, err = schema.Open(filepath.Join(cfg.Dir, StoreFile), store.WithClock(opt.Clock), store.WithPostgres(opt.Term))
+	if err != nil {
 		return nil, err
 	}
 	opened = append(opened, f.db.Close)

@@ -10,6 +10,7 @@ import (
 	"eucad/store/console"
 	"eucad/store/iam"
 	"eucad/store/kms"
+	"eucad/store/sqldb"
 	"eucad/store/ssm"
 )
 
@@ -22,6 +23,9 @@ func Modules() []store.Module {
 func Open(name string, options ...store.Option) (*store.DB, error) {
 	return store.Open(name, append([]store.Option{store.WithModules(Modules()...)}, options...)...)
 }
+
+// Load is store.Load with all modules.
+func Load(c sqldb.Conn, fill func() error) error { return store.Load(c, Modules(), fill) }
 
 // Check is store.Check with all modules.
 func Check(ctx context.Context, name string) ([]store.Problem, error) {

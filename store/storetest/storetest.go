@@ -1,0 +1,93 @@
+// Package storetest runs tests on the engine that EUCAD_TEST_ENGINE selects: SQLite, or PostgreSQL for "postgres".
+// On both, a test names a store by the path of its file.
+package storetest
+
+import (
+	"context"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"eucad/store"
+	"eucad/store/postgres"
+	"eucad/store/postgres/pgtest"
+	"eucad/store/schema"
+	"eucad/store/sqldb"
+	"eucad/store/sqlite"
+)
+
+// template has the store's tables, which take longer to create than most tests run.
+var template = pgtest.NewTemplate(func(term *postgres.Term) error {
+	c, err := term.Writer(postgres.Store)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return store.Migrate(c, schema.Modules())
+})
+
+// terms holds a *postgres.Term by the path of each store.
+var terms sync.Map
+
+// Database returns a database with the store's tables and no cloud, whichever engine is selected.
+func Database(t testing.TB) *postgres.Database {
+	t.Helper()
+	return template.Database(t)
+}
+
+// Term returns the term in the database of the store with that path, or nil on SQLite. The first call creates the
+// database, which lasts as long as t.
+func Term(t testing.TB, file string) *postgres.Term {
+	t.Helper()
+	if term, ok := terms.Load(file); ok {
+		return term.(*postgres.Term)
+	}
+	if !pgtest.Selected() {
+		return nil
+	}
+	term := pgtest.Term(t, Database(t))
+	terms.Store(file, term)
+	t.Cleanup(func() { terms.Delete(file) })
+	return term
+}
+
+// CloudTerm is Term for the store of a front end with that directory.
+func CloudTerm(t testing.TB, dir string) *postgres.Term {
+	t.Helper()
+	return Term(t, filepath.Join(dir, "eucad.db"))
+}
+
+// Open is schema.Open on the selected engine.
+func Open(t testing.TB, file string, options ...store.Option) (*store.DB, error) {
+	t.Helper()
+	return schema.Open(file, append(options, store.WithPostgres(Term(t, file)))...)
+}
+
+// Connect returns a connection to the tables of a store, which the caller closes.
+func Connect(t testing.TB, file string) sqldb.Conn {
+	t.Helper()
+	if term, ok := terms.Load(file); ok {
+		c, err := term.(*postgres.Term).Database().Connect(context.Background(), postgres.Store)
+		must(t, err)
+		return c
+	}
+	c, err := sqlite.Open(file, time.Minute)
+	must(t, err)
+	return &sqlite.Engine{Conn: c}
+}
+
+// SQLiteOnly skips a test on PostgreSQL.
+func SQLiteOnly(t testing.TB, reason string) {
+	t.Helper()
+	if pgtest.Selected() {
+		t.Skip("only on SQLite: " + reason)
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
