@@ -35,6 +35,9 @@ func newDirty() dirty {
 // differ. A row that cannot be read concerns nobody.
 func (s *Sender) concerned(ctx context.Context, rx store.Rx, changes []store.Change) (dirty, error) {
 	d := newDirty()
+	if err := preload(ctx, rx, changes); err != nil {
+		return d, err
+	}
 	seen := map[store.Change]bool{}
 	for _, c := range changes {
 		c.Rev = 0 // a row that changed many times is read once
@@ -139,6 +142,17 @@ func (s *Sender) concerned(ctx context.Context, rx store.Rx, changes []store.Cha
 	return d, nil
 }
 
+// preload announces the instances that changed. Most volumes and interfaces that changed are theirs.
+func preload(ctx context.Context, rx store.Rx, changes []store.Change) error {
+	var ids []string
+	for _, c := range changes {
+		if c.Kind == store.KindInstance {
+			ids = append(ids, c.ID)
+		}
+	}
+	return rx.Preload(ctx, ids)
+}
+
 // planFix is what can be done for a thing that its host cannot be told of. The
 // host goes on with what it was told before.
 const planFix = "run eucad check to find the damage in the database; eucad restore restores a backup"
@@ -173,6 +187,9 @@ func (s *Sender) send(ctx context.Context, only []string, find func(store.Rx) (*
 				nodes, unread = s.joined(only), slices.Sorted(maps.Keys(d.instances))
 			}
 			part := unread[:min(len(unread), batchMax)]
+			if err := rx.Preload(ctx, part); err != nil {
+				return err
+			}
 			for _, id := range part {
 				err := s.addInstance(ctx, rx, id, *d, nodes, starts, to)
 				if store.Unusable(err) {

@@ -110,6 +110,9 @@ func (s *Server) readItem(
 // readItems reads the named instances of the caller's, each of which must exist.
 func (s *Server) readItems(ctx context.Context, ids []string) (items []*instanceItem, err error) {
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
+		if err := rx.Preload(ctx, ids); err != nil {
+			return err
+		}
 		list, err := action.List(ctx, rx, store.Instances, ids...)
 		if err != nil {
 			return err

@@ -174,6 +174,15 @@ func (s *Server) follow(ctx context.Context, rx store.Rx) error {
 	if len(changes) == viewSteps {
 		return store.ErrTooOld
 	}
+	var changed []string
+	for _, c := range changes {
+		if c.Kind == store.KindInstance && vs.of[c.AccountID] != nil {
+			changed = append(changed, c.ID)
+		}
+	}
+	if err := rx.Preload(ctx, changed); err != nil {
+		return err
+	}
 	stale := map[string]map[string]bool{} // account → instances
 	for _, c := range changes {
 		v := vs.of[c.AccountID]
