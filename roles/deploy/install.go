@@ -28,7 +28,9 @@ func (t Target) has(role string) bool {
 }
 
 // IsFrontEnd reports whether the target is to be a further front end.
-func (t Target) IsFrontEnd() bool { return t.Settings["role"] == "all" || t.Settings["role"] == "frontend" }
+func (t Target) IsFrontEnd() bool {
+	return t.Settings["role"] == "all" || t.Settings["role"] == "frontend"
+}
 
 // An installation is an Install under way.
 type installation struct {

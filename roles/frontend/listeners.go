@@ -21,9 +21,8 @@ import (
 // Listeners are the sockets of a front end that has a database. They stay open for the life of the process, while
 // each term has a FrontEnd of its own; see roles/lead.
 type Listeners struct {
-	SSH      net.Listener   // nil without --serial-ssh
-	APIAddr  netip.AddrPort // where guests reach this host's API; zero if they cannot
-	CABundle string         // see admin.Credentials
+	SSH      net.Listener // nil without --serial-ssh
+	CABundle string       // see admin.Credentials
 
 	api, console, admin net.Listener // console is nil without --console
 	apiTLS, consoleTLS  atomic.Pointer[tls.Config]
@@ -44,7 +43,6 @@ func Listen(ctx context.Context, cfg config.Config, opt Options) (_ *Listeners, 
 	if l.api, l.CABundle = f.listener, f.bundle; f.web != nil {
 		l.console = f.web.listener
 	}
-	l.APIAddr = ownAPIAddr(l.api.Addr(), cfg.PeerListen)
 	l.useCertificates(f)
 	if cfg.SerialSSH != "" {
 		if l.SSH, err = net.Listen("tcp", cfg.SerialSSH); err != nil {
@@ -57,6 +55,9 @@ func Listen(ctx context.Context, cfg config.Config, opt Options) (_ *Listeners, 
 	slog.Info("listening", "endpoint", f.cfg.Endpoint, "console", f.cfg.ConsoleURL)
 	return l, nil
 }
+
+// APIAddr returns where guests reach the API of this host, whose peer API is at peers. It is zero if they cannot.
+func (l *Listeners) APIAddr(peers string) netip.AddrPort { return ownAPIAddr(l.api.Addr(), peers) }
 
 // useCertificates makes new connections use the certificates of f.
 func (l *Listeners) useCertificates(f *FrontEnd) {

@@ -8,6 +8,7 @@ import (
 	"eucad/hyper/disk"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/roles/lead"
 )
 
 // RunFrontEnd plays a front end whose nodes are all elsewhere.
@@ -19,6 +20,9 @@ func RunFrontEnd(ctx context.Context, c config.Config) (err error) {
 	if err != nil {
 		return err
 	}
+	if c.Database != "" {
+		return runLead(ctx, c, name, lead.Options{})
+	}
 	f, err := openFrontEnd(ctx, c, name)
 	if err != nil {
 		return err
@@ -27,13 +31,30 @@ func RunFrontEnd(ctx context.Context, c config.Config) (err error) {
 	return f.Run(ctx)
 }
 
+// runLead runs a front end that has a database. Of o.FrontEnd the caller sets only what concerns this host's guests.
+func runLead(ctx context.Context, c config.Config, name string, o lead.Options) error {
+	if err := addFrontEndOptions(&o.FrontEnd, c, name); err != nil {
+		return err
+	}
+	return lead.Run(ctx, c, o)
+}
+
 // openFrontEnd builds the front end of a host that has no guests.
 func openFrontEnd(ctx context.Context, c config.Config, name string) (*frontend.FrontEnd, error) {
-	images, err := disk.OpenStore(disk.StoreOptions{Dir: filepath.Join(c.Dir, "images")})
-	if err != nil {
+	var o frontend.Options
+	if err := addFrontEndOptions(&o, c, name); err != nil {
 		return nil, err
 	}
-	return frontend.Open(ctx, c, frontend.Options{Name: name, Version: config.Version, Import: importTo(images),
-		Doctor:    ownDoctor(c, name),
-		ImagePath: images.Path, OpenImage: openFrom(images), Export: images.Export})
+	return frontend.Open(ctx, c, o)
+}
+
+// addFrontEndOptions sets the options that every front end on a real host has.
+func addFrontEndOptions(o *frontend.Options, c config.Config, name string) error {
+	images, err := disk.OpenStore(disk.StoreOptions{Dir: filepath.Join(c.Dir, "images")})
+	if err != nil {
+		return err
+	}
+	o.Name, o.Version, o.Doctor = name, config.Version, ownDoctor(c, name)
+	o.Import, o.ImagePath, o.OpenImage, o.Export = importTo(images), images.Path, openFrom(images), images.Export
+	return nil
 }

@@ -73,7 +73,9 @@ func (r rows) put(name, value string) error {
 		`INSERT INTO setting (key, value) VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = excluded.value`, name, value)
 }
 
-func (r rows) remove(name string) error { return r.conn.Exec(`DELETE FROM setting WHERE key = ?`, name) }
+func (r rows) remove(name string) error {
+	return r.conn.Exec(`DELETE FROM setting WHERE key = ?`, name)
+}
 
 func (r rows) key() (store.SettingKey, error) {
 	b, err := os.ReadFile(filepath.Join(r.dir, storeKeyFile))

@@ -22,6 +22,7 @@ import (
 	"eucad/store"
 	"eucad/store/clock"
 	"eucad/store/cloud"
+	"eucad/store/postgres"
 	"eucad/store/schema"
 )
 
@@ -71,6 +72,7 @@ type Cloud struct {
 // A frontEnd is one life of the front end.
 type frontEnd struct {
 	*frontend.FrontEnd
+	term  *postgres.Term // nil with SQLite
 	calls sync.WaitGroup // of hosts, under way
 	stop  func() error   // ends what runs, and returns what has failed
 }
@@ -89,14 +91,29 @@ func New(o Options) *Cloud {
 	return c
 }
 
-// Start begins a life of the front end, and connects the hosts that reach it.
-func (c *Cloud) Start(ctx context.Context) error {
-	f, err := frontend.Open(ctx, c.opt.Config, frontend.Options{
-		Name: "sim", Version: config.Version, Zones: c.opt.Zones, Clock: c.opt.Clock, Silent: !c.opt.Listen,
+// frontEndOptions returns what each life of the front end is made of.
+func (c *Cloud) frontEndOptions() frontend.Options {
+	return frontend.Options{
+		Name: frontEndName, Version: config.Version, Zones: c.opt.Zones, Clock: c.opt.Clock, Silent: !c.opt.Listen,
 		Guests: guests{c}, Head: c.blankHead, IsBase: func(string) bool { return false },
 		Import: c.importImage, ImagePath: c.imagePath, OpenImage: c.openImage, Export: c.exportImage,
 		LocalDisks: func(string) localdisk.Node { return localdisk.Simulated{} },
-	})
+	}
+}
+
+// Start begins a life of the front end, and connects the hosts that reach it. With Config.Database it takes over
+// from any other front end at once, and sends no heartbeats: tests may let days pass.
+func (c *Cloud) Start(ctx context.Context) (err error) {
+	o := c.frontEndOptions()
+	if o.Term, err = c.takeOver(ctx); err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			resign(o.Term)
+		}
+	}()
+	f, err := frontend.Open(ctx, c.opt.Config, o)
 	if err != nil {
 		return err
 	}
@@ -104,31 +121,43 @@ func (c *Cloud) Start(ctx context.Context) error {
 	if err := c.register(ctx, f, hosts); err != nil {
 		return errors.Join(err, f.Close())
 	}
-	life := &frontEnd{FrontEnd: f}
+	life := &frontEnd{FrontEnd: f, term: o.Term}
 	life.stop = c.play(func(ctx context.Context, g *errgroup.Group) {
 		g.Go(func() error { return f.Run(ctx) })
 		if c.opt.Lossy {
 			g.Go(func() error { return f.Rescuer.Watch(ctx) })
 		}
 	})
+	c.connect(life, hosts)
+	return nil
+}
+
+// connect makes life the front end that hosts call.
+func (c *Cloud) connect(life *frontEnd, hosts []*Host) {
 	c.mu.Lock()
 	c.front = life
 	c.mu.Unlock()
 	for _, h := range hosts {
 		h.connect(life)
 	}
-	return nil
+}
+
+// disconnect returns the front end that hosts have called until now, or nil.
+func (c *Cloud) disconnect() *frontEnd {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.front
+	c.front = nil
+	return f
 }
 
 // Stop ends the life of the front end, if it is up. Hosts go on.
 func (c *Cloud) Stop() error {
-	c.mu.Lock()
-	f := c.front
-	c.front = nil
-	c.mu.Unlock()
+	f := c.disconnect()
 	if f == nil {
 		return nil
 	}
+	defer resign(f.term)
 	err := f.stop()
 	f.calls.Wait()
 	return errors.Join(err, f.Close())

@@ -46,6 +46,9 @@ func Run(ctx context.Context, c config.Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, cl.Close()) }()
+	if c.Database != "" {
+		return cl.lead(ctx)
+	}
 	if err := cl.Start(ctx); err != nil {
 		return err
 	}

@@ -21,7 +21,8 @@ CREATE TABLE IF NOT EXISTS eucad.leader (
 	address text NOT NULL,
 	beats   bigint NOT NULL,
 	copied  text NOT NULL DEFAULT '',
-	moved   text NOT NULL DEFAULT ''
+	moved   text NOT NULL DEFAULT '',
+	successor text NOT NULL DEFAULT ''
 );
 INSERT INTO eucad.leader (term, holder, address, beats) VALUES (0, '', '', 0) ON CONFLICT DO NOTHING;
 
@@ -48,6 +49,8 @@ type Leader struct {
 	Holder  string // the name of the front end; "" when nobody leads
 	Address string // where other hosts reach it
 	Beats   int64
+
+	Successor string // whom the last leader handed over to; "" for anybody
 
 	Copied string // names the copy that Database.Replace has made, until a front end leads
 	Moved  string // names the migration that has left the database outdated; see Database.MarkMoved
@@ -78,9 +81,12 @@ func (e *Election) with(ctx context.Context, fn func(*Conn) error) error {
 	if e.conn == nil {
 		var life context.Context
 		life, e.drop = context.WithCancelCause(context.Background())
-		// The timeout frees the leader row of a front end that freezes during a takeover.
-		e.conn = &Conn{life: life, begin: `BEGIN`,
-			config: e.db.sessionConfig(Control, map[string]string{"idle_in_transaction_session_timeout": "5s"})}
+		e.conn = &Conn{life: life, begin: `BEGIN`, config: e.db.sessionConfig(Control, map[string]string{
+			// This frees the leader row of a front end that freezes during a takeover.
+			"idle_in_transaction_session_timeout": "5s",
+			// Abandoned sessions must not pile up behind one that waits for a missing synchronous standby.
+			"lock_timeout": "4s",
+		})}
 	}
 	drop := e.drop
 	keep := context.AfterFunc(ctx, func() { drop(context.Cause(ctx)) })
@@ -94,8 +100,8 @@ func (e *Election) with(ctx context.Context, fn func(*Conn) error) error {
 // Leader returns the leader row.
 func (e *Election) Leader(ctx context.Context) (l Leader, err error) {
 	err = e.with(ctx, func(c *Conn) error {
-		return c.Row(`SELECT term, holder, address, beats, copied, moved FROM leader`).
-			Scan(&l.Term, &l.Holder, &l.Address, &l.Beats, &l.Copied, &l.Moved)
+		return c.Row(`SELECT term, holder, address, beats, copied, moved, successor FROM leader`).
+			Scan(&l.Term, &l.Holder, &l.Address, &l.Beats, &l.Copied, &l.Moved, &l.Successor)
 	})
 	if Code(err) == undefinedTable {
 		return Leader{}, nil
@@ -128,7 +134,7 @@ func startTerm(c *Conn, seen Leader, holder, address string) error {
 			return fmt.Errorf("create eucad's schemas (its user must own the database): %w", err)
 		}
 	}
-	err := c.Row(`UPDATE leader SET term = ?, holder = ?, address = ?, beats = 0, copied = ''
+	err := c.Row(`UPDATE leader SET term = ?, holder = ?, address = ?, beats = 0, copied = '', successor = ''
 		WHERE term = ? AND beats = ? RETURNING term`, term, holder, address, seen.Term, seen.Beats).Scan(&term)
 	if errors.Is(err, sql.ErrNoRows) {
 		return ErrNotElected
@@ -162,9 +168,13 @@ func (e *Election) Beat(ctx context.Context, t *Term) error {
 }
 
 // Resign ends t, and lets another front end take over at once. The caller must have stopped answering.
-func (e *Election) Resign(ctx context.Context, t *Term) error {
+func (e *Election) Resign(ctx context.Context, t *Term) error { return e.HandOver(ctx, t, "") }
+
+// HandOver is Resign, and asks the other front ends to let successor take over.
+func (e *Election) HandOver(ctx context.Context, t *Term, successor string) error {
 	t.End(errors.New("it resigned"))
 	return e.with(ctx, func(c *Conn) error {
-		return c.Exec(`UPDATE leader SET holder = '', address = '', beats = beats + 1 WHERE term = ?`, t.Number)
+		return c.Exec(`UPDATE leader SET holder = '', address = '', beats = beats + 1, successor = ? WHERE term = ?`,
+			successor, t.Number)
 	})
 }

@@ -1,0 +1,312 @@
+package lead
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"time"
+
+	"eucad/roles/config"
+	"eucad/roles/loop"
+	"eucad/store/postgres"
+)
+
+const (
+	beatEvery = time.Second
+
+	// leaseTime is how long after sending a successful heartbeat the leader answers. takeoverTime is how long a
+	// standby must see no heartbeat. The difference allows for clocks that run at different rates.
+	leaseTime    = 6 * time.Second
+	takeoverTime = 10 * time.Second
+
+	// ownTakeoverTime applies when the silent leader has this front end's name and address. The lock on the state
+	// directory proves that process dead, and the wait only protects against a cloned host.
+	ownTakeoverTime = 2 * time.Second
+
+	// successorTime is how long the others leave the lead to the front end that a handover named.
+	successorTime = 2 * time.Second
+
+	pollEvery    = 250 * time.Millisecond // a standby reads the leader row
+	minPollEvery = 25 * time.Millisecond  // while calls wait for a leader
+	queryTime    = 5 * time.Second        // enough to skip two dead database hosts
+	admitEvery   = 10 * time.Second
+
+	// failureTime is how long a failed term keeps handovers away from a front end. The cause may have passed.
+	failureTime = 10 * time.Minute
+)
+
+// An election is a member's part in choosing the leader. Its state belongs to the goroutine of run.
+type election struct {
+	*member
+	conn *postgres.Election
+
+	retired chan struct{} // closed once the member is stopping and no longer leads
+	fatal   error
+
+	seen  postgres.Leader
+	since time.Time // when seen was first read; zero before the first read
+
+	term     *term // until it is completely closed
+	lastTerm int64 // the last that this process held
+
+	address    string // of the peer API
+	registered time.Time
+	announced  postgres.Member
+
+	admitted time.Time // when Options.Admit was last called
+	refusal  error     // and its result
+
+	failure  error // of the last term
+	failedAt time.Time
+	backoff  time.Duration
+}
+
+func newElection(m *member) *election {
+	return &election{member: m, conn: m.db.Election(), retired: make(chan struct{})}
+}
+
+// run takes part until ctx ends. Once candidate ends it hands over and only follows the leader. It calls stop after
+// a fatal error.
+func (e *election) run(ctx, candidate context.Context, stop func()) {
+	defer e.conn.Close()
+	defer context.AfterFunc(candidate, e.poll.Wake)()
+	for retired := false; ctx.Err() == nil; {
+		began := time.Now()
+		e.noteEndOfTerm()
+		if e.fatal != nil {
+			stop()
+		}
+		if !retired && candidate.Err() != nil && (e.term == nil || e.term.hasResigned()) {
+			retired = true
+			close(e.retired)
+		}
+		err := e.step(ctx, candidate)
+		if ctx.Err() != nil {
+			break
+		}
+		e.noteDatabase(err)
+		e.noteProblem()
+		period := pollEvery
+		if err != nil || e.leads() {
+			period = beatEvery
+		}
+		sleep(ctx, minPollEvery-time.Since(began), nil)
+		sleep(ctx, period-time.Since(began), e.poll)
+	}
+	if e.term != nil {
+		<-e.term.closed
+	}
+}
+
+func (e *election) leads() bool { return e.term != nil && e.term.Context().Err() == nil }
+
+// step does one round of a leader or of a standby.
+func (e *election) step(ctx, candidate context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, queryTime)
+	defer cancel()
+	stopping := candidate.Err() != nil
+	if e.leads() {
+		if err := e.beat(ctx); err != nil {
+			return err
+		}
+		return e.register(ctx, stopping)
+	}
+	err := e.observe(ctx)
+	e.followLeader()
+	if err != nil {
+		return err
+	}
+	turn := !stopping && e.term == nil && e.hasTurn()
+	// A front end that Admit refuses must not ask at every poll while nobody leads.
+	if due := time.Since(e.admitted); !stopping && (due >= admitEvery || turn && (e.refusal == nil || due >= beatEvery)) {
+		if err := e.admit(ctx); err != nil {
+			return err
+		}
+	}
+	if err := e.register(ctx, stopping); err != nil || !turn || e.refusal != nil {
+		return err
+	}
+	return e.takeOver(ctx, candidate)
+}
+
+func (e *election) beat(ctx context.Context) error {
+	sent := time.Now()
+	err := e.conn.Beat(ctx, e.term.Term)
+	switch {
+	case err == nil:
+		e.term.renew(sent)
+		e.router.wake()
+	case errors.Is(err, postgres.ErrTermEnded):
+		return nil
+	}
+	return err
+}
+
+func (e *election) observe(ctx context.Context) error {
+	now, err := e.conn.Leader(ctx)
+	if err == nil && (now != e.seen || e.since.IsZero()) {
+		e.seen, e.since = now, time.Now()
+	}
+	return err
+}
+
+// followLeader forwards calls to the leader, as long as its heartbeats are seen.
+func (e *election) followLeader() {
+	l := e.seen
+	if l.Holder == "" || l.Holder == e.name || l.Address == "" || time.Since(e.since) > leaseTime {
+		e.router.follow(nil)
+		return
+	}
+	if r := e.router.current().leader; r == nil || r.Term != l.Term {
+		slog.Info("forwarding to the leader", "leader", l.Holder, "term", l.Term)
+		e.router.follow(newRemote(l, e.dial))
+	}
+}
+
+// hasTurn reports whether this front end may take over from the leader that it has seen.
+func (e *election) hasTurn() bool {
+	l, silence := e.seen, time.Since(e.since)
+	switch {
+	case l.Moved != "" || time.Since(e.failedAt) < e.backoff:
+		return false
+	case l.Holder == "":
+		return l.Successor == "" || l.Successor == e.name || silence >= successorTime
+	case l.Term == e.lastTerm && l.Holder == e.name: // its resignation did not reach the database
+		return true
+	case l.Holder == e.name && l.Address == e.address:
+		return silence >= ownTakeoverTime
+	}
+	return silence >= takeoverTime
+}
+
+// admit returns only errors of the database.
+func (e *election) admit(ctx context.Context) error {
+	if e.opt.Admit == nil {
+		return nil
+	}
+	err := e.opt.Admit(ctx)
+	if postgres.Unavailable(err) || err != nil && ctx.Err() != nil {
+		return err
+	}
+	if e.admitted, e.refusal = time.Now(), err; errors.Is(err, config.ErrRestart) {
+		e.fatal = err
+	}
+	return nil
+}
+
+func (e *election) takeOver(ctx, candidate context.Context) error {
+	sent := time.Now()
+	won, err := e.conn.TakeOver(ctx, e.seen, e.name, e.address)
+	if errors.Is(err, postgres.ErrNotElected) {
+		e.poll.Wake()
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("take over: %w", err)
+	}
+	slog.Info("taking over as the leader", "term", won.Number, "previous", e.seen.Holder)
+	e.router.follow(nil)
+	e.term, e.lastTerm = newTerm(e.member, won, sent), won.Number
+	go e.term.run(candidate)
+	return nil
+}
+
+// noteEndOfTerm forgets a failure once a term serves, and the term once it is closed.
+func (e *election) noteEndOfTerm() {
+	t := e.term
+	if t == nil {
+		return
+	}
+	if t.serving.Load() {
+		e.failure = nil
+	}
+	select {
+	case <-t.closed:
+	default:
+		return
+	}
+	e.term = nil
+	switch {
+	case errors.Is(t.failure, config.ErrRestart):
+		e.fatal = t.failure
+	case t.failure == nil:
+		e.backoff = 0
+	case postgres.Unavailable(t.failure): // it is not this front end's fault
+		e.failedAt, e.backoff = time.Now(), loop.RetryMin
+	default: // the others get their turn meanwhile
+		e.failure, e.failedAt, e.backoff = t.failure, time.Now(), min(max(2*e.backoff, loop.RetryMin), loop.RetryMax)
+	}
+}
+
+// problem returns why this front end cannot lead, or nil.
+func (e *election) problem() error {
+	if e.seen.Moved != "" {
+		return postgres.ErrMoved
+	}
+	if time.Since(e.failedAt) > failureTime {
+		e.failure = nil
+	}
+	return cmp.Or(e.refusal, e.failure)
+}
+
+// register renews this front end's registration and reads the others', once a second and after each change.
+func (e *election) register(ctx context.Context, stopping bool) error {
+	own := postgres.Member{Name: e.name, Address: e.ownAddress(), Version: e.opt.FrontEnd.Version, Stopped: stopping}
+	if e.listeners != nil && e.listeners.APIAddr(own.Address).IsValid() {
+		own.API = e.listeners.APIAddr(own.Address).String()
+	}
+	if err := e.problem(); err != nil {
+		own.Problem = err.Error()
+	}
+	if own == e.announced && time.Since(e.registered) < beatEvery-minPollEvery {
+		return nil
+	}
+	sent := time.Now()
+	if err := e.conn.Register(ctx, own); err != nil {
+		return fmt.Errorf("register: %w", err)
+	}
+	all, err := e.conn.Members(ctx)
+	if err != nil {
+		return err
+	}
+	e.announced, e.registered = own, sent
+	e.roster.update(all)
+	var unreachable error
+	if own.Address == "" && len(all) > 1 {
+		unreachable = errors.New("the other front ends do not know where to reach it")
+	}
+	e.troubles.Note("this front end's address", unreachable,
+		"set --peer-listen to this host's address, such as 10.0.0.1:8774")
+	return nil
+}
+
+// ownAddress returns where other hosts reach this one. If it listens on all addresses, that is the one from which it
+// reaches the database.
+func (e *election) ownAddress() string {
+	if e.address != "" {
+		return e.address
+	}
+	at, err := netip.ParseAddrPort(e.cfg.PeerListen)
+	switch local := e.conn.LocalAddr(); {
+	case err != nil || !at.Addr().IsUnspecified():
+		e.address = e.cfg.PeerListen
+	case local.IsGlobalUnicast():
+		e.address = netip.AddrPortFrom(local, at.Port()).String()
+	}
+	return e.address
+}
+
+func (e *election) noteDatabase(err error) {
+	e.troubles.Note("the database", err, "check that "+e.db.String()+" has a primary server that this host can reach, "+
+		"and check the password; API calls fail until then, and guests keep running")
+	e.router.setOutage(err)
+}
+
+func (e *election) noteProblem() {
+	e.troubles.Note("this front end's ability to lead", e.problem(), "fix the cause, then run: systemctl restart eucad")
+	e.troubles.Note("the connection to the leader", e.router.current().leader.problem(),
+		"check that this host can reach the leader's --peer-listen address, and that it has joined the cloud")
+}
