@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"eucad/api/sigv4/sigv4test"
+	"eucad/store/postgres/pgtest"
 	"eucad/store/sqlite"
 )
 
@@ -308,6 +309,9 @@ func readRaw(b *testing.B, name string) {
 // BenchmarkList reads pages of 1,000 names of a bucket that has a million, from anywhere in
 // it.
 func BenchmarkList(b *testing.B) {
+	if pgtest.Selected() {
+		b.Skip("it fills SQLite's index file directly")
+	}
 	n := 5000
 	if full() {
 		n = 1_000_000

@@ -22,6 +22,7 @@ import (
 	"eucad/store/object"
 	"eucad/store/object/objecttest"
 	"eucad/store/object/remote"
+	"eucad/store/postgres"
 	"eucad/store/trouble"
 )
 
@@ -118,12 +119,16 @@ type keeper struct {
 	*object.Store
 	t        *testing.T
 	dir      string
+	db       *postgres.Database
 	troubles trouble.List
 }
 
 func (k *keeper) open(b object.Blobs) error {
+	if k.db == nil {
+		k.db = testDatabase(k.t)
+	}
 	var err error
-	k.Store, err = object.Open(k.dir, object.Options{Blobs: b, Troubles: &k.troubles})
+	k.Store, err = object.Open(k.dir, object.Options{Blobs: b, Troubles: &k.troubles, Term: nextTerm(k.t, k.db)})
 	return err
 }
 

@@ -15,6 +15,8 @@ import (
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
 	"eucad/store/object"
+	"eucad/store/postgres"
+	"eucad/store/postgres/pgtest"
 )
 
 // A site is an endpoint with two accounts, whose keys have the secret "secret". The
@@ -60,10 +62,26 @@ func identifyRoot(_ context.Context, who sigv4.Identity) (*authz.Identity, error
 		"aws:PrincipalArn", cloud.RootARN(a), "aws:PrincipalType", "Account")}, nil
 }
 
+// testDatabase returns an empty database if the suite runs on PostgreSQL, and otherwise nil.
+func testDatabase(t testing.TB) *postgres.Database {
+	if !pgtest.Selected() {
+		return nil
+	}
+	return pgtest.Database(t)
+}
+
+// nextTerm takes the lead of a testDatabase.
+func nextTerm(t testing.TB, db *postgres.Database) *postgres.Term {
+	if db == nil {
+		return nil
+	}
+	return pgtest.Term(t, db)
+}
+
 func newSite(t testing.TB, changes ...func(*Server)) *site {
 	t.Helper()
 	dir := t.TempDir()
-	all, err := object.Open(dir, object.Options{Sealer: newMasterKey(t)})
+	all, err := object.Open(dir, object.Options{Sealer: newMasterKey(t), Term: nextTerm(t, testDatabase(t))})
 	if err != nil {
 		t.Fatal(err)
 	}

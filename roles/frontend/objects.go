@@ -16,6 +16,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/object"
 	"eucad/store/object/remote"
+	"eucad/store/postgres"
 )
 
 // objects are what S3's clients have in this cloud.
@@ -34,12 +35,12 @@ type knownLimits struct {
 }
 
 // openObjectStore opens the store that holds S3's objects and the blocks of snapshots.
-func openObjectStore(ctx context.Context, cfg config.Config, db *store.DB) (*object.Store, error) {
+func openObjectStore(ctx context.Context, cfg config.Config, db *store.DB, term *postgres.Term) (*object.Store, error) {
 	restored, err := wasRestored(ctx, db)
 	if err != nil {
 		return nil, err
 	}
-	opt := object.Options{Troubles: db.Troubles(), Restored: restored, Sealer: db}
+	opt := object.Options{Troubles: db.Troubles(), Restored: restored, Sealer: db, Term: term}
 	if cfg.Objects != "" {
 		b, err := remote.Open(cfg.Objects, os.Getenv)
 		if err != nil {

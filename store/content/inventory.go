@@ -23,7 +23,8 @@ import (
 type inventory struct {
 	pools   map[string]map[string]block.Info // by zone and ID; a zone that did not answer is absent
 	disks   map[string]object.DiskInfo
-	files   map[string]imageFile // by hash
+	files   map[string]imageFile    // by hash
+	stored  map[string]object.Image // by hash; the files of these are only a cache
 	buckets []*object.Bucket
 
 	objects      object.CheckResult
@@ -56,6 +57,9 @@ func (c *Checker) list(ctx context.Context, zones []string) (inv *inventory, err
 	}
 	if c.Objects != nil {
 		if inv.disks, err = c.Objects.Disks().List(ctx); err != nil {
+			return nil, fmt.Errorf("read the object index: %w", err)
+		}
+		if inv.stored, err = c.Objects.Images().List(ctx); err != nil {
 			return nil, fmt.Errorf("read the object index: %w", err)
 		}
 		inv.buckets = c.Objects.Buckets("")
@@ -191,6 +195,12 @@ func (inv *inventory) hasVolume(id string, n need) error {
 }
 
 func (inv *inventory) hasSource(s source) error {
+	if _, stored := inv.stored[s.hash]; stored {
+		if !inv.blobsChecked {
+			return errUnchecked
+		}
+		return cmp.Or(inv.objects.Images[s.hash], inv.damaged[s.hash])
+	}
 	if s.hash != "" {
 		if inv.files[s.hash].size == 0 {
 			return fmt.Errorf("the image file %s is missing or empty", s.hash)
@@ -220,6 +230,11 @@ func (inv *inventory) unreferenced(before, after *records) (items []Item) {
 	}
 	for hash, f := range inv.files {
 		items = append(items, Item{Kind: Image, ID: hash, SizeBytes: f.size})
+	}
+	for hash, m := range inv.stored {
+		if _, cached := inv.files[hash]; !cached {
+			items = append(items, Item{Kind: Image, ID: hash, SizeBytes: m.Size})
+		}
 	}
 	for _, b := range inv.buckets {
 		items = append(items, Item{Kind: Bucket, ID: b.Name, Owner: b.Owner})

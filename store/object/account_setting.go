@@ -3,7 +3,7 @@ package object
 import (
 	"context"
 
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // An accountSetting names a setting that applies to all buckets of an account.
@@ -25,11 +25,12 @@ func (s *Store) SetAccountSetting(ctx context.Context, account, name, value stri
 			return t.Exec(`DELETE FROM account_setting WHERE account = ? AND name = ?`, account, name)
 		}
 		t.then = append(t.then, func() { s.settings.Store(key, value) })
-		return t.Exec(`REPLACE INTO account_setting (account, name, value) VALUES (?, ?, ?)`, account, name, value)
+		return t.Exec(`INSERT INTO account_setting (account, name, value) VALUES (?, ?, ?)
+			ON CONFLICT (account, name) DO UPDATE SET value = excluded.value`, account, name, value)
 	})
 }
 
-func (s *Store) loadAccountSettings(c *sqlite.Conn) error {
+func (s *Store) loadAccountSettings(c sqldb.Conn) error {
 	rows, err := c.Query(`SELECT account, name, value FROM account_setting`)
 	if err != nil {
 		return err

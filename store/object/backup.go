@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 
+	"eucad/store/file"
 	"eucad/store/sqlite"
 )
 
@@ -25,7 +26,7 @@ const ChecksumBlock = blockSize
 // one goroutine at a time.
 type Index struct {
 	name string
-	c    *sqlite.Conn
+	c    *sqlite.Engine
 }
 
 // OpenIndex opens an existing index file. It does not migrate it.
@@ -37,7 +38,7 @@ func OpenIndex(name string) (*Index, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", name, err)
 	}
-	return &Index{name, c}, nil
+	return &Index{name, &sqlite.Engine{Conn: c}}, nil
 }
 
 // Close closes the index.
@@ -166,7 +167,11 @@ func (x *Index) IsCopy() (bool, error) {
 	if err := upgradeSchema(x.c); err != nil {
 		return false, err
 	}
-	o, err := settle(x.c, x.name, true)
+	home, err := file.Identity(x.name)
+	if err != nil {
+		return false, err
+	}
+	o, err := settle(x.c, home, true)
 	return o.inherited > 0, err
 }
 

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
-
-	"eucad/store/file"
 )
 
 // Blobs keep the bytes of large objects, each under a number of its own. They are
@@ -61,8 +59,8 @@ func (s *Store) take(ctx context.Context, body io.Reader, size int64) (c content
 	n, err := fill(body, head)
 	if err == io.EOF {
 		m := meter{r: bytes.NewReader(head[:n])}
-		if err := file.CheckRoom(s.dir, int64(n)); err != nil {
-			return c, full(err)
+		if err := s.checkIndexSpace(int64(n)); err != nil {
+			return c, err
 		}
 		_, err := io.Copy(io.Discard, &m)
 		return content{size: m.size, sums: m.all(), data: head[:n:n]}, err

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // Versioning is what a bucket keeps of objects that are replaced or deleted.
@@ -38,7 +39,7 @@ type Bucket struct {
 
 const bucketColumns = `id, name, owner, created, versions, settings`
 
-func scanBucket(r *sqlite.Rows) (*Bucket, error) {
+func scanBucket(r sqldb.Rows) (*Bucket, error) {
 	b := Bucket{parsed: new(sync.Map)}
 	var created int64
 	var versions, settings string
@@ -54,7 +55,7 @@ func scanBucket(r *sqlite.Rows) (*Bucket, error) {
 
 // Bucket returns a bucket.
 func (s *Store) Bucket(name string) (*Bucket, error) {
-	if b, ok := s.buckets.Load(name); ok {
+	if b, ok := s.buckets.Load(name); ok && name != systemBucket {
 		return b.(*Bucket), nil
 	}
 	return nil, noBucket(name)
@@ -67,7 +68,7 @@ func noBucket(name string) error {
 // Buckets returns the buckets of an account, or of all ("").
 func (s *Store) Buckets(owner string) (out []*Bucket) {
 	s.buckets.Range(func(_, v any) bool {
-		if b := v.(*Bucket); owner == "" || b.Owner == owner {
+		if b := v.(*Bucket); b.Name != systemBucket && (owner == "" || b.Owner == owner) {
 			out = append(out, b)
 		}
 		return true
@@ -82,8 +83,8 @@ type Use struct{ Buckets, Bytes int64 }
 // Bytes returns how many each account has that ever had a bucket.
 func (s *Store) Bytes(ctx context.Context) (map[string]int64, error) {
 	all := map[string]int64{}
-	err := s.view(ctx, func(c *sqlite.Conn) error {
-		rows, err := c.Query(`SELECT id, bytes FROM owner`)
+	err := s.view(ctx, func(c sqldb.Conn) error {
+		rows, err := c.Query(`SELECT id, bytes FROM owner WHERE id <> ?`, systemOwner)
 		if err != nil {
 			return err
 		}
@@ -108,7 +109,7 @@ type Allow func(Use) error
 func (t *tx) use(owner string, more Use, allow Allow) error {
 	var u Use
 	err := t.Row(`INSERT INTO owner (id, buckets, bytes) VALUES (?, ?, ?)
-		ON CONFLICT DO UPDATE SET buckets = buckets + excluded.buckets, bytes = bytes + excluded.bytes
+		ON CONFLICT (id) DO UPDATE SET buckets = owner.buckets + excluded.buckets, bytes = owner.bytes + excluded.bytes
 		RETURNING buckets, bytes`, owner, more.Buckets, more.Bytes).Scan(&u.Buckets, &u.Bytes)
 	if err != nil || allow == nil || more.Buckets <= 0 && more.Bytes <= 0 {
 		return err
@@ -156,7 +157,7 @@ func (t *tx) current(b *Bucket) (*Bucket, error) {
 	}
 	defer rows.Close()
 	if !rows.Next() {
-		return nil, noBucket(b.Name)
+		return nil, cmp.Or(rows.Err(), noBucket(b.Name))
 	}
 	return scanBucket(rows)
 }

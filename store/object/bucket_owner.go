@@ -5,15 +5,15 @@ import (
 	"context"
 	"errors"
 
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
-const bucketBytes = `SELECT (SELECT COALESCE(SUM(size), 0) FROM version WHERE bucket = ?1) +
-	(SELECT COALESCE(SUM(size), 0) FROM part WHERE upload IN (SELECT id FROM upload WHERE bucket = ?1))`
+const bucketBytes = `SELECT CAST((SELECT COALESCE(SUM(size), 0) FROM version WHERE bucket = ?1) +
+	(SELECT COALESCE(SUM(size), 0) FROM part WHERE upload IN (SELECT id FROM upload WHERE bucket = ?1)) AS BIGINT)`
 
 // BucketBytes returns the size of a bucket's versions and unfinished uploads.
 func (s *Store) BucketBytes(ctx context.Context, b *Bucket) (n int64, err error) {
-	err = s.view(ctx, func(c *sqlite.Conn) error { return c.Row(bucketBytes, b.id).Scan(&n) })
+	err = s.view(ctx, func(c sqldb.Conn) error { return c.Row(bucketBytes, b.id).Scan(&n) })
 	return n, err
 }
 

@@ -6,14 +6,16 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 const (
@@ -30,6 +32,7 @@ type CheckResult struct {
 	DamagedObjects int              // how many of them lack content
 	Named          map[string]error // the first of those, by BUCKET/KEY
 	Disks          map[string]error // the disks that lack content
+	Images         map[string]error // the stored image files that lack content, by hash
 	Blobs          map[int64]error  // the blobs that are missing or damaged
 
 	StrayBlobs int // that the index does not name
@@ -46,7 +49,7 @@ type listedBlob struct {
 // verify is true. The store may be in use: it holds no lock and no long transaction, and looks
 // again at whatever seems wrong.
 func (s *Store) Check(ctx context.Context, verify func(blob int64) bool) (CheckResult, error) {
-	r := CheckResult{Named: map[string]error{}, Disks: map[string]error{}}
+	r := CheckResult{Named: map[string]error{}, Disks: map[string]error{}, Images: map[string]error{}}
 	var listed []listedBlob
 	err := listBlobs(ctx, s.blobs, func(id, size int64) { listed = append(listed, listedBlob{id: id, size: size}) })
 	if err != nil {
@@ -69,7 +72,7 @@ func (s *Store) Check(ctx context.Context, verify func(blob int64) bool) (CheckR
 			r.StrayBlobs, r.StrayBytes = r.StrayBlobs+1, r.StrayBytes+b.size
 		}
 	}
-	return r, s.view(ctx, func(c *sqlite.Conn) error { return errors.Join(r.findObjects(c), r.findDisks(c)) })
+	return r, s.view(ctx, func(c sqldb.Conn) error { return errors.Join(r.findObjects(c), r.findDisks(c)) })
 }
 
 // checkBlobs returns the damaged blobs, and marks the listed ones that the index names.
@@ -109,7 +112,7 @@ func (s *Store) checkBlobs(ctx context.Context, listed []listedBlob, verify func
 
 // blobPage returns the next blobs that have bytes of their own, without those bytes.
 func (s *Store) blobPage(ctx context.Context, after int64) (page []blob, err error) {
-	err = s.view(ctx, func(c *sqlite.Conn) error {
+	err = s.view(ctx, func(c sqldb.Conn) error {
 		var b blob
 		return eachRow(c, []any{&b.id, &b.size, &b.kind}, func() { page = append(page, b) },
 			`SELECT id, size, kind FROM blob WHERE id > ? AND kind <> ? ORDER BY id LIMIT ?`, after, kindPieces, checkPage)
@@ -120,7 +123,7 @@ func (s *Store) blobPage(ctx context.Context, after int64) (page []blob, err err
 // readBlob verifies all of a blob or only its end. A blob that was deleted meanwhile is no error.
 func (s *Store) readBlob(ctx context.Context, id int64, whole bool) error {
 	var b *blob
-	err := s.view(ctx, func(c *sqlite.Conn) (err error) {
+	err := s.view(ctx, func(c sqldb.Conn) (err error) {
 		b, err = findRawBlob(c, id)
 		return err
 	})
@@ -140,7 +143,7 @@ func (s *Store) readBlob(ctx context.Context, id int64, whole bool) error {
 // isStray reports whether a blob that the index did not name is neither being written nor removed.
 func (s *Store) isStray(ctx context.Context, id int64) (bool, error) {
 	var known bool
-	err := s.view(ctx, func(c *sqlite.Conn) error {
+	err := s.view(ctx, func(c sqldb.Conn) error {
 		return c.Row(`SELECT EXISTS (SELECT 1 FROM blob WHERE id = ?1) OR EXISTS (SELECT 1 FROM loose WHERE id = ?1)`,
 			id).Scan(&known)
 	})
@@ -171,12 +174,13 @@ func (r *CheckResult) damage(id int64, indexed bool) error {
 }
 
 // findObjects counts the objects, and names those with a damaged blob.
-func (r *CheckResult) findObjects(c *sqlite.Conn) error {
+func (r *CheckResult) findObjects(c sqldb.Conn) error {
 	var id, whole int64
 	var indexed bool
-	var name string
+	var bucket, key string
+	var part int64
 	composed := map[int64]error{}
-	err := eachRow(c, []any{&whole, &id, &indexed}, func() {
+	err := scanTable(c, []any{&whole, &id, &indexed}, func() {
 		if err := r.damage(id, indexed); err != nil {
 			composed[whole] = err
 		}
@@ -184,28 +188,40 @@ func (r *CheckResult) findObjects(c *sqlite.Conn) error {
 	if err != nil {
 		return err
 	}
-	return eachRow(c, []any{&name, &id, &indexed}, func() {
-		r.Objects++
-		if err := cmp.Or(r.damage(id, indexed), composed[id]); err != nil {
+	return scanTable(c, []any{&bucket, &key, &part, &id, &indexed}, func() {
+		name := bucket + "/" + key
+		if part >= 0 {
+			name += fmt.Sprintf(" (part %d of an upload)", part)
+		}
+		err := cmp.Or(r.damage(id, indexed), composed[id])
+		if file, ok := strings.CutPrefix(name, systemBucket+"/"+imageFolder+"/"); ok {
+			if hash, _ := ImageHash(file); err != nil {
+				r.Images[hash] = err
+			}
+			return
+		}
+		if err != nil || !strings.HasPrefix(name, systemBucket+"/") { // no account has the cloud's own files
+			r.Objects++
+		}
+		if err != nil {
 			if r.DamagedObjects++; len(r.Named) < NamedObjectsMax {
 				r.Named[name] = err
 			}
 		}
-	}, `SELECT b.name || '/' || v.name, v.blob, EXISTS (SELECT 1 FROM blob WHERE id = v.blob)
+	}, `SELECT b.name, v.name, -1, v.blob, EXISTS (SELECT 1 FROM blob WHERE id = v.blob)
 		FROM version v JOIN bucket b ON b.id = v.bucket WHERE v.marker = 0
 		UNION ALL
-		SELECT b.name || '/' || u.name || ' (part ' || p.number || ' of an upload)', p.blob,
-			EXISTS (SELECT 1 FROM blob WHERE id = p.blob)
+		SELECT b.name, u.name, p.number, p.blob, EXISTS (SELECT 1 FROM blob WHERE id = p.blob)
 		FROM upload u JOIN bucket b ON b.id = u.bucket JOIN part p ON p.upload = u.id`)
 }
 
 // findDisks names the disks with a damaged block.
-func (r *CheckResult) findDisks(c *sqlite.Conn) error {
+func (r *CheckResult) findDisks(c sqldb.Conn) error {
 	var chunk, at, id int64
 	var indexed bool
 	var name string
 	chunks := map[int64]error{}
-	err := eachRow(c, []any{&chunk, &at, &id, &indexed}, func() {
+	err := scanTable(c, []any{&chunk, &at, &id, &indexed}, func() {
 		if err := r.damage(id, indexed); err != nil && chunks[chunk] == nil {
 			chunks[chunk] = fmt.Errorf("block %d: %w", at, err)
 		}
@@ -213,7 +229,7 @@ func (r *CheckResult) findDisks(c *sqlite.Conn) error {
 	if err != nil {
 		return err
 	}
-	return eachRow(c, []any{&name, &chunk, &indexed}, func() {
+	return scanTable(c, []any{&name, &chunk, &indexed}, func() {
 		if !indexed {
 			r.Disks[name] = fmt.Errorf("chunk %d is missing from the index", chunk)
 		} else if chunks[chunk] != nil && r.Disks[name] == nil {
@@ -222,8 +238,26 @@ func (r *CheckResult) findDisks(c *sqlite.Conn) error {
 	}, `SELECT disk, chunk, EXISTS (SELECT 1 FROM chunk WHERE id = extent.chunk) FROM extent`)
 }
 
+// scanTable is eachRow for results that may not fit in memory. It needs a transaction.
+func scanTable(c sqldb.Conn, dest []any, f func(), query string, args ...any) error {
+	if c.Dialect() == sqldb.SQLite {
+		return eachRow(c, dest, f, query, args...)
+	}
+	// A prepared FETCH remembers its columns, so each query has a cursor name of its own.
+	cursor := fmt.Sprintf("rows_%08x", crc32.ChecksumIEEE([]byte(query)))
+	err := c.Exec(`DECLARE `+cursor+` NO SCROLL CURSOR FOR `+query, args...)
+	for n := checkPage; n == checkPage && err == nil; {
+		n = 0
+		err = eachRow(c, dest, func() { n++; f() }, fmt.Sprintf(`FETCH %d FROM %s`, checkPage, cursor))
+	}
+	if err != nil {
+		return err
+	}
+	return c.Exec(`CLOSE ` + cursor)
+}
+
 // eachRow scans each row of a query into dest, and calls f.
-func eachRow(c *sqlite.Conn, dest []any, f func(), query string, args ...any) error {
+func eachRow(c sqldb.Conn, dest []any, f func(), query string, args ...any) error {
 	rows, err := c.Query(query, args...)
 	if err != nil {
 		return err

@@ -2,13 +2,14 @@ package object
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 const (
@@ -43,14 +44,14 @@ type diskRow struct {
 	based       bool
 }
 
-func findDisk(c *sqlite.Conn, name string) (d diskRow, err error) {
+func findDisk(c sqldb.Conn, name string) (d diskRow, err error) {
 	rows, err := c.Query(`SELECT size, state, based FROM disk WHERE name = ?`, name)
 	if err != nil {
 		return d, err
 	}
 	defer rows.Close()
 	if !rows.Next() {
-		return d, errors.Join(rows.Err(), noDisk(name))
+		return d, cmp.Or(rows.Err(), noDisk(name))
 	}
 	err = rows.Scan(&d.size, &d.state, &d.based)
 	if err == nil && d.state == diskGoing {
@@ -89,7 +90,7 @@ func (d Disks) Begin(ctx context.Context, name, parent string, size int64) (has 
 // that was found damaged or that a restore could not verify, which the new disk would inherit.
 func (d Disks) BeginIfSound(ctx context.Context, name, parent string, size int64) (has bool, err error) {
 	var suspect bool
-	err = d.s.view(ctx, func(c *sqlite.Conn) error {
+	err = d.s.view(ctx, func(c sqldb.Conn) error {
 		return c.Row(`SELECT EXISTS (SELECT 1 FROM extent JOIN block USING (chunk) JOIN blob ON blob.id = block.blob
 			WHERE disk = ? AND hash IS NULL)`, parent).Scan(&suspect)
 	})
@@ -206,7 +207,8 @@ func (t *tx) ownChunk(name string, at int64) (int64, error) {
 				GROUP BY blob) AS more WHERE id = more.blob`, old))
 	}
 	return ids[0], errors.Join(err,
-		t.Exec(`INSERT OR REPLACE INTO extent (disk, at, chunk) VALUES (?, ?, ?)`, name, at, ids[0]))
+		t.Exec(`INSERT INTO extent (disk, at, chunk) VALUES (?, ?, ?)
+			ON CONFLICT (disk, at) DO UPDATE SET chunk = excluded.chunk`, name, at, ids[0]))
 }
 
 // End says that a disk has all that it should have.
@@ -260,7 +262,7 @@ func (t *tx) dropChunk(id int64) error {
 // endDeletes goes on with disks that were being deleted.
 func (s *Store) endDeletes(ctx context.Context) error {
 	var names []string
-	err := s.view(ctx, func(c *sqlite.Conn) error {
+	err := s.view(ctx, func(c sqldb.Conn) error {
 		rows, err := c.Query(`SELECT name FROM disk WHERE state = ?`, diskGoing)
 		if err != nil {
 			return err

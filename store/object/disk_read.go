@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // A DiskInfo describes a stored disk.
@@ -19,7 +19,7 @@ type DiskInfo struct {
 // List returns all disks by name, except those that are being deleted.
 func (d Disks) List(ctx context.Context) (map[string]DiskInfo, error) {
 	all := map[string]DiskInfo{}
-	err := d.s.view(ctx, func(c *sqlite.Conn) error {
+	err := d.s.view(ctx, func(c sqldb.Conn) error {
 		rows, err := c.Query(`SELECT name, size, state = ? FROM disk WHERE state <> ?`, diskWhole, diskGoing)
 		if err != nil {
 			return err
@@ -46,7 +46,7 @@ func Lost(err error) bool { return errors.Is(err, errDamaged) || cloud.FaultCode
 // of each byte first. The others are zeros. An unfinished disk is not found: its reader
 // would take the blocks that are still to come for zeros.
 func (d Disks) Blocks(ctx context.Context, name string) (size int64, has []byte, err error) {
-	err = d.s.view(ctx, func(c *sqlite.Conn) error {
+	err = d.s.view(ctx, func(c sqldb.Conn) error {
 		row, err := findDisk(c, name)
 		if err != nil {
 			return err
@@ -68,7 +68,7 @@ func (d Disks) Blocks(ctx context.Context, name string) (size int64, has []byte,
 func (d Disks) ReadBlock(ctx context.Context, name string, n int64) ([]byte, error) {
 	o := &Object{s: d.s, begun: d.s.reads.begin(), what: fmt.Sprintf("snapshot %s block %d", name, n)}
 	defer o.Close()
-	err := d.s.view(ctx, func(c *sqlite.Conn) error {
+	err := d.s.view(ctx, func(c sqldb.Conn) error {
 		if _, err := findDisk(c, name); err != nil {
 			return err
 		}
@@ -94,7 +94,7 @@ func (d Disks) ReadBlock(ctx context.Context, name string, n int64) ([]byte, err
 
 // Changed returns a bit for each block that two disks do not have in common.
 func (d Disks) Changed(ctx context.Context, first, second string) (has []byte, err error) {
-	err = d.s.view(ctx, func(c *sqlite.Conn) error {
+	err = d.s.view(ctx, func(c sqldb.Conn) error {
 		a, err := findDisk(c, first)
 		if err != nil {
 			return err
@@ -110,8 +110,8 @@ func (d Disks) Changed(ctx context.Context, first, second string) (has []byte, e
 			b AS (SELECT chunk FROM extent WHERE disk = ?2 EXCEPT SELECT chunk FROM extent WHERE disk = ?1),
 			x AS (SELECT at, blob FROM block WHERE chunk IN (SELECT chunk FROM a)),
 			y AS (SELECT at, blob FROM block WHERE chunk IN (SELECT chunk FROM b))
-			SELECT at FROM (SELECT * FROM x EXCEPT SELECT * FROM y)
-			UNION SELECT at FROM (SELECT * FROM y EXCEPT SELECT * FROM x)`, first, second)
+			SELECT at FROM (SELECT * FROM x EXCEPT SELECT * FROM y) AS only_first
+			UNION SELECT at FROM (SELECT * FROM y EXCEPT SELECT * FROM x) AS only_second`, first, second)
 		for _, n := range at {
 			has[n/8] |= 1 << (n % 8)
 		}
@@ -122,7 +122,7 @@ func (d Disks) Changed(ctx context.Context, first, second string) (has []byte, e
 
 // Sums returns the SHA-256 of the blocks that a disk has, in their order.
 func (d Disks) Sums(ctx context.Context, name string) (out [][]byte, err error) {
-	err = d.s.view(ctx, func(c *sqlite.Conn) error {
+	err = d.s.view(ctx, func(c sqldb.Conn) error {
 		if _, err := findDisk(c, name); err != nil {
 			return err
 		}

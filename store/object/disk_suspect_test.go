@@ -12,13 +12,10 @@ import (
 func TestDamagedParentIsIgnored(t *testing.T) {
 	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()
-	s, err := Open(dir, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := opener(t, dir)()
 	defer s.Close()
 	d, block := s.Disks(), bytes.Repeat([]byte{7}, DiskBlock)
-	_, err = d.Begin(ctx, "parent", "", 1<<30)
+	_, err := d.Begin(ctx, "parent", "", 1<<30)
 	if err = errors.Join(err, d.WriteBlock(ctx, "parent", 0, block), d.End(ctx, "parent")); err != nil {
 		t.Fatal(err)
 	}

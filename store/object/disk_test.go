@@ -9,15 +9,29 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"eucad/store/postgres"
+	"eucad/store/postgres/pgtest"
 )
 
-func open(t testing.TB, dir string) *Store {
-	t.Helper()
-	s, err := Open(dir, Options{})
-	if err != nil {
-		t.Fatal(err)
+// opener returns what opens one store again and again, on the engine that the environment selects.
+func opener(t testing.TB, dir string) func() *Store {
+	var db *postgres.Database
+	if pgtest.Selected() {
+		db = pgtest.Database(t)
 	}
-	return s
+	return func() *Store {
+		t.Helper()
+		var o Options
+		if db != nil {
+			o.Term = pgtest.Term(t, db)
+		}
+		s, err := Open(dir, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
 }
 
 // TestDisks compares disks that are begun, written and deleted at random with what they
@@ -26,7 +40,7 @@ func TestDisks(t *testing.T) {
 	t.Parallel()
 	const blocks = 2*chunkBlocks + 3
 	rapid.Check(t, func(r *rapid.T) {
-		s := open(t, t.TempDir())
+		s := opener(t, t.TempDir())()
 		d, ctx := s.Disks(), context.Background()
 		type model struct {
 			has   map[int64]byte
@@ -119,7 +133,7 @@ func TestDisks(t *testing.T) {
 func TestDamagedBlock(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s := open(t, dir)
+	s := opener(t, dir)()
 	defer s.Close()
 	d, ctx := s.Disks(), t.Context()
 	b := bytes.Repeat([]byte{1}, DiskBlock)

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // ErrAway says that Blobs can't be reached, or used: what they have may be sound.
@@ -34,6 +34,8 @@ type elsewhere struct {
 	there Blobs
 	here  files
 	s     *Store
+
+	moving sync.Mutex // of two that move one file, the second would take it for deleted
 
 	mu    sync.Mutex
 	known bool // the place is this store's
@@ -105,7 +107,7 @@ type mark struct {
 	used bool   // the place has it
 }
 
-func markOf(c *sqlite.Conn) (m mark, err error) {
+func markOf(c sqldb.Conn) (m mark, err error) {
 	rows, err := c.Query(`SELECT text, used FROM mark`)
 	if err != nil {
 		return m, err
@@ -156,10 +158,16 @@ func (e *elsewhere) check(ctx context.Context) error {
 }
 
 // claim marks an empty place as this store's. The mark is new, because a restored store
-// shares nothing here with its original.
+// shares nothing here with its original. In PostgreSQL all terms use the same one, so that a
+// former leader's late write cannot change it.
 func (e *elsewhere) claim(ctx context.Context) (text string, err error) {
 	text = rand.Text()
 	err = e.s.write(ctx, func(t *tx) error {
+		if e.s.term != nil {
+			if err := t.Row(`SELECT claim FROM state`).Scan(&text); err != nil {
+				return err
+			}
+		}
 		t.then = append(t.then, func() { e.s.inherited.Store(0) })
 		return errors.Join(t.Exec(`UPDATE mark SET text = ?`, text), t.Exec(`UPDATE origin SET inherited = 0`))
 	})
@@ -181,7 +189,7 @@ func readMark(ctx context.Context, b Blobs, size int) (string, error) {
 
 // comeHome has a store go on with the files beside its index. If they were elsewhere, somebody
 // has to have copied them back, with the mark.
-func (s *Store) comeHome(w *sqlite.Conn, here files) error {
+func (s *Store) comeHome(w sqldb.Conn, here files) error {
 	m, err := markOf(w)
 	if err != nil || m.text == "" {
 		return err
@@ -228,9 +236,19 @@ func (e *elsewhere) follow(ctx context.Context) {
 	}
 }
 
+// MoveBlobs returns when the external backend, if there is one, has all blobs.
+func (s *Store) MoveBlobs(ctx context.Context) (err error) {
+	if e, ok := s.blobs.(*elsewhere); ok {
+		_, err = e.move(ctx)
+	}
+	return err
+}
+
 // move moves each file that there is. A file goes when its copy is safe, so that a process
 // that dies leaves nothing to find out.
 func (e *elsewhere) move(ctx context.Context) (count int, err error) {
+	e.moving.Lock()
+	defer e.moving.Unlock()
 	// Mark the place even if there is nothing to move, or a copy of this store could claim it first.
 	if err := e.tell(e.check(ctx)); err != nil {
 		return 0, err

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 func (r *rig) putEncrypted(name string, data []byte, key DataKey) Version {
@@ -31,7 +31,7 @@ func (r *rig) readEncrypted(name string, key DataKey, start, n int64) ([]byte, e
 // storedBytes returns the only blob of a version as it is stored.
 func (r *rig) storedBytes(v Version) (b []byte) {
 	r.t.Helper()
-	r.must(r.s.view(r.t.Context(), func(c *sqlite.Conn) error {
+	r.must(r.s.view(r.t.Context(), func(c sqldb.Conn) error {
 		return c.Row(`SELECT data FROM blob WHERE id = ?`, v.blob).Scan(&b)
 	}))
 	if v.Size <= smallMost {

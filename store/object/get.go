@@ -9,7 +9,7 @@ import (
 	"sync"
 	"syscall"
 
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // An Object is a version that is there to be read, until Close.
@@ -33,7 +33,7 @@ type blob struct {
 
 // Find returns a version of an object, the latest for "". A marker comes with a fault.
 func (s *Store) Find(ctx context.Context, b *Bucket, name, id string) (v Version, err error) {
-	err = s.view(ctx, func(c *sqlite.Conn) error {
+	err = s.view(ctx, func(c sqldb.Conn) error {
 		found, err := find(c, b, name, id)
 		if err != nil {
 			return err
@@ -50,7 +50,7 @@ func (s *Store) Find(ctx context.Context, b *Bucket, name, id string) (v Version
 // is read stays as it is, whatever becomes of the object.
 func (s *Store) Get(ctx context.Context, b *Bucket, name, id string) (*Object, error) {
 	o := &Object{s: s, begun: s.reads.begin()}
-	err := s.view(ctx, func(c *sqlite.Conn) error {
+	err := s.view(ctx, func(c sqldb.Conn) error {
 		v, err := find(c, b, name, id)
 		if v != nil {
 			o.Version = *v
@@ -78,17 +78,17 @@ func nameOf(b *Bucket, v *Version) string {
 	return name
 }
 
-func findBlob(c *sqlite.Conn, id int64) (*blob, error) {
+func findBlob(c sqldb.Conn, id int64) (*blob, error) {
 	return scanBlob(c, `SELECT size, kind, sums, data, tags FROM blob WHERE id = ?`, id)
 }
 
 // findRawBlob returns a blob that reads as it is stored, encrypted or not. The index may be
 // that of an older release.
-func findRawBlob(c *sqlite.Conn, id int64) (*blob, error) {
+func findRawBlob(c sqldb.Conn, id int64) (*blob, error) {
 	return scanBlob(c, `SELECT size, kind, sums, data, NULL FROM blob WHERE id = ?`, id)
 }
 
-func scanBlob(c *sqlite.Conn, query string, id int64) (*blob, error) {
+func scanBlob(c sqldb.Conn, query string, id int64) (*blob, error) {
 	b := blob{id: id}
 	if err := c.Row(query, id).Scan(&b.size, &b.kind, &b.sums, &b.data, &b.tags); err != nil {
 		return nil, fmt.Errorf("blob %d: %w", id, err)
@@ -144,7 +144,7 @@ func (o *Object) readPieces(ctx context.Context, w io.Writer, b *blob, start, n 
 	for n > 0 {
 		var pieces []*blob
 		var first int64 // where the first of them begins
-		err := o.s.view(ctx, func(c *sqlite.Conn) error {
+		err := o.s.view(ctx, func(c sqldb.Conn) error {
 			err := c.Row(`SELECT start FROM piece WHERE whole = ? AND start <= ? ORDER BY start DESC LIMIT 1`, b.id, start).
 				Scan(&first)
 			if err != nil {

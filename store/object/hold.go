@@ -54,6 +54,11 @@ func (s *Store) Held() bool {
 }
 
 func (s *Store) held() (bool, error) {
+	if s.term != nil {
+		if held, err := s.heldShared(); held || err != nil {
+			return held, err
+		}
+	}
 	f, err := os.Open(filepath.Join(s.dir, holdFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"eucad/store/sqldb"
 	"eucad/store/sqlite"
 )
 
@@ -14,7 +15,7 @@ var pragmas = []string{
 	"cache_size = -8192", "wal_autocheckpoint = 4000", "temp_store = MEMORY",
 }
 
-// schemas bring the index from one version to the next.
+// schemas bring the index from one version to the next. Each change needs one in postgresSchemas too.
 var schemas = []string{`
 CREATE TABLE bucket (
 	id       INTEGER PRIMARY KEY AUTOINCREMENT, -- whoever has that of a deleted one gets no other
@@ -138,7 +139,7 @@ CREATE TABLE account_setting (
 ) STRICT, WITHOUT ROWID;
 `}
 
-func connect(name string) (*sqlite.Conn, error) {
+func connect(name string) (*sqlite.Engine, error) {
 	c, err := sqlite.Open(name, lockWait)
 	if err != nil {
 		return nil, err
@@ -148,11 +149,27 @@ func connect(name string) (*sqlite.Conn, error) {
 			return nil, errors.Join(fmt.Errorf("%s: %w", p, err), c.Close())
 		}
 	}
-	return c, nil
+	return &sqlite.Engine{Conn: c}, nil
+}
+
+// connectReaders opens the connections that read the index in the file name.
+func (s *Store) connectReaders(name string) error {
+	for len(s.read) < cap(s.read) {
+		r, err := connect(name)
+		if err != nil {
+			return err
+		}
+		r.Polite, r.ReadOnly = true, true
+		s.read <- r
+		if err := r.Exec(`PRAGMA query_only = 1`); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // migrate brings the index in the file name up to date, after saving a copy of it.
-func migrate(c *sqlite.Conn, name string) error {
+func migrate(c *sqlite.Engine, name string) error {
 	var version int
 	if err := c.Row(`PRAGMA user_version`).Scan(&version); err != nil {
 		return err
@@ -166,13 +183,13 @@ func migrate(c *sqlite.Conn, name string) error {
 }
 
 // upgradeSchema applies the schemas that the index lacks.
-func upgradeSchema(c *sqlite.Conn) error {
+func upgradeSchema(c sqldb.Conn) error {
 	var version int
 	if err := c.Row(`PRAGMA user_version`).Scan(&version); err != nil {
 		return err
 	}
 	if version > len(schemas) {
-		return errors.New("it was created by a newer eucad")
+		return errNewerIndex
 	}
 	for ; version < len(schemas); version++ {
 		err := c.Script(fmt.Sprintf("BEGIN IMMEDIATE; %s; PRAGMA user_version = %d; COMMIT", schemas[version], version+1))
@@ -190,7 +207,10 @@ const (
 
 // trimIndex gives space back that deleted objects have left in the index, when that
 // is a quarter of it.
-func trimIndex(c *sqlite.Conn) error {
+func trimIndex(c sqldb.Conn) error {
+	if c.Dialect() != sqldb.SQLite { // the server vacuums
+		return nil
+	}
 	var all, free int
 	err := errors.Join(c.Row(`PRAGMA page_count`).Scan(&all), c.Row(`PRAGMA freelist_count`).Scan(&free))
 	if err != nil || free < all/4 {
@@ -200,7 +220,7 @@ func trimIndex(c *sqlite.Conn) error {
 }
 
 // numbers returns the first column of all rows.
-func numbers(c *sqlite.Conn, query string, args ...any) (out []int64, err error) {
+func numbers(c sqldb.Conn, query string, args ...any) (out []int64, err error) {
 	rows, err := c.Query(query, args...)
 	if err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 	"eucad/store/trouble"
 )
 
@@ -25,20 +25,13 @@ func Inspect(ctx context.Context, dir string, external Blobs) (*Store, error) {
 	if _, err := os.Stat(name); err != nil {
 		return nil, err
 	}
-	s := &Store{dir: dir, troubles: &trouble.List{Quiet: true}, read: make(chan *sqlite.Conn, readers)}
+	s := &Store{dir: dir, troubles: &trouble.List{Quiet: true}, read: make(chan sqldb.Conn, readers)}
 	s.life, s.end = context.WithCancel(context.Background())
-	for range readers {
-		c, err := connect(name)
-		if err == nil {
-			s.read <- c
-			err = c.Exec(`PRAGMA query_only = 1`)
-		}
-		if err != nil {
-			return nil, errors.Join(fmt.Errorf("open %s: %w", name, err), s.closeReaders())
-		}
+	if err := s.connectReaders(name); err != nil {
+		return nil, errors.Join(fmt.Errorf("open %s: %w", name, err), s.closeReaders())
 	}
 	var m mark
-	err := s.view(ctx, func(c *sqlite.Conn) error {
+	err := s.view(ctx, func(c sqldb.Conn) error {
 		rows, err := c.Query(`SELECT ` + bucketColumns + ` FROM bucket`)
 		if err != nil {
 			return err

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // A Query says what to list.
@@ -51,7 +51,7 @@ func (s *Store) List(ctx context.Context, b *Bucket, q Query) (l List, err error
 		return l, nil
 	}
 	w := &walk{Query: q, bucket: b, List: &l}
-	err = s.view(ctx, func(c *sqlite.Conn) error {
+	err = s.view(ctx, func(c sqldb.Conn) error {
 		if q.AfterID == Null { // start needs its place among the versions
 			v, err := find(c, b, q.After, Null)
 			if err != nil {
@@ -83,6 +83,7 @@ type walk struct {
 	seen   string // name of the row before
 	any    bool   // there was one
 	hidden int    // objects that were deleted
+	page   int    // rows of the next query on PostgreSQL
 }
 
 // start returns where to begin.
@@ -113,9 +114,8 @@ func (w *walk) group(name string) string {
 
 // pass lists rows from a place on. It returns where to go on when that is far; nil
 // is the end.
-func (w *walk) pass(c *sqlite.Conn, from place) (*place, error) {
-	rows, err := c.Query(`SELECT `+versionColumns+` FROM version WHERE bucket = ? AND (name, age) > (?, ?)
-		ORDER BY name, age`, w.bucket.id, from.name, from.age)
+func (w *walk) pass(c sqldb.Conn, from place) (*place, error) {
+	rows, limit, err := w.query(c, from)
 	if err != nil {
 		return nil, err
 	}
@@ -129,8 +129,10 @@ func (w *walk) pass(c *sqlite.Conn, from place) (*place, error) {
 		if !strings.HasPrefix(v.Name, w.Prefix) {
 			return nil, nil
 		}
+		from, limit = place{v.Name, v.age}, limit-1
 		if skip.name != "" && v.Name <= skip.name {
 			if steps++; steps > stepMost {
+				w.page = pageMin
 				return &skip, nil
 			}
 			continue
@@ -160,5 +162,34 @@ func (w *walk) pass(c *sqlite.Conn, from place) (*place, error) {
 		w.Versions = append(w.Versions, *v)
 		w.Last, w.LastID = v.Name, idOf(v.age)
 	}
-	return nil, rows.Err()
+	if limit != 0 {
+		return nil, rows.Err()
+	}
+	w.page = min(2*w.page, pageMax)
+	if skip.name != "" && from.name <= skip.name {
+		from = skip
+	}
+	return &from, nil
+}
+
+// PostgreSQL sends a query's whole result, so rows are read in pages. A page is small after a jump,
+// which wastes the rest of it, and grows while pages are used up.
+const (
+	pageMin = 2 * stepMost
+	pageMax = 2048
+)
+
+// query returns the rows from a place on, and their limit; -1 for none.
+func (w *walk) query(c sqldb.Conn, from place) (rows sqldb.Rows, limit int, err error) {
+	const query = `SELECT ` + versionColumns + ` FROM version WHERE bucket = ? AND (name, age) > (?, ?)`
+	if c.Dialect() == sqldb.SQLite {
+		rows, err = c.Query(query+` ORDER BY name, age`, w.bucket.id, from.name, from.age)
+		return rows, -1, err
+	}
+	if w.page == 0 {
+		w.page = min(w.Most, pageMax) + 1
+	}
+	rows, err = c.Query(query+` AND name < ? ORDER BY name, age LIMIT ?`, w.bucket.id, from.name, from.age,
+		behind(w.Prefix).name, w.page)
+	return rows, w.page, err
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // LockSetting names the bucket setting that enables object lock. A bucket that has it keeps
@@ -93,7 +93,7 @@ func (s *Store) CountLocked(ctx context.Context, b *Bucket) (n int64, err error)
 	if !b.Locking() {
 		return 0, nil
 	}
-	err = s.view(ctx, func(c *sqlite.Conn) error {
+	err = s.view(ctx, func(c sqldb.Conn) error {
 		return c.Row(`SELECT COUNT(*) FROM version WHERE bucket = ? AND (legal_hold = ? OR retain_until > ?)`,
 			b.id, HoldOn, time.Now().UnixMilli()).Scan(&n)
 	})

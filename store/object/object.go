@@ -2,8 +2,8 @@
 // images, snapshots.
 //
 // The bytes of a large object are in a file of its own, which is written once and
-// never changed; small ones, and all else, are in an index, an SQLite database. What
-// there is, is what the index says. A file is whole on the disk before the index
+// never changed; small ones, and all else, are in an index, in SQLite or PostgreSQL.
+// What there is, is what the index says. A file is whole on the disk before the index
 // names it, and goes after the index has ceased to; what is neither is listed there
 // too (loose), so that nothing has to be looked for after a crash, and nothing is
 // ever removed for being unknown.
@@ -24,7 +24,8 @@ import (
 
 	"eucad/store/cloud"
 	"eucad/store/file"
-	"eucad/store/sqlite"
+	"eucad/store/postgres"
+	"eucad/store/sqldb"
 	"eucad/store/trouble"
 )
 
@@ -42,11 +43,15 @@ type Options struct {
 	// Restored says that the cloud was restored from a backup, so that an index of an
 	// older release may be a copy; see origin.go.
 	Restored bool
+
+	// Term puts the index into its PostgreSQL database, and the store works until it ends; nil: SQLite.
+	Term *postgres.Term
 }
 
 // A Store is an open store of objects. Its methods may be called at once.
 type Store struct {
 	dir      string
+	term     *postgres.Term // nil on SQLite
 	blobs    Blobs
 	sealer   Sealer
 	troubles *trouble.List
@@ -54,7 +59,7 @@ type Store struct {
 	buckets  sync.Map // name → *Bucket, as committed
 	settings sync.Map // accountSetting → string, as committed
 	arriving sync.Map // owner → *atomic.Int64: bytes on their way
-	read     chan *sqlite.Conn
+	read     chan sqldb.Conn
 	writes   chan *write
 	last     int64 // number of a blob that was given out; of the writer
 
@@ -67,7 +72,7 @@ type Store struct {
 	spare   []int64 // numbers that are listed as loose, for files to come
 
 	reads   reads
-	life    context.Context // until Close
+	life    context.Context // until Close, or the end of the term
 	end     func()
 	running sync.WaitGroup // writer, remover, and what they are helped by
 }
@@ -86,18 +91,28 @@ func Open(dir string, o Options) (*Store, error) {
 	if err := createHoldFile(dir); err != nil {
 		return nil, err
 	}
-	s := &Store{dir: dir, troubles: o.Troubles, sealer: o.Sealer,
-		read: make(chan *sqlite.Conn, readers), writes: make(chan *write), reads: newReads()}
-	s.life, s.end = context.WithCancel(context.Background())
+	s := &Store{dir: dir, term: o.Term, troubles: o.Troubles, sealer: o.Sealer, writes: make(chan *write),
+		reads: newReads()}
 	here := files{filepath.Join(dir, BlobsDir)}
 	name := filepath.Join(dir, IndexFile)
-	w, err := s.open(name, o.Restored)
+	var w sqldb.Conn
+	var err error
+	if o.Term == nil {
+		s.read = make(chan sqldb.Conn, readers)
+		s.life, s.end = context.WithCancel(context.Background())
+		w, err = s.openSQLite(name, o.Restored)
+	} else {
+		name, s.read = "the object index in "+o.Term.Database().String(), make(chan sqldb.Conn, postgresReaders)
+		s.life, s.end = context.WithCancel(o.Term.Context())
+		w, err = s.openPostgres(o.Restored)
+	}
 	if err == nil && o.Blobs == nil {
 		if err = s.comeHome(w, here); err != nil {
 			err = errors.Join(err, w.Close())
 		}
 	}
 	if err != nil {
+		s.end()
 		return nil, errors.Join(fmt.Errorf("open %s: %w", name, err), s.closeReaders())
 	}
 	if s.blobs = here; o.Blobs != nil {
@@ -117,36 +132,27 @@ func Open(dir string, o Options) (*Store, error) {
 	return s, nil
 }
 
-// open makes the connections, and finishes what a process left that died.
-func (s *Store) open(name string, restored bool) (*sqlite.Conn, error) {
+// openSQLite connects the readers to the index in the file name, and returns the writer's connection.
+func (s *Store) openSQLite(name string, restored bool) (sqldb.Conn, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600) // SQLite gives its log the same mode
 	if err != nil {
 		return nil, err
 	}
 	f.Close()
+	home, err := file.Identity(name)
+	if err != nil {
+		return nil, err
+	}
 	w, err := connect(name)
 	if err != nil {
 		return nil, err
 	}
 	err = migrate(w, name)
 	if err == nil {
-		var o origin
-		o, err = settle(w, name, restored)
-		s.inherited.Store(o.inherited)
+		err = s.load(w, home, restored)
 	}
 	if err == nil {
-		err = s.load(w)
-	}
-	for range readers {
-		if err != nil {
-			break
-		}
-		var r *sqlite.Conn
-		if r, err = connect(name); err == nil {
-			s.read <- r
-			r.Polite = true
-			err = r.Exec(`PRAGMA query_only = 1`)
-		}
+		err = s.connectReaders(name)
 	}
 	if err != nil {
 		return nil, errors.Join(err, w.Close())
@@ -154,8 +160,13 @@ func (s *Store) open(name string, restored bool) (*sqlite.Conn, error) {
 	return w, nil
 }
 
-// load reads the buckets, and has files go that nothing names.
-func (s *Store) load(w *sqlite.Conn) error {
+// load reads the buckets of the index in home, and has files go that nothing names.
+func (s *Store) load(w sqldb.Conn, home string, restored bool) error {
+	o, err := settle(w, home, restored)
+	if err != nil {
+		return err
+	}
+	s.inherited.Store(o.inherited)
 	rows, err := w.Query(`SELECT ` + bucketColumns + ` FROM bucket`)
 	if err != nil {
 		return err
@@ -175,10 +186,14 @@ func (s *Store) load(w *sqlite.Conn) error {
 		return err
 	}
 	highest, err := highestID(w)
+	var recorded int64
+	if err == nil && s.term != nil {
+		err = w.Row(`SELECT last_id FROM state`).Scan(&recorded)
+	}
 	if err != nil {
 		return err
 	}
-	s.last = firstID(max(highest, s.inherited.Load()), time.Now())
+	s.last = firstID(max(highest, recorded, o.inherited), time.Now())
 	loose, err := numbers(w, `SELECT id FROM loose`)
 	s.reads.discard(loose)
 	return err
@@ -189,7 +204,7 @@ func (s *Store) Close() error {
 	s.end()
 	s.running.Wait()
 	var errs []error
-	for range readers {
+	for range cap(s.read) {
 		errs = append(errs, (<-s.read).Close())
 	}
 	return errors.Join(errs...)
@@ -205,8 +220,8 @@ func (s *Store) closeReaders() (err error) {
 var errClosed = cloud.Faultf("ServiceUnavailable", "The service is shutting down; try again.")
 
 // view calls fn with a consistent view of what was last committed.
-func (s *Store) view(ctx context.Context, fn func(*sqlite.Conn) error) error {
-	var c *sqlite.Conn
+func (s *Store) view(ctx context.Context, fn func(sqldb.Conn) error) error {
+	var c sqldb.Conn
 	select {
 	case c = <-s.read:
 	case <-ctx.Done():
@@ -215,9 +230,12 @@ func (s *Store) view(ctx context.Context, fn func(*sqlite.Conn) error) error {
 		return errClosed
 	}
 	defer func() { s.read <- c }()
-	if err := c.Exec(`BEGIN`); err != nil {
-		return err
+	if err := c.Begin(); err != nil {
+		return retryable(err)
 	}
-	defer c.Exec(`ROLLBACK`)
+	defer c.Rollback()
+	if s.term != nil {
+		return retryable(fn(c))
+	}
 	return fn(c)
 }

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/postgres"
+	"eucad/store/postgres/pgtest"
+	"eucad/store/sqldb"
 	"eucad/store/trouble"
 )
 
@@ -26,10 +28,26 @@ type rig struct {
 	b        *Bucket
 	troubles trouble.List
 	blobs    Blobs
+	db       *postgres.Database // nil: SQLite
 }
 
+// newRig returns a rig on the engine that the environment selects.
 func newRig(t *testing.T) *rig {
-	r := &rig{t: t, dir: filepath.Join(t.TempDir(), "objects"), troubles: trouble.List{Quiet: true}}
+	if pgtest.Selected() {
+		return newRigIn(t, pgtest.Database(t))
+	}
+	return newRigIn(t, nil)
+}
+
+// needsSQLite skips a test of the index file if the suite runs on PostgreSQL.
+func needsSQLite(t *testing.T) {
+	if pgtest.Selected() {
+		t.Skip("it tests SQLite's index file; on PostgreSQL, backups and restores work on a copy in SQLite")
+	}
+}
+
+func newRigIn(t *testing.T, db *postgres.Database) *rig {
+	r := &rig{t: t, db: db, dir: filepath.Join(t.TempDir(), "objects"), troubles: trouble.List{Quiet: true}}
 	r.open()
 	t.Cleanup(func() {
 		if err := r.s.Close(); err != nil {
@@ -43,8 +61,12 @@ func newRig(t *testing.T) *rig {
 
 func (r *rig) open() {
 	r.t.Helper()
+	o := Options{Troubles: &r.troubles, Blobs: r.blobs}
+	if r.db != nil {
+		o.Term = pgtest.Term(r.t, r.db)
+	}
 	var err error
-	if r.s, err = Open(r.dir, Options{Troubles: &r.troubles, Blobs: r.blobs}); err != nil {
+	if r.s, err = Open(r.dir, o); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -127,7 +149,7 @@ func (r *rig) idle(wantFiles int, wantUse Use) {
 		}
 	}
 	var use Use
-	err := r.s.view(r.t.Context(), func(c *sqlite.Conn) error {
+	err := r.s.view(r.t.Context(), func(c sqldb.Conn) error {
 		return c.Row(`SELECT buckets, bytes FROM owner WHERE id = 'me'`).Scan(&use.Buckets, &use.Bytes)
 	})
 	r.must(err)
@@ -263,6 +285,9 @@ func TestVersions(t *testing.T) {
 
 // Where there is no room nothing comes that takes any, and objects can be deleted.
 func TestNoRoom(t *testing.T) {
+	if pgtest.Selected() {
+		t.Skip("an index in PostgreSQL does not use this host's disk")
+	}
 	t.Parallel()
 	r := newRig(t)
 	ctx := t.Context()
@@ -388,7 +413,7 @@ func TestDamage(t *testing.T) {
 	r.put("large", data)
 	r.put("small", noise(100))
 	r.must(r.s.write(t.Context(),
-		func(t *tx) error { return t.Exec(`UPDATE blob SET data = zeroblob(100) WHERE size = 100`) }))
+		func(t *tx) error { return t.Exec(`UPDATE blob SET data = ? WHERE size = 100`, make([]byte, 100)) }))
 	files, err := filepath.Glob(r.dir + "/blobs/*/*")
 	if err != nil || len(files) != 1 {
 		t.Fatal(files, err)
@@ -438,7 +463,7 @@ func TestLeftovers(t *testing.T) {
 	r.reopen()
 	r.idle(2, Use{1, 100_000})
 	for left := -1; left != 0; { // they are forgotten once their files are gone
-		r.must(r.s.view(t.Context(), func(c *sqlite.Conn) error { return c.Row(`SELECT COUNT(*) FROM loose`).Scan(&left) }))
+		r.must(r.s.view(t.Context(), func(c sqldb.Conn) error { return c.Row(`SELECT COUNT(*) FROM loose`).Scan(&left) }))
 	}
 	if _, err := os.Stat(stranger); err != nil {
 		t.Error(err)

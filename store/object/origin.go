@@ -7,8 +7,7 @@ import (
 	mathrand "math/rand/v2"
 	"time"
 
-	"eucad/store/file"
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // A copy of an index, such as one restored from a backup, may share its blobs with the
@@ -35,11 +34,11 @@ type origin struct {
 	inherited   int64
 }
 
-func originOf(c *sqlite.Conn) (o origin, err error) {
+func originOf(c sqldb.Conn) (o origin, err error) {
 	if has, err := hasTable(c, "origin"); !has {
 		return o, err
 	}
-	rows, err := c.Query(`SELECT cloud, home, inherited FROM main.origin`)
+	rows, err := c.Query(`SELECT cloud, home, inherited FROM origin`)
 	if err != nil {
 		return o, err
 	}
@@ -50,19 +49,19 @@ func originOf(c *sqlite.Conn) (o origin, err error) {
 	return o, errors.Join(err, rows.Err())
 }
 
-func hasTable(c *sqlite.Conn, name string) (bool, error) {
-	found, err := numbers(c, `SELECT 1 FROM main.sqlite_schema WHERE name = ?`, name)
+func hasTable(c sqldb.Conn, name string) (bool, error) {
+	query := `SELECT 1 FROM main.sqlite_schema WHERE name = ?`
+	if c.Dialect() == sqldb.PostgreSQL {
+		query = `SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = ?`
+	}
+	found, err := numbers(c, query, name)
 	return len(found) > 0, err
 }
 
-// settle records that the index is in the file name, and applies the rules for a copy if
+// settle records that the index is in home, a file or a database, and applies the rules for a copy if
 // it was last opened elsewhere. An index of an older release does not say where it was;
 // it counts as a copy if restored is set.
-func settle(c *sqlite.Conn, name string, restored bool) (origin, error) {
-	home, err := file.Identity(name)
-	if err != nil {
-		return origin{}, err
-	}
+func settle(c sqldb.Conn, home string, restored bool) (origin, error) {
 	o, err := originOf(c)
 	if err != nil || o.home == home {
 		return o, err
@@ -83,30 +82,35 @@ func settle(c *sqlite.Conn, name string, restored bool) (origin, error) {
 			}
 		}
 		o.cloud, o.home = cmp.Or(o.cloud, rand.Text()), home
-		return errors.Join(c.Exec(originTable), c.Exec(`DELETE FROM origin`),
+		if c.Dialect() == sqldb.SQLite {
+			if err := c.Exec(originTable); err != nil {
+				return err
+			}
+		}
+		return errors.Join(c.Exec(`DELETE FROM origin`),
 			c.Exec(`INSERT INTO origin (cloud, home, inherited) VALUES (?, ?, ?)`, o.cloud, o.home, o.inherited))
 	})
 	return o, err
 }
 
 // transaction runs fn in a transaction on a connection that has no writer goroutine.
-func transaction(c *sqlite.Conn, fn func() error) error {
-	if err := c.Exec(`BEGIN IMMEDIATE`); err != nil {
+func transaction(c sqldb.Conn, fn func() error) error {
+	if err := c.Begin(); err != nil {
 		return err
 	}
 	err := fn()
 	if err == nil {
-		err = c.Exec(`COMMIT`)
+		err = c.Commit()
 	}
 	if err != nil {
-		_ = c.Exec(`ROLLBACK`) // SQLite may have rolled back already
+		_ = c.Rollback() // SQLite may have rolled back already
 	}
 	return err
 }
 
-func highestID(c *sqlite.Conn) (id int64, err error) {
-	err = c.Row(`SELECT MAX(COALESCE((SELECT MAX(id) FROM main.blob), 0), COALESCE((SELECT MAX(id) FROM main.loose), 0))`).
-		Scan(&id)
+func highestID(c sqldb.Conn) (id int64, err error) {
+	err = c.Row(`SELECT COALESCE(MAX(id), 0)
+		FROM (SELECT MAX(id) AS id FROM blob UNION ALL SELECT MAX(id) FROM loose) AS highest`).Scan(&id)
 	return id, err
 }
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 	"eucad/store/trouble"
 )
 
@@ -26,6 +26,7 @@ func newSharedRig(t *testing.T) *rig {
 // copyIndex saves the running store's index in a new directory, as a backup does.
 func (r *rig) copyIndex() (dir string) {
 	r.t.Helper()
+	needsSQLite(r.t)
 	dir = filepath.Join(r.t.TempDir(), "objects")
 	r.must(os.Mkdir(dir, 0o700))
 	x, err := OpenIndex(filepath.Join(r.dir, IndexFile))
@@ -36,6 +37,7 @@ func (r *rig) copyIndex() (dir string) {
 
 func (r *rig) index(dir string) *Index {
 	r.t.Helper()
+	needsSQLite(r.t)
 	x, err := OpenIndex(filepath.Join(dir, IndexFile))
 	r.must(err)
 	r.t.Cleanup(func() { r.must(x.Close()) })
@@ -45,7 +47,7 @@ func (r *rig) index(dir string) *Index {
 // second opens another store in dir, on the same backend.
 func (r *rig) second(dir string) *rig {
 	r.t.Helper()
-	c := &rig{t: r.t, dir: dir, troubles: trouble.List{Quiet: true}, blobs: r.blobs}
+	c := &rig{t: r.t, dir: dir, troubles: trouble.List{Quiet: true}, blobs: r.blobs, db: r.db}
 	c.open()
 	r.t.Cleanup(func() { r.must(c.s.Close()) })
 	c.b = c.bucket()
@@ -168,7 +170,7 @@ func TestBlobIDsAreNotReused(t *testing.T) {
 		r.reopen()
 		r.await("an empty index", func() bool {
 			var highest int64
-			r.must(r.s.view(t.Context(), func(c *sqlite.Conn) (err error) { highest, err = highestID(c); return err }))
+			r.must(r.s.view(t.Context(), func(c sqldb.Conn) (err error) { highest, err = highestID(c); return err }))
 			return highest == 0
 		})
 		r.reopen()

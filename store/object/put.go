@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -8,7 +9,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // A Version is one of an object's. A bucket without versions has one of each.
@@ -139,7 +140,7 @@ func (t *tx) versions(b *Bucket) (keeps Versioning, err error) {
 	}
 	defer rows.Close()
 	if !rows.Next() {
-		return "", noBucket(b.Name)
+		return "", cmp.Or(rows.Err(), noBucket(b.Name))
 	}
 	var text string
 	err = rows.Scan(&text)
@@ -287,7 +288,7 @@ func (t *tx) delete(b *Bucket, keeps Versioning, target Target) (v Version, err 
 
 const versionColumns = `name, age, own, marker, at, size, etag, meta, blob, retention, retain_until, legal_hold`
 
-func scanVersion(r *sqlite.Rows) (*Version, error) {
+func scanVersion(r sqldb.Rows) (*Version, error) {
 	var v Version
 	var own bool
 	var at, until int64
@@ -307,7 +308,7 @@ func scanVersion(r *sqlite.Rows) (*Version, error) {
 }
 
 // find returns a version of an object, the latest for "", or nil.
-func find(c *sqlite.Conn, b *Bucket, name, id string) (*Version, error) {
+func find(c sqldb.Conn, b *Bucket, name, id string) (*Version, error) {
 	query, args := `SELECT `+versionColumns+` FROM version WHERE bucket = ? AND name = ?`, []any{b.id, name}
 	switch id {
 	case "":

@@ -36,6 +36,10 @@ func (s *Store) RemoveUnindexedBlobs(ctx context.Context) (n int, bytes int64, e
 	if err != nil {
 		return 0, 0, err
 	}
+	// Only the leader can write. A former one may have compared its successor's blobs with a stale replica.
+	if err := s.write(ctx, func(*tx) error { return nil }); err != nil {
+		return 0, 0, err
+	}
 	const batch = 1000 // the limit of S3's DeleteObjects
 	for some := range slices.Chunk(ids, batch) {
 		if err := s.blobs.Remove(ctx, some); err != nil {

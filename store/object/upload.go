@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -8,7 +9,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sqldb"
 )
 
 // An Upload is an object whose parts arrive one by one.
@@ -55,22 +56,22 @@ func (s *Store) Begin(ctx context.Context, b *Bucket, name, meta string) (id str
 
 // Upload returns an upload.
 func (s *Store) Upload(ctx context.Context, b *Bucket, name, id string) (u Upload, err error) {
-	err = s.view(ctx, func(c *sqlite.Conn) error {
+	err = s.view(ctx, func(c sqldb.Conn) error {
 		u, err = findUpload(c, b, name, id)
 		return err
 	})
 	return u, err
 }
 
-func findUpload(c *sqlite.Conn, b *Bucket, name, id string) (u Upload, err error) {
+func findUpload(c sqldb.Conn, b *Bucket, name, id string) (u Upload, err error) {
 	all, err := uploads(c, `bucket = ? AND name = ? AND id = ?`, b.id, name, id)
 	if err != nil || len(all) == 0 {
-		return u, errors.Join(err, noUpload())
+		return u, cmp.Or(err, noUpload())
 	}
 	return all[0], nil
 }
 
-func uploads(c *sqlite.Conn, where string, args ...any) (out []Upload, err error) {
+func uploads(c sqldb.Conn, where string, args ...any) (out []Upload, err error) {
 	rows, err := c.Query(`SELECT name, id, at, meta FROM upload WHERE `+where, args...)
 	if err != nil {
 		return nil, err
@@ -94,7 +95,7 @@ func (s *Store) Uploads(ctx context.Context, b *Bucket, prefix, name, id string,
 	if id == "" && name != "" {
 		id = "\xff"
 	}
-	err = s.view(ctx, func(c *sqlite.Conn) error {
+	err = s.view(ctx, func(c sqldb.Conn) error {
 		out, err = uploads(c, `bucket = ? AND (name, id) > (?, ?) AND name >= ? AND name < ? ORDER BY name, id LIMIT ?`,
 			b.id, name, id, prefix, prefix+"\xff", most)
 		return err
@@ -128,7 +129,9 @@ func (s *Store) PutPart(ctx context.Context, b *Bucket, id string, number int, n
 				return err
 			}
 			p.Modified = t.now.UTC().Truncate(time.Millisecond)
-			err = t.Exec(`INSERT OR REPLACE INTO part (upload, number, at, size, etag, meta, blob) VALUES (?, ?, ?, ?, ?, ?, ?)`,
+			err = t.Exec(`INSERT INTO part (upload, number, at, size, etag, meta, blob) VALUES (?, ?, ?, ?, ?, ?, ?)
+				ON CONFLICT (upload, number) DO UPDATE SET at = excluded.at, size = excluded.size, etag = excluded.etag,
+					meta = excluded.meta, blob = excluded.blob`,
 				id, number, p.Modified.UnixMilli(), p.Size, p.ETag, p.Meta, p.blob)
 			if err != nil {
 				return err
@@ -154,7 +157,7 @@ func (t *tx) dropParts(b *Bucket, all []Part) error {
 	return t.use(b.Owner, Use{Bytes: -size}, nil)
 }
 
-func parts(c *sqlite.Conn, where string, args ...any) (out []Part, err error) {
+func parts(c sqldb.Conn, where string, args ...any) (out []Part, err error) {
 	rows, err := c.Query(`SELECT number, at, size, etag, meta, blob FROM part WHERE `+where, args...)
 	if err != nil {
 		return nil, err
@@ -175,7 +178,7 @@ func parts(c *sqlite.Conn, where string, args ...any) (out []Part, err error) {
 // Parts returns an upload with up to so many of its parts, from behind a number on.
 func (s *Store) Parts(ctx context.Context, b *Bucket, name, id string, after, most int) (u Upload, all []Part,
 	err error) {
-	err = s.view(ctx, func(c *sqlite.Conn) error {
+	err = s.view(ctx, func(c sqldb.Conn) error {
 		if u, err = findUpload(c, b, name, id); err != nil {
 			return err
 		}

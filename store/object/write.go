@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"strconv"
 	"time"
 
 	sqlite3 "modernc.org/sqlite/lib"
@@ -12,6 +13,8 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/crash"
 	"eucad/store/file"
+	"eucad/store/postgres"
+	"eucad/store/sqldb"
 	"eucad/store/sqlite"
 )
 
@@ -25,12 +28,15 @@ type write struct {
 
 // A tx is the leave to change the index.
 type tx struct {
-	*sqlite.Conn
+	sqldb.Conn
 	s    *Store
 	now  time.Time
 	gone []int64  // files that nothing names once this is committed
 	then []func() // is called then
 }
+
+// Exec may wait for the next query or the commit, which then returns the error.
+func (t *tx) Exec(query string, args ...any) error { return t.Queue(query, args...) }
 
 // write calls fn with the leave to write, and returns once that is durable. When fn
 // fails nothing of it stays. It runs on another goroutine, and must be quick.
@@ -47,7 +53,7 @@ func (s *Store) write(ctx context.Context, fn func(*tx) error) error {
 	}
 }
 
-func (s *Store) writer(c *sqlite.Conn) {
+func (s *Store) writer(c sqldb.Conn) {
 	defer c.Close() // what was written is durable already
 	trim := time.NewTicker(trimEvery)
 	defer trim.Stop()
@@ -67,23 +73,27 @@ func (s *Store) writer(c *sqlite.Conn) {
 
 // batch commits first with all that waits: they share the price of making it
 // durable, and each fails alone.
-func (s *Store) batch(c *sqlite.Conn, first *write) {
+func (s *Store) batch(c sqldb.Conn, first *write) {
 	t := &tx{Conn: c, s: s, now: time.Now()}
-	err := t.Exec(`BEGIN IMMEDIATE`)
+	last := s.last
+	err := t.Begin()
 	var all []*write
 	for w := first; w != nil; w = s.more(len(all)) {
 		all = append(all, w)
 		if err == nil {
-			err = t.run(w)
+			err = t.run(w, len(all))
 		}
 	}
 	if err == nil {
+		err = t.recordLastID(last)
+	}
+	if err == nil {
 		crash.Before("commit", "objects")
-		err = t.Exec(`COMMIT`)
+		err = t.Commit()
 		crash.After("commit", "objects")
 	}
 	if err != nil {
-		_ = t.Exec(`ROLLBACK`) // SQLite may have done so by itself
+		_ = t.Rollback() // SQLite may have done so by itself
 		for _, w := range all {
 			w.err = &lostError{err}
 		}
@@ -100,12 +110,24 @@ func (s *Store) batch(c *sqlite.Conn, first *write) {
 }
 
 // room refuses rows of which there may be any number, once the rest of the disk is for others.
-func (t *tx) room() error { return full(file.CheckRoom(t.s.dir, 0)) }
+func (t *tx) room() error { return t.s.checkIndexSpace(0) }
+
+// checkIndexSpace refuses to add n bytes to an index on a disk that is nearly full.
+func (s *Store) checkIndexSpace(n int64) error {
+	if s.term != nil {
+		return nil
+	}
+	return full(file.CheckRoom(s.dir, n))
+}
 
 // more returns another write for the open batch, or nil. On busy processors those
 // who are about to write wait for this one.
 func (s *Store) more(have int) *write {
-	for try := 0; try < 2 && have < batchMax; try++ {
+	limit := batchMax
+	if s.term != nil {
+		limit = postgresBatchMax
+	}
+	for try := 0; try < 2 && have < limit; try++ {
 		select {
 		case w := <-s.writes:
 			return w
@@ -116,10 +138,13 @@ func (s *Store) more(have int) *write {
 	return nil
 }
 
-// run does w within the open transaction. What it returns is wrong with all of that.
-func (t *tx) run(w *write) error {
+// run does w as the nth write of the open transaction. What it returns is wrong with all of that.
+func (t *tx) run(w *write, n int) error {
 	if w.err = w.ctx.Err(); w.err != nil {
 		return nil
+	}
+	if t.s.term != nil {
+		return t.runQueued(w, n)
 	}
 	if err := t.Exec(`SAVEPOINT w`); err != nil {
 		return err
@@ -133,8 +158,28 @@ func (t *tx) run(w *write) error {
 	}
 	t.gone, t.then = t.gone[:gone], t.then[:then]
 	err := t.Exec(`ROLLBACK TO w`)
-	t.WriteOn() // the others have not met what is damaged
+	t.Conn.(*sqlite.Engine).WriteOn() // the others have not met what is damaged
 	return errors.Join(err, t.Exec(`RELEASE w`))
+}
+
+// runQueued is run on PostgreSQL, where w may meet the error of a statement that an earlier write has queued.
+// Its savepoint then does not exist, because each has its own name, and so the whole batch fails.
+func (t *tx) runQueued(w *write, n int) error {
+	savepoint := "w" + strconv.Itoa(n)
+	if err := t.Exec(`SAVEPOINT ` + savepoint); err != nil {
+		return err
+	}
+	gone, then := len(t.gone), len(t.then)
+	if w.err = retryable(w.call(t)); w.err != nil {
+		t.gone, t.then = t.gone[:gone], t.then[:then]
+		if err := t.Conn.Exec(`ROLLBACK TO ` + savepoint); err != nil {
+			if postgres.Code(w.err) != "" { // it is the cause; any other error is about w alone
+				return w.err
+			}
+			return err
+		}
+	}
+	return t.Exec(`RELEASE ` + savepoint)
 }
 
 // call makes an error of a panic: the others of the batch must not suffer.
@@ -148,7 +193,7 @@ func (w *write) call(t *tx) (err error) {
 }
 
 // A lostError says that a commit failed. What was in it may still be there after a
-// crash, so files that it names must stay until the next start.
+// crash or a takeover, so files that it names must stay until the next start.
 type lostError struct{ err error }
 
 func (e *lostError) Error() string { return "write the object index: " + e.err.Error() }
@@ -158,7 +203,7 @@ func (e *lostError) Unwrap() []error {
 	if s, ok := errors.AsType[*sqlite.Error](e.err); ok && s.Code&0xff == sqlite3.SQLITE_FULL {
 		return []error{errFull, e.err}
 	}
-	return []error{e.err}
+	return []error{retryable(e.err)}
 }
 
 // errFull says that there is no room for more.

@@ -1,0 +1,107 @@
+package object
+
+import (
+	"context"
+	"io"
+	"strings"
+
+	"eucad/store/cloud"
+)
+
+// The cloud keeps files of its own as objects in a hidden bucket, so that checks, backups and
+// restores treat them like any other. S3 accepts no such bucket name, and no account has this ID.
+const (
+	systemBucket = "eucad:system"
+	systemOwner  = "eucad"
+)
+
+// A Folder holds files of the cloud itself. No account can see them or pays for them.
+type Folder struct {
+	s      *Store
+	prefix string
+}
+
+// Folder returns the folder with this name.
+func (s *Store) Folder(name string) Folder { return Folder{s, name + "/"} }
+
+// bucket returns the hidden bucket, or nil before its first file.
+func (f Folder) bucket() *Bucket {
+	found, _ := f.s.buckets.Load(systemBucket)
+	b, _ := found.(*Bucket)
+	return b
+}
+
+// List returns the size of each file by its name.
+func (f Folder) List(ctx context.Context) (map[string]int64, error) {
+	all, err := f.versions(ctx, "")
+	sizes := map[string]int64{}
+	for _, v := range all {
+		sizes[v.Name] = v.Size
+	}
+	return sizes, err
+}
+
+// versions returns the files whose names begin with prefix.
+func (f Folder) versions(ctx context.Context, prefix string) (all []Version, err error) {
+	b := f.bucket()
+	for q, more := (Query{Prefix: f.prefix + prefix, Most: 1000}), b != nil; more; {
+		l, err := f.s.List(ctx, b, q)
+		if err != nil {
+			return nil, err
+		}
+		for _, v := range l.Versions {
+			v.Name = strings.TrimPrefix(v.Name, f.prefix)
+			all = append(all, v)
+		}
+		q.After, more = l.Last, l.More
+	}
+	return all, nil
+}
+
+// Put stores a file durably, in place of any with the same name.
+func (f Folder) Put(ctx context.Context, name string, r io.Reader, size int64) error {
+	return f.put(ctx, name, r, size, func() error { return nil })
+}
+
+// put is Put with a check, which runs after all of r was read and can refuse the file.
+func (f Folder) put(ctx context.Context, name string, r io.Reader, size int64, check func() error) error {
+	if f.bucket() == nil {
+		if err := f.s.CreateBucket(ctx, systemBucket, systemOwner, nil, nil); err != nil && f.bucket() == nil {
+			return err
+		}
+	}
+	_, err := f.s.Put(ctx, f.bucket(), New{Name: f.prefix + name, Body: r, Size: size,
+		Seal: func() (string, string, error) { return "", "", check() }})
+	return err
+}
+
+// Get writes a file to w.
+func (f Folder) Get(ctx context.Context, name string, w io.Writer) error {
+	b := f.bucket()
+	if b == nil {
+		return noKey(name)
+	}
+	o, err := f.s.Get(ctx, b, f.prefix+name, "")
+	if err != nil {
+		return err
+	}
+	defer o.Close()
+	return o.Read(ctx, w, 0, o.Size)
+}
+
+// Delete deletes a file, if it exists.
+func (f Folder) Delete(ctx context.Context, name string) error {
+	return f.delete(ctx, Target{Name: name})
+}
+
+func (f Folder) delete(ctx context.Context, t Target) error {
+	b := f.bucket()
+	if b == nil {
+		return nil
+	}
+	t.Name = f.prefix + t.Name
+	_, err := f.s.Delete(ctx, b, t)
+	return err
+}
+
+func isNoKey(err error) bool { return cloud.FaultCode(err) == "NoSuchKey" }
