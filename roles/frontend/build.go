@@ -82,7 +82,7 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 			return nil, err
 		}
 	}
-	objectStore, err := openObjectStore(ctx, f.cfg, f.db)
+	objectStore, err := openObjectStore(ctx, f.cfg, f.db, opt.Term)
 	if err != nil {
 		return nil, err
 	}
@@ -162,11 +162,13 @@ func (f *FrontEnd) build(
 	if err := f.publish(ctx); err != nil {
 		return err
 	}
-	contents := &contents{Disks: objectStore.Disks(), db: db, open: f.opt.OpenImage, images: map[string]Image{}}
+	f.images = newImageFiles(filepath.Join(cfg.Dir, "images"), objectStore, f.opt)
+	contents := &contents{Disks: objectStore.Disks(), db: db, open: f.opt.OpenImage, files: f.images,
+		images: map[string]Image{}}
 
 	// Authentication, and what else every call passes through.
 	books := newBooks(db, objectStore, cfg, types, f.zones)
-	calls, err := openCalls(ctx, db, cfg, books)
+	calls, err := openCalls(ctx, db, cfg, books, objectStore.Folder("audit"), f.opt.Term != nil)
 	if err != nil {
 		return err
 	}
@@ -188,7 +190,7 @@ func (f *FrontEnd) build(
 			CheckObjectAccess: objects.CheckAccess,
 			Cfg:               action.Config{Site: cfg.Site, Zones: f.zones, Types: types, Policy: policy}},
 		ec2Loops: []service.Loop{
-			{Name: "flow logs", Every: flowlog.FinishEvery, Do: flowLogs.Finish},
+			{Name: "flow logs", Every: f.flowLogInterval(), Do: flowLogs.Finish},
 			{Name: "images", Every: collectEvery, RealTime: true, Do: f.collectImages},
 			{Name: "snapshot repair", Every: time.Hour, RealTime: true, Do: repair.Run},
 		},
@@ -212,7 +214,7 @@ func (f *FrontEnd) build(
 	sender := deliver.New(db, deliver.Options{Site: cfg.Site, Started: controller.Started, Fencing: rescuer.Wake,
 		OtherAPIs: f.otherAPIs})
 	orphans := f.newOrphans(objectStore)
-	mover := newMover(db, cfg.Dir, objects, f.opt)
+	mover := newMover(db, cfg.Dir, objects, f.images, f.opt)
 
 	if cfg.PeerListen != "" {
 		if err := f.openPeers(ctx); err != nil {
@@ -221,7 +223,7 @@ func (f *FrontEnd) build(
 	}
 	f.admin = &admin.Server{
 		DB: db, Site: cfg.Site, Zones: f.zones, CABundle: f.bundle,
-		Import: f.opt.Import, Orphans: f.opt.Orphans, Hosts: f.Hosts(), FrontEnds: frontEnds{f},
+		Import: f.images.add, Orphans: f.opt.Orphans, Hosts: f.Hosts(), FrontEnds: frontEnds{f},
 		PowerSave: policy.Name() == "powersave", Drained: rescuer.Wake, CheckDeletion: objects.checkDeletion,
 		Types: types, Prices: cfg.Prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
 		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,
@@ -234,7 +236,7 @@ func (f *FrontEnd) build(
 	f.tasks = []func(context.Context) error{
 		controller.Run, sender.Run, rescuer.Run, keeper.Run, mover.Run, calls.trail.Run, gate.run,
 		func(ctx context.Context) error { return objects.endpoints.run(ctx, f.whileLeading) },
-		orphans.Reconcile, rescuer.Consolidate, f.admin.RunCheckups, streams.Run,
+		orphans.Reconcile, rescuer.Consolidate, f.admin.RunCheckups, streams.Run, f.syncImages, f.syncTrail,
 	}
 	if f.opt.Group != nil {
 		f.tasks = append(f.tasks, f.followGroup)

@@ -3,6 +3,7 @@ package frontend
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"path/filepath"
@@ -31,12 +32,25 @@ type calls struct {
 	throttle   throttle.Throttle
 	suspended  suspensions
 	authorizer *authorizer
+
+	archived bool          // the object store has files of the trail
+	unmended []audit.Event // the last calls before this start, until syncTrail has compared them with those files
 }
 
-func openCalls(ctx context.Context, db *store.DB, cfg config.Config, books *books) (*calls, error) {
+func openCalls(
+	ctx context.Context, db *store.DB, cfg config.Config, books *books, archive audit.Archive, shared bool,
+) (_ *calls, err error) {
 	c := &calls{db: db, region: cfg.Region, books: books,
 		trail: audit.Open(filepath.Join(cfg.Dir, "audit"), cfg.Region, db.Troubles())}
 	c.throttle.Factor, c.suspended.db, c.authorizer = c.requestRate, db, newAuthorizer(db, cfg.Region)
+	if shared {
+		c.archived, err = true, c.trail.Share(ctx, archive)
+	} else {
+		c.archived, err = c.trail.Inherit(ctx, archive)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open the audit trail: %w", err)
+	}
 	if err := c.mendTrail(ctx); err != nil {
 		slog.Warn("the audit trail may be missing the last requests before this start", "err", err)
 	}
@@ -136,12 +150,26 @@ func (c *calls) resources(req *query.Request) (all []audit.Resource) {
 // mendTrail adds to the audit trail what the store has done and a
 // front end that was killed could not tell any more.
 func (c *calls) mendTrail(ctx context.Context) error {
-	const most = 500 // more than are done between two writes of the trail
-	var last []audit.Event
-	err := c.db.Read(ctx, func(rx store.Rx) error {
+	most := 500 // more than are done between two writes of the trail
+	last, err := c.lastCalls(ctx, most)
+	if !c.archived {
+		return cmp.Or(err, c.trail.Mend(ctx, last))
+	}
+	// The previous leader's disk may have the only copy of all calls since its last upload.
+	const limit = 32_000
+	for err == nil && len(last) == most && most < limit && last[most-1].Time.Sub(last[0].Time) < 2*uploadEvery {
+		most *= 4
+		last, err = c.lastCalls(ctx, most)
+	}
+	c.unmended = last // a start must not wait for the S3 backend
+	return err
+}
+
+func (c *calls) lastCalls(ctx context.Context, most int) (last []audit.Event, err error) {
+	err = c.db.Read(ctx, func(rx store.Rx) error {
 		return rx.LastCalls(ctx, most, func(call cloud.Call, at time.Time) { last = append(last, audit.New(call, at)) })
 	})
-	return cmp.Or(err, c.trail.Mend(ctx, last))
+	return last, err
 }
 
 // suspensions are the accounts whose calls are refused. Each call asks, so they are in memory.

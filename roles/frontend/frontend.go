@@ -136,6 +136,7 @@ type FrontEnd struct {
 	services []service.Service
 	streams  *connect.Server
 	objects  *objects
+	images   *imageFiles
 	calls    *calls
 	tasks    []func(context.Context) error // controllers and other work that belongs to no service
 
@@ -274,6 +275,7 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 	slog.Info("ready", "endpoint", f.cfg.Endpoint)
 	err := g.Wait()
 	f.calls.trail.Flush()
+	f.uploadLogs(ctx)
 	if err := f.objects.DeliverLogs(context.WithoutCancel(ctx)); err != nil {
 		slog.Warn("the last S3 access log records were not delivered", "err", err)
 	}
@@ -305,6 +307,7 @@ func endsAfter(ctx context.Context, g *errgroup.Group, first func(context.Contex
 // Close closes the store. It is called once, after Run.
 func (f *FrontEnd) Close() error {
 	f.hangUp()
+	f.images.close()
 	return errors.Join(f.objects.Store.Close(), f.db.Close())
 }
 

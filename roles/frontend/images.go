@@ -34,21 +34,11 @@ func (f *FrontEnd) collectImages(ctx context.Context) error {
 			continue
 		}
 		hash, _, _ := strings.Cut(file.Name(), ".")
-		used := true
-		err = f.db.Read(ctx, func(rx store.Rx) (err error) {
-			if used, err = rx.CopyRepairDue(ctx); err != nil || used { // it may be the source of an empty copy
-				return err
-			}
-			used, err = rx.HashUsed(ctx, hash)
-			return err
-		})
+		keep, err := f.keepsImage(ctx, hash)
 		if err != nil {
 			return err
 		}
-		if !used && f.opt.IsBase != nil {
-			used = f.opt.IsBase(hash) // by a guest that a restored store does not know
-		}
-		if !used && !f.serversNeed(ctx, hash) && !f.objects.Store.Held() { // by a running backup
+		if !keep {
 			slog.Info("removing an unused image file", "hash", hash)
 			crash.Before("remove", file.Name())
 			if err := errors.Join(os.Remove(filepath.Join(dir, file.Name())), f.objects.contents.forget(hash)); err != nil {
@@ -56,7 +46,50 @@ func (f *FrontEnd) collectImages(ctx context.Context) error {
 			}
 		}
 	}
+	return f.collectStoredImages(ctx, then)
+}
+
+// collectStoredImages deletes the unused contents that were put into the object store before then.
+func (f *FrontEnd) collectStoredImages(ctx context.Context, then time.Time) error {
+	all, err := f.images.stored.List(ctx)
+	if err != nil {
+		return err
+	}
+	for hash, image := range all {
+		if image.Stored.After(then) {
+			continue
+		}
+		keep, err := f.keepsImage(ctx, hash)
+		if err == nil && !keep {
+			slog.Info("removing an unused image from the object store", "hash", hash)
+			err = f.images.stored.Delete(ctx, image)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// keepsImage reports whether the content of an image must stay.
+func (f *FrontEnd) keepsImage(ctx context.Context, hash string) (bool, error) {
+	if used, err := f.imageRecorded(ctx, hash); err != nil || used {
+		return true, err
+	}
+	// A restored store may not know every guest and volume, and a running backup may still need the file.
+	return f.opt.IsBase != nil && f.opt.IsBase(hash) || f.serversNeed(ctx, hash) || f.objects.Store.Held(), nil
+}
+
+// imageRecorded reports whether the store needs the content of an image.
+func (f *FrontEnd) imageRecorded(ctx context.Context, hash string) (used bool, err error) {
+	err = f.db.Read(ctx, func(rx store.Rx) (err error) {
+		if used, err = rx.CopyRepairDue(ctx); err != nil || used { // it may be the source of an empty copy
+			return err
+		}
+		used, err = rx.HashUsed(ctx, hash)
+		return err
+	})
+	return used, err
 }
 
 // serversNeed reports whether a volume may be based on an image file, though a restored store does

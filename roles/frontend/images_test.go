@@ -37,7 +37,7 @@ func TestCollectImages(t *testing.T) {
 	if file, err = os.Create(name); err != nil {
 		t.Fatal(err)
 	}
-	_, err = f.objects.contents.image(hash)
+	_, err = f.objects.contents.image(ctx, hash)
 	err = errors.Join(err, os.Chtimes(name, time.Time{}, time.Now().Add(-2*collectEvery)),
 		f.db.Write(ctx, func(tx store.Tx) error { return tx.PutSetting(ctx, "repair-copies", "due") }), f.collectImages(ctx))
 	if _, missing := os.Stat(name); err != nil || missing != nil {

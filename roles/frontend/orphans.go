@@ -13,7 +13,7 @@ import (
 func (f *FrontEnd) newOrphans(objects *object.Store) *orphan.Manager {
 	return &orphan.Manager{
 		DB: f.db, Objects: objects, Dir: f.cfg.Dir, Zones: f.zones, Server: f.volumes, Host: f.orphanHost,
-		Unreferenced: f.newChecker(objects).Unreferenced, ImagePath: f.opt.ImagePath, BucketKeys: s3.KMSKeysOf,
+		Unreferenced: f.newChecker(objects).Unreferenced, BucketKeys: s3.KMSKeysOf, ImagePath: f.images.path,
 		IsBase: func(hash string) bool { return f.opt.IsBase != nil && f.opt.IsBase(hash) },
 		ImageSize: func(hash string) (int64, error) {
 			m, err := f.opt.OpenImage(hash)

@@ -229,8 +229,7 @@ func (p *peers) volumes(w http.ResponseWriter, r *http.Request) {
 func (p *peers) image(w http.ResponseWriter, r *http.Request) {
 	path, ok := p.f.opt.ImagePath(r.PathValue("hash"))
 	if !ok {
-		peer.ServeError(w, r, peer.Errorf(http.StatusNotFound, peer.NotFound,
-			"there is no image file with the hash %q", r.PathValue("hash")))
+		p.f.images.serveStored(w, r, r.PathValue("hash"))
 		return
 	}
 	f, err := os.Open(path)

@@ -15,7 +15,7 @@ import (
 )
 
 // newMover returns what brings disks from objects, and images to them.
-func newMover(db *store.DB, dir string, objects *objects, opt Options) *transfer.Mover {
+func newMover(db *store.DB, dir string, objects *objects, images *imageFiles, opt Options) *transfer.Mover {
 	e := &exporter{dir: dir, objects: objects, convert: opt.Export}
 	return transfer.New(db, transfer.Options{
 		Open: objects.Fetch,
@@ -26,7 +26,7 @@ func newMover(db *store.DB, dir string, objects *objects, opt Options) *transfer
 			if anyData {
 				kind = "data"
 			}
-			c, err := opt.Import(ctx, r, size, kind, say)
+			c, err := images.add(ctx, r, size, kind, say)
 			return transfer.Content(c), err
 		},
 		Export: e.export,

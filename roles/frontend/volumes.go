@@ -69,8 +69,9 @@ type Image interface {
 // and images that were imported, which are files.
 type contents struct {
 	object.Disks
-	db   *store.DB
-	open func(hash string) (Image, error)
+	db    *store.DB
+	open  func(hash string) (Image, error)
+	files *imageFiles
 
 	mu     sync.Mutex
 	images map[string]Image // that were opened, by hash
@@ -96,7 +97,16 @@ func isHash(id string) bool {
 	return err == nil && len(b) == 32
 }
 
-func (c *contents) image(hash string) (Image, error) {
+func (c *contents) image(ctx context.Context, hash string) (Image, error) {
+	c.mu.Lock()
+	open := c.images[hash]
+	c.mu.Unlock()
+	if open != nil {
+		return open, nil
+	}
+	if err := c.files.fetch(ctx, hash); err != nil {
+		return nil, err
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if m := c.images[hash]; m != nil {
@@ -105,6 +115,7 @@ func (c *contents) image(hash string) (Image, error) {
 	m, err := c.open(hash)
 	c.db.Troubles().Note(imageTrouble+hash, err, imageMend)
 	if err != nil {
+		c.files.distrust(hash)
 		return nil, fmt.Errorf("%w: %w", errImageUnreadable, err)
 	}
 	if len(c.images) >= imagesMost {
@@ -147,6 +158,7 @@ func (c *contents) failed(hash string, m Image, err error) error {
 		return err
 	}
 	c.db.Troubles().Set(imageTrouble+hash, err, imageMend)
+	c.files.distrust(hash)
 	delete(c.images, hash)
 	return errors.Join(fmt.Errorf("%w: %w", errImageUnreadable, err), m.Close())
 }
@@ -223,7 +235,7 @@ func (c *contents) Blocks(ctx context.Context, id string) (size int64, has []byt
 	if !isHash(id) {
 		return c.Disks.Blocks(ctx, id)
 	}
-	m, err := c.image(id)
+	m, err := c.image(ctx, id)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -256,7 +268,7 @@ func (c *contents) ReadBlock(ctx context.Context, id string, n int64) ([]byte, e
 	if !isHash(id) {
 		return c.Disks.ReadBlock(ctx, id, n)
 	}
-	m, err := c.image(id)
+	m, err := c.image(ctx, id)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -35,18 +36,30 @@ func (q *Query) wants(e *Event) bool {
 // Search returns the last events that are wanted, up to so many, oldest first.
 func (t *Trail) Search(ctx context.Context, q Query, most int) ([]Event, error) {
 	t.Flush()
-	all, err := t.changes.search(ctx, &q, most)
+	all, err := t.search(ctx, &t.changes, &q, most)
 	if err == nil {
 		var more []Event
-		more, err = t.others.search(ctx, &q, most)
+		more, err = t.search(ctx, &t.others, &q, most)
 		all = append(all, more...)
 	}
 	slices.SortStableFunc(all, func(a, b Event) int { return a.Time.Compare(b.Time) })
 	return all[max(len(all)-most, 0):], err
 }
 
-func (j *journal) search(ctx context.Context, q *Query, most int) (all []Event, err error) {
-	for _, n := range slices.Backward(j.numbers()) {
+func (t *Trail) search(ctx context.Context, j *journal, q *Query, most int) (all []Event, err error) {
+	stored, err := t.stored(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// A leader reconstructs the calls that its predecessor had not uploaded (Mend). If the original
+	// events arrive later, they replace those in the newer file.
+	type call struct{ request, name string }
+	newer := map[call]int{} // where in all the events of newer files are
+	for _, n := range slices.Backward(slices.Sorted(maps.Keys(j.allSizes(stored)))) {
+		if err := t.fetch(ctx, j.path(n), stored); err != nil {
+			return nil, err
+		}
+		before := len(all)
 		err := backward(j.path(n), func(line []byte) bool {
 			if q.Changes && bytes.Contains(line, []byte(`"readOnly":true`)) { // most are, and need not be parsed
 				return true
@@ -54,7 +67,11 @@ func (j *journal) search(ctx context.Context, q *Query, most int) (all []Event, 
 			var e Event
 			if bytes.Contains(line, []byte(q.Text)) && bytes.Contains(line, []byte(q.Account)) &&
 				json.Unmarshal(line, &e) == nil && q.wants(&e) {
-				all = append(all, e)
+				if at, ok := newer[call{e.RequestID, e.Name}]; ok {
+					all[at] = e
+				} else {
+					all = append(all, e)
+				}
 			}
 			return len(all) < most && ctx.Err() == nil
 		})
@@ -63,6 +80,11 @@ func (j *journal) search(ctx context.Context, q *Query, most int) (all []Event, 
 		}
 		if len(all) >= most {
 			break
+		}
+		for at := before; at < len(all); at++ {
+			if e := &all[at]; e.RequestID != "" && e.Parameters == nil && e.Resources == nil {
+				newer[call{e.RequestID, e.Name}] = at
+			}
 		}
 	}
 	slices.Reverse(all)
@@ -99,7 +121,7 @@ func backward(name string, f func(line []byte) bool) error {
 // done, and the process ended before it could tell.
 func (t *Trail) Mend(ctx context.Context, last []Event) error {
 	most := 2*len(last) + 1 // the trail has calls of S3, too
-	have, err := t.changes.search(ctx, &Query{}, most)
+	have, err := t.search(ctx, &t.changes, &Query{}, most)
 	if err != nil {
 		return err
 	}

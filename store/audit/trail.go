@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,7 +26,8 @@ import (
 
 const (
 	fileMost   = 32 << 20 // bytes, from which on another file is begun
-	filesMost  = 16       // of each kind; the oldest ones go
+	filesMost  = 16       // full files of each kind; the oldest ones go
+	countMost  = 1000     // files of each kind, however small
 	waitMost   = 8 << 20  // bytes of each kind that wait for the disk
 	flushEvery = 100 * time.Millisecond
 )
@@ -35,6 +37,7 @@ type Trail struct {
 	region   string
 	troubles *trouble.List
 	wake     chan struct{}
+	archive  Archive // nil unless the trail is or was shared
 
 	mu              sync.Mutex
 	changes, others journal
@@ -48,6 +51,9 @@ type Trail struct {
 type journal struct {
 	prefix string
 	most   int64 // fileMost, but for tests
+
+	first    int   // lowest number that this process may write to; see archive.go
+	rotateAt int64 // replaces most as the size of a file, unless it is 0
 
 	waiting []byte // under Trail.mu
 	lost    int    // events of which it has not told yet; the same
@@ -156,12 +162,17 @@ func (t *Trail) Lost() int {
 
 func (j *journal) path(n int) string { return fmt.Sprintf("%s%06d.jsonl", j.prefix, n) }
 
+// number returns the number of the file with this name, if it belongs to the journal.
+func (j *journal) number(name string) (n int, ok bool) {
+	n, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(name, filepath.Base(j.prefix)), ".jsonl"))
+	return n, err == nil
+}
+
 // numbers returns those of the files, in order.
 func (j *journal) numbers() (all []int) {
 	files, _ := os.ReadDir(filepath.Dir(j.prefix)) // there may be none yet
 	for _, f := range files {
-		digits := strings.TrimSuffix(strings.TrimPrefix(f.Name(), filepath.Base(j.prefix)), ".jsonl")
-		if n, err := strconv.Atoi(digits); err == nil {
+		if n, ok := j.number(f.Name()); ok {
 			all = append(all, n)
 		}
 	}
@@ -169,16 +180,38 @@ func (j *journal) numbers() (all []int) {
 	return all
 }
 
+// sizes returns the size of each file by its number.
+func (j *journal) sizes() map[int]int64 {
+	sizes := map[int]int64{}
+	for _, n := range j.numbers() {
+		if info, err := os.Stat(j.path(n)); err == nil {
+			sizes[n] = info.Size()
+		}
+	}
+	return sizes
+}
+
+// expired returns the oldest files, which must go to leave space for one more full file.
+func (j *journal) expired(sizes map[int]int64) []int {
+	all := slices.Sorted(maps.Keys(sizes))
+	var total int64
+	for i, n := range slices.Backward(all) {
+		if total += min(sizes[n], j.most); total > (filesMost-1)*j.most || len(all)-i > countMost {
+			return all[:i+1]
+		}
+	}
+	return nil
+}
+
 // write appends all of the lines, or none.
 func (j *journal) write(lines []byte) error {
-	all := j.numbers()
-	last, size := slices.Max(append(all, 1)), int64(0)
+	last, size := slices.Max(append(j.numbers(), 1, j.first)), int64(0)
 	if fi, err := os.Stat(j.path(last)); err == nil {
 		size = fi.Size()
 	}
-	if size >= j.most {
+	if size >= cmp.Or(j.rotateAt, j.most) {
 		last, size = last+1, 0
-		for _, n := range all[:max(len(all)+1-filesMost, 0)] {
+		for _, n := range j.expired(j.sizes()) {
 			os.Remove(j.path(n)) // or the next time
 		}
 	}

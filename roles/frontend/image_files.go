@@ -1,0 +1,173 @@
+package frontend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+
+	"eucad/api/admin"
+	"eucad/net/guard"
+	"eucad/roles/peer"
+	"eucad/store/file"
+	"eucad/store/object"
+)
+
+// imageFiles are the contents of images. With a database the object store has them all, and the
+// image directory is a cache. Without one the directory has them, unless the cloud had a database before.
+type imageFiles struct {
+	dir      string
+	stored   object.Images
+	shared   bool // imports go to the object store
+	importer admin.Importer
+	cached   func(hash string) (path string, ok bool)
+
+	life    context.Context // of downloads, which outlast the requests that time out waiting for them
+	cancel  func()
+	running sync.WaitGroup
+
+	mu        sync.Mutex
+	downloads map[string]*download // by hash
+	suspect   map[string]bool      // files that could not be read, by hash
+}
+
+// A download fills the cache with one file.
+type download struct {
+	done chan struct{}
+	err  error
+}
+
+func newImageFiles(dir string, objects *object.Store, opt Options) *imageFiles {
+	m := &imageFiles{dir: dir, stored: objects.Images(), shared: opt.Term != nil, importer: opt.Import,
+		cached: opt.ImagePath, downloads: map[string]*download{}, suspect: map[string]bool{}}
+	m.life, m.cancel = context.WithCancel(context.Background())
+	return m
+}
+
+// close ends all downloads.
+func (m *imageFiles) close() {
+	m.mu.Lock()
+	m.cancel()
+	m.mu.Unlock()
+	m.running.Wait()
+}
+
+// add imports an image; see admin.Importer. It always uploads, which also repairs a damaged copy.
+func (m *imageFiles) add(
+	ctx context.Context, r io.Reader, size int64, kind string, progress func(step string, done, total int64),
+) (admin.Content, error) {
+	c, err := m.importer(ctx, r, size, kind, progress)
+	if err != nil || !m.shared {
+		return c, err
+	}
+	path, ok := m.cached(c.Hash)
+	if !ok {
+		return admin.Content{}, fmt.Errorf("the imported image file %s is missing from %s", c.Hash, m.dir)
+	}
+	err = m.stored.Put(ctx, path, func(r io.Reader, size int64) io.Reader {
+		return &told{Reader: r, total: size, say: progress}
+	})
+	if err != nil {
+		// Not a fault, which would end an import task as its owner's mistake.
+		return admin.Content{}, fmt.Errorf("copy the image to the object store: %v", err)
+	}
+	return c, nil
+}
+
+// path returns the file of an image, after downloading it if necessary.
+func (m *imageFiles) path(hash string) (string, bool) {
+	if err := m.fetch(m.life, hash); err != nil {
+		slog.Warn("cannot download an image file", "hash", hash, "err", err)
+	}
+	return m.cached(hash)
+}
+
+// distrust makes the next fetch replace a cached file.
+func (m *imageFiles) distrust(hash string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.suspect[hash] = true
+}
+
+// fetch downloads an image unless the directory has it. An error means that a retry may succeed.
+// If the object store has no sound copy, opening the file reports that it is missing.
+func (m *imageFiles) fetch(ctx context.Context, hash string) error {
+	m.mu.Lock()
+	d := m.downloads[hash]
+	if _, ok := m.cached(hash); d == nil && (ok && !m.suspect[hash] || m.life.Err() != nil) {
+		m.mu.Unlock()
+		return m.life.Err()
+	}
+	if d == nil {
+		d = &download{done: make(chan struct{})}
+		m.downloads[hash] = d
+		m.running.Go(func() {
+			defer close(d.done)
+			d.err = m.download(m.life, hash)
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			if delete(m.downloads, hash); d.err == nil {
+				delete(m.suspect, hash)
+			}
+		})
+	}
+	m.mu.Unlock()
+	select {
+	case <-d.done:
+		if d.err != nil {
+			return fmt.Errorf("download the image file %s: %v", hash, d.err) // not a fault; see add
+		}
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("wait for the download of the image file %s: %w", hash, ctx.Err())
+	}
+}
+
+func (m *imageFiles) download(ctx context.Context, hash string) error {
+	image, ok, err := m.stored.Find(ctx, hash)
+	if err != nil || !ok {
+		return err
+	}
+	if err := file.CheckRoom(m.dir, image.Size); err != nil {
+		return err
+	}
+	out, err := os.CreateTemp(m.dir, ".new-") // disk.OpenStore removes these after a crash
+	if err != nil {
+		return err
+	}
+	defer os.Remove(out.Name())
+	defer out.Close()
+	switch err := m.stored.Get(ctx, image, out); {
+	case object.Lost(err) || errors.Is(err, fs.ErrNotExist):
+		slog.Error("the object store has no sound copy of an image file; import it again", "hash", hash, "err", err)
+		return nil
+	case err != nil:
+		return err
+	}
+	return file.Publish(out, filepath.Join(m.dir, image.File))
+}
+
+// serveStored sends a host an image that is not cached. It streams, because the host would time out
+// waiting for a whole download.
+func (m *imageFiles) serveStored(w http.ResponseWriter, r *http.Request, hash string) {
+	image, ok, err := m.stored.Find(r.Context(), hash)
+	if err == nil && !ok {
+		err = peer.Errorf(http.StatusNotFound, peer.NotFound, "there is no image file with the hash %q", hash)
+	}
+	if err != nil {
+		peer.ServeError(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Length", strconv.FormatInt(image.Size, 10))
+	if err := m.stored.Get(r.Context(), image, guard.Patient(w)); err != nil {
+		slog.Warn("cannot send an image file", "hash", hash, "err", err)
+		panic(http.ErrAbortHandler)
+	}
+}
