@@ -61,10 +61,14 @@ func TestListDeleted(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.put("z", nil)
+	name := `'m/' || (100000 + n)`
+	if r.db != nil {
+		name = `convert_to(` + name + `, 'UTF8')`
+	}
 	r.must(r.s.write(t.Context(), func(t *tx) error {
 		return t.Exec(`WITH RECURSIVE c (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < ?) INSERT INTO version
 			(bucket, name, age, own, marker, at, size, etag, meta, blob)
-			SELECT ?, printf('m/%06d', n), -1, 0, 1, 0, 0, '', '', 0 FROM c`, 2*hiddenMost+10, r.b.id)
+			SELECT ?, `+name+`, -1, 0, 1, 0, 0, '', '', 0 FROM c`, 2*hiddenMost+10, r.b.id)
 	}))
 	for _, delimiter := range []string{"", "/"} {
 		q := Query{Most: 10, Delimiter: delimiter}
