@@ -21,6 +21,7 @@ import (
 
 	"eucad/net/guard"
 	"eucad/roles/gossip"
+	"eucad/roles/member"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/roles/volume"
@@ -139,6 +140,7 @@ func (p *peers) handler() http.Handler {
 	}
 	all := http.NewServeMux()
 	all.Handle("/", peer.Only(mux, peer.Node, peer.Cluster))
+	all.Handle("GET "+member.KeysPath, peer.Only(peer.Handle(p.keys), peer.FrontEnd))
 	if p.f.opt.Forwarded != nil {
 		all.Handle("GET "+plan.ForwardPath, peer.Only(p.f.opt.Forwarded, peer.FrontEnd))
 	}

@@ -24,11 +24,17 @@ func TestCheckFirewall(t *testing.T) {
 		{"all", "127.0.0.1:8773", "", "on", ""},
 		{"all", "0.0.0.0:8773", "10.0.0.1:8774", "on",
 			"guests' traffic, 8773/tcp, 8774/tcp, 8775/tcp, 8775/udp, 8776/tcp, 8776/udp, 8777/udp"},
+		{"all with a database", "0.0.0.0:8773", "10.0.0.1:8774", "on",
+			"guests' traffic, 8773/tcp, 8774/tcp, 8776/tcp, 8776/udp, 8784/tcp, 8785/tcp, 8785/udp, 8786/tcp, 8786/udp, " +
+				"8777/udp"},
 		{"frontend", "10.0.0.1:443", "10.0.0.1:9000", "on", "443/tcp, 9000/tcp, 9002/tcp, 9002/udp"},
 		{"node", "127.0.0.1:8773", "", "off", "8774/tcp, 8775/tcp, 8775/udp, 4789/udp"},
 	} {
 		c := config.Default()
 		c.Roles, c.Listen, c.PeerListen, c.Mesh = []string{tt.roles}, tt.listen, tt.peers, tt.mesh
+		if c.Dir = t.TempDir(); tt.roles == "all with a database" {
+			c.Roles, c.Database = []string{"all"}, "postgres://db/eucad"
+		}
 		ns, err := link.NewNS()
 		if err != nil {
 			t.Fatal(err)

@@ -37,7 +37,7 @@ func newSite(t *testing.T) *site {
 
 	database, err := postgres.Parse(s.one.Database, "")
 	s.must(err)
-	s.db, err = schema.Open(filepath.Join(s.one.Dir, "eucad.db"), store.WithTerm(pgtest.Term(t, database)))
+	s.db, err = schema.Open(filepath.Join(s.one.Dir, "eucad.db"), store.WithPostgres(pgtest.Term(t, database)))
 	s.must(err)
 	t.Cleanup(func() { s.db.Close() })
 	s.change(func(tx store.Tx) error {

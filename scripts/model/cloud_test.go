@@ -2,6 +2,7 @@ package model
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -74,6 +75,7 @@ type cloud struct {
 // A process is one eucad.
 type process struct {
 	name, dir string
+	run       string // what a further node sees as /run
 	args, env []string
 	cmd       *exec.Cmd
 	exited    chan struct{}
@@ -154,9 +156,10 @@ func (c *cloud) start(p *process) {
 	args := append([]string{"--dir", p.dir}, p.args...)
 	cmd := exec.Command(c.binary, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if p == c.head {
-		c.must(os.MkdirAll(c.path("run"), 0o711))
-		cmd = withRun(c.path("run"), append([]string{c.binary}, args...)...)
+	if p == c.head || p.run != "" {
+		run := cmp.Or(p.run, c.path("run"))
+		c.must(os.MkdirAll(run, 0o711))
+		cmd = withRun(run, append([]string{c.binary}, args...)...)
 	}
 	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(os.Environ(), p.env...)
 	c.must(cmd.Start())
