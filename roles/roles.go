@@ -90,6 +90,8 @@ func play(ctx context.Context, c config.Config) error {
 		return host.RunFrontEnd(ctx, c)
 	case c.Hypervisor == "sim" && !isSimulatedHost(c):
 		return sim.Run(ctx, c)
+	case c.Database != "":
+		return host.RunHalves(ctx, c)
 	}
 	return host.Run(ctx, c)
 }

@@ -75,6 +75,14 @@ func firewallNeeds(c config.Config) firewall.Needs {
 	if peers == "" && !all {
 		peers = "0.0.0.0:8774"
 	}
+	_ = c.ResolveDatabase() // eucad reports a damaged file when it starts
+	if all && c.Database != "" { // see RunHalves
+		if at, err := frontEndAddr(c); err == nil {
+			listen(at.String(), toward, 0, "tcp")
+			listen(at.String(), toward, 2, "tcp", "udp") // the leader's gossip
+			peers = headAddr(at).String()
+		}
+	}
 	listen(peers, toward, 0, "tcp")
 	inZone := has("cluster") || has("node")
 	if inZone {

@@ -5,10 +5,14 @@ import (
 	"errors"
 	"path/filepath"
 
+	"golang.org/x/sync/errgroup"
+
 	"eucad/hyper/disk"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
 	"eucad/roles/lead"
+	"eucad/roles/member"
+	"eucad/store/trouble"
 )
 
 // RunFrontEnd plays a front end whose nodes are all elsewhere.
@@ -21,7 +25,12 @@ func RunFrontEnd(ctx context.Context, c config.Config) (err error) {
 		return err
 	}
 	if c.Database != "" {
-		return runLead(ctx, c, name, lead.Options{})
+		troubles := &trouble.List{}
+		m, err := member.Open(ctx, c, name, troubles)
+		if err != nil {
+			return err
+		}
+		return runMember(ctx, c, name, m, lead.Options{Troubles: troubles})
 	}
 	f, err := openFrontEnd(ctx, c, name)
 	if err != nil {
@@ -29,6 +38,15 @@ func RunFrontEnd(ctx context.Context, c config.Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	return f.Run(ctx)
+}
+
+// runMember is runLead until the cloud refuses this front end.
+func runMember(ctx context.Context, c config.Config, name string, m *member.Member, o lead.Options) error {
+	o.Admit, o.Deny, o.FrontEnd.ACME = m.Admit, &m.Deny, m.ACME()
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return m.Run(ctx) })
+	g.Go(func() error { return runLead(ctx, c, name, o) })
+	return g.Wait()
 }
 
 // runLead runs a front end that has a database. Of o.FrontEnd the caller sets only what concerns this host's guests.
