@@ -76,6 +76,7 @@ func firewallNeeds(c config.Config) firewall.Needs {
 		peers = "0.0.0.0:8774"
 	}
 	_ = c.ResolveDatabase() // eucad reports a damaged file when it starts
+
 	if all && c.Database != "" { // see RunHalves
 		if at, err := frontEndAddr(c); err == nil {
 			listen(at.String(), toward, 0, "tcp")

@@ -16,6 +16,7 @@ import (
 	"eucad/store/postgres"
 	"eucad/store/postgres/pgtest"
 	"eucad/store/schema"
+	"eucad/store/storetest"
 	"eucad/store/trouble"
 )
 
@@ -28,15 +29,14 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	s := &site{T: t, one: config.Default()}
-	s.one.Dir, s.one.Database = t.TempDir(), pgtest.URL(t)
+	database := storetest.Database(t)
+	s.one.Dir, s.one.Database = t.TempDir(), database.String()
 	s.one.Prices = s.write(s.one.Dir, "prices", "{}")
-	s.open(s.one, "one") // on an empty database
+	s.open(s.one, "one") // before the cloud has keys
 	_, err := peer.OpenCA(filepath.Join(s.one.Dir, "ca"))
 	s.must(err)
 	migrated := s.read(s.one.Dir, hostCAFile)
 
-	database, err := postgres.Parse(s.one.Database, "")
-	s.must(err)
 	s.db, err = schema.Open(filepath.Join(s.one.Dir, "eucad.db"), store.WithPostgres(pgtest.Term(t, database)))
 	s.must(err)
 	t.Cleanup(func() { s.db.Close() })
