@@ -29,6 +29,10 @@ func (p *peers) keys(ctx context.Context, _ struct{}) (member.Keys, error) {
 	if err := p.f.checkFrontEndsCanJoin(); err != nil { // the token may be older than the settings
 		return member.Keys{}, fault("%s", err)
 	}
+	// A caller that gives up waiting asks again, and the copying goes on where it stopped.
+	if err := p.f.shareFiles(ctx); err != nil {
+		return member.Keys{}, fault("the leader cannot share its files with another front end: %s", err)
+	}
 	slog.Info("sending the cloud's keys to a front end", "node", peer.Caller(ctx).Name)
 	return member.ReadKeys(p.f.cfg)
 }
