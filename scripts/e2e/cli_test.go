@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,7 +31,7 @@ const python = "/usr/bin/python3"
 // aws runs AWS's command line against the machine's cloud.
 func (m *machine) aws(args ...string) (string, error) {
 	m.t.Helper()
-	line, err := json.Marshal(append([]string{"--endpoint-url", url}, args...))
+	line, err := json.Marshal(append([]string{"--endpoint-url", cmp.Or(m.api, url)}, args...))
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -17,13 +17,18 @@ const powerButtonLoop = "" +
 // idleDisk returns a disk image for instances that nobody logs in to. It saves the CPU time of booting Linux.
 func (h *host) idleDisk() string {
 	h.t.Helper()
-	file, raw := filepath.Join(h.Dir, "idle.qcow2"), make([]byte, 1<<20)
+	return h.idleDiskIn(h.Dir)
+}
+
+func (m *machine) idleDiskIn(dir string) string {
+	m.t.Helper()
+	file, raw := filepath.Join(dir, "idle.qcow2"), make([]byte, 1<<20)
 	copy(raw, powerButtonLoop)
 	copy(raw[510:], "\x55\xaa")
 	if err := os.WriteFile(file+".raw", raw, 0o600); err != nil {
-		h.t.Fatal(err)
+		m.t.Fatal(err)
 	}
-	h.ok("qemu-img", "convert", "-q", "-f", "raw", "-O", "qcow2", file+".raw", file)
+	m.ok("qemu-img", "convert", "-q", "-f", "raw", "-O", "qcow2", file+".raw", file)
 	return file
 }
 

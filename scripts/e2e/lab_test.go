@@ -30,28 +30,7 @@ type lab struct {
 // until the test ends.
 func newLab(t testing.TB, layout string) *lab {
 	t.Helper()
-	files := needs(t)
-	l := &lab{t: t, dir: libvirttest.Dir(t), tiny: files.tiny}
-	l.env = []string{"EUCAD_LAB=" + filepath.Join(l.dir, "lab"), "EUCAD_BINARY=" + files.eucad, "EUCAD_LAB_OWNER=3"}
-	var err error
-	if l.owner, l.life, err = os.Pipe(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			out, _ := l.try("list")
-			t.Log(out)
-			logs, _ := filepath.Glob(filepath.Join(l.dir, "lab/hosts/*/eucad.log"))
-			consoles, _ := filepath.Glob(filepath.Join(l.dir, "lab/hosts/*/system.log"))
-			for _, name := range append(logs, consoles...) {
-				b, _ := os.ReadFile(name)
-				t.Logf("%s:\n%s", name, b)
-			}
-		}
-		l.do("down")
-		l.life.Close()
-		l.owner.Close()
-	})
+	l := emptyLab(t, (*lab).printLogs)
 	if strings.Contains(layout, "\n") {
 		file := filepath.Join(l.dir, "layout")
 		if err := os.WriteFile(file, []byte(layout), 0o600); err != nil {
@@ -61,6 +40,38 @@ func newLab(t testing.TB, layout string) *lab {
 	}
 	l.do("up", layout)
 	return l
+}
+
+// emptyLab returns a lab that is not up yet. If the test fails, it calls report before it removes the lab.
+func emptyLab(t testing.TB, report func(*lab)) *lab {
+	t.Helper()
+	files := needs(t)
+	l := &lab{t: t, dir: libvirttest.Dir(t), tiny: files.tiny}
+	l.env = []string{"EUCAD_LAB=" + filepath.Join(l.dir, "lab"), "EUCAD_BINARY=" + files.eucad, "EUCAD_LAB_OWNER=3"}
+	var err error
+	if l.owner, l.life, err = os.Pipe(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			report(l)
+		}
+		l.do("down")
+		l.life.Close()
+		l.owner.Close()
+	})
+	return l
+}
+
+func (l *lab) printLogs() {
+	out, _ := l.try("list")
+	l.t.Log(out)
+	logs, _ := filepath.Glob(filepath.Join(l.dir, "lab/hosts/*/eucad.log"))
+	consoles, _ := filepath.Glob(filepath.Join(l.dir, "lab/hosts/*/system.log"))
+	for _, name := range append(logs, consoles...) {
+		b, _ := os.ReadFile(name)
+		l.t.Logf("%s:\n%s", name, b)
+	}
 }
 
 // command is scripts/lab.

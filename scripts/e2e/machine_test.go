@@ -21,6 +21,7 @@ type machine struct {
 	said    func() string // what its eucad has logged
 	env     []string
 	cli     *cli
+	api     string // the URL of its cloud, if that is not url
 }
 
 // credentials has AWS's tools on the machine use the cloud's first account.

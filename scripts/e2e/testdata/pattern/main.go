@@ -2,6 +2,7 @@
 // out of its order:
 //
 //	pattern write DEVICE   goes on after the last record, and prints each one's number once it is flushed
+//	pattern slow DEVICE    does the same, but writes only a few records a second
 //	pattern busy DEVICE    does the same, and counts in pages of memory, of which none may miss a step
 //	pattern check DEVICE   prints the number of the last record
 //
@@ -25,14 +26,12 @@ const (
 	places = 251      // of the ring
 	apart  = 68 << 10 // bytes from one to the next
 	stride = 97       // places from a record to the next: not in the order in which a disk is copied
-
-	rest = 25 * time.Millisecond // between records: other tests need the CPUs, too
 )
 
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) != 3 {
-		log.Fatal("usage: pattern write|busy|check DEVICE")
+		log.Fatal("usage: pattern write|slow|busy|check DEVICE")
 	}
 	d := disk{
 		must(os.OpenFile(os.Args[2], os.O_RDWR|syscall.O_DIRECT|syscall.O_DSYNC, 0)),
@@ -41,6 +40,10 @@ func main() {
 	n := d.check()
 	if os.Args[1] == "busy" {
 		go count()
+	}
+	rest := 25 * time.Millisecond // between records: other tests need the CPUs, too
+	if os.Args[1] == "slow" {
+		rest *= 10
 	}
 	for fmt.Println(n); os.Args[1] != "check"; time.Sleep(rest) {
 		n++
