@@ -88,17 +88,10 @@ func play(ctx context.Context, c config.Config) error {
 	switch {
 	case role == "frontend":
 		return host.RunFrontEnd(ctx, c)
-	case c.Hypervisor == "sim" && !isSimulatedHost(c):
+	case c.Hypervisor == "sim" && host.IsWholeSimulator(c):
 		return sim.Run(ctx, c)
 	case c.Database != "":
 		return host.RunHalves(ctx, c)
 	}
 	return host.Run(ctx, c)
-}
-
-// isSimulatedHost reports whether --role all --hypervisor sim is one host of a cloud with several front ends, and
-// not a whole simulated cloud.
-func isSimulatedHost(c config.Config) bool {
-	return c.Database != "" && (c.PeerListen != "" || c.Join != "") && c.Sim == config.Default().Sim &&
-		!host.IsSimulator(c.Dir)
 }

@@ -77,6 +77,9 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 		return nil, err
 	}
 	opened = append(opened, f.db.Close)
+	if err := f.publish(ctx, cfg); err != nil {
+		return nil, err
+	}
 	if !opt.Silent && cfg.SerialSSH != "" {
 		if err := f.openSerialSSH(ctx); err != nil {
 			return nil, err
@@ -157,9 +160,6 @@ func (f *FrontEnd) build(
 		return f.firstAccount(ctx, tx)
 	})
 	if err != nil {
-		return err
-	}
-	if err := f.publish(ctx); err != nil {
 		return err
 	}
 	f.images = newImageFiles(filepath.Join(cfg.Dir, "images"), objectStore, f.opt)

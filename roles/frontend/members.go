@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/netip"
 
+	"eucad/roles/config"
 	"eucad/roles/member"
 	"eucad/roles/peer"
 	"eucad/store"
@@ -37,12 +38,13 @@ func (p *peers) keys(ctx context.Context, _ struct{}) (member.Keys, error) {
 	return member.ReadKeys(p.f.cfg)
 }
 
-// publish stores what the front ends of a cloud with a database share.
-func (f *FrontEnd) publish(ctx context.Context) error {
+// publish stores what the front ends of a cloud with a database share. Unlike f.cfg, given has no endpoint that
+// was derived from this host's address.
+func (f *FrontEnd) publish(ctx context.Context, given config.Config) error {
 	if f.opt.Term == nil {
 		return nil
 	}
-	return f.db.Write(ctx, func(tx store.Tx) error { return member.Publish(ctx, tx, f.cfg, f.opt.Name) })
+	return f.db.Write(ctx, func(tx store.Tx) error { return member.Publish(ctx, tx, given, f.opt.Name) })
 }
 
 // sharedMeshAddr returns the mesh address that the front end of a head's host has, or the zero Addr. A --role all

@@ -71,11 +71,14 @@ func hasCloud(dir string) bool {
 	return noStore == nil || noKey == nil
 }
 
-// IsSimulator reports whether dir is that of a whole simulated cloud, whose hosts have no directories and no file
-// with their name.
-func IsSimulator(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "name"))
-	return errors.Is(err, fs.ErrNotExist) && hasCloud(dir)
+// IsWholeSimulator reports whether --role all --hypervisor sim is a whole simulated cloud, and not one host of a
+// cloud with a database. Only a host has a file with its name, so the first start decides.
+func IsWholeSimulator(c config.Config) bool {
+	if c.Database == "" {
+		return true
+	}
+	_, err := os.Stat(filepath.Join(c.Dir, "name"))
+	return err != nil && (hasCloud(c.Dir) || c.PeerListen == "" || c.Sim != config.Default().Sim)
 }
 
 // checkHeadCanStay returns an error if this host is a node or head that could not go on beside a front end.

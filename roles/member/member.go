@@ -152,7 +152,7 @@ func (m *Member) check(ctx context.Context) error {
 }
 
 func (m *Member) checkKeys(r rows) error {
-	if _, err := r.secret("page-key"); err != nil { // every store has it from its first start
+	if _, err := r.secret("page-key"); err != nil { // a migrated store has it before the CAs
 		return err
 	}
 	for _, ca := range authorities {

@@ -43,6 +43,8 @@ func newThreeHosts(t *testing.T) *threeHosts {
 			}
 		})
 	}
+	unused := c.front
+	t.Cleanup(func() { c.front = unused }) // or its log would be printed twice
 	c.front = c.hosts[0]
 	return c
 }
@@ -91,7 +93,8 @@ func TestThreeHosts(t *testing.T) {
 	if os.Getenv("EUCAD_SLOW") != "" {
 		signal = syscall.SIGKILL
 	}
-	c, database := newThreeHosts(t), pgtest.URL(t)
+	database := pgtest.URL(t) // first, so that it outlives the hosts
+	c := newThreeHosts(t)
 	c.hosts[0].args = append(c.hosts[0].args, "--database", database)
 	c.start(c.hosts[0])
 	c.admin = c.account("admin")
