@@ -243,6 +243,8 @@ func (t *Target) Ways(c admin.Cloud, near string) ([]string, error) {
 		return nil, problemf("eucad install --role cluster --zone "+t.Zone+" HOST", "the zone %s has no head", t.Zone)
 	case t.Settings["join"] != "":
 		return []string{t.Settings["join"]}, nil
+	case c.Shared && net.ParseIP(host).IsLoopback():
+		return nil, problemf("eucad setup --peer-listen ADDRESS:8774", "the cloud accepts hosts only on loopback")
 	case host == "" || net.ParseIP(host).IsUnspecified():
 		return []string{near + ":" + port}, nil
 	case address == c.Address:

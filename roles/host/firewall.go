@@ -78,7 +78,7 @@ func firewallNeeds(c config.Config) firewall.Needs {
 	_ = c.ResolveDatabase() // eucad reports a damaged file when it starts
 
 	if all && c.Database != "" { // see RunHalves
-		if at, err := frontEndAddr(c); err == nil {
+		if at, err := frontEndAddr(c); err == nil && !at.Addr().IsLoopback() {
 			listen(at.String(), toward, 0, "tcp")
 			listen(at.String(), toward, 2, "tcp", "udp") // the leader's gossip
 			peers = headAddr(at).String()

@@ -36,13 +36,12 @@ func RunHalves(ctx context.Context, c config.Config) error {
 	if _, err := headCredentials(c); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	half := &headHalf{settings: c, alone: c.PeerListen == "" && at.Addr().IsLoopback()}
 	c.PeerListen = at.String()
-	r := &remote{c: c}
+	r := &remote{c: c, half: half}
 	r.c.Roles, r.c.PeerListen = []string{"cluster", "node"}, headAddr(at).String()
 	r.c.PublicRange = netip.Prefix{} // the zone uses the cloud's
 	r.c.Join, r.c.TokenFile = "", ""
-	half := &headHalf{settings: c}
-	r.half = half
 
 	name, err := nodeName(c.Dir)
 	if err != nil {

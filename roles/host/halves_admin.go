@@ -13,6 +13,7 @@ import (
 // A headHalf shows the head and node on the admin socket and the metrics address, which the front end serves.
 type headHalf struct {
 	settings config.Config        // of the whole process
+	alone    bool                 // no other host can reach this one, so it needs no tunnels
 	host     atomic.Pointer[host] // nil until the node is open
 }
 

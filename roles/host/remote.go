@@ -105,7 +105,11 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 	if r.peers, err = advertised(c, address, known); err != nil {
 		return err
 	}
-	if r.tunnels, err = openTunnels(c, creds.Identity().Name, w.Mesh, r.peers.Addr(), &r.troubles); err != nil {
+	inMesh, underlay := w.Mesh, r.peers.Addr()
+	if r.half != nil && r.half.alone {
+		inMesh, underlay = netip.Addr{}, netip.Addr{}
+	}
+	if r.tunnels, err = openTunnels(c, creds.Identity().Name, inMesh, underlay, &r.troubles); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.tunnels.close()) }()
