@@ -12,6 +12,7 @@ import (
 
 // Each law is broken by a change of the store, and found.
 func TestLaws(t *testing.T) {
+	sqliteOnly(t, "the checks run on a copy in SQLite")
 	t.Parallel()
 	db, ctx := open(t), t.Context()
 	n := cloud.NewDefaultNetwork("a", []string{"z1", "z2"})

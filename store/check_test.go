@@ -13,7 +13,7 @@ import (
 // check returns what is wrong in db.
 func check(t *testing.T, db *DB) (out []string) {
 	t.Helper()
-	all, err := Check(t.Context(), db.file)
+	all, err := TestCheckAny(t, db.file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,6 +24,7 @@ func check(t *testing.T, db *DB) (out []string) {
 }
 
 func TestCheck(t *testing.T) {
+	sqliteOnly(t, "the checks run on a copy in SQLite")
 	t.Parallel()
 	db, ctx := open(t), t.Context()
 	write := func(fn func(Tx) error) {
@@ -79,6 +80,7 @@ func TestCheckOlderStore(t *testing.T) {
 
 // Whatever column names a row of another table is looked at, or there is a reason.
 func TestReferencesAreWhole(t *testing.T) {
+	sqliteOnly(t, "it reads SQLite's catalog")
 	t.Parallel()
 	excused := map[string]string{
 		"instance.reservation_id": "no table has reservations",

@@ -9,6 +9,7 @@ import (
 
 // SQLite uses a partial index only for a query that repeats its condition. Otherwise it silently scans the table.
 func TestPartialIndexesAreUsed(t *testing.T) {
+	sqliteOnly(t, "it reads SQLite's counters")
 	const rows = 20
 	db, ctx := open(t), t.Context()
 	err := db.Write(ctx, func(tx Tx) error {

@@ -81,7 +81,10 @@ func failureOf(err error) *failure {
 
 // MayHaveCommitted reports whether a Write that returned err may have taken effect all the same. Its caller must then
 // not remove anything that the rows it wrote refer to.
-func MayHaveCommitted(err error) bool { return errors.Is(err, postgres.ErrUnknownOutcome) }
+func MayHaveCommitted(err error) bool {
+	// Later writes are refused because the term has ended, and name that commit only as the reason.
+	return errors.Is(err, postgres.ErrUnknownOutcome) && !errors.Is(err, postgres.ErrTermEnded)
+}
 
 // errNotUndone says that a failed write could not be rolled back alone.
 var errNotUndone = errors.New("roll back a write")

@@ -53,7 +53,7 @@ func TestFailureIsTold(t *testing.T) {
 	db, ctx := open(t), t.Context()
 	told := func(when string, want int) {
 		t.Helper()
-		if all := db.Troubles().All(); len(all) != want || want > 0 && all[0].What != failingDisk {
+		if all := db.Troubles().All(); len(all) != want || want > 0 && all[0].What != db.failing() {
 			t.Errorf("%s, wrong is %+v; want %d", when, all, want)
 		}
 	}

@@ -13,7 +13,10 @@ import (
 	"eucad/store/storetest"
 )
 
-func init() { store.AllModules, store.TestTerm = schema.Modules(), storetest.Term }
+func init() {
+	store.AllModules = schema.Modules()
+	store.TestDatabase, store.TestTerm, store.TestCheckAny = storetest.Database, storetest.Term, storetest.Check
+}
 
 // A module gets quotas, write hooks and sealing. This one borrows a table that a migration makes.
 func TestModule(t *testing.T) {

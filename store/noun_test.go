@@ -16,6 +16,7 @@ var keptRows = map[string]string{"audit": "the trail is the cloud's"}
 // TestNouns asks each noun for its parts: a table that is as it must be, and
 // ids that package cloud knows. A table that keeps bodies must be some noun's.
 func TestNouns(t *testing.T) {
+	sqliteOnly(t, "it reads SQLite's catalog")
 	db, ctx := open(t), t.Context()
 	db.Write(ctx, func(tx Tx) error {
 		kinds := map[string]bool{}
@@ -54,6 +55,7 @@ func TestNouns(t *testing.T) {
 
 // An account that is deleted leaves no row in any table, be it of a noun or not.
 func TestDeleteAccountLeavesNothing(t *testing.T) {
+	sqliteOnly(t, "it reads SQLite's catalog")
 	db, ctx := open(t), t.Context()
 	err := db.Write(ctx, func(tx Tx) error {
 		if err := tx.c.exec(ctx, `PRAGMA defer_foreign_keys = 1`); err != nil {

@@ -23,7 +23,7 @@ var counted = map[string]string{
 	"security-groups": `SELECT COUNT(*) FROM security_group WHERE account_id = ?`,
 	"key-pairs":       `SELECT COUNT(*) FROM key_pair WHERE account_id = ?`,
 	"images":          `SELECT COUNT(*) FROM image WHERE account_id = ?`,
-	"public-images":   `SELECT COUNT(*) FROM image WHERE json_extract(body, '$.Public') AND account_id = ?`,
+	"public-images":   `SELECT COUNT(*) FROM image WHERE body -> 'Public' = 'true' AND account_id = ?`,
 	"snapshots":       `SELECT COUNT(*) FROM snapshot WHERE account_id = ?`,
 	"vpcs":            `SELECT COUNT(*) FROM vpc WHERE account_id = ?`,
 }

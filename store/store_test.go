@@ -84,7 +84,7 @@ func TestDryRun(t *testing.T) {
 
 func TestReaderCannotWrite(t *testing.T) {
 	db, ctx := open(t), t.Context()
-	err := db.Read(ctx, func(rx Rx) error { return rx.c.exec(ctx, `DELETE FROM instance`) })
+	err := db.Read(ctx, func(rx Rx) error { return rx.c.Exec(`DELETE FROM instance`) })
 	if err == nil {
 		t.Error("a reader could write")
 	}

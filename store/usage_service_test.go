@@ -75,7 +75,7 @@ func TestSpotPriceSurvivesDamagedLedger(t *testing.T) {
 			return db.Write(ctx, func(tx Tx) error { return tx.SetSpotPrice(ctx, p) })
 		}
 		err := errors.Join(setPrice(3), setPrice(2), db.RollUpUsage(ctx, time.Hour),
-			db.Write(ctx, func(tx Tx) error { return tx.c.exec(ctx, `UPDATE usage_ledger SET packed = x'00'`) }),
+			db.Write(ctx, func(tx Tx) error { return tx.c.exec(ctx, `UPDATE usage_ledger SET packed = ?`, []byte{0}) }),
 			db.RollUpUsage(ctx, time.Hour),
 			db.Write(ctx, func(tx Tx) error { Instances.meter(tx, Adding, &i); return nil }))
 		time.Sleep(30 * time.Minute)

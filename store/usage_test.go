@@ -119,7 +119,7 @@ func TestDamagedLedger(t *testing.T) {
 		err := errors.Join(
 			db.Write(ctx, func(tx Tx) error { return Volumes.Put(ctx, tx, cloud.Volume{ID: "v", AccountID: "a", SizeGiB: 9}) }),
 			db.RollUpUsage(ctx, time.Hour),
-			db.Write(ctx, func(tx Tx) error { return tx.c.exec(ctx, `UPDATE usage_ledger SET packed = x'00'`) }),
+			db.Write(ctx, func(tx Tx) error { return tx.c.exec(ctx, `UPDATE usage_ledger SET packed = ?`, []byte{0}) }),
 			db.RollUpUsage(ctx, time.Hour))
 		time.Sleep(time.Hour)
 		if got := used(t, db); err != nil || got != "\n volume/ 9?0" || len(db.Troubles().All()) != 1 {

@@ -27,8 +27,8 @@ var template = pgtest.NewTemplate(func(term *postgres.Term) error {
 	return store.Migrate(c, schema.Modules())
 })
 
-// terms holds a *postgres.Term by the path of each store.
-var terms sync.Map
+// databases holds a *postgres.Database by the path of each store.
+var databases sync.Map
 
 // Database returns a database with the store's tables and no cloud, whichever engine is selected.
 func Database(t testing.TB) *postgres.Database {
@@ -36,26 +36,37 @@ func Database(t testing.TB) *postgres.Database {
 	return template.Database(t)
 }
 
-// Term returns the term in the database of the store with that path, or nil on SQLite. The first call creates the
-// database, which lasts as long as t.
-func Term(t testing.TB, file string) *postgres.Term {
+// selected returns the database of a store, or nil on SQLite. The first call creates it, and it lasts as long as t.
+func selected(t testing.TB, file string) *postgres.Database {
 	t.Helper()
-	if term, ok := terms.Load(file); ok {
-		return term.(*postgres.Term)
+	if db, ok := databases.Load(file); ok {
+		return db.(*postgres.Database)
 	}
 	if !pgtest.Selected() {
 		return nil
 	}
-	term := pgtest.Term(t, Database(t))
-	terms.Store(file, term)
-	t.Cleanup(func() { terms.Delete(file) })
-	return term
+	db := Database(t)
+	databases.Store(file, db)
+	t.Cleanup(func() { databases.Delete(file) })
+	return db
 }
 
-// CloudTerm is Term for the store of a front end with that directory.
-func CloudTerm(t testing.TB, dir string) *postgres.Term {
+// Term starts a term in the database of a store. It returns nil on SQLite.
+func Term(t testing.TB, file string) *postgres.Term {
 	t.Helper()
-	return Term(t, filepath.Join(dir, "eucad.db"))
+	if db := selected(t, file); db != nil {
+		return pgtest.Term(t, db)
+	}
+	return nil
+}
+
+// URL returns the value of --database for a front end with that directory, "" on SQLite.
+func URL(t testing.TB, dir string) string {
+	t.Helper()
+	if db := selected(t, filepath.Join(dir, "eucad.db")); db != nil {
+		return db.String()
+	}
+	return ""
 }
 
 // Open is schema.Open on the selected engine.
@@ -67,8 +78,8 @@ func Open(t testing.TB, file string, options ...store.Option) (*store.DB, error)
 // Connect returns a connection to the tables of a store, which the caller closes.
 func Connect(t testing.TB, file string) sqldb.Conn {
 	t.Helper()
-	if term, ok := terms.Load(file); ok {
-		c, err := term.(*postgres.Term).Database().Connect(context.Background(), postgres.Store)
+	if db, ok := databases.Load(file); ok {
+		c, err := db.(*postgres.Database).Connect(context.Background(), postgres.Store)
 		must(t, err)
 		return c
 	}
