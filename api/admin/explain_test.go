@@ -11,6 +11,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 func TestStarts(t *testing.T) {
@@ -48,7 +49,7 @@ func TestStarts(t *testing.T) {
 // Of a volume that is being deleted, explain tells what that waits for.
 func TestExplainVolume(t *testing.T) {
 	t.Parallel()
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

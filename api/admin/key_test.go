@@ -10,12 +10,13 @@ import (
 	"testing"
 
 	"eucad/store"
+	"eucad/store/storetest"
 )
 
 // Keys are listed, to take one back, when the store can't be written.
 func TestListKeysOnFullDisk(t *testing.T) {
 	t.Parallel()
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

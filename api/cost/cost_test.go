@@ -16,6 +16,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/sigv4"
 	"eucad/store"
+	"eucad/store/storetest"
 	"eucad/store/usage"
 )
 
@@ -24,7 +25,7 @@ import (
 func served(t *testing.T) func(request string) (string, error) {
 	time.Sleep(30 * 24 * time.Hour)
 	prices := filepath.Join(t.TempDir(), "prices")
-	db, err := store.Open(prices + ".db")
+	db, err := storetest.Open(t, prices+".db")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/sigv4"
 	"eucad/store"
+	"eucad/store/storetest"
 	"eucad/store/usage"
 )
 
@@ -67,7 +68,7 @@ func TestMarkets(t *testing.T) {
 		if err := os.WriteFile(prices, []byte(marketPrices), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		db, err := store.Open(prices + ".db")
+		db, err := storetest.Open(t, prices+".db")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/kms"
-	"eucad/store/schema"
+	"eucad/store/storetest"
 )
 
 const zone = "test-1a"
@@ -142,7 +142,7 @@ func soon() string { return time.Now().Add(30 * time.Second).UTC().Format(time.R
 
 // problems returns what eucad check finds in the store.
 func (s *site) problems() []store.Problem {
-	problems, err := schema.Check(s.t.Context(), s.StoreFile())
+	problems, err := storetest.Check(s.t, s.StoreFile())
 	s.Must(err)
 	return problems
 }

@@ -16,7 +16,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/object"
-	"eucad/store/schema"
+	"eucad/store/storetest"
 )
 
 // TestAPI has boto3 write and read snapshots, over TLS: then it does not sign blocks.
@@ -30,7 +30,7 @@ func TestAPI(t *testing.T) {
 		t.Skip("no " + python + " with boto3: install python3-boto3 to run this")
 	}
 	dir := t.TempDir()
-	db, err := schema.Open(filepath.Join(dir, "db"))
+	db, err := storetest.Open(t, filepath.Join(dir, "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

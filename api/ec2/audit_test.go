@@ -1,10 +1,9 @@
 package ec2_test
 
 import (
-	"database/sql"
 	"testing"
 
-	_ "modernc.org/sqlite"
+	"eucad/store/storetest"
 )
 
 // TestAudit counts the lines that calls leave in the audit trail: one for each
@@ -15,14 +14,11 @@ func TestAudit(t *testing.T) {
 }
 
 func testAudit(t *testing.T, c *site) {
-	db, err := sql.Open("sqlite", "file:"+c.cloud.StoreFile()+"?mode=ro")
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := storetest.Connect(t, c.cloud.StoreFile())
 	defer db.Close()
 	lines := func() (n int) {
 		t.Helper()
-		if err := db.QueryRow(`SELECT COUNT(*) FROM audit`).Scan(&n); err != nil {
+		if err := db.Row(`SELECT COUNT(*) FROM audit`).Scan(&n); err != nil {
 			t.Fatal(err)
 		}
 		return n

@@ -27,6 +27,8 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/metric"
+	"eucad/store/postgres"
+	"eucad/store/postgres/pgtest"
 )
 
 const benchKey, benchSecret = "AKIABENCHBENCHBENCH1", "secret"
@@ -41,7 +43,7 @@ func signed(tb testing.TB, u, form string) *http.Request {
 }
 
 // benchSite returns a site with n instances of alice's behind the real signature check.
-func benchSite(b *testing.B, n int) (*site, http.Handler) {
+func benchSite(b *testing.B, n int, change ...func(*sim.Options)) (*site, http.Handler) {
 	const subnet = 4000 // a default subnet has 4,091 addresses
 	var zones []string
 	for z := range n/subnet + 3 {
@@ -49,6 +51,9 @@ func benchSite(b *testing.B, n int) (*site, http.Handler) {
 	}
 	c := newSite(b, func(o *sim.Options) {
 		o.Config.PublicRange, o.Zones = netip.MustParsePrefix("10.0.0.0/8"), zones
+		for _, f := range change {
+			f(o)
+		}
 	})
 	for _, z := range zones {
 		c.addNode(cloud.Node{Name: "big-" + z, Zone: z, CPUs: 1 << 24, MemoryMiB: 1 << 40, DiskGiB: 1 << 30})
@@ -77,7 +82,15 @@ func (c *site) alone() {
 	if err := c.cloud.Close(); err != nil {
 		c.t.Fatal(err)
 	}
-	db, err := store.Open(c.cloud.StoreFile())
+	var term *postgres.Term
+	if url := c.opt.Config.Database; url != "" {
+		database, err := postgres.Parse(url, "")
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		term = pgtest.Term(c.t, database)
+	}
+	db, err := store.Open(c.cloud.StoreFile(), store.WithPostgres(term))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -264,9 +277,9 @@ func BenchmarkMetrics(b *testing.B) {
 }
 
 // benchRunInstances launches at rate a second, as fast as it can for 0. It returns the µs of CPU time per launch.
-func benchRunInstances(b *testing.B, nodes int, rate float64) float64 {
+func benchRunInstances(b *testing.B, nodes int, rate float64, change ...func(*sim.Options)) float64 {
 	const clients, accounts = 8, 64
-	c, _ := benchSite(b, 1)
+	c, _ := benchSite(b, 1, change...)
 	c.write(func(tx store.Tx) error {
 		for n := 2; n < nodes; n++ {
 			node := cloud.Node{Name: fmt.Sprintf("n%04d", n), Zone: "test-1a", Arch: "x86_64", Kind: "sim",

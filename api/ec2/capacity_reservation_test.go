@@ -18,7 +18,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/schema"
+	"eucad/store/storetest"
 	"eucad/store/usage"
 )
 
@@ -120,7 +120,7 @@ func (c reserving) cut(node string, cut bool) {
 // checkStore runs eucad check.
 func (c reserving) checkStore() {
 	c.t.Helper()
-	if problems, err := schema.Check(c.ctx(), c.cloud.StoreFile()); err != nil || len(problems) > 0 {
+	if problems, err := storetest.Check(c.t, c.cloud.StoreFile()); err != nil || len(problems) > 0 {
 		c.t.Fatalf("eucad check: %v, %v", problems, err)
 	}
 }

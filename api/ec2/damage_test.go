@@ -6,11 +6,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"eucad/api/ec2"
 	"eucad/store"
-	"eucad/store/sqlite"
+	"eucad/store/storetest"
 )
 
 // Whatever row of an account cannot be read, all else that it has is described.
@@ -28,10 +27,7 @@ func TestDamagedRows(t *testing.T) {
 			_, _, err := tx.NewAccessKey(c.ctx(), c.account["alice"])
 			return err
 		})
-		db, err := sqlite.Open(c.cloud.StoreFile(), time.Second)
-		if err != nil {
-			t.Fatal(err)
-		}
+		db := storetest.Connect(t, c.cloud.StoreFile())
 		defer db.Close()
 		for _, n := range store.Nouns() {
 			var id, body string

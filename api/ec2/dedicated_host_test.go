@@ -9,7 +9,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/schema"
+	"eucad/store/storetest"
 	"eucad/store/usage"
 )
 
@@ -35,7 +35,7 @@ func storedRow[T any](c *site, table *store.Table[T], id string) (row T) {
 // checkStore runs eucad check.
 func (c *site) checkStore() {
 	c.t.Helper()
-	if problems, err := schema.Check(c.ctx(), c.cloud.StoreFile()); err != nil || len(problems) > 0 {
+	if problems, err := storetest.Check(c.t, c.cloud.StoreFile()); err != nil || len(problems) > 0 {
 		c.t.Fatalf("check: %v, %v", problems, err)
 	}
 }

@@ -28,6 +28,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 var update = flag.Bool("update", false, "rewrite the answers in testdata")
@@ -77,6 +78,7 @@ func newSite(t testing.TB, change ...func(*sim.Options)) *site {
 	o.Config.Dir = t.TempDir()
 	o.Config.Site = cloud.Site{Region: "test-1", Domain: "example.net", Endpoint: "http://ec2.example.net:8773",
 		PublicRange: netip.MustParsePrefix("198.18.0.0/28"), IPv6Range: netip.MustParsePrefix("2001:db8:0:f000::/52")}
+	o.Config.Database = storetest.URL(t, o.Config.Dir)
 	for _, f := range change {
 		f(&o)
 	}

@@ -25,6 +25,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 var (
@@ -196,7 +197,7 @@ func (r *requester) lie() {
 // check looks whether the store is sound.
 func (r *requester) check() {
 	r.t.Helper()
-	problems, err := store.Check(r.c.ctx(), r.c.cloud.StoreFile())
+	problems, err := storetest.Check(r.c.t, r.c.cloud.StoreFile())
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/iam"
-	"eucad/store/schema"
+	"eucad/store/storetest"
 )
 
 // A site is a simulated cloud with two accounts.
@@ -30,6 +30,7 @@ func newSite(t *testing.T) *site {
 	t.Helper()
 	o := sim.Options{Config: config.Default(), Zones: []string{"test-1a"}}
 	o.Config.Dir = t.TempDir()
+	o.Config.Database = storetest.URL(t, o.Config.Dir)
 	s := &site{Cloud: sim.New(o), t: t, dir: o.Config.Dir}
 	t.Cleanup(func() { s.check(s.Close()) })
 	s.check(s.Start(t.Context()))
@@ -151,7 +152,7 @@ func TestCheckExaminesAliases(t *testing.T) {
 		s.check(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 			return iam.Aliases.Put(ctx, tx, tt.row)
 		}))
-		problems, err := schema.Check(t.Context(), s.StoreFile())
+		problems, err := storetest.Check(t, s.StoreFile())
 		s.check(err)
 		if tt.want == "" && len(problems) > 0 ||
 			tt.want != "" && (len(problems) != 1 || !strings.Contains(problems[0].Text, tt.want)) {

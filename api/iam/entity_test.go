@@ -15,7 +15,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/iam"
-	"eucad/store/schema"
+	"eucad/store/storetest"
 )
 
 var (
@@ -200,7 +200,7 @@ func TestServiceLinkedRoles(t *testing.T) {
 	for service := range strings.SplitSeq(strings.TrimSuffix(services, "."), ", ") {
 		do(root, create+service+".amazonaws.com").OK(":role/aws-service-role/" + service + ".amazonaws.com/")
 	}
-	if problems, err := schema.Check(t.Context(), s.StoreFile()); len(problems) > 0 || err != nil {
+	if problems, err := storetest.Check(t, s.StoreFile()); len(problems) > 0 || err != nil {
 		t.Errorf("a role's policy is not built in: %v, %v", problems, err)
 	}
 	do(root, create+"spot.amazonaws.com").Fails("InvalidInput", "has been taken")
@@ -301,7 +301,7 @@ func TestCheckFindsBrokenReferences(t *testing.T) {
 		return iam.Entities.Add(ctx, tx, iam.Entity{ID: "AIDA1", AccountID: s.Root.Account, Type: iam.User, Name: "u",
 			Path: "/", Groups: []string{foreign}, Attached: []string{ec2ReadOnly}, Boundary: ec2ReadOnly + "2"})
 	}))
-	problems, err := schema.Check(t.Context(), s.StoreFile())
+	problems, err := storetest.Check(t, s.StoreFile())
 	s.Must(err)
 	for _, want := range []string{"missing group " + foreign, "missing policy " + ec2ReadOnly + "2", "version v2"} {
 		if len(problems) != 3 || !strings.Contains(fmt.Sprint(problems), want) {

@@ -1,7 +1,6 @@
 package kms_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -12,7 +11,7 @@ import (
 	"eucad/api/iam/iamtest"
 	"eucad/roles/sim"
 	"eucad/store/clock"
-	"eucad/store/schema"
+	"eucad/store/storetest"
 )
 
 const (
@@ -94,7 +93,7 @@ func allowTo(principal, actions string) string {
 func (s *site) userARN(name string) string { return "arn:aws:iam::" + s.Root.Account + ":user/" + name }
 
 func (s *site) check() []string {
-	problems, err := schema.Check(context.WithoutCancel(s.t.Context()), s.StoreFile())
+	problems, err := storetest.Check(s.t, s.StoreFile())
 	s.Must(err)
 	var texts []string
 	for _, p := range problems {

@@ -17,12 +17,13 @@ import (
 	"eucad/api/sigv4"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 // alice may have 64 CPUs, as many addresses as she likes, and of all else what EC2 gives.
 func open(t *testing.T) (*store.DB, cloud.Account) {
 	t.Helper()
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

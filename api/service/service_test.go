@@ -15,6 +15,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
+	"eucad/store/storetest"
 )
 
 // A proxy is a service whose one action asks EC2 for a security group.
@@ -42,6 +43,7 @@ func TestSecondService(t *testing.T) {
 	}
 	o := sim.Options{Config: config.Default(), Zones: []string{"test-1a"}}
 	o.Config.Dir = t.TempDir()
+	o.Config.Database = storetest.URL(t, o.Config.Dir)
 	c := sim.New(o)
 	defer c.Close()
 	check(c.Start(t.Context()))

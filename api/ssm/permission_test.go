@@ -12,8 +12,8 @@ import (
 	"eucad/api/iam/iamtest"
 	"eucad/store"
 	"eucad/store/kms"
-	"eucad/store/schema"
 	"eucad/store/ssm"
+	"eucad/store/storetest"
 )
 
 const denied = "AccessDeniedException"
@@ -112,7 +112,7 @@ func TestSecureStringUsesItsKey(t *testing.T) {
 		t.Helper()
 		send(s.Root, read).Fails("InvalidKeyId", reason)
 		send(s.Root, secret+`"Name":"pw"}`).Fails("InvalidKeyId", reason)
-		if problems, err := schema.Check(t.Context(), s.StoreFile()); err != nil || len(problems) > 0 {
+		if problems, err := storetest.Check(t, s.StoreFile()); err != nil || len(problems) > 0 {
 			t.Errorf("check when the key %s: %v, %v", reason, problems, err)
 		}
 	}

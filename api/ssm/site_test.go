@@ -10,8 +10,8 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/schema"
 	"eucad/store/ssm"
+	"eucad/store/storetest"
 )
 
 // A site is a simulated cloud with two accounts.
@@ -26,6 +26,7 @@ func newSite(t *testing.T) *site {
 	t.Helper()
 	o := sim.Options{Config: config.Default(), Zones: []string{"test-1a"}}
 	o.Config.Dir = t.TempDir()
+	o.Config.Database = storetest.URL(t, o.Config.Dir)
 	s := &site{Cloud: sim.New(o), t: t, dir: o.Config.Dir}
 	t.Cleanup(func() { s.check(s.Close()) })
 	s.check(s.Start(t.Context()))
@@ -117,7 +118,7 @@ func (s *site) publish(name, value string) {
 // checkStore runs the checks of eucad check.
 func (s *site) checkStore() {
 	s.t.Helper()
-	if problems, err := schema.Check(s.t.Context(), s.StoreFile()); err != nil || len(problems) > 0 {
+	if problems, err := storetest.Check(s.t, s.StoreFile()); err != nil || len(problems) > 0 {
 		s.t.Errorf("check: %v, %v", problems, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 func TestStepAccount(t *testing.T) {
@@ -57,7 +58,7 @@ func TestDeleteAccount(t *testing.T) {
 		open := func() {
 			t.Helper()
 			var err error
-			if db, err = store.Open(filepath.Join(dir, "db")); err != nil {
+			if db, err = storetest.Open(t, filepath.Join(dir, "db")); err != nil {
 				t.Fatal(err)
 			}
 			c = New(db, Options{})

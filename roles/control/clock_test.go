@@ -12,6 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/clock"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 // A clock on the wall that is set while time passes as ever.
@@ -28,7 +29,7 @@ func TestClockIsSet(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
 				var wall wallClock
-				db, err := store.Open(filepath.Join(dir, "db"), store.WithClock(clock.WithWall(nil, wall.now)))
+				db, err := storetest.Open(t, filepath.Join(dir, "db"), store.WithClock(clock.WithWall(nil, wall.now)))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -94,7 +95,7 @@ func TestClockIsSet(t *testing.T) {
 func TestCallsExpire(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(filepath.Join(dir, "db"))
+		db, err := storetest.Open(t, filepath.Join(dir, "db"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/clock"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 // In a cloud whose time passes 60 times as fast, a launch on a node that does
@@ -29,7 +30,7 @@ func TestFastCloud(t *testing.T) {
 		const launchTime = 10 * time.Minute
 		ctx, cancel := context.WithCancel(t.Context())
 		clk := clock.Scaled(nil, 60)
-		db, err := store.Open(filepath.Join(dir, "db"), store.WithClock(clk))
+		db, err := storetest.Open(t, filepath.Join(dir, "db"), store.WithClock(clk))
 		if err != nil {
 			t.Fatal(err)
 		}

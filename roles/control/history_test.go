@@ -12,6 +12,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 const instance = "i-00000000000000001"
@@ -19,7 +20,7 @@ const instance = "i-00000000000000001"
 // newControl returns a Control over a store with a pending instance on node n1.
 func newControl(t *testing.T) *Control {
 	t.Helper()
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

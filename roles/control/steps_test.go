@@ -11,6 +11,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 // An instance that waits for longer than is usual, on a node that is lost, says so.
@@ -18,7 +19,7 @@ func TestLateOnALostNode(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		db, err := store.Open(filepath.Join(dir, "db"))
+		db, err := storetest.Open(t, filepath.Join(dir, "db"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,7 +70,7 @@ func TestDeadlineWakes(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		db, err := store.Open(filepath.Join(dir, "db"))
+		db, err := storetest.Open(t, filepath.Join(dir, "db"))
 		if err != nil {
 			t.Fatal(err)
 		}

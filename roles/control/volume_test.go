@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 func TestStepVolume(t *testing.T) {
@@ -46,7 +47,7 @@ func TestVolumeIsLate(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		db, err := store.Open(filepath.Join(dir, "db"))
+		db, err := storetest.Open(t, filepath.Join(dir, "db"))
 		if err != nil {
 			t.Fatal(err)
 		}

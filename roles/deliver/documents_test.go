@@ -9,6 +9,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 const instance = "i-00000000000000001"
@@ -24,7 +25,7 @@ func (r *recorder) Deliver(b plan.Batch) error {
 // After a restart of the front end, a head that comes before the nodes of its
 // zone is told of their VPCs at once: else it would stop passing packets on.
 func TestHeadIsFirst(t *testing.T) {
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,7 @@ func TestHeadIsFirst(t *testing.T) {
 
 // A subnet or a gateway that is deleted goes from what hosts know of its VPC.
 func TestPartIsDeleted(t *testing.T) {
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

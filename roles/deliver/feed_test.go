@@ -1,19 +1,16 @@
 package deliver
 
 import (
-	"context"
-	"database/sql"
 	"errors"
 	"net/netip"
 	"path/filepath"
 	"testing"
 	"time"
 
-	_ "modernc.org/sqlite"
-
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 // A notebook is a node that notes what it is told.
@@ -28,7 +25,7 @@ func (n *notebook) Deliver(b plan.Batch) error {
 // to it tells all anew, also of VPCs that it knew before.
 func TestFeedIsCutOff(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "db")
-	db, err := store.Open(name)
+	db, err := storetest.Open(t, name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +89,7 @@ func TestFeedIsCutOff(t *testing.T) {
 // A node that joins while the feed is far ahead is told its whole plan and then
 // what the feed has, in stretches. It must not take any of these for an older plan.
 func TestWholePlanIsNotAhead(t *testing.T) {
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +137,7 @@ func TestWholePlanIsNotAhead(t *testing.T) {
 // A host that comes again while a pass is under way is told its whole plan first:
 // it would refuse what was meant for its last stream.
 func TestWholePlanIsFirst(t *testing.T) {
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,13 +182,9 @@ func TestWholePlanIsFirst(t *testing.T) {
 // cutFeed leaves nothing of the change feed but its last line.
 func cutFeed(t *testing.T, name string) {
 	t.Helper()
-	raw, err := sql.Open("sqlite", name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := storetest.Connect(t, name)
 	defer raw.Close()
-	if _, err := raw.ExecContext(context.Background(),
-		`DELETE FROM change WHERE rev < (SELECT MAX(rev) FROM change)`); err != nil {
+	if err := raw.Exec(`DELETE FROM change WHERE rev < (SELECT MAX(rev) FROM change)`); err != nil {
 		t.Fatal(err)
 	}
 }

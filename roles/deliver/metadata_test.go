@@ -9,13 +9,14 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 // A range that is added to a VPC reaches the metadata of an instance that already runs.
 func TestMetadataFollowsVpcRanges(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

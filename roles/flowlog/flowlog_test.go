@@ -19,6 +19,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/roles/sim"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 // TestFiles asks EC2's API for logs of a VPC and reads their files.
@@ -26,6 +27,7 @@ func TestFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := sim.Options{Config: config.Default(), Zones: []string{"test-1a"}}
 		o.Config.Dir = t.TempDir()
+		o.Config.Database = storetest.URL(t, o.Config.Dir)
 		o.Config.Site = cloud.Site{Region: "test-1", Domain: "example.net", Endpoint: "http://ec2.example.net:8773"}
 		c := sim.New(o)
 		defer c.Close()

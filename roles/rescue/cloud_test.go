@@ -17,6 +17,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 const zone = "z"
@@ -37,6 +38,7 @@ func newSiteWithPolicy(t *testing.T, policy string, names ...string) *site {
 	slog.SetDefault(slog.New(slog.NewTextHandler(io.Discard, nil)))
 	o := sim.Options{Config: config.Default(), Zones: []string{zone}, Lossy: true}
 	o.Config.Dir, o.Config.Policy = t.TempDir(), policy
+	o.Config.Database = storetest.URL(t, o.Config.Dir)
 	s := &site{t: t, cloud: sim.New(o), hosts: map[string]*sim.Host{}}
 	t.Cleanup(func() {
 		if err := s.cloud.Close(); err != nil {

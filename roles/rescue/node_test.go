@@ -9,10 +9,11 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/place"
+	"eucad/store/storetest"
 )
 
 func TestHeard(t *testing.T) {
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +51,7 @@ func TestHeard(t *testing.T) {
 // What an instance waits for on a lost node is said until the node is heard of
 // again, and not by who has seen it lost before.
 func TestHeardAgain(t *testing.T) {
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 const (
@@ -47,6 +48,7 @@ func inFarm(t *testing.T, windows string, idle time.Duration, test func(*testing
 	synctest.Test(t, func(t *testing.T) {
 		o := sim.Options{Config: config.Default(), Zones: []string{"eucad-1a"}, Lossy: true}
 		o.Config.Dir = t.TempDir()
+		o.Config.Database = storetest.URL(t, o.Config.Dir)
 		f := &farm{t: t, cloud: sim.New(o), dir: t.TempDir()}
 		defer func() { f.check(f.cloud.Close()) }()
 		f.check(f.cloud.Start(t.Context()))

@@ -14,6 +14,7 @@ import (
 	"eucad/store/audit"
 	"eucad/store/cloud"
 	"eucad/store/object"
+	"eucad/store/storetest"
 )
 
 // A site is a real store, object store and audit trail, without volume servers.
@@ -32,7 +33,7 @@ func newSite(t *testing.T) *site {
 	dir := t.TempDir()
 	s := &site{t: t, trail: audit.Open(filepath.Join(dir, "audit"), "test-1", nil), copies: -1}
 	var err error
-	s.db, err = store.Open(filepath.Join(dir, "db"))
+	s.db, err = storetest.Open(t, filepath.Join(dir, "db"))
 	s.must(err)
 	t.Cleanup(func() { s.db.Close() })
 	objects, err := object.Open(filepath.Join(dir, "objects"), object.Options{})

@@ -11,6 +11,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 // A server has copied its volume to a snapshot, and says so as long as it has the volume.
@@ -36,7 +37,7 @@ func (s server) Progress(context.Context, string, string) (_, _ int64, _ error) 
 func TestDeleteAfterSnapshot(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 const account = "111122223333"
@@ -46,7 +47,7 @@ func find(t *testing.T, db *store.DB, id string) (row cloud.Transfer) {
 
 func openDB(t *testing.T) *store.DB {
 	t.Helper()
-	db, err := store.Open(filepath.Join(t.TempDir(), "db"))
+	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "db"))
 	if err != nil {
 		t.Fatal(err)
 	}

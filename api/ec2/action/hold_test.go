@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/clock"
+	"eucad/store/storetest"
 )
 
 // A call is held for its caller's time, in a cloud that goes slowly or fast too:
@@ -17,7 +18,8 @@ func TestHoldIsOfTheCaller(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
-				db, err := store.Open(filepath.Join(dir, "db"), store.WithClock(clock.Scaled(clock.System, speed)))
+				db, err := storetest.Open(t, filepath.Join(dir, "db"),
+					store.WithClock(clock.Scaled(clock.System, speed)))
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -14,6 +14,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/storetest"
 )
 
 // A node that is away, and not yet lost, holds up who asks for a console for a
@@ -31,7 +32,7 @@ func TestConsoleOfANodeThatIsAway(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx := t.Context()
-				db, err := store.Open(filepath.Join(dir, tt.name))
+				db, err := storetest.Open(t, filepath.Join(dir, tt.name))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -82,7 +83,7 @@ func TestScreenshotDeadline(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(filepath.Join(dir, "db"))
+		db, err := storetest.Open(t, filepath.Join(dir, "db"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,6 +19,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/iam"
+	"eucad/store/storetest"
 )
 
 // A Site is a simulated cloud with the root users of two accounts.
@@ -37,6 +38,7 @@ func New(t testing.TB, change ...func(*sim.Options)) *Site {
 	t.Helper()
 	o := sim.Options{Config: config.Default(), Zones: []string{"test-1a"}}
 	o.Config.Dir, o.Config.Region = t.TempDir(), "test-1"
+	o.Config.Database = storetest.URL(t, o.Config.Dir)
 	for _, f := range change {
 		f(&o)
 	}
