@@ -27,7 +27,7 @@ const (
 	ownTakeoverTime = 2 * time.Second
 
 	// successorTime is how long the others leave the lead to the front end that a handover named.
-	successorTime = 2 * time.Second
+	successorTime = 3 * time.Second
 
 	pollEvery    = 250 * time.Millisecond // a standby reads the leader row
 	minPollEvery = 25 * time.Millisecond  // while calls wait for a leader
@@ -52,7 +52,6 @@ type election struct {
 	term     *term // until it is completely closed
 	lastTerm int64 // the last that this process held
 
-	address    string // of the peer API
 	registered time.Time
 	announced  postgres.Member
 
@@ -79,11 +78,12 @@ func (e *election) run(ctx, candidate context.Context, stop func()) {
 		if e.fatal != nil {
 			stop()
 		}
-		if !retired && candidate.Err() != nil && (e.term == nil || e.term.hasResigned()) {
+		retiring := candidate.Err() != nil && (e.term == nil || e.term.hasResigned())
+		err := e.step(ctx, candidate)
+		if retiring && !retired { // after a step that has registered it as stopped, so that no handover chooses it
 			retired = true
 			close(e.retired)
 		}
-		err := e.step(ctx, candidate)
 		if ctx.Err() != nil {
 			break
 		}

@@ -19,6 +19,8 @@ import (
 // maxBuffered is the largest body that is sent together with its header. Larger ones cost another round trip.
 const maxBuffered = 64 << 10
 
+var notForwarded = map[string]bool{originHeader: true, connectionHeader: true, "Connection": true}
+
 // An outgoing call is a request that a standby forwards.
 //
 // net/http's client and proxy are of no use here. They change headers and paths that signatures cover, change the
@@ -41,7 +43,10 @@ func (m *member) newOutgoing(s service, w http.ResponseWriter, r *http.Request) 
 	b := bytes.NewBuffer(make([]byte, 0, 1024))
 	b.WriteString(r.Method + " " + r.RequestURI + " HTTP/1.1\r\nHost: " + r.Host + "\r\n" +
 		originHeader + ": " + out.origin.String() + "\r\n")
-	r.Header.WriteSubset(b, map[string]bool{originHeader: true})
+	r.Header.WriteSubset(b, notForwarded)
+	for _, value := range r.Header["Connection"] {
+		b.WriteString(connectionHeader + ": " + value + "\r\n")
+	}
 	if r.ContentLength < 0 {
 		b.WriteString("Transfer-Encoding: chunked\r\n")
 	}

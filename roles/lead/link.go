@@ -21,7 +21,7 @@ const (
 	linkProtocol = "eucad-forward"
 
 	linkBuffer   = 32 << 10 // also bounds the header of a response
-	maxIdleLinks = 64
+	maxIdleLinks = 128
 	dialTime     = 3 * time.Second
 
 	// linkLife keeps a link from being reused near the end of the certificate that opened it.

@@ -8,8 +8,11 @@ import (
 	"strings"
 )
 
-// Headers on a link. A standby removes the client's originHeader, and no client sees the other two.
+// Headers on a link. No client can set or see them.
 const (
+	// connectionHeader has the client's Connection, which a signature may cover, but which must not close the link.
+	connectionHeader = "Eucad-Connection"
+
 	originHeader  = "Eucad-Origin"  // of a request; see origin
 	verdictHeader = "Eucad-Verdict" // of a response; see guard.Verdict
 	refusedHeader = "Eucad-Refused" // of a response: the call was not started, and may be sent again
@@ -58,7 +61,11 @@ func originOf(s service, r *http.Request) origin {
 
 // apply makes r look as it did on the standby, for policy conditions, throttling and the audit trail.
 func (o origin) apply(r *http.Request) {
-	r.Header.Del(originHeader)
+	if values := r.Header[connectionHeader]; values != nil {
+		r.Header["Connection"] = values
+	}
+	delete(r.Header, connectionHeader)
+	delete(r.Header, originHeader)
 	if r.RemoteAddr, r.TLS = o.source, nil; o.tlsVersion != 0 {
 		r.TLS = &tls.ConnectionState{HandshakeComplete: true, Version: o.tlsVersion, CipherSuite: o.cipherSuite}
 	}
