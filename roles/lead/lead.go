@@ -47,6 +47,7 @@ type member struct {
 	cfg       config.Config
 	opt       Options
 	name      string
+	address   string // of the peer API; the election finds it
 	db        *postgres.Database
 	troubles  *trouble.List
 	listeners *frontend.Listeners // nil if the front end is silent
