@@ -245,7 +245,12 @@ func (c *Cloud) Read(ctx context.Context, fn func(context.Context, store.Rx) err
 	if f := c.FrontEnd(); f != nil {
 		return f.DB().Read(ctx, read)
 	}
-	db, err := schema.Open(c.StoreFile(), store.WithClock(c.opt.Clock))
+	term, err := c.takeOver(ctx)
+	if err != nil {
+		return err
+	}
+	defer resign(term)
+	db, err := schema.Open(c.StoreFile(), store.WithClock(c.opt.Clock), store.WithPostgres(term))
 	if err != nil {
 		return err
 	}
