@@ -20,7 +20,7 @@ func main() {
 	defer stop()
 	program := command.Program{Run: roles.Run, Purge: host.Purge, Doctor: host.Doctor, Firewall: host.CheckFirewall,
 		ShutDown: host.ShutDownGuests, Check: host.Check, CheckContent: host.CheckContent,
-		Backup: host.Backup, Restore: host.Restore}
+		Backup: host.Backup, Restore: host.Restore, MigrateDatabase: host.MigrateDatabase}
 	if err := command.Run(ctx, os.Args, os.Stdout, program); err != nil {
 		fmt.Fprintln(os.Stderr, "eucad:", inert.Text(err.Error(), "\n\t")) // errors may quote tenants' text
 		os.Exit(1)

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"eucad/roles/config"
+	"eucad/roles/database"
 	"eucad/roles/host"
 	"eucad/roles/sim"
 )
@@ -82,7 +83,7 @@ func play(ctx context.Context, c config.Config) error {
 	if err := host.JoinFrontEnd(ctx, c); err != nil {
 		return err
 	}
-	if err := c.ResolveDatabase(); err != nil {
+	if err := database.Prepare(ctx, &c); err != nil {
 		return err
 	}
 	switch {

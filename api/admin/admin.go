@@ -48,6 +48,8 @@ type Server struct {
 	// Backup serves /backup/: what eucad backup needs of a running front end.
 	Backup http.Handler
 
+	Databases Databases
+
 	// CheckContent compares the store's records with the stored content; deep also reads all of it.
 	CheckContent func(ctx context.Context, deep bool) ([]Finding, error)
 
@@ -105,6 +107,7 @@ func (s *Server) Handler() http.Handler {
 	s.handleLocalVolumes(mux, s.Migrate)
 	s.handleFrontEnds(mux)
 	mux.Handle("/backup/", s.Backup)
+	handleDatabase(mux, s.Databases)
 	mux.Handle("GET /accounts", answer(s.listAccounts))
 	mux.Handle("POST /accounts/{name}", answer(s.createAccount))
 	mux.Handle("DELETE /accounts/{name}", answer(s.deleteAccount))

@@ -87,7 +87,7 @@ func runBackup(c *cli.Context, p Program) error {
 func restoreCommand(p Program) *cli.Command {
 	return &cli.Command{
 		Name:      "restore",
-		Usage:     "restore the cloud from a backup (stop eucad first)",
+		Usage:     "restore the cloud from a backup (first stop eucad on all front ends)",
 		ArgsUsage: "FILE|s3://BUCKET/KEY",
 		Description: "The replaced store and keys are kept in replaced-TIME in --dir. Guests, volumes and objects\n" +
 			"that are newer than the backup are left alone; eucad orphan list shows them.\n\n" +
@@ -102,6 +102,9 @@ func restoreCommand(p Program) *cli.Command {
 				Usage: "do not restore large objects and snapshots, because the --objects bucket still has them"},
 			&cli.StringFlag{Name: "objects", Usage: "the front end's external S3 backend, `s3://BUCKET/PREFIX`, to check " +
 				"which objects it still has"},
+			&cli.StringFlag{Name: "database", Usage: "restore into `postgres://USER@HOST,…/NAME`, or into sqlite " +
+				"(default: the database of --dir)"},
+			passwordFileFlag(),
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
 		},
 		Action: func(c *cli.Context) (err error) {
@@ -115,7 +118,9 @@ func restoreCommand(p Program) *cli.Command {
 				}
 			}
 			progress := newProgress(c)
-			lines, err := p.Restore(c.Context, withObjects(c), from, backup.RestoreOptions{KeyFile: c.String("key"),
+			cfg := withObjects(c)
+			cfg.Database, cfg.DatabasePasswordFile = c.String("database"), c.String("database-password-file")
+			lines, err := p.Restore(c.Context, cfg, from, backup.RestoreOptions{KeyFile: c.String("key"),
 				TakeOver: c.Bool("take-over"), Partial: c.Bool("partial"), SkipObjects: c.Bool("skip-objects"),
 				Progress: progress.show})
 			progress.end()

@@ -21,7 +21,7 @@ import (
 
 // program is eucad's, as main.go has it, but for what needs a real host.
 var program = Program{Run: roles.Run, Purge: host.Purge, Doctor: host.Doctor, Check: host.Check,
-	CheckContent: host.CheckContent, Backup: host.Backup, Restore: host.Restore}
+	CheckContent: host.CheckContent, Backup: host.Backup, Restore: host.Restore, MigrateDatabase: host.MigrateDatabase}
 
 // A simCloud is a whole cloud on simulated nodes, used by its command line and
 // its EC2 API.

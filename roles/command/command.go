@@ -35,6 +35,8 @@ type Program struct {
 
 	Backup  BackupFunc
 	Restore RestoreFunc
+
+	MigrateDatabase MigrateFunc
 }
 
 // Run runs the command line args, of which the first is the program's name,
@@ -64,7 +66,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 			}
 			return serve(c, p)
 		},
-		Commands: []*cli.Command{accountCommand(), auditCommand(), backupCommand(p), checkCommand(p),
+		Commands: []*cli.Command{accountCommand(), auditCommand(), backupCommand(p), checkCommand(p), databaseCommand(p),
 			consoleCommand(), credentialsCommand(), doctorCommand(p), eventsCommand(), explainCommand(),
 			frontEndCommand(),
 			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),

@@ -12,6 +12,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/store/backup"
 	"eucad/store/clock"
+	"eucad/store/postgres"
 )
 
 // backupLook is how often it is looked whether it is time for a backup.
@@ -38,7 +39,11 @@ func (f *FrontEnd) backUpEvery(ctx context.Context, every time.Duration) error {
 		if failed != nil && time.Since(tried) < every/again {
 			return failed
 		}
-		path, err := backup.Make(ctx, f.cfg.Dir, time.Now())
+		var db *postgres.Database
+		if f.opt.Term != nil {
+			db = f.opt.Term.Database()
+		}
+		path, err := backup.Make(ctx, f.cfg.Dir, db, time.Now())
 		if failed, tried = err, time.Now(); err != nil {
 			return err
 		}

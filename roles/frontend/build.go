@@ -20,6 +20,7 @@ import (
 	"eucad/api/service"
 	"eucad/roles/config"
 	"eucad/roles/control"
+	"eucad/roles/database"
 	"eucad/roles/deliver"
 	"eucad/roles/flowlog"
 	"eucad/roles/loop"
@@ -55,6 +56,11 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 	}
 	if err := backup.Finish(cfg.Dir); err != nil {
 		return nil, err
+	}
+	if opt.Term != nil {
+		if err := database.RefuseEmpty(ctx, cfg.Dir, opt.Term.Database()); err != nil {
+			return nil, err
+		}
 	}
 
 	var opened []func() error // closed in reverse order if a later step fails
@@ -92,6 +98,11 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 	opened = append(opened, objectStore.Close)
 	if err := f.build(ctx, objectStore, types, policy); err != nil {
 		return nil, err
+	}
+	if cfg.Database != "" {
+		if err := cfg.RecordDatabase(); err != nil { // a full disk must not prevent a takeover
+			slog.Warn("cannot record the database in the state directory, where eucad backup and check look", "err", err)
+		}
 	}
 	if opt.Listeners != nil {
 		opt.Listeners.useCertificates(f)
@@ -221,6 +232,7 @@ func (f *FrontEnd) build(
 			return err
 		}
 	}
+	databases := newDatabaseMover(f)
 	f.admin = &admin.Server{
 		DB: db, Site: cfg.Site, Zones: f.zones, CABundle: f.bundle,
 		Import: f.images.add, Orphans: f.opt.Orphans, Hosts: f.Hosts(), FrontEnds: frontEnds{f},
@@ -228,7 +240,7 @@ func (f *FrontEnd) build(
 		Types: types, Prices: cfg.Prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
 		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,
 		Doctor: f.opt.Doctor, LastBackup: f.lastBackup, StateSpace: f.stateSpace, VolumeSpace: f.volumeSpace,
-		CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
+		Databases: databases, CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
 		CheckContent: f.checkContent(objectStore), Backup: admin.BackupHandler(newBackupSupport(db, objectStore)),
 	}
 	f.api, f.services, f.objects, f.calls, f.streams = api, services, objects, calls, streams
@@ -237,6 +249,7 @@ func (f *FrontEnd) build(
 		controller.Run, sender.Run, rescuer.Run, keeper.Run, mover.Run, calls.trail.Run, gate.run,
 		func(ctx context.Context) error { return objects.endpoints.run(ctx, f.whileLeading) },
 		orphans.Reconcile, rescuer.Consolidate, f.admin.RunCheckups, streams.Run, f.syncImages, f.syncTrail,
+		databases.run,
 	}
 	if f.opt.Group != nil {
 		f.tasks = append(f.tasks, f.followGroup)

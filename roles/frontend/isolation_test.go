@@ -17,7 +17,7 @@ func TestIsolationLastsUntilTheHostConnects(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.stop()
-	path, err := backup.Make(t.Context(), s.cfg.Dir, time.Now())
+	path, err := backup.Make(t.Context(), s.cfg.Dir, nil, time.Now())
 	if err == nil {
 		_, err = backup.RestoreFrom(t.Context(), s.cfg.Dir, path, backup.RestoreOptions{}, time.Now())
 	}

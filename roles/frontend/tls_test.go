@@ -166,7 +166,7 @@ func TestRestoredCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	path, err := backup.Make(t.Context(), c.Dir, time.Now())
+	path, err := backup.Make(t.Context(), c.Dir, nil, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
+	"eucad/roles/database"
 	"eucad/store/backup"
 	s3 "eucad/store/object/remote"
 )
@@ -19,11 +20,15 @@ import (
 // Backup backs up the front end on this host, which may be running. If the backup was
 // written but lacks something, it returns both a result and an error.
 func Backup(ctx context.Context, c config.Config, o backup.Options) (backup.Result, error) {
-	if err := backup.CheckTarget(c.Dir, o.To); err != nil {
+	db, err := database.Find(c)
+	if err != nil {
+		return backup.Result{}, err
+	}
+	if err := backup.CheckTarget(ctx, c.Dir, db, o.To); err != nil {
 		return backup.Result{}, err
 	}
 	if !o.All {
-		path, err := backup.Make(ctx, c.Dir, time.Now())
+		path, err := backup.Make(ctx, c.Dir, db, time.Now())
 		if err == nil && o.To != "" {
 			path, err = backup.CopyTo(ctx, path, o.To)
 		}
@@ -52,6 +57,7 @@ func Backup(ctx context.Context, c config.Config, o backup.Options) (backup.Resu
 				strings.Join(snapshots.Failures, "\n  "))
 		}
 	}
+	o.Database = db
 	result, err := backup.MakeFull(ctx, c.Dir, o, blobs, time.Now())
 	result.Notes = snapshots.Notes
 	return result, errors.Join(err, unprotected)

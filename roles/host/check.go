@@ -15,6 +15,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
+	"eucad/roles/database"
 	"eucad/roles/frontend"
 	"eucad/store"
 	"eucad/store/backup"
@@ -27,7 +28,11 @@ import (
 
 // Check looks at the store of the front end on this host, which may run.
 func Check(ctx context.Context, c config.Config) (out []admin.Finding, err error) {
-	problems, err := backup.Check(ctx, c.Dir)
+	var problems []store.Problem
+	err = inspect(ctx, c, func(dir string) (err error) {
+		problems, err = backup.Check(ctx, dir)
+		return err
+	})
 	if err == nil && len(problems) == 0 {
 		out = append(out, admin.Finding{OK: true, What: "the database is consistent: pages, secrets, rows and references"})
 	}
@@ -35,6 +40,15 @@ func Check(ctx context.Context, c config.Config) (out []admin.Finding, err error
 		out = append(out, admin.Finding{What: p.Text, Fix: p.Fix})
 	}
 	return out, err
+}
+
+// inspect calls fn with a directory that has the current databases of the front end as SQLite files.
+func inspect(ctx context.Context, c config.Config, fn func(dir string) error) error {
+	db, err := database.Find(c)
+	if err != nil {
+		return err
+	}
+	return backup.Inspect(ctx, c.Dir, db, fn)
 }
 
 // CheckContent compares the records of the front end on this host with the stored content; deep
@@ -47,7 +61,10 @@ func CheckContent(ctx context.Context, c config.Config, deep bool) []admin.Findi
 		conn.Close()
 		err = admin.NewClient(c.Dir).Call(ctx, "GET", "/content?deep="+strconv.FormatBool(deep), &found)
 	} else {
-		found, err = checkStopped(ctx, c, deep)
+		err = inspect(ctx, c, func(dir string) (err error) {
+			found, err = checkStopped(ctx, c, dir, deep)
+			return err
+		})
 	}
 	if err != nil {
 		return []admin.Finding{{Skipped: errors.Is(err, errors.ErrUnsupported),
@@ -59,7 +76,7 @@ func CheckContent(ctx context.Context, c config.Config, deep bool) []admin.Findi
 // doctorContent is the part of the doctor's findings that is about content. It is empty on a host
 // without a front end.
 func doctorContent(ctx context.Context, c config.Config) []admin.Finding {
-	if _, err := os.Stat(filepath.Join(c.Dir, frontend.StoreFile)); err != nil {
+	if !database.HasFrontEnd(c.Dir) {
 		return nil
 	}
 	found := CheckContent(ctx, c, false)
@@ -69,15 +86,15 @@ func doctorContent(ctx context.Context, c config.Config) []admin.Finding {
 	return slices.DeleteFunc(found, func(f admin.Finding) bool { return f.Note }) // doctor lists orphans itself
 }
 
-// checkStopped checks a front end's directory without changing it.
-func checkStopped(ctx context.Context, c config.Config, deep bool) (_ []admin.Finding, err error) {
+// checkStopped checks a front end whose databases are in dir, without changing it.
+func checkStopped(ctx context.Context, c config.Config, dir string, deep bool) (_ []admin.Finding, err error) {
 	var external object.Blobs
 	if c.Objects != "" {
 		if external, err = s3.Open(c.Objects, os.Getenv); err != nil {
 			return nil, fmt.Errorf("--objects: %w", err)
 		}
 	}
-	objects, err := object.Inspect(ctx, filepath.Join(c.Dir, "objects"), external)
+	objects, err := object.Inspect(ctx, filepath.Join(dir, "objects"), external)
 	switch {
 	case err == nil:
 		defer objects.Close()
@@ -85,7 +102,7 @@ func checkStopped(ctx context.Context, c config.Config, deep bool) (_ []admin.Fi
 		return nil, err
 	}
 	read := func(ctx context.Context, f func(store.Rx) error) error {
-		return store.Inspect(ctx, filepath.Join(c.Dir, frontend.StoreFile), f)
+		return store.Inspect(ctx, filepath.Join(dir, frontend.StoreFile), f)
 	}
 	checker := &content.Checker{Read: read, Objects: objects, ImageDir: filepath.Join(c.Dir, "images"),
 		Pools: stoppedPools{c, read}}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"eucad/roles/config"
+	"eucad/roles/database"
 	"eucad/store/backup"
 )
 
@@ -22,17 +24,21 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 	}
 	defer lock.Close()
 	if from == "" {
-		if err := backup.TakeOver(ctx, c.Dir); err != nil {
+		if err := database.TakeOver(ctx, c); err != nil {
 			return nil, err
 		}
 		return []string{c.Dir + " now replaces the cloud that it was restored or copied from. Start eucad."}, nil
 	}
-	done, err := backup.RestoreFrom(ctx, c.Dir, from, o, time.Now())
+	done, err := database.Restore(ctx, c, from, o)
 	if err != nil {
 		return nil, err
 	}
+	c.Database, c.DatabasePasswordFile = "", ""
+	if err := c.ResolveDatabase(); err != nil {
+		return nil, err
+	}
 	var r report
-	r.say("Restored %s into %s.", from, c.Dir)
+	r.say("Restored %s into %s.", from, cmp.Or(c.Database, c.Dir))
 	if done.Kept != "" {
 		r.say("The files that it replaced are in %s.", done.Kept)
 	}
@@ -41,6 +47,9 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 	r.volumes(done)
 	r.content(ctx, c, done)
 	r.isolation(c, done)
+	if c.Database != "" {
+		r.say("Start this front end before the others: only it has the files that the restore has written.")
+	}
 	r.say("Start eucad, then run eucad check.")
 	return r, nil
 }

@@ -165,7 +165,7 @@ func backUp(t *testing.T, cpus int, use func(*simulator)) *Backup {
 		must(t, s.Stop())
 		must(t, os.CopyFS(dir, os.DirFS(s.dir)))
 	})
-	file, err := backup.Make(t.Context(), dir, time.Now())
+	file, err := backup.Make(t.Context(), dir, nil, time.Now())
 	must(t, err)
 	return &Backup{At: file, Dir: dir}
 }

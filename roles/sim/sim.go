@@ -14,6 +14,7 @@ import (
 	"fmt"
 
 	"eucad/roles/config"
+	"eucad/roles/database"
 	"eucad/roles/lend"
 	"eucad/store/clock"
 	"eucad/store/cloud"
@@ -46,13 +47,36 @@ func Run(ctx context.Context, c config.Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, cl.Close()) }()
-	if c.Database != "" {
-		return cl.lead(ctx)
+	for {
+		// Simulated machines live in this process, so only the front end restarts after a migration.
+		if err := cl.runFrontEnd(ctx); !errors.Is(err, config.ErrRestart) || ctx.Err() != nil {
+			return err
+		}
+		if err := cl.FollowMigration(ctx); err != nil {
+			return err
+		}
 	}
-	if err := cl.Start(ctx); err != nil {
+}
+
+func (c *Cloud) runFrontEnd(ctx context.Context) error {
+	if c.opt.Config.Database != "" {
+		return c.lead(ctx)
+	}
+	if err := c.Start(ctx); err != nil {
 		return err
 	}
-	return cl.Wait(ctx)
+	return c.Wait(ctx)
+}
+
+// FollowMigration stops the front end, and has its next start use the database that the state directory then names.
+func (c *Cloud) FollowMigration(ctx context.Context) error {
+	if err := c.Stop(); err != nil && !errors.Is(err, config.ErrRestart) {
+		return err
+	}
+	cfg := config.Config{Dir: c.opt.Config.Dir}
+	err := database.Prepare(ctx, &cfg)
+	c.opt.Config.Database, c.opt.Config.DatabasePasswordFile = cfg.Database, cfg.DatabasePasswordFile
+	return err
 }
 
 // zones returns the names of n zones: "eucad-1a", "eucad-1b", ….

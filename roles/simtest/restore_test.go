@@ -66,7 +66,7 @@ func TestRestoredStore(t *testing.T) {
 		stays, stopped := launch(), launch()
 		call("StopInstances", "InstanceId", stopped)
 		running(stays)
-		path, err := backup.Make(ctx, dir, time.Now())
+		path, err := backup.Make(ctx, dir, nil, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,8 +22,10 @@ import (
 
 	"eucad/store"
 	"eucad/store/crash"
+	"eucad/store/dbcopy"
 	"eucad/store/file"
 	"eucad/store/object"
+	"eucad/store/postgres"
 	"eucad/store/schema"
 )
 
@@ -43,31 +45,28 @@ const (
 )
 
 // Make backs up the store, the object index and the keys of the front end in dir, which
-// may be running. It verifies the backup, prunes older ones, and returns its path.
-func Make(ctx context.Context, dir string, now time.Time) (path string, err error) {
+// may be running. It verifies the backup, prunes older ones, and returns its path. db is the
+// cloud's database, or nil for SQLite; the backup holds SQLite files either way.
+func Make(ctx context.Context, dir string, db *postgres.Database, now time.Time) (path string, err error) {
 	to, key, err := prepare(dir)
 	if err != nil {
 		return "", err
 	}
-	lock, err := os.Open(to)
+	lock, err := lockBackups(to)
 	if err != nil {
 		return "", err
 	}
 	defer lock.Close()
-	// One at a time, whichever process makes it: each takes as much room as the store.
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return "", fmt.Errorf("lock %s: %w", to, err)
-	}
-	tmp, err := workDir(dir, to, tempPrefix)
+	tmp, err := workDir(ctx, dir, db, to, tempPrefix)
 	if err != nil {
 		return "", err
 	}
 	defer os.RemoveAll(tmp)
-	hold, err := holdDeletions(dir)
+	hold, err := holdContent(ctx, dir, db)
 	if err != nil {
 		return "", err
 	}
-	if err := errors.Join(copyDatabases(ctx, dir, tmp), hold.Close()); err != nil {
+	if err := errors.Join(copyDatabases(ctx, dir, db, tmp), hold.Close()); err != nil {
 		return "", err
 	}
 	if err := checkCopy(ctx, dir, tmp); err != nil {
@@ -87,6 +86,18 @@ func Make(ctx context.Context, dir string, now time.Time) (path string, err erro
 		return "", err
 	}
 	return path, prune(to)
+}
+
+// lockBackups allows one copy of the databases at a time, whichever process makes it: each takes as much space as they.
+func lockBackups(backups string) (io.Closer, error) {
+	lock, err := os.Open(backups)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", backups, err), lock.Close())
+	}
+	return lock, nil
 }
 
 // prepare returns the absolute path of Dir in a front end's directory, and the key of its
@@ -116,8 +127,8 @@ func prepare(dir string) (backups string, key *age.X25519Identity, err error) {
 
 // workDir creates a temporary directory in backups, after removing those of killed runs.
 // The caller holds the lock that belongs to the prefix.
-func workDir(dir, backups, prefix string) (string, error) {
-	if err := errors.Join(sweep(backups, prefix), room(dir)); err != nil {
+func workDir(ctx context.Context, dir string, db *postgres.Database, backups, prefix string) (string, error) {
+	if err := errors.Join(sweep(backups, prefix), room(ctx, dir, db)); err != nil {
 		return "", err
 	}
 	crash.Before("make a directory in", backups)
@@ -137,7 +148,11 @@ func holdDeletions(dir string) (io.Closer, error) {
 const copyAttempts = 5
 
 // copyDatabases copies the store and the object index of dir to tmp, with the KMS keys of all objects in the index.
-func copyDatabases(ctx context.Context, dir, tmp string) error {
+func copyDatabases(ctx context.Context, dir string, db *postgres.Database, tmp string) error {
+	if db != nil { // one snapshot has both
+		_, err := dbcopy.Export(ctx, db, Databases(tmp))
+		return err
+	}
 	for range copyAttempts {
 		if err := copyStoreThenIndex(dir, tmp); err != nil {
 			return err
@@ -212,12 +227,19 @@ const tempPrefix = ".making-"
 // room says why there is no room for a backup. It takes that of two copies of the
 // store and of the object index and its own for a while, and another one is left for what the cloud writes
 // meanwhile: a disk that a backup fills is full for the store, too.
-func room(dir string) error {
+func room(ctx context.Context, dir string, db *postgres.Database) error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(dir, &disk); err != nil {
 		return fmt.Errorf("check free space in %s: %w", dir, err)
 	}
 	var needs int64
+	if db != nil {
+		size, err := db.Size(ctx)
+		if err != nil {
+			return err
+		}
+		needs = 4 * size
+	}
 	for _, name := range []string{StoreFile, StoreFile + "-wal", indexFile, indexFile + "-wal"} {
 		if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
 			needs += 4 * info.Size()

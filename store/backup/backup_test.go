@@ -98,7 +98,7 @@ func (f *frontEnd) expect(instances ...string) (epoch uint64) {
 
 func (f *frontEnd) backUp(at time.Time) string {
 	f.t.Helper()
-	path, err := Make(f.t.Context(), f.dir, at)
+	path, err := Make(f.t.Context(), f.dir, nil, at)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -172,7 +172,7 @@ func TestRestore(t *testing.T) {
 	if len(done.Missing) != 1 || done.Missing[0].File != "abc.qcow2" || done.Kept != "" {
 		t.Errorf("on another host: %+v; want that the image is missing", done)
 	}
-	if _, err := Make(t.Context(), other.dir, day); err != nil {
+	if _, err := Make(t.Context(), other.dir, nil, day); err != nil {
 		t.Errorf("a backup of the other host: %v", err)
 	}
 }
@@ -264,7 +264,7 @@ func TestNoRoom(t *testing.T) {
 	if err := os.Truncate(filepath.Join(f.dir, StoreFile), 1<<42); err != nil {
 		t.Skip("no file here can be so large: ", err)
 	}
-	if path, err := Make(t.Context(), f.dir, day); err == nil || !strings.Contains(err.Error(), "free space") {
+	if path, err := Make(t.Context(), f.dir, nil, day); err == nil || !strings.Contains(err.Error(), "free space") {
 		t.Errorf("a backup is made: %q, %v", path, err)
 	}
 }
@@ -277,7 +277,7 @@ func TestLostKey(t *testing.T) {
 	if err := os.Remove(filepath.Join(f.dir, KeyFile)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Make(t.Context(), f.dir, day); err == nil || !strings.Contains(err.Error(), KeyFile) {
+	if _, err := Make(t.Context(), f.dir, nil, day); err == nil || !strings.Contains(err.Error(), KeyFile) {
 		t.Errorf("a backup without the key: %v", err)
 	}
 }
@@ -289,7 +289,7 @@ func TestTwoAtOnce(t *testing.T) {
 	var g errgroup.Group
 	for n := range 4 {
 		g.Go(func() error {
-			_, err := Make(t.Context(), f.dir, day.Add(time.Duration(n)*time.Second))
+			_, err := Make(t.Context(), f.dir, nil, day.Add(time.Duration(n)*time.Second))
 			return err
 		})
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,6 +19,7 @@ import (
 	"eucad/store"
 	"eucad/store/file"
 	"eucad/store/object"
+	"eucad/store/postgres"
 )
 
 // A BlobReader returns n bytes of a blob in the external S3 backend, from start on. Its
@@ -30,6 +32,8 @@ type Options struct {
 	All             bool   // include objects, snapshots, images and audit files
 	SnapshotVolumes bool   // snapshot all volumes first
 	Progress        Progress
+
+	Database *postgres.Database // nil for a cloud in SQLite
 }
 
 // A Result describes a backup that was written.
@@ -74,20 +78,21 @@ func MakeFull(ctx context.Context, dir string, o Options, remote BlobReader, now
 	defer unlock()
 
 	o.Progress.start("copying the store and the object index", 0)
-	tmp, err := workDir(dir, work, fullPrefix)
+	tmp, err := workDir(ctx, dir, o.Database, work, fullPrefix)
 	if err != nil {
 		return out, err
 	}
 	defer os.RemoveAll(tmp)
-	hold, err := holdDeletions(dir)
+	hold, err := holdContent(ctx, dir, o.Database)
 	if err != nil {
 		return out, err
 	}
-	defer hold.Close()
-	if err := copyDatabases(ctx, dir, tmp); err != nil {
+	release := sync.OnceValue(hold.Close)
+	defer release()
+	if err := copyDatabases(ctx, dir, o.Database, tmp); err != nil {
 		return out, err
 	}
-	p := &packer{repo: repo, dir: dir, remote: remote}
+	p := &packer{repo: repo, dir: dir, remote: remote, shared: o.Database != nil}
 	var m *manifest
 	var packs []*packUse
 	g, both := errgroup.WithContext(ctx)
@@ -99,6 +104,9 @@ func MakeFull(ctx context.Context, dir string, o Options, remote BlobReader, now
 		return nil
 	})
 	if err := g.Wait(); err != nil {
+		return out, err
+	}
+	if err := release(); err != nil && m.Damaged > 0 { // what seems damaged may have been deleted
 		return out, err
 	}
 
@@ -169,9 +177,9 @@ func (p *packer) copyContent(
 		if err := errors.Join(err1, err2); err != nil {
 			return nil, nil, err
 		}
-		if m.Bytes += bytes; !external {
+		if m.Bytes += bytes; !external && !p.shared {
 			p.remote = nil
-		} else if p.remote == nil {
+		} else if external && p.remote == nil {
 			return nil, nil, object.ErrExternal
 		}
 	}
@@ -205,6 +213,15 @@ func (p *packer) noteAbsent(tmp string, files []content, index *object.Index) er
 	images := map[string]bool{}
 	for _, c := range files {
 		images[c.sha256()] = true
+	}
+	if index != nil {
+		stored, err := index.ImageHashes()
+		if err != nil {
+			return err
+		}
+		for _, hash := range stored {
+			images[hash] = true
+		}
 	}
 	usesObjects, err := store.EachContent(filepath.Join(tmp, StoreFile), func(id, hash string) (err error) {
 		present := hash != "" && images[hash]

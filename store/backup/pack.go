@@ -36,6 +36,7 @@ type packer struct {
 	catalog *catalog
 	dir     string
 	remote  BlobReader // nil: all blobs are in dir
+	shared  bool       // the cloud has several front ends, so another one may have its blobs
 	meter   *meter
 
 	mu      sync.Mutex

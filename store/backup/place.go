@@ -22,7 +22,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/smithy-go/encoding/httpbinding"
 
-	"eucad/store"
+	"eucad/store/postgres"
 )
 
 // scheme begins the place of a backup that is in a bucket: s3://BUCKET/KEY.
@@ -92,7 +92,7 @@ func Open(ctx context.Context, at string) (r io.ReadCloser, err error) {
 
 // CheckTarget returns an error if place is a mistyped URL, or a bucket of the cloud in dir
 // itself. The access key identifies the cloud under any of its addresses.
-func CheckTarget(dir, place string) error {
+func CheckTarget(ctx context.Context, dir string, db *postgres.Database, place string) error {
 	if !strings.HasPrefix(place, scheme) {
 		if strings.Contains(place, "://") || strings.HasPrefix(strings.ToLower(place), "s3:") {
 			return fmt.Errorf("%q is neither a directory nor s3://BUCKET/PREFIX", place) // it would become a local directory
@@ -102,7 +102,7 @@ func CheckTarget(dir, place string) error {
 	if err := settled(dir); err != nil {
 		return err
 	}
-	own, err := store.HasAccessKey(filepath.Join(dir, StoreFile), os.Getenv("AWS_ACCESS_KEY_ID"))
+	own, err := hasAccessKey(ctx, dir, db, os.Getenv("AWS_ACCESS_KEY_ID"))
 	if own {
 		return fmt.Errorf("%s is in this cloud itself, so the backup would be lost with it; set AWS_ENDPOINT_URL_S3, "+
 			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for another S3 service", place)

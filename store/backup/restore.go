@@ -17,6 +17,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/crash"
+	"eucad/store/dbcopy"
 	"eucad/store/file"
 	"eucad/store/kms"
 	"eucad/store/object"
@@ -41,7 +42,17 @@ type RestoreOptions struct {
 	TakeOver    bool   // see TakeOver
 	Progress    Progress
 
-	place string // of the packs
+	// Export writes the databases that the restore replaces, if they are not the directory's own.
+	Export func(context.Context, dbcopy.Files) error
+
+	// Import takes the restored databases, if the directory is not to have them. The index may be "".
+	Import func(context.Context, dbcopy.Files) error
+
+	// Installed, unless it is nil, is called when the directory has the restored files.
+	Installed func(context.Context) error
+
+	place   string // of the packs
+	current string // the directory with the databases that are replaced
 }
 
 // A Restored describes the outcome of a restore.
@@ -102,7 +113,18 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 	if err != nil {
 		return out, fmt.Errorf("read the backup: %w", err)
 	}
+	if o.current = dir; o.Export != nil {
+		o.Progress.start("saving the current store and object index", 0)
+		o.current = tmp + "-current"
+		defer os.RemoveAll(o.current)
+		if err := o.Export(ctx, Databases(o.current)); err != nil {
+			return out, err
+		}
+	}
 	if err := out.stage(ctx, dir, tmp, old, key, l.manifest, o); err != nil {
+		return out, err
+	}
+	if out.Missing, err = missingImages(l.images, dir, tmp, o.current); err != nil {
 		return out, err
 	}
 	// Later backups must use the key of which the operator has a copy, not that of a blank cloud in dir.
@@ -110,6 +132,9 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 		if err := writeFile(filepath.Join(tmp, KeyFile), strings.NewReader(key.String()+"\n")); err != nil {
 			return out, err
 		}
+	}
+	if err := out.changeEngine(ctx, dir, tmp, old, o); err != nil {
+		return out, err
 	}
 	crash.Before("decide to restore", dir)
 	if err := errors.Join(syncAll(tmp), os.Rename(tmp, filepath.Join(dir, ready+at)), file.SyncDir(dir)); err != nil {
@@ -122,9 +147,12 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 	if there(old) {
 		out.Kept = old
 	}
-	for _, m := range l.images {
-		if !there(filepath.Join(dir, imagesDir, m.File)) {
-			out.Missing = append(out.Missing, m)
+	if o.Import != nil {
+		return out, nil
+	}
+	if o.Installed != nil {
+		if err := o.Installed(ctx); err != nil {
+			return out, err
 		}
 	}
 	if o.TakeOver {
@@ -143,7 +171,7 @@ func (out *Restored) stage(
 ) error {
 	out.Full = m != nil
 	withBlobs := out.Full && !o.SkipObjects
-	index, err := out.planIndex(dir, tmp, withBlobs)
+	index, err := out.planIndex(o.current, tmp, withBlobs)
 	if err != nil {
 		return err
 	}
@@ -153,10 +181,10 @@ func (out *Restored) stage(
 	// Without its blobs, a snapshot would replace a lost volume with an unreadable one.
 	haveSnapshots := withBlobs || out.External || out.Index == IndexKept || out.Index == IndexMerged ||
 		there(filepath.Join(dir, objectsDir, object.BlobsDir))
-	if err := out.renew(ctx, filepath.Join(tmp, StoreFile), dir, haveSnapshots); err != nil {
+	if err := out.renew(ctx, tmp, dir, o.current, haveSnapshots); err != nil {
 		return fmt.Errorf("prepare the restored store: %w", err)
 	}
-	if out.Index == IndexRestored {
+	if out.Index == IndexRestored || o.Export != nil {
 		if err := file.MakeDir(filepath.Join(dir, objectsDir), 0o700); err != nil {
 			return err
 		}
@@ -178,18 +206,13 @@ func (out *Restored) stage(
 	return unshare(tmp)
 }
 
-// renew prepares the restored store in the file name to replace the one in dir.
-func (out *Restored) renew(ctx context.Context, name, dir string, haveSnapshots bool) (err error) {
-	here, err := listImages(filepath.Join(dir, imagesDir))
+// renew prepares the restored store in tmp to replace the one in current, for the front end in dir.
+func (out *Restored) renew(ctx context.Context, tmp, dir, current string, haveSnapshots bool) (err error) {
+	hashes, err := imageHashes(dir, tmp, current)
 	if err != nil {
 		return err
 	}
-	var hashes []string
-	for _, m := range here {
-		hash, _, _ := strings.Cut(m.File, ".")
-		hashes = append(hashes, hash)
-	}
-	db, err := schema.Open(name)
+	db, err := schema.Open(filepath.Join(tmp, StoreFile))
 	if err != nil {
 		return err
 	}
@@ -202,10 +225,10 @@ func (out *Restored) renew(ctx context.Context, name, dir string, haveSnapshots 
 	if out.Renewal, err = db.MarkRestored(ctx, haveSnapshots); err != nil {
 		return err
 	}
-	if err := out.restoreKMSKeys(ctx, db, dir); err != nil {
+	if err := out.restoreKMSKeys(ctx, db, current); err != nil {
 		return err
 	}
-	out.Unconfirmed, err = db.ProtectKeptVolumes(ctx, filepath.Join(dir, StoreFile))
+	out.Unconfirmed, err = db.ProtectKeptVolumes(ctx, filepath.Join(current, StoreFile))
 	return err
 }
 
@@ -216,6 +239,11 @@ func TakeOver(ctx context.Context, dir string) error {
 	if err := errors.Join(Finish(dir), settled(dir)); err != nil {
 		return err
 	}
+	return takeOver(ctx, dir, dir)
+}
+
+// takeOver is TakeOver for the store in dir and the object index in withIndex.
+func takeOver(ctx context.Context, dir, withIndex string) error {
 	db, err := schema.Open(filepath.Join(dir, StoreFile))
 	if err != nil {
 		return err
@@ -224,7 +252,7 @@ func TakeOver(ctx context.Context, dir string) error {
 	if err := errors.Join(err, db.Close()); err != nil {
 		return err
 	}
-	index, err := openIndex(dir)
+	index, err := openIndex(withIndex)
 	if index == nil {
 		return err
 	}

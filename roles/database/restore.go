@@ -1,0 +1,160 @@
+package database
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"eucad/roles/config"
+	"eucad/store"
+	"eucad/store/backup"
+	"eucad/store/dbcopy"
+	"eucad/store/object"
+	"eucad/store/postgres"
+	"eucad/store/schema"
+)
+
+// SQLite is what a command line has in place of a URL to name the other engine.
+const SQLite = "sqlite"
+
+// Restore restores a backup into c.Database, which is a URL or SQLite; without it, into the engine that c.Dir uses.
+// The caller holds the directory's lock.
+func Restore(ctx context.Context, c config.Config, from string, o backup.RestoreOptions) (backup.Restored, error) {
+	if err := finish(ctx, c.Dir); err != nil && !o.TakeOver { // what the journal needs may be lost
+		return backup.Restored{}, fmt.Errorf("finish the migration of the database: %w; if that cannot work any "+
+			"more, add --take-over", err)
+	}
+	recorded := config.Config{Dir: c.Dir, DatabasePasswordFile: c.DatabasePasswordFile}
+	if err := recorded.ResolveDatabase(); err != nil {
+		return backup.Restored{}, err
+	}
+	c.Database, c.DatabasePasswordFile = cmp.Or(c.Database, recorded.Database, SQLite), recorded.DatabasePasswordFile
+	var err error
+	switch {
+	case c.Database != SQLite:
+		err = intoPostgres(ctx, c, c.Database == recorded.Database, &o)
+	case recorded.Database != "":
+		err = outOfPostgres(ctx, recorded, &o)
+	}
+	if err != nil {
+		return backup.Restored{}, err
+	}
+	done, err := backup.RestoreFrom(ctx, c.Dir, from, o, time.Now())
+	if err == nil {
+		err = remove(c.Dir, journalFile)
+	}
+	if err == nil && c.Database == SQLite && recorded.Database != "" {
+		err = leave(c.Dir, recorded.Database)
+	}
+	return done, err
+}
+
+// intoPostgres has a restore replace the content of c.Database. own says that the directory already uses it.
+func intoPostgres(ctx context.Context, c config.Config, own bool, o *backup.RestoreOptions) error {
+	db, err := postgres.Parse(c.Database, c.DatabasePasswordFile)
+	if err != nil {
+		return err
+	}
+	has, err := db.HasCloud(ctx)
+	if err != nil {
+		return err
+	}
+	if has && !own && !o.TakeOver {
+		return fmt.Errorf("the database %s holds a cloud, and %s is not one of its front ends; name an empty "+
+			"database, or add --take-over to replace that cloud", db, c.Dir)
+	}
+	seen, err := fence(ctx, db, nil)
+	if err != nil {
+		return err
+	}
+	if has {
+		o.Export = exporter(db)
+	}
+	o.Import = func(ctx context.Context, from dbcopy.Files) error {
+		if _, err := dbcopy.Import(ctx, from, db, seen, rand.Text()); err != nil {
+			return fmt.Errorf("restore into %s: %w", db, explainLeader(err))
+		}
+		if err := c.RecordDatabase(); err != nil {
+			return err
+		}
+		return remove(c.Dir, leftFile)
+	}
+	return nil
+}
+
+// outOfPostgres has a restore into SQLite retire the database that the directory has used.
+func outOfPostgres(ctx context.Context, recorded config.Config, o *backup.RestoreOptions) error {
+	db, err := postgres.Parse(recorded.Database, recorded.DatabasePasswordFile)
+	var seen postgres.Leader
+	var has bool
+	if err == nil {
+		has, err = db.HasCloud(ctx)
+	}
+	switch {
+	case err != nil && !o.TakeOver:
+		return fmt.Errorf("%w; if the database is gone for good, add --take-over", err)
+	case !has:
+		return nil
+	}
+	switch seen, err = fence(ctx, db, nil); {
+	case errors.Is(err, postgres.ErrMoved): // by an earlier attempt
+		return nil
+	case err != nil:
+		return err
+	}
+	if !hasStore(recorded.Dir) { // or an earlier attempt has left one
+		o.Export = exporter(db)
+	}
+	o.Installed = func(ctx context.Context) error { return explainLeader(db.MarkMoved(ctx, seen.Term, rand.Text())) }
+	return nil
+}
+
+func exporter(db *postgres.Database) func(context.Context, dbcopy.Files) error {
+	return func(ctx context.Context, to dbcopy.Files) error {
+		if _, err := dbcopy.ExportOriginal(ctx, db, to); err != nil {
+			return fmt.Errorf("save what the restore would replace: %w; restore into an empty database with "+
+				"--database URL instead", err)
+		}
+		return nil
+	}
+}
+
+// TakeOver is backup.TakeOver for either engine. The caller holds the directory's lock.
+func TakeOver(ctx context.Context, c config.Config) error {
+	if c.Database == SQLite {
+		return errors.New("--database sqlite needs a backup to restore; see eucad database migrate")
+	}
+	if err := Prepare(ctx, &c); err != nil {
+		return err
+	}
+	if c.Database == "" {
+		return backup.TakeOver(ctx, c.Dir)
+	}
+	db, err := postgres.Parse(c.Database, c.DatabasePasswordFile)
+	if err != nil {
+		return err
+	}
+	if has, err := db.HasCloud(ctx); !has {
+		return cmp.Or(err, fmt.Errorf("the database %s holds no cloud", db))
+	}
+	_, err = fence(ctx, db, func(term *postgres.Term) error {
+		records, err := schema.Open(filepath.Join(c.Dir, backup.StoreFile), store.WithPostgres(term))
+		if err != nil {
+			return err
+		}
+		err = records.Write(ctx, func(tx store.Tx) error { return tx.EndIsolation(ctx, "") })
+		if err := errors.Join(err, records.Close()); err != nil {
+			return err
+		}
+		index, err := term.Writer(postgres.Objects)
+		if err != nil {
+			return err
+		}
+		return errors.Join(object.TakeOver(index), index.Close())
+	})
+	return err
+}

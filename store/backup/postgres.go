@@ -1,0 +1,171 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"eucad/store"
+	"eucad/store/dbcopy"
+	"eucad/store/object"
+	"eucad/store/postgres"
+)
+
+// Databases returns the SQLite files in a front end's directory.
+func Databases(dir string) dbcopy.Files {
+	return dbcopy.Files{Store: filepath.Join(dir, StoreFile), Index: filepath.Join(dir, indexFile)}
+}
+
+// Inspect calls fn with a directory that has the SQLite files, the store's key and the blobs of the front end in dir.
+// That is dir itself if db is nil, and otherwise a temporary copy of one snapshot of db. fn must change nothing.
+func Inspect(ctx context.Context, dir string, db *postgres.Database, fn func(dir string) error) error {
+	if db == nil {
+		return fn(dir)
+	}
+	if err := settled(dir); err != nil {
+		return err
+	}
+	backups, err := filepath.Abs(filepath.Join(dir, Dir))
+	if err == nil {
+		err = os.MkdirAll(backups, 0o700)
+	}
+	if err != nil {
+		return err
+	}
+	lock, err := lockBackups(backups)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	tmp, err := workDir(ctx, dir, db, backups, tempPrefix)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(tmp)
+	if _, err := dbcopy.Export(ctx, db, Databases(tmp)); err != nil {
+		return err
+	}
+	for _, name := range []string{StoreFile + store.KeySuffix, objectsDir + "/" + object.BlobsDir} {
+		if err := os.Symlink(filepath.Join(filepath.Dir(backups), name), filepath.Join(tmp, name)); err != nil {
+			return err
+		}
+	}
+	return fn(tmp)
+}
+
+// hasAccessKey reports whether the cloud in db, or in dir if that is nil, has an access key.
+func hasAccessKey(ctx context.Context, dir string, db *postgres.Database, id string) (has bool, err error) {
+	if db == nil {
+		return store.HasAccessKey(filepath.Join(dir, StoreFile), id)
+	}
+	c, err := db.Connect(ctx, postgres.Store)
+	if err != nil {
+		return false, err
+	}
+	defer c.Close()
+	err = c.Row(`SELECT EXISTS (SELECT 1 FROM access_key WHERE id = ?)`, id).Scan(&has)
+	return has, err
+}
+
+// holdContent is holdDeletions for either engine.
+func holdContent(ctx context.Context, dir string, db *postgres.Database) (io.Closer, error) {
+	if db == nil {
+		return holdDeletions(dir)
+	}
+	return object.HoldShared(ctx, db)
+}
+
+// changeEngine does what a restore needs before it installs the files in tmp, if PostgreSQL has or gets the
+// databases. What is replaced goes to old.
+func (out *Restored) changeEngine(ctx context.Context, dir, tmp, old string, o RestoreOptions) error {
+	if o.Export != nil {
+		if err := keepExportedIndex(tmp, o.current); err != nil {
+			return err
+		}
+		if err := errors.Join(SyncDatabases(o.current), MoveDatabases(o.current, old)); err != nil {
+			return err
+		}
+		old = filepath.Join(old, "sqlite") // for files that dir has besides
+	}
+	if o.Import == nil {
+		return nil
+	}
+	if err := out.importStaged(ctx, tmp, dir, o); err != nil {
+		return err
+	}
+	return MoveDatabases(dir, old)
+}
+
+// SyncDatabases makes the SQLite files in dir and their names durable.
+func SyncDatabases(dir string) error {
+	files := Databases(dir)
+	for _, name := range []string{files.Store, files.Index, filepath.Dir(files.Index), dir, filepath.Dir(dir)} {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// importStaged passes the databases that are staged in tmp to o.Import, and removes them. current has the
+// index if tmp has none.
+func (out *Restored) importStaged(ctx context.Context, tmp, current string, o RestoreOptions) (err error) {
+	files, withIndex := Databases(tmp), tmp
+	if !there(files.Index) {
+		withIndex, files.Index = current, Databases(current).Index
+	}
+	if !there(files.Index) {
+		files.Index = ""
+	}
+	if o.TakeOver {
+		out.Hosts = nil
+		if err := takeOver(ctx, tmp, withIndex); err != nil {
+			return err
+		}
+	}
+	if out.Copy, err = isCopy(withIndex); err != nil {
+		return fmt.Errorf("the object index is unusable: %w", err)
+	}
+	o.Progress.start("copying the store and the object index to PostgreSQL", 0)
+	if err := o.Import(ctx, files); err != nil {
+		return err
+	}
+	return errors.Join(os.Remove(files.Store), os.RemoveAll(filepath.Join(tmp, objectsDir)))
+}
+
+// keepExportedIndex stages the index in exported, unless the restore has staged another in tmp.
+func keepExportedIndex(tmp, exported string) error {
+	if there(Databases(tmp).Index) {
+		return nil
+	}
+	in, err := os.Open(Databases(exported).Index)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	return writeFile(Databases(tmp).Index, in)
+}
+
+// MoveDatabases moves the SQLite files that are still in one directory to another. It can be repeated after a crash.
+// The store goes last, and each file before its log, so that none is ever found without its latest commits.
+func MoveDatabases(from, to string) error {
+	for _, name := range []string{indexFile, StoreFile} {
+		for _, suffix := range []string{"", "-wal", "-shm"} {
+			m := rename{filepath.Join(from, name+suffix), filepath.Join(to, name+suffix)}
+			if !there(m.from) {
+				continue
+			}
+			if err := m.do(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
