@@ -147,7 +147,7 @@ func (p *Pools) Find(id peer.Identity) []string {
 	var out []string
 	for _, m := range p.Members() {
 		switch {
-		case m.Identity == id, id.Role == peer.FrontEnd && m.Role == peer.Cluster && m.Name == id.Name:
+		case id.Matches(m.Identity), id.Role == peer.FrontEnd && m.Role == peer.Cluster && m.Name == id.Name:
 			out = append(out, m.Addr)
 		case id.Role == peer.FrontEnd && m.Role == peer.Cluster && m.Up != "":
 			out = append(out, m.Up)

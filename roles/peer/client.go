@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"time"
 )
 
@@ -27,9 +28,12 @@ const (
 // ClientOptions are what a Client works with.
 type ClientOptions struct {
 	Address     string   // host:port
-	Peer        Identity // who must answer there
+	Peer        Identity // who must answer there; see Identity.Matches
 	Credentials *Credentials
 	Version     string // of eucad
+
+	// Epoch is the plan epoch of a front end, which its requests state; 0 on other hosts.
+	Epoch uint64
 
 	// Find returns more addresses where a peer may be, such as gossip knows, for
 	// when it is not at Address; nil knows none.
@@ -50,6 +54,9 @@ type Client struct {
 	prefix string // of paths: where a relay passes them on
 	calls  *transport
 	bulk   *transport
+
+	failover *Failover // when not nil, only prefix counts; see route
+	chosen   chosen
 }
 
 // NewClient returns a Client. It connects when it is used.
@@ -72,7 +79,7 @@ func newClient(o ClientOptions, config *tls.Config) *Client {
 		p := new(http.Protocols)
 		p.SetHTTP1(!two)
 		p.SetHTTP2(two)
-		return &transport{version: o.Version, next: &http.Transport{
+		return &transport{version: o.Version, epoch: o.Epoch, next: &http.Transport{
 			DialContext:         dial,
 			TLSClientConfig:     config.Clone(),
 			TLSHandshakeTimeout: shakeTime,
@@ -97,13 +104,14 @@ func (c *Client) Under(prefix string) *Client {
 }
 
 // Address returns where the peer is called now.
-func (c *Client) Address() string { return c.at.now() }
+func (c *Client) Address() string { return c.route().at.now() }
 
 // Peer returns who is called.
-func (c *Client) Peer() Identity { return c.peer }
+func (c *Client) Peer() Identity { return c.route().peer }
 
 // Close closes connections that nobody uses.
 func (c *Client) Close() {
+	c = c.route()
 	c.calls.next.CloseIdleConnections()
 	c.bulk.next.CloseIdleConnections()
 }
@@ -111,11 +119,14 @@ func (c *Client) Close() {
 // Call sends in as JSON and reads the answer into out; nil is nothing. A
 // refusal by the peer is an *Error. It takes at most 30 s, or what ctx says.
 func (c *Client) Call(ctx context.Context, method, path string, in, out any) error {
+	c = c.route()
 	if _, has := ctx.Deadline(); !has {
 		var cancel func()
 		ctx, cancel = context.WithTimeout(ctx, callTime)
 		defer cancel()
 	}
+	ctx, stop := until(ctx, c.chosen.left) // a frozen host would hold the caller long after another has been found
+	defer stop()
 	var body io.Reader
 	if in != nil {
 		b, err := json.Marshal(in)
@@ -149,7 +160,10 @@ func (c *Client) Call(ctx context.Context, method, path string, in, out any) err
 // Do sends req, whose URL is a path, over HTTP/1.1: for bytes that are not
 // JSON, in either direction. The caller closes the answer's body; ctx of req
 // bounds all of it. A refusal by the peer is an *Error.
-func (c *Client) Do(req *http.Request) (*http.Response, error) { return c.do(c.bulk, req) }
+func (c *Client) Do(req *http.Request) (*http.Response, error) {
+	c = c.route()
+	return c.do(c.bulk, req)
+}
 
 // Renew asks the peer, a front end or a head, for a new certificate.
 func (c *Client) Renew(ctx context.Context, in RenewRequest) (out Issued, err error) {
@@ -167,6 +181,7 @@ func (c *Client) do(t *transport, req *http.Request) (*http.Response, error) {
 	res, err := t.RoundTrip(req)
 	if err != nil {
 		c.at.failed(addr, err)
+		c.chosen.failed(err)
 		return nil, fmt.Errorf("%s %s%s at %s: %w", method, c.prefix, path, addr, err)
 	}
 	c.at.answered(addr)
@@ -178,7 +193,11 @@ func (c *Client) do(t *transport, req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, c.explain(method, path, err)
 	}
-	return nil, readError(res.StatusCode, b)
+	refusal := readError(res.StatusCode, b)
+	if refusal.Code == Unreachable {
+		c.chosen.failed(refusal)
+	}
+	return nil, refusal
 }
 
 func (c *Client) explain(method, path string, err error) error {
@@ -196,11 +215,15 @@ func readAll(res *http.Response, most int64) ([]byte, error) {
 // A transport states our version and looks at the peer's.
 type transport struct {
 	version string
+	epoch   uint64
 	next    *http.Transport
 }
 
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	req.Header.Set(versionHeader, t.version)
+	if t.epoch != 0 {
+		req.Header.Set(epochHeader, strconv.FormatUint(t.epoch, 10))
+	}
 	res, err := t.next.RoundTrip(req)
 	if err != nil {
 		return nil, err

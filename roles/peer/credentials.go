@@ -285,7 +285,7 @@ func (c *Credentials) clientTLS(want Identity) *tls.Config {
 				return Errorf(http.StatusForbidden, OtherCloud,
 					"the host that answers for %s has no certificate of this cloud: %s", want, err)
 			}
-			if id != want {
+			if !want.Matches(id) {
 				return Errorf(http.StatusForbidden, WrongHost, "connected to %s, expected %s", id, want)
 			}
 			return c.deny.checkCertificate(id, s.PeerCertificates[0])

@@ -40,6 +40,7 @@ const (
 	TooManyRequests     = "TooManyRequests"
 	TooManyHops         = "TooManyHops"
 	Unreachable         = "Unreachable" // a relay cannot reach the host behind it
+	StaleEpoch          = "StaleEpoch"  // the calling front end has been replaced
 	Internal            = "Internal"
 )
 

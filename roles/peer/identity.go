@@ -35,6 +35,11 @@ func (i Identity) String() string {
 	return Scheme + string(i.Role) + "/" + i.Zone + "/" + i.Name
 }
 
+// Matches reports whether a host is the one that i asks for. Without a Name, i asks for any of its role and zone.
+func (i Identity) Matches(host Identity) bool {
+	return i.Role == host.Role && i.Zone == host.Zone && (i.Name == "" || i.Name == host.Name)
+}
+
 // ParseIdentity is the reverse of String. It takes nothing that String would
 // write differently.
 func ParseIdentity(s string) (Identity, error) {

@@ -102,9 +102,13 @@ func pass(w http.ResponseWriter, r *http.Request, to *Client, path string, by Id
 	if hops++; hops > maxHops {
 		return Errorf(http.StatusLoopDetected, TooManyHops, "the request went through %d relays", hops)
 	}
+	to = to.route()
 	t := to.bulk
 	if r.ProtoMajor == 2 {
 		t = to.calls
+		ctx, cancel := until(r.Context(), to.chosen.left)
+		defer cancel()
+		r = r.WithContext(ctx)
 	}
 	addr := to.at.now()
 	p := httputil.ReverseProxy{
@@ -128,6 +132,7 @@ func pass(w http.ResponseWriter, r *http.Request, to *Client, path string, by Id
 		ErrorLog:      slog.NewLogLogger(slog.Default().Handler(), slog.LevelDebug),
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			to.at.failed(addr, err)
+			to.chosen.failed(nil) // also if the caller gave up: it may have waited for a frozen host
 			if e, ok := errors.AsType[*Error](err); ok {
 				err = e
 			} else {

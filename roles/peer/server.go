@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"eucad/net/guard"
@@ -40,6 +41,9 @@ type ServerOptions struct {
 	// Handler answers everything else. It sees only callers of this cloud;
 	// see Caller.
 	Handler http.Handler
+
+	// Epoch returns that of the host's plan. Requests of front ends with an older one are refused; nil refuses none.
+	Epoch func() uint64
 }
 
 // A Server is where a host's peers reach it.
@@ -47,6 +51,7 @@ type Server struct {
 	opt     ServerOptions
 	limit   limiter
 	refused refusalLog
+	epoch   atomic.Uint64 // the newest that a front end has stated
 }
 
 // NewServer returns a Server that is not yet running.
@@ -132,6 +137,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) error {
 		defer done()
 		guard.Trust(ctx)
 		r = r.WithContext(ctx)
+		if err := s.checkEpoch(r); err != nil {
+			return err
+		}
 	}
 	h := s.opt.Handler
 	if open {

@@ -39,6 +39,7 @@ func Upgrade(w http.ResponseWriter, r *http.Request, protocol string) (net.Conn,
 // Connect has the peer speak another protocol; see Upgrade. The caller closes the
 // connection, which also ends with ctx.
 func (c *Client) Connect(ctx context.Context, path, protocol string) (io.ReadWriteCloser, error) {
+	c = c.route()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return nil, err

@@ -30,14 +30,18 @@ var errSilent = fmt.Errorf("no data received for %v", silence)
 // the position since. When the connection is lost, or silent for 15 s, it
 // connects again and goes on after the last line that f took without an
 // error. It ends when ctx does, with an error of f, or with a refusal that
-// trying again does not cure.
+// trying again does not cure. With a Failover it follows the route, and connects
+// as soon as the server is found again.
 func (c *Client) Watch(
 	ctx context.Context, path, since string, f func(position string, data json.RawMessage) error,
 ) error {
-	w := watch{c: c, path: path, since: since, f: f}
+	w := watch{path: path, since: since, f: f}
 	wait := watchRetryMin
 	for {
-		err := w.once(ctx)
+		w.c = c.route()
+		stream, cancel := until(ctx, w.c.chosen.left)
+		err := w.once(stream)
+		cancel()
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -51,8 +55,11 @@ func (c *Client) Watch(
 		if w.heard { // it worked, and one says once that it does no more
 			level, wait = slog.LevelInfo, watchRetryMin
 		}
-		slog.Log(ctx, level, "watch interrupted", "peer", c.peer.String(), "path", c.prefix+path, "err", err)
-		if !loop.Pause(ctx, clock.System, wait) {
+		slog.Log(ctx, level, "watch interrupted", "peer", w.c.peer.String(), "path", w.c.prefix+path, "err", err)
+		w.c.chosen.failed(err)
+		pause, cancel := until(ctx, w.c.chosen.found)
+		loop.Pause(pause, clock.System, wait)
+		if cancel(); ctx.Err() != nil {
 			return ctx.Err()
 		}
 		wait = min(2*wait, watchRetryMax)
