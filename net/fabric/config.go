@@ -17,6 +17,10 @@ type Config struct {
 	// others than the host was told (linux.Options.PublicRange).
 	PublicRange netip.Prefix `json:",omitzero"`
 
+	// Gated has the host answer for public addresses only as long as Network.Renew allows, because another host may
+	// take them over. That holds even if this process dies.
+	Gated bool `json:",omitempty"`
+
 	// IPv6Range holds the IPv6 addresses of all VPCs; zero: there are none.
 	IPv6Range netip.Prefix `json:",omitzero"`
 

@@ -15,7 +15,7 @@
 //	head, regime head    own zone's; others' by heads   –          yes      yes
 //
 // In the regime edge each host has the public network and answers there for
-// its own ports; in the regime head only the head has it, and answers for the
+// its own ports; in the regime head only the gateway does, and answers for the
 // ports of its nodes.
 //
 // It knows routers, ports and filters; it knows nothing of accounts or
@@ -26,6 +26,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"time"
 )
 
 // A Network makes the network of one host. Implementations: linux.Fabric,
@@ -37,6 +38,11 @@ type Network interface {
 	// changed since the last Apply. A port's filters are in place before its
 	// tap can pass a packet. Apply keeps c, so the caller must not modify it afterwards.
 	Apply(ctx context.Context, c Config) error
+
+	// Renew lets a host whose Config is Gated answer ARP and NDP for public addresses for d from now on; with 0 it
+	// stops at once. It replaces what earlier calls allowed, those of an earlier process too, and also counts for a
+	// Config that is applied later.
+	Renew(ctx context.Context, d time.Duration) error
 
 	// OpenPort makes a fresh tap for p wait in the host's own namespace, so
 	// that a machine can open it. It is called before the machine starts.

@@ -201,6 +201,7 @@ func (f *Fabric) open() (err error) {
 	if err := f.outside.open(f.host, f.links, f.opt); err != nil {
 		return err
 	}
+	f.adoptGate()
 	if err := f.readHostAddresses(); err != nil {
 		return err
 	}
@@ -380,12 +381,16 @@ func (f *Fabric) Apply(ctx context.Context, c fabric.Config) error {
 	f.configured = true
 	all := c
 	all.Routers, all.Anew = nil, false
-	if c.Anew || !reflect.DeepEqual(all, f.last) {
+	changed := c.Anew || !reflect.DeepEqual(all, f.last)
+	if changed {
 		for _, r := range f.routers {
 			r.rev = 0
 		}
 	}
 	f.last = all
+	if changed || c.Gated != f.outside.gate.on.Load() {
+		errs = append(errs, f.setGated(c.Gated))
+	}
 	for _, cfg := range c.Routers {
 		if err := ctx.Err(); err != nil {
 			errs = append(errs, err)

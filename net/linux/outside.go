@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/netip"
+	"slices"
 
 	"eucad/net/fabric"
 	"eucad/net/link"
@@ -26,6 +27,7 @@ type outside struct {
 	found   map[string]bool     // routers whose routes of an earlier process are known
 	proxy   map[netip.Addr]bool // addresses that ARP is answered for
 	claims
+	gate *gate
 
 	prefixProxy *prefixProxy // nil while there are no prefixes to answer for
 }
@@ -45,7 +47,8 @@ func (h hop) dest(a netip.Addr) netip.Prefix {
 
 func (o *outside) open(host *link.NS, links *link.Conn, opt Options) error {
 	*o = outside{host: host, links: links, opt: opt, public: opt.PublicRange, routes: map[netip.Addr]hop{},
-		found: map[string]bool{}, proxy: map[netip.Addr]bool{}, claims: newClaims()}
+		found: map[string]bool{}, proxy: map[netip.Addr]bool{}, claims: newClaims(),
+		gate: &gate{repeat: map[netip.Addr]int{}}}
 	if err := o.refresh(); err != nil {
 		return err
 	}
@@ -182,6 +185,9 @@ func (o *outside) apply(routers map[string]*router) error {
 			delete(o.found, id)
 		}
 	}
+	if o.gate.closed() {
+		want = nil
+	}
 	return errors.Join(append(errs, o.announce(want), o.proxyPrefixes(want))...)
 }
 
@@ -217,10 +223,12 @@ func (o *outside) announce(want map[netip.Addr]hop) error {
 			delete(o.proxy, a)
 		}
 	}
-	var fresh, freshIPv6 []netip.Addr
+	var fresh []netip.Addr
+	proxiesIPv6 := false
 	for a := range want {
 		if o.up && (!o.proxy[a] || o.unheard) {
-			if a.Is6() && len(freshIPv6) == 0 {
+			if a.Is6() && !proxiesIPv6 {
+				proxiesIPv6 = true
 				errs = append(errs, o.host.Sysctl(map[string]string{
 					"ipv6/conf/" + o.opt.PublicInterface + "/proxy_ndp":    "1",
 					"ipv6/neigh/" + o.opt.PublicInterface + "/proxy_delay": "0",
@@ -230,24 +238,27 @@ func (o *outside) announce(want map[netip.Addr]hop) error {
 				errs = append(errs, err)
 				continue
 			}
-			if o.proxy[a] = true; a.Is6() {
-				freshIPv6 = append(freshIPv6, a)
-			} else {
-				fresh = append(fresh, a)
+			o.proxy[a], fresh = true, append(fresh, a)
+			if o.gate.on.Load() {
+				o.gate.repeat[a] = repeats
 			}
 		}
 	}
 	o.unheard = false
-	if len(freshIPv6) > 0 {
-		if err := o.advertise(freshIPv6); err != nil {
+	o.broadcast(fresh)
+	return errors.Join(errs...)
+}
+
+// broadcast tells neighbours that the addresses are here. If that fails, they learn it when they ask next.
+func (o *outside) broadcast(addrs []netip.Addr) {
+	if ipv6 := slices.DeleteFunc(slices.Clone(addrs), netip.Addr.Is4); len(ipv6) > 0 {
+		if err := o.advertise(ipv6); err != nil {
 			o.opt.Log.Warn("cannot announce IPv6 addresses", "device", o.opt.PublicInterface, "err", err)
 		}
 	}
-	if len(fresh) > 0 {
-		if err := o.gratuitous(fresh); err != nil {
-			// Neighbours learn it when they ask next.
+	if ipv4 := slices.DeleteFunc(addrs, netip.Addr.Is6); len(ipv4) > 0 {
+		if err := o.gratuitous(ipv4); err != nil {
 			o.opt.Log.Warn("cannot announce public addresses", "device", o.opt.PublicInterface, "err", err)
 		}
 	}
-	return errors.Join(errs...)
 }

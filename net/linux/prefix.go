@@ -44,6 +44,7 @@ type prefixProxy struct {
 	index  uint32
 	mac    net.HardwareAddr
 	keys   atomic.Pointer[map[netip.Addr]bool] // see prefixKey
+	gate   *gate                               // the kernel's does not see packet sockets
 	done   chan struct{}
 }
 
@@ -70,7 +71,7 @@ func (o *outside) proxyPrefixes(want map[netip.Addr]hop) error {
 		return nil
 	}
 	d, _, err := o.links.Device(o.opt.PublicInterface)
-	p := &prefixProxy{index: o.index, mac: d.MAC, done: make(chan struct{})}
+	p := &prefixProxy{index: o.index, mac: d.MAC, gate: o.gate, done: make(chan struct{})}
 	if err == nil {
 		err = o.host.Do(p.listen)
 	}
@@ -122,7 +123,7 @@ func (p *prefixProxy) run() {
 		err = raw.Read(func(fd uintptr) bool {
 			n, from, err := unix.Recvfrom(int(fd), buf, 0)
 			if err == nil {
-				if answer := p.answer(buf[:n]); answer != nil {
+				if answer := p.answer(buf[:n]); answer != nil && !p.gate.closed() {
 					_ = unix.Sendto(int(fd), answer, 0, from) // the neighbor asks again
 				}
 			}

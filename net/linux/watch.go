@@ -124,7 +124,7 @@ func (f *Fabric) isHostAddress(a netip.Addr) bool {
 func (f *Fabric) restoreTable() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err := f.filter(); err != nil {
+	if err := errors.Join(f.filter(), f.putGate()); err != nil {
 		f.opt.Log.Error("cannot restore the nftables table inet eucad", "err", err)
 	}
 }
@@ -135,7 +135,7 @@ func (f *Fabric) restoreAddresses() {
 	defer f.mu.Unlock()
 	err := f.reread()
 	if f.configured { // before that, the routes of an earlier process must stay
-		err = errors.Join(err, f.filter(), f.outside.apply(f.routers))
+		err = errors.Join(err, f.filter(), f.putGate(), f.outside.apply(f.routers))
 	}
 	if err != nil {
 		f.opt.Log.Error("cannot adapt to a change of the host's devices or addresses", "err", err)

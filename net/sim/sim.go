@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"eucad/net/fabric"
 )
@@ -21,6 +22,7 @@ type Network struct {
 	ports  map[string]*port
 	fault  func(op, id string) error
 	closed bool
+	until  time.Time // of the last Renew
 }
 
 type port struct {
@@ -87,6 +89,21 @@ func (n *Network) Apply(ctx context.Context, c fabric.Config) error {
 	n.config.Routers = now
 	n.sweep()
 	return errors.Join(append(errs, n.plugLate(ctx))...)
+}
+
+// Renew notes until when the host answers; see fabric.Network.
+func (n *Network) Renew(_ context.Context, d time.Duration) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.until = time.Now().Add(d)
+	return nil
+}
+
+// Answers reports whether the host answers for the public addresses of its Config now.
+func (n *Network) Answers() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.config.Gated || time.Now().Before(n.until)
 }
 
 // plugLate plugs the ports that machines have open and that could not be plugged.
