@@ -32,14 +32,15 @@ type Cloud struct {
 	Hosts []Host // by name; the front end is one only if it has another role
 }
 
-// A Host is a node, the head of a zone, or both.
+// A Host is a node, a head of a zone, or both.
 type Host struct {
 	Name, Zone, Address, Version string
 	Node, Head                   bool
+	Gateway                      bool   // the head that has the zone's NAT gateways, and its public addresses in the regime head
 	Kind                         string // of a node's hypervisor
 	MemoryMiB                    int    // that a node has for guests
 	Lost                         bool
-	Volumes                      int // that a head has
+	Volumes                      int // of a head that is its zone's only volume server
 }
 
 // cloud answers GET /cloud; Volumes are counted with volumes=true.
@@ -70,9 +71,12 @@ func (s *Server) readCloud(ctx context.Context, countVolumes bool) (c Cloud, err
 		}
 		clusters, err := store.Clusters.All(ctx, rx)
 		for _, k := range clusters {
-			h := cmp.Or(hosts[k.Head], Host{Name: k.Head, Zone: k.Zone, Address: k.Net.Addr, Version: k.Version})
-			if h.Head, h.Volumes = true, int(volumes[k.Zone]); k.Head != "" {
-				hosts[k.Head] = h
+			for _, head := range k.AllHeads() {
+				h := cmp.Or(hosts[head.Name], Host{Name: head.Name, Zone: k.Zone, Address: head.Net.Addr, Version: head.Version})
+				if h.Head, h.Gateway = true, head.Name == k.Head; slices.Equal(k.Pool().Servers, []string{h.Name}) {
+					h.Volumes = int(volumes[k.Zone])
+				}
+				hosts[head.Name] = h
 			}
 		}
 		return err

@@ -28,6 +28,8 @@ type Node struct {
 	Lending   *Lending  `json:"lending,omitempty"`   // of a workstation
 
 	Drain cloud.Drain `json:"drain,omitempty"` // set from a drain until the node is uncordoned
+
+	Head string `json:"head,omitempty"` // "gateway" or "standby", of a head whose zone has several
 }
 
 // Lending is the state of a workstation; see cloud.Lending.
@@ -63,6 +65,19 @@ func (s *Server) listNodes(r *http.Request) ([]Node, error) {
 		}
 		for _, c := range fleet {
 			list = append(list, newNode(*c.Node, c.Use))
+		}
+		zones, err := store.Clusters.All(ctx, rx)
+		if err != nil {
+			return err
+		}
+		for _, k := range zones {
+			for _, h := range k.Heads {
+				if at, ok := fleet.ByName(h.Name); ok && len(k.Heads) > 1 {
+					if list[at].Head = "standby"; h.Name == k.Head {
+						list[at].Head = "gateway"
+					}
+				}
+			}
 		}
 		if s.PowerSave {
 			for _, name := range place.Sleepers(fleet) {

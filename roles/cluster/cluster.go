@@ -1,4 +1,4 @@
-// Package cluster is the head of a zone: it relays between the front end and
+// Package cluster is a head of a zone: it relays between the front end and
 // its nodes, and keeps the images that they ask for.
 package cluster
 
@@ -27,6 +27,9 @@ type Options struct {
 	// Hosts returns who is in the cloud.
 	Hosts func() plan.Hosts
 
+	// Term returns the zone's term in the host's plan; see Leases.
+	Term func() uint64
+
 	// Clock is by which leases are measured; nil: clock.System.
 	Clock clock.Clock
 
@@ -54,6 +57,7 @@ type Head struct {
 // New returns a Head.
 func New(o Options) *Head {
 	h := &Head{Leases: NewLeases(o.Clock, o.Volumes), opt: o, nodes: map[string]*peer.Client{}, addrs: map[string]string{}}
+	h.Leases.Term = o.Term
 	h.relay = &peer.Relay{Self: o.Self, Node: h.node, FrontEnd: func() *peer.Client { return o.FrontEnd }}
 	return h
 }
@@ -68,7 +72,7 @@ func (h *Head) Handler(own http.Handler) http.Handler {
 	mux.HandleFunc("GET /frontend"+plan.ImagePath+"{hash}", h.image)
 	mux.Handle("/frontend/", h.relay)
 	mux.Handle("/node/", h.relay)
-	mux.Handle("POST "+plan.GrantPath, peer.Only(peer.Handle(h.grant), peer.Node))
+	mux.Handle("POST "+plan.GrantPath, peer.Handle(h.grant))
 	mux.Handle("POST "+plan.FencePath, peer.Only(peer.Handle(h.fence), peer.FrontEnd))
 	if h.opt.Volumes != nil {
 		mux.Handle(volume.Path, volume.Handler(h.opt.Volumes))
@@ -77,14 +81,21 @@ func (h *Head) Handler(own http.Handler) http.Handler {
 	return mux
 }
 
-// grant renews the lease of a node of the zone.
-func (h *Head) grant(ctx context.Context, _ struct{}) (out struct{}, err error) {
+// grant renews the lease of a host of the zone. A front end asks for the head that runs inside it.
+func (h *Head) grant(ctx context.Context, _ struct{}) (out plan.Grant, err error) {
 	id := peer.Caller(ctx)
+	if id.Role == peer.FrontEnd {
+		own := h.opt.Hosts().Hosts[id.Name]
+		if !own.FrontEnd {
+			return out, peer.Errorf(http.StatusForbidden, peer.WrongRole, "the front end %s is not a head", id.Name)
+		}
+		id.Zone = own.Zone
+	}
 	if id.Zone != h.opt.Self.Zone {
 		return out, peer.Errorf(http.StatusForbidden, peer.WrongZone,
 			"%s belongs to zone %s, but this host is the head of %s", id.Name, id.Zone, h.opt.Self.Zone)
 	}
-	return out, h.Leases.Grant(id.Name)
+	return h.Leases.Grant(id.Name)
 }
 
 // fence does as the front end wants with the lease of a node.

@@ -26,12 +26,16 @@ const (
 // They are kept in memory only. A head that has just started takes every node
 // for one that got its lease that very moment, from an earlier life of the head.
 type Leases struct {
+	// Term returns the zone's term in the head's own plan; nil: 0. It is set before the first Grant.
+	Term func() uint64
+
 	clock   clock.Clock
 	volumes volume.Server
 	start   time.Time
 
 	mu    sync.Mutex
 	nodes map[string]lease
+	begun uint64 // a term that the front end has announced and the plan does not have yet
 }
 
 // A lease is what the head knows of one node's.
@@ -39,6 +43,9 @@ type lease struct {
 	granted time.Time // last; zero: never since the head started
 	number  uint64    // of the newest Fence
 	fenced  bool
+
+	term    uint64    // that the last grant stated
+	earlier time.Time // of the last grant that stated another one
 }
 
 // NewLeases returns the leases of a head that starts now, which are measured by
@@ -67,25 +74,54 @@ func (l lease) here(now time.Time) bool {
 }
 
 // Grant renews the lease of a node, unless that is fenced off.
-func (l *Leases) Grant(node string) error {
+func (l *Leases) Grant(node string) (plan.Grant, error) {
+	var term uint64
+	if l.Term != nil {
+		term = l.Term()
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.nodes[node]
 	if now.fenced {
 		metric.Leases.WithLabelValues("refused").Inc()
-		return peer.Errorf(http.StatusConflict, isFenced,
+		return plan.Grant{}, peer.Errorf(http.StatusConflict, isFenced,
 			"%s was declared lost and is fenced: it gets no lease until it has removed the instances that failed over", node)
 	}
 	metric.Leases.WithLabelValues("granted").Inc()
+	if term >= l.begun { // from now on the plan counts, whose term goes back if the store is restored
+		l.begun = 0
+	}
+	if term = max(term, l.begun); term != now.term {
+		now.term, now.earlier = term, now.granted
+	}
 	now.granted = l.clock.Now()
 	l.nodes[node] = now
-	return nil
+	return plan.Grant{Term: term}, nil
+}
+
+// gatewayWait returns how long the gateway may still answer by a lease from before f.Term, or by any if that is 0.
+func (l *Leases) gatewayWait(f plan.Fence) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.begun = max(l.begun, f.Term)
+	n := l.nodes[f.Node]
+	last := n.granted
+	if f.Term != 0 && n.term >= f.Term {
+		last = n.earlier
+	}
+	if last.IsZero() {
+		last = l.start
+	}
+	return max(plan.GatewayAfter-clock.Since(l.clock, last), 0)
 }
 
 // Fence does as a front end wants, and returns how long it takes until that
 // may be done: whoever wants to know asks again. A node that is there is not
 // fenced off, for then its guests are in no need, whatever the front end hears.
 func (l *Leases) Fence(ctx context.Context, f plan.Fence) (time.Duration, error) {
+	if f.Gateway {
+		return l.gatewayWait(f), nil
+	}
 	if f.Node != "" {
 		if wait, err := l.fence(f, l.clock.Now()); wait > 0 || err != nil {
 			return wait, err

@@ -116,7 +116,7 @@ func TestGrant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &server{err: errors.New("no answer")}
 		l := NewLeases(nil, s)
-		if err := l.Grant("n"); err != nil {
+		if _, err := l.Grant("n"); err != nil {
 			t.Errorf("grant: %v", err)
 		}
 		time.Sleep(time.Hour)
@@ -124,16 +124,16 @@ func TestGrant(t *testing.T) {
 		if peer.ErrorCode(err) != noVolumes {
 			t.Errorf("with a volume server that does not answer: %v", err)
 		}
-		if err := l.Grant("n"); peer.ErrorCode(err) != isFenced {
+		if _, err := l.Grant("n"); peer.ErrorCode(err) != isFenced {
 			t.Errorf("grant to a node that is fenced off: %v", err)
 		}
-		if err := l.Grant("m"); err != nil {
+		if _, err := l.Grant("m"); err != nil {
 			t.Errorf("grant to another one: %v", err)
 		}
 		if _, err := l.Fence(t.Context(), plan.Fence{Node: "n", Number: 2, Lifted: true}); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.Grant("n"); err != nil {
+		if _, err := l.Grant("n"); err != nil {
 			t.Errorf("grant when that is lifted: %v", err)
 		}
 	})

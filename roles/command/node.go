@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -38,7 +39,7 @@ func nodeCommand() *cli.Command {
 				Action: drainNode,
 			},
 			reclaimCommand(), lendCommand(), lendingCommand(),
-			{Name: "remove", Usage: "remove an empty node, or the head of a zone, from the cloud",
+			{Name: "remove", Usage: "remove an empty node, or a head of a zone, from the cloud",
 				ArgsUsage: "NAME", Action: removeNode, Flags: []cli.Flag{&cli.BoolFlag{Name: "lost",
 					Usage: "the host is permanently lost: terminate its instances and delete its volumes"}}},
 		},
@@ -54,11 +55,16 @@ func listNodes(c *cli.Context) error {
 		return printJSON(c, all)
 	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(w, "NAME\tZONE\tKIND\tARCH\tINSTANCES\tCPUS\tMEMORY MIB\tDISK GIB\tHEARD\tVERSION\tSTATE")
+	head := func(string) string { return "" } // the column is only for clouds with several heads in a zone
+	if slices.ContainsFunc(all, func(n admin.Node) bool { return n.Head != "" }) {
+		head = func(text string) string { return orDash(text) + "\t" }
+	}
+	fmt.Fprintf(w, "NAME\tZONE\tKIND\tARCH\tINSTANCES\tCPUS\tMEMORY MIB\tDISK GIB\tHEARD\tVERSION\t%sSTATE\n",
+		head("HEAD"))
 	for _, n := range all {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d/%d\t%d/%d\t%d/%d\t%s\t%s\t%s\n", n.Name, n.Zone, n.Kind, n.Arch, n.Instances,
 			n.Used.CPUs, n.Capacity.CPUs, n.Used.MemoryMiB, n.Capacity.MemoryMiB, n.Used.DiskGiB, n.Capacity.DiskGiB,
-			ago(n.Heard), orDash(n.Version), n.Status())
+			ago(n.Heard), orDash(n.Version), head(n.Head)+n.Status())
 	}
 	return w.Flush()
 }

@@ -204,9 +204,6 @@ func (in *installation) check(ctx context.Context, c admin.Cloud, j *job, t *Tar
 	if other, taken := in.names.LoadOrStore(f["name"], t.Host); taken {
 		return problemf("hostnamectl set-hostname NAME", "its host name %s is also used by %s", f["name"], other)
 	}
-	if h := headOf(c, t.Zone); t.has("cluster") && !c.Shared && h.Name != "" && h.Name != f["name"] {
-		return problemf("choose another --zone", "zone %s already has a head, %s", t.Zone, h.Name)
-	}
 	if t.has("node") && f["hypervisor"] == "" {
 		j.Findings = append(j.Findings, admin.Finding{OK: true,
 			What: "it has neither KVM nor Xen: its guests are emulated, and slow", Fix: "enable VT-x or AMD-V in its firmware " +
@@ -215,11 +212,14 @@ func (in *installation) check(ctx context.Context, c admin.Cloud, j *job, t *Tar
 	return nil
 }
 
-func headOf(c admin.Cloud, zone string) admin.Host {
-	if at := slices.IndexFunc(c.Hosts, func(h admin.Host) bool { return h.Head && h.Zone == zone }); at >= 0 {
-		return c.Hosts[at]
+// headOf returns a head of a zone: its gateway if the front end names one, because that one is up.
+func headOf(c admin.Cloud, zone string) (head admin.Host) {
+	for _, h := range c.Hosts {
+		if h.Head && h.Zone == zone && !head.Gateway {
+			head = h
+		}
 	}
-	return admin.Host{}
+	return head
 }
 
 // Ways fills in the target's zone, and returns where it may reach the host that it has to join,

@@ -52,6 +52,8 @@ func (j *job) checkSame() error {
 func (d *Deployment) uninstall(ctx context.Context, c admin.Cloud, j *job) error {
 	name := j.facts["name"]
 	h := member(c, name)
+	inZone := func(o admin.Host) bool { return o.Zone == h.Zone && o != h }
+	lastHead := !slices.ContainsFunc(c.Hosts, func(o admin.Host) bool { return inZone(o) && o.Head })
 	switch {
 	case name == d.self || frontEnd(d.frontEnds, name).Name != "":
 		return problemf("stop eucad on it, and run eucad frontend remove "+name+" on another front end", "it is a front end")
@@ -59,8 +61,7 @@ func (d *Deployment) uninstall(ctx context.Context, c admin.Cloud, j *job) error
 		return problemf("eucad node drain "+name+"; eucad orphan list on that host shows guests that the cloud has no "+
 			"record of",
 			"it has %s guests or disks", j.facts["guests"])
-	case h.Head && (h.Volumes > 0 ||
-		slices.ContainsFunc(c.Hosts, func(o admin.Host) bool { return o.Zone == h.Zone && o != h })):
+	case h.Head && (h.Volumes > 0 || lastHead && slices.ContainsFunc(c.Hosts, inZone)):
 		return problemf("remove the zone's nodes and volumes first",
 			"it is the head of %s, which has nodes or volumes", h.Zone)
 	case d.DryRun:

@@ -49,7 +49,7 @@ func fault(format string, args ...any) error {
 	return peer.Errorf(http.StatusConflict, "Conflict", format, args...)
 }
 
-// AddCluster adds or updates the row of a zone's head. One that has the cloud's
+// AddCluster adds or updates one head of a zone, which is the only one that c has. A zone that has the cloud's
 // public addresses has none of its own.
 func (f *FrontEnd) AddCluster(ctx context.Context, c cloud.Cluster) error {
 	if c.PublicRange == f.cfg.PublicRange {
@@ -60,14 +60,13 @@ func (f *FrontEnd) AddCluster(ctx context.Context, c cloud.Cluster) error {
 		if err != nil {
 			return err
 		}
-		if known && was.Head != "" && was.Head != c.Head {
-			return fault(
-				"the zone %s already has the head %s; remove it first (eucad node remove %s), or join %s to "+
-					"another zone", c.Zone, was.Head, was.Head, c.Head,
-			)
+		h := c.AllHeads()[0]
+		if err := checkFurtherHead(was, c, h); err != nil {
+			return err
 		}
-		if !known || was.Net != c.Net {
-			if err := checkOthers(ctx, tx, c.Head, reach{c.Zone, true}, c.Net); err != nil {
+		before, ok := was.FindHead(h.Name)
+		if !ok || before.Net != h.Net {
+			if err := checkOthers(ctx, tx, h.Name, reach{c.Zone, true}, h.Net); err != nil {
 				return err
 			}
 		}
@@ -76,8 +75,12 @@ func (f *FrontEnd) AddCluster(ctx context.Context, c cloud.Cluster) error {
 				return err
 			}
 		}
-		keepPool(&c, was)
-		if err := store.Clusters.Put(ctx, tx, c); err != nil {
+		next := was
+		next.Zone, next.Regime, next.PublicRange = c.Zone, c.Regime, c.PublicRange
+		h.Term, h.Growth = before.Term, before.Growth
+		next.PutHead(h)
+		keepPool(&next, was)
+		if err := store.Clusters.Put(ctx, tx, next); err != nil {
 			return err
 		}
 		if err := f.readZones(ctx, tx.Rx); err != nil {

@@ -23,22 +23,32 @@ func (f *FrontEnd) head(zone string) Head {
 	return f.opt.Head(zone)
 }
 
-// Fence has the head of a zone do in; see rescue.Fencer.
+// Fence has a head of a zone do in, and then the volume servers; see rescue.Fencer.
 func (e fencer) Fence(ctx context.Context, zone string, in plan.Fence) (time.Duration, error) {
-	if h := e.f.head(zone); h != nil {
+	volumes := in.Volumes
+	if in.Volumes = nil; in.Node != "" {
+		if wait, err := e.askHead(ctx, zone, in); wait > 0 || err != nil {
+			return wait, err
+		}
+	}
+	return 0, e.f.fenceVolumes(ctx, zone, volumes)
+}
+
+func (e fencer) askHead(ctx context.Context, zone string, in plan.Fence) (time.Duration, error) {
+	// Without other hosts, all heads are in this process: those of the simulator.
+	if h := e.f.head(zone); h != nil && (in.Head == "" || in.Head == e.f.opt.Name || e.f.peers == nil) {
 		return h.Fence(ctx, in)
 	}
-	c, err := e.f.headClient(ctx, zone)
-	if err != nil {
+	c, err := e.f.headNamed(ctx, zone, in.Head)
+	if err != nil && in.Head == "" {
 		return 0, err
 	}
 	var out plan.Fenced
-	if err := c.Call(ctx, "POST", plan.FencePath, in, &out); err != nil {
-		if peer.ErrorCode(err) != "" {
-			return 0, err
+	if err == nil {
+		if err = c.Call(ctx, "POST", plan.FencePath, in, &out); err == nil || peer.ErrorCode(err) != "" {
+			return out.Wait(), err
 		}
-		slog.Debug("the head of a zone does not answer", "node", c.Peer().Name, "err", err)
-		return 0, plan.ErrNoHead // the same words each time, for histories
 	}
-	return out.Wait(), nil
+	slog.Debug("the head of a zone does not answer", "zone", zone, "err", err)
+	return 0, plan.ErrNoHead // the same words each time, for histories
 }

@@ -61,7 +61,9 @@ func (p *peers) seeds(ctx context.Context, zone string) (lan, wan []netip.AddrPo
 		if err != nil {
 			return err
 		}
-		skip = append(skip, p.f.opt.Name)
+		if zone != "" { // otherwise a head of this name is another member
+			skip = append(skip, p.f.opt.Name)
+		}
 		for _, n := range nodes {
 			if at, err := netip.ParseAddrPort(n.Net.Addr); err == nil && n.Zone == zone && !slices.Contains(skip, n.Name) {
 				lan = append(lan, at)
@@ -69,8 +71,10 @@ func (p *peers) seeds(ctx context.Context, zone string) (lan, wan []netip.AddrPo
 		}
 		clusters, err := store.Clusters.All(ctx, rx)
 		for _, c := range clusters {
-			if at, err := netip.ParseAddrPort(c.Net.Addr); err == nil && !slices.Contains(skip, c.Head) {
-				wan = append(wan, at)
+			for _, h := range c.AllHeads() {
+				if at, err := netip.ParseAddrPort(h.Net.Addr); err == nil && !slices.Contains(skip, h.Name) {
+					wan = append(wan, at)
+				}
 			}
 		}
 		return err

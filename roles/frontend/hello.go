@@ -62,8 +62,9 @@ func (p *peers) learn(ctx context.Context, id peer.Identity, in plan.Hello) erro
 		return nil
 	}
 	p.learnAddress(ctx)
-	return p.f.AddCluster(ctx, cloud.Cluster{Zone: id.Zone, Head: id.Name, Regime: string(in.Cluster.Regime),
-		PublicRange: in.Cluster.PublicRange, Net: in.Net, Version: in.Version})
+	return p.f.AddCluster(ctx, cloud.Cluster{Zone: id.Zone, Regime: string(in.Cluster.Regime),
+		PublicRange: in.Cluster.PublicRange,
+		Heads:       []cloud.Head{{Name: id.Name, Net: in.Net, Version: in.Version, Shares: in.Cluster.Shares}}})
 }
 
 // A reach says who reaches a host: those of its zone, and if it is their head those
@@ -101,8 +102,10 @@ func checkOthers(ctx context.Context, tx store.Tx, name string, at reach, n clou
 		}
 	}
 	for _, o := range clusters {
-		if err := check(o.Head, reach{o.Zone, true}, o.Net); err != nil {
-			return err
+		for _, h := range o.AllHeads() {
+			if err := check(h.Name, reach{o.Zone, true}, h.Net); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

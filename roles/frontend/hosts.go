@@ -66,12 +66,7 @@ func (p *peers) Terms() admin.Terms {
 
 // Doctor asks another host what is wrong with it; see admin.Hosts.
 func (p *peers) Doctor(ctx context.Context, h admin.Host) (found []admin.Finding, err error) {
-	var c *peer.Client
-	if h.Head {
-		c, err = p.f.headClient(ctx, h.Zone)
-	} else {
-		c, err = p.node(ctx, h.Name)
-	}
+	c, err := p.node(ctx, h.Name)
 	if err == nil {
 		err = c.Call(ctx, "GET", plan.DoctorPath, nil, &found)
 	}
@@ -79,7 +74,7 @@ func (p *peers) Doctor(ctx context.Context, h admin.Host) (found []admin.Finding
 }
 
 // RemoveHost lets a host out of the cloud; see admin.Hosts. A host may be a node,
-// the head of its zone, both, or have joined and said nothing yet; all of it goes
+// a head of its zone, both, or have joined and said nothing yet; all of it goes
 // at once. Its certificate is good until it runs out, so its identities are denied.
 func (p *peers) RemoveHost(ctx context.Context, name string) error {
 	if name == p.f.opt.Name && p.f.opt.Term != nil {
@@ -100,9 +95,9 @@ func (p *peers) RemoveHost(ctx context.Context, name string) error {
 			return err
 		}
 		for _, k := range clusters {
-			if k.Head == name {
+			if _, ok := k.FindHead(name); ok {
 				gone = append(gone, peer.Identity{Role: peer.Cluster, Name: name, Zone: k.Zone}.String())
-				if err := p.f.unhead(ctx, tx, k); err != nil {
+				if err := p.f.removeHead(ctx, tx, k, name); err != nil {
 					return err
 				}
 			}

@@ -27,7 +27,7 @@ func TestIsolationLastsUntilTheHostConnects(t *testing.T) {
 	restart := func() error {
 		s.stop()
 		s.start()
-		_, err := s.f.headClient(t.Context(), "eucad-1b")
+		_, err := s.f.headNamed(t.Context(), "eucad-1b", "")
 		return err
 	}
 	for range 2 {

@@ -131,6 +131,7 @@ func (p *peers) handler() http.Handler {
 	mux.HandleFunc("POST "+plan.HelloPath, peer.Handle(p.hello))
 	mux.HandleFunc("POST "+plan.LeasePath, peer.Handle(p.lease))
 	mux.HandleFunc("POST "+plan.GrantPath, peer.Handle(p.grant))
+	mux.HandleFunc("POST "+plan.ConfirmPath, peer.Handle(p.confirm))
 	mux.HandleFunc("GET "+plan.ImagePath+"{hash}", p.image)
 	mux.Handle(volume.SnapshotPath, volume.SnapshotHandler(p.f.Snapshots()))
 	mux.HandleFunc(volume.Path, p.volumes)
@@ -206,13 +207,13 @@ func (p *peers) lease(ctx context.Context, _ struct{}) (out struct{}, err error)
 }
 
 // grant renews the lease of a node whose zone has its head in this process.
-func (p *peers) grant(ctx context.Context, _ struct{}) (out struct{}, err error) {
+func (p *peers) grant(ctx context.Context, _ struct{}) (out plan.Grant, err error) {
 	id := peer.Caller(ctx)
 	h := p.f.head(id.Zone)
 	if h == nil {
 		return out, peer.Errorf(http.StatusConflict, peer.WrongHost, "%s is not the head of zone %s", p.f.opt.Name, id.Zone)
 	}
-	return out, h.Grant(id.Name)
+	return h.Grant(id.Name)
 }
 
 // volumes serves the volumes of the caller's zone, if its head is in this process.
@@ -280,7 +281,7 @@ func (p *peers) screenshot(ctx context.Context, i cloud.Instance, wake bool) ([]
 	return out.JPEG, nil
 }
 
-// Node returns a client of a node on another host.
+// Node returns a client of a node or a head on another host.
 func (f *FrontEnd) Node(ctx context.Context, name string) (*peer.Client, error) {
 	if f.peers == nil {
 		return nil, errNoWay
@@ -289,35 +290,6 @@ func (f *FrontEnd) Node(ctx context.Context, name string) (*peer.Client, error) 
 }
 
 var errNoWay = errors.New("the host has not reported its address")
-
-// node returns a client of the node.
-func (p *peers) node(ctx context.Context, name string) (*peer.Client, error) {
-	var n cloud.Node
-	var k cloud.Cluster
-	var headed bool
-	err := p.f.db.Read(ctx, func(rx store.Rx) (err error) {
-		var ok bool
-		if n, ok, err = store.Nodes.Find(ctx, rx, name); err != nil {
-			return err
-		}
-		if !ok {
-			return fmt.Errorf("there is no node %s", name)
-		}
-		k, headed, err = store.Clusters.Find(ctx, rx, n.Zone)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	if headed && k.Head != "" && k.Head != p.f.opt.Name {
-		c, err := p.client(k.Net.Addr, peer.Identity{Role: peer.Cluster, Name: k.Head, Zone: k.Zone})
-		if err != nil || k.Head == name { // a head answers for its own guests
-			return c, err
-		}
-		return c.Under("/node/" + name), nil
-	}
-	return p.client(n.Net.Addr, peer.Identity{Role: peer.Node, Name: name, Zone: n.Zone})
-}
 
 func (p *peers) client(addr string, id peer.Identity) (*peer.Client, error) {
 	if err := p.isolation.check(id.Name); err != nil {
@@ -331,7 +303,8 @@ func (p *peers) client(addr string, id peer.Identity) (*peer.Client, error) {
 	key := strings.Join([]string{addr, id.String()}, " ")
 	c := p.clients[key]
 	if c == nil {
-		c = peer.NewClient(peer.ClientOptions{Address: addr, Peer: id, Credentials: p.creds, Version: p.f.opt.Version})
+		c = peer.NewClient(peer.ClientOptions{Address: addr, Peer: id, Credentials: p.creds, Version: p.f.opt.Version,
+			Epoch: p.epoch})
 		p.clients[key] = c
 	}
 	return c, nil

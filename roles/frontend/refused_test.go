@@ -1,7 +1,9 @@
 package frontend
 
 import (
+	"errors"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"eucad/roles/peer"
@@ -85,23 +87,39 @@ func TestOtherCloud(t *testing.T) {
 	}
 }
 
-func TestOneHeadForEachZone(t *testing.T) {
+func TestSeveralHeads(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	if err := s.join(peer.Cluster, "az1", "h1").head(""); err != nil {
+	h1, h2, h3 := s.join(peer.Cluster, "az1", "h1"), s.join(peer.Cluster, "az1", "h2"), s.join(peer.Cluster, "az1", "h3")
+	hello := func(h *host, c plan.ClusterHello) error {
+		in := plan.Hello{Version: testVersion, Net: cloud.Net{Addr: "127.0.0.1:9"}, Cluster: &c}
+		return h.Call(t.Context(), "POST", plan.HelloPath, in, nil)
+	}
+	same := plan.ClusterHello{Regime: plan.Edge, Shares: true}
+	if err := h1.head(""); err != nil { // of version 0.9.0
 		t.Fatal(err)
 	}
-	h2 := s.join(peer.Cluster, "az1", "h2")
-	refused(
-		t, h2.head(""), "the zone az1 already has the head h1; remove it first (eucad node remove h1), "+
-			"or join h2 to another zone",
-	)
+	refused(t, hello(h2, same), "already has the head h1, and h1 runs a version of eucad that allows only one")
+	if err := errors.Join(hello(h1, same), hello(h2, same)); err != nil {
+		t.Fatal(err)
+	}
+	refused(t, h3.head(""), "h3 runs a version of eucad that allows only one")
+	refused(t, hello(h3, plan.ClusterHello{Regime: plan.Head, Shares: true}), "restart h3 with --regime edge")
+	ranged := same
+	ranged.PublicRange = netip.MustParsePrefix("203.0.113.0/25")
+	refused(t, hello(h3, ranged), "restart h3 without --public-range")
 	refused(t, s.join(peer.Node, "az1", "n1").head(""), "is not the head of a zone")
-	if err := s.f.peers.RemoveHost(t.Context(), "h1"); err != nil {
-		t.Fatal(err)
+
+	if err := s.f.peers.RemoveHost(t.Context(), "h1"); err == nil || !strings.Contains(err.Error(), "is the gateway") {
+		t.Errorf("removing a live gateway: %v", err)
 	}
-	if err := h2.head(""); err != nil {
-		t.Errorf("when the other is gone: %v", err)
+	for _, name := range []string{"h2", "h1"} {
+		if err := s.f.peers.RemoveHost(t.Context(), name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := h3.head(""); err != nil {
+		t.Errorf("when the others are gone: %v", err)
 	}
 }
 

@@ -128,7 +128,8 @@ func (p stoppedPools) List(ctx context.Context, zone string) ([]block.Info, erro
 		return nil, err
 	}
 	name, _ := os.ReadFile(filepath.Join(p.c.Dir, "name")) // without it, this host heads no zone
-	if k.Head == "" || k.Head != strings.TrimSpace(string(name)) || strings.HasPrefix(p.c.Volumes, "rbd:") {
+	if server := k.Pool().First(); server == "" || server != strings.TrimSpace(string(name)) ||
+		strings.HasPrefix(p.c.Volumes, "rbd:") {
 		return nil, errStopped
 	}
 	dir := cmp.Or(p.c.Volumes, filepath.Join(p.c.Dir, "volumes"))

@@ -186,11 +186,12 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, h.close()) }()
 
+	leases.Term = h.agent.Term
 	g, ctx := errgroup.WithContext(ctx)
 	f.Sender.Join(h.name, h.agent, true)
 	g.Go(func() error { return h.agent.Run(ctx) })
 	g.Go(func() error { return h.serveShutdown(ctx, c.Dir) })
-	g.Go(func() error { return h.agent.HoldLease(ctx, askHere(leases, h.name)) })
+	g.Go(func() error { return h.agent.HoldLease(ctx, localGrantors(f, leases, zone, h.name)) })
 	g.Go(func() error { return f.Run(ctx) })
 	g.Go(func() error { return h.register(ctx, c, zone, w.net(at), f) })
 	return g.Wait()
@@ -346,7 +347,8 @@ func (h *host) metadata() (http.Handler, error) {
 // and again from time to time: others may take from its disk, or make room.
 func (h *host) register(ctx context.Context, c config.Config, zone string, at cloud.Net, f *frontend.FrontEnd) error {
 	if c.PeerListen != "" { // others may be nodes of the zone whose head this is
-		k := cloud.Cluster{Zone: zone, Head: h.name, Regime: c.Regime, Net: at, Version: config.Version}
+		k := cloud.Cluster{Zone: zone, Regime: c.Regime,
+			Heads: []cloud.Head{{Name: h.name, Net: at, Version: config.Version, FrontEnd: true, Shares: true}}}
 		if err := f.AddCluster(ctx, k); err != nil {
 			return err
 		}

@@ -34,16 +34,15 @@ type tunnels struct {
 	key  mesh.Key
 	me   string
 
-	// The head of our zone may be known to other heads by an address that we
-	// have no way to: we reach it where we joined it, or found it since.
-	head string
-
 	troubles *trouble.List
 
-	mu     sync.Mutex
-	headAt netip.Addr
-	hosts  plan.Hosts           // as they were last told
-	peers  map[string]mesh.Peer // by host, as they were last applied
+	mu    sync.Mutex
+	hosts plan.Hosts           // as they were last told
+	peers map[string]mesh.Peer // by host, as they were last applied
+
+	// A head of our zone may be known to other heads by an address that we have no route to. We reach it where we
+	// joined it, or where we found it since.
+	headAt map[string]netip.Addr
 }
 
 // openTunnels brings the mesh up, when there is to be one, without any peer yet:
@@ -105,20 +104,31 @@ func (t *tunnels) follow(hosts plan.Hosts) {
 	t.match()
 }
 
-// moveHead says where our zone's head is reached now.
-func (t *tunnels) moveHead(at netip.Addr) {
+// moveHead says where a head of our zone is reached now.
+func (t *tunnels) moveHead(name string, at netip.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.headAt == at {
+	if t.headAt[name] == at {
 		return
 	}
-	if t.headAt = at; t.hosts.Rev > 0 {
+	if t.headAt == nil {
+		t.headAt = map[string]netip.Addr{}
+	}
+	if t.headAt[name] = at; t.hosts.Rev > 0 {
 		t.match()
 	}
 }
 
+// heads returns where the zone's heads are reached, by name.
+func (t *tunnels) heads() map[string]netip.Addr {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return maps.Clone(t.headAt)
+}
+
 // match makes the mesh match the hosts, and where the head is: a node speaks with
-// the hosts of its zone, a head with the other heads too. t.mu is held.
+// the hosts of its zone, a head with all other heads too, so that any can
+// become the gateway. t.mu is held.
 func (t *tunnels) match() {
 	if t.mesh == nil {
 		return
@@ -136,8 +146,8 @@ func (t *tunnels) match() {
 	t.peers = peers
 	list := make([]mesh.Peer, 0, len(peers))
 	for name, p := range peers {
-		if name == t.head && t.headAt.IsValid() {
-			p.Endpoint = netip.AddrPortFrom(t.headAt, p.Endpoint.Port())
+		if at, ok := t.headAt[name]; ok {
+			p.Endpoint = netip.AddrPortFrom(at, p.Endpoint.Port())
 		}
 		list = append(list, p)
 	}

@@ -24,7 +24,7 @@ func TestHeadMovesMeanwhile(t *testing.T) {
 			case <-told:
 				return
 			default:
-				tunnels.moveHead(netip.AddrFrom4([4]byte{10, 0, 0, n}))
+				tunnels.moveHead("h1", netip.AddrFrom4([4]byte{10, 0, 0, n}))
 				moves.Add(1)
 			}
 		}

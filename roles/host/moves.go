@@ -82,18 +82,16 @@ func (h *host) moveHandler() http.Handler {
 	return mux
 }
 
-// neighbour returns a client of another node of the zone.
+// neighbour returns a client of another node or a head of the zone.
 func (r *remote) neighbour(_ context.Context, name string) (*peer.Client, error) {
 	hosts := r.host.agent.Hosts()
 	zone := r.creds.Identity().Zone
 	switch at := hosts.Hosts[name]; {
-	case name == r.joined.Peer().Name:
-		return r.joined, nil
-	case name == hosts.Zones[zone].Head:
-		return r.head()
+	case at.Zone == zone && hosts.IsHead(name):
+		return r.headClient(name, at)
 	case at.Zone != zone || at.Addr == "":
 		return nil, fmt.Errorf("the address of %s is not known yet", name)
 	default:
-		return r.client(at.Addr, peer.Identity{Role: peer.Node, Name: name, Zone: zone}), nil
+		return r.shared(at.Addr, peer.Identity{Role: peer.Node, Name: name, Zone: zone}), nil
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -38,6 +37,10 @@ import (
 
 const (
 	helloEvery = time.Minute // after which a host says again what it has: its disk fills and empties
+
+	// slowCall is how long a sign of life may take before other routes are tried. A frozen head or leader would
+	// otherwise be noticed only after plan.LeaseTime, when this host already counts as lost.
+	slowCall = 2 * time.Second
 )
 
 // keepFile keeps the plan, in a host's directory "node".
@@ -57,18 +60,6 @@ type remote struct {
 
 	troubles trouble.List
 	half     *headHalf // nil unless this process is also a front end
-
-	headMu     sync.Mutex
-	headAt     string       // where the zone's head is reached,
-	headClient *peer.Client // if we did not join there
-}
-
-// close ends connections.
-func (r *remote) close() {
-	r.uplink.close()
-	if r.headClient != nil {
-		r.headClient.Close()
-	}
 }
 
 // RunRemote plays the roles node and cluster for a front end elsewhere.
@@ -113,17 +104,14 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 		return err
 	}
 	defer func() { err = errors.Join(err, r.tunnels.close()) }()
-	if server.Role == peer.Cluster {
-		r.tunnels.head = server.Name
-	}
 	r.uplink, err = openUplink(creds,
 		uplinkOptions{addr: r.peers, all: c.PeerListen != r.peers.String(), also: c.Join, known: known, moved: r.headMoved})
 	if err != nil {
 		return err
 	}
 	defer r.close()
-	if joined, err := netip.ParseAddrPort(address); err == nil {
-		r.tunnels.moveHead(joined.Addr())
+	if joined, err := netip.ParseAddrPort(address); err == nil && server.Role == peer.Cluster {
+		r.tunnels.moveHead(server.Name, joined.Addr())
 	}
 	l, err := net.Listen("tcp", c.PeerListen)
 	if err != nil {
@@ -165,9 +153,7 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 	g.Go(func() error { return r.server().Serve(ctx, l) })
 	g.Go(func() error { return r.follow(ctx) })
 	g.Go(func() error { return r.announce(ctx) })
-	if slices.Contains(c.Roles, "node") {
-		g.Go(func() error { return r.host.agent.HoldLease(ctx, r.askHead) })
-	}
+	g.Go(func() error { return r.host.agent.HoldLease(ctx, r.grantors()) })
 	slog.Info("ready", "node", r.creds.Identity().Name, "zone", r.creds.Identity().Zone, "peers", r.peers.String())
 	return g.Wait()
 }
@@ -199,7 +185,7 @@ func (r *remote) openHost(ctx context.Context) error {
 	if slices.Contains(r.c.Roles, "cluster") {
 		r.zone = cluster.New(cluster.Options{
 			Self: r.creds.Identity(), Credentials: r.creds, Version: config.Version, FrontEnd: r.up,
-			Hosts: r.host.agent.Hosts, Image: r.cache.Get, Volumes: r.volumes,
+			Hosts: r.host.agent.Hosts, Term: r.host.agent.Term, Image: r.cache.Get, Volumes: r.volumes,
 		})
 	}
 	return nil
@@ -248,7 +234,7 @@ func (r *remote) server() *peer.Server {
 	guest.Handle(mux, r.host.agent, r.creds.Identity().Zone)
 	all := http.NewServeMux()
 	all.Handle("/", peer.Only(mux, peer.FrontEnd, peer.Cluster))
-	o := peer.ServerOptions{Credentials: r.creds, Version: config.Version, Handler: all}
+	o := peer.ServerOptions{Credentials: r.creds, Version: config.Version, Handler: all, Epoch: r.host.agent.Epoch}
 	if r.zone != nil {
 		all = http.NewServeMux()
 		all.Handle("/", r.zone.Handler(mux))
@@ -301,7 +287,7 @@ func (r *remote) follow(ctx context.Context) error {
 			}
 			if m.Hosts != nil {
 				r.setHosts(r.host.agent.Hosts())
-				return r.routeToHead()
+				return r.routeToHeads()
 			}
 			return nil
 		})
@@ -324,30 +310,29 @@ func (r *remote) follow(ctx context.Context) error {
 	}
 }
 
-// headMoved has guests' packets go to the head where it is now.
-func (r *remote) headMoved(at netip.AddrPort) {
-	r.tunnels.moveHead(at.Addr())
-	if err := r.routeToHead(); err != nil {
+// headMoved has guests' packets go to a head where it is now.
+func (r *remote) headMoved(name string, at netip.Addr) {
+	r.tunnels.moveHead(name, at)
+	if err := r.routeToHeads(); err != nil {
 		slog.Error("guests cannot reach other zones", "err", err)
 	}
 }
 
-// routeToHead has the head's tunnel address, which it has in the network of the
-// heads, lead to where we joined it: the zone's own network may know no way.
-func (r *remote) routeToHead() error {
-	id, address := r.creds.Server()
-	joined, err := netip.ParseAddrPort(address)
-	if err != nil || id.Role != peer.Cluster || r.tunnels.mesh != nil {
+// routeToHeads has each head's tunnel address, which it has in the network of the
+// heads, lead to where we reach it: the zone's own network may have no route.
+func (r *remote) routeToHeads() error {
+	if r.tunnels.mesh != nil {
 		return nil
 	}
-	head := r.host.agent.Hosts().Hosts[id.Name].Tunnel
-	if !head.IsValid() {
-		return nil
+	var errs []error
+	for name, at := range r.tunnels.heads() {
+		if head := r.host.agent.Host(name).Tunnel; head.IsValid() {
+			if err := link.RouteVia(head, at, r.peers.Addr()); err != nil {
+				errs = append(errs, fmt.Errorf("route to the head's address %s: %w", head, err))
+			}
+		}
 	}
-	if err := link.RouteVia(head, joined.Addr(), r.peers.Addr()); err != nil {
-		return fmt.Errorf("route to the head's address %s: %w", head, err)
-	}
-	return nil
+	return errors.Join(errs...)
 }
 
 // announce tells the front end what this host is and has, and then that it is
@@ -358,6 +343,7 @@ func (r *remote) announce(ctx context.Context) error {
 	for {
 		var err error
 		call, cancel := context.WithTimeout(ctx, plan.LeaseTime) // one that hangs must not make this host look lost
+		slow := time.AfterFunc(slowCall, r.failover.Search)
 		if time.Since(said) > helloEvery {
 			if err = r.hello(call); err == nil {
 				said = time.Now()
@@ -365,6 +351,7 @@ func (r *remote) announce(ctx context.Context) error {
 		} else {
 			err = r.up.Call(call, "POST", plan.LeasePath, struct{}{}, nil)
 		}
+		slow.Stop()
 		cancel()
 		wait := plan.LeaseEvery
 		switch code := peer.ErrorCode(err); {
@@ -404,7 +391,7 @@ func (r *remote) hello(ctx context.Context) error {
 			Lending: r.host.lender.State()}
 	}
 	if r.zone != nil {
-		in.Cluster = &plan.ClusterHello{Regime: plan.Regime(r.c.Regime), PublicRange: r.own}
+		in.Cluster = &plan.ClusterHello{Regime: plan.Regime(r.c.Regime), PublicRange: r.own, Shares: true}
 	}
 	return r.up.Call(ctx, "POST", plan.HelloPath, in, nil)
 }

@@ -24,30 +24,33 @@ import (
 // front end or the head again when that has moved.
 type uplink struct {
 	creds  *peer.Credentials
-	up     *peer.Client // the front end's peer API, by way of the head if that is how we joined
+	up     *peer.Client // the leader's peer API, by whichever route works
 	joined *peer.Client // the host that we joined itself
 	pools  *gossip.Pools
+
+	failover *peer.Failover // behind up
 
 	opt uplinkOptions
 	ups chan string // of a head: where the front end is now
 
 	seedMu sync.Mutex // one seed at a time
 
-	mu    sync.Mutex
-	hosts plan.Hosts // as they were last told
+	mu      sync.Mutex
+	hosts   plan.Hosts              // as they were last told
+	clients map[target]*peer.Client // see shared
 }
 
 type uplinkOptions struct {
-	addr  netip.AddrPort            // where other hosts reach this one
-	all   bool                      // it listens at all its addresses
-	also  string                    // where the host that we joined may be, too, host:port; "" is nowhere
-	known plan.Hosts                // from an earlier life of this host
-	moved func(addr netip.AddrPort) // is told where the host that we joined is; may be nil
+	addr  netip.AddrPort                     // where other hosts reach this one
+	all   bool                               // it listens at all its addresses
+	also  string                             // where the host that we joined may be, too, host:port; "" is nowhere
+	known plan.Hosts                         // from an earlier life of this host
+	moved func(head string, addr netip.Addr) // learns where a node reaches a head; may be nil
 }
 
 // openUplink takes this host's place in gossip; it calls nobody yet.
 func openUplink(creds *peer.Credentials, o uplinkOptions) (*uplink, error) {
-	u := &uplink{creds: creds, opt: o, ups: make(chan string, 1)}
+	u := &uplink{creds: creds, opt: o, ups: make(chan string, 1), clients: map[target]*peer.Client{}}
 	id := creds.Identity()
 	server, address := creds.Server()
 	var err error
@@ -58,13 +61,18 @@ func openUplink(creds *peer.Credentials, o uplinkOptions) (*uplink, error) {
 	if err != nil {
 		return nil, err
 	}
+	if server.Role == peer.FrontEnd {
+		server = anyFrontEnd // another one may lead at that address by now
+	}
 	u.joined = u.client(address, server)
-	u.up = u.joined
+	first := u.joined
 	if server.Role == peer.Cluster {
-		u.up = u.joined.Under("/frontend")
+		first = u.joined.Under(relayPrefix)
 	} else if id.Role == peer.Cluster {
 		u.pools.SetUp(address)
 	}
+	u.failover = peer.NewFailover(peer.FailoverOptions{First: first, Routes: u.routes, Probe: plan.LeasePath})
+	u.up = u.failover.Client()
 	u.setHosts(o.known)
 	return u, nil
 }
@@ -77,16 +85,23 @@ func (u *uplink) client(address string, id peer.Identity) *peer.Client {
 
 func (u *uplink) find(id peer.Identity) []string {
 	all := u.pools.Find(id)
-	if server, _ := u.creds.Server(); id == server && u.opt.also != "" {
-		all = append(all, u.opt.also)
+	if server, _ := u.creds.Server(); id.Matches(server) {
+		all = append(all, u.pools.Find(server)...) // a front end is in its zone's pool under its name
+		if u.opt.also != "" {
+			all = append(all, u.opt.also)
+		}
 	}
 	return all
 }
 
 // found keeps where the host that we joined is, for the next start.
 func (u *uplink) found(id peer.Identity, address string) {
+	at, err := netip.ParseAddrPort(address)
+	if err == nil && u.opt.moved != nil && id.Role == peer.Cluster && u.creds.Identity().Role == peer.Node {
+		u.opt.moved(id.Name, at.Addr())
+	}
 	server, was := u.creds.Server()
-	if id != server {
+	if !id.Matches(server) {
 		return
 	}
 	if address != was {
@@ -104,9 +119,6 @@ func (u *uplink) found(id peer.Identity, address string) {
 			default:
 			}
 		}
-	}
-	if at, err := netip.ParseAddrPort(address); err == nil && u.opt.moved != nil {
-		u.opt.moved(at)
 	}
 }
 
@@ -138,11 +150,15 @@ func (u *uplink) seed() {
 	case me.Role == peer.Cluster:
 		add(&wan, address)
 	}
+	for _, f := range u.frontEnds() {
+		add(&wan, f.Address)
+	}
 	for name, h := range hosts.Hosts {
 		if name == me.Name {
 			continue
 		}
-		if h.Zone == me.Zone {
+		// The plan has a head's address towards other heads, which may not be in the zone's own network.
+		if h.Zone == me.Zone && (me.Role != peer.Cluster || !hosts.IsHead(name)) {
 			add(&lan, h.Addr)
 		}
 		if hosts.IsHead(name) {
@@ -170,6 +186,7 @@ func (u *uplink) seed() {
 func (u *uplink) run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return u.pools.Run(ctx) })
+	g.Go(func() error { return u.failover.Run(ctx) })
 	g.Go(func() error { return u.creds.Run(ctx, u.up.Renew) })
 	g.Go(func() error { return u.refresh(ctx) })
 	if u.creds.Identity().Role == peer.Cluster {
@@ -222,6 +239,11 @@ func (u *uplink) refresh(ctx context.Context) error {
 
 func (u *uplink) close() {
 	u.joined.Close()
+	u.mu.Lock()
+	for _, c := range u.clients {
+		c.Close()
+	}
+	u.mu.Unlock()
 	if err := u.pools.Close(); err != nil {
 		slog.Debug("cannot shut down gossip", "err", err)
 	}

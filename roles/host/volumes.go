@@ -70,7 +70,8 @@ func (r atHead) server() (volume.Server, error) {
 	if r.volumes.Server != nil {
 		return r.volumes, nil
 	}
-	c, err := r.head()
+	hosts := r.host.agent.Hosts()
+	c, err := r.neighbour(context.Background(), hosts.VolumeServer(r.creds.Identity().Name))
 	if err != nil {
 		return nil, err
 	}

@@ -2,19 +2,17 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
 	"eucad/hyper"
-	"eucad/roles/loop"
 	"eucad/roles/plan"
 )
 
 const leaseTick = time.Second // between looks at the lease
 
-// A lease is when the zone's head last granted one to this node, by
+// A lease is when a head of the zone last granted one to this node, by
 // what passes.
 type lease struct {
 	start   time.Time // of the agent
@@ -32,34 +30,6 @@ func (l lease) allows(now time.Time) (start, keep bool) {
 	}
 	ok := now.Sub(l.renewed) < plan.StopAfter
 	return ok, ok
-}
-
-// HoldLease keeps the lease of the node, for which ask asks the head of its
-// zone, until ctx ends.
-func (a *Agent) HoldLease(ctx context.Context, ask func(context.Context) error) error {
-	for said := ""; ; {
-		sent := a.clock.Now()
-		call, cancel := a.clock.WithTimeout(ctx, plan.LeaseTime) // one that hangs must not cost the lease
-		err := ask(call)
-		cancel()
-		now := ""
-		if err == nil {
-			a.Renewed(sent)
-		} else {
-			now = err.Error()
-		}
-		if now != said && ctx.Err() == nil {
-			if now != "" {
-				slog.Warn("node cannot renew its lease with the zone's head", "node", a.opt.Name, "err", err)
-			} else {
-				slog.Info("node regained its lease", "node", a.opt.Name)
-			}
-			said = now
-		}
-		if !loop.Pause(ctx, a.clock, plan.LeaseEvery) {
-			return nil
-		}
-	}
 }
 
 // Renewed notes that the head has granted the lease that it was asked for at

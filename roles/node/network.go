@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"eucad/net/fabric"
+	"eucad/roles/loop"
 	"eucad/roles/plan"
 	"eucad/store/clock"
 )
@@ -27,15 +28,18 @@ type network struct {
 	clock clock.Clock
 	log   *slog.Logger
 
-	mu      sync.Mutex
-	hosts   plan.Hosts
-	addrs   []netip.Addr // of the hosts
-	vpcs    map[string]*plan.Vpc
-	routers map[string]fabric.Router // made of the above
-	closed  map[string]bool          // ports of machines that are gone, though the plan still has them
-	want    uint64                   // grows with each change of the above
-	held    bool                     // it stays as it is; see hold
-	wake    chan struct{}
+	gate gate
+
+	mu       sync.Mutex
+	hosts    plan.Hosts
+	standing standing     // of this host among them
+	addrs    []netip.Addr // of the hosts
+	vpcs     map[string]*plan.Vpc
+	routers  map[string]fabric.Router // made of the above
+	closed   map[string]bool          // ports of machines that are gone, though the plan still has them
+	want     uint64                   // grows with each change of the above
+	held     bool                     // it stays as it is; see hold
+	wake     chan struct{}
 
 	applyMu sync.Mutex // one Apply at a time
 	have    uint64     // what was last applied without error; under applyMu
@@ -51,6 +55,7 @@ func (n *network) init(me string, net fabric.Network, c clock.Clock, log *slog.L
 	n.routers = map[string]fabric.Router{}
 	n.closed = map[string]bool{}
 	n.wake = make(chan struct{}, 1)
+	n.gate = gate{me: me, net: net, clock: c, log: log, changed: make(loop.Signal, 1), grants: map[string]grant{}}
 }
 
 // deliver takes what changed in the documents of VPCs and hosts. It returns
@@ -73,6 +78,10 @@ func (n *network) deliver(b plan.Batch) error {
 			return err
 		}
 		n.addrs = n.hosts.Addrs()
+		was := n.standing
+		if n.standing = newStanding(&n.hosts, n.me); !slices.Equal(was.heads, n.standing.heads) {
+			n.gate.changed.Wake()
+		}
 		for id := range n.vpcs {
 			dirty[id] = true
 		}
@@ -249,9 +258,13 @@ func (n *network) apply(ctx context.Context) error {
 	if n.have >= want {
 		return nil
 	}
-	c, want := n.config()
+	c, standing, want := n.config()
 	c.Anew = n.anew
-	if err := n.net.Apply(ctx, c); err != nil {
+	err := n.net.Apply(ctx, c)
+	if ctx.Err() == nil { // it has done all that it could
+		n.gate.follow(ctx, standing)
+	}
+	if err != nil {
 		return err
 	}
 	n.have, n.anew = want, false
@@ -259,11 +272,12 @@ func (n *network) apply(ctx context.Context) error {
 }
 
 // config returns the routers without the ports that are closed.
-func (n *network) config() (fabric.Config, uint64) {
+func (n *network) config() (fabric.Config, standing, uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	zone := n.hosts.Zones[n.hosts.Hosts[n.me].Zone]
-	c := fabric.Config{PublicRange: zone.PublicRange, IPv6Range: zone.IPv6Range, Hosts: n.addrs}
+	c := fabric.Config{PublicRange: zone.PublicRange, IPv6Range: zone.IPv6Range, Hosts: n.addrs,
+		Gated: n.standing.several()}
 	c.API = zone.APIs()
 	for _, z := range n.hosts.Zones {
 		if z.PublicRange.IsValid() {
@@ -286,7 +300,7 @@ func (n *network) config() (fabric.Config, uint64) {
 			c.Routers = append(c.Routers, r)
 		}
 	}
-	return c, n.want
+	return c, n.standing, n.want
 }
 
 // ports returns the ports ids of a router, whose filters are then in place.

@@ -3,6 +3,7 @@ package rescue
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"eucad/roles/plan"
@@ -46,8 +47,8 @@ func (r *Rescuer) Renew(name string) {
 	r.leases.heard[name] = r.clock.Now()
 }
 
-// silence returns for how long nothing was heard of the node name.
-func (r *Rescuer) silence(name string) time.Duration {
+// Silence returns for how long nothing was heard of the host name.
+func (r *Rescuer) Silence(name string) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.leases.own[name] {
@@ -63,8 +64,16 @@ func (r *Rescuer) known(name string) bool {
 	return !r.leases.heard[name].IsZero()
 }
 
-// Watch notes which nodes are heard of and which are not, until ctx ends.
+// Watch notes which nodes are heard of and which are not, and replaces lost gateways, until ctx ends.
 func (r *Rescuer) Watch(ctx context.Context) error {
+	r.mu.Lock()
+	r.leases.start = r.clock.Now() // hosts could not reach this front end before, however long it took to open
+	r.mu.Unlock()
+	var gateways sync.WaitGroup
+	defer gateways.Wait()
+	if r.opt.Fencer != nil {
+		gateways.Go(func() { r.watchGateways(ctx) })
+	}
 	ticks, stop := r.clock.Tick(watchEvery)
 	defer stop()
 	for {
@@ -82,7 +91,7 @@ func (r *Rescuer) Watch(ctx context.Context) error {
 			slog.Error("cannot list nodes", "err", err)
 		}
 		for _, n := range nodes {
-			here := r.silence(n.Name) < plan.LeaseTime
+			here := r.Silence(n.Name) < plan.LeaseTime
 			// One that was lost is still, after a restart, until it is heard of.
 			if !here && !n.Lost || here && r.known(n.Name) && (n.Lost || old(n.Seen, r.db.Now())) {
 				if err := r.Heard(ctx, n.Name, here); err != nil && ctx.Err() == nil {

@@ -1,6 +1,6 @@
 // Package rescue notes which nodes are heard of, and has instances of those that
-// are lost start elsewhere, once the head of their zone has fenced the node off. Those of
-// nodes that are drained it has go on elsewhere.
+// are lost start elsewhere, once the heads of their zone have fenced the node off. It
+// migrates those of drained nodes, and names another gateway when a zone's is lost.
 package rescue
 
 import (
@@ -45,7 +45,9 @@ type Rescuer struct {
 
 	pass  *loop.Loop
 	noted map[string]string // of the pass: what histories say that instances wait for
-	heads map[string]error  // and which zones' heads did not answer in this one
+	heads map[headKey]error // and which heads did not answer in this one
+
+	confirmed loop.Signal // wakes watchGateways
 }
 
 // Options are what a Rescuer works with.
@@ -59,7 +61,7 @@ func New(db *store.DB, o Options) *Rescuer {
 	if o.Policy == nil {
 		o.Policy = place.DefaultPolicy
 	}
-	r := &Rescuer{db: db, clock: db.Clock(), opt: o}
+	r := &Rescuer{db: db, clock: db.Clock(), opt: o, confirmed: make(loop.Signal, 1)}
 	r.leases = leases{start: r.clock.Now(), heard: map[string]time.Time{}, own: map[string]bool{}}
 	r.pass = loop.New(r.clock, db.Troubles(), "rescue", rescueEvery, r.rescue)
 	return r
@@ -104,7 +106,7 @@ func fateOf(i cloud.Instance, vols []cloud.Volume, silence time.Duration) (f fat
 // nodes that are back have their lease again. All that it has begun is in the
 // store, so that a restart goes on.
 func (r *Rescuer) rescue(ctx context.Context) error {
-	r.heads = map[string]error{}
+	r.heads = map[headKey]error{}
 	return errors.Join(r.evacuateLost(ctx), r.fence(ctx), r.lift(ctx), r.drain(ctx), r.restart(ctx))
 }
 
@@ -118,20 +120,20 @@ func (r *Rescuer) wrong(what string, err error) error {
 	return nil
 }
 
-// askHead has the head of a zone do f. A head that did not answer in this pass is
+// askHead has one head of a zone do f. A head that did not answer in this pass is
 // not asked again: there may be many nodes behind it.
 func (r *Rescuer) askHead(ctx context.Context, zone string, f plan.Fence) (wait time.Duration, err error) {
 	if r.opt.Fencer == nil {
 		return 0, plan.ErrNoHead
 	}
-	if err := r.heads[zone]; err != nil {
+	if err := r.heads[headKey{zone, f.Head}]; err != nil {
 		return 0, err
 	}
 	ctx, cancel := r.clock.WithTimeout(ctx, fenceTime)
 	defer cancel()
 	wait, err = r.opt.Fencer.Fence(ctx, zone, f)
 	if errors.Is(err, plan.ErrNoHead) {
-		r.heads[zone] = err
+		r.heads[headKey{zone, f.Head}] = err
 	}
 	return wait, err
 }
@@ -164,7 +166,7 @@ func (r *Rescuer) lost(ctx context.Context) (out []lostNode, err error) {
 				if err != nil {
 					return err
 				}
-				f, why := fateOf(i, vols, r.silence(n.Name))
+				f, why := fateOf(i, vols, r.Silence(n.Name))
 				l.fates, l.why = append(l.fates, f), append(l.why, why)
 			}
 			out = append(out, l)
@@ -252,7 +254,7 @@ func (r *Rescuer) fenceOff(ctx context.Context, n *cloud.Node) (off bool, why st
 			return false, "", err
 		}
 	}
-	wait, err := r.askHead(ctx, n.Zone, fenceOf(*n))
+	wait, err := r.askZone(ctx, n.Zone, fenceOf(*n))
 	if err != nil {
 		return false, fmt.Sprintf("for its node %s, which is unreachable. It cannot fail over: %s", n.Name, err), nil
 	}
@@ -279,7 +281,7 @@ func (r *Rescuer) evacuate(ctx context.Context, tx store.Tx, id string, n cloud.
 	if err != nil {
 		return err
 	}
-	switch f, _ := fateOf(i, vols, r.silence(n.Name)); f {
+	switch f, _ := fateOf(i, vols, r.Silence(n.Name)); f {
 	case leaves:
 		if err := tx.MoveInstance(ctx, &i, ""); err != nil {
 			return err
@@ -405,7 +407,7 @@ var errNotYet = errors.New("its zone's head has just started and is waiting for 
 
 func (r *Rescuer) askAll(ctx context.Context, zone string, asks []plan.Fence) error {
 	for _, f := range asks {
-		wait, err := r.askHead(ctx, zone, f)
+		wait, err := r.askZone(ctx, zone, f)
 		if err != nil {
 			return err
 		}
@@ -457,7 +459,7 @@ func (r *Rescuer) lift(ctx context.Context) error {
 		errs = append(errs, r.wrong("the lease of node "+n.Name, err))
 	}
 	for _, n := range untold {
-		if _, err := r.askHead(ctx, n.Zone, fenceOf(n)); err != nil {
+		if _, err := r.askZone(ctx, n.Zone, fenceOf(n)); err != nil {
 			slog.Debug("cannot unfence a recovered node yet", "node", n.Name, "err", err)
 			continue
 		}

@@ -37,6 +37,11 @@ func (c *Cloud) head(zone string) *cluster.Leases {
 
 // Fence asks the head of a zone, over a way that holds; see rescue.Fencer.
 func (c *Cloud) Fence(ctx context.Context, zone string, f plan.Fence) (time.Duration, error) {
+	for _, h := range c.headHosts(zone) {
+		if f.Head == "" || f.Head == h.Name {
+			return h.fence(ctx, f)
+		}
+	}
 	if l := c.head(zone); l != nil {
 		return l.Fence(ctx, f)
 	}
@@ -44,11 +49,11 @@ func (c *Cloud) Fence(ctx context.Context, zone string, f plan.Fence) (time.Dura
 }
 
 // grant asks the head of a zone for the lease of a node.
-func (c *Cloud) grant(zone, node string) error {
+func (c *Cloud) grant(zone, node string) (plan.Grant, error) {
 	if l := c.head(zone); l != nil {
 		return l.Grant(node)
 	}
-	return plan.ErrNoHead
+	return plan.Grant{}, plan.ErrNoHead
 }
 
 // A wayTo is the front end's to the head of a zone, which may be down.
@@ -73,7 +78,7 @@ func (c *Cloud) headOf(zone string) frontend.Head {
 }
 
 // Grant renews the lease of a node of another host.
-func (w wayTo) Grant(node string) error { return w.c.grant(w.zone, node) }
+func (w wayTo) Grant(node string) (plan.Grant, error) { return w.c.grant(w.zone, node) }
 
 // Fence asks by Options.Fencer.
 func (w wayTo) Fence(ctx context.Context, f plan.Fence) (time.Duration, error) {

@@ -11,6 +11,7 @@ import (
 	"eucad/hyper"
 	"eucad/hyper/sim"
 	"eucad/net/fabric"
+	"eucad/roles/cluster"
 	"eucad/roles/frontend"
 	"eucad/roles/lend"
 	"eucad/roles/node"
@@ -29,6 +30,10 @@ type HostOptions struct {
 
 	// Network is the host's; nil: its machines have none. See SetNetwork.
 	Network fabric.Network
+
+	// Head makes the host one of its zone's heads, in place of the one that belongs to no host. It needs a Network,
+	// as do all hosts of the zone, which must not be added before it.
+	Head bool
 
 	Keep    string // file that the agent keeps its plan in; "" keeps none
 	Workers int    // of the agent; 0: its default
@@ -61,9 +66,12 @@ type Host struct {
 	wired  bool         // has a network
 	known  atomic.Bool  // to the front end
 
-	cut   atomic.Bool // nothing passes between it and the front end
-	alone atomic.Bool // nor between it and its head
-	hung  atomic.Bool // it does not see that its lease runs out
+	cut    atomic.Bool // nothing passes between it and the front end
+	alone  atomic.Bool // nor between it and its head
+	hung   atomic.Bool // it does not see that its lease runs out
+	frozen atomic.Bool // see Freeze
+
+	leases atomic.Pointer[cluster.Leases] // of a head that is up
 
 	mu    sync.Mutex
 	agent *node.Agent  // nil: it is down
@@ -136,6 +144,9 @@ func (c *Cloud) register(ctx context.Context, f *frontend.FrontEnd, hosts []*Hos
 			rows = append(rows, h.row())
 		}
 	}
+	if err := c.registerHeads(ctx, f, hosts); err != nil {
+		return err
+	}
 	switch {
 	case len(rows) == 0:
 		return nil
@@ -175,10 +186,19 @@ func (h *Host) Boot() {
 		Flows: h.flows, Roles: h.roles, Moves: moves{h},
 	})
 	h.agent = a
+	if h.opt.Head {
+		l := cluster.NewLeases(h.opt.Clock, nil)
+		l.Term = a.Term
+		h.leases.Store(l)
+	}
+	headsAreHosts := len(h.c.headHosts(h.Zone)) > 0
 	h.kill = h.c.play(func(ctx context.Context, g *errgroup.Group) {
 		g.Go(func() error { return err })
 		g.Go(func() error { return a.Run(ctx) })
-		g.Go(func() error { return h.live(ctx, a) })
+		g.Go(func() error { return h.live(ctx, a, headsAreHosts) })
+		if headsAreHosts {
+			g.Go(func() error { return a.HoldLease(ctx, h.grantors()) })
+		}
 		if lender != nil {
 			g.Go(func() error { return h.announce(ctx, lender) })
 		}
@@ -197,6 +217,7 @@ func (h *Host) Kill() error {
 		return nil
 	}
 	h.Disconnect()
+	h.leases.Store(nil)
 	err := kill()
 	h.mu.Lock()
 	defer h.mu.Unlock()

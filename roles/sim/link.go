@@ -147,8 +147,8 @@ func (h *Host) roles(ctx context.Context, held plan.HeldRoles) (plan.Roles, erro
 }
 
 // live tells the front end and the head that the host is there, until ctx ends.
-// It does so on the dot, unlike node.Agent's HoldLease, so that a simulation replays.
-func (h *Host) live(ctx context.Context, a *node.Agent) error {
+// Where the zone's heads are hosts, node.Agent's HoldLease asks those.
+func (h *Host) live(ctx context.Context, a *node.Agent, headsAreHosts bool) error {
 	clk := clock.Or(h.opt.Clock) // by which the agent measures its lease
 	ticks, stop := clk.Tick(plan.LeaseEvery)
 	defer stop()
@@ -156,9 +156,10 @@ func (h *Host) live(ctx context.Context, a *node.Agent) error {
 		if f := h.c.life(); f != nil && !h.cut.Load() {
 			f.Rescuer.Renew(h.Name)
 		}
-		granted, sent := h.hung.Load(), clk.Now()
-		if !h.alone.Load() && h.c.grant(h.Zone, h.Name) == nil {
-			granted = true
+		granted, sent := h.hung.Load() || h.frozen.Load(), clk.Now() // a frozen eucad pauses no guest
+		if !h.alone.Load() && !headsAreHosts {
+			_, err := h.c.grant(h.Zone, h.Name)
+			granted = granted || err == nil
 		}
 		if granted {
 			a.Renewed(sent)

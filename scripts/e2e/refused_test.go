@@ -78,8 +78,9 @@ func TestRefusedJoin(t *testing.T) {
 			here: "zone", log: "front", there: "zone"},
 		{name: "at another zone's head", token: token(front, "--zone", "az2"), join: toHead,
 			here: `which does not admit a node of zone "az2"`, log: "h1", there: "it expects another host"},
-		{name: "second head", token: token(front, "--role", "cluster", "--zone", "az1"), role: "cluster", join: toFront,
-			here: "the zone az1 already has the head h1", log: "front", there: "the zone az1 already has the head h1"},
+		{name: "second head", token: token(front, "--role", "cluster", "--zone", "az1"),
+			role: "cluster --public-range 192.0.2.0/25", join: toFront,
+			here: "the heads of zone az1", log: "front", there: "the heads of zone az1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if tt.role == "" {
@@ -92,8 +93,8 @@ func TestRefusedJoin(t *testing.T) {
 			if tt.log != "" {
 				seen = len(l.host(tt.log).said())
 			}
-			// A head learns only from the front end that it is one too many, and
-			// asks again until somebody makes room.
+			// A head learns only from the front end that it differs from the others, and
+			// keeps asking.
 			out := n.ok("sh", "-c", fmt.Sprintf("rm -rf /run/try; mkdir /run/try; echo %s >/run/try/name; echo %q | timeout "+
 				"4 eucad --dir /run/try --role %s --hypervisor sim --join %s --token /dev/stdin 2>&1 || true",
 				tt.host, tt.token, tt.role, tt.join))

@@ -55,7 +55,7 @@ func (c *Cluster) PutHead(h Head) {
 // RemoveHead removes a head. If it was the gateway, another head takes its place at once.
 func (c *Cluster) RemoveHead(name string) {
 	c.Heads = c.without(name)
-	if c.Head != name {
+	if c.Leaving = c.Leaving && len(c.Heads) > 1; c.Head != name {
 		return
 	}
 	c.Head, c.Net, c.Version, c.Leaving = "", Net{}, "", false

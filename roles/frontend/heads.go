@@ -1,0 +1,139 @@
+package frontend
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"eucad/roles/peer"
+	"eucad/roles/plan"
+	"eucad/roles/storage"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// checkFurtherHead returns why the head that c describes can't be one of the zone's, which has others.
+func checkFurtherHead(zone, c cloud.Cluster, h cloud.Head) error {
+	for _, other := range zone.AllHeads() {
+		switch {
+		case other.Name == h.Name:
+		case !other.Shares || !h.Shares:
+			old := other.Name
+			if other.Shares {
+				old = h.Name
+			}
+			return fault("the zone %s already has the head %s, and %s runs a version of eucad that allows only one; "+
+				"upgrade %[3]s, remove the other head (eucad node remove %[2]s), or join %[4]s to another zone",
+				c.Zone, other.Name, old, h.Name)
+		case zone.Regime != c.Regime:
+			return fault("the heads of zone %s have the regime %s, not %s; restart %s with --regime %[2]s",
+				c.Zone, zone.Regime, c.Regime, h.Name)
+		case zone.PublicRange != c.PublicRange:
+			want := "without --public-range"
+			if zone.PublicRange.IsValid() {
+				want = "with --public-range " + zone.PublicRange.String()
+			}
+			return fault("the heads of zone %s must have the same public range; restart %s %s", c.Zone, h.Name, want)
+		}
+	}
+	return nil
+}
+
+// removeHead takes one head out of its zone.
+func (f *FrontEnd) removeHead(ctx context.Context, tx store.Tx, k cloud.Cluster, name string) error {
+	if len(k.AllHeads()) == 1 {
+		return f.unhead(ctx, tx, k)
+	}
+	if k.Head == name && f.Rescuer.Silence(name) < plan.GatewayAfter {
+		return cloud.Faultf("IncorrectState", "%s is the gateway of zone %s and may still answer for its public "+
+			"addresses. Drain it (eucad node drain %[1]s) or stop it, and retry when another head has taken over.",
+			name, k.Zone)
+	}
+	k.Volumes = new(k.Pool())
+	k.RemoveHead(name)
+	return store.Clusters.Put(ctx, tx, k)
+}
+
+// confirm takes what a head has put into effect.
+func (p *peers) confirm(ctx context.Context, in plan.Confirmed) (plan.Grant, error) {
+	id := peer.Caller(ctx)
+	if id.Role != peer.Cluster {
+		return plan.Grant{}, peer.Errorf(http.StatusForbidden, peer.WrongRole, "%s is not the head of a zone", id.Name)
+	}
+	return p.f.Rescuer.Confirm(ctx, id.Zone, id.Name, in)
+}
+
+// headNamed returns a client of a head on another host; "" names the zone's gateway.
+func (f *FrontEnd) headNamed(ctx context.Context, zone, name string) (*peer.Client, error) {
+	if f.peers == nil {
+		return nil, plan.ErrNoHead
+	}
+	var k cloud.Cluster
+	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
+		k, _, err = store.Clusters.Find(ctx, rx, zone)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if name == "" {
+		name = k.Head
+	}
+	h, ok := k.FindHead(name)
+	if !ok {
+		return nil, fmt.Errorf("zone %s has %w", zone, storage.ErrNoHead)
+	}
+	return f.peers.headAt(zone, h)
+}
+
+func (p *peers) headAt(zone string, h cloud.Head) (*peer.Client, error) {
+	return p.client(h.Net.Addr, peer.Identity{Role: peer.Cluster, Name: h.Name, Zone: zone})
+}
+
+// node returns a client of a head, or of a node. A node is reached through a head of its zone, unless this process is
+// one or the zone has none.
+func (p *peers) node(ctx context.Context, name string) (*peer.Client, error) {
+	var n cloud.Node
+	var isNode bool
+	var zones []cloud.Cluster
+	err := p.f.db.Read(ctx, func(rx store.Rx) (err error) {
+		if n, isNode, err = store.Nodes.Find(ctx, rx, name); err == nil {
+			zones, err = store.Clusters.All(ctx, rx)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	var own cloud.Cluster
+	for _, k := range zones {
+		if h, ok := k.FindHead(name); ok {
+			return p.headAt(k.Zone, h)
+		}
+		if k.Zone == n.Zone {
+			own = k
+		}
+	}
+	if !isNode {
+		return nil, fmt.Errorf("there is no node %s", name)
+	}
+	if own.Head == "" || p.f.head(n.Zone) != nil {
+		return p.client(n.Net.Addr, peer.Identity{Role: peer.Node, Name: name, Zone: n.Zone})
+	}
+	c, err := p.headAt(n.Zone, p.relayOf(own))
+	if err != nil {
+		return nil, err
+	}
+	return c.Under("/node/" + name), nil
+}
+
+// relayOf returns the head that was heard last, which is the one most likely to be up.
+func (p *peers) relayOf(k cloud.Cluster) cloud.Head {
+	best, _ := k.FindHead(k.Head)
+	for _, h := range k.Heads {
+		if p.isolation.check(h.Name) == nil && p.f.Rescuer.Silence(h.Name) < p.f.Rescuer.Silence(best.Name) {
+			best = h
+		}
+	}
+	return best
+}

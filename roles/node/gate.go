@@ -1,0 +1,106 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"reflect"
+	"sync"
+	"time"
+
+	"eucad/net/fabric"
+	"eucad/roles/loop"
+	"eucad/roles/plan"
+	"eucad/store/clock"
+)
+
+// A gate decides how long the host may answer for public addresses; see plan.GatewayAfter. It follows the plan that
+// the network has, and not the newest one: until a plan is applied, the kernel has the addresses of the one before.
+type gate struct {
+	me      string
+	net     fabric.Network
+	clock   clock.Clock
+	log     *slog.Logger
+	changed loop.Signal // the host's standing has changed, so HoldLease asks at once
+
+	mu        sync.Mutex
+	applied   *standing        // nil before the first plan
+	grants    map[string]grant // the last of each grantor
+	until     time.Time        // as the network was last told
+	withdrawn bool
+	failed    bool // the last call of the network
+}
+
+type grant struct {
+	sent time.Time
+	term uint64
+}
+
+// granted takes a lease that was asked for at sent.
+func (g *gate) granted(ctx context.Context, from string, sent time.Time, term uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.grants[from] = grant{sent, term}
+	g.renew(ctx)
+}
+
+// follow takes the standing of the plan that the network has now.
+func (g *gate) follow(ctx context.Context, s standing) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !reflect.DeepEqual(g.applied, &s) {
+		g.applied = &s
+		g.renew(ctx)
+		g.changed.Wake()
+	}
+}
+
+// inEffect returns what the host can confirm to the leader.
+func (g *gate) inEffect() plan.Confirmed {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.applied == nil || g.failed {
+		return plan.Confirmed{}
+	}
+	return plan.Confirmed{Term: g.applied.term, Growth: g.applied.growth}
+}
+
+// renew tells the network what has changed. g.mu is held.
+func (g *gate) renew(ctx context.Context) {
+	if g.applied == nil {
+		return
+	}
+	now := g.clock.Now()
+	until, withdraw := g.applied.answers(g.me, g.grants, now)
+	if withdraw == g.withdrawn && !until.After(g.until) && !g.failed {
+		return
+	}
+	if withdraw && !g.withdrawn {
+		g.log.Info("this host is no longer its zone's gateway, and withdraws its public addresses")
+	}
+	err := g.net.Renew(ctx, max(until.Sub(now), 0))
+	if err != nil && !g.failed && ctx.Err() == nil {
+		g.log.Error("cannot renew the public addresses of this host", "err", err)
+	}
+	g.until, g.withdrawn, g.failed = until, withdraw, err != nil
+}
+
+// answers returns until when the host me may answer with these grants, or that it must stop at once.
+func (s standing) answers(me string, grants map[string]grant, now time.Time) (until time.Time, withdraw bool) {
+	replaceable := s.gateway && s.several()
+	if replaceable && s.leaving {
+		return time.Time{}, true
+	}
+	for from, g := range grants {
+		end := g.sent.Add(plan.StopAfter)
+		switch {
+		case !end.After(now):
+		case replaceable && g.term > s.term:
+			return time.Time{}, true
+		case from == me && replaceable && !s.local:
+		case from == leader && (!replaceable || len(s.heads) > 2):
+		case end.After(until):
+			until = end
+		}
+	}
+	return until, false
+}

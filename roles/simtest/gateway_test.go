@@ -1,0 +1,388 @@
+package simtest
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"testing"
+	"testing/cryptotest"
+	"testing/synctest"
+	"time"
+
+	"eucad/hyper"
+	netsim "eucad/net/sim"
+	"eucad/roles/plan"
+	"eucad/roles/sim"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// takeoverTime is the longest that public addresses may be silent after a gateway's death, while there is a leader.
+const takeoverTime = 45 * time.Second
+
+// A headedZone is a zone whose heads are hosts, with one further node and an instance on each host. Another zone has
+// one host.
+type headedZone struct {
+	*frontEnd
+	hosts  []*headedHost // the heads, then the node
+	far    *headedHost
+	public []netip.Addr // of the instances of hosts
+
+	broken *headedHost                  // nil: none
+	guests map[string]map[string]uint64 // the boots that must go on, by host and instance
+}
+
+type headedHost struct {
+	*sim.Host
+	tunnel   netip.Addr
+	net      *netsim.Network
+	instance string // that was launched on it
+}
+
+func newHeadedZone(t *testing.T, dir string, heads int, regime plan.Regime) *headedZone {
+	o := options(dir, pool)
+	o.Lossy, o.Zones, o.Config.Regime = true, zones[:2], string(regime)
+	z := &headedZone{frontEnd: openFrontEnd(t, sim.New(o), 1), guests: map[string]map[string]uint64{}}
+	t.Cleanup(func() {
+		if err := z.cloud.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	for n := range heads + 2 {
+		row := sim.Node(fmt.Sprint("h", n), zones[n/(heads+1)], cloud.Capacity{CPUs: 16, MemoryMiB: 32768, DiskGiB: 400},
+			cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})
+		h := &headedHost{tunnel: netip.AddrFrom4([4]byte{10, 9, 0, byte(n + 1)}), net: netsim.New()}
+		row.Net = cloud.Net{Addr: h.tunnel.String() + ":8774", Tunnel: h.tunnel}
+		added, err := z.cloud.AddHosts(t.Context(),
+			sim.HostOptions{Node: row, Network: h.net, Head: n != heads, Keep: filepath.Join(dir, row.Name)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.Host, z.hosts = added[0], append(z.hosts, h)
+		status, body := z.call(z.accounts[0], "RunInstances", "ImageId", z.image, "MinCount", "1", "MaxCount", "1",
+			"InstanceType", "t3.nano", "Placement.AvailabilityZone", row.Zone)
+		if status != http.StatusOK {
+			t.Fatal(body)
+		}
+		h.instance = all(instanceID, body)[0]
+		time.Sleep(2 * time.Second)
+		z.setNode(h, func(n *cloud.Node) { n.Cordoned = true }) // so that the next host gets the next instance
+	}
+	for _, h := range z.hosts {
+		z.setNode(h, func(n *cloud.Node) { n.Cordoned = false })
+	}
+	z.hosts, z.far = z.hosts[:heads+1], z.hosts[heads+1]
+	z.write(func(tx store.Tx) error { // the simulator's volumes are on none of the heads
+		k := z.row()
+		k.Volumes = &cloud.VolumePool{}
+		return store.Clusters.Put(t.Context(), tx, k)
+	})
+	time.Sleep(2 * plan.LeaseEvery)
+	for _, h := range z.hosts {
+		z.public = append(z.public, h.answers()...)
+	}
+	if len(z.public) != len(z.hosts) {
+		t.Fatalf("the zone answers for %v, want %d addresses", z.public, len(z.hosts))
+	}
+	z.noteGuests()
+	return z
+}
+
+func (z *headedZone) setNode(h *headedHost, change func(*cloud.Node)) {
+	z.write(func(tx store.Tx) error {
+		n, _, err := store.Nodes.Find(context.Background(), tx, h.Name)
+		if err != nil {
+			return err
+		}
+		change(&n)
+		return store.Nodes.Put(context.Background(), tx, n)
+	})
+}
+
+func (z *headedZone) row() (k cloud.Cluster) {
+	z.read(func(ctx context.Context, rx store.Rx) (err error) {
+		k, _, err = store.Clusters.Find(ctx, rx, zones[0])
+		return err
+	})
+	return k
+}
+
+func (z *headedZone) gateway() *headedHost {
+	name := z.row().Head
+	return z.hosts[slices.IndexFunc(z.hosts, func(h *headedHost) bool { return h.Name == name })]
+}
+
+// answers returns the public addresses that the host's kernel answers for now.
+func (h *headedHost) answers() (addrs []netip.Addr) {
+	for _, r := range h.net.Config().Routers {
+		if r.Exit.IsValid() || !h.net.Answers() {
+			continue
+		}
+		for a := range r.Publics {
+			addrs = append(addrs, a)
+		}
+		for _, p := range r.Ports {
+			addrs = append(addrs, p.Public)
+		}
+	}
+	return addrs
+}
+
+// running returns the boots of the guests that run and are not paused.
+func (h *headedHost) running() map[string]uint64 {
+	all, _ := h.Driver.List(context.Background())
+	boots := map[string]uint64{}
+	for _, s := range all {
+		if s.State == hyper.Running && !s.Paused {
+			boots[s.ID] = s.Boot
+		}
+	}
+	return boots
+}
+
+func (z *headedZone) noteGuests() {
+	for _, h := range z.hosts {
+		z.guests[h.Name] = h.running()
+	}
+}
+
+// check fails unless the invariants hold now. It reports whether every address answers.
+func (z *headedZone) check(copies bool) (answered bool) {
+	z.t.Helper()
+	synctest.Wait()
+	holder, runs := map[netip.Addr]string{}, map[string]string{}
+	for _, h := range z.hosts {
+		for _, a := range h.answers() {
+			if holder[a] != "" {
+				z.t.Fatalf("%s and %s both answer for %s", holder[a], h.Name, a)
+			}
+			holder[a] = h.Name
+		}
+		now := h.running()
+		for id, boot := range z.guests[h.Name] {
+			if h != z.broken && now[id] != boot {
+				z.t.Fatalf("%s on the healthy host %s was stopped, paused or restarted", id, h.Name)
+			}
+		}
+		for id := range now {
+			if h == z.broken && copies {
+				continue
+			}
+			if runs[id] != "" {
+				z.t.Fatalf("%s runs on %s and on %s", id, runs[id], h.Name)
+			}
+			runs[id] = h.Name
+		}
+	}
+	return len(holder) == len(z.public)
+}
+
+// A hostFault breaks a host, and returns how to repair it.
+type hostFault struct {
+	name   string
+	copies bool // eucad can't pause its guests, which run on without their volumes
+	begin  func(*headedHost) (end func())
+}
+
+var hostFaults = []hostFault{
+	{"power", false, func(h *headedHost) func() {
+		h.Kill()
+		h.Driver.RebootHost()
+		h.net = netsim.New()
+		h.SetNetwork(h.net)
+		return h.Boot
+	}},
+	{"kill", true, func(h *headedHost) func() { h.Kill(); return h.Boot }},
+	{"freeze", true, func(h *headedHost) func() { h.Freeze(true); return func() { h.Freeze(false) } }},
+	{"cut", false, func(h *headedHost) func() {
+		cut := func(on bool) { h.CutHead(on); h.CutFrontEnd(on) }
+		cut(true)
+		return func() { cut(false) }
+	}},
+}
+
+// suffer has a host fail for some time, while there is no leader at first, and then return. It returns how long after
+// the fault began the zone had another gateway that answered, and the host's instances ran on others; 0 is never.
+func (z *headedZone) suffer(h *headedHost, f hostFault, lasts, leaderless time.Duration) (
+	takeover, failover time.Duration) {
+	z.t.Helper()
+	z.t.Logf("%s of %s for %v, without a leader for %v", f.name, h.Name, lasts, leaderless)
+	start, had := time.Now(), z.guests[h.Name]
+	z.broken = h
+	repair := f.begin(h)
+	if leaderless > 0 {
+		if err := z.cloud.Stop(); err != nil {
+			z.t.Fatal(err)
+		}
+	}
+	for since := time.Duration(0); since < max(lasts, leaderless)+20*time.Second; since = time.Since(start) {
+		if since >= leaderless && z.cloud.FrontEnd() == nil {
+			z.frontEnd = z.begin()
+		}
+		if since >= lasts && repair != nil {
+			repair()
+			repair = nil
+		}
+		answered := z.check(f.copies)
+		moved := 0
+		for _, o := range z.hosts {
+			for id := range o.running() {
+				if _, ok := had[id]; ok && o != h {
+					moved++
+				}
+			}
+		}
+		if takeover == 0 && answered && len(h.answers()) == 0 {
+			takeover = max(since, 1)
+		}
+		if failover == 0 && moved == len(had) {
+			failover = max(since, 1)
+		}
+		time.Sleep(time.Second / 2)
+	}
+	z.broken = nil
+	z.noteGuests()
+	z.checkSettled()
+	return takeover, failover
+}
+
+// checkSettled checks a zone whose hosts are all up.
+func (z *headedZone) checkSettled() {
+	z.t.Helper()
+	running := 0
+	for _, h := range z.hosts {
+		running += len(h.running())
+	}
+	if answered := z.check(false); !answered || running != len(z.hosts) {
+		z.t.Fatalf("all addresses answer: %v; %d of %d instances run", answered, running, len(z.hosts))
+	}
+	for _, r := range z.far.net.Config().Routers[0].Remotes {
+		if want := z.gateway().tunnel; r.Host != want {
+			z.t.Errorf("the other zone reaches %s through %s, want %s", r.Addr, r.Host, want)
+		}
+	}
+}
+
+func inHeadedZone(t *testing.T, heads int, regime plan.Regime, play func(*testing.T, *headedZone)) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // see TestSeeds
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) { play(t, newHeadedZone(t, dir, heads, regime)) })
+}
+
+// The gateway fails in each way, so that each of three heads has its turn.
+func TestGatewayTakeover(t *testing.T) {
+	for _, tt := range []struct {
+		regime             plan.Regime
+		leaderless, within time.Duration
+	}{
+		{plan.Head, 0, takeoverTime},
+		{plan.Head, 15 * time.Second, takeoverTime},     // it held the leader
+		{plan.Head, time.Minute, 80 * time.Second},      // and the database's primary
+		{plan.Edge, 0, plan.MoveAfter + 15*time.Second}, // the addresses of its instances wait for those
+	} {
+		t.Run(fmt.Sprint(tt.regime, ",", tt.leaderless), func(t *testing.T) {
+			inHeadedZone(t, 3, tt.regime, func(t *testing.T, z *headedZone) {
+				for _, f := range hostFaults {
+					old := z.gateway()
+					takeover, failover := z.suffer(old, f, tt.leaderless+time.Minute, tt.leaderless)
+					t.Logf("addresses answer after %v, instances run after %v", takeover, failover)
+					if takeover == 0 || takeover > tt.within || failover == 0 || z.gateway() == old {
+						t.Errorf("%s: want a takeover within %v, and a failover", f.name, tt.within)
+					}
+				}
+			})
+		})
+	}
+}
+
+// With two heads the gateway is replaced too, but a head's instances stay: it grants its own lease.
+func TestTwoHeads(t *testing.T) {
+	inHeadedZone(t, 2, plan.Head, func(t *testing.T, z *headedZone) {
+		cut, power := hostFaults[3], hostFaults[0]
+		if takeover, _ := z.suffer(z.hosts[1], power, time.Minute, 0); takeover != 1 || z.gateway() != z.hosts[0] {
+			t.Error("the loss of the other head has disturbed the gateway")
+		}
+		takeover, failover := z.suffer(z.hosts[0], cut, 70*time.Second, 0)
+		if takeover == 0 || takeover > takeoverTime || failover != 0 {
+			t.Errorf("takeover after %v, failover after %v; want only a takeover", takeover, failover)
+		}
+		z.suffer(z.hosts[1], power, 70*time.Second, time.Minute)
+		if _, failover := z.suffer(z.hosts[2], power, time.Minute, 0); failover == 0 {
+			t.Error("the node's instance has not failed over")
+		}
+	})
+}
+
+// A head that is cut off before it learns of a further head follows the old rules, so nothing is taken from it.
+func TestHeadAddedUnnoticed(t *testing.T) {
+	for _, heads := range []int{1, 2} {
+		inHeadedZone(t, heads, plan.Head, func(t *testing.T, z *headedZone) {
+			gateway := z.hosts[0]
+			unnoticed := hostFault{"cut", false, func(h *headedHost) func() {
+				h.CutFrontEnd(true)
+				row := sim.Node("new", zones[0], cloud.Capacity{}, cloud.Overcommit{})
+				o := sim.HostOptions{Node: row, Network: netsim.New(), Head: true}
+				if _, err := z.cloud.AddHosts(t.Context(), o); err != nil {
+					t.Fatal(err)
+				}
+				return hostFaults[3].begin(h)
+			}}
+			if _, failover := z.suffer(gateway, unnoticed, 70*time.Second, 0); failover != 0 || z.gateway() != gateway {
+				t.Errorf("%d heads and a new one: the gateway or its instance was replaced", heads)
+			}
+		})
+	}
+}
+
+// A drained gateway hands over at once, and one that only the leader does not hear stays.
+func TestGatewayHandover(t *testing.T) {
+	inHeadedZone(t, 3, plan.Head, func(t *testing.T, z *headedZone) {
+		old := z.gateway()
+		unheard := hostFault{"unheard", false, func(h *headedHost) func() {
+			h.CutFrontEnd(true)
+			return func() { h.CutFrontEnd(false) }
+		}}
+		if _, failover := z.suffer(old, unheard, time.Minute, 0); failover != 0 || z.gateway() != old {
+			t.Error("a gateway that other heads hear was replaced")
+		}
+		z.setNode(old, func(n *cloud.Node) { n.Cordoned, n.Drain = true, cloud.DrainStopped })
+		for range 20 {
+			z.check(false)
+			time.Sleep(100 * time.Millisecond)
+		}
+		if z.checkSettled(); z.gateway() == old {
+			t.Error("the drained host is still the gateway")
+		}
+	})
+}
+
+// TestHeadSeeds breaks one host after another, for times that a seed decides: many end in the middle of a takeover.
+func TestHeadSeeds(t *testing.T) {
+	n := uint64(2)
+	if os.Getenv("EUCAD_SLOW") != "" {
+		n = slowSeeds / 4
+	}
+	for s := range n {
+		t.Run(fmt.Sprint("seed=", s), func(t *testing.T) {
+			cryptotest.SetGlobalRandom(t, s)
+			inHeadedZone(t, 3, []plan.Regime{plan.Head, plan.Edge}[s%2], func(t *testing.T, z *headedZone) {
+				r := rand.New(rand.NewPCG(s, 0))
+				upTo := func(d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d))) }
+				for range 8 {
+					h := z.hosts[r.IntN(len(z.hosts))]
+					if r.IntN(3) == 0 {
+						h = z.gateway()
+					}
+					leaderless := upTo(time.Minute) * time.Duration(r.IntN(2))
+					z.suffer(h, hostFaults[r.IntN(len(hostFaults))], upTo(70*time.Second), leaderless)
+				}
+			})
+		})
+	}
+}
