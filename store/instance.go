@@ -64,7 +64,7 @@ func held(i *cloud.Instance, n int) int {
 	return n
 }
 
-var instancesOfReservation = Instances.Where("reservation_id = ? AND account_id = ?")
+var instancesOfReservation = Instances.Where("reservation_id = ? AND +account_id = ?")
 
 // InstancesOfReservation returns the instances that one RunInstances made.
 func (rx Rx) InstancesOfReservation(ctx context.Context, account, reservation string) ([]cloud.Instance, error) {

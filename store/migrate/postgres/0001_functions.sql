@@ -35,6 +35,6 @@ END $$;
 
 CREATE FUNCTION instr(whole text, part text) RETURNS integer IMMUTABLE RETURN strpos(whole, part);
 
--- +column keeps SQLite from using an index on the column. Here it does nothing.
-CREATE FUNCTION same_text(value text) RETURNS text IMMUTABLE RETURN value;
+-- +column keeps the planner from using an index on the column.
+CREATE FUNCTION same_text(value text) RETURNS text IMMUTABLE RETURN value || '';
 CREATE OPERATOR + (RIGHTARG = text, FUNCTION = same_text);
