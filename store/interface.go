@@ -234,9 +234,11 @@ func (tx Tx) claimPrivate(ctx context.Context, n *cloud.Interface, ips ...netip.
 }
 
 func (tx Tx) addPrivateAddress(ctx context.Context, n *cloud.Interface, subnet string, ip netip.Addr) error {
-	added, err := tx.c.insertNew(ctx,
-		`INSERT INTO private_address (vpc_id, subnet_id, ip, interface_id) VALUES (?, ?, ?, ?)`,
-		n.VpcID, subnet, ip.String(), n.ID)
+	const insert = `INSERT INTO private_address (vpc_id, subnet_id, ip, interface_id) VALUES (?, ?, ?, ?)`
+	if tx.c.dialect.remote && tx.c.pools.private[subnet].isFree(ip) { // a launch need not wait for the answer
+		return tx.c.exec(ctx, insert, n.VpcID, subnet, ip.String(), n.ID)
+	}
+	added, err := tx.c.insertNew(ctx, insert, n.VpcID, subnet, ip.String(), n.ID)
 	if added || err != nil {
 		return err
 	}

@@ -64,6 +64,16 @@ func (o *pool) put(ip netip.Addr, taken bool) {
 	}
 }
 
+// isFree reports whether the pool knows that ip is free. o may be nil.
+func (o *pool) isFree(ip netip.Addr) bool {
+	if o == nil || !ip.Is4() {
+		return false
+	}
+	b := ip.As4()
+	i := uint64(binary.BigEndian.Uint32(b[:]) - o.first)
+	return i < o.size && o.taken[i/64]&(1<<(i%64)) == 0
+}
+
 func (o *pool) putAt(i uint64, taken bool) {
 	word, bit := &o.taken[i/64], uint64(1)<<(i%64)
 	if (*word&bit != 0) == taken {
