@@ -33,7 +33,9 @@ var rules = []struct{ pkg, may, why string }{
 		"objects' bytes in another S3: of the store it knows what that asks for"},
 	{"store/object/objecttest", "store/object",
 		"one suite for all that keeps objects' bytes, so it knows none"},
-	{"store/block", "",
+	{"store/block/fence", "",
+		"the protocol by which volume servers take an image from each other: for Ceph and the simulator"},
+	{"store/block", "store/block/fence",
 		"volumes, whoever opens them: hypervisors by a protocol that anybody speaks, and snapshots by an interface"},
 	{"store/block/cephtest", "",
 		"a Ceph cluster of a test's own"},
@@ -320,7 +322,7 @@ var rules = []struct{ pkg, may, why string }{
 		"who is there: it needs to know who is who"},
 	{"roles/guest", "roles/peer roles/plan store/cloud",
 		"carries consoles and samples between hosts; it knows no driver"},
-	{"roles/volume", "hyper net/guard roles/peer store/block store/cloud",
+	{"roles/volume", "hyper net/guard roles/peer store/block store/block/fence store/cloud",
 		"calls of volume servers, by which hosts reach them"},
 	{"roles/storage", "hyper roles/loop roles/volume store store/block store/cloud store/place store/audit " +
 		"store/object",
@@ -364,7 +366,7 @@ var rules = []struct{ pkg, may, why string }{
 		"assembles a host of roles, drivers and networks: the one place that picks between real and simulated"},
 	{"roles/sim", "api/admin hyper hyper/sim net/fabric roles/cluster roles/config roles/deliver roles/frontend " +
 		"roles/node roles/plan roles/rescue roles/volume store store/cloud api/sigv4/sigv4test roles/localdisk " +
-		"store/schema roles/lend",
+		"store/schema roles/lend store/block store/block/fence",
 		"a cloud in one process that needs no host: it must not link libvirt or Linux' network"},
 	{"roles", "roles/config roles/host roles/sim",
 		"picks what this process plays"},

@@ -100,6 +100,57 @@ func BenchmarkDisk(b *testing.B) {
 	}
 }
 
+// BenchmarkCeph has QEMU read and write a volume in Ceph, and an RBD image that it opens itself, in turns. x-rbd is the
+// ratio of the medians of their speed.
+func BenchmarkCeph(b *testing.B) {
+	const size = 256 << 20
+	startCeph(b)
+	dir := b.TempDir()
+	s := newSite(b, dir, Options{Ceph: "eucad"})
+	defer s.close()
+	must(b, s.Make(b.Context(), Spec{ID: "vol-1", Size: size}))
+	held, err := s.open("vol-1", "", 0) // as a guest does: otherwise each run would open and close the volume
+	must(b, err)
+	defer held.conn.Close()
+	l, err := net.Listen("unix", filepath.Join(dir, "socket"))
+	must(b, err)
+	defer l.Close()
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			go s.Serve(context.Background(), c, "vol-1", "", 0)
+		}
+	}()
+	_, err = s.ceph.run("rbd", "create", "--size", kib(size), "eucad/plain")
+	must(b, err)
+	disks := [][]string{{"nbd+unix:///vol-1?socket=" + l.Addr().String()}, {"-t", "none", "rbd:eucad/plain:id=eucad"}}
+	for _, disk := range disks {
+		qemuImg(b, slices.Concat([]string{"-w", "-c", "256", "-s", "1M", "-d", "4"}, disk)...)
+	}
+	for _, k := range []struct {
+		name string
+		args []string
+	}{
+		{"read-4k-1", []string{"-c", "1000", "-s", "4k", "-S", "1052672", "-d", "1"}},
+		{"read-4k-32", []string{"-c", "4000", "-s", "4k", "-S", "1052672", "-d", "32"}},
+		{"write-4k-1", []string{"-w", "-c", "300", "-s", "4k", "-S", "1052672", "-d", "1"}},
+		{"write-4k-32", []string{"-w", "-c", "2000", "-s", "4k", "-S", "1052672", "-d", "32"}},
+		{"read-1m", []string{"-c", "256", "-s", "1M", "-d", "4"}},
+		{"write-1m", []string{"-w", "-c", "128", "-s", "1M", "-d", "4"}},
+	} {
+		b.Run(k.name, func(b *testing.B) {
+			var all [2][]float64
+			for b.Loop() {
+				for i, disk := range disks {
+					all[i] = append(all[i], qemuImg(b, slices.Concat(k.args, disk)...))
+				}
+			}
+			median := func(v []float64) float64 { slices.Sort(v); return v[len(v)/2] }
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(median(all[1])/median(all[0]), "x-rbd")
+		})
+	}
+}
+
 // BenchmarkSnapshot makes snapshots of a volume of 10 GiB that has changed in 100 MiB since
 // the last, and volumes of them. pause-ms is the longest that a write took at their instants,
 // copy-pause-ms while they were copied, and x-small how long it takes until a volume is read beside one of 64 MiB.

@@ -18,6 +18,8 @@
 // other way round, and never is there less than at the last flush. Guests that had unflushed
 // writes are refused until they restart; see ErrWritesLost. On Ceph and NFS every write is
 // durable before it is acknowledged.
+//
+// Several servers share a pool in Ceph. Each serves the volumes that it was told to Take.
 package block
 
 import (
@@ -113,6 +115,7 @@ type Server struct {
 	boot string // of the host
 	seal cipher.AEAD
 	pool pool
+	ceph *ceph // the pool, if it is shared
 
 	mu      sync.Mutex
 	volumes map[string]*volume
@@ -144,6 +147,9 @@ var (
 
 	// ErrTaken says that another Server has the volumes.
 	ErrTaken = errors.New("another host or process serves these volumes")
+
+	// ErrMoved says that this Server does not serve a volume of its shared pool.
+	ErrMoved = errors.New("this host is not the volume's server")
 
 	// ErrBusy says that something else has to end before.
 	ErrBusy = errors.New("the volume is busy")
@@ -180,7 +186,8 @@ func Open(o Options) (*Server, error) {
 		}
 	}
 	if o.Ceph != "" {
-		s.pool, err = openCeph(s)
+		s.ceph, err = openCeph(s)
+		s.pool = s.ceph
 	} else {
 		s.pool, err = openFolders(s)
 	}
@@ -194,13 +201,16 @@ func Open(o Options) (*Server, error) {
 	for _, a := range all {
 		s.volumes[a.ID] = s.volume(a)
 	}
-	for _, v := range s.volumes {
-		if v.about.Size == 0 { // it may have files beside its leases
+	for _, v := range s.all() {
+		if v.about.Size == 0 && !v.cached { // it may have files beside its leases
 			_ = v.refresh() // which every use of it repeats
+		}
+		if err := v.loadPending(); err != nil {
+			return nil, errors.Join(err, s.Close())
 		}
 	}
 	s.unfreeze()
-	for _, v := range s.volumes {
+	for _, v := range s.all() {
 		if err := v.resume(); err != nil {
 			s.opt.Troubles.Set("snapshot "+v.about.pending(), err, "")
 		}
@@ -239,8 +249,10 @@ func (s *Server) find(id string) (*volume, error) {
 	v := s.volumes[id]
 	s.mu.Unlock()
 	switch {
-	case v != nil:
+	case v != nil && !v.moved.Load():
 		return v, nil
+	case s.ceph != nil:
+		return nil, notServed(id)
 	case isVolume(id) && s.pool.has(id):
 		return s.add(id)
 	}
@@ -289,6 +301,9 @@ func (s *Server) add(id string) (*volume, error) {
 	if !isVolume(id) {
 		return nil, fmt.Errorf("%.80q is not a valid volume name", id)
 	}
+	if s.ceph != nil {
+		return s.find(id)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.volumes[id] == nil {
@@ -310,6 +325,8 @@ func (s *Server) Delete(_ context.Context, id string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
+	case v.moved.Load():
+		return notServed(id)
 	case v.gone:
 		return nil
 	case len(v.attached) > 0:
@@ -321,6 +338,7 @@ func (s *Server) Delete(_ context.Context, id string) error {
 		return fmt.Errorf("delete %s: %w", id, err)
 	}
 	v.gone = true
+	v.cancel()
 	s.mu.Lock()
 	delete(s.volumes, id)
 	s.mu.Unlock()

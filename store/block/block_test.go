@@ -248,7 +248,6 @@ func (s *site) abandon() {
 		for _, m := range p.images {
 			m.abandon()
 		}
-		p.index.abandon()
 	} else {
 		s.pool.close()
 	}
@@ -259,16 +258,6 @@ func unlock(files ...*os.File) {
 	for _, f := range files {
 		unix.Flock(int(f.Fd()), unix.LOCK_UN)
 	}
-}
-
-// abandon closes an image for good: whoever needs it waits for ever.
-func (m *image) abandon() {
-	for range imageClients {
-		if c := <-m.idle; c != nil {
-			c.conn.Close()
-		}
-	}
-	m.end()
 }
 
 // A lossyDisk loses what was not flushed when the power goes: each page is then as it

@@ -7,128 +7,119 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"io/fs"
+	"log/slog"
+	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
 	"sync"
-	"time"
 
 	"golang.org/x/sys/unix"
 
+	"eucad/store/block/fence"
 	"eucad/store/file"
 )
 
-// CephUser is who eucad is to Ceph: client.eucad.
-const CephUser = "eucad"
-
-const cephTime = time.Minute // for a command of Ceph's to end
-
-// Of the image that says what is known about each volume of a pool.
-const (
-	indexName = "eucad-volumes"
-	indexSize = 64 << 20
-	slotSize  = 4 << 10 // of a volume; it is written in one piece, as all that is in one of RBD's objects
-)
-
-// ceph is a pool in Ceph: an image of RBD's for each volume, and the index.
+// ceph is a pool that several servers share. Each volume is an RBD image that also holds its metadata.
 //
-// The eucad that has the index open has the pool. Another eucad that has an image open then is an
-// old head, which Ceph is told to shut out before the image is used.
+// The server's directory has a claim file for each volume that it has taken, so that it can serve them after a restart
+// without a front end.
 type ceph struct {
-	s     *Server
-	index *image
-	mark  []byte // which the index has until somebody else has the pool
+	s      *Server
+	owner  string // see fence.Claim
+	secret string
+	index  oldIndex
+	cache  poolCache
 
 	mu     sync.Mutex
-	slots  map[string]int64  // of volumes, in the index
-	images map[string]*image // that are open
-
-	listMu sync.Mutex
-	listed time.Time       // when exists was read
-	exists map[string]bool // images of the pool
+	images map[string]*image // of the volumes that the server has taken
 }
 
-func openCeph(s *Server) (_ *ceph, err error) {
+// A savedClaim is the content of a volume's claimFile.
+type savedClaim struct {
+	Epoch uint64
+	About about
+}
+
+const claimFile = "claim"
+
+func openCeph(s *Server) (*ceph, error) {
 	// Tables are good for this host's life and the directory that they are in.
 	dir, err := file.Make(filepath.Join(s.opt.Dir, "id"), []byte(rand.Text()))
 	if err != nil {
 		return nil, err
 	}
 	s.boot += " " + string(dir)
-	p := &ceph{s: s, slots: map[string]int64{}, images: map[string]*image{}}
-	if _, err := p.run("rbd", "create", "--size", kib(indexSize), p.path(indexName)); err != nil && !is(err, unix.EEXIST) {
-		return nil, err
-	}
-	p.index = p.image(indexName)
-	if err := p.index.open(); err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			p.index.end()
-		}
-	}()
-	mark := fmt.Appendf(nil, "%-*s", grain, rand.Text())
-	if err := p.index.write(context.Background(), mark, 0); err != nil {
-		return nil, err
-	}
-	p.mark = mark
-	return p, nil
+	p := &ceph{s: s, owner: string(dir), images: map[string]*image{}}
+	p.index.p = p
+	p.secret, err = p.readSecret()
+	return p, err
 }
 
-// held returns ErrTaken when somebody else has had the pool since we got it.
-func (p *ceph) held() error { return p.index.do(p.checkMark) }
+func (p *ceph) dir(id string) string { return filepath.Join(p.s.opt.Dir, id) }
 
-// checkMark is held by a client of the index.
-func (p *ceph) checkMark(c *client) error {
-	b := make([]byte, len(p.mark))
-	err := c.read(b, 0)
-	if err == nil && !bytes.Equal(b, p.mark) {
-		err = fmt.Errorf("%s: %w", p.s.opt.Ceph, ErrTaken)
-	}
-	return err
-}
-
-func (p *ceph) volumes() (all []about, _ error) {
-	b := make([]byte, indexSize)
-	if err := p.index.read(context.Background(), b, 0); err != nil {
-		return nil, err
-	}
-	for at := slotSize; at < len(b); at += slotSize {
-		text := bytes.TrimRight(b[at:at+slotSize], "\x00")
-		if len(text) == 0 {
-			continue
-		}
-		var a about
-		if err := json.Unmarshal(text, &a); err != nil || !isVolume(a.ID) {
-			return nil, fmt.Errorf("the image %s/%s is damaged at byte %d: %w", p.s.opt.Ceph, indexName, at, err)
-		}
-		p.slots[a.ID] = int64(at)
-		all = append(all, a)
-	}
-	return all, nil
-}
-
-// slot returns where the index has a volume, or may have it.
-func (p *ceph) slot(id string) (int64, error) {
+// claim lets the server open a volume's image.
+func (p *ceph) claim(id string, epoch uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if at, ok := p.slots[id]; ok {
-		return at, nil
+	p.images[id] = &image{p: p, name: id, claim: fence.Claim{Epoch: epoch, Owner: p.owner},
+		slots: make(chan struct{}, imageClients)}
+}
+
+// forget undoes claim, and removes the volume's local files.
+func (p *ceph) forget(id string) error {
+	if m, err := p.image(id); err == nil {
+		m.abandon()
 	}
-	taken := map[int64]bool{}
-	for _, at := range p.slots {
-		taken[at] = true
+	p.mu.Lock()
+	delete(p.images, id)
+	p.mu.Unlock()
+	p.cache.forget(id)
+	// First, so that an interruption cannot leave a table without the blocks that it says are saved.
+	if err := os.Remove(filepath.Join(p.dir(id), "now")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
-	for at := int64(slotSize); at < indexSize; at += slotSize {
-		if !taken[at] {
-			p.slots[id] = at
-			return at, nil
+	return os.RemoveAll(p.dir(id))
+}
+
+func (p *ceph) image(id string) (*image, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if m := p.images[id]; m != nil {
+		return m, nil
+	}
+	return nil, notServed(id)
+}
+
+// acquire opens the image of a volume, which the caller must release.
+func (p *ceph) acquire(id string) (*image, error) {
+	m, err := p.image(id)
+	if err == nil {
+		err = m.acquire()
+	}
+	return m, err
+}
+
+// volumes returns the local copies of the metadata of the volumes that this server had.
+func (p *ceph) volumes() (all []about, _ error) {
+	entries, err := os.ReadDir(p.s.opt.Dir)
+	for _, e := range entries {
+		if !e.IsDir() || !isVolume(e.Name()) {
+			continue
+		}
+		var saved savedClaim
+		b, err := os.ReadFile(filepath.Join(p.dir(e.Name()), claimFile))
+		if err == nil {
+			err = json.Unmarshal(b, &saved)
+		}
+		if err == nil && saved.About.ID == e.Name() {
+			p.claim(e.Name(), saved.Epoch)
+			all = append(all, saved.About)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			slog.Warn("the claim of a volume is unreadable; the front end is asked for it", "volume", e.Name(), "err", err)
 		}
 	}
-	return 0, fmt.Errorf("the pool %s has %d volumes, which is the limit", p.s.opt.Ceph, len(p.slots))
+	return all, err
 }
 
 func (p *ceph) keep(a about) error {
@@ -136,145 +127,145 @@ func (p *ceph) keep(a about) error {
 	if err != nil {
 		return err
 	}
-	if len(b) > slotSize {
+	if len(b) >= aboutSize {
 		return fmt.Errorf("%s has too many lease holders", a.ID)
 	}
-	at, err := p.slot(a.ID)
+	m, err := p.acquire(a.ID)
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.index.write(context.Background(), append(b, make([]byte, slotSize-len(b))...), at),
-		p.index.sync())
+	defer m.release()
+	// The local copy comes first, so that Open knows of every pending snapshot.
+	if err := p.keepLeases(a); err != nil {
+		return err
+	}
+	b = append(b, zeros[:grain-len(b)%grain]...)
+	if err := m.write(context.Background(), b, aboutAt); err != nil {
+		return err
+	}
+	return m.sync()
 }
 
-func (p *ceph) keepLeases(a about) error { return p.keep(a) }
+// keepLeases writes only the claim file. Another server does not need the leases of a volume without an image, because
+// it has the front end confirm each one that it does not know.
+func (p *ceph) keepLeases(a about) error {
+	m, err := p.image(a.ID)
+	if err != nil {
+		return err
+	}
+	b, err := json.Marshal(savedClaim{m.claim.Epoch, a})
+	if err == nil {
+		err = file.MakeDir(p.dir(a.ID), 0o700)
+	}
+	if err != nil {
+		return err
+	}
+	return file.Write(filepath.Join(p.dir(a.ID), claimFile), b)
+}
+
 func (p *ceph) dropLeases(string) error  { return nil }
 func (p *ceph) names() ([]string, error) { return nil, nil }
 func (p *ceph) has(string) bool          { return false }
 func (p *ceph) maxSize() int64           { return maxVolume }
 func (p *ceph) writeThrough() bool       { return true }
 
+// load fences the volume's previous server, and then reads its metadata.
 func (p *ceph) load(known about) (about, error) {
-	if known.Size == 0 {
+	m, err := p.acquire(known.ID)
+	switch {
+	case is(err, unix.ENOENT) && known.Size > 0:
+		return known, p.noImage(known.ID)
+	case is(err, unix.ENOENT):
 		return known, ErrNoVolume
+	case err != nil:
+		return known, err
 	}
-	return known, p.check(known)
+	defer m.release()
+	p.cache.created(known.ID) // perhaps by another server, since the last listing
+	b := make([]byte, aboutSize)
+	if err := m.read(context.Background(), b, aboutAt); err != nil {
+		return known, err
+	}
+	return p.decodeAbout(known.ID, b)
 }
 
-// How long a listing of the pool is believed when it has an image, and when it lacks one.
-const (
-	existsFor = time.Minute
-	absentFor = 2 * time.Second
-)
-
-func (p *ceph) check(a about) error {
-	p.listMu.Lock()
-	defer p.listMu.Unlock()
-	if age := time.Since(p.listed); age > existsFor || !p.exists[a.ID] && age > absentFor {
-		b, err := p.run("rbd", "ls", "--format", "json", p.s.opt.Ceph)
-		var names []string
-		if err == nil {
-			err = json.Unmarshal(b, &names)
+// decodeAbout returns the metadata of a volume whose image has b at aboutAt.
+func (p *ceph) decodeAbout(id string, b []byte) (a about, err error) {
+	if b, _, _ = bytes.Cut(b, []byte{0}); len(b) > 0 {
+		if err := json.Unmarshal(b, &a); err != nil || a.ID != id || a.Size <= 0 {
+			return about{ID: id}, missing(id, fmt.Errorf("the metadata in the image %s is damaged", p.path(id)))
 		}
-		if err != nil {
-			return err
-		}
-		p.listed, p.exists = time.Now(), map[string]bool{}
-		for _, name := range names {
-			p.exists[name] = true
-		}
+		return a, nil
 	}
-	if !p.exists[a.ID] {
-		return missing(a.ID, fmt.Errorf("there is no image %s", p.path(a.ID)))
+	if a, err = p.index.find(id); err != nil || a.Size > 0 {
+		return a, err
 	}
-	return nil
+	switch used, err := p.hasData(id); {
+	case err != nil:
+		return a, err
+	case used:
+		return a, missing(id, fmt.Errorf("the image %s has data, but no metadata", p.path(id)))
+	}
+	return a, ErrNoVolume // its creation was interrupted
 }
 
 // create makes a volume's image. It reuses an empty one, which an interrupted create has left.
 func (p *ceph) create(id string, size int64) error {
+	if err := p.index.drop(id); err != nil {
+		return err
+	}
 	_, err := p.run("rbd", "create", "--size", kib(dataAt+size), p.path(id))
-	if is(err, unix.EEXIST) {
-		var used []byte
-		if used, err = p.run("rbd", "diff", "--format", "json", p.path(id)); err != nil {
+	existed := is(err, unix.EEXIST)
+	if err != nil && !existed {
+		return err
+	}
+	if _, err := p.load(about{ID: id}); err == nil {
+		return fmt.Errorf("another server has just created it: %w", ErrBusy)
+	} else if !errors.Is(err, ErrNoVolume) {
+		return err
+	}
+	if existed {
+		if err := p.resize(id, size); err != nil {
 			return err
 		}
-		if string(bytes.TrimSpace(used)) != "[]" {
-			return missing(id, fmt.Errorf("the image %s has data, but no entry in %s", p.path(id), indexName))
-		}
-		err = p.growImage(id, dataAt+size)
 	}
-	if err == nil { // the table of an earlier volume of this name
-		err = os.RemoveAll(filepath.Join(p.s.opt.Dir, id))
-	}
-	p.listMu.Lock()
-	defer p.listMu.Unlock()
-	if err == nil && p.exists != nil {
-		p.exists[id] = true
-	}
-	return err
+	return os.RemoveAll(p.dir(id)) // the table of an earlier volume of this name
 }
 
 func (p *ceph) resize(id string, size int64) error {
-	if err := p.growImage(id, dataAt+size); err != nil {
-		return err
+	m, err := p.image(id)
+	if err == nil {
+		err = p.growImage(id, dataAt+size)
 	}
-	p.mu.Lock()
-	m := p.images[id]
-	p.mu.Unlock()
-	if m != nil { // QEMU looks at an image's size when it opens it
+	if err == nil { // QEMU looks at an image's size when it opens it
 		m.end()
-	}
-	return nil
-}
-
-func (p *ceph) growImage(name string, size int64) error {
-	_, err := p.run("rbd", "resize", "--no-progress", "--size", kib(size), p.path(name))
-	if is(err, unix.EINVAL) { // it is as large already
-		return nil
 	}
 	return err
 }
 
-func kib(size int64) string { return strconv.FormatInt(size>>10, 10) + "K" }
-
 func (p *ceph) remove(id string) error {
-	if err := p.held(); err != nil {
-		return err
-	}
-	if _, err := p.run("rbd", "rm", "--no-progress", p.path(id)); err != nil && !is(err, unix.ENOENT) {
-		return err
-	}
-	at, err := p.slot(id)
+	m, err := p.acquire(id) // which fences the previous server
 	if err == nil {
-		err = errors.Join(p.index.write(context.Background(), zeros[:slotSize], at), p.index.sync())
+		m.release()
+		m.end()
+		_, err = p.run("rbd", "rm", "--no-progress", p.path(id))
 	}
-	if err != nil {
+	if err != nil && !is(err, unix.ENOENT) {
 		return err
 	}
-	p.mu.Lock()
-	delete(p.slots, id)
-	p.mu.Unlock()
-	return os.RemoveAll(filepath.Join(p.s.opt.Dir, id))
+	return p.forget(id)
 }
 
 // open opens a section of a volume's image.
 func (p *ceph) open(id, name string) (disk, error) {
-	if err := file.MakeDir(filepath.Join(p.s.opt.Dir, id), 0o700); err != nil {
+	if err := file.MakeDir(p.dir(id), 0o700); err != nil {
 		return nil, err
 	}
-	p.mu.Lock()
-	m := p.images[id]
-	if m == nil {
-		m = p.image(id)
-		p.images[id] = m
+	m, err := p.acquire(id)
+	if err != nil {
+		return nil, err
 	}
-	m.users++
-	p.mu.Unlock()
-	d := section{m, sectionAt(name)}
-	if err := m.open(); err != nil {
-		return nil, errors.Join(err, d.close())
-	}
-	return d, nil
+	return section{m, sectionAt(name)}, nil
 }
 
 func (p *ceph) erase(id, name string) error {
@@ -286,109 +277,13 @@ func (p *ceph) erase(id, name string) error {
 }
 
 func (p *ceph) close() error {
-	p.index.end()
-	return nil
-}
-
-func (p *ceph) path(name string) string { return p.s.opt.Ceph + "/" + name }
-
-// watchers returns the addresses of those who have an image open.
-func (p *ceph) watchers(name string) (out []string, err error) {
-	b, err := p.run("rbd", "status", "--format", "json", p.path(name))
-	if err != nil {
-		return nil, err
-	}
-	var s struct {
-		Watchers []struct {
-			Address string `json:"address"`
-		} `json:"watchers"`
-	}
-	err = json.Unmarshal(b, &s)
-	for _, w := range s.Watchers {
-		out = append(out, w.Address)
-	}
-	return out, err
-}
-
-// run runs a command of Ceph's, and returns what it prints.
-func (p *ceph) run(name string, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(p.s.ctx, cephTime)
-	defer cancel()
-	var says bytes.Buffer
-	c := exec.CommandContext(ctx, name, append([]string{"--id", CephUser}, args...)...)
-	c.Stderr = &says
-	out, err := c.Output()
-	if errors.Is(err, exec.ErrNotFound) {
-		return nil, fmt.Errorf("%w: install ceph-common, qemu-system-common and qemu-block-extra", err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w: %.500s", name, args[0], err, bytes.TrimSpace(says.Bytes()))
-	}
-	return out, nil
-}
-
-// is reports whether a command of Ceph's ended with an errno.
-func is(err error, errno unix.Errno) bool {
-	var e *exec.ExitError
-	return errors.As(err, &e) && e.ExitCode() == int(errno)
-}
-
-// Where a volume's image has what others have files for.
-const (
-	changedSize = 64 << 10 // for volumes of 64 TiB
-	changedMost = 1023     // files changed-N: that many snapshots in a row would have to be lost
-	sureAt      = (changedMost + 1) * changedSize
-	dataAt      = 256 << 20
-)
-
-func sectionAt(name string) int64 {
-	switch name {
-	case "data":
-		return dataAt
-	case "sure":
-		return sureAt
-	}
-	n, _ := strconv.Atoi(name[len("changed-"):]) // see changedFile
-	return int64(1+n%changedMost) * changedSize
-}
-
-// A section of an image is a disk.
-type section struct {
-	m  *image
-	at int64
-}
-
-func (d section) read(ctx context.Context, b []byte, off int64) error {
-	return d.m.read(ctx, b, d.at+off)
-}
-func (d section) write(ctx context.Context, b []byte, off int64) error {
-	return d.m.write(ctx, b, d.at+off)
-}
-func (d section) sync() error { return d.m.sync() }
-
-func (d section) zero(off, n int64, _, hole bool) error { return d.m.zero(d.at+off, n, hole) }
-
-// extent says that there is something everywhere.
-func (d section) extent(off int64) (from, to int64, err error) {
-	size, err := d.m.size()
-	if err == nil && d.at+off >= size {
-		err = io.EOF
-	}
-	return off, size - d.at, err
-}
-
-// close closes the image if nobody else has it open.
-func (d section) close() error {
-	p := d.m.p
 	p.mu.Lock()
-	d.m.users--
-	last := d.m.users == 0
-	if last {
-		delete(p.images, d.m.name)
-	}
+	images := maps.Clone(p.images)
 	p.mu.Unlock()
-	if last {
-		d.m.end()
+	var all sync.WaitGroup
+	for _, m := range images {
+		all.Go(m.abandon)
 	}
+	all.Wait()
 	return nil
 }

@@ -1,108 +1,119 @@
 package block
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"eucad/store/block/fence"
 )
 
 // Other programs watch images too, rbd-mirror for example, and blocklisting shuts a client out of
-// the whole cluster. So each of eucad's clients records its address in the image's metadata, and
-// only recorded clients are fenced.
+// the whole cluster. So only clients that are recorded in the image's metadata are fenced.
 
-// clientKey is the metadata key of a volume's client. The index has one key per client, which
-// begins with it: of two servers that start at once, at least one must see the other.
-const clientKey = "eucad.client"
+const (
+	recordPrefix = "eucad.server." // of the metadata key of a fence.Record
+	recordTime   = 5 * time.Second // to record that a client has closed
+)
 
-// recorded returns the addresses of eucad's clients of an image, by metadata key.
-func (p *ceph) recorded(name string) (map[string]string, error) {
-	b, err := p.run("rbd", "image-meta", "list", "--format", "json", p.path(name))
-	all := map[string]string{}
-	if err == nil && len(strings.TrimSpace(string(b))) > 0 {
-		err = json.Unmarshal(b, &all)
-	}
-	for key := range all {
-		if !strings.HasPrefix(key, clientKey) {
-			delete(all, key)
+// An opening is one attempt to open an RBD image for writing.
+type opening struct {
+	p      *ceph
+	name   string
+	daemon *daemon
+	known  bool // a server of this version has opened the image before
+}
+
+var _ fence.Image = (*opening)(nil)
+
+func recordKey(r fence.Record) string { return fmt.Sprint(recordPrefix, r.Epoch, ".", r.Client) }
+
+// Records implements fence.Image.
+func (o *opening) Records() (all []fence.Record, _ error) {
+	metadata, err := o.p.metadata(o.name)
+	for key, value := range metadata {
+		if !strings.HasPrefix(key, recordPrefix) {
+			continue
 		}
+		var r fence.Record
+		if json.Unmarshal([]byte(value), &r) != nil || recordKey(r) != key {
+			return nil, fmt.Errorf("its metadata %.100q is damaged", key)
+		}
+		all, o.known = append(all, r), true
 	}
 	return all, err
 }
 
-// ownClients returns those watchers of an image that are eucad's.
-func (p *ceph) ownClients(name string, watchers []string) (own []string, err error) {
-	if len(watchers) == 0 {
-		return nil, nil
+// Store implements fence.Image.
+func (o *opening) Store(r fence.Record) error { return o.p.storeRecord(o.p.s.ctx, o.name, r) }
+
+func (p *ceph) storeRecord(ctx context.Context, name string, r fence.Record) error {
+	value, err := json.Marshal(r)
+	if err == nil {
+		_, err = runCeph(ctx, "rbd", "image-meta", "set", p.path(name), recordKey(r), string(value))
 	}
-	recorded, err := p.recorded(name)
-	if err != nil {
-		return nil, err
-	}
-	for _, address := range recorded {
-		own = append(own, address)
-	}
-	if len(own) == 0 { // version 0.7.0 recorded nothing, but its client holds the image's lock
-		if own, err = p.lockOwners(name); err != nil {
-			return nil, err
-		}
-	}
-	return slices.DeleteFunc(own, func(address string) bool { return !slices.Contains(watchers, address) }), nil
+	return err
 }
 
-func (p *ceph) lockOwners(name string) (addresses []string, err error) {
-	b, err := p.run("rbd", "lock", "ls", "--format", "json", p.path(name))
-	if err != nil {
-		return nil, err
+// recordClosed spares a client that has ended cleanly its blocklist entry. It also runs while the server closes.
+func (p *ceph) recordClosed(name string, r fence.Record) {
+	ctx, cancel := context.WithTimeout(context.Background(), recordTime)
+	defer cancel()
+	r.Closed = true
+	if err := p.storeRecord(ctx, name, r); err != nil {
+		slog.Debug("cannot record that an image was closed", "volume", name, "err", err)
 	}
-	var locks []struct {
-		Address string `json:"address"`
-	}
-	err = json.Unmarshal(b, &locks)
-	for _, l := range locks {
-		addresses = append(addresses, l.Address)
-	}
-	return addresses, err
 }
 
-// record stores the address of the client that has just opened the image: the one watcher that was
-// not there before. For the index it returns ErrTaken if another server has it open.
-func (m *image) record(before []string) error {
-	p := m.p
-	after, err := p.watchers(m.name)
+// Remove implements fence.Image.
+func (o *opening) Remove(r fence.Record) error {
+	_, err := o.p.run("rbd", "image-meta", "remove", o.p.path(o.name), recordKey(r))
+	if is(err, unix.ENOENT) {
+		return nil
+	}
+	return err
+}
+
+// Blocklist implements fence.Image.
+func (o *opening) Blocklist(client string) error { return o.p.blocklist(client) }
+
+// Connect implements fence.Image. The client is the one watcher that was not there before.
+func (o *opening) Connect() (string, error) {
+	before, err := o.p.watchers(o.name)
+	if err == nil && !o.known {
+		err = o.p.fenceOldClients(o.name, before)
+	}
+	if err == nil {
+		o.daemon, err = startDaemon(o.p, o.name, true)
+	}
 	if err != nil {
-		return err
+		return "", err
 	}
-	added := slices.DeleteFunc(after, func(address string) bool { return slices.Contains(before, address) })
-	if len(added) != 1 {
-		return fmt.Errorf("%d clients opened the image at once: %w", len(added), ErrTaken)
+	var added []string
+	if err = o.daemon.request(func(*client) error { return nil }); err == nil { // it answers once it has opened the image
+		added, err = o.p.watchers(o.name)
 	}
-	self, key := added[0], clientKey
-	if m == p.index {
-		key += "." + self
+	added = slices.DeleteFunc(added, func(address string) bool { return slices.Contains(before, address) })
+	if err == nil && len(added) != 1 {
+		err = fmt.Errorf("%d clients opened it at once: %w", len(added), ErrBusy)
 	}
-	if _, err := p.run("rbd", "image-meta", "set", p.path(m.name), key, self); err != nil || m != p.index {
-		return err
-	}
-	// In this order: a client watches before it is recorded, so a recorded one that does not watch is gone.
-	recorded, err := p.recorded(m.name)
 	if err != nil {
-		return err
+		o.Disconnect()
+		return "", err
 	}
-	watchers, err := p.watchers(m.name)
-	if err != nil {
-		return err
-	}
-	for key, address := range recorded {
-		switch {
-		case address == self:
-		case slices.Contains(watchers, address):
-			return fmt.Errorf("%w: %s", ErrTaken, address)
-		default:
-			if _, err := p.run("rbd", "image-meta", "remove", p.path(m.name), key); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return added[0], nil
+}
+
+// Disconnect implements fence.Image.
+func (o *opening) Disconnect() { o.daemon.end() }
+
+// Lock implements fence.Image. librbd takes the lock for the first write, which goes to an unused sector.
+func (o *opening) Lock() error {
+	return o.daemon.request(func(c *client) error { return c.write(zeros[:grain], grain) })
 }

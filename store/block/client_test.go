@@ -54,13 +54,27 @@ func (s *site) close() {
 	}
 }
 
+// take makes the site the first server of a volume, if its pool is shared.
+func (s *site) take(id string) {
+	s.t.Helper()
+	if s.ceph != nil {
+		must(s.t, s.Take(context.Background(), id, 1))
+	}
+}
+
+func (s *site) Make(ctx context.Context, want Spec) error {
+	s.take(want.ID)
+	return s.Server.Make(ctx, want)
+}
+
 // open returns a client of a volume by a lease (see Fence), whose connection ends with the test.
 func (s *site) open(lease, host string, epoch uint64) (*client, error) {
 	s.t.Helper()
+	id, _, _ := strings.Cut(lease, "/")
+	s.take(id)
 	a, b := pair(s.t)
 	refused := make(chan error, 1)
 	go func() { refused <- s.Serve(context.Background(), b, lease, host, epoch) }()
-	id, _, _ := strings.Cut(lease, "/")
 	c, err := connect(a, id)
 	if err != nil {
 		return nil, <-refused

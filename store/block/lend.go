@@ -37,6 +37,9 @@ func (s *Server) Lend(_ context.Context, id, host string, epoch uint64, to, tick
 	if v.about.Size == 0 && v.about.Epoch <= epoch { // its leases are missing with its files
 		return fmt.Errorf("%s: %w", id, ErrNoVolume)
 	}
+	if err := v.confirm(); err != nil { // a paused guest resumes on this answer
+		return err
+	}
 	if err := v.owns(host, epoch); err != nil {
 		return err
 	}
@@ -118,7 +121,10 @@ func (s *Server) Pass(_ context.Context, id, host string, epoch uint64, ticket s
 // pass gives the lease on, and returns when nothing of host's is under way any more.
 func (v *volume) pass(host string, epoch uint64, ticket string) error {
 	v.mu.Lock()
-	err := v.owns(host, epoch)
+	err := v.refresh()
+	if err == nil {
+		err = v.owns(host, epoch)
+	}
 	if err == nil && (v.loan.ticket != ticket || v.loan.to == "") {
 		err = fmt.Errorf("the ticket does not grant access to %s: %w", v.about.ID, ErrBusy)
 	}

@@ -10,6 +10,8 @@ import (
 type Listing struct {
 	MaxSize int64  // of a volume, in bytes
 	Volumes []Info // sorted by ID
+
+	Others []string `json:",omitempty"` // the volumes of a shared pool that this server has not taken
 }
 
 // An Info describes a volume as its pool has it.
@@ -23,6 +25,8 @@ type Info struct {
 	Holder    string `json:",omitempty"` // of the volume's own lease
 	Epoch     uint64 `json:",omitempty"` // the highest of its leases
 	Damaged   string `json:",omitempty"` // why it cannot be served
+
+	ServerEpoch uint64 `json:",omitempty"` // with which the server of a shared pool took it
 }
 
 func (a *about) info(damage error) Info {
@@ -39,6 +43,9 @@ func (a *about) info(damage error) Info {
 
 // List returns all volumes of the pool, and checks that each has its files.
 func (s *Server) List(ctx context.Context) (Listing, error) {
+	if s.ceph != nil {
+		return s.listShared(ctx)
+	}
 	ids, err := s.pool.names()
 	if err != nil {
 		return Listing{}, err

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 )
 
@@ -110,8 +111,21 @@ func (v *volume) modify(ctx context.Context, off, n int64, write func(block, at,
 		}
 	}
 	defer v.busy.Store(true)
-	return eachBlock(off, n, write)
+	if !v.through || off%BlockSize+n <= BlockSize {
+		return eachBlock(off, n, write)
+	}
+	// Each block costs a round trip to the pool.
+	var g errgroup.Group
+	g.SetLimit(parallelBlocks)
+	_ = eachBlock(off, n, func(block, at, n int64) error { // which returns only our nil
+		g.Go(func() error { return write(block, at, n) })
+		return nil
+	})
+	return g.Wait()
 }
+
+// parallelBlocks covers a request of adviceMost bytes that is not aligned.
+const parallelBlocks = adviceMost/BlockSize + 1
 
 func (v *volume) markUnflushed(ctx context.Context) error {
 	if ctx.Err() != nil {

@@ -13,11 +13,14 @@ func missing(id string, cause error) error { return fmt.Errorf("%s: %w: %w", id,
 // disappeared or returned, and its writes may have been lost. It returns ErrMissing while files
 // are missing. v.mu is held.
 func (v *volume) refresh() error {
+	if v.moved.Load() {
+		return notServed(v.about.ID)
+	}
 	if v.gone || v.users > 0 {
 		return nil
 	}
 	var err error
-	if v.about.Size > 0 && v.damage == nil {
+	if v.about.Size > 0 && v.damage == nil && !v.cached {
 		err = v.s.pool.check(v.about)
 	} else {
 		err = v.reload()
@@ -38,6 +41,9 @@ func (v *volume) refresh() error {
 func (v *volume) reload() error {
 	a, err := v.s.pool.load(v.about)
 	if errors.Is(err, ErrNoVolume) {
+		if v.cached {
+			v.about, v.cached = about{ID: v.about.ID, lease: v.about.lease, Guests: v.about.Guests}, false
+		}
 		if v.about.Size > 0 {
 			return v.damage
 		}
@@ -51,11 +57,13 @@ func (v *volume) reload() error {
 	if err := errors.Join(v.s.pool.keep(a), v.s.pool.dropLeases(a.ID)); err != nil {
 		return err
 	}
-	v.about, v.damage, v.vault = a, nil, nil
+	if !v.cached {
+		slog.Info("volume is available again", "volume", a.ID)
+	}
+	v.about, v.damage, v.vault, v.cached = a, nil, nil, false
 	v.s.mu.Lock()
 	v.of = a.Base
 	v.s.mu.Unlock()
-	slog.Info("volume is available again", "volume", a.ID)
 	return nil
 }
 

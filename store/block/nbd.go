@@ -350,7 +350,7 @@ func (s *session) finish(r *request) {
 	if err != nil && s.ctx.Err() != nil {
 		return // the connection ends: the client comes again, and asks again
 	}
-	if errors.Is(err, ErrWritesLost) {
+	if errors.Is(err, ErrWritesLost) || errors.Is(err, ErrMoved) {
 		s.conn.Close() // a guest would take an error for that of this request alone, and go on
 		return
 	}

@@ -54,13 +54,17 @@ func connect(c net.Conn, name string) (*client, error) {
 // send sends a request, whose answer receive returns.
 func (c *client) send(kind, flags uint16, off int64, n int, data []byte) error {
 	c.next++
-	b := binary.BigEndian.AppendUint32(make([]byte, 0, requestLength+len(data)), requestMagic)
+	b := binary.BigEndian.AppendUint32(make([]byte, 0, requestLength), requestMagic)
 	b = binary.BigEndian.AppendUint16(b, flags)
 	b = binary.BigEndian.AppendUint16(b, kind)
 	b = binary.BigEndian.AppendUint64(b, c.next)
 	b = binary.BigEndian.AppendUint64(b, uint64(off))
 	b = binary.BigEndian.AppendUint32(b, uint32(n))
-	_, err := c.conn.Write(append(b, data...))
+	all := net.Buffers{b}
+	if len(data) > 0 {
+		all = append(all, data)
+	}
+	_, err := all.WriteTo(c.conn)
 	return err
 }
 

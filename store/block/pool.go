@@ -2,8 +2,8 @@ package block
 
 import "context"
 
-// A pool is where a Server has its volumes for good: a directory, or Ceph. One Server at
-// a time has it. What another one, which lost it, still writes does not arrive.
+// A pool is where a Server has its volumes for good: a directory, or Ceph. One Server at a time has
+// a directory, or a volume in Ceph. What another one, which lost it, still writes does not arrive.
 type pool interface {
 	// volumes returns the metadata of each volume; of one whose files are missing or unreadable,
 	// only the ID and leases. keep replaces it: whatever dies meanwhile, the old or the new is there.

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -97,6 +96,9 @@ func testDamaged(t *testing.T, dir string, r *rig) {
 // testTwoServers has a second server come for a pool. It gets it when the first one is lost,
 // which changes nothing any more when it comes back.
 func testTwoServers(t *testing.T, dir string, r *rig) {
+	if r.lose == nil {
+		return // the pool is shared; see testTakeover
+	}
 	first := newSite(t, dir, r.options)
 	must(t, first.Make(t.Context(), Spec{ID: "vol-1", Size: BlockSize}))
 	must(t, first.Fence(t.Context(), "vol-1", "n1", 1))
@@ -104,9 +106,6 @@ func testTwoServers(t *testing.T, dir string, r *rig) {
 	must(t, err)
 	must(t, old.write(fill(1, 1), 0))
 	o := first.opt
-	if o.Ceph != "" { // it has no other files of the first one's
-		o.Dir = filepath.Join(dir, "other")
-	}
 	if s, err := Open(o); !errors.Is(err, ErrTaken) {
 		t.Fatalf("a second server gets the pool: %v, %v", s, err)
 	}
@@ -129,17 +128,7 @@ func testTwoServers(t *testing.T, dir string, r *rig) {
 	if must(t, c.read(b, 0)); writeOf(t, b) != 2 {
 		t.Error("the second server has not what was flushed")
 	}
-	late := make(chan error, 1)
-	if r.options.Ceph != "" { // of a directory, it is the file server that refuses this
-		go func() { late <- old.write(fill(1, 3), 0) }()
-	}
-	time.Sleep(time.Second)
 	back()
-	if r.options.Ceph != "" {
-		if err := <-late; err == nil {
-			t.Error("the first server still writes")
-		}
-	}
 	if err := first.Fence(t.Context(), "vol-1", "n1", 3); err == nil {
 		t.Error("the first server still has a say")
 	}
@@ -240,6 +229,9 @@ func TestStrangers(t *testing.T) {
 func TestCeph(t *testing.T) {
 	startCeph(t)
 	t.Run("other clients", testOtherClients)
+	t.Run("takeover", testTakeover)
+	t.Run("handover", testHandover)
+	t.Run("old pool", testOldPool)
 	suite(t, func(t *testing.T, _ string) *rig {
 		pool := "eucad/" + strings.ReplaceAll(filepath.Base(t.Name()), "_", "-")
 		if pool == "eucad/full" { // which others should not be
@@ -255,25 +247,6 @@ func TestCeph(t *testing.T) {
 			damage: func(t *testing.T, _ *site, id string) {
 				run(t, "rbd", "rm", "--no-progress", pool+"/"+id)
 			},
-			lose: func(t *testing.T, s *site) func() {
-				p := s.pool.(*ceph)
-				var all []int
-				p.mu.Lock()
-				defer p.mu.Unlock()
-				for _, m := range []*image{p.index, p.images["vol-1"]} {
-					m.mu.Lock()
-					all = append(all, m.daemon.cmd.Process.Pid)
-					m.mu.Unlock()
-				}
-				for _, pid := range all {
-					must(t, syscall.Kill(pid, syscall.SIGSTOP))
-				}
-				return func() {
-					for _, pid := range all {
-						must(t, syscall.Kill(pid, syscall.SIGCONT))
-					}
-				}
-			},
 			fill: func(t *testing.T, _ *site) func() {
 				run(t, "ceph", "osd", "pool", "set-quota", pool, "max_bytes", "1")
 				for !strings.Contains(run(t, "ceph", "osd", "pool", "ls", "detail"), "full_quota") {
@@ -285,7 +258,7 @@ func TestCeph(t *testing.T) {
 	})
 }
 
-// testOtherClients has another program watch the index and a volume, as rbd-mirror does. The server
+// testOtherClients has another program watch the pool's images, as rbd-mirror does. The server
 // starts, and does not shut it out.
 func testOtherClients(t *testing.T) {
 	t.Parallel()
@@ -296,7 +269,7 @@ func testOtherClients(t *testing.T) {
 	s.withBase(t)
 	s.close()
 	var theirs []string
-	for _, name := range []string{indexName, "vol-1"} {
+	for _, name := range []string{secretImage, "vol-1"} {
 		watch := exec.CommandContext(t.Context(), "rbd", "watch", pool+"/"+name)
 		_, err := watch.StdinPipe() // it runs until it reads a line
 		must(t, err)
@@ -318,16 +291,6 @@ func testOtherClients(t *testing.T) {
 		if strings.Contains(blocked, address) {
 			t.Errorf("%s was blocklisted", address)
 		}
-	}
-
-	// A server of version 0.7.0 has not recorded its client, and keeps the pool all the same.
-	recorded, err := s.pool.(*ceph).recorded(indexName)
-	must(t, err)
-	for key := range recorded {
-		run(t, "rbd", "image-meta", "remove", pool+"/"+indexName, key)
-	}
-	if _, err := Open(Options{Ceph: pool, Dir: t.TempDir()}); !errors.Is(err, ErrTaken) {
-		t.Errorf("a second server gets the pool: %v", err)
 	}
 }
 

@@ -143,13 +143,14 @@ func (v *volume) thaw() error {
 // died before it had noted that of all of them.
 func (s *Server) unfreeze() {
 	half := map[string]bool{}
-	for _, v := range s.volumes {
+	all := slices.DeleteFunc(s.all(), func(v *volume) bool { return v.moved.Load() })
+	for _, v := range all {
 		half[v.about.Snapshot] = !v.about.Frozen
 		for _, q := range v.about.Queue {
 			half[q.ID] = !q.Frozen
 		}
 	}
-	for _, v := range s.volumes {
+	for _, v := range all {
 		check := func(id string, frozen *bool, with []string) {
 			if *frozen && slices.ContainsFunc(with, func(id string) bool { return half[id] }) {
 				*frozen = false
@@ -188,7 +189,7 @@ func (v *volume) copy() {
 	v.s.running.Go(func() {
 		v.mu.Lock()
 		defer v.mu.Unlock()
-		for ctx := v.s.ctx; ctx.Err() == nil && v.about.pending() != ""; {
+		for ctx := v.ctx; ctx.Err() == nil && v.about.pending() != ""; {
 			id := v.about.pending()
 			try, giveUp := func() error { return v.tryCopy(ctx, id) }, v.giveUp
 			if v.about.Snapshot == "" {
@@ -304,6 +305,9 @@ func (v *volume) copyOut(ctx context.Context, id string, try, giveUp func() erro
 	what := "snapshot " + id
 	for {
 		err := try()
+		if v.moved.Load() {
+			v.s.opt.Troubles.Clear(what)
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -431,7 +435,7 @@ func (s *Server) Progress(_ context.Context, id, snapshot string) (done, total i
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.about.Size == 0 || v.damage != nil {
+	if v.about.Size == 0 || v.damage != nil || v.cached {
 		if err := v.refresh(); err != nil {
 			return 0, 0, err
 		}

@@ -47,6 +47,7 @@ type about struct {
 
 	WriteThrough bool `json:",omitempty"` // it was last opened so: no acknowledged write can be lost
 	Unrecorded   bool `json:",omitempty"` // see Server.Recorded
+	TableStored  bool `json:",omitempty"` // tableFile is current, because it has not been opened since
 }
 
 // be has a volume be what it should, of which there was nothing before.
@@ -61,7 +62,16 @@ type volume struct {
 	dir string // has its files that are good for this life of the host
 	of  string // about.Base
 
+	ctx    context.Context // ends when the server closes or gives the volume up
+	cancel context.CancelFunc
+
+	// In a shared pool: moved is set once this server gives the volume up, and evicted is closed when that is done.
+	moved   atomic.Bool
+	evicted chan struct{}
+
 	mu       sync.Mutex // of about, and of who has it open
+	unused   sync.Cond  // signals that users is 0
+	cached   bool       // about is this host's copy, and has yet to be read from the shared pool
 	about    about
 	loan     loan // to a host where its machine is to go on
 	gone     bool
@@ -109,7 +119,11 @@ func changedFile(n int) string { return fmt.Sprintf("changed-%d", n) }
 
 // volume returns what a is about.
 func (s *Server) volume(a about) *volume {
-	return &volume{s: s, dir: filepath.Join(s.opt.Dir, a.ID), of: a.Base, about: a, attached: map[*attachment]bool{}}
+	v := &volume{s: s, dir: filepath.Join(s.opt.Dir, a.ID), of: a.Base, about: a, attached: map[*attachment]bool{},
+		cached: s.ceph != nil, evicted: make(chan struct{})}
+	v.ctx, v.cancel = context.WithCancel(s.ctx)
+	v.unused.L = &v.mu
+	return v
 }
 
 // begin gives a volume that had only a lease what it should have, and any its key.
@@ -143,6 +157,9 @@ func (v *volume) begin(ctx context.Context, want Spec) error {
 
 // keep writes what is known about the volume.
 func (v *volume) keep() error {
+	if v.gone && v.moved.Load() { // the server may have taken the volume again since
+		return notServed(v.about.ID)
+	}
 	if v.about.Size == 0 || v.damage != nil {
 		return v.s.pool.keepLeases(v.about)
 	}
@@ -238,13 +255,13 @@ func (v *volume) use(ctx context.Context) (err error) {
 	if err == nil && v.through && len(v.fresh) > 0 { // from now on writes update sure themselves
 		err = v.trySync()
 	}
-	if err != nil || v.about.Boot == v.s.boot && v.about.WriteThrough == v.through {
+	if err != nil || v.about.Boot == v.s.boot && v.about.WriteThrough == v.through && !v.about.TableStored {
 		return err
 	}
-	boot, through := v.about.Boot, v.about.WriteThrough
-	v.about.Boot, v.about.WriteThrough = v.s.boot, v.through
+	was := v.about
+	v.about.Boot, v.about.WriteThrough, v.about.TableStored = v.s.boot, v.through, false
 	if err = v.keep(); err != nil {
-		v.about.Boot, v.about.WriteThrough = boot, through
+		v.about = was
 	}
 	return err
 }
@@ -272,6 +289,7 @@ func (v *volume) left() {
 	if v.users--; v.users > 0 {
 		return
 	}
+	v.unused.Broadcast()
 	if v.gone { // since its snapshot was complete
 		v.closeFiles()
 		return
@@ -283,14 +301,16 @@ func (v *volume) left() {
 			err = v.fail(err)
 		}
 	}
-	if err == nil && v.s.opt.Ceph == "" { // which has no tables: this host's is good for nobody else
+	if err == nil && v.s.ceph == nil {
 		v.about.Boot = ""
 		err = v.keep()
+	} else if err == nil { // this host's own table is good for nobody else
+		err = v.storeTable()
 	}
 	if f, ok := v.data.(localFile); ok && v.failed.Load() {
 		dropCache(f.File)
 	}
-	if err != nil && !v.failed.Load() { // the table counts for this life of the host
+	if err != nil && !v.failed.Load() && !errors.Is(err, ErrMoved) { // the table counts for this life of the host
 		v.s.opt.Troubles.Set("volume "+v.about.ID, err, "check the disk that holds "+v.s.opt.Dir)
 	}
 	v.closeFiles()
@@ -331,7 +351,11 @@ func (v *volume) recover() error {
 	if err := v.now.set(0, int64(len(sure)), func(b int64) uint32 { return uint32(sure[b]) }); err != nil {
 		return err
 	}
-	if err := v.changeActive(); err != nil {
+	markChanged := v.changeActive
+	if v.about.TableStored {
+		markChanged = v.loadTable
+	}
+	if err := markChanged(); err != nil {
 		return err
 	}
 	if v.about.Snapshot != "" {

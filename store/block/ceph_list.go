@@ -1,0 +1,172 @@
+package block
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// How long a listing of the pool is believed when it has an image, and when it lacks one.
+	existsFor = time.Minute
+	absentFor = 2 * time.Second
+
+	// describedFor is how long Describe reuses a result. It is asked about volumes that no live server has.
+	describedFor = 10 * time.Minute
+)
+
+// A poolCache saves commands of Ceph's.
+type poolCache struct {
+	peeking sync.Mutex // of the read-only daemon
+
+	listMu sync.Mutex
+	listed time.Time
+	images map[string]bool // replaced, never changed
+
+	described sync.Map // a description by volume
+}
+
+type description struct {
+	Info
+	at time.Time
+}
+
+// created notes that the pool has a new image.
+func (c *poolCache) created(id string) {
+	c.listMu.Lock()
+	defer c.listMu.Unlock()
+	if c.images != nil && !c.images[id] {
+		c.images = maps.Clone(c.images)
+		c.images[id] = true
+	}
+}
+
+func (c *poolCache) forget(id string) { c.described.Delete(id) }
+
+// list returns the pool's images, from a listing that is at most maxAge old.
+func (p *ceph) list(maxAge time.Duration) (map[string]bool, error) {
+	c := &p.cache
+	c.listMu.Lock()
+	defer c.listMu.Unlock()
+	if time.Since(c.listed) < maxAge {
+		return c.images, nil
+	}
+	var names []string
+	if err := p.query(&names, "ls", p.s.opt.Ceph); err != nil {
+		return nil, err
+	}
+	c.listed, c.images = time.Now(), map[string]bool{}
+	for _, name := range names {
+		c.images[name] = true
+	}
+	return c.images, nil
+}
+
+func (p *ceph) check(a about) error {
+	images, err := p.list(existsFor)
+	if err == nil && !images[a.ID] {
+		images, err = p.list(absentFor)
+	}
+	if err == nil && !images[a.ID] {
+		err = p.noImage(a.ID)
+	}
+	return err
+}
+
+func (p *ceph) noImage(id string) error {
+	return missing(id, fmt.Errorf("there is no image %s", p.path(id)))
+}
+
+// peek reads from an image without taking it from its server.
+func (p *ceph) peek(name string, off int64, n int) ([]byte, error) {
+	p.cache.peeking.Lock()
+	defer p.cache.peeking.Unlock()
+	d, err := startDaemon(p, name, false)
+	if err != nil {
+		return nil, err
+	}
+	defer d.end()
+	b := make([]byte, n)
+	err = d.request(func(c *client) (err error) {
+		for at := 0; at < n && err == nil; at += imagePiece {
+			err = c.read(b[at:min(n, at+imagePiece)], off+int64(at))
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", p.path(name), err)
+	}
+	return b, nil
+}
+
+// listShared is List for a shared pool. It opens no image.
+func (s *Server) listShared(ctx context.Context) (Listing, error) {
+	images, err := s.ceph.list(0)
+	if err != nil {
+		return Listing{}, err
+	}
+	l := Listing{MaxSize: maxVolume}
+	others := maps.Clone(images)
+	for _, v := range s.all() {
+		if err := ctx.Err(); err != nil {
+			return Listing{}, err
+		}
+		if i := v.inspectShared(); i.Size > 0 || i.Damaged != "" {
+			l.Volumes = append(l.Volumes, i)
+			delete(others, i.ID)
+		}
+	}
+	l.Others = slices.DeleteFunc(slices.Sorted(maps.Keys(others)), func(name string) bool { return !isVolume(name) })
+	return l, nil
+}
+
+func (v *volume) inspectShared() Info {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	m, err := v.s.ceph.image(v.about.ID)
+	if err != nil || v.gone || v.moved.Load() {
+		return Info{}
+	}
+	i := v.about.info(v.damage)
+	i.InUse, i.ServerEpoch = len(v.attached) > 0, m.claim.Epoch
+	if i.Size == 0 && i.Damaged == "" {
+		return i
+	}
+	if err := v.s.ceph.check(v.about); errors.Is(err, ErrMissing) {
+		if i.Damaged = err.Error(); !i.InUse { // a later server may have deleted it
+			v.evict()
+			return Info{}
+		}
+	}
+	return i
+}
+
+// Describe reads the metadata of any volume of a shared pool. The result has no size if the volume's creation has not
+// finished, and may be some minutes old.
+func (s *Server) Describe(_ context.Context, id string) (Info, error) {
+	p := s.ceph
+	if p == nil || !isVolume(id) {
+		return Info{}, fmt.Errorf("%.80s: %w", id, ErrNoVolume)
+	}
+	if d, ok := p.cache.described.Load(id); ok && time.Since(d.(description).at) < describedFor {
+		return d.(description).Info, nil
+	}
+	b, err := p.peek(id, aboutAt, aboutSize)
+	if err != nil {
+		return Info{}, err
+	}
+	a, err := p.decodeAbout(id, b)
+	switch {
+	case err == nil:
+		p.cache.described.Store(id, description{a.info(nil), time.Now()})
+	case errors.Is(err, ErrNoVolume):
+		err = nil
+	case !errors.Is(err, ErrMissing):
+		return Info{}, err
+	}
+	return a.info(err), nil
+}
