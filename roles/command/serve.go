@@ -60,8 +60,8 @@ func serveFlags() []cli.Flag {
 			"been idle for this `DURATION`, such as 15m"},
 		&cli.Float64Flag{Name: "lend-load", Value: d.Lend.Load, Usage: "with --lend-idle, the owner counts as active " +
 			"while programs other than guests use more than this many `CPUS`; 0 ignores the load"},
-		&cli.StringFlag{Name: "volumes", Usage: "where a zone's head stores EBS volumes: a `DIRECTORY` on a local or " +
-			"shared file system, or rbd:POOL for Ceph (default: volumes in --dir)"},
+		&cli.StringFlag{Name: "volumes", Usage: "where a zone's EBS volumes are: a `DIRECTORY` on its first head, or " +
+			"rbd:POOL for Ceph, on each head and node that is to serve volumes (default: volumes in --dir)"},
 		&cli.StringFlag{Name: "database", Usage: "keep the cloud in PostgreSQL instead of SQLite, " +
 			"`postgres://USER@HOST,…/NAME`"},
 		&cli.StringFlag{Name: "database-password-file", Usage: "`FILE` with the database's password " +

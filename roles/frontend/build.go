@@ -219,6 +219,7 @@ func (f *FrontEnd) build(
 
 	// Controllers.
 	rescuer := rescue.New(db, rescue.Options{Policy: policy, Fencer: fencer{f}})
+	f.pools = storage.NewPools(db, f.volumeServer)
 	keeper := storage.New(db, storage.Options{Server: f.volumes, Zones: f.zones, Policy: policy, Contents: contents})
 	controller := control.New(db, control.Options{Removed: rescuer.Wake, Wake: wakeControl,
 		Blockers: blockers, PublicRange: cfg.PublicRange})
@@ -246,7 +247,7 @@ func (f *FrontEnd) build(
 	f.api, f.services, f.objects, f.calls, f.streams = api, services, objects, calls, streams
 	f.Control, f.Sender, f.Rescuer, f.FlowLogs = controller, sender, rescuer, flowLogs
 	f.tasks = []func(context.Context) error{
-		controller.Run, sender.Run, rescuer.Run, keeper.Run, mover.Run, calls.trail.Run, gate.run,
+		controller.Run, sender.Run, rescuer.Run, keeper.Run, f.pools.Run, mover.Run, calls.trail.Run, gate.run,
 		func(ctx context.Context) error { return objects.endpoints.run(ctx, f.whileLeading) },
 		orphans.Reconcile, rescuer.Consolidate, f.admin.RunCheckups, streams.Run, f.syncImages, f.syncTrail,
 		databases.run,

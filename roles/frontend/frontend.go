@@ -30,6 +30,7 @@ import (
 	"eucad/roles/localdisk"
 	"eucad/roles/plan"
 	"eucad/roles/rescue"
+	"eucad/roles/storage"
 	"eucad/roles/volume"
 	"eucad/store"
 	"eucad/store/backup"
@@ -56,6 +57,9 @@ type Options struct {
 	// Head returns the head of a zone that this process plays too, or nil; it is
 	// nil itself when there is none.
 	Head func(zone string) Head
+
+	// VolumeServer returns the server of a shared pool on a simulated host. It is nil in a real cloud.
+	VolumeServer func(host string) (volume.Server, error)
 
 	// Silent opens no sockets: requests arrive in this process, through API. Nothing else changes.
 	Silent bool
@@ -136,6 +140,7 @@ type FrontEnd struct {
 	services []service.Service
 	streams  *connect.Server
 	objects  *objects
+	pools    *storage.Pools
 	images   *imageFiles
 	calls    *calls
 	tasks    []func(context.Context) error // controllers and other work that belongs to no service

@@ -18,7 +18,9 @@ import (
 func (p *peers) hello(ctx context.Context, in plan.Hello) (out struct{}, err error) {
 	id := peer.Caller(ctx)
 	p.f.Rescuer.Renew(id.Name) // it is there, whatever it says
-	err = p.learn(ctx, id, in)
+	if err = p.learn(ctx, id, in); err == nil {
+		err = p.f.AddVolumeServer(ctx, id.Zone, id.Name, in.Cluster != nil, in.Volumes)
+	}
 	if code := peer.ErrorCode(err); err == nil || code != "" {
 		p.f.db.Troubles().Note(hostOf(id.Name), err, "fix this on the host, or remove it: eucad node remove "+id.Name)
 	}

@@ -90,6 +90,9 @@ func (p *peers) RemoveHost(ctx context.Context, name string) error {
 				return err
 			}
 		}
+		if err := removeVolumeServer(ctx, tx, name); err != nil {
+			return err
+		}
 		clusters, err := store.Clusters.All(ctx, tx)
 		if err != nil {
 			return err

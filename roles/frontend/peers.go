@@ -133,7 +133,7 @@ func (p *peers) handler() http.Handler {
 	mux.HandleFunc("POST "+plan.GrantPath, peer.Handle(p.grant))
 	mux.HandleFunc("POST "+plan.ConfirmPath, peer.Handle(p.confirm))
 	mux.HandleFunc("GET "+plan.ImagePath+"{hash}", p.image)
-	mux.Handle(volume.SnapshotPath, volume.SnapshotHandler(p.f.Snapshots()))
+	mux.Handle(volume.SnapshotPath, volume.SnapshotHandler(p.f.Snapshots(), p.f.isVolumeServer))
 	mux.HandleFunc(volume.Path, p.volumes)
 	mux.HandleFunc("GET "+plan.S3Path, p.s3)
 	if p.f.opt.Moves != nil {

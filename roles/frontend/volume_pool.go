@@ -2,19 +2,172 @@ package frontend
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
+	"reflect"
+	"slices"
 
+	"eucad/roles/peer"
 	"eucad/roles/plan"
+	"eucad/roles/storage"
+	"eucad/roles/volume"
+	"eucad/store"
 	"eucad/store/cloud"
 )
 
 // keepPool carries a zone's volume pool over to its next row, so that the pool does not follow the gateway. The first
 // head of a zone is its volume server.
 func keepPool(next *cloud.Cluster, was cloud.Cluster) {
-	if was.Volumes == nil && was.Head == "" {
-		was.Head = next.Head
+	pool := was.Pool()
+	if was.Head == "" && len(pool.Servers) == 0 {
+		pool = cloud.VolumePool{Servers: []string{next.Head}}
 	}
-	next.Volumes = new(was.Pool())
+	next.Volumes = &pool
+}
+
+// AddVolumeServer records which pool a host has. in is nil for a host of version 0.9.0.
+func (f *FrontEnd) AddVolumeServer(ctx context.Context, zone, host string, head bool, in *plan.VolumesHello) error {
+	var k cloud.Cluster
+	var next cloud.VolumePool
+	decide := func(rx store.Rx) (changed bool, err error) {
+		if k, _, err = store.Clusters.Find(ctx, rx, zone); err == nil {
+			next, err = poolWith(ctx, rx, k, host, head, in)
+		}
+		return err == nil && !reflect.DeepEqual(next, k.Pool()), err
+	}
+	var changed bool
+	err := f.db.Read(ctx, func(rx store.Rx) (err error) { // each host repeats this every minute
+		changed, err = decide(rx)
+		return err
+	})
+	if !changed {
+		return err
+	}
+	return f.db.Write(ctx, func(tx store.Tx) error {
+		if changed, err := decide(tx.Rx); !changed {
+			return err
+		}
+		if next.Shared != "" && k.Pool().Shared == "" {
+			if err := storage.PinVolumes(ctx, tx, zone, host); err != nil {
+				return err
+			}
+		}
+		k.Volumes = &next
+		return store.Clusters.Put(ctx, tx, k)
+	})
+}
+
+// poolWith returns a zone's pool after a host has said which one it has.
+func poolWith(ctx context.Context, rx store.Rx, k cloud.Cluster, host string, head bool,
+	in *plan.VolumesHello) (cloud.VolumePool, error) {
+	pool, has := k.Pool(), plan.VolumesHello{}
+	if in != nil {
+		has = *in
+	}
+	var shared string
+	if has.Secret != "" {
+		shared = fmt.Sprintf("%x", sha256.Sum256([]byte(has.Secret)))
+	}
+	others := pool.Without(host)
+	switch {
+	case shared == pool.Shared && pool.Has(host):
+		return pool, nil
+	case shared == pool.Shared && shared != "":
+		others.Servers = append(others.Servers, host)
+		return others, nil
+	case head && k.Zone != "" && len(others.Servers) == 0:
+		// The default directory of a further head is empty, and must not stand in for a server that was removed.
+		counts, err := rx.VolumesByZone(ctx)
+		if err != nil || pool.Has(host) || has != (plan.VolumesHello{}) || counts[k.Zone] == 0 {
+			return cloud.VolumePool{Shared: shared, Servers: []string{host}}, err
+		}
+	case shared != "" && pool.Shared == "":
+		return pool, fault("%s has --volumes rbd:POOL, but the zone's head does not have a pool in Ceph, or runs "+
+			"version 0.9.0: upgrade the head, or remove the option from %[1]s", host)
+	case shared != "" || has.Directory:
+		return pool, fault("%s has another volume pool than %s, which serves the zone's volumes: remove --volumes from "+
+			"%[1]s, or give both the same pool in Ceph", host, others.First())
+	}
+	old := in == nil && pool.Shared != ""
+	if !pool.Has(host) && slices.Contains(pool.OldNodes, host) == old {
+		return pool, nil
+	}
+	if old {
+		others.OldNodes = append(others.OldNodes, host)
+	}
+	return others, nil
+}
+
+// removeVolumeServer takes a host that leaves the cloud out of its zone's pool.
+func removeVolumeServer(ctx context.Context, tx store.Tx, host string) error {
+	clusters, err := store.Clusters.All(ctx, tx)
+	for _, k := range clusters {
+		if pool := k.Pool(); err == nil && (pool.Has(host) || slices.Contains(pool.OldNodes, host)) {
+			k.Volumes = new(pool.Without(host))
+			err = store.Clusters.Put(ctx, tx, k)
+		}
+	}
+	return err
+}
+
+func (f *FrontEnd) volumePool(ctx context.Context, zone string) (pool cloud.VolumePool, err error) {
+	err = f.db.Read(ctx, func(rx store.Rx) error {
+		k, _, err := store.Clusters.Find(ctx, rx, zone)
+		pool = k.Pool()
+		return err
+	})
+	return pool, err
+}
+
+// isVolumeServer reports whether a node has shown that it reaches its zone's shared pool.
+func (f *FrontEnd) isVolumeServer(ctx context.Context, node peer.Identity) bool {
+	pool, err := f.volumePool(ctx, node.Zone)
+	return err == nil && pool.Shared != "" && pool.Has(node.Name)
+}
+
+// volumes returns the volume server of a zone, or all servers of its shared pool as one.
+func (f *FrontEnd) volumes(ctx context.Context, zone string) (volume.Server, error) {
+	var pool cloud.VolumePool
+	if f.peers != nil || f.opt.VolumeServer != nil {
+		var err error
+		if pool, err = f.volumePool(ctx, zone); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case pool.Shared != "" && len(pool.Servers) > 0:
+		return f.pools.Zone(zone, pool), nil
+	case f.head(zone) != nil:
+		return f.volumeServer(ctx, zone, f.opt.Name)
+	case f.peers == nil:
+		return nil, plan.ErrNoHead
+	case len(pool.Servers) == 0:
+		return nil, fmt.Errorf("zone %s has %w", zone, storage.ErrNoHead)
+	}
+	return f.volumeServer(ctx, zone, pool.First())
+}
+
+// volumeServer returns the volume server on a host; see storage.Dial.
+func (f *FrontEnd) volumeServer(ctx context.Context, zone, host string) (volume.Server, error) {
+	if h := f.head(zone); h != nil && host == f.opt.Name {
+		if v := h.Volumes(); v != nil {
+			return v, nil
+		}
+		return nil, fmt.Errorf("the head of zone %s has no volume server", zone)
+	}
+	if f.opt.VolumeServer != nil {
+		return f.opt.VolumeServer(host)
+	}
+	c, err := f.Node(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	return volume.There{Client: c}, nil
+}
+
+// Assign returns the epoch with which a server may take a volume; see volume.Assigner.
+func (c *contents) Assign(ctx context.Context, a volume.Assignment) (uint64, error) {
+	return storage.Assign(ctx, c.db, peer.Caller(ctx).Zone, a)
 }
 
 // fenceVolumes gives leases to their new holders, each at the server of its volume. In a shared pool that server first

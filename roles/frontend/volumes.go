@@ -13,7 +13,6 @@ import (
 	"sync"
 
 	"eucad/roles/peer"
-	"eucad/roles/plan"
 	"eucad/roles/storage"
 	"eucad/roles/volume"
 	"eucad/store"
@@ -21,41 +20,6 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
-
-// volumes returns the volume server of a zone: that of this process, or of another host.
-func (f *FrontEnd) volumes(ctx context.Context, zone string) (volume.Server, error) {
-	if h := f.head(zone); h != nil {
-		if v := h.Volumes(); v != nil {
-			return v, nil
-		}
-		return nil, fmt.Errorf("the head of zone %s has no volume server", zone)
-	}
-	c, err := f.headClient(ctx, zone)
-	if err != nil {
-		return nil, err
-	}
-	return volume.There{Client: c}, nil
-}
-
-// headClient returns a client of the head of a zone that another host plays.
-func (f *FrontEnd) headClient(ctx context.Context, zone string) (*peer.Client, error) {
-	if f.peers == nil {
-		return nil, plan.ErrNoHead
-	}
-	var k cloud.Cluster
-	var ok bool
-	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
-		k, ok, err = store.Clusters.Find(ctx, rx, zone)
-		return err
-	})
-	switch {
-	case err != nil:
-		return nil, err
-	case !ok || k.Head == "":
-		return nil, fmt.Errorf("zone %s has %w", zone, storage.ErrNoHead)
-	}
-	return f.peers.client(k.Net.Addr, peer.Identity{Role: peer.Cluster, Name: k.Head, Zone: k.Zone})
-}
 
 // An Image is the content of an image that was imported; see disk.Image.
 type Image interface {

@@ -37,7 +37,6 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/node"
 	"eucad/roles/plan"
-	"eucad/roles/volume"
 	"eucad/store/cloud"
 	"eucad/store/file"
 	"eucad/store/metric"
@@ -141,12 +140,12 @@ func Run(ctx context.Context, c config.Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	volumes, err := openVolumes(ctx, c, f.Snapshots(), f.DB().Troubles())
+	volumes, err := openVolumes(ctx, c, name, f.Snapshots(), f.DB().Troubles())
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, volumes.Close()) }()
-	leases = cluster.NewLeases(nil, volumes)
+	defer func() { err = errors.Join(err, volumes.close()) }()
+	leases = cluster.NewLeases(nil, volumes.Server)
 	at, err := peerAddr(c)
 	if err != nil {
 		return err
@@ -161,12 +160,10 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, w.close()) }()
 	h.troubles = f.DB().Troubles()
+	routes := volumeRoutes{h, volumes.Server, f.Node}
 	err = h.open(ctx, c, hostOptions{name: name, tunnels: w, machines: true, leased: true,
 		report:  func(ctx context.Context, s []plan.Status) error { return f.Control.ReportFrom(ctx, name, s) },
-		volumes: volume.For{Server: volumes, Host: name},
-		moves: moves{node: f.Node, volumes: func() (volume.For, error) {
-			return volume.For{Server: volumes, Host: name}, nil
-		}},
+		volumes: routes, moves: moves{routes, f.Node},
 		flows:   func(ctx context.Context, in plan.Flows) error { return f.FlowLogs.Take(ctx, name, in) },
 		traffic: func(ctx context.Context, t plan.Traffic) error { return f.TakeTraffic(ctx, name, zone, t) },
 		s3:      f.ServeS3,
@@ -193,7 +190,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	g.Go(func() error { return h.serveShutdown(ctx, c.Dir) })
 	g.Go(func() error { return h.agent.HoldLease(ctx, localGrantors(f, leases, zone, h.name)) })
 	g.Go(func() error { return f.Run(ctx) })
-	g.Go(func() error { return h.register(ctx, c, zone, w.net(at), f) })
+	g.Go(func() error { return h.register(ctx, c, zone, w.net(at), volumes.hello, f) })
 	return g.Wait()
 }
 
@@ -345,11 +342,15 @@ func (h *host) metadata() (http.Handler, error) {
 
 // register tells the front end what this host has to give, once libvirtd says,
 // and again from time to time: others may take from its disk, or make room.
-func (h *host) register(ctx context.Context, c config.Config, zone string, at cloud.Net, f *frontend.FrontEnd) error {
+func (h *host) register(ctx context.Context, c config.Config, zone string, at cloud.Net, pool plan.VolumesHello,
+	f *frontend.FrontEnd) error {
 	if c.PeerListen != "" { // others may be nodes of the zone whose head this is
 		k := cloud.Cluster{Zone: zone, Regime: c.Regime,
 			Heads: []cloud.Head{{Name: h.name, Net: at, Version: config.Version, FrontEnd: true, Shares: true}}}
 		if err := f.AddCluster(ctx, k); err != nil {
+			return err
+		}
+		if err := f.AddVolumeServer(ctx, zone, h.name, true, &pool); err != nil {
 			return err
 		}
 	}

@@ -11,12 +11,11 @@ import (
 	"eucad/roles/node"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
-	"eucad/roles/volume"
 )
 
 // moves have guests of this host go on on others of the zone.
 type moves struct {
-	volumes func() (volume.For, error)
+	volumes volumeRoutes
 	node    func(ctx context.Context, name string) (*peer.Client, error)
 }
 
@@ -27,7 +26,7 @@ const refused = "MachineRefused"
 
 // Lend lets another host read a disk.
 func (m moves) Lend(ctx context.Context, d hyper.Disk, to, ticket string) (mine bool, err error) {
-	v, err := m.volumes()
+	v, err := m.volumes.to(ctx, d)
 	if err != nil {
 		return false, err
 	}
@@ -36,7 +35,7 @@ func (m moves) Lend(ctx context.Context, d hyper.Disk, to, ticket string) (mine 
 
 // Pass gives the lease on a disk to whom it is lent.
 func (m moves) Pass(ctx context.Context, d hyper.Disk, ticket string) error {
-	v, err := m.volumes()
+	v, err := m.volumes.to(ctx, d)
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ type remote struct {
 	peers   netip.AddrPort // where other hosts reach us
 	tunnels *tunnels
 	cache   *disk.Cache
-	volumes volume.Here // of the zone whose head this is; without a Server for others
+	volumes volumeServer
 
 	troubles trouble.List
 	half     *headHalf // nil unless this process is also a front end
@@ -122,11 +122,12 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 	if err != nil {
 		return err
 	}
-	if slices.Contains(c.Roles, "cluster") {
-		if r.volumes, err = openVolumes(ctx, c, volume.Snapshots{Client: r.up}, &r.troubles); err != nil {
+	if servesVolumes(c) {
+		r.volumes, err = openVolumes(ctx, c, creds.Identity().Name, volume.Snapshots{Client: r.up}, &r.troubles)
+		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, r.volumes.Close()) }()
+		defer func() { err = errors.Join(err, r.volumes.close()) }()
 	}
 	if err := r.openHost(ctx); err != nil {
 		return err
@@ -160,9 +161,10 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 
 // openHost brings what the roles need of this machine under our hand.
 func (r *remote) openHost(ctx context.Context) error {
+	routes := volumeRoutes{&r.host, r.volumes.Server, r.neighbour}
 	o := hostOptions{
 		name: r.creds.Identity().Name, tunnels: r.tunnels, keep: keepFile, leased: true,
-		image: r.cache.Get, volumes: atHead{r}, moves: moves{atHead{r}.own, r.neighbour},
+		image: r.cache.Get, volumes: routes, moves: moves{routes, r.neighbour},
 		report: func(ctx context.Context, s []plan.Status) error {
 			return r.up.Call(ctx, "POST", plan.ReportPath, s, nil)
 		},
@@ -185,7 +187,7 @@ func (r *remote) openHost(ctx context.Context) error {
 	if slices.Contains(r.c.Roles, "cluster") {
 		r.zone = cluster.New(cluster.Options{
 			Self: r.creds.Identity(), Credentials: r.creds, Version: config.Version, FrontEnd: r.up,
-			Hosts: r.host.agent.Hosts, Term: r.host.agent.Term, Image: r.cache.Get, Volumes: r.volumes,
+			Hosts: r.host.agent.Hosts, Term: r.host.agent.Term, Image: r.cache.Get, Volumes: r.volumes.Server,
 		})
 	}
 	return nil
@@ -239,6 +241,8 @@ func (r *remote) server() *peer.Server {
 		all = http.NewServeMux()
 		all.Handle("/", r.zone.Handler(mux))
 		o.Open, o.Handler = r.zone.Open(), all
+	} else if r.volumes.Server != nil {
+		all.Handle(volume.Path, volume.RelayedHandler(r.volumes.Server, r.creds.Identity().Zone))
 	}
 	if r.host.driver != nil {
 		all.Handle(plan.MovePath, r.host.moveHandler())
@@ -381,7 +385,7 @@ func (r *remote) announce(ctx context.Context) error {
 }
 
 func (r *remote) hello(ctx context.Context) error {
-	in := plan.Hello{Version: config.Version, Net: r.tunnels.net(r.peers)}
+	in := plan.Hello{Version: config.Version, Net: r.tunnels.net(r.peers), Volumes: &r.volumes.hello}
 	if r.host.driver != nil {
 		has, err := r.host.driver.Host(ctx)
 		if err != nil {

@@ -7,12 +7,15 @@ import (
 	"errors"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"eucad/hyper"
 	"eucad/roles/config"
 	"eucad/roles/node"
+	"eucad/roles/peer"
+	"eucad/roles/plan"
 	"eucad/roles/volume"
 	"eucad/store/block"
 	"eucad/store/clock"
@@ -29,14 +32,20 @@ const (
 	volumesAgain = 100 * time.Millisecond // they are looked for so often
 )
 
-// openVolumes opens the volume server of the zone whose head this host is.
-func openVolumes(ctx context.Context, c config.Config, s volume.Cloud, t *trouble.List) (volume.Here, error) {
+// servesVolumes reports whether a host runs a volume server: every head does, and a node with a pool in Ceph.
+func servesVolumes(c config.Config) bool {
+	return slices.Contains(c.Roles, "cluster") || strings.HasPrefix(c.Volumes, "rbd:")
+}
+
+// openVolumes opens the volume server of the host name.
+func openVolumes(ctx context.Context, c config.Config, name string, s volume.Cloud,
+	t *trouble.List) (volumeServer, error) {
 	o := block.Options{Snapshots: volume.Target{Snapshots: s}, Troubles: t, Keys: s.Key}
 	switch pool, is := strings.CutPrefix(c.Volumes, "rbd:"); {
 	case !is:
 		o.Dir = cmp.Or(c.Volumes, filepath.Join(c.Dir, "volumes"))
 	case pool == "":
-		return volume.Here{}, errors.New("--volumes rbd:POOL needs the name of a Ceph pool")
+		return volumeServer{}, errors.New("--volumes rbd:POOL needs the name of a Ceph pool")
 	default:
 		o.Ceph, o.Dir = pool, filepath.Join(c.Dir, "ceph")
 	}
@@ -44,7 +53,7 @@ func openVolumes(ctx context.Context, c config.Config, s volume.Cloud, t *troubl
 	rand.Read(key)
 	key, err := file.Make(filepath.Join(c.Dir, "volumes.key"), key)
 	if err != nil {
-		return volume.Here{}, err
+		return volumeServer{}, err
 	}
 	o.Key = key
 	b, err := block.Open(o)
@@ -54,39 +63,59 @@ func openVolumes(ctx context.Context, c config.Config, s volume.Cloud, t *troubl
 			t.Set(what, err, "stop the other server; if its host is lost, wait")
 		}
 		if !clock.Sleep(ctx, clock.System, volumesAgain) {
-			return volume.Here{}, ctx.Err()
+			return volumeServer{}, ctx.Err()
 		}
 	}
 	t.Clear(what)
-	return volume.Here{Server: b, Cloud: s}, err
-}
-
-// atHead are the volumes that the head of a remote host's zone has.
-type atHead struct{ *remote }
-
-var _ node.Volumes = atHead{}
-
-func (r atHead) server() (volume.Server, error) {
-	if r.volumes.Server != nil {
-		return r.volumes, nil
-	}
-	hosts := r.host.agent.Hosts()
-	c, err := r.neighbour(context.Background(), hosts.VolumeServer(r.creds.Identity().Name))
 	if err != nil {
-		return nil, err
+		return volumeServer{}, err
 	}
-	return volume.There{Client: c}, nil
+	here := volume.Here{Server: b, Cloud: s}
+	if o.Ceph == "" {
+		return volumeServer{here, b, plan.VolumesHello{Directory: c.Volumes != ""}}, nil
+	}
+	return volumeServer{volume.Shared{Member: here, Cloud: s, Host: name}, b, plan.VolumesHello{Secret: b.Secret()}}, nil
 }
 
-// own are the volumes as this host has them.
-func (r atHead) own() (volume.For, error) {
-	s, err := r.server()
-	return volume.For{Server: s, Host: r.creds.Identity().Name}, err
+// A volumeServer is the one on this host. The zero value stands for none.
+type volumeServer struct {
+	volume.Server
+	block *block.Server
+	hello plan.VolumesHello
+}
+
+func (s volumeServer) close() error {
+	if s.block == nil {
+		return nil
+	}
+	return s.block.Close()
+}
+
+// volumeRoutes lead a node to the server of each disk.
+type volumeRoutes struct {
+	node *host
+	own  volume.Server // nil: this host has none
+	dial func(ctx context.Context, host string) (*peer.Client, error)
+}
+
+var _ node.Volumes = volumeRoutes{}
+
+func (r volumeRoutes) to(ctx context.Context, d hyper.Disk) (volume.For, error) {
+	hosts, self := r.node.agent.Hosts(), r.node.name
+	name := hosts.VolumeServer(self, d)
+	if name != self && name != "" {
+		c, err := r.dial(ctx, name)
+		return volume.For{Server: volume.There{Client: c}, Host: self}, err
+	}
+	if r.own == nil {
+		return volume.For{}, errors.New("the zone's volume server is not known yet")
+	}
+	return volume.For{Server: r.own, Host: self}, nil
 }
 
 // Make makes a volume, or has it grow.
-func (r atHead) Make(ctx context.Context, d hyper.Disk) error {
-	s, err := r.server()
+func (r volumeRoutes) Make(ctx context.Context, d hyper.Disk) error {
+	s, err := r.to(ctx, d)
 	if err != nil {
 		return err
 	}
@@ -94,8 +123,8 @@ func (r atHead) Make(ctx context.Context, d hyper.Disk) error {
 }
 
 // Serve serves a volume to this host.
-func (r atHead) Serve(ctx context.Context, c net.Conn, d hyper.Disk) error {
-	s, err := r.own()
+func (r volumeRoutes) Serve(ctx context.Context, c net.Conn, d hyper.Disk) error {
+	s, err := r.to(ctx, d)
 	if err != nil {
 		return err
 	}
@@ -103,8 +132,8 @@ func (r atHead) Serve(ctx context.Context, c net.Conn, d hyper.Disk) error {
 }
 
 // Restarted reports that the guest which had a volume open is powered off.
-func (r atHead) Restarted(ctx context.Context, d hyper.Disk) error {
-	s, err := r.own()
+func (r volumeRoutes) Restarted(ctx context.Context, d hyper.Disk) error {
+	s, err := r.to(ctx, d)
 	if err != nil {
 		return err
 	}

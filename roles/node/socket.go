@@ -19,7 +19,7 @@ import (
 	"eucad/store/file"
 )
 
-// Volumes are the disks that a volume server has, in this process or on the head of the
+// Volumes are the disks that a volume server has, in this process or on another host of the
 // zone. Its methods may be called at once.
 type Volumes interface {
 	// Make makes a disk, or has it grow. What is there already stays as it is.
@@ -39,6 +39,7 @@ type Volumes interface {
 // but its socket, and comes back to it for as long as it takes: eucad may start anew, and
 // the server may be gone for a while, without the guest seeing more than a slow disk.
 type sockets struct {
+	node    string
 	dir     string
 	volumes Volumes
 	log     *slog.Logger
@@ -64,7 +65,7 @@ type socket struct {
 }
 
 func (s *sockets) init(o Options, log *slog.Logger, c clock.Clock) {
-	s.clock = c
+	s.node, s.clock = o.Name, c
 	s.dir, s.volumes, s.log, s.all = cmp.Or(o.Sockets, "/run/libvirt/eucad"), o.Volumes, log, map[string]*socket{}
 }
 
@@ -148,7 +149,7 @@ func (s *sockets) listen(id string, d hyper.Disk) (*socket, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if k := s.all[d.Path]; k != nil {
-		k.update(d)
+		k.update(d, s.node)
 		return k, nil
 	}
 	if err := file.MakeDir(s.dir, 0o711); err != nil {
@@ -173,11 +174,12 @@ func (s *sockets) listen(id string, d hyper.Disk) (*socket, error) {
 	return k, nil
 }
 
-// update notes what the disk is now. With another epoch the hypervisor has to come again.
-func (k *socket) update(d hyper.Disk) {
+// update notes what the disk is now. With another epoch or server the hypervisor has to reconnect.
+func (k *socket) update(d hyper.Disk, node string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if d.Epoch != k.disk.Epoch {
+	// A new disk has no server in its plan until the node's own one has taken it.
+	if d.Epoch != k.disk.Epoch || cmp.Or(d.Server, node) != cmp.Or(k.disk.Server, node) {
 		k.cancel()
 		k.ctx, k.cancel = context.WithCancel(context.Background())
 	}

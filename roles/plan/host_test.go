@@ -32,8 +32,8 @@ func TestNewHosts(t *testing.T) {
 		t.Errorf("hosts (-want +got):\n%s", d)
 	}
 	if d := cmp.Diff(Parts[Zone]{
-		"a": {Head: "h", Regime: Edge, PublicRange: site, IPv6Range: six, API: api},
-		"b": {Head: "both", Regime: Head, PublicRange: own, IPv6Range: six, API: api},
+		"a": {Head: "h", Regime: Edge, PublicRange: site, IPv6Range: six, API: api, VolumeServer: "h"},
+		"b": {Head: "both", Regime: Head, PublicRange: own, IPv6Range: six, API: api, VolumeServer: "both"},
 		"c": {Regime: Edge, PublicRange: site, IPv6Range: six, API: api},
 	}, zones, cmpopts.EquateComparable(netip.Prefix{}, netip.AddrPort{})); d != "" {
 		t.Errorf("zones (-want +got):\n%s", d)

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 
+	"eucad/hyper"
 	"eucad/store/cloud"
 )
 
@@ -29,13 +30,14 @@ func addVolumeServers(hosts Parts[Host], zones Parts[Zone], clusters []cloud.Clu
 	}
 }
 
-// VolumeServer returns the host that a node asks for a disk whose plan names no server, or "" if that is not known.
-// It agrees with cloud.VolumePool.ServerOf.
-func (h *Hosts) VolumeServer(node string) string {
-	host := h.Hosts[node]
-	if host.SharesVolumes {
-		return node
+// VolumeServer returns the host that a node asks for a disk, or "" if that is not known. It agrees with
+// cloud.VolumePool.ServerOf.
+func (h *Hosts) VolumeServer(node string, d hyper.Disk) string {
+	for _, name := range []string{d.Server, node} {
+		if h.Hosts[name].SharesVolumes {
+			return name
+		}
 	}
-	z := h.Zones[host.Zone]
+	z := h.Zones[h.Hosts[node].Zone]
 	return cmp.Or(z.VolumeServer, z.Head) // a front end of version 0.9.0 names only the head
 }

@@ -45,6 +45,9 @@ type Options struct {
 	// those of other hosts are. Without it they are there as long as the process is.
 	Lossy bool
 
+	// SharedPool gives every host a volume server, as a pool in Ceph does.
+	SharedPool bool
+
 	// Fencer, when not nil, returns what stands between the front end and the
 	// heads: a way on which questions and answers get lost.
 	Fencer func(*Cloud) rescue.Fencer
@@ -57,6 +60,7 @@ type Cloud struct {
 	Volumes *sim.Volumes
 
 	opt    Options
+	pool   *sharedPool // nil without Options.SharedPool
 	clock  clock.Clock
 	fencer rescue.Fencer // by which the front end asks heads
 	fails  chan error    // of what ended by itself; the first one stays
@@ -81,6 +85,9 @@ type frontEnd struct {
 func New(o Options) *Cloud {
 	c := &Cloud{opt: o, clock: clock.Or(o.Clock), Volumes: sim.NewVolumes(o.Clock),
 		fails: make(chan error, 1), heads: map[string]*cluster.Leases{}, keys: map[string]Key{}}
+	if o.SharedPool {
+		c.pool = newSharedPool()
+	}
 	c.fencer = c
 	if o.Fencer != nil {
 		c.fencer = o.Fencer(c)
@@ -97,7 +104,8 @@ func (c *Cloud) frontEndOptions() frontend.Options {
 		Name: frontEndName, Version: config.Version, Zones: c.opt.Zones, Clock: c.opt.Clock, Silent: !c.opt.Listen,
 		Guests: guests{c}, Head: c.blankHead, IsBase: func(string) bool { return false },
 		Import: c.importImage, ImagePath: c.imagePath, OpenImage: c.openImage, Export: c.exportImage,
-		LocalDisks: func(string) localdisk.Node { return localdisk.Simulated{} },
+		VolumeServer: c.dialServers(),
+		LocalDisks:   func(string) localdisk.Node { return localdisk.Simulated{} },
 	}
 }
 

@@ -77,6 +77,9 @@ type Host struct {
 	agent *node.Agent  // nil: it is down
 	kill  func() error // ends the agent
 
+	server *poolServer // nil without a shared pool
+	disks  sync.Map    // the hyper.Disk that its guests were last given, by volume
+
 	lender atomic.Pointer[lend.Lender] // of the agent's last life; nil: it is no workstation
 }
 
@@ -98,6 +101,7 @@ func (c *Cloud) AddHosts(ctx context.Context, hosts ...HostOptions) ([]*Host, er
 		if o.Guard != nil {
 			h.driver = o.Guard(d)
 		}
+		h.joinPool()
 		if err := h.openLender(ctx); err != nil { // its first row must say that it is a workstation
 			return nil, err
 		}
@@ -145,6 +149,9 @@ func (c *Cloud) register(ctx context.Context, f *frontend.FrontEnd, hosts []*Hos
 		}
 	}
 	if err := c.registerHeads(ctx, f, hosts); err != nil {
+		return err
+	}
+	if err := c.registerServers(ctx, f, hosts); err != nil {
 		return err
 	}
 	switch {
@@ -219,6 +226,9 @@ func (h *Host) Kill() error {
 	h.Disconnect()
 	h.leases.Store(nil)
 	err := kill()
+	if h.server != nil {
+		h.server.restart()
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.agent, h.kill = nil, nil

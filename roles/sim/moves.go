@@ -9,6 +9,7 @@ import (
 	"eucad/hyper/sim"
 	"eucad/roles/node"
 	"eucad/roles/plan"
+	"eucad/roles/volume"
 )
 
 // moves have machines of a host go on on others, which it reaches as it does its head.
@@ -16,19 +17,28 @@ type moves struct{ *Host }
 
 var _ node.Moves = moves{}
 
-func (m moves) way() error {
-	if m.alone.Load() || m.c.head(m.Zone) == nil {
-		return plan.ErrNoHead
+// way returns the volume server of a disk, if the host reaches it.
+func (m moves) way(d hyper.Disk) (volume.Server, error) {
+	if m.server != nil {
+		server, err := m.serverOf(d)
+		if err != nil {
+			return nil, err
+		}
+		return server.shared(), nil
 	}
-	return nil
+	if m.alone.Load() || m.c.head(m.Zone) == nil {
+		return nil, plan.ErrNoHead
+	}
+	return m.c.Volumes, nil
 }
 
 // Lend lets another host read a disk.
 func (m moves) Lend(ctx context.Context, d hyper.Disk, to, ticket string) (mine bool, err error) {
-	if err := m.way(); err != nil {
+	s, err := m.way(d)
+	if err != nil {
 		return false, err
 	}
-	err = m.c.Volumes.Lend(ctx, d.ID, m.Name, d.Epoch, to, ticket)
+	err = s.Lend(ctx, d.ID, m.Name, d.Epoch, to, ticket)
 	if errors.Is(err, sim.ErrFenced) {
 		return false, nil
 	}
@@ -37,10 +47,11 @@ func (m moves) Lend(ctx context.Context, d hyper.Disk, to, ticket string) (mine 
 
 // Pass gives the lease on a disk to whom it is lent.
 func (m moves) Pass(ctx context.Context, d hyper.Disk, ticket string) error {
-	if err := m.way(); err != nil {
+	s, err := m.way(d)
+	if err != nil {
 		return err
 	}
-	err := m.c.Volumes.Pass(ctx, d.ID, m.Name, d.Epoch, ticket)
+	err = s.Pass(ctx, d.ID, m.Name, d.Epoch, ticket)
 	if errors.Is(err, sim.ErrFenced) {
 		return nil
 	}

@@ -71,7 +71,11 @@ func (k *Keeper) survey(ctx context.Context, zone string) error {
 func (k *Keeper) list(ctx context.Context, zone string) (held map[string]block.Info, limit int64, err error) {
 	var l block.Listing
 	err = k.ask(ctx, zone, func(ctx context.Context, s volume.Server) (err error) {
-		l, err = volume.List(ctx, s)
+		if shared, ok := s.(router); ok {
+			l, err = shared.existing(ctx)
+		} else {
+			l, err = volume.List(ctx, s)
+		}
 		return err
 	})
 	held = make(map[string]block.Info, len(l.Volumes))

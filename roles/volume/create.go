@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 
 	"eucad/hyper"
 	"eucad/roles/peer"
@@ -23,7 +24,7 @@ func (h Here) Make(ctx context.Context, d hyper.Disk) error {
 				return h.Make(ctx, d)
 			}
 		}
-	case have.Size < want.Size && peer.Caller(ctx).Role == peer.Node:
+	case have.Size < want.Size && slices.Contains([]peer.Role{peer.Node, peer.Cluster}, peer.Caller(ctx).Role):
 		err = h.Cloud.Confirm(ctx, Claim{Spec: want})
 	}
 	if err == nil {

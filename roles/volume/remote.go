@@ -26,7 +26,7 @@ const protocol = "nbd"
 var codes = map[string]error{
 	"VolumeNotFound": block.ErrNoVolume, "VolumeFenced": block.ErrFenced, "VolumeBusy": block.ErrBusy,
 	"SnapshotLost": block.ErrLost, "VolumeMissing": block.ErrMissing, "WritesLost": block.ErrWritesLost,
-	"SnapshotGone": block.ErrNoSnapshot,
+	"SnapshotGone": block.ErrNoSnapshot, "VolumeMoved": block.ErrMoved,
 }
 
 func coded(err error) error {
@@ -49,6 +49,7 @@ func decoded(err error) error {
 type task struct {
 	Disk     hyper.Disk        `json:",omitzero"`
 	ID       string            `json:",omitempty"`
+	IDs      []string          `json:",omitempty"`
 	Holder   string            `json:",omitempty"`
 	Epoch    uint64            `json:",omitempty"`
 	All      map[string]string `json:",omitempty"`
@@ -69,12 +70,17 @@ type answer struct {
 	IDs         []string `json:",omitempty"`
 
 	Listing block.Listing `json:",omitzero"`
+	Info    block.Info    `json:",omitzero"`
 	Key     []byte        `json:",omitempty"`
 }
 
 // Handler serves s to other hosts: nodes have what is theirs made and served, and front
 // ends do what the cloud decides.
-func Handler(s Server) http.Handler {
+func Handler(s Server) http.Handler { return handler(s, peer.FrontEnd) }
+
+// handler accepts the front end's calls from callers with the roles front.
+func handler(s Server, front ...peer.Role) http.Handler {
+	nodes := []peer.Role{peer.Node, peer.Cluster} // a head may run guests
 	mux := http.NewServeMux()
 	on := func(what string, f func(context.Context, task) (answer, error), roles ...peer.Role) {
 		mux.Handle("POST "+Path+what, peer.Only(peer.Handle(func(ctx context.Context, t task) (answer, error) {
@@ -89,58 +95,69 @@ func Handler(s Server) http.Handler {
 			err = For{s, who.Name}.Restarted(ctx, t.Disk)
 		}
 		return a, err
-	}, peer.Node, peer.FrontEnd)
-	on("delete", func(ctx context.Context, t task) (a answer, err error) { return a, s.Delete(ctx, t.ID) }, peer.FrontEnd)
+	}, peer.Node, peer.Cluster, peer.FrontEnd)
+	on("delete", func(ctx context.Context, t task) (a answer, err error) { return a, s.Delete(ctx, t.ID) }, front...)
 	on("fence", func(ctx context.Context, t task) (a answer, err error) {
 		return a, s.Fence(ctx, t.ID, t.Holder, t.Epoch)
-	}, peer.FrontEnd)
+	}, front...)
 	on("lend", func(ctx context.Context, t task) (a answer, err error) {
 		err = s.Lend(ctx, t.ID, peer.Caller(ctx).Name, t.Epoch, t.Holder, t.Ticket)
 		if errors.Is(err, block.ErrFenced) { // nodes ask so in each move: it is no refusal for the log
 			return answer{Others: true}, nil
 		}
 		return a, err
-	}, peer.Node)
+	}, nodes...)
 	on("pass", func(ctx context.Context, t task) (a answer, err error) {
 		return a, s.Pass(ctx, t.ID, peer.Caller(ctx).Name, t.Epoch, t.Ticket)
-	}, peer.Node)
-	on("freeze", func(ctx context.Context, t task) (a answer, err error) { return a, s.Freeze(ctx, t.All) }, peer.FrontEnd)
+	}, nodes...)
+	on("freeze", func(ctx context.Context, t task) (a answer, err error) { return a, s.Freeze(ctx, t.All) }, front...)
 	on("progress", func(ctx context.Context, t task) (a answer, err error) {
 		a.Done, a.Total, err = s.Progress(ctx, t.ID, t.Snapshot)
 		return a, err
-	}, peer.FrontEnd)
+	}, front...)
 	on("keeps", func(ctx context.Context, t task) (a answer, err error) {
 		a.Kept, err = s.Keeps(ctx, t.Snapshot)
 		return a, err
-	}, peer.FrontEnd)
+	}, front...)
 	on("stalled", func(ctx context.Context, _ task) (a answer, err error) {
 		a.IDs, err = s.Stalled(ctx)
 		return a, err
-	}, peer.FrontEnd)
+	}, front...)
 	on("list", func(ctx context.Context, _ task) (a answer, err error) {
 		a.Listing, err = List(ctx, s)
 		return a, err
-	}, peer.FrontEnd)
+	}, front...)
 	on("space", func(ctx context.Context, _ task) (a answer, err error) {
 		a.Used, a.Total, err = Space(ctx, s)
 		return a, err
-	}, peer.FrontEnd)
+	}, front...)
 	on("verify", func(ctx context.Context, t task) (a answer, err error) {
 		a.Done, err = Verify(ctx, s, t.ID, t.Offset)
 		return a, err
-	}, peer.FrontEnd)
+	}, front...)
 	on("key", func(ctx context.Context, t task) (a answer, err error) {
 		a.Key, err = Key(ctx, s, t.ID)
 		return a, err
-	}, peer.FrontEnd)
+	}, front...)
 	on("restarted", func(ctx context.Context, t task) (a answer, err error) {
 		return a, restarted(ctx, s, t.ID, peer.Caller(ctx).Name, t.Epoch)
-	}, peer.Node)
+	}, nodes...)
+	if m, ok := s.(Movable); ok {
+		on("acquire", func(ctx context.Context, t task) (a answer, err error) { return a, m.Acquire(ctx, t.ID) }, front...)
+		on("release", func(ctx context.Context, t task) (a answer, err error) { return a, m.Release(ctx, t.IDs) }, front...)
+		on("prefetch", func(ctx context.Context, t task) (a answer, err error) {
+			return a, m.Prefetch(ctx, t.Snapshot)
+		}, front...)
+		on("describe", func(ctx context.Context, t task) (a answer, err error) {
+			a.Info, err = m.Describe(ctx, t.ID)
+			return a, err
+		}, front...)
+	}
 	mux.Handle("GET "+Path+"open", peer.Only(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := open(w, r, s); err != nil {
 			peer.ServeError(w, r, coded(err))
 		}
-	}), peer.Node))
+	}), nodes...))
 	return mux
 }
 
@@ -152,6 +169,11 @@ func open(w http.ResponseWriter, r *http.Request, s Server) error {
 	}
 	host := peer.Caller(r.Context()).Name
 	// After the upgrade the node would only see the connection end.
+	if m, ok := s.(Movable); ok {
+		if err := m.Acquire(r.Context(), d.ID); err != nil {
+			return err
+		}
+	}
 	if writesLost(s, cmp.Or(d.Lease, d.ID), host, d.Epoch) {
 		return fmt.Errorf("%s: %w", d.ID, block.ErrWritesLost)
 	}

@@ -15,7 +15,7 @@ import (
 	"eucad/store/cloud"
 )
 
-// SnapshotPath is where a front end serves the content of snapshots to zones' heads.
+// SnapshotPath is where a front end serves the content of snapshots to volume servers.
 const SnapshotPath = "/snapshots/"
 
 // A begin is what a snapshot begins with.
@@ -36,6 +36,7 @@ type listing struct {
 // A Cloud is what volume servers need of the front end.
 type Cloud interface {
 	block.Snapshots
+	Assigner
 
 	// Key returns the key of an encrypted volume.
 	Key(ctx context.Context, volume string) ([]byte, error)
@@ -79,9 +80,14 @@ func noSnapshot(err error) error {
 // A key is that of a volume.
 type key struct{ Key []byte }
 
-// SnapshotHandler serves s to the heads of zones.
-func SnapshotHandler(s Cloud) http.Handler {
+// SnapshotHandler serves s to the heads of zones, and to nodes for which isServer reports true.
+func SnapshotHandler(s Cloud, isServer func(ctx context.Context, node peer.Identity) bool) http.Handler {
 	mux := http.NewServeMux()
+	mux.HandleFunc("POST "+SnapshotPath+"assign", peer.Handle(func(ctx context.Context, a Assignment) (uint64, error) {
+		a.Host = peer.Caller(ctx).Name
+		epoch, err := s.Assign(ctx, a)
+		return epoch, coded(err)
+	}))
 	mux.HandleFunc("GET "+SnapshotPath+"{volume}/key", func(w http.ResponseWriter, r *http.Request) {
 		peer.Handle(func(ctx context.Context, _ struct{}) (k key, err error) {
 			k.Key, err = s.Key(ctx, r.PathValue("volume"))
@@ -124,7 +130,14 @@ func SnapshotHandler(s Cloud) http.Handler {
 			peer.ServeError(w, r, coded(err))
 		}
 	})
-	return peer.Only(mux, peer.Cluster)
+	heads := peer.Only(mux, peer.Cluster)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if who := peer.Caller(r.Context()); who.Role == peer.Node && isServer(r.Context(), who) {
+			mux.ServeHTTP(w, r)
+			return
+		}
+		heads.ServeHTTP(w, r)
+	})
 }
 
 // serveBlock reads or writes a block.

@@ -1,5 +1,4 @@
-// Package volume is the way to a zone's volume server: in this process, or on the head
-// of the zone.
+// Package volume connects to volume servers, in this process or on other hosts of the zone.
 package volume
 
 import (

@@ -70,6 +70,7 @@ type cloud struct {
 	binary      string
 	front, head *process
 	admin, bob  *account
+	guestRun    string // the /run of the node whose guests the test plays, if that is not the head
 }
 
 // A process is one eucad.

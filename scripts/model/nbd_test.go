@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -30,7 +31,8 @@ type guestDisk struct {
 
 // openDisk connects to the socket that the node keeps for an attached volume.
 func (c *cloud) openDisk(volume, instance string) (*guestDisk, error) {
-	dir, err := os.Open(c.path("run/libvirt/eucad")) // the whole path is too long for a socket
+	// The whole path is too long for a socket.
+	dir, err := os.Open(cmp.Or(c.guestRun, c.path("run")) + "/libvirt/eucad")
 	if err != nil {
 		return nil, err
 	}

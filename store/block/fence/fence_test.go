@@ -70,8 +70,8 @@ func TestInterleavings(t *testing.T) {
 		for _, c := range claims {
 			next, _ := iter.Pull(func(yield func(struct{}) bool) {
 				s := &testServer{testImage: img, yield: func() { yield(struct{}{}) }}
-				if _, results[c.Owner] = Open(s, c); results[c.Owner] != nil {
-					return
+				if _, results[c.Owner] = Open(s, c); results[c.Owner] != nil || img.blocked[s.client] > 0 {
+					return // a client that was blocklisted meanwhile can neither read nor write
 				}
 				for _, old := range serving {
 					if at := img.blocked[old.client]; at == 0 || at > s.connected {

@@ -1,0 +1,87 @@
+package frontend
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"eucad/roles/peer"
+	"eucad/roles/plan"
+	"eucad/roles/volume"
+	"eucad/store"
+	"eucad/store/block"
+	"eucad/store/cloud"
+)
+
+// Only hosts that show the secret of the head's pool become servers, and each gets only its own volumes.
+func TestVolumeServers(t *testing.T) {
+	t.Parallel()
+	ctx, s := t.Context(), newSite(t)
+	head, n1, n2 := s.join(peer.Cluster, "az1", "h1"), s.join(peer.Node, "az1", "n1"), s.join(peer.Node, "az1", "n2")
+	hello := func(h *host, pool *plan.VolumesHello) error {
+		in := plan.Hello{Version: testVersion, Volumes: pool}
+		if h == head {
+			in.Cluster = &plan.ClusterHello{Regime: plan.Edge}
+		}
+		return h.Call(ctx, "POST", plan.HelloPath, in, nil)
+	}
+	assign := func(h *host, above uint64) (uint64, error) {
+		return volume.Snapshots{Client: h.Client}.Assign(ctx, volume.Assignment{Volume: "vol-1", Host: "h1", Above: above})
+	}
+	ceph := &plan.VolumesHello{Secret: "one"}
+	s.write(func(tx store.Tx) error {
+		return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),
+			store.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", SizeGiB: 1,
+				State: cloud.VolumeInUse, Pool: cloud.PoolNetwork,
+				VolumeAttachment: cloud.VolumeAttachment{InstanceID: "i-1", Holder: "n1", Epoch: 1}}))
+	})
+	if err := hello(head, nil); err != nil {
+		t.Fatal(err)
+	}
+	refused(t, hello(n1, ceph), "upgrade the head")
+	if err := errors.Join(hello(head, ceph), hello(n1, ceph), hello(n2, nil)); err != nil {
+		t.Fatal(err)
+	}
+	refused(t, hello(n2, &plan.VolumesHello{Secret: "other"}), "another volume pool than h1")
+	pool, err := s.f.volumePool(ctx, "az1")
+	if err != nil || !slices.Equal(pool.Servers, []string{"h1", "n1"}) || !slices.Equal(pool.OldNodes, []string{"n2"}) {
+		t.Errorf("pool = %+v, %v", pool, err)
+	}
+	_, err = assign(n2, 0)
+	refused(t, err, "may not call")
+	if _, err := assign(n1, 0); !errors.Is(err, block.ErrMoved) {
+		t.Errorf("a node takes a volume of version 0.9.0 from the head without a handover: %v", err)
+	}
+	for _, above := range []uint64{0, 7} {
+		if epoch, err := assign(head, above); err != nil || epoch != above+1 {
+			t.Errorf("the head's epoch above %d is %d, %v", above, epoch, err)
+		}
+	}
+}
+
+// A directory stays with its head, and the empty default directory of another head never replaces it.
+func TestDirectoryHasOneServer(t *testing.T) {
+	t.Parallel()
+	ctx, s := t.Context(), newSite(t)
+	s.write(func(tx store.Tx) error {
+		return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),
+			store.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "h1"}),
+			store.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", Pool: cloud.PoolNetwork}))
+	})
+	add := func(head string, directory bool) error {
+		return s.f.AddVolumeServer(ctx, "az1", head, true, &plan.VolumesHello{Directory: directory})
+	}
+	want := func(err error, servers string) {
+		t.Helper()
+		pool, readErr := s.f.volumePool(ctx, "az1")
+		if err = errors.Join(err, readErr); err != nil || fmt.Sprint(pool.Servers) != servers {
+			t.Errorf("servers = %v, %v, want %s", pool.Servers, err, servers)
+		}
+	}
+	want(add("h2", false), "[h1]")
+	refused(t, add("h3", true), "another volume pool than h1")
+	s.write(func(tx store.Tx) error { return removeVolumeServer(ctx, tx, "h1") })
+	want(add("h2", false), "[]")
+	want(add("h3", true), "[h3]")
+}
