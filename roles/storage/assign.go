@@ -19,7 +19,7 @@ func Assign(ctx context.Context, db *store.DB, zone string, a volume.Assignment)
 		switch {
 		case err != nil:
 			return err
-		case !ok && a.Delete:
+		case !ok && a.Orphan:
 			epoch = a.Above + 1
 			return nil
 		case !ok || zone != "" && zone != v.Zone:

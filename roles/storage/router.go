@@ -110,7 +110,7 @@ type takenVolume struct {
 
 func (r router) inventory(ctx context.Context) (found inventory, err error) {
 	found.hosts, found.listings, err = each(ctx, r, func(s volume.Movable) (block.Listing, error) {
-		return volume.List(ctx, s)
+		return volume.ListTaken(ctx, s)
 	})
 	if err != nil {
 		return found, err

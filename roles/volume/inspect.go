@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 
 	"eucad/roles/peer"
 	"eucad/store/block"
@@ -13,8 +15,32 @@ import (
 // The calls in this file concern the data of volumes. A simulated server has none, and a head of
 // the previous version does not know the calls: List, Verify and Key then return errors.ErrUnsupported.
 
-// List returns the volumes that a server holds.
+// List returns all volumes of a server's pool.
 func List(ctx context.Context, s Server) (block.Listing, error) {
+	l, err := ListTaken(ctx, s)
+	if err != nil || len(l.Others) == 0 {
+		return l, err
+	}
+	m, err := AsMovable(s)
+	if err != nil {
+		return block.Listing{}, err
+	}
+	for _, id := range l.Others { // such as those of version 0.9.0 that have not been used since
+		i, err := m.Describe(ctx, id)
+		if err != nil {
+			return block.Listing{}, err
+		}
+		if i.Size > 0 || i.Damaged != "" {
+			l.Volumes = append(l.Volumes, i)
+		}
+	}
+	l.Others = nil
+	slices.SortFunc(l.Volumes, func(a, b block.Info) int { return strings.Compare(a.ID, b.ID) })
+	return l, nil
+}
+
+// ListTaken is List, but only names the volumes of a shared pool that the server has not taken.
+func ListTaken(ctx context.Context, s Server) (block.Listing, error) {
 	l, ok := s.(interface {
 		List(context.Context) (block.Listing, error)
 	})

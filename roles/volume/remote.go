@@ -124,7 +124,7 @@ func handler(s Server, front ...peer.Role) http.Handler {
 		return a, err
 	}, front...)
 	on("list", func(ctx context.Context, _ task) (a answer, err error) {
-		a.Listing, err = List(ctx, s)
+		a.Listing, err = ListTaken(ctx, s)
 		return a, err
 	}, front...)
 	on("space", func(ctx context.Context, _ task) (a answer, err error) {

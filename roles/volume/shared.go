@@ -45,7 +45,7 @@ type Assignment struct {
 	Volume string
 	Host   string
 	Above  uint64 `json:",omitempty"` // the epoch in the pool, which a restored store does not know
-	Delete bool   `json:",omitempty"` // it is about to be deleted, and may have no row
+	Orphan bool   `json:",omitempty"` // the front end itself needs the volume, which may have no row
 }
 
 // An Assigner knows which host serves each volume.
@@ -118,7 +118,7 @@ func (s Shared) Make(ctx context.Context, d hyper.Disk) error {
 
 // Delete implements Server.
 func (s Shared) Delete(ctx context.Context, id string) error {
-	if err := s.acquire(ctx, Assignment{Volume: id, Delete: true}); err != nil {
+	if err := s.acquire(ctx, Assignment{Volume: id, Orphan: true}); err != nil {
 		return err
 	}
 	return s.Member.Delete(ctx, id)
@@ -181,15 +181,18 @@ func (s Shared) WritesLost(lease, host string, epoch uint64) bool {
 }
 
 // List returns the volumes that the server has taken, and the names of the others.
-func (s Shared) List(ctx context.Context) (block.Listing, error) { return List(ctx, s.Member) }
+func (s Shared) List(ctx context.Context) (block.Listing, error) { return ListTaken(ctx, s.Member) }
 
 // Space returns the used and total bytes of the pool.
 func (s Shared) Space(ctx context.Context) (used, total int64, err error) {
 	return Space(ctx, s.Member)
 }
 
-// VolumeKey returns the key of an encrypted volume that the server has taken.
+// VolumeKey returns the key of an encrypted volume, if this host has sealed it.
 func (s Shared) VolumeKey(ctx context.Context, id string) ([]byte, error) {
+	if err := s.acquire(ctx, Assignment{Volume: id, Orphan: true}); err != nil {
+		return nil, err
+	}
 	return Key(ctx, s.Member, id)
 }
 

@@ -337,6 +337,9 @@ func (s *Server) Keeps(_ context.Context, id string) (bool, error) {
 	if needed || !isSnapshot(id) {
 		return needed, nil
 	}
+	if old, err := s.oldBases(); err != nil || old[id] {
+		return true, err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if b := s.bases[id]; b != nil && b.users > 0 {
@@ -373,9 +376,13 @@ func (s *Server) removeBase(id string) error {
 // trimBases fetches no more of snapshots that no volume needs, and removes them, the oldest
 // first, when they take too much.
 func (s *Server) trimBases() {
+	needed, err := s.oldBases()
+	if err != nil {
+		slog.Warn("cannot tell which cached snapshots are unused", "err", err)
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	needed := map[string]bool{}
 	for _, v := range s.volumes {
 		needed[v.of] = true
 	}

@@ -98,6 +98,26 @@ func (x *oldIndex) drop(id string) error {
 	return err
 }
 
+// oldBases returns the bases of a shared pool's volumes from before the upgrade. This host may have the only copy of
+// one, and has not necessarily taken its volume yet.
+func (s *Server) oldBases() (map[string]bool, error) {
+	bases := map[string]bool{}
+	if s.ceph == nil {
+		return bases, nil
+	}
+	x := &s.ceph.index
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if err := x.read(); err != nil || len(x.entries) == 0 {
+		return bases, err
+	}
+	images, err := x.p.list(existsFor)
+	for id, a := range x.entries {
+		bases[a.Base] = bases[a.Base] || images[id]
+	}
+	return bases, err
+}
+
 // read reads the entries once. x.mu is held.
 func (x *oldIndex) read() error {
 	if x.entries != nil {

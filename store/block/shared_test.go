@@ -181,6 +181,9 @@ func testOldPool(t *testing.T) {
 
 	s = newSite(t, dir, Options{Ceph: o.Ceph})
 	defer s.close()
+	if kept, err := s.Keeps(ctx, "snap-0"); err != nil || !kept {
+		t.Fatalf("the base of a volume that has not been opened yet is dropped: %v", err)
+	}
 	if i, err := s.Describe(ctx, "vol-1"); err != nil || i.Base != "snap-0" {
 		t.Errorf("it is described as %+v, %v", i, err)
 	}
