@@ -71,6 +71,9 @@ type Server struct {
 	// Doctor checks the front end's own host. A simulated cloud has none, and reports only its troubles.
 	Doctor func(context.Context) []Finding
 
+	// SinglePoints lists the cloud's single points of failure.
+	SinglePoints func(context.Context) ([]Finding, error)
+
 	LastBackup func() (LastBackup, error)
 
 	// StateSpace measures the front end's file system, and VolumeSpace the volume storage of a zone, in bytes.

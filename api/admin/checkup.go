@@ -76,7 +76,7 @@ func (s *Server) RunCheckups(ctx context.Context) error {
 }
 
 func (s *Server) checkAllHosts(ctx context.Context) []Finding {
-	others, err := s.checkOtherHosts(ctx)
+	others, err := s.checkCloud(ctx)
 	if err != nil {
 		others = append(others, Finding{What: "cannot check the other hosts: " + err.Error()})
 	}

@@ -11,7 +11,8 @@ import (
 func TestCheckupsAreSharedAndDoNotWaitForSlowHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		runs, hosts := 0, make(chan struct{})
-		s := &Server{Doctor: func(context.Context) []Finding {
+		none := func(context.Context) ([]Finding, error) { return nil, nil }
+		s := &Server{SinglePoints: none, Doctor: func(context.Context) []Finding {
 			runs++
 			<-hosts
 			return []Finding{{What: "slow"}}

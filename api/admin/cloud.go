@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"net/netip"
@@ -85,7 +86,14 @@ func (s *Server) readCloud(ctx context.Context, countVolumes bool) (c Cloud, err
 	return Cloud{h.Terms(), slices.SortedFunc(maps.Values(hosts), byName)}, err
 }
 
-// doctorAll answers GET /cloud/doctor with what all other hosts say of themselves.
+// checkCloud returns the findings of the other hosts, and the single points of failure.
+func (s *Server) checkCloud(ctx context.Context) ([]Finding, error) {
+	hosts, hostsErr := s.checkOtherHosts(ctx)
+	single, err := s.SinglePoints(ctx)
+	return slices.Concat(hosts, single), errors.Join(hostsErr, err)
+}
+
+// checkOtherHosts returns what all other hosts say of themselves.
 func (s *Server) checkOtherHosts(ctx context.Context) ([]Finding, error) {
 	if s.Hosts == nil {
 		return nil, nil

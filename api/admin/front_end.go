@@ -129,7 +129,7 @@ func (s *Server) caBundle(ctx context.Context) string {
 
 // doctorAll answers GET /cloud/doctor with the findings of all hosts but the caller's, which checks itself.
 func (s *Server) doctorAll(r *http.Request) ([]Finding, error) {
-	found, err := s.checkOtherHosts(r.Context())
+	found, err := s.checkCloud(r.Context())
 	if _, forwarded := r.Context().Value(standbyKey{}).(Standby); forwarded && s.Doctor != nil {
 		found = slices.Concat(s.Doctor(r.Context()), found)
 	}

@@ -18,6 +18,7 @@ import (
 // An Overview is the cloud at a glance.
 type Overview struct {
 	At        time.Time         `json:"at"`
+	FrontEnds []FrontEnd        `json:"front_ends"`
 	Zones     []*Zone           `json:"zones"`
 	Nodes     []Node            `json:"nodes"`
 	Instances map[string]int64  `json:"instances"` // by state
@@ -31,7 +32,8 @@ type Overview struct {
 // A Zone is the sum of its nodes. Those that are lost have nothing to give.
 type Zone struct {
 	Name      string           `json:"name"`
-	Nodes     map[string]int64 `json:"nodes"` // by state
+	Gateway   string           `json:"gateway,omitempty"` // the head that is; only if the zone has several
+	Nodes     map[string]int64 `json:"nodes"`             // by state
 	Instances int              `json:"instances"`
 	Capacity  Amount           `json:"capacity"`
 	Used      Amount           `json:"used"`
@@ -52,13 +54,17 @@ const (
 )
 
 func (s *Server) overview(ctx context.Context) (Overview, error) {
-	o := Overview{At: s.DB.Now(), Troubles: s.DB.Troubles().All(),
+	o := Overview{At: s.DB.Now(), FrontEnds: s.FrontEnds.List(), Troubles: s.DB.Troubles().All(),
 		Launches: map[string]int64{phaseFencing: 0, phaseStarting: 0, phaseStalled: 0}}
 	names, err := s.accountNames(ctx)
 	if err != nil {
 		return o, err
 	}
+	var clusters []cloud.Cluster
 	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		if clusters, err = store.Clusters.All(ctx, rx); err != nil {
+			return err
+		}
 		if o.fleet, err = rx.ReadFleet(ctx); err != nil {
 			return err
 		}
@@ -69,6 +75,11 @@ func (s *Server) overview(ctx context.Context) (Overview, error) {
 	})
 	for _, c := range o.fleet {
 		o.addNode(c)
+	}
+	for _, k := range clusters {
+		if at := slices.IndexFunc(o.Zones, func(z *Zone) bool { return z.Name == k.Zone }); at >= 0 && len(k.Heads) > 1 {
+			o.Zones[at].Gateway = k.Head
+		}
 	}
 	slices.SortFunc(o.Zones, func(a, b *Zone) int { return cmp.Compare(a.Name, b.Name) })
 	return o, err

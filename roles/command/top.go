@@ -61,10 +61,28 @@ func watch(c *cli.Context, out *os.File) error {
 	return nil
 }
 
+// leadingRoles says who leads and who is a gateway, where that can change.
+func leadingRoles(o admin.Overview) (roles []string) {
+	for _, f := range o.FrontEnds {
+		if f.Term > 0 || !f.Leader { // not the only front end of a cloud on SQLite
+			roles = append(roles, f.Name+": "+f.State())
+		}
+	}
+	for _, z := range o.Zones {
+		if z.Gateway != "" {
+			roles = append(roles, "gateway of "+z.Name+": "+z.Gateway)
+		}
+	}
+	return roles
+}
+
 // overviewRows has what may need an operator come first, with at most so many instances that wait.
 func overviewRows(t table, o admin.Overview, most int) {
 	t.row(o.At.Format(time.TimeOnly) + " UTC   instances: " + admin.Counts(o.Instances) +
 		"   launches: " + admin.Counts(o.Launches))
+	if roles := leadingRoles(o); len(roles) > 0 {
+		t.row(strings.Join(roles, "   "))
+	}
 	for _, x := range o.Troubles {
 		t.row("problem: " + x.What + ": " + x.Why)
 	}

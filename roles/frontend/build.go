@@ -241,7 +241,7 @@ func (f *FrontEnd) build(
 		Types: types, Prices: cfg.Prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
 		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,
 		Doctor: f.opt.Doctor, LastBackup: f.lastBackup, StateSpace: f.stateSpace, VolumeSpace: f.volumeSpace,
-		Databases: databases, CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
+		SinglePoints: f.singlePoints, Databases: databases, CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
 		CheckContent: f.checkContent(objectStore), Backup: admin.BackupHandler(newBackupSupport(db, objectStore)),
 	}
 	f.api, f.services, f.objects, f.calls, f.streams = api, services, objects, calls, streams

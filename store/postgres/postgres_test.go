@@ -180,3 +180,16 @@ func TestParseRefuses(t *testing.T) {
 	_, err := postgres.Parse("postgres://u@db1:5432,db2:5432/x", "")
 	must(t, err)
 }
+
+func TestReplication(t *testing.T) {
+	for url, want := range map[string]postgres.Replication{
+		pgtest.URL(t):           {Hosts: 1},
+		pgtest.ReplicatedURL(t): {Synchronous: true, Standbys: 1, Durable: true, Hosts: 1},
+	} {
+		db, err := postgres.Parse(url, "")
+		must(t, err)
+		if got, err := db.Replication(t.Context()); got != want || err != nil {
+			t.Errorf("%s: %+v, %v; want %+v", url, got, err, want)
+		}
+	}
+}

@@ -128,7 +128,8 @@ func TestOverviewAndFindings(t *testing.T) {
 	b.Get("/operator").Lacks("The last backup is old", "There is no backup")
 
 	s.FrontEnd().DB().Troubles().Set("disk", errors.New(hostile), "replace "+hostile)
-	b.Get("/operator/findings").Has("No problems", "Checked at").Press("Check again") // until then it is cached
+	b.Get("/operator/findings").Has("No problems", "Checked at", "single point of failure: the only front end").
+		Press("Check again") // until then it is cached
 	await(t, s, b, "/operator/findings", "1 problem").Has(hostile + " replace " + hostile)
 
 	addNode(t, s, "n1")

@@ -27,7 +27,7 @@ func (p pages) overview(r *page.Request) (*ui.Page, error) {
 	tiles := ui.Tiles{{Label: "Nodes up", Value: nodesUp(o.Nodes)},
 		{Label: "Running instances", Value: runningInstances(o)},
 		{Label: "Findings", Value: findingsTile(found)}, {Label: "Last backup", Value: backup}}
-	body := []ui.Component{tiles, lostNodes(o.Nodes), warning, p.storage(r), capacity(o.Zones, pools),
+	body := []ui.Component{tiles, lostNodes(o.Nodes), warning, frontEnds(o), p.storage(r), capacity(o.Zones, pools),
 		worstFindings(found)}
 	if len(o.Waiting) > 0 {
 		body = append(body, waitingInstances(o.Waiting, accounts))
@@ -81,6 +81,26 @@ func lostNodes(nodes []admin.Node) ui.Component {
 	}
 	return ui.Notice{Tone: ui.Bad, Title: "No contact with " + count(len(lost), "node"),
 		Items: lost[:min(len(lost), overviewRows)]}
+}
+
+// frontEnds shows who leads and who is a gateway. It returns nil for a cloud in which neither can change.
+func frontEnds(o admin.Overview) ui.Component {
+	tones := map[string]ui.Tone{"leader": ui.Good, "standby": ui.Neutral, "down": ui.Bad, "failed": ui.Bad}
+	t := ui.Table{Label: "Leading roles", Columns: []string{"Host", "Role", "State"}}
+	for _, f := range o.FrontEnds {
+		if f.Term > 0 || !f.Leader {
+			t.Add("", ui.Text(f.Name), ui.Text("Front end"), noted(ui.Badge(f.State(), tones[f.State()]), f.Problem))
+		}
+	}
+	for _, z := range o.Zones {
+		if z.Gateway != "" {
+			t.Add("", ui.Text(z.Gateway), ui.Text("Head of "+z.Name), ui.Badge("gateway", ui.Good))
+		}
+	}
+	if len(t.Rows) == 0 {
+		return nil
+	}
+	return ui.Box("Leading roles", t)
 }
 
 // lastBackup returns its tile, and a warning or nil.

@@ -1,0 +1,46 @@
+package frontend
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"eucad/api/admin"
+	"eucad/roles/redundancy"
+	"eucad/store"
+	"eucad/store/block"
+)
+
+// redundancyTime bounds the questions to the database and to Ceph.
+const redundancyTime = 15 * time.Second
+
+// singlePoints returns the cloud's single points of failure.
+func (f *FrontEnd) singlePoints(ctx context.Context) ([]admin.Finding, error) {
+	c := redundancy.Cloud{FrontEnds: frontEnds{f}.List(), Endpoint: f.cfg.Endpoint, Objects: f.cfg.Objects}
+	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
+		if c.Fleet, err = rx.ReadFleet(ctx); err != nil {
+			return err
+		}
+		local, err := rx.VolumesToMigrate(ctx)
+		if err != nil {
+			return err
+		}
+		c.LocalVolumes = len(local)
+		c.Zones, err = store.Clusters.All(ctx, rx)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, redundancyTime)
+	defer cancel()
+	if t := f.opt.Term; t != nil {
+		r, err := t.Database().Replication(ctx)
+		c.Database, c.DatabaseErr = &r, err
+	}
+	if pool, ok := strings.CutPrefix(f.cfg.Volumes, "rbd:"); ok {
+		r, err := block.CephReplication(ctx, pool)
+		c.Ceph, c.CephErr = &r, err
+	}
+	return c.Findings(), nil
+}
