@@ -241,7 +241,7 @@ func (s *site) checkOnlyFrontEndsForward(leader *server) {
 	node := peer.NewClient(peer.ClientOptions{Address: leader.cfg.PeerListen, Credentials: creds,
 		Peer: peer.Identity{Role: peer.FrontEnd, Name: leader.name}, Version: leader.opt.FrontEnd.Version})
 	defer node.Close()
-	if _, err := node.Open(ctx, plan.ForwardPath, linkProtocol); peer.ErrorCode(err) != peer.WrongRole {
+	if _, err := node.Connect(ctx, plan.ForwardPath, linkProtocol); peer.ErrorCode(err) != peer.WrongRole {
 		s.t.Errorf("a node that opens a link gets %v, want %s", err, peer.WrongRole)
 	}
 }

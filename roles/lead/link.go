@@ -75,7 +75,7 @@ func (m *member) dialPeer(ctx context.Context, leader postgres.Leader) (net.Conn
 	client := peer.NewClient(peer.ClientOptions{Address: leader.Address, Credentials: creds,
 		Peer: peer.Identity{Role: peer.FrontEnd, Name: leader.Holder}, Version: m.opt.FrontEnd.Version})
 	defer client.Close()
-	return client.Open(ctx, plan.ForwardPath, linkProtocol)
+	return client.Connect(ctx, plan.ForwardPath, linkProtocol)
 }
 
 // take returns a link for one call. The caller passes it to release.

@@ -80,7 +80,13 @@ func newClient(o ClientOptions, config *tls.Config) *Client {
 		p.SetHTTP1(!two)
 		p.SetHTTP2(two)
 		return &transport{version: o.Version, epoch: o.Epoch, next: &http.Transport{
-			DialContext:         dial,
+			DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+				c, err := dial(ctx, network, addr)
+				if err != nil {
+					return nil, err
+				}
+				return &batchConn{Conn: c}, nil
+			},
 			TLSClientConfig:     config.Clone(),
 			TLSHandshakeTimeout: shakeTime,
 			Protocols:           p,

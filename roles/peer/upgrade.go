@@ -33,13 +33,15 @@ func Upgrade(w http.ResponseWriter, r *http.Request, protocol string) (net.Conn,
 		c.Close()
 		return nil, fmt.Errorf("%w: the client disconnected: %w", context.Canceled, err)
 	}
-	return c, nil
+	return batched(c, c), nil
 }
 
 // Connect has the peer speak another protocol; see Upgrade. The caller closes the
-// connection, which also ends with ctx.
-func (c *Client) Connect(ctx context.Context, path, protocol string) (io.ReadWriteCloser, error) {
+// connection, which outlives ctx and c.
+func (c *Client) Connect(ctx context.Context, path, protocol string) (net.Conn, error) {
 	c = c.route()
+	var conn net.Conn
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(i httptrace.GotConnInfo) { conn = i.Conn }})
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return nil, err
@@ -50,21 +52,11 @@ func (c *Client) Connect(ctx context.Context, path, protocol string) (io.ReadWri
 	if err != nil {
 		return nil, err
 	}
-	rw, ok := res.Body.(io.ReadWriteCloser)
-	if !ok || res.StatusCode != http.StatusSwitchingProtocols {
+	if res.StatusCode != http.StatusSwitchingProtocols {
 		res.Body.Close()
 		return nil, c.explain(http.MethodGet, path, fmt.Errorf("the peer does not speak %s", protocol))
 	}
-	return rw, nil
-}
-
-// Open is Connect for a protocol in which the caller speaks first. The connection outlives ctx and c.
-func (c *Client) Open(ctx context.Context, path, protocol string) (conn net.Conn, err error) {
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(i httptrace.GotConnInfo) { conn = i.Conn }})
-	if _, err := c.Connect(ctx, path, protocol); err != nil {
-		return nil, err
-	}
-	return conn, nil
+	return batched(conn, res.Body), nil
 }
 
 // Splice has two connections be one, until either side has gone or ctx ends. Both are closed

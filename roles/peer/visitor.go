@@ -17,7 +17,7 @@ import (
 // has none: to end the handshake would keep out no more, and TLS could not say
 // why. With net/http, often not even its alert arrives.
 type visitor struct {
-	net.Conn
+	*batchConn
 	cert    *x509.Certificate // nil: none that counts
 	id      Identity          // zero: nothing proves one
 	refused error             // why it does not count
@@ -30,7 +30,7 @@ const maxStranger = 64 << 10
 
 // Read ends the connection of a stranger who sends too much.
 func (v *visitor) Read(b []byte) (int, error) {
-	n, err := v.Conn.Read(b)
+	n, err := v.batchConn.Read(b)
 	if v.read += n; v.cert == nil && v.read > maxStranger {
 		return 0, errors.New("an unauthenticated client sent more data than joining needs")
 	}
@@ -82,5 +82,5 @@ func (d door) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &visitor{Conn: c}, nil
+	return &visitor{batchConn: &batchConn{Conn: c}}, nil
 }
