@@ -145,12 +145,18 @@ func (l *pool) seed(all []netip.AddrPort) {
 // Find returns where the Server of a host may be: gossip is a hint.
 func (p *Pools) Find(id peer.Identity) []string {
 	var out []string
-	for _, m := range p.Members() {
-		switch {
-		case id.Matches(m.Identity), id.Role == peer.FrontEnd && m.Role == peer.Cluster && m.Name == id.Name:
-			out = append(out, m.Addr)
-		case id.Role == peer.FrontEnd && m.Role == peer.Cluster && m.Up != "":
-			out = append(out, m.Up)
+	for _, pool := range p.all() {
+		for _, m := range pool.Members() {
+			switch {
+			case id.Matches(m.Identity):
+				out = append(out, m.Addr)
+			case id.Role != peer.FrontEnd || m.Role != peer.Cluster:
+			case m.Up != "":
+				out = append(out, m.Up)
+			case m.Name == id.Name && !pool.opt.WAN:
+				// The front end is this head. With a database, the head of that name is another server.
+				out = append(out, m.Addr)
+			}
 		}
 	}
 	return out
