@@ -26,6 +26,7 @@ type haClients struct {
 
 	hosts   atomic.Pointer[[]string] // to call in turn
 	refused atomic.Int64             // calls that got a retryable error or no answer
+	failed  atomic.Int64             // those of them that got an error
 	outage  gapMeter                 // between successful writes
 
 	// Each of these belongs to one goroutine until stop returns.
@@ -107,6 +108,9 @@ func (c *haClients) call(ctx context.Context, n int, limit time.Duration, f func
 		return true
 	}
 	c.refused.Add(1)
+	if ctx.Err() == nil {
+		c.failed.Add(1)
+	}
 	if !retryable(err) {
 		c.t.Errorf("%s: an error that clients do not retry: %v", time.Now().UTC().Format(time.TimeOnly), err)
 	}

@@ -164,11 +164,14 @@ func (h *haLab) disturb(fault func(*haClients)) (o outages) {
 
 func (h *haLab) handOver() outages {
 	h.t.Helper()
-	return h.disturb(func(*haClients) {
-		old := h.leader().Name
+	return h.disturb(func(clients *haClients) {
+		old, before := h.leader().Name, clients.failed.Load()
 		h.mustEucad("frontend", "handover")
 		if h.leader().Name == old {
 			h.t.Errorf("%s still leads", old)
+		}
+		if n := clients.failed.Load() - before; n > 0 {
+			h.t.Errorf("%d calls failed during the handover", n)
 		}
 	})
 }
