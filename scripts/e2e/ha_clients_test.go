@@ -130,8 +130,16 @@ func (c *haClients) retry(ctx context.Context, n int, out any, action string, pa
 	return false
 }
 
-// launch terminates its instance at once, because the machine cannot run many.
+// launch terminates its instance at once, and skips its turn while two earlier ones are still there. Otherwise
+// they would take the capacity that a failover needs.
 func (c *haClients) launch(ctx context.Context, n int) {
+	var live struct {
+		IDs []string `xml:"reservationSet>item>instancesSet>item>instanceId"`
+	}
+	if !c.retry(ctx, n, &live, "DescribeInstances", "Filter.1.Name", "client-token", "Filter.1.Value.1", c.name+"-*",
+		"Filter.2.Name", "instance-state-name", "Filter.2.Value.1", "shutting-down") || len(live.IDs) >= 2 {
+		return
+	}
 	token := fmt.Sprintf("%s-%d", c.name, n)
 	var out struct {
 		ID string `xml:"instancesSet>item>instanceId"`
