@@ -75,8 +75,7 @@ func (m *imageFiles) add(
 		return &told{Reader: r, total: size, say: progress}
 	})
 	if err != nil {
-		// Not a fault, which would end an import task as its owner's mistake.
-		return admin.Content{}, fmt.Errorf("copy the image to the object store: %v", err)
+		return admin.Content{}, fmt.Errorf("copy the image to the object store: %w", err)
 	}
 	return c, nil
 }
@@ -122,7 +121,7 @@ func (m *imageFiles) fetch(ctx context.Context, hash string) error {
 	select {
 	case <-d.done:
 		if d.err != nil {
-			return fmt.Errorf("download the image file %s: %v", hash, d.err) // not a fault; see add
+			return fmt.Errorf("download the image file %s: %w", hash, d.err)
 		}
 		return nil
 	case <-ctx.Done():

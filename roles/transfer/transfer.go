@@ -38,6 +38,7 @@ type Content struct {
 }
 
 // Options are what a Mover works with. A Fault of theirs ends the transfer: it is its owner's.
+// ServiceUnavailable is retried, because the database and the S3 backend fail over.
 type Options struct {
 	// Open returns an object that the account may read, and its size.
 	Open func(ctx context.Context, account, bucket, key string) (io.ReadCloser, int64, error)
@@ -160,7 +161,7 @@ func (m *Mover) do(ctx context.Context, t cloud.Transfer) error {
 		return err
 	}
 	why := ""
-	if f, ok := errors.AsType[*cloud.Fault](err); ok {
+	if f, ok := errors.AsType[*cloud.Fault](err); ok && f.Code != "ServiceUnavailable" {
 		why = "ClientError: " + f.Msg
 	} else if m.db.Now().Sub(began) > tryFor {
 		why = "ServerError: an internal error occurred; see the front end's log."

@@ -72,6 +72,8 @@ func TestEnds(t *testing.T) {
 		{"no disk", cloud.Faultf("InvalidParameterValue", "The image is encrypted."), 1, cloud.TransferDeleted,
 			"ClientError: The image is encrypted.", 0},
 		{"a full disk for a while", syscall.ENOSPC, 3, cloud.TransferCompleted, "", 2 * time.Minute},
+		{"a failover of the S3 backend", cloud.Faultf("ServiceUnavailable", "Try again."), 3, cloud.TransferCompleted, "",
+			2 * time.Minute},
 		{"a full disk for long", syscall.ENOSPC, 1000, cloud.TransferDeleted, "ServerError: ", tryFor},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
