@@ -14,21 +14,21 @@ import (
 	"eucad/store/block/cephtest"
 )
 
-// addNode joins a node to the head, and leaves it cordoned.
+// addNode adds a cordoned node. It joins the front end, because a node that joins a head changes the routing table.
 func (c *cloud) addNode(n int, args ...string) *process {
 	c.t.Helper()
 	name := fmt.Sprint("n", n)
-	head := c.head.args[slices.Index(c.head.args, "--peer-listen")+1]
+	front, token := c.front.args[slices.Index(c.front.args, "--peer-listen")+1], c.path(name+".token")
 	p := &process{name: name, dir: c.path(name), run: c.path(name + "-run"), args: append([]string{"--role", "node",
-		"--hypervisor", "sim", "--join", head, "--token", c.path("token"),
-		"--peer-listen", strings.Replace(head, ".2:", fmt.Sprintf(".%d:", 10+n), 1)}, args...)}
+		"--hypervisor", "sim", "--join", front, "--token", token,
+		"--peer-listen", strings.Replace(front, ".1:", fmt.Sprintf(".%d:", 10+n), 1)}, args...)}
 	c.t.Cleanup(func() {
 		p.stop(syscall.SIGKILL)
 		if log, _ := os.ReadFile(c.path(name + ".log")); c.t.Failed() {
 			c.t.Logf("end of the log of %s:\n%s", name, log[max(0, len(log)-4000):])
 		}
 	})
-	c.must(os.WriteFile(c.path("token"), []byte(c.eucad("token", "create", "--zone", zone)), 0o600))
+	c.must(os.WriteFile(token, []byte(c.eucad("token", "create", "--zone", zone)), 0o600))
 	c.must(os.MkdirAll(p.dir, 0o711))
 	c.must(os.WriteFile(c.path(name, "name"), []byte(name+"\n"), 0o600))
 	c.start(p)
