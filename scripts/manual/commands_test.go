@@ -15,6 +15,7 @@ import (
 var (
 	codeSpan = regexp.MustCompile("`([^`]+)`")
 	comment  = regexp.MustCompile(`(?m)(^|\s)#.*`)
+	array    = regexp.MustCompile(`"\$\{\w+\[@\]\}"`) // of options, which only running the command can check
 	quoted   = regexp.MustCompile(`"[^"]*"|'[^']*'`)
 
 	// invocation matches eucad where a shell, or a program that starts one, would take it for a command.
@@ -25,6 +26,7 @@ var (
 // commandLines returns the arguments of each eucad command in a piece of code.
 func commandLines(code string) [][]string {
 	code = strings.ReplaceAll(comment.ReplaceAllString(code, ""), "\\\n", " ")
+	code = array.ReplaceAllString(code, "")
 	var lines [][]string
 	for _, m := range invocation.FindAllStringSubmatch(code, -1) {
 		lines = append(lines, strings.Fields(quoted.ReplaceAllString(m[1], "VALUE")))
