@@ -73,7 +73,7 @@ func (h *haLab) startClients(hosts []string) *haClients {
 		launches: map[string]string{}, objects: map[string]bool{}}
 	c.use(hosts)
 	h.t.Cleanup(c.stop)
-	c.done.Go(func() { repeat(ctx, 5*time.Second, c.launch) })
+	c.done.Go(func() { repeat(ctx, 10*time.Second, c.launch) })
 	c.done.Go(func() { repeat(ctx, 500*time.Millisecond, c.put) })
 	c.done.Go(func() { repeat(ctx, 100*time.Millisecond, c.probe) })
 	c.outage.gap(h, "the clients are served")
