@@ -137,13 +137,18 @@ func TestReleasedBackups(t *testing.T) {
 					t.Errorf("the restored %s differs", name)
 				}
 			}
-			for action, want := range m.Rows { // restore clears it: see TestKeptVolumeSurvivesRestore
-				m.Rows[action] = slices.DeleteFunc(want, func(leaf string) bool {
-					return action != "DescribeImages" && strings.HasSuffix(leaf, "/deleteOnTermination=true")
-				})
-			}
+			forgetDeleteOnTermination(m)
 			c.startAndRejoin(m)
 			c.verifyRelease(r, m)
+		})
+	}
+}
+
+// forgetDeleteOnTermination expects what a restore does; see TestKeptVolumeSurvivesRestore.
+func forgetDeleteOnTermination(m manifest) {
+	for action, want := range m.Rows {
+		m.Rows[action] = slices.DeleteFunc(want, func(leaf string) bool {
+			return action != "DescribeImages" && strings.HasSuffix(leaf, "/deleteOnTermination=true")
 		})
 	}
 }

@@ -372,3 +372,22 @@ func TestCopyToDirectory(t *testing.T) {
 		t.Errorf("a copy to where the backup is: %s, %v", again, err)
 	}
 }
+
+func TestAnotherFrontEndKeepsItsIdentity(t *testing.T) {
+	t.Parallel()
+	f := newFrontEnd(t)
+	f.write("mesh.key", "of host-1")
+	path, err := Make(t.Context(), f.dir, nil, day)
+	must(t, err)
+	want := map[string]string{"name": "host-2", "mesh.key": "of host-2"}
+	for name, text := range want {
+		f.write(name, text)
+	}
+	_, err = RestoreFrom(t.Context(), f.dir, path, RestoreOptions{}, day)
+	must(t, err)
+	for name, text := range want {
+		if got, err := os.ReadFile(filepath.Join(f.dir, name)); string(got) != text {
+			t.Errorf("%s is %q, %v; want %q", name, got, err, text)
+		}
+	}
+}

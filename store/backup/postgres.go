@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -76,6 +77,24 @@ func holdContent(ctx context.Context, dir string, db *postgres.Database) (io.Clo
 		return holdDeletions(dir)
 	}
 	return object.HoldShared(ctx, db)
+}
+
+// keepOwnIdentity removes from tmp what identifies the host that made the backup, if dir is another front end of the
+// same cloud. Otherwise two hosts would have one name.
+func keepOwnIdentity(dir, tmp string) error {
+	same := func(name string) bool {
+		own, err1 := os.ReadFile(filepath.Join(dir, name))
+		saved, err2 := os.ReadFile(filepath.Join(tmp, name))
+		return err1 == nil && err2 == nil && bytes.Equal(own, saved)
+	}
+	if !there(filepath.Join(dir, "name")) || same("name") || !same(StoreFile+store.KeySuffix) {
+		return nil
+	}
+	var errs []error
+	for _, name := range []string{"name", "mesh.key", "node"} {
+		errs = append(errs, os.RemoveAll(filepath.Join(tmp, name)))
+	}
+	return errors.Join(errs...)
 }
 
 // changeEngine does what a restore needs before it installs the files in tmp, if PostgreSQL has or gets the

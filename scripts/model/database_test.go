@@ -1,0 +1,112 @@
+package model
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"eucad/store/postgres/pgtest"
+)
+
+// The newest release's cloud has something of every kind. It moves to PostgreSQL, loses its front end and its
+// database, is restored into another database, and moves back to SQLite.
+func TestReleasedCloudThroughPostgres(t *testing.T) {
+	t.Parallel()
+	r := releases[len(releases)-1]
+	c, m := unpackRelease(t, r)
+	c.useExternalBackend()
+	c.startAndRejoin(m)
+	c.wantParts(c.eucad("database", "migrate", "--to", pgtest.URL(t)), "copied and verified")
+	c.awaitOrphanSearch()
+	c.eucad("check", "--deep")
+	saved := c.eucad("backup", "--all", "--to", c.path("backups"))
+
+	key := c.loseFrontEnd()
+	out := c.eucad("restore", "--take-over", "--key", key, "--database", pgtest.URL(t), saved)
+	if strings.Contains(out, "MISSING") {
+		t.Errorf("restore:\n%s", out)
+	}
+	c.eucad("restore", "--take-over")
+	c.start(c.front)
+	c.awaitOrphanSearch()
+	c.eucad("check", "--deep")
+
+	c.eucad("database", "migrate", "--to", "sqlite")
+	c.awaitOrphanSearch()
+	forgetDeleteOnTermination(m)
+	c.verifyRelease(r, m)
+}
+
+// The front end is killed at each effect of a migration, in both directions.
+func TestMigrationCrashPoints(t *testing.T) {
+	if os.Getenv("EUCAD_SLOW") == "" {
+		t.Skip("this builds eucad with crash points; set EUCAD_SLOW=1")
+	}
+	t.Parallel()
+	c := newCloud(t)
+	c.binary = filepath.Join(buildDir, "eucad-crash")
+	build := exec.Command("go", "build", "-ldflags", "-s -w", "-tags", "crashpoints", "-o", c.binary, "eucad")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	armed, env := c.path("crash"), c.front.env
+	start := func() {
+		c.front.env = append(env, "EUCAD_CRASH="+armed)
+		c.start(c.front)
+		c.front.env = env // commands must not count
+		c.await("the front end answers", func() error { _, err := c.try("account", "list"); return err })
+	}
+	start()
+	a := c.account("admin")
+	a.call("s3", "PUT", "/bucket", nil)
+	written := 0
+	write := func() {
+		written++
+		a.ec2("CreateKeyPair", "KeyType=ed25519", fmt.Sprint("KeyName=key-", written))
+		a.call("s3", "PUT", fmt.Sprint("/bucket/", written), pattern(uint64(written), 100))
+	}
+	for n, crashed := 1, true; crashed; n++ {
+		crashed = false
+		for _, to := range []string{pgtest.URL(t), "sqlite"} {
+			write()
+			c.must(os.WriteFile(armed+".new", []byte(strconv.Itoa(n)), 0o600))
+			c.must(os.Rename(armed+".new", armed))
+			command := exec.Command(c.binary, "--dir", c.front.dir, "database", "migrate", "--to", to)
+			c.must(command.Start())
+			finished := make(chan error, 1)
+			go func() { finished <- command.Wait() }()
+			select {
+			case <-finished:
+			case <-c.front.exited:
+				command.Process.Kill() // it may be waiting for the restart
+				<-finished
+			}
+			c.must(os.Remove(armed))
+			marks, _ := os.ReadFile(armed + ".log")
+			if lines := bytes.Split(bytes.TrimSpace(marks), []byte("\n")); len(lines) >= n {
+				t.Logf("killed on the way to %.8s: %s", to, lines[n-1])
+				crashed = true
+			}
+			c.front.stop(syscall.SIGKILL)
+			start()
+			write() // the repeated command must not use a copy from before this
+			if _, err := c.try("database", "migrate", "--to", to); err != nil && !strings.Contains(err.Error(), "already in") {
+				t.Fatal(err)
+			}
+			keys, err := a.tryEC2("DescribeKeyPairs")
+			c.must(err)
+			objects := a.call("s3", "GET", "/bucket", nil)
+			got := []int{bytes.Count(keys, []byte("<keyName>")), bytes.Count(objects, []byte("<Key>"))}
+			if got[0] != written || got[1] != written {
+				t.Fatalf("after mark %d there are %v keys and objects, want %d of each", n, got, written)
+			}
+		}
+	}
+	c.eucad("check")
+}
