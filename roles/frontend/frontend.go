@@ -280,6 +280,9 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 	slog.Info("ready", "endpoint", f.cfg.Endpoint)
 	err := g.Wait()
 	f.calls.trail.Flush()
+	if errors.Is(err, config.ErrRestart) { // a migration has paused the writers
+		return err
+	}
 	f.uploadLogs(ctx)
 	if err := f.objects.DeliverLogs(context.WithoutCancel(ctx)); err != nil {
 		slog.Warn("the last S3 access log records were not delivered", "err", err)
