@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,6 +20,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/dbcopy"
 	"eucad/store/sqlite"
 )
 
@@ -383,7 +385,8 @@ func TestAnotherFrontEndKeepsItsIdentity(t *testing.T) {
 	for name, text := range want {
 		f.write(name, text)
 	}
-	_, err = RestoreFrom(t.Context(), f.dir, path, RestoreOptions{}, day)
+	o := RestoreOptions{Import: func(context.Context, dbcopy.Files) error { return nil }}
+	_, err = RestoreFrom(t.Context(), f.dir, path, o, day)
 	must(t, err)
 	for name, text := range want {
 		if got, err := os.ReadFile(filepath.Join(f.dir, name)); string(got) != text {

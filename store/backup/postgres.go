@@ -100,6 +100,12 @@ func keepOwnIdentity(dir, tmp string) error {
 // changeEngine does what a restore needs before it installs the files in tmp, if PostgreSQL has or gets the
 // databases. What is replaced goes to old.
 func (out *Restored) changeEngine(ctx context.Context, dir, tmp, old string, o RestoreOptions) error {
+	if o.Export == nil && o.Import == nil {
+		return nil
+	}
+	if err := keepOwnIdentity(dir, tmp); err != nil {
+		return err
+	}
 	if o.Export != nil {
 		if err := keepExportedIndex(tmp, o.current); err != nil {
 			return err

@@ -133,9 +133,6 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 			return out, err
 		}
 	}
-	if err := keepOwnIdentity(dir, tmp); err != nil {
-		return out, err
-	}
 	if err := out.changeEngine(ctx, dir, tmp, old, o); err != nil {
 		return out, err
 	}
