@@ -19,15 +19,15 @@ var rules = []struct{ pkg, may, why string }{
 		"the one vocabulary: everybody speaks it, so it knows nobody, does no I/O and can be read alone"},
 	{"store/place", "store/cloud",
 		"decides where instances go from what it is given, so that a simulation and a policy can ask it as well"},
-	{"store/sqlite", "",
+	{"store/sqlite", "store/sqldb",
 		"a database, whatever is kept in it"},
 	{"store/usage", "",
 		"arithmetic of events and hours, wherever they are kept"},
 	{"store/audit", "store/cloud",
 		"files of calls: they must be written when the store can't be"},
-	{"store", "store/cloud store/place store/sqlite store/usage store/rowjson",
+	{"store", "store/cloud store/place store/sqlite store/usage store/rowjson store/postgres store/sqldb",
 		"rows and the rules between nouns; it holds the fleet that placement reads, and knows neither API nor hosts"},
-	{"store/object", "store/cloud store/sqlite",
+	{"store/object", "store/cloud store/sqlite store/postgres store/sqldb",
 		"objects, whoever serves them: neither HTTP nor the cloud's other rows"},
 	{"store/object/remote", "store/object",
 		"objects' bytes in another S3: of the store it knows what that asks for"},
@@ -39,7 +39,8 @@ var rules = []struct{ pkg, may, why string }{
 		"volumes, whoever opens them: hypervisors by a protocol that anybody speaks, and snapshots by an interface"},
 	{"store/block/cephtest", "",
 		"a Ceph cluster of a test's own"},
-	{"store/backup", "store store/kms store/object store/object/remote store/schema store/sqlite",
+	{"store/backup", "store store/kms store/object store/object/remote store/schema store/sqlite store/dbcopy " +
+		"store/postgres",
 		"the files of a front end, of which the store is one, made into one and back; whether eucad runs it does not know"},
 	{"store/content", "store store/block store/cloud store/object",
 		"compares the store's records with the stored bytes, whether eucad runs or not"},
@@ -49,7 +50,7 @@ var rules = []struct{ pkg, may, why string }{
 		"decodes the JSON of rows, whatever their types"},
 	{"store/sla", "store/usage",
 		"compares usage events with service-level targets; it reads no store"},
-	{"store/schema", "store store/iam store/ssm store/kms store/console",
+	{"store/schema", "store store/iam store/ssm store/kms store/console store/sqldb",
 		"the one list of the store's modules"},
 	{"store/ssm", "store store/cloud store/kms",
 		"Parameter Store's tables, as a module of the store"},
@@ -173,7 +174,7 @@ var rules = []struct{ pkg, may, why string }{
 		"finds the ARNs and condition keys of EC2's resources; it knows no action's handler"},
 	{"api/iam/directory", "api/authz api/policy api/service store store/cloud store/iam",
 		"loads principals' policies for every service, and serves no action"},
-	{"api/iam/iamtest", "api/sigv4/sigv4test roles/config roles/sim store store/iam",
+	{"api/iam/iamtest", "api/sigv4/sigv4test roles/config roles/sim store store/iam store/storetest",
 		"a simulated cloud with clients, for tests of permissions"},
 	{"api/iam/policydoc", "api/authz/reference api/policy",
 		"validates new policies, wherever they are stored"},
@@ -279,6 +280,26 @@ var rules = []struct{ pkg, may, why string }{
 		"what a list shows of an instance, for the API and for the console"},
 	{"store/console", "store",
 		"the console's sessions, as a module of the store"},
+	{"roles/database", "api/admin roles/config store store/backup store/dbcopy store/object store/postgres " +
+		"store/schema store/sqldb store/sqlite",
+		"moves a cloud between the engines, and opens either for backups and checks"},
+	{"roles/lead", "api/admin api/query net/guard roles/config roles/frontend roles/loop roles/peer roles/plan " +
+		"store/postgres",
+		"runs a front end for one term at a time, and forwards to the leader in between"},
+	{"roles/member", "roles/config roles/peer store store/backup store/postgres",
+		"what a front end needs in order to join others: keys, authorities and settings"},
+	{"roles/redundancy", "api/admin store/block store/cloud store/place store/postgres",
+		"turns facts about a cloud into findings; it reads nothing itself"},
+	{"store/dbcopy", "store store/object store/postgres store/schema store/sqldb store/sqlite",
+		"copies both databases between the engines"},
+	{"store/storetest", "store store/postgres store/postgres/pgtest store/schema store/sqldb store/sqlite",
+		"opens a store on the engine that a test run selects"},
+	{"store/postgres", "store/sqldb",
+		"connections, terms and the leader row: it knows no table of the cloud"},
+	{"store/postgres/pgtest", "store/postgres",
+		"a private PostgreSQL server, for tests"},
+	{"store/sqldb", "",
+		"the interface of both SQL engines: it knows neither"},
 	{"api/policy", "",
 		"parses and evaluates policies; each service supplies the request's context"},
 	{"api/ssm", "api/ec2/wire api/query api/service store store/cloud store/ssm api/authz",
@@ -357,25 +378,28 @@ var rules = []struct{ pkg, may, why string }{
 		"roles/localdisk roles/orphan store/content store/schema api/policy api/ssm store/sla " +
 		"api/authz api/iam/directory api/kms api/sts/token store/iam store/kms store/ssm " +
 		"api/connect api/console api/console/instance api/console/login api/console/session " +
-		"api/console/stream",
+		"api/console/stream roles/database roles/member roles/redundancy store/postgres",
 		"the API and the loops over one store; hosts are peers to it"},
 	{"roles/host", "api/admin api/imds hyper hyper/disk hyper/libvirt hyper/sim net/fabric net/link net/linux " +
-		"net/mesh net/sim roles/cluster roles/config roles/frontend roles/gossip roles/loop roles/node roles/peer " +
-		"roles/plan roles/volume store/backup store/block store/cloud net/firewall roles/deploy roles/localdisk " +
-		"roles/orphan store store/content store/object store/object/remote roles/lend roles/guest",
+		"net/mesh net/sim roles/cluster roles/config roles/frontend roles/gossip roles/loop roles/node " +
+		"roles/peer roles/plan roles/volume store/backup store/block store/cloud net/firewall " +
+		"roles/deploy roles/localdisk roles/orphan store store/content store/object store/object/remote " +
+		"roles/lend roles/guest roles/database roles/lead roles/member store/postgres",
 		"assembles a host of roles, drivers and networks: the one place that picks between real and simulated"},
 	{"roles/sim", "api/admin hyper hyper/sim net/fabric roles/cluster roles/config roles/deliver roles/frontend " +
-		"roles/node roles/plan roles/rescue roles/volume store store/cloud api/sigv4/sigv4test roles/localdisk " +
-		"store/schema roles/lend store/block store/block/fence",
+		"roles/node roles/plan roles/rescue roles/volume store store/cloud api/sigv4/sigv4test " +
+		"roles/localdisk store/schema roles/lend store/block store/block/fence roles/database roles/lead " +
+		"store/postgres",
 		"a cloud in one process that needs no host: it must not link libvirt or Linux' network"},
-	{"roles", "roles/config roles/host roles/sim",
+	{"roles", "roles/config roles/host roles/sim roles/database",
 		"picks what this process plays"},
-	{"roles/deploy", "api/admin store/cloud",
+	{"roles/deploy", "api/admin store/cloud roles/config",
 		"does what an operator would, by ssh and the administrators' API"},
 	{"roles/pxe", "api/admin net/boot roles/deploy",
 		"the same for machines without a system"},
 	{"roles/command", "api/admin roles/config roles/deploy roles/pxe store/cloud store/usage store/backup " +
-		"roles/catalog roles/lend roles/replay roles/replay/report roles/trace store/place store/sla store/audit",
+		"roles/catalog roles/lend roles/replay roles/replay/report roles/trace store/place store/sla " +
+		"store/audit roles/member store store/postgres",
 		"the command line asks a running process; what runs is handed to it"},
 	{".", "roles roles/command roles/host",
 		"the only place that knows both"},
