@@ -49,7 +49,7 @@ func (h *haLab) addGuests(hosts ...string) {
 	for _, g := range h.guests[first:] {
 		g.awaitBoot()
 		g.install("pattern")
-		g.attach(g.vol, "/dev/sdf")
+		m.ec2("attach-volume", "--volume-id", g.vol, "--instance-id", g.id, "--device", "/dev/sdf")
 		g.startWriting()
 	}
 }
@@ -118,8 +118,9 @@ func (g *haGuest) awaitBoot() {
 // startWriting starts the pattern. Its output also goes to the console, whose log outlives the guest.
 func (g *haGuest) startWriting() {
 	g.h.t.Helper()
-	g.sh(fmt.Sprintf(`until [ -e %[1]s ]; do sleep 0.1; done; : >/dev/written; echo writing >/dev/ttyS0
-		{ pattern slow %[1]s 2>&1 | tee -a /dev/written; } >/dev/ttyS0 2>&1 </dev/null &`, diskOf(g.vol)))
+	g.ask("finds its volume", "test -e "+diskOf(g.vol))
+	g.sh(fmt.Sprintf(`: >/dev/written; echo writing >/dev/ttyS0
+		{ pattern slow %s 2>&1 | tee -a /dev/written; } >/dev/ttyS0 2>&1 </dev/null &`, diskOf(g.vol)))
 	g.checkWriting()
 }
 
