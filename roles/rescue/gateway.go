@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"eucad/roles/plan"
@@ -164,10 +165,12 @@ func (r *Rescuer) leaseOver(ctx context.Context, k cloud.Cluster, term uint64) (
 	return err == nil && wait <= 0, err
 }
 
-// successor returns the first other head that is up, a drained one only as a last resort; "" if there is none.
+// successor returns the next head in turn that is up, a drained one only as a last resort; "" if there is none.
+// Taking turns keeps the role from going straight back to a host that has just failed.
 func (r *Rescuer) successor(k cloud.Cluster, drained map[string]bool) (name string) {
-	for _, h := range k.Heads {
-		if h.Name != k.Head && h.Growth == k.Growth && r.isUp(h.Name) && (name == "" || drained[name] && !drained[h.Name]) {
+	at := slices.IndexFunc(k.Heads, func(h cloud.Head) bool { return h.Name == k.Head })
+	for _, h := range slices.Concat(k.Heads[at+1:], k.Heads[:max(at, 0)]) {
+		if h.Growth == k.Growth && r.isUp(h.Name) && (name == "" || drained[name] && !drained[h.Name]) {
 			name = h.Name
 		}
 	}

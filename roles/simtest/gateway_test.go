@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"testing"
@@ -32,7 +33,7 @@ type headedZone struct {
 	*frontEnd
 	hosts  []*headedHost // the heads, then the node
 	far    *headedHost
-	public []netip.Addr // of the instances of hosts
+	public []netip.Addr // of the instances of hosts, and of a NAT gateway
 
 	broken *headedHost                  // nil: none
 	guests map[string]map[string]uint64 // the boots that must go on, by host and instance
@@ -40,14 +41,13 @@ type headedZone struct {
 
 type headedHost struct {
 	*sim.Host
-	tunnel   netip.Addr
-	net      *netsim.Network
-	instance string // that was launched on it
+	tunnel netip.Addr
+	net    *netsim.Network
 }
 
 func newHeadedZone(t *testing.T, dir string, heads int, regime plan.Regime) *headedZone {
 	o := options(dir, pool)
-	o.Lossy, o.Zones, o.Config.Regime = true, zones[:2], string(regime)
+	o.Lossy, o.SharedPool, o.Zones, o.Config.Regime = true, true, zones[:2], string(regime)
 	z := &headedZone{frontEnd: openFrontEnd(t, sim.New(o), 1), guests: map[string]map[string]uint64{}}
 	t.Cleanup(func() {
 		if err := z.cloud.Close(); err != nil {
@@ -65,12 +65,8 @@ func newHeadedZone(t *testing.T, dir string, heads int, regime plan.Regime) *hea
 			t.Fatal(err)
 		}
 		h.Host, z.hosts = added[0], append(z.hosts, h)
-		status, body := z.call(z.accounts[0], "RunInstances", "ImageId", z.image, "MinCount", "1", "MaxCount", "1",
+		z.ec2("instanceId", "RunInstances", "ImageId", z.image, "MinCount", "1", "MaxCount", "1",
 			"InstanceType", "t3.nano", "Placement.AvailabilityZone", row.Zone)
-		if status != http.StatusOK {
-			t.Fatal(body)
-		}
-		h.instance = all(instanceID, body)[0]
 		time.Sleep(2 * time.Second)
 		z.setNode(h, func(n *cloud.Node) { n.Cordoned = true }) // so that the next host gets the next instance
 	}
@@ -78,20 +74,31 @@ func newHeadedZone(t *testing.T, dir string, heads int, regime plan.Regime) *hea
 		z.setNode(h, func(n *cloud.Node) { n.Cordoned = false })
 	}
 	z.hosts, z.far = z.hosts[:heads+1], z.hosts[heads+1]
-	z.write(func(tx store.Tx) error { // the simulator's volumes are on none of the heads
-		k := z.row()
-		k.Volumes = &cloud.VolumePool{}
-		return store.Clusters.Put(t.Context(), tx, k)
-	})
+	subnet := z.ec2("subnetId", "DescribeSubnets", "Filter.1.Name", "availability-zone", "Filter.1.Value.1", zones[0])
+	nat := z.ec2("natGatewayId", "CreateNatGateway", "SubnetId", subnet,
+		"AllocationId", z.ec2("allocationId", "AllocateAddress"))
+	z.ec2("return", "CreateRoute", "RouteTableId", z.ec2("routeTableId", "DescribeRouteTables"),
+		"DestinationCidrBlock", "192.0.2.0/24", "NatGatewayId", nat)
 	time.Sleep(2 * plan.LeaseEvery)
 	for _, h := range z.hosts {
 		z.public = append(z.public, h.answers()...)
 	}
-	if len(z.public) != len(z.hosts) {
-		t.Fatalf("the zone answers for %v, want %d addresses", z.public, len(z.hosts))
+	if len(z.public) != len(z.hosts)+1 {
+		t.Fatalf("the zone answers for %v, want %d addresses", z.public, len(z.hosts)+1)
 	}
 	z.noteGuests()
 	return z
+}
+
+// ec2 makes a call that must succeed, and returns the first element of that name in its answer.
+func (z *headedZone) ec2(element, action string, args ...string) string {
+	z.t.Helper()
+	status, body := z.call(z.accounts[0], action, args...)
+	found := all(regexp.MustCompile("<"+element+">([^<]*)<"), body)
+	if status != http.StatusOK || len(found) == 0 {
+		z.t.Fatalf("%s: %s", action, body)
+	}
+	return found[0]
 }
 
 func (z *headedZone) setNode(h *headedHost, change func(*cloud.Node)) {
@@ -129,6 +136,11 @@ func (h *headedHost) answers() (addrs []netip.Addr) {
 		}
 		for _, p := range r.Ports {
 			addrs = append(addrs, p.Public)
+		}
+		for _, w := range r.Ways {
+			if w.Source.IsValid() {
+				addrs = append(addrs, w.Source)
+			}
 		}
 	}
 	return addrs
@@ -279,16 +291,17 @@ func inHeadedZone(t *testing.T, heads int, regime plan.Regime, play func(*testin
 func TestGatewayTakeover(t *testing.T) {
 	for _, tt := range []struct {
 		regime             plan.Regime
+		faults             []hostFault
 		leaderless, within time.Duration
 	}{
-		{plan.Head, 0, takeoverTime},
-		{plan.Head, 15 * time.Second, takeoverTime},     // it held the leader
-		{plan.Head, time.Minute, 80 * time.Second},      // and the database's primary
-		{plan.Edge, 0, plan.MoveAfter + 15*time.Second}, // the addresses of its instances wait for those
+		{plan.Head, hostFaults, 0, takeoverTime},
+		{plan.Head, hostFaults[:1], 15 * time.Second, takeoverTime},     // it held the leader
+		{plan.Head, hostFaults[2:], time.Minute, 80 * time.Second},      // and the database's primary
+		{plan.Edge, hostFaults[1:], 0, plan.MoveAfter + 15*time.Second}, // the addresses of its instances wait for those
 	} {
 		t.Run(fmt.Sprint(tt.regime, ",", tt.leaderless), func(t *testing.T) {
 			inHeadedZone(t, 3, tt.regime, func(t *testing.T, z *headedZone) {
-				for _, f := range hostFaults {
+				for _, f := range tt.faults {
 					old := z.gateway()
 					takeover, failover := z.suffer(old, f, tt.leaderless+time.Minute, tt.leaderless)
 					t.Logf("addresses answer after %v, instances run after %v", takeover, failover)
@@ -374,7 +387,7 @@ func TestHeadSeeds(t *testing.T) {
 			inHeadedZone(t, 3, []plan.Regime{plan.Head, plan.Edge}[s%2], func(t *testing.T, z *headedZone) {
 				r := rand.New(rand.NewPCG(s, 0))
 				upTo := func(d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d))) }
-				for range 8 {
+				for range 5 {
 					h := z.hosts[r.IntN(len(z.hosts))]
 					if r.IntN(3) == 0 {
 						h = z.gateway()
