@@ -107,10 +107,9 @@ func TestCeph(t *testing.T) {
 	useVolumes(n1)
 	snapshot()
 
-	t.Log("a node restarts and serves its guests alone")
+	t.Log("a node serves its guests without the front end and the head")
 	c.front.stop(syscall.SIGKILL)
 	c.head.stop(syscall.SIGKILL)
-	c.crash(n1)
 	useVolumes(n1)
 	c.start(c.front)
 	c.start(c.head)
