@@ -83,6 +83,17 @@ func (d digest) differences(cloud digest) (all []string) {
 	return all
 }
 
+// strictDifferences is differences without the files that were edited while the cloud ran. Such a file cannot change
+// on all hosts at once.
+func (d digest) strictDifferences(cloud digest) []string {
+	strict := maps.Clone(d)
+	maps.DeleteFunc(strict, func(flag, value string) bool {
+		return slices.Contains(reloaded, flag) && strings.HasPrefix(value, filePrefix) &&
+			strings.HasPrefix(cloud[flag], filePrefix)
+	})
+	return strict.differences(cloud)
+}
+
 // AllowChange makes the settings with which the front end in dir next starts those of its cloud.
 func AllowChange(dir string) error {
 	if !exists(dir, storeKeyFile) {

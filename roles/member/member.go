@@ -40,6 +40,7 @@ type Member struct {
 	name     string
 	database *postgres.Database
 	troubles *trouble.List
+	head     bool // see hasHead
 
 	mu       sync.Mutex
 	digest   digest
@@ -57,7 +58,7 @@ func isRefusal(err error) bool { return errors.As(err, new(refusal)) }
 // Open checks that this host may be a front end of the cloud in its database. If the database does not answer, a
 // host that has the cloud's keys goes on, and Run checks later. Any other host waits for the database.
 func Open(ctx context.Context, c config.Config, name string, troubles *trouble.List) (*Member, error) {
-	m := &Member{cfg: c, name: name, troubles: troubles}
+	m := &Member{cfg: c, name: name, troubles: troubles, head: hasHead(c.Dir)}
 	var err error
 	if m.database, err = postgres.Parse(c.Database, c.DatabasePasswordFile); err != nil {
 		return nil, err
@@ -72,7 +73,7 @@ func Open(ctx context.Context, c config.Config, name string, troubles *trouble.L
 			return m, nil
 		case isRefusal(err):
 			return nil, err
-		case isLoginError(err) && !hasHead(c.Dir):
+		case isLoginError(err) && !m.head:
 			return nil, fmt.Errorf("%w; give this host the database's password with --database-password-file FILE, or "+
 				"in PGPASSWORD or PGPASSFILE in eucad's environment, and allow the host in pg_hba.conf", err)
 		case hasKeys:
@@ -186,6 +187,10 @@ func (m *Member) checkSettings(r rows) error {
 	}
 	if differences := m.digest.differences(cloud); len(differences) > 0 {
 		if len(others) > 0 && !exists(m.cfg.Dir, changeFile) {
+			if m.head && len(m.digest.strictDifferences(cloud)) == 0 { // a stale price list must not stop guests' disks
+				m.accepted = true
+				return m.followSettings(r, cloud)
+			}
 			return refusef("all front ends need the same settings: %s; start this one with the cloud's settings or, to "+
 				"change them for the whole cloud, run eucad frontend change-settings here first",
 				strings.Join(differences, "; "))
@@ -204,7 +209,7 @@ func (m *Member) checkSettings(r rows) error {
 }
 
 // followSettings handles changes while this front end runs. An edit of a file that needs no restart changes the
-// cloud's digest. Such a file does not prevent a takeover, because it cannot change on all hosts at once.
+// cloud's digest. Such a file does not prevent a takeover.
 func (m *Member) followSettings(r rows, cloud digest) error {
 	now, err := digestOf(m.cfg)
 	if err != nil { // whoever reads the file reports it
@@ -220,9 +225,7 @@ func (m *Member) followSettings(r rows, cloud digest) error {
 		}
 		m.digest[flag] = now[flag]
 	}
-	fixed := maps.Clone(m.digest)
-	maps.DeleteFunc(fixed, func(flag, _ string) bool { return slices.Contains(reloaded, flag) })
-	m.outdated = describe(fixed.differences(cloud))
+	m.outdated = describe(m.digest.strictDifferences(cloud))
 	m.troubles.Note(settingsIn, describe(m.digest.differences(cloud)),
 		"give this front end the same flags and files as the others; a changed flag needs a restart")
 	return nil

@@ -144,7 +144,21 @@ func TestSettings(t *testing.T) {
 	s.must(errors.Join(one.Admit(t.Context()), two.Admit(t.Context())))
 	s.want(fmt.Errorf("%v", two.troubles.All()), "--prices is a file with SHA-256")
 	s.refused(s.two, "two", "--prices")
+	two.accepted, two.head = false, true // but not that of a host with guests
+	s.must(two.Admit(t.Context()))
+	s.refused(s.two, "two", "--prices") // and its copy has not become the cloud's
+	two.accepted, two.digest["region"] = false, "other"
+	s.want(two.Admit(t.Context()), "all front ends need the same settings")
 	s.write(s.two.Dir, "other-name", "{ }")
+	s.open(s.two, "two")
+
+	// The name of a policy is a flag like any other.
+	renamed := s.two
+	renamed.Policy = "another"
+	s.must(AllowChange(s.two.Dir))
+	s.open(renamed, "two")
+	s.want(one.Admit(t.Context()), "but another in the cloud")
+	s.must(AllowChange(s.two.Dir))
 	s.open(s.two, "two")
 
 	s.two.Domain = "example.com"
