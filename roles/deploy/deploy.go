@@ -135,7 +135,11 @@ func (d *Deployment) await(ctx context.Context, name, version string, as roles) 
 		c, _ := d.cloud(ctx) // it may be starting
 		all, _ := d.listFrontEnds(ctx, c)
 		h, f := member(c, name), frontEnd(all, name)
-		if (!as.host || h.Version == version && !h.Lost) && (!as.frontEnd || f.Version == version && f.Alive) {
+		started := f.Version == version && f.Alive
+		if as.frontEnd && started && f.Problem != "" {
+			return h, problemf("run eucad doctor on that host", "with eucad %s it cannot lead: %s", version, f.Problem)
+		}
+		if (!as.host || h.Version == version && !h.Lost) && (!as.frontEnd || started) {
 			return h, nil
 		}
 	}

@@ -112,4 +112,21 @@ func TestUpgradeHandsOver(t *testing.T) {
 	if err != nil || !slices.Equal(steps, want) {
 		t.Errorf("steps = %q, %v; want %q", steps, err, want)
 	}
+
+	// A version that cannot lead must not reach a second standby.
+	var changed []string
+	d.frontEnds = slices.Clone(fronts)
+	err = d.roll(t.Context(), c, waves(c, d.frontEnds, true), change{
+		due:     func(admin.Host) bool { return true },
+		version: func(facts) (string, error) { return "0.10.0", nil },
+		do: func(j *job) error {
+			mu.Lock()
+			defer mu.Unlock()
+			f := &fronts[j.Host[0]-'a']
+			f.Version, f.Problem, changed = "0.10.0", "a newer eucad has migrated the store", append(changed, j.Host)
+			return nil
+		}})
+	if err == nil || !slices.Equal(changed, []string{"a"}) {
+		t.Errorf("a downgrade that cannot lead changed %q: %v", changed, err)
+	}
 }
