@@ -112,7 +112,7 @@ func (e *Election) Leader(ctx context.Context) (l Leader, err error) {
 // TakeOver starts the next term, unless the leader row differs from seen. Once it returns, no writer of an
 // earlier term can commit, and all that they committed is visible.
 func (e *Election) TakeOver(ctx context.Context, seen Leader, holder, address string) (*Term, error) {
-	t := &Term{Number: seen.Term + 1, db: e.db}
+	t := &Term{Number: seen.Term + 1, holder: holder, db: e.db}
 	err := e.with(ctx, func(c *Conn) error {
 		return c.transaction(func() error { return startTerm(c, seen, holder, address) })
 	})
@@ -157,8 +157,8 @@ func (e *Election) Beat(ctx context.Context, t *Term) error {
 	}
 	err := e.with(ctx, func(c *Conn) error {
 		var beats int64
-		return c.Row(`UPDATE leader SET beats = beats + 1 WHERE term = ? AND holder <> '' RETURNING beats`,
-			t.Number).Scan(&beats)
+		return c.Row(`UPDATE leader SET beats = beats + 1 WHERE term = ? AND holder = ? RETURNING beats`,
+			t.Number, t.holder).Scan(&beats)
 	})
 	if errors.Is(err, sql.ErrNoRows) {
 		t.End(errSuperseded)
@@ -174,7 +174,7 @@ func (e *Election) Resign(ctx context.Context, t *Term) error { return e.HandOve
 func (e *Election) HandOver(ctx context.Context, t *Term, successor string) error {
 	t.End(errors.New("it resigned"))
 	return e.with(ctx, func(c *Conn) error {
-		return c.Exec(`UPDATE leader SET holder = '', address = '', beats = beats + 1, successor = ? WHERE term = ?`,
-			successor, t.Number)
+		return c.Exec(`UPDATE leader SET holder = '', address = '', beats = beats + 1, successor = ?
+			WHERE term = ? AND holder = ?`, successor, t.Number, t.holder)
 	})
 }

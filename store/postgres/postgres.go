@@ -75,8 +75,17 @@ func Parse(rawURL, passwordFile string) (*Database, error) {
 		config.ConnectTimeout = connectTimeout
 	}
 	config.DialFunc = dialer.DialContext
-	config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // readers too: a standby lags
+	config.ValidateConnect = checkServer
 	return &Database{url: rawURL, config: config}, nil
+}
+
+// checkServer refuses a standby, which lags, and a database that is not in UTF-8. There one row with a character
+// outside ASCII could fail every statement that reads the JSON of its table.
+func checkServer(ctx context.Context, c *pgconn.PgConn) error {
+	if encoding := c.ParameterStatus("server_encoding"); encoding != "UTF8" {
+		return fmt.Errorf("the database has the encoding %s; create it with ENCODING 'UTF8' TEMPLATE template0", encoding)
+	}
+	return pgconn.ValidateConnectTargetSessionAttrsReadWrite(ctx, c)
 }
 
 // hasPassword reports whether the part of a URL after its scheme holds a password.
@@ -131,6 +140,8 @@ func (d *Database) sessionConfig(schema Schema, settings map[string]string) *pgc
 		// Whatever the site's defaults are, a commit is durable and is never cut short.
 		"synchronous_commit": "on", "statement_timeout": "0", "default_transaction_isolation": "read committed",
 		"jit": "off", // every statement is short
+		// A writer that loses its session ends the term, and json_document has backslashes in its literals.
+		"idle_session_timeout": "0", "standard_conforming_strings": "on",
 	})
 	if schema == Store {
 		// Its statements are written for SQLite's way of running them: nested loops over indexes. A plan is made once,

@@ -119,6 +119,40 @@ func TestHeartbeatPreventsTakeOver(t *testing.T) {
 	}
 }
 
+// A failover to an asynchronous standby can lose a takeover, so that its number is given out again.
+func TestTermEndsWhenItsNumberIsReused(t *testing.T) {
+	db := pgtest.Database(t)
+	lost, e := pgtest.Term(t, db), db.Election()
+	defer e.Close()
+	c, err := db.Connect(t.Context(), postgres.Control)
+	must(t, err)
+	defer c.Close()
+	must(t, c.Script(`UPDATE leader SET term = 0, holder = ''; UPDATE fence SET term = 0`))
+	next, err := e.TakeOver(t.Context(), postgres.Leader{}, "next", "")
+	must(t, err)
+	if err := e.Beat(t.Context(), lost); !errors.Is(err, postgres.ErrTermEnded) {
+		t.Errorf("heartbeat of the lost term: %v", err)
+	}
+	must(t, e.Resign(t.Context(), lost))
+	must(t, e.Beat(t.Context(), next))
+}
+
+func TestRefusesOtherEncoding(t *testing.T) {
+	url := pgtest.URL(t)
+	db, err := postgres.Parse(url, "")
+	must(t, err)
+	c, err := db.Connect(t.Context(), postgres.Control)
+	must(t, err)
+	defer c.Close()
+	must(t, c.Script(`CREATE DATABASE ascii ENCODING 'SQL_ASCII' LOCALE 'C' TEMPLATE template0`))
+	defer func() { must(t, c.Script(`DROP DATABASE ascii WITH (FORCE)`)) }()
+	db, err = postgres.Parse(url+"&dbname=ascii", "")
+	must(t, err)
+	if _, err := db.HasCloud(t.Context()); err == nil || !strings.Contains(err.Error(), "ENCODING 'UTF8'") {
+		t.Errorf("a database in SQL_ASCII: %v", err)
+	}
+}
+
 func TestLostCommitEndsTerm(t *testing.T) {
 	db := pgtest.Database(t)
 	link := pgtest.NewLink(db)

@@ -15,6 +15,9 @@ var errSuperseded = errors.New("another front end has taken over")
 type Term struct {
 	Number int64 // greater than that of every earlier term in this database
 
+	// holder tells two terms apart that have one number, because the database lost the first one's takeover.
+	holder string
+
 	db   *Database
 	life context.Context
 	end  context.CancelCauseFunc
