@@ -19,6 +19,10 @@ import (
 const (
 	holdExpiry = `now() + interval '5 minutes'`
 	holdRenew  = 20 * time.Second
+
+	// holdRelease is how long a cancelled backup tries to release its hold. Without a synchronous standby,
+	// a commit never returns.
+	holdRelease = 5 * time.Second
 )
 
 var errHoldExpired = errors.New("the hold on deletions expired because the database was unreachable, so content " +
@@ -35,7 +39,9 @@ type sharedHold struct {
 // HoldShared is Hold for an index in PostgreSQL. Closing the result returns an error if the hold
 // was not in force all the time.
 func HoldShared(ctx context.Context, db *postgres.Database) (io.Closer, error) {
-	c, err := db.Connect(context.WithoutCancel(ctx), postgres.Objects) // a cancelled backup still releases its hold
+	life, abandon := context.WithCancel(context.WithoutCancel(ctx))
+	context.AfterFunc(ctx, func() { time.AfterFunc(holdRelease, abandon) })
+	c, err := db.Connect(life, postgres.Objects)
 	if err != nil {
 		return nil, err
 	}
