@@ -283,10 +283,7 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 	if errors.Is(err, config.ErrRestart) { // a migration has paused the writers
 		return err
 	}
-	f.uploadLogs(ctx)
-	if err := f.objects.DeliverLogs(context.WithoutCancel(ctx)); err != nil {
-		slog.Warn("the last S3 access log records were not delivered", "err", err)
-	}
+	f.deliverLastLogs(context.WithoutCancel(ctx))
 	if err := f.calls.books.note(context.WithoutCancel(ctx), true); err != nil {
 		slog.Warn("the last minute of S3 usage was not recorded", "err", err)
 	}

@@ -134,13 +134,20 @@ func (f *FrontEnd) flowLogInterval() time.Duration {
 	return flowlog.FinishEvery
 }
 
-// uploadLogs hands the end of the audit trail and of flow logs to the next leader.
-func (f *FrontEnd) uploadLogs(ctx context.Context) {
+// deliverLastLogs delivers the S3 access logs at a stop, and hands the end of the audit trail and of flow
+// logs to the next leader.
+func (f *FrontEnd) deliverLastLogs(ctx context.Context) {
+	if f.opt.Term != nil {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, lastUploadTime)
+		defer cancel()
+	}
+	if err := f.objects.DeliverLogs(ctx); err != nil { // first, because they are only in memory
+		slog.Warn("the last S3 access log records were not delivered", "err", err)
+	}
 	if f.opt.Term == nil || f.opt.Term.Context().Err() != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastUploadTime)
-	defer cancel()
 	if err := errors.Join(f.calls.trail.Upload(ctx), f.FlowLogs.Finish(ctx)); err != nil {
 		slog.Warn("the last audit events or flow log records stay on this host until it leads again", "err", err)
 	}
