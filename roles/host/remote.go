@@ -330,7 +330,7 @@ func (r *remote) routeToHeads() error {
 	}
 	var errs []error
 	for name, at := range r.tunnels.heads() {
-		if head := r.host.agent.Host(name).Tunnel; head.IsValid() && head != at {
+		if head := r.host.agent.Host(name).Tunnel; head.IsValid() && !head.IsLoopback() {
 			if err := link.RouteVia(head, at, r.peers.Addr()); err != nil {
 				errs = append(errs, fmt.Errorf("route to the head's address %s: %w", head, err))
 			}
