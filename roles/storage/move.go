@@ -97,7 +97,8 @@ func (r router) planMoves(ctx context.Context, rx store.Rx, up map[string]bool) 
 }
 
 // mustStay reports whether volumes have to wait at their server. A live one holds the state of their snapshots and
-// live migration. One that is down may still be serving its own guests, which keep their disks until they fail over.
+// live migration, and the last copy of a data key whose KMS key is deleted. One that is down may still be serving its
+// own guests, which keep their disks until they fail over.
 func (r router) mustStay(ctx context.Context, rx store.Rx, all []cloud.Volume, pending []cloud.Snapshot) (bool, error) {
 	var ownGuests, needed bool
 	for _, v := range all {
@@ -105,6 +106,11 @@ func (r router) mustStay(ctx context.Context, rx store.Rx, all []cloud.Volume, p
 		down := r.isDown(host)
 		if !down && slices.ContainsFunc(pending, func(s cloud.Snapshot) bool { return s.VolumeID == v.ID && s.Frozen }) {
 			return true, nil
+		}
+		if !down && len(v.Attachments()) > 0 {
+			if deleted, err := rx.KMSKeyIsDeleted(ctx, v.KMSKey); err != nil || deleted {
+				return deleted, err
+			}
 		}
 		for _, a := range v.Attachments() {
 			i, _, err := store.Instances.Find(ctx, rx, a.InstanceID)
@@ -135,6 +141,10 @@ func (r router) move(ctx context.Context, m move) error {
 		return r.update(ctx, m.volumes, stay)
 	}
 	if err := r.prefetch(ctx, m); err != nil {
+		// After an interrupted handover, no server could take them until this succeeds.
+		if slices.ContainsFunc(m.volumes, func(v cloud.Volume) bool { return v.NextServer != "" }) {
+			err = errors.Join(err, r.update(ctx, m.volumes, stay))
+		}
 		return err
 	}
 	release := map[string][]string{}

@@ -186,7 +186,12 @@ func (r router) Keeps(ctx context.Context, snapshot string) (bool, error) {
 	if err != nil || slices.Contains(kept, true) {
 		return true, err
 	}
-	l, err := r.List(ctx)
+	return isBase(ctx, r, snapshot)
+}
+
+// isBase reports whether any volume of a shared pool was made from a snapshot, also one that no server has taken.
+func isBase(ctx context.Context, s volume.Server, snapshot string) (bool, error) {
+	l, err := volume.List(ctx, s)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return false, nil
 	}

@@ -541,6 +541,9 @@ func (k *Keeper) doGone(ctx context.Context, id string) error {
 		kept := false
 		err := k.ask(ctx, zone, func(ctx context.Context, s volume.Server) (err error) {
 			kept, err = s.Keeps(ctx, id)
+			if _, alone := s.(volume.Shared); alone && !kept && err == nil { // a single host has no router
+				kept, err = isBase(ctx, s, id)
+			}
 			return err
 		})
 		if err != nil && !errors.Is(err, ErrNoHead) {
