@@ -119,10 +119,18 @@ func (f *FrontEnd) volumePool(ctx context.Context, zone string) (pool cloud.Volu
 	return pool, err
 }
 
-// isVolumeServer reports whether a node has shown that it reaches its zone's shared pool.
-func (f *FrontEnd) isVolumeServer(ctx context.Context, node peer.Identity) bool {
-	pool, err := f.volumePool(ctx, node.Zone)
-	return err == nil && pool.Shared != "" && pool.Has(node.Name)
+// isVolumeServer reports whether a host has its zone's pool. A node can only have a shared one.
+func (f *FrontEnd) isVolumeServer(ctx context.Context, host peer.Identity) (is bool) {
+	err := f.db.Read(ctx, func(rx store.Rx) error {
+		k, registered, err := store.Clusters.Find(ctx, rx, host.Zone)
+		if pool := k.Pool(); host.Role == peer.Cluster {
+			is = pool.Has(host.Name) || !registered // the zone's first head
+		} else {
+			is = pool.Has(host.Name) && pool.Shared != ""
+		}
+		return err
+	})
+	return err == nil && is
 }
 
 // volumes returns the volume server of a zone, or all servers of its shared pool as one.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"eucad/roles/peer"
@@ -64,6 +65,7 @@ func TestVolumeServers(t *testing.T) {
 func TestDirectoryHasOneServer(t *testing.T) {
 	t.Parallel()
 	ctx, s := t.Context(), newSite(t)
+	gateway := s.join(peer.Cluster, "az1", "h2")
 	s.write(func(tx store.Tx) error {
 		return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),
 			store.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "h1"}),
@@ -80,8 +82,13 @@ func TestDirectoryHasOneServer(t *testing.T) {
 		}
 	}
 	want(add("h2", false), "[h1]")
-	refused(t, add("h3", true), "another volume pool than h1")
+	if err := add("h3", true); err == nil || !strings.Contains(err.Error(), "another volume pool than h1") {
+		t.Errorf("a second head with a directory: %v", err)
+	}
 	s.write(func(tx store.Tx) error { return removeVolumeServer(ctx, tx, "h1") })
 	want(add("h2", false), "[]")
+	// Nodes now ask the gateway, whose directory would strand what their guests write.
+	_, err := volume.Snapshots{Client: gateway.Client}.MayCreate(ctx, block.Spec{ID: "vol-1"})
+	refused(t, err, "h2 is not a volume server")
 	want(add("h3", true), "[h3]")
 }

@@ -80,8 +80,9 @@ func noSnapshot(err error) error {
 // A key is that of a volume.
 type key struct{ Key []byte }
 
-// SnapshotHandler serves s to the heads of zones, and to nodes for which isServer reports true.
-func SnapshotHandler(s Cloud, isServer func(ctx context.Context, node peer.Identity) bool) http.Handler {
+// SnapshotHandler serves s to the heads of zones, and to nodes for which isServer reports true. A head for which it
+// does not may create no volume, because that would be outside the zone's pool.
+func SnapshotHandler(s Cloud, isServer func(ctx context.Context, host peer.Identity) bool) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+SnapshotPath+"assign", peer.Handle(func(ctx context.Context, a Assignment) (uint64, error) {
 		a.Host = peer.Caller(ctx).Name
@@ -103,6 +104,10 @@ func SnapshotHandler(s Cloud, isServer func(ctx context.Context, node peer.Ident
 	}))
 	mux.HandleFunc("POST "+SnapshotPath+"may-create", peer.Handle(func(ctx context.Context, want block.Spec) ([]Claim,
 		error) {
+		if who := peer.Caller(ctx); !isServer(ctx, who) {
+			return nil, peer.Errorf(http.StatusConflict, peer.WrongHost,
+				"%s is not a volume server of zone %s: start a head with the zone's --volumes", who.Name, who.Zone)
+		}
 		stale, err := s.MayCreate(ctx, want)
 		return stale, coded(err)
 	}))
