@@ -62,11 +62,7 @@ func Make(ctx context.Context, dir string, db *postgres.Database, now time.Time)
 		return "", err
 	}
 	defer os.RemoveAll(tmp)
-	hold, err := holdContent(ctx, dir, db)
-	if err != nil {
-		return "", err
-	}
-	if err := errors.Join(copyDatabases(ctx, dir, db, tmp), hold.Close()); err != nil {
+	if err := copyRecords(ctx, dir, db, tmp); err != nil {
 		return "", err
 	}
 	if err := checkCopy(ctx, dir, tmp); err != nil {
@@ -142,6 +138,19 @@ func holdDeletions(dir string) (io.Closer, error) {
 		return nil, err
 	}
 	return object.Hold(filepath.Join(dir, objectsDir))
+}
+
+// copyRecords is copyDatabases for a backup without content. One snapshot of PostgreSQL needs no hold, so this works
+// while the database accepts no writes.
+func copyRecords(ctx context.Context, dir string, db *postgres.Database, tmp string) error {
+	if db != nil {
+		return copyDatabases(ctx, dir, db, tmp)
+	}
+	hold, err := holdDeletions(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(copyDatabases(ctx, dir, nil, tmp), hold.Close())
 }
 
 // copyAttempts bounds how often a backup starts over because an account was created and used KMS meanwhile.
