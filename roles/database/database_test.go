@@ -382,6 +382,54 @@ func TestBackupCheckAndRestoreOnPostgres(t *testing.T) {
 	})
 }
 
+func TestRestoreIntoAnotherDatabase(t *testing.T) {
+	other := pgtest.URL(t)
+	withRig(t, func(t *testing.T, r *rig) {
+		r.must(r.cloud.Stop())
+		name := filepath.Join(r.dir, "name")
+		r.must(os.WriteFile(name, []byte("a"), 0o600))
+		path, err := backup.Make(t.Context(), r.dir, nil, time.Now())
+		r.must(errors.Join(err, os.WriteFile(name, []byte("b"), 0o600)))
+		restore := func(into string) error {
+			_, err := database.Restore(t.Context(), config.Config{Dir: r.dir, Database: into}, path,
+				backup.RestoreOptions{TakeOver: true})
+			return err
+		}
+
+		m, err := database.ToPostgres(t.Context(), r.dir, admin.DatabaseTarget{URL: r.url})
+		r.must(err)
+		_, err = m.Copy(t.Context())
+		r.must(err)
+		r.refused(restore(r.url), "unfinished migration")
+		r.must(m.Commit(t.Context()))
+
+		// Another URL of the same database must not retire it.
+		r.must(restore(strings.Replace(r.url, "postgres://", "postgresql://", 1)))
+		election := r.database().Election()
+		defer election.Close()
+		leader := pgtest.Term(t, r.database())
+		beat := time.AfterFunc(time.Second, func() { election.Beat(t.Context(), leader) })
+		defer beat.Stop()
+		r.refused(restore(other), "stop eucad on all front ends")
+
+		r.must(restore(other))
+		if _, err := election.TakeOver(t.Context(), leaderOf(r, election), "late", ""); !errors.Is(err, postgres.ErrMoved) {
+			t.Errorf("a takeover of the former database: %v", err)
+		}
+
+		r.url = other
+		r.sql(postgres.Objects, `DROP TABLE hold`) // a backup without content needs none
+		_, err = backup.Make(t.Context(), r.dir, r.database(), time.Now())
+		r.must(err)
+
+		r.sql(postgres.Control, `DROP SCHEMA eucad, eucad_store, eucad_objects CASCADE`)
+		r.must(restore(database.SQLite))
+		if got, _ := os.ReadFile(name); string(got) != "b" {
+			t.Errorf("the host b is now named %q", got)
+		}
+	})
+}
+
 func leaderOf(r *rig, e *postgres.Election) postgres.Leader {
 	l, err := e.Leader(r.t.Context())
 	r.must(err)

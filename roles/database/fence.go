@@ -18,6 +18,8 @@ const (
 	restoreHolder = "eucad restore"
 )
 
+var errLiveLeader = errors.New("stop eucad on all front ends first")
+
 // fence waits until db is known to have no live leader, and ends every earlier term. It calls fn, unless that is nil,
 // in a term of its own. The result is the leader row, which changes if a front end leads after that.
 func fence(ctx context.Context, db *postgres.Database, fn func(*postgres.Term) error) (postgres.Leader, error) {
@@ -57,7 +59,7 @@ func awaitNoLeader(ctx context.Context, election *postgres.Election) (postgres.L
 		case err != nil || now.Holder == "":
 			return now, err
 		case now != first:
-			return now, fmt.Errorf("the front end %s leads this cloud; stop eucad on all front ends first", now.Holder)
+			return now, fmt.Errorf("the front end %s leads this cloud; %w", now.Holder, errLiveLeader)
 		}
 	}
 	return first, nil

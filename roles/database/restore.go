@@ -33,10 +33,11 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 		return backup.Restored{}, err
 	}
 	c.Database, c.DatabasePasswordFile = cmp.Or(c.Database, recorded.Database, SQLite), recorded.DatabasePasswordFile
+	o.OneOfSeveral = recorded.Database != ""
 	var err error
 	switch {
 	case c.Database != SQLite:
-		err = intoPostgres(ctx, c, c.Database == recorded.Database, &o)
+		err = intoPostgres(ctx, c, recorded, &o)
 	case recorded.Database != "":
 		err = outOfPostgres(ctx, recorded, &o)
 	}
@@ -53,8 +54,8 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 	return done, err
 }
 
-// intoPostgres has a restore replace the content of c.Database. own says that the directory already uses it.
-func intoPostgres(ctx context.Context, c config.Config, own bool, o *backup.RestoreOptions) error {
+// intoPostgres has a restore replace the content of c.Database. recorded is what the directory has used.
+func intoPostgres(ctx context.Context, c, recorded config.Config, o *backup.RestoreOptions) error {
 	db, err := postgres.Parse(c.Database, c.DatabasePasswordFile)
 	if err != nil {
 		return err
@@ -63,9 +64,21 @@ func intoPostgres(ctx context.Context, c config.Config, own bool, o *backup.Rest
 	if err != nil {
 		return err
 	}
+	own := c.Database == recorded.Database
 	if has && !own && !o.TakeOver {
 		return fmt.Errorf("the database %s holds a cloud, and %s is not one of its front ends; name an empty "+
 			"database, or add --take-over to replace that cloud", db, c.Dir)
+	}
+	var former formerDatabase
+	if !own && recorded.Database != "" {
+		if former, err = findFormer(ctx, recorded); err != nil {
+			return err
+		}
+	}
+	if has && !own {
+		if err := refuseAbandonedCopy(ctx, c.Dir, db); err != nil {
+			return err
+		}
 	}
 	seen, err := fence(ctx, db, nil)
 	if err != nil {
@@ -75,15 +88,32 @@ func intoPostgres(ctx context.Context, c config.Config, own bool, o *backup.Rest
 		o.Export = exporter(db)
 	}
 	o.Import = func(ctx context.Context, from dbcopy.Files) error {
-		if _, err := dbcopy.Import(ctx, from, db, seen, rand.Text()); err != nil {
+		id := rand.Text()
+		if _, err := dbcopy.Import(ctx, from, db, seen, id); err != nil {
 			return fmt.Errorf("restore into %s: %w", db, explainLeader(err))
 		}
+		former.retire(ctx, id)
 		if err := c.RecordDatabase(); err != nil {
 			return err
 		}
 		return remove(c.Dir, leftFile)
 	}
 	return nil
+}
+
+// refuseAbandonedCopy refuses a database that an unfinished migration from dir has filled. A restore would keep that
+// copy's object index and KMS keys, although the directory has newer ones.
+func refuseAbandonedCopy(ctx context.Context, dir string, db *postgres.Database) error {
+	j, _ := readJournal(dir) // Restore has reported a damaged one, or was told to ignore it
+	if j.ID == "" || !hasStore(dir) {
+		return nil
+	}
+	election := db.Election()
+	defer election.Close()
+	if seen, err := election.Leader(ctx); err != nil || seen.Copied != j.ID {
+		return err
+	}
+	return fmt.Errorf("the database %s holds the copy of an unfinished migration; drop it and create it empty", db)
 }
 
 // outOfPostgres has a restore into SQLite retire the database that the directory has used.

@@ -100,7 +100,7 @@ func keepOwnIdentity(dir, tmp string) error {
 // changeEngine does what a restore needs before it installs the files in tmp, if PostgreSQL has or gets the
 // databases. What is replaced goes to old.
 func (out *Restored) changeEngine(ctx context.Context, dir, tmp, old string, o RestoreOptions) error {
-	if o.Export == nil && o.Import == nil {
+	if !o.OneOfSeveral && o.Import == nil {
 		return nil
 	}
 	if err := keepOwnIdentity(dir, tmp); err != nil {

@@ -42,6 +42,9 @@ type RestoreOptions struct {
 	TakeOver    bool   // see TakeOver
 	Progress    Progress
 
+	// OneOfSeveral says that the directory has used PostgreSQL, so the backup may be another front end's.
+	OneOfSeveral bool
+
 	// Export writes the databases that the restore replaces, if they are not the directory's own.
 	Export func(context.Context, dbcopy.Files) error
 

@@ -8,8 +8,8 @@ import (
 )
 
 // ErrMoved says that a database holds only an outdated copy of its cloud.
-var ErrMoved = errors.New("the cloud in this database has moved to SQLite, so the database is outdated; " +
-	"to use it again, drop it and create it empty")
+var ErrMoved = errors.New("the cloud in this database has moved to SQLite or to another database, so this one is " +
+	"outdated; to use it again, drop it and create it empty")
 
 // HasCloud reports whether the store or the object index has tables in the database.
 func (d *Database) HasCloud(ctx context.Context) (has bool, err error) {
