@@ -146,26 +146,33 @@ func (c *Conn) Gateways() ([]netip.Addr, error) {
 	return out, nil
 }
 
-// RouteVia has to, in the host's own namespace, lead to via, by the device that
-// has our address from. It is our only route by that device: an earlier one goes,
-// and so does the last when to is via, which needs none.
-func RouteVia(to, via, from netip.Addr) error {
-	return onHost(func(c *Conn) error { return c.routeVia(to, via, from) })
+// RouteVia routes each key of vias through its value, in the host's own namespace and by the device that has our
+// address from. Our other routes by that device are removed. An address that is its own value needs no route.
+func RouteVia(vias map[netip.Addr]netip.Addr, from netip.Addr) error {
+	return onHost(func(c *Conn) error { return c.routeVia(vias, from) })
 }
 
-func (c *Conn) routeVia(to, via, from netip.Addr) error {
+func (c *Conn) routeVia(vias map[netip.Addr]netip.Addr, from netip.Addr) error {
 	d, ok, err := c.DeviceWith(from)
-	if err == nil && !ok {
-		err = fmt.Errorf("no device has the address %s", from)
-	}
 	if err != nil {
 		return err
 	}
-	if to == via {
-		return c.deleteRoutes(d.Index, netip.Prefix{})
+	var keep []netip.Prefix
+	for to, via := range vias {
+		if to == via {
+			continue
+		}
+		if !ok {
+			return fmt.Errorf("no device has the address %s", from)
+		}
+		dest := netip.PrefixFrom(to, to.BitLen())
+		keep = append(keep, dest)
+		err = errors.Join(err, c.PutRoute(Route{Dest: dest, Via: via, Device: d.Index}))
 	}
-	dest := netip.PrefixFrom(to, to.BitLen())
-	return errors.Join(c.PutRoute(Route{Dest: dest, Via: via, Device: d.Index}), c.deleteRoutes(d.Index, dest))
+	if !ok {
+		return nil
+	}
+	return errors.Join(err, c.deleteRoutes(d.Index, keep))
 }
 
 // RemoveRoutes takes all routes of ours out of the host's own namespace.
@@ -174,16 +181,16 @@ func RemoveRoutes() error { return onHost((*Conn).removeRoutes) }
 func (c *Conn) removeRoutes() error {
 	all, err := c.Devices()
 	for _, d := range all {
-		err = errors.Join(err, c.deleteRoutes(d.Index, netip.Prefix{}))
+		err = errors.Join(err, c.deleteRoutes(d.Index, nil))
 	}
 	return err
 }
 
-// deleteRoutes removes our routes by way of the device, but for the one to keep.
-func (c *Conn) deleteRoutes(index uint32, keep netip.Prefix) error {
+// deleteRoutes removes our routes by way of the device, but for those to keep.
+func (c *Conn) deleteRoutes(index uint32, keep []netip.Prefix) error {
 	all, err := c.Routes(index)
 	for _, dest := range all {
-		if dest != keep {
+		if !slices.Contains(keep, dest) {
 			err = errors.Join(err, c.DeleteRoute(Route{Dest: dest, Device: index}))
 		}
 	}

@@ -1,8 +1,8 @@
 package link
 
 import (
+	"maps"
 	"net/netip"
-	"slices"
 	"testing"
 )
 
@@ -27,33 +27,36 @@ func TestRouteVia(t *testing.T) {
 	}
 	one, two := netip.MustParseAddr("198.51.100.1"), netip.MustParseAddr("198.51.100.2")
 	gate, gate2 := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
+	type vias = map[netip.Addr]netip.Addr
+	route := func(v vias) func() error { return func() error { return c.routeVia(v, own.Addr()) } }
 	for _, tt := range []struct {
-		name    string
-		do      func() error
-		to, via netip.Addr // what the only route of ours is then, if it is any
+		name string
+		do   func() error
+		want vias // all our routes afterwards
 	}{
-		{"joined", func() error { return c.routeVia(one, gate, own.Addr()) }, one, gate},
-		{"again", func() error { return c.routeVia(one, gate, own.Addr()) }, one, gate},
-		{"reached elsewhere", func() error { return c.routeVia(one, gate2, own.Addr()) }, one, gate2},
-		{"another head", func() error { return c.routeVia(two, gate, own.Addr()) }, two, gate},
-		{"reached directly", func() error { return c.routeVia(gate, gate, own.Addr()) }, netip.Addr{}, netip.Addr{}},
-		{"joined anew", func() error { return c.routeVia(one, gate, own.Addr()) }, one, gate},
-		{"left", c.removeRoutes, netip.Addr{}, netip.Addr{}},
+		{"joined", route(vias{one: gate}), vias{one: gate}},
+		{"again", route(vias{one: gate}), vias{one: gate}},
+		{"reached elsewhere", route(vias{one: gate2}), vias{one: gate2}},
+		{"another head", route(vias{two: gate}), vias{two: gate}},
+		{"several heads", route(vias{one: gate, two: gate2, gate: gate}), vias{one: gate, two: gate2}},
+		{"reached directly", route(vias{gate: gate}), nil},
+		{"joined again", route(vias{one: gate}), vias{one: gate}},
+		{"left", c.removeRoutes, nil},
 	} {
 		if err := tt.do(); err != nil {
 			t.Fatalf("%s: %v", tt.name, err)
 		}
-		vias, err := c.Vias(d.Index)
+		all, err := c.Vias(d.Index)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var want []netip.Prefix
-		if tt.to.IsValid() {
-			want = append(want, netip.PrefixFrom(tt.to, 32))
+		dests, err := c.Routes(d.Index)
+		got := vias{}
+		for _, dest := range dests {
+			got[dest.Addr()] = all[dest]
 		}
-		got, err := c.Routes(d.Index)
-		if err != nil || !slices.Equal(got, want) || len(want) > 0 && vias[want[0]] != tt.via {
-			t.Errorf("%s: routes = %v, want %v via %v (%v)", tt.name, vias, want, tt.via, err)
+		if err != nil || !maps.Equal(got, tt.want) {
+			t.Errorf("%s: routes = %v, want %v (%v)", tt.name, got, tt.want, err)
 		}
 	}
 }

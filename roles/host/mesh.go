@@ -41,7 +41,7 @@ type tunnels struct {
 	peers map[string]mesh.Peer // by host, as they were last applied
 
 	// A head of our zone may be known to other heads by an address that we have no route to. We reach it where we
-	// joined it, or where we found it since.
+	// joined it, or where we found it since. The zero Addr stands for the address in the plan.
 	headAt map[string]netip.Addr
 }
 
@@ -108,7 +108,7 @@ func (t *tunnels) follow(hosts plan.Hosts) {
 func (t *tunnels) moveHead(name string, at netip.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.headAt[name] == at {
+	if was, ok := t.headAt[name]; ok && was == at {
 		return
 	}
 	if t.headAt == nil {
@@ -146,7 +146,7 @@ func (t *tunnels) match() {
 	t.peers = peers
 	list := make([]mesh.Peer, 0, len(peers))
 	for name, p := range peers {
-		if at, ok := t.headAt[name]; ok {
+		if at := t.headAt[name]; at.IsValid() {
 			p.Endpoint = netip.AddrPortFrom(at, p.Endpoint.Port())
 		}
 		list = append(list, p)

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -58,6 +59,7 @@ type remote struct {
 	cache   *disk.Cache
 	volumes volumeServer
 
+	routeMu  sync.Mutex // one routeToHeads at a time
 	troubles trouble.List
 	half     *headHalf // nil unless this process is also a front end
 }
@@ -316,6 +318,9 @@ func (r *remote) follow(ctx context.Context) error {
 
 // headMoved has guests' packets go to a head where it is now.
 func (r *remote) headMoved(name string, at netip.Addr) {
+	if planned, _ := netip.ParseAddrPort(r.planned(name).Addr); planned.Addr() == at {
+		at = netip.Addr{} // or the head's next address would be routed through this one, and never answer
+	}
 	r.tunnels.moveHead(name, at)
 	if err := r.routeToHeads(); err != nil {
 		slog.Error("guests cannot reach other zones", "err", err)
@@ -325,18 +330,29 @@ func (r *remote) headMoved(name string, at netip.Addr) {
 // routeToHeads has each head's tunnel address, which it has in the network of the
 // heads, lead to where we reach it: the zone's own network may have no route.
 func (r *remote) routeToHeads() error {
-	if r.tunnels.mesh != nil {
+	r.routeMu.Lock()
+	defer r.routeMu.Unlock()
+	heads := r.tunnels.heads()
+	if r.tunnels.mesh != nil || len(heads) == 0 {
 		return nil
 	}
-	var errs []error
-	for name, at := range r.tunnels.heads() {
-		if head := r.host.agent.Host(name).Tunnel; head.IsValid() && !head.IsLoopback() {
-			if err := link.RouteVia(head, at, r.peers.Addr()); err != nil {
-				errs = append(errs, fmt.Errorf("route to the head's address %s: %w", head, err))
-			}
+	vias, known := map[netip.Addr]netip.Addr{}, false
+	for name, at := range heads {
+		head := r.planned(name).Tunnel
+		if !head.IsValid() || head.IsLoopback() {
+			continue
+		}
+		if known = true; at.IsValid() {
+			vias[head] = at
 		}
 	}
-	return errors.Join(errs...)
+	if !known { // there is no plan yet, so the routes of an earlier process stay
+		return nil
+	}
+	if err := link.RouteVia(vias, r.peers.Addr()); err != nil {
+		return fmt.Errorf("route to the addresses of the zone's heads: %w", err)
+	}
+	return nil
 }
 
 // announce tells the front end what this host is and has, and then that it is

@@ -130,6 +130,13 @@ func (u *uplink) setHosts(hosts plan.Hosts) {
 	u.seed()
 }
 
+// planned returns a host as the plan has it. Unlike the agent, the uplink exists before the first call.
+func (u *uplink) planned(name string) plan.Host {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.hosts.Hosts[name]
+}
+
 // seed tells gossip of the hosts, whom it asks for others when it is alone.
 func (u *uplink) seed() {
 	u.seedMu.Lock()
