@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"reflect"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,11 +22,14 @@ type gate struct {
 	clock   clock.Clock
 	log     *slog.Logger
 	changed loop.Signal // the host's standing has changed, so HoldLease asks at once
+	due     loop.Signal // a grant has arrived
+
+	grantMu sync.Mutex       // never held while the network is called
+	grants  map[string]grant // the last of each grantor
 
 	mu        sync.Mutex
-	applied   *standing        // nil before the first plan
-	grants    map[string]grant // the last of each grantor
-	until     time.Time        // as the network was last told
+	applied   *standing // nil before the first plan
+	until     time.Time // as the network was last told
 	withdrawn bool
 	failed    bool // the last call of the network
 }
@@ -35,12 +39,27 @@ type grant struct {
 	term uint64
 }
 
-// granted takes a lease that was asked for at sent.
-func (g *gate) granted(ctx context.Context, from string, sent time.Time, term uint64) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+// granted takes a lease that was asked for at sent. It does not wait for the network: a long Apply must not hold up
+// the next lease, without which guests are paused.
+func (g *gate) granted(from string, sent time.Time, term uint64) {
+	g.grantMu.Lock()
+	defer g.grantMu.Unlock()
 	g.grants[from] = grant{sent, term}
-	g.renew(ctx)
+	g.due.Wake()
+}
+
+// run passes grants on to the network, until ctx ends.
+func (g *gate) run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-g.due:
+		}
+		g.mu.Lock()
+		g.renew(ctx)
+		g.mu.Unlock()
+	}
 }
 
 // follow takes the standing of the plan that the network has now.
@@ -70,7 +89,9 @@ func (g *gate) renew(ctx context.Context) {
 		return
 	}
 	now := g.clock.Now()
+	g.grantMu.Lock()
 	until, withdraw := g.applied.answers(g.me, g.grants, now)
+	g.grantMu.Unlock()
 	if withdraw == g.withdrawn && !until.After(g.until) && !g.failed {
 		return
 	}
@@ -90,6 +111,7 @@ func (s standing) answers(me string, grants map[string]grant, now time.Time) (un
 	if replaceable && s.leaving {
 		return time.Time{}, true
 	}
+	var ends []time.Time
 	for from, g := range grants {
 		end := g.sent.Add(plan.StopAfter)
 		switch {
@@ -98,9 +120,18 @@ func (s standing) answers(me string, grants map[string]grant, now time.Time) (un
 			return time.Time{}, true
 		case from == me && replaceable && !s.local:
 		case from == leader && (!replaceable || len(s.heads) > 2):
-		case end.After(until):
-			until = end
+		default:
+			ends = append(ends, end)
 		}
 	}
-	return until, false
+	// The leader replaces a gateway on the word of half of the heads. One of those must be among the grantors.
+	need := 1
+	if replaceable && !s.local {
+		need = len(s.heads) / 2
+	}
+	if len(ends) < need {
+		return time.Time{}, false
+	}
+	slices.SortFunc(ends, time.Time.Compare)
+	return ends[len(ends)-need], false
 }

@@ -59,6 +59,7 @@ func (s standing) grantors(me string, local bool) []string {
 func (a *Agent) HoldLease(ctx context.Context, g Grantors) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
+	calls.Go(func() { a.net.gate.run(ctx) })
 	ticks, stop := a.clock.Tick(plan.LeaseEvery)
 	defer stop()
 	askers := map[string]*asker{}
@@ -115,7 +116,7 @@ func (a *Agent) ask(ctx context.Context, g Grantors, name string, sent time.Time
 		a.Renewed(sent)
 	}
 	if err == nil {
-		a.net.gate.granted(ctx, name, sent, grant.Term)
+		a.net.gate.granted(name, sent, grant.Term)
 	}
 	return err
 }

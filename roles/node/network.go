@@ -55,7 +55,8 @@ func (n *network) init(me string, net fabric.Network, c clock.Clock, log *slog.L
 	n.routers = map[string]fabric.Router{}
 	n.closed = map[string]bool{}
 	n.wake = make(chan struct{}, 1)
-	n.gate = gate{me: me, net: net, clock: c, log: log, changed: make(loop.Signal, 1), grants: map[string]grant{}}
+	n.gate = gate{me: me, net: net, clock: c, log: log, changed: make(loop.Signal, 1), due: make(loop.Signal, 1),
+		grants: map[string]grant{}}
 }
 
 // deliver takes what changed in the documents of VPCs and hosts. It returns
