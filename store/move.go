@@ -4,8 +4,8 @@ import (
 	"database/sql"
 	"errors"
 	"strconv"
-	"time"
 
+	"eucad/store/clock"
 	"eucad/store/sqldb"
 )
 
@@ -34,6 +34,6 @@ func RaiseEpochOfCopy(c sqldb.Conn) error {
 	if err != nil {
 		return err
 	}
-	return c.Exec(`UPDATE setting SET value = ? WHERE key = ?`, strconv.FormatInt(max(was+1, time.Now().Unix()), 10),
+	return c.Exec(`UPDATE setting SET value = ? WHERE key = ?`, strconv.FormatInt(max(was+1, clock.System.Wall().Unix()), 10),
 		epochSetting)
 }

@@ -37,7 +37,7 @@ type Cloud struct {
 type Host struct {
 	Name, Zone, Address, Version string
 	Node, Head                   bool
-	Gateway                      bool   // the head that has the zone's NAT gateways, and its public addresses in the regime head
+	Gateway                      bool   // the head that has NAT gateways, and in the regime head public addresses
 	Kind                         string // of a node's hypervisor
 	MemoryMiB                    int    // that a node has for guests
 	Lost                         bool

@@ -34,6 +34,7 @@ var ownTime = []struct{ file, function, why string }{
 	{"api/ec2/instance/view.go", "expire", "as viewed"},
 	{"roles/control/control.go", "stepWaiting", "bounds what looking costs this process"},
 	{"roles/control/steps.go", "stepAll", "bounds for how long others wait for the store"},
+	{"roles/sim/database.go", "resign", "the database answers over a socket, or not"},
 	{"store/store.go", "writer", "who wrote for long rests: it is this process that was busy"},
 	{"store/store.go", "batch", "as writer"},
 	{"store/store.go", "more", "as writer"},

@@ -73,10 +73,11 @@ var others = []string{
 	"api/ebs/", "api/query/rest.go", // of EBS's direct APIs, whose test has boto3 compare them
 	"api/ssm/", "store/ssm/", // of SSM, whose test has boto3 compare them
 	"api/kms/", "store/kms/", // of KMS
-	"api/iam/iamtest/",     // that tests expect
-	"api/connect/",         // of EC2 Instance Connect
-	"api/cost/",            // of Cost Explorer
-	"api/query/foreign.go", // of services that are not served
+	"api/iam/iamtest/",         // that tests expect
+	"api/connect/",             // of EC2 Instance Connect
+	"api/cost/",                // of Cost Explorer
+	"api/query/unavailable.go", // of each protocol, while no front end leads
+	"api/query/foreign.go",     // of services that are not served
 }
 
 func startsWith(name string, prefixes []string) bool {

@@ -348,7 +348,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"roles/storage", "hyper roles/loop roles/volume store store/block store/cloud store/place store/audit " +
 		"store/object",
 		"has volume servers do what rows say, by a way that it is given"},
-	{"roles/transfer", "roles/loop store store/cloud",
+	{"roles/transfer", "roles/loop store store/cloud store/object",
 		"does what rows say of objects and disks, by ways that it is given"},
 	{"roles/localdisk", "hyper hyper/disk roles/node roles/peer roles/volume store store/block store/cloud",
 		"moves node-local volumes to a volume server, over connections that it is given"},

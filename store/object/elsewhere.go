@@ -21,7 +21,7 @@ import (
 )
 
 // ErrAway says that Blobs can't be reached, or used: what they have may be sound.
-var ErrAway = cloud.Faultf("ServiceUnavailable",
+var ErrAway = cloud.Faultf(Unavailable,
 	"The external S3 backend for large objects is unavailable. Try again; the cloud's operator can see the cause.")
 
 // elsewhere are Blobs that are not beside the index. Whatever is still there follows in the

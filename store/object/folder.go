@@ -104,4 +104,4 @@ func (f Folder) delete(ctx context.Context, t Target) error {
 	return err
 }
 
-func isNoKey(err error) bool { return cloud.FaultCode(err) == "NoSuchKey" }
+func isNoKey(err error) bool { return cloud.FaultCode(err) == noSuchKey }

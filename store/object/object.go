@@ -217,7 +217,15 @@ func (s *Store) closeReaders() (err error) {
 	return err
 }
 
-var errClosed = cloud.Faultf("ServiceUnavailable", "The service is shutting down; try again.")
+// Codes of faults that our own code compares.
+const (
+	// Unavailable says that the store cannot serve a request now, and that it may be repeated.
+	Unavailable = "ServiceUnavailable"
+
+	noSuchKey = "NoSuchKey"
+)
+
+var errClosed = cloud.Faultf(Unavailable, "The service is shutting down; try again.")
 
 // view calls fn with a consistent view of what was last committed.
 func (s *Store) view(ctx context.Context, fn func(sqldb.Conn) error) error {

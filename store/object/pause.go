@@ -6,7 +6,7 @@ import (
 	"eucad/store/cloud"
 )
 
-var errPaused = cloud.Faultf("ServiceUnavailable", "The cloud is moving to another database; try again.")
+var errPaused = cloud.Faultf(Unavailable, "The cloud is moving to another database; try again.")
 
 // Pause refuses all writes with a retryable error until resume is called. When it returns, the last commit is
 // complete. Reads continue.

@@ -209,7 +209,7 @@ func (t *tx) recordLastID(before int64) error {
 	return t.Exec(`UPDATE state SET last_id = ?`, t.s.last)
 }
 
-var errDatabase = cloud.Faultf("ServiceUnavailable", "The cloud's database is unavailable; try again.")
+var errDatabase = cloud.Faultf(Unavailable, "The cloud's database is unavailable; try again.")
 
 // retryable makes a failure of the database a fault that clients retry.
 func retryable(err error) error {

@@ -354,5 +354,5 @@ func there(v *Version, name, id string) error {
 }
 
 func noKey(name string) error {
-	return cloud.Faultf("NoSuchKey", "The specified key does not exist: %s", cloud.Clip(name))
+	return cloud.Faultf(noSuchKey, "The specified key does not exist: %s", cloud.Clip(name))
 }

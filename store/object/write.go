@@ -207,5 +207,5 @@ func (e *lostError) Unwrap() []error {
 }
 
 // errFull says that there is no room for more.
-var errFull = cloud.Faultf("ServiceUnavailable",
+var errFull = cloud.Faultf(Unavailable,
 	"The cloud's disk for objects is full. Delete some objects, or ask the operator to add space.")

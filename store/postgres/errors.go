@@ -20,8 +20,7 @@ var (
 
 // SQLSTATE codes that callers act on.
 const (
-	UniqueViolation = "23505"
-	DiskFull        = "53100"
+	DiskFull = "53100"
 
 	fenceClosed    = "EU001" // our own; see controlSchema
 	undefinedTable = "42P01"

@@ -63,7 +63,7 @@ func TestQueuedFailureCommitsNothing(t *testing.T) {
 	must(t, w.Begin())
 	must(t, w.Queue(`INSERT INTO t (n) VALUES (?)`, 1))
 	must(t, w.Queue(`INSERT INTO t (n) VALUES (?)`, 1))
-	if err := w.Commit(); postgres.Code(err) != postgres.UniqueViolation {
+	if err := w.Commit(); postgres.Code(err) != "23505" {
 		t.Errorf("commit: %v", err)
 	}
 	if w.Commit() == nil {
