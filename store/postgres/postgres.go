@@ -32,6 +32,8 @@ const (
 )
 
 const (
+	oldestVersion = 14 // of PostgreSQL, which the store's schema needs
+
 	// connectTimeout is per host, and short so that a dead one leaves time for the next.
 	connectTimeout = 2 * time.Second
 
@@ -79,11 +81,15 @@ func Parse(rawURL, passwordFile string) (*Database, error) {
 	return &Database{url: rawURL, config: config}, nil
 }
 
-// checkServer refuses a standby, which lags, and a database that is not in UTF-8. There one row with a character
+// checkServer refuses an old server, a standby, and a database that is not in UTF-8. There one row with a character
 // outside ASCII could fail every statement that reads the JSON of its table.
 func checkServer(ctx context.Context, c *pgconn.PgConn) error {
 	if encoding := c.ParameterStatus("server_encoding"); encoding != "UTF8" {
 		return fmt.Errorf("the database has the encoding %s; create it with ENCODING 'UTF8' TEMPLATE template0", encoding)
+	}
+	version, major := c.ParameterStatus("server_version"), 0
+	if _, err := fmt.Sscanf(version, "%d", &major); err == nil && major < oldestVersion {
+		return fmt.Errorf("the server runs PostgreSQL %s; upgrade it to %d or later", version, oldestVersion)
 	}
 	return pgconn.ValidateConnectTargetSessionAttrsReadWrite(ctx, c)
 }
