@@ -119,6 +119,8 @@ func (r router) mustStay(ctx context.Context, rx store.Rx, all []cloud.Volume, p
 				return false, err
 			case !down && i.Next() != "":
 				return true, nil
+			case !down && i.State == cloud.Running && a.Attachment == cloud.Attaching:
+				return true, nil // QEMU reconnects only to a disk that it has once opened
 			case !down || !i.Holds() || i.State == cloud.Stopped:
 			case a.Holder == host && r.pool.Has(host) && !a.Forced:
 				ownGuests = true

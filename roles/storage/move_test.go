@@ -32,6 +32,24 @@ func TestInterruptedMoveWithoutTarget(t *testing.T) {
 	}
 }
 
+// A move hangs up on QEMU, which fails a hot-plug that is under way.
+func TestVolumeMovesOnlyAfterAttach(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	r := router{NewPools(s.db, nil), "az1", cloud.VolumePool{Shared: "x", Servers: []string{"a", "b"}}}
+	s.write(func(ctx context.Context, tx store.Tx) error {
+		err := store.Instances.Put(ctx, tx, cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Running})
+		for _, state := range []string{cloud.Attaching, cloud.Attached} {
+			v := cloud.Volume{ID: "vol-1", Server: "a",
+				VolumeAttachment: cloud.VolumeAttachment{InstanceID: "i-1", Holder: "b", Attachment: state}}
+			if stays, err := r.mustStay(ctx, tx.Rx, []cloud.Volume{v}, nil); err != nil || stays != (state == cloud.Attaching) {
+				t.Errorf("a volume that is %s stays: %t, %v", state, stays, err)
+			}
+		}
+		return err
+	})
+}
+
 // A newMember has taken nothing of a pool whose one volume was made from snap-1.
 type newMember struct{ volume.Member }
 
