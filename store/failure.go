@@ -153,7 +153,8 @@ func (db *DB) recovered() {
 // with what was asked for, and the next thing may go well.
 func Unusable(err error) bool {
 	return failureOf(err) != nil && !Damaged(err) || cloud.FaultCode(err) == cloud.TooManyCalls ||
-		errors.Is(err, errClosed) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+		errors.Is(err, errClosed) || errors.Is(err, errPaused) ||
+		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // errBody says that what a row holds is not what it should be.
