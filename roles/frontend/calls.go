@@ -33,8 +33,8 @@ type calls struct {
 	suspended  suspensions
 	authorizer *authorizer
 
-	archived bool          // the object store has files of the trail
-	unmended []audit.Event // the last calls before this start, until syncTrail has compared them with those files
+	archived  bool          // the object store has files of the trail
+	unchecked []audit.Event // the last calls before this start, until syncTrail has compared them with those files
 }
 
 func openCalls(
@@ -161,7 +161,7 @@ func (c *calls) mendTrail(ctx context.Context) error {
 		most *= 4
 		last, err = c.lastCalls(ctx, most)
 	}
-	c.unmended = last // a start must not wait for the S3 backend
+	c.unchecked = last // a start must not wait for the S3 backend
 	return err
 }
 

@@ -93,21 +93,21 @@ func (f *FrontEnd) syncTrail(ctx context.Context) error {
 	if !c.archived {
 		return nil
 	}
-	mend := func(ctx context.Context) (err error) {
-		if c.unmended != nil {
-			if err = c.trail.Mend(ctx, c.unmended); err == nil {
-				c.unmended = nil
+	reconstruct := func(ctx context.Context) (err error) {
+		if c.unchecked != nil {
+			if err = c.trail.Mend(ctx, c.unchecked); err == nil {
+				c.unchecked = nil
 			}
 		}
 		return err
 	}
 	if f.opt.Term == nil {
 		return f.untilDone(ctx, "the download of the audit trail", func(ctx context.Context) error {
-			return errors.Join(c.trail.Drain(ctx), mend(ctx))
+			return errors.Join(c.trail.Drain(ctx), reconstruct(ctx))
 		})
 	}
 	return loop.New(clock.System, f.db.Troubles(), "audit upload", uploadEvery, func(ctx context.Context) error {
-		return errors.Join(mend(ctx), c.trail.Upload(ctx))
+		return errors.Join(reconstruct(ctx), c.trail.Upload(ctx))
 	}).Run(ctx)
 }
 

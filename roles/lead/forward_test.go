@@ -227,7 +227,7 @@ func (s *site) checkAdmin(v *server) {
 	}
 }
 
-// checkOnlyFrontEndsForward joins a node, which is told the front ends and may not open a link.
+// checkOnlyFrontEndsForward joins a node, which learns the front ends and may not open a link.
 func (s *site) checkOnlyFrontEndsForward(leader *server) {
 	ctx := context.Background()
 	var token admin.Token

@@ -125,7 +125,7 @@ func (z *headedZone) gateway() *headedHost {
 	return z.hosts[slices.IndexFunc(z.hosts, func(h *headedHost) bool { return h.Name == name })]
 }
 
-// answers returns the public addresses that the host's kernel answers for now.
+// answers returns the public addresses for which the host's kernel answers.
 func (h *headedHost) answers() (addrs []netip.Addr) {
 	for _, r := range h.net.Config().Routers {
 		if r.Exit.IsValid() || !h.net.Answers() {

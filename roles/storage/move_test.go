@@ -32,7 +32,7 @@ func TestInterruptedMoveWithoutTarget(t *testing.T) {
 	}
 }
 
-// A move hangs up on QEMU, which fails a hot-plug that is under way.
+// A move disconnects QEMU, which fails a hot-plug that is under way.
 func TestVolumeMovesOnlyAfterAttach(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

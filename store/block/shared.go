@@ -102,7 +102,7 @@ func (s *Server) superseded(id string) {
 	}
 }
 
-// evict hangs up on the volume's guests, closes it and forgets it. It does not wait, so v.mu may be held.
+// evict disconnects the volume's guests, closes it and forgets it. It does not wait, so v.mu may be held.
 func (v *volume) evict() {
 	if !v.moved.CompareAndSwap(false, true) {
 		return
