@@ -34,6 +34,6 @@ func RaiseEpochOfCopy(c sqldb.Conn) error {
 	if err != nil {
 		return err
 	}
-	return c.Exec(`UPDATE setting SET value = ? WHERE key = ?`, strconv.FormatInt(max(was+1, clock.System.Wall().Unix()), 10),
-		epochSetting)
+	next := max(was+1, clock.System.Wall().Unix())
+	return c.Exec(`UPDATE setting SET value = ? WHERE key = ?`, strconv.FormatInt(next, 10), epochSetting)
 }
