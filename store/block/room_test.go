@@ -56,7 +56,7 @@ func TestFloor(t *testing.T) {
 	if left := int64(fs.Bavail) * fs.Bsize; left < 2<<20 {
 		t.Errorf("%d bytes are left for others", left)
 	}
-	c, err = s.open("vol-1", "", 0)
+	second, err := s.open("vol-1", "", 0)
 	must(t, err)
-	must(t, c.write(zeros[:], 0))
+	must(t, second.write(zeros[:], 0))
 }
