@@ -52,12 +52,15 @@ var (
 	grantsRetirable = grants.Where("retiring = ?1 AND id > ?2") + " LIMIT ?3"
 )
 
+// NoLimit is the limit of a listing that returns all rows. PostgreSQL refuses a negative one.
+const NoLimit = 1<<31 - 1
+
 // FindGrant returns a grant, and whether it exists.
 func FindGrant(ctx context.Context, r store.Reader, id string) (Grant, bool, error) {
 	return grants.Find(ctx, r, id)
 }
 
-// Grants returns up to limit grants on k (-1: all) whose IDs sort after the given one.
+// Grants returns up to limit grants on k whose IDs sort after the given one.
 // grantee, if set, is the ID of the Principal to select.
 func (k *Key) Grants(ctx context.Context, r store.Reader, grantee, after string, limit int) ([]Grant, error) {
 	if grantee == "" {
@@ -74,7 +77,7 @@ func RetirableGrants(ctx context.Context, r store.Reader, retiring, after string
 // AddGrant stores g and returns its ID. If an equal grant with the same name exists, it returns that one's.
 func (k *Key) AddGrant(ctx context.Context, tx store.Tx, g Grant) (string, error) {
 	if g.Name != "" {
-		earlier, err := k.Grants(ctx, tx, g.Grantee.ID, "", -1)
+		earlier, err := k.Grants(ctx, tx, g.Grantee.ID, "", NoLimit)
 		if err != nil {
 			return "", err
 		}

@@ -152,7 +152,7 @@ func CustomerKey(ctx context.Context, r store.Reader, account, id string) (Key, 
 
 // RetainedKeys returns the ARNs of an account's customer managed keys that are not pending deletion, by ID.
 func RetainedKeys(ctx context.Context, r store.Reader, account string) (map[string]string, error) {
-	all, err := ListKeys(ctx, r, account, "", -1)
+	all, err := ListKeys(ctx, r, account, "", NoLimit)
 	arns := map[string]string{}
 	for _, k := range all {
 		if !k.Managed() && k.State != PendingDeletion {

@@ -80,7 +80,7 @@ func (k *Key) destroy(ctx context.Context, tx store.Tx) error {
 			return err
 		}
 	}
-	granted, err := k.Grants(ctx, tx, "", "", -1)
+	granted, err := k.Grants(ctx, tx, "", "", NoLimit)
 	if err != nil {
 		return err
 	}
