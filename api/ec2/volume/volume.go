@@ -93,7 +93,11 @@ func (s *Server) wireVolume(v *cloud.Volume, tags []cloud.Tag) wire.Volume {
 		Tags:               action.WireTags(tags),
 	}
 	w.VolumeInitializationRate = action.Opt(v.InitializationRate)
-	for _, a := range v.Attachments() {
+	attachments := v.Attachments() // the one that changed last comes first, which depends on timing
+	slices.SortFunc(attachments, func(a, b cloud.VolumeAttachment) int {
+		return cmp.Or(a.Attached.Compare(b.Attached), cmp.Compare(a.InstanceID, b.InstanceID))
+	})
+	for _, a := range attachments {
 		w.Attachments = append(w.Attachments, wire.VolumeAttachment{VolumeId: &v.ID, InstanceId: &a.InstanceID,
 			Device: &a.Device, State: new(stateOf(a)), AttachTime: &a.Attached, DeleteOnTermination: &a.DeleteOnTermination})
 	}
