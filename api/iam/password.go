@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"slices"
+	"time"
 
 	"eucad/api/query"
 	"eucad/store"
@@ -17,6 +18,9 @@ const passwordRounds = 600_000
 
 // hashing admits one hash at a time, so that tenants cannot occupy all CPUs of the front end.
 var hashing = make(chan struct{}, 1)
+
+// maxHashWait is well within a call's deadline, after which the caller would get an internal error.
+const maxHashWait = 15 * time.Second
 
 // A passwordChange creates or updates a login profile.
 type passwordChange struct {
@@ -86,6 +90,8 @@ func (c *passwordChange) hash(ctx context.Context, p *iam.LoginProfile) ([]byte,
 	select {
 	case hashing <- struct{}{}:
 		defer func() { <-hashing }()
+	case <-time.After(maxHashWait):
+		return nil, cloud.Faultf(cloud.TooManyCalls, "Too many passwords are being changed. Try again.")
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
