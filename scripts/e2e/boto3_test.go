@@ -30,9 +30,10 @@ func TestBoto3(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := h.ok("/usr/bin/python3", script, url, h.Dir, image, "echo >"+gate+"; cat "+gate+"ed")
-	if !strings.HasSuffix(out, "all is well") {
-		t.Errorf("scenario said %q", out)
+	// The scenario boots guests three times in a row, and each boot may take as long as any wait.
+	out, err := h.within(3*patience, "/usr/bin/python3", script, url, h.Dir, image, "echo >"+gate+"; cat "+gate+"ed")
+	if err != nil || !strings.HasSuffix(out, "all is well") {
+		t.Fatalf("scenario.py: %v\n%s", err, out)
 	}
 	h.clean()
 }
