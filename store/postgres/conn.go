@@ -5,15 +5,13 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"eucad/store/sqldb"
 )
 
 // A Conn implements sqldb.Conn. Term.Writer, Term.Reader and Database.Connect make one.
 type Conn struct {
 	life   context.Context
-	config *pgconn.Config
+	config sessionConfig
 	begin  string
 	fence  string // the statement that follows begin, on a writer
 	term   *Term  // of a writer

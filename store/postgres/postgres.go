@@ -43,8 +43,9 @@ const (
 
 // A Database says how to reach a cloud's database. It holds no connection.
 type Database struct {
-	url    string
-	config *pgconn.Config
+	url     string
+	config  *pgconn.Config
+	servers *serverList
 }
 
 // Parse reads a URL in libpq's form, which may list several hosts. The password is the first line of
@@ -78,7 +79,7 @@ func Parse(rawURL, passwordFile string) (*Database, error) {
 	}
 	config.DialFunc = dialer.DialContext
 	config.ValidateConnect = checkServer
-	return &Database{url: rawURL, config: config}, nil
+	return &Database{url: rawURL, config: config, servers: newServerList(config)}, nil
 }
 
 // checkServer refuses an old server, a standby, and a database that is not in UTF-8. There one row with a character
@@ -135,11 +136,17 @@ func (d *Database) Through(wrap func(net.Conn) (net.Conn, error)) *Database {
 		}
 		return wrap(c)
 	}
-	return &Database{url: d.url, config: config}
+	return &Database{url: d.url, config: config, servers: d.servers}
+}
+
+// A sessionConfig says where a session connects, and with which settings.
+type sessionConfig struct {
+	*pgconn.Config
+	servers *serverList
 }
 
 // sessionConfig returns the settings of a session that works in a schema.
-func (d *Database) sessionConfig(schema Schema, settings map[string]string) *pgconn.Config {
+func (d *Database) sessionConfig(schema Schema, settings map[string]string) sessionConfig {
 	config := d.config.Copy()
 	maps.Copy(config.RuntimeParams, map[string]string{
 		"application_name": "eucad", "search_path": string(schema), "client_encoding": "UTF8",
@@ -158,5 +165,5 @@ func (d *Database) sessionConfig(schema Schema, settings map[string]string) *pgc
 		})
 	}
 	maps.Copy(config.RuntimeParams, settings)
-	return config
+	return sessionConfig{config, d.servers}
 }

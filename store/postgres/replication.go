@@ -22,9 +22,9 @@ func (d *Database) Replication(ctx context.Context) (Replication, error) {
 		return Replication{}, err
 	}
 	defer c.Close()
-	hosts := map[string]bool{d.config.Host: true}
-	for _, f := range d.config.Fallbacks {
-		hosts[f.Host] = true
+	hosts := map[string]bool{}
+	for _, routes := range d.servers.routes {
+		hosts[routes[0].Host] = true
 	}
 	r := Replication{Hosts: len(hosts)}
 	var names string

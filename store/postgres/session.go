@@ -31,16 +31,16 @@ type statement struct {
 
 // openSession connects to the primary. The session is closed when life ends. Nothing is ever cancelled
 // at the server, because a cancelled COMMIT reports success before it is replicated.
-func openSession(life context.Context, config *pgconn.Config) (*session, error) {
+func openSession(life context.Context, to sessionConfig) (*session, error) {
 	s := &session{statements: map[string]*statement{}}
-	config = config.Copy()
+	config := to.Copy()
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if n.SeverityUnlocalized == "WARNING" {
 			s.warning = n.Message
 		}
 	}
 	var err error
-	if s.pg, err = pgconn.ConnectConfig(life, config); err != nil {
+	if s.pg, err = to.servers.connect(life, config); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	socket := s.pg.Conn()
