@@ -26,7 +26,7 @@ var statuses = map[string]int{
 	"ServiceQuotaExceededException": 403, "ReplicationConfigurationNotFoundError": 404, "RequestTimeTooSkewed": 403,
 	"ServerSideEncryptionConfigurationNotFoundError": 404, "ServiceUnavailable": 503, "SignatureDoesNotMatch": 403,
 	"InvalidPartNumber": 416, "SlowDown": 503, "AccountProblem": 403, "NoSuchResource": 404,
-	"NoSuchConfiguration": 404, "AccessForbidden": 403, "ExpiredToken": 400,
+	"NoSuchConfiguration": 404, "AccessForbidden": 403, "ExpiredToken": 400, cloud.Unavailable: 503,
 }
 
 // statusOf returns the HTTP status of an error. Only a Fault is the client's.
@@ -61,8 +61,11 @@ func (c *call) faultOf(err error) *cloud.Fault {
 		return &cloud.Fault{Code: code, Msg: e.Detail}
 	}
 	if f, ok := errors.AsType[*cloud.Fault](err); ok {
-		if f.Code == cloud.TooManyCalls {
+		switch f.Code {
+		case cloud.TooManyCalls:
 			return &cloud.Fault{Code: "SlowDown", Msg: f.Msg}
+		case cloud.Unavailable:
+			return &cloud.Fault{Code: "ServiceUnavailable", Msg: f.Msg}
 		}
 		return f
 	}

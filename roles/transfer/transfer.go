@@ -162,7 +162,7 @@ func (m *Mover) do(ctx context.Context, t cloud.Transfer) error {
 		return err
 	}
 	why := ""
-	if f, ok := errors.AsType[*cloud.Fault](err); ok && f.Code != object.Unavailable {
+	if f, ok := errors.AsType[*cloud.Fault](err); ok && f.Code != object.Unavailable && !store.Unusable(err) {
 		why = "ClientError: " + f.Msg
 	} else if m.db.Now().Sub(began) > tryFor {
 		why = "ServerError: an internal error occurred; see the front end's log."

@@ -54,6 +54,7 @@ const (
 	NoKeyPair     = "InvalidKeyPair.NotFound"
 	NoSuchEntity  = "NoSuchEntity"
 	TooManyCalls  = "RequestLimitExceeded"
+	Unavailable   = "Unavailable"
 
 	EntityExists = "EntityAlreadyExists"
 	NotSigned    = "MissingAuthenticationToken"
