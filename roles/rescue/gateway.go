@@ -144,9 +144,15 @@ var errNoSuccessor = errors.New("no head of the zone is reachable")
 func (r *Rescuer) takeoverDue(ctx context.Context, k cloud.Cluster, next string,
 	drained map[string]bool) (bool, error) {
 	old, _ := k.FindHead(k.Head)
-	switch up := r.Silence(old.Name) < plan.LeaseTime; {
-	case up:
+	switch early := r.Silence(old.Name) < plan.LeaseTime; {
+	case early && r.known(old.Name):
 		return drained[old.Name] && next != "" && !drained[next] && old.Growth == k.Growth, nil
+	case early: // this leader has just started, but the heads know for how long the gateway has been silent
+		if next == "" || old.Growth != k.Growth {
+			return false, nil
+		}
+		over, _ := r.leaseOver(ctx, k, 0) // heads that do not answer yet are no trouble
+		return over, nil
 	case next == "":
 		return false, errNoSuccessor
 	case old.Growth != k.Growth:
