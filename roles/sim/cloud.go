@@ -32,6 +32,9 @@ type Options struct {
 	// Begin with config.Default.
 	Config config.Config
 
+	// Database, when not nil, is how Start reaches Config.Database: through a link that fails, for example.
+	Database *postgres.Database
+
 	Zones []string // that there are, in order
 
 	// Clock is what the cloud goes by; nil: clock.System. A host may have another.

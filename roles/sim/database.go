@@ -40,14 +40,15 @@ func (c *Cloud) lead(ctx context.Context) error {
 }
 
 // takeOver starts a term without an election. It returns nil for a cloud in SQLite.
-func (c *Cloud) takeOver(ctx context.Context) (*postgres.Term, error) {
-	cfg := c.opt.Config
+func (c *Cloud) takeOver(ctx context.Context) (_ *postgres.Term, err error) {
+	cfg, db := c.opt.Config, c.opt.Database
 	if cfg.Database == "" {
 		return nil, nil
 	}
-	db, err := postgres.Parse(cfg.Database, cfg.DatabasePasswordFile)
-	if err != nil {
-		return nil, err
+	if db == nil {
+		if db, err = postgres.Parse(cfg.Database, cfg.DatabasePasswordFile); err != nil {
+			return nil, err
+		}
 	}
 	e := db.Election()
 	defer e.Close()

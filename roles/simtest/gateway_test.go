@@ -22,6 +22,8 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/postgres"
+	"eucad/store/postgres/pgtest"
 )
 
 // takeoverTime is the longest that public addresses may be silent after a gateway's death, while there is a leader.
@@ -35,6 +37,9 @@ type headedZone struct {
 	far    *headedHost
 	public []netip.Addr // of the instances of hosts, and of a NAT gateway
 
+	link    *pgtest.Link // to the database; nil with SQLite
+	clients *ledger      // nil: none
+
 	broken *headedHost                  // nil: none
 	guests map[string]map[string]uint64 // the boots that must go on, by host and instance
 }
@@ -45,10 +50,13 @@ type headedHost struct {
 	net    *netsim.Network
 }
 
-func newHeadedZone(t *testing.T, dir string, heads int, regime plan.Regime) *headedZone {
+func newHeadedZone(t *testing.T, dir string, heads int, regime plan.Regime, link *pgtest.Link) *headedZone {
 	o := options(dir, pool)
 	o.Lossy, o.SharedPool, o.Zones, o.Config.Regime = true, true, zones[:2], string(regime)
-	z := &headedZone{frontEnd: openFrontEnd(t, sim.New(o), 1), guests: map[string]map[string]uint64{}}
+	if link != nil {
+		o.Config.Database, o.Database = link.Database.String(), link.Database
+	}
+	z := &headedZone{frontEnd: openFrontEnd(t, sim.New(o), 1), link: link, guests: map[string]map[string]uint64{}}
 	t.Cleanup(func() {
 		if err := z.cloud.Close(); err != nil {
 			t.Error(err)
@@ -135,7 +143,9 @@ func (h *headedHost) answers() (addrs []netip.Addr) {
 			addrs = append(addrs, a)
 		}
 		for _, p := range r.Ports {
-			addrs = append(addrs, p.Public)
+			if p.Public.IsValid() {
+				addrs = append(addrs, p.Public)
+			}
 		}
 		for _, w := range r.Ways {
 			if w.Source.IsValid() {
@@ -202,22 +212,23 @@ type hostFault struct {
 	begin  func(*headedHost) (end func())
 }
 
-var hostFaults = []hostFault{
-	{"power", false, func(h *headedHost) func() {
+var (
+	powerLoss = hostFault{"power", false, func(h *headedHost) func() {
 		h.Kill()
 		h.Driver.RebootHost()
 		h.net = netsim.New()
 		h.SetNetwork(h.net)
 		return h.Boot
-	}},
-	{"kill", true, func(h *headedHost) func() { h.Kill(); return h.Boot }},
-	{"freeze", true, func(h *headedHost) func() { h.Freeze(true); return func() { h.Freeze(false) } }},
-	{"cut", false, func(h *headedHost) func() {
+	}}
+	kill   = hostFault{"kill", true, func(h *headedHost) func() { h.Kill(); return h.Boot }}
+	freeze = hostFault{"freeze", true, func(h *headedHost) func() { h.Freeze(true); return func() { h.Freeze(false) } }}
+	cutOff = hostFault{"cut", false, func(h *headedHost) func() {
 		cut := func(on bool) { h.CutHead(on); h.CutFrontEnd(on) }
 		cut(true)
 		return func() { cut(false) }
-	}},
-}
+	}}
+	hostFaults = []hostFault{powerLoss, kill, freeze, cutOff}
+)
 
 // suffer has a host fail for some time, while there is no leader at first, and then return. It returns how long after
 // the fault began the zone had another gateway that answered, and the host's instances ran on others; 0 is never.
@@ -229,9 +240,7 @@ func (z *headedZone) suffer(h *headedHost, f hostFault, lasts, leaderless time.D
 	z.broken = h
 	repair := f.begin(h)
 	if leaderless > 0 {
-		if err := z.cloud.Stop(); err != nil {
-			z.t.Fatal(err)
-		}
+		z.loseLeader()
 	}
 	for since := time.Duration(0); since < max(lasts, leaderless)+20*time.Second; since = time.Since(start) {
 		if since >= leaderless && z.cloud.FrontEnd() == nil {
@@ -242,6 +251,7 @@ func (z *headedZone) suffer(h *headedHost, f hostFault, lasts, leaderless time.D
 			repair = nil
 		}
 		answered := z.check(f.copies)
+		z.clients.step()
 		moved := 0
 		for _, o := range z.hosts {
 			for id := range o.running() {
@@ -258,10 +268,28 @@ func (z *headedZone) suffer(h *headedHost, f hostFault, lasts, leaderless time.D
 		}
 		time.Sleep(time.Second / 2)
 	}
+	z.settle()
+	return takeover, failover
+}
+
+// loseLeader stops the front end. On PostgreSQL it can write nothing more, as if it had died.
+func (z *headedZone) loseLeader() {
+	if z.link != nil {
+		z.link.SetCut(true)
+		defer z.link.SetCut(false)
+	}
+	if err := z.cloud.Stop(); err != nil && !postgres.Unavailable(err) {
+		z.t.Fatal(err)
+	}
+}
+
+// settle ends a fault.
+func (z *headedZone) settle() {
+	z.t.Helper()
+	z.clients.rest()
 	z.broken = nil
 	z.noteGuests()
 	z.checkSettled()
-	return takeover, failover
 }
 
 // checkSettled checks a zone whose hosts are all up.
@@ -284,7 +312,7 @@ func (z *headedZone) checkSettled() {
 func inHeadedZone(t *testing.T, heads int, regime plan.Regime, play func(*testing.T, *headedZone)) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // see TestSeeds
 	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) { play(t, newHeadedZone(t, dir, heads, regime)) })
+	synctest.Test(t, func(t *testing.T) { play(t, newHeadedZone(t, dir, heads, regime, nil)) })
 }
 
 // The gateway fails in each way, so that each of three heads has its turn.
@@ -296,7 +324,7 @@ func TestGatewayTakeover(t *testing.T) {
 	}{
 		{plan.Head, hostFaults, 0, takeoverTime},
 		{plan.Head, hostFaults[:1], 15 * time.Second, takeoverTime},     // it held the leader
-		{plan.Head, hostFaults[2:], time.Minute, 80 * time.Second},      // and the database's primary
+		{plan.Head, hostFaults[2:], 40 * time.Second, takeoverTime},     // and the database's primary
 		{plan.Edge, hostFaults[1:], 0, plan.MoveAfter + 15*time.Second}, // the addresses of its instances wait for those
 	} {
 		t.Run(fmt.Sprint(tt.regime, ",", tt.leaderless), func(t *testing.T) {
@@ -317,16 +345,15 @@ func TestGatewayTakeover(t *testing.T) {
 // With two heads the gateway is replaced too, but a head's instances stay: it grants its own lease.
 func TestTwoHeads(t *testing.T) {
 	inHeadedZone(t, 2, plan.Head, func(t *testing.T, z *headedZone) {
-		cut, power := hostFaults[3], hostFaults[0]
-		if takeover, _ := z.suffer(z.hosts[1], power, time.Minute, 0); takeover != 1 || z.gateway() != z.hosts[0] {
+		if takeover, _ := z.suffer(z.hosts[1], powerLoss, time.Minute, 0); takeover != 1 || z.gateway() != z.hosts[0] {
 			t.Error("the loss of the other head has disturbed the gateway")
 		}
-		takeover, failover := z.suffer(z.hosts[0], cut, 70*time.Second, 0)
+		takeover, failover := z.suffer(z.hosts[0], cutOff, 70*time.Second, 0)
 		if takeover == 0 || takeover > takeoverTime || failover != 0 {
 			t.Errorf("takeover after %v, failover after %v; want only a takeover", takeover, failover)
 		}
-		z.suffer(z.hosts[1], power, 70*time.Second, time.Minute)
-		if _, failover := z.suffer(z.hosts[2], power, time.Minute, 0); failover == 0 {
+		z.suffer(z.hosts[1], powerLoss, 70*time.Second, time.Minute)
+		if _, failover := z.suffer(z.hosts[2], powerLoss, time.Minute, 0); failover == 0 {
 			t.Error("the node's instance has not failed over")
 		}
 	})
@@ -344,7 +371,7 @@ func TestHeadAddedUnnoticed(t *testing.T) {
 				if _, err := z.cloud.AddHosts(t.Context(), o); err != nil {
 					t.Fatal(err)
 				}
-				return hostFaults[3].begin(h)
+				return cutOff.begin(h)
 			}}
 			if _, failover := z.suffer(gateway, unnoticed, 70*time.Second, 0); failover != 0 || z.gateway() != gateway {
 				t.Errorf("%d heads and a new one: the gateway or its instance was replaced", heads)
