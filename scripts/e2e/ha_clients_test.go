@@ -41,13 +41,15 @@ type gapMeter struct {
 	longest time.Duration
 }
 
-func (m *gapMeter) success() {
+// success returns the time since the previous one.
+func (m *gapMeter) success() (gap time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.last.IsZero() {
-		m.longest = max(m.longest, time.Since(m.last))
+		gap = time.Since(m.last)
 	}
-	m.last = time.Now()
+	m.last, m.longest = time.Now(), max(m.longest, gap)
+	return gap
 }
 
 // gap waits for the next success, and returns the longest gap so far.

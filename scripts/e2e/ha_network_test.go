@@ -121,7 +121,9 @@ func (h *haLab) watchAddresses() (outages map[*haGuest]*gapMeter, stop func()) {
 				return
 			}
 			if m := meters[from.String()]; m != nil && n > 0 && ipv4.ICMPType(packet[0]) == ipv4.ICMPTypeEchoReply {
-				m.success()
+				if gap := m.success(); gap > 3*time.Second {
+					t.Logf("%s %s answers after %s", time.Now().UTC().Format(time.TimeOnly), from, gap.Round(time.Second))
+				}
 			}
 		}
 	})
