@@ -100,6 +100,17 @@ func TestGate(t *testing.T) {
 	world.reaches("203.0.113.130:80", "203.0.113.9")
 	answers("after the takeover", second)
 
+	// A former gateway keeps a lease as a node, so it must withdraw even if the rest of its new plan fails.
+	broken := dual(behind(first, spread(hosts, nil, nil, []fabric.Port{p}))[1])
+	broken.CIDRs = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/30")}
+	c := fabric.Config{Routers: []fabric.Router{broken}, IPv6Range: rangeIPv6, Gated: true}
+	if err := second.Apply(t.Context(), c); err == nil {
+		t.Fatal("an invalid router was applied")
+	}
+	answers("after a plan that has failed", nil)
+	follow(second, true)
+	answers("as the gateway again", second)
+
 	renew(second, 0)
 	answers("after a withdrawal", nil)
 	follow(second, false)

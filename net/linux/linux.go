@@ -424,8 +424,11 @@ func (f *Fabric) setPublic(p netip.Prefix) error {
 }
 
 func (f *Fabric) applyRouter(cfg fabric.Router) error {
-	if r := f.routers[cfg.ID]; r != nil && cfg.Rev != 0 && cfg.Rev == r.rev {
-		return nil
+	if r := f.routers[cfg.ID]; r != nil {
+		r.yielded = cfg.Exit.IsValid()
+		if cfg.Rev != 0 && cfg.Rev == r.rev {
+			return nil
+		}
 	}
 	if err := cfg.Check(); err != nil {
 		return err

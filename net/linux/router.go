@@ -42,6 +42,7 @@ type router struct {
 
 	cfg      fabric.Router // as applied last
 	rev      uint64        // of what was applied without an error; 0: look again
+	yielded  bool          // the newest config has the exit elsewhere, even if it could not be applied
 	swept    bool          // taps of earlier processes are dealt with
 	names    []netip.Addr  // DNS servers that run
 	zone     *dns.Zone     // what they know, of zoned
