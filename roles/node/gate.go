@@ -12,6 +12,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/plan"
 	"eucad/store/clock"
+	"eucad/store/cloud"
 )
 
 // A gate decides how long the host may answer for public addresses; see plan.GatewayAfter. It follows the plan that
@@ -105,6 +106,18 @@ func (g *gate) renew(ctx context.Context) {
 	g.until, g.withdrawn, g.failed = until, withdraw, err != nil
 }
 
+// quorum returns how many grants the host needs to answer. The leader gives its addresses to another host on the word
+// of half of the heads, so one of those must be among the grantors.
+func (s standing) quorum() int {
+	switch {
+	case s.local || len(s.heads) < cloud.RedundantHeads:
+		return 1
+	case s.head: // it is neither asked about itself nor its own grantor
+		return len(s.heads) / 2
+	}
+	return len(s.heads)/2 + 1
+}
+
 // answers returns until when the host me may answer with these grants, or that it must stop at once.
 func (s standing) answers(me string, grants map[string]grant, now time.Time) (until time.Time, withdraw bool) {
 	replaceable := s.gateway && s.several()
@@ -124,11 +137,7 @@ func (s standing) answers(me string, grants map[string]grant, now time.Time) (un
 			ends = append(ends, end)
 		}
 	}
-	// The leader replaces a gateway on the word of half of the heads. One of those must be among the grantors.
-	need := 1
-	if replaceable && !s.local {
-		need = len(s.heads) / 2
-	}
+	need := s.quorum()
 	if len(ends) < need {
 		return time.Time{}, false
 	}

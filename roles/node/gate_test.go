@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,17 +35,20 @@ func TestLeaseWithBusyNetwork(t *testing.T) {
 	})
 }
 
-// The heads that keep a gateway answering and those that let the leader replace it must have one in common.
+// The heads that keep a host answering and those that let the leader replace it must have one in common.
 func TestGatewayQuorum(t *testing.T) {
 	now, names := time.Now(), []string{"a", "b", "c", "d", "e", "f"}
 	for heads := 3; heads <= len(names); heads++ {
-		s := standing{heads: names[:heads], head: true, gateway: true}
-		grants := map[string]grant{}
-		for _, name := range s.heads[1:] {
-			grants[name] = grant{sent: now}
-			replaced := 2*(heads-1-len(grants)) >= heads
-			if until, _ := s.answers("a", grants, now); until.After(now) == replaced {
-				t.Errorf("%d heads, %d grant: answers = %v, and replaced = %[3]v", heads, len(grants), replaced)
+		for me, s := range map[string]standing{"a": {head: true, gateway: true}, "b": {head: true}, "node": {}} {
+			s.heads = names[:heads]
+			others := slices.DeleteFunc(slices.Clone(s.heads), func(name string) bool { return name == me })
+			grants := map[string]grant{}
+			for _, name := range others {
+				grants[name] = grant{sent: now}
+				replaced := 2*(len(others)-len(grants)) >= heads
+				if until, _ := s.answers(me, grants, now); until.After(now) == replaced {
+					t.Errorf("%s with %d of %d heads: answers = %v, and replaced = %[4]v", me, len(grants), heads, replaced)
+				}
 			}
 		}
 	}

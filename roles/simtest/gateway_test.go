@@ -361,7 +361,7 @@ func TestTwoHeads(t *testing.T) {
 
 // A head that is cut off before it learns of a further head follows the old rules, so nothing is taken from it.
 func TestHeadAddedUnnoticed(t *testing.T) {
-	for _, heads := range []int{1, 2} {
+	for _, heads := range []int{1, 2, 3} {
 		inHeadedZone(t, heads, plan.Head, func(t *testing.T, z *headedZone) {
 			gateway := z.hosts[0]
 			unnoticed := hostFault{"cut", false, func(h *headedHost) func() {

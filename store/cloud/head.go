@@ -46,7 +46,7 @@ func (c *Cluster) PutHead(h Head) {
 	_, known := c.FindHead(h.Name)
 	c.Heads = append(c.without(h.Name), h)
 	slices.SortFunc(c.Heads, func(a, b Head) int { return cmp.Compare(a.Name, b.Name) })
-	if n := len(c.Heads); !known && n > 1 && n <= RedundantHeads {
+	if n := len(c.Heads); !known && (n%2 == 0 || n == RedundantHeads) { // each even head raises the quorum
 		c.Growth++
 	}
 	c.setGateway(cmp.Or(c.Head, h.Name))
