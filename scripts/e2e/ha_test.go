@@ -36,7 +36,14 @@ func TestHighAvailability(t *testing.T) {
 	h.guests[0].checkWriting()
 	h.addGuests("host2", "host3")
 
-	for _, fault := range []hostFault{powerLoss, freeze, cutOff} {
+	h.run("database", func() {
+		h.run("failover", func() { h.disturb(func(*haClients) { h.do("database", "failover") }) })
+		h.run("lost_commit", func() { h.disturb(func(*haClients) { h.do("database", "lose-commit") }) })
+		h.run("full_disk", func() { h.disturb(h.fillDatabase) })
+		h.run("stopped", func() { h.disturb(h.stopDatabase) })
+	})
+	h.run("handover", func() { h.handOver() })
+	for _, fault := range []hostFault{freeze, cutOff, powerLoss} {
 		h.run(fault.begin, func() {
 			first := h.gateway()
 			h.run("every_role", func() {
@@ -48,12 +55,6 @@ func TestHighAvailability(t *testing.T) {
 			}
 		})
 	}
-	h.run("database", func() {
-		h.run("failover", func() { h.disturb(func(*haClients) { h.do("database", "failover") }) })
-		h.run("full_disk", func() { h.disturb(h.fillDatabase) })
-		h.run("stopped", func() { h.disturb(h.stopDatabase) })
-	})
-	h.run("handover", func() { h.handOver() })
 
 	for _, g := range h.guests {
 		g.checkWhole()

@@ -149,6 +149,7 @@ lab_database() {
 		for host in "${ha_hosts[@]}"; do ! healthy "$host" || ha_shell "$host" systemctl "$command" patroni & done
 		wait
 		;;
+	lose-commit) database_lose_commit ;;
 	fill) database_fill ;;
 	free) for host in "${ha_hosts[@]}"; do ! up "$host" || on "$host" rm -f "$ha_filler"; done ;;
 	*) die "scripts/lab database has no command \"$command\"; run scripts/lab for the list" ;;
@@ -209,6 +210,24 @@ database_switchover() {
 	await "$1 to become the primary" is_member Leader "$1"
 	ha_shell "$standby" systemctl start patroni
 	await_database
+}
+
+# database_lose_commit ends the session of eucad's next write after it has committed, and before it gets its answer.
+# A commit waits between those two for as long as the WAL senders are stopped.
+database_lose_commit() {
+	local primary senders
+	await_database
+	primary=$(database_member Leader)
+	mapfile -t senders < <(sql "$primary" 'SELECT pid FROM pg_stat_replication')
+	on "$primary" kill -STOP "${senders[@]}"
+	(await "a write of eucad" end_waiting_writer "$primary") || local failed=1
+	on "$primary" kill -CONT "${senders[@]}"
+	[ -z "${failed-}" ]
+}
+
+end_waiting_writer() {
+	sql "$1" "SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+		WHERE application_name = 'eucad writer' AND wait_event = 'SyncRep'" | grep t
 }
 
 # database_fill fills the primary's disk. fallocate is fast, but leaves a few blocks.
