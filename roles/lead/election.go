@@ -49,6 +49,8 @@ type election struct {
 	seen  postgres.Leader
 	since time.Time // when seen was first read; zero before the first read
 
+	rollback rollbackWatch
+
 	term     *term // until it is completely closed
 	lastTerm int64 // the last that this process held
 
@@ -134,9 +136,10 @@ func (e *election) step(ctx, candidate context.Context) error {
 
 func (e *election) beat(ctx context.Context) error {
 	sent := time.Now()
-	err := e.conn.Beat(ctx, e.term.Term)
+	beats, err := e.conn.Beat(ctx, e.term.Term)
 	switch {
 	case err == nil:
+		e.rollback.observe(postgres.Leader{Term: e.term.Number, Beats: beats})
 		e.term.renew(sent)
 		e.router.wake()
 	case errors.Is(err, postgres.ErrTermEnded):
@@ -147,10 +150,14 @@ func (e *election) beat(ctx context.Context) error {
 
 func (e *election) observe(ctx context.Context) error {
 	now, err := e.conn.Leader(ctx)
-	if err == nil && (now != e.seen || e.since.IsZero()) {
+	if err != nil {
+		return err
+	}
+	e.rollback.observe(now)
+	if now != e.seen || e.since.IsZero() {
 		e.seen, e.since = now, time.Now()
 	}
-	return err
+	return nil
 }
 
 // followLeader forwards calls to the leader, as long as its heartbeats are seen.
@@ -208,6 +215,7 @@ func (e *election) takeOver(ctx, candidate context.Context) error {
 		return fmt.Errorf("take over: %w", err)
 	}
 	slog.Info("taking over as the leader", "term", won.Number, "previous", e.seen.Holder)
+	e.rollback.confirm()
 	e.router.follow(nil)
 	e.term, e.lastTerm = newTerm(e.member, won, sent), won.Number
 	go e.term.run(candidate)
@@ -307,6 +315,8 @@ func (e *election) noteDatabase(err error) {
 
 func (e *election) noteProblem() {
 	e.troubles.Note("this front end's ability to lead", e.problem(), "fix the cause, then run: systemctl restart eucad")
+	e.troubles.Note("the content of the database", e.rollback.lost, "find out why the failover lost them, and see "+
+		"docs/front-ends.md#if-the-database-loses-commits; a restart of eucad clears this")
 	e.troubles.Note("the connection to the leader", e.router.current().leader.problem(),
 		"check that this host can reach the leader's --peer-listen address, and that it has joined the cloud")
 }

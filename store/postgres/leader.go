@@ -150,21 +150,21 @@ func startTerm(c *Conn, seen Leader, holder, address string) error {
 	return c.Exec(`UPDATE fence SET term = ?`, term)
 }
 
-// Beat shows the other front ends that t's leader is alive. If t was superseded, it ends t.
-func (e *Election) Beat(ctx context.Context, t *Term) error {
+// Beat shows the other front ends that t's leader is alive, and returns the term's number of heartbeats. If t was
+// superseded, it ends t.
+func (e *Election) Beat(ctx context.Context, t *Term) (beats int64, err error) {
 	if t.life.Err() != nil {
-		return context.Cause(t.life)
+		return 0, context.Cause(t.life)
 	}
-	err := e.with(ctx, func(c *Conn) error {
-		var beats int64
+	err = e.with(ctx, func(c *Conn) error {
 		return c.Row(`UPDATE leader SET beats = beats + 1 WHERE term = ? AND holder = ? RETURNING beats`,
 			t.Number, t.holder).Scan(&beats)
 	})
 	if errors.Is(err, sql.ErrNoRows) {
 		t.End(errSuperseded)
-		return context.Cause(t.life)
+		return 0, context.Cause(t.life)
 	}
-	return err
+	return beats, err
 }
 
 // Resign ends t, and lets another front end take over at once. The caller must have stopped answering.

@@ -105,12 +105,13 @@ func TestHeartbeatPreventsTakeOver(t *testing.T) {
 	defer e.Close()
 	seen, err := e.Leader(t.Context())
 	must(t, err)
-	must(t, e.Beat(t.Context(), term))
+	_, err = e.Beat(t.Context(), term)
+	must(t, err)
 	if _, err := e.TakeOver(t.Context(), seen, "b", ""); !errors.Is(err, postgres.ErrNotElected) {
 		t.Errorf("takeover from a live leader: %v", err)
 	}
 	pgtest.Term(t, db)
-	if err := e.Beat(t.Context(), term); !errors.Is(err, postgres.ErrTermEnded) || term.Context().Err() == nil {
+	if _, err := e.Beat(t.Context(), term); !errors.Is(err, postgres.ErrTermEnded) || term.Context().Err() == nil {
 		t.Errorf("heartbeat of a superseded term: %v", err)
 	}
 	must(t, e.Resign(t.Context(), term))
@@ -130,11 +131,12 @@ func TestTermEndsWhenItsNumberIsReused(t *testing.T) {
 	must(t, c.Script(`UPDATE leader SET term = 0, holder = ''; UPDATE fence SET term = 0`))
 	next, err := e.TakeOver(t.Context(), postgres.Leader{}, "next", "")
 	must(t, err)
-	if err := e.Beat(t.Context(), lost); !errors.Is(err, postgres.ErrTermEnded) {
+	if _, err := e.Beat(t.Context(), lost); !errors.Is(err, postgres.ErrTermEnded) {
 		t.Errorf("heartbeat of the lost term: %v", err)
 	}
 	must(t, e.Resign(t.Context(), lost))
-	must(t, e.Beat(t.Context(), next))
+	_, err = e.Beat(t.Context(), next)
+	must(t, err)
 }
 
 func TestRefusesOtherEncoding(t *testing.T) {
