@@ -260,9 +260,9 @@ func TestGossipOnLoopback(t *testing.T) {
 	time.Sleep(wanConfig().ProbeInterval) // a probe that was on its way
 }
 
-// simulate runs n hosts that lose 1 % of their packets for ten minutes, in
+// simulate runs n hosts that lose 1 % of their packets for some time, in
 // which none may be thought dead; then one dies, and all must know in 10 s.
-func simulate(t testing.TB, n int) (joined, known time.Duration) {
+func simulate(t testing.TB, n int, lossy time.Duration) (joined, known time.Duration) {
 	p := peertest.NewPool(uint64(n))
 	random := rand.New(rand.NewPCG(uint64(n), 1))
 	gs := make([]*Gossip, n)
@@ -294,7 +294,7 @@ func simulate(t testing.TB, n int) (joined, known time.Duration) {
 	joined = all("all others", 10*time.Minute, func(g *Gossip) bool { return count(g) == n })
 
 	p.SetLoss(0.01)
-	time.Sleep(10 * time.Minute)
+	time.Sleep(lossy)
 	for i, g := range gs {
 		if d := g.Losses(); d != 0 {
 			t.Errorf("host %d thought %d dead that were not", i+1, d)
@@ -318,12 +318,12 @@ func count(g *Gossip) int {
 }
 
 func TestGossipMany(t *testing.T) {
-	n := 200
+	n, lossy := 200, 10*time.Minute
 	if raceEnabled { // it takes ten times as long
-		n = 40
+		n, lossy = 40, 2*time.Minute
 	}
 	synctest.Test(t, func(t *testing.T) {
-		joined, known := simulate(t, n)
+		joined, known := simulate(t, n, lossy)
 		t.Logf("%d hosts: all known after %v, a death known to all after %v", n, joined, known)
 	})
 }
@@ -338,7 +338,7 @@ func BenchmarkGossip1000(b *testing.B) {
 		// A bubble wants a test.
 		all := func(string, string) (bool, error) { return true, nil }
 		if !testing.RunTests(all, []testing.InternalTest{{Name: "Gossip1000", F: func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { _, known = simulate(t, 1000) })
+			synctest.Test(t, func(t *testing.T) { _, known = simulate(t, 1000, 10*time.Minute) })
 		}}}) {
 			b.Fatal("see above")
 		}

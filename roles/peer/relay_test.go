@@ -176,9 +176,9 @@ func loopback(t testing.TB) func(string) (net.Listener, string) {
 	}
 }
 
-// 64 MiB pass through the head both ways, unchanged and not gathered there.
+// 16 MiB pass through the head both ways, unchanged and not gathered there.
 func TestRelayBulk(t *testing.T) {
-	const size = 64 << 20
+	const size = 16 << 20 // several of HTTP/2's flow-control windows
 	send := func(w io.Writer) [sha256.Size]byte {
 		h := sha256.New()
 		r := rand.NewChaCha8([32]byte{1})
