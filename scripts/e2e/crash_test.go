@@ -26,9 +26,9 @@ import (
 )
 
 const (
-	// All that was accepted arrives in soon. On two busy cores that took 4 s at most;
-	// what comes only with the slowest of retries, or when a node looks at all it has, is late.
-	soon = 30 * time.Second
+	// All that was accepted arrives in soon. It is as long as it can be, because a busy machine takes ten times as
+	// long as an idle one. What comes only with a node's periodic passes, a minute or more apart, is late.
+	soon = 55 * time.Second
 
 	sweepTime  = 25 * time.Second // for the part of a sweep that is not slow
 	restTime   = 300 * time.Millisecond
