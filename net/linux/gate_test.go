@@ -101,13 +101,22 @@ func TestGate(t *testing.T) {
 	answers("after the takeover", second)
 
 	// A former gateway keeps a lease as a node, so it must withdraw even if the rest of its new plan fails.
-	broken := dual(behind(first, spread(hosts, nil, nil, []fabric.Port{p}))[1])
-	broken.CIDRs = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/30")}
-	c := fabric.Config{Routers: []fabric.Router{broken}, IPv6Range: rangeIPv6, Gated: true}
-	if err := second.Apply(t.Context(), c); err == nil {
-		t.Fatal("an invalid router was applied")
+	fail := func(r fabric.Router) {
+		t.Helper()
+		r = dual(r)
+		r.CIDRs = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/30")}
+		c := fabric.Config{Routers: []fabric.Router{r}, IPv6Range: rangeIPv6, Gated: true}
+		if err := second.Apply(t.Context(), c); err == nil {
+			t.Fatal("an invalid router was applied")
+		}
 	}
-	answers("after a plan that has failed", nil)
+	fail(behind(second, spread(hosts[1:], nil, []fabric.Port{p}))[0])
+	answers("after a failed plan that keeps the addresses", second)
+	fail(behind(first, spread(hosts, nil, nil, []fabric.Port{p}))[1])
+	answers("after a failed plan with another gateway", nil)
+	follow(second, true)
+	fail(spread(hosts[1:], nil, []fabric.Port{p})[0])
+	answers("after a failed plan in which the node answers", nil)
 	follow(second, true)
 	answers("as the gateway again", second)
 

@@ -186,7 +186,7 @@ func alone(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, a.BitLen()) }
 
 // outsideIPv6 returns the IPv6 addresses that this host answers for in the router's name.
 func (r *router) outsideIPv6() (out []netip.Addr) {
-	if !r.isExit() || r.cfg.Closed || !r.dual {
+	if r.cfg.Exit.IsValid() || r.cfg.Closed || !r.dual {
 		return nil
 	}
 	for _, p := range r.ports {

@@ -367,6 +367,7 @@ func (f *Fabric) Apply(ctx context.Context, c fabric.Config) error {
 	for id, r := range f.routers {
 		if !want[id] {
 			if err := f.remove(r); err != nil {
+				r.failed = &fabric.Router{}
 				errs = append(errs, &fabric.RouterError{Router: id, Err: err})
 			}
 		}
@@ -396,8 +397,12 @@ func (f *Fabric) Apply(ctx context.Context, c fabric.Config) error {
 			errs = append(errs, err)
 			break
 		}
+		var failed *fabric.Router
 		if err := f.applyRouter(cfg); err != nil {
-			errs = append(errs, &fabric.RouterError{Router: cfg.ID, Err: err})
+			errs, failed = append(errs, &fabric.RouterError{Router: cfg.ID, Err: err}), new(cfg)
+		}
+		if r := f.routers[cfg.ID]; r != nil {
+			r.failed = failed
 		}
 	}
 	ports := map[string]*router{}
@@ -424,11 +429,8 @@ func (f *Fabric) setPublic(p netip.Prefix) error {
 }
 
 func (f *Fabric) applyRouter(cfg fabric.Router) error {
-	if r := f.routers[cfg.ID]; r != nil {
-		r.yielded = cfg.Exit.IsValid()
-		if cfg.Rev != 0 && cfg.Rev == r.rev {
-			return nil
-		}
+	if r := f.routers[cfg.ID]; r != nil && cfg.Rev != 0 && cfg.Rev == r.rev {
+		return nil
 	}
 	if err := cfg.Check(); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -185,10 +186,33 @@ func (o *outside) apply(routers map[string]*router) error {
 			delete(o.found, id)
 		}
 	}
+	for _, r := range routers {
+		r.dropOutdated(want)
+	}
 	if o.gate.closed() {
 		want = nil
 	}
 	return errors.Join(append(errs, o.announce(want), o.proxyPrefixes(want))...)
+}
+
+// dropOutdated removes the addresses that the router has only because its newest config has failed. Another host may
+// answer for them by now.
+func (r *router) dropOutdated(want map[netip.Addr]hop) {
+	if r.failed == nil {
+		return
+	}
+	next := &router{f: r.f, cfg: *r.failed, dual: r.dual, ports: map[string]fabric.Port{}}
+	for _, p := range next.cfg.Ports {
+		next.ports[p.ID] = p
+	}
+	keep := next.publicAddrs()
+	for _, a := range next.outsideIPv6() {
+		keep[a] = true
+	}
+	for _, p := range next.outsidePrefixes() {
+		keep[p.Addr()] = true
+	}
+	maps.DeleteFunc(want, func(a netip.Addr, h hop) bool { return h.router == r.id && !keep[a] })
 }
 
 // find learns the routes that an earlier process made to the router.

@@ -360,14 +360,11 @@ func (f *Fabric) Stats(ctx context.Context, id string) (fabric.Stats, error) {
 	return fabric.Stats{RxBytes: s.TXBytes, RxPackets: s.TXPackets, TxBytes: s.RXBytes, TxPackets: s.RXPackets}, nil
 }
 
-// isExit reports whether the router's public addresses are on this host.
-func (r *router) isExit() bool { return !r.cfg.Exit.IsValid() && !r.yielded }
-
 // publicAddrs returns the public IPv4 addresses that this host answers for in the
 // router's name.
 func (r *router) publicAddrs() map[netip.Addr]bool {
 	out := map[netip.Addr]bool{}
-	if !r.isExit() {
+	if r.cfg.Exit.IsValid() {
 		return out
 	}
 	for _, p := range r.ports {

@@ -27,7 +27,7 @@ func prefixKey(a netip.Addr) netip.Addr {
 
 // outsidePrefixes is outsideIPv6 for delegated prefixes.
 func (r *router) outsidePrefixes() []netip.Prefix {
-	if !r.isExit() || r.cfg.Closed || !r.dual {
+	if r.cfg.Exit.IsValid() || r.cfg.Closed || !r.dual {
 		return nil
 	}
 	out := slices.Clone(r.cfg.PublicPrefixes)

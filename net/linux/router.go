@@ -39,10 +39,10 @@ type router struct {
 	tunnel  tunnel
 
 	filtered *fabric.Router // what the filters were last compiled from
+	failed   *fabric.Router // the newest config, if it could not be applied; empty for a failed removal
 
 	cfg      fabric.Router // as applied last
 	rev      uint64        // of what was applied without an error; 0: look again
-	yielded  bool          // the newest config has the exit elsewhere, even if it could not be applied
 	swept    bool          // taps of earlier processes are dealt with
 	names    []netip.Addr  // DNS servers that run
 	zone     *dns.Zone     // what they know, of zoned
