@@ -32,6 +32,7 @@ type gate struct {
 	applied   *standing // nil before the first plan
 	until     time.Time // as the network was last told
 	withdrawn bool
+	short     bool // of grants, which was logged
 	failed    bool // the last call of the network
 }
 
@@ -93,6 +94,12 @@ func (g *gate) renew(ctx context.Context) {
 	g.grantMu.Lock()
 	until, withdraw := g.applied.answers(g.me, g.grants, now)
 	g.grantMu.Unlock()
+	if short := until.IsZero() && !withdraw && !g.until.IsZero() && g.applied.quorum() > 1; short != g.short {
+		if g.short = short; short {
+			g.log.Warn("too few of the zone's heads grant this host a lease, so its public addresses do not answer",
+				"needed", g.applied.quorum())
+		}
+	}
 	if withdraw == g.withdrawn && !until.After(g.until) && !g.failed {
 		return
 	}

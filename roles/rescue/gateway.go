@@ -70,7 +70,7 @@ func (r *Rescuer) watchGateways(ctx context.Context) {
 			}
 			if ctx.Err() == nil {
 				r.db.Troubles().Note("the takeover of the gateway of zone "+k.Zone, err,
-					"bring the zone's heads back, or remove those that are gone: eucad node remove NAME")
+					"bring the zone's heads back, or remove those that are powered off for good: eucad node remove NAME")
 			}
 		}
 	}
