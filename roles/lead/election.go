@@ -140,6 +140,7 @@ func (e *election) beat(ctx context.Context) error {
 	switch {
 	case err == nil:
 		e.rollback.observe(postgres.Leader{Term: e.term.Number, Beats: beats})
+		e.rollback.confirm()
 		e.term.renew(sent)
 		e.router.wake()
 	case errors.Is(err, postgres.ErrTermEnded):
