@@ -61,8 +61,9 @@ func (z *headedZone) everyFault(r *rand.Rand) (faults []func()) {
 			})
 		}
 		faults = append(faults, func() {
-			takeover, failover := z.suffer(z.gateway(), f, 75*time.Second, between(30*time.Second, 45*time.Second))
-			if takeover == 0 || failover == 0 {
+			takeover, failover := z.suffer(z.gateway(), f, 75*time.Second, between(30*time.Second, 42*time.Second))
+			late := z.row().Regime == string(plan.Head) && takeover > takeoverTime
+			if takeover == 0 || late || failover == 0 {
 				z.t.Errorf("%s of the host with every role: takeover after %v, failover after %v", f.name, takeover, failover)
 			}
 		})
@@ -89,8 +90,8 @@ func (z *headedZone) failDatabaseOver(lasts time.Duration) {
 	z.link.SetCut(true)
 	z.mustRefuse("a launch without a database", z.clients.launch)
 	z.mustRefuse("a PUT without a database", z.clients.put)
-	z.loseLeader()
 	z.endure(lasts)
+	z.loseLeader()
 	z.frontEnd = z.begin()
 	z.endure(10 * time.Second)
 	z.settle()

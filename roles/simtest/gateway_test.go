@@ -342,6 +342,25 @@ func TestGatewayTakeover(t *testing.T) {
 	}
 }
 
+// A node that reaches only a minority of the heads may lose its instances, so it must not answer for them.
+func TestNodeWithOneHead(t *testing.T) {
+	inHeadedZone(t, 3, plan.Edge, func(t *testing.T, z *headedZone) {
+		node := z.hosts[3]
+		for down, want := range []bool{true, false} {
+			z.hosts[down].CutHead(true)
+			time.Sleep(plan.StopAfter + time.Second)
+			if answers := len(node.answers()) > 0; answers != want || len(node.running()) == 0 {
+				t.Errorf("without %d heads: answers = %v, with %d guests running", down+1, answers, len(node.running()))
+			}
+		}
+		z.hosts[0].CutHead(false)
+		time.Sleep(plan.LeaseEvery + time.Second)
+		if len(node.answers()) == 0 {
+			t.Error("the node does not answer with two heads again")
+		}
+	})
+}
+
 // With two heads the gateway is replaced too, but a head's instances stay: it grants its own lease.
 func TestTwoHeads(t *testing.T) {
 	inHeadedZone(t, 2, plan.Head, func(t *testing.T, z *headedZone) {

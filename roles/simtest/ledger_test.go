@@ -21,7 +21,6 @@ type ledger struct {
 	steps  int
 
 	launches []string            // instance IDs; the index is the client token
-	retry    bool                // the last launch was not acknowledged
 	running  []string            // those that are still to be terminated
 	objects  int                 // the keys count from 0
 	volumes  map[string]string   // by instance
@@ -84,7 +83,7 @@ func (l *ledger) launch() int {
 		"InstanceType", "t3.nano", "ClientToken", fmt.Sprint("launch-", len(l.launches)),
 		"NetworkInterface.1.DeviceIndex", "0", "NetworkInterface.1.SubnetId", l.subnet,
 		"NetworkInterface.1.AssociatePublicIpAddress", "false")
-	if l.retry = !l.acknowledged(status, body); !l.retry {
+	if l.acknowledged(status, body) {
 		id := all(instanceID, body)[0]
 		l.launches, l.running = append(l.launches, id), append(l.running, id)
 	}
@@ -136,7 +135,8 @@ func (l *ledger) write() {
 			}
 			l.writes[volume] = append(l.writes[volume], text)
 			if old := l.writers[volume]; old != nil && old != h {
-				l.replaced[volume] = append(slices.DeleteFunc(l.replaced[volume], func(o *headedHost) bool { return o == h }), old)
+				others := slices.DeleteFunc(l.replaced[volume], func(o *headedHost) bool { return o == h })
+				l.replaced[volume] = append(others, old)
 			}
 			l.writers[volume] = h
 		}
@@ -150,13 +150,13 @@ func (l *ledger) write() {
 	}
 }
 
-// rest terminates the launched instances, so that the zone is as it was.
+// rest checks that calls succeed again. It terminates the launched instances, so that the zone is as it was.
 func (l *ledger) rest() {
 	if l == nil {
 		return
 	}
-	if l.retry {
-		l.launch()
+	if launch, put := l.launch(), l.put(); launch != http.StatusOK || put != http.StatusOK {
+		l.z.t.Fatalf("after the fault a launch got status %d, and a PUT %d", launch, put)
 	}
 	l.terminate()
 	time.Sleep(5 * time.Second)
@@ -168,7 +168,8 @@ var clientToken = regexp.MustCompile(`<clientToken>(launch-\d+)<`)
 func (l *ledger) verify() {
 	t := l.z.t
 	t.Logf("%d launches, %d objects, %d volumes that have moved", len(l.launches), l.objects, len(l.replaced))
-	_, body := l.z.call(l.z.accounts[0], "DescribeInstances", "Filter.1.Name", "client-token", "Filter.1.Value.1", "launch-*")
+	_, body := l.z.call(l.z.accounts[0], "DescribeInstances", "Filter.1.Name", "client-token",
+		"Filter.1.Value.1", "launch-*")
 	got := slices.Sorted(slices.Values(all(instanceID, body)))
 	if want := slices.Sorted(slices.Values(l.launches)); !slices.Equal(got, want) || len(want) == 0 {
 		t.Errorf("the cloud has %q with the tokens %q, and has acknowledged %q", got, all(clientToken, body), want)
