@@ -102,7 +102,7 @@ func storeFault(err error) error {
 	if f == nil || cloud.FaultCode(err) != "" {
 		return err
 	}
-	return fmt.Errorf("%w %w; %s", cloud.Faultf(cloud.Unavailable, "The cloud's store cannot be used: %s.", f.why), err, f.fix)
+	return fmt.Errorf("%w %w; %s", cloud.Faultf("Unavailable", "The cloud's store cannot be used: %s.", f.why), err, f.fix)
 }
 
 // What is wrong when the store fails, as eucad doctor names it.
