@@ -11,6 +11,7 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/loop"
+	"eucad/roles/peer"
 	"eucad/store/postgres"
 )
 
@@ -54,8 +55,9 @@ type election struct {
 	term     *term // until it is completely closed
 	lastTerm int64 // the last that this process held
 
-	registered time.Time
-	announced  postgres.Member
+	registered  time.Time
+	announced   postgres.Member
+	unreachable error // it has no address, so no handover may choose it
 
 	admitted time.Time // when Options.Admit was last called
 	refusal  error     // and its result
@@ -267,7 +269,7 @@ func (e *election) register(ctx context.Context, stopping bool) error {
 	if e.listeners != nil && e.listeners.APIAddr(own.Address).IsValid() {
 		own.API = e.listeners.APIAddr(own.Address).String()
 	}
-	if err := e.problem(); err != nil {
+	if err := cmp.Or(e.problem(), e.unreachable); err != nil {
 		own.Problem = err.Error()
 	}
 	if own == e.announced && time.Since(e.registered) < beatEvery-minPollEvery {
@@ -283,17 +285,16 @@ func (e *election) register(ctx context.Context, stopping bool) error {
 	}
 	e.announced, e.registered = own, sent
 	e.roster.update(all)
-	var unreachable error
-	if own.Address == "" && len(all) > 1 {
-		unreachable = errors.New("the other front ends do not know where to reach it")
+	if e.unreachable = nil; e.ownAddress() == "" && len(all) > 1 {
+		e.unreachable = errors.New("the other front ends do not know where to reach it")
 	}
-	e.troubles.Note("this front end's address", unreachable,
+	e.troubles.Note("this front end's address", e.unreachable,
 		"set --peer-listen to this host's address, such as 10.0.0.1:8774")
 	return nil
 }
 
 // ownAddress returns where other hosts reach this one. If it listens on all addresses, that is the one from which it
-// reaches the database.
+// reaches the database, or else another front end: the database may be behind a proxy on loopback.
 func (e *election) ownAddress() string {
 	if e.address != "" {
 		return e.address
@@ -304,8 +305,24 @@ func (e *election) ownAddress() string {
 		e.address = e.cfg.PeerListen
 	case local.IsGlobalUnicast():
 		e.address = netip.AddrPortFrom(local, at.Port()).String()
+	case !e.leads(): // the leader row keeps the address with which the term began
+		if local := e.addrTowardOthers(); local.IsGlobalUnicast() {
+			e.address = netip.AddrPortFrom(local, at.Port()).String()
+		}
 	}
 	return e.address
+}
+
+func (e *election) addrTowardOthers() netip.Addr {
+	for _, f := range e.roster.list("", 0) {
+		if _, err := netip.ParseAddrPort(f.Address); err != nil || f.Name == e.name {
+			continue
+		}
+		if local, err := peer.AddrToward(f.Address); err == nil {
+			return local
+		}
+	}
+	return netip.Addr{}
 }
 
 func (e *election) noteDatabase(err error) {
