@@ -47,18 +47,27 @@ func newAPIClient(t testing.TB, l *lab, env []string, bundle string) *apiClient 
 			return fromOutside(l, func() (net.Conn, error) { return new(net.Dialer).DialContext(ctx, network, address) })
 		}}
 	t.Cleanup(transport.CloseIdleConnections)
+	vars := variablesOf(env)
+	return &apiClient{http: &http.Client{Transport: transport}, region: vars["AWS_REGION"],
+		keys: aws.Credentials{AccessKeyID: vars["AWS_ACCESS_KEY_ID"], SecretAccessKey: vars["AWS_SECRET_ACCESS_KEY"]}}
+}
+
+func variablesOf(env []string) map[string]string {
 	vars := map[string]string{}
 	for _, kv := range env {
 		name, value, _ := strings.Cut(kv, "=")
 		vars[name] = value
 	}
-	return &apiClient{http: &http.Client{Transport: transport}, region: vars["AWS_REGION"],
-		keys: aws.Credentials{AccessKeyID: vars["AWS_ACCESS_KEY_ID"], SecretAccessKey: vars["AWS_SECRET_ACCESS_KEY"]}}
+	return vars
 }
 
-// fromOutside calls open in the network of the host "outside". The sockets that it opens stay there.
-func fromOutside[T any](l *lab, open func() (T, error)) (v T, err error) {
-	text, err := os.ReadFile(filepath.Join(l.hostDir("outside"), "pid"))
+func fromOutside[T any](l *lab, open func() (T, error)) (T, error) {
+	return inNetworkOf(l, "outside", open)
+}
+
+// inNetworkOf calls open in the network of a host. The sockets that it opens stay there.
+func inNetworkOf[T any](l *lab, host string, open func() (T, error)) (v T, err error) {
+	text, err := os.ReadFile(filepath.Join(l.hostDir(host), "pid"))
 	if err != nil {
 		return v, err
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"eucad/roles/config"
@@ -179,17 +180,29 @@ while not os.path.exists("/run/enough"):
     time.sleep(0.02)
 print("the API was away %d times, for %d ms" % (len(gaps), 1000 * max(gaps)))`
 
+var nextVersion = func() string {
+	var major, minor int
+	fmt.Sscanf(config.Version, "%d.%d", &major, &minor)
+	return fmt.Sprintf("%d.%d.0", major, minor+1)
+}()
+
+var nextPacked = sync.OnceValues(func() (string, error) { return packed("EUCAD_VERSION=" + nextVersion) })
+
+// nextPackage returns a package of this eucad that claims to be the next version.
+func nextPackage(t testing.TB) (version, path string) {
+	t.Helper()
+	path, err := nextPacked()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return nextVersion, path
+}
+
 // upgrades rolls the next version over the cloud, beside a guest that answers pings.
 func upgrades(l *lab, head *machine, g guest, hosts int) {
 	t := l.t
 	t.Helper()
-	var major, minor int
-	fmt.Sscanf(config.Version, "%d.%d", &major, &minor)
-	next := fmt.Sprintf("%d.%d.0", major, minor+1)
-	newer, err := packed("EUCAD_VERSION=" + next)
-	if err != nil {
-		t.Fatal(err)
-	}
+	next, newer := nextPackage(t)
 	head.give(newer, "/tmp/next.deb")
 	have := func(n int, version string) {
 		t.Helper()
