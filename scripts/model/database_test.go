@@ -71,9 +71,10 @@ func TestMigrationCrashPoints(t *testing.T) {
 		a.ec2("CreateKeyPair", "KeyType=ed25519", fmt.Sprint("KeyName=key-", written))
 		a.call("s3", "PUT", fmt.Sprint("/bucket/", written), pattern(uint64(written), 100))
 	}
-	for n, crashed := 1, true; crashed; n++ {
-		crashed = false
-		for _, to := range []string{pgtest.URL(t), "sqlite"} {
+	// Each restart adds audit files to upload, so later migrations pass more marks, and one survival has to be enough.
+	survived := map[int]bool{}
+	for n := 1; len(survived) < 2; n++ {
+		for direction, to := range []string{pgtest.URL(t), "sqlite"} {
 			write()
 			c.must(os.WriteFile(armed+".new", []byte(strconv.Itoa(n)), 0o600))
 			c.must(os.Rename(armed+".new", armed))
@@ -91,7 +92,8 @@ func TestMigrationCrashPoints(t *testing.T) {
 			marks, _ := os.ReadFile(armed + ".log")
 			if lines := bytes.Split(bytes.TrimSpace(marks), []byte("\n")); len(lines) >= n {
 				t.Logf("killed on the way to %.8s: %s", to, lines[n-1])
-				crashed = true
+			} else {
+				survived[direction] = true
 			}
 			c.front.stop(syscall.SIGKILL)
 			start()
