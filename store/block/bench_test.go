@@ -117,6 +117,7 @@ func BenchmarkCeph(b *testing.B) {
 	defer l.Close()
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			_ = c.(*net.UnixConn).SetWriteBuffer(adviceMost) // as a node does for its guests
 			go s.Serve(context.Background(), c, "vol-1", "", 0)
 		}
 	}()

@@ -74,10 +74,11 @@ func startDaemon(p *ceph, name string, writable bool) (*daemon, error) {
 }
 
 func (d *daemon) connect() (*client, error) {
-	conn, err := net.Dial("unix", d.socket)
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: d.socket, Net: "unix"})
 	if err != nil {
 		return nil, err
 	}
+	_ = conn.SetWriteBuffer(BlockSize) // without it large writes are only slower
 	c, err := connect(conn, "image")
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
