@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	"eucad/net/sockbuf"
 	"eucad/store/clock"
 	"eucad/store/crash"
 	"eucad/store/file"
@@ -203,9 +204,7 @@ func (k *socket) accept(s *sockets) {
 			clock.Sleep(context.Background(), s.clock, refusedWait)
 			continue
 		}
-		if u, ok := c.(*net.UnixConn); ok {
-			_ = u.SetWriteBuffer(answerRoom) // without it large reads are slower, and no more
-		}
+		sockbuf.Grow(c, answerRoom)
 		k.mu.Lock()
 		ctx, d := k.ctx, k.disk
 		k.mu.Unlock()

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"eucad/net/sockbuf"
 )
 
 // qemuImg runs QEMU's benchmark of its block layer, which is what guests' disks go
@@ -117,7 +119,7 @@ func BenchmarkCeph(b *testing.B) {
 	defer l.Close()
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			_ = c.(*net.UnixConn).SetWriteBuffer(adviceMost) // as a node does for its guests
+			sockbuf.Grow(c, adviceMost) // as a node does for its guests
 			go s.Serve(context.Background(), c, "vol-1", "", 0)
 		}
 	}()

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"eucad/net/sockbuf"
 )
 
 // A daemon is a qemu-storage-daemon that has an image open.
@@ -74,11 +76,11 @@ func startDaemon(p *ceph, name string, writable bool) (*daemon, error) {
 }
 
 func (d *daemon) connect() (*client, error) {
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: d.socket, Net: "unix"})
+	conn, err := net.Dial("unix", d.socket)
 	if err != nil {
 		return nil, err
 	}
-	_ = conn.SetWriteBuffer(BlockSize) // without it large writes are only slower
+	sockbuf.Grow(conn, BlockSize)
 	c, err := connect(conn, "image")
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
