@@ -120,6 +120,23 @@ func TestGate(t *testing.T) {
 	follow(second, true)
 	answers("as the gateway again", second)
 
+	// The address moves to another VPC, while the config of its old one fails.
+	old := dual(spread(hosts[1:], nil, []fabric.Port{p})[0])
+	next := behind(second, spread(hosts[1:], nil, []fabric.Port{p}))[0]
+	old.CIDRs = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/30")}
+	next.ID, next.VNI = "vpc-2", 2
+	for range 30 { // routers are visited in random order
+		c := fabric.Config{Routers: []fabric.Router{old, next}, IPv6Range: rangeIPv6, Gated: true}
+		if err := second.Apply(t.Context(), c); err == nil {
+			t.Fatal("an invalid router was applied")
+		}
+		if got := second.sh("ip neigh show proxy"); !strings.Contains(got, p.Public.String()) {
+			t.Fatalf("after the address has moved to a healthy VPC, the proxy entries are %q", got)
+		}
+	}
+	follow(second, true)
+	answers("with the address back in its VPC", second)
+
 	renew(second, 0)
 	answers("after a withdrawal", nil)
 	follow(second, false)

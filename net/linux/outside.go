@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"net/netip"
 	"slices"
 
@@ -139,18 +138,26 @@ func (o *outside) apply(routers map[string]*router) error {
 		if !o.found[id] {
 			errs = append(errs, o.find(r))
 		}
+		current := r.current()
 		for a := range r.publicAddrs() {
-			want[a] = hop{router: id, via: r.inner(), device: r.device}
+			if current(a) {
+				want[a] = hop{router: id, via: r.inner(), device: r.device}
+			}
 		}
 	}
 	errs = append(errs, o.claim(want))
 	o.tell()
 	for id, r := range routers {
+		current := r.current()
 		for _, a := range r.outsideIPv6() { // whose range is the cloud's alone
-			want[a] = hop{router: id, via: innerIPv6, device: r.device}
+			if current(a) {
+				want[a] = hop{router: id, via: innerIPv6, device: r.device}
+			}
 		}
 		for _, p := range r.outsidePrefixes() {
-			want[p.Addr()] = hop{router: id, via: innerIPv6, device: r.device, delegated: true}
+			if current(p.Addr()) {
+				want[p.Addr()] = hop{router: id, via: innerIPv6, device: r.device, delegated: true}
+			}
 		}
 	}
 	for a, h := range o.routes {
@@ -186,20 +193,17 @@ func (o *outside) apply(routers map[string]*router) error {
 			delete(o.found, id)
 		}
 	}
-	for _, r := range routers {
-		r.dropOutdated(want)
-	}
 	if o.gate.closed() {
 		want = nil
 	}
 	return errors.Join(append(errs, o.announce(want), o.proxyPrefixes(want))...)
 }
 
-// dropOutdated removes the addresses that the router has only because its newest config has failed. Another host may
-// answer for them by now.
-func (r *router) dropOutdated(want map[netip.Addr]hop) {
+// current returns a filter that rejects the addresses that the router has only because its newest config has failed.
+// Another host or router may answer for them by now.
+func (r *router) current() func(netip.Addr) bool {
 	if r.failed == nil {
-		return
+		return func(netip.Addr) bool { return true }
 	}
 	next := &router{f: r.f, cfg: *r.failed, dual: r.dual, ports: map[string]fabric.Port{}}
 	for _, p := range next.cfg.Ports {
@@ -212,7 +216,7 @@ func (r *router) dropOutdated(want map[netip.Addr]hop) {
 	for _, p := range next.outsidePrefixes() {
 		keep[p.Addr()] = true
 	}
-	maps.DeleteFunc(want, func(a netip.Addr, h hop) bool { return h.router == r.id && !keep[a] })
+	return func(a netip.Addr) bool { return keep[a] }
 }
 
 // find learns the routes that an earlier process made to the router.
