@@ -32,8 +32,9 @@ type gate struct {
 	applied   *standing // nil before the first plan
 	until     time.Time // as the network was last told
 	withdrawn bool
-	short     bool // of grants, which was logged
-	failed    bool // the last call of the network
+	shortFrom time.Time // zero while there are enough grants
+	warned    bool      // of that shortage
+	failed    bool      // the last call of the network
 }
 
 type grant struct {
@@ -94,12 +95,7 @@ func (g *gate) renew(ctx context.Context) {
 	g.grantMu.Lock()
 	until, withdraw := g.applied.answers(g.me, g.grants, now)
 	g.grantMu.Unlock()
-	if short := until.IsZero() && !withdraw && !g.until.IsZero() && g.applied.quorum() > 1; short != g.short {
-		if g.short = short; short {
-			g.log.Warn("too few of the zone's heads grant this host a lease, so its public addresses do not answer",
-				"needed", g.applied.quorum())
-		}
-	}
+	g.noteShortage(until.IsZero() && !withdraw && g.applied.public && g.applied.quorum() > 1, now)
 	if withdraw == g.withdrawn && !until.After(g.until) && !g.failed {
 		return
 	}
@@ -111,6 +107,20 @@ func (g *gate) renew(ctx context.Context) {
 		g.log.Error("cannot renew the public addresses of this host", "err", err)
 	}
 	g.until, g.withdrawn, g.failed = until, withdraw, err != nil
+}
+
+// noteShortage logs a lasting shortage of grants once. A brief one is normal after a start. g.mu is held.
+func (g *gate) noteShortage(short bool, now time.Time) {
+	switch {
+	case !short:
+		g.shortFrom, g.warned = time.Time{}, false
+	case g.shortFrom.IsZero():
+		g.shortFrom = now
+	case !g.warned && now.Sub(g.shortFrom) > plan.LeaseEvery:
+		g.warned = true
+		g.log.Warn("too few of the zone's heads grant this host a lease, so its public addresses do not answer",
+			"needed", g.applied.quorum())
+	}
 }
 
 // quorum returns how many grants the host needs to answer. The leader gives its addresses to another host on the word

@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +35,33 @@ func TestLeaseWithBusyNetwork(t *testing.T) {
 			t.Error("the lease ran out while the network was busy")
 		}
 	})
+}
+
+type idleNetwork struct{ fabric.Network }
+
+func (idleNetwork) Renew(context.Context, time.Duration) error { return nil }
+
+// A host that starts while it reaches one head of three says why it does not answer, if it has public addresses.
+func TestTooFewHeadsAreLogged(t *testing.T) {
+	for public, want := range map[bool]int{true: 1, false: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			g := &New(Options{Name: "n1", Network: idleNetwork{}}).net.gate
+			g.log = slog.New(slog.NewTextHandler(&log, nil))
+			g.follow(t.Context(), standing{heads: []string{"a", "b", "c"}, public: public})
+			if log.Len() > 0 {
+				t.Errorf("before any head could answer: %s", &log)
+			}
+			for range 20 {
+				time.Sleep(plan.LeaseEvery)
+				g.granted("a", time.Now(), 0)
+				g.renew(t.Context())
+			}
+			if got := strings.Count(log.String(), "too few"); got != want {
+				t.Errorf("with public = %v there are %d warnings, want %d", public, got, want)
+			}
+		})
+	}
 }
 
 // The heads that keep a host answering and those that let the leader replace it must have one in common.

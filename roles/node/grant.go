@@ -31,6 +31,7 @@ type standing struct {
 	heads                  []string
 	head, gateway, leaving bool
 	local                  bool // see Grantors
+	public                 bool // it answers for public addresses
 	term, growth           uint64
 }
 
@@ -38,7 +39,8 @@ func newStanding(hosts *plan.Hosts, me string) standing {
 	h := hosts.Hosts[me]
 	z := hosts.Zones[h.Zone]
 	return standing{heads: hosts.Heads(h.Zone), head: hosts.IsHead(me), gateway: hosts.IsGateway(me),
-		leaving: z.Leaving, local: h.FrontEnd, term: z.Term, growth: z.Growth}
+		leaving: z.Leaving, local: h.FrontEnd, term: z.Term, growth: z.Growth,
+		public: z.Regime == plan.Edge || hosts.IsGateway(me)}
 }
 
 func (s standing) several() bool { return len(s.heads) > 1 }
