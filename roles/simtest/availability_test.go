@@ -21,10 +21,10 @@ import (
 // of roles/lead: here the next leader starts after a time that the seed decides.
 func TestAvailabilitySeeds(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // see TestSeeds
-	from, n := uint64(1), uint64(1)
+	from, n := uint64(1), uint64(2) // one for each regime
 	switch {
 	case *seed != 0:
-		from = *seed
+		from, n = *seed, 1
 	case os.Getenv("EUCAD_SLOW") != "":
 		n = slowSeeds / 20
 	}
