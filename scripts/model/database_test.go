@@ -37,6 +37,12 @@ func TestReleasedCloudThroughPostgres(t *testing.T) {
 	c.awaitOrphanSearch()
 	c.eucad("check", "--deep")
 
+	// As docs/front-ends.md advises after a loss of commits.
+	c.front.stop(syscall.SIGTERM)
+	c.eucad("restore", c.eucad("backup"))
+	c.start(c.front)
+	c.awaitOrphanSearch()
+
 	c.eucad("database", "migrate", "--to", "sqlite")
 	c.awaitOrphanSearch()
 	forgetDeleteOnTermination(m)
@@ -49,12 +55,23 @@ func TestMigrationCrashPoints(t *testing.T) {
 		t.Skip("this builds eucad with crash points; set EUCAD_SLOW=1")
 	}
 	t.Parallel()
-	c := newCloud(t)
-	c.binary = filepath.Join(buildDir, "eucad-crash")
-	build := exec.Command("go", "build", "-ldflags", "-s -w", "-tags", "crashpoints", "-o", c.binary, "eucad")
+	binary := filepath.Join(buildDir, "eucad-crash")
+	build := exec.Command("go", "build", "-ldflags", "-s -w", "-tags", "crashpoints", "-o", binary, "eucad")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	// Each mark has its own cloud: every restart adds an audit file, whose upload would add marks without end.
+	for n, killed := 1, true; killed && !t.Failed(); n++ {
+		killed = false
+		t.Run(fmt.Sprint("mark=", n), func(t *testing.T) { killed = killMigrations(t, binary, n) })
+	}
+}
+
+// killMigrations migrates a new cloud there and back, and kills the front end at the nth mark of each migration. It
+// reports whether either had that many.
+func killMigrations(t *testing.T, binary string, n int) (killed bool) {
+	c := newCloud(t)
+	c.binary = binary
 	armed, env := c.path("crash"), c.front.env
 	start := func() {
 		c.front.env = append(env, "EUCAD_CRASH="+armed)
@@ -71,44 +88,40 @@ func TestMigrationCrashPoints(t *testing.T) {
 		a.ec2("CreateKeyPair", "KeyType=ed25519", fmt.Sprint("KeyName=key-", written))
 		a.call("s3", "PUT", fmt.Sprint("/bucket/", written), pattern(uint64(written), 100))
 	}
-	// Each restart adds audit files to upload, so later migrations pass more marks, and one survival has to be enough.
-	survived := map[int]bool{}
-	for n := 1; len(survived) < 2; n++ {
-		for direction, to := range []string{pgtest.URL(t), "sqlite"} {
-			write()
-			c.must(os.WriteFile(armed+".new", []byte(strconv.Itoa(n)), 0o600))
-			c.must(os.Rename(armed+".new", armed))
-			command := exec.Command(c.binary, "--dir", c.front.dir, "database", "migrate", "--to", to)
-			c.must(command.Start())
-			finished := make(chan error, 1)
-			go func() { finished <- command.Wait() }()
-			select {
-			case <-finished:
-			case <-c.front.exited:
-				command.Process.Kill() // it may be waiting for the restart
-				<-finished
-			}
-			c.must(os.Remove(armed))
-			marks, _ := os.ReadFile(armed + ".log")
-			if lines := bytes.Split(bytes.TrimSpace(marks), []byte("\n")); len(lines) >= n {
-				t.Logf("killed on the way to %.8s: %s", to, lines[n-1])
-			} else {
-				survived[direction] = true
-			}
-			c.front.stop(syscall.SIGKILL)
-			start()
-			write() // the repeated command must not use a copy from before this
-			if _, err := c.try("database", "migrate", "--to", to); err != nil && !strings.Contains(err.Error(), "already in") {
-				t.Fatal(err)
-			}
-			keys, err := a.tryEC2("DescribeKeyPairs")
-			c.must(err)
-			objects := a.call("s3", "GET", "/bucket", nil)
-			got := []int{bytes.Count(keys, []byte("<keyName>")), bytes.Count(objects, []byte("<Key>"))}
-			if got[0] != written || got[1] != written {
-				t.Fatalf("after mark %d there are %v keys and objects, want %d of each", n, got, written)
-			}
+	for _, to := range []string{pgtest.URL(t), "sqlite"} {
+		write()
+		c.must(os.WriteFile(armed+".new", []byte(strconv.Itoa(n)), 0o600))
+		c.must(os.Rename(armed+".new", armed))
+		command := exec.Command(c.binary, "--dir", c.front.dir, "database", "migrate", "--to", to)
+		c.must(command.Start())
+		finished := make(chan error, 1)
+		go func() { finished <- command.Wait() }()
+		select {
+		case <-finished:
+		case <-c.front.exited:
+			command.Process.Kill() // it may be waiting for the restart
+			<-finished
+		}
+		c.must(os.Remove(armed))
+		marks, _ := os.ReadFile(armed + ".log")
+		if lines := bytes.Split(bytes.TrimSpace(marks), []byte("\n")); len(lines) >= n {
+			t.Logf("killed on the way to %.8s: %s", to, lines[n-1])
+			killed = true
+		}
+		c.front.stop(syscall.SIGKILL)
+		start()
+		write() // the repeated command must not use a copy from before this
+		if _, err := c.try("database", "migrate", "--to", to); err != nil && !strings.Contains(err.Error(), "already in") {
+			t.Fatal(err)
+		}
+		keys, err := a.tryEC2("DescribeKeyPairs")
+		c.must(err)
+		objects := a.call("s3", "GET", "/bucket", nil)
+		got := []int{bytes.Count(keys, []byte("<keyName>")), bytes.Count(objects, []byte("<Key>"))}
+		if got[0] != written || got[1] != written {
+			t.Fatalf("there are %v keys and objects, want %d of each", got, written)
 		}
 	}
 	c.eucad("check")
+	return killed
 }
