@@ -333,7 +333,7 @@ func (e *election) noteDatabase(err error) {
 
 func (e *election) noteProblem() {
 	e.troubles.Note("this front end's ability to lead", e.problem(), "fix the cause, then run: systemctl restart eucad")
-	e.troubles.Note("the content of the database", e.rollback.lost, "find out why the failover lost them, and see "+
+	e.troubles.Note("the content of the database", e.rollback.lost, "find out why the failover lost commits, and see "+
 		"docs/front-ends.md#if-the-database-loses-commits; a restart of eucad clears this")
 	e.troubles.Note("the connection to the leader", e.router.current().leader.problem(),
 		"check that this host can reach the leader's --peer-listen address, and that it has joined the cloud")
