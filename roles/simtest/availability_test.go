@@ -21,7 +21,7 @@ import (
 // of roles/lead: here the next leader starts after a time that the seed decides.
 func TestAvailabilitySeeds(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // see TestSeeds
-	from, n := uint64(1), uint64(2) // one for each regime
+	from, n := uint64(1), uint64(2)                 // one for each regime
 	switch {
 	case *seed != 0:
 		from, n = *seed, 1
