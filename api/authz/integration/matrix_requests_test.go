@@ -1,4 +1,4 @@
-package authz_test
+package integration
 
 import (
 	"cmp"
@@ -118,7 +118,7 @@ func (f *fixture) requests(s service.Service) (all []request) {
 		return all
 	}
 	var m model
-	text, err := os.ReadFile("../../scripts/genwire/model/" + name + ".json")
+	text, err := os.ReadFile("../../../scripts/genwire/model/" + name + ".json")
 	f.Must(cmp.Or(err, json.Unmarshal(text, &m)))
 	for _, action := range s.API.Actions() {
 		parameters := f.parameters(&m, action+"Input", "")

@@ -1,4 +1,6 @@
-package authz_test
+// Package integration tests authorization in a whole cloud. Beside the internal tests of authz, these would have every
+// API compiled a second time.
+package integration
 
 import (
 	"context"
