@@ -180,7 +180,7 @@ func (f *FrontEnd) build(
 		return err
 	}
 	deletions := deletion.Watch(ctx, db)
-	f.images = newImageFiles(filepath.Join(cfg.Dir, "images"), objectStore, f.opt)
+	f.images = newImageFiles(filepath.Join(cfg.Dir, "images"), objectStore, f.opt, db.Troubles())
 	contents := &contents{Disks: objectStore.Disks(), db: db, open: f.opt.OpenImage, files: f.images,
 		images: map[string]Image{}}
 

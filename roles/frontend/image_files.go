@@ -17,7 +17,9 @@ import (
 	"eucad/net/guard"
 	"eucad/roles/peer"
 	"eucad/store/file"
+	"eucad/store/identity"
 	"eucad/store/object"
+	"eucad/store/trouble"
 )
 
 // imageFiles are the contents of images. With a database the object store has them all, and the
@@ -44,9 +46,12 @@ type download struct {
 	err  error
 }
 
-func newImageFiles(dir string, objects *object.Store, opt Options) *imageFiles {
+func newImageFiles(dir string, objects *object.Store, opt Options, troubles *trouble.List) *imageFiles {
 	m := &imageFiles{dir: dir, stored: objects.Images(), shared: opt.Term != nil, importer: opt.Import,
 		cached: opt.ImagePath, downloads: map[string]*download{}, suspect: map[string]bool{}}
+	if !m.shared {
+		m.importer = guardImports(opt.Import, identity.Guard(dir, "the image directory", troubles))
+	}
 	m.life, m.cancel = context.WithCancel(context.Background())
 	return m
 }

@@ -1,8 +1,10 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 
@@ -18,6 +20,19 @@ import (
 func (f *FrontEnd) verifyStorage(ctx context.Context) error {
 	own := identity.FrontEnd{Dir: f.cfg.Dir, Term: f.opt.Term}
 	return f.db.Read(ctx, func(rx store.Rx) error { return own.Verify(ctx, rx) })
+}
+
+// guardImports fails an import unless check passes before and after it.
+func guardImports(importer admin.Importer, check func() error) admin.Importer {
+	return func(
+		ctx context.Context, r io.Reader, size int64, kind string, progress func(step string, done, total int64),
+	) (admin.Content, error) {
+		if err := check(); err != nil {
+			return admin.Content{}, err
+		}
+		c, err := importer(ctx, r, size, kind, progress)
+		return c, cmp.Or(check(), err)
+	}
 }
 
 // StorageFindings turns the result of verifying a front end's storage into findings.

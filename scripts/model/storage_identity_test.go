@@ -32,6 +32,11 @@ func TestUnmountedStorageStopsTheFrontEnd(t *testing.T) {
 	}
 	mount()
 	a.call("s3", "PUT", "/bucket/after", data)
+	mount = c.unmount("front/images")
+	c.wantCommandRefused("image import --name during "+c.path("disk.raw"), "unavailable")
+	c.wantCommandRefused("doctor --role frontend", "the image directory")
+	mount()
+	c.importImage("after", randomDisk(2))
 	a.wantObjectData("/bucket/large", data)
 	c.front.stop(syscall.SIGTERM)
 

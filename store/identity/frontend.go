@@ -89,8 +89,9 @@ func OpenObjects(ctx context.Context, db *store.DB, dir string, o object.Options
 		index.id = objects.ID()
 		if err := bind(ctx, db, unmarked, index, blobs, images); err != nil { // a full disk must not prevent a start
 			slog.Warn("cannot record the identity of the storage; the next start tries again", "err", err)
-		} else if o.Blobs == nil {
-			objects.RequireDirectory(blobs.id)
+		}
+		if o.Blobs == nil {
+			objects.GuardDirectory(Guard(f.blobDir(), "the object directory", db.Troubles()))
 		}
 		return nil
 	})

@@ -67,8 +67,8 @@ type Store struct {
 	rev       atomic.Uint64 // commits since Open
 	inherited atomic.Int64  // see origin
 
-	paused      atomic.Bool            // see Pause
-	directoryID atomic.Pointer[string] // see RequireDirectory
+	paused atomic.Bool                  // see Pause
+	guard  atomic.Pointer[func() error] // see GuardDirectory
 
 	spareMu sync.Mutex
 	spare   []int64 // numbers that are listed as loose, for files to come

@@ -1,0 +1,39 @@
+package identity
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"eucad/store/marker"
+	"eucad/store/trouble"
+)
+
+func TestGuard(t *testing.T) {
+	for name, marked := range map[string]bool{"marked": true, "too full to mark": false} {
+		t.Run(name, func(t *testing.T) {
+			do := func(errs ...error) {
+				t.Helper()
+				if err := errors.Join(errs...); err != nil {
+					t.Fatal(err)
+				}
+			}
+			dir, away := t.TempDir(), filepath.Join(t.TempDir(), "away")
+			if marked {
+				do(marker.Write(dir, "id"))
+			}
+			var troubles trouble.List
+			check := Guard(dir, "the directory", &troubles)
+			do(check(), os.Rename(dir, away), os.Mkdir(dir, 0o700))
+			if err := check(); err == nil || len(troubles.All()) != 1 {
+				t.Errorf("unmounted: the check returns %v, and the troubles are %v", err, troubles.All())
+			}
+			do(os.Remove(dir), os.Rename(away, dir))
+			if all := troubles.All(); len(all) > 0 {
+				t.Errorf("mounted again: the troubles are %v", all)
+			}
+			do(check())
+		})
+	}
+}
