@@ -70,11 +70,8 @@ const (
 // killed predecessor. The returned context ends if the lock cannot be refreshed.
 func (r *repository) lock(ctx context.Context, kind, owner string) (_ context.Context, unlock func(), err error) {
 	name := r.locks + kind + owner
-	refresh := func(ctx context.Context) error {
-		return r.put(ctx, name, -1, func(w io.Writer) error {
-			_, err := fmt.Fprintln(w, time.Now().UTC().Format(time.RFC3339))
-			return err
-		})
+	refresh := func(ctx context.Context) error { // the file is empty, so that a full disk can be pruned
+		return r.put(ctx, name, 0, func(io.Writer) error { return nil })
 	}
 	if err := refresh(ctx); err != nil {
 		return nil, nil, fmt.Errorf("write to %s: %w", r.place, err)
