@@ -117,3 +117,23 @@ func TestVerifyReleasedBackups(t *testing.T) {
 		}
 	}
 }
+
+// After the restore of a wrong backup, the right one may be among the oldest.
+func TestManualBackupPrunesNothingAfterARestore(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	c.startWithBucket()
+	first := c.eucad("backup")
+	for _, second := range "01234567" {
+		c.run("cp", first, c.path("front/backups/eucad-20200101T00000"+string(second)+"Z.backup"))
+	}
+	c.restoreAndStart(first)
+	oldest := "front/backups/eucad-20200101T000000Z.backup"
+	if c.eucad("backup"); len(c.files(oldest)) == 0 {
+		t.Error("a backup was pruned while deletions are paused")
+	}
+	c.eucad("deletions", "resume")
+	if c.eucad("backup"); len(c.files(oldest)) > 0 {
+		t.Error("no backup was pruned after the pause")
+	}
+}

@@ -23,6 +23,7 @@ import (
 	"eucad/store"
 	"eucad/store/crash"
 	"eucad/store/dbcopy"
+	"eucad/store/deletion"
 	"eucad/store/file"
 	"eucad/store/object"
 	"eucad/store/postgres"
@@ -48,6 +49,13 @@ const (
 // may be running. It verifies the backup, and returns its path. db is the
 // cloud's database, or nil for SQLite; the backup holds SQLite files either way.
 func Make(ctx context.Context, dir string, db *postgres.Database, now time.Time) (path string, err error) {
+	return makeLocal(ctx, dir, db, now, func(store.Rx) error { return nil })
+}
+
+// makeLocal is Make, and lets inspect read the copy of the store.
+func makeLocal(
+	ctx context.Context, dir string, db *postgres.Database, now time.Time, inspect func(store.Rx) error,
+) (path string, err error) {
 	to, key, err := prepare(dir)
 	if err != nil {
 		return "", err
@@ -67,6 +75,9 @@ func Make(ctx context.Context, dir string, db *postgres.Database, now time.Time)
 		return "", err
 	}
 	defer f.Close()
+	if err := store.Inspect(ctx, filepath.Join(tmp, checkDir, StoreFile), inspect); err != nil {
+		return "", err
+	}
 	name, err := freeName(ctx, dirTarget(to), now)
 	if err != nil {
 		return "", err
@@ -91,9 +102,14 @@ func sealRecords(
 	return seal(key, dir, tmp, nil)
 }
 
-// MakeRecords is eucad backup without --all: it calls Make, copies the backup to o.To if that is set, and prunes Dir.
+// MakeRecords is eucad backup without --all: it calls Make, copies the backup to o.To if that is set, and prunes Dir
+// unless deletions are paused.
 func MakeRecords(ctx context.Context, dir string, o Options, now time.Time) (Result, error) {
-	path, err := Make(ctx, dir, o.Database, now)
+	var gate deletion.State
+	path, err := makeLocal(ctx, dir, o.Database, now, func(rx store.Rx) (err error) {
+		gate, err = deletion.Load(ctx, rx)
+		return err
+	})
 	if errors.Is(err, errNoSpace) && o.To != "" && o.SpareDir != "" {
 		return makeRecordsInSpareDir(ctx, dir, o, now)
 	}
@@ -102,6 +118,9 @@ func MakeRecords(ctx context.Context, dir string, o Options, now time.Time) (Res
 	}
 	if o.To != "" {
 		path, err = CopyTo(ctx, path, o.To)
+	}
+	if gate.Paused() {
+		return Result{Path: path}, err
 	}
 	return Result{Path: path}, errors.Join(err, PruneHourly(dir, nil, now))
 }
