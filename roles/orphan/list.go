@@ -117,6 +117,17 @@ func (s *survey) describeGuest(o *orphan) {
 	o.Account, o.Details = o.instance.AccountID, strings.Join(details, ", ")
 }
 
+// describeBase explains a snapshot that only a volume's record names. Its owner has deleted it, or eucad restore
+// --volume has made it.
+func (s *survey) describeBase(o *orphan) {
+	for _, id := range slices.Sorted(maps.Keys(s.records.Volumes)) {
+		if s.records.Volumes[id].SnapshotID == o.ID {
+			o.Details = "deleted base of " + id + "; removing it does not harm that volume"
+			return
+		}
+	}
+}
+
 func (m *Manager) addItem(ctx context.Context, s *survey, it content.Item) error {
 	o := orphan{Orphan: admin.Orphan{ID: it.ID, SizeBytes: it.SizeBytes}}
 	switch it.Kind {
@@ -130,6 +141,8 @@ func (m *Manager) addItem(ctx context.Context, s *survey, it content.Item) error
 		o.Kind, o.Account, o.Details, o.incomplete = admin.OrphanSnapshot, r.AccountID, r.Description, it.Incomplete
 		if o.incomplete {
 			o.Details = "incomplete"
+		} else if r.ID == "" {
+			s.describeBase(&o)
 		}
 	case content.Bucket:
 		o.Kind, o.ID, o.Account = admin.OrphanBucket, bucketPrefix+it.ID, it.Owner

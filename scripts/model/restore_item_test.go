@@ -31,6 +31,29 @@ func TestRestoreOneItemInPostgres(t *testing.T) {
 	testRestoreOneItem(c)
 }
 
+func TestRestoredVolumeSurvivesAWholeRestore(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t).boot()
+	a := c.admin
+	image, _ := c.importImage("plain", patternDisk(seedImage))
+	instance, volumes := a.launch(image)
+	c.writeSeed(volumes[rootDevice], instance, 10)
+	backup := c.eucad("backup", "--all", "--snapshot-volumes", "--to", c.path("backups"))
+	restored := c.restoreVolume(volumes[rootDevice], backup)
+	a.awaitVolume(restored, "available")
+	base := a.field("DescribeVolumes", "snapshotId", "VolumeId.1="+restored)
+
+	c.restoreAndStart(backup)
+	c.awaitOrphanSearch()
+	c.wantParts(c.eucad("orphan", "list", "--long"), base, "deleted base of "+restored)
+	c.eucad("deletions", "resume")
+	c.eucad("orphan", "remove", base)
+	c.eucad("orphan", "adopt", restored)
+	a.attach(restored, instance, "/dev/sdf")
+	c.wantVolume(restored, instance, patternDisk(seedImage, 10))
+	c.wantCheckPasses()
+}
+
 func testRestoreOneItem(c *cloud) {
 	a := c.admin
 	key, readers := a.createKey(), a.addIdentities()
