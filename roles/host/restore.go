@@ -101,10 +101,18 @@ func (r *report) restrictions(kept backup.Restrictions) {
 	r.list("The sessions of these accounts are revoked again", kept.Revoked)
 	r.list("These accounts keep an account policy that the backup lacks", kept.PolicyKept)
 	r.list("Warning: these accounts have the backup's account policy, which has changed since", kept.PolicyChanged)
+	if kept.Incomplete {
+		r.say("Warning: a replaced store is damaged. Repeat any suspension, revocation or account policy that is newer " +
+			"than the backup.")
+	}
 	r.say("Tenants' IAM policies and the states of their KMS keys are as in the backup: have them repeat later changes.")
 }
 
 func (r *report) records(done backup.Restored) {
+	if done.OtherCloud {
+		r.say("Warning: this directory held another cloud than the backup's. If that is a mistake, do not start eucad: "+
+			"restore that cloud's newest backup, whose backup.key is now in %s.", done.Kept)
+	}
 	if done.RefusedStorage != "" {
 		r.say("Warning: the restore found that %s. If its disk is only unmounted, mount it and repeat the restore before "+
 			"you start eucad, or data that is newer than the backup can be lost.", done.RefusedStorage)

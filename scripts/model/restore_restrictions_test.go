@@ -34,11 +34,10 @@ func TestRestoreKeepsRestrictions(t *testing.T) {
 	c.eucad("account", "revoke-sessions", "bob")
 	c.eucad("account", "suspend", "bob")
 	c.front.stop(syscall.SIGTERM)
-	c.run("cp", c.path("front/backup.key"), c.dir)
 	other := newCloud(t) // its backup is restored by mistake, and lacks bob
 	other.startWithBucket()
-	c.eucad("restore", "--key", other.path("front/backup.key"), other.backUpStore())
-	c.restoreAndStart("--key", c.path("backup.key"), backup)
+	c.wantParts(c.eucad("restore", "--key", other.path("front/backup.key"), other.backUpStore()), "held another cloud")
+	c.restoreAndStart("--key", c.files("front/replaced-*/backup.key")[0], backup)
 
 	if _, err := bob.rest("s3", "GET", "/bucket/small", nil); err == nil {
 		t.Error("the restore has lifted the suspension")
@@ -58,6 +57,10 @@ func TestRestoreKeepsRestrictions(t *testing.T) {
 	if _, err := bob.rest("s3", "GET", "/bucket/small", nil); err == nil {
 		t.Error("a plain restore has lifted the suspension")
 	}
+
+	c.front.stop(syscall.SIGTERM)
+	c.must(os.Truncate(c.path("front/eucad.db"), 0))
+	c.wantParts(c.eucad("restore", backup), "a replaced store is damaged", "stay suspended: bob")
 }
 
 func TestRestoreWarnsOfUnmountedImages(t *testing.T) {

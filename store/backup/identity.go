@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 
 	"eucad/store"
@@ -43,4 +45,12 @@ func refusedStorage(ctx context.Context, dir, current string) string {
 		return m.Cause
 	}
 	return ""
+}
+
+// isOtherCloud reports whether the backup in tmp has another store key than dir, and so is of another cloud.
+func isOtherCloud(dir, tmp string) (bool, error) {
+	own, err1 := os.ReadFile(filepath.Join(dir, StoreFile+store.KeySuffix))
+	saved, err2 := os.ReadFile(filepath.Join(tmp, StoreFile+store.KeySuffix))
+	err := errors.Join(err1, err2)
+	return err == nil && !bytes.Equal(own, saved), err
 }

@@ -94,6 +94,7 @@ type Restored struct {
 	Restrictions  Restrictions
 
 	RefusedStorage string // why the replaced store would not have started with this directory's storage
+	OtherCloud     bool   // the directory held another cloud than the backup
 
 	Index        IndexAction
 	TakenBuckets []string // were not restored, because another account now has their name
@@ -153,6 +154,7 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 			out.KMSUnreadable = errors.Join(err, os.RemoveAll(former))
 		}
 	}
+	out.OtherCloud, _ = isOtherCloud(dir, tmp) // a new host has no key
 	out.RefusedStorage = refusedStorage(ctx, dir, o.current)
 	o.history = readHistory(dir, tmp, o.current, former)
 	if err := out.stage(ctx, dir, tmp, old, key, l.manifest, o); err != nil {
@@ -233,6 +235,9 @@ func (out *Restored) stage(
 		return nil
 	}
 	u := &unpacker{manifest: m, dir: dir, replaced: old, progress: o.Progress}
+	if withBlobs && out.External {
+		u.spaceAdvice = "if the --objects bucket is intact, --skip-objects leaves objects and snapshots there"
+	}
 	if withBlobs {
 		u.index = index
 	} else if out.External {
@@ -275,10 +280,8 @@ func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h hist
 	if err := out.keepSecrets(ctx, db, current, h); err != nil {
 		return err
 	}
-	if !h.lost {
-		if err := db.Write(ctx, func(tx store.Tx) error { return out.Restrictions.keep(ctx, tx, h.recent) }); err != nil {
-			return err
-		}
+	if err := db.Write(ctx, func(tx store.Tx) error { return out.Restrictions.keep(ctx, tx, h.recent) }); err != nil {
+		return err
 	}
 	if err := out.pauseDeletions(ctx, db, tmp, dir, current); err != nil {
 		return err

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,8 @@ type unpacker struct {
 	dir      string
 	replaced string // directory for files that are in the way
 	progress Progress
+
+	spaceAdvice string // for an operator whose disk is too small
 
 	mu         sync.Mutex
 	audit      map[string]bool // segments received of audit files, which have no checksum of their own
@@ -133,8 +136,8 @@ func (u *unpacker) stage(ctx context.Context) (total int64, err error) {
 	})
 	for folder, size := range needed {
 		if at := filepath.Join(u.dir, folder); err == nil && errors.Is(file.CheckRoom(at, size), file.ErrNoRoom) {
-			err = fmt.Errorf("not enough free space for %d MiB in %s; when restoring a whole cloud whose "+
-				"--objects bucket is intact, --skip-objects leaves objects and snapshots there", size>>20, at)
+			err = fmt.Errorf("not enough free space for %d MiB in %s, in addition to the disk's reserve; %s",
+				(size+1<<20-1)>>20, at, cmp.Or(u.spaceAdvice, "free some space and try again"))
 		}
 	}
 	return total, err

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -54,7 +53,8 @@ func ExtractItem(ctx context.Context, dir, at string, o RestoreOptions, fn func(
 	if err != nil {
 		return err
 	}
-	u := &unpacker{manifest: &manifest{Packs: m.Packs}, index: index, dir: tmp, progress: o.Progress}
+	u := &unpacker{manifest: &manifest{Packs: m.Packs}, index: index, dir: tmp, progress: o.Progress,
+		spaceAdvice: "that is a temporary copy, and the object store then needs as much again"}
 	snapshot, err := selectItem(ctx, tmp, index, o)
 	if err == nil {
 		u.repo, err = openRepository(placeOf(at), key)
@@ -80,14 +80,12 @@ func extractOwnFull(ctx context.Context, dir, at string, key age.Identity, tmp s
 	if err != nil {
 		return nil, err
 	}
-	own, err1 := os.ReadFile(filepath.Join(dir, StoreFile+store.KeySuffix))
-	saved, err2 := os.ReadFile(filepath.Join(tmp, StoreFile+store.KeySuffix))
-	switch err := errors.Join(err1, err2); {
+	switch other, err := isOtherCloud(dir, tmp); {
 	case err != nil:
 		return nil, err
 	case l.manifest == nil:
 		return nil, errors.New("it holds no data, because it was made without --all")
-	case !bytes.Equal(own, saved):
+	case other:
 		return nil, errors.New("it is of another cloud")
 	}
 	return l.manifest, sound(ctx, filepath.Join(tmp, StoreFile))

@@ -17,6 +17,8 @@ type Restrictions struct {
 	Revoked       []string // their sessions are revoked again
 	PolicyKept    []string // the backup has no account policy for them
 	PolicyChanged []string // they have the backup's account policy
+
+	Incomplete bool // a replaced store is damaged, so the lists may lack accounts
 }
 
 // keep carries the restrictions of replaced stores, given newest first, over to the restored one. Each account's come
@@ -34,9 +36,9 @@ func (r *Restrictions) keep(ctx context.Context, tx store.Tx, replaced []string)
 
 // keepFrom is keep for one store. It skips the accounts in seen, and adds the others.
 func (r *Restrictions) keepFrom(ctx context.Context, tx store.Tx, replaced string, seen map[string]bool) error {
-	// The restore reports a damaged store when it reads the KMS keys.
-	accounts, _ := store.ReadReplacedRows(store.Accounts, replaced)
-	policies, _ := store.ReadReplacedRows(iam.AccountPolicies, replaced)
+	accounts, accountsErr := store.ReadReplacedRows(store.Accounts, replaced)
+	policies, policiesErr := store.ReadReplacedRows(iam.AccountPolicies, replaced)
+	r.Incomplete = r.Incomplete || accountsErr != nil || policiesErr != nil
 	for _, id := range slices.Sorted(maps.Keys(accounts)) {
 		if seen[id] {
 			continue
