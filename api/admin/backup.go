@@ -24,6 +24,9 @@ type Backups interface {
 	// RecordFullBackup makes a complete backup the LastBackup, unless it lacks the cloud's volumes.
 	RecordFullBackup(ctx context.Context, b FullBackup) error
 
+	// RecordVerdict applies a verdict to the LastBackup, if that has the same path.
+	RecordVerdict(ctx context.Context, v BackupVerdict) error
+
 	// ReadBlob reads from the external S3 backend, for which only the front end has credentials.
 	ReadBlob(ctx context.Context, id, start, n int64) (io.ReadCloser, error)
 }
@@ -74,6 +77,12 @@ func BackupHandler(b Backups) http.Handler {
 			return full, cloud.Faultf("InvalidParameterValue", "The description of the backup is invalid.")
 		}
 		return full, b.RecordFullBackup(r.Context(), full)
+	}))
+	mux.Handle("PUT /backup/verdict", answer(func(r *http.Request) (v BackupVerdict, err error) {
+		if json.NewDecoder(io.LimitReader(r.Body, 64<<10)).Decode(&v) != nil || v.Path == "" {
+			return v, cloud.Faultf("InvalidParameterValue", "The verdict on the backup is invalid.")
+		}
+		return v, b.RecordVerdict(r.Context(), v)
 	}))
 	mux.HandleFunc("GET /backup/blobs/{id}/{start}/{size}", func(w http.ResponseWriter, r *http.Request) {
 		data, err := readBlob(b, r)
@@ -142,11 +151,20 @@ func (c *Client) ReleaseSnapshots(ctx context.Context) error {
 
 // RecordFullBackup calls Backups.RecordFullBackup in the running front end.
 func (c *Client) RecordFullBackup(ctx context.Context, b FullBackup) error {
-	text, err := json.Marshal(b)
+	return c.putJSON(ctx, "/backup/last", b)
+}
+
+// RecordVerdict calls Backups.RecordVerdict in the running front end.
+func (c *Client) RecordVerdict(ctx context.Context, v BackupVerdict) error {
+	return c.putJSON(ctx, "/backup/verdict", v)
+}
+
+func (c *Client) putJSON(ctx context.Context, path string, v any) error {
+	text, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
-	body, err := c.Do(ctx, http.MethodPut, "/backup/last", bytes.NewReader(text), 0)
+	body, err := c.Do(ctx, http.MethodPut, path, bytes.NewReader(text), 0)
 	if err != nil {
 		return err
 	}

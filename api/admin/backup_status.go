@@ -7,6 +7,26 @@ type FullBackup struct {
 	Made    time.Time `json:"made,omitzero"` // when it began
 	Path    string    `json:"path,omitempty"`
 	Volumes bool      `json:"volumes,omitempty"` // it was made with --snapshot-volumes
+
+	Damage  string `json:"damage,omitempty"`  // what its latest verification found
+	Missing bool   `json:"missing,omitempty"` // from the target of scheduled backups
+}
+
+// Problem says why the backup cannot be restored, or returns "".
+func (b FullBackup) Problem() string {
+	switch {
+	case b.Missing:
+		return "is missing from its target"
+	case b.Damage != "":
+		return "is damaged: " + b.Damage
+	}
+	return ""
+}
+
+// A BackupVerdict is the result of verifying a backup.
+type BackupVerdict struct {
+	Path   string `json:"path"`
+	Damage string `json:"damage,omitempty"` // "" if it is intact
 }
 
 // A LastBackup is the newest backup from which the whole cloud can be restored. Made is zero if there is none.
@@ -31,6 +51,8 @@ func (b LastBackup) Finding() Finding {
 	switch {
 	case b.Path == "": // also if an earlier release answers, which reports its hourly backup
 		return Finding{OK: true, Note: true, What: "there is no full backup yet", Fix: b.Advice()}
+	case b.Problem() != "":
+		return Finding{What: "the last full backup, from " + made + ", " + b.Problem(), Fix: b.Advice()}
 	case b.Overdue:
 		return Finding{OK: !b.Automatic, Note: !b.Automatic, Fix: b.Advice(),
 			What: "there is no recent full backup; the last is dated " + made}

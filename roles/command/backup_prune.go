@@ -77,6 +77,7 @@ func backupPruneCommand() *cli.Command {
 					Monthly: c.Int("keep-monthly")},
 				KeyFile: c.String("key"), DryRun: c.Bool("dry-run"), Progress: progress.show})
 			progress.end()
+			reportVerdict(c, done.Verified)
 			if err != nil {
 				return err
 			}

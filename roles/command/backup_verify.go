@@ -1,11 +1,15 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"eucad/api/admin"
 	"eucad/store/backup"
 )
 
@@ -25,6 +29,7 @@ func backupVerifyCommand() *cli.Command {
 			progress := newProgress(c)
 			all, err := backup.Verify(c.Context, dir(c), at, c.String("key"), progress.show)
 			progress.end()
+			reportVerdict(c, all)
 			if c.Bool("json") && len(all) > 0 {
 				return errors.Join(err, printJSON(c, all))
 			}
@@ -40,4 +45,33 @@ func backupVerifyCommand() *cli.Command {
 			return err
 		},
 	}
+}
+
+// verdictTime bounds reportVerdict, because backups are often verified while the front end is in trouble.
+const verdictTime = 10 * time.Second
+
+// reportVerdict tells this host's front end, if one is running, whether its last full backup is intact.
+func reportVerdict(c *cli.Context, all []backup.Verified) {
+	ctx, cancel := context.WithTimeout(c.Context, verdictTime)
+	defer cancel()
+	client := admin.NewClient(dir(c))
+	var last admin.LastBackup
+	if len(all) == 0 || client.Call(ctx, "GET", "/last-backup", &last) != nil {
+		return
+	}
+	for _, v := range all {
+		if v.Kind == backup.KindForeign || v.OK && last.Problem() == "" || !sameBackup(v.Path, last.Path) {
+			continue
+		}
+		if err := client.RecordVerdict(ctx, admin.BackupVerdict{Path: last.Path, Damage: v.Error}); err != nil {
+			fmt.Fprintln(c.App.ErrWriter, "eucad doctor and the console will not show this result:", err)
+		}
+	}
+}
+
+// sameBackup reports whether two paths or URLs name one file, as opposed to copies of it.
+func sameBackup(a, b string) bool {
+	first, err1 := os.Stat(a)
+	second, err2 := os.Stat(b)
+	return a == b || err1 == nil && err2 == nil && os.SameFile(first, second)
 }

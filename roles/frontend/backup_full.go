@@ -66,6 +66,25 @@ func (b *backupSupport) RecordFullBackup(ctx context.Context, made admin.FullBac
 	return saveBackupSetting(ctx, b.db, lastBackupSetting, made)
 }
 
+// RecordVerdict implements admin.Backups.
+func (b *backupSupport) RecordVerdict(ctx context.Context, v admin.BackupVerdict) error {
+	return updateLastBackup(ctx, b.db, v.Path, func(last *admin.FullBackup) {
+		last.Damage, last.Missing = v.Damage, false
+	})
+}
+
+// updateLastBackup changes the record of the last full backup, if that is still the one at path.
+func updateLastBackup(ctx context.Context, db *store.DB, path string, change func(*admin.FullBackup)) error {
+	return db.Write(ctx, func(tx store.Tx) error {
+		var last admin.FullBackup
+		if err := readBackupSetting(ctx, tx.Rx, lastBackupSetting, &last); err != nil || last.Path != path {
+			return err
+		}
+		change(&last)
+		return writeBackupSetting(ctx, tx, lastBackupSetting, last)
+	})
+}
+
 // lastBackup reports the last full backup as overdue after two intervals, or if a wrong clock has hidden its age.
 func (f *FrontEnd) lastBackup(ctx context.Context) (admin.LastBackup, error) {
 	last := admin.LastBackup{Automatic: f.cfg.FullBackup.To != ""}
@@ -78,19 +97,25 @@ func (f *FrontEnd) lastBackup(ctx context.Context) (admin.LastBackup, error) {
 
 // loadBackupSetting leaves v unchanged if the setting is absent.
 func loadBackupSetting(ctx context.Context, db *store.DB, key string, v any) error {
-	return db.Read(ctx, func(rx store.Rx) error {
-		text, err := rx.Setting(ctx, key)
-		if err = cmp.Or(err, json.Unmarshal([]byte(cmp.Or(text, "null")), v)); err != nil {
-			return fmt.Errorf("setting %s: %w", key, err)
-		}
-		return nil
-	})
+	return db.Read(ctx, func(rx store.Rx) error { return readBackupSetting(ctx, rx, key, v) })
 }
 
 func saveBackupSetting(ctx context.Context, db *store.DB, key string, v any) error {
+	return db.Write(ctx, func(tx store.Tx) error { return writeBackupSetting(ctx, tx, key, v) })
+}
+
+func readBackupSetting(ctx context.Context, rx store.Rx, key string, v any) error {
+	text, err := rx.Setting(ctx, key)
+	if err = cmp.Or(err, json.Unmarshal([]byte(cmp.Or(text, "null")), v)); err != nil {
+		return fmt.Errorf("setting %s: %w", key, err)
+	}
+	return nil
+}
+
+func writeBackupSetting(ctx context.Context, tx store.Tx, key string, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
-	return db.Write(ctx, func(tx store.Tx) error { return tx.PutSetting(ctx, key, string(text)) })
+	return tx.PutSetting(ctx, key, string(text))
 }

@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,8 @@ type backupSchedule struct {
 
 	failed error // why the last run wrote no backup
 	tried  time.Time
+
+	prunedEarly time.Time // when a full target last caused a prune
 }
 
 func (s *backupSchedule) run(ctx context.Context) error {
@@ -51,7 +54,7 @@ func (s *backupSchedule) run(ctx context.Context) error {
 	}
 	look := min(s.cfg.FullBackup.Every, backupLook)
 	return loop.New(clock.System, s.db.Troubles(), "full backup", look, func(ctx context.Context) error {
-		if err := s.pass(ctx); ctx.Err() == nil {
+		if err := cmp.Or(s.pass(ctx), s.findLast(ctx)); ctx.Err() == nil {
 			s.db.Troubles().Note(scheduleTrouble, err, "fix the cause; the next successful run clears this finding")
 		}
 		return nil
@@ -83,6 +86,19 @@ func (s *backupSchedule) pass(ctx context.Context) error {
 	return nil
 }
 
+// findLast records whether the last full backup has vanished from the target.
+func (s *backupSchedule) findLast(ctx context.Context) error {
+	last, err := s.lastBackup(ctx)
+	if err != nil {
+		return err
+	}
+	missing, err := backup.Vanished(ctx, s.cfg.FullBackup.To, last.Path)
+	if err != nil || missing == last.Missing {
+		return err
+	}
+	return updateLastBackup(ctx, s.db, last.Path, func(b *admin.FullBackup) { b.Missing = missing })
+}
+
 // refuseRehearsal protects the live cloud's target, where a rehearsal's backups would displace the real ones.
 func (s *backupSchedule) refuseRehearsal(ctx context.Context) error {
 	return s.db.Read(ctx, func(rx store.Rx) error {
@@ -107,12 +123,20 @@ func (s *backupSchedule) backUp(ctx context.Context, state *scheduleState) error
 	}
 	state.Began, state.Problem = time.Now(), ""
 	made, err := BackUpFully(ctx, s.cfg.Dir, o, s.support, s.support.ReadBlob)
+	prune := deletion.Gated(s.db, func(ctx context.Context) error { return s.prune(ctx, state) })
+	if made.Path == "" && backup.IsDiskFull(err) && time.Since(s.prunedEarly) >= s.cfg.FullBackup.Every {
+		s.prunedEarly = time.Now()
+		if pruneErr := prune(ctx); pruneErr != nil {
+			return errors.Join(err, pruneErr)
+		}
+		made, err = BackUpFully(ctx, s.cfg.Dir, o, s.support, s.support.ReadBlob)
+	}
 	if made.Path == "" {
 		return err
 	}
 	slog.Info("full backup created", "path", made.Path, "complete", err == nil, "notes", made.Notes)
 	if state.Unpruned++; state.Unpruned >= pruneEvery {
-		err = errors.Join(err, deletion.Gated(s.db, func(ctx context.Context) error { return s.prune(ctx, state) })(ctx))
+		err = errors.Join(err, prune(ctx))
 	}
 	if err != nil {
 		state.Problem = err.Error()
@@ -126,6 +150,9 @@ func (s *backupSchedule) prune(ctx context.Context, state *scheduleState) error 
 		return err
 	}
 	done, err := backup.Prune(ctx, s.cfg.Dir, state.To, backup.PruneOptions{Keep: keep})
+	for _, v := range done.Verified {
+		err = errors.Join(err, s.support.RecordVerdict(ctx, admin.BackupVerdict{Path: v.Path, Damage: v.Error}))
+	}
 	if err != nil {
 		return fmt.Errorf("prune %s: %w", state.To, err)
 	}

@@ -18,7 +18,9 @@ func (f *FrontEnd) gauges(ctx context.Context, set metric.Set) {
 	if f.opt.Gauges != nil {
 		f.opt.Gauges(set)
 	}
-	if last, err := f.lastBackup(ctx); err == nil {
+	if last, err := f.lastBackup(ctx); err == nil && last.Problem() != "" {
+		set(metric.LastFullBackup, 0)
+	} else if err == nil {
 		set(metric.LastFullBackup, float64(max(0, last.Made.Unix())))
 	}
 	if err := f.admin.Gauges(ctx, set); err != nil && ctx.Err() == nil {

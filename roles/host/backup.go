@@ -46,7 +46,12 @@ func doctorBackup(ctx context.Context, dir string) []admin.Finding {
 	if admin.NewClient(dir).Call(ctx, "GET", "/last-backup", &last) != nil {
 		return nil
 	}
-	return []admin.Finding{last.Finding()}
+	f := last.Finding()
+	if _, err := os.Stat(last.Path); f.OK && !f.Note && filepath.IsAbs(last.Path) && err != nil {
+		f.Note, f.What = true, f.What+", but this host cannot find that file"
+		f.Fix = "unless it is on another host or a removable disk, " + last.Advice()
+	}
+	return []admin.Finding{f}
 }
 
 // externalBlobs returns the way to the blobs in the front end's external S3 backend, should

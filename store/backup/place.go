@@ -70,10 +70,32 @@ func CopyTo(ctx context.Context, path, to string) (at string, err error) {
 
 // explainFull adds the remedy to the error of a full disk.
 func explainFull(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if IsDiskFull(err) {
 		return fmt.Errorf("%w; earlier backups are intact; free some space, for example with eucad backup prune", err)
 	}
 	return err
+}
+
+// IsDiskFull reports whether a backup failed for lack of space.
+func IsDiskFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// Vanished reports whether the backup at a location was written to the target place, which no longer lists it.
+func Vanished(ctx context.Context, place, at string) (bool, error) {
+	name := filepath.Base(at)
+	if at != join(place, name) {
+		return false, nil
+	}
+	t, err := openTarget(place)
+	if err != nil {
+		return false, err
+	}
+	found := false
+	if err := t.walk(ctx, "", func(other string, _ int64, _ time.Time) { found = found || other == name }); err != nil {
+		return false, fmt.Errorf("list %s: %w", place, err)
+	}
+	return !found, nil
 }
 
 // Open opens the backup at, a file or s3://BUCKET/KEY.

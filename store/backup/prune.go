@@ -129,6 +129,8 @@ type Pruned struct {
 	Freed   int64   `json:"freed_bytes"` // of packs
 
 	Future []Entry `json:"future,omitempty"` // kept without being counted
+
+	Verified []Verified `json:"-"` // also set if their damage fails the prune
 }
 
 // Prune removes the backups in a directory or S3 prefix that the policy does not keep, and
@@ -166,7 +168,7 @@ func Prune(ctx context.Context, dir, place string, o PruneOptions) (out Pruned, 
 		return out, err
 	}
 	if len(removed) > 0 && !o.DryRun {
-		if err := repo.verifyKept(ctx, dir, kept, unused, o.Progress); err != nil {
+		if out.Verified, err = repo.verifyKept(ctx, dir, kept, unused, o.Progress); err != nil {
 			return out, err
 		}
 	}
@@ -177,7 +179,7 @@ func Prune(ctx context.Context, dir, place string, o PruneOptions) (out Pruned, 
 	for name := range needed {
 		delete(unused, name)
 	}
-	out = Pruned{Removed: removed, Kept: len(kept) + len(future), Future: future}
+	out.Removed, out.Kept, out.Future = removed, len(kept)+len(future), future
 	for _, size := range unused {
 		out.Freed += size
 	}
@@ -203,14 +205,14 @@ func Prune(ctx context.Context, dir, place string, o PruneOptions) (out Pruned, 
 // superseded: nothing else displaces it, so it would block every prune.
 func (r *repository) verifyKept(
 	ctx context.Context, dir string, kept []Entry, sizes map[string]int64, progress Progress,
-) error {
+) ([]Verified, error) {
 	relied := slices.DeleteFunc(slices.Clone(kept), func(e Entry) bool {
 		return e.Kind == KindIncomplete &&
 			slices.ContainsFunc(kept, func(o Entry) bool { return o.Kind == KindFull && o.Time.After(e.Time) })
 	})
 	all, err := r.verifyAll(ctx, dir, relied, sizes, progress)
 	if err != nil {
-		return fmt.Errorf("nothing was pruned: %w", err)
+		return nil, fmt.Errorf("nothing was pruned: %w", err)
 	}
 	var damaged problems
 	for _, v := range all {
@@ -219,9 +221,9 @@ func (r *repository) verifyKept(
 		}
 	}
 	if damaged.count == 0 {
-		return nil
+		return all, nil
 	}
-	return fmt.Errorf("nothing was pruned, because backups that would be kept are damaged: %v; make a new backup, "+
+	return all, fmt.Errorf("nothing was pruned, because backups that would be kept are damaged: %v; make a new backup, "+
 		"delete these %s files, and prune again", &damaged, suffix)
 }
 

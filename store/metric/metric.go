@@ -48,7 +48,7 @@ var (
 	LeaseAge  = gauge("lease_age_seconds", "Seconds since this node's lease was last renewed; at 20 it stops guests.")
 
 	LastFullBackup = gauge("last_full_backup_timestamp_seconds",
-		"Unix time at which the last complete full backup began; 0 if there is none.")
+		"Unix time at which the last complete full backup began; 0 if there is none, or it is damaged or missing.")
 )
 
 // Service levels over the last 24 hours. Operators choose the names of accounts.

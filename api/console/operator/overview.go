@@ -114,6 +114,9 @@ func (p pages) lastBackup(r *page.Request) (ui.Value, ui.Component) {
 	case last.Made.IsZero():
 		return ui.Badge("None", ui.Warning),
 			ui.Notice{Tone: ui.Warning, Title: "There is no full backup yet", Text: advice}
+	case last.Problem() != "":
+		return ui.Badge("Unusable", ui.Warning), ui.Notice{Tone: ui.Warning,
+			Title: "The last full backup cannot be restored", Text: last.Path + " " + last.Problem() + ". " + advice}
 	case last.Overdue:
 		return ui.Badge(ago(last.Made), ui.Warning),
 			ui.Notice{Tone: ui.Warning, Title: "The last full backup is old", Text: advice}
