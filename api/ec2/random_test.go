@@ -38,10 +38,7 @@ var (
 // AWS's client takes, none says that the cloud is at fault, and the store is sound.
 func TestRandomRequests(t *testing.T) {
 	t.Parallel()
-	n := *requests
-	if tier.Full() {
-		n *= 100
-	}
+	n := *requests * tier.Size(1, 15, 100)
 	if *seed == 0 {
 		fromEnv, _ := strconv.ParseUint(os.Getenv("EUCAD_SEED"), 10, 64)
 		*seed = cmp.Or(fromEnv, 1)

@@ -20,13 +20,10 @@ import (
 // decides. The zone has three heads, a shared pool and a real PostgreSQL server. The election is left to the tests
 // of roles/lead: here the next leader starts after a time that the seed decides.
 func TestAvailabilitySeeds(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // see TestSeeds
-	from, n := uint64(1), uint64(2)                 // one for each regime
-	switch {
-	case *seed != 0:
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))   // see TestSeeds
+	from, n := uint64(1), tier.Size[uint64](2, 4, 10) // at least one for each regime
+	if *seed != 0 {
 		from, n = *seed, 1
-	case tier.Full():
-		n = slowSeeds / 20
 	}
 	for s := from; s < from+n; s++ {
 		t.Run(fmt.Sprint("seed=", s), func(t *testing.T) {

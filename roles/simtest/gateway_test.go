@@ -423,11 +423,7 @@ func TestGatewayHandover(t *testing.T) {
 
 // TestHeadSeeds breaks one host after another, for times that a seed decides: many end in the middle of a takeover.
 func TestHeadSeeds(t *testing.T) {
-	n := uint64(2)
-	if tier.Full() {
-		n = slowSeeds / 4
-	}
-	for s := range n {
+	for s := range tier.Size[uint64](2, 20, 50) {
 		t.Run(fmt.Sprint("seed=", s), func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, s)
 			inHeadedZone(t, 3, []plan.Regime{plan.Head, plan.Edge}[s%2], func(t *testing.T, z *headedZone) {

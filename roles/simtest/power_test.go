@@ -40,10 +40,7 @@ func TestPowerCuts(t *testing.T) {
 	if _, err := os.Stat("/dev/fuse"); err != nil || os.Geteuid() != 0 {
 		t.Skip("a disk of its own needs root, and /dev/fuse")
 	}
-	disks, cuts := 2, 6
-	if tier.Full() {
-		disks, cuts = 25, 40
-	}
+	disks, cuts := tier.Size(2, 4, 25), tier.Size(6, 40, 40)
 	fromEnv, _ := strconv.ParseUint(os.Getenv("EUCAD_SEED"), 10, 64)
 	chosen := cmp.Or(*seed, fromEnv, 1) // not stored in the flag, which TestSeeds reads too
 	t.Logf("to replay: -run TestPowerCuts -seed %d", chosen)

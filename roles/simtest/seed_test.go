@@ -30,8 +30,6 @@ var (
 )
 
 const (
-	seeds      = 4
-	slowSeeds  = 200              // with EUCAD_SLOW
 	settled    = 15 * time.Minute // in which everything must come to an end: the longest deadline, and some
 	launchTime = 10 * time.Minute // as in roles/control
 	longWait   = 12 * time.Minute // in which deadlines pass
@@ -60,14 +58,12 @@ func TestMain(m *testing.M) {
 // several of them, timers of a bubble crash the race detector.
 func TestSeeds(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	from, n, steps := uint64(1), uint64(seeds), *steps
+	from, n, steps := uint64(1), tier.Size[uint64](4, 24, 200), *steps
 	switch {
 	case *seed != 0:
 		from, n = *seed, 1
 	case racing: // takes six times as long: one whose volumes are on the network, and one that is hasty
 		from, n, steps = 3, 2, 100
-	case tier.Full():
-		n = slowSeeds
 	}
 	var list []uint64
 	for s := from; s < from+n; s++ {

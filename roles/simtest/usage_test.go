@@ -74,12 +74,9 @@ func (d timed) Remove(ctx context.Context, id string) error {
 // are lost: of the first account, whose guests run on there. Those of the second are started elsewhere, and
 // nobody can know when they stopped: that is within what is said to be unsure.
 func TestUsageAddsUp(t *testing.T) {
-	instances, days := 60, 1
-	switch {
-	case racing:
+	instances, days := tier.Size(60, 200, 1000), tier.Size(1, 3, 31)
+	if racing {
 		t.Skip("a day takes long under the race detector; scripts/test runs it without")
-	case tier.Full():
-		instances, days = 1000, 31
 	}
 	synctest.Test(t, func(t *testing.T) {
 		m := newMonth(t)

@@ -86,11 +86,7 @@ func TestBytes(t *testing.T) {
 	for _, a := range m.accounts() {
 		a.call("s3", "PUT", bucketOf(a), nil)
 	}
-	rounds := 1
-	if tier.Full() {
-		rounds = 15
-	}
-	for range rounds {
+	for range tier.Size(1, 4, 15) {
 		m.round()
 	}
 	m.wantCheckPasses()

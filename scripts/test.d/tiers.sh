@@ -83,7 +83,7 @@ tier_clients() {
 
 tier_long() {
 	local sized
-	mapfile -t sized < <(git grep -lF 'tier.Full()' -- '*_test.go' | sed 's|\(.*\)/.*|./\1|' | sort -u |
+	mapfile -t sized < <(git grep -lE 'tier\.(Full|Size)\b' -- '*_test.go' | sed 's|\(.*\)/.*|./\1|' | sort -u |
 		grep -xFf <(packages_except "${guest_packages[@]}" ./scripts/{e2e,tofu}))
 	timed "running the tests in full size" go_test full "${sized[@]}"
 	timed "running the other long tests" run_required long "${sized[@]}"

@@ -2,7 +2,7 @@
 //
 // A test is in the default tier unless it calls Require, or scripts/test.d/tiers.sh gives its whole package to another
 // tier. scripts/test finds those calls in the source, and names the running tier in EUCAD_TIER. EUCAD_SLOW enables the
-// tests of all tiers, in full size.
+// tests of all tiers, in their largest size.
 package tier
 
 import (
@@ -46,6 +46,18 @@ func Require(t testing.TB, tiers ...Tier) {
 func Full() bool {
 	short := []Tier{"", "default", "race", "browser", Postgres, Guests}
 	return os.Getenv("EUCAD_SLOW") != "" || !slices.Contains(short, current())
+}
+
+// Size chooses the size of a test that could run for hours: short in the tiers that CI runs, long in the others, which
+// must end within an hour, and exhaustive with EUCAD_SLOW.
+func Size[T any](short, long, exhaustive T) T {
+	switch {
+	case os.Getenv("EUCAD_SLOW") != "":
+		return exhaustive
+	case Full():
+		return long
+	}
+	return short
 }
 
 // Missing ends a test that lacks a tool. Under plain go test it skips. In a tier it fails, because a tier installs
