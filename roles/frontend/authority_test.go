@@ -3,6 +3,7 @@ package frontend
 import (
 	"bytes"
 	"crypto/x509"
+	"errors"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -60,6 +61,15 @@ func TestReplaceAPICA(t *testing.T) {
 	wantTrust(true, append(upgraded, old)...)
 	retired, _ := shake(t, server, "localhost", old)
 
+	s.changeCA("api/finish", "not being replaced")
+	bundle := filepath.Join(s.cfg.Dir, authority.BundleFile)
+	if err := errors.Join(os.Remove(bundle), os.Mkdir(bundle, 0o700)); err != nil { // it cannot be written
+		t.Fatal(err)
+	}
+	s.changeCA("api/replace", "save the CA")
+	if err := os.Remove(bundle); err != nil {
+		t.Fatal(err)
+	}
 	s.changeCA("api/finish", "not being replaced")
 	s.changeCA("api/replace", `"new"`)
 	s.changeCA("api/replace", "already being replaced")

@@ -69,6 +69,12 @@ func (k Kind) Save(dir string, s State) error {
 	if err := file.MakeDir(filepath.Dir(k.Path(dir)), 0o700); err != nil {
 		return err
 	}
+	// A replacement must not begin unless the files for clients have the new CA, or finishing it would lock them out.
+	if k == API && s.Replacing() && exists(k.Path(dir)) {
+		if err := s.publish(dir); err != nil {
+			return err
+		}
+	}
 	if err := file.Write(k.Path(dir), s.Secret()); err != nil || k == Hosts {
 		return err
 	}
