@@ -13,7 +13,7 @@ import (
 type Authorities interface {
 	Load(authority.Kind) (authority.State, error)
 	Begin(ctx context.Context, kind authority.Kind, hosts []Host) error
-	Finish(ctx context.Context, kind authority.Kind, hosts []Host) error
+	Finish(ctx context.Context, kind authority.Kind, hosts []Host, force bool) error
 
 	// Waiting returns the hosts that still use the CA that is being replaced.
 	Waiting(ctx context.Context, s authority.State, hosts []Host) ([]string, error)
@@ -35,10 +35,7 @@ func (s *Server) handleAuthorities(mux *http.ServeMux) {
 		return s.Authorities.Begin(audited(r, "ReplaceCA"), kind, hosts)
 	}))
 	mux.Handle("POST /cas/{kind}/finish", s.changeCA(func(r *http.Request, kind authority.Kind, hosts []Host) error {
-		if r.URL.Query().Get("force") == "true" {
-			hosts = nil
-		}
-		return s.Authorities.Finish(audited(r, "FinishCAReplacement"), kind, hosts)
+		return s.Authorities.Finish(audited(r, "FinishCAReplacement"), kind, hosts, r.URL.Query().Get("force") == "true")
 	}))
 }
 

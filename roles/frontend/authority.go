@@ -45,15 +45,25 @@ func (a *authorities) Begin(ctx context.Context, kind authority.Kind, hosts []ad
 	})
 }
 
-func (a *authorities) Finish(ctx context.Context, kind authority.Kind, hosts []admin.Host) error {
+func (a *authorities) Finish(ctx context.Context, kind authority.Kind, hosts []admin.Host, force bool) error {
 	return a.change(ctx, kind, func(s authority.State) (authority.State, error) {
 		if !s.Replacing() {
 			return s, cloud.Faultf("IncorrectState", "This CA is not being replaced: run eucad ca replace %s first.", kind)
 		}
+		if force {
+			return s.Finish(), nil
+		}
+		for _, front := range (frontEnds{a.f}).List() {
+			if front.Alive && front.Problem != "" { // it still serves clients
+				return s, cloud.Faultf("IncorrectState", "The front end %s has failed, and may lack the new CA: %s. Repair "+
+					"or stop it, or pass --force.", front.Name, front.Problem)
+			}
+		}
 		waiting, err := a.Waiting(ctx, s, hosts)
 		if len(waiting) > 0 {
 			err = cloud.Faultf("IncorrectState", "These hosts have no certificate from the new CA yet: %s. If they are "+
-				"down, pass --force: they get one when they return.", strings.Join(waiting, ", "))
+				"down, pass --force: they get one when they return. Do the same if you have restored a backup since they "+
+				"renewed theirs.", strings.Join(waiting, ", "))
 		}
 		return s.Finish(), err
 	})

@@ -97,7 +97,15 @@ func TestReplaceCAsOfThreeHosts(t *testing.T) {
 	c.hosts[2].stop(syscall.SIGTERM)
 	c.front = c.hosts[1]
 	old := c.eucad("ca", "export")
-	for _, step := range []string{"replace api", "replace hosts", "finish api", "finish hosts --force"} {
+	bundle := filepath.Join(c.front.dir, authority.BundleFile)
+	c.must(errors.Join(os.RemoveAll(bundle), os.Mkdir(bundle, 0o700))) // the standby cannot write it
+	c.eucad("ca", "replace", "api")
+	failed := func() bool { return strings.Contains(c.eucad("frontend", "list"), "failed") }
+	tier.WaitUntil(t, "the standby fails", failed)
+	c.wantError("ca finish api", "host2 has failed")
+	c.must(os.Remove(bundle))
+	tier.WaitUntil(t, "the standby recovers", func() bool { return !failed() })
+	for _, step := range []string{"replace hosts", "finish api", "finish hosts --force"} {
 		c.eucad(strings.Fields("ca " + step)...)
 		c.through(1).ec2("DescribeVolumes")
 	}
