@@ -56,6 +56,16 @@ func TestDamagedBackupDoesNotCount(t *testing.T) {
 		c.wantLastBackup(true, "the last full backup is from")
 	}
 
+	largest, _, _ := strings.Cut(c.run("ls", append([]string{"-S"}, c.files("backups/packs/*/*")...)...), "\n")
+	for _, name := range []string{last, largest} {
+		data, err := os.ReadFile(name)
+		c.must(errors.Join(err, os.Truncate(name, 0)))
+		_, _ = c.try("backup", "prune", "--keep-last", "9", target) // it has nothing to delete
+		c.wantLastBackup(false, "is damaged")
+		c.must(os.WriteFile(name, data, 0o600))
+		c.eucad("backup", "verify", last)
+	}
+
 	c.must(os.Remove(last)) // or moved off site
 	c.wantLastBackup(true, "this host cannot find")
 }

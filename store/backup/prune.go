@@ -163,12 +163,16 @@ func Prune(ctx context.Context, dir, place string, o PruneOptions) (out Pruned, 
 	if err != nil {
 		return out, err
 	}
+	if !o.DryRun {
+		out.Verified = repo.evidentDamage(ctx, dir, all)
+	}
 	kept, future, removed, err := o.Keep.split(all, time.Now())
 	if err != nil {
 		return out, err
 	}
 	if len(removed) > 0 && !o.DryRun {
-		if out.Verified, err = repo.verifyKept(ctx, dir, kept, unused, o.Progress); err != nil {
+		verified, err := repo.verifyKept(ctx, dir, kept, unused, o.Progress)
+		if out.Verified = append(out.Verified, verified...); err != nil {
 			return out, err
 		}
 	}
@@ -199,6 +203,20 @@ func Prune(ctx context.Context, dir, place string, o PruneOptions) (out Pruned, 
 		meter.add(size)
 	}
 	return out, nil
+}
+
+// evidentDamage returns the verdicts that need no reading of packs.
+func (r *repository) evidentDamage(ctx context.Context, dir string, all []Entry) (out []Verified) {
+	for _, e := range all {
+		switch e.Kind {
+		case KindIncomplete:
+			out = append(out, Verified{Entry: e})
+		case KindUnreadable:
+			verdict, _ := r.verifyAll(ctx, dir, []Entry{e}, nil, nil) // an outage gives none
+			out = append(out, verdict...)
+		}
+	}
+	return out
 }
 
 // verifyKept returns an error if one of the backups is damaged. It ignores an incomplete one that a full one has
