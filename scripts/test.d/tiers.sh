@@ -40,6 +40,8 @@ tier_race() {
 	local list virtual real
 	# SQLite, translated to Go, is six times slower under the race detector, and we call it under locks.
 	local race=(-race '-gcflags=modernc.org/...=-dwarf=false -race=false' -p 3)
+	# These spend their time in other programs, and the default tier runs them.
+	race+=(-skip '^Test(AWSCLI|ForeignAWS|Clients)$')
 	mapfile -t list < <(packages_except ./hyper/libvirt{,/libvirttest} | grep -v '^./scripts')
 	mapfile -t list < <(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' "${list[@]}")
 	mapfile -t virtual < <(printf '%s\n' "${list[@]}" | awk '/testing\/synctest/ {print $1}')
