@@ -18,6 +18,7 @@ clients  | long   |      | clients ansible servers tofu eucad | . | Every OpenTo
 install  | long   |      | browser ansible installer tofu guests hosts | . | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
 long     | long   |      | clients pooler browser guests | . | Random tests and simulations in full size, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak     | long   |      | browser guests hosts | . | The guests tier in full size, with every crash point
+slowrace | long   |      | clients | . | The race detector on the network driver, disk images, backups and simulations
 fuzz     | long   |      | | . | Each parser fuzzed for half a minute; govulncheck
 bench    | long   |      | browser guests | . | Each benchmark once, except those that need Xen, Ceph or many hosts
 '
@@ -36,14 +37,24 @@ tier_default() {
 	timed "running real guests" guest_test e2e ./scripts/e2e
 }
 
+# These take minutes each under the race detector. CI runs them without it.
+slow_race_packages=(./hyper/disk ./net/{linux,nft} ./roles/{replay,simtest} ./store/backup)
+
 tier_race() {
+	local list
+	mapfile -t list < <(packages_except ./hyper/libvirt{,/libvirttest} "${slow_race_packages[@]}" | grep -v '^./scripts')
+	race_test "${list[@]}"
+}
+
+tier_slowrace() { EUCAD_TIER=race race_test "${slow_race_packages[@]}"; } # in their short size
+
+race_test() {
 	local list virtual real
 	# SQLite, translated to Go, is six times slower under the race detector, and we call it under locks.
 	local race=(-race '-gcflags=modernc.org/...=-dwarf=false -race=false' -p 3)
 	# These spend their time in other programs, and the default tier runs them.
 	race+=(-skip '^Test(AWSCLI|ForeignAWS|Clients)$')
-	mapfile -t list < <(packages_except ./hyper/libvirt{,/libvirttest} | grep -v '^./scripts')
-	mapfile -t list < <(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' "${list[@]}")
+	mapfile -t list < <(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' "$@")
 	mapfile -t virtual < <(printf '%s\n' "${list[@]}" | awk '/testing\/synctest/ {print $1}')
 	mapfile -t real < <(printf '%s\n' "${list[@]}" | awk '!/testing\/synctest/ {print $1}')
 	export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0
