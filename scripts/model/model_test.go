@@ -91,6 +91,7 @@ func TestBytes(t *testing.T) {
 	}
 	m.wantCheckPasses()
 	m.deleteEverything()
+	m.removeKeptImageFiles()
 	m.wantSpaceFree()
 }
 
@@ -191,6 +192,16 @@ func (m *model) deleteEverything() {
 		}
 	}
 	m.compare()
+}
+
+// removeKeptImageFiles removes the files of deleted images that a restore found before they were collected. It
+// cannot tell them from those of newer images, and so keeps them as orphans.
+func (m *model) removeKeptImageFiles() {
+	for id := range strings.FieldsSeq(m.eucad("orphan", "list")) {
+		if len(m.files("front/images/"+id+".*")) > 0 || strings.HasPrefix(id, "ami-") {
+			m.t.Log(m.eucad("orphan", "remove", id))
+		}
+	}
 }
 
 // wantSpaceFree waits until no content is left on any disk.
