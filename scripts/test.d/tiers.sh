@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # lib.sh sets build, and run.sh logs
 # The tiers of scripts/test. Each has a row in the table, and a function tier_NAME.
 #
-# CI runs the default tier and the short ones. Long tiers run their tests in full size, with a new seed.
+# CI runs the default tier and the short ones. Long tiers run their tests in larger sizes, with a new seed.
 
 # name | kind | budget in CPU seconds | set-up: need_NAME below | paths whose change makes it due | content
 tiers='
@@ -16,7 +16,7 @@ ha       | long   |      | ceph patroni tofu guests | . | The loss of each of th
 ceph     | long   |      | ceph guests | . | Volumes in a real Ceph cluster
 clients  | long   |      | clients ansible servers tofu eucad | . | Every OpenTofu resource type, Ansible, the SDK for Go, MinIO, nginx
 install  | long   |      | browser ansible installer tofu guests hosts | . | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
-long     | long   |      | clients pooler browser guests | . | Random tests and simulations in full size, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
+long     | long   |      | clients pooler browser guests | . | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak     | long   |      | browser guests hosts | . | The guests tier in full size, with every crash point
 slowrace | long   |      | clients | . | The race detector on the network driver, disk images, backups and simulations
 fuzz     | long   |      | | . | Each parser fuzzed for half a minute; govulncheck
