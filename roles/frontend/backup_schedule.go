@@ -45,7 +45,7 @@ type backupSchedule struct {
 	failed error // why the last run wrote no backup
 	tried  time.Time
 
-	prunedEarly time.Time // when a full target last caused a prune
+	pruned time.Time // when the last prune began; a full target causes at most one in each interval
 }
 
 func (s *backupSchedule) run(ctx context.Context) error {
@@ -124,8 +124,7 @@ func (s *backupSchedule) backUp(ctx context.Context, state *scheduleState) error
 	state.Began, state.Problem = time.Now(), ""
 	made, err := BackUpFully(ctx, s.cfg.Dir, o, s.support, s.support.ReadBlob)
 	prune := deletion.Gated(s.db, func(ctx context.Context) error { return s.prune(ctx, state) })
-	if made.Path == "" && backup.IsDiskFull(err) && time.Since(s.prunedEarly) >= s.cfg.FullBackup.Every {
-		s.prunedEarly = time.Now()
+	if made.Path == "" && backup.IsDiskFull(err) && time.Since(s.pruned) >= s.cfg.FullBackup.Every {
 		if pruneErr := prune(ctx); pruneErr != nil {
 			return errors.Join(err, pruneErr)
 		}
@@ -149,6 +148,7 @@ func (s *backupSchedule) prune(ctx context.Context, state *scheduleState) error 
 	if err != nil || keep == (backup.Policy{}) {
 		return err
 	}
+	s.pruned = time.Now()
 	done, err := backup.Prune(ctx, s.cfg.Dir, state.To, backup.PruneOptions{Keep: keep})
 	for _, v := range done.Verified {
 		err = errors.Join(err, s.support.RecordVerdict(ctx, admin.BackupVerdict{Path: v.Path, Damage: v.Error}))
