@@ -195,9 +195,10 @@ func (v *verifier) judge(ctx context.Context, e Entry) (Verified, error) {
 	}
 	if err := v.damage[e.name]; err != nil {
 		e.Kind, e.Error = KindUnreadable, "the archive is damaged: "+err.Error()
-	}
-	if e.Kind == KindUnreadable {
 		return Verified{Entry: e, damaged: true}, nil
+	}
+	if e.Kind == KindUnreadable { // it was listed during an outage, so its packs are unknown
+		return Verified{}, fmt.Errorf("read %s: %s; the file is intact, so try again", e.Path, e.Error)
 	}
 	m, err := v.manifestOf(ctx, e)
 	if err != nil {

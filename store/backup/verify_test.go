@@ -119,6 +119,25 @@ func TestOutageIsNotDamage(t *testing.T) {
 	}
 }
 
+func TestOutageDuringListingIsNotDamage(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.full()
+	repo, err := openExisting(s.dir, s.to, "")
+	must(t, err)
+	reachable := repo.target
+	repo.target = unreachableTarget{reachable}
+	listed, sizes, err := repo.entries(t.Context(), "")
+	must(t, err)
+	repo.target = reachable
+	if all := repo.evidentDamage(t.Context(), s.dir, listed); len(all) > 0 {
+		t.Errorf("prune reports %+v", all)
+	}
+	if all, err := repo.verifyAll(t.Context(), s.dir, listed, sizes, nil); len(all) > 0 || err == nil {
+		t.Errorf("verified %+v, %v", all, err)
+	}
+}
+
 func TestHourlyPruneKeepsGoodBackups(t *testing.T) {
 	t.Parallel()
 	f := newFrontEnd(t)
