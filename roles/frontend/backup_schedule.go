@@ -89,7 +89,7 @@ func (s *backupSchedule) pass(ctx context.Context) error {
 // findLast records whether the last full backup has vanished from the target.
 func (s *backupSchedule) findLast(ctx context.Context) error {
 	last, err := s.lastBackup(ctx)
-	if err != nil {
+	if err != nil || !backup.InTarget(s.cfg.FullBackup.To, last.Path) {
 		return err
 	}
 	missing, err := backup.Vanished(ctx, s.cfg.FullBackup.To, last.Path)

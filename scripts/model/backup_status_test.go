@@ -80,6 +80,11 @@ func TestDeletedScheduledBackupDoesNotCount(t *testing.T) {
 	mount := c.unmount("backups")
 	c.crash(c.front) // instead of waiting for a minute
 	c.wantLastBackup(false, "is missing")
+	c.front.args = append(c.front.args, "--full-backup-to", c.path("elsewhere"))
+	c.crash(c.front)
+	c.awaitDoctor("mount or create the directory")
+	c.wantLastBackup(false, "is missing")
+	c.front.args = c.front.args[:len(c.front.args)-2]
 	mount()
 	c.crash(c.front)
 	c.wantLastBackup(true, "the last full backup is from")

@@ -81,12 +81,12 @@ func IsDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// Vanished reports whether the backup at a location was written to the target place, which no longer lists it.
+// InTarget reports whether the backup at a location was written to the target place.
+func InTarget(place, at string) bool { return at == join(place, filepath.Base(at)) }
+
+// Vanished reports whether the target place no longer lists a backup that was written to it.
 func Vanished(ctx context.Context, place, at string) (bool, error) {
 	name := filepath.Base(at)
-	if at != join(place, name) {
-		return false, nil
-	}
 	t, err := openTarget(place)
 	if err != nil {
 		return false, err
