@@ -3,6 +3,7 @@ package identity
 import (
 	"fmt"
 	"os"
+	"sync"
 
 	"eucad/store/cloud"
 	"eucad/store/marker"
@@ -18,14 +19,13 @@ var errUnmounted = cloud.Faultf(object.Unavailable,
 func Guard(dir, what string, troubles *trouble.List) func() error {
 	// The directory has no ID if its disk was too full to mark it. Its inode then stands in.
 	want, _ := marker.Read(dir)
-	inode, _ := os.Stat(dir)
+	sameInode := watchInode(dir)
 	var found trouble.List
 	check := func() error {
 		id, err := marker.Read(dir)
 		same := id == want
-		if want == "" && inode != nil {
-			now, _ := os.Stat(dir)
-			same = os.SameFile(inode, now)
+		if want == "" {
+			same = sameInode()
 		}
 		if err == nil && !same {
 			err = fmt.Errorf("%s was unmounted, emptied or replaced while eucad was running", dir)
@@ -43,4 +43,20 @@ func Guard(dir, what string, troubles *trouble.List) func() error {
 		return found.All()
 	})
 	return check
+}
+
+// watchInode returns a check that dir is the first directory that was seen there. A full disk may delay its creation.
+func watchInode(dir string) func() bool {
+	var mu sync.Mutex
+	first, _ := os.Stat(dir)
+	return func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		now, _ := os.Stat(dir)
+		if first == nil {
+			first = now
+			return true
+		}
+		return os.SameFile(first, now)
+	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestGuard(t *testing.T) {
-	for name, marked := range map[string]bool{"marked": true, "too full to mark": false} {
+	for _, name := range []string{"marked", "too full to mark", "too full to create"} {
 		t.Run(name, func(t *testing.T) {
 			do := func(errs ...error) {
 				t.Helper()
@@ -20,11 +20,15 @@ func TestGuard(t *testing.T) {
 				}
 			}
 			dir, away := t.TempDir(), filepath.Join(t.TempDir(), "away")
-			if marked {
+			switch name {
+			case "marked":
 				do(marker.Write(dir, "id"))
+			case "too full to create":
+				do(os.Remove(dir))
 			}
 			var troubles trouble.List
 			check := Guard(dir, "the directory", &troubles)
+			do(check(), os.MkdirAll(dir, 0o700))
 			do(check(), os.Rename(dir, away), os.Mkdir(dir, 0o700))
 			if err := check(); err == nil || len(troubles.All()) != 1 {
 				t.Errorf("unmounted: the check returns %v, and the troubles are %v", err, troubles.All())
