@@ -47,11 +47,26 @@ func doctorBackup(ctx context.Context, dir string) []admin.Finding {
 		return nil
 	}
 	f := last.Finding()
-	if _, err := os.Stat(last.Path); f.OK && !f.Note && filepath.IsAbs(last.Path) && err != nil {
+	if f.OK && !f.Note && filepath.IsAbs(last.Path) && !existsWithin(last.Path, 10*time.Second) {
 		f.Note, f.What = true, f.What+", but this host cannot find that file"
 		f.Fix = "unless it is on another host or a removable disk, " + last.Advice()
 	}
 	return []admin.Finding{f}
+}
+
+// existsWithin has a timeout, because stat hangs while an NFS server is down.
+func existsWithin(path string, timeout time.Duration) bool {
+	result := make(chan error, 1)
+	go func() {
+		_, err := os.Stat(path)
+		result <- err
+	}()
+	select {
+	case err := <-result:
+		return err == nil
+	case <-time.After(timeout):
+		return false
+	}
 }
 
 // externalBlobs returns the way to the blobs in the front end's external S3 backend, should
