@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -119,7 +120,7 @@ func TestVerifyReleasedBackups(t *testing.T) {
 }
 
 // After the restore of a wrong backup, the right one may be among the oldest.
-func TestManualBackupPrunesNothingAfterARestore(t *testing.T) {
+func TestBackupsPruneNothingAfterARestore(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t)
 	c.startWithBucket()
@@ -128,6 +129,16 @@ func TestManualBackupPrunesNothingAfterARestore(t *testing.T) {
 		c.run("cp", first, c.path("front/backups/eucad-20200101T00000"+string(second)+"Z.backup"))
 	}
 	c.restoreAndStart(first)
+	for range 2 { // the front end's second backup follows the prune of its first
+		newest := slices.Max(c.files("front/backups/*.backup"))
+		c.account("admin").createKey()
+		c.await("the key is backed up", func() error {
+			if slices.Max(c.files("front/backups/*.backup")) == newest {
+				return errors.New("the newest backup is " + newest)
+			}
+			return nil
+		})
+	}
 	oldest := "front/backups/eucad-20200101T000000Z.backup"
 	if c.eucad("backup"); len(c.files(oldest)) == 0 {
 		t.Error("a backup was pruned while deletions are paused")

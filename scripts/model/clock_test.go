@@ -47,7 +47,7 @@ func (c *cloud) awaitExpiry() {
 	c.t.Helper()
 	c.await("expiry has had its turn", func() error {
 		out := c.eucad("metrics")
-		for _, name := range []string{"life cycles of objects", "KMS keys"} {
+		for _, name := range []string{"life cycles of objects", "buckets of deleted accounts", "KMS keys"} {
 			if !strings.Contains(out, `loop_seconds_count{loop="`+name+`"}`) {
 				return fmt.Errorf("the loop %q has not run", name)
 			}

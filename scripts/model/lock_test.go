@@ -30,3 +30,26 @@ func TestAccountWithLegalHoldIsNotDeleted(t *testing.T) {
 	hold("OFF")
 	c.eucad("account", "delete", "bob")
 }
+
+// With a wrong clock, locks look expired.
+func TestLockingBucketOfDeletedAccountOutlastsPause(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	c.start(c.front)
+	c.eucad("account", "create", "bob")
+	bob := c.account("bob")
+	bob.call("s3", "PUT", "/bucket", nil, "X-Amz-Bucket-Object-Lock-Enabled=true")
+	bob.call("s3", "PUT", "/bucket/key", randomBytes(1, 50<<10))
+	c.restoreAndStart(c.eucad("backup")) // pauses deletions
+	c.eucad("account", "delete", "--no-wait", "bob")
+	wantAnswer := func(code string) {
+		t.Helper()
+		c.crash(c.front)
+		c.awaitExpiry()
+		_, err := c.account("admin").rest("s3", "GET", "/bucket/key", nil)
+		c.wantParts(fmt.Sprint(err), code)
+	}
+	wantAnswer("AccessDenied")
+	c.resumeDeletions()
+	wantAnswer("NoSuchBucket")
+}
