@@ -12,6 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/clock"
 	"eucad/store/cloud"
+	"eucad/store/deletion"
 	"eucad/store/storetest"
 )
 
@@ -125,11 +126,27 @@ func TestCallsExpire(t *testing.T) {
 			return token, audit
 		}
 		for _, tt := range []struct {
-			after        time.Duration
-			token, audit bool
-		}{{tokenTime - time.Hour, true, true}, {tokenTime + time.Hour, false, true},
-			{auditTime - time.Hour, false, true}, {auditTime + time.Hour, false, false}} {
+			after                time.Duration
+			paused, token, audit bool
+		}{
+			{tokenTime - time.Hour, false, true, true},
+			{tokenTime + time.Minute, true, true, true},
+			{tokenTime + time.Hour, false, false, true},
+			{auditTime - time.Hour, false, false, true},
+			{auditTime + time.Minute, true, false, true},
+			{auditTime + time.Hour, false, false, false},
+		} {
 			time.Sleep(tt.after - clock.Since(c.clock, c.listed.start))
+			err := db.Write(t.Context(), func(tx store.Tx) error {
+				if !tt.paused {
+					return deletion.Disable(t.Context(), tx)
+				}
+				_, err := deletion.AfterRestore(t.Context(), tx, false)
+				return err
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
 			if token, audit := pass(); token != tt.token || audit != tt.audit {
 				t.Errorf("after %v the token is kept: %v, and the audit trail: %v", tt.after, token, audit)
 			}
