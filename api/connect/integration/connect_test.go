@@ -272,6 +272,20 @@ func TestRevocation(t *testing.T) {
 	stays.expect("\n" + ids[0])
 }
 
+func TestRevokedSessionLosesConsole(t *testing.T) {
+	s := newSite(t)
+	term := s.open(s.Root.Session(s.Root.Query("sts:GetSessionToken")), s.launch(s.Root, 1)[0])
+	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
+		a, _, err := store.Accounts.Find(ctx, tx, s.Root.Account)
+		if err != nil {
+			return err
+		}
+		a.SessionEpoch = "next"
+		return store.Accounts.Put(ctx, tx, a)
+	}))
+	term.endsWith("revoked")
+}
+
 func TestStreamLimit(t *testing.T) {
 	s := newSite(t)
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {

@@ -124,14 +124,16 @@ func TestOverviewAndFindings(t *testing.T) {
 	s.Must(os.MkdirAll(backups, 0o700))
 	s.Must(os.WriteFile(filepath.Join(backups, time.Now().UTC().Format("eucad-20060102T150405Z.backup")), nil, 0o600))
 	b.Get("/operator").Has("There is no full backup yet")
-	recordFullBackup := func(made time.Time) {
+	recordFullBackup := func(made time.Time, more string) {
 		s.Must(s.FrontEnd().DB().Write(t.Context(), func(tx store.Tx) error {
-			return tx.PutSetting(t.Context(), "last-full-backup", `{"made": "`+made.Format(time.RFC3339)+`"}`)
+			return tx.PutSetting(t.Context(), "last-full-backup", `{"made": "`+made.Format(time.RFC3339)+`"`+more+`}`)
 		}))
 	}
-	recordFullBackup(time.Now().AddDate(0, 0, -3))
+	recordFullBackup(time.Now().AddDate(0, 0, -3), "")
 	b.Get("/operator").Has("The last full backup is old", "days ago")
-	recordFullBackup(time.Now())
+	recordFullBackup(time.Now(), `, "missing": true`)
+	b.Get("/operator").Has("Unusable", "The last full backup cannot be restored")
+	recordFullBackup(time.Now(), "")
 	b.Get("/operator").Lacks("The last full backup is old", "There is no full backup")
 
 	s.FrontEnd().DB().Troubles().Set("disk", errors.New(hostile), "replace "+hostile)
