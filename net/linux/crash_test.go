@@ -249,7 +249,7 @@ func TestCrashPoints(t *testing.T) {
 		}
 	}
 	most := slices.Max(counts)
-	if tier.Full() {
+	if tier.Exhaustive() {
 		for mark := 1; mark <= most; mark++ {
 			for n := 1; n < len(all); n++ {
 				one(n, mark)
@@ -257,7 +257,7 @@ func TestCrashPoints(t *testing.T) {
 		}
 		return
 	}
-	for begun := time.Now(); time.Since(begun) < partTime; {
+	for begun := time.Now(); time.Since(begun) < tier.Sampling(partTime); {
 		for n := 1; n < len(all); n++ {
 			one(n, 1+random.IntN(counts[n]))
 		}

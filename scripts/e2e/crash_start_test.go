@@ -18,13 +18,13 @@ func (c *crasher) eachMark(passed []string, f func(mark int)) {
 	c.t.Helper()
 	all := apart(passed)
 	c.t.Logf("%d marks, of which %d are worth a try", len(passed), len(all))
-	if tier.Full() {
+	if tier.Exhaustive() {
 		for _, mark := range all {
 			f(mark)
 		}
 		return
 	}
-	for begun := time.Now(); time.Since(begun) < partTime; {
+	for begun := time.Now(); time.Since(begun) < tier.Sampling(partTime); {
 		f(all[c.rand.IntN(len(all))])
 	}
 }

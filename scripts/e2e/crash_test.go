@@ -449,10 +449,10 @@ func sweep(c *crasher, begin func() []operation) {
 			}
 		}
 	}
-	if !tier.Full() {
-		for begun := time.Now(); time.Since(begun) < sweepTime; {
+	if !tier.Exhaustive() {
+		for begun := time.Now(); time.Since(begun) < tier.Sampling(sweepTime); {
 			again(func(marks []int) int {
-				if len(marks) == 0 || time.Since(begun) > sweepTime {
+				if len(marks) == 0 || time.Since(begun) > tier.Sampling(sweepTime) {
 					return 0
 				}
 				return marks[c.rand.IntN(len(marks))]

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 )
 
 // A Tier is a group of tests that run together. scripts/test --list describes them.
@@ -37,7 +38,7 @@ func Require(t testing.TB, tiers ...Tier) {
 	if running == "soak" { // the same tests in full size
 		running = Guests
 	}
-	if os.Getenv("EUCAD_SLOW") == "" && !slices.Contains(tiers, running) {
+	if !Exhaustive() && !slices.Contains(tiers, running) {
 		t.Skipf("in another tier: run scripts/test %s, or set EUCAD_TIER=%[1]s", tiers[0])
 	}
 }
@@ -45,14 +46,25 @@ func Require(t testing.TB, tiers ...Tier) {
 // Full reports whether tests use their full size, as they do outside the tiers that CI runs.
 func Full() bool {
 	short := []Tier{"", "default", "race", "browser", Postgres, Guests}
-	return os.Getenv("EUCAD_SLOW") != "" || !slices.Contains(short, current())
+	return Exhaustive() || !slices.Contains(short, current())
+}
+
+// Exhaustive reports whether tests may take hours.
+func Exhaustive() bool { return os.Getenv("EUCAD_SLOW") != "" }
+
+// Sampling returns for how long a test tries random cases, given that time in the tiers that CI runs.
+func Sampling(short time.Duration) time.Duration {
+	if Full() {
+		return 6 * short
+	}
+	return short
 }
 
 // Size chooses the size of a test that could run for hours: short in the tiers that CI runs, long in the others, which
 // must end within an hour, and exhaustive with EUCAD_SLOW.
 func Size[T any](short, long, exhaustive T) T {
 	switch {
-	case os.Getenv("EUCAD_SLOW") != "":
+	case Exhaustive():
 		return exhaustive
 	case Full():
 		return long
