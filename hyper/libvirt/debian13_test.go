@@ -67,7 +67,7 @@ func TestDebian13(t *testing.T) {
 	}
 	suite := exec.CommandContext(t.Context(), "bash", "-c", enterRoot, "debian13", strings.TrimSpace(string(root)),
 		t.TempDir(), repo, hypertest.KernelTree(t), self,
-		"-test.v", "-test.run="+*debian13Run, "-test.skip=^TestDebian13$|Xen")
+		"-test.v", "-test.run="+*debian13Run, "-test.skip=^TestDebian13$|Xen|CloudInit") // it has only libvirt and QEMU
 	suite.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID, Unshareflags: syscall.CLONE_NEWNS,
 		Pdeathsig: syscall.SIGKILL}
 	out, err := suite.CombinedOutput()
