@@ -120,11 +120,13 @@ benchmarks() {
 }
 
 fuzz() {
-	unset GOGC GOMEMLIMIT
-	local file target
-	git grep -o 'func Fuzz[A-Za-z0-9]*' -- '*_test.go' | while IFS=: read -r file target; do
-		alone go test -run '^$' -fuzz "^${target#func }\$" -fuzztime 30s "./$(dirname "$file")"
-	done
+	local file target status=0
+	while IFS=: read -r file target; do
+		target=${target#func }
+		go_test "${file//\//-}-$target" -run '^$' -fuzz "^$target\$" -fuzztime "${EUCAD_FUZZ_TIME:-30s}" "./${file%/*}" ||
+			status=$?
+	done < <(git grep -o 'func Fuzz[A-Za-z0-9]*' -- '*_test.go')
+	return "$status"
 }
 
 need_eucad() { go build -ldflags '-s -w' -o "$EUCAD_BINARY" .; }
