@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
+	"eucad/store/postgres/pgtest"
 )
 
 const hostile = consoletest.Hostile
@@ -117,7 +118,11 @@ func TestOverviewAndFindings(t *testing.T) {
 	s := consoletest.New(t, func(o *sim.Options) { backups = filepath.Join(o.Config.Dir, backup.Dir) })
 	b := s.Operator()
 	s.Root.Query("ec2:AllocateAddress").OK()
-	await(t, s, b, "/operator", "No problems").Has("No nodes yet", "There is no full backup yet",
+	before, after, alone := "No problems", "1 problem", "the only front end"
+	if pgtest.Selected() { // the test's server has neither a standby nor fsync
+		before, after, alone = "2 problems", "3 problems", "no standby front end"
+	}
+	await(t, s, b, "/operator", before).Has("No nodes yet", "There is no full backup yet",
 		"Public addresses 1 of", "first address eipalloc-")
 	b.Get("/operator/tasks").Has("No tasks are running")
 
@@ -137,9 +142,9 @@ func TestOverviewAndFindings(t *testing.T) {
 	b.Get("/operator").Lacks("The last full backup is old", "There is no full backup")
 
 	s.FrontEnd().DB().Troubles().Set("disk", errors.New(hostile), "replace "+hostile)
-	b.Get("/operator/findings").Has("No problems", "Checked at", "single point of failure: the only front end").
+	b.Get("/operator/findings").Has(before, "Checked at", "single point of failure: "+alone).
 		Press("Check again") // until then it is cached
-	await(t, s, b, "/operator/findings", "1 problem").Has(hostile + " replace " + hostile)
+	await(t, s, b, "/operator/findings", after).Has(hostile + " replace " + hostile)
 
 	addNode(t, s, "n1")
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
