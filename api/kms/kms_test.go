@@ -112,6 +112,11 @@ func TestDescriptionAndTags(t *testing.T) {
 	for i := range 49 {
 		many = append(many, with{"TagKey": fmt.Sprint(i)})
 	}
+	name, value := strings.Repeat("é", 128), strings.Repeat("é", 256)
+	call(s.Root, "TagResource", key, with{"Tags": []with{{"TagKey": name, "TagValue": value}}}).OK()
+	for _, bad := range [][2]string{{"", ""}, {"*", ""}, {"a", "*"}, {name + "e", ""}, {"a", value + "e"}} {
+		call(s.Root, "TagResource", key, with{"Tags": []with{{"TagKey": bad[0], "TagValue": bad[1]}}}).Fails("TagException")
+	}
 	call(s.Root, "TagResource", key, with{"Tags": many}).Fails("LimitExceededException")
 }
 

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"eucad/api/authz"
 	"eucad/store"
@@ -16,10 +17,12 @@ import (
 
 const maxTags = 50 // of a key, as on AWS
 
-var (
-	tagKeyForm   = regexp.MustCompile(`^[\p{L}\p{Z}\p{N}_.:/=+@-]{1,128}$`)
-	tagValueForm = regexp.MustCompile(`^[\p{L}\p{Z}\p{N}_.:/=+@-]{0,256}$`)
-)
+// tagCharacters has no length limit, because regexp copies the Unicode tables for each counted repetition.
+var tagCharacters = regexp.MustCompile(`^[\p{L}\p{Z}\p{N}_.:/=+@-]*$`)
+
+func isTagText(s string, maxLength int) bool {
+	return utf8.RuneCountInString(s) <= maxLength && tagCharacters.MatchString(s)
+}
 
 type tag struct{ TagKey, TagValue string }
 
@@ -44,7 +47,7 @@ func addTags(k *kms.Key, tags []tag) error {
 	seen := map[string]bool{}
 	for _, t := range tags {
 		switch {
-		case !tagKeyForm.MatchString(t.TagKey) || !tagValueForm.MatchString(t.TagValue):
+		case t.TagKey == "" || !isTagText(t.TagKey, 128) || !isTagText(t.TagValue, 256):
 			return cloud.Faultf("TagException", "The tag '%s' is invalid. A key has 1 to 128 and a value up to 256 "+
 				"letters, digits, spaces and characters of _.:/=+-@", cloud.Clip(t.TagKey))
 		case strings.HasPrefix(strings.ToLower(t.TagKey), "aws:"):
