@@ -135,7 +135,9 @@ func TestForeignAWS(t *testing.T) {
 			"AWS_DEFAULT_REGION=eucad-1", "AWS_MAX_ATTEMPTS=1", "AWS_EC2_METADATA_DISABLED=true")
 		var out bytes.Buffer
 		cmd.Stdout, cmd.Stderr = &out, &out
-		if err := cmd.Run(); err == nil || !strings.Contains(out.String(), tt.want) {
+		err := cmd.Run()
+		said := strings.ReplaceAll(out.String(), " (reached max retries: 0)", "") // version 2 adds this
+		if err == nil || !strings.Contains(said, tt.want) {
 			t.Errorf("aws %s: %v\n%s\nwant %s", tt.call, err, &out, tt.want)
 		}
 	}
