@@ -90,6 +90,9 @@ func (c *threeHosts) through(n int) *account {
 // which a takeover needs ten seconds.
 func TestThreeHosts(t *testing.T) {
 	t.Parallel()
+	if os.Geteuid() != 0 {
+		t.Skip("needs root: in a user namespace, a host cannot run qemu-img as another user")
+	}
 	signal := syscall.SIGTERM
 	if tier.Full() {
 		signal = syscall.SIGKILL
