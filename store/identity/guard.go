@@ -25,7 +25,7 @@ func Guard(dir, what string, troubles *trouble.List) func() error {
 		id, err := marker.Read(dir)
 		same := id == want
 		if want == "" {
-			same = sameInode()
+			same = sameInode(id)
 		}
 		if err == nil && !same {
 			err = fmt.Errorf("%s was unmounted, emptied or replaced while eucad was running", dir)
@@ -45,15 +45,16 @@ func Guard(dir, what string, troubles *trouble.List) func() error {
 	return check
 }
 
-// watchInode returns a check that dir is the first directory that was seen there. A full disk may delay its creation.
-func watchInode(dir string) func() bool {
+// watchInode returns a check that dir is the first directory that was seen there. A full disk may delay its creation,
+// but one that appears with an ID was not created by this process.
+func watchInode(dir string) func(id string) bool {
 	var mu sync.Mutex
 	first, _ := os.Stat(dir)
-	return func() bool {
+	return func(id string) bool {
+		now, _ := os.Stat(dir)
 		mu.Lock()
 		defer mu.Unlock()
-		now, _ := os.Stat(dir)
-		if first == nil {
+		if first == nil && id == "" {
 			first = now
 			return true
 		}

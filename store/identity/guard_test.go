@@ -41,3 +41,14 @@ func TestGuard(t *testing.T) {
 		})
 	}
 }
+
+func TestGuardRefusesForeignDirectoryThatAppears(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "late")
+	check := Guard(dir, "the directory", &trouble.List{})
+	if err := errors.Join(os.Mkdir(dir, 0o700), marker.Write(dir, "foreign")); err != nil {
+		t.Fatal(err)
+	}
+	if check() == nil {
+		t.Error("a directory with an unknown ID passes")
+	}
+}
