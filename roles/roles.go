@@ -1,12 +1,12 @@
 // Package roles starts the parts that this process was asked to play.
 //
 // A front end (roles/frontend) serves the APIs, owns the store and decides
-// (roles/control) what every node should be, which roles/plan says and
-// roles/deliver sends; a node (roles/node) makes its host match. What is lost
-// with a node is the business of roles/rescue.
+// (roles/frontend/control) what every node should be, which roles/plan says and
+// roles/frontend/deliver sends; a node (roles/node) makes its host match. What is lost
+// with a node is the business of roles/frontend/rescue.
 //
 // Hosts trust and call each other by roles/peer, and find each other by
-// roles/gossip; between the front end and the nodes of a zone may stand the
+// roles/peer/gossip; between the front end and the nodes of a zone may stand the
 // zone's head (roles/cluster). What of all this is on a machine, roles/host puts
 // together with its hypervisor and network, and roles/sim without any.
 package roles
@@ -23,7 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"eucad/roles/config"
-	"eucad/roles/database"
+	"eucad/roles/frontend/database"
 	"eucad/roles/host"
 	"eucad/roles/sim"
 )

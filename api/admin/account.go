@@ -163,7 +163,7 @@ func (s *Server) credentials(r *http.Request) (c Credentials, err error) {
 }
 
 // deleteAccount begins the deletion of an account, with all that it owns, and
-// returns at once: the rest is the business of roles/control. It is idempotent
+// returns at once: the rest is the business of roles/frontend/control. It is idempotent
 // until the account is gone.
 func (s *Server) deleteAccount(r *http.Request) (out Account, err error) {
 	ctx := audited(r, "DeleteAccount")

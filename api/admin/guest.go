@@ -81,7 +81,7 @@ func nameTag(ctx context.Context, rx store.Rx, i *cloud.Instance) (string, error
 	return "", err
 }
 
-// drainEffect predicts what stopAll and roles/rescue do. It does not know if other nodes have capacity.
+// drainEffect predicts what stopAll and roles/frontend/rescue do. It does not know if other nodes have capacity.
 func drainEffect(i *cloud.Instance, volumes []cloud.Volume, how cloud.Drain, lost bool) (DrainEffect, string) {
 	running := i.State == cloud.Running || i.State == cloud.Pending
 	var obstacle string // to a live migration

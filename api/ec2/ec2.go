@@ -1,7 +1,7 @@
 // Package ec2 is the EC2 API: the actions of all its families. A family is a
 // folder, a noun a file in it. An action checks the request, writes what is
 // wanted in one transaction, and answers; what follows from it is the business
-// of roles/control.
+// of roles/frontend/control.
 package ec2
 
 import (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"eucad/roles/replay"
-	"eucad/roles/trace"
+	"eucad/roles/replay/trace"
 	"eucad/store/place"
 )
 

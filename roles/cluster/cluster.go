@@ -12,8 +12,8 @@ import (
 
 	"eucad/net/guard"
 	"eucad/roles/peer"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/volume"
 	"eucad/store/clock"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"eucad/roles/peer"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/volume"
 	"eucad/store/clock"
 	"eucad/store/metric"
 )

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"eucad/roles/peer"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/volume"
 )
 
 func TestLeaseArithmetic(t *testing.T) {

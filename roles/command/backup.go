@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/roles/deploy"
 	"eucad/store/backup"
 )
 

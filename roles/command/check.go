@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/roles/deploy"
+	"eucad/roles/command/deploy"
 )
 
 func checkCommand(p Program) *cli.Command {

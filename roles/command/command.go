@@ -14,8 +14,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
+	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/roles/deploy"
 )
 
 // A Program is what commands do on this host itself, without asking the eucad

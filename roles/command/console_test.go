@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/roles/deploy"
+	"eucad/roles/command/deploy"
 )
 
 func TestConsole(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
+	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/roles/deploy"
 )
 
 func doctorCommand(p Program) *cli.Command {

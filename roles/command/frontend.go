@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/roles/member"
+	"eucad/roles/frontend/member"
 )
 
 func frontEndCommand() *cli.Command {

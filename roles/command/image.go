@@ -16,7 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"eucad/api/admin"
-	"eucad/roles/catalog"
+	"eucad/roles/command/catalog"
 	"eucad/store/cloud"
 )
 

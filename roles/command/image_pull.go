@@ -11,7 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/roles/catalog"
+	"eucad/roles/command/catalog"
 	"eucad/store/cloud"
 )
 

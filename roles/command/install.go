@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
-	"eucad/roles/deploy"
+	"eucad/roles/command/deploy"
 	"eucad/store/textfile"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/roles/lend"
+	"eucad/roles/node/lend"
 	"eucad/store/clock"
 	"eucad/store/cloud"
 )

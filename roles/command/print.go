@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"eucad/roles/deploy"
+	"eucad/roles/command/deploy"
 )
 
 // printCommand makes what else tells of the command line, so that all of it says what the help does.

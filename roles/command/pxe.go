@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/roles/deploy"
-	"eucad/roles/pxe"
+	"eucad/roles/command/deploy"
+	"eucad/roles/command/pxe"
 	"eucad/store/textfile"
 )
 

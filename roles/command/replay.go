@@ -20,7 +20,7 @@ import (
 
 	"eucad/roles/replay"
 	"eucad/roles/replay/report"
-	"eucad/roles/trace"
+	"eucad/roles/replay/trace"
 	"eucad/store/cloud"
 	"eucad/store/place"
 )

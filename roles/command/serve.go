@@ -13,8 +13,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/net/guard"
+	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/roles/deploy"
 	"eucad/store/clock"
 	"eucad/store/cloud"
 )

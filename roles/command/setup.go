@@ -14,8 +14,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/roles/deploy"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/postgres"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"eucad/roles/deploy"
+	"eucad/roles/command/deploy"
 )
 
 // trySetup returns what a setup command would store instead of conf. It does not touch this host's service.

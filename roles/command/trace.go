@@ -18,7 +18,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/roles/trace"
+	"eucad/roles/replay/trace"
 	"eucad/store/file"
 )
 

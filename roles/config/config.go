@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"time"
 
-	"eucad/roles/lend"
+	"eucad/roles/node/lend"
 	"eucad/store/cloud"
 	"eucad/store/place"
 )

@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/ec2/action"
 	"eucad/hyper/attach"
-	"eucad/roles/guest"
+	"eucad/roles/peer/guest"
 	"eucad/store/cloud"
 )
 

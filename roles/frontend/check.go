@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"eucad/api/admin"
-	"eucad/roles/storage"
-	"eucad/roles/volume"
+	"eucad/roles/frontend/storage"
+	"eucad/roles/peer/volume"
 	"eucad/store/block"
 	"eucad/store/content"
 	"eucad/store/object"

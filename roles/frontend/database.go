@@ -12,7 +12,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
-	"eucad/roles/database"
+	"eucad/roles/frontend/database"
 )
 
 // commitTime bounds the last step of a migration, which outlasts the command that began it.

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"time"
 
+	"eucad/roles/frontend/rescue"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
-	"eucad/roles/rescue"
 )
 
 // A fencer asks the heads of zones: that in this process, or others.

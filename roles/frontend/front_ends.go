@@ -16,7 +16,7 @@ import (
 	"eucad/store/cloud"
 )
 
-// A Group is the front ends that share a database; see roles/lead.
+// A Group is the front ends that share a database; see roles/frontend/lead.
 type Group interface {
 	// Leads reports whether this front end is certain that no other has taken over.
 	Leads() bool

@@ -1,5 +1,5 @@
 // Package frontend serves the APIs, owns the store and decides: it wires
-// api/*, store, roles/control, roles/deliver and roles/rescue together.
+// api/*, store, roles/frontend/control, roles/frontend/deliver and roles/frontend/rescue together.
 package frontend
 
 import (
@@ -25,14 +25,14 @@ import (
 	"eucad/net/guard"
 	"eucad/net/stale"
 	"eucad/roles/config"
-	"eucad/roles/control"
-	"eucad/roles/deliver"
-	"eucad/roles/flowlog"
-	"eucad/roles/localdisk"
+	"eucad/roles/frontend/control"
+	"eucad/roles/frontend/deliver"
+	"eucad/roles/frontend/flowlog"
+	"eucad/roles/frontend/localdisk"
+	"eucad/roles/frontend/rescue"
+	"eucad/roles/frontend/storage"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/rescue"
-	"eucad/roles/storage"
-	"eucad/roles/volume"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/clock"
@@ -68,7 +68,7 @@ type Options struct {
 	// Group is the election that this front end has won; nil: it is the cloud's only one.
 	Group Group
 
-	// Listeners are the sockets of a member of a Group, which roles/lead serves; nil: Open and Run do that.
+	// Listeners are the sockets of a member of a Group, which roles/frontend/lead serves; nil: Open and Run do that.
 	Listeners *Listeners
 
 	// Forwarded serves plan.ForwardPath, by which the other members of the Group pass calls on.

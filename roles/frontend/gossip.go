@@ -8,8 +8,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"eucad/roles/gossip"
 	"eucad/roles/peer"
+	"eucad/roles/peer/gossip"
 	"eucad/store"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"eucad/roles/gossip"
 	"eucad/roles/peer"
+	"eucad/roles/peer/gossip"
 	"eucad/store"
 )
 

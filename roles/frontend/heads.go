@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/http"
 
+	"eucad/roles/frontend/storage"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
-	"eucad/roles/storage"
 	"eucad/store"
 	"eucad/store/cloud"
 )

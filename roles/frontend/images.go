@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"eucad/roles/storage"
+	"eucad/roles/frontend/storage"
 	"eucad/store"
 	"eucad/store/crash"
 	"eucad/store/deletion"

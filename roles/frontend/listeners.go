@@ -19,7 +19,7 @@ import (
 )
 
 // Listeners are the sockets of a front end that has a database. They stay open for the life of the process, while
-// each term has a FrontEnd of its own; see roles/lead.
+// each term has a FrontEnd of its own; see roles/frontend/lead.
 type Listeners struct {
 	SSH      net.Listener // nil without --serial-ssh
 	CABundle string       // see admin.Credentials

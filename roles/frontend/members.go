@@ -6,7 +6,7 @@ import (
 	"net/netip"
 
 	"eucad/roles/config"
-	"eucad/roles/member"
+	"eucad/roles/frontend/member"
 	"eucad/roles/peer"
 	"eucad/store"
 	"eucad/store/cloud"

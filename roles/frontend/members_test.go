@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/roles/member"
+	"eucad/roles/frontend/member"
 	"eucad/roles/peer"
 	"eucad/store"
 )

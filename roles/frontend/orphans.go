@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"eucad/api/s3"
-	"eucad/roles/localdisk"
-	"eucad/roles/orphan"
+	"eucad/roles/frontend/localdisk"
+	"eucad/roles/frontend/orphan"
 	"eucad/store/object"
 )
 

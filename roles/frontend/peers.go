@@ -20,11 +20,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/net/guard"
-	"eucad/roles/gossip"
-	"eucad/roles/member"
+	"eucad/roles/frontend/member"
 	"eucad/roles/peer"
+	"eucad/roles/peer/gossip"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/volume"
 	"eucad/store"
 	"eucad/store/cloud"
 )

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"eucad/roles/gossip"
 	"eucad/roles/peer"
+	"eucad/roles/peer/gossip"
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"eucad/roles/peer"
-	"eucad/roles/volume"
+	"eucad/roles/peer/volume"
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"

@@ -20,7 +20,7 @@ import (
 	"eucad/hyper"
 	"eucad/roles/cluster"
 	"eucad/roles/peer"
-	"eucad/roles/volume"
+	"eucad/roles/peer/volume"
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"eucad/api/admin"
-	"eucad/roles/redundancy"
+	"eucad/roles/frontend/redundancy"
 	"eucad/store"
 	"eucad/store/block"
 )

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"eucad/roles/flowlog"
+	"eucad/roles/frontend/flowlog"
 	"eucad/roles/loop"
 	"eucad/store/clock"
 	"eucad/store/object"

@@ -3,7 +3,7 @@ package frontend
 import (
 	"context"
 
-	"eucad/roles/volume"
+	"eucad/roles/peer/volume"
 	"eucad/store/block"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"eucad/roles/peer"
-	"eucad/roles/volume"
+	"eucad/roles/peer/volume"
 	"eucad/store/block"
 )
 

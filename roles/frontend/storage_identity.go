@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"eucad/api/admin"
+	"eucad/roles/frontend/storage"
 	"eucad/roles/peer"
-	"eucad/roles/storage"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/identity"

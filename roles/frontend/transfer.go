@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"eucad/roles/transfer"
+	"eucad/roles/frontend/transfer"
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"

@@ -7,10 +7,10 @@ import (
 	"reflect"
 	"slices"
 
+	"eucad/roles/frontend/storage"
 	"eucad/roles/peer"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/storage"
-	"eucad/roles/volume"
 	"eucad/store"
 	"eucad/store/cloud"
 )

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"eucad/roles/peer"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/volume"
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"

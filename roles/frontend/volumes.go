@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 
+	"eucad/roles/frontend/storage"
 	"eucad/roles/peer"
-	"eucad/roles/storage"
-	"eucad/roles/volume"
+	"eucad/roles/peer/volume"
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"

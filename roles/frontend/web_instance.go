@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/console/instance"
-	"eucad/roles/catalog"
+	"eucad/roles/command/catalog"
 	"eucad/store"
 	"eucad/store/cloud"
 )

@@ -17,9 +17,9 @@ import (
 	"eucad/hyper/sim"
 	"eucad/roles/cluster"
 	"eucad/roles/config"
-	"eucad/roles/guest"
 	"eucad/roles/node"
 	"eucad/roles/peer"
+	"eucad/roles/peer/guest"
 	"eucad/roles/plan"
 	"eucad/store/cloud"
 )

@@ -11,8 +11,8 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
-	"eucad/roles/database"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/database"
 	"eucad/store/backup"
 	s3 "eucad/store/object/remote"
 )

@@ -15,8 +15,8 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
-	"eucad/roles/database"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/database"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/block"

@@ -9,7 +9,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
-	"eucad/roles/database"
+	"eucad/roles/frontend/database"
 	"eucad/store/clock"
 	"eucad/store/postgres"
 )

@@ -19,8 +19,8 @@ import (
 	"eucad/api/admin"
 	"eucad/hyper/libvirt"
 	"eucad/net/linux"
+	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/roles/deploy"
 	"eucad/store/trouble"
 )
 

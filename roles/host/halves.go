@@ -13,8 +13,8 @@ import (
 	"eucad/hyper/disk"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
-	"eucad/roles/lead"
-	"eucad/roles/member"
+	"eucad/roles/frontend/lead"
+	"eucad/roles/frontend/member"
 	"eucad/roles/peer"
 )
 

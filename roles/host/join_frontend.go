@@ -12,8 +12,8 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/member"
 	"eucad/roles/loop"
-	"eucad/roles/member"
 	"eucad/roles/peer"
 	"eucad/store"
 	"eucad/store/clock"

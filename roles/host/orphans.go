@@ -7,8 +7,8 @@ import (
 
 	"eucad/api/admin"
 	"eucad/hyper"
-	"eucad/roles/localdisk"
-	"eucad/roles/orphan"
+	"eucad/roles/frontend/localdisk"
+	"eucad/roles/frontend/orphan"
 )
 
 // OrphanGuests describes the guests that the plan does not know; see admin.Orphans.

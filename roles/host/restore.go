@@ -13,7 +13,7 @@ import (
 	"eucad/api/admin"
 	"eucad/api/s3"
 	"eucad/roles/config"
-	"eucad/roles/database"
+	"eucad/roles/frontend/database"
 	"eucad/store/backup"
 	backend "eucad/store/object/remote"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"eucad/roles/config"
-	"eucad/roles/database"
+	"eucad/roles/frontend/database"
 )
 
 // AcceptStorage makes this host's stopped front end use its objects, images or bucket as they are now.

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/roles/config"
-	"eucad/roles/gossip"
 	"eucad/roles/loop"
 	"eucad/roles/peer"
+	"eucad/roles/peer/gossip"
 	"eucad/roles/plan"
 	"eucad/store/clock"
 )

@@ -18,8 +18,8 @@ import (
 
 	"eucad/hyper"
 	"eucad/net/fabric"
-	"eucad/roles/lend"
 	"eucad/roles/loop"
+	"eucad/roles/node/lend"
 	"eucad/roles/plan"
 	"eucad/store/clock"
 	"eucad/store/cloud"

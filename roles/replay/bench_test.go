@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/roles/trace"
+	"eucad/roles/replay/trace"
 	"eucad/scripts/tier"
 	"eucad/store/cloud"
 	"eucad/store/place"

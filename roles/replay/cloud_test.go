@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"eucad/roles/config"
+	"eucad/roles/replay/trace"
 	"eucad/roles/sim"
-	"eucad/roles/trace"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"eucad/roles/rescue"
+	"eucad/roles/frontend/rescue"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/place"

@@ -1,7 +1,7 @@
 // Package replay runs a trace of VM requests through the real store, launch and policy code in virtual time.
 //
 // One goroutine drives everything from a queue of events. Tenants (tenant.go) launch and terminate instances in a
-// scratch store. Modelled nodes (guest.go) see each change of an instance, and send roles/control the report that
+// scratch store. Modelled nodes (guest.go) see each change of an instance, and send roles/frontend/control the report that
 // a real node would. The front end's periodic passes run only when they can have work (passes.go).
 package replay
 
@@ -16,10 +16,10 @@ import (
 
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/instance"
-	"eucad/roles/control"
+	"eucad/roles/frontend/control"
+	"eucad/roles/frontend/rescue"
 	"eucad/roles/plan"
-	"eucad/roles/rescue"
-	"eucad/roles/trace"
+	"eucad/roles/replay/trace"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/place"

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/roles/trace"
+	"eucad/roles/replay/trace"
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"

@@ -11,8 +11,8 @@ import (
 
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/instance"
-	"eucad/roles/control"
-	"eucad/roles/rescue"
+	"eucad/roles/frontend/control"
+	"eucad/roles/frontend/rescue"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"

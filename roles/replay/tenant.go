@@ -10,7 +10,7 @@ import (
 
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/roles/trace"
+	"eucad/roles/replay/trace"
 	"eucad/store"
 	"eucad/store/cloud"
 )

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/roles/frontend"
-	"eucad/roles/lead"
+	"eucad/roles/frontend/lead"
 	"eucad/store/postgres"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"eucad/roles/cluster"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/rescue"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/rescue"
-	"eucad/roles/volume"
 )
 
 var _ rescue.Fencer = (*Cloud)(nil)

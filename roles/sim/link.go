@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"eucad/roles/deliver"
+	"eucad/roles/frontend/deliver"
 	"eucad/roles/node"
 	"eucad/roles/plan"
 	"eucad/store/clock"

@@ -8,8 +8,8 @@ import (
 	"eucad/hyper"
 	"eucad/hyper/sim"
 	"eucad/roles/node"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/volume"
 )
 
 // moves have machines of a host go on on others, which it reaches as it does its head.

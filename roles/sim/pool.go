@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"eucad/hyper"
-	"eucad/roles/volume"
+	"eucad/roles/peer/volume"
 	"eucad/store/block"
 	"eucad/store/block/fence"
 )

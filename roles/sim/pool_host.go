@@ -9,8 +9,8 @@ import (
 
 	"eucad/hyper"
 	"eucad/roles/frontend"
+	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/roles/volume"
 	"eucad/store"
 	"eucad/store/block/fence"
 	"eucad/store/cloud"

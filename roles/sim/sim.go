@@ -14,8 +14,8 @@ import (
 	"fmt"
 
 	"eucad/roles/config"
-	"eucad/roles/database"
-	"eucad/roles/lend"
+	"eucad/roles/frontend/database"
+	"eucad/roles/node/lend"
 	"eucad/store/clock"
 	"eucad/store/cloud"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"eucad/roles/frontend"
-	"eucad/roles/volume"
+	"eucad/roles/peer/volume"
 	"eucad/store"
 )
 

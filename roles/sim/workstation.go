@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"eucad/roles/lend"
+	"eucad/roles/node/lend"
 	"eucad/store/clock"
 	"eucad/store/cloud"
 )

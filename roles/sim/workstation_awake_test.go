@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/roles/lend"
+	"eucad/roles/node/lend"
 	"eucad/roles/sim"
 	"eucad/store/cloud"
 )

@@ -15,7 +15,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/roles/config"
-	"eucad/roles/lend"
+	"eucad/roles/node/lend"
 	"eucad/roles/plan"
 	"eucad/roles/sim"
 	"eucad/store"

@@ -18,8 +18,8 @@ import (
 // (store.DB.Now): so nothing changes when somebody sets the clock. Names that
 // end in / are folders with all that is in them.
 var clocked = []string{
-	"api/ec2/", "hyper/sim", "roles/cluster", "roles/control", "roles/deliver", "roles/loop", "roles/node", "roles/plan",
-	"roles/replay", "roles/rescue", "roles/sim", "store", "store/place",
+	"api/ec2/", "hyper/sim", "roles/cluster", "roles/frontend/control", "roles/frontend/deliver", "roles/loop",
+	"roles/node", "roles/plan", "roles/replay", "roles/frontend/rescue", "roles/sim", "store", "store/place",
 }
 
 // ownTime are the functions of clocked packages that call package time (or
@@ -32,8 +32,8 @@ var ownTime = []struct{ file, function, why string }{
 	{"api/ec2/instance/view.go", "mark", "as viewed"},
 	{"api/ec2/instance/view.go", "add", "as viewed"},
 	{"api/ec2/instance/view.go", "expire", "as viewed"},
-	{"roles/control/control.go", "stepWaiting", "bounds what looking costs this process"},
-	{"roles/control/steps.go", "stepAll", "bounds for how long others wait for the store"},
+	{"roles/frontend/control/control.go", "stepWaiting", "bounds what looking costs this process"},
+	{"roles/frontend/control/steps.go", "stepAll", "bounds for how long others wait for the store"},
 	{"roles/sim/database.go", "resign", "the database answers over a socket, or not"},
 	{"store/store.go", "writer", "who wrote for long rests: it is this process that was busy"},
 	{"store/store.go", "batch", "as writer"},

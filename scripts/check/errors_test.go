@@ -45,7 +45,7 @@ func documented(t *testing.T) map[string]string {
 }
 
 // sayIAM are where IAM's codes may stand: in IAM, and in what the operator is told.
-var sayIAM = []string{"api/admin/", "api/iam/", "api/sts/", "roles/frontend/", "roles/localdisk/", "roles/orphan/",
+var sayIAM = []string{"api/admin/", "api/iam/", "api/sts/", "roles/frontend/",
 	"store/account.go", "store/iam/"}
 
 // sayQuotas are where those of Service Quotas may.
@@ -69,7 +69,7 @@ var computed = map[string]string{
 
 // others are where codes are not EC2's.
 var others = []string{
-	"roles/peer/", "roles/gossip/", // of calls between hosts
+	"roles/peer/",                   // of calls between hosts
 	"api/ebs/", "api/query/rest.go", // of EBS's direct APIs, whose test has boto3 compare them
 	"api/ssm/", "store/ssm/", // of SSM, whose test has boto3 compare them
 	"api/kms/", "store/kms/", // of KMS

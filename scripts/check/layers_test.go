@@ -294,15 +294,15 @@ var rules = []struct{ pkg, may, why string }{
 		"the files of the CAs, for front ends and for restores"},
 	{"store/console", "store",
 		"the console's sessions, as a module of the store"},
-	{"roles/database", "api/admin roles/config store store/backup store/dbcopy store/object store/postgres " +
+	{"roles/frontend/database", "api/admin roles/config store store/backup store/dbcopy store/object store/postgres " +
 		"store/schema store/sqldb store/sqlite store/identity",
 		"moves a cloud between the engines, and opens either for backups and checks"},
-	{"roles/lead", "api/admin api/query net/guard roles/config roles/frontend roles/loop roles/peer roles/plan " +
+	{"roles/frontend/lead", "api/admin api/query net/guard roles/config roles/frontend roles/loop roles/peer roles/plan " +
 		"store/postgres net/stale store/object/remote",
 		"runs a front end for one term at a time, and forwards to the leader in between"},
-	{"roles/member", "roles/config roles/peer store store/backup store/postgres store/authority",
+	{"roles/frontend/member", "roles/config roles/peer store store/backup store/postgres store/authority",
 		"what a front end needs in order to join others: keys, authorities and settings"},
-	{"roles/redundancy", "api/admin store/block store/cloud store/place store/postgres",
+	{"roles/frontend/redundancy", "api/admin store/block store/cloud store/place store/postgres",
 		"turns facts about a cloud into findings; it reads nothing itself"},
 	{"store/dbcopy", "store store/object store/postgres store/schema store/sqldb store/sqlite",
 		"copies both databases between the engines"},
@@ -337,88 +337,88 @@ var rules = []struct{ pkg, may, why string }{
 		"what an operator asks for, beside EC2's API and not above it"},
 	{"roles/loop", "",
 		"when to look again; it does not know at what"},
-	{"roles/config", "store/cloud store/place roles/lend",
+	{"roles/config", "store/cloud store/place roles/node/lend",
 		"what a person can set, without what makes it true: the command line links no host"},
 	{"roles/plan", "hyper net/fabric store/cloud",
 		"the one translator of rows to machines: pure, and on both sides of the wire"},
-	{"roles/control", "hyper roles/loop roles/plan store store/cloud store/deletion",
+	{"roles/frontend/control", "hyper roles/loop roles/plan store store/cloud store/deletion",
 		"steps rows by what hosts report; it calls nobody"},
-	{"roles/deliver", "roles/loop roles/plan store store/cloud",
+	{"roles/frontend/deliver", "roles/loop roles/plan store store/cloud",
 		"sends hosts their plans by a way that it is given"},
-	{"roles/flowlog", "net/fabric roles/plan store store/cloud",
+	{"roles/frontend/flowlog", "net/fabric roles/plan store store/cloud",
 		"writes what hosts tell of traffic into files; it calls nobody"},
-	{"roles/rescue", "roles/loop roles/plan store store/cloud store/place",
+	{"roles/frontend/rescue", "roles/loop roles/plan store store/cloud store/place",
 		"gives up lost nodes and places what they had"},
 	{"roles/peer", "net/guard roles/loop net/stale store/authority",
 		"trust and calls between hosts, whatever they say to each other"},
 	{"roles/peer/peertest", "",
 		"hosts that trust each other, for tests"},
-	{"roles/gossip", "net/guard roles/loop roles/peer",
+	{"roles/peer/gossip", "net/guard roles/loop roles/peer",
 		"who is there: it needs to know who is who"},
-	{"roles/guest", "roles/peer roles/plan store/cloud",
+	{"roles/peer/guest", "roles/peer roles/plan store/cloud",
 		"carries consoles and samples between hosts; it knows no driver"},
-	{"roles/volume", "hyper net/guard roles/peer store/block store/block/fence store/cloud",
+	{"roles/peer/volume", "hyper net/guard roles/peer store/block store/block/fence store/cloud",
 		"calls of volume servers, by which hosts reach them"},
-	{"roles/storage", "hyper roles/loop roles/volume store store/block store/cloud store/place store/audit " +
+	{"roles/frontend/storage", "hyper roles/loop roles/peer/volume store store/block store/cloud store/place store/audit " +
 		"store/object store/deletion store/identity",
 		"has volume servers do what rows say, by a way that it is given"},
-	{"roles/transfer", "roles/loop store store/cloud store/object",
+	{"roles/frontend/transfer", "roles/loop store store/cloud store/object",
 		"does what rows say of objects and disks, by ways that it is given"},
-	{"roles/localdisk", "hyper hyper/disk roles/node roles/peer roles/volume store store/block store/cloud",
+	{"roles/frontend/localdisk", "hyper hyper/disk roles/node roles/peer roles/peer/volume store store/block store/cloud",
 		"moves node-local volumes to a volume server, over connections that it is given"},
-	{"roles/orphan", "api/admin roles/peer roles/volume store store/backup store/block store/cloud store/content " +
-		"store/object store/kms roles/storage store/ssm",
+	{"roles/frontend/orphan", "api/admin roles/peer roles/peer/volume store store/backup store/block store/cloud store/content " +
+		"store/object store/kms roles/frontend/storage store/ssm",
 		"lists, adopts and removes data that the store has no record of"},
-	{"roles/recovery", "api/admin store store/backup store/cloud store/datakey store/kms store/object",
+	{"roles/frontend/recovery", "api/admin store store/backup store/cloud store/datakey store/kms store/object",
 		"copies one bucket or volume from an unpacked backup into a running cloud"},
-	{"roles/catalog", "store/cloud",
+	{"roles/command/catalog", "store/cloud",
 		"finds and downloads vendors' images; the command line imports them"},
-	{"roles/lend", "store/cloud",
+	{"roles/node/lend", "store/cloud",
 		"decides when a workstation is open, from its windows and its owner's activity"},
-	{"roles/replay", "api/ec2/action api/ec2/instance api/ec2/spot api/ec2/wire api/query hyper roles/control " +
-		"roles/plan roles/rescue roles/trace store store/backup store/cloud store/place store/schema store/usage " +
+	{"roles/replay", "api/ec2/action api/ec2/instance api/ec2/spot api/ec2/wire api/query hyper roles/frontend/control " +
+		"roles/plan roles/frontend/rescue roles/replay/trace store store/backup store/cloud store/place store/schema store/usage " +
 		"store/deletion",
 		"drives the front end's own launch and control code in virtual time"},
 	{"roles/replay/report", "roles/replay",
 		"draws the results of replays"},
-	{"roles/trace", "hyper/disk store/sqlite",
+	{"roles/replay/trace", "hyper/disk store/sqlite",
 		"reads, writes and generates traces; it knows no cloud"},
-	{"roles/cluster", "net/guard roles/peer roles/plan roles/volume",
+	{"roles/cluster", "net/guard roles/peer roles/plan roles/peer/volume",
 		"a zone's head hands on what it need not read"},
-	{"roles/node", "hyper net/fabric roles/loop roles/plan store/cloud roles/lend",
+	{"roles/node", "hyper net/fabric roles/loop roles/plan store/cloud roles/node/lend",
 		"makes its host what the plan says, by drivers that it is given: no libvirt, no Linux, no store"},
 	{"roles/frontend", "api/admin api/ebs api/ec2 api/ec2/action api/query api/quotas api/s3 api/sigv4 api/sts " +
-		"api/throttle net/guard roles/config roles/control roles/deliver roles/flowlog roles/gossip " +
-		"roles/guest roles/loop roles/peer roles/plan roles/rescue roles/storage roles/transfer " +
-		"roles/volume store store/backup store/block store/cloud store/object store/object/remote " +
+		"api/throttle net/guard roles/config roles/frontend/control roles/frontend/deliver roles/frontend/flowlog roles/peer/gossip " +
+		"roles/peer/guest roles/loop roles/peer roles/plan roles/frontend/rescue roles/frontend/storage roles/frontend/transfer " +
+		"roles/peer/volume store store/backup store/block store/cloud store/object store/object/remote " +
 		"store/place api/cost net/fabric store/audit store/usage api/iam api/service " +
-		"roles/catalog roles/localdisk roles/orphan store/content store/schema api/policy api/ssm store/sla " +
+		"roles/command/catalog roles/frontend/localdisk roles/frontend/orphan store/content store/schema api/policy api/ssm store/sla " +
 		"api/authz api/diskkey api/iam/directory api/kms api/sts/token store/iam store/kms store/ssm " +
 		"api/connect api/console api/console/instance api/console/login api/console/session " +
-		"api/console/stream roles/database roles/member roles/redundancy store/postgres net/stale store/deletion " +
-		"store/authority store/identity roles/recovery",
+		"api/console/stream roles/frontend/database roles/frontend/member roles/frontend/redundancy store/postgres net/stale store/deletion " +
+		"store/authority store/identity roles/frontend/recovery",
 		"the API and the loops over one store; hosts are peers to it"},
 	{"roles/host", "api/admin api/imds hyper hyper/disk hyper/libvirt hyper/sim net/fabric net/link net/linux " +
-		"net/mesh net/sim roles/cluster roles/config roles/frontend roles/gossip roles/loop roles/node " +
-		"roles/peer roles/plan roles/volume store/backup store/block store/cloud net/firewall " +
-		"roles/deploy roles/localdisk roles/orphan store store/content store/object store/object/remote " +
-		"roles/lend roles/guest roles/database roles/lead roles/member store/postgres net/stale store/identity " +
+		"net/mesh net/sim roles/cluster roles/config roles/frontend roles/peer/gossip roles/loop roles/node " +
+		"roles/peer roles/plan roles/peer/volume store/backup store/block store/cloud net/firewall " +
+		"roles/command/deploy roles/frontend/localdisk roles/frontend/orphan store store/content store/object store/object/remote " +
+		"roles/node/lend roles/peer/guest roles/frontend/database roles/frontend/lead roles/frontend/member store/postgres net/stale store/identity " +
 		"api/s3 store/schema",
 		"assembles a host of roles, drivers and networks: the one place that picks between real and simulated"},
-	{"roles/sim", "api/admin hyper hyper/sim net/fabric roles/cluster roles/config roles/deliver roles/frontend " +
-		"roles/node roles/plan roles/rescue roles/volume store store/cloud api/sigv4/sigv4test " +
-		"roles/localdisk store/schema roles/lend store/block store/block/fence roles/database roles/lead " +
+	{"roles/sim", "api/admin hyper hyper/sim net/fabric roles/cluster roles/config roles/frontend/deliver roles/frontend " +
+		"roles/node roles/plan roles/frontend/rescue roles/peer/volume store store/cloud api/sigv4/sigv4test " +
+		"roles/frontend/localdisk store/schema roles/node/lend store/block store/block/fence roles/frontend/database roles/frontend/lead " +
 		"store/postgres",
 		"a cloud in one process that needs no host: it must not link libvirt or Linux' network"},
-	{"roles", "roles/config roles/host roles/sim roles/database",
+	{"roles", "roles/config roles/host roles/sim roles/frontend/database",
 		"picks what this process plays"},
-	{"roles/deploy", "api/admin store/cloud roles/config",
+	{"roles/command/deploy", "api/admin store/cloud roles/config",
 		"does what an operator would, by ssh and the administrators' API"},
-	{"roles/pxe", "api/admin net/boot roles/deploy",
+	{"roles/command/pxe", "api/admin net/boot roles/command/deploy",
 		"the same for machines without a system"},
-	{"roles/command", "api/admin roles/config roles/deploy roles/pxe store/cloud store/usage store/backup " +
-		"roles/catalog roles/lend roles/replay roles/replay/report roles/trace store/place store/sla " +
-		"store/audit roles/member store store/postgres net/guard",
+	{"roles/command", "api/admin roles/config roles/command/deploy roles/command/pxe store/cloud store/usage store/backup " +
+		"roles/command/catalog roles/node/lend roles/replay roles/replay/report roles/replay/trace store/place store/sla " +
+		"store/audit roles/frontend/member store store/postgres net/guard",
 		"the command line asks a running process; what runs is handed to it"},
 	{".", "roles roles/command roles/host",
 		"the only place that knows both"},

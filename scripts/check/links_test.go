@@ -18,8 +18,8 @@ var hostLibraries = []string{
 // reports alone: it runs where there is no nftables and no netlink, and where
 // nobody is root.
 func TestDecidersLinkNoHost(t *testing.T) {
-	deciders := []string{"api/...", "store/...", "net/fabric", "net/sim", "roles/plan", "roles/control",
-		"roles/deliver", "roles/rescue", "roles/frontend"}
+	deciders := []string{"api/...", "store/...", "net/fabric", "net/sim", "roles/plan", "roles/frontend/control",
+		"roles/frontend/deliver", "roles/frontend/rescue", "roles/frontend"}
 	for _, d := range deciders {
 		cmd := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{.ImportPath}}", "./"+d)
 		cmd.Dir = "../.."

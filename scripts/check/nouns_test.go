@@ -28,10 +28,11 @@ func TestNounsHaveAllParts(t *testing.T) {
 		case name == "":
 			t.Errorf("%s: store/noun.go has no constant for its kind", n.Kind)
 		case told[name] && n.NotForHosts != "":
-			t.Errorf("%s: roles/deliver has a case for it, but it says that it is not for hosts: %s", n.Kind, n.NotForHosts)
+			t.Errorf("%s: roles/frontend/deliver has a case for it, but it says that it is not for hosts: %s",
+				n.Kind, n.NotForHosts)
 		case !told[name] && n.NotForHosts == "":
 			t.Errorf(
-				"%s: no host is told of its changes: roles/deliver needs a case store.%s, or the noun a reason in "+
+				"%s: no host is told of its changes: roles/frontend/deliver needs a case store.%s, or the noun a reason in "+
 					"NotForHosts", n.Kind, name,
 			)
 		}
@@ -56,10 +57,10 @@ func kindConstants(t *testing.T) map[string]string {
 	return out
 }
 
-// kindsToldToHosts returns the constants of kinds for which roles/deliver has a case.
+// kindsToldToHosts returns the constants of kinds for which roles/frontend/deliver has a case.
 func kindsToldToHosts(t *testing.T) map[string]bool {
 	out := map[string]bool{}
-	inspect(t, func(dir string) bool { return dir == "roles/deliver" }, func(n ast.Node) {
+	inspect(t, func(dir string) bool { return dir == "roles/frontend/deliver" }, func(n ast.Node) {
 		c, ok := n.(*ast.CaseClause)
 		if !ok {
 			return
@@ -71,7 +72,7 @@ func kindsToldToHosts(t *testing.T) map[string]bool {
 		}
 	})
 	if len(out) == 0 {
-		t.Error("roles/deliver has no case for any kind of change")
+		t.Error("roles/frontend/deliver has no case for any kind of change")
 	}
 	return out
 }

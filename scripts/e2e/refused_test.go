@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/roles/gossip"
 	"eucad/roles/peer"
+	"eucad/roles/peer/gossip"
 	"eucad/scripts/tier"
 )
 

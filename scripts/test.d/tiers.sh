@@ -25,7 +25,7 @@ bench    | long   |      | browser guests | . | Each benchmark once, except thos
 
 # These packages belong to a tier as a whole.
 guest_packages=(./hyper/libvirt ./hyper/libvirt/libvirttest ./net/linux ./scripts/image)
-postgres_packages=(./roles/{database,lead,member} ./store/{dbcopy,postgres})
+postgres_packages=(./roles/frontend/{database,lead,member} ./store/{dbcopy,postgres})
 
 tier_default() {
 	local list
@@ -38,7 +38,7 @@ tier_default() {
 }
 
 # These take minutes each under the race detector. CI runs them without it.
-slow_race_packages=(./hyper/disk ./net/{linux,nft} ./roles/{replay,simtest} ./store/backup)
+slow_race_packages=(./hyper/disk ./net/{linux,nft} ./roles/{replay,sim/simtest} ./store/backup)
 
 tier_race() {
 	local list
@@ -101,7 +101,7 @@ tier_long() {
 	timed "running the tests in full size" go_test full "${sized[@]}"
 	timed "running the other long tests" run_required long "${sized[@]}"
 	EUCAD_TIER=postgres EUCAD_TEST_ENGINE=postgres timed "repeating all APIs on PostgreSQL" go_test postgres \
-		./api/... ./roles/{deliver,control,storage,transfer,rescue}/...
+		./api/... ./roles/frontend/{deliver,control,storage,transfer,rescue}/...
 }
 
 tier_fuzz() {

@@ -17,7 +17,7 @@ type Node struct {
 	Host      Capacity // what it has, before over-commit
 	Cordoned  bool     // takes no more instances, for an administrator said so
 	Drain     Drain    `json:",omitempty"`
-	Lost      bool     `json:",omitempty"` // was not heard of for too long; see roles/rescue
+	Lost      bool     `json:",omitempty"` // was not heard of for too long; see roles/frontend/rescue
 	Fence     Fence    `json:",omitzero"`
 	Seen      time.Time
 	Version   string `json:",omitempty"` // of its eucad, when it has told
@@ -52,7 +52,7 @@ const (
 	DrainRestart Drain = "restart" // those that run are shut down, and started there
 )
 
-// A Fence is what a zone's head is to know of a node's lease; see roles/rescue.
+// A Fence is what a zone's head is to know of a node's lease; see roles/frontend/rescue.
 type Fence struct {
 	Number uint64 // grows with each change
 	On     bool   `json:",omitempty"` // the node gets no lease

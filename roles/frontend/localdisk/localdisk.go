@@ -1,0 +1,202 @@
+// Package localdisk migrates EBS volumes from qcow2 files on their nodes, where the first release kept them, to the
+// volume server of their zone.
+//
+// The node copies the file's own clusters onto a volume that is based on the same image. The file remains the volume
+// until one store transaction switches to the verified copy, and is deleted only afterwards. A crash at any point
+// therefore loses nothing, and repeating the migration completes it.
+package localdisk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"eucad/hyper"
+	"eucad/roles/peer/volume"
+	"eucad/store"
+	"eucad/store/block"
+	"eucad/store/clock"
+	"eucad/store/cloud"
+	"eucad/store/crash"
+)
+
+const (
+	checkEvery  = time.Second      // between checks that the volume is still idle
+	cleanupTime = 30 * time.Second // to delete an abandoned copy
+)
+
+// A Migrator runs migrations on the front end.
+type Migrator struct {
+	DB     *store.DB
+	Server func(ctx context.Context, zone string) (volume.Server, error)
+	Node   func(ctx context.Context, name string) (Node, error)
+
+	running sync.Map // volume IDs
+}
+
+// Migrate moves a volume to its zone's server, and returns how many bytes it copied; see admin.Migrator.
+func (m *Migrator) Migrate(ctx context.Context, id, use string) (copied int64, err error) {
+	if use != "" && use != "node" && use != "server" {
+		return 0, cloud.Faultf("InvalidParameterValue", "--use is node or server, not %q", cloud.Clip(use))
+	}
+	if _, busy := m.running.LoadOrStore(id, nil); busy {
+		return 0, cloud.Faultf("IncorrectState", "another migration of it is running")
+	}
+	defer m.running.Delete(id)
+	var v cloud.Volume
+	err = m.DB.Read(ctx, func(rx store.Rx) (err error) {
+		var ok bool
+		switch v, ok, err = store.Volumes.Find(ctx, rx, id); {
+		case err != nil:
+		case !ok || v.Type == cloud.InstanceStore:
+			err = cloud.Faultf(cloud.NoSuchEntity, "there is no such EBS volume; see eucad volume migrate --list")
+		case v.NeedsMigration():
+			_, err = rx.CheckIdle(ctx, v)
+		}
+		return err
+	})
+	if err != nil || !v.NeedsMigration() && v.Node == "" {
+		return 0, err
+	}
+	node, err := m.Node(ctx, v.Node)
+	if err != nil {
+		return 0, fmt.Errorf("node %s: %w", v.Node, err)
+	}
+	if v.NeedsMigration() {
+		if copied, err = m.switchOver(ctx, node, v, use); err != nil {
+			return 0, err
+		}
+		slog.Info("volume migrated to its volume server", "volume", id, "node", v.Node, "bytes", copied)
+	}
+	if err := node.Discard(ctx, id); err != nil {
+		return 0, fmt.Errorf("it is on the volume server, but node %s still has its old file; run the command again: %w",
+			v.Node, err)
+	}
+	crash.After("discard local file", id)
+	return copied, m.DB.Write(ctx, func(tx store.Tx) error { return tx.FinishMigration(ctx, id) })
+}
+
+// switchOver puts the volume's data on the server, and commits the migration.
+func (m *Migrator) switchOver(ctx context.Context, node Node, v cloud.Volume, use string) (copied int64, err error) {
+	server, err := m.Server(ctx, v.Zone)
+	if err != nil {
+		return 0, fmt.Errorf("zone %s needs a host with the cluster role to store volumes: %w", v.Zone, err)
+	}
+	list, err := volume.List(ctx, server)
+	if _, simulated := node.(Simulated); err != nil && !simulated {
+		return 0, fmt.Errorf("list the volumes of zone %s: %w", v.Zone, err)
+	}
+	var there block.Info
+	if at := slices.IndexFunc(list.Volumes, func(i block.Info) bool { return i.ID == v.ID }); at >= 0 {
+		there = list.Volumes[at]
+	}
+	file, err := node.Stat(ctx, Source{Instance: v.InstanceID, Disk: hyper.Disk{ID: v.ID}})
+	if err != nil {
+		return 0, fmt.Errorf("node %s: %w", v.Node, err)
+	}
+	// A copy on the server is normally left from an interrupted attempt, and is replaced. But a restored store may
+	// have forgotten a migration, and then that copy is the volume.
+	useServer := file == migrated || use == "server"
+	forgotten := there.ID != "" && (v.Epoch == 0 || there.Epoch > v.Epoch)
+	switch {
+	case useServer && there.Size == 0:
+		return 0, cloud.Faultf("IncorrectState", "the volume server of zone %s has no usable copy of it", v.Zone)
+	case useServer:
+	case file != present && there.ID != "":
+		return 0, cloud.Faultf("IncorrectState", "its file is missing on node %s, and the volume server has a copy; put "+
+			"the file back, or pass --use server if an earlier migration completed", v.Node)
+	case file != present:
+		return 0, cloud.Faultf("IncorrectState", "its file is missing on node %s; put it back, or delete the volume", v.Node)
+	case forgotten && use == "":
+		return 0, cloud.Faultf("IncorrectState", "both node %s and the volume server have a copy; pass --use server if "+
+			"the volume was migrated and used after the restored backup was made, otherwise --use node", v.Node)
+	}
+	var run store.Migration
+	err = m.DB.Write(ctx, func(tx store.Tx) (err error) {
+		run, err = tx.BeginMigration(ctx, v.ID, there.Epoch)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	if !useServer {
+		there.Size = 0
+		defer func() {
+			if err != nil {
+				m.abandon(ctx, server, run.Volume)
+			}
+		}()
+		if copied, err = m.copy(ctx, node, server, run); err != nil {
+			return 0, err
+		}
+	}
+	crash.Before("commit migration", v.ID)
+	err = m.DB.Write(ctx, func(tx store.Tx) error { return tx.CommitMigration(ctx, run, there.Size>>30) })
+	crash.After("commit migration", v.ID)
+	return copied, err
+}
+
+// copy has the node fill a fresh volume on the server. It gives up as soon as the volume is used.
+func (m *Migrator) copy(ctx context.Context, node Node, server volume.Server, run store.Migration) (int64, error) {
+	v := run.Volume
+	if err := deleteCopy(ctx, server, v); err != nil { // the guest may have changed the file since an earlier attempt
+		return 0, fmt.Errorf("delete the copy of an earlier attempt: %w", err)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel(nil)
+	watcher.Go(func() {
+		for clock.Sleep(ctx, m.DB.Clock(), checkEvery) {
+			err := m.DB.Read(ctx, func(rx store.Rx) error {
+				_, err := rx.CheckMigration(ctx, run)
+				return err
+			})
+			if cloud.FaultCode(err) != "" {
+				cancel(err)
+			}
+		}
+	})
+	n, err := node.Copy(ctx, Source{Instance: v.InstanceID,
+		Disk: hyper.Disk{ID: v.ID, Format: "raw", SizeBytes: v.SizeGiB << 30, Base: v.Content(), Epoch: v.Epoch}})
+	switch {
+	case err == nil:
+		return n, nil
+	case ctx.Err() != nil:
+		return 0, context.Cause(ctx)
+	}
+	return 0, fmt.Errorf("node %s: %w", v.Node, err)
+}
+
+// abandon frees the space of a copy that did not become the volume. The next attempt does so too.
+func (m *Migrator) abandon(ctx context.Context, server volume.Server, v cloud.Volume) {
+	ctx, cancel := m.DB.Clock().WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	defer cancel()
+	var now cloud.Volume
+	err := m.DB.Read(ctx, func(rx store.Rx) (err error) {
+		now, _, err = store.Volumes.Find(ctx, rx, v.ID)
+		return err
+	})
+	if err == nil && now.Pool != cloud.PoolNetwork { // a commit that reports an error may have happened
+		err = deleteCopy(ctx, server, v)
+	}
+	if err != nil {
+		slog.Warn("cannot delete the incomplete copy of a volume", "volume", v.ID, "err", err)
+	}
+}
+
+// deleteCopy disconnects whoever writes to the server's copy of v, and deletes it.
+func deleteCopy(ctx context.Context, server volume.Server, v cloud.Volume) error {
+	err := server.Delete(ctx, v.ID)
+	if !errors.Is(err, block.ErrBusy) {
+		return err
+	}
+	if err := server.Fence(ctx, v.ID, "", v.NextEpoch()); err != nil {
+		return err
+	}
+	return server.Delete(ctx, v.ID)
+}

@@ -1,0 +1,158 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"eucad/roles/peer/volume"
+	"eucad/store"
+	"eucad/store/block"
+	"eucad/store/cloud"
+	"eucad/store/identity"
+)
+
+// A zone is surveyed less often the more volumes it has, because both sides look at each of them.
+const (
+	surveyPerVolume = 10 * time.Millisecond
+	surveyMax       = 5 * time.Minute
+)
+
+// survey compares the volumes of a zone with what its server holds. It marks those without data
+// as missing, clears the mark when the data returns, and records the pool's size limit.
+func (k *Keeper) survey(ctx context.Context, zone string) error {
+	if next, ok := k.surveyed.Load(zone); ok && k.db.Now().Before(next.(time.Time)) {
+		return nil
+	}
+	held, limit, err := k.list(ctx, zone)
+	if k.reportPool(zone, err); identity.IsMismatch(err) {
+		return k.impairAll(ctx, zone)
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var rows []cloud.Volume
+	var known int64
+	err = k.db.Read(ctx, func(rx store.Rx) (err error) {
+		if known, err = rx.VolumeLimit(ctx, zone); err == nil {
+			rows, err = rx.VolumesServedIn(ctx, zone)
+		}
+		return err
+	})
+	if err == nil && known != limit {
+		err = k.db.Write(ctx, func(tx store.Tx) error { return tx.PutVolumeLimit(ctx, zone, limit) })
+	}
+	if err != nil {
+		return err
+	}
+	k.surveyed.Store(zone, k.db.Now().Add(min(time.Duration(len(rows))*surveyPerVolume, surveyMax)))
+	if due, _ := split(rows, func(v cloud.Volume) bool { return outdated(v, held) }); len(due) > 0 {
+		// Only a listing that is newer than the rows proves that a volume is gone.
+		if held, _, err = k.list(ctx, zone); err != nil {
+			return err
+		}
+		for _, v := range due {
+			err = errors.Join(err, k.reconcile(ctx, v, held))
+		}
+	}
+	wrong := map[string]error{}
+	for _, v := range rows {
+		if why := damage(v, held); why != nil && v.RestoreFrom == "" {
+			wrong[v.ID] = why
+		}
+	}
+	k.db.Troubles().Among("zone "+zone+": volume ", wrong, "put the volume's files back; if they are lost, "+
+		"delete the volume and create another from a snapshot")
+	return err
+}
+
+// list returns the volumes of a zone's server by ID, and its size limit in GiB.
+func (k *Keeper) list(ctx context.Context, zone string) (held map[string]block.Info, limit int64, err error) {
+	var l block.Listing
+	err = k.ask(ctx, zone, func(ctx context.Context, s volume.Server) (err error) {
+		if shared, ok := s.(router); ok {
+			l, err = listBound(ctx, k.db, zone, func() (block.Listing, error) { return shared.existing(ctx) })
+		} else {
+			l, err = ListPool(ctx, k.db, zone, s)
+		}
+		return err
+	})
+	return byID(l), l.MaxSize >> 30, err
+}
+
+func byID(l block.Listing) map[string]block.Info {
+	held := make(map[string]block.Info, len(l.Volumes))
+	for _, i := range l.Volumes {
+		held[i.ID] = i
+	}
+	return held
+}
+
+// damage returns why a volume cannot be used, or nil.
+func damage(v cloud.Volume, held map[string]block.Info) error {
+	i, ok := held[v.ID]
+	switch {
+	case v.State == cloud.VolumeDeleting:
+	case i.Damaged != "":
+		return errors.New(i.Damaged)
+	case !ok && !v.MayCreate():
+		return fmt.Errorf("%w: the pool does not have it", block.ErrMissing)
+	}
+	return nil
+}
+
+// outdated reports whether a row disagrees with its server.
+func outdated(v cloud.Volume, held map[string]block.Info) bool {
+	_, ok := held[v.ID]
+	return (damage(v, held) == nil) != v.Missing.IsZero() || v.RestoreFrom != "" || ok && v.Unprovisioned
+}
+
+// reconcile updates a row that was read before held was listed.
+func (k *Keeper) reconcile(ctx context.Context, was cloud.Volume, held map[string]block.Info) error {
+	var v cloud.Volume
+	replaced := false
+	err := k.db.Write(ctx, func(tx store.Tx) (err error) {
+		var ok bool
+		v, ok, err = store.Volumes.Find(ctx, tx, was.ID)
+		if err != nil || !ok || v.MayCreate() != was.MayCreate() || !outdated(v, held) {
+			return err
+		}
+		if _, ok := held[v.ID]; ok {
+			v.Unprovisioned, v.Replaced = false, false
+		} else if v.RestoreFrom != "" && damage(v, held) != nil {
+			if replaced, err = replace(ctx, tx, &v); err != nil {
+				return err
+			}
+		}
+		if v.RestoreFrom = ""; damage(v, held) == nil {
+			v.Missing = time.Time{}
+		} else if v.Missing.IsZero() {
+			v.Missing = tx.Now()
+		}
+		return store.Volumes.Put(ctx, tx, v)
+	})
+	if err != nil || !replaced {
+		return err
+	}
+	slog.Warn("volume is missing after a restore: recreating it from a snapshot", "volume", v.ID, "snapshot", v.SnapshotID)
+	// Should this fail, the volume is created when it is first needed.
+	return k.ask(ctx, v.Zone, func(ctx context.Context, s volume.Server) error { return s.Make(ctx, diskOf(v)) })
+}
+
+// replace turns v into a new volume of the snapshot RestoreFrom, and reports whether that is usable.
+func replace(ctx context.Context, tx store.Tx, v *cloud.Volume) (bool, error) {
+	s, ok, err := store.Snapshots.Find(ctx, tx, v.RestoreFrom)
+	if err != nil || !ok || s.State != cloud.SnapshotCompleted {
+		return false, err
+	}
+	v.SnapshotID, v.Hash, v.PlainBase = s.ID, s.Hash, v.Encrypted && !s.Encrypted()
+	v.Unprovisioned, v.Replaced = true, true
+	v.Recreated, v.RolledBackTo = tx.Now(), s.Created
+	v.Unconfirmed = false // nothing newer than the backup is left to protect
+	return true, nil
+}
