@@ -1,8 +1,8 @@
 // Package replay runs a trace of VM requests through the real store, launch and policy code in virtual time.
 //
 // One goroutine drives everything from a queue of events. Tenants (tenant.go) launch and terminate instances in a
-// scratch store. Modelled nodes (guest.go) see each change of an instance, and send roles/frontend/control the report that
-// a real node would. The front end's periodic passes run only when they can have work (passes.go).
+// scratch store. Modelled nodes (guest.go) see each change of an instance, and send roles/frontend/control the report
+// that a real node would. The front end's periodic passes run only when they can have work (passes.go).
 package replay
 
 import (

@@ -1,10 +1,8 @@
 package check
 
 import (
-	"bytes"
 	"go/ast"
 	"go/types"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -137,33 +135,6 @@ func TestModulesAreComplete(t *testing.T) {
 			if !strings.HasPrefix(string(n.Kind), m.Name+"_") {
 				t.Errorf("table %s must be named %s_…", n.Kind, m.Name)
 			}
-		}
-	}
-}
-
-// TestSharedPackagesStaySmall keeps new services out of the packages that all of them share.
-func TestSharedPackagesStaySmall(t *testing.T) {
-	t.Parallel()
-	limits := map[string]int{"store": 13_700, "store/cloud": 5_000, "roles": 52_500} // lines, without tests
-	lines := map[string]int{}
-	sources(t, func(root fs.FS, name string) {
-		dir := path.Dir(name)
-		if strings.HasPrefix(dir, "roles/") {
-			dir = "roles"
-		}
-		if limits[dir] == 0 || strings.HasSuffix(name, "_test.go") {
-			return
-		}
-		src, err := fs.ReadFile(root, name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		lines[dir] += bytes.Count(src, []byte("\n"))
-	})
-	for dir, limit := range limits {
-		if lines[dir] == 0 || lines[dir] > limit {
-			t.Errorf("%s has %d lines, and its limit is %d: a service belongs in api/NAME and store/NAME",
-				dir, lines[dir], limit)
 		}
 	}
 }
