@@ -186,7 +186,7 @@ func randomWrite(ctx context.Context, r *rand.Rand) func(Tx) error {
 	tag := cloud.Tag{ResourceID: id("i"), Key: one("x", "y", "Z"), Value: odd}
 	writes := []func(Tx) error{
 		func(tx Tx) error { return Nodes.Put(ctx, tx, node) },
-		func(tx Tx) error { return tx.c.exec(ctx, Nodes.remove, node.Name) },
+		func(tx Tx) error { return tx.c.exec(ctx, Nodes.core.remove, node.Name) },
 		func(tx Tx) error { return tx.PutReservation(ctx, new(reservation), place.DefaultPolicy) },
 		func(tx Tx) error { return tx.RepairReservations(ctx, place.DefaultPolicy) },
 		func(tx Tx) error { return CapacityReservations.Delete(ctx, tx, reservation) },

@@ -91,7 +91,7 @@ func (f *fleet) set(c *conn, name string, use cloud.Use, turn int64, body []byte
 	}
 	node := new(cloud.Node)
 	if err := decode(body, node); err != nil { // it gets no instance; the others do
-		Nodes.leftOut(c, name, err)
+		Nodes.core.leftOut(c, name, err)
 		return nil
 	}
 	n := place.NewCandidate(node, use, turn)

@@ -56,7 +56,7 @@ func drawStep(t *rapid.T) func(context.Context, Tx) error {
 	return rapid.SampledFrom([]func(context.Context, Tx) error{
 		compareFleet,
 		func(ctx context.Context, tx Tx) error { return Nodes.Put(ctx, tx, n) },
-		func(ctx context.Context, tx Tx) error { return tx.c.exec(ctx, Nodes.remove, n.Name) },
+		func(ctx context.Context, tx Tx) error { return tx.c.exec(ctx, Nodes.core.remove, n.Name) },
 		func(ctx context.Context, tx Tx) error { return Instances.Put(ctx, tx, i) },
 		func(ctx context.Context, tx Tx) error { return Instances.Delete(ctx, tx, i) },
 		func(ctx context.Context, tx Tx) error { return Volumes.Put(ctx, tx, v) },

@@ -119,7 +119,7 @@ func (tx Tx) AddInstance(ctx context.Context, i cloud.Instance, events ...cloud.
 	if err != nil {
 		return fmt.Errorf("write history of %s: %w", i.ID, err)
 	}
-	return Instances.write(ctx, tx, Adding, addInstance, &i, text)
+	return Instances.core.write(ctx, tx, Adding, addInstance, &i, text)
 }
 
 // One statement: a launch must not cost more for having a history.
@@ -137,7 +137,7 @@ func (tx Tx) UpdateInstance(ctx context.Context, i cloud.Instance, events ...clo
 	if err != nil {
 		return err
 	}
-	return Instances.write(ctx, tx, Replacing, updateInstance, &i, text)
+	return Instances.core.write(ctx, tx, Replacing, updateInstance, &i, text)
 }
 
 // updateInstance takes the arguments of addInstance. It does not set the account and the reservation, which never

@@ -33,19 +33,24 @@ type Module struct {
 }
 
 // AnyTable is a *Table of any row type.
-type AnyTable interface{ noun }
+type AnyTable interface{ untyped() *table }
+
+func untyped(tables ...AnyTable) (all []*table) {
+	for _, t := range tables {
+		all = append(all, t.untyped())
+	}
+	return all
+}
 
 // WithModules adds services' tables to a store. Open it with the same modules every time,
 // because it stops counting the quotas of a module that is left out; store/schema does.
 func WithModules(modules ...Module) Option { return func(db *DB) { db.modules = modules } }
 
 // tablesOf returns the tables of this package followed by those of the modules.
-func tablesOf(modules []Module) []noun {
+func tablesOf(modules []Module) []*table {
 	all := slices.Clone(registry)
 	for _, m := range modules {
-		for _, t := range m.Tables {
-			all = append(all, t)
-		}
+		all = append(all, untyped(m.Tables...)...)
 	}
 	return all
 }

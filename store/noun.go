@@ -65,25 +65,13 @@ type Noun struct {
 	Uses       []Use
 	NotLimited string
 
-	// Tombstones records the id of each deleted row; see Table.HasTombstone.
+	// Tombstones records the id of each deleted row; see HasTombstone.
 	Tombstones bool
-}
-
-// A noun is a Table of some type.
-type noun interface {
-	noun() Noun
-	has(column string) bool
-	readAll(ctx context.Context, rx Rx) error
-	meterAll(ctx context.Context, tx Tx) error
-	deleteAll(ctx context.Context, tx Tx, account string) error
-	owns(ctx context.Context, rx Rx, account, id string) (bool, error)
-	partPrefixes() []string
-	partsOf(ctx context.Context, rx Rx, account, prefix string) (map[string]bool, error)
 }
 
 // registry holds every noun of this package. A test asks each for its parts, and
 // names tables that are not in it.
-var registry = []noun{
+var registry = untyped(
 	Accounts, AccessKeys,
 	Instances, Volumes, RootReplacements, Images, Snapshots, KeyPairs, Templates, TemplateVersions, PlacementGroups,
 	Vpcs, Subnets, Gateways, EgressGateways, Endpoints, RouteTables, NatGateways, Peerings, Acls, DhcpOptions, PrefixLists,
@@ -91,7 +79,7 @@ var registry = []noun{
 	Groups, Interfaces, Addresses,
 	SpotRequests, CapacityReservations, DedicatedHosts, Fleets,
 	Nodes, Clusters, JoinTokens, Strays,
-}
+)
 
 // Nouns returns the nouns of this package, followed by those of the modules.
 func Nouns(modules ...Module) (all []Noun) {
@@ -140,7 +128,7 @@ func (rx Rx) Owned(ctx context.Context, account string, ids ...string) error {
 }
 
 // nounOf returns the noun in whose rows ids with this prefix are, or nil.
-func nounOf(prefix string) noun {
+func nounOf(prefix string) *table {
 	for _, n := range registry {
 		if slices.Contains(n.noun().Prefixes, prefix) || slices.Contains(n.partPrefixes(), prefix) {
 			return n

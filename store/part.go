@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -16,27 +17,35 @@ type Part struct {
 
 // Next returns the rows of account that p says, by id, and moves p on to those after
 // them. What one call does not return costs it nothing.
-func (t *Table[T]) Next(ctx context.Context, r Reader, account string, p *Part) ([]T, error) {
+func (t *Table[T]) Next(ctx context.Context, r Reader, account string, p *Part) (all []T, err error) {
+	err = t.core.page(ctx, r, account, p, &all)
+	return
+}
+
+func (t *table) page(ctx context.Context, r Reader, account string, p *Part, out any) error {
+	l := listAt(out)
 	if p.IDs != nil {
-		return t.those(ctx, r, account, p.IDs)
+		for _, id := range slices.Compact(slices.Sorted(slices.Values(p.IDs))) {
+			if _, err := t.addVisible(ctx, r, account, id, l); err != nil && !Damaged(err) {
+				l.SetZero()
+				return err
+			}
+		}
+		return nil
 	}
 	if p.Most == 0 && p.From == "" {
-		return t.Query(ctx, r, t.of, account)
+		return t.query(ctx, r, out, t.of, account)
 	}
-	most := p.Most
-	if most == 0 {
-		most = math.MaxInt
-	}
-	all, err := t.rows(ctx, r, t.next, account, p.From, most)
+	err := t.rows(ctx, r, out, t.next, account, p.From, cmp.Or(p.Most, math.MaxInt))
 	if Damaged(err) && !r.reader().c.writes {
 		p.More = false
-		return t.rest(ctx, r, account, p.From)
+		return t.sound(ctx, r, out, p.From, t.of, account)
 	}
-	p.moved(len(all), func() string {
-		id, _ := t.key(&all[len(all)-1])
+	p.moved(l.Len(), func() string {
+		id, _ := t.key(l.at(l.Len() - 1))
 		return id
 	})
-	return all, err
+	return err
 }
 
 // moved notes that n rows were returned, up to last.
@@ -44,28 +53,4 @@ func (p *Part) moved(n int, last func() string) {
 	if p.More = p.Most > 0 && n == p.Most; p.More {
 		p.From = last() + "\x01" // no id has a NUL, and PostgreSQL would sort one last
 	}
-}
-
-// rest returns the rows from an id on, as far as they can be read.
-func (t *Table[T]) rest(ctx context.Context, r Reader, account, from string) ([]T, error) {
-	all, err := t.sound(ctx, r, t.of, account)
-	return slices.DeleteFunc(all, func(v T) bool {
-		id, _ := t.key(&v)
-		return id < from
-	}), err
-}
-
-// those returns the rows ids that account sees.
-func (t *Table[T]) those(ctx context.Context, r Reader, account string, ids []string) ([]T, error) {
-	var out []T
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
-		v, ok, err := t.Find(ctx, r, id)
-		if err != nil && !Damaged(err) {
-			return nil, err
-		}
-		if ok && t.sees(account, &v) {
-			out = append(out, v)
-		}
-	}
-	return out, nil
 }

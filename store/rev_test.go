@@ -23,7 +23,7 @@ func TestRevOf(t *testing.T) {
 		{"rollback", func(tx Tx) error { return errors.Join(put(tx), refused) }, false},
 		{"delete after a rollback", func(tx Tx) error { return AccessKeys.Delete(ctx, tx, key) }, true},
 		{"put again", put, true},
-		{"delete with the account", func(tx Tx) error { return AccessKeys.deleteAll(ctx, tx, "a") }, true},
+		{"delete with the account", func(tx Tx) error { return AccessKeys.core.deleteAll(ctx, tx, "a") }, true},
 	} {
 		before := db.RevOf(KindAccessKey)
 		if err := db.Write(ctx, step.write); err != nil && !errors.Is(err, refused) {

@@ -114,7 +114,7 @@ func trySecrets(ctx context.Context, rx Rx) error {
 			return err
 		}
 	}
-	k, ok, err := AccessKeys.First(ctx, rx, AccessKeys.all+" LIMIT 1")
+	k, ok, err := AccessKeys.First(ctx, rx, AccessKeys.core.all+" LIMIT 1")
 	if ok {
 		_, err = rx.Unseal(k.Sealed, k.ID)
 	}

@@ -11,23 +11,23 @@ import (
 func (n Noun) tombstone(id string) string { return "deleted/" + string(n.Kind) + "/" + id }
 
 // PutTombstone records that a row was deleted, if the Noun has Tombstones.
-func (t *Table[T]) PutTombstone(ctx context.Context, tx Tx, id string) error {
-	if !t.Tombstones {
+func (n *Noun) PutTombstone(ctx context.Context, tx Tx, id string) error {
+	if !n.Tombstones {
 		return nil
 	}
-	return tx.PutSetting(ctx, t.tombstone(id), "1")
+	return tx.PutSetting(ctx, n.tombstone(id), "1")
 }
 
 // HasTombstone reports whether a row was ever deleted. A restore may have brought it back since.
-func (t *Table[T]) HasTombstone(ctx context.Context, rx Rx, id string) (bool, error) {
-	value, err := rx.Setting(ctx, t.tombstone(id))
+func (n *Noun) HasTombstone(ctx context.Context, rx Rx, id string) (bool, error) {
+	value, err := rx.Setting(ctx, n.tombstone(id))
 	return value != "", err
 }
 
 // ReadTombstones returns the ids of the deleted rows in a store file of any release.
-func (t *Table[T]) ReadTombstones(file string) (ids []string, err error) {
+func (n *Noun) ReadTombstones(file string) (ids []string, err error) {
 	err = readFile(file, func(c *sqlite.Conn) error {
-		rows, err := c.Query(`SELECT substr(key, length(?1) + 1) FROM setting WHERE instr(key, ?1) = 1`, t.tombstone(""))
+		rows, err := c.Query(`SELECT substr(key, length(?1) + 1) FROM setting WHERE instr(key, ?1) = 1`, n.tombstone(""))
 		if err != nil {
 			return err
 		}

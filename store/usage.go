@@ -88,7 +88,7 @@ func (tx Tx) MarkMeter() { tx.c.mark = true }
 
 // metered has rows count as so much of a kind for as long as they are so.
 func (t *Table[T]) metered(holds func(*T) usage.Event) *Table[T] {
-	t.holds = holds
+	t.core.holds = func(v any) usage.Event { return holds(v.(*T)) }
 	return t
 }
 
@@ -102,7 +102,7 @@ func (tx Tx) MeterSpotPrice(zone, instanceType string, price float64) {
 	tx.Meter(usage.Event{Op: usage.Priced, Kind: usage.Kind{Type: instanceType, Zone: zone}, Price: price})
 }
 
-func (t *Table[T]) meter(tx Tx, w Writing, v *T) {
+func (t *table) meter(tx Tx, w Writing, v any) {
 	if t.holds == nil {
 		return
 	}
@@ -143,14 +143,15 @@ func (tx Tx) meterSpotPrices(ctx context.Context) error {
 	return rows.Err()
 }
 
-func (t *Table[T]) meterAll(ctx context.Context, tx Tx) error {
+func (t *table) meterAll(ctx context.Context, tx Tx) error {
 	if t.holds == nil {
 		return nil
 	}
-	all, err := t.All(ctx, tx)
-	for i := range all {
-		t.meter(tx, Adding, &all[i])
-		id, account := t.key(&all[i])
+	out, l := t.newList()
+	err := t.every(ctx, tx, out)
+	for i := range l.Len() {
+		t.meter(tx, Adding, l.at(i))
+		id, account := t.key(l.at(i))
 		tags, err := tx.Tags(ctx, account, "", id)
 		if err != nil {
 			return err

@@ -77,7 +77,7 @@ func TestSpotPriceSurvivesDamagedLedger(t *testing.T) {
 		err := errors.Join(setPrice(3), setPrice(2), db.RollUpUsage(ctx, time.Hour),
 			db.Write(ctx, func(tx Tx) error { return tx.c.exec(ctx, `UPDATE usage_ledger SET packed = ?`, []byte{0}) }),
 			db.RollUpUsage(ctx, time.Hour),
-			db.Write(ctx, func(tx Tx) error { Instances.meter(tx, Adding, &i); return nil }))
+			db.Write(ctx, func(tx Tx) error { Instances.core.meter(tx, Adding, &i); return nil }))
 		time.Sleep(30 * time.Minute)
 		var charge float64
 		err = errors.Join(err, db.Usage(ctx, "a", time.Time{}, time.Now(), func(u usage.Use) { charge += u.Charge }))

@@ -104,7 +104,7 @@ func (rx Rx) ImpairedVolumes(ctx context.Context, ids []string) (map[string]time
 	if some, err := rx.AnyVolumeImpaired(ctx); err != nil || !some {
 		return nil, err
 	}
-	volumes, err := Volumes.Query(ctx, rx, Volumes.among, these(ids))
+	volumes, err := Volumes.Query(ctx, rx, Volumes.core.among, these(ids))
 	if err != nil {
 		return nil, err
 	}
