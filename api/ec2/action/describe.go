@@ -225,10 +225,25 @@ func (t Tagged[T]) TagMap() map[string]string {
 
 // sorted returns nouns by id, each once.
 func sorted[T any](list []T, id func(*T) string) []Tagged[T] {
-	out := make([]Tagged[T], len(list))
-	for i := range list {
-		out[i].Row = list[i]
+	order := orderByID(len(list), func(i int) string { return id(&list[i]) })
+	out := make([]Tagged[T], len(order))
+	for i, o := range order {
+		out[i].Row = list[o.index]
 	}
-	slices.SortFunc(out, func(a, b Tagged[T]) int { return strings.Compare(id(&a.Row), id(&b.Row)) })
-	return slices.CompactFunc(out, func(a, b Tagged[T]) bool { return id(&a.Row) == id(&b.Row) })
+	return out
+}
+
+type indexedID struct {
+	id    string
+	index int
+}
+
+// orderByID sorts in place of the rows, which are large, and whose every type would add a sort to the binary.
+func orderByID(n int, id func(int) string) []indexedID {
+	order := make([]indexedID, n)
+	for i := range order {
+		order[i] = indexedID{id(i), i}
+	}
+	slices.SortFunc(order, func(a, b indexedID) int { return strings.Compare(a.id, b.id) })
+	return slices.CompactFunc(order, func(a, b indexedID) bool { return a.id == b.id })
 }

@@ -46,40 +46,41 @@ var parameterKinds = map[string]string{
 }
 
 // On returns the Rule of an action that is authorized on the resources whose IDs are in these parameters.
-func On[In any](parameters ...string) Rule {
-	each := eachID[In](parameters)
-	return For(func(_ context.Context, c *Checker, in *In) {
-		each(in, func(kind, id string) { c.Existing(kind, id) })
-	})
-}
+func On[In any](parameters ...string) Rule { return creates(reflect.TypeFor[In](), "", parameters) }
 
 // Creates is On for an action that also creates a resource of that kind.
 func Creates[In any](kind string, parameters ...string) Rule {
-	each := eachID[In](parameters)
-	return For(func(_ context.Context, c *Checker, in *In) {
-		c.New(kind, reflect.ValueOf(in).Elem().FieldByName("TagSpecifications").Interface().([]wire.TagSpecification))
+	return creates(reflect.TypeFor[In](), kind, parameters)
+}
+
+func creates(input reflect.Type, kind string, parameters []string) Rule {
+	each := eachID(input, parameters)
+	return newRule(input, func(_ context.Context, c *Checker, in any) {
+		if kind != "" {
+			c.New(kind, reflect.ValueOf(in).Elem().FieldByName("TagSpecifications").Interface().([]wire.TagSpecification))
+		}
 		each(in, func(kind, id string) { c.Existing(kind, id) })
 	})
 }
 
 // Modifies is On for an action whose other parameters are attributes; see Checker.Modified.
 func Modifies[In any](parameter string) Rule {
-	each := eachID[In]([]string{parameter})
-	return For(func(_ context.Context, c *Checker, in *In) {
+	each := eachID(reflect.TypeFor[In](), []string{parameter})
+	return newRule(reflect.TypeFor[In](), func(_ context.Context, c *Checker, in any) {
 		each(in, func(kind, id string) { c.Modified(kind, id, in, parameter) })
 	})
 }
 
 // eachID returns a function that visits the IDs in parameters. A wrong name panics when the table is initialized.
-func eachID[In any](parameters []string) func(*In, func(kind, id string)) {
+func eachID(input reflect.Type, parameters []string) func(any, func(kind, id string)) {
 	for _, name := range parameters {
-		field, _ := reflect.TypeFor[In]().FieldByName(name)
+		field, _ := input.FieldByName(name)
 		if _, ok := parameterKinds[name]; !ok ||
 			field.Type != reflect.TypeFor[*string]() && field.Type != reflect.TypeFor[[]string]() {
-			panic(fmt.Sprintf("%s has no parameter %s that holds IDs of a known kind", reflect.TypeFor[In](), name))
+			panic(fmt.Sprintf("%s has no parameter %s that holds IDs of a known kind", input, name))
 		}
 	}
-	return func(in *In, visit func(kind, id string)) {
+	return func(in any, visit func(kind, id string)) {
 		for _, name := range parameters {
 			switch v := reflect.ValueOf(in).Elem().FieldByName(name).Interface().(type) {
 			case *string:

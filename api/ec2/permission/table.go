@@ -24,9 +24,16 @@ type Table []Rule
 
 // For returns the Rule of the action whose input is an In. It calls check in a read transaction.
 func For[In any](check func(ctx context.Context, c *Checker, in *In)) Rule {
-	name := actionOf(reflect.TypeFor[In]())
-	return Rule{reflect.TypeFor[In](), func(e *action.Env) authz.Declaration {
-		return authz.Declare(func(ctx context.Context, in *In) error {
+	return newRule(reflect.TypeFor[In](), func(ctx context.Context, c *Checker, in any) { check(ctx, c, in.(*In)) })
+}
+
+// newRule is not inlined, because each caller would get a copy of its closures.
+//
+//go:noinline
+func newRule(input reflect.Type, check func(ctx context.Context, c *Checker, in any)) Rule {
+	name := actionOf(input)
+	return Rule{input, func(e *action.Env) authz.Declaration {
+		return func(ctx context.Context, in any) error {
 			return e.DB.Read(ctx, func(rx store.Rx) error {
 				c := NewChecker(ctx, e, rx, name)
 				if check(ctx, c, in); !c.checked {
@@ -34,7 +41,7 @@ func For[In any](check func(ctx context.Context, c *Checker, in *In)) Rule {
 				}
 				return c.Err()
 			})
-		})
+		}
 	}}
 }
 
