@@ -3,11 +3,10 @@ package admin
 import (
 	"cmp"
 	"net/http"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
+	"eucad/store/clock"
 	"eucad/store/cloud"
 )
 
@@ -35,8 +34,8 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	case "yesterday":
 		return today.AddDate(0, 0, -1), nil
 	}
-	if age, ok := parseAge(s); ok {
-		return now.Add(-age), nil
+	if age, err := clock.ParseDuration(strings.NewReplacer(" ago", "", " ", "").Replace(s)); err == nil {
+		return now.Add(-age.Abs()), nil // reports cover only the past, so -2h equals 2h
 	}
 	s = strings.NewReplacer(" utc", "", "utc", "", " gmt", "", " z", "", "z", "", " +", "+", " -", "-", " ", "T", "t", "T",
 		"/", "-").Replace(s)
@@ -51,26 +50,4 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, cloud.Faultf("InvalidParameterValue",
 		`Invalid time %q. Use year-month-day in UTC, such as 2026-12-24 or "2026-12-24 18:00", or an age such as 2h or 7d.`,
 		text)
-}
-
-var (
-	ageUnits = strings.NewReplacer(" ago", "", " ", "", "weeks", "w", "week", "w", "days", "d", "day", "d", "hours", "h",
-		"hour", "h", "minutes", "m", "minute", "m", "min", "m", "seconds", "s", "second", "s")
-	daysOrWeeks = regexp.MustCompile(`[0-9.]+[dw]`)
-)
-
-// parseAge reads a duration such as 2h, 1d12h or "3 days ago". Reports cover only the past, so -2h equals 2h.
-func parseAge(s string) (time.Duration, bool) {
-	s = daysOrWeeks.ReplaceAllStringFunc(ageUnits.Replace(s), func(part string) string {
-		n, err := strconv.ParseFloat(part[:len(part)-1], 64)
-		if err != nil {
-			return part
-		}
-		if strings.HasSuffix(part, "w") {
-			n *= 7
-		}
-		return strconv.FormatFloat(24*n, 'f', -1, 64) + "h"
-	})
-	age, err := time.ParseDuration(s)
-	return age.Abs(), err == nil
 }
