@@ -51,6 +51,18 @@ func decode(b []byte) (text string, err error) {
 	return lineEndings.Replace(text), nil
 }
 
+// CheckUTF8 names the cause if a file that was sent to an API has a byte order mark or is in UTF-16. It is for
+// documents that are stored and returned as sent, and so cannot be decoded.
+func CheckUTF8(text string) error {
+	switch {
+	case strings.HasPrefix(text, byteOrderMark), strings.HasPrefix(text, "ï»¿"): // as a client reads it in Windows-1252
+		return errors.New("the text starts with a byte order mark; save it as UTF-8 without one")
+	case strings.Contains(text[:min(len(text), 8)], "\x00"):
+		return errors.New("the text is in UTF-16 or is binary; save it as UTF-8 without a byte order mark")
+	}
+	return nil
+}
+
 // windows1252 maps the bytes 0x80 to 0x9F. All other bytes equal their code points.
 var windows1252 = []rune("€\ufffd‚ƒ„…†‡ˆ‰Š‹Œ\ufffdŽ\ufffd\ufffd‘’“”•–—˜™š›œ\ufffdžŸ")
 

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -51,6 +53,9 @@ func (f File) JSON(v any) (*Document, error) {
 // LenientJSON is JSON for formats in which released versions allowed repeated keys and text after the
 // value. The caller reports Document.Ignored as warnings.
 func (f File) LenientJSON(v any) (*Document, error) {
+	if err := CheckUTF8(f.Text); err != nil {
+		return nil, Position{File: f.Name}.Errorf("%w", err)
+	}
 	var raw json.RawMessage
 	first := json.NewDecoder(strings.NewReader(f.Text))
 	if err := first.Decode(&raw); err != nil {
@@ -65,11 +70,12 @@ func (f File) LenientJSON(v any) (*Document, error) {
 	if rest := strings.TrimSpace(f.Text[end:]); rest != "" {
 		w.ignore(end+strings.Index(f.Text[end:], rest), "unexpected text after the end of the JSON value")
 	}
-	err := json.Unmarshal([]byte(f.Text[:end]), v)
+	w.plain = append(w.plain, f.Text[w.copied:end]...)
+	err := json.Unmarshal(w.plain, v)
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		name := cmp.Or(e.Field[strings.LastIndexByte(e.Field, '.')+1:], "the value")
 		found := strings.NewReplacer("array", "list", "bool", "boolean").Replace(e.Value)
-		at := Position{File: f.Name, Line: f.position(int(e.Offset) - 1).Line}
+		at := Position{File: f.Name, Line: File{Text: string(w.plain)}.position(int(e.Offset) - 1).Line}
 		return nil, at.Errorf("%s must be %s, found %.40s", name, describe(e.Type), found)
 	}
 	if err != nil {
@@ -142,21 +148,34 @@ const (
 type walker struct {
 	*Document
 	in *json.Decoder
+
+	plain  []byte // the text up to the offset copied, with whole numbers as encoding/json needs them
+	copied int
 }
 
-func (w walker) ignore(offset int, format string, args ...any) {
+// respell turns the number just read from 60.0 or 6e1 into 60. It leaves 16.000, whose point may separate thousands.
+func (w *walker) respell(n json.Number) {
+	_, fraction, _ := strings.Cut(string(n), ".")
+	if v, err := n.Float64(); err == nil && v == math.Trunc(v) && math.Abs(v) < 1<<53 && fraction != "000" {
+		end := int(w.in.InputOffset())
+		w.plain = strconv.AppendInt(append(w.plain, w.file.Text[w.copied:end-len(n)]...), int64(v), 10)
+		w.copied = end
+	}
+}
+
+func (w *walker) ignore(offset int, format string, args ...any) {
 	if len(w.Ignored) < maxIgnored {
 		w.Ignored = append(w.Ignored, w.file.position(offset).Errorf(format, args...))
 	}
 }
 
 // next returns the offset of the next token.
-func (w walker) next() int {
+func (w *walker) next() int {
 	return len(w.file.Text) - len(strings.TrimLeft(w.file.Text[w.in.InputOffset():], " \t\r\n,:"))
 }
 
 // value walks one value. t is nil if any value is allowed.
-func (w walker) value(path string, t reflect.Type, depth int) error {
+func (w *walker) value(path string, t reflect.Type, depth int) error {
 	for t != nil && t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
@@ -168,6 +187,9 @@ func (w walker) value(path string, t reflect.Type, depth int) error {
 		return w.file.position(w.next()).Errorf("nested more than %d levels deep", maxDepth)
 	}
 	open, err := w.in.Token()
+	if n, ok := open.(json.Number); ok && t != nil && t.Kind() >= reflect.Int && t.Kind() <= reflect.Uint64 {
+		w.respell(n)
+	}
 	if _, nested := open.(json.Delim); !nested {
 		return err
 	}
