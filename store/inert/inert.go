@@ -8,11 +8,15 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // active reports whether r can move the cursor, start a line, reorder text or hide in it. The two
 // joiners are exempt, because Persian and emoji need them.
 func active(r rune) bool {
+	if r < 0x7f {
+		return r < ' '
+	}
 	return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) && r != '\u200c' && r != '\u200d'
 }
 
@@ -53,7 +57,11 @@ var formula = regexp.MustCompile(`(^|;)([\pZ"]*[-=+@＝＋－＠])`)
 func CSV(cells []string) string {
 	out := make([]string, len(cells))
 	for i, cell := range cells {
-		out[i] = formula.ReplaceAllString(Text(cell, ""), "$1'$2")
+		out[i] = Text(cell, "")
+		first, _ := utf8.DecodeRuneInString(out[i])
+		if !unicode.IsLetter(first) && !unicode.IsDigit(first) || strings.Contains(cell, ";") { // traces have many cells
+			out[i] = formula.ReplaceAllString(out[i], "$1'$2")
+		}
 		if strings.ContainsAny(out[i], `,;"`) || out[i] != strings.TrimSpace(out[i]) {
 			out[i] = `"` + strings.ReplaceAll(out[i], `"`, `""`) + `"`
 		}
