@@ -48,7 +48,7 @@ func (s signature) String() string { return s.name + "(" + s.params + ")" }
 
 // Find returns the policy of a name, or the one in a file whose name ends in .star.
 func Find(name string, options ...Option) (Policy, error) {
-	if strings.HasSuffix(name, ".star") {
+	if IsScript(name) {
 		return Load(name, options...)
 	}
 	var names []string
@@ -276,3 +276,6 @@ func (s *Script) bounded(limit time.Duration, f func(*metered.Meter) error) (cos
 		Operation: maxOperation}, f)
 	return cost{exceeded, s.now().Sub(began)}, err
 }
+
+// IsScript reports whether the name of a policy is that of a Starlark file.
+func IsScript(name string) bool { return strings.HasSuffix(strings.ToLower(name), ".star") }

@@ -12,6 +12,7 @@ import (
 
 	"eucad/roles/config"
 	"eucad/store/file"
+	"eucad/store/place"
 	"eucad/store/textfile"
 )
 
@@ -43,7 +44,7 @@ func digestOf(c config.Config) (digest, error) {
 		"disk-overcommit": fmt.Sprint(c.Overcommit.Disk), "usage-days": fmt.Sprint(c.KeepUsage.Hours() / 24),
 	}
 	files := map[string]string{"types": c.TypesFile, "prices": c.Prices, "sla": c.SLA}
-	if strings.HasSuffix(c.Policy, ".star") {
+	if place.IsScript(c.Policy) {
 		files["policy"] = c.Policy
 	}
 	for flag, path := range files {
