@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 
 	"eucad/store/file"
+	"eucad/store/lazy"
 )
 
 // tempPrefix begins the names of what is not whole yet.
 const tempPrefix = ".new-"
 
-var hashName = regexp.MustCompile(`^[0-9a-f]{64}$`)
+var hashName = lazy.Regexp(`^[0-9a-f]{64}$`)
 
 // sweep makes the directory if it must, and removes from it what an earlier
 // process did not finish. QEMU's user may search it.

@@ -5,13 +5,13 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"eucad/hyper"
+	"eucad/store/lazy"
 )
 
 // newerKind follows the Kind of a parcel that has a GuestCPU. eucad 0.7.0 would ignore that field
@@ -22,7 +22,7 @@ const newerKind = " of a newer eucad (upgrade this node)"
 const maxCPUFeatures = 1000
 
 // cpuName is the form of libvirt's names for CPU models, vendors and features.
-var cpuName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+var cpuName = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // refuse returns the error for a guest that cannot be live-migrated to this host, however often
 // it is tried.

@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
+
+	"eucad/store/lazy"
 )
 
-var routerID = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,39}$`)
+var routerID = lazy.Regexp(`^[a-z0-9][a-z0-9-]{0,39}$`)
 
 // Check reports all that makes a router impossible, by name. It is the last look
 // before the kernel, which would take half of such a router and refuse the rest in

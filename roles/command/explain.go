@@ -6,7 +6,6 @@ import (
 	"io"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -15,6 +14,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/store/audit"
+	"eucad/store/lazy"
 )
 
 func explainCommand() *cli.Command {
@@ -113,7 +113,7 @@ func byPolicy(name string) string {
 	return " (policy " + name + ")"
 }
 
-var requestID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+var requestID = lazy.Regexp(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 // explainRequest shows the outcome of an API call. A refused launch leaves nothing but its audit record.
 func explainRequest(c *cli.Context, id string) error {

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"regexp"
 	"sync"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"eucad/store/clock"
 	"eucad/store/cloud"
 	"eucad/store/iam"
+	"eucad/store/lazy"
 )
 
 // useEvery is how often it is written down when keys were last used: a write for
@@ -183,12 +183,12 @@ func (u use) store(ctx context.Context, tx store.Tx, id string) error {
 }
 
 // keyForm finds the access key in a header, a query or a form.
-var keyForm = regexp.MustCompile(`(?:Credential|AWSAccessKeyId)=([A-Za-z0-9_]{1,128})`)
+var keyForm = lazy.Regexp(`(?:Credential|AWSAccessKeyId)=([A-Za-z0-9_]{1,128})`)
 
 // claimedKey returns the access key that a request names, "" for none.
 func claimedKey(r *http.Request, body []byte) string {
 	for _, text := range []string{r.Header.Get("Authorization"), r.URL.RawQuery, string(body)} {
-		if found := keyForm.FindStringSubmatch(text); found != nil {
+		if found := keyForm().FindStringSubmatch(text); found != nil {
 			return found[1]
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 
 	"eucad/store/cloud"
+	"eucad/store/lazy"
 )
 
 // What a host may say that it has: more than any machine will for a while, and
@@ -21,10 +21,10 @@ const (
 )
 
 // word is the form of an architecture, a hypervisor and a version.
-var word = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+-]{0,63}$`)
+var word = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9._+-]{0,63}$`)
 
 // phrase is the form of the reason why a workstation is not open.
-var phrase = regexp.MustCompile(`^[ -~]{0,100}$`)
+var phrase = lazy.Regexp(`^[ -~]{0,100}$`)
 
 // Check says why a host can't be what it says of itself, in words for its
 // operator. What else there is in the cloud it does not know.

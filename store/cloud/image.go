@@ -1,10 +1,11 @@
 package cloud
 
 import (
-	"regexp"
 	"slices"
 	"time"
 	"unicode/utf8"
+
+	"eucad/store/lazy"
 )
 
 // An Image is an AMI, or a kernel (AKI) or ramdisk (ARI) for one.
@@ -101,7 +102,7 @@ func (m *Image) Boots(kind string) (hash string, err error) {
 }
 
 // imageName is what EC2 allows as an AMI's name (RegisterImage in its API reference).
-var imageName = regexp.MustCompile(`^[A-Za-z0-9()\[\] ./\-'@_]{3,128}$`)
+var imageName = lazy.Regexp(`^[A-Za-z0-9()\[\] ./\-'@_]{3,128}$`)
 
 const maxImageText = 255 // characters of a description, as on EC2
 

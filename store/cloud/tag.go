@@ -1,6 +1,8 @@
 package cloud
 
-import "regexp"
+import (
+	"eucad/store/lazy"
+)
 
 // A Tag is a word its owner hung on a resource.
 type Tag struct {
@@ -8,7 +10,7 @@ type Tag struct {
 	Key, Value string
 }
 
-var metadataKey = regexp.MustCompile(`^[A-Za-z0-9+\-=.,_:@]{1,128}$`)
+var metadataKey = lazy.Regexp(`^[A-Za-z0-9+\-=.,_:@]{1,128}$`)
 
 // IsMetadataKey reports whether a tag's key may be in a path of an instance's
 // metadata (EC2 docs: "Work with instance tags in instance metadata").

@@ -1,8 +1,9 @@
 package cloud
 
 import (
-	"regexp"
 	"slices"
+
+	"eucad/store/lazy"
 )
 
 // A Vendor is the owner that EC2 reports for an image or snapshot that the operator published.
@@ -28,8 +29,8 @@ func (v Vendor) Among(owners []string, caller string) bool {
 }
 
 var (
-	vendorID    = regexp.MustCompile(`^[0-9]{12}$`)
-	vendorAlias = regexp.MustCompile(`^[a-z][a-z0-9-]{1,62}$`)
+	vendorID    = lazy.Regexp(`^[0-9]{12}$`)
+	vendorAlias = lazy.Regexp(`^[a-z][a-z0-9-]{1,62}$`)
 )
 
 // IsRootDevice reports whether name is one of the two that EC2 reserves for the root volume of an HVM image.

@@ -3,7 +3,6 @@ package network
 import (
 	"context"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/lazy"
 )
 
 var flowLogActions = action.Table[*Server]{
@@ -64,8 +64,8 @@ func (s *Server) createFlowLogs(
 // bucketName and folderName are what S3 allows and needs no quoting (S3 guide: "General purpose
 // bucket naming rules", "Safe characters").
 var (
-	bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
-	folderName = regexp.MustCompile(`^[A-Za-z0-9!_.*'()/-]{0,512}$`)
+	bucketName = lazy.Regexp(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
+	folderName = lazy.Regexp(`^[A-Za-z0-9!_.*'()/-]{0,512}$`)
 )
 
 // flowResourceTypes are all that EC2 has, including those that addFlowLog reports as unsupported.

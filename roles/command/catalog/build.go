@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/store/lazy"
 	"eucad/store/textfile"
 )
 
@@ -57,8 +58,8 @@ const hexSum = `(?P<sum>[0-9a-fA-F]{64}|[0-9a-fA-F]{128})`
 // The lines of sha256sum and sha512sum, without and with --tag. Others, such as those of a PGP
 // signature, are skipped.
 var (
-	gnuLine = regexp.MustCompile(`^` + hexSum + `\s+\*?(?:\./)?(?P<file>.+)$`)
-	bsdLine = regexp.MustCompile(`^SHA(?:256|512) ?\((?:\./)?(?P<file>.+)\) ?= ?` + hexSum + `$`)
+	gnuLine = lazy.Regexp(`^` + hexSum + `\s+\*?(?:\./)?(?P<file>.+)$`)
+	bsdLine = lazy.Regexp(`^SHA(?:256|512) ?\((?:\./)?(?P<file>.+)\) ?= ?` + hexSum + `$`)
 )
 
 // newest returns the file in sums that matches e.File and has the highest numbers.
@@ -91,7 +92,7 @@ func (e *Entry) newest(sums textfile.File) (*Build, error) {
 }
 
 func parseChecksum(line string) (file, sum string) {
-	for _, form := range []*regexp.Regexp{gnuLine, bsdLine} {
+	for _, form := range []*regexp.Regexp{gnuLine(), bsdLine()} {
 		if m := form.FindStringSubmatch(line); m != nil {
 			return m[form.SubexpIndex("file")], strings.ToLower(m[form.SubexpIndex("sum")])
 		}
@@ -99,11 +100,11 @@ func parseChecksum(line string) (file, sum string) {
 	return "", ""
 }
 
-var digits = regexp.MustCompile(`[0-9]+`)
+var digits = lazy.Regexp(`[0-9]+`)
 
 // compareNumbers orders file names by the numbers in them, so that 9.10 is after 9.9.
 func compareNumbers(a, b string) int {
-	return slices.CompareFunc(digits.FindAllString(a, -1), digits.FindAllString(b, -1), func(x, y string) int {
+	return slices.CompareFunc(digits().FindAllString(a, -1), digits().FindAllString(b, -1), func(x, y string) int {
 		x, y = strings.TrimLeft(x, "0"), strings.TrimLeft(y, "0")
 		return cmp.Or(cmp.Compare(len(x), len(y)), strings.Compare(x, y))
 	})

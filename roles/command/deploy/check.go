@@ -6,13 +6,13 @@ import (
 	"encoding/base64"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"eucad/api/admin"
+	"eucad/store/lazy"
 )
 
 // facts are what a host says of itself; see host.sh. "skew" is by how many seconds its clock is off at least.
@@ -47,7 +47,7 @@ const (
 )
 
 // HostName is the form of the name of a host; see peer.Identity.
-var HostName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.-]{0,61}[A-Za-z0-9])?$`)
+var HostName = lazy.Regexp(`^[A-Za-z0-9]([A-Za-z0-9.-]{0,61}[A-Za-z0-9])?$`)
 
 func (f facts) checkSystem() error {
 	least := map[string]int64{"debian": 12, "ubuntu": 24, "rhel": 9, "fedora": 38}
