@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"fmt"
 	"math/big"
+	"strings"
+	"unicode"
 
 	"eucad/store/cloud"
 	"eucad/store/usage"
@@ -19,6 +21,15 @@ var Accounts = NewTable(
 ).stated((*cloud.Account).Standing)
 
 var accountByName = Accounts.Where("name = ?")
+
+// AccountAsTyped finds an account by a name in any case, or by an ID in groups, as in 1234-5678-9012.
+func (rx Rx) AccountAsTyped(ctx context.Context, text string) (cloud.Account, bool, error) {
+	if a, ok, err := rx.AccountByName(ctx, strings.ToLower(strings.TrimSpace(text))); ok || err != nil {
+		return a, ok, err
+	}
+	groups := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Dash, r) })
+	return Accounts.Find(ctx, rx, strings.Join(groups, ""))
+}
 
 // AccountByName returns the account of that name, and whether there is one.
 func (rx Rx) AccountByName(ctx context.Context, name string) (cloud.Account, bool, error) {

@@ -3,15 +3,15 @@ package admin
 import (
 	"context"
 	"net/http"
-	"regexp"
 	"slices"
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/lazy"
 )
 
 // nameForm is what an account may be called.
-var nameForm = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+var nameForm = lazy.Regexp(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 // An Account is one with what is left of it, should it be going.
 type Account struct {
@@ -122,7 +122,7 @@ func findActive(ctx context.Context, rx store.Rx, name string) (cloud.Account, e
 func find(ctx context.Context, rx store.Rx, name string) (cloud.Account, error) {
 	a, ok, err := rx.AccountByName(ctx, name)
 	if err == nil && !ok {
-		a, ok, err = store.Accounts.Find(ctx, rx, name)
+		a, ok, err = rx.AccountAsTyped(ctx, name)
 	}
 	if err == nil && !ok {
 		err = cloud.Faultf(cloud.NoSuchEntity, "There is no account %q; see eucad account list.", name)

@@ -74,7 +74,8 @@ func TestPassword(t *testing.T) {
 		{"first", "ann", "wrong"}} {
 		logIn(b, wrong[0], wrong[1], wrong[2]).Refused("Password", "The account, user name or password is wrong.")
 	}
-	for _, account := range []string{"first", "our-team", s.Root.Account} {
+	id := s.Root.Account
+	for _, account := range []string{"first", "First", "our-team", id, id[:4] + "-" + id[4:8] + "-" + id[8:]} {
 		logIn(b, account, "Ann", password).Has("user/ann", s.Root.Account)
 		b.Get("/key-pairs").Has("Not allowed")
 		old := s.Browser()

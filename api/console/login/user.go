@@ -30,7 +30,7 @@ var aliasByName = iam.Aliases.Where("alias = ?")
 func findAccount(ctx context.Context, rx store.Rx, name string) (string, error) {
 	a, ok, err := store.Accounts.Find(ctx, rx, name)
 	if err == nil && !ok {
-		a, ok, err = rx.AccountByName(ctx, name)
+		a, ok, err = rx.AccountAsTyped(ctx, name)
 	}
 	if err != nil || ok {
 		return a.ID, err
