@@ -40,14 +40,8 @@ func Parse(text string) (*Policy, error) {
 	case len(p.Statements) == 0:
 		return nil, invalid("line 1", "Missing required field Statement")
 	}
-	sids := map[string]bool{}
 	for i := range p.Statements {
-		s := &p.Statements[i]
-		if s.sid != "" && sids[s.sid] {
-			return nil, s.Errorf("Statement IDs (SID) in a single policy must be unique: %.100q", s.sid)
-		}
-		sids[s.sid] = true
-		if err := s.validate(p.version); err != nil {
+		if err := p.Statements[i].validate(p.version); err != nil {
 			return nil, err
 		}
 	}
@@ -144,7 +138,7 @@ func (v *Values) add(b json.RawMessage) {
 // UnmarshalJSON reads "*" or an object.
 func (p *Principals) UnmarshalJSON(b []byte) error {
 	if string(b) == `"*"` {
-		p.AWS = Values{"*"}
+		p.AWS, p.Untyped = Values{"*"}, true
 		return nil
 	}
 	if b[0] != '{' {

@@ -9,6 +9,8 @@ import (
 // Principals are those to whom a statement applies. The principal "*" is AWS: ["*"].
 type Principals struct {
 	AWS, CanonicalUser, Federated, Service Values
+
+	Untyped bool `json:"-"` // written as "*" rather than as an object
 }
 
 // An Identity is a caller within an account, or one that an identity provider vouches for.

@@ -1,7 +1,6 @@
 package policydoc
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -12,13 +11,11 @@ import (
 // Account parses the operator's policy for an account. Unlike Identity, which must accept what AWS does, it also
 // refuses resource types and condition keys that no request has: a typo would silently lift a restriction.
 func Account(text string) (*policy.Policy, error) {
-	return parse(text, func(s *policy.Statement) error {
-		return cmp.Or(checkIdentity(s), checkTypes(s), checkKeys(s), checkEC2(s))
-	})
+	return parse(text, checkIdentity, checkTypes, checkKeys, checkEC2)
 }
 
 // commonKeys can accompany any action, besides the global keys.
-var commonKeys = reference.Keys{"aws:RequestTag/*", "aws:ResourceTag/*", "aws:TagKeys", "ec2:ResourceTag/*",
+var commonKeys = reference.Keys{"aws:ARN", "aws:RequestTag/*", "aws:ResourceTag/*", "aws:TagKeys", "ec2:ResourceTag/*",
 	"ec2:RoleDelivery", "ec2:SourceInstanceARN"}
 
 // splitARN returns the service and the resource of an ARN pattern. A part that it lacks is "*".

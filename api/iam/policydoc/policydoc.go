@@ -32,12 +32,14 @@ func Size(text string) (n int) {
 }
 
 // Identity parses a policy that applies to whoever has it: an inline or managed policy, or a session policy.
-func Identity(text string) (*policy.Policy, error) { return parse(text, checkIdentity) }
+func Identity(text string) (*policy.Policy, error) { return parse(text, checkID, checkIdentity) }
 
 // Trust parses the trust policy of a role. It does not check that the principals exist.
-func Trust(text string) (*policy.Policy, error) { return parse(text, checkTrust) }
+func Trust(text string) (*policy.Policy, error) {
+	return parse(text, checkID, checkTrust, checkSharedProviders)
+}
 
-func parse(text string, check func(*policy.Statement) error) (*policy.Policy, error) {
+func parse(text string, checks ...func(*policy.Statement) error) (*policy.Policy, error) {
 	if len(text) > maxLength {
 		return nil, fmt.Errorf("%s %d characters", "The policy is longer than", maxLength)
 	}
@@ -49,12 +51,27 @@ func parse(text string, check func(*policy.Statement) error) (*policy.Policy, er
 	if err != nil {
 		return nil, err
 	}
+	ids := map[string]bool{}
 	for i := range p.Statements {
-		if err := check(&p.Statements[i]); err != nil {
-			return nil, err
+		s := &p.Statements[i]
+		if ids[s.ID()] {
+			return nil, s.Errorf("Statement IDs (SID) in a single policy must be unique: %.100q", s.ID())
+		}
+		ids[s.ID()] = s.ID() != ""
+		for _, check := range checks {
+			if err := check(s); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return p, nil
+}
+
+func checkID(s *policy.Statement) error {
+	if strings.Trim(strings.ToLower(s.ID()), "0123456789abcdefghijklmnopqrstuvwxyz") != "" {
+		return s.Errorf("Statement IDs (SID) must be alpha-numeric: %.100q", s.ID())
+	}
+	return nil
 }
 
 func checkIdentity(s *policy.Statement) error {
@@ -100,6 +117,9 @@ func checkTrust(s *policy.Statement) error {
 }
 
 func checkPrincipals(p *policy.Principals) error {
+	if p.Untyped {
+		return errors.New(`a trust policy needs a type of principal, as in {"AWS": "*"}`)
+	}
 	if p.CanonicalUser != nil {
 		return errors.New("a canonical user cannot assume a role")
 	}

@@ -1,6 +1,7 @@
 package policydoc
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -77,16 +78,38 @@ func TestTrust(t *testing.T) {
 		assume + `"Principal": {"Federated": "arn:aws:iam::111122223333:oidc-provider/a.test/id"}`:   "",
 		assume + `"Principal": {"AWS": "arn:aws:iam::111122223333:group/a"}`:                         "Invalid",
 
-		assume + `"Principal": {"AWS": "alice"}`:       "Invalid principal",
-		assume + `"Principal": {"Federated": "*"}`:     "Invalid principal",
-		assume + `"Principal": {"CanonicalUser": "a"}`: "Invalid principal",
-		assume + `"NotPrincipal": {"AWS": "*"}`:        "prohibited field NotPrincipal",
-		trustEC2 + `, "Resource": "*"`:                 "prohibited field Resource",
-		`"Action": "sts:AssumeRole"`:                   "Missing required field Principal",
-		`"Action": "s3:*", "Principal": "*"`:           "only specify STS actions",
-		`"Action": "sts:AsumeRole", "Principal": "*"`:  "matches no action",
+		assume + `"Principal": {"AWS": "alice"}`:               "Invalid principal",
+		assume + `"Principal": {"Federated": "*"}`:             "Invalid principal",
+		assume + `"Principal": {"CanonicalUser": "a"}`:         "Invalid principal",
+		assume + `"NotPrincipal": {"AWS": "*"}`:                "prohibited field NotPrincipal",
+		trustEC2 + `, "Resource": "*"`:                         "prohibited field Resource",
+		`"Action": "sts:AssumeRole"`:                           "Missing required field Principal",
+		`"Action": "s3:*", "Principal": {"AWS": "*"}`:          "only specify STS actions",
+		`"Action": "sts:AsumeRole", "Principal": {"AWS": "*"}`: "matches no action",
+		assume + `"Principal": "*"`:                            "a type of principal",
+		trustEC2 + `, "Sid": "a b"`:                            "alpha-numeric",
 	} {
 		expect(t, Trust, document(trustEC2, statement), want)
+	}
+}
+
+func TestSharedProviders(t *testing.T) {
+	const github, refused = "token.actions.githubusercontent.com", "not scoped to all"
+	for _, tt := range []struct{ provider, operator, claim, values, want string }{
+		{github, "StringEquals", "aud", `"sts.amazonaws.com"`, refused},
+		{github, "StringLike", "sub", `"*"`, refused},
+		{github, "StringLike", "sub", `["repo:a/b:*", "?*"]`, refused},
+		{github, "StringNotEquals", "sub", `"repo:a/b"`, refused},
+		{github, "StringLike", "sub", `"repo:a/*"`, ""},
+		{github, "ForAnyValue:StringEquals", "job_workflow_ref", `"a/b"`, ""},
+		{github + "/enterprise", "StringEquals", "aud", `"a"`, ""},
+		{"gitlab.com", "StringEquals", "aud", `"a"`, refused},
+		{"api.pulumi.com/oidc", "StringEquals", "sub", `"a"`, refused},
+		{"api.pulumi.com/oidc", "StringEquals", "aud", `"a"`, ""},
+	} {
+		expect(t, Trust, document(trustEC2, fmt.Sprintf(`"Action": "sts:AssumeRole*", "Condition": {%q: {"%s:%s": %s}},
+			"Principal": {"Federated": "arn:aws:iam::111122223333:oidc-provider/%[2]s"}`,
+			tt.operator, tt.provider, tt.claim, tt.values)), tt.want)
 	}
 }
 
