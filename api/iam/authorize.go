@@ -81,8 +81,12 @@ func authorize(ctx context.Context, r resource) error {
 func authorizeAccount(ctx context.Context) error { return authorize(ctx, resource{arn: "*"}) }
 
 // authorizeCreate checks the creation of a resource. With tags, it also needs tagAction, such as "TagUser".
+// As on AWS, the request's tags also count as the resource's.
 func authorizeCreate(ctx context.Context, r resource, tagAction string, tags []wire.Tag) error {
 	r.keys = append(requestTagKeys(tags), r.keys...)
+	for _, t := range tags[:min(len(tags), maxTags+1)] {
+		r.tags = append(r.tags, iam.Tag{Key: *t.Key, Value: query.Val(t.Value)})
+	}
 	if err := authorize(ctx, r); err != nil || len(tags) == 0 {
 		return err
 	}

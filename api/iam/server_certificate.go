@@ -49,7 +49,7 @@ func (s *server) newCertificate(
 func (*server) addCertificate(
 	ctx context.Context, tx store.Tx, c iam.ServerCertificate,
 ) (*wire.UploadServerCertificateOutput, error) {
-	again := resource{arn: c.ARN(), keys: requestTagKeys(wireTags(c.Tags))} // for guarded, which names it in the trail
+	again := resource{arn: c.ARN(), tags: c.Tags, keys: requestTagKeys(wireTags(c.Tags))} // for guarded and the trail
 	err := cmp.Or(authorize(ctx, again), checkCertificateName(ctx, tx, &c),
 		tx.Allow(ctx, c.AccountID, "iam-server-certificates", 1))
 	if err != nil {
