@@ -36,12 +36,12 @@ func (s *server) getAccountAuthorizationDetails(
 	if err != nil {
 		return nil, err
 	}
-	policies, err := visiblePolicies(ctx, rx, "All")
+	uses := countUses(entities)
+	policies, err := visiblePolicies(ctx, rx, "All", true, uses)
 	if err != nil {
 		return nil, err
 	}
-	uses := countUses(entities)
-	all := selectDetails(entities, policies, uses, in.Filter)
+	all := selectDetails(entities, policies, in.Filter)
 	p, err := paginate(all, func(d *detail) string { return d.key }, in.Marker, in.MaxItems)
 	out := &wire.GetAccountAuthorizationDetailsOutput{Marker: p.marker, IsTruncated: p.truncated}
 	for _, d := range p.items {
@@ -61,10 +61,8 @@ func (s *server) getAccountAuthorizationDetails(
 	return out, err
 }
 
-// selectDetails applies the request's filters. Of AWS's policies, it keeps only those in use.
-func selectDetails(
-	entities []iam.Entity, policies []iam.Policy, uses map[string]policyUse, filters []string,
-) (all []detail) {
+// selectDetails applies the request's filters.
+func selectDetails(entities []iam.Entity, policies []iam.Policy, filters []string) (all []detail) {
 	if len(filters) == 0 {
 		filters = entityFilters
 	}
@@ -76,7 +74,7 @@ func selectDetails(
 	local, ofAWS := slices.Contains(filters, "LocalManagedPolicy"), slices.Contains(filters, "AWSManagedPolicy")
 	for i := range policies {
 		p := &policies[i]
-		if p.AccountID != "aws" && local || p.AccountID == "aws" && ofAWS && uses[p.ARN()].matches(nil) {
+		if p.AccountID != "aws" && local || p.AccountID == "aws" && ofAWS {
 			all = append(all, detail{key: "policy:" + policyKey(p), policy: p})
 		}
 	}
@@ -104,7 +102,7 @@ func (s *server) roleDetail(
 	out := wire.RoleDetail{Arn: role.Arn, CreateDate: &r.Created, Path: &r.Path, RoleId: &r.ID, RoleName: &r.Name,
 		AssumeRolePolicyDocument: role.AssumeRolePolicyDocument, RoleLastUsed: role.RoleLastUsed,
 		AttachedManagedPolicies: attachedPolicies(r, "/"), RolePolicyList: inlineDetails(r),
-		PermissionsBoundary: role.PermissionsBoundary, Tags: role.Tags}
+		PermissionsBoundary: role.PermissionsBoundary, Tags: wireTags(r.Tags)}
 	for i := range entities {
 		if entities[i].RoleID == r.ID {
 			profile := profileWithoutRole(&entities[i])

@@ -197,3 +197,6 @@ func pageOfReferrers(
 }
 
 func entityKey(e *iam.Entity) string { return strings.ToLower(e.Name) }
+
+// tagsIfAny is wireTags for the answers in which AWS leaves out an empty list.
+func tagsIfAny(tags []iam.Tag) []wire.Tag { return append([]wire.Tag(nil), wireTags(tags)...) }

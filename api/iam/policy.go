@@ -3,7 +3,6 @@ package iam
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -73,7 +72,9 @@ func (*server) createPolicy(
 	if err := cmp.Or(err, tx.Allow(ctx, p.AccountID, "iam-policies", 1)); err != nil {
 		return nil, err
 	}
-	return &wire.CreatePolicyOutput{Policy: new(wirePolicy(&p, policyUse{}))}, iam.Policies.Add(ctx, tx, p)
+	out := wirePolicy(&p, policyUse{})
+	out.Tags = tagsIfAny(p.Tags)
+	return &wire.CreatePolicyOutput{Policy: &out}, iam.Policies.Add(ctx, tx, p)
 }
 
 func (*server) getPolicy(ctx context.Context, rx store.Rx, in *wire.GetPolicyInput) (*wire.GetPolicyOutput, error) {
@@ -93,16 +94,16 @@ func (*server) listPolicies(
 	if err != nil {
 		return nil, err
 	}
-	all, err := visiblePolicies(ctx, rx, query.Val(in.Scope))
-	if err != nil {
-		return nil, err
-	}
 	entities, err := iam.Entities.List(ctx, rx, accountOf(ctx))
 	if err != nil {
 		return nil, err
 	}
 	uses := countUses(entities)
 	onlyUsed := query.Val(in.OnlyAttached) || in.PolicyUsageFilter != nil
+	all, err := visiblePolicies(ctx, rx, query.Val(in.Scope), onlyUsed, uses)
+	if err != nil {
+		return nil, err
+	}
 	all = slices.DeleteFunc(all, func(p iam.Policy) bool {
 		return !strings.HasPrefix(p.Path, pathOrRoot(in.PathPrefix)) ||
 			onlyUsed && !uses[p.ARN()].matches(in.PolicyUsageFilter)
@@ -113,12 +114,20 @@ func (*server) listPolicies(
 }
 
 // visiblePolicies returns the account's policies and AWS's, or only those of the scope "Local" or "AWS".
-func visiblePolicies(ctx context.Context, rx store.Rx, scope string) (all []iam.Policy, err error) {
+// With onlyUsed, it leaves out those of AWS's that are not in uses.
+func visiblePolicies(
+	ctx context.Context, rx store.Rx, scope string, onlyUsed bool, uses map[string]policyUse,
+) (all []iam.Policy, err error) {
 	if scope != "AWS" {
 		all, err = iam.Policies.List(ctx, rx, accountOf(ctx))
 	}
-	if scope != "Local" {
-		all = slices.AppendSeq(all, maps.Values(iam.AWSPolicies()))
+	if scope != "Local" && !onlyUsed {
+		return append(all, iam.AWSPolicies()...), err
+	}
+	for arn := range uses {
+		if p, ok := iam.FindAWSPolicy(arn); ok && scope != "Local" {
+			all = append(all, p)
+		}
 	}
 	return all, err
 }

@@ -140,6 +140,6 @@ func listedVersion(p *iam.Policy, v *iam.PolicyVersion) wire.PolicyVersion {
 
 func wireVersion(p *iam.Policy, v *iam.PolicyVersion) wire.PolicyVersion {
 	out := listedVersion(p, v)
-	out.Document = encodeDocument(v.Document)
+	out.Document = encodeDocument(v.Text())
 	return out
 }

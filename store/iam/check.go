@@ -28,7 +28,7 @@ func checkEntities(ctx context.Context, rx store.Rx) (problems []string, err err
 	}
 	require := func(referrer, account, kind string, ids ...string) {
 		for _, id := range ids {
-			if _, ofAWS := AWSPolicies()[id]; id != "" && !ofAWS && !exists[reference{account, kind, id}] {
+			if _, ofAWS := FindAWSPolicy(id); id != "" && !ofAWS && !exists[reference{account, kind, id}] {
 				problems = append(problems, fmt.Sprintf("%s refers to the missing %s %s", referrer, kind, id))
 			}
 		}

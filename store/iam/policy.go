@@ -26,8 +26,18 @@ type Policy struct {
 // A PolicyVersion is one document of a managed policy.
 type PolicyVersion struct {
 	Number   int
-	Document string
+	Document string // empty in AWS's policies; see Text
 	Created  time.Time
+
+	awsLine int // of the document in awsArchive
+}
+
+// Text returns the version's document.
+func (v *PolicyVersion) Text() string {
+	if v.awsLine > 0 {
+		return awsDocument(v.awsLine)
+	}
+	return v.Document
 }
 
 // Policies holds the customer managed policies.
@@ -47,7 +57,7 @@ func (p *Policy) ARN() string { return ARN(p.AccountID, "policy", p.Path, p.Name
 func (p *Policy) Document() string {
 	for _, v := range p.Versions {
 		if v.Number == p.Default {
-			return v.Document
+			return v.Text()
 		}
 	}
 	return ""
@@ -55,7 +65,7 @@ func (p *Policy) Document() string {
 
 // FindPolicy returns the managed policy of the account's or of AWS's that has this ARN, and whether it exists.
 func FindPolicy(ctx context.Context, r store.Reader, account, arn string) (Policy, bool, error) {
-	if p, ok := AWSPolicies()[arn]; ok {
+	if p, ok := FindAWSPolicy(arn); ok {
 		return p, true, nil
 	}
 	_, _, _, name := ParseARN(arn)

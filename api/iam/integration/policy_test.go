@@ -7,6 +7,7 @@ import (
 
 	"eucad/api/iam/iamtest"
 	"eucad/api/iam/policydoc"
+	"eucad/api/policy"
 	"eucad/store/iam"
 )
 
@@ -130,17 +131,43 @@ func TestAttachmentsAndBoundaries(t *testing.T) {
 
 func TestAWSManagedPolicies(t *testing.T) {
 	t.Parallel()
-	for arn, p := range iam.AWSPolicies() {
-		if _, err := policydoc.Identity(p.Document()); err != nil {
-			t.Errorf("%s: %v", arn, err)
+	for _, p := range iam.AWSPolicies() {
+		found, _ := iam.FindAWSPolicy(p.ARN())
+		parse := policydoc.Identity
+		if p.Name == "AWSSupportServiceRolePolicy" { // longer than any request may be
+			parse = policy.Parse
+		}
+		if _, err := parse(found.Document()); err != nil {
+			t.Errorf("%s: %v", p.ARN(), err)
 		}
 	}
 	root := iamtest.New(t).Root
-	if got := allPages(root, "ListPolicies MaxItems=7", "Arn"); len(got) != len(iam.AWSPolicies()) || len(got) < 50 {
+	const denyAll = " PolicyArn=arn:aws:iam::aws:policy/AWSDenyAll"
+	version := do(root, "GetPolicy"+denyAll).OK("<CreateDate>2019-05-01T22:36:14").Field("DefaultVersionId")
+	do(root, "GetPolicyVersion VersionId="+version+denyAll).OK("%22DenyAll%22")
+	do(root, "GetPolicy PolicyArn=arn:aws:iam::aws:policy/service-role/AWSDenyAll").Fails("NoSuchEntity")
+	if got := allPages(root, "ListPolicies", "Arn"); len(got) != len(iam.AWSPolicies()) || len(got) < 1500 {
 		t.Errorf("listed %d of %d policies", len(got), len(iam.AWSPolicies()))
 	}
 	const p = " PolicyArn=" + ec2ReadOnly
 	do(root, "DeletePolicy"+p).Fails("AccessDenied")
 	do(root, "TagPolicy"+p+tagged(1, "a", "b")).Fails("AccessDenied")
 	do(root, "CreatePolicyVersion"+p, "PolicyDocument", allowEverything).Fails("AccessDenied")
+}
+
+func TestStatementIDs(t *testing.T) {
+	t.Parallel()
+	root := iamtest.New(t).Root
+	const statement = `"Effect": "Allow", "Action": "*", "Resource": "*", "Sid": `
+	for document, code := range map[string]string{
+		iamtest.Policy(statement+`""`, statement+`""`, statement+`"Read1"`): "",
+		iamtest.Policy(statement + `"read-logs"`):                           "MalformedPolicyDocument",
+		iamtest.Policy(statement+`"a"`, statement+`"a"`):                    "MalformedPolicyDocument",
+	} {
+		do(root, "CreatePolicy PolicyName=p", "PolicyDocument", document).Fails(code)
+	}
+	// A stored policy keeps working, and the rules do not apply to other services' policies.
+	do(root.AddUser("u", iamtest.Policy(statement+`"read-logs"`)), "ListUsers").OK()
+	ofKey := statement + `"Use the key", "Principal": {"AWS": "` + root.Account + `"}`
+	root.JSON("kms:CreateKey", fmt.Sprintf(`{"Policy": %q}`, iamtest.Policy(ofKey, ofKey))).OK()
 }
