@@ -70,13 +70,51 @@ func TestAccessByTag(t *testing.T) {
 		ask(u, "StopInstances", "InstanceId.1="+blue, "InstanceId.2="+red).
 			Fails(unauthorized, "arn:aws:ec2:test-1:"+u.Account+":instance/"+red)
 		ask(s.root, "DescribeInstances", "InstanceId.1="+blue).OK("<name>running<")
-		ask(u, "StopInstances", "InstanceId.1=i-00000000").Fails(unauthorized)
+		ask(u, "StopInstances", "InstanceId.1=i-00000000").Fails("InvalidInstanceID.NotFound")
 		ask(u, "DescribeInstances").Fails(unauthorized)
 
 		// A user cannot tag a resource into reach.
 		ask(u, "CreateTags", "Tag.1.Key=team Tag.1.Value=blue ResourceId.1="+red).Fails(unauthorized)
 		ask(u, "CreateTags", "Tag.1.Key=note ResourceId.1="+blue).OK()
 		ask(u, "StopInstances", "InstanceId.1="+blue).OK("stopping")
+	})
+}
+
+func TestMissingResources(t *testing.T) {
+	withTeam(t, func(s *team) {
+		unlessBlue := when("Deny", "ec2:*", "StringNotEquals", "aws:ResourceTag/team", "blue")
+		allowed := []*iamtest.Client{s.user(allowAll, unlessBlue),
+			s.user(when("Allow", "ec2:*", "StringEquals", "aws:ResourceTag/team", "blue"))}
+		denied := s.user(unlessBlue)
+		for _, call := range []string{"DeleteLaunchTemplate LaunchTemplateId=lt-#", "DeleteVolume VolumeId=vol-#",
+			"DeleteLaunchTemplate LaunchTemplateName=gone", "DeleteSnapshot SnapshotId=snap-#", "DeleteVpc VpcId=vpc-#",
+			"DeregisterImage ImageId=ami-#", "DeleteSecurityGroup GroupName=gone", "DeleteSecurityGroup GroupId=sg-#",
+			"DeletePlacementGroup GroupName=gone", "ReleaseAddress AllocationId=eipalloc-#",
+			"DisassociateAddress AssociationId=eipassoc-#", "DisassociateRouteTable AssociationId=rtbassoc-#",
+			"DetachNetworkInterface AttachmentId=eni-attach-#", "DisassociateVpcCidrBlock AssociationId=vpc-cidr-assoc-#",
+			"DisassociateSubnetCidrBlock AssociationId=subnet-cidr-assoc-#", "DeleteNatGateway NatGatewayId=nat-#",
+			"DeleteInternetGateway InternetGatewayId=igw-#", "CreateTags Tag.1.Key=a ResourceId.1=i-#",
+			"RunInstances MinCount=1 MaxCount=1 LaunchTemplate.LaunchTemplateName=gone",
+		} {
+			action, parameters, _ := strings.Cut(strings.Replace(call, "#", "0123456789abcdef0", 1), " ")
+			want := ask(s.root, action, parameters).Code()
+			for _, u := range allowed {
+				if got := ask(u, action, parameters).Code(); got != want || got == "" {
+					t.Errorf("%s = %q, want the error that root gets: %q", call, got, want)
+				}
+			}
+			ask(denied, action, parameters).Fails(unauthorized)
+		}
+	})
+}
+
+func TestARNKey(t *testing.T) {
+	withTeam(t, func(s *team) {
+		own, other := s.launch(), s.launch()
+		u := s.user(when("Allow", "ec2:TerminateInstances", "StringEquals", "aws:ARN",
+			"arn:aws:ec2:test-1:${aws:PrincipalAccount}:instance/"+own))
+		ask(u, "TerminateInstances", "InstanceId.1="+own, "InstanceId.2="+other).Fails(unauthorized, other)
+		ask(u, "TerminateInstances", "InstanceId.1="+own).OK()
 	})
 }
 

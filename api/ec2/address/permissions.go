@@ -8,6 +8,7 @@ import (
 	"eucad/api/ec2/permission"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/store/cloud"
 )
 
 // Permissions names the resources on which the family's actions are authorized.
@@ -35,7 +36,9 @@ func checkAddress(ctx context.Context, c *permission.Checker, id, ip *string) {
 func checkDisassociateAddress(ctx context.Context, c *permission.Checker, in *wire.DisassociateAddressInput) {
 	a, err := findAddress(ctx, c.Rx, nil, in.PublicIp)
 	if in.AssociationId != nil {
-		a, _, err = action.Association(ctx, c.Rx, *in.AssociationId)
+		if a, _, err = action.Association(ctx, c.Rx, *in.AssociationId); err == nil && a.ID == "" {
+			err = cloud.NotFound(cloud.Clip(*in.AssociationId))
+		}
 	}
 	c.Found(err)
 	c.Existing("elastic-ip", a.ID)

@@ -10,6 +10,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/group"
 	"eucad/api/ec2/permission"
+	"eucad/api/ec2/template"
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -61,17 +62,10 @@ func (s *Server) AuthorizeTemplate(
 	if spec == nil || !authz.Restricted(ctx) {
 		return nil
 	}
-	id := query.Val(spec.LaunchTemplateId)
-	if id == "" {
-		t, _, err := action.Template(ctx, rx, query.Val(spec.LaunchTemplateName))
-		if err != nil {
-			return err
-		}
-		id = cmp.Or(t.ID, "*")
-	}
 	for _, name := range append(others, runInstances) {
 		c := launchChecker{Checker: permission.NewChecker(ctx, s.Env, rx, name)}
-		if c.useTemplate(id); c.Err() != nil {
+		id := template.IDOf(ctx, c.Checker, spec.LaunchTemplateId, spec.LaunchTemplateName)
+		if c.useTemplate(cmp.Or(id, "*")); c.Err() != nil {
 			return c.Err()
 		}
 	}

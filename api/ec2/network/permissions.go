@@ -72,7 +72,7 @@ func checkCreateSubnetCidrReservation(
 
 func checkDetachNetworkInterface(_ context.Context, c *permission.Checker, in *wire.DetachNetworkInterfaceInput) {
 	n := permission.First(c, store.Interfaces, func(n cloud.Interface) bool { return n.AttachmentID == *in.AttachmentId })
-	c.Existing("network-interface", n.ID)
+	c.Through(*in.AttachmentId, "network-interface", n.ID)
 	c.Existing("instance", n.InstanceID)
 }
 
@@ -80,14 +80,14 @@ func checkDisassociateSubnetCidrBlock(
 	_ context.Context, c *permission.Checker, in *wire.DisassociateSubnetCidrBlockInput,
 ) {
 	s := permission.First(c, store.Subnets, func(s cloud.Subnet) bool { return s.IPv6AssociationID == *in.AssociationId })
-	c.Existing("subnet", s.ID)
+	c.Through(*in.AssociationId, "subnet", s.ID)
 }
 
 func checkDisassociateVpcCidrBlock(_ context.Context, c *permission.Checker, in *wire.DisassociateVpcCidrBlockInput) {
 	v := permission.First(c, store.Vpcs, func(v cloud.Vpc) bool {
 		return slices.ContainsFunc(v.Ranges(), func(r cloud.VpcRange) bool { return r.AssociationID == *in.AssociationId })
 	})
-	c.Existing("vpc", v.ID)
+	c.Through(*in.AssociationId, "vpc", v.ID)
 }
 
 func checkModifyNetworkInterfaceAttribute(

@@ -34,6 +34,8 @@ type Checker struct {
 	action  *reference.Action
 	checked bool
 	err     error
+
+	unresolved error // the Fault of the last lookup that failed
 }
 
 // NewChecker returns a Checker for an action, such as "RunInstances", of the caller of ctx.
@@ -64,8 +66,18 @@ func (c *Checker) Err() error { return c.err }
 func (c *Checker) Found(err error) bool {
 	if cloud.FaultCode(err) == "" {
 		c.err = cmp.Or(c.err, err)
+	} else {
+		c.unresolved = err
 	}
 	return err == nil
+}
+
+// Through is Existing for the resource that has an association or attachment. Its id is "" if none has.
+func (c *Checker) Through(link, kind, id string) {
+	if id == "" {
+		c.Found(cloud.NotFound(cloud.Clip(link)))
+	}
+	c.Existing(kind, id)
 }
 
 // Find returns the caller's row with that ID, or the zero row if there is none.
@@ -106,14 +118,16 @@ func (c *Checker) Each(kind string, ids []string, keys ...authz.Key) {
 	}
 }
 
-// Named checks the "key-pair", "placement-group" or "launch-template" with that name.
+// Named checks the "key-pair" or "placement-group" with that name.
 func (c *Checker) Named(kind, name string, keys ...authz.Key) {
 	id, err := idByName(c.ctx, c.Rx, kind, name)
-	if c.Found(err) && id != "" || kind == "launch-template" { // whose ARN has the ID
+	if c.Found(err) {
 		c.Existing(kind, id, keys...)
 		return
 	}
-	c.check(c.action, c.absent(kind, name), keys)
+	r := c.absent(kind, name)
+	r.missing = func() error { return err }
+	c.check(c.action, r, keys)
 }
 
 // New checks a resource that the request creates, and ec2:CreateTags if specs has tags for its kind.
@@ -197,7 +211,11 @@ func (c *Checker) check(a *reference.Action, r *resource, request authz.Keys) {
 		ofKind = a.Resources[at].Keys
 	}
 	var failed error
+	lacksKey := false
 	p := authz.Permission{Action: a.Name, Resource: r.arn, Keys: r.owner, Lookup: func(key string) ([]string, bool) {
+		if strings.EqualFold(key, "aws:ARN") && r.arn != "*" { // undocumented, but published policies rely on it
+			return []string{r.arn}, true
+		}
 		if !ofKind.Has(key) && !a.Keys.Has(key) && !resourceTags.Has(key) {
 			return nil, true
 		}
@@ -205,10 +223,14 @@ func (c *Checker) check(a *reference.Action, r *resource, request authz.Keys) {
 			return values, true
 		}
 		values, err := r.values(key)
-		failed = cmp.Or(failed, err)
+		failed, lacksKey = cmp.Or(failed, err), lacksKey || len(values) == 0
 		return values, err == nil
 	}}
 	if err := authz.Check(c.ctx, p); err != nil {
+		// A deleted resource has no tags for a policy to test. Tools that retry a deletion rely on NotFound.
+		if caller := authz.From(c.ctx); lacksKey && r.missing != nil && caller.MayAttempt(a.Name) {
+			err = cmp.Or(r.missing(), err)
+		}
 		c.err = cmp.Or(failed, err) // a key that could not be read denies, but the policy is not to blame
 	}
 }

@@ -17,6 +17,7 @@ type resource struct {
 	kind, arn string
 	owner     authz.Keys // aws:ResourceAccount, if that may not be the caller's
 	values    func(key string) ([]string, error)
+	missing   func() error // returns the Fault that says that it does not exist, or nil; unset for a new one
 }
 
 // ARN returns the ARN of a resource of the caller's. Those of images and snapshots have no account.
@@ -76,6 +77,15 @@ func (c *Checker) loaded(kind, id string, known any) *resource {
 		v, err := row()
 		return c.KeysOf(v), err
 	})
+	r.missing = func() error {
+		if id == "*" {
+			return c.unresolved
+		}
+		if v, err := row(); v != nil || err != nil || cloud.ResourceType(id) != kind { // the row may be a shared one
+			return err
+		}
+		return c.Rx.Owned(c.ctx, action.Account(c.ctx), id)
+	}
 	basic := r.values
 	r.values = func(key string) (values []string, err error) {
 		if _, name, _ := strings.Cut(key, "/"); resourceTags.Has(key) {
@@ -141,16 +151,15 @@ func from[T any](t *store.Table[T]) getter {
 	}
 }
 
-// idByName returns the ID of the caller's resource with that name, or "".
+// idByName returns the ID of the caller's key pair or placement group with that name.
 func idByName(ctx context.Context, rx store.Rx, kind, name string) (string, error) {
-	switch kind {
-	case "key-pair":
+	if kind == "key-pair" {
 		k, err := action.KeyPair(ctx, rx, name)
 		return k.ID, err
-	case "placement-group":
-		g, _, err := action.PlacementGroup(ctx, rx, name)
-		return g.ID, err
 	}
-	t, _, err := action.Template(ctx, rx, name)
-	return t.ID, err
+	g, ok, err := action.PlacementGroup(ctx, rx, name)
+	if err == nil && !ok {
+		err = cloud.Faultf("InvalidPlacementGroup.Unknown", "The Placement Group '%s' is unknown.", cloud.Clip(name))
+	}
+	return g.ID, err
 }
