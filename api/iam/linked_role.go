@@ -3,9 +3,9 @@ package iam
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	_ "embed"
 	"fmt"
-	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,24 +22,21 @@ var linkedRoleActions = actions{
 	"GetServiceLinkedRoleDeletionStatus": read((*server).getServiceLinkedRoleDeletionStatus),
 }
 
-// linkedRoles describes the service-linked roles, by service principal without ".amazonaws.com".
-var linkedRoles = map[string]struct {
-	name, policy string
-	suffixes     bool // it accepts a CustomSuffix
-}{
-	"autoscaling":          {"AutoScaling", "AutoScalingServiceRolePolicy", true},
-	"ec2fleet":             {"EC2Fleet", "AWSEC2FleetServiceRolePolicy", false},
-	"ecs":                  {"ECS", "AmazonECSServiceRolePolicy", false},
-	"eks":                  {"AmazonEKS", "AmazonEKSServiceRolePolicy", false},
-	"elasticloadbalancing": {"ElasticLoadBalancing", "AWSElasticLoadBalancingServiceRolePolicy", false},
-	"es":                   {"AmazonElasticsearchService", "AmazonElasticsearchServiceRolePolicy", false},
-	"opensearchservice":    {"AmazonOpenSearchService", "AmazonOpenSearchServiceRolePolicy", false},
-	"rds":                  {"RDS", "AmazonRDSServiceRolePolicy", false},
-	"servicequotas":        {"ServiceQuotas", "ServiceQuotasServiceRolePolicy", false},
-	"spot":                 {"EC2Spot", "AWSEC2SpotServiceRolePolicy", false},
-	"spotfleet":            {"EC2SpotFleet", "AWSEC2SpotFleetServiceRolePolicy", false},
-	"ssm":                  {"AmazonSSM", "AmazonSSMServiceRolePolicy", false},
+//go:embed linked_roles.txt
+var linkedRoles string
+
+// linkedRole returns the names of a service's role and of its policy, which is "" if the service has no role.
+func linkedRole(service string) (role, policy string) {
+	for line := range strings.Lines(linkedRoles) {
+		if f := strings.Fields(line); len(f) == 3 && f[0]+".amazonaws.com" == service {
+			role, policy = f[1], f[2]
+		}
+	}
+	return "AWSServiceRoleFor" + role, policy
 }
+
+// suffixServices accept a CustomSuffix.
+var suffixServices = []string{"autoscaling.amazonaws.com", "connect.amazonaws.com", "lexv2.amazonaws.com"}
 
 const linkedTrust = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Service":%q},` +
 	`"Action":"sts:AssumeRole"}]}`
@@ -48,28 +45,26 @@ func (*server) createServiceLinkedRole(
 	ctx context.Context, tx store.Tx, in *wire.CreateServiceLinkedRoleInput,
 ) (*wire.CreateServiceLinkedRoleOutput, error) {
 	service := *in.AWSServiceName
-	prefix, isService := strings.CutSuffix(service, ".amazonaws.com")
-	template, known := linkedRoles[prefix]
+	name, policy := linkedRole(service)
 	r := iam.Entity{ID: iam.NewID("AROA"), AccountID: accountOf(ctx), Type: iam.Role, Created: tx.Now(),
-		Name: "AWSServiceRoleFor" + template.name, Path: linkedPath + service + "/", LinkedService: service,
+		Name: name, Path: linkedPath + service + "/", LinkedService: service,
 		Trust: fmt.Sprintf(linkedTrust, service), MaxSession: minSessionLimit * time.Second,
-		Attached: []string{iam.ARN("aws", "policy", linkedPath, template.policy)}}
+		Attached: []string{iam.ARN("aws", "policy", linkedPath, policy)}}
 	if in.CustomSuffix != nil {
 		r.Name += "_" + *in.CustomSuffix
 	}
 	err := cmp.Or(authorize(ctx, resource{arn: r.ARN(), keys: conditionKey("iam:AWSServiceName", service)}),
-		longName.check("aWSServiceName", &service), shortName.check("roleName", &r.Name),
+		longName.check("aWSServiceName", &service),
 		configureRole(&r, in.Description, nil))
 	switch {
 	case err != nil:
 		return nil, err
-	case !known || !isService:
-		return nil, cloud.Faultf("InvalidInput", "Cannot find a role template for %s. These services have one: %s.",
-			service, strings.Join(slices.Sorted(maps.Keys(linkedRoles)), ", "))
-	case in.CustomSuffix != nil && !template.suffixes:
+	case policy == "":
+		return nil, cloud.Faultf("InvalidInput", "Cannot find a role template for %s.", service)
+	case in.CustomSuffix != nil && !slices.Contains(suffixServices, service):
 		return nil, cloud.Faultf("InvalidInput", "Custom suffix is not allowed for %s", service)
 	}
-	err = addEntity(ctx, tx, &r)
+	err = cmp.Or(shortName.check("roleName", &r.Name), addEntity(ctx, tx, &r))
 	if cloud.FaultCode(err) == cloud.EntityExists { // clients that create the role on demand match this text
 		return nil, cloud.Faultf("InvalidInput",
 			"Service role name %s has been taken in this account, please try a different suffix.", r.Name)
@@ -78,7 +73,6 @@ func (*server) createServiceLinkedRole(
 }
 
 // deleteServiceLinkedRole deletes the role at once, because no service of eucad depends on one.
-// The task's ID holds the role's path, name and unique ID, so the task need not be stored.
 func (*server) deleteServiceLinkedRole(
 	ctx context.Context, tx store.Tx, in *wire.DeleteServiceLinkedRoleInput,
 ) (*wire.DeleteServiceLinkedRoleOutput, error) {
@@ -89,26 +83,30 @@ func (*server) deleteServiceLinkedRole(
 	if r.LinkedService == "" {
 		return nil, cloud.Faultf("NoSuchEntity", "The role %s is not a service-linked role.", r.Name)
 	}
-	task := "task" + r.Path + r.Name + "/" + r.ID
-	return &wire.DeleteServiceLinkedRoleOutput{DeletionTaskId: &task}, iam.Entities.Delete(ctx, tx, r)
+	return &wire.DeleteServiceLinkedRoleOutput{DeletionTaskId: new(deletionTask(&r))}, iam.Entities.Delete(ctx, tx, r)
 }
 
-var deletionTaskForm = regexp.MustCompile(`^task(` + linkedPath + `[^/]+/)([^/]+)/(AROA[A-Z2-7]{17})$`)
+// deletionTask derives the task's ID from the role, so that the task need not be stored.
+func deletionTask(r *iam.Entity) string {
+	id := sha256.Sum256([]byte(r.ID))
+	return fmt.Sprintf("task%s%s/%x-%x-%x-%x-%x", r.Path, r.Name, id[:4], id[4:6], id[6:8], id[8:10], id[10:16])
+}
 
 func (*server) getServiceLinkedRoleDeletionStatus(
 	ctx context.Context, rx store.Rx, in *wire.GetServiceLinkedRoleDeletionStatusInput,
 ) (*wire.GetServiceLinkedRoleDeletionStatusOutput, error) {
 	notFound := cloud.Faultf("NoSuchEntity", "Cannot find the deletion task %s.", cloud.Clip(*in.DeletionTaskId))
-	m := deletionTaskForm.FindStringSubmatch(*in.DeletionTaskId)
-	if m == nil {
+	rest, ok := strings.CutPrefix(*in.DeletionTaskId, "task"+linkedPath)
+	parts := strings.Split(rest, "/")
+	if !ok || len(parts) != 3 {
 		return nil, cmp.Or[error](authorizeAccount(ctx), notFound)
 	}
-	path, name, id := m[1], m[2], m[3]
+	path, name := linkedPath+parts[0]+"/", parts[1]
 	if err := authorize(ctx, resource{arn: iam.ARN(accountOf(ctx), string(iam.Role), path, name)}); err != nil {
 		return nil, err
 	}
-	r, exists, err := iam.Entities.Find(ctx, rx, id)
-	if exists && r.AccountID == accountOf(ctx) {
+	r, exists, err := iam.FindEntity(ctx, rx, accountOf(ctx), iam.Role, name)
+	if exists && deletionTask(&r) == *in.DeletionTaskId {
 		return nil, notFound
 	}
 	return &wire.GetServiceLinkedRoleDeletionStatusOutput{Status: new("SUCCEEDED")}, err

@@ -43,12 +43,19 @@ func (*server) listServiceSpecificCredentials(
 	ctx context.Context, rx store.Rx, in *wire.ListServiceSpecificCredentialsInput,
 ) (*wire.ListServiceSpecificCredentialsOutput, error) {
 	out := &wire.ListServiceSpecificCredentialsOutput{IsTruncated: new(false)}
+	var unknown error
+	switch name := query.Val(in.ServiceName); name {
+	case "", "bedrock.amazonaws.com", "cassandra.amazonaws.com", "codecommit.amazonaws.com", "logs.amazonaws.com":
+	default:
+		unknown = cloud.Faultf("NoSuchEntity", "No such service %s is supported for Service Specific Credentials",
+			cloud.Clip(name))
+	}
 	if !query.Val(in.AllUsers) {
-		return out, checkUserList(ctx, rx, in.UserName, in.Marker, in.MaxItems)
+		return out, cmp.Or(checkUserList(ctx, rx, in.UserName, in.Marker, in.MaxItems), unknown)
 	}
 	_, _, err := parsePage(in.Marker, in.MaxItems)
 	if in.UserName != nil {
 		err = cloud.Faultf("InvalidInput", "AllUsers cannot be combined with UserName.")
 	}
-	return out, cmp.Or(authorizeAccount(ctx), err)
+	return out, cmp.Or(authorizeAccount(ctx), err, unknown)
 }

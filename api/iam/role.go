@@ -47,7 +47,9 @@ func (s *server) createRole(
 	if err != nil {
 		return nil, err
 	}
-	return &wire.CreateRoleOutput{Role: new(s.wireRole(&r))}, addEntity(ctx, tx, &r)
+	out := s.wireRole(&r)
+	out.MaxSessionDuration, out.RoleLastUsed = nil, nil // as on AWS
+	return &wire.CreateRoleOutput{Role: &out}, addEntity(ctx, tx, &r)
 }
 
 // configureRole applies the settings that are present.
@@ -138,7 +140,7 @@ func listedRole(r *iam.Entity) wire.Role {
 
 func (s *server) wireRole(r *iam.Entity) wire.Role {
 	out := listedRole(r)
-	out.PermissionsBoundary, out.Tags, out.RoleLastUsed = wireBoundary(r), wireTags(r.Tags), new(wire.RoleLastUsed)
+	out.PermissionsBoundary, out.Tags, out.RoleLastUsed = wireBoundary(r), tagsIfAny(r.Tags), new(wire.RoleLastUsed)
 	if !r.Used.IsZero() {
 		out.RoleLastUsed = &wire.RoleLastUsed{LastUsedDate: &r.Used, Region: &s.Site.Region}
 	}

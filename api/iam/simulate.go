@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
 	"eucad/api/authz"
 	"eucad/api/iam/directory"
@@ -160,7 +159,7 @@ func documentsOf(
 		return nil, err
 	}
 	for _, source := range sources {
-		document := simulator.Document{Policy: source.Policy, Text: e.Inline[source.Name], Type: string(e.Type),
+		document := simulator.Document{Policy: source.Policy, Text: e.Inline[source.Name],
 			ID: string(e.Type) + "_" + e.Name + "_" + source.Name}
 		if document.Text == "" {
 			if document, err = managedDocument(ctx, rx, source); err != nil {
@@ -185,9 +184,5 @@ func documentsOf(
 
 func managedDocument(ctx context.Context, rx store.Rx, source authz.Source) (simulator.Document, error) {
 	p, _, err := iam.FindPolicy(ctx, rx, accountOf(ctx), source.Name)
-	document := simulator.Document{Policy: source.Policy, Text: p.Document(), ID: p.Name, Type: "user-managed"}
-	if strings.HasPrefix(source.Name, "arn:aws:iam::aws:") {
-		document.Type = "aws-managed"
-	}
-	return document, err
+	return simulator.Document{Policy: source.Policy, Text: p.Document(), ID: p.Name}, err
 }

@@ -102,6 +102,6 @@ func listedUser(u *iam.Entity) wire.User {
 
 func wireUser(u *iam.Entity) wire.User {
 	out := listedUser(u)
-	out.PermissionsBoundary, out.Tags = wireBoundary(u), wireTags(u.Tags)
+	out.PermissionsBoundary, out.Tags = wireBoundary(u), tagsIfAny(u.Tags)
 	return out
 }

@@ -129,7 +129,7 @@ func TestUsersAndGroups(t *testing.T) {
 func TestRolesAndInstanceProfiles(t *testing.T) {
 	t.Parallel()
 	root := iamtest.New(t).Root
-	newRole(root, "RoleName=web Description=first").OK("<RoleId>AROA", "<MaxSessionDuration>3600<")
+	newRole(root, "RoleName=web Description=first").OK("<RoleId>AROA")
 	newRole(root, "RoleName=a MaxSessionDuration=3599").Fails("ValidationError")
 	newRole(root, "RoleName=a Path=/aws-service-role/x/").Fails("InvalidInput")
 	do(root, "UpdateRole RoleName=web MaxSessionDuration=43200").OK()
@@ -196,8 +196,11 @@ func TestServiceLinkedRoles(t *testing.T) {
 	do(root, create+"spot").Fails("InvalidInput")
 	do(root, create+"spot.amazonaws.com CustomSuffix=x").Fails("InvalidInput")
 	do(root, create+"autoscaling.amazonaws.com CustomSuffix=x").OK("<RoleName>AWSServiceRoleForAutoScaling_x<")
-	_, services, _ := strings.Cut(do(root, create+"other.amazonaws.com").Fails("InvalidInput").Field("Message"), ": ")
-	for service := range strings.SplitSeq(strings.TrimSuffix(services, "."), ", ") {
+	do(root, create+"cassandra.application-autoscaling.amazonaws.com CustomSuffix=longsuffix").Fails("InvalidInput")
+	table, err := os.ReadFile("../linked_roles.txt")
+	s.Must(err)
+	for _, line := range slices.Collect(strings.Lines(string(table)))[1:] {
+		service := strings.Fields(line)[0]
 		do(root, create+service+".amazonaws.com").OK(":role/aws-service-role/" + service + ".amazonaws.com/")
 	}
 	if problems, err := storetest.Check(t, s.StoreFile()); len(problems) > 0 || err != nil {
@@ -308,4 +311,24 @@ func TestCheckFindsBrokenReferences(t *testing.T) {
 			t.Errorf("problems = %v, want three with %q", problems, want)
 		}
 	}
+}
+
+// TestAbsentFields checks the members that AWS leaves out of its answers.
+func TestAbsentFields(t *testing.T) {
+	t.Parallel()
+	root := iamtest.New(t).Root
+	lacks := func(r *iamtest.Response, elements string) {
+		t.Helper()
+		if found := regexp.MustCompile("<(" + elements + ")").FindString(r.OK().Body); found != "" {
+			t.Errorf("unexpected %s> in %s", found, r.Body)
+		}
+	}
+	lacks(newRole(root, "RoleName=r"), "Tags|MaxSessionDuration|RoleLastUsed")
+	lacks(do(root, "GetRole RoleName=r").OK("<MaxSessionDuration>3600<", "<RoleLastUsed"), "Tags")
+	lacks(do(root, "CreateUser UserName=u"), "Tags")
+	lacks(do(root, "GetUser UserName=u"), "Tags")
+	lacks(do(root, "CreatePolicy PolicyName=p", "PolicyDocument", allowEverything), "Tags")
+	do(root, "GetPolicy PolicyArn=arn:aws:iam::"+root.Account+":policy/p").OK("<Tags/>")
+	do(root, "ListServiceSpecificCredentials UserName=u ServiceName=cassandra.amazonaws.com").OK()
+	do(root, "ListServiceSpecificCredentials UserName=u ServiceName=ec2.amazonaws.com").Fails("NoSuchEntity")
 }

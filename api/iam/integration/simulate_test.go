@@ -32,7 +32,7 @@ func TestSimulateCustomPolicy(t *testing.T) {
 		want []string
 	}{
 		{nil, "", []string{"<EvalDecision>allowed<", "<SourcePolicyId>PolicyInputList.1<", "<member>aws:SourceIp<",
-			"<StartPosition><Column>2</Column><Line>2<", "<EndPosition><Column>78</Column><Line>2<"}},
+			"<StartPosition><Column>41</Column><Line>1<", "<EndPosition><Column>79</Column><Line>2<"}},
 		{source("ip", "192.0.2.1"), "", []string{"<EvalDecision>explicitDeny<", "<Line>3<"}},
 		{[]string{"ResourceArns.member.2", "arn:aws:s3:::c/k"}, "",
 			[]string{"<EvalDecision>implicitDeny<", "<EvalResourceDecision>allowed<"}},
@@ -41,7 +41,7 @@ func TestSimulateCustomPolicy(t *testing.T) {
 		{[]string{"OrderedOrganizationPolicyInputList.member.1.ServiceControlPolicyInputList.member.1", only("*"),
 			"OrderedOrganizationPolicyInputList.member.2.ServiceControlPolicyInputList.member.1", only("ec2:*")}, "",
 			[]string{"<EvalDecision>implicitDeny<", "<AllowedByOrganizations>false<"}},
-		{foreignBucket("222222222222"), "", []string{"<EvalDecision>allowed<", "<SourcePolicyType>resource<"}},
+		{foreignBucket("222222222222"), "", []string{"<EvalDecision>allowed<", "<SourcePolicyType>Resource Policy<"}},
 		{foreignBucket("333333333333"), "",
 			[]string{"<EvalDecision>implicitDeny<", "<key>Resource Policy</key><value>implicitDeny<"}},
 		{source("ip", "nowhere"), "InvalidInput", nil},
@@ -83,8 +83,9 @@ func TestSimulatePrincipalPolicy(t *testing.T) {
 			"ResourceArns.member.1", user)
 	}
 	simulate(bob, user, "iam:SimulatePrincipalPolicy").OK("<EvalDecision>allowed<", ">user_bob_policy1<")
-	simulate(bob, user, "ec2:DescribeVpcs").OK("<EvalDecision>allowed<", ">read<", ">user-managed<")
-	simulate(bob, user, "ec2:DeleteVpc").OK("<EvalDecision>implicitDeny<")
+	simulate(bob, user, "ec2:DescribeVpcs").OK("<EvalDecision>allowed<", ">read<", ">IAM Policy<")
+	simulate(bob, user, "ec2:DeleteVpc").OK("<EvalDecision>implicitDeny<", "<MatchedStatements/>",
+		"<MissingContextValues/>", "<EvalDecisionDetails")
 	simulate(root, group, "ec2:DescribeVpcs").OK("<EvalDecision>allowed<")
 	simulate(root, group, "ec2:DeleteVpc").OK("<EvalDecision>implicitDeny<")
 	simulate(bob, group, "ec2:DescribeVpcs").Fails("AccessDenied")

@@ -12,8 +12,8 @@ import (
 // A Document is a policy with its text and origin.
 type Document struct {
 	*policy.Policy
-	Text     string
-	ID, Type string // as in SourcePolicyId and SourcePolicyType
+	Text string
+	ID   string // as in SourcePolicyId
 }
 
 // ContextKeys returns the condition keys that the documents read, in the order of their first use.
@@ -50,11 +50,11 @@ type statement struct {
 	reference wire.Statement
 }
 
-func (d *Document) split() []statement {
+func (d *Document) split(sourceType string) []statement {
 	all, bounds := make([]statement, len(d.Statements)), statementBounds(d.Text)
 	for i := range all {
 		s := &all[i]
-		s.alone, s.reference = *d.Policy, wire.Statement{SourcePolicyId: &d.ID, SourcePolicyType: &d.Type}
+		s.alone, s.reference = *d.Policy, wire.Statement{SourcePolicyId: &d.ID, SourcePolicyType: &sourceType}
 		s.alone.Statements = d.Statements[i : i+1]
 		if len(bounds) == 2*len(all) {
 			s.reference.StartPosition, s.reference.EndPosition = &bounds[2*i], &bounds[2*i+1]
@@ -63,31 +63,37 @@ func (d *Document) split() []statement {
 	return all
 }
 
-// statementBounds returns the positions of the opening and the closing brace of each statement of a valid
-// policy. Statements are the only objects directly inside a policy's.
+// statementBounds returns the start and the end of each statement of a valid policy, as AWS counts them. A statement
+// ends after its closing brace. In a list it starts where the previous token ends, and otherwise after its opening
+// brace. Statements are the only objects directly inside a policy's.
 func statementBounds(text string) (bounds []wire.Position) {
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.UseNumber()
 	var depth int
-	var done, line, column int64 = 0, 1, 0
+	var done, line, column int64 = 0, 1, 1
+	add := func(offset int64) {
+		passed := text[done:offset]
+		if last := strings.LastIndexByte(passed, '\n'); last >= 0 {
+			line, column, passed = line+int64(strings.Count(passed, "\n")), 1, passed[last+1:]
+		}
+		done, column = offset, column+int64(utf8.RuneCountInString(passed))
+		bounds = append(bounds, wire.Position{Line: new(line), Column: new(column)})
+	}
 	for {
-		token, err := decoder.Token()
-		if err != nil {
+		before := decoder.InputOffset()
+		switch token, err := decoder.Token(); {
+		case err != nil:
 			return bounds
-		}
-		if token == json.Delim('{') {
-			depth++
-		}
-		if depth == 2 && (token == json.Delim('{') || token == json.Delim('}')) {
-			passed := text[done:decoder.InputOffset()]
-			if last := strings.LastIndexByte(passed, '\n'); last >= 0 {
-				line, column, passed = line+int64(strings.Count(passed, "\n")), 0, passed[last+1:]
+		case token == json.Delim('{'):
+			if depth++; depth == 2 && text[before-1] == '"' {
+				add(decoder.InputOffset())
+			} else if depth == 2 {
+				add(before)
 			}
-			done, column = decoder.InputOffset(), column+int64(utf8.RuneCountInString(passed))
-			bounds = append(bounds, wire.Position{Line: new(line), Column: new(column)})
-		}
-		if token == json.Delim('}') {
-			depth--
+		case token == json.Delim('}'):
+			if depth--; depth == 1 {
+				add(decoder.InputOffset())
+			}
 		}
 	}
 }

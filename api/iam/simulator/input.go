@@ -34,14 +34,14 @@ func Parse(parameter string, texts []string) ([]Document, error) {
 	all := make([]Document, len(texts))
 	for i, text := range texts {
 		var err error
-		if all[i], err = parse(fmt.Sprint(parameter, ".", i+1), "none", text, policydoc.Identity); err != nil {
+		if all[i], err = parse(fmt.Sprint(parameter, ".", i+1), text, policydoc.Identity); err != nil {
 			return nil, err
 		}
 	}
 	return all, nil
 }
 
-func parse(id, sourceType, text string, parser func(string) (*policy.Policy, error)) (Document, error) {
+func parse(id, text string, parser func(string) (*policy.Policy, error)) (Document, error) {
 	if len(text) > maxDocument {
 		return Document{}, invalid("%s has more than %d characters.", id, maxDocument)
 	}
@@ -49,7 +49,7 @@ func parse(id, sourceType, text string, parser func(string) (*policy.Policy, err
 	if err != nil {
 		return Document{}, invalid("%s is not a valid policy: %v", id, err)
 	}
-	return Document{Policy: p, Text: text, ID: id, Type: sourceType}, nil
+	return Document{Policy: p, Text: text, ID: id}, nil
 }
 
 func parseResourcePolicy(text string) (*policy.Policy, error) {
@@ -98,7 +98,7 @@ func (s *Simulation) addPolicies(in *wire.SimulateCustomPolicyInput) error {
 	if in.CallerArn == nil && s.Caller.ARN == "" {
 		return invalid("CallerArn is required with a ResourcePolicy.")
 	}
-	document, err := parse("ResourcePolicy", "resource", *in.ResourcePolicy, parseResourcePolicy)
+	document, err := parse("ResourcePolicy", *in.ResourcePolicy, parseResourcePolicy)
 	s.ResourcePolicy = &document
 	return err
 }

@@ -113,12 +113,12 @@ func newRun(s *Simulation) *run {
 		id.Boundary = &authz.Source{Name: s.Boundary.ID, Policy: s.Boundary.Policy}
 		documents = append(documents, *s.Boundary)
 	}
-	if s.ResourcePolicy != nil {
-		documents = append(documents, *s.ResourcePolicy)
-	}
 	r := &run{Simulation: s, caller: authz.NewCaller(id, "iam", nil)}
 	for i := range documents {
-		r.statements = append(r.statements, documents[i].split()...)
+		r.statements = append(r.statements, documents[i].split("IAM Policy")...)
+	}
+	if s.ResourcePolicy != nil {
+		r.statements = append(r.statements, s.ResourcePolicy.split("Resource Policy")...)
 	}
 	return r
 }
@@ -152,6 +152,9 @@ func (r *run) evaluate(action string) wire.EvaluationResult {
 	slices.Sort(all.matched)
 	out.EvalDecision, out.MatchedStatements = new(all.verdict.String()), r.references(slices.Compact(all.matched))
 	out.EvalDecisionDetails, out.PermissionsBoundaryDecisionDetail = all.wireDetails(), r.boundaryDetail(all)
+	if out.EvalDecisionDetails == nil && len(r.Resources) > 0 {
+		out.EvalDecisionDetails = map[string]string{}
+	}
 	if len(r.Limits) > 0 {
 		out.OrganizationsDecisionDetail = &wire.OrganizationsDecisionDetail{AllowedByOrganizations: new(all.limit == allowed)}
 	}
@@ -222,7 +225,7 @@ func verdictOf(request *policy.Request, documents ...Document) verdict {
 
 // missingKeys returns the keys that statements about the action read, and that the context lacks.
 func (r *run) missingKeys(action string) []string {
-	var missing keySet
+	missing := keySet{names: []string{}}
 	for i := range r.statements {
 		s := &r.statements[i].alone.Statements[0]
 		if !s.Action.MatchAction(action) && (s.NotAction == nil || s.NotAction.MatchAction(action)) {
@@ -261,7 +264,8 @@ func (o *outcome) wireDetails() map[string]string {
 	return details
 }
 
-func (r *run) references(matched []int) (all []wire.Statement) {
+func (r *run) references(matched []int) []wire.Statement {
+	all := []wire.Statement{}
 	for _, i := range matched {
 		all = append(all, r.statements[i].reference)
 	}

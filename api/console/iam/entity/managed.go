@@ -34,8 +34,8 @@ func PolicyLink(arn string) ui.Value {
 }
 
 // Policies returns the account's managed policies, and then AWS's.
-func Policies(r *page.Request) (all []wire.Policy, err error) {
-	err = Paginate(r, "iam:ListPolicies", url.Values{}, func(out query.Output) *string {
+func Policies(r *page.Request, filter url.Values) (all []wire.Policy, err error) {
+	err = Paginate(r, "iam:ListPolicies", filter, func(out query.Output) *string {
 		list := out.(*wire.ListPoliciesOutput)
 		all = append(all, list.Policies...)
 		return list.Marker
@@ -82,7 +82,7 @@ func (k Kind) RegisterPolicies(o page.Router) {
 
 func (k Kind) attachForm(r *page.Request) (*ui.Page, error) {
 	e := k.Of(r)
-	all, listErr := Policies(r)
+	all, listErr := Policies(r, url.Values{})
 	attached, err := e.attached(r)
 	if err := cmp.Or(listErr, err); err != nil && !ui.Denied(err) {
 		return nil, err

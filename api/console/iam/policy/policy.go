@@ -2,6 +2,8 @@
 package policy
 
 import (
+	"net/url"
+
 	"cmp"
 
 	"eucad/api/console/iam/entity"
@@ -34,7 +36,7 @@ func get(r *page.Request) (*wire.Policy, error) {
 }
 
 func list(r *page.Request) (*ui.Page, error) {
-	all, err := entity.Policies(r)
+	all, err := entity.Policies(r, url.Values{})
 	if err != nil {
 		return nil, err
 	}

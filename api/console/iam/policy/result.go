@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -46,7 +47,7 @@ func resultSection(s *sources, results []wire.EvaluationResult) ui.Section {
 type sources struct {
 	r                   *page.Request
 	principal, document string
-	found               map[[2]string]source // by type and ID
+	found               map[string]source // by ID
 }
 
 type source struct {
@@ -56,13 +57,13 @@ type source struct {
 
 // describe returns a link to a statement's policy, with the statement's text.
 func (s *sources) describe(statement wire.Statement) ui.Value {
-	key := [2]string{query.Val(statement.SourcePolicyType), query.Val(statement.SourcePolicyId)}
+	key := query.Val(statement.SourcePolicyId)
 	if s.found == nil {
-		s.found = map[[2]string]source{}
+		s.found = map[string]source{}
 	}
 	found, ok := s.found[key]
 	if !ok {
-		found = s.find(key[0], key[1])
+		found = s.find(key)
 		s.found[key] = found
 	}
 	v := found.link
@@ -75,20 +76,11 @@ func (s *sources) describe(statement wire.Statement) ui.Value {
 }
 
 // find falls back on the policy's ID, because the right to simulate does not include the right to read.
-func (s *sources) find(sourceType, id string) source {
-	switch sourceType {
-	case "none":
+func (s *sources) find(id string) source {
+	if strings.HasPrefix(id, "PolicyInputList.") {
 		return source{ui.Text("The document below"), s.document}
-	case "aws-managed", "user-managed":
-		all, _ := entity.Policies(s.r)
-		for _, p := range all {
-			arn := query.Val(p.Arn)
-			if entity.NameOf(arn) == id && entity.IsAWSManaged(arn) == (sourceType == "aws-managed") {
-				document, _ := entity.VersionDocument(s.r, arn, query.Val(p.DefaultVersionId))
-				return source{entity.PolicyLink(arn), document}
-			}
-		}
-	default:
+	}
+	if sourceType, _, ok := strings.Cut(id, "_"); ok {
 		for _, owner := range s.owners(sourceType) {
 			name, ok := strings.CutPrefix(id, sourceType+"_"+owner.Name+"_")
 			if !ok {
@@ -100,6 +92,12 @@ func (s *sources) find(sourceType, id string) source {
 				return source{link, document}
 			}
 		}
+	}
+	used, _ := entity.Policies(s.r, url.Values{"OnlyAttached": {"true"}})
+	used = slices.DeleteFunc(used, func(p wire.Policy) bool { return query.Val(p.PolicyName) != id })
+	if len(used) == 1 { // the account's own policy can have the name of one of AWS's
+		document, _ := entity.VersionDocument(s.r, *used[0].Arn, *used[0].DefaultVersionId)
+		return source{entity.PolicyLink(*used[0].Arn), document}
 	}
 	return source{link: ui.Text(id)}
 }
@@ -128,11 +126,13 @@ func excerpt(document string, start, end wire.Position) string {
 		}
 		return at + int(query.Val(p.Column))
 	}
-	from, to := offset(start)-1, offset(end)
+	from, to := offset(start)-1, offset(end)-1
 	if from < 0 || from >= to || to > len(text) {
 		return ""
 	}
-	line := []rune(strings.Join(strings.Fields(string(text[from:to])), " "))
+	// The start is after the statement's brace, or before the comma that precedes it.
+	statement := "{" + strings.TrimPrefix(strings.TrimLeft(string(text[from:to]), ", \t\r\n"), "{")
+	line := []rune(strings.Join(strings.Fields(statement), " "))
 	if len(line) > maxExcerpt {
 		return string(line[:maxExcerpt]) + "…"
 	}
