@@ -69,7 +69,15 @@ func need(t *testing.T, cmd *exec.Cmd) {
 }
 
 func tellStory(t *testing.T, command ...string) {
-	c := newSite(t)
+	cmd := exec.Command(command[0], command[1:]...)
+	_, cmd.Env = newSite(t).listen()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// listen serves the site on loopback, and returns its URL and the environment of a client of Alice's.
+func (c *site) listen() (endpoint string, env []string) {
 	c.console = []byte("login: é<&>")
 	c.cloud.Release()
 	var id, secret string
@@ -82,14 +90,10 @@ func tellStory(t *testing.T, command ...string) {
 		c.rest()
 		c.handler.ServeHTTP(w, r)
 	}))
-	defer srv.Close()
-	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Env = []string{"HOME=" + t.TempDir(), "PATH=/usr/bin:/bin", "LANG=C.UTF-8", "URL=" + srv.URL,
-		"AWS_URL=" + srv.URL, "AWS_ENDPOINT_URL=" + srv.URL,
+	c.t.Cleanup(srv.Close)
+	return srv.URL, []string{"HOME=" + c.t.TempDir(), "PATH=/usr/bin:/bin", "LANG=C.UTF-8", "URL=" + srv.URL,
+		"AWS_URL=" + srv.URL, "AWS_ENDPOINT_URL=" + srv.URL, "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_ENDPOINT_URL_EC2=" + srv.URL, "AWS_ENDPOINT_URL_STS=" + srv.URL, "AWS_REGION=test-1",
 		"AWS_ACCESS_KEY_ID=" + id, "AWS_SECRET_ACCESS_KEY=" + secret,
 		"ACCOUNT=" + c.account["alice"], "IMAGE=" + c.random["ami-#1"], "SNAPSHOT=" + c.random["snap-#1"]}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
-	}
 }

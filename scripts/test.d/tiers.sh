@@ -14,7 +14,7 @@ xen      | long   |      | guests hosts xen | . | PV, PVH and HVM guests and the
 stock    | long   | 900  | guests stock | . | An emulated Debian server with real KVM, AppArmor and firewalls; the libvirt of Debian 13
 ha       | long   |      | ceph patroni tofu guests | . | The loss of each of three hosts with Patroni, Ceph and guests
 ceph     | long   |      | ceph guests | . | Volumes in a real Ceph cluster
-clients  | long   |      | clients ansible servers tofu eucad | . | Every OpenTofu resource type, Ansible, the SDK for Go, MinIO, nginx
+clients  | long   |      | clients ansible prometheus servers tofu eucad | . | Every OpenTofu resource type, Ansible, the SDK for Go, MinIO, nginx, Prometheus
 install  | long   |      | browser ansible installer tofu guests hosts | . | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
 long     | long   |      | clients pooler browser guests | . | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak     | long   |      | browser guests hosts | . | The guests tier in full size, with six times as many crash points
@@ -90,6 +90,7 @@ tier_bench() { timed "running each benchmark once" benchmarks; }
 
 tier_clients() {
 	PATH+=:$build/minio/bin
+	PATH+=:$build/prometheus/usr/bin
 	timed "running the clients" run_required clients
 	timed "comparing the wire types with the SDK for Go" scripts/genwire/conformance/test
 }
@@ -146,6 +147,14 @@ need_hosts() {
 	scripts/image/host >/dev/null &
 	scripts/package --quick "$logs/package" >/dev/null # compiles the packager
 	wait $!
+}
+
+# need_prometheus only unpacks the package, because installing it would start a server.
+need_prometheus() {
+	[ -x "$build/prometheus/usr/bin/prometheus" ] ||
+		(mkdir -p "$build/prometheus" && cd "$build/prometheus" && apt-get download -qq prometheus &&
+			dpkg -x prometheus_*.deb . && rm prometheus_*.deb) ||
+		step "cannot download Prometheus, so its test will be skipped"
 }
 
 need_servers() {
