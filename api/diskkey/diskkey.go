@@ -22,9 +22,32 @@ const DefaultAlias = "alias/aws/ebs"
 
 var defaultName = regexp.MustCompile(`^(arn:aws:kms:[a-z0-9-]+:[0-9]{12}:)?` + DefaultAlias + `$`)
 
-// ARN returns how responses name the key of an account's encrypted disk.
+// ARN returns how policies name the key of an account's encrypted disk.
 func ARN(region, account, key string) string {
 	return cmp.Or(key, "arn:aws:kms:"+region+":"+account+":"+DefaultAlias)
+}
+
+// A Namer names the keys of disks in one response.
+type Namer struct {
+	Rx     store.Rx
+	Keys   service.Keys
+	Region string
+	Err    error // of the first lookup that failed
+
+	account, managed string // the last lookup
+}
+
+// Name returns the ARN of the key of an account's disk, or nil if the disk is not encrypted. It returns the alias's ARN
+// while KMS lacks the default key, as it may for disks from earlier releases.
+func (n *Namer) Name(ctx context.Context, account string, k cloud.DiskKey) *string {
+	if k.Wrapped == nil {
+		return nil
+	}
+	if k.KMSKey == "" && account != n.account && n.Err == nil {
+		n.account = account
+		n.managed, _, n.Err = n.Keys.Find(ctx, n.Rx, account, DefaultAlias)
+	}
+	return new(ARN(n.Region, account, cmp.Or(k.KMSKey, n.managed)))
 }
 
 // Resolve returns the ARN of the key that a key ID, an alias or the ARN of either names.
@@ -43,6 +66,9 @@ func Resolve(ctx context.Context, rx store.Rx, keys service.Keys, account, name 
 	case err != nil || !ok:
 		return "", cloud.Faultf("InvalidParameterValue",
 			"Value (%s) for parameter KmsKeyId is invalid. The key does not exist or is not accessible.", cloud.Clip(name))
+	}
+	if own, err := Shareable(ctx, rx, keys, account, arn); !own { // the default key, as responses name it
+		return "", err
 	}
 	return arn, nil
 }
@@ -80,6 +106,15 @@ func Choose(ctx context.Context, rx store.Rx, keys service.Keys, r Request) (e c
 	if r.Source.Encrypted() && r.Source.KMSKey != e.KMSKey {
 		err = cmp.Or(err, u.allow(ctx, r.Source.KMSKey, "ReEncryptFrom", r.Source.ID),
 			u.allow(ctx, e.KMSKey, "ReEncryptTo", r.DiskID))
+	}
+	return e, err
+}
+
+// Use is Choose for a disk that tx adds. It creates the default key in KMS on first use, so that the key has an ARN.
+func Use(ctx context.Context, tx store.Tx, keys service.Keys, r Request) (cloud.Encryption, error) {
+	e, err := Choose(ctx, tx.Rx, keys, r)
+	if err == nil && e.Enabled && e.KMSKey == "" {
+		_, err = keys.Managed(ctx, tx, r.Account, "ebs")
 	}
 	return e, err
 }

@@ -16,7 +16,9 @@ func TestChoiceOfKey(t *testing.T) {
 		c := s.Root
 		a, b := s.addKey(c, "a"), s.addKey(c, "b")
 		prefix := "arn:aws:kms:test-1:" + c.Account + ":"
-		standard := prefix + "alias/aws/ebs"
+		standard := createVolume(c, "Encrypted", "true").OK(prefix + "key/").Field("kmsKeyId")
+		c.JSON("kms:DescribeKey", `{"KeyId": "alias/aws/ebs"}`).OK(standard)
+		c.REST("ebs", "POST", "/snapshots", `{"VolumeSize": 1, "Encrypted": true}`).OK(standard)
 		for _, name := range []string{a, path.Base(a), "alias/a", prefix + "alias/a"} {
 			createVolume(c, with(name)...).OK(a)
 		}
@@ -38,7 +40,7 @@ func TestChoiceOfKey(t *testing.T) {
 		wantKey(c, s.id(copySnapshot(c, snapshot), "snapshotId"), a)
 		wantKey(c, s.id(copySnapshot(c, snapshot, with(standard)...), "snapshotId"), standard)
 
-		c.Query("ec2:ResetEbsDefaultKmsKeyId").OK("alias/aws/ebs")
+		c.Query("ec2:ResetEbsDefaultKmsKeyId").OK(standard)
 		createVolume(c, "Encrypted", "true").OK(standard)
 	})
 }
@@ -218,7 +220,8 @@ func TestSharing(t *testing.T) {
 		launch(other, image).Fails("AuthFailure")
 
 		s.changeKey(key, func(k *kms.Key) { k.Policy = allow(owner, other) })
-		createVolume(other, "SnapshotId", snapshot).OK(other.Account + ":alias/aws/ebs")
+		standard := createVolume(other, "Encrypted", "true").OK().Field("kmsKeyId")
+		createVolume(other, "SnapshotId", snapshot).OK(standard)
 		createVolume(other, with(alias)...).OK(key)
 		launch(other, image).OK()
 
@@ -230,7 +233,7 @@ func TestSharing(t *testing.T) {
 		share(withBlank, "UserId", other.Account).OK()
 		other.Query("ec2:DescribeVolumes", "Filter.1.Name", "attachment.device", "Filter.1.Value.1", "/dev/sdf",
 			"Filter.2.Name", "attachment.instance-id", "Filter.2.Value.1", launch(other, withBlank).OK().Field("instanceId")).
-			OK(other.Account + ":alias/aws/ebs")
+			OK(standard)
 
 		copied := s.id(copySnapshot(other, snapshot, with(theirs)...), "snapshotId")
 

@@ -95,7 +95,7 @@ func (o *operation) start(ctx context.Context, body []byte) (*query.RESTAnswer, 
 				return err
 			}
 		}
-		e, err := o.encryption(ctx, tx.Rx, &in)
+		e, err := o.encryption(ctx, tx, &in)
 		if err != nil {
 			return err
 		}
@@ -119,12 +119,16 @@ func (o *operation) start(ctx context.Context, body []byte) (*query.RESTAnswer, 
 	if err == nil && !has && in.ParentSnapshotId != "" {
 		err = cloud.NotFound(in.ParentSnapshotId) // it went since
 	}
+	key := ""
+	if err == nil && s.Encrypted() {
+		err = o.db.Read(ctx, func(rx store.Rx) error {
+			names := diskkey.Namer{Rx: rx, Keys: o.keys, Region: o.region}
+			key = *names.Name(ctx, account, s.DiskKey())
+			return names.Err
+		})
+	}
 	if err != nil {
 		return nil, told(err)
-	}
-	key := ""
-	if s.Encrypted() {
-		key = diskkey.ARN(o.region, account, s.KMSKey)
 	}
 	return &query.RESTAnswer{Status: http.StatusCreated, JSON: startOutput{Description: s.Description, SnapshotId: s.ID,
 		OwnerId: s.AccountID, Status: s.State, StartTime: seconds(s.Created), VolumeSize: s.SizeGiB,
@@ -143,17 +147,17 @@ func startHash(ctx context.Context, body []byte) string {
 }
 
 // encryption returns how a new snapshot is encrypted, if the caller may use the key.
-func (o *operation) encryption(ctx context.Context, rx store.Rx, in *startInput) (e cloud.Encryption, err error) {
+func (o *operation) encryption(ctx context.Context, tx store.Tx, in *startInput) (e cloud.Encryption, err error) {
 	account := query.FromContext(ctx).Account
 	if in.ParentSnapshotId == "" {
-		return diskkey.Choose(ctx, rx, o.keys,
+		return diskkey.Use(ctx, tx, o.keys,
 			diskkey.Request{Account: account, Encrypt: query.Val(in.Encrypted), Key: in.KmsKeyArn})
 	}
-	parent, err := store.Snapshots.Get(ctx, rx, account, in.ParentSnapshotId)
+	parent, err := store.Snapshots.Get(ctx, tx, account, in.ParentSnapshotId)
 	if err != nil {
 		return e, err
 	}
-	return e, diskkey.AllowRead(ctx, rx, o.keys, &parent) // the store passes on the parent's key
+	return e, diskkey.AllowRead(ctx, tx.Rx, o.keys, &parent) // the store passes on the parent's key
 }
 
 // checkTags holds tags to EC2's limits ("Tag restrictions").

@@ -273,6 +273,7 @@ func (c *site) name(random, stable string) { c.stable[random], c.random[stable] 
 
 var (
 	randomThing = regexp.MustCompile(`\b(?:(?P<id>(?:[ei][mx]port-|iip-)?[a-z]+(?:-attach)?)-[0-9a-f]{17}\b` +
+		`|(?P<key>key/[0-9a-f-]{36})` +
 		`|(?P<account>[0-9]{12})\b` +
 		`|(?P<ip>172[.-]31[.-][0-9]+[.-][0-9]+\b)(?P<slash>/?)` +
 		`|(?P<pub>198[.-]18[.-][01][.-][0-9]+\b)(?P<slash2>/?)` +
@@ -306,6 +307,8 @@ func (c *site) stableText(s string) string {
 		switch {
 		case group("id") != "":
 			return c.stableName(m, group("id")+"-#")
+		case group("key") != "":
+			return c.stableName(m, "key/#")
 		case group("account") != "":
 			return c.stableName(m, "ACCOUNT#")
 		case group("slash") != "" || group("slash2") != "":

@@ -14,8 +14,8 @@ import (
 )
 
 // encryptImport sets how the snapshot of an import is encrypted.
-func (s *Server) encryptImport(ctx context.Context, rx store.Rx, t *cloud.Transfer, encrypt *bool, key *string) error {
-	e, err := diskkey.Choose(ctx, rx, s.Keys,
+func (s *Server) encryptImport(ctx context.Context, tx store.Tx, t *cloud.Transfer, encrypt *bool, key *string) error {
+	e, err := diskkey.Use(ctx, tx, s.Keys,
 		diskkey.Request{Account: action.Account(ctx), Encrypt: query.Val(encrypt), Key: query.Val(key)})
 	t.Encrypt, t.KMSKey = e.Enabled, e.KMSKey
 	return err
@@ -44,7 +44,7 @@ func (s *Server) checkSameKey(ctx context.Context, rx store.Rx, im *cloud.ImageM
 		return err
 	}
 	v, _, err := store.Volumes.Find(ctx, rx, im.VolumeID)
-	if err == nil && v.KMSKey != arn {
+	if err == nil && v.KMSKey != arn && v.KMSKey != name {
 		err = volume.BadMapping("%s: a snapshot has the KMS key of its volume; use CopyImage to change it", im.Device)
 	}
 	return err

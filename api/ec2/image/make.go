@@ -232,7 +232,7 @@ func (s *Server) copyImage(
 		if err != nil {
 			return nil, err
 		}
-		e, err := diskkey.Choose(ctx, tx.Rx, s.Keys, diskkey.Request{Account: acct, DiskID: snap.ID,
+		e, err := diskkey.Use(ctx, tx, s.Keys, diskkey.Request{Account: acct, DiskID: snap.ID,
 			Encrypt: query.Val(in.Encrypted), Key: query.Val(in.KmsKeyId), Source: snap})
 		if err != nil {
 			return nil, err

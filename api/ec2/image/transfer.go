@@ -88,7 +88,7 @@ func (s *Server) importSnapshot(
 	if err := source(&t, in.DiskContainer.UserBucket, in.DiskContainer.Url, in.DiskContainer.Format); err != nil {
 		return nil, err
 	}
-	if err := s.encryptImport(ctx, tx.Rx, &t, in.Encrypted, in.KmsKeyId); err != nil {
+	if err := s.encryptImport(ctx, tx, &t, in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
 	tags, err := s.addTransfer(ctx, tx, cloud.ImportSnapshot, &t, in.TagSpecifications)
@@ -140,7 +140,7 @@ func (s *Server) importImage(
 		t.BIOS = query.Val(in.BootMode) == "legacy-bios"
 	}
 	if err == nil {
-		err = s.encryptImport(ctx, tx.Rx, &t, in.Encrypted, in.KmsKeyId)
+		err = s.encryptImport(ctx, tx, &t, in.Encrypted, in.KmsKeyId)
 	}
 	if err != nil {
 		return nil, err

@@ -105,7 +105,7 @@ func addNIC(ctx context.Context, tx store.Tx, l *launch, i *cloud.Instance, p *n
 	return n, l.tags.Put(ctx, tx, "network-interface", n.ID)
 }
 
-// newVolume returns the volume for a disk of instance i, if the caller may use its KMS key. It stores nothing.
+// newVolume returns the volume for a disk of instance i, if the caller may use its KMS key. It is not stored yet.
 func (s *Server) newVolume(
 	ctx context.Context, tx store.Tx, l *launch, i *cloud.Instance, d *volume.Disk,
 ) (_ cloud.Volume, err error) {
@@ -125,7 +125,7 @@ func (s *Server) newVolume(
 	v.Attached = tx.Now()
 	v.Created = tx.Now()
 	if v.Encrypted || v.SnapshotID != "" && v.Hash == "" { // most launches need no key, and are spared its queries
-		err = volume.ChooseKey(ctx, tx.Rx, s.Keys, &v)
+		err = volume.ChooseKey(ctx, tx, s.Keys, &v)
 	}
 	return v, err
 }

@@ -75,7 +75,10 @@ func (s *Server) createVolumeAgain(
 		return nil, err
 	}
 	tags, err := action.Tags(ctx, tx.Rx, "", v.ID)
-	return s.created(&v, tags), err
+	if err != nil {
+		return nil, err
+	}
+	return s.created(ctx, tx.Rx, &v, tags)
 }
 
 // createVolume makes a volume that no instance has yet, blank or of a snapshot. It is
@@ -93,7 +96,7 @@ func (s *Server) createVolume(ctx context.Context, tx store.Tx, in volumeRequest
 	}
 	v := requestedVolume(in.CreateVolumeInput)
 	if v.SizeGiB == 0 && v.SnapshotID == "" {
-		return nil, action.Missing("size or snapshotId")
+		return nil, action.Missing("size/snapshot")
 	}
 	d, err := PlanDisk(Own(ctx, tx), "the volume", v)
 	if err == nil {
@@ -112,7 +115,10 @@ func (s *Server) createVolume(ctx context.Context, tx store.Tx, in volumeRequest
 	if err := Add(ctx, tx, s.Keys, &v); err != nil {
 		return nil, err
 	}
-	return s.created(&v, tags["volume"]), tags.Put(ctx, tx, "volume", v.ID)
+	if err := tags.Put(ctx, tx, "volume", v.ID); err != nil {
+		return nil, err
+	}
+	return s.created(ctx, tx.Rx, &v, tags["volume"])
 }
 
 func requestedVolume(in *wire.CreateVolumeInput) cloud.Volume {
@@ -124,13 +130,16 @@ func requestedVolume(in *wire.CreateVolumeInput) cloud.Volume {
 }
 
 // created returns the answer of CreateVolume.
-func (s *Server) created(v *cloud.Volume, tags []cloud.Tag) *wire.CreateVolumeOutput {
-	w := s.wireVolume(v, tags)
+func (s *Server) created(
+	ctx context.Context, rx store.Rx, v *cloud.Volume, tags []cloud.Tag,
+) (*wire.CreateVolumeOutput, error) {
+	keys := s.keyNamer(rx)
+	w := s.wireVolume(ctx, keys, v, tags)
 	return &wire.CreateVolumeOutput{VolumeId: w.VolumeId, Size: w.Size, SnapshotId: w.SnapshotId,
 		AvailabilityZone: w.AvailabilityZone, AvailabilityZoneId: w.AvailabilityZoneId, State: w.State,
 		CreateTime: w.CreateTime, VolumeType: w.VolumeType, Iops: w.Iops, Throughput: w.Throughput, Encrypted: w.Encrypted,
 		KmsKeyId: w.KmsKeyId, MultiAttachEnabled: w.MultiAttachEnabled, Tags: w.Tags, Attachments: w.Attachments,
-		VolumeInitializationRate: w.VolumeInitializationRate}
+		VolumeInitializationRate: w.VolumeInitializationRate}, keys.Err
 }
 
 // modifyVolume makes a volume larger, or another type, while it is in use or not.

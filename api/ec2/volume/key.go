@@ -33,7 +33,7 @@ func CheckKey(encrypted *bool, id *string) error {
 
 // Add adds a planned volume, with the key that ChooseKey selects.
 func Add(ctx context.Context, tx store.Tx, keys service.Keys, v *cloud.Volume) error {
-	if err := ChooseKey(ctx, tx.Rx, keys, v); err != nil {
+	if err := ChooseKey(ctx, tx, keys, v); err != nil {
 		return err
 	}
 	return tx.AddVolume(ctx, v)
@@ -41,29 +41,25 @@ func Add(ctx context.Context, tx store.Tx, keys service.Keys, v *cloud.Volume) e
 
 // ChooseKey settles the encryption of a planned volume, or returns a Fault if the caller cannot use its key.
 // Until then, v.Encrypted and v.KMSKey are what the request asked for: the key may be an ID, an alias or an ARN.
-func ChooseKey(ctx context.Context, rx store.Rx, keys service.Keys, v *cloud.Volume) (err error) {
+func ChooseKey(ctx context.Context, tx store.Tx, keys service.Keys, v *cloud.Volume) (err error) {
 	if v.Type == cloud.InstanceStore {
 		return nil
 	}
 	r := diskkey.Request{Account: v.AccountID, DiskID: v.ID, Encrypt: v.Encrypted, Key: v.KMSKey}
 	if v.SnapshotID != "" && v.Hash == "" {
-		if r.Source, _, err = store.Snapshots.Find(ctx, rx, v.SnapshotID); err != nil {
+		if r.Source, _, err = store.Snapshots.Find(ctx, tx, v.SnapshotID); err != nil {
 			return err
 		}
 	}
-	e, err := diskkey.Choose(ctx, rx, keys, r)
+	e, err := diskkey.Use(ctx, tx, keys, r)
 	if v.Encrypted, v.KMSKey = e.Enabled, e.KMSKey; err != nil || v.State != cloud.VolumeInUse {
 		return err
 	}
-	return diskkey.AllowAttach(ctx, rx, keys, v)
+	return diskkey.AllowAttach(ctx, tx.Rx, keys, v)
 }
 
-// keyOf names the key of what is encrypted.
-func (s *Server) keyOf(account string, k cloud.DiskKey) *string {
-	if k.Wrapped == nil {
-		return nil
-	}
-	return new(diskkey.ARN(s.Cfg.Region, account, k.KMSKey))
+func (s *Server) keyNamer(rx store.Rx) *diskkey.Namer {
+	return &diskkey.Namer{Rx: rx, Keys: s.Keys, Region: s.Cfg.Region}
 }
 
 // getEbsEncryptionByDefault tells whether all new volumes of the account's are encrypted.
@@ -106,13 +102,22 @@ func (s *Server) modifyEbsDefaultKmsKeyId(
 	if err != nil {
 		return nil, err
 	}
-	err = action.ChangeAccount(ctx, tx, func(a *cloud.Account) error { a.VolumeKey = arn; return nil })
-	return &wire.ModifyEbsDefaultKmsKeyIdOutput{KmsKeyId: new(cmp.Or(arn, *in.KmsKeyId))}, err
+	arn, err = s.setDefaultKey(ctx, tx, arn)
+	return &wire.ModifyEbsDefaultKmsKeyIdOutput{KmsKeyId: &arn}, err
 }
 
 func (s *Server) resetEbsDefaultKmsKeyId(
 	ctx context.Context, tx store.Tx, _ *wire.ResetEbsDefaultKmsKeyIdInput,
 ) (*wire.ResetEbsDefaultKmsKeyIdOutput, error) {
-	err := action.ChangeAccount(ctx, tx, func(a *cloud.Account) error { a.VolumeKey = ""; return nil })
-	return &wire.ResetEbsDefaultKmsKeyIdOutput{KmsKeyId: new(diskkey.DefaultAlias)}, err
+	arn, err := s.setDefaultKey(ctx, tx, "")
+	return &wire.ResetEbsDefaultKmsKeyIdOutput{KmsKeyId: &arn}, err
+}
+
+// setDefaultKey sets the key of the caller's new volumes, and returns its ARN.
+func (s *Server) setDefaultKey(ctx context.Context, tx store.Tx, arn string) (string, error) {
+	err := action.ChangeAccount(ctx, tx, func(a *cloud.Account) error { a.VolumeKey = arn; return nil })
+	if err != nil || arn != "" {
+		return arn, err
+	}
+	return s.Keys.Managed(ctx, tx, action.Account(ctx), "ebs")
 }

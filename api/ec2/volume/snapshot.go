@@ -47,8 +47,9 @@ func (s *Server) createSnapshot(
 	if err != nil {
 		return nil, err
 	}
-	out := wire.CreateSnapshotOutput(s.wireSnapshot(&snap, tags["snapshot"]))
-	return &out, tags.Put(ctx, tx, "snapshot", snap.ID)
+	keys := s.keyNamer(tx.Rx)
+	out := wire.CreateSnapshotOutput(wireSnapshot(&snap, keys.Name(ctx, snap.AccountID, snap.DiskKey()), tags["snapshot"]))
+	return &out, cmp.Or(keys.Err, tags.Put(ctx, tx, "snapshot", snap.ID))
 }
 
 // createSnapshots begins snapshots of all volumes of an instance, which have one instant.
@@ -105,7 +106,7 @@ func (s *Server) createSnapshots(
 		if err := (action.TagSpecifications{"snapshot": all}).Put(ctx, tx, "snapshot", snap.ID); err != nil {
 			return nil, err
 		}
-		w := s.wireSnapshot(&snap, all)
+		w := wireSnapshot(&snap, nil, all)
 		out.Snapshots = append(out.Snapshots, wire.SnapshotInfo{SnapshotId: w.SnapshotId, VolumeId: w.VolumeId,
 			VolumeSize: w.VolumeSize, Description: w.Description, Encrypted: w.Encrypted, OwnerId: w.OwnerId,
 			Progress: w.Progress, StartTime: w.StartTime, State: w.State, Tags: w.Tags})
@@ -226,7 +227,7 @@ func (s *Server) copySnapshot(
 	if err != nil {
 		return nil, err
 	}
-	e, err := diskkey.Choose(ctx, tx.Rx, s.Keys, diskkey.Request{Account: action.Account(ctx), DiskID: from.ID,
+	e, err := diskkey.Use(ctx, tx, s.Keys, diskkey.Request{Account: action.Account(ctx), DiskID: from.ID,
 		Encrypt: query.Val(in.Encrypted), Key: query.Val(in.KmsKeyId), Source: from})
 	if err != nil {
 		return nil, err
@@ -283,11 +284,12 @@ func (s *Server) describeSnapshots(
 	if err != nil {
 		return nil, err
 	}
-	out := &wire.DescribeSnapshotsOutput{NextToken: next}
+	out, keys := &wire.DescribeSnapshotsOutput{NextToken: next}, s.keyNamer(rx)
 	for n := range page {
-		out.Snapshots = append(out.Snapshots, s.wireSnapshot(&page[n].Row, page[n].Tags))
+		v := &page[n].Row
+		out.Snapshots = append(out.Snapshots, wireSnapshot(v, keys.Name(ctx, v.AccountID, v.DiskKey()), page[n].Tags))
 	}
-	return out, nil
+	return out, keys.Err
 }
 
 // restorableBy reports whether one of users may make volumes of a snapshot.
@@ -298,10 +300,10 @@ func restorableBy(v *cloud.Snapshot, account string, users []string) bool {
 		})
 }
 
-func (s *Server) wireSnapshot(v *cloud.Snapshot, tags []cloud.Tag) wire.Snapshot {
+func wireSnapshot(v *cloud.Snapshot, key *string, tags []cloud.Tag) wire.Snapshot {
 	return wire.Snapshot{SnapshotId: &v.ID, VolumeId: new(volumeOf(v)), State: &v.State, StartTime: &v.Created,
 		Progress: new(progress(v)), OwnerId: new(v.Owner().ID), VolumeSize: &v.SizeGiB, Description: &v.Description,
-		Encrypted: new(v.Encrypted()), KmsKeyId: s.keyOf(v.AccountID, v.DiskKey()), StorageTier: new("standard"),
+		Encrypted: new(v.Encrypted()), KmsKeyId: key, StorageTier: new("standard"),
 		OwnerAlias: action.Opt(v.Owner().Alias), StateMessage: action.Opt(v.Why), Tags: action.WireTags(tags)}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -51,10 +52,11 @@ func (s *Server) describeVolumes(
 		return nil, err
 	}
 	out := &wire.DescribeVolumesOutput{NextToken: next, Volumes: make([]wire.Volume, len(page))}
+	keys := s.keyNamer(rx)
 	for n := range page {
-		out.Volumes[n] = s.wireVolume(&page[n].Row, page[n].Tags)
+		out.Volumes[n] = s.wireVolume(ctx, keys, &page[n].Row, page[n].Tags)
 	}
-	return out, nil
+	return out, keys.Err
 }
 
 // deleteVolume deletes a volume that no instance has. It is there, deleting,
@@ -75,7 +77,7 @@ func (s *Server) deleteVolume(
 
 // wireVolume returns a volume as the API shows it. Clients want snapshotId and
 // multiAttachEnabled always (Ansible's amazon.aws.ec2_vol).
-func (s *Server) wireVolume(v *cloud.Volume, tags []cloud.Tag) wire.Volume {
+func (s *Server) wireVolume(ctx context.Context, keys *diskkey.Namer, v *cloud.Volume, tags []cloud.Tag) wire.Volume {
 	w := wire.Volume{
 		VolumeId:           &v.ID,
 		Size:               &v.SizeGiB,
@@ -88,7 +90,7 @@ func (s *Server) wireVolume(v *cloud.Volume, tags []cloud.Tag) wire.Volume {
 		Iops:               action.Opt(v.IOPS),
 		Throughput:         action.Opt(v.Throughput),
 		Encrypted:          &v.Encrypted,
-		KmsKeyId:           s.keyOf(v.AccountID, v.DiskKey()),
+		KmsKeyId:           keys.Name(ctx, v.AccountID, v.DiskKey()),
 		MultiAttachEnabled: &v.MultiAttach,
 		Tags:               action.WireTags(tags),
 	}
