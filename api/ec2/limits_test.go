@@ -68,6 +68,10 @@ func testLimits(t *testing.T, c *site) {
 		code       string // "" for success
 	}{
 		{"user data", run + "&UserData=" + data(maxUserData), ""},
+		{"user data", "Action=CreateLaunchTemplate&LaunchTemplateName=web&LaunchTemplateData.UserData=" +
+			data(maxUserData+1), "InvalidUserData.Malformed"},
+		{"user data", "Action=CreateLaunchTemplate&LaunchTemplateName=web&LaunchTemplateData.UserData=" +
+			data(maxUserData), ""},
 		{"user data", run + "&UserData=" + data(maxUserData+1), "InvalidParameterValue"},
 		{"user data of what is stopped", "Action=ModifyInstanceAttribute&InstanceId=i-#1&UserData.Value=" +
 			data(maxUserData), ""},

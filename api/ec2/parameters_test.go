@@ -233,7 +233,7 @@ var taggedOnCreation = map[string]string{
 	"ImportImage": "import-image-task", "ImportKeyPair": "key-pair", "ImportSnapshot": "import-snapshot-task",
 	"PurchaseCapacityBlock": "capacity-reservation",
 	"RegisterImage":         "image", "RequestSpotInstances": "spot-instances-request",
-	"RunInstances": "instance volume network-interface spot-instances-request",
+	"RunInstances": "instance volume network-interface",
 }
 
 // tags checks the resource types of TagSpecification, and EC2's limits on tags.

@@ -233,6 +233,9 @@ func (a *allocation) launch(ctx context.Context, p *pool, m market, count float6
 	if err := a.f.checkProfile(ctx, a.tx.Rx, checked); err != nil {
 		return err
 	}
+	if a.f.Type == cloud.FleetInstant {
+		checked.StrictTags()
+	}
 	checked.Tag(cloud.Tag{Key: "aws:ec2:fleet-id", Value: a.f.ID})
 	b := batch{pool: p, spot: m.spot}
 	if err := a.tx.Try(ctx, func() (err error) {

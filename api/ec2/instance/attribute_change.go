@@ -66,9 +66,9 @@ func (s *Server) attributeChanges(in *wire.ModifyInstanceAttributeInput) []attri
 		return err
 	}))
 	add(in.UserData != nil, stopped("userData", func(_ context.Context, _ store.Tx, i *cloud.Instance) error {
-		if len(in.UserData.Value) > maxUserData {
+		if len(in.UserData.Value) > action.MaxUserData {
 			return cloud.Faultf("InvalidParameterValue", "User data is limited to %d bytes; the request has %d.",
-				maxUserData, len(in.UserData.Value))
+				action.MaxUserData, len(in.UserData.Value))
 		}
 		i.UserData = append([]byte{}, in.UserData.Value...) // also none is to replace what there is
 		return nil

@@ -3,9 +3,11 @@ package instance
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"eucad/api/ec2/action"
+	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
 	"eucad/api/service"
@@ -15,34 +17,34 @@ import (
 
 // Limits of a launch.
 const (
-	maxUserData = 16 << 10         // bytes, before base64 (EC2 docs: "Run commands at launch")
-	maxLaunch   = 1000             // instances that one call starts
-	maxDisks    = cloud.MaxVolumes // of one instance
+	maxLaunch = 1000             // instances that one call starts
+	maxDisks  = cloud.MaxVolumes // of one instance
 
 )
 
 // A launch is a RunInstances request, checked as far as that goes without the
 // store.
 type launch struct {
-	min, max  int
-	token     string
-	imageID   string
-	zone      string          // "" for any
-	placement *wire.Placement // as asked
-	typ       cloud.Type
-	base      cloud.Instance // what its instances have in common
-	keyName   string
-	kernelID  string
-	ramdiskID string
-	metadata  *wire.InstanceMetadataOptionsRequest
-	nics      []nicSpec // by device index
-	disks     []wire.BlockDeviceMapping
-	tags      action.TagSpecifications
-	found     *found            // what it names
-	public    cloud.PublicRange // that its interfaces get addresses of
-	accepted  cloud.Event
-	slots     []store.IdleSlots // of the Capacity Reservations that its instances can use
-	spot      *spotLaunch       // nil unless it launches Spot instances
+	min, max   int
+	token      string
+	imageID    string
+	zone       string          // "" for any
+	placement  *wire.Placement // as asked
+	typ        cloud.Type
+	base       cloud.Instance // what its instances have in common
+	keyName    string
+	kernelID   string
+	ramdiskID  string
+	metadata   *wire.InstanceMetadataOptionsRequest
+	nics       []nicSpec // by device index
+	disks      []wire.BlockDeviceMapping
+	tags       action.TagSpecifications
+	found      *found            // what it names
+	public     cloud.PublicRange // that its interfaces get addresses of
+	accepted   cloud.Event
+	slots      []store.IdleSlots // of the Capacity Reservations that its instances can use
+	spot       *spotLaunch       // nil unless it launches Spot instances
+	strictTags bool              // see checkTagged
 
 	asked      *wire.RunInstancesInput // the request without its template
 	templateID string
@@ -140,7 +142,6 @@ func (s *Server) readLaunch(in *wire.RunInstancesInput, spot *cloud.SpotRequest)
 	if l.profileRef, err = readProfile(in.IamInstanceProfile); err != nil {
 		return nil, err
 	}
-	// A template that tags Spot requests may also launch on demand.
 	l.tags, err = action.ReadTagSpecifications(in.TagSpecifications, "instance", "volume", "network-interface",
 		spotRequestTags)
 	if t := in.LaunchTemplate; t != nil && err == nil { // clients find by these what an instance came of
@@ -149,6 +150,27 @@ func (s *Server) readLaunch(in *wire.RunInstancesInput, spot *cloud.SpotRequest)
 			cloud.Tag{Key: "aws:ec2launchtemplate:version", Value: *t.Version})
 	}
 	return l, err
+}
+
+// checkTagged refuses tags for a resource type that the launch does not create. Stored fleets and Spot requests are
+// exempt: they must keep launching, and a fleet uses one template for both markets.
+func (l *launch) checkTagged(disks []volume.Disk) error {
+	var absent string
+	switch {
+	case !l.strictTags:
+		return nil
+	case l.tags[spotRequestTags] != nil && l.spot == nil:
+		absent = "Spot instances requests"
+	case l.tags["network-interface"] != nil &&
+		!slices.ContainsFunc(l.nics, func(n nicSpec) bool { return n.existing == "" }):
+		absent = "network interfaces"
+	case l.tags["volume"] != nil && !slices.ContainsFunc(disks, func(d volume.Disk) bool { return d.Virtual == "" }):
+		absent = "volumes"
+	default:
+		return nil
+	}
+	return cloud.Faultf("InvalidParameterValue",
+		"You cannot specify tags for %s if there are no %[1]s being created by the request.", absent)
 }
 
 func (l *launch) readCounts(in *wire.RunInstancesInput) error {
@@ -176,7 +198,7 @@ func (l *launch) readCounts(in *wire.RunInstancesInput) error {
 
 // readBase fills in what comes from the request alone.
 func (l *launch) readBase(in *wire.RunInstancesInput) error {
-	data, err := userData(query.Val(in.UserData))
+	data, err := action.UserData(in.UserData)
 	if err != nil {
 		return err
 	}
@@ -215,22 +237,6 @@ func noAutoRecovery(v string) (bool, error) {
 		return true, nil
 	}
 	return false, action.Invalid("autoRecovery", v, "It must be default or disabled.")
-}
-
-// userData decodes user data, which must be base64.
-func userData(s string) ([]byte, error) {
-	if s == "" {
-		return nil, nil
-	}
-	b, err := query.DecodeBase64(s)
-	if err != nil {
-		return nil, cloud.Faultf("InvalidParameterValue", "Invalid BASE64 encoding of user data.")
-	}
-	if len(b) > maxUserData {
-		return nil, cloud.Faultf("InvalidParameterValue", "User data is limited to %d bytes; the request has %d.",
-			maxUserData, len(b))
-	}
-	return b, nil
 }
 
 // creditSpec returns the credit option of a burstable type, whose default

@@ -70,6 +70,9 @@ func (c *Launch) Tag(tags ...cloud.Tag) {
 	c.l.tags["instance"] = slices.Concat(c.l.tags["instance"], tags)
 }
 
+// StrictTags makes Run refuse tags for resources that it does not create, as RunInstances does.
+func (c *Launch) StrictTags() { c.l.strictTags = true }
+
 // Run launches from MinCount to MaxCount instances. Call it once. It may have written rows when it fails, so the caller
 // must fail the transaction or use store.Tx.Try.
 func (c *Launch) Run(ctx context.Context, tx store.Tx) ([]cloud.Instance, error) {

@@ -24,6 +24,7 @@ var runActions = action.Table[*Server]{
 // runInstances places instances and writes all their rows; control and the
 // nodes do the rest.
 func (s *Server) runInstances(ctx context.Context, tx store.Tx, l *launch) (*launched, error) {
+	l.strictTags = true
 	items, err := s.launch(ctx, tx, l)
 	if l.spot == nil {
 		s.DB.NoteRefusal(ctx, l.typ.Name, l.zone, err)
@@ -145,6 +146,9 @@ func (s *Server) lookUp(ctx context.Context, tx store.Tx, l *launch) ([]volume.D
 func (s *Server) launch(ctx context.Context, tx store.Tx, l *launch) ([]*instanceItem, error) {
 	disks, err := s.prepare(ctx, tx, l)
 	if err != nil {
+		return nil, err
+	}
+	if err := l.checkTagged(disks); err != nil {
 		return nil, err
 	}
 	f := l.found

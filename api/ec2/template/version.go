@@ -36,11 +36,31 @@ func (s *Server) newVersion(
 	case utf8.RuneCountInString(v.Description) > 255:
 		return v, cloud.Faultf("InvalidParameterValue", "A version description can have at most 255 characters.")
 	}
+	if err := checkData(data); err != nil {
+		return v, err
+	}
 	_, err := s.ResolveImage(ctx, rx, query.Val(data.ImageId)) // the template keeps the alias
 	if err == nil {
 		v.Data, err = pack(data)
 	}
 	return v, err
+}
+
+// checkData makes the few checks that EC2 does not leave to the launch.
+func checkData(data *wire.RequestLaunchTemplateData) error {
+	_, err := action.UserData(data.UserData)
+	if f, ok := errors.AsType[*cloud.Fault](err); ok {
+		return cloud.Faultf("InvalidUserData.Malformed", "%s", f.Msg)
+	}
+	for _, spec := range data.TagSpecifications {
+		switch {
+		case query.Val(spec.ResourceType) == "":
+			return cloud.Faultf("InvalidTagSpecification.Malformed", "The resource type cannot be null or empty.")
+		case len(spec.Tags) == 0:
+			return cloud.Faultf("InvalidTagSpecification.Malformed", "The tags cannot be null or empty.")
+		}
+	}
+	return nil
 }
 
 // resolveAlias replaces an SSM parameter in a version by the image that it names, if asked to.
