@@ -18,10 +18,4 @@ func TestShareOf(t *testing.T) {
 			t.Errorf("%s: %+v, want %+v", tt.typ, got, tt.want)
 		}
 	}
-	types := NewTypes()
-	for name := range paces() {
-		if _, ok := types.Get(name); !ok {
-			t.Errorf("there is no type %s", name)
-		}
-	}
 }

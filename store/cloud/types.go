@@ -2,17 +2,16 @@ package cloud
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 )
 
 // DefaultType is the type of an instance that names none, as on EC2.
 const DefaultType = "m1.small"
 
-// Types is the table of instance types.
+// Types is the table of instance types. The zero value is empty.
 type Types struct {
-	byName map[string]Type
-	names  []string // sorted
+	builtin bool   // it equals ec2Types, which is parsed on first use
+	own     []Type // otherwise; sorted by name
 }
 
 // A Type is an instance type: what its instances get.
@@ -24,7 +23,8 @@ type Type struct {
 	Burstable bool
 	Current   bool // of the current generation
 
-	DisksGiB []int64 // of its instance store: ephemeral0, and so on
+	DisksGiB  []int64 // of its instance store: ephemeral0, and so on
+	AutoDisks bool    // instances get these without a mapping, like NVMe disks on EC2
 
 	Hypervisor string // KVM or Xen, if a site wants it on those nodes alone
 }
@@ -58,103 +58,58 @@ func (t Type) MaxInterfaces() int {
 	return 15
 }
 
-// sized are types that follow no rule: name, CPUs, MiB (EC2's
-// DescribeInstanceTypes).
-const sized = `
-t1.micro 1 627, m1.small 1 1740, m1.medium 1 3788, m1.large 2 7680, m1.xlarge 4 15360,
-c1.medium 2 1740, c1.xlarge 8 7168, m2.xlarge 2 17510, m2.2xlarge 4 35020, m2.4xlarge 8 70041, m3.medium 1 3840,
-t2.nano 1 512, t2.micro 1 1024, t2.small 1 2048, t2.medium 2 4096,
-t3.nano 2 512, t3.micro 2 1024, t3.small 2 2048, t3.medium 2 4096,
-t3a.nano 2 512, t3a.micro 2 1024, t3a.small 2 2048, t3a.medium 2 4096,
-c4.8xlarge 36 61440`
-
-// families are types that do: large has 2 CPUs, xlarge 4, Nxlarge N times 4,
-// and a fixed memory a CPU.
-var families = []struct {
-	names     string
-	mibPerCPU int
-	sizes     string
-}{
-	{"t2 t3 t3a", 4096, "large xlarge 2xlarge"},
-	{"m3", 3840, "large xlarge 2xlarge"},
-	{"m4", 4096, "large xlarge 2xlarge 4xlarge 10xlarge 16xlarge"},
-	{"m5 m5a", 4096, "large xlarge 2xlarge 4xlarge 8xlarge 12xlarge 16xlarge 24xlarge"},
-	{"m6i", 4096, "large xlarge 2xlarge 4xlarge 8xlarge 12xlarge 16xlarge 24xlarge 32xlarge"},
-	{"m7i", 4096, "large xlarge 2xlarge 4xlarge 8xlarge 12xlarge 16xlarge 24xlarge 48xlarge"},
-	{"c4", 1920, "large xlarge 2xlarge 4xlarge"},
-	{"c5", 2048, "large xlarge 2xlarge 4xlarge 9xlarge 12xlarge 18xlarge 24xlarge"},
-	{"c6i", 2048, "large xlarge 2xlarge 4xlarge 8xlarge 12xlarge 16xlarge 24xlarge 32xlarge"},
-	{"c7i", 2048, "large xlarge 2xlarge 4xlarge 8xlarge 12xlarge 16xlarge 24xlarge 48xlarge"},
-	{"r4", 7808, "large xlarge 2xlarge 4xlarge 8xlarge 16xlarge"},
-	{"r5 r5a", 8192, "large xlarge 2xlarge 4xlarge 8xlarge 12xlarge 16xlarge 24xlarge"},
-	{"r6i", 8192, "large xlarge 2xlarge 4xlarge 8xlarge 12xlarge 16xlarge 24xlarge 32xlarge"},
-	{"r7i", 8192, "large xlarge 2xlarge 4xlarge 8xlarge 12xlarge 16xlarge 24xlarge 48xlarge"},
+// AutoDiskGiB returns the space that every instance of the type takes on its node.
+func (t Type) AutoDiskGiB() int64 {
+	if !t.AutoDisks {
+		return 0
+	}
+	return int64(len(t.DisksGiB)) * t.DisksGiB[0] // such disks have one size
 }
-
-// previous are the families that EC2 calls previous generation.
-var previous = []string{"t1", "m1", "m2", "m3", "m4", "c1", "c4", "r4"}
 
 // NewTypes returns EC2's instance types.
-func NewTypes() *Types {
-	t := &Types{byName: map[string]Type{}}
-	for line := range strings.SplitSeq(sized, ",") {
-		f := strings.Fields(line)
-		cpus, _ := strconv.Atoi(f[1])
-		mib, _ := strconv.Atoi(f[2])
-		t.add(f[0], cpus, mib)
+func NewTypes() *Types { return &Types{builtin: true} }
+
+func (t *Types) list() []Type {
+	if t.builtin {
+		all, _ := ec2Types()
+		return all
 	}
-	for _, f := range families {
-		for family := range strings.FieldsSeq(f.names) {
-			for size := range strings.FieldsSeq(f.sizes) {
-				t.add(family+"."+size, cpusOf(size), cpusOf(size)*f.mibPerCPU)
-			}
-		}
-	}
-	t.sort()
-	return t
+	return t.own
 }
 
-// cpusOf returns the CPUs of a size: large, xlarge, Nxlarge.
-func cpusOf(size string) int {
-	switch n := strings.TrimSuffix(size, "xlarge"); {
-	case size == "large":
-		return 2
-	case n == "":
-		return 4
-	default:
-		i, _ := strconv.Atoi(n)
-		return 4 * i
-	}
-}
-
-func (t *Types) add(name string, cpus, mib int) {
-	family, _, _ := strings.Cut(name, ".")
-	t.byName[name] = Type{
-		Name: name, CPUs: cpus, MemoryMiB: mib, Arch: "x86_64",
-		Burstable: burstable(family),
-		Current:   !slices.Contains(previous, family),
-	}
-}
-
-func (t *Types) sort() {
-	t.names = t.names[:0]
-	for name := range t.byName {
-		t.names = append(t.names, name)
-	}
-	slices.Sort(t.names)
+func findType(sorted []Type, name string) (int, bool) {
+	return slices.BinarySearchFunc(sorted, name, func(t Type, name string) int { return strings.Compare(t.Name, name) })
 }
 
 // Get returns the type of this name, and whether there is one.
 func (t *Types) Get(name string) (Type, bool) {
-	v, ok := t.byName[name]
-	return v, ok
+	all := t.list()
+	if at, ok := findType(all, name); ok {
+		return all[at], true
+	}
+	return Type{}, false
 }
 
-// All returns the types by name.
-func (t *Types) All() []Type {
-	out := make([]Type, len(t.names))
-	for i, name := range t.names {
-		out[i] = t.byName[name]
+// All returns a copy of the types, sorted by name.
+func (t *Types) All() []Type { return slices.Clone(t.list()) }
+
+// Names returns the names of all types, sorted.
+func (t *Types) Names() []string {
+	names := make([]string, len(t.list()))
+	for n, typ := range t.list() {
+		names[n] = typ.Name
 	}
-	return out
+	return names
+}
+
+// Add adds a type, or replaces the one of that name. Nobody else may be using t.
+func (t *Types) Add(typ Type) {
+	if t.builtin {
+		*t = Types{own: t.All()}
+	}
+	if at, ok := findType(t.own, typ.Name); ok {
+		t.own[at] = typ
+	} else {
+		t.own = slices.Insert(t.own, at, typ)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strings"
 
 	"eucad/store/textfile"
 )
@@ -49,15 +50,11 @@ func LoadTypes(f textfile.File) (_ *Types, warnings []error, _ error) {
 			continue
 		}
 		seen[e.Name] = i
-		t.add(e.Name, e.CPUs, e.MemoryMiB)
-		v := t.byName[e.Name]
-		if e.DisksGiB != nil {
-			v.DisksGiB = e.DisksGiB
-		}
-		v.Arch, v.Hypervisor = cmp.Or(e.Arch, v.Arch), e.Hypervisor
-		t.byName[e.Name] = v
+		family, _, _ := strings.Cut(e.Name, ".")
+		previous := func(o Type) bool { return !o.Current && strings.HasPrefix(o.Name, family+".") }
+		t.Add(Type{Name: e.Name, CPUs: e.CPUs, MemoryMiB: e.MemoryMiB, Arch: cmp.Or(e.Arch, "x86_64"), DisksGiB: e.DisksGiB,
+			Hypervisor: e.Hypervisor, Burstable: burstable(e.Name), Current: !slices.ContainsFunc(t.list(), previous)})
 	}
-	t.sort()
 	return t, warnings, nil
 }
 
@@ -78,6 +75,3 @@ func (e typeEntry) check() error {
 	}
 	return nil
 }
-
-// Names returns the names of all types, sorted.
-func (t *Types) Names() []string { return slices.Clone(t.names) }

@@ -1,6 +1,7 @@
 package cloud
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -47,5 +48,37 @@ func TestLoadTypes(t *testing.T) {
 				t.Error("EC2's own are gone")
 			}
 		})
+	}
+}
+
+func TestBuiltinTypes(t *testing.T) {
+	t.Parallel()
+	own, _, err := LoadTypes(textfile.File{Text: `[{"Name": "m5d.4xlarge", "CPUs": 1, "MemoryMiB": 256}]`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := own.Get("m5d.4xlarge"); got.DisksGiB != nil || got.AutoDisks {
+		t.Errorf("a replaced type keeps EC2's disks: %+v", got)
+	}
+	types := NewTypes()
+	for _, want := range []Type{
+		{Name: "m1.small", CPUs: 1, MemoryMiB: 1740},
+		{Name: "m5.large", CPUs: 2, MemoryMiB: 8192, Current: true},
+		{Name: "m5d.4xlarge", CPUs: 16, MemoryMiB: 65536, Current: true, DisksGiB: []int64{300, 300}, AutoDisks: true},
+		{Name: "x1e.xlarge", CPUs: 4, MemoryMiB: 124928, Current: true, DisksGiB: []int64{120}},
+	} {
+		want.Arch = "x86_64"
+		if got, _ := types.Get(want.Name); !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+	for _, name := range types.Names() {
+		typ, ok := types.Get(name)
+		s := ShareOf(name, typ.CPUs)
+		if !ok || typ.CPUs < 1 || typ.MemoryMiB < 512 || len(typ.DisksGiB) > maxTypeDisks ||
+			typ.AutoDisks && typ.AutoDiskGiB() == 0 || s.DiskOps.Best < s.DiskOps.Steady ||
+			s.DiskBytes.Best < s.DiskBytes.Steady {
+			t.Errorf("%s is %+v with %+v", name, typ, s)
+		}
 	}
 }

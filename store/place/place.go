@@ -355,13 +355,12 @@ func (n *Need) lacks(c *Candidate) string {
 // would if these were empty.
 func (f Fleet) Room(zone string, t cloud.Type) (free, most int) {
 	need := Need{Zone: zone, Arch: t.Arch, Hypervisor: t.Hypervisor}
-	fit := func(cpus, mib int) int { return max(min(cpus/t.CPUs, mib/t.MemoryMiB), 0) }
 	for i := range f {
 		c := &f[i]
 		need.Paravirtual = c.Node.Kind == cloud.XenPV // of an image that suits the node
 		if need.judgeKind(c.kind.Value()) == fits && !c.dedicated() {
-			free += fit(c.Assured().CPUs, c.Assured().MemoryMiB)
-			most += fit(c.Node.CPUs, c.Node.MemoryMiB)
+			free += Fit(&t, c.Assured())
+			most += Fit(&t, c.total())
 		}
 	}
 	return free, most

@@ -8,7 +8,7 @@ func (f Fleet) SpotRoom(zone string, t cloud.Type) (count int) {
 	judge := newJudge(&need)
 	for i := range f {
 		if c := &f[i]; judge.of(c) == fits {
-			count += min(c.Free().CPUs/t.CPUs, c.Free().MemoryMiB/t.MemoryMiB)
+			count += Fit(&t, c.Free())
 		}
 	}
 	return count

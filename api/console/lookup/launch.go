@@ -104,9 +104,10 @@ func TypeField(r *page.Request, architecture, virtualization string) (ui.Field, 
 		return cmp.Or(cmp.Compare(*a.VCpuInfo.DefaultVCpus, *b.VCpuInfo.DefaultVCpus),
 			cmp.Compare(*a.MemoryInfo.SizeInMiB, *b.MemoryInfo.SizeInMiB))
 	})
-	enough := false
+	enough, offered := false, offeredTypes(r)
 	for _, t := range types {
-		if architecture != "" && !slices.Contains(t.ProcessorInfo.SupportedArchitectures, architecture) ||
+		if len(offered) > 0 && !offered[*t.InstanceType] ||
+			architecture != "" && !slices.Contains(t.ProcessorInfo.SupportedArchitectures, architecture) ||
 			virtualization != "" && !slices.Contains(t.SupportedVirtualizationTypes, virtualization) {
 			continue
 		}
@@ -121,6 +122,19 @@ func TypeField(r *page.Request, architecture, virtualization string) (ui.Field, 
 		}
 	}
 	return f, nil
+}
+
+// offeredTypes returns the types that a node can run, or none if the caller cannot list them.
+func offeredTypes(r *page.Request) map[string]bool {
+	out, err := page.Call[wire.DescribeInstanceTypeOfferingsOutput](r, "ec2:DescribeInstanceTypeOfferings", nil)
+	if err != nil || out.NextToken != nil {
+		return nil
+	}
+	offered := map[string]bool{}
+	for _, o := range out.InstanceTypeOfferings {
+		offered[*o.InstanceType] = true
+	}
+	return offered
 }
 
 // KeyField offers the key pairs. The default is the newest.

@@ -59,7 +59,7 @@ func convert[To any](from any) (to To, err error) {
 // pools lists the pools of a fleet in the order of its configuration. "$Latest" and "$Default" are resolved each time,
 // unless the fleet's approval pins them.
 func (s *Server) pools(ctx context.Context, rx store.Rx, f *fleet) (all []pool, err error) {
-	origin := 0
+	origin, thinned := 0, false
 	for n, c := range f.config.LaunchTemplateConfigs {
 		p := pool{spec: c.LaunchTemplateSpecification}
 		if p.template, err = template.Resolve(ctx, rx, f.templateSpec(n)); err != nil {
@@ -78,6 +78,9 @@ func (s *Server) pools(ctx context.Context, rx store.Rx, f *fleet) (all []pool, 
 				p.weight = weightOf(&p, unitOf(f.config.TargetCapacitySpecification))
 				all = append(all, p)
 			}
+			if thinned = thinned || len(all) > maxPools; thinned {
+				all = onePerSize(all)
+			}
 			if len(all) > maxPools {
 				return nil, invalidConfig("The InstanceRequirements match too many instance types. Narrow them.")
 			}
@@ -87,6 +90,21 @@ func (s *Server) pools(ctx context.Context, rx store.Rx, f *fleet) (all []pool, 
 		return nil, invalidConfig("No instance type of this cloud meets the InstanceRequirements.")
 	}
 	return all, nil
+}
+
+// onePerSize keeps one of an override's types that have the same CPUs and memory, and so compete for the same nodes:
+// the first that needs the least disk space.
+func onePerSize(all []pool) (kept []pool) {
+	index := map[[3]int]int{}
+	for _, p := range all {
+		size := [3]int{p.origin, p.typ.CPUs, p.typ.MemoryMiB}
+		if at, ok := index[size]; !ok {
+			index[size], kept = len(kept), append(kept, p)
+		} else if p.typ.AutoDiskGiB() < kept[at].typ.AutoDiskGiB() {
+			kept[at] = p
+		}
+	}
+	return kept
 }
 
 // bySubnet returns an override for each subnet in the overrides' comma-separated lists, and at least one.
@@ -113,7 +131,7 @@ func (p *pool) requirements() *wire.InstanceRequirementsRequest {
 
 func (s *Server) typesOf(f *fleet, p *pool) []cloud.Type {
 	if r := p.requirements(); r != nil {
-		return slices.DeleteFunc(slices.Clone(s.Cfg.Types.All()), func(t cloud.Type) bool {
+		return slices.DeleteFunc(s.Cfg.Types.All(), func(t cloud.Type) bool {
 			return !meets(t, r) || !f.approval.covers(p, t)
 		})
 	}
@@ -244,7 +262,8 @@ func (s *Server) rank(ctx context.Context, tx store.Tx, all []pool, m market) ([
 		// Without a price list all prices are 0, and the smallest instances for each unit count as the cheapest.
 		byPrice := cmp.Or(cmp.Compare(a.price/a.weight, b.price/b.weight),
 			cmp.Compare(float64(a.typ.MemoryMiB)/a.weight, float64(b.typ.MemoryMiB)/b.weight),
-			cmp.Compare(float64(a.typ.CPUs)/a.weight, float64(b.typ.CPUs)/b.weight))
+			cmp.Compare(float64(a.typ.CPUs)/a.weight, float64(b.typ.CPUs)/b.weight),
+			cmp.Compare(a.typ.AutoDiskGiB(), b.typ.AutoDiskGiB()))
 		byRoom, byPriority := cmp.Compare(b.room, a.room), cmp.Compare(priority(a), priority(b))
 		switch m.strategy {
 		case prioritized:

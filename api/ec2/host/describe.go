@@ -8,6 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/place"
 )
 
 var filters = query.Fields[action.Tagged[cloud.DedicatedHost]]{
@@ -70,7 +71,7 @@ func (s *Server) addUse(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost
 	if node, ok, err := store.Nodes.Find(ctx, rx, h.Node); err != nil {
 		return err
 	} else if ok && h.State == cloud.HostAvailable {
-		size = cloud.Capacity{CPUs: node.CPUs, MemoryMiB: node.MemoryMiB}
+		size = cloud.Capacity{CPUs: node.CPUs, MemoryMiB: node.MemoryMiB, DiskGiB: node.DiskGiB}
 		free = size
 	}
 	for n := range on {
@@ -79,22 +80,20 @@ func (s *Server) addUse(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost
 			OwnerId: &i.AccountID})
 		if i.Node == h.Node || i.Next() == h.Node {
 			free.CPUs, free.MemoryMiB = max(free.CPUs-i.CPUs, 0), max(free.MemoryMiB-i.MemoryMiB, 0)
+			t, _ := s.Cfg.Types.Get(i.Type)
+			free.DiskGiB -= t.AutoDiskGiB()
 		}
 	}
 	w.HostProperties.TotalVCpus = new(int64(size.CPUs))
 	w.AvailableCapacity = &wire.AvailableCapacity{AvailableVCpus: new(int64(free.CPUs))}
 	for _, t := range s.types(h) {
-		if total := fit(size, t); total > 0 {
+		if total := int64(place.Fit(&t, size)); total > 0 {
 			w.AvailableCapacity.AvailableInstanceCapacity = append(w.AvailableCapacity.AvailableInstanceCapacity,
-				wire.InstanceCapacity{InstanceType: &t.Name, TotalCapacity: &total, AvailableCapacity: new(fit(free, t))})
+				wire.InstanceCapacity{InstanceType: &t.Name, TotalCapacity: &total,
+					AvailableCapacity: new(int64(place.Fit(&t, free)))})
 		}
 	}
 	return nil
-}
-
-// fit returns how many instances of a type fit in c.
-func fit(c cloud.Capacity, t cloud.Type) int64 {
-	return int64(min(c.CPUs/t.CPUs, c.MemoryMiB/t.MemoryMiB))
 }
 
 func onOff(on bool) string {

@@ -84,7 +84,8 @@ func (s *Server) allocateHosts(
 func (s *Server) allocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) error {
 	t := s.types(h)[0]
 	found, err := tx.TakeNode(ctx, h,
-		place.Need{Arch: t.Arch, Hypervisor: t.Hypervisor, CPUs: t.CPUs, MemoryMiB: t.MemoryMiB})
+		place.Need{Arch: t.Arch, Hypervisor: t.Hypervisor, CPUs: t.CPUs, MemoryMiB: t.MemoryMiB,
+			DiskGiB: t.AutoDiskGiB()})
 	if err != nil {
 		return err
 	}
@@ -102,7 +103,7 @@ func (s *Server) allocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHo
 // types returns the instance types that h supports, the smallest first.
 func (s *Server) types(h *cloud.DedicatedHost) []cloud.Type {
 	d := h.Dedication()
-	all := slices.DeleteFunc(slices.Clone(s.Cfg.Types.All()), func(t cloud.Type) bool { return !d.Supports(t.Name) })
+	all := slices.DeleteFunc(s.Cfg.Types.All(), func(t cloud.Type) bool { return !d.Supports(t.Name) })
 	slices.SortStableFunc(all, func(a, b cloud.Type) int { return cmp.Or(a.MemoryMiB-b.MemoryMiB, a.CPUs-b.CPUs) })
 	return all
 }
@@ -159,7 +160,8 @@ func (s *Server) modifyHosts(
 			return cloud.Faultf("InvalidHostConfiguration", "The host '%s' runs %s, which is of the type %s.", h.ID,
 				on[n].ID, on[n].Type)
 		}
-		if !slices.ContainsFunc(s.types(h), func(t cloud.Type) bool { return fit(h.Size, t) > 0 }) {
+		fits := func(t cloud.Type) bool { return t.CPUs <= h.Size.CPUs && t.MemoryMiB <= h.Size.MemoryMiB }
+		if !slices.ContainsFunc(s.types(h), fits) {
 			return cloud.Faultf("InvalidHostConfiguration", "The host '%s' is too small for %s.", h.ID,
 				cmp.Or(h.Type, h.Family))
 		}

@@ -132,7 +132,11 @@ func (s *Server) changeType(in *wire.ModifyInstanceAttributeInput) attributeChan
 			return cloud.Faultf("AttachmentLimitExceeded",
 				"The instance has %d network interfaces; a %s supports at most %d.", len(i.Interfaces), name, most)
 		}
-		if was, _ := s.Cfg.Types.Get(i.Type); !was.Burstable || !t.Burstable {
+		was, _ := s.Cfg.Types.Get(i.Type)
+		if was.AutoDisks != t.AutoDisks || t.AutoDisks && !slices.Equal(was.DisksGiB, t.DisksGiB) {
+			return action.Unsupported("Changing to an instance type with a different instance store")
+		}
+		if !was.Burstable || !t.Burstable {
 			if i.CreditSpec, err = creditSpec(nil, t); err != nil {
 				return err
 			}

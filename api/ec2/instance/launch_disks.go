@@ -2,6 +2,7 @@ package instance
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -76,7 +77,7 @@ func (l *launch) planDisks(ctx context.Context, tx store.Tx, ofImage []volume.Di
 			return nil, err
 		}
 	}
-	disks, err := l.useStorage(disks)
+	disks, err := l.useStorage(l.mapAutoDisks(disks))
 	if err != nil {
 		return nil, err
 	}
@@ -109,6 +110,21 @@ func orderDisks(disks []volume.Disk) {
 		}
 		return strings.Compare(a.Device, b.Device)
 	})
+}
+
+// mapAutoDisks maps the disks that the type always has, unless they are mapped. On EC2 they take no device name, so
+// they get names that clients do not choose for volumes: /dev/xvdca and up.
+func (l *launch) mapAutoDisks(disks []volume.Disk) []volume.Disk {
+	for n, next := 0, 0; l.typ.AutoDisks && n < len(l.typ.DisksGiB); n++ {
+		name := fmt.Sprint("ephemeral", n)
+		for ; !slices.ContainsFunc(disks, func(d volume.Disk) bool { return d.Virtual == name }); next++ {
+			device := fmt.Sprintf("/dev/xvdc%c", 'a'+next)
+			if !slices.ContainsFunc(disks, func(d volume.Disk) bool { return volume.SameDevice(d.Device, device) }) {
+				disks = append(disks, volume.Disk{Device: device, Virtual: name})
+			}
+		}
+	}
+	return disks
 }
 
 // useStorage gives disks of instance store what the instance's type has of that. Where it has

@@ -3,6 +3,7 @@ package instance
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,11 +11,12 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/store"
 	"eucad/store/cloud"
 )
 
 var typeActions = action.Table[*Server]{
-	"DescribeInstanceTypeOfferings": action.Call((*Server).describeInstanceTypeOfferings),
+	"DescribeInstanceTypeOfferings": action.Read((*Server).describeInstanceTypeOfferings),
 	"DescribeInstanceTypes":         action.Call((*Server).describeInstanceTypes),
 }
 
@@ -83,13 +85,13 @@ func wireType(t cloud.Type) wire.InstanceTypeInfo {
 		InstanceStorageSupported: new(len(t.DisksGiB) > 0), InstanceStorageInfo: instanceStorage(t),
 		EbsInfo: &wire.EbsInfo{EbsOptimizedSupport: new("default"), EbsOptimizedInfo: volumePace(t),
 			EncryptionSupport: new("supported"), NvmeSupport: new("unsupported"),
-			MaximumEbsAttachments: new(int64(maxDisks)), AttachmentLimitType: new("dedicated")},
+			MaximumEbsAttachments: new(maxAttachments(t)), AttachmentLimitType: new("dedicated")},
 		PlacementGroupInfo: &wire.PlacementGroupInfo{
 			SupportedStrategies: []string{"cluster", "partition", "spread"}},
 		HibernationSupported:          new(false),
 		BurstablePerformanceSupported: &t.Burstable,
-		DedicatedHostsSupported:       new(false),
-		AutoRecoverySupported:         new(true),
+		DedicatedHostsSupported:       new(true),
+		AutoRecoverySupported:         new(!t.AutoDisks),
 		SupportedInRegion:             new(true),
 		NitroEnclavesSupport:          new("unsupported"),
 		NitroTpmSupport:               new("unsupported"),
@@ -108,6 +110,14 @@ func wireType(t cloud.Type) wire.InstanceTypeInfo {
 	}
 }
 
+// maxAttachments returns how many volumes an instance can have besides the disks that it always has.
+func maxAttachments(t cloud.Type) int64 {
+	if t.AutoDisks {
+		return int64(maxDisks - len(t.DisksGiB))
+	}
+	return maxDisks
+}
+
 // freeTier reports whether AWS's free tier includes a type. It has no effect on prices here, but
 // configurations choose types by it.
 func freeTier(t cloud.Type) bool { return t.Name == "t2.micro" || t.Name == "t3.micro" }
@@ -119,8 +129,11 @@ func instanceStorage(t cloud.Type) *wire.InstanceStorageInfo {
 	}
 	w := &wire.InstanceStorageInfo{TotalSizeInGB: new(int64(0)), NvmeSupport: new("unsupported"),
 		EncryptionSupport: new("unsupported")}
-	for _, n := range t.DisksGiB {
-		w.Disks = append(w.Disks, wire.DiskInfo{Count: new(int64(1)), SizeInGB: &n, Type: new("hdd")})
+	for k, n := range t.DisksGiB {
+		if k == 0 || n != t.DisksGiB[k-1] {
+			w.Disks = append(w.Disks, wire.DiskInfo{Count: new(int64(0)), SizeInGB: &n, Type: new("hdd")})
+		}
+		*w.Disks[len(w.Disks)-1].Count++
 		*w.TotalSizeInGB += n
 	}
 	return w
@@ -171,7 +184,7 @@ func ofDisks(get func(*wire.DiskInfo) string) func(cloud.Type) []string {
 func typeHasNone(cloud.Type) []string { return nil }
 
 var typeFilters = query.Fields[cloud.Type]{
-	"auto-recovery-supported": typeIs("true"),
+	"auto-recovery-supported": func(t cloud.Type) []string { return action.YesNo(!t.AutoDisks) },
 	"bare-metal":              typeIs("false"),
 	"burstable-performance-supported": func(t cloud.Type) []string {
 		return action.YesNo(t.Burstable)
@@ -179,7 +192,7 @@ var typeFilters = query.Fields[cloud.Type]{
 	"current-generation": func(t cloud.Type) []string {
 		return action.YesNo(t.Current)
 	},
-	"dedicated-hosts-supported":      typeIs("false"),
+	"dedicated-hosts-supported":      typeIs("true"),
 	"ebs-info.attachment-limit-type": typeIs("dedicated"),
 	"ebs-info.ebs-optimized-info.baseline-bandwidth-in-mbps": func(t cloud.Type) []string {
 		return action.Number(*volumePace(t).BaselineBandwidthInMbps)
@@ -201,14 +214,14 @@ var typeFilters = query.Fields[cloud.Type]{
 	},
 	"ebs-info.ebs-optimized-support": typeIs("default"),
 	"ebs-info.encryption-support":    typeIs("supported"),
-	"ebs-info.maximum-ebs-attachments": func(cloud.Type) []string {
-		return action.Number(maxDisks)
+	"ebs-info.maximum-ebs-attachments": func(t cloud.Type) []string {
+		return action.Number(maxAttachments(t))
 	},
 	"ebs-info.nvme-support":            typeIs("unsupported"),
 	"free-tier-eligible":               func(t cloud.Type) []string { return action.YesNo(freeTier(t)) },
 	"hibernation-supported":            typeIs("false"),
 	"hypervisor":                       typeHasNone,
-	"instance-storage-info.disk.count": ofDisks(func(*wire.DiskInfo) string { return "1" }),
+	"instance-storage-info.disk.count": ofDisks(func(d *wire.DiskInfo) string { return fmt.Sprint(*d.Count) }),
 	"instance-storage-info.disk.size-in-gb": ofDisks(func(d *wire.DiskInfo) string {
 		return strconv.FormatInt(*d.SizeInGB, 10)
 	}),
@@ -257,21 +270,24 @@ var typeFilters = query.Fields[cloud.Type]{
 	"vcpu-info.valid-threads-per-core":            func(t cloud.Type) []string { return upToValues(t.MaxThreads()) },
 }
 
-// describeInstanceTypeOfferings tells where types are offered: every one everywhere.
+// describeInstanceTypeOfferings lists the types that a node of each location can run.
 func (s *Server) describeInstanceTypeOfferings(
-	ctx context.Context, in *wire.DescribeInstanceTypeOfferingsInput,
+	ctx context.Context, rx store.Rx, in *wire.DescribeInstanceTypeOfferingsInput,
 ) (*wire.DescribeInstanceTypeOfferingsOutput, error) {
 	kind := query.Val(in.LocationType)
-	var places []string
+	zones := map[string]string{} // by location
 	switch kind {
 	case "", "region":
-		kind, places = "region", []string{s.Cfg.Region}
+		kind, zones[s.Cfg.Region] = "region", ""
 	case "availability-zone":
-		places = s.Cfg.Zones()
+		for _, z := range s.Cfg.Zones() {
+			zones[z] = z
+		}
 	case "availability-zone-id":
 		for _, z := range s.Cfg.Zones() {
-			places = append(places, cloud.ZoneID(s.Cfg.Region, z))
+			zones[cloud.ZoneID(s.Cfg.Region, z)] = z
 		}
+	case "outpost":
 	default:
 		return nil, action.Invalid("LocationType", kind, "It must be region, availability-zone or availability-zone-id.")
 	}
@@ -283,10 +299,17 @@ func (s *Server) describeInstanceTypeOfferings(
 	if err != nil {
 		return nil, err
 	}
+	fleet, err := rx.ReadFleet(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var offers []offer
+	places := slices.Sorted(maps.Keys(zones))
 	for _, t := range s.Cfg.Types.All() {
-		for _, p := range slices.Sorted(slices.Values(places)) {
-			offers = append(offers, offer{t.Name, p})
+		for _, p := range places {
+			if fleet.Offers(zones[p], t) {
+				offers = append(offers, offer{t.Name, p})
+			}
 		}
 	}
 	page, next, err := query.Page(ctx, action.Keep(offers, match), func(o offer) string {

@@ -83,7 +83,7 @@ func (s *Server) newReservation(instanceType string, count int64, disks bool) (c
 	r := cloud.CapacityReservation{Type: t.Name, Arch: t.Arch, Hypervisor: t.Hypervisor, EphemeralStorage: disks,
 		Size: cloud.Capacity{CPUs: t.CPUs, MemoryMiB: t.MemoryMiB}}
 	for _, gib := range t.DisksGiB {
-		if disks {
+		if disks || t.AutoDisks {
 			r.Size.DiskGiB += gib
 		}
 	}

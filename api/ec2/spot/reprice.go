@@ -29,6 +29,7 @@ type priced struct {
 	zones     []string
 	list      []usage.Price
 	byPolicy  bool
+	routine   bool // the zones, the list and byPolicy are as in the pass before
 }
 
 func (m *Market) repriceDue() bool {
@@ -46,8 +47,9 @@ func (m *Market) Reprice(ctx context.Context) error {
 		return nil
 	}
 	next.list = list.Prices
-	all := was.allAt.IsZero() || next.byPolicy != was.byPolicy || !slices.Equal(next.zones, was.zones) ||
-		!reflect.DeepEqual(next.list, was.list) || next.byPolicy && next.at.Sub(was.allAt) >= repriceAllEvery
+	next.routine = !was.allAt.IsZero() && next.byPolicy == was.byPolicy && slices.Equal(next.zones, was.zones) &&
+		reflect.DeepEqual(next.list, was.list)
+	all := !next.routine || next.byPolicy && next.at.Sub(was.allAt) >= repriceAllEvery
 	if all {
 		next.allAt = next.at
 	}
@@ -74,6 +76,16 @@ func (m *Market) reprice(ctx context.Context, list *usage.Prices, pass *priced, 
 			if fleet, err = rx.ReadFleet(ctx); err != nil {
 				return err
 			}
+		}
+		if all && pass.routine { // spare the history the types that nobody can launch or waits for
+			used, err := rx.SpotTypesInUse(ctx)
+			if err != nil {
+				return err
+			}
+			types = slices.DeleteFunc(types, func(name string) bool {
+				t, _ := m.Cfg.Types.Get(name)
+				return !fleet.Offers("", t) && !slices.Contains(used, name)
+			})
 		}
 		for _, zone := range pass.zones {
 			loads[zone] = fleet.Load(zone, rx.Now())

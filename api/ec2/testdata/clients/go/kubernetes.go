@@ -97,7 +97,7 @@ func karpenter() {
 		LocationType: "availability-zone"}); p.HasMorePages(); {
 		offers += len(must(p.NextPage(ctx)).InstanceTypeOfferings)
 	}
-	is(offers, 2*kinds) // there are two zones
+	is(offers > 0 && offers < kinds, true) // the nodes are too small for most types
 	subnet := one(must(cloud.DescribeSubnets(ctx, &ec2.DescribeSubnetsInput{
 		Filters: where("tag:"+cluster, "owned")})).Subnets)
 	is(*subnet.AvailabilityZoneId != "" && *subnet.AvailableIpAddressCount > 0, true)
