@@ -57,6 +57,11 @@ func testLimits(t *testing.T, c *site) {
 		}
 		return b.String()
 	}
+	fleet := "Action=CreateFleet&LaunchTemplateConfigs.1.LaunchTemplateSpecification.LaunchTemplateName=web" +
+		"&TargetCapacitySpecification.TotalTargetCapacity=1&TargetCapacitySpecification.DefaultTargetCapacityType=spot"
+	for n := range 301 {
+		fleet += fmt.Sprintf("&LaunchTemplateConfigs.1.Overrides.%d.ImageId=ami-#1", n+1)
+	}
 	c.must(run)
 	c.settle()
 	c.must("Action=StopInstances&InstanceId.1=i-#1")
@@ -89,6 +94,8 @@ func testLimits(t *testing.T, c *site) {
 		{"tags of many", c.tagGroups("Action=CreateTags", many, maxTags-1, 1), ""},
 		{"tags of many", c.tagGroups("Action=DeleteTags", many, 0, 0), "InvalidParameterValue"},
 		{"tags of many", c.tagGroups("Action=DeleteTags", many-1, 0, 0), ""},
+		{"overrides", fleet + "&Type=maintain", "InvalidFleetConfig"},
+		{"overrides", fleet + "&Type=instant", ""},
 		{"instances", "Action=StopInstances" + ids(maxLaunch+1), "InvalidParameterValue"},
 		{"instances", "Action=StopInstances" + ids(maxLaunch), "InvalidInstanceID.NotFound"},
 	} {

@@ -206,7 +206,7 @@ func (p probe) id(name string) {
 
 // description checks EC2's limit of 255 characters.
 func (p probe) description() {
-	unlimited := []string{"CreateSubnetCidrReservation", "ExportImage", "ImportImage", "ImportSnapshot",
+	unlimited := []string{"CreateSubnetCidrReservation", "ImportImage", "ImportSnapshot",
 		"ReportInstanceStatus"}
 	for _, name := range []string{"Description", "GroupDescription", "VersionDescription"} {
 		if p.has(name) && !slices.Contains(unlimited, p.action) {

@@ -202,9 +202,13 @@ func checkTemplates(fleetType string, c *wire.CreateFleetInput) error {
 			}
 		}
 	}
-	if len(c.LaunchTemplateConfigs) > maxTemplates || overrides > maxOverrides {
+	limit := maxOverrides
+	if fleetType == cloud.FleetInstant { // EC2 documents none
+		limit = maxPools
+	}
+	if len(c.LaunchTemplateConfigs) > maxTemplates || overrides > limit {
 		return invalidConfig("A fleet can have at most " + strconv.Itoa(maxTemplates) + " launch templates and " +
-			strconv.Itoa(maxOverrides) + " overrides.")
+			strconv.Itoa(limit) + " overrides.")
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ type Server struct {
 func New(e *action.Env) *Server { return &Server{e, &instance.Server{Env: e}} }
 
 // maxDeletions is EC2's limit of fleets in one DeleteFleets request.
-const maxDeletions = 100
+const maxDeletions = 125
 
 // A fleet is a stored fleet with its decoded configuration.
 type fleet struct {

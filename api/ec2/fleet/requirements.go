@@ -24,6 +24,7 @@ func checkRequirements(r *wire.InstanceRequirementsRequest) error {
 	rest.VCpuCount, rest.MemoryMiB, rest.MemoryGiBPerVCpu = nil, nil, nil
 	rest.AllowedInstanceTypes, rest.ExcludedInstanceTypes, rest.InstanceGenerations = nil, nil, nil
 	rest.BareMetal, rest.BurstablePerformance, rest.LocalStorage = nil, nil, nil
+	rest.AcceleratorCount, rest.NetworkInterfaceCount, rest.TotalLocalStorageGB = nil, nil, nil
 	for field, v := range reflect.ValueOf(rest).Fields() {
 		if !v.IsZero() && !(v.Type() == reflect.TypeFor[*bool]() && !v.Elem().Bool()) {
 			return action.Unsupported("InstanceRequirements." + field.Name)
@@ -61,7 +62,13 @@ func meets(t cloud.Type, r *wire.InstanceRequirementsRequest) bool {
 	if t.Current {
 		generation = "current"
 	}
-	return within(int64(t.CPUs), r.VCpuCount.Min, r.VCpuCount.Max) &&
+	accelerators, nics := query.Val(r.AcceleratorCount), query.Val(r.NetworkInterfaceCount)
+	storage, total := query.Val(r.TotalLocalStorageGB), 0.0
+	for _, size := range t.DisksGiB {
+		total += float64(size)
+	}
+	return within(int64(t.CPUs), r.VCpuCount.Min, r.VCpuCount.Max) && within(0, accelerators.Min, accelerators.Max) &&
+		within(int64(t.MaxInterfaces()), nics.Min, nics.Max) && within(total, storage.Min, storage.Max) &&
 		within(int64(t.MemoryMiB), r.MemoryMiB.Min, r.MemoryMiB.Max) &&
 		within(float64(t.MemoryMiB)/1024/float64(t.CPUs), ratio.Min, ratio.Max) &&
 		allows(r.BurstablePerformance, "excluded", t.Burstable) && allows(r.BareMetal, "excluded", false) &&

@@ -56,7 +56,7 @@ func (q *ruleRequest) rules() ([]askedRule, error) {
 	if cloud.CheckID("sg", *q.sourceName) == nil {
 		pair[0].GroupId, pair[0].GroupName = q.sourceName, nil
 	}
-	if query.Val(q.protocol) != "" {
+	if query.Val(q.protocol) != "" || q.from != nil || q.to != nil {
 		return parsePermissions([]wire.IpPermission{{IpProtocol: q.protocol, FromPort: q.from, ToPort: q.to,
 			UserIdGroupPairs: pair}}, q.egress)
 	}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 
 	"eucad/api/ec2/action"
@@ -48,8 +47,7 @@ func (s *Server) allocateHosts(
 	case in.Quantity == nil:
 		return nil, action.Missing("Quantity")
 	case *in.Quantity < 1 || *in.Quantity > maxHosts:
-		return nil, action.Invalid("quantity", strconv.FormatInt(*in.Quantity, 10),
-			"It must be from 1 to "+strconv.Itoa(maxHosts)+".")
+		return nil, cloud.Faultf("InvalidQuantity", "The quantity must be from 1 to %d, not %d.", maxHosts, *in.Quantity)
 	case query.Val(in.InstanceType)+query.Val(in.InstanceFamily) == "":
 		return nil, action.Missing("InstanceType")
 	}
@@ -124,6 +122,9 @@ func (s *Server) configure(h *cloud.DedicatedHost, in *wire.ModifyHostsInput) er
 		case "on", "off":
 			*f.to = v == "on"
 		default:
+			if f.to == &h.AutoPlacement {
+				return cloud.Faultf("InvalidAutoPlacement", "AutoPlacement must be on or off.")
+			}
 			return action.Invalid(f.name, v, "It must be on or off.")
 		}
 	}

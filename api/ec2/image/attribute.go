@@ -57,6 +57,8 @@ func (s *Server) describeImageAttribute(
 		out.TpmSupport = text("")
 	case "uefiData":
 		out.UefiData = text("")
+	case "lastLaunchedTime":
+		return nil, action.Unsupported("The attribute lastLaunchedTime")
 	case "":
 		return nil, action.Missing("Attribute")
 	default:
@@ -146,6 +148,8 @@ func setLaunch(m *cloud.Image, p wire.LaunchPermission, add bool, limits *cloud.
 	switch {
 	case query.Val(p.OrganizationArn) != "" || query.Val(p.OrganizationalUnitArn) != "":
 		return action.Unsupported("A launch permission for an organization")
+	case add && m.State == cloud.ImageDisabled:
+		return cloud.Faultf("InvalidAMIID.Unavailable", "The image '%s' is disabled and cannot be shared.", m.ID)
 	case group == "all" && id == "":
 		m.Public = add
 	case group != "":
@@ -173,9 +177,6 @@ func unifyImageAttribute(in *wire.ModifyImageAttributeInput) error {
 	if len(in.OrganizationArns)+len(in.OrganizationalUnitArns) > 0 {
 		return action.Unsupported("A launch permission for an organization")
 	}
-	if op := query.Val(in.OperationType); op != "" && op != "add" && op != "remove" {
-		return action.Invalid("operationType", op, "It must be add or remove.")
-	}
 	var list []wire.LaunchPermission
 	for _, id := range in.UserIds {
 		list = append(list, wire.LaunchPermission{UserId: &id})
@@ -183,21 +184,20 @@ func unifyImageAttribute(in *wire.ModifyImageAttributeInput) error {
 	for _, g := range in.UserGroups {
 		list = append(list, wire.LaunchPermission{Group: &g})
 	}
+	p := query.Val(in.LaunchPermission)
+	if err := action.MergeSharing(in.OperationType, list, &p.Add, &p.Remove); err != nil {
+		return err
+	}
+	if len(list) > 0 {
+		in.LaunchPermission = &p
+	}
 	switch name := query.Val(in.Attribute); {
+	case len(list) > 0 && (name == "description" || name == "imdsSupport"):
+		return cloud.Faultf("InvalidParameterCombination", "UserId and UserGroup are for the attribute launchPermission.")
 	case name == "description" && in.Value != nil:
 		in.Description = &wire.AttributeValue{Value: in.Value}
 	case name == "imdsSupport" && in.Value != nil:
 		in.ImdsSupport = &wire.AttributeValue{Value: in.Value}
-	case (name == "launchPermission" || name == "") && len(list) > 0:
-		in.LaunchPermission = &wire.LaunchPermissionModifications{}
-		switch op := query.Val(in.OperationType); op {
-		case "add":
-			in.LaunchPermission.Add = list
-		case "remove":
-			in.LaunchPermission.Remove = list
-		default:
-			return action.Invalid("operationType", op, "It must be add or remove.")
-		}
 	case name == "" || name == "launchPermission" || name == "description" || name == "imdsSupport":
 	case slices.Contains(fixedAttributes, name):
 		return action.Invalid("attribute", name, "It cannot be changed.")

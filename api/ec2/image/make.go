@@ -123,6 +123,9 @@ func (s *Server) mapInstance(
 		case change.NoDevice != nil && at >= 0:
 			out = slices.Delete(out, at, at+1)
 			continue
+		case at >= 0 && out[at].VolumeID == "": // only a mapping, which the request replaces
+			out = slices.Delete(out, at, at+1)
+			fallthrough
 		case at < 0:
 			im, _, err := s.imageMapping(ctx, tx, i.RootDevice, change)
 			if err != nil {
@@ -136,7 +139,7 @@ func (s *Server) mapInstance(
 			return nil, err
 		}
 		if ebs == nil {
-			continue
+			return nil, volume.BadMapping("%s has a volume, so it cannot be instance store", device)
 		}
 		im := &out[at]
 		if err := s.checkSameKey(ctx, tx.Rx, im, query.Val(ebs.KmsKeyId)); err != nil {
@@ -149,6 +152,8 @@ func (s *Server) mapInstance(
 		case query.Val(ebs.SnapshotId) != "":
 			return nil, volume.BadMapping("%s: a snapshot cannot be specified for a device that has an attached volume",
 				device)
+		case v.Encrypted && !im.Encrypted:
+			return nil, volume.BadMapping("%s: the volume is not encrypted; use CopyImage to encrypt the image", device)
 		case v.SizeGiB < im.SizeGiB:
 			return nil, volume.BadMapping("%s: a volume of %d GiB is smaller than the instance's, which has %d", device,
 				v.SizeGiB, im.SizeGiB)
@@ -186,7 +191,7 @@ func (s *Server) copyImage(
 ) (*wire.CopyImageOutput, error) {
 	switch {
 	case *in.SourceRegion != s.Cfg.Region:
-		return nil, action.Invalid("SourceRegion", *in.SourceRegion, "The only region is "+s.Cfg.Region+".")
+		return nil, cloud.Faultf("InvalidRegion", "The SourceRegion must be %s, the only region.", s.Cfg.Region)
 	case query.Val(in.DestinationOutpostArn)+query.Val(in.DestinationAvailabilityZone)+
 		query.Val(in.DestinationAvailabilityZoneId) != "":
 		return nil, action.Unsupported("An image in a zone or on an Outpost")
@@ -316,7 +321,13 @@ func (s *Server) enableImageDeprecation(
 		return nil, action.Invalid("DeprecateAt", in.DeprecateAt.UTC().Format(query.TimeFormat),
 			"It must be in the future, by at most 10 years.")
 	}
-	err := change(ctx, tx, *in.ImageId, func(m *cloud.Image) error { m.Deprecated = at; return nil })
+	err := change(ctx, tx, *in.ImageId, func(m *cloud.Image) error {
+		if m.Public && at.After(m.Created.AddDate(2, 0, 0)) {
+			return action.Invalid("DeprecateAt", action.Instant(at)[0], "A public image's limit is 2 years after its creation.")
+		}
+		m.Deprecated = at
+		return nil
+	})
 	return &wire.EnableImageDeprecationOutput{Return: new(true)}, err
 }
 

@@ -1,10 +1,12 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/volume"
@@ -78,7 +80,7 @@ func source(t *cloud.Transfer, b *wire.UserBucket, url, format *string) error {
 func (s *Server) importSnapshot(
 	ctx context.Context, tx store.Tx, in *wire.ImportSnapshotInput,
 ) (*wire.ImportSnapshotOutput, error) {
-	if err := volume.CheckKey(in.Encrypted, in.KmsKeyId); err != nil {
+	if err := cmp.Or(refuseRole(in.RoleName), volume.CheckKey(in.Encrypted, in.KmsKeyId)); err != nil {
 		return nil, err
 	}
 	if in.DiskContainer == nil {
@@ -121,12 +123,17 @@ func (s *Server) importImage(
 		return nil, action.Unsupported("An import that does not have exactly one disk (DiskContainers)")
 	case query.Val(in.DiskContainers[0].SnapshotId) != "":
 		return nil, action.Unsupported("A snapshot as the source of an import (use RegisterImage)")
-	case strings.EqualFold(query.Val(in.Platform), "Windows"):
-		return nil, action.Unsupported("A Windows image")
-	case query.Val(in.LicenseType) != "" || len(in.LicenseSpecifications) > 0 || query.Val(in.UsageOperation) != "":
+	case cmp.Or(query.Val(in.DiskContainers[0].DeviceName), "/dev/sda1") != "/dev/sda1":
+		return nil, action.Unsupported("A DeviceName other than /dev/sda1")
+	case cmp.Or(query.Val(in.Hypervisor), cloud.HypervisorType) != cloud.HypervisorType:
+		return nil, action.Invalid("Hypervisor", *in.Hypervisor, "The valid value is xen.")
+	case !strings.EqualFold(cmp.Or(query.Val(in.Platform), "Linux"), "Linux"):
+		return nil, action.Unsupported("A platform other than Linux")
+	case cmp.Or(query.Val(in.LicenseType), "BYOL") != "BYOL" ||
+		len(in.LicenseSpecifications) > 0 || query.Val(in.UsageOperation) != "":
 		return nil, action.Unsupported("An image license")
 	}
-	if err := volume.CheckKey(in.Encrypted, in.KmsKeyId); err != nil {
+	if err := cmp.Or(refuseRole(in.RoleName), volume.CheckKey(in.Encrypted, in.KmsKeyId)); err != nil {
 		return nil, err
 	}
 	t := cloud.Transfer{Description: query.Val(in.Description)}
@@ -169,6 +176,12 @@ func (s *Server) exportImage(
 		Format: query.Val(in.DiskImageFormat)}
 	if !slices.Contains([]string{"RAW", "VHD", "VMDK"}, t.Format) {
 		return nil, action.Invalid("DiskImageFormat", t.Format, "It must be RAW, VHD or VMDK.")
+	}
+	if utf8.RuneCountInString(t.Description) > 255 {
+		return nil, action.Invalid("Description", t.Description, "It can have at most 255 characters.")
+	}
+	if err := refuseRole(in.RoleName); err != nil {
+		return nil, err
 	}
 	if in.S3ExportLocation == nil || query.Val(in.S3ExportLocation.S3Bucket) == "" {
 		return nil, action.Missing("S3ExportLocation.S3Bucket")
@@ -287,4 +300,12 @@ func (s *Server) cancelExportTask(
 ) (*wire.CancelExportTaskOutput, error) {
 	_, err := cancel(ctx, tx, *in.ExportTaskId, cloud.ExportImage)
 	return nil, err
+}
+
+// refuseRole accepts only EC2's default, which Terraform always sends: a transfer has its caller's permissions.
+func refuseRole(name *string) error {
+	if cmp.Or(query.Val(name), "vmimport") != "vmimport" {
+		return action.Unsupported("A RoleName other than vmimport")
+	}
+	return nil
 }

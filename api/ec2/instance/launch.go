@@ -54,6 +54,9 @@ type launch struct {
 
 // newLaunch checks a request.
 func (s *Server) newLaunch(ctx context.Context, in *wire.RunInstancesInput) (l *launch, err error) {
+	if query.Val(in.AdditionalInfo) != "" {
+		return nil, action.Unsupported("AdditionalInfo")
+	}
 	if in.LaunchTemplate == nil && !action.IsImageAlias(query.Val(in.ImageId)) {
 		return s.readLaunch(in, nil)
 	}

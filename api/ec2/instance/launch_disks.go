@@ -24,6 +24,9 @@ func imageDisks(ctx context.Context, tx store.Tx, m cloud.Image) ([]volume.Disk,
 	}
 	disks := []volume.Disk{root}
 	for _, im := range m.Mappings {
+		if im.VolumeType == "gp2" { // CreateImage may have recorded the baseline, which a launch cannot set
+			im.IOPS = 0
+		}
 		switch {
 		case im.Device == m.RootDevice:
 			disks[0].Volume.SizeGiB = max(im.SizeGiB, root.Volume.SizeGiB)

@@ -82,7 +82,7 @@ func (f *found) read(ctx context.Context, tx store.Tx, s *Server, l *launch) (er
 	if f.disks, err = imageDisks(ctx, tx, f.image); err != nil {
 		return err
 	}
-	if f.subnets, err = l.subnetsFor(ctx, tx); err != nil {
+	if f.subnets, err = l.subnetsFor(ctx, tx, s.Cfg.Zones()); err != nil {
 		return err
 	}
 	for _, sub := range f.subnets {

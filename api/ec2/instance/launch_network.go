@@ -107,7 +107,7 @@ func readNIC(in *wire.InstanceNetworkInterfaceSpecification) (n nicSpec, err err
 		return n, action.Unsupported("The interface type '" + cloud.Clip(*in.InterfaceType) + "'")
 	case query.Val(in.NetworkCardIndex) != 0:
 		return n, action.Unsupported("A NetworkCardIndex other than 0")
-	case query.Val(in.AssociateCarrierIpAddress) || in.EnaSrdSpecification != nil ||
+	case query.Val(in.AssociateCarrierIpAddress) || query.Val(query.Val(in.EnaSrdSpecification).EnaSrdEnabled) ||
 		in.ConnectionTrackingSpecification != nil || in.EnaQueueCount != nil:
 		return n, action.Unsupported("A carrier address, ENA Express or connection tracking setting of an interface")
 	}
@@ -177,9 +177,9 @@ func (l *launch) checkNICs() error {
 	for i := range l.nics {
 		n := &l.nics[i]
 		switch {
-		case n.index != int64(i):
+		case l.nics[0].index != 0 || n.index > 31 || i > 0 && n.index == l.nics[i-1].index:
 			return cloud.Faultf("InvalidParameterValue",
-				"The device indices of the network interfaces must be 0, 1, 2 and so on, each once.")
+				"The device indices of the network interfaces must start at 0, differ, and be at most 31.")
 		case query.Val(n.public) && len(l.nics) > 1:
 			return cloud.Faultf("InvalidParameterCombination",
 				"The associatePublicIPAddress parameter can only be specified for an instance with one network interface.")
@@ -204,7 +204,7 @@ func (l *launch) checkNICs() error {
 }
 
 // subnetsFor returns the subnets in one of which the primary interface may be.
-func (l *launch) subnetsFor(ctx context.Context, tx store.Tx) ([]cloud.Subnet, error) {
+func (l *launch) subnetsFor(ctx context.Context, tx store.Tx, zones []string) ([]cloud.Subnet, error) {
 	n := l.nics[0]
 	id := n.subnetID
 	if n.existing != "" {
@@ -234,6 +234,8 @@ func (l *launch) subnetsFor(ctx context.Context, tx store.Tx) ([]cloud.Subnet, e
 	switch {
 	case len(subs) > 0:
 		return subs, nil
+	case slices.Contains(zones, l.zone):
+		return nil, cloud.Faultf("InvalidInput", "No default subnet for availability zone: '%s'.", l.zone)
 	case l.zone != "":
 		return nil, cloud.Faultf("InvalidParameterValue", "Invalid availability zone: [%s]", cloud.Clip(l.zone))
 	}

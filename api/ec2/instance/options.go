@@ -62,19 +62,21 @@ func (s *Server) modifyInstanceMaintenanceOptions(
 	ctx context.Context, tx store.Tx, in *wire.ModifyInstanceMaintenanceOptionsInput,
 ) (*wire.ModifyInstanceMaintenanceOptionsOutput, error) {
 	switch {
-	case query.Val(in.RebootMigration) != "":
+	case cmp.Or(query.Val(in.RebootMigration), "disabled") != "disabled":
 		return nil, action.Unsupported("RebootMigration")
-	case query.Val(in.AutoRecovery) == "": // not what it defaults to at launch
+	case query.Val(in.AutoRecovery) == "" && in.RebootMigration == nil: // not what it defaults to at launch
 		return nil, action.Missing("AutoRecovery")
 	}
 	off, err := noAutoRecovery(query.Val(in.AutoRecovery))
 	if err != nil {
 		return nil, err
 	}
-	out := &wire.ModifyInstanceMaintenanceOptionsOutput{InstanceId: in.InstanceId,
-		AutoRecovery: wireMaintenance(off).AutoRecovery}
+	out := &wire.ModifyInstanceMaintenanceOptionsOutput{InstanceId: in.InstanceId, RebootMigration: in.RebootMigration}
 	return out, modifyInstance(ctx, tx, in.InstanceId, func(i *cloud.Instance) error {
-		i.NoAutoRecovery = off
+		if query.Val(in.AutoRecovery) != "" {
+			i.NoAutoRecovery = off
+		}
+		out.AutoRecovery = wireMaintenance(i.NoAutoRecovery).AutoRecovery
 		return nil
 	})
 }

@@ -213,6 +213,10 @@ func (l *launch) useImage(f *found) error {
 	if err := l.typ.RunsOn(cloud.Xen); m.Paravirtual && err != nil {
 		return err
 	}
+	if m.Arch == "arm64" && l.typ.Arch == "x86_64" {
+		return cloud.Faultf("InvalidParameterValue", "The architecture '%s' of the specified instance type does not match "+
+			"the architecture '%s' of the specified AMI.", l.typ.Arch, m.Arch)
+	}
 	b.ImageID = m.ID
 	b.Arch = m.Arch
 	b.RootDevice = m.RootDevice

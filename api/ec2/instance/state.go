@@ -129,6 +129,9 @@ func (s *Server) stopInstances(
 func (s *Server) startInstances(
 	ctx context.Context, tx store.Tx, in *wire.StartInstancesInput,
 ) (*wire.StartInstancesOutput, error) {
+	if query.Val(in.AdditionalInfo) != "" {
+		return nil, action.Unsupported("AdditionalInfo")
+	}
 	out, err := changeStates(ctx, tx, in.InstanceIds, func(i *cloud.Instance) (bool, error) {
 		switch {
 		case i.State == cloud.Running || i.State == cloud.Pending || i.Imaging != "":

@@ -18,7 +18,7 @@ func setTenancy(t *cloud.Tenancy, p *wire.Placement) error {
 	case query.Val(p.HostResourceGroupArn) != "":
 		return action.Unsupported("HostResourceGroupArn")
 	case affinity != "" && affinity != "default" && affinity != "host":
-		return action.Invalid("Affinity", affinity, "Valid values are default and host.")
+		return cloud.Faultf("InvalidAffinity", "The affinity must be default or host, not '%s'.", cloud.Clip(affinity))
 	case tenancy != "" && tenancy != "default" && tenancy != "host":
 		return action.Unsupported("The tenancy '" + cloud.Clip(tenancy) + "'")
 	case tenancy == "default" && (host != "" || affinity == "host"):
@@ -56,7 +56,7 @@ func checkTenancy(ctx context.Context, tx store.Tx, i *cloud.Instance, spot bool
 		return cloud.Faultf("UnsupportedInstanceTypeOnHost", "The host '%s' does not support the instance type %s.",
 			h.ID, i.Type)
 	case !slices.ContainsFunc(subnets, func(u cloud.Subnet) bool { return u.Zone == h.Zone }):
-		return cloud.Faultf("InvalidParameterCombination", "The host '%s' is in %s, and the instance is not.", h.ID,
+		return cloud.Faultf("ZonesMismatched", "The host '%s' is in %s, and the instance is not.", h.ID,
 			h.Zone)
 	}
 	return nil

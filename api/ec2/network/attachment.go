@@ -20,7 +20,8 @@ func (s *Server) attachNetworkInterface(
 	ctx context.Context, tx store.Tx, in *wire.AttachNetworkInterfaceInput,
 ) (*wire.AttachNetworkInterfaceOutput, error) {
 	switch {
-	case query.Val(in.NetworkCardIndex) != 0 || in.EnaQueueCount != nil || in.EnaSrdSpecification != nil:
+	case query.Val(in.NetworkCardIndex) != 0 || in.EnaQueueCount != nil ||
+		query.Val(query.Val(in.EnaSrdSpecification).EnaSrdEnabled):
 		return nil, action.Unsupported("A NetworkCardIndex other than 0, an ENA queue count and ENA Express")
 	case *in.DeviceIndex < 1 || *in.DeviceIndex > 31:
 		return nil, cloud.Faultf("InvalidParameterValue",

@@ -34,9 +34,15 @@ func (s *Server) createFlowLogs(
 	}
 	l.AccountID, l.Created = action.Account(ctx), tx.Now()
 	name, _ := l.Bucket()
+	out := &wire.CreateFlowLogsOutput{ClientToken: in.ClientToken, FlowLogIds: []string{},
+		Unsuccessful: []wire.UnsuccessfulItem{}}
 	switch owner, ok := s.BucketOwner(name); {
-	case !ok:
-		return nil, cloud.Faultf("LogDestinationNotFound", "LogDestination: %s does not exist", cloud.Clip(name))
+	case !ok: // EC2 reports this for each resource, with a status as its code
+		for _, id := range in.ResourceIds {
+			out.Unsuccessful = append(out.Unsuccessful, wire.UnsuccessfulItem{ResourceId: &id,
+				Error: &wire.UnsuccessfulItemError{Code: new("400"), Message: new("LogDestination: " + name + " does not exist")}})
+		}
+		return out, nil
 	case owner != l.AccountID:
 		return nil, cloud.Faultf("LogDestinationPermissionIssue",
 			"LogDestination: the bucket %s belongs to another account",
@@ -45,8 +51,6 @@ func (s *Server) createFlowLogs(
 	if err := s.CheckObjectAccess(ctx, tx.Rx, "s3:PutObject", name, l.File(s.Cfg.Region, tx.Now(), "")); err != nil {
 		return nil, err
 	}
-	out := &wire.CreateFlowLogsOutput{ClientToken: in.ClientToken, FlowLogIds: []string{},
-		Unsuccessful: []wire.UnsuccessfulItem{}}
 	for _, id := range in.ResourceIds {
 		l.ID, l.Resource = cloud.NewID("fl"), id
 		err := addFlowLog(ctx, tx, *in.ResourceType, l)
@@ -86,12 +90,19 @@ func readFlowLog(in *wire.CreateFlowLogsInput) (l cloud.FlowLog, err error) {
 		return l, action.Invalid("TrafficType", l.Traffic, "It must be ACCEPT, REJECT or ALL.")
 	}
 	switch to := query.Val(in.LogDestinationType); {
+	case in.LogGroupName != nil && in.LogDestination != nil:
+		return l, cloud.Faultf("InvalidParameter", "Please only provide LogGroupName or only provide LogDestination.")
+	case in.LogGroupName == nil && in.LogDestination == nil:
+		return l, cloud.Faultf("InvalidParameter", "LogDestination can't be empty if LogGroupName is not provided.")
+	case in.LogGroupName != nil && to == "s3":
+		return l, cloud.Faultf("InvalidParameter",
+			"LogDestination type must be cloud-watch-logs if LogGroupName is provided.")
 	case to != "s3":
 		return l, action.Unsupported("A flow log destination other than S3 (LogDestinationType=s3)")
 	case len(in.TagFieldSpecifications) > 0:
 		return l, action.Unsupported("TagFieldSpecification")
-	case in.LogGroupName != nil:
-		return l, cloud.Faultf("InvalidParameter", "LogGroupName cannot be used with LogDestinationType s3.")
+	case query.Val(in.DeliverCrossAccountRole) != "":
+		return l, action.Unsupported("DeliverCrossAccountRole")
 	case query.Val(in.DeliverLogsPermissionArn) != "":
 		return l, cloud.Faultf("InvalidParameter", "DeliverLogsPermissionArn is not applicable for s3 delivery")
 	}
@@ -100,6 +111,9 @@ func readFlowLog(in *wire.CreateFlowLogsInput) (l cloud.FlowLog, err error) {
 	if !strings.HasPrefix(l.To, cloud.BucketARN) || !bucketName.MatchString(bucket) || !folderName.MatchString(folder) ||
 		folder != "" && !filepath.IsLocal(folder) {
 		return l, action.Invalid("LogDestination", l.To, "It must have the form arn:aws:s3:::bucket/folder/.")
+	}
+	if strings.Contains("/"+folder+"/", "/AWSLogs/") {
+		return l, action.Invalid("LogDestination", l.To, "The folder name AWSLogs is reserved.")
 	}
 	if in.MaxAggregationInterval != nil {
 		if l.Interval = *in.MaxAggregationInterval; l.Interval != 60 && l.Interval != 600 {

@@ -38,6 +38,8 @@ func (s *Server) createVpc(
 		return nil, action.Unsupported(otherIPv6)
 	case in.Ipv4IpamPoolId != nil || in.Ipv4NetmaskLength != nil:
 		return nil, action.Unsupported("An IPAM pool")
+	case in.Ipv6CidrBlockNetworkBorderGroup != nil && !query.Val(in.AmazonProvidedIpv6CidrBlock):
+		return nil, action.Missing("AmazonProvidedIpv6CidrBlock")
 	case in.VpcEncryptionControl != nil:
 		return nil, action.Unsupported("VPC encryption control")
 	case in.CidrBlock == nil:
@@ -162,7 +164,7 @@ func (s *Server) modifyVpcTenancy(
 	ctx context.Context, tx store.Tx, in *wire.ModifyVpcTenancyInput,
 ) (*wire.ModifyVpcTenancyOutput, error) {
 	if *in.InstanceTenancy != "default" {
-		return nil, action.Invalid("instanceTenancy", *in.InstanceTenancy, "It can be changed to default only.")
+		return nil, cloud.Faultf("UnsupportedTenancy", "The tenancy of a VPC can be changed to default only.")
 	}
 	_, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
 	return &wire.ModifyVpcTenancyOutput{ReturnValue: new(true)}, err
@@ -178,10 +180,12 @@ func (s *Server) associateVpcCidrBlock(
 		return nil, action.Unsupported(otherIPv6)
 	case ipv6 && in.CidrBlock != nil:
 		return nil, cloud.Faultf("InvalidParameterCombination", "Specify either an IPv4 or an IPv6 CIDR block, not both.")
-	case ipv6:
-		return s.associateIPv6(ctx, tx, in)
 	case in.Ipv4IpamPoolId != nil || in.Ipv4NetmaskLength != nil:
 		return nil, action.Unsupported("An IPAM pool")
+	case ipv6:
+		return s.associateIPv6(ctx, tx, in)
+	case in.Ipv6CidrBlockNetworkBorderGroup != nil:
+		return nil, action.Missing("AmazonProvidedIpv6CidrBlock")
 	case in.CidrBlock == nil:
 		return nil, action.Missing("cidrBlock")
 	}

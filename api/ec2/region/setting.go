@@ -46,7 +46,8 @@ func idFormats(resource *string) ([]wire.IdFormat, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, action.Invalid("resource", *resource, "This resource type has only one ID format.")
+		return nil, cloud.Faultf("InvalidResourceType.Unknown", "The resource type '%s' has no ID format setting.",
+			cloud.Clip(*resource))
 	}
 	return out, nil
 }

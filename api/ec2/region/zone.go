@@ -55,10 +55,11 @@ func (s *Server) describeAvailabilityZones(
 		return s.Cfg.Region
 	}
 	id := func(zone string) string { return cloud.ZoneID(s.Cfg.Region, zone) }
+	group := s.Cfg.Region + "-zg-1"
 	is := func(v string) func(string) []string { return func(string) []string { return action.One(v) } }
 	match, err := query.Compile(wire.Filters(in.Filters), query.Fields[string]{
 		"group-long-name":      is(s.Cfg.Region),
-		"group-name":           is(s.Cfg.Region),
+		"group-name":           func(string) []string { return []string{group, s.Cfg.Region} }, // also its former name
 		"message":              func(string) []string { return nil },
 		"opt-in-status":        is("opt-in-not-required"),
 		"parent-zone-id":       func(string) []string { return nil },
@@ -88,7 +89,7 @@ func (s *Server) describeAvailabilityZones(
 		}
 		out.AvailabilityZones = append(out.AvailabilityZones, wire.AvailabilityZone{
 			ZoneName: &zone, ZoneId: new(id(zone)), State: new(state(zone)), RegionName: &s.Cfg.Region,
-			ZoneType: new("availability-zone"), GroupName: &s.Cfg.Region, GroupLongName: &s.Cfg.Region,
+			ZoneType: new("availability-zone"), GroupName: &group, GroupLongName: &s.Cfg.Region,
 			NetworkBorderGroup: new(border(zone)), OptInStatus: new("opt-in-not-required")})
 	}
 	if verbose {

@@ -71,8 +71,10 @@ func (s *Server) createVpcEndpoint(
 func (s *Server) readService(in *wire.CreateVpcEndpointInput) (string, error) {
 	typ := cmp.Or(query.Val(in.VpcEndpointType), gatewayType)
 	switch {
-	case typ != gatewayType && typ != interfaceType:
+	case typ == "GatewayLoadBalancer" || typ == "Resource" || typ == "ServiceNetwork":
 		return "", action.Unsupported("A VPC endpoint of the type " + cloud.Clip(typ))
+	case typ != gatewayType && typ != interfaceType:
+		return "", cloud.Faultf("InvalidVpcEndpointType", "The endpoint type must be Gateway or Interface.")
 	case in.ResourceConfigurationArn != nil || in.ServiceNetworkArn != nil:
 		return "", action.Unsupported("A VPC endpoint for resources or service networks")
 	case in.ServiceName == nil:
@@ -246,6 +248,8 @@ func (s *Server) deleteVpcEndpoints(
 		e, err := action.Get(ctx, tx, store.Endpoints, id)
 		if err == nil {
 			err = tx.EndEndpoint(ctx, e)
+		} else if cloud.FaultCode(err) == cloud.FaultCode(cloud.NotFound("vpce-")) { // only this action omits "Id"
+			err = cloud.Faultf("InvalidVpcEndpoint.NotFound", "The VPC endpoint '%s' does not exist", id)
 		}
 		if out.Unsuccessful, err = action.Unsuccessful(out.Unsuccessful, id, err); err != nil {
 			return nil, err

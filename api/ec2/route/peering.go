@@ -236,10 +236,11 @@ func (s *Server) wirePeering(
 }
 
 func (s *Server) wirePeeringRow(r *peeringRow, tags []cloud.Tag) wire.VpcPeeringConnection {
+	active := r.state == cloud.PeeringActive
 	w := wire.VpcPeeringConnection{VpcPeeringConnectionId: &r.ID, Tags: action.WireTags(tags),
 		Status:           &wire.VpcPeeringConnectionStateReason{Code: new(string(r.state)), Message: new(peeringMessage(r))},
-		RequesterVpcInfo: s.wireSide(&r.Requester, r.requester, r.state),
-		AccepterVpcInfo:  s.wireSide(&r.Accepter, r.accepter, r.state)}
+		RequesterVpcInfo: s.wireSide(&r.Requester, r.requester, active || r.state == cloud.PeeringPending),
+		AccepterVpcInfo:  s.wireSide(&r.Accepter, r.accepter, active)}
 	if r.state == cloud.PeeringPending {
 		w.ExpirationTime = new(r.Since.Add(cloud.PeeringExpires))
 	}
@@ -264,7 +265,7 @@ func peeringMessage(r *peeringRow) string {
 }
 
 func (s *Server) wireSide(
-	side *cloud.PeeringSide, ranges []netip.Prefix, state cloud.PeeringState,
+	side *cloud.PeeringSide, ranges []netip.Prefix, withOptions bool,
 ) *wire.VpcPeeringConnectionVpcInfo {
 	w := &wire.VpcPeeringConnectionVpcInfo{OwnerId: &side.AccountID, VpcId: &side.VpcID, Region: &s.Cfg.Region}
 	for i, p := range ranges {
@@ -277,7 +278,7 @@ func (s *Server) wireSide(
 		}
 		w.CidrBlockSet = append(w.CidrBlockSet, wire.CidrBlock{CidrBlock: new(p.String())})
 	}
-	if state == cloud.PeeringActive {
+	if withOptions {
 		w.PeeringOptions = &wire.VpcPeeringConnectionOptionsDescription{AllowDnsResolutionFromRemoteVpc: &side.DNS,
 			AllowEgressFromLocalClassicLinkToRemoteVpc: new(false), AllowEgressFromLocalVpcToRemoteClassicLink: new(false)}
 	}

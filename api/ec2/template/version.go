@@ -33,6 +33,8 @@ func (s *Server) newVersion(
 	switch {
 	case operator || data.Operator != nil:
 		return v, action.Unsupported("Operator on a launch template")
+	case len(data.ElasticGpuSpecifications) > 0: // RunInstances has another name for it, and would not see it
+		return v, action.Unsupported("ElasticGpuSpecification")
 	case utf8.RuneCountInString(v.Description) > 255:
 		return v, cloud.Faultf("InvalidParameterValue", "A version description can have at most 255 characters.")
 	}
@@ -312,6 +314,10 @@ func versionRows(ctx context.Context, rx store.Rx, in *wire.DescribeLaunchTempla
 			return nil, err
 		}
 	}
+	lo, hi, err := between(in.MinVersion, in.MaxVersion)
+	if err != nil {
+		return nil, err
+	}
 	var out []versionRow
 	for i := range templates {
 		t := &templates[i]
@@ -324,16 +330,11 @@ func versionRows(ctx context.Context, rx store.Rx, in *wire.DescribeLaunchTempla
 			list = append(list, v)
 		}
 		if len(in.Versions) == 0 {
-			all, err := rx.VersionsOfTemplate(ctx, t.ID)
-			if err != nil {
+			if list, err = rx.VersionsOfTemplate(ctx, t.ID); err != nil {
 				return nil, err
 			}
-			lo, hi, err := between(in.MinVersion, in.MaxVersion)
-			if err != nil {
-				return nil, err
-			}
-			list = slices.DeleteFunc(all, func(v cloud.TemplateVersion) bool { return v.Number < lo || v.Number > hi })
 		}
+		list = slices.DeleteFunc(list, func(v cloud.TemplateVersion) bool { return v.Number < lo || v.Number > hi })
 		for _, v := range list {
 			r := versionRow{TemplateVersion: v, template: t}
 			if err := unpack(v.Data, &r.data); err != nil {
@@ -433,6 +434,9 @@ func (s *Server) getLaunchTemplateData(
 	}
 	if p := i.Profile; p != nil {
 		d.IamInstanceProfile = &wire.LaunchTemplateIamInstanceProfileSpecification{Arn: &p.ProfileARN}
+	}
+	if i.NoAutoRecovery {
+		d.MaintenanceOptions = &wire.LaunchTemplateInstanceMaintenanceOptions{AutoRecovery: new("disabled")}
 	}
 	if i.CreditSpec != "" {
 		d.CreditSpecification = &wire.CreditSpecification{CpuCredits: &i.CreditSpec}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
@@ -37,6 +38,9 @@ type volumeRequest struct {
 func (s *Server) newVolumeRequest(_ context.Context, in *wire.CreateVolumeInput) (volumeRequest, error) {
 	if in.AvailabilityZone == nil && in.AvailabilityZoneId == nil {
 		return volumeRequest{}, action.Missing("AvailabilityZone")
+	}
+	if z := in.AvailabilityZone; z != nil && !slices.Contains(s.Cfg.Zones(), *z) {
+		return volumeRequest{}, cloud.Faultf("InvalidZone.NotFound", "The zone '%s' does not exist.", cloud.Clip(*z))
 	}
 	zone, err := s.Zone(in.AvailabilityZone, in.AvailabilityZoneId)
 	return volumeRequest{in, zone}, err
@@ -84,8 +88,8 @@ func (s *Server) createVolumeAgain(
 // createVolume makes a volume that no instance has yet, blank or of a snapshot. It is
 // available once its zone's volume server has it.
 func (s *Server) createVolume(ctx context.Context, tx store.Tx, in volumeRequest) (*wire.CreateVolumeOutput, error) {
-	if query.Val(in.OutpostArn) != "" {
-		return nil, action.Unsupported("OutpostArn")
+	if query.Val(in.OutpostArn) != "" || in.Operator != nil {
+		return nil, action.Unsupported("OutpostArn or Operator")
 	}
 	if err := CheckKey(in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
@@ -263,7 +267,12 @@ func (s *Server) describeVolumesModifications(
 	page, next, err := action.Choose(ctx, rx, sel, modificationFilters, volumeID,
 		func(at *action.Cursor) ([]cloud.Volume, error) {
 			list, err := action.Next(ctx, rx, store.Volumes, at)
-			return action.Keep(list, func(v cloud.Volume) bool { return v.Change != nil }), err
+			unmodified := func(v cloud.Volume) bool { return v.Change == nil }
+			if n := slices.IndexFunc(list, unmodified); n >= 0 && err == nil && len(in.VolumeIds) > 0 {
+				return nil, cloud.Faultf("InvalidVolumeModification.NotFound", "Modification for volume '%s' does not exist.",
+					list[n].ID)
+			}
+			return slices.DeleteFunc(list, unmodified), err
 		})
 	if err != nil {
 		return nil, err

@@ -54,9 +54,6 @@ func (s *Server) modifySnapshotAttribute(
 	if name := query.Val(in.Attribute); name != "" && name != createVolumePermission {
 		return nil, action.Invalid("attribute", name, "It is "+createVolumePermission+".")
 	}
-	if op := query.Val(in.OperationType); op != "" && op != "add" && op != "remove" {
-		return nil, action.Invalid("operationType", op, "It must be add or remove.")
-	}
 	change, err := sharingChange(in)
 	if err != nil {
 		return nil, err
@@ -109,9 +106,6 @@ const sharesMost = 1000 // accounts that one snapshot is shared with, as on EC2
 
 // sharingChange returns what a request changes, in whichever of its two forms.
 func sharingChange(in *wire.ModifySnapshotAttributeInput) (change wire.CreateVolumePermissionModifications, err error) {
-	if in.CreateVolumePermission != nil {
-		return *in.CreateVolumePermission, nil
-	}
 	var list []wire.CreateVolumePermission
 	for _, id := range in.UserIds {
 		list = append(list, wire.CreateVolumePermission{UserId: &id})
@@ -119,15 +113,10 @@ func sharingChange(in *wire.ModifySnapshotAttributeInput) (change wire.CreateVol
 	for _, g := range in.GroupNames {
 		list = append(list, wire.CreateVolumePermission{Group: &g})
 	}
-	switch op := query.Val(in.OperationType); {
-	case len(list) == 0:
+	change = query.Val(in.CreateVolumePermission)
+	err = action.MergeSharing(in.OperationType, list, &change.Add, &change.Remove)
+	if err == nil && len(change.Add)+len(change.Remove) == 0 {
 		err = cloud.Faultf("InvalidParameterCombination", "No attributes specified.")
-	case op == "add":
-		change.Add = list
-	case op == "remove":
-		change.Remove = list
-	default:
-		err = action.Invalid("operationType", op, "It must be add or remove.")
 	}
 	return change, err
 }

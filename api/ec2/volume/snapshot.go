@@ -210,7 +210,7 @@ func (s *Server) copySnapshot(
 ) (*wire.CopySnapshotOutput, error) {
 	switch {
 	case *in.SourceRegion != s.Cfg.Region:
-		return nil, action.Invalid("SourceRegion", *in.SourceRegion, "The only region is "+s.Cfg.Region+".")
+		return nil, cloud.Faultf("InvalidRegion", "The SourceRegion must be %s, the only region.", s.Cfg.Region)
 	case cmp.Or(query.Val(in.DestinationRegion), s.Cfg.Region) != s.Cfg.Region:
 		return nil, action.Invalid("DestinationRegion", *in.DestinationRegion, "The only region is "+s.Cfg.Region+".")
 	case query.Val(in.DestinationOutpostArn) != "" || query.Val(in.DestinationAvailabilityZone) != "":
