@@ -8,6 +8,7 @@ import (
 
 	"eucad/api/iam/iamtest"
 	"eucad/store"
+	"eucad/store/cloud"
 	"eucad/store/kms"
 )
 
@@ -252,5 +253,19 @@ func TestSharing(t *testing.T) {
 
 		s.deleteKey(key)
 		createVolume(other, "SnapshotId", copied).OK(theirs)
+	})
+}
+
+// Earlier releases encrypted volumes without creating the default key in KMS.
+func TestDefaultKeyOfOlderVolume(t *testing.T) {
+	play(t, func(s *site) {
+		c := s.Root
+		v := cloud.Volume{ID: cloud.NewID("vol"), AccountID: c.Account, Zone: "test-1a", Pool: cloud.PoolNetwork,
+			Type: "gp2", SizeGiB: 1, State: cloud.VolumeCreating, Encrypted: true}
+		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+			return tx.AddVolume(ctx, &v)
+		}))
+		wantKey(c, v.ID, "arn:aws:kms:test-1:"+c.Account+":alias/aws/ebs")
+		wantKey(c, v.ID, createVolume(c, "Encrypted", "true").OK(":key/").Field("kmsKeyId"))
 	})
 }

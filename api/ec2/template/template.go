@@ -41,7 +41,10 @@ func (s *Server) createLaunchTemplate(
 	if err := checkName(*in.LaunchTemplateName); err != nil {
 		return nil, err
 	}
-	v, err := s.newVersion(ctx, tx.Rx, in.LaunchTemplateData, in.VersionDescription, in.Operator != nil)
+	if in.Operator != nil {
+		return nil, action.Unsupported("Operator on a launch template")
+	}
+	v, err := s.newVersion(ctx, tx.Rx, in.LaunchTemplateData, in.VersionDescription)
 	if err != nil {
 		return nil, err
 	}

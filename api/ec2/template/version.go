@@ -27,11 +27,11 @@ var versionActions = action.Table[*Server]{
 // newVersion returns a version that says data. Whether that can be launched is looked at
 // when it is, as on EC2.
 func (s *Server) newVersion(
-	ctx context.Context, rx store.Rx, data *wire.RequestLaunchTemplateData, description *string, operator bool,
+	ctx context.Context, rx store.Rx, data *wire.RequestLaunchTemplateData, description *string,
 ) (cloud.TemplateVersion, error) {
 	v := cloud.TemplateVersion{Description: query.Val(description)}
 	switch {
-	case operator || data.Operator != nil:
+	case data.Operator != nil:
 		return v, action.Unsupported("Operator on a launch template")
 	case len(data.ElasticGpuSpecifications) > 0: // RunInstances has another name for it, and would not see it
 		return v, action.Unsupported("ElasticGpuSpecification")
@@ -171,7 +171,7 @@ func Resolve(ctx context.Context, rx store.Rx, spec *wire.LaunchTemplateSpecific
 func (s *Server) createLaunchTemplateVersion(
 	ctx context.Context, tx store.Tx, in *wire.CreateLaunchTemplateVersionInput,
 ) (*wire.CreateLaunchTemplateVersionOutput, error) {
-	v, err := s.newVersion(ctx, tx.Rx, in.LaunchTemplateData, in.VersionDescription, false)
+	v, err := s.newVersion(ctx, tx.Rx, in.LaunchTemplateData, in.VersionDescription)
 	if err != nil {
 		return nil, err
 	}
