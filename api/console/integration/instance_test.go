@@ -97,6 +97,7 @@ func TestLife(t *testing.T) {
 	s.addImage(t)
 	s.Root.Query("ec2:CreateKeyPair", "KeyName", consoletest.Hostile, "KeyType", "ed25519").OK()
 	id := path.Base(b.Get("/instances/launch").Has("t2.micro (1 vCPU, 1 GiB)", "--image-id "+s.image).
+		Has("m5d.4xlarge").Lacks("m5.8xlarge", "i3.2xlarge"). // too much memory, and too much disk
 		Fill("Name", consoletest.Hostile).Press("Launch").Has("Launched i-").URL)
 	described := s.await(id, "running").OK("t2.micro", "<keyName>", "<groupName>default<")
 	home, root := "/instances/"+id, described.Field("volumeId")
