@@ -89,6 +89,17 @@ func (s *site) awaitAnswer(text, action string, parameters ...string) *iamtest.R
 	}
 }
 
+func TestLaunchFormListsTypesThatFit(t *testing.T) {
+	t.Parallel()
+	s := &site{Site: consoletest.New(t)}
+	_, err := s.AddHosts(t.Context(), sim.HostOptions{Node: sim.Node(nodeName, "test-1a",
+		cloud.Capacity{CPUs: 64, MemoryMiB: 65536, DiskGiB: 1000}, config.Default().Overcommit)})
+	s.Must(err)
+	s.addImage(t)
+	s.Login(s.Root).Get("/instances/launch").Has("m5d.4xlarge").
+		Lacks("m5.8xlarge", "i3.2xlarge") // too much memory, and too much disk
+}
+
 func TestLife(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
@@ -97,7 +108,6 @@ func TestLife(t *testing.T) {
 	s.addImage(t)
 	s.Root.Query("ec2:CreateKeyPair", "KeyName", consoletest.Hostile, "KeyType", "ed25519").OK()
 	id := path.Base(b.Get("/instances/launch").Has("t2.micro (1 vCPU, 1 GiB)", "--image-id "+s.image).
-		Has("m5d.4xlarge").Lacks("m5.8xlarge", "i3.2xlarge"). // too much memory, and too much disk
 		Fill("Name", consoletest.Hostile).Press("Launch").Has("Launched i-").URL)
 	described := s.await(id, "running").OK("t2.micro", "<keyName>", "<groupName>default<")
 	home, root := "/instances/"+id, described.Field("volumeId")
