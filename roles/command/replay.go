@@ -1,8 +1,8 @@
 package command
 
 import (
+	"bufio"
 	"bytes"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +21,9 @@ import (
 	"eucad/roles/replay"
 	"eucad/roles/replay/report"
 	"eucad/roles/replay/trace"
+	"eucad/store/clock"
 	"eucad/store/cloud"
+	"eucad/store/inert"
 	"eucad/store/place"
 )
 
@@ -162,8 +164,8 @@ func replayOptions(c *cli.Context) (o replay.Options, err error) {
 	for _, arg := range c.StringSlice("fail-node") {
 		name, at, timed := strings.Cut(arg, "@")
 		f := replay.Failure{Node: name}
-		if f.At, err = time.ParseDuration(at); timed && err != nil {
-			return o, fmt.Errorf("--fail-node %s: write the time like 90m or 36h", arg)
+		if f.At, err = clock.ParseDuration(at); timed && err != nil {
+			return o, fmt.Errorf("--fail-node %s: write the time like 90m, 36h or 7d", arg)
 		}
 		o.Failures = append(o.Failures, f)
 	}
@@ -171,7 +173,11 @@ func replayOptions(c *cli.Context) (o replay.Options, err error) {
 		return o, err
 	}
 	if file := c.String("nodes"); file != "" {
-		o.Nodes, err = trace.ReadNodes(c.Context, file)
+		var notes []string
+		o.Nodes, notes, err = trace.ReadNodes(c.Context, file)
+		for _, note := range notes {
+			warn(c, "%s: %s", file, note)
+		}
 		return o, err
 	}
 	return o, nil
@@ -220,7 +226,7 @@ func replayEach(c *cli.Context, o replay.Options, policies []place.Policy) (resu
 		}
 		defer reader.Close()
 		for _, note := range reader.Notes() {
-			progress.note("%s", note)
+			warn(c, "%s: %s", file, note)
 		}
 		source = reader
 	}
@@ -240,14 +246,11 @@ func replayEach(c *cli.Context, o replay.Options, policies []place.Policy) (resu
 		if createErr != nil {
 			return nil, createErr
 		}
-		w := csv.NewWriter(file) // which keeps its first error
-		defer func() {
-			w.Flush()
-			err = errors.Join(err, w.Error(), file.Close())
-		}()
-		w.Write([]string{"policy", "seconds", "vm", "event", "detail"})
+		w := bufio.NewWriter(file) // which keeps its first error
+		defer func() { err = errors.Join(err, w.Flush(), file.Close()) }()
+		w.WriteString("policy,seconds,vm,event,detail\n")
 		o.Log = func(e replay.Event) {
-			w.Write([]string{label, strconv.FormatFloat(e.At.Seconds(), 'f', -1, 64), e.VM, e.Kind, e.Detail})
+			w.WriteString(inert.CSV([]string{label, strconv.FormatFloat(e.At.Seconds(), 'f', -1, 64), e.VM, e.Kind, e.Detail}))
 		}
 	}
 	for n, p := range policies {

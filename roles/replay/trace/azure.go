@@ -17,7 +17,7 @@ var schemaNames = strings.NewReplacer("timestamp", "", "virtual", "", "(gb)", ""
 
 // readAzure reads the vmtable of Azure's 2017 and 2019 VM traces, with or without an added header.
 func readAzure(in *text, r *Reader) error {
-	t, err := newTable(in)
+	t, err := newTable(in, r)
 	if err != nil {
 		return err
 	}

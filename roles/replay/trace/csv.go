@@ -1,17 +1,19 @@
 package trace
 
 import (
+	"bufio"
 	"cmp"
-	"encoding/csv"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
+
+	"eucad/store/inert"
 )
 
 // readCSV reads eucad's own format.
 func readCSV(in *text, r *Reader) error {
-	t, err := newTable(in)
+	t, err := newTable(in, r)
 	if err != nil {
 		return err
 	}
@@ -20,9 +22,7 @@ func readCSV(in *text, r *Reader) error {
 	if err != nil {
 		return fmt.Errorf("%w; a trace in another format needs --format", err)
 	}
-	if len(unused) > 0 { // one may be a misspelt optional column
-		r.note(0, fmt.Sprintf("ignored columns: %.200q", strings.Join(unused, ", ")))
-	}
+	r.noteColumns(unused)
 	return t.each(func() error {
 		vm := VM{
 			ID:        cmp.Or(t.cell("id"), "line-"+strconv.Itoa(t.Line)),
@@ -48,16 +48,15 @@ func readCSV(in *text, r *Reader) error {
 
 // Write writes the VMs of a source in eucad's own format.
 func Write(w io.Writer, vms Source) error {
-	out := csv.NewWriter(w)
-	row := []string{"id", "account", "arrival_seconds", "lifetime_seconds", "vcpus", "memory_mib", "market"}
+	out := bufio.NewWriter(w)
+	row := "id,account,arrival_seconds,lifetime_seconds,vcpus,memory_mib,market\n"
 	for {
-		if err := out.Write(row); err != nil {
+		if _, err := out.WriteString(row); err != nil {
 			return err
 		}
 		vm, err := vms.Next()
 		if err == io.EOF {
-			out.Flush()
-			return out.Error()
+			return out.Flush()
 		}
 		if err != nil {
 			return err
@@ -69,7 +68,7 @@ func Write(w io.Writer, vms Source) error {
 		if vm.Spot {
 			market = "spot"
 		}
-		row = append(row[:0], vm.ID, vm.Account, seconds(vm.Arrival), lifetime, strconv.Itoa(vm.CPUs),
-			strconv.Itoa(vm.MemoryMiB), market)
+		names := strings.TrimSuffix(inert.CSV([]string{vm.ID, vm.Account}), "\n")
+		row = fmt.Sprintf("%s,%s,%s,%d,%d,%s\n", names, seconds(vm.Arrival), lifetime, vm.CPUs, vm.MemoryMiB, market)
 	}
 }

@@ -1,12 +1,14 @@
 package trace
 
 import (
+	"bufio"
 	"context"
-	"encoding/csv"
+	"fmt"
 	"io"
 	"slices"
 	"strconv"
 
+	"eucad/store/inert"
 	"eucad/store/textfile"
 )
 
@@ -21,22 +23,24 @@ type Node struct {
 const MaxNodes = 1_000_000
 
 // ReadNodes reads a node list in eucad's or openb's format, which it tells apart by the header.
-func ReadNodes(ctx context.Context, path string) (nodes []Node, err error) {
-	err = readFile(ctx, path, func(t *text) error {
-		nodes, err = readNodes(t)
+// The notes say what was skipped; show them to the user.
+func ReadNodes(ctx context.Context, path string) (nodes []Node, notes []string, err error) {
+	var r Reader
+	err = fromText(func(t *text, r *Reader) error {
+		nodes, err = readNodes(t, r)
 		return err
-	})
+	})(ctx, path, &r)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if len(nodes) == 0 {
-		return nil, textfile.Position{File: path}.Errorf("no nodes")
+		err = textfile.Position{File: path}.Errorf("no nodes")
 	}
-	return nodes, nil
+	return nodes, r.Notes(), err
 }
 
-func readNodes(in *text) (nodes []Node, err error) {
-	t, err := newTable(in)
+func readNodes(in *text, r *Reader) (nodes []Node, err error) {
+	t, err := newTable(in, r)
 	if err != nil {
 		return nil, err
 	}
@@ -44,9 +48,13 @@ func readNodes(in *text) (nodes []Node, err error) {
 	if slices.Contains(t.names(), "cpu_milli") {
 		name, cpus, perCPU = "sn", "cpu_milli", 1000
 	}
-	if _, err := t.header(t.names(), []string{name, cpus, "memory_mib"}, "zone"); err != nil {
+	unused, err := t.header(t.names(), []string{name, cpus, "memory_mib"}, "zone")
+	if err != nil {
 		return nil, err
 	}
+	r.noteColumns(unused)
+	var sum Node
+	endsWithSum := false
 	lines := map[string]int{}
 	err = t.each(func() error {
 		n := Node{
@@ -63,17 +71,24 @@ func readNodes(in *text) (nodes []Node, err error) {
 		case len(nodes) == MaxNodes:
 			t.fail("more than %d nodes", MaxNodes)
 		}
+		endsWithSum = len(nodes) > 1 && n.CPUs == sum.CPUs && n.MemoryMiB == sum.MemoryMiB
+		sum.CPUs, sum.MemoryMiB = sum.CPUs+n.CPUs, sum.MemoryMiB+n.MemoryMiB
 		lines[n.Name], nodes = t.Line, append(nodes, n)
 		return nil
 	})
+	if endsWithSum { // under a label in any language
+		r.note(0, fmt.Sprintf("node %.40q is as large as all others together; delete it if it is a row of totals",
+			nodes[len(nodes)-1].Name))
+	}
 	return nodes, err
 }
 
 // WriteNodes writes a node list in eucad's own format.
 func WriteNodes(w io.Writer, nodes []Node) error {
-	rows := [][]string{{"name", "zone", "vcpus", "memory_mib"}}
+	out := bufio.NewWriter(w) // which keeps its first error
+	out.WriteString("name,zone,vcpus,memory_mib\n")
 	for _, n := range nodes {
-		rows = append(rows, []string{n.Name, n.Zone, strconv.Itoa(n.CPUs), strconv.Itoa(n.MemoryMiB)})
+		out.WriteString(inert.CSV([]string{n.Name, n.Zone, strconv.Itoa(n.CPUs), strconv.Itoa(n.MemoryMiB)}))
 	}
-	return csv.NewWriter(w).WriteAll(rows)
+	return out.Flush()
 }

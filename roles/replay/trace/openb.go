@@ -3,7 +3,7 @@ package trace
 // readOpenb reads a pod list of Alibaba's cluster-trace-gpu-v2023. A pod lives from its creation to its deletion,
 // whether or not the original cluster scheduled it.
 func readOpenb(in *text, r *Reader) error {
-	t, err := newTable(in)
+	t, err := newTable(in, r)
 	if err != nil {
 		return err
 	}

@@ -31,13 +31,24 @@ func readSWF(t *text, r *Reader) error {
 		}
 	}
 	continued := map[string]job{}
-	for {
-		j, err := readJob(t)
+	for isFirst := true; ; isFirst = false {
+		fields, err := t.words(";")
 		if err == io.EOF {
 			break
 		}
 		if err != nil {
 			return err
+		}
+		if isFirst && len(fields) >= swfFields && !strings.ContainsAny(strings.Join(fields, ""), "0123456789") {
+			r.note(0, "skipped the line of column names; fields are read in the format's standard order")
+			continue
+		}
+		j, err := readJob(t, fields)
+		if err != nil {
+			return err
+		}
+		if len(fields) > swfFields {
+			r.note(t.Line, "jobs with ignored fields after the 18th")
 		}
 		if first, ok := continued[j.id]; ok {
 			delete(continued, j.id)
@@ -65,11 +76,7 @@ func readSWF(t *text, r *Reader) error {
 	return nil
 }
 
-func readJob(t *text) (job, error) {
-	f, err := t.words(";")
-	if err != nil {
-		return job{}, err
-	}
+func readJob(t *text, f []string) (job, error) {
 	if len(f) < swfFields {
 		return job{}, t.Errorf("has %d fields; a job has %d, separated by spaces or tabs", len(f), swfFields)
 	}

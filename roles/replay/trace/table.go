@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"io"
@@ -13,6 +14,9 @@ type table struct {
 	*text
 	row []string // the current one
 
+	note    func(line int, text string)
+	unnamed []int // columns
+
 	records *csv.Reader
 	columns map[string]int
 	width   int // of the first row
@@ -23,10 +27,9 @@ type table struct {
 }
 
 // newTable reads the first row. It skips blank lines and comments before that, and detects the separator.
-func newTable(in *text) (*table, error) {
-	t := &table{text: in}
-	for isBlank(t.unread) || strings.HasPrefix(strings.TrimLeft(t.unread, ` "`), "#") ||
-		strings.HasPrefix(strings.TrimLeft(t.unread, `"`), "sep=") {
+func newTable(in *text, r *Reader) (*table, error) {
+	t := &table{text: in, note: r.note}
+	for isBlank(t.unread) || isComment(t.unread) || strings.HasPrefix(strings.TrimLeft(t.unread, `"`), "sep=") {
 		var err error
 		if t.unread, err = in.next(); err != nil {
 			return nil, err
@@ -53,12 +56,18 @@ func newTable(in *text) (*table, error) {
 	return t, err
 }
 
+func isComment(line string) bool { return strings.HasPrefix(strings.TrimLeft(line, ` "`), "#") }
+
 // Read gives the csv.Reader one line at a time, so that the position is that of the current row.
 func (t *table) Read(b []byte) (int, error) {
 	if t.unread == "" {
 		line, err := t.next()
 		if err != nil {
 			return 0, err
+		}
+		if t.size == 0 && t.width > 0 && isComment(line) {
+			t.note(t.Line, "skipped lines that start with #")
+			line = ""
 		}
 		if t.size += len(line); t.size > maxLine {
 			return 0, errOpenQuote
@@ -89,17 +98,20 @@ func (t *table) nextRow() error {
 		if err != nil {
 			return err
 		}
-		empty := true
+		first := "" // that is not empty
 		for n := range row {
 			row[n] = strings.TrimSpace(row[n])
-			empty = empty && row[n] == ""
+			first = cmp.Or(first, row[n])
 		}
 		switch t.row = row; {
-		case empty:
+		case first == "":
 		case t.width > 0 && len(row) != t.width:
 			return t.Errorf("has %d fields, but the first row has %d", len(row), t.width)
-		case t.width > 0 && slices.Contains(totalLabels, strings.ToLower(strings.TrimSuffix(row[0], ":"))):
-			return t.Errorf("looks like a row of totals; delete it, or rename %q", row[0])
+		case t.width > 0 && slices.Contains(totalLabels, strings.ToLower(strings.TrimSuffix(first, ":"))):
+			return t.Errorf("looks like a row of totals; delete it, or rename %q", first)
+		case slices.ContainsFunc(t.unnamed, func(n int) bool { return row[n] != "" }):
+			t.note(t.Line, "rows with an ignored value in a column that has no name")
+			return nil
 		default:
 			return nil
 		}
@@ -107,7 +119,7 @@ func (t *table) nextRow() error {
 }
 
 // totalLabels start the row of sums that people add below a table. As a node, it would double the capacity.
-var totalLabels = []string{"total", "totals", "subtotal", "grand total"}
+var totalLabels = []string{"total", "totals", "subtotal", "grand total", "sum", "sums", "summe", "gesamt", "average"}
 
 // names returns the current row as column names.
 func (t *table) names() []string {
@@ -129,6 +141,8 @@ func (t *table) header(names, required []string, optional ...string) (unused []s
 			t.columns[name] = n
 		} else if name != "" {
 			unused = append(unused, name)
+		} else {
+			t.unnamed = append(t.unnamed, n)
 		}
 	}
 	for _, name := range required {

@@ -135,6 +135,13 @@ func (r *Reader) note(line int, text string) {
 	r.notes[n].count++
 }
 
+// noteColumns reports unused columns, of which one may be a misspelt optional column.
+func (r *Reader) noteColumns(unused []string) {
+	if len(unused) > 0 {
+		r.note(0, fmt.Sprintf("ignored columns: %.200q", strings.Join(unused, ", ")))
+	}
+}
+
 // Notes says what was skipped or assumed. Show it to the user.
 func (r *Reader) Notes() []string {
 	var all []string

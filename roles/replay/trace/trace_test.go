@@ -150,6 +150,9 @@ func TestSpreadsheets(t *testing.T) {
 			"spot,\"two\nlines, \"\"x\"\"\",a,é𝄞,2,4096,12000000,0.5\non-demand,,b,y,1,512,60,12.345\n",
 	} {
 		want := rows
+		if strings.HasPrefix(name, "reordered") {
+			want += "rows with an ignored value in a column that has no name: 1, the first on line 3"
+		}
 		if strings.HasPrefix(name, "exponent") {
 			want += "line 2 has a number such as 1.2E+07; a spreadsheet may have rounded it"
 		}
@@ -339,11 +342,25 @@ func TestNodes(t *testing.T) {
 		"name,vcpus,memory_mib\n,1,1\n":                              "line 2: name is empty",
 		"name,vcpus,memory_mib\n":                                    "no nodes",
 		header:                                                       "line 1: no column name",
+
+		"name,vcpus,memory_mib\n#m,1,1\n# 19\" rack\nn,1,1\n": "[{n  1 1}] [skipped lines that start with #: 2,",
+		"zone,name,vcpus,memory_mib\nz,n,1,1\n,Sum,1,1\n":     "line 3: looks like a row of totals",
+		"name,vcpus,memory_mib\na,1,1\nb,1,2\nSomme,2,3\n":    `"Somme" is as large as all others`,
+		"name,count,vcpus,memory_mib\nn,10,1,1\n":             `ignored columns: "count"`,
+		"name,vcpus,memory_mib,\nn,1,1,z\n":                   "a column that has no name: 1,",
 	} {
-		nodes, err := ReadNodes(t.Context(), save(t, in))
-		if got := fmt.Sprint(nodes, err); !strings.Contains(got, want) {
+		nodes, notes, err := ReadNodes(t.Context(), save(t, in))
+		if got := fmt.Sprint(nodes, notes, err); !strings.Contains(got, want) {
 			t.Errorf("%q: %s, want %s", in, got, want)
 		}
+	}
+}
+
+func TestSWFWithColumnNames(t *testing.T) {
+	t.Parallel()
+	in := strings.Repeat("Name ", swfFields) + "\n=1 0 5 10 4 -1 512 8 60 2048 1 7 1 -1 1 -1 -1 -1\n"
+	if got := convert(t, "swf", save(t, in)); !strings.Contains(got, "'=1,7,0,10,4,8,") {
+		t.Error(got)
 	}
 }
 
@@ -375,8 +392,8 @@ func FuzzParsers(f *testing.F) {
 			}
 			return vms, nil
 		}
-		nodes := func(in *text, _ *Reader) error {
-			_, err := readNodes(in)
+		nodes := func(in *text, r *Reader) error {
+			_, err := readNodes(in, r)
 			return err
 		}
 		for _, parser := range []func(*text, *Reader) error{readCSV, readAzure, readOpenb, readSWF, readEucalyptus,
