@@ -35,22 +35,8 @@ func Run(ctx context.Context, c config.Config) error {
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
 		return fmt.Errorf("disable core dumps: %w", err)
 	}
-	if c.Regime != "edge" && c.Regime != "head" {
-		return fmt.Errorf("--regime must be edge or head, not %q", c.Regime)
-	}
-	if c.Mesh != "on" && c.Mesh != "off" {
-		return fmt.Errorf("--mesh must be on or off, not %q", c.Mesh)
-	}
-	if c.Sim.Speed != 0 && c.Sim.Speed != 1 && (c.Hypervisor != "sim" || strings.Join(c.Roles, ",") != "all") {
-		return errors.New("--sim-speed needs --role all --hypervisor sim: real guests run in real time")
-	}
-	if c.Hypervisor != "libvirt" && c.Hypervisor != "sim" {
-		return fmt.Errorf("--hypervisor must be libvirt or sim, not %q", c.Hypervisor)
-	}
-	switch roles := strings.Join(c.Roles, ","); roles {
-	case "all", "frontend", "node", "cluster", "cluster,node", "node,cluster":
-	default:
-		return fmt.Errorf("--role must be all, frontend, cluster, node, or cluster,node, not %s", roles)
+	if err := c.CheckChoices(); err != nil {
+		return err
 	}
 	lock, err := host.Lock(ctx, c.Dir)
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
+	"slices"
+	"strings"
 	"time"
 
 	"eucad/store"
@@ -44,11 +46,16 @@ func (s *Server) listInstances(r *http.Request) ([]Instance, error) {
 	if err != nil {
 		return nil, err
 	}
+	const states = "pending, running, stopping, stopped, shutting-down, terminated"
+	state := strings.ToLower(r.FormValue("state"))
+	if state != "" && !slices.Contains(strings.Split(states, ", "), state) {
+		return nil, cloud.Faultf("InvalidParameterValue", "--state must be one of %s, not %q.", states, state)
+	}
 	is := func(wanted, has string) bool { return wanted == "" || wanted == has }
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		all, err := store.Instances.All(ctx, rx)
 		for _, i := range all {
-			if is(account, i.AccountID) && is(r.FormValue("node"), i.Node) && is(r.FormValue("state"), string(i.State)) {
+			if is(account, i.AccountID) && is(r.FormValue("node"), i.Node) && is(state, string(i.State)) {
 				list = append(list, names.instance(i))
 			}
 		}

@@ -75,11 +75,11 @@ func runBackup(c *cli.Context, p Program) error {
 	if o.All {
 		progress.note("%s of content, of which %s were new", byteSize(result.Bytes), byteSize(result.Copied))
 		if !o.SnapshotVolumes {
-			progress.note("the current data of volumes is not included; see --snapshot-volumes")
+			warn(c, "the current data of volumes is not included; see --snapshot-volumes")
 		}
 	}
 	for _, note := range result.Notes {
-		progress.note("%s", note)
+		warn(c, "%s", note)
 	}
 	fmt.Fprintln(c.App.Writer, result.Path)
 	return err

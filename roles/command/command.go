@@ -45,7 +45,14 @@ type Program struct {
 // Run runs the command line args, of which the first is the program's name,
 // and writes to out.
 func Run(ctx context.Context, args []string, out io.Writer, p Program) error {
-	app := newApp(out, p)
+	return runApp(ctx, newApp(out, p), args)
+}
+
+func runApp(ctx context.Context, app *cli.App, args []string) error {
+	app.Before = func(c *cli.Context) error {
+		warnOfRepeated(c, args[1:])
+		return nil
+	}
 	return app.RunContext(ctx, optionsFirst(app, args))
 }
 
@@ -59,7 +66,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 		HideHelpCommand: true,
 		Version:         version(),
 		Writer:          out,
-		Flags:           append([]cli.Flag{dirFlag}, serveFlags()...),
+		Flags:           withNumbers(append([]cli.Flag{dirFlag}, serveFlags()...)),
 		Action: func(c *cli.Context) error {
 			if err := fillIn(c, os.Getenv); err != nil {
 				return err
@@ -94,7 +101,7 @@ func complete(commands []*cli.Command) {
 				continue
 			}
 		}
-		c.Flags = append(c.Flags, dirFlag)
+		c.Flags, c.Action = append(withNumbers(c.Flags), dirFlag), reportingUnused(c.Action)
 		if c.ArgsUsage == "" {
 			c.Before = noArguments
 		}

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -23,12 +25,18 @@ func doctorCommand(p Program) *cli.Command {
 			jsonFlag,
 		},
 		Action: func(c *cli.Context) error {
+			if i := slices.IndexFunc(c.StringSlice("role"), isUnknownRole); i >= 0 {
+				return fmt.Errorf("--role must be all, frontend, cluster or node, not %q", c.StringSlice("role")[i])
+			}
 			conf, _ := deploy.ReadConf() // there may be none
 			if err := fillIn(c, conf.Get); err != nil {
 				return err
 			}
 			cfg := withListeners(here(c), conf)
 			cfg.Roles, cfg.Libvirt = c.StringSlice("role"), c.String("libvirt")
+			if slices.ContainsFunc(cfg.Roles, isUnknownRole) {
+				cfg.Roles = nil // check all roles; valueFindings reports the file
+			}
 			if c.Bool("firewall") {
 				return printFindings(c, p.Firewall(c.Context, cfg))
 			}
@@ -38,17 +46,44 @@ func doctorCommand(p Program) *cli.Command {
 					others = []admin.Finding{{What: "cannot check the other hosts: " + err.Error()}}
 				}
 			}
-			return printFindings(c, slices.Concat(p.Doctor(c.Context, cfg), confFindings(), others))
+			return printFindings(c, slices.Concat(p.Doctor(c.Context, cfg), confFindings(), valueFindings(conf), others))
 		},
 	}
+}
+
+func isUnknownRole(role string) bool {
+	return !slices.Contains([]string{"all", "frontend", "cluster", "node"}, role)
+}
+
+const editConf = "edit the file, then run: systemctl restart eucad"
+
+// valueFindings reads the service's settings as its next start will, and reports those that are invalid or unused.
+func valueFindings(conf deploy.Conf) (found []admin.Finding) {
+	read := func(c *cli.Context) error {
+		if err := fillIn(c, conf.Get); err != nil {
+			return err
+		}
+		cfg, err := readSettings(c, new(slog.Level))
+		if err != nil {
+			return err
+		}
+		for _, text := range unusedSettings(c, cfg) {
+			found = append(found, admin.Finding{OK: true, Note: true, What: deploy.ConfFile + ": " + text, Fix: editConf})
+		}
+		return nil
+	}
+	app := cli.App{HideHelp: true, Flags: withNumbers(serveFlags()), Action: read}
+	if err := app.Run([]string{"eucad"}); err != nil {
+		return []admin.Finding{{What: deploy.ConfFile + ": " + err.Error(), Fix: editConf}}
+	}
+	return found
 }
 
 // confFindings reports the lines of the service's configuration file that have no effect.
 func confFindings() (found []admin.Finding) {
 	isOption := func(name string) bool { return name == "token" || isSetting(name) }
 	for _, w := range deploy.ConfWarnings(deploy.ConfFile, isOption) {
-		found = append(found, admin.Finding{OK: true, Note: true, What: w.Error(),
-			Fix: "edit the file, then run: systemctl restart eucad"})
+		found = append(found, admin.Finding{OK: true, Note: true, What: w.Error(), Fix: editConf})
 	}
 	return found
 }

@@ -86,7 +86,7 @@ func servePXE(c *cli.Context) error {
 
 func approveCommand() *cli.Command {
 	return &cli.Command{
-		Name: "approve", ArgsUsage: "[MAC]",
+		Name: "approve", ArgsUsage: "[MAC…]",
 		Usage: "allow eucad pxe to erase a machine's first disk and install it as a node; without MAC, list machines",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "name", Usage: "host `NAME` of the node (default: derived from its MAC address)"}, zoneFlag,

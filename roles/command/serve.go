@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -125,8 +124,41 @@ const day = 24 * time.Hour
 // maxOvercommit bounds what a typing error may promise.
 const maxOvercommit = 1000
 
-// settings reads the flags.
+// settings reads the flags, starts the log, and reports the settings that have no effect.
 func settings(c *cli.Context) (config.Config, error) {
+	var level slog.Level
+	cfg, err := readSettings(c, &level)
+	if err != nil {
+		return cfg, err
+	}
+	slog.SetDefault(slog.New(slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: level})))
+	for _, text := range unusedSettings(c, cfg) {
+		slog.Warn(text)
+	}
+	return cfg, nil
+}
+
+func unusedSettings(c *cli.Context, cfg config.Config) (all []string) {
+	remote := len(cfg.Roles) > 0 && !slices.Contains(cfg.Roles, "all") && !slices.Contains(cfg.Roles, "frontend")
+	report := func(unused bool, when string, names ...string) {
+		for _, name := range names {
+			if unused && c.IsSet(name) && flagText(c, name) != "" {
+				all = append(all, "--"+name+" has no effect "+when)
+			}
+		}
+	}
+	report(remote, "on a head or node; set it on the front end", deploy.FrontEndOnly...)
+	report(cfg.Hypervisor != "sim", "without --hypervisor sim", "sim-zones", "sim-nodes")
+	report(cfg.Hypervisor == "sim", "with --hypervisor sim", "libvirt")
+	report(cfg.Lend.Idle == 0, "without --lend-idle", "lend-load")
+	report(cfg.FullBackup.To == "", "without --full-backup-to", "full-backup-keep")
+	if c.String("sim-pool") == cloud.PoolNode {
+		all = append(all, "--sim-pool node has no effect: volumes are always on the volume server")
+	}
+	return all
+}
+
+func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 	cfg := config.Default()
 	cfg.Roles = c.StringSlice("role")
 	cfg.Dir = c.String("dir")
@@ -187,25 +219,16 @@ func settings(c *cli.Context) (config.Config, error) {
 	if cfg.Narrow, cfg.Reach, err = guestsReach(c.String("guests-reach")); err != nil {
 		return cfg, err
 	}
-	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.String("log"))); err != nil {
 		return cfg, fmt.Errorf("--log must be debug, info, warn or error, not %q", c.String("log"))
 	}
-	slog.SetDefault(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})))
-	for _, name := range deploy.FrontEndOnly {
-		if c.IsSet(name) && len(cfg.Roles) > 0 && !slices.Contains(cfg.Roles, "all") &&
-			!slices.Contains(cfg.Roles, "frontend") {
-			slog.Warn("--" + name + " has no effect on a head or node; set it on the front end")
-		}
-	}
-	switch pool := c.String("sim-pool"); pool {
-	case cloud.PoolNetwork, "":
-	case cloud.PoolNode:
-		slog.Warn("--sim-pool node has no effect: volumes are always on the volume server")
-	default:
+	if pool := c.String("sim-pool"); pool != "" && pool != cloud.PoolNetwork && pool != cloud.PoolNode {
 		return cfg, fmt.Errorf("--sim-pool must be node or network, not %q", pool)
 	}
-	return cfg, nil
+	if len(cfg.Roles) == 0 { // setup does not need one
+		return cfg, nil
+	}
+	return cfg, cfg.CheckChoices()
 }
 
 // publicRange reads --public-range as a process with these roles takes it.

@@ -86,6 +86,9 @@ func generateTrace(c *cli.Context) error {
 		if err != nil {
 			return fmt.Errorf("--node-size: %w", err)
 		}
+		if strings.Contains(c.String("node-size"), ":") {
+			warn(c, "warning: the weight in --node-size has no effect")
+		}
 		if nodes, err = w.Nodes(size, c.Float64("load")); err != nil {
 			return err
 		}
@@ -98,7 +101,7 @@ func generateTrace(c *cli.Context) error {
 var vmSizeForm = regexp.MustCompile(`^(\d{1,7})x(\d{1,7}(?:\.\d+)?)(?::(\d{1,7}(?:\.\d+)?))?$`)
 
 func parseVMSize(text string) (trace.Size, error) {
-	m := vmSizeForm.FindStringSubmatch(strings.TrimSpace(text))
+	m := vmSizeForm.FindStringSubmatch(strings.NewReplacer("X", "x", "×", "x").Replace(strings.TrimSpace(text)))
 	if m == nil {
 		return trace.Size{}, fmt.Errorf("%q is not a size such as 2x8, for 2 vCPUs and 8 GiB", text)
 	}

@@ -4,7 +4,9 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
+	"strings"
 	"time"
 
 	"eucad/roles/node/lend"
@@ -47,6 +49,28 @@ type Config struct {
 
 	Host
 	Sim Sim
+}
+
+// CheckChoices refuses an unknown role, regime, mesh or hypervisor.
+func (c Config) CheckChoices() error {
+	if c.Regime != "edge" && c.Regime != "head" {
+		return fmt.Errorf("--regime must be edge or head, not %q", c.Regime)
+	}
+	if c.Mesh != "on" && c.Mesh != "off" {
+		return fmt.Errorf("--mesh must be on or off, not %q", c.Mesh)
+	}
+	if c.Sim.Speed != 0 && c.Sim.Speed != 1 && (c.Hypervisor != "sim" || strings.Join(c.Roles, ",") != "all") {
+		return errors.New("--sim-speed needs --role all --hypervisor sim: real guests run in real time")
+	}
+	if c.Hypervisor != "libvirt" && c.Hypervisor != "sim" {
+		return fmt.Errorf("--hypervisor must be libvirt or sim, not %q", c.Hypervisor)
+	}
+	switch roles := strings.Join(c.Roles, ","); roles {
+	case "all", "frontend", "node", "cluster", "cluster,node", "node,cluster":
+	default:
+		return fmt.Errorf("--role must be all, frontend, cluster, node, or cluster,node, not %s", roles)
+	}
+	return nil
 }
 
 // An API says how clients know the EC2 API. Without any of it that is by the cloud's

@@ -20,9 +20,9 @@ import (
 
 var (
 	// inherited are the settings that a further front end takes from this one, unless the operator sets them.
-	inherited = append([]string{"cpu-overcommit", "database-password-file", "disk-overcommit", "domain", "endpoint",
-		"guests-reach", "insecure-http", "ipv6-range", "listen", "memory-overcommit", "metrics", "public-interface",
-		"public-range", "regime", "region", "trusted-proxies", "volumes"}, FrontEndOnly...)
+	inherited = append([]string{"database-password-file", "domain", "endpoint", "guests-reach", "insecure-http",
+		"ipv6-range", "listen", "metrics", "public-interface", "public-range", "regime", "region", "volumes"},
+		FrontEndOnly...)
 
 	listenSettings = []string{"console", "listen", "metrics", "serial-ssh"}
 	fileSettings   = []string{"database-password-file", "policy", "prices", "sla", "tls-cert", "tls-key", "types"}
