@@ -14,6 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/textfile"
 )
 
 // The members of SendSerialConsoleSSHPublicKey (EC2 Instance Connect API Reference, version 2018-04-02).
@@ -87,6 +88,9 @@ func parseKey(text string) (ssh.PublicKey, error) {
 		"Ed25519, ECDSA, or RSA with at least %d bits.", minRSABits)
 	if len(text) > maxKeyLength {
 		return nil, invalid
+	}
+	if err := textfile.CheckUTF8(text); err != nil {
+		return nil, cloud.Faultf("InvalidArgsException", "SSHPublicKey: %v.", err)
 	}
 	key, _, options, rest, err := ssh.ParseAuthorizedKey([]byte(text))
 	if err != nil || len(options) > 0 || len(bytes.TrimSpace(rest)) > 0 {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/csv"
 	"errors"
 	"slices"
 	"strconv"
@@ -15,6 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
+	"eucad/store/inert"
 )
 
 // The report is not stored: GetCredentialReport builds it from the current state, so it is never stale.
@@ -62,13 +62,11 @@ func (s *server) getCredentialReport(
 	if err != nil {
 		return nil, err
 	}
-	rows := [][]string{reportColumns}
+	b := bytes.NewBufferString(inert.CSV(reportColumns))
 	for _, u := range users {
-		rows = append(rows, s.reportRow(u, settings.PasswordPolicy))
+		b.WriteString(inert.CSV(s.reportRow(u, settings.PasswordPolicy)))
 	}
-	var b bytes.Buffer
-	err = csv.NewWriter(&b).WriteAll(rows)
-	return &wire.GetCredentialReportOutput{Content: b.Bytes(), GeneratedTime: &now, ReportFormat: new("text/csv")}, err
+	return &wire.GetCredentialReportOutput{Content: b.Bytes(), GeneratedTime: &now, ReportFormat: new("text/csv")}, nil
 }
 
 // userCredentials is a user in the report.

@@ -2,11 +2,14 @@ package s3
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/xml"
 	"net/http"
+	"strings"
 
 	"eucad/store/cloud"
 	"eucad/store/object"
+	"eucad/store/textfile"
 )
 
 // A setting is a document that a bucket's owner puts, gets and deletes. It is kept as
@@ -121,6 +124,7 @@ func parse(text []byte, v any) error {
 		return cloud.Faultf("MalformedXML", "The XML you provided has more than %d tags.", maxTags)
 	}
 	if err := xml.Unmarshal(text, v); err != nil {
+		err = cmp.Or(textfile.CheckUTF8(strings.TrimPrefix(string(text), "\uFEFF")), err)
 		return malformedXML("%s", cloud.Clip(err.Error()))
 	}
 	return nil

@@ -19,6 +19,7 @@ import (
 
 	"eucad/api/query"
 	"eucad/store/cloud"
+	"eucad/store/textfile"
 )
 
 // Limits of keys.
@@ -103,9 +104,13 @@ func parsePublicKey(material []byte) (crypto.PublicKey, error) {
 	if len(material) > 0 && material[0] == 0x30 { // DER: a SEQUENCE
 		return parseSPKI(material)
 	}
-	text := strings.TrimSpace(string(material))
+	f, err := textfile.Decode("The file", bytes.NewReader(material))
+	if err != nil {
+		return nil, badKey(err.Error() + ".")
+	}
+	text := strings.TrimSpace(f.Text)
 	switch {
-	case strings.Contains(text, "PRIVATE KEY---"):
+	case strings.Contains(text, "PRIVATE KEY---"), strings.HasPrefix(text, "PuTTY-User-Key-File"):
 		return nil, badKey("This is a private key. Keep it secret and import the public key.")
 	case strings.HasPrefix(text, "---- BEGIN SSH2 PUBLIC KEY ----"):
 		blob, err := parseRFC4716(text)
@@ -133,7 +138,7 @@ func parsePublicKey(material []byte) (crypto.PublicKey, error) {
 // parseRFC4716 returns the key inside the lines of an SSH2 public key file;
 // its headers ("Comment: …", which may go on after a backslash) say nothing of it.
 func parseRFC4716(text string) ([]byte, error) {
-	lines := strings.Split(strings.ReplaceAll(text, "\r", ""), "\n")
+	lines := strings.Split(text, "\n")
 	var body strings.Builder
 	header := false
 	for _, line := range lines[1:] {

@@ -60,6 +60,8 @@ func TestParsePublicKey(t *testing.T) {
 		{"OpenSSH, commented out lines", "# mine\n" + rsaLine + "\n", "rsa", rsaFinger, line},
 		{"RFC 4716", rsa4716, "rsa", rsaFinger, line},
 		{"RFC 4716 by Windows", strings.ReplaceAll(rsa4716, "\n", "\r\n"), "rsa", rsaFinger, line},
+		{"byte order mark", "\ufeff" + line + "\r\n", "rsa", rsaFinger, line},
+		{"UTF-16", "\xff\xfe" + strings.Join(strings.Split(line, ""), "\x00") + "\x00", "rsa", rsaFinger, line},
 		{"DER", string(der), "rsa", rsaFinger, line},
 		{"DER in base64", rsaSPKI, "rsa", rsaFinger, line},
 		{"DER in lines of base64", rsaSPKI[:64] + "\n" + rsaSPKI[64:], "rsa", rsaFinger, line},

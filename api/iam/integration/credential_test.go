@@ -260,3 +260,13 @@ func TestOIDCProvider(t *testing.T) {
 	call(root, "DeleteOpenIDConnectProvider").OK()
 	call(root, "GetOpenIDConnectProvider").Fails("NoSuchEntity")
 }
+
+func TestCredentialReportHasNoFormulas(t *testing.T) {
+	t.Parallel()
+	s := iamtest.New(t)
+	s.Root.Query("iam:CreateUser", "UserName", "=1+1").OK()
+	s.Root.Query("iam:GenerateCredentialReport").OK()
+	if got := blobField(t, s.Root.Query("iam:GetCredentialReport"), "Content"); !bytes.Contains(got, []byte("\n'=1+1,")) {
+		t.Errorf("%s", got)
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"eucad/api/policy"
+	"eucad/store/textfile"
 )
 
 // maxLength is the limit on a document including its white space.
@@ -42,6 +43,9 @@ func Trust(text string) (*policy.Policy, error) {
 func parse(text string, checks ...func(*policy.Statement) error) (*policy.Policy, error) {
 	if len(text) > maxLength {
 		return nil, fmt.Errorf("%s %d characters", "The policy is longer than", maxLength)
+	}
+	if err := textfile.CheckUTF8(text); err != nil {
+		return nil, err
 	}
 	if i := strings.IndexFunc(text, func(r rune) bool { return r > unicode.MaxLatin1 }); i >= 0 {
 		return nil, fmt.Errorf("%s (line %d)", "The policy may contain only characters up to U+00FF",
