@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"eucad/api/sigv4/sigv4test"
 	"eucad/store/sqlite"
@@ -71,12 +73,8 @@ func BenchmarkIdle(b *testing.B) {
 	for b.Loop() {
 		time.Sleep(10 * time.Second)
 	}
-	for field, unit := range map[string]string{"RssAnon:": "MiB-anonymous", "RssFile:": "MiB-mapped"} {
-		_, rest, _ := strings.Cut(c.proc("status"), field)
-		kib, err := strconv.Atoi(strings.Fields(rest)[0])
-		c.must(err)
-		b.ReportMetric(float64(kib)/1024, unit)
-	}
+	b.ReportMetric(c.memory(c.front.cmd, "RssAnon:"), "MiB-anonymous")
+	b.ReportMetric(c.memory(c.front.cmd, "RssFile:"), "MiB-mapped")
 	info, err := os.Stat(c.binary)
 	c.must(err)
 	b.ReportMetric(0, "ns/op")
@@ -101,6 +99,7 @@ type simulator struct {
 	*cloud
 	accounts []*account
 	images   []string
+	launched int
 	turns    [launchClients]int // calls of each client, which go to the zones in turn
 }
 
@@ -132,12 +131,17 @@ func newSimulator(b *testing.B, binary string) *simulator {
 
 // launch launches instances, perCall at a time, and waits until they are running.
 func (s *simulator) launch(instances, perCall int) launchCost {
+	return s.launchBy(launchClients, instances, perCall)
+}
+
+func (s *simulator) launchBy(clientCount, instances, perCall int) launchCost {
+	s.launched += instances
 	pooled := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: launchClients}}
 	defer pooled.CloseIdleConnections()
 	var calls atomic.Int64
 	var clients errgroup.Group
 	start, cpu := time.Now(), s.cpuTime()
-	for n, a := range s.accounts {
+	for n, a := range s.accounts[:clientCount] {
 		clients.Go(func() error {
 			for ; calls.Add(1) <= int64(instances/perCall); s.turns[n]++ {
 				form := fmt.Sprintf("Action=RunInstances&Version=2016-11-15&InstanceType=t2.nano&ImageId=%s&MinCount=%d"+
@@ -205,17 +209,18 @@ func runInstances(client *http.Client, a *account, form string) error {
 
 // cpuTime returns the CPU time that the simulator has used.
 func (s *simulator) cpuTime() time.Duration {
-	const tick = 10 * time.Millisecond // USER_HZ is 100
-	_, afterName, _ := strings.Cut(s.proc("stat"), ") ")
-	fields := strings.Fields(afterName)
-	user, _ := strconv.Atoi(fields[11])
-	system, _ := strconv.Atoi(fields[12])
-	return time.Duration(user+system) * tick
+	var t unix.Timespec
+	s.must(unix.ClockGettime(int32(^s.front.cmd.Process.Pid<<3|2), &t)) // as clock_getcpuclockid(3) computes it
+	return time.Duration(t.Nano())
 }
 
-// proc returns a file of the front end's directory in /proc.
-func (c *cloud) proc(name string) string {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", c.front.cmd.Process.Pid, name))
+// memory returns a field of a process's status, in MiB.
+func (c *cloud) memory(cmd *exec.Cmd, field string) float64 {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
 	c.must(err)
-	return string(data)
+	_, rest, _ := strings.Cut(string(status), field)
+	var kib float64
+	_, err = fmt.Sscan(rest, &kib)
+	c.must(err)
+	return kib / 1024
 }
