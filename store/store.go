@@ -166,6 +166,11 @@ func (db *DB) start() error {
 	if db.scratch != nil {
 		return beginScratch(ctx, w)
 	}
+	if w.file != nil { // migrations have cached pages of every table; the readers can use that memory
+		if err := w.Exec(`PRAGMA shrink_memory`); err != nil {
+			return err
+		}
+	}
 	for range readers {
 		r, err := db.newReader()
 		if err != nil {
