@@ -57,6 +57,7 @@ func tuneGC() (stop func()) {
 		ticker := time.NewTicker(gcPeriod)
 		defer ticker.Stop()
 		var t gcTuner
+		started := time.After(idleTime) // a start leaves garbage, but is too short to count as busy
 		collected, current := nextCollection(), idleGCPercent
 		for {
 			becameIdle := false
@@ -65,6 +66,8 @@ func tuneGC() (stop func()) {
 				return
 			case <-ticker.C:
 				becameIdle = t.tick(sumMetrics("/gc/heap/allocs:bytes"))
+			case <-started:
+				becameIdle = t.busyFor == 0
 			case <-collected: // a high percentage must not outlast the small heap that it was meant for
 				collected = nextCollection()
 			}
