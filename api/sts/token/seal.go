@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"compress/flate"
 	"encoding/json"
+	"errors"
 	"sync"
+
+	fastflate "github.com/klauspost/compress/flate"
 
 	"eucad/store"
 )
@@ -15,16 +18,25 @@ var compressors = sync.Pool{New: func() any {
 	return w
 }}
 
-// seal returns the JSON of v, compressed, encrypted, and padded to at least minSize bytes.
-func seal(db *store.DB, label string, v any, minSize int) ([]byte, error) {
-	var b bytes.Buffer
+func compress(b *bytes.Buffer, text []byte) error {
+	if len(text) < 1<<10 { // far below every limit, and not worth clearing a compressor's tables
+		return fastflate.StatelessDeflate(b, text, true, nil)
+	}
 	w := compressors.Get().(*flate.Writer)
 	defer compressors.Put(w)
-	w.Reset(&b)
-	if err := json.NewEncoder(w).Encode(v); err != nil {
+	w.Reset(b)
+	_, err := w.Write(text)
+	return errors.Join(err, w.Close())
+}
+
+// seal returns the JSON of v, compressed, encrypted, and padded to at least minSize bytes.
+func seal(db *store.DB, label string, v any, minSize int) ([]byte, error) {
+	text, err := json.Marshal(v)
+	if err != nil {
 		return nil, err
 	}
-	if err := w.Close(); err != nil {
+	var b bytes.Buffer
+	if err := compress(&b, text); err != nil {
 		return nil, err
 	}
 	sealed := db.Seal(b.Bytes(), label)
