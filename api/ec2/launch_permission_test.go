@@ -269,9 +269,10 @@ func TestAssociationsAreAuthorizedOnTheInstance(t *testing.T) {
 	for team, want := range map[string]string{"web": launchDenied, "db": ""} {
 		user := s.Root.AddUser(team, iamtest.Policy(passWebRole, `"Effect": "Allow", "Action": "ec2:*",
 			"Resource": "arn:aws:ec2:*:*:instance/*", "Condition": {"StringEquals": {"aws:ResourceTag/team": "`+team+`"}}`))
-		launchCall(user, "DisassociateIamInstanceProfile", "AssociationId=iip-assoc-01234567").Fails(launchDenied)
+		launchCall(user, "DisassociateIamInstanceProfile", "AssociationId=iip-assoc-01234567").
+			Fails("InvalidAssociationID.NotFound")
 		launchCall(user, "AssociateIamInstanceProfile", "InstanceId=i-01234567 IamInstanceProfile.Name=web").
-			Fails(launchDenied)
+			Fails("InvalidInstanceID.NotFound")
 		launchCall(user, "AssociateIamInstanceProfile", "InstanceId="+id, "IamInstanceProfile.Name=web").
 			Fails(cmp.Or(want, "IncorrectState"))
 		if want != "" {

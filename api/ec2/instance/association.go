@@ -29,7 +29,7 @@ func (s *Server) associateProfile(
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.authorizeChange(ctx, tx.Rx, query.Val(in.InstanceId), ref)
+	p, err := s.authorizeChange(ctx, tx.Rx, "", query.Val(in.InstanceId), ref)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func requireProfile(spec *wire.IamInstanceProfileSpecification) (profileRef, err
 // authorizeChange checks the request's action on an instance, which may be missing. Unless ref is "", it returns
 // that profile, whose role the caller must be allowed to pass.
 func (s *Server) authorizeChange(
-	ctx context.Context, rx store.Rx, instanceID string, ref profileRef,
+	ctx context.Context, rx store.Rx, association, instanceID string, ref profileRef,
 ) (p service.InstanceProfile, err error) {
 	if ref != "" {
 		p, err = s.findProfile(ctx, rx, ref)
@@ -64,6 +64,9 @@ func (s *Server) authorizeChange(
 		return p, err
 	}
 	c := permission.NewChecker(ctx, s.Env, rx, query.FromContext(ctx).Action)
+	if instanceID == "" {
+		c.Found(associationNotFound(association))
+	}
 	c.Existing("instance", instanceID, permission.Key("ec2:NewInstanceProfile", p.ARN))
 	if err := cmp.Or(c.Err(), err); err != nil || ref == "" {
 		return p, err
@@ -130,7 +133,7 @@ func (s *Server) readReplace(
 func (s *Server) replaceAssociation(
 	ctx context.Context, tx store.Tx, c associationChange,
 ) (*wire.ReplaceIamInstanceProfileAssociationOutput, error) {
-	p, err := s.authorizeChange(ctx, tx.Rx, c.instanceID, c.profile)
+	p, err := s.authorizeChange(ctx, tx.Rx, c.id, c.instanceID, c.profile)
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +154,7 @@ func (s *Server) readDisassociate(
 func (s *Server) disassociateProfile(
 	ctx context.Context, tx store.Tx, c associationChange,
 ) (*wire.DisassociateIamInstanceProfileOutput, error) {
-	if _, err := s.authorizeChange(ctx, tx.Rx, c.instanceID, ""); err != nil {
+	if _, err := s.authorizeChange(ctx, tx.Rx, c.id, c.instanceID, ""); err != nil {
 		return nil, err
 	}
 	i, err := c.instance(ctx, tx.Rx)
