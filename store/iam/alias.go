@@ -3,10 +3,10 @@ package iam
 import (
 	"context"
 	"fmt"
-	"regexp"
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/lazy"
 )
 
 // An Alias is an account's name for sign-in. It is unique in the cloud.
@@ -25,8 +25,8 @@ var Aliases = store.NewTable(
 var aliasByName = Aliases.Where("alias = ?")
 
 var (
-	aliasForm     = regexp.MustCompile(`^[a-z0-9]+(-[a-z0-9]+)*$`)
-	accountIDForm = regexp.MustCompile(`^[0-9]{12}$`)
+	aliasForm     = lazy.Regexp(`^[a-z0-9]+(-[a-z0-9]+)*$`)
+	accountIDForm = lazy.Regexp(`^[0-9]{12}$`)
 )
 
 // validateAlias applies the rules of IAM's API Reference (CreateAccountAlias), and the User

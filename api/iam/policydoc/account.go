@@ -20,7 +20,7 @@ var commonKeys = reference.Keys{"aws:ARN", "aws:RequestTag/*", "aws:ResourceTag/
 
 // splitARN returns the service and the resource of an ARN pattern. A part that it lacks is "*".
 func splitARN(pattern string) (service, resource string) {
-	arn := append(strings.SplitN(variableForm.ReplaceAllString(pattern, "*"), ":", 6), "*", "*", "*", "*", "*")
+	arn := append(strings.SplitN(variableForm().ReplaceAllString(pattern, "*"), ":", 6), "*", "*", "*", "*", "*")
 	return arn[2], arn[5]
 }
 

@@ -2,21 +2,21 @@ package policydoc
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"eucad/api/authz/reference"
 	"eucad/api/policy"
+	"eucad/store/lazy"
 )
 
 var (
-	actionForm   = regexp.MustCompile(`^(\*|\*:\*|[A-Za-z0-9-]+:[\w*?-]+)$`)
-	accountForm  = regexp.MustCompile(`^(|aws|\d{12}|.*[*?].*)$`)
-	variableForm = regexp.MustCompile(`\$\{[^}]*\}`)
-	identityForm = regexp.MustCompile(`^arn:aws:(iam::\d{12}:(user|role)/[!-~]+|` +
+	actionForm   = lazy.Regexp(`^(\*|\*:\*|[A-Za-z0-9-]+:[\w*?-]+)$`)
+	accountForm  = lazy.Regexp(`^(|aws|\d{12}|.*[*?].*)$`)
+	variableForm = lazy.Regexp(`\$\{[^}]*\}`)
+	identityForm = lazy.Regexp(`^arn:aws:(iam::\d{12}:(user|role)/[!-~]+|` +
 		`sts::\d{12}:(assumed-role/[\w+=,.@-]+|federated-user)/[\w+=,.@-]+)$`)
-	providerForm = regexp.MustCompile(`^(arn:aws:iam::\d{12}:(oidc|saml)-provider/[^*\s]+|[a-z0-9-]+(\.[a-z0-9-]+)+)$`)
+	providerForm = lazy.Regexp(`^(arn:aws:iam::\d{12}:(oidc|saml)-provider/[^*\s]+|[a-z0-9-]+(\.[a-z0-9-]+)+)$`)
 )
 
 // checkActions refuses an unknown action unless it is merely superfluous, beside a real one that the statement
@@ -49,7 +49,7 @@ func isMisspelt(pattern string) bool {
 
 // checkResource returns why no resource can match a pattern. Its errors continue a sentence.
 func checkResource(pattern string) error {
-	pattern = variableForm.ReplaceAllString(pattern, "*")
+	pattern = variableForm().ReplaceAllString(pattern, "*")
 	if pattern == "*" {
 		return nil
 	}
