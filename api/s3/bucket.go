@@ -108,6 +108,9 @@ func (c *call) newSettings(tags []tag) (map[string]string, error) {
 	}
 	b := &object.Bucket{Owner: c.who.AccountID, Settings: map[string]string{
 		"acl": string(a), "publicAccessBlock": publicAccess{true, true, true, true}.text()}}
+	if !c.s.PlainBuckets {
+		b.Settings[alwaysEncrypted] = "true"
+	}
 	if err := cmp.Or(setOwnership(b, mode), checkTags(tags, bucketTags)); err != nil {
 		return nil, err
 	}

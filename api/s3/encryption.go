@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 
 	"eucad/store/cloud"
 	"eucad/store/object"
@@ -16,6 +17,11 @@ import (
 const (
 	aes256            = "AES256"
 	encryptionSetting = "encryption"
+
+	// alwaysEncrypted is the setting of a bucket that uses AES256 unless its owner has set another default.
+	alwaysEncrypted = "alwaysEncrypted"
+	defaultAES256   = "<ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>" +
+		"</ApplyServerSideEncryptionByDefault>"
 
 	sseHeader         = "X-Amz-Server-Side-Encryption"
 	customerHeaders   = sseHeader + "-Customer-"
@@ -83,7 +89,7 @@ func (c *call) chooseEncryption(m *meta) error {
 			"Server Side Encryption with AWS KMS managed key requires HTTP header x-amz-server-side-encryption : aws:kms")
 	case customer != nil && config.blocksCustomerKeys():
 		return cloud.Faultf("AccessDenied", "This bucket has blocked uploads that are encrypted with a customer's key.")
-	case customer == nil && method == "" && !config.hasDefault():
+	case customer == nil && method == "" && !config.hasDefault() && c.bucket.Settings[alwaysEncrypted] == "":
 		return nil
 	case withKMS:
 		return c.encryptWithKMS(m, key, config)
@@ -235,6 +241,11 @@ func (c *call) putEncryption() error {
 }
 
 func (c *call) getEncryption() error {
+	if set := c.bucket.Settings; set[alwaysEncrypted] != "" && !encryptionOf(c.bucket).hasDefault() {
+		text := cmp.Or(set[encryptionSetting],
+			xmlText("ServerSideEncryptionConfiguration", "<Rule><BucketKeyEnabled>false</BucketKeyEnabled></Rule>"))
+		return c.write(http.StatusOK, []byte(strings.Replace(text, "<Rule>", "<Rule>"+defaultAES256, 1)))
+	}
 	return c.answerSetting(encryptionSetting, cloud.Faultf("ServerSideEncryptionConfigurationNotFoundError",
 		"The server side encryption configuration was not found"))
 }

@@ -40,7 +40,7 @@ var samples = map[string]sample{
 	"UploadPartCopy":          {query: "partNumber=2", headers: []string{sampleSource}},
 
 	"GetBucketCors":                   {want: "404 NoSuchCORSConfiguration"},
-	"GetBucketEncryption":             {want: "404 ServerSideEncryptionConfigurationNotFoundError"},
+	"GetBucketEncryption":             {},
 	"GetBucketLifecycleConfiguration": {want: "404 NoSuchLifecycleConfiguration"},
 	"GetBucketReplication":            {want: "404 ReplicationConfigurationNotFoundError"},
 	"GetBucketTagging":                {want: "404 NoSuchTagSet"},

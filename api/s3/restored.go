@@ -22,7 +22,7 @@ func (s *Server) RestoredSettings(from *object.Bucket, name string) (map[string]
 		"policy": fmt.Sprintf(rootOnly, arnPrefix+name, from.Owner), currentPolicy: "true",
 		publicAccessSetting: publicAccess{true, true, true, true}.text(),
 	}}
-	for _, kept := range []string{encryptionSetting, object.LockSetting, "tagging"} {
+	for _, kept := range []string{encryptionSetting, alwaysEncrypted, object.LockSetting, "tagging"} {
 		if text := from.Settings[kept]; text != "" {
 			b.Settings[kept] = text
 		}

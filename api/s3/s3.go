@@ -38,6 +38,9 @@ type Server struct {
 	Region string
 	Host   string // of the endpoint, without port; BUCKET.Host is a bucket's
 
+	// PlainBuckets creates buckets without default encryption.
+	PlainBuckets bool
+
 	// Open tells who has signed a request, and returns its body; see sigv4.Verifier.
 	// OpenForm does so for the form of a browser.
 	Open     func(r *http.Request, bucket string) (sigv4.Identity, *sigv4.Body, error)

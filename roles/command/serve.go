@@ -71,6 +71,7 @@ func serveFlags() []cli.Flag {
 		&cli.StringFlag{Name: "objects", Usage: "external S3 backend for large objects and snapshots, " +
 			"`s3://BUCKET/PREFIX`; set AWS_ENDPOINT_URL_S3, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for it (default: " +
 			"objects in --dir)"},
+		&cli.BoolFlag{Name: "unencrypted-buckets", Usage: "create S3 buckets without the default encryption AES256"},
 		&cli.StringFlag{Name: "policy", Value: d.Policy,
 			Usage: "placement `POLICY`: spread, greedy, roundrobin, powersave, or a Starlark file named *.star"},
 		&cli.StringFlag{Name: "types", Usage: "JSON `FILE` with additional instance types"},
@@ -191,6 +192,7 @@ func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 	cfg.KeepUsage = time.Duration(c.Int("usage-days")) * day
 	cfg.Prices, cfg.Metrics = c.String("prices"), c.String("metrics")
 	cfg.SLA = c.String("sla")
+	cfg.PlainBuckets = c.Bool("unencrypted-buckets")
 	cfg.Console, cfg.ConsoleURL, cfg.SerialSSH = c.String("console"), c.String("console-url"), c.String("serial-ssh")
 	cfg.Database, cfg.DatabasePasswordFile = c.String("database"), c.String("database-password-file")
 	cfg.Volumes, cfg.Objects, cfg.PeerListen = c.String("volumes"), c.String("objects"), c.String("peer-listen")

@@ -29,6 +29,8 @@ type Config struct {
 	// snapshots; "" for a directory in Dir. AWS's variables say where it is, and the keys.
 	Objects string
 
+	PlainBuckets bool // new buckets have no default encryption
+
 	// Database is the URL of the PostgreSQL database that holds the cloud; "" for SQLite in Dir. See ResolveDatabase.
 	Database             string
 	DatabasePasswordFile string // "": PostgreSQL's environment variables give the password

@@ -193,7 +193,7 @@ func (f *FrontEnd) build(
 	gate := newGate(db, calls.authorizer.directory)
 
 	// Services.
-	objects := newObjects(db, cfg.Site, objectStore, contents, gate, calls)
+	objects := newObjects(db, cfg, objectStore, contents, gate, calls)
 	flowLogs := flowlog.New(db, cfg.Site, filepath.Join(cfg.Dir, "flow-logs"), objects.DeliverFlowLog)
 	repair := storage.Repair{DB: db, Contents: contents, Disks: contents.Disks, Trail: calls.trail}
 	wakeControl := make(loop.Signal, 1)

@@ -60,13 +60,13 @@ func openObjectStore(ctx context.Context, cfg config.Config, db *store.DB, term 
 // newObjects returns S3. It is served at the address of the other APIs: every S3 client
 // identifies itself as one, so one port and one certificate are enough.
 func newObjects(
-	db *store.DB, site cloud.Site, all *object.Store, contents *contents, gate *gate, calls *calls,
+	db *store.DB, cfg config.Config, all *object.Store, contents *contents, gate *gate, calls *calls,
 ) *objects {
 	o := &objects{db: db, contents: contents, limits: map[string]knownLimits{}}
-	o.Server = s3.Server{Store: all, Region: site.Region, Open: gate.Open, OpenForm: gate.OpenForm,
+	o.Server = s3.Server{Store: all, Region: cfg.Region, Open: gate.Open, OpenForm: gate.OpenForm,
 		Limits: o.limitsOf, Admit: calls.admit, Suspended: calls.suspended.has, Done: calls.done, Welcome: guard.Welcome,
-		AccessLogs: new(s3.AccessLogs), Identify: calls.authorizer.identifyForS3}
-	if u, err := url.Parse(site.Endpoint); err == nil {
+		AccessLogs: new(s3.AccessLogs), Identify: calls.authorizer.identifyForS3, PlainBuckets: cfg.PlainBuckets}
+	if u, err := url.Parse(cfg.Endpoint); err == nil {
 		o.Host = u.Hostname()
 	}
 	o.endpoints = &endpoints{db: db, server: &o.Server, conns: make(chan net.Conn)}

@@ -20,7 +20,7 @@ func (s *Store) receive(ctx context.Context, owner string, n New) (content, erro
 	if n.Key == nil {
 		return s.take(ctx, body, n.Size)
 	}
-	e := newEncrypter(body, n.Key)
+	e := newEncrypter(body, n.Key, n.Size)
 	c, err := s.take(ctx, e, n.Size)
 	if err == nil {
 		c.tags = e.finish()

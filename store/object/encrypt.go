@@ -1,6 +1,7 @@
 package object
 
 import (
+	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
@@ -118,15 +119,23 @@ type encrypter struct {
 	err  error
 }
 
-func newEncrypter(in io.Reader, key DataKey) *encrypter {
+// newEncrypter expects about size bytes, or any number if that is negative.
+func newEncrypter(in io.Reader, key DataKey, size int64) *encrypter {
+	if size < 0 || size >= blockSize {
+		size = blockSize - 1
+	}
 	salt := random(saltSize)
-	return &encrypter{in: in, aead: derive(key, salt, "blob"), buf: make([]byte, blockSize+tagSize), tags: salt}
+	return &encrypter{in: in, aead: derive(key, salt, "blob"), buf: make([]byte, size+1, size+1+tagSize), tags: salt}
 }
 
 func (e *encrypter) Read(p []byte) (int, error) {
 	if len(e.rest) == 0 && e.err == nil {
 		var n int
-		if n, e.err = fill(e.in, e.buf[:blockSize]); n > 0 {
+		if n, e.err = fill(e.in, e.buf); e.err == nil && n < blockSize { // more than expected: start again
+			e.in, e.buf = io.MultiReader(bytes.NewReader(e.buf), e.in), make([]byte, blockSize, blockSize+tagSize)
+			n, e.err = fill(e.in, e.buf)
+		}
+		if n > 0 {
 			sealed := e.aead.Seal(e.buf[:0], nonce(e.size/blockSize), e.buf[:n], nil)
 			e.rest, e.tags, e.size = sealed[:n], append(e.tags, sealed[n:]...), e.size+int64(n)
 		}

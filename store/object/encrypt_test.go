@@ -119,3 +119,19 @@ func TestCustomerKeyWrapsDataKey(t *testing.T) {
 		t.Error("the wrapped key contains a key in the clear")
 	}
 }
+
+// A chunked request can state another size than it has.
+func TestEncryptionWithAnyStatedSize(t *testing.T) {
+	t.Parallel()
+	r, key, data := newRig(t), DataKey(random(KeySize)), noise(blockSize+100)
+	for _, size := range []int64{100, blockSize - 1, blockSize, blockSize + 100} {
+		for _, stated := range []int64{0, size - 1, size, size + 1} {
+			_, err := r.s.Put(t.Context(), r.b, New{Name: "k", Body: bytes.NewReader(data[:size]), Size: stated, Key: key,
+				Seal: sealed("k")})
+			r.must(err)
+			if got, err := r.readEncrypted("k", key, 0, size); err != nil || !bytes.Equal(got, data[:size]) {
+				t.Errorf("%d bytes stated as %d: wrong content, %v", size, stated, err)
+			}
+		}
+	}
+}

@@ -176,7 +176,7 @@ refused("EntityTooLarge", me.put_bucket_cors, **b, CORSConfiguration={"CORSRules
     {"AllowedOrigins": ["https://" + "x" * 70_000], "AllowedMethods": ["GET"]}]})
 refused("NotImplemented", me.put_bucket_encryption, **b, ServerSideEncryptionConfiguration={"Rules": [
     {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms:dsse"}}]})
-refused("ServerSideEncryptionConfigurationNotFoundError", me.get_bucket_encryption, **b)
+assert "AES256" in str(me.get_bucket_encryption(**b))
 same(me.get_bucket_request_payment(**b)["Payer"], "BucketOwner")
 
 # Others get in as far as the policy says.

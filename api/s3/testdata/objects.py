@@ -78,7 +78,7 @@ s3.copy_object(**k, CopySource="plain/k")
 got = s3.get_object(**k)
 same((got["Body"].read(), got["ServerSideEncryption"]), (b"x", "AES256"))
 s3.delete_bucket_encryption(Bucket="sealed")
-same(s3.put_object(**k, Body=b"x").get("ServerSideEncryption"), None)
+same(s3.put_object(**k, Body=b"x")["ServerSideEncryption"], "AES256")
 
 # Object lock.
 k = bucket("locked", ObjectLockEnabledForBucket=True)

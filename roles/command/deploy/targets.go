@@ -13,7 +13,7 @@ import (
 // FrontEndOnly lists the settings that have no effect on heads and nodes.
 var FrontEndOnly = []string{"acme", "backup-every", "console", "console-url", "full-backup-every",
 	"full-backup-keep", "full-backup-to", "objects", "policy", "prices",
-	"serial-ssh", "sla", "tls-cert", "tls-key", "types", "usage-days",
+	"serial-ssh", "sla", "tls-cert", "tls-key", "types", "unencrypted-buckets", "usage-days",
 	"cpu-overcommit", "disk-overcommit", "memory-overcommit", "trusted-proxies"}
 
 // ParseTargets reads lines of HOST [NAME=VALUE…]. defaults holds NAME=VALUE words for all hosts.
