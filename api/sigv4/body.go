@@ -21,6 +21,9 @@ type Body struct {
 	// Size is how many bytes there are; -1: the client does not say.
 	Size int64
 
+	// LiteralPlus reports that "+" in the path was signed as a plus. Otherwise S3 reads it as a space.
+	LiteralPlus bool
+
 	in     io.Reader
 	hash   hash.Hash // of the whole, or of a chunk; nil when it does not count
 	want   string    // of the whole

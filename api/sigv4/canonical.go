@@ -12,6 +12,7 @@ import (
 type pathRules struct {
 	clean bool // "." and ".." are resolved and slashes joined
 	twice bool // what is escaped is escaped once more
+	space bool // "+" stands for a space
 }
 
 // canonicalRequest is the text whose hash is signed.
@@ -91,7 +92,7 @@ func canonicalPath(p string, rules pathRules) string {
 		p = c
 	}
 	if !rules.twice {
-		if u, ok := unescape(p, false); ok {
+		if u, ok := unescape(p, rules.space); ok {
 			p = u
 		}
 	}

@@ -23,6 +23,9 @@ const (
 	unsignedTrailer = "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
 )
 
+// conditions are headers that SDKs may move into the query.
+var conditions = []string{"If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since"}
+
 // Open tells who signed r by the rules of S3, by its head alone, and returns its
 // body: whoever reads that to its end knows that it is what was signed. bucket is
 // the one that r's host names, if it does. Nobody has signed for the Identity{}.
@@ -36,7 +39,13 @@ func (v *Verifier) Open(r *http.Request, bucket string) (Identity, *Body, error)
 	if err != nil { // without what can't be read it would be another request than was signed
 		return Identity{}, nil, refuse(Incomplete, "The query is not well-formed: %v", err)
 	}
-	presigned4, presigned2 := query.Has("X-Amz-Signature"), query.Has("Signature") && query.Has("AWSAccessKeyId")
+	for name, values := range query { // they override the headers, which the holder of a presigned URL can choose
+		if name = http.CanonicalHeaderKey(name); slices.Contains(conditions, name) {
+			r.Header[name] = values
+		}
+	}
+	presigned4, presigned2 := query.Has("X-Amz-Signature") || len(auth) == 0 && query.Has("X-Amz-Credential"),
+		query.Has("Signature") && query.Has("AWSAccessKeyId")
 	var c claim
 	switch {
 	case len(auth) > 1 || len(auth) == 1 && (presigned4 || presigned2) || presigned4 && presigned2:
@@ -77,6 +86,9 @@ func (v *Verifier) Open(r *http.Request, bucket string) (Identity, *Body, error)
 		takeHeaders(r, query)
 	}
 	body, err := newBody(r, payload, chain)
+	if s, ok := c.(*signature); ok && err == nil {
+		body.LiteralPlus = s.plus
+	}
 	return Identity{AccessKeyID: keyID, AccountID: cred.AccountID, Principal: cred.Principal}, body, err
 }
 
@@ -106,11 +118,12 @@ func (v *Verifier) checkS3(r *http.Request, s *signature, secret string) (payloa
 		if payload = r.URL.Query().Get(contentHash); payload == "" {
 			payload = unsignedPayload
 		}
-	case payload == "":
+	case payload == "" && !inQuery:
 		return "", nil, refuse(Incomplete, "Missing required header for this request: x-amz-content-sha256")
 	}
 	key, fresh := v.keys.derive(secret, s)
-	if !s.matches(key, canonicalRequest(r, s, s.query, payload, pathRules{})) {
+	s.plus = !s.matches(key, canonicalRequest(r, s, s.query, payload, pathRules{space: true}))
+	if s.plus && !s.matches(key, canonicalRequest(r, s, s.query, payload, pathRules{})) {
 		return "", nil, refuse(BadSignature, "The request signature we calculated does not match the signature you "+
 			"provided. Check your key and signing method.")
 	}
@@ -157,7 +170,7 @@ func (v *Verifier) presignedS3(r *http.Request, bucket string) (claim, error) {
 		token: q.Get("x-amz-security-token")}
 	secs, err := strconv.ParseInt(s.date, 10, 64)
 	if err != nil {
-		return nil, refuse(Incomplete, "Expires must be the seconds since 1970 at which the request expires.")
+		return nil, refuse(Missing, "Expires must be the seconds since 1970 at which the request expires.")
 	}
 	if now := v.now(); now.Unix() > secs {
 		return nil, refuse(Expired, "The request expired at %s; the server time is %s.", time.Unix(secs,

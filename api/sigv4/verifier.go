@@ -131,6 +131,7 @@ type signature struct {
 	query                        string    // canonical query
 	late                         string    // the same without a token that was added after signing; "" if there is none
 	token                        string    // session token that came along
+	plus                         bool      // see Body.LiteralPlus
 }
 
 func (s *signature) key() (id, token string) { return s.keyID, s.token }
