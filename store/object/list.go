@@ -15,6 +15,7 @@ type Query struct {
 	Delimiter string // names that have it after Prefix are listed as one, up to it
 	After     string // begins behind that name, or all that begins with it if it ends with Delimiter
 	AfterID   string // is List.LastID, to begin among its versions
+	Resumed   bool   // After is known to be a List.Last
 	Most      int
 	All       bool // every version; else objects that are there
 }
@@ -61,7 +62,24 @@ func (s *Store) List(ctx context.Context, b *Bucket, q Query) (l List, err error
 				w.AfterID = idOf(v.age)
 			}
 		}
+		if group := w.group(q.After); group != "" && group != q.After && !q.Resumed {
+			// Its prefix sorts before After, and is skipped. But a page that ended at hiddenMost has not listed it yet.
+			v, err := find(c, b, q.After, "")
+			if err != nil {
+				return err
+			}
+			if q.All || v == nil || !v.Marker {
+				w.After, w.AfterID = group, ""
+			}
+		}
 		from := w.start()
+		if w.any { // the versions that were listed may have been deleted since
+			v, err := find(c, b, q.After, "")
+			if err != nil {
+				return err
+			}
+			w.any = v != nil && v.age <= from.age
+		}
 		for from != nil {
 			if err := ctx.Err(); err != nil {
 				return err

@@ -344,6 +344,20 @@ func find(c sqldb.Conn, b *Bucket, name, id string) (*Version, error) {
 
 func idOf(age int64) string { return strconv.FormatInt(-age, 36) }
 
+// IsVersionID reports whether id has the form of a version's ID.
+func IsVersionID(id string) bool {
+	n, err := strconv.ParseUint(id, 36, 63)
+	return err == nil && idOf(-int64(n)) == id
+}
+
+// Generation differs after each write of an object, even in a bucket without versions. It is 0 for nil.
+func (v *Version) Generation() int64 {
+	if v == nil {
+		return 0
+	}
+	return -v.age
+}
+
 // there returns the fault of a version that is nil, or a marker.
 func there(v *Version, name, id string) error {
 	switch {
