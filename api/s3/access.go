@@ -189,7 +189,7 @@ func (k *accessCheck) allowedByACL() bool {
 	c, b := k.c, k.bucket
 	account := c.who.AccountID
 	if k.creating { // whoever will own the object may give it an ACL and tags
-		return account != "" && writersOwnObjects(b) && c.isGranted(c.s.bucketGrants(b), permWrite)
+		return writersOwnObjects(b) && c.isGranted(c.s.bucketGrants(b), permWrite)
 	}
 	if p := objectPermissions[k.action]; p != "" {
 		m := k.object()

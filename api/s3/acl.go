@@ -155,7 +155,7 @@ func (c *call) headerACL() (acl, error) {
 	case grants != nil:
 		return aclOf(grants), nil
 	case canned != "" && !known:
-		return "", cloud.Faultf("InvalidArgument", "There is no canned ACL named %q.", cloud.Clip(string(canned)))
+		return "", invalidArg("x-amz-acl", string(canned), "There is no canned ACL named %q.", cloud.Clip(string(canned)))
 	}
 	return canned, nil
 }
@@ -164,20 +164,21 @@ func (c *call) headerACL() (acl, error) {
 func newGrant(kind, value string, p permission) (grant, error) {
 	var err error
 	switch strings.ToLower(kind) {
-	case "id":
+	case "id", "canonicaluser/id":
 		if value == "" || policy.Account(value) != value {
-			err = cloud.Faultf("InvalidArgument", "Invalid id: %q. In this cloud, an account's canonical user ID is its "+
+			err = invalidArg(kind, value, "Invalid id: %q. In this cloud, an account's canonical user ID is its "+
 				"12-digit account ID.", cloud.Clip(value))
 		}
-	case "uri":
+	case "uri", "group/uri":
 		if value != allUsers && value != authenticatedUsers && value != logDelivery {
-			err = cloud.Faultf("InvalidArgument", "Invalid group uri: %q", cloud.Clip(value))
+			err = invalidArg(kind, value, "Invalid group uri: %q", cloud.Clip(value))
 		}
 	case "emailaddress":
 		err = cloud.Faultf("UnresolvableGrantByEmailAddress", "The e-mail address you provided does not match any "+
 			"account on record. Specify the grantee by its account ID.")
 	default:
-		err = cloud.Faultf("InvalidArgument", "Argument format not recognized: a grantee is id=ACCOUNT or uri=GROUP.")
+		err = invalidArg(strings.ToLower(p.header()), kind+`="`+value+`"`,
+			"Argument format not recognized: a grantee is id=ACCOUNT or uri=GROUP.")
 	}
 	return grant{value, p}, err
 }
@@ -187,6 +188,7 @@ type grantXML struct {
 	Grantee struct {
 		Namespace    string `xml:"xmlns:xsi,attr"`
 		Type         string `xml:"xsi:type,attr"`
+		SentType     string `xml:"type,attr,omitempty"` // the decoder drops the prefix
 		ID           string `xml:",omitempty"`
 		DisplayName  string `xml:",omitempty"`
 		URI          string `xml:",omitempty"`
@@ -224,10 +226,12 @@ func grantsFromXML(all []grantXML) (grants []grant, err error) {
 		switch to := x.Grantee; {
 		case !slices.Contains(permissions, x.Permission):
 			err = malformedACL("unknown permission " + cloud.Clip(string(x.Permission)))
+		case !slices.Contains([]string{"", "CanonicalUser", "Group", "AmazonCustomerByEmail"}, to.SentType):
+			err = malformedACL("unknown type of grantee " + cloud.Clip(to.SentType))
 		case to.ID != "" && to.URI == "":
-			g, err = newGrant("id", to.ID, x.Permission)
+			g, err = newGrant("CanonicalUser/ID", to.ID, x.Permission)
 		case to.URI != "" && to.ID == "":
-			g, err = newGrant("uri", to.URI, x.Permission)
+			g, err = newGrant("Group/URI", to.URI, x.Permission)
 		case to.EmailAddress != "":
 			g, err = newGrant("emailAddress", to.EmailAddress, x.Permission)
 		default:
@@ -282,20 +286,24 @@ func (c *call) requestedACL() (a acl, namedOwner string, err error) {
 	case err != nil:
 		return "", "", err
 	case a == "" && len(text) == 0:
-		return "", "", cloud.Faultf("MissingSecurityHeader", "Your request was missing a required header: x-amz-acl")
+		return "", "", with(cloud.Faultf("MissingSecurityHeader", "Your request was missing a required header: x-amz-acl"),
+			"MissingHeaderName", "x-amz-acl")
 	case a != "" && len(text) > 0:
 		return "", "", cloud.Faultf("UnexpectedContent", "This request does not support content: it has ACL headers.")
 	case a != "":
 		return a, "", nil
 	}
 	var in struct {
-		Owner struct{ ID string }
+		Owner *struct{ ID string }
 		List  *struct{ Grant []grantXML } `xml:"AccessControlList"`
 	}
-	if parse(text, &in) != nil || in.List == nil {
-		return "", "", malformedACL("expected an AccessControlPolicy with an AccessControlList")
+	if parse(text, &in) != nil || in.List == nil || in.Owner == nil {
+		return "", "", malformedACL("expected an AccessControlPolicy with an Owner and an AccessControlList")
 	}
 	grants, err := grantsFromXML(in.List.Grant)
+	if err == nil && in.Owner.ID != "" {
+		_, err = newGrant("CanonicalUser/ID", in.Owner.ID, permFull)
+	}
 	return aclOf(grants), in.Owner.ID, err
 }
 

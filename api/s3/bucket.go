@@ -17,6 +17,9 @@ import (
 
 const timeFormat = "2006-01-02T15:04:05.000Z"
 
+// xmlTime has whole seconds, so that it equals the time in a header.
+func xmlTime(t time.Time) string { return t.Truncate(time.Second).Format(timeFormat) }
+
 // An owner is an account, which has no name here but its number.
 type owner struct{ ID, DisplayName string }
 
@@ -38,7 +41,7 @@ func (c *call) listBuckets() error {
 	}
 	after, err := base64.RawURLEncoding.DecodeString(c.params.Get("continuation-token"))
 	if err != nil || len(after) > 0 && !bucketName.Match(after) {
-		return cloud.Faultf("InvalidArgument", "The continuation token provided is incorrect")
+		return invalidArg("continuation-token", "", "The continuation token provided is incorrect")
 	}
 	type bucket struct{ Name, CreationDate, BucketRegion, BucketArn string }
 	out := struct {
@@ -57,7 +60,7 @@ func (c *call) listBuckets() error {
 			out.ContinuationToken = base64.RawURLEncoding.EncodeToString([]byte(out.Buckets[limit-1].Name))
 			break
 		}
-		out.Buckets = append(out.Buckets, bucket{b.Name, b.Created.Format(timeFormat), c.s.Region, arnPrefix + b.Name})
+		out.Buckets = append(out.Buckets, bucket{b.Name, xmlTime(b.Created), c.s.Region, arnPrefix + b.Name})
 	}
 	return c.answer(http.StatusOK, out)
 }
@@ -98,9 +101,12 @@ func checkBucketName(name, space, account, region string) error {
 // newSettings returns the settings that a CreateBucket request asks for. By default, only the
 // owner has access: ACLs are disabled and public access is blocked.
 func (c *call) newSettings(tags []tag) (map[string]string, error) {
-	mode := cmp.Or(c.Header.Get("X-Amz-Object-Ownership"), ownerEnforced)
+	mode := ownerEnforced
+	if sent := c.Header["X-Amz-Object-Ownership"]; sent != nil {
+		mode = sent[0]
+	}
 	if !isOwnershipMode(mode) {
-		return nil, cloud.Faultf("InvalidArgument", "Invalid x-amz-object-ownership header: %s", cloud.Clip(mode))
+		return nil, invalidArg("x-amz-object-ownership", "", "Invalid x-amz-object-ownership header: %s", cloud.Clip(mode))
 	}
 	a, err := c.headerACL()
 	if err != nil {
@@ -111,7 +117,7 @@ func (c *call) newSettings(tags []tag) (map[string]string, error) {
 	if !c.s.PlainBuckets {
 		b.Settings[alwaysEncrypted] = "true"
 	}
-	if err := cmp.Or(setOwnership(b, mode), checkTags(tags, bucketTags)); err != nil {
+	if err := setOwnership(b, mode); err != nil {
 		return nil, err
 	}
 	if a.isPublic() {
@@ -132,7 +138,7 @@ func (c *call) createBucket() error {
 	var in struct {
 		LocationConstraint string
 		Location, Bucket   *struct{} // of directory buckets
-		Tags               []tag     `xml:"Tags>Tag"`
+		Tags               []newTag  `xml:"Tags>Tag"`
 	}
 	if len(text) > 0 {
 		if err := parse(text, &in); err != nil {
@@ -142,15 +148,22 @@ func (c *call) createBucket() error {
 	switch location := in.LocationConstraint; {
 	case in.Location != nil || in.Bucket != nil:
 		return cloud.Faultf("NotImplemented", "This cloud does not support directory buckets.")
+	case location != "" && c.s.Region == "us-east-1": // which takes no constraint, not even its own name
+		return with(cloud.Faultf("InvalidLocationConstraint", "The specified location-constraint is not valid"),
+			"LocationConstraint", location)
 	case location != "" && location != c.s.Region && (location != "EU" || c.s.Region != "eu-west-1"):
 		return cloud.Faultf("IllegalLocationConstraintException", "The %s location constraint is incompatible for the "+
 			"region specific endpoint this request was sent to: this is %s.", cloud.Clip(location), c.s.Region)
 	}
-	set, err := c.newSettings(in.Tags)
+	tags, err := checkNewTags(in.Tags, bucketTags)
 	if err != nil {
 		return err
 	}
-	if err := c.authorizeSettings(acl(set["acl"]), in.Tags); err != nil {
+	set, err := c.newSettings(tags)
+	if err != nil {
+		return err
+	}
+	if err := c.authorizeSettings(acl(set["acl"]), tags); err != nil {
 		return err
 	}
 	if err := c.storeOrReset(set); err != nil {

@@ -5,25 +5,79 @@ import (
 	"cmp"
 	"encoding/xml"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
+	"eucad/api/policy"
 	"eucad/store/cloud"
+	"eucad/store/object"
 )
 
 // run performs an authorized request, after the checks that apply to many operations.
 func (c *call) run() error {
-	if err := cmp.Or(c.checkObjectQuery(), c.checkXMLBody()); err != nil {
+	if err := cmp.Or(c.checkHeaders(), c.checkObjectQuery(), c.checkXMLBody()); err != nil {
 		return err
 	}
-	return c.op.do(c)
+	return c.explainMarker(c.op.do(c))
+}
+
+// explainMarker gives S3's error to a request that has failed because its object is a delete marker.
+func (c *call) explainMarker(err error) error {
+	changes := c.Method == http.MethodPut && c.op.right != "PutObject"
+	code := cloud.FaultCode(err)
+	if c.key == "" || code != "MethodNotAllowed" && (code != "NoSuchKey" || !changes && !c.params.Has("tagging")) {
+		return err
+	}
+	if v, _ := c.s.Store.Find(c.Context(), c.bucket, c.key, c.params.Get("versionId")); !v.Marker {
+		return err
+	}
+	c.w.Header().Set("Allow", http.MethodDelete)
+	return with(cloud.Faultf("MethodNotAllowed", "The specified method is not allowed against this resource."),
+		"ResourceType", "DeleteMarker")
+}
+
+// unsupportedHeaders ask for features of directory buckets, or for MFA delete.
+var unsupportedHeaders = []string{"X-Amz-If-Match-Initiated-Time", "X-Amz-If-Match-Last-Modified-Time",
+	"X-Amz-If-Match-Size", "X-Amz-Mfa", "X-Amz-Write-Offset-Bytes"}
+
+// checkHeaders refuses headers that would have no effect.
+func (c *call) checkHeaders() error {
+	refused := unsupportedHeaders
+	if c.op.right == "PutObject" || c.op.right == "DeleteObject" {
+		refused = slices.Concat(refused, []string{"If-Modified-Since", "If-Unmodified-Since"})
+	}
+	if name := "X-Amz-Confirm-Remove-Self-Bucket-Access"; strings.EqualFold(c.Header.Get(name), "true") {
+		refused = []string{name}
+	}
+	for _, name := range refused {
+		if c.Header.Get(name) != "" {
+			return with(cloud.Faultf("NotImplemented", "This cloud does not support the header %s here.", name),
+				"Header", strings.ToLower(name))
+		}
+	}
+	const bypass = "x-amz-bypass-governance-retention"
+	if strings.HasPrefix(c.op.name, "DeleteObject") && c.Header.Get(bypass) != "" && !c.bucket.Locking() {
+		return invalidArg(bypass, "", "%s is only applicable to Object Lock enabled buckets.", bypass)
+	}
+	return nil
+}
+
+// checkOwner compares the owner of b with the account in a header, if the request has it.
+func (c *call) checkOwner(header string, b *object.Bucket) error {
+	switch owner := c.Header.Get(header); {
+	case owner == "" || owner == b.Owner:
+		return nil
+	case policy.Account(owner) != owner:
+		return cloud.Faultf("InvalidBucketOwnerAWSAccountID", "The expected bucket owner must be an account ID, not %q.",
+			cloud.Clip(owner))
+	}
+	return denied()
 }
 
 // checkObjectQuery refuses parameters that, if ignored, would make a request act on the current object.
 func (c *call) checkObjectQuery() error {
 	if _, id, ok := strings.Cut(c.Header.Get("X-Amz-Copy-Source"), "?versionId="); ok {
-		if err := checkVersionID(id); err != nil {
+		if err := checkVersionID(nil, id); err != nil {
 			return err
 		}
 	}
@@ -35,18 +89,13 @@ func (c *call) checkObjectQuery() error {
 	case c.op.right == "PutObject":
 		return cloud.Faultf("InvalidArgument", "This operation does not accept a version-id.")
 	}
-	return checkVersionID(c.params.Get("versionId"))
+	return checkVersionID(c.bucket, c.params.Get("versionId"))
 }
 
-// versionIDForm also covers the IDs of AWS, which are then reported as missing rather than invalid.
-var versionIDForm = regexp.MustCompile(`^[\w.+/=-]+$`)
-
-func checkVersionID(id string) error {
-	switch {
-	case id == "":
-		return cloud.Faultf("InvalidArgument", "Version id cannot be the empty string")
-	case !versionIDForm.MatchString(id):
-		return cloud.Faultf("InvalidArgument", "Invalid version id specified")
+// checkVersionID refuses an ID that b cannot have issued. A nil b stands for any bucket.
+func checkVersionID(b *object.Bucket, id string) error {
+	if id != object.Null && (!object.IsVersionID(id) || b != nil && b.Versions == object.Unversioned) {
+		return invalidArg("versionId", id, "Invalid version id specified")
 	}
 	return nil
 }

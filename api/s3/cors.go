@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -19,6 +20,13 @@ type corsRule struct {
 }
 
 type corsRules struct{ CORSRule []corsRule }
+
+func (c *call) putCORS() error {
+	if err := checkCORS(c, c.text); err != nil { // checkXMLBody has read it
+		return err
+	}
+	return c.set("cors", string(c.text))
+}
 
 func checkCORS(_ *call, text []byte) error {
 	var in corsRules
@@ -80,39 +88,44 @@ func ruleFor(b *object.Bucket, origin, method string, headers []string) *corsRul
 
 // preflight answers a browser that asks whether a page may make a request.
 func (c *call) preflight() error {
-	origin, method := c.Header.Get("Origin"), c.Header.Get("Access-Control-Request-Method")
-	if origin == "" || method == "" {
+	if c.Header.Get("Origin") == "" {
 		return cloud.Faultf("BadRequest", "Insufficient information. Origin request header needed.")
 	}
-	var headers []string
-	for name := range strings.SplitSeq(c.Header.Get("Access-Control-Request-Headers"), ",") {
-		if name = strings.ToLower(strings.TrimSpace(name)); name != "" {
-			headers = append(headers, name)
-		}
+	kind, cause := "BUCKET", "No rule of the bucket allows this origin, method and headers."
+	switch b, err := c.s.bucket(c.name); {
+	case err != nil:
+		cause = "Bucket not found"
+	case b.Settings["cors"] == "":
+		cause = "CORS is not enabled for this bucket."
+	case c.allowOrigin(b):
+		return c.empty(http.StatusOK)
+	case c.key != "":
+		kind = "OBJECT"
 	}
-	var r *corsRule
-	if b, err := c.s.bucket(c.name); err == nil {
-		r = ruleFor(b, origin, method, headers)
+	return with(cloud.Faultf("AccessForbidden", "CORSResponse: %s", cause), "Method", c.corsMethod(), "ResourceType", kind)
+}
+
+func (c *call) corsMethod() string {
+	return cmp.Or(c.Header.Get("Access-Control-Request-Method"), c.Method)
+}
+
+// allowOrigin lets a page read the answer, and reports whether b has a rule for that.
+func (c *call) allowOrigin(b *object.Bucket) bool {
+	origin := c.Header.Get("Origin")
+	if origin == "" {
+		return false
 	}
+	list := strings.ToLower(c.Header.Get("Access-Control-Request-Headers"))
+	headers := strings.Fields(strings.ReplaceAll(list, ",", " "))
+	r := ruleFor(b, origin, c.corsMethod(), headers)
 	if r == nil {
-		return cloud.Faultf("AccessForbidden", "CORSResponse: This CORS request is not allowed. This is usually "+
-			"because the evalution of Origin, request method / Access-Control-Request-Method or "+
-			"Access-Control-Request-Headers are not whitelisted by the resource's CORS spec.")
+		return false
 	}
 	c.tellRule(r, origin)
 	if len(headers) > 0 {
 		c.w.Header().Set("Access-Control-Allow-Headers", strings.Join(headers, ", "))
 	}
-	return c.empty(http.StatusOK)
-}
-
-// allowOrigin lets a page read the answer, if the bucket has a rule for it.
-func (c *call) allowOrigin() {
-	if origin := c.Header.Get("Origin"); origin != "" && c.bucket != nil {
-		if r := ruleFor(c.bucket, origin, c.Method, nil); r != nil {
-			c.tellRule(r, origin)
-		}
-	}
+	return true
 }
 
 func (c *call) tellRule(r *corsRule, origin string) {

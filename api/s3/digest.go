@@ -81,6 +81,7 @@ type digest struct {
 	md5   sideHash
 	alg   *algorithm // that the client wants; nil for none
 	sum   hash.Hash
+	crc   hash.Hash // CRC64NVME, if it is needed beside sum
 }
 
 const maxObject = 5 << 30 // bytes that may come in one piece; AWS's limit
@@ -89,7 +90,7 @@ const maxObject = 5 << 30 // bytes that may come in one piece; AWS's limit
 func (c *call) digest() (*digest, error) {
 	d := &digest{c: c, in: c.body, most: maxObject, md5: sideHash{hash: md5.New()}}
 	if c.body.Size > maxObject {
-		return nil, errTooLarge
+		return nil, tooLarge(c.body.Size, maxObject)
 	}
 	if c.action() == "CompleteMultipartUpload" { // its checksum headers describe the object
 		return d, nil
@@ -116,18 +117,23 @@ func (c *call) digest() (*digest, error) {
 	return d, nil
 }
 
-var errTooLarge = cloud.Faultf("EntityTooLarge",
-	"Your proposed upload exceeds the maximum allowed size of 5 GiB in one piece; upload it in parts.")
+func tooLarge(size, limit int64) error {
+	return with(cloud.Faultf("EntityTooLarge", "Your proposed upload exceeds the maximum allowed size of %d bytes", limit),
+		"ProposedSize", size, "MaxSizeAllowed", limit)
+}
 
 func (d *digest) Read(p []byte) (int, error) {
 	n, err := d.in.Read(p)
 	d.c.received += int64(n)
 	if d.size += int64(n); d.size > d.most {
-		return n, errTooLarge
+		return n, tooLarge(d.size, d.most)
 	}
 	d.md5.write(p[:n])
 	if d.sum != nil {
 		d.sum.Write(p[:n])
+	}
+	if d.crc != nil {
+		d.crc.Write(p[:n])
 	}
 	return n, err
 }
@@ -136,15 +142,17 @@ func (d *digest) Read(p []byte) (int, error) {
 // checksum that it wants to be kept. It is called once, at the end.
 func (d *digest) check() (sum checksum, err error) {
 	if d.size < d.least {
-		return sum, cloud.Faultf("EntityTooSmall", "Your proposed upload is smaller than the minimum allowed size")
+		return sum, with(cloud.Faultf("EntityTooSmall", "Your proposed upload is smaller than the minimum allowed size"),
+			"ProposedSize", d.size, "MinSizeAllowed", d.least)
 	}
 	if want := d.c.Header.Get("Content-Md5"); want != "" {
 		raw, err := base64.StdEncoding.DecodeString(want)
 		if err != nil || len(raw) != md5.Size {
 			return sum, cloud.Faultf("InvalidDigest", "The Content-MD5 you specified was invalid.")
 		}
-		if want != base64.StdEncoding.EncodeToString(d.md5.sum()) {
-			return sum, cloud.Faultf("BadDigest", "The Content-MD5 you specified did not match what we received.")
+		if got := base64.StdEncoding.EncodeToString(d.md5.sum()); got != want {
+			return sum, with(cloud.Faultf("BadDigest", "The Content-MD5 you specified did not match what we received."),
+				"ExpectedDigest", want, "CalculatedDigest", got)
 		}
 	}
 	if d.sum == nil {

@@ -256,6 +256,8 @@ func TestOtherS3(t *testing.T) {
 		k.must(os.MkdirAll(filepath.Dir(to), 0o700))
 		v, err := o.Store.Get(ctx, from, name, "")
 		k.must(err)
+		v.Key, err = o.Store.UnwrapKey(object.EncryptionOf(v.Meta).Key, nil)
+		k.must(err)
 		out, err := os.Create(to)
 		k.must(err)
 		k.must(errors.Join(v.Read(ctx, io.Writer(out), 0, v.Size), out.Close()))

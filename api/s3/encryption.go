@@ -27,6 +27,7 @@ const (
 	customerHeaders   = sseHeader + "-Customer-"
 	sourceKeyHeaders  = "X-Amz-Copy-Source-Server-Side-Encryption-Customer-"
 	blockedCustomerID = "SSE-C"
+	sseArgument       = "x-amz-server-side-encryption"
 )
 
 var errNoDSSE = cloud.Faultf("NotImplemented", "This cloud does not support dual-layer encryption. Use aws:kms.")
@@ -40,7 +41,7 @@ func checkEncryptionMethod(name string) error {
 	case "aws:kms:dsse":
 		return errNoDSSE
 	}
-	return cloud.Faultf("InvalidArgument", "The encryption method specified is not supported: %s", cloud.Clip(name))
+	return invalidArg(sseArgument, name, "The encryption method specified is not supported: %s", cloud.Clip(name))
 }
 
 // customerKey returns the key in the request's headers with this prefix, or nil.
@@ -53,15 +54,16 @@ func (c *call) customerKey(prefix string) ([]byte, error) {
 	hash := md5.Sum(key)
 	switch {
 	case name == "" || text == "" || sum == "":
-		return nil, cloud.Faultf("InvalidArgument", "Requests specifying Server Side Encryption with Customer provided "+
+		return nil, invalidArg(sseArgument, "", "Requests specifying Server Side Encryption with Customer provided "+
 			"keys must provide an encryption algorithm, a secret key and the MD5 of the secret key.")
 	case name != aes256:
-		return nil, cloud.Faultf("InvalidEncryptionAlgorithmError",
-			"The Encryption request you specified is not valid. Supported value: AES256.")
+		return nil, with(cloud.Faultf("InvalidEncryptionAlgorithmError",
+			"The Encryption request you specified is not valid. Supported value: AES256."),
+			"ArgumentName", sseArgument, "ArgumentValue", name)
 	case err != nil || len(key) != object.KeySize:
-		return nil, cloud.Faultf("InvalidArgument", "The secret key was invalid for the specified algorithm.")
+		return nil, invalidArg(sseArgument, "", "The secret key was invalid for the specified algorithm.")
 	case sum != base64.StdEncoding.EncodeToString(hash[:]):
-		return nil, cloud.Faultf("InvalidArgument",
+		return nil, invalidArg(sseArgument, "",
 			"The calculated MD5 hash of the key did not match the hash that was provided.")
 	}
 	return key, nil
@@ -69,19 +71,19 @@ func (c *call) customerKey(prefix string) ([]byte, error) {
 
 // chooseEncryption gives a new object the encryption that the request or its bucket asks for.
 func (c *call) chooseEncryption(m *meta) error {
-	customer, err := c.customerKey(customerHeaders)
-	if err != nil {
-		return err
-	}
 	method, config := c.Header.Get(sseHeader), encryptionOf(c.bucket)
 	if method != "" {
-		if customer != nil {
-			return cloud.Faultf("InvalidArgument",
+		if c.Header.Get(customerHeaders+"Algorithm") != "" {
+			return invalidArg(sseArgument, method,
 				"Server Side Encryption with Customer provided key is incompatible with the encryption method specified")
 		}
 		if err := checkEncryptionMethod(method); err != nil {
 			return err
 		}
+	}
+	customer, err := c.customerKey(customerHeaders)
+	if err != nil {
+		return err
 	}
 	switch key, withKMS := c.chooseKMSKey(c.bucket, config); {
 	case method != awsKMS && c.Header.Get(kmsKeyHeader)+c.Header.Get(kmsContextHeader) != "":
@@ -225,7 +227,7 @@ func (c *call) putEncryption() error {
 		case len(d.KMSMasterKeyID) > maxKeyName:
 			return cloud.Faultf("InvalidArgument", "KMSMasterKeyID can have at most %d characters.", maxKeyName)
 		case d.KMSMasterKeyID != "" && d.SSEAlgorithm != awsKMS:
-			return cloud.Faultf("InvalidArgument",
+			return invalidArg("ApplyServerSideEncryptionByDefault", "",
 				"a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms or aws:kms:dsse")
 		}
 	}

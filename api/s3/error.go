@@ -17,7 +17,7 @@ import (
 // statuses are those of S3's codes that are not 400.
 var statuses = map[string]int{
 	"AccessControlListNotSupported": 400, "AccessDenied": 403, "BucketAlreadyExists": 409, "BucketAlreadyOwnedByYou": 409,
-	"BucketNotEmpty": 409, "InternalError": 500, "InvalidAccessKeyId": 403,
+	"BucketNotEmpty": 409, "ConditionalRequestConflict": 409, "InternalError": 500, "InvalidAccessKeyId": 403,
 	"InvalidBucketState": 409, "InvalidRange": 416, "MethodNotAllowed": 405, "MissingContentLength": 411,
 	"NoSuchBucket": 404, "NoSuchBucketPolicy": 404, "NoSuchCORSConfiguration": 404, "NoSuchKey": 404,
 	"NoSuchLifecycleConfiguration": 404, "NoSuchPublicAccessBlockConfiguration": 404, "NoSuchTagSet": 404,
@@ -55,8 +55,12 @@ func (notModified) Error() string { return "not modified" }
 func (c *call) faultOf(err error) *cloud.Fault {
 	if e, ok := errors.AsType[*sigv4.Error](err); ok {
 		code := codes[e.Reason]
-		if e.Reason == sigv4.Expired && c.Header.Get("Authorization") == "" {
-			code = "AccessDenied" // a link that is over
+		switch {
+		case c.Header.Get("Authorization") != "":
+		case e.Reason == sigv4.Expired: // clients look for this text
+			return &cloud.Fault{Code: "AccessDenied", Msg: "Request has expired", Detail: e.Detail}
+		case e.Reason == sigv4.Incomplete && (c.params.Has("X-Amz-Credential") || c.params.Has("X-Amz-Signature")):
+			code = "AuthorizationQueryParametersError"
 		}
 		return &cloud.Fault{Code: code, Msg: e.Detail}
 	}
@@ -109,12 +113,13 @@ func (c *call) refuse(err error) {
 		Message    string
 		BucketName string `xml:",omitempty"`
 		Key        string `xml:",omitempty"`
+		Details    []detail
 		Resource   string
 		RequestId  string
 		HostId     string
 	}
 	c.answer(status, document{Code: f.Code, Message: f.Msg, BucketName: c.name, Key: c.key, Resource: c.URL.Path,
-		RequestId: c.id, HostId: c.id})
+		Details: c.detailsOf(err), RequestId: c.id, HostId: c.id})
 }
 
 // noteFault records why the request failed, for metrics and the audit trail.

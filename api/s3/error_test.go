@@ -47,9 +47,5 @@ func TestCodes(t *testing.T) {
 			t.Errorf("%s is no code of S3's", code)
 		}
 	}
-	for what, s := range settings {
-		if s.none[0] != '<' && !known[s.none] {
-			t.Errorf("%s: %s is no code of S3's", what, s.none)
-		}
-	}
+
 }

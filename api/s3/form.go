@@ -76,11 +76,12 @@ func (c *call) postForm() (err error) {
 	if err != nil {
 		return err
 	}
+	c.tellSum(m.maskSum(m.Sum))
 	return c.answerForm(form, quoted(v.ETag))
 }
 
 func missingField(name string) error {
-	return cloud.Faultf("InvalidArgument", "Bucket POST must contain a field named '%s'. If it is specified, please "+
+	return invalidArg(name, "", "Bucket POST must contain a field named '%s'. If it is specified, please "+
 		"check the order of the fields.", name)
 }
 
@@ -113,7 +114,7 @@ func (c *call) authenticateForm(form map[string]string) (err error) {
 func expandFilename(form map[string]string, name string) error {
 	name = name[strings.LastIndexByte(name, '\\')+1:] // some browsers send a Windows path
 	for field, value := range form {
-		if strings.Contains(value, "${filename}") {
+		if strings.Contains(value, "${filename}") && name != "" {
 			if err := checkKey(name); err != nil {
 				return err
 			}
@@ -209,6 +210,9 @@ func (c *call) checkForm(form map[string]string) (least, most int64, err error) 
 	for _, condition := range p.Conditions {
 		switch condition := condition.(type) {
 		case map[string]any:
+			if len(condition) != 1 {
+				return 0, 0, cloud.Faultf("InvalidPolicyDocument", "Invalid Policy: a simple condition has exactly one property.")
+			}
 			for name, want := range condition {
 				if has(name) != fmt.Sprint(want) {
 					return 0, 0, badForm("Policy Condition failed: %q", cloud.Clip(name))
@@ -220,11 +224,11 @@ func (c *call) checkForm(form map[string]string) (least, most int64, err error) 
 				a, b := fmt.Sprint(condition[1]), fmt.Sprint(condition[2])
 				switch strings.ToLower(fmt.Sprint(condition[0])) {
 				case "eq":
-					if has(a) == b {
+					if has(a) == b && strings.HasPrefix(a, "$") {
 						continue
 					}
 				case "starts-with":
-					if strings.HasPrefix(has(a), b) {
+					if strings.HasPrefix(has(a), b) && strings.HasPrefix(a, "$") {
 						continue
 					}
 				case "content-length-range":
@@ -251,7 +255,7 @@ func (c *call) checkForm(form map[string]string) (least, most int64, err error) 
 func (c *call) answerForm(form map[string]string, etag string) error {
 	h := c.w.Header()
 	h.Set("Etag", etag)
-	h.Set("Location", c.scheme()+"://"+c.Host+strings.TrimSuffix(c.URL.Path, "/")+"/"+escapeKey(c.key))
+	h.Set("Location", c.location())
 	target := cmp.Or(form["success_action_redirect"], form["redirect"])
 	if to, err := url.Parse(target); err == nil && (to.Scheme == "http" || to.Scheme == "https") {
 		q := to.Query()

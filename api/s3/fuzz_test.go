@@ -195,6 +195,12 @@ func FuzzRange(f *testing.F) {
 
 func FuzzCopySource(f *testing.F) {
 	f.Add("/bucket/a%20b?versionId=1", "a/b ?versionId=+%")
+	s := newSite(f)
+	sourceOf := func(text string) (bucket, key, version string, err error) {
+		from, err := (&call{s: s.Server, Request: &http.Request{Header: http.Header{"X-Amz-Copy-Source": {text}}}}).
+			parseSource()
+		return from.bucket, from.key, from.version, err
+	}
 	f.Fuzz(func(t *testing.T, text, key string) {
 		if _, k, _, err := sourceOf(text); err == nil && k == "" {
 			t.Errorf("%q has no key", text)
@@ -202,7 +208,7 @@ func FuzzCopySource(f *testing.F) {
 		if key == "" || !utf8.ValidString(key) {
 			return
 		}
-		b, k, v, err := sourceOf("bucket/" + url.PathEscape(key) + "?versionId=v")
+		b, k, v, err := sourceOf("bucket/" + escapeKey(key) + "?versionId=v")
 		if err != nil || b != "bucket" || k != key || v != "v" {
 			t.Errorf("%q became %q %q %q, %v", key, b, k, v, err)
 		}

@@ -38,7 +38,7 @@ type ruleShape struct {
 		Tag, And                                          []struct{}
 	}
 	Expiration                     *struct{ Days *int }
-	NoncurrentVersionExpiration    *struct{}
+	NoncurrentVersionExpiration    *struct{ NoncurrentDays *int }
 	AbortIncompleteMultipartUpload *struct{}
 }
 
@@ -122,7 +122,7 @@ func (r *rule) checkFilter(shape *ruleShape) error {
 	f := valueOf(shape.Filter)
 	predicates := len(f.Tag) + len(f.And)
 	for _, p := range []*string{f.Prefix, f.ObjectSizeGreaterThan, f.ObjectSizeLessThan} {
-		if valueOf(p) != "" {
+		if p != nil {
 			predicates++
 		}
 	}
@@ -161,6 +161,8 @@ func (r *rule) checkActions(shape *ruleShape) error {
 		return cloud.Faultf("InvalidRequest", "At least one action needs to be specified in a rule")
 	case hasDays && !e.Date.IsZero(), e.ExpiredObjectDeleteMarker && (hasDays || !e.Date.IsZero()):
 		return malformedXML("an Expiration has one of Days, Date and ExpiredObjectDeleteMarker")
+	case shape.NoncurrentVersionExpiration != nil && shape.NoncurrentVersionExpiration.NoncurrentDays == nil:
+		return malformedXML("a NoncurrentVersionExpiration needs NoncurrentDays")
 	case hasDays && outOfRange(e.Days), shape.NoncurrentVersionExpiration != nil && outOfRange(n.NoncurrentDays),
 		shape.AbortIncompleteMultipartUpload != nil && outOfRange(abort):
 		return cloud.Faultf("InvalidArgument", "The number of days of an action must be a positive integer")
@@ -173,7 +175,7 @@ func (r *rule) checkActions(shape *ruleShape) error {
 
 func checkRuleDate(t time.Time) error {
 	if !t.Equal(t.Truncate(24 * time.Hour)) {
-		return cloud.Faultf("InvalidArgument", "'Date' must be at midnight GMT")
+		return invalidArg("Date", t.Format(time.RFC3339), "'Date' must be at midnight GMT")
 	}
 	return nil
 }

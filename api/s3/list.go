@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"eucad/api/query"
-	"eucad/store/cloud"
 	"eucad/store/object"
 )
 
@@ -26,8 +25,8 @@ type page struct {
 
 func (c *call) newPage(root string) (*page, error) {
 	encoding := c.params.Get("encoding-type")
-	if encoding != "" && encoding != "url" {
-		return nil, cloud.Faultf("InvalidArgument", "Invalid Encoding Method specified in Request")
+	if c.params.Has("encoding-type") && encoding != "url" {
+		return nil, invalidArg("encoding-type", encoding, "Invalid Encoding Method specified in Request")
 	}
 	p := &page{escaped: encoding != ""}
 	p.b = append(p.b, xml.Header+"<"+root+` xmlns="`+namespace+`">`...)
@@ -36,7 +35,7 @@ func (c *call) newPage(root string) (*page, error) {
 	} else {
 		p.text("Bucket", c.name)
 	}
-	if root != "ListPartsResult" {
+	if c.params.Has("prefix") || root == "ListBucketResult" || root == "ListVersionsResult" {
 		p.name("Prefix", c.params.Get("prefix"))
 	}
 	p.restores = c.Header.Get("X-Amz-Optional-Object-Attributes") == "RestoreStatus"
@@ -99,7 +98,7 @@ func naturalNumber(name, text string, absent int) (int, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
-		return 0, cloud.Faultf("InvalidArgument", "Provided %s not an integer or within integer range", name)
+		return 0, invalidArg(name, text, "Provided %s not an integer or within integer range", name)
 	}
 	return int(n), nil
 }
@@ -120,9 +119,9 @@ func (c *call) listObjects() error {
 	if second && c.params.Has("continuation-token") {
 		after, err := base64.RawURLEncoding.DecodeString(token)
 		if err != nil || len(after) == 0 {
-			return cloud.Faultf("InvalidArgument", "The continuation token provided is incorrect")
+			return invalidArg("continuation-token", "", "The continuation token provided is incorrect")
 		}
-		q.After = string(after)
+		q.After, q.Resumed = string(after), true
 	}
 	l, err := c.s.Store.List(c.Context(), c.bucket, q)
 	if err != nil {
@@ -139,7 +138,7 @@ func (c *call) listObjects() error {
 		if token != "" {
 			p.text("ContinuationToken", token)
 		}
-		if after := c.params.Get("start-after"); after != "" {
+		if after := c.params.Get("start-after"); after != "" && token == "" {
 			p.name("StartAfter", after)
 		}
 		if l.More {
@@ -167,7 +166,7 @@ func (c *call) listObjects() error {
 
 func (p *page) version(v *object.Version) {
 	p.name("Key", v.Name)
-	p.text("LastModified", v.Modified.Format(timeFormat))
+	p.text("LastModified", xmlTime(v.Modified))
 	if !v.Marker {
 		p.text("ETag", quoted(v.ETag))
 		p.int("Size", v.Size)
@@ -209,7 +208,7 @@ func (c *call) listVersions() error {
 	q := object.Query{Prefix: c.params.Get("prefix"), Delimiter: c.params.Get("delimiter"), Most: most, All: true,
 		After: c.params.Get("key-marker"), AfterID: c.params.Get("version-id-marker")}
 	if q.After == "" && q.AfterID != "" {
-		return cloud.Faultf("InvalidArgument", "A version-id marker cannot be specified without a key marker.")
+		return invalidArg("version-id-marker", q.AfterID, "A version-id marker cannot be specified without a key marker.")
 	}
 	l, err := c.s.Store.List(c.Context(), c.bucket, q)
 	if err != nil {

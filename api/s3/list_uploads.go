@@ -14,6 +14,9 @@ func (c *call) listUploads() error {
 		return err
 	}
 	name, id := c.params.Get("key-marker"), c.params.Get("upload-id-marker")
+	if name == "" {
+		id = ""
+	}
 	all, err := c.groupUploads(name, id, most+1)
 	if err != nil {
 		return err
@@ -27,10 +30,12 @@ func (c *call) listUploads() error {
 	p.int("MaxUploads", int64(most))
 	more := len(all) > most
 	p.bool("IsTruncated", more)
-	if all = all[:min(len(all), most)]; more && most > 0 {
-		p.name("NextKeyMarker", all[most-1].Name)
-		p.text("NextUploadIdMarker", all[most-1].ID)
+	var last object.Upload
+	if all = all[:min(len(all), most)]; len(all) > 0 && (more || all[len(all)-1].ID != "") {
+		last = all[len(all)-1]
 	}
+	p.name("NextKeyMarker", last.Name)
+	p.text("NextUploadIdMarker", last.ID)
 	for _, u := range all {
 		if u.ID == "" {
 			p.prefixes([]string{u.Name})
@@ -42,7 +47,7 @@ func (c *call) listUploads() error {
 		p.owner(objectOwner(c.bucket, u.Meta))
 		p.account("Initiator", objectOwner(c.bucket, u.Meta))
 		p.storage(summaryOf(u.Meta))
-		p.text("Initiated", u.Begun.Format(timeFormat))
+		p.text("Initiated", xmlTime(u.Begun))
 		p.close("Upload")
 	}
 	p.close("ListMultipartUploadsResult")
@@ -114,12 +119,14 @@ func (c *call) listParts() error {
 	p.bool("IsTruncated", more)
 	if all = all[:min(len(all), most)]; len(all) > 0 {
 		p.int("NextPartNumberMarker", int64(all[len(all)-1].Number))
+	} else {
+		p.int("NextPartNumberMarker", 0)
 	}
 	c.describeAbort(u.Begun)
 	for i := range all {
 		p.open("Part")
 		p.int("PartNumber", int64(all[i].Number))
-		p.text("LastModified", all[i].Modified.Format(timeFormat))
+		p.text("LastModified", xmlTime(all[i].Modified))
 		p.text("ETag", quoted(all[i].ETag))
 		p.int("Size", all[i].Size)
 		if s := sumOf(&all[i]); s.Value != "" {

@@ -55,9 +55,8 @@ func (c *call) finishLog(begun time.Time) {
 	source := c.Header.Get("X-Amz-Copy-Source")
 	copies := source != "" && (c.action() == "PutObject" || c.action() == "UploadPart")
 	if copies && c.code == "" {
-		name, key, version, _ := sourceOf(source)
-		if b, err := c.s.bucket(name); err == nil && b.Settings["logging"] != "" {
-			add(b, "REST.COPY."+c.logResource()+"_GET", key, version)
+		if b, err := c.s.bucket(c.copyOf.bucket); err == nil && b.Settings["logging"] != "" {
+			add(b, "REST.COPY."+c.logResource()+"_GET", c.copyOf.key, c.copyOf.version)
 		}
 	}
 	if c.log == nil {

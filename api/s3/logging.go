@@ -65,7 +65,8 @@ func (c *call) checkLogTarget(t *logTarget) error {
 	case t.TargetBucket == "":
 		return malformedXML("LoggingEnabled needs a TargetBucket")
 	case err != nil:
-		return cloud.Faultf("InvalidTargetBucketForLogging", "The target bucket for logging does not exist")
+		return with(cloud.Faultf("InvalidTargetBucketForLogging", "The target bucket for logging does not exist"),
+			"TargetBucket", t.TargetBucket)
 	case b.Owner != c.bucket.Owner:
 		return cloud.Faultf("InvalidTargetBucketForLogging",
 			"The owner for the bucket to be logged and the target bucket must be the same.")

@@ -1,12 +1,15 @@
 package s3
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"mime"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"eucad/api/authz"
 	"eucad/store/cloud"
@@ -27,6 +30,8 @@ type meta struct {
 	Restored   time.Time          `json:"r,omitzero"`   // until when RestoreObject is in effect
 	Encryption *object.Encryption `json:"e,omitempty"`
 	Lock       object.Lock        `json:"l,omitzero"` // as requested, until the object is stored
+
+	Replaces *int64 `json:"rg,omitempty"` // of an upload: the generation of the object when it began
 
 	key object.DataKey // unwrapped
 }
@@ -95,7 +100,7 @@ func (c *call) newMeta() (m *meta, err error) {
 	for name, values := range c.Header {
 		if strings.HasPrefix(name, userMeta) {
 			value := strings.Join(values, ",")
-			m.Headers[strings.ToLower(name)] = value // as clients expect it, who don't care for HTTP's rule
+			m.Headers[strings.ToLower(name)] = c.encodeMeta(value) // clients expect lower case
 			size += len(name) - len(userMeta) + len(value)
 		}
 	}
@@ -112,6 +117,20 @@ func (c *call) newMeta() (m *meta, err error) {
 		return nil, err
 	}
 	return m, c.chooseEncryption(m)
+}
+
+// encodeMeta returns a value of user metadata as S3 reports it: in ASCII, or else as one word of RFC 2047.
+func (c *call) encodeMeta(value string) string {
+	if text, err := new(mime.WordDecoder).DecodeHeader(value); err == nil && c.authType != authForm {
+		value = text
+	}
+	if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' && r != '\t' || r == unicode.ReplacementChar }) {
+		return "=?UTF-8?B?" + base64.StdEncoding.EncodeToString([]byte(value)) + "?="
+	}
+	if words := mime.QEncoding.Encode("UTF-8", value); words != value {
+		return strings.Replace(strings.ReplaceAll(words, "?= =?UTF-8?q?", ""), "?q?", "?Q?", 1)
+	}
+	return value
 }
 
 // describe writes the headers that tell of an object.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"eucad/store/cloud"
 	"eucad/store/object"
@@ -56,6 +57,7 @@ func (c *call) getObject() error {
 	}
 	if cloud.FaultCode(err) == invalidRange {
 		h.Set("Content-Range", "bytes */"+strconv.FormatInt(o.Size, 10))
+		return with(err, "RangeRequested", c.Header.Get("Range"), "ActualObjectSize", o.Size)
 	}
 	return err
 }
@@ -80,6 +82,9 @@ func (c *call) sendObject(o *object.Object, m *meta) (err error) {
 				return cloud.Faultf("InvalidRequest", "Request specific response headers cannot be used for anonymous GET "+
 					"requests.")
 			}
+			if strings.ContainsFunc(v, func(r rune) bool { return r > unicode.MaxLatin1 }) {
+				return invalidArg(param, v, "Header value cannot be represented using ISO-8859-1.")
+			}
 			h.Set(name, v)
 		}
 	}
@@ -91,8 +96,9 @@ func (c *call) sendObject(o *object.Object, m *meta) (err error) {
 		if start, n, err = m.part(text, o.Size); err != nil {
 			return err
 		}
-		if number, _ := strconv.Atoi(text); wantsSum {
+		if number, _ := strconv.Atoi(text); wantsSum && m.Sum.Composite {
 			c.tellSum(m.partSum(number))
+			wantsSum = false
 		}
 		if n > 0 {
 			status = http.StatusPartialContent
@@ -112,7 +118,8 @@ func (c *call) sendObject(o *object.Object, m *meta) (err error) {
 	if status == http.StatusPartialContent {
 		h.Set("Content-Range", "bytes "+strconv.FormatInt(start, 10)+"-"+strconv.FormatInt(start+n-1, 10)+"/"+
 			strconv.FormatInt(o.Size, 10))
-	} else if wantsSum {
+	}
+	if wantsSum && n == o.Size {
 		c.tellSum(m.maskSum(m.Sum))
 	}
 	h.Set("Content-Length", strconv.FormatInt(n, 10))
@@ -191,9 +198,9 @@ func (m *meta) parts() (n int) {
 
 // part returns where a part lies in an object of so many bytes.
 func (m *meta) part(text string, size int64) (start, n int64, err error) {
-	number, err := strconv.Atoi(text)
-	if err != nil || number < 1 || number > maxParts {
-		return 0, 0, cloud.Faultf("InvalidArgument", "Part number must be an integer between 1 and 10000, inclusive")
+	number, err := partNumber(text)
+	if err != nil {
+		return 0, 0, err
 	}
 	if number == 1 && len(m.Parts) == 0 {
 		return 0, size, nil
@@ -205,7 +212,8 @@ func (m *meta) part(text string, size int64) (start, n int64, err error) {
 		number -= r.Count
 		start += int64(r.Count) * r.Size
 	}
-	return 0, 0, cloud.Faultf("InvalidPartNumber", "The requested partnumber is not satisfiable")
+	return 0, 0, with(cloud.Faultf("InvalidPartNumber", "The requested partnumber is not satisfiable"),
+		"PartNumberRequested", text, "ActualPartCount", max(m.parts(), 1))
 }
 
 // partSum returns the checksum of a part, which has no value if the upload had none.

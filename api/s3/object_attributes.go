@@ -34,7 +34,9 @@ func (c *call) getAttributes() error {
 			out.ETag = v.ETag
 		case "Checksum":
 			if m.Sum.Value != "" {
-				out.Checksum = newSumXML(m.maskSum(m.Sum))
+				sum := m.maskSum(m.Sum)
+				sum.Value, _, _ = strings.Cut(sum.Value, "-") // only here does S3 omit the number of parts
+				out.Checksum = newSumXML(sum)
 			}
 		case "ObjectParts":
 			if out.ObjectParts, err = c.objectParts(m); err != nil {

@@ -3,6 +3,7 @@ package s3
 import (
 	"cmp"
 	"encoding/base64"
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -69,8 +70,9 @@ func TestFullObjectChecksums(t *testing.T) {
 		}
 		w := s.sendWith("POST", "/bucket/k?uploads=", "", "X-Amz-Checksum-Algorithm", a.name, "X-Amz-Checksum-Type", kind)
 		path := "/bucket/k?uploadId=" + parseSetting[struct{ UploadId string }](w.Body.String()).UploadId
-		etag := s.sendWith("PUT", strings.Replace(path, "?", "?partNumber=1&", 1), "hello").Header().Get("Etag")
-		parts := "<C><Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part></C>"
+		part := s.sendWith("PUT", strings.Replace(path, "?", "?partNumber=1&", 1), "hello").Header()
+		parts := fmt.Sprintf("<C><Part><PartNumber>1</PartNumber><ETag>%s</ETag><Checksum%s>%s</Checksum%[2]s></Part></C>",
+			part.Get("Etag"), a.name, part.Get(a.header()))
 		for _, want := range []string{"BadDigest", "<Checksum" + a.name + ">"} {
 			sum[0] ^= 1 // wrong, and then right again
 			w := s.sendWith("POST", path, parts, a.header(), base64.StdEncoding.EncodeToString(sum))

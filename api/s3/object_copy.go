@@ -15,29 +15,28 @@ import (
 	"eucad/store/object"
 )
 
-// sourceOf reads X-Amz-Copy-Source.
-func sourceOf(text string) (bucket, key, version string, err error) {
-	path, version, _ := strings.Cut(text, "?versionId=")
-	// Terraform's provider encodes the whole source as a form value, with %2F for every slash and + for a space.
-	if !strings.Contains(path, "/") {
-		path = strings.ReplaceAll(path, "+", " ")
-	}
-	path, err = url.PathUnescape(path)
-	bucket, key, _ = strings.Cut(strings.TrimPrefix(path, "/"), "/")
+type copySource struct{ bucket, key, version string }
+
+// parseSource reads X-Amz-Copy-Source.
+func (c *call) parseSource() (copySource, error) {
+	escaped, version, _ := strings.Cut(c.Header.Get("X-Amz-Copy-Source"), "?versionId=")
+	path, err := url.PathUnescape(escaped)
+	bucket, key, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	if err != nil || key == "" {
-		return "", "", "", cloud.Faultf("InvalidArgument", "Copy Source must mention the source bucket and key: "+
-			"sourcebucket/sourcekey")
+		return copySource{}, invalidArg("x-amz-copy-source", escaped,
+			"Copy Source must mention the source bucket and key: sourcebucket/sourcekey")
 	}
-	return bucket, key, version, nil
+	return copySource{bucket, c.storedKey(bucket, plusAsSpace(escaped)[len(bucket)+1:], key, ""), version}, nil
 }
 
 // source returns what a copy is made of, for the caller to read and close.
 func (c *call) source() (*object.Object, *meta, error) {
-	name, key, version, err := sourceOf(c.Header.Get("X-Amz-Copy-Source"))
-	if err != nil {
+	var err error
+	if c.copyOf, err = c.parseSource(); err != nil {
 		return nil, nil, err
 	}
-	b, err := c.s.bucket(name)
+	key, version := c.copyOf.key, c.copyOf.version
+	b, err := c.s.bucket(c.copyOf.bucket)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -45,8 +44,8 @@ func (c *call) source() (*object.Object, *meta, error) {
 	if version != "" {
 		right = "s3:GetObjectVersion"
 	}
-	if owner := c.Header.Get("X-Amz-Source-Expected-Bucket-Owner"); owner != "" && owner != b.Owner {
-		return nil, nil, denied()
+	if err := c.checkOwner("X-Amz-Source-Expected-Bucket-Owner", b); err != nil {
+		return nil, nil, err
 	}
 	of := *c // wants to read that version, whatever it writes
 	of.params = url.Values{"versionId": {version}}
@@ -65,7 +64,7 @@ func (c *call) source() (*object.Object, *meta, error) {
 		m, err = c.openObject(o, sourceKeyHeaders)
 	}
 	if err == nil {
-		err = conditions(c.Header, "X-Amz-Copy-Source-", &o.Version)
+		err = conditions(c.Header, "x-amz-copy-source-", &o.Version)
 	}
 	if o.Marker && version != "" {
 		err = cloud.Faultf("InvalidRequest",
@@ -109,8 +108,9 @@ func (c *call) copyObject(m *meta) error {
 	if err != nil {
 		return err
 	}
+	c.nameVersion(v.ID)
 	return c.answer(http.StatusOK, copied{XMLName: xml.Name{Space: namespace, Local: "CopyObjectResult"},
-		ETag: quoted(v.ETag), LastModified: v.Modified.Format(timeFormat), sumXML: newSumXML(m.maskSum(m.Sum))})
+		ETag: quoted(v.ETag), LastModified: xmlTime(v.Modified), sumXML: newSumXML(m.maskSum(m.Sum))})
 }
 
 // inherit gives a copy what it takes over from its source.
@@ -141,9 +141,8 @@ func (c *call) inherit(m, old *meta) error {
 	if m.Headers[redirectHeader] = redirect; redirect == "" {
 		delete(m.Headers, redirectHeader)
 	}
-	name, key, version, _ := sourceOf(c.Header.Get("X-Amz-Copy-Source"))
-	if name == c.name && key == c.key && version+redirect+c.Header.Get(classHeader)+c.Header.Get(sseHeader) == "" &&
-		canShareBytes(old, m) && c.Header.Get("X-Amz-Checksum-Algorithm") == "" {
+	if c.copyOf == (copySource{c.name, c.key, ""}) && redirect+c.Header.Get(classHeader)+c.Header.Get(sseHeader) == "" &&
+		canShareBytes(old, m) && c.Header.Get("X-Amz-Checksum-Algorithm") == "" && !encryptionOf(c.bucket).hasDefault() {
 		return cloud.Faultf("InvalidRequest", "This copy request is illegal because it is trying to copy an object to "+
 			"itself without changing the object's metadata, storage class, website redirect location or encryption "+
 			"attributes.")
@@ -160,8 +159,8 @@ func (c *call) authorizeCopiedTags(tags []tag) error {
 	if len(tags) == 0 {
 		return nil
 	}
-	name, key, version, _ := sourceOf(c.Header.Get("X-Amz-Copy-Source"))
-	from, err := c.s.bucket(name)
+	key, version := c.copyOf.key, c.copyOf.version
+	from, err := c.s.bucket(c.copyOf.bucket)
 	if err != nil {
 		return err
 	}
@@ -220,16 +219,19 @@ func sourceRange(text string, size int64) (start, n int64, err error) {
 	if text == "" {
 		return 0, size, nil
 	}
+	const header = "x-amz-copy-source-range"
 	span, ok := strings.CutPrefix(text, "bytes=")
 	from, to, _ := strings.Cut(span, "-")
 	first, errFrom := strconv.ParseUint(from, 10, 63)
 	last, errTo := strconv.ParseUint(to, 10, 63)
 	switch {
 	case !ok || errFrom != nil || errTo != nil || last < first:
-		return 0, 0, cloud.Faultf("InvalidArgument", "The x-amz-copy-source-range value must be of the form "+
+		return 0, 0, invalidArg(header, text, "The x-amz-copy-source-range value must be of the form "+
 			"bytes=first-last where first and last are the zero-based offsets of the first and last bytes to copy")
+	case int64(first) > size:
+		return 0, 0, cloud.Faultf("InvalidRequest", "The specified copy range is invalid for the source object size")
 	case int64(last) >= size:
-		return 0, 0, cloud.Faultf("InvalidArgument", "Range specified is not valid for source object of size: %d", size)
+		return 0, 0, invalidArg(header, text, "Range specified is not valid for source object of size: %d", size)
 	}
 	return int64(first), int64(last-first) + 1, nil
 }

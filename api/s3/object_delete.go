@@ -31,7 +31,7 @@ func (c *call) deleteObjects() error {
 	}
 	var in struct {
 		Quiet   bool
-		Objects []struct{ Key, VersionId, ETag string } `xml:"Object"`
+		Objects []struct{ Key, VersionId, ETag, LastModifiedTime, Size string } `xml:"Object"`
 	}
 	if err := parse(text, &in); err != nil {
 		return err
@@ -61,11 +61,18 @@ func (c *call) deleteObjects() error {
 		if err := checkKey(o.Key); err != nil || o.Key == "" {
 			return cmp.Or(err, cloud.Faultf("MalformedXML", "Each Object must have a Key."))
 		}
+		if o.LastModifiedTime+o.Size != "" {
+			return cloud.Faultf("NotImplemented", "This cloud does not support the conditions LastModifiedTime and Size.")
+		}
 		right := "s3:DeleteObject"
 		if o.VersionId != "" {
 			right += "Version"
 		}
-		if refusal = c.requireVersion(c.bucket, right, o.Key, o.VersionId); refusal != nil {
+		refusal = c.requireVersion(c.bucket, right, o.Key, o.VersionId)
+		if refusal == nil && o.VersionId != "" && checkVersionID(c.bucket, o.VersionId) != nil {
+			refusal = cloud.Faultf("NoSuchVersion", "The specified version does not exist.")
+		}
+		if refusal != nil {
 			f := c.faultOf(refusal)
 			out.Error = append(out.Error, failure{o.Key, o.VersionId, f.Code, f.Msg})
 			continue

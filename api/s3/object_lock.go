@@ -34,7 +34,7 @@ var (
 	errNotLocking = cloud.Faultf("InvalidRequest", "Bucket is missing Object Lock Configuration")
 	errNoLock     = cloud.Faultf("NoSuchObjectLockConfiguration",
 		"The specified object does not have a ObjectLock configuration")
-	errPastRetention = cloud.Faultf("InvalidArgument", "The retain until date must be in the future!")
+	errPastRetention = invalidArg("RetainUntilDate", "", "The retain until date must be in the future!")
 )
 
 func isRetentionMode(s string) bool { return s == object.Governance || s == object.Compliance }
@@ -91,11 +91,12 @@ func (c *call) requestedLock() (l object.Lock, err error) {
 		return l, nil
 	case !c.bucket.Locking():
 		return l, errNotLocking
-	case (l.Mode == "") != (until == ""):
-		return l, cloud.Faultf("InvalidArgument",
-			"x-amz-object-lock-retain-until-date and x-amz-object-lock-mode must both be supplied")
+	case l.Mode == "" && until != "":
+		return l, invalidArg("x-amz-object-lock-mode", "", "A retain until date needs an object lock mode.")
+	case l.Mode != "" && until == "":
+		return l, invalidArg("x-amz-object-lock-retain-until-date", "", "An object lock mode needs a retain until date.")
 	case l.Mode != "" && !isRetentionMode(l.Mode):
-		return l, cloud.Faultf("InvalidArgument", "The object lock mode must be GOVERNANCE or COMPLIANCE.")
+		return l, invalidArg("x-amz-object-lock-mode", l.Mode, "The object lock mode must be GOVERNANCE or COMPLIANCE.")
 	case l.Hold != "" && !isHoldStatus(l.Hold):
 		return l, cloud.Faultf("InvalidArgument", "Legal Hold must be either of 'ON' or 'OFF'")
 	}

@@ -6,15 +6,11 @@ import (
 	"io"
 	"net/http"
 
-	"eucad/store/cloud"
 	"eucad/store/object"
 )
 
 // putObject stores an object, or copies one.
 func (c *call) putObject() error {
-	if c.Header.Get("X-Amz-Write-Offset-Bytes") != "" {
-		return cloud.Faultf("NotImplemented", "This cloud does not append to objects.")
-	}
 	m, err := c.newMeta()
 	if err != nil {
 		return err

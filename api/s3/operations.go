@@ -49,6 +49,16 @@ var operations = map[string]*operation{
 		cloud.Faultf("NoSuchPublicAccessBlockConfiguration", "The public access block configuration was not found"))},
 	"bucket PUT publicAccessBlock": {"PutPublicAccessBlock", "PutBucketPublicAccessBlock", (*call).putPublicAccess},
 
+	"bucket DELETE cors": {"DeleteBucketCors", "PutBucketCORS", deleter("cors")},
+	"bucket GET cors": {"GetBucketCors", "GetBucketCORS",
+		getter("cors", cloud.Faultf("NoSuchCORSConfiguration", "The CORS configuration does not exist"))},
+	"bucket PUT cors": {"PutBucketCors", "PutBucketCORS", (*call).putCORS},
+
+	"bucket DELETE tagging": {"DeleteBucketTagging", "PutBucketTagging", deleter("tagging")},
+	"bucket GET tagging": {"GetBucketTagging", "GetBucketTagging",
+		getter("tagging", cloud.Faultf("NoSuchTagSet", "The TagSet does not exist"))},
+	"bucket PUT tagging": {"PutBucketTagging", "PutBucketTagging", (*call).putBucketTags},
+
 	"bucket GET logging":    {"GetBucketLogging", "GetBucketLogging", (*call).getLogging},
 	"bucket PUT logging":    {"PutBucketLogging", "PutBucketLogging", (*call).putLogging},
 	"bucket DELETE website": {"DeleteBucketWebsite", "DeleteBucketWebsite", deleter("website")},
@@ -90,10 +100,8 @@ func (c *call) operation() (*operation, error) {
 	if op := cmp.Or(objectOperations[name], operations[name], fixedOperations[name]); op != nil {
 		return op, nil
 	}
-	if about == "bucket" {
-		if op := settingOperation(method, what); op != nil {
-			return op, nil
-		}
+	if name == "bucket POST" {
+		return nil, failed("Bucket POST must be of the enclosure-type multipart/form-data")
 	}
 	if what == "" {
 		return nil, cloud.Faultf("MethodNotAllowed", "The specified method is not allowed against this resource.")

@@ -21,7 +21,7 @@ type sample struct {
 const (
 	sampleTags   = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
 	sampleSource = "X-Amz-Copy-Source: /demo/key"
-	sampleACL    = "<AccessControlPolicy><AccessControlList/></AccessControlPolicy>"
+	sampleACL    = "<AccessControlPolicy><Owner/><AccessControlList/></AccessControlPolicy>"
 	emptyETag    = "d41d8cd98f00b204e9800998ecf8427e"
 	noSuchBucket = "404 NoSuchBucket"
 	badArgument  = "400 InvalidArgument"
@@ -63,7 +63,7 @@ var samples = map[string]sample{
 	"PutBucketPolicy": {body: policyText(statementText("Deny", toOther, "ListBucket", demoARN, "")),
 		want: "204"},
 	"PutBucketRequestPayment": {body: "<C><Payer>BucketOwner</Payer></C>"},
-	"PutBucketTagging":        {body: sampleTags},
+	"PutBucketTagging":        {body: sampleTags, want: "204"},
 	"PutBucketVersioning":     {body: "<C><Status>Enabled</Status></C>"},
 	"PutBucketWebsite":        {body: "<C><IndexDocument><Suffix>index.html</Suffix></IndexDocument></C>"},
 	"PutObjectAcl":            {body: sampleACL},
@@ -96,12 +96,6 @@ func routes() map[string]route {
 		for key, op := range table {
 			f := append(strings.Fields(key), "")
 			all[op.name] = route{op, f[0], f[1], f[2]}
-		}
-	}
-	for what := range settings {
-		for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodDelete} {
-			op := settingOperation(method, what)
-			all[op.name] = route{op, "bucket", method, what}
 		}
 	}
 	all["CopyObject"], all["UploadPartCopy"] = all["PutObject"], all["UploadPart"]
@@ -320,6 +314,8 @@ func (p probe) checkBody() {
 	switch p.parameter {
 	case "acl":
 		malformed, empty = "400 MalformedACLError", "400 MissingSecurityHeader"
+	case "uploadId":
+		empty = "400 InvalidRequest"
 	case "policy":
 		malformed, empty = "400 MalformedPolicy", "400 MalformedPolicy"
 	}

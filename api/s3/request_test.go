@@ -129,7 +129,7 @@ func TestCopySourceEncodings(t *testing.T) {
 	me.expect("200", "PUT /demo/a%20b", "space")
 	me.expect("200", "PUT /demo/a%2Bb", "plus")
 	for source, want := range map[string]string{
-		"demo/a%20b": "space", "demo/a%2Bb": "plus", "/demo/a+b": "plus",
+		"demo/a%20b": "space", "demo/a%2Bb": "plus", "/demo/a+b": "space",
 		"demo%2Fa+b": "space", "demo%2Fa%2Bb": "plus", // Terraform's provider
 	} {
 		me.expect("200", "PUT /demo/copy", "", "X-Amz-Copy-Source: "+source)

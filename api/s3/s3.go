@@ -84,6 +84,8 @@ type call struct {
 	key    string         // of the object, or ""
 	code   string         // of the error that it is answered with
 
+	copyOf copySource // set by source
+
 	received, sent int64 // bytes of objects
 
 	// The result of document, which policies may need before the operation does.
@@ -112,6 +114,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rand.Read(id[:])
 	c := &call{Request: r, s: s, w: w, id: strings.ToUpper(hex.EncodeToString(id[:])), params: r.URL.Query()}
 	w.Header().Set("X-Amz-Request-Id", c.id)
+	w.Header().Set("X-Amz-Id-2", c.id)
 	defer c.done(time.Now())
 	c.continueEmpty()
 	err := c.serve()
@@ -169,6 +172,7 @@ func (c *call) serve() (err error) {
 	if err := c.authenticate(inHost); err != nil {
 		return err
 	}
+	c.readPlus()
 	if c.op, err = c.operation(); err != nil {
 		return err
 	}
@@ -208,24 +212,29 @@ func (c *call) authenticate(inHost string) (err error) {
 // address finds out which bucket and object a request is about. It returns the bucket
 // if the host names it.
 func (c *call) address() (inHost string, err error) {
-	host := c.Host
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		host = h
-	}
-	host = strings.ToLower(host)
 	path := strings.TrimPrefix(c.URL.Path, "/")
-	for _, own := range []string{c.s.Host, "localhost"} {
-		if name, ok := strings.CutSuffix(host, "."+own); ok && own != "" && net.ParseIP(host) == nil {
-			inHost, c.name, c.key = name, name, path
-		}
-	}
-	if inHost == "" {
+	inHost = c.s.BucketOfHost(c.Host)
+	if c.name, c.key = inHost, path; inHost == "" {
 		c.name, c.key, _ = strings.Cut(path, "/")
 	}
 	if c.name == "" && c.key != "" {
 		return "", cloud.Faultf("InvalidBucketName", "The specified bucket is not valid: it has no name.")
 	}
 	return inHost, checkKey(c.key)
+}
+
+// BucketOfHost returns the bucket that a Host header names, or "".
+func (s *Server) BucketOfHost(host string) string {
+	host = strings.ToLower((&url.URL{Host: host}).Hostname())
+	if strings.EqualFold(host, s.Host) {
+		return ""
+	}
+	for _, own := range []string{s.Host, "localhost"} {
+		if name, ok := strings.CutSuffix(host, "."+own); ok && own != "" && net.ParseIP(host) == nil {
+			return name
+		}
+	}
+	return ""
 }
 
 // checkKey refuses what no object may be called.
@@ -245,12 +254,12 @@ func (c *call) admit() (err error) {
 		if c.bucket, err = c.s.bucket(c.name); err != nil {
 			return err
 		}
-		c.allowOrigin()
+		c.allowOrigin(c.bucket)
 		if c.op.name == "HeadBucket" { // clients look for the region, even if they are refused
 			c.w.Header().Set("X-Amz-Bucket-Region", c.s.Region)
 		}
-		if owner := c.Header.Get("X-Amz-Expected-Bucket-Owner"); owner != "" && owner != c.bucket.Owner {
-			return denied()
+		if err := c.checkOwner("X-Amz-Expected-Bucket-Owner", c.bucket); err != nil {
+			return err
 		}
 	}
 	if c.s.Suspended(c.who.AccountID) || c.bucket != nil && c.s.Suspended(c.bucket.Owner) {

@@ -2,7 +2,6 @@ package s3
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"time"
 
@@ -39,11 +38,6 @@ func operationNames() []string {
 		accountOperations} {
 		for _, op := range table {
 			names = append(names, op.name)
-		}
-	}
-	for what := range settings {
-		for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodDelete} {
-			names = append(names, settingOperation(method, what).name)
 		}
 	}
 	slices.Sort(names)

@@ -12,60 +12,7 @@ import (
 	"eucad/store/textfile"
 )
 
-// A setting is a document that a bucket's owner puts, gets and deletes. It is kept as
-// it came, once check has found that all of it can be done.
-type setting struct {
-	name  string // as operations call it: GetNAME, PutNAME
-	right string // of policies: GetRIGHT, PutRIGHT
-	none  string // the code when there is none
-	check func(c *call, document []byte) error
-}
-
-// settings are found by their parameter.
-var settings = map[string]*setting{
-	"cors":    {"BucketCors", "BucketCORS", "NoSuchCORSConfiguration", checkCORS},
-	"tagging": {"BucketTagging", "BucketTagging", "NoSuchTagSet", checkBucketTags},
-}
-
 const namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
-
-// settingOperation returns the operation on a setting of a bucket, or nil.
-func settingOperation(method, what string) *operation {
-	s := settings[what]
-	if s == nil {
-		return nil
-	}
-	switch method {
-	case http.MethodGet:
-		return &operation{"Get" + s.name, "Get" + s.right, func(c *call) error { return c.getSetting(what, s) }}
-	case http.MethodPut:
-		return &operation{"Put" + s.name, "Put" + s.right, func(c *call) error { return c.putSetting(what, s) }}
-	case http.MethodDelete:
-		return &operation{"Delete" + s.name, "Put" + s.right, func(c *call) error { return c.deleteSetting(what) }}
-	}
-	return nil
-}
-
-func (c *call) getSetting(what string, s *setting) error {
-	text := c.bucket.Settings[what]
-	if text == "" {
-		return cloud.Faultf(s.none, "The bucket has no %s.", what)
-	}
-	return c.write(http.StatusOK, []byte(text))
-}
-
-func (c *call) putSetting(what string, s *setting) error {
-	text, err := c.document()
-	if err != nil {
-		return err
-	}
-	if err := s.check(c, text); err != nil {
-		return err
-	}
-	return c.set(what, string(text))
-}
-
-func (c *call) deleteSetting(what string) error { return c.set(what, "") }
 
 // maxSettings bounds the settings of a bucket, in bytes: those of all buckets are in memory.
 const maxSettings = 64 << 10
@@ -152,15 +99,10 @@ func (c *call) readXML(v any) error {
 
 // getter returns a handler that answers with a stored setting, or with the error missing.
 func getter(what string, missing error) func(*call) error {
-	return func(c *call) error {
-		if c.bucket.Settings[what] == "" {
-			return missing
-		}
-		return c.write(http.StatusOK, []byte(c.bucket.Settings[what]))
-	}
+	return func(c *call) error { return c.answerSetting(what, missing) }
 }
 
 // deleter returns a handler that deletes a setting.
 func deleter(what string) func(*call) error {
-	return func(c *call) error { return c.deleteSetting(what) }
+	return func(c *call) error { return c.set(what, "") }
 }

@@ -57,11 +57,13 @@ func (c *call) restoreObject() error {
 	var in struct {
 		Days int
 		Type string
+
+		SelectParameters, OutputLocation *struct{}
 	}
 	if err := c.readXML(&in); err != nil {
 		return err
 	}
-	if in.Type != "" {
+	if in.Type != "" || in.SelectParameters != nil || in.OutputLocation != nil {
 		return cloud.Faultf("NotImplemented", "This cloud does not serve S3 Select.")
 	}
 	if in.Days < 1 || in.Days > 365*maxRetentionYears {

@@ -28,15 +28,30 @@ const (
 
 func parseTags(text []byte, most int) ([]tag, error) {
 	var t struct {
-		TagSet *struct{ Tag []tag }
+		XMLName xml.Name
+		TagSet  struct{ Tag []newTag }
+		Unknown []struct{} `xml:",any"`
 	}
 	if err := parse(text, &t); err != nil {
 		return nil, err
 	}
-	if t.TagSet == nil {
+	if len(t.Unknown) > 0 || t.TagSet.Tag == nil && t.XMLName.Local != "Tagging" {
 		return nil, malformedXML("Tagging needs a TagSet")
 	}
-	return t.TagSet.Tag, checkTags(t.TagSet.Tag, most)
+	return checkNewTags(t.TagSet.Tag, most)
+}
+
+// A newTag is a tag in a request, which needs both elements.
+type newTag struct{ Key, Value *string }
+
+func checkNewTags(in []newTag, most int) (all []tag, _ error) {
+	for _, t := range in {
+		if t.Key == nil || t.Value == nil {
+			return nil, malformedXML("a Tag needs a Key and a Value")
+		}
+		all = append(all, tag{*t.Key, *t.Value})
+	}
+	return all, checkTags(all, most)
 }
 
 func checkTags(all []tag, most int) error {
@@ -55,15 +70,17 @@ func checkEachTag(all []tag) error {
 	for _, t := range all {
 		switch {
 		case seen[t.Key]:
-			return cloud.Faultf("InvalidTag", "Cannot provide multiple Tags with the same key: %q", cloud.Clip(t.Key))
+			return with(cloud.Faultf("InvalidTag", "Cannot provide multiple Tags with the same key: %q", cloud.Clip(t.Key)),
+				"TagKey", t.Key)
 		case strings.HasPrefix(t.Key, "aws:"):
-			return cloud.Faultf("InvalidTag", "System tags cannot be added/updated by requester: %q", cloud.Clip(t.Key))
+			return with(cloud.Faultf("InvalidTag", "System tags cannot be added/updated by requester: %q", cloud.Clip(t.Key)),
+				"TagKey", t.Key)
 		case t.Key == "" || !isTagText(t.Key, 128):
-			return cloud.Faultf("InvalidTag", "The TagKey you have provided is invalid: %q. A key has 1 to 128 %s",
-				cloud.Clip(t.Key), tagCharacters)
+			return with(cloud.Faultf("InvalidTag", "The TagKey you have provided is invalid: %q. A key has 1 to 128 %s",
+				cloud.Clip(t.Key), tagCharacters), "TagKey", t.Key)
 		case !isTagText(t.Value, 256):
-			return cloud.Faultf("InvalidTag", "The TagValue you have provided is invalid: %q. A value has up to 256 %s",
-				cloud.Clip(t.Value), tagCharacters)
+			return with(cloud.Faultf("InvalidTag", "The TagValue you have provided is invalid: %q. A value has up to 256 %s",
+				cloud.Clip(t.Value), tagCharacters), "TagKey", t.Key, "TagValue", t.Value)
 		}
 		seen[t.Key] = true
 	}
@@ -78,9 +95,15 @@ func isTagText(text string, maxLength int) bool {
 	})
 }
 
-func checkBucketTags(_ *call, text []byte) error {
-	_, err := parseTags(text, bucketTags)
-	return err
+func (c *call) putBucketTags() error {
+	tags, err := parseTags(c.text, bucketTags) // checkXMLBody has read it
+	if err == nil {
+		err = c.storeSettings(map[string]string{"tagging": taggingText(tags)})
+	}
+	if err != nil {
+		return err
+	}
+	return c.empty(http.StatusNoContent)
 }
 
 func tagsOfBucket(b *object.Bucket) []tag {
@@ -102,14 +125,13 @@ func taggingText(tags []tag) string {
 // headerTags reads tags that come with an object: k1=v1&k2=v2.
 func headerTags(text string) (out []tag, err error) {
 	q, err := url.ParseQuery(text)
-	if err != nil {
-		return nil, cloud.Faultf("InvalidArgument", "The header 'x-amz-tagging' shall be encoded as UTF-8 then URLEncoded "+
-			"URL query parameters without tag name duplicates.")
-	}
+	repeated := false
 	for key, values := range q {
-		for _, v := range values {
-			out = append(out, tag{key, v})
-		}
+		out, repeated = append(out, tag{key, values[0]}), repeated || len(values) > 1
+	}
+	if err != nil || repeated || strings.Count(text, "=") > len(out) && checkEachTag(out) != nil {
+		return nil, invalidArg("x-amz-tagging", text, "The header 'x-amz-tagging' shall be encoded as UTF-8 then "+
+			"URLEncoded URL query parameters without tag name duplicates.")
 	}
 	slices.SortFunc(out, func(a, b tag) int { return strings.Compare(a.Key, b.Key) })
 	return out, checkTags(out, objectTags)

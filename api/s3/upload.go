@@ -109,6 +109,9 @@ func (c *call) createUpload() error {
 	}
 	c.describeEncryption(m)
 	c.describeAbort(time.Now())
+	if err := c.early(func(now *object.Version) error { m.Replaces = new(now.Generation()); return nil }); err != nil {
+		return err
+	}
 	id, err := c.s.Store.Begin(c.Context(), c.bucket, c.key, m.text())
 	if err != nil {
 		return err
@@ -119,11 +122,25 @@ func (c *call) createUpload() error {
 	}{Bucket: c.name, Key: c.key, UploadId: id})
 }
 
+func partNumber(text string) (int, error) {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 || n > maxParts {
+		return 0, invalidArg("partNumber", text, "Part number must be an integer between 1 and %d, inclusive", maxParts)
+	}
+	return n, nil
+}
+
+// A partMeta is stored with a part.
+type partMeta struct {
+	checksum
+	CRC []byte `json:"n,omitempty"` // CRC64NVME, in an upload that names no algorithm
+}
+
 // uploadPart stores a part, or makes it of an object that there is.
 func (c *call) uploadPart() error {
-	number, err := strconv.Atoi(c.params.Get("partNumber"))
-	if err != nil || number < 1 || number > maxParts {
-		return cloud.Faultf("InvalidArgument", "Part number must be an integer between 1 and %d, inclusive", maxParts)
+	number, err := partNumber(c.params.Get("partNumber"))
+	if err != nil {
+		return err
 	}
 	id := c.params.Get("uploadId")
 	u, err := c.s.Store.Upload(c.Context(), c.bucket, c.key, id)
@@ -150,6 +167,9 @@ func (c *call) uploadPart() error {
 		}
 		d.alg, d.sum = a, a.new()
 	}
+	if m.Sum.Algorithm == "" && !m.hasTenantKey() { // see maskSum
+		d.crc = algorithmOf("CRC64NVME").new()
+	}
 	copies := c.Header.Get("X-Amz-Copy-Source") != ""
 	if copies {
 		o, _, err := c.source()
@@ -170,7 +190,11 @@ func (c *call) uploadPart() error {
 	var sum checksum
 	n.Seal = func() (string, string, error) {
 		sum, err = d.check()
-		text, _ := json.Marshal(sum) // it always can be
+		stored := partMeta{checksum: sum}
+		if d.crc != nil {
+			stored.CRC = d.crc.Sum(nil)
+		}
+		text, _ := json.Marshal(stored) // it always can be
 		return m.etag(d.etag()), string(text), err
 	}
 	p, err := c.s.Store.PutPart(c.Context(), c.bucket, id, number, n)
@@ -180,7 +204,7 @@ func (c *call) uploadPart() error {
 	c.describeEncryption(m)
 	if copies {
 		return c.answer(http.StatusOK, copied{XMLName: xml.Name{Space: namespace, Local: "CopyPartResult"},
-			ETag: quoted(p.ETag), LastModified: p.Modified.Format(timeFormat), sumXML: partSumXML(sum)})
+			ETag: quoted(p.ETag), LastModified: xmlTime(p.Modified), sumXML: partSumXML(sum)})
 	}
 	c.w.Header().Set("Etag", quoted(p.ETag))
 	if a := algorithmOf(sum.Algorithm); a != nil {
@@ -203,6 +227,29 @@ type wanted struct {
 	sumXML
 }
 
+func (w *wanted) invalid() error {
+	return with(cloud.Faultf("InvalidPart", "Part %d was not uploaded, or has another ETag or checksum.", w.PartNumber),
+		"PartNumber", w.PartNumber, "ETag", strings.Trim(w.ETag, `"`))
+}
+
+// checkSum compares each checksum that w names with the stored one. declared is that of the upload.
+func (w *wanted) checkSum(stored, declared checksum) error {
+	for _, a := range algorithms {
+		switch sum := *w.of(a.name); {
+		case sum == "" || a.name == stored.Algorithm && sum == stored.Value:
+		case declared.Algorithm != "" && a.name != declared.Algorithm:
+			return cloud.Faultf("BadDigest", "Part %d was uploaded without a %s checksum.", w.PartNumber, a.name)
+		default:
+			return w.invalid()
+		}
+	}
+	if declared.Composite && *w.of(declared.Algorithm) == "" {
+		return cloud.Faultf("InvalidRequest", "The request lacks the %s checksum of part %d.", declared.Algorithm,
+			w.PartNumber)
+	}
+	return nil
+}
+
 // completeUpload makes the object of its parts.
 func (c *call) completeUpload() error {
 	text, err := c.document()
@@ -210,7 +257,7 @@ func (c *call) completeUpload() error {
 		return err
 	}
 	var in struct{ Part []wanted }
-	if err := parse(text, &in); err != nil {
+	if err := parse(text, &in); err != nil && len(text) > 0 {
 		return err
 	}
 	id := c.params.Get("uploadId")
@@ -230,18 +277,19 @@ func (c *call) completeUpload() error {
 			return err
 		}
 	}
+	declared, check := m.Sum, c.completes(m.Replaces)
 	if err := c.checkCompletion(m); err != nil {
 		return err
 	}
-	m.Upload = id
+	m.Upload, m.Replaces = id, nil
 	var etag string
 	choose := func(all []object.Part) (chosen []object.Part, err error) {
-		if chosen, err = pick(all, in.Part, m.Sum.Algorithm); err == nil {
+		if chosen, err = pick(all, in.Part, declared); err == nil {
 			etag, err = c.whole(chosen, m)
 		}
 		return chosen, err
 	}
-	v, err := c.s.Store.Complete(c.Context(), c.bucket, id, choose, object.New{Name: c.key, If: c.replaces(),
+	v, err := c.s.Store.Complete(c.Context(), c.bucket, id, choose, object.New{Name: c.key, If: check,
 		Lock: c.takeLock(m), Allow: c.allow(), Seal: func() (string, string, error) { return etag, m.text(), nil }})
 	if err != nil {
 		return err
@@ -259,11 +307,11 @@ func (c *call) checkCompletion(m *meta) error {
 		case m.Sum.Algorithm == "":
 			m.Sum = checksum{Algorithm: a.name, Composite: a.bits == 0 || kind == "COMPOSITE" || strings.Contains(want, "-")}
 		default:
-			return cloud.Faultf("InvalidRequest", "The upload was created using a %s checksum, not %s.", m.Sum.Algorithm, a.name)
+			return cloud.Faultf("BadDigest", "The upload was created using a %s checksum, not %s.", m.Sum.Algorithm, a.name)
 		}
 	}
-	if kind != "" && m.Sum.Algorithm != "" && kind != m.Sum.kind() {
-		return cloud.Faultf("BadDigest", "The upload was created using the %s checksum type.", m.Sum.kind())
+	if kind != "" && (m.Sum.Algorithm == "" || kind != m.Sum.kind()) {
+		return cloud.Faultf("InvalidRequest", "The upload was not created using the %s checksum mode.", cloud.Clip(kind))
 	}
 	return nil
 }
@@ -286,7 +334,7 @@ func (c *call) tellCompleted(v *object.Version, m *meta) error {
 		XMLName                     xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ CompleteMultipartUploadResult"`
 		Location, Bucket, Key, ETag string
 		*sumXML
-	}{Location: "/" + c.name + "/" + c.key, Bucket: c.name, Key: c.key, ETag: quoted(v.ETag)}
+	}{Location: c.location(), Bucket: c.name, Key: c.key, ETag: quoted(v.ETag)}
 	if m.Sum.Value != "" {
 		out.sumXML = newSumXML(m.Sum)
 	}
@@ -294,9 +342,9 @@ func (c *call) tellCompleted(v *object.Version, m *meta) error {
 }
 
 // pick returns the parts that are wanted of all that there are, in order of their numbers.
-func pick(all []object.Part, want []wanted, algorithm string) (chosen []object.Part, err error) {
+func pick(all []object.Part, want []wanted, declared checksum) (chosen []object.Part, err error) {
 	if len(want) == 0 {
-		return nil, cloud.Faultf("MalformedXML", "You must specify at least one part")
+		return nil, cloud.Faultf("InvalidRequest", "You must specify at least one part")
 	}
 	if !slices.IsSortedFunc(want, func(a, b wanted) int { return cmp.Or(a.PartNumber-b.PartNumber, -1) }) {
 		return nil, cloud.Faultf("InvalidPartOrder", "The list of parts was not in ascending order. Parts must be ordered "+
@@ -307,23 +355,23 @@ func pick(all []object.Part, want []wanted, algorithm string) (chosen []object.P
 			all = all[1:]
 		}
 		if len(all) == 0 || all[0].Number != w.PartNumber || strings.Trim(w.ETag, `"`) != all[0].ETag {
-			return nil, cloud.Faultf("InvalidPart", "One or more of the specified parts could not be found. The part may not "+
-				"have been uploaded, or the specified entity tag may not match the part's entity tag: %d", w.PartNumber)
+			return nil, w.invalid()
 		}
-		if sum := *w.of(algorithm); algorithm != "" && sum != "" && sum != sumOf(&all[0]).Value {
-			return nil, cloud.Faultf("InvalidPart", "The checksum of part %d does not match the uploaded part.", w.PartNumber)
+		if err := w.checkSum(sumOf(&all[0]).checksum, declared); err != nil {
+			return nil, err
 		}
 		if all[0].Size < minPart && i < len(want)-1 {
-			return nil, cloud.Faultf("EntityTooSmall",
+			return nil, with(cloud.Faultf("EntityTooSmall",
 				"Your proposed upload is smaller than the minimum allowed size: part %d has %d bytes, and the minimum is %d.",
-				w.PartNumber, all[0].Size, minPart)
+				w.PartNumber, all[0].Size, minPart),
+				"PartNumber", w.PartNumber, "ETag", all[0].ETag, "ProposedSize", all[0].Size, "MinSizeAllowed", minPart)
 		}
 		chosen = append(chosen, all[0])
 	}
 	return chosen, nil
 }
 
-func sumOf(p *object.Part) (s checksum) {
+func sumOf(p *object.Part) (s partMeta) {
 	_ = json.Unmarshal([]byte(p.Meta), &s) // without it there is none
 	return s
 }
@@ -353,6 +401,7 @@ func (c *call) whole(all []object.Part, m *meta) (etag string, err error) {
 	etag = fmt.Sprintf("%x-%d", tags.Sum(nil), len(all))
 	a := algorithmOf(m.Sum.Algorithm)
 	if a == nil {
+		m.Sum = defaultSum(all)
 		return etag, nil
 	}
 	var crc []byte
@@ -378,4 +427,18 @@ func (c *call) whole(all []object.Part, m *meta) (etag string, err error) {
 		return "", cloud.Faultf("BadDigest", "The %s you specified did not match the calculated checksum.", a.name)
 	}
 	return etag, nil
+}
+
+// defaultSum returns the checksum of an upload that names no algorithm. There is none if a part lacks its CRC.
+func defaultSum(all []object.Part) checksum {
+	a := algorithmOf("CRC64NVME")
+	var crc []byte
+	for _, p := range all {
+		next := sumOf(&p).CRC
+		if next == nil {
+			return checksum{}
+		}
+		crc = a.join(crc, next, p.Size)
+	}
+	return checksum{Algorithm: a.name, Value: base64.StdEncoding.EncodeToString(crc)}
 }

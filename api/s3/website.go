@@ -59,17 +59,17 @@ func (w *website) check() error {
 	all := w.RedirectAllRequestsTo
 	switch {
 	case all != nil && (w.IndexDocument != nil || w.ErrorDocument != nil || w.RoutingRules != nil):
-		return cloud.Faultf("InvalidArgument",
+		return invalidArg("RedirectAllRequestsTo", "not null",
 			"RedirectAllRequestsTo cannot be provided in conjunction with other Routing Rules.")
 	case all != nil && all.HostName == "":
 		return malformedXML("RedirectAllRequestsTo needs a HostName")
 	case all != nil:
 		return redirect{Protocol: all.Protocol, HostName: all.HostName}.check()
 	case w.IndexDocument == nil:
-		return cloud.Faultf("InvalidArgument",
+		return invalidArg("IndexDocument", "null",
 			"A value for IndexDocument Suffix must be provided if RedirectAllRequestsTo is empty")
 	case w.IndexDocument.Suffix == "" || strings.Contains(w.IndexDocument.Suffix, "/"):
-		return cloud.Faultf("InvalidArgument", "The IndexDocument Suffix is not well formed")
+		return invalidArg("IndexDocument", w.IndexDocument.Suffix, "The IndexDocument Suffix is not well formed")
 	case w.ErrorDocument != nil && w.ErrorDocument.Key == "":
 		return cloud.Faultf("InvalidArgument", "The ErrorDocument Key is not well formed")
 	case w.RoutingRules == nil:

@@ -51,7 +51,9 @@ func (c *call) serveWebsite() (err error) {
 	if parse([]byte(c.bucket.Settings["website"]), &site) != nil {
 		return errNoWebsite
 	}
-	c.allowOrigin()
+	c.allowOrigin(c.bucket)
+	index := valueOf(site.IndexDocument).Suffix
+	c.key = c.storedKey(c.name, c.spacedKey(), c.key, "", index, "/"+index)
 	if all := site.RedirectAllRequestsTo; all != nil {
 		return c.redirect(&redirect{Protocol: all.Protocol, HostName: all.HostName}, "")
 	}
@@ -123,8 +125,12 @@ func (c *call) findPage(key string) (*meta, error) {
 }
 
 func (c *call) serveErrorDocument(key string, status int) error {
-	if _, err := c.findPage(key); err != nil {
+	m, err := c.findPage(key)
+	if err != nil {
 		return err
+	}
+	if to := m.Headers[redirectHeader]; to != "" {
+		return c.moved(http.StatusMovedPermanently, to)
 	}
 	maps.DeleteFunc(c.Header, func(name string, _ []string) bool { // they are about the requested object
 		return name == "Range" || strings.HasPrefix(name, "If-")
@@ -171,8 +177,6 @@ func (c *call) scheme() string {
 	}
 	return "http"
 }
-
-func escapeKey(key string) string { return (&url.URL{Path: key}).EscapedPath() }
 
 // refuseAsHTML answers a browser with an error page.
 func (c *call) refuseAsHTML(status int, f *cloud.Fault) {

@@ -45,7 +45,7 @@ func TestDefaultEncryption(t *testing.T) {
 			}
 			text := fmt.Sprint(secret, i)
 			for _, body := range []string{text, strings.Repeat(text, 1000)} { // in the index, and in a file
-				path := fmt.Sprint("/demo/", i, len(body))
+				path := fmt.Sprint("/demo/", i, "-", len(body))
 				send(root, "PUT "+path, body).OK()
 				send(root, "GET "+path, "").OK(body)
 			}

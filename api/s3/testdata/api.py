@@ -115,7 +115,7 @@ two = me.upload_part_copy(**up, PartNumber=3, CopySource="api/dir/ä b+c", CopyS
 same([x["Size"] for x in me.list_parts(**up)["Parts"]], [5 << 20, 95])
 same([x["Key"] for x in me.list_multipart_uploads(**b)["Uploads"]], ["parts"])
 parts = [{"PartNumber": 1, "ETag": one["ETag"], "ChecksumSHA256": one["ChecksumSHA256"]},
-         {"PartNumber": 3, "ETag": two["ETag"]}]
+         {"PartNumber": 3, "ETag": two["ETag"], "ChecksumSHA256": two["ChecksumSHA256"]}]
 refused("InvalidPart", me.complete_multipart_upload, **up, MultipartUpload={"Parts": [{"PartNumber": 2, "ETag": "x"}]})
 refused("InvalidPartOrder", me.complete_multipart_upload, **up, MultipartUpload={"Parts": parts[::-1]})
 done = me.complete_multipart_upload(**up, MultipartUpload={"Parts": parts})

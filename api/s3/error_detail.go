@@ -1,0 +1,57 @@
+package s3
+
+import (
+	"cmp"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"slices"
+
+	"eucad/store/cloud"
+	"eucad/store/object"
+)
+
+// A detailedError has further elements for S3's error document.
+type detailedError struct {
+	error
+	pairs []any // of name and value
+}
+
+func (e *detailedError) Unwrap() error { return e.error }
+
+func with(err error, pairs ...any) error { return &detailedError{err, pairs} }
+
+func invalidArg(name, value, format string, args ...any) error {
+	return with(cloud.Faultf("InvalidArgument", format, args...), "ArgumentName", name, "ArgumentValue", value)
+}
+
+type detail struct {
+	XMLName xml.Name
+	Value   string `xml:",chardata"`
+}
+
+// detailsOf returns the details that an error carries, and those that follow from its code and the request.
+func (c *call) detailsOf(err error) (all []detail) {
+	var pairs []any
+	switch cloud.FaultCode(err) {
+	case object.NoUpload, "InvalidPart", "InvalidPartOrder":
+		pairs = []any{"UploadId", c.params.Get("uploadId")}
+	case "NoSuchVersion":
+		pairs = []any{"VersionId", cmp.Or(c.copyOf.version, c.params.Get("versionId"))}
+	case "MethodNotAllowed":
+		pairs = []any{"Method", c.Method}
+	case "InvalidDigest":
+		pairs = []any{"Content-MD5", c.Header.Get("Content-Md5")}
+	case "InvalidStorageClass":
+		pairs = []any{"StorageClassRequested", c.Header.Get(classHeader)}
+	}
+	if e, ok := errors.AsType[*detailedError](err); ok {
+		pairs = append(pairs, e.pairs...)
+	}
+	for p := range slices.Chunk(pairs, 2) {
+		if value := fmt.Sprint(p[1]); value != "" {
+			all = append(all, detail{xml.Name{Local: p[0].(string)}, cloud.Clip(value)})
+		}
+	}
+	return all
+}
