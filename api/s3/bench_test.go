@@ -3,14 +3,19 @@ package s3
 import (
 	"bufio"
 	"bytes"
+	"crypto/md5"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -81,8 +86,8 @@ func (w *wire) do(request []byte) (size int64, err error) {
 			break
 		}
 	}
-	n, err := io.Copy(io.Discard, io.LimitReader(w.in, size))
-	if err == nil && (status[0] != '2' || n != size) {
+	n, err := w.in.Discard(int(size))
+	if err == nil && (status[0] != '2' || int64(n) != size) {
 		err = fmt.Errorf("%d bytes of %d, %s", n, size, status)
 	}
 	return size, err
@@ -189,77 +194,94 @@ func syncs(b *testing.B, dir string) float64 {
 	return float64(n) / time.Since(start).Seconds()
 }
 
-// BenchmarkLargeObjects stores and reads objects of 64 MiB, and in turns writes and reads
-// such files in the same directory. Files are read from the disk, not from memory. x-raw is
-// our throughput by that of the directory.
+// BenchmarkLargeObjects stores and reads objects of 64 MiB, in turns with the floors that bound them. Each metric is
+// a throughput relative to that of a file in the same directory; see docs/benchmarks.md.
 func BenchmarkLargeObjects(b *testing.B) {
-	size := 1 << 20
-	if full() {
-		size = 64 << 20
-	}
-	s := newSite(b)
-	s.must("PUT", "/bench", nil)
-	data := make([]byte, size)
-	for i := range data {
-		data[i] = byte(i * i >> 8)
-	}
-	w := s.dial()
-	defer w.Close()
-	raw := filepath.Join(s.dir, "raw")
-	put, get := s.request("PUT", "/bench/k", data), s.request("GET", "/bench/k", nil)
-	compare := func(b *testing.B, ours []byte, other func()) {
-		var tOurs, tRaw time.Duration
-		b.SetBytes(int64(size))
-		for b.Loop() {
-			b.StopTimer()
-			s.forget()
-			start := time.Now()
-			other()
-			tRaw += time.Since(start)
-			b.StartTimer()
-			start = time.Now()
-			if _, err := w.do(ours); err != nil {
-				b.Fatal(err)
-			}
-			tOurs += time.Since(start)
-		}
-		b.ReportMetric(tRaw.Seconds()/tOurs.Seconds(), "x-raw")
-	}
-	b.Run("put", func(b *testing.B) { compare(b, put, func() { writeRaw(b, raw, data) }) })
-	b.Run("get", func(b *testing.B) { compare(b, get, func() { readRaw(b, raw) }) })
-}
-
-// BenchmarkEncryptedObjects stores and reads objects of 64 MiB, in turns plain and encrypted.
-// x-plain is the throughput with encryption divided by that without.
-func BenchmarkEncryptedObjects(b *testing.B) {
 	data := make([]byte, 1<<20)
 	if full() {
 		data = make([]byte, 64<<20)
 	}
-	s := newSite(b)
-	s.must("PUT", "/plain", nil)
-	s.must("PUT", "/encrypted", nil)
-	s.must("PUT", "/encrypted?encryption=", []byte(`<C><Rule><ApplyServerSideEncryptionByDefault>
-		<SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></C>`))
-	w := s.dial()
-	defer w.Close()
-	compare := func(b *testing.B, method string, body []byte) {
-		requests := [2][]byte{s.request(method, "/plain/k", body), s.request(method, "/encrypted/k", body)}
-		var took [2]time.Duration
-		for b.Loop() {
-			for i, r := range requests {
-				s.forget()
-				start := time.Now()
-				if _, err := w.do(r); err != nil {
-					b.Fatal(err)
-				}
-				took[i] += time.Since(start)
-			}
-		}
-		b.ReportMetric(took[0].Seconds()/took[1].Seconds(), "x-plain")
+	for i := range data {
+		data[i] = byte(i * i >> 8)
 	}
-	b.Run("put", func(b *testing.B) { compare(b, "PUT", data) })
-	b.Run("get", func(b *testing.B) { compare(b, "GET", nil) })
+	s := newSite(b)
+	s.must("PUT", "/aes", nil)
+	if err := s.Store.CreateBucket(b.Context(), "plain", myAccount, nil, nil); err != nil {
+		b.Fatal(err)
+	}
+	raw := filepath.Join(s.dir, "raw")
+	server := httptest.NewServer(bareHandler(b, raw, len(data)))
+	defer server.Close()
+	bare := &site{t: b, url: server.URL}
+	send := func(to *site, method, path string, body []byte) func() error {
+		w, request := to.dial(), to.request(method, path, body)
+		b.Cleanup(func() { w.Close() })
+		return func() error { _, err := w.do(request); return err }
+	}
+	b.Run("put", func(b *testing.B) {
+		s.compare(b, len(data), []contender{
+			{"raw", func() error { return writeRaw(raw, bytes.NewReader(data)) }},
+			{"md5", func() error { md5.Sum(data); return nil }},
+			{"http", send(bare, "PUT", "/", data)},
+			{"plain", send(s, "PUT", "/plain/k", data)},
+			{"aes", send(s, "PUT", "/aes/k", data)},
+		})
+	})
+	b.Run("get", func(b *testing.B) {
+		s.must("PUT", "/plain/k", data)
+		s.must("PUT", "/aes/k", data)
+		bare.must("PUT", "/", data)
+		s.compare(b, len(data), []contender{
+			{"raw", func() error { return readRaw(raw, io.Discard) }},
+			{"http", send(bare, "GET", "/", nil)},
+			{"plain", send(s, "GET", "/plain/k", nil)},
+			{"aes", send(s, "GET", "/aes/k", nil)},
+		})
+	})
+}
+
+type contender struct {
+	name string
+	run  func() error
+}
+
+// compare runs the contenders in turns, with an empty page cache. It reports their median speed relative to the
+// first, and their CPU time, which depends less on other load.
+func (s *site) compare(b *testing.B, size int, all []contender) {
+	took, cpu := make([][]float64, len(all)), make([][]float64, len(all))
+	for b.Loop() {
+		for i, c := range all {
+			s.forget()
+			start, used := time.Now(), cpuTime()
+			if err := c.run(); err != nil {
+				b.Fatal(err)
+			}
+			took[i], cpu[i] = append(took[i], time.Since(start).Seconds()), append(cpu[i], (cpuTime()-used).Seconds())
+		}
+	}
+	median := func(v []float64) float64 { slices.Sort(v); return v[len(v)/2] }
+	b.ReportMetric(float64(size)/1e6/median(took[0]), "raw-MB/s")
+	for i, c := range all {
+		if b.ReportMetric(1000*median(cpu[i]), c.name+"-ms-cpu"); i > 0 {
+			b.ReportMetric(median(took[0])/median(took[i]), c.name+"-x-raw")
+		}
+	}
+}
+
+// bareHandler only copies between HTTP and a file. The bytes pass through the process, as they must to be verified.
+func bareHandler(b *testing.B, name string, size int) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var err error
+		if r.Method == http.MethodPut {
+			err = writeRaw(name, r.Body)
+		} else {
+			w.Header().Set("Content-Length", strconv.Itoa(size))
+			err = readRaw(name, w)
+		}
+		if err != nil {
+			b.Error(err)
+		}
+	}
 }
 
 // forget has the kernel forget what it knows of the files.
@@ -280,31 +302,22 @@ func (s *site) forget() {
 	}
 }
 
-func writeRaw(b *testing.B, name string, data []byte) {
+func writeRaw(name string, from io.Reader) error {
 	f, err := os.Create(name)
 	if err != nil {
-		b.Fatal(err)
+		return err
 	}
-	defer f.Close()
-	for at := 0; at < len(data); at += 1 << 20 {
-		if _, err := f.Write(data[at:min(at+1<<20, len(data))]); err != nil {
-			b.Fatal(err)
-		}
-	}
-	if err := f.Sync(); err != nil {
-		b.Fatal(err)
-	}
+	_, err = io.CopyBuffer(struct{ io.Writer }{f}, from, make([]byte, 1<<20))
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
-func readRaw(b *testing.B, name string) {
+func readRaw(name string, to io.Writer) error {
 	f, err := os.Open(name)
 	if err != nil {
-		b.Fatal(err)
+		return err
 	}
-	defer f.Close()
-	if _, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{f}, make([]byte, 1<<20)); err != nil {
-		b.Fatal(err)
-	}
+	_, err = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{f}, make([]byte, 1<<20))
+	return errors.Join(err, f.Close())
 }
 
 // BenchmarkList reads pages of 1,000 names of a bucket that has a million, from anywhere in
