@@ -14,7 +14,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/minio/crc64nvme"
@@ -180,24 +179,44 @@ func (d *digest) etag() string { return hex.EncodeToString(d.md5.sum()) }
 
 // A sideHash hashes on another processor: MD5 takes as long as all else that is done with a body.
 type sideHash struct {
-	hash       hash.Hash
-	next, last []byte // what waits, and what is being hashed
-	busy       sync.WaitGroup
+	hash hash.Hash
+	next []byte        // the piece that is being filled
+	free chan []byte   // buffers for further pieces
+	done chan struct{} // closed when the last full piece is hashed
 }
 
-const sidePiece = 512 << 10 // bytes that are worth another goroutine
+const (
+	sidePiece = 256 << 10 // bytes that are worth another goroutine
+	sideQueue = 7         // pieces that may wait, so that hashing never pauses for the reader
+)
 
+// write gives each piece a goroutine that waits for the one before. An abandoned body thus leaves none running.
 func (h *sideHash) write(b []byte) {
 	if h.next = append(h.next, b...); len(h.next) < sidePiece {
 		return
 	}
-	h.busy.Wait()
-	h.next, h.last = h.last[:0], h.next
-	h.busy.Go(func() { h.hash.Write(h.last) })
+	if h.free == nil {
+		h.free = make(chan []byte, sideQueue+1)
+		for range sideQueue {
+			h.free <- nil
+		}
+	}
+	piece, before, done := h.next, h.done, make(chan struct{})
+	go func() {
+		if before != nil {
+			<-before
+		}
+		h.hash.Write(piece)
+		h.free <- piece[:0]
+		close(done)
+	}()
+	h.next, h.done = <-h.free, done
 }
 
 func (h *sideHash) sum() []byte {
-	h.busy.Wait()
+	if h.done != nil {
+		<-h.done
+	}
 	h.hash.Write(h.next)
 	h.next = nil
 	return h.hash.Sum(nil)
