@@ -25,6 +25,7 @@ import (
 
 	"eucad/api/sigv4/sigv4test"
 	"eucad/scripts/tier"
+	"eucad/store/file"
 	"eucad/store/postgres/pgtest"
 	"eucad/store/sqlite"
 )
@@ -219,7 +220,14 @@ func BenchmarkLargeObjects(b *testing.B) {
 		return func() error { _, err := w.do(request); return err }
 	}
 	b.Run("put", func(b *testing.B) {
-		s.compare(b, len(data), []contender{
+		free := func() { // outside the measurement, because the store frees replaced objects in the background
+			if err := errors.Join(os.RemoveAll(raw), file.SyncDir(s.dir)); err != nil {
+				b.Fatal(err)
+			}
+			time.Sleep(time.Duration(len(data)>>20) * 2 * time.Millisecond)
+			s.forget()
+		}
+		s.compare(b, len(data), free, []contender{
 			{"raw", func() error { return writeRaw(raw, bytes.NewReader(data)) }},
 			{"md5", func() error { md5.Sum(data); return nil }},
 			{"http", send(bare, "PUT", "/", data)},
@@ -231,7 +239,7 @@ func BenchmarkLargeObjects(b *testing.B) {
 		s.must("PUT", "/plain/k", data)
 		s.must("PUT", "/aes/k", data)
 		bare.must("PUT", "/", data)
-		s.compare(b, len(data), []contender{
+		s.compare(b, len(data), s.forget, []contender{
 			{"raw", func() error { return readRaw(raw, io.Discard) }},
 			{"http", send(bare, "GET", "/", nil)},
 			{"plain", send(s, "GET", "/plain/k", nil)},
@@ -245,13 +253,13 @@ type contender struct {
 	run  func() error
 }
 
-// compare runs the contenders in turns, with an empty page cache. It reports their median speed relative to the
+// compare runs the contenders in turns, each after prepare. It reports their median speed relative to the
 // first, and their CPU time, which depends less on other load.
-func (s *site) compare(b *testing.B, size int, all []contender) {
+func (s *site) compare(b *testing.B, size int, prepare func(), all []contender) {
 	took, cpu := make([][]float64, len(all)), make([][]float64, len(all))
 	for b.Loop() {
 		for i, c := range all {
-			s.forget()
+			prepare()
 			start, used := time.Now(), cpuTime()
 			if err := c.run(); err != nil {
 				b.Fatal(err)
