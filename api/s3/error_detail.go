@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"eucad/api/sigv4"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -47,6 +48,8 @@ func (c *call) detailsOf(err error) (all []detail) {
 	}
 	if e, ok := errors.AsType[*detailedError](err); ok {
 		pairs = append(pairs, e.pairs...)
+	} else if e, ok := errors.AsType[*sigv4.Error](err); ok {
+		pairs = e.Fields
 	}
 	for p := range slices.Chunk(pairs, 2) {
 		if value := fmt.Sprint(p[1]); value != "" {

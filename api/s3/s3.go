@@ -255,7 +255,7 @@ func (c *call) admit() (err error) {
 			return err
 		}
 		c.allowOrigin(c.bucket)
-		if c.op.name == "HeadBucket" { // clients look for the region, even if they are refused
+		if c.op.right == "ListBucket" { // clients look for the region, even if they are refused
 			c.w.Header().Set("X-Amz-Bucket-Region", c.s.Region)
 		}
 		if err := c.checkOwner("X-Amz-Expected-Bucket-Owner", c.bucket); err != nil {

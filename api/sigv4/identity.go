@@ -3,6 +3,7 @@ package sigv4
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"eucad/store/cloud"
 )
@@ -49,10 +50,18 @@ const (
 type Error struct {
 	Reason Reason
 	Detail string
+	Fields []any // pairs of name and value, for S3's error document
 }
 
 func (e *Error) Error() string { return e.Detail }
 
 func refuse(r Reason, format string, args ...any) error {
-	return &Error{r, fmt.Sprintf(format, args...)}
+	return &Error{Reason: r, Detail: fmt.Sprintf(format, args...)}
+}
+
+// expired refuses a presigned request outside the time in which it is valid.
+func expired(detail string, end, now time.Time) error {
+	at := now.UTC().Format(time.RFC3339)
+	return &Error{Expired, detail + "; the server time is " + at + ".",
+		[]any{"Expires", end.UTC().Format(time.RFC3339), "ServerTime", at}}
 }

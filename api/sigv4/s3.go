@@ -109,7 +109,8 @@ func (v *Verifier) checkS3(r *http.Request, s *signature, secret string) (payloa
 	for name := range r.Header {
 		lower := strings.ToLower(name)
 		if strings.HasPrefix(lower, "x-amz-") && !s.coversHeader(name) && !(inQuery && name == contentHash) {
-			return "", nil, refuse(Unsigned, "There were headers present in the request which were not signed: %s", lower)
+			return "", nil, &Error{Unsigned, "There were headers present in the request which were not signed: " + lower,
+				[]any{"HeadersNotSigned", lower}}
 		}
 	}
 	payload = r.Header.Get(contentHash)
@@ -173,9 +174,7 @@ func (v *Verifier) presignedS3(r *http.Request, bucket string) (claim, error) {
 		return nil, refuse(Missing, "Expires must be the seconds since 1970 at which the request expires.")
 	}
 	if now := v.now(); now.Unix() > secs {
-		return nil, refuse(Expired, "The request expired at %s; the server time is %s.", time.Unix(secs,
-			0).UTC().Format(time.RFC3339),
-			now.UTC().Format(time.RFC3339))
+		return nil, expired("The request has expired", time.Unix(secs, 0), now)
 	}
 	return s, nil
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/subtle"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -217,8 +218,8 @@ func (v *Verifier) presigned(r *http.Request) (claim, error) {
 		life = time.Duration(secs) * time.Second
 	}
 	if age := v.now().Sub(s.at); age > life || age < -maxSkew {
-		return nil, refuse(Expired, "The request was valid for %s from %s; the server time is %s.", life,
-			s.at.Format(time.RFC3339), v.now().UTC().Format(time.RFC3339))
+		return nil, expired(fmt.Sprintf("The request was valid for %s from %s", life, s.at.Format(time.RFC3339)),
+			s.at.Add(life), v.now())
 	}
 	s.query = canonicalQuery(r.URL.RawQuery, "X-Amz-Signature")
 	if s.token != "" { // some services' clients append the token after they have signed
