@@ -25,14 +25,14 @@ func (c *call) run() error {
 func (c *call) explainMarker(err error) error {
 	changes := c.Method == http.MethodPut && c.op.right != "PutObject"
 	code := cloud.FaultCode(err)
-	if c.key == "" || code != "MethodNotAllowed" && (code != "NoSuchKey" || !changes && !c.params.Has("tagging")) {
+	if c.key == "" || code != methodNotAllowed && (code != "NoSuchKey" || !changes && !c.params.Has("tagging")) {
 		return err
 	}
 	if v, _ := c.s.Store.Find(c.Context(), c.bucket, c.key, c.params.Get("versionId")); !v.Marker {
 		return err
 	}
 	c.w.Header().Set("Allow", http.MethodDelete)
-	return with(cloud.Faultf("MethodNotAllowed", "The specified method is not allowed against this resource."),
+	return with(cloud.Faultf(methodNotAllowed, "The specified method is not allowed against this resource."),
 		"ResourceType", "DeleteMarker")
 }
 

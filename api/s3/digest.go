@@ -147,7 +147,7 @@ func (d *digest) check() (sum checksum, err error) {
 	if want := d.c.Header.Get("Content-Md5"); want != "" {
 		raw, err := base64.StdEncoding.DecodeString(want)
 		if err != nil || len(raw) != md5.Size {
-			return sum, cloud.Faultf("InvalidDigest", "The Content-MD5 you specified was invalid.")
+			return sum, cloud.Faultf(invalidDigest, "The Content-MD5 you specified was invalid.")
 		}
 		if got := base64.StdEncoding.EncodeToString(d.md5.sum()); got != want {
 			return sum, with(cloud.Faultf("BadDigest", "The Content-MD5 you specified did not match what we received."),

@@ -26,6 +26,16 @@ func invalidArg(name, value, format string, args ...any) error {
 	return with(cloud.Faultf("InvalidArgument", format, args...), "ArgumentName", name, "ArgumentValue", value)
 }
 
+// The codes whose details come from the request.
+const (
+	invalidPart      = "InvalidPart"
+	invalidPartOrder = "InvalidPartOrder"
+	invalidDigest    = "InvalidDigest"
+	invalidClass     = "InvalidStorageClass"
+	noSuchVersion    = "NoSuchVersion"
+	methodNotAllowed = "MethodNotAllowed"
+)
+
 type detail struct {
 	XMLName xml.Name
 	Value   string `xml:",chardata"`
@@ -35,15 +45,15 @@ type detail struct {
 func (c *call) detailsOf(err error) (all []detail) {
 	var pairs []any
 	switch cloud.FaultCode(err) {
-	case object.NoUpload, "InvalidPart", "InvalidPartOrder":
+	case object.NoUpload, invalidPart, invalidPartOrder:
 		pairs = []any{"UploadId", c.params.Get("uploadId")}
-	case "NoSuchVersion":
+	case noSuchVersion:
 		pairs = []any{"VersionId", cmp.Or(c.copyOf.version, c.params.Get("versionId"))}
-	case "MethodNotAllowed":
+	case methodNotAllowed:
 		pairs = []any{"Method", c.Method}
-	case "InvalidDigest":
+	case invalidDigest:
 		pairs = []any{"Content-MD5", c.Header.Get("Content-Md5")}
-	case "InvalidStorageClass":
+	case invalidClass:
 		pairs = []any{"StorageClassRequested", c.Header.Get(classHeader)}
 	}
 	if e, ok := errors.AsType[*detailedError](err); ok {

@@ -70,7 +70,7 @@ func (c *call) deleteObjects() error {
 		}
 		refusal = c.requireVersion(c.bucket, right, o.Key, o.VersionId)
 		if refusal == nil && o.VersionId != "" && checkVersionID(c.bucket, o.VersionId) != nil {
-			refusal = cloud.Faultf("NoSuchVersion", "The specified version does not exist.")
+			refusal = cloud.Faultf(noSuchVersion, "The specified version does not exist.")
 		}
 		if refusal != nil {
 			f := c.faultOf(refusal)

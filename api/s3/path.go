@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-
-	"eucad/store/cloud"
 )
 
 // plusAsSpace decodes a path as S3 does. The path has been decoded without error before.
@@ -45,7 +43,7 @@ func (c *call) storedKey(bucket, spaced, literal string, suffixes ...string) str
 	}
 	for _, key := range []string{spaced, literal} {
 		for _, suffix := range suffixes {
-			if v, err := c.s.Store.Find(c.Context(), b, key+suffix, ""); v.Marker || cloud.FaultCode(err) != "NoSuchKey" {
+			if v, err := c.s.Store.Find(c.Context(), b, key+suffix, ""); v.Marker || statusOf(err) != http.StatusNotFound {
 				return key
 			}
 		}

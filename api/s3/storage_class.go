@@ -35,7 +35,7 @@ func (c *call) requestedClass() (string, error) {
 		return "", nil
 	}
 	if classRank(class) < 0 {
-		return "", cloud.Faultf("InvalidStorageClass", "The storage class you specified is not valid: %s", cloud.Clip(class))
+		return "", cloud.Faultf(invalidClass, "The storage class you specified is not valid: %s", cloud.Clip(class))
 	}
 	return class, nil
 }

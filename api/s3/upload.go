@@ -228,7 +228,7 @@ type wanted struct {
 }
 
 func (w *wanted) invalid() error {
-	return with(cloud.Faultf("InvalidPart", "Part %d was not uploaded, or has another ETag or checksum.", w.PartNumber),
+	return with(cloud.Faultf(invalidPart, "Part %d was not uploaded, or has another ETag or checksum.", w.PartNumber),
 		"PartNumber", w.PartNumber, "ETag", strings.Trim(w.ETag, `"`))
 }
 
@@ -347,7 +347,7 @@ func pick(all []object.Part, want []wanted, declared checksum) (chosen []object.
 		return nil, cloud.Faultf("InvalidRequest", "You must specify at least one part")
 	}
 	if !slices.IsSortedFunc(want, func(a, b wanted) int { return cmp.Or(a.PartNumber-b.PartNumber, -1) }) {
-		return nil, cloud.Faultf("InvalidPartOrder", "The list of parts was not in ascending order. Parts must be ordered "+
+		return nil, cloud.Faultf(invalidPartOrder, "The list of parts was not in ascending order. Parts must be ordered "+
 			"by part number.")
 	}
 	for i, w := range want {
