@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -64,14 +65,18 @@ func TestCheckFindsLostContent(t *testing.T) {
 	volume := a.ec2("CreateVolume", "AvailabilityZone="+zone, "Size=1").VolumeID
 	a.awaitVolume(volume, "available")
 	a.call("s3", "PUT", "/bucket", nil)
+	older := c.files("front/objects/blobs/*/*")
 	a.call("s3", "PUT", "/bucket/large", data)
+	encrypted := slices.DeleteFunc(c.files("front/objects/blobs/*/*"), func(name string) bool {
+		return slices.Contains(older, name)
+	})
 	a.call("s3", "PUT", "/bucket/small", []byte("in the index"))
 	const all = " for 1 volume, 2 snapshots, 1 image, 2 objects$"
 	c.wantOutput("check", "ok +content is present"+all)
 	c.wantOutput("check --deep", "ok +content was read and verified"+all)
 	c.wantOutput("doctor --role frontend", "ok +content is present"+all)
 
-	files := []string{c.blobWith(data), c.blobWith(content.blocks[1]), c.files("front/images/*.qcow2")[0]}
+	files := []string{encrypted[0], c.blobWith(content.blocks[1]), c.files("front/images/*.qcow2")[0]}
 	damaged := []string{"BAD +object bucket/large ", "BAD +snapshot " + snapshot + " .*block 1", "BAD +image " + image,
 		"BAD +snapshot " + imageSnapshot}
 	for _, name := range files {
