@@ -162,6 +162,7 @@ func TestAnonymousAnswers(t *testing.T) {
 		{"PUT /demo/c%2B%2B/i", "index", public, "=200"},
 	})
 	anonymous.play([]step{
+		{"GET /demo", "", "", "<Key>e<|!<Owner>"},
 		{"GET /demo/e?AWSAccessKeyId=a&Signature=b&Expires=60", "", "", "=403|has expired|<Expires>1970-01-01T00:01:00Z<"},
 		{"PUT /demo/a%2Bb", "plus", public, "=200"},
 		{"GET /demo/a+b", "", "", "\nplus"},

@@ -154,7 +154,7 @@ func (c *call) listObjects() error {
 	for i := range l.Versions {
 		p.open("Contents")
 		p.version(&l.Versions[i])
-		if !second || c.params.Get("fetch-owner") == "true" {
+		if !second && c.who.AccountID != "" || c.params.Get("fetch-owner") == "true" {
 			p.owner(objectOwner(c.bucket, l.Versions[i].Meta))
 		}
 		p.close("Contents")
