@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
+	"eucad/store/textfile"
 )
 
 const (
@@ -26,6 +27,12 @@ func checkCertificate(body, key, chain string, now time.Time) (time.Time, error)
 	if len(body) > maxPEMSize || len(key) > maxPEMSize {
 		return time.Time{}, cloud.Faultf("ValidationError",
 			"The certificate body and the private key must each have at most %d characters.", maxPEMSize)
+	}
+	for i, text := range []string{body, key, chain} {
+		if err := textfile.CheckUTF8(text); err != nil {
+			return time.Time{}, cloud.Faultf("MalformedCertificate", "Unable to parse %s: %v.",
+				[]string{"certificate", "private key", "certificate chain"}[i], err)
+		}
 	}
 	leaves, err := parseCertificates(body, 1)
 	if err != nil {
