@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf16"
@@ -33,7 +34,7 @@ func Text(s, keep string) string {
 // JSON escapes those of the same characters that encoding/json leaves as they are. The value is unchanged.
 func JSON(encoded []byte) []byte {
 	unescaped := func(r rune) bool { return r >= 0x7f && active(r) }
-	if !bytes.ContainsFunc(encoded, unescaped) {
+	if !slices.ContainsFunc(encoded, func(b byte) bool { return b >= 0x7f }) || !bytes.ContainsFunc(encoded, unescaped) {
 		return encoded
 	}
 	var out bytes.Buffer
