@@ -7,6 +7,7 @@ package authz
 
 import (
 	"context"
+	"errors"
 
 	"eucad/api/policy"
 )
@@ -31,6 +32,9 @@ type Permission struct {
 	// Grant is how an ACL or a KMS grant that allows the action names the caller.
 	Grant policy.Naming
 }
+
+// ErrNoPrincipal denies work whose context has no caller. It is a bug, so it is not a Fault.
+var ErrNoPrincipal = errors.New("access denied: the call has no principal")
 
 // Check returns the service's Fault for the first permission that the caller of ctx lacks.
 // The cloud's own work has no caller, and is always allowed.

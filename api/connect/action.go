@@ -4,64 +4,39 @@ import (
 	"bytes"
 	"context"
 	"crypto/rsa"
-	"regexp"
 	"strconv"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
 	"eucad/api/authz"
+	"eucad/api/connect/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/textfile"
 )
 
-// The members of SendSerialConsoleSSHPublicKey (EC2 Instance Connect API Reference, version 2018-04-02).
-type (
-	sendKeyInput struct {
-		InstanceID   string `json:"InstanceId"`
-		SerialPort   int
-		SSHPublicKey string
-	}
-	sendKeyOutput struct {
-		RequestID string `json:"RequestId"`
-		Success   bool
-	}
-)
+const minRSABits = 2048
 
-const (
-	maxKeyLength = 4096 // as on AWS
-	minRSABits   = 2048
-)
-
-var instanceID = regexp.MustCompile(`^i-[a-f0-9]{8,30}$`)
-
-func (s *Server) authorizeSendKey(ctx context.Context, in *sendKeyInput) error {
-	r := query.FromContext(ctx)
-	r.Note("InstanceId", in.InstanceID) // for the audit record of a denial
-	return s.opt.DB.Read(ctx, func(rx store.Rx) error { return s.authorize(ctx, rx, r.Account, in.InstanceID) })
+func (s *Server) authorizeSendKey(ctx context.Context, in *wire.SendSerialConsoleSSHPublicKeyInput) error {
+	return s.opt.DB.Read(ctx, func(rx store.Rx) error {
+		return s.authorize(ctx, rx, service.Account(ctx), *in.InstanceId)
+	})
 }
 
-func (s *Server) sendKey(ctx context.Context, in *sendKeyInput) (*sendKeyOutput, error) {
+func (s *Server) sendKey(
+	ctx context.Context, in *wire.SendSerialConsoleSSHPublicKeyInput,
+) (*wire.SendSerialConsoleSSHPublicKeyOutput, error) {
 	r := query.FromContext(ctx)
-	if r.Param("InstanceId") == "" { // the declaration does not run for the root user
-		r.Note("InstanceId", in.InstanceID)
-	}
-	if !instanceID.MatchString(in.InstanceID) {
-		return nil, cloud.Faultf("InvalidArgsException", "InstanceId '%s' is not the ID of an instance.",
-			cloud.Clip(in.InstanceID))
-	}
-	if in.SerialPort != 0 {
-		return nil, cloud.Faultf("InvalidArgsException", "SerialPort must be 0, not %d.", in.SerialPort)
-	}
-	key, err := parseKey(in.SSHPublicKey)
+	key, err := parseKey(*in.SSHPublicKey)
 	if err != nil {
 		return nil, err
 	}
-	r.Note("SerialPort", strconv.Itoa(in.SerialPort))
+	r.Note("SerialPort", strconv.FormatInt(query.Val(in.SerialPort), 10))
 
-	g := NewGrant(in.InstanceID, r.Call(), authz.From(ctx))
+	g := NewGrant(*in.InstanceId, r.Call(), authz.From(ctx))
 	err = s.opt.DB.Read(ctx, func(rx store.Rx) error {
 		if err := checkAccount(ctx, rx, r.Account); err != nil {
 			return err
@@ -78,7 +53,7 @@ func (s *Server) sendKey(ctx context.Context, in *sendKeyInput) (*sendKeyOutput,
 	if err := s.keys.add(g, key, time.Now()); err != nil {
 		return nil, err
 	}
-	return &sendKeyOutput{RequestID: r.ID, Success: true}, nil
+	return &wire.SendSerialConsoleSSHPublicKeyOutput{RequestId: &r.ID, Success: new(true)}, nil
 }
 
 // parseKey reads one line of an authorized_keys file. Options and certificates would not be enforced, so they
@@ -86,9 +61,6 @@ func (s *Server) sendKey(ctx context.Context, in *sendKeyInput) (*sendKeyOutput,
 func parseKey(text string) (ssh.PublicKey, error) {
 	invalid := cloud.Faultf("InvalidArgsException", "SSHPublicKey must be one OpenSSH public key without options: "+
 		"Ed25519, ECDSA, or RSA with at least %d bits.", minRSABits)
-	if len(text) > maxKeyLength {
-		return nil, invalid
-	}
 	if err := textfile.CheckUTF8(text); err != nil {
 		return nil, cloud.Faultf("InvalidArgsException", "SSHPublicKey: %v.", err)
 	}

@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"eucad/api/authz"
-	"eucad/api/query"
+	"eucad/api/connect/wire"
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/audit"
@@ -63,9 +63,9 @@ func NewServer(opt Options) *Server { return &Server{opt: opt, streams: map[stri
 
 // New returns EC2 Instance Connect.
 func New(s *Server) service.Service {
-	return service.Service{Title: "EC2 Instance Connect", SDKID: "ec2_instance_connect",
-		API: &query.JSONService{Name: serviceName, Target: "AWSEC2InstanceConnectService",
-			Operations: map[string]query.Operation{"SendSerialConsoleSSHPublicKey": query.JSON(s.sendKey)}},
+	actions := service.Table[*Server]{"SendSerialConsoleSSHPublicKey": service.Handle((*Server).sendKey)}
+	return service.Service{Model: wire.Model, Title: "EC2 Instance Connect", Actions: service.Bind(s, actions),
+		Codes:       service.Codes{Invalid: "InvalidArgsException"},
 		Permissions: authz.Declarations{"SendSerialConsoleSSHPublicKey": authz.Declare(s.authorizeSendKey)},
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"eucad/api/console/session"
 	"eucad/api/console/static"
 	"eucad/api/console/stream"
-	"eucad/api/query"
 	"eucad/net/guard"
 	"eucad/store/cloud"
 )
@@ -21,7 +20,7 @@ import (
 // Options are what the console works with.
 type Options struct {
 	Site     cloud.Site
-	API      *query.Handler
+	API      http.Handler
 	Streams  stream.Options
 	Sessions *session.Manager
 	Login    *login.Server

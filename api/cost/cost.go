@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"eucad/api/authz"
+	"eucad/api/cost/wire"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
@@ -22,15 +23,10 @@ import (
 
 // New returns Cost Explorer. Its loops record the usage that it reports.
 func New(d service.Deps, prices string, loops ...service.Loop) service.Service {
-	return service.Service{Title: "Cost Explorer", SDKID: "cost_explorer", API: Service(d.DB, d.Site.Region, prices),
+	s := &server{db: d.DB, region: d.Site.Region, prices: prices, turn: make(chan struct{}, 1)}
+	actions := service.Table[*server]{"GetCostAndUsage": service.Handle((*server).getCostAndUsage)}
+	return service.Service{Model: wire.Model, Title: "Cost Explorer", Actions: service.Bind(s, actions),
 		Loops: loops, Permissions: authz.Declarations{"GetCostAndUsage": authz.OnAny("ce:GetCostAndUsage")}}
-}
-
-// Service returns the API of the usage in a store; prices is a file of usage.Prices, or "".
-func Service(db *store.DB, region, prices string) *query.JSONService {
-	s := &server{db: db, region: region, prices: prices, turn: make(chan struct{}, 1)}
-	return &query.JSONService{Name: "ce", Target: "AWSInsightsIndexService",
-		Operations: map[string]query.Operation{"GetCostAndUsage": query.JSON(s.getCostAndUsage)}}
 }
 
 type server struct {
@@ -38,36 +34,6 @@ type server struct {
 	region, prices string
 	turn           chan struct{} // one sum at a time: it takes a reader of the store, and memory
 }
-
-type (
-	interval   struct{ Start, End string }
-	definition struct{ Type, Key string }
-	value      struct{ Amount, Unit string }
-
-	input struct {
-		TimePeriod    interval
-		Granularity   string
-		Metrics       []string
-		GroupBy       []definition
-		Filter        *expression
-		NextPageToken string
-	}
-	output struct {
-		GroupDefinitions         []definition `json:",omitempty"`
-		ResultsByTime            []result
-		DimensionValueAttributes [0]struct{}
-	}
-	result struct {
-		TimePeriod interval
-		Total      map[string]value
-		Groups     []group
-		Estimated  bool
-	}
-	group struct {
-		Keys    []string
-		Metrics map[string]value
-	}
-)
 
 func invalid(format string, args ...any) error {
 	return cloud.Faultf("ValidationException", format, args...)
@@ -94,11 +60,13 @@ type sum struct {
 
 const noUnit = "N/A"
 
-func (s *server) getCostAndUsage(ctx context.Context, in *input) (*output, error) {
-	periods, form, err := in.periods()
+func (s *server) getCostAndUsage(
+	ctx context.Context, in *wire.GetCostAndUsageInput,
+) (*wire.GetCostAndUsageOutput, error) {
+	periods, form, err := periodsOf(in)
 	keys, kerr := s.keys(in.GroupBy)
 	wanted, ferr := s.filter(in.Filter, new(int))
-	if err := cmp.Or(err, kerr, ferr, in.check()); err != nil {
+	if err := cmp.Or(err, kerr, ferr, check(in)); err != nil {
 		return nil, err
 	}
 	prices, err := usage.LoadPrices(s.prices)
@@ -135,10 +103,12 @@ func (s *server) getCostAndUsage(ctx context.Context, in *input) (*output, error
 	if sums > sumsMost {
 		return nil, invalid("The response would have more than %d groups; use a shorter TimePeriod.", sumsMost)
 	}
-	out := &output{GroupDefinitions: in.GroupBy}
+	out := &wire.GetCostAndUsageOutput{GroupDefinitions: in.GroupBy,
+		DimensionValueAttributes: []wire.DimensionValuesWithAttributes{}}
 	for _, p := range periods {
 		r := p.result(in, cmp.Or(prices.Currency, "USD"))
-		r.TimePeriod, r.Estimated = interval{p.from.Format(form), p.to.Format(form)}, p.unsure || p.to.After(s.db.Now())
+		r.TimePeriod = &wire.DateInterval{Start: new(p.from.Format(form)), End: new(p.to.Format(form))}
+		r.Estimated = new(p.unsure || p.to.After(s.db.Now()))
 		out.ResultsByTime = append(out.ResultsByTime, r)
 	}
 	return out, err
@@ -161,27 +131,27 @@ func (p *period) add(keys [keysMost]string, u usage.Use, cost float64) (fresh in
 	return fresh
 }
 
-func (p *period) result(in *input, currency string) result {
-	values := func(s *sum) map[string]value {
-		all := map[string]value{}
+func (p *period) result(in *wire.GetCostAndUsageInput, currency string) wire.ResultByTime {
+	values := func(s *sum) map[string]wire.MetricValue {
+		all := map[string]wire.MetricValue{}
 		for _, name := range in.Metrics {
 			n, unit := s.cost, currency
 			if name == "UsageQuantity" {
 				n, unit = s.amount, s.unit
 			}
-			all[name] = value{strconv.FormatFloat(math.Round(n*1e10)/1e10, 'f', -1, 64), unit}
+			all[name] = wire.MetricValue{Amount: new(strconv.FormatFloat(math.Round(n*1e10)/1e10, 'f', -1, 64)), Unit: &unit}
 		}
 		return all
 	}
-	r := result{Total: map[string]value{}, Groups: []group{}}
+	r := wire.ResultByTime{Total: map[string]wire.MetricValue{}, Groups: []wire.Group{}}
 	if len(in.GroupBy) == 0 || len(p.sums) == 0 {
 		r.Total = values(cmp.Or(p.sums[[keysMost]string{}], &sum{unit: noUnit}))
 		return r
 	}
 	for keys, s := range p.sums {
-		r.Groups = append(r.Groups, group{keys[:len(in.GroupBy)], values(s)})
+		r.Groups = append(r.Groups, wire.Group{Keys: keys[:len(in.GroupBy)], Metrics: values(s)})
 	}
-	slices.SortFunc(r.Groups, func(a, b group) int { return slices.Compare(a.Keys, b.Keys) })
+	slices.SortFunc(r.Groups, func(a, b wire.Group) int { return slices.Compare(a.Keys, b.Keys) })
 	return r
 }
 
@@ -190,8 +160,8 @@ var metrics = []string{"AmortizedCost", "BlendedCost", "NetAmortizedCost", "NetU
 	"UsageQuantity"}
 
 // check checks what is left of a request, and spells its metrics as answers do: AWS takes UNBLENDED_COST, too.
-func (in *input) check() error {
-	if in.NextPageToken != "" {
+func check(in *wire.GetCostAndUsageInput) error {
+	if query.Val(in.NextPageToken) != "" {
 		return cloud.Faultf("InvalidNextTokenException", "The NextPageToken is invalid.")
 	}
 	if len(in.Metrics) == 0 || len(in.Metrics) > len(metrics) {
@@ -208,24 +178,22 @@ func (in *input) check() error {
 	return nil
 }
 
-// periods returns those that are asked for, and the form of their times.
-func (in *input) periods() (all []period, form string, err error) {
+// periodsOf returns those that are asked for, and the form of their times.
+func periodsOf(in *wire.GetCostAndUsageInput) (all []period, form string, err error) {
 	var next func(time.Time) time.Time
-	switch form = time.DateOnly; in.Granularity {
+	switch form = time.DateOnly; *in.Granularity {
 	case "HOURLY":
 		form, next = "2006-01-02T15:04:05Z", func(t time.Time) time.Time { return t.Add(time.Hour) }
 	case "DAILY":
 		next = func(t time.Time) time.Time { return t.AddDate(0, 0, 1) }
 	case "MONTHLY":
 		next = func(t time.Time) time.Time { return t.AddDate(0, 1, 1-t.Day()) }
-	default:
-		return nil, "", invalid("Granularity must be HOURLY, DAILY or MONTHLY, not '%s'.", cloud.Clip(in.Granularity))
 	}
-	from, ferr := time.Parse(form, in.TimePeriod.Start)
-	to, terr := time.Parse(form, in.TimePeriod.End)
+	from, ferr := time.Parse(form, *in.TimePeriod.Start)
+	to, terr := time.Parse(form, *in.TimePeriod.End)
 	if from, to = from.Truncate(time.Hour), to.Truncate(time.Hour); ferr != nil || terr != nil || !from.Before(to) {
 		return nil, "", invalid("With granularity %s, TimePeriod needs a Start and a later End in the format %s.",
-			in.Granularity, form)
+			*in.Granularity, form)
 	}
 	for ; from.Before(to); from = next(from) {
 		if len(all) == periodsMost {

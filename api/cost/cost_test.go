@@ -13,9 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/store"
+	"eucad/store/cloud"
 	"eucad/store/storetest"
 	"eucad/store/usage"
 )
@@ -43,8 +44,9 @@ func served(t *testing.T) func(request string) (string, error) {
 		t.Fatal(err)
 	}
 	time.Sleep(36 * time.Hour)
-	h := &query.Handler{JSON: []*query.JSONService{Service(db, "r", prices)},
+	h := &service.Handler{
 		Verify: func(*http.Request, []byte) (sigv4.Identity, error) { return sigv4.Identity{AccountID: "1"}, nil }}
+	h.Add(New(service.Deps{DB: db, Site: cloud.Site{Region: "r"}}, prices))
 	return func(request string) (string, error) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/", strings.NewReader(request))
 		r.Header.Set("X-Amz-Target", "AWSInsightsIndexService.GetCostAndUsage")

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"eucad/api/cost/wire"
+	"eucad/api/query"
 	"eucad/store/cloud"
 	"eucad/store/usage"
 )
@@ -110,20 +112,20 @@ func (s *server) dimension(name string) (func(usage.Use) string, error) {
 }
 
 // keys returns what tells the group of a use.
-func (s *server) keys(by []definition) (func(usage.Use) [keysMost]string, error) {
+func (s *server) keys(by []wire.GroupDefinition) (func(usage.Use) [keysMost]string, error) {
 	if len(by) > keysMost {
 		return nil, invalid("Only two values for GroupBy are allowed.")
 	}
 	read := make([]func(usage.Use) string, len(by))
 	for n, d := range by {
 		var err error
-		switch d.Type {
+		switch key := query.Val(d.Key); query.Val(d.Type) {
 		case "DIMENSION":
-			read[n], err = s.dimension(d.Key)
+			read[n], err = s.dimension(key)
 		case "TAG":
-			read[n] = func(u usage.Use) string { return fmt.Sprintf("%.128s$%s", d.Key, u.Tags.Get(d.Key)) }
+			read[n] = func(u usage.Use) string { return fmt.Sprintf("%.128s$%s", key, u.Tags.Get(key)) }
 		default:
-			err = invalid("The GroupBy type must be DIMENSION or TAG, not '%s'.", cloud.Clip(d.Type))
+			err = invalid("The GroupBy type must be DIMENSION or TAG, not '%s'.", cloud.Clip(query.Val(d.Type)))
 		}
 		if err != nil {
 			return nil, err
@@ -137,21 +139,11 @@ func (s *server) keys(by []definition) (func(usage.Use) [keysMost]string, error)
 	}, nil
 }
 
-// An expression has one of its fields.
-type expression struct {
-	And, Or          []*expression
-	Not              *expression
-	Dimensions, Tags *struct {
-		Key                  string
-		Values, MatchOptions []string
-	}
-}
-
 // partsMost bounds the expressions of a filter.
 const partsMost = 500
 
 // filter returns what tells whether a use is wanted; parts counts those of the filter.
-func (s *server) filter(e *expression, parts *int) (func(usage.Use) bool, error) {
+func (s *server) filter(e *wire.Expression, parts *int) (func(usage.Use) bool, error) {
 	if *parts++; *parts > partsMost {
 		return nil, invalid("The Filter has more than %d parts.", partsMost)
 	}
@@ -170,7 +162,7 @@ func (s *server) filter(e *expression, parts *int) (func(usage.Use) bool, error)
 	}
 	var all []func(usage.Use) bool
 	for _, part := range append(e.And, e.Or...) {
-		is, err := s.filter(part, parts)
+		is, err := s.filter(&part, parts)
 		if err != nil {
 			return nil, err
 		}
@@ -183,11 +175,11 @@ func (s *server) filter(e *expression, parts *int) (func(usage.Use) bool, error)
 }
 
 // match is filter for the values of a dimension or tag.
-func (s *server) match(e *expression) (_ func(usage.Use) bool, err error) {
-	m := cmp.Or(e.Dimensions, e.Tags)
-	read := func(u usage.Use) string { return u.Tags.Get(m.Key) }
+func (s *server) match(e *wire.Expression) (_ func(usage.Use) bool, err error) {
+	m := cmp.Or((*wire.TagValues)(e.Dimensions), e.Tags)
+	read := func(u usage.Use) string { return u.Tags.Get(query.Val(m.Key)) }
 	if e.Dimensions != nil {
-		read, err = s.dimension(m.Key)
+		read, err = s.dimension(query.Val(m.Key))
 	}
 	wanted := map[string]bool{}
 	for _, v := range m.Values {

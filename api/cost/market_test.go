@@ -12,9 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/store"
+	"eucad/store/cloud"
 	"eucad/store/storetest"
 	"eucad/store/usage"
 )
@@ -75,8 +76,9 @@ func TestMarkets(t *testing.T) {
 		defer db.Close()
 		useMarkets(t, db)
 
-		h := &query.Handler{JSON: []*query.JSONService{Service(db, "r", prices)},
+		h := &service.Handler{
 			Verify: func(*http.Request, []byte) (sigv4.Identity, error) { return sigv4.Identity{AccountID: "1"}, nil }}
+		h.Add(New(service.Deps{DB: db, Site: cloud.Site{Region: "r"}}, prices))
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/", strings.NewReader(`{"Granularity": "DAILY",
 			"TimePeriod": {"Start": "2000-01-01", "End": "2000-01-02"}, "Metrics": ["UsageQuantity", "UnblendedCost"],
 			"GroupBy": [{"Type": "DIMENSION", "Key": "PURCHASE_TYPE"}, {"Type": "DIMENSION", "Key": "USAGE_TYPE"}]}`))

@@ -11,7 +11,7 @@ import (
 
 	"eucad/api/ebs"
 	"eucad/api/kms"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/scripts/tier"
 	"eucad/store"
@@ -51,9 +51,8 @@ func TestAPI(t *testing.T) {
 	v := &sigv4.Verifier{Key: func(context.Context, string) (sigv4.Credential, error) {
 		return sigv4.Credential{Secret: "right", AccountID: a.ID}, nil
 	}}
-	srv := httptest.NewTLSServer(&query.Handler{
-		REST: []*query.RESTService{ebs.Service(db, objects.Disks(), kms.NewKeys("test-1"), "test-1")}, Verify: v.Verify,
-	})
+	deps := service.Deps{DB: db, Site: cloud.Site{Region: "test-1"}, Keys: kms.NewKeys("test-1")}
+	srv := httptest.NewTLSServer((&service.Handler{Verify: v.Verify}).Add(ebs.New(deps, objects.Disks())))
 	defer srv.Close()
 	ca := filepath.Join(dir, "ca.pem")
 	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: srv.Certificate().Raw}),

@@ -4,60 +4,38 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"net/http"
-	"strconv"
 
+	"eucad/api/ebs/wire"
 	"eucad/api/query"
 	"eucad/store/block"
 )
 
-// A listing is what the lists answer.
-type listing struct {
-	Blocks        []listed `json:",omitempty"`
-	ChangedBlocks []listed `json:",omitempty"`
-	ExpiryTime    float64
-	VolumeSize    int64 // GiB
-	BlockSize     int64
-	NextToken     string `json:",omitempty"`
-}
-
-type listed struct {
-	BlockIndex       int64
-	BlockToken       string `json:",omitempty"`
-	FirstBlockToken  string `json:",omitempty"`
-	SecondBlockToken string `json:",omitempty"`
-}
-
-func (o *operation) answer(l listing) *query.RESTAnswer {
-	l.ExpiryTime, l.BlockSize = seconds(o.db.Now().Add(tokensLast)), block.BlockSize
-	return &query.RESTAnswer{Status: http.StatusOK, JSON: l}
-}
-
 // list serves ListSnapshotBlocks: those that somebody has written.
-func (o *operation) list(ctx context.Context, _ []byte) (*query.RESTAnswer, error) {
-	s, err := o.open(ctx, o.snapshot)
+func (o *server) list(ctx context.Context, in *wire.ListSnapshotBlocksInput) (*wire.ListSnapshotBlocksOutput, error) {
+	s, err := o.open(ctx, *in.SnapshotId)
 	if err != nil {
 		return nil, err
 	}
-	_, has, err := o.contents.Blocks(ctx, s.Content())
+	_, blocks, err := o.contents.Blocks(ctx, s.Content())
 	if err != nil {
 		return nil, told(err)
 	}
-	at, next, err := o.page(has)
-	l := listing{VolumeSize: s.SizeGiB, NextToken: next}
+	at, err := page(ctx, blocks, in.StartingBlockIndex)
+	out := &wire.ListSnapshotBlocksOutput{VolumeSize: &s.SizeGiB, BlockSize: new(int64(block.BlockSize)),
+		ExpiryTime: new(o.DB.Now().Add(tokensLast))}
 	for _, n := range at {
-		l.Blocks = append(l.Blocks, listed{BlockIndex: n, BlockToken: tokenOf(s.ID, n)})
+		out.Blocks = append(out.Blocks, wire.Block{BlockIndex: &n, BlockToken: new(tokenOf(s.ID, n))})
 	}
-	return o.answer(l), err
+	return out, err
 }
 
 // changed serves ListChangedBlocks: those in which a snapshot differs from an earlier one.
-func (o *operation) changed(ctx context.Context, _ []byte) (*query.RESTAnswer, error) {
-	second, err := o.open(ctx, o.snapshot)
+func (o *server) changed(ctx context.Context, in *wire.ListChangedBlocksInput) (*wire.ListChangedBlocksOutput, error) {
+	second, err := o.open(ctx, *in.SecondSnapshotId)
 	if err != nil {
 		return nil, err
 	}
-	id := o.params.Get("firstSnapshotId")
+	id := query.Val(in.FirstSnapshotId)
 	if id == "" {
 		return nil, invalid("firstSnapshotId is required. To list the blocks of one snapshot, use ListSnapshotBlocks.")
 	}
@@ -65,9 +43,9 @@ func (o *operation) changed(ctx context.Context, _ []byte) (*query.RESTAnswer, e
 	if err != nil {
 		return nil, err
 	}
-	has := [2][]byte{}
+	blocks := [2][]byte{}
 	for i, s := range []string{first.Content(), second.Content()} {
-		if _, has[i], err = o.contents.Blocks(ctx, s); err != nil {
+		if _, blocks[i], err = o.contents.Blocks(ctx, s); err != nil {
 			return nil, told(err)
 		}
 	}
@@ -75,31 +53,33 @@ func (o *operation) changed(ctx context.Context, _ []byte) (*query.RESTAnswer, e
 	if err != nil {
 		return nil, told(err)
 	}
-	at, next, err := o.page(differ)
-	l := listing{VolumeSize: second.SizeGiB, NextToken: next}
+	at, err := page(ctx, differ, in.StartingBlockIndex)
+	out := &wire.ListChangedBlocksOutput{VolumeSize: &second.SizeGiB, BlockSize: new(int64(block.BlockSize)),
+		ExpiryTime: new(o.DB.Now().Add(tokensLast))}
 	for _, n := range at {
-		b := listed{BlockIndex: n}
-		for i, token := range []*string{&b.FirstBlockToken, &b.SecondBlockToken} {
-			if h := has[i]; n/8 < int64(len(h)) && h[n/8]&(1<<(n%8)) != 0 {
-				*token = tokenOf([]string{first.ID, second.ID}[i], n)
-			}
+		b := wire.ChangedBlock{BlockIndex: &n}
+		if has(blocks[0], n) {
+			b.FirstBlockToken = new(tokenOf(first.ID, n))
 		}
-		l.ChangedBlocks = append(l.ChangedBlocks, b)
+		if has(blocks[1], n) {
+			b.SecondBlockToken = new(tokenOf(second.ID, n))
+		}
+		out.ChangedBlocks = append(out.ChangedBlocks, b)
 	}
-	return o.answer(l), err
+	return out, err
 }
 
 // get serves GetSnapshotBlock.
-func (o *operation) get(ctx context.Context, _ []byte) (*query.RESTAnswer, error) {
-	s, err := o.open(ctx, o.snapshot)
+func (o *server) get(ctx context.Context, in *wire.GetSnapshotBlockInput) (*wire.GetSnapshotBlockOutput, error) {
+	s, err := o.open(ctx, *in.SnapshotId)
 	if err != nil {
 		return nil, err
 	}
-	n, err := o.index(&s)
-	if err != nil {
+	n := *in.BlockIndex
+	if err := checkIndex(&s, n); err != nil {
 		return nil, err
 	}
-	if o.params.Get("blockToken") != tokenOf(s.ID, n) {
+	if *in.BlockToken != tokenOf(s.ID, n) {
 		return nil, invalid("The blockToken is invalid for block %d of %s. Get one from ListSnapshotBlocks.", n, s.ID)
 	}
 	key, err := o.dataKey(ctx, &s)
@@ -114,10 +94,6 @@ func (o *operation) get(ctx context.Context, _ []byte) (*query.RESTAnswer, error
 		return nil, told(err)
 	}
 	sum := sha256.Sum256(b)
-	return &query.RESTAnswer{Status: http.StatusOK, Bytes: b, Header: http.Header{
-		"Content-Type":             {"application/octet-stream"},
-		"X-Amz-Data-Length":        {strconv.Itoa(len(b))},
-		"X-Amz-Checksum":           {base64.StdEncoding.EncodeToString(sum[:])},
-		"X-Amz-Checksum-Algorithm": {"SHA256"},
-	}}, nil
+	return &wire.GetSnapshotBlockOutput{BlockData: b, DataLength: new(int64(len(b))),
+		Checksum: new(base64.StdEncoding.EncodeToString(sum[:])), ChecksumAlgorithm: new("SHA256")}, nil
 }

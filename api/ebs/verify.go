@@ -11,12 +11,12 @@ import (
 )
 
 // verify compares the blocks that were put into a snapshot with the client's count and, if it sent one, its checksum.
-func (o *operation) verify(ctx context.Context, s *cloud.Snapshot, count int64, checksum string) (err error) {
+func (o *server) verify(ctx context.Context, s *cloud.Snapshot, count int64, checksum string) (err error) {
 	var written int64
 	aggregate := sha256.New()
 	switch {
 	case s.Direct.Recorded:
-		err = o.db.Read(ctx, func(rx store.Rx) (err error) {
+		err = o.DB.Read(ctx, func(rx store.Rx) (err error) {
 			written, err = rx.RecordedBlocks(ctx, s.ID, aggregate)
 			return err
 		})

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"eucad/api/ec2/action"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/api/sigv4/sigv4test"
 	"eucad/roles/sim"
@@ -71,7 +71,7 @@ func benchSite(b *testing.B, n int, change ...func(*sim.Options)) (*site, http.H
 	v := &sigv4.Verifier{Key: func(context.Context, string) (sigv4.Credential, error) {
 		return sigv4.Credential{Secret: benchSecret, AccountID: c.account["alice"]}, nil
 	}}
-	return c, &query.Handler{Services: []*query.Service{bareService(c.env)}, PageKey: []byte("pages"), Verify: v.Verify}
+	return c, (&service.Handler{PageKey: []byte("pages"), Verify: v.Verify}).Add(*bareService(c.env))
 }
 
 // alone ends the cloud and has its store served by the API and nothing else, so that
@@ -105,7 +105,7 @@ func (c *site) alone() {
 		})
 		return cred, err
 	}}
-	c.handler = &query.Handler{Services: []*query.Service{bareService(c.env)}, PageKey: []byte("pages"), Verify: v.Verify}
+	c.handler = (&service.Handler{PageKey: []byte("pages"), Verify: v.Verify}).Add(*bareService(c.env))
 }
 
 func firstInstance(c *site) (id string) {
@@ -314,8 +314,7 @@ func benchRunInstances(b *testing.B, nodes int, rate float64, change ...func(*si
 		n := turn.Add(1)
 		return sigv4.Credential{Secret: benchSecret, AccountID: ids[(n/(clients*4000)*clients+n%clients)%accounts]}, nil
 	}}
-	srv := httptest.NewServer(&query.Handler{Services: []*query.Service{bareService(c.env)},
-		PageKey: []byte("pages"), Verify: v.Verify})
+	srv := httptest.NewServer((&service.Handler{PageKey: []byte("pages"), Verify: v.Verify}).Add(*bareService(c.env)))
 	defer srv.Close()
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients}}
 	form := "Action=RunInstances&Version=2016-11-15&InstanceType=t2.nano&MinCount=1&MaxCount=1&ImageId=" +

@@ -85,7 +85,7 @@ func TestClientTokens(t *testing.T) {
 				wantMismatch(form)
 			}
 		}
-		for _, action := range bareService(nil).Actions() {
+		for _, action := range bareService(nil).Served() {
 			if _, ok := parameters(action+"Input", "")["ClientToken"]; ok && !slices.Contains(tested, action) {
 				t.Errorf("tokenRequests lacks %s", action)
 			}

@@ -42,7 +42,7 @@ func TestDamagedRows(t *testing.T) {
 				}
 			}
 			write(`{"ID": 7}`)
-			for _, action := range bareService(nil).Actions() {
+			for _, action := range bareService(nil).Served() {
 				if !strings.HasPrefix(action, "Describe") {
 					continue
 				}

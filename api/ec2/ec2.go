@@ -23,7 +23,6 @@ import (
 	"eucad/api/ec2/template"
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
-	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store/usage"
 )
@@ -32,37 +31,31 @@ import (
 func New(e *action.Env, prices string, loops ...service.Loop) service.Service {
 	market := spot.NewMarket(e, func() (*usage.Prices, error) { return usage.LoadPrices(prices) })
 	loops = append(loops, market.Loop(), reservation.Loop(e), (&host.Server{Env: e}).Loop(), fleet.New(e).Loop())
-	return service.Service{Title: "EC2", SDKID: "ec2", API: serve(e, market, prices), Loops: loops,
-		Blockers: []service.Blocker{host.Blocker}, Permissions: permissions(e)}
-}
-
-func serve(e *action.Env, market *spot.Market, prices string) *query.Service {
-	s := &query.Service{
-		Name:      "ec2",
-		Dialect:   query.EC2,
-		Version:   wire.Version,
-		Namespace: "http://ec2.amazonaws.com/doc/",
-		Known:     wire.Known,
-		Exceptions: map[string]query.Exception{
+	return service.Service{Model: wire.Model, Title: "EC2", Actions: actions(e, market, prices), Loops: loops,
+		Blockers: []service.Blocker{host.Blocker}, Permissions: permissions(e),
+		Options: map[string]service.Options{
 			"CopyImage":               {MaxClientToken: 128},
 			"ModifyInstancePlacement": {KeepEmpty: []string{"GroupName"}}, // which leaves the group
-		},
-	}
-	query.Serve(s, &address.Server{Env: e}, address.Actions)
-	query.Serve(s, fleet.New(e), fleet.Actions)
-	query.Serve(s, &group.Server{Env: e}, group.Actions)
-	query.Serve(s, &host.Server{Env: e}, host.Actions)
-	query.Serve(s, &image.Server{Env: e}, image.Actions)
-	query.Serve(s, &instance.Server{Env: e}, instance.Actions)
-	query.Serve(s, &key.Server{Env: e}, key.Actions)
-	query.Serve(s, &network.Server{Env: e}, network.Actions)
-	query.Serve(s, &placement.Server{Env: e}, placement.Actions)
-	query.Serve(s, &region.Server{Env: e}, region.Actions)
-	query.Serve(s, &reservation.Server{Env: e, Prices: prices}, reservation.Actions)
-	query.Serve(s, &route.Server{Env: e}, route.Actions)
-	query.Serve(s, market, spot.Actions)
-	query.Serve(s, &tag.Server{Env: e}, tag.Actions)
-	query.Serve(s, &template.Server{Env: e}, template.Actions)
-	query.Serve(s, &volume.Server{Env: e}, volume.Actions)
-	return s
+		}}
+}
+
+func actions(e *action.Env, market *spot.Market, prices string) service.Actions {
+	return service.Join(
+		service.Bind(&address.Server{Env: e}, address.Actions),
+		service.Bind(fleet.New(e), fleet.Actions),
+		service.Bind(&group.Server{Env: e}, group.Actions),
+		service.Bind(&host.Server{Env: e}, host.Actions),
+		service.Bind(&image.Server{Env: e}, image.Actions),
+		service.Bind(&instance.Server{Env: e}, instance.Actions),
+		service.Bind(&key.Server{Env: e}, key.Actions),
+		service.Bind(&network.Server{Env: e}, network.Actions),
+		service.Bind(&placement.Server{Env: e}, placement.Actions),
+		service.Bind(&region.Server{Env: e}, region.Actions),
+		service.Bind(&reservation.Server{Env: e, Prices: prices}, reservation.Actions),
+		service.Bind(&route.Server{Env: e}, route.Actions),
+		service.Bind(market, spot.Actions),
+		service.Bind(&tag.Server{Env: e}, tag.Actions),
+		service.Bind(&template.Server{Env: e}, template.Actions),
+		service.Bind(&volume.Server{Env: e}, volume.Actions),
+	)
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"eucad/api/iam/iamtest"
-	"eucad/api/query"
 )
 
 const (
@@ -284,7 +283,7 @@ func TestRequestsWithoutParameters(t *testing.T) {
 			if service.SDKID != "ec2" {
 				continue
 			}
-			for _, action := range service.API.(*query.Service).Actions() {
+			for _, action := range service.Served() {
 				if slices.Contains(launches, action) {
 					continue
 				}

@@ -95,7 +95,7 @@ type requester struct {
 func newRequester(t *testing.T, c *site, seed uint64) *requester {
 	r := &requester{t: t, c: c, rand: rand.New(rand.NewPCG(seed, 0)), who: "alice",
 		seen: map[string][]string{}, taken: map[string]int{}, refused: map[string]string{}}
-	r.actions = bareService(nil).Actions()
+	r.actions = bareService(nil).Served()
 	for _, a := range r.actions {
 		if strings.HasPrefix(a, "Describe") {
 			r.describes = append(r.describes, a)

@@ -213,7 +213,7 @@ func TestDeclarationsFollowReference(t *testing.T) {
 		for _, rule := range slices.Concat(ec2.Rules...) {
 			inputs[strings.TrimSuffix(rule.Input.Name(), "Input")] = rule.Input
 		}
-		served, everyKey := p.service.API.(*query.Service).Actions(), map[string]bool{}
+		served, everyKey := p.service.Served(), map[string]bool{}
 		var actions []reference.Action
 		for _, a := range reference.Actions("ec2") {
 			name := strings.TrimPrefix(a.Name, "ec2:")

@@ -40,7 +40,7 @@ func TestEveryActionHasAScript(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range bareService(&action.Env{}).Actions() {
+	for _, name := range bareService(&action.Env{}).Served() {
 		if !answered[name] {
 			t.Errorf("no script in testdata has %s succeed", name)
 		}

@@ -5,10 +5,10 @@ import (
 
 	"eucad/api/ec2"
 	"eucad/api/ec2/action"
-	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // bareService returns the actions without the loops, to list them or to measure them alone. e may be nil.
-func bareService(e *action.Env) *query.Service {
-	return ec2.New(cmp.Or(e, new(action.Env)), "").API.(*query.Service)
+func bareService(e *action.Env) *service.Service {
+	return new(ec2.New(cmp.Or(e, new(action.Env)), ""))
 }

@@ -15,17 +15,17 @@ import (
 
 // read makes an action of a handler that only reads. The handler starts by calling authorize, directly or
 // through a function such as target, so that a denied caller learns nothing from other errors.
-func read[In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	do func(*server, context.Context, store.Rx, *In) (*Out, error),
-) query.Action[*server] {
-	return service.Read[*server, In, Out, PI, PO](guarded(do))
+func read[In, Out any](
+	do func(*server, context.Context, store.Rx, In) (Out, error),
+) service.Action[*server] {
+	return service.Read(guarded(do))
 }
 
 // write is read for a handler that changes the store.
-func write[In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	do func(*server, context.Context, store.Tx, *In) (*Out, error),
-) query.Action[*server] {
-	return service.Write[*server, In, Out, PI, PO](guarded(do))
+func write[In, Out any](
+	do func(*server, context.Context, store.Tx, In) (Out, error),
+) service.Action[*server] {
+	return service.Write(guarded(do))
 }
 
 // Context keys of lists of ARNs: those that a handler has authorized, and those that a request has changed.
@@ -36,13 +36,13 @@ type (
 
 // guarded makes a handler fail, and its transaction roll back, if it has not called authorize.
 func guarded[T, In, Out any](
-	do func(*server, context.Context, T, In) (*Out, error),
-) func(*server, context.Context, T, In) (*Out, error) {
-	return func(s *server, ctx context.Context, tx T, in In) (*Out, error) {
+	do func(*server, context.Context, T, In) (Out, error),
+) func(*server, context.Context, T, In) (Out, error) {
+	return func(s *server, ctx context.Context, tx T, in In) (Out, error) {
 		var authorized []string
 		out, err := do(s, context.WithValue(ctx, authorizedKey{}, &authorized), tx, in)
 		if err == nil && len(authorized) == 0 {
-			return nil, errors.New("the handler checked no permission")
+			return out, errors.New("the handler checked no permission")
 		}
 		if _, writes := any(tx).(store.Tx); writes {
 			*ctx.Value(changedKey{}).(*[]string) = authorized
@@ -53,15 +53,17 @@ func guarded[T, In, Out any](
 
 // audited gives the audit trail the ARNs on which a committed write was authorized. The trail could not find
 // them by the rows' IDs, because a row may be deleted or renamed by then.
-func audited(action query.Action[*server]) query.Action[*server] {
-	return func(ctx context.Context, s *server, params *query.Node) (query.Output, error) {
+func audited(action service.Action[*server]) service.Action[*server] {
+	run := action.Run
+	action.Run = func(s *server, ctx context.Context, in any) (any, error) {
 		var arns []string
-		out, err := action(context.WithValue(ctx, changedKey{}, &arns), s, params)
+		out, err := run(s, context.WithValue(ctx, changedKey{}, &arns), in)
 		if r := query.FromContext(ctx); err == nil {
 			r.Changed = append(r.Changed, arns...)
 		}
 		return out, err
 	}
+	return action
 }
 
 // A resource is what an action is authorized on.

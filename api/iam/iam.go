@@ -19,7 +19,7 @@ import (
 type server struct{ service.Deps }
 
 // actions is a file's table of actions. Its entries come from read and write.
-type actions = map[string]query.Action[*server]
+type actions = service.Table[*server]
 
 // keepEmpty are the parameters whose empty value must not pass for an absent one. An empty Description clears
 // it. The others are refused, or a script's unset variable would select the caller, or omit a boundary.
@@ -56,21 +56,15 @@ func New(d service.Deps) service.Service {
 	} {
 		maps.Copy(all, table)
 	}
-	permissions, exceptions := authz.Declarations{}, map[string]query.Exception{}
+	permissions := authz.Declarations{}
 	for name, action := range all {
-		all[name], exceptions[name] = audited(action), query.Exception{KeepEmpty: keepEmpty}
+		all[name] = audited(action)
 		permissions[name] = authz.InHandler("iam:" + name)
 	}
 	permissions["ChangePassword"] = authz.Public // the password policy can allow it too, so only its handler decides
-	api := query.NewService(query.Service{
-		Name:       "iam",
-		Dialect:    query.AWSQuery,
-		Version:    wire.Version,
-		Namespace:  "https://iam.amazonaws.com/doc/",
-		Known:      wire.Known,
-		Exceptions: exceptions,
-	}, &server{d}, all)
-	return service.Service{Title: "IAM", SDKID: "iam", API: api, Permissions: permissions}
+	return service.Service{Model: wire.Model, Title: "IAM", Actions: service.Bind(&server{d}, all),
+		Permissions: permissions, Codes: service.Codes{Invalid: "ValidationError"},
+		Options: map[string]service.Options{"*": {KeepEmpty: keepEmpty}}}
 }
 
 // accountOf returns the caller's account.

@@ -8,17 +8,18 @@ import (
 	"eucad/api/iam/wire"
 	"eucad/api/policy"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
 )
 
 var loginProfileActions = actions{
-	"ChangePassword":     query.Handle((*server).changePassword),
-	"CreateLoginProfile": query.Handle((*server).createLoginProfile),
+	"ChangePassword":     service.Handle((*server).changePassword),
+	"CreateLoginProfile": service.Handle((*server).createLoginProfile),
 	"DeleteLoginProfile": write((*server).deleteLoginProfile),
 	"GetLoginProfile":    read((*server).getLoginProfile),
-	"UpdateLoginProfile": query.Handle((*server).updateLoginProfile),
+	"UpdateLoginProfile": service.Handle((*server).updateLoginProfile),
 }
 
 // A login is a user with its login profile and its account's password policy.

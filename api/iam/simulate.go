@@ -9,7 +9,7 @@ import (
 	"eucad/api/iam/directory"
 	"eucad/api/iam/simulator"
 	"eucad/api/iam/wire"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -17,10 +17,10 @@ import (
 
 // These parse and evaluate outside transactions, which other calls wait for.
 var simulationActions = actions{
-	"GetContextKeysForCustomPolicy":    query.Handle((*server).getContextKeysForCustomPolicy),
-	"GetContextKeysForPrincipalPolicy": query.Handle((*server).getContextKeysForPrincipalPolicy),
-	"SimulateCustomPolicy":             query.Handle((*server).simulateCustomPolicy),
-	"SimulatePrincipalPolicy":          query.Handle((*server).simulatePrincipalPolicy),
+	"GetContextKeysForCustomPolicy":    service.Handle((*server).getContextKeysForCustomPolicy),
+	"GetContextKeysForPrincipalPolicy": service.Handle((*server).getContextKeysForPrincipalPolicy),
+	"SimulateCustomPolicy":             service.Handle((*server).simulateCustomPolicy),
+	"SimulatePrincipalPolicy":          service.Handle((*server).simulatePrincipalPolicy),
 }
 
 var actionNameRule = newTextRule(3, 128, `[\w-]+:[\w*?-]+`)

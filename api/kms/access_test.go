@@ -21,7 +21,7 @@ func TestEveryActionIsAuthorized(t *testing.T) {
 		if service.SDKID != "kms" {
 			continue
 		}
-		for _, action := range service.API.Actions() {
+		for _, action := range service.Served() {
 			call(nobody, action, key, blob, request).Fails(denied)
 			call(nobody, action, blob, request, with{"KeyId": "missing"}).Fails(denied)
 			if r := call(s.Other, action, key, blob, request); r.Code() == "" && strings.Contains(r.Body, s.Root.Account) {

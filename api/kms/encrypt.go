@@ -220,7 +220,7 @@ type randomInput struct {
 	Recipient        *empty
 }
 
-func generateRandom(_ context.Context, in *randomInput) (*message, error) {
+func (*server) generateRandom(_ context.Context, in *randomInput) (*message, error) {
 	if in.CustomKeyStoreId != "" || in.Recipient != nil {
 		return nil, unsupported("custom key stores or recipients in Nitro Enclaves")
 	}

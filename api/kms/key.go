@@ -154,7 +154,7 @@ type (
 	}
 )
 
-func listKeys(ctx context.Context, rx store.Rx, in *pageInput) (*keysOutput, error) {
+func (*server) listKeys(ctx context.Context, rx store.Rx, in *pageInput) (*keysOutput, error) {
 	keys, next, err := page(ctx, in, func(k kms.Key) string { return k.ID },
 		func(after string, limit int) ([]kms.Key, error) {
 			return kms.ListKeys(ctx, rx, caller(ctx), after, limit)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"eucad/api/authz"
+	"eucad/api/kms/wire"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store/kms"
@@ -21,40 +22,40 @@ type server struct {
 // New returns KMS.
 func New(d service.Deps) service.Service {
 	s := &server{d, newAccess(d.Site.Region)}
-	operations := map[string]query.Operation{
+	operations := service.Table[*server]{
 		"CancelKeyDeletion":               changeKey(s, cancelKeyDeletion),
-		"CreateAlias":                     service.WriteJSON(s, s.createAlias),
-		"CreateGrant":                     service.WriteJSON(s, s.createGrant),
-		"CreateKey":                       service.WriteJSON(s, s.createKey),
-		"Decrypt":                         service.ReadJSON(s, s.decrypt),
-		"DeleteAlias":                     service.WriteJSON(s, s.deleteAlias),
-		"DescribeKey":                     query.JSON(s.describeKey),
+		"CreateAlias":                     service.Write((*server).createAlias),
+		"CreateGrant":                     service.Write((*server).createGrant),
+		"CreateKey":                       service.Write((*server).createKey),
+		"Decrypt":                         service.Read((*server).decrypt),
+		"DeleteAlias":                     service.Write((*server).deleteAlias),
+		"DescribeKey":                     service.Handle((*server).describeKey),
 		"DisableKey":                      changeKey(s, setState(kms.Disabled)),
 		"DisableKeyRotation":              changeKey(s, disableKeyRotation),
 		"EnableKey":                       changeKey(s, setState(kms.Enabled)),
 		"EnableKeyRotation":               changeKey(s, enableKeyRotation),
-		"Encrypt":                         service.ReadJSON(s, s.encrypt),
-		"GenerateDataKey":                 service.ReadJSON(s, s.generateDataKey),
-		"GenerateDataKeyWithoutPlaintext": service.ReadJSON(s, s.generateDataKeyWithoutPlaintext),
-		"GenerateRandom":                  query.JSON(generateRandom),
+		"Encrypt":                         service.Read((*server).encrypt),
+		"GenerateDataKey":                 service.Read((*server).generateDataKey),
+		"GenerateDataKeyWithoutPlaintext": service.Read((*server).generateDataKeyWithoutPlaintext),
+		"GenerateRandom":                  service.Handle((*server).generateRandom),
 		"GetKeyPolicy":                    readKey(s, s.getKeyPolicy),
 		"GetKeyRotationStatus":            readKey(s, getKeyRotationStatus),
-		"ListAliases":                     service.ReadJSON(s, s.listAliases),
+		"ListAliases":                     service.Read((*server).listAliases),
 		"ListGrants":                      readKey(s, s.listGrants),
 		"ListKeyPolicies":                 readKey(s, listKeyPolicies),
 		"ListKeyRotations":                readKey(s, listKeyRotations),
-		"ListKeys":                        service.ReadJSON(s, listKeys),
+		"ListKeys":                        service.Read((*server).listKeys),
 		"ListResourceTags":                readKey(s, listResourceTags),
-		"ListRetirableGrants":             service.ReadJSON(s, s.listRetirableGrants),
+		"ListRetirableGrants":             service.Read((*server).listRetirableGrants),
 		"PutKeyPolicy":                    changeKey(s, s.putKeyPolicy),
-		"ReEncrypt":                       service.ReadJSON(s, s.reEncrypt),
-		"RetireGrant":                     service.WriteJSON(s, s.retireGrant),
-		"RevokeGrant":                     service.WriteJSON(s, s.revokeGrant),
+		"ReEncrypt":                       service.Read((*server).reEncrypt),
+		"RetireGrant":                     service.Write((*server).retireGrant),
+		"RevokeGrant":                     service.Write((*server).revokeGrant),
 		"RotateKeyOnDemand":               changeKey(s, rotateKeyOnDemand),
 		"ScheduleKeyDeletion":             changeKey(s, scheduleKeyDeletion),
 		"TagResource":                     changeKey(s, tagResource),
 		"UntagResource":                   changeKey(s, untagResource),
-		"UpdateAlias":                     service.WriteJSON(s, s.updateAlias),
+		"UpdateAlias":                     service.Write((*server).updateAlias),
 		"UpdateKeyDescription":            changeKey(s, updateKeyDescription),
 	}
 	permissions := authz.Declarations{}
@@ -65,9 +66,9 @@ func New(d service.Deps) service.Service {
 		permissions[name] = authz.OnAny("kms:" + name)
 	}
 	return service.Service{
-		Title: "Key Management Service", SDKID: "kms", Permissions: permissions, ResourcePolicies: true,
-		API:   &query.JSONService{Name: "kms", Target: "TrentService", Operations: operations},
-		Loops: []service.Loop{{Name: "KMS keys", Every: time.Minute, Do: s.advance}},
+		Title: "Key Management Service", Model: wire.Model, Permissions: permissions, ResourcePolicies: true,
+		Actions: service.Bind(s, operations),
+		Loops:   []service.Loop{{Name: "KMS keys", Every: time.Minute, Do: s.advance}},
 	}
 }
 

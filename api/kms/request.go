@@ -53,8 +53,8 @@ func noteKey(ctx context.Context, u use, name string) {
 // readKey makes an operation that authorizes the caller and reads a key.
 func readKey[In keyRequest, Out any](
 	s *server, read func(context.Context, store.Rx, *kms.Key, *In) (*Out, error),
-) query.Operation {
-	return service.ReadJSON(s, func(ctx context.Context, rx store.Rx, in *In) (*Out, error) {
+) service.Action[*server] {
+	return service.Read(func(_ *server, ctx context.Context, rx store.Rx, in *In) (*Out, error) {
 		k, err := s.requestedKey(ctx, rx, *in)
 		if err != nil {
 			return nil, err
@@ -66,8 +66,8 @@ func readKey[In keyRequest, Out any](
 // changeKey makes an operation that authorizes the caller, changes a key and saves it.
 func changeKey[In keyRequest, Out any](
 	s *server, change func(context.Context, store.Rx, *kms.Key, *In) (*Out, error),
-) query.Operation {
-	return service.WriteJSON(s, func(ctx context.Context, tx store.Tx, in *In) (*Out, error) {
+) service.Action[*server] {
+	return service.Write(func(_ *server, ctx context.Context, tx store.Tx, in *In) (*Out, error) {
 		k, err := s.requestedKey(ctx, tx.Rx, *in)
 		if err != nil {
 			return nil, err

@@ -17,8 +17,7 @@ import (
 type Decoder struct{ err error }
 
 // An Input is what a generated request type can do.
-type Input[T any] interface {
-	*T
+type Input interface {
 	DecodeQuery(*Decoder, *Node)
 }
 

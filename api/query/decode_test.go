@@ -14,14 +14,17 @@ import (
 )
 
 // decode reads form into a new T.
-func decode[T any, P query.Input[T]](form string) (*T, error) {
-	root, err := query.ParseTree(form)
+func decode[T any](form string) (*T, error) {
+	params, err := query.Form{}.Parse(form)
+	if err == nil {
+		params, err = params.Normalize(nil)
+	}
 	if err != nil {
 		return nil, err
 	}
 	in := new(T)
 	var d query.Decoder
-	P(in).DecodeQuery(&d, root)
+	any(in).(query.Input).DecodeQuery(&d, params.Tree())
 	return in, d.Err()
 }
 

@@ -12,26 +12,55 @@ import (
 // data are 22 KiB of base64, and 30 KiB when every byte is escaped) and far
 // below what could hurt.
 const (
-	maxBody   = 1 << 20 // bytes of a body, and of a query string
-	maxSmall  = 1 << 16 // bytes of a body whose sender need not be known
-	maxUnseen = 1 << 26 // bytes of all larger bodies whose signature is not seen yet
+	MaxBody   = 1 << 20 // bytes of a body, and of a query string
 	maxParams = 10_000  // parameters
 	maxDepth  = 12      // parts of a name; the deepest name of EC2 has 9
 	maxName   = 512     // bytes of a name
 	maxIndex  = 1 << 20 // highest N of Name.N
-
-	maxClientToken = 64 // bytes, as on EC2
 )
 
 // param is one decoded name=value pair.
 type param struct{ name, value string }
 
-// parseForm appends the parameters of an application/x-www-form-urlencoded
+// A Form is the parameters of a request.
+type Form []param
+
+// Add appends a parameter.
+func (ps Form) Add(name, value string) Form { return append(ps, param{name, value}) }
+
+// Get returns the value of the named parameter, "" when it was not given.
+func (ps Form) Get(name string) string {
+	for i := range ps {
+		if ps[i].name == name {
+			return ps[i].value
+		}
+	}
+	return ""
+}
+
+// DryRun returns the value of that parameter.
+func (ps Form) DryRun() (bool, error) {
+	var d Decoder
+	v := ps.Get("DryRun")
+	return Val(d.Bool(&Node{Path: "DryRun", Value: v, has: v != ""})), d.Err()
+}
+
+// AppendCanonical appends what a retry of a normalized form has in common with its first try.
+func (ps Form) AppendCanonical(b []byte) []byte {
+	for _, p := range ps {
+		if p.name != "ClientToken" && p.name != "DryRun" {
+			b = append(append(append(append(b, 0), p.name...), 0), p.value...)
+		}
+	}
+	return b
+}
+
+// Parse appends the parameters of an application/x-www-form-urlencoded
 // string to ps. Unlike url.ParseQuery it takes a raw ';' for an ordinary
 // character, as AWS and its clients do.
-func parseForm(ps []param, s string) ([]param, error) {
-	if len(s) > maxBody {
-		return nil, cloud.Faultf("InvalidRequest", "The request is larger than %d bytes.", maxBody)
+func (ps Form) Parse(s string) (Form, error) {
+	if len(s) > MaxBody {
+		return nil, cloud.Faultf("InvalidRequest", "The request is larger than %d bytes.", MaxBody)
 	}
 	for s != "" {
 		var pair string

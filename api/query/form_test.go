@@ -14,17 +14,17 @@ func TestParseForm(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name, in string
-		want     []param
+		want     Form
 		code     string
 	}{
 		{name: "empty", in: "", want: nil},
-		{name: "pairs", in: "a=1&b=2", want: []param{{"a", "1"}, {"b", "2"}}},
-		{name: "semicolon", in: "a=1;b=2", want: []param{{"a", "1;b=2"}}},
-		{name: "plus", in: "a+b=c+d%2B", want: []param{{"a b", "c d+"}}},
-		{name: "escapes", in: "%41=%c3%A9", want: []param{{"A", "é"}}},
-		{name: "no value", in: "a&b=", want: []param{{"a", ""}, {"b", ""}}},
-		{name: "empty pairs", in: "&&a=1&", want: []param{{"a", "1"}}},
-		{name: "equals in value", in: "a=b=c", want: []param{{"a", "b=c"}}},
+		{name: "pairs", in: "a=1&b=2", want: Form{{"a", "1"}, {"b", "2"}}},
+		{name: "semicolon", in: "a=1;b=2", want: Form{{"a", "1;b=2"}}},
+		{name: "plus", in: "a+b=c+d%2B", want: Form{{"a b", "c d+"}}},
+		{name: "escapes", in: "%41=%c3%A9", want: Form{{"A", "é"}}},
+		{name: "no value", in: "a&b=", want: Form{{"a", ""}, {"b", ""}}},
+		{name: "empty pairs", in: "&&a=1&", want: Form{{"a", "1"}}},
+		{name: "equals in value", in: "a=b=c", want: Form{{"a", "b=c"}}},
 		{name: "cut escape", in: "a=%4", code: "MalformedQueryString"},
 		{name: "bad escape", in: "a=%zz", code: "MalformedQueryString"},
 		{name: "latin 1", in: "a=%E9", code: "MalformedQueryString"},
@@ -32,10 +32,10 @@ func TestParseForm(t *testing.T) {
 		{name: "long name", in: strings.Repeat("a", maxName+1) + "=", code: "InvalidQueryParameter"},
 		{name: "deep name", in: strings.Repeat("a.", maxDepth) + "a=", code: "InvalidQueryParameter"},
 		{name: "many", in: strings.Repeat("a=&", maxParams+1), code: "InvalidQueryParameter"},
-		{name: "large", in: strings.Repeat("a", maxBody+1), code: "InvalidRequest"},
+		{name: "large", in: strings.Repeat("a", MaxBody+1), code: "InvalidRequest"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := parseForm(nil, tt.in)
+			got, err := Form(nil).Parse(tt.in)
 			if code := cloud.FaultCode(err); code != tt.code || (err == nil && !slices.Equal(got, tt.want)) {
 				t.Errorf("parseForm(%.40q) = %v, %v; want %v, %q", tt.in, got, err, tt.want, tt.code)
 			}
@@ -62,7 +62,7 @@ func FuzzForm(f *testing.F) {
 	f.Add("A.1=1&A=2&A.1.2=3&A..=4&.=5&=6")
 	f.Add("Tag.1.Value=&Value=&A.=%3b")
 	f.Fuzz(func(t *testing.T, s string) {
-		ps, err := parseForm(nil, s)
+		ps, err := Form(nil).Parse(s)
 		if err != nil {
 			return
 		}
@@ -80,7 +80,8 @@ func FuzzForm(f *testing.F) {
 		if sortParams(ps) != nil {
 			return
 		}
-		root, sorted := newTree(ps)
+		sorted, _ := ps.Normalize(nil)
+		root := sorted.Tree()
 		left := map[string]string{}
 		for _, p := range sorted {
 			left[p.name] = p.value
@@ -112,12 +113,12 @@ func TestTreeCost(t *testing.T) {
 	for i := range maxParams {
 		fmt.Fprintf(&b, "a.%d.b.c.d.e.f.g.h=%d&", i, i)
 	}
-	ps, err := parseForm(nil, b.String())
+	ps, err := Form(nil).Parse(b.String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	err = sortParams(ps)
-	root, _ := newTree(ps)
+	root := ps.Tree()
 	if err != nil || len(root.kids) != 1 || len(root.kids[0].kids) != maxParams {
 		t.Errorf("tree of %d parameters: %v", maxParams, err)
 	}

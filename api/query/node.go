@@ -18,20 +18,35 @@ type Node struct {
 	kids  []Node
 }
 
-// newTree turns parameters that sortParams let through into a tree. An empty
+// Normalize sorts the parameters, and drops those of the protocol. An empty
 // value counts as not given (Packer sends SubnetId= and Ansible Description=),
 // except where a client can mean the empty string: a tag's, a filter's or an
 // attribute's Value, and the NoDevice of a block device mapping, whose being
 // there is all that it says. An empty element of a list is given too: a script
 // whose variable is empty must not be told of all instances when it asked for
-// one. newTree returns the parameters that are left, too.
-func newTree(ps []param, keepEmpty ...string) (*Node, []param) {
-	ps = slices.DeleteFunc(ps, func(p param) bool {
-		return p.value == "" && !mayBeEmpty(p.name) && !slices.Contains(keepEmpty, p.name)
-	})
+// one.
+func (ps Form) Normalize(keepEmpty []string) (Form, error) {
+	err := sortParams(ps)
+	return slices.DeleteFunc(ps, func(p param) bool {
+		return isProtocolParam(p.name) || p.value == "" && !mayBeEmpty(p.name) && !slices.Contains(keepEmpty, p.name)
+	}), err
+}
+
+// Tree returns the root of a normalized form.
+func (ps Form) Tree() *Node {
 	root := new(Node)
 	root.grow(ps, 0)
-	return root, ps
+	return root
+}
+
+// protocolParams are the parameters that belong to the protocol, not to an action.
+var protocolParams = []string{
+	"Action", "Version",
+	"AWSAccessKeyId", "Signature", "SignatureMethod", "SignatureVersion", "Timestamp", "Expires", "SecurityToken",
+}
+
+func isProtocolParam(name string) bool {
+	return slices.Contains(protocolParams, name) || len(name) > 6 && strings.EqualFold(name[:6], "X-Amz-")
 }
 
 func mayBeEmpty(name string) bool {

@@ -89,7 +89,7 @@ func PageToken(ctx context.Context, key string) *string {
 
 func pageMAC(ctx context.Context, key string) []byte {
 	r := FromContext(ctx)
-	m := hmac.New(sha256.New, r.pageKey)
+	m := hmac.New(sha256.New, r.PageKey)
 	for _, s := range []string{r.Account, r.Service, r.Action, key} {
 		m.Write([]byte(s))
 		m.Write([]byte{0})

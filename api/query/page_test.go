@@ -13,9 +13,8 @@ import (
 )
 
 func pageContext(account, action string) context.Context {
-	r := &query.Request{Account: account, Service: "ec2", Action: action}
-	r.SetPageKey([]byte("key"))
-	return query.WithTestRequest(context.Background(), r, false)
+	r := &query.Request{Account: account, Service: "ec2", Action: action, PageKey: []byte("key")}
+	return query.WithRequest(context.Background(), r, false)
 }
 
 func self(s string) string { return s }

@@ -1,5 +1,13 @@
-// Package query serves AWS's Query APIs: form parameters in, XML out. It knows
-// the protocol and everything that is the same for all actions (signatures,
-// errors, dry run, filters, paging); what an action does is up to the server
-// whose methods its table names.
+// Package query has the parts of AWS's Query protocol: forms, the primitives of decoders and XML encoders, and EC2's
+// filters. Package protocol makes a codec of them, and EC2's generated wire types use them directly.
 package query
+
+// Val returns what p points to, or the zero value when p is nil: for optional
+// parameters where absent and zero mean the same.
+func Val[T any](p *T) T {
+	if p == nil {
+		var zero T
+		return zero
+	}
+	return *p
+}

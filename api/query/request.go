@@ -2,10 +2,9 @@ package query
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,10 +31,9 @@ type Request struct {
 	Objects *Objects // of a call of S3's
 	Session *Session // of a call that asks STS for credentials
 
-	params  []param // sorted; without those of the protocol
-	pageKey []byte
-
-	authorizer func(ctx context.Context, r *Request, input any) error
+	Params  Form    // without those of the protocol
+	Rate    float64 // see service.Options
+	PageKey []byte
 }
 
 // Objects says what a call of S3's was about.
@@ -77,7 +75,7 @@ var plainEnds = []string{"Id", "Name", "Type", "Count", "Zone", "Size", "Device"
 // Plain returns the first parameters that anybody may read, cut short.
 func (r *Request) Plain() (plain map[string]string) {
 	const most = 50
-	for _, p := range r.params {
+	for _, p := range r.Params {
 		name := p.name
 		if list := strings.TrimRight(name, "0123456789"); strings.HasSuffix(list, ".") {
 			name = list[:len(list)-1]
@@ -103,8 +101,8 @@ func FromContext(ctx context.Context) *Request {
 	return new(Request)
 }
 
-// withRequest returns ctx carrying r for actions, and its part that the store needs.
-func withRequest(ctx context.Context, r *Request, dryRun bool) context.Context {
+// WithRequest returns ctx carrying r for actions, and its part that the store needs.
+func WithRequest(ctx context.Context, r *Request, dryRun bool) context.Context {
 	ctx = context.WithValue(ctx, requestKey{}, r)
 	c := r.Call()
 	c.DryRun = dryRun
@@ -123,18 +121,13 @@ func (r *Request) Call() cloud.Call {
 // DryRunOperation. It matters only for effects outside the store.
 func DryRun(ctx context.Context) bool { return cloud.CallFrom(ctx).DryRun }
 
-// ClientToken returns the name that the caller gave the request, so that it is
-// done once however often it is sent; "" for none. An action whose parameters
-// do not include a ClientToken never sees one: it is refused as unknown.
-func ClientToken(ctx context.Context) string { return take(FromContext(ctx).params, "ClientToken") }
-
 // Param returns the value of a parameter, "" when it was not given.
-func (r *Request) Param(name string) string { return take(r.params, name) }
+func (r *Request) Param(name string) string { return r.Params.Get(name) }
 
 // Members returns how many parameters are members of a list: InstanceId.1 is one of "InstanceId".
 func (r *Request) Members(list string) (n int) {
-	for i := range r.params {
-		if name, ok := strings.CutPrefix(r.params[i].name, list); ok && strings.HasPrefix(name, ".") {
+	for i := range r.Params {
+		if name, ok := strings.CutPrefix(r.Params[i].name, list); ok && strings.HasPrefix(name, ".") {
 			n++
 		}
 	}
@@ -144,53 +137,18 @@ func (r *Request) Members(list string) (n int) {
 // Narrow reports whether a request that describes things asks for some of them,
 // by ids or a filter, or for a page, and not for all.
 func (r *Request) Narrow() bool {
-	return slices.ContainsFunc(r.params, func(p param) bool {
+	return slices.ContainsFunc(r.Params, func(p param) bool {
 		return strings.Contains(p.name, ".") || p.name == "MaxResults"
 	})
 }
 
-// RequestHash returns the SHA-256, in hex, over the action and its parameters, whatever
-// their order: equal requests have equal hashes. ClientToken, DryRun and all
-// that belongs to the signature are left out, so that a retry equals its
-// first try. The hash includes the user or role, so that nobody can replay another's token.
-func RequestHash(ctx context.Context) string {
-	r := FromContext(ctx)
-	b := append(make([]byte, 0, 1024), r.Action...)
-	switch p := r.Principal; {
-	case p != nil && p.Type == cloud.FederatedUser:
-		b = append(b, " "+p.ID+":"+p.Session.Name...)
-	case p != nil && p.ID != "": // a role's sessions share tokens, because an SDK may renew one between two tries
-		b = append(b, " "+p.ID...)
-	}
-	for _, p := range r.params {
-		if p.name == "ClientToken" || p.name == "DryRun" {
-			continue
+// Note adds a member, or a list of them, to what Plain returns. The pipeline adds an input's strings.
+func (r *Request) Note(member string, values ...string) {
+	for i, v := range values {
+		name := member
+		if len(values) > 1 {
+			name += "." + strconv.Itoa(i+1)
 		}
-		b = append(b, 0)
-		b = append(b, p.name...)
-		b = append(b, 0)
-		b = append(b, p.value...)
+		r.Params = append(r.Params, param{name: name, value: v})
 	}
-	sum := sha256.Sum256(b)
-	return hex.EncodeToString(sum[:])
-}
-
-// protocolParams are the parameters that belong to the protocol, not to an action.
-var protocolParams = []string{
-	"Action", "Version",
-	"AWSAccessKeyId", "Signature", "SignatureMethod", "SignatureVersion", "Timestamp", "Expires", "SecurityToken",
-}
-
-func isProtocolParam(name string) bool {
-	return slices.Contains(protocolParams, name) || len(name) > 6 && strings.EqualFold(name[:6], "X-Amz-")
-}
-
-// take returns the value of the named parameter, "" when it was not given.
-func take(ps []param, name string) string {
-	for i := range ps {
-		if ps[i].name == name {
-			return ps[i].value
-		}
-	}
-	return ""
 }

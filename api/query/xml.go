@@ -2,9 +2,6 @@ package query
 
 import (
 	"encoding/base64"
-	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -37,19 +34,6 @@ func AppendString(b []byte, open string, s *string, shut string) []byte {
 	}
 	b = append(b, open...)
 	b = AppendText(b, *s)
-	return append(b, shut...)
-}
-
-// AppendMap appends the entries of a map, sorted by key, unless it is nil.
-func AppendMap[V string | int64](b []byte, open string, m map[string]V, shut string) []byte {
-	if m == nil {
-		return b
-	}
-	b = append(b, open...)
-	for _, key := range slices.Sorted(maps.Keys(m)) {
-		b = AppendString(b, "<entry><key>", &key, "</key>")
-		b = AppendString(b, "<value>", new(fmt.Sprint(m[key])), "</value></entry>")
-	}
 	return append(b, shut...)
 }
 

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/query"
 	"eucad/api/quotas"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/scripts/tier"
 	"eucad/store"
@@ -48,12 +48,12 @@ func open(t *testing.T) (*store.DB, cloud.Account) {
 func TestQuotas(t *testing.T) {
 	t.Parallel()
 	db, a := open(t)
-	h := &query.Handler{
-		JSON: []*query.JSONService{quotas.Service(db, "test-1")},
+	h := &service.Handler{
 		Verify: func(*http.Request, []byte) (sigv4.Identity, error) {
 			return sigv4.Identity{AccountID: a.ID}, nil
 		},
 	}
+	h.Add(quotas.New(service.Deps{DB: db, Site: cloud.Site{Region: "test-1"}}))
 	for _, tt := range []struct{ operation, body, want string }{
 		{"GetServiceQuota", `{"ServiceCode":"ec2","QuotaCode":"L-1216C47A"}`, `"Value":64,`},
 		{"ListServiceQuotas", `{"ServiceCode":"ec2","QuotaCode":"L-00000000"}`, `"Quotas":[]`},
@@ -134,7 +134,8 @@ func TestAWSCLI(t *testing.T) {
 	v := &sigv4.Verifier{Key: func(context.Context, string) (sigv4.Credential, error) {
 		return sigv4.Credential{Secret: "right", AccountID: a.ID}, nil
 	}}
-	srv := httptest.NewServer(&query.Handler{JSON: []*query.JSONService{quotas.Service(db, "test-1")}, Verify: v.Verify})
+	api := quotas.New(service.Deps{DB: db, Site: cloud.Site{Region: "test-1"}})
+	srv := httptest.NewServer((&service.Handler{Verify: v.Verify}).Add(api))
 	defer srv.Close()
 	for _, tt := range []struct{ args, want string }{
 		{"get-service-quota --service-code ec2 --quota-code L-1216C47A --query Quota.Value", "64"},

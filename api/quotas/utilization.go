@@ -1,11 +1,13 @@
 package quotas
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"sort"
+	"time"
 
-	"eucad/api/query"
+	"eucad/api/quotas/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -14,82 +16,43 @@ import (
 // the report is made when it is read, and need not be started.
 const CurrentReport = "current"
 
-const maxReportPage = 1000 // as AWS
-
-type (
-	reportState struct{ ReportId, Status string }
-
-	reportRequest struct {
-		ReportId, NextToken string
-		MaxResults          int
-	}
-
-	report struct {
-		reportState
-		GeneratedAt int64 // in Unix seconds
-		TotalCount  int
-		Quotas      []utilization
-		NextToken   string `json:",omitempty"`
-	}
-
-	utilization struct {
-		ServiceCode, ServiceName, QuotaCode, QuotaName string
-		Utilization                                    float64 // in percent of AppliedValue
-		DefaultValue, AppliedValue                     float64
-		Adjustable                                     bool
-	}
-)
-
-var completed = reportState{CurrentReport, "COMPLETED"}
-
-func (server) startQuotaUtilizationReport(context.Context, *struct{}) (*reportState, error) {
-	return new(completed), nil
+func (*server) startQuotaUtilizationReport(
+	context.Context, *wire.StartQuotaUtilizationReportInput,
+) (*wire.StartQuotaUtilizationReportOutput, error) {
+	return &wire.StartQuotaUtilizationReportOutput{ReportId: new(CurrentReport), Status: new("COMPLETED")}, nil
 }
 
-func (s server) getQuotaUtilizationReport(ctx context.Context, in *reportRequest) (*report, error) {
-	if in.ReportId != CurrentReport {
+func (*server) getQuotaUtilizationReport(
+	ctx context.Context, rx store.Rx, in *wire.GetQuotaUtilizationReportInput,
+) (*wire.GetQuotaUtilizationReportOutput, error) {
+	if *in.ReportId != CurrentReport {
 		return nil, cloud.Faultf("NoSuchResourceException",
-			"The report '%s' does not exist; see StartQuotaUtilizationReport.", cloud.Clip(in.ReportId))
+			"The report '%s' does not exist; see StartQuotaUtilizationReport.", *in.ReportId)
 	}
-	if in.MaxResults < 0 || in.MaxResults > maxReportPage {
-		return nil, cloud.Faultf("IllegalArgumentException", "MaxResults must be from 1 to %d, not %d.",
-			maxReportPage, in.MaxResults)
-	}
-	all, err := s.utilizations(ctx)
-	if err != nil {
-		return nil, err
-	}
-	page, next, err := pageOf(all, &list{NextToken: in.NextToken, MaxResults: min(in.MaxResults, maxPage)},
-		func(u *utilization) string { return u.QuotaCode })
-	return &report{completed, s.db.Now().Unix(), len(all), page, next}, err
+	limits, err1 := rx.Limits(ctx, service.Account(ctx))
+	used, err2 := rx.Used(ctx, service.Account(ctx))
+	all := utilizations(limits, used)
+	page, err3 := pageOf(ctx, all)
+	return &wire.GetQuotaUtilizationReportOutput{ReportId: in.ReportId, Status: new("COMPLETED"), Quotas: page,
+		GeneratedAt: new(rx.Now().Truncate(time.Second)), TotalCount: new(int64(len(all)))}, cmp.Or(err1, err2, err3)
 }
 
 // utilizations returns the quotas that are counted for the whole account, the fullest first.
-func (s server) utilizations(ctx context.Context) (all []utilization, err error) {
-	var limits cloud.Limits
-	var used map[string]int64
-	err = s.db.Read(ctx, func(rx store.Rx) (err error) {
-		account := query.FromContext(ctx).Account
-		if limits, err = rx.Limits(ctx, account); err == nil {
-			used, err = rx.Used(ctx, account)
-		}
-		return err
-	})
+func utilizations(limits cloud.Limits, used map[string]int64) (all []wire.QuotaUtilizationInfo) {
 	for _, q := range cloud.Quotas() {
-		at := slices.IndexFunc(services, func(v quotaService) bool { return v.ServiceCode == q.Service })
-		if at < 0 || !q.Counted() {
+		if services[q.Service] == "" || !q.Counted() {
 			continue
 		}
-		u := utilization{ServiceCode: q.Service, ServiceName: services[at].ServiceName, QuotaCode: q.Code,
-			QuotaName: q.Name, DefaultValue: value(&q, q.Default), AppliedValue: value(&q, limits.Of(q.Kind)),
-			Adjustable: true, Utilization: 100} // a quota of 0 is used up
-		if u.AppliedValue > 0 {
-			u.Utilization = 100 * value(&q, used[q.Kind]) / u.AppliedValue
+		applied, percent := value(&q, limits.Of(q.Kind)), 100.0 // a quota of 0 is used up
+		if applied > 0 {
+			percent = 100 * value(&q, used[q.Kind]) / applied
 		}
-		all = append(all, u)
+		all = append(all, wire.QuotaUtilizationInfo{ServiceCode: &q.Service, ServiceName: new(services[q.Service]),
+			QuotaCode: &q.Code, QuotaName: &q.Name, DefaultValue: new(value(&q, q.Default)), AppliedValue: &applied,
+			Adjustable: new(true), Utilization: &percent})
 	}
-	sort.SliceStable(all, func(i, j int) bool { return all[i].Utilization > all[j].Utilization })
-	return all, err
+	sort.SliceStable(all, func(i, j int) bool { return *all[i].Utilization > *all[j].Utilization })
+	return all
 }
 
 // value converts an amount to the unit of Service Quotas.

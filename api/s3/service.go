@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"eucad/api/query"
+	"eucad/api/catalog"
+	"eucad/api/protocol"
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -18,9 +19,12 @@ func New(d service.Deps, s *Server, emptied func()) service.Service {
 	s.deps = d
 	c := &cleanup{db: d.DB, server: s, emptied: emptied, wake: make(chan struct{}, 1)}
 	expire := func(ctx context.Context) error { return s.Expire(ctx, time.Now()) }
+	actions := service.Actions{}
+	for _, name := range operationNames() {
+		actions[name] = service.BoundAction{}
+	}
 	return service.Service{
-		Title: "S3", SDKID: "s3",
-		API: &query.S3Service{Handler: s, Operations: operationNames()},
+		Model: &protocol.Model{API: catalog.Find("s3")}, Title: "S3", Streaming: s, Actions: actions,
 		Loops: []service.Loop{
 			{Name: "life cycles of objects", Every: time.Hour, RealTime: true, Do: deletion.Gated(d.DB, expire)},
 			{Name: "buckets of deleted accounts", Every: time.Hour, RealTime: true, Do: c.pass, Wake: c.wake},

@@ -1,179 +1,138 @@
 package service
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
+	"maps"
+	"reflect"
 
-	"eucad/api/query"
 	"eucad/store"
-	"eucad/store/cloud"
 )
 
 // A Server is the receiver of a service's handlers.
 type Server interface{ Store() *store.DB }
 
+// An Action is a handler that is a method of S.
+//
+// The type parameters In and Out of the functions that make one are pointers to wire structs. Go compiles a generic
+// function once for all pointer types, but again for each struct type.
+type Action[S any] struct {
+	Run func(s S, ctx context.Context, in any) (any, error)
+
+	input      reflect.Type
+	idempotent bool // it only reads, or it honours an idempotency key
+}
+
+// A Table holds actions by name. scripts/genwire generates the types of those that it finds in the source.
+type Table[S any] map[string]Action[S]
+
+// Actions are the tables of a service, bound to their servers.
+type Actions map[string]BoundAction
+
+// A BoundAction is an Action with its server.
+type BoundAction struct {
+	run        func(ctx context.Context, in any) (any, error)
+	input      reflect.Type
+	idempotent bool
+}
+
+// Bind returns the actions of tables, served by s.
+func Bind[S any](s S, tables ...Table[S]) Actions {
+	all := Actions{}
+	for _, table := range tables {
+		for name, a := range table {
+			run := func(ctx context.Context, in any) (any, error) { return a.Run(s, ctx, in) }
+			all[name] = BoundAction{run, a.input, a.idempotent}
+		}
+	}
+	return all
+}
+
+// Join returns the actions of several servers.
+func Join(parts ...Actions) Actions {
+	all := Actions{}
+	for _, part := range parts {
+		maps.Copy(all, part)
+	}
+	return all
+}
+
+// Handle makes an Action of a method that needs no transaction, or opens its own. A nil output is an empty one.
+func Handle[S, In, Out any](do func(S, context.Context, In) (Out, error)) Action[S] {
+	return Action[S]{input: reflect.TypeFor[In](),
+		Run: func(s S, ctx context.Context, in any) (any, error) { return do(s, ctx, in.(In)) }}
+}
+
 // Read makes an Action of a method that reads the cloud, in one transaction.
-func Read[S Server, In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	do func(S, context.Context, store.Rx, *In) (*Out, error),
-) query.Action[S] {
-	return query.Handle[S, In, Out, PI, PO](func(s S, ctx context.Context, in *In) (out *Out, err error) {
+func Read[S Server, In, Out any](do func(S, context.Context, store.Rx, In) (Out, error)) Action[S] {
+	run := func(s S, ctx context.Context, in any) (out any, err error) {
 		err = s.Store().Read(ctx, func(rx store.Rx) (err error) {
-			out, err = do(s, ctx, rx, in)
+			out, err = do(s, ctx, rx, in.(In))
 			return err
 		})
 		return out, err
-	})
+	}
+	return Action[S]{run, reflect.TypeFor[In](), true}
 }
 
-// Write makes an Action of a method that changes the cloud, in one transaction.
-// What the call has done is in the audit trail if, and only if, it is done. One
-// with a client token is done once: the answer is kept, and given again to
-// whoever asks again.
+// Write makes an Action of a method that changes the cloud, in one transaction. The call is in the audit trail if,
+// and only if, it is done. One with a client token is done once: its output is stored, and returned again.
 //
-// The transaction is the only one that writes, so the method must be quick. It
-// checks the request first: one that cannot be shall cost no reads.
-func Write[S Server, In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	do func(S, context.Context, store.Tx, *In) (*Out, error),
-) query.Action[S] {
-	return Prepare[S, In, *In, Out, PI, PO](asIs[S, In], do)
+// The transaction is the only one that writes, so the method must be quick. It checks the request first, so that an
+// invalid one costs no reads.
+func Write[S Server, In, Out any](do func(S, context.Context, store.Tx, In) (Out, error)) Action[S] {
+	return Prepare(func(_ S, _ context.Context, in In) (In, error) { return in, nil }, do)
 }
 
-func asIs[S, In any](_ S, _ context.Context, in *In) (*In, error) { return in, nil }
-
-// Prepare is Write for an action with something to do before it changes the
-// cloud that takes longer than the one transaction that writes should last, or
-// that need not be done in it: reading a large request, making a key. The
-// method gets what prepare returns.
-func Prepare[S Server, In, P, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	prepare func(S, context.Context, *In) (P, error),
-	do func(S, context.Context, store.Tx, P) (*Out, error),
-) query.Action[S] {
-	return Repeat[S, In, P, Out, PI, PO](prepare, do, keepAnswer[Out], sameAnswer[S, P, Out])
-}
-
-func keepAnswer[Out any](out *Out) (string, error) {
-	b, err := json.Marshal(out)
-	return string(b), err
-}
-
-// A ReplayChecker is a Server that can refuse to repeat the answer that a client token holds.
-type ReplayChecker interface {
-	CheckReplay(ctx context.Context, rx store.Rx, out any) error
-}
-
-func sameAnswer[S, P, Out any](s S, ctx context.Context, tx store.Tx, _ P, kept string) (out *Out, err error) {
-	err = json.Unmarshal([]byte(kept), &out)
-	if c, ok := any(s).(ReplayChecker); ok && err == nil {
-		err = c.CheckReplay(ctx, tx.Rx, out)
-	}
-	return out, err
-}
-
-// A Zonal is a prepared request whose client token counts only within the zone that it names.
-type Zonal interface {
-	// OtherZone returns that zone, or "" if it names none or the same as the token's first use.
-	OtherZone(ctx context.Context, rx store.Rx, firstKept string) (string, error)
-}
-
-// Repeat is Prepare for an action whose answer to a request that is sent again
-// is not the one that it gave at first: keep returns what a client token shall
-// hold of an answer, and again makes one of that.
-func Repeat[S Server, In, P, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	prepare func(S, context.Context, *In) (P, error),
-	do func(S, context.Context, store.Tx, P) (*Out, error),
-	keep func(*Out) (string, error),
-	again func(S, context.Context, store.Tx, P, string) (*Out, error),
-) query.Action[S] {
-	return query.Handle[S, In, Out, PI, PO](func(s S, ctx context.Context, in *In) (*Out, error) {
-		p, err := prepare(s, ctx, in)
-		if err != nil {
-			return nil, err
-		}
-		var out *Out
-		var rest *partial
-		t := tokenOf(ctx)
-		err = s.Store().Write(ctx, func(tx store.Tx) error {
-			t := t
-			kept, found, err := t.find(ctx, tx, p)
-			if err == nil && found {
-				out, err = again(s, ctx, tx, p, kept)
-			}
-			if err != nil || found {
-				return err
-			}
-			out, err = do(s, ctx, tx, p)
-			if part, ok := errors.AsType[*partial](err); ok {
-				rest = part
-				return tx.Audit(ctx)
-			}
-			if err != nil {
-				return err
-			}
-			if t.token != "" {
-				if kept, err = keep(out); err == nil {
-					err = t.keep(ctx, tx, kept)
-				}
-				if err != nil {
-					return err
-				}
-			}
-			return tx.Audit(ctx)
+// Prepare is Write for an action with slow work that needs no transaction, such as parsing a large request or
+// generating a key. The method gets what prepare returns.
+func Prepare[S Server, In, P, Out any](
+	prepare func(S, context.Context, In) (P, error), do func(S, context.Context, store.Tx, P) (Out, error),
+) Action[S] {
+	return Repeat(prepare, do, func(out Out) (string, error) { return storeOutput(out) },
+		func(s S, ctx context.Context, tx store.Tx, _ P, stored string) (out Out, err error) {
+			err = loadOutput(ctx, tx.Rx, s, stored, &out)
+			return out, err
 		})
-		if rest != nil && (err == nil || errors.Is(err, cloud.ErrDryRun)) {
-			return nil, rest.fault
-		}
+}
+
+// Repeat is Prepare for an action whose output differs when the request is sent again: keep returns what a client
+// token stores of an output, and again makes one of that.
+func Repeat[S Server, In, P, Out any](
+	prepare func(S, context.Context, In) (P, error), do func(S, context.Context, store.Tx, P) (Out, error),
+	keep func(Out) (string, error), again func(S, context.Context, store.Tx, P, string) (Out, error),
+) Action[S] {
+	run := func(s S, ctx context.Context, in any) (any, error) {
+		p, err := prepare(s, ctx, in.(In))
 		if err != nil {
 			return nil, err
 		}
-		return out, nil
-	})
+		return write(ctx, s.Store(), change{
+			request: p,
+			do:      func(tx store.Tx) (any, error) { return do(s, ctx, tx, p) },
+			keep:    func(out any) (string, error) { return keep(out.(Out)) },
+			again:   func(tx store.Tx, stored string) (any, error) { return again(s, ctx, tx, p, stored) },
+		})
+	}
+	return Action[S]{run, reflect.TypeFor[In](), true}
 }
 
-// Partial is the error of a method that has done a part of what it was asked
-// for: that part stays, though the call is answered with the fault. EC2 does so
-// where it works zone by zone.
-func Partial(fault error) error { return &partial{fault} }
-
-type partial struct{ fault error }
-
-func (p *partial) Error() string { return "done in part: " + p.fault.Error() }
-
-// A token is the name that a caller gave a request; "" for none.
-type token struct{ account, action, token, hash string }
-
-func tokenOf(ctx context.Context) token {
-	t := token{token: query.ClientToken(ctx)}
-	if t.token != "" { // the hash takes its time
-		r := query.FromContext(ctx)
-		if t.account, t.action = r.Account, r.Action; r.Service != "ec2" { // stored tokens of EC2 have no prefix
-			t.action = r.Service + ":" + r.Action
+// Then is a Write whose response waits for what has to follow it. then is called once the write is durable.
+func Then[S, Out any](a Action[S], then func(S, context.Context, Out) error) Action[S] {
+	first := a.Run
+	a.Run = func(s S, ctx context.Context, in any) (any, error) {
+		out, err := first(s, ctx, in)
+		if err != nil {
+			return nil, err
 		}
-		t.hash = query.RequestHash(ctx)
+		out = orEmpty(out)
+		return out, then(s, ctx, out.(Out))
 	}
-	return t
+	return a
 }
 
-// find looks the token up. If it was first used in another zone, t becomes the token of the
-// request's zone.
-func (t *token) find(ctx context.Context, tx store.Tx, request any) (kept string, found bool, err error) {
-	if t.token == "" {
-		return "", false, nil
+func orEmpty(out any) any {
+	if v := reflect.ValueOf(out); v.IsNil() {
+		return reflect.New(v.Type().Elem()).Interface()
 	}
-	kept, found, err = tx.Idempotent(ctx, t.account, t.action, t.token, t.hash)
-	zonal, ok := request.(Zonal)
-	if !ok || cloud.FaultCode(err) != store.TokenMismatch {
-		return kept, found, err
-	}
-	zone, zoneErr := zonal.OtherZone(ctx, tx.Rx, kept)
-	if zone == "" || zoneErr != nil {
-		return "", false, cmp.Or(zoneErr, err)
-	}
-	t.action += "@" + zone
-	return tx.Idempotent(ctx, t.account, t.action, t.token, t.hash)
-}
-
-func (t token) keep(ctx context.Context, tx store.Tx, kept string) error {
-	return tx.KeepToken(ctx, t.account, t.action, t.token, t.hash, kept)
+	return out
 }

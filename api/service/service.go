@@ -1,27 +1,36 @@
-// Package service defines what an AWS service consists of in eucad, and what it is given.
+// Package service is the pipeline that every API call passes through, and defines what a service consists of.
 //
-// Each package api/NAME has a function New that returns a Service; roles/frontend lists them
-// and derives routing, background loops and the documentation from that list.
+// Each package api/NAME has a function New that returns a Service, and roles/frontend adds it to the Handler.
+// Whatever its protocol, and whether it comes from the network or from Call, a call is then identified, throttled,
+// validated against AWS's model and authorized (pipeline.go). A Write runs in one transaction with its client token
+// and its audit record (write.go). Only S3, which streams its bodies, takes these steps itself.
 package service
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"net/url"
+	"maps"
+	"net/http"
+	"slices"
 	"time"
 
 	"eucad/api/authz"
-	"eucad/api/query"
+	"eucad/api/protocol"
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
 // A Service is one AWS service.
 type Service struct {
+	*protocol.Model
 	Title string // in documentation: "Cost Explorer"
-	SDKID string // in ~/.aws/config, and in AWS_ENDPOINT_URL_… as upper case: "cost_explorer"
 
-	API   query.API // answers its requests
+	Actions Actions
+	Options map[string]Options // by action; those of "*" fill in the gaps
+	Codes   Codes
+
+	Streaming http.Handler // S3's, whose Actions are only names
+
 	Loops []Loop
 
 	// Permissions declare what each action requires. An action without a declaration is denied.
@@ -34,6 +43,38 @@ type Service struct {
 	// Blockers name what the service must still remove before an account can be deleted. Rows
 	// of a store.Module need none: they are deleted with the account.
 	Blockers []Blocker
+}
+
+// Options are what AWS documents about an action, but not in its model.
+type Options struct {
+	PageSize       int      // unless the request has one; 0 for 100
+	Rate           float64  // calls per second of an account with the default quota; 0 for EC2's rates
+	KeepEmpty      []string // parameters of a Query API whose empty value differs from none
+	MaxClientToken int      // of EC2; 0 for 64
+	Unsigned       bool     // it needs no signature; the request then has no Account
+}
+
+// Codes are those of the errors that the pipeline finds.
+type Codes struct {
+	Invalid     string // "" for ValidationException
+	Unsupported string // "" for Invalid
+	ClientToken string // for one that another request has used; "" for IdempotentParameterMismatch
+	PageToken   string // "" for Invalid
+}
+
+// Served returns the names of the service's actions, sorted.
+func (s *Service) Served() []string { return slices.Sorted(maps.Keys(s.Actions)) }
+
+func (s *Service) options(action string) Options {
+	o, all := s.Options[action], s.Options["*"]
+	o.PageSize, o.Rate = cmp.Or(o.PageSize, all.PageSize, 100), cmp.Or(o.Rate, all.Rate)
+	o.KeepEmpty = slices.Concat(o.KeepEmpty, all.KeepEmpty)
+	o.MaxClientToken = cmp.Or(o.MaxClientToken, 64)
+	return o
+}
+
+func (s *Service) fault(code, message string) error {
+	return cloud.Faultf(cmp.Or(code, s.Codes.Invalid, "ValidationException"), "%s", message)
 }
 
 // A Loop is background work that the front end runs at start, periodically, and when woken.
@@ -60,29 +101,9 @@ type Deps struct {
 	Directory Directory
 	Keys      Keys
 
-	// Client is how a service uses another one; it never reads the other's tables.
-	Client Client
+	// Client is how a service uses another one, with Call; it never reads the other's tables.
+	Client *Handler
 }
 
 // Store implements Server.
 func (d Deps) Store() *store.DB { return d.DB }
-
-// A Client calls other services as the caller of the current request; see query.Handler.Call.
-type Client interface {
-	Call(ctx context.Context, service, action string, params url.Values) (query.Output, error)
-}
-
-// Call calls an action of another service and returns the answer as that service's wire type.
-func Call[Out any, PO query.OutputOf[Out]](
-	ctx context.Context, c Client, service, action string, params url.Values,
-) (*Out, error) {
-	out, err := c.Call(authz.Via(ctx, query.FromContext(ctx).Service), service, action, params)
-	if err != nil {
-		return nil, err
-	}
-	typed, ok := out.(PO)
-	if !ok {
-		return nil, fmt.Errorf("call %s:%s: the answer is a %T, not a %T", service, action, out, typed)
-	}
-	return typed, nil
-}

@@ -51,11 +51,11 @@ func TestSecondService(t *testing.T) {
 	check(err)
 	bob, err := c.AddAccount(t.Context(), "bob")
 	check(err)
-	api := c.API().(*query.Handler)
+	api := c.API().(*service.Handler)
 	second := query.NewService(
 		query.Service{Name: "proxy", Version: "2000-01-01", Known: map[string]bool{"MakeGroup": true}},
 		&proxy{service.Deps{DB: c.FrontEnd().DB(), Client: api}}, map[string]query.Action[*proxy]{
-			"MakeGroup": query.Handle((*proxy).makeGroup), "CreateVolume": service.Write((*proxy).sameName)})
+			"MakeGroup": service.Handle((*proxy).makeGroup), "CreateVolume": service.Write((*proxy).sameName)})
 	check(api.Add(second))
 	if api.Add(second) == nil {
 		t.Error("a service was added twice")

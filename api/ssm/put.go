@@ -3,7 +3,6 @@ package ssm
 import (
 	"cmp"
 	"context"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -199,8 +198,8 @@ func (s *server) checkImage(ctx context.Context, v ssm.Version) error {
 	if cloud.CheckID("ami", v.Value) != nil { // before it can reach the audit trail as an image id
 		return ssm.Invalid("A value of the data type %s must be an image id such as ami-0123456789abcdef0.", dataImage)
 	}
-	out, err := service.Call[wire.DescribeImagesOutput](ctx, s.Client, "ec2", "DescribeImages",
-		url.Values{"Filter.1.Name": {"image-id"}, "Filter.1.Value.1": {v.Value}, "IncludeDeprecated": {"true"}})
+	out, err := service.Call[wire.DescribeImagesOutput](ctx, s.Client, &wire.DescribeImagesInput{
+		Filters: []wire.Filter{{Name: new("image-id"), Values: []string{v.Value}}}, IncludeDeprecated: new(true)}, "")
 	if err == nil && len(out.Images) == 0 {
 		return ssm.Invalid("The image %s does not exist, or is not shared with this account.", v.Value)
 	}

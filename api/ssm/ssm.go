@@ -9,6 +9,7 @@ import (
 
 	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/api/ssm/wire"
 	"eucad/store/ssm"
 )
 
@@ -17,25 +18,23 @@ type server struct{ service.Deps }
 // New returns Parameter Store.
 func New(d service.Deps) service.Service {
 	s := &server{d}
-	api := &query.JSONService{
-		Name: "ssm", Target: "AmazonSSM",
-		Operations: map[string]query.Operation{
-			"AddTagsToResource":       service.WriteJSON(s, s.addTagsToResource),
-			"DeleteParameter":         service.WriteJSON(s, s.deleteParameter),
-			"DeleteParameters":        service.WriteJSON(s, s.deleteParameters),
-			"DescribeParameters":      service.ReadJSON(s, s.describeParameters),
-			"GetParameter":            service.ReadJSON(s, s.getParameter),
-			"GetParameterHistory":     service.ReadJSON(s, s.getParameterHistory),
-			"GetParameters":           service.ReadJSON(s, s.getParameters),
-			"GetParametersByPath":     service.ReadJSON(s, s.getParametersByPath),
-			"LabelParameterVersion":   service.WriteJSON(s, s.labelParameterVersion),
-			"ListTagsForResource":     service.ReadJSON(s, s.listTagsForResource),
-			"PutParameter":            query.JSON(s.putParameter),
-			"RemoveTagsFromResource":  service.WriteJSON(s, s.removeTagsFromResource),
-			"UnlabelParameterVersion": service.WriteJSON(s, s.unlabelParameterVersion),
-		},
+	actions := service.Table[*server]{
+		"AddTagsToResource":       service.Write((*server).addTagsToResource),
+		"DeleteParameter":         service.Write((*server).deleteParameter),
+		"DeleteParameters":        service.Write((*server).deleteParameters),
+		"DescribeParameters":      service.Read((*server).describeParameters),
+		"GetParameter":            service.Read((*server).getParameter),
+		"GetParameterHistory":     service.Read((*server).getParameterHistory),
+		"GetParameters":           service.Read((*server).getParameters),
+		"GetParametersByPath":     service.Read((*server).getParametersByPath),
+		"LabelParameterVersion":   service.Write((*server).labelParameterVersion),
+		"ListTagsForResource":     service.Read((*server).listTagsForResource),
+		"PutParameter":            service.Handle((*server).putParameter),
+		"RemoveTagsFromResource":  service.Write((*server).removeTagsFromResource),
+		"UnlabelParameterVersion": service.Write((*server).unlabelParameterVersion),
 	}
-	return service.Service{Title: "Systems Manager", SDKID: "ssm", API: api, Permissions: s.permissions()}
+	return service.Service{Title: "Systems Manager", Model: wire.Model, Actions: service.Bind(s, actions),
+		Permissions: s.permissions()}
 }
 
 // empty is the answer of an operation that returns nothing.

@@ -5,7 +5,6 @@ package sts
 
 import (
 	"eucad/api/authz"
-	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/sts/oidc"
 	"eucad/api/sts/wire"
@@ -18,26 +17,19 @@ type server struct {
 
 // New returns STS.
 func New(d service.Deps) service.Service {
-	api := query.NewService(query.Service{
-		Name:      "sts",
-		Dialect:   query.AWSQuery,
-		Version:   wire.Version,
-		Namespace: "https://sts.amazonaws.com/doc/",
-		Known:     wire.Known,
-
-		Exceptions: map[string]query.Exception{"AssumeRoleWithWebIdentity": {Unsigned: true}},
-	}, &server{Deps: d}, actions)
-	return service.Service{Title: "STS", SDKID: "sts", API: api, Permissions: permissions, ResourcePolicies: true}
+	return service.Service{Model: wire.Model, Title: "STS", Actions: service.Bind(&server{Deps: d}, actions),
+		Permissions: permissions, ResourcePolicies: true, Codes: service.Codes{Invalid: "ValidationError"},
+		Options: map[string]service.Options{"AssumeRoleWithWebIdentity": {Unsigned: true}}}
 }
 
-var actions = map[string]query.Action[*server]{
-	"AssumeRole":                 query.Handle((*server).assumeRole),
-	"AssumeRoleWithWebIdentity":  query.Handle((*server).assumeRoleWithWebIdentity),
-	"DecodeAuthorizationMessage": query.Handle((*server).decodeAuthorizationMessage),
+var actions = service.Table[*server]{
+	"AssumeRole":                 service.Handle((*server).assumeRole),
+	"AssumeRoleWithWebIdentity":  service.Handle((*server).assumeRoleWithWebIdentity),
+	"DecodeAuthorizationMessage": service.Handle((*server).decodeAuthorizationMessage),
 	"GetAccessKeyInfo":           service.Read((*server).getAccessKeyInfo),
-	"GetCallerIdentity":          query.Handle((*server).getCallerIdentity),
-	"GetFederationToken":         query.Handle((*server).getFederationToken),
-	"GetSessionToken":            query.Handle((*server).getSessionToken),
+	"GetCallerIdentity":          service.Handle((*server).getCallerIdentity),
+	"GetFederationToken":         service.Handle((*server).getFederationToken),
+	"GetSessionToken":            service.Handle((*server).getSessionToken),
 }
 
 var permissions = authz.Declarations{

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/api/sts"
@@ -28,8 +27,7 @@ func TestAWSCLI(t *testing.T) {
 		}
 		return sigv4.Credential{Secret: "right", AccountID: "123456789012"}, nil
 	}}
-	api := sts.New(service.Deps{}).API.(*query.Service)
-	srv := httptest.NewServer(&query.Handler{Services: []*query.Service{api}, Verify: v.Verify})
+	srv := httptest.NewServer((&service.Handler{Verify: v.Verify}).Add(sts.New(service.Deps{})))
 	defer srv.Close()
 	for _, tt := range []struct{ key, secret, want string }{
 		{"AKIAEXAMPLE", "right", "123456789012\tarn:aws:iam::123456789012:root\t123456789012"},

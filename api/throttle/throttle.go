@@ -75,6 +75,7 @@ type bucket struct {
 }
 
 const (
+	usualFactor = 10               // of an account with the default quota
 	factorTime  = 5 * time.Second  // for so long an account's factor is not read again
 	accountsMax = 10_000           // that are remembered, unless more ask
 	forgetTime  = 10 * time.Minute // by then all buckets are full
@@ -164,7 +165,12 @@ func costsOf(r *query.Request) []cost {
 	special, ok := own[r.Action]
 	reads := strings.HasPrefix(r.Action, "Describe") || strings.HasPrefix(r.Action, "Get") ||
 		strings.HasPrefix(r.Action, "List") || strings.HasPrefix(r.Action, "Search")
+	if r.Service != "ec2" && r.Service != "s3" { // many services have a TagResource
+		calls.bucket = "calls of " + r.Service + ":" + r.Action
+	}
 	switch {
+	case r.Rate > 0:
+		calls.rate = rate{r.Rate / usualFactor, r.Rate / usualFactor}
 	case r.Service == "s3" && reads:
 		calls.rate = readingObjects
 	case r.Service == "s3":

@@ -11,7 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"eucad/api/catalog"
+	"eucad/api/protocol"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
 )
@@ -110,7 +113,7 @@ func TestFactor(t *testing.T) {
 const tries = 400
 
 // succeed returns how many of some equal calls are served before one is refused.
-func succeed(t *testing.T, h *query.Handler, account, form string) int {
+func succeed(t *testing.T, h *service.Handler, account, form string) int {
 	t.Helper()
 	for n := range tries {
 		r := httptest.NewRequest("POST", "/", strings.NewReader(form))
@@ -132,21 +135,22 @@ func succeed(t *testing.T, h *query.Handler, account, form string) int {
 }
 
 // handler serves all actions that the tests call, with an empty answer.
-func handler(throttle *Throttle) *query.Handler {
-	actions := map[string]query.Action[int]{}
+func handler(throttle *Throttle) *service.Handler {
+	actions := service.Table[int]{}
 	for _, name := range []string{"AllocateAddress", "CreateKeyPair", "CreateTags", "DescribeInstances",
 		"DescribeSubnets", "DescribeVpcs", "RunInstances", "TerminateInstances"} {
-		actions[name] = func(context.Context, int, *query.Node) (query.Output, error) { return nothing{}, nil }
+		actions[name] = service.Handle(func(int, context.Context, *nothing) (*nothing, error) { return nil, nil })
 	}
-	return &query.Handler{
-		Services: []*query.Service{query.NewService(query.Service{Name: "ec2", Version: "2016-11-15"}, 0, actions)},
+	h := &service.Handler{
 		Verify: func(r *http.Request, _ []byte) (sigv4.Identity, error) {
 			return sigv4.Identity{AccountID: r.Header.Get("Caller")}, nil
 		},
 		Admit: throttle.Admit,
 	}
+	return h.Add(service.Service{Model: &protocol.Model{API: catalog.Find("ec2")}, Actions: service.Bind(0, actions)})
 }
 
 type nothing struct{}
 
-func (nothing) AppendXML(b []byte) []byte { return b }
+func (nothing) AppendXML(b []byte) []byte               { return b }
+func (nothing) DecodeQuery(*query.Decoder, *query.Node) {}

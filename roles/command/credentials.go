@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
+	"eucad/api/catalog"
 	"eucad/store/file"
 	"eucad/store/textfile"
 )
@@ -63,11 +64,6 @@ func credentials(c *cli.Context) error {
 
 func profile(cr admin.Credentials) string { return profileText(cr.Name, cr) }
 
-// served lists the cloud's services by the names that AWS's tools use in their settings. Each gets its
-// own endpoint besides the global one, to override whatever the user had set for that service.
-var served = []string{"cost_explorer", "ebs", "ec2", "ec2_instance_connect", "iam", "kms", "s3", "service_quotas",
-	"ssm", "sts"}
-
 // s3ControlEndpoint returns the API's URL with a host name in place of an IP address, because
 // S3 Control clients put the account ID in front of the host. No public DNS server answers for
 // either name, and the API's own certificate covers their subdomains.
@@ -100,7 +96,8 @@ func shellText(cr admin.Credentials) string {
 	fmt.Fprintf(&b, "export AWS_ACCESS_KEY_ID=%s\nexport AWS_SECRET_ACCESS_KEY=%s\n", cr.AccessKeyID, cr.SecretAccessKey)
 	fmt.Fprintf(&b, "export AWS_REGION=%s\nexport AWS_DEFAULT_REGION=%[1]s\n", cr.Region)
 	fmt.Fprintf(&b, "export AWS_ENDPOINT_URL=%s\nexport AWS_URL=%[1]s\n", cr.Endpoint)
-	for _, service := range served {
+	for _, api := range catalog.All { // to override whatever the user had set for a service
+		service := api.SDKID
 		fmt.Fprintf(&b, "export AWS_ENDPOINT_URL_%s=%s\n", strings.ToUpper(service), cr.Endpoint)
 	}
 	fmt.Fprintf(&b, "export AWS_ENDPOINT_URL_S3_CONTROL=%s\n", s3ControlEndpoint(cr.Endpoint))
@@ -132,7 +129,8 @@ func profileSection(name string, cr admin.Credentials) string {
 func servicesSection(name string, cr admin.Credentials) string {
 	var b strings.Builder
 	b.WriteString(servicesHead(name) + "\n")
-	for _, service := range served {
+	for _, api := range catalog.All { // to override whatever the user had set for a service
+		service := api.SDKID
 		fmt.Fprintf(&b, "%s =\n  endpoint_url = %s\n", service, cr.Endpoint)
 	}
 	fmt.Fprintf(&b, "s3_control =\n  endpoint_url = %s\n", s3ControlEndpoint(cr.Endpoint))

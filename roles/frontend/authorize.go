@@ -9,28 +9,26 @@ import (
 	"eucad/api/authz"
 	"eucad/api/iam/directory"
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/api/sts/token"
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
-// An authorizer connects requests to their callers' policies and to the services' declarations.
+// An authorizer connects requests to their callers' policies.
 type authorizer struct {
 	db        *store.DB
 	region    string
 	directory *directory.Directory
-	services  map[string]service.Service // by signing name; filled before the first request
 	encode    func(account string, explanation any) string
 }
 
 func newAuthorizer(db *store.DB, region string) *authorizer {
-	return &authorizer{db: db, region: region, directory: directory.New(db), services: map[string]service.Service{},
+	return &authorizer{db: db, region: region, directory: directory.New(db),
 		encode: func(account string, explanation any) string { return token.EncodeMessage(db, account, explanation) }}
 }
 
-// identify returns the context of a request with its caller; see query.Handler.
+// identify returns the context of a request with its caller; see service.Handler.
 func (a *authorizer) identify(r *http.Request, req *query.Request) (_ context.Context, err error) {
 	id := new(authz.Identity)
 	if req.Account != "" {
@@ -59,13 +57,4 @@ func (a *authorizer) identifyForS3(ctx context.Context, who sigv4.Identity) (*au
 		return nil, cloud.Faultf("InvalidToken", "The provided token is malformed or otherwise invalid.")
 	}
 	return nil, cloud.Faultf("InvalidAccessKeyId", "The AWS Access Key Id you provided does not exist in our records.")
-}
-
-// authorize runs the declaration of a call's action; see query.Handler.
-func (a *authorizer) authorize(ctx context.Context, r *query.Request, input any) error {
-	s := a.services[r.Service]
-	if r.Account != "" && !s.ResourcePolicies && !authz.Restricted(ctx) {
-		return nil
-	}
-	return s.Permissions.Run(ctx, r.Action, input)
 }

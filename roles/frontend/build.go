@@ -16,7 +16,6 @@ import (
 	"eucad/api/admin"
 	"eucad/api/ec2/action"
 	"eucad/api/kms"
-	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/roles/config"
 	"eucad/roles/frontend/control"
@@ -197,9 +196,8 @@ func (f *FrontEnd) build(
 	flowLogs := flowlog.New(db, cfg.Site, filepath.Join(cfg.Dir, "flow-logs"), objects.DeliverFlowLog)
 	repair := storage.Repair{DB: db, Contents: contents, Disks: contents.Disks, Trail: calls.trail}
 	wakeControl := make(loop.Signal, 1)
-	api := &query.Handler{Verify: gate.Verify, Look: gate.Look, Admit: calls.admit, Done: calls.done,
-		Identify: gate.noting(calls.authorizer.identify), Authorize: calls.authorizer.authorize,
-		PageKey: []byte(pageKey)}
+	api := &service.Handler{Verify: gate.Verify, Look: gate.Look, Admit: calls.admit, Done: calls.done,
+		Identify: gate.noting(calls.authorizer.identify), PageKey: []byte(pageKey)}
 	deps := service.Deps{DB: db, Site: cfg.Site, Directory: calls.authorizer.directory, Client: api,
 		Keys: kms.NewKeys(cfg.Site.Region)}
 	streams := f.newConnect(gate, calls)
@@ -215,12 +213,9 @@ func (f *FrontEnd) build(
 		s3: &objects.Server, emptied: wakeControl.Wake, contents: contents, connect: streams,
 		prices: cfg.Prices, usage: service.Loop{Name: "usage", Every: bookEvery, Do: books.pass},
 	})
+	api.Add(services...)
 	var blockers []control.Blocker
 	for _, s := range services {
-		if err := api.Add(s.API); err != nil {
-			return err
-		}
-		calls.authorizer.services[s.API.SigningName()] = s
 		blockers = append(blockers, s.Blockers...)
 	}
 

@@ -10,8 +10,8 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/policy"
-	"eucad/api/query"
 	"eucad/api/s3"
+	"eucad/api/service"
 	"eucad/net/fabric"
 	"eucad/net/guard"
 	"eucad/roles/peer"
@@ -30,7 +30,7 @@ type endpoints struct {
 	policies endpointPolicies
 
 	once   sync.Once // sets the rest, which only interface endpoints need
-	api    *query.Handler
+	api    *service.Handler
 	certs  *endpointCertificates
 	region string
 }

@@ -13,6 +13,7 @@ import (
 	"eucad/api/authz"
 	"eucad/api/policy"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/roles/peer"
 	"eucad/store/cloud"
 )
@@ -27,22 +28,21 @@ type endpointServiceKey struct{}
 // prepare makes what interface endpoints need: the API with one more check, and certificates.
 // Calls between services use the front end's own handler, and so are not subject to that check.
 func (e *endpoints) prepare(f *FrontEnd) {
-	api := f.api.(*query.Handler)
+	api := f.api.(*service.Handler)
 	e.region = f.cfg.Region
 	e.certs = &endpointCertificates{dir: f.cfg.Dir}
-	e.api = &query.Handler{Services: api.Services, JSON: api.JSON, REST: api.REST, Verify: api.Verify, Look: api.Look,
-		Identify: api.Identify, Authorize: api.Authorize, Done: api.Done, PageKey: api.PageKey,
-		S3: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // the endpoint is for another service
-			closed := *authz.EndpointOf(r.Context())
-			closed.Policy = new(policy.Policy)
-			e.server.ServeHTTP(w, r.WithContext(authz.WithEndpoint(r.Context(), &closed)))
-		}),
-		Admit: func(ctx context.Context, r *query.Request) error {
-			if err := checkEndpointService(ctx, r); err != nil {
-				return err
-			}
-			return api.Admit(ctx, r)
-		}}
+	e.api = new(*api)
+	e.api.S3 = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // the endpoint is for another service
+		closed := *authz.EndpointOf(r.Context())
+		closed.Policy = new(policy.Policy)
+		e.server.ServeHTTP(w, r.WithContext(authz.WithEndpoint(r.Context(), &closed)))
+	})
+	e.api.Admit = func(ctx context.Context, r *query.Request) error {
+		if err := checkEndpointService(ctx, r); err != nil {
+			return err
+		}
+		return api.Admit(ctx, r)
+	}
 }
 
 // checkEndpointService refuses a call to another service than that of its interface endpoint.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"eucad/api/catalog"
 	"eucad/store/cloud"
 )
 
@@ -11,10 +12,10 @@ func TestEveryServiceHasEndpoints(t *testing.T) {
 	t.Parallel()
 	var served []string
 	for _, s := range newSite(t).f.Services() {
-		served = append(served, s.API.SigningName())
+		served = append(served, s.Name)
 	}
-	if slices.Sort(served); !slices.Equal(served, cloud.EndpointServices) {
-		t.Errorf("the front end serves %v, but cloud.EndpointServices has %v", served, cloud.EndpointServices)
+	if slices.Sort(served); !slices.Equal(served, catalog.Names()) {
+		t.Errorf("the front end serves %v, but the catalog has %v", served, catalog.Names())
 	}
 }
 

@@ -50,14 +50,14 @@ type use struct {
 	ofRole  bool
 }
 
-// Look refuses a request for what its head shows; see query.Handler.
+// Look refuses a request for what its head shows; see service.Handler.
 func (g *gate) Look(r *http.Request) (named bool, err error) {
 	named, err = g.verifier.Look(r)
 	g.tell(r, nil, err)
 	return named, err
 }
 
-// Verify tells who has signed a request; see query.Handler.
+// Verify tells who has signed a request; see service.Handler.
 func (g *gate) Verify(r *http.Request, body []byte) (sigv4.Identity, error) {
 	who, err := g.verifier.Verify(r, body)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"eucad/api/query"
+	"eucad/api/protocol"
 	"eucad/net/stale"
 )
 
@@ -16,7 +16,7 @@ func refuseStale(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, stale.Message, http.StatusServiceUnavailable)
 		return
 	}
-	query.Unavailable(w, r, stale.Message)
+	protocol.Unavailable(w, r, stale.Message)
 }
 
 // NetConn is for net/stale.

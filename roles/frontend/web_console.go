@@ -7,12 +7,12 @@ import (
 	"eucad/api/console"
 	"eucad/api/console/login"
 	websession "eucad/api/console/session"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sigv4"
 )
 
 // buildWebConsole makes the web console. It needs the rest of the front end.
-func (f *FrontEnd) buildWebConsole(api *query.Handler, gate *gate) {
+func (f *FrontEnd) buildWebConsole(api *service.Handler, gate *gate) {
 	sessions := &websession.Manager{DB: f.db, Directory: f.calls.authorizer.directory, Region: f.cfg.Region,
 		Secure: strings.HasPrefix(f.cfg.ConsoleURL, "https:"), Cloud: string(api.PageKey) + f.cfg.Console}
 	if f.opt.Group != nil { // each front end has another address, and the cookie must work on all

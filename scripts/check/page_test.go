@@ -81,11 +81,11 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 	bodies := c.bodies()
 	for _, svc := range ask.cloud.FrontEnd().Services() {
 		if _, ok := svc.API.(*query.Service); !ok { // there is no model to compare it with
-			names, control := svc.API.Actions(), []string(nil)
+			names, control := svc.Served(), []string(nil)
 			if svc.SDKID == "s3" {
 				control = []string{"ListTagsForResource", "TagResource", "UntagResource"}
 				names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return slices.Contains(control, n) })
-				if len(names)+len(control) != len(svc.API.Actions()) {
+				if len(names)+len(control) != len(svc.Served()) {
 					t.Errorf("S3 does not serve all of S3 Control's %v", control)
 				}
 			}
@@ -95,9 +95,9 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 			}
 			continue
 		}
-		s, served := loadModel(t, svc.API.SigningName()), c.actions("api/"+svc.API.SigningName())
-		if found := slices.Sorted(maps.Keys(served)); !slices.Equal(found, svc.API.Actions()) {
-			t.Errorf("%s serves %v, but its source has tables with %v", svc.Title, svc.API.Actions(), found)
+		s, served := loadModel(t, svc.Name), c.actions("api/"+svc.Name)
+		if found := slices.Sorted(maps.Keys(served)); !slices.Equal(found, svc.Served()) {
+			t.Errorf("%s serves %v, but its source has tables with %v", svc.Title, svc.Served(), found)
 		}
 		fmt.Fprintf(&b, "\n## %s\n\neucad supports %d of the %d actions in API version %s.\n\n", svc.Title,
 			len(served), len(s.Actions), s.Version)

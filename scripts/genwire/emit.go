@@ -9,7 +9,7 @@ import (
 // decodeFunc names the method of query.Decoder, and the encoder, of a scalar.
 func decodeFunc(typ string) string {
 	return map[string]string{"string": "String", "int": "Int", "bool": "Bool", "float": "Float", "time": "Time",
-		"blob": "Blob", "map[string]": "Map", "map[int]": "Map"}[typ]
+		"blob": "Blob"}[typ]
 }
 
 // decoder writes the DecodeQuery method of a struct.
@@ -91,7 +91,7 @@ func (g *generator) encoder(s string) {
 	if slices.Contains(g.raw, s) {
 		g.p("if v.XML != nil {\nreturn append(b, v.XML...)\n}\n")
 	}
-	if top && g.Protocol == "ec2" && (len(members) == 0 || slices.Contains(g.yes, op)) {
+	if top && (len(members) == 0 || slices.Contains(g.yes, op)) {
 		g.p("b = append(b, \"<return>true</return>\"...)\n")
 	}
 	for _, m := range members {

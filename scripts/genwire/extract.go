@@ -81,8 +81,6 @@ func read(files []*ast.File, source string) (*Model, error) {
 				switch {
 				case strings.HasPrefix(d.Name.Name, "awsEc2query_"):
 					protocol = "ec2"
-				case strings.HasPrefix(d.Name.Name, "awsAwsquery_"):
-					protocol = "query"
 				}
 				x.function(d)
 			}
@@ -382,7 +380,8 @@ const maxEnum = 20
 
 // model turns what was collected into a Model.
 func (x *extractor) model(source, protocol string) *Model {
-	m := &Model{Source: source, License: licenseNote, Protocol: protocol, Version: x.version,
+	m := &Model{Source: source, License: license("the AWS SDK for Go v2"), Protocol: protocol, Version: x.version,
+		Name: "ec2", SDKID: "ec2", Namespace: "http://ec2.amazonaws.com/doc/",
 		Structs: map[string][]Member{}, Filters: map[string][]string{}}
 	for name, fields := range x.structs {
 		if op, ok := strings.CutSuffix(name, "Input"); ok && x.structs[op+"Output"] != nil {

@@ -16,13 +16,11 @@ import (
 // all names. So a new action adds its own file and a few types elsewhere, and
 // what is there stays where it is. Files of actions that are gone are removed.
 func generate(m *Model, served []string, tw tweaks, dir string) error {
-	if m.Protocol == "ec2" {
-		if err := tw.check(m); err != nil {
-			return err
-		}
-		if err := tw.extend(m); err != nil {
-			return err
-		}
+	if err := tw.check(m); err != nil {
+		return err
+	}
+	if err := tw.extend(m); err != nil {
+		return err
 	}
 	g := &generator{Model: m, tweaks: tw, in: map[string]bool{}, out: map[string]bool{}}
 	files := map[string]string{}
@@ -39,7 +37,11 @@ func generate(m *Model, served []string, tw tweaks, dir string) error {
 	for letter, names := range g.shared(own) {
 		files["types_"+letter+fileEnd] = g.file(names)
 	}
-	files["actions"+fileEnd] = g.table()
+	files["actions"+fileEnd] = g.model()
+	return writeFiles(dir, files)
+}
+
+func writeFiles(dir string, files map[string]string) error {
 	for name, text := range files {
 		src, err := format.Source([]byte(text))
 		if err != nil {
@@ -96,7 +98,7 @@ func (g *generator) p(format string, args ...any) { fmt.Fprintf(g, format, args.
 
 // reach marks a struct and all that it holds.
 func (g *generator) reach(typ string, seen map[string]bool) {
-	typ = strings.TrimLeft(typ, "[]")
+	typ = strings.TrimLeft(strings.TrimRight(strings.ReplaceAll(typ, "map[", ""), "]"), "[]")
 	if seen[typ] || scalars[typ] != "" {
 		return
 	}
@@ -113,6 +115,9 @@ func (g *generator) reach(typ string, seen map[string]bool) {
 func goType(typ string) string {
 	if elem, ok := strings.CutPrefix(typ, "[]"); ok {
 		return "[]" + strings.TrimPrefix(goType(elem), "*")
+	}
+	if elem, ok := strings.CutPrefix(typ, "map["); ok {
+		return "map[string]" + strings.TrimPrefix(goType(strings.TrimSuffix(elem, "]")), "*")
 	}
 	if s := scalars[typ]; s != "" {
 		return s
@@ -164,7 +169,11 @@ func (g *generator) head() {
 func (g *generator) typ(s string) {
 	g.p("// %s\ntype %s struct {\n", comment(s), s)
 	for _, m := range g.Structs[s] {
-		g.p("\t%s %s\n", m.Name, goType(m.Type))
+		g.p("\t%s %s", m.Name, goType(m.Type))
+		if g.in[s] && m.In != "" && m.In != m.Name { // for internal calls
+			g.p(" `name:%q`", m.In)
+		}
+		g.p("\n")
 	}
 	if g.out[s] && slices.Contains(g.raw, s) {
 		g.p("\n\t// XML, when set, is what AppendXML appends instead of the other fields.\n\tXML []byte\n")
@@ -192,17 +201,4 @@ func (g *generator) uses(structs []string, scalar string) bool {
 		}
 	}
 	return false
-}
-
-// table returns the text of the file with the names of all actions.
-func (g *generator) table() string {
-	g.Reset()
-	g.head()
-	g.p("// Version is the API version of these types.\nconst Version = %q\n\n", g.Version)
-	g.p("// Known holds the name of every action of the API, served or not.\nvar Known = map[string]bool{\n")
-	for _, a := range g.Actions {
-		g.p("%q: true,\n", a)
-	}
-	g.p("}\n")
-	return g.String()
 }

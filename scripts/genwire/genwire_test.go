@@ -206,7 +206,7 @@ func TestGenerate(t *testing.T) {
 				b = v.Groups[i0][i1].AppendXML(b)
 `},
 		{"types_t.gen.go", "type Thing struct {\n\tData []byte\n"},
-		{"actions.gen.go", "var Known = map[string]bool{\n\t\"Foo\": true,\n}"},
+		{"actions.gen.go", "Known: []string{\n\t\t\"Foo\",\n\t}"},
 	} {
 		got, err := os.ReadFile(filepath.Join(dir, tt.file))
 		if err != nil {
@@ -232,7 +232,7 @@ func write(t *testing.T, file, text string) {
 func TestTables(t *testing.T) {
 	known := []string{"CreateFoo", "DeleteFoo", "RunFoo"}
 	const (
-		first  = `var actions = map[string]query.Action[server]{"CreateFoo": query.Handle(server.createFoo)}`
+		first  = `var fooActions = actions{"CreateFoo": service.Handle(server.createFoo)}`
 		second = `var Actions = action.Table[*Server]{"DeleteFoo": action.Write((*Server).deleteFoo), "RunFoo": nil}`
 	)
 	for _, tt := range []struct {

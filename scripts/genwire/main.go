@@ -1,17 +1,12 @@
-// Genwire makes the wire types of the Query APIs from AWS's Go SDK.
+// Genwire makes the wire types of the APIs from AWS's models.
 //
-// It works in two steps, so that the second one needs no network:
-//
-//	genwire extract -module github.com/aws/aws-sdk-go-v2/service/ec2@v1.344.1 -o model/ec2.json
-//	genwire generate -model model/ec2.json -tables ../../api/ec2 -tweaks tweaks.txt -o ../../api/ec2/wire
-//
-// Extract reads the SDK's generated client with go/ast and writes the names and
-// types of its API as a model. It is run by hand when the SDK moves on; the
-// model is checked in. Generate writes Go structs, decoders and encoders for the
-// actions in the tables of a service's source, and runs as part of go generate.
+// Its commands extract and botocore write a model, which is checked in; see model/README.md. Generate and catalog read
+// only models, and run as part of go generate. Generate writes the types of the actions in a service's tables: for EC2
+// with decoders and encoders, and for the other services as tagged structs, which api/protocol reads by reflection.
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -26,7 +21,7 @@ func main() {
 
 func run(args []string) error {
 	if len(args) == 0 {
-		return fmt.Errorf("say extract or generate")
+		return fmt.Errorf("say extract, botocore, generate or catalog")
 	}
 	fs := flag.NewFlagSet(args[0], flag.ExitOnError)
 	switch args[0] {
@@ -39,12 +34,25 @@ func run(args []string) error {
 			return fmt.Errorf("extract %s: %w", *module, err)
 		}
 		return m.save(*out)
+	case "botocore":
+		dir := fs.String("dir", "", "`folder` of the Python package botocore")
+		service := fs.String("service", "", "botocore's `name` of the service")
+		only := fs.String("only", "", "`regexp` of the actions whose types to keep")
+		fs.Parse(args[1:])
+		m, err := readBotocore(*dir, *service, *only)
+		if err != nil {
+			return err
+		}
+		return m.save("model/" + m.Name + ".json")
+	case "catalog":
+		return generateCatalog("model", "../../api/catalog")
 	case "generate":
 		model := fs.String("model", "", "model `file` to read")
 		tables := fs.String("tables", "", "`folder` of the service, whose tables name the actions to serve")
 		tweaks := fs.String("tweaks", "", "`file` of orders and exceptions (see its head)")
-		out := fs.String("o", "", "package `folder` to write")
+		out := fs.String("o", "", "package `folder` to write; by default wire below the service's")
 		fs.Parse(args[1:])
+		*out = cmp.Or(*out, *tables+"/wire")
 		m, err := loadModel(*model)
 		if err != nil {
 			return err
@@ -53,11 +61,14 @@ func run(args []string) error {
 		if err != nil {
 			return err
 		}
+		if m.Protocol != "ec2" {
+			return generateStructs(m, served, *out)
+		}
 		tw, err := readTweaks(*tweaks)
 		if err != nil {
 			return err
 		}
 		return generate(m, served, tw, *out)
 	}
-	return fmt.Errorf("unknown command %q: say extract or generate", args[0])
+	return fmt.Errorf("unknown command %q: say extract, botocore, generate or catalog", args[0])
 }

@@ -10,15 +10,24 @@ import (
 	"strings"
 )
 
-// Model is what the generator knows of one service: names and types only.
+// Model is what the generator knows of one service. It has none of AWS's documentation.
 type Model struct {
-	Source   string              `json:"source"`
-	License  string              `json:"license"`
-	Protocol string              `json:"protocol"` // "ec2" or "query"
-	Version  string              `json:"version"`  // API version, such as 2016-11-15
-	Actions  []string            `json:"actions"`
-	Structs  map[string][]Member `json:"structs"`
-	Filters  map[string][]string `json:"filters"` // action → the filters that AWS documents; tag is tag:KEY
+	Source, License string
+	Only            string // matches the actions whose types were extracted
+
+	Name, SDKID, Protocol, Version, Target, Namespace string // see api/catalog
+
+	Actions []string
+	Errors  map[string]int // HTTP statuses by code
+	Routes  map[string]Route
+	Structs map[string][]Member
+	Filters map[string][]string // action → the filters that AWS documents; tag is tag:KEY
+}
+
+// A Route is how a REST protocol names an action.
+type Route struct {
+	Method, Path string
+	Status       int
 }
 
 // Member is one field of a struct.
@@ -33,6 +42,8 @@ type Member struct {
 
 	// Enum has the values of a request's member. Handlers check them; tests check the handlers.
 	Enum []string `json:"enum,omitempty"`
+
+	Traits traits `json:"traits,omitempty"` // not in EC2's model
 }
 
 // scalars are the model's types that are not structs or lists, and their Go types.
@@ -43,56 +54,42 @@ var scalars = map[string]string{
 	"float":  "*float64",
 	"time":   "*time.Time",
 	"blob":   "[]byte",
-
-	"map[string]": "map[string]string",
-	"map[int]":    "map[string]int64",
 }
 
-const licenseNote = "Names and types extracted from the AWS SDK for Go v2. Copyright Amazon.com, Inc. or " +
-	"its affiliates. Licensed under the Apache License, Version 2.0 (Apache-2.0)."
+func license(source string) string {
+	return "Names and types extracted from " + source + ". Copyright Amazon.com, Inc. or its affiliates. " +
+		"Licensed under the Apache License, Version 2.0 (Apache-2.0)."
+}
 
-// save writes the model with a struct a line, so that a new SDK version gives a readable diff.
+// save writes the model with a struct a line, so that a new version gives a readable diff.
 func (m *Model) save(file string) error {
-	var b bytes.Buffer
-	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	str := func(v any) string {
-		s, err := json.Marshal(v)
-		if err != nil {
-			panic(err) // strings and plain structs always encode
+	var parts []string
+	for _, f := range [][2]string{{"source", m.Source}, {"license", m.License}, {"only", m.Only}, {"name", m.Name},
+		{"sdkId", m.SDKID}, {"target", m.Target}, {"namespace", m.Namespace}, {"protocol", m.Protocol},
+		{"version", m.Version}} {
+		if f[1] != "" {
+			parts = append(parts, entry(f[0], f[1]))
 		}
-		return string(s)
 	}
-	line("{")
-	line("%q: %s,", "source", str(m.Source))
-	line("%q: %s,", "license", str(m.License))
-	line("%q: %s,", "protocol", str(m.Protocol))
-	line("%q: %s,", "version", str(m.Version))
-	line("%q: [", "actions")
-	for i, a := range m.Actions {
-		line("%s%s", str(a), comma(i, len(m.Actions)))
-	}
-	line("],")
-	line("%q: {", "filters")
-	names := sortedKeys(m.Filters)
-	for i, n := range names {
-		line("%s: %s%s", str(n), str(m.Filters[n]), comma(i, len(names)))
-	}
-	line("},")
-	line("%q: {", "structs")
-	names = sortedKeys(m.Structs)
-	for i, n := range names {
-		line("%s: %s%s", str(n), str(m.Structs[n]), comma(i, len(names)))
-	}
-	line("}")
-	line("}")
-	return os.WriteFile(file, b.Bytes(), 0o644)
+	parts = slices.Concat(parts, []string{"\"actions\": [\n\"" + strings.Join(m.Actions, "\",\n\"") + "\"\n]"},
+		section("errors", m.Errors), section("routes", m.Routes), section("filters", m.Filters),
+		section("structs", m.Structs))
+	return os.WriteFile(file, []byte("{\n"+strings.Join(parts, ",\n")+"\n}\n"), 0o644)
 }
 
-func comma(i, n int) string {
-	if i < n-1 {
-		return ","
+func entry(name string, value any) string {
+	text, _ := json.Marshal(value) // strings and plain structs always encode
+	return fmt.Sprintf("%q: %s", name, text)
+}
+
+func section[V any](name string, m map[string]V) (lines []string) {
+	for _, key := range sortedKeys(m) {
+		lines = append(lines, entry(key, m[key]))
 	}
-	return ""
+	if lines == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("%q: {\n%s\n}", name, strings.Join(lines, ",\n"))}
 }
 
 func loadModel(file string) (*Model, error) {

@@ -84,12 +84,8 @@ func (t *tables) fault(at ast.Node, format string, args ...any) {
 	t.errs = append(t.errs, fmt.Errorf("%s: %s", t.fset.Position(at.Pos()), fmt.Sprintf(format, args...)))
 }
 
-// isTable tells whether a type is that of a table of actions: action.Table[S],
-// map[string]query.Action[S], or a package's alias of it named actions.
+// isTable tells whether a type is that of a table of actions: Table[S], or a package's alias of it named actions.
 func isTable(typ ast.Expr) bool {
-	if m, ok := typ.(*ast.MapType); ok {
-		return isGeneric(m.Value, "Action")
-	}
 	alias, ok := typ.(*ast.Ident)
 	return ok && alias.Name == "actions" || isGeneric(typ, "Table")
 }

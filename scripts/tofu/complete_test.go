@@ -63,7 +63,7 @@ func servedActions(t *testing.T) (actions []string) {
 		t.Fatal(err)
 	}
 	for _, s := range c.FrontEnd().Services() {
-		actions = append(actions, s.API.Actions()...)
+		actions = append(actions, s.Served()...)
 	}
 	return actions
 }

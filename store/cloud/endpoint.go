@@ -17,7 +17,7 @@ type Endpoint struct {
 	Created   time.Time
 
 	// The rest is for interface endpoints.
-	Service      string   `json:",omitempty"` // one of EndpointServices; "" for a gateway endpoint
+	Service      string   `json:",omitempty"` // its signing name; "" for a gateway endpoint
 	Interfaces   []string `json:",omitempty"`
 	Groups       []string `json:",omitempty"` // security groups of the interfaces
 	AddressType  string   `json:",omitempty"` // "ipv4", "dualstack" or "ipv6"
@@ -28,10 +28,6 @@ type Endpoint struct {
 
 // IsGateway reports whether e is a gateway endpoint.
 func (e *Endpoint) IsGateway() bool { return e.Service == "" }
-
-// EndpointServices are the signing names of the services that interface endpoints can be for.
-var EndpointServices = []string{"ce", "ebs", "ec2", "ec2-instance-connect", "iam", "kms", "s3", "servicequotas", "ssm",
-	"sts"}
 
 // EndpointServiceName returns the name by which CreateVpcEndpoint knows a service.
 func (s *Site) EndpointServiceName(service string) string {

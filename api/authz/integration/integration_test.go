@@ -29,7 +29,7 @@ var unnamed = []string{"CopyObject", "HeadObject", "ListObjectsV2", "PostObject"
 func TestEveryActionIsDeclared(t *testing.T) {
 	t.Parallel()
 	for _, s := range iamtest.New(t).FrontEnd().Services() {
-		name, actions := s.API.SigningName(), s.API.Actions()
+		name, actions := s.Name, s.Served()
 		for _, action := range actions {
 			if s.Permissions[action] == nil && name != "s3" { // S3's table of operations has their rights
 				t.Errorf("%s:%s declares no permissions", name, action)
@@ -112,10 +112,10 @@ func TestDenialMatrix(t *testing.T) {
 	f.Must(f.Stop())
 	trail := readAll(t, filepath.Join(dir, "audit"))
 	for _, s := range services {
-		for _, action := range s.API.Actions() {
-			event := `"eventSource":"` + s.API.SigningName() + `.amazonaws.com","eventName":"` + action + `"`
+		for _, action := range s.Served() {
+			event := `"eventSource":"` + s.Name + `.amazonaws.com","eventName":"` + action + `"`
 			if !strings.Contains(trail, event) && !slices.Contains(unnamed, action) {
-				t.Errorf("the matrix has no request for %s:%s", s.API.SigningName(), action)
+				t.Errorf("the matrix has no request for %s:%s", s.Name, action)
 			}
 		}
 	}

@@ -103,14 +103,14 @@ type request struct {
 
 // requests returns a request for each action of a service.
 func (f *fixture) requests(s service.Service) (all []request) {
-	name := s.API.SigningName()
+	name := s.Name
 	switch s.API.(type) {
 	case *query.S3Service:
 		return f.s3Requests()
 	case *query.RESTService:
 		return f.ebsRequests()
 	case *query.JSONService:
-		for _, action := range s.API.Actions() {
+		for _, action := range s.Served() {
 			all = append(all, request{name + ":" + action, func(c *iamtest.Client) *iamtest.Response {
 				return c.JSON(name+":"+action, f.jsonBody(action))
 			}})
@@ -120,7 +120,7 @@ func (f *fixture) requests(s service.Service) (all []request) {
 	var m model
 	text, err := os.ReadFile("../../../scripts/genwire/model/" + name + ".json")
 	f.Must(cmp.Or(err, json.Unmarshal(text, &m)))
-	for _, action := range s.API.Actions() {
+	for _, action := range s.Served() {
 		parameters := f.parameters(&m, action+"Input", "")
 		if action == "CreateFleet" { // the model does not say that it requires a template
 			parameters = append(parameters, "LaunchTemplateConfigs.1.LaunchTemplateSpecification.LaunchTemplateName",

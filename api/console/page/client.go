@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"eucad/api/catalog"
 	"eucad/api/query"
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
@@ -30,7 +31,7 @@ func Call[Out any](r *Request, action string, params url.Values) (*Out, error) {
 	if lazy, ok := out.(query.Lazy); ok {
 		out = lazy.Wire()
 	}
-	typed, ok := any(out).(*Out)
+	typed, ok := out.(*Out)
 	if !ok {
 		return nil, fmt.Errorf("%s: the answer is a %T, not a %T", action, out, typed)
 	}
@@ -52,19 +53,13 @@ func Members(params url.Values, name string, values []string) url.Values {
 }
 
 // Query is Call for an answer of any type.
-func (r *Request) Query(action string, params url.Values) (query.Output, error) {
+func (r *Request) Query(action string, params url.Values) (any, error) {
 	service, name, _ := strings.Cut(action, ":")
-	for _, s := range r.mux.API.Services {
-		if s.Name != service {
-			continue
-		}
-		form := url.Values{"Action": {name}, "Version": {s.Version}}
-		maps.Copy(form, params)
-		answer, err := r.post(service, []byte(form.Encode()),
-			http.Header{"Content-Type": {"application/x-www-form-urlencoded"}})
-		return answer.output, err
-	}
-	return nil, fmt.Errorf("%s: no Query API has that name", action)
+	form := url.Values{"Action": {name}, "Version": {catalog.Find(service).Version}}
+	maps.Copy(form, params)
+	answer, err := r.post(service, []byte(form.Encode()),
+		http.Header{"Content-Type": {"application/x-www-form-urlencoded"}})
+	return answer.output, err
 }
 
 // JSON calls an action of a JSON API, such as "ssm:GetParameter". out may be nil.
@@ -74,18 +69,12 @@ func (r *Request) JSON(action string, in, out any) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
-	for _, s := range r.mux.API.JSON {
-		if s.Name != service {
-			continue
-		}
-		answer, err := r.post(service, body,
-			http.Header{"Content-Type": {"application/x-amz-json-1.1"}, "X-Amz-Target": {s.Target + "." + name}})
-		if err != nil || out == nil {
-			return err
-		}
-		return json.Unmarshal(answer.body.Bytes(), out)
+	answer, err := r.post(service, body, http.Header{"Content-Type": {"application/x-amz-json-1.1"},
+		"X-Amz-Target": {catalog.Find(service).Target + "." + name}})
+	if err != nil || out == nil {
+		return err
 	}
-	return fmt.Errorf("%s: no JSON API has that name", action)
+	return json.Unmarshal(answer.body.Bytes(), out)
 }
 
 func (r *Request) post(service string, body []byte, header http.Header) (*recorder, error) {
@@ -110,7 +99,7 @@ type recorder struct {
 	header http.Header
 	status int
 	body   bytes.Buffer
-	output query.Output
+	output any
 }
 
 func newRecorder() *recorder { return &recorder{header: http.Header{}, status: http.StatusOK} }
@@ -118,7 +107,7 @@ func newRecorder() *recorder { return &recorder{header: http.Header{}, status: h
 func (r *recorder) Header() http.Header         { return r.header }
 func (r *recorder) WriteHeader(status int)      { r.status = status }
 func (r *recorder) Write(b []byte) (int, error) { return r.body.Write(b) }
-func (r *recorder) Receive(out query.Output)    { r.output = out }
+func (r *recorder) Receive(out any)             { r.output = out }
 
 // err returns the error in the response, in whichever of AWS's formats it is.
 func (r *recorder) err() error {

@@ -14,7 +14,6 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/console/ui"
-	"eucad/api/query"
 	"eucad/store/cloud"
 )
 
@@ -31,7 +30,7 @@ var ErrNoSession = errors.New("not logged in")
 
 // A Mux routes requests to pages. Set its fields before the first request.
 type Mux struct {
-	API  *query.Handler
+	API  http.Handler
 	Site cloud.Site
 
 	// Authenticate returns the request's session, or ErrNoSession.

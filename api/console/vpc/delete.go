@@ -47,7 +47,7 @@ func run(r *page.Request, steps []step) (done progress, err error) {
 }
 
 // unsuccessful returns the failure that DeleteVpcEndpoints reports in a successful response, if there is one.
-func unsuccessful(out query.Output) error {
+func unsuccessful(out any) error {
 	deleted, _ := out.(*wire.DeleteVpcEndpointsOutput)
 	if deleted == nil || len(deleted.Unsuccessful) == 0 {
 		return nil

@@ -49,7 +49,7 @@ type Env struct {
 }
 
 // A Table holds actions of the server S by name.
-type Table[S any] map[string]query.Action[S]
+type Table[S any] = service.Table[S]
 
 // Join returns the actions of all tables, of which each file of a family has one.
 func Join[S any](tables ...Table[S]) Table[S] {

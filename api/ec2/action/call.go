@@ -22,19 +22,19 @@ func (e *Env) env() *Env { return e }
 func (e *Env) Store() *store.DB { return e.DB }
 
 // Read is service.Read.
-func Read[S server, In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	do func(S, context.Context, store.Rx, *In) (*Out, error),
-) query.Action[S] {
-	return service.Read[S, In, Out, PI, PO](do)
+func Read[S server, In, Out any](
+	do func(S, context.Context, store.Rx, In) (Out, error),
+) service.Action[S] {
+	return service.Read(do)
 }
 
 // Held is Read for an action that clients wait by: with ids named, it is answered once all
 // of these are at rest, or after a while; see Env.Hold.
-func Held[S server, In, Out, T any, PI query.Input[In], PO query.OutputOf[Out]](
-	t *store.Table[T], ids func(*In) []string, rest func(*T) bool,
-	do func(S, context.Context, store.Rx, *In) (*Out, error),
-) query.Action[S] {
-	return query.Handle[S, In, Out, PI, PO](func(s S, ctx context.Context, in *In) (out *Out, err error) {
+func Held[S server, In, Out, T any](
+	t *store.Table[T], ids func(In) []string, rest func(*T) bool,
+	do func(S, context.Context, store.Rx, In) (Out, error),
+) service.Action[S] {
+	return service.Handle(func(s S, ctx context.Context, in In) (out Out, err error) {
 		if named := ids(in); len(named) > 0 && !query.DryRun(ctx) {
 			err := s.env().Hold(ctx, func() (all bool, err error) {
 				err = s.env().DB.Read(ctx, func(rx store.Rx) error {
@@ -48,7 +48,7 @@ func Held[S server, In, Out, T any, PI query.Input[In], PO query.OutputOf[Out]](
 				return all, err
 			})
 			if err != nil {
-				return nil, err
+				return out, err
 			}
 		}
 		err = s.env().DB.Read(ctx, func(rx store.Rx) (err error) {
@@ -62,52 +62,35 @@ func Held[S server, In, Out, T any, PI query.Input[In], PO query.OutputOf[Out]](
 // Call makes an Action of a method that gets no transaction: it needs none, or
 // it lasts longer than one may (it waits for commits, see Env.Hold; it asks a
 // node) and opens its own. Say at the method which of these it is.
-func Call[S server, In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	do func(S, context.Context, *In) (*Out, error),
-) query.Action[S] {
-	return query.Handle[S, In, Out, PI, PO](do)
+func Call[S server, In, Out any](
+	do func(S, context.Context, In) (Out, error),
+) service.Action[S] {
+	return service.Handle(do)
 }
 
 // Write is service.Write.
-func Write[S server, In, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	do func(S, context.Context, store.Tx, *In) (*Out, error),
-) query.Action[S] {
-	return service.Write[S, In, Out, PI, PO](do)
+func Write[S server, In, Out any](
+	do func(S, context.Context, store.Tx, In) (Out, error),
+) service.Action[S] {
+	return service.Write(do)
 }
 
 // Prepare is service.Prepare.
-func Prepare[S server, In, P, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	prepare func(S, context.Context, *In) (P, error),
-	do func(S, context.Context, store.Tx, P) (*Out, error),
-) query.Action[S] {
-	return service.Prepare[S, In, P, Out, PI, PO](prepare, do)
+func Prepare[S server, In, P, Out any](
+	prepare func(S, context.Context, In) (P, error),
+	do func(S, context.Context, store.Tx, P) (Out, error),
+) service.Action[S] {
+	return service.Prepare(prepare, do)
 }
 
 // Repeat is service.Repeat.
-func Repeat[S server, In, P, Out any, PI query.Input[In], PO query.OutputOf[Out]](
-	prepare func(S, context.Context, *In) (P, error),
-	do func(S, context.Context, store.Tx, P) (*Out, error),
-	keep func(*Out) (string, error),
-	again func(S, context.Context, store.Tx, P, string) (*Out, error),
-) query.Action[S] {
-	return service.Repeat[S, In, P, Out, PI, PO](prepare, do, keep, again)
-}
-
-// Then is a Write whose answer waits for what has to follow it: then is called once what
-// the call did is durable.
-func Then[S server, Out any, PO query.OutputOf[Out]](
-	write query.Action[S], then func(S, context.Context, *Out) error,
-) query.Action[S] {
-	return func(ctx context.Context, s S, params *query.Node) (query.Output, error) {
-		out, err := write(ctx, s, params)
-		if err == nil {
-			err = then(s, ctx, (*Out)(out.(PO)))
-		}
-		if err != nil {
-			return nil, err
-		}
-		return out, nil
-	}
+func Repeat[S server, In, P, Out any](
+	prepare func(S, context.Context, In) (P, error),
+	do func(S, context.Context, store.Tx, P) (Out, error),
+	keep func(Out) (string, error),
+	again func(S, context.Context, store.Tx, P, string) (Out, error),
+) service.Action[S] {
+	return service.Repeat(prepare, do, keep, again)
 }
 
 // Partial is service.Partial.

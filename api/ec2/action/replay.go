@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"eucad/api/ec2/wire"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -26,7 +26,8 @@ func (e *Env) CheckReplay(ctx context.Context, rx store.Rx, out any) error {
 // SpentToken is the Fault of a client token whose resource was deleted.
 func SpentToken(ctx context.Context, id string) error {
 	return cloud.Faultf(store.TokenMismatch,
-		"The client token '%s' was used to create %s, which has been deleted; use a new token.", query.ClientToken(ctx), id)
+		"The client token '%s' was used to create %s, which has been deleted; use a new token.",
+		service.ClientToken(ctx), id)
 }
 
 // created returns the id of the resource that an answer announces, or nil.

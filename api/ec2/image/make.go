@@ -11,13 +11,14 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
 var makeActions = action.Table[*Server]{
 	"CopyImage":                            action.Write((*Server).copyImage),
-	"CreateImage":                          action.Then(action.Write((*Server).createImage), (*Server).awaitImage),
+	"CreateImage":                          service.Then(action.Write((*Server).createImage), (*Server).awaitImage),
 	"DisableImage":                         action.Write((*Server).disableImage),
 	"DisableImageDeprecation":              action.Write((*Server).disableImageDeprecation),
 	"DisableImageDeregistrationProtection": action.Write((*Server).disableImageDeregistrationProtection),

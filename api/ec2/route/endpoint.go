@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"eucad/api/catalog"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/iam/policydoc"
@@ -95,7 +96,7 @@ func (s *Server) readService(in *wire.CreateVpcEndpointInput) (string, error) {
 
 // findService returns the service that VPC endpoints know by this name.
 func (s *Server) findService(name string) (string, error) {
-	for _, service := range cloud.EndpointServices {
+	for _, service := range catalog.Names() {
 		if s.Cfg.EndpointServiceName(service) == name {
 			return service, nil
 		}

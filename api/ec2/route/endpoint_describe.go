@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"slices"
 
+	"eucad/api/catalog"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -166,7 +167,7 @@ func (s *Server) describeVpcEndpointServices(
 			return nil, nil
 		}
 		all := []endpointService{{"s3", gatewayType}}
-		for _, service := range cloud.EndpointServices {
+		for _, service := range catalog.Names() {
 			all = append(all, endpointService{service, interfaceType})
 		}
 		return action.Keep(all, func(v endpointService) bool {

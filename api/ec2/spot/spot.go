@@ -16,11 +16,11 @@ import (
 
 // Actions are what the family serves.
 var Actions = action.Table[*Market]{
-	"CancelSpotInstanceRequests": action.Then(action.Write((*Market).cancel),
+	"CancelSpotInstanceRequests": service.Then(action.Write((*Market).cancel),
 		wake[wire.CancelSpotInstanceRequestsOutput]),
 	"DescribeSpotInstanceRequests": action.Read((*Market).describeRequests),
 	"DescribeSpotPriceHistory":     action.Read((*Market).describePrices),
-	"RequestSpotInstances":         action.Then(action.Write((*Market).request), wake[wire.RequestSpotInstancesOutput]),
+	"RequestSpotInstances":         service.Then(action.Write((*Market).request), wake[wire.RequestSpotInstancesOutput]),
 }
 
 // product is the only platform that eucad reports.

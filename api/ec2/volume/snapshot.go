@@ -10,14 +10,15 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
 var snapshotActions = action.Table[*Server]{
 	"CopySnapshot":    action.Write((*Server).copySnapshot),
-	"CreateSnapshot":  action.Then(action.Write((*Server).createSnapshot), (*Server).awaitSnapshot),
-	"CreateSnapshots": action.Then(action.Write((*Server).createSnapshots), (*Server).awaitSnapshots),
+	"CreateSnapshot":  service.Then(action.Write((*Server).createSnapshot), (*Server).awaitSnapshot),
+	"CreateSnapshots": service.Then(action.Write((*Server).createSnapshots), (*Server).awaitSnapshots),
 	"DeleteSnapshot":  action.Write((*Server).deleteSnapshot),
 	"DescribeSnapshots": action.Held(store.Snapshots,
 		func(in *wire.DescribeSnapshotsInput) []string { return in.SnapshotIds },

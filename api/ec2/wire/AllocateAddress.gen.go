@@ -13,7 +13,7 @@ type AllocateAddressInput struct {
 	IpamPoolId            *string
 	NetworkBorderGroup    *string
 	PublicIpv4Pool        *string
-	TagSpecifications     []TagSpecification
+	TagSpecifications     []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // AllocateHostsInput holds the parameters of AllocateHosts.
 type AllocateHostsInput struct {
-	AssetIds           []string
+	AssetIds           []string `name:"AssetId"`
 	AutoPlacement      *string
 	AvailabilityZone   *string
 	AvailabilityZoneId *string
@@ -18,7 +18,7 @@ type AllocateHostsInput struct {
 	InstanceType       *string
 	OutpostArn         *string
 	Quantity           *int64
-	TagSpecifications  []TagSpecification
+	TagSpecifications  []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

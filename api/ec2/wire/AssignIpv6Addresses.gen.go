@@ -10,7 +10,7 @@ type AssignIpv6AddressesInput struct {
 	Ipv6AddressCount   *int64
 	Ipv6Addresses      []string
 	Ipv6PrefixCount    *int64
-	Ipv6Prefixes       []string
+	Ipv6Prefixes       []string `name:"Ipv6Prefix"`
 }
 
 // DecodeQuery fills v from the parameters below n.

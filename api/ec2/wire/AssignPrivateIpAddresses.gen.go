@@ -9,8 +9,8 @@ type AssignPrivateIpAddressesInput struct {
 	NetworkInterfaceId             *string
 	AllowReassignment              *bool
 	Ipv4PrefixCount                *int64
-	Ipv4Prefixes                   []string
-	PrivateIpAddresses             []string
+	Ipv4Prefixes                   []string `name:"Ipv4Prefix"`
+	PrivateIpAddresses             []string `name:"PrivateIpAddress"`
 	SecondaryPrivateIpAddressCount *int64
 }
 

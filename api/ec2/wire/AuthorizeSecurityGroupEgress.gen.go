@@ -14,7 +14,7 @@ type AuthorizeSecurityGroupEgressInput struct {
 	IpProtocol                 *string
 	SourceSecurityGroupName    *string
 	SourceSecurityGroupOwnerId *string
-	TagSpecifications          []TagSpecification
+	TagSpecifications          []TagSpecification `name:"TagSpecification"`
 	ToPort                     *int64
 }
 

@@ -15,7 +15,7 @@ type AuthorizeSecurityGroupIngressInput struct {
 	IpProtocol                 *string
 	SourceSecurityGroupName    *string
 	SourceSecurityGroupOwnerId *string
-	TagSpecifications          []TagSpecification
+	TagSpecifications          []TagSpecification `name:"TagSpecification"`
 	ToPort                     *int64
 }
 

@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // CancelSpotInstanceRequestsInput holds the parameters of CancelSpotInstanceRequests.
 type CancelSpotInstanceRequestsInput struct {
-	SpotInstanceRequestIds []string
+	SpotInstanceRequestIds []string `name:"SpotInstanceRequestId"`
 	DryRun                 *bool
 }
 

@@ -19,7 +19,7 @@ type CopyImageInput struct {
 	Encrypted                             *bool
 	KmsKeyId                              *string
 	SnapshotCopyCompletionDurationMinutes *int64
-	TagSpecifications                     []TagSpecification
+	TagSpecifications                     []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -16,7 +16,7 @@ type CopySnapshotInput struct {
 	Encrypted                   *bool
 	KmsKeyId                    *string
 	PresignedUrl                *string
-	TagSpecifications           []TagSpecification
+	TagSpecifications           []TagSpecification `name:"TagSpecification"`
 	DestinationRegion           *string
 }
 

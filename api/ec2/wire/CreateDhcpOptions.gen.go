@@ -6,9 +6,9 @@ import "eucad/api/query"
 
 // CreateDhcpOptionsInput holds the parameters of CreateDhcpOptions.
 type CreateDhcpOptionsInput struct {
-	DhcpConfigurations []NewDhcpConfiguration
+	DhcpConfigurations []NewDhcpConfiguration `name:"DhcpConfiguration"`
 	DryRun             *bool
-	TagSpecifications  []TagSpecification
+	TagSpecifications  []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

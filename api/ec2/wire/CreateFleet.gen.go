@@ -18,7 +18,7 @@ type CreateFleetInput struct {
 	ReplaceUnhealthyInstances        *bool
 	ReservedCapacityOptions          *ReservedCapacityOptionsRequest
 	SpotOptions                      *SpotOptionsRequest
-	TagSpecifications                []TagSpecification
+	TagSpecifications                []TagSpecification `name:"TagSpecification"`
 	TerminateInstancesWithExpiration *bool
 	Type                             *string
 	ValidFrom                        *time.Time

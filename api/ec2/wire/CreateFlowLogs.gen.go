@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // CreateFlowLogsInput holds the parameters of CreateFlowLogs.
 type CreateFlowLogsInput struct {
-	ResourceIds              []string
+	ResourceIds              []string `name:"ResourceId"`
 	ResourceType             *string
 	ClientToken              *string
 	DeliverCrossAccountRole  *string
@@ -18,8 +18,8 @@ type CreateFlowLogsInput struct {
 	LogFormat                *string
 	LogGroupName             *string
 	MaxAggregationInterval   *int64
-	TagFieldSpecifications   []TagFieldSpecificationRequest
-	TagSpecifications        []TagSpecification
+	TagFieldSpecifications   []TagFieldSpecificationRequest `name:"TagFieldSpecification"`
+	TagSpecifications        []TagSpecification             `name:"TagSpecification"`
 	TrafficType              *string
 }
 

@@ -8,13 +8,13 @@ import "eucad/api/query"
 type CreateImageInput struct {
 	InstanceId          *string
 	Name                *string
-	BlockDeviceMappings []BlockDeviceMapping
+	BlockDeviceMappings []BlockDeviceMapping `name:"BlockDeviceMapping"`
 	BootModeOverride    *string
 	Description         *string
 	DryRun              *bool
 	NoReboot            *bool
 	SnapshotLocation    *string
-	TagSpecifications   []TagSpecification
+	TagSpecifications   []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

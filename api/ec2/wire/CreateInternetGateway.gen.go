@@ -7,7 +7,7 @@ import "eucad/api/query"
 // CreateInternetGatewayInput holds the parameters of CreateInternetGateway.
 type CreateInternetGatewayInput struct {
 	DryRun            *bool
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

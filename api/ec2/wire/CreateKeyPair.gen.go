@@ -10,7 +10,7 @@ type CreateKeyPairInput struct {
 	DryRun            *bool
 	KeyFormat         *string
 	KeyType           *string
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

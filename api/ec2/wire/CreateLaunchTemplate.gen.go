@@ -11,7 +11,7 @@ type CreateLaunchTemplateInput struct {
 	ClientToken        *string
 	DryRun             *bool
 	Operator           *OperatorRequest
-	TagSpecifications  []TagSpecification
+	TagSpecifications  []TagSpecification `name:"TagSpecification"`
 	VersionDescription *string
 }
 

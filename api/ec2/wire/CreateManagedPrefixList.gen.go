@@ -11,8 +11,8 @@ type CreateManagedPrefixListInput struct {
 	PrefixListName    *string
 	ClientToken       *string
 	DryRun            *bool
-	Entries           []AddPrefixListEntry
-	TagSpecifications []TagSpecification
+	Entries           []AddPrefixListEntry `name:"Entry"`
+	TagSpecifications []TagSpecification   `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -8,16 +8,16 @@ import "eucad/api/query"
 type CreateNatGatewayInput struct {
 	AllocationId                   *string
 	AvailabilityMode               *string
-	AvailabilityZoneAddresses      []AvailabilityZoneAddress
+	AvailabilityZoneAddresses      []AvailabilityZoneAddress `name:"AvailabilityZoneAddress"`
 	ClientToken                    *string
 	ConnectivityType               *string
 	DryRun                         *bool
 	PrivateIpAddress               *string
-	SecondaryAllocationIds         []string
+	SecondaryAllocationIds         []string `name:"SecondaryAllocationId"`
 	SecondaryPrivateIpAddressCount *int64
-	SecondaryPrivateIpAddresses    []string
+	SecondaryPrivateIpAddresses    []string `name:"SecondaryPrivateIpAddress"`
 	SubnetId                       *string
-	TagSpecifications              []TagSpecification
+	TagSpecifications              []TagSpecification `name:"TagSpecification"`
 	VpcId                          *string
 }
 

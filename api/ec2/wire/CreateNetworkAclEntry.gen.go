@@ -13,7 +13,7 @@ type CreateNetworkAclEntryInput struct {
 	RuleNumber    *int64
 	CidrBlock     *string
 	DryRun        *bool
-	IcmpTypeCode  *IcmpTypeCode
+	IcmpTypeCode  *IcmpTypeCode `name:"Icmp"`
 	Ipv6CidrBlock *string
 	PortRange     *PortRange
 }

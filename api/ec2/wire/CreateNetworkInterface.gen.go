@@ -12,19 +12,19 @@ type CreateNetworkInterfaceInput struct {
 	Description                     *string
 	DryRun                          *bool
 	EnablePrimaryIpv6               *bool
-	Groups                          []string
+	Groups                          []string `name:"SecurityGroupId"`
 	InterfaceType                   *string
 	Ipv4PrefixCount                 *int64
-	Ipv4Prefixes                    []Ipv4PrefixSpecificationRequest
+	Ipv4Prefixes                    []Ipv4PrefixSpecificationRequest `name:"Ipv4Prefix"`
 	Ipv6AddressCount                *int64
 	Ipv6Addresses                   []InstanceIpv6Address
 	Ipv6PrefixCount                 *int64
-	Ipv6Prefixes                    []Ipv6PrefixSpecificationRequest
+	Ipv6Prefixes                    []Ipv6PrefixSpecificationRequest `name:"Ipv6Prefix"`
 	Operator                        *OperatorRequest
 	PrivateIpAddress                *string
 	PrivateIpAddresses              []PrivateIpAddressSpecification
 	SecondaryPrivateIpAddressCount  *int64
-	TagSpecifications               []TagSpecification
+	TagSpecifications               []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

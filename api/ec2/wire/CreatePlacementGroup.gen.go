@@ -14,7 +14,7 @@ type CreatePlacementGroupInput struct {
 	PartitionCount    *int64
 	SpreadLevel       *string
 	Strategy          *string
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -12,7 +12,7 @@ type CreateReplaceRootVolumeTaskInput struct {
 	DryRun                   *bool
 	ImageId                  *string
 	SnapshotId               *string
-	TagSpecifications        []TagSpecification
+	TagSpecifications        []TagSpecification `name:"TagSpecification"`
 	VolumeId                 *string
 	VolumeInitializationRate *int64
 }

@@ -9,7 +9,7 @@ type CreateRouteTableInput struct {
 	VpcId             *string
 	ClientToken       *string
 	DryRun            *bool
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -6,10 +6,10 @@ import "eucad/api/query"
 
 // CreateSecurityGroupInput holds the parameters of CreateSecurityGroup.
 type CreateSecurityGroupInput struct {
-	Description       *string
+	Description       *string `name:"GroupDescription"`
 	GroupName         *string
 	DryRun            *bool
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 	VpcId             *string
 }
 

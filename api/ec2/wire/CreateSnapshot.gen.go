@@ -13,7 +13,7 @@ type CreateSnapshotInput struct {
 	DryRun            *bool
 	Location          *string
 	OutpostArn        *string
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

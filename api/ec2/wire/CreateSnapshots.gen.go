@@ -12,7 +12,7 @@ type CreateSnapshotsInput struct {
 	DryRun                *bool
 	Location              *string
 	OutpostArn            *string
-	TagSpecifications     []TagSpecification
+	TagSpecifications     []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

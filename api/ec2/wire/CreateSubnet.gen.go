@@ -18,7 +18,7 @@ type CreateSubnetInput struct {
 	Ipv6Native         *bool
 	Ipv6NetmaskLength  *int64
 	OutpostArn         *string
-	TagSpecifications  []TagSpecification
+	TagSpecifications  []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

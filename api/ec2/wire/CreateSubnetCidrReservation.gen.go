@@ -11,7 +11,7 @@ type CreateSubnetCidrReservationInput struct {
 	SubnetId          *string
 	Description       *string
 	DryRun            *bool
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -6,8 +6,8 @@ import "eucad/api/query"
 
 // CreateTagsInput holds the parameters of CreateTags.
 type CreateTagsInput struct {
-	Resources []string
-	Tags      []Tag
+	Resources []string `name:"ResourceId"`
+	Tags      []Tag    `name:"Tag"`
 	DryRun    *bool
 }
 

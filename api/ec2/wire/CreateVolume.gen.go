@@ -20,7 +20,7 @@ type CreateVolumeInput struct {
 	OutpostArn               *string
 	Size                     *int64
 	SnapshotId               *string
-	TagSpecifications        []TagSpecification
+	TagSpecifications        []TagSpecification `name:"TagSpecification"`
 	Throughput               *int64
 	VolumeInitializationRate *int64
 	VolumeType               *string

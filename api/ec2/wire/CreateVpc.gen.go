@@ -17,7 +17,7 @@ type CreateVpcInput struct {
 	Ipv6IpamPoolId                  *string
 	Ipv6NetmaskLength               *int64
 	Ipv6Pool                        *string
-	TagSpecifications               []TagSpecification
+	TagSpecifications               []TagSpecification `name:"TagSpecification"`
 	VpcEncryptionControl            *VpcEncryptionControlConfiguration
 }
 

@@ -14,14 +14,14 @@ type CreateVpcEndpointInput struct {
 	PolicyDocument           *string
 	PrivateDnsEnabled        *bool
 	ResourceConfigurationArn *string
-	RouteTableIds            []string
-	SecurityGroupIds         []string
+	RouteTableIds            []string `name:"RouteTableId"`
+	SecurityGroupIds         []string `name:"SecurityGroupId"`
 	ServiceName              *string
 	ServiceNetworkArn        *string
 	ServiceRegion            *string
-	SubnetConfigurations     []SubnetConfiguration
-	SubnetIds                []string
-	TagSpecifications        []TagSpecification
+	SubnetConfigurations     []SubnetConfiguration `name:"SubnetConfiguration"`
+	SubnetIds                []string              `name:"SubnetId"`
+	TagSpecifications        []TagSpecification    `name:"TagSpecification"`
 	VpcEndpointType          *string
 }
 

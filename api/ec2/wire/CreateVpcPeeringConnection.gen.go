@@ -11,7 +11,7 @@ type CreateVpcPeeringConnectionInput struct {
 	PeerOwnerId       *string
 	PeerRegion        *string
 	PeerVpcId         *string
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // DeleteFleetsInput holds the parameters of DeleteFleets.
 type DeleteFleetsInput struct {
-	FleetIds           []string
+	FleetIds           []string `name:"FleetId"`
 	TerminateInstances *bool
 	DryRun             *bool
 }

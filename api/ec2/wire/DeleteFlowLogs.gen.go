@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // DeleteFlowLogsInput holds the parameters of DeleteFlowLogs.
 type DeleteFlowLogsInput struct {
-	FlowLogIds []string
+	FlowLogIds []string `name:"FlowLogId"`
 	DryRun     *bool
 }
 

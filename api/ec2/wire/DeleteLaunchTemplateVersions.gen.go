@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // DeleteLaunchTemplateVersionsInput holds the parameters of DeleteLaunchTemplateVersions.
 type DeleteLaunchTemplateVersionsInput struct {
-	Versions           []string
+	Versions           []string `name:"LaunchTemplateVersion"`
 	DryRun             *bool
 	LaunchTemplateId   *string
 	LaunchTemplateName *string

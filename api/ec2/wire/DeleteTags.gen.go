@@ -6,9 +6,9 @@ import "eucad/api/query"
 
 // DeleteTagsInput holds the parameters of DeleteTags.
 type DeleteTagsInput struct {
-	Resources []string
+	Resources []string `name:"ResourceId"`
 	DryRun    *bool
-	Tags      []Tag
+	Tags      []Tag `name:"Tag"`
 }
 
 // DecodeQuery fills v from the parameters below n.

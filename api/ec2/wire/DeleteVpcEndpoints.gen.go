@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // DeleteVpcEndpointsInput holds the parameters of DeleteVpcEndpoints.
 type DeleteVpcEndpointsInput struct {
-	VpcEndpointIds []string
+	VpcEndpointIds []string `name:"VpcEndpointId"`
 	DryRun         *bool
 }
 

@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // DescribeAccountAttributesInput holds the parameters of DescribeAccountAttributes.
 type DescribeAccountAttributesInput struct {
-	AttributeNames []string
+	AttributeNames []string `name:"AttributeName"`
 	DryRun         *bool
 }
 

@@ -6,10 +6,10 @@ import "eucad/api/query"
 
 // DescribeAddressesInput holds the parameters of DescribeAddresses.
 type DescribeAddressesInput struct {
-	AllocationIds []string
+	AllocationIds []string `name:"AllocationId"`
 	DryRun        *bool
-	Filters       []Filter
-	PublicIps     []string
+	Filters       []Filter `name:"Filter"`
+	PublicIps     []string `name:"PublicIp"`
 }
 
 // DecodeQuery fills v from the parameters below n.

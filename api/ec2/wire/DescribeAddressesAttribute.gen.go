@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // DescribeAddressesAttributeInput holds the parameters of DescribeAddressesAttribute.
 type DescribeAddressesAttributeInput struct {
-	AllocationIds []string
+	AllocationIds []string `name:"AllocationId"`
 	Attribute     *string
 	DryRun        *bool
 	MaxResults    *int64

@@ -8,9 +8,9 @@ import "eucad/api/query"
 type DescribeAvailabilityZonesInput struct {
 	AllAvailabilityZones *bool
 	DryRun               *bool
-	Filters              []Filter
-	ZoneIds              []string
-	ZoneNames            []string
+	Filters              []Filter `name:"Filter"`
+	ZoneIds              []string `name:"ZoneId"`
+	ZoneNames            []string `name:"ZoneName"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -6,9 +6,9 @@ import "eucad/api/query"
 
 // DescribeCapacityReservationsInput holds the parameters of DescribeCapacityReservations.
 type DescribeCapacityReservationsInput struct {
-	CapacityReservationIds []string
+	CapacityReservationIds []string `name:"CapacityReservationId"`
 	DryRun                 *bool
-	Filters                []Filter
+	Filters                []Filter `name:"Filter"`
 	MaxResults             *int64
 	NextToken              *string
 }

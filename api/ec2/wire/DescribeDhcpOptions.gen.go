@@ -6,9 +6,9 @@ import "eucad/api/query"
 
 // DescribeDhcpOptionsInput holds the parameters of DescribeDhcpOptions.
 type DescribeDhcpOptionsInput struct {
-	DhcpOptionsIds []string
+	DhcpOptionsIds []string `name:"DhcpOptionsId"`
 	DryRun         *bool
-	Filters        []Filter
+	Filters        []Filter `name:"Filter"`
 	MaxResults     *int64
 	NextToken      *string
 }

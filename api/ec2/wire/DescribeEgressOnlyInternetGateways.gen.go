@@ -7,8 +7,8 @@ import "eucad/api/query"
 // DescribeEgressOnlyInternetGatewaysInput holds the parameters of DescribeEgressOnlyInternetGateways.
 type DescribeEgressOnlyInternetGatewaysInput struct {
 	DryRun                       *bool
-	EgressOnlyInternetGatewayIds []string
-	Filters                      []Filter
+	EgressOnlyInternetGatewayIds []string `name:"EgressOnlyInternetGatewayId"`
+	Filters                      []Filter `name:"Filter"`
 	MaxResults                   *int64
 	NextToken                    *string
 }

@@ -7,8 +7,8 @@ import "eucad/api/query"
 // DescribeExportImageTasksInput holds the parameters of DescribeExportImageTasks.
 type DescribeExportImageTasksInput struct {
 	DryRun             *bool
-	ExportImageTaskIds []string
-	Filters            []Filter
+	ExportImageTaskIds []string `name:"ExportImageTaskId"`
+	Filters            []Filter `name:"Filter"`
 	MaxResults         *int64
 	NextToken          *string
 }

@@ -8,7 +8,7 @@ import "eucad/api/query"
 type DescribeFleetInstancesInput struct {
 	FleetId    *string
 	DryRun     *bool
-	Filters    []Filter
+	Filters    []Filter `name:"Filter"`
 	MaxResults *int64
 	NextToken  *string
 }

@@ -7,8 +7,8 @@ import "eucad/api/query"
 // DescribeFleetsInput holds the parameters of DescribeFleets.
 type DescribeFleetsInput struct {
 	DryRun     *bool
-	Filters    []Filter
-	FleetIds   []string
+	Filters    []Filter `name:"Filter"`
+	FleetIds   []string `name:"FleetId"`
 	MaxResults *int64
 	NextToken  *string
 }

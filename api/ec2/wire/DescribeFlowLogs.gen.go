@@ -8,7 +8,7 @@ import "eucad/api/query"
 type DescribeFlowLogsInput struct {
 	DryRun     *bool
 	Filter     []Filter
-	FlowLogIds []string
+	FlowLogIds []string `name:"FlowLogId"`
 	MaxResults *int64
 	NextToken  *string
 }

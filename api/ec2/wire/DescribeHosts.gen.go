@@ -7,7 +7,7 @@ import "eucad/api/query"
 // DescribeHostsInput holds the parameters of DescribeHosts.
 type DescribeHostsInput struct {
 	Filter     []Filter
-	HostIds    []string
+	HostIds    []string `name:"HostId"`
 	MaxResults *int64
 	NextToken  *string
 }

@@ -6,8 +6,8 @@ import "eucad/api/query"
 
 // DescribeIamInstanceProfileAssociationsInput holds the parameters of DescribeIamInstanceProfileAssociations.
 type DescribeIamInstanceProfileAssociationsInput struct {
-	AssociationIds []string
-	Filters        []Filter
+	AssociationIds []string `name:"AssociationId"`
+	Filters        []Filter `name:"Filter"`
 	MaxResults     *int64
 	NextToken      *string
 }

@@ -7,14 +7,14 @@ import "eucad/api/query"
 // DescribeImagesInput holds the parameters of DescribeImages.
 type DescribeImagesInput struct {
 	DryRun            *bool
-	ExecutableUsers   []string
-	Filters           []Filter
-	ImageIds          []string
+	ExecutableUsers   []string `name:"ExecutableBy"`
+	Filters           []Filter `name:"Filter"`
+	ImageIds          []string `name:"ImageId"`
 	IncludeDeprecated *bool
 	IncludeDisabled   *bool
 	MaxResults        *int64
 	NextToken         *string
-	Owners            []string
+	Owners            []string `name:"Owner"`
 }
 
 // DecodeQuery fills v from the parameters below n.

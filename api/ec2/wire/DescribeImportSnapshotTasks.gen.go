@@ -8,7 +8,7 @@ import "eucad/api/query"
 type DescribeImportSnapshotTasksInput struct {
 	DryRun        *bool
 	Filters       []Filter
-	ImportTaskIds []string
+	ImportTaskIds []string `name:"ImportTaskId"`
 	MaxResults    *int64
 	NextToken     *string
 }

@@ -7,8 +7,8 @@ import "eucad/api/query"
 // DescribeInstanceCreditSpecificationsInput holds the parameters of DescribeInstanceCreditSpecifications.
 type DescribeInstanceCreditSpecificationsInput struct {
 	DryRun      *bool
-	Filters     []Filter
-	InstanceIds []string
+	Filters     []Filter `name:"Filter"`
+	InstanceIds []string `name:"InstanceId"`
 	MaxResults  *int64
 	NextToken   *string
 }

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeInstanceStatusInput holds the parameters of DescribeInstanceStatus.
 type DescribeInstanceStatusInput struct {
 	DryRun                  *bool
-	Filters                 []Filter
+	Filters                 []Filter `name:"Filter"`
 	IncludeAllInstances     *bool
 	IncludeManagedResources *bool
-	InstanceIds             []string
+	InstanceIds             []string `name:"InstanceId"`
 	MaxResults              *int64
 	NextToken               *string
 }

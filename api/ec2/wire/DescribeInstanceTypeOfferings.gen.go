@@ -7,7 +7,7 @@ import "eucad/api/query"
 // DescribeInstanceTypeOfferingsInput holds the parameters of DescribeInstanceTypeOfferings.
 type DescribeInstanceTypeOfferingsInput struct {
 	DryRun       *bool
-	Filters      []Filter
+	Filters      []Filter `name:"Filter"`
 	LocationType *string
 	MaxResults   *int64
 	NextToken    *string

@@ -7,9 +7,9 @@ import "eucad/api/query"
 // DescribeInstanceTypesInput holds the parameters of DescribeInstanceTypes.
 type DescribeInstanceTypesInput struct {
 	DryRun                     *bool
-	Filters                    []Filter
+	Filters                    []Filter `name:"Filter"`
 	IncludeUnsupportedInRegion *bool
-	InstanceTypes              []string
+	InstanceTypes              []string `name:"InstanceType"`
 	MaxResults                 *int64
 	NextToken                  *string
 }

@@ -7,9 +7,9 @@ import "eucad/api/query"
 // DescribeInstancesInput holds the parameters of DescribeInstances.
 type DescribeInstancesInput struct {
 	DryRun                  *bool
-	Filters                 []Filter
+	Filters                 []Filter `name:"Filter"`
 	IncludeManagedResources *bool
-	InstanceIds             []string
+	InstanceIds             []string `name:"InstanceId"`
 	MaxResults              *int64
 	NextToken               *string
 }

@@ -7,8 +7,8 @@ import "eucad/api/query"
 // DescribeInternetGatewaysInput holds the parameters of DescribeInternetGateways.
 type DescribeInternetGatewaysInput struct {
 	DryRun             *bool
-	Filters            []Filter
-	InternetGatewayIds []string
+	Filters            []Filter `name:"Filter"`
+	InternetGatewayIds []string `name:"InternetGatewayId"`
 	MaxResults         *int64
 	NextToken          *string
 }

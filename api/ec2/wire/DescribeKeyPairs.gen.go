@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeKeyPairsInput holds the parameters of DescribeKeyPairs.
 type DescribeKeyPairsInput struct {
 	DryRun           *bool
-	Filters          []Filter
+	Filters          []Filter `name:"Filter"`
 	IncludePublicKey *bool
-	KeyNames         []string
-	KeyPairIds       []string
+	KeyNames         []string `name:"KeyName"`
+	KeyPairIds       []string `name:"KeyPairId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

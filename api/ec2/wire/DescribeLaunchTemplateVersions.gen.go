@@ -7,7 +7,7 @@ import "eucad/api/query"
 // DescribeLaunchTemplateVersionsInput holds the parameters of DescribeLaunchTemplateVersions.
 type DescribeLaunchTemplateVersionsInput struct {
 	DryRun                  *bool
-	Filters                 []Filter
+	Filters                 []Filter `name:"Filter"`
 	IncludeManagedResources *bool
 	LaunchTemplateId        *string
 	LaunchTemplateName      *string
@@ -16,7 +16,7 @@ type DescribeLaunchTemplateVersionsInput struct {
 	MinVersion              *string
 	NextToken               *string
 	ResolveAlias            *bool
-	Versions                []string
+	Versions                []string `name:"LaunchTemplateVersion"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeLaunchTemplatesInput holds the parameters of DescribeLaunchTemplates.
 type DescribeLaunchTemplatesInput struct {
 	DryRun                  *bool
-	Filters                 []Filter
+	Filters                 []Filter `name:"Filter"`
 	IncludeManagedResources *bool
-	LaunchTemplateIds       []string
-	LaunchTemplateNames     []string
+	LaunchTemplateIds       []string `name:"LaunchTemplateId"`
+	LaunchTemplateNames     []string `name:"LaunchTemplateName"`
 	MaxResults              *int64
 	NextToken               *string
 }

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeManagedPrefixListsInput holds the parameters of DescribeManagedPrefixLists.
 type DescribeManagedPrefixListsInput struct {
 	DryRun        *bool
-	Filters       []Filter
+	Filters       []Filter `name:"Filter"`
 	MaxResults    *int64
 	NextToken     *string
-	PrefixListIds []string
+	PrefixListIds []string `name:"PrefixListId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

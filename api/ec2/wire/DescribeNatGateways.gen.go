@@ -9,7 +9,7 @@ type DescribeNatGatewaysInput struct {
 	DryRun        *bool
 	Filter        []Filter
 	MaxResults    *int64
-	NatGatewayIds []string
+	NatGatewayIds []string `name:"NatGatewayId"`
 	NextToken     *string
 }
 

@@ -7,9 +7,9 @@ import "eucad/api/query"
 // DescribeNetworkAclsInput holds the parameters of DescribeNetworkAcls.
 type DescribeNetworkAclsInput struct {
 	DryRun        *bool
-	Filters       []Filter
+	Filters       []Filter `name:"Filter"`
 	MaxResults    *int64
-	NetworkAclIds []string
+	NetworkAclIds []string `name:"NetworkAclId"`
 	NextToken     *string
 }
 

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeNetworkInterfacesInput holds the parameters of DescribeNetworkInterfaces.
 type DescribeNetworkInterfacesInput struct {
 	DryRun                  *bool
-	Filters                 []Filter
+	Filters                 []Filter `name:"Filter"`
 	IncludeManagedResources *bool
 	MaxResults              *int64
-	NetworkInterfaceIds     []string
+	NetworkInterfaceIds     []string `name:"NetworkInterfaceId"`
 	NextToken               *string
 }
 

@@ -7,9 +7,9 @@ import "eucad/api/query"
 // DescribePlacementGroupsInput holds the parameters of DescribePlacementGroups.
 type DescribePlacementGroupsInput struct {
 	DryRun     *bool
-	Filters    []Filter
-	GroupIds   []string
-	GroupNames []string
+	Filters    []Filter `name:"Filter"`
+	GroupIds   []string `name:"GroupId"`
+	GroupNames []string `name:"GroupName"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribePrefixListsInput holds the parameters of DescribePrefixLists.
 type DescribePrefixListsInput struct {
 	DryRun        *bool
-	Filters       []Filter
+	Filters       []Filter `name:"Filter"`
 	MaxResults    *int64
 	NextToken     *string
-	PrefixListIds []string
+	PrefixListIds []string `name:"PrefixListId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

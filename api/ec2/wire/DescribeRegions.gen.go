@@ -8,8 +8,8 @@ import "eucad/api/query"
 type DescribeRegionsInput struct {
 	AllRegions  *bool
 	DryRun      *bool
-	Filters     []Filter
-	RegionNames []string
+	Filters     []Filter `name:"Filter"`
+	RegionNames []string `name:"RegionName"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeReplaceRootVolumeTasksInput holds the parameters of DescribeReplaceRootVolumeTasks.
 type DescribeReplaceRootVolumeTasksInput struct {
 	DryRun                   *bool
-	Filters                  []Filter
+	Filters                  []Filter `name:"Filter"`
 	MaxResults               *int64
 	NextToken                *string
-	ReplaceRootVolumeTaskIds []string
+	ReplaceRootVolumeTaskIds []string `name:"ReplaceRootVolumeTaskId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

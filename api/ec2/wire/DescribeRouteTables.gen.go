@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeRouteTablesInput holds the parameters of DescribeRouteTables.
 type DescribeRouteTablesInput struct {
 	DryRun        *bool
-	Filters       []Filter
+	Filters       []Filter `name:"Filter"`
 	MaxResults    *int64
 	NextToken     *string
-	RouteTableIds []string
+	RouteTableIds []string `name:"RouteTableId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeSecurityGroupRulesInput holds the parameters of DescribeSecurityGroupRules.
 type DescribeSecurityGroupRulesInput struct {
 	DryRun               *bool
-	Filters              []Filter
+	Filters              []Filter `name:"Filter"`
 	MaxResults           *int64
 	NextToken            *string
-	SecurityGroupRuleIds []string
+	SecurityGroupRuleIds []string `name:"SecurityGroupRuleId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

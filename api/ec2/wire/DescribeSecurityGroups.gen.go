@@ -7,9 +7,9 @@ import "eucad/api/query"
 // DescribeSecurityGroupsInput holds the parameters of DescribeSecurityGroups.
 type DescribeSecurityGroupsInput struct {
 	DryRun     *bool
-	Filters    []Filter
-	GroupIds   []string
-	GroupNames []string
+	Filters    []Filter `name:"Filter"`
+	GroupIds   []string `name:"GroupId"`
+	GroupNames []string `name:"GroupName"`
 	MaxResults *int64
 	NextToken  *string
 }

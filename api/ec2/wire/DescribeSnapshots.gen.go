@@ -7,12 +7,12 @@ import "eucad/api/query"
 // DescribeSnapshotsInput holds the parameters of DescribeSnapshots.
 type DescribeSnapshotsInput struct {
 	DryRun              *bool
-	Filters             []Filter
+	Filters             []Filter `name:"Filter"`
 	MaxResults          *int64
 	NextToken           *string
-	OwnerIds            []string
-	RestorableByUserIds []string
-	SnapshotIds         []string
+	OwnerIds            []string `name:"Owner"`
+	RestorableByUserIds []string `name:"RestorableBy"`
+	SnapshotIds         []string `name:"SnapshotId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeSpotInstanceRequestsInput holds the parameters of DescribeSpotInstanceRequests.
 type DescribeSpotInstanceRequestsInput struct {
 	DryRun                 *bool
-	Filters                []Filter
+	Filters                []Filter `name:"Filter"`
 	MaxResults             *int64
 	NextToken              *string
-	SpotInstanceRequestIds []string
+	SpotInstanceRequestIds []string `name:"SpotInstanceRequestId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

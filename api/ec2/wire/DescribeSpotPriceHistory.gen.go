@@ -12,11 +12,11 @@ type DescribeSpotPriceHistoryInput struct {
 	AvailabilityZoneId  *string
 	DryRun              *bool
 	EndTime             *time.Time
-	Filters             []Filter
-	InstanceTypes       []string
+	Filters             []Filter `name:"Filter"`
+	InstanceTypes       []string `name:"InstanceType"`
 	MaxResults          *int64
 	NextToken           *string
-	ProductDescriptions []string
+	ProductDescriptions []string `name:"ProductDescription"`
 	StartTime           *time.Time
 }
 

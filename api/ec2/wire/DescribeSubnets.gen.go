@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeSubnetsInput holds the parameters of DescribeSubnets.
 type DescribeSubnetsInput struct {
 	DryRun     *bool
-	Filters    []Filter
+	Filters    []Filter `name:"Filter"`
 	MaxResults *int64
 	NextToken  *string
-	SubnetIds  []string
+	SubnetIds  []string `name:"SubnetId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

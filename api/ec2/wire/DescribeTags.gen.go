@@ -7,7 +7,7 @@ import "eucad/api/query"
 // DescribeTagsInput holds the parameters of DescribeTags.
 type DescribeTagsInput struct {
 	DryRun     *bool
-	Filters    []Filter
+	Filters    []Filter `name:"Filter"`
 	MaxResults *int64
 	NextToken  *string
 }

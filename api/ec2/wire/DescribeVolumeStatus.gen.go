@@ -7,11 +7,11 @@ import "eucad/api/query"
 // DescribeVolumeStatusInput holds the parameters of DescribeVolumeStatus.
 type DescribeVolumeStatusInput struct {
 	DryRun                  *bool
-	Filters                 []Filter
+	Filters                 []Filter `name:"Filter"`
 	IncludeManagedResources *bool
 	MaxResults              *int64
 	NextToken               *string
-	VolumeIds               []string
+	VolumeIds               []string `name:"VolumeId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -7,11 +7,11 @@ import "eucad/api/query"
 // DescribeVolumesModificationsInput holds the parameters of DescribeVolumesModifications.
 type DescribeVolumesModificationsInput struct {
 	DryRun                  *bool
-	Filters                 []Filter
+	Filters                 []Filter `name:"Filter"`
 	IncludeManagedResources *bool
 	MaxResults              *int64
 	NextToken               *string
-	VolumeIds               []string
+	VolumeIds               []string `name:"VolumeId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -7,8 +7,8 @@ import "eucad/api/query"
 // DescribeVpcClassicLinkInput holds the parameters of DescribeVpcClassicLink.
 type DescribeVpcClassicLinkInput struct {
 	DryRun  *bool
-	Filters []Filter
-	VpcIds  []string
+	Filters []Filter `name:"Filter"`
+	VpcIds  []string `name:"VpcId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

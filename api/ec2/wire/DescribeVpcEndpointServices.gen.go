@@ -7,11 +7,11 @@ import "eucad/api/query"
 // DescribeVpcEndpointServicesInput holds the parameters of DescribeVpcEndpointServices.
 type DescribeVpcEndpointServicesInput struct {
 	DryRun         *bool
-	Filters        []Filter
+	Filters        []Filter `name:"Filter"`
 	MaxResults     *int64
 	NextToken      *string
-	ServiceNames   []string
-	ServiceRegions []string
+	ServiceNames   []string `name:"ServiceName"`
+	ServiceRegions []string `name:"ServiceRegion"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeVpcEndpointsInput holds the parameters of DescribeVpcEndpoints.
 type DescribeVpcEndpointsInput struct {
 	DryRun         *bool
-	Filters        []Filter
+	Filters        []Filter `name:"Filter"`
 	MaxResults     *int64
 	NextToken      *string
-	VpcEndpointIds []string
+	VpcEndpointIds []string `name:"VpcEndpointId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeVpcPeeringConnectionsInput holds the parameters of DescribeVpcPeeringConnections.
 type DescribeVpcPeeringConnectionsInput struct {
 	DryRun                  *bool
-	Filters                 []Filter
+	Filters                 []Filter `name:"Filter"`
 	MaxResults              *int64
 	NextToken               *string
-	VpcPeeringConnectionIds []string
+	VpcPeeringConnectionIds []string `name:"VpcPeeringConnectionId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

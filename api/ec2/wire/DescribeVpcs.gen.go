@@ -7,10 +7,10 @@ import "eucad/api/query"
 // DescribeVpcsInput holds the parameters of DescribeVpcs.
 type DescribeVpcsInput struct {
 	DryRun     *bool
-	Filters    []Filter
+	Filters    []Filter `name:"Filter"`
 	MaxResults *int64
 	NextToken  *string
-	VpcIds     []string
+	VpcIds     []string `name:"VpcId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

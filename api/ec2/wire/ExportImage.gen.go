@@ -13,7 +13,7 @@ type ExportImageInput struct {
 	Description       *string
 	DryRun            *bool
 	RoleName          *string
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -11,7 +11,7 @@ type ImportImageInput struct {
 	ClientData            *ClientData
 	ClientToken           *string
 	Description           *string
-	DiskContainers        []ImageDiskContainer
+	DiskContainers        []ImageDiskContainer `name:"DiskContainer"`
 	DryRun                *bool
 	Encrypted             *bool
 	Hypervisor            *string
@@ -20,7 +20,7 @@ type ImportImageInput struct {
 	LicenseType           *string
 	Platform              *string
 	RoleName              *string
-	TagSpecifications     []TagSpecification
+	TagSpecifications     []TagSpecification `name:"TagSpecification"`
 	UsageOperation        *string
 }
 

@@ -9,7 +9,7 @@ type ImportKeyPairInput struct {
 	KeyName           *string
 	PublicKeyMaterial []byte
 	DryRun            *bool
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

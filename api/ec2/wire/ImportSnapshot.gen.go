@@ -14,7 +14,7 @@ type ImportSnapshotInput struct {
 	Encrypted         *bool
 	KmsKeyId          *string
 	RoleName          *string
-	TagSpecifications []TagSpecification
+	TagSpecifications []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -9,7 +9,7 @@ type ListSnapshotsInRecycleBinInput struct {
 	DryRun      *bool
 	MaxResults  *int64
 	NextToken   *string
-	SnapshotIds []string
+	SnapshotIds []string `name:"SnapshotId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

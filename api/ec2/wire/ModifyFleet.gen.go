@@ -10,7 +10,7 @@ type ModifyFleetInput struct {
 	Context                         *string
 	DryRun                          *bool
 	ExcessCapacityTerminationPolicy *string
-	LaunchTemplateConfigs           []FleetLaunchTemplateConfigRequest
+	LaunchTemplateConfigs           []FleetLaunchTemplateConfigRequest `name:"LaunchTemplateConfig"`
 	TargetCapacitySpecification     *TargetCapacitySpecificationRequest
 }
 

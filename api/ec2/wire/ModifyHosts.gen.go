@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // ModifyHostsInput holds the parameters of ModifyHosts.
 type ModifyHostsInput struct {
-	HostIds         []string
+	HostIds         []string `name:"HostId"`
 	AutoPlacement   *string
 	HostMaintenance *string
 	HostRecovery    *string

@@ -13,11 +13,11 @@ type ModifyImageAttributeInput struct {
 	ImdsSupport            *AttributeValue
 	LaunchPermission       *LaunchPermissionModifications
 	OperationType          *string
-	OrganizationArns       []string
-	OrganizationalUnitArns []string
-	ProductCodes           []string
-	UserGroups             []string
-	UserIds                []string
+	OrganizationArns       []string `name:"OrganizationArn"`
+	OrganizationalUnitArns []string `name:"OrganizationalUnitArn"`
+	ProductCodes           []string `name:"ProductCode"`
+	UserGroups             []string `name:"UserGroup"`
+	UserIds                []string `name:"UserId"`
 	Value                  *string
 }
 

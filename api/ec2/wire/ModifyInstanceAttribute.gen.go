@@ -8,14 +8,14 @@ import "eucad/api/query"
 type ModifyInstanceAttributeInput struct {
 	InstanceId                        *string
 	Attribute                         *string
-	BlockDeviceMappings               []InstanceBlockDeviceMappingSpecification
+	BlockDeviceMappings               []InstanceBlockDeviceMappingSpecification `name:"BlockDeviceMapping"`
 	DisableApiStop                    *AttributeBooleanValue
 	DisableApiTermination             *AttributeBooleanValue
 	DryRun                            *bool
 	EbsOptimized                      *AttributeBooleanValue
 	EnaSupport                        *AttributeBooleanValue
 	EnclaveOptions                    *EnclaveOptionsRequest
-	Groups                            []string
+	Groups                            []string `name:"GroupId"`
 	InstanceInitiatedShutdownBehavior *AttributeValue
 	InstanceType                      *AttributeValue
 	Kernel                            *AttributeValue

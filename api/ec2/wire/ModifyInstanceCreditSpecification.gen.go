@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // ModifyInstanceCreditSpecificationInput holds the parameters of ModifyInstanceCreditSpecification.
 type ModifyInstanceCreditSpecificationInput struct {
-	InstanceCreditSpecifications []InstanceCreditSpecificationRequest
+	InstanceCreditSpecifications []InstanceCreditSpecificationRequest `name:"InstanceCreditSpecification"`
 	ClientToken                  *string
 	DryRun                       *bool
 }

@@ -7,7 +7,7 @@ import "eucad/api/query"
 // ModifyLaunchTemplateInput holds the parameters of ModifyLaunchTemplate.
 type ModifyLaunchTemplateInput struct {
 	ClientToken        *string
-	DefaultVersion     *string
+	DefaultVersion     *string `name:"SetDefaultVersion"`
 	DryRun             *bool
 	LaunchTemplateId   *string
 	LaunchTemplateName *string

@@ -7,13 +7,13 @@ import "eucad/api/query"
 // ModifyManagedPrefixListInput holds the parameters of ModifyManagedPrefixList.
 type ModifyManagedPrefixListInput struct {
 	PrefixListId                      *string
-	AddEntries                        []AddPrefixListEntry
+	AddEntries                        []AddPrefixListEntry `name:"AddEntry"`
 	CurrentVersion                    *int64
 	DryRun                            *bool
 	IpamPrefixListResolverSyncEnabled *bool
 	MaxEntries                        *int64
 	PrefixListName                    *string
-	RemoveEntries                     []RemovePrefixListEntry
+	RemoveEntries                     []RemovePrefixListEntry `name:"RemoveEntry"`
 }
 
 // DecodeQuery fills v from the parameters below n.

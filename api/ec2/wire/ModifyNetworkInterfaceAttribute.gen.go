@@ -8,14 +8,14 @@ import "eucad/api/query"
 type ModifyNetworkInterfaceAttributeInput struct {
 	NetworkInterfaceId              *string
 	AssociatePublicIpAddress        *bool
-	AssociatedSubnetIds             []string
+	AssociatedSubnetIds             []string `name:"AssociatedSubnetId"`
 	Attachment                      *NetworkInterfaceAttachmentChanges
 	ConnectionTrackingSpecification *ConnectionTrackingSpecificationRequest
 	Description                     *AttributeValue
 	DryRun                          *bool
 	EnaSrdSpecification             *EnaSrdSpecification
 	EnablePrimaryIpv6               *bool
-	Groups                          []string
+	Groups                          []string `name:"SecurityGroupId"`
 	SourceDestCheck                 *AttributeBooleanValue
 }
 

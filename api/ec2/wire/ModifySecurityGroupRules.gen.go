@@ -7,7 +7,7 @@ import "eucad/api/query"
 // ModifySecurityGroupRulesInput holds the parameters of ModifySecurityGroupRules.
 type ModifySecurityGroupRulesInput struct {
 	GroupId            *string
-	SecurityGroupRules []SecurityGroupRuleUpdate
+	SecurityGroupRules []SecurityGroupRuleUpdate `name:"SecurityGroupRule"`
 	DryRun             *bool
 }
 

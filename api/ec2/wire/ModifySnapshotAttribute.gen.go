@@ -10,9 +10,9 @@ type ModifySnapshotAttributeInput struct {
 	Attribute              *string
 	CreateVolumePermission *CreateVolumePermissionModifications
 	DryRun                 *bool
-	GroupNames             []string
+	GroupNames             []string `name:"UserGroup"`
 	OperationType          *string
-	UserIds                []string
+	UserIds                []string `name:"UserId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

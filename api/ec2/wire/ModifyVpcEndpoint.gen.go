@@ -7,19 +7,19 @@ import "eucad/api/query"
 // ModifyVpcEndpointInput holds the parameters of ModifyVpcEndpoint.
 type ModifyVpcEndpointInput struct {
 	VpcEndpointId          *string
-	AddRouteTableIds       []string
-	AddSecurityGroupIds    []string
-	AddSubnetIds           []string
+	AddRouteTableIds       []string `name:"AddRouteTableId"`
+	AddSecurityGroupIds    []string `name:"AddSecurityGroupId"`
+	AddSubnetIds           []string `name:"AddSubnetId"`
 	DnsOptions             *DnsOptionsSpecification
 	DryRun                 *bool
 	IpAddressType          *string
 	PolicyDocument         *string
 	PrivateDnsEnabled      *bool
-	RemoveRouteTableIds    []string
-	RemoveSecurityGroupIds []string
-	RemoveSubnetIds        []string
+	RemoveRouteTableIds    []string `name:"RemoveRouteTableId"`
+	RemoveSecurityGroupIds []string `name:"RemoveSecurityGroupId"`
+	RemoveSubnetIds        []string `name:"RemoveSubnetId"`
 	ResetPolicy            *bool
-	SubnetConfigurations   []SubnetConfiguration
+	SubnetConfigurations   []SubnetConfiguration `name:"SubnetConfiguration"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // MonitorInstancesInput holds the parameters of MonitorInstances.
 type MonitorInstancesInput struct {
-	InstanceIds []string
+	InstanceIds []string `name:"InstanceId"`
 	DryRun      *bool
 }
 

@@ -9,7 +9,7 @@ type PurchaseCapacityBlockInput struct {
 	CapacityBlockOfferingId *string
 	InstancePlatform        *string
 	DryRun                  *bool
-	TagSpecifications       []TagSpecification
+	TagSpecifications       []TagSpecification `name:"TagSpecification"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // RebootInstancesInput holds the parameters of RebootInstances.
 type RebootInstancesInput struct {
-	InstanceIds []string
+	InstanceIds []string `name:"InstanceId"`
 	DryRun      *bool
 }
 

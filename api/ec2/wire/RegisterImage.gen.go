@@ -8,8 +8,8 @@ import "eucad/api/query"
 type RegisterImageInput struct {
 	Name                *string
 	Architecture        *string
-	BillingProducts     []string
-	BlockDeviceMappings []BlockDeviceMapping
+	BillingProducts     []string             `name:"BillingProduct"`
+	BlockDeviceMappings []BlockDeviceMapping `name:"BlockDeviceMapping"`
 	BootMode            *string
 	Description         *string
 	DryRun              *bool
@@ -20,7 +20,7 @@ type RegisterImageInput struct {
 	RamdiskId           *string
 	RootDeviceName      *string
 	SriovNetSupport     *string
-	TagSpecifications   []TagSpecification
+	TagSpecifications   []TagSpecification `name:"TagSpecification"`
 	TpmSupport          *string
 	UefiData            *string
 	VirtualizationType  *string

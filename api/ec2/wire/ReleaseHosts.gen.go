@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // ReleaseHostsInput holds the parameters of ReleaseHosts.
 type ReleaseHostsInput struct {
-	HostIds []string
+	HostIds []string `name:"HostId"`
 }
 
 // DecodeQuery fills v from the parameters below n.

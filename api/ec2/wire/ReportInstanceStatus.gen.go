@@ -8,8 +8,8 @@ import "eucad/api/query"
 
 // ReportInstanceStatusInput holds the parameters of ReportInstanceStatus.
 type ReportInstanceStatusInput struct {
-	Instances   []string
-	ReasonCodes []string
+	Instances   []string `name:"InstanceId"`
+	ReasonCodes []string `name:"ReasonCode"`
 	Status      *string
 	Description *string
 	DryRun      *bool

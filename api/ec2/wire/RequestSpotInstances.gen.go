@@ -17,7 +17,7 @@ type RequestSpotInstancesInput struct {
 	LaunchGroup                  *string
 	LaunchSpecification          *RequestSpotLaunchSpecification
 	SpotPrice                    *string
-	TagSpecifications            []TagSpecification
+	TagSpecifications            []TagSpecification `name:"TagSpecification"`
 	Type                         *string
 	ValidFrom                    *time.Time
 	ValidUntil                   *time.Time

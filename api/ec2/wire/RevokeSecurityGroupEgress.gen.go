@@ -12,7 +12,7 @@ type RevokeSecurityGroupEgressInput struct {
 	FromPort                   *int64
 	IpPermissions              []IpPermission
 	IpProtocol                 *string
-	SecurityGroupRuleIds       []string
+	SecurityGroupRuleIds       []string `name:"SecurityGroupRuleId"`
 	SourceSecurityGroupName    *string
 	SourceSecurityGroupOwnerId *string
 	ToPort                     *int64

@@ -13,7 +13,7 @@ type RevokeSecurityGroupIngressInput struct {
 	GroupName                  *string
 	IpPermissions              []IpPermission
 	IpProtocol                 *string
-	SecurityGroupRuleIds       []string
+	SecurityGroupRuleIds       []string `name:"SecurityGroupRuleId"`
 	SourceSecurityGroupName    *string
 	SourceSecurityGroupOwnerId *string
 	ToPort                     *int64

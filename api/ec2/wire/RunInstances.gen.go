@@ -9,7 +9,7 @@ type RunInstancesInput struct {
 	MaxCount                          *int64
 	MinCount                          *int64
 	AdditionalInfo                    *string
-	BlockDeviceMappings               []BlockDeviceMapping
+	BlockDeviceMappings               []BlockDeviceMapping `name:"BlockDeviceMapping"`
 	CapacityReservationSpecification  *CapacityReservationSpecification
 	ClientToken                       *string
 	CpuOptions                        *CpuOptionsRequest
@@ -19,7 +19,7 @@ type RunInstancesInput struct {
 	DryRun                            *bool
 	EbsOptimized                      *bool
 	ElasticGpuSpecification           []ElasticGpuSpecification
-	ElasticInferenceAccelerators      []ElasticInferenceAccelerator
+	ElasticInferenceAccelerators      []ElasticInferenceAccelerator `name:"ElasticInferenceAccelerator"`
 	EnablePrimaryIpv6                 *bool
 	EnclaveOptions                    *EnclaveOptionsRequest
 	HibernationOptions                *HibernationOptionsRequest
@@ -29,26 +29,26 @@ type RunInstancesInput struct {
 	InstanceMarketOptions             *InstanceMarketOptionsRequest
 	InstanceType                      *string
 	Ipv6AddressCount                  *int64
-	Ipv6Addresses                     []InstanceIpv6Address
+	Ipv6Addresses                     []InstanceIpv6Address `name:"Ipv6Address"`
 	KernelId                          *string
 	KeyName                           *string
 	LaunchTemplate                    *LaunchTemplateSpecification
-	LicenseSpecifications             []LicenseConfigurationRequest
+	LicenseSpecifications             []LicenseConfigurationRequest `name:"LicenseSpecification"`
 	MaintenanceOptions                *InstanceMaintenanceOptionsRequest
 	MetadataOptions                   *InstanceMetadataOptionsRequest
 	Monitoring                        *RunInstancesMonitoringEnabled
-	NetworkInterfaces                 []InstanceNetworkInterfaceSpecification
+	NetworkInterfaces                 []InstanceNetworkInterfaceSpecification `name:"NetworkInterface"`
 	NetworkPerformanceOptions         *InstanceNetworkPerformanceOptionsRequest
 	Operator                          *OperatorRequest
 	Placement                         *Placement
 	PrivateDnsNameOptions             *PrivateDnsNameOptionsRequest
 	PrivateIpAddress                  *string
 	RamdiskId                         *string
-	SecondaryInterfaces               []InstanceSecondaryInterfaceSpecificationRequest
-	SecurityGroupIds                  []string
-	SecurityGroups                    []string
+	SecondaryInterfaces               []InstanceSecondaryInterfaceSpecificationRequest `name:"SecondaryInterface"`
+	SecurityGroupIds                  []string                                         `name:"SecurityGroupId"`
+	SecurityGroups                    []string                                         `name:"SecurityGroup"`
 	SubnetId                          *string
-	TagSpecifications                 []TagSpecification
+	TagSpecifications                 []TagSpecification `name:"TagSpecification"`
 	UserData                          *string
 }
 

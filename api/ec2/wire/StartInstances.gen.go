@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // StartInstancesInput holds the parameters of StartInstances.
 type StartInstancesInput struct {
-	InstanceIds    []string
+	InstanceIds    []string `name:"InstanceId"`
 	AdditionalInfo *string
 	DryRun         *bool
 }

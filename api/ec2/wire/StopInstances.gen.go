@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // StopInstancesInput holds the parameters of StopInstances.
 type StopInstancesInput struct {
-	InstanceIds    []string
+	InstanceIds    []string `name:"InstanceId"`
 	DryRun         *bool
 	Force          *bool
 	Hibernate      *bool

@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // TerminateInstancesInput holds the parameters of TerminateInstances.
 type TerminateInstancesInput struct {
-	InstanceIds    []string
+	InstanceIds    []string `name:"InstanceId"`
 	DryRun         *bool
 	Force          *bool
 	SkipOsShutdown *bool

@@ -8,7 +8,7 @@ import "eucad/api/query"
 type UnassignIpv6AddressesInput struct {
 	NetworkInterfaceId *string
 	Ipv6Addresses      []string
-	Ipv6Prefixes       []string
+	Ipv6Prefixes       []string `name:"Ipv6Prefix"`
 }
 
 // DecodeQuery fills v from the parameters below n.

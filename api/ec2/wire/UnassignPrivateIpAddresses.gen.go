@@ -7,8 +7,8 @@ import "eucad/api/query"
 // UnassignPrivateIpAddressesInput holds the parameters of UnassignPrivateIpAddresses.
 type UnassignPrivateIpAddressesInput struct {
 	NetworkInterfaceId *string
-	Ipv4Prefixes       []string
-	PrivateIpAddresses []string
+	Ipv4Prefixes       []string `name:"Ipv4Prefix"`
+	PrivateIpAddresses []string `name:"PrivateIpAddress"`
 }
 
 // DecodeQuery fills v from the parameters below n.

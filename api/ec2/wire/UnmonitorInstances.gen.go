@@ -6,7 +6,7 @@ import "eucad/api/query"
 
 // UnmonitorInstancesInput holds the parameters of UnmonitorInstances.
 type UnmonitorInstancesInput struct {
-	InstanceIds []string
+	InstanceIds []string `name:"InstanceId"`
 	DryRun      *bool
 }
 

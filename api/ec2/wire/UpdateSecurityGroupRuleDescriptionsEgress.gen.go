@@ -10,7 +10,7 @@ type UpdateSecurityGroupRuleDescriptionsEgressInput struct {
 	GroupId                       *string
 	GroupName                     *string
 	IpPermissions                 []IpPermission
-	SecurityGroupRuleDescriptions []SecurityGroupRuleDescription
+	SecurityGroupRuleDescriptions []SecurityGroupRuleDescription `name:"SecurityGroupRuleDescription"`
 }
 
 // DecodeQuery fills v from the parameters below n.

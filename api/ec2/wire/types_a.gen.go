@@ -395,7 +395,7 @@ func (v *AvailabilityZone) AppendXML(b []byte) []byte {
 
 // AvailabilityZoneAddress is AWS's type of that name.
 type AvailabilityZoneAddress struct {
-	AllocationIds      []string
+	AllocationIds      []string `name:"AllocationId"`
 	AvailabilityZone   *string
 	AvailabilityZoneId *string
 }

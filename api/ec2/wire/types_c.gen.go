@@ -582,7 +582,7 @@ func (v *CpuPerformanceFactor) AppendXML(b []byte) []byte {
 
 // CpuPerformanceFactorRequest is AWS's type of that name.
 type CpuPerformanceFactorRequest struct {
-	References []PerformanceFactorReferenceRequest
+	References []PerformanceFactorReferenceRequest `name:"Reference"`
 }
 
 // DecodeQuery fills v from the parameters below n.

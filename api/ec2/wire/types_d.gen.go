@@ -323,7 +323,7 @@ type DnsOptionsSpecification struct {
 	DnsRecordIpType                          *string
 	PrivateDnsOnlyForInboundResolverEndpoint *bool
 	PrivateDnsPreference                     *string
-	PrivateDnsSpecifiedDomains               []string
+	PrivateDnsSpecifiedDomains               []string `name:"PrivateDnsSpecifiedDomain"`
 }
 
 // DecodeQuery fills v from the parameters below n.

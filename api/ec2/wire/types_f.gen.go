@@ -9,7 +9,7 @@ import "eucad/api/query"
 // Filter is AWS's type of that name.
 type Filter struct {
 	Name   *string
-	Values []string
+	Values []string `name:"Value"`
 }
 
 // DecodeQuery fills v from the parameters below n.
@@ -60,8 +60,8 @@ func (v *FleetBlockDeviceMappingRequest) DecodeQuery(d *query.Decoder, n *query.
 
 // FleetCapacityReservationTargetRequest is AWS's type of that name.
 type FleetCapacityReservationTargetRequest struct {
-	CapacityReservationIds               []string
-	CapacityReservationResourceGroupArns []string
+	CapacityReservationIds               []string `name:"CapacityReservationId"`
+	CapacityReservationResourceGroupArns []string `name:"CapacityReservationResourceGroupArn"`
 }
 
 // DecodeQuery fills v from the parameters below n.
@@ -385,7 +385,7 @@ func (v *FleetLaunchTemplateOverrides) AppendXML(b []byte) []byte {
 type FleetLaunchTemplateOverridesRequest struct {
 	AvailabilityZone     *string
 	AvailabilityZoneId   *string
-	BlockDeviceMappings  []FleetBlockDeviceMappingRequest
+	BlockDeviceMappings  []FleetBlockDeviceMappingRequest `name:"BlockDeviceMapping"`
 	IamInstanceProfile   *FleetIamInstanceProfileSpecificationRequest
 	ImageId              *string
 	InstanceRequirements *InstanceRequirementsRequest

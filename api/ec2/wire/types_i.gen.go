@@ -1316,14 +1316,14 @@ type InstanceNetworkInterfaceSpecification struct {
 	DeviceIndex                     *int64
 	EnaQueueCount                   *int64
 	EnaSrdSpecification             *EnaSrdSpecificationRequest
-	Groups                          []string
+	Groups                          []string `name:"SecurityGroupId"`
 	InterfaceType                   *string
 	Ipv4PrefixCount                 *int64
-	Ipv4Prefixes                    []Ipv4PrefixSpecificationRequest
+	Ipv4Prefixes                    []Ipv4PrefixSpecificationRequest `name:"Ipv4Prefix"`
 	Ipv6AddressCount                *int64
 	Ipv6Addresses                   []InstanceIpv6Address
 	Ipv6PrefixCount                 *int64
-	Ipv6Prefixes                    []Ipv6PrefixSpecificationRequest
+	Ipv6Prefixes                    []Ipv6PrefixSpecificationRequest `name:"Ipv6Prefix"`
 	NetworkCardIndex                *int64
 	NetworkInterfaceId              *string
 	PrimaryIpv6                     *bool
@@ -1715,20 +1715,20 @@ type InstanceRequirementsRequest struct {
 	MemoryMiB                                      *MemoryMiBRequest
 	VCpuCount                                      *VCpuCountRangeRequest
 	AcceleratorCount                               *AcceleratorCountRequest
-	AcceleratorManufacturers                       []string
-	AcceleratorNames                               []string
+	AcceleratorManufacturers                       []string `name:"AcceleratorManufacturer"`
+	AcceleratorNames                               []string `name:"AcceleratorName"`
 	AcceleratorTotalMemoryMiB                      *AcceleratorTotalMemoryMiBRequest
-	AcceleratorTypes                               []string
-	AllowedInstanceTypes                           []string
+	AcceleratorTypes                               []string `name:"AcceleratorType"`
+	AllowedInstanceTypes                           []string `name:"AllowedInstanceType"`
 	BareMetal                                      *string
 	BaselineEbsBandwidthMbps                       *BaselineEbsBandwidthMbpsRequest
 	BaselinePerformanceFactors                     *BaselinePerformanceFactorsRequest
 	BurstablePerformance                           *string
-	CpuManufacturers                               []string
-	ExcludedInstanceTypes                          []string
-	InstanceGenerations                            []string
+	CpuManufacturers                               []string `name:"CpuManufacturer"`
+	ExcludedInstanceTypes                          []string `name:"ExcludedInstanceType"`
+	InstanceGenerations                            []string `name:"InstanceGeneration"`
 	LocalStorage                                   *string
-	LocalStorageTypes                              []string
+	LocalStorageTypes                              []string `name:"LocalStorageType"`
 	MaxSpotPriceAsPercentageOfOptimalOnDemandPrice *int64
 	MemoryGiBPerVCpu                               *MemoryGiBPerVCpuRequest
 	NetworkBandwidthGbps                           *NetworkBandwidthGbpsRequest
@@ -1932,7 +1932,7 @@ type InstanceSecondaryInterfaceSpecificationRequest struct {
 	InterfaceType         *string
 	NetworkCardIndex      *int64
 	PrivateIpAddressCount *int64
-	PrivateIpAddresses    []InstanceSecondaryInterfacePrivateIpAddressRequest
+	PrivateIpAddresses    []InstanceSecondaryInterfacePrivateIpAddressRequest `name:"PrivateIpAddress"`
 	SecondarySubnetId     *string
 }
 
@@ -1970,7 +1970,7 @@ func (v *InstanceSecondaryInterfaceSpecificationRequest) DecodeQuery(d *query.De
 type InstanceSpecification struct {
 	InstanceId           *string
 	ExcludeBootVolume    *bool
-	ExcludeDataVolumeIds []string
+	ExcludeDataVolumeIds []string `name:"ExcludeDataVolumeId"`
 }
 
 // DecodeQuery fills v from the parameters below n.
@@ -2515,7 +2515,7 @@ type IpPermission struct {
 	Ipv6Ranges       []Ipv6Range
 	PrefixListIds    []PrefixListId
 	ToPort           *int64
-	UserIdGroupPairs []UserIdGroupPair
+	UserIdGroupPairs []UserIdGroupPair `name:"Groups"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -841,14 +841,14 @@ type LaunchTemplateInstanceNetworkInterfaceSpecificationRequest struct {
 	DeviceIndex                     *int64
 	EnaQueueCount                   *int64
 	EnaSrdSpecification             *EnaSrdSpecificationRequest
-	Groups                          []string
+	Groups                          []string `name:"SecurityGroupId"`
 	InterfaceType                   *string
 	Ipv4PrefixCount                 *int64
-	Ipv4Prefixes                    []Ipv4PrefixSpecificationRequest
+	Ipv4Prefixes                    []Ipv4PrefixSpecificationRequest `name:"Ipv4Prefix"`
 	Ipv6AddressCount                *int64
 	Ipv6Addresses                   []InstanceIpv6AddressRequest
 	Ipv6PrefixCount                 *int64
-	Ipv6Prefixes                    []Ipv6PrefixSpecificationRequest
+	Ipv6Prefixes                    []Ipv6PrefixSpecificationRequest `name:"Ipv6Prefix"`
 	NetworkCardIndex                *int64
 	NetworkInterfaceId              *string
 	PrimaryIpv6                     *bool
@@ -975,7 +975,7 @@ type LaunchTemplateInstanceSecondaryInterfaceSpecificationRequest struct {
 	InterfaceType         *string
 	NetworkCardIndex      *int64
 	PrivateIpAddressCount *int64
-	PrivateIpAddresses    []SecondaryInterfacePrivateIpAddressSpecificationRequest
+	PrivateIpAddresses    []SecondaryInterfacePrivateIpAddressSpecificationRequest `name:"PrivateIpAddress"`
 	SecondarySubnetId     *string
 }
 
@@ -1285,7 +1285,7 @@ func (v *LaunchTemplateTagSpecification) AppendXML(b []byte) []byte {
 // LaunchTemplateTagSpecificationRequest is AWS's type of that name.
 type LaunchTemplateTagSpecificationRequest struct {
 	ResourceType *string
-	Tags         []Tag
+	Tags         []Tag `name:"Tag"`
 }
 
 // DecodeQuery fills v from the parameters below n.

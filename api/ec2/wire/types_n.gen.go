@@ -778,7 +778,7 @@ func (v *NeuronInfo) AppendXML(b []byte) []byte {
 // NewDhcpConfiguration is AWS's type of that name.
 type NewDhcpConfiguration struct {
 	Key    *string
-	Values []string
+	Values []string `name:"Value"`
 }
 
 // DecodeQuery fills v from the parameters below n.

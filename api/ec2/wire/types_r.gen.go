@@ -122,15 +122,15 @@ func (v *ReplaceRootVolumeTask) AppendXML(b []byte) []byte {
 
 // RequestLaunchTemplateData is AWS's type of that name.
 type RequestLaunchTemplateData struct {
-	BlockDeviceMappings               []LaunchTemplateBlockDeviceMappingRequest
+	BlockDeviceMappings               []LaunchTemplateBlockDeviceMappingRequest `name:"BlockDeviceMapping"`
 	CapacityReservationSpecification  *LaunchTemplateCapacityReservationSpecificationRequest
 	CpuOptions                        *LaunchTemplateCpuOptionsRequest
 	CreditSpecification               *CreditSpecificationRequest
 	DisableApiStop                    *bool
 	DisableApiTermination             *bool
 	EbsOptimized                      *bool
-	ElasticGpuSpecifications          []ElasticGpuSpecification
-	ElasticInferenceAccelerators      []LaunchTemplateElasticInferenceAccelerator
+	ElasticGpuSpecifications          []ElasticGpuSpecification                   `name:"ElasticGpuSpecification"`
+	ElasticInferenceAccelerators      []LaunchTemplateElasticInferenceAccelerator `name:"ElasticInferenceAccelerator"`
 	EnclaveOptions                    *LaunchTemplateEnclaveOptionsRequest
 	HibernationOptions                *LaunchTemplateHibernationOptionsRequest
 	IamInstanceProfile                *LaunchTemplateIamInstanceProfileSpecificationRequest
@@ -141,20 +141,20 @@ type RequestLaunchTemplateData struct {
 	InstanceType                      *string
 	KernelId                          *string
 	KeyName                           *string
-	LicenseSpecifications             []LaunchTemplateLicenseConfigurationRequest
+	LicenseSpecifications             []LaunchTemplateLicenseConfigurationRequest `name:"LicenseSpecification"`
 	MaintenanceOptions                *LaunchTemplateInstanceMaintenanceOptionsRequest
 	MetadataOptions                   *LaunchTemplateInstanceMetadataOptionsRequest
 	Monitoring                        *LaunchTemplatesMonitoringRequest
-	NetworkInterfaces                 []LaunchTemplateInstanceNetworkInterfaceSpecificationRequest
+	NetworkInterfaces                 []LaunchTemplateInstanceNetworkInterfaceSpecificationRequest `name:"NetworkInterface"`
 	NetworkPerformanceOptions         *LaunchTemplateNetworkPerformanceOptionsRequest
 	Operator                          *OperatorRequest
 	Placement                         *LaunchTemplatePlacementRequest
 	PrivateDnsNameOptions             *LaunchTemplatePrivateDnsNameOptionsRequest
 	RamDiskId                         *string
-	SecondaryInterfaces               []LaunchTemplateInstanceSecondaryInterfaceSpecificationRequest
-	SecurityGroupIds                  []string
-	SecurityGroups                    []string
-	TagSpecifications                 []LaunchTemplateTagSpecificationRequest
+	SecondaryInterfaces               []LaunchTemplateInstanceSecondaryInterfaceSpecificationRequest `name:"SecondaryInterface"`
+	SecurityGroupIds                  []string                                                       `name:"SecurityGroupId"`
+	SecurityGroups                    []string                                                       `name:"SecurityGroup"`
+	TagSpecifications                 []LaunchTemplateTagSpecificationRequest                        `name:"TagSpecification"`
 	UserData                          *string
 }
 
@@ -286,7 +286,7 @@ func (v *RequestLaunchTemplateData) DecodeQuery(d *query.Decoder, n *query.Node)
 // RequestSpotLaunchSpecification is AWS's type of that name.
 type RequestSpotLaunchSpecification struct {
 	AddressingType      *string
-	BlockDeviceMappings []BlockDeviceMapping
+	BlockDeviceMappings []BlockDeviceMapping `name:"BlockDeviceMapping"`
 	EbsOptimized        *bool
 	IamInstanceProfile  *IamInstanceProfileSpecification
 	ImageId             *string
@@ -294,11 +294,11 @@ type RequestSpotLaunchSpecification struct {
 	KernelId            *string
 	KeyName             *string
 	Monitoring          *RunInstancesMonitoringEnabled
-	NetworkInterfaces   []InstanceNetworkInterfaceSpecification
+	NetworkInterfaces   []InstanceNetworkInterfaceSpecification `name:"NetworkInterface"`
 	Placement           *SpotPlacement
 	RamdiskId           *string
-	SecurityGroupIds    []string
-	SecurityGroups      []string
+	SecurityGroupIds    []string `name:"SecurityGroupId"`
+	SecurityGroups      []string `name:"SecurityGroup"`
 	SubnetId            *string
 	UserData            *string
 }
@@ -426,7 +426,7 @@ func (v *ReservedCapacityFallbackOptions) AppendXML(b []byte) []byte {
 
 // ReservedCapacityFallbackOptionsRequest is AWS's type of that name.
 type ReservedCapacityFallbackOptionsRequest struct {
-	MarketTypes []string
+	MarketTypes []string `name:"MarketType"`
 }
 
 // DecodeQuery fills v from the parameters below n.
@@ -475,7 +475,7 @@ func (v *ReservedCapacityOptions) AppendXML(b []byte) []byte {
 type ReservedCapacityOptionsRequest struct {
 	AllocationStrategy              *string
 	CapacityReservationTarget       *FleetCapacityReservationTargetRequest
-	ReservationTypes                []string
+	ReservationTypes                []string `name:"ReservationType"`
 	ReservedCapacityFallbackOptions *ReservedCapacityFallbackOptionsRequest
 }
 

@@ -59,7 +59,7 @@ func (v *TagDescription) AppendXML(b []byte) []byte {
 // TagFieldSpecificationRequest is AWS's type of that name.
 type TagFieldSpecificationRequest struct {
 	ResourceType *string
-	TagKeys      []string
+	TagKeys      []string `name:"TagKey"`
 }
 
 // DecodeQuery fills v from the parameters below n.
@@ -103,7 +103,7 @@ func (v *TagFieldSpecificationResponse) AppendXML(b []byte) []byte {
 // TagSpecification is AWS's type of that name.
 type TagSpecification struct {
 	ResourceType *string
-	Tags         []Tag
+	Tags         []Tag `name:"Tag"`
 }
 
 // DecodeQuery fills v from the parameters below n.

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"eucad/api/catalog"
 	"eucad/api/sigv4/sigv4test"
 	"eucad/roles/config"
 	"eucad/roles/sim"
@@ -118,18 +119,11 @@ func (c *Client) Session(r *Response) *Client {
 		Token: r.Field("SessionToken")}
 }
 
-// The API version of each Query service, and the target of each JSON service.
-var (
-	versions = map[string]string{"ec2": "2016-11-15", "iam": "2010-05-08", "sts": "2011-06-15"}
-	targets  = map[string]string{"kms": "TrentService", "ssm": "AmazonSSM", "ce": "AWSInsightsIndexService",
-		"servicequotas": "ServiceQuotasV20190624", "ec2-instance-connect": "AWSEC2InstanceConnectService"}
-)
-
 // Query calls an action of a Query API, such as "iam:GetUser". Parameters are pairs of name and value.
 func (c *Client) Query(action string, parameters ...string) *Response {
 	c.Site.t.Helper()
 	service, name, _ := strings.Cut(action, ":")
-	form := url.Values{"Action": {name}, "Version": {versions[service]}}
+	form := url.Values{"Action": {name}, "Version": {catalog.Find(service).Version}}
 	for i := 0; i < len(parameters); i += 2 {
 		form.Set(parameters[i], parameters[i+1])
 	}
@@ -142,7 +136,7 @@ func (c *Client) Query(action string, parameters ...string) *Response {
 func (c *Client) JSON(action, body string) *Response {
 	c.Site.t.Helper()
 	service, name, _ := strings.Cut(action, ":")
-	r := c.REST(service, http.MethodPost, "/", body, "X-Amz-Target", targets[service]+"."+name)
+	r := c.REST(service, http.MethodPost, "/", body, "X-Amz-Target", catalog.Find(service).Target+"."+name)
 	r.request = action + " " + body
 	return r
 }

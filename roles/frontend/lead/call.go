@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/api/admin"
-	"eucad/api/query"
+	"eucad/api/protocol"
 	"eucad/net/guard"
 	"eucad/net/stale"
 )
@@ -153,7 +153,7 @@ func refuse(s service, w http.ResponseWriter, r *http.Request, message string) {
 	w.Header().Set("Retry-After", "1")
 	switch s {
 	case apiService:
-		query.Unavailable(w, r, message)
+		protocol.Unavailable(w, r, message)
 	case adminService:
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusServiceUnavailable)

@@ -32,7 +32,7 @@ import (
 type exchange struct{ in, out any }
 
 // newHandler serves every action: it keeps the request and fills the answer.
-func newHandler(last *exchange) *query.Handler {
+func newHandler(last *exchange) *service.Handler {
 	verifier := &sigv4.Verifier{Key: func(_ context.Context, id string) (sigv4.Credential, error) {
 		return sigv4.Credential{Secret: "secret", AccountID: "123456789012"}, nil
 	}}
@@ -42,7 +42,7 @@ func newHandler(last *exchange) *query.Handler {
 		fill(reflect.ValueOf(out).Elem(), "", 0)
 		*last = exchange{in, out}
 	})))
-	return &query.Handler{Services: []*query.Service{svc, eucadsts.New(service.Deps{}).API.(*query.Service)},
+	return &service.Handler{Services: []*query.Service{svc, eucadsts.New(service.Deps{}).API.(*query.Service)},
 		Verify: verifier.Verify}
 }
 

@@ -7,12 +7,11 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/iam/wire"
-	"eucad/api/query"
 )
 
 // inline returns the names of the entity's inline policies.
 func (e Ref) inline(r *page.Request) (names []string, err error) {
-	err = Paginate(r, e.Kind.action("List*Policies"), e.Params(), func(out query.Output) (marker *string) {
+	err = Paginate(r, e.Kind.action("List*Policies"), e.Params(), func(out any) (marker *string) {
 		switch out := out.(type) {
 		case *wire.ListUserPoliciesOutput:
 			names, marker = append(names, out.PolicyNames...), out.Marker

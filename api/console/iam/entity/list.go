@@ -6,11 +6,10 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/iam/wire"
-	"eucad/api/query"
 )
 
 // Paginate passes each page of an action's answer to read, which returns that page's Marker.
-func Paginate(r *page.Request, action string, params url.Values, read func(query.Output) *string) error {
+func Paginate(r *page.Request, action string, params url.Values, read func(any) *string) error {
 	params.Set("MaxItems", "1000")
 	for {
 		out, err := r.Query(action, params)
@@ -39,7 +38,7 @@ func (e Ref) Memberships(r *page.Request) ([]Entity, error) {
 }
 
 func list(r *page.Request, action string, params url.Values) (all []Entity, err error) {
-	err = Paginate(r, action, params, func(out query.Output) (marker *string) {
+	err = Paginate(r, action, params, func(out any) (marker *string) {
 		var users []wire.User
 		var groups []wire.Group
 		switch out := out.(type) {

@@ -35,7 +35,7 @@ func PolicyLink(arn string) ui.Value {
 
 // Policies returns the account's managed policies, and then AWS's.
 func Policies(r *page.Request, filter url.Values) (all []wire.Policy, err error) {
-	err = Paginate(r, "iam:ListPolicies", filter, func(out query.Output) *string {
+	err = Paginate(r, "iam:ListPolicies", filter, func(out any) *string {
 		list := out.(*wire.ListPoliciesOutput)
 		all = append(all, list.Policies...)
 		return list.Marker
@@ -45,7 +45,7 @@ func Policies(r *page.Request, filter url.Values) (all []wire.Policy, err error)
 
 // attached returns the ARNs of the entity's managed policies.
 func (e Ref) attached(r *page.Request) (arns []string, err error) {
-	err = Paginate(r, e.Kind.action("ListAttached*Policies"), e.Params(), func(out query.Output) (marker *string) {
+	err = Paginate(r, e.Kind.action("ListAttached*Policies"), e.Params(), func(out any) (marker *string) {
 		var policies []wire.AttachedPolicy
 		switch out := out.(type) {
 		case *wire.ListAttachedUserPoliciesOutput:

@@ -87,7 +87,7 @@ func useSection(r *page.Request, arn string) ui.Section {
 			t.Add("", k.Named(query.Val(name)).Link(), ui.Text(string(k)), ui.Text(use))
 		}
 		params := page.Params("PolicyArn", arn, "PolicyUsageFilter", filter)
-		return entity.Paginate(r, "iam:ListEntitiesForPolicy", params, func(out query.Output) *string {
+		return entity.Paginate(r, "iam:ListEntitiesForPolicy", params, func(out any) *string {
 			list := out.(*wire.ListEntitiesForPolicyOutput)
 			for _, u := range list.PolicyUsers {
 				add(entity.User, u.UserName)

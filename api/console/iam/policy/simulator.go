@@ -11,7 +11,6 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/iam/wire"
-	"eucad/api/query"
 )
 
 const (
@@ -104,7 +103,7 @@ func simulate(r *page.Request) (ui.Section, error) {
 		return ui.Section{}, err
 	}
 	var results []wire.EvaluationResult
-	err := entity.Paginate(r, action, params, func(out query.Output) (marker *string) {
+	err := entity.Paginate(r, action, params, func(out any) (marker *string) {
 		switch out := out.(type) {
 		case *wire.SimulateCustomPolicyOutput:
 			results, marker = append(results, out.EvaluationResults...), out.Marker

@@ -28,7 +28,7 @@ func checkDocument(document string) error {
 
 // versions returns a policy's versions, the newest first.
 func versions(r *page.Request, arn string) (all []wire.PolicyVersion, err error) {
-	err = entity.Paginate(r, "iam:ListPolicyVersions", page.Params("PolicyArn", arn), func(out query.Output) *string {
+	err = entity.Paginate(r, "iam:ListPolicyVersions", page.Params("PolicyArn", arn), func(out any) *string {
 		list := out.(*wire.ListPolicyVersionsOutput)
 		all = append(all, list.Versions...)
 		return list.Marker

@@ -43,7 +43,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 }
 
 func instanceProfiles(r *page.Request, role entity.Ref) (all []wire.InstanceProfile, err error) {
-	err = entity.Paginate(r, "iam:ListInstanceProfilesForRole", role.Params(), func(out query.Output) *string {
+	err = entity.Paginate(r, "iam:ListInstanceProfilesForRole", role.Params(), func(out any) *string {
 		list := out.(*wire.ListInstanceProfilesForRoleOutput)
 		all = append(all, list.InstanceProfiles...)
 		return list.Marker

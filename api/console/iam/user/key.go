@@ -32,7 +32,7 @@ func registerKeys(o page.Router) {
 }
 
 func accessKeys(r *page.Request, u entity.Ref) (all []wire.AccessKeyMetadata, err error) {
-	err = entity.Paginate(r, "iam:ListAccessKeys", u.Params(), func(out query.Output) *string {
+	err = entity.Paginate(r, "iam:ListAccessKeys", u.Params(), func(out any) *string {
 		list := out.(*wire.ListAccessKeysOutput)
 		all = append(all, list.AccessKeyMetadata...)
 		return list.Marker

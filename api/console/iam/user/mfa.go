@@ -17,7 +17,7 @@ func registerMFA(o page.Router) {
 }
 
 func mfaDevices(r *page.Request, u entity.Ref) (all []wire.MFADevice, err error) {
-	err = entity.Paginate(r, "iam:ListMFADevices", u.Params(), func(out query.Output) *string {
+	err = entity.Paginate(r, "iam:ListMFADevices", u.Params(), func(out any) *string {
 		list := out.(*wire.ListMFADevicesOutput)
 		all = append(all, list.MFADevices...)
 		return list.Marker

@@ -28,7 +28,7 @@ func main() {
 			"map[string]query.Action[S]{\n",
 	)
 	for _, a := range model.Actions {
-		fmt.Fprintf(&b, "\t\t%q: query.Handle(echo[S, %[1]sInput, %[1]sOutput](t)),\n", a)
+		fmt.Fprintf(&b, "\t\t%q: service.Handle(echo[S, %[1]sInput, %[1]sOutput](t)),\n", a)
 	}
 	b.WriteString("\t}\n}\n")
 	table, err := format.Source(b.Bytes())

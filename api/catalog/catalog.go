@@ -1,0 +1,33 @@
+// Package catalog names the AWS APIs that eucad serves. It is generated from their models and imports nothing, so
+// that clients and tools need no list of their own.
+package catalog
+
+//go:generate go -C ../../scripts/genwire run . catalog
+
+// An API is how clients address a service.
+type API struct {
+	Name      string // that requests are signed with: "servicequotas"
+	SDKID     string // in ~/.aws/config, and in AWS_ENDPOINT_URL_… as upper case: "service_quotas"
+	Protocol  string // "ec2", "query", "json", "rest-json" or "rest-xml"
+	Version   string
+	Target    string // of a JSON API: what precedes the action in X-Amz-Target
+	Namespace string // of a Query API's XML, up to the version
+}
+
+// Find returns the API of that name, or the zero API.
+func Find(name string) API {
+	for _, api := range All {
+		if api.Name == name {
+			return api
+		}
+	}
+	return API{}
+}
+
+// Names returns the names of all APIs, sorted.
+func Names() (names []string) {
+	for _, api := range All {
+		names = append(names, api.Name)
+	}
+	return names
+}

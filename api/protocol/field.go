@@ -1,0 +1,110 @@
+package protocol
+
+import (
+	"cmp"
+	"encoding/base64"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"eucad/api/query"
+)
+
+// A Field is a member of a wire struct. An absent member is nil. Its tags are:
+//
+//	name                     the name on the wire, if it differs
+//	in                       in a REST protocol: uri, querystring, header or payload
+//	role                     client-token, page-token, page-size or truncated
+//	required, sensitive      as in AWS's model; a sensitive value is never quoted or audited
+//	unsupported              the member is refused unless it is empty or false
+//	min, max, pattern, enum  constraints; with the prefixes "item." and "key.", those of a list's or a map's
+type Field struct {
+	name, in, role                   string
+	required, sensitive, unsupported bool
+	own, item, key                   constraints
+}
+
+var fieldCache sync.Map // reflect.Type → []Field; filled on first use, so that a start costs nothing
+
+func fieldsOf(t reflect.Type) []Field {
+	if fields, ok := fieldCache.Load(t); ok {
+		return fields.([]Field)
+	}
+	fields := make([]Field, t.NumField())
+	for i := range fields {
+		tag := t.Field(i).Tag
+		fields[i] = Field{
+			name: cmp.Or(tag.Get("name"), t.Field(i).Name), in: tag.Get("in"), role: tag.Get("role"),
+			required: tag.Get("required") != "", sensitive: tag.Get("sensitive") != "",
+			unsupported: tag.Get("unsupported") != "",
+			own:         constraintsOf(tag, ""), item: constraintsOf(tag, "item."), key: constraintsOf(tag, "key."),
+		}
+	}
+	fieldCache.Store(t, fields)
+	return fields
+}
+
+// Member returns the address of the member of an input or output that has a role. Without one, it is that of a nil.
+func Member[T any](message any, role string) **T {
+	v := reflect.ValueOf(message).Elem()
+	fields := fieldsOf(v.Type())
+	for i := range fields {
+		if fields[i].role == role {
+			return v.Field(i).Addr().Interface().(**T)
+		}
+	}
+	return new(*T)
+}
+
+// Strings calls f with the members of an input that are strings, unless they are sensitive.
+func Strings(in any, f func(name, value string)) {
+	v := reflect.ValueOf(in).Elem()
+	fields := fieldsOf(v.Type())
+	for i := range fields {
+		if member := reflect.Indirect(v.Field(i)); member.Kind() == reflect.String && !fields[i].sensitive {
+			f(fields[i].name, member.String())
+		}
+	}
+}
+
+// kindOf is v.Kind, except that times and blobs count as strings.
+func kindOf(v reflect.Value) reflect.Kind {
+	if t := v.Type(); t == reflect.TypeFor[time.Time]() || t == reflect.TypeFor[[]byte]() {
+		return reflect.String
+	}
+	return v.Kind()
+}
+
+// text returns a scalar as forms, headers and XML have it.
+func text(v reflect.Value) string {
+	switch v.Kind() {
+	case reflect.Bool:
+		return strconv.FormatBool(v.Bool())
+	case reflect.Int64:
+		return strconv.FormatInt(v.Int(), 10)
+	case reflect.Float64:
+		return strconv.FormatFloat(v.Float(), 'f', -1, 64)
+	case reflect.Slice:
+		return base64.StdEncoding.EncodeToString(v.Bytes())
+	case reflect.Struct:
+		return v.Interface().(time.Time).UTC().Format(query.TimeFormat)
+	}
+	return v.String()
+}
+
+// allocate returns the value to decode into: v, or a new one that v then points to.
+func allocate(v reflect.Value) reflect.Value {
+	if v.Kind() == reflect.Pointer {
+		v.Set(reflect.New(v.Type().Elem()))
+	}
+	return reflect.Indirect(v)
+}
+
+func sortedKeys(m reflect.Value) []reflect.Value {
+	keys := m.MapKeys()
+	slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
+	return keys
+}

@@ -1,0 +1,147 @@
+package protocol
+
+import (
+	"cmp"
+	"mime"
+	"net/http"
+	"reflect"
+	"slices"
+	"strconv"
+	"time"
+
+	"eucad/api/query"
+	"eucad/store/cloud"
+)
+
+// queryCodec is AWS's Query protocol and EC2's dialect of it: a form in, XML out.
+type queryCodec struct{}
+
+// addForm reads more parameters. The version that they name tells which API they are for, or else the action.
+func (x *Exchange) addForm(text string) (err error) {
+	if x.Form, err = x.Form.Parse(text); err != nil {
+		return err
+	}
+	x.Action, x.Version = x.Form.Get("Action"), x.Form.Get("Version")
+	i := slices.IndexFunc(x.served, func(m *Model) bool { return m.isQuery() && m.Version == x.Version })
+	if i < 0 && x.Action != "" && !x.Model.Knows(x.Action) {
+		i = slices.IndexFunc(x.served, func(m *Model) bool { return m.isQuery() && m.Knows(x.Action) })
+	}
+	if i >= 0 && x.isServed() {
+		x.Model = x.served[i]
+	}
+	return nil
+}
+
+// checkVersion accepts any date, because clients pin the version that they were written against: boto 2 says
+// 2014-10-01, and euca2ools 2015-10-01.
+func (x *Exchange) checkVersion() error {
+	x.Version = cmp.Or(x.Version, x.Model.Version)
+	if _, err := time.Parse(time.DateOnly, x.Version); err != nil {
+		return cloud.Faultf("NoSuchVersion",
+			"The requested version (%s) of the service does not exist; the current one is %s.", cloud.Clip(x.Version),
+			x.Model.Version)
+	}
+	return nil
+}
+
+func (queryCodec) unknownAction(x *Exchange) error {
+	switch {
+	case !x.isServed():
+		return cloud.Faultf("InvalidAction", "%s", x.notServed(x.Action))
+	case x.Action == "":
+		return cloud.Faultf("MissingAction", "The request must contain the parameter Action")
+	case x.Model.Knows(x.Action):
+		return cloud.Faultf("UnsupportedOperation", "The action %s is not supported by this cloud.", x.Action)
+	}
+	return cloud.Faultf("InvalidAction", "The action %s is not valid for this web service.", cloud.Clip(x.Action))
+}
+
+func (queryCodec) decode(x *Exchange, in any) error {
+	var d query.Decoder
+	if generated, ok := in.(query.Input); ok {
+		generated.DecodeQuery(&d, x.Form.Tree())
+	} else {
+		decodeNode(&d, x.Form.Tree(), reflect.ValueOf(in).Elem())
+	}
+	return d.Err()
+}
+
+func decodeNode(d *query.Decoder, n *query.Node, v reflect.Value) {
+	switch p := v.Addr().Interface().(type) {
+	case **string:
+		*p = d.String(n)
+	case **int64:
+		*p = d.Long(n)
+	case **bool:
+		*p = d.Bool(n)
+	case **float64:
+		*p = d.Float(n)
+	case **time.Time:
+		*p = d.Time(n)
+	case *[]byte:
+		*p = d.Blob(n)
+	case *[]string:
+		*p = d.Strings(d.List(n))
+	default:
+		switch v = allocate(v); v.Kind() {
+		case reflect.Struct:
+			decodeStruct(d, n, v)
+		case reflect.Slice:
+			items := d.List(n)
+			v.Set(reflect.MakeSlice(v.Type(), len(items), len(items)))
+			for i := range items {
+				decodeNode(d, &items[i], v.Index(i))
+			}
+		default: // no served action takes a map or a list of numbers
+			d.Unknown(n)
+		}
+	}
+}
+
+func decodeStruct(d *query.Decoder, n *query.Node, v reflect.Value) {
+	fields, members := fieldsOf(v.Type()), d.Members(n)
+	for m := range members {
+		if i := slices.IndexFunc(fields, func(f Field) bool { return f.name == members[m].Name }); i >= 0 {
+			decodeNode(d, &members[m], v.Field(i))
+		} else {
+			d.Unknown(&members[m])
+		}
+	}
+	for i := range fields {
+		if fields[i].required && v.Field(i).IsNil() {
+			d.Missing(n, fields[i].name)
+		}
+	}
+}
+
+func encodeForm(in any) query.Form { return appendForm(nil, "", reflect.ValueOf(in)) }
+
+func appendForm(form query.Form, path string, v reflect.Value) query.Form {
+	switch v = reflect.Indirect(v); kindOf(v) {
+	case reflect.Struct:
+		fields := fieldsOf(v.Type())
+		for i := range fields {
+			if !v.Field(i).IsNil() {
+				form = appendForm(form, path+"."+fields[i].name, v.Field(i))
+			}
+		}
+	case reflect.Slice:
+		for i := range v.Len() {
+			form = appendForm(form, path+"."+strconv.Itoa(i+1), v.Index(i))
+		}
+	default:
+		form = form.Add(path[1:], text(v))
+	}
+	return form
+}
+
+// checkForm accepts the body of a request of the query protocol: a form, or nothing.
+func checkForm(r *http.Request, body []byte) error {
+	if ct := r.Header.Get("Content-Type"); ct != "" && len(body) > 0 {
+		if t, _, _ := mime.ParseMediaType(ct); t != "application/x-www-form-urlencoded" {
+			return cloud.Faultf("MalformedQueryString",
+				"The content type is %s; it must be application/x-www-form-urlencoded.", cloud.Clip(ct))
+		}
+	}
+	return nil
+}

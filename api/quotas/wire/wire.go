@@ -1,0 +1,6 @@
+// Package wire holds the inputs and outputs of Service Quotas, generated from AWS's model.
+package wire
+
+//go:generate go -C ../../../scripts/genwire run . generate -model model/servicequotas.json -tables ../../api/quotas
+
+//genwire:set GetServiceQuotaInput.ContextId unsupported=true

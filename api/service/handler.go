@@ -1,0 +1,130 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"eucad/api/authz"
+	"eucad/api/protocol"
+	"eucad/api/query"
+	"eucad/api/sigv4"
+	"eucad/store/cloud"
+)
+
+// A Handler is the HTTP endpoint of all services. A copy serves the same ones.
+type Handler struct {
+	S3 http.Handler // set by Add; if it is nil, S3's requests are refused
+
+	// Verify checks the signature of a request whose body has been read. The signature covers all of an input.
+	Verify func(r *http.Request, body []byte) (sigv4.Identity, error)
+
+	// Look refuses a request by its head, and reports whether that names a key. Without one, only a small body is
+	// read. Nil reads every body.
+	Look func(r *http.Request) (named bool, err error)
+
+	// Identify returns the context in which an authenticated request runs, with its authz.Caller.
+	// Nil accepts only root users.
+	Identify func(r *http.Request, req *query.Request) (context.Context, error)
+
+	// Admit says whether the account may make one more call now; nil: it always may.
+	Admit func(ctx context.Context, r *query.Request) error
+
+	Done query.Done // may be nil; S3 has its own
+
+	// PageKey authenticates page tokens. All front ends of a cloud must have the same.
+	PageKey []byte
+
+	// Log takes what callers must not see; slog's default when nil.
+	Log *slog.Logger
+
+	services []*Service
+	models   []*protocol.Model // of services
+	unseen   *atomic.Int64     // bytes of large bodies whose signature is not verified yet
+}
+
+// Add routes the requests of services to them, and returns h. Call it before h serves.
+func (h *Handler) Add(services ...Service) *Handler {
+	for _, s := range services {
+		h.services, h.models = append(h.services, &s), append(h.models, s.Model)
+		if s.Streaming != nil {
+			h.S3 = s.Streaming
+		}
+	}
+	h.unseen = new(atomic.Int64)
+	return h
+}
+
+// answerTime bounds a call. AWS's clients wait so long for an answer.
+const answerTime = time.Minute
+
+// ServeHTTP answers one call. It ignores the end of the request's context, which also ends when a client only shuts
+// down its sending side. net/stale keeps the call from writing if the client has gone.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if h.S3 != nil && protocol.IsS3(r) {
+		h.S3.ServeHTTP(w, r)
+		return
+	}
+	start := time.Now()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), answerTime)
+	defer cancel()
+	r = r.WithContext(ctx)
+
+	var who sigv4.Identity
+	x, err := protocol.Open(protocol.NewID(), r, h.models)
+	if err == nil {
+		who, err = h.signer(w, r, x.SetBody)
+		err = x.Model.AuthFault(err)
+	}
+	c := h.newCall(x)
+	host, _, _ := net.SplitHostPort(r.RemoteAddr)
+	c.RemoteAddr = cmp.Or(host, r.RemoteAddr)
+	if err == nil || cloud.FaultCode(err) == cloud.NotSigned && c.options.Unsigned {
+		c.Account, c.AccessKeyID, c.Principal = who.AccountID, who.AccessKeyID, who.Principal
+		ctx, err = h.identify(r, &c.Request)
+	}
+	var out any
+	if err == nil {
+		out, err = h.run(ctx, c)
+	}
+	if h.Done != nil {
+		defer func() { h.Done(r, &c.Request, time.Since(start)) }()
+	}
+	if err == nil {
+		x.Respond(w, out)
+	} else {
+		x.Fail(w, h.failed(c, err))
+	}
+	h.log().Debug("call", "req", c.ID, "account", c.Account, "action", c.Action, "took", time.Since(start),
+		"code", c.Code)
+}
+
+func (h *Handler) newCall(x *protocol.Exchange) *call {
+	c := &call{exchange: x, Request: query.Request{ID: x.ID, Service: x.Model.Name, Action: x.Action,
+		Version: x.Version, Known: x.Model.Knows(x.Action), PageKey: h.PageKey}}
+	if i := slices.Index(h.models, x.Model); i >= 0 {
+		c.service = h.services[i]
+	} else {
+		c.service = new(Service)
+	}
+	c.options = c.service.options(c.Action)
+	return c
+}
+
+func (h *Handler) identify(r *http.Request, req *query.Request) (context.Context, error) {
+	switch {
+	case h.Identify != nil:
+		return h.Identify(r, req)
+	case req.Principal != nil:
+		return nil, errors.New("the handler cannot authorize users and roles")
+	}
+	return authz.With(r.Context(), authz.NewCaller(&authz.Identity{Account: req.Account}, req.Service, nil)), nil
+}
+
+func (h *Handler) log() *slog.Logger { return cmp.Or(h.Log, slog.Default()) }

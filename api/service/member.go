@@ -1,0 +1,34 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"eucad/api/protocol"
+	"eucad/api/query"
+)
+
+// Account returns the account that makes the current call.
+func Account(ctx context.Context) string { return query.FromContext(ctx).Account }
+
+// Violation returns the service's Fault for a constraint that AWS's model does not state. rule follows "Member must".
+func Violation(ctx context.Context, member, rule string, args ...any) error {
+	return callOf(ctx).service.fault("", (&protocol.Violation{Path: member, Rule: fmt.Sprintf(rule, args...)}).Message())
+}
+
+// Optional returns nil for a zero value, which leaves the member out of a response.
+func Optional[T comparable](v T) *T {
+	if v == *new(T) {
+		return nil
+	}
+	return &v
+}
+
+// Convert returns the result of f for each item. It is not nil, so a response has the list even if it is empty.
+func Convert[T, U any](items []T, f func(*T) U) []U {
+	out := make([]U, len(items))
+	for i := range items {
+		out[i] = f(&items[i])
+	}
+	return out
+}
