@@ -7,6 +7,7 @@ import (
 	"mime"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 
 	"eucad/api/catalog"
@@ -85,6 +86,13 @@ func IsS3(r *http.Request) bool {
 	return service == "s3" || service == "" && r.Header.Get("X-Amz-Sso_bearer_token") == "" && anonymousS3(r)
 }
 
+// ListsBucket reports whether r is an unsigned GET of a bucket's own host.
+func ListsBucket(handler http.Handler, r *http.Request) bool {
+	s3, ok := handler.(interface{ BucketOfHost(string) string })
+	return ok && r.Method == http.MethodGet && serviceOf(r) == "" && !strings.Contains(r.URL.RawQuery, "Action=") &&
+		s3.BucketOfHost(r.Host) != ""
+}
+
 // anonymousS3 tells whether a request that nobody has signed is one of S3's, which
 // many read without keys. Of the others that are served or known, all come by POST,
 // name an Action, or send JSON.
@@ -95,11 +103,13 @@ func anonymousS3(r *http.Request) bool {
 	case strings.HasPrefix(body, "multipart/form-data"), r.Method == http.MethodOptions,
 		strings.Contains(r.Host, ".s3-website"): // a bucket's website endpoint
 		return true
-	case r.Header.Get("Authorization") != "", strings.Contains(query, "Action="), strings.Contains(query, "Signature="),
-		strings.HasPrefix(body, "application/json"), strings.HasPrefix(body, "application/x-www-form-urlencoded"):
+	case r.Header.Get("Authorization") != "", strings.Contains(query, "Action="), strings.Contains(query, "Signature="):
 		return false
-	case r.Header.Get("X-Amz-Content-Sha256") != "", r.Method == http.MethodPut, r.Method == http.MethodDelete,
-		r.Method == http.MethodHead:
+	case r.Method == http.MethodPut, slices.ContainsFunc([]string{"delete", "uploads", "uploadId"}, r.URL.Query().Has):
+		return true
+	case strings.HasPrefix(body, "application/json"), strings.HasPrefix(body, "application/x-www-form-urlencoded"):
+		return false
+	case r.Header.Get("X-Amz-Content-Sha256") != "", r.Method == http.MethodDelete, r.Method == http.MethodHead:
 		return true
 	case r.Method != http.MethodGet:
 		return false
@@ -117,13 +127,14 @@ func serviceOf(r *http.Request) string {
 		return "s3"
 	}
 	query := r.URL.RawQuery
-	if strings.Contains(query, "AWSAccessKeyId=") && strings.Contains(query, "Expires=") &&
-		!strings.Contains(query, "SignatureVersion=") { // and its presigned requests
+	if strings.Contains(query, "AWSAccessKeyId=") && !strings.Contains(query, "SignatureVersion=") &&
+		(strings.Contains(query, "Expires=") || !strings.Contains(query, "Action=")) { // and its presigned requests
 		return "s3"
 	}
 	_, credential, found := strings.Cut(auth, "Credential=")
 	if !found && strings.Contains(r.URL.RawQuery, "X-Amz-Credential=") {
-		credential = r.URL.Query().Get("X-Amz-Credential")
+		// One that was encoded twice is refused by the service that it names.
+		credential = strings.ReplaceAll(r.URL.Query().Get("X-Amz-Credential"), "%2F", "/")
 	}
 	credential, _, _ = strings.Cut(credential, ",")
 	if part := strings.Split(credential, "/"); len(part) == 5 {

@@ -67,7 +67,7 @@ const answerTime = time.Minute
 // ServeHTTP answers one call. It ignores the end of the request's context, which also ends when a client only shuts
 // down its sending side. net/stale keeps the call from writing if the client has gone.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if h.S3 != nil && protocol.IsS3(r) {
+	if h.S3 != nil && protocol.IsS3(r) || protocol.ListsBucket(h.S3, r) {
 		h.S3.ServeHTTP(w, r)
 		return
 	}
