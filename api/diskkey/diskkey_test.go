@@ -6,7 +6,7 @@ import (
 	"path"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/kms"
@@ -148,9 +148,9 @@ func TestPermissionsOfUsers(t *testing.T) {
 	play(t, func(s *site) {
 		key, other := s.addKey(s.Root, "a"), s.addKey(s.Root, "b")
 		users := 0
-		user := func(actions string) *iamtest.Client {
+		user := func(actions string) *servicetest.Client {
 			users++
-			return s.Root.AddUser(fmt.Sprint("user", users), iamtest.Policy(
+			return s.Root.AddUser(fmt.Sprint("user", users), servicetest.Policy(
 				`"Effect": "Allow", "Action": ["ec2:*", "ebs:*"], "Resource": "*"`,
 				`"Effect": "Allow", "Action": [`+actions+`], "Resource": "*", "Condition": {"StringLike": `+
 					`{"kms:ViaService": "ec2.test-1.amazonaws.com", "kms:EncryptionContext:aws:ebs:id": "*-*"}}`))
@@ -195,7 +195,7 @@ func TestSharing(t *testing.T) {
 			managed, err = kms.ManagedKey(ctx, tx, "test-1", owner.Account, "ebs")
 			return err
 		}))
-		share := func(id, kind, whom string) *iamtest.Response {
+		share := func(id, kind, whom string) *servicetest.Response {
 			if id[0] == 'a' {
 				return owner.Query("ec2:ModifyImageAttribute", "ImageId", id, "LaunchPermission.Add.1."+kind, whom)
 			}

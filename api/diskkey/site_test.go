@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
@@ -20,7 +20,7 @@ const zone = "test-1a"
 
 // A site is a simulated cloud in virtual time, with one node and an unencrypted public image.
 type site struct {
-	*iamtest.Site
+	*servicetest.Site
 	t               *testing.T
 	image, snapshot string
 }
@@ -28,7 +28,7 @@ type site struct {
 func play(t *testing.T, test func(s *site)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{Site: iamtest.New(t), t: t}
+		s := &site{Site: servicetest.New(t), t: t}
 		node := sim.Node("n1", zone, cloud.Capacity{CPUs: 64, MemoryMiB: 1 << 17, DiskGiB: 100},
 			config.Default().Overcommit)
 		_, err := s.AddHosts(t.Context(), sim.HostOptions{Node: node})
@@ -48,17 +48,17 @@ func (s *site) settle() {
 }
 
 // allow returns a policy that gives accounts every permission.
-func allow(clients ...*iamtest.Client) string {
+func allow(clients ...*servicetest.Client) string {
 	var statements []string
 	for _, c := range clients {
 		statements = append(statements, `"Effect": "Allow", "Action": "kms:*", "Resource": "*", `+
 			`"Principal": {"AWS": "arn:aws:iam::`+c.Account+`:root"}`)
 	}
-	return iamtest.Policy(statements...)
+	return servicetest.Policy(statements...)
 }
 
 // addKey returns the ARN of a new key with the alias alias/NAME.
-func (s *site) addKey(owner *iamtest.Client, name string) (arn string) {
+func (s *site) addKey(owner *servicetest.Client, name string) (arn string) {
 	s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
 		k := kms.NewKey(tx.Rx, "test-1", owner.Account)
 		k.Policy, arn = allow(owner), k.ARN
@@ -98,19 +98,19 @@ func with(key string, parameters ...string) []string {
 	return append(parameters, "Encrypted", "true", "KmsKeyId", key)
 }
 
-func createVolume(c *iamtest.Client, parameters ...string) *iamtest.Response {
+func createVolume(c *servicetest.Client, parameters ...string) *servicetest.Response {
 	return c.Query("ec2:CreateVolume", append(parameters, "AvailabilityZone", zone, "Size", "1")...)
 }
 
-func copySnapshot(c *iamtest.Client, id string, parameters ...string) *iamtest.Response {
+func copySnapshot(c *servicetest.Client, id string, parameters ...string) *servicetest.Response {
 	return c.Query("ec2:CopySnapshot", append(parameters, "SourceRegion", "test-1", "SourceSnapshotId", id)...)
 }
 
-func copyImage(c *iamtest.Client, id, name string, parameters ...string) *iamtest.Response {
+func copyImage(c *servicetest.Client, id, name string, parameters ...string) *servicetest.Response {
 	return c.Query("ec2:CopyImage", append(parameters, "SourceRegion", "test-1", "SourceImageId", id, "Name", name)...)
 }
 
-func launch(c *iamtest.Client, image string, parameters ...string) *iamtest.Response {
+func launch(c *servicetest.Client, image string, parameters ...string) *servicetest.Response {
 	return c.Query("ec2:RunInstances", append(parameters, "ImageId", image, "MinCount", "1", "MaxCount", "1")...)
 }
 
@@ -121,7 +121,7 @@ func rootKey(prefix, key string) []string {
 }
 
 // id returns a field of a successful response, once the cloud has acted on the call.
-func (s *site) id(r *iamtest.Response, field string) string {
+func (s *site) id(r *servicetest.Response, field string) string {
 	s.t.Helper()
 	r.OK()
 	s.settle()
@@ -129,7 +129,7 @@ func (s *site) id(r *iamtest.Response, field string) string {
 }
 
 // wantKey fails the test unless a volume or snapshot reports this key.
-func wantKey(c *iamtest.Client, id, arn string) {
+func wantKey(c *servicetest.Client, id, arn string) {
 	if want := "<kmsKeyId>" + arn + "<"; id[0] == 'v' {
 		c.Query("ec2:DescribeVolumes", "VolumeId.1", id).OK(want)
 	} else {

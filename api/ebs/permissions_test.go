@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 )
 
@@ -18,16 +18,16 @@ func TestPermissions(t *testing.T) {
 		start  = `"Effect": "Allow", "Action": "ebs:StartSnapshot", "Resource": "arn:aws:ec2:test-1::snapshot/*",
 			"Condition": {"NumericLessThan": {"ebs:VolumeSize": "2"}}`
 	)
-	s := iamtest.New(t)
-	begin := func(c *iamtest.Client, body string) *iamtest.Response {
+	s := servicetest.New(t)
+	begin := func(c *servicetest.Client, body string) *servicetest.Response {
 		return c.REST("ebs", http.MethodPost, "/snapshots", body)
 	}
-	complete := func(c *iamtest.Client, id string) *iamtest.Response {
+	complete := func(c *servicetest.Client, id string) *servicetest.Response {
 		return c.REST("ebs", http.MethodPost, "/snapshots/completion/"+id, "", "X-Amz-ChangedBlocksCount", "0")
 	}
-	begin(s.Root.AddUser("untagged", iamtest.Policy(start)), blue).Fails(denied, "ec2:CreateTags")
+	begin(s.Root.AddUser("untagged", servicetest.Policy(start)), blue).Fails(denied, "ec2:CreateTags")
 
-	u := s.Root.AddUser("blue", iamtest.Policy(start,
+	u := s.Root.AddUser("blue", servicetest.Policy(start,
 		`"Effect": "Allow", "Action": "ec2:CreateTags", "Resource": "*",
 			"Condition": {"StringEquals": {"ec2:CreateAction": "StartSnapshot"}}`,
 		`"Effect": "Allow", "Action": ["ebs:List*", "ebs:Get*", "ebs:Put*", "ebs:Complete*"], "Resource": "*",
@@ -53,12 +53,12 @@ func TestPermissions(t *testing.T) {
 }
 
 func TestClientTokenBelongsToItsCaller(t *testing.T) {
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	body := func(token string) string { return `{"VolumeSize": 1, "ClientToken": "` + token + `"}` }
-	begin := func(c *iamtest.Client, token string) *iamtest.Response {
+	begin := func(c *servicetest.Client, token string) *servicetest.Response {
 		return c.REST("ebs", http.MethodPost, "/snapshots", body(token))
 	}
-	all := iamtest.Policy(`"Effect": "Allow", "Action": "ebs:*", "Resource": "*"`)
+	all := servicetest.Policy(`"Effect": "Allow", "Action": "ebs:*", "Resource": "*"`)
 	ann, bob := s.Root.AddUser("ann", all), s.Root.AddUser("bob", all)
 	id := begin(ann, "t").OK().Field("SnapshotId")
 	begin(ann, "t").OK(id)

@@ -3,19 +3,19 @@ package ec2_test
 import (
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func TestEndpointPolicyMustBeAbleToApply(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	subnets := s.Root.Query("ec2:DescribeSubnets").OK()
 	const deny = `"Effect": "Deny", "Principal": "*", `
 	for _, kind := range []string{"Gateway", "Interface SubnetId.1=" + subnets.Field("subnetId")} {
 		id := launchCall(s.Root, "CreateVpcEndpoint", "VpcId="+subnets.Field("vpcId"), "PrivateDnsEnabled=false",
 			"ServiceName=com.amazonaws.test-1.s3 VpcEndpointType="+kind).OK().Field("vpcEndpointId")
-		set := func(statement string) *iamtest.Response {
-			return s.Root.Query("ec2:ModifyVpcEndpoint", "VpcEndpointId", id, "PolicyDocument", iamtest.Policy(statement))
+		set := func(statement string) *servicetest.Response {
+			return s.Root.Query("ec2:ModifyVpcEndpoint", "VpcEndpointId", id, "PolicyDocument", servicetest.Policy(statement))
 		}
 		set(deny + `"Action": "s3:GetObject", "Resource": "arn:aws:s3:::bucket/日本/*"`).OK()
 		for statement, want := range map[string]string{

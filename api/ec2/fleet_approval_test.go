@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"eucad/api/authz"
-	"eucad/api/iam/iamtest"
 	"eucad/api/policy"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -35,12 +35,12 @@ func TestOnlyRestrictiveEndpointPinsFleet(t *testing.T) {
 		fleets := map[string]string{}
 		for want, document := range map[string]string{
 			"t2.small": cloud.AnyEndpointPolicy,
-			"t2.nano": iamtest.Policy(`"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"`,
+			"t2.nano": servicetest.Policy(`"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"`,
 				`"Principal": "*", `+denyLaunch("instance/*", onlyNano)),
 		} {
 			p, err := policy.Parse(document)
 			s.Must(err)
-			root := iamtest.RootOf(inEndpoint{t, p}, s.Cloud, s.Root.Account)
+			root := servicetest.RootOf(inEndpoint{t, p}, s.Cloud, s.Root.Account)
 			fleets[want] = "FleetId=" + s.fleet(root, "shared", later).OK().Field("fleetId")
 			launchCall(root, "ModifyFleet", fleets[want], fleetTarget+"2").OK()
 		}
@@ -65,7 +65,7 @@ func TestPinnedFleetIgnoresNewTypes(t *testing.T) {
 		offer(old)
 		s := newLaunchSite(t, func(o *sim.Options) { o.Config.TypesFile = file })
 		s.template(s.Root, "CreateLaunchTemplate", "plain", "")
-		create := func(c *iamtest.Client) string {
+		create := func(c *servicetest.Client) string {
 			const needs = fleetOverride + "1.InstanceRequirements."
 			return "FleetId=" + s.fleet(c, "plain", "ValidFrom="+time.Now().Add(time.Minute).UTC().Format(time.RFC3339),
 				needs+"VCpuCount.Min=1", needs+"MemoryMiB.Min=1", needs+"AllowedInstanceType.1=zz1.*").OK().Field("fleetId")
@@ -87,7 +87,7 @@ func TestLaterLaunchesNeedTheAccountsDefaultKey(t *testing.T) {
 	launchCall(s.Root, "EnableEbsEncryptionByDefault").OK()
 	s.template(s.Root, "CreateLaunchTemplate", "plain", "")
 	roots := "FleetId=" + s.fleet(s.Root, "plain").OK().Field("fleetId")
-	for code, user := range map[string]*iamtest.Client{
+	for code, user := range map[string]*servicetest.Client{
 		"AuthFailure": s.launcher("no-key-access"),
 		"":            s.launcher("trusted", `"Effect": "Allow", "Action": "kms:*", "Resource": "*"`),
 	} {

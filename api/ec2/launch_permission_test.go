@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -24,13 +24,13 @@ const (
 
 // A launchSite has one node, an image, two subnets, and the instance profiles web and admin.
 type launchSite struct {
-	*iamtest.Site
+	*servicetest.Site
 	image, subnet, otherSubnet string
 }
 
 func newLaunchSite(t testing.TB, change ...func(*sim.Options)) *launchSite {
 	t.Helper()
-	s := &launchSite{Site: iamtest.New(t, change...)}
+	s := &launchSite{Site: servicetest.New(t, change...)}
 	_, err := s.AddHosts(t.Context(), sim.HostOptions{Node: cloud.Node{Name: "n1", Zone: "test-1a", Arch: "x86_64",
 		Kind: "sim", CPUs: 64, MemoryMiB: 65536, DiskGiB: 1000}})
 	s.Must(err)
@@ -54,7 +54,7 @@ func addProfile(ctx context.Context, tx store.Tx, account, name, roleName string
 		Path: "/"}
 	if roleName != "" {
 		role := iam.Entity{ID: iam.NewID("AROA"), AccountID: account, Type: iam.Role, Name: roleName, Path: "/",
-			MaxSession: time.Hour, Trust: iamtest.Policy(
+			MaxSession: time.Hour, Trust: servicetest.Policy(
 				`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "ec2.amazonaws.com"}`)}
 		if err := iam.Entities.Add(ctx, tx, role); err != nil {
 			return err
@@ -65,7 +65,7 @@ func addProfile(ctx context.Context, tx store.Tx, account, name, roleName string
 }
 
 // launchCall calls an EC2 action with parameters written as "Name=value Name=value". Later ones replace earlier ones.
-func launchCall(c *iamtest.Client, action string, parameters ...string) *iamtest.Response {
+func launchCall(c *servicetest.Client, action string, parameters ...string) *servicetest.Response {
 	var pairs []string
 	for _, p := range strings.Fields(strings.Join(parameters, " ")) {
 		name, value, _ := strings.Cut(p, "=")
@@ -74,13 +74,13 @@ func launchCall(c *iamtest.Client, action string, parameters ...string) *iamtest
 	return c.Query("ec2:"+action, pairs...)
 }
 
-func (s *launchSite) run(c *iamtest.Client, parameters ...string) *iamtest.Response {
+func (s *launchSite) run(c *servicetest.Client, parameters ...string) *servicetest.Response {
 	return launchCall(c, "RunInstances", "MinCount=1 MaxCount=1 InstanceType=t2.nano ImageId="+s.image,
 		strings.Join(parameters, " "))
 }
 
 // template creates a launch template, or with the action CreateLaunchTemplateVersion adds a version to it.
-func (s *launchSite) template(c *iamtest.Client, action, name, data string) {
+func (s *launchSite) template(c *servicetest.Client, action, name, data string) {
 	data = "ImageId=" + s.image + " InstanceType=t2.nano " + data
 	launchCall(c, action, "LaunchTemplateName="+name,
 		"LaunchTemplateData."+strings.Join(strings.Fields(data), " LaunchTemplateData.")).OK()
@@ -92,14 +92,14 @@ const (
 	fleetTarget   = "TargetCapacitySpecification.TotalTargetCapacity="
 )
 
-func (s *launchSite) fleet(c *iamtest.Client, template string, parameters ...string) *iamtest.Response {
+func (s *launchSite) fleet(c *servicetest.Client, template string, parameters ...string) *servicetest.Response {
 	return launchCall(c, "CreateFleet", fleetTemplate+"LaunchTemplateName="+template, fleetTemplate+"Version=$Latest",
 		fleetTarget+"1 TargetCapacitySpecification.DefaultTargetCapacityType=on-demand", strings.Join(parameters, " "))
 }
 
 // launcher returns a user who may do anything in EC2, and what the further statements say.
-func (s *launchSite) launcher(name string, statements ...string) *iamtest.Client {
-	return s.Root.AddUser(name, iamtest.Policy(append(statements,
+func (s *launchSite) launcher(name string, statements ...string) *servicetest.Client {
+	return s.Root.AddUser(name, servicetest.Policy(append(statements,
 		`"Effect": "Allow", "Action": "ec2:*", "Resource": "*"`)...))
 }
 
@@ -118,7 +118,7 @@ const (
 
 // nanoPolicy is the example of docs/launch-permissions.md.
 func (s *launchSite) nanoPolicy() string {
-	return iamtest.Policy(`"Effect": "Allow", "Action": "ec2:RunInstances", "Resource": "arn:aws:ec2:*:*:instance/*",
+	return servicetest.Policy(`"Effect": "Allow", "Action": "ec2:RunInstances", "Resource": "arn:aws:ec2:*:*:instance/*",
 		"Condition": {"StringEquals": {"ec2:InstanceType": "t2.nano", "aws:RequestTag/team": "web"}}`,
 		`"Effect": "Allow", "Action": "ec2:RunInstances", "Resource": ["arn:aws:ec2:*:*:subnet/`+s.subnet+`",
 		"arn:aws:ec2:*::image/*", "arn:aws:ec2:*:*:volume/*", "arn:aws:ec2:*:*:network-interface/*",
@@ -226,7 +226,7 @@ func TestEveryLaunchNeedsPassRole(t *testing.T) {
 		for _, name := range []string{"admin", "web"} {
 			profile := "IamInstanceProfile.Name=" + name
 			s.template(user, "CreateLaunchTemplate", name, profile)
-			for _, r := range []*iamtest.Response{
+			for _, r := range []*servicetest.Response{
 				s.run(user, profile),
 				s.run(user, profile, "InstanceMarketOptions.MarketType=spot"),
 				s.run(user, "LaunchTemplate.LaunchTemplateName="+name),
@@ -267,7 +267,7 @@ func TestAssociationsAreAuthorizedOnTheInstance(t *testing.T) {
 	id := s.run(s.Root, teamTag+"db IamInstanceProfile.Name=admin").OK().Field("instanceId")
 	association := "AssociationId=" + launchCall(s.Root, "DescribeIamInstanceProfileAssociations").Field("associationId")
 	for team, want := range map[string]string{"web": launchDenied, "db": ""} {
-		user := s.Root.AddUser(team, iamtest.Policy(passWebRole, `"Effect": "Allow", "Action": "ec2:*",
+		user := s.Root.AddUser(team, servicetest.Policy(passWebRole, `"Effect": "Allow", "Action": "ec2:*",
 			"Resource": "arn:aws:ec2:*:*:instance/*", "Condition": {"StringEquals": {"aws:ResourceTag/team": "`+team+`"}}`))
 		launchCall(user, "DisassociateIamInstanceProfile", "AssociationId=iip-assoc-01234567").
 			Fails("InvalidAssociationID.NotFound")
@@ -332,7 +332,7 @@ func TestChangedTemplateGainsFleetNothing(t *testing.T) {
 
 		// Scaling approves nothing new, even if the caller could pass the role.
 		admin := s.launcher("admin", `"Effect": "Allow", "Action": "iam:PassRole", "Resource": "*"`)
-		for n, c := range []*iamtest.Client{s.Root, admin} {
+		for n, c := range []*servicetest.Client{s.Root, admin} {
 			launchCall(c, "ModifyFleet", "FleetId="+roots, fmt.Sprint(fleetTarget, n+2)).OK()
 			launchCall(c, "ModifyFleet", "FleetId="+users, fmt.Sprint(fleetTarget, n+2)).OK()
 		}
@@ -361,7 +361,7 @@ func TestLaunchTokenGivesNoRights(t *testing.T) {
 	s.run(other, request).Fails("IdempotentParameterMismatch")
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 		e, _, err := iam.FindEntity(ctx, tx, owner.Account, iam.User, "owner")
-		e.Inline["withdrawn"] = iamtest.Policy(denyLaunch("subnet/"+s.otherSubnet, ""))
+		e.Inline["withdrawn"] = servicetest.Policy(denyLaunch("subnet/"+s.otherSubnet, ""))
 		return cmp.Or(err, iam.Entities.Put(ctx, tx, e))
 	}))
 	s.run(owner, request).Fails(launchDenied)

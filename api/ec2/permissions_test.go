@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 const (
@@ -21,7 +21,7 @@ func when(effect, action, operator, key, value string) string {
 }
 
 // ask calls an action with parameters such as "VpcId=vpc-1".
-func ask(c *iamtest.Client, action string, parameters ...string) *iamtest.Response {
+func ask(c *servicetest.Client, action string, parameters ...string) *servicetest.Response {
 	var pairs []string
 	for p := range strings.FieldsSeq(strings.Join(parameters, " ")) {
 		name, value, _ := strings.Cut(p, "=")
@@ -38,19 +38,19 @@ func tagged(kind, key, value string) string {
 // A team is an account with two nodes and an image, whose root user adds users.
 type team struct {
 	*site
-	root  *iamtest.Client
+	root  *servicetest.Client
 	users int
 }
 
 func withTeam(t *testing.T, test func(s *team)) {
 	play(t, func(t *testing.T, c *site) {
-		test(&team{site: c, root: iamtest.RootOf(t, c.cloud, c.account["alice"])})
+		test(&team{site: c, root: servicetest.RootOf(t, c.cloud, c.account["alice"])})
 	})
 }
 
-func (s *team) user(statements ...string) *iamtest.Client {
+func (s *team) user(statements ...string) *servicetest.Client {
 	s.users++
-	return s.root.AddUser(fmt.Sprint("user", s.users), iamtest.Policy(statements...))
+	return s.root.AddUser(fmt.Sprint("user", s.users), servicetest.Policy(statements...))
 }
 
 func (s *team) launch(parameters ...string) string {
@@ -82,7 +82,7 @@ func TestAccessByTag(t *testing.T) {
 func TestMissingResources(t *testing.T) {
 	withTeam(t, func(s *team) {
 		unlessBlue := when("Deny", "ec2:*", "StringNotEquals", "aws:ResourceTag/team", "blue")
-		allowed := []*iamtest.Client{s.user(allowAll, unlessBlue),
+		allowed := []*servicetest.Client{s.user(allowAll, unlessBlue),
 			s.user(when("Allow", "ec2:*", "StringEquals", "aws:ResourceTag/team", "blue"))}
 		denied := s.user(unlessBlue)
 		for _, call := range []string{"DeleteLaunchTemplate LaunchTemplateId=lt-#", "DeleteVolume VolumeId=vol-#",
@@ -141,7 +141,7 @@ func TestDeleteAllTags(t *testing.T) {
 		id := ask(s.root, "CreateInternetGateway", tagged("internet-gateway", "team", "blue")).Field("internetGatewayId")
 		only := s.user(when("Allow", "ec2:DeleteTags", "ForAllValues:StringEquals", "aws:TagKeys", "note"))
 		except := s.user(allowAll, when("Deny", "ec2:DeleteTags", "ForAnyValue:StringEquals", "aws:TagKeys", "team"))
-		for _, u := range []*iamtest.Client{only, except} {
+		for _, u := range []*servicetest.Client{only, except} {
 			ask(u, "DeleteTags", "ResourceId.1="+id).Fails(unauthorized)
 			ask(u, "DeleteTags", "Tag.1.Key=team ResourceId.1="+id).Fails(unauthorized)
 			ask(u, "DeleteTags", "Tag.1.Key=note ResourceId.1="+id).OK()
@@ -261,8 +261,8 @@ func TestResourceARNs(t *testing.T) {
 		ask(u, "DeregisterImage", "ImageId=ami-00000000").Fails(unauthorized, "test-1::image/ami-00000000 ")
 
 		// The owner of a shared image is the resource's account.
-		bob := iamtest.RootOf(s.t, s.cloud, s.account["bob"])
-		other := bob.AddUser("a", iamtest.Policy(when("Allow", "ec2:*", "StringEquals", "aws:ResourceAccount", bob.Account)))
+		bob := servicetest.RootOf(s.t, s.cloud, s.account["bob"])
+		other := bob.AddUser("a", servicetest.Policy(when("Allow", "ec2:*", "StringEquals", "aws:ResourceAccount", bob.Account)))
 		ask(other, "CreateTags", "Tag.1.Key=a ResourceId.1="+s.random["ami-#1"]).Fails(unauthorized)
 	})
 }

@@ -16,10 +16,10 @@ import (
 	"eucad/api/ec2"
 	"eucad/api/ec2/permission"
 	"eucad/api/ec2/wire"
-	"eucad/api/iam/iamtest"
 	"eucad/api/policy"
 	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -169,7 +169,7 @@ func (p *prober) request(a *reference.Action, input reflect.Type) any {
 // denied reports whether a user with a policy of these statements is denied a request.
 func (p *prober) denied(a *reference.Action, in any, statements ...string) bool {
 	p.t.Helper()
-	doc, err := policy.Parse(iamtest.Policy(statements...))
+	doc, err := policy.Parse(servicetest.Policy(statements...))
 	if err != nil {
 		p.t.Fatal(err)
 	}

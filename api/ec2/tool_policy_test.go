@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 // These tests make the calls of Kubernetes' controllers, and their retries, under the policies that they publish.
@@ -43,7 +43,7 @@ func TestEBSCSIDriverPolicies(t *testing.T) {
 			s.root.Query("iam:TagUser", "UserName", "driver",
 				"Tags.member.1.Key", "eks-cluster-name", "Tags.member.1.Value", "demo").OK()
 			s.cloud.Release()
-			do := func(action string, parameters ...string) *iamtest.Response {
+			do := func(action string, parameters ...string) *servicetest.Response {
 				defer time.Sleep(time.Minute)
 				return ask(u, action, parameters...)
 			}
@@ -115,7 +115,7 @@ func karpenterPolicy(account string) string {
 	sets := func(tags string) string { return within("aws:RequestTag/", tags+clusterTag) }
 	created := within(ec2, "fleet/* instance/* volume/* network-interface/* launch-template/* spot-instances-request/*")
 	profiles := "arn:aws:iam::" + account + ":instance-profile/*"
-	return iamtest.Policy(
+	return servicetest.Policy(
 		allow(launch, within("arn:aws:ec2:test-1::", "image/* snapshot/*")+
 			within(ec2, "security-group/* subnet/* capacity-reservation/* placement-group/*"), ""),
 		allow(launch, ec2+"launch-template/*", has(nodeTags)),
@@ -140,7 +140,7 @@ func TestKarpenterPolicy(t *testing.T) {
 		u, foreign := s.root.AddUser("karpenter"), s.launch()
 		arn := s.root.Query("iam:CreatePolicy", "PolicyName", "p", "PolicyDocument", karpenterPolicy(u.Account)).OK()
 		s.root.Query("iam:AttachUserPolicy", "UserName", "karpenter", "PolicyArn", arn.Field("Arn")).OK()
-		s.root.Query("iam:CreateRole", "RoleName", "node", "AssumeRolePolicyDocument", iamtest.Policy(
+		s.root.Query("iam:CreateRole", "RoleName", "node", "AssumeRolePolicyDocument", servicetest.Policy(
 			`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "ec2.amazonaws.com"}`)).OK()
 		s.cloud.Release()
 		for noun := range strings.FieldsSeq(karpenterReads) {
@@ -148,7 +148,7 @@ func TestKarpenterPolicy(t *testing.T) {
 		}
 		u.JSON("ssm:GetParameter", `{"Name": "/aws/service/eks/image_id"}`).Fails("ParameterNotFound")
 
-		profile := func(verb, parameters string) *iamtest.Response {
+		profile := func(verb, parameters string) *servicetest.Response {
 			pairs := strings.Fields(strings.ReplaceAll("InstanceProfileName=nodes "+parameters, "=", " "))
 			return u.Query("iam:"+verb+"InstanceProfile", pairs...)
 		}
@@ -172,7 +172,7 @@ func TestKarpenterPolicy(t *testing.T) {
 }
 
 // karpenterNode launches and removes a node. Its launch template tags interfaces and the further kinds.
-func karpenterNode(s *team, u *iamtest.Client, market, options string, kinds ...string) {
+func karpenterNode(s *team, u *servicetest.Client, market, options string, kinds ...string) {
 	tags := strings.Replace(nodeTags, "*", "default", 1) + clusterTag
 	subnet, group := ask(u, "DescribeSubnets").Field("subnetId"), ask(u, "DescribeSecurityGroups").Field("groupId")
 	const latest, noTemplate = "LaunchTemplateName=karpenter.k8s.aws/1 Version=$Latest",

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 // KMS authorizes in its handlers, so nothing but this test notices one that does not.
@@ -49,7 +49,7 @@ func TestKeyPolicy(t *testing.T) {
 	blob := encrypt(admin, key)
 	call(named, "Decrypt", blob).Fails(denied)
 
-	only := with{"Policy": iamtest.Policy(allowTo(s.userARN("named"), "kms:*"))}
+	only := with{"Policy": servicetest.Policy(allowTo(s.userARN("named"), "kms:*"))}
 	call(s.Root, "CreateKey", only).Fails("MalformedPolicyDocumentException", "in the future")
 	call(s.Root, "PutKeyPolicy", key, only).Fails("MalformedPolicyDocumentException", "in the future")
 	call(s.Root, "PutKeyPolicy", key, only, with{"BypassPolicyLockoutSafetyCheck": true}).OK()
@@ -62,7 +62,7 @@ func TestKeyPolicy(t *testing.T) {
 	const deny = `"Effect": "Deny", "Principal": "*", "Action": `
 	own := `"` + key["KeyId"].(string) + `"`
 	call(named, "PutKeyPolicy", key,
-		with{"Policy": iamtest.Policy(allowTo("*", "*"), deny+`"kms:Decrypt", "Resource": `+own)}).OK()
+		with{"Policy": servicetest.Policy(allowTo("*", "*"), deny+`"kms:Decrypt", "Resource": `+own)}).OK()
 	call(named, "Decrypt", blob).Fails(denied, "explicit deny")
 	for statement, want := range map[string]string{
 		deny + `"kms:Decript", "Resource": "*"`:                   "matches no action",
@@ -75,7 +75,7 @@ func TestKeyPolicy(t *testing.T) {
 		`"Effect": "Allow", "Action": "kms:*", "Resource": "*"`:   "no principal",
 		`"Effect": "Allow", "Action": "*", "Principal": "*"`:      "field Resource",
 	} {
-		call(named, "PutKeyPolicy", key, with{"Policy": iamtest.Policy(allowTo("*", "*"), statement)}).
+		call(named, "PutKeyPolicy", key, with{"Policy": servicetest.Policy(allowTo("*", "*"), statement)}).
 			Fails("MalformedPolicyDocumentException", want)
 	}
 }
@@ -83,7 +83,7 @@ func TestKeyPolicy(t *testing.T) {
 func TestLaterUserOfTheSameNameGainsNothing(t *testing.T) {
 	s := newSite(t)
 	s.Root.Query("iam:CreateUser", "UserName", "u").OK()
-	key := s.newKey(with{"Policy": iamtest.Policy(allowTo(s.Root.Account, "kms:*"), allowTo(s.userARN("u"), "kms:*"))})
+	key := s.newKey(with{"Policy": servicetest.Policy(allowTo(s.Root.Account, "kms:*"), allowTo(s.userARN("u"), "kms:*"))})
 	call(s.Root, "CreateGrant", key, with{"Operations": []string{"Decrypt"}, "GranteePrincipal": s.userARN("u")}).OK()
 	s.Root.Query("iam:DeleteUser", "UserName", "u").OK()
 	call(s.Root.AddUser("u"), "Decrypt", encrypt(s.Root, key)).Fails(denied)
@@ -91,7 +91,7 @@ func TestLaterUserOfTheSameNameGainsNothing(t *testing.T) {
 
 func TestOtherAccount(t *testing.T) {
 	s := newSite(t)
-	key := s.newKey(with{"Policy": iamtest.Policy(allowTo(s.Root.Account, "kms:*"), allowTo(s.Other.Account, "kms:*"))})
+	key := s.newKey(with{"Policy": servicetest.Policy(allowTo(s.Root.Account, "kms:*"), allowTo(s.Other.Account, "kms:*"))})
 	blob := encrypt(s.Other, key)
 	call(s.Other.AddUser("allowed", allow("kms:Decrypt")), "Decrypt", blob).OK(hello)
 	call(s.Other.AddUser("nobody"), "Decrypt", blob).Fails(denied)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store/clock"
 	"eucad/store/deletion"
@@ -24,7 +24,7 @@ const (
 type with map[string]any
 
 // call sends an action with the members of all parts.
-func call(c *iamtest.Client, action string, parts ...with) *iamtest.Response {
+func call(c *servicetest.Client, action string, parts ...with) *servicetest.Response {
 	members := with{}
 	for _, part := range parts {
 		maps.Copy(members, part)
@@ -36,7 +36,7 @@ func call(c *iamtest.Client, action string, parts ...with) *iamtest.Response {
 
 // A site is a cloud whose calendar a test can advance.
 type site struct {
-	*iamtest.Site
+	*servicetest.Site
 	t    *testing.T
 	days atomic.Int64
 }
@@ -44,7 +44,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	t.Parallel()
 	s := &site{t: t}
-	s.Site = iamtest.New(t, func(o *sim.Options) {
+	s.Site = servicetest.New(t, func(o *sim.Options) {
 		o.Clock = clock.WithWall(nil, func() time.Time { return time.Now().AddDate(0, 0, int(s.days.Load())) })
 	})
 	t.Cleanup(func() {
@@ -74,7 +74,7 @@ func (s *site) newKey(parts ...with) with {
 }
 
 // encrypt returns the member that holds a ciphertext of hello.
-func encrypt(c *iamtest.Client, parts ...with) with {
+func encrypt(c *servicetest.Client, parts ...with) with {
 	r := call(c, "Encrypt", append(parts, with{"Plaintext": hello})...)
 	return with{"CiphertextBlob": r.OK().Field("CiphertextBlob")}
 }
@@ -85,7 +85,7 @@ func allow(actions string, conditions ...string) string {
 	for _, c := range conditions {
 		statement += `, "Condition": {` + c + `}`
 	}
-	return iamtest.Policy(statement)
+	return servicetest.Policy(statement)
 }
 
 // allowTo returns a statement of a key policy.

@@ -3,12 +3,12 @@ package quotas_test
 import (
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func TestPermissions(t *testing.T) {
-	s := iamtest.New(t)
-	u := s.Root.AddUser("reader", iamtest.Policy(
+	s := servicetest.New(t)
+	u := s.Root.AddUser("reader", servicetest.Policy(
 		`"Effect": "Allow", "Action": "servicequotas:GetServiceQuota", "Resource": "arn:aws:servicequotas:test-1:`+
 			s.Root.Account+`:vpc/*", "Condition": {"StringEquals": {"servicequotas:service": "vpc"}}`,
 		`"Effect": "Allow", "Action": "servicequotas:ListServices", "Resource": "*"`))

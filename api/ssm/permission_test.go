@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/kms"
 	"eucad/store/ssm"
@@ -19,14 +19,14 @@ import (
 const denied = "AccessDeniedException"
 
 // send makes a call that is written as "Operation {JSON}".
-func send(c *iamtest.Client, request string) *iamtest.Response {
+func send(c *servicetest.Client, request string) *servicetest.Response {
 	operation, body, _ := strings.Cut(request, " ")
 	return c.JSON("ssm:"+operation, body)
 }
 
 func TestPermissions(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	const tagged = `,"Tags":[{"Key":"team","Value":"red"}]`
 	send(s.Root, put("/app/a", "v", tagged)).OK()
 	send(s.Root, put("db", "v", "")).OK()
@@ -59,7 +59,7 @@ func TestPermissions(t *testing.T) {
 		{where(`"Bool": {"ssm:Recursive": "false"}`), []string{`GetParametersByPath {"Path":"/"}`},
 			[]string{`GetParametersByPath {"Path":"/","Recursive":true}`}},
 	} {
-		user := s.Root.AddUser(fmt.Sprint("user", i), iamtest.Policy(`"Effect": "Allow", `+tt.statement))
+		user := s.Root.AddUser(fmt.Sprint("user", i), servicetest.Policy(`"Effect": "Allow", `+tt.statement))
 		for _, request := range tt.allowed {
 			send(user, request).OK()
 		}
@@ -72,9 +72,9 @@ func TestPermissions(t *testing.T) {
 
 func TestDenyOfPathIgnoresTrailingSlash(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	for i, resource := range []string{"secret", "secret/*"} {
-		user := s.Root.AddUser(fmt.Sprint("user", i), iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`,
+		user := s.Root.AddUser(fmt.Sprint("user", i), servicetest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`,
 			`"Effect": "Deny", "Action": "ssm:*", "Resource": "arn:aws:ssm:*:*:parameter/`+resource+`"`))
 		send(user, `GetParametersByPath {"Path":"/secret"}`).Fails(denied)
 		send(user, `GetParametersByPath {"Path":"/secret/"}`).Fails(denied)
@@ -84,7 +84,7 @@ func TestDenyOfPathIgnoresTrailingSlash(t *testing.T) {
 
 func TestSecureStringUsesItsKey(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	id := s.Root.JSON("kms:CreateKey", "{}").OK().Field("KeyId")
 	key := `{"KeyId":"` + id + `"}`
 	const (
@@ -92,13 +92,13 @@ func TestSecureStringUsesItsKey(t *testing.T) {
 		read   = `GetParameter {"Name":"pw","WithDecryption":true}`
 		all    = `"Effect": "Allow", "Action": "ssm:*", "Resource": "*"`
 	)
-	plain := s.Root.AddUser("plain", iamtest.Policy(all))
+	plain := s.Root.AddUser("plain", servicetest.Policy(all))
 	send(plain, secret+`"Name":"default"}`).OK()
 	send(plain, `GetParameter {"Name":"default","WithDecryption":true}`).OK(`"hello"`)
 	send(plain, secret+`"Name":"pw","KeyId":"`+id+`"}`).Fails(denied, "kms:Encrypt")
 
 	arn := ssm.ARN("test-1", s.Root.Account, "pw")
-	trusted := s.Root.AddUser("trusted", iamtest.Policy(all, `"Effect": "Allow", "Action": "kms:*", "Resource": "*",
+	trusted := s.Root.AddUser("trusted", servicetest.Policy(all, `"Effect": "Allow", "Action": "kms:*", "Resource": "*",
 		"Condition": {"StringEquals": {"kms:ViaService": "ssm.test-1.amazonaws.com",
 		"kms:EncryptionContext:PARAMETER_ARN": "`+arn+`"}}`))
 	send(trusted, secret+`"Name":"pw","KeyId":"`+id+`"}`).OK()

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store/audit"
 )
 
@@ -24,11 +24,11 @@ func TestAuditTrail(t *testing.T) {
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})))
 
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	const externalID, password = "the-external-id", "The-passw0rd"
 	arn := addRole(s.Root, "r", trusts(s.Other.Account,
 		`"Condition": {"StringEquals": {"sts:ExternalId": "`+externalID+`"}}`), allowDescribe)
-	ann := s.Other.AddUser("ann", iamtest.Policy(allowAll))
+	ann := s.Other.AddUser("ann", servicetest.Policy(allowAll))
 	assume(ann, arn, "ExternalId", externalID+" ").Fails("ValidationError")
 	session := ann.Session(assume(ann, arn, "ExternalId", externalID, "SourceIdentity", "ann"))
 	session.Query("iam:ListAccountAliases").Fails("AccessDenied")
@@ -40,8 +40,8 @@ func TestAuditTrail(t *testing.T) {
 	s.Other.Query("sts:GetAccessKeyInfo", "AccessKeyId", ann.Secret).Fails("ValidationError")
 	i := newIssuer(t, s)
 	web, token := i.addRole(allowAll), i.token(nil)
-	exchange(&iamtest.Client{Site: s}, web, token).OK()
-	exchange(&iamtest.Client{Site: s}, web, token[:len(token)-4]+"AAAA").Fails("InvalidIdentityToken")
+	exchange(&servicetest.Client{Site: s}, web, token).OK()
+	exchange(&servicetest.Client{Site: s}, web, token[:len(token)-4]+"AAAA").Fails("InvalidIdentityToken")
 	s.Must(s.Stop())
 
 	files, err := filepath.Glob(filepath.Join(filepath.Dir(s.StoreFile()), "audit", "*.jsonl"))

@@ -5,17 +5,17 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func TestDecodeAuthorizationMessage(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
-	user := s.Root.AddUser("ann", iamtest.Policy(`"Sid": "NoVpcs", "Effect": "Deny", "Action": "ec2:DescribeVpcs",
+	s := servicetest.New(t)
+	user := s.Root.AddUser("ann", servicetest.Policy(`"Sid": "NoVpcs", "Effect": "Deny", "Action": "ec2:DescribeVpcs",
 		"Resource": "*"`))
 	_, encoded, _ := strings.Cut(user.Query("ec2:DescribeVpcs").Fails("UnauthorizedOperation").Field("Message"),
 		"Encoded authorization failure message: ")
-	decode := func(c *iamtest.Client, message string) *iamtest.Response {
+	decode := func(c *servicetest.Client, message string) *servicetest.Response {
 		return c.Query("sts:DecodeAuthorizationMessage", "EncodedMessage", message)
 	}
 	got := html.UnescapeString(decode(s.Root, encoded).OK().Field("DecodedMessage"))

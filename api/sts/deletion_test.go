@@ -3,15 +3,15 @@ package sts_test
 import (
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func TestDeletingUserEndsItsSessions(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
-	all := iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)
+	root := servicetest.New(t).Root
+	all := servicetest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)
 	user := root.AddUser("ann", all)
-	clients := []*iamtest.Client{user, user.Session(user.Query("sts:GetSessionToken")),
+	clients := []*servicetest.Client{user, user.Session(user.Query("sts:GetSessionToken")),
 		user.Session(user.Query("sts:GetFederationToken", "Name", "guest", "Policy", all))}
 	for _, c := range clients {
 		c.Query("ec2:DescribeVpcs").OK()

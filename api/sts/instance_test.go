@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/api/iam/iamtest"
 	"eucad/api/imds"
+	"eucad/api/service/servicetest"
 	"eucad/roles/plan"
 	"eucad/roles/sim"
 	"eucad/store"
@@ -30,7 +30,7 @@ const (
 
 // A guest is an instance with the profile and role "app", in a cloud of two nodes. It needs a synctest bubble.
 type guest struct {
-	*iamtest.Site
+	*servicetest.Site
 	t       *testing.T
 	id, dir string
 	ahead   atomic.Int64 // how far the wall clock has been set forward
@@ -41,7 +41,7 @@ func (g *guest) now() time.Time { return time.Now().Add(time.Duration(g.ahead.Lo
 
 func newGuest(t *testing.T) *guest {
 	g := &guest{t: t, dir: t.TempDir()}
-	g.Site = iamtest.New(t, func(o *sim.Options) { o.Clock = clock.WithWall(nil, g.now) })
+	g.Site = servicetest.New(t, func(o *sim.Options) { o.Clock = clock.WithWall(nil, g.now) })
 	for _, name := range []string{"n1", "n2"} {
 		_, err := g.AddHosts(t.Context(), sim.HostOptions{Keep: filepath.Join(g.dir, name), Node: sim.Node(name, "test-1a",
 			cloud.Capacity{CPUs: 4, MemoryMiB: 8192, DiskGiB: 100}, cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})})
@@ -98,7 +98,7 @@ func (g *guest) expect(path, text string) {
 }
 
 // client finds credentials as an SDK does.
-func (g *guest) client(withToken bool) *iamtest.Client {
+func (g *guest) client(withToken bool) *servicetest.Client {
 	g.t.Helper()
 	var c struct {
 		AccessKeyId, SecretAccessKey, Token string
@@ -108,7 +108,7 @@ func (g *guest) client(withToken bool) *iamtest.Client {
 	if left := c.Expiration.Sub(g.now()); left < 4*time.Hour || left > 6*time.Hour {
 		g.t.Errorf("the credentials expire in %s", left)
 	}
-	return &iamtest.Client{Site: g.Site, KeyID: c.AccessKeyId, Secret: c.SecretAccessKey, Token: c.Token}
+	return &servicetest.Client{Site: g.Site, KeyID: c.AccessKeyId, Secret: c.SecretAccessKey, Token: c.Token}
 }
 
 func TestInstanceCredentials(t *testing.T) {
@@ -168,7 +168,7 @@ func TestInstanceFollowsProfile(t *testing.T) {
 		g.client(true).Query("sts:GetCallerIdentity").OK(":assumed-role/next/")
 
 		g.Root.Query("iam:UpdateAssumeRolePolicy", "RoleName", "next", "PolicyDocument",
-			iamtest.Policy(trusts(g.Root.Account))).OK()
+			servicetest.Policy(trusts(g.Root.Account))).OK()
 		g.wait(time.Minute)
 		g.expect(credentialsPath+"next", "AssumeRoleUnauthorizedAccess")
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/clock"
@@ -30,20 +30,20 @@ func trusts(principal string, more ...string) string {
 }
 
 // addRole creates a role with one statement in each of its policies, and returns its ARN.
-func addRole(c *iamtest.Client, name, trust, permissions string, more ...string) string {
-	arn := c.Query("iam:CreateRole", append(more, "RoleName", name, "AssumeRolePolicyDocument", iamtest.Policy(trust))...).
+func addRole(c *servicetest.Client, name, trust, permissions string, more ...string) string {
+	arn := c.Query("iam:CreateRole", append(more, "RoleName", name, "AssumeRolePolicyDocument", servicetest.Policy(trust))...).
 		OK().Field("Arn")
-	c.Query("iam:PutRolePolicy", "RoleName", name, "PolicyName", "p", "PolicyDocument", iamtest.Policy(permissions)).OK()
+	c.Query("iam:PutRolePolicy", "RoleName", name, "PolicyName", "p", "PolicyDocument", servicetest.Policy(permissions)).OK()
 	return arn
 }
 
-func assume(c *iamtest.Client, arn string, more ...string) *iamtest.Response {
+func assume(c *servicetest.Client, arn string, more ...string) *servicetest.Response {
 	return c.Query("sts:AssumeRole", append([]string{"RoleArn", arn, "RoleSessionName", "job"}, more...)...)
 }
 
 func TestTrust(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	arn := addRole(s.Root, "partner", trusts(s.Other.Account, `"Condition": {"StringEquals": {"sts:ExternalId": "k9"}}`),
 		allowDescribe)
 	assume(s.Other, arn).Fails("AccessDenied", "no role trust policy")
@@ -51,7 +51,7 @@ func TestTrust(t *testing.T) {
 	assume(s.Other, arn+"x", "ExternalId", "k9").Fails("AccessDenied", "no role trust policy")
 	assume(s.Root, arn, "ExternalId", "k9").Fails("AccessDenied")
 	assume(s.Other.AddUser("idle"), arn, "ExternalId", "k9").Fails("AccessDenied", "no identity-based policy")
-	assume(s.Other.AddUser("busy", iamtest.Policy(allowAll)), arn, "ExternalId", "k9").OK()
+	assume(s.Other.AddUser("busy", servicetest.Policy(allowAll)), arn, "ExternalId", "k9").OK()
 
 	session := s.Other.Session(assume(s.Other, arn, "ExternalId", "k9"))
 	session.Query("sts:GetCallerIdentity").OK("arn:aws:sts::" + s.Root.Account + ":assumed-role/partner/job")
@@ -76,7 +76,7 @@ func TestTrust(t *testing.T) {
 func TestSessionEnds(t *testing.T) {
 	t.Parallel()
 	var ahead atomic.Int64
-	s := iamtest.New(t, func(o *sim.Options) {
+	s := servicetest.New(t, func(o *sim.Options) {
 		o.Clock = clock.WithWall(nil, func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) })
 	})
 	arn := addRole(s.Root, "r", trusts(s.Root.Account), allowAll)
@@ -106,10 +106,10 @@ func TestSessionEnds(t *testing.T) {
 
 func TestSessionPoliciesAndLimits(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	arn := addRole(s.Root, "r", trusts(s.Root.Account), allowAll, "MaxSessionDuration", "7200")
 	for _, limit := range [][]string{
-		{"Policy", iamtest.Policy(allowDescribe)},
+		{"Policy", servicetest.Policy(allowDescribe)},
 		{"PolicyArns.member.1.arn", "arn:aws:iam::aws:policy/AmazonEC2ReadOnlyAccess"},
 	} {
 		session := s.Root.Session(assume(s.Root, arn, limit...))
@@ -136,7 +136,7 @@ func TestSessionPoliciesAndLimits(t *testing.T) {
 		{"RoleSessionName", "a/b", "ValidationError"},
 		{"RoleArn", "arn:aws:iam::1:role/administrator", "ValidationError"},
 		{"SourceIdentity", "aws:me", "ValidationError"},
-		{"Policy", iamtest.Policy(trusts("*")), "MalformedPolicyDocument"},
+		{"Policy", servicetest.Policy(trusts("*")), "MalformedPolicyDocument"},
 		{"PolicyArns.member.1.arn", "arn:aws:iam::aws:policy/None", "MalformedPolicyDocument"},
 		{"TransitiveTagKeys.member.1", "absent", "InvalidParameterValue"},
 	} {
@@ -146,7 +146,7 @@ func TestSessionPoliciesAndLimits(t *testing.T) {
 
 func TestChaining(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	first := addRole(s.Root, "first", trusts(s.Root.Account), allowAll)
 	second := addRole(s.Root, "second", trusts(first), allowDescribe+`, "Condition": {
 		"StringEquals": {"aws:PrincipalTag/team": "red", "aws:SourceIdentity": "ann"},
@@ -168,7 +168,7 @@ func TestChaining(t *testing.T) {
 }
 
 // addMFA gives a user a device, and returns parameters with its current code.
-func addMFA(s *iamtest.Site, user *iamtest.Client, name string) []string {
+func addMFA(s *servicetest.Site, user *servicetest.Client, name string) []string {
 	d := iam.MFADevice{AccountID: user.Account, Name: name, Path: "/",
 		UserID: user.Query("sts:GetCallerIdentity").Field("UserId")}
 	var code string
@@ -181,10 +181,10 @@ func addMFA(s *iamtest.Site, user *iamtest.Client, name string) []string {
 
 func TestMFA(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	arn := addRole(s.Root, "r", trusts(s.Root.Account, `"Condition": {"Bool": {"aws:MultiFactorAuthPresent": "true"}}`),
 		allowAll)
-	ann, bob := s.Root.AddUser("ann", iamtest.Policy(allowAll)), s.Root.AddUser("bob", iamtest.Policy(allowAll))
+	ann, bob := s.Root.AddUser("ann", servicetest.Policy(allowAll)), s.Root.AddUser("bob", servicetest.Policy(allowAll))
 	code := addMFA(s, ann, "phone")
 	assume(ann, arn).Fails("AccessDenied", "trust policy")
 	assume(ann, arn, code[:2]...).Fails("AccessDenied", "MultiFactorAuthentication")
@@ -204,14 +204,14 @@ func TestMFA(t *testing.T) {
 
 func TestFederation(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	s.Root.AddUser("idle").Query("sts:GetFederationToken", "Name", "guest").Fails("AccessDenied")
 	broker := s.Root.AddUser("broker",
-		iamtest.Policy(allowDescribe, `"Effect": "Allow", "Action": ["sts:*", "iam:*"], "Resource": "*"`))
-	for _, c := range []*iamtest.Client{broker, s.Root} {
+		servicetest.Policy(allowDescribe, `"Effect": "Allow", "Action": ["sts:*", "iam:*"], "Resource": "*"`))
+	for _, c := range []*servicetest.Client{broker, s.Root} {
 		c.Session(c.Query("sts:GetFederationToken", "Name", "guest")).Query("ec2:DescribeVpcs").Fails("UnauthorizedOperation")
 	}
-	guest := broker.Session(broker.Query("sts:GetFederationToken", "Name", "guest", "Policy", iamtest.Policy(allowAll)))
+	guest := broker.Session(broker.Query("sts:GetFederationToken", "Name", "guest", "Policy", servicetest.Policy(allowAll)))
 	guest.Query("sts:GetCallerIdentity").OK(":federated-user/guest<")
 	guest.Query("ec2:DescribeVpcs").OK()
 	guest.Query("ec2:CreateVpc", "CidrBlock", "10.0.0.0/16").Fails("UnauthorizedOperation")

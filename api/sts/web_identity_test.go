@@ -23,7 +23,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/iam"
 )
@@ -33,12 +33,12 @@ type claims = map[string]any
 // An issuer is an OpenID Connect provider on loopback. Some of its paths are issuers that misbehave.
 type issuer struct {
 	*httptest.Server
-	site    *iamtest.Site
+	site    *servicetest.Site
 	key     atomic.Pointer[jose.JSONWebKey]
 	fetches atomic.Int32 // of its keys
 }
 
-func newIssuer(t *testing.T, s *iamtest.Site) *issuer {
+func newIssuer(t *testing.T, s *servicetest.Site) *issuer {
 	i := &issuer{site: s}
 	i.rotate("first")
 	i.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -108,14 +108,14 @@ func (i *issuer) sign(key jose.SigningKey, changes claims) string {
 	return token
 }
 
-func exchange(c *iamtest.Client, arn, token string) *iamtest.Response {
+func exchange(c *servicetest.Client, arn, token string) *servicetest.Response {
 	return c.Query("sts:AssumeRoleWithWebIdentity", "RoleArn", arn, "RoleSessionName", "job", "WebIdentityToken", token)
 }
 
 func TestWebIdentity(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
-	i, anonymous := newIssuer(t, s), &iamtest.Client{Site: s}
+	s := servicetest.New(t)
+	i, anonymous := newIssuer(t, s), &servicetest.Client{Site: s}
 	arn := i.addRole(allowDescribe + `,
 		"Condition": {"StringEquals": {"aws:PrincipalTag/team": "red", "ISSUER:sub": "ann"}}`)
 
@@ -166,12 +166,12 @@ func TestWebIdentity(t *testing.T) {
 // A provider that cannot be used always gives the same error, whatever it has answered.
 func TestUnusableProviders(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
-	i, anonymous := newIssuer(t, s), &iamtest.Client{Site: s}
+	s := servicetest.New(t)
+	i, anonymous := newIssuer(t, s), &servicetest.Client{Site: s}
 	arn := i.addRole(allowAll)
 	exchange(anonymous, arn, i.token(nil)).OK()
 	const want = "<Message>Couldn't retrieve verification key from your identity provider.<"
-	check := func(r *iamtest.Response) {
+	check := func(r *servicetest.Response) {
 		t.Helper()
 		if r.Fails("InvalidIdentityToken"); !strings.Contains(html.UnescapeString(r.Body), want) {
 			t.Errorf("got %s, want %s", r.Body, want)

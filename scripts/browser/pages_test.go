@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/scripts/tier"
 )
 
@@ -140,7 +140,7 @@ func (s *site) fill() {
 	s.Must(err)
 	c.JSON("ssm:PutParameter", string(parameter)).OK()
 
-	document := iamtest.Policy(`"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/<hostile>"`)
+	document := servicetest.Policy(`"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/<hostile>"`)
 	c.AddUser("Ann", document)
 	policy := c.Query("iam:CreatePolicy", "PolicyName", "ReadFiles", "PolicyDocument", document,
 		"Description", hostile).OK().Field("Arn")
@@ -148,5 +148,5 @@ func (s *site) fill() {
 	c.Query("iam:CreateGroup", "GroupName", "Staff", "Path", "/<hostile>/").OK()
 	c.Query("iam:AddUserToGroup", "GroupName", "Staff", "UserName", "Ann").OK()
 	c.Query("iam:CreateRole", "RoleName", "Web", "Description", hostile, "AssumeRolePolicyDocument",
-		iamtest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "ec2.amazonaws.com"}`)).OK()
+		servicetest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "ec2.amazonaws.com"}`)).OK()
 }

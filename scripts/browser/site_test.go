@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store/cloud"
@@ -55,7 +55,7 @@ func (s *site) login(account string) {
 }
 
 // launch returns a running instance. Further parameters are pairs of name and value.
-func (s *site) launch(c *iamtest.Client, name, instanceType string, more ...string) string {
+func (s *site) launch(c *servicetest.Client, name, instanceType string, more ...string) string {
 	s.t.Helper()
 	id := c.Query("ec2:RunInstances", append([]string{"ImageId", s.image, "InstanceType", instanceType,
 		"MinCount", "1", "MaxCount", "1", "TagSpecification.1.ResourceType", "instance",
@@ -65,7 +65,7 @@ func (s *site) launch(c *iamtest.Client, name, instanceType string, more ...stri
 }
 
 // await waits until the answer of an action has a text.
-func (s *site) await(c *iamtest.Client, text, action string, parameters ...string) {
+func (s *site) await(c *servicetest.Client, text, action string, parameters ...string) {
 	s.t.Helper()
 	for start := time.Now(); !strings.Contains(c.Query(action, parameters...).Body, text); {
 		if time.Since(start) > stepTimeout {

@@ -73,7 +73,7 @@ var others = []string{
 	"api/ebs/", "api/query/rest.go", // of EBS's direct APIs, whose test has boto3 compare them
 	"api/ssm/", "store/ssm/", // of SSM, whose test has boto3 compare them
 	"api/kms/", "store/kms/", // of KMS
-	"api/iam/iamtest/",         // that tests expect
+	"api/service/servicetest/", // that tests expect
 	"api/connect/",             // of EC2 Instance Connect
 	"api/cost/",                // of Cost Explorer
 	"api/query/unavailable.go", // of each protocol, while no front end leads

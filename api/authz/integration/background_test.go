@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -120,13 +120,13 @@ func TestAccountPolicyLimitsLaterLaunches(t *testing.T) {
 func TestAccountPolicySeesWhoAskedForLaterLaunches(t *testing.T) {
 	inSite(t, func(s *site) {
 		for _, name := range []string{"ann", "bob"} {
-			user := s.Root.AddUser(name, iamtest.Policy(allowAll))
+			user := s.Root.AddUser(name, servicetest.Policy(allowAll))
 			createFleet(user)
 			s.requestSpot(user, "t2.nano")
 		}
 		first := s.wantRunning(4)
 		const deny = `"Effect": "Deny", "Action": "ec2:RunInstances", "Resource": "*", "Condition": `
-		s.admin("PUT", "/accounts/first/policy", iamtest.Policy(allowAll,
+		s.admin("PUT", "/accounts/first/policy", servicetest.Policy(allowAll,
 			deny+`{"ArnNotLike": {"aws:PrincipalArn": "arn:aws:iam::*:user/ann"}}`,
 			deny+`{"NotIpAddress": {"aws:SourceIp": "192.0.2.0/24"}}`,
 			deny+`{"DateLessThan": {"aws:CurrentTime": "2000-01-01T00:01:00Z"}}`))
@@ -141,7 +141,7 @@ func TestAccountPolicyCoversChangeOfType(t *testing.T) {
 		s.settle()
 		s.Root.Query("ec2:StopInstances", "InstanceId.1", id).OK()
 		s.settle()
-		modify := func(name, value string) *iamtest.Response {
+		modify := func(name, value string) *servicetest.Response {
 			return s.Root.Query("ec2:ModifyInstanceAttribute", "InstanceId", id, name+".Value", value)
 		}
 		modify("InstanceType", "m5.large").OK()
@@ -167,7 +167,7 @@ func TestDisabledKeyStopsLaterLaunches(t *testing.T) {
 		s.wantRunning(0)
 		s.Root.JSON("kms:EnableKey", `{"KeyId": "`+key+`"}`).OK()
 		s.admin("PUT", "/accounts/first/policy",
-			iamtest.Policy(allowAll, `"Effect": "Deny", "Action": "kms:*", "Resource": "*"`))
+			servicetest.Policy(allowAll, `"Effect": "Deny", "Action": "kms:*", "Resource": "*"`))
 		s.wantRunning(0)
 		s.admin("DELETE", "/accounts/first/policy", "")
 		s.wantRunning(2)

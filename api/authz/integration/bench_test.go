@@ -12,7 +12,7 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/iam/directory"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/scripts/tier"
@@ -24,7 +24,7 @@ import (
 // fiftyStatements returns 10 policies of 5 statements. Those that allow the measured calls are last.
 func fiftyStatements() (policies []string) {
 	for n := range 9 {
-		policies = append(policies, iamtest.Policy(
+		policies = append(policies, servicetest.Policy(
 			fmt.Sprintf(`"Effect": "Allow", "Action": ["s3:Get*", "s3:PutObject"], "Resource": "arn:aws:s3:::team%d/*"`, n),
 			fmt.Sprintf(`"Effect": "Allow", "Action": ["ec2:StartInstances", "ec2:StopInstances"], "Resource": "*",
 				"Condition": {"StringEquals": {"ec2:ResourceTag/team": "team%d"}}`, n),
@@ -33,7 +33,7 @@ func fiftyStatements() (policies []string) {
 			fmt.Sprintf(`"Effect": "Allow", "Action": "ssm:GetParameter*", "Resource": "arn:aws:ssm:*:*:parameter/%d/*"`, n),
 			`"Effect": "Allow", "Action": "iam:*AccessKey*", "Resource": "arn:aws:iam::*:user/${aws:username}"`))
 	}
-	return append(policies, iamtest.Policy(
+	return append(policies, servicetest.Policy(
 		`"Effect": "Deny", "Action": "*", "Resource": "*",
 			"Condition": {"NotIpAddress": {"aws:SourceIp": ["127.0.0.0/8", "192.0.2.0/24"]}}`,
 		`"Effect": "Allow", "Action": "ec2:Describe*", "Resource": "*"`,
@@ -46,7 +46,7 @@ func fiftyStatements() (policies []string) {
 // BenchmarkUserRate makes the same calls as the root user and as a user, in turns.
 func BenchmarkUserRate(b *testing.B) {
 	b.Run("loopback", func(b *testing.B) {
-		s := iamtest.New(b)
+		s := servicetest.New(b)
 		server := httptest.NewServer(s.API())
 		defer server.Close()
 		s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -60,17 +60,17 @@ func BenchmarkUserRate(b *testing.B) {
 		})
 		compareRates(b, s)
 	})
-	b.Run("in-process", func(b *testing.B) { compareRates(b, iamtest.New(b)) }) // where HTTP hides nothing
+	b.Run("in-process", func(b *testing.B) { compareRates(b, servicetest.New(b)) }) // where HTTP hides nothing
 }
 
-func compareRates(b *testing.B, s *iamtest.Site) {
+func compareRates(b *testing.B, s *servicetest.Site) {
 	_, err := s.AddHosts(b.Context(), sim.HostOptions{Node: sim.Node("node", "test-1a",
 		cloud.Capacity{CPUs: 1 << 14, MemoryMiB: 1 << 24, DiskGiB: 1 << 20}, config.Default().Overcommit)})
 	s.Must(err)
 	image, _, err := s.AddImage(b.Context(), s.Root.Account, "image", 1)
 	s.Must(err)
 	s.Hold() // or the node's work would fall into either turn
-	launch := func(c *iamtest.Client) {
+	launch := func(c *servicetest.Client) {
 		c.Query("ec2:RunInstances", "ImageId", image.ID, "InstanceType", "t2.nano", "MinCount", "1", "MaxCount", "1").OK()
 	}
 	for range 10 {
@@ -78,8 +78,8 @@ func compareRates(b *testing.B, s *iamtest.Site) {
 	}
 	s.Root.REST("s3", http.MethodPut, "/bucket", "").OK()
 	s.Root.REST("s3", http.MethodPut, "/bucket/key", strings.Repeat("x", 4096)).OK()
-	clients := [2]*iamtest.Client{s.Root, s.Root.AddUser("user", fiftyStatements()...)}
-	compare := func(call func(*iamtest.Client)) func(*testing.B) {
+	clients := [2]*servicetest.Client{s.Root, s.Root.AddUser("user", fiftyStatements()...)}
+	compare := func(call func(*servicetest.Client)) func(*testing.B) {
 		return func(b *testing.B) {
 			var took [2]time.Duration
 			for n := 0; b.Loop(); n++ {
@@ -93,14 +93,14 @@ func compareRates(b *testing.B, s *iamtest.Site) {
 			b.ReportMetric(took[0].Seconds()/took[1].Seconds(), "x-root")
 		}
 	}
-	b.Run("DescribeInstances", compare(func(c *iamtest.Client) { c.Query("ec2:DescribeInstances").OK() }))
-	b.Run("GetObject", compare(func(c *iamtest.Client) { c.REST("s3", http.MethodGet, "/bucket/key", "").OK() }))
+	b.Run("DescribeInstances", compare(func(c *servicetest.Client) { c.Query("ec2:DescribeInstances").OK() }))
+	b.Run("GetObject", compare(func(c *servicetest.Client) { c.REST("s3", http.MethodGet, "/bucket/key", "").OK() }))
 	b.Run("RunInstances", compare(launch))
 }
 
 // deciderAmong returns a function that looks up the next of so many users, and decides on a permission for it.
 func deciderAmong(b *testing.B, users int) func() {
-	s := iamtest.New(b)
+	s := servicetest.New(b)
 	principals := make([]*cloud.Principal, users)
 	s.Must(s.Write(b.Context(), func(ctx context.Context, tx store.Tx) error {
 		var arns []string

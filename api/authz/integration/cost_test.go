@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/kms"
 )
@@ -31,7 +31,7 @@ func TestCostlyParameterPatternIsRefused(t *testing.T) {
 
 // Allocations stand for the rows that a call reads.
 func TestCostDoesNotGrowWithGrants(t *testing.T) {
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	cost := func(grants int) float64 {
 		arn := createKey(s.Root)
 		s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/clock"
@@ -28,7 +28,7 @@ var unnamed = []string{"CopyObject", "HeadObject", "ListObjectsV2", "PostObject"
 // An action without a declaration is denied to everyone but the root user, which is safe but useless.
 func TestEveryActionIsDeclared(t *testing.T) {
 	t.Parallel()
-	for _, s := range iamtest.New(t).FrontEnd().Services() {
+	for _, s := range servicetest.New(t).FrontEnd().Services() {
 		name, actions := s.Name, s.Served()
 		for _, action := range actions {
 			if s.Permissions[action] == nil && name != "s3" { // S3's table of operations has their rights
@@ -52,7 +52,7 @@ func TestDenialMatrix(t *testing.T) {
 		dir = o.Config.Dir
 		o.Clock = clock.WithWall(nil, func() time.Time { return time.Now().UTC().Add(time.Duration(ahead.Load())) })
 	})
-	assume := func(arn, seconds string) *iamtest.Client {
+	assume := func(arn, seconds string) *servicetest.Client {
 		c := f.Root.Session(f.Root.Query("sts:AssumeRole", "RoleArn", arn, "RoleSessionName", "test",
 			"DurationSeconds", seconds))
 		c.Query("ec2:DescribeVpcs").OK(marker)
@@ -64,12 +64,12 @@ func TestDenialMatrix(t *testing.T) {
 	f.Root.Query("iam:DeleteRole", "RoleName", "deleted").OK()
 	f.addRole("deleted", "second") // the name alone must not revive the session
 	nobody := f.Root.AddUser("nobody")
-	elsewhere := f.Root.AddUser("elsewhere", iamtest.Policy(`"Effect": "Allow", "Action": "*",
+	elsewhere := f.Root.AddUser("elsewhere", servicetest.Policy(`"Effect": "Allow", "Action": "*",
 		"Resource": ["arn:aws:*:*:*:*/unrelated", "arn:aws:s3:::unrelated"]`))
 	denied := []string{"UnauthorizedOperation", "AccessDenied", "AccessDeniedException", "Forbidden"}
 	callers := []struct {
 		name   string
-		client *iamtest.Client
+		client *servicetest.Client
 		codes  []string
 	}{
 		{"a user without rights", nobody, denied},

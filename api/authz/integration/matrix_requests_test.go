@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
 	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/api/service/servicetest"
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store/cloud"
@@ -23,12 +23,12 @@ const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAA
 
 // A fixture is an account with resources, and the value by which each parameter names one of them.
 type fixture struct {
-	*iamtest.Site
+	*servicetest.Site
 	values map[string]string
 }
 
 func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
-	f := &fixture{Site: iamtest.New(t, change), values: map[string]string{}}
+	f := &fixture{Site: servicetest.New(t, change), values: map[string]string{}}
 	root := f.Root
 	_, err := f.AddHosts(t.Context(), sim.HostOptions{Node: sim.Node("node", "test-1a",
 		cloud.Capacity{CPUs: 8, MemoryMiB: 8192, DiskGiB: 100}, config.Default().Overcommit)})
@@ -58,7 +58,7 @@ func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
 	f.values["SnapshotId"] = root.REST("ebs", http.MethodPost, "/snapshots",
 		`{"VolumeSize": 1, "Description": "`+marker+`"}`).OK().Field("SnapshotId")
 
-	document := iamtest.Policy(`"Sid": "` + marker + `", "Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"`)
+	document := servicetest.Policy(`"Sid": "` + marker + `", "Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"`)
 	tags := []string{"Tags.member.1.Key", "note", "Tags.member.1.Value", marker}
 	user := root.Query("iam:CreateUser", append(tags, "UserName", "target")...).OK().Field("Arn")
 	root.Query("iam:CreateGroup", "GroupName", "target").OK()
@@ -88,17 +88,17 @@ func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
 // addRole adds a role that may do everything and that the account may assume, and returns its ARN.
 func (f *fixture) addRole(name, description string) string {
 	arn := f.Root.Query("iam:CreateRole", "RoleName", name, "Description", description, "AssumeRolePolicyDocument",
-		iamtest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "`+f.Root.Account+`"}`)).
+		servicetest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "`+f.Root.Account+`"}`)).
 		OK().Field("Arn")
 	f.Root.Query("iam:PutRolePolicy", "RoleName", name, "PolicyName", "all", "PolicyDocument",
-		iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)).OK()
+		servicetest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)).OK()
 	return arn
 }
 
 // A request is one row of the matrix.
 type request struct {
 	name string
-	send func(*iamtest.Client) *iamtest.Response
+	send func(*servicetest.Client) *servicetest.Response
 }
 
 // requests returns a request for each action of a service.
@@ -111,7 +111,7 @@ func (f *fixture) requests(s service.Service) (all []request) {
 		return f.ebsRequests()
 	case *query.JSONService:
 		for _, action := range s.Served() {
-			all = append(all, request{name + ":" + action, func(c *iamtest.Client) *iamtest.Response {
+			all = append(all, request{name + ":" + action, func(c *servicetest.Client) *servicetest.Response {
 				return c.JSON(name+":"+action, f.jsonBody(action))
 			}})
 		}
@@ -127,7 +127,7 @@ func (f *fixture) requests(s service.Service) (all []request) {
 				"template", "LaunchTemplateConfigs.1.LaunchTemplateSpecification.Version", "1",
 				"TargetCapacitySpecification.DefaultTargetCapacityType", "on-demand")
 		}
-		all = append(all, request{name + ":" + action, func(c *iamtest.Client) *iamtest.Response {
+		all = append(all, request{name + ":" + action, func(c *servicetest.Client) *servicetest.Response {
 			return c.Query(name+":"+action, parameters...)
 		}})
 	}
@@ -189,7 +189,7 @@ func (f *fixture) jsonBody(action string) string {
 }
 
 func rest(service, method, path, body string, headers ...string) request {
-	return request{service + ":" + method + " " + path, func(c *iamtest.Client) *iamtest.Response {
+	return request{service + ":" + method + " " + path, func(c *servicetest.Client) *servicetest.Response {
 		return c.REST(service, method, path, body, headers...)
 	}}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func TestAccountPolicyMustBeAbleToApply(t *testing.T) {
@@ -35,7 +35,7 @@ func TestAccountPolicyMustBeAbleToApply(t *testing.T) {
 			{"kms:Decrypt", "arn:aws:kms:*:*:key/*", "kms:EncryptionContext:app", ""},
 			{"rds:*", "arn:aws:rds:*:*:db:*", "rds:DatabaseClass", ""},
 		} {
-			w := s.tryAdmin("PUT", "/accounts/first/policy", iamtest.Policy(allowAll, fmt.Sprintf(`"Effect": "Deny",
+			w := s.tryAdmin("PUT", "/accounts/first/policy", servicetest.Policy(allowAll, fmt.Sprintf(`"Effect": "Deny",
 				"Action": %q, "Resource": %q, "Condition": {"StringLike": {%q: "x"}}`, tt.action, tt.resource, tt.key)))
 			if (w.Code == http.StatusOK) != (tt.refusal == "") || !strings.Contains(w.Body.String(), tt.refusal) {
 				s.t.Errorf("%v: %d %.200s", tt, w.Code, w.Body)
@@ -53,11 +53,13 @@ func TestBucketPolicySeesEffectiveKey(t *testing.T) {
 		c.REST("s3", "PUT", "/data?encryption=", `<C><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>aws:kms`+
 			`</SSEAlgorithm><KMSMasterKeyID>alias/data</KMSMasterKeyID></ApplyServerSideEncryptionByDefault></Rule></C>`).OK()
 		deny := func(operator, value string) {
-			c.REST("s3", "PUT", "/data?policy=", iamtest.Policy(fmt.Sprintf(`"Effect": "Deny", "Principal": "*",
+			c.REST("s3", "PUT", "/data?policy=", servicetest.Policy(fmt.Sprintf(`"Effect": "Deny", "Principal": "*",
 				"Action": "s3:PutObject", "Resource": "arn:aws:s3:::data/*", "Condition": {%q: {"s3:%s": %q}}`,
 				operator, keyID, value))).OK()
 		}
-		put := func(headers ...string) *iamtest.Response { return c.REST("s3", "PUT", "/data/a", "text", headers...) }
+		put := func(headers ...string) *servicetest.Response {
+			return c.REST("s3", "PUT", "/data/a", "text", headers...)
+		}
 
 		deny("Null", "true")
 		put().OK()
@@ -91,7 +93,7 @@ func TestPoliciesShowRenamedPrincipal(t *testing.T) {
 		c.JSON("kms:CreateGrant", key+`, "Operations": ["Decrypt"], "GranteePrincipal": "`+arn+`"}`).OK()
 		c.REST("s3", "PUT", "/data", "").OK()
 		c.REST("s3", "PUT", "/data?policy=",
-			iamtest.Policy(trusting(arn, "s3:ListBucket")+`, "Resource": "arn:aws:s3:::data"`)).OK()
+			servicetest.Policy(trusting(arn, "s3:ListBucket")+`, "Resource": "arn:aws:s3:::data"`)).OK()
 		c.Query("iam:UpdateUser", "UserName", "ann", "NewUserName", "bea").OK()
 		namesake := c.AddUser("ann")
 

@@ -3,7 +3,7 @@ package integration
 import (
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/plan"
 )
 
@@ -11,7 +11,7 @@ const whoAmI, invalidToken = "sts:GetCallerIdentity", "InvalidClientTokenId"
 
 func TestRevokeSessions(t *testing.T) {
 	inSite(t, func(s *site) {
-		user := s.Root.AddUser("ann", iamtest.Policy(allowAll))
+		user := s.Root.AddUser("ann", servicetest.Policy(allowAll))
 		own := createRole(s.Root, "own", trusting(s.Root.Account, "sts:AssumeRole"))
 		foreign := createRole(s.Other, "foreign", trusting(s.Root.Account, "sts:AssumeRole"))
 		chained := createRole(s.Other, "chained", trusting(foreign, "sts:AssumeRole"))
@@ -31,7 +31,7 @@ func TestRevokeSessions(t *testing.T) {
 			}
 			held[id] = roles[id].RoleVersion
 			v2, abroad := roles[id].V2, user.Session(assumeRole(user, foreign))
-			sessions := []*iamtest.Client{
+			sessions := []*servicetest.Client{
 				{Site: s.Site, KeyID: v2.KeyID, Secret: v2.Secret, Token: v2.Token},
 				user.Session(user.Query("sts:GetSessionToken")),
 				user.Session(user.Query("sts:GetFederationToken", "Name", "guest")),
@@ -54,7 +54,7 @@ func TestRevokeSessions(t *testing.T) {
 
 func TestRevocationStopsLaterLaunches(t *testing.T) {
 	inSite(t, func(s *site) {
-		ann, bob := s.Root.AddUser("ann", iamtest.Policy(allowAll)), s.Root.AddUser("bob", iamtest.Policy(allowAll))
+		ann, bob := s.Root.AddUser("ann", servicetest.Policy(allowAll)), s.Root.AddUser("bob", servicetest.Policy(allowAll))
 		fleet := createFleet(ann)
 		s.requestSpot(ann, "t2.nano")
 		session := bob.Session(bob.Query("sts:GetSessionToken"))

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store/cloud"
 )
@@ -18,7 +18,7 @@ const allowAll = `"Effect": "Allow", "Action": "*", "Resource": "*"`
 
 // A site is a simulated cloud in virtual time, with a node, an image and the launch template "web".
 type site struct {
-	*iamtest.Site
+	*servicetest.Site
 	t     *testing.T
 	image string
 }
@@ -26,7 +26,7 @@ type site struct {
 func inSite(t *testing.T, test func(s *site)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{Site: iamtest.New(t), t: t}
+		s := &site{Site: servicetest.New(t), t: t}
 		_, err := s.AddHosts(t.Context(), sim.HostOptions{Node: cloud.Node{Name: "n1", Zone: "test-1a", Arch: "x86_64",
 			Kind: "sim", CPUs: 64, MemoryMiB: 1 << 17, DiskGiB: 1000}})
 		s.Must(err)
@@ -67,13 +67,13 @@ func (s *site) launch(parameters ...string) string {
 		"MinCount", "1", "MaxCount", "1")...).OK().Field("instanceId")
 }
 
-func createFleet(c *iamtest.Client) string {
+func createFleet(c *servicetest.Client) string {
 	const spec, target = "LaunchTemplateConfigs.1.LaunchTemplateSpecification.", "TargetCapacitySpecification."
 	return c.Query("ec2:CreateFleet", spec+"LaunchTemplateName", "web", spec+"Version", "$Latest",
 		target+"TotalTargetCapacity", "1", target+"DefaultTargetCapacityType", "on-demand").OK().Field("fleetId")
 }
 
-func (s *site) requestSpot(c *iamtest.Client, instanceType string, parameters ...string) {
+func (s *site) requestSpot(c *servicetest.Client, instanceType string, parameters ...string) {
 	c.Query("ec2:RequestSpotInstances", append(parameters, "Type", "persistent", "LaunchSpecification.ImageId", s.image,
 		"LaunchSpecification.InstanceType", instanceType)...).OK()
 }
@@ -84,19 +84,19 @@ func trusting(principal, action string) string {
 }
 
 // createKey returns the ARN of a KMS key that its owner and these principals can use.
-func createKey(owner *iamtest.Client, principals ...string) string {
+func createKey(owner *servicetest.Client, principals ...string) string {
 	var statements []string
 	for _, p := range append(principals, owner.Account) {
 		statements = append(statements, trusting(p, "kms:*")+`, "Resource": "*"`)
 	}
-	return owner.JSON("kms:CreateKey", fmt.Sprintf(`{"Policy": %q}`, iamtest.Policy(statements...))).OK().Field("Arn")
+	return owner.JSON("kms:CreateKey", fmt.Sprintf(`{"Policy": %q}`, servicetest.Policy(statements...))).OK().Field("Arn")
 }
 
-func createRole(owner *iamtest.Client, name, trust string) string {
-	return owner.Query("iam:CreateRole", "RoleName", name, "AssumeRolePolicyDocument", iamtest.Policy(trust)).
+func createRole(owner *servicetest.Client, name, trust string) string {
+	return owner.Query("iam:CreateRole", "RoleName", name, "AssumeRolePolicyDocument", servicetest.Policy(trust)).
 		OK().Field("Arn")
 }
 
-func assumeRole(c *iamtest.Client, arn string) *iamtest.Response {
+func assumeRole(c *servicetest.Client, arn string) *servicetest.Response {
 	return c.Query("sts:AssumeRole", "RoleArn", arn, "RoleSessionName", "test")
 }

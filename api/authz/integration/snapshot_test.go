@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func blockOf(letter string) string { return strings.Repeat(letter, 512<<10) }
@@ -22,18 +22,18 @@ func digest(data string) string {
 
 func checksum(data string) string { return base64.StdEncoding.EncodeToString([]byte(digest(data))) }
 
-func startSnapshot(c *iamtest.Client, fields string) string {
+func startSnapshot(c *servicetest.Client, fields string) string {
 	return c.REST("ebs", "POST", "/snapshots", `{"VolumeSize": 1, `+fields+`}`).OK().Field("SnapshotId")
 }
 
-func putBlock(c *iamtest.Client, id string, n int, letter string) {
+func putBlock(c *servicetest.Client, id string, n int, letter string) {
 	data := blockOf(letter)
 	c.REST("ebs", "PUT", fmt.Sprint("/snapshots/", id, "/blocks/", n), data, "X-Amz-Data-Length", fmt.Sprint(len(data)),
 		"X-Amz-Checksum", checksum(data), "X-Amz-Checksum-Algorithm", "SHA256").OK()
 }
 
 // completeSnapshot claims a number of blocks, and the checksum of the blocks of these letters.
-func completeSnapshot(c *iamtest.Client, id string, count int, letters ...string) *iamtest.Response {
+func completeSnapshot(c *servicetest.Client, id string, count int, letters ...string) *servicetest.Response {
 	var sums string
 	for _, letter := range letters {
 		sums += digest(blockOf(letter))
@@ -42,14 +42,14 @@ func completeSnapshot(c *iamtest.Client, id string, count int, letters ...string
 		"X-Amz-Checksum", checksum(sums))
 }
 
-func writeSnapshot(c *iamtest.Client, encrypted bool) string {
+func writeSnapshot(c *servicetest.Client, encrypted bool) string {
 	id := startSnapshot(c, fmt.Sprint(`"Encrypted": `, encrypted))
 	putBlock(c, id, 0, "a")
 	completeSnapshot(c, id, 1, "a").OK()
 	return id
 }
 
-func firstBlock(c *iamtest.Client, id string) *iamtest.Response {
+func firstBlock(c *servicetest.Client, id string) *servicetest.Response {
 	token := c.REST("ebs", "GET", "/snapshots/"+id+"/blocks", "").OK().Field("BlockToken")
 	r := c.REST("ebs", "GET", "/snapshots/"+id+"/blocks/0?blockToken="+url.QueryEscape(token), "")
 	if r.Status == http.StatusOK {
@@ -85,8 +85,8 @@ func TestDenyCoversDefaultVolumeKey(t *testing.T) {
 	inSite(t, func(s *site) {
 		plain, encrypted := writeSnapshot(s.Root, false), writeSnapshot(s.Root, true)
 		const deny = `"Effect": "Deny", "Action": "kms:*", "Resource": "arn:aws:kms:*:*:key/*"`
-		denied := s.Root.AddUser("denied", iamtest.Policy(allowAll, deny))
-		viaEC2 := s.Root.AddUser("via-ec2", iamtest.Policy(`"Effect": "Allow", "Action": "ebs:*", "Resource": "*"`,
+		denied := s.Root.AddUser("denied", servicetest.Policy(allowAll, deny))
+		viaEC2 := s.Root.AddUser("via-ec2", servicetest.Policy(`"Effect": "Allow", "Action": "ebs:*", "Resource": "*"`,
 			deny+`, "Condition": {"StringNotEquals": {"kms:ViaService": "ec2.test-1.amazonaws.com"}}`))
 		for range 2 {
 			if r := firstBlock(denied, encrypted); !strings.Contains(r.Body, "explicit deny") {

@@ -16,18 +16,18 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"eucad/api/connect"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
-var mayConnect = iamtest.Policy(`"Effect": "Allow", "Action": "` + connect.Action + `", "Resource": "*"`)
+var mayConnect = servicetest.Policy(`"Effect": "Allow", "Action": "` + connect.Action + `", "Resource": "*"`)
 
 // A site is a simulated cloud with an SSH server, and a user's key.
 type site struct {
-	*iamtest.Site
+	*servicetest.Site
 	t   *testing.T
 	dir string
 	key ssh.Signer
@@ -36,7 +36,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	t.Parallel()
 	s := &site{t: t, key: newKey(t)}
-	s.Site = iamtest.New(t, func(o *sim.Options) {
+	s.Site = servicetest.New(t, func(o *sim.Options) {
 		o.Listen, o.Config.Listen, o.Config.SerialSSH, s.dir = true, "127.0.0.1:0", "127.0.0.1:0", o.Config.Dir
 	})
 	_, err := s.AddHosts(t.Context(), sim.HostOptions{Node: sim.Node("node", "test-1a",
@@ -55,7 +55,7 @@ func newKey(t testing.TB) ssh.Signer {
 }
 
 // launch turns on serial console access for an account, and returns n running instances.
-func (s *site) launch(root *iamtest.Client, n int) (ids []string) {
+func (s *site) launch(root *servicetest.Client, n int) (ids []string) {
 	root.Query("ec2:EnableSerialConsoleAccess").OK()
 	image, _, err := s.AddImage(s.t.Context(), root.Account, "image", 1)
 	s.Must(err)
@@ -74,7 +74,7 @@ func (s *site) launch(root *iamtest.Client, n int) (ids []string) {
 	}
 }
 
-func (s *site) push(c *iamtest.Client, instance string) *iamtest.Response {
+func (s *site) push(c *servicetest.Client, instance string) *servicetest.Response {
 	body, _ := json.Marshal(map[string]string{"InstanceId": instance,
 		"SSHPublicKey": string(ssh.MarshalAuthorizedKey(s.key.PublicKey()))})
 	return c.JSON(connect.Action, string(body))
@@ -116,7 +116,7 @@ func (s *site) shell(instance string) *terminal {
 	return term
 }
 
-func (s *site) open(c *iamtest.Client, instance string) *terminal {
+func (s *site) open(c *servicetest.Client, instance string) *terminal {
 	s.t.Helper()
 	s.push(c, instance).OK()
 	term := s.shell(instance)
@@ -155,7 +155,7 @@ func TestSendKey(t *testing.T) {
 	s.Other.Query("ec2:EnableSerialConsoleAccess").OK()
 	s.push(s.Other, id).Fails("EC2InstanceNotFoundException")
 
-	blue := s.Root.AddUser("blue", iamtest.Policy(`"Effect": "Allow", "Action": "`+connect.Action+`",
+	blue := s.Root.AddUser("blue", servicetest.Policy(`"Effect": "Allow", "Action": "`+connect.Action+`",
 		"Resource": "arn:aws:ec2:test-1:`+s.Root.Account+`:instance/`+id+`",
 		"Condition": {"StringEquals": {"ec2:ResourceTag/team": "blue", "aws:ResourceTag/team": "blue"}}`))
 	s.push(blue, id).Fails("AccessDeniedException", connect.Action)
@@ -239,7 +239,7 @@ func TestRevocation(t *testing.T) {
 	gone := s.Root.AddUser("gone", mayConnect)
 	account, err := s.AddAccount(t.Context(), "third")
 	s.Must(err)
-	third := iamtest.RootOf(t, s.Cloud, account)
+	third := servicetest.RootOf(t, s.Cloud, account)
 	stays := s.open(s.Root, ids[0])
 	ends := map[*terminal]string{
 		s.open(keyless, ids[1]): "revoked",

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"eucad/api/admin"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 )
 
@@ -27,7 +27,7 @@ const Origin = "http://localhost"
 
 // A Site is a simulated cloud with a console.
 type Site struct {
-	*iamtest.Site
+	*servicetest.Site
 	t testing.TB
 }
 
@@ -39,11 +39,11 @@ func New(t testing.TB, change ...func(*sim.Options)) *Site {
 			o.Config.ConsoleURL = Origin
 		}
 	}
-	return &Site{Site: iamtest.New(t, append(slices.Clip(change), withURL)...), t: t}
+	return &Site{Site: servicetest.New(t, append(slices.Clip(change), withURL)...), t: t}
 }
 
 // ReadOnlyUser adds a user with AWS's policy ReadOnlyAccess to the account of Root.
-func (s *Site) ReadOnlyUser() *iamtest.Client {
+func (s *Site) ReadOnlyUser() *servicetest.Client {
 	s.t.Helper()
 	user := s.Root.AddUser("reader")
 	s.Root.Query("iam:AttachUserPolicy", "UserName", "reader", "PolicyArn", "arn:aws:iam::aws:policy/ReadOnlyAccess").OK()
@@ -61,7 +61,7 @@ type Browser struct {
 func (s *Site) Browser() *Browser { return &Browser{Cookies: map[string]*http.Cookie{}, site: s} }
 
 // Login returns a Browser that has logged in with a client's access key.
-func (s *Site) Login(c *iamtest.Client) *Browser {
+func (s *Site) Login(c *servicetest.Client) *Browser {
 	s.t.Helper()
 	return s.login("/login/key", url.Values{"access-key-id": {c.KeyID}, "secret-access-key": {c.Secret}})
 }

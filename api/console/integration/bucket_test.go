@@ -17,7 +17,7 @@ import (
 	"testing/iotest"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 )
 
@@ -194,7 +194,7 @@ func TestPermissions(t *testing.T) {
 		return fmt.Sprintf(`"Effect": "Allow", "Principal": {"AWS": "arn:aws:iam::%s:%s"}, "Action": %q, "Resource": %q`,
 			s.Root.Account, principal, action, "arn:aws:s3:::"+resource)
 	}
-	s.Root.REST("s3", "PUT", "/files?policy=", iamtest.Policy(grant("user/reader", "s3:PutObject", "files/inbox/*"),
+	s.Root.REST("s3", "PUT", "/files?policy=", servicetest.Policy(grant("user/reader", "s3:PutObject", "files/inbox/*"),
 		grant("root", "s3:DeleteObject", "files/*"), grant("user/guest", "s3:*", "files"),
 		grant("user/guest", "s3:*", "files/*"))).OK()
 	reader.Get("/buckets/files?prefix=inbox/").Click("Create folder").Fill("Name", "new").Press("Create").Has("Created")

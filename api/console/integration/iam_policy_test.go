@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store/cloud"
 )
 
 func allow(action string) string {
-	return iamtest.Policy(`"Effect": "Allow", "Action": "` + action + `", "Resource": "*"`)
+	return servicetest.Policy(`"Effect": "Allow", "Action": "` + action + `", "Resource": "*"`)
 }
 
 func TestPolicies(t *testing.T) {
@@ -20,7 +20,7 @@ func TestPolicies(t *testing.T) {
 	check := func(document string) *consoletest.Page {
 		return b.Get("/policies/create").Fill("Name", "mine").Fill("Document", document).Press("Check without saving")
 	}
-	noResource := iamtest.Policy(`"Effect": "Allow", "Action": "s3:*"`)
+	noResource := servicetest.Policy(`"Effect": "Allow", "Action": "s3:*"`)
 	check(noResource).Refused("Document", "must contain resources")
 	p := check(allow("s3:*")).Has("The document is valid.")
 	s.Root.Query("iam:GetPolicy", "PolicyArn", arn).Fails(cloud.NoSuchEntity)
@@ -59,7 +59,7 @@ func TestSimulator(t *testing.T) {
 	b.Get(p.URL).Has("ec2:DescribeVpcs Allowed ReadOnlyAccess {", "ec2:RunInstances Denied No statement allows it.",
 		`s3:GetObject Denied c_d of the group a_b {"Effect": "Deny", "Action": "s3:GetObject", "Resource": "*"}`)
 
-	document := iamtest.Policy(`"Effect": "Allow", "Action": "s3:*", "Resource": "*", ` +
+	document := servicetest.Policy(`"Effect": "Allow", "Action": "s3:*", "Resource": "*", ` +
 		`"Condition": {"IpAddress": {"aws:SourceIp": "192.0.2.0/24"}}`)
 	b.Get("/policies").Click("Simulator").Fill("Actions", "s3:GetObject").Press("Simulate").
 		Refused("User, group or role", "Choose").

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store/cloud"
 	"eucad/store/iam"
 )
@@ -42,7 +42,7 @@ func TestUsers(t *testing.T) {
 
 	secret := p.Click("Create access key").Press("Create").Has("cannot be shown again").Text("pre")
 	words := strings.Fields(secret)
-	user := &iamtest.Client{Site: s.Site, Account: s.Root.Account, KeyID: words[3], Secret: words[6]}
+	user := &servicetest.Client{Site: s.Site, Account: s.Root.Account, KeyID: words[3], Secret: words[6]}
 	user.Query("ec2:DescribeVpcs").OK()
 	user.Query("ec2:CreateKeyPair", "KeyName", "k").Fails(cloud.Unauthorized)
 	p = b.Get("/users/create").Lacks(user.Secret).Click("Deactivate").Press("Deactivate").Has("Inactive").
@@ -51,7 +51,7 @@ func TestUsers(t *testing.T) {
 	p.Click("Add MFA device").Press("Continue") // abandoned
 	p = addDevice(t, p)
 	p.Click("Add MFA device").Press("Continue").Refused("Device name", "already exists")
-	document := iamtest.Policy(`"Effect": "Deny", "Action": "s3:*", "Resource": "arn:aws:s3:::logs/a+b <hostile>"`)
+	document := servicetest.Policy(`"Effect": "Deny", "Action": "s3:*", "Resource": "arn:aws:s3:::logs/a+b <hostile>"`)
 	p = p.Click("Add inline policy").Fill("Name", "own").Fill("Document", "{").Press("Add").Refused("Document", "").
 		Fill("Document", document).Press("Add")
 	p.Click("own").Has("a+b <hostile>").Press("Save").Has("Saved the inline policy own.")
@@ -63,7 +63,7 @@ func TestUsers(t *testing.T) {
 	p.Click("Add to group").Press("Add").Has("Added create to the group team.", "k = v")
 
 	// A denial of a late step leaves the user whole.
-	limited := s.Root.AddUser("limited", iamtest.Policy(`"Effect": "Allow", "Action": "iam:*", "Resource": "*"`,
+	limited := s.Root.AddUser("limited", servicetest.Policy(`"Effect": "Allow", "Action": "iam:*", "Resource": "*"`,
 		`"Effect": "Deny", "Action": "iam:RemoveUserFromGroup", "Resource": "arn:aws:iam::*:group/team"`))
 	other := s.Login(limited)
 	other.Get("/users/create/delete").Has("You cannot delete", "iam:RemoveUserFromGroup")
@@ -83,7 +83,7 @@ func TestUsers(t *testing.T) {
 func TestOwnCredentials(t *testing.T) {
 	t.Parallel()
 	s := consoletest.New(t)
-	b := s.Login(s.Root.AddUser("me", iamtest.Policy(`"Effect": "Allow", `+
+	b := s.Login(s.Root.AddUser("me", servicetest.Policy(`"Effect": "Allow", `+
 		`"Action": ["iam:*AccessKey*", "iam:*MFADevice*", "iam:ChangePassword"], `+
 		`"Resource": ["arn:aws:iam::*:user/${aws:username}", "arn:aws:iam::*:mfa/${aws:username}"]`)))
 	admin := s.Login(s.Root)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 // zones returns those besides test-1a that the default VPC has subnets for. Each subnet has 4,091 addresses.
@@ -60,7 +60,7 @@ func median(times []time.Duration) time.Duration {
 	return times[len(times)/2]
 }
 
-func (s *site) awaitLaunches(c *iamtest.Client) {
+func (s *site) awaitLaunches(c *servicetest.Client) {
 	for c.Query("ec2:DescribeInstances", "Filter.1.Name", "instance-state-name", "Filter.1.Value.1", "pending",
 		"MaxResults", "5").OK().Field("instanceId") != "" {
 		time.Sleep(100 * time.Millisecond)
@@ -73,7 +73,7 @@ func BenchmarkOpenPages(b *testing.B) {
 	for _, name := range []string{"other-account", "same-account"} {
 		b.Run(name, func(b *testing.B) {
 			s := newSite(b, zones()...).addImage(b)
-			viewer := map[string]*iamtest.Client{"other-account": s.Other, "same-account": s.Root}[name]
+			viewer := map[string]*servicetest.Client{"other-account": s.Other, "same-account": s.Root}[name]
 			s.run(viewer, 100, "web")
 			browser := s.Login(viewer)
 			launches := map[bool]int64{}

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
@@ -68,18 +68,18 @@ func (s *site) addImage(t testing.TB) *site {
 }
 
 // run launches instances, and returns the ID of the first.
-func (s *site) run(c *iamtest.Client, count int, name string, more ...string) string {
+func (s *site) run(c *servicetest.Client, count int, name string, more ...string) string {
 	n := strconv.Itoa(count)
 	return c.Query("ec2:RunInstances", append([]string{"ImageId", s.image, "InstanceType", "t2.nano", "MinCount", n,
 		"MaxCount", n, "TagSpecification.1.ResourceType", "instance", "TagSpecification.1.Tag.1.Key", "Name",
 		"TagSpecification.1.Tag.1.Value", name}, more...)...).OK().Field("instanceId")
 }
 
-func (s *site) await(id, state string) *iamtest.Response {
+func (s *site) await(id, state string) *servicetest.Response {
 	return s.awaitAnswer("<name>"+state+"<", "ec2:DescribeInstances", "InstanceId.1", id)
 }
 
-func (s *site) awaitAnswer(text, action string, parameters ...string) *iamtest.Response {
+func (s *site) awaitAnswer(text, action string, parameters ...string) *servicetest.Response {
 	for {
 		changed := s.FrontEnd().DB().Changed()
 		if r := s.Root.Query(action, parameters...).OK(); strings.Contains(r.Body, text) {
@@ -159,7 +159,7 @@ func TestLaunchOptions(t *testing.T) {
 	vpc := s.Root.Query("ec2:CreateVpc", "CidrBlock", "192.168.0.0/16").OK().Field("vpcId")
 	subnet := s.Root.Query("ec2:CreateSubnet", "VpcId", vpc, "CidrBlock", "192.168.1.0/24").OK().Field("subnetId")
 	s.Root.Query("iam:CreateInstanceProfile", "InstanceProfileName", "web").OK()
-	s.Root.Query("iam:CreateRole", "RoleName", "web", "AssumeRolePolicyDocument", iamtest.Policy(
+	s.Root.Query("iam:CreateRole", "RoleName", "web", "AssumeRolePolicyDocument", servicetest.Policy(
 		`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "ec2.amazonaws.com"}`)).OK()
 	s.Root.Query("iam:AddRoleToInstanceProfile", "InstanceProfileName", "web", "RoleName", "web").OK()
 	b.Get("/instances/launch?image=ami-00000000").Has("does not exist or is not available")
@@ -186,7 +186,7 @@ func TestLaunchOptions(t *testing.T) {
 		t.Errorf("the user data is %q, %v; want the password's hash", data, err)
 	}
 
-	launcher := s.Root.AddUser("launcher", iamtest.Policy(
+	launcher := s.Root.AddUser("launcher", servicetest.Policy(
 		`"Effect": "Allow", "Action": ["ec2:RunInstances", "ec2:DescribeInstances"], "Resource": "*"`))
 	s.Login(launcher).Get("/instances/launch").Has("not allowed to list").Fill("Image", s.image).Press("Launch").
 		Has("Launched i-", "Not allowed")
@@ -236,7 +236,7 @@ func TestUnreadableProtection(t *testing.T) {
 	t.Parallel()
 	s := newSite(t).addImage(t)
 	id := s.run(s.Root, 1, "protected", "DisableApiTermination", "true")
-	s.Login(s.Root.AddUser("writer", iamtest.Policy(
+	s.Login(s.Root.AddUser("writer", servicetest.Policy(
 		`"Effect": "Allow", "Action": ["ec2:ModifyInstanceAttribute", "ec2:DescribeInstances"], "Resource": "*"`))).
 		Get("/instances/"+id+"/protection").Has("Not allowed").Lacks("Protect from termination", "Save")
 }

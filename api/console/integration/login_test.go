@@ -13,7 +13,7 @@ import (
 	"eucad/api/admin"
 	"eucad/api/console/consoletest"
 	"eucad/api/console/login"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/iam"
 )
@@ -117,7 +117,7 @@ func TestPassword(t *testing.T) {
 func TestMFAAndForcedChange(t *testing.T) {
 	t.Parallel()
 	s := consoletest.New(t)
-	s.Root.AddUser("ann", iamtest.Policy(`"Effect": "Allow", "Action": "iam:ChangePassword", "Resource": "*",
+	s.Root.AddUser("ann", servicetest.Policy(`"Effect": "Allow", "Action": "iam:ChangePassword", "Resource": "*",
 		"Condition": {"Bool": {"aws:MultiFactorAuthPresent": "true"}}`))
 	id := setPassword(t, s, "ann", func(p *iam.LoginProfile) { p.ResetRequired = true })
 	var seed []byte
@@ -207,9 +207,9 @@ func TestOnlyTheLinkMakesAnOperator(t *testing.T) {
 
 	var account admin.Credentials
 	s.Must(json.Unmarshal(s.Admin(http.MethodGet, "/accounts/admin/credentials"), &account))
-	root := iamtest.RootOf(t, s.Cloud, account.Account)
-	user := root.AddUser("boss", iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`))
-	for _, c := range []*iamtest.Client{root, user} {
+	root := servicetest.RootOf(t, s.Cloud, account.Account)
+	user := root.AddUser("boss", servicetest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`))
+	for _, c := range []*servicetest.Client{root, user} {
 		s.Login(c).Get("/account").Has("Operator No")
 	}
 	use(s.Link("account=admin")).Has("Operator No", ":root")

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/backup"
@@ -53,7 +53,7 @@ func TestTenantsAreRefused(t *testing.T) {
 	if len(routes) < 20 {
 		t.Fatalf("found only %d routes", len(routes))
 	}
-	administrator := s.Root.AddUser("boss", iamtest.Policy(`"Effect":"Allow","Action":"*","Resource":"*"`))
+	administrator := s.Root.AddUser("boss", servicetest.Policy(`"Effect":"Allow","Action":"*","Resource":"*"`))
 	form := url.Values{"name": {"intruder"}, "confirmation": {"second"}, "limit": {"unlimited"}, "mode": {"stop"}}
 	for _, b := range []*consoletest.Browser{s.Login(s.Root), s.Login(administrator)} {
 		for _, route := range routes {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func TestParameters(t *testing.T) {
@@ -46,7 +46,7 @@ func TestSecretsAreShownOnlyOnRequest(t *testing.T) {
 	p.Press("Show value").Has("hunter2").Click("Hide value").Lacks("hunter").Press("Show version 1").Has("hunter1")
 
 	lister := s.Login(s.Root.AddUser("lister",
-		iamtest.Policy(`"Effect":"Allow","Action":"ssm:DescribeParameters","Resource":"*"`)))
+		servicetest.Policy(`"Effect":"Allow","Action":"ssm:DescribeParameters","Resource":"*"`)))
 	lister.Get(p.URL).Is(http.StatusOK).Has("Not allowed")
 	lister.Post(p.URL+"&version=2", nil, "Referer", consoletest.Origin+p.URL).Has("Not allowed").Lacks("hunter")
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 )
 
@@ -31,6 +31,6 @@ func TestQuotas(t *testing.T) {
 	b.Get("/quotas?service=IAM").Lacks("gp3")
 
 	limited := s.Root.AddUser("limited",
-		iamtest.Policy(`"Effect": "Allow", "Action": "servicequotas:ListServiceQuotas", "Resource": "*"`))
+		servicetest.Policy(`"Effect": "Allow", "Action": "servicequotas:ListServiceQuotas", "Resource": "*"`))
 	s.Login(limited).Get("/quotas").Has("Not allowed", "gp3-gib Storage – 30").Lacks("iam-users")
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func TestReservations(t *testing.T) {
@@ -43,7 +43,7 @@ func TestRepeatedPurchaseBuysOnce(t *testing.T) {
 	t.Parallel()
 	s := consoletest.New(t)
 	s.Equip()
-	form := func(c *iamtest.Client) *consoletest.Page {
+	form := func(c *servicetest.Client) *consoletest.Page {
 		return s.Login(c).Get("/reservations/purchase").Fill("Hours", "2").
 			Fill("Start (UTC)", time.Now().UTC().AddDate(0, 0, 1).Format("2006-01-02T15:04")).Changed()
 	}
@@ -59,7 +59,7 @@ func TestRepeatedPurchaseBuysOnce(t *testing.T) {
 	}
 	repeated.Has("already purchased")
 
-	form(s.Root.AddUser("untagged", iamtest.Policy(
+	form(s.Root.AddUser("untagged", servicetest.Policy(
 		`"Effect": "Allow", "Action": ["ec2:Describe*", "ec2:PurchaseCapacityBlock"], "Resource": "*"`))).
 		Press("Purchase").Has("Purchased the")
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
 )
@@ -70,7 +70,7 @@ func TestOutagesAreShown(t *testing.T) {
 					s.Root.Query("ec2:DescribeInstanceStatus", "Filter.1.Name", "attached-ebs-status.status",
 						"Filter.1.Value.1", "impaired").OK(instance)
 				}
-				narrow := s.Login(s.Root.AddUser("narrow", iamtest.Policy(
+				narrow := s.Login(s.Root.AddUser("narrow", servicetest.Policy(
 					`"Effect":"Allow","Action":["ec2:DescribeInstances","ec2:DescribeVolumes"],"Resource":"*"`)))
 				for _, path := range all {
 					narrow.Get(path).Has("Status unknown").Lacks("impaired")

@@ -16,7 +16,7 @@ import (
 
 	"eucad/api/connect"
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/net/guard"
 	"eucad/roles/config"
 	"eucad/roles/sim"
@@ -177,7 +177,7 @@ func TestPages(t *testing.T) {
 	s.Root.Query("ec2:CreateTags", "ResourceId.1", id, "Tag.1.Key", "Name", "Tag.1.Value", consoletest.Hostile).OK()
 	s.Root.Query("ec2:DisableSerialConsoleAccess").OK()
 	s.refused(b, serial(id), "access is off", false)
-	s.Login(s.Root.AddUser("ann", iamtest.Policy(`"Effect": "Allow", "Resource": "*",
+	s.Login(s.Root.AddUser("ann", servicetest.Policy(`"Effect": "Allow", "Resource": "*",
 		"Action": ["ec2:Get*", "`+connect.Action+`"]`))).Get(screen(id)).Has("is off").Disabled("Turn on and connect")
 
 	_, hostKey := s.FrontEnd().SerialSSH()
@@ -213,7 +213,7 @@ func TestStream(t *testing.T) {
 		"one twö") {
 		t.Errorf("the history is %q, want the last command's output", history)
 	}
-	blind := s.Login(s.Root.AddUser("blind", iamtest.Policy(`"Effect": "Allow", "Resource": "*",
+	blind := s.Login(s.Root.AddUser("blind", servicetest.Policy(`"Effect": "Allow", "Resource": "*",
 		"Action": "`+connect.Action+`"`)))
 	blind.Get(serial(id)).Has("Connecting")
 	if r := s.ask(blind, serial(id)); r.History != "" {

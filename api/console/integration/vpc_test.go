@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 )
 
 func allBut(action string) string {
-	return iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`,
+	return servicetest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`,
 		`"Effect": "Deny", "Action": "`+action+`", "Resource": "*"`)
 }
 

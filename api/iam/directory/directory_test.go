@@ -3,12 +3,12 @@ package directory_test
 import (
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func TestUserWithoutPolicies(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	user := s.Root.AddUser("nobody")
 	s.Root.Query("ec2:DescribeVpcs").OK("<vpcId>")
 	user.Query("ec2:DescribeVpcs").Fails("UnauthorizedOperation", "user/nobody", "ec2:DescribeVpcs")

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 // allowing returns a statement for actions such as "GetUser TagUser", on a resource such as "user/*".
@@ -21,10 +21,10 @@ func keyEquals(key, value string) string { return `"StringEquals": {"` + key + `
 
 func TestStoredARNIsAuthorized(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
+	root := servicetest.New(t).Root
 	do(root, "CreateUser UserName=Ann Path=/dev/").OK()
 	do(root, "CreateUser UserName=Boss Path=/secret/").OK()
-	user := root.AddUser("u", iamtest.Policy(allowing("GetUser UpdateUser", "user/dev/*")))
+	user := root.AddUser("u", servicetest.Policy(allowing("GetUser UpdateUser", "user/dev/*")))
 	do(user, "GetUser UserName=ANN").OK()
 	present := do(user, "GetUser UserName=boss").Fails("AccessDenied").Field("Message")
 	absent := do(user, "GetUser UserName=none").Fails("AccessDenied").Field("Message")
@@ -38,11 +38,11 @@ func TestStoredARNIsAuthorized(t *testing.T) {
 
 func TestTagConditions(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
+	root := servicetest.New(t).Root
 	mine := keyEquals("aws:RequestTag/team", "a")
-	creator := root.AddUser("creator", iamtest.Policy(allowing("CreateUser", "user/*", mine)))
+	creator := root.AddUser("creator", servicetest.Policy(allowing("CreateUser", "user/*", mine)))
 	do(creator, "CreateUser UserName=x"+tagged(1, "team", "a")).Fails("AccessDenied", "iam:TagUser")
-	user := root.AddUser("u", iamtest.Policy(
+	user := root.AddUser("u", servicetest.Policy(
 		allowing("CreateUser TagUser", "user/new*", mine),
 		allowing("GetUser", "user/*", keyEquals("iam:ResourceTag/team", "a")),
 		allowing("DeleteUser", "user/*", keyEquals("aws:ResourceTag/team", "a")),
@@ -60,11 +60,11 @@ func TestTagConditions(t *testing.T) {
 
 func TestDelegatedAdministration(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
+	root := servicetest.New(t).Root
 	const admin = "arn:aws:iam::aws:policy/AdministratorAccess"
 	newRole(root, "RoleName=free").OK()
 	do(root, "CreateInstanceProfile InstanceProfileName=p").OK()
-	user := root.AddUser("u", iamtest.Policy(
+	user := root.AddUser("u", servicetest.Policy(
 		allowing("CreateRole PutRolePolicy PutRolePermissionsBoundary", "role/*",
 			keyEquals("iam:PermissionsBoundary", ec2ReadOnly)),
 		allowing("AttachRolePolicy", "role/*", keyEquals("iam:PolicyARN", ec2ReadOnly)),

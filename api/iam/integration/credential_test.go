@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store/clock"
 	"eucad/store/iam"
@@ -20,20 +20,20 @@ import (
 
 // allowOnSelf allows actions on the calling user only.
 func allowOnSelf(actions string) string {
-	return iamtest.Policy(`"Effect": "Allow", "Action": "` + actions + `",
+	return servicetest.Policy(`"Effect": "Allow", "Action": "` + actions + `",
 		"Resource": "arn:aws:iam::*:user/${aws:username}"`)
 }
 
 // newStoppedSite returns a site whose wall clock moves only by advance, which returns the new time.
-func newStoppedSite(t *testing.T) (s *iamtest.Site, advance func(time.Duration) time.Time) {
+func newStoppedSite(t *testing.T) (s *servicetest.Site, advance func(time.Duration) time.Time) {
 	start, passed := time.Now(), new(atomic.Int64)
 	advance = func(d time.Duration) time.Time { return start.Add(time.Duration(passed.Add(int64(d)))) }
-	return iamtest.New(t, func(o *sim.Options) {
+	return servicetest.New(t, func(o *sim.Options) {
 		o.Clock = clock.WithWall(nil, func() time.Time { return advance(0) })
 	}), advance
 }
 
-func blobField(t *testing.T, r *iamtest.Response, name string) []byte {
+func blobField(t *testing.T, r *servicetest.Response, name string) []byte {
 	t.Helper()
 	b, err := base64.StdEncoding.DecodeString(r.OK().Field(name))
 	if err != nil {
@@ -44,7 +44,7 @@ func blobField(t *testing.T, r *iamtest.Response, name string) []byte {
 
 func TestAccessKeys(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	bob, eve := s.Root.AddUser("bob", allowOnSelf("iam:*AccessKey*")), s.Root.AddUser("eve")
 	second := bob.Session(bob.Query("iam:CreateAccessKey").OK("<UserName>bob<", "<Status>Active<"))
 	second.Query("iam:CreateAccessKey").Fails("LimitExceeded")
@@ -76,10 +76,10 @@ func TestAccessKeys(t *testing.T) {
 
 func TestRoleSessionHasNoKeysAndCountsAsItsRole(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
-	all := iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)
+	s := servicetest.New(t)
+	all := servicetest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)
 	bob := s.Root.AddUser("bob", all)
-	role := s.Root.Query("iam:CreateRole", "RoleName", "r", "AssumeRolePolicyDocument", iamtest.Policy(
+	role := s.Root.Query("iam:CreateRole", "RoleName", "r", "AssumeRolePolicyDocument", servicetest.Policy(
 		`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "`+bob.Account+`"}`)).OK().Field("Arn")
 	s.Root.Query("iam:PutRolePolicy", "RoleName", "r", "PolicyName", "p", "PolicyDocument", all).OK()
 	session := bob.Session(bob.Query("sts:AssumeRole", "RoleArn", role, "RoleSessionName", "test"))
@@ -94,7 +94,7 @@ func TestRoleSessionHasNoKeysAndCountsAsItsRole(t *testing.T) {
 
 func TestLoginProfile(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	root := s.Root
 	root.Query("iam:CreateUser", "UserName", "bob").OK()
 	root.Query("iam:GetLoginProfile", "UserName", "bob").Fails("NoSuchEntity")
@@ -132,8 +132,8 @@ func TestChangePassword(t *testing.T) {
 	t.Parallel()
 	s, advance := newStoppedSite(t)
 	bob := s.Root.AddUser("bob")
-	eve := s.Root.AddUser("eve", iamtest.Policy(`"Effect": "Deny", "Action": "iam:*", "Resource": "*"`))
-	change := func(c *iamtest.Client, old string) *iamtest.Response {
+	eve := s.Root.AddUser("eve", servicetest.Policy(`"Effect": "Deny", "Action": "iam:*", "Resource": "*"`))
+	change := func(c *servicetest.Client, old string) *servicetest.Response {
 		return c.Query("iam:ChangePassword", "OldPassword", old, "NewPassword", "Second-one")
 	}
 	s.Root.Query("iam:CreateLoginProfile", "UserName", "bob", "Password", "First-one",
@@ -167,11 +167,11 @@ func TestVirtualMFADevice(t *testing.T) {
 	_, err = png.Decode(bytes.NewReader(blobField(t, r, "QRCodePNG")))
 	s.Must(err)
 	code := func(ahead time.Duration) string { return iam.MFACode(seed, advance(0).Add(ahead)) }
-	synchronize := func(c *iamtest.Client, action, user string, first, second time.Duration) *iamtest.Response {
+	synchronize := func(c *servicetest.Client, action, user string, first, second time.Duration) *servicetest.Response {
 		return c.Query(action, "UserName", user, "SerialNumber", serial, "AuthenticationCode1", code(first),
 			"AuthenticationCode2", code(second))
 	}
-	signIn := func(code string) *iamtest.Response {
+	signIn := func(code string) *servicetest.Response {
 		return bob.Query("sts:GetSessionToken", "SerialNumber", serial, "TokenCode", code)
 	}
 	const step = 30 * time.Second
@@ -229,7 +229,7 @@ func TestCredentialReport(t *testing.T) {
 
 func TestOIDCProvider(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	root, thumbprint := s.Root, strings.Repeat("aB", 20)
 	for _, url := range []string{"http://id.example", "https://", "https://id.example?a", "https://me@id.example"} {
 		root.Query("iam:CreateOpenIDConnectProvider", "Url", url).Fails("InvalidInput")
@@ -238,7 +238,7 @@ func TestOIDCProvider(t *testing.T) {
 	arn := root.Query("iam:CreateOpenIDConnectProvider", create...).OK(":oidc-provider/id.example/realm<").
 		Field("OpenIDConnectProviderArn")
 	root.Query("iam:CreateOpenIDConnectProvider", create...).Fails("EntityAlreadyExists")
-	call := func(c *iamtest.Client, action string, more ...string) *iamtest.Response {
+	call := func(c *servicetest.Client, action string, more ...string) *servicetest.Response {
 		return c.Query("iam:"+action, append(more, "OpenIDConnectProviderArn", arn)...)
 	}
 	for range 2 {
@@ -248,7 +248,7 @@ func TestOIDCProvider(t *testing.T) {
 	call(root, "UpdateOpenIDConnectProviderThumbprint", "ThumbprintList.member.1", "short").Fails("ValidationError")
 	call(root, "UpdateOpenIDConnectProviderThumbprint", "ThumbprintList.member.1", thumbprint).OK()
 	call(root, "TagOpenIDConnectProvider", "Tags.member.1.Key", "team", "Tags.member.1.Value", "red").OK()
-	red := root.AddUser("red", iamtest.Policy(`"Effect": "Allow", "Action": "iam:*", "Resource": "*",
+	red := root.AddUser("red", servicetest.Policy(`"Effect": "Allow", "Action": "iam:*", "Resource": "*",
 		"Condition": {"StringEquals": {"aws:ResourceTag/team": "red"}}`))
 	call(red, "GetOpenIDConnectProvider").OK("<Url>id.example/realm<", thumbprint,
 		"<ClientIDList><member>two</member></ClientIDList>")
@@ -263,7 +263,7 @@ func TestOIDCProvider(t *testing.T) {
 
 func TestCredentialReportHasNoFormulas(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	s.Root.Query("iam:CreateUser", "UserName", "=1+1").OK()
 	s.Root.Query("iam:GenerateCredentialReport").OK()
 	if got := blobField(t, s.Root.Query("iam:GetCredentialReport"), "Content"); !bytes.Contains(got, []byte("\n'=1+1,")) {

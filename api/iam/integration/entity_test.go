@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/iam"
@@ -19,18 +19,18 @@ import (
 )
 
 var (
-	allowEverything = iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)
+	allowEverything = servicetest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)
 	ec2Trust        = trusting(`{"Service": "ec2.amazonaws.com"}`)
 )
 
 const ec2ReadOnly = "arn:aws:iam::aws:policy/AmazonEC2ReadOnlyAccess"
 
 func trusting(principal string) string {
-	return iamtest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": ` + principal)
+	return servicetest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": ` + principal)
 }
 
 // do calls IAM with a line such as "GetUser UserName=ann", and further pairs of name and value.
-func do(c *iamtest.Client, line string, more ...string) *iamtest.Response {
+func do(c *servicetest.Client, line string, more ...string) *servicetest.Response {
 	words := strings.Fields(line)
 	for _, word := range words[1:] {
 		name, value, _ := strings.Cut(word, "=")
@@ -39,12 +39,12 @@ func do(c *iamtest.Client, line string, more ...string) *iamtest.Response {
 	return c.Query("iam:"+words[0], more...)
 }
 
-func newRole(c *iamtest.Client, parameters string) *iamtest.Response {
+func newRole(c *servicetest.Client, parameters string) *servicetest.Response {
 	return do(c, "CreateRole "+parameters, "AssumeRolePolicyDocument", ec2Trust)
 }
 
 // allPages returns the elements of that name on all pages of a list.
-func allPages(c *iamtest.Client, line, element string) (all []string) {
+func allPages(c *servicetest.Client, line, element string) (all []string) {
 	for marker := ""; ; {
 		r := do(c, line, "Marker", marker).OK()
 		for _, m := range regexp.MustCompile(`<`+element+`>([^<]*)<`).FindAllStringSubmatch(r.Body, -1) {
@@ -56,14 +56,14 @@ func allPages(c *iamtest.Client, line, element string) (all []string) {
 	}
 }
 
-func wantList(t *testing.T, c *iamtest.Client, line, element string, want ...string) {
+func wantList(t *testing.T, c *servicetest.Client, line, element string, want ...string) {
 	t.Helper()
 	if got := allPages(c, line+" MaxItems=1", element); !slices.Equal(got, want) {
 		t.Errorf("%s: %s = %q, want %q", line, element, got, want)
 	}
 }
 
-func decoded(t *testing.T, r *iamtest.Response, element string) string {
+func decoded(t *testing.T, r *servicetest.Response, element string) string {
 	t.Helper()
 	text, err := url.PathUnescape(r.OK().Field(element))
 	if err != nil || strings.Contains(r.Field(element), "{") {
@@ -74,7 +74,7 @@ func decoded(t *testing.T, r *iamtest.Response, element string) string {
 
 func TestUsersAndGroups(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	root, prefix := s.Root, "arn:aws:iam::"+s.Root.Account
 	do(root, "GetUser").OK("<Arn>" + prefix + ":root<")
 	id := do(root, "CreateUser UserName=Ann Path=/dev/").OK(prefix+":user/dev/Ann<", "<UserId>AIDA").Field("UserId")
@@ -128,7 +128,7 @@ func TestUsersAndGroups(t *testing.T) {
 
 func TestRolesAndInstanceProfiles(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
+	root := servicetest.New(t).Root
 	newRole(root, "RoleName=web Description=first").OK("<RoleId>AROA")
 	newRole(root, "RoleName=a MaxSessionDuration=3599").Fails("ValidationError")
 	newRole(root, "RoleName=a Path=/aws-service-role/x/").Fails("InvalidInput")
@@ -159,7 +159,7 @@ func TestRolesAndInstanceProfiles(t *testing.T) {
 
 func TestTrustPolicyFollowsItsPrincipal(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
+	root := servicetest.New(t).Root
 	arn := "arn:aws:iam::" + root.Account + ":user/ann"
 	trust := trusting(`{"AWS": "` + arn + `"}`)
 	wantPrincipal := func(want string) {
@@ -190,7 +190,7 @@ func TestTrustPolicyFollowsItsPrincipal(t *testing.T) {
 
 func TestServiceLinkedRoles(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	root := s.Root
 	const create, role = "CreateServiceLinkedRole AWSServiceName=", " RoleName=AWSServiceRoleForEC2Spot"
 	do(root, create+"spot").Fails("InvalidInput")
@@ -229,7 +229,7 @@ func tagged(n int, key, value string) string {
 
 func TestTagsOfEachType(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
+	root := servicetest.New(t).Root
 	first := tagged(1, "team", "a") + tagged(2, "empty", "")
 	do(root, "CreateUser UserName=x"+first).OK("<Key>team<")
 	newRole(root, "RoleName=x"+first).OK("<Key>team<")
@@ -262,7 +262,7 @@ func TestTagsOfEachType(t *testing.T) {
 
 func TestEntityQuota(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 		a, _, err := store.Accounts.Find(ctx, tx, s.Root.Account)
 		if err != nil {
@@ -281,7 +281,7 @@ func TestEntityQuota(t *testing.T) {
 func TestDeletedEntityIsAuditedByARN(t *testing.T) {
 	t.Parallel()
 	var dir string
-	s := iamtest.New(t, func(o *sim.Options) { dir = o.Config.Dir })
+	s := servicetest.New(t, func(o *sim.Options) { dir = o.Config.Dir })
 	do(s.Root, "CreateUser UserName=Ann Path=/dev/").OK()
 	do(s.Root, "DeleteUser UserName=ann").OK()
 	s.Must(s.Stop())
@@ -294,7 +294,7 @@ func TestDeletedEntityIsAuditedByARN(t *testing.T) {
 
 func TestCheckFindsBrokenReferences(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	foreign := do(s.Other, "CreateGroup GroupName=g").OK().Field("GroupId")
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 		p := iam.Policy{ID: "ANPA1", AccountID: s.Root.Account, Default: 2}
@@ -316,8 +316,8 @@ func TestCheckFindsBrokenReferences(t *testing.T) {
 // TestAbsentFields checks the members that AWS leaves out of its answers.
 func TestAbsentFields(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
-	lacks := func(r *iamtest.Response, elements string) {
+	root := servicetest.New(t).Root
+	lacks := func(r *servicetest.Response, elements string) {
 		t.Helper()
 		if found := regexp.MustCompile("<(" + elements + ")").FindString(r.OK().Body); found != "" {
 			t.Errorf("unexpected %s> in %s", found, r.Body)

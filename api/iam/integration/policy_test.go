@@ -5,22 +5,22 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
 	"eucad/api/iam/policydoc"
 	"eucad/api/policy"
+	"eucad/api/service/servicetest"
 	"eucad/store/iam"
 )
 
 // policyOfSize returns a document of that size without its white space, of which it has more.
 func policyOfSize(size int) string {
 	const statement = `"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::%s"`
-	padding := size - len(strings.ReplaceAll(iamtest.Policy(fmt.Sprintf(statement, "")), " ", ""))
-	return iamtest.Policy(fmt.Sprintf(statement, strings.Repeat("a", padding))) + "\n\t"
+	padding := size - len(strings.ReplaceAll(servicetest.Policy(fmt.Sprintf(statement, "")), " ", ""))
+	return servicetest.Policy(fmt.Sprintf(statement, strings.Repeat("a", padding))) + "\n\t"
 }
 
 func TestInlinePolicies(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
+	root := servicetest.New(t).Root
 	do(root, "CreateUser UserName=x").OK()
 	do(root, "CreateGroup GroupName=x").OK()
 	newRole(root, "RoleName=x").OK()
@@ -44,7 +44,7 @@ func TestInlinePolicies(t *testing.T) {
 
 func TestPolicyVersions(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	root, user := s.Root, s.Root.AddUser("ann")
 	do(root, "CreatePolicy PolicyName=p", "PolicyDocument", policyOfSize(6145)).Fails("LimitExceeded")
 	p := " PolicyArn=" + do(root, "CreatePolicy PolicyName=p Path=/a/", "PolicyDocument", policyOfSize(6144)).
@@ -83,7 +83,7 @@ func TestPolicyVersions(t *testing.T) {
 
 func TestAttachmentsAndBoundaries(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	root, user := s.Root, s.Root.AddUser("u", allowEverything)
 	arn := do(root, "CreatePolicy PolicyName=own", "PolicyDocument", allowEverything).OK().Field("Arn")
 	p := " PolicyArn=" + arn
@@ -141,7 +141,7 @@ func TestAWSManagedPolicies(t *testing.T) {
 			t.Errorf("%s: %v", p.ARN(), err)
 		}
 	}
-	root := iamtest.New(t).Root
+	root := servicetest.New(t).Root
 	const denyAll = " PolicyArn=arn:aws:iam::aws:policy/AWSDenyAll"
 	version := do(root, "GetPolicy"+denyAll).OK("<CreateDate>2019-05-01T22:36:14").Field("DefaultVersionId")
 	do(root, "GetPolicyVersion VersionId="+version+denyAll).OK("%22DenyAll%22")
@@ -157,17 +157,17 @@ func TestAWSManagedPolicies(t *testing.T) {
 
 func TestStatementIDs(t *testing.T) {
 	t.Parallel()
-	root := iamtest.New(t).Root
+	root := servicetest.New(t).Root
 	const statement = `"Effect": "Allow", "Action": "*", "Resource": "*", "Sid": `
 	for document, code := range map[string]string{
-		iamtest.Policy(statement+`""`, statement+`""`, statement+`"Read1"`): "",
-		iamtest.Policy(statement + `"read-logs"`):                           "MalformedPolicyDocument",
-		iamtest.Policy(statement+`"a"`, statement+`"a"`):                    "MalformedPolicyDocument",
+		servicetest.Policy(statement+`""`, statement+`""`, statement+`"Read1"`): "",
+		servicetest.Policy(statement + `"read-logs"`):                           "MalformedPolicyDocument",
+		servicetest.Policy(statement+`"a"`, statement+`"a"`):                    "MalformedPolicyDocument",
 	} {
 		do(root, "CreatePolicy PolicyName=p", "PolicyDocument", document).Fails(code)
 	}
 	// A stored policy keeps working, and the rules do not apply to other services' policies.
-	do(root.AddUser("u", iamtest.Policy(statement+`"read-logs"`)), "ListUsers").OK()
+	do(root.AddUser("u", servicetest.Policy(statement+`"read-logs"`)), "ListUsers").OK()
 	ofKey := statement + `"Use the key", "Principal": {"AWS": "` + root.Account + `"}`
-	root.JSON("kms:CreateKey", fmt.Sprintf(`{"Policy": %q}`, iamtest.Policy(ofKey, ofKey))).OK()
+	root.JSON("kms:CreateKey", fmt.Sprintf(`{"Policy": %q}`, servicetest.Policy(ofKey, ofKey))).OK()
 }

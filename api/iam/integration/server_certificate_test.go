@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/iam"
 )
@@ -23,7 +23,7 @@ type testCertificate struct {
 }
 
 // newTestCertificate returns a certificate that is valid until the year given. Without an issuer it signs itself.
-func newTestCertificate(s *iamtest.Site, seed string, year int, issuer *testCertificate) *testCertificate {
+func newTestCertificate(s *servicetest.Site, seed string, year int, issuer *testCertificate) *testCertificate {
 	c := &testCertificate{signer: ed25519.NewKeyFromSeed(fmt.Appendf(nil, "%32s", seed))}
 	template := &x509.Certificate{NotBefore: time.Unix(0, 0), NotAfter: time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, c.signer.Public(), cmp.Or(issuer, c).signer)
@@ -37,10 +37,10 @@ func newTestCertificate(s *iamtest.Site, seed string, year int, issuer *testCert
 
 func TestServerCertificate(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	ca := newTestCertificate(s, "ca", 2200, nil)
 	leaf, expired := newTestCertificate(s, "leaf", 2200, ca), newTestCertificate(s, "old", 2000, ca)
-	upload := func(body, key, chain string) *iamtest.Response {
+	upload := func(body, key, chain string) *servicetest.Response {
 		return s.Root.Query("iam:UploadServerCertificate", "ServerCertificateName", "Web", "CertificateBody", body,
 			"PrivateKey", key, "CertificateChain", chain, "Tags.member.1.Key", "a", "Tags.member.1.Value", "b")
 	}

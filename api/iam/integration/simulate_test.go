@@ -5,17 +5,17 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 func TestSimulateCustomPolicy(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	const document = `{"Version": "2012-10-17", "Statement": [
  {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/*"},
  {"Effect": "Deny", "Action": "s3:*", "Resource": "*", "Condition": {"IpAddress": {"aws:SourceIp": "192.0.2.0/24"}}}]}`
 	only := func(action string) string {
-		return iamtest.Policy(`"Effect": "Allow", "Action": "` + action + `", "Resource": "*"`)
+		return servicetest.Policy(`"Effect": "Allow", "Action": "` + action + `", "Resource": "*"`)
 	}
 	source := func(valueType, value string) []string {
 		return []string{"ContextEntries.member.1.ContextKeyName", "aws:SourceIp", "ContextEntries.member.1.ContextKeyType",
@@ -23,7 +23,7 @@ func TestSimulateCustomPolicy(t *testing.T) {
 	}
 	foreignBucket := func(caller string) []string {
 		return []string{"CallerArn", "arn:aws:iam::" + caller + ":user/bob", "ResourceOwner", "111111111111",
-			"ResourcePolicy", iamtest.Policy(`"Effect": "Allow", "Principal": {"AWS": "222222222222"},
+			"ResourcePolicy", servicetest.Policy(`"Effect": "Allow", "Principal": {"AWS": "222222222222"},
 				"Action": "s3:*", "Resource": "arn:aws:s3:::b/*"`)}
 	}
 	for _, tt := range []struct {
@@ -70,15 +70,15 @@ func TestSimulateCustomPolicy(t *testing.T) {
 
 func TestSimulatePrincipalPolicy(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	root, bob := s.Root, s.Root.AddUser("bob", allowOnSelf("iam:SimulatePrincipalPolicy"))
 	group := root.Query("iam:CreateGroup", "GroupName", "staff").OK().Field("Arn")
 	managed := root.Query("iam:CreatePolicy", "PolicyName", "read", "PolicyDocument",
-		iamtest.Policy(`"Effect": "Allow", "Action": "ec2:Describe*", "Resource": "*"`)).OK().Field("Arn")
+		servicetest.Policy(`"Effect": "Allow", "Action": "ec2:Describe*", "Resource": "*"`)).OK().Field("Arn")
 	root.Query("iam:AttachGroupPolicy", "GroupName", "staff", "PolicyArn", managed).OK()
 	root.Query("iam:AddUserToGroup", "GroupName", "staff", "UserName", "bob").OK()
 	user := "arn:aws:iam::" + root.Account + ":user/bob"
-	simulate := func(c *iamtest.Client, source, action string) *iamtest.Response {
+	simulate := func(c *servicetest.Client, source, action string) *servicetest.Response {
 		return c.Query("iam:SimulatePrincipalPolicy", "PolicySourceArn", source, "ActionNames.member.1", action,
 			"ResourceArns.member.1", user)
 	}

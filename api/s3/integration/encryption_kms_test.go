@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 )
 
 const (
@@ -22,8 +22,8 @@ const (
 )
 
 // createKey returns the ARN of a key that the account controls, and whose policy has further statements.
-func createKey(c *iamtest.Client, statements ...string) string {
-	policy := iamtest.Policy(append(statements, useKey("*", principal(c.Account)))...)
+func createKey(c *servicetest.Client, statements ...string) string {
+	policy := servicetest.Policy(append(statements, useKey("*", principal(c.Account)))...)
 	return c.JSON("kms:CreateKey", fmt.Sprintf(`{"Policy": %q}`, policy)).OK().Field("Arn")
 }
 
@@ -31,17 +31,17 @@ func useKey(action string, more ...string) string {
 	return strings.Join(append(more, `"Effect": "Allow", "Action": "kms:`+action+`", "Resource": "*"`), ", ")
 }
 
-func changeKey(c *iamtest.Client, action, key string) {
+func changeKey(c *servicetest.Client, action, key string) {
 	c.JSON("kms:"+action, `{"KeyId": "`+key+`"}`).OK()
 }
 
-func setDefaultKey(c *iamtest.Client, key string, bucketKey bool) {
+func setDefaultKey(c *servicetest.Client, key string, bucketKey bool) {
 	send(c, "PUT /demo?encryption=", fmt.Sprintf("<C><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>aws:kms"+
 		"</SSEAlgorithm><KMSMasterKeyID>%s</KMSMasterKeyID></ApplyServerSideEncryptionByDefault>"+
 		"<BucketKeyEnabled>%t</BucketKeyEnabled></Rule></C>", key, bucketKey)).OK()
 }
 
-func wantKey(t *testing.T, r *iamtest.Response, key string) {
+func wantKey(t *testing.T, r *servicetest.Response, key string) {
 	t.Helper()
 	if r.OK(); r.Header.Get(sse) != "aws:kms" || r.Header.Get(sseKey) != key {
 		t.Errorf("encryption = %s with %s, want aws:kms with %s", r.Header.Get(sse), r.Header.Get(sseKey), key)
@@ -133,7 +133,7 @@ func TestKMSPermissions(t *testing.T) {
 	setPolicy(s.Root, allow("*Object", "demo/*", `"Principal": "*"`)).OK()
 	send(s.Other, "GET /demo/k", "").OK(secret)
 	send(s.Other, "PUT /demo/k", "").Fails(denied, "no key policy")
-	anonymous := &iamtest.Client{Site: s}
+	anonymous := &servicetest.Client{Site: s}
 	send(anonymous, "GET /demo/k", "").Fails("InvalidArgument")
 	send(anonymous, "HEAD /demo/k", "").Fails("Bad Request")
 	send(anonymous, "PUT /demo/k", "").Fails("InvalidArgument")

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 )
 
@@ -32,7 +32,7 @@ func TestDefaultEncryption(t *testing.T) {
 	t.Parallel()
 	for _, plain := range []bool{false, true} {
 		var dir string
-		root := iamtest.New(t, func(o *sim.Options) { o.Config.PlainBuckets, dir = plain, o.Config.Dir }).Root
+		root := servicetest.New(t, func(o *sim.Options) { o.Config.PlainBuckets, dir = plain, o.Config.Dir }).Root
 		for i, change := range [][2]string{
 			{"PUT /demo", ""},
 			{"PUT /demo?encryption=", "<C><Rule><BlockedEncryptionTypes><EncryptionType>SSE-C</EncryptionType>" +

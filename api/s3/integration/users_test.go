@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/iam"
 )
@@ -18,7 +18,7 @@ import (
 const denied = "AccessDenied"
 
 // send sends a request such as "PUT /bucket?acl=" with pairs of header and value.
-func send(c *iamtest.Client, request, body string, headers ...string) *iamtest.Response {
+func send(c *servicetest.Client, request, body string, headers ...string) *servicetest.Response {
 	method, path, _ := strings.Cut(request, " ")
 	return c.REST("s3", method, path, body, headers...)
 }
@@ -35,37 +35,37 @@ func allow(action, resource string, more ...string) string {
 
 func principal(arn string) string { return `"Principal": {"AWS": "` + arn + `"}` }
 
-func arnOf(c *iamtest.Client, resource string) string {
+func arnOf(c *servicetest.Client, resource string) string {
 	return "arn:aws:iam::" + c.Account + ":" + resource
 }
 
-func addUser(c *iamtest.Client, name string, statements ...string) *iamtest.Client {
+func addUser(c *servicetest.Client, name string, statements ...string) *servicetest.Client {
 	if len(statements) == 0 {
 		return c.AddUser(name)
 	}
-	return c.AddUser(name, iamtest.Policy(statements...))
+	return c.AddUser(name, servicetest.Policy(statements...))
 }
 
-func setPolicy(c *iamtest.Client, statements ...string) *iamtest.Response {
-	return send(c, "PUT /demo?policy=", iamtest.Policy(statements...))
+func setPolicy(c *servicetest.Client, statements ...string) *servicetest.Response {
+	return send(c, "PUT /demo?policy=", servicetest.Policy(statements...))
 }
 
 // newDemo starts a cloud whose first account has the object demo/k.
-func newDemo(t *testing.T) *iamtest.Site {
-	s := iamtest.New(t)
+func newDemo(t *testing.T) *servicetest.Site {
+	s := servicetest.New(t)
 	send(s.Root, "PUT /demo", "").OK()
 	send(s.Root, "PUT /demo/k", "data", "X-Amz-Tagging", "team=red").OK()
 	return s
 }
 
-func signV2(c *iamtest.Client, text string) string {
+func signV2(c *servicetest.Client, text string) string {
 	mac := hmac.New(sha1.New, []byte(c.Secret))
 	mac.Write([]byte(text))
 	return base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
 // postForm uploads demo/posted as a browser does, with further pairs of field and value.
-func postForm(c *iamtest.Client, fields ...string) *iamtest.Response {
+func postForm(c *servicetest.Client, fields ...string) *servicetest.Response {
 	conditions := `{"bucket": "demo"}, {"key": "posted"}`
 	for i := 0; i < len(fields); i += 2 {
 		conditions += fmt.Sprintf(", {%q: %q}", fields[i], fields[i+1])
@@ -78,7 +78,7 @@ func postForm(c *iamtest.Client, fields ...string) *iamtest.Response {
 	for i := 0; i < len(fields); i += 2 {
 		body += "--x\r\nContent-Disposition: form-data; name=\"" + fields[i] + "\"\r\n\r\n" + fields[i+1] + "\r\n"
 	}
-	return send(&iamtest.Client{Site: c.Site}, "POST /demo", body+"--x--\r\n",
+	return send(&servicetest.Client{Site: c.Site}, "POST /demo", body+"--x--\r\n",
 		"Content-Type", "multipart/form-data; boundary=x")
 }
 
@@ -87,10 +87,10 @@ func TestRequestsNeedEachPermission(t *testing.T) {
 	t.Parallel()
 	s := newDemo(t)
 	send(s.Root, "PUT /locked", "", "X-Amz-Bucket-Object-Lock-Enabled", "true").OK()
-	request := func(request, body string, headers ...string) func(*iamtest.Client) *iamtest.Response {
-		return func(c *iamtest.Client) *iamtest.Response { return send(c, request, body, headers...) }
+	request := func(request, body string, headers ...string) func(*servicetest.Client) *servicetest.Response {
+		return func(c *servicetest.Client) *servicetest.Response { return send(c, request, body, headers...) }
 	}
-	control := func(line, body string) func(*iamtest.Client) *iamtest.Response {
+	control := func(line, body string) func(*servicetest.Client) *servicetest.Response {
 		return request(line, body, "X-Amz-Account-Id", s.Root.Account)
 	}
 	const tags = "<C><Tags><Tag><Key>a</Key><Value>b</Value></Tag></Tags></C>"
@@ -98,7 +98,7 @@ func TestRequestsNeedEachPermission(t *testing.T) {
 	const block = " /v20180820/configuration/publicAccessBlock"
 	for i, tt := range []struct {
 		actions string
-		do      func(*iamtest.Client) *iamtest.Response
+		do      func(*servicetest.Client) *servicetest.Response
 	}{
 		{"ListAllMyBuckets", request("GET /", "")},
 		{"CreateBucket TagResource", request("PUT /tagged", tags)},
@@ -119,9 +119,9 @@ func TestRequestsNeedEachPermission(t *testing.T) {
 		{"PutObject PutObjectLegalHold PutObjectRetention", request("PUT /locked/k", "",
 			"X-Amz-Object-Lock-Legal-Hold", "OFF", "X-Amz-Object-Lock-Mode", "GOVERNANCE",
 			"X-Amz-Object-Lock-Retain-Until-Date", "2100-01-01T00:00:00Z")},
-		{"PutObject", func(c *iamtest.Client) *iamtest.Response { return postForm(c) }},
-		{"GetObject", func(c *iamtest.Client) *iamtest.Response {
-			return send(&iamtest.Client{Site: s}, "GET /demo/k?"+url.Values{"AWSAccessKeyId": {c.KeyID},
+		{"PutObject", func(c *servicetest.Client) *servicetest.Response { return postForm(c) }},
+		{"GetObject", func(c *servicetest.Client) *servicetest.Response {
+			return send(&servicetest.Client{Site: s}, "GET /demo/k?"+url.Values{"AWSAccessKeyId": {c.KeyID},
 				"Expires": {"4102444800"}, "Signature": {signV2(c, "GET\n\n\n4102444800\n/demo/k")}}.Encode(), "")
 		}},
 	} {
@@ -211,9 +211,9 @@ func TestRoleSessions(t *testing.T) {
 	ann, role := addUser(s.Root, "ann"), arnOf(s.Root, "role/reader")
 	create := func() {
 		s.Root.Query("iam:CreateRole", "RoleName", "reader", "AssumeRolePolicyDocument",
-			iamtest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", `+principal(arnOf(ann, "user/ann")))).OK()
+			servicetest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", `+principal(arnOf(ann, "user/ann")))).OK()
 	}
-	assume := func(more ...string) *iamtest.Client {
+	assume := func(more ...string) *servicetest.Client {
 		return ann.Session(ann.Query("sts:AssumeRole", append(more, "RoleArn", role, "RoleSessionName", "job")...))
 	}
 	create()
@@ -222,7 +222,7 @@ func TestRoleSessions(t *testing.T) {
 	session := assume()
 	send(session, "GET /demo/k", "").OK("data")
 	send(session, "PUT /demo/k", "").Fails(denied, "assumed-role/reader/job")
-	send(assume("Policy", iamtest.Policy(allow("ListBucket", "*"))), "GET /demo/k", "").Fails(denied, "no session policy")
+	send(assume("Policy", servicetest.Policy(allow("ListBucket", "*"))), "GET /demo/k", "").Fails(denied, "no session policy")
 
 	// A new role of the same name inherits nothing until the policy is saved again.
 	s.Root.Query("iam:DeleteRole", "RoleName", "reader").OK()
@@ -237,7 +237,7 @@ func TestRoleSessions(t *testing.T) {
 
 func TestACLsGrantToAccounts(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	send(s.Root, "PUT /demo", "", "X-Amz-Object-Ownership", "ObjectWriter",
 		"X-Amz-Grant-Write", "id="+s.Other.Account).OK()
 	eve, joe := addUser(s.Other, "eve"), addUser(s.Other, "joe", allow("*", "*"))
@@ -258,7 +258,7 @@ func TestAccountPolicyBindsRoot(t *testing.T) {
 	s := newDemo(t)
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 		return iam.AccountPolicies.Put(ctx, tx,
-			iam.AccountPolicy{AccountID: s.Root.Account, Document: iamtest.Policy(allow("GetObject", "*"))})
+			iam.AccountPolicy{AccountID: s.Root.Account, Document: servicetest.Policy(allow("GetObject", "*"))})
 	}))
 	send(s.Root, "GET /demo/k", "").OK("data")
 	for _, request := range []string{"GET /", "PUT /demo/k", "DELETE /demo?policy="} {
@@ -268,11 +268,11 @@ func TestAccountPolicyBindsRoot(t *testing.T) {
 
 const allOfEC2 = `"Effect": "Allow", "Action": "ec2:*", "Resource": "*"`
 
-func importDisk(c *iamtest.Client, key string) *iamtest.Response {
+func importDisk(c *servicetest.Client, key string) *servicetest.Response {
 	return c.Query("ec2:ImportSnapshot", "DiskContainer.Format", "RAW", "DiskContainer.Url", "s3://demo/"+key)
 }
 
-func createFlowLog(c *iamtest.Client) *iamtest.Response {
+func createFlowLog(c *servicetest.Client) *servicetest.Response {
 	return c.Query("ec2:CreateFlowLogs", "ResourceType", "VPC", "TrafficType", "ALL", "LogDestinationType", "s3",
 		"ResourceId.1", c.Query("ec2:DescribeVpcs").Field("vpcId"), "LogDestination", "arn:aws:s3:::demo")
 }
@@ -282,7 +282,7 @@ func TestEC2ReachesNoMoreThanItsCaller(t *testing.T) {
 	s := newDemo(t)
 	image, _, err := s.AddImage(t.Context(), s.Root.Account, "image", 1)
 	s.Must(err)
-	export := func(c *iamtest.Client) *iamtest.Response {
+	export := func(c *servicetest.Client) *servicetest.Response {
 		return c.Query("ec2:ExportImage", "ImageId", image.ID, "DiskImageFormat", "RAW", "S3ExportLocation.S3Bucket", "demo")
 	}
 	ann := addUser(s.Root, "ann", allOfEC2, allow("ListBucket", "demo"))

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/iam/iamtest"
+	"eucad/api/service/servicetest"
 	"eucad/api/sigv4/sigv4test"
 )
 
@@ -27,7 +27,7 @@ func (c endpointConn) LocalAddr() net.Addr {
 
 // addEndpoint creates an interface endpoint, and returns a function that sends a form through it and
 // checks that the answer contains a text.
-func addEndpoint(t *testing.T, s *iamtest.Site, service, policy string) func(c *iamtest.Client, form, want string) {
+func addEndpoint(t *testing.T, s *servicetest.Site, service, policy string) func(c *servicetest.Client, form, want string) {
 	subnets := s.Root.Query("ec2:DescribeSubnets")
 	vpc := subnets.Field("vpcId")
 	id := s.Root.Query("ec2:CreateVpcEndpoint", "VpcId", vpc, "VpcEndpointType", "Interface", "PolicyDocument", policy,
@@ -40,7 +40,7 @@ func addEndpoint(t *testing.T, s *iamtest.Site, service, policy string) func(c *
 			go s.FrontEnd().ServeS3(t.Context(), endpointConn{theirs, to}, vpc, to.Next())
 			return ours, nil
 		}}}
-	return func(c *iamtest.Client, form, want string) {
+	return func(c *servicetest.Client, form, want string) {
 		t.Helper()
 		r, err := http.NewRequest(http.MethodPost, "http://localhost/", strings.NewReader(form))
 		s.Must(err)
@@ -60,12 +60,12 @@ func addEndpoint(t *testing.T, s *iamtest.Site, service, policy string) func(c *
 
 func TestEndpointPolicySeesPrincipalsAndResources(t *testing.T) {
 	t.Parallel()
-	s := iamtest.New(t)
+	s := servicetest.New(t)
 	const refused = "because no VPC endpoint policy allows"
-	all := iamtest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)
+	all := servicetest.Policy(`"Effect": "Allow", "Action": "*", "Resource": "*"`)
 	ann, bob, arn := s.Root.AddUser("ann", all), s.Root.AddUser("bob", all), "arn:aws:iam::"+s.Root.Account
 
-	ec2 := addEndpoint(t, s, "ec2", iamtest.Policy(`"Effect": "Allow", "Principal": {"AWS": "`+arn+`:user/ann"},
+	ec2 := addEndpoint(t, s, "ec2", servicetest.Policy(`"Effect": "Allow", "Principal": {"AWS": "`+arn+`:user/ann"},
 		"Action": "ec2:CreateKeyPair", "Resource": "arn:aws:ec2:*:*:key-pair/${aws:username}-*"`))
 	const create = "Version=2016-11-15&Action=CreateKeyPair&KeyName="
 	ec2(ann, create+"ann-1", "<keyName>ann-1<")
@@ -76,10 +76,10 @@ func TestEndpointPolicySeesPrincipalsAndResources(t *testing.T) {
 
 	for _, name := range []string{"open", "closed"} {
 		s.Root.Query("iam:CreateRole", "RoleName", name, "AssumeRolePolicyDocument",
-			iamtest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "`+arn+`:root"}`)).OK()
+			servicetest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "`+arn+`:root"}`)).OK()
 	}
 	sts := addEndpoint(t, s, "sts",
-		iamtest.Policy(`"Effect": "Allow", "Principal": "*", "Action": "sts:*", "Resource": "`+arn+`:role/open"`))
+		servicetest.Policy(`"Effect": "Allow", "Principal": "*", "Action": "sts:*", "Resource": "`+arn+`:role/open"`))
 	assume := "Version=2011-06-15&Action=AssumeRole&RoleSessionName=job&RoleArn=" + arn + ":role/"
 	sts(ann, assume+"open", "<SessionToken>")
 	sts(ann, assume+"closed", "AccessDenied")

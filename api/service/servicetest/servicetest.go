@@ -1,5 +1,5 @@
-// Package iamtest runs a simulated cloud for tests of permissions, and calls it with any credentials.
-package iamtest
+// Package servicetest runs a simulated cloud for tests of permissions, and calls it with any credentials.
+package servicetest
 
 import (
 	"cmp"
