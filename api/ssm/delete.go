@@ -3,30 +3,26 @@ package ssm
 import (
 	"context"
 
+	"eucad/api/ssm/wire"
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
-type (
-	deleteInput      struct{ Name string }
-	deleteManyOutput struct{ DeletedParameters, InvalidParameters []string }
-)
-
-func (s *server) deleteParameter(ctx context.Context, tx store.Tx, in *deleteInput) (*empty, error) {
-	p, err := getOwn(ctx, tx, in.Name)
+func (s *server) deleteParameter(
+	ctx context.Context, tx store.Tx, in *wire.DeleteParameterInput,
+) (*wire.DeleteParameterOutput, error) {
+	p, err := getOwn(ctx, tx, *in.Name)
 	if err != nil {
 		return nil, err
 	}
-	return &empty{}, p.Delete(ctx, tx)
+	return nil, p.Delete(ctx, tx)
 }
 
-func (s *server) deleteParameters(ctx context.Context, tx store.Tx, in *namesInput) (*deleteManyOutput, error) {
-	names, err := in.distinct(ctx)
-	if err != nil {
-		return nil, err
-	}
-	out := &deleteManyOutput{[]string{}, []string{}}
-	for _, name := range names {
+func (s *server) deleteParameters(
+	ctx context.Context, tx store.Tx, in *wire.DeleteParametersInput,
+) (*wire.DeleteParametersOutput, error) {
+	out := &wire.DeleteParametersOutput{DeletedParameters: []string{}, InvalidParameters: []string{}}
+	for _, name := range distinct(ctx, in.Names) {
 		p, ok, err := findOwn(ctx, tx, name)
 		if err != nil && cloud.FaultCode(err) == "" {
 			return nil, err

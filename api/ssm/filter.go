@@ -2,9 +2,13 @@ package ssm
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
+	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/api/ssm/wire"
 	"eucad/store/cloud"
 	"eucad/store/ssm"
 )
@@ -32,7 +36,8 @@ var (
 )
 
 // enumValues are the values that Equals accepts for some keys.
-var enumValues = map[string][]string{"Type": types, "Tier": {tierStandard, tierAdvanced, tierIntelligent}}
+var enumValues = map[string][]string{"Type": {ssm.SecureString, ssm.StringList, ssm.String},
+	"Tier": {tierStandard, tierAdvanced, tierIntelligent}}
 
 // A filter is the API's ParameterStringFilter. A parameter must match one value of every filter.
 type filter struct {
@@ -40,48 +45,44 @@ type filter struct {
 	Values      []string
 }
 
-// checkFilters checks filters against the keys of an operation, and sets their default options.
-func checkFilters(filters []filter, keys map[string][]string) error {
+// readFilters checks the filters of a request against the keys of its operation, and sets their default options.
+func readFilters(ctx context.Context, list []wire.ParameterStringFilter, keys map[string][]string) ([]filter, error) {
 	const maxFilters = 64 // all keys and all tags of a parameter
-	if err := checkLength("parameterFilters", len(filters), 0, maxFilters); err != nil {
-		return err
+	if len(list) > maxFilters {
+		return nil, service.Violation(ctx, "parameterFilters", "have length less than or equal to %d", maxFilters)
 	}
-	for i := range filters {
-		f := &filters[i]
+	var filters []filter
+	for _, given := range list {
+		f := filter{*given.Key, query.Val(given.Option), given.Values}
 		kind := f.Key
 		if strings.HasPrefix(kind, tagKey) {
 			kind = tagKey
 		}
 		options := keys[kind]
-		if options == nil || f.Key == tagKey {
-			return cloud.Faultf("InvalidFilterKey", "The following filter key is not valid: %s.", cloud.Clip(f.Key))
+		if options == nil {
+			return nil, cloud.Faultf("InvalidFilterKey", "The following filter key is not valid: %s.", cloud.Clip(f.Key))
 		}
-		if slices.ContainsFunc(filters[:i], func(o filter) bool { return o.Key == f.Key }) {
-			return cloud.Faultf("InvalidFilterKey", "The following filter is duplicated in the request: %s. A request "+
-				"can contain only one occurrence of a specific filter.", cloud.Clip(f.Key))
+		if slices.ContainsFunc(filters, func(o filter) bool { return o.Key == f.Key }) {
+			return nil, cloud.Faultf("InvalidFilterKey", "The following filter is duplicated in the request: %s. "+
+				"A request can contain only one occurrence of a specific filter.", cloud.Clip(f.Key))
 		}
 		if f.Option = cmp.Or(f.Option, options[0]); !slices.Contains(options, f.Option) {
-			return cloud.Faultf("InvalidFilterOption", "The following filter option is not valid: %s. Valid options "+
-				"include: [%s].", cloud.Clip(f.Option), strings.Join(options, ", "))
+			return nil, cloud.Faultf("InvalidFilterOption", "The following filter option is not valid: %s. "+
+				"Valid options include: [%s].", cloud.Clip(f.Option), strings.Join(options, ", "))
 		}
 		if err := f.checkValues(); err != nil {
-			return err
+			return nil, err
 		}
+		filters = append(filters, f)
 	}
-	return nil
+	return filters, nil
 }
 
 func (f *filter) checkValues() error {
 	if len(f.Values) == 0 && !strings.HasPrefix(f.Key, tagKey) {
 		return cloud.Faultf("InvalidFilterValue", "The filter key %s needs a value.", f.Key)
 	}
-	if err := checkLength("parameterFilters.member.values", len(f.Values), 0, 50); err != nil {
-		return err
-	}
 	for _, v := range f.Values {
-		if err := checkLength("parameterFilters.member.values.member", len(v), 1, maxText); err != nil {
-			return err
-		}
 		if valid := enumValues[f.Key]; valid != nil && f.Option == equals && !slices.Contains(valid, v) {
 			return cloud.Faultf("InvalidFilterValue", "The following filter value is not valid: %s. Valid values "+
 				"include: [%s].", cloud.Clip(v), strings.Join(valid, ", "))

@@ -7,53 +7,49 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/api/service/tags"
+	"eucad/api/ssm/wire"
 	"eucad/store"
-	"eucad/store/cloud"
 	"eucad/store/ssm"
 )
 
 // permissions follow AWS's service authorization reference. KMS authorizes the use of keys separately.
 func (s *server) permissions() authz.Declarations {
-	many := authz.Declare(func(ctx context.Context, in *namesInput) error {
-		if err := checkLength("names", len(in.Names), 0, maxNames); err != nil {
-			return err
-		}
-		if len(in.Names) == 0 {
-			return s.require(ctx, nil, "")
-		}
-		return s.require(ctx, nil, in.Names...)
-	})
-	label := authz.Declare(func(ctx context.Context, in *labelInput) error { return s.require(ctx, nil, in.Name) })
 	return authz.Declarations{
-		"AddTagsToResource": authz.Declare(func(ctx context.Context, in *tagsInput) error {
-			keys, err := requestTags(in.Tags)
-			if err != nil {
-				return err
-			}
-			return s.require(ctx, keys, in.ResourceID)
+		"AddTagsToResource": authz.Declare(func(ctx context.Context, in *wire.AddTagsToResourceInput) error {
+			return s.require(ctx, tags.From(in.Tags).Keys(), *in.ResourceId)
 		}),
-		"DeleteParameter": authz.Declare(func(ctx context.Context, in *deleteInput) error {
-			return s.require(ctx, nil, in.Name)
+		"DeleteParameter": authz.Declare(func(ctx context.Context, in *wire.DeleteParameterInput) error {
+			return s.require(ctx, nil, *in.Name)
 		}),
-		"DeleteParameters":   many,
+		"DeleteParameters": authz.Declare(func(ctx context.Context, in *wire.DeleteParametersInput) error {
+			return s.require(ctx, nil, in.Names...)
+		}),
 		"DescribeParameters": authz.OnAny("ssm:DescribeParameters"),
-		"GetParameter": authz.Declare(func(ctx context.Context, in *getInput) error {
-			return s.require(ctx, nil, in.Name)
+		"GetParameter": authz.Declare(func(ctx context.Context, in *wire.GetParameterInput) error {
+			return s.require(ctx, nil, *in.Name)
 		}),
-		"GetParameterHistory": authz.Declare(func(ctx context.Context, in *historyInput) error {
-			return s.require(ctx, nil, in.Name)
+		"GetParameterHistory": authz.Declare(func(ctx context.Context, in *wire.GetParameterHistoryInput) error {
+			return s.require(ctx, nil, *in.Name)
 		}),
-		"GetParameters":         many,
-		"GetParametersByPath":   authz.Declare(s.requirePath),
-		"LabelParameterVersion": label,
-		"ListTagsForResource": authz.Declare(func(ctx context.Context, in *tagsInput) error {
-			return s.require(ctx, nil, in.ResourceID)
+		"GetParameters": authz.Declare(func(ctx context.Context, in *wire.GetParametersInput) error {
+			return s.require(ctx, nil, in.Names...)
+		}),
+		"GetParametersByPath": authz.Declare(s.requirePath),
+		"LabelParameterVersion": authz.Declare(func(ctx context.Context, in *wire.LabelParameterVersionInput) error {
+			return s.require(ctx, nil, *in.Name)
+		}),
+		"ListTagsForResource": authz.Declare(func(ctx context.Context, in *wire.ListTagsForResourceInput) error {
+			return s.require(ctx, nil, *in.ResourceId)
 		}),
 		"PutParameter": authz.Declare(s.requirePut),
-		"RemoveTagsFromResource": authz.Declare(func(ctx context.Context, in *tagsInput) error {
-			return s.require(ctx, authz.Keys{{Name: "aws:TagKeys", Values: in.TagKeys}}, in.ResourceID)
+		"RemoveTagsFromResource": authz.Declare(func(ctx context.Context, in *wire.RemoveTagsFromResourceInput) error {
+			return s.require(ctx, tags.RemovedKeys(in.TagKeys), *in.ResourceId)
 		}),
-		"UnlabelParameterVersion": label,
+		"UnlabelParameterVersion": authz.Declare(func(ctx context.Context, in *wire.UnlabelParameterVersionInput) error {
+			return s.require(ctx, nil, *in.Name)
+		}),
 	}
 }
 
@@ -61,40 +57,27 @@ func boolKey(name string, value bool) authz.Key {
 	return authz.Key{Name: name, Values: []string{strconv.FormatBool(value)}}
 }
 
-func requestTags(tags []tag) (keys authz.Keys, err error) {
-	if len(tags) > ssm.MaxTags {
-		return nil, cloud.Faultf("TooManyTagsError", "A parameter can have at most %d tags.", ssm.MaxTags)
-	}
-	for _, t := range tags {
-		keys.AddRequestTag(t.Key, t.Value)
-	}
-	return keys, nil
-}
-
-func (s *server) requirePut(ctx context.Context, in *putInput) error {
-	keys, err := requestTags(in.Tags)
-	if err != nil {
-		return err
-	}
-	keys = append(keys, boolKey("ssm:Overwrite", in.Overwrite), boolKey("ssm:Policies", in.Policies != ""))
+func (s *server) requirePut(ctx context.Context, in *wire.PutParameterInput) error {
+	keys := append(tags.From(in.Tags).Keys(),
+		boolKey("ssm:Overwrite", query.Val(in.Overwrite)), boolKey("ssm:Policies", in.Policies != nil))
 	return s.DB.Read(ctx, func(rx store.Rx) error {
-		if err := s.check(ctx, rx, "ssm:PutParameter", in.Name, keys); err != nil || len(in.Tags) == 0 {
+		if err := s.check(ctx, rx, "ssm:PutParameter", *in.Name, keys); err != nil || len(in.Tags) == 0 {
 			return err
 		}
-		return s.check(ctx, rx, "ssm:AddTagsToResource", in.Name, keys)
+		return s.check(ctx, rx, "ssm:AddTagsToResource", *in.Name, keys)
 	})
 }
 
 // requirePath checks a path as it was given. It lists the same parameters with and without a trailing slash, so a
 // Deny of either form applies.
-func (s *server) requirePath(ctx context.Context, in *byPathInput) error {
-	p := authz.Permission{Action: "ssm:GetParametersByPath", Resource: s.arnOf(ctx, in.Path),
-		Keys: authz.Keys{boolKey("ssm:Recursive", in.Recursive)}}
+func (s *server) requirePath(ctx context.Context, in *wire.GetParametersByPathInput) error {
+	p := authz.Permission{Action: "ssm:GetParametersByPath", Resource: s.arnOf(ctx, *in.Path),
+		Keys: authz.Keys{boolKey("ssm:Recursive", query.Val(in.Recursive))}}
 	c := authz.From(ctx)
-	if err := authz.Check(ctx, p); err != nil || c == nil || in.Path == "/" {
+	if err := authz.Check(ctx, p); err != nil || c == nil || *in.Path == "/" {
 		return err
 	}
-	other, hadSlash := strings.CutSuffix(in.Path, "/")
+	other, hadSlash := strings.CutSuffix(*in.Path, "/")
 	if !hadSlash {
 		other += "/"
 	}
@@ -148,5 +131,5 @@ func (s *server) arnOf(ctx context.Context, name string) string {
 	if ssm.IsPublic(name) {
 		return ssm.ARN(s.Site.Region, "", name)
 	}
-	return ssm.ARN(s.Site.Region, caller(ctx), name)
+	return ssm.ARN(s.Site.Region, service.Account(ctx), name)
 }

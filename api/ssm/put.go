@@ -3,16 +3,17 @@ package ssm
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
-	"eucad/api/ec2/wire"
+	ec2 "eucad/api/ec2/wire"
 	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/api/service/tags"
+	"eucad/api/ssm/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/lazy"
 	"eucad/store/ssm"
 )
 
@@ -23,13 +24,9 @@ const (
 
 	maxStandardValue = 4 << 10 // bytes
 	maxAdvancedValue = 8 << 10
-	maxText          = 1024 // characters of a description or an allowed pattern
-	maxKeyID         = 256
 
 	dataImage = "aws:ec2:image"
 )
-
-var types = []string{ssm.SecureString, ssm.StringList, ssm.String}
 
 func tierOf(v ssm.Version) string {
 	if v.Advanced {
@@ -38,31 +35,16 @@ func tierOf(v ssm.Version) string {
 	return tierStandard
 }
 
-type (
-	putInput struct {
-		Name, Value, Type, Tier, DataType, Policies string
-		KeyID                                       string `json:"KeyId"`
-		Description, AllowedPattern                 *string
-		Overwrite                                   bool
-		Tags                                        []tag
-	}
-	putOutput struct {
-		Version int64
-		Tier    string
-	}
-)
-
 // putParameter creates a parameter or adds a version. Matching a pattern and asking EC2 for an
 // image can be slow, so they happen before the write transaction.
-func (s *server) putParameter(ctx context.Context, in *putInput) (*putOutput, error) {
-	noteNames(ctx, in.Name)
-	in.Name = strings.Trim(in.Name, " ")
-	tags, err := readTags(in.Tags)
-	if err = cmp.Or(s.checkPut(ctx, in), err); err != nil {
+func (s *server) putParameter(ctx context.Context, in *wire.PutParameterInput) (*wire.PutParameterOutput, error) {
+	in.Name = new(strings.Trim(*in.Name, " "))
+	var added map[string]string
+	if err := cmp.Or(s.checkPut(ctx, in), tagRules.Add(ctx, &added, tags.From(in.Tags))); err != nil {
 		return nil, err
 	}
 	var checked ssm.Version
-	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
+	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
 		_, checked, err = s.nextVersion(ctx, rx, in)
 		return err
 	})
@@ -72,7 +54,7 @@ func (s *server) putParameter(ctx context.Context, in *putInput) (*putOutput, er
 	if err := cmp.Or(checkPattern(checked), s.checkImage(ctx, checked)); err != nil {
 		return nil, err
 	}
-	var out putOutput
+	var out wire.PutParameterOutput
 	return &out, service.Audited(ctx, s, func(tx store.Tx) error {
 		p, v, err := s.nextVersion(ctx, tx, in)
 		if err != nil {
@@ -89,44 +71,33 @@ func (s *server) putParameter(ctx context.Context, in *putInput) (*putOutput, er
 		if err := p.Put(ctx, tx, v); err != nil {
 			return err
 		}
-		if len(tags) > 0 {
-			if err := p.Tag(ctx, tx, tags); err != nil {
+		if len(added) > 0 {
+			if err := p.Tag(ctx, tx, added); err != nil {
 				return err
 			}
 		}
-		out = putOutput{p.Latest.Number, tierOf(v)}
+		out.Version, out.Tier = &p.Latest.Number, new(tierOf(v))
 		return nil
 	})
 }
 
 // checkPut checks what does not depend on the stored parameter.
-func (s *server) checkPut(ctx context.Context, in *putInput) error {
-	if err := ssm.CheckOwnName(in.Name); err != nil {
+func (s *server) checkPut(ctx context.Context, in *wire.PutParameterInput) error {
+	if err := ssm.CheckOwnName(*in.Name); err != nil {
 		return err
 	}
-	for member, text := range map[string]*string{"description": in.Description, "allowedPattern": in.AllowedPattern} {
-		if text != nil && utf8.RuneCountInString(*text) > maxText {
-			return violation(member, "have length less than or equal to %d", maxText)
-		}
-	}
-	policies := strings.Join(strings.Fields(in.Policies), "")
+	policies := strings.Join(strings.Fields(query.Val(in.Policies)), "")
 	switch {
-	case len(ssm.ARN(s.Site.Region, caller(ctx), in.Name)) > ssm.MaxARN:
+	case len(ssm.ARN(s.Site.Region, service.Account(ctx), *in.Name)) > ssm.MaxARN:
 		return ssm.Invalid("Parameter name: can have at most %d characters, including its ARN.", ssm.MaxARN)
-	case in.Value == "":
-		return violation("value", "have length greater than or equal to 1")
-	case in.Type != "" && !slices.Contains(types, in.Type):
-		return violation("type", "satisfy enum value set: [%s]", strings.Join(types, ", "))
-	case !slices.Contains([]string{"", tierStandard, tierAdvanced, tierIntelligent}, in.Tier):
-		return violation("tier", "satisfy enum value set: [Standard, Advanced, Intelligent-Tiering]")
-	case !slices.Contains([]string{"", ssm.DataText, dataImage}, in.DataType):
+	case *in.Value == "":
+		return service.Violation(ctx, "value", "have length greater than or equal to 1")
+	case !slices.Contains([]string{"", ssm.DataText, dataImage}, query.Val(in.DataType)):
 		return ssm.Invalid("The following data type is not supported: %s (Data type names are all lowercase.)",
-			cloud.Clip(in.DataType))
+			cloud.Clip(query.Val(in.DataType)))
 	case !slices.Contains([]string{"", "[]", "[{}]"}, policies): // the last two remove all policies
 		return cloud.Faultf("InvalidPolicyTypeException", "Parameter policies are not supported by this cloud.")
-	case len(in.KeyID) > maxKeyID:
-		return violation("keyId", "have length less than or equal to %d", maxKeyID)
-	case in.Overwrite && len(in.Tags) > 0:
+	case query.Val(in.Overwrite) && len(in.Tags) > 0:
 		return ssm.Invalid("Invalid request: tags and overwrite can't be used together. To create a parameter with " +
 			"tags, please remove overwrite flag. To update tags for an existing parameter, please use " +
 			"AddTagsToResource or RemoveTagsFromResource.")
@@ -136,40 +107,43 @@ func (s *server) checkPut(ctx context.Context, in *putInput) error {
 
 // nextVersion returns the parameter that a request names, and the version that it would add. What
 // the request leaves out is taken from the latest version.
-func (s *server) nextVersion(ctx context.Context, r store.Reader, in *putInput) (ssm.Parameter, ssm.Version, error) {
-	p, exists, err := ssm.Find(ctx, r, caller(ctx), in.Name)
-	v := p.Latest
+func (s *server) nextVersion(
+	ctx context.Context, r store.Reader, in *wire.PutParameterInput,
+) (ssm.Parameter, ssm.Version, error) {
+	p, exists, err := ssm.Find(ctx, r, service.Account(ctx), *in.Name)
+	v, tier := p.Latest, query.Val(in.Tier)
 	switch {
 	case err != nil:
 		return p, v, err
-	case exists && !in.Overwrite:
+	case exists && !query.Val(in.Overwrite):
 		return p, v, cloud.Faultf("ParameterAlreadyExists", "The parameter already exists. To overwrite this value, "+
 			"set the overwrite option in the request to true.")
-	case !exists && in.Type == "":
+	case !exists && in.Type == nil:
 		return p, v, ssm.Invalid("A parameter type is required when you create a parameter.")
-	case v.Advanced && in.Tier == tierStandard:
+	case v.Advanced && tier == tierStandard:
 		return p, v, ssm.Invalid("This parameter uses the advanced-parameter tier. You can't downgrade a parameter " +
 			"from the advanced-parameter tier to the standard-parameter tier. If necessary, you can delete the " +
 			"advanced parameter and recreate it as a standard parameter.")
 	case !exists:
-		p = ssm.Parameter{AccountID: caller(ctx), Name: in.Name}
+		p = ssm.Parameter{AccountID: service.Account(ctx), Name: *in.Name}
 	}
-	v.Value, v.Type, v.DataType = in.Value, cmp.Or(in.Type, v.Type), cmp.Or(in.DataType, v.DataType, ssm.DataText)
+	v.Value, v.Type = *in.Value, *cmp.Or(in.Type, &v.Type)
+	v.DataType = cmp.Or(query.Val(in.DataType), v.DataType, ssm.DataText)
 	v.EncryptedFor = ""
-	v.ModifiedBy, _ = query.FromContext(ctx).Principal.Identity(caller(ctx))
+	v.ModifiedBy, _ = query.FromContext(ctx).Principal.Identity(service.Account(ctx))
 	v.Description = *cmp.Or(in.Description, &v.Description)
 	v.AllowedPattern = *cmp.Or(in.AllowedPattern, &v.AllowedPattern)
-	v.Advanced = v.Advanced || in.Tier == tierAdvanced || in.Tier == tierIntelligent && len(v.Value) > maxStandardValue
+	v.Advanced = v.Advanced || tier == tierAdvanced || tier == tierIntelligent && len(v.Value) > maxStandardValue
 	if v.Type == ssm.SecureString {
-		v.KeyID = cmp.Or(in.KeyID, v.KeyID, defaultKey)
+		v.KeyID = cmp.Or(query.Val(in.KeyId), v.KeyID, defaultKey)
 	} else {
-		v.KeyID = in.KeyID
+		v.KeyID = query.Val(in.KeyId)
 	}
 	return p, v, checkVersion(v)
 }
 
 // nestedReference matches what other services would expand as a parameter.
-var nestedReference = regexp.MustCompile(`\{\{\s*(ssm:[^{}]*)?\}\}`)
+var nestedReference = lazy.Regexp(`\{\{\s*(ssm:[^{}]*)?\}\}`)
 
 func checkVersion(v ssm.Version) error {
 	switch {
@@ -198,8 +172,8 @@ func (s *server) checkImage(ctx context.Context, v ssm.Version) error {
 	if cloud.CheckID("ami", v.Value) != nil { // before it can reach the audit trail as an image id
 		return ssm.Invalid("A value of the data type %s must be an image id such as ami-0123456789abcdef0.", dataImage)
 	}
-	out, err := service.Call[wire.DescribeImagesOutput](ctx, s.Client, &wire.DescribeImagesInput{
-		Filters: []wire.Filter{{Name: new("image-id"), Values: []string{v.Value}}}, IncludeDeprecated: new(true)}, "")
+	out, err := service.Call[ec2.DescribeImagesOutput](ctx, s.Client, &ec2.DescribeImagesInput{
+		Filters: []ec2.Filter{{Name: new("image-id"), Values: []string{v.Value}}}, IncludeDeprecated: new(true)}, "")
 	if err == nil && len(out.Images) == 0 {
 		return ssm.Invalid("The image %s does not exist, or is not shared with this account.", v.Value)
 	}

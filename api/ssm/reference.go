@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"eucad/api/authz"
-	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -29,7 +28,7 @@ func (s *server) parse(ctx context.Context, text string) (reference, error) {
 			return ref, ssm.Invalid("The ARN '%s' is not that of a parameter.", cloud.Clip(text))
 		}
 		text = "/" + path
-		owner := caller(ctx)
+		owner := service.Account(ctx)
 		if ssm.IsPublic(text) {
 			owner = ""
 		}
@@ -48,7 +47,7 @@ func find(ctx context.Context, r store.Reader, ref reference) (ssm.Parameter, bo
 	if ref.foreign {
 		return ssm.Parameter{}, false, nil
 	}
-	return ssm.Find(ctx, r, caller(ctx), ref.name)
+	return ssm.Find(ctx, r, service.Account(ctx), ref.name)
 }
 
 func notFound(name string) error {
@@ -61,21 +60,17 @@ func findOwn(ctx context.Context, r store.Reader, name string) (ssm.Parameter, b
 	if err := ssm.CheckOwnName(name); err != nil {
 		return ssm.Parameter{}, false, err
 	}
-	return ssm.Find(ctx, r, caller(ctx), name)
+	return ssm.Find(ctx, r, service.Account(ctx), name)
 }
 
 // getOwn is findOwn for a parameter that must exist.
 func getOwn(ctx context.Context, r store.Reader, name string) (ssm.Parameter, error) {
-	noteNames(ctx, name)
 	p, ok, err := findOwn(ctx, r, name)
 	if err == nil && !ok {
 		err = notFound(name)
 	}
 	return p, err
 }
-
-// noteNames records in the audit trail which parameters a call names. Values never get there.
-func noteNames(ctx context.Context, names ...string) { query.FromContext(ctx).Note("Name", names...) }
 
 // Reader returns the function by which EC2 resolves "resolve:ssm:" for its caller. It never returns a secret.
 func Reader(d service.Deps) func(context.Context, store.Rx, string) (value string, ok bool, err error) {

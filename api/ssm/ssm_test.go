@@ -32,12 +32,13 @@ func TestVersionsAndLabels(t *testing.T) {
 	s := newSite(t)
 	a := s.alice
 	s.expect(a, put("db", "one", `,"Description":"kept","AllowedPattern":"[a-z]|[a-z]+"`),
-		`{"Version":1,"Tier":"Standard"}`)
+		`{"Tier":"Standard","Version":1}`)
 	s.expect(a, put("/db", "two", ""), fault("ParameterAlreadyExists"))
 	s.expect(a, put("db", "two2", overwrite), fault("ParameterPatternMismatchException"))
 	s.expect(a, `PutParameter {"Name":" /db ","Value":"two","Overwrite":true}`, `"Version":2`)
-	s.expect(a, get("/db"), `"Name":"db","Type":"String","Value":"two","ARN":"arn:aws:ssm:eucad-1:ME:parameter/db",`+
-		`"DataType":"text","Version":2,"LastModifiedDate":`)
+	s.expect(a, get("db"), `"ARN":"arn:aws:ssm:eucad-1:ME:parameter/db","DataType":"text","LastModifiedDate":`,
+		`"Name":"db","Type":"String","Value":"two","Version":2}`)
+	s.expect(a, get("/db"), `"Name":"/db"`, `"Value":"two"`)
 	s.expect(a, get("db:1"), `"Value":"one"`, `"Selector":":1"`)
 	s.expect(a, get("arn:aws:ssm:eucad-1:ME:parameter/db:1"), `"Value":"one"`)
 	s.expect(a, get("arn:aws:ssm:elsewhere:ME:parameter/db"), fault("ParameterNotFound"))
@@ -54,9 +55,9 @@ func TestVersionsAndLabels(t *testing.T) {
 	s.expect(a, `LabelParameterVersion {"Name":"db","ParameterVersion":9,"Labels":["a"]}`,
 		fault("ParameterVersionNotFound"))
 	s.expect(a, `UnlabelParameterVersion {"Name":"db","ParameterVersion":1,"Labels":["old","a"]}`,
-		`{"RemovedLabels":["old"],"InvalidLabels":["a"]}`)
-	s.expect(a, `GetParameterHistory {"Name":"db"}`, `"Value":"one","Labels":["live"]`,
-		`"Description":"kept","AllowedPattern":"[a-z]|[a-z]+","Policies":[],"Value":"two","Labels":[]`)
+		`{"InvalidLabels":["a"],"RemovedLabels":["old"]}`)
+	s.expect(a, `GetParameterHistory {"Name":"db"}`, `"Value":"one"`, `"Labels":["live"]`, `"Policies":[]`,
+		`},{"AllowedPattern":"[a-z]|[a-z]+","DataType":"text","Description":"kept","Labels":[]`, `"Value":"two"`)
 
 	for range 98 {
 		s.expect(a, put("db", "more", overwrite), `"Version"`)
@@ -71,7 +72,7 @@ func TestVersionsAndLabels(t *testing.T) {
 	s.checkStore()
 
 	s.expect(a, `GetParameters {"Names":["db:live","gone","db:live","db:7000"]}`, `"Value":"two"`,
-		`}],"InvalidParameters":["db:7000","gone"]`, "!},{")
+		`"InvalidParameters":["db:7000","gone"]`, "!},{")
 	s.expect(a, `DeleteParameters {"Names":["db","gone"]}`, `{"DeletedParameters":["db"],"InvalidParameters":["gone"]}`)
 	s.expect(a, `DeleteParameter {"Name":"db"}`, fault("ParameterNotFound"))
 	s.expect(a, put("db", "new", ""), `"Version":1`)
@@ -95,7 +96,8 @@ func TestBadRequests(t *testing.T) {
 			put(strings.Repeat("n", 1000), "v", ""), put("n", "", ""), put("n", large, ""), put("n", "{{ssm:x}}", ""),
 			put("n", large+large, `,"Tier":"Advanced"`), put("big", "v", overwrite+`,"Tier":"Standard"`),
 			put("n", "v", `,"Tier":"Gold"`), put("n", "v", `,"DataType":"number"`), put("n", "v", `,"KeyId":"alias/aws/ssm"`),
-			put("n", "v", overwrite+`,"Tags":[{"Key":"k","Value":"v"}]`), put("n", "v", `,"Tags":[{"Key":"aws:k"}]`),
+			put("n", "v", overwrite+`,"Tags":[{"Key":"k","Value":"v"}]`),
+			put("n", "v", `,"Tags":[{"Key":"aws:k","Value":""}]`), put("n", "v", `,"Tags":[{"Key":"k"}]`),
 			put("n", "v", `,"Tags":[{"Key":"k","Value":"<"}]`), put("n", "v", `,"Description":"`+large+`"`),
 			put("n", "v", `,"DataType":"aws:ec2:image"`), put("n", "ami-12345678", `,"DataType":"aws:ec2:image"`),
 			`PutParameter {"Name":"n","Value":"v"}`, `PutParameter {"Name":"n","Value":"v","Type":"string"}`,
