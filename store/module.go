@@ -28,6 +28,9 @@ type Module struct {
 	// ARN returns the name of the resource in the row id, or "" if it has none.
 	ARN func(region, account, id string) string
 
+	// Encrypted is set by a module that keeps values under KMS keys.
+	Encrypted *Encrypted
+
 	// KeyWrapper is set by the module that holds KMS keys.
 	KeyWrapper KeyWrapper
 }

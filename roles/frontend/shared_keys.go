@@ -15,7 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/kms"
-	"eucad/store/ssm"
+	"eucad/store/schema"
 )
 
 const maxNamedKeyUses = 20 // in one error message
@@ -73,8 +73,12 @@ func (u *keyUses) read(ctx context.Context, rx store.Rx) (err error) {
 	for _, s := range snapshots {
 		u.add(s.AccountID, s.ID, s.KMSKey)
 	}
-	return errors.Join(accountsErr, volumesErr, snapshotsErr,
-		ssm.EachKeyUse(ctx, rx, func(account, name, key string) { u.add(account, "the parameter "+name, key) }))
+	for _, m := range schema.Encrypting() {
+		err = errors.Join(err, m.Encrypted.EachKeyUse(ctx, rx, func(account, name, key string) {
+			u.add(account, "the "+m.Encrypted.Noun+" "+name, key)
+		}))
+	}
+	return errors.Join(accountsErr, volumesErr, snapshotsErr, err)
 }
 
 // checkSharedKeys refuses to delete an account whose KMS keys encrypt other accounts' data, which would be lost with

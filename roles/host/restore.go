@@ -57,7 +57,7 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 	r.widened(done, o.OnWidened)
 	r.restrictions(done.Restrictions)
 	r.kmsKeys(done)
-	r.parameters(done)
+	r.encrypted(done)
 	r.volumes(done)
 	r.content(ctx, c, done)
 	r.isolation(c, done)
@@ -175,11 +175,14 @@ func (r *report) widened(done backup.Restored, action string) {
 	}
 }
 
-func (r *report) parameters(done backup.Restored) {
-	r.list("Parameters that were created or changed after the backup are kept", done.Parameters.Kept)
-	r.list("These parameters belong to accounts that the backup lacks, and come back when eucad orphan adopt recreates "+
-		"the account", done.Parameters.Ownerless)
-	r.list("MISSING: the newer values of these parameters cannot be decrypted", done.Parameters.Unreadable)
+func (r *report) encrypted(done backup.Restored) {
+	for _, m := range done.Encrypted {
+		nouns := m.Noun + "s"
+		r.list(strings.ToUpper(nouns[:1])+nouns[1:]+" that were created or changed after the backup are kept", m.Kept)
+		r.list("These "+nouns+" belong to accounts that the backup lacks, and come back when eucad orphan adopt "+
+			"recreates the account", m.Ownerless)
+		r.list("MISSING: the newer values of these "+nouns+" cannot be decrypted", m.Unreadable)
+	}
 }
 
 func (r *report) volumes(done backup.Restored) {

@@ -12,7 +12,6 @@ import (
 	"eucad/store/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
-	"eucad/store/ssm"
 )
 
 // Folders in replaced-TIME for further databases that a restore has left behind.
@@ -72,7 +71,7 @@ func readHistory(dir, tmp string, current ...string) (h history) {
 	return h
 }
 
-// keepSecrets merges the KMS keys and parameters of a history into db, which will replace the store in current.
+// keepSecrets merges the KMS keys and encrypted values of a history into db, which replaces the store in current.
 func (out *Restored) keepSecrets(ctx context.Context, db *store.DB, current string, h history) error {
 	name := filepath.Join(current, StoreFile)
 	if h.lost && (there(name+store.KeySuffix) || there(filepath.Join(current, indexFile))) {
@@ -87,10 +86,18 @@ func (out *Restored) keepSecrets(ctx context.Context, db *store.DB, current stri
 		sources = append(sources, s)
 	}
 	return db.Write(ctx, func(tx store.Tx) (err error) {
-		if out.KMSKeys, err = kms.Merge(ctx, tx, sources...); err == nil {
-			out.Parameters, err = ssm.Merge(ctx, tx, h.recent, "")
+		if out.KMSKeys, err = kms.Merge(ctx, tx, sources...); err != nil {
+			return err
 		}
-		return err
+		out.Encrypted = nil
+		for _, m := range schema.Encrypting() {
+			merged, err := m.Encrypted.Merge(ctx, tx, h.recent, "")
+			if err != nil {
+				return err
+			}
+			out.Encrypted = append(out.Encrypted, merged)
+		}
+		return nil
 	})
 }
 

@@ -23,7 +23,6 @@ import (
 	"eucad/store/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
-	"eucad/store/ssm"
 )
 
 // A restore happens in two steps. What is brought back is made ready in a directory
@@ -88,9 +87,9 @@ type Restored struct {
 
 	Unconfirmed int // see store.DB.ProtectKeptVolumes
 
-	KMSKeys       kms.Merged // from the replaced store
-	KMSUnreadable error      // why that store's keys could not all be read
-	Parameters    ssm.Merged
+	KMSKeys       kms.Merged     // from the replaced store
+	KMSUnreadable error          // why that store's keys could not all be read
+	Encrypted     []store.Merged // parameters and the like
 	Restrictions  Restrictions
 
 	RefusedStorage string // why the replaced store would not have started with this directory's storage

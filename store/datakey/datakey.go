@@ -12,12 +12,12 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/kms"
 	"eucad/store/object"
-	"eucad/store/ssm"
+	"eucad/store/schema"
 )
 
 // A Failure is a resource that cannot be decrypted.
 type Failure struct {
-	Kind    string // volume, snapshot, parameter, object or upload
+	Kind    string // volume, snapshot, object, upload, or the noun of a module
 	ID      string
 	Err     error
 	Deleted bool   // its KMS key was deleted on purpose
@@ -32,7 +32,7 @@ type Objects interface {
 	EachEncrypted(context.Context, func([]object.Encrypted) error) error
 }
 
-// CheckRecords reports the volumes, snapshots and parameters that cannot be decrypted. They are restored together
+// CheckRecords reports the volumes, snapshots and modules' values that cannot be decrypted. They are restored together
 // with their KMS keys, so a key that is absent was deleted.
 func CheckRecords(ctx context.Context, read Reader, report func(Failure)) error {
 	return read(ctx, func(rx store.Rx) error {
@@ -57,9 +57,13 @@ func CheckRecords(ctx context.Context, read Reader, report func(Failure)) error 
 				disk("snapshot", s.ID, s.DiskKey())
 			}
 		}
-		return errors.Join(err1, err2, ssm.EachUndecryptable(ctx, rx, func(name string, deleted bool, err error) {
-			report(Failure{Kind: "parameter", ID: name, Err: err, Deleted: deleted})
-		}))
+		err := errors.Join(err1, err2)
+		for _, m := range schema.Encrypting() {
+			err = errors.Join(err, m.Encrypted.EachUndecryptable(ctx, rx, func(name string, deleted bool, err error) {
+				report(Failure{Kind: m.Encrypted.Noun, ID: name, Err: err, Deleted: deleted})
+			}))
+		}
+		return err
 	})
 }
 

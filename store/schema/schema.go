@@ -5,6 +5,7 @@ package schema
 
 import (
 	"context"
+	"slices"
 
 	"eucad/store"
 	"eucad/store/console"
@@ -17,6 +18,11 @@ import (
 // Modules returns the modules of all services that have tables of their own.
 func Modules() []store.Module {
 	return []store.Module{iam.Module, kms.Module, ssm.Module, console.Module}
+}
+
+// Encrypting returns the modules that keep values under KMS keys.
+func Encrypting() []store.Module {
+	return slices.DeleteFunc(Modules(), func(m store.Module) bool { return m.Encrypted == nil })
 }
 
 // Open is store.Open with all modules.

@@ -44,9 +44,9 @@ func (p *Parameter) check(ctx context.Context, rx store.Rx, v Version) error {
 	return cmp.Or(badText, kms.Check(ctx, rx, ciphertext, v.EncryptionContext()))
 }
 
-// EachUndecryptable calls fn for each version of a SecureString that cannot be decrypted, and says whether that is
+// eachUndecryptable calls fn for each version of a SecureString that cannot be decrypted, and says whether that is
 // because its key is absent.
-func EachUndecryptable(ctx context.Context, rx store.Rx, fn func(name string, absent bool, why error)) error {
+func eachUndecryptable(ctx context.Context, rx store.Rx, fn func(name string, absent bool, why error)) error {
 	return eachVersion(ctx, rx, func(account, name string, v Version) {
 		p := Parameter{AccountID: account, Name: name}
 		if err := p.check(ctx, rx, v); err != nil {
@@ -62,8 +62,8 @@ func (p *Parameter) damaged(v Version, err error) error {
 	return fmt.Errorf("decrypt version %d of parameter %s of account %s: %w", v.Number, p.Name, p.AccountID, err)
 }
 
-// EachKeyUse calls fn with the KMS key ID of each version of each SecureString in the cloud.
-func EachKeyUse(ctx context.Context, r store.Reader, fn func(account, name, keyID string)) error {
+// eachKeyUse calls fn with the KMS key ID of each version of each SecureString in the cloud.
+func eachKeyUse(ctx context.Context, r store.Reader, fn func(account, name, keyID string)) error {
 	return eachVersion(ctx, r, func(account, name string, v Version) {
 		ciphertext, _ := base64.StdEncoding.DecodeString(v.Value) // eucad check reports damage
 		if m, err := kms.ParseCiphertext(ciphertext); err == nil && v.Type == SecureString {

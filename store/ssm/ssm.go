@@ -32,6 +32,8 @@ var Module = store.Module{
 			Unit: "bytes of parameters", Per: "account", Fault: "ParameterLimitExceeded"},
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkParameters},
+	Encrypted: &store.Encrypted{Noun: "parameter", EachKeyUse: eachKeyUse, EachUndecryptable: eachUndecryptable,
+		ReadReplaced: readReplaced},
 	ARN: func(region, account, id string) string {
 		path, own := strings.CutPrefix(id, account+"/")
 		if !own || strings.Contains(path, ":") { // an earlier version has no ARN

@@ -8,7 +8,7 @@ import (
 	"eucad/store/block"
 	"eucad/store/cloud"
 	"eucad/store/kms"
-	"eucad/store/ssm"
+	"eucad/store/schema"
 )
 
 // recoverKey returns the data key of an encrypted orphan in a form that this store can decrypt.
@@ -79,21 +79,26 @@ func (a *adoption) mergeKeys(ctx context.Context, match func(kms.Key) bool) erro
 	return err
 }
 
-// restoreSecrets gives a recreated account its KMS keys and parameters.
+// restoreSecrets gives a recreated account its KMS keys and the values under them.
 func (a *adoption) restoreSecrets(ctx context.Context, account string) error {
 	if err := a.mergeKeys(ctx, func(k kms.Key) bool { return k.AccountID == account }); err != nil {
 		return err
 	}
 	files := a.m.replacedStores()
 	slices.Reverse(files)
-	merged, err := ssm.Merge(ctx, a.tx, files, account)
-	for _, name := range merged.Kept {
-		a.out.say("restored the parameter %s", name)
+	for _, m := range schema.Encrypting() {
+		merged, err := m.Encrypted.Merge(ctx, a.tx, files, account)
+		if err != nil {
+			return err
+		}
+		for _, name := range merged.Kept {
+			a.out.say("restored the %s %s", merged.Noun, name)
+		}
+		for _, name := range merged.Unreadable {
+			a.out.say("the %s %s cannot be decrypted, and was left out", merged.Noun, name)
+		}
 	}
-	for _, name := range merged.Unreadable {
-		a.out.say("the parameter %s cannot be decrypted, and was left out", name)
-	}
-	return err
+	return nil
 }
 
 // restoreBucketKeys restores the KMS keys that encrypt a bucket's objects, and reports those that are lost.
