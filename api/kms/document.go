@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/kms"
+	"eucad/store/schema"
 )
 
 const maxPolicyBytes = 32 << 10 // as on AWS
@@ -24,7 +25,13 @@ var identityARN = regexp.MustCompile(
 	`^arn:aws:(iam::\d{12}:(user|role)|sts::\d{12}:(assumed-role|federated-user))/[^*?\s]+$`)
 
 // managedVia has the services with an AWS managed key, and the service through which each key is used.
-var managedVia = map[string]string{"ebs": "ec2", "s3": "s3", "ssm": "ssm"}
+var managedVia = func() map[string]string {
+	via := map[string]string{"ebs": "ec2", "s3": "s3"}
+	for _, m := range schema.Encrypting() {
+		via[m.Name] = m.Name
+	}
+	return via
+}()
 
 // managedPolicy allows nobody to change the key. Its arguments are the account, the service and the region.
 const managedPolicy = `{
