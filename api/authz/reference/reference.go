@@ -17,6 +17,19 @@ import (
 //go:embed actions.txt
 var data string
 
+// Each line has a service and its Prefixes.
+//
+//go:embed prefixes.txt
+var prefixes string
+
+// Prefixes returns what the last field of a service's ARNs can begin with, such as "key/". It returns none if that
+// may be any text, as in S3.
+func Prefixes(service string) []string {
+	_, rest, _ := strings.Cut(prefixes, "\n"+service+" ")
+	line, _, _ := strings.Cut(rest, "\n")
+	return strings.Fields(line)
+}
+
 // An Action is what a policy can name in its Action element.
 type Action struct {
 	Name      string // "ec2:RunInstances"

@@ -27,19 +27,23 @@ func splitARN(pattern string) (service, resource string) {
 // mayName reports whether an ARN pattern can match resources of a type, whose ARNs end in TYPE/NAME.
 func mayName(pattern string, r reference.Resource) bool {
 	_, resource := splitARN(pattern)
-	wildcard := strings.IndexAny(resource, "*?")
-	return strings.HasPrefix(resource, r.Type+"/") || wildcard >= 0 && strings.HasPrefix(r.Type, resource[:wildcard])
+	return mayBegin(resource, r.Type+"/")
+}
+
+// mayBegin reports whether a pattern can match a text that has a prefix.
+func mayBegin(pattern, prefix string) bool {
+	wildcard := strings.IndexAny(pattern, "*?")
+	return strings.HasPrefix(pattern, prefix) || wildcard >= 0 && strings.HasPrefix(prefix, pattern[:wildcard])
 }
 
 func checkTypes(s *policy.Statement) error {
 	for _, pattern := range slices.Concat(s.Resource, s.NotResource) {
 		service, resource := splitARN(pattern)
-		if !slices.Contains([]string{"ec2", "iam", "kms", "ssm"}, service) || service == "iam" && resource == "root" {
+		prefixes := reference.Prefixes(service)
+		if len(prefixes) == 0 || service == "iam" && resource == "root" {
 			continue
 		}
-		if !slices.ContainsFunc(reference.Actions(service), func(a reference.Action) bool {
-			return slices.ContainsFunc(a.Resources, func(r reference.Resource) bool { return mayName(pattern, r) })
-		}) {
+		if !slices.ContainsFunc(prefixes, func(prefix string) bool { return mayBegin(resource, prefix) }) {
 			return s.Errorf("Resource %.200q matches no type of resource in %s; an ARN ends in TYPE/NAME", pattern, service)
 		}
 	}

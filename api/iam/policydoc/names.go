@@ -65,7 +65,7 @@ func checkResource(pattern string) error {
 	switch {
 	case !policy.Match(partition, "aws"):
 		return errors.New(`must be in the partition "aws"`)
-	case !slices.Contains([]string{"ec2", "iam", "kms", "s3", "ssm", "sts"}, service):
+	case reference.Actions(service) == nil:
 		return nil // other services have forms of their own
 	case resource == "":
 		return errors.New("names no resource")
