@@ -111,3 +111,16 @@ func FuzzRequest(f *testing.F) {
 		}
 	})
 }
+
+// output is what a client reads of a response.
+type output struct {
+	ResultsByTime []struct {
+		TimePeriod struct{ Start, End string }
+		Total      map[string]struct{ Amount, Unit string }
+		Groups     []struct {
+			Keys    []string
+			Metrics map[string]struct{ Amount, Unit string }
+		}
+		Estimated bool
+	}
+}

@@ -176,9 +176,10 @@ func (s *server) filter(e *wire.Expression, parts *int) (func(usage.Use) bool, e
 
 // match is filter for the values of a dimension or tag.
 func (s *server) match(e *wire.Expression) (_ func(usage.Use) bool, err error) {
-	m := cmp.Or((*wire.TagValues)(e.Dimensions), e.Tags)
+	m := e.Tags
 	read := func(u usage.Use) string { return u.Tags.Get(query.Val(m.Key)) }
-	if e.Dimensions != nil {
+	if d := e.Dimensions; d != nil {
+		m = &wire.TagValues{Key: d.Key, Values: d.Values, MatchOptions: d.MatchOptions}
 		read, err = s.dimension(query.Val(m.Key))
 	}
 	wanted := map[string]bool{}

@@ -262,7 +262,8 @@ func TestResourceARNs(t *testing.T) {
 
 		// The owner of a shared image is the resource's account.
 		bob := servicetest.RootOf(s.t, s.cloud, s.account["bob"])
-		other := bob.AddUser("a", servicetest.Policy(when("Allow", "ec2:*", "StringEquals", "aws:ResourceAccount", bob.Account)))
+		other := bob.AddUser("a", servicetest.Policy(when("Allow", "ec2:*", "StringEquals", "aws:ResourceAccount",
+			bob.Account)))
 		ask(other, "CreateTags", "Tag.1.Key=a ResourceId.1="+s.random["ami-#1"]).Fails(unauthorized)
 	})
 }

@@ -75,16 +75,6 @@ const launchForm = "ImageId=ami-1&MinCount=1&MaxCount=1&InstanceType=t2.micro&Ke
 	"&BlockDeviceMapping.1.DeviceName=%2Fdev%2Fsda1&BlockDeviceMapping.1.Ebs.VolumeSize=8&ClientToken=0c1f" +
 	"&TagSpecification.1.ResourceType=instance&TagSpecification.1.Tag.1.Key=Name&TagSpecification.1.Tag.1.Value=web"
 
-func BenchmarkDecode(b *testing.B) {
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := decode[wire.RunInstancesInput](launchForm); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-// describer answers every DescribeInstances alike.
 type describer struct{ out *wire.DescribeInstancesOutput }
 
 func (d describer) describeInstances(

@@ -154,7 +154,7 @@ func TestInternalErrors(t *testing.T) {
 		r := httptest.NewRequest("GET", "/?InstanceId.1=i-1&Action="+action, nil)
 		if action == "Panic" {
 			r = httptest.NewRequest("POST", "/", strings.NewReader("{}"))
-			r.Header.Set("X-Amz-Target", "T."+action)
+			r.Header.Set("X-Amz-Target", "ServiceQuotasV20190624."+action)
 		}
 		h.ServeHTTP(w, r)
 		if w.Code != 500 || strings.Contains(w.Body.String(), "secret") {

@@ -41,13 +41,13 @@ func (m *Model) isQuery() bool { return m.isEC2() || m.Protocol == "query" }
 func (m *Model) isEC2() bool   { return m.Protocol == "ec2" }
 
 // status returns the HTTP status of an error. Clients retry on 500 and 503.
-func (m *Model) status(code string) int {
+func (m *Model) status(fault string) int {
 	for _, e := range m.Errors {
-		if e.Code == code {
+		if e.Code == fault {
 			return e.Status
 		}
 	}
-	return cmp.Or(statuses[code], http.StatusBadRequest)
+	return cmp.Or(statuses[fault], http.StatusBadRequest)
 }
 
 // statuses are those of the errors that no model lists: the common ones, and EC2's.

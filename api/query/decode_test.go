@@ -122,3 +122,14 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func BenchmarkDecode(b *testing.B) {
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := decode[wire.RunInstancesInput](launchForm); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// describer answers every DescribeInstances alike.

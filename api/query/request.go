@@ -16,7 +16,6 @@ type Request struct {
 	ID          string // request id, a UUID
 	Service     string // "ec2"
 	Action      string // "RunInstances"
-	Version     string // the API version the client speaks
 	Account     string // account of the access key
 	AccessKeyID string
 	RemoteAddr  string // address of the client, without port

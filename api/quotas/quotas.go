@@ -108,23 +108,23 @@ func pageOf[T any](ctx context.Context, all []T) ([]T, error) {
 	return service.PageOf(ctx, all, func(*T) string { n++; return fmt.Sprintf("%04d", n) })
 }
 
-func (s *server) get(account string, limits cloud.Limits, of, code string) (*wire.ServiceQuota, error) {
-	found, err := s.quotas(account, limits, of, code)
+func (s *server) get(account string, limits cloud.Limits, of, quota string) (*wire.ServiceQuota, error) {
+	found, err := s.quotas(account, limits, of, quota)
 	if len(found) == 0 {
 		return nil, cmp.Or(err, cloud.Faultf("NoSuchResourceException",
-			"The quota '%s' does not exist for the service '%s'; see ListServiceQuotas.", code, of))
+			"The quota '%s' does not exist for the service '%s'; see ListServiceQuotas.", quota, of))
 	}
 	return &found[0], nil
 }
 
 // quotas returns a service's quota with a code, or all for "". Without an account, they are the defaults.
-func (s *server) quotas(account string, limits cloud.Limits, of, code string) (out []wire.ServiceQuota, _ error) {
+func (s *server) quotas(account string, limits cloud.Limits, of, quota string) (out []wire.ServiceQuota, _ error) {
 	if services[of] == "" {
 		return nil, cloud.Faultf("NoSuchResourceException",
 			"The service '%s' has no quotas in this cloud. Services with quotas: ebs, ec2, s3 and vpc.", of)
 	}
 	for _, q := range cloud.Quotas() {
-		if q.Service != of || code != "" && q.Code != code {
+		if q.Service != of || quota != "" && q.Code != quota {
 			continue
 		}
 		w := wire.ServiceQuota{ServiceCode: &of, ServiceName: new(services[of]), QuotaCode: new(q.Code),

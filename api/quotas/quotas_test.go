@@ -55,18 +55,18 @@ func TestQuotas(t *testing.T) {
 	}
 	h.Add(quotas.New(service.Deps{DB: db, Site: cloud.Site{Region: "test-1"}}))
 	for _, tt := range []struct{ operation, body, want string }{
-		{"GetServiceQuota", `{"ServiceCode":"ec2","QuotaCode":"L-1216C47A"}`, `"Value":64,`},
+		{"GetServiceQuota", `{"ServiceCode":"ec2","QuotaCode":"L-1216C47A"}`, `"Value":64}`},
 		{"ListServiceQuotas", `{"ServiceCode":"ec2","QuotaCode":"L-00000000"}`, `"Quotas":[]`},
 		{"ListServiceQuotas", `{"ServiceCode":"ec2","QuotaAppliedAtLevel":"RESOURCE"}`, `"Quotas":[]`},
 		{"ListServiceQuotas", `{"ServiceCode":"ec2","QuotaAppliedAtLevel":"HOST"}`, "IllegalArgumentException"},
 		{"StartQuotaUtilizationReport", `{}`, `"ReportId":"current","Status":"COMPLETED"`},
-		{"GetQuotaUtilizationReport", `{"ReportId":"current","MaxResults":1000}`, `"DefaultValue":5,"AppliedValue":64,`},
-		{"GetQuotaUtilizationReport", `{"ReportId":"current","MaxResults":1}`, `"NextToken":"L-`},
+		{"GetQuotaUtilizationReport", `{"ReportId":"current","MaxResults":1000}`, `"AppliedValue":64,"DefaultValue":5,`},
+		{"GetQuotaUtilizationReport", `{"ReportId":"current","MaxResults":1}`, `"NextToken":"`},
 		{"GetQuotaUtilizationReport", `{"ReportId":"current","MaxResults":1001}`, "IllegalArgumentException"},
 		{"GetQuotaUtilizationReport", `{"ReportId":"other"}`, "NoSuchResourceException"},
-		{"GetAWSDefaultServiceQuota", `{"ServiceCode":"ec2","QuotaCode":"L-1216C47A"}`, `"Value":5,`},
-		{"GetServiceQuota", `{"ServiceCode":"ec2","QuotaCode":"L-0263D0A3"}`, `"Value":1000000000,`},
-		{"GetServiceQuota", `{"ServiceCode":"ebs","QuotaCode":"L-7A658B76"}`, `"Value":50,`}, // TiB
+		{"GetAWSDefaultServiceQuota", `{"ServiceCode":"ec2","QuotaCode":"L-1216C47A"}`, `"Value":5}`},
+		{"GetServiceQuota", `{"ServiceCode":"ec2","QuotaCode":"L-0263D0A3"}`, `"Value":1000000000}`},
+		{"GetServiceQuota", `{"ServiceCode":"ebs","QuotaCode":"L-7A658B76"}`, `"Value":50}`}, // TiB
 		{"GetServiceQuota", `{"ServiceCode":"vpc","QuotaCode":"L-1216C47A"}`, "NoSuchResourceException"},
 		{"GetServiceQuota", `{"ServiceCode":"s3","QuotaCode":"L-1"}`, "NoSuchResourceException"},
 		{"GetServiceQuota", `{`, "SerializationException"},

@@ -107,7 +107,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (h *Handler) newCall(x *protocol.Exchange) *call {
 	c := &call{exchange: x, Request: query.Request{ID: x.ID, Service: x.Model.Name, Action: x.Action,
-		Version: x.Version, Known: x.Model.Knows(x.Action), PageKey: h.PageKey}}
+		Known: x.Model.Knows(x.Action), PageKey: h.PageKey}}
 	if i := slices.Index(h.models, x.Model); i >= 0 {
 		c.service = h.services[i]
 	} else {

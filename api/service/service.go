@@ -48,7 +48,7 @@ type Service struct {
 // Options are what AWS documents about an action, but not in its model.
 type Options struct {
 	PageSize       int      // unless the request has one; 0 for 100
-	Rate           float64  // calls per second of an account with the default quota; 0 for EC2's rates
+	Rate           float64  // calls per second of an account with the default quota, if above EC2's rates
 	KeepEmpty      []string // parameters of a Query API whose empty value differs from none
 	MaxClientToken int      // of EC2; 0 for 64
 	Unsigned       bool     // it needs no signature; the request then has no Account

@@ -75,7 +75,6 @@ type bucket struct {
 }
 
 const (
-	usualFactor = 10               // of an account with the default quota
 	factorTime  = 5 * time.Second  // for so long an account's factor is not read again
 	accountsMax = 10_000           // that are remembered, unless more ask
 	forgetTime  = 10 * time.Minute // by then all buckets are full
@@ -169,8 +168,6 @@ func costsOf(r *query.Request) []cost {
 		calls.bucket = "calls of " + r.Service + ":" + r.Action
 	}
 	switch {
-	case r.Rate > 0:
-		calls.rate = rate{r.Rate / usualFactor, r.Rate / usualFactor}
 	case r.Service == "s3" && reads:
 		calls.rate = readingObjects
 	case r.Service == "s3":
@@ -181,6 +178,9 @@ func costsOf(r *query.Request) []cost {
 		calls = cost{calls.bucket + " without a filter or MaxResults", readAll, 1}
 	case reads:
 		calls.rate = reading
+	}
+	if gets := r.Rate / cloud.GenerousRate; gets > calls.rate.gets {
+		calls.rate = rate{max(calls.rate.holds, gets), gets}
 	}
 	if second, ok := instances[r.Action]; ok {
 		return []cost{calls, {"instances of " + r.Action, second, instancesOf(r)}}

@@ -7,6 +7,8 @@ import (
 	"go/types"
 	"os"
 	"path/filepath"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -77,12 +79,30 @@ func (c *code) entry(kv *ast.KeyValueExpr) (served, bool) {
 type model struct {
 	Source  string
 	Version string
+	Only    string
+	Errors  map[string]int
 	Actions []string
 	Structs map[string][]struct {
 		Name, Type, In string
 		Must           bool // requests lack it in vain
 	}
 	Filters map[string][]string
+}
+
+// serviceFolders returns the folders of the services that have wire types, by the names of their models.
+func serviceFolders(t *testing.T) map[string]string {
+	t.Helper()
+	folders := map[string]string{}
+	files, _ := filepath.Glob("../../api/*/wire/wire.go")
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		m := regexp.MustCompile(`-model model/(\S+)\.json -tables \.\./\.\./(\S+)`).FindSubmatch(text)
+		if m == nil {
+			t.Fatalf("%s names no model: %v", file, err)
+		}
+		folders[string(m[1])] = string(m[2])
+	}
+	return folders
 }
 
 func loadModel(t *testing.T, service string) model {
@@ -104,6 +124,7 @@ type reading struct {
 	refused map[*types.Var]bool   // fields that are looked at to refuse them
 	kept    map[*types.Named]bool // wire structs that are kept as they are
 	token   bool                  // a client token is kept
+	paged   bool
 }
 
 // A reader follows calls from a handler.
@@ -150,8 +171,9 @@ func (c *code) bodies() map[types.Object]ast.Node {
 
 // follow notes what the declaration of o, and all that it uses, does with a request.
 func (r *reader) follow(o types.Object) {
-	if o.Name() == "ClientToken" && o.Pkg().Path() == module+"api/query" {
-		r.token = true
+	if o.Pkg() != nil && o.Pkg().Path() == module+"api/service" {
+		r.token = r.token || o.Name() == "tokenOf"
+		r.paged = r.paged || o.Name() == "PageStart"
 	}
 	if n := r.bodies[o]; n != nil && !r.seen[o] {
 		r.seen[o] = true
@@ -336,11 +358,17 @@ func (r *reader) members(m model, named *types.Named, path string, g *gap, above
 	for _, f := range m.Structs[named.Obj().Name()] {
 		in[f.Name] = f.In
 	}
-	for f := range s.Fields() {
+	for i := range s.NumFields() {
+		f, tag := s.Field(i), reflect.StructTag(s.Tag(i))
 		name := in[f.Name()]
 		switch {
 		case name == "": // of answers
-		case path == "" && (name == "DryRun" || name == "ClientToken" && r.token): // api/query takes them out of the request
+		case path == "" && (name == "DryRun" && m.Errors == nil || name == "ClientToken" && r.token):
+		case tag.Get("unsupported") != "":
+			g.refused = append(g.refused, path+name)
+		case r.paged && strings.HasPrefix(tag.Get("role"), "page-"), r.token && tag.Get("role") == "client-token":
+		case named.Obj().Name() == "Tag": // package tags reads it
+		case tag.Get("enum") != "" && !strings.Contains(tag.Get("enum"), ","): // it has only one valid value
 		case r.read[f]:
 			if sub := structOf(f.Type()); sub != nil {
 				r.members(m, sub, path+name+".", g, above)

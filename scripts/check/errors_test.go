@@ -44,16 +44,27 @@ func documented(t *testing.T) map[string]string {
 	return codes
 }
 
-// sayIAM are where IAM's codes may stand: in IAM, and in what the operator is told.
-var sayIAM = []string{"api/admin/", "api/iam/", "api/sts/", "roles/frontend/",
-	"store/account.go", "store/iam/"}
+// sayIAM are the further places of IAM's codes: what the operator is told.
+var sayIAM = []string{"api/admin/", "roles/frontend/", "store/account.go"}
 
-// sayQuotas are where those of Service Quotas may.
-var sayQuotas = []string{"api/quotas/", "api/query/json.go"}
+// modelled returns the codes of the services' models, by the folders that may use them.
+func modelled(t *testing.T) map[string]map[string]int {
+	t.Helper()
+	all := map[string]map[string]int{}
+	for name, folder := range serviceFolders(t) {
+		if codes := loadModel(t, name).Errors; codes != nil {
+			all[folder+"/"], all["store/"+name+"/"] = codes, codes
+		}
+	}
+	for _, folder := range sayIAM {
+		all[folder] = all["api/iam/"]
+	}
+	return all
+}
 
 // sayS3 are where S3's may. IAM and STS share some of them.
 var sayS3 = []string{"api/s3/", "store/object/", "store/cloud/quota.go", "roles/frontend/endpoint_interface.go",
-	"roles/frontend/authorize.go", "api/iam/", "api/sts/", "api/query/answer.go"}
+	"roles/frontend/authorize.go", "api/iam/", "api/sts/", "api/protocol/model.go"}
 
 // computed are the calls whose code is no literal, with who holds it to the list.
 var computed = map[string]string{
@@ -69,15 +80,9 @@ var computed = map[string]string{
 
 // others are where codes are not EC2's.
 var others = []string{
-	"roles/peer/",                   // of calls between hosts
-	"api/ebs/", "api/query/rest.go", // of EBS's direct APIs, whose test has boto3 compare them
-	"api/ssm/", "store/ssm/", // of SSM, whose test has boto3 compare them
-	"api/kms/", "store/kms/", // of KMS
-	"api/service/servicetest/", // that tests expect
-	"api/connect/",             // of EC2 Instance Connect
-	"api/cost/",                // of Cost Explorer
-	"api/query/unavailable.go", // of each protocol, while no front end leads
-	"api/query/foreign.go",     // of services that are not served
+	"roles/peer/",                                            // of calls between hosts
+	"api/service/",                                           // which has them from the services
+	"api/protocol/foreign.go", "api/protocol/unavailable.go", // of each protocol, whatever the service
 }
 
 func startsWith(name string, prefixes []string) bool {
@@ -85,10 +90,10 @@ func startsWith(name string, prefixes []string) bool {
 }
 
 // Programs compare codes, so every one that eucad answers must be one that AWS
-// documents for EC2.
+// documents for its service.
 func TestErrorCodes(t *testing.T) {
 	t.Parallel()
-	codes := documented(t)
+	codes, models := documented(t), modelled(t)
 	files := map[string]*ast.File{}
 	set := token.NewFileSet()
 	sources(t, func(root fs.FS, name string) {
@@ -111,19 +116,20 @@ func TestErrorCodes(t *testing.T) {
 	for name, f := range files {
 		c.uses(name, f, func(at token.Pos, code string, known bool) {
 			found++
+			for folder, codes := range models {
+				if strings.HasPrefix(name, folder) && codes[code] != 0 {
+					return
+				}
+			}
 			section := codes[code]
 			switch {
 			case !known && computed[name] == "":
 				t.Errorf("%s: the code of a fault is neither a literal nor a constant", set.Position(at))
 			case known && section == "":
-				t.Errorf("%s: AWS documents no code %q for EC2; testdata/ec2-errors.txt lists those it does",
+				t.Errorf("%s: the code %q is neither in the service's model nor in testdata/ec2-errors.txt",
 					set.Position(at), code)
-			case known && section == "iam" && !startsWith(name, sayIAM):
-				t.Errorf("%s: %s is a code of IAM", set.Position(at), code)
 			case known && section == "s3" && !startsWith(name, sayS3):
 				t.Errorf("%s: %s is a code of S3", set.Position(at), code)
-			case known && section == "servicequotas" && !startsWith(name, sayQuotas):
-				t.Errorf("%s: %s is a code of Service Quotas", set.Position(at), code)
 			}
 		})
 	}

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/query"
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
@@ -80,22 +79,17 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 `)
 	bodies := c.bodies()
 	for _, svc := range ask.cloud.FrontEnd().Services() {
-		if _, ok := svc.API.(*query.Service); !ok { // there is no model to compare it with
-			names, control := svc.Served(), []string(nil)
-			if svc.SDKID == "s3" {
-				control = []string{"ListTagsForResource", "TagResource", "UntagResource"}
-				names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return slices.Contains(control, n) })
-				if len(names)+len(control) != len(svc.Served()) {
-					t.Errorf("S3 does not serve all of S3 Control's %v", control)
-				}
+		if svc.Streaming != nil {
+			control := []string{"ListTagsForResource", "TagResource", "UntagResource"}
+			names := slices.DeleteFunc(svc.Served(), func(n string) bool { return slices.Contains(control, n) })
+			if len(names)+len(control) != len(svc.Served()) {
+				t.Errorf("S3 does not serve all of S3 Control's %v", control)
 			}
-			fmt.Fprintf(&b, "\n## %s\n\nSupported: %s.\n", svc.Title, strings.Join(names, ", "))
-			if control != nil {
-				fmt.Fprintf(&b, "\n## S3 Control\n\nSupported for buckets: %s.\n", strings.Join(control, ", "))
-			}
+			fmt.Fprintf(&b, "\n## S3\n\nSupported: %s.\n\n## S3 Control\n\nSupported for buckets: %s.\n",
+				strings.Join(names, ", "), strings.Join(control, ", "))
 			continue
 		}
-		s, served := loadModel(t, svc.Name), c.actions("api/"+svc.Name)
+		s, served := loadModel(t, svc.Name), c.actions(serviceFolders(t)[svc.Name])
 		if found := slices.Sorted(maps.Keys(served)); !slices.Equal(found, svc.Served()) {
 			t.Errorf("%s serves %v, but its source has tables with %v", svc.Title, svc.Served(), found)
 		}
@@ -105,6 +99,9 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 		for _, name := range slices.Sorted(maps.Keys(served)) {
 			g := c.gap(s, served[name], bodies)
 			fmt.Fprintf(&b, "| %s | %s | %s |\n", name, list(g.refused), list(g.ignored))
+			if len(g.ignored) > 0 && svc.Name != "ec2" { // see TestEC2IgnoresNoMember
+				t.Errorf("%s:%s ignores %v: implement them, or set unsupported=true in wire.go", svc.Name, name, g.ignored)
+			}
 			ask.filters(s, name)
 		}
 		var rest []string
@@ -113,7 +110,9 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 				rest = append(rest, name)
 			}
 		}
-		fmt.Fprintf(&b, "\nNot supported (%d): %s.\n", len(rest), strings.Join(rest, ", "))
+		if rest != nil && s.Only == "" {
+			fmt.Fprintf(&b, "\nNot supported (%d): %s.\n", len(rest), strings.Join(rest, ", "))
+		}
 	}
 	return b.Bytes()
 }

@@ -87,6 +87,8 @@ var borrowed = map[string][]string{
 
 	"connect": {"store.Instances", "store.Tags"}, // its permission is on an instance, and needs no other
 
+	"api/service/servicetest": {"iam"}, // adds users for tests
+
 	// They establish who the caller is. The console's pages may read no table.
 	"api/console/login":   {"iam", "store.AccessKey", "store.AccountAsTyped"},
 	"api/console/session": {"iam", "store.AccessKeys"},

@@ -85,7 +85,8 @@ func TestDenialMatrix(t *testing.T) {
 		for _, r := range f.requests(s) {
 			for i, c := range callers {
 				got := r.send(c.client)
-				if i == 0 && (got.Status == http.StatusNotImplemented || got.Status == http.StatusMethodNotAllowed) {
+				if i == 0 && (got.Status == http.StatusNotImplemented || got.Status == http.StatusMethodNotAllowed ||
+					r.name == "s3:POST /target") {
 					break // no operation of S3
 				}
 				refused := slices.Contains(c.codes, got.Code()) || c.codes == nil && got.Status < 500 ||

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
 
-	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/service/servicetest"
 	"eucad/roles/config"
@@ -104,23 +104,23 @@ type request struct {
 // requests returns a request for each action of a service.
 func (f *fixture) requests(s service.Service) (all []request) {
 	name := s.Name
-	switch s.API.(type) {
-	case *query.S3Service:
+	switch name {
+	case "s3":
 		return f.s3Requests()
-	case *query.RESTService:
+	case "ebs":
 		return f.ebsRequests()
-	case *query.JSONService:
-		for _, action := range s.Served() {
-			all = append(all, request{name + ":" + action, func(c *servicetest.Client) *servicetest.Response {
-				return c.JSON(name+":"+action, f.jsonBody(action))
-			}})
-		}
-		return all
 	}
 	var m model
 	text, err := os.ReadFile("../../../scripts/genwire/model/" + name + ".json")
 	f.Must(cmp.Or(err, json.Unmarshal(text, &m)))
 	for _, action := range s.Served() {
+		if s.Protocol == "json" {
+			body, _ := json.Marshal(f.members(&m, action+"Input"))
+			all = append(all, request{name + ":" + action, func(c *servicetest.Client) *servicetest.Response {
+				return c.JSON(name+":"+action, string(body))
+			}})
+			continue
+		}
 		parameters := f.parameters(&m, action+"Input", "")
 		if action == "CreateFleet" { // the model does not say that it requires a template
 			parameters = append(parameters, "LaunchTemplateConfigs.1.LaunchTemplateSpecification.LaunchTemplateName",
@@ -134,18 +134,41 @@ func (f *fixture) requests(s service.Service) (all []request) {
 	return all
 }
 
-// A model is what scripts/genwire knows of a Query API.
-type model struct {
-	Structs map[string][]struct {
-		Type, In string
-		Must     bool
+// A model is what scripts/genwire knows of an API.
+type model struct{ Structs map[string][]member }
+
+type member struct {
+	Type, In string
+	Must     bool
+	Traits   map[string]string
+}
+
+// samples are valid values of required members that name no resource of the fixture.
+var samples = map[string]string{
+	"AliasName": "alias/target", "Name": "target", "Names": "/target", "Path": "/", "ResourceType": "Parameter",
+	"ServiceCode": "ec2", "QuotaCode": "L-1216C47A", "SSHPublicKey": publicKey, "Start": "2030-01-01", "End": "2030-01-02",
+	"AuthenticationCode1": "123456", "AuthenticationCode2": "123456", "VersionId": "v1",
+	"DeletionTaskId": "task/aws-service-role/a/b/c",
+}
+
+// sample returns a value that passes validation, which comes before authorization, or "" for a structure.
+func (m member) sample() string {
+	element, isList := strings.CutPrefix(m.Type, "[]")
+	prefix := ""
+	if isList {
+		prefix = "item."
 	}
+	if element != "string" {
+		return map[string]string{"int": "1", "bool": "true", "float": "1", "blob": "AAAA",
+			"time": "2030-01-01T00:00:00Z"}[element]
+	}
+	choice, _, _ := strings.Cut(m.Traits[prefix+"enum"], ",")
+	length, _ := strconv.Atoi(m.Traits[prefix+"min"])
+	return cmp.Or(samples[m.In], choice, "target"+strings.Repeat("a", max(length-6, 0)))
 }
 
 // parameters returns those that a request must have, and those that can name one of the fixture's resources.
 func (f *fixture) parameters(m *model, structure, prefix string) (pairs []string) {
-	placeholders := map[string]string{"string": "target", "int": "1", "bool": "true", "float": "1", "blob": "AAAA",
-		"time": "2030-01-01T00:00:00Z"}
 	for _, member := range m.Structs[structure] {
 		value, known := f.values[member.In]
 		if !member.Must && (!known || prefix != "") {
@@ -156,14 +179,14 @@ func (f *fixture) parameters(m *model, structure, prefix string) (pairs []string
 		if isList {
 			name += ".1"
 		}
-		if placeholders[element] != "" {
-			pairs = append(pairs, name, cmp.Or(value, placeholders[element]))
+		if member.sample() != "" {
+			pairs = append(pairs, name, cmp.Or(value, member.sample()))
 			continue
 		}
 		inner := f.parameters(m, element, name+".")
 		for _, optional := range m.Structs[element] { // a structure without members would count as absent
-			if inner == nil && placeholders[optional.Type] != "" {
-				inner = []string{name + "." + optional.In, cmp.Or(f.values[optional.In], placeholders[optional.Type])}
+			if inner == nil && optional.sample() != "" {
+				inner = []string{name + "." + optional.In, cmp.Or(f.values[optional.In], optional.sample())}
 			}
 		}
 		pairs = append(pairs, inner...)
@@ -171,21 +194,34 @@ func (f *fixture) parameters(m *model, structure, prefix string) (pairs []string
 	return pairs
 }
 
-// jsonBody has the members of all actions, because the JSON protocol ignores those that an action lacks.
-func (f *fixture) jsonBody(action string) string {
+// members is parameters for a JSON API.
+func (f *fixture) members(m *model, structure string) map[string]any {
 	key := f.values["KeyId"]
-	body := map[string]any{"KeyId": key, "TargetKeyId": key, "DestinationKeyId": key, "AliasName": "alias/target",
-		"CiphertextBlob": f.values["CiphertextBlob"], "Plaintext": "AAAA", "NumberOfBytes": 16, "GrantId": "target",
-		"GranteePrincipal": f.values["RoleArn"], "RetiringPrincipal": f.values["RoleArn"], "Operations": []string{"Decrypt"},
-		"Name": "/target", "Names": []string{"/target"}, "Path": "/", "ResourceType": "Parameter", "ResourceId": "/target",
-		"Value": "new", "Overwrite": true, "Labels": []string{"label"}, "ParameterVersion": 1, "Description": "new",
-		"TagKeys": []string{"note"}, "ServiceCode": "ec2", "QuotaCode": "L-1216C47A",
-		"InstanceId": f.values["InstanceId"], "SSHPublicKey": publicKey}
-	if action == "PutParameter" {
-		delete(body, "KeyId")
+	values := map[string]any{"TargetKeyId": key, "DestinationKeyId": key, "NumberOfBytes": 16, "GrantId": "target",
+		"GranteePrincipal": f.values["RoleArn"], "RetiringPrincipal": f.values["RoleArn"], "ResourceId": "/target",
+		"Overwrite": true, "PolicyName": "default"}
+	body := map[string]any{}
+	for _, member := range m.Structs[structure] {
+		element, isList := strings.CutPrefix(member.Type, "[]")
+		value := values[member.In]
+		switch {
+		case value != nil:
+		case f.values[member.In] != "" && structure != "PutParameterInput":
+			value = f.values[member.In]
+		case !member.Must:
+			continue
+		case member.sample() == "":
+			value = f.members(m, element)
+		case element == "string" || element == "blob":
+			value = member.sample()
+		default:
+			value = json.RawMessage(member.sample())
+		}
+		if body[member.In] = value; isList {
+			body[member.In] = []any{value}
+		}
 	}
-	text, _ := json.Marshal(body)
-	return string(text)
+	return body
 }
 
 func rest(service, method, path, body string, headers ...string) request {
@@ -198,10 +234,11 @@ func (f *fixture) ebsRequests() []request {
 	id := f.values["SnapshotId"]
 	return []request{
 		rest("ebs", http.MethodPost, "/snapshots", `{"VolumeSize": 1, "ParentSnapshotId": "`+id+`"}`),
-		rest("ebs", http.MethodPut, "/snapshots/"+id+"/blocks/0", ""),
+		rest("ebs", http.MethodPut, "/snapshots/"+id+"/blocks/0", "x", "X-Amz-Checksum", "AAAA",
+			"X-Amz-Checksum-Algorithm", "SHA256", "X-Amz-Data-Length", "1"),
 		rest("ebs", http.MethodPost, "/snapshots/completion/"+id, "", "X-Amz-Changedblockscount", "0"),
 		rest("ebs", http.MethodGet, "/snapshots/"+id+"/blocks", ""),
-		rest("ebs", http.MethodGet, "/snapshots/"+id+"/blocks/0", ""),
+		rest("ebs", http.MethodGet, "/snapshots/"+id+"/blocks/0?blockToken=AAAA", ""),
 		rest("ebs", http.MethodGet, "/snapshots/"+id+"/changedblocks", ""),
 	}
 }

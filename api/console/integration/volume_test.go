@@ -41,7 +41,8 @@ func TestVolumes(t *testing.T) {
 	reader := s.Login(s.ReadOnlyUser())
 	reader.Get("/volumes/"+id).Disabled("Take snapshot", "Grow", "Detach", "Delete")
 	reader.Post("/volumes/"+id+"/detach", nil).Has("Not allowed")
-	s.Login(s.Root.AddUser("narrow", servicetest.Policy(`"Effect":"Allow","Action":"ec2:DescribeVolumes","Resource":"*"`))).
+	s.Login(s.Root.AddUser("narrow", servicetest.Policy(
+		`"Effect":"Allow","Action":"ec2:DescribeVolumes","Resource":"*"`))).
 		Get("/volumes/"+id).Is(http.StatusOK).Has(instance, "Not allowed")
 	s.Login(s.Other).Get("/volumes/" + id).Is(http.StatusNotFound)
 

@@ -222,7 +222,8 @@ func TestRoleSessions(t *testing.T) {
 	session := assume()
 	send(session, "GET /demo/k", "").OK("data")
 	send(session, "PUT /demo/k", "").Fails(denied, "assumed-role/reader/job")
-	send(assume("Policy", servicetest.Policy(allow("ListBucket", "*"))), "GET /demo/k", "").Fails(denied, "no session policy")
+	send(assume("Policy", servicetest.Policy(allow("ListBucket", "*"))), "GET /demo/k", "").Fails(denied,
+		"no session policy")
 
 	// A new role of the same name inherits nothing until the policy is saved again.
 	s.Root.Query("iam:DeleteRole", "RoleName", "reader").OK()

@@ -27,7 +27,8 @@ func (c endpointConn) LocalAddr() net.Addr {
 
 // addEndpoint creates an interface endpoint, and returns a function that sends a form through it and
 // checks that the answer contains a text.
-func addEndpoint(t *testing.T, s *servicetest.Site, service, policy string) func(c *servicetest.Client, form, want string) {
+func addEndpoint(t *testing.T, s *servicetest.Site, service, policy string) func(c *servicetest.Client,
+	form, want string) {
 	subnets := s.Root.Query("ec2:DescribeSubnets")
 	vpc := subnets.Field("vpcId")
 	id := s.Root.Query("ec2:CreateVpcEndpoint", "VpcId", vpc, "VpcEndpointType", "Interface", "PolicyDocument", policy,

@@ -21,7 +21,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
-	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/sigv4"
 	eucadsts "eucad/api/sts"
@@ -36,14 +35,12 @@ func newHandler(last *exchange) *service.Handler {
 	verifier := &sigv4.Verifier{Key: func(_ context.Context, id string) (sigv4.Credential, error) {
 		return sigv4.Credential{Secret: "secret", AccountID: "123456789012"}, nil
 	}}
-	svc := query.NewService(query.Service{
-		Name: "ec2", Version: wire.Version, Namespace: "http://ec2.amazonaws.com/doc/", Known: wire.Known,
-	}, struct{}{}, wire.Table(wire.T[struct{}](func(in, out any) {
+	actions := service.Bind(struct{}{}, wire.Table(wire.T[struct{}](func(in, out any) {
 		fill(reflect.ValueOf(out).Elem(), "", 0)
 		*last = exchange{in, out}
 	})))
-	return &service.Handler{Services: []*query.Service{svc, eucadsts.New(service.Deps{}).API.(*query.Service)},
-		Verify: verifier.Verify}
+	h := &service.Handler{Verify: verifier.Verify}
+	return h.Add(service.Service{Model: wire.Model, Actions: actions}, eucadsts.New(service.Deps{}))
 }
 
 // client is the transport of an SDK client that calls a handler directly.
@@ -71,7 +68,7 @@ func TestClient(t *testing.T) {
 	c := ec2.New(ec2.Options{Region: "us-east-1", BaseEndpoint: aws.String("http://x"), Credentials: creds{},
 		Retryer: aws.NopRetryer{}, HTTPClient: client{h}})
 	calls, leaves := 0, 0
-	for name := range wire.Known {
+	for _, name := range wire.Model.Known {
 		m := reflect.ValueOf(c).MethodByName(name)
 		in := reflect.New(m.Type().In(1).Elem())
 		fill(in.Elem(), "", 0)
@@ -91,9 +88,9 @@ func TestClient(t *testing.T) {
 		calls++
 		leaves += strings.Count(string(canonical(last.in)), ":")
 	}
-	t.Logf("%d of %d actions, %d members of requests", calls, len(wire.Known), leaves)
-	if calls != len(wire.Known)-1 {
-		t.Errorf("%d actions agree with the client, want %d", calls, len(wire.Known)-1)
+	t.Logf("%d of %d actions, %d members of requests", calls, len(wire.Model.Known), leaves)
+	if calls != len(wire.Model.Known)-1 {
+		t.Errorf("%d actions agree with the client, want %d", calls, len(wire.Model.Known)-1)
 	}
 }
 
