@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"eucad/api/cost/wire"
+	"eucad/api/protocol"
 	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/store"
@@ -64,7 +66,8 @@ const request = `{"Granularity": "DAILY", "TimePeriod": {"Start": "2000-01-31", 
 	"Metrics": ["UsageQuantity"], `
 
 var cases = [][2]string{
-	{`"Granularity": "MONTHLY", "TimePeriod": {"End": "2000-02-10"}, "Metrics": ["UNBLENDED_COST"]`,
+	{`"Granularity": "MONTHLY", "TimePeriod": {"Start": "2000-01-31", "End": "2000-02-10"},
+		"Metrics": ["UNBLENDED_COST"]`,
 		"[{{2000-01-31 2000-02-01} map[UnblendedCost:{12 EUR}] [] false} " +
 			"{{2000-02-01 2000-02-10} map[UnblendedCost:{6 EUR}] [] true}]"},
 	{`"GroupBy": [{"Type": "DIMENSION", "Key": "USAGE_TYPE"}, {"Type": "TAG", "Key": "team"}]`,
@@ -76,10 +79,10 @@ var cases = [][2]string{
 		{"Dimensions": {"Key": "SERVICE", "Values": ["EC2 - Other"]}}]}`, "{25 N/A}"},
 	{`"Filter": {"And": [{"Tags": {"Key": "team", "Values": ["x"]}},
 		{"Dimensions": {"Key": "LINKED_ACCOUNT", "Values": ["2"]}}]}`, "{0 N/A}"},
-	{`"Filter": {"CostCategories": {}}`, "must have exactly one of"},
+	{`"Filter": {"CostCategories": {}}`, "not supported"},
 	{`"GroupBy": [{"Type": "DIMENSION", "Key": "TENANCY"}]`, "not supported by this cloud"},
-	{`"TimePeriod": {"End": "2000-01-31"}`, "a later End"},
-	{`"TimePeriod": {"End": "9999-01-01"}`, "a shorter one"},
+	{`"TimePeriod": {"Start": "2000-01-31", "End": "2000-01-31"}`, "a later End"},
+	{`"TimePeriod": {"Start": "2000-01-31", "End": "9999-01-01"}`, "a shorter one"},
 	{`"Metrics": ["Joy"]`, "The metric Joy is invalid"},
 }
 
@@ -99,11 +102,11 @@ func FuzzRequest(f *testing.F) {
 		f.Add([]byte(request + tt[0] + "}"))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var in input
-		if json.Unmarshal(b, &in) != nil {
+		var in wire.GetCostAndUsageInput
+		if protocol.DecodeJSON(b, &in) != nil || protocol.Validate(&in) != nil {
 			return
 		}
-		if all, _, err := in.periods(); err == nil && !all[len(all)-1].from.Before(all[len(all)-1].to) {
+		if all, _, err := periodsOf(&in); err == nil && !all[len(all)-1].from.Before(all[len(all)-1].to) {
 			t.Errorf("periods = %v", all)
 		}
 		if wanted, err := new(server).filter(in.Filter, new(int)); err == nil {

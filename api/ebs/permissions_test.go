@@ -37,13 +37,14 @@ func TestPermissions(t *testing.T) {
 	begin(u, `{"VolumeSize": 2}`).Fails(denied)
 	own := begin(u, blue).OK().Field("SnapshotId")
 	other := begin(s.Root, `{"VolumeSize": 1, "Tags": [{"Key": "team", "Value": "red"}]}`).OK().Field("SnapshotId")
-	u.REST("ebs", http.MethodPut, "/snapshots/"+other+"/blocks/0", "").Fails(denied, other)
+	u.REST("ebs", http.MethodPut, "/snapshots/"+other+"/blocks/0", "x", "X-Amz-Checksum", "AAAA",
+		"X-Amz-Checksum-Algorithm", "SHA256", "X-Amz-Data-Length", "1").Fails(denied, other)
 	complete(u, other).Fails(denied, other)
 	complete(u, own).OK()
 	complete(s.Root, other).OK()
 
 	begin(u, `{"VolumeSize": 1, "ParentSnapshotId": "`+other+`"}`).Fails(denied, other)
-	for _, path := range []string{other + "/blocks", other + "/blocks/0", "snap-0/blocks",
+	for _, path := range []string{other + "/blocks", other + "/blocks/0?blockToken=AAAA", "snap-0/blocks",
 		own + "/changedblocks?firstSnapshotId=" + other, other + "/changedblocks?firstSnapshotId=" + own} {
 		u.REST("ebs", http.MethodGet, "/snapshots/"+path, "").Fails(denied)
 	}

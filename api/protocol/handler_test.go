@@ -3,6 +3,7 @@ package protocol_test
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -63,6 +64,12 @@ func (testServer) rebootInstances(context.Context, *wire.RebootInstancesInput) (
 	panic("oops: secret")
 }
 
+// describeTags reports a hash of the parameters that it got.
+func (testServer) describeTags(ctx context.Context, _ *wire.DescribeTagsInput) (*wire.DescribeTagsOutput, error) {
+	sum := sha256.Sum256(query.FromContext(ctx).Params.AppendCanonical(nil))
+	return &wire.DescribeTagsOutput{NextToken: new(fmt.Sprintf("%x", sum))}, nil
+}
+
 func allow(*http.Request, []byte) (sigv4.Identity, error) {
 	return sigv4.Identity{AccessKeyID: "AKIA", AccountID: "123456789012"}, nil
 }
@@ -79,6 +86,7 @@ func newTestHandler(log io.Writer) *service.Handler {
 	h := ec2Handler(testServer{}, service.Table[testServer]{
 		"CreateTags":        service.Handle(testServer.createTags),
 		"DescribeInstances": service.Handle(testServer.describeInstances),
+		"DescribeTags":      service.Handle(testServer.describeTags),
 		"RebootInstances":   service.Handle(testServer.rebootInstances),
 		"RunInstances":      service.Handle(testServer.runInstances),
 		"StartInstances":    service.Handle(testServer.startInstances),
@@ -125,7 +133,11 @@ func TestScripts(t *testing.T) {
 				if id := uuid.FindString(answer); id == "" || id != w.Header().Get("x-amzn-RequestId") {
 					t.Errorf("%s: request id %q in the answer, %q in the header", request, id, w.Header().Get("x-amzn-RequestId"))
 				}
-				if ct := w.Header().Get("Content-Type"); ct != "text/xml;charset=UTF-8" {
+				wantType := "text/xml;charset=UTF-8"
+				if strings.Contains(answer, "sts.amazonaws.com") {
+					wantType = "text/xml"
+				}
+				if ct := w.Header().Get("Content-Type"); ct != wantType {
 					t.Errorf("%s: Content-Type %q", request, ct)
 				}
 				answer = uuid.ReplaceAllString(strings.Replace(answer, "\n", "", 1), "ID")

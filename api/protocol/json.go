@@ -56,7 +56,7 @@ func DecodeJSON(body []byte, message any) error {
 
 // Generated reports whether a message is a wire struct. KMS and SSM have structs of their own.
 func Generated(message any) bool {
-	return strings.HasSuffix(reflect.TypeOf(message).Elem().PkgPath(), "/wire")
+	return !slices.Contains([]string{"eucad/api/kms", "eucad/api/ssm"}, reflect.TypeOf(message).Elem().PkgPath())
 }
 
 // assign stores a value of package json in the member of that name.

@@ -134,7 +134,10 @@ func TestExtract(t *testing.T) {
 	}
 	want := `{
 "source": "sdk v1",
-"license": "` + licenseNote + `",
+"license": "` + license("the AWS SDK for Go v2") + `",
+"name": "ec2",
+"sdkId": "ec2",
+"namespace": "http://ec2.amazonaws.com/doc/",
 "protocol": "ec2",
 "version": "2016-11-15",
 "actions": [

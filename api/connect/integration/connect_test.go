@@ -148,9 +148,10 @@ func TestSendKey(t *testing.T) {
 	id := s.launch(s.Root, 1)[0]
 	s.push(s.Root, id).OK(`"Success":true`, `"RequestId":"`)
 	s.push(s.Root, "i-0123456789abcdef0").Fails("EC2InstanceNotFoundException")
-	s.push(s.Root, "vol-1").Fails("InvalidArgsException", "InstanceId")
-	s.Root.JSON(connect.Action, `{"InstanceId": "`+id+`", "SerialPort": 1}`).Fails("InvalidArgsException", "SerialPort")
-	s.Root.JSON(connect.Action, `{"InstanceId": "`+id+`"}`).Fails("InvalidArgsException", "SSHPublicKey")
+	s.push(s.Root, "vol-1").Fails("InvalidArgsException", "instanceId")
+	s.Root.JSON(connect.Action, `{"InstanceId": "`+id+`", "SerialPort": 1, "SSHPublicKey": "`+
+		strings.Repeat("a", 80)+`"}`).Fails("InvalidArgsException", "serialPort")
+	s.Root.JSON(connect.Action, `{"InstanceId": "`+id+`"}`).Fails("InvalidArgsException", "sSHPublicKey")
 	s.push(s.Other, id).Fails("SerialConsoleAccessDisabledException")
 	s.Other.Query("ec2:EnableSerialConsoleAccess").OK()
 	s.push(s.Other, id).Fails("EC2InstanceNotFoundException")

@@ -41,8 +41,10 @@ func TestStalledClientIsEnded(t *testing.T) {
 	id := s.launch(s.Root, 1)[0]
 	ends := func(message string, cause func(*connect.Server)) {
 		server := connect.NewServer(connect.Options{DB: s.FrontEnd().DB(), Attach: s.FrontEnd().Attach,
-			Trail:    audit.Open(t.TempDir(), "test-1", nil),
-			Identify: func(context.Context, cloud.Call) (*authz.Identity, error) { return &authz.Identity{}, nil }})
+			Trail: audit.Open(t.TempDir(), "test-1", nil),
+			Identify: func(context.Context, cloud.Call) (*authz.Identity, error) {
+				return &authz.Identity{Account: s.Root.Account}, nil
+			}})
 		conn, _ := net.Pipe()
 		c, ended := &stalledClient{Conn: conn, attached: make(chan struct{})}, make(chan struct{})
 		go func() {
