@@ -37,11 +37,10 @@ type Permission struct {
 var ErrNoPrincipal = errors.New("access denied: the call has no principal")
 
 // Check returns the service's Fault for the first permission that the caller of ctx lacks.
-// The cloud's own work has no caller, and is always allowed.
 func Check(ctx context.Context, permissions ...Permission) error {
 	c := From(ctx)
 	if c == nil {
-		return nil
+		return ErrNoPrincipal
 	}
 	for i := range permissions {
 		c.checks.Add(1)
@@ -52,9 +51,9 @@ func Check(ctx context.Context, permissions ...Permission) error {
 	return nil
 }
 
-// Restricted reports whether a policy other than a resource's can deny the caller of ctx anything.
+// Restricted reports whether the caller of ctx is anything but a root user whom only resources' policies limit.
 // If not, a handler can skip the work of building permissions.
 func Restricted(ctx context.Context) bool {
 	c := From(ctx)
-	return c != nil && (c.Principal != nil || c.Limit != nil || c.Endpoint != nil || c.Revoked)
+	return c == nil || c.Account == "" || c.Principal != nil || c.Limit != nil || c.Endpoint != nil || c.Revoked
 }

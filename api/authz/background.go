@@ -57,5 +57,5 @@ func NewBackgroundCaller(root *Identity, service, region string, origin *cloud.O
 // InBackground reports whether ctx is that of work that no request waits for.
 func InBackground(ctx context.Context) bool {
 	c := From(ctx)
-	return c == nil || c.background
+	return c != nil && c.background
 }

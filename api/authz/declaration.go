@@ -59,7 +59,7 @@ func InHandler(action string) Declaration {
 	return func(ctx context.Context, _ any) error {
 		c := From(ctx)
 		if c == nil {
-			return nil
+			return ErrNoPrincipal
 		}
 		c.checks.Add(1)
 		p := Permission{Action: action, Resource: "*"}

@@ -17,7 +17,6 @@ import (
 	"eucad/api/ec2/permission"
 	"eucad/api/ec2/wire"
 	"eucad/api/policy"
-	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/service/servicetest"
 	"eucad/store"
@@ -175,7 +174,7 @@ func (p *prober) denied(a *reference.Action, in any, statements ...string) bool 
 	}
 	id := &authz.Identity{Account: p.account["alice"], Names: policy.Identity{ARN: "arn:aws:iam::1:user/a"},
 		Policies: []authz.Source{{Policy: doc}}}
-	ctx := authz.With(query.WithAccount(p.ctx(), id.Account), authz.NewCaller(id, "ec2", nil))
+	ctx := service.As(p.ctx(), id.Account, authz.NewCaller(id, "ec2", nil))
 	err = p.service.Permissions.Run(ctx, strings.TrimPrefix(a.Name, "ec2:"), in)
 	if err != nil && !strings.Contains(err.Error(), "You are not authorized") {
 		p.t.Fatalf("%s: %v", a.Name, err)

@@ -11,7 +11,10 @@ import (
 // object, and use its KMS key. EC2 asks before it starts a task, which then runs with the rights of the account.
 func (s *Server) CheckAccess(ctx context.Context, rx store.Rx, action, bucket, key string) error {
 	caller := authz.From(authz.Via(ctx, "ec2"))
-	if caller == nil || caller.Principal == nil {
+	if caller == nil {
+		return authz.ErrNoPrincipal
+	}
+	if caller.Principal == nil {
 		return nil
 	}
 	b, err := s.bucket(bucket)

@@ -14,6 +14,13 @@ import (
 	"eucad/api/query"
 )
 
+// As returns the context in which background work acts on an account's resources. The caller is its principal, in
+// Call and in every other check of a permission. Work that commits together with its own state, as a fleet's launches
+// do, needs neither Call nor an idempotency key.
+func As(ctx context.Context, account string, caller *authz.Caller) context.Context {
+	return authz.With(query.WithAccount(ctx, caller.Service, account), caller)
+}
+
 // Call runs the action whose input is in, for the principal of ctx. The call is throttled, validated, authorized and
 // audited like one from the network, and is a dry run if the current call is. It opens its own transaction.
 //
@@ -43,9 +50,12 @@ func (h *Handler) call(ctx context.Context, in any, key string) (any, error) {
 		return nil, fmt.Errorf("%s:%s opens its own transactions, and so takes no idempotency key", s.Name, action)
 	}
 	c := h.newCall(protocol.Internal(protocol.NewID(), s.Model, action, in))
-	c.Account, c.AccessKeyID, c.Principal = outer.Account, outer.AccessKeyID, outer.Principal
+	c.Account, c.AccessKeyID, c.Principal = outer.Account, outer.AccessKeyID, authz.From(ctx).Principal
 	c.RemoteAddr, c.origin, c.key = outer.RemoteAddr, outer.Service, key
-	out, err := h.run(authz.Via(ctx, c.origin), c)
+	ctx = authz.Via(ctx, c.origin)
+	caller := authz.From(ctx) // a copy; the call crosses no network
+	caller.Request = append(authz.Keys{{Name: "aws:SecureTransport", Values: []string{"true"}}}, caller.Request...)
+	out, err := h.run(ctx, c)
 	if err != nil {
 		h.failed(c, err)
 	}

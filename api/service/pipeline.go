@@ -64,7 +64,7 @@ func (h *Handler) run(ctx context.Context, c *call) (out any, err error) {
 	}
 	dry = dry || query.DryRun(ctx)
 	ctx = query.WithRequest(context.WithValue(ctx, callKey{}, c), &c.Request, dry)
-	if c.Account == "" || c.service.ResourcePolicies || authz.Restricted(ctx) {
+	if c.service.ResourcePolicies || authz.Restricted(ctx) {
 		// The declaration gets the decoded input, so that it cannot read the request differently from the action.
 		if err := c.service.Permissions.Run(ctx, c.Action, c.input); err != nil {
 			return nil, err

@@ -3,14 +3,14 @@ package service_test
 import (
 	"context"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"eucad/api/catalog"
 	"eucad/api/ec2/wire"
-	"eucad/api/query"
+	"eucad/api/protocol"
 	"eucad/api/service"
 	"eucad/roles/config"
 	"eucad/roles/sim"
@@ -24,8 +24,8 @@ type proxy struct{ service.Deps }
 func (p *proxy) makeGroup(
 	ctx context.Context, in *wire.CreateSecurityGroupInput,
 ) (*wire.CreateSecurityGroupOutput, error) {
-	return service.Call[wire.CreateSecurityGroupOutput](ctx, p.Client, "ec2", "CreateSecurityGroup",
-		url.Values{"GroupName": {*in.GroupName}, "GroupDescription": {"made for the caller"}})
+	return service.Call[wire.CreateSecurityGroupOutput](ctx, p.Client,
+		&wire.CreateSecurityGroupInput{GroupName: in.GroupName, Description: new("made for the caller")}, "")
 }
 
 // sameName has the name of an action of EC2 that takes a client token.
@@ -52,14 +52,11 @@ func TestSecondService(t *testing.T) {
 	bob, err := c.AddAccount(t.Context(), "bob")
 	check(err)
 	api := c.API().(*service.Handler)
-	second := query.NewService(
-		query.Service{Name: "proxy", Version: "2000-01-01", Known: map[string]bool{"MakeGroup": true}},
-		&proxy{service.Deps{DB: c.FrontEnd().DB(), Client: api}}, map[string]query.Action[*proxy]{
-			"MakeGroup": service.Handle((*proxy).makeGroup), "CreateVolume": service.Write((*proxy).sameName)})
-	check(api.Add(second))
-	if api.Add(second) == nil {
-		t.Error("a service was added twice")
-	}
+	api.Add(service.Service{
+		Model: &protocol.Model{API: catalog.API{Name: "proxy", Protocol: "ec2", Version: "2000-01-01"},
+			Known: []string{"MakeGroup"}},
+		Actions: service.Bind(&proxy{service.Deps{DB: c.FrontEnd().DB(), Client: api}}, service.Table[*proxy]{
+			"MakeGroup": service.Handle((*proxy).makeGroup), "CreateVolume": service.Write((*proxy).sameName)})})
 
 	const (
 		makeGroup = "Action=MakeGroup&GroupDescription=x&GroupName="
@@ -82,9 +79,6 @@ func TestSecondService(t *testing.T) {
 		if api.ServeHTTP(w, r); !strings.Contains(w.Body.String(), tt.want) {
 			t.Errorf("%s: %s, want %s", tt.name, w.Body, tt.want)
 		}
-	}
-	if _, err := api.Call(t.Context(), "ec2", "DescribeVpcs", nil); err == nil {
-		t.Error("a call without a caller succeeded")
 	}
 
 	check(c.Stop())

@@ -8,8 +8,9 @@ import (
 	"net/netip"
 	"time"
 
+	"eucad/api/authz"
 	"eucad/api/ec2/wire"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/roles/replay/trace"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -56,7 +57,7 @@ func (r *run) launch(ctx context.Context, v *vm) error {
 	}
 	var i cloud.Instance
 	var price store.SpotPrice
-	asTenant := query.WithAccount(ctx, v.account.id)
+	asTenant := service.As(ctx, v.account.id, authz.NewCaller(&authz.Identity{Account: v.account.id}, "ec2", nil))
 	err = r.db.Write(asTenant, func(tx store.Tx) error {
 		checked, err := r.instances.Check(asTenant, tx.Rx, in)
 		if err != nil {

@@ -5,7 +5,7 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/iam/directory"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -24,5 +24,5 @@ func (e *Env) ActFor(ctx context.Context, rx store.Rx, account string, origin *c
 	if caller.Revoked, err = directory.Revoked(ctx, rx, origin); err != nil {
 		return nil, err
 	}
-	return authz.With(query.WithAccount(ctx, account), caller), nil
+	return service.As(ctx, account, caller), nil
 }
