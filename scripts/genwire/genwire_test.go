@@ -181,9 +181,9 @@ func TestGenerate(t *testing.T) {
 	}
 	for _, tt := range []struct{ file, want string }{
 		{"Foo.gen.go", `type FooInput struct {
-	Name    *string
+	Name    *string 'name:"TheName"'
 	At      *time.Time
-	Colors  []string
+	Colors  []string 'name:"Color"'
 	Filters []Filter
 }`},
 		{"Foo.gen.go", `
@@ -215,7 +215,7 @@ func TestGenerate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !strings.Contains(string(got), tt.want) {
+		if !strings.Contains(strings.ReplaceAll(string(got), "`", "'"), tt.want) {
 			t.Errorf("%s =\n%s\nwant in it\n%s", tt.file, got, tt.want)
 		}
 	}
