@@ -64,11 +64,13 @@ race_test() {
 }
 
 tier_postgres() {
+	local services
+	mapfile -t services < <(printf '%s\n' ./api/{admin,s3,service} ./api/*/wire | sed '/ec2/d; s|/wire||')
 	timed "testing the packages that use PostgreSQL" go_test own -p 3 "${postgres_packages[@]}"
 	timed "testing clouds on PostgreSQL" run_required postgres "${postgres_packages[@]}"
 	export EUCAD_TEST_ENGINE=postgres
 	timed "repeating the suites of the stores and APIs" go_test suites -p 3 ./store ./store/object \
-		./api/{s3,iam}{,/integration} ./api/{kms,ssm,sts,admin,quotas,cost,ebs}
+		./api/{s3,iam}/integration "${services[@]}"
 	timed "repeating EC2's recorded requests" go_test ec2 -run '^TestScripts$' ./api/ec2
 }
 
