@@ -41,10 +41,11 @@ func newAccess(region string) *access { return &access{region: region} }
 
 // A use is what a caller wants to do with a key.
 type use struct {
-	action  string // "Encrypt"
-	context kms.Context
-	keys    authz.Keys // further condition keys
-	grant   *kms.Grant // that CreateGrant would create
+	action    string // "Encrypt"
+	algorithm string
+	context   kms.Context
+	keys      authz.Keys // further condition keys
+	grant     *kms.Grant // that CreateGrant would create
 }
 
 // open returns the key that a caller in account names, if the caller may use it in this way.
@@ -69,10 +70,7 @@ func (a *access) open(ctx context.Context, rx store.Rx, account, name string, u 
 }
 
 func missing(name string, n keyName) error {
-	switch {
-	case name == "":
-		return violation("keyId", "not be null")
-	case n.id == "" && n.alias == "":
+	if n.id == "" && n.alias == "" {
 		return cloud.Faultf(cloud.KeyInvalidARN, "'%s' is not the ARN of a key or an alias.", cloud.Clip(name))
 	}
 	return kms.NotFound(n.arn)

@@ -14,24 +14,26 @@ func TestEveryActionIsAuthorized(t *testing.T) {
 	key := s.newKey()
 	request := with{"AliasName": "alias/a", "TargetKeyId": key["KeyId"], "DestinationKeyId": key["KeyId"],
 		"Operations": []string{"Decrypt"}, "GranteePrincipal": s.Root.Account}
-	call(s.Root, "CreateAlias", request).OK()
-	request["GrantId"] = call(s.Root, "CreateGrant", key, request).OK().Field("GrantId")
+	call(s.Root, "CreateAlias", s.sample("CreateAlias", request)).OK()
+	request["GrantId"] = call(s.Root, "CreateGrant", s.sample("CreateGrant", key, request)).OK().Field("GrantId")
 	blob, nobody := encrypt(s.Root, key), s.Root.AddUser("nobody")
 	for _, service := range s.FrontEnd().Services() {
 		if service.SDKID != "kms" {
 			continue
 		}
 		for _, action := range service.Served() {
-			call(nobody, action, key, blob, request).Fails(denied)
-			call(nobody, action, blob, request, with{"KeyId": "missing"}).Fails(denied)
-			if r := call(s.Other, action, key, blob, request); r.Code() == "" && strings.Contains(r.Body, s.Root.Account) {
+			call(nobody, action, s.sample(action, key, blob, request)).Fails(denied)
+			call(nobody, action, s.sample(action, blob, request, with{"KeyId": "missing"})).Fails(denied)
+			r := call(s.Other, action, s.sample(action, key, blob, request))
+			if r.Code() == "" && strings.Contains(r.Body, s.Root.Account) {
 				t.Errorf("%s tells another account: %s", action, r.Body)
 			}
 		}
 	}
 	call(nobody, "Decrypt", blob).Fails(denied)
 	for _, action := range []string{"Decrypt", "ReEncrypt"} {
-		if r := call(s.Other, action, blob).Fails(denied, "does not exist"); strings.Contains(r.Body, s.Root.Account) {
+		r := call(s.Other, action, s.sample(action, blob)).Fails(denied, "does not exist")
+		if strings.Contains(r.Body, s.Root.Account) {
 			t.Errorf("the denial of %s names the key's account: %s", action, r.Body)
 		}
 	}
@@ -106,7 +108,6 @@ func TestConditionKeys(t *testing.T) {
 	key := s.newKey(with{"Tags": []with{{"TagKey": "team", "TagValue": "red"}}})
 	other := s.newKey()
 	call(s.Root, "CreateAlias", with{"AliasName": "alias/a", "TargetKeyId": key["KeyId"]}).OK()
-	base := with{"Plaintext": hello, "GranteePrincipal": s.Other.Account, "Operations": []string{"Decrypt"}}
 	bound, tagged := with{"EncryptionContext": with{"app": "shop"}}, with{"Tags": []with{{"TagKey": "k", "TagValue": "v"}}}
 	for i, tt := range []struct {
 		action, condition string
@@ -126,8 +127,8 @@ func TestConditionKeys(t *testing.T) {
 			with{"PendingWindowInDays": 7}},
 	} {
 		user := s.Root.AddUser(fmt.Sprint("user", i), allow("kms:*", tt.condition))
-		call(user, tt.action, key, base, tt.fails).Fails(denied)
-		call(user, tt.action, key, base, tt.meets).OK()
+		call(user, tt.action, s.sample(tt.action, key), tt.fails).Fails(denied)
+		call(user, tt.action, s.sample(tt.action, key), tt.meets).OK()
 	}
 	call(s.Root.AddUser("creator", allow("kms:CreateKey")), "CreateKey", tagged).Fails(denied, "kms:TagResource")
 	call(s.Root.AddUser("mover", allow("kms:ReEncryptFrom")), "ReEncrypt", encrypt(s.Root, other),
@@ -151,9 +152,9 @@ func TestGrants(t *testing.T) {
 	call(s.Root, "CreateGrant", key, grant).OK(id)
 	call(grantee, "Decrypt", blob, bound, with{"GrantTokens": []string{token}}).OK(hello)
 	call(grantee, "Decrypt", encrypt(s.Root, key)).Fails(denied)
-	call(grantee, "Encrypt", key, bound).Fails(denied)
+	call(grantee, "Encrypt", s.sample("Encrypt", key, bound)).Fails(denied)
 	call(s.Root, "ListGrants", key, with{"GrantId": id}).OK(`"EncryptionContextSubset":{"app":"shop"}`)
-	call(s.Root, "ListRetirableGrants", grant).OK(id)
+	call(s.Root, "ListRetirableGrants", s.sample("ListRetirableGrants", grant)).OK(id)
 
 	// A grantee passes on no more than it has.
 	less := with{"GranteePrincipal": s.userARN("child"), "Operations": []string{"Decrypt"},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -15,13 +14,14 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/kms"
+	"eucad/store/lazy"
 	"eucad/store/schema"
 )
 
 const maxPolicyBytes = 32 << 10 // as on AWS
 
 // identityARN matches the ARN of a user, a role or a session.
-var identityARN = regexp.MustCompile(
+var identityARN = lazy.Regexp(
 	`^arn:aws:(iam::\d{12}:(user|role)|sts::\d{12}:(assumed-role|federated-user))/[^*?\s]+$`)
 
 // managedVia has the services with an AWS managed key, and the service through which each key is used.

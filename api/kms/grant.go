@@ -4,32 +4,25 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"eucad/api/authz"
+	"eucad/api/kms/wire"
 	"eucad/api/policy"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/kms"
-)
-
-// AWS's limits.
-const (
-	maxTokens          = 10 // in a request
-	maxConstraintPairs = 8
-	maxConstraintValue = 384
+	"eucad/store/lazy"
 )
 
 var (
 	// Terraform's and AWS's examples grant the operations on data key pairs, so they are accepted.
 	grantable = append([]string{"CreateGrant", "GenerateDataKeyPair", "GenerateDataKeyPairWithoutPlaintext",
 		"RetireGrant"}, acceptAliases...)
-	grantNameForm = regexp.MustCompile(`^[a-zA-Z0-9:/_-]{0,256}$`)
-	grantIDForm   = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	grantIDForm = lazy.Regexp(`^[0-9a-f]{64}$`)
 )
 
 // grantToken names a grant. It is no secret and gives no permission: here a grant takes effect at once.
@@ -52,7 +45,7 @@ func checkTokens(tokens []string) error {
 			return err
 		}
 	}
-	return checkLength("grantTokens", len(tokens), 0, maxTokens)
+	return nil
 }
 
 // principal resolves the name of a party to a grant. A user or role must exist, and a later one of the
@@ -61,7 +54,7 @@ func (s *server) principal(ctx context.Context, rx store.Rx, name string) (kms.P
 	if account := policy.Account(name); account != "" {
 		return kms.Principal{Name: name, ID: account}, nil
 	}
-	if len(name) <= 256 && identityARN.MatchString(name) {
+	if identityARN.MatchString(name) {
 		naming := &policy.Policy{Statements: []policy.Statement{{Principal: &policy.Principals{AWS: []string{name}}}}}
 		if ids, unknown, err := s.Directory.Bind(ctx, rx, naming); unknown == "" {
 			return kms.Principal{Name: name, ID: cmp.Or(ids[name], name)}, err
@@ -71,99 +64,71 @@ func (s *server) principal(ctx context.Context, rx store.Rx, name string) (kms.P
 		"The principal '%.256s' is not an account, a session, or an existing user or role.", name)
 }
 
-type (
-	constraints struct {
-		EncryptionContextSubset, EncryptionContextEquals kms.Context `json:",omitempty"`
-		SourceArn                                        string      `json:",omitempty"`
-	}
-	grantInput struct {
-		KeyId, Name, GranteePrincipal, RetiringPrincipal  string
-		GranteeServicePrincipal, RetiringServicePrincipal string
-		Operations, GrantTokens                           []string
-		Constraints                                       constraints
-		DryRun                                            bool
-	}
-	grantOutput struct{ GrantId, GrantToken string }
-)
-
-// use returns the grant that a request describes, without its principals, and the request's condition keys.
-func (in *grantInput) use(issuer string) use {
-	g := &kms.Grant{IssuingAccount: issuer, Name: in.Name,
-		Operations: slices.Compact(slices.Sorted(slices.Values(in.Operations)))}
-	u := use{action: "CreateGrant", grant: g}
-	if pairs := in.Constraints.EncryptionContextEquals; len(pairs) > 0 {
-		g.Constraint = kms.Constraint{Pairs: pairs, Exact: true}
+// constrainedUse returns the use of a key for an action on a grant with this constraint.
+func constrainedUse(action string, c kms.Constraint) use {
+	u := use{action: action, context: c.Pairs}
+	if c.Exact {
 		u.keys.Add("kms:GrantConstraintType", "EncryptionContextEquals")
-	} else if pairs := in.Constraints.EncryptionContextSubset; len(pairs) > 0 {
-		g.Constraint.Pairs = pairs
+	} else if len(c.Pairs) > 0 {
 		u.keys.Add("kms:GrantConstraintType", "EncryptionContextSubset")
 	}
-	u.context = g.Constraint.Pairs
-	u.keys.Add("kms:GrantOperations", g.Operations...)
-	u.keys.Add("kms:GrantIsForAWSResource", "false")
-	u.keys.AddIfSet("kms:GranteePrincipal", in.GranteePrincipal)
-	u.keys.AddIfSet("kms:RetiringPrincipal", in.RetiringPrincipal)
 	return u
 }
 
-func (in *grantInput) check(g *kms.Grant) error {
-	c := &in.Constraints
-	switch {
-	case in.GranteeServicePrincipal != "" || in.RetiringServicePrincipal != "" || c.SourceArn != "":
-		return unsupported("grants to service principals")
-	case len(c.EncryptionContextEquals) > 0 && len(c.EncryptionContextSubset) > 0:
-		return cloud.Faultf("ValidationException", "A grant can have only one kind of encryption context constraint.")
-	case !grantNameForm.MatchString(in.Name):
-		return violation("name", "satisfy regular expression pattern: %s", grantNameForm)
-	case len(g.Operations) == 0 || slices.ContainsFunc(g.Operations, func(o string) bool {
-		return !slices.Contains(grantable, o)
-	}):
-		return violation("operations", "be one or more of [%s]", strings.Join(grantable, ", "))
+// grantUse returns the grant that a request describes, without its principals, and the request's condition keys.
+func grantUse(in *wire.CreateGrantInput, issuer string) use {
+	g := &kms.Grant{IssuingAccount: issuer, Name: query.Val(in.Name),
+		Operations: slices.Compact(slices.Sorted(slices.Values(in.Operations)))}
+	if c := query.Val(in.Constraints); len(c.EncryptionContextEquals) > 0 {
+		g.Constraint = kms.Constraint{Pairs: c.EncryptionContextEquals, Exact: true}
+	} else if len(c.EncryptionContextSubset) > 0 {
+		g.Constraint.Pairs = c.EncryptionContextSubset
 	}
-	for _, value := range g.Constraint.Pairs {
-		if err := checkLength("constraints.value", utf8.RuneCountInString(value), 0, maxConstraintValue); err != nil {
-			return err
-		}
-	}
-	return cmp.Or(checkLength("constraints", len(g.Constraint.Pairs), 0, maxConstraintPairs), checkTokens(in.GrantTokens))
+	u := constrainedUse("CreateGrant", g.Constraint)
+	u.grant = g
+	u.keys.Add("kms:GrantOperations", g.Operations...)
+	u.keys.Add("kms:GrantIsForAWSResource", "false")
+	u.keys.AddIfSet("kms:GranteePrincipal", *in.GranteePrincipal)
+	u.keys.AddIfSet("kms:RetiringPrincipal", query.Val(in.RetiringPrincipal))
+	return u
 }
 
-func (s *server) createGrant(ctx context.Context, tx store.Tx, in *grantInput) (*grantOutput, error) {
-	u := in.use(caller(ctx))
-	if err := checkContext(u.context); err != nil {
-		return nil, err
+func checkGrant(in *wire.CreateGrantInput) error {
+	if c := query.Val(in.Constraints); len(c.EncryptionContextEquals) > 0 && len(c.EncryptionContextSubset) > 0 {
+		return invalid("A grant can have only one kind of encryption context constraint.")
 	}
-	k, err := s.key(ctx, tx.Rx, in.KeyId, u)
+	for _, operation := range in.Operations {
+		if !slices.Contains(grantable, operation) {
+			return invalid("The operation %s is not valid for this key.", operation)
+		}
+	}
+	return nil
+}
+
+func (s *server) createGrant(
+	ctx context.Context, tx store.Tx, in *wire.CreateGrantInput,
+) (*wire.CreateGrantOutput, error) {
+	u := grantUse(in, service.Account(ctx))
+	k, err := s.key(ctx, tx.Rx, *in.KeyId, u)
 	if err != nil {
 		return nil, err
 	}
 	g := u.grant
-	if err := cmp.Or(in.check(g), k.CheckEnabled()); err != nil {
+	if err := cmp.Or(checkGrant(in), k.CheckEnabled()); err != nil {
 		return nil, err
 	}
-	g.Grantee, err = s.principal(ctx, tx.Rx, in.GranteePrincipal)
-	if err == nil && in.RetiringPrincipal != "" {
-		g.Retiring, err = s.principal(ctx, tx.Rx, in.RetiringPrincipal)
+	g.Grantee, err = s.principal(ctx, tx.Rx, *in.GranteePrincipal)
+	if err == nil && in.RetiringPrincipal != nil {
+		g.Retiring, err = s.principal(ctx, tx.Rx, *in.RetiringPrincipal)
 	}
 	if err != nil {
 		return nil, err
 	}
 	id, err := k.AddGrant(ctx, tx, *g)
 	query.FromContext(ctx).Note("GrantId", id)
-	return &grantOutput{id, grantToken(k.ARN, id)}, cmp.Or(err, dryRun(in.DryRun))
+	return &wire.CreateGrantOutput{GrantId: &id, GrantToken: new(grantToken(k.ARN, id))},
+		finish(err, in.GrantTokens, in.DryRun)
 }
-
-type (
-	revokeInput struct {
-		keyInput
-		GrantId string
-		DryRun  bool
-	}
-	retireInput struct {
-		revokeInput
-		GrantToken string
-	}
-)
 
 func grantNotFound(id string) error {
 	if !grantIDForm.MatchString(id) {
@@ -172,31 +137,35 @@ func grantNotFound(id string) error {
 	return cloud.Faultf("NotFoundException", "Grant ID %s not found", id)
 }
 
-func (s *server) revokeGrant(ctx context.Context, tx store.Tx, in *revokeInput) (*empty, error) {
-	query.FromContext(ctx).Note("GrantId", in.GrantId)
-	k, err := s.requestedKey(ctx, tx.Rx, in)
+func (s *server) revokeGrant(
+	ctx context.Context, tx store.Tx, in *wire.RevokeGrantInput,
+) (*wire.RevokeGrantOutput, error) {
+	k, err := s.requestedKey(ctx, tx.Rx, *in.KeyId, nil)
 	if err != nil {
 		return nil, err
 	}
-	g, _, err := kms.FindGrant(ctx, tx, in.GrantId)
+	g, _, err := kms.FindGrant(ctx, tx, *in.GrantId)
 	if g.KeyID != k.ID {
-		return nil, cmp.Or(err, grantNotFound(in.GrantId))
+		return nil, cmp.Or(err, grantNotFound(*in.GrantId))
 	}
-	return &empty{}, cmp.Or(g.Delete(ctx, tx), dryRun(in.DryRun))
+	return nil, finish(g.Delete(ctx, tx), nil, in.DryRun)
 }
 
 // retireGrant is authorized by the grant itself. As on AWS, the key policy has no say.
-func (s *server) retireGrant(ctx context.Context, tx store.Tx, in *retireInput) (_ *empty, err error) {
-	name, id := in.KeyId, in.GrantId
-	if in.GrantToken != "" {
+func (s *server) retireGrant(
+	ctx context.Context, tx store.Tx, in *wire.RetireGrantInput,
+) (*wire.RetireGrantOutput, error) {
+	name, id := query.Val(in.KeyId), query.Val(in.GrantId)
+	if in.GrantToken != nil {
 		if name != "" || id != "" {
-			return nil, cloud.Faultf("ValidationException", "Specify either a grant token, or a key ID and a grant ID.")
+			return nil, invalid("Specify either a grant token, or a key ID and a grant ID.")
 		}
-		if name, id, err = parseToken(in.GrantToken); err != nil {
+		var err error
+		if name, id, err = parseToken(*in.GrantToken); err != nil {
 			return nil, err
 		}
 	}
-	n, u := s.parseName(caller(ctx), name), use{action: "RetireGrant"}
+	n, u := s.parseName(service.Account(ctx), name), use{action: "RetireGrant"}
 	noteKey(ctx, u, n.arn)
 	query.FromContext(ctx).Note("GrantId", id)
 	k, _, keyErr := s.find(ctx, tx.Rx, n)
@@ -204,17 +173,12 @@ func (s *server) retireGrant(ctx context.Context, tx store.Tx, in *retireInput) 
 	if !ok || g.KeyID != k.ID || n.alias != "" {
 		return nil, cmp.Or(keyErr, err, s.checkMissing(ctx, n, u), grantNotFound(id))
 	}
-	if u.context = g.Constraint.Pairs; g.Constraint.Exact {
-		u.keys.Add("kms:GrantConstraintType", "EncryptionContextEquals")
-	} else if len(u.context) > 0 {
-		u.keys.Add("kms:GrantConstraintType", "EncryptionContextSubset")
-	}
-	p, err := s.permissionOn(ctx, tx.Rx, &k, u)
+	p, err := s.permissionOn(ctx, tx.Rx, &k, constrainedUse(u.action, g.Constraint))
 	p.Policy, p.Grant = nil, mayRetire(authz.From(ctx), &g)
 	if err = cmp.Or(err, authz.Check(ctx, p)); err != nil {
 		return nil, err
 	}
-	return &empty{}, cmp.Or(g.Delete(ctx, tx), dryRun(in.DryRun))
+	return nil, finish(g.Delete(ctx, tx), nil, in.DryRun)
 }
 
 // mayRetire says how g names the caller among those who may retire it.

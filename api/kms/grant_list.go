@@ -5,44 +5,32 @@ import (
 	"context"
 	"strings"
 
+	"eucad/api/kms/wire"
 	"eucad/api/policy"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/kms"
 )
 
-type (
-	grantEntry struct {
-		KeyId, GrantId, Name, GranteePrincipal, IssuingAccount string
-		RetiringPrincipal                                      string `json:",omitempty"`
-		CreationDate                                           float64
-		Operations                                             []string
-		Constraints                                            *constraints `json:",omitempty"`
-	}
-	grantsOutput struct {
-		Grants []grantEntry
-		pageOutput
-	}
-)
-
 func (s *server) pageOfGrants(
-	ctx context.Context, rx store.Rx, in *pageInput, fetch func(after string, limit int) ([]kms.Grant, error),
-) (*grantsOutput, error) {
-	grants, next, err := page(ctx, in, func(g kms.Grant) string { return g.ID }, fetch)
-	out := &grantsOutput{[]grantEntry{}, next}
+	ctx context.Context, rx store.Rx, fetch func(after string, limit int) ([]kms.Grant, error),
+) ([]wire.GrantListEntry, error) {
+	grants, err := service.Page(ctx, func(g *kms.Grant) string { return g.ID }, fetch)
+	out := []wire.GrantListEntry{}
 	for _, g := range grants {
 		if err := cmp.Or(s.refreshName(ctx, rx, &g.Grantee), s.refreshName(ctx, rx, &g.Retiring)); err != nil {
 			return nil, err
 		}
-		e := grantEntry{KeyId: kms.ARN(s.region, g.AccountID, "key/"+g.KeyID), GrantId: g.ID, Name: g.Name,
-			GranteePrincipal: g.Grantee.Name, RetiringPrincipal: g.Retiring.Name,
-			IssuingAccount: cloud.RootARN(g.IssuingAccount), CreationDate: epoch(g.Created), Operations: g.Operations}
+		e := wire.GrantListEntry{KeyId: new(kms.ARN(s.region, g.AccountID, "key/"+g.KeyID)), GrantId: &g.ID,
+			Name: &g.Name, GranteePrincipal: &g.Grantee.Name, RetiringPrincipal: service.Optional(g.Retiring.Name),
+			IssuingAccount: new(cloud.RootARN(g.IssuingAccount)), CreationDate: &g.Created, Operations: g.Operations}
 		if c := g.Constraint; c.Exact {
-			e.Constraints = &constraints{EncryptionContextEquals: c.Pairs}
+			e.Constraints = &wire.GrantConstraints{EncryptionContextEquals: c.Pairs}
 		} else if len(c.Pairs) > 0 {
-			e.Constraints = &constraints{EncryptionContextSubset: c.Pairs}
+			e.Constraints = &wire.GrantConstraints{EncryptionContextSubset: c.Pairs}
 		}
-		out.Grants = append(out.Grants, e)
+		out = append(out, e)
 	}
 	return out, err
 }
@@ -57,49 +45,42 @@ func (s *server) refreshName(ctx context.Context, rx store.Rx, p *kms.Principal)
 	return err
 }
 
-type grantsInput struct {
-	keyPageInput
-	GrantId, GranteePrincipal, GranteeServicePrincipal string
-}
-
-func (s *server) listGrants(ctx context.Context, rx store.Rx, k *kms.Key, in *grantsInput) (*grantsOutput, error) {
-	return s.pageOfGrants(ctx, rx, &in.pageInput, func(after string, limit int) (_ []kms.Grant, err error) {
+func (s *server) listGrants(
+	ctx context.Context, rx store.Rx, k *kms.Key, in *wire.ListGrantsInput,
+) (*wire.ListGrantsOutput, error) {
+	grants, err := s.pageOfGrants(ctx, rx, func(after string, limit int) (_ []kms.Grant, err error) {
 		var grantee kms.Principal
-		if in.GranteePrincipal != "" {
-			grantee, err = s.principal(ctx, rx, in.GranteePrincipal)
+		if in.GranteePrincipal != nil {
+			grantee, err = s.principal(ctx, rx, *in.GranteePrincipal)
 		}
 		switch {
-		case err != nil || in.GranteeServicePrincipal != "": // no grant has one
+		case err != nil || in.GranteeServicePrincipal != nil: // no grant has one
 			return nil, err
-		case in.GrantId == "":
+		case in.GrantId == nil:
 			return k.Grants(ctx, rx, grantee.ID, after, limit)
 		}
-		g, _, err := kms.FindGrant(ctx, rx, in.GrantId)
+		g, _, err := kms.FindGrant(ctx, rx, *in.GrantId)
 		if g.KeyID != k.ID || g.ID <= after || grantee.ID != "" && g.Grantee.ID != grantee.ID {
 			return nil, err
 		}
 		return []kms.Grant{g}, nil
 	})
+	return &wire.ListGrantsOutput{Grants: grants}, err
 }
 
-type retirableInput struct {
-	pageInput
-	RetiringPrincipal, RetiringServicePrincipal string
-}
-
-func (s *server) listRetirableGrants(ctx context.Context, rx store.Rx, in *retirableInput) (*grantsOutput, error) {
-	if in.RetiringServicePrincipal != "" {
-		return nil, unsupported("grants to service principals")
-	}
-	part := strings.SplitN(in.RetiringPrincipal, ":", 6)
-	if in.RetiringPrincipal != caller(ctx) && (len(part) < 6 || part[4] != caller(ctx)) {
+func (s *server) listRetirableGrants(
+	ctx context.Context, rx store.Rx, in *wire.ListRetirableGrantsInput,
+) (*wire.ListRetirableGrantsOutput, error) {
+	part := strings.SplitN(*in.RetiringPrincipal, ":", 6)
+	if *in.RetiringPrincipal != service.Account(ctx) && (len(part) < 6 || part[4] != service.Account(ctx)) {
 		return nil, cloud.Faultf("InvalidArnException", "The retiring principal must be in the caller's account.")
 	}
-	retiring, err := s.principal(ctx, rx, in.RetiringPrincipal)
+	retiring, err := s.principal(ctx, rx, *in.RetiringPrincipal)
 	if err != nil {
 		return nil, err
 	}
-	return s.pageOfGrants(ctx, rx, &in.pageInput, func(after string, limit int) ([]kms.Grant, error) {
+	grants, err := s.pageOfGrants(ctx, rx, func(after string, limit int) ([]kms.Grant, error) {
 		return kms.RetirableGrants(ctx, rx, retiring.ID, after, limit)
 	})
+	return &wire.ListRetirableGrantsOutput{Grants: grants}, err
 }

@@ -4,71 +4,44 @@ import (
 	"cmp"
 	"context"
 	"strings"
-	"unicode/utf8"
 
 	"eucad/api/authz"
+	"eucad/api/kms/wire"
+	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/kms"
 )
 
-type keyMetadata struct {
-	AWSAccountId, KeyId, Arn, Description string
-	CreationDate                          float64
-	DeletionDate                          float64 `json:",omitempty"`
-	Enabled, MultiRegion                  bool
-	KeyState                              kms.State
-	KeyManager, KeyUsage, Origin          string
-	KeySpec, CustomerMasterKeySpec        string
-	EncryptionAlgorithms                  []string
-}
-
-type keyOutput struct{ KeyMetadata keyMetadata }
-
-func describe(k *kms.Key) *keyOutput {
-	m := keyMetadata{AWSAccountId: k.AccountID, KeyId: k.ID, Arn: k.ARN, Description: k.Description,
-		CreationDate: epoch(k.Created), DeletionDate: epoch(k.Deletion), Enabled: k.State == kms.Enabled,
-		KeyState: k.State, KeyManager: "CUSTOMER", KeyUsage: keyUsage, Origin: keyOrigin, KeySpec: symmetric,
-		CustomerMasterKeySpec: symmetric, EncryptionAlgorithms: []string{symmetric}}
+func describe(k *kms.Key) *wire.KeyMetadata {
+	m := &wire.KeyMetadata{AWSAccountId: &k.AccountID, KeyId: &k.ID, Arn: &k.ARN, Description: &k.Description,
+		CreationDate: &k.Created, DeletionDate: service.Optional(k.Deletion), Enabled: new(k.State == kms.Enabled),
+		KeyState: new(string(k.State)), KeyManager: new("CUSTOMER"), Origin: new(keyOrigin), MultiRegion: new(false),
+		KeyUsage: new(keyUsage), KeySpec: new(symmetric), CustomerMasterKeySpec: new(symmetric),
+		EncryptionAlgorithms: []string{symmetric}}
 	if k.Managed() {
-		m.KeyManager = "AWS"
+		*m.KeyManager = "AWS"
 	}
-	return &keyOutput{m}
+	return m
 }
 
-type createKeyInput struct {
-	Description                    string
-	Policy                         *string
-	BypassPolicyLockoutSafetyCheck bool
-	Tags                           []tag
-
-	KeySpec, CustomerMasterKeySpec, KeyUsage, Origin string
-	CustomKeyStoreId, XksKeyId                       string
-	MultiRegion                                      bool
-}
-
-func (in *createKeyInput) check() error {
+func checkKind(in *wire.CreateKeyInput) error {
 	switch {
-	case cmp.Or(in.KeySpec, symmetric) != symmetric, cmp.Or(in.CustomerMasterKeySpec, symmetric) != symmetric,
-		cmp.Or(in.KeyUsage, keyUsage) != keyUsage:
+	case cmp.Or(query.Val(in.KeySpec), symmetric) != symmetric, cmp.Or(query.Val(in.KeyUsage), keyUsage) != keyUsage,
+		cmp.Or(query.Val(in.CustomerMasterKeySpec), symmetric) != symmetric:
 		return unsupported("asymmetric keys or HMAC keys")
-	case cmp.Or(in.Origin, keyOrigin) != keyOrigin, in.CustomKeyStoreId != "", in.XksKeyId != "":
+	case cmp.Or(query.Val(in.Origin), keyOrigin) != keyOrigin:
 		return unsupported("imported key material or custom key stores")
-	case in.MultiRegion:
-		return unsupported("multi-Region keys")
 	}
-	return checkDescription(in.Description)
+	return nil
 }
 
-func checkDescription(text string) error {
-	return checkLength("description", utf8.RuneCountInString(text), 0, 8192)
-}
-
-// authorize asks only the caller's own policies, because the key has none yet.
-func (in *createKeyInput) authorize(ctx context.Context, k *kms.Key) error {
-	keys := append(bypassKey(in.BypassPolicyLockoutSafetyCheck), requestTags(in.Tags)...)
-	for _, t := range in.Tags {
-		keys.Add("aws:ResourceTag/"+t.TagKey, t.TagValue)
+// authorizeCreation asks only the caller's own policies, because the key has none yet.
+func authorizeCreation(ctx context.Context, in *wire.CreateKeyInput, k *kms.Key) error {
+	keys := append(bypassKey(query.Val(in.BypassPolicyLockoutSafetyCheck)), tags.From(in.Tags).Keys()...)
+	for key, value := range k.Tags {
+		keys.Add("aws:ResourceTag/"+key, value)
 	}
 	p := use{action: "CreateKey", keys: keys}.permission(ctx, "*", k.AccountID)
 	p.Kind = ""
@@ -79,52 +52,48 @@ func (in *createKeyInput) authorize(ctx context.Context, k *kms.Key) error {
 	return authz.Check(ctx, p)
 }
 
-func (s *server) createKey(ctx context.Context, tx store.Tx, in *createKeyInput) (*keyOutput, error) {
-	if err := checkTagCount(len(in.Tags)); err != nil {
-		return nil, err
-	}
-	k := kms.NewKey(tx.Rx, s.region, caller(ctx))
-	if err := cmp.Or(in.authorize(ctx, &k), in.check(), addTags(&k, in.Tags)); err != nil {
-		return nil, err
-	}
-	k.Description = in.Description
+func (s *server) createKey(ctx context.Context, tx store.Tx, in *wire.CreateKeyInput) (*wire.CreateKeyOutput, error) {
+	k := kms.NewKey(tx.Rx, s.region, service.Account(ctx))
+	k.Description = query.Val(in.Description)
 	k.ResetPolicy()
-	if in.Policy != nil {
-		if err := s.setPolicy(ctx, tx.Rx, &k, *in.Policy, in.BypassPolicyLockoutSafetyCheck); err != nil {
-			return nil, err
-		}
+	err := cmp.Or(tagRules.Add(ctx, &k.Tags, tags.From(in.Tags)), authorizeCreation(ctx, in, &k), checkKind(in))
+	if err == nil && in.Policy != nil {
+		err = s.setPolicy(ctx, tx.Rx, &k, *in.Policy, query.Val(in.BypassPolicyLockoutSafetyCheck))
 	}
-	return describe(&k), k.Create(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	return &wire.CreateKeyOutput{KeyMetadata: describe(&k)}, k.Create(ctx, tx)
 }
 
-// setState serves EnableKey and DisableKey.
-func setState(state kms.State) func(context.Context, store.Rx, *kms.Key, *keyInput) (*empty, error) {
-	return func(_ context.Context, _ store.Rx, k *kms.Key, _ *keyInput) (*empty, error) {
-		if err := k.CheckNotPending(); err != nil {
-			return nil, err
-		}
+func enableKey(_ context.Context, _ store.Rx, k *kms.Key, _ *wire.EnableKeyInput) (*wire.EnableKeyOutput, error) {
+	return nil, setState(k, kms.Enabled)
+}
+
+func disableKey(_ context.Context, _ store.Rx, k *kms.Key, _ *wire.DisableKeyInput) (*wire.DisableKeyOutput, error) {
+	return nil, setState(k, kms.Disabled)
+}
+
+func setState(k *kms.Key, state kms.State) error {
+	err := k.CheckNotPending()
+	if err == nil {
 		k.State = state
-		return &empty{}, nil
 	}
-}
-
-type describeInput struct {
-	keyInput
-	GrantTokens []string
+	return err
 }
 
 // describeKey creates an AWS managed key when it is first asked for by its alias, as AWS does.
-func (s *server) describeKey(ctx context.Context, in *describeInput) (out *keyOutput, err error) {
+func (s *server) describeKey(ctx context.Context, in *wire.DescribeKeyInput) (out *wire.DescribeKeyOutput, err error) {
 	read := func(rx store.Rx) error {
-		k, err := s.requestedKey(ctx, rx, in)
+		k, err := s.requestedKey(ctx, rx, *in.KeyId, nil)
 		if err == nil {
-			out, err = describe(k), checkTokens(in.GrantTokens)
+			out, err = &wire.DescribeKeyOutput{KeyMetadata: describe(k)}, checkTokens(in.GrantTokens)
 		}
 		return err
 	}
-	n := s.parseName(caller(ctx), in.KeyId)
+	n := s.parseName(service.Account(ctx), *in.KeyId)
 	owner := strings.TrimPrefix(n.alias, kms.ManagedPrefix)
-	create := managedVia[owner] != "" && n.account == caller(ctx) && n.region == s.region
+	create := managedVia[owner] != "" && n.account == service.Account(ctx) && n.region == s.region
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		if create {
 			_, exists, err := s.find(ctx, rx, n)
@@ -146,35 +115,19 @@ func (s *server) describeKey(ctx context.Context, in *describeInput) (out *keyOu
 	return out, err
 }
 
-type (
-	keyEntry   struct{ KeyId, KeyArn string }
-	keysOutput struct {
-		Keys []keyEntry
-		pageOutput
-	}
-)
-
-func (*server) listKeys(ctx context.Context, rx store.Rx, in *pageInput) (*keysOutput, error) {
-	keys, next, err := page(ctx, in, func(k kms.Key) string { return k.ID },
+func (s *server) listKeys(ctx context.Context, rx store.Rx, _ *wire.ListKeysInput) (*wire.ListKeysOutput, error) {
+	keys, err := service.Page(ctx, func(k *kms.Key) string { return k.ID },
 		func(after string, limit int) ([]kms.Key, error) {
-			return kms.ListKeys(ctx, rx, caller(ctx), after, limit)
+			return kms.ListKeys(ctx, rx, service.Account(ctx), after, limit)
 		})
-	out := &keysOutput{[]keyEntry{}, next}
-	for _, k := range keys {
-		out.Keys = append(out.Keys, keyEntry{k.ID, k.ARN})
-	}
-	return out, err
+	return &wire.ListKeysOutput{Keys: service.Convert(keys, func(k *kms.Key) wire.KeyListEntry {
+		return wire.KeyListEntry{KeyId: &k.ID, KeyArn: &k.ARN}
+	})}, err
 }
 
-type descriptionInput struct {
-	keyInput
-	Description *string
-}
-
-func updateKeyDescription(_ context.Context, _ store.Rx, k *kms.Key, in *descriptionInput) (*empty, error) {
-	if in.Description == nil {
-		return nil, violation("description", "not be null")
-	}
+func updateKeyDescription(
+	_ context.Context, _ store.Rx, k *kms.Key, in *wire.UpdateKeyDescriptionInput,
+) (*wire.UpdateKeyDescriptionOutput, error) {
 	k.Description = *in.Description
-	return &empty{}, cmp.Or(checkDescription(k.Description), k.CheckNotPending())
+	return nil, k.CheckNotPending()
 }

@@ -4,14 +4,12 @@
 package kms
 
 import (
-	"context"
+	"strings"
 	"time"
 
 	"eucad/api/authz"
 	"eucad/api/kms/wire"
-	"eucad/api/query"
 	"eucad/api/service"
-	"eucad/store/kms"
 )
 
 type server struct {
@@ -23,40 +21,40 @@ type server struct {
 func New(d service.Deps) service.Service {
 	s := &server{d, newAccess(d.Site.Region)}
 	operations := service.Table[*server]{
-		"CancelKeyDeletion":               changeKey(s, cancelKeyDeletion),
+		"CancelKeyDeletion":               changeKey(cancelKeyDeletion),
 		"CreateAlias":                     service.Write((*server).createAlias),
 		"CreateGrant":                     service.Write((*server).createGrant),
 		"CreateKey":                       service.Write((*server).createKey),
 		"Decrypt":                         service.Read((*server).decrypt),
 		"DeleteAlias":                     service.Write((*server).deleteAlias),
 		"DescribeKey":                     service.Handle((*server).describeKey),
-		"DisableKey":                      changeKey(s, setState(kms.Disabled)),
-		"DisableKeyRotation":              changeKey(s, disableKeyRotation),
-		"EnableKey":                       changeKey(s, setState(kms.Enabled)),
-		"EnableKeyRotation":               changeKey(s, enableKeyRotation),
+		"DisableKey":                      changeKey(disableKey),
+		"DisableKeyRotation":              changeKey(disableKeyRotation),
+		"EnableKey":                       changeKey(enableKey),
+		"EnableKeyRotation":               changeKey(enableKeyRotation),
 		"Encrypt":                         service.Read((*server).encrypt),
 		"GenerateDataKey":                 service.Read((*server).generateDataKey),
 		"GenerateDataKeyWithoutPlaintext": service.Read((*server).generateDataKeyWithoutPlaintext),
 		"GenerateRandom":                  service.Handle((*server).generateRandom),
-		"GetKeyPolicy":                    readKey(s, s.getKeyPolicy),
-		"GetKeyRotationStatus":            readKey(s, getKeyRotationStatus),
+		"GetKeyPolicy":                    readKey(s.getKeyPolicy),
+		"GetKeyRotationStatus":            readKey(getKeyRotationStatus),
 		"ListAliases":                     service.Read((*server).listAliases),
-		"ListGrants":                      readKey(s, s.listGrants),
-		"ListKeyPolicies":                 readKey(s, listKeyPolicies),
-		"ListKeyRotations":                readKey(s, listKeyRotations),
+		"ListGrants":                      readKey(s.listGrants),
+		"ListKeyPolicies":                 readKey(listKeyPolicies),
+		"ListKeyRotations":                readKey(listKeyRotations),
 		"ListKeys":                        service.Read((*server).listKeys),
-		"ListResourceTags":                readKey(s, listResourceTags),
+		"ListResourceTags":                readKey(listResourceTags),
 		"ListRetirableGrants":             service.Read((*server).listRetirableGrants),
-		"PutKeyPolicy":                    changeKey(s, s.putKeyPolicy),
+		"PutKeyPolicy":                    changeKey(s.putKeyPolicy),
 		"ReEncrypt":                       service.Read((*server).reEncrypt),
 		"RetireGrant":                     service.Write((*server).retireGrant),
 		"RevokeGrant":                     service.Write((*server).revokeGrant),
-		"RotateKeyOnDemand":               changeKey(s, rotateKeyOnDemand),
-		"ScheduleKeyDeletion":             changeKey(s, scheduleKeyDeletion),
-		"TagResource":                     changeKey(s, tagResource),
-		"UntagResource":                   changeKey(s, untagResource),
+		"RotateKeyOnDemand":               changeKey(rotateKeyOnDemand),
+		"ScheduleKeyDeletion":             changeKey(scheduleKeyDeletion),
+		"TagResource":                     changeKey(tagResource),
+		"UntagResource":                   changeKey(untagResource),
 		"UpdateAlias":                     service.Write((*server).updateAlias),
-		"UpdateKeyDescription":            changeKey(s, updateKeyDescription),
+		"UpdateKeyDescription":            changeKey(updateKeyDescription),
 	}
 	permissions := authz.Declarations{}
 	for name := range operations {
@@ -67,8 +65,9 @@ func New(d service.Deps) service.Service {
 	}
 	return service.Service{
 		Title: "Key Management Service", Model: wire.Model, Permissions: permissions, ResourcePolicies: true,
-		Actions: service.Bind(s, operations),
-		Loops:   []service.Loop{{Name: "KMS keys", Every: time.Minute, Do: s.advance}},
+		Actions: service.Bind(s, operations), Options: options(),
+		Codes: service.Codes{Unsupported: "UnsupportedOperationException", PageToken: "InvalidMarkerException"},
+		Loops: []service.Loop{{Name: "KMS keys", Every: time.Minute, Do: s.advance}},
 	}
 }
 
@@ -76,15 +75,18 @@ func New(d service.Deps) service.Service {
 // alias could be moved to another key between the decision and the action.
 var inTransaction authz.Declaration = authz.Public
 
-// empty is the answer of an operation that returns nothing.
-type empty struct{}
-
-func caller(ctx context.Context) string { return query.FromContext(ctx).Account }
-
-// epoch returns a time as the JSON protocol has it, or 0 for the zero time.
-func epoch(t time.Time) float64 {
-	if t.IsZero() {
-		return 0
+// options returns AWS's request rates, where they exceed the usual ones.
+func options() map[string]service.Options {
+	all := map[string]service.Options{}
+	for rate, actions := range map[float64]string{
+		10_000: "Decrypt Encrypt GenerateDataKey GenerateDataKeyWithoutPlaintext GenerateRandom ReEncrypt",
+		2000:   "DescribeKey ListResourceTags",
+		1000:   "GetKeyPolicy GetKeyRotationStatus",
+		500:    "ListAliases ListKeys",
+	} {
+		for _, action := range strings.Fields(actions) {
+			all[action] = service.Options{Rate: rate}
+		}
 	}
-	return float64(t.UnixMilli()) / 1000
+	return all
 }

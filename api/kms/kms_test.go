@@ -48,8 +48,7 @@ func TestEncryption(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	s := newSite(t)
-	key, plain := s.newKey(), with{"Plaintext": hello}
-	const invalid, unsupported = "ValidationException", "UnsupportedOperationException"
+	key := s.newKey()
 	for _, tt := range []struct {
 		action string
 		in     with
@@ -59,7 +58,7 @@ func TestRefusals(t *testing.T) {
 		{"CreateKey", with{"KeyUsage": "GENERATE_VERIFY_MAC"}, unsupported},
 		{"CreateKey", with{"Origin": "EXTERNAL"}, unsupported},
 		{"CreateKey", with{"MultiRegion": true}, unsupported},
-		{"CreateKey", with{"Tags": []with{{"TagKey": "aws:x"}}}, "TagException"},
+		{"CreateKey", with{"Tags": []with{{"TagKey": "aws:x", "TagValue": ""}}}, "TagException"},
 		{"Sign", nil, "UnknownOperationException"},
 		{"Encrypt", with{"KeyId": ""}, invalid},
 		{"Encrypt", with{"KeyId": "alias/none"}, "NotFoundException"},
@@ -71,7 +70,7 @@ func TestRefusals(t *testing.T) {
 		{"Encrypt", with{"GrantTokens": []string{"x"}}, "InvalidGrantTokenException"},
 		{"Encrypt", with{"DryRun": true}, "DryRunOperationException"},
 		{"Decrypt", with{"CiphertextBlob": hello}, "InvalidCiphertextException"},
-		{"GenerateDataKey", nil, invalid},
+		{"GenerateDataKey", with{"NumberOfBytes": nil}, invalid},
 		{"GenerateDataKey", with{"KeySpec": "AES_256", "Recipient": with{}}, unsupported},
 		{"GenerateRandom", with{"NumberOfBytes": 1025}, invalid},
 		{"DisableKey", with{"KeyId": "alias/any"}, "InvalidArnException"},
@@ -89,7 +88,8 @@ func TestRefusals(t *testing.T) {
 		{"RevokeGrant", with{"GrantId": "x"}, "InvalidGrantIdException"},
 		{"ListRetirableGrants", with{"RetiringPrincipal": s.Other.Account}, "InvalidArnException"},
 	} {
-		if r := call(s.Root, tt.action, key, plain, tt.in); r.Code() != tt.want || r.Status != http.StatusBadRequest {
+		r := call(s.Root, tt.action, s.sample(tt.action, key), tt.in)
+		if r.Code() != tt.want || r.Status != http.StatusBadRequest {
 			t.Errorf("%s %.100v = %d %s, want %s", tt.action, tt.in, r.Status, r.Body, tt.want)
 		}
 	}
@@ -103,21 +103,25 @@ func TestDescriptionAndTags(t *testing.T) {
 	key := s.newKey(with{"Tags": []with{{"TagKey": "a", "TagValue": "1"}, {"TagKey": "b", "TagValue": "2"}}})
 	call(s.Root, "UpdateKeyDescription", key, with{"Description": "new"}).OK()
 	call(s.Root, "DescribeKey", key).OK(`"Description":"new"`, `"KeyManager":"CUSTOMER"`, `"Enabled":true`)
-	call(s.Root, "TagResource", key, with{"Tags": []with{{"TagKey": "b", "TagValue": "3"}, {"TagKey": "c"}}}).OK()
+	call(s.Root, "TagResource", key,
+		with{"Tags": []with{{"TagKey": "b", "TagValue": "3"}, {"TagKey": "c", "TagValue": ""}}}).OK()
 	call(s.Root, "UntagResource", key, with{"TagKeys": []string{"a"}}).OK()
 	if got := s.list("ListResourceTags", "TagValue", key); !slices.Equal(got, []string{"3", ""}) {
 		t.Errorf("values = %q", got)
 	}
 	var many []with
 	for i := range 49 {
-		many = append(many, with{"TagKey": fmt.Sprint(i)})
+		many = append(many, with{"TagKey": fmt.Sprint(i), "TagValue": ""})
 	}
 	name, value := strings.Repeat("é", 128), strings.Repeat("é", 256)
 	call(s.Root, "TagResource", key, with{"Tags": []with{{"TagKey": name, "TagValue": value}}}).OK()
-	for _, bad := range [][2]string{{"", ""}, {"*", ""}, {"a", "*"}, {name + "e", ""}, {"a", value + "e"}} {
-		call(s.Root, "TagResource", key, with{"Tags": []with{{"TagKey": bad[0], "TagValue": bad[1]}}}).Fails("TagException")
+	for bad, want := range map[[2]string]string{{"*", ""}: "TagException", {"a", "*"}: "TagException",
+		{"", ""}: invalid, {name + "e", ""}: invalid, {"a", value + "e"}: invalid} {
+		tagged := with{"Tags": []with{{"TagKey": bad[0], "TagValue": bad[1]}}}
+		call(s.Root, "TagResource", key, tagged).Fails(want)
+		call(s.Root, "CreateKey", tagged).Fails(want)
 	}
-	call(s.Root, "TagResource", key, with{"Tags": many}).Fails("LimitExceededException")
+	call(s.Root, "TagResource", key, with{"Tags": many}).Fails("TagException", "at most 50")
 }
 
 func TestRotation(t *testing.T) {
@@ -125,7 +129,7 @@ func TestRotation(t *testing.T) {
 	key := s.newKey()
 	blobs := []with{encrypt(s.Root, key)}
 	call(s.Root, "EnableKeyRotation", key, with{"RotationPeriodInDays": 90}).OK()
-	call(s.Root, "GetKeyRotationStatus", key).OK(`"KeyRotationEnabled":true,"RotationPeriodInDays":90`)
+	call(s.Root, "GetKeyRotationStatus", key).OK(`"KeyRotationEnabled":true`, `"RotationPeriodInDays":90`)
 	s.pass(89)
 	call(s.Root, "ListKeyRotations", key).OK(`"Rotations":[]`)
 	s.pass(1)
@@ -163,7 +167,7 @@ func TestDeletion(t *testing.T) {
 
 	call(s.Root, "ScheduleKeyDeletion", key, week).OK(`"KeyState":"PendingDeletion"`)
 	for _, action := range []string{"Decrypt", "EnableKey", "ScheduleKeyDeletion"} {
-		call(s.Root, action, key, blob).Fails("KMSInvalidStateException", "is pending deletion")
+		call(s.Root, action, s.sample(action, key, blob)).Fails("KMSInvalidStateException", "is pending deletion")
 	}
 	s.pass(6)
 	call(s.Root, "CancelKeyDeletion", key).OK()
@@ -224,7 +228,7 @@ func TestManagedKeys(t *testing.T) {
 	call(s.Root, "GetKeyPolicy", key).OK("ec2.test-1.amazonaws.com")
 	for _, action := range []string{"Encrypt", "DisableKey", "PutKeyPolicy", "ScheduleKeyDeletion", "TagResource",
 		"CreateGrant", "DisableKeyRotation", "RotateKeyOnDemand", "UpdateKeyDescription"} {
-		call(s.Root, action, key).Fails(denied)
+		call(s.Root, action, s.sample(action, key)).Fails(denied)
 	}
 	s.pass(365)
 	call(s.Root, "ListKeyRotations", key).OK("AUTOMATIC")

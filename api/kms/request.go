@@ -2,39 +2,49 @@ package kms
 
 import (
 	"context"
+	"reflect"
+	"strconv"
 
 	"eucad/api/authz"
+	"eucad/api/kms/wire"
 	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/kms"
 )
 
-// keyInput is the part of a request that names its key.
-type keyInput struct{ KeyId string }
-
-func (in keyInput) keyName() string { return in.KeyId }
-
-// A keyRequest is the input of an action on one key.
-type keyRequest interface{ keyName() string }
-
-// A conditioned request has condition keys of its own. It returns an error if it would have too many.
-type conditioned interface{ conditionKeys() (authz.Keys, error) }
-
-// requestedKey returns the key of the current call if the caller may perform the call's action on it.
-func (s *server) requestedKey(ctx context.Context, rx store.Rx, in keyRequest) (_ *kms.Key, err error) {
-	u := use{action: query.FromContext(ctx).Action}
-	if c, ok := in.(conditioned); ok {
-		if u.keys, err = c.conditionKeys(); err != nil {
-			return nil, err
-		}
+// conditionKeys returns those that an action which administers a key takes from its input.
+func conditionKeys(in any) (keys authz.Keys) {
+	switch in := in.(type) {
+	case *wire.EnableKeyRotationInput:
+		keys.Add("kms:RotationPeriodInDays", strconv.Itoa(rotationDays(in)))
+	case *wire.PutKeyPolicyInput:
+		return bypassKey(query.Val(in.BypassPolicyLockoutSafetyCheck))
+	case *wire.ScheduleKeyDeletionInput:
+		keys.Add("kms:ScheduleKeyDeletionPendingWindowInDays", strconv.Itoa(pendingDays(in)))
+	case *wire.TagResourceInput:
+		return tags.From(in.Tags).Keys()
+	case *wire.UntagResourceInput:
+		return tags.RemovedKeys(in.TagKeys[:min(len(in.TagKeys), tags.Max+1)]) // the action refuses a longer list
 	}
-	return s.key(ctx, rx, in.keyName(), u)
+	return keys
+}
+
+// keyID returns the required member KeyId of an input.
+func keyID(in any) string { return reflect.ValueOf(in).Elem().FieldByName("KeyId").Elem().String() }
+
+// requestedKey returns a key if the caller may perform the current call's action on it.
+func (s *server) requestedKey(ctx context.Context, rx store.Rx, name string, keys authz.Keys) (*kms.Key, error) {
+	return s.key(ctx, rx, name, use{action: query.FromContext(ctx).Action, keys: keys})
 }
 
 // key is access.open for the current call, and names the key in the audit trail.
 func (s *server) key(ctx context.Context, rx store.Rx, name string, u use) (*kms.Key, error) {
-	k, err := s.open(ctx, rx, caller(ctx), name, u)
+	if err := checkContext(ctx, u.context); err != nil {
+		return nil, err
+	}
+	k, err := s.open(ctx, rx, service.Account(ctx), name, u)
 	if err == nil {
 		name = k.ARN
 	}
@@ -51,30 +61,25 @@ func noteKey(ctx context.Context, u use, name string) {
 }
 
 // readKey makes an operation that authorizes the caller and reads a key.
-func readKey[In keyRequest, Out any](
-	s *server, read func(context.Context, store.Rx, *kms.Key, *In) (*Out, error),
-) service.Action[*server] {
-	return service.Read(func(_ *server, ctx context.Context, rx store.Rx, in *In) (*Out, error) {
-		k, err := s.requestedKey(ctx, rx, *in)
+func readKey[In, Out any](read func(context.Context, store.Rx, *kms.Key, In) (Out, error)) service.Action[*server] {
+	return service.Read(func(s *server, ctx context.Context, rx store.Rx, in In) (out Out, err error) {
+		k, err := s.requestedKey(ctx, rx, keyID(in), conditionKeys(in))
 		if err != nil {
-			return nil, err
+			return out, err
 		}
 		return read(ctx, rx, k, in)
 	})
 }
 
 // changeKey makes an operation that authorizes the caller, changes a key and saves it.
-func changeKey[In keyRequest, Out any](
-	s *server, change func(context.Context, store.Rx, *kms.Key, *In) (*Out, error),
-) service.Action[*server] {
-	return service.Write(func(_ *server, ctx context.Context, tx store.Tx, in *In) (*Out, error) {
-		k, err := s.requestedKey(ctx, tx.Rx, *in)
+func changeKey[In, Out any](change func(context.Context, store.Rx, *kms.Key, In) (Out, error)) service.Action[*server] {
+	return service.Write(func(s *server, ctx context.Context, tx store.Tx, in In) (out Out, err error) {
+		k, err := s.requestedKey(ctx, tx.Rx, keyID(in), conditionKeys(in))
 		if err != nil {
-			return nil, err
+			return out, err
 		}
-		out, err := change(ctx, tx.Rx, k, in)
-		if err != nil {
-			return nil, err
+		if out, err = change(ctx, tx.Rx, k, in); err != nil {
+			return out, err
 		}
 		return out, k.Save(ctx, tx)
 	})

@@ -4,92 +4,72 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 
-	"eucad/api/authz"
+	"eucad/api/kms/wire"
+	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/cloud"
 	"eucad/store/kms"
 )
 
-type rotationInput struct {
-	keyInput
-	RotationPeriodInDays *int
+func rotationDays(in *wire.EnableKeyRotationInput) int {
+	return cmp.Or(int(query.Val(in.RotationPeriodInDays)), kms.DefaultRotationDays)
 }
 
-func (in rotationInput) days() int { return valueOr(in.RotationPeriodInDays, kms.DefaultRotationDays) }
-
-func (in rotationInput) conditionKeys() (authz.Keys, error) {
-	return authz.Keys{{Name: "kms:RotationPeriodInDays", Values: []string{strconv.Itoa(in.days())}}}, nil
+func enableKeyRotation(
+	_ context.Context, rx store.Rx, k *kms.Key, in *wire.EnableKeyRotationInput,
+) (*wire.EnableKeyRotationOutput, error) {
+	k.SetRotation(rotationDays(in), rx.Now())
+	return nil, k.CheckEnabled()
 }
 
-func enableKeyRotation(_ context.Context, rx store.Rx, k *kms.Key, in *rotationInput) (*empty, error) {
-	if err := cmp.Or(checkRange("rotationPeriodInDays", in.days(), 90, 2560), k.CheckEnabled()); err != nil {
-		return nil, err
-	}
-	k.SetRotation(in.days(), rx.Now())
-	return &empty{}, nil
-}
-
-func disableKeyRotation(_ context.Context, rx store.Rx, k *kms.Key, _ *keyInput) (*empty, error) {
+func disableKeyRotation(
+	_ context.Context, rx store.Rx, k *kms.Key, _ *wire.DisableKeyRotationInput,
+) (*wire.DisableKeyRotationOutput, error) {
 	k.SetRotation(0, rx.Now())
-	return &empty{}, k.CheckEnabled()
+	return nil, k.CheckEnabled()
 }
 
-type rotationStatus struct {
-	KeyId                string
-	KeyRotationEnabled   bool
-	RotationPeriodInDays int     `json:",omitempty"`
-	NextRotationDate     float64 `json:",omitempty"`
+func getKeyRotationStatus(
+	_ context.Context, _ store.Rx, k *kms.Key, _ *wire.GetKeyRotationStatusInput,
+) (*wire.GetKeyRotationStatusOutput, error) {
+	if k.State == kms.PendingDeletion || k.RotationDays == 0 {
+		return &wire.GetKeyRotationStatusOutput{KeyId: &k.ARN, KeyRotationEnabled: new(false)}, nil
+	}
+	return &wire.GetKeyRotationStatusOutput{KeyId: &k.ARN, KeyRotationEnabled: new(true),
+		RotationPeriodInDays: new(int64(k.RotationDays)), NextRotationDate: &k.NextRotation}, nil
 }
 
-func getKeyRotationStatus(_ context.Context, _ store.Rx, k *kms.Key, _ *keyInput) (*rotationStatus, error) {
-	if k.State == kms.PendingDeletion {
-		return &rotationStatus{KeyId: k.ARN}, nil
-	}
-	return &rotationStatus{k.ARN, k.RotationDays != 0, k.RotationDays, epoch(k.NextRotation)}, nil
+func rotateKeyOnDemand(
+	_ context.Context, rx store.Rx, k *kms.Key, _ *wire.RotateKeyOnDemandInput,
+) (*wire.RotateKeyOnDemandOutput, error) {
+	return &wire.RotateKeyOnDemandOutput{KeyId: &k.ARN}, cmp.Or(k.CheckEnabled(), k.RotateOnDemand(rx))
 }
 
-type keyIDOutput struct{ KeyId string }
-
-func rotateKeyOnDemand(_ context.Context, rx store.Rx, k *kms.Key, _ *keyInput) (*keyIDOutput, error) {
-	return &keyIDOutput{k.ARN}, cmp.Or(k.CheckEnabled(), k.RotateOnDemand(rx))
-}
-
-type (
-	rotationsInput struct {
-		keyPageInput
-		IncludeKeyMaterial string
-	}
-	rotation struct {
-		KeyId, KeyMaterialId, KeyMaterialState string
-		RotationDate                           float64 `json:",omitempty"`
-		RotationType                           string  `json:",omitempty"`
-		number                                 int
-	}
-	rotationsOutput struct {
-		Rotations []rotation
-		pageOutput
-	}
-)
-
-func listKeyRotations(ctx context.Context, _ store.Rx, k *kms.Key, in *rotationsInput) (*rotationsOutput, error) {
-	all := make([]rotation, len(k.Materials))
-	for i, m := range k.Materials {
-		all[i] = rotation{k.ARN, k.MaterialID(i), "NON_CURRENT", epoch(m.Created), "AUTOMATIC", i}
-		if m.OnDemand {
-			all[i].RotationType = "ON_DEMAND"
+func listKeyRotations(
+	ctx context.Context, _ store.Rx, k *kms.Key, in *wire.ListKeyRotationsInput,
+) (*wire.ListKeyRotationsOutput, error) {
+	var numbers []int
+	for n := range k.Materials {
+		if n > 0 || query.Val(in.IncludeKeyMaterial) == "ALL_KEY_MATERIAL" {
+			numbers = append(numbers, n)
 		}
 	}
-	all[0].RotationDate, all[0].RotationType = 0, "" // the first material is no rotation
-	all[len(all)-1].KeyMaterialState = "CURRENT"
-	switch in.IncludeKeyMaterial {
-	case "", "ROTATIONS_ONLY":
-		all = all[1:]
-	case "ALL_KEY_MATERIAL":
-	default:
-		return nil, cloud.Faultf("ValidationException", "IncludeKeyMaterial must be ALL_KEY_MATERIAL or ROTATIONS_ONLY.")
+	numbers, err := service.PageOf(ctx, numbers, func(n *int) string { return fmt.Sprintf("%09d", *n) })
+	return &wire.ListKeyRotationsOutput{Rotations: service.Convert(numbers, func(n *int) wire.RotationsListEntry {
+		return describeRotation(k, *n)
+	})}, err
+}
+
+func describeRotation(k *kms.Key, n int) wire.RotationsListEntry {
+	e := wire.RotationsListEntry{KeyId: &k.ARN, KeyMaterialId: new(k.MaterialID(n)), KeyMaterialState: new("NON_CURRENT")}
+	if n == len(k.Materials)-1 {
+		*e.KeyMaterialState = "CURRENT"
 	}
-	all, next, err := pageOf(ctx, &in.pageInput, all, func(r rotation) string { return fmt.Sprintf("%09d", r.number) })
-	return &rotationsOutput{all, next}, err
+	if m := &k.Materials[n]; m.OnDemand {
+		e.RotationDate, e.RotationType = &m.Created, new("ON_DEMAND")
+	} else if n > 0 { // the first material is no rotation
+		e.RotationDate, e.RotationType = &m.Created, new("AUTOMATIC")
+	}
+	return e
 }

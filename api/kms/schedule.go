@@ -1,46 +1,34 @@
 package kms
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"strconv"
 
-	"eucad/api/authz"
+	"eucad/api/kms/wire"
+	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/kms"
 )
 
-type (
-	deletionInput struct {
-		keyInput
-		PendingWindowInDays *int
-	}
-	deletionOutput struct {
-		KeyId               string
-		KeyState            kms.State
-		DeletionDate        float64
-		PendingWindowInDays int
-	}
-)
-
-func (in deletionInput) days() int { return valueOr(in.PendingWindowInDays, 30) }
-
-func (in deletionInput) conditionKeys() (authz.Keys, error) {
-	return authz.Keys{{Name: "kms:ScheduleKeyDeletionPendingWindowInDays", Values: []string{strconv.Itoa(in.days())}}}, nil
+func pendingDays(in *wire.ScheduleKeyDeletionInput) int {
+	return cmp.Or(int(query.Val(in.PendingWindowInDays)), 30)
 }
 
-func scheduleKeyDeletion(_ context.Context, rx store.Rx, k *kms.Key, in *deletionInput) (*deletionOutput, error) {
-	if err := checkRange("pendingWindowInDays", in.days(), 7, 30); err != nil {
-		return nil, err
-	}
-	err := k.ScheduleDeletion(in.days(), rx.Now())
-	return &deletionOutput{k.ARN, k.State, epoch(k.Deletion), in.days()}, err
+func scheduleKeyDeletion(
+	_ context.Context, rx store.Rx, k *kms.Key, in *wire.ScheduleKeyDeletionInput,
+) (*wire.ScheduleKeyDeletionOutput, error) {
+	err := k.ScheduleDeletion(pendingDays(in), rx.Now())
+	return &wire.ScheduleKeyDeletionOutput{KeyId: &k.ARN, KeyState: new(string(k.State)), DeletionDate: &k.Deletion,
+		PendingWindowInDays: new(int64(pendingDays(in)))}, err
 }
 
-func cancelKeyDeletion(_ context.Context, _ store.Rx, k *kms.Key, _ *keyInput) (*keyIDOutput, error) {
-	return &keyIDOutput{k.ARN}, k.CancelDeletion()
+func cancelKeyDeletion(
+	_ context.Context, _ store.Rx, k *kms.Key, _ *wire.CancelKeyDeletionInput,
+) (*wire.CancelKeyDeletionOutput, error) {
+	return &wire.CancelKeyDeletionOutput{KeyId: &k.ARN}, k.CancelDeletion()
 }
 
 // advance rotates and deletes the keys that are due, each in a transaction of its own.

@@ -1,9 +1,12 @@
 package kms_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,8 +19,10 @@ import (
 )
 
 const (
-	denied = "AccessDeniedException"
-	hello  = "aGVsbG8=" // in base64
+	denied      = "AccessDeniedException"
+	invalid     = "ValidationException"
+	unsupported = "UnsupportedOperationException"
+	hello       = "aGVsbG8=" // in base64
 )
 
 // with holds the members of a request.
@@ -116,4 +121,32 @@ func (s *site) list(action, member string, request with) (values []string) {
 		}
 		r.OK(`"Truncated":true`)
 	}
+}
+
+// inputs returns the members of each input in AWS's model.
+var inputs = sync.OnceValues(func() (map[string][]struct{ In string }, error) {
+	var model struct {
+		Structs map[string][]struct{ In string }
+	}
+	text, err := os.ReadFile("../../scripts/genwire/model/kms.json")
+	err = cmp.Or(err, json.Unmarshal(text, &model))
+	return model.Structs, err
+})
+
+// sample returns a valid request for any action. It takes from parts only the members that the action has.
+func (s *site) sample(action string, parts ...with) with {
+	all := with{"Plaintext": hello, "CiphertextBlob": hello, "Description": "",
+		"Tags": []with{}, "TagKeys": []string{}, "Operations": []string{"Decrypt"}, "NumberOfBytes": 1,
+		"GranteePrincipal": s.Other.Account, "RetiringPrincipal": s.Root.Account, "TargetKeyId": "missing",
+		"DestinationKeyId": "missing", "Policy": servicetest.Policy(allowTo("*", "*"))}
+	for _, part := range parts {
+		maps.Copy(all, part)
+	}
+	structs, err := inputs()
+	s.Must(err)
+	request := with{}
+	for _, member := range structs[action+"Input"] {
+		request[member.In] = all[member.In]
+	}
+	return request
 }

@@ -1,6 +1,11 @@
 package kms
 
 import (
+	"cmp"
+	"context"
+
+	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store/cloud"
 	"eucad/store/kms"
 )
@@ -11,58 +16,42 @@ const (
 	maxContextBytes = 8 << 10
 )
 
-// violation returns the Fault for a member that breaks a constraint of AWS's model. It does not repeat
-// the member's value, which may be a secret.
-func violation(member, constraint string, args ...any) error {
-	return cloud.Faultf("ValidationException",
-		"1 validation error detected: Value at '"+member+"' failed to satisfy constraint: Member must "+constraint, args...)
-}
-
-func checkLength(member string, length, low, high int) error {
-	if length < low || length > high {
-		return violation(member, "have length between %d and %d", low, high)
-	}
-	return nil
-}
-
-func checkRange(member string, value, low, high int) error {
-	if value < low || value > high {
-		return violation(member, "have value between %d and %d", low, high)
-	}
-	return nil
+func invalid(format string, args ...any) error {
+	return cloud.Faultf("ValidationException", format, args...)
 }
 
 func unsupported(feature string) error {
-	return cloud.Faultf("UnsupportedOperationException",
-		"This cloud does not support %s. It has only single-Region symmetric encryption keys.", feature)
+	return cloud.Faultf("UnsupportedOperationException", "This cloud does not support %s.", feature)
 }
 
-func valueOr[T any](p *T, otherwise T) T {
-	if p == nil {
-		return otherwise
+func checkAlgorithm(name string) error {
+	if name != symmetric {
+		return cloud.Faultf("InvalidKeyUsageException", "Algorithm %s is incompatible with key spec %s.", name, symmetric)
 	}
-	return *p
+	return nil
 }
 
 func aliasNotSupported() error {
 	return cloud.Faultf("InvalidArnException", "Key aliases are not supported for this operation.")
 }
 
-func checkContext(c kms.Context) error {
+func checkContext(ctx context.Context, c kms.Context) error {
 	size := 0
 	for key, value := range c {
 		size += len(key) + len(value)
 	}
 	if len(c) > maxContextPairs || size > maxContextBytes {
-		return violation("encryptionContext", "have at most %d pairs and %d bytes", maxContextPairs, maxContextBytes)
+		return service.Violation(ctx, "encryptionContext", "have at most %d pairs and %d bytes",
+			maxContextPairs, maxContextBytes)
 	}
 	return nil
 }
 
-// dryRun returns the Fault that ends a successful dry run, and so rolls back its transaction.
-func dryRun(requested bool) error {
-	if requested {
+// finish returns the error of an action with the members GrantTokens and DryRun. A successful dry run ends with a
+// Fault, which rolls back its transaction.
+func finish(err error, tokens []string, dryRun *bool) error {
+	if err = cmp.Or(err, checkTokens(tokens)); err == nil && query.Val(dryRun) {
 		return cloud.Faultf("DryRunOperationException", "The request would have succeeded, but the DryRun option is set.")
 	}
-	return nil
+	return err
 }

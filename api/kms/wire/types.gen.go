@@ -36,15 +36,15 @@ type CreateAliasOutput struct {
 // CreateGrantInput holds the parameters of CreateGrant.
 type CreateGrantInput struct {
 	KeyId                    *string  `max:"2048" min:"1" required:"true"`
-	Operations               []string `item.enum:"Decrypt,Encrypt,GenerateDataKey,GenerateDataKeyWithoutPlaintext,ReEncryptFrom,ReEncryptTo,Sign,Verify,GetPublicKey,CreateGrant,RetireGrant,DescribeKey,GenerateDataKeyPair,GenerateDataKeyPairWithoutPlaintext,GenerateMac,VerifyMac,DeriveSharedSecret" required:"true"`
+	Operations               []string `item.enum:"Decrypt,Encrypt,GenerateDataKey,GenerateDataKeyWithoutPlaintext,ReEncryptFrom,ReEncryptTo,Sign,Verify,GetPublicKey,CreateGrant,RetireGrant,DescribeKey,GenerateDataKeyPair,GenerateDataKeyPairWithoutPlaintext,GenerateMac,VerifyMac,DeriveSharedSecret" min:"1" required:"true"`
 	Constraints              *GrantConstraints
 	DryRun                   *bool
 	GrantTokens              []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
-	GranteePrincipal         *string  `max:"256" min:"1" pattern:"^[\\w+=,.@:/-]+$"`
-	GranteeServicePrincipal  *string  `max:"128" min:"1" pattern:"^([A-Za-z0-9\\-]+)\\.([A-Za-z0-9\\-]+)(\\.[A-Za-z0-9\\-]+)+$"`
+	GranteePrincipal         *string  `max:"256" min:"1" required:"true"`
+	GranteeServicePrincipal  *string  `max:"128" min:"1" pattern:"^([A-Za-z0-9\\-]+)\\.([A-Za-z0-9\\-]+)(\\.[A-Za-z0-9\\-]+)+$" unsupported:"true"`
 	Name                     *string  `max:"256" min:"1" pattern:"^[a-zA-Z0-9:/_-]+$"`
-	RetiringPrincipal        *string  `max:"256" min:"1" pattern:"^[\\w+=,.@:/-]+$"`
-	RetiringServicePrincipal *string  `max:"128" min:"1" pattern:"^([A-Za-z0-9\\-]+)\\.([A-Za-z0-9\\-]+)(\\.[A-Za-z0-9\\-]+)+$"`
+	RetiringPrincipal        *string  `max:"256" min:"1"`
+	RetiringServicePrincipal *string  `max:"128" min:"1" pattern:"^([A-Za-z0-9\\-]+)\\.([A-Za-z0-9\\-]+)(\\.[A-Za-z0-9\\-]+)+$" unsupported:"true"`
 }
 
 // CreateGrantOutput is the answer of CreateGrant.
@@ -56,16 +56,16 @@ type CreateGrantOutput struct {
 // CreateKeyInput holds the parameters of CreateKey.
 type CreateKeyInput struct {
 	BypassPolicyLockoutSafetyCheck *bool
-	CustomKeyStoreId               *string `max:"64" min:"1"`
+	CustomKeyStoreId               *string `max:"64" min:"1" unsupported:"true"`
 	CustomerMasterKeySpec          *string `enum:"RSA_2048,RSA_3072,RSA_4096,ECC_NIST_P256,ECC_NIST_P384,ECC_NIST_P521,ECC_SECG_P256K1,SYMMETRIC_DEFAULT,HMAC_224,HMAC_256,HMAC_384,HMAC_512,SM2"`
 	Description                    *string `max:"8192" min:"0"`
 	KeySpec                        *string `enum:"RSA_2048,RSA_3072,RSA_4096,ECC_NIST_P256,ECC_NIST_P384,ECC_NIST_P521,ECC_SECG_P256K1,SYMMETRIC_DEFAULT,HMAC_224,HMAC_256,HMAC_384,HMAC_512,SM2,ML_DSA_44,ML_DSA_65,ML_DSA_87,ECC_NIST_EDWARDS25519"`
 	KeyUsage                       *string `enum:"SIGN_VERIFY,ENCRYPT_DECRYPT,GENERATE_VERIFY_MAC,KEY_AGREEMENT"`
-	MultiRegion                    *bool
+	MultiRegion                    *bool   `unsupported:"true"`
 	Origin                         *string `enum:"AWS_KMS,EXTERNAL,AWS_CLOUDHSM,EXTERNAL_KEY_STORE"`
 	Policy                         *string `max:"131072" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
 	Tags                           []Tag
-	XksKeyId                       *string `max:"128" min:"1" pattern:"^[a-zA-Z0-9-_.]+$"`
+	XksKeyId                       *string `max:"128" min:"1" pattern:"^[a-zA-Z0-9-_.]+$" unsupported:"true"`
 }
 
 // CreateKeyOutput is the answer of CreateKey.
@@ -75,14 +75,14 @@ type CreateKeyOutput struct {
 
 // DecryptInput holds the parameters of Decrypt.
 type DecryptInput struct {
-	CiphertextBlob      []byte `max:"6144" min:"1"`
+	CiphertextBlob      []byte `max:"6144" min:"1" required:"true"`
 	DryRun              *bool
-	DryRunModifiers     []string `item.enum:"IGNORE_CIPHERTEXT"`
+	DryRunModifiers     []string `item.enum:"IGNORE_CIPHERTEXT" unsupported:"true"`
 	EncryptionAlgorithm *string  `enum:"SYMMETRIC_DEFAULT,RSAES_OAEP_SHA_1,RSAES_OAEP_SHA_256,SM2PKE"`
 	EncryptionContext   map[string]string
-	GrantTokens         []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
-	KeyId               *string  `max:"2048" min:"1"`
-	Recipient           *RecipientInfo
+	GrantTokens         []string       `item.max:"8192" item.min:"1" max:"10" min:"0"`
+	KeyId               *string        `max:"2048" min:"1"`
+	Recipient           *RecipientInfo `unsupported:"true"`
 }
 
 // DecryptOutput is the answer of Decrypt.
@@ -173,10 +173,10 @@ type GenerateDataKeyInput struct {
 	KeyId             *string `max:"2048" min:"1" required:"true"`
 	DryRun            *bool
 	EncryptionContext map[string]string
-	GrantTokens       []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
-	KeySpec           *string  `enum:"AES_256,AES_128"`
-	NumberOfBytes     *int64   `max:"1024" min:"1"`
-	Recipient         *RecipientInfo
+	GrantTokens       []string       `item.max:"8192" item.min:"1" max:"10" min:"0"`
+	KeySpec           *string        `enum:"AES_256,AES_128"`
+	NumberOfBytes     *int64         `max:"1024" min:"1"`
+	Recipient         *RecipientInfo `unsupported:"true"`
 }
 
 // GenerateDataKeyOutput is the answer of GenerateDataKey.
@@ -207,9 +207,9 @@ type GenerateDataKeyWithoutPlaintextOutput struct {
 
 // GenerateRandomInput holds the parameters of GenerateRandom.
 type GenerateRandomInput struct {
-	CustomKeyStoreId *string `max:"64" min:"1"`
-	NumberOfBytes    *int64  `max:"1024" min:"1"`
-	Recipient        *RecipientInfo
+	CustomKeyStoreId *string        `max:"64" min:"1" unsupported:"true"`
+	NumberOfBytes    *int64         `max:"1024" min:"1" required:"true"`
+	Recipient        *RecipientInfo `unsupported:"true"`
 }
 
 // GenerateRandomOutput is the answer of GenerateRandom.
@@ -246,9 +246,9 @@ type GetKeyRotationStatusOutput struct {
 
 // GrantConstraints is AWS's type of that name.
 type GrantConstraints struct {
-	EncryptionContextEquals map[string]string
-	EncryptionContextSubset map[string]string
-	SourceArn               *string `max:"512" min:"20" pattern:"^arn:aws[a-z0-9-]*:[a-z0-9-]+:[a-z0-9-]*:[0-9]{12}:.+$"`
+	EncryptionContextEquals map[string]string `item.max:"384" max:"8"`
+	EncryptionContextSubset map[string]string `item.max:"384" max:"8"`
+	SourceArn               *string           `max:"512" min:"20" pattern:"^arn:aws[a-z0-9-]*:[a-z0-9-]+:[a-z0-9-]*:[0-9]{12}:.+$" unsupported:"true"`
 }
 
 // GrantListEntry is AWS's type of that name.
@@ -320,7 +320,7 @@ type ListAliasesOutput struct {
 type ListGrantsInput struct {
 	KeyId                   *string `max:"2048" min:"1" required:"true"`
 	GrantId                 *string `max:"128" min:"1"`
-	GranteePrincipal        *string `max:"256" min:"1" pattern:"^[\\w+=,.@:/-]+$"`
+	GranteePrincipal        *string `max:"256" min:"1"`
 	GranteeServicePrincipal *string `max:"128" min:"1" pattern:"^([A-Za-z0-9\\-]+)\\.([A-Za-z0-9\\-]+)(\\.[A-Za-z0-9\\-]+)+$"`
 	Limit                   *int64  `max:"1000" min:"1" role:"page-size"`
 	Marker                  *string `role:"page-token"`
@@ -393,8 +393,8 @@ type ListResourceTagsOutput struct {
 type ListRetirableGrantsInput struct {
 	Limit                    *int64  `max:"1000" min:"1" role:"page-size"`
 	Marker                   *string `role:"page-token"`
-	RetiringPrincipal        *string `max:"256" min:"1" pattern:"^[\\w+=,.@:/-]+$"`
-	RetiringServicePrincipal *string `max:"128" min:"1" pattern:"^([A-Za-z0-9\\-]+)\\.([A-Za-z0-9\\-]+)(\\.[A-Za-z0-9\\-]+)+$"`
+	RetiringPrincipal        *string `max:"256" min:"1" required:"true"`
+	RetiringServicePrincipal *string `max:"128" min:"1" pattern:"^([A-Za-z0-9\\-]+)\\.([A-Za-z0-9\\-]+)(\\.[A-Za-z0-9\\-]+)+$" unsupported:"true"`
 }
 
 // ListRetirableGrantsOutput is the answer of ListRetirableGrants.
@@ -432,11 +432,11 @@ type PutKeyPolicyOutput struct {
 // ReEncryptInput holds the parameters of ReEncrypt.
 type ReEncryptInput struct {
 	DestinationKeyId               *string `max:"2048" min:"1" required:"true"`
-	CiphertextBlob                 []byte  `max:"6144" min:"1"`
+	CiphertextBlob                 []byte  `max:"6144" min:"1" required:"true"`
 	DestinationEncryptionAlgorithm *string `enum:"SYMMETRIC_DEFAULT,RSAES_OAEP_SHA_1,RSAES_OAEP_SHA_256,SM2PKE"`
 	DestinationEncryptionContext   map[string]string
 	DryRun                         *bool
-	DryRunModifiers                []string `item.enum:"IGNORE_CIPHERTEXT"`
+	DryRunModifiers                []string `item.enum:"IGNORE_CIPHERTEXT" unsupported:"true"`
 	GrantTokens                    []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
 	SourceEncryptionAlgorithm      *string  `enum:"SYMMETRIC_DEFAULT,RSAES_OAEP_SHA_1,RSAES_OAEP_SHA_256,SM2PKE"`
 	SourceEncryptionContext        map[string]string
@@ -509,7 +509,7 @@ type RotationsListEntry struct {
 // ScheduleKeyDeletionInput holds the parameters of ScheduleKeyDeletion.
 type ScheduleKeyDeletionInput struct {
 	KeyId               *string `max:"2048" min:"1" required:"true"`
-	PendingWindowInDays *int64  `max:"365" min:"1"`
+	PendingWindowInDays *int64  `max:"30" min:"7"`
 }
 
 // ScheduleKeyDeletionOutput is the answer of ScheduleKeyDeletion.
