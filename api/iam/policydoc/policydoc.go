@@ -5,6 +5,7 @@
 package policydoc
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -38,6 +39,27 @@ func Identity(text string) (*policy.Policy, error) { return parse(text, checkID,
 // Trust parses the trust policy of a role. It does not check that the principals exist.
 func Trust(text string) (*policy.Policy, error) {
 	return parse(text, checkID, checkTrust, checkSharedProviders)
+}
+
+// Resource parses the policy of a resource. It does not check that the principals exist.
+func Resource(text string) (*policy.Policy, error) {
+	return parse(text, checkResourcePolicy, CheckNames)
+}
+
+func checkResourcePolicy(s *policy.Statement) error {
+	switch p := cmp.Or(s.Principal, s.NotPrincipal); {
+	case p == nil:
+		return s.Errorf("Missing required field Principal")
+	case s.Resource == nil && s.NotResource == nil:
+		return s.Errorf("Missing required field Resource")
+	case p.CanonicalUser != nil:
+		return s.Errorf("Only a bucket policy can name a canonical user")
+	case !p.Untyped:
+		if err := checkPrincipals(p); err != nil {
+			return s.Errorf("Invalid principal in policy: %v", err)
+		}
+	}
+	return nil
 }
 
 func parse(text string, checks ...func(*policy.Statement) error) (*policy.Policy, error) {
