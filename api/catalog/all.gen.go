@@ -11,6 +11,7 @@ var All = []API{
 	{"iam", "iam", "query", "2010-05-08", "", "https://iam.amazonaws.com/doc/"},
 	{"kms", "kms", "json", "2014-11-01", "TrentService", ""},
 	{"s3", "s3", "rest-xml", "2006-03-01", "", ""},
+	{"secretsmanager", "secrets_manager", "json", "2017-10-17", "secretsmanager", ""},
 	{"servicequotas", "service_quotas", "json", "2019-06-24", "ServiceQuotasV20190624", ""},
 	{"ssm", "ssm", "json", "2014-11-06", "AmazonSSM", ""},
 	{"sts", "sts", "query", "2011-06-15", "", "https://sts.amazonaws.com/doc/"},

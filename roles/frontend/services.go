@@ -12,6 +12,7 @@ import (
 	"eucad/api/kms"
 	"eucad/api/quotas"
 	"eucad/api/s3"
+	"eucad/api/secretsmanager"
 	"eucad/api/service"
 	"eucad/api/ssm"
 	"eucad/api/sts"
@@ -45,6 +46,7 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 		sts.New(d),
 		kms.New(d),
 		ssm.New(d),
+		secretsmanager.New(d),
 		quotas.New(d),
 		cost.New(d, p.prices, p.usage),
 	}

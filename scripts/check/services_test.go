@@ -83,7 +83,8 @@ var borrowed = map[string][]string{
 	"sts": {"store.AccessKeys", "iam"},                                    // it issues the credentials of IAM's roles
 
 	// Operator commands have no caller.
-	"ssm": {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
+	"ssm":            {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
+	"secretsmanager": {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
 
 	"connect": {"store.Instances", "store.Tags"}, // its permission is on an instance, and needs no other
 

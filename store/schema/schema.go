@@ -11,13 +11,14 @@ import (
 	"eucad/store/console"
 	"eucad/store/iam"
 	"eucad/store/kms"
+	"eucad/store/secretsmanager"
 	"eucad/store/sqldb"
 	"eucad/store/ssm"
 )
 
 // Modules returns the modules of all services that have tables of their own.
 func Modules() []store.Module {
-	return []store.Module{iam.Module, kms.Module, ssm.Module, console.Module}
+	return []store.Module{iam.Module, kms.Module, ssm.Module, secretsmanager.Module, console.Module}
 }
 
 // Encrypting returns the modules that keep values under KMS keys.

@@ -1,0 +1,53 @@
+// Package secretsmanager serves AWS Secrets Manager, without rotation and replication.
+//
+// https://docs.aws.amazon.com/secretsmanager/latest/apireference/
+package secretsmanager
+
+import (
+	"time"
+
+	"eucad/api/secretsmanager/wire"
+	"eucad/api/service"
+)
+
+type server struct{ service.Deps }
+
+var actions = service.Table[*server]{
+	"BatchGetSecretValue":      service.Handle((*server).batchGetSecretValue),
+	"CreateSecret":             service.Write((*server).createSecret),
+	"DeleteResourcePolicy":     service.Write((*server).deleteResourcePolicy),
+	"DeleteSecret":             service.Write((*server).deleteSecret),
+	"DescribeSecret":           service.Read((*server).describeSecret),
+	"GetRandomPassword":        service.Handle((*server).getRandomPassword),
+	"GetResourcePolicy":        service.Read((*server).getResourcePolicy),
+	"GetSecretValue":           service.Handle((*server).getSecretValue),
+	"ListSecretVersionIds":     service.Read((*server).listSecretVersionIDs),
+	"ListSecrets":              service.Read((*server).listSecrets),
+	"PutResourcePolicy":        service.Write((*server).putResourcePolicy),
+	"PutSecretValue":           service.Write((*server).putSecretValue),
+	"RestoreSecret":            service.Write((*server).restoreSecret),
+	"TagResource":              service.Write((*server).tagResource),
+	"UntagResource":            service.Write((*server).untagResource),
+	"UpdateSecret":             service.Write((*server).updateSecret),
+	"UpdateSecretVersionStage": service.Write((*server).updateSecretVersionStage),
+	"ValidateResourcePolicy":   service.Read((*server).validateResourcePolicy),
+}
+
+// New returns Secrets Manager.
+func New(d service.Deps) service.Service {
+	s := &server{d}
+	return service.Service{Model: wire.Model, Title: "Secrets Manager", Actions: service.Bind(s, actions),
+		Permissions: permissions(), ResourcePolicies: true,
+		Codes: service.Codes{Unsupported: invalidParameter, PageToken: "InvalidNextTokenException"},
+		Options: map[string]service.Options{
+			"BatchGetSecretValue": {PageSize: 20}, "DescribeSecret": {Rate: 40_000}, "GetSecretValue": {Rate: 10_000}},
+		Loops: []service.Loop{{Name: "secrets", Every: time.Minute, Do: s.deleteExpired}},
+	}
+}
+
+const (
+	alreadyExists    = "ResourceExistsException"
+	invalidParameter = "InvalidParameterException"
+	invalidRequest   = "InvalidRequestException"
+	notFound         = "ResourceNotFoundException"
+)
