@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -19,8 +20,6 @@ var accessKeyActions = actions{
 }
 
 const maxAccessKeys = 2 // per user
-
-var accessKeyIDRule = newTextRule(16, 128, `\w+`)
 
 func (*server) createAccessKey(
 	ctx context.Context, tx store.Tx, in *wire.CreateAccessKeyInput,
@@ -38,7 +37,7 @@ func (*server) createAccessKey(
 	}
 	k, secret, err := tx.NewUserKey(ctx, u.AccountID, u.ID)
 	return &wire.CreateAccessKeyOutput{AccessKey: &wire.AccessKey{AccessKeyId: &k.ID, SecretAccessKey: &secret,
-		Status: keyStatus(&k), UserName: optional(u.Name), CreateDate: &k.Created}}, err
+		Status: keyStatus(&k), UserName: service.Optional(u.Name), CreateDate: &k.Created}}, err
 }
 
 func (*server) listAccessKeys(
@@ -52,11 +51,11 @@ func (*server) listAccessKeys(
 	if err != nil {
 		return nil, err
 	}
-	p, err := paginate(keys, func(k *cloud.AccessKey) string { return k.ID }, in.Marker, in.MaxItems)
-	return &wire.ListAccessKeysOutput{Marker: p.marker, IsTruncated: p.truncated,
-		AccessKeyMetadata: convert(p.items, func(k *cloud.AccessKey) wire.AccessKeyMetadata {
+	page, err := service.PageOf(ctx, keys, func(k *cloud.AccessKey) string { return k.ID })
+	return &wire.ListAccessKeysOutput{
+		AccessKeyMetadata: service.Convert(page, func(k *cloud.AccessKey) wire.AccessKeyMetadata {
 			return wire.AccessKeyMetadata{AccessKeyId: &k.ID, CreateDate: &k.Created, Status: keyStatus(k),
-				UserName: optional(u.Name)}
+				UserName: service.Optional(u.Name)}
 		})}, err
 }
 
@@ -64,7 +63,7 @@ func (*server) updateAccessKey(
 	ctx context.Context, tx store.Tx, in *wire.UpdateAccessKeyInput,
 ) (*wire.UpdateAccessKeyOutput, error) {
 	k, err := targetKey(ctx, tx, in.UserName, *in.AccessKeyId)
-	if err := cmp.Or(err, checkEnum("status", in.Status, "Active", "Inactive")); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	k.Inactive = *in.Status == "Inactive"
@@ -94,18 +93,15 @@ func targetKey(ctx context.Context, r store.Reader, user *string, id string) (cl
 	return k, err
 }
 
-// noSuchKey does not repeat a malformed ID, which may be a secret key given by mistake.
+// noSuchKey repeats only the start of a long ID, which may be a secret key given by mistake.
 func noSuchKey(id string) error {
-	if accessKeyIDRule.check("accessKeyId", &id) != nil {
-		return invalidValue("accessKeyId", "", "have 16 to 128 letters and digits")
-	}
 	return cloud.Faultf("NoSuchEntity", "The Access Key with id %.20s cannot be found.", id)
 }
 
 func (s *server) getAccessKeyLastUsed(
 	ctx context.Context, rx store.Rx, in *wire.GetAccessKeyLastUsedInput,
 ) (*wire.GetAccessKeyLastUsedOutput, error) {
-	account := accountOf(ctx)
+	account := service.Account(ctx)
 	k, ok, err := store.AccessKeys.Find(ctx, rx, *in.AccessKeyId)
 	if err != nil {
 		return nil, err
@@ -128,7 +124,7 @@ func (s *server) getAccessKeyLastUsed(
 	if !ok {
 		return nil, noSuchKey(*in.AccessKeyId)
 	}
-	return &wire.GetAccessKeyLastUsedOutput{AccessKeyLastUsed: s.lastUse(&k), UserName: optional(u.Name)}, nil
+	return &wire.GetAccessKeyLastUsedOutput{AccessKeyLastUsed: s.lastUse(&k), UserName: service.Optional(u.Name)}, nil
 }
 
 // notApplicable is how IAM reports a value that does not exist.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/iam"
 )
@@ -20,7 +21,7 @@ func (*server) createAccountAlias(
 	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	return nil, iam.SetAlias(ctx, tx, accountOf(ctx), *in.AccountAlias)
+	return nil, iam.SetAlias(ctx, tx, service.Account(ctx), *in.AccountAlias)
 }
 
 func (*server) deleteAccountAlias(
@@ -29,7 +30,7 @@ func (*server) deleteAccountAlias(
 	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	return nil, iam.DeleteAlias(ctx, tx, accountOf(ctx), *in.AccountAlias)
+	return nil, iam.DeleteAlias(ctx, tx, service.Account(ctx), *in.AccountAlias)
 }
 
 // listAccountAliases returns at most one alias.
@@ -39,11 +40,11 @@ func (*server) listAccountAliases(
 	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	aliases, err := iam.Aliases.List(ctx, rx, accountOf(ctx))
+	aliases, err := iam.Aliases.List(ctx, rx, service.Account(ctx))
 	if err != nil {
 		return nil, err
 	}
 	name := func(a *iam.Alias) string { return a.Name }
-	p, err := paginate(aliases, name, in.Marker, in.MaxItems)
-	return &wire.ListAccountAliasesOutput{AccountAliases: convert(p.items, name), IsTruncated: p.truncated}, err
+	page, err := service.PageOf(ctx, aliases, name)
+	return &wire.ListAccountAliasesOutput{AccountAliases: service.Convert(page, name)}, err
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -26,8 +27,8 @@ var attachmentActions = actions{
 
 // checkAttachable checks that a managed policy exists and may be attached or be a boundary.
 func checkAttachable(ctx context.Context, tx store.Tx, arn string) error {
-	p, ok, err := iam.FindPolicy(ctx, tx, accountOf(ctx), arn)
-	switch err := cmp.Or(err, arnRule.check("policyArn", &arn)); {
+	p, ok, err := iam.FindPolicy(ctx, tx, service.Account(ctx), arn)
+	switch {
 	case err != nil:
 		return err
 	case !ok:
@@ -52,7 +53,7 @@ func attach(ctx context.Context, tx store.Tx, t iam.EntityType, name, arn string
 
 func detach(ctx context.Context, tx store.Tx, t iam.EntityType, name, arn string) error {
 	e, err := modifiable(ctx, tx, t, name, conditionKey("iam:PolicyARN", arn)...)
-	if err := cmp.Or(err, arnRule.check("policyArn", &arn)); err != nil {
+	if err != nil {
 		return err
 	}
 	i := slices.Index(e.Attached, arn)
@@ -64,14 +65,14 @@ func detach(ctx context.Context, tx store.Tx, t iam.EntityType, name, arn string
 }
 
 func listAttached(
-	ctx context.Context, rx store.Rx, t iam.EntityType, name string, prefix, marker *string, limit *int64,
-) (page[wire.AttachedPolicy], error) {
+	ctx context.Context, rx store.Rx, t iam.EntityType, name string, prefix *string,
+) ([]wire.AttachedPolicy, error) {
 	e, err := target(ctx, rx, t, name)
-	if err := cmp.Or(err, pathPrefixRule.check("pathPrefix", prefix)); err != nil {
-		return page[wire.AttachedPolicy]{}, err
+	if err != nil {
+		return nil, err
 	}
 	key := func(p *wire.AttachedPolicy) string { return *p.PolicyArn }
-	return paginate(attachedPolicies(&e, pathOrRoot(prefix)), key, marker, limit)
+	return service.PageOf(ctx, attachedPolicies(&e, pathOrRoot(prefix)), key)
 }
 
 func attachedPolicies(e *iam.Entity, pathPrefix string) (all []wire.AttachedPolicy) {
@@ -98,9 +99,8 @@ func (*server) detachUserPolicy(
 func (*server) listAttachedUserPolicies(
 	ctx context.Context, rx store.Rx, in *wire.ListAttachedUserPoliciesInput,
 ) (*wire.ListAttachedUserPoliciesOutput, error) {
-	p, err := listAttached(ctx, rx, iam.User, *in.UserName, in.PathPrefix, in.Marker, in.MaxItems)
-	return &wire.ListAttachedUserPoliciesOutput{AttachedPolicies: p.items, Marker: p.marker,
-		IsTruncated: p.truncated}, err
+	page, err := listAttached(ctx, rx, iam.User, *in.UserName, in.PathPrefix)
+	return &wire.ListAttachedUserPoliciesOutput{AttachedPolicies: page}, err
 }
 
 func (*server) attachGroupPolicy(
@@ -118,9 +118,8 @@ func (*server) detachGroupPolicy(
 func (*server) listAttachedGroupPolicies(
 	ctx context.Context, rx store.Rx, in *wire.ListAttachedGroupPoliciesInput,
 ) (*wire.ListAttachedGroupPoliciesOutput, error) {
-	p, err := listAttached(ctx, rx, iam.Group, *in.GroupName, in.PathPrefix, in.Marker, in.MaxItems)
-	return &wire.ListAttachedGroupPoliciesOutput{AttachedPolicies: p.items, Marker: p.marker,
-		IsTruncated: p.truncated}, err
+	page, err := listAttached(ctx, rx, iam.Group, *in.GroupName, in.PathPrefix)
+	return &wire.ListAttachedGroupPoliciesOutput{AttachedPolicies: page}, err
 }
 
 func (*server) attachRolePolicy(
@@ -138,7 +137,6 @@ func (*server) detachRolePolicy(
 func (*server) listAttachedRolePolicies(
 	ctx context.Context, rx store.Rx, in *wire.ListAttachedRolePoliciesInput,
 ) (*wire.ListAttachedRolePoliciesOutput, error) {
-	p, err := listAttached(ctx, rx, iam.Role, *in.RoleName, in.PathPrefix, in.Marker, in.MaxItems)
-	return &wire.ListAttachedRolePoliciesOutput{AttachedPolicies: p.items, Marker: p.marker,
-		IsTruncated: p.truncated}, err
+	page, err := listAttached(ctx, rx, iam.Role, *in.RoleName, in.PathPrefix)
+	return &wire.ListAttachedRolePoliciesOutput{AttachedPolicies: page}, err
 }

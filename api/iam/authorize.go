@@ -9,22 +9,19 @@ import (
 	"eucad/api/iam/wire"
 	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/iam"
 )
 
 // read makes an action of a handler that only reads. The handler starts by calling authorize, directly or
 // through a function such as target, so that a denied caller learns nothing from other errors.
-func read[In, Out any](
-	do func(*server, context.Context, store.Rx, In) (Out, error),
-) service.Action[*server] {
+func read[In, Out any](do func(*server, context.Context, store.Rx, In) (Out, error)) service.Action[*server] {
 	return service.Read(guarded(do))
 }
 
 // write is read for a handler that changes the store.
-func write[In, Out any](
-	do func(*server, context.Context, store.Tx, In) (Out, error),
-) service.Action[*server] {
+func write[In, Out any](do func(*server, context.Context, store.Tx, In) (Out, error)) service.Action[*server] {
 	return service.Write(guarded(do))
 }
 
@@ -84,12 +81,12 @@ func authorizeAccount(ctx context.Context) error { return authorize(ctx, resourc
 
 // authorizeCreate checks the creation of a resource. With tags, it also needs tagAction, such as "TagUser".
 // As on AWS, the request's tags also count as the resource's.
-func authorizeCreate(ctx context.Context, r resource, tagAction string, tags []wire.Tag) error {
-	r.keys = append(requestTagKeys(tags), r.keys...)
-	for _, t := range tags[:min(len(tags), maxTags+1)] {
-		r.tags = append(r.tags, iam.Tag{Key: *t.Key, Value: query.Val(t.Value)})
+func authorizeCreate(ctx context.Context, r resource, tagAction string, added []wire.Tag) error {
+	r.keys = append(tags.From(added).Keys(), r.keys...)
+	for _, t := range added {
+		r.tags = append(r.tags, iam.Tag{Key: *t.Key, Value: *t.Value})
 	}
-	if err := authorize(ctx, r); err != nil || len(tags) == 0 {
+	if err := authorize(ctx, r); err != nil || len(added) == 0 {
 		return err
 	}
 	return authorizeAs(ctx, tagAction, r)
@@ -123,17 +120,4 @@ func authorizeAs(ctx context.Context, action string, r resource) error {
 func conditionKey(name, value string) (keys authz.Keys) {
 	keys.AddIfSet(name, value)
 	return keys
-}
-
-// requestTagKeys returns aws:RequestTag and aws:TagKeys for an action that sets tags.
-func requestTagKeys(tags []wire.Tag) (keys authz.Keys) {
-	for _, t := range tags[:min(len(tags), maxTags+1)] { // a longer list is refused anyway
-		keys.AddRequestTag(*t.Key, query.Val(t.Value))
-	}
-	return keys
-}
-
-// removedTagKeys returns aws:TagKeys for an action that removes tags.
-func removedTagKeys(names []string) authz.Keys {
-	return authz.Keys{{Name: "aws:TagKeys", Values: names}}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/iam"
 )
@@ -25,14 +26,10 @@ type detail struct {
 func (s *server) getAccountAuthorizationDetails(
 	ctx context.Context, rx store.Rx, in *wire.GetAccountAuthorizationDetailsInput,
 ) (*wire.GetAccountAuthorizationDetailsOutput, error) {
-	err := authorizeAccount(ctx)
-	for _, filter := range in.Filter {
-		err = cmp.Or(err, checkEnum("filter", &filter, entityFilters...))
-	}
-	if err != nil {
+	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	entities, err := iam.Entities.List(ctx, rx, accountOf(ctx))
+	entities, err := iam.Entities.List(ctx, rx, service.Account(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -42,9 +39,9 @@ func (s *server) getAccountAuthorizationDetails(
 		return nil, err
 	}
 	all := selectDetails(entities, policies, in.Filter)
-	p, err := paginate(all, func(d *detail) string { return d.key }, in.Marker, in.MaxItems)
-	out := &wire.GetAccountAuthorizationDetailsOutput{Marker: p.marker, IsTruncated: p.truncated}
-	for _, d := range p.items {
+	page, err := service.PageOf(ctx, all, func(d *detail) string { return d.key })
+	out := &wire.GetAccountAuthorizationDetailsOutput{}
+	for _, d := range page {
 		switch {
 		case d.policy != nil:
 			out.Policies = append(out.Policies, policyDetail(d.policy, uses[d.policy.ARN()]))
@@ -63,15 +60,13 @@ func (s *server) getAccountAuthorizationDetails(
 
 // selectDetails applies the request's filters.
 func selectDetails(entities []iam.Entity, policies []iam.Policy, filters []string) (all []detail) {
-	if len(filters) == 0 {
-		filters = entityFilters
-	}
+	wanted := func(kind string) bool { return len(filters) == 0 || slices.Contains(filters, kind) }
 	for i := range entities {
-		if e := &entities[i]; slices.Contains(filters, entityTypes[e.Type].title) {
+		if e := &entities[i]; wanted(entityTypes[e.Type].title) {
 			all = append(all, detail{key: typeAndName(e), entity: e})
 		}
 	}
-	local, ofAWS := slices.Contains(filters, "LocalManagedPolicy"), slices.Contains(filters, "AWSManagedPolicy")
+	local, ofAWS := wanted("LocalManagedPolicy"), wanted("AWSManagedPolicy")
 	for i := range policies {
 		p := &policies[i]
 		if p.AccountID != "aws" && local || p.AccountID == "aws" && ofAWS {
@@ -84,7 +79,7 @@ func selectDetails(entities []iam.Entity, policies []iam.Policy, filters []strin
 func userDetail(ctx context.Context, rx store.Rx, u *iam.Entity) (wire.UserDetail, error) {
 	groups, err := groupsOf(ctx, rx, u)
 	return wire.UserDetail{Arn: new(u.ARN()), CreateDate: &u.Created, Path: &u.Path, UserId: &u.ID, UserName: &u.Name,
-		GroupList:               convert(groups, func(g *iam.Entity) string { return g.Name }),
+		GroupList:               service.Convert(groups, func(g *iam.Entity) string { return g.Name }),
 		AttachedManagedPolicies: attachedPolicies(u, "/"), UserPolicyList: inlineDetails(u),
 		PermissionsBoundary: wireBoundary(u), Tags: wireTags(u.Tags)}, err
 }
@@ -114,14 +109,14 @@ func (s *server) roleDetail(
 }
 
 func inlineDetails(e *iam.Entity) []wire.PolicyDetail {
-	return convert(slices.Sorted(maps.Keys(e.Inline)), func(name *string) wire.PolicyDetail {
+	return service.Convert(slices.Sorted(maps.Keys(e.Inline)), func(name *string) wire.PolicyDetail {
 		return wire.PolicyDetail{PolicyName: name, PolicyDocument: encodeDocument(e.Inline[*name])}
 	})
 }
 
 func policyDetail(p *iam.Policy, use policyUse) wire.ManagedPolicyDetail {
 	w := wirePolicy(p, use)
-	versions := convert(p.Versions, func(v *iam.PolicyVersion) wire.PolicyVersion { return wireVersion(p, v) })
+	versions := service.Convert(p.Versions, func(v *iam.PolicyVersion) wire.PolicyVersion { return wireVersion(p, v) })
 	slices.Reverse(versions)
 	return wire.ManagedPolicyDetail{Arn: w.Arn, PolicyId: w.PolicyId, PolicyName: w.PolicyName, Path: w.Path,
 		Description: w.Description, CreateDate: w.CreateDate, UpdateDate: w.UpdateDate, IsAttachable: w.IsAttachable,

@@ -9,6 +9,8 @@ import (
 	"eucad/api/authz"
 	"eucad/api/iam/wire"
 	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -16,18 +18,16 @@ import (
 
 // entityTypes has what differs between users, groups, roles and instance profiles.
 var entityTypes = map[iam.EntityType]struct {
-	title, parameter string // in messages
-	name             textRule
-	idPrefix         string
-	tagAction        string
-	tagKeys          keyMatch
-	inlineSize       int // of all inline policies together
+	title      string // in messages
+	idPrefix   string
+	tagAction  string
+	tagKeys    tags.Rules
+	inlineSize int // of all inline policies together
 }{
-	iam.User:  {"User", "userName", shortName, "AIDA", "TagUser", strings.EqualFold, 2048},
-	iam.Group: {"Group", "groupName", longName, "AGPA", "", exactKeys, 5120},
-	iam.Role:  {"Role", "roleName", shortName, "AROA", "TagRole", strings.EqualFold, 10240},
-	iam.InstanceProfile: {"Instance Profile", "instanceProfileName", longName, "AIPA", "TagInstanceProfile",
-		exactKeys, 0},
+	iam.User:            {"User", "AIDA", "TagUser", foldedKeys, 2048},
+	iam.Group:           {"Group", "AGPA", "", exactKeys, 5120},
+	iam.Role:            {"Role", "AROA", "TagRole", foldedKeys, 10240},
+	iam.InstanceProfile: {"Instance Profile", "AIPA", "TagInstanceProfile", exactKeys, 0},
 }
 
 // currentBoundaryActions are the actions whose iam:PermissionsBoundary is the entity's current boundary.
@@ -47,11 +47,11 @@ func target(ctx context.Context, r store.Reader, t iam.EntityType, name string, 
 func targetAs(
 	ctx context.Context, r store.Reader, action string, t iam.EntityType, name string, keys ...authz.Key,
 ) (iam.Entity, error) {
-	e, ok, err := iam.FindEntity(ctx, r, accountOf(ctx), t, name)
+	e, ok, err := iam.FindEntity(ctx, r, service.Account(ctx), t, name)
 	if err != nil {
 		return e, err
 	}
-	res := resource{arn: iam.ARN(accountOf(ctx), string(t), "/", cloud.Clip(name)), keys: keys}
+	res := resource{arn: iam.ARN(service.Account(ctx), string(t), "/", cloud.Clip(name)), keys: keys}
 	if ok {
 		res.arn, res.shown, res.tags = e.ARN(), res.arn, e.Tags
 	}
@@ -82,13 +82,13 @@ func checkUnlinked(e *iam.Entity) error {
 
 // findEntity returns an entity that the request names but is not authorized on.
 func findEntity(ctx context.Context, r store.Reader, t iam.EntityType, name string) (iam.Entity, error) {
-	e, ok, err := iam.FindEntity(ctx, r, accountOf(ctx), t, name)
+	e, ok, err := iam.FindEntity(ctx, r, service.Account(ctx), t, name)
 	return e, cmp.Or(err, checkFound(t, name, ok))
 }
 
 func checkFound(t iam.EntityType, name string, found bool) error {
-	if err := longName.check(entityTypes[t].parameter, &name); err != nil || found {
-		return err
+	if found {
+		return nil
 	}
 	return cloud.Faultf("NoSuchEntity", "The %s with name %s cannot be found.",
 		strings.ToLower(entityTypes[t].title), name)
@@ -96,18 +96,14 @@ func checkFound(t iam.EntityType, name string, found bool) error {
 
 // newEntity authorizes and validates the creation of an entity, and returns it without storing it.
 func newEntity(
-	ctx context.Context, tx store.Tx, t iam.EntityType, name string, path, boundary *string, tags []wire.Tag,
+	ctx context.Context, tx store.Tx, t iam.EntityType, name string, path, boundary *string, added []wire.Tag,
 ) (e iam.Entity, err error) {
 	rules := entityTypes[t]
-	e = iam.Entity{ID: iam.NewID(rules.idPrefix), AccountID: accountOf(ctx), Type: t, Name: name,
+	e = iam.Entity{ID: iam.NewID(rules.idPrefix), AccountID: service.Account(ctx), Type: t, Name: name,
 		Path: pathOrRoot(path), Created: tx.Now(), Boundary: query.Val(boundary)}
 	res := resource{arn: e.ARN(), keys: conditionKey("iam:PermissionsBoundary", e.Boundary)}
-	err = cmp.Or(authorizeCreate(ctx, res, rules.tagAction, tags), rules.name.check(rules.parameter, &name),
-		pathRule.check("path", path))
-	if err != nil {
-		return e, err
-	}
-	if e.Tags, err = mergeTags(nil, tags, rules.tagKeys); err != nil || boundary == nil {
+	err = cmp.Or(authorizeCreate(ctx, res, rules.tagAction, added), addTags(ctx, &e.Tags, added, rules.tagKeys))
+	if err != nil || boundary == nil {
 		return e, err
 	}
 	return e, checkAttachable(ctx, tx, e.Boundary)
@@ -132,8 +128,6 @@ func checkNameFree(ctx context.Context, tx store.Tx, e *iam.Entity) error {
 // renameEntity changes a name or path. The caller needs the permission on both the old and the new ARN.
 func renameEntity(ctx context.Context, tx store.Tx, t iam.EntityType, name string, newName, newPath *string) error {
 	e, err := target(ctx, tx, t, name)
-	rules := entityTypes[t]
-	err = cmp.Or(err, rules.name.check("new"+rules.title+"Name", newName), pathRule.check("newPath", newPath))
 	if err != nil {
 		return err
 	}
@@ -171,29 +165,26 @@ func deleteConflict(remedy string) error {
 }
 
 // listEntities authorizes a list action and returns its page.
-func listEntities(
-	ctx context.Context, rx store.Rx, t iam.EntityType, prefix, marker *string, limit *int64,
-) (page[iam.Entity], error) {
-	from, size, err := parsePage(marker, limit)
-	if err := cmp.Or(authorizeAccount(ctx), err, pathPrefixRule.check("pathPrefix", prefix)); err != nil {
-		return page[iam.Entity]{}, err
+func listEntities(ctx context.Context, rx store.Rx, t iam.EntityType, prefix *string) ([]iam.Entity, error) {
+	after, size, err := service.PageStart(ctx)
+	if err := cmp.Or(authorizeAccount(ctx), err); err != nil {
+		return nil, err
 	}
-	some, err := iam.ListEntities(ctx, rx, accountOf(ctx), t, pathOrRoot(prefix), from, size+1)
+	// These include the last of the previous page, and the first of the next.
+	some, err := iam.ListEntities(ctx, rx, service.Account(ctx), t, pathOrRoot(prefix), after, size+2)
 	if err != nil {
-		return page[iam.Entity]{}, err
+		return nil, err
 	}
-	return paginate(some, entityKey, marker, limit)
+	return service.PageOf(ctx, some, entityKey)
 }
 
 // pageOfReferrers returns the users of a group, or the instance profiles of a role.
-func pageOfReferrers(
-	ctx context.Context, rx store.Rx, e *iam.Entity, marker *string, limit *int64,
-) (page[iam.Entity], error) {
+func pageOfReferrers(ctx context.Context, rx store.Rx, e *iam.Entity) ([]iam.Entity, error) {
 	all, err := iam.Referrers(ctx, rx, e.AccountID, e.ID)
 	if err != nil {
-		return page[iam.Entity]{}, err
+		return nil, err
 	}
-	return paginate(all, entityKey, marker, limit)
+	return service.PageOf(ctx, all, entityKey)
 }
 
 func entityKey(e *iam.Entity) string { return strings.ToLower(e.Name) }

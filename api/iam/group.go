@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -38,14 +39,13 @@ func (*server) getGroup(ctx context.Context, rx store.Rx, in *wire.GetGroupInput
 	if err != nil {
 		return nil, err
 	}
-	p, err := pageOfReferrers(ctx, rx, &g, in.Marker, in.MaxItems)
-	return &wire.GetGroupOutput{Group: new(wireGroup(&g)), Users: convert(p.items, listedUser), Marker: p.marker,
-		IsTruncated: p.truncated}, err
+	page, err := pageOfReferrers(ctx, rx, &g)
+	return &wire.GetGroupOutput{Group: new(wireGroup(&g)), Users: service.Convert(page, listedUser)}, err
 }
 
 func (*server) listGroups(ctx context.Context, rx store.Rx, in *wire.ListGroupsInput) (*wire.ListGroupsOutput, error) {
-	p, err := listEntities(ctx, rx, iam.Group, in.PathPrefix, in.Marker, in.MaxItems)
-	return &wire.ListGroupsOutput{Groups: convert(p.items, wireGroup), Marker: p.marker, IsTruncated: p.truncated}, err
+	page, err := listEntities(ctx, rx, iam.Group, in.PathPrefix)
+	return &wire.ListGroupsOutput{Groups: service.Convert(page, wireGroup)}, err
 }
 
 func (*server) listGroupsForUser(
@@ -59,9 +59,8 @@ func (*server) listGroupsForUser(
 	if err != nil {
 		return nil, err
 	}
-	p, err := paginate(groups, entityKey, in.Marker, in.MaxItems)
-	return &wire.ListGroupsForUserOutput{Groups: convert(p.items, wireGroup), Marker: p.marker,
-		IsTruncated: p.truncated}, err
+	page, err := service.PageOf(ctx, groups, entityKey)
+	return &wire.ListGroupsForUserOutput{Groups: service.Convert(page, wireGroup)}, err
 }
 
 func groupsOf(ctx context.Context, rx store.Rx, u *iam.Entity) ([]iam.Entity, error) {

@@ -7,7 +7,7 @@
 package iam
 
 import (
-	"context"
+	"cmp"
 	"maps"
 
 	"eucad/api/authz"
@@ -63,26 +63,9 @@ func New(d service.Deps) service.Service {
 	}
 	permissions["ChangePassword"] = authz.Public // the password policy can allow it too, so only its handler decides
 	return service.Service{Model: wire.Model, Title: "IAM", Actions: service.Bind(&server{d}, all),
-		Permissions: permissions, Codes: service.Codes{Invalid: "ValidationError"},
+		Permissions: permissions, Codes: service.Codes{Invalid: "ValidationError", Unsupported: "UnsupportedOperation"},
 		Options: map[string]service.Options{"*": {KeepEmpty: keepEmpty}}}
 }
 
-// accountOf returns the caller's account.
-func accountOf(ctx context.Context) string { return query.FromContext(ctx).Account }
-
-// convert returns the result of f for each element.
-func convert[T, U any](all []T, f func(*T) U) []U {
-	out := make([]U, len(all))
-	for i := range all {
-		out[i] = f(&all[i])
-	}
-	return out
-}
-
-// optional returns nil for "", which leaves the element out of a response.
-func optional(text string) *string {
-	if text == "" {
-		return nil
-	}
-	return &text
-}
+// pathOrRoot returns a Path or PathPrefix parameter, or its default.
+func pathOrRoot(path *string) string { return cmp.Or(query.Val(path), "/") }

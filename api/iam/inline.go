@@ -9,6 +9,7 @@ import (
 
 	"eucad/api/iam/policydoc"
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -40,9 +41,6 @@ func inlineName(e *iam.Entity, name string) string {
 }
 
 func findInline(e *iam.Entity, name string) (stored string, err error) {
-	if err := longName.check("policyName", &name); err != nil {
-		return "", err
-	}
 	if stored = inlineName(e, name); stored == "" {
 		return "", cloud.Faultf("NoSuchEntity", "The %s policy with name %s cannot be found.", e.Type, name)
 	}
@@ -51,7 +49,7 @@ func findInline(e *iam.Entity, name string) (stored string, err error) {
 
 func putInline(ctx context.Context, tx store.Tx, t iam.EntityType, owner, name, document string) error {
 	e, err := modifiable(ctx, tx, t, owner)
-	if err := cmp.Or(err, longName.check("policyName", &name)); err != nil {
+	if err != nil {
 		return err
 	}
 	if e.Inline == nil {
@@ -84,14 +82,12 @@ func getInline(
 	return &e.Name, &name, encodeDocument(e.Inline[name]), err
 }
 
-func listInline(
-	ctx context.Context, rx store.Rx, t iam.EntityType, owner string, marker *string, limit *int64,
-) (page[string], error) {
+func listInline(ctx context.Context, rx store.Rx, t iam.EntityType, owner string) ([]string, error) {
 	e, err := target(ctx, rx, t, owner)
 	if err != nil {
-		return page[string]{}, err
+		return nil, err
 	}
-	return paginate(slices.Collect(maps.Keys(e.Inline)), func(name *string) string { return *name }, marker, limit)
+	return service.PageOf(ctx, slices.Collect(maps.Keys(e.Inline)), func(name *string) string { return *name })
 }
 
 func deleteInline(ctx context.Context, tx store.Tx, t iam.EntityType, owner, name string) error {
@@ -122,8 +118,8 @@ func (*server) getUserPolicy(
 func (*server) listUserPolicies(
 	ctx context.Context, rx store.Rx, in *wire.ListUserPoliciesInput,
 ) (*wire.ListUserPoliciesOutput, error) {
-	p, err := listInline(ctx, rx, iam.User, *in.UserName, in.Marker, in.MaxItems)
-	return &wire.ListUserPoliciesOutput{PolicyNames: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, err := listInline(ctx, rx, iam.User, *in.UserName)
+	return &wire.ListUserPoliciesOutput{PolicyNames: page}, err
 }
 
 func (*server) deleteUserPolicy(
@@ -148,8 +144,8 @@ func (*server) getGroupPolicy(
 func (*server) listGroupPolicies(
 	ctx context.Context, rx store.Rx, in *wire.ListGroupPoliciesInput,
 ) (*wire.ListGroupPoliciesOutput, error) {
-	p, err := listInline(ctx, rx, iam.Group, *in.GroupName, in.Marker, in.MaxItems)
-	return &wire.ListGroupPoliciesOutput{PolicyNames: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, err := listInline(ctx, rx, iam.Group, *in.GroupName)
+	return &wire.ListGroupPoliciesOutput{PolicyNames: page}, err
 }
 
 func (*server) deleteGroupPolicy(
@@ -174,8 +170,8 @@ func (*server) getRolePolicy(
 func (*server) listRolePolicies(
 	ctx context.Context, rx store.Rx, in *wire.ListRolePoliciesInput,
 ) (*wire.ListRolePoliciesOutput, error) {
-	p, err := listInline(ctx, rx, iam.Role, *in.RoleName, in.Marker, in.MaxItems)
-	return &wire.ListRolePoliciesOutput{PolicyNames: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, err := listInline(ctx, rx, iam.Role, *in.RoleName)
+	return &wire.ListRolePoliciesOutput{PolicyNames: page}, err
 }
 
 func (*server) deleteRolePolicy(

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -50,12 +51,12 @@ func (*server) getInstanceProfile(
 func (*server) listInstanceProfiles(
 	ctx context.Context, rx store.Rx, in *wire.ListInstanceProfilesInput,
 ) (*wire.ListInstanceProfilesOutput, error) {
-	p, err := listEntities(ctx, rx, iam.InstanceProfile, in.PathPrefix, in.Marker, in.MaxItems)
+	page, err := listEntities(ctx, rx, iam.InstanceProfile, in.PathPrefix)
 	if err != nil {
 		return nil, err
 	}
-	out, err := listedProfiles(ctx, rx, p.items...)
-	return &wire.ListInstanceProfilesOutput{InstanceProfiles: out, Marker: p.marker, IsTruncated: p.truncated}, err
+	out, err := listedProfiles(ctx, rx, page...)
+	return &wire.ListInstanceProfilesOutput{InstanceProfiles: out}, err
 }
 
 func (*server) listInstanceProfilesForRole(
@@ -65,13 +66,12 @@ func (*server) listInstanceProfilesForRole(
 	if err != nil {
 		return nil, err
 	}
-	p, err := pageOfReferrers(ctx, rx, &role, in.Marker, in.MaxItems)
+	page, err := pageOfReferrers(ctx, rx, &role)
 	if err != nil {
 		return nil, err
 	}
-	out, err := listedProfiles(ctx, rx, p.items...)
-	return &wire.ListInstanceProfilesForRoleOutput{InstanceProfiles: out, Marker: p.marker,
-		IsTruncated: p.truncated}, err
+	out, err := listedProfiles(ctx, rx, page...)
+	return &wire.ListInstanceProfilesForRoleOutput{InstanceProfiles: out}, err
 }
 
 func (*server) addRoleToInstanceProfile(
@@ -131,7 +131,7 @@ func profileWithoutRole(p *iam.Entity) wire.InstanceProfile {
 
 // listedProfiles returns instance profiles with their roles, and without tags.
 func listedProfiles(ctx context.Context, rx store.Rx, profiles ...iam.Entity) ([]wire.InstanceProfile, error) {
-	out := convert(profiles, profileWithoutRole)
+	out := service.Convert(profiles, profileWithoutRole)
 	for i, p := range profiles {
 		role, ok, err := iam.Entities.Find(ctx, rx, p.RoleID)
 		if err := cmp.Or(err, refreshTrust(ctx, rx, &role)); err != nil {

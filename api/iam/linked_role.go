@@ -8,9 +8,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"eucad/api/iam/wire"
+	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -44,27 +45,26 @@ const linkedTrust = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Pri
 func (*server) createServiceLinkedRole(
 	ctx context.Context, tx store.Tx, in *wire.CreateServiceLinkedRoleInput,
 ) (*wire.CreateServiceLinkedRoleOutput, error) {
-	service := *in.AWSServiceName
-	name, policy := linkedRole(service)
-	r := iam.Entity{ID: iam.NewID("AROA"), AccountID: accountOf(ctx), Type: iam.Role, Created: tx.Now(),
-		Name: name, Path: linkedPath + service + "/", LinkedService: service,
-		Trust: fmt.Sprintf(linkedTrust, service), MaxSession: minSessionLimit * time.Second,
+	principal := *in.AWSServiceName
+	name, policy := linkedRole(principal)
+	r := iam.Entity{ID: iam.NewID("AROA"), AccountID: service.Account(ctx), Type: iam.Role, Created: tx.Now(),
+		Name: name, Path: linkedPath + principal + "/", LinkedService: principal, Description: query.Val(in.Description),
+		Trust: fmt.Sprintf(linkedTrust, principal), MaxSession: defaultMaxSession,
 		Attached: []string{iam.ARN("aws", "policy", linkedPath, policy)}}
 	if in.CustomSuffix != nil {
 		r.Name += "_" + *in.CustomSuffix
 	}
-	err := cmp.Or(authorize(ctx, resource{arn: r.ARN(), keys: conditionKey("iam:AWSServiceName", service)}),
-		longName.check("aWSServiceName", &service),
-		configureRole(&r, in.Description, nil))
-	switch {
+	switch err := authorize(ctx, resource{arn: r.ARN(), keys: conditionKey("iam:AWSServiceName", principal)}); {
 	case err != nil:
 		return nil, err
 	case policy == "":
-		return nil, cloud.Faultf("InvalidInput", "Cannot find a role template for %s.", service)
-	case in.CustomSuffix != nil && !slices.Contains(suffixServices, service):
-		return nil, cloud.Faultf("InvalidInput", "Custom suffix is not allowed for %s", service)
+		return nil, cloud.Faultf("InvalidInput", "Cannot find a role template for %s.", principal)
+	case in.CustomSuffix != nil && !slices.Contains(suffixServices, principal):
+		return nil, cloud.Faultf("InvalidInput", "Custom suffix is not allowed for %s", principal)
+	case len(r.Name) > maxRoleName:
+		return nil, service.Violation(ctx, "roleName", "have length less than or equal to %d", maxRoleName)
 	}
-	err = cmp.Or(shortName.check("roleName", &r.Name), addEntity(ctx, tx, &r))
+	err := addEntity(ctx, tx, &r)
 	if cloud.FaultCode(err) == cloud.EntityExists { // clients that create the role on demand match this text
 		return nil, cloud.Faultf("InvalidInput",
 			"Service role name %s has been taken in this account, please try a different suffix.", r.Name)
@@ -102,10 +102,10 @@ func (*server) getServiceLinkedRoleDeletionStatus(
 		return nil, cmp.Or[error](authorizeAccount(ctx), notFound)
 	}
 	path, name := linkedPath+parts[0]+"/", parts[1]
-	if err := authorize(ctx, resource{arn: iam.ARN(accountOf(ctx), string(iam.Role), path, name)}); err != nil {
+	if err := authorize(ctx, resource{arn: iam.ARN(service.Account(ctx), string(iam.Role), path, name)}); err != nil {
 		return nil, err
 	}
-	r, exists, err := iam.FindEntity(ctx, rx, accountOf(ctx), iam.Role, name)
+	r, exists, err := iam.FindEntity(ctx, rx, service.Account(ctx), iam.Role, name)
 	if exists && deletionTask(&r) == *in.DeletionTaskId {
 		return nil, notFound
 	}

@@ -67,7 +67,7 @@ func (s *server) createLoginProfile(
 			case l.user.ID == "":
 				err = cloud.Faultf("ValidationError", "The root user cannot have a password. Specify userName.")
 			case in.Password == nil:
-				err = invalidValue("password", "", "not be null")
+				err = service.Violation(ctx, "password", "not be null")
 			case l.profile.UserID != "":
 				err = cloud.Faultf("EntityAlreadyExists", "Login Profile for user %s already exists.", l.user.Name)
 			}

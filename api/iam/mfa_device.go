@@ -13,7 +13,10 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/iam/wire"
+	"eucad/api/protocol"
 	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -32,26 +35,21 @@ var mfaActions = actions{
 	"UntagMFADevice":         write((*server).untagMFADevice),
 }
 
-const maxMFADevices = 8 // per user
-
-var (
-	deviceNameRule = newTextRule(1, 226, `[\w+=,.@-]+`)
-	serialRule     = newTextRule(9, 256, `[\w+=/:,.@-]+`)
-	mfaCodeRule    = newTextRule(6, 6, `\d+`)
+const (
+	maxMFADevices = 8 // per user
+	maxSerial     = 256
 )
 
 func (*server) createVirtualMFADevice(
 	ctx context.Context, tx store.Tx, in *wire.CreateVirtualMFADeviceInput,
 ) (*wire.CreateVirtualMFADeviceOutput, error) {
-	d := iam.MFADevice{AccountID: accountOf(ctx), Name: *in.VirtualMFADeviceName, Path: pathOrRoot(in.Path)}
+	d := iam.MFADevice{AccountID: service.Account(ctx), Name: *in.VirtualMFADeviceName, Path: pathOrRoot(in.Path)}
 	serial := d.ARN()
-	err := cmp.Or(authorizeCreate(ctx, resource{arn: serial}, "TagMFADevice", in.Tags),
-		deviceNameRule.check("virtualMFADeviceName", &d.Name), pathRule.check("path", in.Path),
-		serialRule.check("serialNumber", &serial))
-	if err != nil {
-		return nil, err
+	if len(serial) > maxSerial || !protocol.Matches(`[\w+=/:,.@-]+`, serial) { // no other action would accept it
+		return nil, service.Violation(ctx, "serialNumber", "have at most %d letters, digits and _+=/:,.@-", maxSerial)
 	}
-	if d.Tags, err = mergeTags(nil, in.Tags, exactKeys); err != nil {
+	err := authorizeCreate(ctx, resource{arn: serial}, "TagMFADevice", in.Tags)
+	if err := cmp.Or(err, addTags(ctx, &d.Tags, in.Tags, exactKeys)); err != nil {
 		return nil, err
 	}
 	_, exists, err := iam.MFADevices.Find(ctx, tx, serial)
@@ -75,14 +73,14 @@ func (*server) createVirtualMFADevice(
 // findDevice returns a device of the caller's account. With an error, it returns the zero device.
 func findDevice(ctx context.Context, r store.Reader, serial string) (iam.MFADevice, error) {
 	d, ok, err := iam.MFADevices.Find(ctx, r, serial)
-	if !ok || d.AccountID != accountOf(ctx) {
-		return iam.MFADevice{}, cmp.Or(err, serialRule.check("serialNumber", &serial), noSuchDevice(serial))
+	if !ok || d.AccountID != service.Account(ctx) {
+		return iam.MFADevice{}, cmp.Or(err, noSuchDevice(serial))
 	}
 	return d, nil
 }
 
 func noSuchDevice(serial string) error {
-	return cloud.Faultf("NoSuchEntity", "MFA Device with serial number %.256s does not exist.", serial)
+	return cloud.Faultf("NoSuchEntity", "MFA Device with serial number %s does not exist.", serial)
 }
 
 // targetDevice authorizes the request's action on a device, and returns it.
@@ -152,11 +150,6 @@ func (*server) resyncMFADevice(
 
 // synchronize stores a device if the codes are two consecutive ones of its own.
 func synchronize(ctx context.Context, tx store.Tx, d iam.MFADevice, first, second *string) error {
-	for i, code := range []*string{first, second} {
-		if parameter := fmt.Sprint("authenticationCode", i+1); mfaCodeRule.check(parameter, code) != nil {
-			return invalidValue(parameter, "", "have six digits")
-		}
-	}
 	ok, err := d.Synchronize(tx, *first, *second)
 	if !ok {
 		return cmp.Or[error](err, cloud.Faultf("InvalidAuthenticationCode", "Authentication code for device is not valid."))
@@ -186,9 +179,9 @@ func (*server) listMFADevices(
 	if err != nil {
 		return nil, err
 	}
-	p, err := paginate(all, (*iam.MFADevice).ARN, in.Marker, in.MaxItems)
-	return &wire.ListMFADevicesOutput{Marker: p.marker, IsTruncated: p.truncated,
-		MFADevices: convert(p.items, func(d *iam.MFADevice) wire.MFADevice {
+	page, err := service.PageOf(ctx, all, (*iam.MFADevice).ARN)
+	return &wire.ListMFADevicesOutput{
+		MFADevices: service.Convert(page, func(d *iam.MFADevice) wire.MFADevice {
 			return wire.MFADevice{EnableDate: &d.Enabled, SerialNumber: new(d.ARN()), UserName: &u.Name}
 		})}, err
 }
@@ -196,12 +189,10 @@ func (*server) listMFADevices(
 func (*server) listVirtualMFADevices(
 	ctx context.Context, rx store.Rx, in *wire.ListVirtualMFADevicesInput,
 ) (*wire.ListVirtualMFADevicesOutput, error) {
-	err := cmp.Or(authorizeAccount(ctx),
-		checkEnum("assignmentStatus", in.AssignmentStatus, "Assigned", "Unassigned", "Any"))
-	if err != nil {
+	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	all, err := iam.MFADevices.List(ctx, rx, accountOf(ctx))
+	all, err := iam.MFADevices.List(ctx, rx, service.Account(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -209,13 +200,13 @@ func (*server) listVirtualMFADevices(
 	all = slices.DeleteFunc(all, func(d iam.MFADevice) bool {
 		return status == "Assigned" && d.UserID == "" || status == "Unassigned" && d.UserID != ""
 	})
-	p, err := paginate(all, (*iam.MFADevice).ARN, in.Marker, in.MaxItems)
+	page, err := service.PageOf(ctx, all, (*iam.MFADevice).ARN)
 	if err != nil {
 		return nil, err
 	}
-	users, err := iam.Entities.Among(ctx, rx, convert(p.items, func(d *iam.MFADevice) string { return d.UserID }))
-	return &wire.ListVirtualMFADevicesOutput{Marker: p.marker, IsTruncated: p.truncated,
-		VirtualMFADevices: convert(p.items, func(d *iam.MFADevice) wire.VirtualMFADevice {
+	users, err := iam.Entities.Among(ctx, rx, service.Convert(page, func(d *iam.MFADevice) string { return d.UserID }))
+	return &wire.ListVirtualMFADevicesOutput{
+		VirtualMFADevices: service.Convert(page, func(d *iam.MFADevice) wire.VirtualMFADevice {
 			out := wire.VirtualMFADevice{SerialNumber: new(d.ARN())}
 			if u := users[d.UserID]; u != nil {
 				out.User, out.EnableDate = new(listedUser(u)), &d.Enabled
@@ -227,11 +218,8 @@ func (*server) listVirtualMFADevices(
 func (*server) tagMFADevice(
 	ctx context.Context, tx store.Tx, in *wire.TagMFADeviceInput,
 ) (*wire.TagMFADeviceOutput, error) {
-	d, err := targetDevice(ctx, tx, *in.SerialNumber, requestTagKeys(in.Tags)...)
-	if err != nil {
-		return nil, err
-	}
-	if d.Tags, err = mergeTags(d.Tags, in.Tags, exactKeys); err != nil {
+	d, err := targetDevice(ctx, tx, *in.SerialNumber, tags.From(in.Tags).Keys()...)
+	if err := cmp.Or(err, addTags(ctx, &d.Tags, in.Tags, exactKeys)); err != nil {
 		return nil, err
 	}
 	return nil, iam.MFADevices.Put(ctx, tx, d)
@@ -240,11 +228,8 @@ func (*server) tagMFADevice(
 func (*server) untagMFADevice(
 	ctx context.Context, tx store.Tx, in *wire.UntagMFADeviceInput,
 ) (*wire.UntagMFADeviceOutput, error) {
-	d, err := targetDevice(ctx, tx, *in.SerialNumber, removedTagKeys(in.TagKeys)...)
-	if err != nil {
-		return nil, err
-	}
-	if d.Tags, err = removeTags(d.Tags, in.TagKeys, exactKeys); err != nil {
+	d, err := targetDevice(ctx, tx, *in.SerialNumber, tags.RemovedKeys(in.TagKeys)...)
+	if err := cmp.Or(err, removeTags(ctx, &d.Tags, in.TagKeys, exactKeys)); err != nil {
 		return nil, err
 	}
 	return nil, iam.MFADevices.Put(ctx, tx, d)
@@ -254,9 +239,6 @@ func (*server) listMFADeviceTags(
 	ctx context.Context, rx store.Rx, in *wire.ListMFADeviceTagsInput,
 ) (*wire.ListMFADeviceTagsOutput, error) {
 	d, err := targetDevice(ctx, rx, *in.SerialNumber)
-	if err != nil {
-		return nil, err
-	}
-	p, err := pageOfTags(d.Tags, in.Marker, in.MaxItems)
-	return &wire.ListMFADeviceTagsOutput{Tags: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, badPage := pageOfTags(ctx, d.Tags)
+	return &wire.ListMFADeviceTagsOutput{Tags: page}, cmp.Or(err, badPage)
 }

@@ -9,6 +9,8 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/iam/wire"
+	"eucad/api/service"
+	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -33,23 +35,14 @@ const (
 	maxThumbprints = 5
 )
 
-var (
-	issuerRule     = newTextRule(1, 255, `[!-~]+`)
-	clientIDRule   = newTextRule(1, 255, `.+`)
-	thumbprintRule = newTextRule(40, 40, `.+`)
-)
-
 func (*server) createProvider(
 	ctx context.Context, tx store.Tx, in *wire.CreateOpenIDConnectProviderInput,
 ) (*wire.CreateOpenIDConnectProviderOutput, error) {
-	p := iam.OIDCProvider{AccountID: accountOf(ctx), URL: strings.TrimPrefix(*in.Url, "https://"),
+	p := iam.OIDCProvider{AccountID: service.Account(ctx), URL: strings.TrimPrefix(*in.Url, "https://"),
 		Thumbprints: in.ThumbprintList, Created: tx.Now()}
 	err := cmp.Or(authorizeCreate(ctx, resource{arn: p.ARN()}, "TagOpenIDConnectProvider", in.Tags),
 		checkIssuer(*in.Url), checkThumbprints(p.Thumbprints), addClientIDs(&p, in.ClientIDList...))
-	if err != nil {
-		return nil, err
-	}
-	if p.Tags, err = mergeTags(nil, in.Tags, exactKeys); err != nil {
+	if err := cmp.Or(err, addTags(ctx, &p.Tags, in.Tags, exactKeys)); err != nil {
 		return nil, err
 	}
 	_, exists, err := iam.OIDCProviders.Find(ctx, tx, p.ARN())
@@ -65,9 +58,6 @@ func (*server) createProvider(
 
 // checkIssuer applies the definition of an issuer identifier in OpenID Connect Core 1.0, section 1.2.
 func checkIssuer(issuer string) error {
-	if err := issuerRule.check("url", &issuer); err != nil {
-		return err
-	}
 	u, err := url.Parse(issuer)
 	if err != nil || !strings.HasPrefix(issuer, "https://") || u.Hostname() == "" || u.User != nil ||
 		strings.ContainsAny(issuer, "?#") {
@@ -81,20 +71,13 @@ func checkThumbprints(all []string) error {
 	if len(all) > maxThumbprints {
 		return cloud.Faultf("InvalidInput", "Thumbprint list must contain at most %d entries.", maxThumbprints)
 	}
-	for _, t := range all {
-		if err := thumbprintRule.check("thumbprintList.member", &t); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 
 // addClientIDs adds those that the provider does not have yet.
 func addClientIDs(p *iam.OIDCProvider, ids ...string) error {
 	for _, id := range ids {
-		switch err := clientIDRule.check("clientID", &id); {
-		case err != nil:
-			return err
+		switch {
 		case slices.Contains(p.ClientIDs, id):
 		case len(p.ClientIDs) >= maxClientIDs:
 			return cloud.Faultf("LimitExceeded", "Cannot exceed quota for ClientIdsPerOpenIdConnectProvider: %d", maxClientIDs)
@@ -108,7 +91,7 @@ func addClientIDs(p *iam.OIDCProvider, ids ...string) error {
 // targetProvider authorizes the request's action on a provider of the caller's account, and returns it.
 func targetProvider(ctx context.Context, r store.Reader, arn string, keys ...authz.Key) (iam.OIDCProvider, error) {
 	p, ok, err := iam.OIDCProviders.Find(ctx, r, arn)
-	if err == nil && (!ok || p.AccountID != accountOf(ctx)) {
+	if err == nil && (!ok || p.AccountID != service.Account(ctx)) {
 		p, err = iam.OIDCProvider{}, cloud.Faultf("NoSuchEntity", "OpenIDConnect Provider not found for arn %.512s", arn)
 		if _, resourceType, _, _ := iam.ParseARN(arn); resourceType != "oidc-provider" {
 			err = cloud.Faultf("InvalidInput", "%s is not the ARN of an OpenID Connect provider.", cloud.Clip(arn))
@@ -145,9 +128,9 @@ func (*server) listProviders(
 	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	all, err := iam.OIDCProviders.List(ctx, rx, accountOf(ctx))
+	all, err := iam.OIDCProviders.List(ctx, rx, service.Account(ctx))
 	return &wire.ListOpenIDConnectProvidersOutput{
-		OpenIDConnectProviderList: convert(all, func(p *iam.OIDCProvider) wire.OpenIDConnectProviderListEntry {
+		OpenIDConnectProviderList: service.Convert(all, func(p *iam.OIDCProvider) wire.OpenIDConnectProviderListEntry {
 			return wire.OpenIDConnectProviderListEntry{Arn: new(p.ARN())}
 		})}, err
 }
@@ -175,7 +158,7 @@ func (*server) removeClientID(
 ) (*wire.RemoveClientIDFromOpenIDConnectProviderOutput, error) {
 	return nil, changeProvider(ctx, tx, *in.OpenIDConnectProviderArn, nil, func(p *iam.OIDCProvider) error {
 		p.ClientIDs = slices.DeleteFunc(p.ClientIDs, func(id string) bool { return id == *in.ClientID })
-		return clientIDRule.check("clientID", in.ClientID)
+		return nil
 	})
 }
 
@@ -191,20 +174,18 @@ func (*server) updateThumbprints(
 func (*server) tagProvider(
 	ctx context.Context, tx store.Tx, in *wire.TagOpenIDConnectProviderInput,
 ) (*wire.TagOpenIDConnectProviderOutput, error) {
-	keys := requestTagKeys(in.Tags)
-	return nil, changeProvider(ctx, tx, *in.OpenIDConnectProviderArn, keys, func(p *iam.OIDCProvider) (err error) {
-		p.Tags, err = mergeTags(p.Tags, in.Tags, exactKeys)
-		return err
+	keys := tags.From(in.Tags).Keys()
+	return nil, changeProvider(ctx, tx, *in.OpenIDConnectProviderArn, keys, func(p *iam.OIDCProvider) error {
+		return addTags(ctx, &p.Tags, in.Tags, exactKeys)
 	})
 }
 
 func (*server) untagProvider(
 	ctx context.Context, tx store.Tx, in *wire.UntagOpenIDConnectProviderInput,
 ) (*wire.UntagOpenIDConnectProviderOutput, error) {
-	keys := removedTagKeys(in.TagKeys)
-	return nil, changeProvider(ctx, tx, *in.OpenIDConnectProviderArn, keys, func(p *iam.OIDCProvider) (err error) {
-		p.Tags, err = removeTags(p.Tags, in.TagKeys, exactKeys)
-		return err
+	keys := tags.RemovedKeys(in.TagKeys)
+	return nil, changeProvider(ctx, tx, *in.OpenIDConnectProviderArn, keys, func(p *iam.OIDCProvider) error {
+		return removeTags(ctx, &p.Tags, in.TagKeys, exactKeys)
 	})
 }
 
@@ -212,9 +193,6 @@ func (*server) listProviderTags(
 	ctx context.Context, rx store.Rx, in *wire.ListOpenIDConnectProviderTagsInput,
 ) (*wire.ListOpenIDConnectProviderTagsOutput, error) {
 	provider, err := targetProvider(ctx, rx, *in.OpenIDConnectProviderArn)
-	if err != nil {
-		return nil, err
-	}
-	p, err := pageOfTags(provider.Tags, in.Marker, in.MaxItems)
-	return &wire.ListOpenIDConnectProviderTagsOutput{Tags: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, badPage := pageOfTags(ctx, provider.Tags)
+	return &wire.ListOpenIDConnectProviderTagsOutput{Tags: page}, cmp.Or(err, badPage)
 }

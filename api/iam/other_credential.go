@@ -6,6 +6,7 @@ import (
 
 	"eucad/api/iam/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -19,30 +20,27 @@ var otherCredentialActions = actions{
 }
 
 // checkUserList authorizes and validates a request for a list of a user's.
-func checkUserList(ctx context.Context, rx store.Rx, user, marker *string, limit *int64) error {
+func checkUserList(ctx context.Context, rx store.Rx, user *string) error {
 	_, err := targetUser(ctx, rx, user)
-	_, _, badPage := parsePage(marker, limit)
+	_, _, badPage := service.PageStart(ctx)
 	return cmp.Or(err, badPage)
 }
 
 func (*server) listSSHPublicKeys(
 	ctx context.Context, rx store.Rx, in *wire.ListSSHPublicKeysInput,
 ) (*wire.ListSSHPublicKeysOutput, error) {
-	return &wire.ListSSHPublicKeysOutput{IsTruncated: new(false)},
-		checkUserList(ctx, rx, in.UserName, in.Marker, in.MaxItems)
+	return nil, checkUserList(ctx, rx, in.UserName)
 }
 
 func (*server) listSigningCertificates(
 	ctx context.Context, rx store.Rx, in *wire.ListSigningCertificatesInput,
 ) (*wire.ListSigningCertificatesOutput, error) {
-	return &wire.ListSigningCertificatesOutput{IsTruncated: new(false)},
-		checkUserList(ctx, rx, in.UserName, in.Marker, in.MaxItems)
+	return nil, checkUserList(ctx, rx, in.UserName)
 }
 
 func (*server) listServiceSpecificCredentials(
 	ctx context.Context, rx store.Rx, in *wire.ListServiceSpecificCredentialsInput,
 ) (*wire.ListServiceSpecificCredentialsOutput, error) {
-	out := &wire.ListServiceSpecificCredentialsOutput{IsTruncated: new(false)}
 	var unknown error
 	switch name := query.Val(in.ServiceName); name {
 	case "", "bedrock.amazonaws.com", "cassandra.amazonaws.com", "codecommit.amazonaws.com", "logs.amazonaws.com":
@@ -51,11 +49,11 @@ func (*server) listServiceSpecificCredentials(
 			cloud.Clip(name))
 	}
 	if !query.Val(in.AllUsers) {
-		return out, cmp.Or(checkUserList(ctx, rx, in.UserName, in.Marker, in.MaxItems), unknown)
+		return nil, cmp.Or(checkUserList(ctx, rx, in.UserName), unknown)
 	}
-	_, _, err := parsePage(in.Marker, in.MaxItems)
+	_, _, err := service.PageStart(ctx)
 	if in.UserName != nil {
 		err = cloud.Faultf("InvalidInput", "AllUsers cannot be combined with UserName.")
 	}
-	return out, cmp.Or(authorizeAccount(ctx), err, unknown)
+	return nil, cmp.Or(authorizeAccount(ctx), err, unknown)
 }

@@ -10,6 +10,7 @@ import (
 
 	"eucad/api/iam/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -23,8 +24,8 @@ var passwordPolicyActions = actions{
 
 // settingsOf returns the settings of the caller's account.
 func settingsOf(ctx context.Context, r store.Reader) (iam.Settings, error) {
-	settings, _, err := iam.AccountSettings.Find(ctx, r, accountOf(ctx))
-	settings.AccountID = accountOf(ctx)
+	settings, _, err := iam.AccountSettings.Find(ctx, r, service.Account(ctx))
+	settings.AccountID = service.Account(ctx)
 	return settings, err
 }
 
@@ -33,9 +34,7 @@ func (*server) updateAccountPasswordPolicy(
 	ctx context.Context, tx store.Tx, in *wire.UpdateAccountPasswordPolicyInput,
 ) (*wire.UpdateAccountPasswordPolicyOutput, error) {
 	settings, err := settingsOf(ctx, tx)
-	maxAge, reuse := query.Val(in.MaxPasswordAge), query.Val(in.PasswordReusePrevention)
-	if err := cmp.Or(authorizeAccount(ctx), err, checkRange("minimumPasswordLength", in.MinimumPasswordLength, 6, 128),
-		checkRange("maxPasswordAge", &maxAge, 0, 1095), checkRange("passwordReusePrevention", &reuse, 0, 24)); err != nil {
+	if err := cmp.Or(authorizeAccount(ctx), err); err != nil {
 		return nil, err
 	}
 	settings.PasswordPolicy = &iam.PasswordPolicy{
@@ -45,8 +44,8 @@ func (*server) updateAccountPasswordPolicy(
 		RequireUppercase: query.Val(in.RequireUppercaseCharacters),
 		RequireLowercase: query.Val(in.RequireLowercaseCharacters),
 		UsersMayChange:   query.Val(in.AllowUsersToChangePassword),
-		MaxAgeDays:       int(maxAge),
-		ReusePrevention:  int(reuse),
+		MaxAgeDays:       int(query.Val(in.MaxPasswordAge)),
+		ReusePrevention:  int(query.Val(in.PasswordReusePrevention)),
 		HardExpiry:       query.Val(in.HardExpiry),
 	}
 	return nil, iam.AccountSettings.Put(ctx, tx, settings)
@@ -72,13 +71,9 @@ func (*server) getAccountPasswordPolicy(
 	out := &wire.PasswordPolicy{MinimumPasswordLength: new(int64(p.MinLength)), RequireSymbols: &p.RequireSymbols,
 		RequireNumbers: &p.RequireNumbers, RequireUppercaseCharacters: &p.RequireUppercase,
 		RequireLowercaseCharacters: &p.RequireLowercase, AllowUsersToChangePassword: &p.UsersMayChange,
-		ExpirePasswords: new(p.MaxAgeDays > 0), HardExpiry: &p.HardExpiry}
-	if p.MaxAgeDays > 0 {
-		out.MaxPasswordAge = new(int64(p.MaxAgeDays))
-	}
-	if p.ReusePrevention > 0 {
-		out.PasswordReusePrevention = new(int64(p.ReusePrevention))
-	}
+		ExpirePasswords: new(p.MaxAgeDays > 0), HardExpiry: &p.HardExpiry,
+		MaxPasswordAge:          service.Optional(int64(p.MaxAgeDays)),
+		PasswordReusePrevention: service.Optional(int64(p.ReusePrevention))}
 	return &wire.GetAccountPasswordPolicyOutput{PasswordPolicy: out}, nil
 }
 
@@ -93,14 +88,9 @@ func (*server) deleteAccountPasswordPolicy(
 	return nil, iam.AccountSettings.Put(ctx, tx, settings)
 }
 
-var passwordRule = newTextRule(1, 128, `[\t\n\r -\xFF]+`)
-
 // checkPassword applies an account's policy to a new password, or AWS's default policy if p is nil.
 // https://docs.aws.amazon.com/IAM/latest/UserGuide/id_credentials_passwords_account-policy.html
 func checkPassword(p *iam.PasswordPolicy, password string) error {
-	if passwordRule.check("password", &password) != nil { // its message would repeat the password
-		return invalidValue("password", "", "have 1 to 128 characters of ISO 8859-1")
-	}
 	rules := cmp.Or(p, &iam.PasswordPolicy{MinLength: 8})
 	var lacks []string
 	if utf8.RuneCountInString(password) < rules.MinLength {

@@ -9,6 +9,7 @@ import (
 	"eucad/api/authz"
 	"eucad/api/iam/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -21,19 +22,13 @@ var policyActions = actions{
 	"ListPolicies": read((*server).listPolicies),
 }
 
-var (
-	arnRule               = newTextRule(20, 2048, `arn:[!-~]+`)
-	policyPathRule        = newTextRule(1, 512, `(/[\w.,+@=-]+)*/`)
-	policyDescriptionRule = newTextRule(0, 1000, `(?s).*`)
-)
-
 // targetPolicy authorizes the request's action on a managed policy, and returns the policy.
 func targetPolicy(ctx context.Context, r store.Reader, arn string, keys ...authz.Key) (iam.Policy, error) {
-	p, ok, err := iam.FindPolicy(ctx, r, accountOf(ctx), arn)
+	p, ok, err := iam.FindPolicy(ctx, r, service.Account(ctx), arn)
 	if err != nil {
 		return p, err
 	}
-	err = cmp.Or(authorize(ctx, resource{arn: arn, tags: p.Tags, keys: keys}), arnRule.check("policyArn", &arn))
+	err = authorize(ctx, resource{arn: arn, tags: p.Tags, keys: keys})
 	if err == nil && !ok {
 		err = cloud.Faultf("NoSuchEntity", "Policy %s was not found.", cloud.Clip(arn))
 	}
@@ -43,7 +38,7 @@ func targetPolicy(ctx context.Context, r store.Reader, arn string, keys ...authz
 // ownPolicy is targetPolicy for a change, which AWS's managed policies do not allow.
 func ownPolicy(ctx context.Context, tx store.Tx, arn string, keys ...authz.Key) (iam.Policy, error) {
 	p, err := targetPolicy(ctx, tx, arn, keys...)
-	if err == nil && p.AccountID != accountOf(ctx) {
+	if err == nil && p.AccountID != service.Account(ctx) {
 		err = cloud.Faultf("AccessDenied", "Cannot change policies outside your own account.")
 	}
 	return p, err
@@ -52,15 +47,13 @@ func ownPolicy(ctx context.Context, tx store.Tx, arn string, keys ...authz.Key) 
 func (*server) createPolicy(
 	ctx context.Context, tx store.Tx, in *wire.CreatePolicyInput,
 ) (*wire.CreatePolicyOutput, error) {
-	p := iam.Policy{ID: iam.NewID("ANPA"), AccountID: accountOf(ctx), Name: *in.PolicyName, Path: pathOrRoot(in.Path),
-		Description: query.Val(in.Description), Created: tx.Now(), Default: 1}
-	err := cmp.Or(authorizeCreate(ctx, resource{arn: p.ARN()}, "TagPolicy", in.Tags),
-		longName.check("policyName", in.PolicyName), policyPathRule.check("path", in.Path),
-		policyDescriptionRule.check("description", in.Description))
+	p := iam.Policy{ID: iam.NewID("ANPA"), AccountID: service.Account(ctx), Name: *in.PolicyName,
+		Path: pathOrRoot(in.Path), Description: query.Val(in.Description), Created: tx.Now(), Default: 1}
+	err := authorizeCreate(ctx, resource{arn: p.ARN()}, "TagPolicy", in.Tags)
 	if err != nil {
 		return nil, err
 	}
-	p.Tags, err = mergeTags(nil, in.Tags, exactKeys)
+	err = addTags(ctx, &p.Tags, in.Tags, exactKeys)
 	if err := cmp.Or(err, addVersion(&p, *in.PolicyDocument, tx.Now())); err != nil {
 		return nil, err
 	}
@@ -82,19 +75,17 @@ func (*server) getPolicy(ctx context.Context, rx store.Rx, in *wire.GetPolicyInp
 	if err != nil {
 		return nil, err
 	}
-	users, err := iam.Referrers(ctx, rx, accountOf(ctx), p.ARN())
+	users, err := iam.Referrers(ctx, rx, service.Account(ctx), p.ARN())
 	return &wire.GetPolicyOutput{Policy: new(wirePolicy(&p, countUses(users)[p.ARN()]))}, err
 }
 
 func (*server) listPolicies(
 	ctx context.Context, rx store.Rx, in *wire.ListPoliciesInput,
 ) (*wire.ListPoliciesOutput, error) {
-	err := cmp.Or(authorizeAccount(ctx), checkEnum("scope", in.Scope, "All", "AWS", "Local"),
-		checkUsageFilter(in.PolicyUsageFilter), pathPrefixRule.check("pathPrefix", in.PathPrefix))
-	if err != nil {
+	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	entities, err := iam.Entities.List(ctx, rx, accountOf(ctx))
+	entities, err := iam.Entities.List(ctx, rx, service.Account(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -108,9 +99,9 @@ func (*server) listPolicies(
 		return !strings.HasPrefix(p.Path, pathOrRoot(in.PathPrefix)) ||
 			onlyUsed && !uses[p.ARN()].matches(in.PolicyUsageFilter)
 	})
-	p, err := paginate(all, policyKey, in.Marker, in.MaxItems)
-	listed := convert(p.items, func(p *iam.Policy) wire.Policy { return listedPolicy(p, uses[p.ARN()]) })
-	return &wire.ListPoliciesOutput{Policies: listed, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, err := service.PageOf(ctx, all, policyKey)
+	listed := service.Convert(page, func(p *iam.Policy) wire.Policy { return listedPolicy(p, uses[p.ARN()]) })
+	return &wire.ListPoliciesOutput{Policies: listed}, err
 }
 
 // visiblePolicies returns the account's policies and AWS's, or only those of the scope "Local" or "AWS".
@@ -119,7 +110,7 @@ func visiblePolicies(
 	ctx context.Context, rx store.Rx, scope string, onlyUsed bool, uses map[string]policyUse,
 ) (all []iam.Policy, err error) {
 	if scope != "AWS" {
-		all, err = iam.Policies.List(ctx, rx, accountOf(ctx))
+		all, err = iam.Policies.List(ctx, rx, service.Account(ctx))
 	}
 	if scope != "Local" && !onlyUsed {
 		return append(all, iam.AWSPolicies()...), err
@@ -164,6 +155,6 @@ func listedPolicy(p *iam.Policy, use policyUse) wire.Policy {
 
 func wirePolicy(p *iam.Policy, use policyUse) wire.Policy {
 	out := listedPolicy(p, use)
-	out.Description, out.Tags = optional(p.Description), wireTags(p.Tags)
+	out.Description, out.Tags = service.Optional(p.Description), wireTags(p.Tags)
 	return out
 }

@@ -1,13 +1,13 @@
 package iam
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
 
 	"eucad/api/iam/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/iam"
 )
@@ -33,29 +33,20 @@ func countUses(entities []iam.Entity) map[string]policyUse {
 	return uses
 }
 
-func checkUsageFilter(filter *string) error {
-	return checkEnum("policyUsageFilter", filter, "PermissionsPolicy", "PermissionsBoundary")
-}
-
 // matches reports whether there is a use that a PolicyUsageFilter selects. Without a filter, any use counts.
 func (u policyUse) matches(filter *string) bool {
 	return u.attachments > 0 && query.Val(filter) != "PermissionsBoundary" ||
 		u.boundaries > 0 && query.Val(filter) != "PermissionsPolicy"
 }
 
-// entityFilters are the values of the model's EntityType.
-var entityFilters = []string{"User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy"}
-
 func (*server) listEntitiesForPolicy(
 	ctx context.Context, rx store.Rx, in *wire.ListEntitiesForPolicyInput,
 ) (*wire.ListEntitiesForPolicyOutput, error) {
 	_, err := targetPolicy(ctx, rx, *in.PolicyArn)
-	err = cmp.Or(err, checkEnum("entityFilter", in.EntityFilter, entityFilters...),
-		checkUsageFilter(in.PolicyUsageFilter), pathPrefixRule.check("pathPrefix", in.PathPrefix))
 	if err != nil {
 		return nil, err
 	}
-	all, err := iam.Referrers(ctx, rx, accountOf(ctx), *in.PolicyArn)
+	all, err := iam.Referrers(ctx, rx, service.Account(ctx), *in.PolicyArn)
 	if err != nil {
 		return nil, err
 	}
@@ -64,9 +55,9 @@ func (*server) listEntitiesForPolicy(
 			!strings.HasPrefix(e.Path, pathOrRoot(in.PathPrefix)) ||
 			!countUses([]iam.Entity{e})[*in.PolicyArn].matches(in.PolicyUsageFilter)
 	})
-	p, err := paginate(all, typeAndName, in.Marker, in.MaxItems)
-	out := &wire.ListEntitiesForPolicyOutput{Marker: p.marker, IsTruncated: p.truncated}
-	for _, e := range p.items {
+	page, err := service.PageOf(ctx, all, typeAndName)
+	out := &wire.ListEntitiesForPolicyOutput{}
+	for _, e := range page {
 		switch e.Type {
 		case iam.User:
 			out.PolicyUsers = append(out.PolicyUsers, wire.PolicyUser{UserId: &e.ID, UserName: &e.Name})

@@ -1,6 +1,7 @@
 package iam
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"eucad/api/iam/policydoc"
 	"eucad/api/iam/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -27,8 +29,6 @@ const (
 	maxVersions    = 5
 	maxManagedSize = 6144 // see policydoc.Size
 )
-
-var versionRule = newTextRule(2, 128, `v[1-9][0-9]*(\.[A-Za-z0-9-]*)?`)
 
 func versionID(number int) string { return "v" + strconv.Itoa(number) }
 
@@ -50,10 +50,10 @@ func addVersion(p *iam.Policy, document string, now time.Time) error {
 // findVersion returns an index into the policy's versions.
 func findVersion(p *iam.Policy, id string) (int, error) {
 	i := slices.IndexFunc(p.Versions, func(v iam.PolicyVersion) bool { return versionID(v.Number) == id })
-	if err := versionRule.check("versionId", &id); err != nil || i >= 0 {
-		return i, err
+	if i >= 0 {
+		return i, nil
 	}
-	return i, cloud.Faultf("NoSuchEntity", "Policy %s version %s does not exist.", p.ARN(), id)
+	return i, cloud.Faultf("NoSuchEntity", "Policy %s version %s does not exist.", p.ARN(), cloud.Clip(id))
 }
 
 func (*server) createPolicyVersion(
@@ -77,11 +77,8 @@ func (*server) getPolicyVersion(
 	ctx context.Context, rx store.Rx, in *wire.GetPolicyVersionInput,
 ) (*wire.GetPolicyVersionOutput, error) {
 	p, err := targetPolicy(ctx, rx, *in.PolicyArn)
-	if err != nil {
-		return nil, err
-	}
-	i, err := findVersion(&p, *in.VersionId)
-	if err != nil {
+	i, missing := findVersion(&p, *in.VersionId)
+	if err := cmp.Or(err, missing); err != nil {
 		return nil, err
 	}
 	return &wire.GetPolicyVersionOutput{PolicyVersion: new(wireVersion(&p, &p.Versions[i]))}, nil
@@ -95,20 +92,17 @@ func (*server) listPolicyVersions(
 		return nil, err
 	}
 	newestFirst := func(v *iam.PolicyVersion) string { return fmt.Sprintf("%016x", ^uint64(v.Number)) }
-	p, err := paginate(managed.Versions, newestFirst, in.Marker, in.MaxItems)
-	versions := convert(p.items, func(v *iam.PolicyVersion) wire.PolicyVersion { return listedVersion(&managed, v) })
-	return &wire.ListPolicyVersionsOutput{Versions: versions, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, err := service.PageOf(ctx, managed.Versions, newestFirst)
+	versions := service.Convert(page, func(v *iam.PolicyVersion) wire.PolicyVersion { return listedVersion(&managed, v) })
+	return &wire.ListPolicyVersionsOutput{Versions: versions}, err
 }
 
 func (*server) setDefaultPolicyVersion(
 	ctx context.Context, tx store.Tx, in *wire.SetDefaultPolicyVersionInput,
 ) (*wire.SetDefaultPolicyVersionOutput, error) {
 	p, err := ownPolicy(ctx, tx, *in.PolicyArn)
-	if err != nil {
-		return nil, err
-	}
-	i, err := findVersion(&p, *in.VersionId)
-	if err != nil {
+	i, missing := findVersion(&p, *in.VersionId)
+	if err := cmp.Or(err, missing); err != nil {
 		return nil, err
 	}
 	p.Default = p.Versions[i].Number
@@ -119,11 +113,8 @@ func (*server) deletePolicyVersion(
 	ctx context.Context, tx store.Tx, in *wire.DeletePolicyVersionInput,
 ) (*wire.DeletePolicyVersionOutput, error) {
 	p, err := ownPolicy(ctx, tx, *in.PolicyArn)
-	if err != nil {
-		return nil, err
-	}
-	i, err := findVersion(&p, *in.VersionId)
-	if err != nil {
+	i, missing := findVersion(&p, *in.VersionId)
+	if err := cmp.Or(err, missing); err != nil {
 		return nil, err
 	}
 	if p.Versions[i].Number == p.Default {

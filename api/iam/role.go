@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -23,9 +24,8 @@ var roleActions = actions{
 }
 
 const (
-	// The range of a role's MaxSessionDuration, in seconds. The lower end is the default.
-	minSessionLimit = 3600
-	maxSessionLimit = 43200
+	defaultMaxSession = time.Hour
+	maxRoleName       = 64
 
 	// linkedPath begins the paths of service-linked roles and their policies.
 	linkedPath = "/aws-service-role/"
@@ -41,10 +41,9 @@ func (s *server) createRole(
 	if strings.HasPrefix(r.Path, linkedPath) {
 		return nil, cloud.Faultf("InvalidInput", "The path %s is reserved for service-linked roles.", linkedPath)
 	}
-	r.MaxSession = minSessionLimit * time.Second
-	err = cmp.Or(configureRole(&r, in.Description, in.MaxSessionDuration),
-		s.setTrust(ctx, tx, &r, *in.AssumeRolePolicyDocument))
-	if err != nil {
+	r.MaxSession = defaultMaxSession
+	configureRole(&r, in.Description, in.MaxSessionDuration)
+	if err := s.setTrust(ctx, tx, &r, *in.AssumeRolePolicyDocument); err != nil {
 		return nil, err
 	}
 	out := s.wireRole(&r)
@@ -53,15 +52,13 @@ func (s *server) createRole(
 }
 
 // configureRole applies the settings that are present.
-func configureRole(r *iam.Entity, description *string, maxSession *int64) error {
+func configureRole(r *iam.Entity, description *string, maxSession *int64) {
 	if description != nil {
 		r.Description = *description
 	}
 	if maxSession != nil {
 		r.MaxSession = time.Duration(*maxSession) * time.Second
 	}
-	return cmp.Or(descriptionRule.check("description", description),
-		checkRange("maxSessionDuration", maxSession, minSessionLimit, maxSessionLimit))
 }
 
 func (s *server) getRole(ctx context.Context, rx store.Rx, in *wire.GetRoleInput) (*wire.GetRoleOutput, error) {
@@ -74,11 +71,11 @@ func (s *server) getRole(ctx context.Context, rx store.Rx, in *wire.GetRoleInput
 }
 
 func (*server) listRoles(ctx context.Context, rx store.Rx, in *wire.ListRolesInput) (*wire.ListRolesOutput, error) {
-	p, err := listEntities(ctx, rx, iam.Role, in.PathPrefix, in.Marker, in.MaxItems)
-	for i := range p.items {
-		err = cmp.Or(err, refreshTrust(ctx, rx, &p.items[i]))
+	page, err := listEntities(ctx, rx, iam.Role, in.PathPrefix)
+	for i := range page {
+		err = cmp.Or(err, refreshTrust(ctx, rx, &page[i]))
 	}
-	return &wire.ListRolesOutput{Roles: convert(p.items, listedRole), Marker: p.marker, IsTruncated: p.truncated}, err
+	return &wire.ListRolesOutput{Roles: service.Convert(page, listedRole)}, err
 }
 
 func (*server) updateRole(ctx context.Context, tx store.Tx, in *wire.UpdateRoleInput) (*wire.UpdateRoleOutput, error) {
@@ -104,9 +101,10 @@ func changeRole(
 	if err == nil && maxSession != nil {
 		err = checkUnlinked(&r)
 	}
-	if err := cmp.Or(err, configureRole(&r, description, maxSession)); err != nil {
+	if err != nil {
 		return r, err
 	}
+	configureRole(&r, description, maxSession)
 	return r, iam.Entities.Put(ctx, tx, r)
 }
 
@@ -134,7 +132,7 @@ func (*server) deleteRole(ctx context.Context, tx store.Tx, in *wire.DeleteRoleI
 // listedRole leaves out the tags, the boundary and the last use, as AWS's lists do.
 func listedRole(r *iam.Entity) wire.Role {
 	return wire.Role{Arn: new(r.ARN()), CreateDate: &r.Created, Path: &r.Path, RoleId: &r.ID, RoleName: &r.Name,
-		AssumeRolePolicyDocument: encodeDocument(r.Trust), Description: optional(r.Description),
+		AssumeRolePolicyDocument: encodeDocument(r.Trust), Description: service.Optional(r.Description),
 		MaxSessionDuration: new(int64(r.MaxSession / time.Second))}
 }
 

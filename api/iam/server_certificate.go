@@ -10,6 +10,7 @@ import (
 	"eucad/api/iam/wire"
 	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -30,15 +31,12 @@ var certificateActions = actions{
 func (s *server) newCertificate(
 	ctx context.Context, in *wire.UploadServerCertificateInput,
 ) (c iam.ServerCertificate, err error) {
-	c = iam.ServerCertificate{ID: iam.NewID("ASCA"), AccountID: accountOf(ctx), Name: *in.ServerCertificateName,
+	c = iam.ServerCertificate{ID: iam.NewID("ASCA"), AccountID: service.Account(ctx), Name: *in.ServerCertificateName,
 		Path: pathOrRoot(in.Path), Uploaded: s.DB.Now(),
 		// AWS trims these, and Terraform would otherwise replace the certificate on each apply.
 		Body: strings.TrimSpace(*in.CertificateBody), Chain: strings.TrimSpace(query.Val(in.CertificateChain))}
-	if err := cmp.Or(authorizeCreate(ctx, resource{arn: c.ARN()}, "TagServerCertificate", in.Tags),
-		longName.check("serverCertificateName", &c.Name), pathRule.check("path", in.Path)); err != nil {
-		return c, err
-	}
-	if c.Tags, err = mergeTags(nil, in.Tags, exactKeys); err != nil {
+	err = authorizeCreate(ctx, resource{arn: c.ARN()}, "TagServerCertificate", in.Tags)
+	if err := cmp.Or(err, addTags(ctx, &c.Tags, in.Tags, exactKeys)); err != nil {
 		return c, err
 	}
 	c.SealedKey = s.DB.Seal([]byte(*in.PrivateKey), c.ID)
@@ -49,7 +47,7 @@ func (s *server) newCertificate(
 func (*server) addCertificate(
 	ctx context.Context, tx store.Tx, c iam.ServerCertificate,
 ) (*wire.UploadServerCertificateOutput, error) {
-	again := resource{arn: c.ARN(), tags: c.Tags, keys: requestTagKeys(wireTags(c.Tags))} // for guarded and the trail
+	again := resource{arn: c.ARN(), tags: c.Tags, keys: tags.From(wireTags(c.Tags)).Keys()} // for guarded and the trail
 	err := cmp.Or(authorize(ctx, again), checkCertificateName(ctx, tx, &c),
 		tx.Allow(ctx, c.AccountID, "iam-server-certificates", 1))
 	if err != nil {
@@ -71,14 +69,14 @@ func checkCertificateName(ctx context.Context, tx store.Tx, c *iam.ServerCertifi
 func targetCertificate(
 	ctx context.Context, r store.Reader, name string, keys ...authz.Key,
 ) (iam.ServerCertificate, error) {
-	c, ok, err := iam.FindServerCertificate(ctx, r, accountOf(ctx), name)
-	res := resource{arn: iam.ARN(accountOf(ctx), "server-certificate", "/", cloud.Clip(name)), keys: keys}
+	c, ok, err := iam.FindServerCertificate(ctx, r, service.Account(ctx), name)
+	res := resource{arn: iam.ARN(service.Account(ctx), "server-certificate", "/", cloud.Clip(name)), keys: keys}
 	if ok {
 		res.arn, res.shown, res.tags = c.ARN(), res.arn, c.Tags
 	} else if err == nil {
 		err = cloud.Faultf("NoSuchEntity", "The Server Certificate with name %s cannot be found.", cloud.Clip(name))
 	}
-	return c, cmp.Or(authorize(ctx, res), longName.check("serverCertificateName", &name), err)
+	return c, cmp.Or(authorize(ctx, res), err)
 }
 
 func (*server) getCertificate(
@@ -86,17 +84,17 @@ func (*server) getCertificate(
 ) (*wire.GetServerCertificateOutput, error) {
 	c, err := targetCertificate(ctx, rx, *in.ServerCertificateName)
 	return &wire.GetServerCertificateOutput{ServerCertificate: &wire.ServerCertificate{CertificateBody: &c.Body,
-		CertificateChain: optional(c.Chain), ServerCertificateMetadata: new(certificateMetadata(&c)),
+		CertificateChain: service.Optional(c.Chain), ServerCertificateMetadata: new(certificateMetadata(&c)),
 		Tags: wireTags(c.Tags)}}, err
 }
 
 func (*server) listCertificates(
 	ctx context.Context, rx store.Rx, in *wire.ListServerCertificatesInput,
 ) (*wire.ListServerCertificatesOutput, error) {
-	if err := cmp.Or(authorizeAccount(ctx), pathPrefixRule.check("pathPrefix", in.PathPrefix)); err != nil {
+	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	all, err := iam.ServerCertificates.List(ctx, rx, accountOf(ctx))
+	all, err := iam.ServerCertificates.List(ctx, rx, service.Account(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -104,9 +102,9 @@ func (*server) listCertificates(
 		return !strings.HasPrefix(c.Path, pathOrRoot(in.PathPrefix))
 	})
 	name := func(c *iam.ServerCertificate) string { return strings.ToLower(c.Name) }
-	p, err := paginate(all, name, in.Marker, in.MaxItems)
-	return &wire.ListServerCertificatesOutput{ServerCertificateMetadataList: convert(p.items, certificateMetadata),
-		Marker: p.marker, IsTruncated: p.truncated}, err
+	page, err := service.PageOf(ctx, all, name)
+	return &wire.ListServerCertificatesOutput{
+		ServerCertificateMetadataList: service.Convert(page, certificateMetadata)}, err
 }
 
 // updateCertificate changes a name or path. The caller needs the permission on both the old and the new ARN.
@@ -114,8 +112,7 @@ func (*server) updateCertificate(
 	ctx context.Context, tx store.Tx, in *wire.UpdateServerCertificateInput,
 ) (*wire.UpdateServerCertificateOutput, error) {
 	c, err := targetCertificate(ctx, tx, *in.ServerCertificateName)
-	if err := cmp.Or(err, longName.check("newServerCertificateName", in.NewServerCertificateName),
-		pathRule.check("newPath", in.NewPath)); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	c.Name, c.Path = cmp.Or(query.Val(in.NewServerCertificateName), c.Name), cmp.Or(query.Val(in.NewPath), c.Path)
@@ -138,11 +135,8 @@ func (*server) deleteCertificate(
 func (*server) tagCertificate(
 	ctx context.Context, tx store.Tx, in *wire.TagServerCertificateInput,
 ) (*wire.TagServerCertificateOutput, error) {
-	c, err := targetCertificate(ctx, tx, *in.ServerCertificateName, requestTagKeys(in.Tags)...)
-	if err != nil {
-		return nil, err
-	}
-	if c.Tags, err = mergeTags(c.Tags, in.Tags, exactKeys); err != nil {
+	c, err := targetCertificate(ctx, tx, *in.ServerCertificateName, tags.From(in.Tags).Keys()...)
+	if err := cmp.Or(err, addTags(ctx, &c.Tags, in.Tags, exactKeys)); err != nil {
 		return nil, err
 	}
 	return nil, iam.ServerCertificates.Put(ctx, tx, c)
@@ -151,11 +145,8 @@ func (*server) tagCertificate(
 func (*server) untagCertificate(
 	ctx context.Context, tx store.Tx, in *wire.UntagServerCertificateInput,
 ) (*wire.UntagServerCertificateOutput, error) {
-	c, err := targetCertificate(ctx, tx, *in.ServerCertificateName, removedTagKeys(in.TagKeys)...)
-	if err != nil {
-		return nil, err
-	}
-	if c.Tags, err = removeTags(c.Tags, in.TagKeys, exactKeys); err != nil {
+	c, err := targetCertificate(ctx, tx, *in.ServerCertificateName, tags.RemovedKeys(in.TagKeys)...)
+	if err := cmp.Or(err, removeTags(ctx, &c.Tags, in.TagKeys, exactKeys)); err != nil {
 		return nil, err
 	}
 	return nil, iam.ServerCertificates.Put(ctx, tx, c)
@@ -165,11 +156,8 @@ func (*server) listCertificateTags(
 	ctx context.Context, rx store.Rx, in *wire.ListServerCertificateTagsInput,
 ) (*wire.ListServerCertificateTagsOutput, error) {
 	c, err := targetCertificate(ctx, rx, *in.ServerCertificateName)
-	if err != nil {
-		return nil, err
-	}
-	p, err := pageOfTags(c.Tags, in.Marker, in.MaxItems)
-	return &wire.ListServerCertificateTagsOutput{Tags: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, badPage := pageOfTags(ctx, c.Tags)
+	return &wire.ListServerCertificateTagsOutput{Tags: page}, cmp.Or(err, badPage)
 }
 
 func certificateMetadata(c *iam.ServerCertificate) wire.ServerCertificateMetadata {

@@ -13,10 +13,8 @@ import (
 	"eucad/store/textfile"
 )
 
+// AWS has no such limits. They bound the time that verification takes.
 const (
-	maxPEMSize = 16384 // of a certificate's body and of its key
-
-	// AWS has no such limits. They bound the time that verification takes.
 	maxChainLength = 10
 	maxRSABits     = 8192
 )
@@ -24,10 +22,6 @@ const (
 // checkCertificate verifies a certificate that is valid now, its key and its chain, and returns its expiry.
 // Its errors never repeat the input, which may hold the key in the wrong place.
 func checkCertificate(body, key, chain string, now time.Time) (time.Time, error) {
-	if len(body) > maxPEMSize || len(key) > maxPEMSize {
-		return time.Time{}, cloud.Faultf("ValidationError",
-			"The certificate body and the private key must each have at most %d characters.", maxPEMSize)
-	}
 	for i, text := range []string{body, key, chain} {
 		if err := textfile.CheckUTF8(text); err != nil {
 			return time.Time{}, cloud.Faultf("MalformedCertificate", "Unable to parse %s: %v.",

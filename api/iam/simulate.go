@@ -3,7 +3,7 @@ package iam
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"strconv"
 
 	"eucad/api/authz"
 	"eucad/api/iam/directory"
@@ -22,8 +22,6 @@ var simulationActions = actions{
 	"SimulateCustomPolicy":             service.Handle((*server).simulateCustomPolicy),
 	"SimulatePrincipalPolicy":          service.Handle((*server).simulatePrincipalPolicy),
 }
-
-var actionNameRule = newTextRule(3, 128, `[\w-]+:[\w*?-]+`)
 
 func (*server) getContextKeysForCustomPolicy(
 	ctx context.Context, in *wire.GetContextKeysForCustomPolicyInput,
@@ -56,7 +54,7 @@ func (*server) simulateCustomPolicy(
 	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	return simulate(&simulator.Simulation{Account: accountOf(ctx)}, in)
+	return simulate(ctx, &simulator.Simulation{Account: service.Account(ctx)}, in)
 }
 
 func (s *server) simulatePrincipalPolicy(
@@ -66,40 +64,36 @@ func (s *server) simulatePrincipalPolicy(
 	if err != nil {
 		return nil, err
 	}
-	out, err := simulate(sim, &wire.SimulateCustomPolicyInput{ActionNames: in.ActionNames,
+	out, err := simulate(ctx, sim, &wire.SimulateCustomPolicyInput{ActionNames: in.ActionNames,
 		PolicyInputList: in.PolicyInputList, PermissionsBoundaryPolicyInputList: in.PermissionsBoundaryPolicyInputList,
 		CallerArn: in.CallerArn, ContextEntries: in.ContextEntries, ResourceArns: in.ResourceArns,
 		ResourceHandlingOption: in.ResourceHandlingOption, ResourceOwner: in.ResourceOwner,
-		ResourcePolicy: in.ResourcePolicy, Marker: in.Marker, MaxItems: in.MaxItems})
+		ResourcePolicy: in.ResourcePolicy})
 	return (*wire.SimulatePrincipalPolicyOutput)(out), err
 }
 
 // simulate returns the results of a page of the request's actions.
-func simulate(sim *simulator.Simulation, in *wire.SimulateCustomPolicyInput) (*wire.SimulateCustomPolicyOutput, error) {
-	indexes := make([]int, len(in.ActionNames))
-	for i := range in.ActionNames {
-		if err := actionNameRule.check("actionNames.member", &in.ActionNames[i]); err != nil {
-			return nil, err
-		}
-		indexes[i] = i
-	}
-	key := func(i *int) string { return fmt.Sprintf("%08d", *i) }
-	p, err := paginate(indexes, key, in.Marker, in.MaxItems)
+func simulate(
+	ctx context.Context, sim *simulator.Simulation, in *wire.SimulateCustomPolicyInput,
+) (*wire.SimulateCustomPolicyOutput, error) {
+	after, size, err := service.PageStart(ctx)
 	if err := cmp.Or(err, sim.Apply(in)); err != nil {
 		return nil, err
 	}
-	results, err := sim.Run(convert(p.items, func(i *int) string { return in.ActionNames[*i] }))
-	if err == nil && len(results) < len(p.items) {
-		p, err = paginate(indexes, key, in.Marker, new(int64(len(results))))
+	done, _ := strconv.Atoi(after) // 0 on the first page
+	rest := in.ActionNames[min(done, len(in.ActionNames)):]
+	results, err := sim.Run(rest[:min(size, len(rest))])
+	if len(results) < len(rest) {
+		service.PageEnd(ctx, strconv.Itoa(done+len(results)))
 	}
-	return &wire.SimulateCustomPolicyOutput{EvaluationResults: results, Marker: p.marker, IsTruncated: p.truncated}, err
+	return &wire.SimulateCustomPolicyOutput{EvaluationResults: results}, err
 }
 
 // loadSimulation authorizes the request's action on a user, group or role, and returns a simulation of it.
 func (s *server) loadSimulation(ctx context.Context, arn string) (sim *simulator.Simulation, err error) {
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		e, ok, err := iam.FindEntityByARN(ctx, rx, arn)
-		if ok = ok && e.AccountID == accountOf(ctx); !ok {
+		if ok = ok && e.AccountID == service.Account(ctx); !ok {
 			e = iam.Entity{}
 		}
 		_, t, _, _ := iam.ParseARN(arn)
@@ -183,6 +177,6 @@ func documentsOf(
 }
 
 func managedDocument(ctx context.Context, rx store.Rx, source authz.Source) (simulator.Document, error) {
-	p, _, err := iam.FindPolicy(ctx, rx, accountOf(ctx), source.Name)
+	p, _, err := iam.FindPolicy(ctx, rx, service.Account(ctx), source.Name)
 	return simulator.Document{Policy: source.Policy, Text: p.Document(), ID: p.Name}, err
 }

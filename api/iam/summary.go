@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/iam"
 )
@@ -37,7 +38,7 @@ func (*server) getAccountSummary(
 	if err := authorizeAccount(ctx); err != nil {
 		return nil, err
 	}
-	account := accountOf(ctx)
+	account := service.Account(ctx)
 	used, err := rx.Used(ctx, account)
 	if err != nil {
 		return nil, err
@@ -73,11 +74,11 @@ func (*server) getAccountSummary(
 
 // summarizeCredentials adds the entries about credentials. Those that begin with "Account" are the root user's.
 func summarizeCredentials(ctx context.Context, rx store.Rx, summary map[string]int64) error {
-	rootKeys, err := rx.AccessKeysOf(ctx, accountOf(ctx), "")
+	rootKeys, err := rx.AccessKeysOf(ctx, service.Account(ctx), "")
 	if err != nil {
 		return err
 	}
-	devices, err := iam.MFADevices.List(ctx, rx, accountOf(ctx))
+	devices, err := iam.MFADevices.List(ctx, rx, service.Account(ctx))
 	inUse := slices.DeleteFunc(devices, func(d iam.MFADevice) bool { return d.UserID == "" })
 	maps.Copy(summary, map[string]int64{
 		"AccessKeysPerUserQuota":            maxAccessKeys,

@@ -1,9 +1,11 @@
 package iam
 
 import (
+	"cmp"
 	"context"
 
 	"eucad/api/iam/wire"
+	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/iam"
 )
@@ -23,23 +25,17 @@ var tagActions = actions{
 	"UntagUser":               write((*server).untagUser),
 }
 
-func tagEntity(ctx context.Context, tx store.Tx, t iam.EntityType, name string, tags []wire.Tag) error {
-	e, err := target(ctx, tx, t, name, requestTagKeys(tags)...)
-	if err != nil {
-		return err
-	}
-	if e.Tags, err = mergeTags(e.Tags, tags, entityTypes[t].tagKeys); err != nil {
+func tagEntity(ctx context.Context, tx store.Tx, t iam.EntityType, name string, added []wire.Tag) error {
+	e, err := target(ctx, tx, t, name, tags.From(added).Keys()...)
+	if err := cmp.Or(err, addTags(ctx, &e.Tags, added, entityTypes[t].tagKeys)); err != nil {
 		return err
 	}
 	return iam.Entities.Put(ctx, tx, e)
 }
 
 func untagEntity(ctx context.Context, tx store.Tx, t iam.EntityType, name string, keys []string) error {
-	e, err := target(ctx, tx, t, name, removedTagKeys(keys)...)
-	if err != nil {
-		return err
-	}
-	if e.Tags, err = removeTags(e.Tags, keys, entityTypes[t].tagKeys); err != nil {
+	e, err := target(ctx, tx, t, name, tags.RemovedKeys(keys)...)
+	if err := cmp.Or(err, removeTags(ctx, &e.Tags, keys, entityTypes[t].tagKeys)); err != nil {
 		return err
 	}
 	return iam.Entities.Put(ctx, tx, e)
@@ -57,11 +53,8 @@ func (*server) listUserTags(
 	ctx context.Context, rx store.Rx, in *wire.ListUserTagsInput,
 ) (*wire.ListUserTagsOutput, error) {
 	e, err := target(ctx, rx, iam.User, *in.UserName)
-	if err != nil {
-		return nil, err
-	}
-	p, err := pageOfTags(e.Tags, in.Marker, in.MaxItems)
-	return &wire.ListUserTagsOutput{Tags: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, badPage := pageOfTags(ctx, e.Tags)
+	return &wire.ListUserTagsOutput{Tags: page}, cmp.Or(err, badPage)
 }
 
 func (*server) tagRole(ctx context.Context, tx store.Tx, in *wire.TagRoleInput) (*wire.TagRoleOutput, error) {
@@ -76,11 +69,8 @@ func (*server) listRoleTags(
 	ctx context.Context, rx store.Rx, in *wire.ListRoleTagsInput,
 ) (*wire.ListRoleTagsOutput, error) {
 	e, err := target(ctx, rx, iam.Role, *in.RoleName)
-	if err != nil {
-		return nil, err
-	}
-	p, err := pageOfTags(e.Tags, in.Marker, in.MaxItems)
-	return &wire.ListRoleTagsOutput{Tags: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, badPage := pageOfTags(ctx, e.Tags)
+	return &wire.ListRoleTagsOutput{Tags: page}, cmp.Or(err, badPage)
 }
 
 func (*server) tagInstanceProfile(
@@ -99,19 +89,13 @@ func (*server) listInstanceProfileTags(
 	ctx context.Context, rx store.Rx, in *wire.ListInstanceProfileTagsInput,
 ) (*wire.ListInstanceProfileTagsOutput, error) {
 	e, err := target(ctx, rx, iam.InstanceProfile, *in.InstanceProfileName)
-	if err != nil {
-		return nil, err
-	}
-	p, err := pageOfTags(e.Tags, in.Marker, in.MaxItems)
-	return &wire.ListInstanceProfileTagsOutput{Tags: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, badPage := pageOfTags(ctx, e.Tags)
+	return &wire.ListInstanceProfileTagsOutput{Tags: page}, cmp.Or(err, badPage)
 }
 
 func (*server) tagPolicy(ctx context.Context, tx store.Tx, in *wire.TagPolicyInput) (*wire.TagPolicyOutput, error) {
-	p, err := ownPolicy(ctx, tx, *in.PolicyArn, requestTagKeys(in.Tags)...)
-	if err != nil {
-		return nil, err
-	}
-	if p.Tags, err = mergeTags(p.Tags, in.Tags, exactKeys); err != nil {
+	p, err := ownPolicy(ctx, tx, *in.PolicyArn, tags.From(in.Tags).Keys()...)
+	if err := cmp.Or(err, addTags(ctx, &p.Tags, in.Tags, exactKeys)); err != nil {
 		return nil, err
 	}
 	return nil, iam.Policies.Put(ctx, tx, p)
@@ -120,11 +104,8 @@ func (*server) tagPolicy(ctx context.Context, tx store.Tx, in *wire.TagPolicyInp
 func (*server) untagPolicy(
 	ctx context.Context, tx store.Tx, in *wire.UntagPolicyInput,
 ) (*wire.UntagPolicyOutput, error) {
-	p, err := ownPolicy(ctx, tx, *in.PolicyArn, removedTagKeys(in.TagKeys)...)
-	if err != nil {
-		return nil, err
-	}
-	if p.Tags, err = removeTags(p.Tags, in.TagKeys, exactKeys); err != nil {
+	p, err := ownPolicy(ctx, tx, *in.PolicyArn, tags.RemovedKeys(in.TagKeys)...)
+	if err := cmp.Or(err, removeTags(ctx, &p.Tags, in.TagKeys, exactKeys)); err != nil {
 		return nil, err
 	}
 	return nil, iam.Policies.Put(ctx, tx, p)
@@ -134,9 +115,6 @@ func (*server) listPolicyTags(
 	ctx context.Context, rx store.Rx, in *wire.ListPolicyTagsInput,
 ) (*wire.ListPolicyTagsOutput, error) {
 	managed, err := targetPolicy(ctx, rx, *in.PolicyArn)
-	if err != nil {
-		return nil, err
-	}
-	p, err := pageOfTags(managed.Tags, in.Marker, in.MaxItems)
-	return &wire.ListPolicyTagsOutput{Tags: p.items, Marker: p.marker, IsTruncated: p.truncated}, err
+	page, badPage := pageOfTags(ctx, managed.Tags)
+	return &wire.ListPolicyTagsOutput{Tags: page}, cmp.Or(err, badPage)
 }

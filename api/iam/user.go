@@ -6,6 +6,7 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/iam/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/iam"
@@ -60,8 +61,8 @@ func (*server) getUser(ctx context.Context, rx store.Rx, in *wire.GetUserInput) 
 }
 
 func (*server) listUsers(ctx context.Context, rx store.Rx, in *wire.ListUsersInput) (*wire.ListUsersOutput, error) {
-	p, err := listEntities(ctx, rx, iam.User, in.PathPrefix, in.Marker, in.MaxItems)
-	return &wire.ListUsersOutput{Users: convert(p.items, listedUser), Marker: p.marker, IsTruncated: p.truncated}, err
+	page, err := listEntities(ctx, rx, iam.User, in.PathPrefix)
+	return &wire.ListUsersOutput{Users: service.Convert(page, listedUser)}, err
 }
 
 func (*server) updateUser(ctx context.Context, tx store.Tx, in *wire.UpdateUserInput) (*wire.UpdateUserOutput, error) {

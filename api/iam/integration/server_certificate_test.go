@@ -44,7 +44,8 @@ func TestServerCertificate(t *testing.T) {
 		return s.Root.Query("iam:UploadServerCertificate", "ServerCertificateName", "Web", "CertificateBody", body,
 			"PrivateKey", key, "CertificateChain", chain, "Tags.member.1.Key", "a", "Tags.member.1.Value", "b")
 	}
-	upload("\ufeff"+leaf.body, leaf.key, "").Fails("MalformedCertificate", "byte order mark")
+	upload("\ufeff"+leaf.body, leaf.key, "").Fails("ValidationError", "Value at", "byte order mark")
+	upload("ï»¿"+leaf.body, leaf.key, "").Fails("MalformedCertificate", "byte order mark")
 	upload(leaf.body, ca.key, "").Fails("KeyPairMismatch")
 	upload(leaf.body, leaf.body, "").Fails("MalformedCertificate", "private key")
 	upload(leaf.key, leaf.key, "").Fails("MalformedCertificate", "not a certificate")

@@ -21,8 +21,6 @@ import (
 
 // Limits of a request.
 const (
-	maxDocument  = 131072 // bytes
-	maxARN       = 2048
 	maxResources = 1000
 	maxKeys      = 256
 )
@@ -42,9 +40,6 @@ func Parse(parameter string, texts []string) ([]Document, error) {
 }
 
 func parse(id, text string, parser func(string) (*policy.Policy, error)) (Document, error) {
-	if len(text) > maxDocument {
-		return Document{}, invalid("%s has more than %d characters.", id, maxDocument)
-	}
 	p, err := parser(text)
 	if err != nil {
 		return Document{}, invalid("%s is not a valid policy: %v", id, err)
@@ -111,7 +106,7 @@ func (s *Simulation) setCaller(arn string) error {
 		return nil
 	}
 	account, t, _, name := iam.ParseARN(arn)
-	if len(arn) > maxARN || policy.Account(account) == "" || !slices.Contains([]string{"user", "group", "role"}, t) {
+	if policy.Account(account) == "" || !slices.Contains([]string{"user", "group", "role"}, t) {
 		return invalid("CallerArn must be the ARN of a user, group or role.")
 	}
 	s.Account, s.Caller, s.Keys = account, policy.Identity{ARN: arn}, nil
@@ -136,7 +131,7 @@ func (s *Simulation) setResources(in *wire.SimulateCustomPolicyInput) error {
 		return invalid("A simulation can have at most %d resources.", maxResources)
 	}
 	for _, arn := range s.Resources {
-		if arn != "*" && (len(arn) > maxARN || !strings.HasPrefix(arn, "arn:") || strings.Count(arn, ":") < 5) {
+		if arn != "*" && (!strings.HasPrefix(arn, "arn:") || strings.Count(arn, ":") < 5) {
 			return invalid("The resource %s is neither * nor a valid ARN.", cloud.Clip(arn))
 		}
 	}
@@ -186,8 +181,8 @@ func (s *Simulation) addContext(entries []wire.ContextEntry) error {
 		valueType, isList := strings.CutSuffix(query.Val(e.ContextKeyType), "List")
 		valid := valueTypes[valueType]
 		switch _, repeated := keys.Find(name); {
-		case len(name) < 5 || len(name) > 256:
-			return invalid("A ContextKeyName must have 5 to 256 characters.")
+		case name == "":
+			return invalid("A context entry needs a ContextKeyName.")
 		case repeated:
 			return invalid("The context key %s is given twice.", name)
 		case valid == nil:

@@ -61,7 +61,7 @@ type AddUserToGroupOutput struct {
 // AttachGroupPolicyInput holds the parameters of AttachGroupPolicy.
 type AttachGroupPolicyInput struct {
 	GroupName *string `max:"128" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 }
 
 // AttachGroupPolicyOutput is the answer of AttachGroupPolicy.
@@ -70,7 +70,7 @@ type AttachGroupPolicyOutput struct {
 
 // AttachRolePolicyInput holds the parameters of AttachRolePolicy.
 type AttachRolePolicyInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	RoleName  *string `max:"64" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 }
 
@@ -80,7 +80,7 @@ type AttachRolePolicyOutput struct {
 
 // AttachUserPolicyInput holds the parameters of AttachUserPolicy.
 type AttachUserPolicyInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	UserName  *string `max:"64" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 }
 
@@ -173,7 +173,7 @@ type CreateLoginProfileOutput struct {
 
 // CreateOpenIDConnectProviderInput holds the parameters of CreateOpenIDConnectProvider.
 type CreateOpenIDConnectProviderInput struct {
-	Url            *string  `max:"255" min:"1" required:"true"`
+	Url            *string  `max:"255" min:"1" pattern:"[!-~]+" required:"true"`
 	ClientIDList   []string `item.max:"255" item.min:"1"`
 	Tags           []Tag    `max:"50"`
 	ThumbprintList []string `item.max:"40" item.min:"40"`
@@ -201,7 +201,7 @@ type CreatePolicyOutput struct {
 
 // CreatePolicyVersionInput holds the parameters of CreatePolicyVersion.
 type CreatePolicyVersionInput struct {
-	PolicyArn      *string `max:"2048" min:"20" required:"true"`
+	PolicyArn      *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	PolicyDocument *string `max:"131072" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+" required:"true"`
 	SetAsDefault   *bool
 }
@@ -218,7 +218,7 @@ type CreateRoleInput struct {
 	Description              *string `max:"1000" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{007E}\\x{00A1}-\\x{00FF}]*"`
 	MaxSessionDuration       *int64  `max:"43200" min:"3600"`
 	Path                     *string `max:"512" min:"1" pattern:"(\\x{002F})|(\\x{002F}[\\x{0021}-\\x{007E}]+\\x{002F})"`
-	PermissionsBoundary      *string `max:"2048" min:"20"`
+	PermissionsBoundary      *string `max:"2048" min:"20" pattern:"arn:[!-~]+"`
 	Tags                     []Tag   `max:"50"`
 }
 
@@ -243,7 +243,7 @@ type CreateServiceLinkedRoleOutput struct {
 type CreateUserInput struct {
 	UserName            *string `max:"64" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 	Path                *string `max:"512" min:"1" pattern:"(\\x{002F})|(\\x{002F}[\\x{0021}-\\x{007E}]+\\x{002F})"`
-	PermissionsBoundary *string `max:"2048" min:"20"`
+	PermissionsBoundary *string `max:"2048" min:"20" pattern:"arn:[!-~]+"`
 	Tags                []Tag   `max:"50"`
 }
 
@@ -276,7 +276,7 @@ type DeactivateMFADeviceOutput struct {
 
 // DeleteAccessKeyInput holds the parameters of DeleteAccessKey.
 type DeleteAccessKeyInput struct {
-	AccessKeyId *string `max:"128" min:"16" pattern:"[\\w]+" required:"true"`
+	AccessKeyId *string `max:"128" min:"16" pattern:"[\\w]+" required:"true" sensitive:"true"`
 	UserName    *string `max:"128" min:"1" pattern:"[\\w+=,.@-]+"`
 }
 
@@ -349,7 +349,7 @@ type DeleteOpenIDConnectProviderOutput struct {
 
 // DeletePolicyInput holds the parameters of DeletePolicy.
 type DeletePolicyInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 }
 
 // DeletePolicyOutput is the answer of DeletePolicy.
@@ -358,7 +358,7 @@ type DeletePolicyOutput struct {
 
 // DeletePolicyVersionInput holds the parameters of DeletePolicyVersion.
 type DeletePolicyVersionInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	VersionId *string `pattern:"v[1-9][0-9]*(\\.[A-Za-z0-9-]*)?" required:"true"`
 }
 
@@ -459,7 +459,7 @@ type DeletionTaskFailureReasonType struct {
 // DetachGroupPolicyInput holds the parameters of DetachGroupPolicy.
 type DetachGroupPolicyInput struct {
 	GroupName *string `max:"128" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 }
 
 // DetachGroupPolicyOutput is the answer of DetachGroupPolicy.
@@ -468,7 +468,7 @@ type DetachGroupPolicyOutput struct {
 
 // DetachRolePolicyInput holds the parameters of DetachRolePolicy.
 type DetachRolePolicyInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	RoleName  *string `max:"64" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 }
 
@@ -478,7 +478,7 @@ type DetachRolePolicyOutput struct {
 
 // DetachUserPolicyInput holds the parameters of DetachUserPolicy.
 type DetachUserPolicyInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	UserName  *string `max:"64" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 }
 
@@ -488,8 +488,8 @@ type DetachUserPolicyOutput struct {
 
 // EnableMFADeviceInput holds the parameters of EnableMFADevice.
 type EnableMFADeviceInput struct {
-	AuthenticationCode1 *string `max:"6" min:"6" pattern:"[\\d]+" required:"true"`
-	AuthenticationCode2 *string `max:"6" min:"6" pattern:"[\\d]+" required:"true"`
+	AuthenticationCode1 *string `max:"6" min:"6" pattern:"[\\d]+" required:"true" sensitive:"true"`
+	AuthenticationCode2 *string `max:"6" min:"6" pattern:"[\\d]+" required:"true" sensitive:"true"`
 	SerialNumber        *string `max:"256" min:"9" pattern:"[\\w+=/:,.@-]+" required:"true"`
 	UserName            *string `max:"128" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 }
@@ -523,7 +523,7 @@ type GenerateCredentialReportOutput struct {
 
 // GetAccessKeyLastUsedInput holds the parameters of GetAccessKeyLastUsed.
 type GetAccessKeyLastUsedInput struct {
-	AccessKeyId *string `max:"128" min:"16" pattern:"[\\w]+" required:"true"`
+	AccessKeyId *string `max:"128" min:"16" pattern:"[\\w]+" required:"true" sensitive:"true"`
 }
 
 // GetAccessKeyLastUsedOutput is the answer of GetAccessKeyLastUsed.
@@ -663,7 +663,7 @@ type GetOpenIDConnectProviderOutput struct {
 
 // GetPolicyInput holds the parameters of GetPolicy.
 type GetPolicyInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 }
 
 // GetPolicyOutput is the answer of GetPolicy.
@@ -673,7 +673,7 @@ type GetPolicyOutput struct {
 
 // GetPolicyVersionInput holds the parameters of GetPolicyVersion.
 type GetPolicyVersionInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	VersionId *string `pattern:"v[1-9][0-9]*(\\.[A-Za-z0-9-]*)?" required:"true"`
 }
 
@@ -819,7 +819,7 @@ type ListAttachedGroupPoliciesInput struct {
 	GroupName  *string `max:"128" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 	Marker     *string `role:"page-token"`
 	MaxItems   *int64  `max:"1000" min:"1" role:"page-size"`
-	PathPrefix *string `max:"512" min:"1" pattern:"((/[A-Za-z0-9\\.,\\+@=_-]+)*)/"`
+	PathPrefix *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 }
 
 // ListAttachedGroupPoliciesOutput is the answer of ListAttachedGroupPolicies.
@@ -834,7 +834,7 @@ type ListAttachedRolePoliciesInput struct {
 	RoleName   *string `max:"64" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 	Marker     *string `role:"page-token"`
 	MaxItems   *int64  `max:"1000" min:"1" role:"page-size"`
-	PathPrefix *string `max:"512" min:"1" pattern:"((/[A-Za-z0-9\\.,\\+@=_-]+)*)/"`
+	PathPrefix *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 }
 
 // ListAttachedRolePoliciesOutput is the answer of ListAttachedRolePolicies.
@@ -849,7 +849,7 @@ type ListAttachedUserPoliciesInput struct {
 	UserName   *string `max:"64" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 	Marker     *string `role:"page-token"`
 	MaxItems   *int64  `max:"1000" min:"1" role:"page-size"`
-	PathPrefix *string `max:"512" min:"1" pattern:"((/[A-Za-z0-9\\.,\\+@=_-]+)*)/"`
+	PathPrefix *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 }
 
 // ListAttachedUserPoliciesOutput is the answer of ListAttachedUserPolicies.
@@ -861,11 +861,11 @@ type ListAttachedUserPoliciesOutput struct {
 
 // ListEntitiesForPolicyInput holds the parameters of ListEntitiesForPolicy.
 type ListEntitiesForPolicyInput struct {
-	PolicyArn         *string `max:"2048" min:"20" required:"true"`
+	PolicyArn         *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	EntityFilter      *string `enum:"User,Role,Group,LocalManagedPolicy,AWSManagedPolicy"`
 	Marker            *string `role:"page-token"`
 	MaxItems          *int64  `max:"1000" min:"1" role:"page-size"`
-	PathPrefix        *string `max:"512" min:"1" pattern:"(\\x{002F})|(\\x{002F}[\\x{0021}-\\x{007E}]+\\x{002F})"`
+	PathPrefix        *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 	PolicyUsageFilter *string `enum:"PermissionsPolicy,PermissionsBoundary"`
 }
 
@@ -910,7 +910,7 @@ type ListGroupsForUserOutput struct {
 type ListGroupsInput struct {
 	Marker     *string `role:"page-token"`
 	MaxItems   *int64  `max:"1000" min:"1" role:"page-size"`
-	PathPrefix *string `max:"512" min:"1" pattern:"\\x{002F}[\\x{0021}-\\x{007F}]*"`
+	PathPrefix *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 }
 
 // ListGroupsOutput is the answer of ListGroups.
@@ -952,7 +952,7 @@ type ListInstanceProfilesForRoleOutput struct {
 type ListInstanceProfilesInput struct {
 	Marker     *string `role:"page-token"`
 	MaxItems   *int64  `max:"1000" min:"1" role:"page-size"`
-	PathPrefix *string `max:"512" min:"1" pattern:"\\x{002F}[\\x{0021}-\\x{007F}]*"`
+	PathPrefix *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 }
 
 // ListInstanceProfilesOutput is the answer of ListInstanceProfiles.
@@ -1018,7 +1018,7 @@ type ListPoliciesInput struct {
 	Marker            *string `role:"page-token"`
 	MaxItems          *int64  `max:"1000" min:"1" role:"page-size"`
 	OnlyAttached      *bool
-	PathPrefix        *string `max:"512" min:"1" pattern:"((/[A-Za-z0-9\\.,\\+@=_-]+)*)/"`
+	PathPrefix        *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 	PolicyUsageFilter *string `enum:"PermissionsPolicy,PermissionsBoundary"`
 	Scope             *string `enum:"All,AWS,Local"`
 }
@@ -1032,7 +1032,7 @@ type ListPoliciesOutput struct {
 
 // ListPolicyTagsInput holds the parameters of ListPolicyTags.
 type ListPolicyTagsInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	Marker    *string `role:"page-token"`
 	MaxItems  *int64  `max:"1000" min:"1" role:"page-size"`
 }
@@ -1046,7 +1046,7 @@ type ListPolicyTagsOutput struct {
 
 // ListPolicyVersionsInput holds the parameters of ListPolicyVersions.
 type ListPolicyVersionsInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	Marker    *string `role:"page-token"`
 	MaxItems  *int64  `max:"1000" min:"1" role:"page-size"`
 }
@@ -1090,7 +1090,7 @@ type ListRoleTagsOutput struct {
 type ListRolesInput struct {
 	Marker     *string `role:"page-token"`
 	MaxItems   *int64  `max:"1000" min:"1" role:"page-size"`
-	PathPrefix *string `max:"512" min:"1" pattern:"\\x{002F}[\\x{0021}-\\x{007F}]*"`
+	PathPrefix *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 }
 
 // ListRolesOutput is the answer of ListRoles.
@@ -1132,7 +1132,7 @@ type ListServerCertificateTagsOutput struct {
 type ListServerCertificatesInput struct {
 	Marker     *string `role:"page-token"`
 	MaxItems   *int64  `max:"1000" min:"1" role:"page-size"`
-	PathPrefix *string `max:"512" min:"1" pattern:"\\x{002F}[\\x{0021}-\\x{007F}]*"`
+	PathPrefix *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 }
 
 // ListServerCertificatesOutput is the answer of ListServerCertificates.
@@ -1204,7 +1204,7 @@ type ListUserTagsOutput struct {
 type ListUsersInput struct {
 	Marker     *string `role:"page-token"`
 	MaxItems   *int64  `max:"1000" min:"1" role:"page-size"`
-	PathPrefix *string `max:"512" min:"1" pattern:"\\x{002F}[\\x{0021}-\\x{007F}]*"`
+	PathPrefix *string `max:"512" min:"1" pattern:"/[!-\\x7F]*"`
 }
 
 // ListUsersOutput is the answer of ListUsers.
@@ -1366,7 +1366,7 @@ type PutGroupPolicyOutput struct {
 
 // PutRolePermissionsBoundaryInput holds the parameters of PutRolePermissionsBoundary.
 type PutRolePermissionsBoundaryInput struct {
-	PermissionsBoundary *string `max:"2048" min:"20" required:"true"`
+	PermissionsBoundary *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	RoleName            *string `max:"64" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 }
 
@@ -1387,7 +1387,7 @@ type PutRolePolicyOutput struct {
 
 // PutUserPermissionsBoundaryInput holds the parameters of PutUserPermissionsBoundary.
 type PutUserPermissionsBoundaryInput struct {
-	PermissionsBoundary *string `max:"2048" min:"20" required:"true"`
+	PermissionsBoundary *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	UserName            *string `max:"64" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 }
 
@@ -1448,8 +1448,8 @@ type ResourceSpecificResult struct {
 
 // ResyncMFADeviceInput holds the parameters of ResyncMFADevice.
 type ResyncMFADeviceInput struct {
-	AuthenticationCode1 *string `max:"6" min:"6" pattern:"[\\d]+" required:"true"`
-	AuthenticationCode2 *string `max:"6" min:"6" pattern:"[\\d]+" required:"true"`
+	AuthenticationCode1 *string `max:"6" min:"6" pattern:"[\\d]+" required:"true" sensitive:"true"`
+	AuthenticationCode2 *string `max:"6" min:"6" pattern:"[\\d]+" required:"true" sensitive:"true"`
 	SerialNumber        *string `max:"256" min:"9" pattern:"[\\w+=/:,.@-]+" required:"true"`
 	UserName            *string `max:"128" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
 }
@@ -1542,7 +1542,7 @@ type ServiceSpecificCredentialMetadata struct {
 
 // SetDefaultPolicyVersionInput holds the parameters of SetDefaultPolicyVersion.
 type SetDefaultPolicyVersionInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	VersionId *string `pattern:"v[1-9][0-9]*(\\.[A-Za-z0-9-]*)?" required:"true"`
 }
 
@@ -1561,7 +1561,7 @@ type SigningCertificate struct {
 
 // SimulateCustomPolicyInput holds the parameters of SimulateCustomPolicy.
 type SimulateCustomPolicyInput struct {
-	ActionNames                        []string `item.max:"128" item.min:"3" required:"true"`
+	ActionNames                        []string `item.max:"128" item.min:"3" item.pattern:"[\\w-]+:[\\w*?-]+" required:"true"`
 	PolicyInputList                    []string `item.max:"131072" item.min:"1" item.pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+" required:"true"`
 	CallerArn                          *string  `max:"2048" min:"1"`
 	ContextEntries                     []ContextEntry
@@ -1584,14 +1584,14 @@ type SimulateCustomPolicyOutput struct {
 
 // SimulatePrincipalPolicyInput holds the parameters of SimulatePrincipalPolicy.
 type SimulatePrincipalPolicyInput struct {
-	ActionNames                        []string `item.max:"128" item.min:"3" required:"true"`
+	ActionNames                        []string `item.max:"128" item.min:"3" item.pattern:"[\\w-]+:[\\w*?-]+" required:"true"`
 	PolicySourceArn                    *string  `max:"2048" min:"20" required:"true"`
 	CallerArn                          *string  `max:"2048" min:"1"`
 	ContextEntries                     []ContextEntry
 	Marker                             *string            `role:"page-token"`
 	MaxItems                           *int64             `max:"1000" min:"1" role:"page-size"`
 	PermissionsBoundaryPolicyInputList []string           `item.max:"131072" item.min:"1" item.pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
-	PolicyExclusionList                []PolicyIdentifier `max:"256"`
+	PolicyExclusionList                []PolicyIdentifier `max:"256" unsupported:"true"`
 	PolicyInputList                    []string           `item.max:"131072" item.min:"1" item.pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
 	ResourceArns                       []string           `item.max:"2048" item.min:"1"`
 	ResourceHandlingOption             *string            `max:"64" min:"1"`
@@ -1658,7 +1658,7 @@ type TagOpenIDConnectProviderOutput struct {
 
 // TagPolicyInput holds the parameters of TagPolicy.
 type TagPolicyInput struct {
-	PolicyArn *string `max:"2048" min:"20" required:"true"`
+	PolicyArn *string `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	Tags      []Tag   `max:"50" required:"true"`
 }
 
@@ -1728,7 +1728,7 @@ type UntagOpenIDConnectProviderOutput struct {
 
 // UntagPolicyInput holds the parameters of UntagPolicy.
 type UntagPolicyInput struct {
-	PolicyArn *string  `max:"2048" min:"20" required:"true"`
+	PolicyArn *string  `max:"2048" min:"20" pattern:"arn:[!-~]+" required:"true"`
 	TagKeys   []string `item.max:"128" item.min:"1" item.pattern:"[\\p{L}\\p{Z}\\p{N}_.:/=+\\-@]+" max:"50" required:"true"`
 }
 
@@ -1768,8 +1768,8 @@ type UntagUserOutput struct {
 
 // UpdateAccessKeyInput holds the parameters of UpdateAccessKey.
 type UpdateAccessKeyInput struct {
-	AccessKeyId *string `max:"128" min:"16" pattern:"[\\w]+" required:"true"`
-	Status      *string `enum:"Active,Inactive,Expired" required:"true"`
+	AccessKeyId *string `max:"128" min:"16" pattern:"[\\w]+" required:"true" sensitive:"true"`
+	Status      *string `enum:"Active,Inactive" required:"true"`
 	UserName    *string `max:"128" min:"1" pattern:"[\\w+=,.@-]+"`
 }
 
@@ -1781,9 +1781,9 @@ type UpdateAccessKeyOutput struct {
 type UpdateAccountPasswordPolicyInput struct {
 	AllowUsersToChangePassword *bool
 	HardExpiry                 *bool
-	MaxPasswordAge             *int64 `max:"1095" min:"1"`
+	MaxPasswordAge             *int64 `max:"1095" min:"0"`
 	MinimumPasswordLength      *int64 `max:"128" min:"6"`
-	PasswordReusePrevention    *int64 `max:"24" min:"1"`
+	PasswordReusePrevention    *int64 `max:"24" min:"0"`
 	RequireLowercaseCharacters *bool
 	RequireNumbers             *bool
 	RequireSymbols             *bool
@@ -1882,10 +1882,10 @@ type UpdateUserOutput struct {
 
 // UploadServerCertificateInput holds the parameters of UploadServerCertificate.
 type UploadServerCertificateInput struct {
-	CertificateBody       *string `max:"16384" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+" required:"true"`
+	CertificateBody       *string `max:"16384" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+" required:"true" sensitive:"true"`
 	PrivateKey            *string `max:"16384" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+" required:"true" sensitive:"true"`
 	ServerCertificateName *string `max:"128" min:"1" pattern:"[\\w+=,.@-]+" required:"true"`
-	CertificateChain      *string `max:"2097152" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
+	CertificateChain      *string `max:"2097152" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+" sensitive:"true"`
 	Path                  *string `max:"512" min:"1" pattern:"(\\x{002F})|(\\x{002F}[\\x{0021}-\\x{007E}]+\\x{002F})"`
 	Tags                  []Tag   `max:"50"`
 }

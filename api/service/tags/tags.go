@@ -71,7 +71,8 @@ type Rules struct {
 	LastWins   bool // a request may repeat a key
 }
 
-func (r Rules) same(a, b string) bool { return a == b || r.IgnoreCase && strings.EqualFold(a, b) }
+// Same reports whether two keys name the same tag.
+func (r Rules) Same(a, b string) bool { return a == b || r.IgnoreCase && strings.EqualFold(a, b) }
 
 // Check validates the tags of a request.
 func (r Rules) Check(ctx context.Context, list List) error {
@@ -87,7 +88,7 @@ func (r Rules) Check(ctx context.Context, list List) error {
 				cloud.Clip(t.Key))
 		case Reserved(ctx, t.Key):
 			return r.reserved()
-		case !r.LastWins && slices.ContainsFunc(list[:i], func(u Tag) bool { return r.same(u.Key, t.Key) }):
+		case !r.LastWins && slices.ContainsFunc(list[:i], func(u Tag) bool { return r.Same(u.Key, t.Key) }):
 			return cloud.Faultf(r.Invalid, "Duplicate tag keys found: %s", cloud.Clip(t.Key))
 		}
 	}
@@ -111,7 +112,7 @@ func (r Rules) Add(ctx context.Context, to *map[string]string, list List) error 
 		*to = map[string]string{}
 	}
 	for _, t := range list {
-		maps.DeleteFunc(*to, func(key, _ string) bool { return r.same(key, t.Key) })
+		maps.DeleteFunc(*to, func(key, _ string) bool { return r.Same(key, t.Key) })
 		(*to)[t.Key] = t.Value
 	}
 	return r.CheckCount(len(*to))
@@ -123,7 +124,7 @@ func (r Rules) Remove(ctx context.Context, from map[string]string, keys []string
 		if Reserved(ctx, name) {
 			return r.reserved()
 		}
-		maps.DeleteFunc(from, func(key, _ string) bool { return r.same(key, name) })
+		maps.DeleteFunc(from, func(key, _ string) bool { return r.Same(key, name) })
 	}
 	return nil
 }
