@@ -212,6 +212,10 @@ func (v *Verifier) presigned(r *http.Request) (claim, error) {
 	life := maxSkew // some signers of POSTs leave it out
 	if e := q["X-Amz-Expires"]; e != "" {
 		secs, err := strconv.Atoi(e)
+		// AWS's STS ignores the value. Kubernetes tokens say 0 or 60 seconds, and are used for 14 minutes.
+		if s.service == "sts" && secs >= 0 {
+			secs = max(secs, int(maxSkew/time.Second))
+		}
 		if err != nil || secs < 1 || secs > int(maxPresign/time.Second) {
 			return nil, refuse(Incomplete, "X-Amz-Expires must be 1 to %d seconds", int(maxPresign/time.Second))
 		}
