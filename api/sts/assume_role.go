@@ -3,10 +3,13 @@ package sts
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
+	"time"
 
 	"eucad/api/authz"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sts/wire"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -16,14 +19,11 @@ import (
 // assumeRole also serves a root user, unlike AWS, because many accounts have only root keys.
 func (s *server) assumeRole(ctx context.Context, in *wire.AssumeRoleInput) (*wire.AssumeRoleOutput, error) {
 	caller := query.FromContext(ctx).Principal
-	session, err := newRoleSession(caller, in)
+	session, err := newRoleSession(ctx, caller, in)
 	if err != nil {
 		return nil, err
 	}
-	d, err := duration(in.DurationSeconds, defaultRoleDuration, maxRoleDuration)
-	if err != nil {
-		return nil, err
-	}
+	d := duration(in.DurationSeconds, defaultRoleDuration)
 	noteSession(ctx).Account = accountOf(*in.RoleArn)
 	var keys authz.Keys
 	keys.AddIfSet("sts:ExternalId", query.Val(in.ExternalId))
@@ -47,32 +47,27 @@ func (s *server) assumeRole(ctx context.Context, in *wire.AssumeRoleInput) (*wir
 		return nil, cloud.Faultf("ValidationError",
 			"The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining.")
 	}
-	if err := checkDuration(&role, d); err != nil {
-		return nil, err
+	return s.issueRole(ctx, &role, session, d, in.MinimumSessionTokenSize)
+}
+
+// issueRole starts a session in a role that trusts the caller.
+func (s *server) issueRole(
+	ctx context.Context, role *iam.Entity, session *cloud.Session, d time.Duration, minSize *int64,
+) (*wire.AssumeRoleOutput, error) {
+	if d > max(role.MaxSession, defaultRoleDuration) {
+		return nil, cloud.Faultf("ValidationError",
+			"The requested DurationSeconds exceeds the MaxSessionDuration set for this role.")
 	}
-	p := rolePrincipal(&role, session)
-	i, err := s.issue(ctx, p, d, in.MinimumSessionTokenSize)
-	if err != nil {
-		return nil, err
-	}
-	return &wire.AssumeRoleOutput{AssumedRoleUser: assumedRoleUser(p), Credentials: i.credentials,
-		PackedPolicySize: i.utilization, SessionTokenSize: i.size, SessionTokenUtilization: i.utilization,
-		SourceIdentity: optional(session.SourceIdentity)}, nil
+	p := rolePrincipal(role, session)
+	i, err := s.issue(ctx, p, d, minSize)
+	arn, id := p.Identity(p.Account)
+	return &wire.AssumeRoleOutput{AssumedRoleUser: &wire.AssumedRoleUser{Arn: &arn, AssumedRoleId: &id},
+		Credentials: i.credentials, SourceIdentity: service.Optional(session.SourceIdentity),
+		PackedPolicySize: i.utilization, SessionTokenSize: i.size, SessionTokenUtilization: i.utilization}, err
 }
 
 // newRoleSession validates a request, and returns its session with what it inherits from the caller's.
-func newRoleSession(caller *cloud.Principal, in *wire.AssumeRoleInput) (*cloud.Session, error) {
-	if err := cmp.Or(
-		roleARN.check("roleArn", in.RoleArn),
-		sessionName.check("roleSessionName", in.RoleSessionName),
-		externalID.check("externalId", in.ExternalId),
-		sessionName.check("sourceIdentity", in.SourceIdentity),
-	); err != nil {
-		return nil, err
-	}
-	if len(in.ProvidedContexts) > 0 {
-		return nil, cloud.Faultf("UnsupportedOperation", "ProvidedContexts is not supported: it needs IAM Identity Center.")
-	}
+func newRoleSession(ctx context.Context, caller *cloud.Principal, in *wire.AssumeRoleInput) (*cloud.Session, error) {
 	s := &cloud.Session{Name: *in.RoleSessionName, SourceIdentity: query.Val(in.SourceIdentity)}
 	if caller != nil && caller.Session != nil {
 		from := caller.Session
@@ -80,22 +75,8 @@ func newRoleSession(caller *cloud.Principal, in *wire.AssumeRoleInput) (*cloud.S
 			return nil, cloud.Faultf("ValidationError", "The source identity is already set for this assume role session.")
 		}
 		s.SourceIdentity, s.MFA = cmp.Or(from.SourceIdentity, s.SourceIdentity), from.MFA
-		s.TransitiveTags = slices.Clone(from.TransitiveTags)
-		for _, key := range from.TransitiveTags {
-			setTag(s, key, from.Tags[key])
-		}
+		s.TransitiveTags, s.Tags = slices.Clone(from.TransitiveTags), maps.Clone(from.Tags)
+		maps.DeleteFunc(s.Tags, func(key, _ string) bool { return !slices.Contains(s.TransitiveTags, key) })
 	}
-	return s, cmp.Or(addTags(s, in.Tags, in.TransitiveTagKeys), setPolicies(s, in.Policy, in.PolicyArns))
-}
-
-func assumedRoleUser(p *cloud.Principal) *wire.AssumedRoleUser {
-	arn, id := p.Identity(p.Account)
-	return &wire.AssumedRoleUser{Arn: &arn, AssumedRoleId: &id}
-}
-
-func optional(text string) *string {
-	if text == "" {
-		return nil
-	}
-	return &text
+	return s, cmp.Or(addTags(ctx, s, in.Tags, in.TransitiveTagKeys), setPolicies(s, in.Policy, in.PolicyArns))
 }

@@ -3,7 +3,7 @@ package sts
 import (
 	"context"
 
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sts/token"
 	"eucad/api/sts/wire"
 	"eucad/store/cloud"
@@ -12,10 +12,7 @@ import (
 func (s *server) decodeAuthorizationMessage(
 	ctx context.Context, in *wire.DecodeAuthorizationMessageInput,
 ) (*wire.DecodeAuthorizationMessageOutput, error) {
-	if len(*in.EncodedMessage) > token.MaxMessage {
-		return nil, violation("encodedMessage", "have a length between 1 and %d", token.MaxMessage)
-	}
-	decoded, ok := token.DecodeMessage(s.DB, query.FromContext(ctx).Account, *in.EncodedMessage)
+	decoded, ok := token.DecodeMessage(s.DB, service.Account(ctx), *in.EncodedMessage)
 	if !ok {
 		return nil, cloud.Faultf("InvalidAuthorizationMessageException",
 			"The message is incomplete or altered, or it belongs to another account.")

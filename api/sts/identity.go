@@ -22,9 +22,6 @@ func (*server) getCallerIdentity(
 func (*server) getAccessKeyInfo(
 	ctx context.Context, rx store.Rx, in *wire.GetAccessKeyInfoInput,
 ) (*wire.GetAccessKeyInfoOutput, error) {
-	if err := accessKeyID.check("accessKeyId", in.AccessKeyId); err != nil {
-		return nil, err
-	}
 	if account := token.Account(*in.AccessKeyId); account != "" {
 		return &wire.GetAccessKeyInfoOutput{Account: &account}, nil
 	}

@@ -16,20 +16,16 @@ import (
 	"eucad/store/iam"
 )
 
-// AWS's limits on session policies.
-const (
-	maxPolicyText = 2048 // characters of the inline policy and the ARNs together
-	maxPolicyARNs = 10
-)
+// maxPolicyText is AWS's limit on the characters of a session's inline policy and policy ARNs together.
+const maxPolicyText = 2048
+
+// duration returns the value of DurationSeconds.
+func duration(seconds *int64, standard time.Duration) time.Duration {
+	return cmp.Or(time.Duration(query.Val(seconds))*time.Second, standard)
+}
 
 // setPolicies validates session policies and adds them to s.
 func setPolicies(s *cloud.Session, document *string, managed []wire.PolicyDescriptorType) error {
-	if err := policyText.check("policy", document); err != nil {
-		return err
-	}
-	if len(managed) > maxPolicyARNs {
-		return violation("policyArns", "have at most %d elements", maxPolicyARNs)
-	}
 	if document != nil {
 		if _, err := policydoc.Identity(*document); err != nil {
 			return cloud.Faultf("MalformedPolicyDocument", "%v", err)
@@ -56,10 +52,6 @@ type issued struct {
 
 // issue starts the session of p. Call it only for an authorized caller: it reveals which managed policies exist.
 func (s *server) issue(ctx context.Context, p *cloud.Principal, d time.Duration, minSize *int64) (issued, error) {
-	size := query.Val(minSize)
-	if size < 0 || size > token.MaxSize {
-		return issued{}, violation("minimumSessionTokenSize", "have a value between 0 and %d", token.MaxSize)
-	}
 	if err := s.DB.Read(ctx, func(rx store.Rx) error {
 		return cmp.Or(checkPolicyARNs(ctx, rx, p), setEpochs(ctx, rx, p))
 	}); err != nil {
@@ -67,7 +59,7 @@ func (s *server) issue(ctx context.Context, p *cloud.Principal, d time.Duration,
 	}
 	p.Session.Issued = s.DB.Now().UTC().Truncate(time.Second)
 	p.Session.Expires = p.Session.Issued.Add(d)
-	c, err := token.Issue(s.DB, p, int(size))
+	c, err := token.Issue(s.DB, p, int(query.Val(minSize)))
 	if err != nil {
 		return issued{}, err
 	}

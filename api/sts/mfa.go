@@ -1,7 +1,6 @@
 package sts
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -15,9 +14,6 @@ import (
 func (s *server) verifyMFA(ctx context.Context, serial, code *string) (time.Time, error) {
 	if serial == nil && code == nil {
 		return time.Time{}, nil
-	}
-	if err := cmp.Or(serialNumber.check("serialNumber", serial), tokenCode.check("tokenCode", code)); err != nil {
-		return time.Time{}, err
 	}
 	if serial == nil || code == nil {
 		return time.Time{}, cloud.Faultf("AccessDenied",

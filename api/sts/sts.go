@@ -18,7 +18,8 @@ type server struct {
 // New returns STS.
 func New(d service.Deps) service.Service {
 	return service.Service{Model: wire.Model, Title: "STS", Actions: service.Bind(&server{Deps: d}, actions),
-		Permissions: permissions, ResourcePolicies: true, Codes: service.Codes{Invalid: "ValidationError"},
+		Permissions: permissions, ResourcePolicies: true,
+		Codes:   service.Codes{Invalid: "ValidationError", Unsupported: "UnsupportedOperation"},
 		Options: map[string]service.Options{"AssumeRoleWithWebIdentity": {Unsigned: true}}}
 }
 

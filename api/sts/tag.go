@@ -1,37 +1,28 @@
 package sts
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
 
 	"eucad/api/authz"
+	"eucad/api/service/tags"
 	"eucad/api/sts/wire"
 	"eucad/store/cloud"
 )
 
-const maxTags = 50
+var tagRules = tags.Rules{Invalid: "InvalidParameterValue", TooMany: "ValidationError", IgnoreCase: true}
 
 // addTags validates session tags and adds them to s, which may already have inherited some.
-func addTags(s *cloud.Session, tags []wire.Tag, transitive []string) error {
-	if len(s.Tags)+len(tags) > maxTags || len(transitive) > maxTags {
-		return violation("tags", "have at most %d elements", maxTags)
+func addTags(ctx context.Context, s *cloud.Session, added []wire.Tag, transitive []string) error {
+	for _, t := range added {
+		if key, ok := findTag(s, *t.Key); ok {
+			return cloud.Faultf("InvalidParameterValue", "The tag key %s is inherited as a transitive tag.", key)
+		}
 	}
-	for _, t := range tags {
-		if err := tagKey.check("tags.key", t.Key); err != nil {
-			return err
-		}
-		if err := tagValue.check("tags.value", t.Value); err != nil {
-			return err
-		}
-		switch _, duplicate := findTag(s, *t.Key); {
-		case strings.HasPrefix(strings.ToLower(*t.Key), "aws:"):
-			return cloud.Faultf("InvalidParameterValue", "Tag keys that begin with aws: are reserved.")
-		case duplicate:
-			return cloud.Faultf("InvalidParameterValue",
-				"The tag key %s is given twice, or is inherited as a transitive tag. Tag keys are not case-sensitive.", *t.Key)
-		}
-		setTag(s, *t.Key, *t.Value)
+	if err := tagRules.Add(ctx, &s.Tags, tags.From(added)); err != nil {
+		return err
 	}
 	for _, name := range transitive {
 		key, ok := findTag(s, name)
@@ -44,13 +35,6 @@ func addTags(s *cloud.Session, tags []wire.Tag, transitive []string) error {
 		}
 	}
 	return nil
-}
-
-func setTag(s *cloud.Session, key, value string) {
-	if s.Tags == nil {
-		s.Tags = map[string]string{}
-	}
-	s.Tags[key] = value
 }
 
 // findTag returns the key of a session's tag as the session spells it.

@@ -45,7 +45,7 @@ func checkTrust(
 	return role, nil
 }
 
-// accountOf returns the account in an ARN that has the format roleARN.
+// accountOf returns the account in an ARN that matches the pattern of RoleArn in package wire.
 func accountOf(arn string) string { return strings.Split(arn, ":")[4] }
 
 // findRole returns a role and its trust policy, which is nil if nobody can assume the role.
@@ -70,16 +70,7 @@ func findRole(ctx context.Context, rx store.Rx, arn string) (iam.Entity, *policy
 const (
 	defaultRoleDuration = time.Hour
 	maxChainedDuration  = time.Hour
-	maxRoleDuration     = 12 * time.Hour
 )
-
-func checkDuration(role *iam.Entity, d time.Duration) error {
-	if d > max(role.MaxSession, defaultRoleDuration) {
-		return cloud.Faultf("ValidationError",
-			"The requested DurationSeconds exceeds the MaxSessionDuration set for this role.")
-	}
-	return nil
-}
 
 func rolePrincipal(role *iam.Entity, s *cloud.Session) *cloud.Principal {
 	return &cloud.Principal{Type: cloud.AssumedRole, Account: role.AccountID, ID: role.ID, ARN: role.ARN(),

@@ -7,6 +7,8 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/api/service/tags"
 	"eucad/api/sts/wire"
 	"eucad/store/cloud"
 )
@@ -14,21 +16,20 @@ import (
 // AWS's limits on the sessions of GetSessionToken and GetFederationToken.
 const (
 	defaultUserDuration = 12 * time.Hour
-	maxUserDuration     = 36 * time.Hour
 	maxRootDuration     = time.Hour // a longer request is shortened
 )
 
 // issuer returns a copy of the calling user, who must have signed with a long-term key, and the session's duration.
 func issuer(ctx context.Context, seconds *int64) (cloud.Principal, time.Duration, error) {
 	r := query.FromContext(ctx)
-	d, err := duration(seconds, defaultUserDuration, maxUserDuration)
+	d := duration(seconds, defaultUserDuration)
 	switch {
 	case r.Principal == nil:
-		return cloud.Principal{Type: cloud.RootUser, Account: r.Account}, min(d, maxRootDuration), err
+		return cloud.Principal{Type: cloud.RootUser, Account: r.Account}, min(d, maxRootDuration), nil
 	case r.Principal.Session != nil:
 		return cloud.Principal{}, 0, cloud.Faultf("AccessDenied", "Cannot call %s with session credentials", r.Action)
 	}
-	return *r.Principal, d, err
+	return *r.Principal, d, nil
 }
 
 func (s *server) getSessionToken(
@@ -51,14 +52,8 @@ func (s *server) getSessionToken(
 }
 
 func mayFederate(ctx context.Context, in *wire.GetFederationTokenInput) error {
-	if len(in.Tags) > maxTags { // first, because adding keys takes quadratic time
-		return violation("tags", "have at most %d elements", maxTags)
-	}
-	p := authz.Permission{Action: "sts:GetFederationToken",
-		Resource: "arn:aws:sts::" + query.FromContext(ctx).Account + ":federated-user/" + *in.Name}
-	for _, t := range in.Tags {
-		p.Keys.AddRequestTag(*t.Key, *t.Value)
-	}
+	p := authz.Permission{Action: "sts:GetFederationToken", Keys: tags.From(in.Tags).Keys(),
+		Resource: "arn:aws:sts::" + service.Account(ctx) + ":federated-user/" + *in.Name}
 	if err := authz.Check(ctx, p); err != nil || len(in.Tags) == 0 {
 		return err
 	}
@@ -71,12 +66,8 @@ func (s *server) getFederationToken(
 ) (*wire.GetFederationTokenOutput, error) {
 	p, d, err := issuer(ctx, in.DurationSeconds)
 	p.Type, p.Session = cloud.FederatedUser, &cloud.Session{Name: *in.Name}
-	if err := cmp.Or(
-		err,
-		federatedName.check("name", in.Name),
-		addTags(p.Session, in.Tags, nil),
-		setPolicies(p.Session, in.Policy, in.PolicyArns),
-	); err != nil {
+	err = cmp.Or(err, addTags(ctx, p.Session, in.Tags, nil), setPolicies(p.Session, in.Policy, in.PolicyArns))
+	if err != nil {
 		return nil, err
 	}
 	i, err := s.issue(ctx, &p, d, in.MinimumSessionTokenSize)

@@ -1,7 +1,6 @@
 package sts
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/policy"
+	"eucad/api/protocol"
 	"eucad/api/sts/oidc"
 	"eucad/api/sts/wire"
 	"eucad/store"
@@ -34,14 +34,8 @@ func (s *server) assumeRoleWithWebIdentity(
 			"ProviderId is only for OAuth 2.0 access tokens, which are not supported.")
 	}
 	session := &cloud.Session{Name: *in.RoleSessionName}
-	d, err := duration(in.DurationSeconds, defaultRoleDuration, maxRoleDuration)
-	if err := cmp.Or(
-		err,
-		roleARN.check("roleArn", in.RoleArn),
-		sessionName.check("roleSessionName", in.RoleSessionName),
-		identityToken.check("webIdentityToken", in.WebIdentityToken),
-		setPolicies(session, in.Policy, in.PolicyArns),
-	); err != nil {
+	d := duration(in.DurationSeconds, defaultRoleDuration)
+	if err := setPolicies(session, in.Policy, in.PolicyArns); err != nil {
 		return nil, err
 	}
 	who, err := s.verifyToken(ctx, accountOf(*in.RoleArn), *in.WebIdentityToken)
@@ -50,7 +44,7 @@ func (s *server) assumeRoleWithWebIdentity(
 	}
 	noted := noteSession(ctx)
 	noted.Account, noted.Provider, noted.Subject = who.provider.AccountID, who.provider.ARN(), who.Subject
-	if err := who.addTo(session); err != nil {
+	if err := who.addTo(ctx, session, in.RoleArn); err != nil {
 		return nil, err
 	}
 	caller := *authz.From(ctx)
@@ -62,18 +56,14 @@ func (s *server) assumeRoleWithWebIdentity(
 	}); err != nil {
 		return nil, err
 	}
-	if err := checkDuration(&role, d); err != nil {
-		return nil, err
-	}
-	p := rolePrincipal(&role, session)
-	i, err := s.issue(ctx, p, d, in.MinimumSessionTokenSize)
+	out, err := s.issueRole(ctx, &role, session, d, in.MinimumSessionTokenSize)
 	if err != nil {
 		return nil, err
 	}
-	return &wire.AssumeRoleWithWebIdentityOutput{AssumedRoleUser: assumedRoleUser(p), Credentials: i.credentials,
+	return &wire.AssumeRoleWithWebIdentityOutput{AssumedRoleUser: out.AssumedRoleUser, Credentials: out.Credentials,
 		Audience: &who.client, Provider: new(who.provider.ARN()), SubjectFromWebIdentityToken: &who.Subject,
-		PackedPolicySize: i.utilization, SessionTokenSize: i.size, SessionTokenUtilization: i.utilization,
-		SourceIdentity: optional(session.SourceIdentity)}, nil
+		PackedPolicySize: out.PackedPolicySize, SessionTokenSize: out.SessionTokenSize,
+		SessionTokenUtilization: out.SessionTokenUtilization, SourceIdentity: out.SourceIdentity}, nil
 }
 
 // verifyToken contacts only a provider that the role's account has registered.
@@ -145,17 +135,16 @@ const (
 )
 
 // addTo gives a session the token's tags and source identity, and the condition keys that stay with it.
-func (w *webIdentity) addTo(s *cloud.Session) error {
+func (w *webIdentity) addTo(ctx context.Context, s *cloud.Session, roleARN *string) error {
 	s.Keys = map[string][]string{"aws:FederatedProvider": {w.provider.ARN()}, w.provider.URL + ":sub": {w.Subject},
 		w.provider.URL + ":aud": {w.client}}
 	if methods := claimValues(w.All["amr"]); methods != nil {
 		s.Keys[w.provider.URL+":amr"] = methods
 	}
+	in := wire.AssumeRoleInput{RoleArn: roleARN, RoleSessionName: &s.Name} // its constraints apply to the claims
 	if claim, ok := w.All[sourceIdentityClaim]; ok {
 		s.SourceIdentity, _ = claim.(string)
-		if err := sessionName.check("sourceIdentity", &s.SourceIdentity); err != nil {
-			return err
-		}
+		in.SourceIdentity = &s.SourceIdentity
 	}
 	nested, _ := w.All[tagsClaim].(map[string]any)
 	claimed := map[string]any{}
@@ -167,13 +156,16 @@ func (w *webIdentity) addTo(s *cloud.Session) error {
 			claimed[key] = claim
 		}
 	}
-	var tags []wire.Tag
 	for _, key := range slices.Sorted(maps.Keys(claimed)) {
 		values := claimValues(claimed[key])
 		if len(values) != 1 {
 			return cloud.Faultf("InvalidIdentityToken", "The session tag %s must have exactly one value.", cloud.Clip(key))
 		}
-		tags = append(tags, wire.Tag{Key: &key, Value: &values[0]})
+		in.Tags = append(in.Tags, wire.Tag{Key: &key, Value: &values[0]})
 	}
-	return addTags(s, tags, claimValues([]any{nested["transitive_tag_keys"], w.All[tagsClaim+"/transitive_tag_keys"]}))
+	in.TransitiveTagKeys = claimValues([]any{nested["transitive_tag_keys"], w.All[tagsClaim+"/transitive_tag_keys"]})
+	if v := protocol.Validate(&in); v != nil {
+		return cloud.Faultf("ValidationError", "%s", v.Message())
+	}
+	return addTags(ctx, s, in.Tags, in.TransitiveTagKeys)
 }

@@ -141,6 +141,9 @@ func TestWebIdentity(t *testing.T) {
 		{claims{"exp": time.Now().Add(-time.Minute).Unix()}, "ExpiredTokenException"},
 		{claims{"nbf": time.Now().Add(time.Hour).Unix()}, "InvalidIdentityToken"},
 		{claims{"x": strings.Repeat("x", 20000)}, "ValidationError"},
+		{claims{"https://aws.amazon.com/source_identity": "a b"}, "ValidationError"},
+		{claims{"https://aws.amazon.com/tags/principal_tags/k": strings.Repeat("x", 257)}, "ValidationError"},
+		{claims{"https://aws.amazon.com/tags/principal_tags/aws:k": "v"}, "InvalidParameterValue"},
 	} {
 		exchange(anonymous, arn, i.token(tt.changes)).Fails(tt.code)
 	}

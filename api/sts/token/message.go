@@ -7,13 +7,13 @@ import (
 	"eucad/store"
 )
 
-// MaxMessage is AWS's limit on the size of an encoded authorization message.
-const MaxMessage = 10240
+// maxMessage is AWS's limit on the size of an encoded authorization message.
+const maxMessage = 10240
 
 // EncodeMessage seals the explanation of a denial for an account. It returns "" if that is too large.
 func EncodeMessage(db *store.DB, account string, explanation any) string {
 	sealed, err := seal(db, messageLabel(account), explanation, 0)
-	if err != nil || base64.RawURLEncoding.EncodedLen(1+len(sealed)) > MaxMessage {
+	if err != nil || base64.RawURLEncoding.EncodedLen(1+len(sealed)) > maxMessage {
 		return ""
 	}
 	// The leading zero keeps the text from starting with "-", which a command line would take for an option.

@@ -17,8 +17,8 @@ import (
 	"eucad/store/cloud"
 )
 
-// MaxSize is the size limit of a token in bytes. Every request carries it in a header or a URL.
-const MaxSize = 4096
+// maxSize is the size limit of a token in bytes. Every request carries it in a header or a URL.
+const maxSize = 4096
 
 const keyPrefix = "ASIA"
 
@@ -41,7 +41,7 @@ func Issue(db *store.DB, p *cloud.Principal, minSize int) (cloud.Credentials, er
 	if err != nil {
 		return cloud.Credentials{}, fmt.Errorf("encode a session: %w", err)
 	}
-	if c.Token = base64.StdEncoding.EncodeToString(sealed); len(c.Token) > MaxSize {
+	if c.Token = base64.StdEncoding.EncodeToString(sealed); len(c.Token) > maxSize {
 		return cloud.Credentials{}, cloud.Faultf("PackedPolicyTooLarge",
 			"The session policies and tags consume %d%% of the allotted space. Use fewer or shorter ones.",
 			Utilization(c.Token))
@@ -49,12 +49,12 @@ func Issue(db *store.DB, p *cloud.Principal, minSize int) (cloud.Credentials, er
 	return c, nil
 }
 
-// Utilization returns the size of a token as a percentage of MaxSize, rounded up.
-func Utilization(token string) int { return (100*len(token) + MaxSize - 1) / MaxSize }
+// Utilization returns the size of a token as a percentage of maxSize, rounded up.
+func Utilization(token string) int { return (100*len(token) + maxSize - 1) / maxSize }
 
 // open returns the content of a token, if Issue made it for this key.
 func open(db *store.DB, keyID, token string) (c content, ok bool) {
-	if len(token) > MaxSize {
+	if len(token) > maxSize {
 		return c, false
 	}
 	sealed, err := base64.StdEncoding.Strict().DecodeString(token)

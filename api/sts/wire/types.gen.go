@@ -6,19 +6,19 @@ import "time"
 
 // AssumeRoleInput holds the parameters of AssumeRole.
 type AssumeRoleInput struct {
-	RoleArn                 *string `max:"2048" min:"20" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{007E}\\x{0085}\\x{00A0}-\\x{D7FF}\\x{E000}-\\x{FFFD}\\x{10000}-\\x{10FFFF}]+" required:"true"`
-	RoleSessionName         *string `max:"64" min:"2" pattern:"[\\w+=,.@-]*" required:"true"`
-	DurationSeconds         *int64  `max:"43200" min:"900"`
-	ExternalId              *string `max:"1224" min:"2" pattern:"[\\w+=,.@:\\/-]*"`
-	MinimumSessionTokenSize *int64  `max:"4096" min:"0"`
-	Policy                  *string `min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
-	PolicyArns              []PolicyDescriptorType
-	ProvidedContexts        []ProvidedContext `max:"5" min:"1"`
-	SerialNumber            *string           `max:"256" min:"9" pattern:"[\\w+=/:,.@-]*"`
-	SourceIdentity          *string           `max:"64" min:"2" pattern:"[\\w+=,.@-]*"`
-	Tags                    []Tag             `max:"50"`
-	TokenCode               *string           `max:"6" min:"6" pattern:"[\\d]*"`
-	TransitiveTagKeys       []string          `item.max:"128" item.min:"1" item.pattern:"[\\p{L}\\p{Z}\\p{N}_.:/=+\\-@]+" max:"50"`
+	RoleArn                 *string                `max:"2048" min:"20" pattern:"arn:aws:iam::\\d{12}:[!-~]+" required:"true"`
+	RoleSessionName         *string                `max:"64" min:"2" pattern:"[\\w+=,.@-]*" required:"true"`
+	DurationSeconds         *int64                 `max:"43200" min:"900"`
+	ExternalId              *string                `max:"1224" min:"2" pattern:"[\\w+=,.@:\\/-]*" sensitive:"true"`
+	MinimumSessionTokenSize *int64                 `max:"4096" min:"0"`
+	Policy                  *string                `max:"2048" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
+	PolicyArns              []PolicyDescriptorType `max:"10"`
+	ProvidedContexts        []ProvidedContext      `max:"5" min:"1" unsupported:"true"`
+	SerialNumber            *string                `max:"256" min:"9" pattern:"[\\w+=/:,.@-]*"`
+	SourceIdentity          *string                `max:"64" min:"2" pattern:"[\\w+=,.@-]*"`
+	Tags                    []Tag                  `max:"50"`
+	TokenCode               *string                `max:"6" min:"6" pattern:"[\\d]*" sensitive:"true"`
+	TransitiveTagKeys       []string               `item.max:"128" item.min:"1" item.pattern:"[\\p{L}\\p{Z}\\p{N}_.:/=+\\-@]+" max:"50"`
 }
 
 // AssumeRoleOutput is the answer of AssumeRole.
@@ -33,14 +33,14 @@ type AssumeRoleOutput struct {
 
 // AssumeRoleWithWebIdentityInput holds the parameters of AssumeRoleWithWebIdentity.
 type AssumeRoleWithWebIdentityInput struct {
-	RoleArn                 *string `max:"2048" min:"20" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{007E}\\x{0085}\\x{00A0}-\\x{D7FF}\\x{E000}-\\x{FFFD}\\x{10000}-\\x{10FFFF}]+" required:"true"`
-	RoleSessionName         *string `max:"64" min:"2" pattern:"[\\w+=,.@-]*" required:"true"`
-	WebIdentityToken        *string `max:"20000" min:"4" required:"true" sensitive:"true"`
-	DurationSeconds         *int64  `max:"43200" min:"900"`
-	MinimumSessionTokenSize *int64  `max:"4096" min:"0"`
-	Policy                  *string `max:"2048" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
-	PolicyArns              []PolicyDescriptorType
-	ProviderId              *string `max:"2048" min:"4"`
+	RoleArn                 *string                `max:"2048" min:"20" pattern:"arn:aws:iam::\\d{12}:[!-~]+" required:"true"`
+	RoleSessionName         *string                `max:"64" min:"2" pattern:"[\\w+=,.@-]*" required:"true"`
+	WebIdentityToken        *string                `max:"20000" min:"4" required:"true" sensitive:"true"`
+	DurationSeconds         *int64                 `max:"43200" min:"900"`
+	MinimumSessionTokenSize *int64                 `max:"4096" min:"0"`
+	Policy                  *string                `max:"2048" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
+	PolicyArns              []PolicyDescriptorType `max:"10"`
+	ProviderId              *string                `max:"2048" min:"4"`
 }
 
 // AssumeRoleWithWebIdentityOutput is the answer of AssumeRoleWithWebIdentity.
@@ -72,7 +72,7 @@ type Credentials struct {
 
 // DecodeAuthorizationMessageInput holds the parameters of DecodeAuthorizationMessage.
 type DecodeAuthorizationMessageInput struct {
-	EncodedMessage *string `max:"10240" min:"1" required:"true"`
+	EncodedMessage *string `max:"10240" min:"1" required:"true" sensitive:"true"`
 }
 
 // DecodeAuthorizationMessageOutput is the answer of DecodeAuthorizationMessage.
@@ -88,7 +88,7 @@ type FederatedUser struct {
 
 // GetAccessKeyInfoInput holds the parameters of GetAccessKeyInfo.
 type GetAccessKeyInfoInput struct {
-	AccessKeyId *string `max:"128" min:"16" pattern:"[\\w]*" required:"true"`
+	AccessKeyId *string `max:"128" min:"16" pattern:"[\\w]*" required:"true" sensitive:"true"`
 }
 
 // GetAccessKeyInfoOutput is the answer of GetAccessKeyInfo.
@@ -109,12 +109,12 @@ type GetCallerIdentityOutput struct {
 
 // GetFederationTokenInput holds the parameters of GetFederationToken.
 type GetFederationTokenInput struct {
-	Name                    *string `max:"32" min:"2" pattern:"[\\w+=,.@-]*" required:"true"`
-	DurationSeconds         *int64  `max:"129600" min:"900"`
-	MinimumSessionTokenSize *int64  `max:"4096" min:"0"`
-	Policy                  *string `max:"2048" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
-	PolicyArns              []PolicyDescriptorType
-	Tags                    []Tag `max:"50"`
+	Name                    *string                `max:"32" min:"2" pattern:"[\\w+=,.@-]*" required:"true"`
+	DurationSeconds         *int64                 `max:"129600" min:"900"`
+	MinimumSessionTokenSize *int64                 `max:"4096" min:"0"`
+	Policy                  *string                `max:"2048" min:"1" pattern:"[\\x{0009}\\x{000A}\\x{000D}\\x{0020}-\\x{00FF}]+"`
+	PolicyArns              []PolicyDescriptorType `max:"10"`
+	Tags                    []Tag                  `max:"50"`
 }
 
 // GetFederationTokenOutput is the answer of GetFederationToken.
@@ -131,7 +131,7 @@ type GetSessionTokenInput struct {
 	DurationSeconds         *int64  `max:"129600" min:"900"`
 	MinimumSessionTokenSize *int64  `max:"4096" min:"0"`
 	SerialNumber            *string `max:"256" min:"9" pattern:"[\\w+=/:,.@-]*"`
-	TokenCode               *string `max:"6" min:"6" pattern:"[\\d]*"`
+	TokenCode               *string `max:"6" min:"6" pattern:"[\\d]*" sensitive:"true"`
 }
 
 // GetSessionTokenOutput is the answer of GetSessionToken.
