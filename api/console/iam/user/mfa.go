@@ -68,6 +68,11 @@ var qrCode = ui.Parse(`<p><img src="data:image/png;base64,{{.}}" width="240" hei
 func addDevice(r *page.Request) (page.Outcome, error) {
 	u := kind.Of(r)
 	if serial := r.PostFormValue("SerialNumber"); serial != "" {
+		for _, field := range []string{"AuthenticationCode1", "AuthenticationCode2"} {
+			if len(r.Value(field)) != 6 { // IAM's message is hard to read
+				return page.Outcome{}, page.Invalid(field, "A code has six digits.")
+			}
+		}
 		return page.Done(u.URL(""), "Added the MFA device %s.", entity.NameOf(serial)),
 			u.Do(r, "iam:EnableMFADevice", "SerialNumber", serial,
 				"AuthenticationCode1", r.Value("AuthenticationCode1"), "AuthenticationCode2", r.Value("AuthenticationCode2"))
