@@ -27,6 +27,7 @@ func TestControlTags(t *testing.T) {
 		return "<CreateBucketConfiguration><Tags>" + tags + "</Tags></CreateBucketConfiguration>"
 	}
 	me.expect("400 InvalidTag", "PUT /demo", create(tagElements("aws:x", "1")))
+	me.expect("400 InvalidTag", "PUT /demo", create(tagElements("AWS:x", "1")))
 	me.expect("200", "PUT /demo", create(tagElements("a", "1", "b", "2")))
 	control.expectText("<Tags>"+tagElements("a", "1", "b", "2")+"</Tags>", "GET"+path, mine)
 	control.expect("204", "POST"+path, request(tagElements("b", "3", "c", "")), mine)

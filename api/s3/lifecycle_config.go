@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"eucad/api/query"
 	"eucad/store/cloud"
 )
 
@@ -119,7 +120,7 @@ func checkLifecycle(_ *call, text []byte) error {
 }
 
 func (r *rule) checkFilter(shape *ruleShape) error {
-	f := valueOf(shape.Filter)
+	f := query.Val(shape.Filter)
 	predicates := len(f.Tag) + len(f.And)
 	for _, p := range []*string{f.Prefix, f.ObjectSizeGreaterThan, f.ObjectSizeLessThan} {
 		if p != nil {
@@ -153,7 +154,7 @@ func (r *rule) checkFilter(shape *ruleShape) error {
 
 func (r *rule) checkActions(shape *ruleShape) error {
 	e, n, abort := r.Expiration, r.NoncurrentVersionExpiration, r.AbortIncompleteMultipartUpload.DaysAfterInitiation
-	hasDays := valueOf(shape.Expiration).Days != nil
+	hasDays := query.Val(shape.Expiration).Days != nil
 	outOfRange := func(days int) bool { return days < 1 || days > maxDays }
 	switch {
 	case shape.Expiration == nil && shape.NoncurrentVersionExpiration == nil &&

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/query"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -63,18 +64,11 @@ func (c *call) putLockConfig() error {
 			return malformedXML("DefaultRetention needs a Mode of GOVERNANCE or COMPLIANCE, and either Days or Years")
 		case *cmp.Or(d.Days, d.Years) <= 0:
 			return cloud.Faultf("InvalidArgument", "Default retention period must be a positive integer value.")
-		case valueOf(d.Days) > 365*maxRetentionYears || valueOf(d.Years) > maxRetentionYears:
+		case query.Val(d.Days) > 365*maxRetentionYears || query.Val(d.Years) > maxRetentionYears:
 			return cloud.Faultf("InvalidArgument", "Default retention period is too large.")
 		}
 	}
 	return c.set(object.LockSetting, documentText(in))
-}
-
-func valueOf[T any](p *T) (v T) {
-	if p != nil {
-		v = *p
-	}
-	return v
 }
 
 func (c *call) getLockConfig() error {
@@ -125,7 +119,7 @@ func (c *call) takeLock(m *meta) object.Lock {
 	m.Lock = object.Lock{}
 	if rule := object.Parsed(c.bucket, object.LockSetting, parseSetting[lockConfig]).Rule; rule != nil && l.Mode == "" {
 		d := rule.DefaultRetention
-		l.Mode, l.Until = d.Mode, time.Now().UTC().AddDate(valueOf(d.Years), 0, valueOf(d.Days))
+		l.Mode, l.Until = d.Mode, time.Now().UTC().AddDate(query.Val(d.Years), 0, query.Val(d.Days))
 	}
 	return l
 }

@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"eucad/api/service/tags"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -72,7 +73,7 @@ func checkEachTag(all []tag) error {
 		case seen[t.Key]:
 			return with(cloud.Faultf("InvalidTag", "Cannot provide multiple Tags with the same key: %q", cloud.Clip(t.Key)),
 				"TagKey", t.Key)
-		case strings.HasPrefix(t.Key, "aws:"):
+		case tags.IsSystem(t.Key):
 			return with(cloud.Faultf("InvalidTag", "System tags cannot be added/updated by requester: %q", cloud.Clip(t.Key)),
 				"TagKey", t.Key)
 		case t.Key == "" || !isTagText(t.Key, 128):

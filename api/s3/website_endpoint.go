@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"eucad/api/query"
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
 )
@@ -52,7 +53,7 @@ func (c *call) serveWebsite() (err error) {
 		return errNoWebsite
 	}
 	c.allowOrigin(c.bucket)
-	index := valueOf(site.IndexDocument).Suffix
+	index := query.Val(site.IndexDocument).Suffix
 	c.key = c.storedKey(c.name, c.spacedKey(), c.key, "", index, "/"+index)
 	if all := site.RedirectAllRequestsTo; all != nil {
 		return c.redirect(&redirect{Protocol: all.Protocol, HostName: all.HostName}, "")

@@ -96,13 +96,7 @@ func ChangeAccount(ctx context.Context, tx store.Tx, f func(*cloud.Account) erro
 
 // Opt returns a pointer to v for an optional member of an answer, or nil when
 // v is the zero value, which stands for absent.
-func Opt[T comparable](v T) *T {
-	var zero T
-	if v == zero {
-		return nil
-	}
-	return &v
-}
+func Opt[T comparable](v T) *T { return service.Optional(v) }
 
 // ARN returns the Amazon Resource Name of a resource.
 func (e *Env) ARN(account, kind, id string) *string {

@@ -3,19 +3,19 @@ package action
 import (
 	"context"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
 // EC2's limits of tags ("Tag restrictions").
 const (
-	MaxTags     = 50  // of a resource
-	maxTagKey   = 128 // characters
+	MaxTags     = tags.Max // of a resource
+	maxTagKey   = 128      // characters
 	maxTagValue = 256
 )
 
@@ -91,7 +91,7 @@ func CheckTag(t cloud.Tag) error {
 
 // Reserved says whether only EC2 itself puts on and takes off the tags of a key. They don't count
 // as tags of a resource ("Tag restrictions").
-func Reserved(key string) bool { return len(key) >= 4 && strings.EqualFold(key[:4], "aws:") }
+func Reserved(key string) bool { return tags.IsSystem(key) }
 
 // CheckMetadataKeys returns a Fault for a tag that an instance cannot have
 // whose metadata show its tags.

@@ -57,10 +57,11 @@ func (l List) Keys() (keys authz.Keys) {
 // RemovedKeys returns the condition key aws:TagKeys for an action that removes tags.
 func RemovedKeys(names []string) authz.Keys { return authz.Keys{{Name: "aws:TagKeys", Values: names}} }
 
-// Reserved reports whether the current call may not set or remove a key. Only services may use the prefix aws:.
-func Reserved(ctx context.Context, key string) bool {
-	return len(key) >= 4 && strings.EqualFold(key[:4], "aws:") && !service.IsInternal(ctx)
-}
+// IsSystem reports whether a key has the prefix aws:, in any case.
+func IsSystem(key string) bool { return len(key) >= 4 && strings.EqualFold(key[:4], "aws:") }
+
+// Reserved reports whether the current call may not set or remove a key. Only services may use system keys.
+func Reserved(ctx context.Context, key string) bool { return IsSystem(key) && !service.IsInternal(ctx) }
 
 // Rules are how a service's tags differ from others'.
 type Rules struct {
