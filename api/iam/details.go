@@ -62,7 +62,7 @@ func (s *server) getAccountAuthorizationDetails(
 func selectDetails(entities []iam.Entity, policies []iam.Policy, filters []string) (all []detail) {
 	wanted := func(kind string) bool { return len(filters) == 0 || slices.Contains(filters, kind) }
 	for i := range entities {
-		if e := &entities[i]; wanted(entityTypes[e.Type].title) {
+		if e := &entities[i]; e.Type != iam.InstanceProfile && wanted(entityTypes[e.Type].title) {
 			all = append(all, detail{key: typeAndName(e), entity: e})
 		}
 	}

@@ -332,3 +332,10 @@ func TestAbsentFields(t *testing.T) {
 	do(root, "ListServiceSpecificCredentials UserName=u ServiceName=cassandra.amazonaws.com").OK()
 	do(root, "ListServiceSpecificCredentials UserName=u ServiceName=ec2.amazonaws.com").Fails("NoSuchEntity")
 }
+
+func TestDetailsListNoProfileAsARole(t *testing.T) {
+	t.Parallel()
+	s := servicetest.New(t)
+	s.Root.Query("iam:CreateInstanceProfile", "InstanceProfileName", "p").OK()
+	s.Root.Query("iam:GetAccountAuthorizationDetails").OK("<RoleDetailList/>")
+}

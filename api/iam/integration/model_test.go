@@ -29,7 +29,8 @@ func TestRulesBeyondTheModel(t *testing.T) {
 	s := servicetest.New(t)
 	long := strings.Repeat("x", 60)
 	for code, requests := range map[string][]string{
-		"": {"iam:UpdateAccountPasswordPolicy MaxPasswordAge 0 PasswordReusePrevention 0"},
+		"": {"iam:UpdateAccountPasswordPolicy MaxPasswordAge 0 PasswordReusePrevention 0",
+			"iam:ListPolicies Scope Local PathPrefix /a"},
 		"ValidationError": {
 			"iam:GetPolicy PolicyArn " + long, "sts:AssumeRole RoleSessionName job RoleArn " + long,
 			"iam:UpdateAccessKey Status Expired AccessKeyId " + s.Root.KeyID,
