@@ -31,9 +31,10 @@ func trusts(principal string, more ...string) string {
 
 // addRole creates a role with one statement in each of its policies, and returns its ARN.
 func addRole(c *servicetest.Client, name, trust, permissions string, more ...string) string {
-	arn := c.Query("iam:CreateRole", append(more, "RoleName", name, "AssumeRolePolicyDocument", servicetest.Policy(trust))...).
-		OK().Field("Arn")
-	c.Query("iam:PutRolePolicy", "RoleName", name, "PolicyName", "p", "PolicyDocument", servicetest.Policy(permissions)).OK()
+	arn := c.Query("iam:CreateRole", append(more, "RoleName", name,
+		"AssumeRolePolicyDocument", servicetest.Policy(trust))...).OK().Field("Arn")
+	c.Query("iam:PutRolePolicy", "RoleName", name, "PolicyName", "p",
+		"PolicyDocument", servicetest.Policy(permissions)).OK()
 	return arn
 }
 
@@ -211,7 +212,8 @@ func TestFederation(t *testing.T) {
 	for _, c := range []*servicetest.Client{broker, s.Root} {
 		c.Session(c.Query("sts:GetFederationToken", "Name", "guest")).Query("ec2:DescribeVpcs").Fails("UnauthorizedOperation")
 	}
-	guest := broker.Session(broker.Query("sts:GetFederationToken", "Name", "guest", "Policy", servicetest.Policy(allowAll)))
+	guest := broker.Session(
+		broker.Query("sts:GetFederationToken", "Name", "guest", "Policy", servicetest.Policy(allowAll)))
 	guest.Query("sts:GetCallerIdentity").OK(":federated-user/guest<")
 	guest.Query("ec2:DescribeVpcs").OK()
 	guest.Query("ec2:CreateVpc", "CidrBlock", "10.0.0.0/16").Fails("UnauthorizedOperation")

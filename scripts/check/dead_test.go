@@ -24,7 +24,6 @@ var alive = map[string]string{
 	"api/console/vpc":                  "fields are read by the map's template",
 	"scripts/browser":                  "tests of two packages drive Chromium with it",
 	"api/imds":                         "fields are read by who parses the signed document, as ASN.1",
-	"api/ssm":                          "fields are read by who parses the answers, which are JSON",
 	"api/s3":                           "fields are read by who parses the answers, which are XML",
 	"api/authz":                        "fields are read by who decodes a denial, which is JSON",
 	"api/service":                      "what services are given, whether or not today's need it",
