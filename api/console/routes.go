@@ -14,6 +14,7 @@ import (
 	"eucad/api/console/parameter"
 	"eucad/api/console/quota"
 	"eucad/api/console/reservation"
+	"eucad/api/console/secret"
 	"eucad/api/console/securitygroup"
 	"eucad/api/console/snapshot"
 	"eucad/api/console/spot"
@@ -40,6 +41,7 @@ func register(m *page.Mux, o Options) {
 	bucket.Register(tenant)
 	image.Register(tenant)
 	parameter.Register(tenant)
+	secret.Register(tenant)
 	snapshot.Register(tenant)
 	volume.Register(tenant)
 

@@ -139,6 +139,10 @@ func (s *site) fill() {
 		"Value": "<hostile><script>alert(1)</script>", "Description": hostile})
 	s.Must(err)
 	c.JSON("ssm:PutParameter", string(parameter)).OK()
+	secret, err := json.Marshal(map[string]any{"Name": "app/Database", "SecretString": hostile, "Description": hostile,
+		"ClientRequestToken": strings.Repeat("1", 32), "Tags": []any{map[string]string{"Key": "team", "Value": "blue"}}})
+	s.Must(err)
+	c.JSON("secretsmanager:CreateSecret", string(secret)).OK()
 
 	document := servicetest.Policy(`"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/<hostile>"`)
 	c.AddUser("Ann", document)

@@ -15,7 +15,7 @@ var tenantMenus = []Menu{
 	{"Compute", []Value{Link("Instances", "/instances"), Link("Images", "/images"), Link("Key pairs", "/key-pairs"),
 		Link("Spot requests", "/spot-requests"), Link("Reservations", "/reservations")}},
 	{"Storage", []Value{Link("Volumes", "/volumes"), Link("Snapshots", "/snapshots"), Link("Buckets", "/buckets"),
-		Link("Parameters", "/parameters")}},
+		Link("Parameters", "/parameters"), Link("Secrets", "/secrets")}},
 	{"Network", []Value{Link("VPCs", "/vpcs"), Link("Security groups", "/security-groups"),
 		Link("Elastic IPs", "/addresses")}},
 	{"Account", []Value{Link("Users", "/users"), Link("Groups", "/groups"), Link("Roles", "/roles"),

@@ -1,0 +1,83 @@
+package secret
+
+import (
+	"crypto/rand"
+
+	"eucad/api/console/page"
+	"eucad/api/console/textfield"
+	"eucad/api/console/ui"
+)
+
+const defaultKey = "alias/aws/secretsmanager"
+
+var descriptionField = ui.Field{Name: "Description", Label: "Description", Causes: []string{"'description'"}}
+
+// valueField is always empty: a refused form must not send a secret back to the browser.
+func valueField(r *page.Request, required bool, help string) ui.Field {
+	r.PostForm.Del("Value")
+	return ui.Field{Name: "Value", Label: "Value", Type: ui.TextArea, Required: required, Help: help,
+		Causes: []string{"'secretString'", "secret value"}}
+}
+
+// withValue adds the form's value, if it has one.
+func withValue(r *page.Request, in input) input {
+	if value := r.Text("Value"); value != "" {
+		in["SecretString"], in["ClientRequestToken"] = value, "console-"+rand.Text()
+	}
+	return in
+}
+
+// change calls an action on the secret, and returns to its page.
+func change(r *page.Request, action string, in input, done string) (page.Outcome, error) {
+	return page.Done(link(r.Value("name")).URL, "%s", done), call(r, action, in, nil)
+}
+
+func createForm(r *page.Request) (*ui.Page, error) {
+	return &ui.Page{Title: "Create secret", Parent: parent,
+		Form: &ui.Form{Submit: "Create", Permission: "secretsmanager:CreateSecret", Fields: []ui.Field{
+			{Name: "Name", Label: "Name", Required: true, Placeholder: "shop/db",
+				Causes: []string{"ResourceExistsException", "valid name", "this name"}},
+			valueField(r, true, ""), descriptionField,
+			{Name: "Key", Label: "KMS key", Placeholder: defaultKey, Causes: []string{"KMS"}},
+		}}}, nil
+}
+
+func create(r *page.Request) (page.Outcome, error) {
+	in := input{"Name": r.Value("Name"), "Description": r.Value("Description"), "KmsKeyId": r.Value("Key")}
+	err := r.JSON("secretsmanager:CreateSecret", withValue(r, in), nil)
+	return page.Done(link(r.Value("Name")).URL, "Created the secret."), err
+}
+
+func editForm(r *page.Request) (*ui.Page, error) {
+	s, err := describe(r)
+	if err != nil {
+		return nil, err
+	}
+	return &ui.Page{Title: "Edit " + s.Name, Parent: link(s.Name),
+		Form: &ui.Form{Submit: "Save", Permission: "secretsmanager:UpdateSecret", Fields: []ui.Field{
+			valueField(r, false, "A new value adds a version. Leave this empty to keep the current one."),
+			textfield.With(descriptionField, s.Description)}}}, nil
+}
+
+func edit(r *page.Request) (page.Outcome, error) {
+	s, err := describe(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	in := input{"Description": textfield.Value(r, "Description", s.Description)}
+	return change(r, "secretsmanager:UpdateSecret", withValue(r, in), "Saved the secret.")
+}
+
+func deleteForm(r *page.Request) (*ui.Page, error) {
+	return &ui.Page{Title: "Delete " + r.Value("name") + "?", Parent: link(r.Value("name")),
+		Intro: "Programs that read it will fail at once. Unless you cancel, all its versions are deleted in 30 days.",
+		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "secretsmanager:DeleteSecret"}}, nil
+}
+
+func remove(r *page.Request) (page.Outcome, error) {
+	return change(r, "secretsmanager:DeleteSecret", input{}, "The secret will be deleted in 30 days.")
+}
+
+func restore(r *page.Request) (page.Outcome, error) {
+	return change(r, "secretsmanager:RestoreSecret", input{}, "Cancelled the deletion.")
+}
