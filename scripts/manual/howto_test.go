@@ -38,6 +38,7 @@ var howTos = map[string]howTo{
 		truncate -s 1M disk.qcow2 amzn2.qcow2`, after: "eucad image list | grep -c amzn2 || true",
 		want: `ami-0123456789abcdef0 .*137112412989.*\n0\n$`},
 	"docs/kms.md":            {before: "start_cloud", want: `my secret.*has the default key policy`},
+	"docs/secrets.md":        {before: "start_cloud", want: `shop/db\sexample`},
 	"docs/parameters.md":     {before: "start_cloud", want: `/shop/db/password\sexample`},
 	"docs/instance-types.md": {before: "start_cloud", want: `x1\.tiny +[1-9]`},
 	"docs/maintenance.md": {before: "start_cloud; launch", after: "await_state running; eucad instances | grep -vc $node",
