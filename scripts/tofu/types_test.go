@@ -187,5 +187,9 @@ var resourceTypes = map[string]resourceType{
 	"aws_kms_key_policy": {actions: "PutKeyPolicy", localArguments: []string{"bypass_policy_lockout_safety_check"}},
 
 	// Other services
-	"aws_ssm_parameter": {actions: "PutParameter AddTagsToResource", localArguments: []string{"insecure_value"}},
+	"aws_secretsmanager_secret": {actions: "CreateSecret UpdateSecret",
+		localArguments: []string{"force_overwrite_replica_secret", "recovery_window_in_days"}},
+	"aws_secretsmanager_secret_policy":  {actions: "PutResourcePolicy", localArguments: []string{"block_public_policy"}},
+	"aws_secretsmanager_secret_version": {actions: "PutSecretValue UpdateSecretVersionStage"},
+	"aws_ssm_parameter":                 {actions: "PutParameter AddTagsToResource", localArguments: []string{"insecure_value"}},
 }

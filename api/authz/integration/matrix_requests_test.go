@@ -68,6 +68,8 @@ func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
 	key := root.JSON("kms:CreateKey", `{"Description": "`+marker+`"}`).OK().Field("Arn")
 	root.JSON("kms:CreateAlias", `{"AliasName": "alias/target", "TargetKeyId": "`+key+`"}`).OK()
 	root.JSON("ssm:PutParameter", `{"Name": "/target", "Type": "String", "Value": "`+marker+`"}`).OK()
+	f.values["SecretId"] = root.JSON("secretsmanager:CreateSecret", `{"Name": "target", "SecretString": "`+marker+
+		`", "Description": "`+marker+`", "ClientRequestToken": "`+strings.Repeat("1", 32)+`"}`).OK().Field("ARN")
 	root.REST("s3", http.MethodPut, "/target", "").OK()
 	root.REST("s3", http.MethodPut, "/target/key", marker).OK()
 	for names, value := range map[string]string{
@@ -199,7 +201,8 @@ func (f *fixture) members(m *model, structure string) map[string]any {
 	key := f.values["KeyId"]
 	values := map[string]any{"TargetKeyId": key, "DestinationKeyId": key, "NumberOfBytes": 16, "GrantId": "target",
 		"GranteePrincipal": f.values["RoleArn"], "RetiringPrincipal": f.values["RoleArn"], "ResourceId": "/target",
-		"Overwrite": true, "PolicyName": "default"}
+		"Overwrite": true, "PolicyName": "default", "SecretIdList": f.values["SecretId"], "SecretString": marker,
+		"ClientRequestToken": strings.Repeat("2", 32)}
 	body := map[string]any{}
 	for _, member := range m.Structs[structure] {
 		element, isList := strings.CutPrefix(member.Type, "[]")

@@ -1,0 +1,46 @@
+package model
+
+import (
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func (a *account) secrets(action, members string) string {
+	if strings.Contains(members, "SecretString") {
+		members += `, "ClientRequestToken": "version-` + rand.Text() + `"`
+	}
+	return string(a.call("secretsmanager", "POST", "/", []byte("{"+members+"}"), "X-Amz-Target=secretsmanager."+action))
+}
+
+func TestSecretsManagerRecovery(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	a := c.startWithBucket()
+	a.secrets("CreateSecret", `"Name": "changed", "SecretString": "old"`)
+	a.secrets("CreateSecret", `"Name": "deleted", "SecretString": "back"`)
+	a.secrets("CreateSecret", `"Name": "same", "SecretString": "same"`)
+	c.eucad("account", "create", "bob")
+	bob := c.account("bob")
+	backup := c.backUpStore()
+
+	key := bob.createSharedKey(a)
+	bob.secrets("CreateSecret", `"Name": "his", "SecretString": "x"`)
+	a.secrets("CreateSecret", `"Name": "created", "SecretString": "later", "KmsKeyId": "`+key+`"`)
+	a.secrets("PutSecretValue", `"SecretId": "changed", "SecretString": "new"`)
+	a.secrets("DeleteSecret", `"SecretId": "deleted", "ForceDeleteWithoutRecovery": true`)
+	c.wantParts(c.restoreAndStart(backup), "Secrets that were created or changed", a.Account+"/changed")
+	for name, value := range map[string]string{"changed": "new", "created": "later", "deleted": "back", "same": "same"} {
+		c.wantParts(a.secrets("GetSecretValue", `"SecretId": "`+name+`"`), `"SecretString":"`+value+`"`)
+	}
+	c.wantParts(a.secrets("GetSecretValue", `"SecretId": "changed", "VersionStage": "AWSPREVIOUS"`), `"old"`)
+
+	_, err := c.try("account", "delete", "bob")
+	c.wantParts(fmt.Sprint(err), "the secret created")
+	bob.kms("ScheduleKeyDeletion", key)
+	c.eucad("account", "delete", "bob")
+	if out := c.eucad("check", "--deep"); !strings.Contains(out, a.Account+"/created") || strings.Contains(out, "/his") {
+		t.Errorf("eucad check should name only the secret whose key was deleted:\n%s", out)
+	}
+}
