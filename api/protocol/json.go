@@ -33,7 +33,14 @@ func (jsonCodec) respond(x *Exchange, w http.ResponseWriter, out any) {
 }
 
 func (jsonCodec) fail(x *Exchange, w http.ResponseWriter, f *cloud.Fault) {
-	x.send(w, x.Model.status(f.Code), mimeJSON, jsonError(f.Code, f.Msg))
+	key := "message"
+	for _, e := range x.Model.Errors {
+		if e.Code == f.Code {
+			key = cmp.Or(e.MessageKey, key)
+		}
+	}
+	body, _ := json.Marshal(map[string]string{"__type": f.Code, key: f.Msg}) // strings cannot fail
+	x.send(w, x.Model.status(f.Code), mimeJSON, body)
 }
 
 func (jsonCodec) unknownAction(x *Exchange) error {

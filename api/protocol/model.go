@@ -21,8 +21,9 @@ type Model struct {
 
 // An Error is a code that the API documents, with its HTTP status.
 type Error struct {
-	Code   string
-	Status int
+	Code       string
+	Status     int
+	MessageKey string // in the JSON protocol, unless it is "message"
 }
 
 // A Route is how a REST protocol names an action, and the status of its success.

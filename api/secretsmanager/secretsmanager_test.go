@@ -28,7 +28,7 @@ func TestNamesAndValues(t *testing.T) {
 	for _, id := range []string{"app/db", arn, arn[:len(arn)-7]} {
 		get(c, id).OK(`"SecretString":"value-1"`, arn)
 	}
-	get(c, strings.Replace(arn[:len(arn)-7], "test-1", "test-2", 1)).Fails(notFound)
+	get(c, strings.Replace(arn[:len(arn)-7], "test-1", "test-2", 1)).Fails(notFound, `"Message":`)
 	get(c, "no spaces").Fails("ValidationException", "Invalid name")
 	create(c, arn).Fails("ValidationException")
 	create(c, "app/db").OK(arn)

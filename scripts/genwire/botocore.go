@@ -70,7 +70,8 @@ func readBotocore(dir, service, only string) (*Model, error) {
 		Protocol: meta.Protocol, Version: meta.APIVersion, Name: cmp.Or(meta.SigningName, meta.EndpointPrefix),
 		SDKID: strings.ToLower(strings.ReplaceAll(meta.ServiceID, " ", "_")), Target: meta.TargetPrefix,
 		Namespace: strings.TrimSuffix(meta.XMLNamespace, meta.APIVersion+"/"), Actions: sortedKeys(d.Operations),
-		Structs: map[string][]Member{}, Errors: map[string]int{}, Routes: map[string]Route{}}
+		Structs: map[string][]Member{}, Errors: map[string]int{}, Routes: map[string]Route{},
+		MessageKeys: map[string]string{}}
 	for name, op := range d.Operations {
 		if !wanted.MatchString(name) {
 			continue
@@ -84,6 +85,9 @@ func readBotocore(dir, service, only string) (*Model, error) {
 				status = 500
 			}
 			m.Errors[cmp.Or(s.Error.Code, e.Shape)] = cmp.Or(s.Error.HTTPStatusCode, status)
+			if _, ok := s.Members["Message"]; ok && m.Protocol == "json" {
+				m.MessageKeys[cmp.Or(s.Error.Code, e.Shape)] = "Message"
+			}
 		}
 		if strings.HasPrefix(m.Protocol, "rest-") {
 			m.Routes[name] = Route{op.HTTP.Method, op.HTTP.RequestURI, cmp.Or(op.HTTP.ResponseCode, 200)}

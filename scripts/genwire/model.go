@@ -22,6 +22,8 @@ type Model struct {
 	Routes  map[string]Route
 	Structs map[string][]Member
 	Filters map[string][]string // action → the filters that AWS documents; tag is tag:KEY
+
+	MessageKeys map[string]string // by error code; see protocol.Error
 }
 
 // A Route is how a REST protocol names an action.
@@ -73,7 +75,7 @@ func (m *Model) save(file string) error {
 	}
 	parts = slices.Concat(parts, []string{"\"actions\": [\n\"" + strings.Join(m.Actions, "\",\n\"") + "\"\n]"},
 		section("errors", m.Errors), section("routes", m.Routes), section("filters", m.Filters),
-		section("structs", m.Structs))
+		section("messageKeys", m.MessageKeys), section("structs", m.Structs))
 	return os.WriteFile(file, []byte("{\n"+strings.Join(parts, ",\n")+"\n}\n"), 0o644)
 }
 

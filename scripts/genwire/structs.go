@@ -127,7 +127,11 @@ func (g *generator) model() string {
 	if len(g.Errors) > 0 {
 		g.p("Errors: []protocol.Error{\n")
 		for _, code := range sortedKeys(g.Errors) {
-			g.p("{Code: %q, Status: %d},\n", code, g.Errors[code])
+			g.p("{Code: %q, Status: %d", code, g.Errors[code])
+			if key := g.MessageKeys[code]; key != "" {
+				g.p(", MessageKey: %q", key)
+			}
+			g.p("},\n")
 		}
 		g.p("},\n")
 	}
