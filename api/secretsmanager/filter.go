@@ -61,9 +61,8 @@ func anyBegins(texts iter.Seq[string], prefix string) bool {
 
 // hasWords reports whether each word of search begins a word of text, ignoring case.
 func hasWords(text, search string) bool {
-	words := func(s string) []string {
-		return strings.FieldsFunc(strings.ToLower(s), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	}
+	separates := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	words := func(s string) []string { return strings.FieldsFunc(strings.ToLower(s), separates) }
 	all := slices.Values(words(text))
 	return !slices.ContainsFunc(words(search), func(word string) bool { return !anyBegins(all, word) })
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"eucad/api/authz"
@@ -37,7 +38,7 @@ func (s *server) keyOf(ctx context.Context, tx store.Tx, secret *sm.Secret) (arn
 	}
 	arn, ok, err := s.Keys.Find(ctx, tx.Rx, secret.AccountID, secret.KeyID)
 	if err == nil && !ok {
-		err = cloud.Faultf(encryptionFailure, "The KMS key %s does not exist.", cloud.Clip(secret.KeyID))
+		err = cloud.Faultf(encryptionFailure, "There is no symmetric KMS key %s.", cloud.Clip(secret.KeyID))
 	}
 	return arn, false, err
 }
@@ -63,7 +64,7 @@ func (s *server) setKey(ctx context.Context, tx store.Tx, secret *sm.Secret, key
 	for _, action := range []string{"GenerateDataKey", "Decrypt"} {
 		use := service.KeyUse{ARN: arn, Action: action, Context: secret.EncryptionContext("RequestToValidateKeyAccess")}
 		if err := s.Keys.Authorize(via(ctx), tx.Rx, use); err != nil {
-			return keyFault(encryptionFailure, err)
+			return keyFault(cannotEncrypt, err)
 		}
 	}
 	return s.reencrypt(ctx, tx, secret)
@@ -98,7 +99,7 @@ func (s *server) encrypt(
 	use := service.KeyUse{ARN: arn, Action: action, Context: secret.EncryptionContext(v.ID)}
 	ciphertext, err := s.Keys.Encrypt(via(ctx), tx.Rx, use, plain)
 	if err != nil {
-		return keyFault(encryptionFailure, err)
+		return keyFault(cannotEncrypt, err)
 	}
 	if v.KeyARN = arn; managed {
 		v.KeyARN = ""
@@ -115,19 +116,25 @@ func (s *server) decrypt(ctx context.Context, rx store.Rx, secret *sm.Secret, v 
 		return nil, err
 	}
 	plain, err := s.Keys.Decrypt(via(ctx), rx, ciphertext, secret.EncryptionContext(v.ID))
-	return plain, keyFault("DecryptionFailure", err)
+	return plain, keyFault(cannotDecrypt, err)
 }
 
 func via(ctx context.Context) context.Context { return authz.Via(ctx, "secretsmanager") }
 
+var (
+	cannotEncrypt = cloud.Fault{Code: encryptionFailure, Msg: "Secrets Manager can't encrypt the secret value"}
+	cannotDecrypt = cloud.Fault{Code: "DecryptionFailure", Msg: "Secrets Manager can't decrypt the secret value"}
+)
+
 // keyFault gives a Fault of KMS the code that Secrets Manager has for it.
-func keyFault(code string, err error) error {
+func keyFault(as cloud.Fault, err error) error {
 	switch f, ok := errors.AsType[*cloud.Fault](err); {
 	case !ok:
 		return err
 	case f.Code == cloud.AccessDeniedJSON:
 		return &cloud.Fault{Code: f.Code, Msg: "Access to KMS is not allowed. " + f.Msg, Detail: f.Detail}
 	default:
-		return cloud.Faultf(code, "Secrets Manager can't use the KMS key: %s (KMS: %s)", f.Msg, f.Code)
+		as.Msg += fmt.Sprintf(": %s (KMS: %s)", f.Msg, f.Code)
+		return &as
 	}
 }

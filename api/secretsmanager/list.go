@@ -27,6 +27,9 @@ func listPage(ctx context.Context, rx store.Rx, in *wire.ListSecretsInput) ([]sm
 	}
 	found := all[:0]
 	for _, secret := range all {
+		if err := ctx.Err(); err != nil { // many filters on many secrets take long
+			return nil, err
+		}
 		if (secret.Deleted.IsZero() || query.Val(in.IncludePlannedDeletion)) && passes(&secret, in.Filters) {
 			found = append(found, secret)
 		}

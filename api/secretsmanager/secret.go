@@ -43,7 +43,9 @@ func (s *server) createSecret(
 	return &wire.CreateSecretOutput{ARN: &secret.ARN, Name: in.Name, VersionId: value.id}, secret.Add(ctx, tx)
 }
 
-func (s *server) authorizeCreate(ctx context.Context, rx store.Rx, secret *sm.Secret, in *wire.CreateSecretInput) error {
+func (s *server) authorizeCreate(
+	ctx context.Context, rx store.Rx, secret *sm.Secret, in *wire.CreateSecretInput,
+) error {
 	keys, err := s.keyConditions(ctx, rx, in.KmsKeyId)
 	if err != nil {
 		return err

@@ -189,7 +189,8 @@ var resourceTypes = map[string]resourceType{
 	// Other services
 	"aws_secretsmanager_secret": {actions: "CreateSecret UpdateSecret",
 		localArguments: []string{"force_overwrite_replica_secret", "recovery_window_in_days"}},
-	"aws_secretsmanager_secret_policy":  {actions: "PutResourcePolicy", localArguments: []string{"block_public_policy"}},
+	"aws_secretsmanager_secret_policy": {actions: "PutResourcePolicy",
+		localArguments: []string{"block_public_policy"}},
 	"aws_secretsmanager_secret_version": {actions: "PutSecretValue UpdateSecretVersionStage"},
 	"aws_ssm_parameter":                 {actions: "PutParameter AddTagsToResource", localArguments: []string{"insecure_value"}},
 }
