@@ -147,6 +147,7 @@ type member struct {
 
 // samples are valid values of required members that name no resource of the fixture.
 var samples = map[string]string{
+	"PermissionsBoundary": "arn:aws:iam::aws:policy/ReadOnlyAccess", "ActionNames": "s3:GetObject",
 	"AliasName": "alias/target", "Name": "target", "Names": "/target", "Path": "/", "ResourceType": "Parameter",
 	"ServiceCode": "ec2", "QuotaCode": "L-1216C47A", "SSHPublicKey": publicKey, "Start": "2030-01-01", "End": "2030-01-02",
 	"AuthenticationCode1": "123456", "AuthenticationCode2": "123456", "VersionId": "v1",
