@@ -8,6 +8,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/throttle"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -23,7 +24,7 @@ var Actions = action.Table[*Server]{
 // A Server serves the actions of this family.
 type Server struct {
 	*action.Env
-	workshop workshop
+	pool throttle.KeyPool
 }
 
 const maxKeyName = 255 // characters, as on EC2
@@ -58,7 +59,7 @@ func (s *Server) makeKeyPair(ctx context.Context, in *wire.CreateKeyPairInput) (
 	}
 	k := &newKey{tags: tags}
 	if !query.DryRun(ctx) {
-		err = s.workshop.make(ctx, action.Account(ctx), func() (err error) {
+		err = s.pool.Do(ctx, action.Account(ctx), func() (err error) {
 			k.KeyPair, k.secret, err = newKeyPair(kind)
 			if err == nil && query.Val(in.KeyFormat) == "ppk" {
 				k.secret, err = toPPK(k.secret, *in.KeyName)

@@ -1,4 +1,4 @@
-package key
+package throttle
 
 import (
 	"context"
@@ -13,13 +13,13 @@ import (
 
 // However many keys one account asks for, one of it is made at a time, and another
 // account waits for one of them at most.
-func TestWorkshop(t *testing.T) {
+func TestKeyPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const each = 100 * time.Millisecond
-		var w workshop
+		var w KeyPool
 		var at, most atomic.Int32
 		order := func(ctx context.Context, account string) error {
-			return w.make(ctx, account, func() error {
+			return w.Do(ctx, account, func() error {
 				if account == "greedy" {
 					most.Store(max(most.Load(), at.Add(1)))
 					defer at.Add(-1)

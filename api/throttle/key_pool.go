@@ -1,4 +1,4 @@
-package key
+package throttle
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 // maxOrders is how many keys of one account are being made or wait for it.
 const maxOrders = 32
 
-// A workshop is where keys are made. An RSA key takes a processor for a tenth of
+// A KeyPool is where keys are made. An RSA key takes a processor for a tenth of
 // a second or more: each account has one made at a time, and all together leave
 // half of the processors to others. The zero value is ready.
-type workshop struct {
+type KeyPool struct {
 	mu      sync.Mutex
 	benches map[string]*bench // of accounts that have a key made
 	places  chan struct{}
@@ -25,8 +25,8 @@ type bench struct {
 	busy   chan struct{}
 }
 
-// make calls do when it is the account's turn.
-func (w *workshop) make(ctx context.Context, account string, do func() error) error {
+// Do calls do when it is the account's turn.
+func (w *KeyPool) Do(ctx context.Context, account string, do func() error) error {
 	b, err := w.order(account)
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func (w *workshop) make(ctx context.Context, account string, do func() error) er
 	return do()
 }
 
-func (w *workshop) order(account string) (*bench, error) {
+func (w *KeyPool) order(account string) (*bench, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.benches == nil {
@@ -56,15 +56,13 @@ func (w *workshop) order(account string) (*bench, error) {
 	}
 	if b.orders >= maxOrders {
 		return nil, cloud.Faultf("RequestLimitExceeded",
-			"Request limit exceeded. %d key pairs are already being generated for this account; try again later, or use "+
-				"ImportKeyPair.",
-			b.orders)
+			"Request limit exceeded. %d key pairs are already being generated for this account; try again later.", b.orders)
 	}
 	b.orders++
 	return b, nil
 }
 
-func (w *workshop) leave(account string, b *bench) {
+func (w *KeyPool) leave(account string, b *bench) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if b.orders--; b.orders == 0 {
