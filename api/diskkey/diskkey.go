@@ -65,7 +65,8 @@ func Resolve(ctx context.Context, rx store.Rx, keys service.Keys, account, name 
 		return "", err
 	case err != nil || !ok:
 		return "", cloud.Faultf("InvalidParameterValue",
-			"Value (%s) for parameter KmsKeyId is invalid. The key does not exist or is not accessible.", cloud.Clip(name))
+			"Value (%s) for parameter KmsKeyId is invalid. The key does not exist or is not accessible, "+
+				"or it is not a symmetric encryption key.", cloud.Clip(name))
 	}
 	if own, err := Shareable(ctx, rx, keys, account, arn); !own { // the default key, as responses name it
 		return "", err

@@ -15,19 +15,15 @@ import (
 	"eucad/store/kms"
 )
 
-// The only kind of key there is.
-const (
-	symmetric = "SYMMETRIC_DEFAULT" // its spec and its algorithm
-	keyUsage  = "ENCRYPT_DECRYPT"
-	keyOrigin = "AWS_KMS"
-)
+const keyOrigin = "AWS_KMS" // of every key
 
 // The actions that AWS treats differently from those that administer a key.
 var (
-	cryptographic = []string{"Decrypt", "Encrypt", "GenerateDataKey", "GenerateDataKeyWithoutPlaintext",
-		"ReEncryptFrom", "ReEncryptTo"}
-	acceptAliases = append([]string{"DescribeKey"}, cryptographic...)
-	crossAccount  = append([]string{"CreateGrant", "GetKeyRotationStatus", "ListGrants", "RetireGrant", "RevokeGrant"},
+	encrypting = []string{"Decrypt", "Encrypt", "GenerateDataKey", "GenerateDataKeyWithoutPlaintext",
+		"GenerateDataKeyPair", "GenerateDataKeyPairWithoutPlaintext", "ReEncryptFrom", "ReEncryptTo"}
+	acceptAliases = append([]string{"DeriveSharedSecret", "DescribeKey", "GenerateMac", "GetPublicKey", "Sign",
+		"Verify", "VerifyMac"}, encrypting...)
+	crossAccount = append([]string{"CreateGrant", "GetKeyRotationStatus", "ListGrants", "RetireGrant", "RevokeGrant"},
 		acceptAliases...)
 )
 
@@ -42,7 +38,7 @@ func newAccess(region string) *access { return &access{region: region} }
 // A use is what a caller wants to do with a key.
 type use struct {
 	action    string // "Encrypt"
-	algorithm string
+	algorithm string // of encryption
 	context   kms.Context
 	keys      authz.Keys // further condition keys
 	grant     *kms.Grant // that CreateGrant would create
@@ -79,7 +75,7 @@ func missing(name string, n keyName) error {
 // checkMissing authorizes the use of a key that does not exist as if it had the default policy,
 // so that a denied caller cannot tell the difference.
 func (a *access) checkMissing(ctx context.Context, n keyName, u use) error {
-	p := u.permission(ctx, n.arn, n.account)
+	p := u.permission(ctx, n.arn, n.account, kms.DefaultKind)
 	if n.account == callerAccount(ctx) {
 		p.Grant = policy.ByAccount
 	}
@@ -90,7 +86,7 @@ func (a *access) checkMissing(ctx context.Context, n keyName, u use) error {
 func (a *access) authorize(ctx context.Context, rx store.Rx, k *kms.Key, u use) error {
 	c := authz.From(ctx)
 	if c == nil {
-		return nil
+		return authz.ErrNoPrincipal
 	}
 	p, err := a.permissionOn(ctx, rx, k, u)
 	if err != nil {
@@ -106,7 +102,7 @@ func (a *access) authorize(ctx context.Context, rx store.Rx, k *kms.Key, u use) 
 
 // permissionOn returns the permission for a use of k, without its grants.
 func (a *access) permissionOn(ctx context.Context, rx store.Rx, k *kms.Key, u use) (p authz.Permission, err error) {
-	p = u.permission(ctx, k.ARN, k.AccountID)
+	p = u.permission(ctx, k.ARN, k.AccountID, k.Kind())
 	for key, value := range k.Tags {
 		p.Keys.Add("aws:ResourceTag/"+key, value)
 	}
@@ -126,28 +122,23 @@ func (a *access) permissionOn(ctx context.Context, rx store.Rx, k *kms.Key, u us
 	return p, err
 }
 
-// permission returns the permission for u, with the condition keys that are the same for every key.
-func (u use) permission(ctx context.Context, arn, owner string) authz.Permission {
-	keys := append(slices.Clone(u.keys), kindKeys...)
+// permission returns the permission for u, with the condition keys that are the same for every key of a kind.
+func (u use) permission(ctx context.Context, arn, owner string, kind kms.Kind) authz.Permission {
+	spec, usage := []string{kind.Spec}, []string{kind.Usage}
+	keys := append(append(make(authz.Keys, 0, len(u.keys)+8), u.keys...), authz.Keys{
+		{Name: "kms:KeySpec", Values: spec}, {Name: "kms:CustomerMasterKeySpec", Values: spec},
+		{Name: "kms:KeyUsage", Values: usage}, {Name: "kms:CustomerMasterKeyUsage", Values: usage},
+		{Name: "kms:KeyOrigin", Values: []string{keyOrigin}}, {Name: "kms:MultiRegion", Values: []string{"false"}},
+	}...)
 	keys.AddIfSet("kms:CallerAccount", callerAccount(ctx))
-	if slices.Contains(cryptographic, u.action) {
-		keys.Add("kms:EncryptionAlgorithm", symmetric)
+	if slices.Contains(encrypting, u.action) {
+		keys.Add("kms:EncryptionAlgorithm", cmp.Or(u.algorithm, kms.Symmetric))
 	}
 	for _, key := range slices.Sorted(maps.Keys(u.context)) {
 		keys.Add("kms:EncryptionContext:"+key, u.context[key])
 		keys.Add("kms:EncryptionContextKeys", key)
 	}
 	return authz.Permission{Action: "kms:" + u.action, Resource: arn, Owner: owner, Kind: authz.KeyPolicy, Keys: keys}
-}
-
-// kindKeys describe every key. AWS still accepts the names with CustomerMasterKey.
-var kindKeys = authz.Keys{
-	{Name: "kms:KeySpec", Values: []string{symmetric}},
-	{Name: "kms:CustomerMasterKeySpec", Values: []string{symmetric}},
-	{Name: "kms:KeyUsage", Values: []string{keyUsage}},
-	{Name: "kms:CustomerMasterKeyUsage", Values: []string{keyUsage}},
-	{Name: "kms:KeyOrigin", Values: []string{keyOrigin}},
-	{Name: "kms:MultiRegion", Values: []string{"false"}},
 }
 
 // callerAccount returns "" for a service, an anonymous caller and background work.

@@ -34,14 +34,14 @@ func (s *server) alias(ctx context.Context, rx store.Rx, name string) (kms.Alias
 }
 
 // existingAlias is alias for one that must exist. It also authorizes the call on the alias's key.
-func (s *server) existingAlias(ctx context.Context, rx store.Rx, name string) (kms.Alias, error) {
+func (s *server) existingAlias(ctx context.Context, rx store.Rx, name string) (kms.Alias, *kms.Key, error) {
 	a, ok, err := s.alias(ctx, rx, name)
 	if !ok {
-		return a, cmp.Or[error](err, cloud.Faultf("NotFoundException", "Alias %s is not found.",
+		return a, nil, cmp.Or[error](err, cloud.Faultf("NotFoundException", "Alias %s is not found.",
 			kms.ARN(s.region, service.Account(ctx), name)))
 	}
-	_, err = s.requestedKey(ctx, rx, a.KeyID, nil)
-	return a, err
+	k, err := s.requestedKey(ctx, rx, a.KeyID, nil)
+	return a, k, err
 }
 
 func (s *server) createAlias(
@@ -65,12 +65,16 @@ func (s *server) createAlias(
 func (s *server) updateAlias(
 	ctx context.Context, tx store.Tx, in *wire.UpdateAliasInput,
 ) (*wire.UpdateAliasOutput, error) {
-	if _, err := s.existingAlias(ctx, tx.Rx, *in.AliasName); err != nil {
+	_, old, err := s.existingAlias(ctx, tx.Rx, *in.AliasName)
+	if err != nil {
 		return nil, err
 	}
 	k, err := s.requestedKey(ctx, tx.Rx, *in.TargetKeyId, nil)
 	if err != nil {
 		return nil, err
+	}
+	if k.Usage != old.Usage { // only a symmetric encryption key stores none
+		return nil, invalid("The new key of an alias must have the same type and key usage as the current one.")
 	}
 	return nil, k.SetAlias(ctx, tx, *in.AliasName)
 }
@@ -78,7 +82,7 @@ func (s *server) updateAlias(
 func (s *server) deleteAlias(
 	ctx context.Context, tx store.Tx, in *wire.DeleteAliasInput,
 ) (*wire.DeleteAliasOutput, error) {
-	a, err := s.existingAlias(ctx, tx.Rx, *in.AliasName)
+	a, _, err := s.existingAlias(ctx, tx.Rx, *in.AliasName)
 	if err != nil {
 		return nil, err
 	}

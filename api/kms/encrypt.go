@@ -16,23 +16,31 @@ import (
 
 // encryption returns the use of a key to encrypt or decrypt.
 func encryption(action string, algorithm *string, c kms.Context) use {
-	return use{action: action, algorithm: cmp.Or(query.Val(algorithm), symmetric), context: c}
+	return use{action: action, algorithm: cmp.Or(query.Val(algorithm), kms.Symmetric), context: c}
 }
 
 // A message is a plaintext and its ciphertext.
 type message struct {
-	keyARN                *string
+	keyARN, materialID    *string
 	plaintext, ciphertext []byte
 }
 
 // seal encrypts with the key that the caller names.
 func (s *server) seal(ctx context.Context, rx store.Rx, name string, u use, plaintext []byte) (message, error) {
 	k, err := s.key(ctx, rx, name, u)
+	if err == nil {
+		err = k.CheckUse(u.action, u.algorithm)
+	}
 	if err != nil {
 		return message{}, err
 	}
-	ciphertext, err := k.Encrypt(rx, plaintext, u.context)
-	return message{&k.ARN, plaintext, ciphertext}, cmp.Or(err, checkAlgorithm(u.algorithm))
+	m := message{keyARN: &k.ARN, materialID: materialID(k, len(k.Materials)-1), plaintext: plaintext}
+	if u.algorithm == kms.Symmetric {
+		m.ciphertext, err = k.Encrypt(rx, plaintext, u.context)
+	} else {
+		m.ciphertext, err = k.EncryptRSA(rx, u.algorithm, plaintext, u.context)
+	}
+	return m, err
 }
 
 func (s *server) encrypt(ctx context.Context, rx store.Rx, in *wire.EncryptInput) (*wire.EncryptOutput, error) {
@@ -42,24 +50,34 @@ func (s *server) encrypt(ctx context.Context, rx store.Rx, in *wire.EncryptInput
 		finish(err, in.GrantTokens, in.DryRun)
 }
 
-// unseal decrypts a ciphertext. name is optional, and must be that of the key that encrypted it.
+// unseal decrypts a ciphertext. name must be that of the key that encrypted it, and is optional for a symmetric one.
 func (s *server) unseal(ctx context.Context, rx store.Rx, name *string, u use, ciphertext []byte) (message, error) {
 	m, malformed := kms.ParseCiphertext(ciphertext)
 	var k *kms.Key
 	var err error
-	if name != nil {
+	switch {
+	case name != nil:
 		k, err = s.key(ctx, rx, *name, u)
-	} else if malformed == nil {
+	case malformed == nil:
 		k, err = s.keyOf(ctx, rx, m, u)
+	case u.algorithm != kms.Symmetric:
+		err = invalid("The ciphertext of an asymmetric key can only be decrypted with a key ID.")
+	default:
+		err = malformed
 	}
-	if err = cmp.Or(err, malformed); err != nil {
+	switch {
+	case err != nil:
 		return message{}, err
-	}
-	if k.ID != m.KeyID {
+	case malformed == nil && k.ID != m.KeyID:
 		return message{}, cloud.Faultf("IncorrectKeyException", "The key in the request did not encrypt this ciphertext.")
+	case u.algorithm != kms.Symmetric || k.Kind() != kms.DefaultKind:
+		plaintext, err := k.DecryptRSA(rx, u.algorithm, ciphertext, u.context)
+		return message{keyARN: &k.ARN, plaintext: plaintext}, err
+	case malformed != nil:
+		return message{}, malformed
 	}
 	plaintext, err := k.Decrypt(rx, m, u.context)
-	return message{&k.ARN, plaintext, ciphertext}, cmp.Or(err, checkAlgorithm(u.algorithm))
+	return message{keyARN: &k.ARN, materialID: materialID(k, m.Rotation()), plaintext: plaintext}, err
 }
 
 // keyOf returns the key that a ciphertext names, if the caller may use it.
@@ -88,19 +106,23 @@ func inaccessibleKey(detail string) error {
 func (s *server) decrypt(ctx context.Context, rx store.Rx, in *wire.DecryptInput) (*wire.DecryptOutput, error) {
 	u := encryption("Decrypt", in.EncryptionAlgorithm, in.EncryptionContext)
 	m, err := s.unseal(ctx, rx, in.KeyId, u, in.CiphertextBlob)
-	return &wire.DecryptOutput{KeyId: m.keyARN, Plaintext: m.plaintext, EncryptionAlgorithm: &u.algorithm},
-		finish(err, in.GrantTokens, in.DryRun)
+	return &wire.DecryptOutput{KeyId: m.keyARN, Plaintext: m.plaintext, EncryptionAlgorithm: &u.algorithm,
+		KeyMaterialId: m.materialID}, finish(err, in.GrantTokens, in.DryRun)
 }
 
 func (s *server) reEncrypt(ctx context.Context, rx store.Rx, in *wire.ReEncryptInput) (*wire.ReEncryptOutput, error) {
 	header, _ := kms.ParseCiphertext(in.CiphertextBlob) // unseal reports the error
 	destination, _, err := s.find(ctx, rx, s.parseName(service.Account(ctx), *in.DestinationKeyId))
+	origin := kms.Key{ID: header.KeyID}
+	if err == nil && origin.ID == "" && in.SourceKeyId != nil { // an RSA ciphertext has no header
+		origin, _, err = s.find(ctx, rx, s.parseName(service.Account(ctx), *in.SourceKeyId))
+	}
 	if err != nil {
 		return nil, err
 	}
 	from := encryption("ReEncryptFrom", in.SourceEncryptionAlgorithm, in.SourceEncryptionContext)
 	to := encryption("ReEncryptTo", in.DestinationEncryptionAlgorithm, in.DestinationEncryptionContext)
-	same := strconv.FormatBool(header.KeyID == destination.ID)
+	same := strconv.FormatBool(origin.ID == destination.ID)
 	from.keys.Add("kms:ReEncryptOnSameKey", same)
 	to.keys.Add("kms:ReEncryptOnSameKey", same)
 	source, err := s.unseal(ctx, rx, in.SourceKeyId, from, in.CiphertextBlob)
@@ -109,7 +131,7 @@ func (s *server) reEncrypt(ctx context.Context, rx store.Rx, in *wire.ReEncryptI
 	}
 	m, err := s.seal(ctx, rx, *in.DestinationKeyId, to, source.plaintext)
 	return &wire.ReEncryptOutput{CiphertextBlob: m.ciphertext,
-		SourceKeyId: source.keyARN, SourceEncryptionAlgorithm: &from.algorithm,
-		KeyId: m.keyARN, DestinationEncryptionAlgorithm: &to.algorithm,
+		SourceKeyId: source.keyARN, SourceEncryptionAlgorithm: &from.algorithm, SourceKeyMaterialId: source.materialID,
+		KeyId: m.keyARN, DestinationEncryptionAlgorithm: &to.algorithm, DestinationKeyMaterialId: m.materialID,
 	}, finish(err, in.GrantTokens, in.DryRun)
 }

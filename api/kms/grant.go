@@ -18,12 +18,7 @@ import (
 	"eucad/store/lazy"
 )
 
-var (
-	// Terraform's and AWS's examples grant the operations on data key pairs, so they are accepted.
-	grantable = append([]string{"CreateGrant", "GenerateDataKeyPair", "GenerateDataKeyPairWithoutPlaintext",
-		"RetireGrant"}, acceptAliases...)
-	grantIDForm = lazy.Regexp(`^[0-9a-f]{64}$`)
-)
+var grantIDForm = lazy.Regexp(`^[0-9a-f]{64}$`)
 
 // grantToken names a grant. It is no secret and gives no permission: here a grant takes effect at once.
 func grantToken(keyARN, grantID string) string {
@@ -93,12 +88,15 @@ func grantUse(in *wire.CreateGrantInput, issuer string) use {
 	return u
 }
 
-func checkGrant(in *wire.CreateGrantInput) error {
+func checkGrant(in *wire.CreateGrantInput, g *kms.Grant, kind kms.Kind) error {
+	if len(g.Constraint.Pairs) > 0 && kind != kms.DefaultKind {
+		return invalid("Only grants on symmetric encryption keys can have an encryption context constraint.")
+	}
 	if c := query.Val(in.Constraints); len(c.EncryptionContextEquals) > 0 && len(c.EncryptionContextSubset) > 0 {
 		return invalid("A grant can have only one kind of encryption context constraint.")
 	}
 	for _, operation := range in.Operations {
-		if !slices.Contains(grantable, operation) {
+		if !kind.Offers(operation) {
 			return invalid("The operation %s is not valid for this key.", operation)
 		}
 	}
@@ -114,7 +112,7 @@ func (s *server) createGrant(
 		return nil, err
 	}
 	g := u.grant
-	if err := cmp.Or(checkGrant(in), k.CheckEnabled()); err != nil {
+	if err := cmp.Or(checkGrant(in, g, k.Kind()), k.CheckEnabled()); err != nil {
 		return nil, err
 	}
 	g.Grantee, err = s.principal(ctx, tx.Rx, *in.GranteePrincipal)

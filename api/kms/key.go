@@ -1,69 +1,36 @@
 package kms
 
 import (
-	"cmp"
 	"context"
 	"strings"
 
-	"eucad/api/authz"
 	"eucad/api/kms/wire"
-	"eucad/api/query"
 	"eucad/api/service"
-	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/kms"
 )
 
 func describe(k *kms.Key) *wire.KeyMetadata {
+	kind := k.Kind()
 	m := &wire.KeyMetadata{AWSAccountId: &k.AccountID, KeyId: &k.ID, Arn: &k.ARN, Description: &k.Description,
 		CreationDate: &k.Created, DeletionDate: service.Optional(k.Deletion), Enabled: new(k.State == kms.Enabled),
 		KeyState: new(string(k.State)), KeyManager: new("CUSTOMER"), Origin: new(keyOrigin), MultiRegion: new(false),
-		KeyUsage: new(keyUsage), KeySpec: new(symmetric), CustomerMasterKeySpec: new(symmetric),
-		EncryptionAlgorithms: []string{symmetric}}
+		KeyUsage: &kind.Usage, KeySpec: &kind.Spec, CustomerMasterKeySpec: &kind.Spec,
+		EncryptionAlgorithms: kind.Algorithms(kms.ForEncryption), SigningAlgorithms: kind.Algorithms(kms.ForSigning),
+		MacAlgorithms: kind.Algorithms(kms.ForMAC), KeyAgreementAlgorithms: kind.Algorithms(kms.ForAgreement),
+		CurrentKeyMaterialId: materialID(k, len(k.Materials)-1)}
 	if k.Managed() {
 		*m.KeyManager = "AWS"
 	}
 	return m
 }
 
-func checkKind(in *wire.CreateKeyInput) error {
-	switch {
-	case cmp.Or(query.Val(in.KeySpec), symmetric) != symmetric, cmp.Or(query.Val(in.KeyUsage), keyUsage) != keyUsage,
-		cmp.Or(query.Val(in.CustomerMasterKeySpec), symmetric) != symmetric:
-		return unsupported("asymmetric keys or HMAC keys")
-	case cmp.Or(query.Val(in.Origin), keyOrigin) != keyOrigin:
-		return unsupported("imported key material or custom key stores")
+// materialID names the material of a rotation. AWS does so only for symmetric encryption keys.
+func materialID(k *kms.Key, rotation int) *string {
+	if k.Kind() != kms.DefaultKind {
+		return nil
 	}
-	return nil
-}
-
-// authorizeCreation asks only the caller's own policies, because the key has none yet.
-func authorizeCreation(ctx context.Context, in *wire.CreateKeyInput, k *kms.Key) error {
-	keys := append(bypassKey(query.Val(in.BypassPolicyLockoutSafetyCheck)), tags.From(in.Tags).Keys()...)
-	for key, value := range k.Tags {
-		keys.Add("aws:ResourceTag/"+key, value)
-	}
-	p := use{action: "CreateKey", keys: keys}.permission(ctx, "*", k.AccountID)
-	p.Kind = ""
-	if err := authz.Check(ctx, p); err != nil || len(in.Tags) == 0 {
-		return err
-	}
-	p.Action, p.Resource = "kms:TagResource", k.ARN
-	return authz.Check(ctx, p)
-}
-
-func (s *server) createKey(ctx context.Context, tx store.Tx, in *wire.CreateKeyInput) (*wire.CreateKeyOutput, error) {
-	k := kms.NewKey(tx.Rx, s.region, service.Account(ctx))
-	k.Description = query.Val(in.Description)
-	k.ResetPolicy()
-	err := cmp.Or(tagRules.Add(ctx, &k.Tags, tags.From(in.Tags)), authorizeCreation(ctx, in, &k), checkKind(in))
-	if err == nil && in.Policy != nil {
-		err = s.setPolicy(ctx, tx.Rx, &k, *in.Policy, query.Val(in.BypassPolicyLockoutSafetyCheck))
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &wire.CreateKeyOutput{KeyMetadata: describe(&k)}, k.Create(ctx, tx)
+	return new(k.MaterialID(rotation))
 }
 
 func enableKey(_ context.Context, _ store.Rx, k *kms.Key, _ *wire.EnableKeyInput) (*wire.EnableKeyOutput, error) {

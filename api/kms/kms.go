@@ -1,4 +1,4 @@
-// Package kms serves the Key Management Service for symmetric encryption keys.
+// Package kms serves the Key Management Service.
 //
 // https://docs.aws.amazon.com/kms/latest/APIReference/
 package kms
@@ -10,51 +10,61 @@ import (
 	"eucad/api/authz"
 	"eucad/api/kms/wire"
 	"eucad/api/service"
+	"eucad/api/throttle"
 )
 
 type server struct {
 	service.Deps
 	*access
+	pool throttle.KeyPool
 }
 
 // New returns KMS.
 func New(d service.Deps) service.Service {
-	s := &server{d, newAccess(d.Site.Region)}
+	s := &server{Deps: d, access: newAccess(d.Site.Region)}
 	operations := service.Table[*server]{
-		"CancelKeyDeletion":               changeKey(cancelKeyDeletion),
-		"CreateAlias":                     service.Write((*server).createAlias),
-		"CreateGrant":                     service.Write((*server).createGrant),
-		"CreateKey":                       service.Write((*server).createKey),
-		"Decrypt":                         service.Read((*server).decrypt),
-		"DeleteAlias":                     service.Write((*server).deleteAlias),
-		"DescribeKey":                     service.Handle((*server).describeKey),
-		"DisableKey":                      changeKey(disableKey),
-		"DisableKeyRotation":              changeKey(disableKeyRotation),
-		"EnableKey":                       changeKey(enableKey),
-		"EnableKeyRotation":               changeKey(enableKeyRotation),
-		"Encrypt":                         service.Read((*server).encrypt),
-		"GenerateDataKey":                 service.Read((*server).generateDataKey),
-		"GenerateDataKeyWithoutPlaintext": service.Read((*server).generateDataKeyWithoutPlaintext),
-		"GenerateRandom":                  service.Handle((*server).generateRandom),
-		"GetKeyPolicy":                    readKey(s.getKeyPolicy),
-		"GetKeyRotationStatus":            readKey(getKeyRotationStatus),
-		"ListAliases":                     service.Read((*server).listAliases),
-		"ListGrants":                      readKey(s.listGrants),
-		"ListKeyPolicies":                 readKey(listKeyPolicies),
-		"ListKeyRotations":                readKey(listKeyRotations),
-		"ListKeys":                        service.Read((*server).listKeys),
-		"ListResourceTags":                readKey(listResourceTags),
-		"ListRetirableGrants":             service.Read((*server).listRetirableGrants),
-		"PutKeyPolicy":                    changeKey(s.putKeyPolicy),
-		"ReEncrypt":                       service.Read((*server).reEncrypt),
-		"RetireGrant":                     service.Write((*server).retireGrant),
-		"RevokeGrant":                     service.Write((*server).revokeGrant),
-		"RotateKeyOnDemand":               changeKey(rotateKeyOnDemand),
-		"ScheduleKeyDeletion":             changeKey(scheduleKeyDeletion),
-		"TagResource":                     changeKey(tagResource),
-		"UntagResource":                   changeKey(untagResource),
-		"UpdateAlias":                     service.Write((*server).updateAlias),
-		"UpdateKeyDescription":            changeKey(updateKeyDescription),
+		"CancelKeyDeletion":                   changeKey(cancelKeyDeletion),
+		"CreateAlias":                         service.Write((*server).createAlias),
+		"CreateGrant":                         service.Write((*server).createGrant),
+		"CreateKey":                           service.Prepare((*server).prepareKey, (*server).createKey),
+		"Decrypt":                             service.Read((*server).decrypt),
+		"DeleteAlias":                         service.Write((*server).deleteAlias),
+		"DeriveSharedSecret":                  readKey(deriveSharedSecret),
+		"DescribeKey":                         service.Handle((*server).describeKey),
+		"DisableKey":                          changeKey(disableKey),
+		"DisableKeyRotation":                  changeKey(disableKeyRotation),
+		"EnableKey":                           changeKey(enableKey),
+		"EnableKeyRotation":                   changeKey(enableKeyRotation),
+		"Encrypt":                             service.Read((*server).encrypt),
+		"GenerateDataKey":                     service.Read((*server).generateDataKey),
+		"GenerateDataKeyPair":                 service.Handle((*server).generateDataKeyPair),
+		"GenerateDataKeyPairWithoutPlaintext": service.Handle((*server).generateDataKeyPairWithoutPlaintext),
+		"GenerateDataKeyWithoutPlaintext":     service.Read((*server).generateDataKeyWithoutPlaintext),
+		"GenerateMac":                         readKey(generateMac),
+		"GenerateRandom":                      service.Handle((*server).generateRandom),
+		"GetKeyPolicy":                        readKey(s.getKeyPolicy),
+		"GetKeyRotationStatus":                readKey(getKeyRotationStatus),
+		"GetPublicKey":                        readKey(getPublicKey),
+		"ListAliases":                         service.Read((*server).listAliases),
+		"ListGrants":                          readKey(s.listGrants),
+		"ListKeyPolicies":                     readKey(listKeyPolicies),
+		"ListKeyRotations":                    readKey(listKeyRotations),
+		"ListKeys":                            service.Read((*server).listKeys),
+		"ListResourceTags":                    readKey(listResourceTags),
+		"ListRetirableGrants":                 service.Read((*server).listRetirableGrants),
+		"PutKeyPolicy":                        changeKey(s.putKeyPolicy),
+		"ReEncrypt":                           service.Read((*server).reEncrypt),
+		"RetireGrant":                         service.Write((*server).retireGrant),
+		"RevokeGrant":                         service.Write((*server).revokeGrant),
+		"RotateKeyOnDemand":                   changeKey(rotateKeyOnDemand),
+		"ScheduleKeyDeletion":                 changeKey(scheduleKeyDeletion),
+		"Sign":                                readKey(sign),
+		"TagResource":                         changeKey(tagResource),
+		"UntagResource":                       changeKey(untagResource),
+		"UpdateAlias":                         service.Write((*server).updateAlias),
+		"UpdateKeyDescription":                changeKey(updateKeyDescription),
+		"Verify":                              readKey(verify),
+		"VerifyMac":                           readKey(verifyMac),
 	}
 	permissions := authz.Declarations{}
 	for name := range operations {
@@ -79,10 +89,12 @@ var inTransaction authz.Declaration = authz.Public
 func options() map[string]service.Options {
 	all := map[string]service.Options{}
 	for rate, actions := range map[float64]string{
-		10_000: "Decrypt Encrypt GenerateDataKey GenerateDataKeyWithoutPlaintext GenerateRandom ReEncrypt",
-		2000:   "DescribeKey ListResourceTags",
-		1000:   "GetKeyPolicy GetKeyRotationStatus",
-		500:    "ListAliases ListKeys",
+		10_000: "Decrypt Encrypt GenerateDataKey GenerateDataKeyWithoutPlaintext GenerateRandom ReEncrypt " +
+			"GenerateMac VerifyMac",
+		2000: "DescribeKey GetPublicKey ListResourceTags",
+		1000: "DeriveSharedSecret GetKeyPolicy GetKeyRotationStatus Sign Verify",
+		500:  "ListAliases ListKeys",
+		100:  "GenerateDataKeyPair GenerateDataKeyPairWithoutPlaintext",
 	} {
 		for _, action := range strings.Fields(actions) {
 			all[action] = service.Options{Rate: rate}

@@ -54,12 +54,18 @@ func TestRefusals(t *testing.T) {
 		in     with
 		want   string
 	}{
-		{"CreateKey", with{"KeySpec": "RSA_2048"}, unsupported},
-		{"CreateKey", with{"KeyUsage": "GENERATE_VERIFY_MAC"}, unsupported},
+		{"CreateKey", with{"KeySpec": "RSA_2048"}, invalid},
+		{"CreateKey", kind("RSA_2048", kms.ForAgreement), invalid},
+		{"CreateKey", kind("ECC_SECG_P256K1", kms.ForSigning), unsupported},
+		{"CreateKey", kind("ML_DSA_44", kms.ForSigning), unsupported},
+		{"CreateKey", with{"KeySpec": kms.Symmetric, "CustomerMasterKeySpec": "RSA_2048"}, invalid},
+		{"GenerateDataKeyPair", with{"KeyPairSpec": "SM2"}, unsupported},
+		{"GenerateDataKeyPair", with{"DryRun": true}, "DryRunOperationException"},
+		{"CreateKey", with{"KeyUsage": "GENERATE_VERIFY_MAC"}, invalid},
 		{"CreateKey", with{"Origin": "EXTERNAL"}, unsupported},
 		{"CreateKey", with{"MultiRegion": true}, unsupported},
 		{"CreateKey", with{"Tags": []with{{"TagKey": "aws:x", "TagValue": ""}}}, "TagException"},
-		{"Sign", nil, "UnknownOperationException"},
+		{"ReplicateKey", nil, "UnknownOperationException"},
 		{"Encrypt", with{"KeyId": ""}, invalid},
 		{"Encrypt", with{"KeyId": "alias/none"}, "NotFoundException"},
 		{"Encrypt", with{"KeyId": "arn:aws:s3:::bucket"}, "InvalidArnException"},
@@ -146,8 +152,14 @@ func TestRotation(t *testing.T) {
 	if got := s.list("ListKeyRotations", "RotationType", key); !slices.Equal(got, []string{"AUTOMATIC", "ON_DEMAND"}) {
 		t.Errorf("rotations = %v", got)
 	}
+	ids := s.list("ListKeyRotations", "KeyMaterialId",
+		with{"KeyId": key["KeyId"], "IncludeKeyMaterial": "ALL_KEY_MATERIAL"})
+	if len(slices.Compact(ids)) != len(blobs) {
+		t.Fatalf("material IDs = %v", ids)
+	}
+	call(s.Root, "DescribeKey", key).OK(`"CurrentKeyMaterialId":"` + ids[2])
 	for rotation, blob := range blobs {
-		call(s.Root, "Decrypt", blob).OK(hello)
+		call(s.Root, "Decrypt", blob).OK(hello, ids[rotation])
 		if b, _ := base64.StdEncoding.DecodeString(blob["CiphertextBlob"].(string)); int(b[20]) != rotation {
 			t.Errorf("ciphertext %d names rotation %d", rotation, b[20])
 		}

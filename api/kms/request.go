@@ -14,9 +14,21 @@ import (
 	"eucad/store/kms"
 )
 
-// conditionKeys returns those that an action which administers a key takes from its input.
+// conditionKeys returns those that an action of readKey or changeKey takes from its input.
 func conditionKeys(in any) (keys authz.Keys) {
 	switch in := in.(type) {
+	case *wire.SignInput:
+		keys.Add("kms:SigningAlgorithm", *in.SigningAlgorithm)
+		keys.Add("kms:MessageType", messageType(in.MessageType))
+	case *wire.VerifyInput:
+		keys.Add("kms:SigningAlgorithm", *in.SigningAlgorithm)
+		keys.Add("kms:MessageType", messageType(in.MessageType))
+	case *wire.GenerateMacInput:
+		keys.Add("kms:MacAlgorithm", *in.MacAlgorithm)
+	case *wire.VerifyMacInput:
+		keys.Add("kms:MacAlgorithm", *in.MacAlgorithm)
+	case *wire.DeriveSharedSecretInput:
+		keys.Add("kms:KeyAgreementAlgorithm", *in.KeyAgreementAlgorithm)
 	case *wire.EnableKeyRotationInput:
 		keys.Add("kms:RotationPeriodInDays", strconv.Itoa(rotationDays(in)))
 	case *wire.PutKeyPolicyInput:

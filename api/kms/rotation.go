@@ -20,14 +20,14 @@ func enableKeyRotation(
 	_ context.Context, rx store.Rx, k *kms.Key, in *wire.EnableKeyRotationInput,
 ) (*wire.EnableKeyRotationOutput, error) {
 	k.SetRotation(rotationDays(in), rx.Now())
-	return nil, k.CheckEnabled()
+	return nil, cmp.Or(k.CheckEnabled(), k.CheckRotatable())
 }
 
 func disableKeyRotation(
 	_ context.Context, rx store.Rx, k *kms.Key, _ *wire.DisableKeyRotationInput,
 ) (*wire.DisableKeyRotationOutput, error) {
 	k.SetRotation(0, rx.Now())
-	return nil, k.CheckEnabled()
+	return nil, cmp.Or(k.CheckEnabled(), k.CheckRotatable())
 }
 
 func getKeyRotationStatus(
@@ -49,6 +49,9 @@ func rotateKeyOnDemand(
 func listKeyRotations(
 	ctx context.Context, _ store.Rx, k *kms.Key, in *wire.ListKeyRotationsInput,
 ) (*wire.ListKeyRotationsOutput, error) {
+	if err := k.CheckRotatable(); err != nil && in.IncludeKeyMaterial != nil {
+		return nil, err
+	}
 	var numbers []int
 	for n := range k.Materials {
 		if n > 0 || query.Val(in.IncludeKeyMaterial) == "ALL_KEY_MATERIAL" {

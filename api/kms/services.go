@@ -7,6 +7,7 @@ import (
 	"eucad/api/authz"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/cloud"
 	"eucad/store/kms"
 )
 
@@ -19,6 +20,9 @@ func NewKeys(region string) service.Keys { return serviceKeys{newAccess(region)}
 // Find implements service.Keys.
 func (s serviceKeys) Find(ctx context.Context, rx store.Rx, account, name string) (string, bool, error) {
 	k, ok, err := s.find(ctx, rx, s.parseName(account, name))
+	if k.Kind() != kms.DefaultKind {
+		return "", false, err
+	}
 	return k.ARN, ok, err
 }
 
@@ -43,6 +47,9 @@ func (s serviceKeys) CheckManaged(ctx context.Context, rx store.Rx, name string,
 		return nil
 	}
 	c, alias, u := authz.From(ctx), "alias/aws/"+name, useOf(request)
+	if c == nil {
+		return authz.ErrNoPrincipal
+	}
 	k, ok, err := kms.FindByAlias(ctx, rx, c.Account, alias)
 	if err != nil {
 		return err
@@ -51,7 +58,7 @@ func (s serviceKeys) CheckManaged(ctx context.Context, rx store.Rx, name string,
 		k.ARN = kms.ARN(s.region, c.Account, "key/*")
 	}
 	u.keys.Add("kms:ResourceAliases", alias)
-	p := u.permission(ctx, k.ARN, c.Account)
+	p := u.permission(ctx, k.ARN, c.Account, kms.DefaultKind)
 	if d := c.Decide(&p); d.Explicit {
 		return c.Refuse(&p, d)
 	}
@@ -72,6 +79,9 @@ func (s serviceKeys) usable(ctx context.Context, rx store.Rx, request service.Ke
 	k, err := s.open(ctx, rx, callerAccount(ctx), request.ARN, useOf(request))
 	if err != nil {
 		return nil, err
+	}
+	if k.Kind() != kms.DefaultKind {
+		return nil, cloud.Faultf(kms.InvalidUsage, "%s is not a symmetric encryption key.", k.ARN)
 	}
 	return k, k.CheckEnabled()
 }

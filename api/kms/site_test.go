@@ -138,7 +138,9 @@ func (s *site) sample(action string, parts ...with) with {
 	all := with{"Plaintext": hello, "CiphertextBlob": hello, "Description": "",
 		"Tags": []with{}, "TagKeys": []string{}, "Operations": []string{"Decrypt"}, "NumberOfBytes": 1,
 		"GranteePrincipal": s.Other.Account, "RetiringPrincipal": s.Root.Account, "TargetKeyId": "missing",
-		"DestinationKeyId": "missing", "Policy": servicetest.Policy(allowTo("*", "*"))}
+		"DestinationKeyId": "missing", "Policy": servicetest.Policy(allowTo("*", "*")),
+		"Message": hello, "Signature": hello, "Mac": hello, "PublicKey": hello, "SigningAlgorithm": "ECDSA_SHA_256",
+		"MacAlgorithm": "HMAC_SHA_256", "KeyAgreementAlgorithm": "ECDH", "KeyPairSpec": "ECC_NIST_P256"}
 	for _, part := range parts {
 		maps.Copy(all, part)
 	}

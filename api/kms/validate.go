@@ -20,17 +20,6 @@ func invalid(format string, args ...any) error {
 	return cloud.Faultf("ValidationException", format, args...)
 }
 
-func unsupported(feature string) error {
-	return cloud.Faultf("UnsupportedOperationException", "This cloud does not support %s.", feature)
-}
-
-func checkAlgorithm(name string) error {
-	if name != symmetric {
-		return cloud.Faultf("InvalidKeyUsageException", "Algorithm %s is incompatible with key spec %s.", name, symmetric)
-	}
-	return nil
-}
-
 func aliasNotSupported() error {
 	return cloud.Faultf("InvalidArnException", "Key aliases are not supported for this operation.")
 }

@@ -175,6 +175,8 @@ func kmsError(err error) error {
 		return cloud.Faultf("KMS.DisabledException", "%s", f.Msg)
 	case cloud.KeyInvalidState:
 		return cloud.Faultf("KMS.KMSInvalidStateException", "%s", f.Msg)
+	case "InvalidKeyUsageException":
+		return cloud.Faultf("KMS.InvalidKeyUsageException", "%s", f.Msg)
 	case cloud.KeyNotFound, cloud.KeyInvalidARN:
 		return cloud.Faultf("KMS.NotFoundException", "%s", f.Msg)
 	case cloud.InvalidCiphertext: // it was stored by S3, so this is damage and not the caller's mistake

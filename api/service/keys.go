@@ -10,6 +10,7 @@ import (
 // the caller of ctx, which should come from authz.Via. Errors have KMS's codes, such as DisabledException.
 type Keys interface {
 	// Find returns the ARN of the key that a key ID, an alias or the ARN of either names, and whether it exists.
+	// It does not find asymmetric and HMAC keys, which the other methods refuse with InvalidKeyUsageException.
 	Find(ctx context.Context, rx store.Rx, account, name string) (arn string, ok bool, err error)
 
 	// Managed returns the ARN of the key alias/aws/SERVICE of an account, and creates it on first use.

@@ -25,6 +25,22 @@ func (a *account) kms(action, key string) (arn string) {
 
 func (a *account) createKey() (arn string) { return a.kms("CreateKey", "") }
 
+// signWithNewKey creates a signing key, and returns a request for Verify that only this key accepts.
+func (a *account) signWithNewKey() (request []byte) {
+	a.c.t.Helper()
+	var out struct {
+		KeyMetadata struct{ Arn string }
+		Signature   string
+	}
+	send := func(action, in string) {
+		a.c.must(json.Unmarshal(a.call("kms", "POST", "/", []byte(in), "X-Amz-Target=TrentService."+action), &out))
+	}
+	send("CreateKey", `{"KeySpec": "ECC_NIST_P256", "KeyUsage": "SIGN_VERIFY"}`)
+	members := `"Message": "AAAA", "SigningAlgorithm": "ECDSA_SHA_256", "KeyId": "` + out.KeyMetadata.Arn + `"`
+	send("Sign", "{"+members+"}")
+	return fmt.Appendf(nil, `{%s, "Signature": %q}`, members, out.Signature)
+}
+
 // createSharedKey returns a key that another account may use too.
 func (a *account) createSharedKey(other *account) (arn string) {
 	a.c.t.Helper()
@@ -130,8 +146,10 @@ func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 	a.call("s3", "PUT", "/bucket", nil)
 	a.putUnder(saved, "/bucket/saved", pattern(1, 100))
 	a.kms("ScheduleKeyDeletion", saved)
+	signed := [][]byte{a.signWithNewKey()}
 	backup := c.backUpStore()
 
+	signed = append(signed, a.signWithNewKey())
 	a.kms("RotateKeyOnDemand", rotated)
 	newer := a.createKey()
 	snapshot := a.copyUnder(rotated, plain)
@@ -157,6 +175,9 @@ func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 	c.restoreStore(backup, false)
 	a.kms("RotateKeyOnDemand", rotated)
 	a.kms("DescribeKey", "alias/aws/s3")
+	for _, request := range signed {
+		c.wantParts(string(a.call("kms", "POST", "/", request, "X-Amz-Target=TrentService.Verify")), `"SignatureValid":true`)
+	}
 	for n, name := range []string{"saved", "rotated", "newer", "managed"} {
 		a.wantObjectData("/bucket/"+name, pattern(uint64(n+1), 100))
 	}

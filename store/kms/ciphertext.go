@@ -56,6 +56,9 @@ type Ciphertext struct {
 	header, body []byte
 }
 
+// Rotation returns the index of the material that encrypted m.
+func (m Ciphertext) Rotation() int { return int(m.rotation) }
+
 func invalidCiphertext() error {
 	return cloud.Faultf(cloud.InvalidCiphertext,
 		"The ciphertext is damaged, or the encryption context is not the one that it was encrypted with.")

@@ -40,7 +40,7 @@ func getKey(ctx context.Context, rx store.Rx, id string) (Key, error) {
 
 // Encrypt encrypts with the newest material of k, which must be enabled.
 func (k *Key) Encrypt(rx store.Rx, plaintext []byte, c Context) ([]byte, error) {
-	if err := k.CheckEnabled(); err != nil {
+	if err := k.CheckUse("Encrypt", Symmetric); err != nil {
 		return nil, err
 	}
 	rotation := uint32(len(k.Materials) - 1)
@@ -53,14 +53,14 @@ func (k *Key) Encrypt(rx store.Rx, plaintext []byte, c Context) ([]byte, error) 
 
 // Decrypt decrypts a message of any rotation of k, which must be enabled.
 func (k *Key) Decrypt(rx store.Rx, m Ciphertext, c Context) ([]byte, error) {
-	if err := k.CheckEnabled(); err != nil {
+	if err := k.CheckUse("Decrypt", Symmetric); err != nil {
 		return nil, err
 	}
 	return k.open(rx, m, c)
 }
 
 func (k *Key) open(rx store.Rx, m Ciphertext, c Context) ([]byte, error) {
-	if int64(m.rotation) >= int64(len(k.Materials)) {
+	if k.Kind() != DefaultKind || int64(m.rotation) >= int64(len(k.Materials)) {
 		return nil, invalidCiphertext()
 	}
 	material, err := k.material(rx, m.rotation)

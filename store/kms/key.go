@@ -23,10 +23,11 @@ const (
 
 const day = 24 * time.Hour
 
-// A Key is a symmetric encryption key with all its rotations.
+// A Key is a KMS key with all its rotations.
 type Key struct {
 	ID, ARN, AccountID string
 	Service            string `json:",omitempty"` // of an AWS managed key: "ebs"
+	Spec, Usage        string `json:",omitempty"` // empty for DefaultKind
 	Description        string `json:",omitempty"`
 	State              State
 	Created            time.Time
@@ -61,7 +62,7 @@ func formatKeyID(b []byte) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
 }
 
-// NewKey returns an enabled key with new material. Create stores it.
+// NewKey returns an enabled key of DefaultKind with new material. Create stores it.
 func NewKey(rx store.Rx, region, account string) Key {
 	var b [16]byte
 	rand.Read(b[:])

@@ -1,4 +1,4 @@
-// Package kms holds the keys, aliases and grants of the Key Management Service, and encrypts with the keys.
+// Package kms holds the keys, aliases and grants of the Key Management Service, and has its cryptography.
 // It checks the states of keys, but no permissions.
 package kms
 

@@ -3,8 +3,9 @@ package kms
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/hex"
 	"errors"
-	"fmt"
+	"strconv"
 	"time"
 
 	"eucad/store"
@@ -30,7 +31,9 @@ type Material struct {
 	Alternates [][]byte `json:",omitempty"`
 }
 
-func (k *Key) sealLabel(rotation uint32) string { return fmt.Sprintf("KMS key %s/%d", k.ID, rotation) }
+func (k *Key) sealLabel(rotation uint32) string {
+	return "KMS key " + k.ID + "/" + strconv.Itoa(int(rotation)) + k.Spec + k.Usage
+}
 
 func (k *Key) addMaterial(rx store.Rx, onDemand bool) {
 	secret := make([]byte, materialSize)
@@ -44,6 +47,14 @@ func (k *Key) material(rx store.Rx, rotation uint32) ([]byte, error) {
 		return nil, errors.New("the key material is missing")
 	}
 	return rx.Unseal(k.Materials[rotation].Sealed, k.sealLabel(rotation))
+}
+
+// CheckRotatable returns a Fault unless k is of the kind that rotates.
+func (k *Key) CheckRotatable() error {
+	if k.Kind() != DefaultKind {
+		return cloud.Faultf("UnsupportedOperationException", "A key with the spec %s cannot be rotated.", k.Spec)
+	}
+	return nil
 }
 
 // SetRotation sets the period of automatic rotation; 0 turns it off. A new period counts from the start of
@@ -61,6 +72,9 @@ func (k *Key) SetRotation(days int, now time.Time) {
 
 // RotateOnDemand adds new material without changing the schedule of automatic rotation.
 func (k *Key) RotateOnDemand(rx store.Rx) error {
+	if err := k.CheckRotatable(); err != nil {
+		return err
+	}
 	used := 0
 	for _, m := range k.Materials {
 		if m.OnDemand {
@@ -77,5 +91,6 @@ func (k *Key) RotateOnDemand(rx store.Rx) error {
 
 // MaterialID returns the public identifier of an element of k.Materials. It does not depend on the secret.
 func (k *Key) MaterialID(rotation int) string {
-	return fmt.Sprintf("%x", sha256.Sum256([]byte(k.sealLabel(uint32(rotation)))))
+	sum := sha256.Sum256([]byte(k.sealLabel(uint32(rotation))))
+	return hex.EncodeToString(sum[:])
 }

@@ -103,6 +103,25 @@ type DeleteAliasInput struct {
 type DeleteAliasOutput struct {
 }
 
+// DeriveSharedSecretInput holds the parameters of DeriveSharedSecret.
+type DeriveSharedSecretInput struct {
+	KeyAgreementAlgorithm *string `enum:"ECDH" required:"true"`
+	KeyId                 *string `max:"2048" min:"1" required:"true"`
+	PublicKey             []byte  `max:"8192" min:"1" required:"true"`
+	DryRun                *bool
+	GrantTokens           []string       `item.max:"8192" item.min:"1" max:"10" min:"0"`
+	Recipient             *RecipientInfo `unsupported:"true"`
+}
+
+// DeriveSharedSecretOutput is the answer of DeriveSharedSecret.
+type DeriveSharedSecretOutput struct {
+	CiphertextForRecipient []byte
+	KeyAgreementAlgorithm  *string
+	KeyId                  *string
+	KeyOrigin              *string
+	SharedSecret           []byte
+}
+
 // DescribeKeyInput holds the parameters of DescribeKey.
 type DescribeKeyInput struct {
 	KeyId       *string  `max:"2048" min:"1" required:"true"`
@@ -188,6 +207,45 @@ type GenerateDataKeyOutput struct {
 	Plaintext              []byte
 }
 
+// GenerateDataKeyPairInput holds the parameters of GenerateDataKeyPair.
+type GenerateDataKeyPairInput struct {
+	KeyId             *string `max:"2048" min:"1" required:"true"`
+	KeyPairSpec       *string `enum:"RSA_2048,RSA_3072,RSA_4096,ECC_NIST_P256,ECC_NIST_P384,ECC_NIST_P521,ECC_SECG_P256K1,SM2,ECC_NIST_EDWARDS25519" required:"true"`
+	DryRun            *bool
+	EncryptionContext map[string]string
+	GrantTokens       []string       `item.max:"8192" item.min:"1" max:"10" min:"0"`
+	Recipient         *RecipientInfo `unsupported:"true"`
+}
+
+// GenerateDataKeyPairOutput is the answer of GenerateDataKeyPair.
+type GenerateDataKeyPairOutput struct {
+	CiphertextForRecipient   []byte
+	KeyId                    *string
+	KeyMaterialId            *string
+	KeyPairSpec              *string
+	PrivateKeyCiphertextBlob []byte
+	PrivateKeyPlaintext      []byte
+	PublicKey                []byte
+}
+
+// GenerateDataKeyPairWithoutPlaintextInput holds the parameters of GenerateDataKeyPairWithoutPlaintext.
+type GenerateDataKeyPairWithoutPlaintextInput struct {
+	KeyId             *string `max:"2048" min:"1" required:"true"`
+	KeyPairSpec       *string `enum:"RSA_2048,RSA_3072,RSA_4096,ECC_NIST_P256,ECC_NIST_P384,ECC_NIST_P521,ECC_SECG_P256K1,SM2,ECC_NIST_EDWARDS25519" required:"true"`
+	DryRun            *bool
+	EncryptionContext map[string]string
+	GrantTokens       []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
+}
+
+// GenerateDataKeyPairWithoutPlaintextOutput is the answer of GenerateDataKeyPairWithoutPlaintext.
+type GenerateDataKeyPairWithoutPlaintextOutput struct {
+	KeyId                    *string
+	KeyMaterialId            *string
+	KeyPairSpec              *string
+	PrivateKeyCiphertextBlob []byte
+	PublicKey                []byte
+}
+
 // GenerateDataKeyWithoutPlaintextInput holds the parameters of GenerateDataKeyWithoutPlaintext.
 type GenerateDataKeyWithoutPlaintextInput struct {
 	KeyId             *string `max:"2048" min:"1" required:"true"`
@@ -203,6 +261,22 @@ type GenerateDataKeyWithoutPlaintextOutput struct {
 	CiphertextBlob []byte
 	KeyId          *string
 	KeyMaterialId  *string
+}
+
+// GenerateMacInput holds the parameters of GenerateMac.
+type GenerateMacInput struct {
+	KeyId        *string `max:"2048" min:"1" required:"true"`
+	MacAlgorithm *string `enum:"HMAC_SHA_224,HMAC_SHA_256,HMAC_SHA_384,HMAC_SHA_512" required:"true"`
+	Message      []byte  `max:"4096" min:"1" required:"true" sensitive:"true"`
+	DryRun       *bool
+	GrantTokens  []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
+}
+
+// GenerateMacOutput is the answer of GenerateMac.
+type GenerateMacOutput struct {
+	KeyId        *string
+	Mac          []byte
+	MacAlgorithm *string
 }
 
 // GenerateRandomInput holds the parameters of GenerateRandom.
@@ -242,6 +316,24 @@ type GetKeyRotationStatusOutput struct {
 	NextRotationDate          *time.Time
 	OnDemandRotationStartDate *time.Time
 	RotationPeriodInDays      *int64
+}
+
+// GetPublicKeyInput holds the parameters of GetPublicKey.
+type GetPublicKeyInput struct {
+	KeyId       *string  `max:"2048" min:"1" required:"true"`
+	GrantTokens []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
+}
+
+// GetPublicKeyOutput is the answer of GetPublicKey.
+type GetPublicKeyOutput struct {
+	CustomerMasterKeySpec  *string
+	EncryptionAlgorithms   []string
+	KeyAgreementAlgorithms []string
+	KeyId                  *string
+	KeySpec                *string
+	KeyUsage               *string
+	PublicKey              []byte
+	SigningAlgorithms      []string
 }
 
 // GrantConstraints is AWS's type of that name.
@@ -520,6 +612,23 @@ type ScheduleKeyDeletionOutput struct {
 	PendingWindowInDays *int64
 }
 
+// SignInput holds the parameters of Sign.
+type SignInput struct {
+	KeyId            *string `max:"2048" min:"1" required:"true"`
+	Message          []byte  `max:"4096" min:"1" required:"true" sensitive:"true"`
+	SigningAlgorithm *string `enum:"RSASSA_PSS_SHA_256,RSASSA_PSS_SHA_384,RSASSA_PSS_SHA_512,RSASSA_PKCS1_V1_5_SHA_256,RSASSA_PKCS1_V1_5_SHA_384,RSASSA_PKCS1_V1_5_SHA_512,ECDSA_SHA_256,ECDSA_SHA_384,ECDSA_SHA_512,SM2DSA,ML_DSA_SHAKE_256,ED25519_SHA_512,ED25519_PH_SHA_512" required:"true"`
+	DryRun           *bool
+	GrantTokens      []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
+	MessageType      *string  `enum:"RAW,DIGEST,EXTERNAL_MU"`
+}
+
+// SignOutput is the answer of Sign.
+type SignOutput struct {
+	KeyId            *string
+	Signature        []byte
+	SigningAlgorithm *string
+}
+
 // Tag is AWS's type of that name.
 type Tag struct {
 	TagKey   *string `max:"128" min:"1" required:"true"`
@@ -564,6 +673,41 @@ type UpdateKeyDescriptionInput struct {
 
 // UpdateKeyDescriptionOutput is the answer of UpdateKeyDescription.
 type UpdateKeyDescriptionOutput struct {
+}
+
+// VerifyInput holds the parameters of Verify.
+type VerifyInput struct {
+	KeyId            *string `max:"2048" min:"1" required:"true"`
+	Message          []byte  `max:"4096" min:"1" required:"true" sensitive:"true"`
+	Signature        []byte  `max:"6144" min:"1" required:"true"`
+	SigningAlgorithm *string `enum:"RSASSA_PSS_SHA_256,RSASSA_PSS_SHA_384,RSASSA_PSS_SHA_512,RSASSA_PKCS1_V1_5_SHA_256,RSASSA_PKCS1_V1_5_SHA_384,RSASSA_PKCS1_V1_5_SHA_512,ECDSA_SHA_256,ECDSA_SHA_384,ECDSA_SHA_512,SM2DSA,ML_DSA_SHAKE_256,ED25519_SHA_512,ED25519_PH_SHA_512" required:"true"`
+	DryRun           *bool
+	GrantTokens      []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
+	MessageType      *string  `enum:"RAW,DIGEST,EXTERNAL_MU"`
+}
+
+// VerifyMacInput holds the parameters of VerifyMac.
+type VerifyMacInput struct {
+	KeyId        *string `max:"2048" min:"1" required:"true"`
+	Mac          []byte  `max:"6144" min:"1" required:"true"`
+	MacAlgorithm *string `enum:"HMAC_SHA_224,HMAC_SHA_256,HMAC_SHA_384,HMAC_SHA_512" required:"true"`
+	Message      []byte  `max:"4096" min:"1" required:"true" sensitive:"true"`
+	DryRun       *bool
+	GrantTokens  []string `item.max:"8192" item.min:"1" max:"10" min:"0"`
+}
+
+// VerifyMacOutput is the answer of VerifyMac.
+type VerifyMacOutput struct {
+	KeyId        *string
+	MacAlgorithm *string
+	MacValid     *bool
+}
+
+// VerifyOutput is the answer of Verify.
+type VerifyOutput struct {
+	KeyId            *string
+	SignatureValid   *bool
+	SigningAlgorithm *string
 }
 
 // XksKeyConfigurationType is AWS's type of that name.

@@ -11,6 +11,8 @@ package wire
 //genwire:set GenerateRandomInput.Recipient unsupported=true
 //genwire:set DecryptInput.Recipient unsupported=true
 //genwire:set GenerateDataKeyInput.Recipient unsupported=true
+//genwire:set GenerateDataKeyPairInput.Recipient unsupported=true
+//genwire:set DeriveSharedSecretInput.Recipient unsupported=true
 //genwire:set DecryptInput.DryRunModifiers unsupported=true
 //genwire:set ReEncryptInput.DryRunModifiers unsupported=true
 //genwire:set CreateGrantInput.GranteeServicePrincipal unsupported=true
