@@ -14,7 +14,7 @@ xen      | long   |      | guests hosts xen | . | PV, PVH and HVM guests and the
 stock    | long   | 900  | guests stock | . | An emulated Debian server with real KVM, AppArmor and firewalls; the libvirt of Debian 13
 ha       | long   |      | ceph patroni tofu guests | . | The loss of each of three hosts with Patroni, Ceph and guests
 ceph     | long   |      | ceph guests | . | Volumes in a real Ceph cluster
-clients  | long   |      | clients ansible prometheus servers tofu eucad | . | Every OpenTofu resource type, Ansible, the SDK for Go, MinIO, nginx, Prometheus
+clients  | long   |      | clients ansible prometheus servers sops tofu eucad | . | Every OpenTofu resource type, Ansible, the SDK for Go, MinIO, nginx, Prometheus, sops
 install  | long   |      | browser ansible installer tofu guests hosts | . | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
 long     | long   |      | clients pooler browser guests | . | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak     | long   |      | browser guests hosts | . | The guests tier in full size, with six times as many crash points
@@ -91,7 +91,7 @@ tier_soak() { tier_guests; }
 tier_bench() { timed "running each benchmark once" benchmarks; }
 
 tier_clients() {
-	PATH+=:$build/minio/bin
+	PATH=$build/sops/bin:$PATH:$build/minio/bin
 	PATH+=:$build/prometheus/usr/bin
 	timed "running the clients" run_required clients
 	timed "comparing the wire types with the SDK for Go" scripts/genwire/conformance/test
@@ -157,6 +157,15 @@ need_prometheus() {
 		(mkdir -p "$build/prometheus" && cd "$build/prometheus" && apt-get download -qq prometheus &&
 			dpkg -x prometheus_*.deb . && rm prometheus_*.deb) ||
 		step "cannot download Prometheus, so its test will be skipped"
+}
+
+# need_sops compiles sops if micromamba cannot install it, which takes some minutes.
+need_sops() {
+	local version=3.13.1
+	[ -x "$build/sops/bin/sops" ] ||
+		micromamba create -qy -p "$build/sops" -c conda-forge "go-sops=$version" &>/dev/null ||
+		GOBIN=$build/sops/bin go install "github.com/getsops/sops/v3/cmd/sops@v$version" ||
+		step "cannot install sops, so its test will be skipped"
 }
 
 need_servers() {
