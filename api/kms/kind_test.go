@@ -229,4 +229,6 @@ func (s *site) servicesRefuse(arn string) {
 		Fails("KMS.InvalidKeyUsageException", why)
 	c.JSON("ssm:PutParameter", `{"Name": "a", "Type": "SecureString", "Value": "x", "KeyId": "`+arn+`"}`).
 		Fails("InvalidKeyId", why)
+	c.JSON("secretsmanager:CreateSecret", `{"Name": "a", "SecretString": "x", "KmsKeyId": "`+arn+`",
+		"ClientRequestToken": "`+strings.Repeat("a", 32)+`"}`).Fails("EncryptionFailure", "symmetric")
 }
