@@ -93,7 +93,8 @@ func TestLaterUserOfTheSameNameGainsNothing(t *testing.T) {
 
 func TestOtherAccount(t *testing.T) {
 	s := newSite(t)
-	key := s.newKey(with{"Policy": servicetest.Policy(allowTo(s.Root.Account, "kms:*"), allowTo(s.Other.Account, "kms:*"))})
+	key := s.newKey(with{"Policy": servicetest.Policy(allowTo(s.Root.Account, "kms:*"),
+		allowTo(s.Other.Account, "kms:*"))})
 	blob := encrypt(s.Other, key)
 	call(s.Other.AddUser("allowed", allow("kms:Decrypt")), "Decrypt", blob).OK(hello)
 	call(s.Other.AddUser("nobody"), "Decrypt", blob).Fails(denied)

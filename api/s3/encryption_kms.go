@@ -33,6 +33,8 @@ const (
 // A kmsKey is a key as a request or a bucket names it. An ID or an alias is that of the account.
 type kmsKey struct{ account, name string }
 
+const invalidKeyUsage = "InvalidKeyUsageException" // KMS's code for an asymmetric or HMAC key
+
 var errUnsignedKMS = cloud.Faultf("InvalidArgument",
 	"Requests specifying Server Side Encryption with AWS KMS managed keys require AWS Signature Version 4.")
 
@@ -175,7 +177,7 @@ func kmsError(err error) error {
 		return cloud.Faultf("KMS.DisabledException", "%s", f.Msg)
 	case cloud.KeyInvalidState:
 		return cloud.Faultf("KMS.KMSInvalidStateException", "%s", f.Msg)
-	case "InvalidKeyUsageException":
+	case invalidKeyUsage:
 		return cloud.Faultf("KMS.InvalidKeyUsageException", "%s", f.Msg)
 	case cloud.KeyNotFound, cloud.KeyInvalidARN:
 		return cloud.Faultf("KMS.NotFoundException", "%s", f.Msg)
