@@ -132,7 +132,7 @@ func keyFault(as cloud.Fault, err error) error {
 	case !ok:
 		return err
 	case f.Code == cloud.AccessDeniedJSON:
-		return &cloud.Fault{Code: f.Code, Msg: "Access to KMS is not allowed. " + f.Msg, Detail: f.Detail}
+		return &cloud.Fault{Code: cloud.AccessDeniedJSON, Msg: "Access to KMS is not allowed. " + f.Msg, Detail: f.Detail}
 	default:
 		as.Msg += fmt.Sprintf(": %s (KMS: %s)", f.Msg, f.Code)
 		return &as

@@ -192,5 +192,6 @@ var resourceTypes = map[string]resourceType{
 	"aws_secretsmanager_secret_policy": {actions: "PutResourcePolicy",
 		localArguments: []string{"block_public_policy"}},
 	"aws_secretsmanager_secret_version": {actions: "PutSecretValue UpdateSecretVersionStage"},
-	"aws_ssm_parameter":                 {actions: "PutParameter AddTagsToResource", localArguments: []string{"insecure_value"}},
+
+	"aws_ssm_parameter": {actions: "PutParameter AddTagsToResource", localArguments: []string{"insecure_value"}},
 }
