@@ -51,19 +51,11 @@ func (jsonCodec) unknownAction(x *Exchange) error {
 // DecodeJSON fills a wire struct. Unlike AWS, it refuses unknown members: they come from a newer model, and ask for
 // something that would not be done.
 func DecodeJSON(body []byte, message any) error {
-	if !Generated(message) {
-		return json.Unmarshal(body, message)
-	}
 	var document any
 	if err := json.Unmarshal(body, &document); err != nil || document == nil {
 		return err
 	}
 	return assign(reflect.ValueOf(message).Elem(), document, "the body")
-}
-
-// Generated reports whether a message is a wire struct. KMS and SSM have structs of their own.
-func Generated(message any) bool {
-	return !slices.Contains([]string{"eucad/api/kms", "eucad/api/ssm"}, reflect.TypeOf(message).Elem().PkgPath())
 }
 
 // assign stores a value of package json in the member of that name.
@@ -148,10 +140,6 @@ func assignStruct(v reflect.Value, from map[string]any) error {
 
 // EncodeJSON returns a wire struct in JSON.
 func EncodeJSON(message any) []byte {
-	if !Generated(message) {
-		b, _ := json.Marshal(message)
-		return b
-	}
 	return appendJSON(make([]byte, 0, 512), reflect.ValueOf(message))
 }
 

@@ -93,7 +93,7 @@ func (c *call) decode(input reflect.Type) error {
 		}
 		return c.exchange.Decode(c.input)
 	}
-	if err := c.exchange.Decode(c.input); err != nil || !protocol.Generated(c.input) {
+	if err := c.exchange.Decode(c.input); err != nil {
 		return err
 	}
 	if v := protocol.Validate(c.input); v != nil && v.Unsupported {
