@@ -66,11 +66,16 @@ func (s *server) get(ctx context.Context, rx store.Rx, text string, decrypt *boo
 	return out, err
 }
 
-func (s *server) getParameter(
-	ctx context.Context, rx store.Rx, in *wire.GetParameterInput,
-) (*wire.GetParameterOutput, error) {
-	v, err := s.get(ctx, rx, *in.Name, in.WithDecryption)
-	return &wire.GetParameterOutput{Parameter: v}, err
+func (s *server) getParameter(ctx context.Context, in *wire.GetParameterInput) (_ *wire.GetParameterOutput, err error) {
+	out := new(wire.GetParameterOutput)
+	if strings.HasPrefix(*in.Name, secretsPath) {
+		out.Parameter, err = s.getSecret(ctx, *in.Name, in.WithDecryption)
+		return out, err
+	}
+	return out, s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		out.Parameter, err = s.get(ctx, rx, *in.Name, in.WithDecryption)
+		return err
+	})
 }
 
 // distinct audits the names of a request, and returns them in alphabetical order, each once.
@@ -79,21 +84,33 @@ func distinct(ctx context.Context, names []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-func (s *server) getParameters(
-	ctx context.Context, rx store.Rx, in *wire.GetParametersInput,
-) (*wire.GetParametersOutput, error) {
+func (s *server) getParameters(ctx context.Context, in *wire.GetParametersInput) (*wire.GetParametersOutput, error) {
 	out := &wire.GetParametersOutput{Parameters: []wire.Parameter{}, InvalidParameters: []string{}}
+	var names []string
 	for _, name := range distinct(ctx, in.Names) {
-		switch v, err := s.get(ctx, rx, name, in.WithDecryption); {
-		case cloud.FaultCode(err) != "" && !isKeyFault(err):
-			out.InvalidParameters = append(out.InvalidParameters, name)
-		case err != nil:
-			return nil, err
-		default:
+		if !strings.HasPrefix(name, secretsPath) {
+			names = append(names, name)
+		} else if v, err := s.getSecret(ctx, name, in.WithDecryption); err == nil {
 			out.Parameters = append(out.Parameters, *v)
+		} else if cloud.FaultCode(err) == parameterNotFound {
+			out.InvalidParameters = append(out.InvalidParameters, name)
+		} else {
+			return nil, err
 		}
 	}
-	return out, nil
+	return out, s.DB.Read(ctx, func(rx store.Rx) error {
+		for _, name := range names {
+			switch v, err := s.get(ctx, rx, name, in.WithDecryption); {
+			case cloud.FaultCode(err) != "" && !isKeyFault(err):
+				out.InvalidParameters = append(out.InvalidParameters, name)
+			case err != nil:
+				return err
+			default:
+				out.Parameters = append(out.Parameters, *v)
+			}
+		}
+		return nil
+	})
 }
 
 func (s *server) getParameterHistory(
