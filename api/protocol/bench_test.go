@@ -70,11 +70,6 @@ func BenchmarkEncode(b *testing.B) {
 	}
 }
 
-const launchForm = "ImageId=ami-1&MinCount=1&MaxCount=1&InstanceType=t2.micro&KeyName=k" +
-	"&SubnetId=subnet-1&SecurityGroupId.1=sg-1" +
-	"&BlockDeviceMapping.1.DeviceName=%2Fdev%2Fsda1&BlockDeviceMapping.1.Ebs.VolumeSize=8&ClientToken=0c1f" +
-	"&TagSpecification.1.ResourceType=instance&TagSpecification.1.Tag.1.Key=Name&TagSpecification.1.Tag.1.Value=web"
-
 type describer struct{ out *wire.DescribeInstancesOutput }
 
 func (d describer) describeInstances(

@@ -123,6 +123,11 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
+const launchForm = "ImageId=ami-1&MinCount=1&MaxCount=1&InstanceType=t2.micro&KeyName=k" +
+	"&SubnetId=subnet-1&SecurityGroupId.1=sg-1" +
+	"&BlockDeviceMapping.1.DeviceName=%2Fdev%2Fsda1&BlockDeviceMapping.1.Ebs.VolumeSize=8&ClientToken=0c1f" +
+	"&TagSpecification.1.ResourceType=instance&TagSpecification.1.Tag.1.Key=Name&TagSpecification.1.Tag.1.Value=web"
+
 func BenchmarkDecode(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
