@@ -150,7 +150,7 @@ func (r *report) kmsKeys(done backup.Restored) {
 	}
 	if len(keys.Ownerless) > 0 {
 		r.say("These KMS keys belong to accounts that are newer than the backup, and come back when eucad orphan adopt "+
-			"recreates the account. Until then, keep every replaced-TIME directory: %s.",
+			"ACCOUNT-ID recreates the account. Until then, keep every replaced-TIME directory: %s.",
 			strings.Join(keys.Ownerless, ", "))
 	}
 	if len(keys.Damaged) > 0 {
@@ -180,7 +180,7 @@ func (r *report) encrypted(done backup.Restored) {
 		nouns := m.Noun + "s"
 		r.list(strings.ToUpper(nouns[:1])+nouns[1:]+" that were created or changed after the backup are kept", m.Kept)
 		r.list("These "+nouns+" belong to accounts that the backup lacks, and come back when eucad orphan adopt "+
-			"recreates the account", m.Ownerless)
+			"ACCOUNT-ID recreates the account", m.Ownerless)
 		r.list("MISSING: the newer values of these "+nouns+" cannot be decrypted", m.Unreadable)
 	}
 }

@@ -37,6 +37,9 @@ func (m *Manager) Adopt(ctx context.Context, id string, opt admin.Adoption) (adm
 			"snapshots they belong to. Restore a newer backup, or remove them.")
 	}
 	s, o, err := m.find(ctx, id)
+	if cloud.FaultCode(err) == cloud.NoSuchEntity {
+		return m.adoptAccount(ctx, id, opt, err)
+	}
 	if err != nil {
 		return admin.Outcome{}, err
 	}
