@@ -14,20 +14,55 @@ func readReplaced(file string) (found []*store.ReplacedResource, err error) {
 	all, err1 := store.ReadReplacedRows(secrets, file)
 	rows, err2 := store.ReadReplacedRows(values, file)
 	for _, s := range all {
-		found = append(found, &store.ReplacedResource{Account: s.AccountID, Name: s.AccountID + "/" + s.Name,
-			KeepIfNewer: func(ctx context.Context, tx store.Tx) (bool, error) { return s.keepIfNewer(ctx, tx, rows) }})
+		r := &store.ReplacedResource{Account: s.AccountID, Name: s.AccountID + "/" + s.Name}
+		r.KeepIfNewer = func(ctx context.Context, tx store.Tx) (bool, error) {
+			own, exists, err := FindByName(ctx, tx, s.AccountID, s.Name)
+			if err != nil {
+				return false, err
+			}
+			if exists && own.ARN != s.ARN {
+				r.Name += " (instead of the backup's " + own.ARN + ")"
+			}
+			return s.keepIfNewer(ctx, tx, own, rows)
+		}
+		found = append(found, r)
 	}
 	return found, cmp.Or(err1, err2)
 }
 
-// keepIfNewer replaces the restored secret of the same name with s, whose values are among rows.
-func (s *Secret) keepIfNewer(ctx context.Context, tx store.Tx, rows map[string]value) (bool, error) {
-	own, exists, err := FindByName(ctx, tx, s.AccountID, s.Name)
-	if err != nil || own.Revision >= s.Revision {
-		return false, err
+// absorb adds the versions that only another copy of s has, and reports whether there were any. Copies diverge when a
+// cloud runs on the wrong backup. The staging labels are those of the copy with the newest value.
+func (s *Secret) absorb(other *Secret) bool {
+	count := len(s.Versions)
+	for _, v := range other.Versions {
+		if s.Version(v.ID) == nil {
+			s.Versions = append(s.Versions, v)
+		}
+	}
+	if len(s.Versions) == count {
+		return false
+	}
+	newest := s.Versions[len(s.Versions)-1]
+	slices.SortStableFunc(s.Versions, func(a, b *Version) int { return a.Created.Compare(b.Created) })
+	if s.Versions[len(s.Versions)-1] == newest {
+		s.Stages = other.Stages
+	}
+	return true
+}
+
+// keepIfNewer merges s, whose values are among rows, with the restored secret of the same name, which may be empty.
+func (s *Secret) keepIfNewer(ctx context.Context, tx store.Tx, own *Secret, rows map[string]value) (bool, error) {
+	switch same := own.ARN == s.ARN; {
+	case own.Revision < s.Revision && same:
+		s.absorb(own)
+	case own.Revision < s.Revision:
+	case same && own.absorb(s):
+		s = own
+	default:
+		return false, nil
 	}
 	kept, err := s.salvage(ctx, tx.Rx, rows)
-	if err == nil && exists {
+	if err == nil && own.ARN != "" && own.ARN != s.ARN {
 		err = own.Delete(ctx, tx)
 	}
 	for i := 0; i < len(kept) && err == nil; i++ {
