@@ -103,7 +103,9 @@ func TestSnapshots(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.Verify = func(*http.Request, []byte) (sigv4.Identity, error) { return sigv4.Identity{}, nil }
+	h.Verify = func(*http.Request, []byte) (sigv4.Identity, error) {
+		return sigv4.Identity{AccountID: "123456789012"}, nil
+	}
 	files, _ := filepath.Glob(filepath.Join(strings.TrimSpace(string(dir)), "request_snapshot", "*.snap"))
 	for _, file := range files {
 		raw, err := os.ReadFile(file)
