@@ -111,7 +111,7 @@ func (x *Exchange) Fail(w http.ResponseWriter, f *cloud.Fault) { x.codec.fail(x,
 // UnknownAction returns the Fault for an action that is not served.
 func (x *Exchange) UnknownAction() error { return x.codec.unknownAction(x) }
 
-// InternalFault returns what a caller is told of an error that is not its own.
+// InternalFault returns the Fault that a caller gets for an internal error.
 func (x *Exchange) InternalFault() *cloud.Fault {
 	f := &cloud.Fault{Code: "InternalFailure",
 		Msg: "An internal error has occurred. Give the operator this request ID: " + x.ID}

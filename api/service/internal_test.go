@@ -78,7 +78,7 @@ func TestIdempotencyKey(t *testing.T) {
 	}
 }
 
-// A retry is signed anew, and may order its parameters differently.
+// A retry has a new signature, and may order its parameters differently.
 func TestClientTokenCoversTheRequest(t *testing.T) {
 	t.Parallel()
 	root := servicetest.New(t).Root
