@@ -196,7 +196,7 @@ func syncs(b *testing.B, dir string) float64 {
 }
 
 // BenchmarkLargeObjects stores and reads objects of 64 MiB, in turns with the floors that bound them. Each metric is
-// a throughput relative to that of a file in the same directory; see docs/benchmarks.md.
+// a throughput relative to that of a file in the same directory; see docs/reference/benchmarks.md.
 func BenchmarkLargeObjects(b *testing.B) {
 	data := make([]byte, 1<<20)
 	if full() {

@@ -42,14 +42,14 @@ func TestPanicIsLeftToTheGuest(t *testing.T) {
 	}
 }
 
-// The udev rule of docs/guests.md, run by the real udevd, names volumes as EC2's NVMe disks are named.
+// The udev rule of docs/use/instances.md, run by the real udevd, names volumes as EC2's NVMe disks are named.
 func TestDocumentedUdevRule(t *testing.T) {
 	t.Parallel()
 	udevadm, err := exec.LookPath("udevadm")
 	if err != nil {
 		tier.Missing(t, "udev is not installed")
 	}
-	page, err := os.ReadFile("../../docs/guests.md")
+	page, err := os.ReadFile("../../docs/use/instances.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -103,7 +103,7 @@ type Host struct {
 	PublicInterface string // device of the network of public addresses; "" makes it host-only
 
 	// Narrow closes the site's own networks to guests, but for Reach; see
-	// docs/isolation.md.
+	// docs/install/hardening.md.
 	Narrow bool
 	Reach  []netip.Prefix
 

@@ -34,7 +34,7 @@ type serviceParts struct {
 }
 
 // newServices is the only list of services. Routing, background loops, the deletion of accounts
-// and docs/actions.md derive from it. EC2 is first: it gets requests that name no service.
+// and docs/reference/actions.md derive from it. EC2 is first: it gets requests that name no service.
 func newServices(d service.Deps, p serviceParts) []service.Service {
 	p.ec2.Parameter, p.ec2.Directory, p.ec2.Keys = ssm.Reader(d), d.Directory, d.Keys
 	return []service.Service{

@@ -212,6 +212,6 @@ func askRunning(ctx context.Context, dir string, say func(bool, string, string))
 		say(false, fmt.Sprintf("%d guests on this host are unknown to the cloud and were left untouched: %s", len(orphans),
 			strings.Join(orphans, ", ")),
 			"on the front end: eucad orphan list --long, then eucad orphan adopt ID or eucad orphan remove ID "+
-				"(docs/orphans.md)")
+				"(docs/operate/restore.md)")
 	}
 }

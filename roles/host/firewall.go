@@ -36,7 +36,7 @@ func CheckFirewall(ctx context.Context, c config.Config) []admin.Finding {
 	}
 	if err != nil {
 		found = append(found, admin.Finding{What: "firewall: cannot read the host's rules: " + err.Error(),
-			Fix: "run eucad doctor as root; if this stays, check the rules by hand as firewalls.md describes"})
+			Fix: "run eucad doctor as root; if this stays, check the rules by hand as docs/install/network.md describes"})
 	}
 	if len(found) == 0 {
 		return []admin.Finding{{OK: true, What: "firewall: nothing blocks guests or eucad's ports"}}

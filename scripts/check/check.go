@@ -1,5 +1,5 @@
 // Package check holds tests of the source itself: who imports whom, how files
-// look, which names nothing uses, and whether docs/actions.md tells what is served.
+// look, which names nothing uses, and whether docs/reference/actions.md tells what is served.
 package check
 
 //go:generate go test -count=1 -run ^TestActionsPage$ . -update

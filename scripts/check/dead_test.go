@@ -28,7 +28,7 @@ var alive = map[string]string{
 	"api/authz":                        "fields are read by who decodes a denial, which is JSON",
 	"api/service":                      "what services are given, whether or not today's need it",
 	"api/query.AppendBlob":             "the conformance test generates encoders for all of EC2",
-	"roles/frontend.FrontEnd.Services": "docs/actions.md is generated from it",
+	"roles/frontend.FrontEnd.Services": "docs/reference/actions.md is generated from it",
 	"store/cloud.Limits.Change":        "tests set EC2's limits by it",
 	"store.DB.StatementCounts":         "TestHotPathsScanNoTable reads them",
 	"store/sqlite.Counts":              "TestHotPathsScanNoTable reads them",

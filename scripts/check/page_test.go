@@ -20,13 +20,13 @@ import (
 	"eucad/store/cloud"
 )
 
-var update = flag.Bool("update", false, "write docs/actions.md")
+var update = flag.Bool("update", false, "write docs/reference/actions.md")
 
-// TestActionsPage holds docs/actions.md to what the tables of actions and the
+// TestActionsPage holds docs/reference/actions.md to what the tables of actions and the
 // handlers say; go generate writes it.
 func TestActionsPage(t *testing.T) {
 	t.Parallel()
-	const file = "../../docs/actions.md"
+	const file = "../../docs/reference/actions.md"
 	ask := newAsker(t)
 	want := actionsPage(t, load(t), ask)
 	if *update {
@@ -40,7 +40,7 @@ func TestActionsPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Errorf("docs/actions.md is not what the tables of actions say: go generate ./scripts/check and commit")
+		t.Errorf("docs/reference/actions.md is not what the tables of actions say: go generate ./scripts/check and commit")
 	}
 }
 

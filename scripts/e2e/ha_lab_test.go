@@ -25,7 +25,7 @@ const (
 
 var haHosts = []string{"host1", "host2", "host3"}
 
-// An haLab is the cloud of docs/high-availability.md, with guests that write and clients that call.
+// An haLab is the cloud of docs/install/high-availability.md, with guests that write and clients that call.
 type haLab struct {
 	*lab
 	outside *machine // where the clients are

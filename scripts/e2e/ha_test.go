@@ -223,7 +223,7 @@ func (h *haLab) stopDatabase(*haClients) {
 }
 
 // BenchmarkTakeover measures how long the API and public addresses are unavailable in the lab. It starts the
-// cloud on PostgreSQL, as docs/high-availability.md does.
+// cloud on PostgreSQL, as docs/install/high-availability.md does.
 func BenchmarkTakeover(b *testing.B) {
 	tier.Require(b, tier.HA)
 	h := newHALab(b)

@@ -56,7 +56,7 @@ func (m *machine) fails(line string, patterns ...string) {
 	}
 }
 
-// newHead raises servers, of which "head" is made one by the commands of docs/install.md. There is no mesh:
+// newHead raises servers, of which "head" is made one by the commands of docs/install/first-host.md. There is no mesh:
 // without the kernel's WireGuard it pauses while eucad restarts.
 func newHead(t testing.TB, layout string) (*lab, *machine) {
 	t.Helper()

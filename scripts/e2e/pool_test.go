@@ -52,7 +52,7 @@ host n1      az1 lan=10.9.0.21/24 -- --role node --join 10.9.0.11:8774 --hypervi
 host h2      az1 lan=10.9.0.12/24
 `
 
-// TestNewHead loses the head of a zone, and has another host take its place as docs/failover.md
+// TestNewHead loses the head of a zone, and has another host take its place as docs/reference/failures.md
 // says: with its volumes.
 func TestNewHead(t *testing.T) {
 	tier.Require(t, tier.Guests)

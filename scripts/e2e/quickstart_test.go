@@ -13,7 +13,7 @@ import (
 	"eucad/scripts/tier"
 )
 
-// TestQuickStart follows the README and docs/terraform.md in a fresh checkout: scripts/up, a first instance, a pulled
+// TestQuickStart follows the README and docs/use/terraform.md in a fresh checkout: scripts/up, a first instance, a pulled
 // image, the web server example, and scripts/up --down. Local mirrors replace Debian's server and the
 // provider registry.
 func TestQuickStart(t *testing.T) {
@@ -41,7 +41,7 @@ func TestQuickStart(t *testing.T) {
 		"echo; ssh -i mine.pem root@$ip imds meta-data/placement/availability-zone\n"+
 		"ec2 terminate-instances --instance-ids $id", "\ni-", "us-east-1a", "shutting-down")
 
-	example := doctest.Script(t, "../../docs/terraform.md", "Apply the web server example")
+	example := doctest.Script(t, "../../docs/use/terraform.md", "Apply the web server example")
 	run("export PATH=$PWD/build:$PATH\n"+example,
 		"Resources: 2 added", "\nHello, World\n", "No changes.", "Resources: 2 destroyed")
 

@@ -10,7 +10,7 @@ import (
 	"eucad/scripts/tier"
 )
 
-// TestTutorial does what docs/vpc.md says, word for word, and has the instance that nobody
+// TestTutorial does what docs/use/vpc.md says, word for word, and has the instance that nobody
 // reaches ask the world who it is, and S3 for an object.
 func TestTutorial(t *testing.T) {
 	tier.Require(t, tier.Guests)
@@ -42,7 +42,7 @@ http.server.HTTPServer(("", 8080), Mirror).serve_forever()`)
 		"ConnectTimeout 60\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	script := commands(t, "../../docs/vpc.md", "## ")
+	script := commands(t, "../../docs/use/vpc.md", "## ")
 	got, err := front.within(3*patience, "bash", "-ec", `
 cd `+filepath.Dir(key)+` && mv `+key+` mine.pem
 ec2() { aws --endpoint-url "$AWS_ENDPOINT_URL_EC2" ec2 "$@"; }

@@ -1,8 +1,8 @@
 # shellcheck shell=bash disable=SC2154 # scripts/lab sets the variables
-# The lab of docs/high-availability.md, for scripts/lab to source. The hosts run the page's own
+# The lab of docs/install/high-availability.md, for scripts/lab to source. The hosts run the page's own
 # commands. ha/bin and ha/step replace the few that need a real server.
 
-ha_page=$root/docs/high-availability.md
+ha_page=$root/docs/install/high-availability.md
 ha_hosts=(host1 host2 host3)
 ha_filler=/var/lib/postgresql/filler
 

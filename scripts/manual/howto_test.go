@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,48 +18,13 @@ import (
 
 // A howTo says how to run a page's commands on the simulator.
 type howTo struct {
+	page   string
 	before string // shell commands that create what the page assumes; see testdata/prelude.sh
 	after  string // shell commands that show the result
 	want   string // a regular expression for the output
 }
 
-var howTos = map[string]howTo{
-	"docs/accounts.md": {before: "start_cloud", after: "eucad account list | grep -c alice || true",
-		want: `vcpus +64 .*\n0\n$`},
-	"docs/audit.md": {before: "start_cloud; launch; call DeleteKeyPair || true",
-		want: `RunInstances +OK .*DeleteKeyPair +MissingParameter`},
-	"docs/backup.md": {before: "start_cloud; launch", after: "eucad backup list mnt/other-disk",
-		want: ` full .* records `},
-	"docs/checking.md":      {before: "start_cloud", want: `^ok .*1 image`},
-	"docs/configuration.md": {before: "start_cloud", after: "eucad node list", want: `in service`},
-	"docs/identities.md": {before: "start_cloud",
-		want: `\ni-[0-9a-f]+\n.*\(UnauthorizedOperation\).*user/intern .*no identity-based policy allows the ` +
-			`ec2:RunInstances.*instance-profile/reader\n.*t2\.nano\st2\.nano\n$`},
-	"docs/images.md": {before: `start_cloud; printf '%510s\x55\xaa' "" | tee disk.qcow2 >amzn2.qcow2
-		truncate -s 1M disk.qcow2 amzn2.qcow2`, after: "eucad image list | grep -c amzn2 || true",
-		want: `ami-0123456789abcdef0 .*137112412989.*\n0\n$`},
-	"docs/kms.md":            {before: "start_cloud", want: `my secret.*has the default key policy`},
-	"docs/secrets.md":        {before: "start_cloud", want: `shop/db\sexample`},
-	"docs/parameters.md":     {before: "start_cloud", want: `/shop/db/password\sexample`},
-	"docs/instance-types.md": {before: "start_cloud", want: `x1\.tiny +[1-9]`},
-	"docs/maintenance.md": {before: "start_cloud; launch", after: "await_state running; eucad instances | grep -vc $node",
-		want: `\n2\n$`}, // the heading, and the instance on the other node
-	"docs/monitoring.md": {before: "start_cloud; launch", after: "await_state terminated",
-		want: `t3\.micro.*\neucad_`},
-	"docs/policies.md": {before: "start_cloud", after: `launch; eucad explain "$instance"`, want: `site\.star`},
-	"docs/recovery.md": {before: `start_cloud; eucad backup; eucad backup --all --to "$PWD/mnt/backups"
-		cp "$EUCAD_DIR/backup.key" .`, after: "call DescribeImages", want: `(Restored.*){3}<name>empty<`},
-	"docs/research.md": {before: "start_cloud; launch",
-		after: `launch; eucad explain "$instance"; grep -o '<svg' report.html`,
-		want: `spread +roundrobin +bestfit\.star\n.*policy failures +0 +0 +0\n.*failed over +1\n` +
-			`.*policy bestfit\.star.*<svg`},
-	"docs/simulator.md": {want: `^ami-.*eucad-1a.*eucad-1b`},
-	"docs/sla.md":       {before: "start_cloud; launch", want: `admission +95% `},
-	"docs/traces.md":    {after: "grep -o '<svg' report.html", want: `spread +powersave.*<svg`},
-	"docs/tls.md":       {before: "start_cloud", want: `https://.*ca-bundle\.pem|ca-bundle\.pem.*https://`},
-	"docs/upgrading.md": {before: "start_cloud; launch", after: "await_state stopped", want: `no node-local volumes`},
-	"docs/usage.md":     {before: "start_cloud; launch", want: `EUR.*ResultsByTime`},
-}
+var howTos = slices.Concat(startHowTos, useHowTos, installHowTos, operateHowTos, researchHowTos)
 
 // examples replaces the manual's example values with those of the test's cloud.
 var examples = strings.NewReplacer(
@@ -88,7 +54,7 @@ func runnable(page doctest.Page) (blocks []doctest.Block) {
 func TestEveryBlockRunsOrSaysWhyNot(t *testing.T) {
 	t.Parallel()
 	for name, page := range pages(t) {
-		_, listed := howTos[name]
+		listed := slices.ContainsFunc(howTos, func(h howTo) bool { return h.page == name })
 		if blocks := runnable(page); len(blocks) > 0 && !listed {
 			t.Errorf("%s:%d: add the page to howTos, or put <!-- not run here: REASON --> above the block",
 				name, blocks[0].Line)
@@ -114,11 +80,11 @@ func TestHowTos(t *testing.T) {
 		t.Fatal(err)
 	}
 	eucad := binary(t)
-	for name, h := range howTos {
-		t.Run(filepath.Base(name), func(t *testing.T) {
+	for _, h := range howTos {
+		t.Run(filepath.Base(h.page), func(t *testing.T) {
 			t.Parallel()
 			script := fmt.Sprintf("%s\n{ :; %s\n} >&2\n", prelude, h.before)
-			for _, b := range runnable(doctest.Read(t, root+name)) {
+			for _, b := range runnable(doctest.Read(t, root+h.page)) {
 				script += fmt.Sprintf("block=%d\n%s", b.Line, examples.Replace(b.Code))
 				if strings.HasSuffix(b.Code, "&\n") {
 					script += "await_start\n"

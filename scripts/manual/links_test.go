@@ -81,7 +81,7 @@ func TestLinks(t *testing.T) {
 
 func TestSourceNamesExistingPages(t *testing.T) {
 	t.Parallel()
-	for _, match := range git(t, "grep", "-oE", `docs/[a-z0-9-]+\.md`, "--", ":!*.md") {
+	for _, match := range git(t, "grep", "-oE", `docs/[a-z0-9/-]+\.md`, "--", ":!*.md") {
 		file, page, _ := strings.Cut(match, ":")
 		if _, err := os.Stat(root + page); err != nil {
 			t.Errorf("%s refers to %s, which does not exist", file, page)

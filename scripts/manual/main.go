@@ -1,8 +1,8 @@
-// Manual writes the command reference, docs/commands.md, from the command line's own definitions.
+// Manual writes the command reference, docs/reference/commands.md, from the command line's own definitions.
 // Its tests check the links and commands of the whole manual, and run the how-to pages.
 package main
 
-//go:generate go run . ../../docs/commands.md
+//go:generate go run . ../../docs/reference/commands.md
 
 import (
 	"fmt"
@@ -43,7 +43,7 @@ func reference(app *cli.App) string {
 	for _, c := range app.VisibleCommands() {
 		fmt.Fprintf(&b, "| [%s](#eucad-%[1]s) | %s |\n", c.Name, prose(c.Usage))
 	}
-	b.WriteString("\n## Server options\n\nSee [Configuration](configuration.md) for how to set them.\n")
+	b.WriteString("\n## Server options\n\nSee [Configuration](../install/first-host.md) for how to set them.\n")
 	writeOptions(&b, app.VisibleFlags())
 	for _, c := range app.VisibleCommands() {
 		writeCommand(&b, app, c, "##", app.Name)

@@ -12,12 +12,12 @@ import (
 
 func TestReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
-	got, err := os.ReadFile(root + "docs/commands.md")
+	got, err := os.ReadFile(root + "docs/reference/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if string(got) != reference(command.App()) {
-		t.Error("docs/commands.md differs from the help texts: run go generate ./scripts/manual and commit")
+		t.Error("docs/reference/commands.md differs from the help texts: run go generate ./scripts/manual and commit")
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 // The lab's systemctl must restart no more than systemd does, or the lab would hide that the manual lacks a drop-in.
 func TestLabObeysRestart(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/high-availability.md")
+	page, err := os.ReadFile("../../docs/install/high-availability.md")
 	if err != nil {
 		t.Fatal(err)
 	}

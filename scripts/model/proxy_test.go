@@ -32,7 +32,7 @@ func (c *cloud) startNginx(host string) *http.Client {
 	c.must(err)
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 	c.must(err)
-	page, err := os.ReadFile("../../docs/tls.md")
+	page, err := os.ReadFile("../../docs/install/remote-access.md")
 	c.must(err)
 	site := strings.NewReplacer("listen ", "listen "+host+":", "127.0.0.1:", host+":1", "/etc/ssl/private", c.dir).
 		Replace(string(regexp.MustCompile("(?s)```nginx\n(.*?)```").FindSubmatch(page)[1]))

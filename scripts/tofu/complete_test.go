@@ -39,7 +39,7 @@ func TestEveryTypeIsTested(t *testing.T) {
 	want := slices.Sorted(maps.Keys(resourceTypes))
 	for pattern, expression := range map[string]string{
 		"testdata/configurations/*.tf": `(?m)^resource "(\w+)"`,
-		"../../docs/terraform.md":      "`(aws_\\w+)`",
+		"../../docs/use/terraform.md":  "`(aws_\\w+)`",
 	} {
 		found := findAll(t, pattern, expression)
 		for _, name := range want {

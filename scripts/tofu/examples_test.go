@@ -12,10 +12,10 @@ import (
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 
-// pageCommands returns the shell commands under a heading of docs/terraform.md.
+// pageCommands returns the shell commands under a heading of docs/use/terraform.md.
 func pageCommands(t *testing.T, heading string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/terraform.md")
+	page, err := os.ReadFile("../../docs/use/terraform.md")
 	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var script strings.Builder
@@ -23,7 +23,7 @@ func pageCommands(t *testing.T, heading string) string {
 		script.WriteString(m[1])
 	}
 	if script.Len() == 0 {
-		t.Fatalf("docs/terraform.md has no commands under %q (%v)", heading, err)
+		t.Fatalf("docs/use/terraform.md has no commands under %q (%v)", heading, err)
 	}
 	return script.String()
 }

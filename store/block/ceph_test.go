@@ -89,7 +89,7 @@ func testRBDSnapshots(t *testing.T, s *site) {
 	if kept := run(t, "rbd", append([]string{"snap", "ls"}, image...)...); !strings.Contains(kept, "nightly") {
 		t.Errorf("the site's snapshot is gone: %s", kept)
 	}
-	// As docs/ceph.md says.
+	// As docs/install/storage.md says.
 	run(t, "rbd", append([]string{"snap", "purge"}, image...)...)
 	run(t, "rbd", "trash", "rm", s.ceph.path(id))
 }

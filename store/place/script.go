@@ -63,7 +63,7 @@ func Find(name string, options ...Option) (Policy, error) {
 }
 
 // A Script is a policy that a site wrote itself: a file in Starlark, which is read again when it changes. It defines
-// at least one of the functions that docs/policies.md describes. Its methods can be called concurrently.
+// at least one of the functions that docs/research/scheduling-policies.md describes. Its methods can be called concurrently.
 type Script struct {
 	file          string
 	steps         uint64

@@ -36,7 +36,7 @@ func (s *site) terminate(all []cloud.Instance) {
 
 // limitToSmallTypes sets the account policy that the manual shows.
 func (s *site) limitToSmallTypes() {
-	page, err := os.ReadFile("../../../docs/accounts.md")
+	page, err := os.ReadFile("../../../docs/operate/accounts.md")
 	s.Must(err)
 	s.admin("PUT", "/accounts/first/policy", string(regexp.MustCompile(`(?s)<<'EOF'(.*?)EOF`).FindSubmatch(page)[1]))
 }

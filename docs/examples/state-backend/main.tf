@@ -1,5 +1,5 @@
 # A configuration that keeps its state in S3, encrypted and locked.
-# docs/terraform.md explains how to apply it.
+# docs/use/terraform.md explains how to apply it.
 
 terraform {
   backend "s3" {

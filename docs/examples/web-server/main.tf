@@ -1,5 +1,5 @@
 # A web server on a stock Debian image, in the default VPC.
-# docs/terraform.md explains how to apply it.
+# docs/use/terraform.md explains how to apply it.
 
 provider "aws" {
   # The region comes from AWS_REGION. This setting also allows names that AWS lacks, such as eucad-1.

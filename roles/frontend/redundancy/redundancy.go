@@ -34,7 +34,7 @@ type Cloud struct {
 	LocalVolumes int // on nodes' own disks, instance stores aside
 }
 
-const manual = "see docs/high-availability.md"
+const manual = "see docs/install/high-availability.md"
 
 // Findings returns the single points of failure, or one finding that says that none was found.
 func (c Cloud) Findings() []admin.Finding {
@@ -71,7 +71,7 @@ func (c Cloud) frontEnds() (found []admin.Finding) {
 		return append(found, single("the only front end keeps the cloud in SQLite on its own disk",
 			"migrate to PostgreSQL and add front ends; "+manual))
 	case !slices.ContainsFunc(c.FrontEnds, admin.FrontEnd.CanTakeOver):
-		return append(found, single("no standby front end can take over", "add one; see docs/front-end-joining.md"))
+		return append(found, single("no standby front end can take over", "add one; see docs/install/high-availability.md"))
 	}
 	if u, err := url.Parse(c.Endpoint); err == nil {
 		for _, f := range c.FrontEnds {
