@@ -10,7 +10,7 @@ import (
 
 	"eucad/roles"
 	"eucad/roles/command"
-	"eucad/roles/host"
+	"eucad/roles/command/hostcmd"
 	"eucad/store/inert"
 )
 
@@ -18,9 +18,7 @@ func main() {
 	syscall.Umask(0o077) // hosts have users: what they may read is given to them one by one
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	program := command.Program{Run: roles.Run, Purge: host.Purge, Doctor: host.Doctor, Firewall: host.CheckFirewall,
-		ShutDown: host.ShutDownGuests, Check: host.Check, CheckContent: host.CheckContent, AcceptStorage: host.AcceptStorage,
-		Backup: host.Backup, Restore: host.Restore, MigrateDatabase: host.MigrateDatabase}
+	program := hostcmd.Add(command.Program{Run: roles.Run})
 	if err := command.Run(ctx, os.Args, os.Stdout, program); err != nil {
 		fmt.Fprintln(os.Stderr, "eucad:", inert.Text(err.Error(), "\n\t")) // errors may quote tenants' text
 		os.Exit(1)

@@ -18,27 +18,26 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"eucad/roles/config"
-	"eucad/roles/frontend/database"
-	"eucad/roles/host"
-	"eucad/roles/sim"
+	"eucad/store/file"
+	"eucad/store/platform"
 )
 
 // Run plays the roles of c until ctx ends or one of them fails.
 func Run(ctx context.Context, c config.Config) error {
+	if err := checkPlatform(c); err != nil {
+		return err
+	}
 	defer tuneGC()()
 	// Secrets are in memory, and a core that somebody sends us would tell them.
-	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
+	if err := platform.DisableCoreDumps(); err != nil {
 		return fmt.Errorf("disable core dumps: %w", err)
 	}
 	if err := c.CheckChoices(); err != nil {
 		return err
 	}
-	lock, err := host.Lock(ctx, c.Dir)
+	lock, err := file.LockStateDir(ctx, c.Dir)
 	if err != nil {
 		return err
 	}
@@ -55,30 +54,4 @@ func Run(ctx context.Context, c config.Config) error {
 		)
 	}
 	return err
-}
-
-// play runs the roles of c once. Where a front end's store is may change between two calls.
-func play(ctx context.Context, c config.Config) error {
-	role := strings.Join(c.Roles, ",")
-	if role != "all" && role != "frontend" {
-		if c.PeerListen == "" {
-			c.PeerListen = "0.0.0.0:8774"
-		}
-		return host.RunRemote(ctx, c)
-	}
-	if err := host.JoinFrontEnd(ctx, c); err != nil {
-		return err
-	}
-	if err := database.Prepare(ctx, &c); err != nil {
-		return err
-	}
-	switch {
-	case role == "frontend":
-		return host.RunFrontEnd(ctx, c)
-	case c.Hypervisor == "sim" && host.IsWholeSimulator(c):
-		return sim.Run(ctx, c)
-	case c.Database != "":
-		return host.RunHalves(ctx, c)
-	}
-	return host.Run(ctx, c)
 }

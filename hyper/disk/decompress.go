@@ -7,12 +7,13 @@ import (
 	"context"
 	"errors"
 	"io"
-	"syscall"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 	"github.com/mikelolasagasti/xz"
 	"github.com/pierrec/lz4/v4"
+
+	"eucad/store/platform"
 )
 
 // A decompressor needs as much memory as the window of its stream.
@@ -156,12 +157,12 @@ func openZstd(ctx context.Context, r io.Reader, first zstd.Header) (io.ReadClose
 	if first.SingleSegment {
 		window = first.FrameContentSize
 	}
-	var host syscall.Sysinfo_t
-	if err := syscall.Sysinfo(&host); err != nil {
+	memory, err := platform.Memory()
+	if err != nil {
 		return nil, err
 	}
 	limit, release := uint64(usualZstWindow), func() {}
-	if window > limit && window <= min(maxZstWindow, host.Totalram*uint64(host.Unit)/3) {
+	if window > limit && window <= min(maxZstWindow, memory/3) {
 		select {
 		case longWindow <- struct{}{}:
 			limit, release = window, func() { <-longWindow }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -146,4 +147,29 @@ type beginning struct {
 func (k *beginning) Write(b []byte) (int, error) {
 	k.Buffer.Write(b[:min(len(b), k.max-k.Len())])
 	return len(b), nil
+}
+
+// openMade opens the qcow2 that a confined process has made, and returns the size
+// that a guest sees of it. It is no better than what a stranger brings: neither it,
+// nor a link in its place, leads to another file.
+func openMade(path string) (*os.File, int64, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, 0, err
+	}
+	fi, err := f.Stat()
+	if err == nil && !fi.Mode().IsRegular() {
+		err = fmt.Errorf("%s is not a regular file", path)
+	}
+	var made image
+	if err == nil {
+		made, err = inspect(f, fi.Size())
+	}
+	if err == nil && made.format != "qcow2" {
+		err = fmt.Errorf("%s is not a qcow2 file", path)
+	}
+	if err != nil {
+		return nil, 0, errors.Join(err, f.Close())
+	}
+	return f, made.size, nil
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"eucad/store/platform"
 )
 
 const (
@@ -134,7 +136,7 @@ func (l *listener) shed() {
 	// What fails here fails in Accept, too, which tells of it.
 	_ = raw.Control(func(queue uintptr) {
 		for range mostShed {
-			fd, from, err := unix.Accept4(int(queue), unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC)
+			fd, from, err := platform.Accept(int(queue))
 			if err != nil {
 				return
 			}

@@ -4,7 +4,7 @@ package sockbuf
 import (
 	"net"
 
-	"golang.org/x/sys/unix"
+	"eucad/store/platform"
 )
 
 // Grow lets c queue n bytes for its peer, if it is a Unix socket. A failure only makes large writes slower.
@@ -17,6 +17,6 @@ func Grow(c net.Conn, n int) {
 	}
 	_ = u.SetWriteBuffer(n)
 	if raw, err := u.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, n) })
+		_ = raw.Control(func(fd uintptr) { platform.HintSendBuffer(int(fd), n) })
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"eucad/store/platform"
 )
 
 const (
@@ -39,11 +41,7 @@ type socket struct {
 // socketOf returns nil if c has no socket.
 func socketOf(c net.Conn) *socket {
 	s := &socket{first: 'H'}
-	s.poll = func(fd uintptr) {
-		fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		unix.Poll(fds, 0) // a signal interrupts it only if there is no event
-		s.events.Or(int32(fds[0].Revents))
-	}
+	s.poll = func(fd uintptr) { s.events.Or(int32(platform.PeerHangup(int(fd)))) }
 	for {
 		switch layer := c.(type) {
 		case *tls.Conn:
@@ -75,8 +73,8 @@ const (
 // state also sees a close behind data that has not been read.
 func (s *socket) state() state {
 	err := s.raw.Control(s.poll)
-	switch events := s.events.Load(); {
-	case err != nil || events&(unix.POLLHUP|unix.POLLERR) != 0:
+	switch events := platform.Hangup(s.events.Load()); {
+	case err != nil || events&platform.Closed != 0:
 		return closed
 	case events != 0:
 		return halfClosed
@@ -86,11 +84,7 @@ func (s *socket) state() state {
 
 // silence returns the time since the kernel last received data, which includes the time in the listen queue.
 func (s *socket) silence() (d time.Duration) {
-	s.raw.Control(func(fd uintptr) {
-		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-			d = time.Duration(info.Last_data_recv) * time.Millisecond
-		}
-	})
+	s.raw.Control(func(fd uintptr) { d, _ = platform.SinceLastData(int(fd)) })
 	return d
 }
 
@@ -103,7 +97,7 @@ func (s *socket) probe() bool {
 	for end := uptime() + probeTime; ; time.Sleep(pollEvery) {
 		late, acknowledged := uptime() > end, false
 		s.raw.Control(func(fd uintptr) {
-			n, err := unix.IoctlGetInt(int(fd), unix.SIOCOUTQ)
+			n, err := platform.Unacknowledged(int(fd))
 			acknowledged = err == nil && n == 0
 		})
 		if gone := s.state() == closed; gone || acknowledged || late {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"eucad/store/platform"
 )
 
 const (
@@ -19,7 +21,7 @@ const (
 // uptime is the clock of this package. Nobody can set it, and unlike Go's it runs while the host is suspended.
 func uptime() time.Duration {
 	var t unix.Timespec
-	unix.ClockGettime(unix.CLOCK_BOOTTIME, &t)
+	unix.ClockGettime(platform.BootClock, &t)
 	return time.Duration(t.Nano())
 }
 

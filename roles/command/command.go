@@ -40,6 +40,9 @@ type Program struct {
 
 	// AcceptStorage makes a stopped front end use its objects, images or bucket as they are.
 	AcceptStorage func(ctx context.Context, c config.Config, which string) error
+
+	// SimulatorOnly refuses hostCommands, whose functions above may then be nil.
+	SimulatorOnly bool
 }
 
 // Run runs the command line args, of which the first is the program's name,
@@ -86,6 +89,9 @@ func newApp(out io.Writer, p Program) *cli.App {
 			usageCommand(), volumeCommand()},
 	}
 	complete(app.Commands)
+	if p.SimulatorOnly {
+		refuseHostCommands(app.Commands)
+	}
 	return app
 }
 

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/crypto/acme/autocert"
@@ -360,6 +361,9 @@ func serve(ctx context.Context, s *http.Server, l net.Listener) error {
 // ListenUnix listens on the socket name, which only our user may open. A
 // socket nobody answers on any more is replaced.
 func ListenUnix(name string) (net.Listener, error) {
+	if limit := len(syscall.RawSockaddrUnix{}.Path) - 1; len(name) > limit {
+		return nil, fmt.Errorf("the socket path %s is longer than %d bytes; choose a shorter --dir", name, limit)
+	}
 	if c, err := net.Dial("unix", name); err == nil {
 		c.Close()
 		return nil, fmt.Errorf("another eucad is running in %s", filepath.Dir(name))

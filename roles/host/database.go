@@ -11,6 +11,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/frontend/database"
 	"eucad/store/clock"
+	"eucad/store/file"
 	"eucad/store/postgres"
 )
 
@@ -28,7 +29,7 @@ func MigrateDatabase(ctx context.Context, c config.Config, step func(string)) (r
 	}
 	conn, err := net.Dial("unix", filepath.Join(c.Dir, "eucad.sock"))
 	if err != nil {
-		lock, err := Lock(ctx, c.Dir)
+		lock, err := file.LockStateDir(ctx, c.Dir)
 		if err != nil {
 			return report, err
 		}

@@ -12,12 +12,13 @@ import (
 	"eucad/net/linux"
 	"eucad/net/mesh"
 	"eucad/roles/config"
+	"eucad/store/file"
 )
 
 // Purge takes everything of eucad's off this host, guests and their disks
 // first. No eucad may run in c.Dir meanwhile.
 func Purge(ctx context.Context, c config.Config) error {
-	lock, err := Lock(ctx, c.Dir)
+	lock, err := file.LockStateDir(ctx, c.Dir)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/frontend/database"
 	"eucad/store/backup"
+	"eucad/store/file"
 	backend "eucad/store/object/remote"
 )
 
@@ -25,7 +26,7 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 	if o.Bucket != "" || o.Volume != "" {
 		return restoreItem(ctx, c, from, o)
 	}
-	lock, err := Lock(ctx, c.Dir)
+	lock, err := file.LockStateDir(ctx, c.Dir)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/frontend"
 	"eucad/roles/node"
+	"eucad/store/file"
 )
 
 // nodeSocket, in Config.Dir, takes the request to shut guests down. It is apart from the
@@ -60,7 +61,7 @@ func ShutDownGuests(ctx context.Context, c config.Config) (clean, forced []strin
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
 			done, err = shutDownWithoutDaemon(ctx, c) // waits for the lock, which paces this loop
 		}
-		if !errors.Is(err, errLocked) || time.Since(start) > startWait {
+		if !errors.Is(err, file.ErrLocked) || time.Since(start) > startWait {
 			return done.Clean, done.Forced, err
 		}
 	}
@@ -97,7 +98,7 @@ func shutDownWithoutDaemon(ctx context.Context, c config.Config) (done node.Shut
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(machines) == 0 {
 		return done, nil
 	}
-	lock, err := Lock(ctx, c.Dir)
+	lock, err := file.LockStateDir(ctx, c.Dir)
 	if err != nil {
 		return done, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/store/file"
 )
 
 // An eucad that is starting holds its directory before it listens.
@@ -24,7 +25,7 @@ func TestShutdownWaitsForStartingDaemon(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(dir, "node/machines/i-1"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	lock, err := Lock(t.Context(), dir)
+	lock, err := file.LockStateDir(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +34,7 @@ func TestShutdownWaitsForStartingDaemon(t *testing.T) {
 		io.WriteString(w, `{"Clean": ["i-1"]}`)
 	})}
 	defer daemon.Close()
-	defer time.AfterFunc(lockWait*3/2, func() {
+	defer time.AfterFunc(file.LockWait*3/2, func() {
 		if l, err := frontend.ListenUnix(filepath.Join(dir, nodeSocket)); err == nil {
 			daemon.Serve(l)
 		}

@@ -6,11 +6,12 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/frontend/database"
+	"eucad/store/file"
 )
 
 // AcceptStorage makes this host's stopped front end use its objects, images or bucket as they are now.
 func AcceptStorage(ctx context.Context, c config.Config, which string) error {
-	lock, err := Lock(ctx, c.Dir)
+	lock, err := file.LockStateDir(ctx, c.Dir)
 	if err != nil {
 		return fmt.Errorf("eucad must be stopped for this command: %w", err)
 	}

@@ -59,7 +59,7 @@ func openVolumes(ctx context.Context, c config.Config, name string, s volume.Clo
 	b, err := block.Open(o)
 	const what = "the volumes of this zone"
 	for begun := time.Now(); errors.Is(err, block.ErrTaken) && time.Since(begun) < volumesWait; b, err = block.Open(o) {
-		if time.Since(begun) > lockWait { // and it is no eucad that is about to end here
+		if time.Since(begun) > file.LockWait { // and it is no eucad that is about to end here
 			t.Set(what, err, "stop the other server; if its host is lost, wait")
 		}
 		if !clock.Sleep(ctx, clock.System, volumesAgain) {

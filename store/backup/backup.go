@@ -300,7 +300,7 @@ func room(ctx context.Context, dir string, db *postgres.Database, work string) e
 			needs += 4 * info.Size()
 		}
 	}
-	if free := int64(disk.Bavail) * disk.Bsize; free < needs {
+	if free := int64(disk.Bavail) * int64(disk.Bsize); free < needs {
 		return fmt.Errorf("%w: it needs %d MiB free in the file system of %s, which has %d; free some, or run eucad "+
 			"backup with --to and --work-dir on another disk", errNoSpace, needs>>20, work, free>>20)
 	}

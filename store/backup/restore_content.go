@@ -21,6 +21,7 @@ import (
 
 	"eucad/store/file"
 	"eucad/store/object"
+	"eucad/store/platform"
 )
 
 // stagingDir holds files while they are restored. Each content folder has its own, because
@@ -274,7 +275,7 @@ func (u *unpacker) syncFileSystems() error {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(unix.Syncfs(int(f.Fd())), f.Close()); err != nil {
+		if err := errors.Join(platform.SyncFileSystem(f), f.Close()); err != nil {
 			return fmt.Errorf("sync %s: %w", f.Name(), err)
 		}
 	}

@@ -10,11 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"eucad/store/file"
 	"eucad/store/object"
 	"eucad/store/object/remote"
+	"eucad/store/platform"
 )
 
 // A target is a directory or an S3 prefix that holds backups. Names are relative to it,
@@ -137,7 +136,7 @@ func (w *diskWriter) Write(b []byte) (int, error) {
 	if w.written += int64(n); err != nil || w.written-w.started < writebackSize {
 		return n, err
 	}
-	_ = unix.SyncFileRange(int(w.f.Fd()), w.started, writebackSize, unix.SYNC_FILE_RANGE_WRITE) // only a hint
+	platform.HintWriteback(w.f, w.started, writebackSize)
 	w.started += writebackSize
 	return n, file.CheckRoom(w.f.Name(), 0)
 }

@@ -161,7 +161,7 @@ var (
 // Open opens the volumes of a directory, which it makes if there is none, and goes on
 // with the snapshots that were being made or fetched.
 func Open(o Options) (*Server, error) {
-	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	boot, err := bootID()
 	if err != nil {
 		return nil, err
 	}

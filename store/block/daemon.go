@@ -60,7 +60,7 @@ func startDaemon(p *ceph, name string, writable bool) (*daemon, error) {
 	// it has to be killed.
 	d.cmd.Cancel, d.cmd.WaitDelay = func() error { return nil }, imageSlow
 	// It ends in order when we are killed, and gives the image back.
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	d.cmd.SysProcAttr = exitWithParent()
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // whose end would be taken for ours

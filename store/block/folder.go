@@ -23,6 +23,7 @@ import (
 
 	"eucad/store/crash"
 	"eucad/store/file"
+	"eucad/store/platform"
 )
 
 // folders is a pool in a directory, where each volume has one of its own.
@@ -372,7 +373,7 @@ func (c *claim) held() error {
 // the lock to another host, it takes no writes from here.
 func openFile(path string, flags int) (*os.File, error) {
 	if onNFS(filepath.Dir(path)) {
-		flags |= unix.O_DIRECT | unix.O_DSYNC
+		flags |= uncached
 	}
 	f, err := os.OpenFile(path, flags, 0o600)
 	if err != nil {
@@ -386,14 +387,6 @@ func openFile(path string, flags int) (*os.File, error) {
 		return nil, fmt.Errorf("%s: %w", path, errors.Join(err, f.Close()))
 	}
 	return f, nil
-}
-
-// onNFS reports whether a directory is on NFS. Linux's client learns of a full export only when it
-// writes its cache back, and then discards the data. So files there bypass the cache, which on NFS
-// needs no alignment: each write reports its own result, and can be repeated.
-func onNFS(dir string) bool {
-	var fs unix.Statfs_t
-	return unix.Statfs(dir, &fs) == nil && fs.Type == unix.NFS_SUPER_MAGIC
 }
 
 // lock locks a file for as long as it is open.
@@ -433,7 +426,7 @@ func (f localFile) write(_ context.Context, b []byte, off int64) error {
 }
 
 func (f localFile) sync() error {
-	err := unix.Fdatasync(int(f.Fd()))
+	err := platform.SyncData(int(f.Fd()))
 	if err == nil && f.s.opt.syncFault != nil {
 		err = f.s.opt.syncFault(f.File)
 	}
@@ -444,15 +437,13 @@ func (f localFile) sync() error {
 }
 
 func (f localFile) zero(off, n int64, trim, hole bool) error {
-	mode := uint32(unix.FALLOC_FL_PUNCH_HOLE)
 	if !hole {
-		mode = unix.FALLOC_FL_ZERO_RANGE
 		if err := f.room(off, n); err != nil {
 			return err
 		}
 	}
 	f.note(off, n)
-	err := unix.Fallocate(int(f.Fd()), mode|unix.FALLOC_FL_KEEP_SIZE, off, n)
+	err := zeroRange(f.File, off, n, hole)
 	switch {
 	case !errors.Is(err, unix.EOPNOTSUPP):
 		return err

@@ -14,7 +14,7 @@ import (
 // from memory: errSlow else.
 func pread(ctx context.Context, f *os.File, b []byte, off int64) error {
 	if ctx.Err() != nil {
-		n, err := unix.Preadv2(int(f.Fd()), [][]byte{b}, off, unix.RWF_NOWAIT)
+		n, err := readCached(f, b, off)
 		if err != nil || n < len(b) {
 			return errSlow
 		}

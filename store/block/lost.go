@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 )
 
 // A pool on a local disk acknowledges writes from the page cache. They are lost if the host goes
@@ -89,7 +88,7 @@ const flushTrouble = "the last flush of volume "
 
 // dropCache discards cached pages after a failed sync: they may hold data that the disk has not.
 func dropCache(f *os.File) {
-	if err := unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED); err != nil {
+	if err := evictCached(f); err != nil {
 		slog.Warn("cannot drop cached pages", "file", f.Name(), "err", err)
 	}
 }

@@ -46,6 +46,6 @@ func DirSpace(dir string) (used, total int64, err error) {
 	if err := syscall.Statfs(dir, &fs); err != nil {
 		return 0, 0, fmt.Errorf("statfs %s: %w", dir, err)
 	}
-	used = int64(fs.Blocks-fs.Bfree) * fs.Bsize
+	used = int64(fs.Blocks-fs.Bfree) * int64(fs.Bsize)
 	return used, used + file.Room(fs), nil
 }

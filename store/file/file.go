@@ -9,9 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"eucad/store/crash"
+	"eucad/store/platform"
 )
 
 // Write replaces the file path by b, for its owner only. Whatever dies
@@ -54,8 +53,8 @@ func Make(path string, b []byte) ([]byte, error) {
 // is made so are secrets, of which no second name may be left.
 func moveNew(tmp, path string) error {
 	crash.Before("name", path)
-	err := unix.Renameat2(unix.AT_FDCWD, tmp, unix.AT_FDCWD, path, unix.RENAME_NOREPLACE)
-	if err == unix.EINVAL { // ZFS before 2.2 cannot (rename(2))
+	err := platform.RenameNew(tmp, path)
+	if err == syscall.EINVAL { // ZFS before 2.2 cannot (rename(2))
 		if err = os.Link(tmp, path); err == nil {
 			err = os.Remove(tmp)
 		}

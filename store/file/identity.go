@@ -3,11 +3,10 @@ package file
 import (
 	"bytes"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
+	"eucad/store/platform"
 )
 
 // Identity returns a string that stays the same while a file is modified in place and
@@ -21,13 +20,10 @@ func Identity(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var st unix.Statx_t
-	if err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &st); err != nil {
-		return "", &fs.PathError{Op: "statx", Path: path, Err: err}
+	inode, created, err := platform.Birth(path)
+	if err != nil {
+		return "", err
 	}
-	if st.Mask&unix.STATX_BTIME == 0 {
-		st.Btime = unix.StatxTimestamp{}
-	}
-	machine, _ := os.ReadFile("/etc/machine-id") // containers often have none
-	return fmt.Sprintf("%s %d %d.%09d %s", bytes.TrimSpace(machine), st.Ino, st.Btime.Sec, st.Btime.Nsec, path), nil
+	machine, _ := os.ReadFile("/etc/machine-id") // macOS and many containers have none
+	return fmt.Sprintf("%s %d %d.%09d %s", bytes.TrimSpace(machine), inode, created.Sec, created.Nsec, path), nil
 }

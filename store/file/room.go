@@ -17,7 +17,7 @@ var ErrNoRoom = fmt.Errorf("the remaining disk space is reserved: %w", syscall.E
 
 // Room returns how many bytes images, guests and objects may still write to a file system.
 func Room(fs syscall.Statfs_t) int64 {
-	return max(0, int64(fs.Bavail)*fs.Bsize-min(int64(fs.Blocks)*fs.Bsize/spareShare, spareMost))
+	return max(0, int64(fs.Bavail)*int64(fs.Bsize)-min(int64(fs.Blocks)*int64(fs.Bsize)/spareShare, spareMost))
 }
 
 // CheckRoom returns ErrNoRoom when so many bytes more don't fit beside dir.

@@ -10,10 +10,9 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"eucad/store/crash"
 	"eucad/store/file"
+	"eucad/store/platform"
 )
 
 // files are Blobs in a directory.
@@ -117,8 +116,7 @@ func (f files) put(out *os.File, b []byte, at int64) error {
 		return nil
 	}
 	from := end/flushSize*flushSize - flushSize
-	// It is but a hint, which not every file system takes.
-	_ = unix.SyncFileRange(int(out.Fd()), from, flushSize, unix.SYNC_FILE_RANGE_WRITE)
+	platform.HintWriteback(out, from, flushSize)
 	return file.CheckRoom(f.dir, 0)
 }
 
@@ -128,8 +126,8 @@ func (f files) Read(_ context.Context, id, start, n int64) (io.ReadCloser, error
 	if err != nil {
 		return nil, err
 	}
-	if n >= readAheadMin { // a hint, which doubles the kernel's read-ahead
-		_ = unix.Fadvise(int(in.Fd()), start, n, unix.FADV_SEQUENTIAL)
+	if n >= readAheadMin {
+		platform.HintSequential(in, start, n)
 	}
 	return struct {
 		io.Reader

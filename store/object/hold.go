@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"eucad/store/clock"
+	"eucad/store/platform"
 )
 
 // A backup runs in its own process and holds deletions with a shared lock on holdFile.
@@ -41,7 +42,7 @@ func Hold(dir string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK}); err != nil {
+	if err := unix.FcntlFlock(f.Fd(), platform.SetLock, &unix.Flock_t{Type: unix.F_RDLCK}); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock %s: %w", f.Name(), err), f.Close())
 	}
 	return f, nil
@@ -68,7 +69,7 @@ func (s *Store) held() (bool, error) {
 	}
 	defer f.Close()
 	lock := unix.Flock_t{Type: unix.F_WRLCK}
-	if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &lock); err != nil {
+	if err := unix.FcntlFlock(f.Fd(), platform.GetLock, &lock); err != nil {
 		return false, fmt.Errorf("test the lock of %s: %w", f.Name(), err)
 	}
 	return lock.Type != unix.F_UNLCK, nil

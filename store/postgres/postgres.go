@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"golang.org/x/sys/unix"
 
+	"eucad/store/platform"
 	"eucad/store/textfile"
 )
 
@@ -116,7 +116,7 @@ var dialer = &net.Dialer{
 			return nil
 		}
 		control := raw.Control(func(fd uintptr) {
-			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(deadPeerTimeout.Milliseconds()))
+			err = platform.SetAckTimeout(int(fd), deadPeerTimeout)
 		})
 		return errors.Join(control, err)
 	},

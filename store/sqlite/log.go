@@ -7,6 +7,8 @@ import (
 
 	"modernc.org/libc"
 	sqlite3 "modernc.org/sqlite/lib"
+
+	"eucad/store/platform"
 )
 
 // Left to itself, SQLite makes two system calls for each page that a commit
@@ -197,7 +199,7 @@ func syncLog(tls *libc.TLS, file uintptr, flags int32) int32 {
 		return function[func(tls *libc.TLS, file uintptr, flags int32) int32](l.base.FxSync)(tls, file, flags)
 	}
 	for {
-		switch err := syscall.Fdatasync(fileNumber(file)); err {
+		switch err := platform.SyncData(fileNumber(file)); err {
 		case nil:
 			return sqlite3.SQLITE_OK
 		case syscall.EINTR:

@@ -46,6 +46,9 @@ func Open(name string, wait time.Duration) (*Conn, error) {
 	if err == nil {
 		err = c.check(sqlite3.Xsqlite3_busy_timeout(c.tls, c.db, int32(wait.Milliseconds())))
 	}
+	if err == nil {
+		err = c.Script(`PRAGMA fullfsync = 1`) // affects only macOS, whose fsync leaves data in the drive's cache
+	}
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}

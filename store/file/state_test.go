@@ -1,4 +1,4 @@
-package host
+package file
 
 import (
 	"os"
@@ -13,21 +13,21 @@ func TestLockDir(t *testing.T) { synctest.Test(t, testLockDir) }
 
 func testLockDir(t *testing.T) {
 	dir := t.TempDir() + "/state"
-	lock, err := Lock(t.Context(), dir)
+	lock, err := LockStateDir(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Lock(t.Context(), dir); err == nil || !strings.Contains(err.Error(), "another eucad is running in "+dir) {
+	if _, err := LockStateDir(t.Context(), dir); err == nil || !strings.Contains(err.Error(), "another eucad is running in "+dir) {
 		t.Errorf("a second lock: %v", err)
 	}
 	lock.Close()
-	again, err := Lock(t.Context(), dir)
+	again, err := LockStateDir(t.Context(), dir)
 	if err != nil {
 		t.Fatalf("after the first: %v", err)
 	}
 	// Who was killed holds its lock for some milliseconds more.
 	time.AfterFunc(50*time.Millisecond, func() { again.Close() })
-	third, err := Lock(t.Context(), dir)
+	third, err := LockStateDir(t.Context(), dir)
 	if err != nil {
 		t.Fatalf("while the second ends: %v", err)
 	}
@@ -35,7 +35,7 @@ func testLockDir(t *testing.T) {
 	if os.Geteuid() == 0 {
 		t.Skip("the superuser may write anywhere")
 	}
-	if _, err := Lock(t.Context(), "/eucad"); err == nil || !strings.Contains(err.Error(), "--dir") {
+	if _, err := LockStateDir(t.Context(), "/eucad"); err == nil || !strings.Contains(err.Error(), "--dir") {
 		t.Errorf("where we may not write: %v", err)
 	}
 }

@@ -57,31 +57,6 @@ func chownAll(dir string, id int) error {
 	return errors.Join(errs...)
 }
 
-// openMade opens the qcow2 that a confined process has made, and returns the size
-// that a guest sees of it. It is no better than what a stranger brings: neither it,
-// nor a link in its place, leads to another file.
-func openMade(path string) (*os.File, int64, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return nil, 0, err
-	}
-	fi, err := f.Stat()
-	if err == nil && !fi.Mode().IsRegular() {
-		err = fmt.Errorf("%s is not a regular file", path)
-	}
-	var made image
-	if err == nil {
-		made, err = inspect(f, fi.Size())
-	}
-	if err == nil && made.format != "qcow2" {
-		err = fmt.Errorf("%s is not a qcow2 file", path)
-	}
-	if err != nil {
-		return nil, 0, errors.Join(err, f.Close())
-	}
-	return f, made.size, nil
-}
-
 // confine bounds what the calling thread may do, and what it starts.
 func confine(dir string) error {
 	// A working directory of the thread's own, which others need not be able to search.

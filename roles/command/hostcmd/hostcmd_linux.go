@@ -1,0 +1,17 @@
+// Package hostcmd connects the commands that work on a real host to roles/host, which compiles only for Linux.
+package hostcmd
+
+import (
+	"eucad/roles/command"
+	"eucad/roles/host"
+)
+
+// Add returns p with those commands.
+func Add(p command.Program) command.Program {
+	p.Doctor, p.Firewall = host.Doctor, host.CheckFirewall
+	p.Check, p.CheckContent = host.Check, host.CheckContent
+	p.Backup, p.Restore = host.Backup, host.Restore
+	p.MigrateDatabase, p.AcceptStorage = host.MigrateDatabase, host.AcceptStorage
+	p.ShutDown, p.Purge = host.ShutDownGuests, host.Purge
+	return p
+}
