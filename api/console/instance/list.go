@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"unique"
 
 	"eucad/api/console/lookup"
@@ -79,7 +78,7 @@ func narrow(all []*summary.Instance, v page.View) (matches []*summary.Instance, 
 	matches = all[:0]
 	for _, i := range all {
 		state, kind, zone := states.admits(i.State), types.admits(i.Type), zones.admits(i.Zone)
-		if state && kind && zone && strings.Contains(i.Text, v.Search) {
+		if state && kind && zone && v.Search.Matches(i.Text) {
 			matches = append(matches, i)
 		}
 	}

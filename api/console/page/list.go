@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"eucad/api/console/ui"
+	"eucad/store/fold"
 )
 
 // PageSize is the number of rows on one page of a list.
@@ -16,8 +17,8 @@ const PageSize = 50
 
 // A View is the part of a list that a URL asks for.
 type View struct {
-	Search     string // in lower case
-	Column     int    // to sort by, or -1 for the list's own order
+	Search     fold.Query
+	Column     int // to sort by, or -1 for the list's own order
 	Descending bool
 
 	path    string
@@ -29,7 +30,7 @@ type View struct {
 func (r *Request) View(columns []string) View {
 	q := r.URL.Query()
 	name, descending := strings.CutPrefix(q.Get("sort"), "-")
-	return View{Search: strings.ToLower(strings.TrimSpace(q.Get("q"))), Descending: descending,
+	return View{Search: fold.NewQuery(q.Get("q")), Descending: descending,
 		Column: slices.IndexFunc(columns, func(c string) bool { return c != "" && parameter(c) == name }),
 		path:   r.URL.EscapedPath(), query: q, columns: columns}
 }
@@ -50,7 +51,7 @@ func (v View) Range(matches int) (from, to int) {
 // Controls returns the controls of a table with so many matches. filters has the choices by column.
 func (v View) Controls(matches int, filters map[string][]string) *ui.Controls {
 	from, to := v.Range(matches)
-	c := &ui.Controls{Path: v.path, Search: v.query.Get("q"), Narrowed: v.Search != "", First: from + 1, Last: to,
+	c := &ui.Controls{Path: v.path, Search: v.query.Get("q"), Narrowed: len(v.Search) > 0, First: from + 1, Last: to,
 		Total: matches}
 	if from > 0 {
 		c.Previous = v.with("page", strconv.Itoa(from/PageSize))
@@ -117,9 +118,9 @@ func (r *Request) List(t ui.Table, filtered ...string) ui.Table {
 			rows = slices.DeleteFunc(rows, func(row ui.Row) bool { return row.Cells[i].Text != chosen })
 		}
 	}
-	if v.Search != "" {
+	if len(v.Search) > 0 {
 		rows = slices.DeleteFunc(rows, func(row ui.Row) bool {
-			return !slices.ContainsFunc(row.Cells, func(c ui.Value) bool { return c.Contains(v.Search) })
+			return !v.Search.Matches(fold.Text(ui.SearchText(row.Cells)))
 		})
 	}
 	if v.Column >= 0 {

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"eucad/store/fold"
 )
 
 // A Value is inline content: a table cell, or the right side of a Detail. The zero Value shows as a dash.
@@ -16,7 +18,8 @@ type Value struct {
 	Tone Tone   // makes it a badge, or colours a meter
 	Note string // smaller, below the text
 
-	Order float64 // sorts before Text does
+	Order    float64 // sorts before Text does
+	Keywords string  // not shown, but found by a search
 
 	Meter   bool // a bar that is filled to the fraction Order
 	Items   []Value
@@ -135,14 +138,13 @@ func Named(id, name string) Value {
 	return v
 }
 
-// Contains reports whether v has the text lower, which is in lower case, in any case.
-func (v *Value) Contains(lower string) bool {
-	for i := range v.Items {
-		if v.Items[i].Contains(lower) {
-			return true
-		}
+// SearchText returns the text by which a search finds values.
+func SearchText(values []Value) string {
+	var lines []string
+	for _, v := range values {
+		lines = append(lines, v.Text, v.Note, v.Keywords, SearchText(v.Items))
 	}
-	return strings.Contains(strings.ToLower(v.Text), lower) || strings.Contains(strings.ToLower(v.Note), lower)
+	return strings.Join(lines, "\n")
 }
 
 // Compare orders two values of a column.
@@ -151,7 +153,7 @@ func (v *Value) Compare(w *Value) int {
 		return v.Items[0].Compare(&w.Items[0])
 	}
 	return cmp.Or(cmp.Compare(v.Order, w.Order), cmp.Compare(len(v.Items), len(w.Items)),
-		strings.Compare(strings.ToLower(v.Text), strings.ToLower(w.Text)))
+		strings.Compare(fold.Text(v.Text), fold.Text(w.Text)))
 }
 
 // An Action is a button. Make it with page.Request.Action, which knows the user's permissions.

@@ -12,6 +12,7 @@ import (
 
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/store/fold"
 )
 
 // An Answer is what DescribeInstances gives to a query.Receiver.
@@ -25,8 +26,8 @@ type Instance struct {
 	// These are interned, so that a scan of all instances need not load their text.
 	State, Type, Zone unique.Handle[string]
 
-	Text     string // the ID, type, addresses and tags (as key=value) in lower case, one per line
-	SortName string // the name in lower case, or the ID if there is none
+	Text     string // the ID, type, state, zone, addresses and tags (as key=value), folded, one per line
+	SortName string // the folded name, or the ID if there is none
 	ID, Name string
 
 	PrivateIP, PublicIP netip.Addr
@@ -43,7 +44,7 @@ func Of(w *wire.Instance) Instance {
 		Zone: unique.Make(*w.Placement.AvailabilityZone), Launched: *w.LaunchTime, Spot: w.SpotInstanceRequestId != nil}
 	s.PrivateIP, _ = netip.ParseAddr(query.Val(w.PrivateIpAddress)) // the zero Addr stands for none
 	s.PublicIP, _ = netip.ParseAddr(query.Val(w.PublicIpAddress))
-	lines := append(make([]string, 0, 8), s.ID, *w.InstanceType)
+	lines := append(make([]string, 0, 12), s.ID, *w.InstanceType, s.State.Value(), s.Zone.Value())
 	for _, n := range w.NetworkInterfaces {
 		for _, a := range n.PrivateIpAddresses {
 			lines = append(lines, query.Val(a.PrivateIpAddress))
@@ -61,9 +62,9 @@ func Of(w *wire.Instance) Instance {
 			s.Name = query.Val(t.Value)
 		}
 	}
-	s.Text, s.SortName = strings.ToLower(strings.Join(lines, "\n")), s.ID
+	s.Text, s.SortName = fold.Text(strings.Join(lines, "\n")), s.ID
 	if s.Name != "" {
-		s.SortName = strings.ToLower(s.Name)
+		s.SortName = fold.Text(s.Name)
 	}
 	return s
 }
