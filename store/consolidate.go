@@ -122,10 +122,10 @@ func (tx Tx) migrate(ctx context.Context, i *cloud.Instance, to string) (rejecte
 		return fmt.Sprintf("its last consolidation began less than %.0f minutes ago", migrationRestPeriod.Minutes()), nil
 	}
 	stays, err := tx.Relocate(ctx, i, place.Target(to))
-	return strings.TrimPrefix(stays, "no other node can run it: "), err
+	return strings.TrimPrefix(stays, noOtherNode), err
 }
 
-// pinned returns why consolidation cannot live-migrate i now, or "".
+// pinned returns why i cannot be live-migrated now, other than by a drain, or "".
 func (rx Rx) pinned(ctx context.Context, i *cloud.Instance) (why string, err error) {
 	switch {
 	case i.State != cloud.Running || i.Imaging != "" || i.Restarts():

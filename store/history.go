@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"eucad/store/cloud"
@@ -52,7 +53,14 @@ func (tx Tx) historyWith(ctx context.Context, id string, events []cloud.Event) (
 }
 
 func known(all []cloud.Event, e cloud.Event) bool {
-	for _, o := range all {
+	if e.Kind == cloud.EventMigration || e.Kind == cloud.EventMoved { // an instance can take the same route again
+		return false
+	}
+	for _, o := range slices.Backward(all) {
+		if e.Kind == cloud.EventMigrationFailed && (o.Kind == cloud.EventMigration ||
+			o.Kind == cloud.EventConsolidation || o.Kind == cloud.EventMoved) {
+			break // earlier failures belong to another migration
+		}
 		if o.Kind == e.Kind && o.Boot == e.Boot && o.Text == e.Text {
 			return true
 		}

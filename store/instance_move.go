@@ -36,6 +36,9 @@ func (rx Rx) InstancesFencing(ctx context.Context) ([]cloud.Instance, error) {
 // askAgain is after what time nodes are asked again that could not take an instance over.
 const askAgain = 10 * time.Minute
 
+// noOtherNode begins the reason that Relocate gives for a failed placement.
+const noOtherNode = "no other node can run it: "
+
 // Relocate has a running instance, all of whose volumes are on the network, go on on another
 // node that has room for it. When none can take it, it returns why.
 func (tx Tx) Relocate(ctx context.Context, i *cloud.Instance, p place.Policy) (stays string, err error) {
@@ -51,7 +54,7 @@ func (tx Tx) Relocate(ctx context.Context, i *cloud.Instance, p place.Policy) (s
 	}
 	choice, err := tx.placeBut(ctx, i, p, next.Not, nil) // a live migration needs its room at once
 	if f, is := errors.AsType[*cloud.Fault](err); is {
-		why := []string{"no other node can run it: " + f.Detail}
+		why := []string{noOtherNode + f.Detail}
 		for _, o := range next.Not {
 			why = append(why, o.Node+": "+o.Why)
 		}
@@ -118,6 +121,6 @@ func (tx Tx) EndRelocation(ctx context.Context, i *cloud.Instance, why string) e
 		return nil
 	}
 	i.Relocation = &cloud.Relocation{Since: t.Since, Not: append(slices.Clone(t.Not), cloud.Other{Node: t.To, Why: why})}
-	return tx.Note(ctx, i.ID, cloud.Event{Kind: cloud.EventWaiting, At: tx.Now(), Boot: i.Boot,
-		Text: fmt.Sprintf("for another node, because live migration to %s failed: %s", t.To, why)})
+	return tx.Note(ctx, i.ID, cloud.Event{Kind: cloud.EventMigrationFailed, At: tx.Now(), Boot: i.Boot,
+		Text: fmt.Sprintf("to %s: %s", t.To, why)})
 }

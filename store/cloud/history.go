@@ -31,6 +31,9 @@ const (
 
 	EventConsolidation     EventKind = "consolidation"      // a live migration that the policy proposed has begun
 	EventMigrationRejected EventKind = "migration-rejected" // or has failed a check
+
+	EventMigration       EventKind = "migration"        // a live migration that an operator requested has begun
+	EventMigrationFailed EventKind = "migration-failed" // any live migration has failed; the guest stays
 )
 
 // A Choice is where an instance was placed, and why there.
