@@ -95,9 +95,10 @@ type Calls struct {
 }
 
 // searchTrail answers GET /audit with the parameters from, to, account, action, text, failed, changes and last.
+// With page-reads=false it leaves out the web console's own reads.
 func (s *Server) searchTrail(r *http.Request) (found Calls, err error) {
 	q := audit.Query{Action: r.FormValue("action"), Text: r.FormValue("text"), Failed: r.FormValue("failed") == "true",
-		Changes: r.FormValue("changes") == "true"}
+		Changes: r.FormValue("changes") == "true", NoPageReads: r.FormValue("page-reads") == "false"}
 	if q.From, q.To, err = period(r); err != nil {
 		return found, err
 	}

@@ -24,6 +24,22 @@ type Query struct {
 	Text     string // that stands anywhere in it: an id, an address, a key
 	Failed   bool
 	Changes  bool // only calls that have changed the cloud
+
+	NoPageReads bool // leave out the calls with which the web console fills its pages
+}
+
+// disclosures begin the names of the reads that return a tenant's data, which the console makes only on request.
+var disclosures = []string{`GetSecretValue"`, `GetParameter"`, `GetObject"`, `Decrypt"`, "GetConsole"}
+
+// isPageRead reports whether a record is of a call that only fills a page of the console. Open pages repeat those
+// every few seconds, so it does not parse the record.
+func isPageRead(record []byte) bool {
+	if !bytes.Contains(record, []byte(`"sessionCredentialFromConsole":"true"`)) ||
+		!bytes.Contains(record, []byte(`"readOnly":true`)) {
+		return false
+	}
+	_, name, _ := bytes.Cut(record, []byte(`"eventName":"`))
+	return !slices.ContainsFunc(disclosures, func(d string) bool { return bytes.HasPrefix(name, []byte(d)) })
 }
 
 func (q *Query) wants(e *Event) bool {
@@ -62,6 +78,9 @@ func (t *Trail) search(ctx context.Context, j *journal, q *Query, most int) (all
 		before := len(all)
 		err := backward(j.path(n), func(line []byte) bool {
 			if q.Changes && bytes.Contains(line, []byte(`"readOnly":true`)) { // most are, and need not be parsed
+				return true
+			}
+			if q.NoPageReads && isPageRead(line) {
 				return true
 			}
 			var e Event
