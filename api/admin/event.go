@@ -17,6 +17,10 @@ type Change struct {
 	Kind    string    `json:"kind"`
 	ID      string    `json:"id"`
 	Is      string    `json:"is"` // its state; or created, changed, deleted
+
+	// Kind and ID are the store's. These are for people:
+	Type string `json:"type"`
+	Name string `json:"name"` // the ID, unless users know the resource by a name
 }
 
 // Changes are a part of the store's feed.
@@ -75,12 +79,17 @@ func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 		}
 		out.Rev = max(after, oldest)
 		all, err := rx.Changes(ctx, out.Rev, page)
+		if err != nil {
+			return err
+		}
+		named, err := resourceNames(ctx, rx, all)
 		for _, c := range all {
 			// Keys change whenever they are used, and an older eucad has noted no times.
 			dull := c.Kind == store.KindAccessKey && c.Is == "" || c.Kind == store.KindStray || c.At.Unix() == 0 ||
 				c.Kind == console.Sessions.Kind // logins are in the audit trail
 			if out.Rev = c.Rev; !dull && (account == "" || account == c.AccountID) {
-				out.Changes = append(out.Changes, Change{c.At, names.of(c.AccountID), string(c.Kind), c.ID, cmp.Or(c.Is, Changed)})
+				out.Changes = append(out.Changes, Change{c.At, names.of(c.AccountID), string(c.Kind), c.ID,
+					cmp.Or(c.Is, Changed), resourceType(c), cmp.Or(named[c.ID], nameInID(c), c.ID)})
 			}
 		}
 		out.More = len(all) == page

@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"eucad/store"
+	"eucad/store/iam"
+)
+
+// resourceTypes has the users' terms for the tables whose own names, with spaces for underscores, will not do.
+var resourceTypes = map[store.Kind]string{
+	"acl": "network ACL", "address": "public address", "cluster": "zone", "dedicated_host": "Dedicated Host",
+	"dhcp_options": "DHCP options", "egress_gateway": "egress-only gateway", "gateway": "internet gateway",
+	"interface": "network interface", "nat_gateway": "NAT gateway", "peering": "VPC peering",
+	"root_replacement": "root volume replacement", "spot_request": "Spot request", "tag": "tags",
+	"transfer": "import or export", "vpc": "VPC", "vpc_endpoint": "VPC endpoint",
+
+	"iam_account": "IAM settings", "iam_account_alias": "account alias", "iam_account_policy": "account policy",
+	"iam_login_profile": "console password", "iam_mfa_device": "MFA device", "iam_oidc_provider": "OIDC provider",
+	"iam_policy": "IAM policy", "iam_server_certificate": "server certificate",
+
+	"kms_alias": "KMS alias", "kms_grant": "KMS grant", "kms_key": "KMS key",
+	"secretsmanager_secret": "secret", "secretsmanager_value": "secret version",
+	"ssm_parameter": "parameter", "ssm_parameter_version": "parameter version",
+}
+
+// entityTypes tells IAM's entities apart by the prefix of their IDs, which also works for deleted ones.
+var entityTypes = map[string]string{"AIDA": "IAM user", "AGPA": "IAM group", "AROA": "IAM role",
+	"AIPA": "instance profile"}
+
+func resourceType(c store.Change) string {
+	if c.Kind == iam.Entities.Kind {
+		return entityTypes[c.ID[:min(len(c.ID), 4)]]
+	}
+	return cmp.Or(resourceTypes[c.Kind], strings.ReplaceAll(string(c.Kind), "_", " "))
+}
+
+// nameInID returns the name of a resource whose row's ID contains it, or "".
+func nameInID(c store.Change) string {
+	switch c.Kind {
+	case "kms_alias":
+		return strings.TrimPrefix(c.ID, c.AccountID+"/")
+	case "ssm_parameter", "ssm_parameter_version":
+		name, _, _ := strings.Cut(strings.TrimPrefix(c.ID, c.AccountID), ":")
+		return name
+	}
+	if parts := strings.Split(c.ID, ":"); parts[0] == "arn" {
+		return parts[len(parts)-1]
+	}
+	return ""
+}
+
+// resourceNames returns, by ID, the names of the changed resources that users know by name. Deleted ones have none.
+func resourceNames(ctx context.Context, rx store.Rx, changes []store.Change) (map[string]string, error) {
+	ids, names := map[store.Kind][]string{}, map[string]string{}
+	for _, c := range changes {
+		if c.Kind == iam.LoginProfiles.Kind { // it has its user's ID
+			c.Kind = iam.Entities.Kind
+		}
+		ids[c.Kind] = append(ids[c.Kind], c.ID)
+	}
+	entities, err1 := iam.Entities.Among(ctx, rx, ids[iam.Entities.Kind])
+	for id, e := range entities {
+		names[id] = e.Name
+	}
+	policies, err2 := iam.Policies.Among(ctx, rx, ids[iam.Policies.Kind])
+	for id, p := range policies {
+		names[id] = p.Name
+	}
+	certificates, err3 := iam.ServerCertificates.Among(ctx, rx, ids[iam.ServerCertificates.Kind])
+	for id, c := range certificates {
+		names[id] = c.Name
+	}
+	return names, errors.Join(err1, err2, err3)
+}
