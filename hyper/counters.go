@@ -11,6 +11,7 @@ type Counters struct {
 	CPUs                int
 	CPUTime             time.Duration // of all its vCPUs together
 	DiskRead, DiskWrite uint64        // bytes, of all its disks
+	Memory              int64         // bytes of the host's memory that it occupies now; 0 if unknown
 }
 
 // A Meter is a Driver whose guests use real resources.
@@ -18,4 +19,15 @@ type Meter interface {
 	// Counters returns the counters of the running machines, by ID. It does not wait for a machine that is
 	// busy, and leaves it out.
 	Counters(ctx context.Context) (map[string]Counters, error)
+}
+
+// HostCounters are what all programs of a host use.
+type HostCounters struct {
+	Busy, Idle          float64 // seconds of all CPUs together, since the host started
+	Memory, TotalMemory int64   // bytes
+}
+
+// A HostMeter is a Meter that can also measure the whole host. Xen's is not one: dom0's kernel sees only itself.
+type HostMeter interface {
+	HostCounters() (HostCounters, error)
 }

@@ -2,11 +2,13 @@ package libvirt
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	golibvirt "github.com/digitalocean/go-libvirt"
+	"github.com/prometheus/procfs"
 
 	"eucad/hyper"
 )
@@ -37,7 +39,8 @@ func (d *Driver) Counters(ctx context.Context) (map[string]hyper.Counters, error
 	}
 	var records []golibvirt.DomainStatsRecord
 	err := d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) (err error) {
-		records, err = l.ConnectGetAllDomainStats(domains, uint32(golibvirt.DomainStatsCPUTotal|golibvirt.DomainStatsBlock),
+		records, err = l.ConnectGetAllDomainStats(domains,
+			uint32(golibvirt.DomainStatsCPUTotal|golibvirt.DomainStatsBlock|golibvirt.DomainStatsBalloon),
 			uint32(golibvirt.ConnectGetAllDomainsStatsNowait))
 		return err
 	})
@@ -54,6 +57,8 @@ func (d *Driver) Counters(ctx context.Context) (map[string]hyper.Counters, error
 			switch {
 			case p.Field == "cpu.time":
 				c.CPUTime = time.Duration(n)
+			case p.Field == "balloon.rss": // of QEMU, in KiB; it needs no balloon device
+				c.Memory = int64(n) << 10
 			case strings.HasSuffix(p.Field, ".rd.bytes"):
 				c.DiskRead, complete = c.DiskRead+n, true
 			case strings.HasSuffix(p.Field, ".wr.bytes"):
@@ -67,6 +72,29 @@ func (d *Driver) Counters(ctx context.Context) (map[string]hyper.Counters, error
 	return out, nil
 }
 
+var _ hyper.HostMeter = (*Driver)(nil)
+
+// HostCounters reads the kernel's counters; see hyper.HostMeter.
+func (d *Driver) HostCounters() (c hyper.HostCounters, err error) {
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return c, err
+	}
+	stat, err1 := proc.Stat()
+	memory, err2 := proc.Meminfo()
+	if err := errors.Join(err1, err2); err != nil {
+		return c, err
+	}
+	if memory.MemTotalBytes == nil || memory.MemAvailableBytes == nil {
+		return c, errors.New("/proc/meminfo lacks MemTotal or MemAvailable")
+	}
+	cpu := stat.CPUTotal // User and Nice include the guests' time
+	c.Busy, c.Idle = cpu.User+cpu.Nice+cpu.System+cpu.IRQ+cpu.SoftIRQ+cpu.Steal, cpu.Idle+cpu.Iowait
+	c.TotalMemory = int64(*memory.MemTotalBytes)
+	c.Memory = c.TotalMemory - int64(*memory.MemAvailableBytes)
+	return c, nil
+}
+
 // Counters asks for each guest's counters in turn, because libvirt has no bulk call for Xen and does not know
 // the disks; see hyper.Meter.
 func (x *Xen) Counters(ctx context.Context) (map[string]hyper.Counters, error) {
@@ -74,8 +102,8 @@ func (x *Xen) Counters(ctx context.Context) (map[string]hyper.Counters, error) {
 	for _, dom := range x.metered() {
 		var c hyper.Counters
 		err := x.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
-			_, _, _, cpus, used, err := l.DomainGetInfo(dom)
-			c.CPUs, c.CPUTime = int(cpus), time.Duration(used)
+			_, _, memoryKiB, cpus, used, err := l.DomainGetInfo(dom)
+			c.CPUs, c.CPUTime, c.Memory = int(cpus), time.Duration(used), int64(memoryKiB)<<10
 			return err
 		})
 		if err != nil && !isAnswer(err) {

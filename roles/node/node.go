@@ -123,6 +123,8 @@ type Agent struct {
 	images   images
 	sockets  sockets
 	ended    ended
+
+	hostReading hostReading
 }
 
 type addrKey struct {

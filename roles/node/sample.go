@@ -95,6 +95,9 @@ func (a *Agent) Samples(id string) []cloud.Sample {
 // takeSamples adds to the history of each running guest, until ctx ends.
 func (a *Agent) takeSamples(ctx context.Context) error {
 	for clock.Sleep(ctx, a.clock, sampleEvery) {
+		if err := a.sampleHost(); err != nil {
+			a.log.Debug("cannot sample the host; will retry", "err", err)
+		}
 		if err := a.within(ctx, sampleEvery, a.sample); err != nil && ctx.Err() == nil {
 			a.log.Debug("cannot sample guests; will retry", "err", err)
 		}

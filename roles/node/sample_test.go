@@ -69,3 +69,29 @@ func TestSamplesOfAnHour(t *testing.T) {
 		}
 	})
 }
+
+// HostCounters is of a host that was idle for long, and now uses one of its four CPUs.
+func (h halfBusy) HostCounters() (hyper.HostCounters, error) {
+	seconds := time.Since(time.Time(h)).Seconds()
+	return hyper.HostCounters{Busy: seconds, Idle: 1e6 + 3*seconds, Memory: 3, TotalMemory: 8}, nil
+}
+
+func TestLoadIsCurrent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := New(Options{Meter: halfBusy(time.Now())})
+		a.machines[one], a.machines[two] = &machine{known: hyper.Status{State: hyper.Running}}, &machine{}
+		ctx, cancel := context.WithCancel(t.Context())
+		go a.takeSamples(ctx)
+		time.Sleep(2*sampleEvery + time.Second)
+		got := a.Load()
+		if got.Host == nil || got.Host.CPU != 25 || got.Host.Memory != 3 || len(got.Guests) != 1 ||
+			got.Guests[one].CPU != 50 {
+			t.Errorf("host %+v, guests %+v; want 25%% and one guest with 50%%", got.Host, got.Guests)
+		}
+		cancel()
+		time.Sleep(maxLoadAge)
+		if got := a.Load(); got.Host != nil || len(got.Guests) != 0 {
+			t.Errorf("without new readings: %+v, want nothing", got)
+		}
+	})
+}

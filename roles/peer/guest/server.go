@@ -26,6 +26,7 @@ const (
 type Node interface {
 	Attach(ctx context.Context, id, port string) (io.ReadWriteCloser, error)
 	Samples(id string) []cloud.Sample
+	Load() cloud.NodeLoad
 }
 
 // Handle serves the guests of n, a node of zone. It answers the front end, and the head of that zone, which
@@ -43,6 +44,13 @@ func Handle(mux *http.ServeMux, n Node, zone string) {
 	}
 	handle("GET "+plan.AttachPath+"{id}/{port}", serveAttach)
 	handle("GET "+plan.SamplesPath+"{id}", serveSamples)
+	handle("GET "+plan.LoadPath, serveLoad)
+}
+
+func serveLoad(w http.ResponseWriter, _ *http.Request, n Node) error {
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(n.Load())
+	return nil
 }
 
 func serveSamples(w http.ResponseWriter, r *http.Request, n Node) error {
