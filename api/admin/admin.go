@@ -17,6 +17,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/console"
 	"eucad/store/deletion"
+	"eucad/store/place"
 	"eucad/store/trouble"
 )
 
@@ -43,6 +44,11 @@ type Server struct {
 
 	// Console asks the node of an instance what that has written.
 	Console func(context.Context, cloud.Instance) ([]byte, time.Time, error)
+
+	// Load asks a node what it and its guests currently use.
+	Load func(ctx context.Context, node string) (cloud.NodeLoad, error)
+
+	Policy place.Policy // chooses the destination of a live migration
 
 	CloudOrphans CloudOrphans // of all hosts
 	Migrate      Migrator     // moves a node-local volume to its volume server
@@ -164,10 +170,13 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /accounts/{name}/resume", answer(s.resume))
 	mux.Handle("POST /accounts/{name}/kms-keys/{id}/reset-policy", answer(s.resetKeyPolicy))
 	mux.Handle("GET /instances", answer(s.listInstances))
+	mux.Handle("GET /instances/{id}", answer(s.getInstance))
+	mux.Handle("POST /instances/{id}/migrate", answer(s.migrateInstance))
 	mux.Handle("POST /instances/{id}/stop", answer(s.stopInstance))
 	mux.Handle("POST /instances/{id}/terminate", answer(s.terminateInstance))
 	mux.Handle("GET /instances/{id}/console", answer(s.console))
 	mux.Handle("GET /overview", answer(func(r *http.Request) (Overview, error) { return s.overview(r.Context()) }))
+	mux.Handle("GET /load", answer(s.listLoads))
 	mux.Handle("GET /room", answer(s.listRoom))
 	mux.Handle("GET /events", answer(s.listEvents))
 	mux.Handle("GET /usage", answer(s.usage))

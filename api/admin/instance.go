@@ -23,10 +23,12 @@ type Instance struct {
 	Node      string     `json:"node,omitempty"`
 	PrivateIP netip.Addr `json:"private_ip"`
 	Why       string     `json:"why,omitempty"` // it is in its state, or what it waits for
+
+	MigratingTo string `json:"migrating_to,omitempty"` // a node
 }
 
 func (n names) instance(i cloud.Instance) Instance {
-	out := Instance{i.ID, n.of(i.AccountID), i.Type, string(i.State), i.Since, i.Zone, i.Node, i.PrivateIP, ""}
+	out := Instance{i.ID, n.of(i.AccountID), i.Type, string(i.State), i.Since, i.Zone, i.Node, i.PrivateIP, "", i.Next()}
 	if why := i.Why(); why != nil {
 		out.Why = why.Message
 	} else if i.Impaired {
@@ -36,8 +38,8 @@ func (n names) instance(i cloud.Instance) Instance {
 }
 
 // listInstances answers GET /instances with the parameters account, node and state.
-func (s *Server) listInstances(r *http.Request) ([]Instance, error) {
-	ctx, list := r.Context(), []Instance{}
+func (s *Server) listInstances(r *http.Request) (list []ListedInstance, err error) {
+	ctx := r.Context()
 	account, err := s.accountID(r)
 	if err != nil {
 		return nil, err
@@ -54,11 +56,12 @@ func (s *Server) listInstances(r *http.Request) ([]Instance, error) {
 	is := func(wanted, has string) bool { return wanted == "" || wanted == has }
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		all, err := store.Instances.All(ctx, rx)
-		for _, i := range all {
-			if is(account, i.AccountID) && is(r.FormValue("node"), i.Node) && is(state, string(i.State)) {
-				list = append(list, names.instance(i))
-			}
+		if err != nil {
+			return err
 		}
+		list, err = names.listed(ctx, rx, slices.DeleteFunc(all, func(i cloud.Instance) bool {
+			return !is(account, i.AccountID) || !is(r.FormValue("node"), i.Node) || !is(state, string(i.State))
+		})...)
 		return err
 	})
 	return list, err

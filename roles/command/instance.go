@@ -41,12 +41,13 @@ func instanceCommand() *cli.Command {
 	force := func(usage string) []cli.Flag { return []cli.Flag{&cli.BoolFlag{Name: "force", Usage: usage}, jsonFlag} }
 	return &cli.Command{
 		Name:  "instance",
-		Usage: "stop, terminate or inspect an instance of any account; changes are recorded in the audit log",
+		Usage: "stop, terminate, migrate or inspect an instance of any account",
 		Subcommands: []*cli.Command{
 			{Name: "stop", Usage: "stop an instance", ArgsUsage: "ID", Action: changeInstance,
 				Flags: force("skip the guest's shutdown, and override stop protection")},
 			{Name: "terminate", Usage: "terminate an instance", ArgsUsage: "ID", Action: changeInstance,
 				Flags: force("skip the guest's shutdown, and override termination protection")},
+			migrateInstanceCommand(),
 			{Name: "console", Usage: "print an instance's latest console output", ArgsUsage: "ID", Action: showConsole,
 				Flags: []cli.Flag{jsonFlag}},
 		},

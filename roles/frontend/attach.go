@@ -17,6 +17,7 @@ type Guests interface {
 	action.Guests
 	Attach(ctx context.Context, i cloud.Instance, port string) (io.ReadWriteCloser, error)
 	Samples(ctx context.Context, i cloud.Instance) ([]cloud.Sample, error)
+	Load(node string) (cloud.NodeLoad, error)
 }
 
 // Attach connects to attach.Serial or attach.Screen of a running instance. The caller closes the stream, which
@@ -61,4 +62,18 @@ func (f *FrontEnd) Samples(ctx context.Context, i cloud.Instance) ([]cloud.Sampl
 		return nil, fmt.Errorf("samples of %s on %s: %w", i.ID, i.Node, err)
 	}
 	return samples, nil
+}
+
+// nodeLoad asks a node what it and its guests currently use.
+func (f *FrontEnd) nodeLoad(ctx context.Context, name string) (cloud.NodeLoad, error) {
+	if f.opt.Guests != nil {
+		if load, err := f.opt.Guests.Load(name); !errors.Is(err, ErrNotHere) {
+			return load, err
+		}
+	}
+	node, err := f.Node(ctx, name)
+	if err != nil {
+		return cloud.NodeLoad{}, err
+	}
+	return guest.Load(ctx, node)
 }

@@ -248,7 +248,7 @@ func (f *FrontEnd) build(
 		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,
 		Doctor: f.opt.Doctor, LastBackup: f.lastBackup, StateSpace: f.stateSpace, VolumeSpace: f.volumeSpace,
 		SinglePoints: f.singlePoints, Databases: databases, CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
-		RestoreItem:  restorer.Restore,
+		RestoreItem: restorer.Restore, Policy: policy, Load: f.nodeLoad,
 		CheckContent: f.checkContent(objectStore), Backup: admin.BackupHandler(backups.support),
 	}
 	f.api, f.services, f.objects, f.calls, f.streams = api, services, objects, calls, streams

@@ -23,3 +23,11 @@ func (h *host) Samples(_ context.Context, i cloud.Instance) ([]cloud.Sample, err
 	}
 	return h.agent.Samples(i.ID), nil
 }
+
+// Load returns what this host and its guests currently use; see frontend.Guests.
+func (h *host) Load(node string) (cloud.NodeLoad, error) {
+	if node != h.name {
+		return cloud.NodeLoad{}, frontend.ErrNotHere
+	}
+	return h.agent.Load(), nil
+}

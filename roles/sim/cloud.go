@@ -307,6 +307,14 @@ func (g guests) Samples(_ context.Context, i cloud.Instance) ([]cloud.Sample, er
 	return a.Samples(i.ID), nil
 }
 
+func (g guests) Load(node string) (cloud.NodeLoad, error) {
+	a, err := g.agent(cloud.Instance{Node: node})
+	if err != nil {
+		return cloud.NodeLoad{}, errNoWay
+	}
+	return a.Load(), nil
+}
+
 func (g guests) agent(i cloud.Instance) (*node.Agent, error) {
 	h := g.c.Host(i.Node)
 	if h == nil {
