@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"eucad/store/cloud"
 	"eucad/store/place"
 	"eucad/store/trouble"
 )
@@ -45,12 +46,18 @@ func (rx Rx) Guests(node string) (guests []place.Guest, err error) {
 			return nil, err
 		}
 		guests = append(guests, place.Guest{ID: i.ID, Account: i.AccountID, Type: i.Type, CPUs: i.CPUs,
-			MemoryMiB: i.MemoryMiB, Launched: i.Launched, Spot: i.IsSpot(), Movable: pinned == ""})
+			MemoryMiB: i.MemoryMiB, Launched: i.Launched, Spot: i.IsSpot(), Movable: pinned == "", Tags: rx.policyTags(&i)})
 	}
 	slices.SortFunc(guests, func(a, b place.Guest) int {
 		return cmp.Or(a.Launched.Compare(b.Launched), cmp.Compare(a.ID, b.ID))
 	})
 	return guests, nil
+}
+
+// policyTags returns the function with which a policy reads the tags of i. Like Guests, it has no context.
+func (rx Rx) policyTags(i *cloud.Instance) place.Tags {
+	account, id := i.AccountID, i.ID
+	return func() ([]cloud.Tag, error) { return rx.Tags(context.Background(), account, "", id) }
 }
 
 // WatchPolicy makes the failures of a policy script part of Troubles.

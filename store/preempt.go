@@ -38,7 +38,7 @@ var (
 func (rx Rx) Need(i *cloud.Instance) place.Need {
 	return place.Need{Type: i.Type, Arch: i.Arch, Hypervisor: i.Hypervisor, Paravirtual: i.Paravirtual, CPUs: i.CPUs,
 		MemoryMiB: i.MemoryMiB, Account: i.AccountID, Spot: i.IsSpot(), Time: rx.Now(), Guests: rx.Guests,
-		Tenancy: i.Tenancy.Wanted(i.State == cloud.Stopped && i.Imaging == "" && !i.Restarts())}
+		Tenancy: i.Tenancy.Wanted(i.State == cloud.Stopped && i.Imaging == "" && !i.Restarts()), Tags: rx.policyTags(i)}
 }
 
 // Victims returns the Spot instances that one series of placements can preempt.
@@ -52,7 +52,7 @@ func (tx Tx) Victims(ctx context.Context) *place.Victims {
 		for _, i := range append(on, coming...) {
 			if preemption(&i) == "spot" {
 				victims = append(victims, place.Victim{ID: i.ID, Account: i.AccountID, Type: i.Type, CPUs: i.CPUs,
-					MemoryMiB: i.MemoryMiB, Launched: i.Launched})
+					MemoryMiB: i.MemoryMiB, Launched: i.Launched, Tags: tx.policyTags(&i)})
 			}
 		}
 		return victims, err

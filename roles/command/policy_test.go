@@ -100,3 +100,30 @@ def preempt(need, nodes):
 		t.Errorf("after the correction:\n%s", doctor)
 	}
 }
+
+func TestPolicySeesTagsAndKeepsState(t *testing.T) {
+	dir := t.TempDir()
+	writeImageFile(t, dir, "site.star", `
+def place(need, nodes):
+    state["hints"] = sum([g.lifetime_hint for n in nodes for g in n.guests])
+    return random.choice(nodes).name
+def admit(need, account):
+    state["calls"] = state.get("calls", 0) + 1
+    if "refuse" in need.tags:
+        return "%s: call %d, hints %d" % (need.tags["refuse"], state["calls"], state["hints"])
+`)
+	c := newCloud(t, "--policy", filepath.Join(dir, "site.star"))
+	run := "Action=RunInstances&MinCount=1&MaxCount=1&InstanceType=t3.nano&ImageId=" + c.image() +
+		"&TagSpecification.1.ResourceType=instance&TagSpecification.1.Tag.1.Value=2h&TagSpecification.1.Tag.1.Key="
+	id := c.first(instanceID, c.ok(run+"eucad:lifetime"))
+	if _, body := c.ec2(run + "refuse"); !strings.Contains(body, "2h: call 2, hints 7200") {
+		t.Errorf("a launch: %s", body)
+	}
+	c.awaitState(id, "running")
+	c.ok("Action=StopInstances&InstanceId.1=" + id)
+	c.awaitState(id, "stopped")
+	c.ok("Action=CreateTags&Tag.1.Key=refuse&Tag.1.Value=stored&ResourceId.1=" + id)
+	if _, body := c.ec2("Action=StartInstances&InstanceId.1=" + id); !strings.Contains(body, "stored: call 3") {
+		t.Errorf("a start: %s", body)
+	}
+}

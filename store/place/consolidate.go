@@ -16,6 +16,7 @@ type Guest struct {
 	Launched          time.Time
 	Spot              bool
 	Movable           bool // consolidation can live-migrate it now
+	Tags              Tags
 }
 
 // Guests returns the instances on a node, oldest first. It reads the store, so policies call it only when they must.

@@ -103,3 +103,35 @@ func TestExampleConsolidate(t *testing.T) {
 		t.Errorf("on 1,000 nodes: %v", moves)
 	}
 }
+
+func TestExampleRandom(t *testing.T) {
+	s := example(t, "random.star")
+	c := newTestCloud(nil, []Guest{{CPUs: 8}}, []Guest{{CPUs: 4}})
+	choices := func(s *Script) (all string) {
+		for range 400 {
+			node, _ := c.place(s, c.need(1))
+			all += node
+		}
+		return all
+	}
+	got := choices(s)
+	if a := strings.Count(got, "a"); a < 170 || a > 230 || a+strings.Count(got, "c") != 400 {
+		t.Errorf("the choices are not uniform among a and c: %s", got)
+	}
+	if choices(fork(t, s, 1)) != got || choices(fork(t, s, 2)) == got {
+		t.Error("the choices do not follow the seed")
+	}
+}
+
+func TestExampleLifetime(t *testing.T) {
+	s := example(t, "lifetime.star")
+	c := newTestCloud(nil, []Guest{{CPUs: 4, Tags: tagged(LifetimeTag, "2h")}}, // each has run for about an hour
+		[]Guest{{CPUs: 2, Tags: tagged(LifetimeTag, "9h")}}, []Guest{{CPUs: 1}})
+	for hint, want := range map[string]string{"30m": "b", "90m": "c", "12h": "d", "": "d"} {
+		need := c.need(1)
+		need.Tags = tagged(LifetimeTag, hint)
+		if got, _ := c.place(s, need); got != want {
+			t.Errorf("a hint of %q went to %s, want %s", hint, got, want)
+		}
+	}
+}

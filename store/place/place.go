@@ -32,6 +32,7 @@ type Need struct {
 	Time    time.Time
 	Tenancy cloud.Tenancy // zero for a shared node
 	Guests  Guests        // for policies; may be nil
+	Tags    Tags
 
 	// Victims lets an on-demand instance preempt Spot instances when no node has room. With nil it does not.
 	Victims *Victims

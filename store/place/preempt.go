@@ -15,6 +15,7 @@ type Victim struct {
 	ID, Account, Type string
 	CPUs, MemoryMiB   int
 	Launched          time.Time
+	Tags              Tags
 }
 
 // Victims lists the Spot instances of nodes on demand: reading those of a thousand nodes would cost far more than
@@ -168,11 +169,12 @@ func (c *Choice) takeVictims(nodes Fleet, at []int, n int, ids []string) error {
 	cpus, mib := nodes[n].Shortfall(&c.need)
 	var victims []Victim
 	for _, id := range ids {
-		i := slices.IndexFunc(all, func(v Victim) bool { return v.ID == id })
+		named := func(v Victim) bool { return v.ID == id }
+		i := slices.IndexFunc(all, named)
 		if i < 0 {
 			return fmt.Errorf("preempt named %s, which is not a Spot instance on %s", cloud.Clip(id), nodes[n].Node.Name)
 		}
-		if !covers(victims, cpus, mib) && !slices.Contains(victims, all[i]) { // spare those that are not needed
+		if !covers(victims, cpus, mib) && !slices.ContainsFunc(victims, named) { // spare those that are not needed
 			victims = append(victims, all[i])
 		}
 	}

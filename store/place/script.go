@@ -63,7 +63,8 @@ func Find(name string, options ...Option) (Policy, error) {
 }
 
 // A Script is a policy that a site wrote itself: a file in Starlark, which is read again when it changes. It defines
-// at least one of the functions that docs/research/scheduling-policies.md describes. Its methods can be called concurrently.
+// at least one of the functions that docs/research/scheduling-policies.md describes. Its methods can be called
+// concurrently.
 type Script struct {
 	file          string
 	steps         uint64
@@ -71,9 +72,13 @@ type Script struct {
 	now           func() time.Time // real time: it measures what the script costs this process
 	deterministic bool
 	rosters       sync.Pool
+	seed          uint64
+	printed       printed
+	parent        *Script // of a fork
 
 	mu        sync.Mutex
 	read      os.FileInfo          // the file as it was last read
+	source    string               // its text
 	functions map[string]*function // of the last version that loaded
 	err       error                // why the present version does not load
 	health
@@ -97,7 +102,7 @@ func Deterministic() Option { return func(s *Script) { s.deterministic = true } 
 
 // Load returns the policy in a file, which must be good to begin with.
 func Load(file string, options ...Option) (*Script, error) {
-	s := &Script{file: file, steps: maxSteps, time: maxTime, now: time.Now}
+	s := &Script{file: file, steps: maxSteps, time: maxTime, now: time.Now, seed: 1}
 	s.rosters.New = func() any { return new(roster) }
 	for _, o := range options {
 		o(s)
@@ -106,6 +111,17 @@ func Load(file string, options ...Option) (*Script, error) {
 		s.err = s.load()
 	}
 	return s, s.err
+}
+
+// Fork returns a deterministic copy of s for one run of a replay, with its own state, random numbers and output. It
+// does not read the file again. Its failures are also among the Problems of s.
+func (s *Script) Fork(seed uint64, output func(line int, text string)) (*Script, error) {
+	s.mu.Lock()
+	f := &Script{file: s.file, source: s.source, steps: s.steps, time: s.time, now: s.now, deterministic: true,
+		seed: seed, parent: s}
+	s.mu.Unlock()
+	f.rosters.New, f.printed.to = s.rosters.New, output
+	return f, f.execute()
 }
 
 // Name returns the name of the file.
@@ -150,9 +166,21 @@ func (s *Script) load() error {
 	if len(f.Text) > maxSource {
 		return fmt.Errorf("%s is larger than %d bytes", s.file, maxSource)
 	}
+	s.source = f.Text
+	if err := s.execute(); err != nil {
+		return err
+	}
+	for _, p := range s.unused {
+		slog.Warn("the policy has a function that eucad does not call", "policy", s.file, "err", p.Err)
+	}
+	return nil
+}
+
+// execute runs the top level of the source.
+func (s *Script) execute() error {
 	var module metered.Module
-	_, err = s.bounded(s.time, func(m *metered.Meter) (err error) {
-		module, err = m.Load(s.file, f.Text)
+	_, err := s.bounded(s.time, func(m *metered.Meter) (err error) {
+		module, err = m.Load(s.file, s.source, s.seed)
 		return err
 	})
 	if _, is := errors.AsType[*starlark.EvalError](err); is { // syntax errors have their position already
@@ -195,9 +223,6 @@ func (s *Script) bind(module metered.Module) error {
 				"%s:%d: nothing calls %s; eucad calls only these, at the top level of the file: %s",
 				s.file, id.NamePos.Line, id.Name, strings.Join(all, ", "))})
 		}
-	}
-	for _, p := range unused {
-		slog.Warn("the policy has a function that eucad does not call", "policy", s.file, "err", p.Err)
 	}
 	s.functions, s.unused = functions, unused
 	return nil
@@ -273,7 +298,10 @@ func (s *Script) bounded(limit time.Duration, f func(*metered.Meter) error) (cos
 	}
 	began := s.now()
 	exceeded, err := metered.Run(metered.Limits{Steps: s.steps, Time: limit, Memory: maxMemory, Work: maxWork,
-		Operation: maxOperation}, f)
+		Operation: maxOperation}, func(m *metered.Meter) error {
+		m.Print = s.print
+		return f(m)
+	})
 	return cost{exceeded, s.now().Sub(began)}, err
 }
 

@@ -29,7 +29,7 @@ func (s *Script) withNodes(nodes []Candidate, v view, f func(starlark.Tuple) err
 // Pick calls place(need, nodes), which returns a node's name, or None to refuse them all.
 func (s *Script) Pick(nodes []Candidate, want Need) (at int, err error) {
 	err = s.withNodes(nodes, view{guests: want.Guests, hideSpot: want.preempts}, func(all starlark.Tuple) error {
-		return s.call("place", starlark.Tuple{needValue{Need: &want}, all}, func(got starlark.Value) (err error) {
+		return s.call("place", starlark.Tuple{&needValue{Need: &want}, all}, func(got starlark.Value) (err error) {
 			switch name := got.(type) {
 			case starlark.NoneType:
 				return ErrNowhere
@@ -53,7 +53,7 @@ func eligible(function string, nodes Fleet, name starlark.String) (int, error) {
 
 // Admit calls admit(need, account), which returns None or True to accept, and False or a reason to refuse.
 func (s *Script) Admit(want Need, account Account) (refusal string, err error) {
-	args := starlark.Tuple{needValue{Need: &want}, accountValue(account)}
+	args := starlark.Tuple{&needValue{Need: &want}, accountValue(account)}
 	err = s.call("admit", args, func(got starlark.Value) error {
 		reason, ok := got.(starlark.String)
 		if got == starlark.False {
@@ -88,7 +88,7 @@ func (s *Script) Preempt(nodes []Candidate, want Need) (at int, victims []string
 	}
 	v := view{guests: want.Guests, preempting: &want, victims: map[*nodeValue]starlark.Tuple{}}
 	err = s.withNodes(nodes, v, func(all starlark.Tuple) error {
-		return s.call("preempt", starlark.Tuple{needValue{Need: &want}, all}, accept)
+		return s.call("preempt", starlark.Tuple{&needValue{Need: &want}, all}, accept)
 	})
 	return at, victims, err
 }

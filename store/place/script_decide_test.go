@@ -63,7 +63,7 @@ func (c *testCloud) need(cpus int) Need {
 		Victims: NewVictims(func(node string) (all []Victim, _ error) {
 			for _, g := range c.on[node] {
 				if g.Spot {
-					all = append(all, Victim{g.ID, g.Account, g.Type, g.CPUs, g.MemoryMiB, g.Launched})
+					all = append(all, Victim{g.ID, g.Account, g.Type, g.CPUs, g.MemoryMiB, g.Launched, g.Tags})
 				}
 			}
 			return all, nil

@@ -95,6 +95,10 @@ func (s *Script) record(function string, err error) {
 		p.Since = now
 	}
 	p.Err, p.last = err, now
+	if s.parent != nil { // which logs once for all its forks
+		s.parent.noteFailure(function, err)
+		return
+	}
 	text := clip(err.Error())
 	if len(s.logged) >= maxFailures || s.logged[function+" "+text] {
 		return

@@ -64,7 +64,7 @@ def place(need, nodes):
         fail(values)
     return n.name
 `, "n0002", ""},
-		{"prints into the void", "def place(need, nodes):\n    print('hello')\n    return 'n0001'", "n0001", ""},
+		{"prints", "def place(need, nodes):\n    print('hello')\n    return 'n0001'", "n0001", ""},
 		{"unknown node", "def place(need, nodes):\n    return 'n9'", "n0000", `returned "n9"`},
 		{"something else", "def place(need, nodes):\n    return 7", "n0000", "returned a int"},
 		{"fails", "def place(need, nodes):\n    fail('not today')", "n0000", "line 2: fail: not today"},

@@ -8,6 +8,7 @@ import (
 	startime "go.starlark.net/lib/time"
 	"go.starlark.net/starlark"
 	"go.starlark.net/starlarkstruct"
+	"go.starlark.net/syntax"
 
 	"eucad/store/cloud"
 )
@@ -31,20 +32,21 @@ func unhashable(r record) (uint32, error) { return 0, fmt.Errorf("unhashable typ
 type needValue struct {
 	fixed
 	*Need
+	tags tagAttrs
 }
 
-var _ record = needValue{}
+var _ record = &needValue{}
 
-func (n needValue) String() string        { return fmt.Sprintf("<need %s>", n.Need.Type) }
-func (n needValue) Type() string          { return "need" }
-func (n needValue) Hash() (uint32, error) { return unhashable(n) }
-func (n needValue) AttrNames() []string {
+func (n *needValue) String() string        { return fmt.Sprintf("<need %s>", n.Need.Type) }
+func (n *needValue) Type() string          { return "need" }
+func (n *needValue) Hash() (uint32, error) { return unhashable(n) }
+func (n *needValue) AttrNames() []string {
 	return []string{"type", "zone", "arch", "cpus", "memory_mib", "disk_gib", "last", "account", "market",
-		"reserved", "time"}
+		"reserved", "time", "tags", "lifetime_hint"}
 }
 
 // Attr returns an attribute, or nil when there is none of that name.
-func (n needValue) Attr(name string) (starlark.Value, error) {
+func (n *needValue) Attr(name string) (starlark.Value, error) {
 	switch name {
 	case "type":
 		return starlark.String(n.Need.Type), nil
@@ -68,6 +70,8 @@ func (n needValue) Attr(name string) (starlark.Value, error) {
 		return starlark.Bool(n.guaranteed()), nil
 	case "time":
 		return timeValue(n.Time), nil
+	case "tags", "lifetime_hint":
+		return n.tags.attr(name, n.Tags)
 	}
 	return nil, nil
 }
@@ -169,7 +173,7 @@ func (n *nodeValue) readGuests() (starlark.Value, error) {
 	n.guests = make(starlark.Tuple, 0, len(all))
 	for _, g := range all {
 		if !g.Spot || !n.view.hideSpot {
-			n.guests = append(n.guests, guestValue(g))
+			n.guests = append(n.guests, &guestValue{Guest: g})
 		}
 	}
 	return n.guests, nil
@@ -182,8 +186,8 @@ func (n *nodeValue) readVictims() (starlark.Value, error) {
 	}
 	all, err := n.view.preempting.Victims.On(n.Node.Name)
 	for _, v := range all {
-		victims = append(victims, guestValue(Guest{ID: v.ID, Account: v.Account, Type: v.Type, CPUs: v.CPUs,
-			MemoryMiB: v.MemoryMiB, Launched: v.Launched, Spot: true}))
+		victims = append(victims, &guestValue{Guest: Guest{ID: v.ID, Account: v.Account, Type: v.Type, CPUs: v.CPUs,
+			MemoryMiB: v.MemoryMiB, Launched: v.Launched, Spot: true, Tags: v.Tags}})
 	}
 	if err == nil {
 		n.view.victims[n] = victims
@@ -205,12 +209,51 @@ func market(spot bool) starlark.String {
 	return "on-demand"
 }
 
-func guestValue(g Guest) starlark.Value {
-	return structOf("guest", starlark.StringDict{
-		"id": starlark.String(g.ID), "account": starlark.String(g.Account), "type": starlark.String(g.Type),
-		"cpus": starlark.MakeInt(g.CPUs), "memory_mib": starlark.MakeInt(g.MemoryMiB), "market": market(g.Spot),
-		"launched": timeValue(g.Launched), "movable": starlark.Bool(g.Movable),
-	})
+// A guestValue is what a script sees of Guest. Two are equal if they are the same instance.
+type guestValue struct {
+	fixed
+	Guest
+	tags tagAttrs
+}
+
+var _ starlark.Comparable = &guestValue{}
+
+func (g *guestValue) String() string        { return fmt.Sprintf("<guest %s>", g.ID) }
+func (g *guestValue) Type() string          { return "guest" }
+func (g *guestValue) Hash() (uint32, error) { return starlark.String(g.ID).Hash() }
+func (g *guestValue) AttrNames() []string {
+	return []string{"id", "account", "type", "cpus", "memory_mib", "market", "launched", "movable", "tags",
+		"lifetime_hint"}
+}
+
+// CompareSameType implements starlark.Comparable.
+func (g *guestValue) CompareSameType(op syntax.Token, other starlark.Value, _ int) (bool, error) {
+	return starlark.Compare(op, starlark.String(g.ID), starlark.String(other.(*guestValue).ID))
+}
+
+// Attr returns an attribute, or nil when there is none of that name.
+func (g *guestValue) Attr(name string) (starlark.Value, error) {
+	switch name {
+	case "id":
+		return starlark.String(g.ID), nil
+	case "account":
+		return starlark.String(g.Account), nil
+	case "type":
+		return starlark.String(g.Guest.Type), nil
+	case "cpus":
+		return starlark.MakeInt(g.CPUs), nil
+	case "memory_mib":
+		return starlark.MakeInt(g.MemoryMiB), nil
+	case "market":
+		return market(g.Spot), nil
+	case "launched":
+		return timeValue(g.Launched), nil
+	case "movable":
+		return starlark.Bool(g.Movable), nil
+	case "tags", "lifetime_hint":
+		return g.tags.attr(name, g.Tags)
+	}
+	return nil, nil
 }
 
 func loadValue(l cloud.Load) starlark.Value {
@@ -243,7 +286,7 @@ func zoneLoadValue(l *ZoneLoad) starlark.Value {
 }
 
 // A roster is the tuple of nodes that a script sees. Its memory serves one
-// decision after the other: scripts keep nothing.
+// decision after the other: scripts cannot keep a node.
 type roster struct {
 	nodes []nodeValue
 	tuple starlark.Tuple

@@ -41,6 +41,7 @@ func (s *Server) place(
 	}
 	need := tx.Need(&l.base)
 	need.Account, need.Hypervisor = action.Account(ctx), l.typ.Hypervisor
+	need.Tags = func() ([]cloud.Tag, error) { return l.tags["instance"], nil } // which are not stored yet
 	for _, d := range disks {
 		if d.Virtual != "" {
 			need.DiskGiB += d.Volume.SizeGiB

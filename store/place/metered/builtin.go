@@ -57,6 +57,7 @@ func (m *Meter) call(callee starlark.Value, a arguments) (starlark.Value, error)
 	switch receiver := b.Receiver().(type) {
 	case nil:
 		if b.Name() == "print" {
+			m.print(a)
 			return starlark.None, nil
 		}
 		makesText = m.chargeFunction(b.Name(), a)
@@ -85,6 +86,7 @@ func (m *Meter) call(callee starlark.Value, a arguments) (starlark.Value, error)
 func (m *Meter) chargeFunction(name string, a arguments) (makesText bool) {
 	switch name {
 	case "abs", "bool", "chr", "len", "range", "type":
+	case "choice", "get", "pop", "sample", "sum": // of the library, which charge for themselves
 	case "all", "any":
 		m.visit(m.count(a.at(0)), 1)
 	case "dict":

@@ -8,12 +8,15 @@
 // Costs are computed and not measured, so a call has the same outcome on every machine. A child process with resource
 // limits would need no cost model, but each decision would pay for copying its arguments.
 //
+// Files also get math, sum, random and state (library.go), and a print whose output is bounded (print.go).
+//
 // The caller's own values must be cheap to compare and to print, and so must their attributes.
 package metered
 
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"go.starlark.net/starlark"
@@ -36,6 +39,8 @@ const (
 
 // A Meter is the state of one Run.
 type Meter struct {
+	Print Printer // optional
+
 	thread       starlark.Thread
 	limits       Limits
 	memory, work int
@@ -71,8 +76,8 @@ type Module struct {
 	Unused  []*syntax.Ident     // the names of functions that the file never refers to
 }
 
-// Load executes a file.
-func (m *Meter) Load(filename string, source any) (Module, error) {
+// Load executes a file. The Module has a state of its own, and random numbers that follow from seed.
+func (m *Meter) Load(filename string, source any, seed uint64) (Module, error) {
 	file, err := new(syntax.FileOptions).Parse(filename, source, 0)
 	if err != nil {
 		return Module{}, err
@@ -82,6 +87,7 @@ func (m *Meter) Load(filename string, source any) (Module, error) {
 		return Module{}, err
 	}
 	predeclared := guards()
+	maps.Copy(predeclared, library(seed))
 	program, err := starlark.FileProgram(file, predeclared.Has)
 	if err != nil {
 		return Module{}, err

@@ -16,7 +16,7 @@ var small = Limits{Steps: 200_000, Time: time.Hour, Memory: 1 << 20, Work: 200_0
 
 func load(limits Limits, source string) (module Module, exceeded bool, err error) {
 	exceeded, err = Run(limits, func(m *Meter) (err error) {
-		module, err = m.Load("test.star", source)
+		module, err = m.Load("test.star", source, 1)
 		return err
 	})
 	return module, exceeded, err
@@ -101,6 +101,7 @@ def call(f, args):
 	}
 	run := func(name string, args ...starlark.Value) (result starlark.Value, err error) {
 		_, err = Run(Limits{small.Steps, small.Time, small.Memory, small.Work, 5000}, func(m *Meter) (err error) {
+			m.Print = func(_ int, text func() string) { text() }
 			result, err = starlark.Call(&m.thread, module.Globals[name], args, nil)
 			return err
 		})
@@ -115,6 +116,14 @@ def call(f, args):
 	}
 	callees := maps.Clone(starlark.Universe)
 	delete(callees, "set")
+	for name, v := range library(1) {
+		callees[name] = v
+		if module, ok := v.(starlark.HasAttrs); ok {
+			for _, member := range module.AttrNames() {
+				callees[name+"."+member], _ = module.Attr(member)
+			}
+		}
+	}
 	if _, _, err := load(small, "set()"); err == nil {
 		t.Error("the dialect has sets, whose operations have no guards")
 	}
@@ -189,7 +198,8 @@ func FuzzGuardsChangeNothing(f *testing.F) {
 			t.Skip(err)
 		}
 		thread := &starlark.Thread{Print: func(*starlark.Thread, string) {}}
-		plain, want := starlark.ExecFileOptions(&syntax.FileOptions{}, thread, "test.star", source, nil)
+		thread.SetLocal(meterKey, &Meter{limits: small}) // for the library
+		plain, want := starlark.ExecFileOptions(&syntax.FileOptions{}, thread, "test.star", source, library(1))
 		if fmt.Sprint(err) != fmt.Sprint(want) {
 			t.Fatalf("error = %v, want %v", err, want)
 		}
