@@ -40,7 +40,7 @@ func (r *run) openStore(ctx context.Context) (err error) {
 	dir := tmp
 	if b := r.opt.Backup; b != nil {
 		dir = filepath.Join(tmp, "backup")
-		if err := backup.Extract(ctx, b.At, b.Dir, b.KeyFile, dir); err != nil {
+		if _, err := backup.Extract(ctx, b.At, b.Dir, b.KeyFile, dir); err != nil {
 			return err
 		}
 	}
