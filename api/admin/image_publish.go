@@ -24,7 +24,7 @@ func (s *Server) handlePublishedImages(mux *http.ServeMux) {
 	mux.HandleFunc("POST "+PublishedImagesPath, s.importImage)
 	mux.Handle("GET "+PublishedImagesPath, answer(func(r *http.Request) (all []PublishedImage, err error) {
 		err = s.DB.Read(r.Context(), func(rx store.Rx) (err error) {
-			all, err = publishedImages(r.Context(), rx)
+			all, err = listImages(r.Context(), rx, r.FormValue("accounts") == "true")
 			return err
 		})
 		return all, err
@@ -33,9 +33,14 @@ func (s *Server) handlePublishedImages(mux *http.ServeMux) {
 	mux.Handle("POST "+PublishedImagesPath+"/{id}/parameters", answer(s.moveParameters))
 }
 
-// publishedImages returns all published images, oldest first.
-func publishedImages(ctx context.Context, rx store.Rx) ([]PublishedImage, error) {
-	images, err := rx.PublishedImages(ctx)
+// listImages returns all published images, and optionally those of all accounts, oldest first.
+func listImages(ctx context.Context, rx store.Rx, ofAccounts bool) (_ []PublishedImage, err error) {
+	var images []cloud.Image
+	if ofAccounts {
+		images, err = store.Images.All(ctx, rx)
+	} else {
+		images, err = rx.PublishedImages(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +65,7 @@ func setParameters(ctx context.Context, tx store.Tx, names []string, id string) 
 			return err
 		}
 	}
-	all, err := publishedImages(ctx, tx.Rx)
+	all, err := listImages(ctx, tx.Rx, false)
 	if err != nil {
 		return err
 	}

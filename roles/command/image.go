@@ -25,8 +25,9 @@ func imageCommand() *cli.Command {
 		Name:  "image",
 		Usage: "import disk images and publish stock images",
 		Subcommands: []*cli.Command{pullCommand(), catalogCommand(), importCommand(),
-			{Name: "list", Usage: "list the images that are published under a vendor's owner id",
-				Flags: []cli.Flag{jsonFlag}, Action: listPublished},
+			{Name: "list", Usage: "list the images of all accounts and vendors", Action: listImages,
+				Flags: []cli.Flag{&cli.BoolFlag{Name: "published",
+					Usage: "list only the images that are published under a vendor's owner id"}, jsonFlag}},
 			{Name: "remove", Usage: "remove a published image and its snapshot", ArgsUsage: "IMAGE-ID",
 				Description: "Instances and volumes that were made from the image keep working.\n" +
 					"Its public parameters return to the previous image, or are deleted if there is none.",
@@ -148,11 +149,15 @@ func printImage(c *cli.Context, m *cloud.Image) error {
 	return err
 }
 
-func listPublished(c *cli.Context) error {
-	return show(c, "GET", admin.PublishedImagesPath, func(t table, all []admin.PublishedImage) {
-		t.row("IMAGE", "OWNER", "ALIAS", "PUBLISHED", "NAME", "PARAMETERS")
+func listImages(c *cli.Context) error {
+	route := admin.PublishedImagesPath
+	if !c.Bool("published") {
+		route += "?accounts=true"
+	}
+	return show(c, "GET", route, func(t table, all []admin.PublishedImage) {
+		t.row("IMAGE", "OWNER", "ALIAS", "CREATED", "NAME", "PARAMETERS")
 		for _, m := range all {
-			t.row(m.ID, m.Vendor.ID, m.Vendor.Alias, m.Created.Format(time.DateOnly), m.Name,
+			t.row(m.ID, cmp.Or(m.Vendor.ID, m.AccountID), m.Vendor.Alias, m.Created.Format(time.DateOnly), m.Name,
 				strings.Join(m.Parameters, " "))
 		}
 	})

@@ -219,3 +219,16 @@ func TestPullFromMirror(t *testing.T) {
 	}
 	u.eucad("image", "pull", "golden", "--quiet", "--catalog", mirror.URL+"/catalog.json")
 }
+
+func TestImageListHasPlainImports(t *testing.T) {
+	c := newCloud(t)
+	ami := c.image()
+	c.prints("image list", ami+` \d{12} `)
+	if got := c.eucad("image", "list", "--published"); strings.Contains(got, ami) {
+		t.Errorf("an account's image is listed as published:\n%s", got)
+	}
+	c.ec2("Action=DeregisterImage&ImageId=" + ami)
+	if got := c.eucad("image", "list"); strings.Contains(got, ami) {
+		t.Errorf("a deregistered image is listed:\n%s", got)
+	}
+}
