@@ -275,7 +275,7 @@ func (c *Control) applyInstance(ctx context.Context, tx store.Tx, was, next clou
 		return noted, err
 	}
 	if next.State != was.State {
-		slog.Info("instance moved", "instance", was.ID, "node", was.Node, "from", was.State, "to", next.State)
+		slog.Info("instance state changed", "instance", was.ID, "node", was.Node, "from", was.State, "to", next.State)
 	}
 	if next.State == cloud.Stopped {
 		next.Cut = false
