@@ -64,7 +64,7 @@ func installCommand() *cli.Command {
 
 func isSetting(name string) bool {
 	return name != "token" &&
-		slices.ContainsFunc(append(serveFlags(), dirFlag), func(f cli.Flag) bool { return f.Names()[0] == name })
+		slices.ContainsFunc(append(serveFlags(), dirFlag), func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
 }
 
 func upgradeCommand() *cli.Command {
@@ -76,12 +76,13 @@ func upgradeCommand() *cli.Command {
 			"If the new version does not start on a host, that host rolls back and the upgrade stops.\n" +
 			"Without PACKAGE, the hosts get this front end's version.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "back", Usage: "roll back the last upgrade, even if it is incomplete"},
+			&cli.BoolFlag{Name: "rollback", Aliases: []string{"back"},
+				Usage: "roll back the last upgrade, even if it is incomplete"},
 			packageFlag, sshFlag, dryRunFlag, jsonFlag,
 		},
 		Action: func(c *cli.Context) error {
 			return deployed(c, func(d *deploy.Deployment) error {
-				if d.Packages = append(d.Packages, c.Args().Slice()...); c.Bool("back") {
+				if d.Packages = append(d.Packages, c.Args().Slice()...); c.Bool("rollback") {
 					return d.GoBack(c.Context)
 				}
 				return d.Upgrade(c.Context)

@@ -72,8 +72,11 @@ func freshConf() string {
 	lines := regexp.MustCompile(`(.{1,100})( |$)`)
 	for _, f := range append(serveFlags(), dirFlag) {
 		if name, doc := f.Names()[0], f.(cli.DocGenerationFlag); !strings.HasPrefix(name, "sim-") {
-			text += "\n" + lines.ReplaceAllString(strings.ReplaceAll(doc.GetUsage(), "`", ""), "# $1\n") +
-				"#" + deploy.Variable(name) + "=" + strings.Trim(doc.GetDefaultText(), `"`) + "\n"
+			text += "\n" + lines.ReplaceAllString(strings.ReplaceAll(doc.GetUsage(), "`", ""), "# $1\n")
+			for _, alias := range f.Names()[1:] {
+				text += "# " + deploy.Variable(alias) + " is another name for this setting.\n"
+			}
+			text += "#" + deploy.Variable(name) + "=" + strings.Trim(doc.GetDefaultText(), `"`) + "\n"
 		}
 	}
 	return string(deploy.Conf(text).With("EUCAD_ROLE", "all").With("EUCAD_METRICS", "127.0.0.1:8778"))

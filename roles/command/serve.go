@@ -91,7 +91,7 @@ func serveFlags() []cli.Flag {
 		&cli.StringFlag{Name: "token",
 			Usage: "`FILE` with a join token from eucad token create, or /dev/stdin to paste it; the token itself also works, " +
 				"but other users of the host can see it"},
-		&cli.StringFlag{Name: "regime", Value: d.Regime,
+		&cli.StringFlag{Name: "public-routing", Aliases: []string{"regime"}, Value: d.Regime,
 			Usage: "`MODE` of public addressing: edge if all hosts of the zone are on the public network, head if only its " +
 				"head is"},
 		&cli.StringFlag{Name: "mesh", Value: d.Mesh,
@@ -198,7 +198,7 @@ func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 	cfg.Volumes, cfg.Objects, cfg.PeerListen = c.String("volumes"), c.String("objects"), c.String("peer-listen")
 	cfg.Join = c.String("join")
 	cfg.TokenFile = c.String("token")
-	cfg.Regime = c.String("regime")
+	cfg.Regime = c.String("public-routing")
 	cfg.Mesh = c.String("mesh")
 	cfg.Sim = config.Sim{Zones: c.Int("sim-zones"), Nodes: c.Int("sim-nodes"),
 		Speed: c.Float64("sim-speed")}

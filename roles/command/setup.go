@@ -33,7 +33,7 @@ func setupCommand() *cli.Command {
 			"scripts name, because zone names and ARNs contain it:\n\n" +
 			"   eucad setup --region us-east-1\n\n" +
 			"To let other hosts join, with this host as the head of their zone:\n\n" +
-			"   eucad setup --region us-east-1 --peer-listen ADDRESS:8774 --regime head",
+			"   eucad setup --region us-east-1 --peer-listen ADDRESS:8774 --public-routing head",
 		Flags:  serveFlags(),
 		Action: setUp,
 	}
@@ -76,7 +76,7 @@ func configure(c *cli.Context, conf deploy.Conf) (_ deploy.Conf, token, warning 
 			}
 		}
 		if c.IsSet(name) && name != "token" {
-			conf = conf.With(deploy.Variable(name), flagText(c, name))
+			conf = withSetting(conf, f, flagText(c, name))
 		}
 	}
 	if c.IsSet("region") {
@@ -180,13 +180,38 @@ func checkRegion(was, conf deploy.Conf) (warning string, err error) {
 func fillIn(c *cli.Context, variable func(string) string) error {
 	for _, f := range c.Command.Flags {
 		name := f.Names()[0]
-		value := variable(deploy.Variable(name))
-		if value == "" || c.IsSet(name) || f == cli.VersionFlag || f == cli.HelpFlag {
+		if c.IsSet(name) || f == cli.VersionFlag || f == cli.HelpFlag {
 			continue
 		}
-		if err := c.Set(name, value); err != nil {
-			return fmt.Errorf("%s=%s: %w", deploy.Variable(name), value, err)
+		var previous string // a variable for another name of the flag
+		for _, spelling := range f.Names() {
+			from := deploy.Variable(spelling)
+			value := variable(from)
+			if value == "" {
+				continue
+			}
+			if previous != "" && variable(previous) != value {
+				return fmt.Errorf("%s and %s are the same setting, but have different values; remove one", previous, from)
+			}
+			if err := c.Set(name, value); err != nil {
+				return fmt.Errorf("%s=%s: %w", from, value, err)
+			}
+			previous = from
 		}
 	}
 	return nil
+}
+
+// withSetting sets the variable of a flag. A file that uses the flag's former name keeps that name, so that the
+// setting survives a rollback.
+func withSetting(conf deploy.Conf, f cli.Flag, value string) deploy.Conf {
+	variable := deploy.Variable(f.Names()[0])
+	for _, alias := range f.Names()[1:] {
+		if former := deploy.Variable(alias); conf.Has(former) || strings.Contains(string(conf), "#"+former+"=") {
+			if conf = conf.With(former, value); !conf.Has(variable) {
+				return conf
+			}
+		}
+	}
+	return conf.With(variable, value)
 }

@@ -26,7 +26,8 @@ func tokenCommand() *cli.Command {
 						Usage: "`ROLE` of the new host: node, cluster (the head of a zone), or frontend (also for --role all)"},
 					&cli.StringFlag{Name: "zone", Usage: "availability `ZONE` of the new node or head (required for them)"},
 					&cli.StringFlag{Name: "name", Usage: "allow the removed host `NAME` to join again"},
-					&cli.DurationFlag{Name: "life", Value: 24 * time.Hour, Usage: "`DURATION` for which the token is valid"},
+					&cli.DurationFlag{Name: "ttl", Aliases: []string{"life"}, Value: 24 * time.Hour,
+						Usage: "`DURATION` for which the token is valid"},
 					jsonFlag,
 				},
 				Action: createToken,
@@ -43,7 +44,7 @@ func createToken(c *cli.Context) error {
 		return errors.New("--zone is required for the token of a node or head")
 	}
 	q := url.Values{"role": {c.String("role")}, "zone": {c.String("zone")},
-		"life": {c.Duration("life").String()}, "name": {c.String("name")}}
+		"life": {c.Duration("ttl").String()}, "name": {c.String("name")}}
 	var t admin.Token
 	if err := admin.NewClient(dir(c)).Call(c.Context, "POST", "/tokens?"+q.Encode(), &t); err != nil {
 		return err

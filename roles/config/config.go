@@ -56,7 +56,7 @@ type Config struct {
 // CheckChoices refuses an unknown role, regime, mesh or hypervisor.
 func (c Config) CheckChoices() error {
 	if c.Regime != "edge" && c.Regime != "head" {
-		return fmt.Errorf("--regime must be edge or head, not %q", c.Regime)
+		return fmt.Errorf("--public-routing (--regime) must be edge or head, not %q", c.Regime)
 	}
 	if c.Mesh != "on" && c.Mesh != "off" {
 		return fmt.Errorf("--mesh must be on or off, not %q", c.Mesh)

@@ -26,7 +26,7 @@ func checkFurtherHead(zone, c cloud.Cluster, h cloud.Head) error {
 				"upgrade %[3]s, remove the other head (eucad node remove %[2]s), or join %[4]s to another zone",
 				c.Zone, other.Name, old, h.Name)
 		case zone.Regime != c.Regime:
-			return fault("the heads of zone %s have the regime %s, not %s; restart %s with --regime %[2]s",
+			return fault("the heads of zone %s use the public routing %s, not %s; restart %s with --public-routing %[2]s",
 				c.Zone, zone.Regime, c.Regime, h.Name)
 		case zone.PublicRange != c.PublicRange:
 			want := "without --public-range"

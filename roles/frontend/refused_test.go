@@ -104,7 +104,7 @@ func TestSeveralHeads(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused(t, h3.head(""), "h3 runs a version of eucad that allows only one")
-	refused(t, hello(h3, plan.ClusterHello{Regime: plan.Head, Shares: true}), "restart h3 with --regime edge")
+	refused(t, hello(h3, plan.ClusterHello{Regime: plan.Head, Shares: true}), "restart h3 with --public-routing edge")
 	ranged := same
 	ranged.PublicRange = netip.MustParsePrefix("203.0.113.0/25")
 	refused(t, hello(h3, ranged), "restart h3 without --public-range")

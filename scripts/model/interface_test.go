@@ -100,8 +100,9 @@ func (c *cloud) observeInterface() map[string]bool {
 }
 
 var (
-	helpFlag     = regexp.MustCompile(`(?m)^ +(--[a-z0-9-]+)`)
-	helpCommands = regexp.MustCompile(`(?s)\nCOMMANDS:\n(.*?)\n\n`)
+	helpFlag     = regexp.MustCompile(`(?m)^ {3,5}(--[a-z0-9-]+)(?:(?: \S+)?, (--[a-z0-9-]+))?`) // and its alias
+	helpCommand  = regexp.MustCompile(`(?m)^ {3,5}([a-z][a-z-]*(?:, [a-z-]+)*)`)
+	helpCommands = regexp.MustCompile(`(?s)\nCOMMANDS:\n(.*?)\n\n[A-Z]`)
 )
 
 // observeHelp adds the flags of a command, and all commands below it.
@@ -109,15 +110,19 @@ func (c *cloud) observeHelp(has map[string]bool, command ...string) {
 	help := c.eucad(append(slices.Clone(command), "--help")...)
 	_, options, _ := strings.Cut(help, "OPTIONS:")
 	for _, m := range helpFlag.FindAllStringSubmatch(options, -1) {
-		if m[1] != "--help" {
-			has["flag "+strings.Join(append(slices.Clone(command), m[1]), " ")] = true
+		for _, name := range m[1:] {
+			if name != "" && name != "--help" {
+				has["flag "+strings.Join(append(slices.Clone(command), name), " ")] = true
+			}
 		}
 	}
 	if m := helpCommands.FindStringSubmatch(help); m != nil {
-		for line := range strings.Lines(m[1]) {
-			below := append(slices.Clone(command), strings.TrimSuffix(strings.Fields(line)[0], ","))
-			has["command "+strings.Join(below, " ")] = true
-			c.observeHelp(has, below...)
+		for _, entry := range helpCommand.FindAllStringSubmatch(m[1], -1) {
+			for name := range strings.SplitSeq(entry[1], ", ") {
+				below := append(slices.Clone(command), name)
+				has["command "+strings.Join(below, " ")] = true
+				c.observeHelp(has, below...)
+			}
 		}
 	}
 }

@@ -48,6 +48,9 @@ func readTemplate(conf Conf, dir string, t Target) (template, error) {
 	if database.DatabasePasswordFile != "" {
 		conf = conf.With(Variable("database-password-file"), database.DatabasePasswordFile)
 	}
+	if mode := conf.Get(Variable("public-routing")); mode != "" {
+		conf = conf.With(Variable("regime"), mode) // as in parseTarget
+	}
 	out := template{settings: map[string]string{}}
 	for _, name := range inherited {
 		if _, set := t.Settings[name]; set || !conf.Has(Variable(name)) {

@@ -57,6 +57,8 @@ func parseTarget(words []string, defaults string, isSetting func(string) bool,
 			switch {
 			case ok && name == "zone":
 				t.Zone = value
+			case ok && name == "public-routing":
+				t.Settings["regime"] = value // the name that the packages of all releases know
 			case ok && isSetting(name):
 				t.Settings[name] = value
 			default:

@@ -144,7 +144,7 @@ func (d *Deployment) roll(ctx context.Context, c admin.Cloud, order [][]admin.Ho
 			backedUp = true
 		}
 		each(wave, func(j *job) error { return d.change(ctx, c, j, to) })
-		if err := failures(all, "run the command again to resume, or eucad upgrade --back to roll back"); err != nil {
+		if err := failures(all, "run the command again to resume, or undo it with eucad upgrade --rollback"); err != nil {
 			return err
 		}
 	}
