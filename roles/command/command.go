@@ -63,8 +63,8 @@ func newApp(out io.Writer, p Program) *cli.App {
 	app := &cli.App{
 		Name:      "eucad",
 		Usage:     "a self-hosted cloud that serves the Amazon EC2 and S3 APIs",
-		UsageText: "eucad --role all [options]\neucad COMMAND [options] [arguments]",
-		Description: "Every global option can also be set as an environment variable, such as EUCAD_PEER_LISTEN for\n" +
+		UsageText: "eucad COMMAND [options] [arguments]\neucad --role ROLE [server options]",
+		Description: "Every server option can also be set as an environment variable, such as EUCAD_PEER_LISTEN for\n" +
 			"--peer-listen. The systemd service reads them from " + deploy.ConfFile + ", which eucad setup writes.",
 		HideHelpCommand: true,
 		Version:         version(),
@@ -92,6 +92,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 	if p.SimulatorOnly {
 		refuseHostCommands(app.Commands)
 	}
+	setHelp(app)
 	return app
 }
 
@@ -118,6 +119,9 @@ func complete(commands []*cli.Command) {
 func noCommand(c *cli.Context) error {
 	if c.Args().Present() {
 		return fmt.Errorf("unknown command %q; run %s --help for a list", c.Args().First(), c.Command.HelpName)
+	}
+	if c.Command.Name == c.App.Name {
+		return cli.ShowAppHelp(c)
 	}
 	return cli.ShowSubcommandHelp(c)
 }

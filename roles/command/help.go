@@ -1,0 +1,135 @@
+package command
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+)
+
+// A task is a heading of the help, with the names of its commands or options in order. Names may have wildcards.
+// The cli package's own categories are not used, because it sorts them alphabetically.
+type task struct{ title, names string }
+
+var commandTasks = []task{
+	{"Get started", "sim setup credentials console image"},
+	{"Manage tenants", "account sso instances instance usage sla"},
+	{"Add and maintain hosts",
+		"install token pxe node upgrade frontend database ca volume shutdown-guests uninstall purge"},
+	{"Monitor and troubleshoot", "doctor top explain events tasks audit members metrics check"},
+	{"Back up and recover", "backup restore orphan storage deletions"},
+	{"Study scheduling policies", "trace replay"},
+	{"Integrate with the shell", "print"},
+}
+
+var optionTasks = []task{
+	{"Run a host", "role dir region"},
+	{"Serve clients", "listen endpoint console console-url serial-ssh tls-* acme insecure-http trusted-proxies"},
+	{"Connect hosts", "peer-listen join token mesh"},
+	{"Connect instances", "public-* ipv6-range domain guests-reach"},
+	{"Run and place instances", "hypervisor libvirt policy types *-overcommit"},
+	{"Lend a workstation", "lend-*"},
+	{"Store data", "volumes objects unencrypted-buckets database*"},
+	{"Schedule backups", "backup-every full-backup-*"},
+	{"Monitor and report", "log metrics prices sla usage-days"},
+	{"Simulate hosts", "sim-*"},
+}
+
+// ungrouped is the title for what no task names. TestHelpIsGrouped keeps it out of releases.
+const ungrouped = "Other"
+
+// A Group holds the commands or options for one task.
+type Group[T any] struct {
+	Title string
+	Items []T
+}
+
+// CommandGroups returns the top-level commands in the order of the help.
+func CommandGroups(app *cli.App) []Group[*cli.Command] {
+	return groupByTask(commandTasks, app.VisibleCommands())
+}
+
+// OptionGroups returns the server's options in the order of the help.
+func OptionGroups(app *cli.App) []Group[cli.Flag] {
+	return groupByTask(optionTasks, app.VisibleFlags())
+}
+
+func groupByTask[T interface{ Names() []string }](tasks []task, items []T) (groups []Group[T]) {
+	left := make([]string, len(items)) // the names of the items that have no group yet
+	for i, item := range items {
+		left[i] = item.Names()[0]
+	}
+	for _, t := range append(slices.Clip(tasks), task{ungrouped, "*"}) {
+		g := Group[T]{Title: t.title}
+		for pattern := range strings.FieldsSeq(t.names) {
+			for i, name := range left {
+				if ok, _ := path.Match(pattern, name); ok && name != "" {
+					g.Items, left[i] = append(g.Items, items[i]), ""
+				}
+			}
+		}
+		if len(g.Items) > 0 {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
+
+// DescribeOption returns how an option is written, and its help.
+func DescribeOption(f cli.Flag) (syntax, usage string) {
+	syntax, usage, _ = strings.Cut(f.String(), "\t")
+	syntax, _, _ = strings.Cut(syntax, " [") // a repeatable flag names itself twice
+	return syntax, strings.TrimSuffix(usage, " (default: false)")
+}
+
+const helpHead = `NAME:
+   {{template "helpNameTemplate" .}}
+
+USAGE:
+   {{template "usageTemplate" .}}
+
+DESCRIPTION:
+   {{template "descriptionTemplate" .}}
+`
+
+// setHelp adds the examples, and groups the help of eucad itself and of eucad setup, which has the same options.
+func setHelp(app *cli.App) {
+	addExamples(app)
+
+	var commands, options strings.Builder
+	for _, g := range CommandGroups(app) {
+		fmt.Fprintf(&commands, "\n   %s:\n", g.Title)
+		for _, c := range g.Items {
+			writeEntry(&commands, strings.Join(c.Names(), ", "), c.Usage, commandColumn)
+		}
+	}
+	for _, g := range OptionGroups(app) {
+		fmt.Fprintf(&options, "\n   %s:\n", g.Title)
+		for _, f := range g.Items {
+			syntax, usage := DescribeOption(f)
+			writeEntry(&options, syntax, usage, optionColumn)
+		}
+	}
+	app.CustomAppHelpTemplate = helpHead + "\nCOMMANDS:" + commands.String() + "\nSERVER OPTIONS:" + options.String() +
+		"\nOTHER OPTIONS:\n   --help, -h\tshow this help, or that of a command: eucad COMMAND --help\n" +
+		"   --version, -v\tprint the version\n"
+	app.Command("setup").CustomHelpTemplate = helpHead + "\nOPTIONS:" + options.String()
+}
+
+// The columns at which descriptions start and end.
+const commandColumn, optionColumn, helpWidth = 22, 34, 100
+
+// writeEntry writes a name, and its description wrapped to the right of column.
+func writeEntry(b *strings.Builder, name, description string, column int) {
+	line := fmt.Sprintf("%-*s ", column-2, "     "+name)
+	for i, word := range strings.Fields(description) {
+		if n := len([]rune(line)); i == 0 && n >= column || n+1+len(word) > helpWidth {
+			b.WriteString(strings.TrimRight(line, " ") + "\n")
+			line = strings.Repeat(" ", column-1)
+		}
+		line += " " + word
+	}
+	b.WriteString(line + "\n")
+}

@@ -1,0 +1,76 @@
+package command
+
+import (
+	"strings"
+
+	"github.com/urfave/cli/v2"
+)
+
+// examples end the descriptions of the main commands. TestHelpExamples in scripts/manual checks them.
+var examples = []struct{ command, lines string }{
+	{"eucad", `
+   eucad sim                          # start a simulated cloud; needs no root
+   eucad sim -- pytest                # run a command against a temporary one
+   eucad setup --region us-east-1     # make this host a real cloud
+   eval "$(eucad credentials --env)"  # point AWS clients at it
+   eucad doctor                       # find out what is wrong`},
+	{"eucad account", `
+   eucad account create alice
+   eucad account limit alice vcpus=64 elastic-ips=10
+   eucad account suspend alice --stop`},
+	{"eucad audit", `
+   eucad audit --failed
+   eucad audit --account alice --changes`},
+	{"eucad backup", `
+   eucad backup --all --snapshot-volumes --to /mnt/backups
+   eucad backup verify /mnt/backups
+   eucad backup prune /mnt/backups --keep-daily 7 --keep-weekly 4`},
+	{"eucad console", `
+   eucad console
+   eucad console --account alice`},
+	{"eucad credentials", `
+   eval "$(eucad credentials --env)"
+   eucad credentials --account alice --write --profile alice`},
+	{"eucad doctor", `
+   eucad doctor          # this host
+   eucad doctor --cloud  # all hosts`},
+	{"eucad image", `
+   eucad image catalog
+   eucad image pull debian-12
+   eucad image import disk.qcow2 --name my-image --public`},
+	{"eucad install", `
+   eucad install root@node1 root@node2
+   eucad install --role cluster,node --zone us-east-1b --set public-routing=head root@head2`},
+	{"eucad node", `
+   eucad node capacity --type 't3.*'
+   eucad node drain node1     # before maintenance
+   eucad node uncordon node1  # afterwards`},
+	{"eucad restore", `
+   eucad restore FILE.backup                                 # in place
+   eucad restore --take-over --key backup.key FILE.backup    # on a new host
+   eucad restore --volume vol-0123456789abcdef0 FILE.backup  # one volume, while eucad runs`},
+	{"eucad token", `
+   eucad token create --zone us-east-1a --ttl 1h`},
+	{"eucad upgrade", `
+   eucad upgrade eucad_VERSION_amd64.deb
+   eucad upgrade --rollback`},
+	{"eucad usage", `
+   eucad usage --by account,type
+   eucad usage --from 2026-11 --to 2026-12 --by account,tag:team --csv`},
+}
+
+func addExamples(app *cli.App) {
+	app.Description = withExamples(app.Description, app.Name)
+	for _, c := range app.Commands {
+		c.Description = withExamples(c.Description, app.Name+" "+c.Name)
+	}
+}
+
+func withExamples(description, command string) string {
+	for _, e := range examples {
+		if e.command == command {
+			return strings.TrimLeft(description+"\n\nExamples:\n"+e.lines, "\n")
+		}
+	}
+	return description
+}
