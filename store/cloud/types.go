@@ -29,6 +29,9 @@ type Type struct {
 	Hypervisor string // KVM or Xen, if a site wants it on those nodes alone
 }
 
+// Runs reports whether the type can boot an image of an architecture.
+func (t Type) Runs(arch string) bool { return (t.Arch == "arm64") == (arch == "arm64") }
+
 // RunsOn returns a Fault unless instances of the type run on the hypervisor that they need ("": any).
 func (t Type) RunsOn(hypervisor string) error {
 	if t.Hypervisor != "" && hypervisor != "" && t.Hypervisor != hypervisor {

@@ -74,7 +74,11 @@ func (s *Server) pools(ctx context.Context, rx store.Rx, f *fleet) (all []pool, 
 			if err := checkRequirements(p.requirements()); err != nil { // a template's are not checked when it is created
 				return nil, err
 			}
-			for _, p.typ = range s.typesOf(f, &p) {
+			types, err := s.typesOf(ctx, rx, f, &p)
+			if err != nil {
+				return nil, err
+			}
+			for _, p.typ = range types {
 				p.weight = weightOf(&p, unitOf(f.config.TargetCapacitySpecification))
 				all = append(all, p)
 			}
@@ -129,16 +133,19 @@ func (p *pool) requirements() *wire.InstanceRequirementsRequest {
 	return p.template.InstanceRequirements
 }
 
-func (s *Server) typesOf(f *fleet, p *pool) []cloud.Type {
+func (s *Server) typesOf(ctx context.Context, rx store.Rx, f *fleet, p *pool) ([]cloud.Type, error) {
 	if r := p.requirements(); r != nil {
+		// The launch reports an image that cannot be resolved or found.
+		id, _ := s.ResolveImage(ctx, rx, cmp.Or(f.approval.Images[p.image()], p.image()))
+		image, _, err := store.Images.Find(ctx, rx, id)
 		return slices.DeleteFunc(s.Cfg.Types.All(), func(t cloud.Type) bool {
-			return !meets(t, r) || !f.approval.covers(p, t)
-		})
+			return !t.Runs(image.Arch) || !meets(t, r) || !f.approval.covers(p, t)
+		}), err
 	}
 	name := cmp.Or(query.Val(p.override.InstanceType), query.Val(p.template.InstanceType), cloud.DefaultType)
 	t, _ := s.Cfg.Types.Get(name)
 	t.Name = name
-	return []cloud.Type{t}
+	return []cloud.Type{t}, nil
 }
 
 func weightOf(p *pool, unit string) float64 {

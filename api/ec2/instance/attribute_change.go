@@ -128,6 +128,10 @@ func (s *Server) changeType(in *wire.ModifyInstanceAttributeInput) attributeChan
 		if err := t.RunsOn(i.Hypervisor); err != nil {
 			return err
 		}
+		if !t.Runs(i.Arch) {
+			return cloud.Faultf("InvalidParameterCombination", "'%s' is not a valid instance type for instance '%s' of "+
+				"architecture '%s'.", name, i.ID, i.Arch)
+		}
 		if most := t.MaxInterfaces(); len(i.Interfaces) > most {
 			return cloud.Faultf("AttachmentLimitExceeded",
 				"The instance has %d network interfaces; a %s supports at most %d.", len(i.Interfaces), name, most)

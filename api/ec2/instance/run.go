@@ -213,7 +213,7 @@ func (l *launch) useImage(f *found) error {
 	if err := l.typ.RunsOn(cloud.Xen); m.Paravirtual && err != nil {
 		return err
 	}
-	if m.Arch == "arm64" && l.typ.Arch == "x86_64" {
+	if !l.typ.Runs(m.Arch) {
 		return cloud.Faultf("InvalidParameterValue", "The architecture '%s' of the specified instance type does not match "+
 			"the architecture '%s' of the specified AMI.", l.typ.Arch, m.Arch)
 	}
