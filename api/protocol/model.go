@@ -92,6 +92,10 @@ func (m *Model) AuthFault(err error) error {
 		return cloud.Faultf("RequestExpired", "Request has expired. %s", e.Detail)
 	case e.Reason == sigv4.Expired:
 		return cloud.Faultf("SignatureDoesNotMatch", "Signature expired: %s", e.Detail)
+	case e.Reason == sigv4.WrongScope && m.isEC2():
+		return cloud.Faultf("AuthFailure", "%s", e.Detail)
+	case e.Reason == sigv4.WrongScope:
+		return cloud.Faultf("SignatureDoesNotMatch", "%s", e.Detail)
 	case m.isEC2():
 		return cloud.Faultf("AuthFailure", "AWS was not able to validate the provided access credentials")
 	case e.Reason == sigv4.UnknownKey:

@@ -1,6 +1,7 @@
 package sigv4
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -15,6 +16,13 @@ type Credential struct {
 	Token     string // session token that must come with the key; "" for a permanent key
 
 	Principal *cloud.Principal // nil for a root key
+
+	AliasOf string // the access key for which this one stands, if any
+}
+
+// identity returns who has signed with the key.
+func (c Credential) identity(keyID string) Identity {
+	return Identity{AccessKeyID: cmp.Or(c.AliasOf, keyID), AccountID: c.AccountID, Principal: c.Principal}
 }
 
 // ErrExpiredToken is what Verifier.Session returns for temporary credentials that have expired.
@@ -44,6 +52,7 @@ const (
 	Unsigned                   // a header that counts is not signed
 	WrongBody                  // the body is not what was signed
 	ExpiredToken               // the temporary credentials have expired
+	WrongScope                 // Verifier.Scope refuses the region
 )
 
 // An Error tells why a request was refused. Detail may be shown to the caller.

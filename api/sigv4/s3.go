@@ -89,7 +89,7 @@ func (v *Verifier) Open(r *http.Request, bucket string) (Identity, *Body, error)
 	if s, ok := c.(*signature); ok && err == nil {
 		body.LiteralPlus = s.plus
 	}
-	return Identity{AccessKeyID: keyID, AccountID: cred.AccountID, Principal: cred.Principal}, body, err
+	return cred.identity(keyID), body, err
 }
 
 // takeHeaders gives r the headers that its query has in their place. A checksum is none of
@@ -260,7 +260,7 @@ func (v *Verifier) OpenForm(ctx context.Context, form map[string]string) (Identi
 		if err == nil && !equal(hmacSHA1(cred.Secret, form["policy"]), form["signature"]) {
 			err = refuse(BadSignature, "The signature does not match the form's policy.")
 		}
-		return Identity{form["awsaccesskeyid"], cred.AccountID, cred.Principal}, err
+		return cred.identity(form["awsaccesskeyid"]), err
 	}
 	s := &signature{sum: form["x-amz-signature"], token: form["x-amz-security-token"]}
 	if form["x-amz-algorithm"] != algorithm {
@@ -277,5 +277,5 @@ func (v *Verifier) OpenForm(ctx context.Context, form map[string]string) (Identi
 	if !equal(hex.EncodeToString(hmacSHA256(key, []byte(form["policy"]))), s.sum) {
 		return Identity{}, refuse(BadSignature, "The signature does not match the form's policy.")
 	}
-	return Identity{s.keyID, cred.AccountID, cred.Principal}, nil
+	return cred.identity(s.keyID), nil
 }

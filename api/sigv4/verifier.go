@@ -39,6 +39,9 @@ type Verifier struct {
 	// ErrExpiredToken for those that are not valid. If it is nil, Key is asked.
 	Session func(ctx context.Context, accessKeyID, token string) (Credential, error)
 
+	// Scope, if set, says why Verify must refuse a signature for this region and service, or returns "".
+	Scope func(region, service string) (problem string)
+
 	// Now is the clock; time.Now when nil.
 	Now func() time.Time
 
@@ -52,7 +55,7 @@ type Verifier struct {
 // the signature does not cover is refused, whatever the version. body is the whole
 // body, already read. A refusal is an *Error; any other error comes from Key.
 //
-// Region and service are taken from the signature as they are: clients of
+// Without Scope, region and service are taken from the signature as they are: clients of
 // private clouds call them what they like (boto 2 takes them from the address,
 // euca2ools invents a region), and the secret is bound to the cloud anyway.
 func (v *Verifier) Verify(r *http.Request, body []byte) (Identity, error) {
@@ -75,7 +78,12 @@ func (v *Verifier) Verify(r *http.Request, body []byte) (Identity, error) {
 	if err := c.check(v, r, body, cred.Secret); err != nil {
 		return Identity{}, err
 	}
-	return Identity{AccessKeyID: keyID, AccountID: cred.AccountID, Principal: cred.Principal}, nil
+	if s, ok := c.(*signature); ok && v.Scope != nil {
+		if problem := v.Scope(s.region, s.service); problem != "" {
+			return Identity{}, refuse(WrongScope, "Credential should be scoped to a valid region. %s", problem)
+		}
+	}
+	return cred.identity(keyID), nil
 }
 
 // Look refuses r for what its head alone shows, so that nobody need read the
