@@ -22,6 +22,9 @@ import (
 type Handler struct {
 	S3 http.Handler // set by Add; if it is nil, S3's requests are refused
 
+	// Healthy answers HealthPath; if it is nil, that is a path like any other.
+	Healthy func(context.Context) error
+
 	// Verify checks the signature of a request whose body has been read. The signature covers all of an input.
 	Verify func(r *http.Request, body []byte) (sigv4.Identity, error)
 
@@ -67,6 +70,10 @@ const answerTime = time.Minute
 // ServeHTTP answers one call. It ignores the end of the request's context, which also ends when a client only shuts
 // down its sending side. net/stale keeps the call from writing if the client has gone.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if h.isHealthCheck(r) {
+		h.serveHealth(w, r)
+		return
+	}
 	if h.S3 != nil && protocol.IsS3(r) || protocol.ListsBucket(h.S3, r) {
 		h.S3.ServeHTTP(w, r)
 		return

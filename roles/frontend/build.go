@@ -49,6 +49,9 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 	if err != nil {
 		return nil, err
 	}
+	for _, t := range opt.Development.Types {
+		types.Add(t)
+	}
 	policy, err := place.Find(cfg.Policy)
 	if err != nil {
 		return nil, err
@@ -190,6 +193,7 @@ func (f *FrontEnd) build(
 		return err
 	}
 	gate := newGate(db, calls.authorizer.directory)
+	f.opt.Development.adapt(gate.verifier)
 
 	// Services.
 	objects := newObjects(db, cfg, objectStore, contents, gate, calls)
@@ -197,7 +201,7 @@ func (f *FrontEnd) build(
 	repair := storage.Repair{DB: db, Contents: contents, Disks: contents.Disks, Trail: calls.trail}
 	wakeControl := make(loop.Signal, 1)
 	api := &service.Handler{Verify: gate.Verify, Look: gate.Look, Admit: calls.admit, Done: calls.done,
-		Identify: gate.noting(calls.authorizer.identify), PageKey: []byte(pageKey)}
+		Identify: gate.noting(calls.authorizer.identify), PageKey: []byte(pageKey), Healthy: f.healthy}
 	deps := service.Deps{DB: db, Site: cfg.Site, Directory: calls.authorizer.directory, Client: api,
 		Keys: kms.NewKeys(cfg.Site.Region)}
 	streams := f.newConnect(gate, calls)
@@ -307,6 +311,9 @@ func (f *FrontEnd) firstAccount(ctx context.Context, tx store.Tx) error {
 	}
 	if err := f.checkCloudRange(ctx, tx.Rx); err != nil {
 		return err
+	}
+	if seed := f.opt.Development.Seed; none && seed != nil {
+		return seed(ctx, tx)
 	}
 	if none {
 		a, _, _, err := admin.AddAccount(ctx, tx, "admin", f.zones())

@@ -63,6 +63,9 @@ type Options struct {
 	// VolumeServer returns the server of a shared pool on a simulated host. It is nil in a real cloud.
 	VolumeServer func(host string) (volume.Server, error)
 
+	// Development adapts the front end to eucad sim. No setting of a real cloud leads to it.
+	Development Development
+
 	// Silent opens no sockets: requests arrive in this process, through API. Nothing else changes.
 	Silent bool
 
@@ -215,6 +218,11 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 			}
 			n.Seen = tx.Now()
 			n.Cordoned, n.Drain, n.Lost, n.Fence = was.Cordoned, was.Drain, was.Lost && !own, was.Fence
+			if was.Lost && own {
+				if err := rescue.NoteHeard(ctx, tx, n.Name, true); err != nil {
+					return err
+				}
+			}
 			n.Dedication = was.Dedication
 			wake = wake || n.Lending.State != was.Lending.State // its Spot instances may have to leave
 			if !ok {

@@ -60,6 +60,11 @@ func Listen(ctx context.Context, cfg config.Config, opt Options) (_ *Listeners, 
 // APIAddr returns where guests reach the API of this host, whose peer API is at peers. It is zero if they cannot.
 func (l *Listeners) APIAddr(peers string) netip.AddrPort { return ownAPIAddr(l.api.Addr(), peers) }
 
+// Ports returns the ports of the API and of the console, which must be enabled.
+func (l *Listeners) Ports() (api, console int) {
+	return l.api.Addr().(*net.TCPAddr).Port, l.console.Addr().(*net.TCPAddr).Port
+}
+
 // useCertificates makes new connections use the certificates of f.
 func (l *Listeners) useCertificates(f *FrontEnd) {
 	if l.apiTLS.Store(f.tls); f.web != nil {

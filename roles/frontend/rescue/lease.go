@@ -40,6 +40,13 @@ func (r *Rescuer) Own(names ...string) {
 	}
 }
 
+// Disown undoes Own for a simulated node that has failed.
+func (r *Rescuer) Disown(name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.leases.own, name)
+}
+
 // Renew notes that the node name is heard of now.
 func (r *Rescuer) Renew(name string) {
 	r.mu.Lock()

@@ -40,7 +40,7 @@ func (r *Rescuer) Heard(ctx context.Context, name string, heard bool) error {
 		if err := store.Nodes.Put(ctx, tx, n); err != nil {
 			return err
 		}
-		return noteHeard(ctx, tx, name, heard)
+		return NoteHeard(ctx, tx, name, heard)
 	})
 }
 
@@ -51,10 +51,10 @@ func old(seen, now time.Time) bool {
 	return age < 0 || age >= seenStep
 }
 
-// noteHeard notes in the instances of a node whether it is heard of: of those that
+// NoteHeard notes in the instances of a node whether it is heard of: of those that
 // run, whether their status checks fail. What others were said to wait for is no
 // longer so once it is heard of again; control says anew what it is.
-func noteHeard(ctx context.Context, tx store.Tx, node string, heard bool) error {
+func NoteHeard(ctx context.Context, tx store.Tx, node string, heard bool) error {
 	all, err := tx.InstancesOnNode(ctx, node)
 	if err != nil {
 		return err

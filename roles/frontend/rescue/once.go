@@ -23,6 +23,6 @@ func (r *Rescuer) Lose(ctx context.Context, name string) error {
 		if err := store.Nodes.Put(ctx, tx, n); err != nil {
 			return err
 		}
-		return noteHeard(ctx, tx, name, false)
+		return NoteHeard(ctx, tx, name, false)
 	})
 }

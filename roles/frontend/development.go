@@ -1,0 +1,38 @@
+package frontend
+
+import (
+	"context"
+
+	"eucad/api/sigv4"
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// Development is all that eucad sim changes in a front end. The zero value changes nothing.
+type Development struct {
+	// Seed fills an empty store, in place of creating the account admin.
+	Seed func(context.Context, store.Tx) error
+
+	// Alias is accepted as both the ID and the secret of the access key AliasOf. It is never stored, so a real cloud
+	// does not accept it even with the simulator's state directory or backup.
+	Alias, AliasOf string
+
+	Scope func(region, service string) (problem string) // see sigv4.Verifier
+	Types []cloud.Type                                  // additional instance types
+}
+
+func (d Development) adapt(v *sigv4.Verifier) {
+	v.Scope = d.Scope
+	if d.Alias == "" {
+		return
+	}
+	find := v.Key
+	v.Key = func(ctx context.Context, id string) (sigv4.Credential, error) {
+		if id != d.Alias {
+			return find(ctx, id)
+		}
+		cred, err := find(ctx, d.AliasOf)
+		cred.Secret, cred.AliasOf = d.Alias, d.AliasOf
+		return cred, err
+	}
+}
