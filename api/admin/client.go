@@ -19,6 +19,9 @@ import (
 // ErrNoRoute says that the eucad on this host does not serve a request.
 var ErrNoRoute = errors.New("is not a front end, or is an older version; run this command on the front end")
 
+// ErrNotRunning says that nothing listens on the admin socket.
+var ErrNotRunning = errors.New("eucad is not running")
+
 // A Client talks to the eucad that runs in a directory on this host.
 type Client struct {
 	dir  string
@@ -49,7 +52,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body io.Reader, le
 	resp, err := c.http.Do(r)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return nil, fmt.Errorf("eucad is not running in %s; start it with: eucad --role all", c.dir)
+		return nil, fmt.Errorf("%w in %s; start it with: eucad --role all", ErrNotRunning, c.dir)
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("permission denied on the admin socket in %s; run the command as root", c.dir)
 	case err != nil:

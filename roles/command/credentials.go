@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -29,6 +30,7 @@ func credentialsCommand() *cli.Command {
 			&cli.StringFlag{Name: "profile", Value: "eucad", Usage: "`NAME` of the profile"},
 			&cli.BoolFlag{Name: "write", Usage: "write the profile to ~/.aws/config"},
 			&cli.BoolFlag{Name: "env", Usage: "print shell variables: eval \"$(eucad credentials --env)\""},
+			&cli.DurationFlag{Name: "wait", Value: 2 * time.Second, Usage: "wait this `DURATION` for eucad to start"},
 			jsonFlag,
 		},
 		Action: credentials,
@@ -38,7 +40,10 @@ func credentialsCommand() *cli.Command {
 func credentials(c *cli.Context) error {
 	var cr admin.Credentials
 	path := "/accounts/" + url.PathEscape(c.String("account")) + "/credentials"
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", path, &cr); err != nil {
+	err := retryWhile(c.Context, admin.ErrNotRunning, c.Duration("wait"), func() error {
+		return admin.NewClient(dir(c)).Call(c.Context, "GET", path, &cr)
+	})
+	if err != nil {
 		return err
 	}
 	switch out := c.App.Writer; {
@@ -85,26 +90,6 @@ func s3ControlEndpoint(endpoint string) string {
 	}
 	u.Host = host
 	return u.String()
-}
-
-// shellText returns shell commands that configure AWS's tools. boto3 reads only AWS_DEFAULT_REGION, and
-// the SDK for JavaScript only AWS_REGION. Ansible reads AWS_URL, whatever the version of boto3.
-func shellText(cr admin.Credentials) string {
-	var b strings.Builder
-	// Left over from work with AWS, these would spoil the signature or disable the endpoints.
-	b.WriteString("unset AWS_SESSION_TOKEN AWS_SECURITY_TOKEN AWS_IGNORE_CONFIGURED_ENDPOINT_URLS;\n")
-	fmt.Fprintf(&b, "export AWS_ACCESS_KEY_ID=%s\nexport AWS_SECRET_ACCESS_KEY=%s\n", cr.AccessKeyID, cr.SecretAccessKey)
-	fmt.Fprintf(&b, "export AWS_REGION=%s\nexport AWS_DEFAULT_REGION=%[1]s\n", cr.Region)
-	fmt.Fprintf(&b, "export AWS_ENDPOINT_URL=%s\nexport AWS_URL=%[1]s\n", cr.Endpoint)
-	for _, api := range catalog.All { // to override whatever the user had set for a service
-		service := api.SDKID
-		fmt.Fprintf(&b, "export AWS_ENDPOINT_URL_%s=%s\n", strings.ToUpper(service), cr.Endpoint)
-	}
-	fmt.Fprintf(&b, "export AWS_ENDPOINT_URL_S3_CONTROL=%s\n", s3ControlEndpoint(cr.Endpoint))
-	if cr.CABundle != "" {
-		fmt.Fprintf(&b, "export AWS_CA_BUNDLE='%s'\n", strings.ReplaceAll(cr.CABundle, "'", `'\''`))
-	}
-	return b.String()
 }
 
 // profileText is a profile of ~/.aws/config and the services that it names.
