@@ -44,6 +44,10 @@ type Options struct {
 	// Without it requests come by API alone.
 	Listen bool
 
+	// Listeners and Development are passed to the front end; see frontend.Options.
+	Listeners   *frontend.Listeners
+	Development frontend.Development
+
 	// Lossy says that nodes are lost to a front end that does not hear them, as
 	// those of other hosts are. Without it they are there as long as the process is.
 	Lossy bool
@@ -107,8 +111,8 @@ func (c *Cloud) frontEndOptions() frontend.Options {
 		Name: frontEndName, Version: config.Version, Zones: c.opt.Zones, Clock: c.opt.Clock, Silent: !c.opt.Listen,
 		Guests: guests{c}, Head: c.blankHead, IsBase: func(string) bool { return false },
 		Import: c.importImage, ImagePath: c.imagePath, OpenImage: c.openImage, Export: c.exportImage,
-		VolumeServer: c.dialServers(),
-		LocalDisks:   func(string) localdisk.Node { return localdisk.Simulated{} },
+		VolumeServer: c.dialServers(), Listeners: c.opt.Listeners, Development: c.opt.Development,
+		LocalDisks: func(string) localdisk.Node { return localdisk.Simulated{} },
 	}
 }
 

@@ -29,6 +29,9 @@ func (c *Cloud) StopHead(zone string) {
 	delete(c.heads, zone)
 }
 
+// HasHead reports whether the head of a zone is up.
+func (c *Cloud) HasHead(zone string) bool { return c.head(zone) != nil }
+
 func (c *Cloud) head(zone string) *cluster.Leases {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -30,11 +30,11 @@ func (c *Cloud) importImage(
 	if err := c.awaitRelease(ctx); err != nil {
 		return admin.Content{}, err
 	}
-	return c.storeImage(&progressReader{ctx: ctx, r: r, total: size, say: progress})
+	return c.StoreImage(&progressReader{ctx: ctx, r: r, total: size, say: progress})
 }
 
-// storeImage stores what r holds under its SHA-256.
-func (c *Cloud) storeImage(r io.Reader) (admin.Content, error) {
+// StoreImage stores what r holds under its SHA-256.
+func (c *Cloud) StoreImage(r io.Reader) (admin.Content, error) {
 	f, err := os.CreateTemp(c.imageDir(), "import-")
 	if err != nil {
 		return admin.Content{}, err

@@ -29,7 +29,7 @@ func (c *Cloud) AddAccount(ctx context.Context, name string) (id string, err err
 func (c *Cloud) AddImage(ctx context.Context, account, name string, sizeGiB int64) (
 	m cloud.Image, s cloud.Snapshot, err error,
 ) {
-	content, err := c.storeImage(strings.NewReader("simulated image " + name + "\n"))
+	content, err := c.StoreImage(strings.NewReader("simulated image " + name + "\n"))
 	if err != nil {
 		return m, s, err
 	}

@@ -25,7 +25,7 @@ var large = cloud.Capacity{CPUs: 4096, MemoryMiB: 16 << 20, DiskGiB: 1 << 20}
 
 // Run plays a cloud whose links hold, until ctx ends. It needs no root and no libvirt.
 func Run(ctx context.Context, c config.Config) (err error) {
-	zs, err := zones(c.Region, c.Sim.Zones)
+	zs, err := Zones(c.Region, c.Sim.Zones)
 	if err != nil {
 		return err
 	}
@@ -79,8 +79,8 @@ func (c *Cloud) FollowMigration(ctx context.Context) error {
 	return err
 }
 
-// zones returns the names of n zones: "eucad-1a", "eucad-1b", ….
-func zones(region string, n int) ([]string, error) {
+// Zones returns the names of n zones: "eucad-1a", "eucad-1b", ….
+func Zones(region string, n int) ([]string, error) {
 	const most = 16 // subnets of a default VPC
 	if n < 1 || n > most {
 		return nil, errors.New("a simulated cloud must have 1 to 16 zones")

@@ -14,10 +14,13 @@ import (
 var ec2Table string
 
 // ec2Types returns the built-in types by name, and at the same index the limits that AWS publishes for each.
-var ec2Types = sync.OnceValues(func() ([]Type, []Share) {
-	size := strings.Count(ec2Table, "\n")
+var ec2Types = sync.OnceValues(func() ([]Type, []Share) { return ParseTypes(ec2Table, "x86_64") })
+
+// ParseTypes reads a table that scripts/gentypes has written.
+func ParseTypes(table, arch string) ([]Type, []Share) {
+	size := strings.Count(table, "\n")
 	types, shares := make([]Type, 0, size), make([]Share, 0, size)
-	for line := range strings.Lines(ec2Table) {
+	for line := range strings.Lines(table) {
 		if line[0] == '#' {
 			continue
 		}
@@ -26,7 +29,7 @@ var ec2Types = sync.OnceValues(func() ([]Type, []Share) {
 			v, _ := strconv.ParseUint(f[column], 10, 64)
 			return v
 		}
-		t := Type{Name: f[0], Current: f[1] == "c", CPUs: int(n(2)), MemoryMiB: int(n(3)), Arch: "x86_64",
+		t := Type{Name: f[0], Current: f[1] == "c", CPUs: int(n(2)), MemoryMiB: int(n(3)), Arch: arch,
 			Burstable: burstable(f[0]), AutoDisks: n(11) == 1}
 		if n(9) > 0 {
 			t.DisksGiB = slices.Repeat([]int64{int64(n(10))}, int(n(9)))
@@ -36,4 +39,4 @@ var ec2Types = sync.OnceValues(func() ([]Type, []Share) {
 			Share{Network: n(4) * mbit, DiskBytes: Pace{n(5) * mbit, n(6) * mbit}, DiskOps: Pace{n(7), n(8)}})
 	}
 	return types, shares
-})
+}
