@@ -20,6 +20,7 @@ import (
 	"os"
 
 	"eucad/roles/config"
+	"eucad/roles/sim/devserver"
 	"eucad/store/file"
 	"eucad/store/platform"
 )
@@ -36,6 +37,9 @@ func Run(ctx context.Context, c config.Config) error {
 	}
 	if err := c.CheckChoices(); err != nil {
 		return err
+	}
+	if c.Hypervisor != "sim" && devserver.IsStateDir(c.Dir) {
+		return fmt.Errorf("%s belongs to eucad sim, whose reset would delete a real cloud; choose another --dir", c.Dir)
 	}
 	lock, err := file.LockStateDir(ctx, c.Dir)
 	if err != nil {

@@ -25,6 +25,9 @@ type Program struct {
 	Purge  func(ctx context.Context, c config.Config) error           // takes all of eucad's off the host
 	Doctor func(ctx context.Context, c config.Config) []admin.Finding // looks at the host
 
+	Simulate SimulateFunc
+	Umask    int // with which the process started; the command of eucad sim gets it back
+
 	ShutDown ShutDownFunc
 	Firewall func(ctx context.Context, c config.Config) []admin.Finding // checks only the host's firewalls
 
@@ -89,6 +92,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 			usageCommand(), volumeCommand()},
 	}
 	complete(app.Commands)
+	app.Commands = append(app.Commands, simCommand(p)) // it has its own --dir
 	if p.SimulatorOnly {
 		refuseHostCommands(app.Commands)
 	}
@@ -140,6 +144,9 @@ func optionsFirst(app *cli.App, args []string) []string {
 	flags, commands := app.Flags, app.Commands
 	at := 1
 	for at < len(args) && len(commands) > 0 { // find the command
+		if args[at] == "--" {
+			return args
+		}
 		if strings.HasPrefix(args[at], "-") {
 			at += width(flags, args[at])
 			continue

@@ -1,0 +1,105 @@
+package command
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"eucad/api/admin"
+	"eucad/roles/config"
+	"eucad/roles/sim/devserver"
+)
+
+// simControlCommands are the clients of a running simulator's control API.
+func simControlCommands() []*cli.Command {
+	const target = "NODE|ZONE|INSTANCE"
+	all := []*cli.Command{
+		{Name: "env", Usage: "print shell variables for clients: eval \"$(eucad sim env)\"", Action: printSimVariables},
+		{Name: "console", Usage: "print a one-time link that logs in to the web console", Action: printSimLoginLink},
+		{Name: "reset", Usage: "delete all resources and accounts, and end all failures",
+			Action: func(c *cli.Context) error { return callSim(c, "POST", "reset", new(any)) }},
+		{Name: "fail", ArgsUsage: target, Usage: "cut the power of a node, a zone or an instance's node", Action: changeSim},
+		{Name: "recover", ArgsUsage: target, Usage: "restore the power after eucad sim fail", Action: changeSim},
+		{Name: "interrupt", ArgsUsage: "INSTANCE", Usage: "give a Spot instance its two-minute notice", Action: changeSim},
+	}
+	for _, c := range all {
+		c.HideHelpCommand, c.Action, c.Before = true, reportingUnused(c.Action), checkSimControl
+		c.Flags = withNumbers([]cli.Flag{
+			&cli.StringFlag{Name: "endpoint", Value: "http://" + config.Default().Listen, Usage: "`URL` of the simulator",
+				EnvVars: []string{"AWS_ENDPOINT_URL"}},
+			&cli.DurationFlag{Name: "wait", Value: 5 * time.Second, Usage: "wait this `DURATION` for the simulator to start"},
+		})
+	}
+	return all
+}
+
+// checkSimControl refuses options before the subcommand: ignoring --listen or --dir could reset the wrong simulator.
+func checkSimControl(c *cli.Context) error {
+	sim, root := c.Lineage()[1], c.Lineage()[2]
+	if sim.NumFlags()+root.NumFlags() > 0 {
+		return fmt.Errorf("options must follow %q; choose the simulator with: eucad sim %[1]s --endpoint URL", c.Command.Name)
+	}
+	if c.Command.ArgsUsage == "" {
+		return noArguments(c)
+	}
+	return nil
+}
+
+func changeSim(c *cli.Context) error {
+	name, err := argument(c)
+	if err != nil {
+		return err
+	}
+	return callSim(c, "POST", c.Command.Name+"/"+url.PathEscape(name), new(any))
+}
+
+func printSimVariables(c *cli.Context) error {
+	var info devserver.Info
+	if err := callSim(c, "GET", "info", &info); err != nil {
+		return err
+	}
+	info.Endpoint = c.String("endpoint") // it works from here, also through a container's published port
+	_, err := fmt.Fprint(c.App.Writer, exports(simStaleVariables(), simVariables(info)))
+	return err
+}
+
+func printSimLoginLink(c *cli.Context) error {
+	var link admin.LoginLink
+	if err := callSim(c, "POST", "login-link", &link); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(c.App.Writer, link.URL)
+	return err
+}
+
+func callSim(c *cli.Context, method, path string, out any) error {
+	endpoint := strings.TrimSuffix(c.String("endpoint"), "/")
+	r, err := http.NewRequestWithContext(c.Context, method, endpoint+devserver.ControlPath+path, nil)
+	if err != nil || !isHTTPURL(endpoint) {
+		return fmt.Errorf("--endpoint must be a URL such as http://127.0.0.1:8773, not %q", endpoint)
+	}
+	r.SetBasicAuth(devserver.Key, devserver.Key)
+	var res *http.Response
+	if err := retryWhile(c.Context, syscall.ECONNREFUSED, c.Duration("wait"), func() (err error) {
+		res, err = (&http.Client{Timeout: 2 * time.Minute}).Do(r)
+		return err
+	}); err != nil {
+		return fmt.Errorf("%w; start the simulator with eucad sim, or set --endpoint", err)
+	}
+	defer res.Body.Close()
+	body, failure := json.NewDecoder(io.LimitReader(res.Body, 1<<20)), new(admin.Error)
+	if res.StatusCode == http.StatusOK && body.Decode(out) == nil {
+		return nil
+	}
+	if body.Decode(failure) != nil || failure.Code == "" {
+		return fmt.Errorf("the server at %s is not eucad sim (it answered %s); set --endpoint", endpoint, res.Status)
+	}
+	return failure
+}

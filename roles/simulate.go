@@ -1,0 +1,13 @@
+package roles
+
+import (
+	"context"
+
+	"eucad/roles/sim/devserver"
+)
+
+// Simulate is devserver.Run, with the garbage collector tuned as for any other role.
+func Simulate(ctx context.Context, o devserver.Options, use func(context.Context, *devserver.Server) error) error {
+	defer tuneGC()()
+	return devserver.Run(ctx, o, use)
+}
