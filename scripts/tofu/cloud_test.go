@@ -30,8 +30,8 @@ type cloud struct {
 	env  []string // of every command
 }
 
-// startCloud starts eucad with three zones in the given region.
-func startCloud(t *testing.T, region string) *cloud {
+// newWorkspace returns a cloud that has not been started.
+func newWorkspace(t *testing.T) *cloud {
 	t.Helper()
 	if skipReason != "" {
 		t.Skip(skipReason)
@@ -44,7 +44,13 @@ func startCloud(t *testing.T, region string) *cloud {
 	c.env = []string{"PATH=" + scratch + ":" + toolsDir + "/bin:/usr/bin:/bin", "HOME=" + c.dir, "TMPDIR=" + c.dir,
 		"EUCAD_DIR=" + c.dir + "/state", "AWS_EC2_METADATA_DISABLED=true", "CHECKPOINT_DISABLE=1",
 		"TF_CLI_ARGS=-no-color", "GOGC=400"} // both tools spend half their time collecting garbage otherwise
+	return c
+}
 
+// startCloud starts eucad with three zones in the given region.
+func startCloud(t *testing.T, region string) *cloud {
+	t.Helper()
+	c, scratch := newWorkspace(t), os.Getenv(scratchVariable)
 	log, err := os.Create(c.dir + "/eucad.log")
 	c.must(err)
 	defer log.Close()
