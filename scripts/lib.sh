@@ -30,9 +30,10 @@ packages() {
 	step "installing ${missing[*]}"
 	# Debian starts a daemon as soon as it is installed; where there is no
 	# systemd that fails, and libvirtd below starts it.
-	apt-get update -qq
-	DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >"$build/apt.log" 2>&1 ||
-		die "apt-get install failed; see $build/apt.log"
+	[ -n "${apt_updated-}" ] || apt-get update -qq
+	apt_updated=1
+	DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=300 \
+		"${missing[@]}" >"$build/apt.log" 2>&1 || die "apt-get install failed; see $build/apt.log"
 }
 
 # test_packages installs what the tests and benchmarks need.
@@ -130,7 +131,44 @@ newer() { [ -n "$1" ] && [ "$(printf '%s\n' "go$go_version" "$1" | sort -V | hea
 build_eucad() {
 	find_go
 	step "building eucad"
-	(cd "$root" && CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o "$build/eucad" .)
+	compile_eucad
+}
+
+compile_eucad() (
+	# The compiler is faster with fewer garbage collections, if 4 GiB are available for that.
+	if awk '$1 == "MemAvailable:" { exit $2 < 4 * 2^20 }' /proc/meminfo; then export GOGC=${GOGC:-400}; fi
+	cd "$root" && CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o "$build/eucad" .
+)
+
+# start_build is build_eucad in the background, until finish_build. It sets traps that stop the build if the script
+# exits first.
+start_build() {
+	find_go # in the foreground, because it may need apt's lock
+	step "building eucad in the background"
+	build_tmp=$(mktemp -d -p "$build") build_job=''
+	trap stop_build EXIT
+	trap 'exit 129' HUP
+	trap 'exit 130' INT
+	trap 'exit 143' TERM
+	set -m # a process group, so that one signal reaches all compilers
+	GOTMPDIR=$build_tmp compile_eucad </dev/null >"$build_tmp/log" 2>&1 &
+	build_job=$!
+	set +m
+}
+
+finish_build() {
+	local status=0
+	step "waiting for the build"
+	wait "$build_job" || status=$?
+	build_job=''
+	((status == 0)) && return
+	sed '/^go: downloading/d' "$build_tmp/log" >&2
+	die "cannot build eucad"
+}
+
+stop_build() {
+	if [ -n "$build_job" ]; then { kill -- "-$build_job" && wait "$build_job"; } 2>/dev/null || true; fi
+	rm -rf "$build_tmp"
 }
 
 # alone COMMAND… runs a command in a process namespace of its own, whose process
