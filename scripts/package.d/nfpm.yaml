@@ -13,6 +13,7 @@ description: |
 contents:
   - {src: usr/bin/eucad, dst: /usr/bin/eucad}
   - {src: usr/share/**/*, dst: /usr/share}
+  - {src: doc, dst: /usr/share/doc/eucad, type: tree}
   - {src: eucad.service, dst: /usr/lib/systemd/system/eucad.service}
   - {src: eucad-guests.service, dst: /usr/lib/systemd/system/eucad-guests.service}
   - {src: eucad.ufw, dst: /etc/ufw/applications.d/eucad, type: config|noreplace, packager: deb}
@@ -24,7 +25,6 @@ contents:
   - {src: usr/share/eucad/eucad.conf, dst: /etc/eucad/eucad.conf, type: config|noreplace, file_info: {mode: 0600}}
   - {dst: /etc/eucad, type: dir}
   - {dst: /usr/share/eucad, type: dir, packager: rpm}
-  - {dst: /usr/share/doc/eucad, type: dir, packager: rpm}
 scripts: {postinstall: postinstall, preremove: preremove, postremove: postremove}
 rpm: {buildhost: eucad.invalid}
 overrides:
