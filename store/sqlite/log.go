@@ -63,6 +63,8 @@ type log struct {
 	buf     uintptr                     // gatherMax bytes in C's memory, 0 before the first write
 	from    int64                       // where in the file buf begins
 	n       int                         // how much of buf is waiting
+
+	temporary bool // see MarkTemporary
 }
 
 // logs finds the log of a sqlite3_file.
@@ -93,6 +95,7 @@ func openFile(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintpt
 	m.FxTruncate = pointer(truncateLog)
 	m.FxSync = pointer(syncLog)
 	m.FxFileSize = pointer(sizeOfLog)
+	l.temporary = isTemporary(libc.GoString(name))
 	logs.Store(file, l)
 	f.FpMethods = l.methods
 	return rc
@@ -192,7 +195,7 @@ func sizeOfLog(tls *libc.TLS, file, out uintptr) int32 {
 // counts; SQLite was built to flush the times too.
 func syncLog(tls *libc.TLS, file uintptr, flags int32) int32 {
 	l := logOf(file)
-	if rc := l.flush(file); rc != sqlite3.SQLITE_OK {
+	if rc := l.flush(file); rc != sqlite3.SQLITE_OK || l.temporary {
 		return rc
 	}
 	if at[sqlite3.TunixFile](file).FctrlFlags&sqlite3.UNIXFILE_DIRSYNC != 0 {

@@ -14,6 +14,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/frontend"
 	"eucad/store/file"
+	"eucad/store/sqlite"
 )
 
 // A marker file proves that a state directory is a simulator's. It is renamed during a reset, which needs no free
@@ -42,7 +43,14 @@ func (o *Options) claimDir(ctx context.Context) (release func() error, err error
 		if o.Dir, err = tempDir(); err != nil {
 			return nil, fmt.Errorf("create a temporary state directory: %w; set TMPDIR or --dir", err)
 		}
-		remove = func() error { return os.RemoveAll(o.Dir) }
+		unmark, err := sqlite.MarkTemporary(o.Dir)
+		if err != nil {
+			return nil, errors.Join(err, os.Remove(o.Dir))
+		}
+		remove = func() error {
+			unmark()
+			return os.RemoveAll(o.Dir)
+		}
 	}
 	lock, err := o.lockDir(ctx)
 	if err != nil {
