@@ -41,7 +41,7 @@ type Group interface {
 type frontEnds struct{ f *FrontEnd }
 
 var errOneFrontEnd = cloud.Faultf("UnsupportedOperation",
-	"This cloud keeps its state in SQLite and has only one front end; see docs/develop/internals.md.")
+	"This cloud keeps its state in SQLite and has only one front end; see docs/install/high-availability.md.")
 
 // List leaves out a removed front end that has started again, and registered again.
 func (e frontEnds) List() []admin.FrontEnd {

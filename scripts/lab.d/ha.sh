@@ -10,11 +10,13 @@ ha() { [ -e "$lab/ha" ]; }
 
 need_ha() { raised && { ha || die "this command needs the lab of scripts/lab up --ha"; }; }
 
-# ha_prepare splits the page into the files steps/LINE, and installs the packages that it names.
+# ha_prepare splits the page's first section into the files steps/LINE, and installs the packages that it names.
 ha_prepare() {
 	local host
 	mkdir -p "$lab/ha/steps"
 	sed 's/=eno2 /=pub /; s,=192.0.2.128/25$,=198.18.1.0/24,' "$ha_page" | awk -v steps="$lab/ha/steps" '
+		/^## / && sections++ { later = 1 }
+		later { next }
 		file && /^ *```/ { file = "" }
 		file { print substr($0, indent) >file }
 		/^ *```sh$/ { indent = index($0, "`"); file = sprintf("%s/%04d", steps, NR + 1) }'

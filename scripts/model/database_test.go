@@ -38,7 +38,7 @@ func TestReleasedCloudThroughPostgres(t *testing.T) {
 	c.awaitOrphanSearch()
 	c.eucad("check", "--deep")
 
-	// As docs/develop/internals.md advises after a loss of commits.
+	// As docs/reference/failures.md advises after a loss of commits.
 	c.front.stop(syscall.SIGTERM)
 	c.eucad("restore", c.eucad("backup"))
 	c.start(c.front)

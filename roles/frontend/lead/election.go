@@ -336,7 +336,7 @@ func (e *election) noteProblem() {
 	e.troubles.Note("this front end's access to objects", e.backendErr(),
 		"check the S3 service that AWS_ENDPOINT_URL_S3 names on this host, and the credentials")
 	e.troubles.Note("the content of the database", e.rollback.lost, "find out why the failover lost commits, and see "+
-		"docs/develop/internals.md#if-the-database-loses-commits; a restart of eucad clears this")
+		"docs/reference/failures.md#if-the-database-loses-commits; a restart of eucad clears this")
 	e.troubles.Note("the connection to the leader", e.router.current().leader.problem(),
 		"check that this host can reach the leader's --peer-listen address, and that it has joined the cloud")
 }
