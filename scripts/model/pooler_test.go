@@ -68,8 +68,8 @@ func TestPgBouncer(t *testing.T) {
 		FOR o IN SELECT i.* FROM pg_depend, pg_identify_object(classid, objid, 0) i
 			WHERE refobjid IN ('eucad_store'::regnamespace, 'eucad_objects'::regnamespace) AND type <> 'sequence' ORDER BY 1
 		LOOP EXECUTE format('ALTER %s %s SET SCHEMA eucad', o.type, o.identity); END LOOP; END $$`))
-	refused(direct, "internals.md#connection-poolers")
-	page, err := os.ReadFile("../../docs/develop/internals.md")
+	refused(direct, "upgrade.md#move-tables-out-of-the-schema-eucad")
+	page, err := os.ReadFile("../../docs/operate/upgrade.md")
 	c.must(err)
 	c.must(conn.Script(string(regexp.MustCompile("(?s)```sql(.*?)```").FindSubmatch(page)[1])))
 	start(direct)

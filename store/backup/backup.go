@@ -3,7 +3,7 @@
 // Every backup has an archive with the store, the object index and the keys: a tar file,
 // compressed with zstd and encrypted with age for the key in KeyFile. A full backup's
 // archive also has a manifest, which names the packs that hold its objects, snapshots,
-// images and audit files. docs/operate/backup.md describes the format.
+// images and audit files. docs/develop/internals.md describes the format.
 package backup
 
 import (

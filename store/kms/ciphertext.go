@@ -17,7 +17,7 @@ import (
 	"eucad/store/cloud"
 )
 
-// The format of a ciphertext, which docs/use/secrets.md documents. Users keep ciphertexts for years, so a change
+// The format of a ciphertext, which docs/develop/internals.md documents. Users keep ciphertexts for years, so a change
 // needs a new version. Integers are big-endian.
 //
 //	version (1) | key ID (16) | rotation (4) | salt (32) | CRC-32 of all before (4) | nonce (12) | data | tag (16)

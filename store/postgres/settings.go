@@ -13,7 +13,7 @@ var (
 	errSharedSession = errors.New("a connection pooler shares server sessions between clients; set its pool_mode to " +
 		"session, or connect to PostgreSQL directly")
 	errWrongSchema = errors.New("the cloud's tables are in the schema eucad, because a connection pooler discarded " +
-		"search_path; move them as docs/develop/internals.md#connection-poolers describes")
+		"search_path; move them as docs/operate/upgrade.md#move-tables-out-of-the-schema-eucad describes")
 )
 
 // setUp applies the settings to a new connection, which was made with config. They are not startup parameters, because
