@@ -6,6 +6,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"go/ast"
 	"maps"
 	"net/http/httptest"
 	"net/url"
@@ -66,7 +67,7 @@ func actionsPage(t *testing.T, c *code, ask *asker) []byte {
 # Supported API actions
 
 This page lists the actions that eucad implements for each AWS service. They work as AWS documents them, except for the
-parameters in these two columns:
+parameters that are listed below each service:
 
 - **Rejected**: a request that uses the parameter gets an error. A value that matches eucad's behaviour is accepted.
 - **Ignored**: the parameter is accepted and has no effect.
@@ -80,32 +81,32 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 	bodies := c.bodies()
 	for _, svc := range ask.cloud.FrontEnd().Services() {
 		if svc.Streaming != nil {
-			control := []string{"ListTagsForResource", "TagResource", "UntagResource"}
-			names := slices.DeleteFunc(svc.Served(), func(n string) bool { return slices.Contains(control, n) })
-			if len(names)+len(control) != len(svc.Served()) {
-				t.Errorf("S3 does not serve all of S3 Control's %v", control)
-			}
-			fmt.Fprintf(&b, "\n## S3\n\nSupported: %s.\n\n## S3 Control\n\nSupported for buckets: %s.\n",
-				strings.Join(names, ", "), strings.Join(control, ", "))
+			writeS3(t, &b, c, svc.Served())
 			continue
 		}
 		s, served := loadModel(t, svc.Name), c.actions(serviceFolders(t)[svc.Name])
 		if found := slices.Sorted(maps.Keys(served)); !slices.Equal(found, svc.Served()) {
 			t.Errorf("%s serves %v, but its source has tables with %v", svc.Title, svc.Served(), found)
 		}
-		fmt.Fprintf(&b, "\n## %s\n\neucad supports %d of the %d actions in API version %s.\n\n", svc.Title,
+		fmt.Fprintf(&b, "\n## %s\n\neucad supports %d of the %d actions in API version %s:\n\n", svc.Title,
 			len(served), len(s.Actions), s.Version)
-		b.WriteString("| Action | Rejected | Ignored |\n| --- | --- | --- |\n")
+		b.WriteString(wrap("", strings.Join(svc.Served(), ", ")+"."))
+		var remarks strings.Builder
 		for _, name := range slices.Sorted(maps.Keys(served)) {
 			g := c.gap(s, served[name], bodies)
 			if svc.Name == "kms" { // its readKey and changeKey read this member by reflection
 				g.ignored = slices.DeleteFunc(g.ignored, func(member string) bool { return member == "KeyId" })
 			}
-			fmt.Fprintf(&b, "| %s | %s | %s |\n", name, list(g.refused), list(g.ignored))
+			if text := list("Rejected", g.refused) + list("Ignored", g.ignored); text != "" {
+				remarks.WriteString(wrap("- ", "**"+name+".**"+text))
+			}
 			if len(g.ignored) > 0 && svc.Name != "ec2" { // see TestEC2IgnoresNoMember
 				t.Errorf("%s:%s ignores %v: implement them, or set unsupported=true in wire.go", svc.Name, name, g.ignored)
 			}
 			ask.filters(s, name)
+		}
+		if remarks.Len() > 0 {
+			b.WriteString("\n" + remarks.String())
 		}
 		var rest []string
 		for _, name := range s.Actions {
@@ -113,11 +114,52 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 				rest = append(rest, name)
 			}
 		}
-		if rest != nil && s.Only == "" {
-			fmt.Fprintf(&b, "\nNot supported (%d): %s.\n", len(rest), strings.Join(rest, ", "))
+		if rest != nil && s.Only == "" && len(rest) <= len(served) { // a longer list would bury what is supported
+			b.WriteString("\n" + wrap("", "**Not supported:** "+strings.Join(rest, ", ")+"."))
 		}
 	}
 	return b.Bytes()
+}
+
+// writeS3 lists S3 and S3 Control, which one service serves. Both have the operations on public access blocks.
+func writeS3(t *testing.T, b *bytes.Buffer, c *code, served []string) {
+	tags, account := s3Operations(t, c, "controlOperations"), s3Operations(t, c, "accountOperations")
+	served = slices.DeleteFunc(served, func(name string) bool { return slices.Contains(tags, name) })
+	b.WriteString("\n## S3\n\n" + wrap("", strings.Join(served, ", ")+".") + "\n## S3 Control\n\n" +
+		wrap("- ", "For buckets: "+strings.Join(tags, ", ")+".") +
+		wrap("- ", "For the account: "+strings.Join(account, ", ")+"."))
+}
+
+// s3Operations returns the names in one of the tables of api/s3.
+func s3Operations(t *testing.T, c *code, table string) (names []string) {
+	s3 := c.packages[slices.IndexFunc(c.packages, func(u *unit) bool { return u.path == "api/s3" })]
+	for _, file := range s3.files {
+		for node := range ast.Preorder(file) {
+			if v, ok := node.(*ast.ValueSpec); ok && v.Names[0].Name == table {
+				for _, entry := range v.Values[0].(*ast.CompositeLit).Elts {
+					operation := entry.(*ast.KeyValueExpr).Value.(*ast.CompositeLit)
+					names = append(names, strings.Trim(operation.Elts[0].(*ast.BasicLit).Value, `"`))
+				}
+				return slices.Sorted(slices.Values(names))
+			}
+		}
+	}
+	t.Fatalf("api/s3 has no table %s", table)
+	return nil
+}
+
+// wrap returns a paragraph, or an item after its bullet, in lines of up to 120 columns.
+func wrap(bullet, text string) string {
+	words := strings.Fields(text)
+	lines := []string{bullet + words[0]}
+	for _, word := range words[1:] {
+		if last := &lines[len(lines)-1]; len(*last)+len(word) < 120 {
+			*last += " " + word
+		} else {
+			lines = append(lines, strings.Repeat(" ", len(bullet))+word)
+		}
+	}
+	return strings.Join(lines, "\n") + "\n"
 }
 
 // An asker asks a service whether it knows all filters that AWS documents: code that makes
@@ -204,9 +246,9 @@ func (a *asker) call(form url.Values) string {
 	return w.Body.String()
 }
 
-func list(names []string) string {
+func list(label string, names []string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "`" + strings.Join(names, "`, `") + "`"
+	return " " + label + ": `" + strings.Join(names, "`, `") + "`."
 }
