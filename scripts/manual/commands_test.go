@@ -40,6 +40,9 @@ func validate(app *cli.App, args []string) error {
 	c := &cli.Command{Name: app.Name, Flags: append(slices.Clip(app.Flags), cli.VersionFlag), Subcommands: app.Commands}
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
+		if arg == "--" && c.ArgsUsage != "" { // the rest is another program's
+			return nil
+		}
 		if name, _, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "="); arg[0] == '-' && name != "" {
 			f := findFlag(append(slices.Clip(c.Flags), cli.HelpFlag), name)
 			if f == nil {
@@ -84,6 +87,27 @@ func TestCommandLines(t *testing.T) {
 	}
 	if count < 100 {
 		t.Errorf("found only %d command lines in the manual", count)
+	}
+}
+
+func TestHelpExamples(t *testing.T) {
+	t.Parallel()
+	app, count := command.App(), 0
+	indented := regexp.MustCompile(`(?m)^ .*\n?`)
+	var check func(description string, below []*cli.Command)
+	check = func(description string, below []*cli.Command) {
+		for _, args := range commandLines(strings.Join(indented.FindAllString(description, -1), "")) {
+			count++
+			if err := validate(app, args); err != nil {
+				t.Errorf("eucad %s: %v", strings.Join(args, " "), err)
+			}
+		}
+		for _, c := range below {
+			check(c.Description, c.Subcommands)
+		}
+	}
+	if check(app.Description, app.Commands); count < 30 {
+		t.Errorf("found only %d examples in the help", count)
 	}
 }
 

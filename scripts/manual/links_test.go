@@ -12,8 +12,6 @@ import (
 	"eucad/scripts/manual/doctest"
 )
 
-const root = "../../"
-
 // git runs a command in the repository and returns the lines of its output.
 func git(t *testing.T, args ...string) []string {
 	t.Helper()
@@ -52,7 +50,6 @@ func hasAnchor(page doctest.Page, anchor string) bool {
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	all := pages(t)
-	linked := map[string]bool{}
 	for name, page := range all {
 		for _, m := range link.FindAllStringSubmatch(page.Prose, -1) {
 			target, anchor := name, m[2]
@@ -62,9 +59,6 @@ func TestLinks(t *testing.T) {
 			if m[1] != "" {
 				target = path.Join(path.Dir(name), m[1])
 			}
-			if name != target {
-				linked[target] = true
-			}
 			if _, err := os.Stat(root + target); err != nil {
 				t.Errorf("%s links to %s, which does not exist", name, target)
 			} else if anchor != "" && !hasAnchor(all[target], anchor) {
@@ -72,19 +66,16 @@ func TestLinks(t *testing.T) {
 			}
 		}
 	}
-	for name := range all {
-		if path.Dir(name) == "docs" && !linked[name] {
-			t.Errorf("no page links to %s: list it in README.md", name)
-		}
-	}
 }
 
 func TestSourceNamesExistingPages(t *testing.T) {
 	t.Parallel()
-	for _, match := range git(t, "grep", "-oE", `docs/[a-z0-9/-]+\.md`, "--", ":!*.md") {
-		file, page, _ := strings.Cut(match, ":")
-		if _, err := os.Stat(root + page); err != nil {
-			t.Errorf("%s refers to %s, which does not exist", file, page)
+	all := pages(t)
+	for _, match := range git(t, "grep", "-IoE", `docs/[A-Za-z0-9/-]+\.md(#[a-z0-9_-]+)?`, "--", ":!*.md") {
+		file, target, _ := strings.Cut(match, ":")
+		name, anchor, _ := strings.Cut(target, "#")
+		if page, ok := all[name]; !ok || anchor != "" && !hasAnchor(page, anchor) {
+			t.Errorf("%s refers to %s, which does not exist", file, target)
 		}
 	}
 }

@@ -1,30 +1,47 @@
 package main
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/urfave/cli/v2"
-
-	"eucad/roles/command"
 )
 
 func TestReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
-	got, err := os.ReadFile(root + "docs/reference/commands.md")
+	pages, err := generate()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(got) != reference(command.App()) {
-		t.Error("docs/reference/commands.md differs from the help texts: run go generate ./scripts/manual and commit")
+	for name, want := range pages {
+		if read(t, name) != want {
+			t.Errorf("%s differs from the code: run go generate ./scripts/manual and commit", name)
+		}
+	}
+}
+
+func TestMetricsAreComplete(t *testing.T) {
+	t.Parallel()
+	for _, file := range git(t, "grep", "-lE", `prometheus/client_golang|^package metric$`, "--", "*.go", ":!*_test.go") {
+		if file != metricsFile {
+			t.Errorf("%s can define metrics, but the reference has only those of %s", file, metricsFile)
+		}
+	}
+	page, err := metricsPage()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, served := range git(t, "grep", "-h", "^metric ", "--", "scripts/model/testdata/released/*.txt") {
+		if f := strings.Fields(served); !strings.Contains(page, "| `"+f[1]+"` | "+f[2]+" |") {
+			t.Errorf("the reference lacks the released %s", served)
+		}
 	}
 }
 
 func TestReference(t *testing.T) {
 	t.Parallel()
 	listen := &cli.StringFlag{Name: "listen", Value: ":80", Usage: "listen on `ADDRESS`"}
-	got := reference(&cli.App{Name: "eucad", Flags: []cli.Flag{listen}, Commands: []*cli.Command{
+	got := commandsPage(&cli.App{Name: "eucad", Flags: []cli.Flag{listen}, Commands: []*cli.Command{
 		{Name: "setup", Usage: "set up", Flags: []cli.Flag{listen}},
 		{Name: "node", Usage: "manage nodes", Subcommands: []*cli.Command{{
 			Name: "drain", Usage: "empty a node", ArgsUsage: "NAME", Description: "Example:\n\n   eucad node drain n1",
@@ -32,9 +49,9 @@ func TestReference(t *testing.T) {
 		}}},
 	}})
 	for _, want := range []string{
-		"| [node](#eucad-node) | Manage nodes |\n",
+		"| Add and maintain hosts | [node](#eucad-node) | Manage nodes |\n",
 		"| `--listen ADDRESS` | Listen on ADDRESS (default: \":80\") |\n",
-		"It takes the [server options](#server-options).\n\n## eucad node\n",
+		"It takes the [server options](#server-options).\n\n## Add and maintain hosts\n\n### eucad node\n",
 		"### eucad node drain\n\nEmpty a node.\n\n```text\neucad node drain [options] NAME\n```\n",
 		"Example:\n\n```text\n   eucad node drain n1\n```\n",
 		"| `--live, -l` | Match a\\|b or t3.\\* |\n",
