@@ -1,19 +1,16 @@
 package command
 
 import (
-	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
-	"strconv"
+	"runtime"
 	"strings"
-	"text/tabwriter"
+	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -23,7 +20,6 @@ import (
 	"eucad/roles/replay/trace"
 	"eucad/store/clock"
 	"eucad/store/cloud"
-	"eucad/store/inert"
 	"eucad/store/place"
 )
 
@@ -32,38 +28,50 @@ func replayCommand() *cli.Command {
 		Name:  "replay",
 		Usage: "run a trace through the real store and policy code in virtual time, and compare policies",
 		Description: "Replay needs neither root nor a running cloud. The same inputs and seed give the same output.\n" +
-			"With --from-backup it starts from a real cloud's nodes and instances; it only reads the backup.",
-		Flags: []cli.Flag{
+			"With --from-backup it starts from a real cloud's nodes and instances; it only reads the backup.\n\n" +
+			"Examples:\n" +
+			"  eucad replay --trace trace.csv --nodes nodes.csv --policy site.star --report report.html\n" +
+			"  eucad replay --generate --seed 1-10 --warm-up 8h --duration 1d --policy spread --policy greedy",
+		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "trace", Usage: "`FILE` of VM requests, which may be compressed"},
 			&cli.StringFlag{Name: "format", Value: trace.Formats()[0],
 				Usage: "`FORMAT` of the trace: " + strings.Join(trace.Formats(), ", ")},
 			&cli.StringFlag{Name: "nodes", Usage: "`FILE` that lists the nodes, or those to add to a backup's"},
 			&cli.StringSliceFlag{Name: "policy", Value: cli.NewStringSlice(place.DefaultPolicy.Name()),
 				Usage: "`POLICY` to replay, a built-in one or FILE.star; repeat the option to compare several"},
-			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "`NUMBER` that seeds --jitter and --spot-share"},
+			&cli.StringSliceFlag{Name: "seed", Value: cli.NewStringSlice("1"),
+				Usage: "`NUMBER` that seeds all random choices; repeat it, or give a range such as 1-10, for confidence intervals"},
+			&cli.IntFlag{Name: "parallel", DefaultText: "one for each CPU", Usage: "`NUMBER` of runs at a time"},
+			&cli.DurationFlag{Name: "warm-up", Aliases: []string{"warmup"},
+				Usage: "leave this `TIME` at the start of each run out of the results"},
+			&cli.BoolFlag{Name: "lifetime-hints", Usage: "tell policies each VM's lifetime, as its lifetime_hint"},
+			&cli.Float64Flag{Name: "hint-error", Usage: "multiply these hints by a lognormal factor with this `SIGMA`"},
 			&cli.Float64Flag{Name: "cpu-overcommit", Value: 1, Usage: "vCPUs per CPU of the nodes in --nodes, a `RATIO`"},
 			&cli.Float64Flag{Name: "memory-overcommit", Value: 1, Usage: "the same `RATIO` for memory"},
-			&cli.DurationFlag{Name: "boot-time", Usage: "`TIME` that a node needs to start a guest"},
-			&cli.DurationFlag{Name: "shutdown-time", Usage: "`TIME` that a guest needs to shut down"},
+			&cli.DurationFlag{Name: "boot-time", Usage: "`TIME` that a node needs to start a guest, at most 5m"},
+			&cli.DurationFlag{Name: "shutdown-time", Usage: "`TIME` that a guest needs to shut down, at most 2m"},
 			&cli.DurationFlag{Name: "migration-time", Usage: "`TIME` that a live migration takes"},
-			&cli.Float64Flag{Name: "jitter", Usage: "vary these three times at random by up to this `SHARE`, from 0 to 1"},
+			&cli.Float64Flag{Name: "jitter", Usage: "vary these three times uniformly by up to this `SHARE`, from 0 to 1"},
 			&cli.DurationFlag{Name: "spot-notice", Value: cloud.SpotNotice,
 				Usage: "`TIME` for which a Spot instance keeps running after its notice"},
 			&cli.Float64Flag{Name: "spot-share", Usage: "request this `SHARE` of the on-demand VMs as Spot, from 0 to 1"},
 			&cli.Float64Flag{Name: "spot-max-price", DefaultText: "none",
 				Usage: "maximum price of Spot requests, as a `SHARE` of the on-demand price"},
 			&cli.DurationFlag{Name: "retry-for", Usage: "repeat a rejected request every minute for this `TIME`"},
-			&cli.DurationFlag{Name: "duration", DefaultText: "until the last VM ends; without a trace, one hour",
-				Usage: "stop after this virtual `TIME`"},
+			&cli.DurationFlag{Name: "duration",
+				DefaultText: "until the last VM ends; without a trace, 1h after the last failure",
+				Usage:       "stop after this virtual `TIME`"},
 			&cli.StringFlag{Name: "from-backup", Usage: "start from the cloud in this backup, a `FILE` or s3://BUCKET/KEY"},
 			backupKeyFlag(),
 			&cli.StringSliceFlag{Name: "fail-node",
-				Usage: "fail `NODE[@TIME]` at the start, or at a time such as 36h; repeat the option for several"},
+				Usage: "fail `NODE[@TIME]` for good at the start, or at a time such as 36h; repeat the option for several"},
 			&cli.StringFlag{Name: "report", Usage: "write a page with a table and plots to `FILE.html`"},
 			&cli.StringFlag{Name: "events", Usage: "write what happens to each VM to `FILE.csv`"},
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
 			jsonFlag,
-		},
+			&cli.BoolFlag{Name: "generate",
+				Usage: "generate a trace for each seed from the options below; --duration lifts the default of --vms"},
+		}, workloadFlags()...),
 		Action: runReplay,
 	}
 }
@@ -76,46 +84,49 @@ func runReplay(c *cli.Context) (err error) {
 			err = errors.New("the replay was interrupted")
 		}
 	}()
-	o, err := replayOptions(c)
+	e, err := newExperiment(c)
 	if err != nil {
 		return err
 	}
-	var policies []place.Policy
-	for _, name := range c.StringSlice("policy") {
-		p, err := place.Find(name, place.Deterministic())
-		if err != nil {
-			return err
-		}
-		policies = append(policies, p)
-	}
-	results, err := replayEach(c, o, policies)
+	results, err := runExperiment(c, e)
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeReplay(c, o, results), policyFailures(policies, results))
+	summary := replay.Summarise(results, e.Seeds)
+	if len(e.Seeds) > 1 && c.String("trace") != "" {
+		summary.Caveats = append(summary.Caveats,
+			"All seeds replay the same trace, so the figures hold only for it. --generate draws a trace for each seed.")
+	}
+	return errors.Join(writeReplay(c, e.Options, results, summary), policyFailures(e.Policies, summary))
 }
 
 // policyFailures returns an error for each script that has left decisions to the default.
-func policyFailures(policies []place.Policy, results []replay.Result) (err error) {
-	for n, r := range results {
-		script, ok := policies[n].(*place.Script)
-		if !ok || r.PolicyFailures == 0 {
+func policyFailures(policies []replay.NamedPolicy, summary replay.Summary) (err error) {
+	for n, policy := range policies {
+		failures := 0
+		for _, r := range summary.Policies[n].Runs {
+			failures += r.PolicyFailures
+		}
+		script, ok := policy.Policy.(*place.Script)
+		if !ok || failures == 0 {
 			continue
 		}
 		var causes []string
 		for _, p := range script.Problems() {
 			causes = append(causes, p.Function+": "+p.Err.Error())
 		}
-		err = errors.Join(err, fmt.Errorf("%s failed, so the default made %d of its decisions: %s", r.Policy,
-			r.PolicyFailures, strings.Join(causes, "; ")))
+		err = errors.Join(err, fmt.Errorf("%s failed, so the default made %d of its decisions: %s", policy.Name,
+			failures, strings.Join(causes, "; ")))
 	}
 	return err
 }
 
-func writeReplay(c *cli.Context, o replay.Options, results []replay.Result) (err error) {
+func writeReplay(c *cli.Context, o replay.Options, results []replay.Result, summary replay.Summary) (err error) {
 	switch {
 	case !c.Bool("json"):
-		err = printReplay(c.App.Writer, results, o.Backup != nil || len(o.Failures) > 0)
+		err = report.WriteText(c.App.Writer, summary, o.Backup != nil || len(o.Failures) > 0)
+	case len(summary.Seeds) > 1:
+		err = printJSON(c, map[string]any{"results": results, "summary": summary})
 	case len(results) == 1:
 		err = printJSON(c, results[0])
 	default:
@@ -124,12 +135,9 @@ func writeReplay(c *cli.Context, o replay.Options, results []replay.Result) (err
 	if err != nil || c.String("report") == "" {
 		return err
 	}
-	title := c.String("trace")
-	if title == "" {
-		title = c.String("from-backup")
-	}
+	title := cmp.Or(c.String("trace"), c.String("from-backup"), "Generated workload")
 	var page bytes.Buffer
-	if err := report.Write(&page, filepath.Base(title), results); err != nil {
+	if err := report.Write(&page, filepath.Base(title), summary); err != nil {
 		return err
 	}
 	file := c.String("report")
@@ -144,20 +152,24 @@ func writeReplay(c *cli.Context, o replay.Options, results []replay.Result) (err
 // replayOptions checks the command line, before anything that takes long.
 func replayOptions(c *cli.Context) (o replay.Options, err error) {
 	o = replay.Options{
-		Seed: c.Uint64("seed"), CPUOvercommit: c.Float64("cpu-overcommit"), MemoryOvercommit: c.Float64("memory-overcommit"),
+		CPUOvercommit: c.Float64("cpu-overcommit"), MemoryOvercommit: c.Float64("memory-overcommit"),
 		BootTime: c.Duration("boot-time"), ShutdownTime: c.Duration("shutdown-time"),
 		MigrationTime: c.Duration("migration-time"), Jitter: c.Float64("jitter"), SpotNotice: c.Duration("spot-notice"),
 		SpotShare: c.Float64("spot-share"), SpotMaxPrice: c.Float64("spot-max-price"),
-		RetryFor: c.Duration("retry-for"), Duration: c.Duration("duration"),
+		RetryFor: c.Duration("retry-for"), Duration: c.Duration("duration"), WarmUp: c.Duration("warm-up"),
+		LifetimeHints: c.Bool("lifetime-hints"), HintError: c.Float64("hint-error"),
+		Provenance: replay.Provenance{Version: version(), Inputs: []replay.Input{},
+			Command: append([]string{"eucad"}, c.Lineage()[1].Args().Slice()...)},
 	}
 	switch from := c.String("from-backup"); {
 	case o.CPUOvercommit == 0 || o.MemoryOvercommit == 0:
 		return o, errors.New("an overcommit ratio must be more than 0; 1 means no overcommit")
+	case c.Bool("generate") && c.String("trace") != "":
+		return o, errors.New("--generate cannot be combined with --trace")
 	case from != "":
 		o.Backup = &replay.Backup{At: from, Dir: dir(c), KeyFile: c.String("key")}
-	case c.String("trace") == "" || c.String("nodes") == "":
-		return o, errors.New("replay needs --trace FILE and --nodes FILE, or --from-backup FILE; " +
-			"eucad trace generate writes a trace and a node list")
+	case !c.Bool("generate") && (c.String("trace") == "" || c.String("nodes") == ""):
+		return o, errors.New("replay needs --trace FILE and --nodes FILE, or --generate, or --from-backup FILE")
 	case c.IsSet("key"):
 		return o, errors.New("--key needs --from-backup")
 	}
@@ -169,18 +181,7 @@ func replayOptions(c *cli.Context) (o replay.Options, err error) {
 		}
 		o.Failures = append(o.Failures, f)
 	}
-	if err := errors.Join(o.Check(), checkReplayOutput(c, "report"), checkReplayOutput(c, "events")); err != nil {
-		return o, err
-	}
-	if file := c.String("nodes"); file != "" {
-		var notes []string
-		o.Nodes, notes, err = trace.ReadNodes(c.Context, file)
-		for _, note := range notes {
-			warn(c, "%s: %s", file, note)
-		}
-		return o, err
-	}
-	return o, nil
+	return o, errors.Join(o.Check(), checkReplayOutput(c, "report"), checkReplayOutput(c, "events"))
 }
 
 // checkReplayOutput refuses an output file that cannot be created, or that would replace another file of the replay.
@@ -211,135 +212,61 @@ func checkReplayOutput(c *cli.Context, flag string) error {
 	return nil
 }
 
-// replayEach replays the trace once for each policy.
-func replayEach(c *cli.Context, o replay.Options, policies []place.Policy) (results []replay.Result, err error) {
-	progress := newProgress(c)
-	var source trace.Source
-	var reader *trace.Reader
-	var label string // of the current policy
-	if file := c.String("trace"); file != "" {
-		if info, err := os.Stat(file); err == nil && info.Size() > largeTrace {
-			progress.note("checking and sorting %s (%s)", file, byteSize(info.Size()))
-		}
-		if reader, err = trace.Open(c.Context, file, c.String("format")); err != nil {
+// newExperiment reads all inputs except the trace, which can take long.
+func newExperiment(c *cli.Context) (*replay.Experiment, error) {
+	o, err := replayOptions(c)
+	if err != nil {
+		return nil, err
+	}
+	seeds, repeated, err := parseSeeds(c.StringSlice("seed"))
+	if err != nil {
+		return nil, err
+	}
+	if repeated {
+		warn(c, "warning: a seed is given more than once; it runs only once")
+	}
+	e := &replay.Experiment{Options: o, Seeds: seeds, Printed: c.App.ErrWriter,
+		Parallel: cmp.Or(c.Int("parallel"), runtime.GOMAXPROCS(0))}
+	if e.Parallel < 1 {
+		return nil, errors.New("--parallel must be at least 1")
+	}
+	return e, errors.Join(readNodeList(c, e), readWorkload(c, e), readPolicies(c, e))
+}
+
+func runExperiment(c *cli.Context, e *replay.Experiment) (_ []replay.Result, err error) {
+	total := 0
+	if c.String("trace") != "" {
+		reader, err := openTrace(c, e)
+		if err != nil {
 			return nil, err
 		}
 		defer reader.Close()
-		for _, note := range reader.Notes() {
-			warn(c, "%s: %s", file, note)
-		}
-		source = reader
-	}
-	progress.last = time.Now()
-	o.Progress = func(requests int, elapsed time.Duration) {
-		switch {
-		case time.Since(progress.last) < replayProgressEvery:
-		case reader == nil:
-			progress.note("%s: %s of virtual time", label, elapsed.Round(time.Second))
-		default:
-			progress.note("%s: %d of %d requests (%d%%), %.1f days", label, requests, reader.Len(),
-				100*requests/max(reader.Len(), 1), elapsed.Hours()/24)
-		}
+		total = reader.Len()
 	}
 	if name := c.String("events"); name != "" {
 		file, createErr := os.Create(name)
 		if createErr != nil {
 			return nil, createErr
 		}
-		w := bufio.NewWriter(file) // which keeps its first error
-		defer func() { err = errors.Join(err, w.Flush(), file.Close()) }()
-		w.WriteString("policy,seconds,vm,event,detail\n")
-		o.Log = func(e replay.Event) {
-			w.WriteString(inert.CSV([]string{label, strconv.FormatFloat(e.At.Seconds(), 'f', -1, 64), e.VM, e.Kind, e.Detail}))
+		defer func() { err = errors.Join(err, file.Close()) }()
+		e.Events = file
+	}
+	var mu sync.Mutex
+	progress := newProgress(c)
+	progress.last = time.Now()
+	e.Progress = func(run string, requests int, elapsed time.Duration) {
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case time.Since(progress.last) < replayProgressEvery:
+		case total == 0:
+			progress.note("%s: %s of virtual time", run, elapsed.Round(time.Second))
+		default:
+			progress.note("%s: %d of %d requests (%d%%), %.1f days", run, requests, total, 100*requests/total,
+				elapsed.Hours()/24)
 		}
 	}
-	for n, p := range policies {
-		label = p.Name()
-		others := slices.Concat(policies[:n], policies[n+1:])
-		if slices.ContainsFunc(others, func(q place.Policy) bool { return q.Name() == label }) {
-			label = c.StringSlice("policy")[n] // files of one name in different directories
-		}
-		if o.Policy = p; n > 0 && reader != nil {
-			if err := reader.Rewind(); err != nil {
-				return nil, err
-			}
-		}
-		result, err := replay.Run(c.Context, source, o)
-		if err != nil {
-			return nil, err
-		}
-		result.Policy = label
-		results = append(results, result)
-	}
-	return results, nil
+	return e.Run(c.Context)
 }
 
-const (
-	replayProgressEvery = 3 * time.Second
-	largeTrace          = 8 << 20 // bytes; reading more can take seconds
-)
-
-// printReplay prints a column for each policy.
-func printReplay(out io.Writer, results []replay.Result, whatIf bool) error {
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
-	row := func(name, format string, value func(r *replay.Result) any) {
-		fmt.Fprint(w, name)
-		for n := range results {
-			fmt.Fprintf(w, "\t"+format, value(&results[n]))
-		}
-		fmt.Fprintln(w)
-	}
-	row("POLICY", "%s", func(r *replay.Result) any { return r.Label() })
-	row("nodes", "%d", func(r *replay.Result) any { return r.Nodes })
-	row("virtual time, hours", "%.1f", func(r *replay.Result) any { return r.Seconds / 3600 })
-	row("requests", "%d", func(r *replay.Result) any { return r.Requests })
-	row("  Spot", "%d", func(r *replay.Result) any { return r.SpotRequests })
-	row("rejected", "%d", func(r *replay.Result) any { return r.Rejected })
-	row("  Spot", "%d", func(r *replay.Result) any { return r.SpotRejected })
-	codes := map[string]int{}
-	for _, r := range results {
-		maps.Copy(codes, r.Rejections)
-	}
-	for _, code := range slices.Sorted(maps.Keys(codes)) {
-		row("  "+code, "%d", func(r *replay.Result) any { return r.Rejections[code] })
-	}
-	row("preempted", "%d", func(r *replay.Result) any { return r.Preempted })
-	row("Spot price, of on-demand", "%s", func(r *replay.Result) any {
-		if r.SpotPrice == 0 { // no Spot VM was launched
-			return "-"
-		}
-		return fmt.Sprintf("%.0f%%", 100*r.SpotPrice)
-	})
-	row("live migrations", "%d", func(r *replay.Result) any { return r.Migrations })
-	row("vCPU-hours", "%.0f", func(r *replay.Result) any { return r.VCPUHours })
-	row("node-hours", "%.0f", func(r *replay.Result) any { return r.NodeHours })
-	row("vCPU utilisation", "%.1f%%", func(r *replay.Result) any { return 100 * r.Utilisation })
-	row("memory utilisation", "%.1f%%", func(r *replay.Result) any { return 100 * r.MemoryUtilisation })
-	row("fragmentation", "%.1f%%", func(r *replay.Result) any { return 100 * r.Fragmentation })
-	row("nodes in use, mean", "%.1f", func(r *replay.Result) any { return r.NodesInUse })
-	row("nodes in use, peak", "%d", func(r *replay.Result) any { return r.PeakNodesInUse })
-	row("wait, mean", "%.1fs", func(r *replay.Result) any { return r.Wait.Mean })
-	row("wait, 99th percentile", "%.1fs", func(r *replay.Result) any { return r.Wait.P99 })
-	row("policy failures", "%d", func(r *replay.Result) any { return r.PolicyFailures })
-	if whatIf {
-		row("existing instances", "%d", func(r *replay.Result) any { return r.Existing })
-		row("failed over", "%d", func(r *replay.Result) any { return r.FailedOver })
-		row("stranded", "%d", func(r *replay.Result) any { return r.Stranded })
-		row("reserved slots missing", "%d", func(r *replay.Result) any { return r.MissingSlots })
-	}
-	if err := w.Flush(); err != nil {
-		return err
-	}
-	for _, r := range results {
-		if r.Stranded > 0 {
-			fmt.Fprintf(out, "\nStranded with %s:\n", r.Policy)
-		}
-		for _, d := range r.Down {
-			fmt.Fprintf(out, "  %s %s\n", harmless(d.ID, ""), harmless(d.Why, ""))
-		}
-		if more := r.Stranded - len(r.Down); more > 0 {
-			fmt.Fprintf(out, "  and %d more\n", more)
-		}
-	}
-	return nil
-}
+const replayProgressEvery = 3 * time.Second

@@ -67,6 +67,12 @@ c,1000,1024,0,0,,LS,Running,4000,5000,4000
 
 	for args, want := range map[string]string{
 		"--trace pods.csv":                             "needs --trace FILE and --nodes FILE",
+		inputs + "--generate":                          "cannot be combined",
+		inputs + "--seed 3-1":                          "a range such as",
+		inputs + "--seed 0-18446744073709551615":       "the limit is 1000 seeds",
+		inputs + "--parallel -1":                       "at least 1",
+		inputs + "--warm-up 1h --duration 1h":          "shorter than the duration",
+		inputs + "--warm-up 90m --seed 1-3":            "nothing is left to measure",
 		inputs + "--policy best":                       `unknown placement policy "best"`,
 		inputs + "--boot-time -1s":                     "the boot time must be from 0",
 		inputs + "--jitter NaN":                        "the jitter must be from 0 to 1",

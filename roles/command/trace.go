@@ -38,58 +38,81 @@ func traceCommand() *cli.Command {
 			},
 			Action: exportTrace,
 		}, {
-			Name:        "generate",
-			Usage:       "write a synthetic trace with Poisson arrivals",
-			Description: "The same options give the same trace. A size such as 2x8 means 2 vCPUs and 8 GiB.",
-			Flags: []cli.Flag{
-				&cli.IntFlag{Name: "vms", Value: 1000, Usage: "`NUMBER` of VMs"},
-				&cli.Float64Flag{Name: "per-hour", Value: 50, Usage: "mean `NUMBER` of arrivals per hour"},
-				&cli.Float64Flag{Name: "daily-cycle",
-					Usage: "`SHARE` from 0 to 1 by which arrivals fall at midnight and rise at noon"},
-				&cli.DurationFlag{Name: "lifetime", Value: 2 * time.Hour, Usage: "mean lifetime, a `DURATION`"},
-				&cli.StringFlag{Name: "distribution", Value: "exponential",
-					Usage: "`NAME` of the distribution of lifetimes: exponential, lognormal or fixed"},
-				&cli.StringFlag{Name: "sizes", Value: "1x2:4,2x8:3,4x16:2,8x32:1",
-					Usage: "`SIZES` of VMs, separated by commas, each with an optional :WEIGHT"},
-				&cli.Float64Flag{Name: "spot", Usage: "`SHARE` of VMs that are Spot instances, from 0 to 1"},
-				&cli.IntFlag{Name: "accounts", Value: 10, Usage: "`NUMBER` of accounts"},
+			Name:  "generate",
+			Usage: "write a synthetic trace with Poisson arrivals",
+			Description: "The same options give the same trace. A size such as 2x8 means 2 vCPUs and 8 GiB.\n" +
+				"Each property has its own random numbers, so changing --spot, for example, changes nothing else.\n" +
+				"A trace starts at midnight, its accounts are equally likely, and lognormal lifetimes have a sigma of 1.5.",
+			Flags: append(workloadFlags(),
 				&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "`NUMBER` that selects the random choices"},
 				output,
 				&cli.StringFlag{Name: "nodes-output", Usage: "also write a node list that suits the trace to `FILE`"},
-				&cli.StringFlag{Name: "node-size", Value: "32x128", Usage: "`SIZE` of the nodes in that list"},
-				&cli.Float64Flag{Name: "load", Value: 0.8,
-					Usage: "mean demand as a `SHARE` of those nodes' capacity; above 1 overloads them"},
-			},
+			),
 			Action: generateTrace,
 		}},
 	}
 }
 
-func generateTrace(c *cli.Context) error {
-	w := trace.Workload{Seed: c.Uint64("seed"), VMs: c.Int("vms"), PerHour: c.Float64("per-hour"),
+// workloadFlags describe a synthetic trace and its nodes.
+func workloadFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.IntFlag{Name: "vms", Value: 1000, Usage: "`NUMBER` of VMs"},
+		&cli.Float64Flag{Name: "per-hour", Value: 50, Usage: "mean `NUMBER` of arrivals per hour"},
+		&cli.Float64Flag{Name: "daily-cycle",
+			Usage: "`SHARE` from 0 to 1 by which arrivals fall at midnight and rise at noon"},
+		&cli.DurationFlag{Name: "lifetime", Value: 2 * time.Hour, Usage: "mean lifetime, a `DURATION`"},
+		&cli.StringFlag{Name: "distribution", Value: "exponential",
+			Usage: "`NAME` of the distribution of lifetimes: exponential, lognormal or fixed"},
+		&cli.StringFlag{Name: "sizes", Value: "1x2:4,2x8:3,4x16:2,8x32:1",
+			Usage: "`SIZES` of VMs, separated by commas, each with an optional :WEIGHT"},
+		&cli.Float64Flag{Name: "spot", Usage: "`SHARE` of VMs that are Spot instances, from 0 to 1"},
+		&cli.IntFlag{Name: "accounts", Value: 10, Usage: "`NUMBER` of accounts"},
+		&cli.StringFlag{Name: "node-size", Value: "32x128", Usage: "`SIZE` of the generated nodes"},
+		&cli.Float64Flag{Name: "load", Value: 0.8,
+			Usage: "mean demand as a `SHARE` of the generated nodes' capacity; above 1 overloads them"},
+	}
+}
+
+// workloadOf returns the workload of workloadFlags, without a seed.
+func workloadOf(c *cli.Context) (trace.Workload, error) {
+	w := trace.Workload{VMs: c.Int("vms"), PerHour: c.Float64("per-hour"),
 		DailyCycle: c.Float64("daily-cycle"), Lifetime: c.Duration("lifetime"), Distribution: c.String("distribution"),
 		SpotShare: c.Float64("spot"), Accounts: c.Int("accounts")}
 	for text := range strings.SplitSeq(c.String("sizes"), ",") {
 		size, err := parseVMSize(text)
 		if err != nil {
-			return fmt.Errorf("--sizes: %w", err)
+			return w, fmt.Errorf("--sizes: %w", err)
 		}
 		w.Sizes = append(w.Sizes, size)
 	}
+	return w, nil
+}
+
+// nodesFor returns the nodes of workloadFlags.
+func nodesFor(c *cli.Context, w trace.Workload) ([]trace.Node, error) {
+	size, err := parseVMSize(c.String("node-size"))
+	if err != nil {
+		return nil, fmt.Errorf("--node-size: %w", err)
+	}
+	if strings.Contains(c.String("node-size"), ":") {
+		warn(c, "warning: the weight in --node-size has no effect")
+	}
+	return w.Nodes(size, c.Float64("load"))
+}
+
+func generateTrace(c *cli.Context) error {
+	w, err := workloadOf(c)
+	if err != nil {
+		return err
+	}
+	w.Seed = c.Uint64("seed")
 	vms, err := w.Generate()
 	if err != nil {
 		return err
 	}
 	var nodes []trace.Node
 	if c.IsSet("nodes-output") {
-		size, err := parseVMSize(c.String("node-size"))
-		if err != nil {
-			return fmt.Errorf("--node-size: %w", err)
-		}
-		if strings.Contains(c.String("node-size"), ":") {
-			warn(c, "warning: the weight in --node-size has no effect")
-		}
-		if nodes, err = w.Nodes(size, c.Float64("load")); err != nil {
+		if nodes, err = nodesFor(c, w); err != nil {
 			return err
 		}
 	} else if c.IsSet("node-size") || c.IsSet("load") {

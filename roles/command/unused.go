@@ -15,10 +15,15 @@ var dependencies = []struct{ command, options, without, with string }{
 	{command: "credentials", options: "write profile", with: "json env"},
 	{command: "doctor", options: "cloud libvirt", with: "firewall"},
 	{command: "instances", options: "all-accounts", with: "account"},
-	{command: "replay", options: "cpu-overcommit memory-overcommit", without: "nodes"},
-	{command: "replay", options: "format spot-share spot-max-price retry-for", without: "trace"},
+	{command: "replay", options: "cpu-overcommit memory-overcommit", without: "nodes generate"},
+	{command: "replay", options: "format", without: "trace"},
+	{command: "replay", options: "spot-share spot-max-price retry-for lifetime-hints", without: "trace generate"},
 	{command: "replay", options: "jitter", without: "boot-time shutdown-time migration-time"},
-	{command: "replay", options: "seed", without: "jitter spot-share"},
+	{command: "replay", options: "seed", without: "generate jitter spot-share hint-error policy"},
+	{command: "replay", options: "hint-error", without: "lifetime-hints"},
+	{command: "replay", options: "vms per-hour daily-cycle lifetime distribution sizes spot accounts",
+		without: "generate"},
+	{command: "replay", options: "node-size load", without: "generate", with: "nodes from-backup"},
 	{command: "restore", options: "database-password-file", with: "bucket volume"},
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -182,6 +183,12 @@ func TestWhatIfWithReservation(t *testing.T) {
 	failure := []Failure{{Node: "n1"}}
 	if r, _ := replay(t, nil, Options{Backup: saved, Failures: failure}); r.MissingSlots != 2 {
 		t.Errorf("%d slots are missing after a failure, want 2", r.MissingSlots)
+	}
+	content, err := os.ReadFile(saved.At)
+	must(t, err)
+	want := []Input{{"backup", saved.At, fmt.Sprintf("%x", sha256.Sum256(content))}}
+	if r, _ := replay(t, nil, Options{Backup: saved}); !slices.Equal(r.Provenance.Inputs, want) {
+		t.Errorf("inputs = %v, want %v", r.Provenance.Inputs, want)
 	}
 	spare := []trace.Node{{Name: "spare", CPUs: 2, MemoryMiB: 8192}}
 	if r, _ := replay(t, nil, Options{Backup: saved, Failures: failure, Nodes: spare}); r.MissingSlots != 1 {

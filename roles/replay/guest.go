@@ -28,6 +28,7 @@ type vm struct {
 	account         *account
 	cpus, memoryMiB int
 	spot            bool
+	tags            []cloud.Tag
 
 	arrival time.Duration
 	left    time.Duration // of its lifetime, which passes only while it runs
@@ -129,10 +130,12 @@ func (r *run) observe(v *vm, was phase, host *node) {
 		case was.state == cloud.Pending:
 			r.log(v, "running", now.node)
 		case was.state == cloud.Running && was.node != now.node:
-			r.result.Migrations++
+			if r.measures(r.now()) {
+				r.result.Migrations++
+			}
 			r.log(v, "migrated", now.node)
 		}
-		if !v.started {
+		if !v.started && r.measures(v.arrival) {
 			v.started = true
 			r.meter.wait(r.now() - v.arrival)
 		}
@@ -195,8 +198,10 @@ func (r *run) followNotice(ctx context.Context, v *vm, i *cloud.Instance) error 
 		return nil
 	}
 	v.noticed = true
-	r.result.Preempted++
-	r.meter.current().preempted++
+	if r.measures(r.now()) {
+		r.result.Preempted++
+		r.meter.current().preempted++
+	}
 	r.log(v, "preempted", i.Node)
 	notice := i.Spot.Interruption
 	if !v.phase.idle {

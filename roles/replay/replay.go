@@ -3,6 +3,8 @@
 // One goroutine drives everything from a queue of events. Tenants (tenant.go) launch and terminate instances in a
 // scratch store. Modelled nodes (guest.go) see each change of an instance, and send roles/frontend/control the report
 // that a real node would. The front end's periodic passes run only when they can have work (passes.go).
+//
+// An Experiment repeats such runs over policies and seeds, and a Summary gives their means with confidence intervals.
 package replay
 
 import (
@@ -44,6 +46,12 @@ type Options struct {
 	SpotMaxPrice float64       // as a share of the on-demand price; 0 for none
 	RetryFor     time.Duration // a rejected request is repeated for so long
 	Duration     time.Duration // of the run; 0: until the last VM with a known lifetime has ended
+	WarmUp       time.Duration // the first part of the run, which is not measured
+
+	LifetimeHints bool    // tag each VM with its lifetime
+	HintError     float64 // σ of the lognormal factor by which these hints are wrong
+
+	Provenance Provenance // for the Result; Run adds the backup
 
 	Log      func(Event)                               // optional
 	Progress func(requests int, elapsed time.Duration) // optional; called after each event
@@ -73,7 +81,7 @@ func (o *Options) Check() error {
 	}{
 		{"boot time", o.BootTime, maxBootTime}, {"shutdown time", o.ShutdownTime, plan.ShutdownTime},
 		{"migration time", o.MigrationTime, time.Hour}, {"Spot notice", o.SpotNotice, 24 * time.Hour},
-		{"time to retry for", o.RetryFor, maxTime}, {"duration", o.Duration, maxTime},
+		{"time to retry for", o.RetryFor, maxTime}, {"duration", o.Duration, maxTime}, {"warm-up", o.WarmUp, maxTime},
 	} {
 		if d.value < 0 || d.value > d.max {
 			return fmt.Errorf("the %s must be from 0 to %s, not %s", d.name, d.max, d.value)
@@ -83,12 +91,15 @@ func (o *Options) Check() error {
 		name       string
 		value, max float64
 	}{
-		{"jitter", o.Jitter, 1}, {"Spot share", o.SpotShare, 1},
+		{"jitter", o.Jitter, 1}, {"Spot share", o.SpotShare, 1}, {"hint error", o.HintError, 10},
 		{"CPU overcommit ratio", o.CPUOvercommit, 1000}, {"memory overcommit ratio", o.MemoryOvercommit, 1000},
 	} {
 		if !(f.value >= 0 && f.value <= f.max) { // also NaN
 			return fmt.Errorf("the %s must be from 0 to %g, not %g", f.name, f.max, f.value)
 		}
+	}
+	if o.Duration > 0 && o.WarmUp >= o.Duration {
+		return errors.New("the warm-up must be shorter than the duration, which includes it")
 	}
 	if p := o.SpotMaxPrice; p != 0 && !(p >= place.MinSpotFraction && p <= place.MaxSpotFraction) {
 		return fmt.Errorf("the maximum Spot price must be from %g to %g of the on-demand price, not %g",
@@ -109,6 +120,7 @@ type run struct {
 	queue  queue
 	jitter *rand.Rand // separate sources, so that a policy's decisions do not change which VMs are Spot
 	market *rand.Rand
+	hints  *rand.Rand
 
 	db        *store.DB
 	env       *action.Env
@@ -133,8 +145,9 @@ type run struct {
 	movable int            // VMs on failed nodes that can fail over
 	passes  passes
 
-	meter  meter
-	result Result
+	arrivals int   // including those of the warm-up
+	meter    meter // its time starts after the warm-up
+	result   Result
 }
 
 // Run replays source. Without one, the run lasts until an hour after the last failure unless o has a Duration.
@@ -161,8 +174,10 @@ func newRun(o Options) *run {
 	return &run{
 		opt: o, clock: newVirtualClock(), maxIdle: maxIdleAccounts, maxIdleTypes: maxIdleTypes,
 		jitter: rand.New(rand.NewPCG(o.Seed, 1)), market: rand.New(rand.NewPCG(o.Seed, 2)),
+		hints:    rand.New(rand.NewPCG(o.Seed, 3)),
 		accounts: map[string]*account{}, byName: map[string]*node{}, vms: map[string]*vm{}, meter: newMeter(),
-		result: Result{Policy: o.Policy.Name(), Seed: o.Seed, Rejections: map[string]int{}},
+		result: Result{Policy: o.Policy.Name(), Seed: o.Seed, Rejections: map[string]int{},
+			WarmUpSeconds: o.WarmUp.Seconds(), Provenance: o.Provenance},
 	}
 }
 
@@ -226,7 +241,7 @@ func (r *run) loop(ctx context.Context) error {
 			return err
 		}
 		if r.opt.Progress != nil {
-			r.opt.Progress(r.result.Requests, r.now())
+			r.opt.Progress(r.arrivals, r.now())
 		}
 	}
 }
@@ -254,8 +269,11 @@ func (r *run) settle(ctx context.Context) error {
 
 func (r *run) now() time.Duration { return r.clock.elapsed }
 
+// measures reports whether what happens at a time counts in the result.
+func (r *run) measures(at time.Duration) bool { return at >= r.opt.WarmUp }
+
 func (r *run) advance(to time.Duration) {
-	r.meter.advance(to)
+	r.meter.advance(to - r.opt.WarmUp)
 	r.clock.elapsed = to
 }
 
@@ -269,6 +287,9 @@ func (r *run) finish(ctx context.Context) (Result, error) {
 	// The controllers skip a row that they cannot handle. A result without it would be wrong.
 	if all := r.db.Troubles().All(); len(all) > 0 {
 		return Result{}, fmt.Errorf("%s: %s", all[0].What, all[0].Why)
+	}
+	if w := r.opt.WarmUp; w > 0 && (r.now() <= w || r.arrivals > 0 && r.result.Requests == 0) {
+		return Result{}, fmt.Errorf("nothing is left to measure after a warm-up of %s; shorten it, or use a longer trace", w)
 	}
 	if script, ok := r.opt.Policy.(*place.Script); ok {
 		r.result.PolicyFailures = script.Failures()

@@ -5,12 +5,15 @@ type Result struct {
 	Policy string `json:"policy"`
 	Seed   uint64 `json:"seed"`
 
+	Provenance Provenance `json:"provenance"`
+
 	// The capacity at the start, after overcommit.
 	Nodes     int `json:"nodes"`
 	VCPUs     int `json:"vcpus"`
 	MemoryMiB int `json:"memory_mib"`
 
-	Seconds float64 `json:"seconds"` // of virtual time
+	Seconds       float64 `json:"seconds"` // of virtual time, after the warm-up
+	WarmUpSeconds float64 `json:"warm_up_seconds"`
 
 	Requests       int            `json:"requests"` // VMs of the trace, on-demand and Spot
 	SpotRequests   int            `json:"spot_requests"`
@@ -55,14 +58,6 @@ type Result struct {
 	Series      []Sample `json:"series"`
 }
 
-// Label returns the heading of the result. It marks figures that are partly those of the default policy.
-func (r *Result) Label() string {
-	if r.PolicyFailures > 0 {
-		return r.Policy + " (FAILED)"
-	}
-	return r.Policy
-}
-
 // MaxSamples limits Result.Series. A longer run has longer steps.
 const MaxSamples = 512
 
@@ -84,7 +79,7 @@ type Down struct {
 
 // A Sample describes one step of virtual time. Shares range from 0 to 1.
 type Sample struct {
-	Seconds float64 `json:"seconds"` // from the start of the run to the start of the step
+	Seconds float64 `json:"seconds"` // from the end of the warm-up to the start of the step
 
 	// Means over time: the shares of vCPUs and memory that guests occupy, and the nodes with at least one guest.
 	Utilisation       float64 `json:"utilisation"`

@@ -40,9 +40,11 @@ func (r *run) openStore(ctx context.Context) (err error) {
 	dir := tmp
 	if b := r.opt.Backup; b != nil {
 		dir = filepath.Join(tmp, "backup")
-		if _, err := backup.Extract(ctx, b.At, b.Dir, b.KeyFile, dir); err != nil {
+		sum, err := backup.Extract(ctx, b.At, b.Dir, b.KeyFile, dir)
+		if err != nil {
 			return err
 		}
+		r.result.Provenance.Add("backup", b.At, sum)
 	}
 	r.db, err = schema.Open(filepath.Join(dir, backup.StoreFile), store.WithClock(r.clock),
 		store.WithSpotNotice(r.opt.SpotNotice),

@@ -5,7 +5,10 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"math"
 	"net/netip"
+	"slices"
+	"strconv"
 	"time"
 
 	"eucad/api/authz"
@@ -14,6 +17,7 @@ import (
 	"eucad/roles/replay/trace"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/place"
 )
 
 const (
@@ -37,16 +41,30 @@ func (r *run) request(ctx context.Context, t trace.VM) error {
 	v := &vm{name: t.ID, cpus: max(t.CPUs, 1), memoryMiB: max(t.MemoryMiB, 1), arrival: r.now(), left: t.Lifetime,
 		endless: t.Lifetime > maxTime} // such as trace.Forever
 	v.spot = r.market.Float64() < r.opt.SpotShare || t.Spot
+	v.tags = r.tags(t)
 	var err error
 	if v.account, err = r.account(ctx, t.Account); err != nil {
 		return err
 	}
 	r.hold(v.account)
-	if r.result.Requests++; v.spot {
-		r.result.SpotRequests++
+	if r.arrivals++; r.measures(v.arrival) {
+		if r.result.Requests++; v.spot {
+			r.result.SpotRequests++
+		}
+		r.meter.request(r.fragmentation(v))
 	}
-	r.meter.request(r.fragmentation(v))
 	return r.launch(ctx, v)
+}
+
+// tags returns those of a VM, with its lifetime hint. A hint in the trace comes first.
+func (r *run) tags(t trace.VM) []cloud.Tag {
+	tags := t.Tags.List()
+	hinted := slices.ContainsFunc(tags, func(t cloud.Tag) bool { return t.Key == place.LifetimeTag })
+	if !r.opt.LifetimeHints || hinted || t.Lifetime > maxTime {
+		return tags
+	}
+	seconds := min(t.Lifetime.Seconds()*math.Exp(r.opt.HintError*r.hints.NormFloat64()), maxTime.Seconds())
+	return append(tags, cloud.Tag{Key: place.LifetimeTag, Value: strconv.FormatFloat(seconds, 'f', 3, 64)})
 }
 
 // launch does what RunInstances does for v.
@@ -63,6 +81,7 @@ func (r *run) launch(ctx context.Context, v *vm) error {
 		if err != nil {
 			return err
 		}
+		checked.Tag(v.tags...)
 		launched, err := checked.Run(asTenant, tx)
 		if err != nil {
 			return err
@@ -77,7 +96,7 @@ func (r *run) launch(ctx context.Context, v *vm) error {
 	case err == nil:
 		v.id, v.requestID = i.ID, i.Spot.RequestID
 		r.vms[v.id] = v
-		if v.spot {
+		if v.spot && r.measures(v.arrival) {
 			r.meter.spotPrices, r.meter.spotLaunches = r.meter.spotPrices+price.Price, r.meter.spotLaunches+1
 		}
 		r.log(v, "placed", i.Node)
@@ -95,11 +114,13 @@ func (r *run) launch(ctx context.Context, v *vm) error {
 // reject records that v is never launched.
 func (r *run) reject(ctx context.Context, v *vm, fault error) error {
 	code := cloud.FaultCode(fault)
-	if r.result.Rejected++; v.spot {
-		r.result.SpotRejected++
+	if r.measures(v.arrival) {
+		if r.result.Rejected++; v.spot {
+			r.result.SpotRejected++
+		}
+		r.result.Rejections[code]++
+		r.meter.current().rejected++
 	}
-	r.result.Rejections[code]++
-	r.meter.current().rejected++
 	r.log(v, "rejected", code)
 	return r.release(ctx, v.account)
 }

@@ -1,12 +1,11 @@
-// Package report draws the results of replays as one self-contained HTML page.
+// Package report shows the results of replays as text, or as one self-contained HTML page.
 package report
 
 import (
+	"cmp"
 	_ "embed"
-	"errors"
 	"html/template"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,43 +16,63 @@ import (
 //go:embed page.html
 var pageText string
 
-// Write writes a page that compares the results of one trace under several policies. The same results give the same
-// bytes.
-func Write(w io.Writer, title string, results []replay.Result) error {
-	if len(results) == 0 {
-		return errors.New("no results to report")
-	}
+// Write writes a page that compares policies. The same results give the same bytes.
+func Write(w io.Writer, title string, s replay.Summary) error {
 	page, err := template.New("page").Parse(pageText)
 	if err != nil {
 		return err
 	}
-	first := results[0]
 	var policies []policy
-	for n, r := range results {
-		policies = append(policies, policy{styleOf(n), r.Label(), r.Down, r.Stranded - len(r.Down)})
+	var plotted []replay.Result
+	seconds := 0.0
+	for n, p := range s.Policies {
+		policies, plotted = append(policies, policy{styleOf(n), p.Label()}), append(plotted, p.Runs[0])
+		seconds = max(seconds, p.Means["seconds"].Mean)
+	}
+	first, repeated := plotted[0], len(s.Seeds) > 1
+	seeds := [2]string{"Seed", strconv.FormatUint(first.Seed, 10)}
+	if repeated {
+		seeds = [2]string{"Number of seeds", strconv.Itoa(len(s.Seeds))}
+	}
+	tables := []table{{"Results by policy", policies, rows(s), notes(s)}}
+	switch {
+	case len(policies) == 1:
+	case repeated:
+		tables = append(tables, table{"Differences from " + policies[0].Name, policies[1:], differenceRows(s),
+			[]string{"Differences are paired by seed. One is bold if its interval excludes 0."}})
+	default:
+		tables[0].Notes = append(tables[0].Notes, "Where lower is better, the lowest figure is bold.")
 	}
 	return page.Execute(w, map[string]any{
 		"Title": title,
 		"Facts": [][2]string{
-			{"Requests", number(float64(first.Requests), 0)},
+			{"Requests", measure{}.format(s.Policies[0].Means["requests"], false, number)},
 			{"Nodes", number(float64(first.Nodes), 0)},
 			{"vCPUs", number(float64(first.VCPUs), 0)},
 			{"Memory", number(float64(first.MemoryMiB)/1024, 0) + " GiB"},
-			{"Virtual time", span(longest(results))},
-			{"Seed", strconv.FormatUint(first.Seed, 10)},
+			{"Virtual time", span(seconds)},
+			seeds,
 		},
-		"Policies":  policies,
-		"Rows":      rows(results),
-		"PointSpan": span(pointWidth(results)),
-		"Plots":     plots(results),
+		"Policies":   policies,
+		"Tables":     tables,
+		"Outages":    outages(s),
+		"Seeds":      s.Seeds,
+		"PointSpan":  span(pointWidth(plotted)),
+		"Plots":      plots(plotted),
+		"Provenance": provenance(s),
 	})
 }
 
 type policy struct {
 	style
-	Name     string
-	Down     []replay.Down
-	MoreDown int
+	Name string
+}
+
+type table struct {
+	Title    string
+	Policies []policy
+	Rows     []row
+	Notes    []string
 }
 
 // A row of the table has one figure of each policy.
@@ -65,86 +84,77 @@ type row struct {
 
 type cell struct {
 	Text string
-	Best bool
+	Bold bool
 }
 
-// A measure defines a row.
-type measure struct {
-	name     string
-	decimals int
-	flags    int
-	of       func(*replay.Result) float64
-}
-
-const (
-	lowest   = 1 << iota // is best
-	optional             // left out if it is zero under all policies
-	detail
-)
-
-func measures(results []replay.Result) []measure {
-	type result = *replay.Result
+func measures(s replay.Summary) []measure {
 	all := []measure{
-		{"Rejected requests", 0, lowest, func(r result) float64 { return float64(r.Rejected) }},
-		{"share of requests (%)", 2, lowest | detail, func(r result) float64 {
-			return 100 * float64(r.Rejected) / float64(max(r.Requests, 1))
-		}},
+		{"Rejected requests", "rejected", 0, lowest},
+		{"share of requests (%)", "rejected_share", 2, lowest | detail | percent},
 	}
-	codes := map[string]int{}
-	for _, r := range results {
-		maps.Copy(codes, r.Rejections)
+	if s.Policies[0].Means["spot_requests"].Mean > 0 {
+		all = append(all, measure{"on-demand", "on_demand_rejected", 0, lowest | detail},
+			measure{"Spot", "spot_rejected", 0, lowest | detail})
 	}
-	if slices.ContainsFunc(results, func(r replay.Result) bool { return r.SpotRequests > 0 }) {
-		all = append(all,
-			measure{"on-demand", 0, lowest | detail, func(r result) float64 {
-				return float64(r.Rejected - r.SpotRejected)
-			}},
-			measure{"Spot", 0, lowest | detail, func(r result) float64 { return float64(r.SpotRejected) }})
+	for _, code := range s.Codes {
+		all = append(all, measure{code, "rejections." + code, 0, detail})
 	}
-	for _, code := range slices.Sorted(maps.Keys(codes)) {
-		all = append(all, measure{code, 0, detail, func(r result) float64 { return float64(r.Rejections[code]) }})
-	}
-	return append(all, []measure{
-		{"Preempted instances", 0, lowest, func(r result) float64 { return float64(r.Preempted) }},
-		{"Mean Spot price (% of on-demand)", 1, optional, func(r result) float64 { return 100 * r.SpotPrice }},
-		{"vCPU-hours", 1, 0, func(r result) float64 { return r.VCPUHours }},
-		{"Spot", 1, optional | detail, func(r result) float64 { return r.SpotVCPUHours }},
-		{"Mean vCPU utilisation (%)", 1, 0, func(r result) float64 { return 100 * r.Utilisation }},
-		{"Mean memory utilisation (%)", 1, 0, func(r result) float64 { return 100 * r.MemoryUtilisation }},
-		{"Peak vCPUs in use", 0, 0, func(r result) float64 { return float64(r.PeakVCPUs) }},
-		{"Mean waiting time (s)", 1, lowest, func(r result) float64 { return r.Wait.Mean }},
-		{"median", 1, lowest | detail, func(r result) float64 { return r.Wait.P50 }},
-		{"95th percentile", 1, lowest | detail, func(r result) float64 { return r.Wait.P95 }},
-		{"99th percentile", 1, lowest | detail, func(r result) float64 { return r.Wait.P99 }},
-		{"maximum", 1, lowest | detail, func(r result) float64 { return r.Wait.Max }},
-		{"Mean fragmentation (%)", 1, lowest, func(r result) float64 { return 100 * r.Fragmentation }},
-		{"Mean nodes in use", 1, lowest, func(r result) float64 { return r.NodesInUse }},
-		{"peak", 0, lowest | detail, func(r result) float64 { return float64(r.PeakNodesInUse) }},
-		{"Node-hours", 1, lowest, func(r result) float64 { return r.NodeHours }},
-		{"Live migrations", 0, optional, func(r result) float64 { return float64(r.Migrations) }},
-		{"Policy failures (default used)", 0, optional, func(r result) float64 { return float64(r.PolicyFailures) }},
-		{"Instances from the backup", 0, optional, func(r result) float64 { return float64(r.Existing) }},
-		{"Instances failed over", 0, optional, func(r result) float64 { return float64(r.FailedOver) }},
-		{"Instances still down", 0, lowest | optional, func(r result) float64 { return float64(r.Stranded) }},
-		{"Reserved slots missing", 0, lowest | optional, func(r result) float64 { return float64(r.MissingSlots) }},
+	all = append(all, []measure{
+		{"Preempted instances", "preempted", 0, lowest},
+		{"Mean Spot price (% of on-demand)", "spot_price", 1, optional | percent},
+		{"vCPU-hours", "vcpu_hours", 1, 0},
+		{"Spot", "spot_vcpu_hours", 1, optional | detail},
+		{"Mean vCPU utilisation (%)", "utilisation", 1, percent},
+		{"Mean memory utilisation (%)", "memory_utilisation", 1, percent},
+		{"Peak vCPUs in use", "peak_vcpus", 0, 0},
+		{"Mean waiting time (s)", "wait_seconds.mean", 1, lowest},
+		{"median", "wait_seconds.p50", 1, lowest | detail},
+		{"95th percentile", "wait_seconds.p95", 1, lowest | detail},
+		{"99th percentile", "wait_seconds.p99", 1, lowest | detail},
+		{"maximum", "wait_seconds.max", 1, lowest | detail},
+		{"Mean fragmentation (%)", "fragmentation", 1, lowest | percent},
+		{"Mean nodes in use", "nodes_in_use", 1, lowest},
+		{"peak", "peak_nodes_in_use", 0, lowest | detail},
+		{"Node-hours", "node_hours", 1, lowest},
+		{"Live migrations", "migrations", 0, optional},
+		{"Policy failures (default used)", "policy_failures", 0, optional},
+		{"Instances from the backup", "existing", 0, optional},
+		{"Instances failed over", "failed_over", 0, optional},
+		{"Instances still down", "stranded", 0, lowest | optional},
+		{"Reserved slots missing", "missing_slots", 0, lowest | optional},
 	}...)
+	return slices.DeleteFunc(all, func(m measure) bool {
+		return m.flags&optional != 0 &&
+			!slices.ContainsFunc(s.Policies, func(p replay.PolicySummary) bool { return p.Means[m.figure].Mean != 0 })
+	})
 }
 
-func rows(results []replay.Result) (all []row) {
-	for _, m := range measures(results) {
-		var values []float64
-		for n := range results {
-			values = append(values, m.of(&results[n]))
+func rows(s replay.Summary) (all []row) {
+	byMean := func(a, b replay.Estimate) int { return cmp.Compare(a.Mean, b.Mean) }
+	for _, m := range measures(s) {
+		var values []replay.Estimate
+		for _, p := range s.Policies {
+			values = append(values, p.Means[m.figure])
 		}
-		if m.flags&optional != 0 && slices.Max(values) == 0 {
-			continue
-		}
-		// Texts are compared, so that figures that look equal are marked alike.
-		best, worst := number(slices.Min(values), m.decimals), number(slices.Max(values), m.decimals)
+		// Texts are compared, so that figures that look equal are marked alike. The lowest of several means may be chance.
+		text := func(e replay.Estimate) string { return m.format(e, false, number) }
+		best, worst := text(slices.MinFunc(values, byMean)), text(slices.MaxFunc(values, byMean))
+		ranked := m.flags&lowest != 0 && best != worst && len(s.Seeds) == 1
 		r := row{Name: m.name, Detail: m.flags&detail != 0}
-		for _, v := range values {
-			text := number(v, m.decimals)
-			r.Cells = append(r.Cells, cell{text, m.flags&lowest != 0 && text == best && best != worst})
+		for _, e := range values {
+			r.Cells = append(r.Cells, cell{text(e), ranked && text(e) == best})
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+func differenceRows(s replay.Summary) (all []row) {
+	for _, m := range measures(s) {
+		r := row{Name: m.name, Detail: m.flags&detail != 0}
+		for _, p := range s.Policies[1:] {
+			e := p.Differences[m.figure]
+			r.Cells = append(r.Cells, cell{m.format(e, true, number), e.ExcludesZero()})
 		}
 		all = append(all, r)
 	}

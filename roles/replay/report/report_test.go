@@ -22,7 +22,7 @@ func result(policy string, rejected int) replay.Result {
 func page(t *testing.T, title string, results ...replay.Result) string {
 	t.Helper()
 	var b strings.Builder
-	if err := Write(&b, title, results); err != nil {
+	if err := Write(&b, title, replay.Summarise(results, []uint64{0})); err != nil {
 		t.Fatal(err)
 	}
 	if bad := regexp.MustCompile(`NaN|Inf|ZgotmplZ|<script|<img|<link|href|src=|url\(`).FindString(b.String()); bad != "" {
@@ -44,7 +44,7 @@ func TestPage(t *testing.T) {
 		`points="99.0 190.0,181.0 145.0,263.0 100.0,345.0 10.0"`,            // utilisation, on an axis up to 80
 		`points="58.0 190.0,140.0 145.0,222.0 100.0,304.0 55.0,386.0 10.0"`, // rejections add up
 		`y="10.0" dy="4">80<`, `x="386.0" y="208">10<`,
-		"Reserved slots missing</th><td><b>0</b></td><td>2</td>", "on-demand)</th><td>0.0</td><td>30.0</td>",
+		"Reserved slots missing</th><td><b>0</b></td><td>2</td>", "on-demand)</th><td>-</td><td>30.0</td>",
 		"<h3>Waiting time", "<h3>Fragmentation", "<h3>Nodes in use",
 	} {
 		if !strings.Contains(got, want) {

@@ -17,8 +17,10 @@ func readCSV(in *text, r *Reader) error {
 	if err != nil {
 		return err
 	}
-	unused, err := t.header(t.names(), []string{"arrival_seconds", "lifetime_seconds", "vcpus", "memory_mib"}, "id",
-		"account", "market")
+	names := t.names()
+	tags := t.tagColumns(names)
+	unused, err := t.header(names, []string{"arrival_seconds", "lifetime_seconds", "vcpus", "memory_mib"},
+		append([]string{"id", "account", "market"}, tags...)...)
 	if err != nil {
 		return fmt.Errorf("%w; a trace in another format needs --format", err)
 	}
@@ -31,6 +33,7 @@ func readCSV(in *text, r *Reader) error {
 			Lifetime:  Forever,
 			CPUs:      t.whole("vcpus", t.cell("vcpus"), 1, maxCPUs),
 			MemoryMiB: t.whole("memory_mib", t.cell("memory_mib"), 1, maxMemoryMiB),
+			Tags:      t.tags(tags),
 		}
 		if s := t.cell("lifetime_seconds"); s != "" {
 			vm.Lifetime = duration(t.number("lifetime_seconds", s, 0, maxSeconds))
@@ -46,7 +49,7 @@ func readCSV(in *text, r *Reader) error {
 	})
 }
 
-// Write writes the VMs of a source in eucad's own format.
+// Write writes the VMs of a source in eucad's own format, without their tags.
 func Write(w io.Writer, vms Source) error {
 	out := bufio.NewWriter(w)
 	row := "id,account,arrival_seconds,lifetime_seconds,vcpus,memory_mib,market\n"

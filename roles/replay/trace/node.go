@@ -22,21 +22,28 @@ type Node struct {
 // MaxNodes limits a node list, which is held in memory.
 const MaxNodes = 1_000_000
 
+// A NodeList is the content of a file of nodes.
+type NodeList struct {
+	Nodes  []Node
+	Notes  []string // what was skipped; show them to the user
+	SHA256 []byte
+}
+
 // ReadNodes reads a node list in eucad's or openb's format, which it tells apart by the header.
-// The notes say what was skipped; show them to the user.
-func ReadNodes(ctx context.Context, path string) (nodes []Node, notes []string, err error) {
+func ReadNodes(ctx context.Context, path string) (_ NodeList, err error) {
+	var nodes []Node
 	var r Reader
 	err = fromText(func(t *text, r *Reader) error {
 		nodes, err = readNodes(t, r)
 		return err
 	})(ctx, path, &r)
 	if err != nil {
-		return nil, nil, err
+		return NodeList{}, err
 	}
 	if len(nodes) == 0 {
 		err = textfile.Position{File: path}.Errorf("no nodes")
 	}
-	return nodes, r.Notes(), err
+	return NodeList{nodes, r.Notes(), r.SHA256}, err
 }
 
 func readNodes(in *text, r *Reader) (nodes []Node, err error) {

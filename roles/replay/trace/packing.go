@@ -3,6 +3,7 @@ package trace
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"io"
 	"math"
 	"os"
@@ -27,6 +28,12 @@ func readPacking(ctx context.Context, path string, r *Reader) error {
 	if _, err := io.ReadFull(f, magic); err != nil || string(magic) != sqliteMagic {
 		return whole.Errorf("not an SQLite database; unpack the download and name the .sqlite file in it")
 	}
+	hash := sha256.New()
+	hash.Write(magic)
+	if _, err := io.Copy(hash, f); err != nil {
+		return err
+	}
+	r.SHA256 = hash.Sum(nil)
 	db, err := sqlite.Open(path, time.Second)
 	if err != nil {
 		return whole.Errorf("%w", err)

@@ -116,6 +116,13 @@ func (s *sorter) Rewind() error {
 	return nil
 }
 
+// Cursor returns a Source that starts at the first VM. Several can be read concurrently, until Close.
+func (s *sorter) Cursor() (Source, error) {
+	c := *s
+	c.chunk = slices.Clone(s.chunk)
+	return &c, c.Rewind()
+}
+
 // Next implements Source.
 func (s *sorter) Next() (vm VM, err error) {
 	switch {
@@ -153,10 +160,10 @@ func (r record) encode(b []byte) []byte {
 		spot = 1
 	}
 	for _, n := range [...]int{r.order, int(r.Arrival), int(r.Lifetime), r.CPUs, r.MemoryMiB, spot, len(r.ID),
-		len(r.Account)} {
+		len(r.Account), len(r.Tags)} {
 		b = binary.AppendVarint(b, int64(n))
 	}
-	return append(append(b, r.ID...), r.Account...)
+	return append(append(append(b, r.ID...), r.Account...), r.Tags...)
 }
 
 // A run is a sorted part of the file, with its next record.
@@ -167,17 +174,18 @@ type run struct {
 
 func (r *run) advance() error {
 	var failed error
-	var n [8]int
+	var n [9]int
 	for i := range n {
 		v, err := binary.ReadVarint(r.in)
 		n[i], failed = int(v), cmp.Or(failed, err)
 	}
-	names := make([]byte, n[6]+n[7])
+	names := make([]byte, n[6]+n[7]+n[8])
 	if _, err := io.ReadFull(r.in, names); failed != nil || err != nil {
 		return fmt.Errorf("read the sorted trace: %v", cmp.Or(failed, err)) // not %w: io.EOF is no normal end here
 	}
-	r.record = record{order: n[0], VM: VM{ID: string(names[:n[6]]), Account: string(names[n[6]:]),
-		Arrival: time.Duration(n[1]), Lifetime: time.Duration(n[2]), CPUs: n[3], MemoryMiB: n[4], Spot: n[5] == 1}}
+	r.record = record{order: n[0], VM: VM{ID: string(names[:n[6]]), Account: string(names[n[6]:][:n[7]]),
+		Arrival: time.Duration(n[1]), Lifetime: time.Duration(n[2]), CPUs: n[3], MemoryMiB: n[4], Spot: n[5] == 1,
+		Tags: Tags(names[n[6]+n[7]:])}}
 	return nil
 }
 

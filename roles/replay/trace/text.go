@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -41,8 +42,8 @@ type text struct {
 
 // fromText adapts the parser of a text format.
 func fromText(parse func(*text, *Reader) error) func(context.Context, string, *Reader) error {
-	return func(ctx context.Context, path string, r *Reader) error {
-		return readFile(ctx, path, func(t *text) error {
+	return func(ctx context.Context, path string, r *Reader) (err error) {
+		r.SHA256, err = readFile(ctx, path, func(t *text) error {
 			err := parse(t, r)
 			if t.Line == spreadsheetRows {
 				r.note(0, "the file has exactly 1,048,576 lines; a spreadsheet may have cut it off")
@@ -53,17 +54,24 @@ func fromText(parse func(*text, *Reader) error) func(context.Context, string, *R
 			}
 			return err
 		})
+		return err
 	}
 }
 
-func readFile(ctx context.Context, path string, parse func(*text) error) error {
+// readFile hashes the file as it parses it, because a pipe can be read only once.
+func readFile(ctx context.Context, path string, parse func(*text) error) (sum []byte, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer f.Close()
 	defer context.AfterFunc(ctx, func() { f.Close() })() // a pipe may block
-	return readText(ctx, path, f, parse)
+	hash := sha256.New()
+	if err := readText(ctx, path, io.TeeReader(f, hash), parse); err != nil {
+		return nil, err
+	}
+	_, err = io.Copy(hash, f) // whatever follows a compressed stream
+	return hash.Sum(nil), err
 }
 
 // readText decodes in and passes it to parse, which returns io.EOF or nil at the end.

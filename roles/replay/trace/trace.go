@@ -24,6 +24,7 @@ type VM struct {
 
 	CPUs, MemoryMiB int
 	Spot            bool
+	Tags            Tags
 }
 
 // Forever is the Lifetime of a VM that still runs when the trace ends. Adding to it overflows.
@@ -73,6 +74,8 @@ func Formats() []string {
 
 // A Reader is a Source that holds a checked and sorted trace. It keeps a long one in a temporary file.
 type Reader struct {
+	SHA256 []byte // of the file
+
 	sorter
 	notes []note
 }

@@ -278,7 +278,7 @@ func TestLongTrace(t *testing.T) {
 	for i, vm := range vms {
 		n := vm.CPUs - 1
 		want := VM{fmt.Sprintf("%07d", n), fmt.Sprint("a", n%3), time.Duration(arrival(n)) * time.Second, Forever,
-			n + 1, 512, true}
+			n + 1, 512, true, ""}
 		if last := vms[max(i, 1)-1]; vm != want ||
 			i > 0 && (last.Arrival > vm.Arrival || last.Arrival == vm.Arrival && last.ID >= vm.ID) {
 			t.Fatalf("%v follows %v", vm, last)
@@ -349,7 +349,8 @@ func TestNodes(t *testing.T) {
 		"name,count,vcpus,memory_mib\nn,10,1,1\n":             `ignored columns: "count"`,
 		"name,vcpus,memory_mib,\nn,1,1,z\n":                   "a column that has no name: 1,",
 	} {
-		nodes, notes, err := ReadNodes(t.Context(), save(t, in))
+		list, err := ReadNodes(t.Context(), save(t, in))
+		nodes, notes := list.Nodes, list.Notes
 		if got := fmt.Sprint(nodes, notes, err); !strings.Contains(got, want) {
 			t.Errorf("%q: %s, want %s", in, got, want)
 		}
@@ -370,6 +371,7 @@ func FuzzParsers(f *testing.F) {
 		header + "a,x,1.5,,1,512,spot\n",
 		inUTF16("\ufeff"+header+"\"a\",x,1,2,1,512,\r\n", binary.LittleEndian),
 		"v;s;d;0;300;1;1;1;Unknown;>24;1,75\n",
+		"arrival_seconds,lifetime_seconds,vcpus,memory_mib,Tag:a\n0,,1,1,b\n",
 		"name,cpu_milli,memory_mib,qos,creation_time,deletion_time\np,1,0,BE,-1,1E+03\n",
 		"; c\n1 0 5 10 4 -1 512 8 60 2048 1 7 1 -1 1 -1 -1 -1\n",
 		"START 1 a n 2\nSTOP 2 a\nSTART 3 a n 1\n",
@@ -389,6 +391,7 @@ func FuzzParsers(f *testing.F) {
 			vms := all(t, r)
 			for n := range vms {
 				vms[n].ID, vms[n].Account = "vm", "" // white space around names is not kept
+				vms[n].Tags = ""
 			}
 			return vms, nil
 		}
