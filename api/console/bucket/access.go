@@ -4,12 +4,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/api/policy"
 )
 
 // permission returns action for a button or a form, or "" if the bucket's policy may grant it to a user whose
@@ -46,19 +44,5 @@ func (b *bucket) readGrants() func(action string) bool {
 	} else if err != nil {
 		return unknown
 	}
-	p, err := policy.Load(text.String())
-	if err != nil {
-		return unknown
-	}
-	p.Statements = slices.DeleteFunc(p.Statements, func(s policy.Statement) bool { return s.Effect != "Allow" })
-	for i := range p.Statements {
-		s := &p.Statements[i]
-		s.Resource, s.NotResource, s.Conditions = policy.Values{"*"}, nil, nil
-	}
-	return func(action string) bool {
-		who := b.r.Session.Identity
-		result := p.Explain(&policy.Request{Account: who.Account, Identity: who.Names, Action: action,
-			Resource: "arn:aws:s3:::" + b.name})
-		return result.Naming > policy.ByAccount // naming the account leaves the decision to the user's own policies
-	}
+	return b.r.Grants(text.String(), "arn:aws:s3:::"+b.name)
 }

@@ -22,8 +22,7 @@ func Register(o page.Router) {
 	o.Form("/parameters/create", createForm, create)
 	o.Form("/parameters/edit", editForm, edit)
 	o.Form("/parameters/delete", deleteForm, remove)
-	o.Form("/parameters/tag", tagForm, addTag)
-	o.Form("/parameters/untag", untagForm, removeTag)
+	tagEditor.Register(o)
 }
 
 var parent = ui.Link("Parameters", "/parameters")

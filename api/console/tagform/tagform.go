@@ -1,0 +1,75 @@
+// Package tagform shows and edits the tags of resources outside EC2, where each service has its own actions.
+package tagform
+
+import (
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+)
+
+// A Tag is a key with a value.
+type Tag struct{ Key, Value string }
+
+// An Editor edits the tags of one type of resource. Its URLs name the resource in the parameter name.
+type Editor struct {
+	Path string                     // of the list; the forms are below it
+	Link func(name string) ui.Value // to the resource's page
+
+	AddAction, RemoveAction string // of a JSON API
+	AddInput                func(name string, t Tag) any
+	RemoveInput             func(name, key string) any
+
+	// Permission returns what a button for an action requires. If it is nil, that is the action itself.
+	Permission func(r *page.Request, name, action string) string
+}
+
+// Register adds the forms.
+func (e *Editor) Register(o page.Router) {
+	o.Form(e.Path+"/tag", e.addForm, e.add)
+	o.Form(e.Path+"/untag", e.removeForm, e.remove)
+}
+
+func (e *Editor) permission(r *page.Request, name, action string) string {
+	if e.Permission == nil {
+		return action
+	}
+	return e.Permission(r, name, action)
+}
+
+// Section shows the tags of a resource, or err if they could not be read.
+func (e *Editor) Section(r *page.Request, name string, tags []Tag, err error) ui.Section {
+	if err != nil {
+		return ui.Box("Tags", ui.Failed(err))
+	}
+	add, remove := e.permission(r, name, e.AddAction), e.permission(r, name, e.RemoveAction)
+	t := ui.Table{Label: "Tags", Columns: []string{"Key", "Value", ""}, Empty: ui.Empty{Text: "No tags."}}
+	for _, tag := range tags {
+		url := page.URL(e.Path+"/untag", "name", name, "key", tag.Key)
+		t.Add("", ui.Text(tag.Key), ui.Text(tag.Value), ui.Buttons(r.Action("Delete tag", url, remove).As(ui.Danger)))
+	}
+	return ui.Section{Title: "Tags", Body: []ui.Component{t},
+		Actions: []ui.Action{r.Action("Add tag", page.URL(e.Path+"/tag", "name", name), add)}}
+}
+
+func (e *Editor) addForm(r *page.Request) (*ui.Page, error) {
+	name := r.Value("name")
+	return &ui.Page{Title: "Add tag", Parent: e.Link(name), Intro: "It replaces a tag that has the same key.",
+		Form: &ui.Form{Submit: "Save", Permission: e.permission(r, name, e.AddAction), Fields: []ui.Field{
+			{Name: "Key", Label: "Key", Required: true}, {Name: "Value", Label: "Value"}}}}, nil
+}
+
+func (e *Editor) add(r *page.Request) (page.Outcome, error) {
+	name, tag := r.Value("name"), Tag{r.Value("Key"), r.Value("Value")}
+	return page.Done(e.Link(name).URL, "Saved the tag %s.", tag.Key), r.JSON(e.AddAction, e.AddInput(name, tag), nil)
+}
+
+func (e *Editor) removeForm(r *page.Request) (*ui.Page, error) {
+	name := r.Value("name")
+	return &ui.Page{Title: "Delete the tag " + r.FormValue("key") + "?", Parent: e.Link(name),
+		Intro: "Policies and programs that select resources by this tag will not find this one.",
+		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: e.permission(r, name, e.RemoveAction)}}, nil
+}
+
+func (e *Editor) remove(r *page.Request) (page.Outcome, error) {
+	name, key := r.Value("name"), r.FormValue("key")
+	return page.Done(e.Link(name).URL, "Deleted the tag %s.", key), r.JSON(e.RemoveAction, e.RemoveInput(name, key), nil)
+}
