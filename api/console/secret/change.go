@@ -2,13 +2,21 @@ package secret
 
 import (
 	"crypto/rand"
+	"fmt"
+	"slices"
+	"strconv"
 
+	"eucad/api/console/kms"
 	"eucad/api/console/page"
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 )
 
-const defaultKey = "alias/aws/secretsmanager"
+const (
+	defaultKey = "alias/aws/secretsmanager"
+	current    = "AWSCURRENT" // the label of the version that programs get
+	moveStage  = "secretsmanager:UpdateSecretVersionStage"
+)
 
 var descriptionField = ui.Field{Name: "Description", Label: "Description", Causes: []string{"'description'"}}
 
@@ -17,6 +25,11 @@ func valueField(r *page.Request, required bool, help string) ui.Field {
 	r.PostForm.Del("Value")
 	return ui.Field{Name: "Value", Label: "Value", Type: ui.TextArea, Required: required, Help: help,
 		Causes: []string{"'secretString'", "secret value"}}
+}
+
+func keyField(r *page.Request, value string) ui.Field {
+	return ui.Field{Name: "Key", Label: "KMS key", Value: value, Placeholder: defaultKey, Options: kms.Suggestions(r),
+		Causes: []string{"KMS"}}
 }
 
 // withValue adds the form's value, if it has one.
@@ -37,8 +50,7 @@ func createForm(r *page.Request) (*ui.Page, error) {
 		Form: &ui.Form{Submit: "Create", Permission: "secretsmanager:CreateSecret", Fields: []ui.Field{
 			{Name: "Name", Label: "Name", Required: true, Placeholder: "shop/db",
 				Causes: []string{"ResourceExistsException", "valid name", "this name"}},
-			valueField(r, true, ""), descriptionField,
-			{Name: "Key", Label: "KMS key", Placeholder: defaultKey, Causes: []string{"KMS"}},
+			valueField(r, true, ""), descriptionField, keyField(r, ""),
 		}}}, nil
 }
 
@@ -56,7 +68,7 @@ func editForm(r *page.Request) (*ui.Page, error) {
 	return &ui.Page{Title: "Edit " + s.Name, Parent: link(s.Name),
 		Form: &ui.Form{Submit: "Save", Permission: "secretsmanager:UpdateSecret", Fields: []ui.Field{
 			valueField(r, false, "A new value adds a version. Leave this empty to keep the current one."),
-			textfield.With(descriptionField, s.Description)}}}, nil
+			textfield.With(descriptionField, s.Description), keyField(r, s.KeyID)}}}, nil
 }
 
 func edit(r *page.Request) (page.Outcome, error) {
@@ -65,19 +77,49 @@ func edit(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, err
 	}
 	in := input{"Description": textfield.Value(r, "Description", s.Description)}
+	if key := r.Value("Key"); r.PostForm.Has("Key") && key != s.KeyID {
+		in["KmsKeyId"] = key
+	}
 	return change(r, "secretsmanager:UpdateSecret", withValue(r, in), "Saved the secret.")
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
 	return &ui.Page{Title: "Delete " + r.Value("name") + "?", Parent: link(r.Value("name")),
-		Intro: "Programs that read it will fail at once. Unless you cancel, all its versions are deleted in 30 days.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "secretsmanager:DeleteSecret"}}, nil
+		Intro: "Programs that read it will fail at once. All its versions are deleted after the recovery window.",
+		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: "secretsmanager:DeleteSecret", Fields: []ui.Field{
+			{Name: "RecoveryWindowInDays", Label: "Recovery window in days", Type: ui.Integer, Value: "30", Required: true,
+				Help: "From 7 to 30. Until it ends, you can cancel the deletion."}}}}, nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
-	return change(r, "secretsmanager:DeleteSecret", input{}, "The secret will be deleted in 30 days.")
+	days, err := strconv.Atoi(r.Value("RecoveryWindowInDays"))
+	if err != nil {
+		return page.Outcome{}, page.Invalid("RecoveryWindowInDays", "Enter a number of days.")
+	}
+	return change(r, "secretsmanager:DeleteSecret", input{"RecoveryWindowInDays": days},
+		fmt.Sprintf("The secret will be deleted in %d days.", days))
 }
 
 func restore(r *page.Request) (page.Outcome, error) {
 	return change(r, "secretsmanager:RestoreSecret", input{}, "Cancelled the deletion.")
+}
+
+func promoteForm(r *page.Request) (*ui.Page, error) {
+	return &ui.Page{Title: "Make this version current?", Parent: link(r.Value("name")),
+		Intro: "Programs will get the version " + r.Value("version") + ". The current one becomes AWSPREVIOUS.",
+		Form:  &ui.Form{Submit: "Make current", Permission: moveStage}}, nil
+}
+
+func promote(r *page.Request) (page.Outcome, error) {
+	s, err := describe(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	in := input{"VersionStage": current, "MoveToVersionId": r.Value("version")}
+	for id, stages := range s.Stages {
+		if slices.Contains(stages, current) {
+			in["RemoveFromVersionId"] = id
+		}
+	}
+	return change(r, moveStage, in, "Changed the current version.")
 }

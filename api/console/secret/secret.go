@@ -5,14 +5,15 @@
 package secret
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"eucad/api/console/kms"
 	"eucad/api/console/page"
+	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
 )
 
@@ -25,8 +26,9 @@ func Register(o page.Router) {
 	o.Form("/secrets/create", createForm, create)
 	o.Form("/secrets/edit", editForm, edit)
 	o.Form("/secrets/delete", deleteForm, remove)
-	o.Form("/secrets/tag", tagForm, addTag)
-	o.Form("/secrets/untag", untagForm, removeTag)
+	o.Form("/secrets/policy", policyForm, putPolicy)
+	o.Form("/secrets/promote", promoteForm, promote)
+	tagEditor.Register(o)
 }
 
 var parent = ui.Link("Secrets", "/secrets")
@@ -39,7 +41,7 @@ type secret struct {
 	ARN, Name, Description string
 	KeyID                  string              `json:"KmsKeyId"`
 	Stages                 map[string][]string `json:"VersionIdsToStages"`
-	Tags                   []struct{ Key, Value string }
+	Tags                   []tagform.Tag
 
 	LastChangedDate, DeletedDate float64
 }
@@ -116,7 +118,11 @@ func detail(r *page.Request) (*ui.Page, error) {
 	var d ui.Details
 	d.Add("State", s.state())
 	d.Add("Description", ui.Text(s.Description))
-	d.Add("KMS key", ui.Mono(cmp.Or(s.KeyID, defaultKey)))
+	key := ui.Mono(defaultKey)
+	if s.KeyID != "" {
+		key = kms.Link(s.KeyID)
+	}
+	d.Add("KMS key", key)
 	d.Add("Changed", s.changed())
 	d.Add("ARN", ui.Mono(s.ARN))
 	p := &ui.Page{Title: s.Name, Parent: parent, Body: []ui.Component{ui.Box("Details", d)}}
@@ -124,7 +130,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 		p.Actions = []ui.Action{button(r, "Cancel deletion", "/secrets/restore", "secretsmanager:RestoreSecret").Immediate()}
 		return p, nil
 	}
-	p.Body = append(p.Body, versions(r, &s), tags(r, &s), ui.Box("Resource policy", policy(r)))
+	p.Body = append(p.Body, versions(r, &s), tagEditor.Section(r, r.Value("name"), s.Tags, nil), policy(r))
 	p.Actions = []ui.Action{button(r, "Edit", "/secrets/edit", "secretsmanager:UpdateSecret").As(ui.Primary),
 		button(r, "Delete", "/secrets/delete", "secretsmanager:DeleteSecret").As(ui.Danger)}
 	return p, nil
@@ -137,20 +143,13 @@ func versions(r *page.Request, s *secret) ui.Section {
 	for _, id := range slices.SortedFunc(maps.Keys(s.Stages), byLabel) {
 		stages := s.Stages[id]
 		show := button(r, "Show "+stages[0], "/secrets/detail", "secretsmanager:GetSecretValue", "stage", stages[0])
-		t.Add("", ui.Mono(id), ui.Text(strings.Join(stages, ", ")), ui.Buttons(show.Immediate()))
+		buttons := []ui.Action{show.Immediate()}
+		if !slices.Contains(stages, current) {
+			buttons = append(buttons, button(r, "Make current", "/secrets/promote", moveStage, "version", id))
+		}
+		t.Add("", ui.Mono(id), ui.Text(strings.Join(stages, ", ")), ui.Buttons(buttons...))
 	}
 	return ui.Box("Versions", t)
-}
-
-func policy(r *page.Request) ui.Component {
-	var out struct{ ResourcePolicy string }
-	if err := call(r, "secretsmanager:GetResourcePolicy", input{}, &out); err != nil {
-		return ui.Failed(err)
-	}
-	if out.ResourcePolicy == "" {
-		return ui.Notice{Tone: ui.Neutral, Text: "None. Only this account can use the secret."}
-	}
-	return ui.Code{Label: "Policy", Text: out.ResourcePolicy}
 }
 
 func reveal(r *page.Request) (page.Outcome, error) {
