@@ -1,0 +1,127 @@
+package search
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/query"
+	"eucad/store/cloud"
+)
+
+// A listing is an action of EC2 or IAM that lists resources. Their wire types follow the same conventions, so
+// reflection reads all of them.
+type listing struct {
+	action   string
+	id, name string // members of an item; name may be ""
+	params   []string
+	url      func(id string) string // nil: see ec2URL
+}
+
+func (l listing) source(kind string) Source {
+	return Source{Type: kind, permission: l.action, List: l.list}
+}
+
+func (l listing) list(r *page.Request) ([]Resource, error) {
+	return paginate(func(marker string) (found []Resource, next string, err error) {
+		out, err := r.Query(l.action, page.Params(append([]string{"Marker", marker}, l.params...)...))
+		if err != nil {
+			return nil, "", err
+		}
+		if lazy, ok := out.(query.Lazy); ok {
+			out = lazy.Wire()
+		}
+		answer := reflect.ValueOf(out).Elem()
+		for n := range answer.NumField() {
+			items := answer.Field(n)
+			if items.Kind() != reflect.Slice {
+				continue
+			}
+			if _, ok := items.Type().Elem().FieldByName(l.id); !ok {
+				return nil, "", fmt.Errorf("%s: the items have no %s", l.action, l.id)
+			}
+			for i := range items.Len() {
+				found = append(found, l.resource(items.Index(i)))
+			}
+		}
+		return found, member(answer, "Marker"), nil // EC2 returns everything unless it is asked for pages
+	})
+}
+
+func (l listing) resource(item reflect.Value) Resource {
+	found := Resource{ID: member(item, l.id), Name: member(item, l.name), Texts: appendTexts(nil, "", item)}
+	if l.url != nil {
+		found.URL = l.url(found.ID)
+		return found
+	}
+	for _, text := range found.Texts {
+		if name, ok := strings.CutPrefix(text, "Name="); ok {
+			found.Name = cmp.Or(name, found.Name)
+		}
+	}
+	found.URL = ec2URL(found)
+	return found
+}
+
+// ec2URL returns the page of a resource, or else that of the VPC which shows it.
+func ec2URL(r Resource) string {
+	url := ui.Resource(r.ID).URL
+	for _, text := range r.Texts {
+		if url == "" && cloud.CheckID("vpc", text) == nil && !strings.HasPrefix(r.ID, "pcx-") { // it may be the peer's
+			url = ui.Resource(text).URL
+		}
+	}
+	return url
+}
+
+// member returns a struct's text member, or "" if it has none.
+func member(v reflect.Value, name string) string {
+	if m := reflect.Indirect(v.FieldByName(name)); m.Kind() == reflect.String {
+		return m.String()
+	}
+	return ""
+}
+
+// searched has the endings of the names of the members that a search looks at.
+var searched = []string{"Id", "Arn", "Name", "Description", "Ip", "Ipv6", "Address", "CidrBlock", "State", "Zone"}
+
+// appendTexts appends the tags and the searched members in v, which is the member of that name.
+func appendTexts(texts []string, name string, v reflect.Value) []string {
+	switch v = reflect.Indirect(v); v.Kind() {
+	case reflect.String:
+		if slices.ContainsFunc(searched, func(ending string) bool { return strings.HasSuffix(name, ending) }) {
+			return append(texts, v.String())
+		}
+	case reflect.Slice:
+		for i := range v.Len() {
+			texts = appendTexts(texts, name, v.Index(i))
+		}
+	case reflect.Struct:
+		if v.Type().Name() == "Tag" {
+			return append(texts, member(v, "Key")+"="+member(v, "Value"))
+		}
+		for i := range v.NumField() {
+			if field := v.Type().Field(i); field.IsExported() {
+				texts = appendTexts(texts, field.Name, v.Field(i))
+			}
+		}
+	}
+	return texts
+}
+
+// tagged returns the source of a listing of IAM, whose tags take an action with the ID in a parameter.
+func (l listing) tagged(kind, action, parameter string) Source {
+	s := l.source(kind)
+	s.tags = func(r *page.Request, id string) ([]string, error) {
+		if !r.May(action) {
+			return nil, cloud.Faultf(cloud.AccessDenied, "You need the permission %s.", action)
+		}
+		out, err := r.Query(action, page.Params(parameter, id))
+		return appendTexts(nil, "", reflect.ValueOf(out)), err
+	}
+	return s
+}
