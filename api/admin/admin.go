@@ -154,6 +154,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /nodes/{name}/drain", answer(s.drain))
 	mux.Handle("GET /nodes/{name}/drain", answer(s.draining))
 	mux.Handle("GET /nodes/{name}/drain/progress", answer(s.drainProgress))
+	mux.Handle("GET /nodes/{name}/instances", answer(s.listInstancesOnNode))
 	mux.Handle("GET /nodes/{name}/guests", answer(s.listGuests))
 	mux.Handle("POST /zones/{name}/pool/accept", answer(s.acceptPool))
 	mux.Handle("GET /tasks", answer(s.listTasks))

@@ -46,9 +46,13 @@ func nameInID(c store.Change) string {
 	case "ssm_parameter", "ssm_parameter_version":
 		name, _, _ := strings.Cut(strings.TrimPrefix(c.ID, c.AccountID), ":")
 		return name
-	}
-	if parts := strings.Split(c.ID, ":"); parts[0] == "arn" {
-		return parts[len(parts)-1]
+	case "secretsmanager_secret", "secretsmanager_value":
+		_, name, _ := strings.Cut(c.ID, ":secret:")
+		name, _, _ = strings.Cut(name, ":")
+		return name[:max(strings.LastIndex(name, "-"), 0)] // an ARN adds a random suffix
+	case "iam_mfa_device", "iam_oidc_provider":
+		_, name, _ := strings.Cut(c.ID, "/")
+		return name
 	}
 	return ""
 }

@@ -126,3 +126,21 @@ func (s *Server) getInstance(r *http.Request) (d InstanceDetail, err error) {
 	})
 	return d, err
 }
+
+// listInstancesOnNode answers GET /nodes/{name}/instances. Unlike GET /instances, it reads no others, and leaves out
+// terminated ones.
+func (s *Server) listInstancesOnNode(r *http.Request) (list []ListedInstance, err error) {
+	ctx := r.Context()
+	names, err := s.accountNames(ctx)
+	if err != nil {
+		return nil, err
+	}
+	err = s.DB.Read(ctx, func(rx store.Rx) error {
+		all, err := rx.InstancesOnNode(ctx, r.PathValue("name"))
+		if err == nil {
+			list, err = names.listed(ctx, rx, all...)
+		}
+		return err
+	})
+	return list, err
+}

@@ -9,11 +9,13 @@ import (
 	"eucad/api/console/image"
 	"eucad/api/console/instance"
 	"eucad/api/console/keypair"
+	"eucad/api/console/kms"
 	"eucad/api/console/operator"
 	"eucad/api/console/page"
 	"eucad/api/console/parameter"
 	"eucad/api/console/quota"
 	"eucad/api/console/reservation"
+	"eucad/api/console/search"
 	"eucad/api/console/secret"
 	"eucad/api/console/securitygroup"
 	"eucad/api/console/snapshot"
@@ -40,6 +42,7 @@ func register(m *page.Mux, o Options) {
 	// Storage.
 	bucket.Register(tenant)
 	image.Register(tenant)
+	kms.Register(tenant)
 	parameter.Register(tenant)
 	secret.Register(tenant)
 	snapshot.Register(tenant)
@@ -56,14 +59,12 @@ func register(m *page.Mux, o Options) {
 	usage.Register(tenant)
 
 	// Operator.
-	operator.Register(m.Operator(), o.Admin)
+	operator.Register(m.Operator(), o.Admin, o.Instances)
 
 	// Login.
 	o.Login.Register(m)
 
-	tenant.Handle("GET /{$}", func(w http.ResponseWriter, r *page.Request) error {
-		http.Redirect(w, r.Request, "/instances", http.StatusSeeOther)
-		return nil
-	})
+	search.Register(tenant, operator.SearchSources(o.Admin))
+	tenant.Handle("GET /{$}", start)
 	tenant.Handle("/", func(http.ResponseWriter, *page.Request) error { return page.ErrNotFound })
 }

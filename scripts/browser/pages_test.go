@@ -25,14 +25,15 @@ func TestEveryPage(t *testing.T) {
 	s.Open(s.Link("").ResolveReference(&url.URL{Path: "/login"}).String())
 	s.crawl(seen, "/login", "/login", "/login/link")
 	s.login(s.Root.Account)
-	s.crawl(seen, "/", "/instances")
+	s.crawl(seen, "/", "/instances", "/search", "/search?q=hostile")
 	s.login("")
 	s.Inspect("empty")
 	s.crawl(seen, "/operator", "/operator")
 
 	for _, want := range []string{"instances-_-serial", "instances-_-screen", "instances-terminate+id", "vpcs-_",
 		"spot-requests-_", "reservations-_", "usage", "operator-nodes-_-drain", "operator-audit-_+time",
-		"users-_", "users-_-delete", "roles-_", "groups-_"} {
+		"users-_", "users-_-delete", "roles-_", "groups-_", "kms-keys-_", "kms-keys-_-grants-revoke+grant",
+		"secrets-policy+name", "operator-instances-_-migrate", "operator-instances-_-output"} {
 		if !seen[want] {
 			t.Errorf("the crawl has missed %s; it has seen %v", want, slices.Sorted(maps.Keys(seen)))
 		}
@@ -143,6 +144,14 @@ func (s *site) fill() {
 		"ClientRequestToken": strings.Repeat("1", 32), "Tags": []any{map[string]string{"Key": "team", "Value": "blue"}}})
 	s.Must(err)
 	c.JSON("secretsmanager:CreateSecret", string(secret)).OK()
+
+	key, err := json.Marshal(map[string]any{"Description": hostile,
+		"Tags": []any{map[string]string{"TagKey": "team", "TagValue": "blue"}}})
+	s.Must(err)
+	keyID := c.JSON("kms:CreateKey", string(key)).OK().Field("KeyId")
+	c.JSON("kms:CreateAlias", `{"AliasName": "alias/app", "TargetKeyId": "`+keyID+`"}`).OK()
+	c.JSON("kms:CreateGrant", `{"KeyId": "`+keyID+`", "GranteePrincipal": "arn:aws:iam::`+s.Other.Account+`:root",
+		"Operations": ["Decrypt"], "Constraints": {"EncryptionContextEquals": {"app": "<hostile>"}}}`).OK()
 
 	document := servicetest.Policy(`"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/<hostile>"`)
 	c.AddUser("Ann", document)

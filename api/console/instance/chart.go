@@ -12,7 +12,8 @@ import (
 	"eucad/store/cloud"
 )
 
-func (s Sources) charts(r *page.Request, id string) ui.Section {
+// Charts shows an instance's use of resources in the last hour.
+func (s Sources) Charts(r *page.Request, id string) ui.Section {
 	const heading = "Last hour"
 	samples, err := s.Samples(r.Context(), id)
 	if refusal, ok := errors.AsType[attach.Refusal](err); ok {

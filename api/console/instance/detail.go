@@ -35,7 +35,7 @@ func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 	}
 	p.Body = append(p.Body, ui.Columns{overview(r, i, image), network(r, i)})
 	if state == cloud.Running {
-		p.Body = append(p.Body, connect(r, i, s.sshUser(r, image)), s.charts(r, id))
+		p.Body = append(p.Body, connect(r, i, s.sshUser(r, image)), s.Charts(r, id))
 	}
 	p.Body = append(p.Body, volumes(r, i), ui.Columns{tag.Section(r, id, i.Tags), s.timeline(r, id)})
 	return p, nil

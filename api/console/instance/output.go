@@ -38,7 +38,12 @@ func consoleOutput(r *page.Request, id string) ui.Component {
 		return ui.Empty{Text: "The instance has written nothing to its serial port yet. Refresh in a moment."}
 	}
 	return ui.Code{Label: "Output until " + ui.Time(query.Val(out.Timestamp)).Text, Filename: id + ".log",
-		Text: terminalControls().ReplaceAllString(strings.ToValidUTF8(string(text), "\uFFFD"), "")}
+		Text: PlainOutput(string(text))}
+}
+
+// PlainOutput returns a guest's console output without what only a terminal understands.
+func PlainOutput(text string) string {
+	return terminalControls().ReplaceAllString(strings.ToValidUTF8(text, "\uFFFD"), "")
 }
 
 // terminalControls matches ECMA-48's control sequences, and control characters other than tab and line feed.

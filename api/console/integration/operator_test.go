@@ -123,7 +123,7 @@ func TestOverviewAndFindings(t *testing.T) {
 		before, after, alone = "2 problems", "3 problems", "no standby front end"
 	}
 	await(t, s, b, "/operator", before).Has("No nodes yet", "There is no full backup yet",
-		"Public addresses 1 of", "first address eipalloc-")
+		"Public addresses 1 of", "first public address eipalloc-")
 	b.Get("/operator/tasks").Has("No tasks are running")
 
 	s.Must(os.MkdirAll(backups, 0o700))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"eucad/api/console/consoletest"
+	"eucad/api/service/servicetest"
 )
 
 func TestSecrets(t *testing.T) {
@@ -23,6 +24,30 @@ func TestSecrets(t *testing.T) {
 	b.Get(p.URL).Click("Delete tag").Press("Delete").Has("No tags")
 	s.Login(s.ReadOnlyUser()).Get(p.URL).Disabled("Edit", "Delete", "Add tag", "Show AWSCURRENT")
 	s.Login(s.Other).Get(p.URL).Is(http.StatusNotFound)
-	p.Click("Delete").Press("Delete").Has("Scheduled for deletion").
+	p.Click("Delete").Fill("Recovery window in days", "3").Press("Delete").Refused("Recovery window in days", "").
+		Fill("Recovery window in days", "7").Press("Delete").Has("Scheduled for deletion", "in 7 days").
 		Press("Cancel deletion").Press("Show AWSCURRENT").Has("hunter2")
+}
+
+func TestSecretKeyPolicyAndRollback(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	b := s.Login(s.Root)
+	const named = `{"SecretId": "db"}`
+	b.Get("/kms-keys/create").Fill("Alias", "shop").Press("Create")
+	p := b.Get("/secrets/create").Fill("Name", "db").Fill("Value", "hunter1").Press("Create").
+		Click("Edit").Fill("KMS key", "alias/missing").Press("Save").Refused("KMS key", "").
+		Fill("KMS key", "alias/shop").Fill("Value", "hunter2").Press("Save")
+	p.Click("alias/shop").Has("Key policy")
+	p.Click("Make current").Press("Make current")
+	s.Root.JSON("secretsmanager:GetSecretValue", named).OK("hunter1")
+
+	allow := func(principal string) string {
+		return servicetest.Policy(`"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource": "*", ` +
+			`"Principal": {"AWS": "` + principal + `"}`)
+	}
+	p.Click("Edit policy").Fill("Document", allow("*")).Press("Save").Refused("Document", "").
+		Fill("Document", allow(s.Other.Account)).Press("Save")
+	s.Root.JSON("secretsmanager:GetResourcePolicy", named).OK(s.Other.Account)
+	p.Click("Edit policy").Fill("Document", "").Press("Save").Has("Only this account can use the secret")
 }

@@ -51,7 +51,8 @@ func (p pages) accountDetail(r *page.Request) (*ui.Page, error) {
 	var d ui.Details
 	d.Add("ID", ui.Mono(a.ID))
 	d.Add("Created", ui.Time(a.Created))
-	d.Add("Reports", ui.List(ui.Link("Audit trail", page.URL(auditLink.URL, "account", a.ID)),
+	d.Add("Reports", ui.List(ui.Link("Instances", page.URL(instancesLink.URL, "account", a.Name)),
+		ui.Link("Audit trail", page.URL(auditLink.URL, "account", a.ID)),
 		ui.Link("Service levels", page.URL(serviceLevelsURL, "account", a.ID))))
 	out := &ui.Page{Title: a.Name, Parent: accountsLink, Status: accountState(a), Live: true,
 		Body: []ui.Component{ui.Box("Details", d)}}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/store/audit"
+	"eucad/store/cloud"
 )
 
 var auditLink = ui.Link("Audit trail", "/operator/audit")
@@ -29,8 +31,12 @@ func (p pages) auditSearch(r *page.Request) (*ui.Page, error) {
 		ui.Field{Name: "action", Label: "Action", Placeholder: "Delete*"},
 		ui.Field{Name: "text", Label: "Text", Placeholder: "ID, address or access key"},
 		ui.Field{Name: "failed", Label: "Only failed calls", Type: ui.Checkbox},
-		ui.Field{Name: "changes", Label: "Only changes", Type: ui.Checkbox})}
+		ui.Field{Name: "changes", Label: "Only changes", Type: ui.Checkbox},
+		ui.Field{Name: "page-reads", Label: "Include the console's reads", Type: ui.Checkbox})}
 	params := readFilter(r, &filter)
+	if !params.Has("page-reads") && !params.Has("action") && !params.Has("failed") {
+		params.Set("page-reads", "false")
+	}
 	params.Set("last", strconv.Itoa(maxEvents))
 	out := &ui.Page{Title: auditLink.Text, Body: []ui.Component{filter}}
 	var found admin.Calls
@@ -47,26 +53,60 @@ func (p pages) auditSearch(r *page.Request) (*ui.Page, error) {
 		out.Body = append(out.Body, ui.Notice{Tone: ui.Neutral,
 			Text: fmt.Sprintf("These are the latest %d matches. Narrow the search to see older ones.", maxEvents)})
 	}
-	t := ui.Table{Label: "Calls", Columns: []string{"Time", "Action", "Caller", "From", "Result"},
+	t := ui.Table{Label: "Calls", Columns: []string{"Time", "Action", "Resource", "Caller", "From", "Result"},
 		Empty: ui.Empty{Text: "No calls match. Widen the search."}}
 	for _, e := range slices.Backward(found.Records) {
 		action := ui.Text(e.Name)
 		if e.ID != "" && e.Name != "" {
 			action.URL = page.URL(auditLink.URL+path(e.ID), "time", e.Time.UTC().Format(time.RFC3339))
 		}
-		t.Add("", exactTime(e.Time), noted(action, subject(&e)), caller(&e, accounts), ui.Mono(e.From), result(&e))
+		t.Add("", exactTime(e.Time), action, subject(&e), caller(&e, accounts), ui.Mono(e.From), result(&e))
 	}
 	out.Body = append(out.Body, r.List(t))
 	return out, nil
 }
 
-// subject names the first thing that a call has changed, or that an operator's call was about.
-func subject(e *audit.Event) string {
-	if len(e.Resources) == 0 {
-		return cmp.Or(e.Parameters["id"], e.Parameters["name"])
+// subject names what a call was about: the resources that it has changed, or else those in its parameters.
+func subject(e *audit.Event) ui.Value {
+	var names []string
+	for _, r := range e.Resources {
+		name := r.ARN[strings.LastIndex(r.ARN, ":")+1:]
+		if kind, id, _ := strings.Cut(name, "/"); cloud.ResourceType(id) == kind { // EC2's IDs say their type
+			name = id
+		}
+		names = append(names, name)
 	}
-	arn := e.Resources[0].ARN
-	return arn[strings.LastIndex(arn, ":")+1:]
+	if names == nil {
+		names = namedInParameters(e.Parameters)
+	}
+	if names == nil {
+		return ui.Value{}
+	}
+	// RunInstances also changes volumes and interfaces, but its name says what it is about.
+	main := slices.IndexFunc(names, func(name string) bool {
+		kind := strings.ReplaceAll(cloud.ResourceType(name), "-", "")
+		return kind != "" && strings.Contains(strings.ToLower(e.Name), kind)
+	})
+	v := resource(names[max(main, 0)], "")
+	if v.Keywords = strings.Join(names, " "); len(names) > 1 {
+		v.Note = fmt.Sprintf("and %d more", len(names)-1)
+	}
+	return v
+}
+
+func namedInParameters(parameters map[string]string) (names []string) {
+	if key := parameters["key"]; key != "" {
+		return []string{parameters["bucketName"] + "/" + key}
+	}
+	for _, key := range slices.Sorted(maps.Keys(parameters)) {
+		member := strings.ToLower(strings.TrimRight(key, ".0123456789"))
+		identifies := strings.HasSuffix(member, "id") || strings.HasSuffix(member, "name") ||
+			strings.HasSuffix(member, "arn")
+		if identifies && !strings.Contains(member, ".") && parameters[key] != "" { // not Filter.1.Name
+			names = append(names, parameters[key])
+		}
+	}
+	return names
 }
 
 func caller(e *audit.Event, accounts accountLinks) ui.Value {
@@ -123,6 +163,7 @@ func eventDetails(e *audit.Event, accounts accountLinks) (d ui.Details) {
 	if e.Who.Account == "" && e.Who.User == admin.ConsoleUser && e.Who.ID != "" {
 		d.Add("Session", ui.Value{Text: e.Who.ID, Mono: true, URL: page.URL(auditLink.URL, "text", e.Who.ID)})
 	}
+	d.Add("Resource", subject(e))
 	d.Add("From", ui.Mono(e.From))
 	d.Add("Service", ui.Text(e.Source))
 	d.Add("Request ID", ui.Mono(e.RequestID))

@@ -57,16 +57,19 @@ func nodeHealth(n admin.Node, c admin.Checkup) ui.Value {
 
 func (p pages) nodeList(r *page.Request) (*ui.Page, error) {
 	var nodes []admin.Node
-	found, err := p.checkup(r)
-	if err := errors.Join(err, p.get(r, "/nodes", &nodes)); err != nil {
+	found, err1 := p.checkup(r)
+	l, err2 := p.loads(r, "")
+	if err := errors.Join(err1, err2, p.get(r, "/nodes", &nodes)); err != nil {
 		return nil, err
 	}
 	t := ui.Table{Label: "Nodes", Empty: ui.Empty{Text: noNodes},
-		Columns: []string{"Name", "Zone", "State", "Health", "Instances", "vCPUs", "Memory", "Node-local disk"}}
+		Columns: []string{"Name", "Zone", "State", "Health", "Instances", "CPU load", "Memory in use",
+			"Allocated vCPUs", "Allocated memory"}}
 	for _, n := range nodes {
-		cpus, memory, disk := meters(n.Used, n.Capacity)
+		cpus, memory, _ := meters(n.Used, n.Capacity)
+		load, inUse := l.ofNode(n.Name)
 		t.Add(n.Name, noted(nodeLink(n.Name), n.Version), ui.Text(n.Zone), nodeState(n), nodeHealth(n, found),
-			ui.Number(int64(n.Instances)), cpus, memory, disk)
+			ui.Number(int64(n.Instances)), load, inUse, cpus, memory)
 	}
 	return &ui.Page{Title: "Nodes", Live: true, Body: []ui.Component{r.List(t, "Zone", "State")}}, nil
 }
@@ -91,7 +94,8 @@ func (p pages) nodeDetail(r *page.Request) (*ui.Page, error) {
 	}
 	found, err1 := p.checkup(r)
 	accounts, err2 := p.accountLinks(r)
-	if err := errors.Join(err1, err2); err != nil {
+	l, err3 := p.loads(r, n.Name)
+	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, err
 	}
 	var d ui.Details
@@ -102,14 +106,17 @@ func (p pages) nodeDetail(r *page.Request) (*ui.Page, error) {
 	d.Add("Hypervisor", ui.Text(n.Kind+", "+n.Arch))
 	d.Add("Hardware", ui.Text(fmt.Sprintf("%s, %s of memory", count(n.Host.CPUs, "CPU"),
 		ui.Bytes(int64(n.Host.MemoryMiB)<<20).Text)))
-	body := []ui.Component{ui.Box("Details", d), ui.Box("Allocated capacity", capacityDetails(n.Used, n.Capacity))}
+	cpu, memory := l.ofNode(n.Name)
+	body := []ui.Component{ui.Box("Details", d),
+		ui.Box("Actual load", ui.Details{{Label: "CPU load", Value: cpu}, {Label: "Memory in use", Value: memory}}),
+		ui.Box("Allocated capacity", capacityDetails(n.Used, n.Capacity))}
 	if own := atLeast(note, ofHost(found, n.Name).Findings); len(own) > 0 {
 		body = append(body, ui.Box("Findings", findingTable(found, own), ui.Paragraph(checkedAt(found))))
 	}
 	if n.Drain != "" { // its progress lists the instances
 		body = slices.Insert(body, 0, p.drainProgress(r, n, accounts))
 	} else {
-		body = append(body, ui.Box("Instances", p.guests(r, n, accounts)))
+		body = append(body, ui.Box("Instances", p.guests(r, n, l, accounts)))
 	}
 	url := nodeLink(n.Name).URL
 	cordon := ui.Action{Label: "Cordon", URL: url + "/cordon", Post: true}
@@ -120,17 +127,13 @@ func (p pages) nodeDetail(r *page.Request) (*ui.Page, error) {
 		Actions: []ui.Action{cordon, {Label: "Drain", URL: url + "/drain"}}}, nil
 }
 
-func (p pages) guests(r *page.Request, n admin.Node, accounts accountLinks) ui.Component {
-	var guests []admin.Guest
-	if err := p.get(r, path("nodes", n.Name, "guests"), &guests); err != nil {
+func (p pages) guests(r *page.Request, n admin.Node, l loads, accounts accountLinks) ui.Component {
+	var all []admin.ListedInstance
+	if err := p.get(r, path("nodes", n.Name, "instances"), &all); err != nil {
 		return ui.Failed(err)
 	}
-	t := ui.Table{Label: "Instances", Columns: []string{"Instance", "Account", "Type", "State", "Since"},
-		Empty: ui.Empty{Text: "This node has no instances."}}
-	for _, g := range guests {
-		t.Add(g.ID, resource(g.ID, g.Name), accounts.to(g.Account), ui.Text(g.Type), noted(ui.State(g.State), g.Why),
-			ui.Time(g.Since))
-	}
+	t := instanceTable(all, l, accounts)
+	t.Empty.Text = "This node has no instances."
 	return r.List(t, "Account", "State")
 }
 

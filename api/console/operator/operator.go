@@ -7,21 +7,35 @@ package operator
 import (
 	"net/http"
 
+	"eucad/api/console/instance"
 	"eucad/api/console/page"
 )
 
 // pages has the handlers.
-type pages struct{ admin http.Handler }
+type pages struct {
+	admin   http.Handler
+	sources instance.Sources
+}
 
 // Register adds the pages to the Router for operators. admin is the handler of the admin API.
-func Register(o page.Router, admin http.Handler) {
-	p := pages{admin}
+func Register(o page.Router, admin http.Handler, sources instance.Sources) {
+	p := pages{admin, sources}
 	o.Page("/operator", p.overview)
 	o.Page("/operator/nodes", p.nodeList)
 	o.Page("/operator/nodes/{name}", p.nodeDetail)
 	o.Action("/operator/nodes/{name}/cordon", p.cordon)
 	o.Action("/operator/nodes/{name}/uncordon", p.uncordon)
 	o.Form("/operator/nodes/{name}/drain", p.drainForm, p.drain)
+	o.Page("/operator/instances", p.instanceList)
+	o.Page("/operator/instances/{id}", p.instanceDetail)
+	o.Page("/operator/instances/{id}/output", p.instanceOutput)
+	o.Form("/operator/instances/{id}/migrate", p.migrateForm, p.migrate)
+	o.Form("/operator/instances/{id}/stop",
+		p.shutdownForm("Stop", "Its instance store volumes are erased. Only its owner can start it again."),
+		p.shutdown("stop"))
+	o.Form("/operator/instances/{id}/terminate",
+		p.shutdownForm("Terminate", "It is deleted for good, with the volumes that are deleted on termination."),
+		p.shutdown("terminate"))
 	o.Page("/operator/findings", p.findingList)
 	o.Action("/operator/findings/check", p.checkAgain)
 	o.Page("/operator/tasks", p.taskList)

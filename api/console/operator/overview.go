@@ -62,6 +62,7 @@ func runningInstances(o admin.Overview) ui.Value {
 			others[state] = n
 		}
 	}
+	v.URL = instancesLink.URL
 	if len(others) > 0 {
 		v.Note = "and " + admin.Counts(others)
 	}
@@ -154,7 +155,7 @@ func capacity(zones []*admin.Zone, pools []admin.AddressPool) ui.Section {
 func waitingInstances(waiting []admin.Instance, accounts accountLinks) ui.Section {
 	t := ui.Table{Label: "Instances in transition", Columns: []string{"Instance", "Account", "Node", "State", "Since"}}
 	for _, i := range waiting[:min(len(waiting), overviewRows)] {
-		t.Add("", ui.Mono(i.ID), accounts.to(i.Account), nodeLink(i.Node), noted(ui.State(i.State), i.Why),
+		t.Add("", resource(i.ID, ""), accounts.to(i.Account), nodeLink(i.Node), noted(ui.State(i.State), i.Why),
 			ui.Text(ago(i.Since)))
 	}
 	return ui.Box("Instances longest in transition", t)
@@ -168,10 +169,10 @@ func (p pages) recentEvents(r *page.Request, accounts accountLinks) ui.Section {
 	}
 	events := admin.Seen{}.News(feed.Changes)
 	slices.Reverse(events)
-	t := ui.Table{Label: title, Columns: []string{"Time", "Account", "Kind", "Resource", "Event"},
+	t := ui.Table{Label: title, Columns: []string{"Time", "Account", "Type", "Resource", "Event"},
 		Empty: ui.Empty{Text: "Nothing has happened recently."}}
 	for _, e := range events[:min(len(events), overviewRows)] {
-		t.Add("", exactTime(e.At), accounts.to(e.Account), ui.Text(e.Kind), ui.Mono(e.ID), ui.State(e.Is))
+		t.Add("", exactTime(e.At), accounts.to(e.Account), ui.Text(e.Type), resource(e.Name, ""), ui.State(e.Is))
 	}
 	return ui.Box(title, t)
 }

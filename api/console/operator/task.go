@@ -14,7 +14,7 @@ func (p pages) tasks(r *page.Request, accounts accountLinks) (ui.Table, error) {
 	t := ui.Table{Label: "Tasks", Columns: []string{"Task", "Resource", "Account", "Progress"},
 		Empty: ui.Empty{Text: "No tasks are running. Snapshots, images, imports, exports and migrations appear here."}}
 	for _, x := range tasks {
-		t.Add(x.ID, ui.Text(x.What), ui.Mono(x.ID), accounts.to(x.Account), percent(x.Percent))
+		t.Add(x.ID, ui.Text(x.What), resource(x.ID, ""), accounts.to(x.Account), percent(x.Percent))
 	}
 	return t, err
 }

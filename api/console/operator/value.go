@@ -67,12 +67,16 @@ func capacityDetails(used, capacity admin.Amount) ui.Details {
 		{Label: "Node-local disk", Value: disk}}
 }
 
-// resource names an instance or a volume. It is no link, because only its own account can open its page.
+// resource names a resource of any account. Only instances have a page for operators.
 func resource(id, name string) ui.Value {
-	if name == "" {
-		return ui.Mono(id)
+	v := ui.Mono(id)
+	if name != "" {
+		v = noted(ui.Text(name), id)
 	}
-	return noted(ui.Text(name), id)
+	if cloud.CheckID("i", id) == nil {
+		v.URL = instancesLink.URL + path(id)
+	}
+	return v
 }
 
 // accountLinks has links to the accounts by ID and by name, because the admin API uses both.

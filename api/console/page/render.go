@@ -56,6 +56,10 @@ func (r *Request) fail(err error) {
 		return
 	case r.Context().Err() != nil:
 		return
+	case r.Pattern == "GET /instances/{id}" && r.Session != nil && r.Session.Viewer.Operator &&
+		cloud.FaultCode(err) == "InvalidInstanceID.NotFound": // such as a link that a tenant has sent
+		http.Redirect(r.w, r.Request, "/operator"+r.URL.EscapedPath(), http.StatusSeeOther)
+		return
 	}
 	status, p := http.StatusBadRequest, &ui.Page{Title: "Something went wrong", Parent: parentOf(r.URL.Path)}
 	switch code := cloud.FaultCode(err); {

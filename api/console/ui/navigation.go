@@ -15,7 +15,7 @@ var tenantMenus = []Menu{
 	{"Compute", []Value{Link("Instances", "/instances"), Link("Images", "/images"), Link("Key pairs", "/key-pairs"),
 		Link("Spot requests", "/spot-requests"), Link("Reservations", "/reservations")}},
 	{"Storage", []Value{Link("Volumes", "/volumes"), Link("Snapshots", "/snapshots"), Link("Buckets", "/buckets"),
-		Link("Parameters", "/parameters"), Link("Secrets", "/secrets")}},
+		Link("Parameters", "/parameters"), Link("Secrets", "/secrets"), Link("KMS keys", "/kms-keys")}},
 	{"Network", []Value{Link("VPCs", "/vpcs"), Link("Security groups", "/security-groups"),
 		Link("Elastic IPs", "/addresses")}},
 	{"Account", []Value{Link("Users", "/users"), Link("Groups", "/groups"), Link("Roles", "/roles"),
@@ -23,7 +23,8 @@ var tenantMenus = []Menu{
 }
 
 var operatorMenu = Menu{"Operator", []Value{Link("Overview", "/operator"), Link("Nodes", "/operator/nodes"),
-	Link("Findings", "/operator/findings"), Link("Tasks", "/operator/tasks"), Link("Accounts", "/operator/accounts"),
+	Link("All instances", "/operator/instances"), Link("Findings", "/operator/findings"),
+	Link("Tasks", "/operator/tasks"), Link("Accounts", "/operator/accounts"),
 	Link("Audit trail", "/operator/audit"), Link("Service levels", "/operator/service-levels")}}
 
 // Menus returns the viewer's sidebar.

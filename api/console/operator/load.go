@@ -1,0 +1,45 @@
+package operator
+
+import (
+	"fmt"
+
+	"eucad/api/admin"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+)
+
+// loads has what nodes and their guests actually use, by node.
+type loads map[string]admin.Load
+
+// loads asks one node, or all if node is "".
+func (p pages) loads(r *page.Request, node string) (l loads, err error) {
+	err = p.get(r, page.URL("/load", "node", node), &l)
+	return l, err
+}
+
+func (l loads) ofNode(name string) (cpu, memory ui.Value) {
+	load, ok := l[name]
+	if !ok || load.Error != "" {
+		return noted(ui.Text("Not known"), load.Error), ui.Text("Not known")
+	}
+	cpu, memory = ui.Meter(load.CPU, 100, fmt.Sprintf("%.0f%%", load.CPU)), byteMeter(load.Memory, load.TotalMemory)
+	if load.GuestsOnly {
+		cpu.Note, memory.Note = "guests only", "guests only"
+	}
+	return cpu, memory
+}
+
+// ofInstance shows only the size of an instance that is not measured. A full bar is no warning: tenants may use
+// all that they have.
+func (l loads) ofInstance(i *admin.ListedInstance) (cpu, memory ui.Value) {
+	size := int64(i.MemoryMiB) << 20
+	cpu, memory = ui.Text(count(i.CPUs, "vCPU")), ui.Text(ui.Bytes(size).Text)
+	g, measured := l[i.Node].Guests[i.ID]
+	if measured {
+		cpu = ui.Progress(g.CPU, 100, fmt.Sprintf("%.0f%% of %s", g.CPU, cpu.Text))
+	}
+	if g.Memory > 0 {
+		memory = ui.Progress(float64(g.Memory), float64(size), ui.Bytes(g.Memory).Text+" of "+memory.Text)
+	}
+	return cpu, memory
+}
