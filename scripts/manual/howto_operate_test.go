@@ -7,10 +7,8 @@ var operateHowTos = []howTo{
 		want: ` full .* records `},
 	{page: "docs/operate/maintenance.md", before: "start_cloud; launch", after: "await_state running; eucad instances | grep -vc $node",
 		want: `\n2\n$`}, // the heading, and the instance on the other node
-	{page: "docs/operate/monitoring.md", before: "start_cloud; launch", after: "await_state terminated",
-		want: `t3\.micro.*\neucad_`},
 	{page: "docs/operate/monitoring.md", before: "start_cloud; launch; call DeleteKeyPair || true",
-		want: `RunInstances +OK .*DeleteKeyPair +MissingParameter`},
+		after: "await_state terminated", want: `t3\.micro.*\neucad_.*RunInstances +OK .*DeleteKeyPair +MissingParameter`},
 	{page: "docs/operate/restore.md", before: `start_cloud; eucad backup; eucad backup --all --to "$PWD/mnt/backups"
 		cp "$EUCAD_DIR/backup.key" .`, after: "call DescribeImages", want: `(Restored.*){3}<name>empty<`},
 	{page: "docs/operate/troubleshooting.md", before: "start_cloud", want: `^ok .*1 image`},
