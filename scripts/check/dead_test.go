@@ -53,6 +53,8 @@ var alive = map[string]string{
 	"store.Migrate":                    "tests prepare the database that they copy",
 	"roles/command/pxe":                "fields are read by its templates",
 	"roles/replay.Down":                "fields are read by the report's template",
+	"roles/replay.Estimate.StdDev":     "eucad replay --json prints it",
+	"roles/replay.Input.Kind":          "eucad replay --json prints it",
 	"roles/replay/report":              "fields are read by its template",
 	"store/cloud.Decision":             "eucad explain converts it to its JSON type",
 	"roles/sim":                        "tests play with the cloud beyond what --hypervisor sim needs of it",
