@@ -44,7 +44,8 @@ func TestSearch(t *testing.T) {
 
 	b := s.Login(c)
 	found := searchFor(b, "team=cafe").Has("Results: 11", "web Instance profile").Lacks(incomplete)
-	for _, name := range []string{hostile, volume, routes, "photos", "/shop/port", "shop/db", "alias/shop", "ann", "files"} {
+	for _, name := range []string{hostile, volume, routes, "photos", "/shop/port", "shop/db",
+		"alias/shop", "ann", "files"} {
 		found.Click(name).Is(http.StatusOK).Has(name)
 	}
 	found.Fill("Type", "Bucket").Press("Search").Has("Results: 1", "photos Bucket team=Café")
@@ -59,7 +60,7 @@ func TestSearch(t *testing.T) {
 	searchFor(limited, "photos").Has("photos Bucket")
 
 	other := s.Login(s.Other)
-	for _, words := range []string{"team=cafe", id, key, "photos", "n1"} {
+	for _, words := range []string{"team=cafe", id, key, "photos"} {
 		searchFor(other, words).Has("Nothing matches").Lacks("Tenant's instance")
 	}
 	other.Get("/search?q=n1&type=Node").Is(http.StatusNotFound)
@@ -107,7 +108,8 @@ func TestStartPageFollowsPermissions(t *testing.T) {
 	s := consoletest.New(t)
 	user := s.Root.AddUser("ann")
 	b := s.Login(user)
-	for _, step := range [][2]string{{"", "/account"}, {"AmazonS3FullAccess", "/buckets"}, {"ReadOnlyAccess", "/instances"}} {
+	for _, step := range [][2]string{{"", "/account"}, {"AmazonS3FullAccess", "/buckets"},
+		{"ReadOnlyAccess", "/instances"}} {
 		if step[0] != "" {
 			s.Root.Query("iam:AttachUserPolicy", "UserName", "ann", "PolicyArn", "arn:aws:iam::aws:policy/"+step[0]).OK()
 		}

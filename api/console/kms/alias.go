@@ -5,7 +5,6 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/store/kms"
 )
 
 type alias struct {
@@ -23,7 +22,7 @@ func Suggestions(r *page.Request) (options []ui.Option) {
 	}
 	aliases, _ := collect[alias](r, "kms:ListAliases", input{}) // the field works without them
 	for _, a := range aliases {
-		if !strings.HasPrefix(a.AliasName, kms.ManagedPrefix) {
+		if !strings.HasPrefix(a.AliasName, "alias/aws/") {
 			options = append(options, ui.Options(a.AliasName)...)
 		}
 	}

@@ -17,10 +17,6 @@ type grant struct {
 	Constraints            struct{ EncryptionContextEquals, EncryptionContextSubset map[string]string }
 }
 
-var operations = []string{"Encrypt", "Decrypt", "GenerateDataKey", "GenerateDataKeyWithoutPlaintext",
-	"GenerateDataKeyPair", "GenerateDataKeyPairWithoutPlaintext", "ReEncryptFrom", "ReEncryptTo", "Sign", "Verify",
-	"GetPublicKey", "GenerateMac", "VerifyMac", "DeriveSharedSecret", "DescribeKey", "CreateGrant", "RetireGrant"}
-
 // context shows the encryption context that a grant requires.
 func (g *grant) context() (v ui.Value) {
 	pairs := g.Constraints.EncryptionContextSubset
@@ -50,7 +46,7 @@ func grantSection(k *key) ui.Section {
 }
 
 func grantForm(k *key) (*ui.Page, error) {
-	offered := slices.DeleteFunc(slices.Clone(operations), func(o string) bool { return !k.kind().Offers(o) })
+	offered := k.operations()
 	return k.form("Create grant", "", ui.Form{Submit: "Create", Permission: "kms:CreateGrant", Fields: []ui.Field{
 		{Name: "GranteePrincipal", Label: "Grantee", Required: true, Help: "The ARN of a user, a role or an account.",
 			Causes: []string{"InvalidArn"}},

@@ -7,7 +7,6 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
-	"eucad/store/kms"
 )
 
 var managers = map[string]string{"AWS": "A service", "CUSTOMER": "The account"}
@@ -16,18 +15,18 @@ func detail(k *key) (*ui.Page, error) {
 	var d ui.Details
 	d.Add("ID", ui.Mono(k.ID))
 	d.Add("Description", ui.Text(k.Description))
-	d.Add("Type", ui.Value{Text: k.KeySpec, Note: usages[k.KeyUsage]})
+	d.Add("Type", ui.Value{Text: k.KeySpec, Note: findUsage(k.KeyUsage).label})
 	d.Add("Managed by", ui.Text(managers[k.KeyManager]))
 	d.Add("Created", k.CreationDate.value())
 	d.Add("ARN", ui.Mono(k.ARN))
 	p := &ui.Page{Title: k.ID, Parent: parent, Status: k.state()}
 	toggle := k.button("Disable", "/disable", "kms:DisableKey")
-	if k.KeyState == kms.Disabled {
+	if k.KeyState == "Disabled" {
 		toggle = k.button("Enable", "/enable", "kms:EnableKey").Immediate()
 	}
 	p.Actions = []ui.Action{k.button("Edit", "/edit", "kms:UpdateKeyDescription"), toggle,
 		k.button("Schedule deletion", "/delete", "kms:ScheduleKeyDeletion").As(ui.Danger)}
-	if k.KeyState == kms.PendingDeletion {
+	if k.KeyState == "PendingDeletion" {
 		p.Actions = []ui.Action{k.button("Cancel deletion", "/restore", "kms:CancelKeyDeletion").Immediate()}
 		p.Body = append(p.Body, ui.Notice{Tone: ui.Bad, Title: "The key will be deleted on " + k.DeletionDate.value().Text,
 			Text: "After that, nothing that it has encrypted can be decrypted."})
@@ -43,7 +42,7 @@ func detail(k *key) (*ui.Page, error) {
 
 // publicKey returns nil for a key that has none, or that does not give it out now.
 func publicKey(k *key) ui.Component {
-	if !k.kind().Offers("GetPublicKey") || k.KeyState != kms.Enabled {
+	if !k.asymmetric() || k.KeyState != "Enabled" {
 		return nil
 	}
 	var out struct{ PublicKey []byte }
@@ -53,8 +52,6 @@ func publicKey(k *key) ui.Component {
 	text := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: out.PublicKey})
 	return ui.Box("Public key", ui.Code{Label: "PEM", Text: string(text), Filename: "public-key.pem"})
 }
-
-func (k *key) kind() kms.Kind { return kms.Kind{Spec: k.KeySpec, Usage: k.KeyUsage} }
 
 func editForm(k *key) (*ui.Page, error) {
 	return k.form("Edit key", "", ui.Form{Submit: "Save", Permission: "kms:UpdateKeyDescription",

@@ -11,7 +11,6 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/store/kms"
 )
 
 // Register adds the pages.
@@ -45,7 +44,7 @@ type key struct {
 	Account                       string `json:"AWSAccountId"`
 	ARN, Description              string
 	KeyManager, KeySpec, KeyUsage string
-	KeyState                      kms.State
+	KeyState                      string
 	CreationDate, DeletionDate    date
 
 	r      *page.Request
@@ -88,10 +87,10 @@ func withKey(build func(*key) (*ui.Page, error)) page.Builder {
 func (k *key) managed() bool { return k.KeyManager == "AWS" }
 
 func (k *key) state() ui.Value {
-	if k.KeyState == kms.PendingDeletion {
+	if k.KeyState == "PendingDeletion" {
 		return ui.Badge("Pending deletion", ui.Bad)
 	}
-	return ui.State(string(k.KeyState))
+	return ui.State(k.KeyState)
 }
 
 // permission returns action for a button or a form, or "" if the key's policy may allow it by itself.

@@ -72,7 +72,8 @@ func list(r *page.Request) (*ui.Page, error) {
 		if err != nil { // each key has its own policy
 			state = ui.Badge(ui.Failed(err).Title, ui.Warning)
 		}
-		t.Add(e.ID, e.Link(), state, ui.Text(managers[k.KeyManager]), ui.Value{Text: k.KeySpec, Note: usages[k.KeyUsage]},
+		t.Add(e.ID, e.Link(), state, ui.Text(managers[k.KeyManager]),
+			ui.Value{Text: k.KeySpec, Note: findUsage(k.KeyUsage).label},
 			ui.Text(k.Description), k.CreationDate.value())
 	}
 	ui.SortFunc(t.Rows, func(a, b ui.Row) int { return a.Cells[0].Compare(&b.Cells[0]) })

@@ -6,7 +6,6 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/store/kms"
 )
 
 const rotationEffect = "A rotation adds new key material. The key keeps its ID, and still decrypts older data."
@@ -24,7 +23,7 @@ func (k *key) rotation() (status rotation, err error) {
 
 // rotationSection returns nil for a key that cannot rotate.
 func rotationSection(k *key) ui.Component {
-	if k.kind() != kms.DefaultKind {
+	if k.KeySpec != symmetric {
 		return nil
 	}
 	status, err := k.rotation()
@@ -45,7 +44,7 @@ func rotationSection(k *key) ui.Component {
 	}
 	d.Add("Rotations so far", count)
 	s := ui.Box("Rotation", d)
-	if k.KeyState == kms.Enabled {
+	if k.KeyState == "Enabled" {
 		s.Actions = []ui.Action{k.button("Edit rotation", "/rotation", "kms:EnableKeyRotation"),
 			k.button("Rotate now", "/rotate", "kms:RotateKeyOnDemand")}
 	}
@@ -59,7 +58,7 @@ func rotationForm(k *key) (*ui.Page, error) {
 			{Name: "automatic", Label: "Rotate automatically", Type: ui.Checkbox,
 				Value: strconv.FormatBool(status.KeyRotationEnabled)},
 			{Name: "RotationPeriodInDays", Label: "Period in days", Type: ui.Integer, Required: true,
-				Value: strconv.Itoa(cmp.Or(status.RotationPeriodInDays, kms.DefaultRotationDays)), Help: "From 90 to 2,560."},
+				Value: strconv.Itoa(cmp.Or(status.RotationPeriodInDays, 365)), Help: "From 90 to 2,560."},
 		}}), err
 }
 
