@@ -31,6 +31,10 @@ func TestBusyGuest(t *testing.T) {
 		return all[m.ID]
 	}
 	before := counters()
+	if host, err := d.HostCounters(); err != nil || host.Busy <= 0 || before.Memory < 16<<20 ||
+		host.Memory < 16<<20 || host.TotalMemory < max(host.Memory, before.Memory) {
+		t.Errorf("the guest uses %d bytes; the host: %+v, %v", before.Memory, host, err)
+	}
 	s := hypertest.Attach(t, d, m.ID, attach.Serial)
 	hypertest.Type(t, s, "echo a   b\r", "a b\r\n")
 	io.WriteString(s, "dd if=/dev/vda of=/dev/vda bs=1M count=4 conv=fsync; seq 14000; echo all   done\r")

@@ -116,7 +116,7 @@ func TestSecondHost(t *testing.T) {
 	})
 }
 
-// movesAbout has a guest go on on the first host while it runs, and with EUCAD_SLOW on each of both again.
+// movesAbout live-migrates a guest between both hosts, by drains and by itself. It ends on the first.
 func movesAbout(h *machine, g guest) {
 	h.t.Helper()
 	g.up()
@@ -129,10 +129,12 @@ func movesAbout(h *machine, g guest) {
 		"ready instance="+b.id) {
 		h.t.Errorf("what the guest has said did not go with it: %s", text)
 	}
+	migrateOne(h, b, "second", "--to", "second")
 	if tier.Full() {
-		goesOn(h, b, "first", "second")
 		goesOn(h, b, "second", "first")
+		goesOn(h, b, "first", "second")
 	}
+	migrateOne(h, b, "first")
 	b.end()
 	if got := b.sh("imds meta-data/instance-id"); got != b.id {
 		h.t.Errorf("metadata after the guest has moved: %s", got)

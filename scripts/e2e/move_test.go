@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"regexp"
 	"strconv"
 	"strings"
@@ -40,4 +41,23 @@ func goesOn(h *machine, g writer, from, to string) {
 	h.t.Logf("from %s to %s in %s: no ping was answered for %.2f s (%d of %d lost); the guest wrote %d records", from,
 		to, took, gap, lost, seq, g.flushed())
 	h.ok("eucad", "node", "uncordon", from)
+}
+
+// migrateOne live-migrates a guest with eucad instance migrate, and expects it on the node to.
+func migrateOne(h *machine, g writer, to string, options ...string) {
+	h.t.Helper()
+	boot := g.sh("cat /proc/sys/kernel/random/boot_id")
+	h.eventually("the destination has removed its previous copy", func() error {
+		out, err := h.try("eucad", append([]string{"instance", "migrate", g.id}, options...)...)
+		if strings.Contains(out, "try again shortly") {
+			return errors.New(out)
+		}
+		if on := nodeOf(h, g.id); err != nil || on != to {
+			h.t.Fatalf("%s is on %s, not on %s: %v\n%s", g.id, on, to, err, out)
+		}
+		return nil
+	})
+	if got := g.sh("cat /proc/sys/kernel/random/boot_id"); got != boot {
+		h.t.Errorf("the guest was restarted: boot %s, was %s", got, boot)
+	}
 }
