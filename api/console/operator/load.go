@@ -17,8 +17,11 @@ func (p pages) loads(r *page.Request, node string) (l loads, err error) {
 	return l, err
 }
 
-func (l loads) ofNode(name string) (cpu, memory ui.Value) {
-	load, ok := l[name]
+func (l loads) ofNode(n admin.Node) (cpu, memory ui.Value) {
+	load, ok := l[n.Name]
+	if load.GuestsOnly && len(load.Guests) == 0 && n.Used.CPUs > 0 { // it is not idle
+		load.Error = "no recent measurement"
+	}
 	if !ok || load.Error != "" {
 		return noted(ui.Text("Not known"), load.Error), ui.Text("Not known")
 	}

@@ -67,7 +67,7 @@ func (p pages) nodeList(r *page.Request) (*ui.Page, error) {
 			"Allocated vCPUs", "Allocated memory"}}
 	for _, n := range nodes {
 		cpus, memory, _ := meters(n.Used, n.Capacity)
-		load, inUse := l.ofNode(n.Name)
+		load, inUse := l.ofNode(n)
 		t.Add(n.Name, noted(nodeLink(n.Name), n.Version), ui.Text(n.Zone), nodeState(n), nodeHealth(n, found),
 			ui.Number(int64(n.Instances)), load, inUse, cpus, memory)
 	}
@@ -106,7 +106,7 @@ func (p pages) nodeDetail(r *page.Request) (*ui.Page, error) {
 	d.Add("Hypervisor", ui.Text(n.Kind+", "+n.Arch))
 	d.Add("Hardware", ui.Text(fmt.Sprintf("%s, %s of memory", count(n.Host.CPUs, "CPU"),
 		ui.Bytes(int64(n.Host.MemoryMiB)<<20).Text)))
-	cpu, memory := l.ofNode(n.Name)
+	cpu, memory := l.ofNode(n)
 	body := []ui.Component{ui.Box("Details", d),
 		ui.Box("Actual load", ui.Details{{Label: "CPU load", Value: cpu}, {Label: "Memory in use", Value: memory}}),
 		ui.Box("Allocated capacity", capacityDetails(n.Used, n.Capacity))}
