@@ -149,6 +149,13 @@ func useConsoles(t *testing.T, g guestHost) {
 	if samples, err := g.f.Samples(t.Context(), g.instance); err != nil || len(samples) == 0 || samples[0].CPU == 0 {
 		t.Errorf("Samples = %+v, %v", samples, err)
 	}
+	client, err := g.f.Node(t.Context(), g.instance.Node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if load, err := guest.Load(t.Context(), client); err != nil || load.Guests[id].Memory != 32<<20 {
+		t.Errorf("Load = %+v, %v", load, err)
+	}
 	hypertest.ReadScreen(t, hypertest.Attach(t, g, id, attach.Screen))
 
 	first := hypertest.Attach(t, g, id, attach.Serial)
