@@ -102,6 +102,10 @@ func (r *report) restrictions(kept backup.Restrictions) {
 	r.list("The sessions of these accounts are revoked again", kept.Revoked)
 	r.list("These accounts keep an account policy that the backup lacks", kept.PolicyKept)
 	r.list("Warning: these accounts have the backup's account policy, which has changed since", kept.PolicyChanged)
+	r.list("These single sign-on rules stay removed", kept.RulesRemoved)
+	if kept.ProviderChanged {
+		r.say("Warning: the single sign-on provider has been set since the backup. Run eucad sso set again.")
+	}
 	if kept.Incomplete {
 		r.say("Warning: a replaced store is damaged. Repeat any suspension, revocation or account policy that is newer " +
 			"than the backup.")

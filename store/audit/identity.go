@@ -64,9 +64,13 @@ func issuerOf(p *cloud.Principal) *Identity {
 	return issuer
 }
 
-// Principal returns the user or role session within the account, such as "user/ann". It is "" for the root user.
+// Principal returns the user or role session within the account, such as "user/ann". It is "" for the root user,
+// unless single sign-on has named the person.
 func (who *Identity) Principal() string {
 	_, name, _ := strings.Cut(who.ARN, "::"+who.Account+":")
+	if name == "root" && who.Session != nil && who.Session.SourceIdentity != "" {
+		return "root/" + who.Session.SourceIdentity
+	}
 	if name == "root" {
 		return ""
 	}

@@ -18,6 +18,9 @@ type Restrictions struct {
 	PolicyKept    []string // the backup has no account policy for them
 	PolicyChanged []string // they have the backup's account policy
 
+	RulesRemoved    []string // single sign-on rules that stay removed
+	ProviderChanged bool     // single sign-on has the backup's provider settings
+
 	Incomplete bool // a replaced store is damaged, so the lists may lack accounts
 }
 
@@ -26,7 +29,10 @@ type Restrictions struct {
 // also be older than the restored one, so keep never lifts a restriction.
 func (r *Restrictions) keep(ctx context.Context, tx store.Tx, replaced []string) error {
 	seen := map[string]bool{}
-	for _, name := range replaced {
+	for i, name := range replaced {
+		if err := r.keepSSO(ctx, tx, name, i == 0); err != nil {
+			return err
+		}
 		if err := r.keepFrom(ctx, tx, name, seen); err != nil {
 			return err
 		}
