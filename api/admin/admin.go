@@ -81,7 +81,8 @@ type Server struct {
 	NoteKeyUse func(ctx context.Context) error
 
 	// LoginLink returns a one-time link that starts a session of the web console.
-	LoginLink func(console.Session) (string, error)
+	LoginLink  func(console.Session) (string, error)
+	ConsoleURL string // "" if the console is turned off
 
 	// Doctor checks the front end's own host. A simulated cloud has none, and reports only its troubles.
 	Doctor func(context.Context) []Finding
@@ -125,6 +126,7 @@ func (s *Server) Handler() http.Handler {
 	s.handleLocalVolumes(mux, s.Migrate)
 	s.handleFrontEnds(mux)
 	s.handleAuthorities(mux)
+	s.handleSSO(mux)
 	mux.Handle("/backup/", s.Backup)
 	mux.Handle("POST /restores", answer(s.restoreItem))
 	handleDatabase(mux, s.Databases)

@@ -19,9 +19,10 @@ type ConsoleCaller struct {
 	Session   string // its ID, which is not a secret
 	Address   string // of the browser
 	UserAgent string
+	Person    string // the name from single sign-on, or ""
 }
 
-// ConsoleUser is the user name that the audit trail gives to a ConsoleCaller.
+// ConsoleUser is the user name that the audit trail gives to a ConsoleCaller without a Person.
 const ConsoleUser = "web-console"
 
 type consoleKey struct{}
@@ -61,7 +62,7 @@ func failed(r *http.Request, err error) {
 	trailingOf(r).code = cmp.Or(cloud.FaultCode(err), "InternalError")
 }
 
-// trailed has the calls that were audited be in the trail. None of them takes a secret.
+// trailed has the calls that were audited be in the trail. None has a secret in its URL.
 func (s *Server) trailed(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var t trailing
@@ -72,7 +73,7 @@ func (s *Server) trailed(h http.Handler) http.Handler {
 		e := audit.New(t.call, s.DB.Now())
 		e.Who.User, e.Error, e.Parameters = r.Header.Get(operatorHeader), t.code, map[string]string{}
 		if c, ok := r.Context().Value(consoleKey{}).(ConsoleCaller); ok {
-			e.Who.User, e.Who.ID, e.Agent = ConsoleUser, c.Session, cloud.Clip(c.UserAgent)
+			e.Who.User, e.Who.ID, e.Agent = cmp.Or(c.Person, ConsoleUser), c.Session, cloud.Clip(c.UserAgent)
 			e.FromConsole = "true"
 		}
 		given := r.URL.Query()

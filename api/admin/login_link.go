@@ -16,7 +16,7 @@ type LoginLink struct {
 }
 
 // createLoginLink answers POST /login-links with the parameters account and user. Without an account, the link
-// is an operator's, in the account admin. Nothing else grants the operator right.
+// is an operator's, in the account admin.
 func (s *Server) createLoginLink(r *http.Request) (link LoginLink, err error) {
 	ctx, account, user := audited(r, "CreateLoginLink"), r.FormValue("account"), r.FormValue("user")
 	if account == "" && user != "" {

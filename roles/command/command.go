@@ -83,7 +83,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 			return serve(c, p)
 		},
 		Commands: []*cli.Command{accountCommand(), auditCommand(), backupCommand(p), caCommand(), checkCommand(p),
-			databaseCommand(p), consoleCommand(), credentialsCommand(), deletionsCommand(), doctorCommand(p),
+			databaseCommand(p), consoleCommand(), ssoCommand(), credentialsCommand(), deletionsCommand(), doctorCommand(p),
 			eventsCommand(), explainCommand(), frontEndCommand(),
 			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),
 			metricsCommand(), nodeCommand(), orphanCommand(), printCommand(), purgeCommand(p), pxeCommand(),

@@ -23,7 +23,7 @@ func (f *FrontEnd) buildWebConsole(api *service.Handler, gate *gate) {
 	}
 	logins := &login.Server{DB: f.db, Sessions: sessions, Trail: f.calls.trail, URL: f.cfg.ConsoleURL,
 		KeyUsed: func(id, from string) { gate.note(sigv4.Identity{AccessKeyID: id}, from, "signin") }}
-	f.admin.LoginLink = logins.Link
+	f.admin.LoginLink, f.admin.ConsoleURL = logins.Link, logins.URL
 	f.tasks = append(f.tasks, sessions.Run)
 	if f.web != nil && f.ownsSockets() {
 		f.tasks = append(f.tasks, f.serveWebConsole)

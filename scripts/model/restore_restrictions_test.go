@@ -3,9 +3,12 @@ package model
 import (
 	"encoding/xml"
 	"os"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+
+	"eucad/api/console/sso/ssotest"
 )
 
 func TestRestoreKeepsRestrictions(t *testing.T) {
@@ -61,6 +64,28 @@ func TestRestoreKeepsRestrictions(t *testing.T) {
 	c.front.stop(syscall.SIGTERM)
 	c.must(os.Truncate(c.path("front/eucad.db"), 0))
 	c.wantParts(c.eucad("restore", backup), "a replaced store is damaged", "stay suspended: bob")
+}
+
+func TestRestoreKeepsSSORulesRemoved(t *testing.T) {
+	t.Parallel()
+	c, provider := newCloud(t), ssotest.New(t)
+	c.front.args = append(c.front.args, "--console", "127.0.0.1:0")
+	c.start(c.front)
+	c.must(os.WriteFile(c.path("ca"), []byte(provider.CA), 0o600))
+	c.eucad("sso", "set", "--issuer", provider.URL, "--ca-file", c.path("ca"), "--client-id", "old-client")
+	c.eucad("sso", "allow", "--operator", "sub=stays")
+	rule := regexp.MustCompile(`rule-\w+`).FindString(c.eucad("sso", "allow", "--operator", "sub=leaves"))
+	backup := c.eucad("backup")
+	c.eucad("sso", "revoke", rule)
+	c.eucad("sso", "set", "--issuer", provider.URL, "--ca-file", c.path("ca"), "--client-id", "new-client")
+	c.front.stop(syscall.SIGTERM)
+
+	c.wantParts(c.eucad("restore", backup), "stay removed: "+rule, "eucad sso set again")
+	c.start(c.front)
+	shown := c.eucad("sso", "show")
+	if c.wantParts(shown, "old-client", "sub=stays"); strings.Contains(shown, rule) {
+		t.Errorf("the restore has revived a rule:\n%s", shown)
+	}
 }
 
 func TestRestoreWarnsOfUnmountedImages(t *testing.T) {

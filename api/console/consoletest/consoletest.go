@@ -86,8 +86,13 @@ func (s *Site) Link(query string) *url.URL {
 // Admin returns the answer to a request of the admin API, which must succeed.
 func (s *Site) Admin(method, path string) []byte {
 	s.t.Helper()
+	return s.sendAdmin(method, path, nil)
+}
+
+func (s *Site) sendAdmin(method, path string, body io.Reader) []byte {
+	s.t.Helper()
 	w := httptest.NewRecorder()
-	s.FrontEnd().Admin().ServeHTTP(w, httptest.NewRequestWithContext(s.t.Context(), method, path, nil))
+	s.FrontEnd().Admin().ServeHTTP(w, httptest.NewRequestWithContext(s.t.Context(), method, path, body))
 	if w.Code != http.StatusOK {
 		s.t.Fatalf("%s %s: %s", method, path, w.Body)
 	}

@@ -12,6 +12,8 @@ import (
 // method names how a session was started.
 func method(s *console.Session) string {
 	switch {
+	case s.Person.Subject != "":
+		return "Single sign-on"
 	case s.AccessKeyID != "":
 		return "Access key"
 	case s.Password != "":
@@ -48,7 +50,9 @@ func (s *Server) accountPage(r *page.Request) (*ui.Page, error) {
 				"endpoint's certificate is from the cloud's own CA, ask the operator for ca-bundle.pem and set ca_bundle too."),
 			ui.Code{Label: "Set up a profile", Text: fmt.Sprintf(profileCommands, r.Site.Region, r.Site.Endpoint)}),
 	}}
-	if stored.UserID != "" {
+	if stored.RuleID != "" {
+		p.Actions = s.ssoButton("Switch role", "")
+	} else if stored.UserID != "" {
 		p.Actions = []ui.Action{r.Action("Change password", "/account/password", "")}
 	}
 	return p, nil

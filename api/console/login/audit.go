@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"log/slog"
@@ -20,7 +21,7 @@ const (
 )
 
 // record adds a login to the audit trail; failure is "" for one that succeeded. It records only names from the
-// store, because what was typed as a name may be a password.
+// store or the identity provider, because what was typed as a name may be a password.
 func (s *Server) record(r *page.Request, who console.Session, failure string) {
 	call := cloud.Call{Service: "signin", Action: "ConsoleLogin", RequestID: rand.Text(), Source: address(r).String(),
 		AccountID: who.AccountID, AccessKey: who.AccessKeyID}
@@ -36,6 +37,13 @@ func (s *Server) record(r *page.Request, who console.Session, failure string) {
 	if u.ID != "" {
 		call.Principal = &cloud.Principal{Type: cloud.IAMUser, Account: u.AccountID, ID: u.ID, ARN: u.ARN(), Name: u.Name}
 	}
+	if who.RuleID != "" {
+		call.Principal = cmp.Or(call.Principal, &cloud.Principal{Type: cloud.RootUser, Account: who.AccountID})
+		call.Principal.Session = &cloud.Session{Name: who.Person.Name, SourceIdentity: who.Person.Name, Issued: s.DB.Now()}
+		if u.Type == iam.Role {
+			call.Principal.Type = cloud.AssumedRole
+		}
+	}
 	e := audit.New(call, s.DB.Now())
 	if u.ID == "" && (who.UserID != "" || who.Password != "") { // it was not the root user
 		e.Who = audit.Identity{Type: "IAMUser", Account: who.AccountID, User: hiddenUser}
@@ -44,6 +52,12 @@ func (s *Server) record(r *page.Request, who console.Session, failure string) {
 	e.Additional = map[string]string{"MFAUsed": yesNo(!who.MFA.IsZero()), "Operator": yesNo(who.Operator)}
 	if who.AccountID != "" {
 		e.Additional["LoginMethod"] = method(&who)
+	}
+	if p := who.Person; p.Subject != "" {
+		if call.Principal == nil || u.ID != who.UserID { // the person has got no role
+			e.Who = audit.Identity{Type: "WebIdentityUser", Account: who.AccountID}
+		}
+		e.Who.User, e.Who.Provider, e.Additional["Subject"], e.Additional["Rule"] = p.Name, p.Issuer, p.Subject, who.RuleID
 	}
 	if failure != "" {
 		e.Error, e.Message, e.Response["ConsoleLogin"] = "AuthFailure", failure, "Failure"

@@ -22,7 +22,7 @@ func changeFields(user string) []ui.Field {
 func changePage(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: "Change password", Parent: ui.Link("Your login", "/account")}
 	if r.Session.Identity.Principal.Type != cloud.IAMUser {
-		p.Body = []ui.Component{ui.Empty{Text: "The root user has no password. Create a user to log in with one.",
+		p.Body = []ui.Component{ui.Empty{Text: "Only IAM users have a password here. Create a user to log in with one.",
 			Actions: []ui.Action{r.Action("Users", "/users", "iam:ListUsers")}}}
 		return p, nil
 	}

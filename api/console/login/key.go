@@ -10,12 +10,12 @@ import (
 	"eucad/store/console"
 )
 
-func keyPage(r *page.Request) (*ui.Page, error) {
-	return &ui.Page{Title: "Log in", Tabs: tabs(r), Form: &ui.Form{Submit: "Log in", Fields: []ui.Field{
+func (s *Server) keyPage(r *page.Request) (*ui.Page, error) {
+	return s.offerSSO(r, &ui.Page{Title: "Log in", Tabs: tabs(r), Form: &ui.Form{Submit: "Log in", Fields: []ui.Field{
 		{Name: "access-key-id", Label: "Access key ID", Required: true, Autocomplete: "username", Placeholder: "AKIA…"},
 		{Name: "secret-access-key", Label: "Secret access key", Type: ui.Password, Required: true,
 			Autocomplete: "current-password"},
-	}}}, nil
+	}}})
 }
 
 // submitKey is not throttled: a secret cannot be guessed, and a limit would let anyone who knows the key's ID or

@@ -1,4 +1,5 @@
-// Package login has the pages that start and end a session: by password, by access key and by a one-time link.
+// Package login has the pages that start and end a session: by password, by access key, by a one-time link and by
+// single sign-on.
 //
 // Unlike other pages, these read the store, because there is nobody yet to call the APIs as.
 package login
@@ -6,9 +7,11 @@ package login
 import (
 	"errors"
 	"net/http"
+	"sync/atomic"
 
 	"eucad/api/console/page"
 	"eucad/api/console/session"
+	"eucad/api/console/sso"
 	"eucad/api/console/ui"
 	"eucad/net/guard"
 	"eucad/store"
@@ -27,15 +30,20 @@ type Server struct {
 	// KeyUsed is called for each login with an access key, with the client's address.
 	KeyUsed func(id, from string)
 
-	links    links
-	throttle throttle
+	links         links
+	throttle      throttle
+	verified      verifiedLogins
+	providerCalls atomic.Int32 // in progress
 }
 
 // Register adds the pages.
 func (s *Server) Register(m *page.Mux) {
 	m.Public().Form("/login", welcome(s.passwordPage), s.submitPasswordStep)
-	m.Public().Form("/login/key", welcome(keyPage), s.submitKey)
+	m.Public().Form("/login/key", welcome(s.keyPage), s.submitKey)
 	m.Public().Form(linkPath, welcome(linkPage), s.submitLink)
+	m.Public().Handle("GET "+ssoPath, s.beginSSO)
+	m.Public().Handle("GET "+sso.CallbackPath, s.ssoCallback)
+	m.Public().Form(choicePath, welcome(s.choicePage), s.submitChoice)
 	m.Public().Action("/logout", s.logout)
 	m.Tenant().Page("/account", s.accountPage)
 	m.Tenant().Form("/account/password", changePage, s.submitChange)

@@ -21,18 +21,18 @@ func (s *Server) passwordPage(r *page.Request) (*ui.Page, error) {
 	case !errors.Is(err, errStartAgain):
 		return nil, err
 	}
-	return &ui.Page{Title: "Log in", Tabs: tabs(r), Form: &ui.Form{Submit: "Log in", Fields: []ui.Field{
+	return s.offerSSO(r, &ui.Page{Title: "Log in", Tabs: tabs(r), Form: &ui.Form{Submit: "Log in", Fields: []ui.Field{
 		{Name: "account", Label: "Account", Required: true, Value: r.URL.Query().Get("account"),
 			Autocomplete: "organization", Help: "Its name, alias or 12-digit ID."},
 		{Name: "username", Label: "User name", Required: true, Autocomplete: "username"},
 		{Name: "password", Label: "Password", Type: ui.Password, Required: true, Autocomplete: "current-password",
-			Help: "Root users log in with an access key, and operators with a link from the command eucad console."},
-	}}}, nil
+			Help: "Root users log in with an access key. Operators can get a link from the command eucad console."},
+	}}})
 }
 
 // stepPage returns the form of a step after the password.
 func (s *Server) stepPage(p *progress) (*ui.Page, error) {
-	sealed, err := s.seal(p)
+	sealed, err := s.seal(p, progressLabel)
 	if err != nil {
 		return nil, err
 	}

@@ -31,20 +31,26 @@ var errStartAgain = cloud.Faultf("AuthFailure",
 
 func (p *progress) needsCode() bool { return len(p.user.devices) > 0 && p.Session.MFA.IsZero() }
 
-func (s *Server) seal(p *progress) (string, error) {
-	plain, err := json.Marshal(p)
-	return base64.RawURLEncoding.EncodeToString(s.DB.Seal(plain, progressLabel)), err
+// seal encrypts v for the browser to hold.
+func (s *Server) seal(v any, label string) (string, error) {
+	plain, err := json.Marshal(v)
+	return base64.RawURLEncoding.EncodeToString(s.DB.Seal(plain, label)), err
+}
+
+// unseal decodes text into v, and reports whether seal made it with this label.
+func (s *Server) unseal(text, label string, v any) bool {
+	sealed, err := base64.RawURLEncoding.DecodeString(text)
+	if err != nil {
+		return false
+	}
+	plain, err := s.DB.Unseal(sealed, label)
+	return err == nil && json.Unmarshal(plain, v) == nil
 }
 
 // resume returns the progress in a posted form, or errStartAgain.
-func (s *Server) resume(r *page.Request) (*progress, error) {
-	sealed, err := base64.RawURLEncoding.DecodeString(r.PostForm.Get(progressField))
-	if err != nil || len(sealed) == 0 {
-		return nil, errStartAgain
-	}
-	p := new(progress)
-	plain, err := s.DB.Unseal(sealed, progressLabel)
-	if err != nil || json.Unmarshal(plain, p) != nil || time.Now().After(p.Expires) {
+func (s *Server) resume(r *page.Request) (p *progress, err error) {
+	p = new(progress)
+	if !s.unseal(r.PostForm.Get(progressField), progressLabel, p) || time.Now().After(p.Expires) {
 		return nil, errStartAgain
 	}
 	if p.user, err = s.findUser(r.Context(), p.Session.AccountID, p.Name); err != nil {

@@ -160,7 +160,7 @@ func (p pages) auditEvent(r *page.Request) (*ui.Page, error) {
 func eventDetails(e *audit.Event, accounts accountLinks) (d ui.Details) {
 	d.Add("Time", exactTime(e.Time))
 	d.Add("Caller", caller(e, accounts))
-	if e.Who.Account == "" && e.Who.User == admin.ConsoleUser && e.Who.ID != "" {
+	if e.Who.Account == "" && e.FromConsole != "" && e.Who.ID != "" {
 		d.Add("Session", ui.Value{Text: e.Who.ID, Mono: true, URL: page.URL(auditLink.URL, "text", e.Who.ID)})
 	}
 	d.Add("Resource", subject(e))

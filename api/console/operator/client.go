@@ -42,7 +42,8 @@ func (p pages) call(r *page.Request, method, target string, out any) error {
 	if err != nil {
 		address = r.RemoteAddr
 	}
-	caller := admin.ConsoleCaller{Session: r.Session.ID, Address: address, UserAgent: r.UserAgent()}
+	caller := admin.ConsoleCaller{Session: r.Session.ID, Address: address, UserAgent: r.UserAgent(),
+		Person: r.Session.Person}
 	request, err := http.NewRequestWithContext(admin.FromConsole(r.Context(), caller), method, target, http.NoBody)
 	if err != nil {
 		return fmt.Errorf("call the admin API: %w", err)

@@ -70,7 +70,7 @@ func (o Router) Form(path string, build Builder, submit Submitter) {
 		if err != nil {
 			return show(r, err)
 		}
-		return r.follow(outcome)
+		return r.Follow(outcome)
 	})
 }
 
@@ -84,7 +84,7 @@ func (o Router) Action(path string, submit Submitter) {
 		if err != nil {
 			outcome = Outcome{URL: r.Back(), Message: new(ui.Failed(err))}
 		}
-		return r.follow(outcome)
+		return r.Follow(outcome)
 	})
 }
 
@@ -97,7 +97,8 @@ func (r *Request) parseForm() error {
 	return nil
 }
 
-func (r *Request) follow(o Outcome) error {
+// Follow answers with an Outcome.
+func (r *Request) Follow(o Outcome) error {
 	if o.Cookie != nil {
 		http.SetCookie(r.w, o.Cookie)
 	}

@@ -20,6 +20,7 @@ import (
 // A Session is a login as it is now. Requests share it, so it is read-only.
 type Session struct {
 	ID          string // not a secret
+	Person      string // the name from single sign-on, or ""
 	Viewer      ui.Viewer
 	Credentials cloud.Credentials
 	Identity    *authz.Identity
@@ -103,7 +104,7 @@ func (o Router) admit(r *Request) (err error) {
 	}
 	if o.operator && !r.Session.Viewer.Operator {
 		return cloud.Faultf(cloud.Unauthorized,
-			"This page is for the cloud's operators. They log in with a link from the command eucad console.")
+			"This page is for the cloud's operators. They log in by single sign-on, or with a link from eucad console.")
 	}
 	return nil
 }

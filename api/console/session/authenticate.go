@@ -57,7 +57,7 @@ func (m *Manager) Stored(r *http.Request) (console.Session, error) {
 // Provisional returns a session that no browser has, for API calls during a login.
 func (m *Manager) Provisional(ctx context.Context, s console.Session) (*page.Session, error) {
 	s.Created = m.DB.Now()
-	s.Expires = s.Created.Add(m.lifetime())
+	s.Expires = s.Created.Add(m.onClock(lifetime))
 	var e *entry
 	err := m.DB.Read(ctx, func(rx store.Rx) (err error) {
 		if s.Restored, err = rx.RestoredAt(ctx); err == nil {
@@ -76,7 +76,7 @@ func (m *Manager) find(ctx context.Context, id string) (*entry, error) {
 		return nil, page.ErrNoSession
 	}
 	revision := m.revision(console.Sessions.Kind, store.Accounts.Kind, store.AccessKeys.Kind, iam.LoginProfiles.Kind,
-		iam.Entities.Kind, iam.Policies.Kind, iam.AccountPolicies.Kind)
+		iam.Entities.Kind, iam.Policies.Kind, iam.AccountPolicies.Kind, console.Rules.Kind, console.Providers.Kind)
 	m.mu.Lock()
 	e := m.cached[id]
 	m.mu.Unlock()
@@ -118,11 +118,15 @@ func (m *Manager) load(ctx context.Context, rx store.Rx, s console.Session, prev
 	}
 	p := &cloud.Principal{Type: cloud.RootUser, Account: s.AccountID,
 		Session: &cloud.Session{Issued: s.Created, Expires: s.Expires, MFA: s.MFA, Console: true,
-			Epochs: map[string]string{s.AccountID: o.account.SessionEpoch}}}
+			SourceIdentity: s.Person.Name, Epochs: map[string]string{s.AccountID: o.account.SessionEpoch}}}
 	if s.UserID != "" {
 		p.Type, p.ID, p.ARN, p.Name = cloud.IAMUser, o.user.ID, o.user.ARN(), o.user.Name
 	}
-	e := &entry{stored: s, session: page.Session{ID: s.ID, Viewer: ui.Viewer{User: cmp.Or(p.Name, "root"),
+	name := cmp.Or(s.Person.Name, p.Name, "root")
+	if o.user.Type == iam.Role {
+		p.Type, p.Session.Name, name = cloud.AssumedRole, name, p.Name+"/"+name
+	}
+	e := &entry{stored: s, session: page.Session{ID: s.ID, Person: s.Person.Name, Viewer: ui.Viewer{User: name,
 		Account: s.AccountID, AccountName: o.account.Name, Region: m.Region, Operator: s.Operator}}}
 	if previous != nil && previous.session.Identity.Principal.ARN == p.ARN { // it differs after a rename
 		p, e.session.Credentials = previous.session.Identity.Principal, previous.session.Credentials

@@ -17,7 +17,7 @@ func Fingerprint(p *iam.LoginProfile) string {
 	return hash(fmt.Sprint(p.Changed.UnixNano(), p.Hashes))[:32]
 }
 
-// An owner is whose a session is. The root user's user is zero.
+// An owner is whose a session is. Its user may be a role, and is zero for the root user.
 type owner struct {
 	account cloud.Account
 	user    iam.Entity
@@ -25,7 +25,7 @@ type owner struct {
 
 // expired is also true of a session from a time when the simulator's clock ran faster.
 func (m *Manager) expired(s *console.Session) bool {
-	return !m.DB.Now().Before(s.Expires) || s.Expires.Sub(s.Created) > m.lifetime()
+	return !m.DB.Now().Before(s.Expires) || s.Expires.Sub(s.Created) > m.onClock(lifetime)
 }
 
 // check returns the owner of s, or page.ErrNoSession if s has ended.
@@ -52,6 +52,13 @@ func (m *Manager) check(ctx context.Context, rx store.Rx, s *console.Session) (o
 	if s.Password != "" {
 		if p, ok, err := iam.LoginProfiles.Find(ctx, rx, s.UserID); !ok || Fingerprint(&p) != s.Password {
 			return o, cmp.Or(err, page.ErrNoSession)
+		}
+	}
+	if s.RuleID != "" {
+		rule, ok, err1 := console.Rules.Find(ctx, rx, s.RuleID)
+		provider, _, err2 := console.Providers.Find(ctx, rx, console.ProviderID)
+		if !ok || rule.Removed || provider.Issuer != s.Person.Issuer {
+			return o, cmp.Or(err1, err2, page.ErrNoSession)
 		}
 	}
 	return o, nil

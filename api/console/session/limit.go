@@ -17,9 +17,10 @@ const (
 type holder struct {
 	userID   string
 	operator bool
+	subject  string // people who share a role count apart
 }
 
-func holderOf(s *console.Session) holder { return holder{s.UserID, s.Operator} }
+func holderOf(s *console.Session) holder { return holder{s.UserID, s.Operator, s.Person.Subject} }
 
 // makeRoom ends a session if s would exceed a limit. Refusing s would lock out whoever has lost a cookie.
 func makeRoom(ctx context.Context, tx store.Tx, s *console.Session) error {

@@ -16,6 +16,7 @@ import (
 	"eucad/api/iam/directory"
 	"eucad/store"
 	"eucad/store/console"
+	"eucad/store/iam"
 )
 
 const lifetime = 12 * time.Hour // as in AWS's console
@@ -39,10 +40,10 @@ func hash(text string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// lifetime returns how far the store's clock advances while a session lasts.
-func (m *Manager) lifetime() time.Duration {
+// onClock returns how far the store's clock advances in d.
+func (m *Manager) onClock(d time.Duration) time.Duration {
 	const maxSpeed = 100_000 // keeps the result within a Duration
-	return time.Duration(float64(lifetime) * min(max(m.Speed, 1), maxSpeed))
+	return time.Duration(float64(d) * min(max(m.Speed, 1), maxSpeed))
 }
 
 // cookieName differs between clouds, because cookies ignore ports. With the prefix __Host-, browsers
@@ -58,6 +59,14 @@ func (m *Manager) cookieName() string {
 func (m *Manager) cookie(value string, maxAge int) *http.Cookie {
 	return &http.Cookie{Name: m.cookieName(), Value: value, MaxAge: maxAge, Path: "/", HttpOnly: true, Secure: m.Secure,
 		SameSite: http.SameSiteLaxMode}
+}
+
+// LoginCookie returns a cookie for a login in progress. Like the session's, it must be SameSite=Lax: browsers would
+// not send a strict one when an identity provider redirects them to the console.
+func (m *Manager) LoginCookie(value string, d time.Duration) *http.Cookie {
+	c := m.cookie(value, int(d.Seconds()))
+	c.Name += "-login"
+	return c
 }
 
 // idOf returns the session that a request claims, or "". Of two cookies, one was planted by a page on another
@@ -83,7 +92,7 @@ func (m *Manager) Start(r *http.Request, s console.Session) (*page.Session, *htt
 	ctx, secret := r.Context(), rand.Text()
 	s.ID, s.Created = hash(secret), m.DB.Now()
 	if s.Expires.IsZero() {
-		s.Expires = s.Created.Add(m.lifetime())
+		s.Expires = s.Created.Add(m.onClock(lifetime))
 	}
 	replaced, err := m.existing(ctx, m.idsOf(r))
 	if err != nil {
@@ -93,8 +102,12 @@ func (m *Manager) Start(r *http.Request, s console.Session) (*page.Session, *htt
 		if s.Restored, err = tx.RestoredAt(ctx); err != nil {
 			return err
 		}
-		if _, err := m.check(ctx, tx.Rx, &s); err != nil {
+		o, err := m.check(ctx, tx.Rx, &s)
+		if err != nil {
 			return err
+		}
+		if o.user.Type == iam.Role {
+			s.Expires = s.Created.Add(m.onClock(min(o.user.MaxSession, lifetime)))
 		}
 		if err := remove(ctx, tx, replaced...); err != nil {
 			return err

@@ -25,7 +25,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	)
 	for {
 		changed := m.DB.Changed()
-		c := m.revision(store.Accounts.Kind, store.AccessKeys.Kind, iam.LoginProfiles.Kind)
+		c := m.revision(store.Accounts.Kind, store.AccessKeys.Kind, iam.LoginProfiles.Kind, console.Providers.Kind)
 		s := m.revision(console.Sessions.Kind)
 		if idle := none && s == sessions; !idle && (c != credentials || time.Since(swept) > sweepEvery) {
 			left, err := m.sweep(ctx)

@@ -6,6 +6,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/iam/wire"
+	"eucad/store/cloud"
 )
 
 // Paginate passes each page of an action's answer to read, which returns that page's Marker.
@@ -73,7 +74,7 @@ func (k Kind) ListPage(empty string) page.Builder {
 		title, create := k.Index().Text, r.Action("Create "+k.Noun(), k.CreateURL(), k.action("Create*"))
 		p := &ui.Page{Title: title, Live: true, Actions: []ui.Action{create.As(ui.Primary)}}
 		all, err := k.All(r)
-		if viewer := r.Session.Identity.Principal; k == User && ui.Denied(err) && viewer != nil && viewer.Name != "" {
+		if viewer := r.Session.Identity.Principal; k == User && ui.Denied(err) && viewer.Type == cloud.IAMUser {
 			denial := ui.Failed(err)
 			denial.Actions = []ui.Action{r.Action("Your own credentials", k.Named(viewer.Name).URL(""), "")}
 			p.Body = []ui.Component{denial}
