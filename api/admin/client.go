@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"syscall"
 )
 
@@ -80,4 +81,29 @@ func (c *Client) Call(ctx context.Context, method, path string, v any) error {
 	}
 	defer body.Close()
 	return json.NewDecoder(body).Decode(v)
+}
+
+// Import sends a file of size bytes, or -1, to a route that makes an image of it. It returns the last line of the
+// response, which has the image, and passes the others to show.
+func (c *Client) Import(
+	ctx context.Context, route string, q url.Values, file io.Reader, size int64, show func(Progress),
+) (Progress, error) {
+	q.Set("size", strconv.FormatInt(size, 10))
+	body, err := c.Do(ctx, "POST", route+"?"+q.Encode(), file, size)
+	if err != nil {
+		return Progress{}, err
+	}
+	defer body.Close()
+	for lines := json.NewDecoder(body); ; {
+		var p Progress
+		switch err := lines.Decode(&p); {
+		case err != nil:
+			return p, fmt.Errorf("the import was interrupted: %w", err)
+		case p.Error != nil:
+			return p, p.Error
+		case p.Image != nil:
+			return p, nil
+		}
+		show(p)
+	}
 }

@@ -2,12 +2,10 @@ package command
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -96,52 +94,19 @@ func importImage(c *cli.Context) error {
 		q.Set("bios", "true")
 	}
 	bars := &bars{quiet: c.Bool("json") || !term.IsTerminal(int(os.Stderr.Fd()))}
-	m, err := upload(c, name, route, q, bars.show, bars.end)
+	result, err := catalog.Importer{Client: admin.NewClient(dir(c)), Show: bars.show}.Import(c.Context, name, route, q)
+	bars.end()
 	if err != nil {
 		return err
 	}
-	return printImage(c, m)
+	return printImported(c, result)
 }
 
-// upload sends a file or URL to the front end, which makes an image of it. end is called after the last show.
-func upload(
-	c *cli.Context, location, route string, q url.Values, show func(admin.Progress), end func(),
-) (*cloud.Image, error) {
-	defer end()
-	ctx := c.Context
-	if q.Get("sha256")+q.Get("sha512") != "" {
-		ctx = catalog.Verified(ctx)
+func printImported(c *cli.Context, result admin.Progress) error {
+	if result.Notice != "" {
+		fmt.Fprintln(c.App.ErrWriter, harmless(result.Notice, "\n"))
 	}
-	src, err := catalog.Open(ctx, location)
-	if err != nil {
-		return nil, err
-	}
-	defer src.Close()
-	q.Set("size", strconv.FormatInt(src.Size, 10))
-	body, err := admin.NewClient(dir(c)).Do(c.Context, "POST", route+"?"+q.Encode(), src, src.Size)
-	if err != nil {
-		return nil, cmp.Or(src.Err(), err)
-	}
-	defer body.Close()
-	for lines := json.NewDecoder(body); ; {
-		var p admin.Progress
-		switch err := lines.Decode(&p); {
-		case err != nil:
-			return nil, cmp.Or(src.Err(), fmt.Errorf("the import was interrupted: %w", err))
-		case p.Error != nil:
-			return nil, cmp.Or[error](src.Err(), p.Error)
-		case p.Image == nil:
-			show(p)
-			continue
-		case p.Notice != "":
-			end()
-			fmt.Fprintln(c.App.ErrWriter, p.Notice)
-		}
-		return p.Image, nil
-	}
-}
-
-func printImage(c *cli.Context, m *cloud.Image) error {
+	m := result.Image
 	if c.Bool("json") {
 		return printJSON(c, m)
 	}
