@@ -41,11 +41,12 @@ func (b *bucket) list(prefix, delimiter, token string, limit int) (l listing, er
 func browse(r *page.Request) (*ui.Page, error) {
 	b, prefix := of(r), parameter(r, "prefix")
 	upload := b.action("Upload", page.URL(b.url+"/upload", "prefix", encode(prefix)), "s3:PutObject")
-	p := &ui.Page{Title: b.name, Parent: parent, Actions: []ui.Action{
+	p := &ui.Page{Title: b.name, Parent: parent, Status: b.visibility(), Actions: []ui.Action{
 		b.action("Create folder", page.URL(b.url+"/create-folder", "prefix", encode(prefix)), "s3:PutObject"),
 		upload.As(ui.Primary)}}
 	if prefix == "" {
-		p.Actions = slices.Insert(p.Actions, 0, b.action("Delete bucket", b.url+"/delete", "s3:DeleteBucket").As(ui.Danger))
+		p.Actions = slices.Insert(p.Actions, 0, b.emptyButton(),
+			b.action("Delete bucket", b.url+"/delete", "s3:DeleteBucket").As(ui.Danger))
 	} else {
 		above, name := split(prefix)
 		p.Title, p.Parent = display(name), b.folderLink(above)

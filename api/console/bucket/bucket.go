@@ -20,6 +20,7 @@ func Register(o page.Router) {
 	o.Form(createPath, createForm, create)
 	o.Page("/buckets/{bucket}", browse)
 	o.Form("/buckets/{bucket}/delete", deleteForm, remove)
+	o.Form("/buckets/{bucket}/empty", emptyForm, empty)
 	o.Form("/buckets/{bucket}/create-folder", folderForm, createFolder)
 	o.Form("/buckets/{bucket}/delete-objects", deleteObjectsForm, deleteObjects)
 	o.Page("/buckets/{bucket}/object", objectDetail)
@@ -87,7 +88,13 @@ func list(r *page.Request) (*ui.Page, error) {
 		}
 		token = out.ContinuationToken
 	}
-	p.Body = []ui.Component{r.List(t)}
+	// Access takes requests for each bucket, so it is read only for the visible rows, and cannot be sorted.
+	t = r.List(t)
+	t.Columns = append(t.Columns, "Access")
+	for i, row := range t.Rows {
+		t.Rows[i].Cells = append(row.Cells, named(r, row.ID).visibility())
+	}
+	p.Body = []ui.Component{t}
 	return p, nil
 }
 
@@ -123,13 +130,12 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	notEmpty := ui.Notice{Tone: ui.Warning, Title: "The bucket is not empty"}
+	notEmpty := ui.Notice{Tone: ui.Warning, Title: "The bucket is not empty", Actions: []ui.Action{b.emptyButton()}}
 	if objects.Contents != nil {
 		notEmpty.Text = "Delete its objects first."
 	} else if b.get("versions", page.Params("max-keys", "1"), &versions) == nil &&
 		len(versions.Version)+len(versions.DeleteMarker) > 0 {
-		notEmpty.Text = "It still has old versions or delete markers. " +
-			"List them with aws s3api list-object-versions, and remove them with aws s3api delete-objects."
+		notEmpty.Text = "It still has old versions or delete markers."
 	}
 	if notEmpty.Text != "" {
 		p.Body = []ui.Component{notEmpty}

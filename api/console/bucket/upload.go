@@ -11,12 +11,7 @@ import (
 	"eucad/store/cloud"
 )
 
-const (
-	maxUpload = 5 << 30 // S3's limit for one PUT
-
-	// maxDiscard is how much of a refused upload is read. A browser that is still sending may not see the reason.
-	maxDiscard = 64 << 20
-)
+const maxUpload = 5 << 30 // S3's limit for one PUT
 
 //go:embed upload.html
 var uploadText string
@@ -63,8 +58,7 @@ func upload(w http.ResponseWriter, r *page.Request) error {
 		w.WriteHeader(http.StatusCreated)
 		return nil
 	}
-	io.CopyN(io.Discard, r.Body, maxDiscard)
-	http.Error(w, ui.Failed(err).Text, status)
+	r.RefuseUpload(status, err)
 	return nil
 }
 
