@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 
+	"eucad/api/console/image"
 	"eucad/api/console/instance"
 	"eucad/api/console/login"
 	"eucad/api/console/page"
@@ -28,11 +29,14 @@ type Options struct {
 	Revision func() uint64 // of the store
 
 	Instances instance.Sources
+	Imports   *image.Imports
+	Host      page.HostNetwork
 }
 
 // New returns the console's handler.
 func New(o Options) http.Handler {
-	pages := &page.Mux{API: o.API, Site: o.Site, Authenticate: o.Sessions.Authenticate, Revision: o.Revision}
+	pages := &page.Mux{API: o.API, Site: o.Site, Authenticate: o.Sessions.Authenticate, Host: o.Host,
+		Revision: func() uint64 { return o.Revision() + o.Imports.Revision() }}
 	register(pages, o)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+static.Prefix, func(w http.ResponseWriter, r *http.Request) {

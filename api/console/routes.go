@@ -41,7 +41,7 @@ func register(m *page.Mux, o Options) {
 
 	// Storage.
 	bucket.Register(tenant)
-	image.Register(tenant)
+	image.Register(tenant, m.Operator(), o.Imports)
 	kms.Register(tenant)
 	parameter.Register(tenant)
 	secret.Register(tenant)

@@ -38,6 +38,8 @@ func (f *FrontEnd) buildWebConsole(api *service.Handler, gate *gate) {
 		Revision: f.db.Rev,
 
 		Instances: f.instanceSources(),
+		Imports:   f.imageImports(),
+		Host:      f.hostNetwork(),
 	})
 }
 

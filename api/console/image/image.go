@@ -14,9 +14,14 @@ import (
 	"eucad/api/query"
 )
 
-// Register adds the pages.
-func Register(o page.Router) {
-	o.Page("/images", list)
+// Register adds the pages. Pulls and uploads use the admin API, which has no quotas, so they are for operators.
+func Register(o, operator page.Router, im *Imports) {
+	operator.Form("/images/pull", im.pullForm, im.pull)
+	operator.Form("/images/upload", uploadForm, uploadWithoutScript)
+	operator.Handle("PUT /images/upload", im.upload)
+	operator.Action("/images/cancel", im.cancel)
+	operator.Action("/images/dismiss", im.dismiss)
+	o.Page("/images", im.list)
 	o.Page("/images/{id}", detail)
 	o.Form("/images/create", createForm, create)
 	o.Form("/images/{id}/deregister", deregisterForm, deregister)
@@ -75,21 +80,25 @@ func launch(r *page.Request, m *wire.Image, style ui.Style) []ui.Action {
 	return []ui.Action{r.Action("Launch", url, "ec2:RunInstances").As(style)}
 }
 
-func list(r *page.Request) (*ui.Page, error) {
+func (im *Imports) list(r *page.Request) (*ui.Page, error) {
 	images, err := lookup.Images(r, page.Params("IncludeDisabled", "true"))
 	if err != nil {
 		return nil, err
 	}
 	t := ui.Table{Label: "Images", Columns: []string{"Image", "State", "Source", "Architecture", "Created", ""},
-		Empty: ui.Empty{Text: "No images yet. Instances start from an image. The cloud's operator adds one for all " +
-			"accounts with “eucad image pull debian-12” or “eucad image import FILE --name NAME --public”. " +
-			"You can also import a disk from a bucket with “aws ec2 import-image”."}}
+		Empty: lookup.NoImages(r)}
 	for _, m := range images {
 		t.Add(*m.ImageId, ui.Named(*m.ImageId, *m.Name), ui.State(*m.State), ui.Text(source(r, &m)),
 			ui.Text(*m.Architecture), date(m.CreationDate), ui.Buttons(launch(r, &m, "")...))
 	}
-	return &ui.Page{Title: "Images", Live: true, Body: []ui.Component{r.List(t, "Source", "State")},
-		Actions: []ui.Action{r.Action("Create image", "/images/create", "ec2:CreateImage").As(ui.Primary)}}, nil
+	p := &ui.Page{Title: "Images", Live: true, Actions: append(lookup.NoImages(r).Actions,
+		r.Action("Create image", "/images/create", "ec2:CreateImage"))}
+	p.Actions[0].Style = ui.Primary
+	if r.Session.Viewer.Operator {
+		p.Body = append(p.Body, im.section())
+	}
+	p.Body = append(p.Body, r.List(t, "Source", "State"))
+	return p, nil
 }
 
 func detail(r *page.Request) (*ui.Page, error) {

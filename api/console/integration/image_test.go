@@ -13,7 +13,7 @@ func TestImages(t *testing.T) {
 	t.Parallel()
 	s := consoletest.New(t)
 	b, other := s.Login(s.Root), s.Login(s.Other)
-	b.Get("/images").Has("eucad image pull").Click("Create image").Has("needs a running or stopped instance")
+	b.Get("/images").Has("Ask the cloud's operator").Click("Create image").Has("needs a running or stopped instance")
 	base := s.Equip()
 	p := b.Get("/images/create?instance="+s.RunningInstance(base)).
 		Fill("Name", consoletest.Hostile).Press("Create").Refused("Name", "").

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -38,13 +37,7 @@ func (p pages) post(r *page.Request, target string, out any) error {
 // call sends a request to the admin API and decodes the answer into out, which may be nil. The API's errors are
 // returned as a *cloud.Fault, internal ones too, because operators may see their causes.
 func (p pages) call(r *page.Request, method, target string, out any) error {
-	address, _, err := net.SplitHostPort(r.RemoteAddr)
-	if err != nil {
-		address = r.RemoteAddr
-	}
-	caller := admin.ConsoleCaller{Session: r.Session.ID, Address: address, UserAgent: r.UserAgent(),
-		Person: r.Session.Person}
-	request, err := http.NewRequestWithContext(admin.FromConsole(r.Context(), caller), method, target, http.NoBody)
+	request, err := http.NewRequestWithContext(r.AdminContext(), method, target, http.NoBody)
 	if err != nil {
 		return fmt.Errorf("call the admin API: %w", err)
 	}

@@ -33,11 +33,12 @@ var ErrNoSession = errors.New("not logged in")
 type Mux struct {
 	API  http.Handler
 	Site cloud.Site
+	Host HostNetwork
 
 	// Authenticate returns the request's session, or ErrNoSession.
 	Authenticate func(*http.Request) (*Session, error)
 
-	// Revision returns a number that changes whenever the store does.
+	// Revision returns a number that changes whenever the store or an image import does.
 	Revision func() uint64
 
 	routes   http.ServeMux

@@ -73,20 +73,11 @@ func (p peer) value(g *group) ui.Value {
 	return ui.Mono(string(p))
 }
 
-// browserPeer returns the address from which the user reaches the console, or "".
-func browserPeer(r *page.Request) (p peer, loopback bool) {
-	a, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return "", false
-	}
-	return hostPeer(a.Addr()), a.Addr().IsLoopback()
-}
-
 func peerOptions(r *page.Request, g *group) []ui.Option {
 	options := []ui.Option{{Value: string(anywhere), Label: "Anywhere (IPv4)"},
 		{Value: string(anywhere6), Label: "Anywhere (IPv6)"}}
-	if p, _ := browserPeer(r); p != "" {
-		options = append(options, ui.Option{Value: string(p), Label: "My address (" + string(p) + ")"})
+	for _, p := range r.UserAddress().Sources {
+		options = append(options, ui.Option{Value: p.String(), Label: "My address (" + p.String() + ")"})
 	}
 	options = append(options, ui.Option{Value: string(otherPeer), Label: "Another address or range"})
 	for _, other := range g.neighbors {

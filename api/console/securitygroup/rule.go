@@ -128,8 +128,8 @@ func (d direction) addForm(r *page.Request) (*ui.Page, error) {
 	suggested := rule{traffic: presets[0].traffic, peer: anywhere}
 	if d.egress {
 		suggested.traffic = presets[len(presets)-1].traffic
-	} else if p, loopback := browserPeer(r); p != "" && !loopback {
-		suggested.peer = p
+	} else if sources := r.UserAddress().Sources; sources != nil {
+		suggested.peer = peer(sources[0].String())
 	}
 	return g.page("Add "+d.name+" rule",
 		&ui.Form{Submit: "Add rule", Permission: d.authorize, Dynamic: true, Fields: d.fields(r, g, suggested)}), nil

@@ -1,5 +1,7 @@
 // Uploads files to a bucket, one request each. It uses XMLHttpRequest, because fetch reports no progress.
 
+import { reason } from "./refusal.js";
+
 const form = /** @type {HTMLFormElement} */ (document.getElementById("upload"));
 const input = /** @type {HTMLInputElement} */ (document.getElementById("files"));
 const list = /** @type {HTMLElement} */ (document.getElementById("uploads"));
@@ -131,14 +133,6 @@ class Upload {
   }
 }
 
-/** @param {XMLHttpRequest} request one that has failed */
-function reason(request) {
-  if (request.status === 0) return "the upload was cancelled, or the connection broke.";
-  if (request.getResponseHeader("Content-Type")?.startsWith("text/plain")) return request.responseText;
-  if (new URL(request.responseURL).pathname === "/login") return "your session has ended. Log in again in another tab.";
-  return `the server answered with status ${request.status}.`;
-}
-
 form.addEventListener("submit", (event) => {
   event.preventDefault();
   list.hidden = false;
@@ -151,5 +145,3 @@ addEventListener("beforeunload", (event) => {
 });
 
 document.getElementById("start-upload")?.removeAttribute("disabled");
-
-export {};

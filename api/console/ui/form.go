@@ -58,6 +58,7 @@ const (
 	Integer    FieldType = "number"
 	Password   FieldType = "password" // never sent back to the browser
 	DateTime   FieldType = "datetime-local"
+	File       FieldType = "file" // a script must send it
 	Hidden     FieldType = "hidden"
 	TextArea   FieldType = "textarea"
 	Select     FieldType = "select"

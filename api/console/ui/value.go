@@ -59,9 +59,11 @@ func Badge(text string, tone Tone) Value { return Value{Text: text, Tone: tone} 
 // State returns a badge for a resource's state as the API names it.
 func State(state string) Value {
 	switch strings.ToLower(state) {
-	case "running", "available", "in-use", "completed", "active", "attached", "associated", "enabled", "ok", "fulfilled":
+	case "running", "available", "in-use", "completed", "active", "attached", "associated", "enabled", "ok", "fulfilled",
+		"succeeded":
 		return Badge(state, Good)
-	case "pending", "creating", "stopping", "shutting-down", "deleting", "attaching", "detaching", "open", "scheduled":
+	case "pending", "creating", "stopping", "shutting-down", "deleting", "attaching", "detaching", "open", "scheduled",
+		"in-progress":
 		return Badge(state, Busy)
 	case "error", "failed", "impaired", "blackhole", "lost":
 		return Badge(state, Bad)
