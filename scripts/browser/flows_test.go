@@ -28,6 +28,7 @@ func TestFirstInstance(t *testing.T) {
 	s.Inspect("refused")
 	s.Fill("Number of instances", "1")
 	s.Follow("Launch")
+	s.Follow("Continue")
 	s.Await(".heading", "running")
 	id := path.Base(s.Path())
 	s.Root.Query("ec2:DescribeInstances", "InstanceId.1", id).OK("s mine<")

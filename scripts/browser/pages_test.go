@@ -29,11 +29,13 @@ func TestEveryPage(t *testing.T) {
 	s.login("")
 	s.Inspect("empty")
 	s.crawl(seen, "/operator", "/operator")
+	s.crawl(seen, "/images/", "/images/pull", "/images/upload")
 
 	for _, want := range []string{"instances-_-serial", "instances-_-screen", "instances-terminate+id", "vpcs-_",
 		"spot-requests-_", "reservations-_", "usage", "operator-nodes-_-drain", "operator-audit-_+time",
 		"users-_", "users-_-delete", "roles-_", "groups-_", "kms-keys-_", "kms-keys-_-grants-revoke+grant",
-		"secrets-policy+name", "operator-instances-_-migrate", "operator-instances-_-output"} {
+		"secrets-policy+name", "operator-instances-_-migrate", "operator-instances-_-output",
+		"instances-_-role", "instances-_-rollback", "instances-launch+like", "buckets-_-empty"} {
 		if !seen[want] {
 			t.Errorf("the crawl has missed %s; it has seen %v", want, slices.Sorted(maps.Keys(seen)))
 		}

@@ -28,6 +28,7 @@ func TestConsole(t *testing.T) {
 	user.Open("/instances")
 	user.Follow("Launch instance")
 	user.Follow("Launch")
+	user.Follow("Continue")
 	user.Await(".heading", "running")
 	id := path.Base(user.Path())
 	front.ok("eucad", "node", "uncordon", "first")

@@ -84,6 +84,7 @@ func TestDebianInBrowser(t *testing.T) {
 	b.Fill("Serial console password", password)
 	b.Fill("User data", "#cloud-config\nwrite_files:\n- path: /root/made\n  content: grün\n")
 	b.Follow("Launch")
+	b.Follow("Continue")
 	id := path.Base(b.Path())
 	h.tells("finished at", "instance", "console", "--dir", h.dir, id) // cloud-init
 

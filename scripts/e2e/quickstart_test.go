@@ -64,6 +64,7 @@ func TestQuickStartInBrowser(t *testing.T) {
 	b := openLink(t, &h.machine, regexp.MustCompile(`http://\S+#\w+`).FindString(run("scripts/up")))
 	b.Follow("Launch instance")
 	b.Follow("Launch")
+	b.Follow("Continue")
 	instance := b.Path()
 	b.Follow("Serial console")
 	awaitShell(&h.machine, path.Base(instance))

@@ -4,6 +4,7 @@
 package consoletest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -53,6 +54,7 @@ func (s *Site) ReadOnlyUser() *servicetest.Client {
 // A Browser sends requests with the cookies that it has been given.
 type Browser struct {
 	Cookies map[string]*http.Cookie
+	Address string // with a port; "" for 192.0.2.1
 
 	site *Site
 }
@@ -121,6 +123,7 @@ func (b *Browser) SendContext(
 	ctx context.Context, method, path string, body io.Reader, headers ...string,
 ) *httptest.ResponseRecorder {
 	r := httptest.NewRequestWithContext(ctx, method, Origin+path, body)
+	r.RemoteAddr = cmp.Or(b.Address, r.RemoteAddr)
 	r.Header.Set("Sec-Fetch-Site", "same-origin")
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])

@@ -3,7 +3,6 @@ package instance
 import (
 	"cmp"
 	"net/url"
-	"path"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
@@ -37,17 +36,19 @@ func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 	if state == cloud.Running {
 		p.Body = append(p.Body, connect(r, i, s.sshUser(r, image)), s.Charts(r, id))
 	}
-	p.Body = append(p.Body, volumes(r, i), ui.Columns{tag.Section(r, id, i.Tags), s.timeline(r, id)})
+	p.Body = append(p.Body, volumes(r, i), userDataSection(r, id),
+		ui.Columns{tag.Section(r, id, i.Tags), s.timeline(r, id)})
 	return p, nil
 }
 
 func stateActions(r *page.Request, id string, state cloud.InstanceState) []ui.Action {
 	image := r.Action("Create image", page.URL("/images/create", "instance", id), "ec2:CreateImage")
+	clone := r.Action("Launch more like this", page.URL("/instances/launch", "like", id), "ec2:RunInstances")
 	switch state {
 	case cloud.Running:
-		return []ui.Action{stopAction(r, id), rebootAction(r, id), image, terminateAction(r, id)}
+		return []ui.Action{stopAction(r, id), rebootAction(r, id), image, clone, terminateAction(r, id)}
 	case cloud.Stopped:
-		return []ui.Action{startAction(r, id).As(ui.Primary), image, terminateAction(r, id)}
+		return []ui.Action{startAction(r, id).As(ui.Primary), image, clone, terminateAction(r, id)}
 	case cloud.Pending, cloud.Stopping:
 		return []ui.Action{stopAction(r, id), terminateAction(r, id)}
 	}
@@ -59,6 +60,10 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	var d ui.Details
 	d.Add("ID", ui.Mono(id))
 	d.Add("Type", ui.Text(*i.InstanceType))
+	if cpu := i.CpuOptions; cpu != nil {
+		d.Add("vCPUs", ui.Number(query.Val(cpu.CoreCount)*query.Val(cpu.ThreadsPerCore)))
+	}
+	d.Add("Memory", memory(r, i))
 	if image != nil {
 		d.Add("Image", ui.Named(*image.ImageId, query.Val(image.Name)))
 	} else {
@@ -70,9 +75,7 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 		d.Add("State reason", ui.Text(reason))
 	}
 	d.Add("Key pair", ui.Text(query.Val(i.KeyName)))
-	if profile := i.IamInstanceProfile; profile != nil {
-		d.Add("Instance profile", ui.Text(path.Base(query.Val(profile.Arn))))
-	}
+	d.Add("Instance profile", ui.Text(profileName(i)))
 	if request := i.SpotInstanceRequestId; request != nil {
 		d.Add("Spot request", ui.Resource(*request))
 	}
@@ -87,7 +90,18 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	d.Add("Termination protection", protection)
 	base := ui.Resource(id).URL
 	return ui.Section{Title: "Details", Body: []ui.Component{d}, Actions: []ui.Action{
-		r.Action("Change type", base+"/type", modify), r.Action("Change protection", base+"/protection", modify)}}
+		r.Action("Change type", base+"/type", modify), r.Action("Change protection", base+"/protection", modify),
+		roleAction(r, i)}}
+}
+
+// memory returns a dash if the user cannot read the instance's type.
+func memory(r *page.Request, i *wire.Instance) ui.Value {
+	out, err := page.Call[wire.DescribeInstanceTypesOutput](r, "ec2:DescribeInstanceTypes",
+		page.Params("InstanceType.1", *i.InstanceType))
+	if err != nil || len(out.InstanceTypes) == 0 {
+		return ui.Value{}
+	}
+	return ui.Bytes(*out.InstanceTypes[0].MemoryInfo.SizeInMiB << 20)
 }
 
 func network(r *page.Request, i *wire.Instance) ui.Section {
@@ -141,10 +155,16 @@ func connect(r *page.Request, i *wire.Instance, user string) ui.Section {
 	help := "A security group must allow TCP port 22 from your address. The user name depends on the image."
 	if i.PublicIpAddress == nil && i.Ipv6Address == nil {
 		help = "The instance has no public address, so connect from within its VPC. " + help
+	} else if r.UserAddress().ViaHost {
+		help = "Run this on the cloud's host, or add “-J USER@HOST” to connect through it. " + help
 	}
-	s.Body = []ui.Component{
-		ui.Code{Label: "SSH", Text: "ssh -i " + quote(*i.KeyName+".pem") + " " + quote(user) + "@" + host},
-		ui.Paragraph(help)}
+	file := quote("./" + *i.KeyName + ".pem") // ssh refuses a key that others can read, as they can a download
+	command := "chmod 600 " + file + "\nssh -i " + file + " " + quote(user) + "@"
+	s.Body = []ui.Component{ui.Code{Label: "SSH", Text: command + host}}
+	if i.PublicIpAddress != nil && i.Ipv6Address != nil {
+		s.Body = append(s.Body, ui.Code{Label: "SSH over IPv6", Text: command + *i.Ipv6Address})
+	}
+	s.Body = append(s.Body, ui.Paragraph(help))
 	return s
 }
 
@@ -182,6 +202,11 @@ func volumes(r *page.Request, i *wire.Instance) ui.Section {
 		t.Add("", ui.Named(*m.Ebs.VolumeId, tag.Name(v.Tags)), checks.State(*m.Ebs.VolumeId, query.Val(v.State)),
 			device, size, ui.Text(query.Val(v.VolumeType)), ui.Text(fate))
 	}
-	return ui.Section{Title: "Volumes", Body: []ui.Component{t, failure}, Actions: []ui.Action{
-		r.Action("Attach volume", page.URL("/volumes/attach", "instance", *i.InstanceId), "ec2:AttachVolume")}}
+	s := ui.Section{Title: "Volumes", Body: []ui.Component{t, failure, lastRollback(r, *i.InstanceId)}}
+	s.Actions = []ui.Action{
+		r.Action("Attach volume", page.URL("/volumes/attach", "instance", *i.InstanceId), "ec2:AttachVolume")}
+	if lookup.RootVolume(i) != "" {
+		s.Actions = append(s.Actions, r.Action("Roll back root volume", linkTo(i).URL+"/rollback", replaceRoot))
+	}
+	return s
 }

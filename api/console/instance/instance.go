@@ -38,6 +38,8 @@ func Register(o page.Router, s Sources) {
 	o.Form("/instances/terminate", terminateForm, terminate)
 	o.Page("/instances/{id}", s.detail)
 	o.Page("/instances/{id}/output", output)
+	o.Form("/instances/{id}/role", roleForm, changeRole)
+	o.Form("/instances/{id}/rollback", rollbackForm, rollback)
 	o.Form("/instances/{id}/type", typeForm, changeType)
 	o.Form("/instances/{id}/security-groups", groupsForm, changeGroups)
 	o.Form("/instances/{id}/protection", protectionForm, changeProtection)

@@ -16,27 +16,31 @@ import (
 )
 
 func launchForm(r *page.Request) (*ui.Page, error) {
-	p := &ui.Page{Title: "Launch instance", Parent: parent}
-	imageChoice, images, err := lookup.ImageField(r, cmp.Or(r.PostForm.Get("ImageId"), r.URL.Query().Get("image")))
+	like, err := readModel(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Launch instance", Parent: parent, Intro: like.intro}
+	imageChoice, images, err := lookup.ImageField(r,
+		cmp.Or(r.PostForm.Get("ImageId"), r.URL.Query().Get("image"), like.values["ImageId"]))
 	if err != nil {
 		return nil, err
 	}
 	if imageChoice.Type == ui.Select && len(images) == 0 {
-		p.Body = []ui.Component{ui.Empty{Actions: []ui.Action{{Label: "Go to images", URL: "/images"}},
-			Text: "There is no image to launch from yet. Ask the cloud's operator to add one, for example with the " +
-				"command “eucad image pull debian-12”, or import a disk of your own with “aws ec2 import-image”."}}
+		p.Body = []ui.Component{lookup.NoImages(r)}
 		return p, nil
 	}
 	image := query.Val(lookup.FindImage(images, imageChoice.Value))
 	kind, typeErr := lookup.TypeField(r, query.Val(image.Architecture), query.Val(image.VirtualizationType))
-	key, keyErr := lookup.KeyField(r)
+	key, keyErr := keyFields(r)
 	subnet, vpcs, subnetErr := lookup.SubnetField(r)
+	like.prefill(&subnet)
 	groups, groupsErr := lookup.GroupsField(r, vpcs[lookup.Entered(r, subnet)])
 	profile, profileErr := lookup.ProfileField(r)
 	if err := errors.Join(typeErr, keyErr, subnetErr, groupsErr, profileErr); err != nil {
 		return nil, err
 	}
-	key.Heading, subnet.Heading, profile.Heading = "Login", "Network", "More options"
+	subnet.Heading, profile.Heading = "Network", "More options"
 	groups.Help = cmp.Or(groups.Help, "With none chosen, the instance gets its VPC's default group.")
 	fields := []ui.Field{
 		{Name: "Name", Label: "Name", Causes: []string{"Tag value"}},
@@ -50,7 +54,7 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 			Placeholder: strconv.FormatInt(size, 10), Help: fmt.Sprintf("The image needs at least %d GiB.", size),
 			Causes: []string{"InvalidBlockDeviceMapping", "VolumeLimitExceeded", "Volume of"}})
 	}
-	fields = append(fields, key, passwordField(r), subnet, groups,
+	fields = append(slices.Concat(fields, key, sshFields(r)), passwordField(r), subnet, groups,
 		ui.Field{Name: "AssociatePublicIpAddress", Label: "Public IP address", Type: ui.Select,
 			Causes: []string{"InsufficientAddressCapacity", "public IPv4"}, Options: []ui.Option{
 				{Label: "As the subnet specifies"}, {Value: "true", Label: "Yes"}, {Value: "false", Label: "No"}}},
@@ -59,6 +63,9 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 			Help: "Runs on spare capacity, and is terminated when others need the capacity."},
 		ui.Field{Name: "UserData", Label: "User data", Type: ui.TextArea, Causes: []string{"User data"},
 			Help: "A script or a cloud-init configuration for the first boot."})
+	for n := range fields {
+		like.prefill(&fields[n])
+	}
 	p.Form = &ui.Form{Fields: fields, Submit: "Launch", Permission: "ec2:RunInstances", Dynamic: true,
 		After: preview(r, fields, query.Val(image.RootDeviceName))}
 	return p, nil
@@ -77,7 +84,7 @@ func rootSize(image *wire.Image) int64 {
 	return 1
 }
 
-// preview returns the command for what the fields show.
+// preview returns the warnings and the command for what the fields show.
 func preview(r *page.Request, fields []ui.Field, rootDevice string) []ui.Component {
 	values := map[string]string{}
 	var groups []string
@@ -95,9 +102,13 @@ func preview(r *page.Request, fields []ui.Field, rootDevice string) []ui.Compone
 		return []ui.Component{ui.Notice{Tone: ui.Warning, Text: ui.Failed(err).Text}}
 	}
 	s.groups, s.rootDevice = groups, rootDevice
-	shown := []ui.Component{ui.Code{Label: "The same with the AWS CLI", Text: s.request().command(r.Site)}}
+	shown := []ui.Component{s.accessWarning(r, values[passwordName] != ""),
+		ui.Code{Label: "The same with the AWS CLI", Text: s.request().command(r.Site)}}
 	if values[passwordName] != "" {
 		shown = append(shown, ui.Paragraph("The command does not set the serial console password."))
+	}
+	if s.newKey || s.sshSources != nil {
+		shown = append(shown, ui.Paragraph("The command does not create a key pair or add the group for SSH."))
 	}
 	return shown
 }
@@ -120,6 +131,37 @@ func launch(r *page.Request) (page.Outcome, error) {
 			return page.Outcome{}, err
 		}
 	}
+	var c created
+	outcome, err := c.launch(r, s)
+	if err != nil {
+		return outcome, c.undo(r, err)
+	}
+	return outcome, nil
+}
+
+// launch creates the key pair and the group that s asks for, and then its instances.
+func (c *created) launch(r *page.Request, s spec) (o page.Outcome, err error) {
+	var privateKey string
+	if s.newKey {
+		if privateKey, err = c.createKey(r, s.key); err != nil {
+			return o, err
+		}
+	}
+	if s.sshSources != nil {
+		if s.groups, err = c.allowSSH(r, s); err != nil {
+			return o, err
+		}
+	}
+	if o, err = s.run(r); err != nil {
+		return o, err
+	}
+	if o.Cookie = rememberKey(r, s.key); s.newKey {
+		o.Page = keyPage(s.key, privateKey, o)
+	}
+	return o, nil
+}
+
+func (s spec) run(r *page.Request) (page.Outcome, error) {
 	params := s.request().params
 	if token := r.ClientToken(); token != "" {
 		params.Set("ClientToken", token)

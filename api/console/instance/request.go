@@ -3,6 +3,7 @@ package instance
 import (
 	"encoding/base64"
 	"encoding/json"
+	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
@@ -22,6 +23,10 @@ type spec struct {
 	rootDevice string
 	rootSize   int // in GiB, or 0 for the image's
 	spot       bool
+
+	// What is created before the launch:
+	newKey     bool
+	sshSources []netip.Prefix
 }
 
 // readSpec reads the launch form, except for its groups. The caller also sets rootDevice.
@@ -38,7 +43,15 @@ func readSpec(value func(field string) string) (s spec, err error) {
 			return s, page.Invalid("VolumeSize", "The root volume's size must be a whole number, 1 or more.")
 		}
 	}
-	return s, nil
+	if s.newKey = s.key == newKey; s.newKey {
+		if s.key = trimmed(newKeyName); s.key == "" {
+			return s, page.Invalid(newKeyName, "Enter a name for the new key pair.")
+		}
+	}
+	if value(allowSSHName) == "true" {
+		s.sshSources, err = parseSources(value(sourcesName))
+	}
+	return s, err
 }
 
 // A request is a call of RunInstances in two notations: the Query API's and the AWS CLI's.

@@ -104,11 +104,12 @@ func TestLife(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	b := s.Login(s.Root)
-	b.Get("/").Has("No instances yet").Click("Launch instance").Has("eucad image pull")
+	b.Get("/").Has("No instances yet").Click("Launch instance").Has("Ask the cloud's operator")
 	s.addImage(t)
 	s.Root.Query("ec2:CreateKeyPair", "KeyName", consoletest.Hostile, "KeyType", "ed25519").OK()
 	id := path.Base(b.Get("/instances/launch").Has("t2.micro (1 vCPU, 1 GiB)", "--image-id "+s.image).
-		Fill("Name", consoletest.Hostile).Press("Launch").Has("Launched i-").URL)
+		Fill("Name", consoletest.Hostile).Fill("Key pair", consoletest.Hostile).
+		Check("Allow SSH from my address", false).Press("Launch").Has("Launched i-").URL)
 	described := s.await(id, "running").OK("t2.micro", "<keyName>", "<groupName>default<")
 	home, root := "/instances/"+id, described.Field("volumeId")
 	p := b.Get(home).Has(consoletest.Hostile, "debian@"+described.Field("ipAddress"), described.Field("privateDnsName"),
@@ -172,7 +173,8 @@ func TestLaunchOptions(t *testing.T) {
 	if command := p.Text("pre"); !strings.Contains(command, subnet) || strings.Contains(command, "sg-") {
 		t.Errorf("want the subnet, and no group of another VPC, in %s", command)
 	}
-	p = p.Fill("Number of instances", "0").Press("Launch").Refused("Number of instances", "whole number").
+	p = p.Fill("Key pair", "None").
+		Fill("Number of instances", "0").Press("Launch").Refused("Number of instances", "whole number").
 		Fill("Number of instances", "1").Fill("Serial console password", "short").Press("Launch").
 		Refused("Serial console password", "8 to 128").
 		Fill("Root volume size in GiB", "1").Press("Launch").Refused("Root volume size in GiB", "smaller").

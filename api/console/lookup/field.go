@@ -15,6 +15,9 @@ func Offers(f ui.Field, value string) bool {
 // Entered returns the value that a field shows: what the user has posted, or else its default.
 func Entered(r *page.Request, f ui.Field) string {
 	value := r.PostForm.Get(f.Name)
+	if f.Type == ui.Checkbox && len(r.PostForm) > 0 { // an unchecked box is not posted
+		return value
+	}
 	if !r.PostForm.Has(f.Name) || f.Type == ui.Select && !Offers(f, value) {
 		return f.Value
 	}

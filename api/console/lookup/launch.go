@@ -137,23 +137,19 @@ func offeredTypes(r *page.Request) map[string]bool {
 	return offered
 }
 
-// KeyField offers the key pairs. The default is the newest.
-func KeyField(r *page.Request) (ui.Field, error) {
+// KeyField offers the key pairs, and also returns them. None is the default, because any may be a colleague's.
+func KeyField(r *page.Request) (ui.Field, []wire.KeyPairInfo, error) {
 	f := ui.Field{Name: "KeyName", Label: "Key pair", Type: ui.Select, Causes: []string{"InvalidKeyPair"},
-		Help: "For logging in over SSH. You can create one on the page Key pairs."}
+		Options: []ui.Option{{Label: "None"}}, Help: "To log in over SSH, you need its private key."}
 	out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs", nil)
 	if err != nil {
-		return unlisted(f, err, "a key pair's name")
+		f, err = unlisted(f, err, "a key pair's name")
+		return f, nil, err
 	}
-	var newest wire.KeyPairInfo
 	for _, k := range out.KeyPairs {
-		f.Options = append(f.Options, ui.Option{Value: *k.KeyName, Label: *k.KeyName})
-		if !query.Val(k.CreateTime).Before(query.Val(newest.CreateTime)) {
-			newest = k
-		}
+		f.Options = append(f.Options, ui.Options(*k.KeyName)...)
 	}
-	f.Value, f.Options = query.Val(newest.KeyName), append(f.Options, ui.Option{Label: "None"})
-	return f, nil
+	return f, out.KeyPairs, nil
 }
 
 // SubnetField offers the subnets, and also returns the VPC of each choice.

@@ -1,0 +1,84 @@
+package instance
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+)
+
+const (
+	newKey     = "…" // in place of a key pair's name, which is ASCII
+	newKeyName = "NewKeyName"
+
+	// keyCookie remembers the key pair of a browser's last launch. EC2 does not record who has a private key, and
+	// operators share one identity, so this is the only sign that a key is the user's own.
+	keyCookie    = "eucad-key-pair"
+	keyCookieAge = 365 * 24 * 60 * 60
+)
+
+// keyFields offers the key pairs and a new one. The default is that of the user's last launch, or else a new one.
+func keyFields(r *page.Request) ([]ui.Field, error) {
+	f, keys, err := lookup.KeyField(r)
+	f.Heading = "Login"
+	if f.Type == ui.Select && r.May("ec2:CreateKeyPair") {
+		f.Value, f.Options = newKey, slices.Insert(f.Options, 0, ui.Option{Value: newKey, Label: "Create a new key pair"})
+	}
+	if last, err := r.Cookie(keyCookie); err == nil {
+		for _, k := range keys {
+			if last.Value == keyMark(r, &k) {
+				f.Value = *k.KeyName
+			}
+		}
+	}
+	if lookup.Entered(r, f) != newKey {
+		return []ui.Field{f}, err
+	}
+	return []ui.Field{f, {Name: newKeyName, Label: "Name of the new key pair", Required: true,
+		Value: time.Now().UTC().Format("key-20060102-150405"),
+		Help:  "You download its private key on the next page."}}, err
+}
+
+// keyMark differs for another user of the same browser, and for a later key pair with the same name.
+func keyMark(r *page.Request, k *wire.KeyPairInfo) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, *k.KeyPairId, r.Session.Viewer.User)))
+}
+
+// rememberKey returns the cookie that makes a key pair the default, or nil.
+func rememberKey(r *page.Request, name string) *http.Cookie {
+	if name == "" {
+		return nil
+	}
+	out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs", page.Params("KeyName.1", name))
+	if err != nil || len(out.KeyPairs) == 0 {
+		return nil
+	}
+	return &http.Cookie{Name: keyCookie, Value: keyMark(r, &out.KeyPairs[0]), Path: "/instances/launch",
+		MaxAge: keyCookieAge, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode}
+}
+
+// createKey returns the private key of a new key pair.
+func (c *created) createKey(r *page.Request, name string) (string, error) {
+	out, err := page.Call[wire.CreateKeyPairOutput](r, "ec2:CreateKeyPair",
+		page.Params("KeyName", name, "KeyType", "ed25519"))
+	if err != nil {
+		return "", page.InField(newKeyName, err)
+	}
+	*c = append(*c, deletion{"ec2:DeleteKeyPair", "KeyPairId", *out.KeyPairId})
+	return *out.KeyMaterial, nil
+}
+
+// keyPage hands over a private key before the user follows a launch's outcome.
+func keyPage(name, private string, next page.Outcome) *ui.Page {
+	return &ui.Page{Title: "Download your private key", Parent: parent,
+		Actions: []ui.Action{{Label: "Continue", URL: next.URL}},
+		Body: []ui.Component{*next.Message,
+			ui.Notice{Tone: ui.Warning, Text: "Download the private key now. It is not stored and cannot be shown again."},
+			ui.Code{Label: "Private key", Text: private, Filename: name + ".pem"}}}
+}

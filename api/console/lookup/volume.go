@@ -1,0 +1,63 @@
+package lookup
+
+import (
+	"net/url"
+
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// NoVolume is EC2's volume ID for a snapshot that was imported or copied.
+const NoVolume = "vol-ffffffff"
+
+// RootVolume returns the ID of an instance's root volume, or "".
+func RootVolume(i *wire.Instance) string {
+	for _, m := range i.BlockDeviceMappings {
+		if *m.DeviceName == query.Val(i.RootDeviceName) {
+			return *m.Ebs.VolumeId
+		}
+	}
+	return ""
+}
+
+// SourceVolume returns the volume of a snapshot, or nil if it is gone or the user may not see it.
+func SourceVolume(r *page.Request, s *wire.Snapshot) *wire.Volume {
+	volumes, err := Volumes(r, url.Values{"VolumeId.1": {*s.VolumeId}})
+	if err != nil || len(volumes) == 0 {
+		return nil
+	}
+	return &volumes[0]
+}
+
+// Names are the names of instances, by ID.
+type Names map[string]string
+
+// InstanceNames returns the names of the account's instances, or none if the user may not read tags.
+func InstanceNames(r *page.Request) Names {
+	out, _ := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags", Filters("resource-type", "instance", "key", "Name"))
+	names := Names{}
+	for _, t := range query.Val(out).Tags {
+		names[*t.ResourceId] = query.Val(t.Value)
+	}
+	return names
+}
+
+// Attachment describes where a volume is attached, such as "/dev/sda1 of web", or returns "".
+func (n Names) Attachment(v *wire.Volume) string {
+	if len(v.Attachments) == 0 {
+		return ""
+	}
+	a := v.Attachments[0]
+	return *a.Device + " of " + ui.Named(*a.InstanceId, n[*a.InstanceId]).Text
+}
+
+// Volume returns a link to a volume. One without a name, as most root volumes are, is named after its attachment.
+func (n Names) Volume(v *wire.Volume) ui.Value {
+	if name := tag.Name(v.Tags); name != "" {
+		return ui.Named(*v.VolumeId, name)
+	}
+	return ui.Named(*v.VolumeId, n.Attachment(v))
+}
