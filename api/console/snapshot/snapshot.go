@@ -27,9 +27,6 @@ func Register(o page.Router) {
 
 var parent = ui.Link("Snapshots", "/snapshots")
 
-// noVolume is EC2's volume ID for a snapshot that was imported or copied.
-const noVolume = "vol-ffffffff"
-
 var shares = sharing.Kind{Path: parent.URL, Action: "ec2:ModifySnapshotAttribute", IDName: "SnapshotId",
 	Attribute: "CreateVolumePermission", Accounts: sharedWith,
 	Effect: "Others can then create volumes from the snapshot, and read all its data."}
@@ -53,6 +50,30 @@ func progress(s *wire.Snapshot) ui.Value {
 	return ui.Progress(percent, 100, *s.Progress)
 }
 
+// source shows the volume of a snapshot. v is nil if that is gone.
+func source(s *wire.Snapshot, v *wire.Volume, names lookup.Names) ui.Value {
+	switch {
+	case v != nil:
+		return names.Volume(v)
+	case *s.VolumeId == lookup.NoVolume:
+		return ui.Value{}
+	}
+	return ui.Mono(*s.VolumeId)
+}
+
+// rollback returns a button if the snapshot's volume v, which may be nil, is an instance's root volume.
+func rollback(r *page.Request, s *wire.Snapshot, v *wire.Volume) []ui.Action {
+	if v == nil || len(v.Attachments) == 0 || *s.State != "completed" {
+		return nil
+	}
+	i, err := lookup.Instance(r, *v.Attachments[0].InstanceId)
+	if err != nil || lookup.RootVolume(i) != *v.VolumeId {
+		return nil
+	}
+	form := page.URL(ui.Resource(*i.InstanceId).URL+"/rollback", "snapshot", *s.SnapshotId)
+	return []ui.Action{r.Action("Roll back root volume", form, "ec2:CreateReplaceRootVolumeTask")}
+}
+
 func list(r *page.Request) (*ui.Page, error) {
 	snapshots, err := lookup.Snapshots(r, page.Params("Owner.1", "self"))
 	if err != nil {
@@ -60,12 +81,21 @@ func list(r *page.Request) (*ui.Page, error) {
 	}
 	create := r.Action("Take snapshot", "/snapshots/create", "ec2:CreateSnapshot")
 	t := ui.Table{Label: "Snapshots",
-		Columns: []string{"Snapshot", "State", "Progress", "Size", "Description", "Started"},
+		Columns: []string{"Snapshot", "State", "Source volume", "Size", "Description", "Started"},
 		Bulk:    []ui.Action{r.Action("Delete", "/snapshots/delete", "ec2:DeleteSnapshot").As(ui.Danger)},
 		Empty: ui.Empty{Text: "No snapshots yet. A snapshot is a copy of a volume, from which you can create new volumes.",
 			Actions: []ui.Action{create}}}
+	volumes, _ := lookup.Volumes(r, nil) // without them, the list has only their IDs
+	byID, names := map[string]*wire.Volume{}, lookup.InstanceNames(r)
+	for _, v := range volumes {
+		byID[*v.VolumeId] = &v
+	}
 	for _, s := range snapshots {
-		t.Add(*s.SnapshotId, named(&s), ui.State(*s.State), progress(&s), ui.Bytes(*s.VolumeSize<<30),
+		state := ui.State(*s.State)
+		if *s.State == "pending" {
+			state.Note = *s.Progress
+		}
+		t.Add(*s.SnapshotId, named(&s), state, source(&s, byID[*s.VolumeId], names), ui.Bytes(*s.VolumeSize<<30),
 			ui.Text(query.Val(s.Description)), ui.Time(*s.StartTime))
 	}
 	return &ui.Page{Title: "Snapshots", Live: true, Body: []ui.Component{r.List(t, "State")},
@@ -84,15 +114,15 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("Description", ui.Text(query.Val(s.Description)))
 	d.Add("Progress", progress(s))
 	d.Add("Size", ui.Bytes(*s.VolumeSize<<30))
-	if *s.VolumeId != noVolume {
-		d.Add("Source volume", lookup.Link(r, *s.VolumeId))
-	}
+	volume := lookup.SourceVolume(r, s)
+	d.Add("Source volume", source(s, volume, lookup.InstanceNames(r)))
 	d.Add("Encrypted", ui.YesNo(*s.Encrypted))
 	d.Add("Owner", ui.Mono(*s.OwnerId))
 	d.Add("Started", ui.Time(*s.StartTime))
 	p := &ui.Page{Title: cmp.Or(tag.Name(s.Tags), id), Parent: parent, Status: ui.State(*s.State), Live: true,
 		Actions: []ui.Action{
 			r.Action("Create volume", page.URL("/volumes/create", "snapshot", id), "ec2:CreateVolume").As(ui.Primary)}}
+	p.Actions = append(p.Actions, rollback(r, s, volume)...)
 	if s.StateMessage != nil {
 		p.Body = append(p.Body, ui.Notice{Tone: ui.Bad, Text: *s.StateMessage})
 	}
@@ -116,11 +146,12 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	if id != "" {
 		p.Parent = ui.Resource(id)
 	}
+	names := lookup.InstanceNames(r)
 	volume := ui.Field{Name: "VolumeId", Label: "Volume", Type: ui.Select}
 	for _, v := range volumes {
 		label := tag.Label(*v.VolumeId, v.Tags) + ", " + ui.Bytes(*v.Size<<30).Text
-		for _, a := range v.Attachments {
-			label += ", " + *a.Device + " of " + *a.InstanceId
+		if attachment := names.Attachment(&v); attachment != "" {
+			label = attachment + ": " + label
 		}
 		if *v.State != "deleting" {
 			volume.Options = append(volume.Options, ui.Option{Value: *v.VolumeId, Label: label})

@@ -30,6 +30,9 @@ func createForm(r *page.Request) (*ui.Page, error) {
 		}
 		p.Parent, p.Intro = ui.Resource(id), "It will hold the data of the snapshot "+tag.Label(id, found[0].Tags)+"."
 		size.Value = strconv.FormatInt(*found[0].VolumeSize, 10)
+		if source := lookup.SourceVolume(r, &found[0]); source != nil {
+			zone.Value = *source.AvailabilityZone
+		}
 	}
 	p.Form = &ui.Form{Submit: "Create", Permission: "ec2:CreateVolume", Fields: []ui.Field{
 		nameField, size, lookup.Choice(r, zone, lookup.Zones),

@@ -49,11 +49,12 @@ func list(r *page.Request) (*ui.Page, error) {
 		Bulk:    []ui.Action{r.Action("Delete", "/volumes/delete", "ec2:DeleteVolume").As(ui.Danger)},
 		Empty: ui.Empty{Text: "No volumes yet. A volume is a disk that you can attach to an instance.",
 			Actions: []ui.Action{create}}}
+	names := lookup.InstanceNames(r)
 	for _, v := range volumes {
 		var instances []ui.Value
 		for _, a := range v.Attachments {
-			link := ui.Resource(*a.InstanceId)
-			link.Note = *a.Device
+			link := ui.Named(*a.InstanceId, names[*a.InstanceId])
+			link.Note, link.Keywords = *a.Device, *a.InstanceId
 			instances = append(instances, link)
 		}
 		t.Add(*v.VolumeId, named(&v), ui.State(*v.State), size(&v), ui.Text(*v.VolumeType), ui.Text(*v.AvailabilityZone),
@@ -111,10 +112,11 @@ func detail(r *page.Request) (*ui.Page, error) {
 func attachments(r *page.Request, v *wire.Volume) ui.Section {
 	t := ui.Table{Label: "Attachments", Columns: []string{"Instance", "Device", "State", "Deleted with the instance", ""},
 		Empty: ui.Empty{Text: "Not attached. Attach it to an instance in " + *v.AvailabilityZone + " to use it."}}
+	names := lookup.InstanceNames(r)
 	for _, a := range v.Attachments {
 		detach := page.URL(ui.Resource(*v.VolumeId).URL+"/detach", "instance", *a.InstanceId)
-		t.Add("", ui.Resource(*a.InstanceId), ui.Mono(*a.Device), ui.State(*a.State), ui.YesNo(*a.DeleteOnTermination),
-			ui.Buttons(r.Action("Detach", detach, "ec2:DetachVolume")))
+		t.Add("", ui.Named(*a.InstanceId, names[*a.InstanceId]), ui.Mono(*a.Device), ui.State(*a.State),
+			ui.YesNo(*a.DeleteOnTermination), ui.Buttons(r.Action("Detach", detach, "ec2:DetachVolume")))
 	}
 	return ui.Box("Attachments", t)
 }
