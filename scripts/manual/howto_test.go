@@ -83,7 +83,7 @@ func TestHowTos(t *testing.T) {
 	for _, h := range howTos {
 		t.Run(filepath.Base(h.page), func(t *testing.T) {
 			t.Parallel()
-			script := fmt.Sprintf("%s\n{ :; %s\n} >&2\n", prelude, h.before)
+			script := doctest.AWSFunction + fmt.Sprintf("%s\n{ :; %s\n} >&2\n", prelude, h.before)
 			for _, b := range runnable(doctest.Read(t, root+h.page)) {
 				script += fmt.Sprintf("block=%d\n%s", b.Line, examples.Replace(b.Code))
 				if strings.HasSuffix(b.Code, "&\n") {
