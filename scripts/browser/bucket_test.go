@@ -6,10 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
-
-	chromium "github.com/chromedp/cdproto/browser"
-	"github.com/chromedp/chromedp"
 )
 
 func TestUploadAndDownload(t *testing.T) {
@@ -21,7 +17,7 @@ func TestUploadAndDownload(t *testing.T) {
 	data := make([]byte, 6<<20)
 	rand.NewChaCha8([32]byte{}).Read(data)
 	files := map[string][]byte{existing: data, page: []byte("<script>alert(1)</script>")}
-	from, to := t.TempDir(), t.TempDir()
+	from := t.TempDir()
 	for name, content := range files {
 		s.Must(os.WriteFile(filepath.Join(from, name), content, 0o600))
 	}
@@ -30,8 +26,7 @@ func TestUploadAndDownload(t *testing.T) {
 	s.Open("/buckets/files")
 	s.Follow(`"a\nb/"`)
 	s.Follow("Upload")
-	s.Do("choose files", chromedp.SetUploadFiles(chromedp.ID("files"),
-		[]string{filepath.Join(from, existing), filepath.Join(from, page)}))
+	s.ChooseFiles("Files", filepath.Join(from, existing), filepath.Join(from, page))
 	s.Press("Upload")
 	s.Await("#upload-status", "Uploaded 1 of 2. 1 would replace an existing object.")
 	s.Inspect("bucket-upload")
@@ -43,30 +38,12 @@ func TestUploadAndDownload(t *testing.T) {
 	s.Has("6 MiB")
 	s.Inspect("bucket-folder")
 
-	s.Do("allow downloads", command(chromium.SetDownloadBehavior,
-		chromium.SetDownloadBehaviorParams{Behavior: chromium.SetDownloadBehaviorBehaviorAllow, DownloadPath: to}))
 	for name, want := range files {
 		s.Open("/buckets/files?prefix=a%250Ab/")
 		s.Follow(name)
-		s.Press("Download")
-		if got := awaitDownload(t, to); !bytes.Equal(got, want) {
+		got, err := os.ReadFile(s.Download("Download"))
+		if s.Must(err); !bytes.Equal(got, want) {
 			t.Errorf("%s came back with %d bytes that differ", name, len(got))
 		}
 	}
-}
-
-// awaitDownload takes the one finished download out of dir. Chromium may change the file's name.
-func awaitDownload(t *testing.T, dir string) []byte {
-	t.Helper()
-	for start := time.Now(); time.Since(start) < stepTimeout; time.Sleep(20 * time.Millisecond) {
-		names, _ := filepath.Glob(filepath.Join(dir, "*"))
-		if len(names) != 1 || filepath.Ext(names[0]) != ".bin" && filepath.Ext(names[0]) != ".html" {
-			continue
-		}
-		if content, err := os.ReadFile(names[0]); err == nil && len(content) > 0 && os.Remove(names[0]) == nil {
-			return content
-		}
-	}
-	t.Fatal("no download has finished")
-	return nil
 }
