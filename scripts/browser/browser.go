@@ -56,7 +56,7 @@ func Start(t testing.TB) *Browser {
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.StartTimeout(stepTimeout),
 		chromedp.UserDataDir(home), chromedp.Env("HOME="+home, "TMPDIR="+home),
 		chromedp.Flag("no-proxy-server", true), // with the next one, it reaches nothing but loopback
-		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"),
 		chromedp.Flag("disable-back-forward-cache", true))...)
 	t.Cleanup(stop)
 	ctx, cancel := chromedp.NewContext(allocator)

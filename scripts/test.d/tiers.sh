@@ -8,7 +8,7 @@ tiers='
 default  | always | 1500 | clients node tofu eucad | . | Linters, generated files, unit and API tests on SQLite, simulations, the model of stored bytes, the manual, real clients, two tests with real guests
 race     | short  | 900  | clients | main.go api hyper net roles store | Unit and API tests, including the front end, with the race detector
 postgres | short  | 300  | clients pooler eucad | main.go api net/stale roles store scripts/model | Store and API suites on PostgreSQL, takeovers, linearizability
-browser  | short  | 150  | browser | api/console scripts/browser | The web console in Chromium
+browser  | short  | 150  | browser glewlwyd | api/console scripts/browser | The web console in Chromium
 guests   | short  | 1500 | browser guests hosts | main.go hyper net roles store/block scripts/e2e scripts/image scripts/lab* scripts/package* | End-to-end tests with real guests and several hosts, crash points, the libvirt and network drivers
 xen      | long   |      | guests hosts xen | . | PV, PVH and HVM guests and the driver suite on an emulated Xen
 stock    | long   | 900  | guests stock | . | An emulated Debian server with real KVM, AppArmor and firewalls; the libvirt of Debian 13
@@ -157,6 +157,21 @@ need_prometheus() {
 		(mkdir -p "$build/prometheus" && cd "$build/prometheus" && apt-get download -qq prometheus &&
 			dpkg -x prometheus_*.deb . && rm prometheus_*.deb) ||
 		step "cannot download Prometheus, so its test will be skipped"
+}
+
+# need_glewlwyd unpacks an OpenID Connect provider with its own libraries, because installing it would start a server.
+# Its web pages are copied, because it serves no symbolic links.
+need_glewlwyd() {
+	local dir=$build/glewlwyd
+	packages sqlite3 libcbor0.8 libconfig9 libcurl3-gnutls libjansson4 libmicrohttpd12 libpq5
+	[ -d "$dir" ] ||
+		(mkdir -p "$dir.new" && cd "$dir.new" &&
+			apt-get download -qq glewlwyd{,-common} lib{hoel1.4,iddawc1.1,mariadb3,oath0,orcania2.3} \
+				lib{rhonabwy1.1,ulfius2.7,yder2.0} libjs-{bootstrap4,jquery,popper.js} fonts-fork-awesome &&
+			printf '%s\n' ./*.deb | xargs -I{} dpkg -x {} . && rm ./*.deb &&
+			ln -sf ../templates/config.json usr/share/glewlwyd/webapp/config.json &&
+			cp -rL usr/share/glewlwyd/webapp usr/webapp && mv "$dir.new" "$dir") ||
+		step "cannot download Glewlwyd, so the test of single sign-on will be skipped"
 }
 
 # need_sops compiles sops if micromamba cannot install it, which takes some minutes.
