@@ -104,12 +104,12 @@ func (c *Client) Finish(ctx context.Context, a Attempt, callback url.Values, wan
 		return nil, errors.New("the callback is from another issuer")
 	}
 	if callback.Has("error") {
-		return nil, refusal(callback.Get("error"))
+		return nil, oauthError(callback.Get("error"))
 	}
 	ctx = oidc.ClientContext(ctx, c.http)
 	tokens, err := c.oauth.Exchange(ctx, callback.Get("code"), oauth2.VerifierOption(a.Verifier))
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may quote our request
-		return nil, fmt.Errorf("redeem the code: status %d: %w", refused.Response.StatusCode, refusal(refused.ErrorCode))
+		return nil, fmt.Errorf("redeem the code: status %d: %w", refused.Response.StatusCode, oauthError(refused.ErrorCode))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("redeem the code: %w", err)
@@ -129,16 +129,16 @@ func (c *Client) Finish(ctx context.Context, a Attempt, callback url.Values, wan
 	return id, nil
 }
 
-// refusal explains an error code of RFC 6749.
-func refusal(code string) error {
+// oauthError explains an error code of RFC 6749.
+func oauthError(name string) error {
 	fix := "see the provider's log"
-	switch code {
+	switch name {
 	case "invalid_client", "unauthorized_client":
 		fix = "check --client-id and --client-secret-file, and that the client may use the authorization code flow"
 	case "invalid_scope":
 		fix = "check --scopes"
 	}
-	return fmt.Errorf("the provider answered %.40q; %s", code, fix)
+	return fmt.Errorf("the provider answered %.40q; %s", name, fix)
 }
 
 // verify leaves the signature, issuer, audience and expiry to the library.
