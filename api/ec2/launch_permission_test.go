@@ -116,7 +116,7 @@ const (
 	teamTag = "TagSpecification.1.ResourceType=instance TagSpecification.1.Tag.1.Key=team TagSpecification.1.Tag.1.Value="
 )
 
-// nanoPolicy is the example of docs/reference/permissions.md.
+// nanoPolicy allows only t2.nano, in one subnet, with the tag team=web.
 func (s *launchSite) nanoPolicy() string {
 	return servicetest.Policy(`"Effect": "Allow", "Action": "ec2:RunInstances", "Resource": "arn:aws:ec2:*:*:instance/*",
 		"Condition": {"StringEquals": {"ec2:InstanceType": "t2.nano", "aws:RequestTag/team": "web"}}`,

@@ -13,8 +13,10 @@ import (
 	"eucad/scripts/tier"
 )
 
-// TestQuickStart follows the README and docs/use/terraform.md in a fresh checkout: scripts/up, a first instance, a pulled
-// image, the web server example, and scripts/up --down. Local mirrors replace Debian's server and the
+const quickStart = "../../docs/start/quick-start.md"
+
+// TestQuickStart follows the quick start and docs/use/terraform.md in a fresh checkout: scripts/up, a first instance, a
+// pulled image, the web server example, and scripts/up --down. Local mirrors replace Debian's server and the
 // provider registry.
 func TestQuickStart(t *testing.T) {
 	tier.Require(t, tier.Install)
@@ -34,18 +36,17 @@ func TestQuickStart(t *testing.T) {
 	h.env = append(h.env, "EUCAD_IMAGE_MIRROR="+debianMirror(t),
 		"PATH="+repo+"/build/opentofu/bin:"+os.Getenv("PATH"),
 		"TF_CLI_CONFIG_FILE="+providerMirror(t, providers[0]), "TF_CLI_ARGS=-no-color")
-	quickStart := doctest.Script(t, "../../README.md", "Quick start")
-	run(lineWith(t, quickStart, "scripts/up --region"), "is running. Log in to it",
+	run(doctest.Script(t, quickStart, "Start a real cloud"), "is running. Log in to it",
 		"http://127.0.0.1:8780/login/link#")
-	run("export PATH=$PWD/build:$PATH\n"+doctest.Script(t, "../../README.md", "Launch an instance")+
+	run("export PATH=$PWD/build:$PATH\n"+doctest.AWSFunction+doctest.Script(t, quickStart, "Launch an instance")+
 		"echo; ssh -i mine.pem root@$ip imds meta-data/placement/availability-zone\n"+
-		"ec2 terminate-instances --instance-ids $id", "\ni-", "us-east-1a", "shutting-down")
+		"aws ec2 terminate-instances --instance-ids $id", "\ni-", "us-east-1a", "shutting-down")
 
 	example := doctest.Script(t, "../../docs/use/terraform.md", "Apply the web server example")
 	run("export PATH=$PWD/build:$PATH\n"+example,
 		"Resources: 2 added", "\nHello, World\n", "No changes.", "Resources: 2 destroyed")
 
-	run(lineWith(t, quickStart, "scripts/up --down"))
+	run(doctest.Script(t, quickStart, "Delete the cloud"))
 	left := h.ok("sh", "-ec", `ip netns; ip route; virsh -q list --all; [ ! -e "$EUCAD_DIR" ] || ls -A "$EUCAD_DIR"`)
 	if left != "" {
 		t.Errorf("scripts/up --down left behind:\n%s", left)
@@ -128,18 +129,6 @@ func newCheckout(t *testing.T, repo string) (h *host, run func(script string, wa
 		}
 		return out
 	}
-}
-
-// lineWith returns the first line of a script that contains text.
-func lineWith(t *testing.T, script, text string) string {
-	t.Helper()
-	for line := range strings.Lines(script) {
-		if strings.Contains(line, text) {
-			return line
-		}
-	}
-	t.Fatalf("no line contains %q:\n%s", text, script)
-	return ""
 }
 
 // debianMirror returns an image mirror that has the guest of scripts/image/debian in place of Debian's cloud image.

@@ -10,7 +10,7 @@ import (
 	"eucad/scripts/tier"
 )
 
-// TestStorage runs the commands of the README, docs/use/volumes.md and docs/use/images.md, with the
+// TestStorage runs the commands of the quick start, docs/use/volumes.md and docs/use/images.md, with the
 // instance on another host than its volumes. It then shares a volume with an instance on the first
 // host, and cuts the power of the second. The instance must fail over with all that it had flushed,
 // and the other one must keep the shared volume.
@@ -25,9 +25,9 @@ func TestStorage(t *testing.T) {
 	got, err := h.within(3*patience, "bash", "-ec", `
 cd `+l.dir+`
 ssh() { command ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR -o ConnectTimeout=60 "$@"; }
-`+doctest.Script(t, "../../README.md", "Launch an instance")+
+`+doctest.AWSFunction+doctest.Script(t, quickStart, "Launch an instance")+
 		doctest.Script(t, "../../docs/use/volumes.md", "")+
-		doctest.Script(t, "../../docs/use/images.md", "")+`
+		doctest.Script(t, "../../docs/use/images.md", "Import and export disks through S3")+`
 echo "$id $group"`)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, got)

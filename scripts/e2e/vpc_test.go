@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"eucad/scripts/manual/doctest"
 	"eucad/scripts/tier"
 )
 
@@ -42,22 +43,22 @@ http.server.HTTPServer(("", 8080), Mirror).serve_forever()`)
 		"ConnectTimeout 60\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	script := commands(t, "../../docs/use/vpc.md", "## ")
-	got, err := front.within(3*patience, "bash", "-ec", `
+	script := doctest.Script(t, "../../docs/use/vpc.md", "Create a VPC with public and private subnets")
+	got, err := front.within(3*patience, "bash", "-ec", doctest.AWSFunction+`
 cd `+filepath.Dir(key)+` && mv `+key+` mine.pem
-ec2() { aws --endpoint-url "$AWS_ENDPOINT_URL_EC2" ec2 "$@"; }
 ssh() { # a newcomer types what is to be done there, and again while the guest starts
 	for _ in $(seq 600); do
 		said=$(command ssh -F `+config+` "$@" wget -qO- http://203.0.113.1:8080) && break
 		sleep 1
 	done
 	# by the endpoint it reads an object, of which it has a link
-	aws --endpoint-url "$AWS_ENDPOINT_URL_S3" s3 mb s3://tutorial
-	echo from the bucket | aws --endpoint-url "$AWS_ENDPOINT_URL_S3" s3 cp - s3://tutorial/file
-	link=$(aws --endpoint-url http://s3.$region.compute.internal s3 presign s3://tutorial/file)
+	aws s3 mb s3://tutorial
+	echo from the bucket | aws s3 cp - s3://tutorial/file
+	link=$(AWS_ENDPOINT_URL=http://s3.$AWS_REGION.compute.internal aws s3 presign s3://tutorial/file)
 	command ssh -F `+config+` "$@" wget -qO- "'$link'"
-	echo "the world saw $said, and the gateway has $(q describe-addresses --query 'Addresses[0].PublicIp')"
+	echo "the world saw $said, and the gateway has $(aws ec2 describe-addresses --query 'Addresses[0].PublicIp')"
 }
+export AWS_DEFAULT_OUTPUT=text
 ami=`+image+`
 eval "$(ssh-agent)"; trap 'ssh-agent -k >/dev/null' EXIT
 `+script)
@@ -72,26 +73,4 @@ eval "$(ssh-agent)"; trap 'ssh-agent -k >/dev/null' EXIT
 	if has, _, _ = strings.Cut(has, "\n"); saw == "" || saw != has {
 		t.Errorf("the world saw %q, and the NAT gateway has %q:\n%s", saw, has, got)
 	}
-}
-
-// commands returns what a page has its reader type, up to a line that begins with end.
-func commands(t *testing.T, page, end string) string {
-	t.Helper()
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	fenced := false
-	for line := range strings.Lines(string(text)) {
-		if strings.HasPrefix(line, end) {
-			break
-		}
-		if fence := strings.TrimSpace(line); strings.HasPrefix(fence, "```") {
-			fenced = fence == "```sh"
-		} else if fenced {
-			out.WriteString(line)
-		}
-	}
-	return out.String()
 }

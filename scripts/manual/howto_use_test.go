@@ -1,14 +1,28 @@
 package main
 
+// preparedShell is what docs/use/clients.md sets up for the other guides.
+const preparedShell = "start_cloud; export AWS_DEFAULT_OUTPUT=text"
+
 var useHowTos = []howTo{
-	{page: "docs/use/iam.md", before: "start_cloud",
+	{page: "docs/use/clients.md", before: "start_cloud; unset ami AWS_ACCESS_KEY_ID", after: "echo $ami",
+		want: `^ami-[0-9a-f]+\n$`},
+	{page: "docs/use/iam.md", before: preparedShell,
 		want: `\ni-[0-9a-f]+\n.*\(UnauthorizedOperation\).*user/intern .*no identity-based policy allows the ` +
 			`ec2:RunInstances.*instance-profile/reader\n.*t2\.nano\st2\.nano\n$`},
 	{page: "docs/use/images.md", before: `start_cloud; printf '%510s\x55\xaa' "" | tee disk.qcow2 >amzn2.qcow2
 		truncate -s 1M disk.qcow2 amzn2.qcow2`, after: "eucad image list | grep -c amzn2 || true",
 		want: `ami-0123456789abcdef0 .*137112412989.*\n0\n$`},
-	{page: "docs/use/instances.md", before: "start_cloud", want: `x1\.tiny +[1-9]`},
-	{page: "docs/use/secrets.md", before: "start_cloud", want: `/shop/db/password\sexample`},
-	{page: "docs/use/secrets.md", before: "start_cloud", want: `my secret.*has the default key policy`},
-	{page: "docs/use/secrets.md", before: "start_cloud", want: `shop/db\sexample`},
+	{page: "docs/use/instances.md", before: preparedShell,
+		want: `^#!/bin/sh\necho hello >/etc/motd\n.*\nt2\.small\n.*x1\.tiny +[1-9]`},
+	{page: "docs/use/reservations.md",
+		before: preparedShell + "; eucad account create alice",
+		want:   `\n1\tcr-[0-9a-f]+\t.*HOSTIDS\th-.*\thost\n`},
+	{page: "docs/use/s3.md", before: preparedShell, after: "aws s3api get-bucket-logging --bucket demo",
+		want: `\nWelcome\n.*logs\tdemo/\n$`},
+	{page: "docs/use/secrets.md", before: preparedShell,
+		want: `shop/db\sexample.*/shop/db/password\sexample.*my secret\nVerified OK.*has the default key policy`},
+	{page: "docs/use/spot.md", before: preparedShell, want: `\tspot\t.*sir-\w+\tcancelled.*\tdeleted`},
+	{page: "docs/use/vpc.md", before: preparedShell,
+		after: `aws ec2 describe-route-tables --query 'RouteTables[].Routes[?VpcPeeringConnectionId][].State'`,
+		want:  `192\.0\.2\.0/24.*eipassoc-.*\tfl-.*\nactive\tactive\n$`},
 }

@@ -1,31 +1,19 @@
 package tofu
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"eucad/scripts/manual/doctest"
 	"eucad/scripts/tier"
 )
-
-var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 
 // pageCommands returns the shell commands under a heading of docs/use/terraform.md.
 func pageCommands(t *testing.T, heading string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/use/terraform.md")
-	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	var script strings.Builder
-	for _, m := range shellBlock.FindAllStringSubmatch(section, -1) {
-		script.WriteString(m[1])
-	}
-	if script.Len() == 0 {
-		t.Fatalf("docs/use/terraform.md has no commands under %q (%v)", heading, err)
-	}
-	return script.String()
+	return doctest.AWSFunction + doctest.Script(t, "../../docs/use/terraform.md", heading)
 }
 
 // startWithExamples starts a cloud with a copy of docs/examples, and a local mirror that has a Debian image.
