@@ -80,10 +80,11 @@ func TestMigrateInstance(t *testing.T) {
 			}))
 			return len(copies) == 0
 		})
-		guests, err := s.Host(node).Driver.List(t.Context())
-		if err != nil || len(guests) != 1 || guests[0].State != hyper.Running || guests[0].Boot != 1 {
-			t.Fatalf("%s has %+v, %v; want the guest in its first boot", node, guests, err)
-		}
+		tier.WaitUntil(t, "the guest to run in its first boot on "+node, func() bool { // it resumes after the handover
+			guests, err := s.Host(node).Driver.List(t.Context())
+			s.Must(err)
+			return len(guests) == 1 && guests[0].State == hyper.Running && guests[0].Boot == 1
+		})
 	}
 
 	b.Get(path).Click("Migrate").Has("has no other node")
