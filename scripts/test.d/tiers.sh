@@ -139,7 +139,7 @@ need_clients() { install_javascript_sdk; }
 need_tofu() { install_opentofu || step "cannot install OpenTofu, so its tests will be skipped"; }
 need_pooler() { packages pgbouncer; }
 need_ansible() { packages ansible; }
-need_installer() { packages rpm skopeo umoci podman debian-installer-12-netboot-amd64; }
+need_installer() { packages rpm skopeo umoci podman jq debian-installer-12-netboot-amd64; }
 need_ceph() { packages ceph-mon ceph-mgr ceph-osd ceph-common qemu-block-extra; }
 need_patroni() { packages etcd-server patroni python3-etcd ssl-cert keepalived radosgw e2fsprogs procps; }
 need_xen() { scripts/xenlab build >/dev/null; }
