@@ -20,6 +20,8 @@ func TestFirstInstance(t *testing.T) {
 	s.Fill("Serial console password", "open sesame")
 	s.Fill("Name", "it's mine")
 	s.Await("pre", "s mine") // the command follows the form
+	s.Toggle("Allow SSH from my address")
+	s.Until(`document.querySelector(".caution").getBoundingClientRect().bottom < innerHeight`)
 	s.Until(`document.querySelector("[type=password]").value === "open sesame"`)
 	s.Fill("Number of instances", "0")
 	s.Follow("Launch")

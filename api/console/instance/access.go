@@ -34,12 +34,13 @@ func (s spec) obstacle(r *page.Request, d destination) string {
 	has4 := s.public == "true" || s.public == "" && query.Val(d.subnet.MapPublicIpOnLaunch)
 	has6 := query.Val(d.subnet.AssignIpv6AddressOnCreation)
 	allowed := slices.Concat(s.sshSources, d.admitted(r.UserAddress().Sources))
+	usable := func(p netip.Prefix) bool { return p.Addr().Is4() && has4 || p.Addr().Is6() && has6 }
 	switch {
 	case !has4 && !has6:
 		return "It gets no public address, so it can be reached only from within its VPC."
 	case len(allowed) == 0:
 		return "None of its security groups allows SSH from your address."
-	case slices.ContainsFunc(allowed, func(p netip.Prefix) bool { return p.Addr().Is4() && has4 || p.Addr().Is6() && has6 }):
+	case slices.ContainsFunc(allowed, usable):
 		return ""
 	case has4:
 		return "SSH is allowed only over IPv6, but the subnet assigns no IPv6 address. Allow your IPv4 address too."

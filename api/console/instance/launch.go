@@ -66,8 +66,8 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 	for n := range fields {
 		like.prefill(&fields[n])
 	}
-	p.Form = &ui.Form{Fields: fields, Submit: "Launch", Permission: "ec2:RunInstances", Dynamic: true,
-		After: preview(r, fields, query.Val(image.RootDeviceName))}
+	p.Form = &ui.Form{Fields: fields, Submit: "Launch", Permission: "ec2:RunInstances", Dynamic: true}
+	p.Form.Warning, p.Form.After = preview(r, fields, query.Val(image.RootDeviceName))
 	return p, nil
 }
 
@@ -84,8 +84,8 @@ func rootSize(image *wire.Image) int64 {
 	return 1
 }
 
-// preview returns the warnings and the command for what the fields show.
-func preview(r *page.Request, fields []ui.Field, rootDevice string) []ui.Component {
+// preview returns the warning and the command for what the fields show.
+func preview(r *page.Request, fields []ui.Field, rootDevice string) (ui.Component, []ui.Component) {
 	values := map[string]string{}
 	var groups []string
 	for _, f := range fields {
@@ -99,18 +99,17 @@ func preview(r *page.Request, fields []ui.Field, rootDevice string) []ui.Compone
 	}
 	s, err := readSpec(func(name string) string { return values[name] })
 	if err != nil {
-		return []ui.Component{ui.Notice{Tone: ui.Warning, Text: ui.Failed(err).Text}}
+		return nil, []ui.Component{ui.Notice{Tone: ui.Warning, Text: ui.Failed(err).Text}}
 	}
 	s.groups, s.rootDevice = groups, rootDevice
-	shown := []ui.Component{s.accessWarning(r, values[passwordName] != ""),
-		ui.Code{Label: "The same with the AWS CLI", Text: s.request().command(r.Site)}}
+	shown := []ui.Component{ui.Code{Label: "The same with the AWS CLI", Text: s.request().command(r.Site)}}
 	if values[passwordName] != "" {
 		shown = append(shown, ui.Paragraph("The command does not set the serial console password."))
 	}
 	if s.newKey || s.sshSources != nil {
 		shown = append(shown, ui.Paragraph("The command does not create a key pair or add the group for SSH."))
 	}
-	return shown
+	return s.accessWarning(r, values[passwordName] != ""), shown
 }
 
 func launch(r *page.Request) (page.Outcome, error) {

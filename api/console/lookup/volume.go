@@ -37,7 +37,8 @@ type Names map[string]string
 
 // InstanceNames returns the names of the account's instances, or none if the user may not read tags.
 func InstanceNames(r *page.Request) Names {
-	out, _ := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags", Filters("resource-type", "instance", "key", "Name"))
+	out, _ := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags",
+		Filters("resource-type", "instance", "key", "Name"))
 	names := Names{}
 	for _, t := range query.Val(out).Tags {
 		names[*t.ResourceId] = query.Val(t.Value)

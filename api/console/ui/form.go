@@ -7,6 +7,8 @@ type Form struct {
 	Fields []Field
 	After  []Component // between the fields and the buttons
 
+	Warning Component // stays in view with the buttons
+
 	Submit     string // the button's label, a verb
 	Danger     bool
 	Permission string // the IAM action without which the button is disabled
