@@ -2,7 +2,9 @@ package admin
 
 import (
 	"io"
+	"log/slog"
 	"net/http"
+	"runtime/debug"
 )
 
 // NewLocalClient returns a Client that calls the API's handler in this process. The handler gets the values of each
@@ -25,6 +27,12 @@ func (t localTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		defer close(body.served)
 		defer to.Close()
 		defer r.Body.Close()
+		defer func() { // as in net/http, a panic ends only its request
+			if p := recover(); p != nil {
+				slog.Error("admin API request panicked", "err", p, "stack", string(debug.Stack()))
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+		}()
 		t.handler.ServeHTTP(w, r)
 		w.WriteHeader(http.StatusOK)
 	}()
