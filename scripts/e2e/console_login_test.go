@@ -24,11 +24,23 @@ func TestEmptyCloudToSSH(t *testing.T) {
 	b.Open("/instances/launch")
 	b.Inspect("first-1-empty")
 
-	b.Follow("Pull image")
-	b.Choose("Image", "debian-12")
-	b.Fill("Mirror", mirrorTinyAsDebian(l, front))
-	b.Inspect("first-2-pull")
-	b.Follow("Pull")
+	mirror := mirrorTinyAsDebian(l, front)
+	pull := func() {
+		b.Follow("Pull image")
+		b.Choose("Image", "debian-12")
+		b.Fill("Mirror", mirror)
+		b.Inspect("first-2-pull")
+		b.Follow("Pull")
+	}
+	// The first attempt finds a full disk, and must leave it as it was.
+	front.ok("sh", "-ec", `cd /run/eucad; cp -a images /run/before
+		mount -t tmpfs -o size=1m small images; cp -a /run/before/. images`)
+	pull()
+	b.Await(`[aria-label="Imports"]`, "failed")
+	b.Has("is full")
+	b.Inspect("first-2-full")
+	front.ok("sh", "-ec", "cd /run/eucad; diff -r /run/before images; umount images")
+	pull()
 	b.Inspect("first-3-pulling")
 	b.Await(`[aria-label="Imports"]`, "verified the sha512 checksum")
 
