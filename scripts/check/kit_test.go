@@ -18,6 +18,7 @@ var ownRows = map[string]string{
 	"reservation/loop.go":           "a loop, which has no caller",
 	"spot/fulfil.go":                "a loop, which has no caller",
 	"spot/reprice.go":               "a loop, which has no caller",
+	"fleet/pool.go":                 "only the architecture of an image; the launch checks the permission",
 	"image/boot.go":                 "what an image boots with comes with the image, whoever may launch it",
 	"image/key.go":                  "the snapshots and volumes of an image that was found",
 	"instance/association.go":       "the instance of an association that was just written",

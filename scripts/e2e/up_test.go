@@ -95,6 +95,7 @@ func BenchmarkColdUp(b *testing.B) {
 
 // The build that scripts/up runs in the background reports its failure, and never outlives the script.
 func TestBackgroundBuild(t *testing.T) {
+	tier.Require(t, tier.Guests)
 	t.Parallel()
 	const slow = `sleep 600 & touch started; wait`
 	for _, tt := range []struct{ name, compiler, then, want string }{

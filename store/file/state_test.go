@@ -17,7 +17,8 @@ func testLockDir(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := LockStateDir(t.Context(), dir); err == nil || !strings.Contains(err.Error(), "another eucad is running in "+dir) {
+	if _, err := LockStateDir(t.Context(), dir); err == nil ||
+		!strings.Contains(err.Error(), "another eucad is running in "+dir) {
 		t.Errorf("a second lock: %v", err)
 	}
 	lock.Close()

@@ -57,7 +57,7 @@ func (r *Request) fail(err error) {
 	case r.Context().Err() != nil:
 		return
 	case r.Pattern == "GET /instances/{id}" && r.Session != nil && r.Session.Viewer.Operator &&
-		cloud.FaultCode(err) == "InvalidInstanceID.NotFound": // such as a link that a tenant has sent
+		cloud.FaultCode(err) == noSuchInstance: // such as a link that a tenant has sent
 		http.Redirect(r.w, r.Request, "/operator"+r.URL.EscapedPath(), http.StatusSeeOther)
 		return
 	}
@@ -105,3 +105,5 @@ func (r *Request) askForLogin() {
 	}
 	http.Redirect(r.w, r.Request, URL("/login", "next", next), http.StatusSeeOther)
 }
+
+const noSuchInstance = "InvalidInstanceID.NotFound"

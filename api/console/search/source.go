@@ -130,7 +130,8 @@ func bucketTags(r *page.Request, name string) ([]string, error) {
 		Tags []tagform.Tag `xml:"TagSet>Tag"`
 	}
 	err := r.S3(page.S3Request{Method: http.MethodGet, Bucket: name, Query: url.Values{"tagging": {""}}}, &out)
-	if cloud.FaultCode(err) == "NoSuchTagSet" {
+	const noTags = "NoSuchTagSet"
+	if cloud.FaultCode(err) == noTags {
 		return nil, nil
 	}
 	return tagTexts(out.Tags), err
