@@ -220,7 +220,7 @@ func TestCompletion(t *testing.T) {
 	if err := Run(t.Context(), []string{"eucad", "print", "bash"}, &script, program); err != nil {
 		t.Fatal(err)
 	}
-	for typed, want := range map[string]string{"up": "upgrade", "node r": "room reclaim remove",
+	for typed, want := range map[string]string{"up": "upgrade", "node r": "reclaim remove",
 		"node drain n1 --l": "--live"} {
 		got, err := exec.Command("bash", "-c", script.String()+"COMP_WORDS=(eucad "+typed+`)
 			COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _eucad; echo -n "${COMPREPLY[*]}"`).CombinedOutput()
