@@ -24,7 +24,9 @@ type failure struct {
 
 // failures say what is wrong by its cause: who is told of a full disk deletes files.
 var failures = []failure{
-	{[]int{sqlite3.SQLITE_FULL}, true, "its disk is full; its operator must free disk space",
+	// SHMSIZE means that the WAL's index cannot grow, which is how a start on a full disk fails.
+	{[]int{sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR_SHMSIZE}, true,
+		"its disk is full; its operator must free disk space",
 		"free space in its file system; eucad then recovers automatically"},
 	{[]int{sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB}, false, "it is damaged; its operator must repair it",
 		"do not delete anything; run eucad check to list the damage, and eucad restore to restore a backup"},
@@ -71,7 +73,7 @@ func failureOf(err error) *failure {
 	}
 	for i := range failures {
 		for _, code := range failures[i].codes {
-			if e.Code&0xff == code {
+			if e.Code == code || e.Code&0xff == code {
 				return &failures[i]
 			}
 		}

@@ -26,6 +26,7 @@ func TestFailuresHaveWords(t *testing.T) {
 		user, op string // what a caller and the operator read
 	}{
 		{sqlite3.SQLITE_FULL, "disk space", "free space"},
+		{sqlite3.SQLITE_IOERR_SHMSIZE, "disk space", "free space"},
 		{sqlite3.SQLITE_CORRUPT, "damaged", "eucad restore"},
 		{sqlite3.SQLITE_CORRUPT_INDEX, "damaged", "eucad restore"},
 		{sqlite3.SQLITE_IOERR_FSYNC, "disk is failing", "dmesg"},
