@@ -22,6 +22,7 @@ func (f *FrontEnd) buildWebConsole(api *service.Handler, gate *gate) {
 		sessions.Speed = f.cfg.Sim.Speed
 	}
 	logins := &login.Server{DB: f.db, Sessions: sessions, Trail: f.calls.trail, URL: f.cfg.ConsoleURL,
+		Alias: f.opt.Development.Alias, AliasOf: f.opt.Development.AliasOf,
 		KeyUsed: func(id, from string) { gate.note(sigv4.Identity{AccessKeyID: id}, from, "signin") }}
 	f.admin.LoginLink, f.admin.ConsoleURL = logins.Link, logins.URL
 	f.tasks = append(f.tasks, sessions.Run)

@@ -25,10 +25,17 @@ func (s *Server) submitKey(r *page.Request) (page.Outcome, error) {
 	if strings.HasPrefix(id, "ASIA") { // a session could outlast them, and would lack their limits
 		return page.Outcome{}, refuse("access-key-id", "Temporary credentials cannot log in. Use a long-term access key.")
 	}
+	isAlias := s.Alias != "" && id == s.Alias
+	if isAlias {
+		id = s.AliasOf
+	}
 	var who console.Session
 	var right bool
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
 		key, secret, ok, err := rx.AccessKey(ctx, id)
+		if isAlias {
+			secret = s.Alias
+		}
 		if ok {
 			who = console.Session{AccountID: key.AccountID, UserID: key.UserID, AccessKeyID: key.ID}
 			given := strings.TrimSpace(r.PostFormValue("secret-access-key"))

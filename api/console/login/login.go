@@ -30,6 +30,9 @@ type Server struct {
 	// KeyUsed is called for each login with an access key, with the client's address.
 	KeyUsed func(id, from string)
 
+	// Alias, which only eucad sim sets, is accepted as both the ID and the secret of the access key AliasOf.
+	Alias, AliasOf string
+
 	links         links
 	throttle      throttle
 	verified      verifiedLogins
