@@ -73,6 +73,9 @@ func Run(ctx context.Context, o Options, use func(context.Context, *Server) erro
 	if s.zones, err = sim.Zones(o.Region, o.Sim.Zones); err != nil {
 		return err
 	}
+	if err := s.checkStore(); err != nil {
+		return err
+	}
 	if err := s.listen(ctx); err != nil {
 		return err
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"net/http"
+	"net/http/cookiejar"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -34,6 +36,24 @@ func TestKeysAndRegion(t *testing.T) {
 		session.keys = cloud.Credentials{KeyID: c.match(out, `<AccessKeyId>(.*?)<`),
 			Secret: c.match(out, `<SecretAccessKey>(.*?)<`), Token: c.match(out, `<SessionToken>(.*?)<`)}
 		c.match(session.ec2("DescribeVpcs"), `^200 .*<isDefault>true<`)
+	})
+}
+
+func TestConsoleAcceptsTheKeys(t *testing.T) {
+	t.Parallel()
+	with(t, options(), func(c client) {
+		c.Endpoint = c.match(c.control("login-link"), `(http://.*?/)login/link`)
+		logIn := func(id, secret string) string {
+			jar, _ := cookiejar.New(nil)
+			r := c.request("POST", "login/key", "access-key-id="+id+"&secret-access-key="+secret)
+			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+			r.Header.Set("Sec-Fetch-Site", "same-origin")
+			return doWith(&http.Client{Jar: jar}, r)
+		}
+		c.match(logIn(Key, "other"), `secret is wrong`)
+		c.match(logIn(rootKeyID, Key), `secret is wrong`)
+		c.match(logIn("", ""), `^4`)
+		c.match(logIn(Key, Key), `^200 .*/logout`)
 	})
 }
 
@@ -184,7 +204,9 @@ func TestSavedState(t *testing.T) {
 	refused(t, o, "has the region eu-west-1")
 	o.Region, o.Sim.Nodes = "", 1
 	refused(t, o, "--nodes")
-	o.Sim.Nodes = 2
+	o.Sim.Zones = 4 // a refused start must not add its nodes
+	refused(t, o, "--nodes")
+	o.Sim.Zones, o.Sim.Nodes = 3, 2
 	with(t, o, func(c client) {
 		c.await("DescribeInstanceStatus&InstanceId.1="+id, `<name>running<.*<systemStatus>.*<status>ok<`)
 		c.match(c.signed("s3", "GET", "bucket/key", ""), `^200 content$`)

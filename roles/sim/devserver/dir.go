@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,8 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/store"
+	"eucad/store/backup"
 	"eucad/store/file"
 	"eucad/store/sqlite"
 )
@@ -108,6 +111,33 @@ func checkDir(dir string) error {
 		return fmt.Errorf("%s is not empty, and eucad sim did not create it; choose a new or empty --dir", dir)
 	}
 	return err
+}
+
+// checkStore runs before anything changes the saved store. It refuses another cloud's, which eucad restore can put
+// beside the marker, and one with nodes that this run lacks, because launches on them would hang.
+func (s *Server) checkStore() error {
+	if err := backup.Finish(s.opt.Dir); err != nil {
+		return err
+	}
+	// A missing store has no rows, and the start explains an unreadable one.
+	name := filepath.Join(s.opt.Dir, frontend.StoreFile)
+	accounts, _ := store.ReadReplacedRows(store.Accounts, name)
+	nodes, _ := store.ReadReplacedRows(store.Nodes, name)
+	hosts := s.hosts()
+	_, hasAccount := accounts[accountID]
+	_, hasNode := nodes[hosts[0].Node.Name] // in case the user has deleted the account
+	if len(accounts) > 0 && !hasAccount && !hasNode {
+		return fmt.Errorf("%s holds a cloud that eucad sim did not create; choose another --dir, or to run that cloud "+
+			"with --role, delete the file %s", s.opt.Dir, filepath.Join(s.opt.Dir, marker))
+	}
+	for _, h := range hosts {
+		delete(nodes, h.Node.Name)
+	}
+	if len(nodes) > 0 {
+		return fmt.Errorf("the saved state has the node %s; repeat the earlier --zones and --nodes, or choose "+
+			"another --dir", slices.Max(slices.Collect(maps.Keys(nodes))))
+	}
+	return nil
 }
 
 // wipe deletes the cloud's state. Backups and the user's own files stay.

@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/clock"
 	"eucad/store/cloud"
+	"eucad/store/place"
 )
 
 // A generation is the cloud between two resets.
@@ -52,9 +53,6 @@ func (s *Server) start(ctx context.Context) (_ *generation, err error) {
 	if _, err = g.AddHosts(ctx, s.hosts()...); err == nil {
 		err = g.Start(ctx)
 	}
-	if err == nil {
-		err = g.checkNodes(ctx)
-	}
 	if err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
@@ -81,20 +79,6 @@ func (s *Server) hosts() (all []sim.HostOptions) {
 		}
 	}
 	return all
-}
-
-// checkNodes refuses a store with nodes that this run lacks, because launches on them would hang.
-func (g *generation) checkNodes(ctx context.Context) error {
-	return g.Read(ctx, func(ctx context.Context, rx store.Rx) error {
-		nodes, err := store.Nodes.All(ctx, rx)
-		for _, n := range nodes {
-			if g.Host(n.Name) == nil {
-				return fmt.Errorf("the saved state has the node %s; repeat the earlier --zones and --nodes, or choose "+
-					"another --dir", n.Name)
-			}
-		}
-		return err
-	})
 }
 
 // route passes requests to a handler of the current generation. They wait during a reset.
@@ -162,6 +146,9 @@ func (s *Server) replace(next func() (*generation, error)) (err error) {
 
 // reset deletes all state, and starts a new cloud. The caller holds s.control.
 func (s *Server) reset(ctx context.Context) error {
+	if _, err := place.Find(s.opt.Policy); err != nil { // the new cloud would not start
+		return cloud.Faultf("IncorrectState", "Nothing was reset, because the policy does not load: %v", err)
+	}
 	err := s.replace(func() (*generation, error) {
 		if err := wipe(s.opt.Dir); err != nil {
 			return nil, err

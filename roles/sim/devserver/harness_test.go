@@ -57,8 +57,10 @@ func with(t *testing.T, o Options, test func(client)) {
 }
 
 // do returns the status and the body of the response.
-func do(r *http.Request) string {
-	res, err := http.DefaultClient.Do(r)
+func do(r *http.Request) string { return doWith(http.DefaultClient, r) }
+
+func doWith(c *http.Client, r *http.Request) string {
+	res, err := c.Do(r)
 	if err != nil {
 		return err.Error()
 	}
