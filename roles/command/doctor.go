@@ -10,6 +10,7 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
+	"eucad/roles/sim/devserver"
 )
 
 func doctorCommand(p Program) *cli.Command {
@@ -36,6 +37,9 @@ func doctorCommand(p Program) *cli.Command {
 			cfg.Roles, cfg.Libvirt = c.StringSlice("role"), c.String("libvirt")
 			if slices.ContainsFunc(cfg.Roles, isUnknownRole) {
 				cfg.Roles = nil // check all roles; valueFindings reports the file
+			}
+			if devserver.IsStateDir(cfg.Dir) {
+				cfg.Hypervisor = "sim"
 			}
 			if c.Bool("firewall") {
 				return printFindings(c, p.Firewall(c.Context, cfg))

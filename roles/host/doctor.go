@@ -39,7 +39,9 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 		}
 		out = append(out, admin.Finding{OK: ok, What: what, Fix: fix})
 	}
-	say(os.Geteuid() == 0, "running as root", "run with sudo: guests and their networks need root")
+	if c.Hypervisor != "sim" {
+		say(os.Geteuid() == 0, "running as root", "run with sudo: guests and their networks need root")
+	}
 	if c.Hypervisor != "sim" && os.Geteuid() == 0 {
 		out = append(out, CheckFirewall(ctx, c)...)
 	}
@@ -58,7 +60,7 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 			need.look(func(ok bool, what, fix string) { say(ok, strings.Join(need.roles, ", ")+": "+what, fix) })
 		}
 	}
-	lookAtDir(c.Dir, say)
+	lookAtDir(c, say)
 	askRunning(ctx, c.Dir, say)
 	out = append(out, doctorBackup(ctx, c.Dir)...)
 	return append(out, doctorContent(ctx, c)...)
@@ -174,8 +176,9 @@ func lookAtLibvirt(ctx context.Context, c config.Config, say func(bool, string, 
 	}
 }
 
-func lookAtDir(dir string, say func(bool, string, string)) {
-	for at := dir; at != "/" && at != "."; at = filepath.Dir(at) {
+func lookAtDir(c config.Config, say func(bool, string, string)) {
+	dir := c.Dir
+	for at := dir; c.Hypervisor != "sim" && at != "/" && at != "."; at = filepath.Dir(at) {
 		if info, err := os.Stat(at); err == nil && info.Mode().Perm()&0o001 == 0 {
 			say(false, "QEMU's user can traverse "+at, "chmod o+x "+at)
 		}
