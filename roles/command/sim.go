@@ -17,6 +17,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/sim/devserver"
 	"eucad/store/clock"
+	"eucad/store/place"
 )
 
 // A SimulateFunc is devserver.Run.
@@ -171,8 +172,26 @@ func simOptions(c *cli.Context) (devserver.Options, error) {
 	case level.UnmarshalText([]byte(c.String("log"))) != nil:
 		return o, fmt.Errorf("--log must be debug, info, warn or error, not %q", c.String("log"))
 	}
-	slog.SetDefault(slog.New(slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: level})))
+	var log slog.Handler = slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: level})
+	if place.IsScript(o.Policy) && !c.IsSet("log") {
+		log = withPolicyOutput{log}
+	}
+	slog.SetDefault(slog.New(log))
 	return o, nil
+}
+
+// withPolicyOutput also logs what a policy prints, which the simulator's default level would hide.
+type withPolicyOutput struct{ slog.Handler }
+
+// Enabled implements slog.Handler.
+func (withPolicyOutput) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelInfo }
+
+// Handle implements slog.Handler.
+func (h withPolicyOutput) Handle(ctx context.Context, r slog.Record) error {
+	if r.Message != place.PrintMessage && !h.Handler.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return h.Handler.Handle(ctx, r)
 }
 
 func isHTTPURL(text string) bool {

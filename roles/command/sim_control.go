@@ -57,6 +57,9 @@ func changeSim(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if strings.Trim(name, "./") == "" { // it would not reach the command's route
+		return fmt.Errorf("%q is not a name; usage: %s %s", name, c.Command.HelpName, c.Command.ArgsUsage)
+	}
 	return callSim(c, "POST", c.Command.Name+"/"+url.PathEscape(name), new(any))
 }
 

@@ -54,6 +54,22 @@ func TestSimCommand(t *testing.T) {
 		{"no separator", `"$eucad" sim pytest`, `eucad sim -- pytest`, 1},
 		{"misplaced option", `"$eucad" sim --dir other reset`, `options must follow`, 1},
 		{"no nodes", `"$eucad" sim --nodes 0`, `--nodes must be between`, 1},
+		{"empty argument", `"$eucad" sim -- "$eucad" sim interrupt ""`, `usage: .*sim interrupt`, 1},
+		{"policy prints", `printf 'print("hello")\ndef admit(need, account): pass' >p.star
+			"$eucad" sim --policy p.star --log error -- true; "$eucad" sim --policy p.star -- true`,
+			`^eucad sim: [^\n]*\n[^\n]*text=hello\neucad sim: [^\n]*\n$`, 0},
+		{"reset with a broken policy", `echo 'def admit(need, account): pass' >p.star
+			"$eucad" sim --policy p.star -- sh -c '"$eucad" account create alice >/dev/null
+				echo typo >p.star; "$eucad" sim reset || "$eucad" account list'`, `undefined: typo.*alice`, 0},
+		{"doctor", `"$eucad" sim -- "$eucad" doctor | grep -E 'root|QEMU|libvirt|eucad runs'`,
+			`^eucad sim: [^\n]*\nok +eucad runs[^\n]*\n$`, 0},
+		{"a real cloud's store", `"$eucad" --dir state sim -- true
+			"$eucad" --role frontend --dir real --region us-east-1 --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 2>log &
+			"$eucad" credentials --dir real --wait 2m >log; kill $!; wait
+			"$eucad" restore --dir state --key real/backup.key "$("$eucad" backup --dir real | tail -n 1)" >log
+			touch real/simulator; sha256sum */eucad.db >sums
+			for dir in real state; do "$eucad" sim --dir $dir -- "$eucad" sim reset; done; sha256sum -c sums`,
+			`real holds a cloud that.*state holds a cloud that`, 0},
 		{"other commands refuse the keys", `"$eucad" --dir state sim -- true
 			"$eucad" --role frontend --dir state --listen 127.0.0.1:0
 			rm state/simulator; "$eucad" --role frontend --dir state --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 2>log &

@@ -13,6 +13,9 @@ const (
 	maxReplayPrints = 1000 // in one run
 )
 
+// PrintMessage is the log message of a line that a Script prints.
+const PrintMessage = "policy output"
+
 // printed is where the output of a Script's print goes. It has its own lock, because a file can print while it loads.
 type printed struct {
 	to func(line int, text string) // nil for the log
@@ -46,5 +49,5 @@ func (s *Script) print(line int, text func() string) {
 		p.to(line, out)
 		return
 	}
-	slog.Info("policy output", "policy", s.file, "line", line, "text", out)
+	slog.Info(PrintMessage, "policy", s.file, "line", line, "text", out)
 }

@@ -209,7 +209,8 @@ func market(spot bool) starlark.String {
 	return "on-demand"
 }
 
-// A guestValue is what a script sees of Guest. Two are equal if they are the same instance.
+// A guestValue is what a script sees of Guest. Two are equal if they are the same instance. Its Type must not be
+// "struct": Starlark would then pass it to a real struct's comparison, which panics.
 type guestValue struct {
 	fixed
 	Guest
