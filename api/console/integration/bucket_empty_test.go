@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"eucad/api/console/consoletest"
@@ -46,4 +48,51 @@ func TestEmptyVersionedBucket(t *testing.T) {
 	s.Root.REST("s3", "DELETE", "/files?policy=", "").OK()
 	p.Fill(confirm, "files").Press("Empty").Has("Emptied", "deleted: 2")
 	s.Root.REST("s3", "DELETE", "/files", "").OK()
+}
+
+func emptyBucket(b *consoletest.Browser) *consoletest.Page {
+	return b.Get("/buckets/files/empty").Fill("Enter the bucket's name to confirm", "files").Press("Empty")
+}
+
+func TestEmptyBucketWithLockedVersions(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	s.Root.REST("s3", "PUT", "/files", "", "X-Amz-Bucket-Object-Lock-Enabled", "true").OK()
+	locked := []string{"/files/a", "/files/c%2B"}
+	for _, path := range locked {
+		s.Root.REST("s3", "PUT", path, "", "X-Amz-Object-Lock-Legal-Hold", "ON",
+			"Content-Md5", "1B2M2Y8AsgTpgAmY7PhCfg==").OK()
+		s.Root.REST("s3", "DELETE", path, "").OK()
+	}
+	for n := range 997 { // the first page ends between the second locked version and its delete marker
+		s.Root.REST("s3", "DELETE", fmt.Sprint("/files/b", n), "").OK()
+	}
+	s.Root.REST("s3", "PUT", "/files/d", "data").OK()
+
+	p := emptyBucket(s.Login(s.Root))
+	for _, path := range append(locked, "/files/d") {
+		s.Root.REST("s3", "GET", path, "").Fails("NoSuchKey")
+	}
+	p.Has("not empty yet", "deleted: 998", "a:", "c+:")
+}
+
+func TestEmptyBucketAbortsUploads(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	s.Root.REST("s3", "PUT", "/files", "").OK()
+	id := s.Root.REST("s3", "POST", "/files/a%2Bb?uploads=", "").OK().Field("UploadId")
+	for action, want := range map[string]string{
+		"ListBucketMultipartUploads": "could not look for incomplete uploads",
+		"AbortMultipartUpload":       "not empty yet",
+	} {
+		s.Root.REST("s3", "PUT", "/files/object", "data").OK()
+		user := s.Root.AddUser(action,
+			servicetest.Policy(`"Effect": "Allow", "NotAction": "s3:`+action+`", "Resource": "*"`))
+		emptyBucket(s.Login(user)).Has(want).Lacks("Emptied")
+		s.Root.REST("s3", "GET", "/files/object", "").Fails("NoSuchKey")
+	}
+	emptyBucket(s.Login(s.Root)).Has("Emptied")
+	if left := s.Root.REST("s3", "GET", "/files?uploads=", "").OK().Body; strings.Contains(left, id) {
+		t.Errorf("the upload is left: %s", left)
+	}
 }
