@@ -9,6 +9,7 @@ import (
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/query"
+	"eucad/store/cloud"
 )
 
 // A model has the launch form's defaults for "Launch more like this". It has no key pair, which may be a colleague's.
@@ -24,7 +25,8 @@ func readModel(r *page.Request) (m model, err error) {
 	if id == "" {
 		return m, nil
 	}
-	m.intro = "The form starts with the settings of " + id + ". Its key pair, volumes and other tags are not copied."
+	m.intro = "The form starts with the settings of " + id +
+		". Its key pair, volumes, metadata options and other tags are not copied."
 	if r.Method == http.MethodPost {
 		return m, nil
 	}
@@ -35,6 +37,11 @@ func readModel(r *page.Request) (m model, err error) {
 	m.values = map[string]string{"Name": tag.Name(i.Tags), "ImageId": query.Val(i.ImageId),
 		"InstanceType": *i.InstanceType, "SubnetId": query.Val(i.SubnetId), "IamInstanceProfile": profileName(i),
 		"Spot": strconv.FormatBool(i.SpotInstanceRequestId != nil)}
+	if stateOf(i) == cloud.Running { // a stopped instance has released its address
+		m.values["AssociatePublicIpAddress"] = strconv.FormatBool(i.PublicIpAddress != nil)
+	} else {
+		m.intro += " It is not running, so check the choice of a public IP address."
+	}
 	if data, err := userData(r, id); err == nil && isText(data) {
 		m.values["UserData"] = data
 	} else {
