@@ -18,7 +18,19 @@ const samplesTimeout = 300 * time.Millisecond
 
 func (f *FrontEnd) instanceSources() instance.Sources {
 	return instance.Sources{Timeline: f.launchTimeline, Samples: f.samplesByID, SSHUser: f.sshUser,
-		VolumesHealthy: f.volumesHealthy}
+		VolumesHealthy: f.volumesHealthy, FormerRoots: f.formerRoots}
+}
+
+func (f *FrontEnd) formerRoots(ctx context.Context, id string) (volumes []string, err error) {
+	var replacements []cloud.RootReplacement
+	err = f.db.Read(ctx, func(rx store.Rx) (err error) {
+		replacements, err = rx.ReplacementsOfInstance(ctx, id)
+		return err
+	})
+	for _, r := range replacements {
+		volumes = append(volumes, r.Old)
+	}
+	return volumes, err
 }
 
 func (f *FrontEnd) volumesHealthy(ctx context.Context) bool {

@@ -24,6 +24,9 @@ type Sources struct {
 	// SSHUser returns the user of an image according to the catalog, or "".
 	SSHUser func(ctx context.Context, imageID string) string
 
+	// FormerRoots returns the IDs of the root volumes that have been replaced.
+	FormerRoots func(ctx context.Context, id string) ([]string, error)
+
 	// VolumesHealthy reports whether no volume of the cloud is impaired. Pages use it only to save calls.
 	VolumesHealthy func(ctx context.Context) bool
 }
@@ -39,7 +42,7 @@ func Register(o page.Router, s Sources) {
 	o.Page("/instances/{id}", s.detail)
 	o.Page("/instances/{id}/output", output)
 	o.Form("/instances/{id}/role", roleForm, changeRole)
-	o.Form("/instances/{id}/rollback", rollbackForm, rollback)
+	o.Form("/instances/{id}/rollback", s.rollbackForm, rollback)
 	o.Form("/instances/{id}/type", typeForm, changeType)
 	o.Form("/instances/{id}/security-groups", groupsForm, changeGroups)
 	o.Form("/instances/{id}/protection", protectionForm, changeProtection)

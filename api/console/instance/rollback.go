@@ -36,24 +36,14 @@ func lastRollback(r *page.Request, id string) ui.Component {
 	return ui.Details{{Label: "Last root volume rollback", Value: ui.State(*tasks[len(tasks)-1].TaskState)}}
 }
 
-// rollbackField offers the snapshots of the root volume, newest first, and the state at launch. EC2 also accepts
-// those of former root volumes, but does not list these. Earlier rollbacks reveal some.
-func rollbackField(r *page.Request, i *wire.Instance) (ui.Field, error) {
+// rollbackField offers the snapshots of an instance's root volumes, newest first, and the state at launch.
+func rollbackField(r *page.Request, roots []string) (ui.Field, error) {
 	snapshots, err := lookup.Snapshots(r, page.Params("Owner.1", "self"))
-	tasks, _ := rootReplacements(r, *i.InstanceId) // without them, there are only fewer choices
-	roots := map[string]bool{lookup.RootVolume(i): true}
-	for _, s := range snapshots {
-		if *s.VolumeId != lookup.NoVolume && slices.ContainsFunc(tasks, func(t wire.ReplaceRootVolumeTask) bool {
-			return query.Val(t.SnapshotId) == *s.SnapshotId
-		}) {
-			roots[*s.VolumeId] = true
-		}
-	}
 	ui.SortFunc(snapshots, func(a, b wire.Snapshot) int { return b.StartTime.Compare(*a.StartTime) })
 	f := ui.Field{Name: "SnapshotId", Label: "Roll back to", Type: ui.Select, Required: true, Value: r.Value("snapshot"),
 		Options: []ui.Option{{Label: "Choose…"}}}
 	for _, s := range snapshots {
-		if roots[*s.VolumeId] && *s.State == "completed" {
+		if slices.Contains(roots, *s.VolumeId) && *s.State == "completed" {
 			f.Options = append(f.Options,
 				ui.Option{Value: *s.SnapshotId, Label: tag.Label(*s.SnapshotId, s.Tags) + ", " + ui.Time(*s.StartTime).Text})
 		}
@@ -62,7 +52,7 @@ func rollbackField(r *page.Request, i *wire.Instance) (ui.Field, error) {
 	return f, err
 }
 
-func rollbackForm(r *page.Request) (*ui.Page, error) {
+func (s Sources) rollbackForm(r *page.Request) (*ui.Page, error) {
 	i, err := fromPath(r)
 	if err != nil {
 		return nil, err
@@ -73,7 +63,11 @@ func rollbackForm(r *page.Request) (*ui.Page, error) {
 			Text: "The instance is " + string(state) + ". Its root volume can be rolled back only while it is running."}}
 		return p, nil
 	}
-	f, err := rollbackField(r, i)
+	former, err := s.FormerRoots(r.Context(), *i.InstanceId)
+	if err != nil {
+		return nil, err
+	}
+	f, err := rollbackField(r, append(former, lookup.RootVolume(i)))
 	p.Intro = "The instance reboots with a new root volume. It keeps its addresses and its other volumes."
 	p.Form = &ui.Form{Submit: "Roll back", Danger: true, Permission: replaceRoot, Fields: []ui.Field{f,
 		{Name: "DeleteReplacedRootVolume", Label: "Delete the current root volume", Type: ui.Checkbox,

@@ -24,3 +24,19 @@ func TestRestoreRootSnapshot(t *testing.T) {
 	s.awaitAnswer(">available<", "ec2:DescribeVolumes", "VolumeId.1", root)
 	b.Get("/instances/" + id).Has("succeeded").Click("Roll back root volume").Has(snapshot)
 }
+
+func TestUndoRollback(t *testing.T) {
+	t.Parallel()
+	s := newSite(t).addImage(t)
+	b, id := s.Login(s.Root), s.run(s.Root, 1, "shop")
+	snapshot := s.Root.Query("ec2:CreateSnapshot", "VolumeId", s.await(id, "running").Field("volumeId")).
+		OK().Field("snapshotId")
+	s.awaitAnswer(">completed<", "ec2:DescribeSnapshots", "SnapshotId.1", snapshot)
+	form := "/instances/" + id + "/rollback"
+	b.Get(form).Fill("Roll back to", "Its state at launch").Check("Delete the current root volume", true).
+		Press("Roll back")
+	s.awaitAnswer(">succeeded<", "ec2:DescribeReplaceRootVolumeTasks")
+
+	b.Get(form + "?snapshot=" + snapshot).Press("Roll back").Has("Rolling back")
+	s.awaitAnswer(id, "ec2:DescribeVolumes", "Filter.1.Name", "snapshot-id", "Filter.1.Value.1", snapshot)
+}
