@@ -51,3 +51,14 @@ func TestSecretKeyPolicyAndRollback(t *testing.T) {
 	s.Root.JSON("secretsmanager:GetResourcePolicy", named).OK(s.Other.Account)
 	p.Click("Edit policy").Fill("Document", "").Press("Save").Has("Only this account can use the secret")
 }
+
+func TestResubmittedSecretKeepsPreviousValue(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	form := s.Login(s.Root).Get("/secrets/create").Fill("Name", "db").Fill("Value", "hunter1").Press("Create").
+		Click("Edit").Fill("Value", "hunter2")
+	form.Press("Save")
+	form.Press("Save").Has("already been saved")
+	s.Root.JSON("secretsmanager:GetSecretValue", `{"SecretId": "db"}`).OK("hunter2")
+	s.Root.JSON("secretsmanager:GetSecretValue", `{"SecretId": "db", "VersionStage": "AWSPREVIOUS"}`).OK("hunter1")
+}

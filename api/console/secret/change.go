@@ -1,6 +1,7 @@
 package secret
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
+	"eucad/store/cloud"
 )
 
 const (
@@ -32,10 +34,10 @@ func keyField(r *page.Request, value string) ui.Field {
 		Causes: []string{"KMS"}}
 }
 
-// withValue adds the form's value, if it has one.
+// withValue adds the form's value, if it has one. A form that is sent twice must not displace the previous value.
 func withValue(r *page.Request, in input) input {
 	if value := r.Text("Value"); value != "" {
-		in["SecretString"], in["ClientRequestToken"] = value, "console-"+rand.Text()
+		in["SecretString"], in["ClientRequestToken"] = value, "console-"+cmp.Or(r.ClientToken(), rand.Text())
 	}
 	return in
 }
@@ -80,7 +82,13 @@ func edit(r *page.Request) (page.Outcome, error) {
 	if key := r.Value("Key"); r.PostForm.Has("Key") && key != s.KeyID {
 		in["KmsKeyId"] = key
 	}
-	return change(r, "secretsmanager:UpdateSecret", withValue(r, in), "Saved the secret.")
+	out, err := change(r, "secretsmanager:UpdateSecret", withValue(r, in), "Saved the secret.")
+	const tokenUsed = "ResourceExistsException"
+	if cloud.FaultCode(err) == tokenUsed {
+		out.Message = &ui.Notice{Tone: ui.Warning, Text: "This form had already been saved. Nothing more was changed."}
+		return out, nil
+	}
+	return out, err
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
