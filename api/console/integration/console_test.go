@@ -56,12 +56,12 @@ func checkHeaders(t *testing.T, what string, h http.Header) {
 func TestOnlyLoginIsPublic(t *testing.T) {
 	t.Parallel()
 	b := consoletest.New(t).Browser()
+	public := []string{"/login", "/login/key", "/login/link", "/login/sso", "/login/sso/callback", "/login/sso/role"}
 	for _, path := range paths(t) {
 		for _, method := range []string{http.MethodGet, http.MethodPost} {
 			w := b.Send(method, path, nil)
 			checkHeaders(t, method+" "+path, w.Header())
-			public := path == "/login" || path == "/login/key" || path == "/login/link"
-			if !public && !strings.HasPrefix(w.Header().Get("Location"), "/login") {
+			if !slices.Contains(public, path) && !strings.HasPrefix(w.Header().Get("Location"), "/login") {
 				t.Errorf("%s %s without a session: status %d", method, path, w.Code)
 			}
 		}
