@@ -13,12 +13,12 @@ import (
 )
 
 // Accounts are those that own resources.
-var Accounts = NewTable(
+var Accounts = BuildTable(
 	Noun{Kind: KindAccount, NotForHosts: "hosts know what runs, not whose it is"},
 	func(a *cloud.Account) (id, account string) { return a.ID, a.ID },
 	Column[cloud.Account]{"name", func(a *cloud.Account) any { return a.Name }},
 	Column[cloud.Account]{"state", func(a *cloud.Account) any { return string(a.State) }},
-).stated((*cloud.Account).Standing)
+).stated((*cloud.Account).Standing).Table()
 
 var accountByName = Accounts.Where("name = ?")
 

@@ -12,7 +12,7 @@ import (
 // Addresses are the public IPv4 addresses that somebody has. To Get and named
 // to List are Elastic IPs only; one that an instance got by itself has no id
 // that its owner knows.
-var Addresses = NewTable(
+var Addresses = BuildTable(
 	Noun{Kind: KindAddress, Prefixes: []string{"eipalloc"}, Describe: "DescribeAddresses",
 		Uses:        []Use{{"'" + cloud.QuotaAddresses + "'", "row.elastic"}},
 		NotForHosts: "the interface that it leads to counts as changed"},
@@ -23,7 +23,7 @@ var Addresses = NewTable(
 	Column[cloud.Address]{"interface_id", func(a *cloud.Address) any { return a.InterfaceID }},
 	Column[cloud.Address]{"instance_id", func(a *cloud.Address) any { return a.InstanceID }},
 ).seenBy(func(a *cloud.Address, account string) bool { return a.AccountID == account && !a.Auto }).
-	metered(addressHolds).BeforeWriting(leadAddress).AfterWriting(claimPublic)
+	metered(addressHolds).BeforeWriting(leadAddress).AfterWriting(claimPublic).Table()
 
 // leadAddress marks the interfaces that a led to and leads to as changed, and notes whether it has a
 // name there.
@@ -75,7 +75,7 @@ func (rx Rx) AddressByAssociation(ctx context.Context, account, association stri
 
 // AddressesOfInterface returns the public addresses that lead to an interface.
 func (rx Rx) AddressesOfInterface(ctx context.Context, id string) ([]cloud.Address, error) {
-	if all, ok := Addresses.preloadedChildren(rx, KindInterface, id); ok {
+	if all, ok := preloadedChildren(Addresses, rx, KindInterface, id); ok {
 		return all, nil
 	}
 	return Addresses.Query(ctx, rx, addressesOfInterface, id)

@@ -14,7 +14,7 @@ import (
 const KindCapacityReservation Kind = "capacity_reservation"
 
 // CapacityReservations guarantee capacity. Their slots are rows of capacity_slot; see its migration.
-var CapacityReservations = NewTable(
+var CapacityReservations = BuildTable(
 	Noun{Kind: KindCapacityReservation, Prefixes: []string{"cr"}, Describe: "DescribeCapacityReservations",
 		Uses:        []Use{{"'" + cloud.QuotaVCPUs + "'", "row.idle_cpus"}},
 		NotForHosts: "the front end holds its slots, and plans list only the instances in them"},
@@ -22,7 +22,7 @@ var CapacityReservations = NewTable(
 	Column[cloud.CapacityReservation]{"state", func(r *cloud.CapacityReservation) any { return string(r.State) }},
 	Column[cloud.CapacityReservation]{"due", func(r *cloud.CapacityReservation) any { return reservationDue(r) }},
 	Column[cloud.CapacityReservation]{"missing", func(r *cloud.CapacityReservation) any { return r.Missing }},
-).stated(func(r *cloud.CapacityReservation) string { return string(r.State) }).reserves(reservationUsage)
+).stated(func(r *cloud.CapacityReservation) string { return string(r.State) }).reserves(reservationUsage).Table()
 
 // keepEndedReservation is how long an expired or cancelled reservation stays visible.
 const keepEndedReservation = 24 * time.Hour

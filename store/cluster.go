@@ -9,10 +9,10 @@ import (
 )
 
 // Clusters are the zones of the cloud and their heads, by zone.
-var Clusters = NewTable(
+var Clusters = BuildTable(
 	Noun{Kind: KindCluster, Describe: "DescribeAvailabilityZones"},
 	func(c *cloud.Cluster) (id, account string) { return c.Zone, "" }).
-	stated(func(k *cloud.Cluster) string { return "has the head " + cmp.Or(k.Head, "none") })
+	stated(func(k *cloud.Cluster) string { return "has the head " + cmp.Or(k.Head, "none") }).Table()
 
 // PublicRange returns where interfaces in a zone get public addresses from: the
 // zone's own range, or else that of the cloud.

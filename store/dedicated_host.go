@@ -14,7 +14,7 @@ import (
 const KindDedicatedHost Kind = "dedicated_host"
 
 // DedicatedHosts reserve whole nodes. Write them with PutHost.
-var DedicatedHosts = NewTable(
+var DedicatedHosts = BuildTable(
 	Noun{Kind: KindDedicatedHost, Prefixes: []string{"h"}, Describe: "DescribeHosts",
 		Uses:        []Use{{"'" + cloud.QuotaHosts + "'", oneIf("row.state <> 'released'")}},
 		NotForHosts: "only placement reads them"},
@@ -31,7 +31,7 @@ var DedicatedHosts = NewTable(
 			r.Missing = 1
 		}
 		return r
-	})
+	}).Table()
 
 // PutHost stores h, dedicates its nodes, and returns to shared use those that it no longer has.
 func (tx Tx) PutHost(ctx context.Context, h cloud.DedicatedHost) error {

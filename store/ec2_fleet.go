@@ -10,7 +10,7 @@ import (
 const KindFleet Kind = "fleet"
 
 // Fleets are EC2 Fleets. Those of the type instant count against no quota: they expire with their instances.
-var Fleets = NewTable(
+var Fleets = BuildTable(
 	Noun{Kind: KindFleet, Prefixes: []string{"fleet"}, Describe: "DescribeFleets",
 		Uses:        []Use{{"'" + cloud.QuotaFleets + "'", "row.open"}},
 		NotForHosts: "plans list only their instances"},
@@ -22,7 +22,7 @@ var Fleets = NewTable(
 		return 0
 	}},
 	Column[cloud.Fleet]{"due", func(f *cloud.Fleet) any { return f.Due.UnixMilli() }},
-).stated(func(f *cloud.Fleet) string { return string(f.State) })
+).stated(func(f *cloud.Fleet) string { return string(f.State) }).Table()
 
 // FleetsDue returns the ids of the fleets that may need attention now.
 func (rx Rx) FleetsDue(ctx context.Context) ([]string, error) {

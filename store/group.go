@@ -10,7 +10,7 @@ import (
 )
 
 // Groups are security groups. Their rules have ids and tags of their own.
-var Groups = NewTable(
+var Groups = BuildTable(
 	Noun{Kind: KindGroup, Prefixes: []string{"sg"}, Describe: "DescribeSecurityGroups",
 		Uses: []Use{takesOne(cloud.QuotaGroups)}},
 	func(g *cloud.Group) (id, account string) { return g.ID, g.AccountID },
@@ -21,7 +21,7 @@ var Groups = NewTable(
 		ids = append(ids, g.Rules[i].ID)
 	}
 	return ids
-})
+}).Table()
 
 // EndGroup deletes a group, DependencyViolation when an interface is in it or a
 // rule of another group names it.

@@ -8,7 +8,7 @@ import (
 )
 
 // Images are AMIs, and kernels and ramdisks for them. Who may launch one sees it.
-var Images = NewTable(
+var Images = BuildTable(
 	Noun{Kind: KindImage, Prefixes: []string{"ami", "aki", "ari"}, Describe: "DescribeImages",
 		Uses:        []Use{takesOne(cloud.QuotaImages), {"'" + cloud.QuotaPublicImages + "'", "row.public"}},
 		NotForHosts: "a launch copies what it needs of it into its instance"},
@@ -20,7 +20,7 @@ var Images = NewTable(
 	listed(`id IN (SELECT id FROM image WHERE account_id = ?1 UNION ALL SELECT id FROM image WHERE public = 1
 		UNION ALL SELECT image_id FROM image_launch WHERE account_id = ?1)`).
 	AfterWriting(keepLaunchTo).
-	stated(func(m *cloud.Image) string { return m.State })
+	stated(func(m *cloud.Image) string { return m.State }).Table()
 
 // keepLaunchTo keeps who may launch m where List finds it.
 func keepLaunchTo(ctx context.Context, tx Tx, w Writing, m *cloud.Image) error {

@@ -8,7 +8,7 @@ import (
 )
 
 // Instances are the virtual machines.
-var Instances = NewTable(
+var Instances = BuildTable(
 	Noun{Kind: KindInstance, Prefixes: []string{"i"}, Describe: "DescribeInstances",
 		Uses: []Use{{instanceVCPUs, "row.cpus"}}},
 	func(i *cloud.Instance) (id, account string) { return i.ID, i.AccountID },
@@ -31,7 +31,7 @@ var Instances = NewTable(
 		i.UserData = nil
 	}
 	return tx.followSpotRequest(ctx, w, i)
-}).stated(instanceState).metered(instanceHolds)
+}).stated(instanceState).metered(instanceHolds).Table()
 
 func instanceState(i *cloud.Instance) string {
 	if i.Holds() {

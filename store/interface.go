@@ -14,7 +14,7 @@ import (
 // Interfaces are network interfaces. To Add one claims its private and IPv6 addresses,
 // InvalidIPAddress.InUse when another of the VPC has one of them; they go back with
 // it, and change by AddPrivate, AddIPv6 and their opposites alone.
-var Interfaces = NewTable(
+var Interfaces = BuildTable(
 	Noun{Kind: KindInterface, Prefixes: []string{"eni"}, Describe: "DescribeNetworkInterfaces",
 		Uses: []Use{takesOne(cloud.QuotaInterfaces)}},
 	func(n *cloud.Interface) (id, account string) { return n.ID, n.AccountID },
@@ -40,7 +40,7 @@ var Interfaces = NewTable(
 		}
 	}
 	return tx.claimPrivate(ctx, n, claimedAddrs(n)...)
-})
+}).Table()
 
 // claimedAddrs returns what the table private_address has for an interface in its subnet.
 func claimedAddrs(n *cloud.Interface) []netip.Addr {
@@ -256,7 +256,7 @@ var (
 
 // InterfacesOfInstance returns the interfaces attached to instance.
 func (rx Rx) InterfacesOfInstance(ctx context.Context, instance string) ([]cloud.Interface, error) {
-	if all, ok := Interfaces.preloadedChildren(rx, KindInstance, instance); ok {
+	if all, ok := preloadedChildren(Interfaces, rx, KindInstance, instance); ok {
 		return all, nil
 	}
 	return Interfaces.Query(ctx, rx, interfacesOfInstance, instance)

@@ -27,14 +27,14 @@ func TestModule(t *testing.T) {
 		Sealed      []byte
 	}
 	var writes []store.Writing
-	secrets := store.NewTable(
+	secrets := store.BuildTable(
 		store.Noun{Kind: "iam_account_alias", Uses: []store.Use{{Kind: "'secrets'", N: "1"}}},
 		func(s *secret) (id, account string) { return s.ID, s.Account },
 		store.Column[secret]{Name: "alias", Value: func(s *secret) any { return s.ID }},
 	).AfterWriting(func(_ context.Context, _ store.Tx, w store.Writing, _ *secret) error {
 		writes = append(writes, w)
 		return nil
-	})
+	}).Table()
 	file := filepath.Join(t.TempDir(), "db")
 	db, err := store.Open(file, store.WithPostgres(storetest.Term(t, file)), store.WithModules(store.Module{
 		Name: "test", Tables: []store.AnyTable{secrets},

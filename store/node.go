@@ -11,7 +11,7 @@ import (
 
 // Nodes are the hosts of instances, by name. One that somebody's disks are on
 // stays: DependencyViolation. What was to be removed on it is forgotten with it.
-var Nodes = NewTable(
+var Nodes = BuildTable(
 	Noun{Kind: KindNode},
 	func(n *cloud.Node) (id, account string) { return n.Name, "" },
 	Column[cloud.Node]{"zone", func(n *cloud.Node) any { return n.Zone }},
@@ -42,7 +42,7 @@ var Nodes = NewTable(
 	}
 	return tx.c.exec(ctx, `DELETE FROM stray WHERE node = ?`, n.Name)
 }).
-	stated((*cloud.Node).Standing)
+	stated((*cloud.Node).Standing).Table()
 
 // A Resident is an instance, or a volume that none has, whose disk is on a node.
 type Resident struct {

@@ -9,7 +9,7 @@ import (
 )
 
 // Peerings join VPCs. Both owners see them.
-var Peerings = NewTable(
+var Peerings = BuildTable(
 	Noun{Kind: KindPeering, Prefixes: []string{"pcx"}, Describe: "DescribeVpcPeeringConnections",
 		Uses: []Use{{"'" + cloud.QuotaPeeringRequests + "'", oneIf("row.state = '" + string(cloud.PeeringPending) + "'")}}},
 	func(p *cloud.Peering) (id, account string) { return p.ID, p.Requester.AccountID },
@@ -21,7 +21,7 @@ var Peerings = NewTable(
 	UNION ALL SELECT id FROM peering WHERE accepter_account = ?1)`).
 	seenBy(func(p *cloud.Peering, account string) bool {
 		return account == p.Requester.AccountID || account == p.Accepter.AccountID
-	})
+	}).Table()
 
 var peeringsOfVpc = Peerings.Where("?1 IN (requester, accepter)")
 

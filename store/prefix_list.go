@@ -7,13 +7,13 @@ import (
 )
 
 // PrefixLists are sets of address ranges. Everybody sees the cloud's own.
-var PrefixLists = NewTable(
+var PrefixLists = BuildTable(
 	Noun{Kind: KindPrefixList, Prefixes: []string{"pl"}, Describe: "DescribeManagedPrefixLists",
 		Uses:        []Use{takesOne(cloud.QuotaPrefixLists)},
 		NotForHosts: "the security groups and route tables that name a list change with it"},
 	func(l *cloud.PrefixList) (id, account string) { return l.ID, l.AccountID },
 ).seenBy(func(l *cloud.PrefixList, account string) bool { return l.AccountID == account || l.AccountID == "" }).
-	listed("account_id IN (?1, '')")
+	listed("account_id IN (?1, '')").Table()
 
 var (
 	groupsWithList      = Groups.Where("account_id = ? AND instr(body, ?) > 0")

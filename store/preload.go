@@ -103,7 +103,7 @@ func (p *preloaded) childIDs(kind, parentKind Kind, parent string) ([]string, bo
 }
 
 // preloadedChildren returns the rows of childIDs. If one is damaged it reports false, for Query knows what to do then.
-func (t *Table[T]) preloadedChildren(rx Rx, parentKind Kind, parent string) (all []T, ok bool) {
+func preloadedChildren[T any](t *Table[T], rx Rx, parentKind Kind, parent string) (all []T, ok bool) {
 	ids, ok := rx.c.preloaded.childIDs(t.Kind, parentKind, parent)
 	for _, id := range ids {
 		var v T

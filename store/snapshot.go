@@ -10,7 +10,7 @@ import (
 )
 
 // Snapshots are contents of disks.
-var Snapshots = NewTable(
+var Snapshots = BuildTable(
 	Noun{Kind: KindSnapshot, Prefixes: []string{"snap"}, Describe: "DescribeSnapshots",
 		Uses:        []Use{takesOne(cloud.QuotaSnapshots), {"'" + cloud.QuotaSnapshotGiB + "'", "row.size_gib"}},
 		NotForHosts: "a launch copies what it needs of it into its volumes"},
@@ -29,7 +29,7 @@ var Snapshots = NewTable(
 			tx.Allow(ctx, s.AccountID, cloud.QuotaSnapshotGiB, s.SizeGiB))
 	}).
 	stated(func(s *cloud.Snapshot) string { return string(s.State) }).metered(snapshotHolds).
-	AfterWriting(keepShares)
+	AfterWriting(keepShares).Table()
 
 // keepShares keeps who may see s where List finds it, and what has to go once it is deleted.
 func keepShares(ctx context.Context, tx Tx, w Writing, s *cloud.Snapshot) error {

@@ -10,7 +10,7 @@ import (
 const KindSpotRequest Kind = "spot_request"
 
 // SpotRequests are the requests behind all Spot instances.
-var SpotRequests = NewTable(
+var SpotRequests = BuildTable(
 	Noun{Kind: KindSpotRequest, Prefixes: []string{"sir"}, Describe: "DescribeSpotInstanceRequests",
 		Uses:        []Use{{"'" + cloud.QuotaSpotVCPUs + "'", "row.cpus"}},
 		NotForHosts: "plans list only the instance"},
@@ -34,7 +34,7 @@ var SpotRequests = NewTable(
 		return nil
 	}},
 	Column[cloud.SpotRequest]{"max_price", func(r *cloud.SpotRequest) any { return millionths(r.MaxPrice) }},
-).stated(func(r *cloud.SpotRequest) string { return r.State })
+).stated(func(r *cloud.SpotRequest) string { return r.State }).Table()
 
 // instanceVCPUs is the quota that an instance counts against. Only Spot instances can be preempted or be leaving.
 const instanceVCPUs = "CASE WHEN row.preemption IN ('spot', 'leaving') THEN '" + cloud.QuotaSpotVCPUs + "' ELSE '" +

@@ -51,42 +51,6 @@ func NewTable[T any](n Noun, key func(*T) (id, account string), columns ...Colum
 	return t
 }
 
-// seenBy has Get and List show rows to those for whom visible says so.
-func (t *Table[T]) seenBy(visible func(v *T, account string) bool) *Table[T] {
-	t.core.visible = func(v any, account string) bool { return visible(v.(*T), account) }
-	return t
-}
-
-// listed has List without ids return the rows for which cond, of the account ?1, holds.
-func (t *Table[T]) listed(cond string) *Table[T] {
-	t.core.listed(cond)
-	return t
-}
-
-// stated has the change feed tell the state of rows.
-func (t *Table[T]) stated(state func(*T) string) *Table[T] {
-	t.core.state = func(v any) string { return state(v.(*T)) }
-	return t
-}
-
-// withParts says that ids with this prefix lie in rows of the noun.
-func (t *Table[T]) withParts(prefix string, ids func(*T) []string) *Table[T] {
-	t.core.parts = append(t.core.parts, parts{prefix, func(v any) []string { return ids(v.(*T)) }})
-	return t
-}
-
-// BeforeWriting has rule run, in the same transaction, before a row is written.
-func (t *Table[T]) BeforeWriting(rule func(context.Context, Tx, Writing, *T) error) *Table[T] {
-	t.core.before = func(ctx context.Context, tx Tx, w Writing, v any) error { return rule(ctx, tx, w, v.(*T)) }
-	return t
-}
-
-// AfterWriting has rule run, in the same transaction, once a row was written.
-func (t *Table[T]) AfterWriting(rule func(context.Context, Tx, Writing, *T) error) *Table[T] {
-	t.core.after = func(ctx context.Context, tx Tx, w Writing, v any) error { return rule(ctx, tx, w, v.(*T)) }
-	return t
-}
-
 // Where is a SELECT of bodies with a condition, ordered by id.
 func (t *Table[T]) Where(cond string) string {
 	return t.core.where(cond)

@@ -86,17 +86,6 @@ func (tx Tx) Meter(e usage.Event) {
 // MarkMeter notes the meter's reading: until now there was a front end.
 func (tx Tx) MarkMeter() { tx.c.mark = true }
 
-// metered has rows count as so much of a kind for as long as they are so.
-func (t *Table[T]) metered(holds func(*T) usage.Event) *Table[T] {
-	t.core.holds = func(v any) usage.Event { return holds(v.(*T)) }
-	return t
-}
-
-// reserves meters rows as reserved capacity. The ledger works out from the instances how much of it is idle.
-func (t *Table[T]) reserves(reserved func(*T) usage.Reserved) *Table[T] {
-	return t.metered(func(v *T) usage.Event { return reserved(v).Event() })
-}
-
 // MeterSpotPrice records the hourly price that running Spot instances of a type and zone pay from now on.
 func (tx Tx) MeterSpotPrice(zone, instanceType string, price float64) {
 	tx.Meter(usage.Event{Op: usage.Priced, Kind: usage.Kind{Type: instanceType, Zone: zone}, Price: price})

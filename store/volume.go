@@ -9,7 +9,7 @@ import (
 )
 
 // Volumes are block devices.
-var Volumes = NewTable(
+var Volumes = BuildTable(
 	Noun{Kind: KindVolume, Prefixes: []string{"vol"}, Describe: "DescribeVolumes",
 		Uses: []Use{{"row.type || '-gib'", "row.size_gib"}}},
 	func(v *cloud.Volume) (id, account string) { return v.ID, v.AccountID },
@@ -25,7 +25,7 @@ var Volumes = NewTable(
 }).
 	listed("account_id = ?1 AND type <> '" + cloud.InstanceStore + "'").
 	stated(func(v *cloud.Volume) string { return string(v.State) }).metered(volumeHolds).
-	AfterWriting(keepSharers)
+	AfterWriting(keepSharers).Table()
 
 // keepSharers keeps which instances have a volume beside the first, for VolumesOfInstance.
 func keepSharers(ctx context.Context, tx Tx, w Writing, v *cloud.Volume) error {

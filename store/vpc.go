@@ -10,7 +10,7 @@ import (
 )
 
 // Vpcs are private networks; a VNI of zero becomes the next free one.
-var Vpcs = NewTable(
+var Vpcs = BuildTable(
 	Noun{Kind: KindVpc, Prefixes: []string{"vpc"}, Describe: "DescribeVpcs", Uses: []Use{takesOne(cloud.QuotaVpcs)}},
 	func(v *cloud.Vpc) (id, account string) { return v.ID, v.AccountID },
 	Column[cloud.Vpc]{"is_default", func(v *cloud.Vpc) any { return v.Default }},
@@ -23,10 +23,10 @@ var Vpcs = NewTable(
 		return nil
 	}
 	return tx.c.queryRow(ctx, `SELECT COALESCE(MAX(vni), 0) + 1 FROM vpc`).Scan(&v.VNI)
-})
+}).Table()
 
 // Subnets are the parts of VPCs in zones.
-var Subnets = NewTable(
+var Subnets = BuildTable(
 	Noun{Kind: KindSubnet, Prefixes: []string{"subnet"}, Describe: "DescribeSubnets",
 		NotLimited: "a VPC may have so many"},
 	func(s *cloud.Subnet) (id, account string) { return s.ID, s.AccountID },
@@ -42,7 +42,7 @@ var Subnets = NewTable(
 		return nil
 	}
 	return tx.endFlowLogs(ctx, s.VpcID, s.ID)
-})
+}).Table()
 
 var vpcDefault = Vpcs.Where("account_id = ? AND is_default = 1")
 
