@@ -24,8 +24,8 @@ func imageCommand() *cli.Command {
 		Usage: "import disk images and publish stock images",
 		Subcommands: []*cli.Command{pullCommand(), catalogCommand(), importCommand(),
 			{Name: "list", Usage: "list the images of all accounts and vendors", Action: listImages,
-				Flags: []cli.Flag{&cli.BoolFlag{Name: "published",
-					Usage: "list only the images that are published under a vendor's owner id"}, jsonFlag}},
+				Flags: []cli.Flag{&cli.BoolFlag{Name: "all",
+					Usage: "include accounts' images in --json, which otherwise has only published images"}, jsonFlag}},
 			{Name: "remove", Usage: "remove a published image and its snapshot", ArgsUsage: "IMAGE-ID",
 				Description: "Instances and volumes that were made from the image keep working.\n" +
 					"Its public parameters return to the previous image, or are deleted if there is none.",
@@ -116,7 +116,7 @@ func printImported(c *cli.Context, result admin.Progress) error {
 
 func listImages(c *cli.Context) error {
 	route := admin.PublishedImagesPath
-	if !c.Bool("published") {
+	if c.Bool("all") || !c.Bool("json") { // programs rely on getting only what "image remove" accepts
 		route += "?accounts=true"
 	}
 	return show(c, "GET", route, func(t table, all []admin.PublishedImage) {

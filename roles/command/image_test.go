@@ -224,7 +224,8 @@ func TestImageListHasPlainImports(t *testing.T) {
 	c := newCloud(t)
 	ami := c.image()
 	c.prints("image list", ami+` \d{12} `)
-	if got := c.eucad("image", "list", "--published"); strings.Contains(got, ami) {
+	c.prints("image list --json --all", ami)
+	if got := c.eucad("image", "list", "--json"); strings.Contains(got, ami) {
 		t.Errorf("an account's image is listed as published:\n%s", got)
 	}
 	c.ec2("Action=DeregisterImage&ImageId=" + ami)
