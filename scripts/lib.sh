@@ -134,7 +134,14 @@ build_eucad() {
 	compile_eucad
 }
 
+# skip_inlining trades a little of the binary's speed for a faster build: see docs/reference/benchmarks.md. The standard
+# library and SQLite, where eucad spends most of its time, are compiled as usual.
+skip_inlining() {
+	GOFLAGS+=" '-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false -gcflags=modernc.org/...=-dwarf=false"
+}
+
 compile_eucad() (
+	skip_inlining
 	# The compiler is faster with fewer garbage collections, if 4 GiB are available for that.
 	if awk '$1 == "MemAvailable:" { exit $2 < 4 * 2^20 }' /proc/meminfo; then export GOGC=${GOGC:-400}; fi
 	cd "$root" && CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o "$build/eucad" .

@@ -26,8 +26,7 @@ set_environment() {
 	if [ "$(tier_field "$1" 2)" = long ]; then
 		: "${EUCAD_SEED:=$(date +%s%N)}"
 	else
-		# Inlining is a third of the cost of compiling eucad, and these tiers run no faster with it.
-		GOFLAGS+=" '-gcflags=eucad/...=-dwarf=false -l'"
+		skip_inlining # these tiers run no faster with it
 		export RAPID_CHECKS=${RAPID_CHECKS:-30} # cases of each property test
 	fi
 	export EUCAD_SEED=${EUCAD_SEED:-1}
