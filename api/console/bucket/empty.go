@@ -21,8 +21,8 @@ import (
 // maxEmptying is how long one request keeps deleting. Proxies commonly wait for a minute.
 const maxEmptying = 30 * time.Second
 
-// maxBatch is S3's limit for DeleteObjects.
-const maxBatch = 1000
+// maxBatch keeps the body of DeleteObjects within its size limit, even if XML escapes every character of each key.
+const maxBatch = 500
 
 // A version is a version of an object, or a delete marker.
 type version struct {

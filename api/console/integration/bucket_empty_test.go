@@ -96,3 +96,14 @@ func TestEmptyBucketAbortsUploads(t *testing.T) {
 		t.Errorf("the upload is left: %s", left)
 	}
 }
+
+func TestEmptyBucketWithLongKeys(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	s.Root.REST("s3", "PUT", "/files", "").OK()
+	for n := range 1000 {
+		s.Root.REST("s3", "PUT", fmt.Sprint("/files/", n, strings.Repeat("%26", 1021)), "").OK()
+	}
+	emptyBucket(s.Login(s.Root)).Has("Emptied")
+	s.Root.REST("s3", "DELETE", "/files", "").OK()
+}
