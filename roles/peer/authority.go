@@ -264,7 +264,8 @@ func (a *Authority) claim(ctx context.Context, id Identity, key string) error {
 	}
 	if !ok {
 		return Errorf(http.StatusConflict, NameTaken,
-			"another host is already %s: give this one another name, or remove that one", id)
+			"another host is already %s: give this one another name, in the file \"name\" of its state directory, "+
+				"or remove that one", id)
 	}
 	return nil
 }
