@@ -142,8 +142,10 @@ skip_inlining() {
 
 compile_eucad() (
 	skip_inlining
-	# The compiler is faster with fewer garbage collections, if 4 GiB are available for that.
-	if awk '$1 == "MemAvailable:" { exit $2 < 4 * 2^20 }' /proc/meminfo; then export GOGC=${GOGC:-400}; fi
+	# The compiler is faster with fewer garbage collections, if 2 GiB per core are available for that.
+	if awk -v cores="$(nproc)" '$1 == "MemAvailable:" { exit $2 < cores * 2 * 2^20 }' /proc/meminfo; then
+		export GOGC=${GOGC:-off} GOMEMLIMIT=${GOMEMLIMIT:-1200MiB}
+	fi
 	cd "$root" && CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o "$build/eucad" .
 )
 
