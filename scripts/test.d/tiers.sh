@@ -16,6 +16,7 @@ ha       | long   |      | ceph patroni tofu guests | . | The loss of each of th
 ceph     | long   |      | ceph guests | . | Volumes in a real Ceph cluster
 clients  | long   |      | clients ansible prometheus servers sops tofu eucad | . | Every OpenTofu resource type, Ansible, the SDK for Go, MinIO, nginx, Prometheus, sops
 install  | long   |      | browser ansible installer tofu guests hosts | . | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
+workloads | long  |      | guests hosts workloads | . | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
 long     | long   |      | clients pooler resolved browser glewlwyd tofu guests | . | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak     | long   |      | browser guests hosts | . | The guests tier in full size, with six times as many crash points
 slowrace | long   |      | clients | . | The race detector on the network driver, disk images, backups and simulations
@@ -87,6 +88,7 @@ tier_stock() { timed "testing on stock servers" run_required stock; }
 tier_ha() { timed "losing each of three hosts" run_required ha; }
 tier_ceph() { timed "testing volumes in Ceph" run_required ceph; }
 tier_install() { timed "testing installations" run_required install; }
+tier_workloads() { timed "running real workloads" run_required workloads; }
 tier_soak() { tier_guests; }
 tier_bench() { timed "running each benchmark once" benchmarks; }
 
@@ -144,6 +146,10 @@ need_ceph() { packages ceph-mon ceph-mgr ceph-osd ceph-common qemu-block-extra; 
 need_patroni() { packages etcd-server patroni python3-etcd ssl-cert keepalived radosgw e2fsprogs procps; }
 need_xen() { scripts/xenlab build >/dev/null; }
 need_stock() { scripts/image/stock >/dev/null; }
+
+need_workloads() {
+	packages xorriso
+}
 
 need_hosts() {
 	scripts/image/host >/dev/null &

@@ -27,6 +27,8 @@ const (
 	Clients  Tier = "clients"
 	Install  Tier = "install"
 	Long     Tier = "long"
+
+	Workloads Tier = "workloads"
 )
 
 func current() Tier { return Tier(os.Getenv("EUCAD_TIER")) }
