@@ -119,13 +119,27 @@ func TestDebianInBrowser(t *testing.T) {
 
 // newDebianHost returns a host that has a Debian image with cloud-init.
 func newDebianHost(t *testing.T, flags ...string) (h *host, image string) {
+	h = newHost(t, flags...)
+	return h, h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "debian-12", debianDisk(t, h.Dir))
+}
+
+// workloadsDisk is debianDisk with the generic kernel and the programs that the workloads tier runs in guests.
+// All of that tier's tests share it, because a build takes minutes.
+func workloadsDisk(t testing.TB, dir string) string {
+	return debianDisk(t, dir, "--generic-kernel", "--include",
+		"awscli,python3-boto3,containerd,containernetworking-plugins,iptables,conntrack,tpm2-tools,zstd")
+}
+
+// debianDisk writes the qcow2 file of scripts/image/debian to dir, and returns its path.
+func debianDisk(t testing.TB, dir string, flags ...string) string {
+	t.Helper()
 	if _, err := exec.LookPath("mmdebstrap"); err != nil {
 		tier.Missing(t, "mmdebstrap is not installed")
 	}
-	h = newHost(t, flags...)
-	disk := filepath.Join(h.Dir, "debian.qcow2")
-	if out, err := exec.Command("../image/debian", "--build", "../../build/image", disk).CombinedOutput(); err != nil {
+	disk := filepath.Join(dir, "debian.qcow2")
+	args := append([]string{"--build", "../../build/image", disk}, flags...)
+	if out, err := exec.Command("../image/debian", args...).CombinedOutput(); err != nil {
 		t.Fatalf("build the Debian guest: %v\n%s", err, out)
 	}
-	return h, h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "debian-12", disk)
+	return disk
 }
