@@ -65,6 +65,13 @@ type Machine struct {
 	// NVRAM are the UEFI variables that it had on another host; see NVRAMReader.
 	NVRAM []byte `json:",omitempty"`
 
+	// SecureBoot demands NVRAM, at first in EC2's format, and firmware that enforces the keys in it.
+	SecureBoot bool `json:",omitempty"`
+
+	// TPM gives it a TPM 2.0. It then needs TPMStart to be started or received.
+	TPM      bool      `json:",omitempty"`
+	TPMStart *TPMStart `json:"-"`
+
 	// Seed, if set, is attached when the machine starts.
 	Seed *Seed `json:",omitempty"`
 
@@ -246,4 +253,6 @@ type Host struct {
 
 	// MachineTypes are the versions of virtual hardware that it has, the newest first.
 	MachineTypes []string
+
+	TPM, SecureBoot bool // it can run machines that have these
 }

@@ -44,7 +44,7 @@ test_packages() {
 		iptables udev ntpsec-ntpdig iproute2 iputils-ping ipxe ovmf awscli python3-boto3 python3-boto python3-libcloud s3cmd rclone restic \
 		postgresql s3fs packer openssh-client busybox-static openssl cloud-init shellcheck gcc libc6-dev xz-utils bzip2 \
 		zstd lz4 zip pigz pbzip2 curl gdisk putty-tools isc-dhcp-client qemu-user libfaketime xorriso haproxy bind9-dnsutils \
-		$("$root/scripts/image/tiny" --packages) $("$root/scripts/image/debian" --packages) \
+		swtpm-tools $("$root/scripts/image/tiny" --packages) $("$root/scripts/image/debian" --packages) \
 		$("$root/scripts/image/stock" --packages)
 }
 

@@ -181,6 +181,7 @@ func checkAll(ctx context.Context, c *conn) (problems []Problem, err error) {
 		fix   string
 		fatal bool
 	}{{checkSecrets, fixDamage, true}, {checkReferences, fixFault, false}, {checkLaws, fixFault, false},
+		{checkFirmware, fixFirmware, false},
 		{checkInvariants, fixFault, false}, {checkUse, fixFault, false}, {checkCapacity, fixFault, false},
 		{checkReservations, fixFault, false}, {checkHosts, fixFault, false}} {
 		found, err := look.at(ctx, rx)

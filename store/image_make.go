@@ -17,6 +17,9 @@ func (rx Rx) ImagesPending(ctx context.Context) ([]cloud.Image, error) {
 // SnapImage begins the snapshots that m still needs of volumes, all at one instant. The caller
 // stores m.
 func (tx Tx) SnapImage(ctx context.Context, m *cloud.Image) error {
+	if err := tx.inheritUEFIData(ctx, m); err != nil {
+		return err
+	}
 	group := cloud.NewID("x")
 	for n := range m.Mappings {
 		im := &m.Mappings[n]

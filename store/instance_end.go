@@ -119,7 +119,7 @@ func (tx Tx) Release(ctx context.Context, i *cloud.Instance) error {
 		}
 	}
 	i.Interfaces, i.Volumes, i.UserData, i.SealedData = nil, nil, nil, nil
-	return nil
+	return tx.deleteTPM(ctx, i)
 }
 
 // releaseInterface takes n from its instance, and deletes it unless it is to

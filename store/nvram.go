@@ -16,18 +16,22 @@ func (tx Tx) PutNVRAM(ctx context.Context, i cloud.Instance, data []byte) error 
 }
 
 // NVRAMToStart returns the stored UEFI variables of an instance that is starting or being
-// live-migrated, and nil for any other.
+// live-migrated, or that must never start without them, and nil for any other.
 func (rx Rx) NVRAMToStart(ctx context.Context, i cloud.Instance) ([]byte, error) {
-	if !i.UEFI || i.State != cloud.Pending && i.Next() == "" {
+	if !i.UEFI || i.State != cloud.Pending && i.Next() == "" && !(i.SecureBoot && i.State == cloud.Running) {
 		return nil, nil
 	}
+	return rx.nvram(ctx, i.ID)
+}
+
+func (rx Rx) nvram(ctx context.Context, id string) ([]byte, error) {
 	var sealed []byte
-	err := rx.c.queryRow(ctx, `SELECT data FROM nvram WHERE id = ?`, i.ID).Scan(&sealed)
+	err := rx.c.queryRow(ctx, `SELECT data FROM nvram WHERE id = ?`, id).Scan(&sealed)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return rx.c.seal.open(sealed, "nvram "+i.ID)
+	return rx.c.seal.open(sealed, "nvram "+id)
 }

@@ -18,7 +18,10 @@ import (
 // that a copy of the database alone does not give them away: those of access keys
 // and of secretSettings, user data, and what consoles say. All else is in the
 // clear: names, addresses, tags, keys' public halves, who did what.
-type sealer struct{ aead cipher.AEAD }
+type sealer struct {
+	aead cipher.AEAD
+	key  []byte // for deriving other keys
+}
 
 // KeySuffix makes the name of its key's file of that of a store.
 const KeySuffix = ".key"
@@ -80,7 +83,7 @@ func openSealer(ctx context.Context, c *conn, store string) (sealer, error) {
 		return sealer{}, fmt.Errorf("store key: %w", err)
 	}
 	aead, err := cipher.NewGCMWithRandomNonce(block)
-	return sealer{aead}, err
+	return sealer{aead, key}, err
 }
 
 // keyCheckSetting holds a sealed constant, which only the right key opens.

@@ -22,7 +22,7 @@ func NewSettingKey(key []byte) (SettingKey, error) {
 		return SettingKey{}, err
 	}
 	aead, err := cipher.NewGCMWithRandomNonce(block)
-	return SettingKey{sealer{aead}}, err
+	return SettingKey{sealer{aead: aead}}, err
 }
 
 // Seal returns what the table holds for a secret setting.

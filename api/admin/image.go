@@ -108,6 +108,9 @@ func readImport(q url.Values) (*importRequest, error) {
 	case len(in.parameters) > 0 && !m.Public:
 		return nil, invalid("Every account can read a public parameter, so --parameter needs --owner or --public.")
 	}
+	if err := readFirmware(m, q); err != nil {
+		return nil, err
+	}
 	for _, name := range in.parameters {
 		if err := ssm.CheckPublicName(name); err != nil {
 			return nil, err

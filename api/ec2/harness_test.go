@@ -109,6 +109,7 @@ func newSite(t testing.TB, change ...func(*sim.Options)) *site {
 
 // addNode adds a node, or changes what one has.
 func (c *site) addNode(n cloud.Node) {
+	n.Features = cloud.AllFeatures()
 	c.t.Helper()
 	n.Arch, n.Kind = "x86_64", "sim"
 	if c.cloud.Host(n.Name) == nil {

@@ -235,6 +235,9 @@ func (d *Driver) start(ctx context.Context, m hyper.Machine) error {
 	if err := d.prepare(ctx, m); err != nil {
 		return err
 	}
+	if err := d.installTPM(m, false); err != nil {
+		return err
+	}
 	if err := d.lend(ctx, m); err != nil {
 		return fmt.Errorf("start machine %s: %w", m.ID, err)
 	}

@@ -52,6 +52,7 @@ type machines struct {
 
 	locks   keyed // one operation at a time on each machine
 	streams attach.Table
+	tpms    *tpmTable
 
 	mu    sync.Mutex
 	recs  map[string]*record
@@ -135,12 +136,14 @@ func openMachines(o Options, driver string) (*machines, error) {
 		client: newClient(sockets, driver+":///system", o.Log),
 		hints:  map[string]hyper.State{},
 		asked:  map[string]time.Time{},
+		tpms:   newTPMTable(),
 	}, nil
 }
 
 // Close closes the driver's connections. Guests go on.
 func (d *machines) Close() error {
 	d.streams.Close()
+	d.tpms.close()
 	d.client.close()
 	return nil
 }

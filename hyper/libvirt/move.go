@@ -282,6 +282,9 @@ func (d *Driver) receive(ctx context.Context, m hyper.Machine, r io.Reader) erro
 	if err := d.prepare(ctx, m); err != nil {
 		return err
 	}
+	if err := d.installTPM(m, true); err != nil {
+		return err
+	}
 	if err := d.lend(ctx, m); err != nil {
 		return err
 	}
@@ -437,6 +440,9 @@ func appendTo(path string, b []byte) error {
 
 // goOn has a machine go on that stands still.
 func (d *Driver) goOn(ctx context.Context, r record, m hyper.Machine, dom golibvirt.Domain) error {
+	if err := d.claimTPM(m); err != nil {
+		return err
+	}
 	if err := d.signal(ctx, m.ID, "continue",
 		func(l *golibvirt.Libvirt) error { return l.DomainResume(dom) }); err != nil {
 		return err

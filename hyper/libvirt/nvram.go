@@ -12,6 +12,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/store/file"
+	"eucad/store/uefi"
 )
 
 const (
@@ -80,8 +81,17 @@ func readNVRAM(r io.Reader) ([]byte, error) {
 // copies the firmware's template.
 func (d *Driver) restoreNVRAM(m hyper.Machine) error {
 	path := filepath.Join(d.machineDir(m.ID), nvramFile)
-	if !m.UEFI || m.NVRAM == nil || exists(path) {
+	switch {
+	case !m.UEFI || exists(path) || m.NVRAM == nil && !m.SecureBoot:
 		return nil
+	case m.NVRAM == nil: // the template would boot what the machine's own keys forbid
+		return fmt.Errorf("%w: %w", hyper.ErrInvalid, hyper.Refusal("its UEFI variables are lost"))
+	case uefi.IsEC2(m.NVRAM):
+		store, err := initialFlash(m.NVRAM)
+		if err != nil {
+			return fmt.Errorf("%w: install its image's UEFI variables: %w", hyper.ErrInvalid, err)
+		}
+		return file.Write(path, store)
 	}
 	var store []byte
 	r, err := gzip.NewReader(bytes.NewReader(m.NVRAM))

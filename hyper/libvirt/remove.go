@@ -32,6 +32,9 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 			return err
 		}
 	}
+	if err := d.removeTPM(r.machine.Machine); err != nil {
+		return fmt.Errorf("remove the TPM of machine %s: %w", id, err)
+	}
 	return d.erase(r)
 }
 

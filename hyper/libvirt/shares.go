@@ -91,6 +91,14 @@ func (d *Driver) create(ctx context.Context, x *libvirtxml.Domain, m hyper.Machi
 	if err := d.restoreNVRAM(m); err != nil {
 		return err
 	}
+	if err := useSecureFirmware(x, m); err != nil {
+		return err
+	}
+	release, err := d.addTPM(ctx, x, m)
+	if err != nil {
+		return err
+	}
+	defer release()
 	d.mu.Lock()
 	groups := !d.noGroups
 	d.mu.Unlock()
@@ -101,7 +109,7 @@ func (d *Driver) create(ctx context.Context, x *libvirtxml.Domain, m hyper.Machi
 	if onNetwork(m) {
 		flags = golibvirt.DomainStartPaused
 	}
-	err := d.createXML(ctx, x, flags)
+	err = d.createXML(ctx, x, flags)
 	if !groups || !isCode(err, golibvirt.ErrConfigUnsupported) {
 		return explainManyCPUs(m, err)
 	}

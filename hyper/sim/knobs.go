@@ -29,6 +29,7 @@ func (d *Driver) SetHost(h hyper.Host) {
 		h.Arch = "x86_64"
 	}
 	h.Kind = "sim"
+	h.TPM, h.SecureBoot = true, true
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.host = h

@@ -78,6 +78,9 @@ func (d *Driver) Receive(ctx context.Context, m hyper.Machine, r io.Reader) erro
 		return fmt.Errorf("receive machine %s: %w", m.ID, d.failWith)
 	}
 	now := d.describe(m)
+	if err := now.receiveTPM(m, &from); err != nil {
+		return err
+	}
 	now.State, now.Boot, now.Since = hyper.Still, from.Boot, from.Since
 	return d.put(now, false)
 }
@@ -87,6 +90,6 @@ func (d *Driver) goOn(now *machine, m hyper.Machine) error {
 	if err := d.open(m); err != nil {
 		return fmt.Errorf("resume machine %s: %w", m.ID, err)
 	}
-	now.State = hyper.Running
+	now.State, now.Incoming = hyper.Running, false
 	return d.put(now, true)
 }

@@ -52,6 +52,8 @@ type Driver struct {
 	clock   clock.Clock
 	streams attach.Table
 
+	tpmChanges chan struct{}
+
 	mu         sync.Mutex
 	host       hyper.Host
 	startDelay time.Duration
@@ -81,6 +83,9 @@ type machine struct {
 	Halted    bool `json:",omitempty"` // by Halt: however it ends, it is Stopped
 	Paused    bool `json:",omitempty"`
 
+	TPM      hyper.TPMState `json:",omitzero"`
+	Incoming bool           `json:",omitempty"` // its TPM was received, and has not been used here
+
 	stop clock.Timer // while it shuts down
 }
 
@@ -95,7 +100,7 @@ func New(o Options) (*Driver, error) {
 		name: o.Name, volumes: o.Volumes, clock: clock.Or(o.Clock),
 		startDelay: o.StartDelay, stopDelay: o.StopDelay,
 		machines: map[string]*machine{}, starting: map[string]chan struct{}{}, watchers: map[*watcher]struct{}{},
-		transcripts: map[string][]byte{},
+		transcripts: map[string][]byte{}, tpmChanges: make(chan struct{}, 1),
 	}
 	d.SetHost(o.Host)
 	if o.Dir != "" {
@@ -146,6 +151,7 @@ func (d *Driver) Apply(ctx context.Context, m hyper.Machine) error {
 		now.Since = was.Since
 		now.stop = was.stop
 		now.Halted, now.Paused = was.Halted, was.Paused
+		now.TPM, now.Incoming = was.TPM, was.Incoming
 	}
 	if now.State == hyper.Still && m.Power != hyper.Cut {
 		if err := d.goOn(now, m); err != nil {
@@ -251,10 +257,13 @@ func (d *Driver) start(ctx context.Context, m *machine, want hyper.Machine) erro
 		d.failStarts--
 		return fmt.Errorf("start machine %s: %w", m.ID, d.failWith)
 	}
+	now := *m
+	if err := now.startTPM(want); err != nil {
+		return err
+	}
 	if err := d.open(want); err != nil {
 		return fmt.Errorf("start machine %s: %w", m.ID, err)
 	}
-	now := *m
 	now.State, now.Boot, now.Since = hyper.Running, want.Boot, d.now()
 	return d.put(&now, true)
 }

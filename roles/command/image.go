@@ -57,6 +57,10 @@ func importCommand() *cli.Command {
 			&cli.StringFlag{Name: "ramdisk", Usage: "boot with the ramdisk image that has this `ARI` id"},
 			&cli.StringFlag{Name: "arch", Value: "x86_64", Usage: "`ARCHITECTURE`: x86_64 or arm64"},
 			&cli.BoolFlag{Name: "uefi", Usage: "boot with UEFI instead of BIOS", DefaultText: "if the disk needs it"},
+			&cli.BoolFlag{Name: "tpm", Usage: "give each instance a TPM 2.0; implies --uefi"},
+			&cli.BoolFlag{Name: "secure-boot", Usage: "enforce Secure Boot with Microsoft's keys; implies --uefi"},
+			&cli.StringFlag{Name: "uefi-data",
+				Usage: "`FILE` with UEFI variables, such as your own keys, in EC2's or OVMF's format; implies --uefi"},
 			&cli.BoolFlag{Name: "paravirtual", Usage: "run only on Xen, booted by --kernel or by /boot/grub/grub.cfg"},
 			&cli.BoolFlag{Name: "nocloud", Usage: "give instances their key and user data on a NoCloud seed disk"},
 			&cli.StringFlag{Name: "sha256", Usage: "refuse the file unless it has this `SUM` before decompression"},
@@ -90,6 +94,9 @@ func importImage(c *cli.Context) error {
 			return fmt.Errorf("--%s is empty", flag)
 		}
 	}
+	if err := addFirmware(c, q); err != nil {
+		return err
+	}
 	if c.IsSet("uefi") && !c.Bool("uefi") {
 		q.Set("bios", "true")
 	}
@@ -97,6 +104,9 @@ func importImage(c *cli.Context) error {
 	result, err := catalog.Importer{Client: admin.NewClient(dir(c)), Show: bars.show}.Import(c.Context, name, route, q)
 	bars.end()
 	if err != nil {
+		return err
+	}
+	if err := confirmFirmware(q, result.Image); err != nil {
 		return err
 	}
 	return printImported(c, result)

@@ -52,6 +52,7 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 		{[]string{"frontend", "node"}, lookAtTools},
 		{[]string{"cluster", "node"}, lookAtKernel},
 		{[]string{"node"}, lookAtHypervisor},
+		{[]string{"node"}, lookAtFirmware},
 		{[]string{"node"}, lookAtSELinux},
 		{[]string{"node"}, func(say func(bool, string, string)) { lookAtLibvirt(ctx, c, say) }},
 	} {

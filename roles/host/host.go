@@ -174,6 +174,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 
 		balancers: func(ctx context.Context, s []balancer.Status) error { return f.Balancing.Report(ctx, name, s) },
 		accessLog: func(ctx context.Context, l plan.AccessLog) error { return f.AccessLogs.Take(ctx, name, l) },
+		tpm:       func(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, error) { return f.SyncTPM(ctx, name, u) },
 		roles: func(ctx context.Context, held plan.HeldRoles) (plan.Roles, error) {
 			return f.InstanceRoles(ctx, name, held)
 		},
@@ -216,6 +217,7 @@ type hostOptions struct {
 	flows    func(ctx context.Context, f plan.Flows) error
 	traffic  func(ctx context.Context, t plan.Traffic) error
 	dns      func(ctx context.Context, r plan.DNSReport) error
+	tpm      func(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, error)
 	roles    func(ctx context.Context, held plan.HeldRoles) (plan.Roles, error)
 	s3       func(ctx context.Context, c net.Conn, vpc string, from netip.Addr) // see linux.Options
 
@@ -263,6 +265,8 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 	if h.driver != nil {
 		no.Driver = h.driver
 		no.Meter, _ = h.driver.(hyper.Meter)
+		no.TPMs, _ = h.driver.(hyper.TPMHost)
+		no.SyncTPM = o.tpm
 	}
 	if o.keep != "" {
 		no.Keep = filepath.Join(h.dir, o.keep)
@@ -402,7 +406,7 @@ func (h *host) register(ctx context.Context, c config.Config, zone string, at cl
 // row is what the host can give to guests.
 func (h *host) row(c config.Config, zone string, has hyper.Host) cloud.Node {
 	n := cloud.Node{Name: h.name, Zone: zone, Arch: has.Arch, Kind: has.Kind, MachineTypes: has.MachineTypes,
-		Balancers: true}
+		Balancers: true, Features: features(has)}
 	n.SetHost(capacity(has), c.Overcommit)
 	return n
 }

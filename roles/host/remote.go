@@ -188,6 +188,10 @@ func (r *remote) openHost(ctx context.Context) error {
 		accessLog: func(ctx context.Context, l plan.AccessLog) error {
 			return r.up.Call(ctx, "POST", plan.AccessLogPath, l, nil)
 		},
+		tpm: func(ctx context.Context, u plan.TPMUpdate) (reply plan.TPMReply, err error) {
+			err = r.up.Call(ctx, "POST", plan.TPMPath, u, &reply)
+			return reply, err
+		},
 		roles: func(ctx context.Context, held plan.HeldRoles) (roles plan.Roles, err error) {
 			err = r.up.Call(ctx, "POST", plan.RolesPath, held, &roles)
 			return roles, err
@@ -421,7 +425,7 @@ func (r *remote) hello(ctx context.Context) error {
 			return err
 		}
 		in.Node = &plan.NodeHello{Arch: has.Arch, Kind: has.Kind, Host: capacity(has), MachineTypes: has.MachineTypes,
-			Lending: r.host.lender.State(), Balancers: true}
+			Lending: r.host.lender.State(), Balancers: true, Features: features(has)}
 	}
 	if r.zone != nil {
 		in.Cluster = &plan.ClusterHello{Regime: plan.Regime(r.c.Regime), PublicRange: r.own, Shares: true}

@@ -147,6 +147,9 @@ func (a *Agent) send(ctx context.Context, want plan.Machine, ticket string) erro
 	go func() {
 		err := a.opt.Driver.Send(ctx, want.ID, w)
 		if err == nil {
+			err = a.saveTPM(ctx, want.ID, false)
+		}
+		if err == nil {
 			err = json.NewEncoder(w).Encode(a.connections(ctx, want.Ports))
 		}
 		w.CloseWithError(err)
@@ -221,6 +224,9 @@ func (a *Agent) receive(ctx context.Context, want plan.Machine, state io.Reader)
 		if err := a.opt.Network.OpenPort(ctx, p); err != nil {
 			return fmt.Errorf("network of %s: %w", want.ID, err)
 		}
+	}
+	if err := a.openTPM(ctx, &want); err != nil {
+		return err
 	}
 	if err := a.opt.Driver.Receive(ctx, want.Machine, state); err != nil {
 		return err

@@ -68,6 +68,10 @@ type Options struct {
 	// Roles fetches the credentials of instances that have a profile; nil: they get none.
 	Roles func(ctx context.Context, held plan.HeldRoles) (plan.Roles, error)
 
+	// TPMs is the Driver if it supports TPMs. SyncTPM exchanges their state with the front end.
+	TPMs    hyper.TPMHost
+	SyncTPM func(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, error)
+
 	// Names takes the DNS data of the plan, which every host with a Network gets.
 	Names *names.Replica
 
@@ -110,6 +114,7 @@ type Agent struct {
 
 	mu       sync.Mutex
 	told     uint64 // grows with each change of the plan
+	sessions uint64 // counts full plans, with which each session of a front end begins
 	epoch    uint64 // of the plan
 	rev      uint64
 	machines map[string]*machine
@@ -159,6 +164,7 @@ type machine struct {
 	reboot  reboot         // the wait for its guest to shut down for a reboot
 	retry   clock.Timer    // queues it again; nil before the first time
 	nvram   nvramReport    // the UEFI variables that were last reported
+	tpm     *tpmSync       // see tpmOf
 	posted  uint64         // the Boot whose console is posted, or will be
 	leave   func()         // ends the try to have it go on on another node; nil: there is none
 	passed  bool           // it goes on there
@@ -189,6 +195,7 @@ func New(opt Options) *Agent {
 	a.ended.init()
 	a.sockets.init(opt, a.log, a.clock)
 	a.sockets.lost = a.writesLost
+	a.sockets.order = a.afterTPM
 	a.images.init(opt.Image, func(id string) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -234,6 +241,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	if a.opt.Meter != nil {
 		g.Go(func() error { return a.takeSamples(ctx) })
+	}
+	if a.opt.TPMs != nil {
+		g.Go(func() error { return a.keepTPMs(ctx) })
 	}
 	if a.opt.Roles != nil {
 		g.Go(func() error { return a.keepRoles(ctx) })
@@ -326,6 +336,7 @@ func (a *Agent) deliver(b plan.Batch, told bool) error {
 	a.balancers.deliver(b)
 	a.noteBalancerTaps(b.Balancers)
 	if b.Full {
+		a.sessions++
 		a.untrackMissing(b.Machines)
 		if told { // at once with what it wants of machines: a worker goes by both
 			a.net.hold(false)

@@ -16,10 +16,15 @@ type nvramReport struct {
 	boot, epoch uint64
 }
 
-// report sends statuses, preceded by the UEFI variables of their machines where those changed. So
-// the front end has an instance's variables before it learns that the instance has stopped, and
+// report sends statuses, preceded by the TPM state and UEFI variables of their machines where those changed. So
+// the front end has them before it learns that an instance has stopped, and
 // can start it on another node.
 func (a *Agent) report(ctx context.Context, statuses []plan.Status) error {
+	for _, s := range statuses {
+		if err := a.saveTPM(ctx, s.ID, false); err != nil {
+			return err
+		}
+	}
 	if driver, ok := a.opt.Driver.(hyper.NVRAMReader); ok {
 		for _, s := range statuses {
 			if err := a.reportNVRAM(ctx, driver, s.ID); err != nil {

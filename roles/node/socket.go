@@ -49,6 +49,9 @@ type sockets struct {
 	// lost is called, perhaps repeatedly, for a machine whose volume server has lost its writes.
 	lost func(machine string)
 
+	// order, if set, wraps a machine's connections to delay their requests.
+	order func(ctx context.Context, machine string, c net.Conn) net.Conn
+
 	mu  sync.Mutex
 	all map[string]*socket // by path
 }
@@ -210,6 +213,9 @@ func (k *socket) accept(s *sockets) {
 		k.mu.Unlock()
 		go func() {
 			defer c.Close()
+			if s.order != nil {
+				c = s.order(ctx, k.machine, c)
+			}
 			err := s.volumes.Serve(ctx, c, d)
 			if err == nil || ctx.Err() != nil {
 				return

@@ -277,6 +277,9 @@ func (a *Agent) start(ctx context.Context, want plan.Machine, known hyper.Status
 			}
 		}
 		w.lap("ports")
+		if err := a.openTPM(ctx, &want); err != nil {
+			return known, err
+		}
 		if err := a.sockets.restarted(ctx, want.Machine); err != nil {
 			return known, err
 		}

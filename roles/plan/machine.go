@@ -43,6 +43,7 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 			ID: i.ID, UUID: i.UUID(), Power: power(i), Boot: i.Boot,
 			CPUs: cores * threads, Threads: i.CPUOptions.Threads, MemoryMiB: i.MemoryMiB,
 			UEFI: i.UEFI, Paravirtual: i.Paravirtual, Kernel: i.KernelHash, Initrd: i.RamdiskHash,
+			TPM: i.TPM, SecureBoot: i.SecureBoot,
 			MaxDevices: cloud.MaxVolumes + cloud.Type{CPUs: i.CPUs}.MaxInterfaces(),
 			Shares:     hyper.Shares{CPU: share.CPU, DiskBytes: hyper.Pace(share.DiskBytes), DiskOps: hyper.Pace(share.DiskOps)},
 		},

@@ -53,6 +53,8 @@ type NodeHello struct {
 
 	MachineTypes []string `json:",omitempty"` // see hyper.Host
 
+	Features cloud.Features `json:",omitempty"`
+
 	Lending cloud.Lending `json:",omitzero"` // of a workstation; older nodes omit it
 
 	Balancers bool `json:",omitempty"` // see cloud.Node

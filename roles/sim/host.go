@@ -52,7 +52,7 @@ type HostOptions struct {
 
 // Node returns the row of a node that has this much, for HostOptions.
 func Node(name, zone string, has cloud.Capacity, over cloud.Overcommit) cloud.Node {
-	n := cloud.Node{Name: name, Zone: zone, Arch: "x86_64", Kind: "sim", Balancers: true}
+	n := cloud.Node{Name: name, Zone: zone, Arch: "x86_64", Kind: "sim", Balancers: true, Features: cloud.AllFeatures()}
 	n.SetHost(has, over)
 	return n
 }
@@ -197,7 +197,7 @@ func (h *Host) Boot() {
 			return h.report(ctx, all)
 		},
 		Flows: h.flows, Roles: h.roles, Moves: moves{h}, Balancers: h.Balancers, ReportBalancers: h.reportBalancers,
-		Names: h.openNames(),
+		Names: h.openNames(), TPMs: h.Driver, SyncTPM: h.syncTPM,
 	})
 	h.agent = a
 	if h.opt.Head {

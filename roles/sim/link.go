@@ -146,6 +146,19 @@ func (h *Host) roles(ctx context.Context, held plan.HeldRoles) (plan.Roles, erro
 	return f.InstanceRoles(ctx, h.Name, held)
 }
 
+// syncTPM exchanges an instance's TPM state with the front end.
+func (h *Host) syncTPM(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, error) {
+	if h.cut.Load() {
+		return plan.TPMReply{}, errNoWay
+	}
+	f, leave := h.c.enter()
+	if f == nil {
+		return plan.TPMReply{}, errNoWay
+	}
+	defer leave()
+	return f.SyncTPM(ctx, h.Name, u)
+}
+
 // live tells the front end and the head that the host is there, until ctx ends.
 // Where the zone's heads are hosts, node.Agent's HoldLease asks those.
 func (h *Host) live(ctx context.Context, a *node.Agent, headsAreHosts bool) error {

@@ -35,8 +35,8 @@ overrides:
       - qemu-system-x86 | qemu-system-xen
       - qemu-utils
       - iproute2
-    recommends: [openssh-client, ovmf]
+    recommends: [openssh-client, ovmf, swtpm-tools]
     suggests: [ipxe, grub-xen-host]
   rpm:
     depends: [(libvirt-daemon-kvm or libvirt-daemon-xen), qemu-img, iproute, util-linux]
-    recommends: [openssh-clients, edk2-ovmf]
+    recommends: [openssh-clients, edk2-ovmf, swtpm-tools]

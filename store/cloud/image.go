@@ -25,6 +25,9 @@ type Image struct {
 	Paravirtual bool   `json:",omitempty"` // made for Xen, and runs nowhere else
 	Hash        string // of the content: names the file in the object store
 
+	TPM      bool   `json:",omitempty"` // each of its instances gets a new TPM 2.0
+	UEFIData []byte `json:",omitempty"` // their first UEFI variables; see uefi.Decode
+
 	// InstanceStore has instances boot from the disks of their nodes, by Hash, and not from a
 	// volume of a snapshot.
 	InstanceStore bool `json:",omitempty"`
@@ -112,6 +115,9 @@ func (m *Image) Check() error {
 		return Faultf("InvalidAMIName.Malformed",
 			"AMI names must be between 3 and 128 characters long, and may contain letters, numbers, '(', ')', "+
 				"'.', '-', '/' and '_'")
+	}
+	if err := m.CheckFirmware(m.KernelID); err != nil {
+		return err
 	}
 	if m.Paravirtual && m.UEFI {
 		return Faultf("InvalidParameterCombination",

@@ -67,6 +67,9 @@ type Instance struct {
 
 	CPUOptions CPUOptions `json:",omitzero"`
 
+	TPM        bool `json:",omitempty"` // as its image
+	SecureBoot bool `json:",omitempty"` // likewise
+
 	// InstanceStore says that its root device is on the disk of its node: it runs there until
 	// it ends, and can't be stopped.
 	InstanceStore bool `json:",omitempty"`

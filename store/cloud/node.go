@@ -26,6 +26,8 @@ type Node struct {
 	// MachineTypes are the versions of virtual hardware that its hypervisor has, the newest first.
 	MachineTypes []string `json:",omitempty"`
 
+	Features Features `json:",omitempty"`
+
 	// Balancers says that it can run nodes of load balancers, which older releases cannot.
 	Balancers bool `json:",omitempty"`
 

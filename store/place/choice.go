@@ -35,7 +35,7 @@ var told = []struct {
 }{
 	{tooSmall, "have insufficient capacity"}, {isCordoned, "are cordoned"}, {isLost, "are unreachable"},
 	{otherArch, "have another architecture"}, {otherHypervisor, "have another hypervisor"},
-	{onlyParavirtual, "run paravirtual images only"},
+	{onlyParavirtual, "run paravirtual images only"}, {lacksFeature, "lack a feature that it needs"},
 	{noSlot, "have no idle slot of its reservation"}, {otherTenancy, "have another tenancy"},
 	{onlySpot, "are workstations, which run only Spot instances"}, {notLending, "are workstations that are not open"},
 	{fenced, "are excluded by its placement group"}, {fits, "are eligible"}, {otherZone, "are in another zone"},
@@ -87,6 +87,8 @@ func (c *Choice) whyNot(i int, v verdict) string {
 		return "has the hypervisor " + n.Hypervisor()
 	case onlyParavirtual:
 		return "runs paravirtual images only"
+	case lacksFeature:
+		return "does not support " + (c.need.Features &^ n.Features).String()
 	case fenced:
 		if c.need.fence.in {
 			return "has no instance of its placement group"

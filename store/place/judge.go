@@ -14,11 +14,12 @@ type kind struct {
 	onlyParavirtual        bool
 	cordoned, lost         bool
 	workstation, open      bool
+	features               cloud.Features
 }
 
 func kindOf(n *cloud.Node) kind {
 	return kind{n.Zone, n.Arch, n.Hypervisor(), n.Kind == cloud.XenPV, n.Cordoned, n.Lost,
-		n.IsWorkstation(), n.Lending.State == cloud.LendingOpen}
+		n.IsWorkstation(), n.Lending.State == cloud.LendingOpen, n.Features}
 }
 
 // A verdict says whether a node may have an instance, and if not, why.
@@ -32,6 +33,7 @@ const (
 	otherArch
 	otherHypervisor
 	onlyParavirtual
+	lacksFeature
 	otherZone
 	fenced
 	otherNode
@@ -67,6 +69,8 @@ func (n *Need) judgeKind(k kind) verdict {
 		return isCordoned
 	case k.lost:
 		return isLost
+	case n.Features&^k.features != 0:
+		return lacksFeature
 	case k.workstation && !n.Spot:
 		return onlySpot
 	case k.workstation && !k.open:

@@ -34,6 +34,8 @@ type Need struct {
 	Guests  Guests        // for policies; may be nil
 	Tags    Tags
 
+	Features cloud.Features // that the node must have
+
 	// Victims lets an on-demand instance preempt Spot instances when no node has room. With nil it does not.
 	Victims *Victims
 
@@ -289,6 +291,9 @@ func (n *Need) short(c *Choice) error {
 		return n.insufficient("no node in service has the tenancy that it needs", "")
 	case c.count[fenced] > 0:
 		return n.insufficient("its placement group excludes all nodes that have capacity", "")
+	case c.count[lacksFeature] > 0:
+		return n.insufficient("no node in service supports "+n.Features.String()+"; see eucad doctor",
+			" No host in service supports "+n.Features.String()+".")
 	case c.count[onlySpot] > 0:
 		return n.insufficient("only workstations are in service, and they run only Spot instances", "")
 	case c.count[notLending] > 0:

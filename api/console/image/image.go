@@ -114,6 +114,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("Public", ui.YesNo(*m.Public))
 	d.Add("Architecture", ui.Text(*m.Architecture))
 	d.Add("Boot mode", ui.Text(query.Val(m.BootMode)))
+	d.Add("TPM", ui.Text(query.Val(m.TpmSupport)))
 	d.Add("Root device", ui.Value{Text: query.Val(m.RootDeviceName), Mono: true, Note: *m.RootDeviceType})
 	if m.SourceInstanceId != nil {
 		d.Add("Source instance", lookup.Link(r, *m.SourceInstanceId))

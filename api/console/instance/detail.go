@@ -69,6 +69,9 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	} else {
 		d.Add("Image", ui.Mono(query.Val(i.ImageId)))
 	}
+	if i.TpmSupport != nil {
+		d.Add("TPM", ui.Text(*i.TpmSupport))
+	}
 	d.Add("Zone", ui.Text(query.Val(i.Placement.AvailabilityZone)))
 	d.Add("Launched", ui.Time(query.Val(i.LaunchTime)))
 	if reason := query.Val(i.StateTransitionReason); reason != "" {

@@ -2,6 +2,7 @@ package image
 
 import (
 	"context"
+	"encoding/base64"
 	"slices"
 
 	"eucad/api/ec2/action"
@@ -54,9 +55,9 @@ func (s *Server) describeImageAttribute(
 	case "sriovNetSupport":
 		out.SriovNetSupport = text(sriovNetSupport(&m))
 	case "tpmSupport":
-		out.TpmSupport = text("")
+		out.TpmSupport = text(TPMSupport(m.TPM))
 	case "uefiData":
-		out.UefiData = text("")
+		out.UefiData = text(base64.StdEncoding.EncodeToString(m.UEFIData))
 	case "lastLaunchedTime":
 		return nil, action.Unsupported("The attribute lastLaunchedTime")
 	case "":

@@ -111,6 +111,7 @@ func (s *Server) wireImage(m *cloud.Image, tags []cloud.Tag, now time.Time) wire
 		BlockDeviceMappings: wireImageMappings(m.Mappings),
 		VirtualizationType:  new(VirtualizationType(m.Paravirtual)),
 		Hypervisor:          new(cloud.HypervisorType),
+		TpmSupport:          action.Opt(TPMSupport(m.TPM)),
 		EnaSupport:          &m.EnaSupport,
 		ImdsSupport:         action.Opt(m.ImdsSupport),
 		PlatformDetails:     new("Linux/UNIX"),
@@ -238,7 +239,7 @@ var imageFilters = query.Fields[action.Tagged[cloud.Image]]{
 		return failedImage
 	}),
 	"state-reason-message": action.Field(func(m *cloud.Image) string { return m.Why }),
-	"tpm-support":          noImageField,
+	"tpm-support":          action.Field(func(m *cloud.Image) string { return TPMSupport(m.TPM) }),
 	"usage-operation":      action.Field(func(*cloud.Image) string { return "RunInstances" }),
 	"virtualization-type":  action.Field(func(m *cloud.Image) string { return VirtualizationType(m.Paravirtual) }),
 }

@@ -58,7 +58,7 @@ func (s *Server) createImage(
 	m := cloud.Image{AccountID: i.AccountID, Name: *in.Name, Description: query.Val(in.Description), Type: "machine",
 		Arch: i.Arch, State: cloud.ImagePending, RootDevice: i.RootDevice, KernelID: i.KernelID, RamdiskID: i.RamdiskID,
 		UEFI: i.UEFI, Paravirtual: i.Paravirtual, EnaSupport: i.EnaSupport, Instance: i.ID, SnapTags: tags["snapshot"],
-		SriovNetSupport: i.SriovNetSupport, SourceImageID: i.ImageID, NoCloud: i.NoCloud}
+		SriovNetSupport: i.SriovNetSupport, SourceImageID: i.ImageID, TPM: i.TPM, NoCloud: i.NoCloud}
 	if m.Mappings, err = s.mapInstance(ctx, tx, &i, in.BlockDeviceMappings); err != nil {
 		return nil, err
 	}

@@ -66,10 +66,6 @@ func newImage(in *wire.RegisterImageInput) (m cloud.Image, err error) {
 		return m, action.Unsupported("BillingProduct")
 	case in.SriovNetSupport != nil && *in.SriovNetSupport != "simple":
 		return m, action.Invalid("SriovNetSupport", *in.SriovNetSupport, "The valid value is simple.")
-	case query.Val(in.TpmSupport) != "":
-		return m, action.Unsupported("TpmSupport")
-	case query.Val(in.UefiData) != "":
-		return m, action.Unsupported("UefiData")
 	}
 	if m.Arch, err = arch(in.Architecture); err != nil {
 		return m, err
@@ -89,6 +85,9 @@ func newImage(in *wire.RegisterImageInput) (m cloud.Image, err error) {
 		m.BootMode = cloud.BootModeUnset
 	case "uefi-preferred":
 		m.BootMode = v
+	}
+	if err := readFirmware(&m, in); err != nil {
+		return m, err
 	}
 	switch v := query.Val(in.ImdsSupport); v {
 	case "", "v2.0":

@@ -246,7 +246,7 @@ var instanceFilters = join(nicFilters,
 		"state-reason-message":        func(it *instanceItem) []string { return action.Some(it.reason().Message) },
 		"subnet-id":                   func(it *instanceItem) []string { return action.Some(it.SubnetID) },
 		"tenancy":                     func(it *instanceItem) []string { return action.One(it.Tenancy.Name()) },
-		"tpm-support":                 none,
+		"tpm-support":                 func(it *instanceItem) []string { return action.One(image.TPMSupport(it.TPM)) },
 		"usage-operation":             constant("RunInstances"),
 		"usage-operation-update-time": func(it *instanceItem) []string { return action.Instant(it.Created) },
 		"virtualization-type": func(it *instanceItem) []string {

@@ -66,6 +66,9 @@ func (s *Server) addInstance(
 	if err := tx.AddInstance(ctx, i, l.accepted, at.why); err != nil {
 		return nil, err
 	}
+	if err := tx.InitFirmware(ctx, &i, &l.found.image); err != nil {
+		return nil, err
+	}
 	if err := l.tags.Put(ctx, tx, "instance", i.ID); err != nil {
 		return nil, err
 	}

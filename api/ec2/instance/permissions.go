@@ -17,6 +17,7 @@ var Permissions = permission.Table{
 	permission.On[wire.DescribeInstanceAttributeInput]("InstanceId"),
 	permission.On[wire.GetConsoleOutputInput]("InstanceId"),
 	permission.On[wire.GetConsoleScreenshotInput]("InstanceId"),
+	permission.On[wire.GetInstanceUefiDataInput]("InstanceId"),
 	permission.On[wire.GetPasswordDataInput]("InstanceId"),
 	permission.For(checkModifyInstanceAttribute),
 	permission.For(checkModifyInstanceCapacityReservationAttributes),

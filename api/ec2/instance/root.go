@@ -208,6 +208,9 @@ func (s *Server) imageOfRoot(
 	case m.Paravirtual != i.Paravirtual:
 		return m, cloud.Faultf("InvalidParameterValue",
 			"The image '%s' and the instance '%s' have different virtualization types.", m.ID, i.ID)
+	case m.TPM != i.TPM || m.SecureBoot() != i.SecureBoot:
+		return m, cloud.Faultf("InvalidParameterValue",
+			"The image '%s' and the instance '%s' differ in their TPM support or their use of UEFI data.", m.ID, i.ID)
 	case m.KernelID != i.KernelID || m.RamdiskID != i.RamdiskID:
 		return m, action.Unsupported("A root volume from an image with a different kernel or ramdisk")
 	}

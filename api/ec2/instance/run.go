@@ -217,6 +217,9 @@ func (l *launch) useImage(f *found) error {
 		return cloud.Faultf("InvalidParameterValue", "The architecture '%s' of the specified instance type does not match "+
 			"the architecture '%s' of the specified AMI.", l.typ.Arch, m.Arch)
 	}
+	if err := l.useFirmware(f); err != nil {
+		return err
+	}
 	b.ImageID = m.ID
 	b.Arch = m.Arch
 	b.RootDevice = m.RootDevice

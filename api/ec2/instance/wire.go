@@ -35,6 +35,7 @@ func (s *Server) wireInstance(it *instanceItem) wire.Instance {
 		ClientToken:           &it.ClientToken,
 		Tags:                  action.WireTags(it.tags),
 		Hypervisor:            new(cloud.HypervisorType),
+		TpmSupport:            action.Opt(image.TPMSupport(it.TPM)),
 		EbsOptimized:          &it.EbsOptimized,
 		EnaSupport:            &it.EnaSupport,
 		SriovNetSupport:       action.Opt(sriovNetSupport(&it.Instance)),

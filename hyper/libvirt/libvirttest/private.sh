@@ -8,6 +8,10 @@ private() {
 	for d in run:/run/libvirt lib:/var/lib/libvirt log:/var/log/libvirt cache:/var/cache/libvirt etc:/etc/libvirt; do
 		mkdir -p "${d#*:}" && mount --bind "$dir/${d%%:*}" "${d#*:}" || return
 	done
+	# libvirt has swtpm keep its logs and its certificate authority in these.
+	for d in /var/log/swtpm /var/lib/swtpm-localca; do
+		[ ! -d "$d" ] || mount -t tmpfs -o "$(stat -c mode=%a,uid=%u,gid=%g "$d")" swtpm "$d" || return
+	done
 	# A /dev/kvm that exists but can't run guests makes libvirt 9 probe QEMU anew
 	# at each start of a domain, tens of seconds long.
 	[ "$kvm" = hide ] || return 0

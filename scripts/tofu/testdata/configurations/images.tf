@@ -51,6 +51,7 @@ resource "aws_ami" "registered" {
   description         = "step ${var.step}"
   virtualization_type = "hvm"
   boot_mode           = "uefi"
+  tpm_support         = "v2.0"
   ena_support         = true
   imds_support        = "v2.0"
   deprecation_time    = local.first ? null : "${local.future_year}-06-01T00:00:00.000Z"

@@ -1,0 +1,64 @@
+package command
+
+import (
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"eucad/store/cloud"
+	"eucad/store/uefi"
+)
+
+// maxUEFIFile limits how much of --uefi-data is read, in case it names a disk.
+const maxUEFIFile = 4 << 20
+
+// addFirmware adds the TPM and Secure Boot options to the parameters of an import.
+func addFirmware(c *cli.Context, q url.Values) error {
+	for _, flag := range []string{"tpm", "secure-boot"} {
+		if c.Bool(flag) {
+			q.Set(flag, "true")
+		}
+	}
+	if !c.IsSet("uefi-data") {
+		return nil
+	}
+	text, err := readUEFIData(c.String("uefi-data"))
+	if err != nil {
+		return fmt.Errorf("--uefi-data: %w", err)
+	}
+	q.Set("uefi-data", text)
+	return nil
+}
+
+// readUEFIData returns a file's variables as EC2's UefiData.
+func readUEFIData(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, maxUEFIFile))
+	switch {
+	case err != nil:
+		return "", err
+	case uefi.IsFlash(b):
+		vars, err := uefi.ParseFlash(b)
+		return base64.StdEncoding.EncodeToString(uefi.MarshalEC2(vars)), err
+	case len(b) == 0 || len(b) > uefi.MaxText:
+		return "", fmt.Errorf("%s is neither EC2's UefiData nor an OVMF variable store", path)
+	}
+	return string(b), nil
+}
+
+// confirmFirmware fails if an older front end has ignored what addFirmware added.
+func confirmFirmware(q url.Values, m *cloud.Image) error {
+	if q.Has("tpm") && !m.TPM || (q.Has("secure-boot") || q.Has("uefi-data")) && !m.SecureBoot() {
+		return fmt.Errorf("the running eucad is too old for TPMs and Secure Boot, and imported %s without them: "+
+			"deregister the image, restart eucad, and import it again", m.ID)
+	}
+	return nil
+}

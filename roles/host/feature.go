@@ -1,0 +1,12 @@
+package host
+
+import (
+	"eucad/hyper"
+	"eucad/store/cloud"
+)
+
+// features returns what this release can do with the host's hypervisor.
+func features(has hyper.Host) cloud.Features {
+	return cloud.FeatureTPM.If(has.TPM) |
+		cloud.FeatureSecureBoot.If(has.SecureBoot)
+}

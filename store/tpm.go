@@ -1,0 +1,61 @@
+package store
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"database/sql"
+	"errors"
+	"fmt"
+
+	"eucad/store/cloud"
+)
+
+// A TPM is the non-volatile state of an instance's TPM. A launch stores the zero value, so that a new TPM can be told
+// from a lost one.
+type TPM struct {
+	Version TPMVersion
+	Data    []byte // encrypted under TPMKey
+}
+
+// A TPMVersion is a hyper.TPMVersion.
+type TPMVersion struct{ Generation, Serial int64 }
+
+// ErrTPMLost is in the chain of the error for a TPM state that cannot be used.
+var ErrTPMLost = errors.New("the stored TPM state is missing or damaged")
+
+// TPMKey returns the key under which nodes encrypt an instance's TPM state. It is derived from the store's key, so that
+// an instance which is newer than a restored backup can be adopted with its TPM.
+func (rx Rx) TPMKey(instance string) []byte {
+	mac := hmac.New(sha256.New, rx.c.seal.key)
+	mac.Write([]byte("tpm key " + instance))
+	return mac.Sum(nil)
+}
+
+// TPM returns an instance's TPM state. The Version of a damaged one is still set.
+func (rx Rx) TPM(ctx context.Context, instance string) (t TPM, err error) {
+	var sealed []byte
+	err = rx.c.queryRow(ctx, `SELECT generation, serial, data FROM tpm WHERE id = ?`, instance).
+		Scan(&t.Version.Generation, &t.Version.Serial, &sealed)
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return t, err
+	}
+	if t.Data, err = rx.c.seal.open(sealed, "tpm "+instance); err != nil {
+		return t, fmt.Errorf("instance %s: %w", instance, ErrTPMLost)
+	}
+	return t, nil
+}
+
+// PutTPM replaces an instance's TPM state. It adds nothing to the change feed, because nodes ask for it.
+func (tx Tx) PutTPM(ctx context.Context, instance string, t TPM) error {
+	return tx.c.exec(ctx, `INSERT INTO tpm (id, generation, serial, data) VALUES (?, ?, ?, ?) ON CONFLICT (id)
+		DO UPDATE SET generation = excluded.generation, serial = excluded.serial, data = excluded.data`,
+		instance, t.Version.Generation, t.Version.Serial, tx.c.seal.seal(t.Data, "tpm "+instance))
+}
+
+func (tx Tx) deleteTPM(ctx context.Context, i *cloud.Instance) error {
+	if !i.TPM {
+		return nil
+	}
+	return tx.c.exec(ctx, `DELETE FROM tpm WHERE id = ?`, i.ID)
+}
