@@ -59,6 +59,10 @@ type Machine struct {
 	// Host's MachineTypes; "" for the newest.
 	MachineType string `json:",omitempty"`
 
+	// PCI are the addresses of the host's devices that it gets when it starts, each reset and with its whole IOMMU
+	// group. It does not start without all of them, and its state cannot be sent or saved.
+	PCI []string `json:",omitempty"`
+
 	// MaxDevices is how many disks and NICs together it may come to have while it runs; 0: unknown.
 	MaxDevices int `json:",omitempty"`
 

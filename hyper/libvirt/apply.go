@@ -245,8 +245,14 @@ func (d *Driver) start(ctx context.Context, m hyper.Machine) error {
 	delete(d.asked, m.ID)
 	delete(d.hints, m.ID)
 	d.mu.Unlock()
+	release, err := d.passThrough(ctx, x, m)
+	if err != nil {
+		release()
+		return err
+	}
 	crash.Before("start", m.ID)
 	err = d.create(ctx, x, m)
+	release()
 	crash.After("start", m.ID)
 	if isCode(err, golibvirt.ErrOperationInvalid) { // libvirtd may have gone on with a start whose caller has gone
 		if dom, running, _ := d.find(ctx, m.ID, m.UUID); running {

@@ -37,6 +37,8 @@ type Options struct {
 	// LogDir is where libvirt keeps its logs of domains, by default qemu or libxl
 	// in /var/log/libvirt. They tell how a guest ended while we were away, or why it did not start.
 	LogDir string
+	// PCI are the addresses of the only devices that machines may have.
+	PCI []string
 	// Log takes what an operator should know, by default slog's default.
 	Log *slog.Logger
 }
@@ -68,6 +70,9 @@ type Driver struct {
 
 	attaching keyed // see openSerial
 
+	offeredPCI []string
+	pciLocks   keyed // by address; see passThrough
+
 	// Under mu:
 	virt     string   // "kvm" or "qemu", once found out
 	qemu     *account // that libvirt runs QEMU as, once it has said
@@ -98,7 +103,7 @@ func Open(o Options) (Hypervisor, error) {
 func New(o Options) (*Driver, error) {
 	o.LogDir = cmp.Or(o.LogDir, "/var/log/libvirt/qemu")
 	all, err := openMachines(o, "qemu")
-	return &Driver{machines: all, pause: movePause}, err
+	return &Driver{machines: all, pause: movePause, offeredPCI: o.PCI}, err
 }
 
 // openMachines reads what is kept of the machines of libvirt's driver of that name.

@@ -54,6 +54,9 @@ func portAfterRoot(have *libvirtxml.DomainDeviceList) *libvirtxml.DomainAddress 
 	for _, x := range have.Controllers {
 		use(x.Address)
 	}
+	for _, x := range have.Hostdevs {
+		use(x.Address)
+	}
 	for _, x := range have.RNGs {
 		use(x.Address)
 	}

@@ -204,6 +204,9 @@ func (x *Xen) stateOf(ctx context.Context, dom golibvirt.Domain) (hyper.State, e
 
 // start starts a machine that has no domain.
 func (x *Xen) start(ctx context.Context, m hyper.Machine) error {
+	if len(m.PCI) > 0 {
+		return hyper.UnusablePCI(m.PCI[0], "cannot be passed to a Xen guest")
+	}
 	types, err := x.guestTypes(ctx)
 	if err != nil {
 		return err

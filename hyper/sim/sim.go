@@ -60,6 +60,7 @@ type Driver struct {
 	stopDelay  time.Duration
 	failStarts int
 	failWith   error
+	missingPCI []string
 	machines   map[string]*machine
 	starting   map[string]chan struct{} // closed when the start is over
 	watchers   map[*watcher]struct{}
@@ -79,6 +80,7 @@ type machine struct {
 	MemoryMiB int
 	Disks     []diskFacts
 	MACs      []string
+	PCI       []string `json:",omitempty"` // as last started
 	Meta      []byte
 	Halted    bool `json:",omitempty"` // by Halt: however it ends, it is Stopped
 	Paused    bool `json:",omitempty"`
@@ -148,6 +150,7 @@ func (d *Driver) Apply(ctx context.Context, m hyper.Machine) error {
 	if known {
 		now.State = was.State
 		now.Boot = was.Boot
+		now.PCI = was.PCI
 		now.Since = was.Since
 		now.stop = was.stop
 		now.Halted, now.Paused = was.Halted, was.Paused
@@ -261,10 +264,14 @@ func (d *Driver) start(ctx context.Context, m *machine, want hyper.Machine) erro
 	if err := now.startTPM(want); err != nil {
 		return err
 	}
+	if err := d.checkPCI(want); err != nil {
+		return fmt.Errorf("start machine %s: %w", m.ID, err)
+	}
 	if err := d.open(want); err != nil {
 		return fmt.Errorf("start machine %s: %w", m.ID, err)
 	}
 	now.State, now.Boot, now.Since = hyper.Running, want.Boot, d.now()
+	now.PCI = want.PCI
 	return d.put(&now, true)
 }
 
