@@ -16,12 +16,16 @@ const KindCapacityReservation Kind = "capacity_reservation"
 // CapacityReservations guarantee capacity. Their slots are rows of capacity_slot; see its migration.
 var CapacityReservations = BuildTable(
 	Noun{Kind: KindCapacityReservation, Prefixes: []string{"cr"}, Describe: "DescribeCapacityReservations",
-		Uses:        []Use{{"'" + cloud.QuotaVCPUs + "'", "row.idle_cpus"}},
+		Uses: []Use{{"'" + cloud.QuotaVCPUs + "'", "row.idle_cpus"},
+			{"'" + cloud.QuotaDevices + "'", "row.idle_cpus / row.slot_cpus * row.devices"}},
 		NotForHosts: "the front end holds its slots, and plans list only the instances in them"},
 	func(r *cloud.CapacityReservation) (id, account string) { return r.ID, r.AccountID },
 	Column[cloud.CapacityReservation]{"state", func(r *cloud.CapacityReservation) any { return string(r.State) }},
 	Column[cloud.CapacityReservation]{"due", func(r *cloud.CapacityReservation) any { return reservationDue(r) }},
 	Column[cloud.CapacityReservation]{"missing", func(r *cloud.CapacityReservation) any { return r.Missing }},
+	Column[cloud.CapacityReservation]{"device_model", func(r *cloud.CapacityReservation) any { return r.Devices.Model }},
+	Column[cloud.CapacityReservation]{"devices", func(r *cloud.CapacityReservation) any { return r.Devices.Count }},
+	Column[cloud.CapacityReservation]{"slot_cpus", func(r *cloud.CapacityReservation) any { return max(r.Size.CPUs, 1) }},
 ).stated(func(r *cloud.CapacityReservation) string { return string(r.State) }).reserves(reservationUsage).Table()
 
 // keepEndedReservation is how long an expired or cancelled reservation stays visible.
@@ -42,7 +46,7 @@ func reservationDue(r *cloud.CapacityReservation) int64 {
 
 func reservationUsage(r *cloud.CapacityReservation) usage.Reserved {
 	u := usage.Reserved{Market: usage.CapacityReservation, Type: r.Type, Zone: r.Zone, CPUs: r.Size.CPUs,
-		MemoryMiB: r.Size.MemoryMiB, Missing: int64(r.Missing), Cause: r.Cause}
+		MemoryMiB: r.Size.MemoryMiB, Devices: r.Devices.Count, Missing: int64(r.Missing), Cause: r.Cause}
 	if r.Block {
 		u.Market = usage.CapacityBlock
 	}
@@ -55,7 +59,8 @@ func reservationUsage(r *cloud.CapacityReservation) usage.Reserved {
 // SlotNeed returns what an idle slot of r needs of a node.
 func (rx Rx) SlotNeed(r *cloud.CapacityReservation) place.Need {
 	return place.Need{Type: r.Type, Zone: r.Zone, Arch: r.Arch, Hypervisor: r.Hypervisor, CPUs: r.Size.CPUs,
-		MemoryMiB: r.Size.MemoryMiB, DiskGiB: r.Size.DiskGiB, Account: r.AccountID, Time: rx.Now(), Guests: rx.Guests}
+		MemoryMiB: r.Size.MemoryMiB, DiskGiB: r.Size.DiskGiB, Devices: r.Devices, Account: r.AccountID,
+		Time: rx.Now(), Guests: rx.Guests}
 }
 
 // AdmitSlots asks p whether the account may reserve n more slots of r, as if each were a launch.
@@ -67,6 +72,7 @@ func (tx Tx) AdmitSlots(ctx context.Context, p place.Policy, r *cloud.CapacityRe
 	for ; n > 0 && err == nil; n-- {
 		_, err = place.Admit(p, tx.SlotNeed(r), account)
 		account.CPUs += r.Size.CPUs
+		account.Devices += r.Devices.Count
 	}
 	return err
 }
@@ -82,7 +88,8 @@ func (rx Rx) policyAccount(ctx context.Context, id string) (place.Account, error
 		return place.Account{}, err
 	}
 	return place.Account{ID: id, Name: a.Name, CPUs: int(used[cloud.QuotaVCPUs]),
-		SpotCPUs: int(used[cloud.QuotaSpotVCPUs])}, nil
+		SpotCPUs: int(used[cloud.QuotaSpotVCPUs]), Devices: int(used[cloud.QuotaDevices]),
+		SpotDevices: int(used[cloud.QuotaSpotDevices])}, nil
 }
 
 // PutReservation stores a new or changed reservation, and adds or removes slots until it has r.Count. Running
@@ -135,8 +142,8 @@ func (tx Tx) addSlots(ctx context.Context, r *cloud.CapacityReservation, n int, 
 	if err != nil {
 		return err
 	}
-	if more := after[cloud.QuotaVCPUs] - before[cloud.QuotaVCPUs]; more > 0 {
-		if err := limits.Allow(cloud.QuotaVCPUs, before[cloud.QuotaVCPUs], more); err != nil {
+	for _, kind := range []string{cloud.QuotaVCPUs, cloud.QuotaDevices} {
+		if err := limits.Allow(kind, before[kind], after[kind]-before[kind]); err != nil {
 			return err
 		}
 	}

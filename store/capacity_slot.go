@@ -107,7 +107,7 @@ func (tx Tx) RepairReservations(ctx context.Context, p place.Policy) error {
 	}
 	unfit := []string{""}
 	for k := range fleet {
-		if c := &fleet[k]; evacuated(c.Node) || c.Use.Reserved.CPUs > 0 && !c.KeepsSlots(true) {
+		if c := &fleet[k]; evacuated(c.Node) || c.Use.Reserved.CPUs > 0 && !(c.KeepsSlots(true) && c.KeepsDevices("")) {
 			unfit = append(unfit, c.Node.Name)
 		}
 	}
@@ -201,7 +201,7 @@ func (tx Tx) evictSlots(ctx context.Context, r *cloud.CapacityReservation, slots
 		if err != nil {
 			return err
 		}
-		if c != nil && c.KeepsSlots(r.Size.DiskGiB > 0) {
+		if c != nil && c.KeepsSlots(r.Size.DiskGiB > 0) && (r.Devices.Count == 0 || c.KeepsDevices(r.Devices.Model)) {
 			kept[s.node] = true
 		} else if err := tx.moveSlot(ctx, s, "", true); err != nil {
 			return err

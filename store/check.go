@@ -28,6 +28,8 @@ var references = []reference{
 	{KindAcl, "vpc_id", KindVpc, ""},
 	{KindAddress, "instance_id", KindInstance, ""},
 	{KindAddress, "interface_id", KindInterface, ""},
+	{KindDeviceClaim, "instance_id", KindInstance, ""},
+	{KindDeviceClaim, "node", KindNode, ""},
 	{KindEgressGateway, "vpc_id", KindVpc, ""},
 	{KindEndpoint, "vpc_id", KindVpc, ""},
 	{KindFlowLog, "vpc_id", KindVpc, ""},
@@ -183,7 +185,7 @@ func checkAll(ctx context.Context, c *conn) (problems []Problem, err error) {
 	}{{checkSecrets, fixDamage, true}, {checkReferences, fixFault, false}, {checkLaws, fixFault, false},
 		{checkFirmware, fixFirmware, false},
 		{checkInvariants, fixFault, false}, {checkUse, fixFault, false}, {checkCapacity, fixFault, false},
-		{checkReservations, fixFault, false}, {checkHosts, fixFault, false}} {
+		{checkReservations, fixFault, false}, {checkDevices, fixFault, false}, {checkHosts, fixFault, false}} {
 		found, err := look.at(ctx, rx)
 		if err != nil {
 			return nil, storeFault(err)

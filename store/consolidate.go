@@ -136,6 +136,8 @@ func (rx Rx) pinned(ctx context.Context, i *cloud.Instance) (why string, err err
 		return "its last live migration failed a short time ago", nil
 	case i.Hypervisor == cloud.Xen:
 		return "Xen guests cannot be live-migrated", nil
+	case i.Devices.Count > 0:
+		return hasDevices, nil
 	case i.Tenancy.Host:
 		return "it is on a Dedicated Host", nil
 	case i.Spot.Interrupted():

@@ -86,6 +86,7 @@ func (tx Tx) TakeNode(ctx context.Context, h *cloud.DedicatedHost, need place.Ne
 		}
 		if h.Node = n.Name; h.Size == (cloud.Capacity{}) {
 			h.Size, h.Hypervisor = cloud.Capacity{CPUs: n.CPUs, MemoryMiB: n.MemoryMiB}, n.Hypervisor()
+			h.Devices = cloud.Devices{Model: need.Devices.Model, Count: c.DevicePool(need.Devices).Usable}
 		}
 		return true, tx.interruptAll(ctx, n.Name, "its node becomes the Dedicated Host "+h.ID)
 	}

@@ -20,6 +20,8 @@ type fleet struct {
 	own    bool     // it holds what the open savepoint wrote
 
 	noSlots bool // the cloud has no slots of Capacity Reservations; see anySlots
+
+	uncounted []string // nodes on whose devices the claims may have changed
 }
 
 const useColumns = `instances, cpus, memory_mib, disk_gib, spot_instances, spot_cpus, spot_memory_mib,
@@ -47,7 +49,10 @@ func (tx Tx) Fleet(ctx context.Context) (place.Fleet, error) {
 	if err := f.follow(ctx, tx.c); err != nil {
 		return nil, fmt.Errorf("read nodes: %w", err)
 	}
-	f.own = tx.c.wrote
+	if err := tx.countDevices(ctx, f.nodes, f.uncounted); err != nil {
+		return nil, fmt.Errorf("count the PCI devices of nodes: %w", err)
+	}
+	f.own, f.uncounted = tx.c.wrote, nil
 	tx.c.fleet = f
 	return f.nodes, nil
 }
@@ -86,6 +91,9 @@ func (f *fleet) set(c *conn, name string, use cloud.Use, turn int64, body []byte
 	case body == nil:
 		return nil
 	case ok && string(body) == f.bodies[i]:
+		if was := &f.nodes[i]; was.DevicePools() != nil && was.Use.Reserved.CPUs+use.Reserved.CPUs > 0 {
+			f.recount(name) // triggers move slots
+		}
 		f.nodes[i].Use, f.nodes[i].Turn = use, turn
 		return nil
 	}
@@ -95,6 +103,9 @@ func (f *fleet) set(c *conn, name string, use cloud.Use, turn int64, body []byte
 		return nil
 	}
 	n := place.NewCandidate(node, use, turn)
+	if mayHaveClaims(&n) {
+		f.recount(name)
+	}
 	if ok {
 		f.nodes[i], f.bodies[i] = n, string(body)
 		return nil
@@ -113,8 +124,15 @@ func (rx Rx) ReadFleet(ctx context.Context) (f place.Fleet, err error) {
 		return nil, err
 	}
 	use, err := rx.Use(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var claimed []string
 	for i := range nodes {
 		f = append(f, place.NewCandidate(&nodes[i], use[nodes[i].Name], 0))
+		if mayHaveClaims(&f[i]) {
+			claimed = append(claimed, nodes[i].Name)
+		}
 	}
-	return f, err
+	return f, rx.countDevices(ctx, f, claimed)
 }

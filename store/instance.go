@@ -30,6 +30,9 @@ var Instances = BuildTable(
 		}
 		i.UserData = nil
 	}
+	if err := tx.claimDevices(ctx, w, i); err != nil {
+		return err
+	}
 	return tx.followSpotRequest(ctx, w, i)
 }).stated(instanceState).metered(instanceHolds).Table()
 

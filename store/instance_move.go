@@ -45,6 +45,9 @@ func (tx Tx) Relocate(ctx context.Context, i *cloud.Instance, p place.Policy) (s
 	if i.Hypervisor == cloud.Xen {
 		return "Xen guests cannot be live-migrated", nil
 	}
+	if i.Devices.Count > 0 {
+		return hasDevices, nil
+	}
 	if t := i.Relocation; t != nil && tx.Now().Sub(t.Since) > askAgain {
 		i.Relocation = nil
 	}

@@ -81,7 +81,7 @@ var registry = untyped(
 	Vpcs, Subnets, Gateways, EgressGateways, Endpoints, RouteTables, NatGateways, Peerings, Acls, DhcpOptions, PrefixLists,
 	FlowLogs, Transfers,
 	Groups, Interfaces, Addresses,
-	SpotRequests, CapacityReservations, DedicatedHosts, Fleets,
+	SpotRequests, CapacityReservations, DedicatedHosts, Fleets, deviceClaims,
 	Nodes, Clusters, JoinTokens, Strays,
 )
 

@@ -45,7 +45,7 @@ func (rx Rx) Guests(node string) (guests []place.Guest, err error) {
 		if err != nil {
 			return nil, err
 		}
-		guests = append(guests, place.Guest{ID: i.ID, Account: i.AccountID, Type: i.Type, CPUs: i.CPUs,
+		guests = append(guests, place.Guest{ID: i.ID, Account: i.AccountID, Type: i.Type, CPUs: i.CPUs, Devices: i.Devices,
 			MemoryMiB: i.MemoryMiB, Launched: i.Launched, Spot: i.IsSpot(), Movable: pinned == "", Tags: rx.policyTags(&i)})
 	}
 	slices.SortFunc(guests, func(a, b place.Guest) int {

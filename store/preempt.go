@@ -38,6 +38,7 @@ var (
 func (rx Rx) Need(i *cloud.Instance) place.Need {
 	return place.Need{Type: i.Type, Arch: i.Arch, Hypervisor: i.Hypervisor, Paravirtual: i.Paravirtual, CPUs: i.CPUs,
 		MemoryMiB: i.MemoryMiB, Account: i.AccountID, Spot: i.IsSpot(), Time: rx.Now(), Guests: rx.Guests, Features: i.Needs(),
+		Devices: i.Devices,
 		Tenancy: i.Tenancy.Wanted(i.State == cloud.Stopped && i.Imaging == "" && !i.Restarts()), Tags: rx.policyTags(i)}
 }
 
@@ -52,7 +53,7 @@ func (tx Tx) Victims(ctx context.Context) *place.Victims {
 		for _, i := range append(on, coming...) {
 			if preemption(&i) == "spot" {
 				victims = append(victims, place.Victim{ID: i.ID, Account: i.AccountID, Type: i.Type, CPUs: i.CPUs,
-					MemoryMiB: i.MemoryMiB, Launched: i.Launched, Tags: tx.policyTags(&i)})
+					MemoryMiB: i.MemoryMiB, Devices: i.Devices, PCI: i.PCI, Launched: i.Launched, Tags: tx.policyTags(&i)})
 			}
 		}
 		return victims, err
@@ -134,12 +135,19 @@ func (rx Rx) InstancesUnblocked(ctx context.Context) ([]string, error) {
 	if !rx.mayHave(ctx, "waiting") {
 		return nil, nil
 	}
-	return rx.texts(ctx, unblocked+` ORDER BY i.since, i.id`)
+	ids, err := rx.texts(ctx, unblocked+` ORDER BY i.since, i.id`)
+	if err != nil {
+		return nil, err
+	}
+	return rx.withoutDeviceWaits(ctx, ids)
 }
 
 // Unblock lets an instance start, unless it must still wait for preempted ones.
 func (tx Tx) Unblock(ctx context.Context, id string) error {
 	ids, err := tx.texts(ctx, unblocked+` AND i.id = ?`, id)
+	if err == nil {
+		ids, err = tx.withoutDeviceWaits(ctx, ids)
+	}
 	if err != nil || len(ids) == 0 {
 		return err
 	}

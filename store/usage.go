@@ -186,7 +186,7 @@ func instanceHolds(i *cloud.Instance) usage.Event {
 		return e
 	}
 	e.N, e.Kind = 1, usage.Kind{What: usage.Instance, Type: i.Type, Zone: i.Zone, State: string(i.State), CPUs: i.CPUs,
-		MemoryMiB: i.MemoryMiB, Unsure: i.Impaired && i.State != cloud.Stopped}
+		MemoryMiB: i.MemoryMiB, Devices: i.Devices.Count, Unsure: i.Impaired && i.State != cloud.Stopped}
 	switch e.In = i.InReservation(); {
 	case i.IsSpot():
 		e.Market, e.In = usage.Spot, ""

@@ -28,6 +28,8 @@ type Node struct {
 	MaySleep  bool      `json:"may_sleep,omitempty"` // under the policy powersave
 	Lending   *Lending  `json:"lending,omitempty"`   // of a workstation
 
+	Devices []Device `json:"devices,omitempty"`
+
 	Drain cloud.Drain `json:"drain,omitempty"` // set from a drain until the node is uncordoned
 
 	Head string `json:"head,omitempty"` // "gateway" or "standby", of a head whose zone has several
@@ -54,6 +56,7 @@ type Amount struct {
 	CPUs      int   `json:"cpus"`
 	MemoryMiB int   `json:"memory_mib"`
 	DiskGiB   int64 `json:"disk_gib"`
+	Devices   int   `json:"devices,omitempty"` // usable PCI devices of all models
 }
 
 func (s *Server) listNodes(r *http.Request) ([]Node, error) {
@@ -65,7 +68,11 @@ func (s *Server) listNodes(r *http.Request) ([]Node, error) {
 			return err
 		}
 		for _, c := range fleet {
-			list = append(list, newNode(*c.Node, c.Use))
+			n := nodeWithDevices(&c)
+			if n.Devices, err = devicesOf(ctx, rx, c.Node); err != nil {
+				return err
+			}
+			list = append(list, n)
 		}
 		zones, err := store.Clusters.All(ctx, rx)
 		if err != nil {
@@ -98,7 +105,9 @@ func (s *Server) listNodes(r *http.Request) ([]Node, error) {
 func newNode(n cloud.Node, u cloud.Use) Node {
 	return Node{
 		Name: n.Name, Zone: n.Zone, Kind: n.Kind, Arch: n.Arch,
-		Host: Amount(n.Host), Capacity: Amount{n.CPUs, n.MemoryMiB, n.DiskGiB}, Used: Amount{u.CPUs, u.MemoryMiB, u.DiskGiB},
+		Host:      Amount{CPUs: n.Host.CPUs, MemoryMiB: n.Host.MemoryMiB, DiskGiB: n.Host.DiskGiB},
+		Capacity:  Amount{CPUs: n.CPUs, MemoryMiB: n.MemoryMiB, DiskGiB: n.DiskGiB},
+		Used:      Amount{CPUs: u.CPUs, MemoryMiB: u.MemoryMiB, DiskGiB: u.DiskGiB},
 		Instances: u.Instances, Cordoned: n.Cordoned, Lost: n.Lost, Heard: n.Seen, Version: n.Version,
 		Lending: NewLending(n.Lending), Drain: n.Drain,
 	}

@@ -44,6 +44,7 @@ func (a *Amount) Add(b Amount) {
 	a.CPUs += b.CPUs
 	a.MemoryMiB += b.MemoryMiB
 	a.DiskGiB += b.DiskGiB
+	a.Devices += b.Devices
 }
 
 // Phases of a launch.
@@ -86,7 +87,7 @@ func (s *Server) overview(ctx context.Context) (Overview, error) {
 }
 
 func (o *Overview) addNode(c place.Candidate) {
-	n := newNode(*c.Node, c.Use)
+	n := nodeWithDevices(&c)
 	o.Nodes = append(o.Nodes, n)
 	at := slices.IndexFunc(o.Zones, func(z *Zone) bool { return z.Name == n.Zone })
 	if at < 0 {
@@ -180,6 +181,9 @@ func (s *Server) Gauges(ctx context.Context, set metric.Set) error {
 			set(g, float64(a.CPUs), z.Name, "cpus")
 			set(g, float64(a.MemoryMiB)*(1<<20), z.Name, "memory_bytes")
 			set(g, float64(a.DiskGiB)*(1<<30), z.Name, "disk_bytes")
+			if z.Capacity.Devices > 0 {
+				set(g, float64(a.Devices), z.Name, "devices")
+			}
 		}
 	}
 	for _, r := range s.room(o.fleet, "") {

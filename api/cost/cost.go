@@ -88,7 +88,8 @@ func (s *server) getCostAndUsage(
 	}
 	err = s.db.Usage(ctx, query.FromContext(ctx).Account, periods[0].from, periods[len(periods)-1].to, func(u usage.Use) {
 		// AWS has no such lines, and sums of hours would count an instance several times.
-		beside := u.What == usage.VCPU || u.What == usage.Memory || u.What == usage.Instance && u.State != usage.Running
+		beside := u.What == usage.VCPU || u.What == usage.Memory || u.What == usage.Device ||
+			u.What == usage.Instance && u.State != usage.Running
 		cost := prices.Cost(u)
 		if beside && cost == 0 {
 			return

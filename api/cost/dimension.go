@@ -38,6 +38,7 @@ var lines = map[[2]string]struct{ service, usageType string }{
 	{usage.Host}:                    {compute, "HostUsage:"},
 	{usage.VCPU}:                    {compute, "vCPU-Hours"},
 	{usage.Memory}:                  {compute, "Memory-GB-Hours"},
+	{usage.Device}:                  {compute, "Device-Hours"},
 	{usage.Volume}:                  {other, "EBS:VolumeUsage."},
 	{usage.Snapshot}:                {other, "EBS:SnapshotUsage"},
 	{usage.Address, usage.InUse}:    {vpc, "PublicIPv4:InUseAddress"},

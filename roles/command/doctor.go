@@ -22,6 +22,7 @@ func doctorCommand(p Program) *cli.Command {
 				"roles)"},
 			&cli.BoolFlag{Name: "cloud", Usage: "also check all other hosts (run on the front end)"},
 			&cli.StringFlag{Name: "libvirt", Usage: "`PATH` of libvirtd's socket (default: libvirt's standard location)"},
+			pciFlag("this node"),
 			&cli.BoolFlag{Name: "firewall", Usage: "check only whether this host's firewalls block guests or eucad's ports"},
 			jsonFlag,
 		},
@@ -29,12 +30,16 @@ func doctorCommand(p Program) *cli.Command {
 			if i := slices.IndexFunc(c.StringSlice("role"), isUnknownRole); i >= 0 {
 				return fmt.Errorf("--role must be all, frontend, cluster or node, not %q", c.StringSlice("role")[i])
 			}
+			if _, err := pciDevices(c); err != nil {
+				return err
+			}
 			conf, _ := deploy.ReadConf() // there may be none
 			if err := fillIn(c, conf.Get); err != nil {
 				return err
 			}
 			cfg := withListeners(here(c), conf)
 			cfg.Roles, cfg.Libvirt = c.StringSlice("role"), c.String("libvirt")
+			cfg.PCIDevices, _ = pciDevices(c) // valueFindings reports the file
 			if slices.ContainsFunc(cfg.Roles, isUnknownRole) {
 				cfg.Roles = nil // check all roles; valueFindings reports the file
 			}

@@ -60,12 +60,16 @@ func listNodes(c *cli.Context) error {
 	if slices.ContainsFunc(all, func(n admin.Node) bool { return n.Head != "" }) {
 		head = func(text string) string { return orDash(text) + "\t" }
 	}
+	devices := func(string) string { return "" } // likewise
+	if slices.ContainsFunc(all, func(n admin.Node) bool { return len(n.Devices) > 0 }) {
+		devices = func(text string) string { return orDash(text) + "\t" }
+	}
 	fmt.Fprintf(w, "NAME\tZONE\tKIND\tARCH\tINSTANCES\tCPUS\tMEMORY MIB\tDISK GIB\tHEARD\tVERSION\t%sSTATE\n",
-		head("HEAD"))
+		devices("DEVICES")+head("HEAD"))
 	for _, n := range all {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d/%d\t%d/%d\t%d/%d\t%s\t%s\t%s\n", n.Name, n.Zone, n.Kind, n.Arch, n.Instances,
 			n.Used.CPUs, n.Capacity.CPUs, n.Used.MemoryMiB, n.Capacity.MemoryMiB, n.Used.DiskGiB, n.Capacity.DiskGiB,
-			ago(n.Heard), orDash(n.Version), head(n.Head)+n.Status())
+			ago(n.Heard), orDash(n.Version), devices(devicesText(n.Devices))+head(n.Head)+n.Status())
 	}
 	return w.Flush()
 }

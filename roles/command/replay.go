@@ -37,6 +37,7 @@ func replayCommand() *cli.Command {
 			&cli.StringFlag{Name: "format", Value: trace.Formats()[0],
 				Usage: "`FORMAT` of the trace: " + strings.Join(trace.Formats(), ", ")},
 			&cli.StringFlag{Name: "nodes", Usage: "`FILE` that lists the nodes, or those to add to a backup's"},
+			&cli.BoolFlag{Name: "gpus", Usage: "read the GPU columns of --nodes and of a trace in the format openb"},
 			&cli.StringSliceFlag{Name: "policy", Value: cli.NewStringSlice(place.DefaultPolicy.Name()),
 				Usage: "`POLICY` to replay, a built-in one or FILE.star; repeat the option to compare several"},
 			&cli.StringSliceFlag{Name: "seed", Value: cli.NewStringSlice("1"),
@@ -166,6 +167,8 @@ func replayOptions(c *cli.Context) (o replay.Options, err error) {
 		return o, errors.New("an overcommit ratio must be more than 0; 1 means no overcommit")
 	case c.Bool("generate") && c.String("trace") != "":
 		return o, errors.New("--generate cannot be combined with --trace")
+	case c.Bool("gpus") && c.String("trace") != "" && c.String("format") != "openb":
+		return o, errors.New("--gpus needs --format openb: other traces have no GPU columns")
 	case from != "":
 		o.Backup = &replay.Backup{At: from, Dir: dir(c), KeyFile: c.String("key")}
 	case !c.Bool("generate") && (c.String("trace") == "" || c.String("nodes") == ""):

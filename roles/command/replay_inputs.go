@@ -76,13 +76,20 @@ func readPolicies(c *cli.Context, e *replay.Experiment) error {
 	return nil
 }
 
+func traceOptions(c *cli.Context) []trace.Option {
+	if c.Bool("gpus") {
+		return []trace.Option{trace.WithGPUs}
+	}
+	return nil
+}
+
 // readNodeList adds the nodes of --nodes to e.
 func readNodeList(c *cli.Context, e *replay.Experiment) error {
 	file := c.String("nodes")
 	if file == "" {
 		return nil
 	}
-	list, err := trace.ReadNodes(c.Context, file)
+	list, err := trace.ReadNodes(c.Context, file, traceOptions(c)...)
 	for _, note := range list.Notes {
 		warn(c, "%s: %s", file, note)
 	}
@@ -123,7 +130,7 @@ func openTrace(c *cli.Context, e *replay.Experiment) (*trace.Reader, error) {
 	if info, err := os.Stat(file); err == nil && info.Size() > largeTrace {
 		newProgress(c).note("checking and sorting %s (%s)", file, byteSize(info.Size()))
 	}
-	reader, err := trace.Open(c.Context, file, c.String("format"))
+	reader, err := trace.Open(c.Context, file, c.String("format"), traceOptions(c)...)
 	if err != nil {
 		return nil, err
 	}

@@ -59,6 +59,7 @@ func serveFlags() []cli.Flag {
 		&cli.StringFlag{Name: "hypervisor", Value: d.Hypervisor, Usage: "`DRIVER` that runs instances: libvirt, or sim for " +
 			"a simulator that needs neither root nor libvirt"},
 		&cli.StringFlag{Name: "libvirt", Usage: "`PATH` of libvirtd's socket (default: libvirt's standard location)"},
+		pciFlag("this node"),
 		&cli.Float64Flag{Name: "cpu-overcommit", Value: d.Overcommit.CPU, Usage: "`RATIO` of vCPUs to host CPUs"},
 		&cli.Float64Flag{Name: "memory-overcommit", Value: d.Overcommit.Memory,
 			Usage: "`RATIO` of instance memory to host memory"},
@@ -161,6 +162,8 @@ func unusedSettings(c *cli.Context, cfg config.Config) (all []string) {
 	report(remote, "on a head or node; set it on the front end", deploy.FrontEndOnly...)
 	report(cfg.Hypervisor != "sim", "without --hypervisor sim", "sim-zones", "sim-nodes")
 	report(cfg.Hypervisor == "sim", "with --hypervisor sim", "libvirt")
+	report(slices.Equal(cfg.Roles, []string{"frontend"}) || slices.Equal(cfg.Roles, []string{"cluster"}),
+		"without the role node", "pci-devices")
 	report(cfg.Lend.Idle == 0, "without --lend-idle", "lend-load")
 	report(cfg.FullBackup.To == "", "without --full-backup-to", "full-backup-keep")
 	if c.String("sim-pool") == cloud.PoolNode {
@@ -228,6 +231,9 @@ func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 	}
 	cfg.DNSListen = c.String("dns-listen")
 	if err := checkDNSListen(cfg); err != nil {
+		return cfg, err
+	}
+	if cfg.PCIDevices, err = pciDevices(c); err != nil {
 		return cfg, err
 	}
 	if cfg.Lend, err = lendingRule(c); err != nil {

@@ -49,6 +49,7 @@ func simCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "policy", Value: d.Policy,
 				Usage: "placement `POLICY`: spread, greedy, roundrobin, powersave, or a Starlark file named *.star"},
 			&cli.StringFlag{Name: "types", Usage: "JSON `FILE` with additional instance types"},
+			pciFlag("each x86_64 node"),
 			snsReachFlag(),
 			&cli.StringFlag{Name: "log", Value: "warn", Usage: "log `LEVEL`: debug, info, warn or error"},
 		}),
@@ -179,6 +180,9 @@ func simOptions(c *cli.Context) (devserver.Options, error) {
 	}
 	slog.SetDefault(slog.New(log))
 	var err error
+	if o.PCIDevices, err = pciDevices(c); err != nil {
+		return o, err
+	}
 	o.Notifications, err = readNotifications(c)
 	return o, err
 }

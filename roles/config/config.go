@@ -113,6 +113,7 @@ type Host struct {
 	Hypervisor string // "libvirt" or "sim"
 	Libvirt    string // libvirtd's socket; "" finds it
 	Overcommit cloud.Overcommit
+	PCIDevices []cloud.NodeDevice
 	Lend       lend.Rule // when a workstation is lent
 
 	Volumes    string // directory of the volumes of a zone's head, or rbd:POOL; "" for one in Dir

@@ -18,6 +18,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/hyper/libvirt"
+	"eucad/hyper/pci"
 	"eucad/net/linux"
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
@@ -64,6 +65,7 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 	isNode := len(c.Roles) == 0 || slices.Contains(c.Roles, "all") || slices.Contains(c.Roles, "node")
 	if c.Hypervisor != "sim" && isNode && os.Geteuid() == 0 {
 		out = append(out, checkCgroups())
+		out = append(out, checkPCI(pci.System, c.PCIDevices)...)
 	}
 	lookAtDir(c, say)
 	askRunning(ctx, c.Dir, say)

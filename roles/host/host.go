@@ -283,7 +283,7 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 	}
 	h.claim = claim
 	if o.machines {
-		d, err := libvirt.Open(libvirt.Options{Dir: h.dir, Socket: c.Libvirt})
+		d, err := libvirt.Open(libvirt.Options{Dir: h.dir, Socket: c.Libvirt, PCI: pciAddresses(c.PCIDevices)})
 		if err != nil {
 			return nil, err
 		}
@@ -407,6 +407,7 @@ func (h *host) register(ctx context.Context, c config.Config, zone string, at cl
 func (h *host) row(c config.Config, zone string, has hyper.Host) cloud.Node {
 	n := cloud.Node{Name: h.name, Zone: zone, Arch: has.Arch, Kind: has.Kind, MachineTypes: has.MachineTypes,
 		Balancers: true, Features: features(has)}
+	n.Devices = offeredDevices(c)
 	n.SetHost(capacity(has), c.Overcommit)
 	return n
 }

@@ -426,6 +426,7 @@ func (r *remote) hello(ctx context.Context) error {
 		}
 		in.Node = &plan.NodeHello{Arch: has.Arch, Kind: has.Kind, Host: capacity(has), MachineTypes: has.MachineTypes,
 			Lending: r.host.lender.State(), Balancers: true, Features: features(has)}
+		in.Node.Devices = offeredDevices(r.c)
 	}
 	if r.zone != nil {
 		in.Cluster = &plan.ClusterHello{Regime: plan.Regime(r.c.Regime), PublicRange: r.own, Shares: true}

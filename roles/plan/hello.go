@@ -49,6 +49,14 @@ func (h *Hello) Check() error {
 	if l := n.Lending; !slices.Contains(states, l.State) || !phrase.MatchString(l.Reason) {
 		return fmt.Errorf("invalid lending state %.80q or reason %.80q", string(l.State), l.Reason)
 	}
+	if err := cloud.CheckNodeDevices(n.Devices); err != nil {
+		return err
+	}
+	for _, d := range n.Devices {
+		if !phrase.MatchString(d.Problem) {
+			return fmt.Errorf("invalid problem %.80q of the PCI device %s", d.Problem, d.Address)
+		}
+	}
 	if len(n.MachineTypes) > maxMachineTypes {
 		return fmt.Errorf("a host can have at most %d machine types, not %d", maxMachineTypes, len(n.MachineTypes))
 	}

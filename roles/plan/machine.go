@@ -41,7 +41,7 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 	m := Machine{
 		Machine: hyper.Machine{
 			ID: i.ID, UUID: i.UUID(), Power: power(i), Boot: i.Boot,
-			CPUs: cores * threads, Threads: i.CPUOptions.Threads, MemoryMiB: i.MemoryMiB,
+			CPUs: cores * threads, Threads: i.CPUOptions.Threads, MemoryMiB: i.MemoryMiB, PCI: i.PCI,
 			UEFI: i.UEFI, Paravirtual: i.Paravirtual, Kernel: i.KernelHash, Initrd: i.RamdiskHash,
 			TPM: i.TPM, SecureBoot: i.SecureBoot,
 			MaxDevices: cloud.MaxVolumes + cloud.Type{CPUs: i.CPUs}.MaxInterfaces(),

@@ -51,6 +51,8 @@ type NodeHello struct {
 	Arch, Kind string
 	Host       cloud.Capacity // for guests, before over-commit
 
+	Devices []cloud.NodeDevice `json:",omitempty"` // older nodes offer none, so they never get Machine.PCI
+
 	MachineTypes []string `json:",omitempty"` // see hyper.Host
 
 	Features cloud.Features `json:",omitempty"`

@@ -48,6 +48,7 @@ func (r *run) fail(ctx context.Context, n *node) error {
 	n.failed, n.failedAt = true, r.now()
 	if !n.closed {
 		r.meter.capacity.Add(-1, n.capacity.CPUs, n.capacity.MemoryMiB)
+		r.meter.gpus -= n.gpus
 	}
 	r.rescuer.Renew(n.name)
 	r.after(plan.LeaseTime, foreground, func() error {

@@ -14,6 +14,7 @@ import (
 type node struct {
 	name     string
 	capacity cloud.Load
+	gpus     int
 	used     cloud.Load // by guests that boot, run or shut down
 	cordoned bool
 	closed   bool // a workstation that takes no guests; it counts as no capacity
@@ -27,6 +28,7 @@ type vm struct {
 	id, requestID   string // of its instance and Spot request
 	account         *account
 	cpus, memoryMiB int
+	gpus            cloud.Devices
 	spot            bool
 	tags            []cloud.Tag
 
@@ -58,6 +60,8 @@ func (r *run) addNode(n *cloud.Node) {
 	r.nodes, r.byName[n.Name] = append(r.nodes, m), m
 	if m.closed = n.IsWorkstation() && n.Lending.State != cloud.LendingOpen; !m.closed {
 		r.meter.capacity.Add(1, n.CPUs, n.MemoryMiB)
+		m.gpus = len(n.Devices)
+		r.meter.gpus += m.gpus
 	}
 }
 
@@ -84,7 +88,8 @@ func (r *run) follow(ctx context.Context, i *cloud.Instance) error {
 		if i.State == cloud.Terminated {
 			return nil
 		}
-		v = &vm{name: i.ID, id: i.ID, cpus: i.CPUs, memoryMiB: i.MemoryMiB, spot: i.IsSpot(), endless: true, started: true}
+		v = &vm{name: i.ID, id: i.ID, cpus: i.CPUs, memoryMiB: i.MemoryMiB, spot: i.IsSpot(), endless: true, started: true,
+			gpus: i.Devices}
 		r.vms[i.ID] = v
 	}
 	n := r.byName[i.Node]

@@ -17,6 +17,8 @@ type meter struct {
 	nodesInUse     int
 	running, spot  int // vCPUs
 
+	gpus, runningGPUs int
+
 	vcpuSeconds, spotSeconds float64
 	peakCPUs, peakNodes      int
 
@@ -32,6 +34,7 @@ type meter struct {
 // A bucket holds the sums of one step.
 type bucket struct {
 	seconds, cpu, memory, nodes float64 // integrals over time
+	gpus, gpuShare              float64 // likewise
 
 	fragmentation       float64 // summed over requests
 	wait                float64 // summed over starts
@@ -41,6 +44,7 @@ type bucket struct {
 
 func (b *bucket) add(o bucket) {
 	b.seconds, b.cpu, b.memory, b.nodes = b.seconds+o.seconds, b.cpu+o.cpu, b.memory+o.memory, b.nodes+o.nodes
+	b.gpus, b.gpuShare = b.gpus+o.gpus, b.gpuShare+o.gpuShare
 	b.fragmentation, b.wait = b.fragmentation+o.fragmentation, b.wait+o.wait
 	b.requests, b.starts = b.requests+o.requests, b.starts+o.starts
 	b.rejected, b.preempted = b.rejected+o.rejected, b.preempted+o.preempted
@@ -66,7 +70,8 @@ func (m *meter) advance(to time.Duration) {
 		end = min(end, to)
 		s := (end - m.now).Seconds()
 		m.current().add(bucket{seconds: s, cpu: s * ratio(m.used.CPUs, m.capacity.CPUs),
-			memory: s * ratio(m.used.MemoryMiB, m.capacity.MemoryMiB), nodes: s * float64(m.nodesInUse)})
+			memory: s * ratio(m.used.MemoryMiB, m.capacity.MemoryMiB), nodes: s * float64(m.nodesInUse),
+			gpus: s * float64(m.runningGPUs), gpuShare: s * ratio(m.runningGPUs, m.gpus)})
 		m.vcpuSeconds += s * float64(m.running)
 		m.spotSeconds += s * float64(m.spot)
 		m.now = end
@@ -101,6 +106,7 @@ func (m *meter) occupy(n *node, v *vm, sign int) {
 
 // run notes that v starts to run, or with a sign of -1 stops.
 func (m *meter) run(v *vm, sign int) {
+	m.runningGPUs += sign * v.gpus.Count
 	if m.running += sign * v.cpus; v.spot {
 		m.spot += sign * v.cpus
 	}
@@ -153,6 +159,7 @@ func (m *meter) summarise(out *Result) {
 	out.VCPUHours, out.SpotVCPUHours = round(m.vcpuSeconds/3600), round(m.spotSeconds/3600)
 	out.NodeHours, out.NodesInUse = round(all.nodes/3600), mean(all.nodes, all.seconds)
 	out.Utilisation, out.MemoryUtilisation = mean(all.cpu, all.seconds), mean(all.memory, all.seconds)
+	out.GPUHours, out.GPUUtilisation = round(all.gpus/3600), mean(all.gpuShare, all.seconds)
 	out.Fragmentation = mean(all.fragmentation, all.requests)
 	out.SpotPrice = mean(m.spotPrices, m.spotLaunches)
 	out.PeakVCPUs, out.PeakNodesInUse = m.peakCPUs, m.peakNodes

@@ -122,6 +122,8 @@ type run struct {
 	market *rand.Rand
 	hints  *rand.Rand
 
+	anyGPU string // see anyModel
+
 	db        *store.DB
 	env       *action.Env
 	instances *instance.Server

@@ -28,6 +28,11 @@ type Result struct {
 	SpotVCPUHours float64 `json:"spot_vcpu_hours"`
 	NodeHours     float64 `json:"node_hours"` // of nodes with at least one guest
 
+	// Only if nodes have GPUs: how many at the start, and their use by VMs in the state running.
+	GPUs           int     `json:"gpus,omitempty"`
+	GPUHours       float64 `json:"gpu_hours,omitempty"`
+	GPUUtilisation float64 `json:"gpu_utilisation,omitempty"`
+
 	// SpotPrice is the mean price at which Spot VMs were launched, as a share of the on-demand price.
 	SpotPrice float64 `json:"spot_price"`
 

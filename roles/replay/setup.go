@@ -84,6 +84,7 @@ func (r *run) setUp(ctx context.Context) error {
 		r.arch = nodes[0].Arch
 	}
 	r.result.Nodes, r.result.VCPUs, r.result.MemoryMiB = len(nodes), r.meter.capacity.CPUs, r.meter.capacity.MemoryMiB
+	r.result.GPUs, r.anyGPU = r.meter.gpus, anyModel(nodes)
 
 	r.env = &action.Env{DB: r.db, Cfg: action.Config{Site: cloud.Site{Region: region},
 		Zones: func() []string { return r.zones }, Types: &cloud.Types{}, Policy: r.opt.Policy}}
@@ -133,6 +134,7 @@ func (r *run) addNodes(ctx context.Context, tx store.Tx) ([]cloud.Node, error) {
 				n.Arch, n.Kind = model.Arch, model.Kind
 			}
 		}
+		n.Devices = nodeDevices(add.GPUs)
 		n.SetHost(cloud.Capacity{CPUs: add.CPUs, MemoryMiB: add.MemoryMiB}, over)
 		if err := store.Nodes.Put(ctx, tx, n); err != nil {
 			return nil, err

@@ -94,6 +94,9 @@ func (r *Result) figures(codes []string) map[string]float64 {
 	for _, code := range codes {
 		all["rejections."+code] = float64(r.Rejections[code])
 	}
+	if r.GPUs > 0 {
+		all["gpu_hours"], all["gpu_utilisation"] = r.GPUHours, r.GPUUtilisation
+	}
 	if r.SpotPrice > 0 { // a run without a Spot launch has none
 		all["spot_price"] = r.SpotPrice
 	}

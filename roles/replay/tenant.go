@@ -41,7 +41,7 @@ func (r *run) request(ctx context.Context, t trace.VM) error {
 	v := &vm{name: t.ID, cpus: max(t.CPUs, 1), memoryMiB: max(t.MemoryMiB, 1), arrival: r.now(), left: t.Lifetime,
 		endless: t.Lifetime > maxTime} // such as trace.Forever
 	v.spot = r.market.Float64() < r.opt.SpotShare || t.Spot
-	v.tags = r.tags(t)
+	v.tags, v.gpus = r.tags(t), t.GPUs
 	var err error
 	if v.account, err = r.account(ctx, t.Account); err != nil {
 		return err
@@ -126,7 +126,12 @@ func (r *run) reject(ctx context.Context, v *vm, fault error) error {
 }
 
 // typeName returns the instance type of a VM of the trace. Each shape is a type of its own.
-func (v *vm) typeName() string { return fmt.Sprintf("trace.%dx%d", v.cpus, v.memoryMiB) }
+func (v *vm) typeName() string {
+	if v.gpus.Count > 0 {
+		return fmt.Sprintf("trace.%dx%dx%d-%s", v.cpus, v.memoryMiB, v.gpus.Count, cmp.Or(v.gpus.Model, "any"))
+	}
+	return fmt.Sprintf("trace.%dx%d", v.cpus, v.memoryMiB)
+}
 
 // input returns the RunInstances request for v.
 func (r *run) input(ctx context.Context, v *vm) (*wire.RunInstancesInput, error) {
@@ -141,7 +146,11 @@ func (r *run) input(ctx context.Context, v *vm) (*wire.RunInstancesInput, error)
 	if _, ok := r.env.Cfg.Types.Get(typ); ok {
 		return in, nil
 	}
-	return in, r.addType(ctx, cloud.Type{Name: typ, CPUs: v.cpus, MemoryMiB: v.memoryMiB, Arch: r.arch})
+	t := cloud.Type{Name: typ, CPUs: v.cpus, MemoryMiB: v.memoryMiB, Arch: r.arch, Devices: v.gpus}
+	if v.gpus.Count > 0 {
+		t.Devices.Model = cmp.Or(v.gpus.Model, r.anyGPU)
+	}
+	return in, r.addType(ctx, t)
 }
 
 // terminate does what TerminateInstances does for v.

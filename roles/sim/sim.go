@@ -37,7 +37,8 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	var hosts []HostOptions
 	for _, z := range zs {
 		for n := range c.Sim.Nodes {
-			hosts = append(hosts, HostOptions{Node: Node(fmt.Sprintf("sim-%s-%d", z, n+1), z, large, c.Overcommit)})
+			row := Node(fmt.Sprintf("sim-%s-%d", z, n+1), z, large, c.Overcommit, c.PCIDevices...)
+			hosts = append(hosts, HostOptions{Node: row})
 		}
 	}
 	if len(hosts) > 0 { // one state directory has room for one workstation

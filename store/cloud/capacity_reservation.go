@@ -27,6 +27,7 @@ type CapacityReservation struct {
 
 	// What each slot needs of a node. It is copied from the type, which the operator can redefine.
 	Size       Capacity
+	Devices    Devices `json:",omitzero"`
 	Arch       string
 	Hypervisor string `json:",omitempty"`
 
@@ -53,7 +54,8 @@ func (r *CapacityReservation) Ongoing() bool {
 func (r *CapacityReservation) Accepts(i *Instance) bool {
 	named := i.Reserved.Target == r.ID || i.Reserved.Target == "" && !r.Targeted
 	return named && r.State == ReservationActive && i.MayReserve() && r.Block == i.Reserved.Block &&
-		r.Type == i.Type && r.Size.CPUs == i.CPUs && r.Size.MemoryMiB == i.MemoryMiB && (i.Zone == "" || i.Zone == r.Zone)
+		r.Type == i.Type && r.Size.CPUs == i.CPUs && r.Size.MemoryMiB == i.MemoryMiB && r.Devices == i.Devices &&
+		(i.Zone == "" || i.Zone == r.Zone)
 }
 
 // ReservedUse is the part of an Instance that concerns Capacity Reservations.

@@ -27,6 +27,8 @@ type DedicatedHost struct {
 	Cause         string    `json:",omitempty"` // why it is not available, for operators
 	ClientToken   string    `json:",omitempty"`
 
+	Devices Devices `json:",omitzero"` // that its first node had for the family, and a replacement needs
+
 	Family        string // of the instances that it runs
 	Type          string `json:",omitempty"` // the only type that it runs; "" for the whole family
 	AutoPlacement bool   `json:",omitempty"`

@@ -70,6 +70,11 @@ type Instance struct {
 	TPM        bool `json:",omitempty"` // as its image
 	SecureBoot bool `json:",omitempty"` // likewise
 
+	// Devices is copied from its type. While it holds a node, the store keeps their addresses there in PCI, with ""
+	// for each that is not assigned yet.
+	Devices Devices  `json:",omitzero"`
+	PCI     []string `json:",omitempty"`
+
 	// InstanceStore says that its root device is on the disk of its node: it runs there until
 	// it ends, and can't be stopped.
 	InstanceStore bool `json:",omitempty"`
@@ -130,7 +135,7 @@ type Instance struct {
 	StatusSince          time.Time // when its status checks last changed
 	Impaired             bool      `json:",omitempty"` // its node is not heard of
 	FailedBoot           uint64    `json:",omitempty"` // see Unresponsive
-	Unstartable          bool      `json:",omitempty"` // its guest and the data of a volume are both gone
+	Unstartable          bool      `json:",omitempty"` // its guest is gone, and so is a volume's data or a PCI device
 	RecoverFrom          time.Time `json:",omitzero"`  // the StatusSince of an outage in which an alarm asked for recovery
 }
 

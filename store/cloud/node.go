@@ -23,6 +23,8 @@ type Node struct {
 	Version   string `json:",omitempty"` // of its eucad, when it has told
 	Net       Net    `json:",omitzero"`
 
+	Devices []NodeDevice `json:",omitempty"`
+
 	// MachineTypes are the versions of virtual hardware that its hypervisor has, the newest first.
 	MachineTypes []string `json:",omitempty"`
 
@@ -76,8 +78,11 @@ type Capacity struct {
 type Overcommit struct{ CPU, Memory, Disk float64 }
 
 // SetHost gives the node what its host has: instances may be promised that
-// much times the over-commit.
+// much times the over-commit. Set Devices first: their guests' memory is pinned, so it cannot be overcommitted.
 func (n *Node) SetHost(h Capacity, o Overcommit) {
+	if len(n.Devices) > 0 {
+		o.Memory = min(o.Memory, 1)
+	}
 	n.Host = h
 	n.CPUs = int(float64(h.CPUs) * o.CPU)
 	n.MemoryMiB = int(float64(h.MemoryMiB) * o.Memory)

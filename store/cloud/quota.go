@@ -28,6 +28,8 @@ type Quota struct {
 const (
 	QuotaVCPUs              = "vcpus"
 	QuotaSpotVCPUs          = "spot-vcpus"
+	QuotaDevices            = "devices"
+	QuotaSpotDevices        = "spot-devices"
 	QuotaHosts              = "dedicated-hosts"
 	QuotaFleets             = "fleets"
 	QuotaAddresses          = "elastic-ips"
@@ -79,6 +81,11 @@ var quotas = []Quota{
 		"account", 0, "VcpuLimitExceeded"},
 	{QuotaSpotVCPUs, "ec2", "L-34B43A08", "All Standard (A, C, D, H, I, M, R, T, Z) Spot Instance Requests", 5,
 		"Spot vCPUs", "account", 0, "MaxSpotInstanceCountExceeded"},
+	// EC2 limits the vCPUs of its accelerated families instead, also to 0 at first.
+	{QuotaDevices, "", "", "GPUs and other PCI devices of On-Demand instances", 0, "PCI devices", "account", 0,
+		"VcpuLimitExceeded"},
+	{QuotaSpotDevices, "", "", "GPUs and other PCI devices of Spot instances", 0, "Spot PCI devices", "account", 0,
+		"MaxSpotInstanceCountExceeded"},
 	// EC2 has one for each instance family. A host is a whole node of any size, so an operator must grant each.
 	{QuotaHosts, "", "", "Running Dedicated Hosts", 0, "Dedicated Hosts", "account", 0, "HostLimitExceeded"},
 	{QuotaFleets, "", "", "Active fleets of the types maintain and request", 1000, "fleets", "account", 0,

@@ -27,6 +27,9 @@ type Type struct {
 	AutoDisks bool    // instances get these without a mapping, like NVMe disks on EC2
 
 	Hypervisor string // KVM or Xen, if a site wants it on those nodes alone
+
+	Devices Devices
+	GPU     GPU
 }
 
 // Runs reports whether the type can boot an image of an architecture.
@@ -34,6 +37,9 @@ func (t Type) Runs(arch string) bool { return (t.Arch == "arm64") == (arch == "a
 
 // RunsOn returns a Fault unless instances of the type run on the hypervisor that they need ("": any).
 func (t Type) RunsOn(hypervisor string) error {
+	if t.Devices.Count > 0 && hypervisor == Xen {
+		return Faultf("InvalidParameterCombination", "The type '%s' has PCI devices, which Xen guests cannot use.", t.Name)
+	}
 	if t.Hypervisor != "" && hypervisor != "" && t.Hypervisor != hypervisor {
 		return Faultf("InvalidParameterCombination", "Instances of type '%s' run on %s, and this one needs %s.", t.Name,
 			t.Hypervisor, hypervisor)

@@ -19,6 +19,8 @@ type typeEntry struct {
 	Arch            string  // optional
 	DisksGiB        []int64 // optional
 	Hypervisor      string  // optional
+	Devices         Devices // optional
+	GPU             GPU     // optional
 }
 
 const maxTypeDisks = MaxVolumes - 1 // beside the root device
@@ -53,6 +55,7 @@ func LoadTypes(f textfile.File) (_ *Types, warnings []error, _ error) {
 		family, _, _ := strings.Cut(e.Name, ".")
 		previous := func(o Type) bool { return !o.Current && strings.HasPrefix(o.Name, family+".") }
 		t.Add(Type{Name: e.Name, CPUs: e.CPUs, MemoryMiB: e.MemoryMiB, Arch: cmp.Or(e.Arch, "x86_64"), DisksGiB: e.DisksGiB,
+			Devices: e.Devices, GPU: e.GPU,
 			Hypervisor: e.Hypervisor, Burstable: burstable(e.Name), Current: !slices.ContainsFunc(t.list(), previous)})
 	}
 	return t, warnings, nil
@@ -73,5 +76,5 @@ func (e typeEntry) check() error {
 	case len(e.DisksGiB) > maxTypeDisks || len(e.DisksGiB) > 0 && slices.Min(e.DisksGiB) < 1:
 		return fmt.Errorf("%s: DisksGiB must list at most %d sizes of at least 1, not %v", e.Name, maxTypeDisks, e.DisksGiB)
 	}
-	return nil
+	return e.checkDevices()
 }

@@ -38,8 +38,9 @@ var (
 	Troubles = gauge("troubles", "Problems that eucad doctor reports on this host.")
 	Queue    = gauge("queue_length", "Queue lengths: store writes, guests waiting for a node's workers, and reports.",
 		"queue")
-	Nodes     = gauge("nodes", "Nodes of the cloud.", "zone", "state")
-	Capacity  = gauge("capacity", "Node capacity for instances: cpus, memory_bytes, disk_bytes.", "zone", "resource")
+	Nodes    = gauge("nodes", "Nodes of the cloud.", "zone", "state")
+	Capacity = gauge("capacity", "Node capacity for instances: cpus, memory_bytes, disk_bytes, devices.",
+		"zone", "resource")
 	Used      = gauge("capacity_used", "Node capacity used by instances.", "zone", "resource")
 	Room      = gauge("room_instances", "Number of additional instances of a type that can be launched.", "zone", "type")
 	Instances = gauge("instances", "Instances of the cloud.", "state")

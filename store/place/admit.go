@@ -11,6 +11,8 @@ type Account struct {
 	ID, Name string
 	CPUs     int // the vCPUs that count against its on-demand quota
 	SpotCPUs int // and against its Spot quota
+
+	Devices, SpotDevices int // likewise
 }
 
 // An Admitter is a Policy that also decides whether an instance may launch or start.
@@ -71,8 +73,10 @@ func (c *Choice) Admit(p Policy, account *Account) (err error) {
 	switch {
 	case need.Spot:
 		account.SpotCPUs += need.CPUs
+		account.SpotDevices += need.Devices.Count
 	case need.Slots == nil: // a reserved slot is counted already
 		account.CPUs += need.CPUs
+		account.Devices += need.Devices.Count
 	}
 	return nil
 }

@@ -36,6 +36,7 @@ var told = []struct {
 	{tooSmall, "have insufficient capacity"}, {isCordoned, "are cordoned"}, {isLost, "are unreachable"},
 	{otherArch, "have another architecture"}, {otherHypervisor, "have another hypervisor"},
 	{onlyParavirtual, "run paravirtual images only"}, {lacksFeature, "lack a feature that it needs"},
+	{noDevices, "have no PCI devices of its model"},
 	{noSlot, "have no idle slot of its reservation"}, {otherTenancy, "have another tenancy"},
 	{onlySpot, "are workstations, which run only Spot instances"}, {notLending, "are workstations that are not open"},
 	{fenced, "are excluded by its placement group"}, {fits, "are eligible"}, {otherZone, "are in another zone"},
@@ -94,6 +95,8 @@ func (c *Choice) whyNot(i int, v verdict) string {
 			return "has no instance of its placement group"
 		}
 		return "has another instance of its placement group"
+	case noDevices:
+		return "has no PCI devices of the model " + c.need.Devices.Model
 	case noSlot:
 		return "has no idle slot of its reservation"
 	case otherTenancy:

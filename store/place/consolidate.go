@@ -13,6 +13,7 @@ import (
 type Guest struct {
 	ID, Account, Type string
 	CPUs, MemoryMiB   int
+	Devices           cloud.Devices
 	Launched          time.Time
 	Spot              bool
 	Movable           bool // consolidation can live-migrate it now

@@ -41,6 +41,7 @@ const (
 	otherTenancy
 	onlySpot
 	notLending
+	noDevices
 	verdicts
 )
 
@@ -90,6 +91,11 @@ func (n *Need) judgeSelf(c *Candidate) verdict {
 	}
 	if n.Slots != nil && n.Slots[c.Node.Name] <= 0 {
 		return noSlot
+	}
+	if n.Devices.Count > 0 {
+		if v := n.judgeDevices(c); v != fits {
+			return v
+		}
 	}
 	if f := n.room(c); n.CPUs > f.CPUs || n.MemoryMiB > f.MemoryMiB || n.DiskGiB > f.DiskGiB {
 		return tooSmall

@@ -7,7 +7,8 @@ import "eucad/store/cloud"
 func (f Fleet) Offers(zone string, t cloud.Type) bool {
 	for i := range f {
 		if n := f[i].Node; (zone == "" || n.Zone == zone) && n.Arch == t.Arch &&
-			(t.Hypervisor == "" || t.Hypervisor == n.Hypervisor()) && Fit(&t, f[i].total()) > 0 {
+			(t.Hypervisor == "" || t.Hypervisor == n.Hypervisor()) && Fit(&t, f[i].total()) > 0 &&
+			t.Devices.Count <= f[i].DevicePool(t.Devices).Listed {
 			return true
 		}
 	}
@@ -18,7 +19,7 @@ func (c *Candidate) total() cloud.Capacity {
 	return cloud.Capacity{CPUs: c.Node.CPUs, MemoryMiB: c.Node.MemoryMiB, DiskGiB: c.Node.DiskGiB}
 }
 
-// Fit returns how many instances of a type fit into a capacity.
+// Fit returns how many instances of a type fit into a capacity. See also FitDevices.
 func Fit(t *cloud.Type, c cloud.Capacity) int {
 	n := min(c.CPUs/t.CPUs, c.MemoryMiB/t.MemoryMiB)
 	if t.AutoDisks {

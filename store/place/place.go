@@ -25,6 +25,7 @@ type Need struct {
 	CPUs        int
 	MemoryMiB   int
 	DiskGiB     int64
+	Devices     cloud.Devices
 	Last        string // for policies: the node of the zone that was last given a new instance, or ""
 
 	Account string
@@ -55,12 +56,15 @@ type Candidate struct {
 	Use  cloud.Use
 	Turn int64 // larger than that of each node that was given a new instance before
 
-	kind unique.Handle[kind]
+	kind    unique.Handle[kind]
+	devices *[]DevicePool // nil for none; a slice would make every pass over a fleet read more memory
 }
 
 // NewCandidate returns the node n, which has so much in use.
 func NewCandidate(n *cloud.Node, use cloud.Use, turn int64) Candidate {
-	return Candidate{Node: n, Use: use, Turn: turn, kind: unique.Make(kindOf(n))}
+	c := Candidate{Node: n, Use: use, Turn: turn, kind: unique.Make(kindOf(n))}
+	c.SetClaims(nil)
+	return c
 }
 
 // inService reports whether the node takes new instances of some kind.
@@ -115,6 +119,9 @@ func (f Fleet) Give(at int, n Need) {
 	u.CPUs += n.CPUs
 	u.MemoryMiB += n.MemoryMiB
 	u.DiskGiB += n.DiskGiB
+	if n.Devices.Count > 0 {
+		f[at].giveDevices(&n)
+	}
 	if n.Spot {
 		u.Spot.Add(1, n.CPUs, n.MemoryMiB)
 	}
@@ -291,6 +298,8 @@ func (n *Need) short(c *Choice) error {
 		return n.insufficient("no node in service has the tenancy that it needs", "")
 	case c.count[fenced] > 0:
 		return n.insufficient("its placement group excludes all nodes that have capacity", "")
+	case c.count[noDevices] > 0:
+		return n.insufficient("no node in service has PCI devices of the model "+n.Devices.Model, "")
 	case c.count[lacksFeature] > 0:
 		return n.insufficient("no node in service supports "+n.Features.String()+"; see eucad doctor",
 			" No host in service supports "+n.Features.String()+".")
@@ -339,7 +348,7 @@ func (n *Need) lack(c *Candidate) float64 {
 		return 0
 	}
 	return share(int64(n.MemoryMiB), int64(f.MemoryMiB)) + share(int64(n.CPUs), int64(f.CPUs)) + share(n.DiskGiB,
-		f.DiskGiB)
+		f.DiskGiB) + share(int64(n.Devices.Count), int64(n.deviceRoom(c)))
 }
 
 // lacks says what the candidate lacks.
@@ -354,6 +363,10 @@ func (n *Need) lacks(c *Candidate) string {
 	check("MiB of memory", int64(n.MemoryMiB), int64(f.MemoryMiB))
 	check("CPUs", int64(n.CPUs), int64(f.CPUs))
 	check("GiB of disk", n.DiskGiB, f.DiskGiB)
+	if n.Devices.Count > 0 {
+		check(n.Devices.Model+" devices", int64(n.Devices.Count), int64(n.deviceRoom(c)))
+		all = append(all, n.deviceProblems(c)...)
+	}
 	return strings.Join(all, ", ")
 }
 
@@ -365,8 +378,9 @@ func (f Fleet) Room(zone string, t cloud.Type) (free, most int) {
 		c := &f[i]
 		need.Paravirtual = c.Node.Kind == cloud.XenPV // of an image that suits the node
 		if need.judgeKind(c.kind.Value()) == fits && !c.dedicated() {
-			free += Fit(&t, c.Assured())
-			most += Fit(&t, c.total())
+			pool := c.DevicePool(t.Devices)
+			free += min(Fit(&t, c.Assured()), FitDevices(t.Devices, pool.assured()))
+			most += min(Fit(&t, c.total()), FitDevices(t.Devices, pool.Usable))
 		}
 	}
 	return free, most

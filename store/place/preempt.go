@@ -14,6 +14,8 @@ import (
 type Victim struct {
 	ID, Account, Type string
 	CPUs, MemoryMiB   int
+	Devices           cloud.Devices
+	PCI               []string // their addresses
 	Launched          time.Time
 	Tags              Tags
 }
@@ -61,11 +63,35 @@ type Preempter interface {
 // ErrUndecided is what an optional method of a Policy returns to leave the decision to the default. It is no failure.
 var ErrUndecided = errors.New("the policy does not decide this")
 
-// Shortfall returns what must be preempted on the node for need. Spot instances that are leaving count as gone.
-func (c *Candidate) Shortfall(need *Need) (cpus, memoryMiB int) {
-	free := c.Free()
-	return need.CPUs - free.CPUs - c.Use.Leaving.CPUs, need.MemoryMiB - free.MemoryMiB - c.Use.Leaving.MemoryMiB
+// A shortfall is what must be preempted on a node.
+type shortfall struct {
+	cpus, mib, devices int
+
+	on    *Candidate
+	model string // of the devices
 }
+
+// shortfall returns what must be preempted on the node for need. Spot instances that are leaving count as gone.
+func (c *Candidate) shortfall(need *Need) shortfall {
+	free, leaving := c.Free(), &c.Use.Leaving
+	s := shortfall{cpus: need.CPUs - free.CPUs - leaving.CPUs, mib: need.MemoryMiB - free.MemoryMiB - leaving.MemoryMiB,
+		on: c}
+	if need.Devices.Count > 0 {
+		pool := c.DevicePool(need.Devices)
+		s.devices, s.model = need.Devices.Count-pool.Free()-pool.Leaving, pool.Model
+	}
+	return s
+}
+
+// after returns what remains once the victims are gone.
+func (s shortfall) after(victims ...Victim) shortfall {
+	for _, v := range victims {
+		s.cpus, s.mib, s.devices = s.cpus-v.CPUs, s.mib-v.MemoryMiB, s.devices-s.on.freedBy(&v, s.model)
+	}
+	return s
+}
+
+func (s shortfall) covered() bool { return s.cpus <= 0 && s.mib <= 0 && s.devices <= 0 }
 
 // makeRoom completes a choice for which at least one node fits without its Spot instances. If preempter does
 // not decide, p picks the node.
@@ -77,7 +103,8 @@ func (c *Choice) makeRoom(p, preempter Policy) error {
 		c.Why = reason(p)
 	}
 	free := c.fleet[c.At].Free()
-	c.Node, c.Waits = c.On().Name, c.need.CPUs > free.CPUs || c.need.MemoryMiB > free.MemoryMiB
+	c.Node, c.Waits = c.On().Name, c.need.CPUs > free.CPUs || c.need.MemoryMiB > free.MemoryMiB ||
+		c.need.Devices.Count > c.fleet[c.At].DevicePool(c.need.Devices).Free()
 	for _, v := range c.Victims {
 		c.Preempted = append(c.Preempted, v.ID)
 	}
@@ -93,6 +120,7 @@ func (f Fleet) withoutSpot() Fleet {
 		u.CPUs -= u.Spot.CPUs + u.Leaving.CPUs
 		u.MemoryMiB -= u.Spot.MemoryMiB + u.Leaving.MemoryMiB
 		u.Spot, u.Leaving = cloud.Load{}, cloud.Load{}
+		f[i].changeDevices(func(p *DevicePool) { p.Used, p.Spot, p.Leaving = p.Used-p.Spot-p.Leaving, 0, 0 })
 	}
 	return f
 }
@@ -140,8 +168,8 @@ func (c *Choice) preempt(p, preempter Policy) error {
 	if err != nil {
 		return err
 	}
-	cpus, mib := c.fleet[c.At].Shortfall(&c.need)
-	if c.Victims = fewestNewest(all, cpus, mib); !covers(c.Victims, cpus, mib) {
+	short := c.fleet[c.At].shortfall(&c.need)
+	if c.Victims = fewestNewest(all, short); !short.after(c.Victims...).covered() {
 		return c.need.insufficient("the Spot instances of node "+c.On().Name+" cannot be read", "")
 	}
 	return nil
@@ -166,7 +194,7 @@ func (c *Choice) takeVictims(nodes Fleet, at []int, n int, ids []string) error {
 	if err != nil {
 		return err
 	}
-	cpus, mib := nodes[n].Shortfall(&c.need)
+	short := nodes[n].shortfall(&c.need)
 	var victims []Victim
 	for _, id := range ids {
 		named := func(v Victim) bool { return v.ID == id }
@@ -174,11 +202,11 @@ func (c *Choice) takeVictims(nodes Fleet, at []int, n int, ids []string) error {
 		if i < 0 {
 			return fmt.Errorf("preempt named %s, which is not a Spot instance on %s", cloud.Clip(id), nodes[n].Node.Name)
 		}
-		if !covers(victims, cpus, mib) && !slices.ContainsFunc(victims, named) { // spare those that are not needed
+		if !short.after(victims...).covered() && !slices.ContainsFunc(victims, named) { // spare those that are not needed
 			victims = append(victims, all[i])
 		}
 	}
-	if !covers(victims, cpus, mib) {
+	if !short.after(victims...).covered() {
 		return fmt.Errorf("preempt named too few instances on %s", nodes[n].Node.Name)
 	}
 	if c.At, c.Victims = n, victims; at != nil {
@@ -198,8 +226,8 @@ func (c *Choice) fewestVictims(p *builtin) int {
 		}
 		spot := &n.Use.Spot
 		of := func(short, total int) int { return (max(short, 0)*spot.Instances + max(total, 1) - 1) / max(total, 1) }
-		cpus, mib := n.Shortfall(&c.need)
-		count := max(of(cpus, spot.CPUs), of(mib, spot.MemoryMiB))
+		short := n.shortfall(&c.need)
+		count := max(of(short.cpus, spot.CPUs), of(short.mib, spot.MemoryMiB), min(short.devices, spot.Instances))
 		if best < 0 || count < least || count == least && p.prefers(n, &c.fleet[best]) {
 			best, least = i, count
 		}
@@ -208,11 +236,15 @@ func (c *Choice) fewestVictims(p *builtin) int {
 }
 
 // fewestNewest picks victims that free this much. It takes the one that covers most of the rest, and of equals the
-// newest, which has the least work to lose.
-func fewestNewest(newestFirst []Victim, cpus, mib int) (victims []Victim) {
+// newest, which has the least work to lose. Those with the missing devices come first, because nothing replaces them.
+func fewestNewest(newestFirst []Victim, short shortfall) (victims []Victim) {
 	share := func(have, want int) float64 { return float64(min(have, max(want, 0))) / float64(max(want, 1)) }
-	gain := func(v Victim) float64 { return share(v.CPUs, cpus) + share(v.MemoryMiB, mib) }
-	for rest := slices.Clone(newestFirst); (cpus > 0 || mib > 0) && len(rest) > 0; {
+	gain := func(v Victim) float64 {
+		const perDevice = 3 // more than both shares
+		devices := min(short.on.freedBy(&v, short.model), max(short.devices, 0))
+		return float64(perDevice*devices) + share(v.CPUs, short.cpus) + share(v.MemoryMiB, short.mib)
+	}
+	for rest := slices.Clone(newestFirst); !short.covered() && len(rest) > 0; {
 		best := 0
 		for i := range rest {
 			if gain(rest[i]) > gain(rest[best]) {
@@ -220,17 +252,10 @@ func fewestNewest(newestFirst []Victim, cpus, mib int) (victims []Victim) {
 			}
 		}
 		victims = append(victims, rest[best])
-		cpus, mib = cpus-rest[best].CPUs, mib-rest[best].MemoryMiB
+		short = short.after(rest[best])
 		rest = slices.Delete(rest, best, best+1)
 	}
 	return victims
-}
-
-func covers(victims []Victim, cpus, mib int) bool {
-	for _, v := range victims {
-		cpus, mib = cpus-v.CPUs, mib-v.MemoryMiB
-	}
-	return cpus <= 0 && mib <= 0
 }
 
 // Apply records a choice in f, a copy of the fleet that it was made of, so that the next placement sees it.
@@ -241,5 +266,9 @@ func (f Fleet) Apply(c *Choice) {
 		c.need.Victims.taken[v.ID] = true
 		u.Spot.Add(-1, v.CPUs, v.MemoryMiB)
 		u.Leaving.Add(1, v.CPUs, v.MemoryMiB)
+		f[c.At].changeDevices(func(p *DevicePool) {
+			n := f[c.At].freedBy(&v, p.Model)
+			p.Spot, p.Leaving = p.Spot-n, p.Leaving+n
+		})
 	}
 }

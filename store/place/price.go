@@ -25,6 +25,8 @@ type ZoneLoad struct {
 	Guaranteed cloud.Load // on-demand instances
 	Spot       cloud.Load // including those that have had their notice
 	Reserved   cloud.Load // idle slots; Instances is 0
+
+	Devices []DevicePool // only Usable and Used
 }
 
 // Load returns the load of a zone.
@@ -49,6 +51,14 @@ func (l *ZoneLoad) add(c *Candidate) {
 	add(&l.Guaranteed, u.Instances-spot.Instances, u.CPUs-spot.CPUs, u.MemoryMiB-spot.MemoryMiB)
 	add(&l.Spot, spot.Instances, spot.CPUs, spot.MemoryMiB)
 	add(&l.Reserved, 0, u.Reserved.CPUs, u.Reserved.MemoryMiB)
+	for _, p := range c.DevicePools() {
+		at := findPool(l.Devices, cloud.Devices{Model: p.Model})
+		if at < 0 {
+			at, l.Devices = len(l.Devices), append(l.Devices, DevicePool{Model: p.Model})
+		}
+		l.Devices[at].Usable += p.Usable
+		l.Devices[at].Used += p.Used
+	}
 }
 
 // Utilization returns the share of CPUs or of memory that instances use, whichever is higher. Without capacity it is 1.

@@ -63,7 +63,7 @@ func (c *testCloud) need(cpus int) Need {
 		Victims: NewVictims(func(node string) (all []Victim, _ error) {
 			for _, g := range c.on[node] {
 				if g.Spot {
-					all = append(all, Victim{g.ID, g.Account, g.Type, g.CPUs, g.MemoryMiB, g.Launched, g.Tags})
+					all = append(all, Victim{g.ID, g.Account, g.Type, g.CPUs, g.MemoryMiB, g.Devices, nil, g.Launched, g.Tags})
 				}
 			}
 			return all, nil
@@ -111,7 +111,7 @@ func TestScriptAdmits(t *testing.T) {
 		{"fail('no')", "", "line 2: fail: no"},
 	} {
 		s := load(t, "def admit(need, account):\n    "+tt.body)
-		account := Account{"111", "alice", 4, 2}
+		account := Account{ID: "111", Name: "alice", CPUs: 4, SpotCPUs: 2}
 		d, err := Admit(s, Need{Account: "111", Time: monday}, account)
 		if tt.refusal != "" {
 			if cloud.FaultCode(err) != "OperationNotPermitted" || !strings.Contains(err.Error(), tt.refusal) ||

@@ -22,6 +22,7 @@ func (g *Group) PlaceSlot(f Fleet, p Policy, need Need) (node string, err error)
 		u.MemoryMiB += u.Reserved.MemoryMiB
 		u.DiskGiB += u.Reserved.DiskGiB
 		u.Reserved = cloud.Capacity{}
+		f[i].changeDevices(func(p *DevicePool) { p.Used, p.Reserved = p.Used+p.Reserved, 0 })
 	}
 	c, err := g.Place(f, p, need)
 	return c.Node, err
@@ -45,7 +46,8 @@ func (f Fleet) SlotsLeft(need Need) (n int) {
 			continue
 		}
 		room := f[i].Assured()
-		here := min(room.CPUs/need.CPUs, room.MemoryMiB/need.MemoryMiB)
+		here := min(room.CPUs/need.CPUs, room.MemoryMiB/need.MemoryMiB,
+			FitDevices(need.Devices, f[i].DevicePool(need.Devices).assured()))
 		if need.DiskGiB > 0 {
 			here = min(here, int(room.DiskGiB/need.DiskGiB))
 		}

@@ -8,7 +8,7 @@ func (f Fleet) SpotRoom(zone string, t cloud.Type) (count int) {
 	judge := newJudge(&need)
 	for i := range f {
 		if c := &f[i]; judge.of(c) == fits {
-			count += Fit(&t, c.Free())
+			count += min(Fit(&t, c.Free()), FitDevices(t.Devices, c.DevicePool(t.Devices).Free()))
 		}
 	}
 	return count

@@ -42,7 +42,7 @@ func (n *needValue) Type() string          { return "need" }
 func (n *needValue) Hash() (uint32, error) { return unhashable(n) }
 func (n *needValue) AttrNames() []string {
 	return []string{"type", "zone", "arch", "cpus", "memory_mib", "disk_gib", "last", "account", "market",
-		"reserved", "time", "tags", "lifetime_hint"}
+		"reserved", "time", "tags", "lifetime_hint", "devices", "device_model"}
 }
 
 // Attr returns an attribute, or nil when there is none of that name.
@@ -60,6 +60,10 @@ func (n *needValue) Attr(name string) (starlark.Value, error) {
 		return starlark.MakeInt(n.MemoryMiB), nil
 	case "disk_gib":
 		return starlark.MakeInt64(n.DiskGiB), nil
+	case "devices":
+		return starlark.MakeInt(n.Devices.Count), nil
+	case "device_model":
+		return starlark.String(n.Devices.Model), nil
 	case "last":
 		return starlark.String(n.Last), nil
 	case "account":
@@ -102,7 +106,7 @@ func (n *nodeValue) Hash() (uint32, error) { return unhashable(n) }
 func (n *nodeValue) AttrNames() []string {
 	return []string{"name", "zone", "arch", "kind", "instances", "cpus", "memory_mib", "disk_gib", "free_cpus",
 		"free_memory_mib", "free_disk_gib", "guaranteed", "spot", "reserved", "guests", "victims", "shortfall",
-		"workstation", "dedicated"}
+		"workstation", "dedicated", "devices", "free_devices"}
 }
 
 // Attr returns an attribute, or nil when there is none of that name.
@@ -130,6 +134,10 @@ func (n *nodeValue) Attr(name string) (starlark.Value, error) {
 		return starlark.MakeInt(n.Free().MemoryMiB), nil
 	case "free_disk_gib":
 		return starlark.MakeInt64(n.Free().DiskGiB), nil
+	case "devices":
+		return poolsValue(n.DevicePools(), func(p DevicePool) int { return p.Usable }), nil
+	case "free_devices":
+		return poolsValue(n.DevicePools(), DevicePool.Free), nil
 	case "guaranteed":
 		return loadValue(n.load().Guaranteed), nil
 	case "spot":
@@ -145,11 +153,14 @@ func (n *nodeValue) Attr(name string) (starlark.Value, error) {
 	case "victims":
 		return n.readVictims()
 	case "shortfall":
-		var short cloud.Load
+		var short shortfall
 		if need := n.view.preempting; need != nil {
-			short.CPUs, short.MemoryMiB = n.Shortfall(need)
+			short = n.shortfall(need)
 		}
-		return loadValue(cloud.Load{CPUs: max(short.CPUs, 0), MemoryMiB: max(short.MemoryMiB, 0)}), nil
+		return structOf("use", starlark.StringDict{
+			"instances": starlark.MakeInt(0), "cpus": starlark.MakeInt(max(short.cpus, 0)),
+			"memory_mib": starlark.MakeInt(max(short.mib, 0)), "devices": starlark.MakeInt(max(short.devices, 0)),
+		}), nil
 	}
 	return nil, nil
 }
@@ -187,7 +198,7 @@ func (n *nodeValue) readVictims() (starlark.Value, error) {
 	all, err := n.view.preempting.Victims.On(n.Node.Name)
 	for _, v := range all {
 		victims = append(victims, &guestValue{Guest: Guest{ID: v.ID, Account: v.Account, Type: v.Type, CPUs: v.CPUs,
-			MemoryMiB: v.MemoryMiB, Launched: v.Launched, Spot: true, Tags: v.Tags}})
+			MemoryMiB: v.MemoryMiB, Devices: v.Devices, Launched: v.Launched, Spot: true, Tags: v.Tags}})
 	}
 	if err == nil {
 		n.view.victims[n] = victims
@@ -224,7 +235,7 @@ func (g *guestValue) Type() string          { return "guest" }
 func (g *guestValue) Hash() (uint32, error) { return starlark.String(g.ID).Hash() }
 func (g *guestValue) AttrNames() []string {
 	return []string{"id", "account", "type", "cpus", "memory_mib", "market", "launched", "movable", "tags",
-		"lifetime_hint"}
+		"lifetime_hint", "devices", "device_model"}
 }
 
 // CompareSameType implements starlark.Comparable.
@@ -247,6 +258,10 @@ func (g *guestValue) Attr(name string) (starlark.Value, error) {
 		return starlark.MakeInt(g.MemoryMiB), nil
 	case "market":
 		return market(g.Spot), nil
+	case "devices":
+		return starlark.MakeInt(g.Devices.Count), nil
+	case "device_model":
+		return starlark.String(g.Devices.Model), nil
 	case "launched":
 		return timeValue(g.Launched), nil
 	case "movable":
@@ -264,17 +279,29 @@ func loadValue(l cloud.Load) starlark.Value {
 	})
 }
 
+// poolsValue returns a dictionary of counts by device model.
+func poolsValue(pools []DevicePool, count func(DevicePool) int) starlark.Value {
+	d := starlark.NewDict(len(pools))
+	for _, p := range pools {
+		_ = d.SetKey(starlark.String(p.Model), starlark.MakeInt(count(p))) // a string is always a valid key
+	}
+	d.Freeze()
+	return d
+}
+
 func accountValue(a Account) starlark.Value {
 	return structOf("account", starlark.StringDict{
 		"id": starlark.String(a.ID), "name": starlark.String(a.Name),
 		"guaranteed_cpus": starlark.MakeInt(a.CPUs), "spot_cpus": starlark.MakeInt(a.SpotCPUs),
+		"guaranteed_devices": starlark.MakeInt(a.Devices), "spot_devices": starlark.MakeInt(a.SpotDevices),
 	})
 }
 
 func typeValue(t cloud.Type) starlark.Value {
 	return structOf("type", starlark.StringDict{
 		"name": starlark.String(t.Name), "arch": starlark.String(t.Arch), "cpus": starlark.MakeInt(t.CPUs),
-		"memory_mib": starlark.MakeInt(t.MemoryMiB),
+		"memory_mib": starlark.MakeInt(t.MemoryMiB), "devices": starlark.MakeInt(t.Devices.Count),
+		"device_model": starlark.String(t.Devices.Model),
 	})
 }
 
@@ -283,6 +310,8 @@ func zoneLoadValue(l *ZoneLoad) starlark.Value {
 		"time": timeValue(l.Time), "nodes": starlark.MakeInt(l.Nodes), "utilization": starlark.Float(l.Utilization()),
 		"cpus": starlark.MakeInt(l.Capacity.CPUs), "memory_mib": starlark.MakeInt(l.Capacity.MemoryMiB),
 		"guaranteed": loadValue(l.Guaranteed), "spot": loadValue(l.Spot), "reserved": loadValue(l.Reserved),
+		"devices":      poolsValue(l.Devices, func(p DevicePool) int { return p.Usable }),
+		"free_devices": poolsValue(l.Devices, DevicePool.Free),
 	})
 }
 

@@ -19,6 +19,7 @@ type Reserved struct {
 	Market          string
 	Type, Zone      string // for a host, Type is its instance family
 	CPUs, MemoryMiB int    // of one slot
+	Devices         int    // likewise
 
 	Slots   int64  // promised at this moment, in use or not: 0 unless active, and 1 for a host
 	Missing int64  // the part of Slots that no node in service provides
@@ -28,7 +29,7 @@ type Reserved struct {
 // Event returns the event that meters r.
 func (r Reserved) Event() Event {
 	e := Event{N: r.Slots, Kind: Kind{What: Reservation, Market: r.Market, Type: r.Type, Zone: r.Zone, CPUs: r.CPUs,
-		MemoryMiB: r.MemoryMiB}}
+		MemoryMiB: r.MemoryMiB, Devices: r.Devices}}
 	if r.Market == DedicatedHost {
 		e.What = Host
 	}
@@ -38,14 +39,14 @@ func (r Reserved) Event() Event {
 	return e
 }
 
-// Hourly returns the list price of one hour of a running instance, including its vCPUs and memory.
+// Hourly returns the list price of one hour of a running instance, including its vCPUs, memory and devices.
 // The market is OnDemand, CapacityReservation or CapacityBlock.
-func (p *Prices) Hourly(market, instanceType, zone string, cpus, memoryMiB int) float64 {
+func (p *Prices) Hourly(market, instanceType, zone string, cpus, memoryMiB, devices int) float64 {
 	of := func(what string) float64 {
 		price, _ := p.listed(Kind{What: what, Market: market, Type: instanceType, Zone: zone, State: Running})
 		return price
 	}
-	return of(Instance) + float64(cpus)*of(VCPU) + float64(memoryMiB)/1024*of(Memory)
+	return of(Instance) + float64(cpus)*of(VCPU) + float64(memoryMiB)/1024*of(Memory) + float64(devices)*of(Device)
 }
 
 // Of returns the price of one Unit. It is 0 for usage that is paid for in another way.
@@ -54,7 +55,7 @@ func (p *Prices) Of(k Kind) float64 {
 	runs := !k.reserved() && k.State == Running
 	switch {
 	case k.What == Reservation && (k.Market == CapacityBlock || !listed && k.State == Idle):
-		return p.Hourly(k.Market, k.Type, k.Zone, k.CPUs, k.MemoryMiB)
+		return p.Hourly(k.Market, k.Type, k.Zone, k.CPUs, k.MemoryMiB, k.Devices)
 	case k.Quoted, runs && k.Market == CapacityBlock:
 		return 0
 	case runs && k.Market == DedicatedHost && p.listsHostOf(k):
@@ -75,7 +76,7 @@ func (p *Prices) Cost(u Use) float64 { return u.Amount*p.Of(u.Kind) + u.Charge }
 
 // MarketName returns the market of compute capacity, and "" for other usage.
 func (k Kind) MarketName() string {
-	if k.What == Instance || k.What == VCPU || k.What == Memory {
+	if k.What == Instance || k.What == VCPU || k.What == Memory || k.What == Device {
 		return cmp.Or(k.Market, OnDemand)
 	}
 	return k.Market

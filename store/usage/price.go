@@ -104,6 +104,7 @@ func dimensionsOf(what string, instanceTypes, zones []string) dimensions {
 		Instance:    {instanceTypes, zones, []string{"pending", Running, "stopping", "stopped", "shutting-down"}, markets},
 		VCPU:        {instanceTypes, zones, []string{Running}, markets},
 		Memory:      {instanceTypes, zones, []string{Running}, markets},
+		Device:      {instanceTypes, zones, []string{Running}, markets},
 		Reservation: {instanceTypes, zones, []string{InUse, Idle}, []string{CapacityReservation}},
 		Host:        {families(instanceTypes), zones, []string{InUse, Idle}, []string{DedicatedHost}},
 		Volume:      {volumeTypes, zones, nil, nil},

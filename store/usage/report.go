@@ -41,6 +41,9 @@ func (h *Sheet) Each(day Day, from, to time.Time, f func(Use)) {
 				u.Charge = 0 // the Spot price includes vCPUs and memory
 				tell(VCPU, n*float64(l.CPUs))
 				tell(Memory, n*float64(l.MemoryMiB))
+				if l.Devices > 0 {
+					tell(Device, n*float64(l.Devices))
+				}
 			}
 		}
 	}

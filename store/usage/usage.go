@@ -23,6 +23,7 @@ const (
 	Instance   = "instance"
 	VCPU       = "vcpu"   // of instances that run
 	Memory     = "memory" // the same
+	Device     = "device" // the same: GPUs and other PCI devices
 	Volume     = "volume"
 	Snapshot   = "snapshot" // by the size of its volume
 	Address    = "address"  // public IPv4
@@ -72,7 +73,7 @@ var units = map[string]struct {
 	name string
 	per  int64
 }{
-	Instance: {"hours", hourMS}, VCPU: {"hours", hourMS}, Memory: {"GiB-hours", 1024 * hourMS},
+	Instance: {"hours", hourMS}, VCPU: {"hours", hourMS}, Memory: {"GiB-hours", 1024 * hourMS}, Device: {"hours", hourMS},
 	Volume: {"GiB-hours", hourMS}, Snapshot: {"GiB-hours", hourMS}, Address: {"hours", hourMS},
 	Traffic: {"GiB", gib}, S3Storage: {"GiB-hours", gib * hourMS}, S3Requests: {"requests", 1}, S3Traffic: {"GiB", gib},
 	Reservation: {"hours", hourMS}, Host: {"hours", hourMS}, LoadBalancer: {"hours", hourMS},
@@ -96,6 +97,7 @@ type Kind struct {
 	// Of an instance:
 	CPUs      int  `json:"c,omitempty"`
 	MemoryMiB int  `json:"m,omitempty"`
+	Devices   int  `json:"dv,omitempty"`
 	Unsure    bool `json:"u,omitempty"` // it was last seen so; its node was lost, or the front end away
 	Quoted    bool `json:"-"`           // the Ledger charged it at the Spot price
 }

@@ -115,9 +115,13 @@ func TypeField(r *page.Request, architecture, virtualization string) (ui.Field, 
 		if cpus == 1 {
 			unit = "vCPU"
 		}
-		f.Options = append(f.Options,
-			ui.Option{Value: name, Label: fmt.Sprintf("%s (%d %s, %s)", name, cpus, unit, ui.Bytes(memory<<20).Text)})
-		if !enough {
+		size := fmt.Sprintf("%d %s, %s", cpus, unit, ui.Bytes(memory<<20).Text)
+		if t.GpuInfo != nil {
+			gpu := t.GpuInfo.Gpus[0]
+			size += fmt.Sprintf(", %d × %s %s", *gpu.Count, *gpu.Manufacturer, *gpu.Name)
+		}
+		f.Options = append(f.Options, ui.Option{Value: name, Label: name + " (" + size + ")"})
+		if !enough && t.GpuInfo == nil {
 			f.Value, enough = name, memory >= defaultMemoryMiB
 		}
 	}

@@ -110,6 +110,9 @@ func (p pages) nodeDetail(r *page.Request) (*ui.Page, error) {
 	body := []ui.Component{ui.Box("Details", d),
 		ui.Box("Actual load", ui.Details{{Label: "CPU load", Value: cpu}, {Label: "Memory in use", Value: memory}}),
 		ui.Box("Allocated capacity", capacityDetails(n.Used, n.Capacity))}
+	if len(n.Devices) > 0 {
+		body = append(body, ui.Box("PCI devices", deviceTable(n.Devices)))
+	}
 	if own := atLeast(note, ofHost(found, n.Name).Findings); len(own) > 0 {
 		body = append(body, ui.Box("Findings", findingTable(found, own), ui.Paragraph(checkedAt(found))))
 	}

@@ -63,8 +63,12 @@ func meters(used, capacity admin.Amount) (cpus, memory, disk ui.Value) {
 
 func capacityDetails(used, capacity admin.Amount) ui.Details {
 	cpus, memory, disk := meters(used, capacity)
-	return ui.Details{{Label: "vCPUs", Value: cpus}, {Label: "Memory", Value: memory},
+	d := ui.Details{{Label: "vCPUs", Value: cpus}, {Label: "Memory", Value: memory},
 		{Label: "Node-local disk", Value: disk}}
+	if capacity.Devices > 0 {
+		d.Add("PCI devices", countMeter(used.Devices, capacity.Devices))
+	}
+	return d
 }
 
 // resource names a resource of any account. Only instances have a page for operators.

@@ -97,12 +97,16 @@ func (s *Server) pools(ctx context.Context, rx store.Rx, f *fleet) (all []pool, 
 	return all, nil
 }
 
-// onePerSize keeps one of an override's types that have the same CPUs and memory, and so compete for the same nodes:
-// the first that needs the least disk space.
+// onePerSize keeps one of an override's types that have the same CPUs, memory and devices, and so compete for the same
+// nodes: the first that needs the least disk space.
 func onePerSize(all []pool) (kept []pool) {
-	index := map[[3]int]int{}
+	type key struct {
+		origin, cpus, memoryMiB int
+		devices                 cloud.Devices
+	}
+	index := map[key]int{}
 	for _, p := range all {
-		size := [3]int{p.origin, p.typ.CPUs, p.typ.MemoryMiB}
+		size := key{p.origin, p.typ.CPUs, p.typ.MemoryMiB, p.typ.Devices}
 		if at, ok := index[size]; !ok {
 			index[size], kept = len(kept), append(kept, p)
 		} else if p.typ.AutoDiskGiB() < kept[at].typ.AutoDiskGiB() {
@@ -274,6 +278,7 @@ func (s *Server) rank(ctx context.Context, tx store.Tx, all []pool, m market) ([
 	slices.SortStableFunc(ranked, func(a, b *pool) int {
 		// Without a price list all prices are 0, and the smallest instances for each unit count as the cheapest.
 		byPrice := cmp.Or(cmp.Compare(a.price/a.weight, b.price/b.weight),
+			cmp.Compare(float64(a.typ.Devices.Count)/a.weight, float64(b.typ.Devices.Count)/b.weight),
 			cmp.Compare(float64(a.typ.MemoryMiB)/a.weight, float64(b.typ.MemoryMiB)/b.weight),
 			cmp.Compare(float64(a.typ.CPUs)/a.weight, float64(b.typ.CPUs)/b.weight),
 			cmp.Compare(a.typ.AutoDiskGiB(), b.typ.AutoDiskGiB()))

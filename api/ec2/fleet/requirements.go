@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strings"
 
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
@@ -25,6 +26,8 @@ func checkRequirements(r *wire.InstanceRequirementsRequest) error {
 	rest.AllowedInstanceTypes, rest.ExcludedInstanceTypes, rest.InstanceGenerations = nil, nil, nil
 	rest.BareMetal, rest.BurstablePerformance, rest.LocalStorage = nil, nil, nil
 	rest.AcceleratorCount, rest.NetworkInterfaceCount, rest.TotalLocalStorageGB = nil, nil, nil
+	rest.AcceleratorTypes, rest.AcceleratorManufacturers, rest.AcceleratorNames = nil, nil, nil
+	rest.AcceleratorTotalMemoryMiB = nil
 	for field, v := range reflect.ValueOf(rest).Fields() {
 		if !v.IsZero() && !(v.Type() == reflect.TypeFor[*bool]() && !v.Elem().Bool()) {
 			return action.Unsupported("InstanceRequirements." + field.Name)
@@ -41,6 +44,11 @@ func checkRequirements(r *wire.InstanceRequirementsRequest) error {
 	}
 	for n := range r.InstanceGenerations {
 		if err := oneOf("instanceGenerations", &r.InstanceGenerations[n], "current", "previous"); err != nil {
+			return err
+		}
+	}
+	for n := range r.AcceleratorTypes {
+		if err := oneOf("acceleratorTypes", &r.AcceleratorTypes[n], "gpu", "fpga", "inference", "media"); err != nil {
 			return err
 		}
 	}
@@ -62,12 +70,12 @@ func meets(t cloud.Type, r *wire.InstanceRequirementsRequest) bool {
 	if t.Current {
 		generation = "current"
 	}
-	accelerators, nics := query.Val(r.AcceleratorCount), query.Val(r.NetworkInterfaceCount)
+	nics := query.Val(r.NetworkInterfaceCount)
 	storage, total := query.Val(r.TotalLocalStorageGB), 0.0
 	for _, size := range t.DisksGiB {
 		total += float64(size)
 	}
-	return within(int64(t.CPUs), r.VCpuCount.Min, r.VCpuCount.Max) && within(0, accelerators.Min, accelerators.Max) &&
+	return within(int64(t.CPUs), r.VCpuCount.Min, r.VCpuCount.Max) && hasAccelerators(t, r) &&
 		within(int64(t.MaxInterfaces()), nics.Min, nics.Max) && within(total, storage.Min, storage.Max) &&
 		within(int64(t.MemoryMiB), r.MemoryMiB.Min, r.MemoryMiB.Max) &&
 		within(float64(t.MemoryMiB)/1024/float64(t.CPUs), ratio.Min, ratio.Max) &&
@@ -75,6 +83,18 @@ func meets(t cloud.Type, r *wire.InstanceRequirementsRequest) bool {
 		allows(r.LocalStorage, "included", len(t.DisksGiB) > 0) &&
 		(len(r.InstanceGenerations) == 0 || slices.Contains(r.InstanceGenerations, generation)) &&
 		(len(r.AllowedInstanceTypes) == 0 || listed(r.AllowedInstanceTypes)) && !listed(r.ExcludedInstanceTypes)
+}
+
+// hasAccelerators is the part of meets for accelerators. Of a type's devices, only GPUs count as such.
+func hasAccelerators(t cloud.Type, r *wire.InstanceRequirementsRequest) bool {
+	among := func(wanted []string, name string) bool { // GpuInfo's "Radeon Pro V520" is radeon-pro-v520 here
+		return len(wanted) == 0 ||
+			t.GPUs() > 0 && slices.Contains(wanted, strings.ReplaceAll(strings.ToLower(name), " ", "-"))
+	}
+	count, memory := query.Val(r.AcceleratorCount), query.Val(r.AcceleratorTotalMemoryMiB)
+	return within(int64(t.GPUs()), count.Min, count.Max) &&
+		within(int64(t.GPUs()*t.GPU.MemoryMiB), memory.Min, memory.Max) && among(r.AcceleratorTypes, "gpu") &&
+		among(r.AcceleratorManufacturers, t.GPU.Manufacturer) && among(r.AcceleratorNames, t.GPU.Name)
 }
 
 func within[T cmp.Ordered](v T, lo, hi *T) bool {

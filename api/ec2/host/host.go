@@ -83,7 +83,7 @@ func (s *Server) allocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHo
 	t := s.types(h)[0]
 	found, err := tx.TakeNode(ctx, h,
 		place.Need{Arch: t.Arch, Hypervisor: t.Hypervisor, CPUs: t.CPUs, MemoryMiB: t.MemoryMiB,
-			DiskGiB: t.AutoDiskGiB()})
+			DiskGiB: t.AutoDiskGiB(), Devices: t.Devices})
 	if err != nil {
 		return err
 	}

@@ -146,7 +146,7 @@ func relocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) error {
 		h.Node = serving
 	case cause != "":
 		found, err := tx.TakeNode(ctx, h,
-			place.Need{Hypervisor: h.Hypervisor, CPUs: h.Size.CPUs, MemoryMiB: h.Size.MemoryMiB})
+			place.Need{Hypervisor: h.Hypervisor, CPUs: h.Size.CPUs, MemoryMiB: h.Size.MemoryMiB, Devices: h.Devices})
 		if err != nil {
 			return err
 		}

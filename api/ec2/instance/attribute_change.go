@@ -145,7 +145,7 @@ func (s *Server) changeType(in *wire.ModifyInstanceAttributeInput) attributeChan
 				return err
 			}
 		}
-		i.Type, i.CPUs, i.MemoryMiB = t.Name, t.CPUs, t.MemoryMiB
+		i.Type, i.CPUs, i.MemoryMiB, i.Devices = t.Name, t.CPUs, t.MemoryMiB, t.Devices
 		if !t.Fits(i.CPUOptions) { // EC2 keeps them if it can
 			i.CPUOptions = cloud.CPUOptions{}
 		}

@@ -214,7 +214,8 @@ func (l *launch) readBase(in *wire.RunInstancesInput) error {
 		return err
 	}
 	l.base = cloud.Instance{
-		Type: l.typ.Name, CPUs: l.typ.CPUs, MemoryMiB: l.typ.MemoryMiB, UserData: data, KeyName: l.keyName,
+		Type: l.typ.Name, CPUs: l.typ.CPUs, MemoryMiB: l.typ.MemoryMiB, Devices: l.typ.Devices,
+		UserData: data, KeyName: l.keyName,
 		TerminationProtected: query.Val(in.DisableApiTermination), StopProtected: query.Val(in.DisableApiStop),
 		EbsOptimized: query.Val(in.EbsOptimized), CreditSpec: credit, ClientToken: l.token,
 		Monitoring: in.Monitoring != nil && query.Val(in.Monitoring.Enabled), CPUOptions: cpus,

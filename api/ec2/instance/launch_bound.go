@@ -48,6 +48,9 @@ func (l *launch) bound(ctx context.Context, tx store.Tx, disks []volume.Disk) er
 		if err := check(vcpuQuota(&l.base), int64(l.typ.CPUs)); err != nil {
 			return err
 		}
+		if err := check(deviceQuota(&l.base), int64(l.typ.Devices.Count)); err != nil {
+			return err
+		}
 	}
 	fresh := int64(0)
 	for i := range l.nics {

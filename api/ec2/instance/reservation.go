@@ -88,7 +88,7 @@ func target(ctx context.Context, rx store.Rx, i *cloud.Instance, zones []string)
 	case r.Type != i.Type || !slices.Contains(zones, r.Zone):
 		err = cloud.Faultf("InvalidParameterValue",
 			"The Capacity Reservation '%s' is for %s in %s, which does not match the instance.", r.ID, r.Type, r.Zone)
-	case r.Size.CPUs != i.CPUs || r.Size.MemoryMiB != i.MemoryMiB:
+	case r.Size.CPUs != i.CPUs || r.Size.MemoryMiB != i.MemoryMiB || r.Devices != i.Devices:
 		err = cloud.Faultf("InvalidParameterValue",
 			"The Capacity Reservation '%s' is for another size of %s: the type has been redefined.", r.ID, r.Type)
 	}
@@ -127,6 +127,11 @@ func (s *Server) allowStart(ctx context.Context, tx store.Tx, i *cloud.Instance)
 		return err
 	case i.Reserved.Required():
 		return noSlots(ctx, tx.Rx, i, []string{i.Zone})
+	}
+	if n := int64(i.Devices.Count); n > 0 {
+		if err := action.Allow(ctx, tx.Rx, deviceQuota(i), n); err != nil {
+			return err
+		}
 	}
 	return action.Allow(ctx, tx.Rx, vcpuQuota(i), int64(i.CPUs))
 }
@@ -173,10 +178,15 @@ func (s *Server) placeReserved(
 		return none, nil, err
 	}
 	limits, cpus, required := &l.found.account.Limits, int64(l.typ.CPUs), l.base.Reserved.Required()
-	allow := func(n int) error { return limits.Allow(cloud.QuotaVCPUs, used[cloud.QuotaVCPUs], int64(n)*cpus) }
+	allow := func(n int) error {
+		return cmp.Or(limits.Allow(cloud.QuotaVCPUs, used[cloud.QuotaVCPUs], int64(n)*cpus),
+			limits.Allow(cloud.QuotaDevices, used[cloud.QuotaDevices], int64(n*need.Devices.Count)))
+	}
 	unreserved := 0 // instances that the quota allows outside reservations
 	if !required {
 		unreserved = int(min(max(limits.Of(cloud.QuotaVCPUs)-used[cloud.QuotaVCPUs], 0)/cpus, int64(l.max)))
+		devices := limits.Of(cloud.QuotaDevices) - used[cloud.QuotaDevices]
+		unreserved = min(unreserved, place.FitDevices(need.Devices, int(devices)))
 	}
 	subs = slices.Clone(subs)
 	slices.SortStableFunc(subs, func(a, b cloud.Subnet) int { return slotsIn(l.slots, b.Zone) - slotsIn(l.slots, a.Zone) })

@@ -104,7 +104,7 @@ func (s *Server) StartSpot(
 	}
 	t, ok := s.Cfg.Types.Get(i.Type)
 	if !ok { // the operator has removed the type
-		t = cloud.Type{Name: i.Type, CPUs: i.CPUs, MemoryMiB: i.MemoryMiB}
+		t = cloud.Type{Name: i.Type, CPUs: i.CPUs, MemoryMiB: i.MemoryMiB, Devices: i.Devices}
 	}
 	price, decided, err := s.quote(ctx, tx, t, i.Zone)
 	if err != nil {

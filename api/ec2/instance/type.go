@@ -81,6 +81,7 @@ func wireType(t cloud.Type) wire.InstanceTypeInfo {
 		VCpuInfo: &wire.VCpuInfo{DefaultVCpus: new(int64(t.CPUs)),
 			DefaultCores: new(int64(t.CPUs)), DefaultThreadsPerCore: new(int64(1)),
 			ValidCores: upTo(t.CPUs), ValidThreadsPerCore: upTo(t.MaxThreads())},
+		GpuInfo:                  gpuInfo(t),
 		MemoryInfo:               &wire.MemoryInfo{SizeInMiB: new(int64(t.MemoryMiB))},
 		InstanceStorageSupported: new(len(t.DisksGiB) > 0), InstanceStorageInfo: instanceStorage(t),
 		EbsInfo: &wire.EbsInfo{EbsOptimizedSupport: new("default"), EbsOptimizedInfo: volumePace(t),

@@ -112,7 +112,8 @@ func (s *Server) describeCapacityBlockOfferings(
 	out := &wire.DescribeCapacityBlockOfferingsOutput{}
 	offerings := []wire.CapacityBlockOffering{}
 	for _, o.zone = range zones {
-		fee := float64(o.count*o.hours) * prices.Hourly(usage.CapacityBlock, r.Type, o.zone, r.Size.CPUs, r.Size.MemoryMiB)
+		fee := float64(o.count*o.hours) * prices.Hourly(usage.CapacityBlock, r.Type, o.zone, r.Size.CPUs, r.Size.MemoryMiB,
+			r.Devices.Count)
 		offerings = append(offerings, wire.CapacityBlockOffering{CapacityBlockOfferingId: new(o.id()),
 			AvailabilityZone: new(o.zone), ZoneType: new("availability-zone"), Tenancy: new("default"),
 			InstanceType: &r.Type, InstanceCount: &o.count, StartDate: &r.Start, EndDate: &r.End,

@@ -81,7 +81,7 @@ func (s *Server) newReservation(instanceType string, count int64, disks bool) (c
 			cloud.Clip(instanceType))
 	}
 	r := cloud.CapacityReservation{Type: t.Name, Arch: t.Arch, Hypervisor: t.Hypervisor, EphemeralStorage: disks,
-		Size: cloud.Capacity{CPUs: t.CPUs, MemoryMiB: t.MemoryMiB}}
+		Size: cloud.Capacity{CPUs: t.CPUs, MemoryMiB: t.MemoryMiB}, Devices: t.Devices}
 	for _, gib := range t.DisksGiB {
 		if disks || t.AutoDisks {
 			r.Size.DiskGiB += gib

@@ -136,7 +136,7 @@ func (m *Market) typesToPrice(ctx context.Context, rx store.Rx, list *usage.Pric
 
 // price updates p, and reports whether it has changed.
 func (m *Market) price(p *store.SpotPrice, t cloud.Type, list *usage.Prices, load place.ZoneLoad) bool {
-	onDemand := list.Hourly(usage.OnDemand, t.Name, p.Zone, t.CPUs, t.MemoryMiB)
+	onDemand := list.Hourly(usage.OnDemand, t.Name, p.Zone, t.CPUs, t.MemoryMiB, t.Devices.Count)
 	if onDemand == 0 {
 		return p.Set(0, 0)
 	}

@@ -298,6 +298,9 @@ func noteUnstartable(ctx context.Context, tx store.Tx, i *cloud.Instance, seen *
 		volumes, err = tx.VolumesOfInstance(ctx, i.ID)
 	}
 	lost := slices.ContainsFunc(volumes, func(v cloud.Volume) bool { return !v.Missing.IsZero() && v.RestoreFrom == "" })
+	if len(i.PCI) > 0 && i.State == cloud.Running && seen.State != hyper.Running { // its host came back without a device
+		lost = lost || seen.Refusal != "" || i.Unstartable
+	}
 	if lost != i.Unstartable {
 		i.Unstartable, i.StatusSince = lost, tx.Now()
 	}

@@ -190,7 +190,8 @@ func (c Cloud) capacity() (found []admin.Finding) {
 	}
 	for _, n := range c.Fleet {
 		zone, own := n.Node.Zone, spare(n)
-		fits := n.Use.CPUs <= free[zone].cpus-own.cpus && n.Use.MemoryMiB <= free[zone].memory-own.memory
+		fits := n.Use.CPUs <= free[zone].cpus-own.cpus && n.Use.MemoryMiB <= free[zone].memory-own.memory &&
+			c.sparesDevices(&n)
 		if !fits && !n.Node.Lost && !reported[zone] {
 			reported[zone] = true
 			found = append(found, single(fmt.Sprintf("the other nodes of zone %s lack the capacity for the instances of %s",
@@ -198,4 +199,20 @@ func (c Cloud) capacity() (found []admin.Finding) {
 		}
 	}
 	return found
+}
+
+// sparesDevices reports whether the other nodes of its zone have as many free PCI devices as n has in use.
+func (c Cloud) sparesDevices(n *place.Candidate) bool {
+	for _, p := range n.DevicePools() {
+		free := 0
+		for _, o := range c.Fleet {
+			if o.Node != n.Node && o.Node.Zone == n.Node.Zone && !o.Node.Lost && !o.Node.Cordoned {
+				free += max(o.DevicePool(cloud.Devices{Model: p.Model}).Free(), 0)
+			}
+		}
+		if p.Used > free {
+			return false
+		}
+	}
+	return true
 }

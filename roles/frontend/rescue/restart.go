@@ -64,7 +64,7 @@ func (r *Rescuer) awaitsRestarts(ctx context.Context, tx store.Tx, i cloud.Insta
 	all = append(all, i)
 	var cpus, memoryMiB int
 	for _, o := range all {
-		if o.PlacementGroup.ID() != "" { // a member can exclude a whole node for the others
+		if o.PlacementGroup.ID() != "" || o.Devices.Count > 0 { // it can exclude a whole node for the others
 			return true, nil
 		}
 		cpus, memoryMiB = max(cpus, o.CPUs), max(memoryMiB, o.MemoryMiB)

@@ -106,6 +106,8 @@ func measures(s replay.Summary) []measure {
 		{"Spot", "spot_vcpu_hours", 1, optional | detail},
 		{"Mean vCPU utilisation (%)", "utilisation", 1, percent},
 		{"Mean memory utilisation (%)", "memory_utilisation", 1, percent},
+		{"GPU-hours", "gpu_hours", 1, optional},
+		{"Mean GPU utilisation (%)", "gpu_utilisation", 1, optional | percent},
 		{"Peak vCPUs in use", "peak_vcpus", 0, 0},
 		{"Mean waiting time (s)", "wait_seconds.mean", 1, lowest},
 		{"median", "wait_seconds.p50", 1, lowest | detail},

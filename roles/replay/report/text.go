@@ -105,6 +105,9 @@ func textMeasures(s replay.Summary, whatIf bool) []measure {
 		{"wait, 99th percentile", "wait_seconds.p99", 1, 0},
 		{"policy failures", "policy_failures", 0, 0},
 	}...)
+	if _, ok := s.Policies[0].Means["gpu_hours"]; ok {
+		all = append(all, measure{"GPU-hours", "gpu_hours", 0, 0}, measure{"GPU utilisation", "gpu_utilisation", 1, percent})
+	}
 	if whatIf {
 		all = append(all, []measure{
 			{"existing instances", "existing", 0, 0},

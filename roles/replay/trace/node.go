@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"eucad/store/cloud"
 	"eucad/store/inert"
 	"eucad/store/textfile"
 )
@@ -17,6 +18,7 @@ type Node struct {
 	Name            string
 	Zone            string // may be empty
 	CPUs, MemoryMiB int
+	GPUs            cloud.Devices
 }
 
 // MaxNodes limits a node list, which is held in memory.
@@ -30,13 +32,13 @@ type NodeList struct {
 }
 
 // ReadNodes reads a node list in eucad's or openb's format, which it tells apart by the header.
-func ReadNodes(ctx context.Context, path string) (_ NodeList, err error) {
+func ReadNodes(ctx context.Context, path string, options ...Option) (_ NodeList, err error) {
 	var nodes []Node
-	var r Reader
+	r := newReader(options)
 	err = fromText(func(t *text, r *Reader) error {
 		nodes, err = readNodes(t, r)
 		return err
-	})(ctx, path, &r)
+	})(ctx, path, r)
 	if err != nil {
 		return NodeList{}, err
 	}
@@ -55,7 +57,11 @@ func readNodes(in *text, r *Reader) (nodes []Node, err error) {
 	if slices.Contains(t.names(), "cpu_milli") {
 		name, cpus, perCPU = "sn", "cpu_milli", 1000
 	}
-	unused, err := t.header(t.names(), []string{name, cpus, "memory_mib"}, "zone")
+	required, optional := []string{name, cpus, "memory_mib"}, []string{"zone"}
+	if r.gpus {
+		required, optional = append(required, "gpu"), append(optional, "model")
+	}
+	unused, err := t.header(t.names(), required, optional...)
 	if err != nil {
 		return nil, err
 	}
@@ -69,6 +75,9 @@ func readNodes(in *text, r *Reader) (nodes []Node, err error) {
 			Zone:      t.cell("zone"),
 			CPUs:      t.whole(cpus, t.cell(cpus), perCPU, maxCPUs*perCPU) / perCPU,
 			MemoryMiB: t.whole("memory_mib", t.cell("memory_mib"), 1, maxMemoryMiB),
+		}
+		if r.gpus {
+			n.GPUs = t.nodeGPUs()
 		}
 		switch {
 		case n.Name == "":

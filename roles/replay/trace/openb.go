@@ -8,7 +8,10 @@ func readOpenb(in *text, r *Reader) error {
 		return err
 	}
 	required := []string{"name", "cpu_milli", "memory_mib", "qos", "creation_time", "deletion_time"}
-	if _, err := t.header(t.names(), required, "num_gpu"); err != nil {
+	if r.gpus {
+		required = append(required, "num_gpu")
+	}
+	if _, err := t.header(t.names(), required, "num_gpu", "gpu_milli", "gpu_spec"); err != nil {
 		return err
 	}
 	return t.each(func() error {
@@ -28,7 +31,9 @@ func readOpenb(in *text, r *Reader) error {
 			vm.MemoryMiB = vm.CPUs * defaultMiBPerCPU
 			r.note(t.Line, "pods that request no memory get 1 GiB per vCPU")
 		}
-		if gpus := t.cell("num_gpu"); gpus != "" && gpus != "0" {
+		if r.gpus {
+			vm.GPUs = t.podGPUs(r)
+		} else if gpus := t.cell("num_gpu"); gpus != "" && gpus != "0" {
 			r.note(t.Line, "pods whose GPUs are ignored")
 		}
 		return r.add(vm, t.Line)

@@ -160,10 +160,10 @@ func (r record) encode(b []byte) []byte {
 		spot = 1
 	}
 	for _, n := range [...]int{r.order, int(r.Arrival), int(r.Lifetime), r.CPUs, r.MemoryMiB, spot, len(r.ID),
-		len(r.Account), len(r.Tags)} {
+		len(r.Account), len(r.Tags), len(r.GPUs.Model), r.GPUs.Count} {
 		b = binary.AppendVarint(b, int64(n))
 	}
-	return append(append(append(b, r.ID...), r.Account...), r.Tags...)
+	return append(append(append(append(b, r.ID...), r.Account...), r.Tags...), r.GPUs.Model...)
 }
 
 // A run is a sorted part of the file, with its next record.
@@ -174,18 +174,19 @@ type run struct {
 
 func (r *run) advance() error {
 	var failed error
-	var n [9]int
+	var n [11]int
 	for i := range n {
 		v, err := binary.ReadVarint(r.in)
 		n[i], failed = int(v), cmp.Or(failed, err)
 	}
-	names := make([]byte, n[6]+n[7]+n[8])
+	names := make([]byte, n[6]+n[7]+n[8]+n[9])
 	if _, err := io.ReadFull(r.in, names); failed != nil || err != nil {
 		return fmt.Errorf("read the sorted trace: %v", cmp.Or(failed, err)) // not %w: io.EOF is no normal end here
 	}
 	r.record = record{order: n[0], VM: VM{ID: string(names[:n[6]]), Account: string(names[n[6]:][:n[7]]),
 		Arrival: time.Duration(n[1]), Lifetime: time.Duration(n[2]), CPUs: n[3], MemoryMiB: n[4], Spot: n[5] == 1,
-		Tags: Tags(names[n[6]+n[7]:])}}
+		Tags: Tags(names[n[6]+n[7]:][:n[8]])}}
+	r.GPUs.Model, r.GPUs.Count = string(names[len(names)-n[9]:]), n[10]
 	return nil
 }
 

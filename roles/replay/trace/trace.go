@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/store/cloud"
 	"eucad/store/textfile"
 )
 
@@ -23,6 +24,7 @@ type VM struct {
 	Lifetime time.Duration // may be 0, or Forever
 
 	CPUs, MemoryMiB int
+	GPUs            cloud.Devices // without a Model, any will do
 	Spot            bool
 	Tags            Tags
 }
@@ -78,6 +80,7 @@ type Reader struct {
 
 	sorter
 	notes []note
+	gpus  bool // see WithGPUs
 }
 
 // A note counts the records that were not used as written.
@@ -88,12 +91,12 @@ type note struct {
 
 // Open reads the whole trace at path, which may be compressed, unsorted or a pipe. A bad line therefore fails here,
 // and not hours into a replay. Memory does not grow with the length of the trace.
-func Open(ctx context.Context, path, formatName string) (*Reader, error) {
+func Open(ctx context.Context, path, formatName string, options ...Option) (*Reader, error) {
 	n := slices.Index(Formats(), formatName)
 	if n < 0 {
 		return nil, fmt.Errorf("unknown trace format %q; use one of %s", formatName, strings.Join(Formats(), ", "))
 	}
-	r := &Reader{}
+	r := newReader(options)
 	err := formats[n].read(ctx, path, r)
 	if err == nil && r.Len() == 0 {
 		err = textfile.Position{File: path}.Errorf("%s", strings.Join(append([]string{"no VMs"}, r.Notes()...), "; "))

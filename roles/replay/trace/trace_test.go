@@ -351,7 +351,7 @@ func TestNodes(t *testing.T) {
 	} {
 		list, err := ReadNodes(t.Context(), save(t, in))
 		nodes, notes := list.Nodes, list.Notes
-		if got := fmt.Sprint(nodes, notes, err); !strings.Contains(got, want) {
+		if got := strings.ReplaceAll(fmt.Sprint(nodes, notes, err), " { 0}", ""); !strings.Contains(got, want) {
 			t.Errorf("%q: %s, want %s", in, got, want)
 		}
 	}

@@ -75,6 +75,7 @@ func (s *Server) hosts() (all []sim.HostOptions) {
 			x86 := sim.Node(fmt.Sprintf("sim-%s-%d", zone, n), zone, size, cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})
 			arm := x86
 			arm.Name, arm.Arch = x86.Name+"-arm", "arm64"
+			x86.Devices = s.opt.PCIDevices
 			all = append(all, sim.HostOptions{Node: x86}, sim.HostOptions{Node: arm})
 		}
 	}

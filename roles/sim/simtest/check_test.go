@@ -76,9 +76,11 @@ func (w *world) check() {
 		w.checkAddresses(t)
 		w.checkUse(t)
 		w.checkMarket(t)
+		w.checkDeviceCounts()
 		w.checkDescribed(t)
 	}
 	w.checkDeadlines(t)
+	w.checkDevices(t)
 	running := map[string]string{}
 	for _, h := range w.hosts {
 		for id, s := range h.machines() {

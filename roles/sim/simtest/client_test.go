@@ -27,6 +27,10 @@ type owned struct{ account, id string }
 // step makes one call. Refusals are fine: they are a named failure.
 func (c *client) step() {
 	r, f := c.w.rand, c.w.front
+	if c.w.seed > deviceSeeds && r.IntN(3) == 0 {
+		c.deviceStep()
+		return
+	}
 	if c.w.seed > marketSeeds && r.IntN(3) == 0 {
 		c.marketStep()
 		return

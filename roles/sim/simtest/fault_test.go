@@ -268,6 +268,7 @@ func (h *host) mend() {
 	h.CutFrontEnd(false)
 	h.CutHead(false)
 	h.Driver.FailStarts(0, nil)
+	h.Driver.SetMissingPCI()
 	h.Driver.SetDelays(time.Second, time.Second)
 	h.fault = nil
 	h.net.SetFault(nil)

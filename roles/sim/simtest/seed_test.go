@@ -70,6 +70,9 @@ func TestSeeds(t *testing.T) {
 		if list = append(list, s); *seed == 0 && s < from+n/2 {
 			list = append(list, marketSeeds+s)
 		}
+		if *seed == 0 && s%3 == 2 {
+			list = append(list, deviceSeeds+s)
+		}
 	}
 	for _, s := range list {
 		t.Run(fmt.Sprint("seed=", s), func(t *testing.T) {
@@ -127,6 +130,7 @@ func newWorld(t *testing.T, seed uint64, dir string) *world {
 	o := options(dir, pool)
 	o.Lossy, o.Clock = true, clock.WithWall(nil, w.clock.now)
 	o.Fencer = func(*sim.Cloud) rescue.Fencer { return w.heads }
+	o.Development.Types = deviceTypes
 	w.cloud = sim.New(o)
 	w.heads.cloud = w.cloud
 	w.front = openFrontEnd(t, w.cloud, 2)
@@ -139,6 +143,7 @@ func newWorld(t *testing.T, seed uint64, dir string) *world {
 	for n := range 3 + w.rand.IntN(4) {
 		row := sim.Node(fmt.Sprint("n", n), zones[n%(2+int(seed%2))],
 			cloud.Capacity{CPUs: 4, MemoryMiB: 8192, DiskGiB: 40}, cloud.Overcommit{CPU: 2, Memory: 1, Disk: 1})
+		row.Devices = w.devices(n)
 		row.Net = cloud.Net{Addr: fmt.Sprintf("10.9.0.%d:8774", n+1), Tunnel: netip.AddrFrom4([4]byte{10, 9, 0, byte(n + 1)})}
 		rows = append(rows, row)
 	}
