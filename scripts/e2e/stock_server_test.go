@@ -30,7 +30,10 @@ type stockServer struct {
 }
 
 // bootStockServer boots a new server in a network namespace of the test's own.
-func bootStockServer(t *testing.T) *stockServer {
+func bootStockServer(t *testing.T) *stockServer { return bootStockServerWith(t, "", "") }
+
+// bootStockServerWith adds options for the server's kernel and for its QEMU.
+func bootStockServerWith(t *testing.T, kernel, qemu string) *stockServer {
 	t.Helper()
 	l := newLab(t, "host outside -\n")
 	build := exec.Command("../image/stock")
@@ -80,10 +83,10 @@ func bootStockServer(t *testing.T) *stockServer {
 	s.site.background("busybox httpd -f -h /run/www")
 	s.serial, _ = s.site.background(fmt.Sprintf("qemu-system-x86_64 -machine q35 -accel tcg,thread=multi "+
 		"-cpu EPYC,+svm,+npt -smp 2 -m 6G -kernel %[1]s/vmlinuz -initrd %[1]s/initrd.img "+
-		"-append 'root=/dev/vda ro console=ttyS0 net.ifnames=0' -drive file=%[2]s,if=virtio,cache=unsafe "+
+		"-append 'root=/dev/vda ro console=ttyS0 net.ifnames=0 %[4]s' %[5]s -drive file=%[2]s,if=virtio,cache=unsafe "+
 		"-device virtio-rng-pci -nic tap,ifname=manage,%[3]s -nic tap,ifname=site,%[3]s "+
 		"-display none -vga none -monitor none -serial stdio",
-		image, disk, "model=virtio-net-pci,script=no,downscript=no"))
+		image, disk, "model=virtio-net-pci,script=no,downscript=no", kernel, qemu))
 	s.site.background(fmt.Sprintf("sh -c 'while :; do rm -f %s/ssh.sock; ssh -qF %s -M -N -L 8773:127.0.0.1:8773 stock; "+
 		"sleep 2; done'", l.dir, s.sshConfig()))
 	s.connect()

@@ -18,7 +18,7 @@ func TestStockHost(t *testing.T) {
 	tier.Require(t, tier.Stock)
 	s := bootStockServer(t)
 	var g guest
-	if !s.step("install and launch", func(t *testing.T) { g = s.installAndLaunch(t) }) {
+	if !s.step("install and launch", func(*testing.T) { g = s.installAndLaunch() }) {
 		return
 	}
 	for _, step := range []struct {
@@ -47,18 +47,27 @@ func TestStockHost(t *testing.T) {
 	}
 }
 
-func (s *stockServer) installAndLaunch(t *testing.T) guest {
-	s.give(deb(t), "eucad.deb")
+func (s *stockServer) installAndLaunch() guest {
+	s.install()
+	return s.site.newGuest(s.setUp(""))
+}
+
+func (s *stockServer) install() {
+	s.give(deb(s.t), "eucad.deb")
 	s.give(s.lab.tiny, "tiny.qcow2")
 	s.ok("apt-get install -y ./eucad.deb")
 	s.ok("virsh capabilities") // libvirt probes QEMU once, which is slow here
-	s.ok("eucad setup --peer-listen " + stockLAN + ":8774 --regime head --public-interface eno1.100")
+}
+
+// setUp starts a cloud with more options, and returns what a launch needs.
+func (s *stockServer) setUp(options string) (image, key, group string) {
+	s.ok("eucad setup --peer-listen " + stockLAN + ":8774 --regime head --public-interface eno1.100 " + options)
 	s.ok("eucad doctor")
-	image := s.ok("eucad image import tiny.qcow2 --name tiny")
+	image = s.ok("eucad image import tiny.qcow2 --name tiny")
 	s.credentials()
 	s.site.env = append(s.site.env, s.env...)
-	key, group := s.site.access(s.lab.dir)
-	return s.site.newGuest(image, key, group)
+	key, group = s.site.access(s.lab.dir)
+	return image, key, group
 }
 
 func (s *stockServer) confinement(t *testing.T, g guest) {
