@@ -80,6 +80,7 @@ func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvir
 		if err != nil {
 			return err
 		}
+		d.setMark(m.ID, frozen, false)
 		r.state.Boot, r.state.Since = m.Boot, time.Now().UTC()
 		r.machine.Machine.Boot = m.Boot
 		if err := d.keep(r); err != nil {
@@ -194,7 +195,7 @@ func (d *machines) prepare(ctx context.Context, m hyper.Machine) error {
 		return fmt.Errorf("create the directory of machine %s: %w", m.ID, err)
 	}
 	crash.After("make the directory of", m.ID)
-	d.setMark(m.ID, halted|paused, false)
+	d.setMark(m.ID, halted|paused|frozen, false)
 	r := d.record(m.ID)
 	old := r.machine
 	r.machine.Machine = m

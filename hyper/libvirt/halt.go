@@ -19,9 +19,10 @@ type marks uint8
 const (
 	halted marks = 1 << iota // we caused its end, whatever libvirt calls it
 	paused
+	frozen // its file systems may be
 )
 
-var markFiles = map[marks]string{halted: "halted", paused: "paused"}
+var markFiles = map[marks]string{halted: "halted", paused: "paused", frozen: "frozen"}
 
 func loadMarks(dir string) (all marks) {
 	for mark, name := range markFiles {
@@ -68,7 +69,9 @@ func (d *Driver) Halt(ctx context.Context, id string, force bool) error {
 	if force {
 		return d.cut(ctx, id, dom)
 	}
-	return d.shutDown(ctx, id, dom)
+	err = d.shutDown(ctx, id, dom)
+	_, thawErr := d.Thaw(ctx, id) // the process that froze it may be gone
+	return errors.Join(err, thawErr)
 }
 
 // Halt shuts a guest down for its host's shutdown; see hyper.Driver.

@@ -50,7 +50,8 @@ type machines struct {
 	sockets string // Options.Sockets
 	log     *slog.Logger
 	client  *client
-	boot    string // id of this boot of the host
+	agents  *client // for guest agents, so that those which hang delay no other calls
+	boot    string  // id of this boot of the host
 
 	locks   keyed // one operation at a time on each machine
 	streams attach.Table
@@ -69,6 +70,7 @@ type Driver struct {
 	root  string        // prefix of the paths that libvirt reports; only tests, whose libvirtd has its own mounts, set it
 
 	attaching keyed // see openSerial
+	freezing  keyed // one Freeze or Thaw at a time; taken after locks
 
 	offeredPCI []string
 	pciLocks   keyed // by address; see passThrough
@@ -139,6 +141,7 @@ func openMachines(o Options, driver string) (*machines, error) {
 	return &machines{
 		dir: dir, logDir: o.LogDir, sockets: o.Sockets, log: o.Log, boot: boot, recs: recs,
 		client: newClient(sockets, driver+":///system", o.Log),
+		agents: newClient(sockets, driver+":///system", o.Log),
 		hints:  map[string]hyper.State{},
 		asked:  map[string]time.Time{},
 		tpms:   newTPMTable(),
@@ -150,6 +153,7 @@ func (d *machines) Close() error {
 	d.streams.Close()
 	d.tpms.close()
 	d.client.close()
+	d.agents.close()
 	return nil
 }
 

@@ -82,6 +82,9 @@ func (d *Driver) Send(ctx context.Context, id string, w io.Writer) error {
 	if !running || r.state.State != hyper.Running {
 		return fmt.Errorf("machine %s is not running", id)
 	}
+	if _, err := d.Thaw(ctx, id); err != nil {
+		return err
+	}
 	if err := d.sendParcel(ctx, r, dom, w); err != nil {
 		return fmt.Errorf("send machine %s: %w", id, err)
 	}

@@ -122,7 +122,7 @@ func (j *journal) close() error {
 
 // same says whether a journal need not tell m from o.
 func (m *machine) same(o *machine) bool {
-	return m.ID == o.ID && m.Boot == o.Boot && m.State == o.State && m.Since.Equal(o.Since) &&
+	return m.ID == o.ID && m.Boot == o.Boot && m.State == o.State && m.Since.Equal(o.Since) && m.Frozen == o.Frozen &&
 		m.TPM.TPMVersion == o.TPM.TPMVersion && m.Incoming == o.Incoming &&
 		m.CPUs == o.CPUs && m.MemoryMiB == o.MemoryMiB && bytes.Equal(m.Meta, o.Meta) &&
 		slices.Equal(m.Disks, o.Disks) && slices.Equal(m.MACs, o.MACs) && m.Halted == o.Halted && m.Paused == o.Paused

@@ -33,6 +33,9 @@ func (d *Driver) Send(ctx context.Context, id string, w io.Writer) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if _, err := d.thaw(id); err != nil {
+		return err
+	}
 	if m = d.machines[id]; m == nil || m.State != hyper.Running || m.Boot != boot {
 		return fmt.Errorf("machine %s has exited", id)
 	}

@@ -60,6 +60,7 @@ type Driver struct {
 	stopDelay  time.Duration
 	failStarts int
 	failWith   error
+	agent      Agent
 	missingPCI []string
 	machines   map[string]*machine
 	starting   map[string]chan struct{} // closed when the start is over
@@ -83,6 +84,7 @@ type machine struct {
 	PCI       []string `json:",omitempty"` // as last started
 	Meta      []byte
 	Halted    bool `json:",omitempty"` // by Halt: however it ends, it is Stopped
+	Frozen    bool `json:",omitempty"`
 	Paused    bool `json:",omitempty"`
 
 	TPM      hyper.TPMState `json:",omitzero"`
@@ -153,6 +155,7 @@ func (d *Driver) Apply(ctx context.Context, m hyper.Machine) error {
 		now.PCI = was.PCI
 		now.Since = was.Since
 		now.stop = was.stop
+		now.Frozen = was.Frozen
 		now.Halted, now.Paused = was.Halted, was.Paused
 		now.TPM, now.Incoming = was.TPM, was.Incoming
 	}
@@ -174,7 +177,7 @@ func (d *Driver) Apply(ctx context.Context, m hyper.Machine) error {
 	switch {
 	case m.Power == hyper.On && running && now.Boot < m.Boot:
 		now.cancelStop()
-		now.Boot, now.Since = m.Boot, d.now()
+		now.Boot, now.Since, now.Frozen = m.Boot, d.now(), false
 	case m.Power == hyper.On && !running && (!ended || now.Boot < m.Boot):
 		return d.start(ctx, now, m)
 	case m.Power == hyper.Cut && (running || now.State == hyper.Still):
@@ -346,7 +349,7 @@ func (d *Driver) put(m *machine, event bool) error {
 		delete(d.transcripts, m.ID)
 	}
 	if m.State != hyper.Running && m.State != hyper.Still {
-		m.Halted, m.Paused = false, false
+		m.Halted, m.Paused, m.Frozen = false, false, false
 		d.closeDisks(was)
 	}
 	if event {

@@ -133,6 +133,7 @@ type Agent struct {
 	net      network
 	reports  reports
 	consoles consoles
+	freezes  freezes
 	images   images
 	sockets  sockets
 	ended    ended
@@ -192,6 +193,7 @@ func New(opt Options) *Agent {
 	a.reports.init()
 	a.balancers.init()
 	a.consoles.init()
+	a.freezes.init()
 	a.ended.init()
 	a.sockets.init(opt, a.log, a.clock)
 	a.sockets.lost = a.writesLost
@@ -238,6 +240,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	if a.opt.Traffic != nil {
 		g.Go(func() error { return a.tellTraffic(ctx) })
+	}
+	if d, ok := a.opt.Driver.(hyper.Freezer); ok {
+		g.Go(func() error { a.runFreezes(ctx, d); return nil })
 	}
 	if a.opt.Meter != nil {
 		g.Go(func() error { return a.takeSamples(ctx) })

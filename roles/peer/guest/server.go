@@ -27,6 +27,7 @@ const (
 type Node interface {
 	Attach(ctx context.Context, id, port string) (io.ReadWriteCloser, error)
 	Samples(id string) []cloud.Sample
+	Freeze(ctx context.Context, req plan.Freeze) plan.FreezeResult
 	Load() cloud.NodeLoad
 	Minute(start time.Time) measure.Report
 }
@@ -47,6 +48,7 @@ func Handle(mux *http.ServeMux, n Node, zone string) {
 	handle("GET "+plan.AttachPath+"{id}/{port}", serveAttach)
 	handle("GET "+plan.SamplesPath+"{id}", serveSamples)
 	handle("GET "+plan.LoadPath, serveLoad)
+	handle("POST "+plan.FreezePath, serveFreeze)
 	handle("POST "+plan.MinutesPath, serveMinute)
 }
 

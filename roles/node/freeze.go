@@ -1,0 +1,180 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"eucad/hyper"
+	"eucad/roles/plan"
+	"eucad/store/clock"
+	"eucad/store/cloud"
+)
+
+const (
+	// maxFreezes limits the guests that are frozen at once, and separately the repeated attempts to thaw. Guests
+	// whose agents hang therefore cannot use up the driver's connections, and delay the thaw of others.
+	maxFreezes = 4
+
+	maxThawDelay = 10 * time.Second // between attempts
+
+	errNoFreezer   hyper.Refusal = "the host's hypervisor does not support it"
+	errHostFailed  hyper.Refusal = "the host was busy or failed"
+	errThawedEarly hyper.Refusal = "the guest did not confirm that it stayed frozen"
+)
+
+// freezes are the guests whose file systems may be frozen. Each has a goroutine that ends only once the guest is
+// thawed, and that depends on neither the front end, the plan nor the workers.
+type freezes struct {
+	start          chan *freeze
+	turns, retries *semaphore.Weighted
+	byGuest        sync.Map // of *freeze
+}
+
+func (f *freezes) init() {
+	f.start, f.turns, f.retries = make(chan *freeze), semaphore.NewWeighted(maxFreezes), semaphore.NewWeighted(maxFreezes)
+}
+
+// A freeze lasts from a request until its guest is thawed.
+type freeze struct {
+	plan.Freeze
+	frozen, thawed chan error // each gets one result
+	release, done  chan struct{}
+}
+
+func newFreeze(req plan.Freeze) *freeze {
+	return &freeze{req, make(chan error, 1), make(chan error, 1), make(chan struct{}), make(chan struct{})}
+}
+
+// Freeze freezes a guest's file systems for at most plan.MaxFrozen, or thaws them.
+func (a *Agent) Freeze(ctx context.Context, req plan.Freeze) plan.FreezeResult {
+	if _, ok := a.opt.Driver.(hyper.Freezer); !ok {
+		return plan.FreezeResult{Refusal: errNoFreezer}
+	}
+	err := a.within(ctx, plan.FreezeTime, func(ctx context.Context) error {
+		if req.Thaw {
+			return a.freezes.end(ctx, req)
+		}
+		return a.freezes.begin(ctx, newFreeze(req))
+	})
+	why, ok := errors.AsType[hyper.Refusal](err)
+	if err != nil && !ok {
+		a.log.Warn("cannot freeze a guest's file systems for a snapshot", "instance", req.Instance, "err", err)
+		why = errHostFailed
+	}
+	return plan.FreezeResult{Refusal: why}
+}
+
+func (f *freezes) begin(ctx context.Context, next *freeze) error {
+	select {
+	case f.start <- next:
+		return resultOf(ctx, next.frozen)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (f *freezes) end(ctx context.Context, req plan.Freeze) error {
+	found, _ := f.byGuest.Load(req.Instance)
+	if current, ok := found.(*freeze); ok && current.Token == req.Token {
+		select {
+		case current.release <- struct{}{}:
+			return resultOf(ctx, current.thawed)
+		case <-current.done:
+		case <-ctx.Done():
+		}
+	}
+	return errThawedEarly
+}
+
+func resultOf(ctx context.Context, result <-chan error) error {
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// claim waits until the guest has no other freeze.
+func (f *freezes) claim(ctx context.Context, next *freeze) error {
+	for {
+		other, taken := f.byGuest.LoadOrStore(next.Instance, next)
+		if !taken {
+			return nil
+		}
+		select {
+		case <-other.(*freeze).done:
+		case <-ctx.Done():
+			return hyper.ErrAgentFailed
+		}
+	}
+}
+
+// runFreezes thaws what an earlier process left frozen, and serves new requests until ctx ends.
+func (a *Agent) runFreezes(ctx context.Context, d hyper.Freezer) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, id := range d.Frozen() {
+		f := newFreeze(plan.Freeze{Instance: id})
+		a.freezes.byGuest.Store(id, f)
+		wg.Go(func() { a.ensureThawed(ctx, d, f) })
+	}
+	for {
+		select {
+		case f := <-a.freezes.start:
+			wg.Go(func() { a.runFreeze(ctx, d, f) })
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (a *Agent) runFreeze(ctx context.Context, d hyper.Freezer, f *freeze) {
+	limited, cancel := a.clock.WithTimeout(ctx, plan.FreezeTime)
+	defer cancel()
+	if err := a.freezes.claim(limited, f); err != nil {
+		f.frozen <- err
+		return
+	}
+	defer a.ensureThawed(ctx, d, f)
+	err := a.freezes.turns.Acquire(limited, 1)
+	if err == nil {
+		defer a.freezes.turns.Release(1)
+		err = d.Freeze(limited, f.Instance)
+	}
+	if f.frozen <- err; err != nil {
+		return
+	}
+	expiry := a.clock.NewTimer(plan.MaxFrozen)
+	defer expiry.Stop()
+	select {
+	case <-f.release:
+	case <-expiry.C():
+	case <-ctx.Done():
+	}
+	if held, _ := d.Thaw(ctx, f.Instance); !held { // ensureThawed reports an error that lasts
+		err = errThawedEarly
+	}
+	f.thawed <- err
+}
+
+// ensureThawed ends a freeze, however long the guest's agent takes to answer.
+func (a *Agent) ensureThawed(ctx context.Context, d hyper.Freezer, f *freeze) {
+	defer close(f.done)
+	defer a.freezes.byGuest.Delete(f.Instance)
+	for delay := time.Second; a.freezes.retries.Acquire(ctx, 1) == nil; delay = min(2*delay, maxThawDelay) {
+		_, err := d.Thaw(ctx, f.Instance)
+		a.freezes.retries.Release(1)
+		if err == nil || !clock.Sleep(ctx, a.clock, delay) {
+			return
+		}
+		if delay == time.Second {
+			a.log.Warn("a guest may still be frozen; retrying until its agent answers or the instance stops",
+				"instance", f.Instance, "err", cloud.Clip(err.Error())) // the guest chooses part of the text
+		}
+	}
+}
