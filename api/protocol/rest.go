@@ -1,7 +1,9 @@
 package protocol
 
 import (
+	"cmp"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 	"strconv"
@@ -15,9 +17,21 @@ type restCodec struct{}
 
 func segments(path string) []string { return strings.Split(strings.Trim(path, "/"), "/") }
 
+// pathSegments splits the request's path. In REST-JSON, an escaped slash is part of its segment, which may be an ARN.
+func (x *Exchange) pathSegments() []string {
+	if x.Model.Protocol != "rest-json" {
+		return segments(x.http.URL.Path)
+	}
+	all := segments(x.http.URL.EscapedPath())
+	for i := range all {
+		all[i], _ = url.PathUnescape(all[i])
+	}
+	return all
+}
+
 func (x *Exchange) findRoute() {
 	for i, r := range x.Model.Routes {
-		if r.Method == x.http.Method && slices.EqualFunc(segments(r.Path), segments(x.http.URL.Path),
+		if r.Method == x.http.Method && slices.EqualFunc(segments(r.Path), x.pathSegments(),
 			func(want, got string) bool { return want == got || strings.HasPrefix(want, "{") }) {
 			x.route, x.Action = &x.Model.Routes[i], r.Action
 		}
@@ -34,8 +48,12 @@ func (x *Exchange) decodeHead(in any, code string) ([]byte, error) {
 			v.Field(i).SetBytes(body)
 			body = nil
 		case "uri":
-			value = segments(x.http.URL.Path)[slices.Index(segments(x.route.Path), "{"+f.name+"}")]
+			value = x.pathSegments()[slices.Index(segments(x.route.Path), "{"+f.name+"}")]
 		case "querystring":
+			if list, ok := v.Field(i).Addr().Interface().(*[]string); ok {
+				*list = params[f.name]
+				continue
+			}
 			value = params.Get(f.name)
 		case "header":
 			value = x.http.Header.Get(f.name)
@@ -93,4 +111,30 @@ func (restCodec) fail(x *Exchange, w http.ResponseWriter, f *cloud.Fault) {
 func (restCodec) unknownAction(x *Exchange) error {
 	return cloud.Faultf("ValidationException", "%s %s is not supported by this cloud.", x.http.Method,
 		cloud.Clip(x.http.URL.Path))
+}
+
+// EncodeRESTJSON returns the request that a client sends for an input whose path and query members are strings.
+func (m *Model) EncodeRESTJSON(in any) (method string, target *url.URL, body []byte) {
+	document, params := reflect.New(reflect.TypeOf(in).Elem()), url.Values{}
+	v := document.Elem()
+	v.Set(reflect.ValueOf(in).Elem())
+	route := m.Routes[slices.IndexFunc(m.Routes, func(r Route) bool { return r.Action+"Input" == v.Type().Name() })]
+	for i, f := range fieldsOf(v.Type()) {
+		switch member := v.Field(i); {
+		case f.in == "" || member.IsNil():
+			continue
+		case f.in == "uri": // an empty segment would select another action
+			route.Path = strings.Replace(route.Path, "{"+f.name+"}", url.QueryEscape(cmp.Or(text(member.Elem()), "-")), 1)
+		case member.Kind() == reflect.Slice:
+			params[f.name] = slices.Sorted(slices.Values(member.Interface().([]string)))
+		default:
+			params.Set(f.name, text(member.Elem()))
+		}
+		v.Field(i).SetZero()
+	}
+	if !v.IsZero() {
+		body = EncodeJSON(document.Interface())
+	}
+	target, _ = url.Parse(strings.ReplaceAll(strings.TrimSuffix(route.Path+"?"+params.Encode(), "?"), "+", "%20"))
+	return route.Method, target, body
 }

@@ -44,6 +44,7 @@ type reference struct {
 
 type shape struct {
 	Type, Pattern, Payload string
+	TimestampFormat        string
 	Min, Max               json.Number
 	Enum, Required         []string
 	Sensitive, Fault       bool
@@ -184,6 +185,9 @@ func (d *definition) typeOf(m *Model, name string, t traits, prefix string) stri
 	t.set(prefix+"min", s.Min.String())
 	t.set(prefix+"max", s.Max.String())
 	s.Pattern = strings.ReplaceAll(s.Pattern, `\uD800\uDC00-\uDBFF\uDFFF`, `\u10000-\u10FFFF`) // Java's surrogates
+	if s.Pattern == `[\p{all}]*` {                                                             // Java's name for any character
+		s.Pattern = ""
+	}
 	t.set(prefix+"pattern", unicodeEscape.ReplaceAllString(s.Pattern, `\x{$1}`))
 	t.set(prefix+"enum", strings.Join(s.Enum, ","))
 	if s.Sensitive {
@@ -193,6 +197,10 @@ func (d *definition) typeOf(m *Model, name string, t traits, prefix string) stri
 	case "structure":
 		d.addStruct(m, exported(name), name)
 		return exported(name)
+	case "timestamp":
+		if s.TimestampFormat == "iso8601" && m.Protocol == "rest-json" { // the JSON codec writes times as numbers
+			return "string"
+		}
 	case "list":
 		t.set(prefix+"element", s.Member.LocationName)
 		return "[]" + d.typeOf(m, s.Member.Shape, t, prefix+"item.")

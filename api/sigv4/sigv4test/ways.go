@@ -119,6 +119,9 @@ const forEC2 = "/any/ec2/aws4_request"
 // whose body has that hash.
 func version4(r *http.Request, now time.Time, what, names, headers, hash, secret string) (scope, signature string) {
 	path := cmp.Or(r.URL.EscapedPath(), "/")
+	if !strings.Contains(what, "/s3/") { // other services sign the path escaped twice
+		path = strings.ReplaceAll(path, "%", "%25")
+	}
 	request := r.Method + "\n" + path + "\n" + r.URL.RawQuery + "\n" + headers + "\n" + names + "\n" + hash
 	scope = now.Format("20060102") + what
 	key := []byte("AWS4" + secret)
