@@ -90,6 +90,7 @@ func TestReferencesAreWhole(t *testing.T) {
 		"image_launch.image_id": "SQLite holds it", "client_token.account_id": "as console", "tag.account_id": "as console",
 		"tag.resource_id": "of any kind", "audit.account_id": "it outlives the account",
 		"audit.request_id":           "it is no row",
+		"dlm_backup.policy_id":       "SQLite holds it",
 		"snapshot_block.snapshot_id": "SQLite holds it",
 		"snapshot_share.snapshot_id": "SQLite holds it", "snapshot_share.account_id": "any account",
 

@@ -16,6 +16,7 @@ import (
 	"eucad/api/console/instance"
 	"eucad/api/console/keypair"
 	"eucad/api/console/kms"
+	"eucad/api/console/lifecycle"
 	"eucad/api/console/loggroup"
 	"eucad/api/console/messaging"
 	"eucad/api/console/metric"
@@ -54,6 +55,7 @@ func register(m *page.Mux, o Options) {
 	bucket.Register(tenant)
 	image.Register(tenant, m.Operator(), o.Imports)
 	kms.Register(tenant)
+	lifecycle.Register(tenant)
 	loggroup.Register(tenant)
 	parameter.Register(tenant)
 	secret.Register(tenant)

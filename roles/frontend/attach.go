@@ -10,6 +10,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/hyper/attach"
 	"eucad/roles/peer/guest"
+	"eucad/roles/plan"
 	"eucad/roles/plan/measure"
 	"eucad/store/cloud"
 )
@@ -19,6 +20,7 @@ type Guests interface {
 	action.Guests
 	Attach(ctx context.Context, i cloud.Instance, port string) (io.ReadWriteCloser, error)
 	Minute(ctx context.Context, node string, start time.Time) (measure.Report, error)
+	Freeze(ctx context.Context, node string, req plan.Freeze) (plan.FreezeResult, error)
 	Load(node string) (cloud.NodeLoad, error)
 }
 
@@ -56,6 +58,20 @@ func (f *FrontEnd) Minute(ctx context.Context, name string, start time.Time, ids
 		return measure.Report{}, err
 	}
 	return guest.Minute(ctx, node, start, ids)
+}
+
+// Freeze asks a node to freeze or thaw a guest's file systems.
+func (f *FrontEnd) Freeze(ctx context.Context, name string, req plan.Freeze) (plan.FreezeResult, error) {
+	if f.opt.Guests != nil {
+		if result, err := f.opt.Guests.Freeze(ctx, name, req); !errors.Is(err, ErrNotHere) {
+			return result, err
+		}
+	}
+	node, err := f.Node(ctx, name)
+	if err != nil {
+		return plan.FreezeResult{}, err
+	}
+	return guest.Freeze(ctx, node, req)
 }
 
 // nodeLoad asks a node what it and its guests currently use.

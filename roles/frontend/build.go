@@ -249,7 +249,8 @@ func (f *FrontEnd) build(
 	// Controllers.
 	rescuer := rescue.New(db, rescue.Options{Policy: policy, Fencer: fencer{f}})
 	f.pools = storage.NewPools(db, f.volumeServer)
-	keeper := storage.New(db, storage.Options{Server: f.volumes, Zones: f.zones, Policy: policy, Contents: contents})
+	keeper := storage.New(db, storage.Options{Server: f.volumes, Zones: f.zones, Policy: policy, Contents: contents,
+		Freeze: f.Freeze})
 	controller := control.New(db, control.Options{Removed: rescuer.Wake, Wake: wakeControl,
 		Blockers: blockers, PublicRange: cfg.PublicRange})
 	balancers := balancing.New(db, cfg.Site, rescuer)

@@ -12,6 +12,7 @@ import (
 	"eucad/api/connect"
 	"eucad/api/cost"
 	"eucad/api/delivery"
+	"eucad/api/dlm"
 	"eucad/api/ebs"
 	"eucad/api/ec2"
 	"eucad/api/ec2/action"
@@ -72,6 +73,7 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 		autoscaling.New(d, p.ec2, deliveries, p.series),
 		connect.New(p.connect),
 		ebs.New(d, p.contents),
+		dlm.New(d, p.ec2),
 		s3.New(d, p.s3, deliveries, p.emptied),
 		elb.New(d, p.checkLogs),
 		elbv2.New(d, p.ec2.Cfg.Zones, p.checkLogs),

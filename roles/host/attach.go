@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"eucad/roles/frontend"
+	"eucad/roles/plan"
 	"eucad/roles/plan/measure"
 	"eucad/store/cloud"
 )
@@ -24,6 +25,14 @@ func (h *host) Minute(_ context.Context, node string, start time.Time) (measure.
 		return measure.Report{}, frontend.ErrNotHere
 	}
 	return h.agent.Minute(start), nil
+}
+
+// Freeze freezes or thaws the file systems of a guest of this host; see frontend.Guests.
+func (h *host) Freeze(ctx context.Context, node string, req plan.Freeze) (plan.FreezeResult, error) {
+	if node != h.name {
+		return plan.FreezeResult{}, frontend.ErrNotHere
+	}
+	return h.agent.Freeze(ctx, req), nil
 }
 
 // Load returns what this host and its guests currently use; see frontend.Guests.

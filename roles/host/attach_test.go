@@ -105,6 +105,7 @@ func TestRemoteConsoles(t *testing.T) {
 			head := f.joinWithGuest(peer.Cluster, "h1", f.addr.String(), regime, hosts)
 			n1 := f.joinWithGuest(peer.Node, "n1", head.addr.String(), regime, hosts)
 			refusesNodes(t, n1, head)
+			freezesRemotely(t, n1)
 			useConsoles(t, head)
 			useConsoles(t, n1)
 			measuresOlderNode(t, &n1)
@@ -117,6 +118,7 @@ func TestRemoteConsoles(t *testing.T) {
 				return err == nil && len(report.Guests) == 0 && attach.Permanent(attachErr) &&
 					strings.Contains(attachErr.Error(), "upgrade")
 			}, func() string { return "a node without these routes causes a refusal" })
+			olderNodeCannotFreeze(t, n1)
 
 			n1.stop()
 			if _, err := f.Attach(t.Context(), n1.instance, attach.Serial); err == nil || attach.Permanent(err) {

@@ -19,6 +19,7 @@ import (
 	"eucad/roles/frontend/localdisk"
 	"eucad/roles/frontend/rescue"
 	"eucad/roles/node"
+	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/clock"
 	"eucad/store/cloud"
@@ -304,6 +305,14 @@ func (g guests) Attach(ctx context.Context, i cloud.Instance, port string) (io.R
 		return nil, err
 	}
 	return a.Attach(ctx, i.ID, port)
+}
+
+func (g guests) Freeze(ctx context.Context, node string, req plan.Freeze) (plan.FreezeResult, error) {
+	a, err := g.agent(cloud.Instance{Node: node})
+	if err != nil {
+		return plan.FreezeResult{}, err
+	}
+	return a.Freeze(ctx, req), nil
 }
 
 func (g guests) agent(i cloud.Instance) (*node.Agent, error) {

@@ -151,6 +151,10 @@ func (s *site) fill() {
 		"ClientRequestToken": strings.Repeat("1", 32), "Tags": []any{map[string]string{"Key": "team", "Value": "blue"}}})
 	s.Must(err)
 	c.JSON("secretsmanager:CreateSecret", string(secret)).OK()
+	c.REST("dlm", http.MethodPost, "/policies", `{"Description": "Nightly", "State": "DISABLED", "Tags": {"team": "blue"},
+		"ExecutionRoleArn": "arn:aws:iam::`+c.Account+`:role/lifecycle", "PolicyDetails": {"ResourceTypes": ["VOLUME"],
+		"TargetTags": [{"Key": "backup", "Value": "<hostile>"}],
+		"Schedules": [{"CreateRule": {"Interval": 24}, "RetainRule": {"Count": 7}}]}}`).OK()
 	c.Query("sqs:CreateQueue", "QueueName", "orders").OK()
 	orders := c.Query("sns:CreateTopic", "Name", "orders").OK().Field("TopicArn")
 	c.Query("sns:Subscribe", "TopicArn", orders, "Protocol", "sqs",

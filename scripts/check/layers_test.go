@@ -24,6 +24,8 @@ var rules = []struct{ pkg, may, why string }{
 	{"api/(admin|console)", "api|store", "they cover all services, but know no host"},
 	{"api/autoscaling", "OWN|" + pipeline + "|api/([^/]+/wire|delivery|ec2/(action|fleet|instance|template))|store",
 		"groups launch as fleets do, in their own transactions"},
+	{"api/dlm", "OWN|" + pipeline + "|api/ec2/(action|image|permission|volume|wire)|store",
+		"a run commits together with its snapshots"},
 	{"api/[^/]+", "OWN|" + pipeline +
 		"|api/([^/]+/wire|delivery|diskkey|messaging|pattern|iam/(directory|policydoc))|store",
 		"a service reaches another through service.Call"},

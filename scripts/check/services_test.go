@@ -68,6 +68,7 @@ var coreUsers = map[string]string{
 	"autoscaling": "launches and terminates instances in its own transactions",
 	"cost":        "reports the usage ledger",
 	"diskkey":     "chooses the keys of EC2's disks",
+	"dlm":         "makes and deletes snapshots and images in its own transactions",
 	"ebs":         "reads and writes EC2's snapshots",
 	"ec2":         "they are its own",
 	"s3":          "looks for accounts that are being deleted",
@@ -105,6 +106,7 @@ var borrowed = map[string][]string{
 	// The outbox is shared. It asks whether an account has rules, and reads its own rows even if they are damaged.
 	"outbox":   {"events.KindRule", "store.Column", "store.HasRows"},
 	"delivery": {"outbox"},
+	"dlm":      {"outbox"},
 	"events":   {"outbox", "store.Column"},
 	"api/s3":   {"outbox"},
 

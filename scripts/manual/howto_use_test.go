@@ -34,6 +34,8 @@ var useHowTos = []howTo{
 	{page: "docs/use/dns.md", before: preparedShell, after: "eucad account domain remove admin lab.example.edu",
 		want: `PENDING.*\n192.0.2.1\n.*admin +lab.example.edu +assigned.*removed lab`},
 	{page: "docs/use/logs.md", before: preparedShell, want: `web.*ERROR disk full`},
+	{page: "docs/use/scheduled-snapshots.md", before: preparedShell, after: "aws dlm get-lifecycle-policies",
+		want: `daily\tpolicy-.*ENABLED`},
 	{page: "docs/use/secrets.md", before: preparedShell,
 		want: `shop/db\sexample.*/shop/db/password\sexample.*my secret\nVerified OK.*has the default key policy`},
 	{page: "docs/use/spot.md", before: preparedShell, want: `\tspot\t.*sir-\w+\tcancelled.*\tdeleted`},

@@ -32,7 +32,7 @@ func quotasPage() string {
 	b.WriteString(strings.ReplaceAll(quotasIntroduction, "~", "`"))
 	writeQuotas(&b, "EC2, EBS, VPC and S3", cloud.Quotas(), true)
 	titles := map[string]string{"ssm": "Parameter Store", "secretsmanager": "Secrets Manager", "route53": "Route 53",
-		"logs": "CloudWatch Logs", "events": "EventBridge"}
+		"logs": "CloudWatch Logs", "events": "EventBridge", "dlm": "Data Lifecycle Manager"}
 	for _, m := range schema.Modules() {
 		if len(m.Quotas) > 0 {
 			writeQuotas(&b, cmp.Or(titles[m.Name], strings.ToUpper(m.Name)), m.Quotas, m.Name == "elb")

@@ -12,6 +12,7 @@ import (
 	"eucad/store/autoscaling"
 	"eucad/store/cloudwatch"
 	"eucad/store/console"
+	"eucad/store/dlm"
 	"eucad/store/elb"
 	"eucad/store/events"
 	"eucad/store/iam"
@@ -31,7 +32,7 @@ func Modules() []store.Module {
 	return []store.Module{iam.Module, kms.Module, ssm.Module, secretsmanager.Module, console.Module,
 		outbox.Module, events.Module, sqs.Module, sns.Module,
 		route53.Module, acm.Module, cloudwatch.Module, autoscaling.Module,
-		elb.Module, logs.Module}
+		elb.Module, logs.Module, dlm.Module}
 }
 
 // Encrypting returns the modules that keep values under KMS keys.

@@ -97,6 +97,7 @@ func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
 	}
 	f.addLoadBalancer(tags)
 	f.addGroup()
+	f.addLifecyclePolicy()
 	return f
 }
 
@@ -145,6 +146,8 @@ func (f *fixture) requests(s service.Service) (all []request) {
 		f = f.forSNS()
 	case "cloudwatch":
 		f = f.forCloudWatch()
+	case "dlm":
+		return f.dlmRequests()
 	case "ebs":
 		return f.ebsRequests()
 	}

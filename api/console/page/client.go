@@ -94,6 +94,16 @@ func (r *Request) postJSON(action string, body []byte) ([]byte, error) {
 	return answer.body.Bytes(), err
 }
 
+// RESTJSON calls the action of a REST-JSON API whose wire type is in. out may be nil.
+func (r *Request) RESTJSON(m *protocol.Model, in, out any) error {
+	method, target, body := m.EncodeRESTJSON(in)
+	answer, err := r.exchange(m.Name, &http.Request{Method: method, URL: target, Header: http.Header{}}, body)
+	if err != nil || out == nil {
+		return err
+	}
+	return protocol.DecodeJSON(answer.body.Bytes(), out)
+}
+
 // RESTXML calls the action of a REST-XML API whose wire type is in, and returns its output.
 func (r *Request) RESTXML(m *protocol.Model, in any) (any, error) {
 	method, target, body := m.EncodeRESTXML(in)

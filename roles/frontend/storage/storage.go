@@ -17,6 +17,7 @@ import (
 	"eucad/hyper"
 	"eucad/roles/loop"
 	"eucad/roles/peer/volume"
+	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
@@ -56,6 +57,9 @@ type Options struct {
 
 	// Policy says where instances start again that were shut down for an image.
 	Policy place.Policy
+
+	// Freeze asks a node to freeze or thaw a guest's file systems.
+	Freeze func(ctx context.Context, node string, req plan.Freeze) (plan.FreezeResult, error)
 
 	// Zones are all that there are.
 	Zones func() []string
@@ -352,7 +356,12 @@ func (k *Keeper) doSnapshots(ctx context.Context, all []cloud.Snapshot) error {
 					return err
 				}
 			}
-			return s.Freeze(ctx, volumes)
+			return nil
+		})
+	}
+	if err == nil && len(disks) > 0 {
+		err = k.withFrozenGuest(ctx, all, func() error {
+			return k.ask(ctx, all[0].Zone, func(ctx context.Context, s volume.Server) error { return s.Freeze(ctx, volumes) })
 		})
 	}
 	if errors.Is(err, block.ErrMissing) {

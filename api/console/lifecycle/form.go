@@ -1,0 +1,99 @@
+package lifecycle
+
+import (
+	"strconv"
+
+	"eucad/api/console/iam/entity"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/dlm/wire"
+	"eucad/api/protocol"
+)
+
+func commonFields(description, role string) []ui.Field {
+	return []ui.Field{
+		{Name: "Description", Label: "Description", Value: description, Required: true,
+			Help: "Letters, digits, spaces, _ and -."},
+		{Name: "ExecutionRoleArn", Label: "Role ARN", Value: role, Required: true,
+			Help: "A role that trusts dlm.amazonaws.com. The command aws dlm create-default-role makes one."},
+	}
+}
+
+func createForm(*page.Request) (*ui.Page, error) {
+	return &ui.Page{Title: "Create lifecycle policy", Parent: parent, Form: &ui.Form{Submit: "Create",
+		Permission: "dlm:CreateLifecyclePolicy", Fields: append(commonFields("", ""), []ui.Field{
+			{Name: "ResourceTypes", Label: "Take snapshots of", Heading: "Targets", Type: ui.Radios, Value: "VOLUME",
+				Options: []ui.Option{{Value: "VOLUME", Label: "Tagged volumes"},
+					{Value: "INSTANCE", Label: "All volumes of tagged instances"}}},
+			{Name: "Key", Label: "Tag key", Required: true},
+			{Name: "Value", Label: "Tag value"},
+			{Name: "Interval", Label: "Hours between snapshots", Heading: "Schedule", Type: ui.Select, Value: "24",
+				Options: ui.Options("1", "2", "3", "4", "6", "8", "12", "24")},
+			{Name: "Times", Label: "Start time (UTC)", Placeholder: "03:00", Help: "Leave it empty to start now."},
+			{Name: "Count", Label: "Snapshots to keep", Value: "7", Required: true, Causes: []string{"RetainRule"}},
+		}...)}}, nil
+}
+
+func create(r *page.Request) (page.Outcome, error) {
+	number := func(field string) *int64 {
+		n, _ := strconv.ParseInt(r.Value(field), 10, 32) // the API refuses 0
+		return &n
+	}
+	schedule := wire.Schedule{CopyTags: new(true), CreateRule: &wire.CreateRule{Interval: number("Interval")},
+		RetainRule: &wire.RetainRule{Count: number("Count")}}
+	if start := r.Value("Times"); start != "" {
+		schedule.CreateRule.Times = []string{start}
+	}
+	var out wire.CreateLifecyclePolicyOutput
+	err := r.RESTJSON(wire.Model, &wire.CreateLifecyclePolicyInput{Description: new(r.Value("Description")),
+		ExecutionRoleArn: new(r.Value("ExecutionRoleArn")), State: new("ENABLED"),
+		PolicyDetails: &wire.PolicyDetails{ResourceTypes: []string{r.Value("ResourceTypes")},
+			TargetTags: []wire.Tag{{Key: new(r.Value("Key")), Value: new(r.Value("Value"))}},
+			Schedules:  []wire.Schedule{schedule}}}, &out)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	return page.Done(link(*out.PolicyId).URL, "Created the policy."), nil
+}
+
+func editForm(r *page.Request) (*ui.Page, error) {
+	p, err := describe(r)
+	if err != nil {
+		return nil, err
+	}
+	if *p.State == "ERROR" {
+		*p.State = "ENABLED"
+	}
+	return &ui.Page{Title: "Edit lifecycle policy", Parent: link(*p.PolicyId), Form: &ui.Form{Submit: "Save",
+		Permission: "dlm:UpdateLifecyclePolicy", Fields: append(commonFields(*p.Description, *p.ExecutionRoleArn),
+			ui.Field{Name: "State", Label: "State", Type: ui.Radios, Value: *p.State,
+				Options: []ui.Option{{Value: "ENABLED", Label: "Enabled"}, {Value: "DISABLED", Label: "Disabled"}}},
+			ui.Field{Name: "PolicyDetails", Label: "Targets and schedules", Type: ui.TextArea, Required: true,
+				Value: entity.Indent(string(protocol.EncodeJSON(p.PolicyDetails))),
+				Help:  "A lower Count deletes the oldest snapshots at once."})}}, nil
+}
+
+func edit(r *page.Request) (page.Outcome, error) {
+	in := &wire.UpdateLifecyclePolicyInput{PolicyId: new(r.Value("id")), Description: new(r.Value("Description")),
+		ExecutionRoleArn: new(r.Value("ExecutionRoleArn")), State: new(r.Value("State")), PolicyDetails: &wire.PolicyDetails{}}
+	if err := protocol.DecodeJSON([]byte(r.Text("PolicyDetails")), in.PolicyDetails); err != nil {
+		return page.Outcome{}, page.Invalid("PolicyDetails", "This is not valid JSON for a policy: %v", err)
+	}
+	return page.Done(link(*in.PolicyId).URL, "Saved the policy."), r.RESTJSON(wire.Model, in, nil)
+}
+
+func deleteForm(r *page.Request) (*ui.Page, error) {
+	p, err := describe(r)
+	if err != nil {
+		return nil, err
+	}
+	return &ui.Page{Title: "Delete the policy " + *p.Description + "?", Parent: link(*p.PolicyId),
+		Intro: "Its snapshots and images stay until you delete them.",
+		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "dlm:DeleteLifecyclePolicy"}}, nil
+}
+
+func remove(r *page.Request) (page.Outcome, error) {
+	return r.Each(root, "Deleted", func(id string) error {
+		return r.RESTJSON(wire.Model, &wire.DeleteLifecyclePolicyInput{PolicyId: &id}, nil)
+	})
+}

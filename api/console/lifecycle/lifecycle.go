@@ -1,0 +1,135 @@
+// Package lifecycle has the console's pages for Data Lifecycle Manager's policies.
+package lifecycle
+
+import (
+	"fmt"
+	"strings"
+
+	"eucad/api/console/page"
+	"eucad/api/console/tagform"
+	"eucad/api/console/ui"
+	"eucad/api/dlm/wire"
+	ec2 "eucad/api/ec2/wire"
+	"eucad/api/query"
+	"eucad/api/service/tags"
+)
+
+const root = "/lifecycle-policies"
+
+var parent = ui.Link("Lifecycle policies", root)
+
+// Register adds the pages.
+func Register(o page.Router) {
+	o.Page(root, list)
+	o.Page(root+"/detail", detail)
+	o.Form(root+"/create", createForm, create)
+	o.Form(root+"/edit", editForm, edit)
+	o.Form(root+"/delete", deleteForm, remove)
+	tagEditor.Register(o)
+}
+
+var tagEditor = tagform.Editor{Path: root, Link: link, AddAction: "dlm:TagResource", RemoveAction: "dlm:UntagResource",
+	AddInput: func(arn string, t tagform.Tag) any {
+		return &wire.TagResourceInput{ResourceArn: &arn, Tags: map[string]string{t.Key: t.Value}}
+	},
+	RemoveInput: func(arn, key string) any { return &wire.UntagResourceInput{ResourceArn: &arn, TagKeys: []string{key}} },
+	Call:        func(r *page.Request, _ string, in any) error { return r.RESTJSON(wire.Model, in, nil) },
+}
+
+// link takes a policy's ID or ARN.
+func link(name string) ui.Value {
+	id := name[strings.LastIndexByte(name, '/')+1:]
+	return ui.Link(id, page.URL(root+"/detail", "id", id))
+}
+
+func kind(policyType *string) ui.Value {
+	if *policyType == "IMAGE_MANAGEMENT" {
+		return ui.Text("Images")
+	}
+	return ui.Text("Snapshots")
+}
+
+func list(r *page.Request) (*ui.Page, error) {
+	var out wire.GetLifecyclePoliciesOutput
+	if err := r.RESTJSON(wire.Model, &wire.GetLifecyclePoliciesInput{}, &out); err != nil {
+		return nil, err
+	}
+	create := r.Action("Create policy", root+"/create", "dlm:CreateLifecyclePolicy")
+	t := ui.Table{Label: parent.Text, Columns: []string{"ID", "Description", "State", "Makes"},
+		Empty: ui.Empty{Text: "No lifecycle policies yet. A policy takes snapshots on a schedule, and deletes old ones.",
+			Actions: []ui.Action{create}}}
+	for _, p := range out.Policies {
+		t.Add("", link(*p.PolicyId), ui.Text(*p.Description), ui.State(strings.ToLower(*p.State)), kind(p.PolicyType))
+	}
+	return &ui.Page{Title: parent.Text, Body: []ui.Component{r.List(t, "State")},
+		Actions: []ui.Action{create.As(ui.Primary)}}, nil
+}
+
+func describe(r *page.Request) (*wire.LifecyclePolicy, error) {
+	var out wire.GetLifecyclePolicyOutput
+	err := r.RESTJSON(wire.Model, &wire.GetLifecyclePolicyInput{PolicyId: new(r.Value("id"))}, &out)
+	return out.Policy, err
+}
+
+func detail(r *page.Request) (*ui.Page, error) {
+	p, err := describe(r)
+	if err != nil {
+		return nil, err
+	}
+	var body []ui.Component
+	if *p.State == "ERROR" {
+		body = append(body, ui.Notice{Tone: ui.Bad, Text: *p.StatusMessage})
+	}
+	var d ui.Details
+	d.Add("ARN", ui.Mono(*p.PolicyArn))
+	d.Add("Makes", kind(p.PolicyDetails.PolicyType))
+	d.Add("Role", ui.Mono(*p.ExecutionRoleArn))
+	for _, t := range p.PolicyDetails.TargetTags {
+		d.Add("Target "+strings.ToLower(p.PolicyDetails.ResourceTypes[0])+"s", ui.Mono(*t.Key+"="+*t.Value))
+	}
+	var own []tagform.Tag
+	for _, t := range tags.FromMap(p.Tags) {
+		own = append(own, tagform.Tag(t))
+	}
+	return &ui.Page{Title: *p.Description, Parent: parent, Status: ui.State(strings.ToLower(*p.State)),
+		Actions: []ui.Action{r.Action("Edit", page.URL(root+"/edit", "id", *p.PolicyId), "dlm:UpdateLifecyclePolicy"),
+			r.Action("Delete", page.URL(root+"/delete", "id", *p.PolicyId), "dlm:DeleteLifecyclePolicy").As(ui.Danger)},
+		Body: append(body, ui.Box("Details", d), ui.Box("Schedules", schedules(p.PolicyDetails.Schedules)),
+			ui.Box("Snapshots", snapshots(r, *p.PolicyId)), tagEditor.Section(r, *p.PolicyArn, own, nil))}, nil
+}
+
+func schedules(all []wire.Schedule) ui.Table {
+	t := ui.Table{Label: "Schedules", Columns: []string{"Name", "Runs (UTC)", "Keeps"}}
+	for _, s := range all {
+		runs, keeps := query.Val(s.CreateRule.CronExpression), fmt.Sprint("The last ", query.Val(s.RetainRule.Count))
+		if runs == "" {
+			runs = fmt.Sprintf("Every %d h from %s", *s.CreateRule.Interval, s.CreateRule.Times[0])
+		}
+		if n := query.Val(s.RetainRule.Interval); n > 0 {
+			keeps = fmt.Sprint(n, " ", strings.ToLower(*s.RetainRule.IntervalUnit))
+		}
+		t.Add("", ui.Text(*s.Name), ui.Text(runs), ui.Text(keeps))
+	}
+	return t
+}
+
+func snapshots(r *page.Request, policy string) ui.Component {
+	out, err := page.Call[ec2.DescribeSnapshotsOutput](r, "ec2:DescribeSnapshots",
+		page.Params("Filter.1.Name", "tag:aws:dlm:lifecycle-policy-id", "Filter.1.Value.1", policy))
+	if err != nil {
+		return ui.Failed(err)
+	}
+	t := ui.Table{Label: "Snapshots", Columns: []string{"ID", "Volume", "State", "Started", "Frozen"},
+		Empty: ui.Empty{Text: "No snapshots yet."}}
+	for _, s := range out.Snapshots {
+		var frozen string
+		for _, tag := range s.Tags {
+			if *tag.Key == "aws:dlm:frozen" {
+				frozen = *tag.Value
+			}
+		}
+		t.Add("", ui.Resource(*s.SnapshotId), ui.Resource(*s.VolumeId), ui.State(*s.State), ui.Time(*s.StartTime),
+			ui.Text(frozen))
+	}
+	return r.List(t, "State")
+}

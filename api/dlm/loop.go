@@ -1,0 +1,178 @@
+package dlm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"eucad/api/service"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/dlm"
+	"eucad/store/outbox"
+)
+
+const (
+	// recheck limits sleeps while a policy waits, because no timer notices a change of the clock or the end of a pause.
+	recheck = 10 * time.Minute
+
+	// maxSetback is how far the clock may go back without a new plan. Beyond it, repeating a time of day is better than
+	// making no backups until the clock has caught up.
+	maxSetback = time.Hour
+)
+
+// pass takes one step of the policy that is due first. Its write wakes the loop for the next.
+func (s *server) pass(ctx context.Context) (time.Time, error) {
+	var row dlm.Policy
+	var setBack bool
+	now := s.DB.Now()
+	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		if row, setBack, err = dlm.PlannedAfter(ctx, rx, rx.Now().Add(maxSetback)); err == nil && !setBack {
+			row, _, err = dlm.FirstDue(ctx, rx)
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return now, err
+	case setBack:
+		return now, s.change(ctx, &row, func(store.Tx, *policy) error { return nil }) // save makes the new plan
+	case row.Due.IsZero():
+		return time.Time{}, nil
+	case row.Due.After(now):
+		return earliest(row.Due, now.Add(recheck)), nil
+	}
+	if err := s.step(ctx, &row); err != nil {
+		return now, errors.Join(fmt.Errorf("%s: %w", row.ID, err), s.postpone(ctx, row.ID))
+	}
+	return now, nil
+}
+
+func (s *server) step(ctx context.Context, row *dlm.Policy) error {
+	asRole, denied := s.AsRole(ctx, service.Source{Service: principal, Account: row.AccountID, ARN: s.arn(row)}, row.RoleARN)
+	var refusal string
+	if err := note(&refusal, "The execution role is missing or does not trust "+principal, denied); err != nil {
+		return err
+	}
+	review := false
+	err := s.change(ctx, row, func(tx store.Tx, p *policy) error {
+		inactive := tx.CheckAccountActive(ctx, p.AccountID)
+		switch {
+		case inactive != nil && cloud.FaultCode(inactive) == "":
+			return inactive
+		case inactive != nil:
+			p.skipRun(tx.Now())
+			return nil
+		case denied != nil:
+			p.awaitRole(tx.Now(), refusal)
+			return nil
+		case len(p.Run.Left) > 0:
+			return s.continueRun(asRole, tx, p)
+		}
+		if due := p.takeDue(tx.Now()); due != nil {
+			return p.startRun(ctx, tx, due)
+		}
+		review = true
+		return nil
+	})
+	if err != nil || !review {
+		return err
+	}
+	return s.review(asRole, row)
+}
+
+// current returns a policy, or nil if its owner has changed or deleted it since it was read as seen.
+func current(ctx context.Context, rx store.Rx, seen *dlm.Policy) (*policy, error) {
+	row, ok, err := dlm.Policies.Find(ctx, rx, seen.ID)
+	if !ok || row.Details != seen.Details || row.RoleARN != seen.RoleARN || !row.Enabled.Equal(seen.Enabled) {
+		return nil, err
+	}
+	return decode(&row)
+}
+
+// change saves what f makes of a policy that is still current, and announces a new failure.
+func (s *server) change(ctx context.Context, seen *dlm.Policy, f func(store.Tx, *policy) error) error {
+	return s.DB.Write(ctx, func(tx store.Tx) error {
+		p, err := current(ctx, tx.Rx, seen)
+		if p == nil {
+			return err
+		}
+		was, _ := p.state()
+		if err := f(tx, p); err != nil {
+			return err
+		}
+		state, cause := p.state()
+		if err := p.save(ctx, tx); err != nil || state == was || state != "ERROR" {
+			return err
+		}
+		slog.Info("lifecycle policy failed", "account", p.AccountID, "policy", p.ID, "err", cause)
+		return outbox.Emit(ctx, tx, outbox.Event{Account: p.AccountID, Source: "aws.dlm",
+			DetailType: "DLM Policy State Change", Resources: []string{s.arn(seen)},
+			Detail: map[string]string{"state": state, "cause": cause, "policy_id": s.arn(seen)}})
+	})
+}
+
+// save stores a policy with the time of its next step.
+func (p *policy) save(ctx context.Context, tx store.Tx) error {
+	now := tx.Now()
+	if p.Planned.Sub(now) >= maxSetback {
+		p.reschedule(now)
+		p.Review, p.Retry = now, time.Time{}
+		if p.Enabled.After(now) {
+			p.Enabled = now
+		}
+	}
+	p.Planned, p.Due = now, p.Review
+	for _, next := range p.Next {
+		p.Due = earliest(p.Due, next)
+	}
+	switch {
+	case p.Enabled.IsZero():
+		p.Due = time.Time{}
+	case p.Retry.After(now):
+		p.Due = p.Retry
+	case len(p.Run.Left) > 0:
+		p.Due = now // behind the policies that are waiting
+	}
+	return dlm.Policies.Put(ctx, tx, *p.Policy)
+}
+
+// awaitRole puts off all work of a policy whose role cannot be assumed.
+func (p *policy) awaitRole(now time.Time, refusal string) {
+	p.ReviewError, p.Review, p.Retry = refusal, now, now.Add(recheck)
+}
+
+// postpone keeps a policy that fails for a reason of ours from holding up the others.
+func (s *server) postpone(ctx context.Context, id string) error {
+	return s.DB.Write(ctx, func(tx store.Tx) error {
+		p, _, err := dlm.Policies.Find(ctx, tx, id)
+		if p.Due.IsZero() {
+			return err
+		}
+		p.Due, p.Review = tx.Now().Add(time.Minute), tx.Now()
+		p.ReviewError = "An internal error delays this policy. If it lasts, ask the operator of this cloud."
+		return dlm.Policies.Put(ctx, tx, p)
+	})
+}
+
+// note keeps the first Fault as a status message for the owner, and returns any other error.
+func note(message *string, what string, err error) error {
+	f, ok := errors.AsType[*cloud.Fault](err)
+	if !ok {
+		return err
+	}
+	if *message == "" {
+		*message = fmt.Sprintf("%.500s", what+": "+f.Code+": "+f.Msg)
+	}
+	return nil
+}
+
+// earliest treats the zero time as never.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
