@@ -214,6 +214,16 @@ type Driver interface {
 	// again will not mend that, the error is ErrInvalid.
 	Receive(ctx context.Context, m Machine, r io.Reader) error
 
+	// Hibernate is Send for a guest that is paused first, so that it writes each page once.
+	Hibernate(ctx context.Context, id string, w io.Writer) error
+
+	// Restore is Receive for what Hibernate wrote, on any host. The guest continues as m.Boot. Restore reads r to its
+	// end before the guest can run, and does not if it refuses the guest.
+	Restore(ctx context.Context, m Machine, r io.Reader) error
+
+	// SyncClock sets the clock of a guest that has resumed. It waits for the guest's agent until ctx ends.
+	SyncClock(ctx context.Context, id string) error
+
 	// Remove stops the machine at once and deletes its disks and all that
 	// was made for it. A machine that is not there is no error.
 	Remove(ctx context.Context, id string) error

@@ -17,7 +17,7 @@ const backupGroup = "backup-"
 
 // holdsData reports whether a volume has data that a backup should protect.
 func holdsData(v cloud.Volume) bool {
-	return v.Type != cloud.InstanceStore && (v.State == cloud.VolumeAvailable || v.State == cloud.VolumeInUse)
+	return !v.Hidden() && (v.State == cloud.VolumeAvailable || v.State == cloud.VolumeInUse)
 }
 
 // VolumeGroups returns all volumes that hold data, in groups that must be

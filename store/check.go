@@ -221,7 +221,7 @@ func checkSecrets(ctx context.Context, rx Rx) (problems []string, err error) {
 		return nil, err
 	}
 	for _, v := range volumes {
-		if v.Encrypted {
+		if v.Encrypted || v.Key != nil { // a memory image has only the key
 			note(rx.checkDiskKey(ctx, v.ID, v.DiskKey()))
 		}
 	}

@@ -103,6 +103,7 @@ var laws = []law{
 		FROM instance i
 		WHERE i.placement_group <> '' AND ` + living + ` AND NOT EXISTS
 		(SELECT 1 FROM placement_group g WHERE g.id = i.placement_group)`,
+	imageHasVolume, imageHasInstance,
 }
 
 const (

@@ -33,6 +33,9 @@ var Instances = BuildTable(
 	if err := tx.claimDevices(ctx, w, i); err != nil {
 		return err
 	}
+	if err := tx.followMemoryImage(ctx, w, i); err != nil {
+		return err
+	}
 	return tx.followSpotRequest(ctx, w, i)
 }).stated(instanceState).metered(instanceHolds).Table()
 

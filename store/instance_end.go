@@ -63,6 +63,11 @@ func (tx Tx) StopInstance(ctx context.Context, i *cloud.Instance, cut bool, why 
 		return cloud.Faultf("IncorrectInstanceState",
 			"Instance '%s' cannot be stopped as it has never reached the 'running' state.", i.ID)
 	}
+	if i.Resuming() {
+		if err := tx.DiscardMemory(ctx, i, ""); err != nil {
+			return err
+		}
+	}
 	i.Cut, i.Reason = cut, why
 	if err := i.Move(cloud.Stopping, tx.Now()); err != nil {
 		return err

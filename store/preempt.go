@@ -85,6 +85,9 @@ func (tx Tx) Interrupt(ctx context.Context, i *cloud.Instance, cause cloud.Inter
 	}
 	now := tx.Now()
 	i.Spot.Interruption = cloud.Interruption{Cause: cause, Issued: now, Deadline: now.Add(tx.c.spotNotice)}
+	if i.Spot.Hibernates { // as on EC2, hibernation begins at once
+		i.Spot.Interruption.Deadline = now
+	}
 	if i.Spot.Rebalance.IsZero() {
 		i.Spot.Rebalance = now
 	}
@@ -117,7 +120,11 @@ func (tx Tx) Reclaim(ctx context.Context, i *cloud.Instance) error {
 		return &cloud.StateReason{Code: code, Message: code + ": " + text}
 	}
 	if i.Spot.Stops && !i.InstanceStore && (i.State != cloud.Pending || i.Boot > 1) {
-		return tx.StopInstance(ctx, i, false, reason("Server.SpotInstanceShutdown", "Spot instance shutdown"))
+		why := reason("Server.SpotInstanceShutdown", "Spot instance shutdown")
+		if i.Spot.Hibernates {
+			return tx.HibernateInstance(ctx, i, why)
+		}
+		return tx.StopInstance(ctx, i, false, why)
 	}
 	return tx.EndInstance(ctx, i, reason("Server.SpotInstanceTermination", "Spot instance termination"))
 }

@@ -140,7 +140,7 @@ func (db *DB) ProtectKeptVolumes(ctx context.Context, replaced string) (unconfir
 			return err
 		}
 		for _, v := range all {
-			if v.Type == cloud.InstanceStore || !v.Turn(func(a *cloud.VolumeAttachment) bool { return a.DeleteOnTermination }) {
+			if v.Hidden() || !v.Turn(func(a *cloud.VolumeAttachment) bool { return a.DeleteOnTermination }) {
 				continue
 			}
 			n, known := newer[v.ID]

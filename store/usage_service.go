@@ -45,6 +45,8 @@ func noticeHealth(i *cloud.Instance, reclaimed bool) usage.Health {
 	// The period lasts until the deadline, even if the guest shuts down earlier or its node reports that later.
 	end := n.Deadline
 	switch reclaimed = reclaimed || n.Expired; {
+	case i.Spot.Hibernates: // it is promised no notice
+		return usage.Health{}
 	case n.Delivered.IsZero() && !reclaimed:
 		return usage.Health{}
 	case n.Delivered.IsZero():

@@ -21,9 +21,9 @@ var Volumes = BuildTable(
 	Column[cloud.Volume]{"at_work", func(v *cloud.Volume) any { return v.AtWork() }},
 	Column[cloud.Volume]{"impaired", func(v *cloud.Volume) any { return !v.Stalled.IsZero() || !v.Missing.IsZero() }},
 ).seenBy(func(v *cloud.Volume, account string) bool {
-	return v.AccountID == account && v.Type != cloud.InstanceStore
+	return v.AccountID == account && !v.Hidden()
 }).
-	listed("account_id = ?1 AND type <> '" + cloud.InstanceStore + "'").
+	listed("account_id = ?1 AND type <> '" + cloud.InstanceStore + "' AND type <> '" + cloud.MemoryVolume + "'").
 	stated(func(v *cloud.Volume) string { return string(v.State) }).metered(volumeHolds).
 	AfterWriting(keepSharers).Table()
 

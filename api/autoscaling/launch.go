@@ -91,7 +91,8 @@ func (p *pass) launch(ctx context.Context, o decide.Order, cause string) error {
 		}
 	}
 	batches, err := p.launcher.Launch(ctx, p.tx, fleet.Order{Zone: o.Zone, Spot: o.Spot, Units: float64(o.Units),
-		Have: have, TargetState: p.targetState(asg.Pending, o.Warm)})
+		Have: have, TargetState: p.targetState(asg.Pending, o.Warm),
+		Hibernation: o.Warm && p.Group.WarmPool.State == asg.Hibernated})
 	a := asg.Activity{Description: "Launching a new EC2 instance", Cause: cause, Origin: inEC2,
 		Destination: placeOf(o.Warm)}
 	if o.Warm {

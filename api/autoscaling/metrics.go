@@ -150,7 +150,7 @@ func phaseOf(s asg.State) string {
 		return "Terminating"
 	case s == asg.EnteringStandby:
 		return "Standby"
-	case s == asg.Stopped, s == asg.Running:
+	case s == asg.Stopped, s == asg.Running, s == asg.Hibernated:
 		return "Warmed"
 	}
 	return string(s)

@@ -41,11 +41,8 @@ func (s *server) putWarmPool(
 	if in.InstanceReusePolicy != nil {
 		w.Reuse = in.InstanceReusePolicy.ReuseOnScaleIn
 	}
-	switch {
-	case w.Deleting:
+	if w.Deleting {
 		return nil, invalid("The warm pool of the group %s is pending delete.", g.Name)
-	case w.State != asg.Stopped && w.State != asg.Running:
-		return nil, unsupported("Hibernation")
 	}
 	b, err := decodeBlueprint(*activeBlueprint(g))
 	if err == nil {
@@ -163,13 +160,15 @@ func (p *pass) sizeWarmPool(ctx context.Context) error {
 	return nil
 }
 
-// park stops a member that enters a warm pool of stopped instances.
+// park stops or hibernates a member that enters a warm pool, unless that keeps its instances running.
 func (p *pass) park(ctx context.Context, m *member) error {
 	switch {
-	case !m.Warm || p.Group.WarmPool.State != asg.Stopped:
+	case !m.Warm || p.Group.WarmPool.State == asg.Running:
 		return nil
 	case m.Spot || m.Instance.InstanceStore:
 		return p.abort(ctx, m, decide.Failed, "A warm pool can stop only On-Demand Instances with an EBS root volume.", true)
+	case p.Group.WarmPool.State == asg.Hibernated:
+		return p.tx.HibernateInstance(ctx, m.Instance, new(cloud.UserHibernated))
 	}
 	return p.tx.StopInstance(ctx, m.Instance, false, new(cloud.UserInitiated))
 }

@@ -126,6 +126,7 @@ func metaData(m cloud.Metadata, withToken bool) entry {
 		folder("autoscaling", value("target-lifecycle-state", m.TargetState)),
 		blockDevices(m),
 		events(m),
+		folder("hibernation", value("configured", strconv.FormatBool(m.Hibernation))),
 		value("hostname", m.Hostname),
 		instanceProfile(m, withToken),
 		value("instance-action", "none"),

@@ -69,6 +69,10 @@ func readChunk(r io.Reader) ([]byte, error) {
 
 // Send writes the state of a machine; see hyper.Driver.
 func (d *Driver) Send(ctx context.Context, id string, w io.Writer) error {
+	return d.send(ctx, id, w, false)
+}
+
+func (d *Driver) send(ctx context.Context, id string, w io.Writer, pause bool) error {
 	unlock, err := d.locks.lock(ctx, id)
 	if err != nil {
 		return err
@@ -88,7 +92,12 @@ func (d *Driver) Send(ctx context.Context, id string, w io.Writer) error {
 	if err := d.sendParcel(ctx, r, dom, w); err != nil {
 		return fmt.Errorf("send machine %s: %w", id, err)
 	}
-	err = d.sendState(ctx, id, dom, w)
+	if pause { // not through libvirt, whose reason for the pause would keep resume from undoing it
+		err = d.monitor(ctx, dom, "stop", nil, nil)
+	}
+	if err == nil {
+		err = d.sendState(ctx, id, dom, w)
+	}
 	if err == nil {
 		var said []byte
 		if said, _, err = d.Console(ctx, id); err == nil {
@@ -242,6 +251,11 @@ func await(ctx context.Context, so func() (bool, error)) error {
 
 // Receive makes a machine of what Send writes; see hyper.Driver.
 func (d *Driver) Receive(ctx context.Context, m hyper.Machine, r io.Reader) error {
+	return d.load(ctx, m, r, false)
+}
+
+// load is Receive. With newBoot the guest counts as m.Boot rather than as the boot that was sent.
+func (d *Driver) load(ctx context.Context, m hyper.Machine, r io.Reader, newBoot bool) error {
 	if err := m.Check(); err != nil {
 		return err
 	}
@@ -257,7 +271,7 @@ func (d *Driver) Receive(ctx context.Context, m hyper.Machine, r io.Reader) erro
 	if err != nil {
 		return err
 	}
-	if err := d.receive(ctx, m, r); err != nil {
+	if err := d.receive(ctx, m, r, newBoot); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), moveTime)
 		defer cancel()
 		if dom, running, _ := d.find(ctx, m.ID, m.UUID); running {
@@ -268,7 +282,7 @@ func (d *Driver) Receive(ctx context.Context, m hyper.Machine, r io.Reader) erro
 	return nil
 }
 
-func (d *Driver) receive(ctx context.Context, m hyper.Machine, r io.Reader) error {
+func (d *Driver) receive(ctx context.Context, m hyper.Machine, r io.Reader, newBoot bool) error {
 	var p parcel
 	b, err := readChunk(r)
 	if err == nil {
@@ -277,7 +291,9 @@ func (d *Driver) receive(ctx context.Context, m hyper.Machine, r io.Reader) erro
 	if err != nil {
 		return err
 	}
-	m.Boot = p.Boot
+	if !newBoot {
+		m.Boot = p.Boot
+	}
 	x, err := d.unpack(ctx, p, m)
 	if err != nil {
 		return err

@@ -53,6 +53,11 @@ func (d *Driver) Send(ctx context.Context, id string, w io.Writer) error {
 
 // Receive makes a machine of what Send writes; see hyper.Driver.
 func (d *Driver) Receive(ctx context.Context, m hyper.Machine, r io.Reader) error {
+	return d.load(ctx, m, r, false)
+}
+
+// load is Receive. With newBoot the guest counts as m.Boot rather than as the boot that was sent.
+func (d *Driver) load(ctx context.Context, m hyper.Machine, r io.Reader, newBoot bool) error {
 	if err := m.Check(); err != nil {
 		return err
 	}
@@ -85,6 +90,9 @@ func (d *Driver) Receive(ctx context.Context, m hyper.Machine, r io.Reader) erro
 		return err
 	}
 	now.State, now.Boot, now.Since = hyper.Still, from.Boot, from.Since
+	if newBoot {
+		now.Boot = m.Boot
+	}
 	return d.put(now, false)
 }
 

@@ -18,13 +18,14 @@ import (
 var ErrFenced = errors.New("the volume server rejects this host")
 
 // Volumes is a simulated volume server: it keeps who may use each volume, and
-// no data. An attachment is a lease with one holder and an epoch. Several
+// no data but memory images. An attachment is a lease with one holder and an epoch. Several
 // Drivers share one.
 type Volumes struct {
 	clock clock.Clock
 
 	mu      sync.Mutex
-	leases  map[string]lease // by volume
+	leases  map[string]lease            // by volume
+	data    map[string]map[int64][]byte // by volume and offset; see Device
 	down    error
 	stalled []string
 	clashes []string
@@ -49,7 +50,7 @@ type lease struct {
 // NewVolumes returns a server that has heard of no volume yet; it says by c
 // (nil: clock.System) when it took one from a host.
 func NewVolumes(c clock.Clock) *Volumes {
-	return &Volumes{clock: clock.Or(c), leases: map[string]lease{}}
+	return &Volumes{clock: clock.Or(c), leases: map[string]lease{}, data: map[string]map[int64][]byte{}}
 }
 
 // Fence gives the lease on a volume to holder ("": nobody) and refuses all
@@ -139,6 +140,7 @@ func (v *Volumes) Delete(ctx context.Context, id string) error {
 	if v.leases[id].revoke != nil {
 		return fmt.Errorf("volume %s is in use by %s", id, v.leases[id].holder)
 	}
+	delete(v.data, id)
 	return errors.Join(v.down, ctx.Err())
 }
 

@@ -252,7 +252,7 @@ func (f *FrontEnd) build(
 	keeper := storage.New(db, storage.Options{Server: f.volumes, Zones: f.zones, Policy: policy, Contents: contents,
 		Freeze: f.Freeze})
 	controller := control.New(db, control.Options{Removed: rescuer.Wake, Wake: wakeControl,
-		Blockers: blockers, PublicRange: cfg.PublicRange})
+		Blockers: blockers, Policy: policy, PublicRange: cfg.PublicRange})
 	balancers := balancing.New(db, cfg.Site, rescuer)
 	sender := deliver.New(db, deliver.Options{Site: cfg.Site, Started: controller.Started, Fencing: rescuer.Wake,
 		OtherAPIs: f.otherAPIs, Balancing: balancers, Silence: rescuer.Silence})

@@ -20,6 +20,7 @@ import (
 	"eucad/net/fabric"
 	"eucad/roles/loop"
 	"eucad/roles/node/lend"
+	"eucad/roles/node/memory"
 	"eucad/roles/node/names"
 	"eucad/roles/plan"
 	"eucad/store/clock"
@@ -47,6 +48,9 @@ type Options struct {
 	// libvirt's own.
 	Volumes Volumes
 	Sockets string
+
+	// OpenMemory opens the volume of a memory image in a simulation. By default Volumes serves it.
+	OpenMemory func(ctx context.Context, d hyper.Disk) (memory.Device, error)
 
 	// Report takes what became of machines. It is called from one goroutine,
 	// and again with the same statuses when it fails.
@@ -171,6 +175,9 @@ type machine struct {
 	passed  bool           // it goes on there
 	stays   *cloud.Other   // the node that it can't go on on, and why; nil: none
 	console *cloud.Console // what it had written when it was removed; nil before
+
+	memory      plan.MemoryStatus // of the image in want
+	memoryTries int               // that have failed
 
 	eviction *plan.Eviction      // the notice that this workstation has given it; nil: none
 	role     *cloud.InstanceRole // see currentRole
@@ -364,6 +371,7 @@ func (a *Agent) deliver(b plan.Batch, told bool) error {
 			}
 			m.stays = nil
 		}
+		m.followMemory(&w)
 		m.want, m.retries, m.ended = w, 0, m.ended && w.Ended
 		m.setEviction(m.eviction)
 		a.enqueue(w.ID, m)
@@ -476,7 +484,7 @@ func (m *machine) observe(s hyper.Status) {
 // status returns what to report of m.
 func (m *machine) status() plan.Status {
 	s := plan.Status{ID: m.want.ID, State: m.known.State, Boot: m.known.Boot, Since: m.want.Since, Ended: m.ended,
-		Stays: m.stays, Eviction: m.eviction}
+		Stays: m.stays, Eviction: m.eviction, Memory: m.memory}
 	if len(m.want.Disks) > 0 {
 		s.Lease = m.want.Disks[0].Epoch
 	}

@@ -52,6 +52,11 @@ func (a *Agent) work(ctx context.Context) {
 		}
 		m.busy, m.again = true, false
 		want, known := m.want, m.known
+		if a.transfersMemory(m) {
+			a.transferMemory(ctx, m, want, known)
+			a.mu.Unlock()
+			continue
+		}
 		if !a.halting && !m.lost && !rebooting(want, known) && a.moves(m) {
 			a.move(ctx, m, want, known)
 			a.mu.Unlock()
@@ -202,6 +207,9 @@ func (a *Agent) apply(ctx context.Context, want plan.Machine, known hyper.Status
 	if want.From != "" && known.State != hyper.Still { // it is yet to come, or its network is
 		return known, nil
 	}
+	if want.From != "" && want.Memory != nil { // it hibernates once the front end knows that it has arrived
+		want.Power, want.Memory = hyper.On, nil
+	}
 	if known.State == hyper.Running && known.Boot > want.Boot {
 		// Told by a store that was restored: it learns of this start by our report.
 		return known, nil
@@ -301,6 +309,9 @@ func (a *Agent) start(ctx context.Context, want plan.Machine, known hyper.Status
 	if rebooting(want, known) && a.awaitShutdown(want.ID, known.Boot) {
 		return known, a.askToShutDown(ctx, want.Machine, known.Boot)
 	}
+	if known, err = a.loadMemory(ctx, want, known); err != nil {
+		return known, err
+	}
 	if err := a.opt.Driver.Apply(ctx, want.Machine); err != nil {
 		if partial, ok := errors.AsType[*hyper.DeviceError](err); ok { // the other interfaces must not wait
 			ports = slices.DeleteFunc(ports, func(p fabric.Port) bool { return !slices.Contains(partial.Taps, p.Tap) })
@@ -313,6 +324,9 @@ func (a *Agent) start(ctx context.Context, want plan.Machine, known hyper.Status
 	now := hyper.Status{ID: want.ID, State: hyper.Running, Boot: want.Boot, Since: a.clock.Wall()}
 	err = a.plug(ctx, ports)
 	w.lap("plug")
+	if want.Memory != nil {
+		a.syncClock(ctx, want.ID)
+	}
 	return now, err
 }
 

@@ -47,7 +47,7 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 			MaxDevices: cloud.MaxVolumes + cloud.Type{CPUs: i.CPUs}.MaxInterfaces(),
 			Shares:     hyper.Shares{CPU: share.CPU, DiskBytes: hyper.Pace(share.DiskBytes), DiskOps: hyper.Pace(share.DiskOps)},
 		},
-		VpcID: i.VpcID, Since: i.Since, To: i.Next(),
+		VpcID: i.VpcID, Since: i.Since, To: i.Next(), Memory: memoryImage(r),
 		Ended: i.Ending() && !i.Graceful,
 	}
 	switch {

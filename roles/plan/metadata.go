@@ -19,7 +19,7 @@ func metadata(s cloud.Site, r InstanceRows) *cloud.Metadata {
 		Hostname: cloud.PrivateName(i.PrivateIP, s.Region), UserData: i.UserData,
 		KeyName: i.KeyName, PublicKey: i.PublicKey, Tags: r.Tags, Options: i.Metadata,
 		Monitoring: i.Monitoring, System: system(i), Spot: i.Spot.Metadata(), Profile: i.Profile,
-		TargetState: i.TargetState,
+		TargetState: i.TargetState, Hibernation: i.Hibernation.Configured,
 	}
 	for n, v := range i.Volumes {
 		name := cmp.Or(v.Virtual, fmt.Sprintf("ebs%d", n))

@@ -50,6 +50,8 @@ type Machine struct {
 	Metadata *cloud.Metadata
 	Movable  bool `json:",omitempty"` // it is started elsewhere when this node is lost
 
+	Memory *MemoryImage `json:",omitempty"` // while it hibernates or resumes
+
 	// It goes on on the node To while it runs, or comes so from another one.
 	To   string `json:",omitempty"`
 	From string `json:",omitempty"`
@@ -85,6 +87,9 @@ type Status struct {
 
 	// Eviction is the notice that a workstation has given it by itself. Older nodes omit it.
 	Eviction *Eviction `json:",omitempty"`
+
+	// Memory is what became of its MemoryImage.
+	Memory MemoryStatus `json:",omitzero"`
 
 	// Sent is how many MiB of its memory have gone there.
 	Sent int `json:",omitempty"`
@@ -123,6 +128,7 @@ func (s *Status) Bound() {
 		s.Err = strings.ToValidUTF8(s.Err[:text], "") + "…"
 	}
 	s.Refusal = hyper.Refusal(strings.ToValidUTF8(string(s.Refusal[:min(len(s.Refusal), text)]), ""))
+	s.Memory.Err = strings.ToValidUTF8(s.Memory.Err[:min(len(s.Memory.Err), text)], "")
 	if s.Eviction != nil {
 		e := *s.Eviction // a simulated node shares it
 		e.Reason = cloud.Clip(e.Reason)

@@ -198,7 +198,7 @@ func (h *Host) Boot() {
 			return h.report(ctx, all)
 		},
 		Flows: h.flows, Roles: h.roles, Moves: moves{h}, Balancers: h.Balancers, ReportBalancers: h.reportBalancers,
-		Names: h.openNames(), TPMs: h.Driver, SyncTPM: h.syncTPM,
+		Names: h.openNames(), TPMs: h.Driver, SyncTPM: h.syncTPM, OpenMemory: h.openMemory,
 	})
 	h.agent = a
 	if h.opt.Head {

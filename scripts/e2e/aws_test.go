@@ -212,7 +212,7 @@ func TestAWS(t *testing.T) {
 		h.ec2Fails("DryRunOperation", "run-instances", "--image-id", image, "--dry-run")
 		h.ec2Fails("InsufficientInstanceCapacity", "run-instances", "--image-id", image, "--instance-type", "r5.24xlarge")
 		h.ec2Fails("UnsupportedOperation", "run-instances", "--image-id", image, "--user-data",
-			base64.StdEncoding.EncodeToString(nil), "--hibernation-options", "Configured=true")
+			base64.StdEncoding.EncodeToString(nil), "--enclave-options", "Enabled=true")
 	})
 	if t.Run("Packer makes an image", packed) {
 		t.Run("an image goes out and comes back", func(t *testing.T) { h.travel(t, key, group) })

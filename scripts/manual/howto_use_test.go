@@ -38,6 +38,7 @@ var useHowTos = []howTo{
 		want: `daily\tpolicy-.*ENABLED`},
 	{page: "docs/use/secrets.md", before: preparedShell,
 		want: `shop/db\sexample.*/shop/db/password\sexample.*my secret\nVerified OK.*has the default key policy`},
+	{page: "docs/use/hibernation.md", before: preparedShell, want: `stopping`},
 	{page: "docs/use/spot.md", before: preparedShell, want: `\tspot\t.*sir-\w+\tcancelled.*\tdeleted`},
 	{page: "docs/use/vpc.md", before: preparedShell,
 		after: `aws ec2 describe-route-tables --query 'RouteTables[].Routes[?VpcPeeringConnectionId][].State'`,

@@ -127,7 +127,7 @@ type Hook struct {
 type WarmPool struct {
 	Min         int64
 	MaxPrepared *int64 `json:",omitempty"` // nil for the group's maximum
-	State       State  // Stopped or Running
+	State       State  // Stopped, Running or Hibernated
 	Reuse       *bool  `json:",omitempty"` // instances return to it when the group scales in
 	Deleting    bool   `json:",omitempty"`
 }

@@ -26,6 +26,7 @@ const (
 	Terminated         State = "Terminated" // never stored
 	Stopped            State = "Stopped"    // only in a warm pool
 	Running            State = "Running"    // likewise
+	Hibernated         State = "Hibernated" // likewise
 )
 
 // Starting reports whether s is Pending or one of its substates.

@@ -10,12 +10,14 @@ type Features uint32
 const (
 	FeatureTPM Features = 1 << iota
 	FeatureSecureBoot
+	FeatureHibernation
 )
 
 // featureNames are in the order of the constants.
 var featureNames = []string{
 	"TPM",
 	"Secure Boot",
+	"hibernation",
 }
 
 // AllFeatures returns those that this release knows.
@@ -42,5 +44,6 @@ func (f Features) String() string {
 // Needs returns the features that the instance's node must have.
 func (i *Instance) Needs() Features {
 	return FeatureTPM.If(i.TPM) |
+		FeatureHibernation.If(i.Hibernation.Configured) |
 		FeatureSecureBoot.If(i.SecureBoot)
 }

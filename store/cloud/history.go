@@ -29,6 +29,8 @@ const (
 
 	EventInterrupted EventKind = "interrupted" // a Spot instance got its notice
 
+	EventMemoryFailed EventKind = "hibernation-failed" // its node cannot save or load its memory
+
 	EventConsolidation     EventKind = "consolidation"      // a live migration that the policy proposed has begun
 	EventMigrationRejected EventKind = "migration-rejected" // or has failed a check
 

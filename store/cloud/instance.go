@@ -114,6 +114,8 @@ type Instance struct {
 	Spot     Spot        `json:",omitzero"`
 	Reserved ReservedUse `json:",omitzero"`
 
+	Hibernation Hibernation `json:",omitzero"`
+
 	// Preempting is set while a pending instance waits for Spot instances to leave its node. No plan lists it yet.
 	Preempting bool `json:",omitempty"`
 
@@ -241,6 +243,9 @@ func (i *Instance) Move(to InstanceState, now time.Time) error {
 	if !slices.Contains(instanceMoves[i.State], to) {
 		return Faultf("IncorrectInstanceState", "The instance '%s' is %s and cannot become %s.", i.ID, i.State, to)
 	}
+	if to == Stopping || to == ShuttingDown {
+		i.Hibernation.Failure = ""
+	}
 	i.Vacant = i.State == Stopped && to == ShuttingDown
 	i.State, i.Since, i.Late, i.Graceful, i.Preempting = to, now, "", false, false
 	return nil
@@ -278,6 +283,7 @@ func (i *Instance) ForOwner() *StateReason {
 }
 
 func (i *Instance) why(reason *StateReason, late string) *StateReason {
+	reason = i.Hibernation.explain(reason)
 	switch {
 	case late == "":
 		return reason

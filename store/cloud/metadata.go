@@ -35,6 +35,7 @@ type Metadata struct {
 	Tags           []Tag
 	Options        MetadataOptions
 	Spot           *SpotMetadata `json:",omitempty"` // nil for other instances
+	Hibernation    bool          `json:",omitempty"` // is configured
 	TargetState    string        `json:",omitempty"` // see Instance
 
 	Profile *ProfileAssociation `json:",omitempty"`

@@ -8,8 +8,9 @@ const SpotNotice = 2 * time.Minute
 // Spot is the part of an Instance that only Spot instances have.
 type Spot struct {
 	RequestID    string
-	Stops        bool         `json:",omitempty"` // InstanceInterruptionBehavior=stop
-	Rebalance    time.Time    `json:",omitzero"`  // when the rebalance recommendation was issued
+	Stops        bool         `json:",omitempty"` // InstanceInterruptionBehavior is stop or hibernate
+	Hibernates   bool         `json:",omitempty"`
+	Rebalance    time.Time    `json:",omitzero"` // when the rebalance recommendation was issued
 	Interruption Interruption `json:",omitzero"`
 }
 
@@ -43,7 +44,10 @@ func (s *Spot) Interrupted() bool { return s.Interruption.Cause != "" }
 
 // Action returns what an interruption does, as EC2 names it.
 func (s *Spot) Action() string {
-	if s.Stops {
+	switch {
+	case s.Hibernates:
+		return "hibernate"
+	case s.Stops:
 		return "stop"
 	}
 	return "terminate"

@@ -58,7 +58,8 @@ type SpotRequest struct {
 	Type       string
 	CPUs       int
 	Persistent bool      `json:",omitempty"`
-	Stops      bool      `json:",omitempty"` // InstanceInterruptionBehavior=stop
+	Stops      bool      `json:",omitempty"` // InstanceInterruptionBehavior is stop or hibernate
+	Hibernates bool      `json:",omitempty"`
 	MaxPrice   float64   `json:",omitempty"` // 0 for none
 	ValidFrom  time.Time `json:",omitzero"`
 	ValidUntil time.Time `json:",omitzero"`
@@ -81,6 +82,9 @@ type SpotRequest struct {
 	// Kept protects a stopped instance from the end of its request. It is set unless the instance was interrupted, or
 	// its owner stopped it under a valid persistent request: a crash or an operator's stop must not delete its volumes.
 	Kept bool `json:",omitempty"`
+
+	// InFleet leaves it to a fleet or group to start the instance again, or to replace it.
+	InFleet bool `json:",omitempty"`
 
 	// Recheck says that a failover or a drain has cleared the instance's notice, which may have been for its price.
 	Recheck bool `json:",omitempty"`
@@ -117,7 +121,7 @@ func (r *SpotRequest) Abandoned() bool {
 
 // Waits reports whether r is waiting to launch or start an instance.
 func (r *SpotRequest) Waits() bool {
-	return r.State == SpotOpen || r.State == SpotDisabled && r.Interrupted()
+	return r.State == SpotOpen || r.State == SpotDisabled && r.Interrupted() && !r.InFleet
 }
 
 // Expires reports whether ValidUntil still applies. A one-time request is past it once it is fulfilled.
@@ -174,7 +178,7 @@ func (r *SpotRequest) Follow(i *Instance, now time.Time) bool {
 		r.Kept = !i.Spot.Interrupted() && !(byOwner && r.Persistent && !r.Ended())
 	case instance == Terminated:
 		state, status = SpotClosed, terminatedStatus(i)
-		if r.Persistent {
+		if r.Persistent && !r.InFleet {
 			state = SpotOpen
 		}
 	}
@@ -230,7 +234,7 @@ func failed(i *Instance) bool { return i.Reason != nil && i.Reason.Code == Reaso
 // outcome chooses the status that says why i no longer runs. A guest that shuts down after its notice was interrupted.
 func outcome(i *Instance, byUser, byPrice, noCapacity string) string {
 	switch {
-	case i.Reason != nil && i.Reason.Code == UserInitiated.Code:
+	case i.Reason.ByUser():
 		return byUser
 	case i.Spot.Interruption.Cause == CausePrice:
 		return byPrice

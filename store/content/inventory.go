@@ -160,6 +160,9 @@ func (inv *inventory) satisfies(id string, n need) error {
 	var verdict error
 	if n.kind == Volume {
 		if verdict = inv.hasVolume(id, n); verdict != nil && verdict != errUnchecked {
+			if n.memoryOf != "" {
+				return fmt.Errorf("the memory image of %s, which will boot instead: %w", n.memoryOf, verdict)
+			}
 			return verdict
 		}
 	}

@@ -22,9 +22,10 @@ type need struct {
 	lost    string   // why it has none, if its records already say so
 
 	// Of a volume.
-	zone    string
-	minSize int64
-	onNode  bool
+	zone     string
+	minSize  int64
+	onNode   bool
+	memoryOf string // the instance whose memory image it holds
 }
 
 // A source is an image file or the blocks of a snapshot.
@@ -74,6 +75,9 @@ func (r *records) readVolumes(ctx context.Context, rx store.Rx) error {
 			continue
 		}
 		n := need{kind: Volume, onNode: v.Pool != cloud.PoolNetwork}
+		if v.Type == cloud.MemoryVolume {
+			n.memoryOf = v.InstanceID
+		}
 		if v.Content() != "" {
 			n.sources = []source{{v.Hash, v.SnapshotID, "the content that it was created from"}}
 		}

@@ -92,7 +92,7 @@ func volumeEvents(before, after *cloud.Volume, _ time.Time) []Event {
 	modified := func(v *cloud.Volume) bool { return v.Change != nil && v.Change.State != cloud.Modifying }
 	d := detail{"cause": "", "request-id": ""}
 	switch {
-	case v.Type == cloud.InstanceStore:
+	case v.Hidden():
 		return nil
 	case after == nil:
 		d["event"], d["result"] = "deleteVolume", "deleted"

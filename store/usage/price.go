@@ -99,7 +99,7 @@ type dimensions struct{ types, zones, states, markets []string }
 
 func dimensionsOf(what string, instanceTypes, zones []string) dimensions {
 	markets := []string{OnDemand, Spot, CapacityReservation, CapacityBlock, DedicatedHost}
-	volumeTypes := []string{"gp2", "gp3", "io1", "io2", "sc1", "st1", "standard", "instance-store"}
+	volumeTypes := []string{"gp2", "gp3", "io1", "io2", "sc1", "st1", "standard", "instance-store", "hibernation"}
 	return map[string]dimensions{
 		Instance:    {instanceTypes, zones, []string{"pending", Running, "stopping", "stopped", "shutting-down"}, markets},
 		VCPU:        {instanceTypes, zones, []string{Running}, markets},

@@ -37,7 +37,8 @@ const (
 // Down reports whether the instance has ended or stopped, other than by the choice of its group or of eucad.
 func (m *Member) Down() bool {
 	i := m.Instance
-	parked := m.State == asg.Stopped || m.State == asg.Standby || m.Warm && m.State == asg.PendingProceed
+	parked := m.State == asg.Stopped || m.State == asg.Hibernated || m.State == asg.Standby ||
+		m.Warm && m.State == asg.PendingProceed
 	stopped := (i.State == cloud.Stopping || i.State == cloud.Stopped) && i.Imaging == "" && !i.Restarts()
 	return i.Ending() || stopped && !parked && !asg.Halted(i)
 }
@@ -100,7 +101,7 @@ func (v *View) ready(m *Member) bool {
 // Crashed reports whether an instance went down by itself so soon that the next one will probably do the same.
 func (v *View) Crashed(m *Member) bool {
 	i := m.Instance
-	return m.Down() && i.Reason != nil && i.Reason.Code != cloud.UserInitiated.Code && !i.Spot.Interrupted() &&
+	return m.Down() && i.Reason != nil && !i.Reason.ByUser() && !i.Spot.Interrupted() &&
 		(m.State.Starting() || v.Now.Sub(m.Since) < earlyFailure)
 }
 

@@ -22,6 +22,8 @@ func (v *View) Next(m *Member) asg.State {
 			next, now = asg.InService, running
 		case running:
 			next, now = asg.Running, true
+		case i.Hibernation.Image.Saved:
+			next, now = asg.Hibernated, i.State == cloud.Stopped
 		default:
 			next, now = asg.Stopped, i.State == cloud.Stopped
 		}

@@ -84,7 +84,6 @@ func TestBadRequests(t *testing.T) {
 		} {
 			s.do("UpdateAutoScalingGroup"+web+parameters).Fails(validation, want)
 		}
-		s.do("PutWarmPool"+web+"PoolState=Hibernated").Fails(validation, "not supported")
 		s.do("CancelInstanceRefresh" + web).Fails("ActiveInstanceRefreshNotFound")
 		s.do("SuspendProcesses" + web + "ScalingProcesses.member.1=x").Fails(validation)
 

@@ -3,6 +3,7 @@ package instance
 import (
 	"cmp"
 	"net/url"
+	"slices"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
@@ -25,8 +26,15 @@ func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 		checks := lookup.InstanceChecks(r, id)
 		p.Status, p.Body = checks.State(id, string(state)), append(p.Body, checks.Notice(id))
 	}
-	if reason := i.StateReason; reason != nil && query.Val(reason.Code) != cloud.UserInitiated.Code {
-		p.Body = append(p.Body, ui.Notice{Tone: ui.Warning, Text: query.Val(reason.Message)})
+	if state == cloud.Running && canHibernate(i) {
+		p.Actions = slices.Insert(p.Actions, 1, hibernateAction(r, id))
+	}
+	switch reason := query.Val(query.Val(i.StateReason).Message); reason {
+	case "", cloud.UserInitiated.Message:
+	case cloud.UserHibernated.Message:
+		p.Body = append(p.Body, ui.Notice{Text: "The instance hibernates. Its programs continue when you start it."})
+	default:
+		p.Body = append(p.Body, ui.Notice{Tone: ui.Warning, Text: reason})
 	}
 	if state == cloud.Terminated {
 		p.Body = append(p.Body, overview(r, i, image), tag.Section(r, id, i.Tags), s.timeline(r, id))

@@ -39,6 +39,7 @@ func Register(o page.Router, s Sources) {
 	o.Form("/instances/launch", launchForm, launch)
 	o.Action("/instances/start", start)
 	o.Form("/instances/stop", stopForm, stop)
+	o.Form("/instances/hibernate", hibernateForm, hibernate)
 	o.Form("/instances/reboot", rebootForm, reboot)
 	o.Form("/instances/terminate", terminateForm, terminate)
 	o.Page("/instances/{id}", s.detail)

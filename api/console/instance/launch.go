@@ -60,7 +60,8 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 				{Label: "As the subnet specifies"}, {Value: "true", Label: "Yes"}, {Value: "false", Label: "No"}}},
 		profile,
 		ui.Field{Name: "Spot", Label: "Spot instance", Type: ui.Checkbox,
-			Help: "Runs on spare capacity, and is terminated when others need the capacity."},
+			Help: "Runs on spare capacity, and is interrupted when others need the capacity."},
+		hibernationField,
 		ui.Field{Name: "UserData", Label: "User data", Type: ui.TextArea, Causes: []string{"User data"},
 			Help: "A script or a cloud-init configuration for the first boot."})
 	for n := range fields {

@@ -23,6 +23,7 @@ type spec struct {
 	rootDevice string
 	rootSize   int // in GiB, or 0 for the image's
 	spot       bool
+	hibernates bool
 
 	// What is created before the launch:
 	newKey     bool
@@ -35,6 +36,7 @@ func readSpec(value func(field string) string) (s spec, err error) {
 	s = spec{name: trimmed("Name"), image: trimmed("ImageId"), kind: trimmed("InstanceType"), key: value("KeyName"),
 		subnet: trimmed("SubnetId"), profile: trimmed("IamInstanceProfile"), public: value("AssociatePublicIpAddress"),
 		spot: value("Spot") == "true", userData: strings.ReplaceAll(value("UserData"), "\r\n", "\n")}
+	s.hibernates = value(hibernationField.Name) == "true"
 	if s.count, err = strconv.Atoi(trimmed("Count")); err != nil || s.count < 1 {
 		return s, page.Invalid("Count", "The number of instances must be a whole number, 1 or more.")
 	}
@@ -78,6 +80,9 @@ func (s spec) request() *request {
 	}
 	if s.profile != "" {
 		q.add("--iam-instance-profile", toJSON(object{"Name": s.profile}), "IamInstanceProfile.Name", s.profile)
+	}
+	if s.hibernates {
+		q.add("--hibernation-options", toJSON(object{"Configured": true}), "HibernationOptions.Configured", "true")
 	}
 	if s.spot {
 		q.add("--instance-market-options", toJSON(object{"MarketType": "spot"}), "InstanceMarketOptions.MarketType", "spot")

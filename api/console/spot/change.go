@@ -44,7 +44,8 @@ func createForm(r *page.Request) (*ui.Page, error) {
 		{Name: "After", Label: "After an interruption", Type: ui.Radios, Value: "end", Options: []ui.Option{
 			{Value: "end", Label: "Terminate the instance"},
 			{Value: "replace", Label: "Terminate it, and launch another when possible"},
-			{Value: "stop", Label: "Stop it, and start it again when possible"}}},
+			{Value: "stop", Label: "Stop it, and start it again when possible"},
+			{Value: "hibernate", Label: "Hibernate it, and resume it when possible"}}},
 		key, subnet, groups,
 	}}
 	return p, nil
@@ -57,8 +58,8 @@ func create(r *page.Request) (page.Outcome, error) {
 		"LaunchSpecification.SubnetId", r.Value("SubnetId"))
 	page.Members(params, "LaunchSpecification.SecurityGroupId", lookup.PostedGroups(r))
 	switch r.Value("After") {
-	case "stop":
-		params.Set("InstanceInterruptionBehavior", "stop")
+	case "stop", "hibernate":
+		params.Set("InstanceInterruptionBehavior", r.Value("After"))
 		fallthrough
 	case "replace":
 		params.Set("Type", "persistent")

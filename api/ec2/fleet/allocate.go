@@ -34,6 +34,7 @@ type allocation struct {
 	trials   int
 
 	targetState string // of a group's instances
+	hibernation bool   // likewise
 }
 
 // A batch is the instances of one launch.
@@ -220,6 +221,9 @@ func (a *allocation) launch(ctx context.Context, p *pool, m market, count float6
 	in, err := a.f.launchInput(p, m.spot, int64(count))
 	if err != nil {
 		return err
+	}
+	if a.hibernation {
+		in.HibernationOptions = &wire.HibernationOptionsRequest{Configured: new(true)}
 	}
 	own := query.Val(p.template.CapacityReservationSpecification)
 	confined := reserved && own.CapacityReservationTarget == nil &&

@@ -137,8 +137,8 @@ func checkConfig(fleetType string, c *wire.CreateFleetInput, created time.Time) 
 		return action.Unsupported("ReservedCapacityOptions")
 	case query.Val(c.Context) != "":
 		return action.Unsupported("Context")
-	case cmp.Or(query.Val(s.InstanceInterruptionBehavior), "terminate") != "terminate":
-		return action.Unsupported("A fleet with InstanceInterruptionBehavior=" + *s.InstanceInterruptionBehavior)
+	case keepsInterrupted(c) && fleetType != cloud.FleetMaintain:
+		return invalidConfig("Only a fleet of the type maintain can stop or hibernate interrupted instances.")
 	case fleetType != cloud.FleetMaintain && (query.Val(c.ReplaceUnhealthyInstances) || r.ReplacementStrategy != nil):
 		return invalidConfig("ReplaceUnhealthyInstances and CapacityRebalance require the fleet type maintain.")
 	case terminates && (delay < 120 || delay > 7200), !terminates && delay != 0:

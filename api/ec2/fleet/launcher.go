@@ -145,6 +145,7 @@ type Order struct {
 	Units       float64
 	Have        map[string]float64 // the group's units there, by instance type
 	TargetState string             // see cloud.Instance
+	Hibernation bool               // enable it, whatever the template says
 }
 
 // Launched are new instances of one kind.
@@ -170,7 +171,7 @@ func (l *Launcher) Launch(ctx context.Context, tx store.Tx, o Order) (all []Laun
 	if err != nil {
 		return nil, err
 	}
-	a := &allocation{Server: l.s, tx: tx, f: l.f, targetState: o.TargetState}
+	a := &allocation{Server: l.s, tx: tx, f: l.f, targetState: o.TargetState, hibernation: o.Hibernation}
 	if err := a.fill(ctx, ranked, m); err != nil {
 		return nil, err
 	}
@@ -185,6 +186,7 @@ func (l *Launcher) Launch(ctx context.Context, tx store.Tx, o Order) (all []Laun
 
 // label marks the instances of a launch as those of their fleet or group.
 func (a *allocation) label(l *instance.Launch) {
+	l.SetInFleet()
 	switch {
 	case a.f.group != nil:
 		l.Tag(a.f.group.Tags...)
@@ -198,8 +200,11 @@ func (a *allocation) label(l *instance.Launch) {
 
 // checkGroupMarket refuses Spot options with which EC2 would replace or restart a group's instances by itself.
 func checkGroupMarket(p *pool) error {
-	o := query.Val(query.Val(p.template.InstanceMarketOptions).SpotOptions)
-	if query.Val(o.SpotInstanceType) == "persistent" ||
+	market := query.Val(p.template.InstanceMarketOptions)
+	o := query.Val(market.SpotOptions)
+	hibernates := query.Val(market.MarketType) == "spot" && o.InstanceInterruptionBehavior == nil &&
+		query.Val(query.Val(p.template.HibernationOptions).Configured)
+	if hibernates || query.Val(o.SpotInstanceType) == "persistent" ||
 		cmp.Or(query.Val(o.InstanceInterruptionBehavior), "terminate") != "terminate" {
 		return invalidConfig("Auto Scaling supports only one-time Spot Instances that terminate when interrupted.")
 	}

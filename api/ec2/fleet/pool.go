@@ -238,9 +238,7 @@ func (f *fleet) launchInput(p *pool, spot bool, count int64) (*wire.RunInstances
 	if f.group != nil && f.group.TemplateMarket {
 		in.InstanceMarketOptions, err = nil, checkGroupMarket(p)
 	} else if spot { // the fleet replaces instances itself, so their requests must not
-		in.InstanceMarketOptions = &wire.InstanceMarketOptionsRequest{MarketType: new("spot"),
-			SpotOptions: &wire.SpotMarketOptions{SpotInstanceType: new("one-time"), MaxPrice: p.maxPrice(),
-				InstanceInterruptionBehavior: new("terminate")}}
+		in.InstanceMarketOptions = &wire.InstanceMarketOptionsRequest{MarketType: new("spot"), SpotOptions: f.spotOptions(p)}
 	} else if t := f.config.TargetCapacitySpecification.DefaultTargetCapacityType; query.Val(t) == "capacity-block" {
 		in.InstanceMarketOptions.MarketType = t
 	}

@@ -159,6 +159,9 @@ func (s *Server) grow(ctx context.Context, tx store.Tx, f *fleet) error {
 		f.retryAt(f.Resume)
 		return nil
 	}
+	if err := s.restartInterrupted(ctx, tx, f); err != nil || f.fulfilled() {
+		return err
+	}
 	a, err := s.allocate(ctx, tx, f)
 	fault, _ := errors.AsType[*cloud.Fault](err) // such as a template that has been deleted
 	if err != nil && fault == nil || f.fulfilled() {
@@ -277,6 +280,9 @@ func (f *fleet) expired(now time.Time) bool {
 func (f *fleet) close(ctx context.Context, tx store.Tx, terminate bool) error {
 	instances, err := f.refresh(ctx, tx.Rx)
 	if err != nil {
+		return err
+	}
+	if err := cancelRequests(ctx, tx, instances); err != nil {
 		return err
 	}
 	state := cloud.FleetTerminating

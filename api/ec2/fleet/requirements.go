@@ -22,6 +22,7 @@ func checkRequirements(r *wire.InstanceRequirementsRequest) error {
 		return nil
 	}
 	rest := *r
+	rest.RequireHibernateSupport = nil
 	rest.VCpuCount, rest.MemoryMiB, rest.MemoryGiBPerVCpu = nil, nil, nil
 	rest.AllowedInstanceTypes, rest.ExcludedInstanceTypes, rest.InstanceGenerations = nil, nil, nil
 	rest.BareMetal, rest.BurstablePerformance, rest.LocalStorage = nil, nil, nil
@@ -81,6 +82,7 @@ func meets(t cloud.Type, r *wire.InstanceRequirementsRequest) bool {
 		within(float64(t.MemoryMiB)/1024/float64(t.CPUs), ratio.Min, ratio.Max) &&
 		allows(r.BurstablePerformance, "excluded", t.Burstable) && allows(r.BareMetal, "excluded", false) &&
 		allows(r.LocalStorage, "included", len(t.DisksGiB) > 0) &&
+		(!query.Val(r.RequireHibernateSupport) || t.Hibernates()) &&
 		(len(r.InstanceGenerations) == 0 || slices.Contains(r.InstanceGenerations, generation)) &&
 		(len(r.AllowedInstanceTypes) == 0 || listed(r.AllowedInstanceTypes)) && !listed(r.ExcludedInstanceTypes)
 }

@@ -107,6 +107,9 @@ func stopped(what string, c attributeChange) attributeChange {
 			return cloud.Faultf("IncorrectInstanceState",
 				"The instance '%s' must be in the 'stopped' state to change its %s; it is %s.", i.ID, what, state)
 		}
+		if err := checkNotHibernated(i, what); err != nil {
+			return err
+		}
 		return c(ctx, tx, i)
 	}
 }
@@ -127,6 +130,9 @@ func (s *Server) changeType(in *wire.ModifyInstanceAttributeInput) attributeChan
 		}
 		if err := t.RunsOn(i.Hypervisor); err != nil {
 			return err
+		}
+		if i.Hibernation.Configured && !t.Hibernates() {
+			return checkHibernationType(t)
 		}
 		if !t.Runs(i.Arch) {
 			return cloud.Faultf("InvalidParameterCombination", "'%s' is not a valid instance type for instance '%s' of "+

@@ -219,6 +219,7 @@ func (l *launch) readBase(in *wire.RunInstancesInput) error {
 		TerminationProtected: query.Val(in.DisableApiTermination), StopProtected: query.Val(in.DisableApiStop),
 		EbsOptimized: query.Val(in.EbsOptimized), CreditSpec: credit, ClientToken: l.token,
 		Monitoring: in.Monitoring != nil && query.Val(in.Monitoring.Enabled), CPUOptions: cpus,
+		Hibernation: cloud.Hibernation{Configured: query.Val(query.Val(in.HibernationOptions).Configured)},
 	}
 	switch v := query.Val(in.InstanceInitiatedShutdownBehavior); v {
 	case "", "stop":
@@ -300,7 +301,6 @@ func refuseLaunch(in *wire.RunInstancesInput) error {
 		asked bool
 		what  string
 	}{
-		{in.HibernationOptions != nil && query.Val(in.HibernationOptions.Configured), "HibernationOptions.Configured=true"},
 		{in.EnclaveOptions != nil && query.Val(in.EnclaveOptions.Enabled), "EnclaveOptions.Enabled=true"},
 		{len(in.ElasticGpuSpecification) > 0, "ElasticGpuSpecification"},
 		{len(in.ElasticInferenceAccelerators) > 0, "ElasticInferenceAccelerator"},

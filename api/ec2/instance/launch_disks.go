@@ -97,7 +97,7 @@ func (l *launch) planDisks(ctx context.Context, tx store.Tx, ofImage []volume.Di
 		}
 	}
 	orderDisks(disks)
-	return disks, nil
+	return disks, l.checkHibernation(disks)
 }
 
 // orderDisks puts disks in the order in which the guest names them: the root, then instance store,

@@ -73,6 +73,13 @@ func (c *Launch) Tag(tags ...cloud.Tag) {
 // SetTargetState sets the instances' cloud.Instance.TargetState.
 func (c *Launch) SetTargetState(state string) { c.l.base.TargetState = state }
 
+// SetInFleet sets cloud.SpotRequest.InFleet of a Spot launch.
+func (c *Launch) SetInFleet() {
+	if c.l.spot != nil {
+		c.l.spot.request.InFleet = true
+	}
+}
+
 // LookUp returns a Fault if the image or another resource of the launch does not exist.
 func (c *Launch) LookUp(ctx context.Context, tx store.Tx) error {
 	_, err := c.s.lookUp(ctx, tx, c.l)

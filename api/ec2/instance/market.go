@@ -54,14 +54,14 @@ func SpotTerms(o *wire.SpotMarketOptions, now time.Time) (r cloud.SpotRequest, e
 	case "stop":
 		r.Stops = true
 	case "hibernate":
-		return r, cloud.Faultf("UnsupportedHibernationConfiguration",
-			"Hibernation is not supported by this cloud. Set InstanceInterruptionBehavior to stop or terminate.")
+		r.Stops, r.Hibernates = true, true
 	default:
-		return r, action.Invalid("instanceInterruptionBehavior", v, "It must be stop or terminate.")
+		return r, action.Invalid("instanceInterruptionBehavior", v, "It must be hibernate, stop or terminate.")
 	}
 	if r.Stops && !r.Persistent {
 		return r, cloud.Faultf("InvalidParameterCombination",
-			"A request of type 'one-time' is not supported when instanceInterruptionBehavior is set to 'stop'.")
+			"A request of type 'one-time' is not supported when instanceInterruptionBehavior is set to '%s'.",
+			*o.InstanceInterruptionBehavior)
 	}
 	if v := query.Val(o.MaxPrice); v != "" {
 		r.MaxPrice, err = strconv.ParseFloat(v, 64)
@@ -99,7 +99,7 @@ func (l *launch) readMarket(in *wire.RunInstancesInput, spot *cloud.SpotRequest,
 	default:
 		return nil
 	}
-	r, err := SpotTerms(m.SpotOptions, now)
+	r, err := SpotTerms(l.spotDefaults(m.SpotOptions), now)
 	switch {
 	case err != nil:
 		return err
@@ -120,6 +120,13 @@ func (l *launch) useSpot(in *wire.RunInstancesInput, r cloud.SpotRequest) error 
 		l.spot.counted = int64(r.CPUs)
 	}
 	l.base.Spot = cloud.Spot{RequestID: "sir", Stops: r.Stops} // each instance gets an ID of its own
+	if r.Hibernates {
+		if asked := query.Val(in.HibernationOptions).Configured; asked != nil && !*asked {
+			return cloud.Faultf("InvalidParameterCombination",
+				"The interruption behavior 'hibernate' cannot be combined with HibernationOptions.Configured=false.")
+		}
+		l.base.Spot.Hibernates, l.base.Hibernation.Configured = true, true
+	}
 	if !r.Persistent && query.Val(in.InstanceInitiatedShutdownBehavior) == "" {
 		l.base.ShutdownTerminates = true
 	}
@@ -138,7 +145,7 @@ func checkSpotProtection(i *cloud.Instance) error {
 func (l *launch) checkSpotImage() error {
 	if l.base.Spot.Stops && l.base.InstanceStore {
 		return cloud.Faultf("InvalidParameterCombination",
-			"The interruption behavior 'stop' requires an image with an 'ebs' root device.")
+			"The interruption behavior '%s' requires an image with an 'ebs' root device.", l.base.Spot.Action())
 	}
 	return nil
 }

@@ -107,8 +107,9 @@ func (s *Server) terminateInstances(
 func (s *Server) stopInstances(
 	ctx context.Context, tx store.Tx, in *wire.StopInstancesInput,
 ) (*wire.StopInstancesOutput, error) {
-	if query.Val(in.Hibernate) {
-		return nil, cloud.Faultf("UnsupportedHibernationConfiguration", "Hibernation is not supported by this cloud.")
+	cut := query.Val(in.Force) || query.Val(in.SkipOsShutdown)
+	if query.Val(in.Hibernate) && cut {
+		return nil, cloud.Faultf("InvalidParameterCombination", "Hibernate cannot be combined with Force or SkipOsShutdown.")
 	}
 	out, err := changeStates(ctx, tx, in.InstanceIds, func(i *cloud.Instance) (bool, error) {
 		if i.StopProtected && (i.State == cloud.Running || i.State == cloud.Pending && i.Boot > 1) {
@@ -118,7 +119,9 @@ func (s *Server) stopInstances(
 		if err := checkSpotStop(ctx, tx, i); err != nil {
 			return false, err
 		}
-		cut := query.Val(in.Force) || query.Val(in.SkipOsShutdown)
+		if query.Val(in.Hibernate) {
+			return false, hibernate(ctx, tx, i)
+		}
 		return false, tx.StopInstance(ctx, i, cut, new(cloud.UserInitiated))
 	})
 	return &wire.StopInstancesOutput{StoppingInstances: out}, err

@@ -89,7 +89,7 @@ func wireType(t cloud.Type) wire.InstanceTypeInfo {
 			MaximumEbsAttachments: new(maxAttachments(t)), AttachmentLimitType: new("dedicated")},
 		PlacementGroupInfo: &wire.PlacementGroupInfo{
 			SupportedStrategies: []string{"cluster", "partition", "spread"}},
-		HibernationSupported:          new(false),
+		HibernationSupported:          new(t.Hibernates()),
 		BurstablePerformanceSupported: &t.Burstable,
 		DedicatedHostsSupported:       new(true),
 		AutoRecoverySupported:         new(!t.AutoDisks),
@@ -221,7 +221,7 @@ var typeFilters = query.Fields[cloud.Type]{
 	},
 	"ebs-info.nvme-support":            typeIs("unsupported"),
 	"free-tier-eligible":               func(t cloud.Type) []string { return action.YesNo(freeTier(t)) },
-	"hibernation-supported":            typeIs("false"),
+	"hibernation-supported":            func(t cloud.Type) []string { return action.YesNo(t.Hibernates()) },
 	"hypervisor":                       typeHasNone,
 	"instance-storage-info.disk.count": ofDisks(func(d *wire.DiskInfo) string { return fmt.Sprint(*d.Count) }),
 	"instance-storage-info.disk.size-in-gb": ofDisks(func(d *wire.DiskInfo) string {

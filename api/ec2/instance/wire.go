@@ -43,7 +43,7 @@ func (s *Server) wireInstance(it *instanceItem) wire.Instance {
 		MaintenanceOptions:    wireMaintenance(it.NoAutoRecovery),
 		CpuOptions:            wireCPUOptions(&it.Instance),
 		BootMode:              new(image.BootMode(it.UEFI)),
-		HibernationOptions:    &wire.HibernationOptions{Configured: new(false)},
+		HibernationOptions:    &wire.HibernationOptions{Configured: &it.Hibernation.Configured},
 		EnclaveOptions:        &wire.EnclaveOptions{Enabled: new(false)},
 		PlatformDetails:       new("Linux/UNIX"),
 		UsageOperation:        new("RunInstances"),
@@ -209,7 +209,7 @@ func transitionReason(i *cloud.Instance) string {
 	switch {
 	case i.Reason == nil:
 		return ""
-	case i.Reason.Code == cloud.UserInitiated.Code:
+	case i.Reason.ByUser():
 		return i.Since.UTC().Format("User initiated (2006-01-02 15:04:05 GMT)")
 	case strings.HasPrefix(i.Reason.Code, "Server."):
 		return i.Reason.Code

@@ -73,8 +73,9 @@ func (m *Market) wireRequest(ctx context.Context, rx store.Rx, r cloud.SpotReque
 	}
 	in.InstanceType = &r.Type
 	w := shown{SpotInstanceRequestId: &r.ID, CreateTime: &r.Created, State: &r.State, Type: new("one-time"),
-		InstanceInterruptionBehavior: new((&cloud.Spot{Stops: r.Stops}).Action()), ProductDescription: new(product),
-		ValidFrom: action.Opt(r.ValidFrom), ValidUntil: action.Opt(r.ValidUntil), LaunchSpecification: wireLaunch(&in),
+		InstanceInterruptionBehavior: new((&cloud.Spot{Stops: r.Stops, Hibernates: r.Hibernates}).Action()),
+		ProductDescription:           new(product),
+		ValidFrom:                    action.Opt(r.ValidFrom), ValidUntil: action.Opt(r.ValidUntil), LaunchSpecification: wireLaunch(&in),
 		Status: &wire.SpotInstanceStatus{Code: &r.Status, Message: new(statusMessages[r.Status]), UpdateTime: &r.Updated}}
 	if r.Persistent {
 		w.Type = new("persistent")

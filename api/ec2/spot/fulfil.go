@@ -56,7 +56,7 @@ type pass struct {
 type attempt struct {
 	account, launch, origin string
 	maxPrice                float64
-	stops                   bool
+	stops, hibernates       bool
 }
 
 func (p *pass) step(ctx context.Context, tx store.Tx, id string) error {
@@ -131,7 +131,7 @@ func (p *pass) try(ctx context.Context, tx store.Tx, r *cloud.SpotRequest, do fu
 
 // launch fulfils an open request, or records why it cannot.
 func (p *pass) launch(ctx context.Context, tx store.Tx, r cloud.SpotRequest) error {
-	key := attempt{r.AccountID, string(r.Launch), fmt.Sprintf("%#v", r.Origin), r.MaxPrice, r.Stops}
+	key := attempt{r.AccountID, string(r.Launch), fmt.Sprintf("%#v", r.Origin), r.MaxPrice, r.Stops, r.Hibernates}
 	fault := p.failed[key]
 	if fault == nil {
 		err := p.try(ctx, tx, &r, func(ctx context.Context) error { return p.instances.FulfilSpot(ctx, tx, r) })

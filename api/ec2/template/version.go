@@ -420,6 +420,7 @@ func (s *Server) getLaunchTemplateData(
 	d := &wire.ResponseLaunchTemplateData{ImageId: &i.ImageID, InstanceType: &i.Type, KeyName: action.Opt(i.KeyName),
 		KernelId: action.Opt(i.KernelID), RamDiskId: action.Opt(i.RamdiskID), EbsOptimized: &i.EbsOptimized,
 		DisableApiTermination: &i.TerminationProtected, DisableApiStop: &i.StopProtected,
+		HibernationOptions:                &wire.LaunchTemplateHibernationOptions{Configured: &i.Hibernation.Configured},
 		InstanceInitiatedShutdownBehavior: new("stop"), Monitoring: &wire.LaunchTemplatesMonitoring{Enabled: &i.Monitoring},
 		Placement: &wire.LaunchTemplatePlacement{AvailabilityZone: &i.Zone, Tenancy: new(i.Tenancy.Name()),
 			HostId: action.Opt(i.Tenancy.HostID), GroupName: new("")},
@@ -472,7 +473,7 @@ func (s *Server) getLaunchTemplateData(
 		return nil, err
 	}
 	for _, v := range vols {
-		if v.Type == cloud.InstanceStore {
+		if v.Hidden() {
 			continue
 		}
 		if v.Type == "gp2" { // a launch cannot set its IOPS

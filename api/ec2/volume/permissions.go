@@ -103,7 +103,7 @@ func OfInstance(ctx context.Context, c *permission.Checker, id *string) []cloud.
 	}
 	all, err := c.Rx.VolumesOfInstance(ctx, i.ID)
 	c.Found(err)
-	return slices.DeleteFunc(all, func(v cloud.Volume) bool { return v.Type == cloud.InstanceStore })
+	return slices.DeleteFunc(all, func(v cloud.Volume) bool { return v.Hidden() })
 }
 
 // CheckNewSnapshot checks the snapshot that a request takes of v.

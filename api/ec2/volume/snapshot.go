@@ -88,7 +88,7 @@ func (s *Server) createSnapshots(
 	}
 	out, group := &wire.CreateSnapshotsOutput{}, cloud.NewID("x")
 	for _, v := range volumes {
-		if v.Type == cloud.InstanceStore || slices.Contains(of.ExcludeDataVolumeIds, v.ID) ||
+		if v.Hidden() || slices.Contains(of.ExcludeDataVolumeIds, v.ID) ||
 			query.Val(of.ExcludeBootVolume) && v.Device == i.RootDevice {
 			continue
 		}

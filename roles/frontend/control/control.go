@@ -17,6 +17,7 @@ import (
 	"eucad/store"
 	"eucad/store/clock"
 	"eucad/store/cloud"
+	"eucad/store/place"
 )
 
 const (
@@ -75,6 +76,9 @@ type Options struct {
 
 	// Wake starts a pass after a change outside the store, such as an emptied bucket.
 	Wake <-chan struct{}
+
+	// Policy places an instance again whose node cannot load its memory image; nil for the default one.
+	Policy place.Policy
 
 	PublicRange netip.Prefix // of the cloud's public addresses
 }

@@ -32,7 +32,7 @@ func recordEviction(ctx context.Context, tx store.Tx, was, next cloud.Instance, 
 			return was, next, err
 		}
 	}
-	if !e.Expired.IsZero() || ended(i, s) {
+	if !e.Expired.IsZero() || ended(i, s) || i.Spot.Hibernates {
 		slog.Info("a workstation has evicted a Spot instance", "instance", i.ID, "node", i.Node)
 		if err := tx.Reclaim(ctx, &i); err != nil {
 			return was, next, err

@@ -49,9 +49,9 @@ func (c *Control) instanceSteps() *steps[cloud.Instance, plan.Status] {
 		limits: func(i *cloud.Instance) []time.Duration {
 			switch i.State {
 			case cloud.Pending:
-				return []time.Duration{usualTime, launchTime}
+				return []time.Duration{usualTime, launchTime + i.MemoryTime()}
 			case cloud.Stopping, cloud.ShuttingDown:
-				return []time.Duration{usualTime, stopTime}
+				return []time.Duration{usualTime, stopTime + i.MemoryTime()}
 			}
 			return []time.Duration{usualTime}
 		},
@@ -111,6 +111,8 @@ func late(i cloud.Instance, s *plan.Status, waited time.Duration) string {
 		return "its previous node is lost, and the guest there is not yet confirmed to have stopped"
 	case i.State == cloud.Pending:
 		return "its node " + i.Node + " has not yet reported it as running"
+	case i.SavingMemory():
+		return "its node " + i.Node + " is saving its memory"
 	case i.State == cloud.Stopping, i.Graceful:
 		return cloud.LateGuest
 	}
@@ -129,8 +131,11 @@ func stepOnce(i cloud.Instance, s *plan.Status, waited time.Duration, now time.T
 	case cloud.Stopping:
 		switch {
 		case nowhere, poweredOff(i, s):
+			if memoryOutcome(i, s) == plan.MemorySaved {
+				i.Hibernation.Image.Saved = true
+			}
 			i.Move(cloud.Stopped, now)
-		case waited > stopTime:
+		case waited > stopTime+i.MemoryTime():
 			i.Cut = true
 		}
 	case cloud.ShuttingDown:
@@ -153,7 +158,7 @@ func stepPending(i cloud.Instance, s *plan.Status, waited time.Duration, now tim
 		return guestEnded(i, s, now)
 	case s != nil && s.Final && s.Err != "" && !stale(i, s):
 		return launchFailed(i, s.Err, s.Refusal, now)
-	case waited > launchTime:
+	case waited > launchTime+i.MemoryTime():
 		why, told := "its node has not answered", hyper.Refusal("")
 		if s != nil && s.Err != "" {
 			why, told = s.Err, s.Refusal
@@ -255,6 +260,9 @@ func (c *Control) applyInstance(ctx context.Context, tx store.Tx, was, next clou
 			}
 		}
 	}
+	if err := c.settleMemory(ctx, tx, was, &next, seen); err != nil {
+		return false, err
+	}
 	if err := noteUnstartable(ctx, tx, &next, seen); err != nil {
 		return false, err
 	}
@@ -311,5 +319,5 @@ func noteUnstartable(ctx context.Context, tx store.Tx, i *cloud.Instance, seen *
 func differs(was, next *cloud.Instance) bool {
 	return next.State != was.State || next.Cut != was.Cut || next.Late != was.Late || next.Boot != was.Boot ||
 		next.Relocation != was.Relocation || next.Graceful != was.Graceful || next.Spot != was.Spot ||
-		next.Unstartable != was.Unstartable
+		next.Unstartable != was.Unstartable || next.Hibernation != was.Hibernation
 }

@@ -277,6 +277,9 @@ func (s *Sender) addInstance(ctx context.Context, rx store.Rx, id string, d dirt
 	if m.NVRAM, err = rx.NVRAMToStart(ctx, i); err != nil {
 		return err
 	}
+	if err := s.addMemoryKey(ctx, rx, &m); err != nil {
+		return err
+	}
 	if next := i.Next(); nodes[next] != nil {
 		to(next).Machines = append(to(next).Machines, m.Arriving(i.Node))
 	}

@@ -52,7 +52,7 @@ func (m *Migrator) Migrate(ctx context.Context, id, use string) (copied int64, e
 		var ok bool
 		switch v, ok, err = store.Volumes.Find(ctx, rx, id); {
 		case err != nil:
-		case !ok || v.Type == cloud.InstanceStore:
+		case !ok || v.Hidden():
 			err = cloud.Faultf(cloud.NoSuchEntity, "there is no such EBS volume; see eucad volume migrate --list")
 		case v.NeedsMigration():
 			_, err = rx.CheckIdle(ctx, v)

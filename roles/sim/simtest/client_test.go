@@ -31,6 +31,10 @@ func (c *client) step() {
 		c.deviceStep()
 		return
 	}
+	if c.w.seed > hibernationSeeds && r.IntN(2) == 0 {
+		c.hibernationStep()
+		return
+	}
 	if c.w.seed > marketSeeds && r.IntN(3) == 0 {
 		c.marketStep()
 		return
@@ -102,6 +106,9 @@ func (c *client) launch(account string) {
 	}
 	if r.IntN(4) == 0 {
 		args = append(args, "InstanceInitiatedShutdownBehavior", "terminate")
+	}
+	if c.w.seed > hibernationSeeds {
+		args = append(args, "HibernationOptions.Configured", "true")
 	}
 	if r.IntN(6) == 0 { // the volume outlives it
 		args = append(args, "BlockDeviceMapping.1.DeviceName", "/dev/sda1",

@@ -241,6 +241,7 @@ func (g *guard) Apply(ctx context.Context, m hyper.Machine) error {
 	}
 	g.mu.Unlock()
 	err := g.Driver.Apply(ctx, m)
+	g.noteRun(m.ID)
 	if err == nil && m.Power == hyper.On {
 		g.alone(ctx, m.ID)
 	}

@@ -73,6 +73,9 @@ func TestSeeds(t *testing.T) {
 		if *seed == 0 && s%3 == 2 {
 			list = append(list, deviceSeeds+s)
 		}
+		if *seed == 0 && s%4 == 2 { // its volumes are on the network
+			list = append(list, hibernationSeeds+s)
+		}
 	}
 	for _, s := range list {
 		t.Run(fmt.Sprint("seed=", s), func(t *testing.T) {
@@ -112,6 +115,7 @@ type world struct {
 	start  time.Time
 	broken bool
 	stays  map[string]stay // by instance
+	disks  versions
 
 	checked    table // what check last read
 	checkedRev uint64

@@ -67,7 +67,7 @@ resource "aws_autoscaling_group" "old" {
   launch_configuration = aws_launch_configuration.old.name
 
   warm_pool {
-    pool_state = local.first ? "Stopped" : "Running"
+    pool_state = local.first ? "Hibernated" : "Running"
     instance_reuse_policy {
       reuse_on_scale_in = true
     }

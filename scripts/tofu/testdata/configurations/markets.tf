@@ -12,6 +12,19 @@ resource "aws_instance" "spot" {
   }
 }
 
+resource "aws_instance" "hibernating" {
+  ami           = local.image
+  instance_type = "t3.micro"
+  hibernation   = true
+  instance_market_options {
+    market_type = "spot"
+    spot_options {
+      spot_instance_type             = "persistent"
+      instance_interruption_behavior = "hibernate"
+    }
+  }
+}
+
 resource "aws_spot_instance_request" "main" {
   ami                  = local.image
   instance_type        = local.first ? "t3.nano" : "t3.micro"
