@@ -48,6 +48,7 @@ type answer struct {
 	InstanceID string `xml:"instancesSet>item>instanceId"`
 
 	InstanceState     string `xml:"reservationSet>item>instancesSet>item>instanceState>name"`
+	StateReason       string `xml:"reservationSet>item>instancesSet>item>stateReason>message"`
 	ModificationState string `xml:"volumeModificationSet>item>modificationState"`
 
 	Snapshots []struct {

@@ -29,6 +29,7 @@ var steps = []step{
 	{name: "write", do: func(m *model) string { return m.write(pick(m, m.volumes), nbdWrite) }},
 	{name: "write zeros", do: func(m *model) string { return m.write(pick(m, m.volumes), nbdWriteZeroes) }},
 	{name: "grow", do: (*model).grow},
+	{name: "hibernate", do: (*model).hibernate},
 	{name: "snapshot", do: (*model).snapshot},
 	{name: "snapshot", do: (*model).snapshot},
 	{name: "snapshot several times", do: (*model).snapshotSeveralTimes},
@@ -82,6 +83,7 @@ func (m *model) kill(p *process) string {
 	m.crashNext = p
 	for {
 		operations := []func() string{m.snapshot, m.snapshotSeveralTimes, m.grow, m.deleteSnapshot, m.createImage,
+			m.hibernate,
 			func() string { return m.copySnapshot(m.coin()) }, func() string { return m.restoreSnapshot(m.coin()) }}
 		if did := operations[m.rand.IntN(len(operations))](); did != "" {
 			return "during " + did
@@ -122,7 +124,7 @@ func (m *model) launch() string {
 	}
 	i := &instance{owner: m.user(im.owner, im.shared)}
 	var ids map[string]string
-	i.id, ids = i.owner.launch(im.id)
+	i.id, ids = i.owner.launch(im.id, allowHibernation)
 	for _, device := range slices.Sorted(maps.Keys(im.snapshots)) {
 		s := im.snapshots[device]
 		m.volumes = append(m.volumes, &volume{ids[device], device, i, s.content, s.encrypted})
@@ -194,6 +196,10 @@ func (m *model) grow() string {
 	if v == nil {
 		return ""
 	}
+	return m.growVolume(v)
+}
+
+func (m *model) growVolume(v *volume) string {
 	a := v.instance.owner
 	v.content.gib++
 	a.ec2("ModifyVolume", "VolumeId="+v.id, fmt.Sprint("Size=", v.content.gib))
