@@ -63,7 +63,7 @@ func (p *policy) findTarget(ctx context.Context, rx store.Rx, id string) (exists
 		return ok && !i.Ending(), tagged, cmp.Or(tagErr, err)
 	}
 	v, ok, err := store.Volumes.Find(ctx, rx, id)
-	return ok && v.State != cloud.VolumeCreating && v.State != cloud.VolumeDeleting && v.Type != cloud.InstanceStore,
+	return ok && v.State != cloud.VolumeCreating && v.State != cloud.VolumeDeleting && !v.Hidden(),
 		tagged, cmp.Or(tagErr, err)
 }
 
@@ -117,7 +117,7 @@ func (b *backup) volumes(ctx context.Context, rx store.Rx) (included []cloud.Vol
 		if v.Device == i.RootDevice {
 			excluded = query.Val(options.ExcludeBootVolume)
 		}
-		if !excluded && v.Type != cloud.InstanceStore {
+		if !excluded && !v.Hidden() {
 			included = append(included, v)
 		}
 	}

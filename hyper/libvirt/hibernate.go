@@ -16,6 +16,13 @@ import (
 
 // Hibernate writes the state of a machine, which it pauses first; see hyper.Driver.
 func (d *Driver) Hibernate(ctx context.Context, id string, w io.Writer) error {
+	// A freeze writes the guest's cache out, so that discarding the image loses no file. No image may be frozen.
+	if err := d.Freeze(ctx, id); err != nil {
+		d.log.Info("hibernating a guest without flushing its file systems", "instance", id, "err", err)
+	}
+	if _, err := d.Thaw(context.WithoutCancel(ctx), id); err != nil {
+		return err
+	}
 	return d.send(ctx, id, w, true)
 }
 
@@ -41,9 +48,10 @@ func (d *Driver) SyncClock(ctx context.Context, id string) error {
 		if err != nil || !running {
 			return err
 		}
-		err = d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
-			now := time.Now()
-			return l.DomainSetTime(dom, now.Unix(), uint32(now.Nanosecond()), 0)
+		err = d.agents.call(ctx, agentTime+callTime, func(l *golibvirt.Libvirt) error { // DomainSetTime has no limit
+			command := fmt.Sprintf(`{"execute":"guest-set-time","arguments":{"time":%d}}`, time.Now().UnixNano())
+			_, err := l.QEMUDomainAgentCommand(dom, command, int32(agentTime/time.Second), 0)
+			return err
 		})
 		if !isCode(err, golibvirt.ErrAgentUnresponsive) || sleep(ctx, agentRetry) != nil {
 			return err

@@ -55,6 +55,8 @@ func (t Type) HibernationObstacle() string {
 		return "it has more than 150 GiB of memory"
 	case t.AutoDisks:
 		return "it has instance store volumes"
+	case t.Devices.Count > 0:
+		return "the state of its PCI devices cannot be saved"
 	case t.Hypervisor == Xen:
 		return "it runs on Xen"
 	}
