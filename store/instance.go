@@ -175,6 +175,11 @@ func (tx Tx) MoveInstance(ctx context.Context, i *cloud.Instance, node string) e
 			return err
 		}
 	}
+	return tx.leaveNode(ctx, i, node)
+}
+
+// leaveNode is MoveInstance without the volumes.
+func (tx Tx) leaveNode(ctx context.Context, i *cloud.Instance, node string) error {
 	if i.Node != "" {
 		s := cloud.Stray{InstanceID: i.ID, Node: i.Node, VpcID: i.VpcID, Interfaces: i.Interfaces}
 		if err := Strays.Put(ctx, tx, s); err != nil {

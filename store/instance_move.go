@@ -98,10 +98,21 @@ func (rx Rx) Came(ctx context.Context, i *cloud.Instance, lease uint64) (bool, e
 func (tx Tx) Relocated(ctx context.Context, i *cloud.Instance) error {
 	from, to := i.Node, i.Next()
 	i.Relocation = nil
-	if err := tx.MoveInstance(ctx, i, to); err != nil {
+	vols, err := tx.VolumesOfInstance(ctx, i.ID)
+	if err != nil {
 		return err
 	}
-	i.Fencing = false // the node has passed the lease on by itself
+	// The node has passed the leases on by itself, with the very next epoch. After a restore, Lend would skip ahead.
+	for _, v := range vols {
+		v.Holder, v.Epoch = to, v.Epoch+1
+		if err := Volumes.Put(ctx, tx, v); err != nil {
+			return err
+		}
+	}
+	if err := tx.leaveNode(ctx, i, to); err != nil {
+		return err
+	}
+	i.Fencing = false
 	return tx.Note(ctx, i.ID, cloud.Event{Kind: cloud.EventMoved, At: tx.Now(), Boot: i.Boot,
 		Text: fmt.Sprintf("from %s to %s by live migration", from, to)})
 }
