@@ -148,7 +148,7 @@ need_xen() { scripts/xenlab build >/dev/null; }
 need_stock() { scripts/image/stock >/dev/null; }
 
 need_workloads() {
-	packages xorriso
+	packages osslsigncode xorriso
 }
 
 need_hosts() {
