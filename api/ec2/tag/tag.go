@@ -111,7 +111,7 @@ func tagNamed(asked []wire.Tag, t cloud.Tag) bool {
 			return true
 		}
 	}
-	return len(asked) == 0
+	return len(asked) == 0 && !strings.HasPrefix(t.Key, "aws:") // "all" means the user's own
 }
 
 // changeTags calls change for each of the resources, which the caller must
