@@ -79,6 +79,9 @@ type Machine struct {
 	// Seed, if set, is attached when the machine starts.
 	Seed *Seed `json:",omitempty"`
 
+	// Setup, if set, is given to the guest when the machine starts.
+	Setup *Setup `json:",omitempty"`
+
 	// Paravirtual says that its system is made for Xen, and boots without a PC's firmware.
 	Paravirtual bool `json:",omitempty"`
 

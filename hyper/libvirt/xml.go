@@ -96,6 +96,8 @@ func smbios(m hyper.Machine) *libvirtxml.DomainSysInfoSMBIOS {
 			"serial", m.UUID, "uuid", m.UUID)},
 		BaseBoard: []libvirtxml.DomainSysInfoBaseBoard{{Entry: entries("manufacturer", vendor, "asset", m.ID)}},
 		Chassis:   &libvirtxml.DomainSysInfoChassis{Entry: entries("manufacturer", vendor, "asset", vendor)},
+
+		OEMStrings: oemStrings(m),
 	}
 }
 

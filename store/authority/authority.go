@@ -1,4 +1,4 @@
-// Package authority stores the keys of a cloud's two certificate authorities (CAs), and replaces them.
+// Package authority stores the keys of a cloud's certificate authorities (CAs), and replaces them.
 //
 // A replacement has two steps, Begin and Finish, and both CAs are valid in between. The API's clients must be given
 // the new certificate by hand, so there the old CA signs until Finish. Hosts need no help: the old CA signs the new
@@ -52,7 +52,7 @@ type State struct {
 }
 
 // newSigner creates a CA. Without a parent it signs its own certificate.
-func newSigner(parent *Signer) (Signer, error) {
+func newSigner(parent *Signer, changes ...func(*x509.Certificate)) (Signer, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return Signer{}, err
@@ -62,6 +62,9 @@ func newSigner(parent *Signer) (Signer, error) {
 		Subject:   pkix.Name{CommonName: "eucad CA " + rand.Text()[:8]}, // browsers list CAs by name
 		NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
+	}
+	for _, change := range changes {
+		change(template)
 	}
 	if parent == nil {
 		parent = &Signer{template, key}
@@ -79,6 +82,11 @@ func (s State) Replacing() bool { return s.Overlap || s.Next != nil }
 
 // Begin returns s, which must not be Replacing, with a new CA.
 func (s State) Begin(k Kind) (State, error) {
+	if k == Guests {
+		next, err := NewGuests()
+		s.Next = &next.Signer
+		return s, err
+	}
 	if k == API {
 		next, err := newSigner(nil)
 		s.Next = &next

@@ -1,0 +1,29 @@
+package authority
+
+import (
+	"crypto/rand"
+	"crypto/x509"
+	"net"
+)
+
+// Guests signs for AWS's host names inside VPCs, and is replaced as API is. It is not among the Kinds that have a
+// file: nothing needs it without the store, which keeps it in a sealed setting.
+const Guests Kind = "guests"
+
+// NewGuests creates a CA of the kind Guests.
+func NewGuests() (State, error) {
+	signer, err := newSigner(nil, limitToAWS)
+	return State{Signer: signer}, err
+}
+
+// limitToAWS makes a CA fit for the system trust stores of guests. It permits whole domains, because a list of today's
+// names would need a new CA in every guest for each new global service.
+func limitToAWS(c *x509.Certificate) {
+	c.Subject.CommonName = "eucad guest CA " + rand.Text()[:8]
+	c.KeyUsage |= x509.KeyUsageDigitalSignature // for OCSP responses
+	c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	c.PermittedDNSDomains, c.PermittedDNSDomainsCritical = []string{"amazonaws.com", "api.aws"}, true
+	for _, size := range []int{net.IPv4len, net.IPv6len} { // a type of name that has no constraint is unlimited
+		c.ExcludedIPRanges = append(c.ExcludedIPRanges, &net.IPNet{IP: make(net.IP, size), Mask: make(net.IPMask, size)})
+	}
+}
