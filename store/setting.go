@@ -10,7 +10,7 @@ import (
 
 // secretSettings are those that would let a stranger in who has a copy of the
 // store: they are kept sealed.
-var secretSettings = []string{"ca-api", "ca-hosts", "gossip-lan", "gossip-wan", "page-key", "ssh-host-key"}
+var secretSettings = []string{"ca-api", "ca-guests", "ca-hosts", "gossip-lan", "gossip-wan", "page-key", "ssh-host-key"}
 
 // sealedPrefix begins the value of a setting that is sealed.
 const sealedPrefix = "sealed:"

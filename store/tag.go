@@ -84,6 +84,9 @@ func (tx Tx) PutTag(ctx context.Context, account string, t cloud.Tag) error {
 		return err
 	}
 	tx.touch(account, KindTag, t.ResourceID)
+	if err := tx.followAWSNames(ctx, account, t.ResourceID, t.Key); err != nil {
+		return err
+	}
 	return tx.meterOwnTag(ctx, usage.Tagged, account, t)
 }
 
@@ -106,6 +109,9 @@ func (tx Tx) DeleteTag(ctx context.Context, account, resource, key string) error
 		return err
 	}
 	tx.touch(account, KindTag, resource)
+	if err := tx.followAWSNames(ctx, account, resource, key); err != nil {
+		return err
+	}
 	return tx.meterOwnTag(ctx, usage.Untagged, account, cloud.Tag{ResourceID: resource, Key: key})
 }
 

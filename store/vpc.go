@@ -88,7 +88,10 @@ func (tx Tx) AddNetwork(ctx context.Context, n *cloud.Network) error {
 	for _, s := range n.Subnets {
 		err = errors.Join(err, Subnets.Put(ctx, tx, s))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return tx.tagDefaultAWSNames(ctx, &n.Vpc)
 }
 
 // EndVpc deletes a VPC with what it was born with, DependencyViolation when there

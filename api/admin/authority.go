@@ -11,13 +11,15 @@ import (
 
 // Authorities replaces the cloud's CAs. hosts are those that have to follow.
 type Authorities interface {
-	Load(authority.Kind) (authority.State, error)
+	Load(context.Context, authority.Kind) (authority.State, error)
 	Begin(ctx context.Context, kind authority.Kind, hosts []Host) error
 	Finish(ctx context.Context, kind authority.Kind, hosts []Host, force bool) error
 
 	// Waiting returns the hosts that still use the CA that is being replaced.
 	Waiting(ctx context.Context, s authority.State, hosts []Host) ([]string, error)
 }
+
+var caKinds = []authority.Kind{authority.API, authority.Hosts, authority.Guests}
 
 // A CA is the public part of a certificate authority that is valid.
 type CA struct {
@@ -42,8 +44,8 @@ func (s *Server) handleAuthorities(mux *http.ServeMux) {
 func (s *Server) changeCA(change func(*http.Request, authority.Kind, []Host) error) http.Handler {
 	return answer(func(r *http.Request) ([]CA, error) {
 		kind := authority.Kind(r.PathValue("kind"))
-		if !slices.Contains(authority.Kinds, kind) {
-			return nil, cloud.Faultf("InvalidParameterValue", "The CA must be api or hosts, not %q.", kind)
+		if !slices.Contains(caKinds, kind) {
+			return nil, cloud.Faultf("InvalidParameterValue", "The CA must be guests, api or hosts, not %q.", kind)
 		}
 		hosts, err := s.hostsUnder(r.Context(), kind)
 		if err == nil {
@@ -67,7 +69,7 @@ func (s *Server) hostsUnder(ctx context.Context, kind authority.Kind) ([]Host, e
 
 func (s *Server) listCAs(r *http.Request) ([]CA, error) {
 	all := []CA{}
-	for _, kind := range authority.Kinds {
+	for _, kind := range caKinds {
 		some, err := s.describeCA(r.Context(), kind)
 		if err != nil && cloud.FaultCode(err) != cloud.NoSuchEntity {
 			return nil, err
@@ -78,7 +80,7 @@ func (s *Server) listCAs(r *http.Request) ([]CA, error) {
 }
 
 func (s *Server) describeCA(ctx context.Context, kind authority.Kind) (out []CA, _ error) {
-	state, err := s.Authorities.Load(kind)
+	state, err := s.Authorities.Load(ctx, kind)
 	if err != nil {
 		return nil, err
 	}

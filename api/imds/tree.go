@@ -125,6 +125,7 @@ func metaData(m cloud.Metadata, withToken bool) entry {
 		value("ami-manifest-path", "(unknown)"),
 		folder("autoscaling", value("target-lifecycle-state", m.TargetState)),
 		blockDevices(m),
+		folder("eucad", value("ca-certificates", m.GuestCA), value("volumes", strings.Join(m.VolumeNames, "\n"))),
 		events(m),
 		folder("hibernation", value("configured", strconv.FormatBool(m.Hibernation))),
 		value("hostname", m.Hostname),

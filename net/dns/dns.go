@@ -33,8 +33,10 @@ type Resolver func(ctx context.Context, query []byte) ([]byte, error)
 type Zone struct {
 	Domain  string                  // its own: a name in it that it doesn't have isn't there
 	CIDRs   []netip.Prefix          // its own: the same for their addresses
-	Forward map[string][]netip.Addr // fully qualified, small letters, no trailing dot; "*." is any one label
+	Forward map[string][]netip.Addr // fully qualified, small letters, no trailing dot; "*." is any subdomain
 	Reverse map[netip.Addr]string
+
+	Overrides Overrides // yield to hosted zones
 
 	DNS64 []netip.Prefix // clients that get synthesized AAAA records
 
@@ -84,7 +86,7 @@ func (s *Server) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	_ = w.WriteMsg(a) // a guest that is gone needs no answer
 }
 
-// resolve answers from the VPC's own names, then from hosted zones, then from the resolver.
+// resolve answers from the VPC's own names, then from hosted zones and overrides, then from the resolver.
 func (s *Server) resolve(q *dns.Msg) *dns.Msg {
 	z, steps := s.zone.Load(), 0
 	return follow(q, func(q *dns.Msg) *dns.Msg {
@@ -97,7 +99,7 @@ func (s *Server) resolve(q *dns.Msg) *dns.Msg {
 		if addr, ok := reverseAddr(plainName(q)); ok && anyContains(z.CIDRs, addr) {
 			return z.nothing(q, dns.RcodeNameError)
 		}
-		return nil
+		return z.overridden(q)
 	}, s.pass)
 }
 
@@ -120,11 +122,24 @@ func plainName(q *dns.Msg) string {
 
 // own answers for the VPC's own names, or returns nil.
 func (z *Zone) own(q *dns.Msg) *dns.Msg {
-	ask, name := q.Question[0], plainName(q)
+	name := plainName(q)
 	if addr, ok := reverseAddr(name); ok {
 		return z.reverse(q, addr)
 	}
-	addrs := z.addrs(name)
+	switch addrs := z.addrs(name); {
+	case len(addrs) > 0:
+		return z.answer(q, addrs)
+	case z.Domain != "" && name == z.Domain:
+		return z.nothing(q, dns.RcodeSuccess)
+	case z.Domain != "" && strings.HasSuffix(name, "."+z.Domain):
+		return z.nothing(q, dns.RcodeNameError)
+	}
+	return nil
+}
+
+// answer answers for a name that has these addresses.
+func (z *Zone) answer(q *dns.Msg, addrs []netip.Addr) *dns.Msg {
+	ask := q.Question[0]
 	var records []dns.RR
 	for _, addr := range addrs {
 		switch {
@@ -134,26 +149,14 @@ func (z *Zone) own(q *dns.Msg) *dns.Msg {
 			records = append(records, &dns.A{Hdr: header(ask.Name, dns.TypeA), A: addr.AsSlice()})
 		}
 	}
-	switch {
-	case len(records) > 0:
-		return found(q, records...)
-	case len(addrs) > 0:
+	if len(records) == 0 {
 		return z.nothing(q, dns.RcodeSuccess)
-	case z.Domain != "" && name == z.Domain:
-		return z.nothing(q, dns.RcodeSuccess)
-	case z.Domain != "" && strings.HasSuffix(name, "."+z.Domain):
-		return z.nothing(q, dns.RcodeNameError)
 	}
-	return nil
+	return found(q, records...)
 }
 
 func (z *Zone) addrs(name string) []netip.Addr {
-	name = strings.TrimSuffix(name, ".")
-	if addrs, ok := z.Forward[name]; ok {
-		return addrs
-	}
-	_, parent, _ := strings.Cut(name, ".")
-	return z.Forward["*."+parent]
+	return match(z.Forward, strings.TrimSuffix(name, "."))
 }
 
 func (z *Zone) reverse(q *dns.Msg, addr netip.Addr) *dns.Msg {

@@ -100,6 +100,7 @@ type Router struct {
 	ACLs   []ACL   `json:",omitempty"`
 
 	Endpoints []Endpoint `json:",omitempty"`
+	AWSNames  *AWSNames  `json:",omitempty"`
 
 	Forwarders []Forwarder `json:",omitempty"`
 

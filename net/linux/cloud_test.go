@@ -31,7 +31,7 @@ import (
 // those of a site, and its instances guests that have a kernel's network and nothing else.
 // What EC2's API says of networks is thereby what packets do.
 type region struct {
-	t       *testing.T
+	t       testing.TB
 	cloud   *sim.Cloud
 	hosts   []*host
 	world   *guest
@@ -67,7 +67,7 @@ func (p *switchboard) Apply(ctx context.Context, m hyper.Machine) error {
 // newRegion makes a cloud of n hosts in one zone, or in zones of their own. With the regime
 // edge each has the public network 203.0.113.0/24, where the world is; else the heads of
 // zones have it.
-func newRegion(t *testing.T, n int, regime plan.Regime, zones bool, change ...func(*region, *linux.Options)) *region {
+func newRegion(t testing.TB, n int, regime plan.Regime, zones bool, change ...func(*region, *linux.Options)) *region {
 	t.Helper()
 	public := netip.MustParsePrefix("203.0.113.128/25")
 	r := &region{t: t, hosts: site(t, n, 0)}

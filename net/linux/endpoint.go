@@ -27,6 +27,11 @@ func (r *router) serveEndpoints(cfg *fabric.Router) error {
 	if cfg.HasS3() {
 		want[netip.AddrPortFrom(fabric.S3, 80)] = true
 	}
+	if cfg.AWSNames != nil {
+		for _, port := range fabric.EndpointPorts {
+			want[netip.AddrPortFrom(fabric.APIRelay, port)] = true
+		}
+	}
 	for _, e := range cfg.Endpoints {
 		for _, a := range e.Addrs {
 			for _, port := range fabric.EndpointPorts {

@@ -37,7 +37,7 @@ type Options struct {
 	ConnContext func(ctx context.Context, c net.Conn) context.Context
 
 	// S3 serves a guest's connection to a VPC endpoint, and returns when it is over. The local
-	// address of c is fabric.S3 or that of a fabric.Endpoint. Nil: endpoints do not answer.
+	// address of c is fabric.S3, fabric.APIRelay or that of a fabric.Endpoint. Nil: endpoints do not answer.
 	S3 func(ctx context.Context, c net.Conn, router string)
 
 	// HostPorts are the TCP ports of the host's own that guests may reach, such

@@ -272,6 +272,9 @@ func (r *router) addresses(cfg fabric.Router) error {
 	if hasIPv6(&cfg) {
 		local[metadataIPv6] = true
 	}
+	if cfg.AWSNames != nil {
+		local[fabric.APIRelay] = true
+	}
 	if cfg.HasS3() {
 		local[fabric.S3] = true
 	}
@@ -385,6 +388,9 @@ func (r *router) compile(cfg fabric.Router) nft.Router {
 		s := subnets[e.Subnet]
 		out.Endpoints = append(out.Endpoints, nft.Endpoint{ID: e.ID, Addrs: e.Addrs, Ports: fabric.EndpointPorts,
 			Groups: e.Groups, Table: s.Table, ACL: s.ACL, Subnets: rangesOf(s)})
+	}
+	if cfg.AWSNames != nil {
+		out.APIRelay = fabric.APIRelay
 	}
 	for _, a := range cfg.ACLs {
 		out.ACLs = append(out.ACLs, nft.ACL{ID: a.ID, Ingress: nftEntries(a.Ingress), Egress: nftEntries(a.Egress)})

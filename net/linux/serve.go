@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -59,6 +60,7 @@ func (r *router) answer(cfg fabric.Router) error {
 	}
 	dns64 := dns64Clients(&cfg)
 	if r.zone == nil || !slices.Equal(r.zoned.Names, cfg.Names) || r.zoned.Domain != cfg.Domain ||
+		!reflect.DeepEqual(r.zoned.AWSNames, cfg.AWSNames) ||
 		!slices.Equal(r.zoned.CIDRs, cfg.CIDRs) || !slices.Equal(r.zone.DNS64, dns64) || r.zoned.Account != cfg.Account {
 		r.zoned, r.zone = cfg, zone(cfg, dns64)
 		r.zone.Hosted, r.zone.Vpc, r.zone.Account = r.f.opt.Hosted, cfg.ID, cfg.Account
@@ -217,7 +219,7 @@ func (s *servers) close() error {
 }
 
 func zone(cfg fabric.Router, dns64 []netip.Prefix) *dns.Zone {
-	z := &dns.Zone{Domain: strings.ToLower(cfg.Domain), CIDRs: cfg.CIDRs, DNS64: dns64,
+	z := &dns.Zone{Domain: strings.ToLower(cfg.Domain), CIDRs: cfg.CIDRs, DNS64: dns64, Overrides: overrides(cfg.AWSNames),
 		Forward: make(map[string][]netip.Addr, len(cfg.Names)), Reverse: make(map[netip.Addr]string, len(cfg.Names))}
 	for _, n := range cfg.Names {
 		name := strings.ToLower(n.Name)

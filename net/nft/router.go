@@ -47,6 +47,7 @@ type Router struct {
 	ACLs   []ACL                 // of ports that name one
 
 	Endpoints []Endpoint
+	APIRelay  netip.Addr // a service that ports reach at full speed, if their groups allow it
 	NAT64     []Translator
 	LinkLocal bool // some ports have link-local IPv4 addresses, which must reach nothing but Services
 
@@ -196,10 +197,12 @@ func baseChains(r Router) []Chain {
 			r.joined(r.toEndpoint(ip4, from(r.Peers), accept)...),
 			[]Rule{rule(v4, notIn(setOwners, iifname, etherSrc, ipSrc), drop)},
 			r.toEndpoint(ip4, established, accept),
+			r.toAPIRelay(established, accept),
 			[]Rule{rule(tooFast, drop)},
 			share(iifname, r.Flows),
 			[]Rule{rule(v4, in(setServices, ipDst, l4proto, dport), accept)},
 			r.doors(),
+			r.toAPIRelay(follow(setOut, iifname)),
 			r.toEndpoint(ip4, follow(setOut, iifname)),
 		)},
 		{Name: "egress", Hook: &Hook{nftables.ChainTypeFilter, nftables.ChainHookForward, -10, true}, Rules: slices.Concat(

@@ -14,7 +14,7 @@ import (
 
 func caCommand() *cli.Command {
 	return &cli.Command{
-		Name: "ca", Usage: "show and replace the certificate authorities (CAs) of the API and of hosts",
+		Name: "ca", Usage: "show and replace the certificate authorities (CAs) of the API, hosts and guests",
 		Subcommands: []*cli.Command{{
 			Name: "list", Usage: "list the valid CAs, and the hosts that a replacement waits for",
 			Flags:  []cli.Flag{jsonFlag},
@@ -22,23 +22,26 @@ func caCommand() *cli.Command {
 		}, {
 			Name: "export", Usage: "print the certificate of the API's newest CA, for browsers", Action: exportCA,
 		}, {
-			Name: "replace", ArgsUsage: "api|hosts", Usage: "create a new CA; the old one stays valid until eucad ca finish",
+			Name: "replace", ArgsUsage: "api|hosts|guests",
+			Usage: "create a new CA; the old one stays valid until eucad ca finish",
 			Flags: []cli.Flag{jsonFlag},
 			Action: func(c *cli.Context) error {
 				return changeCA(c, "/replace", map[string]string{
 					"api": "Give clients the new ca-bundle.pem, and browsers the output of eucad ca export. " +
 						"Then run eucad ca finish api.",
-					"hosts": "Hosts now renew their certificates. Then run eucad ca finish hosts.",
+					"hosts":  "Hosts now renew their certificates. Then run eucad ca finish hosts.",
+					"guests": "Instances trust the new CA after a stop and a start. Then run eucad ca finish guests.",
 				})
 			},
 		}, {
-			Name: "finish", ArgsUsage: "api|hosts", Usage: "finish a replacement: use only the new CA",
+			Name: "finish", ArgsUsage: "api|hosts|guests", Usage: "finish a replacement: use only the new CA",
 			Flags: []cli.Flag{jsonFlag, &cli.BoolFlag{Name: "force", Usage: "do not wait for hosts that are down"}},
 			Action: func(c *cli.Context) error {
 				const backUp = "Make a backup now: earlier ones lack this change."
 				return changeCA(c, "/finish?"+given(c, "force").Encode(), map[string]string{
-					"api":   "Give clients ca-bundle.pem again, and remove the old CA from browsers. " + backUp,
-					"hosts": backUp,
+					"api":    "Give clients ca-bundle.pem again, and remove the old CA from browsers. " + backUp,
+					"hosts":  backUp,
+					"guests": "Instances trust the old CA until their next stop and start. " + backUp,
 				})
 			},
 		}},

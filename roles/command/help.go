@@ -28,7 +28,7 @@ var optionTasks = []task{
 	{"Run a host", "role dir region"},
 	{"Serve clients", "listen endpoint console console-url serial-ssh tls-* acme insecure-http trusted-proxies"},
 	{"Connect hosts", "peer-listen join token mesh"},
-	{"Connect instances", "public-* ipv6-range domain dns-listen guests-reach"},
+	{"Connect instances", "public-* ipv6-range domain dns-listen aws-names guests-reach"},
 	{"Run and place instances", "hypervisor libvirt policy types pci-devices *-overcommit"},
 	{"Lend a workstation", "lend-*"},
 	{"Store data", "volumes objects unencrypted-buckets database*"},

@@ -83,6 +83,8 @@ func serveFlags() []cli.Flag {
 			"`s3://BUCKET/PREFIX`; set AWS_ENDPOINT_URL_S3, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for it (default: " +
 			"objects in --dir)"},
 		&cli.BoolFlag{Name: "unencrypted-buckets", Usage: "create S3 buckets without the default encryption AES256"},
+		&cli.StringFlag{Name: "aws-names", Value: "off",
+			Usage: "`SCOPE` of AWS's host names that lead to this cloud in new VPCs: off, regional or global"},
 		&cli.StringFlag{Name: "policy", Value: d.Policy,
 			Usage: "placement `POLICY`: spread, greedy, roundrobin, powersave, or a Starlark file named *.star"},
 		&cli.StringFlag{Name: "types", Usage: "JSON `FILE` with additional instance types"},
@@ -206,6 +208,7 @@ func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 	cfg.Prices, cfg.Metrics = c.String("prices"), c.String("metrics")
 	cfg.SLA = c.String("sla")
 	cfg.PlainBuckets = c.Bool("unencrypted-buckets")
+	cfg.AWSNames = c.String("aws-names")
 	cfg.Console, cfg.ConsoleURL, cfg.SerialSSH = c.String("console"), c.String("console-url"), c.String("serial-ssh")
 	cfg.Database, cfg.DatabasePasswordFile = c.String("database"), c.String("database-password-file")
 	if gib := c.Int64("database-traffic-gib"); gib < 1 || gib > 1<<20 {

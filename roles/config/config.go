@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,6 +31,8 @@ type Config struct {
 	Objects string
 
 	PlainBuckets bool // new buckets have no default encryption
+
+	AWSNames string // the default for new VPCs, one of cloud.AWSNamesScopes; "" is off
 
 	// Database is the URL of the PostgreSQL database that holds the cloud; "" for SQLite in Dir. See ResolveDatabase.
 	Database             string
@@ -60,6 +63,9 @@ type Config struct {
 func (c Config) CheckChoices() error {
 	if c.Regime != "edge" && c.Regime != "head" {
 		return fmt.Errorf("--public-routing (--regime) must be edge or head, not %q", c.Regime)
+	}
+	if c.AWSNames != "" && !slices.Contains(cloud.AWSNamesScopes, c.AWSNames) {
+		return fmt.Errorf("--aws-names must be off, regional or global, not %q", c.AWSNames)
 	}
 	if c.Mesh != "on" && c.Mesh != "off" {
 		return fmt.Errorf("--mesh must be on or off, not %q", c.Mesh)

@@ -25,7 +25,10 @@ type authorities struct {
 	mu sync.Mutex // one change at a time
 }
 
-func (a *authorities) Load(kind authority.Kind) (authority.State, error) {
+func (a *authorities) Load(ctx context.Context, kind authority.Kind) (authority.State, error) {
+	if kind == authority.Guests {
+		return a.f.guestCA(ctx)
+	}
 	s, err := kind.Load(a.f.cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = cloud.Faultf(cloud.NoSuchEntity, "This cloud has not needed the CA %q yet.", kind)
@@ -128,12 +131,15 @@ func (a *authorities) change(
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	ctx = context.WithoutCancel(ctx)
-	s, err := a.Load(kind)
+	s, err := a.Load(ctx, kind)
 	if err != nil {
 		return err
 	}
 	if s, err = next(s); err != nil {
 		return err
+	}
+	if kind == authority.Guests {
+		return a.f.db.Write(ctx, func(tx store.Tx) error { return errors.Join(tx.PutGuestCA(ctx, s), tx.Audit(ctx)) })
 	}
 	err = a.f.db.Write(ctx, func(tx store.Tx) error {
 		if a.f.db.Postgres() {

@@ -188,6 +188,9 @@ func (f *FrontEnd) build(
 		if err := followDomain(ctx, tx, cfg.Site); err != nil {
 			return err
 		}
+		if err := tx.SetDefaultAWSNames(ctx, cfg.AWSNames); err != nil {
+			return err
+		}
 		return f.firstAccount(ctx, tx)
 	})
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"sync"
 
-	"eucad/api/authz"
 	"eucad/api/policy"
 	"eucad/api/s3"
 	"eucad/api/service"
@@ -29,9 +28,10 @@ type endpoints struct {
 	conns    chan net.Conn
 	policies endpointPolicies
 
-	once   sync.Once // sets the rest, which only interface endpoints need
+	once   sync.Once // sets the rest, which gateway endpoints do not need
 	api    *service.Handler
 	certs  *endpointCertificates
+	names  *awsNames
 	region string
 }
 
@@ -40,10 +40,15 @@ type guestConn struct {
 	net.Conn
 	vpc  string
 	from netip.Addr
-	to   netip.AddrPort // of an interface endpoint; zero for a gateway endpoint
+	to   netip.AddrPort // of an interface endpoint or the relay; zero for a gateway endpoint
 	once sync.Once
 	gone chan struct{} // is closed with it
+
+	route relayRoute
 }
+
+// isRelayed reports whether the connection is to one of AWS's host names, rather than to a VPC endpoint.
+func (c *guestConn) isRelayed() bool { return c.to.Addr() == fabric.APIRelay }
 
 // RemoteAddr returns the private address of the instance, which policies ask for.
 func (c *guestConn) RemoteAddr() net.Addr {
@@ -103,13 +108,16 @@ func (e *endpoints) run(ctx context.Context, wrap func(http.Handler) http.Handle
 // ServeHTTP answers a request of an instance.
 func (e *endpoints) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := r.Context().Value(guestKey{}).(*guestConn)
+	if c.isRelayed() {
+		e.names.ServeHTTP(w, r)
+		return
+	}
 	by, n, err := e.find(r.Context(), c)
 	if err != nil {
 		http.Error(w, "the VPC endpoint cannot be looked up; try again", http.StatusServiceUnavailable)
 		return
 	}
-	r = r.WithContext(authz.WithEndpoint(r.Context(), &authz.Endpoint{VpcID: by.VpcID, Account: by.AccountID,
-		Source: authz.Source{Name: by.ID, Policy: e.policies.compile(by.Policy)}}))
+	r = e.through(r, by)
 	if by.IsGateway() {
 		e.serveS3(w, r, cloud.S3Host(cloud.PrivateDomain(e.server.Region)))
 	} else {

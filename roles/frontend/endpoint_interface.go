@@ -31,6 +31,7 @@ func (e *endpoints) prepare(f *FrontEnd) {
 	api := f.api.(*service.Handler)
 	e.region = f.cfg.Region
 	e.certs = &endpointCertificates{dir: f.cfg.Dir}
+	e.names = newAWSNames(e, api)
 	e.api = new(*api)
 	e.api.S3 = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // the endpoint is for another service
 		closed := *authz.EndpointOf(r.Context())
@@ -64,14 +65,18 @@ func (e *endpoints) serveInterface(w http.ResponseWriter, r *http.Request, by cl
 	switch {
 	case r.Method == http.MethodGet && r.RequestURI == endpointCAPath && r.Header.Get("Authorization") == "":
 		ca, err := e.certs.authority()
-		if err != nil {
+		guests, hasGuests, guestsErr := e.names.authorityOf(r.Context(), by.VpcID)
+		if err != nil || guestsErr != nil {
 			http.Error(w, "the CA certificate cannot be read", http.StatusInternalServerError)
 			return
 		}
 		w.Header().Set("Content-Type", "application/x-pem-file")
 		w.Write(ca.PEM())
+		if hasGuests {
+			w.Write(peer.FixedCA(guests).PEM())
+		}
 	case by.Service == "s3":
-		e.serveS3(w, r, s3Host(r.Host, append(dns.All(), cloud.ServiceHosts("s3", e.region)...)))
+		e.serveS3(w, r, s3Host(r.Host, append(dns.All(), e.names.s3Hosts...)))
 	default:
 		e.api.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), endpointServiceKey{}, by.Service)))
 	}
@@ -96,6 +101,9 @@ func s3Host(host string, names []string) (longest string) {
 // certificate returns the certificate of the interface that a connection is to.
 func (e *endpoints) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c := hello.Conn.(*guestConn)
+	if cert, err := e.names.certificateFor(hello.Context(), c, hello.ServerName); cert != nil || err != nil {
+		return cert, err
+	}
 	by, n, err := e.find(hello.Context(), c)
 	if err != nil {
 		return nil, err
@@ -104,7 +112,7 @@ func (e *endpoints) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, e
 		return nil, errors.New("the VPC endpoint no longer exists")
 	}
 	// The service's own names are there even without private DNS, for those who run their own DNS.
-	names := append(cloud.ServiceHosts(by.Service, e.region), n.Endpoint.Names...)
+	names := append(cloud.AllServiceHosts(by.Service, e.region), n.Endpoint.Names...)
 	return e.certs.get(append(names, c.to.Addr().String()))
 }
 
@@ -136,6 +144,11 @@ func (c *endpointCertificates) get(names []string) (*tls.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.issue(ca, names)
+}
+
+// issue is get for any CA.
+func (c *endpointCertificates) issue(ca *peer.CA, names []string) (*tls.Certificate, error) {
 	key := strings.Join(names, " ")
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -228,6 +228,9 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 			if err != nil {
 				return err
 			}
+			if err := checkServesAWSNames(ctx, tx.Rx, &n); err != nil {
+				return err
+			}
 			n.Seen = tx.Now()
 			n.Cordoned, n.Drain, n.Lost, n.Fence = was.Cordoned, was.Drain, was.Lost && !own, was.Fence
 			if was.Lost && own {

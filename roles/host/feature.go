@@ -8,6 +8,7 @@ import (
 // features returns what this release can do with the host's hypervisor.
 func features(has hyper.Host) cloud.Features {
 	return cloud.FeatureTPM.If(has.TPM) |
+		cloud.FeatureAWSNames |
 		cloud.FeatureHibernation.If(has.Kind != cloud.Xen && has.Kind != cloud.XenPV) |
 		cloud.FeatureSecureBoot.If(has.SecureBoot)
 }

@@ -65,8 +65,14 @@ func OpenAPICA(dir string) (*CA, error) {
 	return &CA{path: authority.API.Path(dir), last: s}, nil
 }
 
+// FixedCA returns a CA that has no file.
+func FixedCA(s authority.State) *CA { return &CA{last: s} }
+
 // state returns what the file holds, or held when it was last readable.
 func (ca *CA) state() authority.State {
+	if ca.path == "" {
+		return ca.last
+	}
 	ca.mu.Lock()
 	defer ca.mu.Unlock()
 	if text, err := os.ReadFile(ca.path); err == nil && !bytes.Equal(text, ca.text) {

@@ -22,6 +22,7 @@ type InstanceRows struct {
 	Groups     []cloud.Group   // of its interfaces
 	Subnets    []cloud.Subnet
 	Vpc        cloud.Vpc
+	GuestCA    string // in PEM, if the Vpc has AWSNames
 	Tags       []cloud.Tag
 }
 
@@ -79,6 +80,7 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 	}
 	if !m.Ended {
 		m.Metadata = metadata(s, r)
+		addGuestSetup(&m, &r)
 		m.Meta = record(i)
 		if i.NoCloud {
 			m.Seed = hyper.NewSeed(i.ID, m.Metadata.Hostname, i.PublicKey, i.UserData)

@@ -88,6 +88,7 @@ func NewRouter(v *Vpc, others map[string]*Vpc, hosts *Hosts, me string) (fabric.
 	out.Forwarders = forwarders(forwarding, hosts, me)
 	lead(&out, v, others, hosts, me)
 	arrange(&out)
+	out.AWSNames = v.AWSNames.resolve(out.Names)
 	return out, out.Wanted()
 }
 

@@ -32,6 +32,8 @@ type Vpc struct {
 	Tables  Parts[Table] `json:",omitempty"`
 	ACLs    Parts[ACL]   `json:",omitempty"`
 
+	AWSNames *AWSNames `json:",omitempty"`
+
 	// Also are hosts that have use for the VPC though none of its interfaces is there.
 	Also Parts[bool] `json:",omitempty"`
 }

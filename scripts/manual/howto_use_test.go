@@ -33,6 +33,7 @@ var useHowTos = []howTo{
 		want: `\nWelcome\n.*logs\tdemo/\n$`},
 	{page: "docs/use/dns.md", before: preparedShell, after: "eucad account domain remove admin lab.example.edu",
 		want: `PENDING.*\n192.0.2.1\n.*admin +lab.example.edu +assigned.*removed lab`},
+	{page: "docs/use/aws-names.md", before: preparedShell, after: "aws ec2 describe-tags", want: `aws-names.*global`},
 	{page: "docs/use/logs.md", before: preparedShell, want: `web.*ERROR disk full`},
 	{page: "docs/use/scheduled-snapshots.md", before: preparedShell, after: "aws dlm get-lifecycle-policies",
 		want: `daily\tpolicy-.*ENABLED`},

@@ -294,6 +294,9 @@ func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h hist
 		if err := out.keepRecreated(ctx, tx, replaced); err != nil {
 			return err
 		}
+		if err := tx.KeepNewerGuestCA(ctx, replaced); err != nil {
+			return err
+		}
 		if out.Dropped, err = findDropped(ctx, tx.Rx, replaced); err == nil {
 			out.Protected, err = keepProtections(ctx, tx, replaced)
 		}

@@ -68,7 +68,7 @@ func (e *Endpoint) Host(region, zone string) string {
 
 // EndpointDNS are the DNS records of one network interface of an interface endpoint.
 type EndpointDNS struct {
-	Names        []string // the endpoint's own; "*." stands for any one label
+	Names        []string // the endpoint's own; "*." stands for any subdomain
 	PrivateNames []string `json:",omitempty"` // the service's, which resolve to it only in its own VPC
 	A, AAAA      bool     `json:",omitempty"`
 }
@@ -83,7 +83,7 @@ func (e *Endpoint) DNS(region, zone string) *EndpointDNS {
 		}
 	}
 	if e.PrivateDNS && !e.ResolverOnly {
-		out.PrivateNames = ServiceHosts(e.Service, region)
+		out.PrivateNames = endpointHosts(e.Service, region)
 	}
 	return out
 }

@@ -11,6 +11,7 @@ const (
 	FeatureTPM Features = 1 << iota
 	FeatureSecureBoot
 	FeatureHibernation
+	FeatureAWSNames // all nodes need it once a VPC uses it
 )
 
 // featureNames are in the order of the constants.
@@ -18,6 +19,7 @@ var featureNames = []string{
 	"TPM",
 	"Secure Boot",
 	"hibernation",
+	"AWS's host names",
 }
 
 // AllFeatures returns those that this release knows.

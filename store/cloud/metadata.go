@@ -38,6 +38,10 @@ type Metadata struct {
 	Hibernation    bool          `json:",omitempty"` // is configured
 	TargetState    string        `json:",omitempty"` // see Instance
 
+	// These are set in a VPC with AWSNames.
+	GuestCA     string   `json:",omitempty"` // in PEM
+	VolumeNames []string `json:",omitempty"` // "vol-0123456789abcdef0 sdf"
+
 	Profile *ProfileAssociation `json:",omitempty"`
 	Role    *InstanceRole       `json:"-"` // never in a plan: the node fetches it
 }

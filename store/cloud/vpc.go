@@ -19,6 +19,8 @@ type Vpc struct {
 	DNSSupport    bool
 	DNSHostnames  bool
 	UsageMetrics  bool `json:",omitempty"` // wants to know how many addresses it uses
+
+	AWSNames AWSNames `json:",omitzero"` // follows its tags
 }
 
 // A VpcRange is a range of addresses of a Vpc.

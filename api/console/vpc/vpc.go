@@ -18,6 +18,7 @@ func Register(o page.Router) {
 	o.Page("/vpcs/{id}", detail)
 	o.Form("/vpcs/create", createForm, create)
 	o.Form("/vpcs/{id}/delete", deleteForm, remove)
+	o.Form("/vpcs/{id}/aws-names", awsNamesForm, setAWSNames)
 
 	o.Form("/vpcs/{id}/internet-gateway/add", addGatewayForm, addGateway)
 	o.Form("/vpcs/{id}/internet-gateway/{gateway}/delete", deleteGatewayForm, deleteGateway)
@@ -79,10 +80,12 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("ID", ui.Mono(n.id))
 	d.Add("Address ranges", monoList(blocks(&n.Vpc)))
 	d.Add("Default VPC", ui.YesNo(query.Val(n.IsDefault)))
+	d.Add("AWS host names", ui.Value{Text: n.awsNames()})
 	d.Add("Security groups", ui.Link("Show its groups", page.URL("/security-groups", "vpc", n.id)))
 	return &ui.Page{Title: n.link().Text, Parent: parent, Live: true, Styles: []string{mapStyles},
-		Actions: []ui.Action{r.Action("Delete VPC", n.url+"/delete", "ec2:DeleteVpc").As(ui.Danger)},
-		Body:    []ui.Component{ui.Box("Details", d), n.mapSection(r), n.gatewaySection(r), tag.Section(r, n.id, n.Tags)},
+		Actions: []ui.Action{r.Action("Change AWS host names", n.url+"/aws-names", "ec2:CreateTags"),
+			r.Action("Delete VPC", n.url+"/delete", "ec2:DeleteVpc").As(ui.Danger)},
+		Body: []ui.Component{ui.Box("Details", d), n.mapSection(r), n.gatewaySection(r), tag.Section(r, n.id, n.Tags)},
 	}, nil
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // FrontEndOnly lists the settings that have no effect on heads and nodes.
-var FrontEndOnly = []string{"acme", "backup-every", "console", "console-url", "full-backup-every",
+var FrontEndOnly = []string{"acme", "aws-names", "backup-every", "console", "console-url", "full-backup-every",
 	"full-backup-keep", "full-backup-to", "database-traffic-gib", "objects", "policy", "prices",
 	"serial-ssh", "sla", "tls-cert", "tls-key", "types", "unencrypted-buckets", "usage-days",
 	"cpu-overcommit", "disk-overcommit", "memory-overcommit", "trusted-proxies",

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"eucad/api/catalog"
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -330,6 +331,7 @@ func (ds *documents) build(ctx context.Context, rx store.Rx, id string) error {
 	}
 	doc := &document{on: map[string]int{}, gateway: parts.Gateway.ID}
 	doc.Doc = *plan.NewVpc(ds.site, parts)
+	doc.Doc.AWSNames = plan.NewAWSNames(v.AWSNames, catalog.Names(), ds.site.Region)
 	doc.Anew(base)
 	ds.vpcs[id] = doc
 	for _, part := range doc.parts() {

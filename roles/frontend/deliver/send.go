@@ -360,6 +360,9 @@ func (s *Sender) readMachine(ctx context.Context, rx store.Rx, i cloud.Instance)
 	if r.Vpc, err = s.rows.vpcs.get(ctx, rx, i.AccountID, i.VpcID); err != nil {
 		return plan.Machine{}, err
 	}
+	if r.GuestCA, err = guestCA(ctx, rx, &r.Vpc); err != nil {
+		return plan.Machine{}, err
+	}
 	if r.Tags, err = rx.Tags(ctx, i.AccountID, "", i.ID); err != nil {
 		return plan.Machine{}, err
 	}

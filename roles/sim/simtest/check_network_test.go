@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"eucad/api/catalog"
 	"eucad/net/fabric"
 	"eucad/roles/plan"
 	"eucad/store"
@@ -160,6 +161,7 @@ func readVpc(ctx context.Context, rx store.Rx, site cloud.Site, v cloud.Vpc, t *
 		return nil, err
 	}
 	doc := plan.NewVpc(site, parts)
+	doc.AWSNames = plan.NewAWSNames(v.AWSNames, catalog.Names(), site.Region)
 	groups, err := rx.GroupsOfVpc(ctx, v.ID)
 	if err != nil {
 		return nil, err

@@ -82,6 +82,7 @@ func (c *client) step() {
 			}
 		}
 	case 17:
+		c.changeAWSNames(account)
 		if i, ok := c.instance(); ok {
 			c.do(i.account, "CreateTags", "ResourceId.1", i.id, "Tag.1.Key", "Name", "Tag.1.Value",
 				fmt.Sprint("name", r.IntN(100)))

@@ -4,6 +4,7 @@ resource "aws_vpc" "main" {
   cidr_block                       = "10.0.0.0/16"
   enable_dns_hostnames             = true
   assign_generated_ipv6_cidr_block = true
+  tags                             = { "eucad:aws-names" = "global" }
 }
 
 resource "aws_subnet" "a" {

@@ -1,0 +1,21 @@
+package deliver
+
+import (
+	"context"
+
+	"eucad/store"
+	"eucad/store/authority"
+	"eucad/store/cloud"
+)
+
+// guestCA returns the certificates that the guests of a VPC are to trust, in PEM.
+func guestCA(ctx context.Context, rx store.Rx, v *cloud.Vpc) (string, error) {
+	if !v.AWSNames.On() {
+		return "", nil
+	}
+	ca, ok, err := rx.GuestCA(ctx)
+	if !ok {
+		return "", err
+	}
+	return string(authority.PEM(ca.Trusted()...)), nil
+}

@@ -1,0 +1,133 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"eucad/store/authority"
+	"eucad/store/cloud"
+	"eucad/store/sqlite"
+)
+
+const awsNamesSetting = "aws-names" // the scope of new VPCs; "" is off
+
+// SetDefaultAWSNames sets the scope of VPCs that are created from now on.
+func (tx Tx) SetDefaultAWSNames(ctx context.Context, scope string) error {
+	if scope == cloud.AWSNamesOff {
+		scope = ""
+	}
+	if old, err := tx.Setting(ctx, awsNamesSetting); err != nil || old == scope {
+		return err
+	}
+	return tx.PutSetting(ctx, awsNamesSetting, scope)
+}
+
+// tagDefaultAWSNames gives a new VPC the default scope.
+func (tx Tx) tagDefaultAWSNames(ctx context.Context, v *cloud.Vpc) error {
+	scope, err := tx.Setting(ctx, awsNamesSetting)
+	if err != nil || scope == "" {
+		return err
+	}
+	v.AWSNames.Scope = scope
+	return tx.PutTag(ctx, v.AccountID, cloud.Tag{ResourceID: v.ID, Key: cloud.AWSNamesDefaultTag, Value: scope})
+}
+
+// followAWSNames updates a VPC's row after a change of a tag, so that plans and requests need not read tags.
+func (tx Tx) followAWSNames(ctx context.Context, account, resource, key string) error {
+	if !cloud.IsAWSNamesTag(key) || !strings.HasPrefix(resource, "vpc-") {
+		return nil
+	}
+	v, err := Vpcs.Get(ctx, tx, account, resource)
+	if err != nil {
+		return err
+	}
+	tags, err := tx.Tags(ctx, account, "", resource)
+	if err != nil {
+		return err
+	}
+	wasOn := v.AWSNames.On()
+	if v.AWSNames, err = cloud.ParseAWSNames(tags); err != nil {
+		return err
+	}
+	if v.AWSNames.On() && !wasOn {
+		if err := tx.prepareAWSNames(ctx); err != nil {
+			return err
+		}
+	}
+	return Vpcs.Put(ctx, tx, v)
+}
+
+// prepareAWSNames creates the guests' CA if there is none. It fails if a node would ignore the setting, because its
+// guests would send their credentials to Amazon.
+func (tx Tx) prepareAWSNames(ctx context.Context) error {
+	nodes, err := Nodes.All(ctx, tx)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(nodes, func(n cloud.Node) bool { return n.Features&cloud.FeatureAWSNames == 0 }) {
+		return cloud.Faultf("UnsupportedOperation", "AWS's host names (%s) are not available until the operator has "+
+			"upgraded eucad on all nodes.", cloud.AWSNamesTag)
+	}
+	if _, ok, err := tx.GuestCA(ctx); ok || err != nil {
+		return err
+	}
+	ca, err := authority.NewGuests()
+	if err != nil {
+		return err
+	}
+	return tx.PutGuestCA(ctx, ca)
+}
+
+// VpcsWithAWSNames returns the VPCs in which AWS's host names lead to the cloud.
+func (rx Rx) VpcsWithAWSNames(ctx context.Context) ([]cloud.Vpc, error) {
+	all, err := Vpcs.All(ctx, rx)
+	return slices.DeleteFunc(all, func(v cloud.Vpc) bool { return !v.AWSNames.On() }), err
+}
+
+// GuestCA returns the CA that signs for AWS's host names. There is none until a VPC has used them.
+func (rx Rx) GuestCA(ctx context.Context) (ca authority.State, ok bool, _ error) {
+	text, err := rx.Setting(ctx, authority.Guests.Setting())
+	if err != nil || text == "" {
+		return ca, false, err
+	}
+	if ca, err = authority.Parse([]byte(text)); err != nil {
+		return ca, false, fmt.Errorf("read the guests' CA: %w", err)
+	}
+	return ca, true, nil
+}
+
+// PutGuestCA stores the guests' CA, and has its certificates sent to nodes.
+func (tx Tx) PutGuestCA(ctx context.Context, ca authority.State) error {
+	vpcs, err := tx.VpcsWithAWSNames(ctx)
+	if err != nil {
+		return err
+	}
+	for _, v := range vpcs {
+		tx.touch(v.AccountID, KindVpc, v.ID)
+	}
+	return tx.PutSetting(ctx, authority.Guests.Setting(), string(ca.Secret()))
+}
+
+// KeepNewerGuestCA gives a restored store the guests' CA of the store file that it replaces, if that is readable and
+// newer. Running guests trust that one, and the former key may be compromised.
+func (tx Tx) KeepNewerGuestCA(ctx context.Context, replaced string) error {
+	var newer authority.State
+	readEach([]string{replaced}, func(c *sqlite.Conn) error {
+		key, sealed := authority.Guests.Setting(), ""
+		if err := c.Row(`SELECT value FROM setting WHERE key = ?`, key).Scan(&sealed); err != nil {
+			return err
+		}
+		text, err := SettingKey{tx.c.seal}.Unseal(key, sealed)
+		if err == nil {
+			newer, err = authority.Parse([]byte(text))
+		}
+		return err
+	})
+	restored, ok, _ := tx.GuestCA(ctx) // a damaged one is replaced too
+	if newer.Key == nil || ok && !newer.Supersedes(restored) {
+		return nil
+	}
+	return tx.PutGuestCA(ctx, newer)
+}
