@@ -1,0 +1,71 @@
+package ovf
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+var (
+	//go:embed testdata/vmware.ovf
+	vmware string
+	//go:embed testdata/virtualbox.ovf
+	virtualBox string
+)
+
+func TestParse(t *testing.T) {
+	t.Parallel()
+	with := func(text string, pairs ...string) string { return strings.NewReplacer(pairs...).Replace(text) }
+	const end, plain = "</VirtualSystem>", "[system.vmdk data.vmdk] [] UEFI=false Windows=false"
+	for name, tt := range map[string]struct{ text, want string }{
+		"VMware":     {vmware, "[system.vmdk 3145728 logs.vmdk] [büro.nvram] UEFI=true Windows=true"},
+		"VirtualBox": {virtualBox, plain},
+		"VirtualBox with Windows": {with(virtualBox, "Debian", "Windows11", "<Firmware", `<Firmware type="EFI64"`),
+			"UEFI=true Windows=true"},
+		"Darwin on BIOS": {with(vmware, "windows2019srv", "darwin", "efi", "bios"), "UEFI=false Windows=false"},
+		"a boot order": {with(vmware, end, `<vmw:BootOrderSection vmw:instanceId="5"/>`+end),
+			"[logs.vmdk system.vmdk 3145728]"},
+		"a vApp of one": {with(virtualBox, "<VirtualSystem ", "<VirtualSystemCollection><VirtualSystem ",
+			end, end+"</VirtualSystemCollection>"), plain},
+		"indented values":  {with(virtualBox, "</sasd", "\n </sasd"), plain},
+		"a bare ampersand": {with(virtualBox, "server", "R&D"), plain},
+		"a detached disk":  {with(virtualBox, "/disk/vmdisk2", ""), "[data.vmdk system.vmdk]"},
+
+		"empty":             {"", "no XML"},
+		"truncated":         {vmware[:len(vmware)/2], "unexpected EOF"},
+		"two machines":      {with(vmware, end, end+"<VirtualSystem/>"), "2 virtual machines"},
+		"a linked clone":    {with(vmware, `ovf:fileRef="file1"`, `ovf:parentRef="vmdisk2"`), "full clone"},
+		"an undefined disk": {with(vmware, "/disk/small", "/disk/x"), `undefined disk "x"`},
+		"an undefined file": {with(vmware, `Ref="file1"`, `Ref="x"`), `undefined file "x"`},
+		"a repeated ID":     {with(vmware, "vmdisk1", "vmdisk2"), "two disks have the ID"},
+		"an overflow":       {with(vmware, "${scratch}", "9000000000000000"), "invalid capacity"},
+	} {
+		m, err := Parse(tt.text)
+		var disks []string
+		for _, d := range m.Disks {
+			disks = append(disks, cmp.Or(d.Name, fmt.Sprint(d.BlankBytes)))
+		}
+		got := fmt.Sprintf("%v %v UEFI=%v Windows=%v", disks, m.Others, m.UEFI, m.Windows)
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, tt.want) {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add(vmware)
+	f.Add(virtualBox)
+	f.Fuzz(func(t *testing.T, text string) {
+		m, _ := Parse(text)
+		for _, d := range m.Disks {
+			if (d.Name != "") == (d.BlankBytes > 0) {
+				t.Errorf("%+v must have either a file or a size", d)
+			}
+		}
+	})
+}
