@@ -82,6 +82,8 @@ type Machine struct {
 	// Setup, if set, is given to the guest when the machine starts.
 	Setup *Setup `json:",omitempty"`
 
+	Hardware Hardware `json:",omitzero"`
+
 	// Paravirtual says that its system is made for Xen, and boots without a PC's firmware.
 	Paravirtual bool `json:",omitempty"`
 
@@ -110,6 +112,8 @@ type Disk struct {
 	Base      string // path of the immutable qcow2 the disk is an overlay of, or ""
 	SizeBytes int64  // at least the base's
 	Target    string // "vda", "vdb", …: its place in the guest; on Xen with an x before it
+
+	Drive Drive `json:",omitempty"`
 
 	// MustExist forbids creating the file: the disk has existed, and a new one would hide its loss.
 	MustExist bool `json:",omitempty"`

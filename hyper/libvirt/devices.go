@@ -18,7 +18,7 @@ func (d *Driver) setDevices(ctx context.Context, m hyper.Machine, dom golibvirt.
 		diskErr = d.setDisks(ctx, r, m, dom)
 	}
 	if r := d.record(m.ID); !slices.Equal(r.machine.Machine.NICs, m.NICs) {
-		nicErr = d.setNICs(ctx, r, m, dom, qemuInterfaces)
+		nicErr = d.setNICs(ctx, r, m, dom, interfacesOf(m))
 	}
 	if diskErr == nil && nicErr == nil {
 		return nil

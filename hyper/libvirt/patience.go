@@ -146,17 +146,18 @@ func (d *Driver) reconnect(ctx context.Context, dom golibvirt.Domain, disk hyper
 		return errors.New("QEMU has no such disk")
 	}
 	format, storage, ours := name+"-format", name+"-storage", spare+name // takes its place meanwhile
+	readOnly := disk.Drive == hyper.CDROM
 	connect := func(name string) error {
 		return d.monitor(ctx, dom, "blockdev-add", map[string]any{"driver": "nbd", "node-name": name, "export": disk.ID,
 			"server":          map[string]string{"type": "unix", "path": disk.Path},
-			"reconnect-delay": reconnectSeconds, "discard": "unmap", "read-only": false}, nil)
+			"reconnect-delay": reconnectSeconds, "discard": "unmap", "read-only": readOnly}, nil)
 	}
 	use := func(name string) error {
 		if !has[format] { // libvirt leaves it out for raw disks from QEMU 9.0 on
 			return d.setDrive(ctx, dom, disk, name)
 		}
 		return d.monitor(ctx, dom, "blockdev-reopen", map[string]any{"options": []any{map[string]any{"driver": "raw",
-			"node-name": format, "read-only": false, "discard": "unmap", "file": name}}}, nil)
+			"node-name": format, "read-only": readOnly, "discard": "unmap", "file": name}}}, nil)
 	}
 	drop := func(name string) error {
 		return d.monitor(ctx, dom, "blockdev-del", map[string]any{"node-name": name}, nil)
@@ -189,8 +190,11 @@ func (d *Driver) setDrive(ctx context.Context, dom golibvirt.Domain, disk hyper.
 	if x == nil || x.Alias == nil {
 		return errors.New("libvirt has no such disk")
 	}
-	return d.monitor(ctx, dom, "qom-set", map[string]any{
-		"path": "/machine/peripheral/" + x.Alias.Name + "/virtio-backend", "property": "drive", "value": node}, nil)
+	device := "/machine/peripheral/" + x.Alias.Name
+	if disk.Drive == hyper.Virtio {
+		device += "/virtio-backend"
+	}
+	return d.monitor(ctx, dom, "qom-set", map[string]any{"path": device, "property": "drive", "value": node}, nil)
 }
 
 // monitor has QEMU do what libvirt has no word for.

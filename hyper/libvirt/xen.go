@@ -207,6 +207,9 @@ func (x *Xen) start(ctx context.Context, m hyper.Machine) error {
 	if len(m.PCI) > 0 {
 		return hyper.UnusablePCI(m.PCI[0], "cannot be passed to a Xen guest")
 	}
+	if err := checkXenHardware(m); err != nil {
+		return err
+	}
 	types, err := x.guestTypes(ctx)
 	if err != nil {
 		return err

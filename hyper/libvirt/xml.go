@@ -42,7 +42,7 @@ func qemuDomain(kind string, m hyper.Machine, dir string) *libvirtxml.Domain {
 
 		Devices: &libvirtxml.DomainDeviceList{
 			Disks:      qemuDisks(m),
-			Interfaces: qemuInterfaces(m.NICs...),
+			Interfaces: interfacesOf(m)(m.NICs...),
 			Serials:    []libvirtxml.DomainSerial{serial(dir)},
 			Channels:   []libvirtxml.DomainChannel{agent()},
 			Graphics: []libvirtxml.DomainGraphic{
@@ -68,6 +68,7 @@ func qemuDomain(kind string, m hyper.Machine, dir string) *libvirtxml.Domain {
 	} else {
 		d.OS.BootDevices = []libvirtxml.DomainBootDevice{{Dev: "hd"}}
 	}
+	adaptHardware(d, m)
 	if m.UEFI {
 		// As on EC2, Secure Boot is off until the guest enrols keys (libvirt: docs/kbase/secureboot.rst).
 		d.OS.Firmware = "efi"
@@ -122,6 +123,7 @@ func qemuDisk(m hyper.Machine, d hyper.Disk) libvirtxml.DomainDisk {
 		// An empty one ends the chain.
 		BackingStore: &libvirtxml.DomainDiskBackingStore{},
 	}
+	setDriveKind(&x, d.Drive)
 	switch {
 	case d.Epoch > 0:
 		x.Source = &libvirtxml.DomainDiskSource{Network: &libvirtxml.DomainDiskSourceNetwork{Protocol: "nbd", Name: d.ID,
