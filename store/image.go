@@ -92,37 +92,55 @@ func (tx Tx) AddImage(ctx context.Context, m *cloud.Image) error {
 }
 
 // ImportImage is AddImage for the operator, who may choose the id and publish the image as a
-// vendor's. A new root mapping gets at least rootGiB, and rootType unless that is "".
-func (tx Tx) ImportImage(ctx context.Context, m *cloud.Image, rootGiB int64, rootType string) error {
+// vendor's. A new root mapping gets at least rootGiB, and rootType unless that is "". more are mapped after it.
+func (tx Tx) ImportImage(
+	ctx context.Context, m *cloud.Image, rootGiB int64, rootType string, more ...cloud.ImportedDisk,
+) error {
 	if err := tx.CheckImport(ctx, m); err != nil {
 		return err
 	}
 	m.ID, m.Created = cmp.Or(m.ID, cloud.NewID(cloud.ImagePrefix(m.Type))), tx.Now()
 	m.Source = cmp.Or(m.Source, cmp.Or(m.Owner().Alias, m.Owner().ID)+"/"+m.Name)
 	if m.NeedsSnapshot() {
-		snap, err := tx.ImportSnapshot(ctx, cloud.Snapshot{AccountID: m.AccountID, Vendor: m.Vendor,
-			Public: m.AccountID == "", Hash: m.Hash, SizeBytes: m.SizeBytes, Description: "Imported for " + m.ID},
-			cloud.Encryption{})
-		if err != nil {
+		if err := tx.mapImported(ctx, m, more, "Imported for "+m.ID, cloud.Encryption{}); err != nil {
 			return err
 		}
-		root := rootMapping(m.RootDevice, snap)
+		root := &m.Mappings[0]
 		root.SizeGiB, root.VolumeType = max(root.SizeGiB, rootGiB), cmp.Or(rootType, root.VolumeType)
-		m.Mappings = []cloud.ImageMapping{root}
 	}
 	return Images.Add(ctx, tx, *m)
 }
 
-// rootMapping has instances boot from a volume of a snapshot.
-func rootMapping(device string, s cloud.Snapshot) cloud.ImageMapping {
-	return cloud.ImageMapping{Device: device, SnapshotID: s.ID, SizeGiB: s.SizeGiB, DeleteOnTermination: true,
-		VolumeType: "gp3", Encrypted: s.Encrypted()}
+// mapImported makes snapshots of m's content and of its further disks, and maps them.
+func (tx Tx) mapImported(
+	ctx context.Context, m *cloud.Image, more []cloud.ImportedDisk, description string, e cloud.Encryption,
+) error {
+	disks := append([]cloud.ImportedDisk{{Device: m.RootDevice, Hash: m.Hash, SizeBytes: m.SizeBytes}}, more...)
+	if m.AccountID != "" && len(more) > 0 {
+		if err := tx.Allow(ctx, m.AccountID, cloud.QuotaSnapshots, int64(len(disks))); err != nil {
+			return err
+		}
+	}
+	for _, d := range disks {
+		s, err := tx.ImportSnapshot(ctx, cloud.Snapshot{AccountID: m.AccountID, Vendor: m.Vendor,
+			Public: m.AccountID == "", Hash: d.Hash, SizeBytes: d.SizeBytes, Description: description}, e)
+		if err != nil {
+			return err
+		}
+		if s.AtWork() { // it is being encrypted
+			m.State, m.Hash = cloud.ImagePending, ""
+		}
+		m.Mappings = append(m.Mappings, cloud.ImageMapping{Device: d.Device, SnapshotID: s.ID, SizeGiB: s.SizeGiB,
+			DeleteOnTermination: true, VolumeType: "gp3", Encrypted: s.Encrypted()})
+	}
+	return nil
 }
 
 // HashUsed reports whether anything still needs the content with this hash: a row
-// of a noun that has a column for it, or what an instance boots with. See Renew, too.
+// of a noun that has a column for it, an active import, or what an instance boots with. See Renew, too.
 func (rx Rx) HashUsed(ctx context.Context, hash string) (bool, error) {
 	query := `SELECT EXISTS (SELECT 1 FROM instance WHERE state <> 'terminated' AND instr(body, ?1) > 0)
+		OR EXISTS (SELECT 1 FROM transfer WHERE state = 'active' AND instr(body, ?1) > 0)
 		OR EXISTS (SELECT 1 FROM setting WHERE key = '` + keptSetting + `' AND instr(value, ?1) > 0)`
 	for _, n := range registry {
 		if n.has("hash") {

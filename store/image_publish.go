@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"slices"
 
 	"eucad/store/cloud"
 )
@@ -53,14 +54,19 @@ func (tx Tx) UnpublishImage(ctx context.Context, m cloud.Image) error {
 			return cloud.Faultf("DependencyViolation", "The image %s boots with %s. Remove that image first.", o.ID, m.ID)
 		}
 		for _, im := range o.Mappings {
-			if o.ID != m.ID && len(m.Mappings) > 0 && im.SnapshotID == m.Mappings[0].SnapshotID {
+			same := func(own cloud.ImageMapping) bool { return own.SnapshotID == im.SnapshotID }
+			if o.ID != m.ID && slices.ContainsFunc(m.Mappings, same) {
 				return cloud.Faultf("DependencyViolation", "The image %s of account %s uses the snapshot of %s. "+
 					"Deregister that image first.", o.ID, o.AccountID, m.ID)
 			}
 		}
 	}
 	for _, im := range m.Mappings {
-		if err := Snapshots.Delete(ctx, tx, cloud.Snapshot{ID: im.SnapshotID, Hash: m.Hash}); err != nil {
+		s, found, err := Snapshots.Find(ctx, tx, im.SnapshotID)
+		if found {
+			err = Snapshots.Delete(ctx, tx, s)
+		}
+		if err != nil {
 			return err
 		}
 	}

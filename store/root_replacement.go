@@ -119,6 +119,7 @@ func (tx Tx) replaceRoot(ctx context.Context, r *cloud.RootReplacement, i *cloud
 	r.State = cloud.ReplaceInProgress
 	if r.ImageID != "" {
 		i.ImageID, i.UEFI, i.EnaSupport, i.NoCloud = r.ImageID, r.UEFI, r.EnaSupport, r.NoCloud
+		i.Hardware = r.Hardware
 	}
 	if err := tx.AttachVolume(ctx, i, v, i.RootDevice, len(i.Volumes)+1); err != nil {
 		return err

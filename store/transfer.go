@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"eucad/store/cloud"
@@ -51,7 +52,7 @@ func (tx Tx) AddTransfer(ctx context.Context, prefix string, t *cloud.Transfer) 
 // EndTransfer ends a transfer, and forgets those that ended long ago. An image that waits for
 // it and gets nothing has failed. The caller stores t.
 func (tx Tx) EndTransfer(ctx context.Context, t *cloud.Transfer, state, why string) error {
-	t.State, t.Message, t.Ended = state, why, tx.Now()
+	t.State, t.Message, t.Ended, t.Hashes = state, why, tx.Now(), nil
 	if state == cloud.TransferCompleted {
 		t.Percent = 100
 	} else if t.Is(cloud.ImportImage) && t.ImageID != "" {
@@ -85,7 +86,7 @@ func (tx Tx) EndTransfer(ctx context.Context, t *cloud.Transfer, state, why stri
 
 // FinishImport makes what t is for of the content that it has brought, and ends it. The caller
 // stores t.
-func (tx Tx) FinishImport(ctx context.Context, t *cloud.Transfer, hash string, size int64) error {
+func (tx Tx) FinishImport(ctx context.Context, t *cloud.Transfer, c cloud.Imported) error {
 	if t.Is(cloud.ImportImage) && t.ImageID != "" { // it was registered, and waits
 		m, ok, err := Images.Find(ctx, tx, t.ImageID)
 		switch {
@@ -94,8 +95,8 @@ func (tx Tx) FinishImport(ctx context.Context, t *cloud.Transfer, hash string, s
 		case !ok:
 			return cloud.Faultf("InvalidAMIID.NotFound", "The image '%s' was deregistered.", t.ImageID)
 		}
-		m.Hash, m.SizeBytes, m.State = hash, size, cloud.ImageAvailable
-		notice := m.MatchFirmware(t.NoBIOS, t.NoUEFI, m.BootMode != cloud.BootModeUnset)
+		m.Hash, m.SizeBytes, m.State = c.Hash, c.SizeBytes, cloud.ImageAvailable
+		notice := m.MatchFirmware(c.NoBIOS, c.NoUEFI, m.BootMode != cloud.BootModeUnset)
 		if m.UEFI && m.BootMode == cloud.BootModeUnset {
 			m.BootMode = ""
 		}
@@ -105,27 +106,31 @@ func (tx Tx) FinishImport(ctx context.Context, t *cloud.Transfer, hash string, s
 		return tx.EndTransfer(ctx, t, cloud.TransferCompleted, notice)
 	}
 	text := cmp.Or(t.Description, "Imported by "+t.ID)
-	s, err := tx.ImportSnapshot(ctx, cloud.Snapshot{AccountID: t.AccountID, Hash: hash, SizeBytes: size,
-		Description: text}, cloud.Encryption{Enabled: t.Encrypt, KMSKey: t.KMSKey})
-	if err != nil {
-		return err
-	}
-	t.SnapshotID = s.ID
-	notice := ""
-	if t.Is(cloud.ImportImage) {
-		m := cloud.Image{AccountID: t.AccountID, Name: t.ID, Description: text, Type: "machine", Arch: t.Arch,
-			State: cloud.ImageAvailable, RootDevice: "/dev/sda1", UEFI: t.UEFI, EnaSupport: true, Hash: s.Hash,
-			SizeBytes: size}
-		notice = m.MatchFirmware(t.NoBIOS, t.NoUEFI, t.BIOS)
-		t.UEFI = m.UEFI
-		if s.AtWork() { // it is being encrypted
-			m.State = cloud.ImagePending
-		}
-		m.Mappings = []cloud.ImageMapping{rootMapping(m.RootDevice, s)}
-		if err := tx.AddImage(ctx, &m); err != nil {
+	e := cloud.Encryption{Enabled: t.Encrypt, KMSKey: t.KMSKey}
+	if t.Is(cloud.ImportSnapshot) {
+		s, err := tx.ImportSnapshot(ctx, cloud.Snapshot{AccountID: t.AccountID, Hash: c.Hash, SizeBytes: c.SizeBytes,
+			Description: text}, e)
+		if err != nil {
 			return err
 		}
-		t.ImageID = m.ID
+		t.SnapshotID = s.ID
+		return tx.EndTransfer(ctx, t, cloud.TransferCompleted, "")
+	}
+	m := cloud.Image{AccountID: t.AccountID, Name: t.ID, Description: text, Type: "machine", Arch: t.Arch,
+		State: cloud.ImageAvailable, RootDevice: "/dev/sda1", UEFI: t.UEFI}
+	notice := m.UseImport(c, t.Hardware, t.BIOS)
+	if err := tx.mapImported(ctx, &m, c.More, text, e); err != nil {
+		return err
+	}
+	if err := tx.AddImage(ctx, &m); err != nil {
+		return err
+	}
+	t.ImageID, t.SnapshotID, t.UEFI, t.Hardware.Platform = m.ID, m.Mappings[0].SnapshotID, m.UEFI, m.Hardware.Platform()
+	// The first object's own further disks precede those of the other containers.
+	first := []cloud.TransferDisk{{Bucket: t.Bucket, Key: t.Key, Format: t.Format}}
+	t.More = append(slices.Repeat(first, len(c.More)-len(t.More)), t.More...)
+	for n, im := range m.Mappings[1:] {
+		t.More[n].Device, t.More[n].SnapshotID = im.Device, im.SnapshotID
 	}
 	return tx.EndTransfer(ctx, t, cloud.TransferCompleted, notice)
 }

@@ -23,7 +23,7 @@ func TestImportNeedsFile(t *testing.T) {
 		if err := tx.AddTransfer(ctx, cloud.ImportImage, &row); err != nil {
 			return err
 		}
-		if err := tx.FinishImport(ctx, &row, "c0de", 3<<30); err != nil {
+		if err := tx.FinishImport(ctx, &row, cloud.Imported{Hash: "c0de", SizeBytes: 3 << 30}); err != nil {
 			return err
 		}
 		m, _, err := Images.Find(ctx, tx, row.ImageID)

@@ -33,6 +33,8 @@ func (tx Tx) AttachVolume(ctx context.Context, i *cloud.Instance, v *cloud.Volum
 			"The volume '%s' can be attached to several instances, and none can boot from it.", v.ID)
 	case i.State != cloud.Running && i.State != cloud.Stopped:
 		return cloud.Faultf("IncorrectState", "Instance '%s' is %s; it must be running or stopped.", i.ID, i.State)
+	case cloud.IsCDROM(device) && i.Hypervisor == cloud.Xen:
+		return cloud.Faultf("UnsupportedOperation", "The instance '%s' runs on Xen, which has no CD-ROMs.", i.ID)
 	case len(i.Volumes) >= most:
 		return cloud.Faultf("AttachmentLimitExceeded", "An instance has up to %d volumes.", most)
 	}
@@ -58,6 +60,10 @@ func (tx Tx) AttachVolume(ctx context.Context, i *cloud.Instance, v *cloud.Volum
 		v.Attachment = ""
 	}
 	m := cloud.Mapping{Device: device, VolumeID: v.ID, Attached: v.Attached, Slot: slot}
+	m.Virtio = i.Emulated() && i.State != cloud.Stopped
+	if err := i.CheckHotPlug(m); err != nil {
+		return err
+	}
 	if device == i.RootDevice { // which comes first
 		i.Volumes = slices.Insert(i.Volumes, 0, m)
 	} else {
@@ -83,6 +89,11 @@ func (tx Tx) DetachVolume(ctx context.Context, v *cloud.Volume, force bool) erro
 		return v.CheckOnServer()
 	case i.State == cloud.Stopped:
 		return tx.detached(ctx, &i, v)
+	}
+	if at := slices.IndexFunc(i.Volumes, func(m cloud.Mapping) bool { return m.VolumeID == v.ID }); at >= 0 {
+		if err := i.CheckHotPlug(i.Volumes[at]); err != nil {
+			return err
+		}
 	}
 	v.Attachment, v.Forced = cloud.Detaching, v.Forced || force
 	return errors.Join(Volumes.Put(ctx, tx, *v), Instances.Put(ctx, tx, i)) // its node is told by the latter

@@ -16,19 +16,15 @@ import (
 )
 
 // An Importer checks a file and keeps it in the image directory under the hash of its content.
-// kind is "machine" for a disk image, "data" for one that may be a raw disk with any content, and
+// kind is "machine" for a disk image, "data" for one that may be a raw disk with any content,
+// "appliance" for one that may be an OVA with several disks, "iso" for an installer, and
 // "kernel" or "ramdisk" for a file that is kept as it is. size is that of r, or -1. progress is
 // told how much of which step is done. A file that is refused is a Fault.
 type Importer func(ctx context.Context, r io.Reader, size int64, kind string,
 	progress func(step string, done, total int64)) (Content, error)
 
 // Content is an imported file.
-type Content struct {
-	Hash      string // names the file
-	SizeBytes int64  // virtual
-
-	NoBIOS, NoUEFI bool // the disk is known not to boot with this firmware
-}
+type Content = cloud.Imported
 
 // Progress is one line of the answer to an import. The last one has Image or Error.
 type Progress struct {
@@ -76,6 +72,8 @@ type importRequest struct {
 	parameters []string
 	rootGiB    int64
 	rootType   string
+	kind       string // for the Importer
+	hardware   cloud.HardwareChoice
 }
 
 func invalid(format string, args ...any) error {
@@ -96,9 +94,22 @@ func readImport(q url.Values) (*importRequest, error) {
 		Public: q.Get("public") == "true" || q.Get("owner") != "",
 	}
 	m := &in.image
+	switch in.kind = m.Type; in.kind {
+	case "machine":
+		in.kind = "appliance"
+	case "iso":
+		m.Type = "machine"
+	}
+	var err error
+	in.hardware, err = cloud.ParseHardware(q.Get("platform"), q.Get("hardware"))
+	m.Hardware = in.hardware.Resolve(false)
 	switch {
+	case err != nil:
+		return nil, err
+	case in.kind == "iso" && m.Paravirtual:
+		return nil, invalid("An ISO file cannot be a paravirtual image.")
 	case cloud.ImagePrefix(m.Type) == "":
-		return nil, invalid("The image kind must be machine, kernel or ramdisk, not %q.", m.Type)
+		return nil, invalid("The image kind must be machine, iso, kernel or ramdisk, not %q.", m.Type)
 	case m.Arch != "x86_64" && m.Arch != "arm64":
 		return nil, invalid("The architecture must be x86_64 or arm64, not %q.", m.Arch)
 	case !cloud.IsRootDevice(m.RootDevice):
@@ -153,20 +164,19 @@ func (s *Server) doImport(ctx context.Context, r *http.Request, progress func(st
 	if err != nil {
 		return Progress{}, err
 	}
-	c, err := s.Import(ctx, body, size, m.Type, progress)
+	c, err := s.Import(ctx, body, size, in.kind, progress)
 	if rest, ok := body.(*summed); ok && err == nil { // the import may have had no use for the last bytes
 		_, err = io.Copy(io.Discard, rest)
 	}
 	if err != nil {
 		return Progress{}, err
 	}
-	m.Hash, m.SizeBytes = c.Hash, c.SizeBytes
-	notice := m.MatchFirmware(c.NoBIOS, c.NoUEFI, q.Get("bios") == "true")
+	notice := m.UseImport(c, in.hardware, q.Get("bios") == "true")
 	return Progress{Image: m, Notice: notice}, s.DB.Write(ctx, func(tx store.Tx) error {
 		if err := in.findOwner(ctx, tx.Rx); err != nil {
 			return err
 		}
-		if err := tx.ImportImage(ctx, m, in.rootGiB, in.rootType); err != nil {
+		if err := tx.ImportImage(ctx, m, in.rootGiB, in.rootType, c.More...); err != nil {
 			return err
 		}
 		if err := setParameters(ctx, tx, in.parameters, m.ID); err != nil {

@@ -6,28 +6,21 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/sha1"
-	"crypto/sha256"
-	"crypto/sha512"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 )
 
-// An OVA is a tar file, and a Vagrant box is a tar or zip file. Only the one disk in an archive is
-// extracted, and never under the name that the archive gives it.
+// An OVA is a tar file, and a Vagrant box is a tar or zip file. Only the disks in an archive are
+// extracted, and never under the names that the archive gives them.
 
 const (
-	maxNesting  = 2    // an OVA in a zip
-	maxMembers  = 1000 // more is a file system, not an appliance
-	maxManifest = 1 << 20
+	maxNesting = 2    // an OVA in a zip
+	maxMembers = 1000 // more is a file system, not an appliance
 
 	// maxZipIndex bounds what is read to list a zip file: the library keeps all of its index in memory.
 	maxZipIndex = 4 << 20
@@ -140,15 +133,15 @@ type member struct {
 	name  string
 }
 
-// findDisk returns the only disk of an archive, and the text of its OVF manifest if it has one.
+// findDisk returns the only disk of an archive, and its OVF manifest if it has one.
 // The content identifies a disk. Failing that, the name does, as for a raw data disk.
-func findDisk(ctx context.Context, f io.ReaderAt, size int64) (disk member, manifest []byte, err error) {
+func findDisk(ctx context.Context, f io.ReaderAt, size int64) (disk member, sums manifest, err error) {
 	var byContent, byName []member
 	err = walk(f, size, func(index int, name string, content io.Reader) (err error) {
 		switch ext := strings.ToLower(path.Ext(name)); {
-		case strings.HasPrefix(path.Base(name), "._") || ext == ".iso": // macOS's attributes; a CD
+		case isMacAttributes(name) || ext == ".iso":
 		case ext == ".mf":
-			manifest, err = io.ReadAll(io.LimitReader(content, maxManifest))
+			sums, err = readManifest(content)
 		case looksLikeDisk(ctx, content):
 			byContent = append(byContent, member{index, name})
 		case slices.Contains([]string{".raw", ".img", ".vhd", ".vmdk"}, ext):
@@ -168,8 +161,11 @@ func findDisk(ctx context.Context, f io.ReaderAt, size int64) (disk member, mani
 		return disk, nil, badf("The archive contains %d disks, such as %.80q and %.80q: extract it and import each one.",
 			len(byContent), byContent[0].name, byContent[1].name)
 	}
-	return byContent[0], manifest, nil
+	return byContent[0], sums, nil
 }
+
+// isMacAttributes reports whether macOS added a member for the extended attributes of another.
+func isMacAttributes(name string) bool { return strings.HasPrefix(path.Base(name), "._") }
 
 // looksLikeDisk reports whether r, decompressed if need be, begins like a disk image or an archive.
 func looksLikeDisk(ctx context.Context, r io.Reader) bool {
@@ -189,50 +185,30 @@ func looksLikeDisk(ctx context.Context, r io.Reader) bool {
 	return notRaw == nil && !isKernel || hasAt(head, vdiMagicAt, vdiMagic) || isTar(head) || isZip(head)
 }
 
-var manifestLine = regexp.MustCompile(`(?m)(SHA1|SHA256|SHA512) ?\((.+)\) ?= ?([0-9a-fA-F]+)`)
-
-// manifestSum returns the checksum that an OVF manifest has for a file, and its hash function; nil if it has none.
-func manifestSum(manifest []byte, name string) (hash.Hash, string) {
-	for _, m := range manifestLine.FindAllStringSubmatch(string(manifest), -1) {
-		if path.Base(m[2]) == path.Base(name) {
-			newHash := map[string]func() hash.Hash{"SHA1": sha1.New, "SHA256": sha256.New, "SHA512": sha512.New}[m[1]]
-			return newHash(), m[3]
-		}
-	}
-	return nil, ""
+// nested returns the input of an archive's member, with the same limits.
+func (in *input) nested(r io.Reader) *input {
+	return &input{ctx: in.ctx, r: r, total: -1, max: in.max, room: in.room, say: func(string, int64, int64) {}}
 }
 
 // extractDisk writes the disk of an archive to out, decompressed, and returns its length. It has the limits of in.
 func extractDisk(in *input, archive io.ReaderAt, size int64, out *os.File) (n int64, err error) {
-	disk, manifest, err := findDisk(in.ctx, archive, size)
+	disk, sums, err := findDisk(in.ctx, archive, size)
 	if err != nil {
 		return 0, err
 	}
 	err = walk(archive, size, func(index int, _ string, content io.Reader) (err error) {
-		if index != disk.index {
-			return nil
+		if index == disk.index {
+			n, err = in.nested(sums.verify(disk.name, content)).writeTo(out, true)
 		}
-		sum, want := manifestSum(manifest, disk.name)
-		if sum != nil {
-			content = io.TeeReader(content, sum)
-		}
-		inner := &input{ctx: in.ctx, r: content, total: -1, max: in.max, room: in.room, say: func(string, int64, int64) {}}
-		if n, err = inner.writeTo(out, true); err != nil {
-			return err
-		}
-		if sum != nil && !strings.EqualFold(hex.EncodeToString(sum.Sum(nil)), want) {
-			return badf("The disk %.80q is damaged: its checksum differs from the one in the OVA's manifest.", disk.name)
-		}
-		return nil
+		return err
 	})
 	return n, err
 }
 
-// receive stores the disk that in contains as the file name, without compression and archives around it.
-func (in *input) receive(name string) (f *os.File, size int64, err error) {
-	if f, err = os.Create(name); err != nil {
-		return nil, 0, err
-	}
+// receive stores the disk that in contains, without compression and archives around it. With appliances, it stops
+// at an archive that is one. It takes ownership of the empty file f, and returns a file with the same name.
+func (in *input) receive(f *os.File, appliances bool) (_ *os.File, size int64, a *appliance, err error) {
+	name := f.Name()
 	size, err = in.writeTo(f, true)
 	for depth := 0; err == nil; depth++ {
 		var head []byte
@@ -240,11 +216,18 @@ func (in *input) receive(name string) (f *os.File, size int64, err error) {
 			break
 		}
 		if !isTar(head) && !isZip(head) {
-			return f, size, nil
+			return f, size, nil, nil
 		}
 		if depth == maxNesting {
 			err = badf("The archive contains further archives: extract the disk first.")
 			break
+		}
+		if appliances {
+			if a, err = openAppliance(f, size); err != nil {
+				break
+			} else if a != nil {
+				return f, size, a, nil
+			}
 		}
 		// The archive stays open without a name, and its space is freed when it is closed.
 		archive := f
@@ -252,11 +235,11 @@ func (in *input) receive(name string) (f *os.File, size int64, err error) {
 			break
 		}
 		if f, err = os.Create(name); err != nil {
-			return nil, 0, fmt.Errorf("extract the disk: %w", errors.Join(err, archive.Close()))
+			return nil, 0, nil, fmt.Errorf("extract the disk: %w", errors.Join(err, archive.Close()))
 		}
 		size, err = extractDisk(in, archive, size, f)
 		archive.Close()
 	}
 	f.Close()
-	return nil, 0, err
+	return nil, 0, nil, err
 }

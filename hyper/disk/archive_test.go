@@ -34,7 +34,10 @@ func received(t testing.TB, b []byte) ([]byte, error) {
 	const limit = 16 << 20
 	in := &input{ctx: t.Context(), r: bytes.NewReader(b), total: int64(len(b)), max: limit,
 		say: func(string, int64, int64) {}, room: func() (int64, error) { return limit, nil }}
-	f, _, err := in.receive(filepath.Join(t.TempDir(), "in"))
+	f, err := os.Create(filepath.Join(t.TempDir(), "in"))
+	if err == nil {
+		f, _, _, err = in.receive(f, false)
+	}
 	if err != nil {
 		return nil, err
 	}

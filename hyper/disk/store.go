@@ -1,11 +1,8 @@
 package disk
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +10,6 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"eucad/store/crash"
 	"eucad/store/file"
 )
 
@@ -42,6 +38,13 @@ type Content struct {
 	SizeBytes int64  // that the guest sees
 
 	NoBIOS, NoUEFI bool // the disk cannot boot with this firmware
+	HybridISO      bool // the disk is also an ISO file
+	CDROM          bool // it belongs in a CD-ROM drive
+
+	// The root disk of an appliance or an installer also describes the rest of the machine.
+	More          []Content
+	UEFI, Windows bool
+	Skipped       []string // files that were not imported
 }
 
 // OpenStore makes the directory if it must, and removes what an earlier
@@ -72,7 +75,8 @@ func (s *Store) Path(hash string) (string, bool) {
 
 // Import keeps what r holds. A "machine" image may be qcow2, raw, vmdk, vhd, vhdx or vdi, may be
 // compressed or in an archive, and becomes a qcow2 that refers to no other file. "data" is the
-// same, but a raw disk may have any content. A "kernel" or "ramdisk" is kept as it is.
+// same, but a raw disk may have any content. An "appliance" is a "machine" that may also be an OVA
+// with several disks. An "iso" becomes a blank disk and a CD. A "kernel" or "ramdisk" is kept as it is.
 //
 // size is that of r, or -1; a shorter r was cut off. progress, if not nil, is
 // told how much of the steps "reading", "converting" and "hashing" is done, in
@@ -85,24 +89,22 @@ func (s *Store) Import(
 	if progress == nil {
 		progress = func(string, int64, int64) {}
 	}
-	crash.Before("make a directory in", s.opt.Dir)
-	tmp, err := os.MkdirTemp(s.opt.Dir, tempPrefix)
-	crash.After("make a directory in", s.opt.Dir)
-	if err != nil {
-		return Content{}, fmt.Errorf("import %s: %w", kind, diskFull(s.opt.Dir, err))
-	}
-	defer os.RemoveAll(tmp)
-	in := &input{ctx: ctx, r: r, total: size, step: "reading", say: progress, room: s.room}
+	b := &batch{store: s, in: &input{ctx: ctx, r: r, total: size, step: "reading", say: progress, room: s.room}}
+	defer b.close()
 	var c Content
+	var err error
 	switch kind {
-	case "machine", "data":
-		in.max = s.opt.MaxFileBytes
-		c, err = s.importDisk(ctx, in, tmp, kind == "data")
+	case "machine", "data", "appliance", "iso":
+		b.in.max = s.opt.MaxFileBytes
+		c, err = b.addDisks(ctx, kind)
 	case "kernel", "ramdisk":
-		in.max = s.opt.MaxKernelBytes
-		c, err = s.importAsIs(ctx, in, tmp)
+		b.in.max = s.opt.MaxKernelBytes
+		c, err = b.addAsIs(ctx)
 	default:
 		err = fmt.Errorf("unknown image kind %q", kind)
+	}
+	if err == nil {
+		err = b.commit()
 	}
 	switch {
 	case errors.Is(err, ErrBadImage):
@@ -111,68 +113,6 @@ func (s *Store) Import(
 		return Content{}, fmt.Errorf("import %s: %w", kind, diskFull(s.opt.Dir, err))
 	}
 	return c, nil
-}
-
-func (s *Store) importAsIs(ctx context.Context, in *input, tmp string) (c Content, err error) {
-	f, err := os.Create(filepath.Join(tmp, "in"))
-	if err != nil {
-		return c, err
-	}
-	defer f.Close()
-	if c.SizeBytes, err = in.writeTo(f, false); err != nil {
-		return c, err
-	}
-	start, err := readAt(f, 0, len(qcow2Magic))
-	if err == nil && bytes.Equal(start, qcow2Magic) {
-		// Nobody looked into it, so it must not be taken for a disk of ours.
-		err = badf("The file is a disk image, not a kernel or ramdisk.")
-	}
-	if err != nil {
-		return c, err
-	}
-	c.Hash, err = s.keep(ctx, f, ".bin", in.say)
-	return c, err
-}
-
-func (s *Store) importDisk(ctx context.Context, in *input, tmp string, anyData bool) (c Content, err error) {
-	f, n, err := in.receive(filepath.Join(tmp, "in"))
-	if err != nil {
-		return c, err
-	}
-	defer f.Close()
-	img, err := inspect(f, n)
-	if err != nil && (err != errNoSignature || !anyData) {
-		return c, err
-	}
-	if err := s.checkSize(img.size); err != nil {
-		return c, err
-	}
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return c, context.Cause(ctx)
-	}
-	if err := s.convert(ctx, tmp, img, in.say); err != nil {
-		return c, err
-	}
-	out, size, err := openMade(filepath.Join(tmp, "out"))
-	if err != nil {
-		return c, err
-	}
-	defer out.Close()
-	c.SizeBytes = size
-	if err := s.checkSize(c.SizeBytes); err != nil { // what QEMU found
-		return c, err
-	}
-	if err := addSums(ctx, out); err != nil {
-		return c, err
-	}
-	if c.NoBIOS, c.NoUEFI, err = firmwareOf(filepath.Join(tmp, "out")); err != nil {
-		return c, err
-	}
-	c.Hash, err = s.keep(ctx, out, ".qcow2", in.say)
-	return c, err
 }
 
 func (s *Store) checkSize(n int64) error {
@@ -216,20 +156,4 @@ func (s *Store) room() (int64, error) {
 		return 0, file.ErrNoRoom
 	}
 	return room, nil
-}
-
-// keep gives f its final name.
-func (s *Store) keep(ctx context.Context, f *os.File, ext string, say func(string, int64, int64)) (string, error) {
-	fi, err := f.Stat()
-	if err != nil {
-		return "", err
-	}
-	h := sha256.New()
-	in := &input{ctx: ctx, r: io.NewSectionReader(f, 0, fi.Size()), total: fi.Size(), max: fi.Size(),
-		step: "hashing", say: say}
-	if _, err := io.CopyBuffer(h, in, make([]byte, 1<<20)); err != nil {
-		return "", err
-	}
-	hash := hex.EncodeToString(h.Sum(nil))
-	return hash, publish(f, filepath.Join(s.opt.Dir, hash+ext))
 }

@@ -351,7 +351,7 @@ func TestImportAgain(t *testing.T) {
 	if err := os.Chtimes(path, old, old); err != nil {
 		t.Fatal(err)
 	}
-	if again, err := importBytes(t, s, []byte("a kernel"), "kernel"); err != nil || again != c {
+	if again, err := importBytes(t, s, []byte("a kernel"), "kernel"); err != nil || again.Hash != c.Hash {
 		t.Fatalf("content = %+v, %v, want %+v", again, err, c)
 	}
 	if fi, err := os.Stat(path); err != nil || time.Since(fi.ModTime()) > time.Hour {

@@ -37,7 +37,7 @@ func imageCommand() *cli.Command {
 func importCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "import",
-		Usage: "create an AMI from a disk image file",
+		Usage: "create an AMI from a disk image, OVA or ISO file",
 		Description: "Formats: qcow2, raw, VMDK, VHD, VHDX and VDI, also inside an OVA, tar or zip file or a Vagrant box.\n" +
 			"Compression: gzip, bzip2, xz, zstd and lz4.",
 		ArgsUsage: "FILE|URL",
@@ -52,7 +52,11 @@ func importCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "parameter",
 				Usage: "point this public SSM parameter, a `PATH` under /aws/service/, at the image"},
 			&cli.StringFlag{Name: "root-device", Value: "/dev/sda1", Usage: "`NAME` of the root device in the API"},
-			&cli.StringFlag{Name: "kind", Value: "machine", Usage: "`KIND` of image: machine, kernel or ramdisk"},
+			&cli.StringFlag{Name: "kind", Value: "machine", Usage: "`KIND` of image: machine, iso (an installer), kernel or ramdisk"},
+			&cli.StringFlag{Name: "platform", Usage: "operating `SYSTEM`: linux or windows",
+				DefaultText: "as an OVA says, or linux"},
+			&cli.StringFlag{Name: "hardware", Usage: "device `PROFILE`: virtio, or emulated for SATA and e1000e",
+				DefaultText: "emulated for Windows"},
 			&cli.StringFlag{Name: "kernel", Usage: "boot with the kernel image that has this `AKI` id"},
 			&cli.StringFlag{Name: "ramdisk", Usage: "boot with the ramdisk image that has this `ARI` id"},
 			&cli.StringFlag{Name: "arch", Value: "x86_64", Usage: "`ARCHITECTURE`: x86_64 or arm64"},
@@ -80,7 +84,7 @@ func importImage(c *cli.Context) error {
 		return errors.New("--owner cannot be combined with --account")
 	}
 	q := given(c, "name", "description", "account", "kind", "kernel", "ramdisk", "arch", "sha256", "uefi",
-		"paravirtual", "public", "nocloud")
+		"platform", "hardware", "paravirtual", "public", "nocloud")
 	route := "/images"
 	for _, flag := range []string{"owner", "owner-alias", "image-id", "parameter", "root-device", "sha512"} {
 		if !c.IsSet(flag) {
@@ -106,10 +110,20 @@ func importImage(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := confirmFirmware(q, result.Image); err != nil {
+	if err := cmp.Or(confirmFirmware(q, result.Image), confirmHardware(q, result.Image)); err != nil {
 		return err
 	}
 	return printImported(c, result)
+}
+
+// confirmHardware detects a front end that has ignored --platform and --hardware.
+func confirmHardware(q url.Values, m *cloud.Image) error {
+	choice, err := cloud.ParseHardware(q.Get("platform"), q.Get("hardware"))
+	if err == nil && choice.Resolve(m.Hardware.Windows) != m.Hardware {
+		err = fmt.Errorf("the running eucad is too old for --platform and --hardware, and imported %s without them: "+
+			"deregister the image, restart eucad, and import it again", m.ID)
+	}
+	return err
 }
 
 func printImported(c *cli.Context, result admin.Progress) error {

@@ -72,15 +72,17 @@ func (m *imageFiles) add(
 	if err != nil || !m.shared {
 		return c, err
 	}
-	path, ok := m.cached(c.Hash)
-	if !ok {
-		return admin.Content{}, fmt.Errorf("the imported image file %s is missing from %s", c.Hash, m.dir)
-	}
-	err = m.stored.Put(ctx, path, func(r io.Reader, size int64) io.Reader {
-		return &told{Reader: r, total: size, say: progress}
-	})
-	if err != nil {
-		return admin.Content{}, fmt.Errorf("copy the image to the object store: %w", err)
+	for _, hash := range c.Hashes() {
+		path, ok := m.cached(hash)
+		if !ok {
+			return admin.Content{}, fmt.Errorf("the imported image file %s is missing from %s", hash, m.dir)
+		}
+		err = m.stored.Put(ctx, path, func(r io.Reader, size int64) io.Reader {
+			return &told{Reader: r, total: size, say: progress}
+		})
+		if err != nil {
+			return admin.Content{}, fmt.Errorf("copy the image to the object store: %w", err)
+		}
 	}
 	return c, nil
 }

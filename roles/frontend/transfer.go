@@ -20,14 +20,9 @@ func newMover(db *store.DB, dir string, objects *objects, images *imageFiles, op
 	return transfer.New(db, transfer.Options{
 		Open: objects.Fetch,
 		Import: func(
-			ctx context.Context, r io.Reader, size int64, anyData bool, say transfer.Progress,
+			ctx context.Context, r io.Reader, size int64, kind string, say transfer.Progress,
 		) (transfer.Content, error) {
-			kind := "machine"
-			if anyData {
-				kind = "data"
-			}
-			c, err := images.add(ctx, r, size, kind, say)
-			return transfer.Content(c), err
+			return images.add(ctx, r, size, kind, say)
 		},
 		Export: e.export,
 	})

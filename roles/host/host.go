@@ -469,6 +469,15 @@ func importTo(s *disk.Store) admin.Importer {
 		if errors.Is(err, disk.ErrBadImage) {
 			return admin.Content{}, cloud.Faultf("InvalidParameterValue", "%s", err)
 		}
-		return admin.Content(c), err
+		out := admin.Content{Hash: c.Hash, SizeBytes: c.SizeBytes, NoBIOS: c.NoBIOS, NoUEFI: c.NoUEFI,
+			HybridISO: c.HybridISO, UEFI: c.UEFI, Windows: c.Windows, Skipped: c.Skipped}
+		for n, d := range c.More {
+			device := cloud.DataDevice(n)
+			if d.CDROM {
+				device = cloud.CDROMDevices[0]
+			}
+			out.More = append(out.More, cloud.ImportedDisk{Device: device, Hash: d.Hash, SizeBytes: d.SizeBytes})
+		}
+		return out, err
 	}
 }

@@ -182,6 +182,7 @@ type machine struct {
 	eviction *plan.Eviction      // the notice that this workstation has given it; nil: none
 	role     *cloud.InstanceRole // see currentRole
 	history  history
+	password passwordReport
 }
 
 // New returns an Agent that does nothing before Run.

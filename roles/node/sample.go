@@ -107,6 +107,7 @@ func (a *Agent) takeSamples(ctx context.Context) error {
 		if !clock.Sleep(ctx, a.clock, wall.Sub(now)) {
 			return nil
 		}
+		a.reportPasswords(ctx)
 		if err := a.sampleHost(); err != nil {
 			a.log.Debug("cannot sample the host; will retry", "err", err)
 		}

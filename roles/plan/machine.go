@@ -78,6 +78,7 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 		m.Ports = append(m.Ports, n.ID)
 		m.NICs = append(m.NICs, hyper.NIC{Tap: fabric.TapName(n.ID), MAC: n.MAC, Queues: min(m.CPUs, maxQueues)})
 	}
+	setHardware(&m.Machine, &i)
 	if !m.Ended {
 		m.Metadata = metadata(s, r)
 		addGuestSetup(&m, &r)
@@ -147,12 +148,7 @@ func targets(i *cloud.Instance) (names []string) {
 }
 
 // target returns the name of a guest's disk, as Linux counts: vda to vdz, vdaa, ….
-func target(at int) string {
-	if at < 26 {
-		return "vd" + string(rune('a'+at))
-	}
-	return "vd" + string(rune('a'+at/26-1)) + string(rune('a'+at%26))
-}
+func target(at int) string { return "vd" + hyper.DiskLetters(at) }
 
 // NewStray returns what a node is told of an instance that was taken from it:
 // its copy is over.

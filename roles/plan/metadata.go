@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"eucad/hyper"
 	"eucad/store/cloud"
 )
 
@@ -49,9 +50,12 @@ func mappedDevice(i *cloud.Instance, n int) string {
 	}
 	before := 0 // Linux leaves no gaps in its names
 	for at, other := range i.Volumes {
-		if other.At(at) < v.At(n) {
+		if other.At(at) < v.At(n) && driveOf(i, other) == driveOf(i, v) {
 			before++
 		}
+	}
+	if i.OnSATA(v) {
+		return "sd" + hyper.DiskLetters(before)
 	}
 	return target(before)
 }

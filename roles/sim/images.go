@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -25,12 +26,18 @@ func (c *Cloud) imageFile(hash string) string { return filepath.Join(c.imageDir(
 
 // importImage implements admin.Importer.
 func (c *Cloud) importImage(
-	ctx context.Context, r io.Reader, size int64, _ string, progress func(step string, done, total int64),
+	ctx context.Context, r io.Reader, size int64, kind string, progress func(step string, done, total int64),
 ) (admin.Content, error) {
 	if err := c.awaitRelease(ctx); err != nil {
 		return admin.Content{}, err
 	}
-	return c.StoreImage(&progressReader{ctx: ctx, r: r, total: size, say: progress})
+	stored, err := c.StoreImage(&progressReader{ctx: ctx, r: r, total: size, say: progress})
+	if err != nil || kind != "iso" {
+		return stored, err
+	}
+	blank, err := c.StoreImage(bytes.NewReader(make([]byte, 512)))
+	blank.More = []cloud.ImportedDisk{{Device: cloud.CDROMDevices[0], Hash: stored.Hash, SizeBytes: stored.SizeBytes}}
+	return blank, err
 }
 
 // StoreImage stores what r holds under its SHA-256.

@@ -12,6 +12,7 @@ const (
 	FeatureSecureBoot
 	FeatureHibernation
 	FeatureAWSNames // all nodes need it once a VPC uses it
+	FeatureHardware // see Instance.HasSpecialHardware
 )
 
 // featureNames are in the order of the constants.
@@ -20,6 +21,7 @@ var featureNames = []string{
 	"Secure Boot",
 	"hibernation",
 	"AWS's host names",
+	"emulated devices (Windows, SATA or CD-ROM)",
 }
 
 // AllFeatures returns those that this release knows.
@@ -47,5 +49,6 @@ func (f Features) String() string {
 func (i *Instance) Needs() Features {
 	return FeatureTPM.If(i.TPM) |
 		FeatureHibernation.If(i.Hibernation.Configured) |
+		FeatureHardware.If(i.HasSpecialHardware()) |
 		FeatureSecureBoot.If(i.SecureBoot)
 }

@@ -48,6 +48,8 @@ type Image struct {
 	NoCloud bool   `json:",omitempty"` // its cloud-init ignores the metadata service, and needs a seed disk
 	SSHUser string `json:",omitempty"` // as its catalog entry says
 
+	Hardware Hardware `json:",omitzero"`
+
 	// Only a published image has these.
 	Origin          string `json:",omitempty"` // catalog entry and checksum of the file that was pulled
 	PublicParameter string `json:",omitempty"` // a public SSM parameter that names it
@@ -119,9 +121,15 @@ func (m *Image) Check() error {
 	if err := m.CheckFirmware(m.KernelID); err != nil {
 		return err
 	}
+	if m.Paravirtual && m.Hardware != (Hardware{}) {
+		return Faultf("InvalidParameterCombination", "Windows and emulated hardware require an hvm image.")
+	}
 	if m.Paravirtual && m.UEFI {
 		return Faultf("InvalidParameterCombination",
 			"The boot mode uefi requires an hvm image: a paravirtual image has no firmware.")
+	}
+	if IsCDROM(m.RootDevice) {
+		return Faultf("InvalidParameterValue", "The root device cannot be the CD-ROM %s.", m.RootDevice)
 	}
 	return m.Describe(m.Description)
 }

@@ -67,6 +67,9 @@ type Instance struct {
 
 	CPUOptions CPUOptions `json:",omitzero"`
 
+	Hardware Hardware  `json:",omitzero"`
+	Password *Password `json:",omitempty"`
+
 	TPM        bool `json:",omitempty"` // as its image
 	SecureBoot bool `json:",omitempty"` // likewise
 
@@ -130,9 +133,9 @@ type Instance struct {
 	CreditSpec           string    `json:",omitempty"` // "standard" or "unlimited", burstable types only
 	ClientToken          string    `json:",omitempty"`
 	NoAutoRecovery       bool      `json:",omitempty"` // MaintenanceOptions.AutoRecovery=disabled
-	EnaSupport           bool      `json:",omitempty"` // what the image says; a label for clients
+	EnaSupport           bool      `json:",omitempty"` // from the image; see Hardware
 	NoReservation        bool      `json:",omitempty"` // CapacityReservationPreference=none
-	SriovNetSupport      bool      `json:",omitempty"` // also a label
+	SriovNetSupport      bool      `json:",omitempty"` // a label for clients
 	Hypervisor           string    `json:",omitempty"` // KVM or Xen, of its node; the API says HypervisorType
 	StatusSince          time.Time // when its status checks last changed
 	Impaired             bool      `json:",omitempty"` // its node is not heard of
@@ -210,6 +213,9 @@ type Mapping struct {
 
 	// Slot is its place among the guest's disks, from 1 on; 0: that in the list.
 	Slot int `json:",omitempty"`
+
+	// Virtio is set if it was hot-plugged into an instance with emulated hardware; see Instance.OnSATA.
+	Virtio bool `json:",omitempty"`
 }
 
 // At returns the place among the guest's disks of the n-th mapping.

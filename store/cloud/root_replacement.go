@@ -21,6 +21,8 @@ type RootReplacement struct {
 	DeleteOld  bool   `json:",omitempty"`
 	Started    time.Time
 	Ended      time.Time `json:",omitzero"`
+
+	Hardware Hardware `json:",omitzero"` // of ImageID
 }
 
 // States of a RootReplacement, in EC2's words.

@@ -41,7 +41,18 @@ type Transfer struct {
 	UEFI       bool   `json:",omitempty"`
 	BIOS       bool   `json:",omitempty"` // the request named legacy-bios
 
-	NoBIOS, NoUEFI bool `json:",omitempty"` // the imported disk cannot boot with this firmware
+	Hardware HardwareChoice `json:",omitzero"`
+	More     []TransferDisk `json:",omitempty"` // the further disk containers; at the end, all disks but the root
+	Hashes   []string       `json:",omitempty"` // of the files that an active import has stored so far
+}
+
+// A TransferDisk is a disk of an imported image.
+type TransferDisk struct {
+	Bucket, Key string
+	Format      string `json:",omitempty"`
+	Device      string
+	SizeBytes   int64  `json:",omitempty"` // of the object
+	SnapshotID  string `json:",omitempty"`
 }
 
 // Is reports whether the transfer does what a prefix says.

@@ -112,6 +112,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("Description", ui.Text(query.Val(m.Description)))
 	d.Add("Owner", ui.Value{Text: *m.OwnerId, Mono: true, Note: query.Val(m.ImageOwnerAlias)})
 	d.Add("Public", ui.YesNo(*m.Public))
+	d.Add("Platform", ui.Text(query.Val(m.PlatformDetails)))
 	d.Add("Architecture", ui.Text(*m.Architecture))
 	d.Add("Boot mode", ui.Text(query.Val(m.BootMode)))
 	d.Add("TPM", ui.Text(query.Val(m.TpmSupport)))

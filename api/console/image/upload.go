@@ -20,15 +20,25 @@ func uploadForm(*page.Request) (*ui.Page, error) {
 	return &ui.Page{Title: "Upload image", Parent: parent, Scripts: []string{"image.js"}, Styles: []string{"upload.css"},
 		Form: &ui.Form{Submit: "Upload", After: []ui.Component{ui.Custom{Template: uploadProgress}}, Fields: []ui.Field{
 			{Name: "file", Label: "Disk image", Type: ui.File, Required: true,
-				Help: "qcow2, raw, VMDK, VHD, VHDX, VDI or OVA, which may be compressed."},
+				Help: "qcow2, raw, VMDK, VHD, VHDX, VDI, OVA or ISO, which may be compressed."},
+			{Name: "iso", Label: "Install from this ISO file", Type: ui.Checkbox,
+				Help: "Instances boot it as a CD, beside a blank root volume."},
 			{Name: "name", Label: "Name", Required: true},
 			{Name: "checksum", Label: "Checksum", Help: "The file is refused unless it has this SHA-256 or SHA-512."},
 			{Name: "ssh-user", Label: "SSH user", Help: "Instances' pages show it in their ssh command."},
 			{Name: "arch", Label: "Architecture", Type: ui.Select, Options: ui.Options("x86_64", "arm64")},
+			{Name: "platform", Label: "Platform", Type: ui.Select, Options: automaticOr("Linux", "Windows")},
+			{Name: "firmware", Label: "Boot mode", Type: ui.Select, Options: automaticOr("bios", "uefi")},
+			{Name: "hardware", Label: "Hardware", Type: ui.Select, Options: automaticOr("virtio", "emulated"),
+				Help: "Emulated SATA and e1000e devices are slower, but need no virtio drivers. Windows gets them by default."},
 			{Name: "nocloud", Label: "Provide the key and user data on a NoCloud seed disk", Type: ui.Checkbox,
 				Help: "For images that do not read EC2's instance metadata."},
 			{Name: "public", Label: "Let every account launch it", Type: ui.Checkbox},
 		}}}, nil
+}
+
+func automaticOr(values ...string) []ui.Option {
+	return append([]ui.Option{{Label: "Automatic"}}, ui.Options(values...)...)
 }
 
 func uploadWithoutScript(*page.Request) (page.Outcome, error) {
@@ -54,8 +64,14 @@ func (im *Imports) receive(r *page.Request) error {
 		algorithm = "sha512"
 	}
 	q := page.Params("kind", "machine", "account", r.Session.Viewer.Account, algorithm, r.Value("checksum"))
-	for _, name := range []string{"name", "ssh-user", "arch", "nocloud", "public"} {
+	for _, name := range []string{"name", "ssh-user", "arch", "platform", "hardware", "nocloud", "public"} {
 		q.Set(name, r.Value(name))
+	}
+	if r.Value("iso") == "true" {
+		q.Set("kind", "iso")
+	}
+	if firmware := r.Value("firmware"); firmware == "bios" || firmware == "uefi" {
+		q.Set(firmware, "true")
 	}
 	file, sink := io.Pipe()
 	ended := make(chan error, 1)

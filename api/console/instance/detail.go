@@ -77,6 +77,7 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	} else {
 		d.Add("Image", ui.Mono(query.Val(i.ImageId)))
 	}
+	d.Add("Platform", ui.Text(query.Val(i.PlatformDetails)))
 	if i.TpmSupport != nil {
 		d.Add("TPM", ui.Text(*i.TpmSupport))
 	}
@@ -155,6 +156,9 @@ func (s Sources) sshUser(r *page.Request, image *wire.Image) string {
 }
 
 func connect(r *page.Request, i *wire.Instance, user string) ui.Section {
+	if isWindows(i.Platform) {
+		return connectToWindows(r, i)
+	}
 	s := ui.Section{Title: "Connect",
 		Actions: []ui.Action{r.Action("Open serial console", ui.Resource(*i.InstanceId).URL+"/serial",
 			"ec2-instance-connect:SendSerialConsoleSSHPublicKey")}}

@@ -44,6 +44,7 @@ func Register(o page.Router, s Sources) {
 	o.Form("/instances/terminate", terminateForm, terminate)
 	o.Page("/instances/{id}", s.detail)
 	o.Page("/instances/{id}/output", output)
+	o.Page("/instances/{id}/password", windowsPassword)
 	o.Form("/instances/{id}/role", roleForm, changeRole)
 	o.Form("/instances/{id}/rollback", s.rollbackForm, rollback)
 	o.Form("/instances/{id}/type", typeForm, changeType)

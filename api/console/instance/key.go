@@ -64,9 +64,9 @@ func rememberKey(r *page.Request, name string) *http.Cookie {
 }
 
 // createKey returns the private key of a new key pair.
-func (c *created) createKey(r *page.Request, name string) (string, error) {
+func (c *created) createKey(r *page.Request, name, keyType string) (string, error) {
 	out, err := page.Call[wire.CreateKeyPairOutput](r, "ec2:CreateKeyPair",
-		page.Params("KeyName", name, "KeyType", "ed25519"))
+		page.Params("KeyName", name, "KeyType", keyType))
 	if err != nil {
 		return "", page.InField(newKeyName, err)
 	}

@@ -143,7 +143,7 @@ func launch(r *page.Request) (page.Outcome, error) {
 func (c *created) launch(r *page.Request, s spec) (o page.Outcome, err error) {
 	var privateKey string
 	if s.newKey {
-		if privateKey, err = c.createKey(r, s.key); err != nil {
+		if privateKey, err = c.createKey(r, s.key, keyTypeFor(r, s.image)); err != nil {
 			return o, err
 		}
 	}

@@ -114,8 +114,9 @@ func (s *Server) wireImage(m *cloud.Image, tags []cloud.Tag, now time.Time) wire
 		TpmSupport:          action.Opt(TPMSupport(m.TPM)),
 		EnaSupport:          &m.EnaSupport,
 		ImdsSupport:         action.Opt(m.ImdsSupport),
-		PlatformDetails:     new("Linux/UNIX"),
-		UsageOperation:      new("RunInstances"),
+		PlatformDetails:     new(m.Hardware.PlatformDetails()),
+		Platform:            action.Opt(m.Hardware.Platform()),
+		UsageOperation:      new(m.Hardware.UsageOperation()),
 		Tags:                action.WireTags(tags),
 	}
 	if m.Type == "machine" {
@@ -210,8 +211,8 @@ var imageFilters = query.Fields[action.Tagged[cloud.Image]]{
 	"name":                      action.Field(func(m *cloud.Image) string { return m.Name }),
 	"owner-alias":               action.Field(func(m *cloud.Image) string { return m.Owner().Alias }),
 	"owner-id":                  action.Field(func(m *cloud.Image) string { return m.Owner().ID }),
-	"platform":                  noImageField,
-	"platform-details":          action.Field(func(*cloud.Image) string { return "Linux/UNIX" }),
+	"platform":                  action.Field(func(m *cloud.Image) string { return m.Hardware.Platform() }),
+	"platform-details":          action.Field(func(m *cloud.Image) string { return m.Hardware.PlatformDetails() }),
 	"product-code":              noImageField,
 	"product-code.type":         noImageField,
 	"public-ssm-parameter-name": action.Field(publicParameter),
@@ -240,7 +241,7 @@ var imageFilters = query.Fields[action.Tagged[cloud.Image]]{
 	}),
 	"state-reason-message": action.Field(func(m *cloud.Image) string { return m.Why }),
 	"tpm-support":          action.Field(func(m *cloud.Image) string { return TPMSupport(m.TPM) }),
-	"usage-operation":      action.Field(func(*cloud.Image) string { return "RunInstances" }),
+	"usage-operation":      action.Field(func(m *cloud.Image) string { return m.Hardware.UsageOperation() }),
 	"virtualization-type":  action.Field(func(m *cloud.Image) string { return VirtualizationType(m.Paravirtual) }),
 }
 

@@ -58,7 +58,7 @@ func (s *Server) createImage(
 	m := cloud.Image{AccountID: i.AccountID, Name: *in.Name, Description: query.Val(in.Description), Type: "machine",
 		Arch: i.Arch, State: cloud.ImagePending, RootDevice: i.RootDevice, KernelID: i.KernelID, RamdiskID: i.RamdiskID,
 		UEFI: i.UEFI, Paravirtual: i.Paravirtual, EnaSupport: i.EnaSupport, Instance: i.ID, SnapTags: tags["snapshot"],
-		SriovNetSupport: i.SriovNetSupport, SourceImageID: i.ImageID, TPM: i.TPM, NoCloud: i.NoCloud}
+		SriovNetSupport: i.SriovNetSupport, SourceImageID: i.ImageID, TPM: i.TPM, NoCloud: i.NoCloud, Hardware: i.Hardware}
 	if m.Mappings, err = s.mapInstance(ctx, tx, &i, in.BlockDeviceMappings); err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func (s *Server) createImage(
 	return &wire.CreateImageOutput{ImageId: &m.ID}, err
 }
 
-// mapInstance returns what an image of an instance maps: its volumes, and what the request
+// mapInstance returns what an image of an instance maps: its volumes except CDs, and what the request
 // changes of that.
 func (s *Server) mapInstance(
 	ctx context.Context, tx store.Tx, i *cloud.Instance, changes []wire.BlockDeviceMapping,
@@ -100,7 +100,7 @@ func (s *Server) mapInstance(
 			continue
 		}
 		at := slices.IndexFunc(volumes, func(v cloud.Volume) bool { return v.ID == m.VolumeID })
-		if at < 0 || volumes[at].Attachment == cloud.Detaching {
+		if at < 0 || volumes[at].Attachment == cloud.Detaching || cloud.IsCDROM(m.Device) {
 			continue
 		}
 		v := volumes[at]

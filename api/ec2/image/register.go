@@ -70,6 +70,11 @@ func newImage(in *wire.RegisterImageInput) (m cloud.Image, err error) {
 	if m.Arch, err = arch(in.Architecture); err != nil {
 		return m, err
 	}
+	choice, err := chooseHardware(nil, in.TagSpecifications)
+	if err != nil {
+		return m, err
+	}
+	m.Hardware = choice.Resolve(false)
 	switch v := query.Val(in.VirtualizationType); v {
 	case "", "hvm":
 	case "paravirtual":

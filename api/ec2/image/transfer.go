@@ -37,8 +37,7 @@ func (s *Server) addTransfer(
 		return nil, err
 	}
 	if owner, ok := s.BucketOwner(t.Bucket); !ok || prefix == cloud.ExportImage && owner != action.Account(ctx) {
-		return nil, cloud.Faultf("InvalidParameterValue", "The bucket '%s' does not exist in your account.",
-			cloud.Clip(t.Bucket))
+		return nil, noBucket(t.Bucket)
 	}
 	t.AccountID = action.Account(ctx)
 	if err := tx.AddTransfer(ctx, prefix, t); err != nil {
@@ -51,29 +50,41 @@ func (s *Server) addTransfer(
 	if err := s.CheckObjectAccess(ctx, tx.Rx, needs, t.Bucket, key); err != nil {
 		return nil, err
 	}
+	for _, d := range t.More {
+		if _, ok := s.BucketOwner(d.Bucket); !ok {
+			return nil, noBucket(d.Bucket)
+		}
+		if err := s.CheckObjectAccess(ctx, tx.Rx, needs, d.Bucket, d.Key); err != nil {
+			return nil, err
+		}
+	}
 	return action.WireTags(named[kind]), named.Put(ctx, tx, kind, t.ID)
 }
 
+func noBucket(name string) error {
+	return cloud.Faultf("InvalidParameterValue", "The bucket '%s' does not exist in your account.", cloud.Clip(name))
+}
+
 // formats are those of disks that are imported. What a file really is, it says itself.
-var formats = []string{"", "RAW", "VMDK", "VHD", "VHDX", "QCOW2", "VDI", "OVA"}
+var formats = []string{"", "RAW", "VMDK", "VHD", "VHDX", "QCOW2", "VDI", "OVA", "ISO"}
 
 // source reads where a disk is that is to come: UserBucket, or its URL.
-func source(t *cloud.Transfer, b *wire.UserBucket, url, format *string) error {
+func source(b *wire.UserBucket, url, format *string) (d cloud.TransferDisk, err error) {
 	switch u := query.Val(url); {
 	case b != nil && u == "":
-		t.Bucket, t.Key = query.Val(b.S3Bucket), query.Val(b.S3Key)
+		d.Bucket, d.Key = query.Val(b.S3Bucket), query.Val(b.S3Key)
 	case strings.HasPrefix(u, "s3://"):
-		t.Bucket, t.Key, _ = strings.Cut(strings.TrimPrefix(u, "s3://"), "/")
+		d.Bucket, d.Key, _ = strings.Cut(strings.TrimPrefix(u, "s3://"), "/")
 	case u != "":
-		return action.Invalid("Url", u, "It must have the form s3://BUCKET/KEY.")
+		return d, action.Invalid("Url", u, "It must have the form s3://BUCKET/KEY.")
 	}
-	if t.Bucket == "" || t.Key == "" {
-		return action.Missing("UserBucket")
+	if d.Bucket == "" || d.Key == "" {
+		return d, action.Missing("UserBucket")
 	}
-	if t.Format = strings.ToUpper(query.Val(format)); !slices.Contains(formats, t.Format) {
-		return action.Invalid("Format", t.Format, "Valid values are OVA, QCOW2, RAW, VDI, VHD, VHDX and VMDK.")
+	if d.Format = strings.ToUpper(query.Val(format)); !slices.Contains(formats, d.Format) {
+		return d, action.Invalid("Format", d.Format, "Valid values are ISO, OVA, QCOW2, RAW, VDI, VHD, VHDX and VMDK.")
 	}
-	return nil
+	return d, nil
 }
 
 // importSnapshot makes a snapshot of a disk that an object has.
@@ -86,10 +97,11 @@ func (s *Server) importSnapshot(
 	if in.DiskContainer == nil {
 		return nil, action.Missing("DiskContainer")
 	}
-	t := cloud.Transfer{Description: query.Val(in.Description)}
-	if err := source(&t, in.DiskContainer.UserBucket, in.DiskContainer.Url, in.DiskContainer.Format); err != nil {
+	d, err := source(in.DiskContainer.UserBucket, in.DiskContainer.Url, in.DiskContainer.Format)
+	if err != nil {
 		return nil, err
 	}
+	t := cloud.Transfer{Description: query.Val(in.Description), Bucket: d.Bucket, Key: d.Key, Format: d.Format}
 	if err := s.encryptImport(ctx, tx, &t, in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
@@ -114,21 +126,13 @@ func percentOf(t *cloud.Transfer) *string {
 	return new(strconv.FormatInt(t.Percent, 10))
 }
 
-// importImage makes an image of a disk that an object has.
+// importImage makes an image of the disks in one or more objects.
 func (s *Server) importImage(
 	ctx context.Context, tx store.Tx, in *wire.ImportImageInput,
 ) (*wire.ImportImageOutput, error) {
 	switch {
-	case len(in.DiskContainers) != 1:
-		return nil, action.Unsupported("An import that does not have exactly one disk (DiskContainers)")
-	case query.Val(in.DiskContainers[0].SnapshotId) != "":
-		return nil, action.Unsupported("A snapshot as the source of an import (use RegisterImage)")
-	case cmp.Or(query.Val(in.DiskContainers[0].DeviceName), "/dev/sda1") != "/dev/sda1":
-		return nil, action.Unsupported("A DeviceName other than /dev/sda1")
 	case cmp.Or(query.Val(in.Hypervisor), cloud.HypervisorType) != cloud.HypervisorType:
 		return nil, action.Invalid("Hypervisor", *in.Hypervisor, "The valid value is xen.")
-	case !strings.EqualFold(cmp.Or(query.Val(in.Platform), "Linux"), "Linux"):
-		return nil, action.Unsupported("A platform other than Linux")
 	case cmp.Or(query.Val(in.LicenseType), "BYOL") != "BYOL" ||
 		len(in.LicenseSpecifications) > 0 || query.Val(in.UsageOperation) != "":
 		return nil, action.Unsupported("An image license")
@@ -137,8 +141,10 @@ func (s *Server) importImage(
 		return nil, err
 	}
 	t := cloud.Transfer{Description: query.Val(in.Description)}
-	d := &in.DiskContainers[0]
-	err := source(&t, d.UserBucket, d.Url, d.Format)
+	err := readContainers(&t, in.DiskContainers)
+	if err == nil {
+		t.Hardware, err = chooseHardware(in.Platform, in.TagSpecifications)
+	}
 	if err == nil {
 		t.Arch, err = arch(in.Architecture)
 	}
@@ -161,11 +167,9 @@ func (s *Server) importImage(
 
 func imageTask(t *cloud.Transfer, tags []cloud.Tag) wire.ImportImageTask {
 	return wire.ImportImageTask{ImportTaskId: &t.ID, Architecture: &t.Arch, Description: action.Opt(t.Description),
-		Encrypted: &t.Encrypt, ImageId: action.Opt(t.ImageID), Platform: new("Linux"), Progress: percentOf(t),
+		Encrypted: &t.Encrypt, ImageId: action.Opt(t.ImageID), Platform: new(taskPlatform(t)), Progress: percentOf(t),
 		Status: &t.State, StatusMessage: action.Opt(t.Message), Tags: action.WireTags(tags), KmsKeyId: action.Opt(t.KMSKey),
-		SnapshotDetails: []wire.SnapshotDetail{{DiskImageSize: action.Opt(float64(t.SizeBytes)), Format: action.Opt(t.Format),
-			SnapshotId: action.Opt(t.SnapshotID), Status: &t.State,
-			UserBucket: &wire.UserBucketDetails{S3Bucket: &t.Bucket, S3Key: &t.Key}}}}
+		SnapshotDetails: snapshotDetails(t)}
 }
 
 // exportImage makes an object of the root disk of an image of the caller's.

@@ -1,6 +1,7 @@
 package instance
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -125,7 +126,7 @@ func (s *Server) getConsoleScreenshot(
 	return &wire.GetConsoleScreenshotOutput{InstanceId: &i.ID, ImageData: new(base64.StdEncoding.EncodeToString(jpg))}, nil
 }
 
-// getPasswordData returns no password: only Windows guests have one.
+// getPasswordData returns the encrypted password that a Windows guest has printed, or "".
 func (s *Server) getPasswordData(
 	ctx context.Context, rx store.Rx, in *wire.GetPasswordDataInput,
 ) (*wire.GetPasswordDataOutput, error) {
@@ -133,6 +134,6 @@ func (s *Server) getPasswordData(
 	if err != nil {
 		return nil, err
 	}
-	return &wire.GetPasswordDataOutput{InstanceId: &i.ID, Timestamp: new(s.DB.Now()),
-		PasswordData: new("")}, nil
+	p := cmp.Or(i.Password, &cloud.Password{At: s.DB.Now()})
+	return &wire.GetPasswordDataOutput{InstanceId: &i.ID, Timestamp: &p.At, PasswordData: &p.Data}, nil
 }

@@ -43,6 +43,7 @@ func (s *Server) place(
 	need.Account, need.Hypervisor = action.Account(ctx), l.typ.Hypervisor
 	need.Tags = func() ([]cloud.Tag, error) { return l.tags["instance"], nil } // which are not stored yet
 	for _, d := range disks {
+		need.Features |= cloud.FeatureHardware.If(cloud.IsCDROM(d.Device))
 		if d.Virtual != "" {
 			need.DiskGiB += d.Volume.SizeGiB
 		}

@@ -205,6 +205,11 @@ func (s *Server) imageOfRoot(
 		return m, cloud.Faultf("InvalidParameterValue", "The image '%s' is for %s, and the instance '%s' for %s.", m.ID,
 			m.Arch,
 			i.ID, i.Arch)
+	case m.Hardware.Windows != i.Hardware.Windows:
+		return m, cloud.Faultf("InvalidParameterValue",
+			"The image '%s' and the instance '%s' have different platforms.", m.ID, i.ID)
+	case m.Hardware.Emulated && !i.HasSpecialHardware(): // it restarts on its node, which may not support that
+		return m, action.Unsupported("A root volume from an image with emulated hardware, for an instance without it,")
 	case m.Paravirtual != i.Paravirtual:
 		return m, cloud.Faultf("InvalidParameterValue",
 			"The image '%s' and the instance '%s' have different virtualization types.", m.ID, i.ID)
@@ -215,6 +220,7 @@ func (s *Server) imageOfRoot(
 		return m, action.Unsupported("A root volume from an image with a different kernel or ramdisk")
 	}
 	r.UEFI, r.EnaSupport, r.NoCloud = m.UEFI, m.EnaSupport, m.NoCloud
+	r.Hardware = m.Hardware
 	return m, nil
 }
 

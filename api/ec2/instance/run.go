@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"eucad/api/authz"
 	"eucad/api/ec2/action"
@@ -235,6 +236,9 @@ func (l *launch) useImage(f *found) error {
 	b.RamdiskID = f.ramdiskID
 	b.RamdiskHash = f.ramdiskHash
 	b.PublicKey = f.publicKey
+	if b.Hardware = m.Hardware; b.Hardware.Windows && strings.HasPrefix(b.PublicKey, "ssh-ed25519 ") {
+		return cloud.Faultf("Unsupported", "ED25519 key pairs are not supported with Windows AMIs. Use an RSA key pair.")
+	}
 	b.Metadata = cloud.DefaultMetadataOptions
 	if m.ImdsSupport == "v2.0" { // EC2 docs: "Configure the AMI" for IMDSv2
 		b.Metadata.Tokens, b.Metadata.HopLimit = "required", 2

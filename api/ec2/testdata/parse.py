@@ -19,6 +19,7 @@ with open(sys.argv[1]) as f:
 # botocore's older models lack.
 SAID_ANYWAY = {("AttachmentStatus", "available"), ("State", "available"), ("NetworkInterfaceType", "nat_gateway"),
                ("ImageState", "disabled"), ("BootModeValues", "uefi-preferred"),
+               ("PlatformValues", "windows"),  # as EC2 documents and sends it; its model has "Windows"
                ("CapacityReservationState", "scheduled"), ("InstanceLifecycleType", "capacity-block"),
                ("CapacityReservationPreference", "capacity-reservations-only"), ("SpotInstanceState", "disabled")}
 

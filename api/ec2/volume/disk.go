@@ -209,7 +209,7 @@ func CheckDevice(name string) error {
 	if name == "" {
 		return BadMapping("Missing device name")
 	}
-	if !deviceName.MatchString(name) {
+	if !deviceName.MatchString(name) && !cloud.IsCDROM(name) {
 		return BadMapping("Invalid device name %s; /dev/sdf to /dev/sdp are recommended.", cloud.Clip(name))
 	}
 	return nil

@@ -228,6 +228,7 @@ func (c *Control) applyInstance(ctx context.Context, tx store.Tx, was, next clou
 		return false, err
 	}
 	if seen != nil && seen.Console != nil {
+		next.NotePassword(*seen.Console, tx.Now())
 		if err := tx.PutConsole(ctx, was, *seen.Console); err != nil {
 			return false, err
 		}
@@ -319,5 +320,5 @@ func noteUnstartable(ctx context.Context, tx store.Tx, i *cloud.Instance, seen *
 func differs(was, next *cloud.Instance) bool {
 	return next.State != was.State || next.Cut != was.Cut || next.Late != was.Late || next.Boot != was.Boot ||
 		next.Relocation != was.Relocation || next.Graceful != was.Graceful || next.Spot != was.Spot ||
-		next.Unstartable != was.Unstartable || next.Hibernation != was.Hibernation
+		next.Unstartable != was.Unstartable || next.Hibernation != was.Hibernation || next.Password != was.Password
 }

@@ -31,12 +31,7 @@ type Progress func(step string, done, total int64)
 var spans = map[string][2]int64{"reading": {0, 50}, "converting": {50, 90}, "hashing": {90, 100}, "writing": {90, 100}}
 
 // A Content is what was made of an object.
-type Content struct {
-	Hash      string
-	SizeBytes int64
-
-	NoBIOS, NoUEFI bool // the disk is known not to boot with this firmware
-}
+type Content = cloud.Imported
 
 // Options are what a Mover works with. A Fault of theirs ends the transfer: it is its owner's.
 // ServiceUnavailable is retried, because the database and the S3 backend fail over.
@@ -44,8 +39,8 @@ type Options struct {
 	// Open returns an object that the account may read, and its size.
 	Open func(ctx context.Context, account, bucket, key string) (io.ReadCloser, int64, error)
 
-	// Import keeps the disk that r has. With anyData, a raw disk needs no partitions or file system.
-	Import func(ctx context.Context, r io.Reader, size int64, anyData bool, say Progress) (Content, error)
+	// Import keeps the disks that r has; see admin.Importer for the kinds.
+	Import func(ctx context.Context, r io.Reader, size int64, kind string, say Progress) (Content, error)
 
 	// Export puts the disk that a snapshot has, named by its content, into a bucket of the
 	// account's. With a key it is encrypted by that.
@@ -163,7 +158,7 @@ func (m *Mover) do(ctx context.Context, t cloud.Transfer) error {
 	if t.Is(cloud.ExportImage) {
 		err = m.export(ctx, t)
 	} else {
-		err = m.bring(ctx, t)
+		err = m.importObjects(ctx, t)
 	}
 	if err == nil || ctx.Err() != nil {
 		return err
@@ -196,8 +191,8 @@ func (m *Mover) change(ctx context.Context, id string, f func(store.Tx, *cloud.T
 	})
 }
 
-// progress returns what writes how far a transfer is.
-func (m *Mover) progress(ctx context.Context, id string) Progress {
+// progress returns what writes how far a transfer is, while it works on the nth of its objects.
+func (m *Mover) progress(ctx context.Context, id string, n, objects int) Progress {
 	last := int64(-stepEvery)
 	return func(step string, done, total int64) {
 		span := spans[step]
@@ -205,6 +200,7 @@ func (m *Mover) progress(ctx context.Context, id string) Progress {
 		if total > 0 {
 			now += (span[1] - span[0]) * min(done, total) / total
 		}
+		now = (100*int64(n) + now) / int64(objects)
 		if now < last+stepEvery {
 			return
 		}
@@ -219,23 +215,6 @@ func (m *Mover) progress(ctx context.Context, id string) Progress {
 	}
 }
 
-// bring makes a snapshot or an image of an object.
-func (m *Mover) bring(ctx context.Context, t cloud.Transfer) error {
-	in, size, err := m.opt.Open(ctx, t.AccountID, t.Bucket, t.Key)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	c, err := m.opt.Import(ctx, in, size, t.Is(cloud.ImportSnapshot) && t.Format == "RAW", m.progress(ctx, t.ID))
-	if err != nil {
-		return err
-	}
-	return m.change(ctx, t.ID, func(tx store.Tx, t *cloud.Transfer) error {
-		t.SizeBytes, t.NoBIOS, t.NoUEFI = size, c.NoBIOS, c.NoUEFI
-		return tx.FinishImport(ctx, t, c.Hash, c.SizeBytes)
-	})
-}
-
 // export makes an object of the root disk of an image.
 func (m *Mover) export(ctx context.Context, t cloud.Transfer) error {
 	var content string
@@ -245,7 +224,7 @@ func (m *Mover) export(ctx context.Context, t cloud.Transfer) error {
 		return err
 	})
 	if err == nil {
-		err = m.opt.Export(ctx, t, content, key, m.progress(ctx, t.ID))
+		err = m.opt.Export(ctx, t, content, key, m.progress(ctx, t.ID, 0, 1))
 	}
 	if err != nil {
 		return err

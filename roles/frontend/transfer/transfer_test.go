@@ -86,7 +86,7 @@ func TestEnds(t *testing.T) {
 				db := openDB(t)
 				defer db.Close()
 				tries := 0
-				m := New(db, Options{Open: openObject, Import: func(_ context.Context, r io.Reader, size int64, _ bool,
+				m := New(db, Options{Open: openObject, Import: func(_ context.Context, r io.Reader, size int64, _ string,
 					say Progress) (Content, error) {
 					say("reading", size, size)
 					if tries++; tries <= tt.times {
@@ -123,7 +123,7 @@ func TestGoesOn(t *testing.T) {
 		defer db.Close()
 		var broken atomic.Int32 // imports that would have gone on for ever
 		m := func() *Mover {
-			return New(db, Options{Open: openObject, Import: func(ctx context.Context, _ io.Reader, _ int64, _ bool,
+			return New(db, Options{Open: openObject, Import: func(ctx context.Context, _ io.Reader, _ int64, _ string,
 				say Progress) (Content, error) {
 				say("converting", 1, 2)
 				<-ctx.Done()
