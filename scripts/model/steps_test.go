@@ -20,6 +20,8 @@ type step struct {
 
 var steps = []step{
 	{name: "import an image", do: (*model).importRandomImage},
+	{name: "import an OVA", do: func(m *model) string { return m.importMachine(true) }, slow: true},
+	{name: "import two disks", do: func(m *model) string { return m.importMachine(false) }, slow: true},
 	{name: "launch", do: (*model).launch},
 	{name: "launch", do: (*model).launch},
 	{name: "create a blank volume", do: func(m *model) string { return m.createVolume(nil, m.coin()) }},
@@ -83,7 +85,7 @@ func (m *model) kill(p *process) string {
 	m.crashNext = p
 	for {
 		operations := []func() string{m.snapshot, m.snapshotSeveralTimes, m.grow, m.deleteSnapshot, m.createImage,
-			m.hibernate,
+			m.hibernate, func() string { return m.importMachine(m.coin()) },
 			func() string { return m.copySnapshot(m.coin()) }, func() string { return m.restoreSnapshot(m.coin()) }}
 		if did := operations[m.rand.IntN(len(operations))](); did != "" {
 			return "during " + did
