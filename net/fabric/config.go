@@ -34,6 +34,11 @@ type Config struct {
 	// PublicRanges hold the public addresses of all zones, which guests reach though
 	// they be the site's own.
 	PublicRanges []netip.Prefix `json:",omitempty"`
+
+	Sites []Site `json:",omitempty"`
+
+	// OtherHostAddrs are the addresses of all devices of the cloud's hosts, which are not reached through Sites.
+	OtherHostAddrs []netip.Addr `json:",omitempty"`
 }
 
 // A Router is one VPC on this host.
@@ -90,8 +95,10 @@ type Router struct {
 	// has the other among its Peers, and passes packets on to ports of its own VPC only.
 	Peers []string `json:",omitempty"`
 
-	// For Readings: the ranges of VPCs that this one is joined with, and the subnets of all these that have
-	// ports in other zones.
+	Sites []SiteLink `json:",omitempty"` // to those whose gateway is this host
+
+	// For Readings: the ranges of VPCs and sites that this one is joined with, and the subnets of all these that
+	// have ports in other zones.
 	Joined []netip.Prefix `json:",omitempty"`
 	Far    []netip.Prefix `json:",omitempty"`
 
@@ -157,6 +164,7 @@ type Way struct {
 	S3     bool       `json:",omitempty"` // the cloud's S3, which the router has at the address S3
 	Port   string     `json:",omitempty"` // a port, whose guest passes packets on
 	Peer   string     `json:",omitempty"` // one of the Router's Peers
+	Site   string     `json:",omitempty"` // one of the Router's Sites
 
 	NAT64 bool `json:",omitempty"` // the NAT gateway also translates IPv6 packets to IPv4
 }
@@ -187,7 +195,7 @@ type Entry struct {
 // Wanted reports whether a host has use for the router: it has ports, or does
 // something for other hosts.
 func (r *Router) Wanted() bool {
-	return len(r.Ports) > 0 || r.Transit || r.Gateway || len(r.Peers) > 0 ||
+	return len(r.Ports) > 0 || r.Transit || r.Gateway || len(r.Peers) > 0 || len(r.Sites) > 0 ||
 		slices.ContainsFunc(r.Ways, func(w Way) bool { return w.Source.IsValid() })
 }
 

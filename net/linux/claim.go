@@ -14,6 +14,8 @@ import (
 	"github.com/mdlayher/arp"
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
+
+	"eucad/net/link"
 )
 
 // An address is probed so often, and so long is waited each time for who has it.
@@ -122,7 +124,7 @@ func (f *Fabric) claimPublic(ctx context.Context) {
 		if idle {
 			continue
 		}
-		taken, err := f.outside.probe(ctx, ask)
+		taken, err := f.outside.arp().probe(ctx, ask)
 		if err != nil && ctx.Err() == nil { // as while the device is down; nobody has lost an address by that
 			f.opt.Log.Warn("cannot probe public addresses for conflicts; they stay inactive", "err", err)
 			continue
@@ -155,7 +157,7 @@ func (f *Fabric) watchPublic(ctx context.Context) {
 
 // hear is watchPublic for as long as the public interface can be listened to.
 func (f *Fabric) hear(ctx context.Context) error {
-	c, ifi, err := f.outside.dialARP()
+	c, ifi, err := f.outside.arp().dial()
 	if err != nil {
 		return err
 	}
@@ -200,15 +202,23 @@ func (o *outside) settle(asked []netip.Addr, taken map[netip.Addr]net.HardwareAd
 	}
 }
 
-// probe returns who in the public network has which of the addresses (RFC 5227,
+// An arpDevice is a device on which addresses are probed and announced.
+type arpDevice struct {
+	ns   *link.NS
+	name string
+}
+
+func (o *outside) arp() arpDevice { return arpDevice{o.host, o.opt.PublicInterface} }
+
+// probe returns who in the device's network has which of the addresses (RFC 5227,
 // section 2.1.1). The kernel answers no probe for what it is a proxy of, so another
 // host of the cloud, which had an address until now, is not taken for a stranger.
-func (o *outside) probe(ctx context.Context, addrs []netip.Addr) (map[netip.Addr]net.HardwareAddr, error) {
+func (d arpDevice) probe(ctx context.Context, addrs []netip.Addr) (map[netip.Addr]net.HardwareAddr, error) {
 	taken := map[netip.Addr]net.HardwareAddr{}
 	if len(addrs) == 0 {
 		return taken, nil
 	}
-	c, ifi, err := o.dialARP()
+	c, ifi, err := d.dial()
 	if err != nil {
 		return nil, err
 	}
@@ -244,10 +254,10 @@ func (o *outside) probe(ctx context.Context, addrs []netip.Addr) (map[netip.Addr
 	return taken, nil
 }
 
-// gratuitous tells all neighbours on the public interface that the addresses are
+// gratuitous tells all neighbours on the device that the addresses are
 // here now (RFC 5227, section 3).
-func (o *outside) gratuitous(addrs []netip.Addr) error {
-	c, ifi, err := o.dialARP()
+func (d arpDevice) gratuitous(addrs []netip.Addr) error {
+	c, ifi, err := d.dial()
 	if err != nil {
 		return err
 	}
@@ -260,16 +270,16 @@ func (o *outside) gratuitous(addrs []netip.Addr) error {
 	return nil
 }
 
-// dialARP opens the public interface for ARP packets.
-func (o *outside) dialARP() (c *packet.Conn, ifi *net.Interface, err error) {
-	err = o.host.Do(func() error {
-		if ifi, err = net.InterfaceByName(o.opt.PublicInterface); err == nil {
+// dial opens the device for ARP packets.
+func (d arpDevice) dial() (c *packet.Conn, ifi *net.Interface, err error) {
+	err = d.ns.Do(func() error {
+		if ifi, err = net.InterfaceByName(d.name); err == nil {
 			c, err = packet.Listen(ifi, packet.Datagram, unix.ETH_P_ARP, nil)
 		}
 		return err
 	})
 	if err != nil {
-		return nil, nil, fmt.Errorf("ARP on %s: %w", o.opt.PublicInterface, err)
+		return nil, nil, fmt.Errorf("ARP on %s: %w", d.name, err)
 	}
 	return c, ifi, nil
 }

@@ -67,14 +67,19 @@ func (f *Fabric) putGate() error {
 	if KernelHasIPv6() {
 		what.IPv6 = f.last.IPv6Range
 	}
+	if err := openUntil(*g.until.Load(), func(d time.Duration) error { return f.table.Gate().Open(what, d) }); err != nil {
+		g.until.Store(new(time.Time{}))
+		return fmt.Errorf("limit the answers for public addresses: %w", err)
+	}
+	return nil
+}
+
+// openUntil opens a gate for the time that is left.
+func openUntil(until time.Time, open func(time.Duration) error) error {
 	for {
 		start := time.Now()
-		if err := f.table.Gate().Open(what, g.until.Load().Sub(start)); err != nil {
-			g.until.Store(new(time.Time{}))
-			return fmt.Errorf("limit the answers for public addresses: %w", err)
-		}
-		if time.Since(start) < stall || start.After(*g.until.Load()) {
-			return nil
+		if err := open(until.Sub(start)); err != nil || time.Since(start) < stall || start.After(until) {
+			return err
 		}
 		// The process stood still, so the kernel began to count too late.
 	}
@@ -88,6 +93,10 @@ func (f *Fabric) Renew(_ context.Context, d time.Duration) error {
 	if f.closed {
 		return errClosed
 	}
+	return errors.Join(f.renewPublic(until), f.renewSites(until))
+}
+
+func (f *Fabric) renewPublic(until time.Time) error {
 	o := &f.outside
 	was := o.gate.closed()
 	o.gate.until.Store(&until)

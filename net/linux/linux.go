@@ -51,6 +51,7 @@ const (
 // host's own services to guests and translates what leaves it.
 //
 // A node of a load balancer is the namespace "eucad-lb." + its port's id, with a veth in place of the tap.
+// The gateway of a site network is the namespace "eucad-site." + its id; see siteGateway.
 //
 // All state is in the kernel. A new Fabric finds what is there and goes on
 // with it; no packet of a guest is lost by that.
@@ -74,6 +75,7 @@ type Fabric struct {
 	waiting map[string]waiting     // taps in the host's namespace, by port id
 	transit map[netip.Addr]bool    // host's ends of links in use
 	nodes   map[string]*forwarding // by port id, for each namespace of a load balancer's node
+	sites   sites
 	closed  bool
 
 	forwards bool // the host passes IPv6 on
@@ -147,6 +149,7 @@ func openFabric(o Options, prefix string) (*Fabric, error) {
 	f := &Fabric{opt: o, prefix: prefix, host: host, resolve: dns.HostResolver(), guests: newGuests(),
 		routers: map[string]*router{}, byPort: map[string]*router{}, waiting: map[string]waiting{},
 		transit: map[netip.Addr]bool{}, nodes: map[string]*forwarding{}, firewalls: newRepair()}
+	f.sites.gateways = map[string]*siteGateway{}
 	if err := f.opt.complete(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -225,6 +228,12 @@ func (f *Fabric) open() (err error) {
 	for _, name := range names {
 		if id, ok := strings.CutPrefix(name, f.prefix+nodePrefix); ok {
 			f.nodes[id] = new(forwarding)
+			continue
+		}
+		if id, ok := strings.CutPrefix(name, f.prefix+sitePrefix); ok {
+			if err := f.adoptSite(id); err != nil {
+				return err
+			}
 			continue
 		}
 		r, err := f.adopt(strings.TrimPrefix(name, f.prefix))
@@ -420,6 +429,7 @@ func (f *Fabric) Apply(ctx context.Context, c fabric.Config) error {
 	}
 	f.byPort = ports
 	errs = append(errs, f.joinPeers(), f.filter(), f.outside.apply(f.routers), f.sweep(), f.sweepNodes(c))
+	f.applySites(ctx, c, changed)
 	return errors.Join(errs...)
 }
 
@@ -557,6 +567,9 @@ func (f *Fabric) Close() error {
 	}
 	for _, n := range f.nodes {
 		errs = append(errs, n.close())
+	}
+	for _, g := range f.sites.gateways {
+		errs = append(errs, g.close())
 	}
 	if f.table != nil {
 		errs = append(errs, f.table.Close())

@@ -70,6 +70,11 @@ type Options struct {
 	// no guest, for others have them: who does. It must not call the Fabric.
 	Taken func(map[netip.Addr]string)
 
+	// SiteProblems, when not nil, is told which site networks do not work on this host, by name. AddressesChanged is
+	// called when the host gains or loses an address. Neither may call the Fabric.
+	SiteProblems     func(map[string]error)
+	AddressesChanged func()
+
 	// Log is told what nobody waits for; default slog.Default().
 	Log *slog.Logger
 }

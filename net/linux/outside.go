@@ -285,7 +285,7 @@ func (o *outside) broadcast(addrs []netip.Addr) {
 		}
 	}
 	if ipv4 := slices.DeleteFunc(addrs, netip.Addr.Is6); len(ipv4) > 0 {
-		if err := o.gratuitous(ipv4); err != nil {
+		if err := o.arp().gratuitous(ipv4); err != nil {
 			o.opt.Log.Warn("cannot announce public addresses", "device", o.opt.PublicInterface, "err", err)
 		}
 	}

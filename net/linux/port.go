@@ -280,7 +280,7 @@ func (r *router) sweep() error {
 		p, ok := byTap[d.Name]
 		switch {
 		case d.Name == "lo" || d.Name == uplink || d.Name == tunnelDevice || strings.HasPrefix(d.Name, peerPrefix) ||
-			strings.HasPrefix(d.Name, translatorPrefix):
+			strings.HasPrefix(d.Name, translatorPrefix) || strings.HasPrefix(d.Name, siteLinkPrefix):
 		case !ok:
 			errs = append(errs, r.dropPort(d.Name))
 		case p.Balancer == "": // else applyNode does it

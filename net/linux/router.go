@@ -358,6 +358,9 @@ func (r *router) compile(cfg fabric.Router) nft.Router {
 	if len(cfg.Peers) > 0 {
 		out.Peers = peerPrefix + "*"
 	}
+	if len(cfg.Sites) > 0 {
+		out.Sites = siteLinkPrefix + "*"
+	}
 	for _, t := range cfg.Tables {
 		q := nft.RouteTable{ID: t.ID}
 		for _, o := range t.Routes {

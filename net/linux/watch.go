@@ -70,7 +70,7 @@ func (f *Fabric) watchHost(ctx context.Context) error {
 	table, addresses := newRepair(), newRepair()
 	f.firewalls.request() // a firewall may have started before the watch did
 	f.running.Go(func() { table.serve(ctx, f.restoreTable) })
-	f.running.Go(func() { addresses.serve(ctx, f.restoreAddresses) })
+	f.running.Go(func() { addresses.serve(ctx, func() { f.restoreAddresses(ctx) }) })
 	f.running.Go(func() { f.firewalls.serve(ctx, func() { f.openFirewalls(ctx) }) })
 	f.watch(ctx, func() error {
 		change, err := rules.Next()
@@ -106,10 +106,10 @@ func (f *Fabric) watch(ctx context.Context, next func() error) {
 	})
 }
 
-// matters reports whether an event concerns the public interface or the host's addresses.
+// matters reports whether an event concerns the public interface, that of a site network, or the host's addresses.
 func (f *Fabric) matters(e link.Event) bool {
 	if e.Device != "" {
-		return e.Device == f.opt.PublicInterface
+		return e.Device == f.opt.PublicInterface || f.sites.uses(e.Device)
 	}
 	return !e.Address.IsValid() || f.isHostAddress(e.Address)
 }
@@ -129,13 +129,14 @@ func (f *Fabric) restoreTable() {
 	}
 }
 
-// restoreAddresses adapts to a restarted public interface and to changed host addresses.
-func (f *Fabric) restoreAddresses() {
+// restoreAddresses adapts to a restarted interface and to changed host addresses.
+func (f *Fabric) restoreAddresses(ctx context.Context) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	err := f.reread()
 	if f.configured { // before that, the routes of an earlier process must stay
 		err = errors.Join(err, f.filter(), f.putGate(), f.outside.apply(f.routers))
+		f.reconcileSites(ctx)
 	}
 	if err != nil {
 		f.opt.Log.Error("cannot adapt to a change of the host's devices or addresses", "err", err)
@@ -163,7 +164,9 @@ func (f *Fabric) readHostAddresses() error {
 	if slices.Equal(addrs, f.hostAddrs) {
 		return nil
 	}
-	f.hostAddrs = addrs
+	if f.hostAddrs = addrs; f.opt.AddressesChanged != nil {
+		f.opt.AddressesChanged()
+	}
 	var errs []error
 	for _, r := range f.routers {
 		if r.filtered != nil {

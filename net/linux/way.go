@@ -83,6 +83,8 @@ func (r *router) wayTo(w fabric.Way, ipv6 bool) link.Route {
 		return link.Route{Dest: all, Device: r.translators[w.Number].index}
 	case w.Source.IsValid():
 		return link.Route{Dest: all, Via: r.outer, Device: r.up}
+	case w.Site != "" && !ipv6:
+		return r.toSite(w.Site)
 	case w.Peer != "":
 		if to, ok := r.toPeer(w.Peer, all); ok {
 			return to

@@ -23,7 +23,10 @@ type Gated struct {
 	Own        []netip.Addr // the host's own addresses, for which it always answers
 }
 
-const setOpen = "open"
+const (
+	setOpen = "open"
+	arpOut  = 1 // NF_ARP_OUT
+)
 
 var ndpTarget = payload("icmpv6 taddr", expr.PayloadBaseTransportHeader, 8, 16)
 
@@ -38,7 +41,6 @@ func (t *Table) Gate() Gate {
 // Open replaces the tables in one step, so that answers pass for d from now on. With d <= 0 none do.
 func (g Gate) Open(what Gated, d time.Duration) error {
 	const (
-		arpOut        = 1   // NF_ARP_OUT
 		arpReply      = 2   // RFC 826
 		advertisement = 136 // RFC 4861, section 4.4
 	)

@@ -35,6 +35,7 @@ type Router struct {
 	Behind  netip.Addr                // source that a Gateway gives what could not be answered otherwise
 
 	Peers string // devices towards other VPCs of this host, as a pattern; "" for none
+	Sites string // likewise, towards the gateways of site networks
 
 	// Traffic with addresses that are not Private counts as public, and with Far ones as between zones.
 	Private, Far []netip.Prefix
@@ -183,6 +184,7 @@ func baseChains(r Router) []Chain {
 			[]Rule{rule(from("lo"), accept), rule(from(r.Uplink), accept)},
 			r.tunnelled(rule(from(r.Tunnel), accept)),
 			r.joined(rule(from(r.Peers), accept)),
+			r.withSites(rule(v4, from(r.Sites), accept)),
 			r.translators(from),
 			[]Rule{
 				rule(v4, in(setOwners, iifname, etherSrc, ipSrc), accept),
@@ -207,6 +209,7 @@ func baseChains(r Router) []Chain {
 		)},
 		{Name: "egress", Hook: &Hook{nftables.ChainTypeFilter, nftables.ChainHookForward, -10, true}, Rules: slices.Concat(
 			relay(r),
+			r.relaySites(),
 			[]Rule{
 				rule(established, accept),
 				rule(invalid, drop),
@@ -214,12 +217,14 @@ func baseChains(r Router) []Chain {
 			},
 			r.tunnelled(rule(from(r.Tunnel), accept)),
 			r.joined(rule(from(r.Peers), accept)),
+			r.withSites(rule(v4, from(r.Sites), accept)),
 			r.translators(from),
 			r.shares(iifname),
 			[]Rule{rule(follow(setOut, iifname))},
 		)},
 		{Name: "ingress", Hook: &Hook{nftables.ChainTypeFilter, nftables.ChainHookForward, 0, true}, Rules: slices.Concat(
 			relay(r),
+			r.relaySites(),
 			[]Rule{
 				rule(established, accept),
 				rule(v4, to(r.Uplink), within(ipDst, r.Transit), drop),
@@ -232,6 +237,7 @@ func baseChains(r Router) []Chain {
 				rule(from(r.Peers), to(r.Peers), drop),
 				rule(to(r.Peers), accept),
 			),
+			r.withSites(rule(from(r.Sites), to(r.Uplink), drop), rule(to(r.Sites), accept)),
 			fromTunnel(r),
 			[]Rule{},
 			r.out(),
