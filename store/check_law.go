@@ -83,6 +83,8 @@ var laws = []law{
 	`SELECT 'the public address ' || ip || ' has an incomplete association' FROM address
 		WHERE (association_id = '') <> (interface_id = '')`,
 
+	`SELECT 'the local gateway association ' || a.id || ' has no grant' FROM site_association a WHERE NOT EXISTS
+		(SELECT 1 FROM site_grant g WHERE g.granted_vpc = a.vpc_id AND g.body ->> '$.SiteID' = a.body ->> '$.SiteID')`,
 	`SELECT 'the NAT gateway ' || g.id || ' has no interface' FROM nat_gateway g WHERE g.vpc_id <> '' AND NOT EXISTS
 		(SELECT 1 FROM interface n WHERE n.id = g.body ->> '$.InterfaceID' AND n.body ->> '$.Manager' = g.id)`,
 	`SELECT 'the interface ' || n.id || ' is managed by ' || (n.body ->> '$.Manager') || ', which does not exist'
@@ -198,6 +200,11 @@ func checkRanges(ctx context.Context, rx Rx) (problems []string, err error) {
 				wrong("the interface %s has %s, which is not an assignable address of its subnet", n.ID, ip)
 			}
 		}
+	}
+	if o, err := rx.findSiteOverlap(ctx); o != nil {
+		wrong("the range %s", o.describe(""))
+	} else if err != nil && !Damaged(err) {
+		return nil, err
 	}
 	peerings, err := Peerings.All(ctx, rx)
 	for _, p := range peerings {

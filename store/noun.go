@@ -37,6 +37,9 @@ const (
 	KindPrefixList      Kind = "prefix_list"
 	KindRootReplacement Kind = "root_replacement"
 	KindRouteTable      Kind = "route_table"
+	KindSiteAssociation Kind = "site_association"
+	KindSiteGrant       Kind = "site_grant"
+	KindSiteNetwork     Kind = "site_network"
 	KindSnapshot        Kind = "snapshot"
 	KindStray           Kind = "stray"
 	KindSubnet          Kind = "subnet"
@@ -80,6 +83,7 @@ var registry = untyped(
 	Instances, Volumes, RootReplacements, Images, Snapshots, KeyPairs, Templates, TemplateVersions, PlacementGroups,
 	Vpcs, Subnets, Gateways, EgressGateways, Endpoints, RouteTables, NatGateways, Peerings, Acls, DhcpOptions, PrefixLists,
 	FlowLogs, Transfers,
+	SiteNetworks, SiteGrants, SiteAssociations,
 	Groups, Interfaces, Addresses,
 	SpotRequests, CapacityReservations, DedicatedHosts, Fleets, deviceClaims,
 	Nodes, Clusters, JoinTokens, Strays,

@@ -142,7 +142,10 @@ func (tx Tx) AcceptPeering(ctx context.Context, p *cloud.Peering) error {
 			return err
 		}
 	}
-	return Peerings.Put(ctx, tx, *p)
+	if err := Peerings.Put(ctx, tx, *p); err != nil {
+		return err
+	}
+	return tx.refuseVpcOverlap(ctx, p.Accepter.AccountID)
 }
 
 // endPeeringsOf ends the peerings of a VPC that goes.

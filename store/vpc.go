@@ -113,7 +113,7 @@ func (tx Tx) EndVpc(ctx context.Context, v cloud.Vpc) error {
 		return err
 	}
 	return errors.Join(tx.endPeeringsOf(ctx, v.ID), RouteTables.Delete(ctx, tx, table), Acls.Delete(ctx, tx, acl),
-		Groups.Delete(ctx, tx, group), Vpcs.Delete(ctx, tx, v))
+		Groups.Delete(ctx, tx, group), tx.revokeSitesOf(ctx, v.ID), Vpcs.Delete(ctx, tx, v))
 }
 
 // dependentsMost bounds how many dependents a Fault names.
@@ -146,7 +146,11 @@ func (tx Tx) AddVpcRange(ctx context.Context, v *cloud.Vpc, cidr netip.Prefix) (
 	if err := tx.allowRange(ctx, v, cloud.QuotaVpcRanges, true); err != nil {
 		return cloud.VpcRange{}, err
 	}
-	return tx.putRange(ctx, v, cidr)
+	r, err := tx.putRange(ctx, v, cidr)
+	if err != nil {
+		return r, err
+	}
+	return r, tx.refuseVpcOverlap(ctx, v.AccountID)
 }
 
 // allowRange returns the Fault of one more range of v, of IPv4 or else of IPv6, when it may not have it.
@@ -219,7 +223,7 @@ func (tx Tx) EndVpcRange(ctx context.Context, v *cloud.Vpc, r cloud.VpcRange) er
 		}
 	}
 	v.More = slices.DeleteFunc(v.More, func(o cloud.VpcRange) bool { return o == r })
-	return errors.Join(tx.freeIPv6Range(ctx, r.CIDR), Vpcs.Put(ctx, tx, *v))
+	return errors.Join(tx.freeIPv6Range(ctx, r.CIDR), tx.revokeSiteCIDR(ctx, v.ID, r.CIDR), Vpcs.Put(ctx, tx, *v))
 }
 
 // AddSubnet adds a subnet to its VPC, under the VPC's default network ACL.
@@ -385,6 +389,9 @@ func (rx Rx) VpcParts(ctx context.Context, v cloud.Vpc) (p cloud.VpcParts, err e
 		}
 	}
 	if p.FlowLogs, err = rx.FlowLogsOfVpc(ctx, v.ID); err != nil {
+		return p, err
+	}
+	if p.Sites, err = rx.usedSiteGrants(ctx, v.ID); err != nil {
 		return p, err
 	}
 	p.Peerings, err = rx.PeeringsOfVpc(ctx, v.ID)

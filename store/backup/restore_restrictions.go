@@ -23,6 +23,9 @@ type Restrictions struct {
 	RulesRemoved    []string // single sign-on rules that stay removed
 	ProviderChanged bool     // single sign-on has the backup's provider settings
 
+	SitesRevoked []string // VPCs whose grants for site networks stay revoked
+	SitesChanged []string // site networks that have the backup's settings
+
 	Incomplete bool // a replaced store is damaged, so the lists may lack accounts
 }
 
@@ -33,6 +36,9 @@ func (r *Restrictions) keep(ctx context.Context, tx store.Tx, replaced []string)
 	seen := map[string]bool{}
 	for i, name := range replaced {
 		if err := r.keepSSO(ctx, tx, name, i == 0); err != nil {
+			return err
+		}
+		if err := r.keepSites(ctx, tx, name, i == 0); err != nil {
 			return err
 		}
 		if err := r.keepFrom(ctx, tx, name, seen); err != nil {

@@ -20,7 +20,7 @@ const idRandomBits = 28
 // millisecond the same with every sixteenth pair.)
 const deviceBits = 44
 
-func namesDevice(prefix string) bool { return prefix == "eni" || prefix == "vpc" }
+func namesDevice(prefix string) bool { return prefix == "eni" || prefix == "vpc" || prefix == "lgw" }
 
 // The upper 64 bits of the last ids: each id of a process is higher than the one before.
 var (
@@ -80,6 +80,8 @@ var kinds = map[string]struct{ kind, code, noun string }{
 	"vpc-cidr-assoc": {"vpc-cidr-block-association", "InvalidVpcCidrBlockAssociationID", "vpc CIDR block association ID"},
 	"lt":             {"launch-template", "InvalidLaunchTemplateId", "launch template ID"},
 	"nat":            {"natgateway", "NatGateway", "NAT gateway"},
+	"lgw":            {"local-gateway", "InvalidLocalGatewayID", "local gateway ID"},
+	"lgw-rtb":        {"local-gateway-route-table", "InvalidLocalGatewayRouteTableID", "local gateway route table ID"},
 	"pcx":            {"vpc-peering-connection", "InvalidVpcPeeringConnectionID", "vpcPeeringConnection ID"},
 	"vpce":           {"vpc-endpoint", "InvalidVpcEndpointId", "Vpc Endpoint Id"},
 	ImportSnapshot:   {"import-snapshot-task", "InvalidConversionTaskId", "import task ID"},
@@ -100,6 +102,8 @@ var kinds = map[string]struct{ kind, code, noun string }{
 	"sfr":            {"spot-fleet-request", "InvalidSpotFleetRequestId", "Spot Fleet request ID"},
 	"eigw": {"egress-only-internet-gateway", "InvalidEgressOnlyInternetGatewayId",
 		"egressOnlyInternetGateway ID"},
+	"lgw-vpc-assoc": {"local-gateway-route-table-vpc-association", "InvalidLocalGatewayRouteTableVpcAssociationID",
+		"local gateway route table VPC association ID"},
 	"subnet-cidr-assoc": {"subnet-cidr-block-association", "InvalidSubnetCidrBlockAssociationID",
 		"subnet CIDR block association ID"},
 }
@@ -126,6 +130,8 @@ var malformed = map[string]string{
 	"acl":        "InvalidNetworkAclId.Malformed",
 	"dopt":       "InvalidDhcpOptionsId.Malformed",
 	"nat":        "NatGatewayMalformed",
+	"lgw":        "InvalidLocalGatewayID.Malformed",
+	"lgw-rtb":    "InvalidLocalGatewayRouteTableID.Malformed",
 	"pcx":        "InvalidVpcPeeringConnectionId.Malformed",
 	"vpce":       "InvalidVpcEndpointId.Malformed",
 	"fl":         "InvalidParameterValue",

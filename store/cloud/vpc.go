@@ -53,6 +53,7 @@ type VpcParts struct {
 	NatGateways []NatGateway
 	NatSources  map[string]netip.Addr // public addresses of NAT gateways, by id
 	Peerings    []Peering             // that are active
+	Sites       map[string]SiteGrant  // that are in use, by the ID of their association
 	FlowLogs    []FlowLog
 }
 
