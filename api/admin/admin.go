@@ -10,6 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"eucad/store"
@@ -68,6 +69,9 @@ type Server struct {
 
 	// CheckContent compares the store's records with the stored content; deep also reads all of it.
 	CheckContent func(ctx context.Context, deep bool) ([]Finding, error)
+
+	// CheckSiteRange refuses a range that has another meaning on hosts.
+	CheckSiteRange func(netip.Prefix) error
 
 	// Suspended is called when an account was suspended, or is no longer.
 	Suspended func(context.Context) error
@@ -130,6 +134,7 @@ func (s *Server) Handler() http.Handler {
 	s.handleFrontEnds(mux)
 	s.handleAuthorities(mux)
 	s.handleSSO(mux)
+	s.handleSiteNetworks(mux)
 	mux.Handle("/backup/", s.Backup)
 	mux.Handle("POST /restores", answer(s.restoreItem))
 	handleDatabase(mux, s.Databases)

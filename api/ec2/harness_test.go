@@ -273,7 +273,7 @@ func (c *site) rest() {
 func (c *site) name(random, stable string) { c.stable[random], c.random[stable] = stable, random }
 
 var (
-	randomThing = regexp.MustCompile(`\b(?:(?P<id>(?:[ei][mx]port-|iip-)?[a-z]+(?:-attach)?)-[0-9a-f]{17}\b` +
+	randomThing = regexp.MustCompile(`\b(?:(?P<id>(?:[ei][mx]port-|iip-|lgw-(?:[a-z]+-)*)?[a-z]+(?:-attach)?)-[0-9a-f]{17}\b` +
 		`|(?P<key>key/[0-9a-f-]{36})` +
 		`|(?P<account>[0-9]{12})\b` +
 		`|(?P<ip>172[.-]31[.-][0-9]+[.-][0-9]+\b)(?P<slash>/?)` +
@@ -282,7 +282,7 @@ var (
 		`|(?P<net6>2001:db8:0:f[0-9a-f])` +
 		`|(?P<mac>02(?::[0-9a-f]{2}){5})` +
 		`|(?P<time>20[0-9]{2}-[0-9]{2}-[0-9]{2}[T ][0-9:.]{8,12}(?:Z| GMT)))`)
-	stableThing = regexp.MustCompile(`\b(?:(?:[ei][mx]port-|iip-)?[a-z]+(?:-attach)?-#[0-9]+` +
+	stableThing = regexp.MustCompile(`\b(?:(?:[ei][mx]port-|iip-|lgw-(?:[a-z]+-)*)?[a-z]+(?:-attach)?-#[0-9]+` +
 		`|ALICE|BOB|(?:IP|IPV6|PUB|MAC|TOKEN)#[0-9]+)\b|2001:db8:1:b[1-9]`)
 	secretThing = regexp.MustCompile(`<(requestId|RequestID|keyMaterial|keyFingerprint)>[^<]*<`)
 	tokenThing  = regexp.MustCompile(`<nextToken>([^<]*)<`)
@@ -448,6 +448,15 @@ var commands = map[string]func(c *site, args []string) error{
 	"range": func(c *site, args []string) error {
 		k := cloud.Cluster{Zone: args[0], Head: "head-" + args[0], PublicRange: netip.MustParsePrefix(args[1])}
 		return c.db().Write(c.ctx(), func(tx store.Tx) error { return store.Clusters.Put(c.ctx(), tx, k) })
+	},
+	// admin METHOD PATH: calls the operator's API
+	"admin": func(c *site, args []string) error {
+		w := httptest.NewRecorder()
+		c.cloud.FrontEnd().Admin().ServeHTTP(w, httptest.NewRequest(args[0], c.randomText(args[1]), nil))
+		if w.Code != http.StatusOK {
+			return errors.New(w.Body.String())
+		}
+		return nil
 	},
 	// profile ACCOUNT NAME [ROLE]: adds an IAM instance profile
 	"profile": func(c *site, args []string) error {

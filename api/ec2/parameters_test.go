@@ -218,6 +218,8 @@ func (p probe) description() {
 
 // taggedOnCreation has the resource types that actions take in TagSpecification.
 var taggedOnCreation = map[string]string{
+	"CreateLocalGatewayRouteTableVpcAssociation": "local-gateway-route-table-vpc-association",
+
 	"AllocateHosts": "dedicated-host", "CreateFleet": "fleet instance volume network-interface",
 	"AllocateAddress": "elastic-ip", "AuthorizeSecurityGroupEgress": "security-group-rule",
 	"AuthorizeSecurityGroupIngress": "security-group-rule", "CopyImage": "image snapshot", "CopySnapshot": "snapshot",

@@ -15,7 +15,7 @@ type task struct{ title, names string }
 
 var commandTasks = []task{
 	{"Get started", "sim setup credentials console image"},
-	{"Manage tenants", "account sso instances instance usage sla"},
+	{"Manage tenants", "account sso site-network instances instance usage sla"},
 	{"Add and maintain hosts",
 		"install token pxe node upgrade frontend database ca volume shutdown-guests uninstall purge"},
 	{"Monitor and troubleshoot", "doctor top explain events tasks audit members metrics check"},

@@ -49,6 +49,10 @@ var examples = []struct{ command, lines string }{
    eucad restore FILE.backup                                 # in place
    eucad restore --take-over --key backup.key FILE.backup    # on a new host
    eucad restore --volume vol-0123456789abcdef0 FILE.backup  # one volume, while eucad runs`},
+	{"eucad site-network", `
+   eucad site-network add lab --interface eno1.40 --address 192.168.40.2/24
+   eucad site-network set lab --router 192.168.40.1 --ranges 192.168.40.0/24,10.200.0.0/16
+   eucad site-network grant lab vpc-0123456789abcdef0`},
 	{"eucad token", `
    eucad token create --zone us-east-1a --ttl 1h`},
 	{"eucad upgrade", `

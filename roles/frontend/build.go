@@ -29,6 +29,7 @@ import (
 	"eucad/roles/frontend/rescue"
 	"eucad/roles/frontend/storage"
 	"eucad/roles/loop"
+	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/authority"
 	"eucad/store/backup"
@@ -273,7 +274,7 @@ func (f *FrontEnd) build(
 		BucketSettings: objects.RestoredSettings}
 	f.admin = &admin.Server{
 		DB: db, Site: cfg.Site, Zones: f.zones, CABundle: f.bundle, AcceptPool: f.acceptPool,
-		Deletions: deletions, Authorities: &authorities{f: f},
+		Deletions: deletions, Authorities: &authorities{f: f}, CheckSiteRange: plan.CheckSiteRange,
 		Import: f.images.add, Orphans: f.opt.Orphans, Hosts: f.Hosts(), FrontEnds: frontEnds{f},
 		PowerSave: policy.Name() == "powersave", Drained: rescuer.Wake, CheckDeletion: f.checkDeletion,
 		Types: types, Prices: cfg.Prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,

@@ -97,6 +97,9 @@ func (f *FrontEnd) checkRange(ctx context.Context, rx store.Rx, c cloud.Cluster)
 		if err := plan.CheckPublicRange(c.PublicRange); err != nil {
 			return fault("zone %s: %s", c.Zone, err)
 		}
+		if err := rx.CheckSitesAgainst(ctx, c.PublicRange); err != nil {
+			return fault("the --public-range of zone %s: %s", c.Zone, err)
+		}
 		ranges, err := rx.PublicRanges(ctx, f.cfg.PublicRange)
 		if err != nil {
 			return err
@@ -151,6 +154,9 @@ func (f *FrontEnd) checkCloudRange(ctx context.Context, rx store.Rx) error {
 	if p.IsValid() {
 		if err := plan.CheckPublicRange(p); err != nil {
 			return err
+		}
+		if err := rx.CheckSitesAgainst(ctx, p); err != nil {
+			return fmt.Errorf("--public-range: %w", err)
 		}
 	}
 	ranges, err := rx.PublicRanges(ctx, p)

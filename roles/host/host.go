@@ -94,6 +94,11 @@ func (h *host) addressesTaken(all map[netip.Addr]string) {
 		"choose a --public-range that no other device at the site uses")
 }
 
+func (h *host) siteProblems(byName map[string]error) {
+	h.troubles.Among("the site network ", byName,
+		"bring its interface up on this host, or correct its settings with eucad site-network set")
+}
+
 // Orphans and RemoveOrphan are those of the agent; see admin.Orphans. It comes after
 // the front end that serves them.
 func (h *host) Orphans(ctx context.Context) ([]string, error) { return h.agent.Orphans(ctx) }
@@ -299,6 +304,7 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 		Metadata: metadata, ConnContext: imds.NewServer(metadata).ConnContext,
 		HostPorts: apiPort(c.Listen), Narrow: c.Narrow, Reach: c.Reach,
 		Taken: h.addressesTaken, Vifs: libvirt.OnXen(), Hosted: h.names.Catalog,
+		SiteProblems: h.siteProblems, AddressesChanged: h.names.AddressesChanged,
 		S3: func(ctx context.Context, c net.Conn, vpc string) {
 			if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
 				o.s3(ctx, c, vpc, from.Addr().Unmap())

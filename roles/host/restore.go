@@ -104,6 +104,8 @@ func (r *report) restrictions(kept backup.Restrictions) {
 	r.list("These accounts keep an account policy that the backup lacks", kept.PolicyKept)
 	r.list("Warning: these accounts have the backup's account policy, which has changed since", kept.PolicyChanged)
 	r.list("These single sign-on rules stay removed", kept.RulesRemoved)
+	r.list("These VPCs' grants for site networks stay revoked", kept.SitesRevoked)
+	r.list("Warning: these site networks are as in the backup, but were changed or removed since", kept.SitesChanged)
 	if kept.ProviderChanged {
 		r.say("Warning: the single sign-on provider has been set since the backup. Run eucad sso set again.")
 	}

@@ -32,8 +32,9 @@ type network struct {
 
 	mu       sync.Mutex
 	hosts    plan.Hosts
-	standing standing     // of this host among them
-	addrs    []netip.Addr // of the hosts
+	standing standing                // of this host among them
+	addrs    []netip.Addr            // of the hosts
+	reported map[string][]netip.Addr // see learnHostAddrs
 	vpcs     map[string]*plan.Vpc
 	routers  map[string]fabric.Router // made of the above
 	closed   map[string]bool          // ports of machines that are gone, though the plan still has them
@@ -51,6 +52,7 @@ func (n *network) init(me string, net fabric.Network, c clock.Clock, log *slog.L
 	n.net = net
 	n.clock = c
 	n.log = log
+	n.reported = map[string][]netip.Addr{}
 	n.vpcs = map[string]*plan.Vpc{}
 	n.routers = map[string]fabric.Router{}
 	n.closed = map[string]bool{}
@@ -280,6 +282,9 @@ func (n *network) config() (fabric.Config, standing, uint64) {
 	c := fabric.Config{PublicRange: zone.PublicRange, IPv6Range: zone.IPv6Range, Hosts: n.addrs,
 		Gated: n.standing.several()}
 	c.API = zone.APIs()
+	if c.Sites = n.hosts.SitesOf(n.me); c.Sites != nil {
+		c.OtherHostAddrs = n.otherHostAddrs()
+	}
 	for _, z := range n.hosts.Zones {
 		if z.PublicRange.IsValid() {
 			c.PublicRanges = append(c.PublicRanges, z.PublicRange)

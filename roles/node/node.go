@@ -198,6 +198,9 @@ func New(opt Options) *Agent {
 	a.lease.start = a.clock.Now()
 	a.some = sync.NewCond(&a.mu)
 	a.net.init(opt.Name, opt.Network, a.clock, a.log)
+	if opt.Names != nil {
+		a.net.learnHostAddrs(opt.Names.Catalog.Hosts())
+	}
 	a.reports.init()
 	a.balancers.init()
 	a.consoles.init()
@@ -334,6 +337,7 @@ func (a *Agent) Deliver(b plan.Batch) error { return a.deliver(b, true) }
 func (a *Agent) deliver(b plan.Batch, told bool) error {
 	if b.DNS != nil {
 		a.opt.Names.Deliver(b.DNS)
+		a.net.learnHostAddrs(b.DNS.Data.Hosts)
 		return nil
 	}
 	if err := a.net.deliver(b); err != nil {

@@ -56,9 +56,14 @@ func (p Parts[T]) own() Parts[T] {
 
 // Differences returns the changes that make is of was.
 func Differences[T comparable](was, is Parts[T]) Changes[T] {
+	return DifferencesFunc(was, is, func(a, b T) bool { return a == b })
+}
+
+// DifferencesFunc is Differences for parts that are not comparable.
+func DifferencesFunc[T any](was, is Parts[T], equal func(a, b T) bool) Changes[T] {
 	out := Changes[T]{}
 	for id, v := range is {
-		if w, ok := was[id]; !ok || w != v {
+		if w, ok := was[id]; !ok || !equal(w, v) {
 			out[id] = &v
 		}
 	}

@@ -15,6 +15,8 @@ type Hosts struct {
 	Rev   uint64
 	Hosts Parts[Host] // by name
 	Zones Parts[Zone] // by name
+
+	Sites Parts[cloud.SiteNetwork] `json:",omitempty"` // by ID
 }
 
 // A Host is a machine of the cloud.
@@ -99,18 +101,22 @@ type HostsUpdate struct {
 	Update[Hosts]
 	Hosts Changes[Host] `json:",omitempty"`
 	Zones Changes[Zone] `json:",omitempty"`
+
+	Sites Changes[cloud.SiteNetwork] `json:",omitempty"`
 }
 
 func (h *Hosts) name() string                       { return "the list of hosts" }
 func (h *Hosts) revision() *uint64                  { return &h.Rev }
-func (h *Hosts) own()                               { h.Hosts, h.Zones = h.Hosts.own(), h.Zones.own() }
 func (h *Hosts) head(u *HostsUpdate) *Update[Hosts] { return &u.Update }
 func (h *Hosts) wrap(w Update[Hosts]) HostsUpdate   { return HostsUpdate{Update: w} }
+
+func (h *Hosts) own() { h.Hosts, h.Zones, h.Sites = h.Hosts.own(), h.Zones.own(), h.Sites.own() }
 
 // change makes the changes of u.
 func (h *Hosts) change(u *HostsUpdate) {
 	h.Hosts.change(u.Hosts)
 	h.Zones.change(u.Zones)
+	h.Sites.change(u.Sites)
 }
 
 // Update makes the change u in h, or returns ErrBase.
@@ -217,6 +223,17 @@ func CheckPublicRange(p netip.Prefix) error {
 		if t.prefix.Overlaps(p) {
 			return fmt.Errorf("the public range %s overlaps with %s, the addresses %s; choose another --public-range",
 				p, t.prefix, t.what)
+		}
+	}
+	return nil
+}
+
+// CheckSiteRange says why a range can't be one of a site network. That of the default VPCs can, unless one of them has
+// a grant.
+func CheckSiteRange(p netip.Prefix) error {
+	for _, t := range taken {
+		if t.prefix != cloud.DefaultCIDR && t.prefix.Overlaps(p) {
+			return cloud.Faultf("InvalidParameterValue", "The range %s overlaps %s, the addresses %s.", p, t.prefix, t.what)
 		}
 	}
 	return nil

@@ -34,6 +34,9 @@ type Vpc struct {
 
 	AWSNames *AWSNames `json:",omitempty"`
 
+	// Sites are its associations with local gateways, by their IDs. Older hosts treat routes to those as black holes.
+	Sites map[string]fabric.SiteLink `json:",omitempty"`
+
 	// Also are hosts that have use for the VPC though none of its interfaces is there.
 	Also Parts[bool] `json:",omitempty"`
 }
@@ -149,6 +152,12 @@ func NewVpc(s cloud.Site, p cloud.VpcParts) *Vpc {
 	}
 	for _, l := range p.FlowLogs {
 		out.Logs = append(out.Logs, FlowLog{l.ID, l.Resource})
+	}
+	for id, g := range p.Sites {
+		if out.Sites == nil {
+			out.Sites = map[string]fabric.SiteLink{}
+		}
+		out.Sites[id] = fabric.SiteLink{Site: g.SiteID, CIDRs: g.CIDRs}
 	}
 	for _, o := range p.Peerings {
 		other := o.Other(p.Vpc.ID)

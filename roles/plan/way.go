@@ -197,6 +197,8 @@ func (v *Vpc) way(id string, r *fabric.Router, hosts *Hosts, me string) (w fabri
 			w.Source, w.NAT64 = v.Nats[i].Source, v.routesIPv6To(id)
 		}
 		return w, at(host)
+	case "lgw":
+		return v.siteWay(id, r, hosts, me)
 	case "vpce":
 		w.S3 = true
 		return w, true

@@ -165,6 +165,7 @@ func (s *site) fill() {
 		`{"Rule": "ec2", "Targets": [{"Id": "1", "Arn": "arn:aws:sqs:test-1:`+c.Account+`:events"}]}`).OK()
 	fillDNS(c)
 	fillLogs(c)
+	s.fillSiteNetworks(vpc)
 
 	key, err := json.Marshal(map[string]any{"Description": hostile,
 		"Tags": []any{map[string]string{"TagKey": "team", "TagValue": "blue"}}})

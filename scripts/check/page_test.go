@@ -204,6 +204,14 @@ func newAsker(t *testing.T) *asker {
 		})
 	}
 	if err == nil {
+		n := cloud.SiteNetwork{ID: cloud.NewID("lgw")}
+		a.has["LocalGatewayRouteTableId"] = cloud.SitePartID("lgw-rtb", n.ID)
+		err = a.cloud.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
+			return cmp.Or(store.SiteNetworks.Add(ctx, tx, n),
+				tx.GrantSite(ctx, n.ID, cloud.Vpc{ID: a.has["VpcId"], AccountID: a.account}))
+		})
+	}
+	if err == nil {
 		a.has["FleetId"] = cloud.NewID("fleet")
 		err = a.cloud.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 			return store.Fleets.Add(ctx, tx, cloud.Fleet{ID: a.has["FleetId"], AccountID: a.account,

@@ -30,6 +30,8 @@ var resourceTypes = map[string]resourceType{
 	"aws_sqs_queue_redrive_policy":       {},
 
 	// Networks
+	"aws_ec2_local_gateway_route_table_vpc_association": {actions: "CreateLocalGatewayRouteTableVpcAssociation"},
+
 	"aws_default_network_acl":    {},
 	"aws_default_route_table":    {importID: "{vpc_id}"},
 	"aws_default_security_group": {localArguments: []string{"revoke_rules_on_delete"}},

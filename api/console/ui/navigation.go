@@ -32,6 +32,7 @@ var tenantMenus = []Menu{
 var operatorMenu = Menu{"Operator", []Value{Link("Overview", "/operator"), Link("Nodes", "/operator/nodes"),
 	Link("All instances", "/operator/instances"), Link("Findings", "/operator/findings"),
 	Link("Tasks", "/operator/tasks"), Link("Accounts", "/operator/accounts"),
+	Link("Site networks", "/operator/site-networks"),
 	Link("Audit trail", "/operator/audit"), Link("Service levels", "/operator/service-levels")}}
 
 // Menus returns the viewer's sidebar.

@@ -132,6 +132,8 @@ func (n *network) planGateways(d *deletion) {
 		case kind == internetGateway:
 			d.add(kind.name, g.id, name, "", "")
 			d.steps = append(d.steps, gatewaySteps(n.id, g.id)...)
+		case kind == localGateway:
+			d.add("Local gateway association", g.association, name, disassociateAction, associationParameter)
 		case kind == egressGateway:
 			d.add(kind.name, g.id, name, "ec2:DeleteEgressOnlyInternetGateway", "EgressOnlyInternetGatewayId")
 		case strings.HasPrefix(g.id, "vpce-"):

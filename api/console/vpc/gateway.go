@@ -22,10 +22,11 @@ type kind struct {
 var (
 	internetGateway = kind{"Internet gateway", "GatewayId"}
 	egressGateway   = kind{"Egress-only internet gateway", "EgressOnlyInternetGatewayId"}
+	localGateway    = kind{"Local gateway", "LocalGatewayId"}
 
 	kinds = map[string]kind{ // by the prefix of the ID
 		"igw": internetGateway, "eigw": egressGateway, "nat": {"NAT gateway", "NatGatewayId"},
-		"pcx": {"Peering connection", "VpcPeeringConnectionId"}, "vpce": {"Endpoint", ""},
+		"pcx": {"Peering connection", "VpcPeeringConnectionId"}, "vpce": {"Endpoint", ""}, "lgw": localGateway,
 		"i": {"Instance", "InstanceId"}, "eni": {"Network interface", "NetworkInterfaceId"},
 	}
 )
@@ -42,6 +43,8 @@ type gateway struct {
 	leadsTo   string
 	location  []string // the subnets that it is in
 	unrouted  bool     // it is reached by its address, without a route
+
+	association string // of a local gateway with the VPC
 }
 
 func (g *gateway) value() ui.Value { return ui.Named(g.id, tag.Name(g.tags)) }
@@ -49,6 +52,7 @@ func (g *gateway) value() ui.Value { return ui.Named(g.id, tag.Name(g.tags)) }
 func (n *network) readGateways(r *page.Request) {
 	for _, read := range []func(*page.Request) error{
 		n.readInternetGateway, n.readEgressGateways, n.readNATGateways, n.readEndpoints, n.readPeerings,
+		n.readLocalGateways,
 	} {
 		if err := read(r); err != nil {
 			n.gatewayErrs = append(n.gatewayErrs, err)
@@ -181,8 +185,15 @@ func (n *network) gatewaySection(r *page.Request) ui.Section {
 			buttons = ui.Buttons(
 				r.Action("Remove", n.url+"/internet-gateway/"+g.id+"/delete", "ec2:DetachInternetGateway").As(ui.Danger))
 		}
+		if g.association != "" {
+			buttons = ui.Buttons(
+				r.Action("Disassociate", n.url+"/local-gateways/"+g.association+"/delete", disassociateAction).As(ui.Danger))
+		}
 		t.Add("", ui.Value{Text: kindOf(g.id).name, Note: label(g.value())}, ui.State(g.state), ui.Text(n.leadsTo(&g)),
 			routes, buttons)
+	}
+	if n.otherSites != nil {
+		s.Actions = append(s.Actions, r.Action("Associate local gateway", n.url+"/local-gateways/add", associateAction))
 	}
 	for _, err := range n.gatewayErrs {
 		s.Body = append(s.Body, ui.Failed(err))

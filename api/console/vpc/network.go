@@ -18,9 +18,10 @@ type network struct {
 	wire.Vpc
 	id, url string
 
-	subnets  []subnet // by zone
-	tables   []*table // the main one first
-	gateways []gateway
+	subnets    []subnet // by zone
+	tables     []*table // the main one first
+	gateways   []gateway
+	otherSites []ui.Option // the route tables of local gateways that it is not associated with
 
 	subnetsErr, tablesErr error
 	gatewayErrs           []error

@@ -18,7 +18,7 @@ func destinationOf(w *wire.Route) string {
 
 func targetOf(w *wire.Route) string {
 	return query.Val(cmp.Or(w.GatewayId, w.EgressOnlyInternetGatewayId, w.NatGatewayId, w.VpcPeeringConnectionId,
-		w.InstanceId, w.NetworkInterfaceId))
+		w.LocalGatewayId, w.InstanceId, w.NetworkInterfaceId))
 }
 
 func blackhole(w *wire.Route) bool { return query.Val(w.State) == "blackhole" }

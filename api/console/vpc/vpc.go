@@ -22,6 +22,8 @@ func Register(o page.Router) {
 
 	o.Form("/vpcs/{id}/internet-gateway/add", addGatewayForm, addGateway)
 	o.Form("/vpcs/{id}/internet-gateway/{gateway}/delete", deleteGatewayForm, deleteGateway)
+	o.Form("/vpcs/{id}/local-gateways/add", associateForm, associate)
+	o.Form("/vpcs/{id}/local-gateways/{association}/delete", disassociateForm, disassociate)
 
 	o.Form("/vpcs/{id}/route-tables/create", createTableForm, createTable)
 	o.Form("/vpcs/{id}/route-tables/{table}/delete", deleteTableForm, deleteTable)

@@ -45,6 +45,9 @@ var parameterKinds = map[string]string{
 	"VpcEndpointIds":              "vpc-endpoint",
 	"VpcId":                       "vpc",
 	"VpcPeeringConnectionId":      "vpc-peering-connection",
+
+	"LocalGatewayRouteTableId":               "local-gateway-route-table",
+	"LocalGatewayRouteTableVpcAssociationId": "local-gateway-route-table-vpc-association",
 }
 
 // On returns the Rule of an action that is authorized on the resources whose IDs are in these parameters.

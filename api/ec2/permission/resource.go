@@ -72,7 +72,13 @@ func (c *Checker) loaded(kind, id string, known any) *resource {
 			r.owner = authz.Keys{Key("aws:ResourceAccount", v.Owner().ID)}
 		}
 	}
-	tags := sync.OnceValues(func() ([]cloud.Tag, error) { return action.Tags(c.ctx, c.Rx, "", id) })
+	tags := sync.OnceValues(func() ([]cloud.Tag, error) {
+		if kind == "local-gateway-route-table" { // its only tag is not stored
+			v, err := row()
+			return []cloud.Tag{{Key: "Name", Value: v.(cloud.SiteNetwork).Name}}, err
+		}
+		return action.Tags(c.ctx, c.Rx, "", id)
+	})
 	keys := sync.OnceValues(func() (authz.Keys, error) {
 		v, err := row()
 		return c.KeysOf(v), err
@@ -113,14 +119,17 @@ var kinds = map[string]struct {
 	get     getter // for Checker.KeysOf
 	eager   bool   // the ARN or the owner depends on the row
 }{
-	"capacity-reservation":   {get: from(store.CapacityReservations)},
-	"dedicated-host":         {get: from(store.DedicatedHosts)},
-	"dhcp-options":           {nameKey: "ec2:DhcpOptionsID"},
-	"elastic-ip":             {nameKey: "ec2:AllocationId", get: from(store.Addresses)},
-	"image":                  {nameKey: "ec2:ImageID", get: from(store.Images), eager: true},
-	"instance":               {nameKey: "ec2:InstanceID", get: from(store.Instances)},
-	"internet-gateway":       {nameKey: "ec2:InternetGatewayID"},
-	"key-pair":               {nameKey: "ec2:KeyPairName", get: from(store.KeyPairs), eager: true},
+	"capacity-reservation": {get: from(store.CapacityReservations)},
+	"dedicated-host":       {get: from(store.DedicatedHosts)},
+	"dhcp-options":         {nameKey: "ec2:DhcpOptionsID"},
+	"elastic-ip":           {nameKey: "ec2:AllocationId", get: from(store.Addresses)},
+	"image":                {nameKey: "ec2:ImageID", get: from(store.Images), eager: true},
+	"instance":             {nameKey: "ec2:InstanceID", get: from(store.Instances)},
+	"internet-gateway":     {nameKey: "ec2:InternetGatewayID"},
+	"key-pair":             {nameKey: "ec2:KeyPairName", get: from(store.KeyPairs), eager: true},
+	"local-gateway-route-table": {get: func(ctx context.Context, rx store.Rx, id string) (any, error) {
+		return action.SiteNetwork(ctx, rx, "lgw-rtb", id)
+	}},
 	"natgateway":             {get: from(store.NatGateways)},
 	"network-acl":            {nameKey: "ec2:NetworkAclID", get: from(store.Acls)},
 	"network-interface":      {nameKey: "ec2:NetworkInterfaceID", get: from(store.Interfaces)},

@@ -21,6 +21,8 @@ var Permissions = permission.Table{
 	permission.On[wire.AttachInternetGatewayInput]("InternetGatewayId", "VpcId"),
 	permission.Creates[wire.CreateEgressOnlyInternetGatewayInput]("egress-only-internet-gateway", "VpcId"),
 	permission.Creates[wire.CreateInternetGatewayInput]("internet-gateway"),
+	permission.Creates[wire.CreateLocalGatewayRouteTableVpcAssociationInput](siteAssociationType,
+		"LocalGatewayRouteTableId", "VpcId"),
 	permission.Creates[wire.CreateNatGatewayInput]("natgateway", "AllocationId", "SubnetId", "VpcId"),
 	permission.On[wire.CreateRouteInput]("RouteTableId"),
 	permission.Creates[wire.CreateRouteTableInput]("route-table", "VpcId"),
@@ -28,6 +30,7 @@ var Permissions = permission.Table{
 	permission.For(checkCreateVpcPeeringConnection),
 	permission.On[wire.DeleteEgressOnlyInternetGatewayInput]("EgressOnlyInternetGatewayId"),
 	permission.On[wire.DeleteInternetGatewayInput]("InternetGatewayId"),
+	permission.On[wire.DeleteLocalGatewayRouteTableVpcAssociationInput]("LocalGatewayRouteTableVpcAssociationId"),
 	permission.On[wire.DeleteNatGatewayInput]("NatGatewayId"),
 	permission.On[wire.DeleteRouteInput]("RouteTableId"),
 	permission.On[wire.DeleteRouteTableInput]("RouteTableId"),
@@ -40,6 +43,7 @@ var Permissions = permission.Table{
 	permission.On[wire.RejectVpcPeeringConnectionInput]("VpcPeeringConnectionId"),
 	permission.On[wire.ReplaceRouteInput]("RouteTableId"),
 	permission.For(checkReplaceRouteTableAssociation),
+	permission.On[wire.SearchLocalGatewayRoutesInput]("LocalGatewayRouteTableId"),
 }
 
 func checkAcceptVpcPeeringConnection(

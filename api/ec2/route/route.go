@@ -17,7 +17,7 @@ import (
 // Actions are what the family serves: each file has a table of its own.
 var Actions = action.Join(
 	associationActions, egressActions, endpointActions, gatewayActions, natActions, peeringActions, routeActions,
-	tableActions,
+	tableActions, localGatewayActions, siteAssociationActions, siteRouteActions,
 )
 
 var routeActions = action.Table[*Server]{
@@ -190,7 +190,7 @@ type targets map[string]*string
 // served are the targets that there are, with what EC2's faults call them.
 var served = map[string]string{
 	"egressOnlyInternetGatewayId": "egress-only internet gateway", "gatewayId": "network gateway",
-	"instanceId": "instance", "localTarget": "", "natGatewayId": "NAT gateway",
+	"instanceId": "instance", "localTarget": "", "natGatewayId": "NAT gateway", "localGatewayId": "local gateway",
 	"networkInterfaceId": "interface", "vpcPeeringConnectionId": "VPC peering connection",
 }
 
@@ -262,6 +262,11 @@ func (w way) find(ctx context.Context, tx store.Tx, t *cloud.RouteTable, to dest
 			return "", cloud.Faultf("InvalidParameterValue",
 				"An egress-only internet gateway requires an IPv6 destination, not %s.", to)
 		}
+	case "localGatewayId":
+		if err := checkLocalGateway(ctx, tx.Rx, id, v.ID, to); err != nil {
+			return "", err
+		}
+		vpc = v.ID
 	case "natGatewayId":
 		if to.ipv6 && !dest.Overlaps(cloud.NAT64Prefix) {
 			return "", cloud.Faultf("InvalidParameterValue",

@@ -92,7 +92,7 @@ func (s *Server) describeRouteTables(
 // tableRows reads what belongs to tables.
 func (s *Server) tableRows(ctx context.Context, rx store.Rx, list []cloud.RouteTable) ([]tableRow, error) {
 	subnets := map[string][]cloud.Subnet{} // by VPC
-	known := map[string]wire.Route{}
+	known := map[[2]string]wire.Route{}    // by VPC and target
 	rows := make([]tableRow, len(list))
 	for i := range list {
 		own, ok := subnets[list[i].VpcID]
@@ -105,13 +105,14 @@ func (s *Server) tableRows(ctx context.Context, rx store.Rx, list []cloud.RouteT
 		}
 		rows[i] = tableRow{RouteTable: list[i], associations: associationsOf(&list[i], own)}
 		for _, r := range list[i].Routes {
-			w, ok := known[r.Target]
+			key := [2]string{list[i].VpcID, r.Target}
+			w, ok := known[key]
 			if !ok {
 				var err error
 				if w, err = wireTarget(ctx, rx, list[i].VpcID, r.Target); err != nil {
 					return nil, err
 				}
-				known[r.Target] = w
+				known[key] = w
 			}
 			w.Origin = &r.Origin
 			switch {
@@ -175,6 +176,12 @@ func wireTarget(ctx context.Context, rx store.Rx, vpc, id string) (wire.Route, e
 			return w, err
 		}
 		w.NatGatewayId, alive = &id, ok && g.Ended.IsZero()
+	case "lgw":
+		_, ok, err := rx.SiteAssociation(ctx, vpc, id)
+		if err != nil {
+			return w, err
+		}
+		w.LocalGatewayId, alive = &id, ok
 	case "pcx":
 		p, ok, err := store.Peerings.Find(ctx, rx, id)
 		if err != nil && !store.Damaged(err) {

@@ -1547,3 +1547,266 @@ func (v *LoadBalancersConfig) AppendXML(b []byte) []byte {
 	}
 	return b
 }
+
+// LocalGateway is AWS's type of that name.
+type LocalGateway struct {
+	LocalGatewayId *string
+	OutpostArn     *string
+	OwnerId        *string
+	State          *string
+	Tags           []Tag
+}
+
+// AppendXML appends the elements of v to b.
+func (v *LocalGateway) AppendXML(b []byte) []byte {
+	b = query.AppendString(b, "<localGatewayId>", v.LocalGatewayId, "</localGatewayId>")
+	b = query.AppendString(b, "<outpostArn>", v.OutpostArn, "</outpostArn>")
+	b = query.AppendString(b, "<ownerId>", v.OwnerId, "</ownerId>")
+	b = query.AppendString(b, "<state>", v.State, "</state>")
+	if len(v.Tags) > 0 {
+		b = append(b, "<tagSet>"...)
+		for i0 := range v.Tags {
+			b = append(b, "<item>"...)
+			b = v.Tags[i0].AppendXML(b)
+			b = append(b, "</item>"...)
+		}
+		b = append(b, "</tagSet>"...)
+	} else if v.Tags != nil {
+		b = append(b, "<tagSet/>"...)
+	}
+	return b
+}
+
+// LocalGatewayRoute is AWS's type of that name.
+type LocalGatewayRoute struct {
+	CoipPoolId                          *string
+	DestinationCidrBlock                *string
+	DestinationPrefixListId             *string
+	LocalGatewayRouteTableArn           *string
+	LocalGatewayRouteTableId            *string
+	LocalGatewayVirtualInterfaceGroupId *string
+	NetworkInterfaceId                  *string
+	OwnerId                             *string
+	State                               *string
+	SubnetId                            *string
+	Type                                *string
+}
+
+// AppendXML appends the elements of v to b.
+func (v *LocalGatewayRoute) AppendXML(b []byte) []byte {
+	b = query.AppendString(b, "<coipPoolId>", v.CoipPoolId, "</coipPoolId>")
+	b = query.AppendString(b, "<destinationCidrBlock>", v.DestinationCidrBlock, "</destinationCidrBlock>")
+	b = query.AppendString(b, "<destinationPrefixListId>", v.DestinationPrefixListId, "</destinationPrefixListId>")
+	b = query.AppendString(b, "<localGatewayRouteTableArn>", v.LocalGatewayRouteTableArn, "</localGatewayRouteTableArn>")
+	b = query.AppendString(b, "<localGatewayRouteTableId>", v.LocalGatewayRouteTableId, "</localGatewayRouteTableId>")
+	b = query.AppendString(b, "<localGatewayVirtualInterfaceGroupId>", v.LocalGatewayVirtualInterfaceGroupId, "</localGatewayVirtualInterfaceGroupId>")
+	b = query.AppendString(b, "<networkInterfaceId>", v.NetworkInterfaceId, "</networkInterfaceId>")
+	b = query.AppendString(b, "<ownerId>", v.OwnerId, "</ownerId>")
+	b = query.AppendString(b, "<state>", v.State, "</state>")
+	b = query.AppendString(b, "<subnetId>", v.SubnetId, "</subnetId>")
+	b = query.AppendString(b, "<type>", v.Type, "</type>")
+	return b
+}
+
+// LocalGatewayRouteTable is AWS's type of that name.
+type LocalGatewayRouteTable struct {
+	LocalGatewayId            *string
+	LocalGatewayRouteTableArn *string
+	LocalGatewayRouteTableId  *string
+	Mode                      *string
+	OutpostArn                *string
+	OwnerId                   *string
+	State                     *string
+	StateReason               *StateReason
+	Tags                      []Tag
+}
+
+// AppendXML appends the elements of v to b.
+func (v *LocalGatewayRouteTable) AppendXML(b []byte) []byte {
+	b = query.AppendString(b, "<localGatewayId>", v.LocalGatewayId, "</localGatewayId>")
+	b = query.AppendString(b, "<localGatewayRouteTableArn>", v.LocalGatewayRouteTableArn, "</localGatewayRouteTableArn>")
+	b = query.AppendString(b, "<localGatewayRouteTableId>", v.LocalGatewayRouteTableId, "</localGatewayRouteTableId>")
+	b = query.AppendString(b, "<mode>", v.Mode, "</mode>")
+	b = query.AppendString(b, "<outpostArn>", v.OutpostArn, "</outpostArn>")
+	b = query.AppendString(b, "<ownerId>", v.OwnerId, "</ownerId>")
+	b = query.AppendString(b, "<state>", v.State, "</state>")
+	if v.StateReason != nil {
+		b = append(b, "<stateReason>"...)
+		b = v.StateReason.AppendXML(b)
+		b = append(b, "</stateReason>"...)
+	}
+	if len(v.Tags) > 0 {
+		b = append(b, "<tagSet>"...)
+		for i0 := range v.Tags {
+			b = append(b, "<item>"...)
+			b = v.Tags[i0].AppendXML(b)
+			b = append(b, "</item>"...)
+		}
+		b = append(b, "</tagSet>"...)
+	} else if v.Tags != nil {
+		b = append(b, "<tagSet/>"...)
+	}
+	return b
+}
+
+// LocalGatewayRouteTableVirtualInterfaceGroupAssociation is AWS's type of that name.
+type LocalGatewayRouteTableVirtualInterfaceGroupAssociation struct {
+	LocalGatewayId                                           *string
+	LocalGatewayRouteTableArn                                *string
+	LocalGatewayRouteTableId                                 *string
+	LocalGatewayRouteTableVirtualInterfaceGroupAssociationId *string
+	LocalGatewayVirtualInterfaceGroupId                      *string
+	OwnerId                                                  *string
+	State                                                    *string
+	Tags                                                     []Tag
+}
+
+// AppendXML appends the elements of v to b.
+func (v *LocalGatewayRouteTableVirtualInterfaceGroupAssociation) AppendXML(b []byte) []byte {
+	b = query.AppendString(b, "<localGatewayId>", v.LocalGatewayId, "</localGatewayId>")
+	b = query.AppendString(b, "<localGatewayRouteTableArn>", v.LocalGatewayRouteTableArn, "</localGatewayRouteTableArn>")
+	b = query.AppendString(b, "<localGatewayRouteTableId>", v.LocalGatewayRouteTableId, "</localGatewayRouteTableId>")
+	b = query.AppendString(b, "<localGatewayRouteTableVirtualInterfaceGroupAssociationId>", v.LocalGatewayRouteTableVirtualInterfaceGroupAssociationId, "</localGatewayRouteTableVirtualInterfaceGroupAssociationId>")
+	b = query.AppendString(b, "<localGatewayVirtualInterfaceGroupId>", v.LocalGatewayVirtualInterfaceGroupId, "</localGatewayVirtualInterfaceGroupId>")
+	b = query.AppendString(b, "<ownerId>", v.OwnerId, "</ownerId>")
+	b = query.AppendString(b, "<state>", v.State, "</state>")
+	if len(v.Tags) > 0 {
+		b = append(b, "<tagSet>"...)
+		for i0 := range v.Tags {
+			b = append(b, "<item>"...)
+			b = v.Tags[i0].AppendXML(b)
+			b = append(b, "</item>"...)
+		}
+		b = append(b, "</tagSet>"...)
+	} else if v.Tags != nil {
+		b = append(b, "<tagSet/>"...)
+	}
+	return b
+}
+
+// LocalGatewayRouteTableVpcAssociation is AWS's type of that name.
+type LocalGatewayRouteTableVpcAssociation struct {
+	LocalGatewayId                         *string
+	LocalGatewayRouteTableArn              *string
+	LocalGatewayRouteTableId               *string
+	LocalGatewayRouteTableVpcAssociationId *string
+	OwnerId                                *string
+	State                                  *string
+	Tags                                   []Tag
+	VpcId                                  *string
+}
+
+// AppendXML appends the elements of v to b.
+func (v *LocalGatewayRouteTableVpcAssociation) AppendXML(b []byte) []byte {
+	b = query.AppendString(b, "<localGatewayId>", v.LocalGatewayId, "</localGatewayId>")
+	b = query.AppendString(b, "<localGatewayRouteTableArn>", v.LocalGatewayRouteTableArn, "</localGatewayRouteTableArn>")
+	b = query.AppendString(b, "<localGatewayRouteTableId>", v.LocalGatewayRouteTableId, "</localGatewayRouteTableId>")
+	b = query.AppendString(b, "<localGatewayRouteTableVpcAssociationId>", v.LocalGatewayRouteTableVpcAssociationId, "</localGatewayRouteTableVpcAssociationId>")
+	b = query.AppendString(b, "<ownerId>", v.OwnerId, "</ownerId>")
+	b = query.AppendString(b, "<state>", v.State, "</state>")
+	if len(v.Tags) > 0 {
+		b = append(b, "<tagSet>"...)
+		for i0 := range v.Tags {
+			b = append(b, "<item>"...)
+			b = v.Tags[i0].AppendXML(b)
+			b = append(b, "</item>"...)
+		}
+		b = append(b, "</tagSet>"...)
+	} else if v.Tags != nil {
+		b = append(b, "<tagSet/>"...)
+	}
+	b = query.AppendString(b, "<vpcId>", v.VpcId, "</vpcId>")
+	return b
+}
+
+// LocalGatewayVirtualInterface is AWS's type of that name.
+type LocalGatewayVirtualInterface struct {
+	ConfigurationState                  *string
+	LocalAddress                        *string
+	LocalBgpAsn                         *int64
+	LocalGatewayId                      *string
+	LocalGatewayVirtualInterfaceArn     *string
+	LocalGatewayVirtualInterfaceGroupId *string
+	LocalGatewayVirtualInterfaceId      *string
+	OutpostLagId                        *string
+	OwnerId                             *string
+	PeerAddress                         *string
+	PeerBgpAsn                          *int64
+	PeerBgpAsnExtended                  *int64
+	Tags                                []Tag
+	Vlan                                *int64
+}
+
+// AppendXML appends the elements of v to b.
+func (v *LocalGatewayVirtualInterface) AppendXML(b []byte) []byte {
+	b = query.AppendString(b, "<configurationState>", v.ConfigurationState, "</configurationState>")
+	b = query.AppendString(b, "<localAddress>", v.LocalAddress, "</localAddress>")
+	b = query.AppendInt(b, "<localBgpAsn>", v.LocalBgpAsn, "</localBgpAsn>")
+	b = query.AppendString(b, "<localGatewayId>", v.LocalGatewayId, "</localGatewayId>")
+	b = query.AppendString(b, "<localGatewayVirtualInterfaceArn>", v.LocalGatewayVirtualInterfaceArn, "</localGatewayVirtualInterfaceArn>")
+	b = query.AppendString(b, "<localGatewayVirtualInterfaceGroupId>", v.LocalGatewayVirtualInterfaceGroupId, "</localGatewayVirtualInterfaceGroupId>")
+	b = query.AppendString(b, "<localGatewayVirtualInterfaceId>", v.LocalGatewayVirtualInterfaceId, "</localGatewayVirtualInterfaceId>")
+	b = query.AppendString(b, "<outpostLagId>", v.OutpostLagId, "</outpostLagId>")
+	b = query.AppendString(b, "<ownerId>", v.OwnerId, "</ownerId>")
+	b = query.AppendString(b, "<peerAddress>", v.PeerAddress, "</peerAddress>")
+	b = query.AppendInt(b, "<peerBgpAsn>", v.PeerBgpAsn, "</peerBgpAsn>")
+	b = query.AppendInt(b, "<peerBgpAsnExtended>", v.PeerBgpAsnExtended, "</peerBgpAsnExtended>")
+	if len(v.Tags) > 0 {
+		b = append(b, "<tagSet>"...)
+		for i0 := range v.Tags {
+			b = append(b, "<item>"...)
+			b = v.Tags[i0].AppendXML(b)
+			b = append(b, "</item>"...)
+		}
+		b = append(b, "</tagSet>"...)
+	} else if v.Tags != nil {
+		b = append(b, "<tagSet/>"...)
+	}
+	b = query.AppendInt(b, "<vlan>", v.Vlan, "</vlan>")
+	return b
+}
+
+// LocalGatewayVirtualInterfaceGroup is AWS's type of that name.
+type LocalGatewayVirtualInterfaceGroup struct {
+	ConfigurationState                   *string
+	LocalBgpAsn                          *int64
+	LocalBgpAsnExtended                  *int64
+	LocalGatewayId                       *string
+	LocalGatewayVirtualInterfaceGroupArn *string
+	LocalGatewayVirtualInterfaceGroupId  *string
+	LocalGatewayVirtualInterfaceIds      []string
+	OwnerId                              *string
+	Tags                                 []Tag
+}
+
+// AppendXML appends the elements of v to b.
+func (v *LocalGatewayVirtualInterfaceGroup) AppendXML(b []byte) []byte {
+	b = query.AppendString(b, "<configurationState>", v.ConfigurationState, "</configurationState>")
+	b = query.AppendInt(b, "<localBgpAsn>", v.LocalBgpAsn, "</localBgpAsn>")
+	b = query.AppendInt(b, "<localBgpAsnExtended>", v.LocalBgpAsnExtended, "</localBgpAsnExtended>")
+	b = query.AppendString(b, "<localGatewayId>", v.LocalGatewayId, "</localGatewayId>")
+	b = query.AppendString(b, "<localGatewayVirtualInterfaceGroupArn>", v.LocalGatewayVirtualInterfaceGroupArn, "</localGatewayVirtualInterfaceGroupArn>")
+	b = query.AppendString(b, "<localGatewayVirtualInterfaceGroupId>", v.LocalGatewayVirtualInterfaceGroupId, "</localGatewayVirtualInterfaceGroupId>")
+	if len(v.LocalGatewayVirtualInterfaceIds) > 0 {
+		b = append(b, "<localGatewayVirtualInterfaceIdSet>"...)
+		for i0 := range v.LocalGatewayVirtualInterfaceIds {
+			b = query.AppendString(b, "<item>", &v.LocalGatewayVirtualInterfaceIds[i0], "</item>")
+		}
+		b = append(b, "</localGatewayVirtualInterfaceIdSet>"...)
+	} else if v.LocalGatewayVirtualInterfaceIds != nil {
+		b = append(b, "<localGatewayVirtualInterfaceIdSet/>"...)
+	}
+	b = query.AppendString(b, "<ownerId>", v.OwnerId, "</ownerId>")
+	if len(v.Tags) > 0 {
+		b = append(b, "<tagSet>"...)
+		for i0 := range v.Tags {
+			b = append(b, "<item>"...)
+			b = v.Tags[i0].AppendXML(b)
+			b = append(b, "</item>"...)
+		}
+		b = append(b, "</tagSet>"...)
+	} else if v.Tags != nil {
+		b = append(b, "<tagSet/>"...)
+	}
+	return b
+}

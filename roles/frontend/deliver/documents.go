@@ -3,6 +3,7 @@ package deliver
 import (
 	"context"
 	"maps"
+	"reflect"
 	"slices"
 
 	"eucad/api/catalog"
@@ -185,13 +186,16 @@ func (ds *documents) readACL(ctx context.Context, rx store.Rx, id string) error 
 }
 
 // putAlso notes in a document which hosts have use for its VPC beside those with its
-// interfaces: those with its NAT gateways, and those with interfaces of its peers, which
-// reach it from there.
+// interfaces: those with its NAT and local gateways, and those with interfaces of its peers,
+// which reach it from there.
 func (ds *documents) putAlso(doc *document) {
 	want := plan.Parts[bool]{}
 	if len(doc.on) > 0 {
 		for _, n := range doc.Doc.Nats {
 			want[ds.hosts.Doc.Outlet(n.Zone)] = true
+		}
+		for _, l := range doc.Doc.Sites {
+			want[ds.hosts.Doc.SiteGateway(l.Site)] = true
 		}
 		for _, p := range doc.Doc.Peers {
 			if other := ds.vpcs[p.Vpc]; other != nil {
@@ -367,6 +371,7 @@ func (ds *documents) recoverBalancers(ctx context.Context, rx store.Rx, doc *doc
 func (doc *document) parts() []string {
 	out := slices.AppendSeq([]string{doc.gateway, doc.Doc.Egress}, maps.Keys(doc.Doc.Tables))
 	out = slices.AppendSeq(out, maps.Keys(doc.Doc.ACLs))
+	out = slices.AppendSeq(out, maps.Keys(doc.Doc.Sites))
 	for _, sub := range doc.Doc.Subnets {
 		out = append(out, sub.ID)
 	}
@@ -422,15 +427,18 @@ func (doc *document) concerns(hosts *plan.Hosts, host string) bool {
 }
 
 // setHosts takes who is in the cloud now, at this revision of the store.
-func (ds *documents) setHosts(hosts plan.Parts[plan.Host], zones plan.Parts[plan.Zone], rev uint64) {
+func (ds *documents) setHosts(
+	hosts plan.Parts[plan.Host], zones plan.Parts[plan.Zone], sites plan.Parts[cloud.SiteNetwork], rev uint64,
+) {
 	ds.hasHosts = true
 	doc := &ds.hosts.Doc
 	h, z := plan.Differences(doc.Hosts, hosts), plan.Differences(doc.Zones, zones)
-	if len(h)+len(z) == 0 {
+	s := plan.DifferencesFunc(doc.Sites, sites, func(a, b cloud.SiteNetwork) bool { return reflect.DeepEqual(a, b) })
+	if len(h)+len(z)+len(s) == 0 {
 		return
 	}
 	u := ds.hosts.Change()
-	u.Hosts, u.Zones = h, z
-	doc.Hosts, doc.Zones = hosts, zones
+	u.Hosts, u.Zones, u.Sites = h, z, s
+	doc.Hosts, doc.Zones, doc.Sites = hosts, zones, sites
 	ds.hosts.Seal(rev)
 }

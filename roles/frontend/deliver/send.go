@@ -117,6 +117,18 @@ func (s *Sender) concerned(ctx context.Context, rx store.Rx, changes []store.Cha
 				return d, err
 			}
 			d.vpcs[g.VpcID], d.left = true, append(d.left, c.ID)
+		case store.KindSiteAssociation:
+			a, _, err := store.SiteAssociations.Find(ctx, rx, c.ID)
+			if store.Unusable(err) {
+				return d, err
+			}
+			d.vpcs[a.VpcID], d.left = true, append(d.left, c.ID)
+		case store.KindSiteGrant: // a deleted one takes its association along
+			g, _, err := store.SiteGrants.Find(ctx, rx, c.ID)
+			if store.Unusable(err) {
+				return d, err
+			}
+			d.vpcs[g.VpcID] = true
 		case store.KindFlowLog:
 			l, _, err := store.FlowLogs.Find(ctx, rx, c.ID)
 			if store.Unusable(err) {
@@ -138,7 +150,7 @@ func (s *Sender) concerned(ctx context.Context, rx store.Rx, changes []store.Cha
 			for _, i := range in {
 				d.instances[i.ID] = true
 			}
-		case store.KindNode, store.KindCluster:
+		case store.KindNode, store.KindCluster, store.KindSiteNetwork:
 			d.hosts = true
 		}
 	}
@@ -467,6 +479,14 @@ func (s *Sender) readHosts(ctx context.Context, rx store.Rx) error {
 	if s.opt.OtherAPIs != nil {
 		plan.AddAPIs(zones, s.opt.OtherAPIs())
 	}
-	s.docs.setHosts(hosts, zones, rev)
+	networks, err := store.SiteNetworks.All(ctx, rx)
+	if err != nil {
+		return err
+	}
+	sites := plan.Parts[cloud.SiteNetwork]{}
+	for _, n := range networks {
+		sites[n.ID] = n
+	}
+	s.docs.setHosts(hosts, zones, sites, rev)
 	return nil
 }

@@ -101,6 +101,15 @@ func (r *Replica) SetNameServer(addr netip.Addr) {
 	}
 }
 
+// AddressesChanged has the host's addresses reported again.
+func (r *Replica) AddressesChanged() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.received {
+		r.changed.Wake()
+	}
+}
+
 // Run saves and confirms updates, and runs the health checks, until ctx ends.
 func (r *Replica) Run(ctx context.Context) error {
 	var checks sync.WaitGroup

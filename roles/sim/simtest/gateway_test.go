@@ -135,6 +135,11 @@ func (z *headedZone) gateway() *headedHost {
 
 // answers returns the public addresses for which the host's kernel answers.
 func (h *headedHost) answers() (addrs []netip.Addr) {
+	for _, s := range h.net.Config().Sites {
+		if !s.Standby && h.net.Answers() {
+			addrs = append(addrs, s.Address.Addr())
+		}
+	}
 	for _, r := range h.net.Config().Routers {
 		if r.Exit.IsValid() || !h.net.Answers() {
 			continue
