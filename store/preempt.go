@@ -94,6 +94,9 @@ func (tx Tx) Interrupt(ctx context.Context, i *cloud.Instance, cause cloud.Inter
 	if err := Instances.Put(ctx, tx, *i); err != nil {
 		return err
 	}
+	if err := tx.interruptLaunchGroup(ctx, i); err != nil {
+		return err
+	}
 	return tx.Note(ctx, i.ID, cloud.Event{Kind: cloud.EventInterrupted, At: now, Boot: i.Boot, Text: why})
 }
 

@@ -34,6 +34,7 @@ var SpotRequests = BuildTable(
 		return nil
 	}},
 	Column[cloud.SpotRequest]{"max_price", func(r *cloud.SpotRequest) any { return millionths(r.MaxPrice) }},
+	Column[cloud.SpotRequest]{"launch_group", launchGroupColumn},
 ).stated(func(r *cloud.SpotRequest) string { return r.State }).Table()
 
 // instanceVCPUs is the quota that an instance counts against. Only Spot instances can be preempted or be leaving.

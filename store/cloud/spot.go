@@ -34,6 +34,7 @@ type InterruptionCause string
 const (
 	CauseCapacity InterruptionCause = "capacity" // another instance needs its place, or its node is withdrawn
 	CausePrice    InterruptionCause = "price"    // the Spot price exceeds its maximum
+	CauseGroup    InterruptionCause = "group"    // another instance of its launch group is interrupted
 )
 
 // IsSpot reports whether i is a Spot instance.

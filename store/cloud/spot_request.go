@@ -23,6 +23,7 @@ const (
 	SpotNoCapacity           = "capacity-not-available"
 	SpotPriceTooLow          = "price-too-low"
 	SpotUnfulfillable        = "constraint-not-fulfillable"
+	SpotLaunchGroupWaits     = "launch-group-constraint"
 	SpotBadParameters        = "bad-parameters"
 	SpotExpired              = "schedule-expired"
 	SpotCancelledEarly       = "canceled-before-fulfillment"
@@ -37,6 +38,7 @@ const (
 	SpotTerminatedByUser     = "instance-terminated-by-user"
 	SpotTerminatedByPrice    = "instance-terminated-by-price"
 	SpotTerminatedNoCapacity = "instance-terminated-no-capacity"
+	SpotTerminatedWithGroup  = "instance-terminated-launch-group-constraint"
 	SpotTerminatedByService  = "instance-terminated-by-service"
 )
 
@@ -88,6 +90,11 @@ type SpotRequest struct {
 
 	// Recheck says that a failover or a drain has cleared the instance's notice, which may have been for its price.
 	Recheck bool `json:",omitempty"`
+
+	// The instances of an account's LaunchGroup launch together, and are interrupted together. GroupInterrupted is set
+	// from the first one's notice until the instance of this request has ended.
+	LaunchGroup      string `json:",omitempty"`
+	GroupInterrupted bool   `json:",omitempty"`
 }
 
 // Set changes the state and the status.
@@ -119,6 +126,11 @@ func (r *SpotRequest) Abandoned() bool {
 	return r.InstanceState == Stopped && !r.Kept && (!r.Persistent || r.Ended())
 }
 
+// OwesNotice reports whether the instance of r has yet to be interrupted with its launch group.
+func (r *SpotRequest) OwesNotice() bool {
+	return r.GroupInterrupted && r.InstanceState == Running && r.Status != SpotMarkedForTermination
+}
+
 // Waits reports whether r is waiting to launch or start an instance.
 func (r *SpotRequest) Waits() bool {
 	return r.State == SpotOpen || r.State == SpotDisabled && r.Interrupted() && !r.InFleet
@@ -132,7 +144,7 @@ func (r *SpotRequest) Expires() bool {
 // Due returns from when r needs work that no change of its instance will trigger, and whether it ever does.
 func (r *SpotRequest) Due() (time.Time, bool) {
 	switch {
-	case r.Abandoned(), r.Recheck:
+	case r.Abandoned(), r.Recheck, r.OwesNotice():
 		return time.Unix(0, 0), true
 	case r.Waits() && r.Expires() && r.ValidUntil.Before(r.Retry):
 		return r.ValidUntil, true
@@ -189,6 +201,7 @@ func (r *SpotRequest) Follow(i *Instance, now time.Time) bool {
 		return false
 	}
 	r.InstanceState, r.Zone, r.Retry = instance, i.Zone, time.Time{}
+	r.GroupInterrupted = r.GroupInterrupted && instance != Terminated && (instance != Stopped || i.Spot.Interrupted())
 	if failed(i) {
 		r.Retry = now.Add(spotRetry)
 	}
@@ -222,6 +235,8 @@ func terminatedStatus(i *Instance) string {
 		return SpotSystemError
 	case i.Reason != nil && *i.Reason == SpotAbandoned:
 		return SpotTerminatedByService
+	case i.Spot.Interruption.Cause == CauseGroup:
+		return SpotTerminatedWithGroup
 	}
 	return outcome(i, SpotTerminatedByUser, SpotTerminatedByPrice, SpotTerminatedNoCapacity)
 }

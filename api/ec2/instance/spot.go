@@ -68,6 +68,9 @@ func checkSpotStop(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
 		return cloud.Faultf("UnsupportedOperation", "You can't stop the Spot Instance '%s' because it is associated "+
 			"with a one-time Spot Instance request. You can only stop Spot Instances associated with persistent Spot "+
 			"Instance requests.", i.ID)
+	case r.LaunchGroup != "":
+		return cloud.Faultf("UnsupportedOperation", "You can't stop the Spot Instance '%s' because it is in a launch group.",
+			i.ID)
 	case r.Ended():
 		return cloud.Faultf("IncorrectSpotRequestState",
 			"You can't stop the Spot Instance '%s' because its Spot Instance request is %s.", i.ID, r.State)

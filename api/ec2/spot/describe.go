@@ -48,6 +48,7 @@ var statusMessages = map[string]string{
 	cloud.SpotNoCapacity:           "There is no Spot capacity available that matches your request.",
 	cloud.SpotPriceTooLow:          "Your maximum price is lower than the Spot price.",
 	cloud.SpotUnfulfillable:        "Your Spot request cannot be fulfilled at present.",
+	cloud.SpotLaunchGroupWaits:     "Not all instances of your launch group can be launched at present.",
 	cloud.SpotBadParameters:        "Your Spot request failed due to bad parameters.",
 	cloud.SpotExpired:              "Your Spot request has expired.",
 	cloud.SpotCancelledEarly:       "Your Spot request was canceled before it was fulfilled.",
@@ -62,6 +63,7 @@ var statusMessages = map[string]string{
 	cloud.SpotTerminatedByUser:     "Your Spot Instance was terminated by you or by its guest.",
 	cloud.SpotTerminatedByPrice:    "Your Spot Instance was terminated because the Spot price exceeded your maximum.",
 	cloud.SpotTerminatedNoCapacity: "Your Spot Instance was terminated because there was no Spot capacity for it.",
+	cloud.SpotTerminatedWithGroup:  "Your Spot Instance was terminated with another instance of its launch group.",
 	cloud.SpotTerminatedByService:  "Your Spot Instance was terminated from a stopped state.",
 }
 
@@ -77,6 +79,7 @@ func (m *Market) wireRequest(ctx context.Context, rx store.Rx, r cloud.SpotReque
 		ProductDescription:           new(product),
 		ValidFrom:                    action.Opt(r.ValidFrom), ValidUntil: action.Opt(r.ValidUntil), LaunchSpecification: wireLaunch(&in),
 		Status: &wire.SpotInstanceStatus{Code: &r.Status, Message: new(statusMessages[r.Status]), UpdateTime: &r.Updated}}
+	w.LaunchGroup = action.Opt(r.LaunchGroup)
 	if r.Persistent {
 		w.Type = new("persistent")
 	}
@@ -177,7 +180,7 @@ var requestFilters = func() query.Fields[action.Tagged[shown]] {
 		"fault-code":              ofFault(func(f *wire.SpotInstanceStateFault) *string { return f.Code }),
 		"fault-message":           ofFault(func(f *wire.SpotInstanceStateFault) *string { return f.Message }),
 		"instance-id":             action.Field(func(w *shown) string { return text(w.InstanceId) }),
-		"launch-group":            action.Always[shown](""),
+		"launch-group":            action.Field(func(w *shown) string { return text(w.LaunchGroup) }),
 
 		device + "delete-on-termination": ofEbs(func(e *ebs) string { return text(e.DeleteOnTermination) }),
 		device + "device-name":           ofMappings(func(m *mapping) string { return text(m.DeviceName) }),

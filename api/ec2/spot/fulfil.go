@@ -28,7 +28,7 @@ func (m *Market) Fulfil(ctx context.Context) error {
 		return err
 	}
 	slices.SortStableFunc(due, func(a, b cloud.SpotRequest) int { return a.Created.Compare(b.Created) })
-	p := pass{m, map[attempt]*cloud.Fault{}}
+	p := pass{m, map[attempt]*cloud.Fault{}, map[[2]string]bool{}}
 	for part := range slices.Chunk(due, batch) {
 		err := m.DB.Write(ctx, func(tx store.Tx) error {
 			for _, r := range part {
@@ -50,7 +50,8 @@ func (m *Market) Fulfil(ctx context.Context) error {
 // A pass remembers the launches that failed, so that a thousand equal requests in a full cloud cost one attempt.
 type pass struct {
 	*Market
-	failed map[attempt]*cloud.Fault
+	failed      map[attempt]*cloud.Fault
+	triedGroups map[[2]string]bool // by account and launch group
 }
 
 type attempt struct {
@@ -74,6 +75,10 @@ func (p *pass) step(ctx context.Context, tx store.Tx, id string) error {
 		return err
 	case r.Recheck:
 		return recheck(ctx, tx, r)
+	case r.OwesNotice():
+		return withInstance(ctx, tx, &r, func(i *cloud.Instance) error {
+			return tx.Interrupt(ctx, i, cloud.CauseGroup, "another instance of its launch group is interrupted")
+		})
 	case account.CheckActive() != nil: // it gets nothing, and loses nothing
 		return nil
 	case r.Abandoned():
@@ -92,8 +97,9 @@ func (p *pass) step(ctx context.Context, tx store.Tx, id string) error {
 		r.Set(cloud.SpotOpen, cloud.SpotNotScheduledYet, now)
 		r.Retry = r.ValidFrom
 		return store.SpotRequests.Put(ctx, tx, r)
-	}
-	if r.State == cloud.SpotOpen {
+	case r.State == cloud.SpotOpen && r.LaunchGroup != "":
+		return p.launchGroup(ctx, tx, r)
+	case r.State == cloud.SpotOpen:
 		return p.launch(ctx, tx, r)
 	}
 	return withInstance(ctx, tx, &r, func(i *cloud.Instance) error { return p.restart(ctx, tx, r, i) })

@@ -51,6 +51,10 @@ func (m *Market) request(
 	if err != nil {
 		return nil, err
 	}
+	r.LaunchGroup = query.Val(in.LaunchGroup)
+	if err := checkLaunchGroup(ctx, tx.Rx, &r, int(count)); err != nil {
+		return nil, err
+	}
 	if err := m.rehearse(ctx, tx, r); err != nil {
 		return nil, err
 	}
@@ -85,8 +89,6 @@ func readTerms(in *wire.RequestSpotInstancesInput, now time.Time) (cloud.SpotReq
 	switch {
 	case err != nil:
 		return r, err
-	case query.Val(in.LaunchGroup) != "":
-		return r, action.Unsupported("LaunchGroup")
 	case query.Val(in.AvailabilityZoneGroup) != "":
 		return r, action.Unsupported("AvailabilityZoneGroup")
 	}
