@@ -17,6 +17,7 @@ func (tx Tx) Resume(ctx context.Context, i *cloud.Instance, why string) (ok bool
 		return false, err
 	}
 	i.Boot++
+	i.SetVolumeSlots()
 	i.Imaging, i.Launched, i.Reason, i.Cut, i.Impaired = "", tx.Now(), nil, false, false
 	choice := &cloud.Choice{Node: i.Node, Why: "kept its capacity"}
 	return true, tx.UpdateInstance(ctx, *i,

@@ -120,6 +120,7 @@ func (tx Tx) StartAgain(ctx context.Context, i *cloud.Instance, c place.Choice, 
 		i.Relocation = nil
 	}
 	i.Boot++
+	i.SetVolumeSlots()
 	i.Tenancy.Bind(c.On().Dedication)
 	i.PlacementGroup = i.PlacementGroup.In(c.Partition)
 	c.Explain()

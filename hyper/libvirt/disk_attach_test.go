@@ -80,6 +80,9 @@ func newPool(t *testing.T, dm *libvirttest.Daemon) *pool {
 func (p *pool) missing(n int) hyper.Disk {
 	id := fmt.Sprintf("vol-%017d", n)
 	d := hyper.Disk{ID: id, Path: filepath.Join(p.dir, id), Format: "raw", Epoch: 1, Target: "vd" + string(rune('a'+n))}
+	if n >= 26 {
+		d.Target = "vda" + string(rune('a'+n-26))
+	}
 	p.serve(d)
 	return d
 }

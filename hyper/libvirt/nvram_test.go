@@ -25,7 +25,7 @@ func TestUEFI(t *testing.T) {
 	d, guest := open(t, dm), hypertest.NewGuest(t)
 	other, here, there := moves(t, dm, guest)
 	for _, m := range []*hyper.Machine{&here, &there} {
-		m.UEFI, m.Kernel, m.Initrd, m.MemoryMiB, m.MaxDevices = true, "", "", 256, 24+15
+		m.UEFI, m.Kernel, m.Initrd, m.MemoryMiB, m.MaxDevices = true, "", "", 256, 40+15
 	}
 	esp := t.TempDir()
 	loader, err := os.ReadFile(guest.Kernel) // signed by Debian only

@@ -14,10 +14,9 @@ import (
 // A guest that starts with one disk gets as many disks and interfaces as the API allows.
 func TestHotPlugToTheLimit(t *testing.T) {
 	t.Parallel()
-	const disks = 24
-	nics := 2
+	disks, nics := 24, 2
 	if tier.Full() {
-		nics = 15 // of the largest types
+		disks, nics = 40, 15 // of the largest types
 	}
 	dm := libvirttest.NewPrivate(t)
 	d, m, pool := open(t, dm), machine(dm.Dir), newPool(t, dm)

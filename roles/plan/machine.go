@@ -45,7 +45,7 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 			CPUs: cores * threads, Threads: i.CPUOptions.Threads, MemoryMiB: i.MemoryMiB, PCI: i.PCI,
 			UEFI: i.UEFI, Paravirtual: i.Paravirtual, Kernel: i.KernelHash, Initrd: i.RamdiskHash,
 			TPM: i.TPM, SecureBoot: i.SecureBoot,
-			MaxDevices: cloud.MaxVolumes + cloud.Type{CPUs: i.CPUs}.MaxInterfaces(),
+			MaxDevices: i.GuestVolumes() + cloud.Type{CPUs: i.CPUs}.MaxInterfaces(),
 			Shares:     hyper.Shares{CPU: share.CPU, DiskBytes: hyper.Pace(share.DiskBytes), DiskOps: hyper.Pace(share.DiskOps)},
 		},
 		VpcID: i.VpcID, Since: i.Since, To: i.Next(), Memory: memoryImage(r),

@@ -90,6 +90,7 @@ type Instance struct {
 	PrivateIP      netip.Addr  // of the primary interface
 	Interfaces     []string    // ids, by device index
 	Volumes        []Mapping   // by device name; the first is the root
+	VolumeSlots    int         `json:",omitempty"` // see GuestVolumes
 
 	Node string // where it is placed; "" for nowhere
 	Boot uint64 // grows with each start and reboot; see hyper.Machine

@@ -47,9 +47,6 @@ func (t Type) RunsOn(hypervisor string) error {
 	return nil
 }
 
-// MaxVolumes is how many volumes an instance may have, its root and instance store included.
-const MaxVolumes = 24
-
 // MaxInterfaces returns how many network interfaces an instance may have. It
 // follows EC2's table for general-purpose types ("Maximum IP addresses per
 // network interface") by number of CPUs.

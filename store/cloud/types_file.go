@@ -23,7 +23,7 @@ type typeEntry struct {
 	GPU             GPU     // optional
 }
 
-const maxTypeDisks = MaxVolumes - 1 // beside the root device
+const maxTypeDisks = minVolumes - 1 // beside the root device
 
 var typeName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}\.[a-z0-9][a-z0-9-]{0,31}$`)
 

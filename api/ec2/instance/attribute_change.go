@@ -142,6 +142,10 @@ func (s *Server) changeType(in *wire.ModifyInstanceAttributeInput) attributeChan
 			return cloud.Faultf("AttachmentLimitExceeded",
 				"The instance has %d network interfaces; a %s supports at most %d.", len(i.Interfaces), name, most)
 		}
+		if limit := t.MaxVolumes(); len(i.Volumes) > limit {
+			return cloud.Faultf("AttachmentLimitExceeded",
+				"The instance has %d volumes; a %s supports at most %d.", len(i.Volumes), name, limit)
+		}
 		was, _ := s.Cfg.Types.Get(i.Type)
 		if was.AutoDisks != t.AutoDisks || t.AutoDisks && !slices.Equal(was.DisksGiB, t.DisksGiB) {
 			return action.Unsupported("Changing to an instance type with a different instance store")

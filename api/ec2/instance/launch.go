@@ -17,8 +17,7 @@ import (
 
 // Limits of a launch.
 const (
-	maxLaunch = 1000             // instances that one call starts
-	maxDisks  = cloud.MaxVolumes // of one instance
+	maxLaunch = 1000 // instances that one call starts
 
 )
 

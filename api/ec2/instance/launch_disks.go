@@ -84,9 +84,9 @@ func (l *launch) planDisks(ctx context.Context, tx store.Tx, ofImage []volume.Di
 	if err != nil {
 		return nil, err
 	}
-	if len(disks) > maxDisks {
+	if len(disks) > l.typ.MaxVolumes() {
 		return nil, cloud.Faultf("AttachmentLimitExceeded", "An instance can have at most %d volumes; you requested %d.",
-			maxDisks, len(disks))
+			l.typ.MaxVolumes(), len(disks))
 	}
 	for i := range disks {
 		if disks[i].Virtual != "" {

@@ -193,6 +193,7 @@ func (s *Server) launch(ctx context.Context, tx store.Tx, l *launch) ([]*instanc
 	l.base.SubnetID = nics[0].subnet.ID
 	l.base.Zone = sub.Zone
 	l.base.Boot = 1
+	l.base.SetVolumeSlots()
 	var items []*instanceItem
 	for n, p := range places[:count] {
 		it, err := s.addInstance(ctx, tx, l, int64(n), p, disks, nics, names)

@@ -115,9 +115,9 @@ func wireType(t cloud.Type) wire.InstanceTypeInfo {
 // maxAttachments returns how many volumes an instance can have besides the disks that it always has.
 func maxAttachments(t cloud.Type) int64 {
 	if t.AutoDisks {
-		return int64(maxDisks - len(t.DisksGiB))
+		return int64(t.MaxVolumes() - len(t.DisksGiB))
 	}
-	return maxDisks
+	return int64(t.MaxVolumes())
 }
 
 // freeTier reports whether AWS's free tier includes a type. It has no effect on prices here, but

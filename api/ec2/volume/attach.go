@@ -17,9 +17,6 @@ var attachActions = action.Table[*Server]{
 	"DetachVolume": action.Write((*Server).detachVolume),
 }
 
-// Most is how many volumes an instance may have.
-const Most = cloud.MaxVolumes
-
 // attachVolume gives a volume to an instance, which may run.
 func (s *Server) attachVolume(
 	ctx context.Context, tx store.Tx, in *wire.AttachVolumeInput,
@@ -48,7 +45,7 @@ func (s *Server) attachVolume(
 	if err != nil {
 		return nil, err
 	}
-	if err := tx.AttachVolume(ctx, &i, &v, *in.Device, Most); err != nil {
+	if err := tx.AttachVolume(ctx, &i, &v, *in.Device, i.MaxVolumes()); err != nil {
 		return nil, err
 	}
 	return &wire.AttachVolumeOutput{VolumeId: &v.ID, InstanceId: &v.InstanceID, Device: &v.Device, AttachTime: &v.Attached,
