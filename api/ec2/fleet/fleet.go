@@ -34,9 +34,12 @@ var Actions = action.Table[*Server]{
 	"DescribeSpotFleetInstances":      action.Read((*Server).describeSpotFleetInstances),
 	"DescribeSpotFleetRequestHistory": action.Read((*Server).describeSpotFleetRequestHistory),
 	"DescribeSpotFleetRequests":       action.Read((*Server).describeSpotFleetRequests),
-	"ModifyFleet":                     action.Write((*Server).modifyFleet),
-	"ModifySpotFleetRequest":          action.Write((*Server).modifySpotFleetRequest),
-	"RequestSpotFleet":                action.Write((*Server).requestSpotFleet),
+
+	"GetInstanceTypesFromInstanceRequirements": action.Call((*Server).matchingTypes),
+
+	"ModifyFleet":            action.Write((*Server).modifyFleet),
+	"ModifySpotFleetRequest": action.Write((*Server).modifySpotFleetRequest),
+	"RequestSpotFleet":       action.Write((*Server).requestSpotFleet),
 }
 
 // A Server serves the actions of this family.

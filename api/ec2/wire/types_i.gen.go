@@ -2433,6 +2433,17 @@ func (v *InstanceTypeInfo) AppendXML(b []byte) []byte {
 	return b
 }
 
+// InstanceTypeInfoFromInstanceRequirements is AWS's type of that name.
+type InstanceTypeInfoFromInstanceRequirements struct {
+	InstanceType *string
+}
+
+// AppendXML appends the elements of v to b.
+func (v *InstanceTypeInfoFromInstanceRequirements) AppendXML(b []byte) []byte {
+	b = query.AppendString(b, "<instanceType>", v.InstanceType, "</instanceType>")
+	return b
+}
+
 // InstanceTypeItem is AWS's type of that name.
 type InstanceTypeItem struct {
 	InstanceType *string
