@@ -16,7 +16,7 @@ ha       | long   |      | ceph patroni tofu guests | . | The loss of each of th
 ceph     | long   |      | ceph guests | . | Volumes in a real Ceph cluster
 clients  | long   |      | clients ansible prometheus servers sops tofu eucad | . | Every OpenTofu resource type, Ansible, the SDK for Go, MinIO, nginx, Prometheus, sops
 install  | long   |      | browser ansible installer tofu guests hosts | . | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
-workloads | long  |      | guests hosts browser workloads | . | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
+workloads | long  |      | guests hosts browser tofu kubernetes workloads | . | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
 long     | long   |      | clients pooler resolved browser glewlwyd tofu guests | . | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak     | long   |      | browser guests hosts | . | The guests tier in full size, with six times as many crash points
 slowrace | long   |      | clients | . | The race detector on the network driver, disk images, backups and simulations
