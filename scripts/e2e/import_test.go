@@ -113,7 +113,8 @@ func TestImportedMachine(t *testing.T) {
 		"e1000e /dev/sr0 QEMU USB Tablet")
 	const password = "pä55;word"
 	printPassword(t, g, password)
-	getPassword := []string{"get-password-data", "--instance-id", id, "--priv-launch-key", l.key, "--query", "PasswordData"}
+	getPassword := []string{"get-password-data", "--instance-id", id, "--priv-launch-key", l.key,
+		"--query", "PasswordData"}
 	l.says(password, getPassword...)
 
 	volume := l.volumeAt(id, "/dev/sdf")
@@ -175,7 +176,8 @@ func printPassword(t *testing.T, g guest, password string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.sh(`printf 'Password: <Password>\n%s\n</Password>\n' ` + base64.StdEncoding.EncodeToString(encrypted) + " >/dev/ttyS0")
+	g.sh(`printf 'Password: <Password>\n%s\n</Password>\n' ` + base64.StdEncoding.EncodeToString(encrypted) +
+		" >/dev/ttyS0")
 }
 
 // A user answers an installer on the console's screen, boots the installed disk, and launches an image of it.

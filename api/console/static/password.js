@@ -37,7 +37,7 @@ function parseKey(pem) {
   const outer = sequence(fromBase64(body));
   const [, modulus, , exponent] = (pkcs1 ? outer : sequence(outer[2])).map(toInteger);
   if (!modulus || !exponent) {
-    throw new Error("This is not an unencrypted RSA key in PEM format. Convert a copy with: ssh-keygen -p -m PEM -f FILE");
+    throw new Error("This is not an unencrypted RSA key in PEM format. Convert a copy with ssh-keygen -p -m PEM.");
   }
   return { modulus, exponent };
 }

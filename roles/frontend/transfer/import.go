@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -26,7 +27,9 @@ func (m *Mover) importObjects(ctx context.Context, t cloud.Transfer) error {
 		disk, sizes[n], err = m.importObject(ctx, t.AccountID, d.Bucket, d.Key, dataKind(d.Format),
 			m.progress(ctx, t.ID, n+1, objects))
 		if f, ok := errors.AsType[*cloud.Fault](err); ok && !store.Unusable(err) {
-			return cloud.Faultf(f.Code, "Disk container %d (%s): %s", n+2, cloud.Clip(d.Key), f.Msg)
+			named := *f
+			named.Msg = fmt.Sprintf("Disk container %d (%s): %s", n+2, cloud.Clip(d.Key), f.Msg)
+			return &named
 		} else if err != nil {
 			return err
 		}
