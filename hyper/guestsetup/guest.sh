@@ -17,7 +17,8 @@ later() {
 }
 
 on_boot() {
-	[ -e /etc/initrd-release ] || later "-ueucad-trust -r -pDefaultDependencies=no -pAfter=systemd-tmpfiles-setup.service
+	[ -e /etc/initrd-release ] || later "-ueucad-trust -r -pDefaultDependencies=no -pTimeoutSec=600
+		-pAfter=systemd-tmpfiles-setup.service
 		-pBefore=sysinit.target -pBefore=cloud-init.service -pBefore=cloud-init-network.service" trust
 }
 
@@ -32,9 +33,19 @@ trust() {
 	for dir in /etc/pki/ca-trust/source/anchors /etc/pki/trust/anchors /usr/local/share/ca-certificates; do
 		[ -d $dir ] && break
 	done
-	rm -f "$dir"/eucad_guest_CA_* /etc/ssl/certs/eucad_guest_CA_*
+	certs=/etc/ssl/certs
+	# Debian's tool starts hundreds of processes, which takes minutes under emulation. It is needed only to remove a CA,
+	# or to run hooks such as Java's.
+	[ -e /etc/debian_version ] && [ ! -e /etc/eucad/trusted ] && [ -z "$(ls /etc/ca-certificates/update.d)" ] && update=:
+	mkdir -p "$dir" $certs
+	rm -f "$dir"/eucad_guest_CA_* $certs/eucad_guest_CA_*
 	echo "$cas" | while read -r name der; do
-		printf '%s\n' '-----BEGIN CERTIFICATE-----' "$der" '-----END CERTIFICATE-----' | fold -w64 >"$dir/$name.crt"
+		file=$dir/$name.crt
+		printf '%s\n' '-----BEGIN CERTIFICATE-----' "$der" '-----END CERTIFICATE-----' | fold -w64 >"$file"
+		[ "$update" = : ] || continue
+		cat "$file" >>$certs/ca-certificates.crt
+		ln -sf "$file" "$certs/$name.pem"
+		ln -sf "$file" "$certs/$(openssl x509 -hash -noout <"$file").0"
 	done
 	"$update"
 	sync

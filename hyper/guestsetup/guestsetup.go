@@ -20,7 +20,7 @@ import (
 )
 
 // maxBytes limits all strings together: systemd reads their SMBIOS structure in one call, which returns one page.
-const maxBytes = 4000
+const maxBytes = 4080
 
 //go:embed guest.sh
 var script string
@@ -42,7 +42,7 @@ f /dev/.run/udev/rules.d/70-eucad.rules - - - - ` + strings.Join(rules, `\n`) + 
 func OEMStrings(m hyper.Machine) []string {
 	first := credential("tmpfiles.extra", []byte(tmpfiles))
 	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
+	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // the level is valid
 	for volumes := m.Setup.VolumeNames; ; volumes = volumes[:len(volumes)-1] {
 		packed.Reset()
 		w.Reset(&packed)
