@@ -52,7 +52,8 @@ func (v *namedVpc) addEndpoint() string {
 	v.ec2("", "CreateVpcEndpoint VpcId=%s VpcEndpointType=Interface ServiceName=com.amazonaws.test-1.s3 SubnetId.1=%s "+
 		"SecurityGroupId.1=%s PrivateDnsEnabled=true DnsOptions.PrivateDnsOnlyForInboundResolverEndpoint=false",
 		v.id, v.subnet, v.group)
-	return v.ec2("privateIpAddress", "DescribeNetworkInterfaces Filter.1.Name=interface-type Filter.1.Value.1=vpc_endpoint")
+	return v.ec2("privateIpAddress",
+		"DescribeNetworkInterfaces Filter.1.Name=interface-type Filter.1.Value.1=vpc_endpoint")
 }
 
 // client returns a function by which the guest, which trusts only the guests' CA, gets an object from an address.
