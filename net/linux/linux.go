@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"net/netip"
 	"os"
 	"reflect"
@@ -157,38 +156,6 @@ func openFabric(o Options, prefix string) (*Fabric, error) {
 		return nil, errors.Join(fmt.Errorf("host network: %w", err), f.Close())
 	}
 	return f, nil
-}
-
-// complete fills in what was left to us.
-func (o *Options) complete() error {
-	if !o.Transit.IsValid() {
-		o.Transit = fabric.Transit
-	}
-	if !o.Transit.Addr().Is4() || o.Transit.Bits() > 30 {
-		return fmt.Errorf("transit prefix %s: must be IPv4 and large enough for two-address links", o.Transit)
-	}
-	if err := o.checkPublic(o.PublicRange); err != nil {
-		return err
-	}
-	for _, p := range o.Reach {
-		if !p.IsValid() {
-			return errors.New("invalid CIDR in the list of networks that guests may reach")
-		}
-	}
-	if a := o.Tunnel.Addr; a.IsValid() && !a.Is4() {
-		return fmt.Errorf("tunnel address %s: must be IPv4", a)
-	}
-	if o.Log == nil {
-		o.Log = slog.Default()
-	}
-	return nil
-}
-
-func (o *Options) checkPublic(p netip.Prefix) error {
-	if p.IsValid() && p.Overlaps(o.Transit) {
-		return fmt.Errorf("public prefix %s overlaps the transit prefix %s", p, o.Transit)
-	}
-	return nil
 }
 
 func (f *Fabric) open() (err error) {

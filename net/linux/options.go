@@ -2,6 +2,8 @@ package linux
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -10,6 +12,7 @@ import (
 	"github.com/google/nftables"
 
 	"eucad/net/dns/hosted"
+	"eucad/net/fabric"
 )
 
 // Options say how a Fabric meets the host's network. The zero value works.
@@ -77,6 +80,38 @@ type Options struct {
 
 	// Log is told what nobody waits for; default slog.Default().
 	Log *slog.Logger
+}
+
+// complete fills in what was left to us.
+func (o *Options) complete() error {
+	if !o.Transit.IsValid() {
+		o.Transit = fabric.Transit
+	}
+	if !o.Transit.Addr().Is4() || o.Transit.Bits() > 30 {
+		return fmt.Errorf("transit prefix %s: must be IPv4 and large enough for two-address links", o.Transit)
+	}
+	if err := o.checkPublic(o.PublicRange); err != nil {
+		return err
+	}
+	for _, p := range o.Reach {
+		if !p.IsValid() {
+			return errors.New("invalid CIDR in the list of networks that guests may reach")
+		}
+	}
+	if a := o.Tunnel.Addr; a.IsValid() && !a.Is4() {
+		return fmt.Errorf("tunnel address %s: must be IPv4", a)
+	}
+	if o.Log == nil {
+		o.Log = slog.Default()
+	}
+	return nil
+}
+
+func (o *Options) checkPublic(p netip.Prefix) error {
+	if p.IsValid() && p.Overlaps(o.Transit) {
+		return fmt.Errorf("public prefix %s overlaps the transit prefix %s", p, o.Transit)
+	}
+	return nil
 }
 
 // A Tunnel says how other hosts' routers are reached: by VXLAN, on UDP port
