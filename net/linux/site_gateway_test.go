@@ -362,6 +362,13 @@ func TestSiteProblems(t *testing.T) {
 	if g.reaches("10.200.0.1:81", "10.0.0.10"); !lab.ping("192.168.40.2") {
 		t.Error("the gateway does not answer pings")
 	}
+
+	h.Close()
+	h.open()
+	h.configure(fabric.Config{}) // as eucad purge does
+	if got := run(t, "ip netns"); strings.Contains(got, "site.") {
+		t.Errorf("the gateway of an earlier process is left: %s", got)
+	}
 }
 
 // BenchmarkSiteNetwork measures TCP to a site network, beside a bridge and a route that were made by hand.

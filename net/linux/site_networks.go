@@ -59,6 +59,7 @@ func (f *Fabric) applySites(ctx context.Context, c fabric.Config, changed bool) 
 		}
 	}
 	same := func(a, b map[string][]netip.Prefix) bool { return maps.EqualFunc(a, b, slices.Equal) }
+	changed = changed || s.routers == nil // the first Config may be empty, as that of Remove is
 	if changed || len(s.problems) > 0 || !maps.Equal(routers, s.routers) || !maps.EqualFunc(granted, s.granted, same) {
 		s.granted, s.routers = granted, routers
 		f.reconcileSites(ctx)
