@@ -34,6 +34,7 @@ func TestStockHost(t *testing.T) {
 		{"nftables", s.nftables},
 		{"Docker", s.docker},
 		{"ufw", s.ufw},
+		{"site network", s.siteNetwork},
 		{"firewalld", s.firewalld},
 		{"reboot of the instance", s.rebootInstance},
 		{"live migration", s.liveMigration},
