@@ -42,7 +42,8 @@ func overlapBetween(some, others []siteRange) *siteOverlap {
 	return nil
 }
 
-// describe explains the overlap to an account, which learns nothing of other accounts' VPCs, or with "" to the operator.
+// describe explains the overlap to an account, which learns nothing of other accounts' VPCs, or with "" to the
+// operator.
 func (o *siteOverlap) describe(account string) string {
 	name := func(r siteRange) string {
 		if account != "" && r.account != "" && r.account != account {
@@ -56,8 +57,8 @@ func (o *siteOverlap) describe(account string) string {
 // findSiteOverlap returns a violation of the rules below, or nil. Each change that could cause one is made first and
 // then checked here, so the order of operations does not matter.
 //
-// The site's routers have one table. So site networks must not overlap each other, although they may share a subnet, and
-// a VPC with a grant must overlap neither them nor what another VPC was granted. Its peers must not overlap its site
+// The site's routers have one table. So site networks must not overlap each other, although they may share a subnet.
+// A VPC with a grant must overlap neither them nor what another VPC was granted. Its peers must not overlap its site
 // networks, whose machines would otherwise pass for members of the peers' security groups.
 func (rx Rx) findSiteOverlap(ctx context.Context) (*siteOverlap, error) {
 	sites, err := SiteNetworks.All(ctx, rx)

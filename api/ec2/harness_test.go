@@ -273,7 +273,8 @@ func (c *site) rest() {
 func (c *site) name(random, stable string) { c.stable[random], c.random[stable] = stable, random }
 
 var (
-	randomThing = regexp.MustCompile(`\b(?:(?P<id>(?:[ei][mx]port-|iip-|lgw-(?:[a-z]+-)*)?[a-z]+(?:-attach)?)-[0-9a-f]{17}\b` +
+	randomThing = regexp.MustCompile(`\b(?:` +
+		`(?P<id>(?:[ei][mx]port-|iip-|lgw-(?:[a-z]+-)*)?[a-z]+(?:-attach)?)-[0-9a-f]{17}\b` +
 		`|(?P<key>key/[0-9a-f-]{36})` +
 		`|(?P<account>[0-9]{12})\b` +
 		`|(?P<ip>172[.-]31[.-][0-9]+[.-][0-9]+\b)(?P<slash>/?)` +

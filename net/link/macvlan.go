@@ -30,8 +30,8 @@ func (c *Conn) Macvlan(name string, parent Device, inside *NS) error {
 	return nil
 }
 
-// IsOn reports whether Macvlan has made d on parent. It reads the alias, because rtnetlink misreads a macvlan's settings
-// and then drops the attributes that follow them, IFLA_LINK among them.
+// IsOn reports whether Macvlan has made d on parent. It reads the alias, because rtnetlink misreads a macvlan's
+// settings and then drops the attributes that follow them, IFLA_LINK among them.
 func (d Device) IsOn(parent Device) bool { return d.Alias == parentNote(parent) }
 
 func parentNote(parent Device) string { return fmt.Sprint("on device ", parent.Index) }

@@ -21,8 +21,8 @@ type Site struct {
 }
 
 // CompileSite returns the table of a site network's gateway. It passes packets only between the site's ranges and the
-// granted blocks; security groups and network ACLs apply at the guests' ports. It tracks no connections, so they survive
-// a move of the gateway.
+// granted blocks; security groups and network ACLs apply at the guests' ports. It tracks no connections, so they
+// survive a move of the gateway.
 func CompileSite(s Site) *Ruleset {
 	const unreachable, echoRequest, timeExceeded = 3, 8, 11 // RFC 792
 	icmp := protocol(unix.IPPROTO_ICMP)

@@ -17,7 +17,8 @@ func siteNetworkCommand() *cli.Command {
 	settings := []cli.Flag{
 		&cli.StringFlag{Name: "interface", Usage: "the `DEVICE`, such as a VLAN's, that each head of the zone has there"},
 		&cli.StringFlag{Name: "address", Usage: "an unused `ADDRESS/LENGTH` on that network, for the gateway"},
-		&cli.StringFlag{Name: "ranges", Usage: "the comma-separated `CIDRS` that VPCs reach (at first: the address's subnet)"},
+		&cli.StringFlag{Name: "ranges",
+			Usage: "the comma-separated `CIDRS` that VPCs reach (at first: the address's subnet)"},
 		&cli.StringFlag{Name: "router", Usage: "the next hop's `ADDRESS` for ranges beyond the subnet, or none"},
 		&cli.StringFlag{Name: "zone", Usage: "the `ZONE` whose heads connect it, if there are several"},
 		jsonFlag,

@@ -17,7 +17,7 @@ import (
 )
 
 // TestSiteSeeds grants, associates and revokes a site network between host faults, and compares the hosts' networks
-// with a model. The gateway's address counts as a public one, so headedZone checks that no two hosts ever answer for it.
+// with a model. The gateway's address counts as a public one, so headedZone checks that no two hosts answer for it.
 func TestSiteSeeds(t *testing.T) {
 	for s := range tier.Size[uint64](2, 10, 30) {
 		t.Run(fmt.Sprint("seed=", s), func(t *testing.T) {
