@@ -34,6 +34,10 @@ func TestLaws(t *testing.T) {
 		{`INSERT INTO gateway SELECT 'igw-2', account_id, vpc_id, body FROM gateway`, "several internet gateways"},
 		{`INSERT INTO egress_gateway SELECT 'eigw-2', account_id, vpc_id, body FROM egress_gateway`,
 			"several egress-only internet gateways"},
+		{`INSERT INTO site_association VALUES ('lgw-vpc-assoc-1', 'a', 'vpc-1', '{}')`, "lgw-vpc-assoc-1 has no grant"},
+		{`INSERT INTO site_network VALUES ('lgw-1', '', '{"Name": "lab", "Ranges": ["10.0.0.0/8"]}');
+			INSERT INTO site_grant VALUES ('grant-1', 'a', '', '{"VpcID": "` + other.Vpc.ID + `"}')`,
+			"overlaps 10.0.0.0/8 of the site network lab"},
 		{`UPDATE vpc SET is_default = 1`, "several default VPCs"},
 		{`DELETE FROM dhcp_options`, "uses the DHCP options"},
 		{`DELETE FROM route_table WHERE id = 'rtb-1'`, "uses the route table rtb-1, which is not in its VPC"},
