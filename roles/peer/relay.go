@@ -2,6 +2,7 @@ package peer
 
 import (
 	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httputil"
@@ -124,6 +125,9 @@ func pass(w http.ResponseWriter, r *http.Request, to *Client, path string, by Id
 		ModifyResponse: func(res *http.Response) error {
 			to.at.answered(addr)
 			res.Header.Del(versionHeader) // the server stated ours
+			if r.ProtoMajor == 2 {
+				res.Body = relayedBody{res.Body, r.Body}
+			}
 			return nil
 		},
 		Transport:     t,
@@ -144,6 +148,18 @@ func pass(w http.ResponseWriter, r *http.Request, to *Client, path string, by Id
 	}
 	p.ServeHTTP(guard.Patient(w), r)
 	return nil
+}
+
+// A relayedBody is that of a response in HTTP/2. Closing it waits for a pending read of the request's body, which a
+// caller stops sending once it sees an error status. It therefore closes that first.
+type relayedBody struct {
+	io.ReadCloser
+	request io.Closer
+}
+
+func (b relayedBody) Close() error {
+	b.request.Close()
+	return b.ReadCloser.Close()
 }
 
 // relayBuffers are used again: a relay of bulk bytes makes no garbage.
