@@ -35,6 +35,7 @@ var steps = []step{
 	{name: "snapshot", do: (*model).snapshot},
 	{name: "snapshot", do: (*model).snapshot},
 	{name: "snapshot several times", do: (*model).snapshotSeveralTimes},
+	{name: "schedule snapshots", do: (*model).scheduleSnapshots},
 	{name: "put a snapshot", do: (*model).putSnapshot},
 	{name: "copy a snapshot", do: func(m *model) string { return m.copySnapshot(false) }},
 	{name: "encrypt a snapshot", do: func(m *model) string { return m.copySnapshot(true) }},
@@ -85,7 +86,7 @@ func (m *model) kill(p *process) string {
 	m.crashNext = p
 	for {
 		operations := []func() string{m.snapshot, m.snapshotSeveralTimes, m.grow, m.deleteSnapshot, m.createImage,
-			m.hibernate, func() string { return m.importMachine(m.coin()) },
+			m.hibernate, m.scheduleSnapshots, func() string { return m.importMachine(m.coin()) },
 			func() string { return m.copySnapshot(m.coin()) }, func() string { return m.restoreSnapshot(m.coin()) }}
 		if did := operations[m.rand.IntN(len(operations))](); did != "" {
 			return "during " + did

@@ -265,6 +265,8 @@ var resourceTypes = map[string]resourceType{
 	"aws_cloudwatch_log_resource_policy": {actions: "PutResourcePolicy"},
 	"aws_cloudwatch_log_stream":          {actions: "CreateLogStream", importID: "{log_group_name}:{name}"},
 
+	"aws_dlm_lifecycle_policy": {actions: "CreateLifecyclePolicy UpdateLifecyclePolicy"},
+
 	"aws_secretsmanager_secret": {actions: "CreateSecret UpdateSecret",
 		localArguments: []string{"force_overwrite_replica_secret", "recovery_window_in_days"}},
 	"aws_secretsmanager_secret_policy": {actions: "PutResourcePolicy",

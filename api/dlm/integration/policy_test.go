@@ -6,6 +6,8 @@ import (
 
 	"eucad/api/dlm/wire"
 	"eucad/api/service/servicetest"
+	"eucad/store/cloud"
+	"eucad/store/dlm"
 )
 
 const invalid, notFound, denied = "InvalidRequestException", "ResourceNotFoundException", "AccessDeniedException"
@@ -42,10 +44,8 @@ func TestPolicies(t *testing.T) {
 			call(s.Root, &wire.UpdateLifecyclePolicyInput{PolicyId: &id, PolicyDetails: changed.PolicyDetails}).
 				Fails(invalid, "change")
 		}
-		in.State = new("DISABLED")
-		for range 99 {
-			call(s.Root, in).OK()
-		}
+		s.changeAccount(func(a *cloud.Account) { a.Limits.Set = map[string]int64{dlm.QuotaPolicies: 2} })
+		call(s.Root, in).OK()
 		call(s.Root, in).Fails("LimitExceededException")
 	})
 }

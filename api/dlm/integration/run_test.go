@@ -10,6 +10,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/block"
+	"eucad/store/cloud"
 	"eucad/store/deletion"
 	"eucad/store/dlm"
 )
@@ -109,15 +110,7 @@ func TestRestoreAndClockJumps(t *testing.T) {
 
 func TestSuspensionAndDisabling(t *testing.T) {
 	inSite(t, func(s *site) {
-		suspend := func(on bool) {
-			s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
-				a, _, err := store.Accounts.Find(ctx, tx, s.Root.Account)
-				if a.Suspended = on; err != nil {
-					return err
-				}
-				return store.Accounts.Put(ctx, tx, a)
-			}))
-		}
+		suspend := func(on bool) { s.changeAccount(func(a *cloud.Account) { a.Suspended = on }) }
 		s.volume()
 		id := s.create("VOLUME", keepADay, "")
 		s.skip(12 * time.Hour)
@@ -132,6 +125,24 @@ func TestSuspensionAndDisabling(t *testing.T) {
 		call(s.Root, &wire.UpdateLifecyclePolicyInput{PolicyId: &id, State: new("ENABLED")}).OK()
 		s.skip(time.Hour)
 		s.want(12, 26, 39)
+	})
+}
+
+func TestAccountDeletion(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.volume()
+		s.create("VOLUME", keepTwo, "")
+		s.want(0)
+		s.changeAccount(func(a *cloud.Account) { a.State = cloud.AccountDeleting })
+		s.skip(time.Hour)
+		s.want()
+		s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) error {
+			left, err := rx.Column(ctx, `SELECT id FROM dlm_policy UNION SELECT id FROM dlm_backup`)
+			if len(left) > 0 {
+				s.t.Errorf("%v are left", left)
+			}
+			return err
+		}))
 	})
 }
 

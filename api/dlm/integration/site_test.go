@@ -74,6 +74,14 @@ func (s *site) addRole(name, policySuffix string) string {
 	return arn
 }
 
+func (s *site) changeAccount(change func(*cloud.Account)) {
+	s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+		a, _, err := store.Accounts.Find(ctx, tx, s.Root.Account)
+		change(&a)
+		return cmp.Or(err, store.Accounts.Put(ctx, tx, a))
+	}))
+}
+
 func settle() { time.Sleep(10 * time.Second) }
 
 func call(c *servicetest.Client, in any) *servicetest.Response {

@@ -168,7 +168,10 @@ func newWorld(t *testing.T, seed uint64, dir string) *world {
 // everything came to its end.
 func (w *world) play(steps int) {
 	defer w.end()
-	for range steps {
+	for n := range steps {
+		if w.network && n%scheduleEvery == 0 {
+			w.client.scheduleSnapshots()
+		}
 		w.step()
 		w.check()
 		if w.broken {
@@ -192,6 +195,7 @@ func (w *world) play(steps int) {
 	}
 	w.settle()
 	w.checkEnd()
+	w.checkLifecycle()
 	w.checkStore()
 	w.client.closeMarket()
 	w.client.endAll()
