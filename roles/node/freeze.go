@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"eucad/hyper"
+	"eucad/roles/loop"
 	"eucad/roles/plan"
 	"eucad/store/clock"
 	"eucad/store/cloud"
@@ -31,10 +32,12 @@ const (
 type freezes struct {
 	start          chan *freeze
 	turns, retries *semaphore.Weighted
-	byGuest        sync.Map // of *freeze
+	byGuest        sync.Map    // of *freeze
+	abandoned      loop.Signal // the driver may have a frozen guest that byGuest lacks
 }
 
 func (f *freezes) init() {
+	f.abandoned = make(loop.Signal, 1)
 	f.start, f.turns, f.retries = make(chan *freeze), semaphore.NewWeighted(maxFreezes), semaphore.NewWeighted(maxFreezes)
 }
 
@@ -114,17 +117,24 @@ func (f *freezes) claim(ctx context.Context, next *freeze) error {
 	}
 }
 
-// runFreezes thaws what an earlier process left frozen, and serves new requests until ctx ends.
+// runFreezes thaws what an earlier process or a failed hibernation left frozen, and serves new requests.
 func (a *Agent) runFreezes(ctx context.Context, d hyper.Freezer) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for _, id := range d.Frozen() {
-		f := newFreeze(plan.Freeze{Instance: id})
-		a.freezes.byGuest.Store(id, f)
-		wg.Go(func() { a.ensureThawed(ctx, d, f) })
+	adopt := func() {
+		for _, id := range d.Frozen() {
+			wg.Go(func() {
+				if f := newFreeze(plan.Freeze{Instance: id}); a.freezes.claim(ctx, f) == nil {
+					a.ensureThawed(ctx, d, f)
+				}
+			})
+		}
 	}
+	adopt()
 	for {
 		select {
+		case <-a.freezes.abandoned:
+			adopt()
 		case f := <-a.freezes.start:
 			wg.Go(func() { a.runFreeze(ctx, d, f) })
 		case <-ctx.Done():

@@ -204,6 +204,7 @@ func (a *Agent) saveMemory(ctx context.Context, want plan.Machine, known hyper.S
 		return known, errPaused
 	}
 	if err := a.opt.Driver.Hibernate(ctx, want.ID, image); err != nil {
+		a.freezes.abandoned.Wake() // the driver freezes the guest to flush it
 		return known, err
 	}
 	known.State = hyper.Still

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"strings"
@@ -26,7 +27,7 @@ esac; done`
 // A scheduledGuest is the target of lifecycle policies.
 type scheduledGuest struct {
 	guest
-	h    *host
+	h    *machine
 	role string
 }
 
@@ -36,20 +37,12 @@ func TestScheduledSnapshots(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
 	image := h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "tiny", h.tiny)
-	key, group := h.access(h.Dir)
-	id := h.ec2("run-instances", "--image-id", image, "--instance-type", "t2.nano", "--key-name", "mine",
-		"--security-group-ids", group, "--tag-specifications", "ResourceType=instance,Tags=[{Key=backup,Value=yes}]",
-		"--query", "Instances[0].InstanceId")
-	h.await("running", id)
-	g := &scheduledGuest{guest: h.guest(id, key), h: h}
-	g.role = g.dlm("create-default-role", "--iam-endpoint", url, "--query", "Role.Arn")
-	g.up()
+	g := newScheduledGuest(&h.machine, image, h.Dir)
 
 	text := rand.Text()
 	g.sh("echo 0 >/proc/sys/vm/dirty_writeback_centisecs; echo " + text + " >/root/unsynced")
 	plain := g.snapshot(g.newPolicy(), "false: no guest agent")
-	g.sh("echo '" + freezeHook + "' >/run/hook; chmod +x /run/hook; agent -F/run/hook")
-	g.agentConnects()
+	g.startAgent()
 	frozen := g.snapshot(g.newPolicy(), "true")
 	g.thaws()
 	if without, with := g.read(plain, "/dev/sdf"), g.read(frozen, "/dev/sdg"); without == text || with != text {
@@ -74,7 +67,55 @@ func TestScheduledSnapshots(t *testing.T) {
 		"setsid sh -c '" + lyingAgent + "' <>$(echo /dev/vport*) >&0 2>/dev/null &")
 	g.agentConnects()
 	g.snapshot(g.newPolicy(), "false: the guest did not confirm")
-	h.terminate(id)
+	h.terminate(g.id)
+}
+
+// A guest that is being frozen migrates, hibernates and stops.
+func TestFreezeMeetsOtherOperations(t *testing.T) {
+	tier.Require(t, tier.Workloads)
+	t.Parallel()
+	l := newLab(t, "pair")
+	h := l.front("first")
+	h.ok("eucad", "node", "cordon", "second")
+	g := newScheduledGuest(h, h.ok("eucad", "image", "import", "--name", "tiny", l.tiny), l.dir)
+	g.startAgent()
+	h.ok("eucad", "node", "uncordon", "second")
+	during := func(operation func()) {
+		policy := g.holdFreeze()
+		g.sh("(sleep 5; rm /run/hold) </dev/null >/dev/null 2>&1 &")
+		operation()
+		g.snapshot(policy, "")
+	}
+
+	during(func() { h.ok("eucad", "instance", "migrate", g.id) })
+	g.thaws()
+	g.snapshot(g.newPolicy(), "true") // now through another host
+
+	during(func() { h.hibernate(g.id) })
+	g.guest = h.startAgain(g.id, g.key)
+	g.thaws()
+
+	checkCleanShutdown := g.writeUnsynced()
+	during(func() { h.ec2("stop-instances", "--instance-ids", g.id) })
+	h.await("stopped", g.id)
+	checkCleanShutdown(h.startAgain(g.id, g.key))
+}
+
+func newScheduledGuest(h *machine, image, dir string) *scheduledGuest {
+	key, group := h.access(dir)
+	id := h.ec2("run-instances", "--image-id", image, "--instance-type", "t2.nano", "--key-name", "mine",
+		"--security-group-ids", group, "--tag-specifications", "ResourceType=instance,Tags=[{Key=backup,Value=yes}]",
+		"--hibernation-options", "Configured=true", "--query", "Instances[0].InstanceId")
+	h.await("running", id)
+	g := &scheduledGuest{guest: h.guest(id, key), h: h}
+	g.role = g.dlm("create-default-role", "--iam-endpoint", cmp.Or(h.api, url), "--query", "Role.Arn")
+	g.up()
+	return g
+}
+
+func (g *scheduledGuest) startAgent() {
+	g.sh("echo '" + freezeHook + "' >/run/hook; chmod +x /run/hook; agent -F/run/hook")
+	g.agentConnects()
 }
 
 func (g *scheduledGuest) dlm(args ...string) string {
