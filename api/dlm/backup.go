@@ -129,7 +129,8 @@ func (s *server) createImage(ctx context.Context, tx store.Tx, b *backup) error 
 	if err != nil {
 		return err
 	}
-	b.ID, err = image.Create(ctx, s.ec2, tx, &ec2.CreateImageInput{InstanceId: &b.Target, Description: new(b.description()),
+	b.ID, err = image.Create(ctx, s.ec2, tx, &ec2.CreateImageInput{InstanceId: &b.Target,
+		Description:       new(b.description()),
 		Name:              new(fmt.Sprintf("DLM_%s_%s_%d", b.Policy, b.Target, b.Run)),
 		NoReboot:          cmp.Or(query.Val(b.policy.details.Parameters).NoReboot, new(true)),
 		TagSpecifications: []ec2.TagSpecification{specification("image", tags), specification("snapshot", tags)},

@@ -20,7 +20,7 @@ const (
 	timeVariable     = "$(timestamp)"
 )
 
-// setDetails validates new details and fills in their defaults. Schedules whose times are unchanged keep their next run.
+// setDetails validates new details and fills in their defaults. An unchanged CreateRule keeps its next run.
 func (p *policy) setDetails(d wire.PolicyDetails, now time.Time) error {
 	d.PolicyType = cmp.Or(d.PolicyType, p.details.PolicyType, new("EBS_SNAPSHOT_MANAGEMENT"))
 	d.PolicyLanguage = cmp.Or(d.PolicyLanguage, new("STANDARD"))

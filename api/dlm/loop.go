@@ -51,7 +51,8 @@ func (s *server) pass(ctx context.Context) (time.Time, error) {
 }
 
 func (s *server) step(ctx context.Context, row *dlm.Policy) error {
-	asRole, denied := s.AsRole(ctx, service.Source{Service: principal, Account: row.AccountID, ARN: s.arn(row)}, row.RoleARN)
+	source := service.Source{Service: principal, Account: row.AccountID, ARN: s.arn(row)}
+	asRole, denied := s.AsRole(ctx, source, row.RoleARN)
 	var refusal string
 	if err := note(&refusal, "The execution role is missing or does not trust "+principal, denied); err != nil {
 		return err

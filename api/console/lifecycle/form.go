@@ -75,7 +75,8 @@ func editForm(r *page.Request) (*ui.Page, error) {
 
 func edit(r *page.Request) (page.Outcome, error) {
 	in := &wire.UpdateLifecyclePolicyInput{PolicyId: new(r.Value("id")), Description: new(r.Value("Description")),
-		ExecutionRoleArn: new(r.Value("ExecutionRoleArn")), State: new(r.Value("State")), PolicyDetails: &wire.PolicyDetails{}}
+		ExecutionRoleArn: new(r.Value("ExecutionRoleArn")), State: new(r.Value("State")),
+		PolicyDetails: &wire.PolicyDetails{}}
 	if err := protocol.DecodeJSON([]byte(r.Text("PolicyDetails")), in.PolicyDetails); err != nil {
 		return page.Outcome{}, page.Invalid("PolicyDetails", "This is not valid JSON for a policy: %v", err)
 	}

@@ -16,7 +16,8 @@ func TestPolicies(t *testing.T) {
 	inSite(t, func(s *site) {
 		id := s.create("VOLUME", keepTwo, "")
 		arn := s.wantPolicy(id, `"DateCreated":"2000-01-01T00:00:00.000Z"`, `"Times":["00:00"]`).Field("PolicyArn")
-		call(s.Root, &wire.TagResourceInput{ResourceArn: &arn, Tags: map[string]string{"a": "", "b": "", "team": "blue"}}).OK()
+		call(s.Root, &wire.TagResourceInput{ResourceArn: &arn,
+			Tags: map[string]string{"a": "", "b": "", "team": "blue"}}).OK()
 		call(s.Root, &wire.TagResourceInput{ResourceArn: &arn, Tags: map[string]string{"aws:a": ""}}).Fails(invalid)
 		call(s.Root, &wire.UntagResourceInput{ResourceArn: &arn, TagKeys: []string{"a", "b"}}).OK()
 		call(s.Root, &wire.ListTagsForResourceInput{ResourceArn: &arn}).OK(`{"team":"blue"}`)

@@ -191,7 +191,8 @@ func TestInstancePolicy(t *testing.T) {
 		for _, v := range s.want(1, 1) {
 			s.wantTags(v.ID, "of", instance, "kind", "daily", "backup", "yes", dlm.FrozenTag, "true")
 			if !slices.Contains(included, v.VolumeID) || s.freezes.Load() != 1 {
-				s.t.Errorf("got a snapshot of %s after %d freezes, want those of %v after one", v.VolumeID, s.freezes.Load(), included)
+				s.t.Errorf("got a snapshot of %s after %d freezes, want those of %v after one",
+					v.VolumeID, s.freezes.Load(), included)
 			}
 		}
 		s.skip(time.Hour)

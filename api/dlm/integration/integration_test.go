@@ -152,7 +152,9 @@ func (s *site) snapshots() (all []cloud.Snapshot) {
 		all, err = store.Snapshots.All(ctx, rx)
 		return err
 	}))
-	slices.SortFunc(all, func(a, b cloud.Snapshot) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(all, func(a, b cloud.Snapshot) int {
+		return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))
+	})
 	return slices.DeleteFunc(all, func(v cloud.Snapshot) bool { return v.VolumeID == "" })
 }
 
