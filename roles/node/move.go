@@ -213,6 +213,15 @@ func (a *Agent) Receive(ctx context.Context, from, id string, state io.Reader) e
 }
 
 func (a *Agent) receive(ctx context.Context, want plan.Machine, state io.Reader) error {
+	// resolve would only begin these downloads, and they would end with this call.
+	for _, hash := range []string{want.Kernel, want.Initrd} {
+		if hash == "" {
+			continue
+		}
+		if _, err := a.opt.Image(ctx, hash); err != nil {
+			return fmt.Errorf("image of %s: %w", want.ID, err)
+		}
+	}
 	if err := a.resolve(ctx, &want.Machine, nil); err != nil {
 		return err
 	}
