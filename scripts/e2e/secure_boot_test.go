@@ -91,3 +91,22 @@ func TestSecureBoot(t *testing.T) {
 	h.says("available", "describe-images", "--image-ids", made, "--query", "Images[0].State")
 	bootLoader(&h.machine, made, loaderRuns)
 }
+
+func TestFirmwareOptionsOfImport(t *testing.T) {
+	tier.Require(t, tier.Workloads)
+	h := newHost(t)
+	const vars = "--uefi-data=/usr/share/OVMF/OVMF_VARS_4M.ms.fd"
+	for options, want := range map[string]string{
+		vars + " --json":              `"UEFIData"`,
+		vars + " --secure-boot":       "cannot be combined",
+		"--tpm --uefi=false":          "boot mode uefi",
+		"--tpm --paravirtual":         "requires an hvm image",
+		"--uefi-data=" + h.tiny:       "neither EC2's UefiData nor",
+		"--uefi-data=/etc/os-release": "not Base64",
+	} {
+		command := []string{"image", "import", "--dir", h.dir, "--name", "options", h.tiny}
+		if out, _ := h.try(h.eucad, append(command, strings.Fields(options)...)...); !strings.Contains(out, want) {
+			t.Errorf("%s: got %.300q, want %q", options, out, want)
+		}
+	}
+}
