@@ -37,9 +37,10 @@ var (
 // Need returns what i needs of a node. The caller adds the zone or the node, and disks.
 func (rx Rx) Need(i *cloud.Instance) place.Need {
 	return place.Need{Type: i.Type, Arch: i.Arch, Hypervisor: i.Hypervisor, Paravirtual: i.Paravirtual, CPUs: i.CPUs,
-		MemoryMiB: i.MemoryMiB, Account: i.AccountID, Spot: i.IsSpot(), Time: rx.Now(), Guests: rx.Guests, Features: i.Needs(),
-		Devices: i.Devices,
-		Tenancy: i.Tenancy.Wanted(i.State == cloud.Stopped && i.Imaging == "" && !i.Restarts()), Tags: rx.policyTags(i)}
+		MemoryMiB: i.MemoryMiB, Account: i.AccountID, Spot: i.IsSpot(), Time: rx.Now(), Guests: rx.Guests,
+		Features: i.Needs(),
+		Devices:  i.Devices,
+		Tenancy:  i.Tenancy.Wanted(i.State == cloud.Stopped && i.Imaging == "" && !i.Restarts()), Tags: rx.policyTags(i)}
 }
 
 // Victims returns the Spot instances that one series of placements can preempt.

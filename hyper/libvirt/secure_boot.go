@@ -15,7 +15,7 @@ func CheckSecureBoot() error {
 	return err
 }
 
-// useSecureFirmware names the firmware instead of letting libvirt choose, because it must match initialFlash's template.
+// useSecureFirmware names the firmware instead of letting libvirt choose: it must match initialFlash's template.
 func useSecureFirmware(x *libvirtxml.Domain, m hyper.Machine) error {
 	if !m.UEFI || !m.SecureBoot {
 		return nil

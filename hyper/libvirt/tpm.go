@@ -79,7 +79,8 @@ func (d *Driver) addTPM(ctx context.Context, x *libvirtxml.Domain, m hyper.Machi
 		return nil, fmt.Errorf("pass the TPM's key to libvirt's secret driver: %w", err)
 	}
 	return func() {
-		if err := d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error { return l.SecretUndefine(secret) }); err != nil {
+		err := d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error { return l.SecretUndefine(secret) })
+		if err != nil {
 			d.log.Debug("libvirt keeps a TPM's key in memory", "instance", m.ID, "err", err)
 		}
 	}, nil

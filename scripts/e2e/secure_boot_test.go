@@ -43,10 +43,10 @@ func bootLoader(m *machine, image, want string) (id string) {
 	return id
 }
 
-// signatureList returns an EFI_SIGNATURE_LIST with one certificate.
+// signatureList returns an EFI_SIGNATURE_LIST with one X.509 certificate.
 func signatureList(der []byte) []byte {
-	list := []byte{0xa1, 0x59, 0xc0, 0xa5, 0xe4, 0x94, 0xa7, 0x4a, 0x87, 0xb5, 0xab, 0x15, 0x5c, 0x2b, 0xf0, 0x72} // X.509
-	entry := append(make([]byte, 16), der...)                                                                      // no owner
+	list := []byte{0xa1, 0x59, 0xc0, 0xa5, 0xe4, 0x94, 0xa7, 0x4a, 0x87, 0xb5, 0xab, 0x15, 0x5c, 0x2b, 0xf0, 0x72}
+	entry := append(make([]byte, 16), der...) // no owner
 	for _, size := range []int{28 + len(entry), 0, len(entry)} {
 		list = binary.LittleEndian.AppendUint32(list, uint32(size))
 	}

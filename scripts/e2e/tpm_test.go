@@ -189,7 +189,8 @@ func TestStockTPM(t *testing.T) {
 	tier.Require(t, tier.Stock)
 	s := bootStockServer(t)
 	tinyKernel(t, s.lab.dir)
-	for _, path := range []string{s.lab.dir + "/vmlinuz", s.lab.dir + "/initrd", loaderDisk(s.site, s.lab.dir+"/vmlinuz")} {
+	kernel := s.lab.dir + "/vmlinuz"
+	for _, path := range []string{kernel, s.lab.dir + "/initrd", loaderDisk(s.site, kernel)} {
 		s.give(path, filepath.Base(path))
 	}
 	s.install()
