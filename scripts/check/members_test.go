@@ -45,8 +45,8 @@ func TestEC2IgnoresNoMember(t *testing.T) {
 }
 
 // converted matches the members that become RunInstances' by their names, or that are refused by reflection.
-var converted = regexp.MustCompile(
-	`^LaunchTemplateData\.|\.Overrides\.(BlockDeviceMapping|IamInstanceProfile|MetadataOptions|InstanceRequirements)\.`)
+var converted = regexp.MustCompile(`^(LaunchTemplateData|InstanceRequirements)\.|` +
+	`\.Overrides\.(BlockDeviceMapping|IamInstanceProfile|MetadataOptions|InstanceRequirements)\.`)
 
 // translated matches "Action Member" where a Spot Fleet's member becomes an EC2 Fleet's by its name.
 var translated = regexp.MustCompile(

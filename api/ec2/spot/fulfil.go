@@ -146,11 +146,16 @@ func (p *pass) launch(ctx context.Context, tx store.Tx, r cloud.SpotRequest) err
 		}
 		p.failed[key] = fault
 	}
-	state, status := cloud.SpotOpen, holdingStatus(fault.Code)
-	if permanent(fault.Code) {
-		state, status = cloud.SpotFailed, cloud.SpotBadParameters
-	}
+	state, status := afterFailure(fault)
 	return record(ctx, tx, r, state, status, fault)
+}
+
+// afterFailure returns what becomes of an open request whose launch has failed.
+func afterFailure(fault *cloud.Fault) (state, status string) {
+	if permanent(fault.Code) {
+		return cloud.SpotFailed, cloud.SpotBadParameters
+	}
+	return cloud.SpotOpen, holdingStatus(fault.Code)
 }
 
 // restart starts the interrupted instance of a persistent request, or records why it cannot.

@@ -45,7 +45,8 @@ func (p *pass) launchGroup(ctx context.Context, tx store.Tx, r cloud.SpotRequest
 	}
 	now := tx.Now()
 	group = slices.DeleteFunc(group, func(m cloud.SpotRequest) bool {
-		return m.ID != r.ID && (m.State != cloud.SpotOpen || m.ValidFrom.After(now) || m.Expires() && !m.ValidUntil.After(now))
+		return m.ID != r.ID &&
+			(m.State != cloud.SpotOpen || m.ValidFrom.After(now) || m.Expires() && !m.ValidUntil.After(now))
 	})
 	if len(group) == 1 { // HTCondor makes a group for each request
 		return p.launch(ctx, tx, r)
@@ -66,9 +67,9 @@ func (p *pass) launchGroup(ctx context.Context, tx store.Tx, r cloud.SpotRequest
 		return err
 	}
 	for _, m := range group {
-		state, status := cloud.SpotOpen, cloud.SpotLaunchGroupWaits
-		if m.ID == last && permanent(fault.Code) {
-			state, status = cloud.SpotFailed, cloud.SpotBadParameters
+		state, status := afterFailure(fault)
+		if m.ID != last || state == cloud.SpotOpen {
+			state, status = cloud.SpotOpen, cloud.SpotLaunchGroupWaits
 		}
 		if err := record(ctx, tx, m, state, status, fault); err != nil {
 			return err
