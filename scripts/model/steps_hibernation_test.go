@@ -43,7 +43,12 @@ func (m *model) hibernate() string {
 	}
 	v := pick(m, m.volumesOf(i))
 	m.write(v, nbdWrite)
-	i.owner.hibernate(i.id, m.started)
+	i.owner.hibernate(i.id, func() {
+		if m.crashNext != m.head { // simulated guests die with it
+			m.started()
+		}
+	})
+	m.started()
 	did, lost := "hibernation of "+i.id, ""
 	if m.coin() && v.content.gib < 3 {
 		did, lost = did+", and "+m.growVolume(v), "changed"
@@ -62,7 +67,8 @@ func TestLostMemoryImage(t *testing.T) {
 		"BlockDeviceMapping.1.Ebs.Encrypted=true")
 	root := volumes[rootDevice]
 
-	a.hibernate(id, func() { c.crash(c.head) })
+	a.hibernate(id, func() { c.crash(c.front) })
+	c.crash(c.head)
 	c.wantCheckPasses()
 	out := c.eucad("backup", "--all", "--snapshot-volumes", "--to", c.path("backups"))
 	a.resume(id, "")
