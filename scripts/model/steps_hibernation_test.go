@@ -75,7 +75,7 @@ func TestLostMemoryImage(t *testing.T) {
 	data := randomBytes(2, 4096)
 	c.writeVolume(root, id, nbdWrite, 0, data)
 	content = content.write(0, data)
-	a.ec2("StopInstances", "InstanceId.1="+id)
+	a.ec2("StopInstances", "InstanceId.1="+id, "Force=true")
 	a.awaitInstance(id, "stopped")
 	c.front.stop(syscall.SIGKILL)
 	c.eucad("restore", out[strings.LastIndexByte(out, '\n')+1:])

@@ -211,7 +211,7 @@ func (w *world) checkDeadlines(t *table) {
 			if w.front.start.After(from) { // waits begin anew with the front end
 				from = w.front.start
 			}
-			if d := time.Since(from); d > launchTime+slack {
+			if d := time.Since(from); d > launchTime+i.MemoryTime()+slack {
 				w.failf("%s is pending for %v", id, d)
 			}
 		case waited:
