@@ -62,7 +62,6 @@ func TestHibernation(t *testing.T) {
 
 	head.hibernate(id)
 	head.ok("eucad", "check")
-	head.tells("hibernation", "usage", "--json")
 	l.do("kill", "second")
 	l.do("start", "second")
 	head.startAgain(id, key).up()
@@ -228,4 +227,35 @@ func (f *floor) boot() time.Duration {
 		return nil
 	})
 	return took
+}
+
+// A TPM keeps its volatile and its stored state when its guest resumes, on the same node and on another.
+func TestTPMHibernates(t *testing.T) {
+	tier.Require(t, tier.Workloads)
+	l := newLab(t, "pair")
+	head := l.front("first")
+	tinyKernel(t, l.dir)
+	key, group := head.access(l.dir)
+	head.ok("eucad", "node", "cordon", "second")
+	id := head.ec2("run-instances", "--image-id", importWithTPM(head, l.tiny, l.dir), "--instance-type", "t2.nano",
+		"--key-name", "mine", "--security-group-ids", group, "--hibernation-options", "Configured=true",
+		"--query", "Instances[0].InstanceId")
+	head.await("running", id)
+	head.guest(id, key).up()
+	g := newTPMGuest(head.guest(id, key))
+	checkPCR := g.extendPCR()
+	startOn := func(node, not string) {
+		head.ok("eucad", "node", "cordon", not)
+		head.ok("eucad", "node", "uncordon", node)
+		g.guest = head.startAgain(id, key)
+		g.check("a start on " + node)
+	}
+	head.hibernate(id)
+	startOn("first", "second")
+	head.hibernate(id)
+	startOn("second", "first")
+	checkPCR("two resumes")
+	head.ec2("stop-instances", "--instance-ids", id)
+	head.await("stopped", id)
+	startOn("first", "second")
 }

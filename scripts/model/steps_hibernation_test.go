@@ -70,6 +70,7 @@ func TestLostMemoryImage(t *testing.T) {
 	a.hibernate(id, func() { c.crash(c.front) })
 	c.crash(c.head)
 	c.wantCheckPasses()
+	c.wantOutput("usage --by type --csv", ".*hibernation")
 	out := c.eucad("backup", "--all", "--snapshot-volumes", "--to", c.path("backups"))
 	a.resume(id, "")
 	data := randomBytes(2, 4096)
