@@ -64,6 +64,9 @@ func TestLaws(t *testing.T) {
 		{`DELETE FROM launch_template_version`, "the launch template lt-1 has no default version"},
 		{`DELETE FROM launch_template`, "a version belongs to the launch template lt-1"},
 		{`UPDATE instance SET placement_group = 'pg-1'`, "is in the placement group pg-1"},
+		{set("instance", "Hibernation.Image.VolumeID", "'vol-1'"), "the memory image of the instance i-1 has no volume"},
+		{`INSERT INTO volume (id, account_id, instance_id, node, size_gib, hash, type, body)
+			VALUES ('vol-1', 'a', 'i-1', '', 1, '', 'hibernation', '{"State": "in-use"}')`, "vol-1 belongs to no instance"},
 
 		{set("vpc", "More", `json('[{"AssociationID": "x", "CIDR": "10.0.0.0/8"}]')`) + ` WHERE NOT is_default`,
 			"overlapping CIDR blocks 10.0.0.0/8 and 10.0.0.0/16"},
