@@ -52,13 +52,13 @@ func resumes(want plan.Machine, known hyper.Status) bool {
 func (a *Agent) transferMemory(ctx context.Context, m *machine, want plan.Machine, known hyper.Status) {
 	try, cancel := context.WithCancel(ctx)
 	m.leave = cancel
-	failed := m.memory.Err != ""
+	settled := m.memory.Err != "" || m.memory.Outcome == plan.MemorySaved && !m.alive()
 	a.moving.Go(func() {
 		defer cancel()
 		now, w := known, &stopwatch{clock: a.clock, last: a.clock.Now()}
 		var err error
 		switch {
-		case failed: // it is the front end's turn
+		case settled: // it is the front end's turn
 		case want.Power == hyper.On:
 			now, err = a.apply(try, want, known, w)
 		default:
@@ -86,8 +86,8 @@ func (a *Agent) transferMemory(ctx context.Context, m *machine, want plan.Machin
 	})
 }
 
-// memoryFailure returns the outcome that err amounts to, or "" to try again. A resume waits for its volume server for as
-// long as any start does, because giving up would lose the memory.
+// memoryFailure returns the outcome that err amounts to, or "" to try again. A resume waits for its volume server for
+// as long as any start does, because giving up would lose the memory.
 func memoryFailure(err error, power hyper.Power, lastTry bool) plan.MemoryOutcome {
 	saving := power != hyper.On
 	switch {
@@ -142,7 +142,8 @@ func (a *Agent) openVolume(ctx context.Context, d hyper.Disk) (memory.Device, er
 	if err := a.opt.Volumes.Restarted(ctx, d); err != nil { // an image relies on no write that was not flushed
 		return nil, err
 	}
-	return block.OpenHandle(ctx, d.ID, func(ctx context.Context, c net.Conn) error { return a.opt.Volumes.Serve(ctx, c, d) })
+	serve := func(ctx context.Context, c net.Conn) error { return a.opt.Volumes.Serve(ctx, c, d) }
+	return block.OpenHandle(ctx, d.ID, serve)
 }
 
 // hibernate saves a guest's memory, unless that is done, and then ends the guest.

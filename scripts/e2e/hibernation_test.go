@@ -97,7 +97,8 @@ func launchSleeper(h *host, disk string) (g guest, sh func(string) (string, erro
 	id := h.ec2("run-instances", "--image-id", image, "--instance-type", "t2.micro", "--key-name", "mine",
 		"--security-group-ids", group, "--hibernation-options", "Configured=true", "--query", "Instances[0].InstanceId")
 	h.await("running", id)
-	h.ec2("associate-address", "--instance-id", id, "--allocation-id", h.ec2("allocate-address", "--query", "AllocationId"))
+	h.ec2("associate-address", "--instance-id", id,
+		"--allocation-id", h.ec2("allocate-address", "--query", "AllocationId"))
 	g = h.guest(id, key)
 	sh = func(command string) (string, error) {
 		return h.try("ssh", "-i", key, "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null",
@@ -142,7 +143,8 @@ func TestDebianResumes(t *testing.T) {
 	g, sh := launchSleeper(h, debianDisk(t, h.Dir))
 	const bootID = "cat /proc/sys/kernel/random/boot_id"
 	// The wrong date stands for a long sleep.
-	boot, err := sh("sudo systemctl stop systemd-timesyncd chrony 2>/dev/null; sudo date -s '-3 days' >/dev/null; " + bootID)
+	boot, err := sh("sudo systemctl stop systemd-timesyncd chrony 2>/dev/null; sudo date -s '-3 days' >/dev/null; " +
+		bootID)
 	if err != nil {
 		t.Fatal(boot, err)
 	}

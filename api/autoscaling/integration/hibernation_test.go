@@ -12,7 +12,8 @@ func TestHibernatedWarmPool(t *testing.T) {
 			return fmt.Sprintf("saved=%t/failed=%t", h.Image.Saved, h.Failure != "")
 		}
 		s.create(1, "")
-		s.change("PutWarmPool" + web + "PoolState=Hibernated MaxGroupPreparedCapacity=3 InstanceReusePolicy.ReuseOnScaleIn=true")
+		s.change("PutWarmPool" + web +
+			"PoolState=Hibernated MaxGroupPreparedCapacity=3 InstanceReusePolicy.ReuseOnScaleIn=true")
 		s.expect(byState, "1 InService, 2 Warmed:Hibernated")
 		s.scale(3)
 		s.expect(byState, "3 InService")

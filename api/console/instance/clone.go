@@ -36,7 +36,8 @@ func readModel(r *page.Request) (m model, err error) {
 	}
 	m.values = map[string]string{"Name": tag.Name(i.Tags), "ImageId": query.Val(i.ImageId),
 		"InstanceType": *i.InstanceType, "SubnetId": query.Val(i.SubnetId), "IamInstanceProfile": profileName(i),
-		"Spot": strconv.FormatBool(i.SpotInstanceRequestId != nil), hibernationField.Name: strconv.FormatBool(canHibernate(i))}
+		"Spot":                strconv.FormatBool(i.SpotInstanceRequestId != nil),
+		hibernationField.Name: strconv.FormatBool(canHibernate(i))}
 	if stateOf(i) == cloud.Running { // a stopped instance has released its address
 		m.values["AssociatePublicIpAddress"] = strconv.FormatBool(i.PublicIpAddress != nil)
 	} else {
