@@ -21,12 +21,12 @@ func TestStockPassthrough(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := bootStockServerWith(t, "intel_iommu=on", "-device intel-iommu,intremap=on,caching-mode=on "+
-		"-device pcie-root-port,id=slot,chassis=1 -drive if=none,id=medium,format=raw,file="+medium+
-		" -device nvme,bus=slot,addr=0.0,multifunction=on,serial=card,drive=medium -device edu,bus=slot,addr=0.1")
+		"-device pcie-root-port,id=rp,chassis=1 -drive if=none,id=medium,format=raw,file="+medium+
+		" -device nvme,bus=rp,addr=0.0,multifunction=on,serial=card,drive=medium -device edu,bus=rp,addr=0.1")
 	contains := func(got, want string) {
 		t.Helper()
 		if !strings.Contains(got, want) {
-			t.Fatalf("want %q in:\n%s\n%s", want, got, s.said())
+			t.Errorf("want %q in:\n%s", want, got)
 		}
 	}
 	const sysfs = "/sys/bus/pci/devices/"

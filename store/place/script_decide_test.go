@@ -137,7 +137,7 @@ func TestScriptPreempts(t *testing.T) {
 		{"return 'b'", "a 2", "must return a node's name and a list"},
 		{"return 'b', range(1 << 30)", "a 2", "must return a node's name and a list"},
 		{"return 'b', [1]", "a 2", "must return a node's name and a list"},
-		{"fail(nodes[0].shortfall)", "a 2", "cpus = 2, instances = 0, memory_mib = 2048"},
+		{"fail(nodes[0].shortfall)", "a 2", "cpus = 2, devices = 0, instances = 0, memory_mib = 2048"},
 	} {
 		c := newTestCloud([]Guest{spot("x", 4), spot("x", 4)}, []Guest{spot("y", 2), spot("y", 2), {CPUs: 4}},
 			[]Guest{{CPUs: 8}})
