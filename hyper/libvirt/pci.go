@@ -91,6 +91,7 @@ func addHostdevs(x *libvirtxml.Domain, functions []string) error {
 	}
 	if x.CPU.Mode == cpuHostModel { // it never migrates, and a GPU's memory windows need the host's address width
 		x.CPU.Mode, x.CPU.MaxPhysAddr = cpuPassthrough, nil
+		x.Features.PMU = &libvirtxml.DomainFeatureState{State: "off"} // as for other guests
 	}
 	return nil
 }
