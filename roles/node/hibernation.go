@@ -247,7 +247,7 @@ func (a *Agent) loadMemory(ctx context.Context, want plan.Machine, known hyper.S
 // syncClock sets the clock of a guest that has resumed. The start does not wait, because the guest may have no agent.
 func (a *Agent) syncClock(ctx context.Context, id string) {
 	a.moving.Go(func() {
-		err := a.within(context.WithoutCancel(ctx), syncClockTime, func(ctx context.Context) error {
+		err := a.within(ctx, syncClockTime, func(ctx context.Context) error {
 			return a.opt.Driver.SyncClock(ctx, id)
 		})
 		if err != nil {

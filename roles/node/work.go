@@ -312,6 +312,10 @@ func (a *Agent) start(ctx context.Context, want plan.Machine, known hyper.Status
 	if known, err = a.loadMemory(ctx, want, known); err != nil {
 		return known, err
 	}
+	if want.Memory != nil { // once the guest runs, a plan without the image may arrive and cancel ctx
+		ctx = context.WithoutCancel(ctx)
+		defer a.syncClock(ctx, want.ID)
+	}
 	if err := a.opt.Driver.Apply(ctx, want.Machine); err != nil {
 		if partial, ok := errors.AsType[*hyper.DeviceError](err); ok { // the other interfaces must not wait
 			ports = slices.DeleteFunc(ports, func(p fabric.Port) bool { return !slices.Contains(partial.Taps, p.Tap) })
@@ -324,9 +328,6 @@ func (a *Agent) start(ctx context.Context, want plan.Machine, known hyper.Status
 	now := hyper.Status{ID: want.ID, State: hyper.Running, Boot: want.Boot, Since: a.clock.Wall()}
 	err = a.plug(ctx, ports)
 	w.lap("plug")
-	if want.Memory != nil {
-		a.syncClock(ctx, want.ID)
-	}
 	return now, err
 }
 

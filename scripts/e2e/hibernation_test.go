@@ -64,8 +64,10 @@ func TestHibernation(t *testing.T) {
 	head.ok("eucad", "check")
 	l.do("kill", "second")
 	l.do("start", "second")
-	head.startAgain(id, key).up()
+	g = head.startAgain(id, key)
+	g.up()
 
+	g.sh("agent; sleep 2; date -s 2001-01-01")
 	head.hibernate(id)
 	head.ok("eucad", "node", "uncordon", "first")
 	head.ok("eucad", "node", "cordon", "second")
@@ -77,9 +79,13 @@ func TestHibernation(t *testing.T) {
 	if on := nodeOf(head, id); got != secret || on != "first" {
 		t.Fatalf("on %s the process says %q, want %q on first", on, got, secret)
 	}
+	head.eventually("the guest's clock is set", func() error {
+		_, err := g.ssh(g.public, "test $(date +%Y) != 2001")
+		return err
+	})
 
 	// A changed volume costs the memory, but not what the guest had written to its files.
-	g.sh("agent; sleep 2; echo unsynced >/root/file")
+	g.sh("echo unsynced >/root/file")
 	head.hibernate(id)
 	head.ec2("detach-volume", "--volume-id", vol)
 	g = head.startAgain(id, key)
@@ -234,6 +240,7 @@ func (f *floor) boot() time.Duration {
 // A TPM keeps its volatile and its stored state when its guest resumes, on the same node and on another.
 func TestTPMHibernates(t *testing.T) {
 	tier.Require(t, tier.Workloads)
+	t.Parallel()
 	l := newLab(t, "pair")
 	head := l.front("first")
 	tinyKernel(t, l.dir)
