@@ -60,16 +60,21 @@ func (a *Agent) transferMemory(ctx context.Context, m *machine, want plan.Machin
 		switch {
 		case settled: // it is the front end's turn
 		case want.Power == hyper.On:
-			now, err = a.apply(try, want, known, w)
+			// The download of a kernel must outlast this attempt.
+			if err = a.resolve(ctx, new(want.Machine), known.Volumes); err == nil {
+				now, err = a.apply(try, want, known, w)
+			}
 		default:
 			now, err = a.hibernate(try, want, known)
 		}
 		if ctx.Err() != nil {
 			return
 		}
-		if !errors.Is(err, errFetching) {
-			a.images.leave(want.ID)
+		if errors.Is(err, errFetching) {
+			a.await(m, want.ID, w)
+			return
 		}
+		a.images.leave(want.ID)
 		if err != nil || now.State != hyper.Running {
 			w.phases = nil
 		}
