@@ -31,6 +31,9 @@ type Lease struct {
 
 	IPv6      []netip.Addr     // its IPv6 addresses, which DHCPv6 tells; nil: it has none, and no IPv6 router
 	RouterMAC net.HardwareAddr // with IPv6
+
+	// NoStaticRoutes omits option 121. The hot plug of cloud-init 22.4 adds those routes again, and fails.
+	NoStaticRoutes bool
 }
 
 // Answer returns the message to send for the message of a guest, both as UDP
@@ -124,8 +127,10 @@ func (l Lease) reply(q *dhcpv4.DHCPv4, kind dhcpv4.MessageType) (*dhcpv4.DHCPv4,
 			dhcpv4.WithOption(dhcpv4.OptDomainSearch(&rfc1035label.Labels{Labels: domains})))
 	}
 	routes := dhcpv4.OptClasslessStaticRoute(l.routes()...)
-	mods = append(mods, dhcpv4.WithOption(routes),
-		dhcpv4.WithOption(dhcpv4.OptGeneric(microsoftRoutes, routes.Value.ToBytes())))
+	if !l.NoStaticRoutes {
+		mods = append(mods, dhcpv4.WithOption(routes))
+	}
+	mods = append(mods, dhcpv4.WithOption(dhcpv4.OptGeneric(microsoftRoutes, routes.Value.ToBytes())))
 	return dhcpv4.NewReplyFromRequest(q, mods...)
 }
 

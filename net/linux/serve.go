@@ -264,6 +264,7 @@ func (r *router) lease(p fabric.Port) (dhcp.Lease, bool) {
 	if r.cfg.Subnets[i].IPv6Only() { // the VPC's IPv4 range is out of its reach
 		l.DNS = []netip.Addr{dnsAddr}
 	}
+	l.NoStaticRoutes = r.cfg.AWSNames != nil && !r.cfg.Subnets[i].IPv6Only()
 	if o := r.cfg.DHCP; o != nil {
 		l.Domain, l.DNS, l.NTP = o.Domain, o.DNS, o.NTP
 	}
