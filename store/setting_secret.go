@@ -1,0 +1,34 @@
+package store
+
+import (
+	"context"
+	"encoding/hex"
+)
+
+// SecretSetting returns an encrypted setting. On first use it stores the result of create, which runs outside any
+// transaction because generating a key is slow.
+func (db *DB) SecretSetting(ctx context.Context, key string, create func() ([]byte, error)) ([]byte, error) {
+	var stored string
+	err := db.Read(ctx, func(rx Rx) (err error) {
+		stored, err = rx.Setting(ctx, key)
+		return err
+	})
+	if err == nil && stored == "" {
+		var secret []byte
+		if secret, err = create(); err != nil {
+			return nil, err
+		}
+		err = db.Write(ctx, func(tx Tx) (err error) {
+			if stored, err = tx.Setting(ctx, key); err != nil || stored != "" {
+				return err
+			}
+			stored = hex.EncodeToString(tx.Seal(secret, key))
+			return tx.PutSetting(ctx, key, stored)
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	sealed, _ := hex.DecodeString(stored) // Unseal reports any damage
+	return db.Unseal(sealed, key)
+}
