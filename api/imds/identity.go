@@ -9,10 +9,8 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/base64"
-	"encoding/json"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"math/big"
 	"strings"
 	"time"
@@ -25,20 +23,6 @@ import (
 type Signer struct {
 	Cert *x509.Certificate
 	key  *rsa.PrivateKey
-}
-
-// LoadSigner reads a key and its certificate from a PEM file, which it makes when
-// it isn't there. All hosts of a cloud should have the same one.
-func LoadSigner(file string, now time.Time) (*Signer, error) {
-	b, err := loadOrMake(file, func() ([]byte, error) { return NewSigner(now) })
-	if err != nil {
-		return nil, err
-	}
-	s, err := ParseSigner(b)
-	if err != nil {
-		return nil, fmt.Errorf("identity key %s: %w", file, err)
-	}
-	return s, nil
 }
 
 // NewSigner makes a key and its certificate, as PEM.
@@ -92,31 +76,19 @@ func ParseSigner(b []byte) (*Signer, error) {
 	return &s, nil
 }
 
-// identity is the folder of the document and its signatures.
-func (s *server) identity(m cloud.Metadata) entry {
-	doc := func() ([]byte, error) { return document(m) }
-	kids := []entry{{name: "document", body: doc}}
-	if s.signer != nil {
-		signed := func(how func([]byte) ([]byte, error)) func() ([]byte, error) {
-			return func() ([]byte, error) {
-				b, err := doc()
-				if err != nil {
-					return nil, err
-				}
-				if b, err = how(b); err != nil {
-					return nil, err
-				}
-				return wrap(b), nil
-			}
-		}
-		// EC2 signs pkcs7 by DSA and SHA-1, which nobody should trust any
-		// more; the format is the same with RSA.
-		kids = append(kids,
-			entry{name: "pkcs7", body: signed(s.signer.cms)},
-			entry{name: "rsa2048", body: signed(s.signer.cms)},
-			entry{name: "signature", body: signed(s.signer.sign)})
+// A SignedDocument is an identity document with its signature in both of EC2's formats.
+type SignedDocument struct{ Document, Signature, PKCS7 []byte }
+
+// Sign signs an instance's identity document.
+func (s *Signer) Sign(m cloud.Metadata) (d SignedDocument, err error) {
+	if d.Document, err = document(m); err != nil {
+		return d, err
 	}
-	return folder("instance-identity", kids...)
+	if d.Signature, err = s.sign(d.Document); err != nil {
+		return d, err
+	}
+	d.PKCS7, err = s.cms(d.Document, d.Signature)
+	return d, err
 }
 
 // document is EC2's instance identity document; its members are in the order
@@ -147,7 +119,7 @@ func document(m cloud.Metadata) ([]byte, error) {
 	if len(m.Interfaces) > 0 {
 		d.PrivateIP = at(m.Interfaces[0].PrivateIPs, 0)
 	}
-	return json.MarshalIndent(d, "", "  ")
+	return marshal(d)
 }
 
 func orNull(s string) *string {
@@ -211,11 +183,7 @@ type (
 
 // cms returns the document and its signature as PKCS #7. As on EC2 the
 // certificate isn't in it: who verifies must have it from elsewhere.
-func (s *Signer) cms(doc []byte) ([]byte, error) {
-	signature, err := s.sign(doc)
-	if err != nil {
-		return nil, err
-	}
+func (s *Signer) cms(doc, signature []byte) ([]byte, error) {
 	digest := pkix.AlgorithmIdentifier{Algorithm: oidSHA256, Parameters: asn1.NullRawValue}
 	return asn1.Marshal(contentInfo{oidSignedData, signedData{
 		Version:    1,

@@ -24,6 +24,9 @@ func TestIdentity(t *testing.T) {
 		return []byte(body(ask(h, "GET", "/latest/dynamic/instance-identity/"+name)))
 	}
 	doc := get("document")
+	if !bytes.Contains(doc, []byte(`"region" : "us-east-1"`)) || bytes.Contains(doc, []byte(`":`)) {
+		t.Errorf("scripts expect a space before each colon: %s", doc)
+	}
 	var d map[string]any
 	if err := json.Unmarshal(doc, &d); err != nil {
 		t.Fatal(err)
@@ -90,20 +93,7 @@ func TestKeys(t *testing.T) {
 	if _, err := LoadTokenKey(file); err == nil {
 		t.Error("token key: a short file was accepted")
 	}
-
-	file = filepath.Join(dir, "identity")
-	s, err := LoadSigner(file, launched)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if again, err := LoadSigner(file, launched); err != nil || !again.Cert.Equal(s.Cert) {
-		t.Errorf("signer: another one, %v", err)
-	}
-	write(t, file, []byte("nothing"))
-	if _, err := LoadSigner(file, launched); err == nil {
-		t.Error("signer: a spoilt file was accepted")
-	}
-	if files, _ := os.ReadDir(dir); len(files) != 2 {
-		t.Errorf("%d files, want 2", len(files))
+	if files, _ := os.ReadDir(dir); len(files) != 1 {
+		t.Errorf("%d files, want 1", len(files))
 	}
 }

@@ -10,6 +10,7 @@ package imds
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -41,14 +42,16 @@ type Lookup func(ctx context.Context, remote netip.Addr) (cloud.Metadata, bool)
 // Options of a Handler.
 type Options struct {
 	TokenKey []byte           // signs session tokens, see LoadTokenKey; the same key accepts them after a restart
-	Signer   *Signer          // signs identity documents; nil: the signatures are not served
 	Now      func() time.Time // nil is the clock at the start, and what has passed since
+
+	// Sign asks the front end to sign an instance's identity document; nil: signatures are not served.
+	Sign func(ctx context.Context, instance string) (SignedDocument, error)
 }
 
 type server struct {
-	lookup Lookup
-	tokens tokens
-	signer *Signer
+	lookup     Lookup
+	tokens     tokens
+	signatures signatures
 }
 
 // Handler serves the metadata of the instance that lookup finds for a request's
@@ -61,7 +64,8 @@ func Handler(lookup Lookup, o Options) http.Handler {
 		start := time.Now() // what passes is measured: a clock that is set ends no session
 		o.Now = func() time.Time { return start.Add(time.Since(start)) }
 	}
-	return &server{lookup: lookup, tokens: tokens{key: o.TokenKey, now: o.Now}, signer: o.Signer}
+	return &server{lookup: lookup, tokens: tokens{key: o.TokenKey, now: o.Now},
+		signatures: signatures{sign: o.Sign, now: o.Now}}
 }
 
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -134,13 +138,17 @@ func (s *server) get(w http.ResponseWriter, r *http.Request, m cloud.Metadata) {
 	var e entry
 	ok := len(r.URL.Path) <= maxPath
 	if ok {
-		e, ok = find(s.tree(m, given), r.URL.Path)
+		e, ok = find(s.tree(r.Context(), m, given), r.URL.Path)
 	}
 	if !ok {
 		fail(w, http.StatusNotFound)
 		return
 	}
 	body, err := e.content()
+	if errors.Is(err, errUnavailable) {
+		fail(w, http.StatusServiceUnavailable)
+		return
+	}
 	if err != nil {
 		slog.ErrorContext(r.Context(), "cannot generate a metadata entry",
 			"instance", m.InstanceID, "entry", e.name, "err", err)

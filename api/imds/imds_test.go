@@ -70,7 +70,8 @@ var testKey = []byte("0123456789abcdef0123456789abcdef")
 // serve answers for one instance, whoever asks, at the time now.
 func serve(m cloud.Metadata, now time.Time) http.Handler {
 	lookup := func(_ context.Context, a netip.Addr) (cloud.Metadata, bool) { return m, a.Is4() }
-	return Handler(lookup, Options{TokenKey: testKey, Signer: sameSigner(), Now: func() time.Time { return now }})
+	sign := func(context.Context, string) (SignedDocument, error) { return sameSigner().Sign(m) }
+	return Handler(lookup, Options{TokenKey: testKey, Sign: sign, Now: func() time.Time { return now }})
 }
 
 // ask sends one request; headers are names and values in turn.
@@ -156,7 +157,7 @@ func TestOverIPv6(t *testing.T) {
 		m := sample()
 		m.Options.IPv6 = option
 		h := Handler(func(context.Context, netip.Addr) (cloud.Metadata, bool) { return m, true },
-			Options{TokenKey: testKey, Signer: sameSigner()})
+			Options{TokenKey: testKey})
 		r := httptest.NewRequest("GET", "http://[fd00:ec2::254]/latest/meta-data/instance-id", nil)
 		r.RemoteAddr = "[2001:db8:0:101::a]:1234"
 		w := httptest.NewRecorder()

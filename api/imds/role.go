@@ -48,10 +48,12 @@ func roleCredentials(r *cloud.InstanceRole, withToken bool) entry {
 
 func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// jsonEntry has EC2's layout, with a space before each colon: scripts cut the values out with awk and sed.
 func jsonEntry(name string, v any) entry {
-	return entry{name: name, body: func() ([]byte, error) {
-		b, err := json.MarshalIndent(v, "", "  ")
-		return bytes.ReplaceAll(b, []byte(`": "`), []byte(`" : "`)), err
-	}}
+	return entry{name: name, body: func() ([]byte, error) { return marshal(v) }}
+}
+
+// marshal has EC2's layout, with a space before each colon: scripts cut the values out with awk and sed.
+func marshal(v any) ([]byte, error) {
+	b, err := json.MarshalIndent(v, "", "  ")
+	return bytes.ReplaceAll(b, []byte(`": `), []byte(`" : `)), err
 }

@@ -1,6 +1,7 @@
 package imds
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -29,6 +30,8 @@ type entry struct {
 	kids []entry
 	body func() ([]byte, error)
 	raw  bool // not text
+
+	remote bool // needs the front end, and is listed only while it answers
 }
 
 // find follows a path. As on EC2 a slash at the end, or two for one, make no
@@ -57,6 +60,11 @@ func (e entry) content() ([]byte, error) {
 	}
 	lines := make([]string, 0, len(e.kids))
 	for _, k := range e.kids {
+		if k.remote {
+			if _, err := k.body(); err != nil {
+				continue
+			}
+		}
 		switch {
 		case k.line != "":
 			lines = append(lines, k.line)
@@ -101,12 +109,12 @@ func lines[T fmt.Stringer](name string, list []T) entry {
 }
 
 // tree is all that instance m may read, with a session token or without.
-func (s *server) tree(m cloud.Metadata, withToken bool) entry {
+func (s *server) tree(ctx context.Context, m cloud.Metadata, withToken bool) entry {
 	var user entry
 	if len(m.UserData) > 0 {
 		user = entry{name: "user-data", raw: true, body: func() ([]byte, error) { return m.UserData, nil }}
 	}
-	all := folder("", folder("dynamic", monitoring(m), s.identity(m)), metaData(m, withToken), user).kids
+	all := folder("", folder("dynamic", monitoring(m), s.identity(ctx, m)), metaData(m, withToken), user).kids
 	root := entry{kids: make([]entry, 0, len(versions))}
 	for _, v := range versions {
 		root.kids = append(root.kids, entry{name: v, kids: all})

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -241,6 +242,7 @@ func (f *FrontEnd) build(
 		prices: cfg.Prices, usage: service.Loop{Name: "usage", Every: bookEvery, Do: books.pass},
 		messages: f.Messages, telemetry: f.Telemetry, series: f.Series,
 	})
+	services[0].Files = map[string]http.HandlerFunc{IdentityCertificatePath: f.serveIdentityCertificate} // EC2
 	api.Add(services...)
 	var blockers []control.Blocker
 	for _, s := range services {

@@ -162,6 +162,8 @@ type FrontEnd struct {
 	calls    *calls
 	tasks    []func(context.Context) error // controllers and other work that belongs to no service
 
+	identityKey identityKey
+
 	webConsole http.Handler
 	web        *webListener // nil without --console
 

@@ -129,6 +129,7 @@ func (p *peers) handler() http.Handler {
 	mux.HandleFunc("POST "+plan.AccessLogPath, peer.Handle(p.accessLog))
 	mux.HandleFunc("POST "+plan.TrafficPath, peer.Handle(p.traffic))
 	mux.HandleFunc("POST "+plan.BalancersPath, peer.Handle(p.balancers))
+	mux.HandleFunc("POST "+plan.IdentityPath, peer.Handle(p.signIdentity))
 	mux.HandleFunc("POST "+plan.RolesPath, peer.Handle(p.roles))
 	mux.HandleFunc("POST "+plan.TPMPath, peer.Handle(p.tpm))
 	mux.HandleFunc("POST "+plan.DNSPath, peer.Handle(p.dns))

@@ -180,6 +180,9 @@ func Run(ctx context.Context, c config.Config) (err error) {
 		balancers: func(ctx context.Context, s []balancer.Status) error { return f.Balancing.Report(ctx, name, s) },
 		accessLog: func(ctx context.Context, l plan.AccessLog) error { return f.AccessLogs.Take(ctx, name, l) },
 		tpm:       func(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, error) { return f.SyncTPM(ctx, name, u) },
+		identity: func(ctx context.Context, instance string) (imds.SignedDocument, error) {
+			return f.SignIdentity(ctx, name, instance)
+		},
 		roles: func(ctx context.Context, held plan.HeldRoles) (plan.Roles, error) {
 			return f.InstanceRoles(ctx, name, held)
 		},
@@ -223,6 +226,7 @@ type hostOptions struct {
 	traffic  func(ctx context.Context, t plan.Traffic) error
 	dns      func(ctx context.Context, r plan.DNSReport) error
 	tpm      func(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, error)
+	identity func(ctx context.Context, instance string) (imds.SignedDocument, error)
 	roles    func(ctx context.Context, held plan.HeldRoles) (plan.Roles, error)
 	s3       func(ctx context.Context, c net.Conn, vpc string, from netip.Addr) // see linux.Options
 
@@ -294,7 +298,7 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 		}
 		h.driver = d
 	}
-	metadata, err := h.metadata()
+	metadata, err := h.metadata(o)
 	if err != nil {
 		return nil, err
 	}
@@ -358,18 +362,14 @@ func (h *host) close() error {
 }
 
 // metadata is the handler of 169.254.169.254 in every router.
-func (h *host) metadata() (http.Handler, error) {
+func (h *host) metadata(o hostOptions) (http.Handler, error) {
 	key, err := imds.LoadTokenKey(filepath.Join(h.dir, "metadata.key"))
-	if err != nil {
-		return nil, err
-	}
-	signer, err := imds.LoadSigner(filepath.Join(h.dir, "identity.pem"), time.Now())
 	if err != nil {
 		return nil, err
 	}
 	return imds.Handler(func(ctx context.Context, remote netip.Addr) (cloud.Metadata, bool) {
 		return h.agent.Metadata(linux.RouterID(ctx), remote)
-	}, imds.Options{TokenKey: key, Signer: signer}), nil
+	}, imds.Options{TokenKey: key, Sign: o.identity}), nil
 }
 
 // register tells the front end what this host has to give, once libvirtd says,

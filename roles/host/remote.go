@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/api/admin"
+	"eucad/api/imds"
 	"eucad/hyper/disk"
 	"eucad/net/balancer"
 	"eucad/net/link"
@@ -191,6 +192,10 @@ func (r *remote) openHost(ctx context.Context) error {
 		tpm: func(ctx context.Context, u plan.TPMUpdate) (reply plan.TPMReply, err error) {
 			err = r.up.Call(ctx, "POST", plan.TPMPath, u, &reply)
 			return reply, err
+		},
+		identity: func(ctx context.Context, instance string) (signed imds.SignedDocument, err error) {
+			err = r.up.Call(ctx, "POST", plan.IdentityPath, instance, &signed)
+			return signed, err
 		},
 		roles: func(ctx context.Context, held plan.HeldRoles) (roles plan.Roles, err error) {
 			err = r.up.Call(ctx, "POST", plan.RolesPath, held, &roles)

@@ -82,6 +82,8 @@ const (
 	ImagePath   = "/image/"  // and a content hash
 	ForwardPath = "/forward" // a standby opens a connection for the calls that it passes to the leader
 
+	IdentityPath = "/identity" // takes an instance ID and returns its signed identity document
+
 	RefusedPath = "/plan/refused" // takes a Refused
 	FlowsPath   = "/flows"        // takes Flows
 	TrafficPath = "/traffic"      // takes Traffic

@@ -40,6 +40,11 @@ func metadata(s cloud.Site, r InstanceRows) *cloud.Metadata {
 	return m
 }
 
+// IdentityMetadata returns as much of an instance's metadata as its identity document needs.
+func IdentityMetadata(s cloud.Site, i cloud.Instance) cloud.Metadata {
+	return *metadata(s, InstanceRows{Instance: i, Interfaces: []cloud.Interface{{PrivateIP: i.PrivateIP}}})
+}
+
 // mappedDevice returns the name of an instance's nth disk in its metadata. On KVM an instance-store
 // disk has the name that the guest sees: cloud-init would take a requested sdc for vdc, which may
 // be a volume, and mount or format that.

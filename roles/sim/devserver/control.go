@@ -10,6 +10,7 @@ import (
 	"eucad/api/admin"
 	"eucad/api/service"
 	"eucad/api/sns"
+	"eucad/roles/frontend"
 	"eucad/store/cloud"
 )
 
@@ -50,7 +51,8 @@ func (s *Server) withControl(api http.Handler) http.Handler {
 	control := http.NewCrossOriginProtection().Handler(mux)
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if p := r.URL.Path; !strings.HasPrefix(p, ControlPath) || p == service.HealthPath || p == sns.CertificatePath {
+		if p := r.URL.Path; !strings.HasPrefix(p, ControlPath) || p == service.HealthPath || p == sns.CertificatePath ||
+			p == frontend.IdentityCertificatePath {
 			api.ServeHTTP(w, r)
 		} else if user, password, _ := r.BasicAuth(); user == Key && password == Key {
 			control.ServeHTTP(w, r)
