@@ -70,14 +70,20 @@ func (tx Tx) prepareAWSNames(ctx context.Context) error {
 		return cloud.Faultf("UnsupportedOperation", "AWS's host names (%s) are not available until the operator has "+
 			"upgraded eucad on all nodes.", cloud.AWSNamesTag)
 	}
-	if _, ok, err := tx.GuestCA(ctx); ok || err != nil {
-		return err
+	_, err = tx.EnsureGuestCA(ctx)
+	return err
+}
+
+// EnsureGuestCA returns the guests' CA, and creates it if there is none.
+func (tx Tx) EnsureGuestCA(ctx context.Context) (authority.State, error) {
+	ca, ok, err := tx.GuestCA(ctx)
+	if ok || err != nil {
+		return ca, err
 	}
-	ca, err := authority.NewGuests()
-	if err != nil {
-		return err
+	if ca, err = authority.NewGuests(); err != nil {
+		return ca, err
 	}
-	return tx.PutGuestCA(ctx, ca)
+	return ca, tx.PutGuestCA(ctx, ca)
 }
 
 // VpcsWithAWSNames returns the VPCs in which AWS's host names lead to the cloud.
@@ -86,7 +92,7 @@ func (rx Rx) VpcsWithAWSNames(ctx context.Context) ([]cloud.Vpc, error) {
 	return slices.DeleteFunc(all, func(v cloud.Vpc) bool { return !v.AWSNames.On() }), err
 }
 
-// GuestCA returns the CA that signs for AWS's host names. There is none until a VPC has used them.
+// GuestCA returns the CA that signs for AWS's host names. There is none until it is first needed.
 func (rx Rx) GuestCA(ctx context.Context) (ca authority.State, ok bool, _ error) {
 	text, err := rx.Setting(ctx, authority.Guests.Setting())
 	if err != nil || text == "" {

@@ -1,9 +1,11 @@
-// Package connect serves EC2 Instance Connect's serial console, and relays every stream between a user and a
+// Package connect serves EC2 Instance Connect, and relays every stream between a user and a
 // guest's serial port or screen.
 //
 // SendSerialConsoleSSHPublicKey authorizes its caller and keeps a Grant under the public key. The SSH server gives
 // that Grant to whoever proves the key, and the web console redeems it with a key of its own. Relay then limits,
 // audits and revokes both kinds of stream in the same way.
+//
+// SendSSHPublicKey instead signs a key and pushes it to the instance's metadata, where the guest's own sshd finds it.
 package connect
 
 import (
@@ -42,6 +44,9 @@ type Options struct {
 	// Attach connects to a port of a running instance; see package attach.
 	Attach func(ctx context.Context, i cloud.Instance, port string) (io.ReadWriteCloser, error)
 
+	// PushKey adds a key to a running instance's metadata.
+	PushKey func(ctx context.Context, i cloud.Instance, key cloud.ManagedKey) error
+
 	// Identify returns the current policies of an earlier call's signer, or a Fault if its credentials
 	// no longer work.
 	Identify func(ctx context.Context, call cloud.Call) (*authz.Identity, error)
@@ -63,10 +68,16 @@ func NewServer(opt Options) *Server { return &Server{opt: opt, streams: map[stri
 
 // New returns EC2 Instance Connect.
 func New(s *Server) service.Service {
-	actions := service.Table[*Server]{"SendSerialConsoleSSHPublicKey": service.Handle((*Server).sendKey)}
+	actions := service.Table[*Server]{
+		"SendSSHPublicKey":              service.Handle((*Server).sendSSHKey),
+		"SendSerialConsoleSSHPublicKey": service.Handle((*Server).sendKey),
+	}
 	return service.Service{Model: wire.Model, Title: "EC2 Instance Connect", Actions: service.Bind(s, actions),
-		Codes:       service.Codes{Invalid: "InvalidArgsException"},
-		Permissions: authz.Declarations{"SendSerialConsoleSSHPublicKey": authz.Declare(s.authorizeSendKey)},
+		Codes: service.Codes{Invalid: "InvalidArgsException"},
+		Permissions: authz.Declarations{
+			"SendSSHPublicKey":              authz.Declare(s.authorizeSendSSHKey),
+			"SendSerialConsoleSSHPublicKey": authz.Declare(s.authorizeSendKey),
+		},
 	}
 }
 

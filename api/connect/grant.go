@@ -23,18 +23,22 @@ func NewGrant(instance string, call cloud.Call, caller *authz.Caller) *Grant {
 
 // authorize checks that the caller of ctx may connect to an instance, whether or not it exists.
 func (s *Server) authorize(ctx context.Context, rx store.Rx, account, instance string) error {
+	return s.checkOnInstance(ctx, rx, authz.Permission{Action: Action}, account, instance)
+}
+
+// checkOnInstance checks p with an instance as its resource.
+func (s *Server) checkOnInstance(ctx context.Context, rx store.Rx, p authz.Permission, account, instance string) error {
 	tags, err := rx.Tags(ctx, account, "", instance)
 	if err != nil {
 		return err
 	}
-	var keys authz.Keys
-	keys.Add("aws:ResourceAccount", account)
+	p.Keys.Add("aws:ResourceAccount", account)
 	for _, t := range tags {
-		keys.Add("aws:ResourceTag/"+t.Key, t.Value)
-		keys.Add("ec2:ResourceTag/"+t.Key, t.Value)
+		p.Keys.Add("aws:ResourceTag/"+t.Key, t.Value)
+		p.Keys.Add("ec2:ResourceTag/"+t.Key, t.Value)
 	}
-	return authz.Check(ctx, authz.Permission{Action: Action, Keys: keys,
-		Resource: "arn:aws:ec2:" + s.opt.Region + ":" + account + ":instance/" + cloud.Clip(instance)})
+	p.Resource = "arn:aws:ec2:" + s.opt.Region + ":" + account + ":instance/" + cloud.Clip(instance)
+	return authz.Check(ctx, p)
 }
 
 // recheck returns a Fault if g's caller would be refused now. Its credentials, its policies, the instance's tags

@@ -31,7 +31,8 @@ type entry struct {
 	body func() ([]byte, error)
 	raw  bool // not text
 
-	remote bool // needs the front end, and is listed only while it answers
+	unlisted bool
+	remote   bool // needs the front end, and is listed only while it answers
 }
 
 // find follows a path. As on EC2 a slash at the end, or two for one, make no
@@ -66,6 +67,7 @@ func (e entry) content() ([]byte, error) {
 			}
 		}
 		switch {
+		case k.unlisted:
 		case k.line != "":
 			lines = append(lines, k.line)
 		case k.body == nil && e.name != "" && !dated.MatchString(e.name):
@@ -147,6 +149,7 @@ func metaData(m cloud.Metadata, withToken bool) entry {
 		value("local-hostname", m.Hostname),
 		value("local-ipv4", at(first.PrivateIPs, 0)),
 		value("mac", first.MAC),
+		managedKeys(m.SSHKeys),
 		folder("network", folder("interfaces", macs(m))),
 		folder("placement",
 			value("availability-zone", m.Zone),

@@ -19,6 +19,7 @@ import (
 type Guests interface {
 	action.Guests
 	Attach(ctx context.Context, i cloud.Instance, port string) (io.ReadWriteCloser, error)
+	PushKey(i cloud.Instance, key cloud.ManagedKey) error
 	Minute(ctx context.Context, node string, start time.Time) (measure.Report, error)
 	Freeze(ctx context.Context, node string, req plan.Freeze) (plan.FreezeResult, error)
 	Load(node string) (cloud.NodeLoad, error)
@@ -44,6 +45,20 @@ func (f *FrontEnd) Attach(ctx context.Context, i cloud.Instance, port string) (i
 		return nil, fmt.Errorf("attach to %s on %s: %w", i.ID, i.Node, err)
 	}
 	return s, nil
+}
+
+// PushKey adds an SSH key to a running instance's metadata.
+func (f *FrontEnd) PushKey(ctx context.Context, i cloud.Instance, key cloud.ManagedKey) error {
+	if f.opt.Guests != nil {
+		if err := f.opt.Guests.PushKey(i, key); !errors.Is(err, ErrNotHere) {
+			return err
+		}
+	}
+	node, err := f.Node(ctx, i.Node)
+	if err != nil {
+		return err
+	}
+	return guest.PushKey(ctx, node, i.ID, key)
 }
 
 // Minute asks a node what it has measured; see monitoring.Ask.

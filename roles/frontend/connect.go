@@ -68,6 +68,7 @@ func (f *FrontEnd) streamOptions() stream.Options {
 
 func (f *FrontEnd) newConnect(g *gate, c *calls) *connect.Server {
 	return connect.NewServer(connect.Options{DB: f.db, Region: f.cfg.Region, Trail: c.trail, Attach: f.Attach,
+		PushKey: f.PushKey,
 		Identify: func(ctx context.Context, call cloud.Call) (*authz.Identity, error) {
 			id, err := g.reidentify(ctx, c.authorizer.directory, call)
 			if errors.Is(err, sigv4.ErrNoKey) || errors.Is(err, directory.ErrDeleted) {

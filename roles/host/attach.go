@@ -19,6 +19,14 @@ func (h *host) Attach(ctx context.Context, i cloud.Instance, port string) (io.Re
 	return h.agent.Attach(ctx, i.ID, port)
 }
 
+// PushKey gives an SSH key to an instance of this host; see frontend.Guests.
+func (h *host) PushKey(i cloud.Instance, key cloud.ManagedKey) error {
+	if i.Node != h.name {
+		return frontend.ErrNotHere
+	}
+	return h.agent.PushKey(i.ID, key)
+}
+
 // Minute returns what this host has measured in a minute; see frontend.Guests.
 func (h *host) Minute(_ context.Context, node string, start time.Time) (measure.Report, error) {
 	if node != h.name {

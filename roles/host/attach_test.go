@@ -106,6 +106,13 @@ func TestRemoteConsoles(t *testing.T) {
 			n1 := f.joinWithGuest(peer.Node, "n1", head.addr.String(), regime, hosts)
 			refusesNodes(t, n1, head)
 			freezesRemotely(t, n1)
+			if err := f.PushKey(t.Context(), n1.instance, cloud.ManagedKey{}); err != nil {
+				t.Errorf("PushKey = %v", err)
+			}
+			absent := cloud.Instance{ID: "i-0", Node: "n1"}
+			if err := f.PushKey(t.Context(), absent, cloud.ManagedKey{}); !errors.Is(err, attach.ErrNotRunning) {
+				t.Errorf("PushKey for an absent guest = %v", err)
+			}
 			useConsoles(t, head)
 			useConsoles(t, n1)
 			measuresOlderNode(t, &n1)

@@ -181,6 +181,7 @@ type machine struct {
 
 	eviction *plan.Eviction      // the notice that this workstation has given it; nil: none
 	role     *cloud.InstanceRole // see currentRole
+	sshKeys  []managedKey
 	history  history
 	password passwordReport
 }

@@ -44,6 +44,7 @@ type Metadata struct {
 
 	Profile *ProfileAssociation `json:",omitempty"`
 	Role    *InstanceRole       `json:"-"` // never in a plan: the node fetches it
+	SSHKeys []ManagedKey        `json:"-"` // never in a plan: the front end pushes them
 }
 
 // A MetadataMapping is one line of block-device-mapping: "ami" → "sda1".

@@ -2,6 +2,20 @@
 
 package wire
 
+// SendSSHPublicKeyInput holds the parameters of SendSSHPublicKey.
+type SendSSHPublicKeyInput struct {
+	InstanceId       *string `max:"32" min:"10" pattern:"^i-[a-f0-9]+$" required:"true"`
+	InstanceOSUser   *string `max:"32" min:"1" pattern:"([A-Za-z_]|[0-9]+[A-Za-z@._-])[A-Za-z0-9@._-]*[$]?" required:"true"`
+	SSHPublicKey     *string `max:"4096" min:"80" required:"true"`
+	AvailabilityZone *string `max:"32" min:"1"`
+}
+
+// SendSSHPublicKeyOutput is the answer of SendSSHPublicKey.
+type SendSSHPublicKeyOutput struct {
+	RequestId *string
+	Success   *bool
+}
+
 // SendSerialConsoleSSHPublicKeyInput holds the parameters of SendSerialConsoleSSHPublicKey.
 type SendSerialConsoleSSHPublicKeyInput struct {
 	InstanceId   *string `max:"32" min:"10" pattern:"^i-[a-f0-9]+$" required:"true"`

@@ -26,6 +26,7 @@ const (
 // A Node has guests; see node.Agent.
 type Node interface {
 	Attach(ctx context.Context, id, port string) (io.ReadWriteCloser, error)
+	PushKey(id string, key cloud.ManagedKey) error
 	Samples(id string) []cloud.Sample
 	Freeze(ctx context.Context, req plan.Freeze) plan.FreezeResult
 	Load() cloud.NodeLoad
@@ -46,6 +47,7 @@ func Handle(mux *http.ServeMux, n Node, zone string) {
 		})
 	}
 	handle("GET "+plan.AttachPath+"{id}/{port}", serveAttach)
+	handle("POST "+plan.SSHKeyPath+"{id}", servePushKey)
 	handle("GET "+plan.SamplesPath+"{id}", serveSamples)
 	handle("GET "+plan.LoadPath, serveLoad)
 	handle("POST "+plan.FreezePath, serveFreeze)
@@ -64,16 +66,21 @@ func serveSamples(w http.ResponseWriter, r *http.Request, n Node) error {
 	return nil
 }
 
-func serveAttach(w http.ResponseWriter, r *http.Request, n Node) error {
-	port, err := n.Attach(r.Context(), r.PathValue("id"), r.PathValue("port"))
+// refusal encodes the errors of package attach, which translate decodes.
+func refusal(err error) error {
 	if why, ok := errors.AsType[attach.Refusal](err); ok {
 		return peer.Errorf(http.StatusConflict, codeRefused, "%s", why)
 	}
 	if errors.Is(err, attach.ErrNotRunning) {
 		return peer.Errorf(http.StatusConflict, codeNotRunning, "%s", err)
 	}
+	return err
+}
+
+func serveAttach(w http.ResponseWriter, r *http.Request, n Node) error {
+	port, err := n.Attach(r.Context(), r.PathValue("id"), r.PathValue("port"))
 	if err != nil {
-		return err
+		return refusal(err)
 	}
 	defer port.Close()
 	c, err := peer.Upgrade(w, r, protocol)
