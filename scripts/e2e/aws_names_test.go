@@ -38,6 +38,8 @@ print(boto3.client("iam").list_roles()["Roles"][0]["RoleName"], queue.receive_me
 	if out, err := h.aws("s3", "cp", "s3://shared/note", note); err != nil || h.ok("cat", note) != "from the guest" {
 		t.Errorf("the guest's object differs: %v %s", err, out)
 	}
+	g.verifyIdentity()
+	g.connectWithPushedKey(h)
 }
 
 // A stock Debian gets the guests' CAs, EBS's device names and network hot plug.
