@@ -197,6 +197,9 @@ func syncs(b *testing.B, dir string) float64 {
 
 // BenchmarkLargeObjects stores and reads objects of 64 MiB, in turns with the floors that bound them. Each metric is
 // a throughput relative to that of a file in the same directory; see docs/reference/benchmarks.md.
+//
+// MD5 cannot use a second core, which limits a write. A read is limited by the copy through the socket: eucad
+// verifies each block, so it cannot use sendfile.
 func BenchmarkLargeObjects(b *testing.B) {
 	data := make([]byte, 1<<20)
 	if full() {

@@ -11,6 +11,8 @@ import (
 // by itself, in turns. x-file is the ratio of the medians of their pace: more than 1 is
 // faster than the file. x-p99 is that of how long the slowest requests took. The guest is
 // on the volume's host, and then on another one.
+//
+// Each disk has one queue per guest CPU. It has no I/O thread of its own, which made no difference here.
 func BenchmarkGuestDisk(b *testing.B) {
 	l := newLab(b, "pair")
 	h := l.front("first")

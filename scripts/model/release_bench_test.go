@@ -61,6 +61,10 @@ func alternate(b *testing.B, unit string, measure func(side int) float64) {
 }
 
 // BenchmarkReleaseLaunches includes the work until the instances are running.
+//
+// Concurrent launches share a commit, a pass of each controller and a plan for each node. A single client's share
+// little, and each commit empties the page caches of SQLite's readers. perf record -g gives a third of that time to
+// writing and committing rows, and a fifth to sending plans.
 func BenchmarkReleaseLaunches(b *testing.B) {
 	both := bothSimulators(b)
 	run := func(name string, clients, launches int) {

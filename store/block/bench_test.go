@@ -105,6 +105,10 @@ func BenchmarkDisk(b *testing.B) {
 
 // BenchmarkCeph has QEMU read and write a volume in Ceph, and an RBD image that it opens itself, in turns. x-rbd is the
 // ratio of the medians of their speed.
+//
+// Each request passes through two more processes than QEMU's own, the volume server and its helper. perf record -a
+// shows that the server uses about a fifth of the CPU time of parallel reads, so tuning it alone cannot close the gap
+// on two cores.
 func BenchmarkCeph(b *testing.B) {
 	const size = 256 << 20
 	tier.Require(b, tier.Ceph)
