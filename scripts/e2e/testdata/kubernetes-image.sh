@@ -100,3 +100,7 @@ resize2fs -f root.ext4
 if grep -v '^debugfs [0-9]' errors; then exit 1; fi # its exit status is always 0
 dd if=root.ext4 of="$out" bs=1M seek="$start" conv=sparse status=none
 echo ,+ | sfdisk -q --no-reread --no-tell-kernel -N 1 "$out"
+
+# With two emulated vCPUs, Linux distrusts the TSC and reads the HPET, which is very slow. Go reads the clock often.
+mtype -i "$out@@1M" ::syslinux.cfg | sed 's/APPEND/& tsc=reliable mitigations=off/' >syslinux.cfg
+mcopy -o -i "$out@@1M" syslinux.cfg ::syslinux.cfg
