@@ -197,6 +197,9 @@ func (a *adoption) transferBucket(ctx context.Context, o *orphan) (admin.Outcome
 // volume adds a detached volume. Its server decides its size, base and encryption; a record adds the rest.
 func (a *adoption) volume(ctx context.Context, o *orphan) (v cloud.Volume, err error) {
 	info, r := a.volumes[o.ID], a.records.Volumes[o.ID]
+	if r.Type == cloud.MemoryVolume { // its owner could neither see nor delete it
+		return v, refuse("%s holds hibernated memory, which is never resumed after a restore: remove it.", o.ID)
+	}
 	if info.Damaged != "" || info.Size == 0 {
 		return v, refuse("The volume server cannot read %s: %s", o.ID, cmp.Or(info.Damaged, "it is gone"))
 	}

@@ -135,6 +135,8 @@ func (m *Manager) addItem(ctx context.Context, s *survey, it content.Item) error
 		o.Kind, o.Location, o.Account = admin.OrphanVolume, it.Zone, s.records.Volumes[it.ID].AccountID
 		if o.base = it.Base; o.base != "" {
 			o.Details = "created from " + it.Base
+		} else if s.records.Volumes[it.ID].Type == cloud.MemoryVolume {
+			o.Details = "hibernated memory; it can only be removed"
 		}
 	case content.Snapshot:
 		r := s.records.Snapshots[it.ID]
