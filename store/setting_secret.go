@@ -3,7 +3,12 @@ package store
 import (
 	"context"
 	"encoding/hex"
+
+	"eucad/store/sqlite"
 )
+
+// IdentityKeySetting is the SecretSetting that signs instance identity documents. Verifiers pin its certificate.
+const IdentityKeySetting = "identity-document-key"
 
 // SecretSetting returns an encrypted setting. On first use it stores the result of create, which runs outside any
 // transaction because generating a key is slow.
@@ -31,4 +36,29 @@ func (db *DB) SecretSetting(ctx context.Context, key string, create func() ([]by
 	}
 	sealed, _ := hex.DecodeString(stored) // Unseal reports any damage
 	return db.Unseal(sealed, key)
+}
+
+// KeepSecretSetting gives a restored store a SecretSetting that was first used after the backup, from the first of the
+// replaced store files that has it intact.
+func (tx Tx) KeepSecretSetting(ctx context.Context, key string, replaced []string) error {
+	kept, err := tx.Setting(ctx, key)
+	if err != nil || kept != "" {
+		return err
+	}
+	readEach(replaced, func(c *sqlite.Conn) error {
+		var stored string
+		if err := c.Row(`SELECT value FROM setting WHERE key = ?`, key).Scan(&stored); err != nil {
+			return err
+		}
+		sealed, _ := hex.DecodeString(stored) // Unseal reports any damage, and another cloud's secret
+		_, err := tx.Unseal(sealed, key)
+		if err == nil && kept == "" {
+			kept = stored
+		}
+		return err
+	})
+	if kept == "" {
+		return nil
+	}
+	return tx.PutSetting(ctx, key, kept)
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -9,6 +10,7 @@ import (
 	"fmt"
 
 	"eucad/store/cloud"
+	"eucad/store/sqlite"
 )
 
 // A TPM is the non-volatile state of an instance's TPM. A launch stores the zero value, so that a new TPM can be told
@@ -58,4 +60,31 @@ func (tx Tx) deleteTPM(ctx context.Context, i *cloud.Instance) error {
 		return nil
 	}
 	return tx.c.exec(ctx, `DELETE FROM tpm WHERE id = ?`, i.ID)
+}
+
+// KeepNewerTPMs gives a restored store the newer TPM states in the store files that it replaces, as far as they are
+// readable. Volumes are not rolled back, and may need keys that were sealed after the backup.
+func (tx Tx) KeepNewerTPMs(ctx context.Context, replaced []string) error {
+	ids, err := tx.texts(ctx, `SELECT id FROM tpm`)
+	readEach(replaced, func(c *sqlite.Conn) (damage error) {
+		for n := 0; err == nil && n < len(ids); n++ {
+			t, unreadable := tx.replacedTPM(c, ids[n])
+			if damage = cmp.Or(damage, unreadable); unreadable == nil {
+				err = tx.c.exec(ctx, `UPDATE tpm SET generation = ?1, serial = ?2, data = ?3
+					WHERE id = ?4 AND (generation, serial) < (?1, ?2)`,
+					t.Version.Generation, t.Version.Serial, tx.Seal(t.Data, "tpm "+ids[n]), ids[n])
+			}
+		}
+		return damage
+	})
+	return err
+}
+
+func (rx Rx) replacedTPM(c *sqlite.Conn, instance string) (t TPM, err error) {
+	err = c.Row(`SELECT generation, serial, data FROM tpm WHERE id = ?`, instance).
+		Scan(&t.Version.Generation, &t.Version.Serial, &t.Data)
+	if err == nil {
+		t.Data, err = rx.Unseal(t.Data, "tpm "+instance)
+	}
+	return t, err
 }

@@ -36,7 +36,7 @@ func (f *FrontEnd) identitySigner(ctx context.Context) (*imds.Signer, error) {
 	if k.signer != nil {
 		return k.signer, nil
 	}
-	secret, err := f.db.SecretSetting(ctx, "identity-document-key", f.firstIdentityKey)
+	secret, err := f.db.SecretSetting(ctx, store.IdentityKeySetting, f.firstIdentityKey)
 	if err == nil {
 		k.signer, err = imds.ParseSigner(secret)
 	}

@@ -130,6 +130,8 @@ func (r *report) records(done backup.Restored) {
 		"each item.")
 	r.list("Warning: the backup lacks these, which stop working until their owners create them again", done.Dropped)
 	r.list("These keep their newer retention, or their protection from Auto Scaling", done.Protected)
+	r.list("Warning: these were changed or deleted after the backup, which their owners must repeat; their existing "+
+		"snapshots and images no longer expire", done.Released)
 	switch done.Index {
 	case backup.IndexAbsent:
 		r.say("MISSING: the backup has no object index, so there are no buckets, objects or snapshot contents. " +

@@ -97,7 +97,7 @@ func (out *Restored) keepSecrets(ctx context.Context, db *store.DB, current stri
 			}
 			out.Encrypted = append(out.Encrypted, merged)
 		}
-		return nil
+		return errors.Join(tx.KeepNewerTPMs(ctx, h.recent), tx.KeepSecretSetting(ctx, store.IdentityKeySetting, h.recent))
 	})
 }
 

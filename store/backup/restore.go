@@ -86,6 +86,7 @@ type Restored struct {
 
 	Unconfirmed int      // see store.DB.ProtectKeptVolumes
 	Protected   []string // see keepProtections
+	Released    []string // see releaseSnapshots
 
 	KMSKeys       kms.Merged     // from the replaced store
 	KMSUnreadable error          // why that store's keys could not all be read
@@ -295,6 +296,9 @@ func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h hist
 			return err
 		}
 		if err := tx.KeepNewerGuestCA(ctx, replaced); err != nil {
+			return err
+		}
+		if out.Released, err = releaseSnapshots(ctx, tx, h.recent); err != nil {
 			return err
 		}
 		if out.Dropped, err = findDropped(ctx, tx.Rx, replaced); err == nil {

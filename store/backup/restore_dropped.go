@@ -7,7 +7,9 @@ import (
 	"eucad/store"
 	"eucad/store/acm"
 	"eucad/store/autoscaling"
+	"eucad/store/cloud"
 	"eucad/store/cloudwatch"
+	"eucad/store/dlm"
 	"eucad/store/elb"
 	"eucad/store/events"
 	"eucad/store/route53"
@@ -28,6 +30,8 @@ func findDropped(ctx context.Context, rx store.Rx, replaced string) (all []strin
 		dropped(events.Rules, func(r events.Rule) string { return r.ARN }),
 		dropped(sns.Topics, func(t sns.Topic) string { return t.ARN }),
 		dropped(sns.Subscriptions, func(s sns.Subscription) string { return s.ARN }),
+		dropped(dlm.Policies, describePolicy),
+		droppedAWSNames,
 	} {
 		names, err := find(ctx, rx, replaced)
 		if err != nil {
@@ -57,4 +61,16 @@ func dropped[T any](t *store.Table[T], describe func(T) string) finder {
 		slices.Sort(names)
 		return names, nil
 	}
+}
+
+// droppedAWSNames finds the VPCs whose guests will send their requests to Amazon again.
+func droppedAWSNames(ctx context.Context, rx store.Rx, replaced string) (names []string, _ error) {
+	newer, _ := store.ReadReplacedRows(store.Vpcs, replaced)
+	vpcs, err := store.Vpcs.All(ctx, rx)
+	for _, v := range vpcs {
+		if was := newer[v.ID].AWSNames; was.On() && was.Scope != v.AWSNames.Scope {
+			names = append(names, "tag "+cloud.AWSNamesTag+"="+was.Scope+" on "+v.ID+" of account "+v.AccountID)
+		}
+	}
+	return names, err
 }

@@ -79,7 +79,8 @@ const notForHosts = "only the front end runs lifecycle policies"
 
 // Policies are the lifecycle policies of all accounts.
 var Policies = store.NewTable(
-	store.Noun{Kind: KindPolicy, NotForHosts: notForHosts, Uses: []store.Use{{Kind: "'" + QuotaPolicies + "'", N: "1"}}},
+	store.Noun{Kind: KindPolicy, NotForHosts: notForHosts, Tombstones: true,
+		Uses: []store.Use{{Kind: "'" + QuotaPolicies + "'", N: "1"}}},
 	func(p *Policy) (id, account string) { return p.ID, p.AccountID },
 	store.Column[Policy]{Name: "due", Value: func(p *Policy) any {
 		if p.Due.IsZero() {
