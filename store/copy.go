@@ -148,7 +148,8 @@ func (db *DB) Renew(ctx context.Context, contents []string) (unknown []string, e
 			return err
 		}
 		next := max(was+1, uint64(tx.Now().Unix()))
-		if err := errors.Join(tx.discardMemoryImages(ctx), tx.outdateLeases(ctx, next)); err != nil {
+		err = errors.Join(tx.discardMemoryImages(ctx), tx.markRestoredInstances(ctx), tx.outdateLeases(ctx, next))
+		if err != nil {
 			return err
 		}
 		return errors.Join(tx.PutSetting(ctx, epochSetting, strconv.FormatUint(next, 10)),

@@ -126,6 +126,7 @@ type Instance struct {
 	Vacant bool `json:",omitempty"` // it ends after it was stopped, and what it gave up then may be another's
 
 	ShutdownTerminates   bool `json:",omitempty"` // InstanceInitiatedShutdownBehavior=terminate
+	Restored             bool `json:",omitempty"` // from a backup, and not seen running since
 	TerminationProtected bool `json:",omitempty"` // DisableApiTermination
 	StopProtected        bool `json:",omitempty"` // DisableApiStop
 	EbsOptimized         bool `json:",omitempty"`

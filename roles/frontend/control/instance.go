@@ -68,6 +68,7 @@ func stepInstance(i cloud.Instance, s *plan.Status, waited time.Duration, now ti
 	}
 	if s != nil {
 		i.Spot.Interruption.Confirm(s.Notice, now)
+		followRestore(&i, s)
 	}
 	if s != nil && s.State == hyper.Running && s.Boot > i.Boot {
 		return outrun(i, s, now)
@@ -80,6 +81,18 @@ func stepInstance(i cloud.Instance, s *plan.Status, waited time.Duration, now ti
 			return i
 		}
 		waited = 0
+	}
+}
+
+// followRestore allows for starts and stops that a restored store does not know.
+func followRestore(i *cloud.Instance, s *plan.Status) {
+	switch {
+	case s.State == hyper.Running && s.Boot >= i.Boot:
+		i.Restored = false
+	case ended(*i, s) && i.Restored && i.State == cloud.Pending: // a node never repeats a boot that has ended
+		i.Boot, i.Restored = s.Boot+1, false
+	case ended(*i, s):
+		i.Boot = s.Boot
 	}
 }
 
@@ -196,7 +209,7 @@ func guestEnded(i cloud.Instance, s *plan.Status, now time.Time) cloud.Instance 
 	switch {
 	case s.State == hyper.Crashed:
 		i.Reason = &cloud.StateReason{Code: "Server.InternalError", Message: "Server.InternalError: The guest crashed"}
-	case i.ShutdownTerminates:
+	case i.ShutdownTerminates && !i.Restored: // its owner may have stopped it since the backup
 		to = cloud.ShuttingDown
 	}
 	i.Move(to, now)
@@ -320,5 +333,6 @@ func noteUnstartable(ctx context.Context, tx store.Tx, i *cloud.Instance, seen *
 func differs(was, next *cloud.Instance) bool {
 	return next.State != was.State || next.Cut != was.Cut || next.Late != was.Late || next.Boot != was.Boot ||
 		next.Relocation != was.Relocation || next.Graceful != was.Graceful || next.Spot != was.Spot ||
-		next.Unstartable != was.Unstartable || next.Hibernation != was.Hibernation || next.Password != was.Password
+		next.Unstartable != was.Unstartable || next.Hibernation != was.Hibernation || next.Password != was.Password ||
+		next.Restored != was.Restored
 }
