@@ -73,8 +73,8 @@ func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvir
 	switch {
 	case m.Power == hyper.Cut:
 		return d.cut(ctx, m.ID, dom)
-	case m.Power == hyper.Off:
-		return d.shutDown(ctx, m.ID, dom)
+	case m.Power == hyper.Off: // an interrupted hibernation may have left it paused
+		return errors.Join(d.resume(ctx, m.ID, dom), d.shutDown(ctx, m.ID, dom))
 	case r.state.Boot < m.Boot:
 		err := d.signal(ctx, m.ID, "reset", func(l *golibvirt.Libvirt) error { return l.DomainReset(dom, 0) })
 		if err != nil {
