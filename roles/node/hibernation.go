@@ -81,7 +81,9 @@ func (a *Agent) transferMemory(ctx context.Context, m *machine, want plan.Machin
 		a.mu.Lock()
 		m.leave = nil
 		if err != nil && try.Err() == nil {
-			m.memoryTries++
+			if want.Power != hyper.On || errors.Is(err, errLoad) { // an outage does not count against an image
+				m.memoryTries++
+			}
 			if outcome := memoryFailure(err, want.Power, m.memoryTries >= memoryTries); outcome != "" {
 				m.memory, err = plan.MemoryStatus{VolumeID: want.Memory.Disk.ID, Outcome: outcome, Err: err.Error()}, nil
 			}
@@ -240,6 +242,9 @@ func (a *Agent) loadMemory(ctx context.Context, want plan.Machine, known hyper.S
 	case image.Err() != nil:
 		return known, fmt.Errorf("read the memory image: %w", image.Err())
 	case err != nil:
+		if _, down := a.opt.Driver.List(ctx); down != nil { // an unreachable hypervisor has not rejected the image
+			return known, errors.Join(err, down)
+		}
 		return known, fmt.Errorf("%w: %w", errLoad, err)
 	}
 	crash.After("load the memory of", want.ID)

@@ -108,6 +108,13 @@ func TestHibernation(t *testing.T) {
 					}
 				}
 			}},
+			{name: "one failed load after an outage", stopped: func() {
+				own.Driver.FailStarts(1, errors.New("QEMU exited"))
+				f.cloud.Volumes.SetDown(errors.New("the volume server is down"))
+				f.do("StartInstances&InstanceId.1="+i.ID, "")
+				outage(30 * time.Second)
+				f.sleep(time.Minute)
+			}},
 			{name: "start fails", stopped: func() {
 				f.cloud.Volumes.SetDown(errors.New("the volume server is down"))
 				f.do("StartInstances&InstanceId.1="+i.ID, "")
