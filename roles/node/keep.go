@@ -32,7 +32,11 @@ func (a *Agent) snapshot() (kept, uint64) {
 	a.mu.Lock()
 	k := kept{Epoch: a.epoch, Plan: plan.Batch{Rev: a.rev, Full: true}, Evictions: map[string]*plan.Eviction{}}
 	for _, m := range a.machines {
-		k.Plan.Machines = append(k.Plan.Machines, m.want)
+		want := m.want
+		if want.Memory != nil { // its key must not reach the disk
+			want.Memory = &plan.MemoryImage{Disk: want.Memory.Disk, KeyOmitted: true}
+		}
+		k.Plan.Machines = append(k.Plan.Machines, want)
 		if m.eviction != nil {
 			k.Evictions[m.want.ID] = m.eviction
 		}

@@ -46,7 +46,8 @@ func (a *Agent) work(ctx context.Context) {
 			continue
 		}
 		m.queued = false
-		if _, held := a.net.current(); held && m.outran() { // the front end's plan will queue it again
+		needsKey := a.transfersMemory(m) && m.want.Memory.KeyOmitted
+		if _, held := a.net.current(); needsKey || held && m.outran() { // the front end's plan will queue it again
 			a.mu.Unlock()
 			continue
 		}

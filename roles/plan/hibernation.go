@@ -7,6 +7,9 @@ import "eucad/hyper"
 type MemoryImage struct {
 	Disk hyper.Disk
 	Key  []byte // nil if it cannot be decrypted
+
+	// KeyOmitted is set in the plan that a node saves. The full plan that begins its next session has the key.
+	KeyOmitted bool `json:",omitempty"`
 }
 
 // A MemoryOutcome is what became of a MemoryImage. A guest that has resumed is simply reported as running.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -96,6 +97,16 @@ func TestHibernation(t *testing.T) {
 		}{
 			{name: "plain"},
 			{name: "agent killed", saving: func() { restart(own, false) }},
+			{name: "agent restarted without the key", saving: func() {
+				saved, err := os.ReadFile(filepath.Join(f.dir, i.Node+".json"))
+				if f.check(err); !strings.Contains(string(saved), `"Key":null,"KeyOmitted":true`) {
+					t.Errorf("the saved plan does not omit the key: %s", saved)
+				}
+				f.check(f.cloud.Stop())
+				restart(own, false)
+				f.sleep(5 * time.Second)
+				f.check(f.cloud.Start(t.Context()))
+			}},
 			{name: "host rebooted", stopped: func() { restart(own, true) }},
 			{name: "front end restarted", saving: func() { f.check(errors.Join(f.cloud.Stop(), f.cloud.Start(t.Context()))) }},
 			{name: "short outage", saving: func() { outage(4 * time.Second) }},
