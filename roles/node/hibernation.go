@@ -108,6 +108,8 @@ func memoryFailure(err error, power hyper.Power, lastTry bool) plan.MemoryOutcom
 		return plan.MemoryIncompatible
 	case saving && errors.Is(err, errStorage) && lastTry, saving && errors.Is(err, os.ErrDeadlineExceeded):
 		return plan.MemoryStalled
+	case saving && lastTry && errors.Is(err, hyper.ErrAgentFailed):
+		return plan.MemoryFrozen
 	case saving && (lastTry || final(err)):
 		return plan.MemoryFailed
 	}

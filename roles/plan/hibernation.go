@@ -20,6 +20,7 @@ const (
 	MemorySaved        MemoryOutcome = "saved"
 	MemoryNoGuest      MemoryOutcome = "no-guest"     // the guest had ended, or was rebooting
 	MemoryStalled      MemoryOutcome = "stalled"      // the volume server does not answer, as when it is full
+	MemoryFrozen       MemoryOutcome = "frozen"       // the guest agent does not thaw the file systems
 	MemoryUsed         MemoryOutcome = "used"         // the volume has no image any more
 	MemoryDamaged      MemoryOutcome = "damaged"      // the image is missing, or fails authentication
 	MemoryIncompatible MemoryOutcome = "incompatible" // the image is intact, and another node may be able to load it

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	hypersim "eucad/hyper/sim"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -206,6 +207,21 @@ func TestHibernation(t *testing.T) {
 			if f.do("TerminateInstances&InstanceId.1="+i.ID, ""); len(f.memoryImages()) > 0 {
 				t.Error("a memory image has outlived its instance")
 			}
+		}
+	})
+}
+
+func TestHibernationWithDeadAgent(t *testing.T) {
+	inFarm(t, "Mon", 0, func(t *testing.T, f *farm) {
+		driver := f.addKeeping("n1").Driver
+		i := f.launch(hibernation)
+		f.check(driver.Freeze(t.Context(), i.ID))
+		driver.SetAgent(hypersim.AgentAbsent)
+		f.do("StopInstances&Hibernate=true&InstanceId.1="+i.ID, "")
+		f.sleep(10 * time.Minute)
+		f.expectEnd(i, cloud.Stopped, cloud.UserInitiated.Code)
+		if why := f.do("DescribeInstances&InstanceId.1="+i.ID, "message"); !strings.Contains(why, "guest agent") {
+			t.Errorf("the state reason is %q", why)
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 var memoryFailures = map[plan.MemoryOutcome]string{
 	plan.MemoryNoGuest: "its guest had stopped or was rebooting",
 	plan.MemoryStalled: "the zone's volume storage is full or unreachable",
+	plan.MemoryFrozen:  "its guest agent did not thaw the file systems",
 	plan.MemoryUsed:    "its host failed while the guest resumed, and memory is never resumed twice",
 	plan.MemoryDamaged: "the image is missing or damaged",
 }
