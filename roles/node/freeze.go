@@ -33,6 +33,7 @@ type freezes struct {
 	start          chan *freeze
 	turns, retries *semaphore.Weighted
 	byGuest        sync.Map    // of *freeze
+	accountTurns   sync.Map    // of *semaphore.Weighted
 	abandoned      loop.Signal // the driver may have a frozen guest that byGuest lacks
 }
 
@@ -151,7 +152,12 @@ func (a *Agent) runFreeze(ctx context.Context, d hyper.Freezer, f *freeze) {
 		return
 	}
 	defer a.ensureThawed(ctx, d, f)
-	err := a.freezes.turns.Acquire(limited, 1)
+	share := a.freezeShare(f.Instance)
+	err := share.Acquire(limited, 1)
+	if err == nil {
+		defer share.Release(1)
+		err = a.freezes.turns.Acquire(limited, 1)
+	}
 	if err == nil {
 		defer a.freezes.turns.Release(1)
 		err = d.Freeze(limited, f.Instance)
@@ -170,6 +176,18 @@ func (a *Agent) runFreeze(ctx context.Context, d hyper.Freezer, f *freeze) {
 		err = errThawedEarly
 	}
 	f.thawed <- err
+}
+
+// freezeShare limits the account of an instance to half of the turns, so that its hanging agents leave some to others.
+func (a *Agent) freezeShare(id string) *semaphore.Weighted {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var account string
+	if m := a.machines[id]; m != nil && m.want.Metadata != nil {
+		account = m.want.Metadata.AccountID
+	}
+	share, _ := a.freezes.accountTurns.LoadOrStore(account, semaphore.NewWeighted(maxFreezes/2))
+	return share.(*semaphore.Weighted)
 }
 
 // ensureThawed ends a freeze, however long the guest's agent takes to answer.
