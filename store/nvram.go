@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"log/slog"
 
 	"eucad/store/cloud"
 )
@@ -21,7 +22,13 @@ func (rx Rx) NVRAMToStart(ctx context.Context, i cloud.Instance) ([]byte, error)
 	if !i.UEFI || i.State != cloud.Pending && i.Next() == "" && !(i.SecureBoot && i.State == cloud.Running) {
 		return nil, nil
 	}
-	return rx.nvram(ctx, i.ID)
+	data, err := rx.nvram(ctx, i.ID)
+	if err != nil && !Unusable(err) && i.State == cloud.Running && i.Next() == "" {
+		// Its plan must still be updated. Its node has the variables, and no node boots it without them.
+		slog.Warn("cannot read UEFI variables; stop the instance to save them again", "instance", i.ID, "err", err)
+		return nil, nil
+	}
+	return data, err
 }
 
 func (rx Rx) nvram(ctx context.Context, id string) ([]byte, error) {

@@ -1,0 +1,29 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"eucad/store/cloud"
+)
+
+func TestDamagedNVRAM(t *testing.T) {
+	inTx(t, func(ctx context.Context, tx Tx) error {
+		i := cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Running}
+		err := errors.Join(Instances.Put(ctx, tx, i),
+			tx.c.exec(ctx, `INSERT INTO nvram (id, data) VALUES (?, ?)`, i.ID, make([]byte, 64)))
+		if err != nil {
+			return err
+		}
+		i.UEFI, i.SecureBoot = true, true
+		if data, err := tx.NVRAMToStart(ctx, i); data != nil || err != nil {
+			t.Errorf("a running instance gets %q, %v", data, err)
+		}
+		i.State = cloud.Pending
+		if _, err := tx.NVRAMToStart(ctx, i); err == nil {
+			t.Error("an instance starts without its variables")
+		}
+		return nil
+	})
+}
