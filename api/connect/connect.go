@@ -18,6 +18,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/audit"
+	"eucad/store/authority"
 	"eucad/store/cloud"
 )
 
@@ -46,6 +47,9 @@ type Options struct {
 
 	// PushKey adds a key to a running instance's metadata.
 	PushKey func(ctx context.Context, i cloud.Instance, key cloud.ManagedKey) error
+
+	// GuestCA returns the CA that certifies the signer of such keys.
+	GuestCA func(ctx context.Context) (authority.State, error)
 
 	// Identify returns the current policies of an earlier call's signer, or a Fault if its credentials
 	// no longer work.

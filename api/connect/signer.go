@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/crypto/ocsp"
 
-	"eucad/store"
 	"eucad/store/authority"
 	"eucad/store/cloud"
 )
@@ -38,7 +37,7 @@ func (s *Server) sign(ctx context.Context, k *cloud.ManagedKey) error {
 	if err != nil {
 		return err
 	}
-	ca, err := s.guestCA(ctx)
+	ca, err := s.opt.GuestCA(ctx)
 	if err != nil {
 		return err
 	}
@@ -59,20 +58,4 @@ func (s *Server) sign(ctx context.Context, k *cloud.ManagedKey) error {
 	k.Record += base64.StdEncoding.EncodeToString(signature) + "\n"
 	k.Chain, k.OCSP = string(authority.PEM(cert, ca.Cert)), map[string][]byte{fmt.Sprintf("%X", sha1.Sum(der)): status}
 	return err
-}
-
-// guestCA writes only if the CA is missing, so that logins work while the disk is full.
-func (s *Server) guestCA(ctx context.Context) (ca authority.State, err error) {
-	var ok bool
-	err = s.opt.DB.Read(ctx, func(rx store.Rx) (err error) {
-		ca, ok, err = rx.GuestCA(ctx)
-		return err
-	})
-	if err == nil && !ok {
-		err = s.opt.DB.Write(ctx, func(tx store.Tx) (err error) {
-			ca, err = tx.EnsureGuestCA(ctx)
-			return err
-		})
-	}
-	return ca, err
 }

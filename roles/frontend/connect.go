@@ -16,6 +16,7 @@ import (
 	"eucad/api/iam/directory"
 	"eucad/api/sigv4"
 	"eucad/store"
+	"eucad/store/authority"
 	"eucad/store/cloud"
 )
 
@@ -68,7 +69,7 @@ func (f *FrontEnd) streamOptions() stream.Options {
 
 func (f *FrontEnd) newConnect(g *gate, c *calls) *connect.Server {
 	return connect.NewServer(connect.Options{DB: f.db, Region: f.cfg.Region, Trail: c.trail, Attach: f.Attach,
-		PushKey: f.PushKey,
+		PushKey: f.PushKey, GuestCA: f.ensureGuestCA,
 		Identify: func(ctx context.Context, call cloud.Call) (*authz.Identity, error) {
 			id, err := g.reidentify(ctx, c.authorizer.directory, call)
 			if errors.Is(err, sigv4.ErrNoKey) || errors.Is(err, directory.ErrDeleted) {
@@ -91,4 +92,20 @@ func (g *gate) reidentify(ctx context.Context, d *directory.Directory, call clou
 		return nil, sigv4.ErrNoKey
 	}
 	return d.Identity(ctx, call.AccessKey, call.AccountID, call.Principal)
+}
+
+// ensureGuestCA writes only if the CA is missing, so that logins work while the disk is full.
+func (f *FrontEnd) ensureGuestCA(ctx context.Context) (ca authority.State, err error) {
+	var ok bool
+	err = f.db.Read(ctx, func(rx store.Rx) (err error) {
+		ca, ok, err = rx.GuestCA(ctx)
+		return err
+	})
+	if err == nil && !ok {
+		err = f.db.Write(ctx, func(tx store.Tx) (err error) {
+			ca, err = tx.EnsureGuestCA(ctx)
+			return err
+		})
+	}
+	return ca, err
 }

@@ -186,7 +186,7 @@ func (a *Agent) withheld(want *plan.Machine, known hyper.Status) bool {
 // the front end's.
 func (m *machine) metadata(s cloud.Lending) cloud.Metadata {
 	meta := *m.want.Metadata
-	meta.Role, meta.SSHKeys = m.currentRole(), m.activeKeys()
+	meta.Role = m.currentRole()
 	if meta.Spot == nil {
 		return meta
 	}

@@ -21,7 +21,7 @@ type managedKey struct {
 func (a *Agent) PushKey(id string, key cloud.ManagedKey) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	m, now := a.machines[id], time.Now()
+	m, now := a.machines[id], a.clock.Now()
 	if m == nil || m.known.State != hyper.Running {
 		return attach.ErrNotRunning
 	}
@@ -35,9 +35,9 @@ func (a *Agent) PushKey(id string, key cloud.ManagedKey) error {
 	return nil
 }
 
-func (m *machine) activeKeys() (keys []cloud.ManagedKey) {
+func (m *machine) activeKeys(now time.Time) (keys []cloud.ManagedKey) {
 	for _, k := range m.sshKeys {
-		if time.Now().Before(k.expires) {
+		if now.Before(k.expires) {
 			keys = append(keys, k.ManagedKey)
 		}
 	}

@@ -459,7 +459,9 @@ func (a *Agent) Metadata(router string, addr netip.Addr) (cloud.Metadata, bool) 
 	if m == nil || m.want.Metadata == nil {
 		return cloud.Metadata{}, false
 	}
-	return m.metadata(a.opt.Lender.State()), true
+	meta := m.metadata(a.opt.Lender.State())
+	meta.SSHKeys = m.activeKeys(a.clock.Now())
+	return meta, true
 }
 
 // Hosts returns who is in the cloud, as last told.
