@@ -348,6 +348,9 @@ var triedElsewhere = map[string]string{
 	cloud.QuotaFleets:   "api/ec2/testdata/fleets.txt tries it",
 	cloud.QuotaObjects:  "api/s3 tries it",
 	cloud.QuotaRequests: "api/throttle tries it",
+
+	cloud.QuotaDevices:     "roles/sim tries it",
+	cloud.QuotaSpotDevices: "roles/sim tries it",
 }
 
 // What is one too many is refused, as a script shows, with a code that AWS

@@ -185,7 +185,8 @@ func (d *definition) typeOf(m *Model, name string, t traits, prefix string) stri
 	t.set(prefix+"min", s.Min.String())
 	t.set(prefix+"max", s.Max.String())
 	s.Pattern = strings.ReplaceAll(s.Pattern, `\uD800\uDC00-\uDBFF\uDFFF`, `\u10000-\u10FFFF`) // Java's surrogates
-	if s.Pattern == `[\p{all}]*` {                                                             // Java's name for any character
+	// Java's name for any character.
+	if s.Pattern == `[\p{all}]*` {
 		s.Pattern = ""
 	}
 	t.set(prefix+"pattern", unicodeEscape.ReplaceAllString(s.Pattern, `\x{$1}`))

@@ -77,8 +77,9 @@ func (m *Market) wireRequest(ctx context.Context, rx store.Rx, r cloud.SpotReque
 	w := shown{SpotInstanceRequestId: &r.ID, CreateTime: &r.Created, State: &r.State, Type: new("one-time"),
 		InstanceInterruptionBehavior: new((&cloud.Spot{Stops: r.Stops, Hibernates: r.Hibernates}).Action()),
 		ProductDescription:           new(product),
-		ValidFrom:                    action.Opt(r.ValidFrom), ValidUntil: action.Opt(r.ValidUntil), LaunchSpecification: wireLaunch(&in),
-		Status: &wire.SpotInstanceStatus{Code: &r.Status, Message: new(statusMessages[r.Status]), UpdateTime: &r.Updated}}
+		ValidFrom:                    action.Opt(r.ValidFrom), ValidUntil: action.Opt(r.ValidUntil),
+		LaunchSpecification: wireLaunch(&in),
+		Status:              &wire.SpotInstanceStatus{Code: &r.Status, Message: new(statusMessages[r.Status]), UpdateTime: &r.Updated}}
 	w.LaunchGroup = action.Opt(r.LaunchGroup)
 	if r.Persistent {
 		w.Type = new("persistent")
