@@ -180,6 +180,10 @@ var uncheckedEnums = []string{
 
 	// The request has NoDevice, which overrides Ebs. images_make.txt checks a mapping without it.
 	"CreateImage BlockDeviceMapping.1.Ebs.VolumeType",
+
+	// Operators name their own GPUs, which AWS may not have.
+	"GetInstanceTypesFromInstanceRequirements InstanceRequirements.AcceleratorManufacturer.1",
+	"GetInstanceTypesFromInstanceRequirements InstanceRequirements.AcceleratorName.1",
 }
 
 // enum checks that a value outside of a parameter's list is refused. What a launch template says is
