@@ -124,7 +124,7 @@ func TestTPMAcrossNodes(t *testing.T) {
 
 	for _, name := range []string{"first", "second"} {
 		found := l.host(name).ok("sh", "-c", "virsh -q secret-list; grep -rlF -D skip --exclude-dir=volumes "+
-			"--exclude-dir=images "+g.secret+" /var/lib/libvirt /var/lib/eucad; [ $? = 1 ]")
+			"--exclude-dir=images "+g.secret+" /var/lib/libvirt /run/eucad; [ $? = 1 ]")
 		if found != "" {
 			t.Errorf("%s keeps the key or the plaintext: %s", name, found)
 		}
