@@ -79,7 +79,8 @@ func (m *Market) wireRequest(ctx context.Context, rx store.Rx, r cloud.SpotReque
 		ProductDescription:           new(product),
 		ValidFrom:                    action.Opt(r.ValidFrom), ValidUntil: action.Opt(r.ValidUntil),
 		LaunchSpecification: wireLaunch(&in),
-		Status:              &wire.SpotInstanceStatus{Code: &r.Status, Message: new(statusMessages[r.Status]), UpdateTime: &r.Updated}}
+		Status: &wire.SpotInstanceStatus{Code: &r.Status, Message: new(statusMessages[r.Status]),
+			UpdateTime: &r.Updated}}
 	w.LaunchGroup = action.Opt(r.LaunchGroup)
 	if r.Persistent {
 		w.Type = new("persistent")
