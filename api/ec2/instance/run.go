@@ -30,6 +30,11 @@ func (s *Server) runInstances(ctx context.Context, tx store.Tx, l *launch) (*lau
 	if l.spot == nil {
 		s.DB.NoteRefusal(ctx, l.typ.Name, l.zone, err)
 	}
+	// Karpenter tests its permissions with a dry run of an arbitrary type, and launches nothing if that fails.
+	code := cloud.FaultCode(err)
+	if query.DryRun(ctx) && (code == "InsufficientInstanceCapacity" || code == "VcpuLimitExceeded") {
+		return nil, cloud.ErrDryRun
+	}
 	return &launched{s, items}, err
 }
 
