@@ -22,7 +22,7 @@ type cluster struct {
 	tools string
 }
 
-// TestKubernetes runs the page's commands. testdata/kubernetes-image.sh says how its image differs from a user's.
+// TestKubernetes runs the page's commands. testdata/kubernetes-*.sh say how its cluster differs from a user's.
 func TestKubernetes(t *testing.T) {
 	tier.Require(t, tier.Workloads)
 	c := newCluster(t)
@@ -58,24 +58,29 @@ func TestKubernetes(t *testing.T) {
 func newCluster(t *testing.T) cluster {
 	tools := kubernetesTools(t)
 	tofu, providers := tofuTools(t)
-	c := cluster{newHost(t, "--region", "us-east-1", "--disk-overcommit", "10"), tools}
-	programs := []string{tools + "/bin/etcd", tools + "/bin/aws-cloud-controller-manager"}
-	for name := range strings.FieldsSeq("adm let -apiserver -controller-manager -scheduler -proxy") {
-		programs = append(programs, tools+"/conda/bin/kube"+name)
+	// A second emulated vCPU slows a guest down.
+	types := filepath.Join(t.TempDir(), "types.json")
+	if err := os.WriteFile(types, []byte(`[{"Name": "t3.medium", "CPUs": 1, "MemoryMiB": 4096}]`), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	c.env = append(c.env, "ami="+c.kubernetesImage(programs...), "KUBECACHEDIR="+c.Dir+"/cache",
+	c := cluster{newHost(t, "--region", "us-east-1", "--disk-overcommit", "10", "--types", types), tools}
+	kube := tools + "/conda/bin/kube"
+	image := c.kubernetesImage(kube+"adm", kube+"let", kube+"-proxy", tools+"/bin/aws-cloud-controller-manager")
+	c.env = append(c.env, "ami="+image, "AWS_REGION=us-east-1", "KUBECACHEDIR="+c.Dir+"/cache",
 		"PATH="+strings.Join([]string{tofu + "/bin", tools + "/bin", tools + "/conda/bin", os.Getenv("PATH")}, ":"),
 		"TF_CLI_CONFIG_FILE="+providerMirror(t, providers), "TF_CLI_ARGS=-no-color", "CHECKPOINT_DISABLE=1", "GOGC=400")
-	example, err := filepath.Abs("../../docs/examples/kubernetes")
+	repo, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
 	// The checkout may hold the state of someone's cluster.
-	c.ok("bash", "-ec", `mkdir -p "$1"; cp "$0"/*.{tf,tftpl,sh,yaml} "$1"; touch "$1/session"`, example, c.folder())
+	c.ok("bash", "-ec", `mkdir -p "$1"; cp "$0"/*.{tf,tftpl,sh,yaml} "$1"; touch "$1/session"`,
+		repo+"/docs/examples/kubernetes", c.folder())
+	c.spawn(repo + "/scripts/e2e/testdata/kubernetes-control-plane.sh .")
 	t.Cleanup(func() {
 		if t.Failed() {
-			out, _ := c.tryShell(`kubectl --kubeconfig kubeconfig get nodes,pods,services,events -A -o wide
-				kubectl --kubeconfig kubeconfig logs -n kube-system --tail 40 daemonset/cloud-controller`)
+			out, _ := c.tryShell(`set +e; tail kubernetes/*.log
+				ssh -i key "debian@$(tofu output -raw control_plane)" 'sudo sh -c "tail -n 40 /var/log/containers/*"'`)
 			t.Log(out)
 		}
 	})
@@ -111,6 +116,7 @@ func (c cluster) folder() string { return c.Dir + "/docs/examples/kubernetes" }
 // tryShell runs commands in the example's folder, with what the page has defined so far.
 func (c cluster) tryShell(script string) (string, error) {
 	return c.within(4*patience, "bash", "-eo", "pipefail", "-c", `cd "$0"; . ./session
+		unset AWS_MAX_ATTEMPTS # Karpenter panics at errors that its SDK would retry
 		ssh() { command ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR "$@"; }
 		`+script, c.folder())
 }
@@ -122,6 +128,14 @@ func (c cluster) shell(script string) string {
 		c.t.Fatalf("%s\n%v\n%s", script, err, out)
 	}
 	return out
+}
+
+// spawn starts a program in the background, with the folder and environment of shell.
+func (c cluster) spawn(command string) (stop func()) {
+	c.t.Helper()
+	environment := c.shell(`file=$(mktemp -p .); export -p >"$file"; echo "$file"`)
+	_, stop = c.background(fmt.Sprintf(`bash -ec 'cd %s; . %s; exec %s'`, c.folder(), environment, command))
+	return stop
 }
 
 // prints waits until commands print the wanted lines, in any order.
@@ -155,10 +169,10 @@ func (c cluster) expectNodes(n int) {
 func (c cluster) scaleWithKarpenter() {
 	_, flags, _ := strings.Cut(doctest.Read(c.t, kubernetesPage).Prose, "| Karpenter | `")
 	flags, _, _ = strings.Cut(flags, "`")
-	c.shell("kubectl create -f " + c.tools + `/karpenter-crds.yaml
-		until kubectl get nodepools,nodeclaims,ec2nodeclasses; do sleep 2; done; export -p >environment`)
-	_, stop := c.background(fmt.Sprintf(`bash -ec 'cd %s; . ./environment; exec karpenter --disable-leader-election %s'`,
-		c.folder(), flags))
+	const direct = "env KUBECONFIG=kubernetes/admin.conf " // not through the guest
+	c.shell(direct + "kubectl create -f " + c.tools + `/karpenter-crds.yaml
+		until kubectl get nodepools,nodeclaims,ec2nodeclasses; do sleep 2; done`)
+	stop := c.spawn(direct + "karpenter --disable-leader-election " + flags)
 	defer stop()
 	c.shell(doctest.Script(c.t, kubernetesPage, "Add volumes and autoscaling") + `
 		kubectl run job --image=$(sed -n 's/.* image: //p' web.yaml) --restart=Never \

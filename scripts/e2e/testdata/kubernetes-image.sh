@@ -13,7 +13,8 @@ examples=$(dirname "$(readlink -f "$0")")/../../../docs/examples/kubernetes
 work=$(mktemp -d "$out.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-mkdir -p layer/{tmp,usr} images root/usr/local/{bin,sbin,share/patches} root/etc/systemd/system/containerd.service.d
+mkdir -p layer/{tmp,usr} images root/usr/local/{bin,sbin,share} \
+	root/etc/{systemd/system{.conf.d,/containerd.service.d},ssh/sshd_config.d,cloud/cloud.cfg.d}
 ln -s "$@" /bin/busybox root/usr/local/bin
 
 # image NAME ENTRYPOINT TAG… writes an image's configuration, and prints its entry of the archive's manifest.
@@ -37,7 +38,7 @@ mapfile -t tags < <($kubeadm config images list --kubernetes-version "$($kubeadm
 
 cat >root/usr/local/sbin/share-programs <<END
 #!/bin/sh -e
-grep -q cni.template /etc/containerd/config.toml && [ ! -e /etc/containerd/spec.json ] || exit 0
+[ ! -e /etc/containerd/spec.json ] || exit 0
 mount() { echo '{"source": "'\$1'", "destination": "'\$1'", "type": "bind", "options": ["rbind", "ro"]},'; }
 ctr oci spec | sed "s|\"mounts\": \[|& \$(mount /usr) \$(mount /etc/alternatives)|" >/etc/containerd/spec.json
 echo 'base_runtime_spec = "/etc/containerd/spec.json"
@@ -45,10 +46,14 @@ echo 'base_runtime_spec = "/etc/containerd/spec.json"
 sandbox_image = "$(printf '%s\n' "${tags[@]}" | grep /pause:)"' >>/etc/containerd/config.toml
 END
 cat >root/etc/systemd/system/containerd.service.d/test.conf <<'END'
+[Unit]
+ConditionPathExists=/etc/containerd/cni.template
 [Service]
 ExecStartPre=/usr/local/sbin/share-programs
 TimeoutSec=10min
 END
+# This pause container ignores SIGTERM, which would delay the shutdown.
+printf '%s\n' '[Manager]' DefaultTimeoutStopSec=5 >root/etc/systemd/system.conf.d/test.conf
 cat >root/etc/systemd/system/kubelet.service <<'END'
 [Service]
 Environment=GOGC=400
@@ -62,27 +67,28 @@ RestartSec=10
 WantedBy=multi-user.target
 END
 
-# An emulated control plane is too slow for the default timeouts, probes and leases, and for RSA keys.
+# kubernetes-control-plane.sh runs the static pods instead of kubelet. RSA keys take long to generate.
+echo 'GatewayPorts clientspecified' >root/etc/ssh/sshd_config.d/test.conf
+echo 'ssh_genkeytypes: [ed25519]' >root/etc/cloud/cloud.cfg.d/test.cfg
 cat >root/usr/local/sbin/kubeadm <<'END'
 #!/bin/sh -e
 case $1 in init | join) ctr -n k8s.io images import /usr/local/share/images.tar ;; esac
 [ "$1" != init ] || cat >>/etc/kubeadm.yaml <<CONFIG
 encryptionAlgorithm: ECDSA-P256
 dns: {disabled: true}
-scheduler: {extraArgs: [{name: leader-elect, value: "false"}]}
-controllerManager: {extraArgs: [{name: leader-elect, value: "false"}, {name: node-monitor-grace-period, value: 10m}]}
+apiServer: {certSANs: [127.0.0.1]}
+---
+apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+staticPodPath: /usr/local/src # empty
 ---
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
-patches: {directory: /usr/local/share/patches}
+nodeRegistration: {ignorePreflightErrors: [NumCPU]}
 timeouts: {controlPlaneComponentHealthCheck: 15m, kubeletHealthCheck: 15m, kubernetesAPICall: 5m}
 CONFIG
 exec /usr/local/bin/kubeadm "$@"
 END
-for pod in etcd kube-{apiserver,controller-manager,scheduler}; do
-	echo "spec: {containers: [{name: $pod, livenessProbe: null, readinessProbe: null, startupProbe: null}]}" \
-		>"root/usr/local/share/patches/$pod.yaml"
-done
 chmod +x root/usr/local/sbin/*
 
 # The root file system is partition 1, at the end of the disk.
@@ -92,7 +98,7 @@ dd if="$out" of=root.ext4 bs=1M skip="$start" conv=sparse status=none
 truncate -s +1G root.ext4
 resize2fs -f root.ext4
 {
-	printf 'mkdir %s\n' /usr/local/share/patches /etc/systemd/system/containerd.service.d
+	printf 'mkdir %s\n' /etc/systemd/system{.conf.d,/containerd.service.d}
 	find -L root -type f -printf '%h %f\n' | while read -r dir file; do
 		printf 'cd %s\nwrite %s %s\n' "${dir#root}" "$dir/$file" "$file"
 	done
@@ -102,5 +108,9 @@ dd if=root.ext4 of="$out" bs=1M seek="$start" conv=sparse status=none
 echo ,+ | sfdisk -q --no-reread --no-tell-kernel -N 1 "$out"
 
 # With two emulated vCPUs, Linux distrusts the TSC and reads the HPET, which is very slow. Go reads the clock often.
-mtype -i "$out@@1M" ::syslinux.cfg | sed 's/APPEND/& tsc=reliable mitigations=off/' >syslinux.cfg
+options=(tsc=reliable)
+# These shorten the boot.
+options+=(mitigations=off quiet cryptomgr.notests init_on_alloc=0 rootflags=noinit_itable modprobe.blacklist=bochs
+	systemd.mask={{timers,getty}.target,{cloud-config,e2scrub_reap,modprobe@drm}.service})
+mtype -i "$out@@1M" ::syslinux.cfg | sed "s/console=tty0/${options[*]}/" >syslinux.cfg
 mcopy -o -i "$out@@1M" syslinux.cfg ::syslinux.cfg
