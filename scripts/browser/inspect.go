@@ -74,7 +74,12 @@ func (b *Browser) inspect(name string, looks ...look) {
 }
 
 // findings is a script that returns what is wrong with the page. The element hostile is consoletest.Hostile's.
-const findings = `axe.run({runOnly: %s, preload: false, resultTypes: ["violations"]}).then(({violations}) => [
+// A form's sticky buttons are measured at its end, because they pass close to every field as the page scrolls.
+const findings = `(buttons => {
+	buttons?.setProperty("position", "static");
+	return axe.run({runOnly: %s, preload: false, resultTypes: ["violations"]})
+		.finally(() => buttons?.removeProperty("position"));
+})(document.querySelector(".form:has(h2) > .actions")?.style).then(({violations}) => [
 	...violations.filter(v => ["serious", "critical"].includes(v.impact))
 		.map(v => v.id + ": " + v.nodes[0].html + ": " + v.nodes[0].failureSummary),
 	...document.querySelector("hostile") ? ["a tenant's text has become markup"] : [],
