@@ -53,7 +53,7 @@ func FuzzDetails(f *testing.F) {
 		var d wire.PolicyDetails
 		p := &policy{Policy: &dlm.Policy{}}
 		if protocol.DecodeJSON([]byte(text), &d) != nil || protocol.Validate(&d) != nil || p.setDetails(d, noon) != nil {
-			t.Skip()
+			t.Skip("not a valid input")
 		}
 		p, err := decode(p.Policy)
 		if err != nil {

@@ -1,5 +1,5 @@
 // Package dlm holds Data Lifecycle Manager's policies, and its records of the snapshots and images that they made.
-// Retention deletes only what those records name. It never goes by tags, which are copied with their resources.
+// Retention deletes only what those records name. It never uses tags, which are copied with their resources.
 package dlm
 
 import (
