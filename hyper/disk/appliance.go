@@ -148,6 +148,7 @@ func (b *batch) addAppliance(ctx context.Context, a *appliance) (Content, error)
 	boot := max(0, slices.IndexFunc(disks, func(c Content) bool { return !c.NoUEFI || !a.UEFI && !c.NoBIOS }))
 	c := disks[boot]
 	c.More, c.UEFI, c.Windows, c.Skipped = slices.Delete(disks, boot, boot+1), a.UEFI, a.Windows, a.Others
+	c.SecureBoot, c.TPM = a.SecureBoot, a.TPM
 	return c, nil
 }
 

@@ -42,9 +42,10 @@ type Content struct {
 	CDROM          bool // it belongs in a CD-ROM drive
 
 	// The root disk of an appliance or an installer also describes the rest of the machine.
-	More          []Content
-	UEFI, Windows bool
-	Skipped       []string // files that were not imported
+	More            []Content
+	UEFI, Windows   bool
+	SecureBoot, TPM bool
+	Skipped         []string // files that were not imported
 }
 
 // OpenStore makes the directory if it must, and removes what an earlier

@@ -476,7 +476,8 @@ func importTo(s *disk.Store) admin.Importer {
 			return admin.Content{}, cloud.Faultf("InvalidParameterValue", "%s", err)
 		}
 		out := admin.Content{Hash: c.Hash, SizeBytes: c.SizeBytes, NoBIOS: c.NoBIOS, NoUEFI: c.NoUEFI,
-			HybridISO: c.HybridISO, UEFI: c.UEFI, Windows: c.Windows, Skipped: c.Skipped}
+			HybridISO: c.HybridISO, UEFI: c.UEFI, Windows: c.Windows, SecureBoot: c.SecureBoot, TPM: c.TPM,
+			Skipped: c.Skipped}
 		for n, d := range c.More {
 			device := cloud.DataDevice(n)
 			if d.CDROM {

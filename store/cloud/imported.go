@@ -13,9 +13,10 @@ type Imported struct {
 	NoBIOS, NoUEFI bool // the machine is known not to boot with this firmware
 	HybridISO      bool // the disk is also an ISO file
 
-	More          []ImportedDisk
-	UEFI, Windows bool     // according to an OVA's descriptor
-	Skipped       []string // the OVA's files that are not disks
+	More            []ImportedDisk
+	UEFI, Windows   bool     // according to an OVA's descriptor
+	SecureBoot, TPM bool     // likewise
+	Skipped         []string // the OVA's files that are not disks
 }
 
 // An ImportedDisk is a data disk or a CD.
@@ -49,6 +50,15 @@ func (m *Image) UseImport(c Imported, choice HardwareChoice, bios bool) (notice 
 	notice = m.MatchFirmware(c.NoBIOS, c.NoUEFI, bios)
 	if c.HybridISO {
 		notice += " The ISO file became the root disk. To install from it, import it with --kind iso or Format=ISO."
+	}
+	if c.SecureBoot && !m.SecureBoot() {
+		notice += " The machine used Secure Boot, which is off unless you import it with --secure-boot."
+	}
+	if c.TPM {
+		notice += " The keys in the machine's TPM were not imported."
+		if !m.TPM {
+			notice += " For a new TPM, import it with --tpm."
+		}
 	}
 	if len(c.Skipped) > 0 {
 		notice += fmt.Sprintf(" Only the OVA's disks were imported, not %.200q.", strings.Join(c.Skipped, ", "))

@@ -15,6 +15,7 @@ type diskElement struct {
 	Parent   string `xml:"parentRef,attr"`
 	Capacity string `xml:"capacity,attr"`
 	Units    string `xml:"capacityAllocationUnits,attr"`
+	Boot     string `xml:"boot,attr"` // oVirt
 }
 
 // An item is a device, such as a controller or a disk drive.
@@ -22,6 +23,7 @@ type item struct {
 	Configurations  string `xml:"configuration,attr"` // those that have it; "" for all
 	InstanceID      token
 	ResourceType    token
+	ResourceSubType token
 	Address         token // a controller's number among those of its type
 	Parent          token // a drive's controller
 	AddressOnParent token
@@ -48,7 +50,10 @@ func (it item) diskID() string {
 	return id
 }
 
-// disks returns the disks of the default configuration in order, and then those that no drive has.
+// removable reports whether a drive is for floppies, CDs or DVDs. VirtualBox lists their images as disks.
+func (it item) removable() bool { return slices.Contains([]token{"14", "15", "16"}, it.ResourceType) }
+
+// disks returns the hard disks of the default configuration in order, and then those that no drive has.
 func (e *envelope) disks(s *system, items []item) (disks []Disk, err error) {
 	var ids []string
 	configuration := e.defaultConfiguration()
@@ -77,7 +82,13 @@ func (e *envelope) disks(s *system, items []item) (disks []Disk, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("the disk %.80q %w", id, err)
 		}
-		disks = append(disks, d)
+		switch {
+		case strings.HasSuffix(strings.ToLower(d.Name), ".iso"):
+		case element.Boot == "true":
+			disks = slices.Insert(disks, 0, d)
+		default:
+			disks = append(disks, d)
+		}
 	}
 	return disks, nil
 }
@@ -97,7 +108,7 @@ func drivesInOrder(s *system, items []item) (drives []item) {
 	byID, firstOfType := map[token]item{}, map[token]int{}
 	for _, it := range items {
 		byID[it.InstanceID] = it
-		if it.diskID() != "" {
+		if it.diskID() != "" && !it.removable() {
 			drives = append(drives, it)
 		}
 	}

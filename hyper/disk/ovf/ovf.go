@@ -19,6 +19,8 @@ type Machine struct {
 	Others  []string // names of the files that are not disks, such as CDs and UEFI variables
 	UEFI    bool
 	Windows bool
+
+	SecureBoot, TPM bool
 }
 
 // A Disk is a file, or is blank.
@@ -73,6 +75,9 @@ type system struct {
 	VirtualBoxFirmware struct {
 		Type string `xml:"type,attr"`
 	} `xml:"Machine>Hardware>Firmware"`
+	VirtualBoxTPM struct {
+		Type string `xml:"type,attr"`
+	} `xml:"Machine>Hardware>TrustedPlatformModule"`
 }
 
 type hardware struct {
@@ -80,6 +85,12 @@ type hardware struct {
 	StorageItems []item    `xml:"StorageItem"` // OVF 2
 	Config       []setting // VMware
 	ExtraConfig  []setting
+}
+
+// has reports whether the value of a VMware setting starts with prefix.
+func (h hardware) has(key, prefix string) bool {
+	return slices.ContainsFunc(slices.Concat(h.Config, h.ExtraConfig),
+		func(c setting) bool { return c.Key == key && startsWith(c.Value, prefix) })
 }
 
 type setting struct {
@@ -125,8 +136,10 @@ func Parse(text string) (m Machine, err error) {
 			m.Others = append(m.Others, f.Name)
 		}
 	}
-	m.UEFI = startsWith(s.VirtualBoxFirmware.Type, "efi") || slices.ContainsFunc(append(h.Config, h.ExtraConfig...),
-		func(c setting) bool { return c.Key == "firmware" && startsWith(c.Value, "efi") })
+	m.UEFI = startsWith(s.VirtualBoxFirmware.Type, "efi") || h.has("firmware", "efi")
+	m.SecureBoot = h.has("bootOptions.efiSecureBootEnabled", "true") || h.has("uefi.secureBoot.enabled", "true")
+	m.TPM = s.VirtualBoxTPM.Type != "" && s.VirtualBoxTPM.Type != "None" ||
+		slices.ContainsFunc(items, func(it item) bool { return it.ResourceSubType == "vmware.vtpm" })
 	// The section's numeric ID is no help: exporters write "other" for systems that are newer than their list.
 	m.Windows = startsWith(s.OS.VMware, "win") || startsWith(s.OS.VirtualBox, "win") ||
 		strings.Contains(strings.ToLower(s.OS.Description), "windows")

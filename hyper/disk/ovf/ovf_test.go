@@ -29,9 +29,17 @@ func TestParse(t *testing.T) {
 			"[logs.vmdk system.vmdk 3145728]"},
 		"a vApp of one": {with(virtualBox, "<VirtualSystem ", "<VirtualSystemCollection><VirtualSystem ",
 			end, end+"</VirtualSystemCollection>"), plain},
-		"indented values":  {with(virtualBox, "</sasd", "\n </sasd"), plain},
-		"a bare ampersand": {with(virtualBox, "server", "R&D"), plain},
-		"a detached disk":  {with(virtualBox, "/disk/vmdisk2", ""), "[data.vmdk system.vmdk]"},
+		"indented values":   {with(virtualBox, "</sasd", "\n </sasd"), plain},
+		"a bare ampersand":  {with(virtualBox, "server", "R&D"), plain},
+		"a detached disk":   {with(virtualBox, "/disk/vmdisk2", ""), "[data.vmdk system.vmdk]"},
+		"an ISO file":       {with(virtualBox, "system.vmdk", "tools.ISO"), "[data.vmdk] [tools.ISO]"},
+		"a CD drive":        {strings.Replace(virtualBox, ">17<", ">15<", 1), "[system.vmdk] [data.vmdk]"},
+		"oVirt's boot flag": {with(virtualBox, `Ref="file1"`, `Ref="file1" ovf:boot="true"`), "[data.vmdk system.vmdk]"},
+		"Secure Boot": {with(vmware, `"firmware"`, `"bootOptions.efiSecureBootEnabled"`, `"efi"`, `"true"`),
+			"SecureBoot=true TPM=false"},
+		"VMware's TPM": {with(vmware, "<vmw:Config", "<Item><ResourceSubType>vmware.vtpm</ResourceSubType></Item><vmw:Config"),
+			"SecureBoot=false TPM=true"},
+		"VirtualBox's TPM": {with(virtualBox, "<Firmware", `<TrustedPlatformModule type="v2_0"`), "TPM=true"},
 
 		"empty":             {"", "no XML"},
 		"truncated":         {vmware[:len(vmware)/2], "unexpected EOF"},
@@ -47,7 +55,8 @@ func TestParse(t *testing.T) {
 		for _, d := range m.Disks {
 			disks = append(disks, cmp.Or(d.Name, fmt.Sprint(d.BlankBytes)))
 		}
-		got := fmt.Sprintf("%v %v UEFI=%v Windows=%v", disks, m.Others, m.UEFI, m.Windows)
+		got := fmt.Sprintf("%v %v UEFI=%v Windows=%v SecureBoot=%v TPM=%v", disks, m.Others, m.UEFI, m.Windows,
+			m.SecureBoot, m.TPM)
 		if err != nil {
 			got = err.Error()
 		}
