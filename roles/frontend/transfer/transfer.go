@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -217,9 +218,14 @@ func (m *Mover) progress(ctx context.Context, id string, n, objects int) Progres
 
 // export makes an object of the root disk of an image.
 func (m *Mover) export(ctx context.Context, t cloud.Transfer) error {
-	var content string
+	var content, notice string
 	var key []byte
-	err := m.db.Read(ctx, func(rx store.Rx) (err error) {
+	err := m.db.Read(ctx, func(rx store.Rx) error {
+		image, err := store.Images.Get(ctx, rx, t.AccountID, t.ImageID)
+		if err != nil {
+			return err
+		}
+		notice = exportNotice(&image)
 		content, key, err = rx.RootContent(ctx, t.AccountID, t.ImageID)
 		return err
 	})
@@ -230,6 +236,21 @@ func (m *Mover) export(ctx context.Context, t cloud.Transfer) error {
 		return err
 	}
 	return m.change(ctx, t.ID, func(tx store.Tx, t *cloud.Transfer) error {
-		return tx.EndTransfer(ctx, t, cloud.TransferCompleted, "")
+		return tx.EndTransfer(ctx, t, cloud.TransferCompleted, notice)
 	})
+}
+
+// exportNotice names the disks of an image that its export omits.
+func exportNotice(m *cloud.Image) string {
+	var devices []string
+	for _, im := range m.Mappings {
+		if im.Device != m.RootDevice && im.SnapshotID != "" {
+			devices = append(devices, im.Device)
+		}
+	}
+	if devices == nil {
+		return ""
+	}
+	return "Only the root volume was exported, not " + strings.Join(devices, ", ") +
+		". To export another snapshot, register it as the root of an image."
 }

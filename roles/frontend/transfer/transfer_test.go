@@ -173,3 +173,21 @@ func TestGoesOn(t *testing.T) {
 		}
 	})
 }
+
+func TestExportNamesOmittedDisks(t *testing.T) {
+	db, ctx := openDB(t), t.Context()
+	defer db.Close()
+	row := cloud.Transfer{AccountID: account, ImageID: "ami-1"}
+	err := db.Write(ctx, func(tx store.Tx) error {
+		return errors.Join(tx.AddTransfer(ctx, cloud.ExportImage, &row),
+			store.Images.Put(ctx, tx, cloud.Image{ID: row.ImageID, AccountID: account, RootDevice: "/dev/sda1",
+				Mappings: []cloud.ImageMapping{{Device: "/dev/sdf", SnapshotID: "snap-1"}, {Device: "/dev/sdg", SizeGiB: 1}}}))
+	})
+	m := New(db, Options{Export: func(context.Context, cloud.Transfer, string, []byte, Progress) error { return nil }})
+	if err := errors.Join(err, m.export(ctx, row)); err != nil {
+		t.Fatal(err)
+	}
+	if row = find(t, db, row.ID); row.State != cloud.TransferCompleted || !strings.Contains(row.Message, "not /dev/sdf.") {
+		t.Errorf("it ended as %+v", row)
+	}
+}
