@@ -108,6 +108,9 @@ func (b *backup) volumes(ctx context.Context, rx store.Rx) (included []cloud.Vol
 	}
 	options := query.Val(b.policy.details.Parameters)
 	all, err := rx.VolumesOfInstance(ctx, i.ID)
+	if all = slices.DeleteFunc(all, func(v cloud.Volume) bool { return v.Hidden() }); err == nil && len(all) == 0 {
+		return nil, cloud.Faultf("InvalidParameterValue", "The instance '%s' has no EBS volumes.", i.ID)
+	}
 	for _, v := range all {
 		tags, err := rx.Tags(ctx, b.AccountID, "", v.ID)
 		if err != nil {
@@ -117,7 +120,7 @@ func (b *backup) volumes(ctx context.Context, rx store.Rx) (included []cloud.Vol
 		if v.Device == i.RootDevice {
 			excluded = query.Val(options.ExcludeBootVolume)
 		}
-		if !excluded && !v.Hidden() {
+		if !excluded {
 			included = append(included, v)
 		}
 	}

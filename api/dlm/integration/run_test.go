@@ -201,6 +201,16 @@ func TestInstancePolicy(t *testing.T) {
 	})
 }
 
+func TestInstanceWithoutVolumes(t *testing.T) {
+	inSite(t, func(s *site) {
+		instance := s.instance()
+		s.ec2("", "StopInstances", "InstanceId.1", instance)
+		settle()
+		s.ec2("", "DetachVolume", "VolumeId", s.ec2("volumeId", "DescribeVolumes"))
+		s.wantPolicy(s.create("INSTANCE", keepTwo, ""), "ERROR", "has no EBS volumes")
+	})
+}
+
 func TestImagePolicy(t *testing.T) {
 	for noReboot, frozen := range map[string]string{"true": "true", "false": "false: the instance is not running"} {
 		t.Run(noReboot, func(t *testing.T) {
