@@ -29,6 +29,8 @@ func uploadForm(*page.Request) (*ui.Page, error) {
 			{Name: "arch", Label: "Architecture", Type: ui.Select, Options: ui.Options("x86_64", "arm64")},
 			{Name: "platform", Label: "Platform", Type: ui.Select, Options: automaticOr("Linux", "Windows")},
 			{Name: "firmware", Label: "Boot mode", Type: ui.Select, Options: automaticOr("bios", "uefi")},
+			{Name: "secure-boot", Label: "Enforce Secure Boot with Microsoft's keys", Type: ui.Checkbox},
+			{Name: "tpm", Label: "Give each instance a TPM 2.0", Type: ui.Checkbox},
 			{Name: "hardware", Label: "Hardware", Type: ui.Select, Options: automaticOr("virtio", "emulated"),
 				Help: "Emulated SATA and e1000e devices are slower, but need no virtio drivers. Windows gets them by default."},
 			{Name: "nocloud", Label: "Provide the key and user data on a NoCloud seed disk", Type: ui.Checkbox,
@@ -64,7 +66,8 @@ func (im *Imports) receive(r *page.Request) error {
 		algorithm = "sha512"
 	}
 	q := page.Params("kind", "machine", "account", r.Session.Viewer.Account, algorithm, r.Value("checksum"))
-	for _, name := range []string{"name", "ssh-user", "arch", "platform", "hardware", "nocloud", "public"} {
+	for _, name := range []string{"name", "ssh-user", "arch", "platform", "secure-boot", "tpm", "hardware", "nocloud",
+		"public"} {
 		q.Set(name, r.Value(name))
 	}
 	if r.Value("iso") == "true" {

@@ -125,8 +125,9 @@ func TestUploadImage(t *testing.T) {
 	upload(b, fmt.Sprintf("checksum=%x", sha256.Sum256(nil)), http.StatusAccepted)
 	awaitImport(b, "Checksum mismatch").Has("No images yet")
 	holds()
-	upload(b, fmt.Sprintf("public=true&checksum=%x", sha512.Sum512([]byte(diskBytes))), http.StatusAccepted)
+	upload(b, fmt.Sprintf("public=true&tpm=true&checksum=%x", sha512.Sum512([]byte(diskBytes))), http.StatusAccepted)
 	awaitImport(b, "created ami-")
 	tenant.Get("/images").Has("mine")
+	s.Root.Query("ec2:DescribeImages").OK("<tpmSupport>v2.0")
 	holds(diskBytes)
 }
