@@ -9,7 +9,8 @@ import (
 
 var hibernationField = ui.Field{Name: "Hibernation", Label: "Allow hibernation", Type: ui.Checkbox,
 	Causes: []string{"UnsupportedHibernationConfiguration"},
-	Help:   "The instance can then be stopped without losing its memory. This cannot be enabled later."}
+	Help: "The instance can then be stopped without losing its memory. This cannot be enabled later. " +
+		"It makes a Spot request persistent."}
 
 func canHibernate(i *wire.Instance) bool {
 	return query.Val(query.Val(i.HibernationOptions).Configured)

@@ -138,6 +138,15 @@ func terminateForm(r *page.Request) (*ui.Page, error) {
 	}
 	p.Intro = "A terminated instance cannot be started again, and its instance store is erased."
 	p.Body = append(p.Body, lookup.Termination(instances)...)
+	spot := ui.Notice{Tone: ui.Warning, Title: "A persistent Spot request launches a replacement, unless you cancel it:"}
+	for _, i := range instances {
+		if i.SpotInstanceRequestId != nil {
+			spot.Items = append(spot.Items, ui.Resource(*i.SpotInstanceRequestId))
+		}
+	}
+	if spot.Items != nil {
+		p.Body = append(p.Body, spot)
+	}
 	return p, nil
 }
 

@@ -17,3 +17,11 @@ func TestHibernate(t *testing.T) {
 	s.Root.Query("ec2:DetachVolume", "VolumeId", root).OK()
 	b.Get("/instances/" + id).Has("memory was discarded").Lacks("Its programs continue")
 }
+
+func TestTerminateWarnsOfSpotReplacement(t *testing.T) {
+	t.Parallel()
+	s := newSite(t).addImage(t)
+	id := s.run(s.Root, 1, "spot", "HibernationOptions.Configured", "true", "InstanceMarketOptions.MarketType", "spot")
+	request := s.await(id, "running").Field("spotInstanceRequestId")
+	s.Login(s.Root).Get("/instances/" + id).Click("Terminate").Has("launches a replacement").Click(request).Has("ersistent")
+}
