@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"eucad/store/cloud"
 	"eucad/store/uefi"
@@ -38,8 +39,9 @@ func (rx Rx) UEFIVariables(ctx context.Context, i *cloud.Instance) (vars []uefi.
 	return vars, nil
 }
 
-// inheritUEFIData copies the variables of an image's instance, if it was launched with some or has enrolled keys. Other
-// images go without, so that they also run on nodes that lack Secure Boot.
+// inheritUEFIData copies the variables of an image's instance, if it was launched with some, has enrolled keys, or has
+// a CD, whose installer may have added the only entry that boots the disk. Other images go without, so that they also
+// run on nodes that lack Secure Boot.
 func (rx Rx) inheritUEFIData(ctx context.Context, m *cloud.Image) error {
 	if !m.UEFI || m.KernelID != "" {
 		return nil
@@ -52,7 +54,8 @@ func (rx Rx) inheritUEFIData(ctx context.Context, m *cloud.Image) error {
 	if cloud.FaultCode(err) != "" && !i.SecureBoot {
 		return nil
 	}
-	if err == nil && (i.SecureBoot || uefi.HasPlatformKey(vars)) {
+	hasCD := slices.ContainsFunc(i.Volumes, func(v cloud.Mapping) bool { return cloud.IsCDROM(v.Device) })
+	if err == nil && (i.SecureBoot || uefi.HasPlatformKey(vars) || hasCD && len(vars) > 0) {
 		m.UEFIData = uefi.MarshalEC2(vars)
 	}
 	return err
