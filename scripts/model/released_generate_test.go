@@ -34,6 +34,15 @@ func releasedBinary(t testing.TB, r release) string {
 	if !tier.Full() && !*updateReleased {
 		t.Skipf("builds commit %s: set EUCAD_SLOW=1, or name its binary in EUCAD_BINARY_%[1]s", r.commit)
 	}
+	path, err := build(releasedSource(t, r), "eucad-"+r.commit)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// releasedSource returns a directory with the source of a release.
+func releasedSource(t testing.TB, r release) string {
 	if exec.Command("git", "cat-file", "-e", r.commit).Run() != nil {
 		t.Skipf("builds commit %s, which this clone's history lacks", r.commit)
 	}
@@ -42,11 +51,7 @@ func releasedBinary(t testing.TB, r release) string {
 		CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	path, err := build(source, "eucad-"+r.commit)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return source
 }
 
 // The real binary of each release fills a cloud, and today's binary takes it over without hosts joining again. The

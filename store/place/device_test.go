@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"eucad/store/cloud"
 )
@@ -42,28 +41,4 @@ func TestDeviceRoom(t *testing.T) {
 			t.Errorf("%s: room for on-demand instances, slots and Spot instances is %v, want %v", tt.name, got, want)
 		}
 	}
-}
-
-// BenchmarkPlaceBesideDevices places an instance without devices among nodes that have some, and that have none.
-func BenchmarkPlaceBesideDevices(b *testing.B) {
-	var fleets [2]Fleet
-	for k := range fleets {
-		for i := range 1000 {
-			fleets[k] = append(fleets[k], withDevices(node(fmt.Sprintf("n%04d", i), 256<<10, i*7919%1000*200, 1), "t4", 8*k))
-		}
-	}
-	var took [2][]time.Duration
-	for b.Loop() {
-		for k, f := range fleets {
-			start := time.Now()
-			c, err := f.Place(DefaultPolicy, Need{Zone: "a", Arch: "x86_64", CPUs: 1, MemoryMiB: 512})
-			if err != nil {
-				b.Fatal(err)
-			}
-			c.Explain()
-			took[k] = append(took[k], time.Since(start))
-		}
-	}
-	median := func(all []time.Duration) float64 { return float64(slices.Sorted(slices.Values(all))[len(all)/2]) }
-	b.ReportMetric(median(took[1])/median(took[0]), "x-none")
 }
