@@ -82,7 +82,7 @@ func (n *Need) judgeKind(k kind) verdict {
 
 // judgeSelf judges what may differ between nodes of a kind.
 func (n *Need) judgeSelf(c *Candidate) verdict {
-	if d := &c.Node.Dedication; (d.HostID != "" || n.Tenancy.Host) &&
+	if d := &c.Node.Dedication; (c.dedicated() || n.Tenancy.Host) &&
 		!d.Accepts(n.Account, n.Type, &n.Tenancy, n.Node != "", &c.Use) {
 		return otherTenancy
 	}

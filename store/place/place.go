@@ -56,13 +56,14 @@ type Candidate struct {
 	Use  cloud.Use
 	Turn int64 // larger than that of each node that was given a new instance before
 
-	kind    unique.Handle[kind]
-	devices *[]DevicePool // nil for none; a slice would make every pass over a fleet read more memory
+	kind        unique.Handle[kind]
+	devices     *[]DevicePool // nil for none; a slice would make every pass over a fleet read more memory
+	isDedicated bool          // reading this from Node would cost a pass a cache miss for each node
 }
 
 // NewCandidate returns the node n, which has so much in use.
 func NewCandidate(n *cloud.Node, use cloud.Use, turn int64) Candidate {
-	c := Candidate{Node: n, Use: use, Turn: turn, kind: unique.Make(kindOf(n))}
+	c := Candidate{Node: n, Use: use, Turn: turn, kind: unique.Make(kindOf(n)), isDedicated: n.Dedication.HostID != ""}
 	c.SetClaims(nil)
 	return c
 }
@@ -73,7 +74,7 @@ func (c *Candidate) inService() bool {
 	return !n.Lost && !n.Cordoned && (!n.IsWorkstation() || n.Lending.State == cloud.LendingOpen)
 }
 
-func (c *Candidate) dedicated() bool { return c.Node.Dedication.HostID != "" }
+func (c *Candidate) dedicated() bool { return c.isDedicated }
 
 // Free returns what is left for instances.
 func (c *Candidate) Free() cloud.Capacity {

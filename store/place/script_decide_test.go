@@ -182,6 +182,7 @@ func TestScriptPrices(t *testing.T) {
 	c := newTestCloud([]Guest{{CPUs: 3}, spot("x", 1)}, nil, []Guest{{CPUs: 8}}, nil)
 	c.Fleet[0].Use.Reserved.CPUs = 2
 	c.Fleet[2].Node.Cordoned, c.Fleet[3].Node.Dedication.HostID = true, "h-1"
+	c.Fleet[3] = NewCandidate(c.Fleet[3].Node, c.Fleet[3].Use, 0)
 	for _, tt := range []struct {
 		value   string
 		want    float64
