@@ -52,3 +52,28 @@ func (m *model) importMachine(asOVA bool) string {
 		"/dev/sdf": {content: data, encrypted: encrypt}})
 	return fmt.Sprintf("%s from %s, %s", id, format, encrypted(encrypt))
 }
+
+// importInstaller imports an ISO file. Only the image's snapshots stay, because other steps write to every device.
+func (m *model) importInstaller() string {
+	const sector = 2048
+	a, encrypt := pick(m, m.accounts()), m.coin()
+	iso := randomDisk(m.rand.Uint64()).write(16*sector, make([]byte, 3*sector)).
+		write(16*sector, []byte("\x01CD001")).
+		write(17*sector, []byte("\x00CD001\x01EL TORITO SPECIFICATION")).write(17*sector+71, []byte{18}).
+		write(18*sector, []byte{0: 1, 32: 0x88}) // the boot catalog
+	object := bucketOf(a) + "/install.iso"
+	a.call("s3", "PUT", object, slices.Concat(iso.block(0), iso.block(1)))
+	defer a.call("s3", "DELETE", object, nil)
+	task := a.field("ImportImage", "importTaskId", encrypted(encrypt), "DiskContainer.1.Url=s3:/"+object,
+		"DiskContainer.1.Format=ISO")
+	m.started()
+	if got := a.awaitImport("DescribeImportImageTasks", task); got != "completed" {
+		m.t.Fatalf("%s is %s: %q", task, got, a.leaves("DescribeImportImageTasks", "ImportTaskId.1="+task))
+	}
+	id := a.field("DescribeImportImageTasks", "imageId", "ImportTaskId.1="+task)
+	ids := a.awaitImage(id, "available")
+	a.ec2("DeregisterImage", "ImageId="+id)
+	m.snapshots = append(m.snapshots, &snapshot{id: ids["/dev/sr0"], owner: a, content: iso, encrypted: encrypt},
+		&snapshot{id: ids[rootDevice], owner: a, content: disk{gib: 8}, encrypted: encrypt})
+	return fmt.Sprintf("%s from an ISO file, %s", id, encrypted(encrypt))
+}

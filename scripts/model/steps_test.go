@@ -22,6 +22,7 @@ var steps = []step{
 	{name: "import an image", do: (*model).importRandomImage},
 	{name: "import an OVA", do: func(m *model) string { return m.importMachine(true) }, slow: true},
 	{name: "import two disks", do: func(m *model) string { return m.importMachine(false) }, slow: true},
+	{name: "import an installer", do: (*model).importInstaller, slow: true},
 	{name: "launch", do: (*model).launch},
 	{name: "launch", do: (*model).launch},
 	{name: "create a blank volume", do: func(m *model) string { return m.createVolume(nil, m.coin()) }},
@@ -86,7 +87,7 @@ func (m *model) kill(p *process) string {
 	m.crashNext = p
 	for {
 		operations := []func() string{m.snapshot, m.snapshotSeveralTimes, m.grow, m.deleteSnapshot, m.createImage,
-			m.hibernate, m.scheduleSnapshots, func() string { return m.importMachine(m.coin()) },
+			m.hibernate, m.scheduleSnapshots, m.importInstaller, func() string { return m.importMachine(m.coin()) },
 			func() string { return m.copySnapshot(m.coin()) }, func() string { return m.restoreSnapshot(m.coin()) }}
 		if did := operations[m.rand.IntN(len(operations))](); did != "" {
 			return "during " + did
