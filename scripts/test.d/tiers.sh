@@ -128,8 +128,9 @@ fuzz() {
 	local file target status=0
 	while IFS=: read -r file target; do
 		target=${target#func }
-		go_test "${file//\//-}-$target" -run '^$' -fuzz "^$target\$" -fuzztime "${EUCAD_FUZZ_TIME:-30s}" "./${file%/*}" ||
-			status=$?
+		# By default, minimizing one large input takes the whole time.
+		go_test "${file//\//-}-$target" -run '^$' -fuzz "^$target\$" -fuzztime "${EUCAD_FUZZ_TIME:-30s}" \
+			-fuzzminimizetime 100x "./${file%/*}" || status=$?
 	done < <(git grep -o 'func Fuzz[A-Za-z0-9]*' -- '*_test.go')
 	return "$status"
 }
