@@ -37,8 +37,8 @@ func TestParse(t *testing.T) {
 		"oVirt's boot flag": {with(virtualBox, `Ref="file1"`, `Ref="file1" ovf:boot="true"`), "[data.vmdk system.vmdk]"},
 		"Secure Boot": {with(vmware, `"firmware"`, `"bootOptions.efiSecureBootEnabled"`, `"efi"`, `"true"`),
 			"SecureBoot=true TPM=false"},
-		"VMware's TPM": {with(vmware, "<vmw:Config", "<Item><ResourceSubType>vmware.vtpm</ResourceSubType></Item><vmw:Config"),
-			"SecureBoot=false TPM=true"},
+		"VMware's TPM": {with(vmware, "<vmw:Config",
+			"<Item><ResourceSubType>vmware.vtpm</ResourceSubType></Item><vmw:Config"), "SecureBoot=false TPM=true"},
 		"VirtualBox's TPM": {with(virtualBox, "<Firmware", `<TrustedPlatformModule type="v2_0"`), "TPM=true"},
 
 		"empty":             {"", "no XML"},
