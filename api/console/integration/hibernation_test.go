@@ -23,5 +23,6 @@ func TestTerminateWarnsOfSpotReplacement(t *testing.T) {
 	s := newSite(t).addImage(t)
 	id := s.run(s.Root, 1, "spot", "HibernationOptions.Configured", "true", "InstanceMarketOptions.MarketType", "spot")
 	request := s.await(id, "running").Field("spotInstanceRequestId")
-	s.Login(s.Root).Get("/instances/" + id).Click("Terminate").Has("launches a replacement").Click(request).Has("ersistent")
+	s.Login(s.Root).Get("/instances/" + id).Click("Terminate").Has("launches a replacement").
+		Click(request).Has("ersistent")
 }
