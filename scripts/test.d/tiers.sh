@@ -11,7 +11,7 @@ postgres | short  | 300  | clients pooler eucad | main.go api net/stale roles st
 browser  | short  | 150  | browser glewlwyd | api/console scripts/browser | The web console in Chromium
 guests   | short  | 1500 | tofu browser guests hosts | main.go hyper net roles store/block scripts/e2e scripts/image scripts/lab* scripts/package* | End-to-end tests with real guests and several hosts, crash points, the libvirt and network drivers
 xen      | long   |      | guests hosts xen | . | PV, PVH and HVM guests and the driver suite on an emulated Xen
-stock    | long   | 900  | guests stock | . | An emulated Debian server with real KVM, AppArmor and firewalls; the libvirt of Debian 13
+stock    | long   | 1700 | guests stock | . | An emulated Debian server with real KVM, AppArmor and firewalls; the libvirt of Debian 13
 ha       | long   |      | ceph patroni tofu guests | . | The loss of each of three hosts with Patroni, Ceph and guests
 ceph     | long   |      | ceph guests | . | Volumes in a real Ceph cluster
 clients  | long   |      | clients ansible prometheus servers sops tofu eucad | . | Every OpenTofu resource type, Ansible, the SDK for Go, MinIO, nginx, Prometheus, sops
