@@ -138,7 +138,7 @@ func terminateForm(r *page.Request) (*ui.Page, error) {
 	}
 	p.Intro = "A terminated instance cannot be started again, and its instance store is erased."
 	p.Body = append(p.Body, lookup.Termination(instances)...)
-	spot := ui.Notice{Tone: ui.Warning, Title: "A persistent Spot request launches a replacement, unless you cancel it:"}
+	spot := ui.Notice{Tone: ui.Warning, Title: "If a Spot request is persistent, it launches a replacement. Check:"}
 	for _, i := range instances {
 		if i.SpotInstanceRequestId != nil {
 			spot.Items = append(spot.Items, ui.Resource(*i.SpotInstanceRequestId))
