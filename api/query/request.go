@@ -92,6 +92,17 @@ func (r *Request) Plain() (plain map[string]string) {
 	return plain
 }
 
+// Redact rewrites the texts of a finished call that reach the audit trail.
+func (r *Request) Redact(redact func(string) string) {
+	r.Refusal = redact(r.Refusal)
+	for i := range r.Params {
+		r.Params[i].value = redact(r.Params[i].value)
+	}
+	for i := range r.Changed {
+		r.Changed[i] = redact(r.Changed[i])
+	}
+}
+
 type requestKey struct{}
 
 // FromContext returns the request being served. Outside of one it is the zero Request.

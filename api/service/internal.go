@@ -12,6 +12,7 @@ import (
 	"eucad/api/authz"
 	"eucad/api/protocol"
 	"eucad/api/query"
+	"eucad/store"
 )
 
 // As returns the context in which background work acts on an account's resources. The caller is its principal, in
@@ -26,10 +27,7 @@ func As(ctx context.Context, account string, caller *authz.Caller) context.Conte
 //
 // With an idempotency key, a write is done once, and later calls return its output. The key may be "".
 func Call[Out any](ctx context.Context, h *Handler, in any, key string) (*Out, error) {
-	out, err := h.call(ctx, in, key)
-	if lazy, ok := out.(query.Lazy); ok {
-		out = lazy.Wire()
-	}
+	out, err := h.call(ctx, in, key, Hooks{})
 	typed, ok := out.(*Out)
 	if err == nil && !ok {
 		err = fmt.Errorf("the output for a %T is a %T, not a %T", in, out, typed)
@@ -37,7 +35,40 @@ func Call[Out any](ctx context.Context, h *Handler, in any, key string) (*Out, e
 	return typed, err
 }
 
-func (h *Handler) call(ctx context.Context, in any, key string) (any, error) {
+// Hooks adapt an internal call.
+type Hooks struct {
+	// Commit runs last in the transaction of a Write, so that the caller's record of the output exists if, and only
+	// if, the call is done. Actions that read, or that open their own transactions, do not run it.
+	Commit func(tx store.Tx, out any) error
+
+	// Redact removes the caller's secrets from what the call leaves in the log and the audit trail.
+	Redact func(string) string
+}
+
+// Invoke is Call for an input whose type is known only at run time.
+func (h *Handler) Invoke(ctx context.Context, in any, hooks Hooks) (any, error) {
+	return h.call(ctx, in, "", hooks)
+}
+
+// InputType returns the struct that an action such as "elbv2:CreateListener" takes, or nil if it is not served.
+func (h *Handler) InputType(action string) reflect.Type {
+	api, name, _ := strings.Cut(action, ":")
+	for _, s := range h.services {
+		if s.ID == api && s.Actions[name].input != nil {
+			return s.Actions[name].input.Elem()
+		}
+	}
+	return nil
+}
+
+func wireOf(out any) any {
+	if lazy, ok := out.(query.Lazy); ok {
+		return lazy.Wire()
+	}
+	return out
+}
+
+func (h *Handler) call(ctx context.Context, in any, key string, hooks Hooks) (any, error) {
 	start, outer := time.Now(), query.FromContext(ctx)
 	if authz.From(ctx) == nil || outer.Account == "" {
 		return nil, authz.ErrNoPrincipal
@@ -51,7 +82,7 @@ func (h *Handler) call(ctx context.Context, in any, key string) (any, error) {
 	}
 	c := h.newCall(protocol.Internal(protocol.NewID(), s.Model, action, in))
 	c.Account, c.AccessKeyID, c.Principal = outer.Account, outer.AccessKeyID, authz.From(ctx).Principal
-	c.RemoteAddr, c.origin, c.key = outer.RemoteAddr, outer.Service, key
+	c.RemoteAddr, c.origin, c.key, c.hooks = outer.RemoteAddr, outer.Service, key, hooks
 	if c.InvokedBy = outer.InvokedBy; c.InvokedBy == c.origin { // no other request has led to this one
 		direct := *authz.From(ctx)
 		direct.Service = s.Name
@@ -65,11 +96,17 @@ func (h *Handler) call(ctx context.Context, in any, key string) (any, error) {
 	if err != nil {
 		h.failed(c, err)
 	}
+	if hooks.Redact != nil {
+		c.Redact(hooks.Redact)
+	}
 	if h.Done != nil { // CloudTrail names the calling service in the user agent
 		r := &http.Request{URL: &url.URL{}, Header: http.Header{"User-Agent": {c.origin + ".amazonaws.com"}}}
 		h.Done(r.WithContext(ctx), &c.Request, time.Since(start))
 	}
-	return out, err
+	if err != nil {
+		return nil, err
+	}
+	return wireOf(out), nil
 }
 
 func (h *Handler) find(input reflect.Type) (*Service, string) {

@@ -24,6 +24,7 @@ type call struct {
 
 	clientToken string
 	origin, key string // of an internal call: the service that makes it, and its idempotency key
+	hooks       Hooks
 
 	client, polls context.Context // of a call from the network; see Polling
 
@@ -128,11 +129,14 @@ func (c *call) decode(input reflect.Type) error {
 // failed records a call's error, and returns what the caller may know of it.
 func (h *Handler) failed(c *call, err error) *cloud.Fault {
 	f, ok := errors.AsType[*cloud.Fault](err)
+	if c.hooks.Redact != nil {
+		err = errors.New(c.hooks.Redact(err.Error()))
+	}
 	if !ok {
 		h.log().Error("call failed", "req", c.ID, "account", c.Account, "action", c.Action, "err", err)
 		f = c.exchange.InternalFault()
 	} else if f.Detail != "" {
-		h.log().Info("call refused", "req", c.ID, "account", c.Account, "action", c.Action, "err", f)
+		h.log().Info("call refused", "req", c.ID, "account", c.Account, "action", c.Action, "err", err)
 	}
 	c.Code, c.Refusal = f.Code, query.Refusal(f)
 	return f

@@ -38,6 +38,9 @@ func write(ctx context.Context, db *store.DB, c change) (out any, err error) {
 				err = t.keep(ctx, tx, stored)
 			}
 		}
+		if commit := callOf(ctx).hooks.Commit; err == nil && commit != nil {
+			err = commit(tx, wireOf(orEmpty(out)))
+		}
 		if err != nil {
 			return err
 		}

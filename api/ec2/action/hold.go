@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 const (
@@ -22,7 +23,7 @@ type holds struct{ n atomic.Int32 }
 // called again after every commit; it reports whether all is at rest. The time is
 // the caller's own, at whatever speed the cloud goes: clients give up by theirs.
 func (e *Env) Hold(ctx context.Context, look func() (rest bool, err error)) error {
-	if query.FromContext(ctx).Principal.FromConsole() { // a page refreshes itself
+	if query.FromContext(ctx).Principal.FromConsole() || service.IsInternal(ctx) { // pages and loops ask again
 		_, err := look()
 		return err
 	}
