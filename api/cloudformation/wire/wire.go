@@ -1,0 +1,17 @@
+// Package wire holds the inputs and outputs of CloudFormation, generated from AWS's model.
+package wire
+
+//go:generate go -C ../../../scripts/genwire run . generate -model model/cloudformation.json -tables ../../api/cloudformation
+
+//genwire:set *.TemplateBody sensitive=true
+//genwire:set *.TemplateURL sensitive=true
+//genwire:set Parameter.ParameterValue sensitive=true
+//genwire:set *Input.ClientRequestToken role=client-token
+//genwire:set CreateChangeSetInput.ClientToken role=client-token
+//genwire:set DescribeStackResourceDriftsInput.MaxResults role=page-size
+
+//genwire:set CreateChangeSetInput.DeploymentMode unsupported=true
+//genwire:set CreateChangeSetInput.ImportExistingResources unsupported=true
+//genwire:set CreateChangeSetInput.ResourcesToImport unsupported=true
+//genwire:set GetTemplateSummaryInput.CallAs unsupported=true
+//genwire:set GetTemplateSummaryInput.StackSetName unsupported=true
