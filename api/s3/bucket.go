@@ -204,6 +204,9 @@ func (c *call) storeOrReset(settings map[string]string) error {
 	if err != nil {
 		return err
 	}
+	if c.token() != "" {
+		settings[tokenSetting] = c.token()
+	}
 	allow := func(has object.Use) error { return limits.Allow(cloud.QuotaBuckets, has.Buckets-1, 1) }
 	if err = c.storeBucket(settings, allow); err == nil || statusOf(err) != http.StatusConflict {
 		return err
@@ -212,7 +215,10 @@ func (c *call) storeOrReset(settings map[string]string) error {
 	if missing != nil || b.Owner != c.who.AccountID {
 		return err
 	}
-	if c.s.Region != "us-east-1" || settings["tagging"] != "" ||
+	if c.token() != "" && b.Settings[tokenSetting] == c.token() {
+		return nil
+	}
+	if c.s.Region != "us-east-1" || settings["tagging"] != "" || c.token() != "" ||
 		strings.EqualFold(c.Header.Get("X-Amz-Bucket-Object-Lock-Enabled"), "true") ||
 		c.Header.Get("X-Amz-Object-Ownership") != "" && settings["ownershipControls"] != b.Settings["ownershipControls"] {
 		return cloud.Faultf("BucketAlreadyOwnedByYou",

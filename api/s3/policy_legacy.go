@@ -21,7 +21,7 @@ func (k *accessCheck) legacyValues(key string) (values []string, known bool) {
 	case "aws:sourceip":
 		return present(k.c.from().String()), true
 	case "aws:securetransport":
-		return present(strconv.FormatBool(k.c.TLS != nil)), true
+		return present(strconv.FormatBool(k.c.TLS != nil || k.c.internal != nil)), true
 	case "aws:resourceaccount":
 		return present(k.bucket.Owner), true
 	case "aws:viaawsservice":

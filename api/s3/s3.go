@@ -87,7 +87,8 @@ type call struct {
 	key    string         // of the object, or ""
 	code   string         // of the error that it is answered with
 
-	copyOf copySource // set by source
+	copyOf   copySource // set by source
+	internal *internal  // nil unless another service makes the call
 
 	received, sent int64 // bytes of objects
 
@@ -113,9 +114,7 @@ type call struct {
 
 // ServeHTTP answers a request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var id [8]byte
-	rand.Read(id[:])
-	c := &call{Request: r, s: s, w: w, id: strings.ToUpper(hex.EncodeToString(id[:])), params: r.URL.Query()}
+	c := &call{Request: r, s: s, w: w, id: newRequestID(), params: r.URL.Query()}
 	w.Header().Set("X-Amz-Request-Id", c.id)
 	w.Header().Set("X-Amz-Id-2", c.id)
 	defer c.done(time.Now())
@@ -127,6 +126,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	slog.Debug("call", "req", c.id, "account", c.who.AccountID, "action", c.action(), "err", err)
 }
 
+func newRequestID() string {
+	var id [8]byte
+	rand.Read(id[:])
+	return strings.ToUpper(hex.EncodeToString(id[:]))
+}
+
 // done tells of a call that is over.
 func (c *call) done(begun time.Time) {
 	req := query.Request{ID: c.id, Service: "s3", Action: c.action(), Known: c.op != nil, Code: c.code,
@@ -135,6 +140,9 @@ func (c *call) done(begun time.Time) {
 	req.RemoteAddr, _, _ = net.SplitHostPort(c.RemoteAddr)
 	if c.bucket != nil {
 		req.Objects.Owner = c.bucket.Owner
+	}
+	if c.internal != nil {
+		c.internal.describe(&req)
 	}
 	c.s.Done(c.Request, &req, time.Since(begun))
 	c.finishLog(begun)
@@ -256,6 +264,9 @@ func (c *call) admit() (err error) {
 	if c.name != "" && c.op.name != "CreateBucket" {
 		if c.bucket, err = c.s.bucket(c.name); err != nil {
 			return err
+		}
+		if token := c.token(); token != "" && c.bucket.Settings[tokenSetting] != token {
+			return cloud.Faultf("NoSuchBucket", "The specified bucket does not exist: another one has taken its name.")
 		}
 		c.allowOrigin(c.bucket)
 		if c.op.right == "ListBucket" { // clients look for the region, even if they are refused

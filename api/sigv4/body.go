@@ -2,6 +2,7 @@ package sigv4
 
 import (
 	"bufio"
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -48,6 +49,11 @@ func (c *chain) sign(what, hash string) string {
 	}
 	c.last = hex.EncodeToString(hmacSHA256(c.key, []byte(text+hash)))
 	return c.last
+}
+
+// NewPlainBody returns the body of a request that has crossed no network, and so has no signature.
+func NewPlainBody(b []byte) *Body {
+	return &Body{in: bytes.NewReader(b), Size: int64(len(b)), Trailer: http.Header{}}
 }
 
 // newBody returns the body of r, of which its head says payload.
