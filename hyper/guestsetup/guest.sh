@@ -37,7 +37,9 @@ trust() {
 	# Debian's tool starts hundreds of processes, which takes minutes under emulation. It is needed only to remove a CA,
 	# or to run hooks such as Java's.
 	[ -e /etc/debian_version ] && [ ! -e /etc/eucad/trusted ] && [ -z "$(ls /etc/ca-certificates/update.d)" ] && update=:
-	mkdir -p "$dir" $certs
+	mkdir -p "$dir" $certs /etc/cfn
+	# cfn-init and cfn-signal bring their own CAs, unless this file exists.
+	ln -s $certs/ca-certificates.crt /etc/cfn/ca-override.pem || :
 	rm -f "$dir"/eucad_guest_CA_* $certs/eucad_guest_CA_*
 	echo "$cas" | while read -r name der; do
 		file=$dir/$name.crt
