@@ -1,6 +1,7 @@
 package imds
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/rand"
 	"crypto/rsa"
@@ -9,6 +10,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/base64"
+	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"math/big"
@@ -89,6 +91,22 @@ func (s *Signer) Sign(m cloud.Metadata) (d SignedDocument, err error) {
 	}
 	d.PKCS7, err = s.cms(d.Document, d.Signature)
 	return d, err
+}
+
+// Verify returns the ID of the instance in a document that has this Signer's signature, or else "".
+func (s *Signer) Verify(doc, signature []byte) (instance string) {
+	var d struct{ InstanceID string }
+	sum := sha256.Sum256(doc)
+	if rsa.VerifyPKCS1v15(&s.key.PublicKey, crypto.SHA256, sum[:], signature) != nil || json.Unmarshal(doc, &d) != nil {
+		return ""
+	}
+	return d.InstanceID
+}
+
+// IsCurrent reports whether doc is the identity document that an instance has now. Each start changes it.
+func IsCurrent(doc []byte, m cloud.Metadata) bool {
+	current, err := document(m)
+	return err == nil && bytes.Equal(doc, current)
 }
 
 // document is EC2's instance identity document; its members are in the order

@@ -12,6 +12,7 @@ import (
 
 	"eucad/api/catalog"
 	"eucad/api/query"
+	"eucad/api/sigv4"
 	"eucad/store/cloud"
 )
 
@@ -125,6 +126,9 @@ func serviceOf(r *http.Request) string {
 	auth := r.Header.Get("Authorization")
 	if strings.HasPrefix(auth, "AWS ") { // version 2 of signatures, in a header: S3's alone
 		return "s3"
+	}
+	if sigv4.HasDocument(r) {
+		return "cloudformation"
 	}
 	query := r.URL.RawQuery
 	if strings.Contains(query, "AWSAccessKeyId=") && !strings.Contains(query, "SignatureVersion=") &&

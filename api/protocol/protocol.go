@@ -32,6 +32,7 @@ type Exchange struct {
 	http   *http.Request
 	served []*Model
 	route  *Route
+	asJSON bool // the form had ContentType=JSON
 }
 
 // A codec is a protocol.

@@ -32,6 +32,9 @@ func (x *Exchange) addForm(text string) (err error) {
 	if i >= 0 && x.isServed() {
 		x.Model = x.served[i]
 	}
+	if x.Model.Name == "cloudformation" && x.Form.Get("ContentType") == "JSON" { // cfn-init's; no model has it
+		x.Form, x.asJSON = x.Form.Without("ContentType"), true
+	}
 	return nil
 }
 

@@ -65,9 +65,10 @@ func (x *Exchange) write(w http.ResponseWriter, status int, appendTo func(b []by
 	}
 }
 
-// wantsJSON reports whether a client of a Query API other than EC2 asks for JSON, as aws-iam-authenticator does.
+// wantsJSON reports whether a client of a Query API other than EC2 asks for JSON, as aws-iam-authenticator and
+// cfn-init do.
 func (x *Exchange) wantsJSON() bool {
-	return !x.Model.isEC2() && x.http.Header.Get("Accept") == "application/json"
+	return !x.Model.isEC2() && (x.asJSON || x.http.Header.Get("Accept") == "application/json")
 }
 
 func (queryCodec) respond(x *Exchange, w http.ResponseWriter, out any) {

@@ -40,6 +40,11 @@ func (ps Form) Get(name string) string {
 	return ""
 }
 
+// Without removes the named parameter.
+func (ps Form) Without(name string) Form {
+	return slices.DeleteFunc(ps, func(p param) bool { return p.name == name })
+}
+
 // DryRun returns the value of that parameter.
 func (ps Form) DryRun() (bool, error) {
 	var d Decoder

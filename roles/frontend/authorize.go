@@ -31,7 +31,9 @@ func newAuthorizer(db *store.DB, region string) *authorizer {
 // identify returns the context of a request with its caller; see service.Handler.
 func (a *authorizer) identify(r *http.Request, req *query.Request) (_ context.Context, err error) {
 	id := new(authz.Identity)
-	if req.Account != "" {
+	if isStackGuest(req.Principal) {
+		id, err = a.identifyStackGuest(r.Context(), req)
+	} else if req.Account != "" {
 		id, err = a.directory.Identity(r.Context(), req.AccessKeyID, req.Account, req.Principal)
 	}
 	switch {

@@ -218,7 +218,8 @@ func (f *FrontEnd) build(
 	f.AccessLogs = accesslog.New(db, &objects.Server)
 	repair := storage.Repair{DB: db, Contents: contents, Disks: contents.Disks, Trail: calls.trail}
 	wakeControl := make(loop.Signal, 1)
-	api := &service.Handler{Verify: gate.Verify, Look: gate.Look, Admit: calls.admit, Done: calls.done,
+	signers := stackGuests{f, gate}
+	api := &service.Handler{Verify: signers.verify, Look: signers.look, Admit: calls.admit, Done: calls.done,
 		Identify: gate.noting(calls.authorizer.identify), PageKey: []byte(pageKey), Healthy: f.healthy}
 	deps := service.Deps{DB: db, Site: cfg.Site, Directory: calls.authorizer.directory, Client: api,
 		Keys: kms.NewKeys(cfg.Site.Region)}
