@@ -1,6 +1,9 @@
 package template
 
-import "slices"
+import (
+	"errors"
+	"slices"
+)
 
 // A Scope is what a template needs to know about its stack. Errors of its functions pass through Bind unchanged.
 type Scope struct {
@@ -38,7 +41,11 @@ func (d *Document) Bind(s Scope) (*Template, error) {
 	t.adopt(d.root)
 	e := &evaluator{Template: t, budget: maxBind}
 	if len(d.Transforms) > 0 {
-		if err := transform(e, s.Include); err != nil {
+		err := transform(e, s.Include)
+		if errors.Is(err, ErrUnknown) && len(s.Unknown) == 0 { // transforms run before the conditions are checked
+			err = templateError(0, "a transform uses a condition that depends on more than parameters")
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

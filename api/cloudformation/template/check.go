@@ -93,7 +93,8 @@ func (c *checker) onlyParameters(u use) error {
 	if _, ok := c.values[u.name]; ok && !u.getAtt {
 		return nil
 	}
-	return formatError(u.line, "Unresolved dependencies [%s]. Cannot reference resources in the %s block of the template",
+	return formatError(u.line,
+		"Unresolved dependencies [%s]. Cannot reference resources in the %s block of the template",
 		u.name, u.block)
 }
 

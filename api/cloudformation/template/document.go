@@ -62,6 +62,9 @@ func Parse(body []byte) (*Document, error) {
 func (d *Document) readTransforms() error {
 	seen := map[string]bool{}
 	add := func(list *Node) error {
+		if len(list.oneOrMany()) == 0 && list != d.root.get("Transform") {
+			return formatError(list.line, "Fn::Transform must name a transform.")
+		}
 		for _, call := range list.oneOrMany() {
 			name := call
 			if call.isMap() {
@@ -116,7 +119,8 @@ func checkSections(root *Node) error {
 		}
 	}
 	if v := root.get("AWSTemplateFormatVersion"); v != nil && v.text() != "2010-09-09" {
-		return formatError(v.line, "%s is not a supported value for AWSTemplateFormatVersion. Use 2010-09-09.", v.text())
+		return formatError(v.line,
+			"%s is not a supported value for AWSTemplateFormatVersion. Use 2010-09-09.", v.text())
 	}
 	switch n := root.get("Description"); {
 	case n.isNull():

@@ -370,7 +370,8 @@ func (e *evaluator) sub(n *Node) (any, error) {
 		if isUnknown(v) {
 			known = false
 		} else if !ok && !isNoValue(v) {
-			return nil, templateError(n.arg().line, "variable %s in Fn::Sub expression does not resolve to a string", name)
+			return nil, templateError(n.arg().line,
+				"variable %s in Fn::Sub expression does not resolve to a string", name)
 		}
 		if err := e.spend(n, len(s)); err != nil {
 			return nil, err

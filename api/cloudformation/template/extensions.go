@@ -158,7 +158,7 @@ func (x *transformer) substitute(at *Node, s string, l *loop, inSub bool) (strin
 
 // fold puts the loops' values into a call whose arguments are already expanded, and computes the names in it.
 func (x *transformer) fold(n *Node, l *loop) (*Node, error) {
-	isCondition := len(n.keys) == 1 && n.keys[0] == "Condition" && n.arg().fn == fnSub
+	isCondition := l != nil && len(n.keys) == 1 && n.keys[0] == "Condition" && n.arg().fn == fnSub
 	if !isCondition && n.fn != fnRef && n.fn != fnGetAtt && n.fn != fnIf && n.fn != fnSub {
 		return n, nil
 	}

@@ -100,7 +100,9 @@ func (e *evaluator) selectItem(n *Node) (any, error) {
 		return nil, usageError(n)
 	case !known:
 		return Unknown{}, nil
-	case index < 0 || index >= len(list):
+	case index < 0 || index >= len(list) && args[1].isList():
+		return nil, usageError(n)
+	case index >= len(list):
 		return nil, templateError(n.arg().line, "Fn::Select cannot select nonexistent value at index %s", shown)
 	case secret:
 		e.hide(list[index])

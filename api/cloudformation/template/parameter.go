@@ -1,19 +1,10 @@
 package template
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
-
-	"github.com/dlclark/regexp2/v2"
-)
-
-const (
-	maxPattern     = 8192
-	patternTimeout = 250 * time.Millisecond // for each match of a pattern that needs backtracking
 )
 
 // A Parameter is a member of the Parameters section.
@@ -181,7 +172,7 @@ func (p *Parameter) Check(value string) error {
 	if k.List && !k.SSM {
 		items = sortedSet(splitList(value))
 	}
-	matches, err := compilePattern(p.pattern)
+	matches, err := compilePattern(p.pattern, len(value))
 	if err != nil {
 		return formatError(p.Line, "the AllowedPattern of parameter '%s' is not a valid regular expression.", p.Name)
 	}
@@ -245,58 +236,4 @@ func (p *Parameter) allows(s string, numeric bool) bool {
 		other, ok := parseNumber(allowed)
 		return ok && other == number
 	})
-}
-
-// posixClasses are Java's names of ASCII classes, with the ranges that they stand for.
-var posixClasses = map[string]string{
-	"Lower": "a-z", "Upper": "A-Z", "ASCII": `\x00-\x7f`, "Alpha": "a-zA-Z", "Digit": "0-9", "Alnum": "a-zA-Z0-9",
-	"Punct": `\x21-\x2f\x3a-\x40\x5b-\x60\x7b-\x7e`, "Graph": `\x21-\x7e`, "Print": `\x20-\x7e`, "Blank": ` \t`,
-	"Cntrl": `\x00-\x1f\x7f`, "XDigit": "0-9a-fA-F", "Space": `\t-\r `,
-}
-
-// fromJava rewrites the classes of Java's regular expressions that neither of our engines knows.
-func fromJava(pattern string) string {
-	var b strings.Builder
-	inClass := false
-	for i := 0; i < len(pattern); i++ {
-		c := pattern[i]
-		if rest, ok := strings.CutPrefix(pattern[i:], `\p{`); ok {
-			if name, _, _ := strings.Cut(rest, "}"); posixClasses[name] != "" {
-				if inClass {
-					b.WriteString(posixClasses[name])
-				} else {
-					b.WriteString("[" + posixClasses[name] + "]")
-				}
-				i += len(`\p{`) + len(name)
-				continue
-			}
-		}
-		b.WriteByte(c)
-		switch {
-		case c == '\\' && i+1 < len(pattern):
-			i++
-			b.WriteByte(pattern[i])
-		case c == '[' || c == ']':
-			inClass = c == '['
-		}
-	}
-	return b.String()
-}
-
-// compilePattern returns a test of a whole string. It prefers the standard engine, which takes linear time, and uses
-// the backtracking one for lookarounds and backreferences.
-func compilePattern(pattern string) (func(string) (bool, error), error) {
-	if pattern == "" {
-		return func(string) (bool, error) { return true, nil }, nil
-	}
-	pattern = `\A(?:` + fromJava(pattern) + `)\z`
-	if re, err := regexp.Compile(pattern); err == nil {
-		return func(s string) (bool, error) { return re.MatchString(s), nil }, nil
-	}
-	re, err := regexp2.Compile(pattern, regexp2.RE2)
-	if err != nil {
-		return nil, err
-	}
-	re.MatchTimeout = patternTimeout
-	return re.MatchString, nil
 }
