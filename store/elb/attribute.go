@@ -258,6 +258,22 @@ func (g *TargetGroup) SetAttributes(ctx context.Context, rx store.Rx, changes At
 	return g.checkPreservation(ctx, rx)
 }
 
+// CheckAttribute validates one attribute of lb by itself, and changes nothing.
+func (lb *LoadBalancer) CheckAttribute(name, value string) error {
+	return lb.AllAttributes().change(balancerAttributes, lb.Kind, new(map[string]string), Attributes{name: value})
+}
+
+// CheckAttribute validates one attribute of l by itself, and changes nothing.
+func (l *Listener) CheckAttribute(name, value string) error {
+	return l.AllAttributes().change(listenerAttributes, KindOf(l.Protocol), new(map[string]string),
+		Attributes{name: value})
+}
+
+// CheckAttribute validates one attribute of g by itself, and changes nothing.
+func (g *TargetGroup) CheckAttribute(name, value string) error {
+	return g.AllAttributes().change(groupAttributes, g.Kind(), new(map[string]string), Attributes{name: value})
+}
+
 // DeregistrationDelay returns for how long the targets of g drain.
 func (g *TargetGroup) DeregistrationDelay() time.Duration {
 	return g.AllAttributes().seconds("deregistration_delay.timeout_seconds")
