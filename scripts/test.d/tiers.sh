@@ -19,7 +19,7 @@ install  | long   |      | browser ansible installer tofu guests hosts | . | Pac
 workloads | long  |      | guests hosts browser tofu kubernetes workloads | . | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
 long     | long   |      | clients pooler resolved browser glewlwyd tofu guests | . | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak     | long   |      | browser guests hosts | . | The guests tier in full size, with six times as many crash points
-slowrace | long   |      | clients | . | The race detector on the network driver, disk images, backups and simulations
+slowrace | long   |      | clients | . | The race detector on the network driver, disk images, backups, simulations and packages without concurrency
 fuzz     | long   |      | | . | Each parser fuzzed for half a minute; govulncheck
 bench    | long   |      | browser guests | . | Each benchmark once, except those that need Xen, Ceph or many hosts
 '
@@ -41,20 +41,36 @@ tier_default() {
 # These take minutes each under the race detector. CI runs them without it.
 slow_race_packages=(./hyper/disk ./net/{linux,nft} ./roles/{replay,sim/simtest} ./store/backup)
 
+# The default tier runs all of these tests, and CI does not repeat them with the race detector. The first group spends
+# its time in other programs. The second makes many or large calls, one after the other.
+client_tests='AWSCLI|ForeignAWS|Clients|Boto3|Botocore|SettingsWithBoto3'
+bulk_tests='ManyRules|DenialMatrix|DecideAgreesWithOracle'
+
+race_packages() { packages_except ./hyper/libvirt{,/libvirttest} "${slow_race_packages[@]}" | grep -v '^./scripts'; }
+
+# concurrent_packages prints those whose code or tests have a goroutine, a channel, a lock, a server or a test helper.
+concurrent_packages() {
+	local imports='sync|sync/atomic|testing/synctest|net/http/httptest|eucad/roles/sim|eucad/.*test'
+	git grep --untracked -lE "^\s*go \S|\.Go\(|\bchan\b|\"($imports)\"" -- '*.go' | sed 's|^|./|; s|/[^/]*$||'
+}
+
 tier_race() {
 	local list
-	mapfile -t list < <(packages_except ./hyper/libvirt{,/libvirttest} "${slow_race_packages[@]}" | grep -v '^./scripts')
+	mapfile -t list < <(race_packages | grep -xFf <(concurrent_packages))
 	race_test "${list[@]}"
 }
 
-tier_slowrace() { EUCAD_TIER=race race_test "${slow_race_packages[@]}"; } # in their short size
+tier_slowrace() {
+	local sequential
+	mapfile -t sequential < <(race_packages | grep -vxFf <(concurrent_packages))
+	EUCAD_TIER=race race_test "${slow_race_packages[@]}" "${sequential[@]}" # in their short size
+}
 
 race_test() {
 	local list virtual real
 	# SQLite, translated to Go, is six times slower under the race detector, and we call it under locks.
 	local race=(-race '-gcflags=modernc.org/...=-dwarf=false -race=false' -p 3)
-	# These spend their time in other programs, and the default tier runs them.
-	race+=(-skip '^Test(AWSCLI|ForeignAWS|Clients)$')
+	race+=(-skip "^Test($client_tests|$bulk_tests)\$")
 	mapfile -t list < <(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' "$@")
 	mapfile -t virtual < <(printf '%s\n' "${list[@]}" | awk '/testing\/synctest/ {print $1}')
 	mapfile -t real < <(printf '%s\n' "${list[@]}" | awk '!/testing\/synctest/ {print $1}')
@@ -70,7 +86,9 @@ tier_postgres() {
 	timed "testing the packages that use PostgreSQL" go_test own -p 3 "${postgres_packages[@]}"
 	timed "testing clouds on PostgreSQL" run_required postgres "${postgres_packages[@]}"
 	export EUCAD_TEST_ENGINE=postgres
-	timed "repeating the suites of the stores and APIs" go_test suites -p 3 ./store ./store/{logs,object,schema,series,sqs} \
+	# The long tier adds the tests of clients.
+	timed "repeating the suites of the stores and APIs" go_test suites -p 3 -skip "^Test($client_tests)\$" \
+		./store ./store/{logs,object,schema,series,sqs} \
 		./api/{autoscaling,messaging,s3,iam,elb,elbv2}/integration "${services[@]}"
 	timed "repeating EC2's recorded requests" go_test ec2 -run '^TestScripts$' ./api/ec2
 }
