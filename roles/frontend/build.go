@@ -211,6 +211,7 @@ func (f *FrontEnd) build(
 	}
 	gate := newGate(db, calls.authorizer.directory)
 	f.opt.Development.adapt(gate.verifier)
+	calls.faults = f.opt.Development.Faults
 
 	// Services.
 	f.Series = series.New(f.Telemetry, db, books.count)

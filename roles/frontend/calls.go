@@ -33,6 +33,7 @@ type calls struct {
 	throttle   throttle.Throttle
 	suspended  suspensions
 	authorizer *authorizer
+	faults     Faults // nil outside simulations
 
 	archived  bool          // the object store has files of the trail
 	unchecked []audit.Event // the last calls before this start, until syncTrail has compared them with those files
@@ -70,6 +71,9 @@ func (c *calls) requestRate(ctx context.Context, account string) (rate int64, er
 
 // done is told of each call of the APIs, for metrics, usage and the audit trail.
 func (c *calls) done(r *http.Request, req *query.Request, took time.Duration) {
+	if c.faults != nil {
+		c.faults.Done(r, req)
+	}
 	name := req.Action
 	if !req.Known { // its caller may have made up the service as well
 		name, req.Service = "other", "other"
@@ -214,6 +218,11 @@ func (s *suspensions) has(account string) bool { return slices.Contains(*s.ids.L
 func (c *calls) admit(ctx context.Context, r *query.Request) error {
 	if c.suspended.has(r.Account) {
 		return cloud.Faultf("Blocked", "The account %s is suspended. Ask the operator of this cloud.", r.Account)
+	}
+	if c.faults != nil {
+		if err := c.faults.Admit(ctx, r); err != nil {
+			return err
+		}
 	}
 	return c.throttle.Admit(ctx, r)
 }
