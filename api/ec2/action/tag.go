@@ -28,9 +28,9 @@ const MaxRows = 10_000
 // TagSpecifications are the tags that a request asks for, by type of resource.
 type TagSpecifications map[string][]cloud.Tag
 
-// ReadTagSpecifications reads the TagSpecification.N of a request; only the
+// ReadUserTagSpecifications reads the TagSpecification.N of a request; only the
 // given types of resource may be tagged by it.
-func ReadTagSpecifications(specs []wire.TagSpecification, types ...string) (TagSpecifications, error) {
+func ReadUserTagSpecifications(specs []wire.TagSpecification, types ...string) (TagSpecifications, error) {
 	out := TagSpecifications{}
 	for _, spec := range specs {
 		kind := query.Val(spec.ResourceType)

@@ -83,7 +83,7 @@ func (s *Server) allocateAddress(
 		return nil, cloud.Faultf("InvalidParameterValue",
 			"The pool ID '%s' does not exist; the only pool is 'amazon'.", cloud.Clip(*in.PublicIpv4Pool))
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "elastic-ip")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "elastic-ip")
 	if err != nil {
 		return nil, err
 	}

@@ -121,7 +121,8 @@ func (f *fleet) put(ctx context.Context, tx store.Tx) (err error) {
 func (s *Server) createFleet(
 	ctx context.Context, tx store.Tx, in *wire.CreateFleetInput,
 ) (*wire.CreateFleetOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "fleet", "instance", "volume", "network-interface")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "fleet", "instance", "volume",
+		"network-interface")
 	if err != nil {
 		return nil, err
 	}

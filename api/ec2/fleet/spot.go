@@ -44,7 +44,7 @@ func (s *Server) requestSpotFleet(
 	ctx context.Context, tx store.Tx, in *wire.RequestSpotFleetInput,
 ) (*wire.RequestSpotFleetOutput, error) {
 	r := *in.SpotFleetRequestConfig
-	tags, err := action.ReadTagSpecifications(r.TagSpecifications, spotKind)
+	tags, err := action.ReadTagSpecifications(ctx, r.TagSpecifications, spotKind)
 	if err != nil {
 		return nil, err
 	}

@@ -103,7 +103,7 @@ func launchData(s wire.SpotFleetLaunchSpecification) (*template.Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := action.ReadTagSpecifications(data.TagSpecifications, "instance"); err != nil {
+	if _, err := action.ReadUserTagSpecifications(data.TagSpecifications, "instance"); err != nil {
 		return nil, err
 	}
 	for _, g := range groups {

@@ -50,7 +50,7 @@ func (s *Server) authorize(
 	if len(asked) == 0 {
 		return nil, action.Missing("IpPermissions")
 	}
-	tags, err := action.ReadTagSpecifications(specs, "security-group-rule")
+	tags, err := action.ReadTagSpecifications(ctx, specs, "security-group-rule")
 	if err != nil {
 		return nil, err
 	}

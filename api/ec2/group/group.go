@@ -51,7 +51,7 @@ func (s *Server) createSecurityGroup(
 		return nil, cloud.Faultf("InvalidParameterValue",
 			"Invalid value '%s' for groupName. Group names may not be in the format sg-*.", name)
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "security-group")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "security-group")
 	if err != nil {
 		return nil, err
 	}

@@ -15,11 +15,11 @@ import (
 var Permissions = permission.Table{
 	permission.For(func(ctx context.Context, c *permission.Checker, in *wire.AuthorizeSecurityGroupEgressInput) {
 		checkGroup(ctx, c, in.GroupId, nil)
-		checkNewRules(c, in.TagSpecifications)
+		checkNewRules(ctx, c, in.TagSpecifications)
 	}),
 	permission.For(func(ctx context.Context, c *permission.Checker, in *wire.AuthorizeSecurityGroupIngressInput) {
 		checkGroup(ctx, c, in.GroupId, in.GroupName)
-		checkNewRules(c, in.TagSpecifications)
+		checkNewRules(ctx, c, in.TagSpecifications)
 	}),
 	permission.For(checkCreateSecurityGroup),
 	permission.For(func(ctx context.Context, c *permission.Checker, in *wire.DeleteSecurityGroupInput) {
@@ -57,8 +57,8 @@ func checkGroup(ctx context.Context, c *permission.Checker, id, name *string) {
 }
 
 // checkNewRules authorizes rules only if they are tagged. As on EC2, a policy that names only groups allows the others.
-func checkNewRules(c *permission.Checker, specs []wire.TagSpecification) {
-	if len(specs) > 0 {
+func checkNewRules(ctx context.Context, c *permission.Checker, specs []wire.TagSpecification) {
+	if specs, _ = action.CutStackSpecifications(ctx, specs); len(specs) > 0 {
 		c.New("security-group-rule", specs)
 	}
 }

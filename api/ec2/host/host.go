@@ -33,7 +33,7 @@ const maxHosts = 100
 func (s *Server) allocateHosts(
 	ctx context.Context, tx store.Tx, in *wire.AllocateHostsInput,
 ) (*wire.AllocateHostsOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "dedicated-host")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "dedicated-host")
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func (s *Server) createImage(
 	if query.Val(in.SnapshotLocation) != "" && *in.SnapshotLocation != "regional" {
 		return nil, action.Unsupported("An image whose snapshots are in a zone")
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "image", "snapshot")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "image", "snapshot")
 	if err != nil {
 		return nil, err
 	}
@@ -202,7 +202,7 @@ func (s *Server) copyImage(
 	if err != nil {
 		return nil, err
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "image", "snapshot")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "image", "snapshot")
 	if err != nil {
 		return nil, err
 	}

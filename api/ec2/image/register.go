@@ -29,7 +29,7 @@ func (s *Server) registerImage(
 	if err != nil {
 		return nil, err
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "image")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "image")
 	if err != nil {
 		return nil, err
 	}

@@ -32,7 +32,7 @@ func (s *Server) addTransfer(
 	ctx context.Context, tx store.Tx, prefix string, t *cloud.Transfer, tags []wire.TagSpecification,
 ) ([]wire.Tag, error) {
 	kind := cloud.ResourceType(prefix + "-")
-	named, err := action.ReadTagSpecifications(tags, kind)
+	named, err := action.ReadTagSpecifications(ctx, tags, kind)
 	if err != nil {
 		return nil, err
 	}

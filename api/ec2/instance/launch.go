@@ -56,6 +56,17 @@ func (s *Server) newLaunch(ctx context.Context, in *wire.RunInstancesInput) (l *
 	if query.Val(in.AdditionalInfo) != "" {
 		return nil, action.Unsupported("AdditionalInfo")
 	}
+	// Only the request itself can have a stack's tags: anybody may have written its launch template.
+	own := *in
+	var stack action.TagSpecifications
+	own.TagSpecifications, stack = action.CutStackSpecifications(ctx, in.TagSpecifications)
+	if l, err = s.readRequest(ctx, &own); err == nil {
+		l.tags.Add(stack)
+	}
+	return l, err
+}
+
+func (s *Server) readRequest(ctx context.Context, in *wire.RunInstancesInput) (l *launch, err error) {
 	if in.LaunchTemplate == nil && !action.IsImageAlias(query.Val(in.ImageId)) {
 		return s.readLaunch(in, nil)
 	}
@@ -144,7 +155,7 @@ func (s *Server) readLaunch(in *wire.RunInstancesInput, spot *cloud.SpotRequest)
 	if l.profileRef, err = readProfile(in.IamInstanceProfile); err != nil {
 		return nil, err
 	}
-	l.tags, err = action.ReadTagSpecifications(in.TagSpecifications, "instance", "volume", "network-interface",
+	l.tags, err = action.ReadUserTagSpecifications(in.TagSpecifications, "instance", "volume", "network-interface",
 		spotRequestTags)
 	if t := in.LaunchTemplate; t != nil && err == nil { // clients find by these what an instance came of
 		l.tags["instance"] = append(l.tags["instance"],

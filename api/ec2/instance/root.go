@@ -33,7 +33,7 @@ func (s *Server) createReplaceRootVolumeTask(
 	case in.SnapshotId != nil && in.ImageId != nil:
 		return nil, cloud.Faultf("InvalidParameterCombination", "Specify either SnapshotId or ImageId, not both.")
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, taskType)
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, taskType)
 	if err != nil {
 		return nil, err
 	}

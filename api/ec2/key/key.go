@@ -49,7 +49,7 @@ func (s *Server) makeKeyPair(ctx context.Context, in *wire.CreateKeyPairInput) (
 	if err := checkKeyName(in.KeyName); err != nil {
 		return nil, err
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "key-pair")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "key-pair")
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func (s *Server) importKeyPair(
 	if len(in.PublicKeyMaterial) == 0 {
 		return nil, action.Missing("PublicKeyMaterial")
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "key-pair")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "key-pair")
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ var aclChangeActions = action.Table[*Server]{
 func (s *Server) createNetworkAcl(
 	ctx context.Context, tx store.Tx, in *wire.CreateNetworkAclInput,
 ) (*wire.CreateNetworkAclOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "network-acl")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "network-acl")
 	if err != nil {
 		return nil, err
 	}

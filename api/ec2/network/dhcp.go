@@ -26,7 +26,7 @@ func dhcpID(d *cloud.DhcpOptions) string { return d.ID }
 func (s *Server) createDhcpOptions(
 	ctx context.Context, tx store.Tx, in *wire.CreateDhcpOptionsInput,
 ) (*wire.CreateDhcpOptionsOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "dhcp-options")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "dhcp-options")
 	if err != nil {
 		return nil, err
 	}

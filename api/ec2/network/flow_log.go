@@ -24,7 +24,7 @@ var flowLogActions = action.Table[*Server]{
 func (s *Server) createFlowLogs(
 	ctx context.Context, tx store.Tx, in *wire.CreateFlowLogsInput,
 ) (*wire.CreateFlowLogsOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "vpc-flow-log")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "vpc-flow-log")
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ var interfaceChangeActions = action.Table[*Server]{
 func (s *Server) createNetworkInterface(
 	ctx context.Context, tx store.Tx, in *wire.CreateNetworkInterfaceInput,
 ) (*wire.CreateNetworkInterfaceOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "network-interface")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "network-interface")
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ func family(l *cloud.PrefixList) string {
 func (s *Server) createManagedPrefixList(
 	ctx context.Context, tx store.Tx, in *wire.CreateManagedPrefixListInput,
 ) (*wire.CreateManagedPrefixListOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "prefix-list")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "prefix-list")
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func (r *reservationRow) kind() string {
 func (s *Server) createSubnetCidrReservation(
 	ctx context.Context, tx store.Tx, in *wire.CreateSubnetCidrReservationInput,
 ) (*wire.CreateSubnetCidrReservationOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "subnet-cidr-reservation")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "subnet-cidr-reservation")
 	if err != nil {
 		return nil, err
 	}

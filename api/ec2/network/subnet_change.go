@@ -22,7 +22,7 @@ var subnetChangeActions = action.Table[*Server]{
 func (s *Server) createSubnet(
 	ctx context.Context, tx store.Tx, in *wire.CreateSubnetInput,
 ) (*wire.CreateSubnetOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "subnet")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "subnet")
 	if err != nil {
 		return nil, err
 	}

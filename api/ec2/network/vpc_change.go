@@ -25,7 +25,7 @@ var vpcChangeActions = action.Table[*Server]{
 func (s *Server) createVpc(
 	ctx context.Context, tx store.Tx, in *wire.CreateVpcInput,
 ) (*wire.CreateVpcOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "vpc")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "vpc")
 	if err != nil {
 		return nil, err
 	}

@@ -157,7 +157,8 @@ func tagsFor(kind string, specs []wire.TagSpecification) (tags []wire.Tag) {
 			tags = append(tags, spec.Tags...)
 		}
 	}
-	return tags
+	// A stack's tags need no permission. Handlers refuse reserved keys in other requests.
+	return slices.DeleteFunc(tags, func(t wire.Tag) bool { return action.Reserved(query.Val(t.Key)) })
 }
 
 // WithCopies returns specs for New with the tags that a request copies from a source. They count as the

@@ -34,7 +34,7 @@ const level = "host"
 func (s *Server) createPlacementGroup(
 	ctx context.Context, tx store.Tx, in *wire.CreatePlacementGroupInput,
 ) (*wire.CreatePlacementGroupOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "placement-group")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "placement-group")
 	if err != nil {
 		return nil, err
 	}

@@ -95,7 +95,7 @@ func (s *Server) newReservation(instanceType string, count int64, disks bool) (c
 func (s *Server) add(
 	ctx context.Context, tx store.Tx, r *cloud.CapacityReservation, specs []wire.TagSpecification,
 ) (*wire.CapacityReservation, error) {
-	tags, err := action.ReadTagSpecifications(specs, resourceType)
+	tags, err := action.ReadTagSpecifications(ctx, specs, resourceType)
 	if err != nil {
 		return nil, err
 	}

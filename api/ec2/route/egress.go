@@ -20,7 +20,7 @@ var egressActions = action.Table[*Server]{
 func (s *Server) createEgressOnlyInternetGateway(
 	ctx context.Context, tx store.Tx, in *wire.CreateEgressOnlyInternetGatewayInput,
 ) (*wire.CreateEgressOnlyInternetGatewayOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "egress-only-internet-gateway")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "egress-only-internet-gateway")
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ const (
 func (s *Server) createVpcEndpoint(
 	ctx context.Context, tx store.Tx, in *wire.CreateVpcEndpointInput,
 ) (*wire.CreateVpcEndpointOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "vpc-endpoint")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "vpc-endpoint")
 	if err != nil {
 		return nil, err
 	}

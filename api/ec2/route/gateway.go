@@ -22,7 +22,7 @@ var gatewayActions = action.Table[*Server]{
 func (s *Server) createInternetGateway(
 	ctx context.Context, tx store.Tx, in *wire.CreateInternetGatewayInput,
 ) (*wire.CreateInternetGatewayOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "internet-gateway")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "internet-gateway")
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ const siteAssociationType = "local-gateway-route-table-vpc-association"
 func (s *Server) createLocalGatewayRouteTableVpcAssociation(
 	ctx context.Context, tx store.Tx, in *wire.CreateLocalGatewayRouteTableVpcAssociationInput,
 ) (*wire.CreateLocalGatewayRouteTableVpcAssociationOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, siteAssociationType)
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, siteAssociationType)
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ func natID(r *natRow) string { return r.ID }
 func (s *Server) createNatGateway(
 	ctx context.Context, tx store.Tx, in *wire.CreateNatGatewayInput,
 ) (*wire.CreateNatGatewayOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "natgateway")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "natgateway")
 	if err != nil {
 		return nil, err
 	}

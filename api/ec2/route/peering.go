@@ -36,7 +36,7 @@ func peeringID(r *peeringRow) string { return r.ID }
 func (s *Server) createVpcPeeringConnection(
 	ctx context.Context, tx store.Tx, in *wire.CreateVpcPeeringConnectionInput,
 ) (*wire.CreateVpcPeeringConnectionOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "vpc-peering-connection")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "vpc-peering-connection")
 	if err != nil {
 		return nil, err
 	}

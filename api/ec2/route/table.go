@@ -22,7 +22,7 @@ var tableActions = action.Table[*Server]{
 func (s *Server) createRouteTable(
 	ctx context.Context, tx store.Tx, in *wire.CreateRouteTableInput,
 ) (*wire.CreateRouteTableOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "route-table")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "route-table")
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func (m *Market) request(
 	if err != nil {
 		return nil, err
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, tagType)
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, tagType)
 	if err != nil {
 		return nil, err
 	}

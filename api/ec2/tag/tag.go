@@ -33,10 +33,12 @@ func (s *Server) createTags(
 	if len(in.Tags) == 0 {
 		return nil, action.Missing("Tag")
 	}
-	tags, err := action.ReadTags(in.Tags)
+	own, stack := action.CutStackTags(ctx, in.Tags)
+	tags, err := action.ReadTags(own)
 	if err != nil {
 		return nil, err
 	}
+	tags = append(tags, stack...)
 	if n := len(in.Resources) * len(tags); n > action.MaxRows {
 		return nil, tooMany(n)
 	}
@@ -46,7 +48,9 @@ func (s *Server) createTags(
 			keys[t.Key] = true
 		}
 		for _, t := range tags {
-			keys[t.Key] = true
+			if !action.Reserved(t.Key) {
+				keys[t.Key] = true
+			}
 			t.ResourceID = id
 			if err := action.PutTag(ctx, tx, t); err != nil {
 				return err
@@ -77,14 +81,15 @@ func (s *Server) createTags(
 func (s *Server) deleteTags(
 	ctx context.Context, tx store.Tx, in *wire.DeleteTagsInput,
 ) (*wire.DeleteTagsOutput, error) {
-	for _, t := range in.Tags {
+	own, stack := action.CutStackTags(ctx, in.Tags)
+	for _, t := range own {
 		if err := action.CheckTag(cloud.Tag{Key: query.Val(t.Key), Value: query.Val(t.Value)}); err != nil {
 			return nil, err
 		}
 	}
 	gone := 0
 	err := changeTags(ctx, tx, in.Resources, in.Tags, func(id string, have []cloud.Tag) error {
-		for _, t := range have {
+		for _, t := range append(have, stack...) {
 			if !tagNamed(in.Tags, t) {
 				continue
 			}

@@ -34,7 +34,7 @@ func templateID(t *cloud.Template) string { return t.ID }
 func (s *Server) createLaunchTemplate(
 	ctx context.Context, tx store.Tx, in *wire.CreateLaunchTemplateInput,
 ) (*wire.CreateLaunchTemplateOutput, error) {
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "launch-template")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "launch-template")
 	if err != nil {
 		return nil, err
 	}

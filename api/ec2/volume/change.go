@@ -94,7 +94,7 @@ func (s *Server) createVolume(ctx context.Context, tx store.Tx, in volumeRequest
 	if err := CheckKey(in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "volume")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "volume")
 	if err != nil {
 		return nil, err
 	}

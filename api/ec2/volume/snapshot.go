@@ -36,7 +36,7 @@ func (s *Server) createSnapshot(
 	if query.Val(in.OutpostArn) != "" || query.Val(in.Location) != "" && *in.Location != "regional" {
 		return nil, action.Unsupported("A snapshot in a zone or on an Outpost")
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "snapshot")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "snapshot")
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func (s *Server) createSnapshots(
 	if query.Val(in.OutpostArn) != "" || query.Val(in.Location) != "" && *in.Location != "regional" {
 		return nil, action.Unsupported("Snapshots in a zone or on an Outpost")
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "snapshot")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "snapshot")
 	if err != nil {
 		return nil, err
 	}
@@ -220,7 +220,7 @@ func (s *Server) copySnapshot(
 	if err := cmp.Or(CheckKey(in.Encrypted, in.KmsKeyId), CheckCopyDuration(in.CompletionDurationMinutes)); err != nil {
 		return nil, err
 	}
-	tags, err := action.ReadTagSpecifications(in.TagSpecifications, "snapshot")
+	tags, err := action.ReadTagSpecifications(ctx, in.TagSpecifications, "snapshot")
 	if err != nil {
 		return nil, err
 	}
