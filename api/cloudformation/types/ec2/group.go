@@ -82,7 +82,7 @@ func describeGroup(ctx context.Context, s *resource.Step, group string) (values,
 	return out.Map("SecurityGroups.0"), err
 }
 
-// groupID returns the ID of a group in a VPC that is given by its ID or name. An unknown name is left for EC2 to refuse.
+// groupID returns the ID of a group of a VPC, given its ID or name. It leaves an unknown name for EC2 to refuse.
 func groupID(ctx context.Context, s *resource.Step, vpc, group string) (string, error) {
 	if isGroupID(group) {
 		return group, nil

@@ -46,7 +46,8 @@ func createKeyPair(ctx context.Context, s *resource.Step) error {
 	if !out.Has("KeyMaterial") {
 		return nil
 	}
-	err = s.Do(ctx, "ssm:PutParameter", values{"Name": keyParameter(s), "Type": "SecureString", "Value": out["KeyMaterial"]})
+	err = s.Do(ctx, "ssm:PutParameter",
+		values{"Name": keyParameter(s), "Type": "SecureString", "Value": out["KeyMaterial"]})
 	s.Attributes["stored"] = err == nil
 	return err
 }

@@ -31,7 +31,8 @@ func launchTemplate() *resource.Type {
 		Attributes: names{"LaunchTemplateId": "ID", "DefaultVersionNumber": "DefaultVersionNumber",
 			"LatestVersionNumber": ""},
 		Actual: func(ctx context.Context, s *resource.Step, item values) error {
-			out, err := s.Read(ctx, "ec2:DescribeLaunchTemplateVersions", values{"LaunchTemplateId": s.ID, "Versions": "$Latest"})
+			out, err := s.Read(ctx, "ec2:DescribeLaunchTemplateVersions",
+				values{"LaunchTemplateId": s.ID, "Versions": "$Latest"})
 			for _, name := range []string{"LaunchTemplateData", "VersionDescription"} {
 				item[name] = out.Get("LaunchTemplateVersions.0." + name)
 			}
