@@ -1,6 +1,7 @@
 package cfntest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -73,9 +74,9 @@ func (all Inventory) readStore(ctx context.Context, rx store.Rx, account string)
 const separator = " => "
 
 func hasEnded(body string) bool {
-	var row struct{ State, Status, Deleted any }
+	var row struct{ State, Status, Deleted, Ended any }
 	json.Unmarshal([]byte(body), &row) // a row of another form has not ended
-	deleted, _ := row.Deleted.(string)
+	deleted, _ := cmp.Or(row.Deleted, row.Ended).(string)
 	at, _ := time.Parse(time.RFC3339, deleted)
 	return ended.MatchString(fmt.Sprint(row.State)) || ended.MatchString(fmt.Sprint(row.Status)) || !at.IsZero()
 }
