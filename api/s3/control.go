@@ -119,11 +119,12 @@ func (c *call) untagResource() error {
 // changeBucketTags edits the tags in one transaction, so that concurrent calls lose none.
 func (c *call) changeBucketTags(change func([]tag) []tag) error {
 	err := c.s.Store.SetBucket(c.Context(), c.bucket, func(b *object.Bucket) error {
-		tags := change(tagsOfBucket(b))
+		system := slices.DeleteFunc(tagsOfBucket(b), isUserTag)
+		tags := change(slices.DeleteFunc(tagsOfBucket(b), func(t tag) bool { return !isUserTag(t) }))
 		if len(tags) > bucketTags {
 			return cloud.Faultf("TooManyTags", "A bucket can have at most %d tags.", bucketTags)
 		}
-		return storeSetting(b, "tagging", taggingText(tags))
+		return storeSetting(b, "tagging", taggingText(append(tags, system...)))
 	})
 	if err != nil {
 		return err

@@ -54,7 +54,7 @@ var operations = map[string]*operation{
 		getter("cors", cloud.Faultf("NoSuchCORSConfiguration", "The CORS configuration does not exist"))},
 	"bucket PUT cors": {"PutBucketCors", "PutBucketCORS", (*call).putCORS},
 
-	"bucket DELETE tagging": {"DeleteBucketTagging", "PutBucketTagging", deleter("tagging")},
+	"bucket DELETE tagging": {"DeleteBucketTagging", "PutBucketTagging", (*call).deleteBucketTags},
 	"bucket GET tagging": {"GetBucketTagging", "GetBucketTagging",
 		getter("tagging", cloud.Faultf("NoSuchTagSet", "The TagSet does not exist"))},
 	"bucket PUT tagging": {"PutBucketTagging", "PutBucketTagging", (*call).putBucketTags},

@@ -28,6 +28,14 @@ const (
 )
 
 func parseTags(text []byte, most int) ([]tag, error) {
+	sent, err := parseTagSet(text)
+	if err != nil {
+		return nil, err
+	}
+	return checkNewTags(sent, most)
+}
+
+func parseTagSet(text []byte) ([]newTag, error) {
 	var t struct {
 		XMLName xml.Name
 		TagSet  struct{ Tag []newTag }
@@ -39,7 +47,7 @@ func parseTags(text []byte, most int) ([]tag, error) {
 	if len(t.Unknown) > 0 || t.TagSet.Tag == nil && t.XMLName.Local != "Tagging" {
 		return nil, malformedXML("Tagging needs a TagSet")
 	}
-	return checkNewTags(t.TagSet.Tag, most)
+	return t.TagSet.Tag, nil
 }
 
 // A newTag is a tag in a request, which needs both elements.
@@ -97,15 +105,45 @@ func isTagText(text string, maxLength int) bool {
 }
 
 func (c *call) putBucketTags() error {
-	tags, err := parseTags(c.text, bucketTags) // checkXMLBody has read it
-	if err == nil {
-		err = c.storeSettings(map[string]string{"tagging": taggingText(tags)})
+	sent, err := parseTagSet(c.text) // checkXMLBody has read it
+	if err != nil {
+		return err
 	}
+	return c.replaceBucketTags(sent)
+}
+
+func (c *call) deleteBucketTags() error { return c.replaceBucketTags(nil) }
+
+// replaceBucketTags keeps the bucket's system tags, which only another service can change. A client may send them
+// back unchanged, as AWS requires.
+func (c *call) replaceBucketTags(sent []newTag) error {
+	err := c.s.Store.SetBucket(c.Context(), c.bucket, func(b *object.Bucket) error {
+		var system []tag
+		if c.internal == nil {
+			system = slices.DeleteFunc(tagsOfBucket(b), isUserTag)
+		}
+		others := slices.DeleteFunc(slices.Clone(sent), func(t newTag) bool {
+			if t.Key == nil || t.Value == nil || !tags.IsSystem(*t.Key) {
+				return false
+			}
+			if c.internal != nil {
+				system = append(system, tag{*t.Key, *t.Value})
+			}
+			return slices.Contains(system, tag{*t.Key, *t.Value})
+		})
+		own, err := checkNewTags(others, bucketTags)
+		if err != nil {
+			return err
+		}
+		return storeSetting(b, "tagging", taggingText(append(own, system...)))
+	})
 	if err != nil {
 		return err
 	}
 	return c.empty(http.StatusNoContent)
 }
+
+func isUserTag(t tag) bool { return !tags.IsSystem(t.Key) }
 
 func tagsOfBucket(b *object.Bucket) []tag {
 	var t struct {
