@@ -35,50 +35,49 @@ func tierOf(v ssm.Version) string {
 	return tierStandard
 }
 
-// putParameter creates a parameter or adds a version. Matching a pattern and asking EC2 for an
-// image can be slow, so they happen before the write transaction.
-func (s *server) putParameter(ctx context.Context, in *wire.PutParameterInput) (*wire.PutParameterOutput, error) {
+// A put is a PutParameter request that has passed its slow checks.
+type put struct {
+	In   *wire.PutParameterInput
+	tags map[string]string
+
+	checked ssm.Version
+}
+
+// preparePut matches a pattern and asks EC2 for an image, which can be too slow for the write transaction.
+func (s *server) preparePut(ctx context.Context, in *wire.PutParameterInput) (*put, error) {
 	in.Name = new(strings.Trim(*in.Name, " "))
-	var added map[string]string
-	if err := cmp.Or(s.checkPut(ctx, in), tagRules.Add(ctx, &added, tags.From(in.Tags))); err != nil {
+	r := &put{In: in}
+	if err := cmp.Or(s.checkPut(ctx, in), tagRules.Add(ctx, &r.tags, tags.From(in.Tags))); err != nil {
 		return nil, err
 	}
-	var checked ssm.Version
 	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		_, checked, err = s.nextVersion(ctx, rx, in)
+		_, r.checked, err = s.nextVersion(ctx, rx, in)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(checkPattern(checked), s.checkImage(ctx, checked)); err != nil {
+	return r, cmp.Or(checkPattern(r.checked), s.checkImage(ctx, r.checked))
+}
+
+// putParameter creates a parameter or adds a version.
+func (s *server) putParameter(ctx context.Context, tx store.Tx, r *put) (*wire.PutParameterOutput, error) {
+	p, v, err := s.nextVersion(ctx, tx, r.In)
+	if err != nil {
 		return nil, err
 	}
-	var out wire.PutParameterOutput
-	return &out, service.Audited(ctx, s, func(tx store.Tx) error {
-		p, v, err := s.nextVersion(ctx, tx, in)
-		if err != nil {
-			return err
+	if v.AllowedPattern != r.checked.AllowedPattern || v.DataType != r.checked.DataType {
+		return nil, cloud.Faultf("TooManyUpdates", "There are concurrent updates for this parameter. Try again.")
+	}
+	if v.Type == ssm.SecureString {
+		if err := s.encrypt(ctx, tx, &p, &v); err != nil {
+			return nil, err
 		}
-		if v.AllowedPattern != checked.AllowedPattern || v.DataType != checked.DataType {
-			return cloud.Faultf("TooManyUpdates", "There are concurrent updates for this parameter. Try again.")
-		}
-		if v.Type == ssm.SecureString {
-			if err := s.encrypt(ctx, tx, &p, &v); err != nil {
-				return err
-			}
-		}
-		if err := p.Put(ctx, tx, v); err != nil {
-			return err
-		}
-		if len(added) > 0 {
-			if err := p.Tag(ctx, tx, added); err != nil {
-				return err
-			}
-		}
-		out.Version, out.Tier = &p.Latest.Number, new(tierOf(v))
-		return nil
-	})
+	}
+	if err = p.Put(ctx, tx, v); err == nil && len(r.tags) > 0 {
+		err = p.Tag(ctx, tx, r.tags)
+	}
+	return &wire.PutParameterOutput{Version: &p.Latest.Number, Tier: new(tierOf(v))}, err
 }
 
 // checkPut checks what does not depend on the stored parameter.

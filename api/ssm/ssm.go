@@ -24,7 +24,7 @@ func New(d service.Deps) service.Service {
 		"GetParametersByPath":     service.Read((*server).getParametersByPath),
 		"LabelParameterVersion":   service.Write((*server).labelParameterVersion),
 		"ListTagsForResource":     service.Read((*server).listTagsForResource),
-		"PutParameter":            service.Handle((*server).putParameter),
+		"PutParameter":            service.Prepare((*server).preparePut, (*server).putParameter),
 		"RemoveTagsFromResource":  service.Write((*server).removeTagsFromResource),
 		"UnlabelParameterVersion": service.Write((*server).unlabelParameterVersion),
 	}

@@ -45,6 +45,9 @@ func (s *server) removeTagsFromResource(
 	ctx context.Context, tx store.Tx, in *wire.RemoveTagsFromResourceInput,
 ) (*wire.RemoveTagsFromResourceOutput, error) {
 	p, err := s.tagged(ctx, tx, *in.ResourceType, *in.ResourceId)
+	if err == nil {
+		err = tagRules.Remove(ctx, nil, in.TagKeys) // refuses reserved keys
+	}
 	if err != nil {
 		return nil, err
 	}
