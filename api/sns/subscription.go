@@ -43,6 +43,8 @@ func (s *server) subscribe(ctx context.Context, tx store.Tx, in *wire.SubscribeI
 			tx.Allow(ctx, sub.AccountID, sns.QuotaSubscriptions, 1))
 	case all[i].State == sns.Unsubscribed:
 		err = sns.Subscriptions.Delete(ctx, tx, all[i])
+	case service.IsInternal(ctx): // see createTopic
+		err = invalid("Endpoint Reason: The subscription already exists")
 	case differ(in.Attributes, subscriptionSettings(&all[i]), subscriptionSettings(sub)):
 		err = invalid("Attributes Reason: Subscription already exists with different attributes")
 	default:

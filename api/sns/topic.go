@@ -55,6 +55,8 @@ func (s *server) createTopic(
 			return nil, err
 		}
 		return out, sns.Topics.Add(ctx, tx, *t)
+	case service.IsInternal(ctx): // a stack deletes what it creates, so it must not adopt a topic
+		return nil, invalid("Name Reason: The topic %s already exists", t.Name)
 	case differ(in.Attributes, topicSettings(&old.Topic), topicSettings(t)):
 		return nil, invalid("Attributes Reason: Topic already exists with different attributes")
 	case len(list) > 0 && !maps.Equal(old.Tags, t.Tags):

@@ -46,6 +46,9 @@ func (s *server) createQueue(
 		return nil, err
 	}
 	out := &wire.CreateQueueOutput{QueueUrl: new(s.url(q))}
+	if old.ID != "" && service.IsInternal(ctx) { // a stack deletes what it creates, so it must not adopt a queue
+		return nil, cloud.Faultf("QueueNameExists", "The queue %s already exists.", name)
+	}
 	if old.ID != "" {
 		return out, checkSame(&old.Queue, q, in)
 	}
