@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 
 	"eucad/api/events/wire"
@@ -11,6 +12,7 @@ import (
 	"eucad/api/messaging"
 	"eucad/api/policy"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -27,6 +29,8 @@ func (s *server) putPermission(
 	case err != nil:
 	case b.missing != nil:
 		err = b.missing
+	case in.Policy != nil && in.StatementId != nil && service.IsInternal(ctx):
+		err = s.mergeStatement(ctx, tx.Rx, b, *in.StatementId, *in.Policy)
 	case in.Policy != nil && (in.Action != nil || in.Principal != nil || in.StatementId != nil || in.Condition != nil):
 		err = invalid("Policy cannot be combined with Action, Principal, StatementId or Condition.")
 	case in.Policy != nil:
@@ -96,6 +100,24 @@ func (s *server) setPolicy(ctx context.Context, rx store.Rx, b *bus, text string
 	}
 	b.Policy, b.Bindings = text, bindings
 	return err
+}
+
+// mergeStatement adds or replaces the only statement of a policy. A stack's resources do so in parallel, and would
+// lose each other's statements if they replaced the whole policy.
+func (s *server) mergeStatement(ctx context.Context, rx store.Rx, b *bus, id, text string) error {
+	var doc struct{ Statement []object }
+	if json.Unmarshal([]byte(text), &doc) != nil || len(doc.Statement) != 1 || doc.Statement[0]["Sid"] != id {
+		return invalid("The policy must have one statement, whose Sid is the StatementId.")
+	}
+	own := bus{}
+	if err := s.setPolicy(ctx, rx, &own, text); err != nil {
+		return err
+	}
+	if b.Bindings = maps.Clone(b.Bindings); b.Bindings == nil {
+		b.Bindings = map[string]string{}
+	}
+	maps.Copy(b.Bindings, own.Bindings)
+	return b.replaceStatement(id, doc.Statement[0])
 }
 
 // replaceStatement adds or replaces a statement, or removes it for nil. The others keep their bindings.
