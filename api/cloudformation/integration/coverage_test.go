@@ -60,6 +60,9 @@ func unservedMembers(t *testing.T, services []service.Service) map[string]bool {
 
 // memberKey ignores case and plurals, because EC2's parameters are singular where its members are not.
 func memberKey(path string) string {
+	if strings.HasPrefix(path, "dlm:") { // it has both ResourceType and ResourceTypes
+		return strings.ToLower(path)
+	}
 	names := strings.Split(strings.ToLower(path), ".")
 	for i := range names {
 		names[i] = strings.TrimRight(names[i], "es")

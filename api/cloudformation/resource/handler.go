@@ -26,14 +26,6 @@ func Require(p Values, properties string) (found []Problem) {
 	return found
 }
 
-// Literal returns the text at a path, or "" if it is unknown or has a dynamic reference.
-func (v Values) Literal(path string) string {
-	if s := v.String(path); !strings.Contains(s, "{{resolve:") {
-		return s
-	}
-	return ""
-}
-
 // Unset gives the value nil to those of the listed members that a description lacks, for Type.Actual.
 func (v Values) Unset(members string) {
 	for name := range strings.FieldsSeq(members) {

@@ -59,11 +59,14 @@ func updateLogin(ctx context.Context, s *resource.Step, in resource.Values) erro
 	if !s.Changed("LoginProfile.Password") { // the user may have chosen another one
 		delete(in, "Password")
 	}
-	err := s.Do(ctx, "iam:UpdateLoginProfile", in)
-	if err == nil || !s.Rollback || resource.Ignore(err, "PasswordPolicyViolation") != nil {
+	repeated, err := s.Attempt(ctx) // IAM's calls with passwords open their own transactions
+	if err == nil {
+		err = s.Do(ctx, "iam:UpdateLoginProfile", in)
+	}
+	if err == nil || !s.Rollback && !repeated || !strings.Contains(err.Error(), "must differ from the last") {
 		return err
 	}
-	// The password policy may forbid a recent password, which a rollback needs.
+	// The password policy forbids a recent password, which a rollback needs, and which an earlier run may have set.
 	if err := s.Do(ctx, "iam:DeleteLoginProfile", resource.Values{"UserName": s.ID}); err != nil {
 		return err
 	}

@@ -25,6 +25,10 @@ func bucketType() *resource.Type {
 			publicAccess.setter(),
 			// An ACL must be private before ACLs are disabled, and can be another only after they are enabled.
 			{Coded: "AccessControl", Do: setACL(true)}, ownership.setter(), {Coded: "AccessControl", Do: setACL(false)},
+			{Coded: "AccelerateConfiguration", Do: func(ctx context.Context, s *resource.Step) error {
+				const only = "<AccelerateConfiguration><Status>Suspended</Status></AccelerateConfiguration>"
+				return own(s).put(ctx, "accelerate", []byte(only))
+			}},
 			{Coded: versioning.paths("") + " ObjectLockEnabled", Do: setVersioning},
 			{Coded: objectLock.paths("") + " ObjectLockEnabled", Do: setLock},
 		},
@@ -43,7 +47,13 @@ func bucketType() *resource.Type {
 			Remove: func(ctx context.Context, s *resource.Step, keys []string) error { return changeTags(ctx, s, keys, nil) }},
 		Refused: "AbacStatus=Disabled AccelerateConfiguration.AccelerationStatus=Suspended AnalyticsConfigurations " +
 			"IntelligentTieringConfigurations InventoryConfigurations MetadataConfiguration MetadataTableConfiguration " +
-			"MetricsConfigurations NotificationConfiguration.LambdaConfigurations ReplicationConfiguration",
+			"MetricsConfigurations NotificationConfiguration.LambdaConfigurations ReplicationConfiguration " +
+			"MetadataConfiguration.Destination MetadataConfiguration.InventoryTableConfiguration.TableArn " +
+			"MetadataConfiguration.InventoryTableConfiguration.TableName " +
+			"MetadataConfiguration.JournalTableConfiguration.TableArn " +
+			"MetadataConfiguration.JournalTableConfiguration.TableName " +
+			"MetadataTableConfiguration.S3TablesDestination.TableArn " +
+			"MetadataTableConfiguration.S3TablesDestination.TableNamespace",
 		Check: check,
 	}
 	for _, setting := range independent() {
@@ -149,7 +159,8 @@ func setLock(ctx context.Context, s *resource.Step) error {
 	return objectLock.set(ctx, s)
 }
 
-var tagging = setting{subresource: "tagging", field: newField("Tagging", "", newField("Tags[]=TagSet.Tag", "Key Value"))}
+var tagging = setting{subresource: "tagging",
+	field: newField("Tagging", "", newField("Tags[]=TagSet.Tag", "Key Value"))}
 
 func listTags(ctx context.Context, s *resource.Step) (any, error) {
 	now, err := tagging.get(ctx, s)
@@ -198,19 +209,15 @@ var unservedEvents = []string{"s3:Replication", "s3:IntelligentTiering", "s3:Red
 
 func check(p resource.Values) (found []resource.Problem) {
 	report := func(path, message string) { found = append(found, resource.Problem{Path: path, Message: message}) }
-	if name := p.Literal("AccessControl"); name != "" && cannedACLs[name] == "" {
+	if name := p.Known("AccessControl"); name != "" && cannedACLs[name] == "" {
 		report("AccessControl", "must be one of "+strings.Join(slices.Sorted(maps.Keys(cannedACLs)), ", "))
 	}
-	if space := p.Literal("BucketNamespace"); p.Literal("BucketNamePrefix") != "" &&
-		(p.Literal("BucketName") != "" || space != accountRegional && (space != "" || !p.Has("BucketNamespace"))) {
+	if space := p.Known("BucketNamespace"); p.Known("BucketNamePrefix") != "" &&
+		(p.Known("BucketName") != "" || space != accountRegional && (space != "" || !p.Has("BucketNamespace"))) {
 		report("BucketNamePrefix", "needs the BucketNamespace account-regional, and no BucketName")
 	}
-	const rules = "BucketEncryption.ServerSideEncryptionConfiguration"
-	for i := range p.List(rules) {
-		if path := fmt.Sprintf("%s.%d.ServerSideEncryptionByDefault.SSEAlgorithm", rules, i); p.String(path) == "aws:kms:dsse" {
-			found = append(found, resource.Unsupported(path, "aws:kms:dsse"))
-		}
-	}
+	found = append(found, p.Only(
+		"BucketEncryption.ServerSideEncryptionConfiguration.ServerSideEncryptionByDefault.SSEAlgorithm", "AES256 aws:kms")...)
 	const format = "LoggingConfiguration.TargetObjectKeyFormat"
 	for _, name := range slices.Sorted(maps.Keys(p.Map(format))) {
 		if name != "SimplePrefix" && name != "PartitionedPrefix" {
@@ -218,12 +225,9 @@ func check(p resource.Values) (found []resource.Problem) {
 		}
 	}
 	for _, list := range []string{"QueueConfigurations", "TopicConfigurations"} {
-		for i := range p.List("NotificationConfiguration." + list) {
-			path := fmt.Sprintf("NotificationConfiguration.%s.%d.Event", list, i)
-			if slices.ContainsFunc(unservedEvents, func(e string) bool { return strings.HasPrefix(p.String(path), e) }) {
-				found = append(found, resource.Unsupported(path, p.String(path)))
-			}
-		}
+		found = append(found, p.Unless("NotificationConfiguration."+list+".Event", func(event string) bool {
+			return !slices.ContainsFunc(unservedEvents, func(e string) bool { return strings.HasPrefix(event, e) })
+		})...)
 	}
 	return found
 }

@@ -28,6 +28,11 @@ func own(s *resource.Step) bucket { return bucket{s, s.ID, s.Unique} }
 
 // call makes a request for a subresource, such as "cors", or for the bucket. header has pairs of name and value.
 func (b bucket) call(ctx context.Context, method, subresource string, body []byte, header ...string) ([]byte, error) {
+	if method != http.MethodGet && b.Old != nil { // the engine rolls back only an update that has stored its journal
+		if err := b.Checkpoint(ctx); err != nil {
+			return nil, err
+		}
+	}
 	r := service.S3Request{Method: method, Bucket: b.name, Query: url.Values{}, Header: http.Header{}, Body: body,
 		Token: b.token, Redact: b.Host.Redact}
 	if subresource != "" {

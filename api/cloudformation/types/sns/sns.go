@@ -46,7 +46,7 @@ func topicType() *resource.Type {
 		Tags: resource.TagCalls{Add: "sns:TagResource", Remove: "sns:UntagResource", List: "sns:ListTagsForResource",
 			Member: "ResourceArn"}.Tagging(),
 		Refused: "ArchivePolicy DataProtectionPolicy DeliveryStatusLogging TracingConfig=PassThrough",
-		Check:   checkTopic,
+		Check:   func(p resource.Values) []resource.Problem { return p.Unless("Subscription.Protocol", isServed) },
 	}
 	for _, name := range slices.Sorted(maps.Keys(defaults)) {
 		t.Setters = append(t.Setters, attributeSetter("sns:SetTopicAttributes", "TopicArn", name, defaults[name]))

@@ -2,7 +2,6 @@ package sns
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -37,7 +36,7 @@ func subscriptionType() *resource.Type {
 			return nil
 		},
 		Refused: "ReplayPolicy SubscriptionRoleArn",
-		Check:   func(p resource.Values) []resource.Problem { return checkProtocol(p, "Protocol") },
+		Check:   func(p resource.Values) []resource.Problem { return p.Unless("Protocol", isServed) },
 	}
 }
 
@@ -68,19 +67,10 @@ func setFilter(ctx context.Context, s *resource.Step) error {
 	return nil
 }
 
-func checkProtocol(p resource.Values, path string) []resource.Problem {
-	name := p.Literal(path)
-	if slices.Contains([]string{"", "sqs", "http", "https", "email", "email-json"}, strings.ToLower(name)) {
-		return nil
-	}
-	return []resource.Problem{resource.Unsupported(path, name)}
-}
+const protocols = "sqs http https email email-json"
 
-func checkTopic(p resource.Values) (found []resource.Problem) {
-	for i := range p.List("Subscription") {
-		found = append(found, checkProtocol(p, fmt.Sprintf("Subscription.%d.Protocol", i))...)
-	}
-	return found
+func isServed(protocol string) bool {
+	return slices.Contains(strings.Fields(protocols), strings.ToLower(protocol))
 }
 
 // keyOf returns the key of an embedded subscription. The topic's private attribute of that name has its ARN.

@@ -56,11 +56,8 @@ func actual(ctx context.Context, s *resource.Step, item resource.Values) error {
 }
 
 func check(p resource.Values) (found []resource.Problem) {
-	if kind := p.Literal("Type"); kind != "" && kind != "String" && kind != "StringList" {
+	if kind := p.Known("Type"); kind != "" && kind != "String" && kind != "StringList" {
 		found = append(found, resource.Problem{Path: "Type", Message: "must be String or StringList"})
 	}
-	if kind := p.Literal("DataType"); kind != "" && kind != "text" && kind != "aws:ec2:image" {
-		found = append(found, resource.Unsupported("DataType", kind))
-	}
-	return found
+	return append(found, p.Only("DataType", "text aws:ec2:image")...)
 }
