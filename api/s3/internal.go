@@ -54,7 +54,7 @@ func (s *Server) ServeInternal(ctx context.Context, outer *query.Request, in ser
 		return w.body.Bytes(), nil
 	}
 	if errors.Is(err, notModified{}) {
-		err = cloud.Faultf("NotModified", "Not Modified")
+		err = cloud.Faultf("PreconditionFailed", "The object has not been modified.")
 	}
 	shown := err
 	if cloud.FaultCode(err) == "" { // it is logged

@@ -15,8 +15,8 @@ func groupType() *resource.Type {
 		Name: "LogGroupName", MaxName: 255,
 		Create: resource.Operation{Action: "logs:CreateLogGroup"}, ID: "$LogGroupName",
 		Setters: []resource.Operation{
-			setOrClear("KmsKeyId", "logs:AssociateKmsKey", "logs:DisassociateKmsKey"),
-			setOrClear("RetentionInDays", "logs:PutRetentionPolicy", "logs:DeleteRetentionPolicy"),
+			setOrRemove("KmsKeyId", "logs:AssociateKmsKey", "logs:DisassociateKmsKey"),
+			setOrRemove("RetentionInDays", "logs:PutRetentionPolicy", "logs:DeleteRetentionPolicy"),
 			{Action: "logs:PutLogGroupDeletionProtection", ID: "LogGroupIdentifier", Properties: protection,
 				Defaults: resource.Values{protection: false}},
 			{Coded: "ResourcePolicyDocument", Do: setGroupPolicy},
@@ -52,11 +52,11 @@ func ofGroup(s *resource.Step) resource.Values {
 	return resource.Values{"ResourceArn": s.ARN("logs", "log-group:"+s.ID)}
 }
 
-// setOrClear returns the setter of a property that another action removes.
-func setOrClear(name, set, clear string) resource.Operation {
+// setOrRemove returns the setter of a property that another action removes.
+func setOrRemove(name, set, remove string) resource.Operation {
 	return resource.Operation{Coded: name, Do: func(ctx context.Context, s *resource.Step) error {
 		if s.New.String(name) == "" {
-			return s.Do(ctx, clear, resource.Values{"LogGroupName": s.ID})
+			return s.Do(ctx, remove, resource.Values{"LogGroupName": s.ID})
 		}
 		return s.Do(ctx, set, resource.Values{"LogGroupName": s.ID, name: s.New[name]})
 	}}
