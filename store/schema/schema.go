@@ -10,6 +10,7 @@ import (
 	"eucad/store"
 	"eucad/store/acm"
 	"eucad/store/autoscaling"
+	"eucad/store/cloudformation"
 	"eucad/store/cloudwatch"
 	"eucad/store/console"
 	"eucad/store/dlm"
@@ -32,7 +33,7 @@ func Modules() []store.Module {
 	return []store.Module{iam.Module, kms.Module, ssm.Module, secretsmanager.Module, console.Module,
 		outbox.Module, events.Module, sqs.Module, sns.Module,
 		route53.Module, acm.Module, cloudwatch.Module, autoscaling.Module,
-		elb.Module, logs.Module, dlm.Module}
+		elb.Module, logs.Module, dlm.Module, cloudformation.Module}
 }
 
 // Encrypting returns the modules that keep values under KMS keys.

@@ -1,0 +1,66 @@
+package cloudformation
+
+import (
+	"context"
+	"time"
+
+	"eucad/store"
+)
+
+// A ChangeSet is a previewed creation or update. Its ID is its ARN.
+type ChangeSet struct {
+	ID, AccountID, Name string
+	Description         string `json:",omitempty"`
+	Created             time.Time
+
+	// StackID is the stack that owns it. One that previews a nested stack has a ParentID, and belongs to the same stack
+	// as that; NestedStackID is the stack that it is about.
+	StackID          string
+	ParentID, RootID string `json:",omitempty"`
+	NestedStackID    string `json:",omitempty"`
+
+	Pass    int64  // of the stack when it was made; it is obsolete after any other
+	Version string `json:",omitempty"`
+	Failure string `json:",omitempty"`
+
+	Settings          Settings
+	RoleARN           string `json:",omitempty"`
+	OnFailure         string `json:",omitempty"`
+	IncludeNested     bool   `json:",omitempty"`
+	Import            bool   `json:",omitempty"` // the request had ImportExistingResources
+	ExecutedOperation string `json:",omitempty"`
+
+	Sealed []byte // its changes
+}
+
+// ChangeSets are those of all stacks.
+var ChangeSets = store.NewTable(
+	store.Noun{Kind: KindChangeSet, NotForHosts: notForHosts,
+		Uses: []store.Use{{Kind: "'" + QuotaChangeSets + "'", N: "1"}}},
+	func(c *ChangeSet) (id, account string) { return c.ID, c.AccountID },
+	store.Column[ChangeSet]{Name: "stack_id", Value: func(c *ChangeSet) any { return c.StackID }},
+	store.Column[ChangeSet]{Name: "name", Value: func(c *ChangeSet) any { return c.Name }},
+	store.Column[ChangeSet]{Name: "root_id", Value: func(c *ChangeSet) any { return c.RootID }},
+	store.Column[ChangeSet]{Name: "version_id", Value: func(c *ChangeSet) any { return c.Version }},
+)
+
+// ChangeSetNamed returns a stack's change set, or nil.
+func ChangeSetNamed(ctx context.Context, rx store.Rx, stackID, name string) (*ChangeSet, error) {
+	return first(ChangeSets.First(ctx, rx, ChangeSets.Where("stack_id = ? AND name = ? AND root_id = ''"), stackID, name))
+}
+
+// ChangeSetsOf returns a stack's change sets, without those of its nested stacks.
+func ChangeSetsOf(ctx context.Context, rx store.Rx, stackID string) ([]ChangeSet, error) {
+	return ChangeSets.Query(ctx, rx, ChangeSets.Where("stack_id = ? AND root_id = ''"), stackID)
+}
+
+// DeleteChangeSets deletes those of a stack's change sets for which doomed is true, with their nested ones.
+func DeleteChangeSets(ctx context.Context, tx store.Tx, stackID string, doomed func(rootID string) bool) error {
+	all, err := ChangeSets.Query(ctx, tx, ChangeSets.Where("stack_id = ?"), stackID)
+	for i := 0; i < len(all) && err == nil; i++ {
+		if c := all[i]; c.RootID == "" && doomed(c.ID) || c.RootID != "" && doomed(c.RootID) {
+			err = ChangeSets.Delete(ctx, tx, c)
+		}
+	}
+	return err
+}
