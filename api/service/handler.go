@@ -123,14 +123,17 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		"code", c.Code)
 }
 
-// file returns the one of Service.Files that r asks for, or nil.
+// file returns the one of Service.Files or Uploads that r asks for, or nil.
 func (h *Handler) file(r *http.Request) http.HandlerFunc {
-	if !h.readsOwnPath(r) {
+	if !h.isOwnPath(r) {
 		return nil
 	}
 	for _, s := range h.services {
-		if file := s.Files[r.URL.Path]; file != nil {
+		if file := s.Files[r.URL.Path]; file != nil && reads(r) {
 			return file
+		}
+		if upload := s.Uploads[r.URL.Path]; upload != nil && r.Method == http.MethodPut {
+			return upload
 		}
 	}
 	return nil

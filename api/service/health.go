@@ -14,12 +14,14 @@ const HealthPath = "/_eucad/health"
 const healthTimeout = 5 * time.Second
 
 func (h *Handler) isHealthCheck(r *http.Request) bool {
-	return r.URL.Path == HealthPath && h.Healthy != nil && h.readsOwnPath(r)
+	return r.URL.Path == HealthPath && h.Healthy != nil && reads(r) && h.isOwnPath(r)
 }
 
-// readsOwnPath reports whether r reads one of the paths that belong to no API.
-func (h *Handler) readsOwnPath(r *http.Request) bool {
-	if !strings.HasPrefix(r.URL.Path, "/_eucad/") || r.Method != http.MethodGet && r.Method != http.MethodHead {
+func reads(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
+
+// isOwnPath reports whether r is for one of the paths that belong to no API.
+func (h *Handler) isOwnPath(r *http.Request) bool {
+	if !strings.HasPrefix(r.URL.Path, "/_eucad/") {
 		return false
 	}
 	// On a bucket's own host, the path is an object's key.

@@ -32,8 +32,9 @@ type Service struct {
 
 	Streaming http.Handler // S3's, whose Actions are only names
 
-	// Files answer anybody's GET, by path. The paths must start with /_eucad/, which names no bucket.
-	Files map[string]http.HandlerFunc
+	// Files answer anybody's GET, and Uploads anybody's PUT, by path. The paths must start with /_eucad/, which names
+	// no bucket.
+	Files, Uploads map[string]http.HandlerFunc
 
 	Loops []Loop
 
