@@ -8,6 +8,7 @@ import (
 
 	"eucad/api/acm"
 	"eucad/api/autoscaling"
+	"eucad/api/cloudformation"
 	"eucad/api/cloudwatch"
 	"eucad/api/connect"
 	"eucad/api/cost"
@@ -89,6 +90,7 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 		ssm.New(d),
 		secretsmanager.New(d),
 		logs.New(d, p.telemetry, p.series),
+		cloudformation.New(d),
 		quotas.New(d),
 		cost.New(d, p.prices, p.usage),
 	}

@@ -36,6 +36,12 @@ func (t *Type) RunDelete(ctx context.Context, s *Step, snapshot bool) error {
 	return s.finish(t.delete(ctx, s))
 }
 
+// RunRefresh reads the resource's attributes again.
+func (t *Type) RunRefresh(ctx context.Context, s *Step) error {
+	t.begin(s)
+	return t.settle(ctx, s)
+}
+
 // begin gives s its own copies of what handlers change, with the generated name and without refused properties.
 func (t *Type) begin(s *Step) {
 	prepare := func(p Values) Values {
@@ -184,7 +190,7 @@ func (t *Type) runSetters(ctx context.Context, s *Step, due func(property string
 }
 
 func (t *Type) update(ctx context.Context, s *Step) error {
-	if t.Recreate && (s.ID == "" || !Equal(s.Old, s.New)) {
+	if t.Recreate && (s.ID == "" || s.Dirty || !Equal(s.Old, s.New)) {
 		return t.recreate(ctx, s)
 	}
 	if t.Tags != nil {
@@ -193,11 +199,19 @@ func (t *Type) update(ctx context.Context, s *Step) error {
 			return err
 		}
 	}
+	if t.Update.Do != nil {
+		if err := s.Once("update", func() error { return t.Update.Do(ctx, s) }); err != nil {
+			return err
+		}
+	}
 	if _, err := t.runSetters(ctx, s, s.Changed); err != nil {
 		return err
 	}
 	return t.settle(ctx, s)
 }
+
+// StillOld reports whether a failed update has left the resource that s.Old describes, rather than a part of s.New.
+func (t *Type) StillOld(s *Step) bool { return t.Recreate && s.Journal["delete"] == nil }
 
 func (t *Type) recreate(ctx context.Context, s *Step) error {
 	next, old := s.New, s.Old
@@ -231,14 +245,23 @@ func (t *Type) delete(ctx context.Context, s *Step) error {
 func (t *Type) readable() bool { return t.Get != nil || t.Read.Action != "" }
 
 // read returns the resource's description, or nil if it does not exist.
-func (t *Type) read(ctx context.Context, s *Step) (item Values, err error) {
+func (t *Type) read(ctx context.Context, s *Step) (Values, error) {
+	item, err := t.describe(ctx, s)
+	if item != nil && t.Gone != nil && t.Gone(item) {
+		return nil, err
+	}
+	return item, err
+}
+
+// describe is read, but also returns what is left of a deleted resource.
+func (t *Type) describe(ctx context.Context, s *Step) (item Values, err error) {
 	if t.Get != nil {
 		item, err = t.Get(ctx, s)
 	} else if item, err = t.Read.input(ctx, s, tops(t.Read.Keys)); err == nil {
 		item, err = s.Read(ctx, t.Read.Action, item)
 		item = item.Map(t.Item)
 	}
-	if err != nil || item == nil || t.Gone != nil && t.Gone(item) {
+	if err != nil {
 		return nil, Ignore(err, "NotFound")
 	}
 	return item, nil
@@ -259,11 +282,14 @@ func (t *Type) settle(ctx context.Context, s *Step) (err error) {
 	}
 	var item Values
 	if described && t.readable() {
-		if item, err = t.read(ctx, s); item == nil {
-			return cmp.Or(err, Failf("The resource %s does not exist.", s.ID))
+		if item, err = t.describe(ctx, s); item != nil {
+			err = t.ready(item) // it may say why the resource is gone
 		}
-		if err := t.ready(item); err != nil {
+		if err != nil {
 			return err
+		}
+		if item == nil || t.Gone != nil && t.Gone(item) {
+			return Failf("The resource %s does not exist.", s.ID)
 		}
 	}
 	return t.setAttributes(ctx, s, item)

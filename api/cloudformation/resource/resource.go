@@ -25,6 +25,9 @@ type Type struct {
 	MaxName   int
 	AdaptName func(generated string, p Values) string
 
+	// SharedName says that a replacement can have the name of the old resource, because it has another parent.
+	SharedName bool
+
 	// Create gets each property that has the name of one of its members. A Do sets Step.ID as soon as anything exists.
 	Create Operation
 
@@ -39,6 +42,9 @@ type Type struct {
 	// Setters run in order when one of their properties has changed, and after Create for those that it did not take.
 	// A rollback runs them on a half-updated resource, so they must tolerate changes that are already made.
 	Setters []Operation
+
+	// Update, if it has a Do, runs on every update, also if no property has changed.
+	Update Operation
 
 	// Recreate makes every update a deletion and then a creation, for resources of which two cannot exist at once.
 	Recreate bool
@@ -71,6 +77,9 @@ type Type struct {
 	Attributes map[string]string
 	Derive     func(ctx context.Context, s *Step, item Values) error
 	Secret     string
+
+	// Affects lists the properties with the IDs of resources whose attributes this one changes. They are read again.
+	Affects string
 
 	// Drift detection compares each declared property with the description's member of the same name, if it has one.
 	// Actual adds and corrects members. It sets nil for a property that was removed, and deletes one that it cannot know.

@@ -37,6 +37,7 @@ type Step struct {
 
 	CreationPolicy, UpdatePolicy Values
 	Rollback                     bool
+	Dirty                        bool // an earlier update has stopped halfway
 	Started, Now                 time.Time
 
 	Host    Host

@@ -96,6 +96,14 @@ func AsValues(v any) Values {
 	return m
 }
 
+func isObject(v any) bool {
+	switch v.(type) {
+	case Values, map[string]any:
+		return true
+	}
+	return false
+}
+
 func asList(v any) []any {
 	if list, ok := v.([]any); ok || v == nil {
 		return list
@@ -137,8 +145,8 @@ func Equal(a, b any) bool {
 		other, ok := b.([]any)
 		return ok && slices.EqualFunc(list, other, Equal)
 	}
-	if x, y := AsValues(a), AsValues(b); x != nil || y != nil {
-		return (a == nil) == (b == nil) && maps.EqualFunc(x, y, Equal)
+	if isObject(a) || isObject(b) {
+		return isObject(a) && isObject(b) && maps.EqualFunc(AsValues(a), AsValues(b), Equal)
 	}
 	x, xOK := template.Text(a)
 	y, yOK := template.Text(b)

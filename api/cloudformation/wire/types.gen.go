@@ -66,8 +66,8 @@ type CreateChangeSetInput struct {
 	DeploymentConfig        *DeploymentConfig
 	DeploymentMode          *string `enum:"REVERT_DRIFT" unsupported:"true"`
 	Description             *string `max:"1024" min:"1"`
-	DisableValidation       *bool
-	ImportExistingResources *bool `unsupported:"true"`
+	DisableValidation       *bool   `unsupported:"true"`
+	ImportExistingResources *bool
 	IncludeNestedStacks     *bool
 	NotificationARNs        []string `max:"5"`
 	OnStackFailure          *string  `enum:"DO_NOTHING,ROLLBACK,DELETE"`
@@ -95,7 +95,7 @@ type CreateStackInput struct {
 	ClientRequestToken          *string  `max:"128" min:"1" pattern:"[a-zA-Z0-9][-a-zA-Z0-9]*" role:"client-token"`
 	DeploymentConfig            *DeploymentConfig
 	DisableRollback             *bool
-	DisableValidation           *bool
+	DisableValidation           *bool `unsupported:"true"`
 	EnableTerminationProtection *bool
 	NotificationARNs            []string `max:"5"`
 	OnFailure                   *string  `enum:"DO_NOTHING,ROLLBACK,DELETE"`
@@ -598,8 +598,8 @@ type ResourceToImport struct {
 
 // RollbackConfiguration is AWS's type of that name.
 type RollbackConfiguration struct {
-	MonitoringTimeInMinutes *int64            `max:"180" min:"0"`
-	RollbackTriggers        []RollbackTrigger `max:"5"`
+	MonitoringTimeInMinutes *int64            `max:"180" min:"0" unsupported:"true"`
+	RollbackTriggers        []RollbackTrigger `max:"5" unsupported:"true"`
 }
 
 // RollbackStackInput holds the parameters of RollbackStack.
@@ -825,7 +825,7 @@ type UpdateStackInput struct {
 	ClientRequestToken          *string  `max:"128" min:"1" pattern:"[a-zA-Z0-9][-a-zA-Z0-9]*" role:"client-token"`
 	DeploymentConfig            *DeploymentConfig
 	DisableRollback             *bool
-	DisableValidation           *bool
+	DisableValidation           *bool    `unsupported:"true"`
 	NotificationARNs            []string `max:"5"`
 	Parameters                  []Parameter
 	ResourceTypes               []string `item.max:"256" item.min:"1"`

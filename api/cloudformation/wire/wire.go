@@ -11,7 +11,9 @@ package wire
 //genwire:set DescribeStackResourceDriftsInput.MaxResults role=page-size
 
 //genwire:set CreateChangeSetInput.DeploymentMode unsupported=true
-//genwire:set CreateChangeSetInput.ImportExistingResources unsupported=true
+//genwire:set *Input.DisableValidation unsupported=true
+//genwire:set RollbackConfiguration.MonitoringTimeInMinutes unsupported=true
+//genwire:set RollbackConfiguration.RollbackTriggers unsupported=true
 //genwire:set CreateChangeSetInput.ResourcesToImport unsupported=true
 //genwire:set GetTemplateSummaryInput.CallAs unsupported=true
 //genwire:set GetTemplateSummaryInput.StackSetName unsupported=true

@@ -54,6 +54,19 @@ var decoded sync.Map // name → *Schema
 
 // Of returns the schema of a served type. It panics if there is none, which tests rule out.
 func Of(name string) *Schema {
+	return find(lines, name)
+}
+
+// policies are the attributes of a resource that have no published schema, in the same notation.
+const policies = `
+CreationPolicy {"Properties":{"AutoScalingCreationPolicy":{"MinSuccessfulInstancesPercent":"number"},"ResourceSignal":{"Count":"number","Timeout":"string"}}}
+UpdatePolicy {"Properties":{"AutoScalingReplacingUpdate":{"WillReplace":"boolean"},"AutoScalingScheduledAction":{"IgnoreUnmodifiedGroupSizeProperties":"boolean"},"AutoScalingRollingUpdate":{"MaxBatchSize":"number","MinActiveInstancesPercent":"number","MinInstancesInService":"number","MinSuccessfulInstancesPercent":"number","PauseTime":"string","SuspendProcesses":["string"],"WaitOnResourceSignals":"boolean"}}}
+`
+
+// Policy returns the schema of CreationPolicy or UpdatePolicy.
+func Policy(name string) *Schema { return find(policies, name) }
+
+func find(lines, name string) *Schema {
 	if s, ok := decoded.Load(name); ok {
 		return s.(*Schema)
 	}
