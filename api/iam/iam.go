@@ -21,9 +21,10 @@ type server struct{ service.Deps }
 // actions is a file's table of actions. Its entries come from read and write.
 type actions = service.Table[*server]
 
-// keepEmpty are the parameters whose empty value must not pass for an absent one. An empty Description clears
-// it. The others are refused, or a script's unset variable would select the caller, or omit a boundary.
-var keepEmpty = []string{"Description", "Password", "PermissionsBoundary", "UserName"}
+// keepEmpty are the parameters whose empty value must not pass for an absent one. An empty Description or
+// ThumbprintList clears it. The others are refused, or a script's unset variable would select the caller, or omit a
+// boundary.
+var keepEmpty = []string{"Description", "Password", "PermissionsBoundary", "ThumbprintList", "UserName"}
 
 // New returns IAM.
 func New(d service.Deps) service.Service {
