@@ -11,7 +11,7 @@ import (
 func ruleType() *resource.Type {
 	const settings = "Description EventBusName EventPattern RoleArn ScheduleExpression State"
 	t := &resource.Type{
-		Name: "Name", Overwrites: true,
+		Name: "Name", SharedName: true, Overwrites: true,
 		ReplaceIf: func(_ string, old, next resource.Values) bool { return busOf(old) != busOf(next) },
 		Setters: []resource.Operation{
 			{Action: "events:PutRule", Keys: "Name", Properties: settings},

@@ -12,14 +12,14 @@ func Types() resource.Table {
 	return resource.Table{
 		"AWS::Logs::LogGroup": groupType(),
 		"AWS::Logs::LogStream": {
-			Name: "LogStreamName", MaxName: 255,
+			Name: "LogStreamName", MaxName: 255, SharedName: true,
 			Create: resource.Operation{Coded: "LogGroupName LogStreamName", Do: createStream},
 			ID:     "$LogStreamName", Overwrites: true,
 			Delete: resource.Operation{Action: "logs:DeleteLogStream", ID: "LogStreamName", Keys: "LogGroupName"},
 			Get:    getter("logs:DescribeLogStreams", "LogStreams", "LogStreamName"),
 		},
 		"AWS::Logs::MetricFilter": {
-			Name: "FilterName", MaxName: 255,
+			Name: "FilterName", MaxName: 255, SharedName: true,
 			Create: resource.Operation{Action: "logs:PutMetricFilter"}, ID: "$FilterName", Overwrites: true,
 			Setters: []resource.Operation{{Action: "logs:PutMetricFilter", ID: "FilterName", Keys: "LogGroupName",
 				Properties: "FilterPattern MetricTransformations"}},
