@@ -145,7 +145,8 @@ func (l *attributeLog) check(t *testing.T, all []*fixture) {
 
 func TestEveryTypeHasATemplate(t *testing.T) {
 	t.Parallel()
-	used := map[string]bool{"AWS::EC2::LocalGatewayRouteTableVPCAssociation": true} // needs a grant: TestLocalGateway
+	// This one needs the operator's grant, and is in TestEC2LocalGateway.
+	used := map[string]bool{"AWS::EC2::LocalGatewayRouteTableVPCAssociation": true}
 	for _, f := range typeFixtures(t) {
 		for _, r := range f.document.Resources() {
 			used[r.Type] = true

@@ -190,7 +190,7 @@ func (t *Type) runSetters(ctx context.Context, s *Step, due func(property string
 }
 
 func (t *Type) update(ctx context.Context, s *Step) error {
-	if t.Recreate && (s.ID == "" || s.Dirty || !Equal(s.Old, s.New)) {
+	if t.Recreate && (s.ID == "" || s.Dirty || !Equal(t.fixed(s.Old), t.fixed(s.New))) {
 		return t.recreate(ctx, s)
 	}
 	if t.Tags != nil {
@@ -208,6 +208,13 @@ func (t *Type) update(ctx context.Context, s *Step) error {
 		return err
 	}
 	return t.settle(ctx, s)
+}
+
+// fixed returns the properties of a Recreate type that it cannot change in place.
+func (t *Type) fixed(p Values) Values {
+	p = maps.Clone(p)
+	maps.DeleteFunc(p, func(name string, _ any) bool { return listed(t.InPlace, name) })
+	return p
 }
 
 // StillOld reports whether a failed update has left the resource that s.Old describes, rather than a part of s.New.

@@ -47,6 +47,7 @@ type Type struct {
 	Update Operation
 
 	// Recreate makes every update a deletion and then a creation, for resources of which two cannot exist at once.
+	// The properties in InPlace are left to Setters.
 	Recreate bool
 
 	// Replace lists further properties whose change replaces the resource, and InPlace the reverse. ReplaceIf decides

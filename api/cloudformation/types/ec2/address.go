@@ -36,7 +36,7 @@ func address() *resource.Type {
 			delete(item, "Domain")
 			return nil
 		},
-		Refused: "IpamPoolId PublicIpv4Pool=amazon TransferAddress", NoEffect: "Domain",
+		Refused: "IpamPoolId PublicIpv4Pool=amazon TransferAddress", NoEffect: "Domain", Affects: "InstanceId",
 	}
 }
 
@@ -77,7 +77,7 @@ func addressAssociation() *resource.Type {
 			s.ID, err = associateAddress(ctx, s, in)
 			return err
 		}},
-		Recreate: true, Overwrites: true,
+		Recreate: true, Overwrites: true, Affects: "InstanceId",
 		Exists: func(ctx context.Context, s *resource.Step) (bool, error) {
 			in := filter("allocation-id", s.New.String("AllocationId"))
 			if s.New.String("AllocationId") == "" {

@@ -19,7 +19,7 @@ func securityGroup() *resource.Type {
 		}}
 	}
 	return &resource.Type{
-		Name: "GroupName", MaxName: 255,
+		Name: "GroupName", MaxName: 255, SharedName: true, // in another VPC
 		Create:  operation{Coded: "GroupDescription GroupName VpcId", Do: createGroup},
 		Setters: []operation{inline(ingress), inline(egress)},
 		Get: func(ctx context.Context, s *resource.Step) (values, error) {

@@ -97,10 +97,12 @@ func profile(nameOrARN string) any {
 
 // fixedMappings returns the block device mappings without what an update can change.
 func fixedMappings(p values) (list []any) {
-	for _, mapping := range p.Maps("BlockDeviceMappings") {
-		mapping = maps.Clone(mapping)
-		mapping.Set("Ebs.DeleteOnTermination", nil)
-		list = append(list, mapping)
+	for _, item := range p.List("BlockDeviceMappings") {
+		if mapping := maps.Clone(resource.AsValues(item)); mapping != nil {
+			mapping.Set("Ebs.DeleteOnTermination", nil)
+			item = mapping
+		}
+		list = append(list, item)
 	}
 	return list
 }

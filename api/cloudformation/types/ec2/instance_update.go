@@ -285,23 +285,25 @@ func setWhileStopped(ctx context.Context, s *resource.Step) error {
 		return err
 	}
 	if p.Stop {
+		if err := s.Do(ctx, "ec2:StopInstances", values{"InstanceIds": s.ID}); err != nil {
+			return err
+		}
 		s.Attributes["restart"] = true
-		if err := s.Once("stop", func() error { return changeState(ctx, s, "Stop", "stopped") }); err != nil {
+		if err := s.Once("stopped", func() error { return awaitState(ctx, s, "stopped") }); err != nil {
 			return err
 		}
 	}
 	if err := applySettings(ctx, s, p.Changes); err != nil || !s.Attributes.Bool("restart") {
 		return err
 	}
-	err = changeState(ctx, s, "Start", "running")
+	if err = s.Do(ctx, "ec2:StartInstances", values{"InstanceIds": s.ID}); err == nil {
+		err = awaitState(ctx, s, "running")
+	}
 	s.Attributes["restart"] = err != nil
 	return err
 }
 
-func changeState(ctx context.Context, s *resource.Step, verb, state string) error {
-	if err := s.Do(ctx, "ec2:"+verb+"Instances", values{"InstanceIds": s.ID}); err != nil {
-		return err
-	}
+func awaitState(ctx context.Context, s *resource.Step, state string) error {
 	item, err := awaitInstance(ctx, s)
 	if err == nil && item.String("State.Name") != state {
 		return instanceFailure(item)

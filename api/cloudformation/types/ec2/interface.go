@@ -150,28 +150,18 @@ func (k addressKind) set(ctx context.Context, s *resource.Step) error {
 	return s.Do(ctx, "ec2:Assign"+k.actions, assign)
 }
 
-// interfaceAttachment is not a Recreate type, because changing DeleteOnTermination must not detach the interface.
 func interfaceAttachment() *resource.Type {
 	const key = "DeviceIndex InstanceId NetworkInterfaceId"
-	attach := func(ctx context.Context, s *resource.Step) error {
-		out, err := s.Write(ctx, "ec2:AttachNetworkInterface", pick(s.New, key))
-		if err == nil {
-			s.ID = out.String("AttachmentId")
-			err = setInterfaceDeletion(ctx, s)
-		}
-		return err
-	}
 	return &resource.Type{
-		Create: operation{Coded: key + " DeleteOnTermination", Do: attach}, InPlace: key,
-		Setters: []operation{
-			{Coded: key, Do: func(ctx context.Context, s *resource.Step) error {
-				if err := s.Once("detach", func() error { return detachInterface(ctx, s) }); err != nil {
-					return err
-				}
-				return attach(ctx, s)
-			}},
-			{Coded: "DeleteOnTermination", Do: setInterfaceDeletion},
-		},
+		Create: operation{Coded: key + " DeleteOnTermination", Do: func(ctx context.Context, s *resource.Step) error {
+			out, err := s.Write(ctx, "ec2:AttachNetworkInterface", pick(s.New, key))
+			if s.ID = out.String("AttachmentId"); err != nil {
+				return err
+			}
+			return setInterfaceDeletion(ctx, s) // EC2's default differs
+		}},
+		Recreate: true, InPlace: "DeleteOnTermination",
+		Setters: []operation{{Coded: "DeleteOnTermination", Do: setInterfaceDeletion}},
 		Get: func(ctx context.Context, s *resource.Step) (values, error) {
 			item, err := describe(ctx, s, "NetworkInterface", s.New.String("NetworkInterfaceId"))
 			return find(item.Maps("Attachment"), "AttachmentId", s.ID), err
@@ -191,5 +181,5 @@ func detachInterface(ctx context.Context, s *resource.Step) error {
 	if cloud.FaultCode(err) == "IncorrectState" { // its instance is starting, stopping or terminating
 		return resource.Retry(err)
 	}
-	return resource.Ignore(err, "NotFound")
+	return err
 }

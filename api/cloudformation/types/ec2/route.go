@@ -19,30 +19,25 @@ func egressGateway() *resource.Type {
 }
 
 func gatewayAttachment() *resource.Type {
-	// A rollback may have to delete the attachment of other properties than Step.New.
-	attached := func(s *resource.Step) values {
-		return values{"InternetGatewayId": s.Attributes["gateway"], "VpcId": strings.TrimPrefix(s.ID, "IGW|")}
-	}
+	const key = "InternetGatewayId VpcId"
 	return &resource.Type{
-		Create: operation{Coded: "InternetGatewayId VpcId", Do: func(ctx context.Context, s *resource.Step) error {
-			err := s.Do(ctx, "ec2:AttachInternetGateway", pick(s.New, "InternetGatewayId VpcId"))
+		Create: operation{Coded: key, Do: func(ctx context.Context, s *resource.Step) error {
+			err := s.Do(ctx, "ec2:AttachInternetGateway", pick(s.New, key))
 			if err == nil {
-				s.ID = "IGW|" + s.New.String("VpcId")
-				s.Attributes["gateway"], s.Attributes["AttachmentType"] = s.New["InternetGatewayId"], "IGW"
+				s.ID, s.Attributes["AttachmentType"] = "IGW|"+s.New.String("VpcId"), "IGW"
 			}
 			return err
 		}},
 		Recreate: true,
 		Get: func(ctx context.Context, s *resource.Step) (values, error) {
-			want := attached(s)
-			gateway, err := describe(ctx, s, "InternetGateway", want.String("InternetGatewayId"))
-			if find(gateway.Maps("Attachments"), "VpcId", want.String("VpcId")) == nil {
+			gateway, err := describe(ctx, s, "InternetGateway", s.New.String("InternetGatewayId"))
+			if find(gateway.Maps("Attachments"), "VpcId", s.New.String("VpcId")) == nil {
 				return nil, err
 			}
-			return want, nil
+			return pick(s.New, key), nil
 		},
 		Delete: operation{Do: func(ctx context.Context, s *resource.Step) error {
-			return resource.Ignore(s.Do(ctx, "ec2:DetachInternetGateway", attached(s)), "Gateway.NotAttached")
+			return resource.Ignore(s.Do(ctx, "ec2:DetachInternetGateway", pick(s.New, key)), "Gateway.NotAttached")
 		}},
 		Attributes: names{"AttachmentType": ""},
 		Refused:    "VpnGatewayId", Check: require("InternetGatewayId"),

@@ -111,8 +111,8 @@ func subnetBlock() *resource.Type {
 		},
 		Delete:     operation{Action: "ec2:DisassociateSubnetCidrBlock", ID: "AssociationId"},
 		Attributes: names{"Id": "ID", "IpSource": "IpSource", "Ipv6AddressAttribute": "Ipv6AddressAttribute"},
-		Actual:     spelled("Ipv6CidrBlock"),
-		Refused:    "Ipv6IpamPoolId Ipv6NetmaskLength", Check: require("Ipv6CidrBlock"),
+		Actual:     spelled("Ipv6CidrBlock"), Affects: "SubnetId",
+		Refused: "Ipv6IpamPoolId Ipv6NetmaskLength", Check: require("Ipv6CidrBlock"),
 	}
 }
 

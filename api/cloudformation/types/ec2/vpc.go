@@ -69,8 +69,8 @@ func vpcBlock() *resource.Type {
 		},
 		Delete:     operation{Action: "ec2:DisassociateVpcCidrBlock", ID: "AssociationId"},
 		Attributes: names{"Id": "ID", "IpSource": "IpSource", "Ipv6AddressAttribute": "Ipv6AddressAttribute"},
-		Actual:     spelled("CidrBlock"),
-		Refused:    "Ipv4IpamPoolId Ipv4NetmaskLength Ipv6CidrBlock Ipv6IpamPoolId Ipv6NetmaskLength Ipv6Pool",
+		Actual:     spelled("CidrBlock"), Affects: "VpcId",
+		Refused: "Ipv4IpamPoolId Ipv4NetmaskLength Ipv6CidrBlock Ipv6IpamPoolId Ipv6NetmaskLength Ipv6Pool",
 	}
 }
 
