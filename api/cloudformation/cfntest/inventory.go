@@ -29,6 +29,9 @@ const unowned = `account acm_authority autoscaling_activity autoscaling_refresh 
 var ended = regexp.MustCompile(`^(terminated|deleted|deleted_terminating|cancelled|cancelled_terminating|closed|` +
 	`released|PendingDeletion)$`)
 
+// awsManaged matches the keys and aliases that a service creates for an account on first use.
+var awsManaged = regexp.MustCompile(`^kms_key .*"Service":"\w|^kms_alias .*alias/aws/`)
+
 // Inventory returns what the caller's account owns.
 func (c *Cloud) Inventory(caller *servicetest.Client) Inventory {
 	c.T.Helper()
@@ -57,7 +60,7 @@ func (all Inventory) readStore(ctx context.Context, rx store.Rx, account string)
 		}
 		for _, row := range rows {
 			id, body, _ := strings.Cut(row, separator)
-			if gone[id] = hasEnded(body); !gone[id] {
+			if gone[id] = hasEnded(body); !gone[id] && !awsManaged.MatchString(kind+" "+row) {
 				all[kind+" "+id] = body
 			}
 		}
@@ -114,6 +117,38 @@ func (all Inventory) Diff(before Inventory) string {
 	}
 	return strings.Join(lines, "\n")
 }
+
+// Census counts the resources by kind, and the items of their lists by path, such as "security_group.Rules". Unlike
+// IDs, it is the same in two runs of a template.
+func (all Inventory) Census() map[string]int {
+	census := map[string]int{}
+	var count func(path string, v any)
+	count = func(path string, v any) {
+		switch v := v.(type) {
+		case []any:
+			for _, item := range v {
+				census[path]++
+				count(path, item)
+			}
+		case map[string]any:
+			for name, member := range v {
+				if !isFieldName(name) {
+					name = "*"
+				}
+				count(path+"."+name, member)
+			}
+		}
+	}
+	for key, body := range all {
+		kind, _, _ := strings.Cut(key, " ")
+		var row any
+		json.Unmarshal([]byte(body), &row) // a row of another form has no lists
+		count(kind, []any{row})
+	}
+	return census
+}
+
+var isFieldName = regexp.MustCompile(`^[A-Z][A-Za-z0-9]*$`).MatchString
 
 // ExpectInventory fails the test unless the root account has just the resources that it had before. It allows some
 // minutes for those that services remove in the background.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"eucad/api/cloudformation"
 	"eucad/api/cloudformation/resource"
 	"eucad/api/cloudformation/resource/schema"
-	"eucad/api/cloudformation/types"
 	"eucad/api/service"
 	"eucad/api/service/servicetest"
 )
@@ -22,9 +22,9 @@ func TestCoverage(t *testing.T) {
 	t.Parallel()
 	site := servicetest.New(t)
 	api, unserved := site.API().(*service.Handler), unservedMembers(t, site.FrontEnd().Services())
-	for _, name := range slices.Sorted(maps.Keys(types.All())) {
+	for _, name := range slices.Sorted(maps.Keys(cloudformation.Types())) {
 		t.Run(strings.ReplaceAll(strings.TrimPrefix(name, "AWS::"), "::", "."), func(t *testing.T) {
-			c := coverage{Type: types.All()[name], name: name, schema: schema.Of(name), api: api, unserved: unserved, t: t}
+			c := coverage{Type: cloudformation.Types()[name], name: name, schema: schema.Of(name), api: api, unserved: unserved, t: t}
 			c.checkNames()
 			c.checkAttributes()
 			for _, property := range slices.Sorted(maps.Keys(c.schema.Properties.Members)) {
@@ -174,7 +174,7 @@ func (c *coverage) checkNames() {
 	if c.Tags != nil && (c.Tags.Add == nil || c.Tags.Remove == nil) {
 		c.t.Error("Tags needs Add and Remove, because a stack's tags can change")
 	}
-	for _, o := range append([]resource.Operation{c.Create, c.Delete, c.Read}, c.Setters...) {
+	for _, o := range append([]resource.Operation{c.Create, c.Update, c.Delete, c.Read}, c.Setters...) {
 		where := "the operation " + o.Action
 		properties(where, pathsIn(o.Properties, o.Keys, o.Coded)...)
 		properties(where, slices.Collect(maps.Keys(o.Members))...)
@@ -250,13 +250,13 @@ func (c *coverage) checkProperty(property string) {
 	if isTags || slices.Contains(pathsIn(c.Refused, c.NoEffect), property) {
 		return
 	}
-	if hasTop(c.Delete.Coded+" "+c.Delete.Properties, property) {
+	if hasTop(c.Delete.Coded+" "+c.Delete.Properties, property) && !hasTop(c.Create.Coded, property) {
 		return // such as a recovery window, which matters only then
 	}
 	var lost []string // the paths that no setter handles
 	hasSetter := false
-	for i := range c.Setters {
-		o := &c.Setters[i]
+	for _, setter := range append([]resource.Operation{c.Update}, c.Setters...) {
+		o := &setter
 		if takes, copies := c.takes(o, property, o.Properties == "*"); takes {
 			missed := c.missedBy(o, property, copies)
 			if hasSetter {
@@ -309,7 +309,20 @@ func (c *coverage) replaces(path string) bool {
 		return true
 	}
 	return c.ReplaceIf != nil && hasTop(strings.Join(c.schema.Conditional, " "), property) &&
-		c.ReplaceIf(property, resource.Values{property: "1"}, resource.Values{property: "2"})
+		c.ReplaceIf(property, resource.AsValues(sample(c.schema.Properties, path, "1")),
+			resource.AsValues(sample(c.schema.Properties, path, "2")))
+}
+
+// sample returns a value of a shape that has only one scalar, at a path.
+func sample(s *schema.Shape, path, scalar string) any {
+	if s.Item != nil {
+		return []any{sample(s.Item, path, scalar)}
+	}
+	if path == "" {
+		return scalar
+	}
+	name, rest, _ := strings.Cut(path, ".")
+	return map[string]any{name: sample(s.Members[name], rest, scalar)}
 }
 
 // missedBy returns the paths of a property that an operation does not handle. It reports those that would fail the call.
