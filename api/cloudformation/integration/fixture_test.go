@@ -48,8 +48,13 @@ func typeFixtures(t testing.TB) (all []*fixture) {
 // args returns the parameters of a version.
 func (f *fixture) args(c *cfntest.Cloud, version int) []string {
 	args := []string{"Version=" + strconv.Itoa(version)}
-	if slices.ContainsFunc(f.document.Parameters, func(p template.Parameter) bool { return p.Name == "ImageId" }) {
-		args = append(args, "ImageId="+c.Image)
+	for _, p := range f.document.Parameters {
+		switch p.Name {
+		case "ImageId":
+			args = append(args, "ImageId="+c.Image)
+		case "NestedURL":
+			args = append(args, "NestedURL="+c.Upload(nestedTemplate))
+		}
 	}
 	return args
 }

@@ -78,7 +78,8 @@ func expectSameIDs(c *cfntest.Cloud, what string, before, after map[string]cfnte
 	c.T.Helper()
 	for name, old := range before {
 		kind := types.All()[old.Type]
-		if next, kept := after[name]; kept && next.ID != old.ID && (kind == nil || !kind.Recreate) {
+		renews := kind != nil && kind.Recreate || old.Type == "AWS::EC2::NetworkInterfaceAttachment" // it is attached again
+		if next, kept := after[name]; kept && next.ID != old.ID && !renews {
 			c.T.Errorf("%s replaced %s: %s became %s", what, name, old.ID, next.ID)
 		}
 	}
