@@ -214,31 +214,39 @@ func setVolumes(ctx context.Context, s *resource.Step) error {
 	if _, err := awaitInstance(ctx, s); err != nil {
 		return err
 	}
-	unwanted, missing := resource.Diff(s.Attributes.List("volumes"), s.New.List("Volumes"))
+	unwanted, _ := resource.Diff(s.Attributes.List("volumes"), s.New.List("Volumes"))
 	for _, v := range unwanted {
 		if err := detachVolume(ctx, s, resource.AsValues(v).String("VolumeId"), s.ID); err != nil {
 			return err
 		}
 		s.Attributes["volumes"], _ = resource.Diff(s.Attributes.List("volumes"), []any{v})
 	}
-	for _, v := range missing {
-		in := pick(resource.AsValues(v), "Device VolumeId")
-		in["InstanceId"] = s.ID
-		if err := s.Do(ctx, "ec2:AttachVolume", in); err != nil {
-			return err
-		}
-		s.Attributes["volumes"] = append(slices.Clip(s.Attributes.List("volumes")), v)
-	}
 	for _, v := range s.New.Maps("Volumes") {
-		attachment, err := attachmentOf(ctx, s, v.String("VolumeId"), s.ID)
-		if err == nil && attachment.String("State") == "attaching" {
-			err = resource.Wait("a volume is being attached")
-		}
-		if err != nil {
+		if err := attachOwnVolume(ctx, s, v); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// attachOwnVolume also attaches a volume again that a failed update has begun to detach.
+func attachOwnVolume(ctx context.Context, s *resource.Step, v values) error {
+	attachment, err := attachmentOf(ctx, s, v.String("VolumeId"), s.ID)
+	if err != nil {
+		return err
+	}
+	_, added := resource.Diff(s.Attributes.List("volumes"), []any{v})
+	if attachment == nil || len(added) > 0 && attachment.String("State") != "detaching" {
+		in := values{"InstanceId": s.ID, "Device": v["Device"], "VolumeId": v["VolumeId"]}
+		if err := s.Do(ctx, "ec2:AttachVolume", in); err != nil {
+			return err
+		}
+		s.Attributes["volumes"] = slices.Concat(s.Attributes.List("volumes"), added)
+		if attachment, err = attachmentOf(ctx, s, v.String("VolumeId"), s.ID); err != nil {
+			return err
+		}
+	}
+	return resource.State("State", "attached", "attaching detaching")(attachment)
 }
 
 func setCredits(ctx context.Context, s *resource.Step) error {
