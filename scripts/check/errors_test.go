@@ -93,6 +93,8 @@ var computed = map[string]string{
 
 	"api/messaging/encryption.go": "TestQueueEncryption and TestFIFOTopicSurvivesOutages",
 	"api/messaging/messaging.go":  "TestQueuePolicy",
+
+	"api/cloudformation/types/ec2/ec2.go": "EC2, whose faults it passes on",
 }
 
 // others are where codes are not EC2's.

@@ -10,6 +10,9 @@ import (
 
 const modifyInterface = "ec2:ModifyNetworkInterfaceAttribute"
 
+// The codes with which EC2 refuses to delete an interface, and to detach it while its instance changes state.
+const stillAttached, instanceBusy = "InvalidParameterValue", "IncorrectState"
+
 func networkInterface() *resource.Type {
 	attribute := func(name string, initial any) operation {
 		return operation{Action: modifyInterface, ID: "NetworkInterfaceId", Properties: name,
@@ -31,7 +34,7 @@ func networkInterface() *resource.Type {
 		},
 		Delete: operation{Do: func(ctx context.Context, s *resource.Step) error {
 			err := s.Do(ctx, "ec2:DeleteNetworkInterface", values{"NetworkInterfaceId": s.ID})
-			if cloud.FaultCode(err) == "InvalidParameterValue" { // it is attached
+			if cloud.FaultCode(err) == stillAttached {
 				return resource.Retry(err)
 			}
 			return err
@@ -178,7 +181,7 @@ func setInterfaceDeletion(ctx context.Context, s *resource.Step) error {
 
 func detachInterface(ctx context.Context, s *resource.Step) error {
 	err := s.Do(ctx, "ec2:DetachNetworkInterface", values{"AttachmentId": s.ID})
-	if cloud.FaultCode(err) == "IncorrectState" { // its instance is starting, stopping or terminating
+	if cloud.FaultCode(err) == instanceBusy {
 		return resource.Retry(err)
 	}
 	return err
