@@ -31,6 +31,7 @@ import (
 	"eucad/api/console/securitygroup"
 	"eucad/api/console/snapshot"
 	"eucad/api/console/spot"
+	"eucad/api/console/stack"
 	"eucad/api/console/stream"
 	"eucad/api/console/tag"
 	"eucad/api/console/usage"
@@ -49,6 +50,7 @@ func register(m *page.Mux, o Options) {
 	reservation.Register(tenant)
 	scaling.Register(tenant)
 	spot.Register(tenant)
+	stack.Register(tenant)
 	tag.Register(tenant)
 
 	// Storage.

@@ -38,7 +38,8 @@ func TestEveryPage(t *testing.T) {
 		"users-_", "users-_-delete", "roles-_", "groups-_", "kms-keys-_", "kms-keys-_-grants-revoke+grant",
 		"hosted-zones-_-records-edit+name+set+type", "health-checks-_-edit",
 		"secrets-policy+name", "operator-instances-_-migrate", "operator-instances-_-output",
-		"instances-_-role", "instances-_-rollback", "instances-launch+like", "buckets-_-empty"} {
+		"instances-_-role", "instances-_-rollback", "instances-launch+like", "buckets-_-empty",
+		"stacks-update+name", "stacks-execute+name", "stacks-drift+name"} {
 		if !seen[want] {
 			t.Errorf("the crawl has missed %s; it has seen %v", want, slices.Sorted(maps.Keys(seen)))
 		}
@@ -166,6 +167,7 @@ func (s *site) fill() {
 	fillDNS(c)
 	fillLogs(c)
 	s.fillSiteNetworks(vpc)
+	s.fillStack()
 
 	key, err := json.Marshal(map[string]any{"Description": hostile,
 		"Tags": []any{map[string]string{"TagKey": "team", "TagValue": "blue"}}})

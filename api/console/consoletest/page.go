@@ -108,6 +108,13 @@ func (p *Page) Text(element string) string {
 	return rawText(found[0], "")
 }
 
+// HTML returns the page's markup, which includes the values of its fields.
+func (p *Page) HTML() string {
+	var b strings.Builder
+	p.browser.site.Must(html.Render(&b, p.root))
+	return b.String()
+}
+
 // Is checks the HTTP status.
 func (p *Page) Is(status int) *Page {
 	p.t.Helper()

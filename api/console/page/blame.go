@@ -29,9 +29,20 @@ func Invalid(field, format string, args ...any) error {
 	return InField(field, cloud.Faultf("InvalidParameterValue", format, args...))
 }
 
+type noticeError struct{ ui.Notice }
+
+func (e noticeError) Error() string { return e.Title }
+
+// AboveForm returns an error that a form shows as n, such as a list of problems.
+func AboveForm(n ui.Notice) error { return noticeError{n} }
+
 // blame shows err beside the field that caused it, or else above the form. AWS's errors have no member that
 // names a parameter, so the field is found by what the message mentions.
 func blame(f *ui.Form, err error) {
+	if e, ok := errors.AsType[noticeError](err); ok {
+		f.Error = &e.Notice
+		return
+	}
 	notice := ui.Failed(err)
 	text := strings.ToLower(notice.Title + " " + notice.Text)
 	mentions := func(s string) bool { return s != "" && strings.Contains(text, strings.ToLower(s)) }

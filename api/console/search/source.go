@@ -72,6 +72,7 @@ func sources() []Source {
 		{Type: "Target group", permission: "elasticloadbalancing:DescribeTargetGroups", List: targetGroups,
 			tags: balancerTags},
 		{Type: "Auto Scaling group", permission: "autoscaling:DescribeAutoScalingGroups", List: scalingGroups},
+		{Type: "Stack", permission: "cloudformation:DescribeStacks", List: stacks},
 		{Type: "Alarm", permission: "cloudwatch:DescribeAlarms", List: alarms, tags: cloudWatchTags},
 		{Type: "Dashboard", permission: "cloudwatch:ListDashboards", List: dashboards, tags: cloudWatchTags},
 		{Type: "Hosted zone", permission: "route53:ListHostedZones", List: hostedZones, tags: dnsTags(dns.Zones)},

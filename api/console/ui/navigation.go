@@ -14,7 +14,7 @@ type Menu struct {
 var tenantMenus = []Menu{
 	{"Compute", []Value{Link("Instances", "/instances"), Link("Images", "/images"), Link("Key pairs", "/key-pairs"),
 		Link("Spot requests", "/spot-requests"), Link("Reservations", "/reservations"),
-		Link("Auto Scaling", "/auto-scaling-groups")}},
+		Link("Auto Scaling", "/auto-scaling-groups"), Link("Stacks", "/stacks")}},
 	{"Storage", []Value{Link("Volumes", "/volumes"), Link("Snapshots", "/snapshots"),
 		Link("Lifecycle policies", "/lifecycle-policies"), Link("Buckets", "/buckets"),
 		Link("Parameters", "/parameters"), Link("Secrets", "/secrets"), Link("KMS keys", "/kms-keys")}},

@@ -1,0 +1,74 @@
+package stack
+
+import (
+	"eucad/api/cloudformation/wire"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+)
+
+var keepOnFailure = ui.Field{Name: "DisableRollback", Label: "Do not roll back after a failure", Type: ui.Checkbox,
+	Help: "The resources then stay as they are. You can update the stack again, or roll it back later."}
+
+func createPage(d *draft) *ui.Page {
+	return d.page("Create stack", ui.Form{Submit: "Create", Permission: prefix + "CreateStack"},
+		ui.Field{Name: "StackName", Label: "Name", Required: true, Causes: []string{"AlreadyExists"}}, keepOnFailure)
+}
+
+func createForm(r *page.Request) (*ui.Page, error) { return createPage(newDraft(r, nil)), nil }
+
+func create(r *page.Request) (page.Outcome, error) {
+	d := newDraft(r, nil)
+	if d.refusal != nil || !d.answered() {
+		return page.Outcome{Page: createPage(d)}, d.refusal
+	}
+	in, err := d.input("StackName", r.Value("StackName"), "DisableRollback", r.Value("DisableRollback"),
+		"ClientRequestToken", r.ClientToken())
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	out, err := page.Call[wire.CreateStackOutput](r, prefix+"CreateStack", in)
+	if err != nil {
+		return page.Outcome{}, d.explain(err)
+	}
+	return page.Outcome{URL: Link(*out.StackId).URL}, nil // a message would outlast the status that it reports
+}
+
+func updatePage(d *draft) *ui.Page {
+	p := d.page("Update "+*d.stack.StackName, ui.Form{Submit: "Preview changes", Permission: prefix + "CreateChangeSet"},
+		ui.Field{Name: "ChangeSetName", Label: "Name of the change set", Required: true, Causes: []string{"AlreadyExists"},
+			Value: d.r.Now().UTC().Format("console-20060102-150405")})
+	p.Intro = "This creates a change set. Nothing changes until you execute it."
+	return p
+}
+
+func updateForm(r *page.Request) (*ui.Page, error) {
+	s, err := fromURL(r)
+	if err != nil {
+		return nil, err
+	}
+	return updatePage(newDraft(r, s)), nil
+}
+
+func createChangeSet(r *page.Request) (page.Outcome, error) {
+	s, err := fromURL(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	d := newDraft(r, s)
+	if d.refusal != nil || !d.answered() {
+		p := updatePage(d)
+		p.Body = append(p.Body, ui.Notice{Tone: ui.Warning,
+			Text: "This template has other parameters or capabilities. Check them, and submit the form again."})
+		return page.Outcome{Page: p}, d.refusal
+	}
+	in, err := d.input("StackName", *s.StackId, "ChangeSetName", r.Value("ChangeSetName"), "ClientToken", r.ClientToken(),
+		"IncludeNestedStacks", "true")
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	out, err := page.Call[wire.CreateChangeSetOutput](r, prefix+"CreateChangeSet", in)
+	if err != nil {
+		return page.Outcome{}, d.explain(err)
+	}
+	return page.Outcome{URL: changeSetLink(*out.Id).URL}, nil
+}
