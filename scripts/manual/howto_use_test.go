@@ -9,6 +9,7 @@ var useHowTos = []howTo{
 		want: "eucad ACM cloud CA"},
 	{page: "docs/use/clients.md", before: "start_cloud; unset ami AWS_ACCESS_KEY_ID", after: "echo $ami",
 		want: `^ami-[0-9a-f]+\n$`},
+	{page: "docs/use/cloudformation.md", before: preparedShell, want: `OUTPUTS\sAddress\s172\..*Modify\sServer`},
 	{page: "docs/use/cloudwatch.md", before: preparedShell, after: "eucad account limit admin | grep '^custom-metrics '",
 		want: `EXTENDEDSTATISTICS\s240.*VALUES\s100.*custom-metrics .*\b1 `},
 	{page: "docs/use/iam.md", before: preparedShell,

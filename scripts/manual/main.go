@@ -1,4 +1,4 @@
-// Manual writes the reference pages of commands, metrics and quotas from their definitions in the code.
+// Manual writes the reference pages of commands, metrics, quotas and resource types from the code.
 // Its tests check the structure, links and commands of the whole manual, and run the how-to pages.
 package main
 
@@ -8,6 +8,7 @@ import (
 	"log"
 	"os"
 
+	"eucad/api/cloudformation"
 	"eucad/roles/command"
 )
 
@@ -34,5 +35,7 @@ func generate() (map[string]string, error) {
 		"docs/reference/commands.md": notice + commandsPage(command.App()),
 		"docs/reference/metrics.md":  notice + metrics,
 		"docs/reference/quotas.md":   notice + quotasPage(),
+
+		"docs/reference/resource-types.md": notice + resourceTypesPage(cloudformation.Types()),
 	}, err
 }

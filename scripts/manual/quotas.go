@@ -32,7 +32,8 @@ func quotasPage() string {
 	b.WriteString(strings.ReplaceAll(quotasIntroduction, "~", "`"))
 	writeQuotas(&b, "EC2, EBS, VPC and S3", cloud.Quotas(), true)
 	titles := map[string]string{"ssm": "Parameter Store", "secretsmanager": "Secrets Manager", "route53": "Route 53",
-		"logs": "CloudWatch Logs", "events": "EventBridge", "dlm": "Data Lifecycle Manager"}
+		"logs": "CloudWatch Logs", "events": "EventBridge", "dlm": "Data Lifecycle Manager",
+		"cloudformation": "CloudFormation"}
 	for _, m := range schema.Modules() {
 		if len(m.Quotas) > 0 {
 			writeQuotas(&b, cmp.Or(titles[m.Name], strings.ToUpper(m.Name)), m.Quotas, m.Name == "elb")

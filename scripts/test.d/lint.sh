@@ -35,8 +35,8 @@ generated() {
 	local stale
 	go generate ./...
 	scripts/vendor
-	stale=$(git ls-files --modified --deleted --others --exclude-standard -- '*.gen.go' docs/reference/{actions,commands,metrics,quotas}.md \
-		api/console/static/{vendor.tar.zst,licenses})
+	stale=$(git ls-files --modified --deleted --others --exclude-standard -- '*.gen.go' \
+		docs/reference/{actions,commands,metrics,quotas,resource-types}.md api/console/static/{vendor.tar.zst,licenses})
 	[ -z "$stale" ] || die "generated files are stale: run go generate ./... and scripts/vendor, and commit:" "$stale"
 }
 
