@@ -44,7 +44,7 @@ slow_race_packages=(./hyper/disk ./net/{linux,nft} ./roles/{replay,sim/simtest} 
 # The default tier runs all of these tests, and CI does not repeat them with the race detector. The first group spends
 # its time in other programs. The second makes many or large calls, one after the other.
 client_tests='AWSCLI|ForeignAWS|Clients|Boto3|Botocore|SettingsWithBoto3'
-bulk_tests='ManyRules|DenialMatrix|DecideAgreesWithOracle'
+bulk_tests='ManyRules|DenialMatrix|DecideAgreesWithOracle|Denials|TransientFailures'
 
 race_packages() { packages_except ./hyper/libvirt{,/libvirttest} "${slow_race_packages[@]}" | grep -v '^./scripts'; }
 
