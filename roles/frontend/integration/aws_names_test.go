@@ -29,7 +29,7 @@ func (relayConn) LocalAddr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(fabric.APIRelay, 443))
 }
 
-func guestCA(t *testing.T, s *servicetest.Site) (ca authority.State, roots *x509.CertPool) {
+func guestCA(t testing.TB, s *servicetest.Site) (ca authority.State, roots *x509.CertPool) {
 	s.Must(s.Read(t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
 		ca, _, err = rx.GuestCA(ctx)
 		return err
