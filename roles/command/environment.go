@@ -12,6 +12,9 @@ import (
 // staleVariables may be left over from work with AWS, and would spoil the signature or disable the endpoints.
 const staleVariables = "AWS_SESSION_TOKEN AWS_SECURITY_TOKEN AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"
 
+// cdkPathStyle makes the CDK upload assets without a host name for the bucket, which would need wildcard DNS.
+const cdkPathStyle = "CDK_S3_FORCE_PATH_STYLE=1"
+
 // basicVariables returns the least that configures AWS's tools, as NAME=VALUE. boto3 reads only AWS_DEFAULT_REGION, and
 // the SDK for JavaScript only AWS_REGION.
 func basicVariables(cr admin.Credentials) []string {
@@ -25,7 +28,7 @@ func clientVariables(cr admin.Credentials) []string {
 	for _, api := range catalog.All { // to override whatever the user had set for a service
 		all = append(all, "AWS_ENDPOINT_URL_"+strings.ToUpper(api.SDKID)+"="+cr.Endpoint)
 	}
-	all = append(all, "AWS_ENDPOINT_URL_S3_CONTROL="+s3ControlEndpoint(cr.Endpoint))
+	all = append(all, "AWS_ENDPOINT_URL_S3_CONTROL="+s3ControlEndpoint(cr.Endpoint), cdkPathStyle)
 	if cr.CABundle != "" {
 		all = append(all, "AWS_CA_BUNDLE="+cr.CABundle)
 	}

@@ -14,7 +14,7 @@ import (
 type task struct{ title, names string }
 
 var commandTasks = []task{
-	{"Get started", "sim setup credentials console image"},
+	{"Get started", "sim setup credentials console image cdk-template"},
 	{"Manage tenants", "account sso site-network instances instance usage sla"},
 	{"Add and maintain hosts",
 		"install token pxe node upgrade frontend database ca volume shutdown-guests uninstall purge"},

@@ -25,6 +25,9 @@ var examples = []struct{ command, lines string }{
    eucad backup --all --snapshot-volumes --to /mnt/backups
    eucad backup verify /mnt/backups
    eucad backup prune /mnt/backups --keep-daily 7 --keep-weekly 4`},
+	{"eucad cdk-template", `
+   eucad cdk-template >bootstrap.yaml  # then: cdk bootstrap --template bootstrap.yaml
+   eucad sim --cdk -- npx cdk deploy   # the simulator can bootstrap itself`},
 	{"eucad console", `
    eucad console
    eucad console --account alice`},

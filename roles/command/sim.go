@@ -49,6 +49,7 @@ func simCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "policy", Value: d.Policy,
 				Usage: "placement `POLICY`: spread, greedy, roundrobin, powersave, or a Starlark file named *.star"},
 			&cli.StringFlag{Name: "types", Usage: "JSON `FILE` with additional instance types"},
+			&cli.BoolFlag{Name: "cdk", Usage: "bootstrap the account for the AWS CDK, so that cdk deploy works at once"},
 			pciFlag("each x86_64 node"),
 			snsReachFlag(),
 			&cli.StringFlag{Name: "log", Value: "warn", Usage: "log `LEVEL`: debug, info, warn or error"},
@@ -128,7 +129,7 @@ func printSimBanner(c *cli.Context, info devserver.Info, link string, temporary 
 
 func simVariables(info devserver.Info) []string {
 	return append(basicVariables(info.Credentials), "AWS_URL="+info.Endpoint,
-		"AWS_ENDPOINT_URL_S3_CONTROL="+s3ControlEndpoint(info.Endpoint), "EUCAD_DIR="+info.Dir)
+		"AWS_ENDPOINT_URL_S3_CONTROL="+s3ControlEndpoint(info.Endpoint), cdkPathStyle, "EUCAD_DIR="+info.Dir)
 }
 
 // simStaleVariables adds those that could lead a client to a real cloud: a profile, or one service's endpoint.
@@ -145,7 +146,7 @@ func simStaleVariables() string {
 // simOptions reads the flags, and starts the log.
 func simOptions(c *cli.Context) (devserver.Options, error) {
 	o := devserver.Options{Config: config.Default(), NodeCPUs: c.Int("node-vcpus"), NodeMemoryGiB: c.Int("node-memory"),
-		AllowRemote: c.Bool("allow-remote")}
+		AllowRemote: c.Bool("allow-remote"), CDK: c.Bool("cdk")}
 	o.Roles, o.Hypervisor, o.BackupEvery = []string{"all"}, "sim", 0
 	o.Dir, o.Region, o.Policy, o.TypesFile = c.String("dir"), c.String("region"), c.String("policy"), c.String("types")
 	o.Listen, o.Console, o.Endpoint = c.String("listen"), c.String("console"), c.String("endpoint")

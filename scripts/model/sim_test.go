@@ -51,6 +51,11 @@ func TestSimCommand(t *testing.T) {
 			"$eucad" sim -- sh -c 'umask; ls; echo "$AWS_PROFILE$AWS_ENDPOINT_URL_EC2$AWS_SESSION_TOKEN."; "$eucad" node list'`,
 			`\n0027\n\.\n.*sim-us-east-1c-2`, 0},
 		{"login link", `"$eucad" sim -- sh -c '"$eucad" sim reset && curl -sfL -b "" "$("$eucad" sim console)"'`, `<html`, 0},
+		{"bootstrapped for the CDK", `stacks() { curl -s --aws-sigv4 aws:amz:us-east-1:cloudformation -u test:test \
+				-d 'Version=2010-05-15&Action=DescribeStacks' "$AWS_ENDPOINT_URL"; }; export -f stacks
+			"$eucad" sim --dir state --cdk -- true &&
+				"$eucad" sim --dir state --cdk -- bash -c 'stacks; "$eucad" sim reset; stacks'`,
+			`>CDKToolkit<.*>CREATE_COMPLETE<.*>CDKToolkit<.*>CREATE_COMPLETE<`, 0},
 		{"no separator", `"$eucad" sim pytest`, `eucad sim -- pytest`, 1},
 		{"misplaced option", `"$eucad" sim --dir other reset`, `options must follow`, 1},
 		{"no nodes", `"$eucad" sim --nodes 0`, `--nodes must be between`, 1},

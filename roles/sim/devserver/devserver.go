@@ -38,6 +38,7 @@ type Options struct {
 
 	NodeCPUs, NodeMemoryGiB int
 	AllowRemote             bool // permits addresses other than loopback
+	CDK                     bool // bootstraps the account for the AWS CDK, also after a reset
 }
 
 // Info is what clients need to know.

@@ -58,6 +58,11 @@ func (s *Server) start(ctx context.Context) (_ *generation, err error) {
 	}
 	f := g.FrontEnd()
 	g.api, g.console, g.admin = f.API(), f.WebConsole(), refuseMigration(f.Admin())
+	if s.opt.CDK {
+		if err := g.bootstrapCDK(ctx, s.opt.Region); err != nil {
+			return nil, errors.Join(fmt.Errorf("bootstrap the CDK: %w", err), g.Close())
+		}
+	}
 	ctx, g.end = context.WithCancel(context.WithoutCancel(ctx))
 	g.atEnd = func(f func()) func() bool { return context.AfterFunc(ctx, f) }
 	go func() {
