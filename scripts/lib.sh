@@ -72,6 +72,18 @@ install_javascript_sdk() {
 		{ rm -rf "$dir" && return 1; }
 }
 
+# install_cdk installs the AWS CDK in the versions that its example pins.
+install_cdk() {
+	local dir=$build/cdk from=$root/docs/examples/cdk/package.json
+	[ -d "$dir/node_modules" ] && cmp -s "$from" "$dir/package.json" && return
+	command -v npm >/dev/null || packages npm
+	step "installing the AWS CDK"
+	mkdir -p "$dir"
+	cp "$from" "$dir"
+	npm install --prefix "$dir" --loglevel error --no-package-lock --no-audit --no-fund --ignore-scripts >/dev/null ||
+		{ rm -rf "$dir" && return 1; }
+}
+
 # browser_packages installs what the tests of the console need.
 browser_packages() {
 	packages chromium fonts-liberation fonts-dejavu-core

@@ -12,7 +12,8 @@ lint() {
 		scripts/package.d/container.sh scripts/e2e/testdata/fresh-debian hyper/guestsetup/guest.sh \
 		scripts/lab.d/{ha.sh,freeze.sh,ha/mounts,ha/step,ha/bin/*} scripts/test.d/{*.sh,exec} .ci/run \
 		scripts/image/{tiny,debian,host,stock,trixie,installer*} scripts/package.d/p* roles/command/deploy/host.sh \
-		scripts/e2e/testdata/{,stock/}*.sh net/linux/testdata/boot-without-ipv6 docs/examples/kubernetes/node.sh
+		scripts/e2e/testdata/{,stock/}*.sh scripts/model/testdata/cdk.sh \
+		net/linux/testdata/boot-without-ipv6 docs/examples/kubernetes/node.sh
 	go vet ./...
 	GOGC=400 GOMEMLIMIT=off go run "$staticcheck" ./...
 	go mod tidy -diff

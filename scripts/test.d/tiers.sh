@@ -14,7 +14,7 @@ xen      | long   |      | guests hosts xen | . | PV, PVH and HVM guests and the
 stock    | long   | 1700 | guests stock | . | An emulated Debian server with real KVM, AppArmor and firewalls; the libvirt of Debian 13
 ha       | long   |      | ceph patroni tofu guests | . | The loss of each of three hosts with Patroni, Ceph and guests
 ceph     | long   |      | ceph guests | . | Volumes in a real Ceph cluster
-clients  | long   |      | clients ansible prometheus servers sops tofu eucad | . | Every OpenTofu resource type, Ansible, the SDK for Go, MinIO, nginx, Prometheus, sops
+clients  | long   |      | clients ansible cdk prometheus servers sops tofu eucad | . | Every OpenTofu resource type, the CDK, Ansible, the SDK for Go, MinIO, nginx, Prometheus, sops
 install  | long   |      | browser ansible installer tofu guests hosts | . | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
 workloads | long  |      | guests hosts browser tofu kubernetes workloads | . | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
 long     | long   |      | clients pooler resolved browser glewlwyd tofu guests | . | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
@@ -157,6 +157,7 @@ need_eucad() { go build -ldflags '-s -w' -o "$EUCAD_BINARY" .; }
 need_node() { install_node_modules; }
 need_browser() { browser_packages; }
 need_clients() { install_javascript_sdk; }
+need_cdk() { install_cdk; }
 need_tofu() { install_opentofu || step "cannot install OpenTofu, so its tests will be skipped"; }
 need_pooler() { packages pgbouncer; }
 need_ansible() { packages ansible; }

@@ -1,0 +1,42 @@
+package model
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"eucad/scripts/tier"
+)
+
+// TestCDK runs testdata/cdk.sh in a copy of docs/examples/cdk, in a network that has only loopback.
+func TestCDK(t *testing.T) {
+	tier.Require(t, tier.Clients)
+	t.Parallel()
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(root + "/build/cdk/node_modules/.bin/cdk"); err != nil {
+		tier.Missing(t, "build/cdk lacks the AWS CDK: scripts/test clients installs it")
+	}
+	if os.Geteuid() != 0 {
+		t.Skip("needs root for a network namespace")
+	}
+	for name, options := range map[string]string{"life_cycle": "--cdk", "bootstrap": ""} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cmd := simShell(t, `set -e
+				ip link set lo up
+				cp "$root"/docs/examples/cdk/{app.js,cdk.json} .
+				ln -s "$root/build/cdk/node_modules" .
+				"$eucad" sim `+options+` -- bash "$root/scripts/model/testdata/cdk.sh" `+name)
+			cmd.Env = append(cmd.Env, "root="+root, "PATH=/usr/bin:"+os.Getenv("PATH"))
+			cmd.SysProcAttr.Unshareflags = syscall.CLONE_NEWNET
+			out, err := cmd.CombinedOutput()
+			if t.Logf("%s", out); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}

@@ -1,0 +1,128 @@
+# shellcheck shell=bash disable=SC2154 # TestCDK sets eucad
+# Runs the function that its argument names, as the command of eucad sim, in a copy of docs/examples/cdk.
+set -euo pipefail
+export HOME=$PWD TMPDIR=$PWD NO_COLOR=1 AWS_EC2_METADATA_DISABLED=true
+export CDK_DISABLE_CLI_TELEMETRY=true CDK_DISABLE_VERSION_CHECK=true
+
+cdk() { node_modules/.bin/cdk --no-notices "$@"; }
+deploy() { cdk deploy --require-approval never --progress events "$@"; }
+aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" --output text "$@"; }
+
+fail() {
+	printf 'FAIL: %s\n' "$@"
+	"$eucad" audit --failed | tail -n 15
+	exit 1
+}
+
+# expect STATUS PATTERN COMMAND… also fails if the CDK has to fall back from a role or a change set.
+expect() {
+	local status=0
+	echo "${SECONDS}s: ${*:3}"
+	"${@:3}" >output 2>&1 || status=$?
+	if [ "$status" != "$1" ] || ! grep -Pzq "(?s)$2" output || grep -Eiq 'Proceeding anyway|could not create a change set' output; then
+		fail "status $status, want $1 and $2" "$(cat output)"
+	fi
+}
+
+same() { [ "$2" = "$3" ] || fail "$1 differ" "$2" "$3"; }
+
+stack_status() { aws cloudformation describe-stacks --stack-name Web --query 'Stacks[].StackStatus'; }
+
+# servers prints each instance of the group with the line of its user data that has the release.
+servers() {
+	for id in $(aws autoscaling describe-auto-scaling-instances --query 'sort(AutoScalingInstances[].InstanceId)'); do
+		echo "$id $(aws ec2 describe-instance-attribute --instance-id "$id" --attribute userData --query UserData.Value |
+			base64 -d | grep -o 'Release [0-9]*')"
+	done
+}
+
+wait_healthy() {
+	local group
+	group=$(aws elbv2 describe-target-groups --query 'TargetGroups[].TargetGroupArn')
+	for _ in $(seq 60); do
+		[ "$(aws elbv2 describe-target-health --target-group-arn "$group" \
+			--query 'TargetHealthDescriptions[].TargetHealth.State')" != $'healthy\thealthy' ] || return 0
+		sleep 1
+	done
+	fail "the balancer does not have two healthy targets"
+}
+
+inventory() {
+	aws ec2 describe-vpcs --query 'Vpcs[].VpcId'
+	aws ec2 describe-internet-gateways --query 'InternetGateways[].InternetGatewayId'
+	aws ec2 describe-addresses
+	aws ec2 describe-network-interfaces
+	aws ec2 describe-volumes
+	aws ec2 describe-launch-templates
+	aws ec2 describe-instances --query "Reservations[].Instances[?State.Name!='terminated'].InstanceId[]"
+	aws autoscaling describe-auto-scaling-groups
+	aws cloudwatch describe-alarms
+	aws elbv2 describe-load-balancers
+	aws elbv2 describe-target-groups
+	aws iam list-roles --query "Roles[?Path=='/'].RoleName"
+	aws iam list-instance-profiles
+	aws cloudformation describe-stacks --query 'Stacks[].StackName'
+}
+
+life_cycle() {
+	local before first second
+	before=$(inventory)
+	expect 0 '\[\+\] AWS::AutoScaling::AutoScalingGroup' cdk diff --method change-set
+	expect 0 'Web\.Url = http://' deploy
+	wait_healthy
+	first=$(servers)
+	same "the releases" "$(cut -d' ' -f2- <<<"$first")" $'Release 1\nRelease 1'
+	expect 0 'There were no differences' cdk diff --method change-set --fail
+	expect 0 'no changes' deploy --force
+
+	expect 1 '\[~\] AWS::EC2::LaunchTemplate.*Release 2' cdk diff --method change-set --fail --context release=2
+	expect 0 'UPDATE_COMPLETE' deploy --context release=2
+	wait_healthy
+	second=$(servers)
+	same "the releases" "$(cut -d' ' -f2- <<<"$second")" $'Release 2\nRelease 2'
+
+	expect 1 't3\.enormous.*UPDATE_ROLLBACK_COMPLETE' deploy --context release=3 --context instanceType=t3.enormous
+	expect 0 '^UPDATE_ROLLBACK_COMPLETE\n' stack_status
+	wait_healthy
+	same "the releases" "$(servers | cut -d' ' -f2-)" $'Release 2\nRelease 2'
+	expect 0 'There were no differences' cdk diff --method change-set --fail --context release=2
+	expect 0 'No drift detected' cdk drift --fail --context release=2
+
+	expect 0 'Web: destroyed' cdk destroy --force
+	same "the resources before and after" "$before" "$(inventory)"
+}
+
+bootstrap() {
+	local key
+	expect 1 'eucad cdk-template' cdk bootstrap
+	"$eucad" cdk-template >bootstrap.yaml
+	expect 0 'bootstrapped\.' cdk bootstrap --template bootstrap.yaml
+	expect 0 'no changes' cdk bootstrap --template bootstrap.yaml
+	expect 0 'Not overwriting' cdk bootstrap
+	key=$(aws kms create-key --query KeyMetadata.KeyId)
+	expect 0 'bootstrapped\.' cdk bootstrap --template bootstrap.yaml --bootstrap-kms-key-id "$key" --trust 111122223333 \
+		--cloudformation-execution-policies arn:aws:iam::aws:policy/AmazonSQSFullAccess,arn:aws:iam::aws:policy/AmazonSSMReadOnlyAccess
+
+	# A user needs only the roles, and a stack can do only what the execution policies allow.
+	aws iam create-user --user-name ann >/dev/null
+	aws iam put-user-policy --user-name ann --policy-name cdk --policy-document \
+		'{"Statement": {"Effect": "Allow", "Action": "sts:AssumeRole", "Resource": "arn:aws:iam::*:role/cdk-*"}}'
+	read -r AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY < <(aws iam create-access-key --user-name ann \
+		--query 'AccessKey.[AccessKeyId,SecretAccessKey]')
+	export AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
+	cat >small.js <<-'END'
+		const cdk = require('aws-cdk-lib');
+		const env = { account: process.env.CDK_DEFAULT_ACCOUNT, region: process.env.CDK_DEFAULT_REGION };
+		const stack = new cdk.Stack(new cdk.App(), 'Small', { env });
+		new cdk.CfnOutput(stack, 'Vpc', { value: cdk.aws_ec2.Vpc.fromLookup(stack, 'Default', { isDefault: true }).vpcId });
+		new cdk.aws_sqs.Queue(stack, 'Queue');
+		if (process.argv[2]) new cdk.aws_sns.Topic(stack, 'Topic');
+	END
+	expect 0 'Small\.Vpc = vpc-[0-9a-f]{17}' deploy --app 'node small.js'
+	expect 1 'cfn-exec-role.* is not authorized to perform: (?i)sns:' deploy --app 'node small.js topic'
+
+	sed -i 's/\(restrictDefaultSecurityGroup": \)false/\1true/' cdk.json
+	expect 1 'restrictDefaultSecurityGroup' deploy
+}
+
+"$1"
