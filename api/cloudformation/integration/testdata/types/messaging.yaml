@@ -121,12 +121,15 @@ Resources:
       LogGroupName: !If [V3, /app/new, !Ref AWS::NoValue]
       LogGroupClass: STANDARD
       RetentionInDays: !If [V1, 7, !Ref AWS::NoValue]
-      DeletionProtectionEnabled: !If [V1, true, !Ref AWS::NoValue]
       ResourcePolicyDocument: !If
         - V1
         - Statement: [{Effect: Allow, Principal: {Service: events.amazonaws.com}, Action: logs:PutLogEvents, Resource: "*"}]
         - !Ref AWS::NoValue
       Tags: [{Key: !Sub "Key${Version}", Value: a}]
+  Protected: # has no stream, which could not be deleted
+    Type: AWS::Logs::LogGroup
+    Properties:
+      DeletionProtectionEnabled: !If [V1, true, !Ref AWS::NoValue]
   Stream:
     Type: AWS::Logs::LogStream
     Properties: {LogGroupName: !Ref Group, LogStreamName: main}

@@ -59,7 +59,8 @@ Resources:
         - Rules: [{Id: a, Status: Enabled, NoncurrentVersionExpirationInDays: 3}]
       LoggingConfiguration: !If
         - V1
-        - {DestinationBucketName: !Ref Logs, LogFilePrefix: logs/, TargetObjectKeyFormat: {SimplePrefix: {}}}
+        # That bucket admits no logs, so it stays empty and can be deleted.
+        - {DestinationBucketName: !Ref Locked, LogFilePrefix: logs/, TargetObjectKeyFormat: {SimplePrefix: {}}}
         - !Ref AWS::NoValue
       NotificationConfiguration: !If
         - V1
