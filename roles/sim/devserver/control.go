@@ -51,8 +51,9 @@ func (s *Server) withControl(api http.Handler) http.Handler {
 	control := http.NewCrossOriginProtection().Handler(mux)
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Signals to CloudFormation's wait handles are PUTs, which the control API does not use.
 		if p := r.URL.Path; !strings.HasPrefix(p, ControlPath) || p == service.HealthPath || p == sns.CertificatePath ||
-			p == frontend.IdentityCertificatePath {
+			p == frontend.IdentityCertificatePath || r.Method == http.MethodPut {
 			api.ServeHTTP(w, r)
 		} else if user, password, _ := r.BasicAuth(); user == Key && password == Key {
 			control.ServeHTTP(w, r)
