@@ -62,7 +62,7 @@ func New(d service.Deps, ec2 *action.Env, deliveries *delivery.Queue, metrics *s
 		Options: map[string]service.Options{
 			"PutLifecycleHook": {KeepEmpty: []string{"NotificationTargetARN"}},
 			"UpdateAutoScalingGroup": {KeepEmpty: []string{"PlacementGroup", "VPCZoneIdentifier",
-				"MixedInstancesPolicy.InstancesDistribution.SpotMaxPrice"}},
+				"MixedInstancesPolicy.InstancesDistribution.SpotMaxPrice", "MixedInstancesPolicy.LaunchTemplate.Overrides"}},
 		},
 		Loops: []service.Loop{s.groupLoop(),
 			{Name: "scheduled actions", Until: s.runSchedules, On: []store.Kind{asg.KindScheduledAction}},
