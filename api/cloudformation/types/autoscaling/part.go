@@ -95,7 +95,7 @@ const hookProperties = "DefaultResult HeartbeatTimeout LifecycleTransition Notif
 
 func hookType() *resource.Type {
 	return &resource.Type{
-		Name: "LifecycleHookName", MaxName: 255, ID: "$LifecycleHookName", Overwrites: true,
+		Name: "LifecycleHookName", MaxName: 255, ID: "$LifecycleHookName", Overwrites: true, SharedName: true,
 		Create: resource.Operation{Action: "autoscaling:PutLifecycleHook"},
 		Setters: []resource.Operation{{Coded: hookProperties, Do: func(ctx context.Context, s *step) error {
 			return putHook(ctx, s, s.New.String(groupName), s.Old, s.New)
@@ -158,11 +158,17 @@ func findHook(hooks []values, like values) values {
 }
 
 func warmPoolType() *resource.Type {
-	const action = "autoscaling:PutWarmPool"
+	const action, reuse = "autoscaling:PutWarmPool", "InstanceReusePolicy.ReuseOnScaleIn"
 	return &resource.Type{
 		Create: resource.Operation{Action: action}, ID: "$" + groupName, Overwrites: true,
 		Setters: []resource.Operation{{Action: action, Properties: "*", Defaults: values{"MinSize": 0,
-			"MaxGroupPreparedCapacity": -1, "PoolState": "Stopped", "InstanceReusePolicy": map[string]any{}}}},
+			"MaxGroupPreparedCapacity": -1, "PoolState": "Stopped"},
+			Prepare: func(_ context.Context, s *step, in values) error {
+				if s.Old.Has(reuse) && !in.Has(reuse) {
+					in.Set(reuse, false)
+				}
+				return nil
+			}}},
 		Delete: resource.Operation{Do: deleteWarmPool}, AwaitDeletion: true,
 		Get: getPart("autoscaling:DescribeWarmPool", "", "WarmPoolConfiguration"),
 	}

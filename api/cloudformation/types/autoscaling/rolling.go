@@ -214,7 +214,8 @@ func (r *rollout) runBatch(ctx context.Context) (b batch, err error) {
 	if err != nil {
 		return b, err
 	}
-	if slices.ContainsFunc(g.Maps("Instances"), func(i values) bool { return slices.Contains(ids, i.String("InstanceId")) }) {
+	isVictim := func(i values) bool { return slices.Contains(ids, i.String("InstanceId")) }
+	if slices.ContainsFunc(g.Maps("Instances"), isVictim) {
 		return b, await(r.step, "termination", terminationLimit, "The instance(s) ["+list+"] were not terminated")
 	}
 	b.Terminated = len(ids)

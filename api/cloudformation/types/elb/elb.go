@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"eucad/api/cloudformation/resource"
+	"eucad/store/cloud"
 )
 
 type (
@@ -151,9 +152,8 @@ func setSubnets(ctx context.Context, s *step) error {
 		}
 		removed = removed[:1]
 		for _, item := range added {
-			if err = callWith(ctx, s, add, property, []string{item}); resource.Ignore(err, "InvalidConfigurationRequest") != nil {
-				return err
-			} else if err == nil {
+			err = callWith(ctx, s, add, property, []string{item})
+			if cloud.FaultCode(err) != "InvalidConfigurationRequest" {
 				break
 			}
 		}

@@ -3,6 +3,7 @@ package elbv2
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -23,6 +24,16 @@ const actionTypes = "fixed-response forward redirect"
 func refusedActions(property string) string {
 	return property + ".AuthenticateCognitoConfig " + property + ".AuthenticateOidcConfig " +
 		property + ".JwtValidationConfig "
+}
+
+// forwardedGroups returns the paths of an action's target groups, whose LoadBalancerArns it changes.
+func forwardedGroups(property string) string {
+	const maxGroups = 5
+	paths := property + ".0.TargetGroupArn"
+	for i := range maxGroups {
+		paths += fmt.Sprintf(" %s.0.ForwardConfig.TargetGroups.%d.TargetGroupArn", property, i)
+	}
+	return paths
 }
 
 func listenerType() *resource.Type {
@@ -54,7 +65,7 @@ func listenerType() *resource.Type {
 		},
 		Delete: resource.Operation{Action: "elbv2:DeleteListener", ID: id},
 		Read:   resource.Operation{Action: "elbv2:DescribeListeners", ID: "ListenerArns"}, Item: "Listeners.0",
-		Attributes: map[string]string{id: "ID"},
+		Attributes: map[string]string{id: "ID"}, Affects: forwardedGroups("DefaultActions"),
 		Actual: func(ctx context.Context, s *step, l values) error {
 			l["Certificates"], l["SslPolicy"] = l.Get("Certificates"), l.Get("SslPolicy") // a missing one was removed
 			return listenerAttributes.actual(ctx, s, l)
@@ -88,9 +99,9 @@ func ruleType() *resource.Type {
 		},
 		Delete: resource.Operation{Action: "elbv2:DeleteRule", ID: id},
 		Read:   resource.Operation{Action: "elbv2:DescribeRules", ID: "RuleArns"}, Item: "Rules.0", Created: "Rules.0",
-		Attributes: map[string]string{"IsDefault": "IsDefault", id: "ID"},
-		Refused:    refusedActions("Actions") + "Transforms",
-		Check:      func(p values) []resource.Problem { return p.Only("Actions.Type", actionTypes) },
+		Attributes: map[string]string{"IsDefault": "IsDefault", id: "ID"}, Affects: forwardedGroups("Actions"),
+		Refused: refusedActions("Actions") + "Transforms",
+		Check:   func(p values) []resource.Problem { return p.Only("Actions.Type", actionTypes) },
 	}
 }
 
