@@ -81,7 +81,7 @@ life_cycle() {
 	second=$(servers)
 	same "the releases" "$(cut -d' ' -f2- <<<"$second")" $'Release 2\nRelease 2'
 
-	expect 1 't3\.enormous.*UPDATE_ROLLBACK_COMPLETE' deploy --context release=3 --context instanceType=t3.enormous
+	expect 1 'UPDATE_FAILED.*t3\.enormous' deploy --context release=3 --context instanceType=t3.enormous
 	expect 0 '^UPDATE_ROLLBACK_COMPLETE\n' stack_status
 	wait_healthy
 	same "the releases" "$(servers | cut -d' ' -f2-)" $'Release 2\nRelease 2'
