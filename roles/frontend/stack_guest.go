@@ -61,7 +61,7 @@ func (g stackGuests) verify(r *http.Request, body []byte) (who sigv4.Identity, e
 	return sigv4.Identity{AccountID: p.Account, Principal: p}, nil
 }
 
-// principal returns the instance of a document. Its refusals avoid InvalidClientTokenId, which cfn-init retries forever.
+// principal returns the instance of a document. It avoids InvalidClientTokenId, which cfn-init retries forever.
 func (g stackGuests) principal(ctx context.Context, document, signature []byte) (p *cloud.Principal, err error) {
 	signer, err := g.f.identitySigner(ctx)
 	if err != nil {

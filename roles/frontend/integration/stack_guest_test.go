@@ -120,7 +120,8 @@ func TestStackGuest(t *testing.T) {
 		}
 		guestIn(c, g.id).get(cfnInit + "web").OK()
 
-		alone := c.Root.Query("ec2:RunInstances", "ImageId", c.Image, "MinCount", "1", "MaxCount", "1").OK().Field("instanceId")
+		launched := c.Root.Query("ec2:RunInstances", "ImageId", c.Image, "MinCount", "1", "MaxCount", "1").OK()
+		alone := launched.Field("instanceId")
 		c.Root.Query("ec2:CreateTags", "ResourceId.1", alone, "Tag.1.Key", "aws:cloudformation:stack-id", "Tag.1.Value",
 			s.ID).Fails("InvalidParameterValue")
 		time.Sleep(time.Minute)
