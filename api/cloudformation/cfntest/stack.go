@@ -60,7 +60,8 @@ func (s *Stack) Start(action, template string, args ...string) *servicetest.Resp
 		all[0] = "--TemplateURL=" + s.c.Upload(template)
 	}
 	if !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--Capabilities") }) {
-		all = append(all, "--Capabilities.member.1=CAPABILITY_NAMED_IAM", "--Capabilities.member.2=CAPABILITY_AUTO_EXPAND")
+		all = append(all, "--Capabilities.member.1=CAPABILITY_NAMED_IAM",
+			"--Capabilities.member.2=CAPABILITY_AUTO_EXPAND")
 	}
 	return s.Call(action, append(all, args...)...)
 }
@@ -121,7 +122,7 @@ func (s *Stack) Expect(status string, reasons ...string) *Stack {
 		return s
 	}
 	events := s.Events().LastOperation()
-	missing := slices.ContainsFunc(reasons, func(reason string) bool { return !strings.Contains(events.String(), reason) })
+	missing := slices.ContainsFunc(reasons, func(text string) bool { return !strings.Contains(events.String(), text) })
 	if got != status || missing {
 		s.c.T.Fatalf("stack %s is %s (%s), want %s %q; its failures:\n%s", s.Name, got, s.describe().Reason, status,
 			reasons, events.Failures())
@@ -237,7 +238,8 @@ func (all Events) LastOperation() Events {
 
 // Failures returns the events whose status ends in _FAILED.
 func (all Events) Failures() Events {
-	return slices.DeleteFunc(slices.Clone(all), func(e Resource) bool { return !strings.HasSuffix(e.Status, "_FAILED") })
+	passed := func(e Resource) bool { return !strings.HasSuffix(e.Status, "_FAILED") }
+	return slices.DeleteFunc(slices.Clone(all), passed)
 }
 
 // String has a line for each event: "Queue CREATE_FAILED reason".

@@ -24,7 +24,8 @@ func TestCoverage(t *testing.T) {
 	api, unserved := site.API().(*service.Handler), unservedMembers(t, site.FrontEnd().Services())
 	for _, name := range slices.Sorted(maps.Keys(cloudformation.Types())) {
 		t.Run(strings.ReplaceAll(strings.TrimPrefix(name, "AWS::"), "::", "."), func(t *testing.T) {
-			c := coverage{Type: cloudformation.Types()[name], name: name, schema: schema.Of(name), api: api, unserved: unserved, t: t}
+			c := coverage{Type: cloudformation.Types()[name], name: name, schema: schema.Of(name), api: api,
+				unserved: unserved, t: t}
 			c.checkNames()
 			c.checkAttributes()
 			for _, property := range slices.Sorted(maps.Keys(c.schema.Properties.Members)) {
@@ -220,7 +221,8 @@ func (c *coverage) checkAttributes() {
 		}
 	}
 	for _, name := range slices.AppendSeq(pathsIn(c.Secret), maps.Keys(c.Attributes)) {
-		if !slices.Contains(c.schema.Attributes, name) && !strings.Contains(documentedAttributes, c.name+"."+name+"\n") {
+		documented := strings.Contains(documentedAttributes, c.name+"."+name+"\n")
+		if !documented && !slices.Contains(c.schema.Attributes, name) {
 			c.t.Errorf("%s is not an attribute in the schema, or in testdata/documented_attributes.txt", name)
 		}
 	}
@@ -325,7 +327,7 @@ func sample(s *schema.Shape, path, scalar string) any {
 	return map[string]any{name: sample(s.Members[name], rest, scalar)}
 }
 
-// missedBy returns the paths of a property that an operation does not handle. It reports those that would fail the call.
+// missedBy returns the paths of a property that an operation does not handle. It reports those that it cannot copy.
 func (c *coverage) missedBy(o *resource.Operation, property string, copies bool) (missed []string) {
 	var walk func(s *schema.Shape, path string, to target, copied bool)
 	walk = func(s *schema.Shape, path string, to target, copied bool) {

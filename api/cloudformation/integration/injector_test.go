@@ -160,8 +160,8 @@ func (in *injector) killAtEachEffect(s *cfntest.Stack, start func()) {
 	in.held = false
 }
 
-// failEachAttempt fails every call once. A handler repeats its reads and its calls to S3 in each run, so those fail ever
-// more rarely.
+// failEachAttempt fails every call once. A handler repeats its reads and its calls to S3 in each run, so those fail
+// ever more rarely.
 func failEachAttempt(err error) func(string, int) error {
 	return func(action string, n int) error {
 		step := 2

@@ -20,15 +20,21 @@ import (
 func TestTypes(t *testing.T) {
 	t.Parallel()
 	all := typeFixtures(t)
-	seen := &attributeLog{filled: map[string]bool{}}
+	seen, calls := &attributeLog{filled: map[string]bool{}}, &callLog{called: map[string]bool{}}
 	t.Cleanup(func() { // after the parallel subtests
 		if !t.Failed() {
 			seen.check(t, all)
 		}
+		if seen.finished == len(all) {
+			calls.check(t)
+		}
 	})
 	for _, f := range all {
 		t.Run(f.name, func(t *testing.T) {
-			cfntest.Simulate(t, func(c *cfntest.Cloud) { runFixture(c, f, seen) })
+			simulateFaults(t, func(in *injector) {
+				runFixture(in.c, f, seen)
+				calls.add(in)
+			})
 		})
 	}
 }
@@ -78,7 +84,7 @@ func expectSameIDs(c *cfntest.Cloud, what string, before, after map[string]cfnte
 	c.T.Helper()
 	for name, old := range before {
 		kind := types.All()[old.Type]
-		renews := kind != nil && kind.Recreate || old.Type == "AWS::EC2::NetworkInterfaceAttachment" // it is attached again
+		renews := kind != nil && kind.Recreate || old.Type == "AWS::EC2::NetworkInterfaceAttachment" // attached again
 		if next, kept := after[name]; kept && next.ID != old.ID && !renews {
 			c.T.Errorf("%s replaced %s: %s became %s", what, name, old.ID, next.ID)
 		}
