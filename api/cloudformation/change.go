@@ -48,7 +48,9 @@ func (p *proposal) context(c *config) *string {
 }
 
 // addProperty adds the details of a changed property: one for each cause.
-func (p *proposal) addProperty(c *wire.ResourceChange, k *kind, def *template.Resource, name string, old, next *config) {
+func (p *proposal) addProperty(
+	c *wire.ResourceChange, k *kind, def *template.Resource, name string, old, next *config,
+) {
 	recreation, certain := k.recreation(name, old, next), !resource.HasUnknown(next.Properties[name])
 	if k.Recreate {
 		recreation = resource.Always

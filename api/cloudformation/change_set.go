@@ -35,7 +35,9 @@ type changeSetRequest struct {
 	changed bool
 }
 
-func (s *server) prepareChangeSet(ctx context.Context, in *wire.CreateChangeSetInput) (out *changeSetRequest, err error) {
+func (s *server) prepareChangeSet(
+	ctx context.Context, in *wire.CreateChangeSetInput,
+) (out *changeSetRequest, err error) {
 	kind := query.Val(in.ChangeSetType)
 	if kind == "IMPORT" {
 		return nil, invalid("Importing resources is not supported by this cloud.")
@@ -69,7 +71,9 @@ func (s *server) prepareChangeSet(ctx context.Context, in *wire.CreateChangeSetI
 	return out, err
 }
 
-func (s *server) createChangeSet(ctx context.Context, tx store.Tx, r *changeSetRequest) (*wire.CreateChangeSetOutput, error) {
+func (s *server) createChangeSet(
+	ctx context.Context, tx store.Tx, r *changeSetRequest,
+) (*wire.CreateChangeSetOutput, error) {
 	in, p := r.in, r.proposal
 	disable, err := checkDeployment(in.DeploymentConfig, nil)
 	if err = cmp.Or(err, r.refusal); err != nil {
@@ -228,7 +232,9 @@ func (s *server) listChangeSets(
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(c cfn.ChangeSet) bool { return c.ExecutedOperation != "" && !st.Status.InProgress() })
+	if !st.Status.InProgress() {
+		all = slices.DeleteFunc(all, func(c cfn.ChangeSet) bool { return c.ExecutedOperation != "" })
+	}
 	page, err := service.PageOf(ctx, all, func(c *cfn.ChangeSet) string { return c.ID })
 	return &wire.ListChangeSetsOutput{Summaries: service.Convert(page, func(c *cfn.ChangeSet) wire.ChangeSetSummary {
 		return wireChangeSet(st, c)
@@ -279,8 +285,8 @@ func (s *server) executeChangeSet(
 		}
 	}
 	c.ExecutedOperation, st.RoleARN = op.ID, cmp.Or(c.RoleARN, st.RoleARN)
-	err = cmp.Or(cfn.ChangeSets.Put(ctx, tx, *c), cfn.DeleteChangeSets(ctx, tx, st.ID, func(id string) bool { return id != c.ID }))
-	if err != nil {
+	others := func(id string) bool { return id != c.ID }
+	if err := cmp.Or(cfn.ChangeSets.Put(ctx, tx, *c), cfn.DeleteChangeSets(ctx, tx, st.ID, others)); err != nil {
 		return nil, err
 	}
 	return nil, s.startChange(ctx, tx, st, op, &version{id: c.Version, Settings: c.Settings})

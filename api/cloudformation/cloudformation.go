@@ -26,7 +26,10 @@ import (
 	cfn "eucad/store/cloudformation"
 )
 
-const servicePrincipal = "cloudformation.amazonaws.com"
+const (
+	servicePrincipal = "cloudformation.amazonaws.com"
+	validationError  = "ValidationError"
+)
 
 type server struct {
 	service.Deps
@@ -80,7 +83,7 @@ func New(d service.Deps) service.Service {
 	}
 	return service.Service{Model: wire.Model, Title: "CloudFormation", Actions: service.Bind(s, actions),
 		Permissions: permissions, Uploads: map[string]http.HandlerFunc{responsePath: s.serveResponse},
-		Codes: service.Codes{Invalid: "ValidationError", ClientToken: "TokenAlreadyExistsException",
+		Codes: service.Codes{Invalid: validationError, ClientToken: "TokenAlreadyExistsException",
 			Throttled: "Throttling"},
 		Options: map[string]service.Options{
 			"*":                     {KeepEmpty: []string{"*"}},
@@ -142,5 +145,5 @@ func (s *server) open(ctx context.Context, rx store.Rx, name string, keys ...aut
 }
 
 func invalid(format string, args ...any) error {
-	return cloud.Faultf("ValidationError", format, args...)
+	return cloud.Faultf(validationError, format, args...)
 }

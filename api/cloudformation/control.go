@@ -32,7 +32,9 @@ func (s *server) prepareDelete(ctx context.Context, in *wire.DeleteStackInput) (
 	return in, cmp.Or(err, s.checkRole(ctx, *in.StackName, in.RoleARN))
 }
 
-func (s *server) deleteStack(ctx context.Context, tx store.Tx, in *wire.DeleteStackInput) (*wire.DeleteStackOutput, error) {
+func (s *server) deleteStack(
+	ctx context.Context, tx store.Tx, in *wire.DeleteStackInput,
+) (*wire.DeleteStackOutput, error) {
 	st, err := s.find(ctx, tx.Rx, *in.StackName, roleKeys(in.RoleARN))
 	if st == nil || st.Status == cfn.DeleteComplete || st.Status == cfn.DeleteInProgress {
 		return nil, err

@@ -17,7 +17,8 @@ import (
 )
 
 func pageOfStacks(ctx context.Context, rx store.Rx, live bool, statuses []string) ([]cfn.Stack, error) {
-	return service.Page(ctx, func(st *cfn.Stack) string { return st.ID }, func(after string, limit int) ([]cfn.Stack, error) {
+	key := func(st *cfn.Stack) string { return st.ID }
+	return service.Page(ctx, key, func(after string, limit int) ([]cfn.Stack, error) {
 		return cfn.StacksAfter(ctx, rx, service.Account(ctx), after, limit, live, statuses)
 	})
 }
@@ -75,7 +76,9 @@ func lastOperations(st *cfn.Stack) []wire.OperationEntry {
 	return []wire.OperationEntry{{OperationId: &st.Operation.ID, OperationType: &st.Operation.Type}}
 }
 
-func (s *server) listStacks(ctx context.Context, rx store.Rx, in *wire.ListStacksInput) (*wire.ListStacksOutput, error) {
+func (s *server) listStacks(
+	ctx context.Context, rx store.Rx, in *wire.ListStacksInput,
+) (*wire.ListStacksOutput, error) {
 	page, err := pageOfStacks(ctx, rx, false, in.StackStatusFilter)
 	return &wire.ListStacksOutput{StackSummaries: service.Convert(page, func(st *cfn.Stack) wire.StackSummary {
 		w := wireStack(st)
@@ -94,7 +97,8 @@ func (s *server) describeAccountLimits(
 		return nil, err
 	}
 	quotas := rx.Quotas()
-	stacks := limits.OfQuota(&quotas[slices.IndexFunc(quotas, func(q cloud.Quota) bool { return q.Kind == cfn.QuotaStacks })])
+	i := slices.IndexFunc(quotas, func(q cloud.Quota) bool { return q.Kind == cfn.QuotaStacks })
+	stacks := limits.OfQuota(&quotas[i])
 	page, err := service.PageOf(ctx, []wire.AccountLimit{{Name: new("StackLimit"), Value: &stacks},
 		{Name: new("StackOutputsLimit"), Value: new(int64(200))}}, func(l *wire.AccountLimit) string { return *l.Name })
 	return &wire.DescribeAccountLimitsOutput{AccountLimits: page}, err

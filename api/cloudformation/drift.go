@@ -31,7 +31,9 @@ func checkDetectable(st *cfn.Stack) error {
 }
 
 // compare reads a resource as the principal of ctx. A Fault other than throttling gives the status UNKNOWN.
-func (s *server) compare(ctx context.Context, st *cfn.Stack, r *row, secrets *redactor) (*wire.StackResourceDrift, error) {
+func (s *server) compare(
+	ctx context.Context, st *cfn.Stack, r *row, secrets *redactor,
+) (*wire.StackResourceDrift, error) {
 	step := s.stepFor(st, r, readOnly{secrets})
 	d, err := kindOf(r.Type).RunDrift(ctx, &step)
 	w := &wire.StackResourceDrift{StackId: &st.ID, LogicalResourceId: &r.LogicalID, ResourceType: &r.Type,
@@ -163,7 +165,8 @@ func (s *server) prepareDrift(ctx context.Context, in *wire.DetectStackResourceD
 	if err != nil {
 		return nil, err
 	}
-	if d.result, err = s.compare(acting, d.stack, d.row, &secrets); err == nil && *d.result.StackResourceDriftStatus == notChecked {
+	d.result, err = s.compare(acting, d.stack, d.row, &secrets)
+	if err == nil && *d.result.StackResourceDriftStatus == notChecked {
 		err = invalid("Drift detection is not supported for ResourceType [%s]", d.row.Type)
 	}
 	return &d, err

@@ -102,7 +102,7 @@ func (e *environment) eval(n *template.Node) (template.Result, error) {
 			return "", false, nil
 		}
 		value, err := e.lookup(d.Text, func() (string, error) { return e.readParameter(e.ctx, versioned(d), false) })
-		if e.pending != nil && resource.NotFound(err) { // the stack itself may create it
+		if e.pending != nil && cloud.FaultCode(err) == validationError { // the stack itself may create it
 			return "", false, nil
 		}
 		return value, true, err
@@ -141,7 +141,8 @@ func (e *environment) GetAtt(name, attribute string) (value any, secret bool, er
 		return template.Unknown{}, false, nil
 	}
 	k := kindOf(r.Type)
-	identifies := strings.HasSuffix(attribute, "Arn") || strings.HasSuffix(attribute, "Id") || k.Attributes[attribute] == "ID"
+	identifies := strings.HasSuffix(attribute, "Arn") || strings.HasSuffix(attribute, "Id") ||
+		k.Attributes[attribute] == "ID"
 	if a == update && (!identifies || k.changesID() || k.name == stackType) {
 		return template.Unknown{}, false, nil
 	}
@@ -179,7 +180,7 @@ func (e *environment) Import(name string) (any, error) {
 		})
 		return value, err
 	})
-	if e.pending != nil && cloud.FaultCode(err) == "ValidationError" { // it may exist by the time that it is needed
+	if e.pending != nil && cloud.FaultCode(err) == validationError { // it may exist by the time that it is needed
 		return template.Unknown{}, nil
 	}
 	return value, err
@@ -245,16 +246,13 @@ func (s *server) readParameter(ctx context.Context, name string, secure bool) (s
 	case err != nil:
 		return "", err
 	case len(out.Parameters) == 0:
-		return "", &cloud.Fault{Code: parameterNotFound,
-			Msg: "Unable to fetch parameters [" + cloud.Clip(name) + "] from parameter store for this account"}
+		return "", invalid("Unable to fetch parameters [%s] from parameter store for this account", cloud.Clip(name))
 	case !secure && query.Val(out.Parameters[0].Type) == "SecureString":
 		return "", invalid("Parameters [%s] referenced by template have types not supported by CloudFormation.",
 			cloud.Clip(name))
 	}
 	return query.Val(out.Parameters[0].Value), nil
 }
-
-const parameterNotFound = "ParameterNotFound"
 
 // outputs evaluates the template's outputs. In a preview, one that is not known yet has the value unknownValue.
 func (e *environment) outputs() (all []cfn.Output, _ error) {

@@ -61,7 +61,9 @@ func (s *server) emit(ctx context.Context, tx store.Tx, st *cfn.Stack, events ..
 	batch, op := st.NextBatch(), &st.Operation
 	for i := range events {
 		e := &events[i]
-		e.Number, e.Time, e.Token, e.Operation, e.Operating = st.Events, tx.Now(), op.Token, op.ID, op.Type
+		// Clients sort events by time, so no two may have the same millisecond.
+		st.LastEvent = later(tx.Now(), st.LastEvent.Add(time.Millisecond))
+		e.Number, e.Time, e.Token, e.Operation, e.Operating = st.Events, st.LastEvent, op.Token, op.ID, op.Type
 		st.Events++
 		if err := notify(ctx, tx, st, e); err != nil {
 			return err

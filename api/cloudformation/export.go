@@ -35,10 +35,13 @@ func checkExports(outputs []cfn.Output) error {
 func publishExports(ctx context.Context, tx store.Tx, st *cfn.Stack, outputs []cfn.Output, lenient bool) error {
 	changes, err := exportChanges(ctx, tx.Rx, st, outputs)
 	for _, c := range changes {
+		if !lenient { // before any write
+			err = cmp.Or(err, c.conflict)
+		}
+	}
+	for _, c := range changes {
 		switch {
 		case err != nil:
-		case c.conflict != nil && !lenient:
-			err = c.conflict
 		case c.conflict != nil && !c.restores:
 		case c.export.Value == "":
 			err = cfn.Exports.Delete(ctx, tx, c.export)
@@ -138,7 +141,9 @@ func checkUnused(ctx context.Context, rx store.Rx, st *cfn.Stack) error {
 	return nil
 }
 
-func (s *server) listExports(ctx context.Context, rx store.Rx, _ *wire.ListExportsInput) (*wire.ListExportsOutput, error) {
+func (s *server) listExports(
+	ctx context.Context, rx store.Rx, _ *wire.ListExportsInput,
+) (*wire.ListExportsOutput, error) {
 	page, err := service.Page(ctx, func(e *cfn.Export) string { return e.Name },
 		func(after string, limit int) ([]cfn.Export, error) {
 			return cfn.ExportsAfter(ctx, rx, service.Account(ctx), after, limit)
@@ -148,7 +153,9 @@ func (s *server) listExports(ctx context.Context, rx store.Rx, _ *wire.ListExpor
 	})}, err
 }
 
-func (s *server) listImports(ctx context.Context, rx store.Rx, in *wire.ListImportsInput) (*wire.ListImportsOutput, error) {
+func (s *server) listImports(
+	ctx context.Context, rx store.Rx, in *wire.ListImportsInput,
+) (*wire.ListImportsOutput, error) {
 	ids, err := cfn.Importers(ctx, rx, service.Account(ctx), *in.ExportName)
 	if err != nil || len(ids) == 0 {
 		return nil, cmp.Or(err, invalid("Export '%s' is not imported by any stack.", cloud.Clip(*in.ExportName)))

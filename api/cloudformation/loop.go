@@ -19,7 +19,8 @@ const (
 	parallelTurns = 4
 	maxLoaded     = 256 // busy stacks whose templates and rows stay in memory between turns
 
-	// recheck limits sleeps while a stack waits, because no timer notices a change of the clock or the end of a suspension.
+	// recheck limits sleeps while a stack waits, because no timer notices a change of the clock or the end of a
+	// suspension.
 	recheck = 5 * time.Second
 )
 

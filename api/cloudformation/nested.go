@@ -48,7 +48,9 @@ func (s *server) findChild(ctx context.Context, account, id string) (child *cfn.
 }
 
 // childRequest returns the request that a resource of type AWS::CloudFormation::Stack stands for.
-func (s *server) childRequest(ctx context.Context, parent *cfn.Settings, p resource.Values, r *redactor) (*request, error) {
+func (s *server) childRequest(
+	ctx context.Context, parent *cfn.Settings, p resource.Values, r *redactor,
+) (*request, error) {
 	body, err := s.readObject(ctx, p.String("TemplateURL"), r.text)
 	in := &request{body: body, parameters: map[string]*string{}, hidden: map[string]bool{}, unknown: map[string]bool{},
 		secrets: slices.Collect(maps.Keys(r.secrets)), settings: cfn.Settings{Capabilities: parent.Capabilities,
@@ -106,7 +108,7 @@ func (p *proposal) previewNested(ctx context.Context, outer *request, def *templ
 	switch f, _ := errors.AsType[*cloud.Fault](err); {
 	case errors.Is(err, template.ErrUnknown):
 		return changes, nil
-	case cloud.FaultCode(err) == "ValidationError" && !outer.family.exceeded():
+	case cloud.FaultCode(err) == validationError && !outer.family.exceeded():
 		p.refuse(def.Line, "%s (%s): %s", def.Name, def.Type, strings.ReplaceAll(f.Msg, "\n", "\n  "))
 		return changes, nil
 	case err != nil:
@@ -201,12 +203,12 @@ func (h *host) startChild(ctx context.Context, s *resource.Step, child *cfn.Stac
 		st, err := h.reserve(ctx, tx, child)
 		if err == nil {
 			st.RoleARN = h.stack.RoleARN
-			err = cmp.Or(p.version.save(ctx, tx, st), h.Save(ctx, tx, s.Journal))
+			err = h.Save(ctx, tx, s.Journal)
 		}
 		if err != nil {
 			return err
 		}
-		err = h.startChange(ctx, tx, st, op, p.version)
+		err = h.accept(ctx, tx, st, op, p)
 		*child = *st
 		return err
 	})
@@ -271,7 +273,7 @@ func (h *host) deleteChild(ctx context.Context, s *resource.Step) error {
 			st.RoleARN = h.stack.RoleARN
 			return h.start(ctx, tx, st, op, cfn.DeleteInProgress)
 		})
-		if cloud.FaultCode(err) == "ValidationError" { // the importer may be a sibling that is being deleted
+		if cloud.FaultCode(err) == validationError { // the importer may be a sibling that is being deleted
 			return resource.Retry(err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"eucad/api/cloudformation/resource"
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -30,7 +31,9 @@ func newOperation(ctx context.Context, kind string) cfn.Operation {
 }
 
 // start begins an operation, and saves the stack.
-func (s *server) start(ctx context.Context, tx store.Tx, st *cfn.Stack, op cfn.Operation, status cfn.Status) (err error) {
+func (s *server) start(
+	ctx context.Context, tx store.Tx, st *cfn.Stack, op cfn.Operation, status cfn.Status,
+) (err error) {
 	if op.Restored, err = tx.RestoredAt(ctx); err != nil {
 		return err
 	}
@@ -183,11 +186,11 @@ func (r *run) concludeConvergence(ctx context.Context) (ending, error) {
 	outputs, err := env.outputs()
 	rollback := r.stack.Status == cfn.UpdateRollbackInProgress
 	switch {
-	case err != nil && rollback && cloud.FaultCode(err) != "": // an output must not keep a stack from being usable
-		outputs = r.stack.Outputs
-	case cloud.FaultCode(err) == cloud.TooManyCalls:
+	case resource.IsThrottled(err):
 		r.later(maxPoll)
 		return nil, nil
+	case rollback && cloud.FaultCode(err) != "": // an output must not keep a stack from being usable
+		outputs = r.stack.Outputs
 	case cloud.FaultCode(err) != "":
 		r.abort = r.describe(err)
 		return r.conclude(ctx)
@@ -205,8 +208,8 @@ func (r *run) concludeConvergence(ctx context.Context) (ending, error) {
 	}
 	r.version.Lookups = env.used
 	return func(ctx context.Context, tx store.Tx, st *cfn.Stack) error {
-		err := tx.Try(ctx, func() error { return publishExports(ctx, tx, st, outputs, rollback) })
-		if cloud.FaultCode(err) == "ValidationError" {
+		err := publishExports(ctx, tx, st, outputs, rollback)
+		if cloud.FaultCode(err) == validationError {
 			return r.endFailed(ctx, tx, st, r.describe(err))
 		}
 		for i := 0; i < len(removed) && err == nil; i++ {

@@ -108,9 +108,10 @@ func (p *proposal) setParameter(ctx context.Context, def template.Parameter, giv
 type awsType struct{ action, filter, list, id string }
 
 var awsTypes = map[string]awsType{
-	"AWS::EC2::AvailabilityZone::Name":   {"ec2:DescribeAvailabilityZones", "ZoneNames", "AvailabilityZones", "ZoneName"},
-	"AWS::EC2::Image::Id":                {"ec2:DescribeImages", "ImageIds", "Images", "ImageId"},
-	"AWS::EC2::Instance::Id":             {"ec2:DescribeInstances", "InstanceIds", "Reservations.0.Instances", "InstanceId"},
+	"AWS::EC2::AvailabilityZone::Name": {"ec2:DescribeAvailabilityZones", "ZoneNames", "AvailabilityZones", "ZoneName"},
+	"AWS::EC2::Image::Id":              {"ec2:DescribeImages", "ImageIds", "Images", "ImageId"},
+	"AWS::EC2::Instance::Id": {"ec2:DescribeInstances", "InstanceIds", "Reservations.0.Instances",
+		"InstanceId"},
 	"AWS::EC2::KeyPair::KeyName":         {"ec2:DescribeKeyPairs", "KeyNames", "KeyPairs", "KeyName"},
 	"AWS::EC2::SecurityGroup::GroupName": {"ec2:DescribeSecurityGroups", "GroupNames", "SecurityGroups", "GroupName"},
 	"AWS::EC2::SecurityGroup::Id":        {"ec2:DescribeSecurityGroups", "GroupIds", "SecurityGroups", "GroupId"},

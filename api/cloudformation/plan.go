@@ -115,7 +115,8 @@ func retirement(st *cfn.Stack, r *row) (cfn.Retirement, bool) {
 	switch {
 	case rollback && recent(r.Born):
 		return cfn.Discarded, r.Retired != cfn.Discarded
-	case rollback && recent(r.RetiredIn), st.Status == cfn.UpdateInProgress && r.Retired == cfn.Removed && recent(r.RetiredIn):
+	case rollback && recent(r.RetiredIn),
+		st.Status == cfn.UpdateInProgress && r.Retired == cfn.Removed && recent(r.RetiredIn):
 		return "", true
 	}
 	return r.Retired, false

@@ -120,7 +120,9 @@ func (s *server) preparePolicy(ctx context.Context, in *wire.SetStackPolicyInput
 	return &policyChange{in, text}, err
 }
 
-func (s *server) setStackPolicy(ctx context.Context, tx store.Tx, in *policyChange) (*wire.SetStackPolicyOutput, error) {
+func (s *server) setStackPolicy(
+	ctx context.Context, tx store.Tx, in *policyChange,
+) (*wire.SetStackPolicyOutput, error) {
 	st, err := s.open(ctx, tx.Rx, *in.StackName, policyKeys(in.StackPolicyURL))
 	if err != nil {
 		return nil, err

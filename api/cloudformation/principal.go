@@ -39,7 +39,7 @@ func (s *server) actAs(ctx context.Context, st *cfn.Stack, c cfn.Caller, refusal
 		return nil, err
 	case st.RoleARN != "":
 		acting, err := s.asRole(ctx, st, st.RoleARN)
-		if cloud.FaultCode(err) != "ValidationError" {
+		if cloud.FaultCode(err) != validationError {
 			return acting, err
 		}
 		*refusal = err.(*cloud.Fault).Msg

@@ -81,13 +81,14 @@ func (s *server) propose(ctx, reader context.Context, st *cfn.Stack, in *request
 	p.redactor.add(in.secrets)
 	err := p.check(ctx, reader, in)
 	if f, ok := errors.AsType[*cloud.Fault](err); ok && !resource.IsThrottled(err) {
-		code := f.Code
-		if code != insufficientCapabilities && !cloud.IsDenial(code) {
-			code = "ValidationError"
-		} else if code != insufficientCapabilities {
-			code = "AccessDenied"
+		switch message := p.redactor.text(f.Msg); { // clients do not expect other services' codes
+		case f.Code == insufficientCapabilities:
+			return nil, cloud.Faultf(insufficientCapabilities, "%s", message)
+		case cloud.IsDenial(f.Code):
+			return nil, cloud.Faultf(cloud.AccessDenied, "%s", message)
+		default:
+			return nil, invalid("%s", message)
 		}
-		return nil, &cloud.Fault{Code: code, Msg: p.redactor.text(f.Msg)}
 	}
 	return p, err
 }

@@ -17,6 +17,7 @@ type row struct {
 	state
 
 	due, progressed time.Time // of its step; not stored, so that downtime does not count as waiting
+	logged          *cfn.Step // the last one whose internal error is in the log
 }
 
 type state struct {

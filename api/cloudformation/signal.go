@@ -76,7 +76,8 @@ func (s *server) signalResource(
 	case r.Step == nil || !kindOf(r.Type).Signals:
 		return nil, invalid("Resource %s is in %s state and cannot be signaled", r.LogicalID, r.Status)
 	}
-	added, err := addSignal(ctx, tx, st, r.Step.Token, resource.Signal{UniqueID: *in.UniqueId, Success: *in.Status == "SUCCESS"})
+	signal := resource.Signal{UniqueID: *in.UniqueId, Success: *in.Status == "SUCCESS"}
+	added, err := addSignal(ctx, tx, st, r.Step.Token, signal)
 	if !added || err != nil {
 		return nil, err
 	}
@@ -90,8 +91,8 @@ func (s *server) signalResource(
 // responseURL returns where anybody who knows it can send signals to a resource. With a step's token, it is valid
 // only during that step.
 func (s *server) responseURL(rowID, stepToken string) string {
-	token := s.DB.Seal([]byte(rowID+" "+stepToken), responseLabel)
-	return strings.TrimSuffix(s.Site.Endpoint, "/") + responsePath + "?token=" + base64.RawURLEncoding.EncodeToString(token)
+	token := base64.RawURLEncoding.EncodeToString(s.DB.Seal([]byte(rowID+" "+stepToken), responseLabel))
+	return strings.TrimSuffix(s.Site.Endpoint, "/") + responsePath + "?token=" + token
 }
 
 // readToken returns the arguments of responseURL, or "" if the token is not valid.
@@ -102,7 +103,7 @@ func (s *server) readToken(token string) (rowID, stepToken string) {
 	return rowID, stepToken
 }
 
-var errExpired = &cloud.Fault{Code: "AccessDenied", Msg: "The URL is not valid, or nothing waits for it any more."}
+var errExpired = &cloud.Fault{Code: cloud.AccessDenied, Msg: "The URL is not valid, or nothing waits for it any more."}
 
 // serveResponse answers as S3 does, where AWS has these URLs.
 func (s *server) serveResponse(w http.ResponseWriter, r *http.Request) {

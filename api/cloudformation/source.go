@@ -32,7 +32,8 @@ func (s *server) readObject(ctx context.Context, location string, redact func(st
 	if err != nil || u.Host == "" || u.Scheme != "s3" && u.Scheme != "http" && u.Scheme != "https" {
 		return nil, invalid("TemplateURL must be a supported URL.")
 	}
-	r := service.S3Request{Method: http.MethodGet, Key: strings.TrimPrefix(u.Path, "/"), MaxBody: maxObject, Redact: redact}
+	r := service.S3Request{Method: http.MethodGet, Key: strings.TrimPrefix(u.Path, "/"), MaxBody: maxObject,
+		Redact: redact}
 	own, _ := s.Client.S3.(interface{ BucketOfHost(string) string })
 	switch m := awsHost().FindStringSubmatch(strings.ToLower(u.Hostname())); {
 	case u.Scheme == "s3":

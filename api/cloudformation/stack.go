@@ -50,7 +50,11 @@ func (s *server) submit(ctx context.Context, sub submission, check func(*cfn.Sta
 		keys.Add("cloudformation:ResourceTypes", sub.types...)
 	}
 	var st *cfn.Stack
-	if err := s.DB.Read(ctx, func(rx store.Rx) (err error) { st, err = s.find(ctx, rx, sub.name, keys); return }); err != nil {
+	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		st, err = s.find(ctx, rx, sub.name, keys)
+		return err
+	})
+	if err != nil {
 		return nil, nil, err
 	}
 	if st, refusal = check(st); refusal != nil {
@@ -73,7 +77,7 @@ func roleKeys(role *string) (keys authz.Keys) {
 	return keys
 }
 
-var tagRules = tags.Rules{Invalid: "ValidationError", TooMany: "ValidationError"}
+var tagRules = tags.Rules{Invalid: validationError, TooMany: validationError}
 
 func (s *server) readRequest(ctx context.Context, st *cfn.Stack, sub submission) (in *request, err error) {
 	in = &request{parameters: map[string]*string{}, resourceTypes: sub.types, changeSet: sub.changeSet,
@@ -148,6 +152,14 @@ func (s *server) reserve(ctx context.Context, tx store.Tx, seen *cfn.Stack) (*cf
 	return st, nil
 }
 
+// accept stores a proposal's version, and begins the operation that leads to it.
+func (s *server) accept(ctx context.Context, tx store.Tx, st *cfn.Stack, op cfn.Operation, p *proposal) error {
+	if err := p.version.save(ctx, tx, st); err != nil {
+		return err
+	}
+	return s.startChange(ctx, tx, st, op, p.version)
+}
+
 // checkDeployment returns whether a request disables rollback, in either of its ways.
 func checkDeployment(c *wire.DeploymentConfig, disableRollback *bool) (bool, error) {
 	if c == nil {
@@ -166,7 +178,9 @@ func onFailure(disableRollback bool) string {
 	return rollBack
 }
 
-func (s *server) prepareCreate(ctx context.Context, in *wire.CreateStackInput) (*prepared[*wire.CreateStackInput], error) {
+func (s *server) prepareCreate(
+	ctx context.Context, in *wire.CreateStackInput,
+) (*prepared[*wire.CreateStackInput], error) {
 	if in.OnFailure != nil && query.Val(in.DisableRollback) {
 		return nil, invalid("You can specify either DisableRollback or OnFailure, but not both.")
 	}
@@ -202,10 +216,7 @@ func (s *server) createStack(
 		return nil, err
 	}
 	st.RoleARN, st.Policy, st.Protected = query.Val(in.RoleARN), p.policies[0], query.Val(in.EnableTerminationProtection)
-	if err := p.proposal.version.save(ctx, tx, st); err != nil {
-		return nil, err
-	}
-	return &wire.CreateStackOutput{StackId: &st.ID, OperationId: &op.ID}, s.startChange(ctx, tx, st, op, p.proposal.version)
+	return &wire.CreateStackOutput{StackId: &st.ID, OperationId: &op.ID}, s.accept(ctx, tx, st, op, p.proposal)
 }
 
 // checkUpdatable refuses an update in the stack's status. A failed stack can only be updated without a rollback, which
@@ -238,7 +249,9 @@ func checkIndependent(ctx context.Context, rx store.Rx, st *cfn.Stack) error {
 	return err
 }
 
-func (s *server) prepareUpdate(ctx context.Context, in *wire.UpdateStackInput) (*prepared[*wire.UpdateStackInput], error) {
+func (s *server) prepareUpdate(
+	ctx context.Context, in *wire.UpdateStackInput,
+) (*prepared[*wire.UpdateStackInput], error) {
 	disable, err := checkDeployment(in.DeploymentConfig, in.DisableRollback)
 	if err != nil {
 		return nil, err
@@ -290,8 +303,5 @@ func (s *server) updateStack(
 	op.OnFailure, op.RetainExceptOnCreate = onFailure(disable), query.Val(in.RetainExceptOnCreate)
 	op.Policy, st.Policy = p.policies[1], cmp.Or(p.policies[0], st.Policy)
 	st.RoleARN = cmp.Or(query.Val(in.RoleARN), st.RoleARN)
-	if err := p.proposal.version.save(ctx, tx, st); err != nil {
-		return nil, err
-	}
-	return &wire.UpdateStackOutput{StackId: &st.ID, OperationId: &op.ID}, s.startChange(ctx, tx, st, op, p.proposal.version)
+	return &wire.UpdateStackOutput{StackId: &st.ID, OperationId: &op.ID}, s.accept(ctx, tx, st, op, p.proposal)
 }

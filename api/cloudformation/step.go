@@ -61,13 +61,16 @@ func (r *run) runSteps(ctx context.Context) error {
 	steps.SetLimit(parallelSteps)
 	for _, h := range hosts {
 		steps.Go(func() error {
-			if h.err = h.execute(ctx, now); h.err == nil {
-				h.err = h.refreshAffected(ctx)
-			}
+			h.err = h.execute(ctx, now)
 			return nil
 		})
 	}
 	steps.Wait()
+	for _, h := range hosts { // after all of them, because several can affect one resource
+		if h.err == nil {
+			h.err = h.refreshAffected(ctx)
+		}
+	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -202,7 +205,8 @@ func (h *host) finish() {
 		r.progressed = later(r.progressed, now.Add(-4*maxPoll))
 		r.due = earliest(waiting.Until, h.nextPoll(now))
 	case (waits || transient) && now.Sub(r.progressed) < stepTimeout:
-		if r.due = h.nextPoll(now); transient && cloud.FaultCode(h.err) == "" && now.Sub(r.progressed) < 4*minPoll {
+		if r.due = h.nextPoll(now); transient && cloud.FaultCode(h.err) == "" && r.logged != r.Step {
+			r.logged = r.Step
 			slog.Error("resource step failed and will be retried", "account", h.account, "stack", h.id,
 				"resource", r.LogicalID, "err", h.Redact(h.err.Error()))
 		}

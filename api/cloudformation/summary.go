@@ -133,7 +133,9 @@ func (s *server) getTemplateSummary(
 	return summarize(body, c != nil && query.Val(c.TreatUnrecognizedResourceTypesAsWarnings))
 }
 
-func (s *server) validateTemplate(ctx context.Context, in *wire.ValidateTemplateInput) (*wire.ValidateTemplateOutput, error) {
+func (s *server) validateTemplate(
+	ctx context.Context, in *wire.ValidateTemplateInput,
+) (*wire.ValidateTemplateOutput, error) {
 	body, err := s.readTemplate(ctx, in.TemplateBody, in.TemplateURL)
 	if err != nil {
 		return nil, err

@@ -15,6 +15,9 @@ import (
 // A type, or a package, speaks for all that is in it.
 var alive = map[string]string{
 	"api/admin":                        "fields are read by who asks the socket: eucad's JSON output",
+	"api/cloudformation.stackPolicy":   "a policy may have these members, and no others",
+	"api/cloudformation.statement.Sid": "as stackPolicy",
+	"api/cloudformation/resource":      "TestCoverage reads Operation.Like",
 	"api/console/ui":                   "fields are read by its templates",
 	"api/console/ui.Chart":             "its template calls its methods",
 	"api/console/ui.Field.Has":         "templates call it",

@@ -72,8 +72,9 @@ func modelled(t *testing.T) map[string]map[string]int {
 
 // sayS3 are where S3's may. IAM and STS share some of them.
 var sayS3 = []string{
-	"api/console/search/query.go", // AccessDenied is also IAM's code
-	"api/sqs/access.go",           // and SQS's
+	"api/console/search/query.go",                          // AccessDenied is also IAM's code
+	"api/sqs/access.go",                                    // and SQS's
+	"roles/frontend/stack_guest.go", "api/cloudformation/", // and CloudFormation's
 	"api/s3/", "store/object/", "store/cloud/quota.go", "roles/frontend/endpoint_interface.go",
 	"roles/frontend/authorize.go", "api/iam/", "api/sts/", "api/protocol/model.go"}
 
@@ -90,6 +91,8 @@ var computed = map[string]string{
 	"api/protocol/xml.go":      "the services, whose faults it encodes",
 	"api/s3/error.go":          "its TestCodes",
 	"api/s3/setting.go":        "its TestCodes",
+
+	"api/cloudformation/resource/step.go": "the services, whose faults it replays",
 
 	"api/messaging/encryption.go": "TestQueueEncryption and TestFIFOTopicSurvivesOutages",
 	"api/messaging/messaging.go":  "TestQueuePolicy",

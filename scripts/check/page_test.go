@@ -61,6 +61,11 @@ func TestChangesTellTheVersion(t *testing.T) {
 
 // withoutEffect are the members that AWS ignores too, or that no request can get an effect from.
 var withoutEffect = map[string]string{
+	// The first comes back from a description, and the second can only be empty.
+	"cloudformation:CreateChangeSet": "Parameters.ResolvedValue RollbackConfiguration",
+	"cloudformation:CreateStack":     "Parameters.ResolvedValue RollbackConfiguration",
+	"cloudformation:UpdateStack":     "Parameters.ResolvedValue RollbackConfiguration",
+
 	"logs:FilterLogEvents": "interleaved unmask", // nothing is masked
 	"logs:GetLogEvents":    "unmask",
 	"logs:PutLogEvents":    "entity.attributes entity.keyAttributes sequenceToken", // its response rejects the entity

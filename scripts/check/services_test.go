@@ -110,6 +110,15 @@ var borrowed = map[string][]string{
 	"events":   {"outbox", "store.Column"},
 	"api/s3":   {"outbox"},
 
+	// Its loop waits for suspended accounts, and must not take a damaged row for a deleted resource.
+	"cloudformation": {"outbox", "store.CheckAccountActive", "store.Column", "store.Strict"},
+
+	// These use pure functions only. They have no transaction.
+	"api/cloudformation/types/elbv2": {"elb"},
+	"api/cloudformation/types/iam":   {"iam.MFACode"},
+
+	"api/cloudformation/cfntest": {"store.Tags"}, // lists what an account owns, for tests
+
 	"elbv2": {"elb"}, // two APIs of one service
 
 	// Nodes are EC2's interfaces, and use certificates without a caller. Those must not name others' domains.

@@ -74,6 +74,7 @@ type Stack struct {
 	Pass, Stable int64
 	Operation    Operation // the latest
 	Events       int64     // how many there have been
+	LastEvent    time.Time `json:",omitzero"`
 
 	Detection *Detection `json:",omitempty"` // the latest
 }
