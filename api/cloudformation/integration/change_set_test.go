@@ -53,7 +53,8 @@ Resources:
 		s.Call("DescribeChangeSet", "--ChangeSetName=c").OK("FAILED", "contain changes")
 		s.Start("CreateChangeSet", fmt.Sprintf(template, "New"), "Block=10.1.0.0/16", "--ChangeSetName=c").
 			Fails("AlreadyExistsException")
-		id = s.Start("CreateChangeSet", fmt.Sprintf(template, "New"), "Block=10.1.0.0/16", "--ChangeSetName=d").OK().Field("Id")
+		id = s.Start("CreateChangeSet", fmt.Sprintf(template, "New"), "Block=10.1.0.0/16", "--ChangeSetName=d").
+			OK().Field("Id")
 		const want = `{Add New []}
 {Remove Old Delete []}
 {Modify Table True ReplaceAndDelete [{VpcId Static ResourceReference Vpc}]}

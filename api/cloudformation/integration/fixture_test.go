@@ -1,4 +1,3 @@
-// Package integration tests CloudFormation through its API, on a simulated cloud in virtual time.
 package integration
 
 import (

@@ -41,7 +41,8 @@ func TestStackActsAsItsCaller(t *testing.T) {
 		s = c.StackOf(user, "c")
 		s.Start("CreateStack", valueTemplate("mine2", "'{{resolve:ssm:private}}'")).Fails("AccessDenied")
 		s.Call("CreateStack", "--TemplateURL="+c.Upload(valueTemplate("mine2", "1"))).Fails("ValidationError", "S3 error")
-		s.Start("CreateStack", valueTemplate("mine2", "1"), "--NotificationARNs.member.1=arn:aws:sns:test-1:"+user.Account+":t").
+		topic := "arn:aws:sns:test-1:" + user.Account + ":t"
+		s.Start("CreateStack", valueTemplate("mine2", "1"), "--NotificationARNs.member.1="+topic).
 			Fails("AccessDenied", "sns:Publish")
 
 		s.Start("CreateStack", valueTemplate("mine2", "1", waitsAfterValue)).OK()
@@ -61,7 +62,8 @@ func TestServiceRole(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		role := func(name, trusted string) string {
 			arn := c.Root.Query("iam:CreateRole", "RoleName", name, "AssumeRolePolicyDocument", servicetest.Policy(
-				`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "`+trusted+`.amazonaws.com"}`)).Field("Arn")
+				`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "`+trusted+`.amazonaws.com"}`)).
+				Field("Arn")
 			c.Root.Query("iam:PutRolePolicy", "RoleName", name, "PolicyName", "p", "PolicyDocument",
 				servicetest.Policy(`"Effect": "Allow", "Action": "ssm:*", "Resource": "*"`)).OK()
 			return "--RoleARN=" + arn

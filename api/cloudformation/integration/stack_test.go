@@ -122,7 +122,8 @@ func TestRetentionPolicies(t *testing.T) {
 			return strings.Replace(valueTemplate(name, "1", more...), "{Type:", "{"+policies+", Type:", 1)
 		}
 		const retain = "DeletionPolicy: Retain, UpdateReplacePolicy: Retain"
-		c.Stack("a").Create(with("a1", retain)).Update(with("a2", retain)).Delete().Expect("DELETE_COMPLETE", "DELETE_SKIPPED")
+		c.Stack("a").Create(with("a1", retain)).Update(with("a2", retain)).Delete().
+			Expect("DELETE_COMPLETE", "DELETE_SKIPPED")
 		expectValue(c, "a1", "1")
 		expectValue(c, "a2", "1")
 
@@ -288,7 +289,8 @@ func TestDynamicReferencesInARollback(t *testing.T) {
 
 func TestDriftIsFound(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
-		s := c.Stack("s").Create(valueTemplate("p", "1", "\n  Vpc: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.0.0.0/16}}"))
+		const vpc = "\n  Vpc: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.0.0.0/16}}"
+		s := c.Stack("s").Create(valueTemplate("p", "1", vpc))
 		s.ExpectInSync()
 		c.Root.JSON("ssm:PutParameter", `{"Name": "p", "Overwrite": true, "Value": "2"}`).OK()
 		c.Root.Query("ec2:DeleteVpc", "VpcId", s.PhysicalID("Vpc")).OK()
@@ -338,7 +340,8 @@ func TestNotifications(t *testing.T) {
 		for range s.Events() {
 			all += next()
 		}
-		for _, want := range []string{"StackId='" + s.ID + "'", "PhysicalResourceId='p'", "ResourceStatus='CREATE_COMPLETE'"} {
+		for _, want := range []string{"StackId='" + s.ID + "'", "PhysicalResourceId='p'",
+			"ResourceStatus='CREATE_COMPLETE'"} {
 			if !strings.Contains(all, want) {
 				t.Errorf("no notification has %s:\n%s", want, all)
 			}

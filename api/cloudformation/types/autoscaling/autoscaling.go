@@ -12,6 +12,8 @@ import (
 	"eucad/store/cloud"
 )
 
+const validationError = "ValidationError"
+
 type (
 	step   = resource.Step
 	values = resource.Values
@@ -53,7 +55,7 @@ func configurationType() *resource.Type {
 // unlessMissing returns nil for an error that says that a resource does not exist. Auto Scaling has no code for that.
 func unlessMissing(err error) error {
 	f, ok := errors.AsType[*cloud.Fault](err)
-	if ok && f.Code == "ValidationError" &&
+	if ok && f.Code == validationError &&
 		(strings.Contains(f.Msg, "not found") || strings.HasPrefix(f.Msg, "No ") && strings.Contains(f.Msg, " found ")) {
 		return nil
 	}

@@ -12,6 +12,8 @@ import (
 	"eucad/store/cloud"
 )
 
+const invalidConfiguration = "InvalidConfigurationRequest"
+
 type (
 	step   = resource.Step
 	values = resource.Values
@@ -153,7 +155,7 @@ func setSubnets(ctx context.Context, s *step) error {
 		removed = removed[:1]
 		for _, item := range added {
 			err = callWith(ctx, s, add, property, []string{item})
-			if cloud.FaultCode(err) != "InvalidConfigurationRequest" {
+			if cloud.FaultCode(err) != invalidConfiguration {
 				break
 			}
 		}
