@@ -54,7 +54,7 @@ func (r *run) converge(ctx context.Context) (finished bool, _ error) {
 // begin evaluates a resource, and starts the step that it needs, if any.
 func (r *run) begin(ctx context.Context, def *template.Resource, live *row) error {
 	rollback := r.stack.Status == cfn.UpdateRollbackInProgress
-	if live != nil && live.Incomplete { // a retry deletes what is left of the failed one, which may hold its name
+	if live != nil && startsOver(live) { // a retry deletes what is left of the failed one, which may hold its name
 		if r.beginDeletion(live); live.Step != nil {
 			return nil
 		}

@@ -139,7 +139,7 @@ func (r *run) ends(status cfn.Status) ending {
 func (r *run) failure() string {
 	if r.restored {
 		return "The cloud was restored from a backup that was made during this operation. Check the resources, " +
-			"and then repeat it."
+			"and then repeat it: a creation or an update as an update with rollback disabled."
 	}
 	reasons := []string{cmp.Or(r.stack.Operation.Abort, r.abort)}
 	failed := r.failed()

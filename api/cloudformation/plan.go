@@ -27,7 +27,7 @@ func (a action) creates() bool { return a == create || a == replace }
 
 // decide compares a resource of the template with its row, which may be nil.
 func decide(k *kind, def *template.Resource, live *row, next *config) action {
-	if live == nil || live.Incomplete {
+	if live == nil || startsOver(live) {
 		return create
 	}
 	old := &live.Applied
@@ -43,6 +43,12 @@ func decide(k *kind, def *template.Resource, live *row, next *config) action {
 		return record
 	}
 	return keep
+}
+
+// startsOver reports whether a resource whose creation has failed is deleted and created again. A nested stack is
+// updated instead, so that it keeps the resources that it has completed.
+func startsOver(r *row) bool {
+	return r.Incomplete && (r.Type != stackType || r.PhysicalID == "" || r.Status == cfn.DeleteFailed)
 }
 
 // changedProperties returns the top-level properties that differ, sorted.

@@ -76,6 +76,23 @@ Resources:
 	})
 }
 
+func TestRetryKeepsANestedStack(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		parent := func(child string) string {
+			return "Resources: {Child: {Type: 'AWS::CloudFormation::Stack', Properties: {TemplateURL: '" + c.Upload(child) + "'}}}"
+		}
+		s := c.Stack("s")
+		s.Start("CreateStack", parent(valueTemplate("p", "1", failsAfterValue)), "--DisableRollback=true").OK()
+		s.Expect("CREATE_FAILED")
+		c.Root.JSON("ssm:PutParameter", `{"Name": "p", "Overwrite": true, "Value": "in use"}`).OK()
+		s.Update(parent(valueTemplate("p", "1")), "--DisableRollback=true")
+		c.Stack(s.PhysicalID("Child")).Expect("UPDATE_COMPLETE")
+		expectValue(c, "p", "in use")
+		s.Delete()
+		expectValue(c, "p", "")
+	})
+}
+
 func TestNestedStacks(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		const parameter = "Parameters: {In: {Type: String}}\n"
