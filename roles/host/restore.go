@@ -129,6 +129,8 @@ func (r *report) records(done backup.Restored) {
 	r.say("Data newer than the backup is kept: eucad orphan list shows it, and eucad orphan adopt or remove settles " +
 		"each item.")
 	r.list("Warning: the backup lacks these, which stop working until their owners create them again", done.Dropped)
+	r.list("Warning: these stacks were created or changed after the backup. Buckets, queues and instances that they "+
+		"made since belong to no stack, and deploying again does not reuse them", done.Stacks)
 	r.list("These keep their newer retention, or their protection from Auto Scaling", done.Protected)
 	r.list("Warning: these were changed or deleted after the backup, which their owners must repeat; their existing "+
 		"snapshots and images no longer expire", done.Released)

@@ -93,6 +93,7 @@ type Restored struct {
 	Encrypted     []store.Merged // parameters and the like
 	Restrictions  Restrictions
 	Dropped       []string // see findDropped
+	Stacks        []string // see changedStacks
 
 	RefusedStorage string // why the replaced store would not have started with this directory's storage
 	OtherCloud     bool   // the directory held another cloud than the backup
@@ -299,6 +300,9 @@ func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h hist
 			return err
 		}
 		if out.Released, err = releaseSnapshots(ctx, tx, h.recent); err != nil {
+			return err
+		}
+		if out.Stacks, err = changedStacks(ctx, tx.Rx, replaced); err != nil {
 			return err
 		}
 		if out.Dropped, err = findDropped(ctx, tx.Rx, replaced); err == nil {

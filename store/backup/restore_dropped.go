@@ -32,7 +32,6 @@ func findDropped(ctx context.Context, rx store.Rx, replaced string) (all []strin
 		dropped(sns.Subscriptions, func(s sns.Subscription) string { return s.ARN }),
 		dropped(dlm.Policies, describePolicy),
 		droppedAWSNames,
-		changedStacks,
 	} {
 		names, err := find(ctx, rx, replaced)
 		if err != nil {

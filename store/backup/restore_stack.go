@@ -8,8 +8,8 @@ import (
 	"eucad/store/cloudformation"
 )
 
-// changedStacks finds the stacks that were created or changed since the backup. Their owners must deploy them again,
-// and what they created outside the store, such as buckets and instances, belongs to no stack any more.
+// changedStacks finds the stacks that were created or changed since the backup. What they have created since can
+// outlive the restore, as buckets and queues do, and then belongs to no stack.
 func changedStacks(ctx context.Context, rx store.Rx, replaced string) (names []string, _ error) {
 	newer, _ := store.ReadReplacedRows(cloudformation.Stacks, replaced) // it may well be missing or damaged
 	for id, later := range newer {
@@ -17,10 +17,8 @@ func changedStacks(ctx context.Context, rx store.Rx, replaced string) (names []s
 		switch {
 		case store.Unusable(err):
 			return nil, err
-		case !ok && later.Status != cloudformation.DeleteComplete:
-			names = append(names, id)
-		case ok && later.Pass > restored.Pass:
-			names = append(names, "the latest operations on "+id)
+		case !ok && later.Status != cloudformation.DeleteComplete, ok && later.Pass > restored.Pass:
+			names = append(names, later.AccountID+"/"+later.Name)
 		}
 	}
 	slices.Sort(names)
