@@ -23,7 +23,7 @@ var withoutResourceType = strings.Fields(`AttachInstances
 	CreateKeyPair CreateReplaceRootVolumeTask CreateSnapshots EnableImage
 	EnableRule PutEvents PutLogEvents
 	EnableImageDeregistrationProtection EnableMFADevice EnableVolumeIO ImportImage PurchaseCapacityBlock PutSnapshotBlock
-	EnableAlarmActions PutMetricData`)
+	EnableAlarmActions PutMetricData CreateChangeSet`)
 
 // Every served action that creates something belongs to a resource type. Every resource type is in a configuration.
 func TestEveryTypeIsTested(t *testing.T) {

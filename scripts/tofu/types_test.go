@@ -265,6 +265,9 @@ var resourceTypes = map[string]resourceType{
 	"aws_cloudwatch_log_resource_policy": {actions: "PutResourcePolicy"},
 	"aws_cloudwatch_log_stream":          {actions: "CreateLogStream", importID: "{log_group_name}:{name}"},
 
+	"aws_cloudformation_stack": {actions: "CreateStack UpdateStack SetStackPolicy",
+		localArguments: []string{"parameters", "policy_body"}}, // the provider reads only configured parameters
+
 	"aws_dlm_lifecycle_policy": {actions: "CreateLifecyclePolicy UpdateLifecyclePolicy"},
 
 	"aws_secretsmanager_secret": {actions: "CreateSecret UpdateSecret",
