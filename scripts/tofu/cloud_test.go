@@ -24,14 +24,14 @@ const commandTimeout = 15 * time.Minute
 
 // A cloud is a simulated eucad, and a working directory in which commands run against it.
 type cloud struct {
-	t    *testing.T
+	t    testing.TB
 	dir  string   // for the cloud's state and logs
 	work string   // the working directory
 	env  []string // of every command
 }
 
 // newWorkspace returns a cloud that has not been started.
-func newWorkspace(t *testing.T) *cloud {
+func newWorkspace(t testing.TB) *cloud {
 	t.Helper()
 	if skipReason != "" {
 		t.Skip(skipReason)
@@ -48,7 +48,7 @@ func newWorkspace(t *testing.T) *cloud {
 }
 
 // startCloud starts eucad with three zones in the given region.
-func startCloud(t *testing.T, region string) *cloud {
+func startCloud(t testing.TB, region string) *cloud {
 	t.Helper()
 	c, scratch := newWorkspace(t), os.Getenv(scratchVariable)
 	log, err := os.Create(c.dir + "/eucad.log")
