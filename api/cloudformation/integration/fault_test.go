@@ -118,8 +118,7 @@ func compareWithCleanRun(in *injector, f *fixture, disturbances ...disturbance) 
 				expectOnlySabotage(c, s)
 			}
 			expectConsistent(c, s, before, empty)
-			if run == 0 {
-				time.Sleep(settleTime)
+			if time.Sleep(settleTime); run == 0 {
 				clean[op] = c.Inventory(c.Root).Census()
 			} else {
 				expectCensus(c, clean[op], func(string) bool { return true })
@@ -131,8 +130,8 @@ func compareWithCleanRun(in *injector, f *fixture, disturbances ...disturbance) 
 	}
 }
 
-// settleTime lets services finish what they do in the background.
-const settleTime = 30 * time.Second
+// settleTime lets services finish what they do in the background, such as retiring a balancer's node.
+const settleTime = 3 * time.Minute
 
 func resourcesBefore(s *cfntest.Stack, op operation) map[string]cfntest.Resource {
 	if op.action != "UpdateStack" {
@@ -163,7 +162,7 @@ func expectConsistent(c *cfntest.Cloud, s *cfntest.Stack, before map[string]cfnt
 func expectCensus(c *cfntest.Cloud, want map[string]int, match func(string) bool) {
 	c.T.Helper()
 	var differences []string
-	for pause := time.Second; pause < 10*settleTime; pause *= 4 {
+	for pause := time.Second; pause < 2*settleTime; pause *= 4 {
 		got := c.Inventory(c.Root).Census()
 		differences = nil
 		for _, name := range slices.Concat(slices.Collect(maps.Keys(got)), slices.Collect(maps.Keys(want))) {
@@ -232,7 +231,8 @@ func (d *denials) sweep(op operation) {
 
 // reach gives the stack a version.
 func (d *denials) reach(version int) {
-	if d.version != version && d.version != 0 {
+	if d.version > version {
+		d.reach(3) // an earlier one may be protected from deletion
 		d.s.Delete()
 		d.c.ExpectInventory(d.empty)
 		d.version = 0
