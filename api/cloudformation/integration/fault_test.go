@@ -162,7 +162,7 @@ func expectConsistent(c *cfntest.Cloud, s *cfntest.Stack, before map[string]cfnt
 func expectCensus(c *cfntest.Cloud, want map[string]int, match func(string) bool) {
 	c.T.Helper()
 	var differences []string
-	for pause := time.Second; pause < 2*settleTime; pause *= 4 {
+	for pause := time.Second; pause < 3*settleTime; pause *= 2 {
 		got := c.Inventory(c.Root).Census()
 		differences = nil
 		for _, name := range slices.Concat(slices.Collect(maps.Keys(got)), slices.Collect(maps.Keys(want))) {

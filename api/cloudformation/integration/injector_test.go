@@ -180,5 +180,7 @@ func failEachAttempt(err error) func(string, int) error {
 var (
 	errThrottled = cloud.Faultf(cloud.TooManyCalls, "Request limit exceeded.")
 	errInternal  = errors.New("injected internal error")
-	errDenied    = cloud.Faultf("AccessDenied", "The call is denied by the test.")
+
+	// After AccessDenied, a certificate's deletion would leave its validation records on purpose, as on AWS.
+	errDenied = cloud.Faultf("UnauthorizedOperation", "The call is denied by the test.")
 )
