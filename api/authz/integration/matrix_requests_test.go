@@ -98,6 +98,7 @@ func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
 	f.addLoadBalancer(tags)
 	f.addGroup()
 	f.addLifecyclePolicy()
+	f.addStack()
 	return f
 }
 
@@ -154,6 +155,9 @@ func (f *fixture) requests(s service.Service) (all []request) {
 	var m model
 	text, err := os.ReadFile("../../../scripts/genwire/model/" + name + ".json")
 	f.Must(cmp.Or(err, json.Unmarshal(text, &m)))
+	if name == "cloudformation" {
+		return f.stackRequests(s, &m)
+	}
 	for _, action := range s.Served() {
 		if s.Protocol == "json" && name != "cloudwatch" { // it also speaks Query
 			members := f.members(&m, action+"Input")
