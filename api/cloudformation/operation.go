@@ -138,8 +138,9 @@ func (r *run) ends(status cfn.Status) ending {
 // failure returns why the pass has failed, or "".
 func (r *run) failure() string {
 	if r.restored {
-		return "The cloud was restored from a backup that was made during this operation. Check the resources, " +
-			"and then repeat it: a creation or an update as an update with rollback disabled."
+		return "The cloud was restored from a backup that was made during this operation. Nothing was deleted. " +
+			"An update with rollback disabled continues a creation or an update, but deletes and recreates the resources " +
+			"in CREATE_FAILED, except nested stacks. Save their data first."
 	}
 	reasons := []string{cmp.Or(r.stack.Operation.Abort, r.abort)}
 	failed := r.failed()

@@ -5,12 +5,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"eucad/api/cloudformation/resource"
 	"eucad/api/cloudformation/template"
 	"eucad/store/cloud"
 	cfn "eucad/store/cloudformation"
 )
+
+// maxMatchTime limits all patterns of a request together. Package template limits only each one.
+const maxMatchTime = 5 * time.Second
 
 // setParameters checks a request's parameters, and gives the proposal's version their values.
 func (p *proposal) setParameters(ctx context.Context, doc *template.Document, in *request) error {
@@ -68,8 +72,12 @@ func (p *proposal) setParameter(ctx context.Context, def template.Parameter, giv
 	if def.NoEcho = def.NoEcho || v.Hidden[def.Name]; def.NoEcho {
 		p.redactor.add(append(strings.Split(given, ","), given))
 	}
+	start := time.Now()
 	if err := def.Check(given); err != nil {
 		return err
+	}
+	if p.family.matching += time.Since(start); p.family.matching > maxMatchTime {
+		return invalid("Template error: the parameters' AllowedPatterns take too long to match.")
 	}
 	shown, value := cfn.Parameter{Key: def.Name, Value: given}, given
 	if kind.SSM {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"eucad/api/cloudformation/resource"
 	"eucad/api/cloudformation/template"
@@ -41,7 +42,10 @@ type request struct {
 }
 
 // A family counts what a proposal and its nested ones have examined.
-type family struct{ stacks, resources, depth int }
+type family struct {
+	stacks, resources, depth int
+	matching                 time.Duration // spent on parameters' patterns
+}
 
 func (f *family) exceeded() bool {
 	return f.stacks > maxFamilyStacks || f.resources > maxFamilyResources || f.depth > maxNesting
@@ -53,6 +57,7 @@ var errFamily = invalid("A stack and its nested stacks can have at most %d resou
 // A proposal is a version that has passed all checks which need no changes, with the changes that it would make.
 type proposal struct {
 	evaluator
+	family   *family
 	previous *version // nil for a new stack
 	redactor redactor
 	problems []problem
@@ -99,6 +104,7 @@ func (p *proposal) check(ctx, reader context.Context, in *request) (err error) {
 		return err
 	}
 	in.family = cmp.Or(in.family, new(family))
+	p.family = in.family
 	if in.family.stacks, in.family.depth = in.family.stacks+1, max(in.family.depth, p.stack.Depth); in.family.exceeded() {
 		return errFamily
 	}

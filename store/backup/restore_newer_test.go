@@ -9,6 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloudformation"
 	"eucad/store/dlm"
 )
 
@@ -90,6 +91,24 @@ func TestRestoreReleasesScheduledSnapshots(t *testing.T) {
 			}
 			return err
 		})
+	}
+}
+
+func TestRestoreNamesChangedStacks(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFrontEnd(t), t.Context()
+	put := func(name string, pass int64) {
+		f.change(func(tx store.Tx) error {
+			return cloudformation.Stacks.Put(ctx, tx, cloudformation.Stack{ID: name, AccountID: "a", Name: name, Pass: pass})
+		})
+	}
+	put("same", 1)
+	put("changed", 1)
+	backup := f.backUp(day)
+	put("changed", 2)
+	put("new", 1)
+	if got, want := f.restore(backup, "").Stacks, []string{"a/changed", "a/new"}; !slices.Equal(got, want) {
+		t.Errorf("stacks = %q, want %q", got, want)
 	}
 }
 

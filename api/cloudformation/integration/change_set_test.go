@@ -61,7 +61,7 @@ Resources:
 {Modify Value False [{Value Dynamic ResourceAttribute Vpc.CidrBlock}]}
 {Modify Vpc True ReplaceAndDelete [{CidrBlock Static ParameterReference Block} {CidrBlock Dynamic DirectModification }]}`
 		if got := changes(c, id); got != want {
-			t.Errorf("changes:\n%s\nwant:\n%s", got, want)
+			c.T.Errorf("changes:\n%s\nwant:\n%s", got, want)
 		}
 		c.Other.Query("cloudformation:ExecuteChangeSet", "ChangeSetName", id).Fails("ChangeSetNotFound")
 		expectValue(c, "p", "10.0.0.0/16")
@@ -108,11 +108,11 @@ func TestNestedStacks(t *testing.T) {
 			return nest(parameter+nest(leaf, "!Ref In"), value, more...)
 		}
 		expect := func(s *cfntest.Stack, status string) {
-			t.Helper()
+			c.T.Helper()
 			middle := c.Stack(s.PhysicalID("Value"))
 			for _, s := range []*cfntest.Stack{s, middle, c.Stack(middle.PhysicalID("Value"))} {
 				if got, out := s.Wait(), s.Outputs()["Out"]; got != status || out != "a" {
-					t.Fatalf("%s is %s with the output %q, want %s with a", s.Name, got, out, status)
+					c.T.Fatalf("%s is %s with the output %q, want %s with a", s.Name, got, out, status)
 				}
 			}
 			expectValue(c, "a", "1")

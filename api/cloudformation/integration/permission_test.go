@@ -87,7 +87,7 @@ func TestServiceRole(t *testing.T) {
 func TestSuspensionPausesAStack(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		suspend := func(suspended bool) {
-			c.Must(c.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
+			c.Must(c.Write(c.T.Context(), func(ctx context.Context, tx store.Tx) error {
 				a, _, err := store.Accounts.Find(ctx, tx, c.Root.Account)
 				if a.Suspended = suspended; err != nil {
 					return err
@@ -100,10 +100,10 @@ func TestSuspensionPausesAStack(t *testing.T) {
 		awaitResource(s, "Gate", "CREATE_IN_PROGRESS")
 		suspend(true)
 		time.Sleep(time.Minute)
-		c.Must(c.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
+		c.Must(c.Write(c.T.Context(), func(ctx context.Context, tx store.Tx) error {
 			names, err := tx.Column(ctx, `SELECT id FROM ssm_parameter`)
 			if len(names) != 1 {
-				t.Errorf("a suspended account's stack has rolled back: its parameters are %v", names)
+				c.T.Errorf("a suspended account's stack has rolled back: its parameters are %v", names)
 			}
 			return err
 		}))
@@ -183,7 +183,7 @@ Resources:
 		for place, text := range places {
 			for _, secret := range []string{hidden, encoded, stored} {
 				if i := strings.Index(text, secret); i >= 0 {
-					t.Errorf("%s has a secret: %q", place, text[max(0, i-100):i+len(secret)])
+					c.T.Errorf("%s has a secret: %q", place, text[max(0, i-100):i+len(secret)])
 				}
 			}
 		}

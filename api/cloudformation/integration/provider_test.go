@@ -42,7 +42,7 @@ Outputs: {Data: {Value: !GetAtt Wait.Data}}`
 		respond(c, handle, first).OK()
 		respond(c, handle, `{"Status": "SUCCESS", "UniqueId": "b", "Data": "two"}`).OK()
 		if got := s.Expect("CREATE_COMPLETE").Outputs()["Data"]; got != `{"a":"one","b":"two"}` {
-			t.Errorf("Data = %s", got)
+			c.T.Errorf("Data = %s", got)
 		}
 		respond(c, handle, first).Fails("AccessDenied")
 
@@ -73,7 +73,7 @@ func TestCustomResources(t *testing.T) {
 		}
 		// serve expects a request's type, physical ID and sizes, and sends the response.
 		serve := func(want, response string) {
-			t.Helper()
+			c.T.Helper()
 			var r struct {
 				RequestType, PhysicalResourceId, ResponseURL string
 				ResourceProperties, OldResourceProperties    map[string]string
@@ -82,7 +82,7 @@ func TestCustomResources(t *testing.T) {
 			got := strings.Fields(r.RequestType + " " + r.PhysicalResourceId + " " + r.OldResourceProperties["Size"] + " " +
 				r.ResourceProperties["Size"])
 			if strings.Join(got, " ") != want {
-				t.Fatalf("request = %s, want %s", got, want)
+				c.T.Fatalf("request = %s, want %s", got, want)
 			}
 			respond(c, r.ResponseURL, response).OK()
 		}

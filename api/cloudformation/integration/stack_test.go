@@ -1,13 +1,18 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"eucad/api/cloudformation/cfntest"
 	"eucad/api/service/servicetest"
+	"eucad/roles/frontend"
+	"eucad/roles/sim"
+	"eucad/store/schema"
 )
 
 // These parts of templates follow "Resources:".
@@ -198,6 +203,28 @@ func TestCreationCanBeInterrupted(t *testing.T) {
 	})
 }
 
+func TestRestoreStopsAnOperation(t *testing.T) {
+	var dir string
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		s := c.Stack("s").Create(valueTemplate("old", "1"))
+		s.Start("UpdateStack", valueTemplate("new", "2", waitsAfterValue)).OK()
+		awaitResource(s, "Gate", "CREATE_IN_PROGRESS")
+		c.Must(c.Stop())
+		db, err := schema.Open(filepath.Join(dir, frontend.StoreFile))
+		c.Must(err)
+		_, err = db.MarkRestored(c.T.Context(), true)
+		c.Must(errors.Join(err, db.Close()))
+		c.Must(c.Start(c.T.Context()))
+		s.Expect("UPDATE_FAILED", "restored from a backup")
+		expectValue(c, "old", "1")
+		expectValue(c, "new", "2")
+		s.Call("RollbackStack").OK()
+		s.Expect("UPDATE_ROLLBACK_COMPLETE")
+		expectValue(c, "old", "1")
+		expectValue(c, "new", "")
+	}, func(o *sim.Options) { dir, o.Config.Database = o.Config.Dir, "" })
+}
+
 func TestFailedDeletion(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		bucket := func(name string) string {
@@ -251,7 +278,7 @@ func TestExports(t *testing.T) {
 		expectValue(c, "copy", "1")
 		c.Root.Query("cloudformation:ListImports", "ExportName", "shared").OK("user")
 		if r := c.Other.Query("cloudformation:ListExports").OK(); r.Field("Name") != "" {
-			t.Errorf("another account sees the export: %s", r.Body)
+			c.T.Errorf("another account sees the export: %s", r.Body)
 		}
 		rival := c.Stack("rival")
 		rival.Start("CreateStack", export("q", "2")).OK()
@@ -296,7 +323,7 @@ func TestDriftIsFound(t *testing.T) {
 		c.Root.Query("ec2:DeleteVpc", "VpcId", s.PhysicalID("Vpc")).OK()
 		const want = "[{Value MODIFIED  [{/Value NOT_EQUAL 1 2}]} {Vpc DELETED  []}]"
 		if got := fmt.Sprint(s.Drift()); got != want {
-			t.Errorf("drift = %s, want %s", got, want)
+			c.T.Errorf("drift = %s, want %s", got, want)
 		}
 		s.Call("DescribeStacks").OK("DRIFTED")
 		s.Call("DetectStackResourceDrift", "--LogicalResourceId=Value").OK("MODIFIED")
@@ -343,7 +370,7 @@ func TestNotifications(t *testing.T) {
 		for _, want := range []string{"StackId='" + s.ID + "'", "PhysicalResourceId='p'",
 			"ResourceStatus='CREATE_COMPLETE'"} {
 			if !strings.Contains(all, want) {
-				t.Errorf("no notification has %s:\n%s", want, all)
+				c.T.Errorf("no notification has %s:\n%s", want, all)
 			}
 		}
 	})
