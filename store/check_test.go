@@ -101,6 +101,15 @@ func TestReferencesAreWhole(t *testing.T) {
 	for _, table := range []string{"member", "refresh", "policy", "scheduled_action"} {
 		excused["autoscaling_"+table+".group_id"] = "Auto Scaling's invariants look at it"
 	}
+	for _, table := range []string{"version", "resource", "events", "change_set", "export", "import", "signal"} {
+		excused["cloudformation_"+table+".stack_id"] = "SQLite holds it"
+	}
+	excused["cloudformation_drift.stack_id"] = "SQLite holds its resource"
+	excused["cloudformation_resource.logical_id"] = "it is no row"
+	excused["cloudformation_stack.parent_id"] = "a retained stack outlives its parent"
+	for _, column := range []string{"root_id", "version_id"} {
+		excused["cloudformation_change_set."+column] = "CloudFormation's invariants look at it"
+	}
 	for _, r := range references {
 		excused[string(r.kind)+"."+r.value] = "it is looked at"
 	}

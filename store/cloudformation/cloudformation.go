@@ -72,6 +72,10 @@ func checkStacks(ctx context.Context, rx store.Rx) ([]string, error) {
 		SELECT s.id || ' is deleted, but still has resources' FROM cloudformation_stack s
 		WHERE s.deleted > 0 AND EXISTS (SELECT 1 FROM cloudformation_resource WHERE stack_id = s.id)
 		UNION ALL
+		SELECT c.id || ' has lost its template or its root' FROM cloudformation_change_set c
+		WHERE NOT EXISTS (SELECT 1 FROM cloudformation_version WHERE id = c.version_id)
+			OR c.root_id <> '' AND NOT EXISTS (SELECT 1 FROM cloudformation_change_set WHERE id = c.root_id)
+		UNION ALL
 		SELECT r.stack_id || ' has several resources named ' || r.logical_id FROM cloudformation_resource r
 		WHERE r.body ->> 'Retired' IS NULL GROUP BY r.stack_id, r.logical_id HAVING count(*) > 1`)
 }
