@@ -79,7 +79,8 @@ Resources:
 func TestRetryKeepsANestedStack(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		parent := func(child string) string {
-			return "Resources: {Child: {Type: 'AWS::CloudFormation::Stack', Properties: {TemplateURL: '" + c.Upload(child) + "'}}}"
+			return "Resources: {Child: {Type: 'AWS::CloudFormation::Stack', Properties: {TemplateURL: '" +
+				c.Upload(child) + "'}}}"
 		}
 		s := c.Stack("s")
 		s.Start("CreateStack", parent(valueTemplate("p", "1", failsAfterValue)), "--DisableRollback=true").OK()
