@@ -19,7 +19,7 @@ install  | long   |      | browser ansible installer tofu guests hosts | . | Pac
 workloads | long  |      | guests hosts browser tofu kubernetes workloads | . | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
 long     | long   |      | clients pooler resolved browser glewlwyd tofu guests | . | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak     | long   |      | browser guests hosts | . | The guests tier in full size, with six times as many crash points
-slowrace | long   |      | clients | . | The race detector on the network driver, disk images, backups, simulations and packages without concurrency
+slowrace | long   |      | clients | . | The race detector on the network driver, disk images, backups, simulations, clients, bulk tests and packages without concurrency
 fuzz     | long   |      | | . | Each parser fuzzed for half a minute; govulncheck
 bench    | long   |      | browser guests | . | Each benchmark once, except those that need Xen, Ceph or many hosts
 '
@@ -41,10 +41,11 @@ tier_default() {
 # These take minutes each under the race detector. CI runs them without it.
 slow_race_packages=(./hyper/disk ./net/{linux,nft} ./roles/{replay,sim/simtest} ./store/backup)
 
-# The default tier runs all of these tests, and CI does not repeat them with the race detector. The first group spends
-# its time in other programs. The second makes many or large calls, one after the other.
+# The default tier runs all of these tests, and only slowrace repeats them with the race detector. The first group
+# spends its time in other programs. The second makes many or large calls, one after the other.
 client_tests='AWSCLI|ForeignAWS|Clients|Boto3|Botocore|SettingsWithBoto3'
 bulk_tests='ManyRules|DenialMatrix|DecideAgreesWithOracle|Denials|TransientFailures'
+slow_race_tests="Test($client_tests|$bulk_tests)"
 
 race_packages() { packages_except ./hyper/libvirt{,/libvirttest} "${slow_race_packages[@]}" | grep -v '^./scripts'; }
 
@@ -57,27 +58,33 @@ concurrent_packages() {
 tier_race() {
 	local list
 	mapfile -t list < <(race_packages | grep -xFf <(concurrent_packages))
-	race_test "${list[@]}"
+	race_test -skip "${list[@]}"
 }
 
 tier_slowrace() {
-	local sequential
+	local sequential others
 	mapfile -t sequential < <(race_packages | grep -vxFf <(concurrent_packages))
-	EUCAD_TIER=race race_test "${slow_race_packages[@]}" "${sequential[@]}" # in their short size
+	mapfile -t others < <(git grep --untracked -lE "^func $slow_race_tests\(" -- '*_test.go' ':!scripts' |
+		sed 's|^|./|; s|/[^/]*$||' | sort -u)
+	export EUCAD_TIER=race # in their short size
+	race_test -skip "${slow_race_packages[@]}" "${sequential[@]}"
+	race_test -run "${others[@]}"
 }
 
+# race_test FLAG PACKAGE… runs the packages' tests without the slow ones (-skip), or only those (-run).
 race_test() {
-	local list virtual real
+	local flag=$1 list virtual real
+	shift
 	# SQLite, translated to Go, is six times slower under the race detector, and we call it under locks.
 	local race=(-race '-gcflags=modernc.org/...=-dwarf=false -race=false' -p 3)
-	race+=(-skip "^Test($client_tests|$bulk_tests)\$")
+	race+=("$flag" "^$slow_race_tests\$")
 	mapfile -t list < <(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' "$@")
 	mapfile -t virtual < <(printf '%s\n' "${list[@]}" | awk '/testing\/synctest/ {print $1}')
 	mapfile -t real < <(printf '%s\n' "${list[@]}" | awk '!/testing\/synctest/ {print $1}')
 	export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0
-	timed "running the tests in real time" go_test real "${race[@]}" "${real[@]}"
+	timed "running the tests in real time" go_test "real$flag" "${race[@]}" "${real[@]}"
 	# With several processors, timers in virtual time crash the race detector now and then: go.dev/issue/78156.
-	timed "running the tests in virtual time" go_test virtual "${race[@]}" -cpu 1 "${virtual[@]}"
+	timed "running the tests in virtual time" go_test "virtual$flag" "${race[@]}" -cpu 1 "${virtual[@]}"
 }
 
 tier_postgres() {
