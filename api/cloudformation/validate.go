@@ -32,9 +32,13 @@ func (p *proposal) refuseType(line int, name, typeName string) {
 		hints[typeName]))
 }
 
-// checkDeclared finds the unserved types and the unknown properties of a template that cannot be evaluated.
+// checkDeclared finds the unserved types and the unknown properties of a template that cannot be evaluated. It skips
+// the resources that a condition may leave out.
 func (p *proposal) checkDeclared(doc *template.Document) {
 	for _, def := range doc.Resources() {
+		if def.Conditional {
+			continue
+		}
 		k := kindOf(def.Type)
 		if k == nil || hints[def.Type] != "" {
 			p.refuseType(def.Line, def.Name, def.Type)

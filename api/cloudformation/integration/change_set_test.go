@@ -76,6 +76,25 @@ Resources:
 	})
 }
 
+func TestChangeSetsAreListedAndDeleted(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		s := c.Stack("s").Create(valueTemplate("p", "1"))
+		gone := s.Start("CreateChangeSet", valueTemplate("p", "2"), "--ChangeSetName=gone").OK().Field("Id")
+		kept := s.Start("CreateChangeSet", valueTemplate("p", "3"), "--ChangeSetName=kept").OK().Field("Id")
+		s.Call("ListChangeSets").OK(gone, kept)
+		c.Other.Query("cloudformation:DeleteChangeSet", "ChangeSetName", kept).OK() // as for one that does not exist
+		c.Root.Query("cloudformation:DeleteChangeSet", "ChangeSetName", "gone").Fails("ValidationError", "StackName must")
+		s.Call("DeleteChangeSet", "--ChangeSetName=gone").OK()
+		s.Call("ExecuteChangeSet", "--ChangeSetName="+gone).Fails("ChangeSetNotFound")
+		if r := s.Call("ListChangeSets").OK(kept); strings.Contains(r.Body, gone) {
+			c.T.Errorf("a deleted change set is listed: %s", r.Body)
+		}
+		s.Call("ExecuteChangeSet", "--ChangeSetName=kept").OK()
+		s.Expect("UPDATE_COMPLETE")
+		expectValue(c, "p", "3")
+	})
+}
+
 func TestRetryKeepsANestedStack(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		parent := func(child string) string {

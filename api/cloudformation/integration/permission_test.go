@@ -20,6 +20,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
+	"eucad/store/cloud"
 )
 
 const allowStacks = `"Effect": "Allow", "Action": "cloudformation:*", "Resource": "*"`
@@ -84,17 +85,39 @@ func TestServiceRole(t *testing.T) {
 	})
 }
 
+func changeAccount(c *cfntest.Cloud, change func(*cloud.Account)) {
+	c.Must(c.Write(c.T.Context(), func(ctx context.Context, tx store.Tx) error {
+		a, _, err := store.Accounts.Find(ctx, tx, c.Root.Account)
+		if change(&a); err != nil {
+			return err
+		}
+		return store.Accounts.Put(ctx, tx, a)
+	}))
+}
+
+func TestQuotas(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		nesting := "Resources: {Child: {Type: 'AWS::CloudFormation::Stack', Properties: {TemplateURL: '" +
+			c.Upload(valueTemplate("q", "1")) + "'}}}"
+		changeAccount(c, func(a *cloud.Account) { a.Limits.Set = map[string]int64{"stacks": 1, "change-sets": 1} })
+		c.Root.Query("cloudformation:DescribeAccountLimits").OK("StackLimit", "<Value>1</Value>")
+		first, second := c.Stack("first").Create(valueTemplate("p", "1")), c.Stack("second")
+		second.Start("CreateStack", nesting).Fails("LimitExceededException")
+		first.Start("CreateChangeSet", valueTemplate("p", "2"), "--ChangeSetName=a").OK()
+		first.Start("CreateChangeSet", valueTemplate("p", "3"), "--ChangeSetName=b").Fails("LimitExceededException")
+
+		// A deleted stack and its change sets do not count, but a nested stack does.
+		first.Delete()
+		second.Start("CreateChangeSet", nesting, "--ChangeSetName=a", "--ChangeSetType=CREATE").OK()
+		second.Call("ExecuteChangeSet", "--ChangeSetName=a").OK()
+		second.Expect("ROLLBACK_COMPLETE", "LimitExceededException")
+		expectValue(c, "q", "")
+	})
+}
+
 func TestSuspensionPausesAStack(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
-		suspend := func(suspended bool) {
-			c.Must(c.Write(c.T.Context(), func(ctx context.Context, tx store.Tx) error {
-				a, _, err := store.Accounts.Find(ctx, tx, c.Root.Account)
-				if a.Suspended = suspended; err != nil {
-					return err
-				}
-				return store.Accounts.Put(ctx, tx, a)
-			}))
-		}
+		suspend := func(suspended bool) { changeAccount(c, func(a *cloud.Account) { a.Suspended = suspended }) }
 		s := c.Stack("s")
 		s.Start("CreateStack", valueTemplate("p", "1", strings.Replace(waitsAfterValue, "PT1H", "PT10S", 1))).OK()
 		awaitResource(s, "Gate", "CREATE_IN_PROGRESS")

@@ -26,9 +26,10 @@ type Document struct {
 
 // Declared is a resource as written.
 type Declared struct {
-	Name, Type string
-	Line       int
-	Properties map[string]int // the line of each top-level property
+	Name, Type  string
+	Line        int
+	Conditional bool
+	Properties  map[string]int // the line of each top-level property
 }
 
 var sections = []string{"AWSTemplateFormatVersion", "Description", "Metadata", "Parameters", "Rules", "Mappings",
@@ -156,7 +157,8 @@ func checkSections(root *Node) error {
 func (d *Document) Resources() []Declared {
 	var all []Declared
 	for name, n := range d.root.get("Resources").members() {
-		r := Declared{Name: name, Type: n.get("Type").text(), Line: n.line, Properties: map[string]int{}}
+		r := Declared{Name: name, Type: n.get("Type").text(), Line: n.line, Conditional: n.get("Condition") != nil,
+			Properties: map[string]int{}}
 		if isGenerator(name) || r.Type == "" {
 			continue
 		}

@@ -145,7 +145,7 @@ Resources:
 	if got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	declared := []Declared{{Name: "R", Type: "T", Line: 10, Properties: map[string]int{"One": 14}}}
+	declared := []Declared{{Name: "R", Type: "T", Line: 10, Conditional: true, Properties: map[string]int{"One": 14}}}
 	if got := d.Resources(); !reflect.DeepEqual(got, declared) {
 		t.Errorf("Resources() = %v, want %v", got, declared)
 	}
