@@ -201,6 +201,20 @@ func TestHostSurvivesRemovalOfItsNode(t *testing.T) {
 	})
 }
 
+// The node's new row has no dedication, although the host's own row needs no change.
+func TestHostKeepsANodeThatRejoinsAtOnce(t *testing.T) {
+	t.Parallel()
+	play(t, func(_ *testing.T, c *site) {
+		c.must(allocateHost)
+		time.Sleep(time.Second) // between two passes
+		c.write(func(tx store.Tx) error { return store.Nodes.Delete(c.ctx(), tx, cloud.Node{Name: "n1"}) })
+		c.addNodeInZoneA("n1", 8)
+		time.Sleep(10 * time.Second)
+		c.expectAnswer("bob", runInZoneA, "InsufficientInstanceCapacity")
+		c.hostIs(cloud.HostAvailable, "n1")
+	})
+}
+
 func TestHostIsReleasedWithItsAccount(t *testing.T) {
 	t.Parallel()
 	play(t, func(t *testing.T, c *site) {

@@ -113,19 +113,22 @@ func reconcile(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) error {
 		return tx.PutHost(ctx, *h)
 	}
 	was := *h
-	if err := relocate(ctx, tx, h); err != nil || reflect.DeepEqual(was, *h) {
+	cause, err := outage(ctx, tx.Rx, h, h.Node)
+	if err == nil {
+		err = relocate(ctx, tx, h, cause)
+	}
+	// If h has taken the same node again after that was removed, only the node's row has to change.
+	retaken := cause != "" && h.State != cloud.HostImpaired
+	if err != nil || reflect.DeepEqual(was, *h) && !retaken {
 		return err
 	}
 	slog.Info("dedicated host changed", "host", h.ID, "state", h.State, "node", h.Node, "why", h.Cause)
 	return tx.PutHost(ctx, *h)
 }
 
-// relocate decides which node is the current one of h, and which others it must keep.
-func relocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) error {
-	cause, err := outage(ctx, tx.Rx, h, h.Node)
-	if err != nil {
-		return err
-	}
+// relocate decides which node is the current one of h, and which others it must keep. cause is the outage of its
+// node, if any.
+func relocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost, cause string) error {
 	var needed []string // those with instances of h, the current one first
 	serving := ""
 	for _, name := range h.Nodes() {
