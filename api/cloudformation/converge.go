@@ -158,7 +158,7 @@ func (r *run) beginChange(def *template.Resource, live *row, next *config, a act
 		reason = "Requested update requires the creation of a new physical resource; hence creating one."
 	default:
 		if live.From = startingPoint(kindOf(def.Type), live, next); !live.Dirty {
-			live.Prior = live.From
+			live.Prior, live.PriorNeeds = live.From, live.Needs
 		}
 	}
 	live.Applied, live.Needs = *next, r.needs(def)

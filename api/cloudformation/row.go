@@ -24,7 +24,8 @@ type state struct {
 	Applied config // the latest that a step has tried to reach
 
 	// From is what the running update starts from. While the row is dirty, Prior is the last one that was complete.
-	From, Prior *config `json:",omitempty"`
+	From, Prior *config  `json:",omitempty"`
+	PriorNeeds  []string `json:",omitempty"` // the Needs that go with Prior
 
 	Attributes resource.Values  `json:",omitempty"`
 	Journal    resource.Journal `json:",omitempty"`

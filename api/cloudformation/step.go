@@ -249,7 +249,8 @@ func (h *host) succeed() {
 	if action(step.Action) == update && r.PhysicalID != step.From && kindOf(r.Type).name == customType {
 		r = h.splitReplacement()
 	}
-	r.Step, r.Incomplete, r.Dirty, r.From, r.Prior, r.Journal = nil, false, false, nil, nil, nil
+	r.Step, r.Incomplete, r.Dirty = nil, false, false
+	r.state = state{Applied: r.Applied, Attributes: r.Attributes}
 	if action(step.Action) == create {
 		h.report(r, cfn.CreateComplete, "")
 	} else {
@@ -264,7 +265,7 @@ func (h *host) splitReplacement() *row {
 	fresh.PhysicalID, fresh.Needs, fresh.state = old.PhysicalID, old.Needs, old.state
 	fresh.DeletionPolicy, fresh.UpdateReplacePolicy = old.DeletionPolicy, old.UpdateReplacePolicy
 	old.PhysicalID, old.Step, old.Dirty, old.Status = old.Step.From, nil, false, cfn.UpdateComplete
-	old.state = state{Applied: *old.Prior, Attributes: old.Attributes.Map(formerAttributes)}
+	old.Needs, old.state = old.PriorNeeds, state{Applied: *old.Prior, Attributes: old.Attributes.Map(formerAttributes)}
 	delete(fresh.Attributes, formerAttributes)
 	h.retire(old, cfn.Replaced)
 	return fresh
@@ -283,7 +284,7 @@ func (h *host) fail(reason string) {
 			r.Applied, r.PhysicalID = *r.From, step.From
 		}
 		if r.Dirty = r.Dirty || step.Wrote; !r.Dirty {
-			r.Prior = nil
+			r.Prior, r.PriorNeeds = nil, nil
 		}
 	}
 	r.Step, r.From, r.Journal = nil, nil, nil

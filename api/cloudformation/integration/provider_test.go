@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"eucad/api/cloudformation/cfntest"
 	"eucad/api/service/servicetest"
@@ -116,5 +117,31 @@ func TestCustomResources(t *testing.T) {
 		s.Call("DeleteStack").OK()
 		s.Expect("DELETE_FAILED", "did not receive a response")
 		s.Delete("--DeletionMode=FORCE_DELETE_STACK")
+	})
+}
+
+// This is how a provider empties a bucket before the stack deletes it.
+func TestReplacedCustomResourceIsDeletedBeforeItsDependencies(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		topic, next := subscribedQueue(c)
+		template := func(name string) string {
+			return valueTemplate(name, "1", "\n  Thing: {Type: Custom::Thing, Properties: {ServiceToken: '"+topic+
+				"', Uses: !Ref Value}}")
+		}
+		serve := func(id string) {
+			var r struct{ ResponseURL string }
+			c.Must(json.Unmarshal([]byte(next()), &r))
+			time.Sleep(10 * time.Second)
+			expectValue(c, "old", "1")
+			respond(c, r.ResponseURL, `{"Status": "SUCCESS", "PhysicalResourceId": "`+id+`"}`).OK()
+		}
+		s := c.Stack("s")
+		s.Start("CreateStack", template("old")).OK()
+		serve("a")
+		s.Expect("CREATE_COMPLETE").Start("UpdateStack", template("new")).OK()
+		serve("b")
+		serve("a")
+		s.Expect("UPDATE_COMPLETE")
+		expectValue(c, "old", "")
 	})
 }
