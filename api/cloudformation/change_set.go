@@ -116,7 +116,7 @@ func (s *server) addChangeSet(ctx context.Context, tx store.Tx, st *cfn.Stack, c
 	c.ID = s.arn(st.AccountID, "changeSet/"+c.Name+"/"+uuid.NewString())
 	c.Settings, c.Version = p.version.Settings, p.version.id
 	changes := slices.Clone(p.changes)
-	slices.SortFunc(changes, func(a, b wire.ResourceChange) int {
+	slices.SortStableFunc(changes, func(a, b wire.ResourceChange) int {
 		return strings.Compare(*a.LogicalResourceId, *b.LogicalResourceId)
 	})
 	for i, change := range changes {

@@ -223,6 +223,9 @@ func (r *run) beginDeletion(doomed *row) {
 	switch {
 	case doomed.PhysicalID == "":
 		r.deleted(doomed, cfn.DeleteComplete, "")
+	case doomed.Superseded:
+		r.deleted(doomed, cfn.DeleteSkipped, "The stack gave this resource up after the backup from which the cloud "+
+			"was restored. What has its name now may be newer, and is kept.")
 	case skipped || policyFor(op, doomed) == "Retain":
 		r.deleted(doomed, cfn.DeleteSkipped, "")
 	default:

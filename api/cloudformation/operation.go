@@ -138,9 +138,7 @@ func (r *run) ends(status cfn.Status) ending {
 // failure returns why the pass has failed, or "".
 func (r *run) failure() string {
 	if r.restored {
-		return "The cloud was restored from a backup that was made during this operation. Nothing was deleted. " +
-			"An update with rollback disabled continues a creation or an update, but deletes and recreates the resources " +
-			"in CREATE_FAILED, except nested stacks. Save their data first."
+		return r.restoreReason()
 	}
 	reasons := []string{cmp.Or(r.stack.Operation.Abort, r.abort)}
 	failed := r.failed()
@@ -160,11 +158,31 @@ func (r *run) failure() string {
 	return strings.TrimSpace(strings.Join(reasons, " "))
 }
 
+// restoreReason says how to go on with an operation that a restore has stopped.
+func (r *run) restoreReason() string {
+	reason := "The cloud was restored from a backup that was made during this operation. Nothing was deleted. "
+	switch r.stack.Status {
+	case cfn.DeleteInProgress, cfn.RollbackInProgress:
+		return reason + "Check the resources, and then delete the stack."
+	case cfn.UpdateRollbackInProgress:
+		reason += "Check the resources, and then continue the rollback."
+	default:
+		reason += "An update with rollback disabled continues it, but deletes and recreates the resources in " +
+			"CREATE_FAILED, except nested stacks. Save their data first."
+	}
+	rolling := func(row *row) bool { return row.Type == groupType && row.Status == cfn.UpdateFailed }
+	if slices.ContainsFunc(r.rows, rolling) {
+		reason += " Until then, an Auto Scaling group keeps the size and the suspended processes of its rolling update."
+	}
+	return reason
+}
+
 // endFailed follows a failed pass with a rollback, or stops. After a restore nothing is deleted unasked, because the
 // resources may have been in use since the backup.
 func (r *run) endFailed(ctx context.Context, tx store.Tx, st *cfn.Stack, reason string) error {
-	if st.Status.Cleanup() { // the next operation deletes the retired resources
-		return r.finishCleanup(ctx, tx, st, "Old resources were not deleted, because the cloud was restored from a backup.")
+	if st.Status.Cleanup() {
+		return r.finishCleanup(ctx, tx, st, "Old resources were not deleted, because the cloud was restored from a "+
+			"backup. The next update deletes them, and a change set lists them.")
 	}
 	next := map[cfn.Status]cfn.Status{cfn.CreateInProgress: cfn.CreateFailed, cfn.UpdateInProgress: cfn.UpdateFailed,
 		cfn.RollbackInProgress: cfn.RollbackFailed, cfn.UpdateRollbackInProgress: cfn.UpdateRollbackFailed,

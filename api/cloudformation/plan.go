@@ -156,7 +156,8 @@ func policyFor(op *cfn.Operation, r *row) string {
 	}
 	undone := r.Retired == cfn.Discarded || r.Incomplete || op.Undoes
 	switch {
-	case policy == "RetainExceptOnCreate" && !undone, policy == "Retain" && !(undone && op.RetainExceptOnCreate):
+	case r.Superseded, policy == "RetainExceptOnCreate" && !undone,
+		policy == "Retain" && !(undone && op.RetainExceptOnCreate):
 		return "Retain"
 	case policy == "Snapshot" && !r.Incomplete:
 		return policy

@@ -59,6 +59,7 @@ type proposal struct {
 	evaluator
 	family   *family
 	previous *version // nil for a new stack
+	leftover []*row   // of a cleanup that a restore has stopped
 	redactor redactor
 	problems []problem
 
@@ -158,6 +159,9 @@ func (p *proposal) load(ctx context.Context, rx store.Rx) (err error) {
 	}
 	for _, r := range rows {
 		p.redactor.add(r.secrets())
+		if status := p.stack.Status; r.Retired != "" && !status.InProgress() && !status.Failed() {
+			p.leftover = append(p.leftover, r)
+		}
 	}
 	p.live = liveRows(rows)
 	return nil
@@ -225,6 +229,9 @@ func (p *proposal) preview(ctx context.Context, in *request) error {
 		if p.template.Resource(name) == nil {
 			p.addRemoval(p.live[name])
 		}
+	}
+	for _, r := range p.leftover {
+		p.addRemoval(r)
 	}
 	return nil
 }

@@ -305,6 +305,9 @@ func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h hist
 		if out.Stacks, err = changedStacks(ctx, tx.Rx, replaced); err != nil {
 			return err
 		}
+		if err := markSuperseded(ctx, tx, replaced); err != nil {
+			return err
+		}
 		if out.Dropped, err = findDropped(ctx, tx.Rx, replaced); err == nil {
 			out.Protected, err = keepProtections(ctx, tx, replaced)
 		}

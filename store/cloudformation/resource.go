@@ -27,6 +27,9 @@ type Resource struct {
 	Incomplete bool `json:",omitempty"` // its creation has not succeeded
 	Dirty      bool `json:",omitempty"` // an update has changed it in part
 
+	// Superseded is set by a restore. The physical ID may stand for a newer resource, which the stack must not delete.
+	Superseded bool `json:",omitempty"`
+
 	// Retired says why it no longer stands for its logical ID, and RetiredIn in which pass that happened.
 	Retired   Retirement `json:",omitempty"`
 	RetiredIn int64      `json:",omitempty"`

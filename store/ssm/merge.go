@@ -10,8 +10,13 @@ import (
 	"eucad/store/kms"
 )
 
+// ReplacedParameters is store.ReadReplacedRows for parameters.
+func ReplacedParameters(file string) (map[string]Parameter, error) {
+	return store.ReadReplacedRows(parameters, file)
+}
+
 func readReplaced(file string) (found []*store.ReplacedResource, err error) {
-	all, err1 := store.ReadReplacedRows(parameters, file)
+	all, err1 := ReplacedParameters(file)
 	history, err2 := store.ReadReplacedRows(versions, file)
 	for id, p := range all {
 		keep := func(ctx context.Context, tx store.Tx) (bool, error) {

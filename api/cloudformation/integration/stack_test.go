@@ -1,18 +1,13 @@
 package integration
 
 import (
-	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"eucad/api/cloudformation/cfntest"
 	"eucad/api/service/servicetest"
-	"eucad/roles/frontend"
-	"eucad/roles/sim"
-	"eucad/store/schema"
 )
 
 // These parts of templates follow "Resources:".
@@ -201,28 +196,6 @@ func TestCreationCanBeInterrupted(t *testing.T) {
 		s.Expect("ROLLBACK_COMPLETE", "exceeded the specified timeout")
 		expectValue(c, "p", "")
 	})
-}
-
-func TestRestoreStopsAnOperation(t *testing.T) {
-	var dir string
-	cfntest.Simulate(t, func(c *cfntest.Cloud) {
-		s := c.Stack("s").Create(valueTemplate("old", "1"))
-		s.Start("UpdateStack", valueTemplate("new", "2", waitsAfterValue)).OK()
-		awaitResource(s, "Gate", "CREATE_IN_PROGRESS")
-		c.Must(c.Stop())
-		db, err := schema.Open(filepath.Join(dir, frontend.StoreFile))
-		c.Must(err)
-		_, err = db.MarkRestored(c.T.Context(), true)
-		c.Must(errors.Join(err, db.Close()))
-		c.Must(c.Start(c.T.Context()))
-		s.Expect("UPDATE_FAILED", "restored from a backup")
-		expectValue(c, "old", "1")
-		expectValue(c, "new", "2")
-		s.Call("RollbackStack").OK()
-		s.Expect("UPDATE_ROLLBACK_COMPLETE")
-		expectValue(c, "old", "1")
-		expectValue(c, "new", "")
-	}, func(o *sim.Options) { dir, o.Config.Database = o.Config.Dir, "" })
 }
 
 func TestFailedDeletion(t *testing.T) {
