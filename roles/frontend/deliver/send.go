@@ -327,7 +327,7 @@ func (s *Sender) addStrays(
 		if err != nil {
 			return err
 		}
-		if i.Node != name { // it may be back already
+		if i.Node != name && i.Next() != name { // it may be back already, or migrating back
 			to(name).Forget = append(to(name).Forget, id)
 		}
 	}
