@@ -73,14 +73,17 @@ tier_slowrace() {
 
 # race_test FLAG PACKAGE… runs the packages' tests without the slow ones (-skip), or only those (-run).
 race_test() {
-	local flag=$1 list virtual real
+	local flag=$1 list synctest virtual real
 	shift
 	# SQLite, translated to Go, is six times slower under the race detector, and we call it under locks.
 	local race=(-race '-gcflags=modernc.org/...=-dwarf=false -race=false' -p 3)
 	race+=("$flag" "^$slow_race_tests\$")
 	mapfile -t list < <(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' "$@")
-	mapfile -t virtual < <(printf '%s\n' "${list[@]}" | awk '/testing\/synctest/ {print $1}')
-	mapfile -t real < <(printf '%s\n' "${list[@]}" | awk '!/testing\/synctest/ {print $1}')
+	# Tests enter virtual time with testing/synctest, or with a helper package that imports it.
+	synctest=$(git grep --untracked -l '"testing/synctest"' -- '*.go' ':!*_test.go' | sed 's|^|eucad/|; s|/[^/]*$||')
+	synctest="[[ ](testing/synctest|${synctest//$'\n'/|})[] ]"
+	mapfile -t virtual < <(printf '%s\n' "${list[@]}" | grep -E "$synctest" | cut -d ' ' -f 1)
+	mapfile -t real < <(printf '%s\n' "${list[@]}" | grep -vE "$synctest" | cut -d ' ' -f 1)
 	export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0
 	timed "running the tests in real time" go_test "real$flag" "${race[@]}" "${real[@]}"
 	# With several processors, timers in virtual time crash the race detector now and then: go.dev/issue/78156.
