@@ -79,7 +79,7 @@ failed() { grep -qw FAILED "$logs/steps"; }
 go_test() {
 	local name=$1 limit=30m # for each package; then it prints what hangs, and the others continue
 	shift
-	[ "$(tier_field "$EUCAD_TIER" 2)" != long ] || limit=120m
+	[ "$(tier_field "${logs##*/}" 2)" != long ] || limit=120m # a step may have changed EUCAD_TIER
 	# Each package has its own mounts. Otherwise a namespace that one creates would keep another's file system busy.
 	local run="unshare --mount '$root/scripts/test.d/exec'"
 	alone "$build/bin/gotestsum" --format pkgname --format-hide-empty-pkg --hide-summary all \
