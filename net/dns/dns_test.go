@@ -209,7 +209,10 @@ func TestHostResolver(t *testing.T) {
 }
 
 func FuzzAnswer(f *testing.F) {
+	newer := question("az1.eucad.internal", dns.TypeA).SetEdns0(4096, false)
+	newer.IsEdns0().SetVersion(1) // BADVERS can be packed only with an OPT record
 	for _, q := range []*dns.Msg{
+		newer,
 		question("ip-10-0-1-10.az1.eucad.internal", dns.TypeA),
 		question("10.1.0.10.in-addr.arpa", dns.TypePTR),
 		question("az1.eucad.internal", dns.TypeANY).SetEdns0(4096, true),
@@ -234,7 +237,7 @@ func FuzzAnswer(f *testing.F) {
 		if a.Id != q.Id || !a.Response {
 			t.Errorf("answer %d to question %d", a.Id, q.Id)
 		}
-		a.Truncate(maxUDP)
+		fit(&net.UDPAddr{}, q, a)
 		if _, err := a.Pack(); err != nil {
 			t.Errorf("answer: %v", err)
 		}
