@@ -70,10 +70,12 @@ func FuzzJSON(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Add(`{"name": "a", "Items": [{"Count": 1}], "Labels": {"a": [null]}}`)
+	f.Add("{\x00}\x00")
 	f.Fuzz(func(t *testing.T, in string) {
 		file := File{"f", in}
+		wholeFile := strings.TrimSpace(in) == "" || CheckUTF8(in) != nil // these errors have no line
 		switch _, err := file.JSON(new(order)); {
-		case err != nil && !strings.HasPrefix(err.Error(), "f: line ") && strings.TrimSpace(in) != "":
+		case err != nil && !strings.HasPrefix(err.Error(), "f: line ") && !wholeFile:
 			t.Fatalf("%q: no line in: %v", in, err)
 		case err == nil && !json.Valid([]byte(strings.TrimSpace(in))):
 			t.Fatalf("%q is accepted", in)
