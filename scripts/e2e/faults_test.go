@@ -164,14 +164,7 @@ func TestDiskFull(t *testing.T) {
 			t.Errorf("aws ec2 %s on a full disk: %v %q", args[0], err, out)
 		}
 	}
-	h.eventually("the store is full", func() error {
-		// A write-ahead log may have some room left in it.
-		if _, err := h.aws("ec2", "create-tags", "--resources", one, "--tags",
-			"Key=k,Value="+strings.Repeat("x", 200)); err == nil {
-			return errors.New("still takes writes")
-		}
-		return nil
-	})
+	fillStore(h, one)
 	refused("create-tags", "--resources", one, "--tags", "Key=k,Value=v")
 	if _, err := h.try(h.eucad, "image", "import", "--dir", h.dir, "--name", "more", h.tiny); err == nil {
 		t.Error("an image was imported onto a full disk")
@@ -198,6 +191,25 @@ func TestDiskFull(t *testing.T) {
 		strings.Split(h.ok("ls", h.dir+"/images"), "\n")[0]+" || true"); left != "" {
 		t.Errorf("left behind: %s", left)
 	}
+}
+
+// fillStore writes to the store on a full disk until that fails. Its write-ahead log can have megabytes of room, and is
+// reused for as long as the database does not grow. So it adds large rows first, and then changes an instance's tag.
+func fillStore(h *host, instance string) {
+	h.t.Helper()
+	h.ok("bash", "-ec", `
+		full() {
+			curl -sS --noproxy '*' --aws-sigv4 aws:amz:eucad-1:ec2 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" \
+				-d "Version=2016-11-15&$1" `+url+`/ | grep -q 'disk space'
+		}
+		data=$(head -c 12000 /dev/urandom | base64 -w0 | tr +/ ab)
+		for ((i = 0; i < 2000; i++)); do
+			! full "Action=CreateLaunchTemplate&LaunchTemplateName=filler$i&LaunchTemplateData.UserData=$data" || break
+		done
+		for ((i = 0; i < 100; i++)); do
+			! full "Action=CreateTags&ResourceId.1=`+instance+`&Tag.1.Key=k&Tag.1.Value=$i" || exit 0
+		done
+		echo "the store still takes writes"; exit 1`)
 }
 
 // What is no image is refused in a sentence, and leaves nothing.
