@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -88,6 +89,17 @@ type process struct {
 	exited    chan struct{}
 }
 
+var (
+	firstSubnet = rand.Int32N(254 * 256) // so that other processes are unlikely to use the same ones
+	usedSubnets atomic.Int32
+)
+
+// nextSubnet returns the first three octets of a loopback subnet that this process has not used.
+func nextSubnet() string {
+	n := (firstSubnet + usedSubnets.Add(1)) % (254 * 256)
+	return fmt.Sprintf("127.%d.%d.", 1+n/256, n%256)
+}
+
 // newCloud prepares a cloud that the binary under test runs, once it is started.
 func newCloud(t testing.TB) *cloud {
 	if _, err := exec.LookPath("qemu-img"); err != nil {
@@ -104,7 +116,7 @@ func newCloud(t testing.TB) *cloud {
 	c.must(err)
 	c.must(os.Chmod(c.dir, 0o711))
 	// Addresses of its own keep the ports the same across restarts, and apart from other tests'.
-	subnet := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(256))
+	subnet := nextSubnet()
 	c.front = &process{name: "front", dir: c.path("front"), args: []string{"--role", "frontend", "--region", region,
 		"--listen", subnet + "1:18773", "--peer-listen", subnet + "1:18774"}}
 	c.head = &process{name: "head", dir: c.path("head"), args: []string{"--role", "cluster,node", "--hypervisor", "sim",

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,7 +26,7 @@ type threeHosts struct {
 }
 
 func newThreeHosts(t *testing.T) *threeHosts {
-	c := &threeHosts{cloud: newCloud(t), subnet: fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(256))}
+	c := &threeHosts{cloud: newCloud(t), subnet: nextSubnet()}
 	c.useExternalBackend()
 	for n := 1; n <= 3; n++ {
 		name, addr := fmt.Sprint("host", n), fmt.Sprint(c.subnet, n)
