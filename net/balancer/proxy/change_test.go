@@ -79,6 +79,22 @@ func TestShutdownKeepsIdleConnections(t *testing.T) {
 	silent.expectReset()
 }
 
+func TestShutdownWaitsForAccessLog(t *testing.T) {
+	eachPath(t, func(w http.ResponseWriter, r *http.Request) {
+		w.(http.Flusher).Flush()
+		<-r.Context().Done()
+	}, func(t *testing.T, f *fixture) {
+		const requests = 20
+		for range requests {
+			f.open("GET", "/", nil)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		f.proxy.Shutdown(ctx)
+		expect(t, "log lines", len(f.lines), requests)
+	})
+}
+
 func TestInvalidConfigChangesNothing(t *testing.T) {
 	t.Parallel()
 	for want, spoil := range map[string]func(*balancer.Listener){

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 )
 
@@ -27,8 +28,17 @@ func (s *session) serveHTTP2() {
 	l := &singleListener{make(chan net.Conn, 1), s.LocalAddr()}
 	l.conns <- s.Conn
 	idle := s.accepted.config.IdleTimeout
+	// Handlers can outlive their connection, and Shutdown must wait for their log lines. Unlike a WaitGroup, a lock
+	// allows for one that starts during the wait.
+	var streams sync.RWMutex
 	server := &http.Server{
-		Handler:        http.HandlerFunc(s.serveStream),
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !streams.TryRLock() {
+				return // the connection is closed
+			}
+			defer streams.RUnlock()
+			s.serveStream(w, r)
+		}),
 		IdleTimeout:    idle,
 		MaxHeaderBytes: maxRequestHead + 2*maxLine, // so that the usual excess gets AWS's status
 		ErrorLog:       slog.NewLogLogger(slog.Default().Handler(), slog.LevelDebug),
@@ -48,6 +58,7 @@ func (s *session) serveHTTP2() {
 		},
 	}
 	server.Serve(l)
+	streams.Lock()
 }
 
 // A singleListener hands one connection to an http.Server.
