@@ -38,6 +38,7 @@ type fixture struct {
 	dir, logDir string
 	binary      string
 	replyTime   time.Duration
+	drainTime   time.Duration
 	node        balancer.Node
 	troubles    trouble.List
 
@@ -49,6 +50,7 @@ type fixture struct {
 	logged    atomic.Int64 // lines
 	sick      atomic.Bool  // the target fails its checks
 	slow      chan bool    // a request for /slow sends, and then receives
+	held      atomic.Int64 // requests for /hold, which get no response
 }
 
 func check(t testing.TB, err error) {
@@ -66,7 +68,7 @@ func newFixture(t *testing.T) *fixture {
 	dir, err := os.MkdirTemp("", "w") // a socket's path must be short
 	check(t, err)
 	f := &fixture{t: t, dir: dir, logDir: t.TempDir(), binary: "/proc/self/exe", replyTime: time.Minute,
-		stop: func() {}, slow: make(chan bool)}
+		drainTime: time.Hour, stop: func() {}, slow: make(chan bool)}
 	f.node = balancer.Node{ID: nodeID, Config: balancer.Config{
 		Kind: balancer.Classic, IdleTimeout: time.Minute, AccessLogs: time.Hour, // it uses only healthy targets
 		Listeners: []balancer.Listener{listener(80)},
@@ -103,6 +105,9 @@ func (f *fixture) newNamespace() {
 		case r.URL.Path == "/slow":
 			f.slow <- true
 			<-f.slow
+		case r.URL.Path == "/hold":
+			f.held.Add(1)
+			<-r.Context().Done()
 		}
 		io.WriteString(w, "target")
 	})}
@@ -137,6 +142,7 @@ func (f *fixture) restart() {
 		}})
 	check(f.t, err)
 	s.dir, s.binary, s.pollEvery, s.replyTime = f.dir, f.binary, 20*time.Millisecond, f.replyTime
+	s.drainTime = f.drainTime
 	f.status.Store(&balancer.Status{})
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)

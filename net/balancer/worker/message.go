@@ -25,6 +25,7 @@ type request struct {
 	Health        balancer.Health `json:",omitempty"` // of the targets that are new to the worker
 	ReturnSockets bool            `json:",omitempty"`
 	Drain         bool            `json:",omitempty"`
+	Abort         bool            `json:",omitempty"` // with Drain: reset all connections, and reply with their log lines
 	attachments
 }
 

@@ -22,12 +22,12 @@ const (
 	minBackoff = 250 * time.Millisecond
 	maxBackoff = 30 * time.Second
 	stableTime = time.Minute
-
-	// drainTime is how long a replaced worker keeps its connections, such as WebSockets.
-	drainTime = time.Hour
 )
 
-var errBufferFull = errors.New("eucad did not collect them from the worker in time")
+var (
+	errBufferFull = errors.New("eucad did not collect them from the worker in time")
+	errRestarting = errors.New("the worker failed, and will be restarted") // the tenant sees this
+)
 
 // A node supervises the workers of one balancer.Node: the current one, and any that drain.
 type node struct {
@@ -96,7 +96,7 @@ func (n *node) run(ctx context.Context, found []*process) {
 	switch {
 	case n.current == nil:
 	case n.latest.Load() == nil:
-		n.retire(ctx, n.current)
+		n.retire(ctx, n.current, 0)
 	default:
 		n.current.release()
 	}
@@ -109,7 +109,7 @@ func (n *node) run(ctx context.Context, found []*process) {
 func (n *node) adopt(ctx context.Context, found []*process) {
 	for _, p := range found {
 		if n.current != nil {
-			n.retire(ctx, p)
+			n.retire(ctx, p, n.drainTime)
 			continue
 		}
 		r, err := n.call(ctx, p, request{ReturnSockets: true})
@@ -118,7 +118,7 @@ func (n *node) adopt(ctx context.Context, found []*process) {
 			n.discard(ctx, p, err)
 		case r.Draining:
 			closeAll(r.fds)
-			n.retire(ctx, p)
+			n.retire(ctx, p, n.drainTime)
 		default:
 			n.sockets.add(r.fds)
 			n.current, n.origin, n.health = p, p.origin, r.Health
@@ -161,7 +161,9 @@ func (n *node) serve(ctx context.Context, want *balancer.Node) error {
 	}
 	if now.namespace != n.origin.namespace {
 		if n.current != nil {
-			n.discard(ctx, n.current, errors.New("its network namespace was replaced"))
+			n.log.Warn("the network namespace of a load balancer worker was replaced", "pid", n.current.pid)
+			n.retire(ctx, n.current, 0)
+			n.current, n.failure = nil, errRestarting
 		}
 		n.sockets.close()
 		n.forwarded = balancer.Status{}
@@ -208,7 +210,7 @@ func (n *node) start(ctx context.Context, ns *link.NS, want *balancer.Node) {
 	}
 	n.log.Info("load balancer worker started", "pid", p.pid)
 	if n.current != nil {
-		n.retire(ctx, n.current)
+		n.retire(ctx, n.current, n.drainTime)
 	}
 	n.current, n.failure = p, nil
 }
@@ -264,19 +266,21 @@ func (n *node) discard(ctx context.Context, p *process, cause error) {
 	}
 	err := p.kill()
 	n.log.Warn("load balancer worker failed", "pid", p.pid, "err", errors.Join(cause, err), "exit", p.exitText())
-	n.failure = errors.New("the worker failed, and will be restarted") // the tenant sees this
+	n.failure = errRestarting
 }
 
-// retire drains p in the background, and then kills it. The worker of a deleted node only hands over its last lines.
-func (n *node) retire(ctx context.Context, p *process) {
+// retire drains p in the background, and then kills it. After the timeout or the node's deletion, p first resets its
+// connections: it logs each request and TCP connection only at its end, so killing it would lose their lines.
+func (n *node) retire(ctx context.Context, p *process, timeout time.Duration) {
 	n.draining.Go(func() {
-		for deadline := time.Now().Add(drainTime); ctx.Err() == nil; {
-			req, want := request{Drain: true}, n.latest.Load()
-			if want != nil && want.Rev != p.rev {
+		for deadline := time.Now().Add(timeout); ctx.Err() == nil; {
+			want := n.latest.Load()
+			req := request{Drain: true, Abort: want == nil || !time.Now().Before(deadline)}
+			if !req.Abort && want.Rev != p.rev {
 				req.Node = want // so that it closes the connections of deregistered targets
 			}
 			r, err := n.call(ctx, p, req)
-			if want == nil || r.Drained || err != nil && ctx.Err() == nil || time.Now().After(deadline) {
+			if req.Abort && err == nil || r.Drained || err != nil && ctx.Err() == nil {
 				n.log.Info("load balancer worker stopped", "pid", p.pid, "err", errors.Join(err, p.kill()))
 				return
 			}

@@ -43,6 +43,7 @@ type Supervisor struct {
 
 	pollEvery time.Duration
 	replyTime time.Duration // a worker that misses it twice in a row is killed
+	drainTime time.Duration // for which a replaced worker keeps its connections, such as WebSockets
 
 	want    atomic.Pointer[[]balancer.Node]
 	wake    wakeup
@@ -65,7 +66,7 @@ func (s wakeup) send() {
 func New(opt Options) (*Supervisor, error) {
 	dir, err := socketDir()
 	return &Supervisor{opt: opt, dir: dir, binary: "/proc/self/exe", pollEvery: time.Second,
-		replyTime: 10 * time.Second, wake: make(wakeup, 1)}, err
+		replyTime: 10 * time.Second, drainTime: time.Hour, wake: make(wakeup, 1)}, err
 }
 
 // socketDir is in /run, which a full disk does not affect and a reboot empties. Each network namespace is a host of its

@@ -140,6 +140,40 @@ func TestRestartAndUpgrade(t *testing.T) {
 	})
 }
 
+func TestStoppedWorkerLogsOpenConnections(t *testing.T) {
+	for name, stopWorker := range map[string]func(*fixture){
+		"deletion":      func(f *fixture) { f.supervisor.Apply(nil) },
+		"new namespace": (*fixture).newNamespace,
+		"drain timeout": func(f *fixture) {
+			self, err := os.ReadFile("/proc/self/exe")
+			check(f.t, err)
+			f.installBinary(self)
+			f.drainTime = 0
+			f.serve()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			tcp := listener(81)
+			tcp.Protocol = balancer.TCP
+			f.node.Listeners = append(f.node.Listeners, tcp)
+			f.serve()
+			pid, results := f.workers()[0], make(chan error, 2)
+			for _, path := range []string{"80/hold", "81/hold"} {
+				go func() { results <- post(f.client(false), path) }()
+			}
+			f.await("the target has both requests", func() bool { return f.held.Load() == 2 })
+			stopWorker(f)
+			f.awaitExit(pid)
+			if <-results == nil || <-results == nil {
+				t.Error("a request succeeded without its target's response")
+			}
+			f.supervisor.Apply(nil)
+			f.await("the request and the TCP connection are logged", func() bool { return f.logged.Load() == 2 })
+		})
+	}
+}
+
 func TestBackoff(t *testing.T) {
 	f := newFixture(t)
 	starts := filepath.Join(t.TempDir(), "starts")

@@ -45,6 +45,7 @@ const (
 	healthPause = 50 * time.Millisecond // collects the results of many targets into one update
 	acceptPause = 100 * time.Millisecond
 	trimEvery   = 10 * time.Second
+	abortTime   = 5 * time.Second // for reset connections to be logged; less than the supervisor waits for a reply
 )
 
 // Main does not return if this process was started as a worker. Call it before anything else allocates memory.
@@ -68,8 +69,8 @@ type worker struct {
 	sockets   sockets
 	listeners map[uint16]net.Listener // copies of sockets
 	accepting sync.WaitGroup
-	draining  bool
-	drained   atomic.Bool
+	abort     context.CancelFunc // resets the connections; nil until the worker drains
+	drained   chan struct{}      // closed when the last of them is logged
 }
 
 func run() error {
@@ -143,14 +144,8 @@ func (w *worker) serve(conn *net.UnixConn) {
 }
 
 func (w *worker) handle(req request) (r reply) {
-	if req.Drain && !w.draining {
-		w.draining = true
-		w.retain(nil)
-		go func() {
-			w.accepting.Wait()
-			w.proxy.Shutdown(context.Background()) // the supervisor has the deadline
-			w.drained.Store(true)
-		}()
+	if req.Drain {
+		w.drain(req.Abort)
 	}
 	if req.Node != nil {
 		if err := w.apply(req); err != nil {
@@ -160,8 +155,34 @@ func (w *worker) handle(req request) (r reply) {
 	if req.ReturnSockets {
 		r.fds = slices.Collect(maps.Values(w.sockets))
 	}
-	r.Rev, r.Draining, r.Drained = w.rev, w.draining, w.drained.Load()
+	r.Rev, r.Draining = w.rev, w.abort != nil
+	select {
+	case <-w.drained:
+		r.Drained = true
+	default:
+	}
 	return r
+}
+
+// drain stops accepting connections. With abort, it also resets the open ones and waits until they are logged.
+func (w *worker) drain(abort bool) {
+	if w.abort == nil {
+		ctx, cancel := context.WithCancel(context.Background()) // the supervisor has the deadline
+		w.abort, w.drained = cancel, make(chan struct{})
+		w.retain(nil)
+		go func() {
+			w.accepting.Wait()
+			w.proxy.Shutdown(ctx)
+			close(w.drained)
+		}()
+	}
+	if abort {
+		w.abort()
+		select {
+		case <-w.drained:
+		case <-time.After(abortTime):
+		}
+	}
 }
 
 // apply accepts on new sockets last, when the proxy knows their listeners and the targets' health.
