@@ -13,6 +13,7 @@ import (
 	"eucad/hyper"
 	"eucad/net/fabric"
 	"eucad/roles/plan"
+	"eucad/store/clock"
 	"eucad/store/cloud"
 )
 
@@ -43,6 +44,9 @@ const (
 	moveTries  = 8               // to send a machine, before it is said that it stays
 	stillAgain = time.Second     // between looks whether a machine that has come may go on
 	backTime   = 5 * time.Minute // for a machine that could not be sent to go on here
+
+	incomingTimeout = 5 * time.Second // for which an incoming migration waits for its machine's worker
+	incomingPoll    = 20 * time.Millisecond
 )
 
 // moves reports whether a machine is to leave, or has to find out where it is to go on.
@@ -186,30 +190,46 @@ func (c *counted) Read(b []byte) (int, error) {
 // from there. It goes on once its lease is here.
 func (a *Agent) Receive(ctx context.Context, from, id string, state io.Reader) error {
 	a.mu.Lock()
-	m := a.machines[id]
-	if a.halting {
-		defer a.mu.Unlock()
-		return fmt.Errorf("%s is shutting down", a.opt.Name)
-	}
-	if a.opt.Lender.State().State == cloud.LendingClosed {
-		defer a.mu.Unlock()
-		return fmt.Errorf("%s is a workstation that has closed", a.opt.Name)
-	}
-	if m == nil || m.want.Ended || m.want.From != from || m.busy || m.queued || m.known.State == hyper.Running {
-		defer a.mu.Unlock()
-		return fmt.Errorf("%s does not expect %s yet", a.opt.Name, id)
+	m, err := a.awaitIncoming(ctx, from, id)
+	if err != nil {
+		a.mu.Unlock()
+		return err
 	}
 	m.busy, m.again = true, false
 	want, known := m.want, m.known
 	a.mu.Unlock()
 	now := hyper.Status{ID: id, State: hyper.Still, Boot: want.Boot, Since: a.clock.Wall()}
-	err := a.receive(ctx, want, state)
+	err = a.receive(ctx, want, state)
 	if err != nil {
 		now.State = hyper.Stopped
 		a.log.Warn("incoming live migration failed", "instance", id, "from", from, "err", err)
 	}
 	a.done(m, want, known, now, nil, nil)
 	return err
+}
+
+// awaitIncoming returns the machine that is to migrate here, once no worker has it. After an interrupted migration, a
+// worker checks its lease every second, and a refusal would use up one of the source's attempts. The caller holds a.mu,
+// which is released during the wait.
+func (a *Agent) awaitIncoming(ctx context.Context, from, id string) (*machine, error) {
+	for start := a.clock.Now(); ctx.Err() == nil; {
+		switch m := a.machines[id]; {
+		case a.halting:
+			return nil, fmt.Errorf("%s is shutting down", a.opt.Name)
+		case a.opt.Lender.State().State == cloud.LendingClosed:
+			return nil, fmt.Errorf("%s is a workstation that has closed", a.opt.Name)
+		case m == nil || m.want.Ended || m.want.From != from || m.known.State == hyper.Running:
+			return nil, fmt.Errorf("%s does not expect %s yet", a.opt.Name, id)
+		case !m.busy && !m.queued:
+			return m, nil
+		case clock.Since(a.clock, start) >= incomingTimeout:
+			return nil, fmt.Errorf("%s is still busy with an earlier operation on %s", a.opt.Name, id)
+		}
+		a.mu.Unlock()
+		clock.Sleep(ctx, a.clock, incomingPoll)
+		a.mu.Lock()
+	}
+	return nil, ctx.Err()
 }
 
 func (a *Agent) receive(ctx context.Context, want plan.Machine, state io.Reader) error {
