@@ -30,7 +30,7 @@ func addDevice(t *testing.T, p *consoletest.Page) *consoletest.Page {
 }
 
 func TestUsers(t *testing.T) {
-	t.Parallel()
+	// Not parallel: under the race detector, other tests would time out waiting for its password hashes.
 	s := consoletest.New(t)
 	b := s.Login(s.Root)
 	p := b.Get("/users").Has("No users yet").Click("Create user").
@@ -81,7 +81,7 @@ func TestUsers(t *testing.T) {
 }
 
 func TestOwnCredentials(t *testing.T) {
-	t.Parallel()
+	// Not parallel: under the race detector, other tests would time out waiting for its password hashes.
 	s := consoletest.New(t)
 	b := s.Login(s.Root.AddUser("me", servicetest.Policy(`"Effect": "Allow", `+
 		`"Action": ["iam:*AccessKey*", "iam:*MFADevice*", "iam:ChangePassword"], `+

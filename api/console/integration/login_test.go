@@ -62,7 +62,7 @@ func contains(t *testing.T, text string, parts ...string) {
 }
 
 func TestPassword(t *testing.T) {
-	t.Parallel()
+	// Not parallel: under the race detector, other tests would time out waiting for its password hashes.
 	s := consoletest.New(t)
 	s.Root.AddUser("ann")
 	setPassword(t, s, "ann", nil)

@@ -93,7 +93,7 @@ func TestRoleSessionHasNoKeysAndCountsAsItsRole(t *testing.T) {
 }
 
 func TestLoginProfile(t *testing.T) {
-	t.Parallel()
+	// Not parallel: under the race detector, other tests would time out waiting for its password hashes.
 	s := servicetest.New(t)
 	root := s.Root
 	root.Query("iam:CreateUser", "UserName", "bob").OK()
@@ -129,7 +129,7 @@ func TestLoginProfile(t *testing.T) {
 }
 
 func TestChangePassword(t *testing.T) {
-	t.Parallel()
+	// Not parallel: under the race detector, other tests would time out waiting for its password hashes.
 	s, advance := newStoppedSite(t)
 	bob := s.Root.AddUser("bob")
 	eve := s.Root.AddUser("eve", servicetest.Policy(`"Effect": "Deny", "Action": "iam:*", "Resource": "*"`))
