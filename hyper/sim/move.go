@@ -31,6 +31,10 @@ func (d *Driver) Send(ctx context.Context, id string, w io.Writer) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	// An empty write to a pipe waits for the receiver. Waiting with the lock held would block all other machines.
+	if _, err := w.Write(nil); err != nil {
+		return err
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if _, err := d.thaw(id); err != nil {
