@@ -165,8 +165,10 @@ func TestStoppedWorkerLogsOpenConnections(t *testing.T) {
 			f.await("the target has both requests", func() bool { return f.held.Load() == 2 })
 			stopWorker(f)
 			f.awaitExit(pid)
-			if <-results == nil || <-results == nil {
-				t.Error("a request succeeded without its target's response")
+			for range cap(results) {
+				if <-results == nil {
+					t.Error("a request succeeded without its target's response")
+				}
 			}
 			f.supervisor.Apply(nil)
 			f.await("the request and the TCP connection are logged", func() bool { return f.logged.Load() == 2 })
