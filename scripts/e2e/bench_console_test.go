@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -22,7 +23,11 @@ func BenchmarkSerialEcho(b *testing.B) {
 	image := h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "tiny", h.tiny)
 	h.ec2("enable-serial-console-access")
 	id := h.ec2("run-instances", "--image-id", image, "--instance-type", "t2.nano", "--query", "Instances[0].InstanceId")
-	h.tells("ready instance=", "instance", "console", "--dir", h.dir, id)
+	h.tells("root shell", "instance", "console", "--dir", h.dir, id) // login discards earlier input
+
+	// go test's timeout does not apply to benchmarks, so a lost keystroke would block a read forever.
+	ctx, cancel := context.WithTimeout(b.Context(), 10*time.Minute)
+	defer cancel()
 
 	client := h.httpClient()
 	client.Jar, _ = cookiejar.New(nil) // it cannot fail without options
@@ -44,18 +49,18 @@ func BenchmarkSerialEcho(b *testing.B) {
 	if err := json.Unmarshal(post("/instances/"+id+"/serial/ticket", ""), &answer); err != nil {
 		b.Fatal(err)
 	}
-	socket, _, err := websocket.Dial(b.Context(), console+"/instances/"+id+"/serial/socket",
+	socket, _, err := websocket.Dial(ctx, console+"/instances/"+id+"/serial/socket",
 		&websocket.DialOptions{HTTPClient: client, HTTPHeader: http.Header{"Origin": {console}}})
 	if err == nil {
-		err = socket.Write(b.Context(), websocket.MessageText, []byte(answer.Ticket))
+		err = socket.Write(ctx, websocket.MessageText, []byte(answer.Ticket))
 	}
 	if err == nil {
-		_, _, err = socket.Read(b.Context()) // "ready"
+		_, _, err = socket.Read(ctx) // "ready"
 	}
 	if err != nil {
 		b.Fatal(err)
 	}
-	stream := websocket.NetConn(b.Context(), socket, websocket.MessageBinary)
+	stream := websocket.NetConn(ctx, socket, websocket.MessageBinary)
 	hypertest.Type(b, stream, "echo $((6*7))up\r", "42up")
 
 	echo := func(s io.ReadWriter) time.Duration {
@@ -70,7 +75,7 @@ func BenchmarkSerialEcho(b *testing.B) {
 	}
 	stream.Close()
 
-	virsh := h.Command(b.Context(), "script", "-qfc", "virsh -c qemu:///system console "+id, "/dev/null")
+	virsh := h.Command(ctx, "script", "-qfc", "virsh -c qemu:///system console "+id, "/dev/null")
 	var terminal struct {
 		io.Reader
 		io.Writer
