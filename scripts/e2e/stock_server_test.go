@@ -90,6 +90,9 @@ func bootStockServerWith(t *testing.T, kernel, qemu string) *stockServer {
 	s.site.background(fmt.Sprintf("sh -c 'while :; do rm -f %s/ssh.sock; ssh -qF %s -M -N -L 8773:127.0.0.1:8773 stock; "+
 		"sleep 2; done'", l.dir, s.sshConfig()))
 	s.connect()
+	// Guests must stay off CPU 0. When any emulated CPU restores its FPU state, QEMU's cpu_clear_ignne rewrites CPU 0's
+	// flags without a lock. That can undo a part of a concurrent VM entry or exit, and crash the guest or the server.
+	s.ok("systemctl set-property machine.slice AllowedCPUs=1")
 
 	s.give("testdata/stock/site.sh", "site.sh")
 	s.give("testdata/stock/second.sh", "second.sh")

@@ -15,7 +15,8 @@ if [ "${1-}" != inside ]; then
 	ip -n switch link add second type veth peer name eth0 netns second
 	ip -n switch link set second master lan up
 	printf 'link set lo up\nlink set eth0 up\naddress add 192.168.77.3/24 dev eth0\n' | ip -n second -batch -
-	exec systemd-run --unit second --property TimeoutStopSec=10 \
+	# machine.slice keeps this node's guests off CPU 0 too; bootStockServerWith says why.
+	exec systemd-run --unit second --slice machine.slice --property TimeoutStopSec=10 \
 		ip netns exec second unshare --mount --uts --pid --fork --mount-proc "$(readlink -f "$0")" inside
 fi
 hostname second
