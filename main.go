@@ -11,7 +11,7 @@ import (
 	"eucad/roles"
 	"eucad/roles/command"
 	"eucad/roles/command/hostcmd"
-	"eucad/store/inert"
+	"eucad/store/base/inert"
 )
 
 func main() {

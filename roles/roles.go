@@ -21,8 +21,8 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/sim/devserver"
-	"eucad/store/file"
-	"eucad/store/platform"
+	"eucad/store/base/file"
+	"eucad/store/base/platform"
 )
 
 // Run plays the roles of c until ctx ends or one of them fails.

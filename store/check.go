@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 // A reference is a column, or what a body holds, that names a row of another table.

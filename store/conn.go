@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/postgres"
 	"eucad/store/sqldb"
 	"eucad/store/sqlite"
-	"eucad/store/trouble"
 )
 
 // A conn is one connection. Its statements run to their end whatever becomes of

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

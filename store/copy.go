@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"eucad/store/base/crash"
 	"eucad/store/cloud"
-	"eucad/store/crash"
 	"eucad/store/sqlite"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	sqlite3 "modernc.org/sqlite/lib"
 
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/sqlite"
-	"eucad/store/trouble"
 )
 
 // Who is told of the wrong cause does the wrong thing.

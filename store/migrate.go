@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // The numbered files of migrate/ (SQLite) and migrate/postgres/ are applied in order, once each, and never

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strconv"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/sqldb"
 )
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/place"
-	"eucad/store/trouble"
 )
 
 // Admit asks p about the instances that one request of a tenant has placed, in order, and records its decisions in

@@ -10,8 +10,8 @@ import (
 	"io/fs"
 	"os"
 
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 )
 
 // A sealer encrypts secrets with a key that lies in a file beside the store, so

@@ -24,12 +24,12 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"eucad/net/stale"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
+	"eucad/store/base/crash"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/crash"
 	"eucad/store/postgres"
 	"eucad/store/sqlite"
-	"eucad/store/trouble"
 	"eucad/store/usage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/usage"
 )

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/usage"
 )

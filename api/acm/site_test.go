@@ -17,7 +17,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/elb"
 	"eucad/store/storetest"
 )

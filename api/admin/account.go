@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"eucad/store"
+	"eucad/store/base/lazy"
 	"eucad/store/cloud"
-	"eucad/store/lazy"
 )
 
 // nameForm is what an account may be called.

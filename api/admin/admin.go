@@ -15,12 +15,12 @@ import (
 
 	"eucad/store"
 	"eucad/store/audit"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/console"
 	"eucad/store/deletion"
 	"eucad/store/place"
 	"eucad/store/traffic"
-	"eucad/store/trouble"
 )
 
 // A Server serves the administrators' API.

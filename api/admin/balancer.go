@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"eucad/store"
+	"eucad/store/base/metric"
 	"eucad/store/elb"
-	"eucad/store/metric"
 )
 
 // residentsOf returns what keeps a host in use, including the nodes of load balancers.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 // A Finding is what a look at a host says of one thing: whether it is right, and

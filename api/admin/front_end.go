@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

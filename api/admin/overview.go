@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/base/metric"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/metric"
 	"eucad/store/place"
-	"eucad/store/trouble"
 )
 
 // An Overview is the cloud at a glance.

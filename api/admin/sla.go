@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
+	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/metric"
 	"eucad/store/sla"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/autoscaling"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/cloudwatch"
 	"eucad/store/elb"

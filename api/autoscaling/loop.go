@@ -14,7 +14,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	asg "eucad/store/autoscaling"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloudwatch"
 	"eucad/store/deletion"
 	"eucad/store/elb"

@@ -12,8 +12,8 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	asg "eucad/store/autoscaling"
+	"eucad/store/base/cron"
 	"eucad/store/cloud"
-	"eucad/store/cron"
 )
 
 var scheduleActions = service.Table[*server]{

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/series"
 )
 

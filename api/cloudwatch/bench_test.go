@@ -18,7 +18,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/scripts/tier"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/series"
 )

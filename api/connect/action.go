@@ -14,8 +14,8 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/textfile"
 	"eucad/store/cloud"
-	"eucad/store/textfile"
 )
 
 const minRSABits = 2048

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/deletion"
 	pending "eucad/store/delivery"

@@ -14,7 +14,7 @@ import (
 
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/deletion"
 	pending "eucad/store/delivery"

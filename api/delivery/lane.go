@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	pending "eucad/store/delivery"
 	"eucad/store/traffic"
 )

@@ -7,7 +7,7 @@ import (
 
 	"eucad/api/dlm/wire"
 	"eucad/api/query"
-	"eucad/store/cron"
+	"eucad/store/base/cron"
 )
 
 const timeOfDay = "15:04"

@@ -24,8 +24,8 @@ import (
 	"eucad/roles/sim"
 	"eucad/scripts/tier"
 	"eucad/store"
+	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/metric"
 	"eucad/store/postgres"
 	"eucad/store/postgres/pgtest"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/cron"
+	"eucad/store/base/cron"
 	"eucad/store/events"
 	"eucad/store/outbox"
 )

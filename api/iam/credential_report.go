@@ -12,9 +12,9 @@ import (
 
 	"eucad/api/iam/wire"
 	"eucad/store"
+	"eucad/store/base/inert"
 	"eucad/store/cloud"
 	"eucad/store/iam"
-	"eucad/store/inert"
 )
 
 // The report is not stored: GetCredentialReport builds it from the current state, so it is never stale.

@@ -12,7 +12,7 @@ import (
 	"os"
 	"time"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"eucad/api/iam/policydoc"
 	"eucad/api/policy"
 	"eucad/store"
+	"eucad/store/base/lazy"
 	"eucad/store/cloud"
 	"eucad/store/kms"
-	"eucad/store/lazy"
 	"eucad/store/schema"
 )
 

@@ -13,9 +13,9 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/lazy"
 	"eucad/store/cloud"
 	"eucad/store/kms"
-	"eucad/store/lazy"
 )
 
 var grantIDForm = lazy.Regexp(`^[0-9a-f]{64}$`)

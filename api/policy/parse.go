@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // The versions of the language. Only the current one has variables.

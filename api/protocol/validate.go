@@ -12,8 +12,8 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"eucad/store/base/textfile"
 	"eucad/store/cloud"
-	"eucad/store/textfile"
 )
 
 // A Violation is a member that breaks a constraint, or that this cloud does not support.

@@ -25,7 +25,7 @@ import (
 
 	"eucad/api/sigv4/sigv4test"
 	"eucad/scripts/tier"
-	"eucad/store/file"
+	"eucad/store/base/file"
 	"eucad/store/postgres/pgtest"
 	"eucad/store/sqlite"
 )

@@ -18,12 +18,12 @@ import (
 
 	"eucad/api/sigv4/sigv4test"
 	"eucad/scripts/tier"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/object"
 	"eucad/store/object/objecttest"
 	"eucad/store/object/remote"
 	"eucad/store/postgres"
-	"eucad/store/trouble"
 )
 
 // An otherS3 is one of ours that keeps what another one's objects have, and that may fail.

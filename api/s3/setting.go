@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"strings"
 
+	"eucad/store/base/textfile"
 	"eucad/store/cloud"
 	"eucad/store/object"
-	"eucad/store/textfile"
 )
 
 const namespace = "http://s3.amazonaws.com/doc/2006-03-01/"

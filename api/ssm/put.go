@@ -12,8 +12,8 @@ import (
 	"eucad/api/service/tags"
 	"eucad/api/ssm/wire"
 	"eucad/store"
+	"eucad/store/base/lazy"
 	"eucad/store/cloud"
-	"eucad/store/lazy"
 	"eucad/store/ssm"
 )
 

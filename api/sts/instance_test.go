@@ -19,7 +19,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"eucad/hyper/disk/ovf"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // maxApplianceDisks is how many disks AWS's VM Import accepts.

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // A batch holds the files of one import. They get their names only when all are complete, so that a damaged second

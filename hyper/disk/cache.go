@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // CacheOptions are what a Cache works with.

@@ -13,7 +13,7 @@ import (
 	"github.com/mikelolasagasti/xz"
 	"github.com/pierrec/lz4/v4"
 
-	"eucad/store/platform"
+	"eucad/store/base/platform"
 )
 
 // A decompressor needs as much memory as the window of its stream.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // exports are the formats that Export makes of a raw disk, by their names in EC2, with what

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"syscall"
 
-	"eucad/store/file"
-	"eucad/store/lazy"
+	"eucad/store/base/file"
+	"eucad/store/base/lazy"
 )
 
 // tempPrefix begins the names of what is not whole yet.

@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"strings"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // A manifest has the checksums of an OVA's files, by their base names.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // What qemu-img may take for a file that others made.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // StoreOptions are what a Store works with.

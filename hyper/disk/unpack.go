@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // An input is the file that somebody brings, as it comes in.

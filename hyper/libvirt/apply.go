@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/hyper"
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 )
 
 // askPeriod is the least time between two requests to a guest to shut down.

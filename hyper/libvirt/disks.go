@@ -15,8 +15,8 @@ import (
 
 	"eucad/hyper"
 	"eucad/hyper/disk"
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 )
 
 // makeDisk makes the disk's file, or grows the one that is there. It is called

@@ -12,7 +12,7 @@ import (
 	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"eucad/hyper"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // Without a limit of its own, a command would hold one of libvirtd's workers for as long as the guest likes.

@@ -18,8 +18,8 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 )
 
 // Host reports what the host has; see hyper.Driver.

@@ -15,7 +15,7 @@ import (
 	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"eucad/hyper"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // record returns a copy of what is kept of a machine.

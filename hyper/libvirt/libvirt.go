@@ -19,7 +19,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/hyper/attach"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // Options say where a Driver finds libvirt and keeps its machines. Only Dir

@@ -11,7 +11,7 @@ import (
 	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"eucad/hyper"
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 // newerKind follows the Kind of a parcel that has a GuestCPU. eucad 0.7.0 would ignore that field

@@ -18,8 +18,8 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 )
 
 // A machine moves from QEMU to QEMU, by sockets of both hosts' own: neither of the libvirtds is

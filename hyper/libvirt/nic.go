@@ -10,7 +10,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // errHolds says that a guest has yet to let go of an interface.

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 
 	"eucad/hyper"
-	"eucad/store/file"
+	"eucad/store/base/file"
 	"eucad/store/uefi"
 )
 

@@ -12,7 +12,7 @@ import (
 	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"eucad/hyper"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // Of itself QEMU fails requests at once when a volume server goes away; libvirt before 9.2

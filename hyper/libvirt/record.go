@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"eucad/hyper"
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 )
 
 // A record is what the driver keeps of a machine on disk, in two files of the

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"eucad/hyper"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // Remove stops the machine at once and deletes all that was made for it; see

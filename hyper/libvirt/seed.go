@@ -10,7 +10,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // libvirt runs a swtpm beside each QEMU, so a TPM outlives eucad and is confined like its guest. swtpm encrypts its

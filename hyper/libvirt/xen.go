@@ -20,7 +20,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // A Xen runs machines on the Xen whose Domain-0 this host is.

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"eucad/hyper"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // A journal keeps machines as one line of JSON for each change, so that a

@@ -18,7 +18,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/hyper/attach"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // Options say how a simulated host behaves. The zero value is a large host,

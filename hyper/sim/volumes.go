@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/hyper"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // ErrFenced says that a host may not open a volume: its lease was given to

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 var routerID = lazy.Regexp(`^[a-z0-9][a-z0-9-]{0,39}$`)

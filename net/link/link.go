@@ -15,7 +15,7 @@ import (
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // A Conn works on the devices of one namespace. Its methods may be called at once.

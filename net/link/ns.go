@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 )
 
 // nsDir is where named namespaces are, for ip(8) as for us (ip-netns(8)).

@@ -8,7 +8,7 @@ import (
 	"github.com/jsimonetti/rtnetlink/v2"
 	"golang.org/x/sys/unix"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // A Tap is what a tap device is like.

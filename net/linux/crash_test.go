@@ -21,7 +21,7 @@ import (
 	"eucad/net/link"
 	"eucad/net/linux"
 	"eucad/scripts/tier"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 const (

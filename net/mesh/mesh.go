@@ -27,7 +27,7 @@ import (
 	"sync"
 
 	"eucad/net/link"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // Device is the name of a host's device of the mesh.

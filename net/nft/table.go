@@ -12,7 +12,7 @@ import (
 	"github.com/google/nftables/expr"
 	"github.com/mdlayher/netlink"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // tableName is that of our tables of filters: one per family and namespace.

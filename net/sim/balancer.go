@@ -8,7 +8,7 @@ import (
 
 	"eucad/net/balancer"
 	"eucad/net/balancer/stats"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // Balancers is a balancer.Driver whose nodes start at once and carry no traffic. One check decides a target's health.

@@ -4,7 +4,7 @@ package sockbuf
 import (
 	"net"
 
-	"eucad/store/platform"
+	"eucad/store/base/platform"
 )
 
 // Grow lets c queue n bytes for its peer, if it is a Unix socket. A failure only makes large writes slower.

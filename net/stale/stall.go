@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"eucad/store/platform"
+	"eucad/store/base/platform"
 )
 
 const (

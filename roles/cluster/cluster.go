@@ -14,7 +14,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // Options are what a Head works with.

@@ -9,8 +9,8 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/store/clock"
-	"eucad/store/metric"
+	"eucad/store/base/clock"
+	"eucad/store/base/metric"
 )
 
 // Codes of refusals.

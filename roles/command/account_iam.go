@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 func showAccountCommand() *cli.Command {

@@ -13,7 +13,7 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 func TestAliasOfPublicRouting(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"eucad/roles/frontend"
 	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/base/trouble"
 	"eucad/store/schema"
-	"eucad/store/trouble"
 )
 
 func (c *simCloud) lastBackup() (last admin.LastBackup) {

@@ -14,8 +14,8 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/catalog"
-	"eucad/store/file"
-	"eucad/store/textfile"
+	"eucad/store/base/file"
+	"eucad/store/base/textfile"
 )
 
 func credentialsCommand() *cli.Command {

@@ -6,7 +6,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/catalog"
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 // staleVariables may be left over from work with AWS, and would spoil the signature or disable the endpoints.

@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 func eventsCommand() *cli.Command {

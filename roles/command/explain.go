@@ -14,7 +14,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/store/audit"
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 func explainCommand() *cli.Command {

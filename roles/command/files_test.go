@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"eucad/store/inert"
+	"eucad/store/base/inert"
 )
 
 // savedOnWindows writes a text as PowerShell's > does: UTF-16 with a byte order mark and CRLF.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"eucad/roles/command/deploy"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const migrationPollEvery = 250 * time.Millisecond

@@ -13,7 +13,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/node/lend"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 type documentedFlag interface {

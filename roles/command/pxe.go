@@ -11,7 +11,7 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
 	"eucad/roles/command/pxe"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 func pxeCommand() *cli.Command {

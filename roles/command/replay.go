@@ -18,7 +18,7 @@ import (
 	"eucad/roles/replay"
 	"eucad/roles/replay/report"
 	"eucad/roles/replay/trace"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/place"
 )

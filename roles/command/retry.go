@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // retryWhile repeats try for as long as it fails with a transient error, up to a time limit.

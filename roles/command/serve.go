@@ -14,7 +14,7 @@ import (
 	"eucad/net/guard"
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/store/inert"
+	"eucad/store/base/inert"
 )
 
 // show asks the eucad of this host, and prints its answer: with --json as it is, else as a table.

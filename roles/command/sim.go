@@ -16,7 +16,7 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/sim/devserver"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/place"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 func ssoCommand() *cli.Command {

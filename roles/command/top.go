@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"eucad/api/admin"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 func topCommand() *cli.Command {

@@ -19,7 +19,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/replay/trace"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 func traceCommand() *cli.Command {

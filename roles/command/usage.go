@@ -13,8 +13,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"eucad/store/inert"
-	"eucad/store/textfile"
+	"eucad/store/base/inert"
+	"eucad/store/base/textfile"
 	"eucad/store/usage"
 )
 

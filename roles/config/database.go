@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // DatabaseFile is in the state directory of a front end whose cloud lives in PostgreSQL.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // regionFile is in the state directory. It is not in the store, because eucad setup reads it whether or not eucad runs.

@@ -12,7 +12,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/store"
 	"eucad/store/backup"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/deletion"
 	"eucad/store/kms"
 	"eucad/store/postgres"

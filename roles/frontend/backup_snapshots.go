@@ -11,7 +11,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )

@@ -34,14 +34,14 @@ import (
 	"eucad/store"
 	"eucad/store/authority"
 	"eucad/store/backup"
+	"eucad/store/base/file"
+	"eucad/store/base/textfile"
 	"eucad/store/cloud"
 	"eucad/store/deletion"
-	"eucad/store/file"
 	"eucad/store/object"
 	"eucad/store/place"
 	"eucad/store/schema"
 	"eucad/store/series"
-	"eucad/store/textfile"
 	"eucad/store/traffic"
 )
 

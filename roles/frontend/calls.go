@@ -19,8 +19,8 @@ import (
 	"eucad/roles/config"
 	"eucad/store"
 	"eucad/store/audit"
+	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/metric"
 	"eucad/store/usage"
 )
 

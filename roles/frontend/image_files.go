@@ -16,10 +16,10 @@ import (
 	"eucad/api/admin"
 	"eucad/net/guard"
 	"eucad/roles/peer"
-	"eucad/store/file"
+	"eucad/store/base/file"
+	"eucad/store/base/trouble"
 	"eucad/store/identity"
 	"eucad/store/object"
-	"eucad/store/trouble"
 )
 
 // imageFiles are the contents of images. With a database the object store has them all, and the

@@ -12,9 +12,9 @@ import (
 
 	"eucad/roles/frontend/storage"
 	"eucad/store"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
+	"eucad/store/base/marker"
 	"eucad/store/deletion"
-	"eucad/store/marker"
 )
 
 // collectEvery is how often unused image contents are looked for, and the age

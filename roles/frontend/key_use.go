@@ -15,10 +15,10 @@ import (
 	"eucad/api/sts/token"
 	"eucad/net/guard"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
+	"eucad/store/base/lazy"
 	"eucad/store/cloud"
 	"eucad/store/iam"
-	"eucad/store/lazy"
 )
 
 // useEvery is how often it is written down when keys were last used: a write for

@@ -8,8 +8,8 @@ import (
 
 	"eucad/net/guard"
 	"eucad/roles/config"
-	"eucad/store/metric"
-	"eucad/store/trouble"
+	"eucad/store/base/metric"
+	"eucad/store/base/trouble"
 )
 
 // gauges tells how the cloud is, and this host.

@@ -36,7 +36,7 @@ import (
 	"eucad/roles/frontend/deliver"
 	"eucad/roles/loop"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	elbstore "eucad/store/elb"
 	"eucad/store/series"
 	"eucad/store/traffic"

@@ -12,7 +12,7 @@ import (
 
 	"eucad/roles/frontend/flowlog"
 	"eucad/roles/loop"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/object"
 )
 

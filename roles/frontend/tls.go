@@ -21,7 +21,7 @@ import (
 
 	"eucad/roles/peer"
 	"eucad/store/authority"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // certificates returns how the API shows who it is: by the site's certificate, by

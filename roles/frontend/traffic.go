@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"eucad/roles/frontend/upkeep"
-	"eucad/store/metric"
+	"eucad/store/base/metric"
 	"eucad/store/object"
 	"eucad/store/schema"
 )

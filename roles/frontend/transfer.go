@@ -9,9 +9,9 @@ import (
 
 	"eucad/roles/frontend/transfer"
 	"eucad/store"
+	"eucad/store/base/file"
 	"eucad/store/block"
 	"eucad/store/cloud"
-	"eucad/store/file"
 )
 
 // newMover returns what brings disks from objects, and images to them.

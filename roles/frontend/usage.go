@@ -16,7 +16,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/elb"
 	"eucad/store/object"

@@ -10,8 +10,8 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/config"
 	"eucad/roles/frontend/database"
-	"eucad/store/clock"
-	"eucad/store/file"
+	"eucad/store/base/clock"
+	"eucad/store/base/file"
 	"eucad/store/postgres"
 )
 

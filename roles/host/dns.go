@@ -19,7 +19,7 @@ import (
 	"eucad/roles/node/names"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

@@ -22,7 +22,7 @@ import (
 	"eucad/net/linux"
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 // doctorTime bounds what the host is given to answer.

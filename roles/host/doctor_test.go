@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"eucad/api/admin"
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 // noLibvirt is a host whose guests nobody can tell.

@@ -12,7 +12,7 @@ import (
 	"eucad/roles/frontend"
 	"eucad/roles/frontend/lead"
 	"eucad/roles/frontend/member"
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 // RunFrontEnd plays a front end whose nodes are all elsewhere.

@@ -6,8 +6,8 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
+	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/metric"
 )
 
 // A headHalf shows the head and node on the admin socket and the metrics address, which the front end serves.

@@ -13,8 +13,8 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/config"
 	"eucad/roles/peer"
-	"eucad/store/clock"
-	"eucad/store/trouble"
+	"eucad/store/base/clock"
+	"eucad/store/base/trouble"
 )
 
 const enrollEvery = 250 * time.Millisecond

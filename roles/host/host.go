@@ -39,10 +39,10 @@ import (
 	"eucad/roles/node/lend"
 	"eucad/roles/node/names"
 	"eucad/roles/plan"
+	"eucad/store/base/file"
+	"eucad/store/base/metric"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/file"
-	"eucad/store/metric"
-	"eucad/store/trouble"
 )
 
 // What a host keeps for itself, of which guests get nothing.

@@ -15,8 +15,8 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
-	"eucad/store/clock"
-	"eucad/store/textfile"
+	"eucad/store/base/clock"
+	"eucad/store/base/textfile"
 )
 
 // join returns what this host is known by in its cloud: kept from an earlier

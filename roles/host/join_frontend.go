@@ -16,7 +16,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/peer"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // JoinFrontEnd makes this host a further front end if c has a token that it has not used yet. The URL of the

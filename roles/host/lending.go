@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"eucad/roles/loop"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // pause is loop.Pause that ends early when the workstation's state changes, which the front end must learn at once.

@@ -17,9 +17,9 @@ import (
 	"eucad/net/mesh"
 	"eucad/roles/config"
 	"eucad/roles/plan"
+	"eucad/store/base/file"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/file"
-	"eucad/store/trouble"
 )
 
 // meshPort is where a host's mesh listens (UDP).

@@ -14,7 +14,7 @@ import (
 	"eucad/net/mesh"
 	"eucad/roles/config"
 	"eucad/roles/node/spill"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // Purge takes everything of eucad's off this host, guests and their disks

@@ -34,9 +34,9 @@ import (
 	"eucad/roles/peer/guest"
 	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
-	"eucad/store/clock"
-	"eucad/store/metric"
-	"eucad/store/trouble"
+	"eucad/store/base/clock"
+	"eucad/store/base/metric"
+	"eucad/store/base/trouble"
 )
 
 const (

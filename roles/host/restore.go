@@ -15,7 +15,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/frontend/database"
 	"eucad/store/backup"
-	"eucad/store/file"
+	"eucad/store/base/file"
 	backend "eucad/store/object/remote"
 )
 

@@ -19,7 +19,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/frontend"
 	"eucad/roles/node"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // nodeSocket, in Config.Dir, takes the request to shut guests down. It is apart from the

@@ -11,7 +11,7 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/frontend"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // An eucad that is starting holds its directory before it listens.

@@ -6,7 +6,7 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/frontend/database"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // AcceptStorage makes this host's stopped front end use its objects, images or bucket as they are now.

@@ -16,7 +16,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/peer/gossip"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // An uplink is how a host of a cloud whose front end is another one belongs to

@@ -17,10 +17,10 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
+	"eucad/store/base/clock"
+	"eucad/store/base/file"
+	"eucad/store/base/trouble"
 	"eucad/store/block"
-	"eucad/store/clock"
-	"eucad/store/file"
-	"eucad/store/trouble"
 )
 
 // keySize is that of the key, in bytes, which seals those of encrypted volumes.

@@ -7,9 +7,9 @@ import (
 	"math"
 	"time"
 
-	"eucad/store/clock"
-	"eucad/store/metric"
-	"eucad/store/trouble"
+	"eucad/store/base/clock"
+	"eucad/store/base/metric"
+	"eucad/store/base/trouble"
 )
 
 // A Loop calls do every period, and soon after each Wake. do gets no argument

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 func TestLoop(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // What fails is tried again after RetryMin, then after twice as long, and so

@@ -11,7 +11,7 @@ import (
 	"eucad/net/fabric"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // maxReportedTargets ends a report, which must be far smaller than what a call may have.

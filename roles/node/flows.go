@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"eucad/hyper"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

@@ -11,8 +11,8 @@ import (
 	"eucad/hyper"
 	"eucad/roles/node/memory"
 	"eucad/roles/plan"
+	"eucad/store/base/crash"
 	"eucad/store/block"
-	"eucad/store/crash"
 )
 
 // The node keeps no record of a hibernation: after a kill, the image's header and the guest's state tell how far it

@@ -11,7 +11,7 @@ import (
 	"eucad/hyper"
 	"eucad/roles/node/spill"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

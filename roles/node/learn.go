@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/hyper"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // learn reads what machines the host has.

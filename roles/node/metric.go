@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"eucad/hyper"
-	"eucad/store/clock"
-	"eucad/store/metric"
+	"eucad/store/base/clock"
+	"eucad/store/base/metric"
 )
 
 // Gauges tells how the node is.

@@ -9,7 +9,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/roles/plan"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // Volumes returns the node's connection to the volume server of its zone.

@@ -13,7 +13,7 @@ import (
 	"eucad/hyper"
 	"eucad/net/fabric"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

@@ -14,7 +14,7 @@ import (
 	"eucad/net/fabric"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // mendEvery is how long it takes at most until the network is mended that others broke.

@@ -23,7 +23,7 @@ import (
 	"eucad/roles/node/memory"
 	"eucad/roles/node/names"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // reports carries statuses to whoever decides. A newer status of a machine

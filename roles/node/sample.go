@@ -7,7 +7,7 @@ import (
 	"eucad/hyper"
 	"eucad/net/fabric"
 	"eucad/roles/plan/measure"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 
 	"eucad/hyper"
 	"eucad/net/sockbuf"
-	"eucad/store/clock"
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/clock"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 )
 
 // Volumes are the disks that a volume server has, in this process or on another host of the

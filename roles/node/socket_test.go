@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"eucad/hyper"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // farVolumes are those of a server that is not always to be reached.

@@ -11,7 +11,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // The front end's database holds each TPM's state, and the instance's node has a working copy. A node that takes a

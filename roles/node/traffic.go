@@ -14,8 +14,8 @@ import (
 	"eucad/net/balancer"
 	"eucad/net/fabric"
 	"eucad/roles/plan"
-	"eucad/store/clock"
-	"eucad/store/file"
+	"eucad/store/base/clock"
+	"eucad/store/base/file"
 )
 
 // trafficEvery is between two looks at the network's counters. A host that loses power loses so much.

@@ -11,8 +11,8 @@ import (
 
 	"eucad/hyper"
 	"eucad/roles/plan"
-	"eucad/store/clock"
-	"eucad/store/crash"
+	"eucad/store/base/clock"
+	"eucad/store/base/crash"
 )
 
 // deleteAgain is between tries to delete a volume.

@@ -15,10 +15,10 @@ import (
 	"eucad/net/fabric"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
+	"eucad/store/base/crash"
+	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/crash"
-	"eucad/store/metric"
 )
 
 // askAgain is after what time a guest that was asked to shut down is asked again.

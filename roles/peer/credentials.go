@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"eucad/roles/loop"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 const credentialsFile = "host.json"

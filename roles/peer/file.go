@@ -4,7 +4,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // makeSecret writes b unless the file is there, and returns what it has then:

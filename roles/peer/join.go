@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // JoinOptions say how a host joins a cloud.

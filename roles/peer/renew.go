@@ -8,7 +8,7 @@ import (
 
 	"eucad/roles/loop"
 	"eucad/store/authority"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"eucad/roles/loop"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"eucad/store/base/lazy"
 	"eucad/store/cloud"
-	"eucad/store/lazy"
 )
 
 // What a host may say that it has: more than any machine will for a while, and

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // An eventKind says whether an event prolongs the run, and orders events of the same time.

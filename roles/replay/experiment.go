@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/roles/replay/trace"
-	"eucad/store/inert"
+	"eucad/store/base/inert"
 	"eucad/store/place"
 )
 

@@ -18,7 +18,7 @@ import (
 	"eucad/roles/node"
 	"eucad/roles/node/lend"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

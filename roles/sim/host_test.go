@@ -9,7 +9,7 @@ import (
 	"eucad/hyper"
 	"eucad/roles/node"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

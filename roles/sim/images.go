@@ -13,8 +13,8 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/frontend"
+	"eucad/store/base/file"
 	"eucad/store/cloud"
-	"eucad/store/file"
 )
 
 // The simulator has no qemu-img, so it treats every image as a raw disk. It stores the file

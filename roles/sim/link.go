@@ -7,7 +7,7 @@ import (
 	"eucad/roles/frontend/deliver"
 	"eucad/roles/node"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 var errNoWay = errors.New("no connection to the front end")

@@ -16,7 +16,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/frontend/database"
 	"eucad/roles/node/lend"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

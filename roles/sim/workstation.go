@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"eucad/roles/node/lend"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

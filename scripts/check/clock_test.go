@@ -12,7 +12,7 @@ import (
 )
 
 // clocked are the packages that go by the clock that they are handed
-// (store/clock): a cloud on simulated machines is played faster than our time,
+// (store/base/clock): a cloud on simulated machines is played faster than our time,
 // and by the clock of a test. What waits there measures by the clock's Now,
 // which has a monotonic reading, and what people read comes from its Wall
 // (store.DB.Now): so nothing changes when somebody sets the clock. Names that
@@ -95,7 +95,7 @@ func TestGivenTime(t *testing.T) {
 						return true
 					}
 				}
-				t.Errorf("%s: %s.%s: it is handed a clock (store/clock), so that a simulation can be faster than our time",
+				t.Errorf("%s: %s.%s: it is handed a clock (store/base/clock), so that a simulation can be faster than our time",
 					files.Position(n.Pos()), pkg, call)
 				return true
 			})

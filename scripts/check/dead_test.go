@@ -71,7 +71,7 @@ var alive = map[string]string{
 	"store.Noun.NotForHosts":           "scripts/check asks each noun for it",
 	"store.Noun.NotLimited":            "the store's tests ask each noun for it",
 	"store.Nouns":                      "scripts/check and the store's tests go through all",
-	"store/clock.WithWall":             "simulates a clock that is set wrong",
+	"store/base/clock.WithWall":        "simulates a clock that is set wrong",
 	"store/audit":                      "fields are read by who parses the trail, which is JSON",
 	"api/autoscaling.activityDetails":  "fields are read by clients, as JSON",
 	"store/place.fixed":                "starlark calls it, by the types that embed it",

@@ -8,7 +8,7 @@ import (
 
 const (
 	// Every package may import the leaves.
-	leaves = "store/(clock|crash|file|inert|lazy|marker|metric|platform|textfile|trouble|uefi)|" +
+	leaves = "store/base|store/uefi|" +
 		"hyper/attach|net/(balancer$|balancer/stats|dns/(hosted|record)|guard|sockbuf|stale)"
 
 	pipeline = "api/(authz|catalog|policy|protocol|query|service|sigv4|throttle)"

@@ -36,13 +36,13 @@ const (
 	crashRange = "172.31.0.10" // private address of the instance, the same in each story
 )
 
-// buildCrash makes the binary that can be told to end itself; see package store/crash.
+// buildCrash makes the binary that can be told to end itself; see package store/base/crash.
 var buildCrash = sync.OnceValues(func() (string, error) {
 	name, err := filepath.Abs("../../build/e2e/eucad-crash")
 	if err != nil {
 		return "", err
 	}
-	c := exec.Command("go", "build", "-trimpath", "-ldflags", "-s -w -X eucad/store/crash.enabled=1", "-o", name, "eucad")
+	c := exec.Command("go", "build", "-trimpath", "-ldflags", "-s -w -X eucad/store/base/crash.enabled=1", "-o", name, "eucad")
 	c.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := c.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build eucad with crash points: %w\n%s", err, out)

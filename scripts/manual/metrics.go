@@ -13,7 +13,7 @@ import (
 )
 
 // metricsFile defines all metrics. It is read as source, because a running host shows only those that it has used.
-const metricsFile = "store/metric/metric.go"
+const metricsFile = "store/base/metric/metric.go"
 
 const metricsIntroduction = `# Metrics
 

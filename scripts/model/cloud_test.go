@@ -47,9 +47,9 @@ var testBinary = sync.OnceValues(func() (string, error) {
 	return build("../..", "eucad")
 })
 
-// crashBinary returns an eucad that obeys EUCAD_CRASH; see store/crash.
+// crashBinary returns an eucad that obeys EUCAD_CRASH; see store/base/crash.
 func crashBinary() (string, error) {
-	return build("../..", "eucad-crash", "-X eucad/store/crash.enabled=1")
+	return build("../..", "eucad-crash", "-X eucad/store/base/crash.enabled=1")
 }
 
 var buildMu sync.Mutex

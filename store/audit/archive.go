@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // Front ends that share a database share one trail, through an archive. Each start writes files

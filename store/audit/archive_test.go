@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"eucad/store/base/trouble"
 	"eucad/store/object"
-	"eucad/store/trouble"
 )
 
 // Leaders take turns on their own directories. One dies before an upload, and later leads again.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/trouble"
 )
 
 func call(action string, n int) Event {

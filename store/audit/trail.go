@@ -17,11 +17,11 @@ import (
 	"sync"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
+	"eucad/store/base/inert"
+	"eucad/store/base/metric"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/inert"
-	"eucad/store/metric"
-	"eucad/store/trouble"
 )
 
 const (

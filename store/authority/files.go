@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // A Kind is one of a cloud's CAs. They are separate, or clients would take any host for the API.

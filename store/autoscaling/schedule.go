@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/cron"
+	"eucad/store/base/cron"
 )
 
 // A ScheduledAction sets a group's sizes once, or on a schedule.

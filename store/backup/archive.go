@@ -16,7 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"eucad/store"
-	"eucad/store/marker"
+	"eucad/store/base/marker"
 )
 
 // required are the members that every archive has.

@@ -21,10 +21,10 @@ import (
 	"filippo.io/age"
 
 	"eucad/store"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 	"eucad/store/dbcopy"
 	"eucad/store/deletion"
-	"eucad/store/file"
 	"eucad/store/object"
 	"eucad/store/postgres"
 	"eucad/store/schema"

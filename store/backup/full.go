@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/store"
-	"eucad/store/file"
+	"eucad/store/base/file"
 	"eucad/store/object"
 	"eucad/store/postgres"
 )

@@ -20,9 +20,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/store"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/object"
-	"eucad/store/trouble"
 )
 
 // A site is a front end's directory with an object store, and a model of its content.

@@ -10,7 +10,7 @@ import (
 
 	"filippo.io/age"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 )
 
 // hourlyPolicy keeps the newest backups in Dir, for mistakes, and one per day, for damage that is noticed late. The

@@ -10,8 +10,8 @@ import (
 
 	"filippo.io/age"
 
-	"eucad/store/file"
-	"eucad/store/textfile"
+	"eucad/store/base/file"
+	"eucad/store/base/textfile"
 )
 
 // readKey returns the key in the file name, which it may make.

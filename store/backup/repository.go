@@ -14,7 +14,7 @@ import (
 
 	"filippo.io/age"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // A repository is one cloud's part of a target. Packs and locks are in folders named after

@@ -19,9 +19,9 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
+	"eucad/store/base/platform"
 	"eucad/store/object"
-	"eucad/store/platform"
 )
 
 // stagingDir holds files while they are restored. Each content folder has its own, because

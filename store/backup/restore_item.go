@@ -12,8 +12,8 @@ import (
 	"filippo.io/age"
 
 	"eucad/store"
+	"eucad/store/base/file"
 	"eucad/store/cloud"
-	"eucad/store/file"
 	"eucad/store/object"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // spareWorkDir is workDir in o.SpareDir, for a front end whose own disk is full. Other clouds may use it too.

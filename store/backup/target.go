@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
+	"eucad/store/base/platform"
 	"eucad/store/object"
 	"eucad/store/object/remote"
-	"eucad/store/platform"
 )
 
 // A target is a directory or an S3 prefix that holds backups. Names are relative to it,

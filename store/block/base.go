@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/singleflight"
 	"golang.org/x/sys/unix"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // baseMost is how much snapshots may take of this host's disk that no volume needs.

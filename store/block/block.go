@@ -37,8 +37,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"eucad/store/file"
-	"eucad/store/trouble"
+	"eucad/store/base/file"
+	"eucad/store/base/trouble"
 )
 
 // Sizes of what volumes consist of.

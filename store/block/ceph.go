@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"eucad/store/base/file"
 	"eucad/store/block/fence"
-	"eucad/store/file"
 )
 
 // ceph is a pool that several servers share. Each volume is an RBD image that also holds its metadata.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"eucad/scripts/tier"
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 	"net"
 	"os"
 	"os/exec"

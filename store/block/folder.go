@@ -21,9 +21,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"eucad/store/crash"
-	"eucad/store/file"
-	"eucad/store/platform"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
+	"eucad/store/base/platform"
 )
 
 // folders is a pool in a directory, where each volume has one of its own.

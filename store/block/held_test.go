@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 // held are snapshots of which no block is written or read before it may be.

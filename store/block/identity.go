@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"eucad/store/marker"
+	"eucad/store/base/marker"
 )
 
 // CephIDPrefix begins the ID of a pool in Ceph. The SHA-256 of its Secret follows.

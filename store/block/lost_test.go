@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 // durable is a pool that is treated as Ceph and NFS are.

@@ -3,7 +3,7 @@ package block
 import (
 	"sync/atomic"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // A floor keeps guests from all that is left of the disk, which others need: the cloud's own

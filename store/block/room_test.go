@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 // TestFloor has a guest write until the disk of volumes is full for it. What is kept for others

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"eucad/store/base/trouble"
 	"eucad/store/block/fence"
-	"eucad/store/trouble"
 )
 
 // sharedSite starts the first server of a new pool in Ceph.

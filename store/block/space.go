@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"syscall"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // Space returns the used and total bytes of the file system that holds the volumes; see DirSpace.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"eucad/store/base/textfile"
 	"eucad/store/cloud"
-	"eucad/store/textfile"
 )
 
 // AWS has no such limits. They bound the time that verification takes.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 func TestParseNodeDevices(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 // An Image is an AMI, or a kernel (AKI) or ramdisk (ARI) for one.

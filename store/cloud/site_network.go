@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 // A SiteNetwork is one of the operator's own networks, which VPCs reach without NAT. Tenants see it as a local gateway.

@@ -1,7 +1,7 @@
 package cloud
 
 import (
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 // A Tag is a word its owner hung on a resource.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // A typeEntry is one element of the --types file.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 func TestLoadTypes(t *testing.T) {

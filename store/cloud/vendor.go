@@ -3,7 +3,7 @@ package cloud
 import (
 	"slices"
 
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 // A Vendor is the owner that EC2 reports for an image or snapshot that the operator published.

@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 	"eucad/store/postgres"
 	"eucad/store/sqldb"
 	"eucad/store/sqlite"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

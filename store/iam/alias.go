@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"eucad/store"
+	"eucad/store/base/lazy"
 	"eucad/store/cloud"
-	"eucad/store/lazy"
 )
 
 // An Alias is an account's name for sign-in. It is unique in the cloud.

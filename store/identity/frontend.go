@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"eucad/store"
-	"eucad/store/marker"
+	"eucad/store/base/marker"
 	"eucad/store/object"
 	"eucad/store/postgres"
 )

@@ -5,10 +5,10 @@ import (
 	"os"
 	"sync"
 
+	"eucad/store/base/marker"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/marker"
 	"eucad/store/object"
-	"eucad/store/trouble"
 )
 
 var errUnmounted = cloud.Faultf(object.Unavailable,

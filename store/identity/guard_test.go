@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"eucad/store/marker"
-	"eucad/store/trouble"
+	"eucad/store/base/marker"
+	"eucad/store/base/trouble"
 )
 
 func TestGuard(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"eucad/store"
+	"eucad/store/base/marker"
 	"eucad/store/block"
 	"eucad/store/cloud"
-	"eucad/store/marker"
 	"eucad/store/object"
 	"eucad/store/storetest"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/traffic"
 	"eucad/store/traffic/traffictest"

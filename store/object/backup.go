@@ -9,7 +9,7 @@ import (
 	"io"
 	"os"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 	"eucad/store/sqlite"
 )
 

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"eucad/store/crash"
-	"eucad/store/file"
-	"eucad/store/platform"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
+	"eucad/store/base/platform"
 )
 
 // files are Blobs in a directory.

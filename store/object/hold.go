@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"eucad/store/clock"
-	"eucad/store/platform"
+	"eucad/store/base/clock"
+	"eucad/store/base/platform"
 )
 
 // A backup runs in its own process and holds deletions with a shared lock on holdFile.

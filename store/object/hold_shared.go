@@ -9,7 +9,7 @@ import (
 	"io"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/postgres"
 	"eucad/store/sqldb"
 )

@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"eucad/store/base/trouble"
 	"eucad/store/sqldb"
-	"eucad/store/trouble"
 )
 
 // ErrExternal says that the blobs are in an external S3 backend which Inspect was not given.

@@ -22,11 +22,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"eucad/store/base/file"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/file"
 	"eucad/store/postgres"
 	"eucad/store/sqldb"
-	"eucad/store/trouble"
 )
 
 // Options say what a Store works with.

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/postgres"
 	"eucad/store/postgres/pgtest"
 	"eucad/store/sqldb"
-	"eucad/store/trouble"
 )
 
 // A rig is a store with a bucket.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"eucad/scripts/tier"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/sqldb"
-	"eucad/store/trouble"
 )
 
 // newSharedRig returns a store whose blobs are in a backend that copies of it can share.

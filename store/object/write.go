@@ -8,9 +8,9 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"eucad/net/stale"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 	"eucad/store/cloud"
-	"eucad/store/crash"
-	"eucad/store/file"
 	"eucad/store/groupcommit"
 	"eucad/store/sqldb"
 	"eucad/store/sqlite"

@@ -13,8 +13,8 @@ import (
 
 	"go.starlark.net/starlark"
 
+	"eucad/store/base/textfile"
 	"eucad/store/place/metered"
-	"eucad/store/textfile"
 )
 
 // Bounds of a site's policy. A launch waits for it, and others for the launch.

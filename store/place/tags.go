@@ -9,7 +9,7 @@ import (
 
 	"go.starlark.net/starlark"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

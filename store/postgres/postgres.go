@@ -18,8 +18,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"eucad/store/platform"
-	"eucad/store/textfile"
+	"eucad/store/base/platform"
+	"eucad/store/base/textfile"
 )
 
 // A Schema holds the tables of one writer.

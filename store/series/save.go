@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/sqldb"
 	"eucad/store/traffic"

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 	"eucad/store/usage"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 )
 
 // CopyTo writes a consistent copy of the database to the new file name, readable by its

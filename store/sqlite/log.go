@@ -8,7 +8,7 @@ import (
 	"modernc.org/libc"
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"eucad/store/platform"
+	"eucad/store/base/platform"
 )
 
 // Left to itself, SQLite makes two system calls for each page that a commit

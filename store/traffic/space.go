@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 	"eucad/store/postgres"
 	"eucad/store/sqldb"
 )

@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"testing"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 func TestGrowthLeavesSpaceForOthers(t *testing.T) {

@@ -17,10 +17,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
+	"eucad/store/base/trouble"
 	"eucad/store/postgres"
 	"eucad/store/sqldb"
-	"eucad/store/trouble"
 )
 
 // A Name identifies one of the databases.

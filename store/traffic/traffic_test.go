@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
+	"eucad/store/base/trouble"
 	"eucad/store/postgres"
 	"eucad/store/postgres/pgtest"
-	"eucad/store/trouble"
 )
 
 var notes = Module{Name: "note", Tables: []Table{{Name: "note", Key: "account_id, n"}}, Schemas: []string{`

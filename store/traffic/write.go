@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"eucad/net/stale"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 	"eucad/store/groupcommit"
 	"eucad/store/sqldb"
 )

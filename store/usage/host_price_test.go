@@ -3,7 +3,7 @@ package usage
 import (
 	"testing"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 func TestInstanceIsFreeOnlyOnPricedHost(t *testing.T) {

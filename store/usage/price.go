@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // Prices are a site's price list. With the zero value everything is free.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 func TestPricesWithoutEffectAreReported(t *testing.T) {

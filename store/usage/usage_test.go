@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // A day of 10,000 instances takes less than 5 MiB, though each has a name of its own, a volume, an address, and

@@ -16,7 +16,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // public are the actions that need no permission on AWS either.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"eucad/api/console/ui"
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 // Text widgets get the common part of Markdown: headings, lists, code, emphasis and links. A template renders them, so

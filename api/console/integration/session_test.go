@@ -15,7 +15,7 @@ import (
 	"eucad/api/iam/directory"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/console"
 )
 

@@ -13,7 +13,7 @@ import (
 	"eucad/api/console/consoletest"
 	"eucad/api/console/sso/ssotest"
 	"eucad/roles/sim"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 type claims = ssotest.Claims

@@ -6,7 +6,7 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/store/fold"
+	"eucad/store/base/fold"
 )
 
 // maxDescribed bounds the calls for the list, because ListKeys returns only IDs.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"eucad/api/console/ui"
-	"eucad/store/fold"
+	"eucad/store/base/fold"
 )
 
 // PageSize is the number of rows on one page of a list.

@@ -12,7 +12,7 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/store/fold"
+	"eucad/store/base/fold"
 )
 
 // Limits of one search.

@@ -23,8 +23,8 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
+	"eucad/store/base/inert"
 	"eucad/store/console"
-	"eucad/store/inert"
 )
 
 // CallbackPath is the console's page to which the provider sends the browser back.

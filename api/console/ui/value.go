@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"eucad/store/fold"
+	"eucad/store/base/fold"
 )
 
 // A Value is inline content: a table cell, or the right side of a Detail. The zero Value shows as a dash.

@@ -18,7 +18,7 @@ import (
 	hypersim "eucad/hyper/sim"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/storetest"
 )

@@ -18,8 +18,8 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"eucad/api/query"
+	"eucad/store/base/textfile"
 	"eucad/store/cloud"
-	"eucad/store/textfile"
 )
 
 // Limits of keys.

@@ -10,8 +10,8 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/store/base/lazy"
 	"eucad/store/cloud"
-	"eucad/store/lazy"
 )
 
 // The types of destinations, and the formats of files.

@@ -14,7 +14,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/iam"
 )
 

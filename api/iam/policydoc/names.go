@@ -7,7 +7,7 @@ import (
 
 	"eucad/api/authz/reference"
 	"eucad/api/policy"
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 var (

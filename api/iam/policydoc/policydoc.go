@@ -13,7 +13,7 @@ import (
 	"unicode"
 
 	"eucad/api/policy"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // maxLength is the limit on a document including its white space.

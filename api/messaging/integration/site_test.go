@@ -20,7 +20,7 @@ import (
 	"eucad/api/sqs/wire"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/deletion"
 	"eucad/store/traffic"

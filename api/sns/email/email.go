@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"eucad/api/protocol"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 var (

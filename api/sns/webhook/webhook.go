@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"sync"
 	"time"
 
-	"eucad/store/file"
-	"eucad/store/trouble"
+	"eucad/store/base/file"
+	"eucad/store/base/trouble"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 const interval = 5 * time.Minute

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
-	"eucad/store/platform"
+	"eucad/store/base/platform"
 )
 
 // The limits of one worker.

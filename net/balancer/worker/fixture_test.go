@@ -21,7 +21,7 @@ import (
 	"eucad/net/balancer/stats"
 	"eucad/net/link"
 	"eucad/scripts/tier"
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 func TestMain(m *testing.M) {

@@ -14,7 +14,7 @@ import (
 
 	"eucad/net/balancer"
 	"eucad/net/balancer/stats"
-	"eucad/store/inert"
+	"eucad/store/base/inert"
 )
 
 // Messages pass between the supervisor of one release and the worker of another, so fields can only be added.

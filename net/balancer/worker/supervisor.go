@@ -16,7 +16,7 @@ import (
 	"eucad/net/balancer/spool"
 	"eucad/net/balancer/stats"
 	"eucad/net/link"
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 // Options configure a Supervisor.

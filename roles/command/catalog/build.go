@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"eucad/store/lazy"
-	"eucad/store/textfile"
+	"eucad/store/base/lazy"
+	"eucad/store/base/textfile"
 )
 
 const buildPlaceholder = "{build}"

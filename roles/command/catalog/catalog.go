@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"eucad/store/base/textfile"
 	"eucad/store/cloud"
-	"eucad/store/textfile"
 )
 
 //go:embed catalog.json

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 var good, other = strings.Repeat("a", 64), strings.Repeat("b", 64)

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // stallTime is how long a server may send nothing before its download fails.

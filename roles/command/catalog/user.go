@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 var distribution = regexp.MustCompile(`^[a-z0-9]+`)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"eucad/api/admin"
-	"eucad/store/lazy"
+	"eucad/store/base/lazy"
 )
 
 // facts are what a host says of itself; see host.sh. "skew" is by how many seconds its clock is off at least.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // ConfWarnings describes what has no effect in the environment file at path. systemd reads that file,

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"eucad/api/admin"
-	"eucad/store/clock"
-	"eucad/store/file"
+	"eucad/store/base/clock"
+	"eucad/store/base/file"
 )
 
 // A Deployment does one thing with hosts. Its fields are set before.

@@ -8,7 +8,7 @@ import (
 	"testing/fstest"
 
 	"eucad/api/admin"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 var site = admin.Cloud{

@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"strings"
 
-	"eucad/store/file"
-	"eucad/store/textfile"
+	"eucad/store/base/file"
+	"eucad/store/base/textfile"
 )
 
 // Files of eucad.service.

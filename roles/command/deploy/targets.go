@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // FrontEndOnly lists the settings that have no effect on heads and nodes.

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"eucad/api/admin"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // waves returns the hosts in the order in which they get a new version; those of a wave side by side.

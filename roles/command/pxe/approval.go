@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"eucad/api/admin"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // An entry is one line of the --machines file.

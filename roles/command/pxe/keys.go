@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // ReadKeys returns the public keys in some files as the text of authorized_keys. It converts RFC 4716

@@ -17,7 +17,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // A Machine is one that has booted from the network, or may.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 var debconfTypes = []string{"string", "boolean", "select", "multiselect", "password", "note", "text", "error", "title",

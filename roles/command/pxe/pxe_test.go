@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"eucad/api/admin"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // Nothing erases a machine, or gives it a token, but an approval; and that does so once.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/elb"
-	"eucad/store/trouble"
 )
 
 // failureLife is longer than hosts wait between attempts. A failure that is not repeated has lost its cause.

@@ -23,7 +23,7 @@ import (
 	"eucad/roles/frontend/rescue"
 	"eucad/roles/loop"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/elb"
 )

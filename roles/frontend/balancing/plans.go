@@ -13,9 +13,9 @@ import (
 	"eucad/net/balancer"
 	"eucad/roles/plan"
 	"eucad/store"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/elb"
-	"eucad/store/trouble"
 )
 
 // Plans has the desired state of all nodes. It is for one goroutine.

@@ -12,7 +12,7 @@ import (
 
 	"eucad/net/balancer"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/elb"
 )

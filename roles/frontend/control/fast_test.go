@@ -16,7 +16,7 @@ import (
 	"eucad/roles/node"
 	"eucad/roles/plan"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/storetest"
 )

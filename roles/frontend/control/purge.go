@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/deletion"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/postgres"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"eucad/store/backup"
-	"eucad/store/crash"
-	"eucad/store/file"
+	"eucad/store/base/crash"
+	"eucad/store/base/file"
 	"eucad/store/sqldb"
 	"eucad/store/sqlite"
 )

@@ -13,7 +13,7 @@ import (
 	"eucad/roles/config"
 	"eucad/store"
 	"eucad/store/backup"
-	"eucad/store/file"
+	"eucad/store/base/file"
 	"eucad/store/postgres"
 	"eucad/store/sqldb"
 )

@@ -13,7 +13,7 @@ import (
 	"eucad/api/admin"
 	"eucad/store"
 	"eucad/store/backup"
-	"eucad/store/crash"
+	"eucad/store/base/crash"
 	"eucad/store/dbcopy"
 	"eucad/store/postgres"
 	"eucad/store/sqldb"

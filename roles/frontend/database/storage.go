@@ -12,7 +12,7 @@ import (
 	"eucad/roles/config"
 	"eucad/store"
 	"eucad/store/backup"
-	"eucad/store/file"
+	"eucad/store/base/file"
 	"eucad/store/identity"
 	"eucad/store/postgres"
 	"eucad/store/schema"

@@ -10,7 +10,7 @@ import (
 
 	"eucad/roles/plan"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/route53"
 )
 

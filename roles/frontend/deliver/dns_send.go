@@ -14,7 +14,7 @@ import (
 	"eucad/net/dns/hosted"
 	"eucad/net/dns/probe"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // dnsPartSize keeps each message far below the limit of a plan's stream, even if JSON escapes every byte.

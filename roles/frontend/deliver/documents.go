@@ -9,9 +9,9 @@ import (
 	"eucad/api/catalog"
 	"eucad/roles/plan"
 	"eucad/store"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/elb"
-	"eucad/store/trouble"
 )
 
 // documents are what hosts are told of VPCs and of each other. Those of VPCs

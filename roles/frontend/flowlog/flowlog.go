@@ -19,8 +19,8 @@ import (
 	"eucad/net/fabric"
 	"eucad/roles/plan"
 	"eucad/store"
+	"eucad/store/base/file"
 	"eucad/store/cloud"
-	"eucad/store/file"
 )
 
 const (

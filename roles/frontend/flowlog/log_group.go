@@ -14,8 +14,8 @@ import (
 	"eucad/api/logs/wire"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/file"
 	"eucad/store/cloud"
-	"eucad/store/file"
 	"eucad/store/logs"
 )
 

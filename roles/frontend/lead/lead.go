@@ -39,8 +39,8 @@ import (
 	"eucad/roles/frontend"
 	"eucad/roles/loop"
 	"eucad/roles/peer"
+	"eucad/store/base/trouble"
 	"eucad/store/postgres"
-	"eucad/store/trouble"
 )
 
 // Options are what a front end works with beside the settings of its process.

@@ -7,7 +7,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/frontend"
-	"eucad/store/metric"
+	"eucad/store/base/metric"
 )
 
 // adminHandler returns the handler of the admin socket. Routes about this host itself are never forwarded.

@@ -18,10 +18,10 @@ import (
 	"eucad/hyper"
 	"eucad/roles/peer/volume"
 	"eucad/store"
+	"eucad/store/base/clock"
+	"eucad/store/base/crash"
 	"eucad/store/block"
-	"eucad/store/clock"
 	"eucad/store/cloud"
-	"eucad/store/crash"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"eucad/hyper"
 	"eucad/hyper/disk"
 	"eucad/roles/node"
+	"eucad/store/base/crash"
 	"eucad/store/block"
-	"eucad/store/crash"
 )
 
 // A Source is a node-local volume, and the volume that it is copied to.

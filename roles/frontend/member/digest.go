@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"eucad/roles/config"
-	"eucad/store/file"
+	"eucad/store/base/file"
+	"eucad/store/base/textfile"
 	"eucad/store/place"
-	"eucad/store/textfile"
 )
 
 const (

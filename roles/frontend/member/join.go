@@ -11,7 +11,7 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/peer"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // joinedFile, in the state directory, is written last when a front end joins.

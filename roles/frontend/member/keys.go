@@ -14,7 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/authority"
 	"eucad/store/backup"
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // Files in the state directory of a front end.

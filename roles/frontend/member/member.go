@@ -22,9 +22,9 @@ import (
 	"eucad/roles/peer"
 	"eucad/store"
 	"eucad/store/authority"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
+	"eucad/store/base/trouble"
 	"eucad/store/postgres"
-	"eucad/store/trouble"
 )
 
 const (

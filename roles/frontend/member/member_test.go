@@ -13,11 +13,11 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/peer"
 	"eucad/store"
+	"eucad/store/base/trouble"
 	"eucad/store/postgres"
 	"eucad/store/postgres/pgtest"
 	"eucad/store/schema"
 	"eucad/store/storetest"
-	"eucad/store/trouble"
 )
 
 // A site is a cloud whose leader, "one", has published its files, and which "two" has joined.

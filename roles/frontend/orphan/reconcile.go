@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/base/clock"
 	"eucad/store/block"
-	"eucad/store/clock"
 	"eucad/store/cloud"
 )
 

@@ -24,7 +24,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/plan"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/elb"
 	"eucad/store/place"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // lateWrites is how long metrics and deliveries from memory may still arrive for a deleted account.

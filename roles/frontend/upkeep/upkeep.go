@@ -13,7 +13,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/loop"
 	"eucad/store"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/deletion"
 	"eucad/store/object"
 	"eucad/store/postgres"

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 func TestKeepAwake(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
+	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/trouble"
 )
 
 const (

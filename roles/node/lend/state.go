@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"eucad/store/base/file"
 	"eucad/store/cloud"
-	"eucad/store/file"
 )
 
 // The owner's commands and the daemon share two files in the state directory. So a reclaim needs neither the front

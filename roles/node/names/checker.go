@@ -13,7 +13,7 @@ import (
 	"eucad/net/guard"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // observeEvery is the longest time between two reports of observations. They also show whether the front end is there.

@@ -17,8 +17,8 @@ import (
 	"eucad/net/dns/record"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
-	"eucad/store/clock"
-	"eucad/store/trouble"
+	"eucad/store/base/clock"
+	"eucad/store/base/trouble"
 )
 
 const (

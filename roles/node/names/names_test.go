@@ -9,7 +9,7 @@ import (
 
 	"eucad/net/dns/hosted"
 	"eucad/roles/plan"
-	"eucad/store/trouble"
+	"eucad/store/base/trouble"
 )
 
 func setText(text string) hosted.Data {

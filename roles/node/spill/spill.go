@@ -12,7 +12,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 const root = "/run/eucad-unsaved"

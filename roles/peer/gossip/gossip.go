@@ -24,7 +24,7 @@ import (
 
 	"eucad/roles/loop"
 	"eucad/roles/peer"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"eucad/net/guard"
 	"eucad/roles/loop"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 const (

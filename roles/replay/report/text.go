@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 
 	"eucad/roles/replay"
-	"eucad/store/inert"
+	"eucad/store/base/inert"
 )
 
 // WriteText writes a table with a column for each policy. whatIf adds the rows on backups and failed nodes.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"eucad/store/inert"
+	"eucad/store/base/inert"
 )
 
 // readCSV reads eucad's own format.

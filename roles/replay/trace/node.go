@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strconv"
 
+	"eucad/store/base/inert"
+	"eucad/store/base/textfile"
 	"eucad/store/cloud"
-	"eucad/store/inert"
-	"eucad/store/textfile"
 )
 
 // A Node is a machine of a node list.

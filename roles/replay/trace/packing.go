@@ -9,8 +9,8 @@ import (
 	"os"
 	"time"
 
+	"eucad/store/base/textfile"
 	"eucad/store/sqlite"
-	"eucad/store/textfile"
 )
 
 // Azure's packing trace gives sizes as shares of a machine whose size is not published. These are assumed.

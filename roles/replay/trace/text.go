@@ -16,7 +16,7 @@ import (
 	"unicode/utf8"
 
 	"eucad/hyper/disk"
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 const (

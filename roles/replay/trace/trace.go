@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"eucad/store/base/textfile"
 	"eucad/store/cloud"
-	"eucad/store/textfile"
 )
 
 // A VM is one request of a trace.

@@ -13,7 +13,7 @@ import (
 
 	"eucad/api/sigv4"
 	"eucad/roles/command/cdk"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

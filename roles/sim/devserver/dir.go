@@ -16,8 +16,8 @@ import (
 	"eucad/roles/frontend"
 	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/base/file"
 	"eucad/store/dbcopy"
-	"eucad/store/file"
 	"eucad/store/sqlite"
 )
 

@@ -18,7 +18,7 @@ import (
 	"eucad/roles/node"
 	"eucad/roles/plan"
 	"eucad/roles/sim"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

@@ -20,7 +20,7 @@ import (
 	"eucad/roles/frontend/rescue"
 	"eucad/roles/sim"
 	"eucad/scripts/tier"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
 

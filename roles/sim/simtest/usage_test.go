@@ -16,7 +16,7 @@ import (
 	hypersim "eucad/hyper/sim"
 	"eucad/roles/sim"
 	"eucad/scripts/tier"
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/usage"
 )

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"eucad/store/textfile"
+	"eucad/store/base/textfile"
 )
 
 // Endpoint returns the URL of the S3 service that AWS's variables select, or "" for Amazon's.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"testing"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 	"eucad/store/postgres/pgtest"
 	"eucad/store/traffic"
 )

@@ -12,7 +12,7 @@ import (
 
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/store/fold"
+	"eucad/store/base/fold"
 )
 
 // An Answer is what DescribeInstances gives to a query.Receiver.

@@ -2,7 +2,7 @@
 // that a test can end the process right before, or right after, any of them.
 //
 // In the product the marks do nothing. In a binary that is linked with
-// -X eucad/store/crash.enabled=1, and with the name of a file in EUCAD_CRASH, a
+// -X eucad/store/base/crash.enabled=1, and with the name of a file in EUCAD_CRASH, a
 // process counts the marks that it passes from when the file appears, or is
 // replaced by another, and ends itself with SIGKILL at the one whose number is
 // in the file. What it passes it adds to the file's name + ".log", a line each.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"eucad/store/file"
+	"eucad/store/base/file"
 )
 
 // Name is that of the file. It is hidden, so backups leave it out.

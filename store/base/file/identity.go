@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"eucad/store/platform"
+	"eucad/store/base/platform"
 )
 
 // Identity returns a string that stays the same while a file is modified in place and

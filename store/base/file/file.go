@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"eucad/store/crash"
-	"eucad/store/platform"
+	"eucad/store/base/crash"
+	"eucad/store/base/platform"
 )
 
 // Write replaces the file path by b, for its owner only. Whatever dies

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"eucad/store/clock"
+	"eucad/store/base/clock"
 )
 
 // Lock returns when this process alone has the lock of path, until it closes the file or ends.
