@@ -8,7 +8,7 @@ import (
 
 	"eucad/store/authority"
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 const awsNamesSetting = "aws-names" // the scope of new VPCs; "" is off

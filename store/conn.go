@@ -8,9 +8,9 @@ import (
 
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // A conn is one connection. Its statements run to their end whatever becomes of

@@ -10,7 +10,7 @@ import (
 
 	"eucad/store/base/crash"
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // keptSetting holds the contents of images that Renew keeps.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // StatementCounts returns what each statement has cost since the last call, on all connections. It briefly holds

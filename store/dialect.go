@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // A dialect is what differs between the engines. All other SQL is written once; CONTRIBUTING.md has the rules.

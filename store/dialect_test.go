@@ -18,7 +18,7 @@ import (
 
 	"eucad/store/cloud"
 	"eucad/store/place"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // dump returns the rows of a query as sorted lines.

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // What tests in this package need of store/schema and store/storetest, which they cannot import.

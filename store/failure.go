@@ -10,8 +10,8 @@ import (
 
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqlite"
 )
 
 // A failure is a way in which the disk or the memory below the store fails.

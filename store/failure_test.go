@@ -15,7 +15,7 @@ import (
 
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // Who is told of the wrong cause does the wrong thing.

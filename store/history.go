@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"eucad/store/cloud"
-	"eucad/store/rowjson"
+	"eucad/store/sql/rowjson"
 )
 
 // Bounds of an instance's history.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // Load creates a store in the empty database of c, of either engine, inside the caller's transaction. It calls fill

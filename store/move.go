@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"eucad/store/base/clock"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // movedMark looks like the migration of a newer release, so every release refuses a store that has it.

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 func addKey(ctx context.Context, db *DB, name string) error {

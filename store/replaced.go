@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // Replaced holds the rows of stores that a restore has replaced, by id. They describe data that is newer than the

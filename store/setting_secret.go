@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // IdentityKeySetting is the SecretSetting that signs instance identity documents. Verifiers pin its certificate.

@@ -28,8 +28,8 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqlite"
 	"eucad/store/usage"
 )
 

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"eucad/store/rowjson"
+	"eucad/store/sql/rowjson"
 )
 
 // A Reader is a transaction, be it an Rx or a Tx: what only reads takes either.

@@ -3,7 +3,7 @@ package store
 import (
 	"context"
 
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // Tombstones tell a row that was deleted on purpose from one that a restore has lost. They are settings, because

@@ -10,7 +10,7 @@ import (
 	"fmt"
 
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // A TPM is the non-volatile state of an instance's TPM. A launch stores the zero value, so that a new TPM can be told

@@ -26,8 +26,8 @@ import (
 	"eucad/store"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 const benchKey, benchSecret = "AKIABENCHBENCHBENCH1", "secret"

@@ -9,7 +9,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // onBothEngines reports a rate on SQLite, and then on PostgreSQL with a synchronous standby.

@@ -13,7 +13,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/logs"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 func TestIdentityPolicies(t *testing.T) {

@@ -26,8 +26,8 @@ import (
 	"eucad/api/sigv4/sigv4test"
 	"eucad/scripts/tier"
 	"eucad/store/base/file"
-	"eucad/store/postgres/pgtest"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres/pgtest"
+	"eucad/store/sql/sqlite"
 )
 
 // full reports whether benchmarks run in full size, as scripts/bench has them. The others

@@ -23,7 +23,7 @@ import (
 	"eucad/store/object"
 	"eucad/store/object/objecttest"
 	"eucad/store/object/remote"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // An otherS3 is one of ours that keeps what another one's objects have, and that may fail.

@@ -15,8 +15,8 @@ import (
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
 	"eucad/store/object"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // A site is an endpoint with two accounts, whose keys have the secret "secret". The

@@ -18,7 +18,7 @@ import (
 	"eucad/roles/config"
 	"eucad/store"
 	"eucad/store/backup"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 func setupCommand() *cli.Command {

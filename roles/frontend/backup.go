@@ -15,7 +15,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/deletion"
 	"eucad/store/kms"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // backupLook is how often it is looked whether it is time for a backup.

@@ -43,8 +43,8 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
 	"eucad/store/series"
+	"eucad/store/sql/postgres"
 	"eucad/store/traffic"
 )
 

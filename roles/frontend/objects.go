@@ -16,7 +16,7 @@ import (
 	"eucad/store/identity"
 	"eucad/store/object"
 	"eucad/store/object/remote"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // objects are what S3's clients have in this cloud.

@@ -29,8 +29,8 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/object"
 	"eucad/store/object/objecttest"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 	"eucad/store/storetest"
 )
 

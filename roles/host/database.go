@@ -12,7 +12,7 @@ import (
 	"eucad/roles/frontend/database"
 	"eucad/store/base/clock"
 	"eucad/store/base/file"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/config"
 	"eucad/roles/plan"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 func simulatedHost(t *testing.T, name, role string) config.Config {

@@ -23,8 +23,8 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
 	"eucad/store/schema"
+	"eucad/store/sql/postgres"
 )
 
 // Options say what a Cloud is made of.

@@ -10,7 +10,7 @@ import (
 
 	"eucad/roles/frontend"
 	"eucad/roles/frontend/lead"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 const (

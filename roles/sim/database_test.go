@@ -7,7 +7,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // TestRunOnDatabase starts the simulator on an empty database, and again on what that run has stored.

@@ -20,7 +20,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/scripts/tier"
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // deadText is in the error of each commit after the kill.

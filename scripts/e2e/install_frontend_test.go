@@ -17,7 +17,7 @@ import (
 	"eucad/api/sigv4/sigv4test"
 	"eucad/roles/peer"
 	"eucad/scripts/tier"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // A second front end is installed over SSH, and both are upgraded while a client calls them.

@@ -13,7 +13,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/scripts/tier"
 	"eucad/store/authority"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // awaitCurrentCA waits until a host has a certificate of the front end's CA.

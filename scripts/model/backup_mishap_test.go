@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // The hourly backup is an hour away when the store is destroyed.

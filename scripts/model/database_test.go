@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // The newest release's cloud has something of every kind. It moves to PostgreSQL, loses its front end and its

@@ -17,8 +17,8 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // inOwnNetwork reports whether this process has a network namespace for the test. If not, it runs the test in one.

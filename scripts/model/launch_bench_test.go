@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"eucad/api/sigv4/sigv4test"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 const (

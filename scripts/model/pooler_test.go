@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // ignoreSettings is PgBouncer's remedy for the startup parameters of version 0.10.0.

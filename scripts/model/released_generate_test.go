@@ -21,7 +21,7 @@ import (
 	"eucad/api/admin"
 	"eucad/hyper/libvirt/libvirttest"
 	"eucad/scripts/tier"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 var updateReleased = flag.Bool("update-released", false, "rewrite testdata/released with the binaries of the releases")

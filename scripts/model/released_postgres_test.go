@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // postgresFixture names the archive of a release's cloud in PostgreSQL. Its backup/database.sql is from pg_dump.

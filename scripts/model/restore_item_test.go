@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 func (c *cloud) restoreVolume(id, backup string) string {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 func (a *account) putSecret(name, value string) {

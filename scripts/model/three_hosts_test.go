@@ -15,7 +15,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/scripts/tier"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // threeHosts is the reference cloud: three hosts with --role all. cloud.front is the one on which commands run.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // enableCrashes prepares processes for crashAt, from their next start on.

@@ -26,8 +26,8 @@ import (
 	"eucad/store/dbcopy"
 	"eucad/store/deletion"
 	"eucad/store/object"
-	"eucad/store/postgres"
 	"eucad/store/schema"
+	"eucad/store/sql/postgres"
 )
 
 const (

@@ -21,7 +21,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/dbcopy"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 var day = time.Date(2026, 12, 18, 5, 30, 0, 0, time.UTC)

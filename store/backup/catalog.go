@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // catalogFile, in Dir, caches which pack holds which segment. It makes backups incremental

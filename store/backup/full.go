@@ -19,7 +19,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/file"
 	"eucad/store/object"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // A BlobReader returns n bytes of a blob in the external S3 backend, from start on. Its

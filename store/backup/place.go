@@ -25,7 +25,7 @@ import (
 	"github.com/aws/smithy-go/encoding/httpbinding"
 
 	"eucad/store/object/remote"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // scheme begins the place of a backup that is in a bucket: s3://BUCKET/KEY.

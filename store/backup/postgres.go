@@ -13,7 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/dbcopy"
 	"eucad/store/object"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // A scope selects SQLite files in a front end's directory. It is Databases or records.

@@ -10,8 +10,8 @@ import (
 	"eucad/store"
 	"eucad/store/datakey"
 	"eucad/store/dbcopy"
-	"eucad/store/postgres"
 	"eucad/store/schema"
+	"eucad/store/sql/postgres"
 	"eucad/store/traffic"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"filippo.io/age"
 
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 func flipEnd(b []byte) []byte { b[len(b)-3] ^= 1; return b }

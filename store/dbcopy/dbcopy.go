@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"eucad/store/base/crash"
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 	"eucad/store/traffic"
 )
 

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
 	"eucad/store/schema"
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 func must(t *testing.T, err error) {

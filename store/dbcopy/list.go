@@ -8,9 +8,9 @@ import (
 
 	"eucad/store"
 	"eucad/store/object"
-	"eucad/store/postgres"
 	"eucad/store/schema"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"strings"
 
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 // copy copies all rows of the table, and returns the checksum of what it read.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // A table is what both engines have of one table.

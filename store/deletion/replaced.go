@@ -4,7 +4,7 @@ import (
 	"os"
 	"time"
 
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // IsRehearsal reports whether a store file, which a restore is about to replace, belongs to a rehearsal. One that is

@@ -12,7 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/marker"
 	"eucad/store/object"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // The arguments of eucad storage accept that name a front end's storage.

@@ -3,7 +3,7 @@ package logs
 import (
 	"context"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/crypto/chacha20poly1305"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

@@ -3,7 +3,7 @@ package object
 import (
 	"context"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // An accountSetting names a setting that applies to all buckets of an account.

@@ -10,7 +10,7 @@ import (
 	"os"
 
 	"eucad/store/base/file"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // Names in the directory of a store.

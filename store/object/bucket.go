@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // Versioning is what a bucket keeps of objects that are replaced or deleted.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 const bucketBytes = `SELECT CAST((SELECT COALESCE(SUM(size), 0) FROM version WHERE bucket = ?1) +

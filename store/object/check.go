@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // An Encryption is how an object is encrypted. The API stores it as the member "e" of the object's Meta.

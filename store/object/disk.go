@@ -9,7 +9,7 @@ import (
 	"fmt"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 const (

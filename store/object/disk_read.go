@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // A DiskInfo describes a stored disk.

@@ -10,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // opener returns what opens one store again and again, on the engine that the environment selects.

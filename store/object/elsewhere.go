@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // ErrAway says that Blobs can't be reached, or used: what they have may be sound.

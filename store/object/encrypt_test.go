@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 func (r *rig) putEncrypted(name string, data []byte, key DataKey) Version {

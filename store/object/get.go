@@ -9,7 +9,7 @@ import (
 	"sync"
 	"syscall"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // An Object is a version that is there to be read, until Close.

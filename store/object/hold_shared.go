@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"eucad/store/base/clock"
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 // With PostgreSQL a backup may run on any host, so it holds deletions with a row. Unlike a lock, the

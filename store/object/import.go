@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // An import copies a bucket or a disk from a backup's store, which Inspect has opened, without decrypting it. The

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // pragmas are what each connection begins with.

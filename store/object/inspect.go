@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"eucad/store/base/trouble"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // ErrExternal says that the blobs are in an external S3 backend which Inspect was not given.

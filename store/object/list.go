@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // A Query says what to list.

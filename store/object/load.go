@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 var errNewerIndex = errors.New("it was created by a newer eucad")

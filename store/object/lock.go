@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // LockSetting names the bucket setting that enables object lock. A bucket that has it keeps

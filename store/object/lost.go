@@ -6,8 +6,8 @@ import (
 	"io/fs"
 	"os"
 
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 func (r *rig) nextTerm() *postgres.Term {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 const bucketMetas = `(SELECT meta FROM version WHERE bucket = ?1 UNION ALL SELECT meta FROM upload WHERE bucket = ?1)

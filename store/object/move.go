@@ -1,6 +1,6 @@
 package object
 
-import "eucad/store/sqldb"
+import "eucad/store/sql/sqldb"
 
 // MarkOriginal has an index that was copied from the other engine take the place of its source; see origin.go.
 func MarkOriginal(c sqldb.Conn) error { return c.Exec(`UPDATE origin SET home = ?`, anyHome) }

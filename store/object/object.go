@@ -25,8 +25,8 @@ import (
 	"eucad/store/base/file"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 // Options say what a Store works with.

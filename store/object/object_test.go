@@ -15,9 +15,9 @@ import (
 
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
+	"eucad/store/sql/sqldb"
 )
 
 // A rig is a store with a bucket.

@@ -7,7 +7,7 @@ import (
 	mathrand "math/rand/v2"
 	"time"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // A copy of an index, such as one restored from a backup, may share its blobs with the

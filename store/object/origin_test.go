@@ -13,7 +13,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // newSharedRig returns a store whose blobs are in a backend that copies of it can share.

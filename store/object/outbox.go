@@ -3,7 +3,7 @@ package object
 import (
 	"context"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // An OutboxEntry is a notification that commits with the change that it reports. Package outbox defines its fields.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 const postgresReaders = 8 // they mostly wait for the network

@@ -14,9 +14,9 @@ import (
 	"testing"
 
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
+	"eucad/store/sql/sqldb"
 )
 
 // Both engines have the same tables, columns and keys, and Load creates them on either.

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 // ID identifies the index. Its copies have the same, on either engine.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // A Version is one of an object's. A bucket without versions has one of each.

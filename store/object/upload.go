@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // An Upload is an object whose parts arrive one by one.

@@ -11,9 +11,9 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
 	"eucad/store/cloud"
-	"eucad/store/groupcommit"
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/groupcommit"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // A write is one call of Store.write on its way through the writer.

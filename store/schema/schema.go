@@ -23,7 +23,7 @@ import (
 	"eucad/store/route53"
 	"eucad/store/secretsmanager"
 	"eucad/store/sns"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/sqs"
 	"eucad/store/ssm"
 )

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"strconv"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

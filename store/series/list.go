@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

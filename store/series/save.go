@@ -15,7 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

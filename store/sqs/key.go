@@ -6,7 +6,7 @@ import (
 	"eucad/store"
 	"eucad/store/envelope"
 	"eucad/store/kms"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

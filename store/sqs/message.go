@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"eucad/store/dedup"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/postgres"
 	"eucad/store/schema"
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // Check is schema.Check. On PostgreSQL it checks a copy in SQLite, as eucad check does.

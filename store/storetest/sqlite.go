@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/postgres/pgtest"
 	"eucad/store/schema"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres/pgtest"
+	"eucad/store/sql/sqlite"
 )
 
 // migrated returns an SQLite file with the store's tables and no cloud.

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
 	"eucad/store/schema"
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // template has the store's tables, which take longer to create than most tests run.

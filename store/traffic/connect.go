@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // lockWait is how long a statement waits for another process that has locked the file.

@@ -11,8 +11,8 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqlite"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // These functions work on the SQLite file in a directory, which a front end may be using. If there is none, or it has

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // A Module is the tables that one package has in a database.

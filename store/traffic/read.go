@@ -3,7 +3,7 @@ package traffic
 import (
 	"context"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // An Rx reads one snapshot of a database.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"eucad/store/base/file"
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 const (

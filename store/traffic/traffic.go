@@ -19,8 +19,8 @@ import (
 
 	"eucad/store/base/clock"
 	"eucad/store/base/trouble"
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 // A Name identifies one of the databases.

@@ -15,8 +15,8 @@ import (
 
 	"eucad/store/base/clock"
 	"eucad/store/base/trouble"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 var notes = Module{Name: "note", Tables: []Table{{Name: "note", Key: "account_id, n"}}, Schemas: []string{`

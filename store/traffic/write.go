@@ -7,8 +7,8 @@ import (
 
 	"eucad/net/stale"
 	"eucad/store/base/crash"
-	"eucad/store/groupcommit"
-	"eucad/store/sqldb"
+	"eucad/store/sql/groupcommit"
+	"eucad/store/sql/sqldb"
 )
 
 // A Tx changes a database.

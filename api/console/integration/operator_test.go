@@ -18,7 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 const hostile = consoletest.Hostile

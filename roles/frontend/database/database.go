@@ -17,7 +17,7 @@ import (
 
 	"eucad/roles/config"
 	"eucad/store/backup"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // Prepare finishes an interrupted migration in c.Dir, and gives c the database from which a front end must start.

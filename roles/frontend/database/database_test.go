@@ -24,9 +24,9 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
 	"eucad/store/schema"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 	"eucad/store/traffic"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/store/base/clock"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"eucad/store/backup"
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // Names in the state directory.

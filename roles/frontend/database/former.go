@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/roles/config"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // formerTime bounds each use of a former database, which may be broken in any way.

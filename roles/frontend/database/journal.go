@@ -14,8 +14,8 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/base/file"
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 // A journal describes a migration that may or may not have been committed.

@@ -15,8 +15,8 @@ import (
 	"eucad/store/backup"
 	"eucad/store/base/crash"
 	"eucad/store/dbcopy"
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 )
 
 // A Migration moves the cloud of one state directory to the other engine. Call Copy while nothing writes, and then

@@ -14,8 +14,8 @@ import (
 	"eucad/store/backup"
 	"eucad/store/dbcopy"
 	"eucad/store/object"
-	"eucad/store/postgres"
 	"eucad/store/schema"
+	"eucad/store/sql/postgres"
 )
 
 // SQLite is what a command line has in place of a URL to name the other engine.

@@ -14,8 +14,8 @@ import (
 	"eucad/store/backup"
 	"eucad/store/base/file"
 	"eucad/store/identity"
-	"eucad/store/postgres"
 	"eucad/store/schema"
+	"eucad/store/sql/postgres"
 	"eucad/store/traffic"
 )
 

@@ -18,8 +18,8 @@ import (
 	"eucad/roles/frontend/database"
 	"eucad/store"
 	"eucad/store/backup"
-	"eucad/store/postgres"
 	"eucad/store/schema"
+	"eucad/store/sql/postgres"
 	"eucad/store/traffic"
 )
 

@@ -12,7 +12,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/loop"
 	"eucad/roles/peer"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 const (

@@ -30,8 +30,8 @@ import (
 	"eucad/roles/frontend"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // A server is a front end with real listeners on a loopback address of its own.

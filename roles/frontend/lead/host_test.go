@@ -16,8 +16,8 @@ import (
 
 	"eucad/api/admin"
 	"eucad/net/guard"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // A cluster is three front ends in virtual time. Pipes replace their network, but PostgreSQL is real.

@@ -40,7 +40,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/peer"
 	"eucad/store/base/trouble"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // Options are what a front end works with beside the settings of its process.

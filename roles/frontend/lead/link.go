@@ -14,7 +14,7 @@ import (
 	"eucad/net/stale"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 const (

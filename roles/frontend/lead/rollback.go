@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 func TestRollbackWatch(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/loop"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // A roster is the registered front ends, as last read from the database.

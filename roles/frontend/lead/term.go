@@ -15,7 +15,7 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 const (

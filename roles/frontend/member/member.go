@@ -24,7 +24,7 @@ import (
 	"eucad/store/authority"
 	"eucad/store/base/clock"
 	"eucad/store/base/trouble"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 const (

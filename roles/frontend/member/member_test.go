@@ -14,9 +14,9 @@ import (
 	"eucad/roles/peer"
 	"eucad/store"
 	"eucad/store/base/trouble"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
 	"eucad/store/schema"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 	"eucad/store/storetest"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // databaseTime bounds one use of the database, which may have to try several hosts.

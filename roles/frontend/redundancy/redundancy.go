@@ -14,7 +14,7 @@ import (
 	"eucad/store/block"
 	"eucad/store/cloud"
 	"eucad/store/place"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // A Cloud is what the findings are derived from.

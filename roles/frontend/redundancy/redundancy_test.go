@@ -9,7 +9,7 @@ import (
 	"eucad/store/block"
 	"eucad/store/cloud"
 	"eucad/store/place"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // threeHosts returns the cloud of the manual.

@@ -16,7 +16,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/deletion"
 	"eucad/store/object"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 	"eucad/store/traffic"
 )
 

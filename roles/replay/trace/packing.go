@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/store/base/textfile"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // Azure's packing trace gives sizes as shares of a machine whose size is not published. These are assumed.

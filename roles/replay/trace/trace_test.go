@@ -20,7 +20,7 @@ import (
 
 	"eucad/scripts/tier"
 	"eucad/store/cloud"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 func save(t testing.TB, content string) string {

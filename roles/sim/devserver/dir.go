@@ -18,7 +18,7 @@ import (
 	"eucad/store/backup"
 	"eucad/store/base/file"
 	"eucad/store/dbcopy"
-	"eucad/store/sqlite"
+	"eucad/store/sql/sqlite"
 )
 
 // A marker file proves that a state directory is a simulator's. It is renamed during a reset, which needs no free

@@ -12,7 +12,7 @@ import (
 
 	"eucad/roles/plan"
 	"eucad/scripts/tier"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 	"eucad/store/storetest"
 )
 

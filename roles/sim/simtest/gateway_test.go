@@ -22,8 +22,8 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // takeoverTime is the longest that public addresses may be silent after a gateway's death, while there is a leader.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"eucad/store/series"
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"eucad/store/base/clock"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres/pgtest"
 	"eucad/store/traffic"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"eucad/store/postgres"
-	"eucad/store/sqldb"
-	"eucad/store/sqlite"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // The most writes in one transaction. PostgreSQL caches 64 savepoints.

@@ -1,6 +1,6 @@
 package sqlite
 
-import "eucad/store/sqldb"
+import "eucad/store/sql/sqldb"
 
 // An Engine is a Conn behind the interface that it shares with PostgreSQL.
 type Engine struct {

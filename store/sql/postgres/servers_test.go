@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 func TestDeadServerIsTriedOnce(t *testing.T) {

@@ -1,5 +1,5 @@
 // Package sqldb is what the store and the object index need of an SQL engine.
-// store/sqlite and store/postgres implement it.
+// store/sql/sqlite and store/sql/postgres implement it.
 //
 // Statements use ? or ?N as placeholders. Arguments are integers, booleans (stored as 0 and 1),
 // strings, byte slices and nil.

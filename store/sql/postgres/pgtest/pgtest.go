@@ -19,7 +19,7 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 //go:embed server.sh

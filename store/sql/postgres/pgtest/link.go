@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // A Link is a client's unreliable way to a database. It has no goroutines, so it works in virtual time.

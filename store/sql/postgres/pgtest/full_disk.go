@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // FillDisk makes every change to the store and the object index fail as on a full disk, until free is called.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"eucad/store/postgres"
-	"eucad/store/postgres/pgtest"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/postgres/pgtest"
 )
 
 func must(t *testing.T, err error) {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"eucad/store/postgres"
+	"eucad/store/sql/postgres"
 )
 
 // A Template is a database that is prepared once in a process, and copied for each test.

@@ -7,7 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // copyBatch is the number of bytes after which a Copier sends its rows.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"eucad/store/sqldb"
+	"eucad/store/sql/sqldb"
 )
 
 // A Conn implements sqldb.Conn. Term.Writer, Term.Reader and Database.Connect make one.
