@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // Accounts are those that own resources.

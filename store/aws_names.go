@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/authority"
 	"eucad/store/cloud"
+	"eucad/store/cloud/authority"
 	"eucad/store/sql/sqlite"
 )
 

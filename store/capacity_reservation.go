@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
-	"eucad/store/usage"
+	"eucad/store/cloud/place"
+	"eucad/store/cloud/usage"
 )
 
 // KindCapacityReservation is the Kind of CapacityReservations.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 func TestCheckFindsWrongSlots(t *testing.T) {

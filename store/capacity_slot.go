@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A slot is a row of capacity_slot. Triggers keep it with its instance; the code here places the vacant ones.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // ConsolidateEvery is how often a policy is asked for migrations.

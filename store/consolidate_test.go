@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A migrator is a policy in Go that proposes fixed migrations.

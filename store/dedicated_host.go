@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
-	"eucad/store/usage"
+	"eucad/store/cloud/place"
+	"eucad/store/cloud/usage"
 )
 
 // KindDedicatedHost is the Kind of DedicatedHosts.

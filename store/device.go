@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // KindDeviceClaim is the Kind of deviceClaims.

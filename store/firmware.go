@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"eucad/store/cloud"
-	"eucad/store/uefi"
+	"eucad/store/cloud/uefi"
 )
 
 // InitFirmware gives a new instance a blank TPM and the UEFI variables of its image, as far as the image has them.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A fleet is what a connection last read of nodes and their use. Reading a

@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // Whatever is written and rolled back: what a fleet holds is what a fresh

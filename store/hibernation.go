@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A hibernated guest must resume at most once, and only with the disks that it left. The store keeps the second

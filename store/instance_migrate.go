@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // MigrationObstacle returns why an operator cannot live-migrate i to any node now, or "".

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // InstancesRestarting returns the instances that a drain has stopped and that are to start again.

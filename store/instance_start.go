@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // PlaceAgain finds a place for another start of a stopped instance: where its

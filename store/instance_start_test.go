@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // addStarted adds the nodes n1, n2 and n3, and the instance i with a volume of

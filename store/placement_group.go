@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // PlacementGroups say how instances lie to each other.

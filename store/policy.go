@@ -7,7 +7,7 @@ import (
 
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // Admit asks p about the instances that one request of a tenant has placed, in order, and records its decisions in

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // WithSpotNotice replaces cloud.SpotNotice. Replay uses it; a live cloud keeps EC2's two minutes.

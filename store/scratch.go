@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // scratch is the state of a store that was opened with WithScratch.

@@ -28,9 +28,9 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqlite"
-	"eucad/store/usage"
 )
 
 const (

@@ -3,7 +3,7 @@ package store
 import (
 	"context"
 
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A TableBuilder sets a table's optional behaviour. These are not methods of Table, because every package that uses a

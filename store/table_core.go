@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A table does the work of a Table[T]. Each parameter v is a *T, and each parameter out is a *[]T that starts empty.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // Tags returns the tags of account's resources, by resource id and key in

@@ -10,7 +10,7 @@ import (
 
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A meter measures for how long things are used: by what passes while the store is open, and by

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // keepHistory stores the runs that ended in the events of a roll-up, and drops those older than keep.

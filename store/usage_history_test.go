@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 func TestRunsOutliveRollUps(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // instanceHealth returns what an instance's row says about the service that its owner receives.

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A ledger is the stored one, with the events that came after it.

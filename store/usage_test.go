@@ -12,7 +12,7 @@ import (
 
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // used returns a report of all time, a row a line.

@@ -11,7 +11,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/acm"
-	"eucad/store/certpem"
+	"eucad/store/cloud/certpem"
 	"eucad/store/elb"
 )
 

@@ -11,8 +11,8 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/acm"
-	"eucad/store/certpem"
 	"eucad/store/cloud"
+	"eucad/store/cloud/certpem"
 	"eucad/store/elb"
 )
 

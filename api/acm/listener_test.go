@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"eucad/store"
-	"eucad/store/certpem"
 	"eucad/store/cloud"
+	"eucad/store/cloud/certpem"
 	"eucad/store/elb"
 )
 

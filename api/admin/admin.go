@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/audit"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
+	"eucad/store/cloud/place"
 	"eucad/store/console"
 	"eucad/store/deletion"
-	"eucad/store/place"
 	"eucad/store/traffic"
 )
 

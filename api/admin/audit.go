@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strconv"
 
-	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
 )
 
 // operatorHeader says who has run the command. That is the superuser's word, who could write the trail as well.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"eucad/store/authority"
 	"eucad/store/cloud"
+	"eucad/store/cloud/authority"
 )
 
 // Authorities replaces the cloud's CAs. hosts are those that have to follow.

@@ -5,7 +5,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A Device is a PCI device that a node offers.

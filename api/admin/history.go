@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"eucad/store"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A Run is one line of GET /history: an instance from its launch or start until it stopped running. It has nothing

@@ -4,7 +4,7 @@ import (
 	"net/url"
 
 	"eucad/store/cloud"
-	"eucad/store/uefi"
+	"eucad/store/cloud/uefi"
 )
 
 // readFirmware sets the TPM and the UEFI variables of an image that is being imported. Both imply UEFI.

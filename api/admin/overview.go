@@ -12,7 +12,7 @@ import (
 	"eucad/store/base/metric"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // An Overview is the cloud at a glance.

@@ -11,7 +11,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/sla"
+	"eucad/store/cloud/sla"
 )
 
 // serviceLevels answers GET /sla with the parameters from, to, by, account and targets.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"eucad/store/sla"
-	"eucad/store/usage"
+	"eucad/store/cloud/sla"
+	"eucad/store/cloud/usage"
 )
 
 // A ResultText has the figures of an sla.Result as people read them.

@@ -9,7 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // usage answers GET /usage with the parameters from, to, by, account and prices.

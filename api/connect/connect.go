@@ -17,9 +17,9 @@ import (
 	"eucad/api/connect/wire"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/audit"
-	"eucad/store/authority"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
+	"eucad/store/cloud/authority"
 )
 
 const (

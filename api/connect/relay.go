@@ -15,8 +15,8 @@ import (
 
 	"eucad/hyper/attach"
 	"eucad/store"
-	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
 )
 
 const (

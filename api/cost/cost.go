@@ -18,7 +18,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // New returns Cost Explorer. Its loops record the usage that it reports.

@@ -19,8 +19,8 @@ import (
 	"eucad/api/sigv4"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/storetest"
-	"eucad/store/usage"
 )
 
 // served returns the API of a cloud in which, from 31 January 2000 on, two accounts had a tagged instance and a

@@ -10,7 +10,7 @@ import (
 	"eucad/api/cost/wire"
 	"eucad/api/query"
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // The services of AWS's bills.

@@ -16,8 +16,8 @@ import (
 	"eucad/api/sigv4"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/storetest"
-	"eucad/store/usage"
 )
 
 // An on-demand hour costs 1 + 2 × 0.5 = 2, and an hour of a Capacity Block 2 + 2 × 0.5 = 3.

@@ -19,8 +19,8 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/storetest"
-	"eucad/store/usage"
 )
 
 // A reserving site has three nodes in test-1a, n1, a2 and a3, each of which holds four t2.small.

@@ -9,8 +9,8 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/storetest"
-	"eucad/store/usage"
 )
 
 const (

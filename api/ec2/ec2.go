@@ -24,7 +24,7 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/service"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // New returns EC2. prices is a file of usage.Prices, or "". Loops that work on files and hosts come from the caller.

@@ -7,7 +7,7 @@ import (
 
 	"eucad/roles/replay"
 	"eucad/roles/replay/trace"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // BenchmarkReplayLife compares the CPU time of a VM's whole life in replay with that of one launch in

@@ -16,7 +16,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A c5.xlarge takes all the memory of n1, which is the only node of its zone.

@@ -16,9 +16,9 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/outbox"
 	"eucad/store/traffic"
-	"eucad/store/usage"
 )
 
 // maxEventBytes limits the entries of one request.

@@ -12,8 +12,8 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/certpem"
 	"eucad/store/cloud"
+	"eucad/store/cloud/certpem"
 	"eucad/store/elb"
 	"eucad/store/iam"
 )

@@ -14,8 +14,8 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/logs"
-	"eucad/store/usage"
 )
 
 const standardClass = "STANDARD"

@@ -10,8 +10,8 @@ import (
 	"eucad/api/logs/wire"
 	"eucad/api/service/servicetest"
 	"eucad/store"
+	"eucad/store/cloud/usage"
 	"eucad/store/deletion"
-	"eucad/store/usage"
 )
 
 const day = 24 * time.Hour

@@ -9,9 +9,9 @@ import (
 	"eucad/api/logs/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/deletion"
 	"eucad/store/logs"
-	"eucad/store/usage"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/series"
 	"eucad/store/traffic"
-	"eucad/store/usage"
 )
 
 // Deps are what both services are given.

@@ -13,10 +13,10 @@ import (
 	"eucad/api/service"
 	"eucad/api/sns/wire"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/dedup"
 	"eucad/store/sns"
 	"eucad/store/traffic"
-	"eucad/store/usage"
 )
 
 // keyReuse is how long AWS uses a data key for a topic.

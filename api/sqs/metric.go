@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 
+	"eucad/store/cloud/usage"
 	"eucad/store/series"
 	"eucad/store/sqs"
 	"eucad/store/traffic"
-	"eucad/store/usage"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"eucad/api/service/servicetest"
-	"eucad/store/audit"
+	"eucad/store/cloud/audit"
 )
 
 // It replaces the default logger, so it is not parallel.

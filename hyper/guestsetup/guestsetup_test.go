@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"eucad/hyper"
-	"eucad/store/authority"
+	"eucad/store/cloud/authority"
 )
 
 // The largest Setup must fit, and keep the names of its first 20 volumes.

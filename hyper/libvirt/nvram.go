@@ -12,7 +12,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/store/base/file"
-	"eucad/store/uefi"
+	"eucad/store/cloud/uefi"
 )
 
 const (

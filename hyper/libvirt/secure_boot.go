@@ -6,7 +6,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
-	"eucad/store/uefi"
+	"eucad/store/cloud/uefi"
 )
 
 // CheckSecureBoot returns why this host cannot enforce Secure Boot.

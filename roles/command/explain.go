@@ -13,8 +13,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/store/audit"
 	"eucad/store/base/lazy"
+	"eucad/store/cloud/audit"
 )
 
 func explainCommand() *cli.Command {

@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/store/cloud"
-	"eucad/store/uefi"
+	"eucad/store/cloud/uefi"
 )
 
 // maxUEFIFile limits how much of --uefi-data is read, in case it names a disk.

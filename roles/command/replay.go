@@ -20,7 +20,7 @@ import (
 	"eucad/roles/replay/trace"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 func replayCommand() *cli.Command {

@@ -13,7 +13,7 @@ import (
 
 	"eucad/roles/replay"
 	"eucad/roles/replay/trace"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // maxSeeds limits the results, which are all kept in memory.

@@ -17,7 +17,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/sim/devserver"
 	"eucad/store/base/clock"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A SimulateFunc is devserver.Run.

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/store/sla"
+	"eucad/store/cloud/sla"
 )
 
 func slaCommand() *cli.Command {

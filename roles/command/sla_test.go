@@ -17,7 +17,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sla"
+	"eucad/store/cloud/sla"
 )
 
 // A pastCloud runs in virtual time, which begins on 1 January 2000. Its nodes have 4 CPUs each.

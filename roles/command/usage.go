@@ -15,7 +15,7 @@ import (
 
 	"eucad/store/base/inert"
 	"eucad/store/base/textfile"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 func usageCommand() *cli.Command {

@@ -12,7 +12,7 @@ import (
 
 	"eucad/roles/node/lend"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A Config says what to play and how. Default has what may be left out.
@@ -24,7 +24,7 @@ type Config struct {
 	Listen     string // address of the EC2 API
 	API
 	TypesFile string // instance types beside EC2's; "" adds none
-	Policy    string // of placement; see store/place
+	Policy    string // of placement; see store/cloud/place
 
 	// Objects is s3://BUCKET/PREFIX of another S3, which has the bytes of large objects and of
 	// snapshots; "" for a directory in Dir. AWS's variables say where it is, and the keys.

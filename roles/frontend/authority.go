@@ -12,8 +12,8 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/peer"
 	"eucad/store"
-	"eucad/store/authority"
 	"eucad/store/cloud"
+	"eucad/store/cloud/authority"
 )
 
 // issuerSetting, followed by a host's name, holds the fingerprint of the new CA from which it has a certificate.

@@ -13,8 +13,8 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
-	"eucad/store/authority"
 	"eucad/store/cloud"
+	"eucad/store/cloud/authority"
 )
 
 // changeCA takes a step of a replacement, and wants a part of the response.

@@ -13,8 +13,8 @@ import (
 	"eucad/api/service"
 	"eucad/roles/peer"
 	"eucad/store"
-	"eucad/store/authority"
 	"eucad/store/cloud"
+	"eucad/store/cloud/authority"
 )
 
 // awsNames serves the connections that instances make to AWS's host names, at fabric.APIRelay.

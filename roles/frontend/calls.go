@@ -18,10 +18,10 @@ import (
 	"eucad/api/throttle"
 	"eucad/roles/config"
 	"eucad/store"
-	"eucad/store/audit"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/audit"
+	"eucad/store/cloud/usage"
 )
 
 // calls holds what every API call passes through: suspension, throttling, usage and the audit trail.

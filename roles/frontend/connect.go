@@ -16,8 +16,8 @@ import (
 	"eucad/api/iam/directory"
 	"eucad/api/sigv4"
 	"eucad/store"
-	"eucad/store/authority"
 	"eucad/store/cloud"
+	"eucad/store/cloud/authority"
 )
 
 // serialSSH is the SSH server for serial consoles.

@@ -37,10 +37,10 @@ import (
 	"eucad/roles/loop"
 	"eucad/store"
 	"eucad/store/base/clock"
+	"eucad/store/cloud/usage"
 	elbstore "eucad/store/elb"
 	"eucad/store/series"
 	"eucad/store/traffic"
-	"eucad/store/usage"
 )
 
 // serviceParts are what single services need beyond service.Deps.

@@ -20,8 +20,8 @@ import (
 	"golang.org/x/crypto/acme/autocert"
 
 	"eucad/roles/peer"
-	"eucad/store/authority"
 	"eucad/store/base/textfile"
+	"eucad/store/cloud/authority"
 )
 
 // certificates returns how the API shows who it is: by the site's certificate, by

@@ -18,10 +18,10 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/cloud/sla"
+	"eucad/store/cloud/usage"
 	"eucad/store/elb"
 	"eucad/store/object"
-	"eucad/store/sla"
-	"eucad/store/usage"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // Traffic counts once, and only by the word of a node of the instance's zone.

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"time"
 
-	"eucad/store/authority"
+	"eucad/store/cloud/authority"
 )
 
 // renewGrace is how long after its end a certificate still gets its host a new

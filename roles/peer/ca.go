@@ -22,7 +22,7 @@ import (
 	"sync"
 	"time"
 
-	"eucad/store/authority"
+	"eucad/store/cloud/authority"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"eucad/store/authority"
+	"eucad/store/cloud/authority"
 )
 
 // A lineage is the certificates of the hosts' successive CAs, oldest first. Each is signed by the one before it. Hosts

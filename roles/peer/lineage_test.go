@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"eucad/store/authority"
+	"eucad/store/cloud/authority"
 )
 
 func TestRenewsCertificateFromTheFuture(t *testing.T) {

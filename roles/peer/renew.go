@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"eucad/roles/loop"
-	"eucad/store/authority"
 	"eucad/store/base/clock"
+	"eucad/store/cloud/authority"
 )
 
 const (

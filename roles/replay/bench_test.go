@@ -13,7 +13,7 @@ import (
 	"eucad/roles/replay/trace"
 	"eucad/scripts/tier"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // full returns n for scripts/bench, and less for a run that only checks that the benchmark works.

@@ -25,7 +25,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A simulator is a whole cloud with real node agents, in a synctest bubble.

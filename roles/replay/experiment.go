@@ -15,7 +15,7 @@ import (
 
 	"eucad/roles/replay/trace"
 	"eucad/store/base/inert"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // An Experiment replays each policy with each seed. Runs share nothing that changes, and their output is written in

@@ -8,7 +8,7 @@ import (
 	"eucad/roles/frontend/rescue"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A pass is one round of a loop of the front end. A live cloud polls. A replay, which covers months, runs a pass

@@ -7,8 +7,8 @@ import (
 	"eucad/api/ec2/spot"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
-	"eucad/store/usage"
+	"eucad/store/cloud/place"
+	"eucad/store/cloud/usage"
 )
 
 // Every type of a trace costs 1 per hour on demand, so that a Spot price is also its share of that.

@@ -24,7 +24,7 @@ import (
 	"eucad/roles/replay/trace"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // Options describe the cloud of a replay. Times are virtual, and count from the first request.

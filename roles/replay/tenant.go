@@ -17,7 +17,7 @@ import (
 	"eucad/roles/replay/trace"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 const (

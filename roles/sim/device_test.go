@@ -17,8 +17,8 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
-	"eucad/store/usage"
+	"eucad/store/cloud/place"
+	"eucad/store/cloud/usage"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 // end in / are folders with all that is in them.
 var clocked = []string{
 	"api/ec2/", "hyper/sim", "roles/cluster", "roles/frontend/control", "roles/frontend/deliver", "roles/loop",
-	"roles/node", "roles/plan", "roles/replay", "roles/frontend/rescue", "roles/sim", "store", "store/place",
+	"roles/node", "roles/plan", "roles/replay", "roles/frontend/rescue", "roles/sim", "store", "store/cloud/place",
 }
 
 // ownTime are the functions of clocked packages that call package time (or
@@ -38,7 +38,7 @@ var ownTime = []struct{ file, function, why string }{
 	{"store/store.go", "writer", "who wrote for long rests: it is this process that was busy"},
 	{"store/store.go", "batch", "as writer"},
 	{"store/store.go", "more", "as writer"},
-	{"store/place/script.go", "Load", "measures what an operator's program costs this process"},
+	{"store/cloud/place/script.go", "Load", "measures what an operator's program costs this process"},
 }
 
 // timely are the functions that tell the time, or wait for it.

@@ -72,9 +72,9 @@ var alive = map[string]string{
 	"store.Noun.NotLimited":               "the store's tests ask each noun for it",
 	"store.Nouns":                         "scripts/check and the store's tests go through all",
 	"store/base/clock.WithWall":           "simulates a clock that is set wrong",
-	"store/audit":                         "fields are read by who parses the trail, which is JSON",
+	"store/cloud/audit":                   "fields are read by who parses the trail, which is JSON",
 	"api/autoscaling.activityDetails":     "fields are read by clients, as JSON",
-	"store/place.fixed":                   "starlark calls it, by the types that embed it",
+	"store/cloud/place.fixed":             "starlark calls it, by the types that embed it",
 }
 
 // TestNamesAreUsed finds what nothing but tests uses: functions, methods, types,

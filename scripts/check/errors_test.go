@@ -45,7 +45,7 @@ func documented(t *testing.T) map[string]string {
 }
 
 // sayIAM are the further places of IAM's codes: what the operator is told, and the checks of certificates.
-var sayIAM = []string{"api/admin/", "roles/frontend/", "store/account.go", "store/certpem/"}
+var sayIAM = []string{"api/admin/", "roles/frontend/", "store/account.go", "store/cloud/certpem/"}
 
 // modelled returns the codes of the services' models, by the folders that may use them.
 func modelled(t *testing.T) map[string]map[string]int {

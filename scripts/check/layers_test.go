@@ -8,7 +8,7 @@ import (
 
 const (
 	// Every package may import the leaves.
-	leaves = "store/base|store/uefi|" +
+	leaves = "store/base|store/cloud/uefi|" +
 		"hyper/attach|net/(balancer$|balancer/stats|dns/(hosted|record)|guard|sockbuf|stale)"
 
 	pipeline = "api/(authz|catalog|policy|protocol|query|service|sigv4|throttle)"
@@ -32,7 +32,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"roles/frontend/localdisk", "roles/(node|peer)|store|hyper$|hyper/disk", "it has both ends of a disk's migration"},
 	{"roles/frontend", "OWN|roles/(config|loop|peer|plan|command/catalog)|api|store|hyper$|hyper/disk|net/(fabric|dns/probe)",
 		"hosts are peers of the front end"},
-	{"roles/[^/]+", "OWN|roles/(loop|peer|plan|node/lend)|store/(authority|block|cloud|place)|hyper$|net/fabric",
+	{"roles/[^/]+", "OWN|roles/(loop|peer|plan|node/lend)|store/(block|cloud$|cloud/(authority|place))|hyper$|net/fabric",
 		"heads and nodes follow plans, with the drivers that they are given and without the database"},
 }
 

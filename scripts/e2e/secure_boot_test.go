@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
-	"eucad/store/uefi"
+	"eucad/store/cloud/uefi"
 )
 
 // What the console shows of a kernel that the firmware finds as a disk's loader.

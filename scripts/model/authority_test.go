@@ -12,7 +12,7 @@ import (
 
 	"eucad/roles/peer"
 	"eucad/scripts/tier"
-	"eucad/store/authority"
+	"eucad/store/cloud/authority"
 	"eucad/store/sql/postgres/pgtest"
 )
 

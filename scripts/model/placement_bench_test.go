@@ -12,7 +12,7 @@ import (
 // beforeDevices is the last commit whose placement does not count PCI devices.
 var beforeDevices = release{commit: "62aa2070"}
 
-// BenchmarkUnusedDevices runs store/place's BenchmarkPlace of that commit and of this one, in turns.
+// BenchmarkUnusedDevices runs store/cloud/place's BenchmarkPlace of that commit and of this one, in turns.
 func BenchmarkUnusedDevices(b *testing.B) {
 	output := func(name string, args ...string) string {
 		out, err := exec.Command(name, args...).CombinedOutput()
@@ -23,7 +23,7 @@ func BenchmarkUnusedDevices(b *testing.B) {
 	}
 	compile := func(source string) string {
 		path := filepath.Join(b.TempDir(), "place.test")
-		output("go", "-C", source, "test", "-c", "-vet=off", "-o", path, "./store/place")
+		output("go", "-C", source, "test", "-c", "-vet=off", "-o", path, "./store/cloud/place")
 		return path
 	}
 	result := regexp.MustCompile(`BenchmarkPlace/(\S+)\s+\d+\s+([\d.]+) ns/op`)

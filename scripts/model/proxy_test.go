@@ -21,7 +21,7 @@ import (
 	"eucad/api/sigv4/sigv4test"
 	"eucad/roles/peer"
 	"eucad/scripts/tier"
-	"eucad/store/authority"
+	"eucad/store/cloud/authority"
 )
 
 // startNginx runs the manual's configuration with other addresses and paths. It returns a client at 127.0.0.77.

@@ -11,7 +11,7 @@ import (
 	"errors"
 
 	"eucad/store"
-	"eucad/store/certpem"
+	"eucad/store/cloud/certpem"
 )
 
 // A KeyPair is a certificate and its private key, both in PEM.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"eucad/store"
-	"eucad/store/authority"
+	"eucad/store/cloud/authority"
 )
 
 func TestRestoreKeepsNewerGuestCA(t *testing.T) {

@@ -1,6 +1,6 @@
 package backup
 
-import "eucad/store/authority"
+import "eucad/store/cloud/authority"
 
 // keepNewerCAs gives the restored files in tmp the CAs that dir has had since. A replaced key may be compromised, and
 // hosts and clients no longer trust it.

@@ -12,8 +12,8 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/series"
-	"eucad/store/usage"
 )
 
 // A State is that of an alarm.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A Dashboard is a page of widgets.

@@ -9,8 +9,8 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/acm"
-	"eucad/store/certpem"
 	"eucad/store/cloud"
+	"eucad/store/cloud/certpem"
 	"eucad/store/iam"
 )
 

@@ -10,11 +10,11 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/series"
 	"eucad/store/storetest"
 	"eucad/store/traffic"
 	"eucad/store/traffic/traffictest"
-	"eucad/store/usage"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/traffic"
-	"eucad/store/usage"
 )
 
 // A Datum is observations of a custom metric.

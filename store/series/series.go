@@ -23,9 +23,9 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/cloud/usage"
 	"eucad/store/series/expr"
 	"eucad/store/traffic"
-	"eucad/store/usage"
 )
 
 // Stored times are Unix seconds.

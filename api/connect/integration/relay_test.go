@@ -11,8 +11,8 @@ import (
 	"eucad/api/authz"
 	"eucad/api/connect"
 	"eucad/hyper/attach"
-	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
 )
 
 // A stalledClient accepts no bytes, like an SSH client whose window is 0.

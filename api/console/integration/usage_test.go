@@ -11,7 +11,7 @@ import (
 	"eucad/api/console/consoletest"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 func TestUsage(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/store"
-	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
 	"eucad/store/console"
 	"eucad/store/iam"
 )

@@ -15,8 +15,8 @@ import (
 	"eucad/api/console/ui"
 	"eucad/net/guard"
 	"eucad/store"
-	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
 	"eucad/store/console"
 )
 

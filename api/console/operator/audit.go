@@ -13,8 +13,8 @@ import (
 	"eucad/api/admin"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
 )
 
 var auditLink = ui.Link("Audit trail", "/operator/audit")

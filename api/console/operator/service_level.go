@@ -7,7 +7,7 @@ import (
 	"eucad/api/admin"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/store/sla"
+	"eucad/store/cloud/sla"
 )
 
 const (

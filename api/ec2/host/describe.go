@@ -8,7 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 var filters = query.Fields[action.Tagged[cloud.DedicatedHost]]{

@@ -7,7 +7,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
 	"eucad/store/cloud"
-	"eucad/store/uefi"
+	"eucad/store/cloud/uefi"
 )
 
 // TPMSupport returns EC2's tpmSupport of an image or an instance.

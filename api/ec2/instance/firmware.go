@@ -8,7 +8,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/uefi"
+	"eucad/store/cloud/uefi"
 )
 
 var firmwareActions = action.Table[*Server]{

@@ -14,7 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // spotRequestTags is the resource type of Spot requests in a TagSpecification.

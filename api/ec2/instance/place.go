@@ -11,7 +11,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A seat is where one instance goes, and the line of its history that says why.

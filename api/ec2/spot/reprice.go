@@ -9,8 +9,8 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/place"
-	"eucad/store/usage"
+	"eucad/store/cloud/place"
+	"eucad/store/cloud/usage"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"eucad/api/ec2/instance"
 	"eucad/api/ec2/wire"
 	"eucad/api/service"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // Actions are what the family serves.

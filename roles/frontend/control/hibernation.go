@@ -8,7 +8,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // memoryFailures are what owners are told, who must learn nothing about hosts.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"eucad/store"
-	"eucad/store/authority"
 	"eucad/store/cloud"
+	"eucad/store/cloud/authority"
 )
 
 // guestCA returns the certificates that the guests of a VPC are to trust, in PEM.

@@ -19,8 +19,8 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/authority"
 	"eucad/store/cloud"
+	"eucad/store/cloud/authority"
 )
 
 type relayConn struct{ net.Conn }

@@ -13,7 +13,7 @@ import (
 	"eucad/roles/config"
 	"eucad/store/base/file"
 	"eucad/store/base/textfile"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 const (

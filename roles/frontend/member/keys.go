@@ -12,9 +12,9 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/peer"
 	"eucad/store"
-	"eucad/store/authority"
 	"eucad/store/backup"
 	"eucad/store/base/file"
+	"eucad/store/cloud/authority"
 )
 
 // Files in the state directory of a front end.

@@ -21,9 +21,9 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/peer"
 	"eucad/store"
-	"eucad/store/authority"
 	"eucad/store/base/clock"
 	"eucad/store/base/trouble"
+	"eucad/store/cloud/authority"
 	"eucad/store/sql/postgres"
 )
 

@@ -13,7 +13,7 @@ import (
 	"eucad/api/admin"
 	"eucad/store/block"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 	"eucad/store/sql/postgres"
 )
 

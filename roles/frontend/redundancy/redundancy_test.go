@@ -8,7 +8,7 @@ import (
 	"eucad/roles/frontend/redundancy"
 	"eucad/store/block"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 	"eucad/store/sql/postgres"
 )
 

@@ -8,7 +8,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // Consolidate starts the live migrations that the policy proposes, until ctx ends. It has its own loop, so that a

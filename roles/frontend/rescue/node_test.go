@@ -8,7 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 	"eucad/store/storetest"
 )
 

@@ -26,8 +26,8 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/cloud/place"
 	"eucad/store/elb"
-	"eucad/store/place"
 )
 
 // A Fencer is the heads of the zones, which hold the volumes of

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
 	"eucad/store/object"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
 	"eucad/store/object"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"eucad/store"
-	"eucad/store/audit"
+	"eucad/store/cloud/audit"
 	"eucad/store/object"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"eucad/roles/peer/volume"
 	"eucad/store"
-	"eucad/store/audit"
 	"eucad/store/cloud"
+	"eucad/store/cloud/audit"
 	"eucad/store/object"
 	"eucad/store/storetest"
 )

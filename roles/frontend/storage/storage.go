@@ -21,8 +21,8 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/cloud/place"
 	gate "eucad/store/deletion"
-	"eucad/store/place"
 )
 
 const (

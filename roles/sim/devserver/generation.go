@@ -15,7 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A generation is the cloud between two resets.

@@ -18,7 +18,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A stopwatch knows for how long guests ran, by what their hosts did with them.

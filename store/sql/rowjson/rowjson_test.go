@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 type Embedded struct{ E, Shadowed string }

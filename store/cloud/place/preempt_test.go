@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"eucad/store/cloud"
-	"eucad/store/place"
+	"eucad/store/cloud/place"
 )
 
 // A spotNode has 8 CPUs. Its Spot instances are listed by their CPUs, oldest first.

@@ -14,7 +14,7 @@ import (
 	"go.starlark.net/starlark"
 
 	"eucad/store/base/textfile"
-	"eucad/store/place/metered"
+	"eucad/store/cloud/place/metered"
 )
 
 // Bounds of a site's policy. A launch waits for it, and others for the launch.

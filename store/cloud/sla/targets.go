@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"eucad/store/base/textfile"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A Target has the percentage that is promised for each objective. A nil field inherits its value.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A history feeds a ledger, and stores its sheets at each step as a roll-up does.

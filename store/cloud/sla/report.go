@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 // A Report has a Result for each account, period and objective for which something was promised.

@@ -13,7 +13,7 @@ import (
 func example(t *testing.T, name string) *Script {
 	t.Helper()
 	t.Parallel()
-	s, err := Load("../../docs/examples/policies/"+name, Deterministic())
+	s, err := Load("../../../docs/examples/policies/"+name, Deterministic())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"eucad/store/base/textfile"
-	"eucad/store/usage"
+	"eucad/store/cloud/usage"
 )
 
 const overrides = `{"Availability": 99.9, "StartSeconds": 60, "Accounts": {
