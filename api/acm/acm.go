@@ -19,9 +19,9 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/acm"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/acm"
+	"eucad/store/module/elb"
 )
 
 type server struct {

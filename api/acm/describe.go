@@ -10,9 +10,9 @@ import (
 	"eucad/api/acm/wire"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/acm"
 	"eucad/store/cloud/certpem"
-	"eucad/store/elb"
+	"eucad/store/module/acm"
+	"eucad/store/module/elb"
 )
 
 func (s *server) describeCertificate(

@@ -10,10 +10,10 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/acm"
 	"eucad/store/cloud"
 	"eucad/store/cloud/certpem"
-	"eucad/store/elb"
+	"eucad/store/module/acm"
+	"eucad/store/module/elb"
 )
 
 // maxChain is less than AWS's 2 MiB, because all accounts share one database. Real chains have a few KiB.

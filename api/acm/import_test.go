@@ -15,7 +15,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/acm"
+	"eucad/store/module/acm"
 )
 
 // selfSigned returns a certificate for ten days, and its key.

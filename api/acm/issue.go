@@ -8,8 +8,8 @@ import (
 
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/acm"
-	"eucad/store/route53"
+	"eucad/store/module/acm"
+	"eucad/store/module/route53"
 )
 
 // An issuer issues and renews requested certificates, and ends the waits for their validation.

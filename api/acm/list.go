@@ -10,9 +10,9 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/acm"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/acm"
+	"eucad/store/module/elb"
 )
 
 const maxSummaryNames = 100

@@ -12,7 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/certpem"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 func TestListenersGetOnlyWhatTheyServe(t *testing.T) {

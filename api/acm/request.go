@@ -12,9 +12,9 @@ import (
 	"eucad/api/query"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/acm"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/acm"
+	"eucad/store/module/route53"
 )
 
 const (

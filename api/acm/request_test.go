@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 const pending, issued = `"Status":"PENDING_VALIDATION"`, `"Status":"ISSUED"`

@@ -18,7 +18,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/base/clock"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 	"eucad/store/storetest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"eucad/api/acm/wire"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/acm"
+	"eucad/store/module/acm"
 )
 
 var tagRules = tags.Rules{Invalid: "InvalidTagException", TooMany: "TooManyTagsException"}

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"eucad/store"
-	"eucad/store/acm"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/acm"
+	"eucad/store/module/route53"
 )
 
 // validationRecord returns the CNAME record that validates a domain and its wildcard for all of an account's

@@ -9,7 +9,7 @@ import (
 	"eucad/api/policy"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // maxAccountPolicy is in bytes: five service control policies, as many as AWS attaches to an account.

@@ -18,8 +18,8 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
 	"eucad/store/cloud/place"
-	"eucad/store/console"
-	"eucad/store/deletion"
+	"eucad/store/module/console"
+	"eucad/store/module/deletion"
 	"eucad/store/traffic"
 )
 

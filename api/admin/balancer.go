@@ -5,7 +5,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/base/metric"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // residentsOf returns what keeps a host in use, including the nodes of load balancers.

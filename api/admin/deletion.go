@@ -3,7 +3,7 @@ package admin
 import (
 	"net/http"
 
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 // Deletions says whether expiry, key deletion and garbage collection run.

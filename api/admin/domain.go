@@ -10,7 +10,7 @@ import (
 	"eucad/net/dns/record"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 // A Domain is a DNS domain in which an account's public zones are answered for everybody.

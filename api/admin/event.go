@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 // A Change is something that happened to a row of the store.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"eucad/store"
-	"eucad/store/iam"
-	"eucad/store/route53"
+	"eucad/store/module/iam"
+	"eucad/store/module/route53"
 )
 
 // resourceTypes has the users' terms for the tables whose own names, with spaces for underscores, will not do.

@@ -11,7 +11,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // A BalancerExplanation says what a load balancer waits for, and why its targets are unhealthy. That of a target group

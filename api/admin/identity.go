@@ -10,7 +10,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // Identities are the principals of an account.

@@ -12,7 +12,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 // An Importer checks a file and keeps it in the image directory under the hash of its content.

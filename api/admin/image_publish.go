@@ -7,7 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 // PublishedImagesPath is where images are published under a vendor's id. A POST is the same as

@@ -9,7 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // keysMax bounds the root keys of an account: two are enough to change to

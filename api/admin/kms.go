@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 // resetKeyPolicy gives a KMS key the default policy, for an account that has locked itself out.

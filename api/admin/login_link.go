@@ -6,8 +6,8 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/console"
-	"eucad/store/iam"
+	"eucad/store/module/console"
+	"eucad/store/module/iam"
 )
 
 // A LoginLink logs a browser in to the web console, once.

@@ -8,7 +8,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // A Node is a host as administrators see it.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"eucad/store"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 // A Revocation names the account whose sessions were revoked.

@@ -13,7 +13,7 @@ import (
 	"eucad/api/console/sso"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 // SSO describes single sign-on for the web console. It never has the client secret.

@@ -10,8 +10,8 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/console"
-	"eucad/store/iam"
+	"eucad/store/module/console"
+	"eucad/store/module/iam"
 )
 
 // An SSORule admits the people whose claim has a value: to a role, or as operators.

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/autoscaling"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
-	"eucad/store/elb"
+	"eucad/store/module/autoscaling"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/elb"
 )
 
 // A Suspension tells what became of the instances of an account that was suspended.

@@ -30,9 +30,9 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/series"
 )
 
 const principal = "autoscaling.amazonaws.com"

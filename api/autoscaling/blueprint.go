@@ -17,8 +17,8 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 // A blueprint says what a group launches. It has one of its first three fields.

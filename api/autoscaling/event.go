@@ -13,8 +13,8 @@ import (
 	"eucad/api/autoscaling/decide"
 	"eucad/api/delivery"
 	"eucad/api/query"
-	asg "eucad/store/autoscaling"
-	"eucad/store/outbox"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/outbox"
 )
 
 // fields are those of an event's detail or of a message.

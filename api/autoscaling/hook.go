@@ -13,8 +13,8 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 var hookActions = service.Table[*server]{

@@ -9,8 +9,8 @@ import (
 	"eucad/api/autoscaling/decide"
 	"eucad/api/ec2/fleet"
 	"eucad/api/query"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 // A launcher is a blueprint as a pass has resolved it.

@@ -9,8 +9,8 @@ import (
 
 	"eucad/api/autoscaling/decide"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 // The origins and destinations of instances, as AWS's events name them.

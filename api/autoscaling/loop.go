@@ -13,11 +13,11 @@ import (
 
 	"eucad/api/service"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/base/clock"
-	"eucad/store/cloudwatch"
-	"eucad/store/deletion"
-	"eucad/store/elb"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/deletion"
+	"eucad/store/module/elb"
 )
 
 const (

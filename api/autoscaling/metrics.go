@@ -9,8 +9,8 @@ import (
 	"eucad/api/autoscaling/wire"
 	"eucad/api/service"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
-	"eucad/store/series"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/series"
 )
 
 var metricActions = service.Table[*server]{

@@ -8,8 +8,8 @@ import (
 	"eucad/api/autoscaling/wire"
 	"eucad/api/service"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 var notificationActions = service.Table[*server]{

@@ -13,10 +13,10 @@ import (
 	"eucad/api/ec2/fleet"
 	"eucad/api/service"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
-	"eucad/store/elb"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/deletion"
+	"eucad/store/module/elb"
 )
 
 type member = decide.Member

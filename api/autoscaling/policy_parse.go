@@ -9,8 +9,8 @@ import (
 	"eucad/api/autoscaling/wire"
 	"eucad/api/query"
 	"eucad/api/service"
-	asg "eucad/store/autoscaling"
-	"eucad/store/cloudwatch"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/cloudwatch"
 )
 
 // A policyRequest is a valid policy that has no group yet.

@@ -9,9 +9,9 @@ import (
 	"eucad/api/autoscaling/wire"
 	"eucad/api/query"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/cloudwatch"
 )
 
 // Scaler runs the policies that CloudWatch's alarms trigger.

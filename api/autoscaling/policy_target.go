@@ -14,9 +14,9 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
-	"eucad/store/cloudwatch"
-	"eucad/store/series"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/series"
 )
 
 // As on AWS, target tracking scales out quickly and scales in slowly.

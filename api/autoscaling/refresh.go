@@ -15,9 +15,9 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/cloudwatch"
 )
 
 var refreshActions = service.Table[*server]{

@@ -7,8 +7,8 @@ import (
 
 	"eucad/api/autoscaling/decide"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 // startHalted starts the members that were stopped with their account. Replacing them would delete their volumes.

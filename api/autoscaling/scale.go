@@ -10,7 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"eucad/api/autoscaling/decide"
-	asg "eucad/store/autoscaling"
+	asg "eucad/store/module/autoscaling"
 )
 
 // launchesPerPass bounds how long a group holds the store's writer.

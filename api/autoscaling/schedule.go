@@ -11,9 +11,9 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/base/cron"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 var scheduleActions = service.Table[*server]{

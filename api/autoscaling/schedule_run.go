@@ -10,7 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"eucad/store"
-	asg "eucad/store/autoscaling"
+	asg "eucad/store/module/autoscaling"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/query"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/iam"
 )
 
 type settings = wire.UpdateAutoScalingGroupInput

@@ -8,8 +8,8 @@ import (
 
 	"eucad/api/service"
 	"eucad/net/balancer"
-	asg "eucad/store/autoscaling"
-	"eucad/store/elb"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/elb"
 )
 
 // propagation lets a load balancer's nodes learn of a deregistration, even if it has no delay of its own.

@@ -12,9 +12,9 @@ import (
 	"eucad/api/service"
 	"eucad/net/balancer"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/elb"
 )
 
 var trafficActions = service.Table[*server]{

@@ -8,7 +8,7 @@ import (
 	"eucad/api/cloudformation/template"
 	"eucad/api/cloudformation/wire"
 	"eucad/api/service"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // addChange describes the planner's decision on a resource as a change set shows it.

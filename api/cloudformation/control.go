@@ -9,7 +9,7 @@ import (
 	"eucad/api/cloudformation/wire"
 	"eucad/api/query"
 	"eucad/store"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // This file has the actions that delete, cancel, roll back and protect a stack.

@@ -12,7 +12,7 @@ import (
 	"eucad/api/cloudformation/template"
 	"eucad/store"
 	"eucad/store/cloud"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // converge begins the steps of the resources whose dependencies are done. It reports whether none is left that could.

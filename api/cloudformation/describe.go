@@ -13,7 +13,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 func pageOfStacks(ctx context.Context, rx store.Rx, live bool, statuses []string) ([]cfn.Stack, error) {

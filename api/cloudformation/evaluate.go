@@ -14,7 +14,7 @@ import (
 	ssm "eucad/api/ssm/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	cfn "eucad/store/cloudformation"
-	"eucad/store/outbox"
+	cfn "eucad/store/module/cloudformation"
+	"eucad/store/module/outbox"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/store"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // nestedStack is a stack that its parent's steps start and wait for. It never rolls back by itself, and its cleanup

@@ -10,7 +10,7 @@ import (
 	"eucad/api/cloudformation/resource"
 	"eucad/api/cloudformation/template"
 	"eucad/store/cloud"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // maxMatchTime limits all patterns of a request together. Package template limits only each one.

@@ -6,7 +6,7 @@ import (
 
 	"eucad/api/cloudformation/resource"
 	"eucad/api/cloudformation/template"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // This file is the planner. Its functions are pure. Operations and change sets both use them.

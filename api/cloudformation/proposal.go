@@ -16,7 +16,7 @@ import (
 	"eucad/api/cloudformation/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // Limits on a stack together with its nested stacks. The first is AWS's.

@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/cloudformation/resource"
 	"eucad/store"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // A row is a resource with its decrypted state.

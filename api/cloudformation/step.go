@@ -18,7 +18,7 @@ import (
 	"eucad/api/cloudformation/resource"
 	"eucad/store"
 	"eucad/store/cloud"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // This file has the actions that return or examine a template.

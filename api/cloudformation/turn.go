@@ -9,7 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // maxSteps is how many steps a turn begins, and how many it runs, so that a large stack does not hold up others.

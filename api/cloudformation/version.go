@@ -8,7 +8,7 @@ import (
 	"eucad/api/cloudformation/resource"
 	"eucad/api/cloudformation/template"
 	"eucad/store"
-	cfn "eucad/store/cloudformation"
+	cfn "eucad/store/module/cloudformation"
 )
 
 // urlSuffix is AWS::URLSuffix. Templates also use it in service principals, so it cannot be the site's domain.

@@ -13,7 +13,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
+	"eucad/store/module/cloudwatch"
 )
 
 type alarmServer struct {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/cloudwatch"
+	"eucad/store/module/cloudwatch"
 )
 
 // An alarmCache holds all alarms in compiled form, and follows the store's change feed.

@@ -10,8 +10,8 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/cloudwatch"
-	"eucad/store/series"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/series"
 )
 
 func arnOfAlarm(a *cloudwatch.Alarm) string { return a.ARN }

@@ -9,7 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/cloudwatch"
+	"eucad/store/module/cloudwatch"
 )
 
 func (s *alarmServer) describeAlarmHistory(

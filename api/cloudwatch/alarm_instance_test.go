@@ -9,7 +9,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
+	"eucad/store/module/cloudwatch"
 )
 
 // onInstance returns the members of an alarm with an EC2 action.

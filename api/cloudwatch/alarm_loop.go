@@ -12,8 +12,8 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
-	"eucad/store/series"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/series"
 )
 
 // Alarms are evaluated a little after their period, when its data has arrived. The lags differ by a multiple of

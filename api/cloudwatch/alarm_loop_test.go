@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/store/base/clock"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 // slowDown makes each read of a metric in an AWS/ namespace take ten seconds.

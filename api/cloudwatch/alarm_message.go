@@ -11,9 +11,9 @@ import (
 	"eucad/api/delivery"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/cloudwatch"
-	"eucad/store/outbox"
-	"eucad/store/series"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/outbox"
+	"eucad/store/module/series"
 )
 
 const servicePrincipal = "cloudwatch.amazonaws.com"

@@ -12,8 +12,8 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/cloudwatch"
-	"eucad/store/series"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/series"
 )
 
 // An alarmRequest is a valid request to create or update an alarm.

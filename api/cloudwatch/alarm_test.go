@@ -13,7 +13,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
+	"eucad/store/module/cloudwatch"
 )
 
 const manual = `"TreatMissingData": "ignore"` // so that only SetAlarmState changes the state

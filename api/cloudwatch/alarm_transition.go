@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"eucad/store"
-	"eucad/store/cloudwatch"
-	"eucad/store/outbox"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/outbox"
 )
 
 // A decision changes the state of a metric alarm, or repeats its scaling actions.

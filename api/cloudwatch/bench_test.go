@@ -20,7 +20,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 // A steppedClock stands still between steps, so that a benchmark chooses when the work of each minute happens. Its

@@ -20,9 +20,9 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
-	"eucad/store/deletion"
-	"eucad/store/series"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/deletion"
+	"eucad/store/module/series"
 )
 
 // A Server handles the actions on metrics and dashboards.

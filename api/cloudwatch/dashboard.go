@@ -12,7 +12,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
+	"eucad/store/module/cloudwatch"
 )
 
 func dashboardARN(ctx context.Context, name string) string {

@@ -9,7 +9,7 @@ import (
 
 	"eucad/api/cloudwatch/wire"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 const invalidBody = "InvalidParameterInput"

@@ -11,7 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 const (

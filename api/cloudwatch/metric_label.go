@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 // maxLabel is the length from which a label's variables are no longer replaced.

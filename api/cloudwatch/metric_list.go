@@ -8,7 +8,7 @@ import (
 	"eucad/api/cloudwatch/wire"
 	"eucad/api/query"
 	"eucad/api/service"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 func (s *Server) listMetrics(ctx context.Context, in *wire.ListMetricsInput) (*wire.ListMetricsOutput, error) {

@@ -14,7 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 const maxData = 1000 // in a request

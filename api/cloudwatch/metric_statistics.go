@@ -8,7 +8,7 @@ import (
 	"eucad/api/cloudwatch/wire"
 	"eucad/api/service"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 const statisticSet = `"StatisticValues": {"SampleCount": 10, "Sum": 55, "Minimum": 1, "Maximum": 10}`

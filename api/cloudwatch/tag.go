@@ -12,7 +12,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
+	"eucad/store/module/cloudwatch"
 )
 
 // A taggable is an alarm or a dashboard.

@@ -12,8 +12,8 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
-	pending "eucad/store/delivery"
+	"eucad/store/module/deletion"
+	pending "eucad/store/module/delivery"
 	"eucad/store/traffic"
 )
 

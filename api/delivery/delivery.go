@@ -21,8 +21,8 @@ import (
 	"eucad/api/protocol"
 	"eucad/api/service"
 	"eucad/store"
-	pending "eucad/store/delivery"
-	"eucad/store/outbox"
+	pending "eucad/store/module/delivery"
+	"eucad/store/module/outbox"
 	"eucad/store/traffic"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"eucad/store/base/clock"
-	pending "eucad/store/delivery"
+	pending "eucad/store/module/delivery"
 	"eucad/store/traffic"
 )
 

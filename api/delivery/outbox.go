@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"eucad/api/service"
-	pending "eucad/store/delivery"
-	"eucad/store/outbox"
+	pending "eucad/store/module/delivery"
+	"eucad/store/module/outbox"
 	"eucad/store/traffic"
 )
 

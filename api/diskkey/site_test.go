@@ -12,7 +12,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 	"eucad/store/storetest"
 )
 

@@ -17,7 +17,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 const managedTag = "dlm:managed"

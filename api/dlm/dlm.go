@@ -20,7 +20,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"eucad/api/ec2/image"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 // A condition is what has become of a backup.

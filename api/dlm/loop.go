@@ -10,8 +10,8 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/dlm"
-	"eucad/store/outbox"
+	"eucad/store/module/dlm"
+	"eucad/store/module/outbox"
 )
 
 const (

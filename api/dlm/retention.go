@@ -11,8 +11,8 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
-	"eucad/store/dlm"
+	"eucad/store/module/deletion"
+	"eucad/store/module/dlm"
 )
 
 // deleteBatch limits the backups that one transaction deletes.

@@ -7,7 +7,7 @@ import (
 
 	"eucad/api/dlm/wire"
 	"eucad/api/protocol"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 var noon = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)

@@ -9,7 +9,7 @@ import (
 	"eucad/api/dlm/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 // runBatch limits the groups of targets in one transaction, for which all other writers wait.

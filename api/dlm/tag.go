@@ -6,7 +6,7 @@ import (
 	"eucad/api/dlm/wire"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 var tagRules = tags.Rules{Invalid: invalidRequest, TooMany: invalidRequest, AnyText: true}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 // acrossPause lets time pass while deletions are paused, and then after they have resumed. It checks after each.

@@ -10,7 +10,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 const desyncMitigation = "elb.http.desyncmitigationmode"

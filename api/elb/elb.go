@@ -1,7 +1,7 @@
 // Package elb serves the API of Classic Load Balancers, without backend server authentication.
 //
 // A load balancer is one row with its listeners, policies and attributes, so most actions are a function that edits
-// that row; see change. Nodes, instances and their health are those of store/elb, which api/elbv2 uses too.
+// that row; see change. Nodes, instances and their health are those of store/module/elb, which api/elbv2 uses too.
 //
 // https://docs.aws.amazon.com/elasticloadbalancing/2012-06-01/APIReference/
 package elb
@@ -9,7 +9,7 @@ package elb
 import (
 	"eucad/api/elb/wire"
 	"eucad/api/service"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 type server struct {

@@ -11,7 +11,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 func (s *server) configureHealthCheck(

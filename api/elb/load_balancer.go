@@ -17,7 +17,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // createLoadBalancer succeeds again for a load balancer that has the request's settings, since it has no client token.

@@ -8,7 +8,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 func (s *server) applySecurityGroups(

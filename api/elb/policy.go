@@ -13,7 +13,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 const maxPolicies = 100 // of a load balancer

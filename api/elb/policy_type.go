@@ -14,7 +14,7 @@ import (
 	"eucad/api/service"
 	"eucad/net/balancer"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // The types of policies, and their attributes.

@@ -12,7 +12,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 const maxBackends = 1000 // instance ports with policies, which need no listener

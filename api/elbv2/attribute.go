@@ -9,7 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 type attribute interface {

@@ -13,7 +13,7 @@ import (
 	"eucad/api/service"
 	"eucad/net/balancer"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // AWS's limits on a rule.

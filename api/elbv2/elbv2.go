@@ -1,7 +1,7 @@
 // Package elbv2 serves the API of Application and Network Load Balancers.
 //
 // A handler authorizes its resource in the transaction that changes it, translates the request into rows of
-// store/elb, and leaves the rules that span several rows to that package.
+// store/module/elb, and leaves the rules that span several rows to that package.
 //
 // https://docs.aws.amazon.com/elasticloadbalancing/latest/APIReference/
 package elbv2
@@ -10,7 +10,7 @@ import (
 	"eucad/api/elbv2/wire"
 	"eucad/api/service"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 type server struct {

@@ -12,7 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/net/balancer"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 const (

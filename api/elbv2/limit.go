@@ -9,7 +9,7 @@ import (
 	"eucad/api/service"
 	"eucad/net/balancer"
 	"eucad/store"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // adjustable has the kinds of quotas by their names in DescribeAccountLimits.

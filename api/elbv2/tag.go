@@ -11,7 +11,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 var tagRules = tags.Rules{Invalid: validationError, TooMany: "TooManyTags"}

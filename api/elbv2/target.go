@@ -12,7 +12,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 func parseTargets(g *elb.TargetGroup, list []wire.TargetDescription) (all []elb.Target, err error) {

@@ -11,7 +11,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // configureTLS applies a request to a listener that already has its new protocol and security policy.

@@ -13,7 +13,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/events"
+	"eucad/store/module/events"
 )
 
 func (b *bus) save(ctx context.Context, tx store.Tx) error {

@@ -2,7 +2,7 @@
 //
 // An event is matched with its bus's rules once (route.go), and is not stored itself. Each target of a matching rule
 // gets a delivery in package delivery, which retries it. PutEvents commits those before it answers. The cloud's own
-// events and those of schedules arrive through store/outbox.
+// events and those of schedules arrive through store/module/outbox.
 //
 // https://docs.aws.amazon.com/eventbridge/latest/APIReference/
 package events
@@ -16,7 +16,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/events"
+	"eucad/store/module/events"
 )
 
 type server struct {

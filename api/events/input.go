@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/events/transform"
 	"eucad/api/messaging"
-	"eucad/store/events"
+	"eucad/store/module/events"
 )
 
 // maxInputBytes bounds the result of a template. No target takes more.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"eucad/api/delivery"
-	"eucad/store/events"
-	"eucad/store/series"
+	"eucad/store/module/events"
+	"eucad/store/module/series"
 )
 
 func (s *server) count(account, name string, n int, dimensions ...series.Dimension) {

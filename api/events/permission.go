@@ -15,7 +15,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/events"
+	"eucad/store/module/events"
 )
 
 // permissions leave the actions on a bus or a rule to their handlers, which know its tags and policy.

@@ -17,7 +17,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
-	"eucad/store/outbox"
+	"eucad/store/module/outbox"
 	"eucad/store/traffic"
 )
 

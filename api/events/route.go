@@ -14,8 +14,8 @@ import (
 	"eucad/api/pattern"
 	"eucad/api/query"
 	"eucad/store"
-	"eucad/store/events"
-	"eucad/store/outbox"
+	"eucad/store/module/events"
+	"eucad/store/module/outbox"
 )
 
 // An event has AWS's envelope.

@@ -14,7 +14,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/events"
+	"eucad/store/module/events"
 )
 
 const enabled, disabled = "ENABLED", "DISABLED"

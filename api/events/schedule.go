@@ -6,8 +6,8 @@ import (
 
 	"eucad/store"
 	"eucad/store/base/cron"
-	"eucad/store/events"
-	"eucad/store/outbox"
+	"eucad/store/module/events"
+	"eucad/store/module/outbox"
 )
 
 const (

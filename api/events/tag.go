@@ -10,7 +10,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/events"
+	"eucad/store/module/events"
 )
 
 var tagRules = tags.Rules{Invalid: "ValidationException", TooMany: "ValidationException"}

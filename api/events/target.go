@@ -13,7 +13,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/events"
+	"eucad/store/module/events"
 )
 
 const maxTargets = 5

@@ -6,7 +6,7 @@ import (
 	"eucad/api/iam/wire"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 var aliasActions = actions{

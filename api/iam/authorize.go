@@ -11,7 +11,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // read makes an action of a handler that only reads. The handler starts by calling authorize, directly or

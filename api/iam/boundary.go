@@ -7,7 +7,7 @@ import (
 	"eucad/api/iam/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 var boundaryActions = actions{

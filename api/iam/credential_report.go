@@ -14,7 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/inert"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // The report is not stored: GetCredentialReport builds it from the current state, so it is never stale.

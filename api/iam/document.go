@@ -10,7 +10,7 @@ import (
 	"eucad/api/policy"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // encodeDocument percent-encodes a policy for a response. Clients decode it by RFC 3986, where + is no space.

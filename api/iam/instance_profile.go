@@ -8,7 +8,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 var profileActions = actions{

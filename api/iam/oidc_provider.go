@@ -13,7 +13,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 var oidcActions = actions{

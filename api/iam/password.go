@@ -10,7 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // passwordRounds is what OWASP's Password Storage Cheat Sheet recommends for PBKDF2 with SHA-256.

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 func TestLongHashQueueIsThrottled(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 var policyUseActions = actions{

@@ -14,8 +14,8 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/certpem"
-	"eucad/store/elb"
-	"eucad/store/iam"
+	"eucad/store/module/elb"
+	"eucad/store/module/iam"
 )
 
 var certificateActions = actions{

@@ -9,7 +9,7 @@ import (
 	"eucad/api/iam/wire"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 var summaryActions = actions{

@@ -8,7 +8,7 @@ import (
 	"eucad/api/iam/wire"
 	"eucad/api/service"
 	"eucad/api/service/tags"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // Only the tag keys of users and roles ignore case.

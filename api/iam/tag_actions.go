@@ -7,7 +7,7 @@ import (
 	"eucad/api/iam/wire"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 var tagActions = actions{

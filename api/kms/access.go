@@ -12,7 +12,7 @@ import (
 	"eucad/api/policy"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 const keyOrigin = "AWS_KMS" // of every key

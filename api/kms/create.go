@@ -12,7 +12,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func kindOf(in *wire.CreateKeyInput) kms.Kind {

@@ -8,7 +8,7 @@ import (
 	"eucad/api/kms/wire"
 	"eucad/api/query"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func (s *server) generateDataKey(

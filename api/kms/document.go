@@ -14,7 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/lazy"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 	"eucad/store/schema"
 )
 

@@ -11,7 +11,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 // encryption returns the use of a key to encrypt or decrypt.

@@ -15,7 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/lazy"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 var grantIDForm = lazy.Regexp(`^[0-9a-f]{64}$`)

@@ -7,7 +7,7 @@ import (
 	"eucad/api/kms/wire"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func describe(k *kms.Key) *wire.KeyMetadata {

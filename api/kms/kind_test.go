@@ -15,7 +15,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/scripts/tier"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func kind(spec, usage string) with { return with{"KeySpec": spec, "KeyUsage": usage} }

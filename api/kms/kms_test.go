@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func TestEncryption(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"eucad/api/policy"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 // A keyName is a parsed key ID, alias, or ARN of either.

@@ -5,7 +5,7 @@ import (
 
 	"eucad/api/kms/wire"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func getPublicKey(

@@ -11,7 +11,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 // conditionKeys returns those that an action of readKey or changeKey takes from its input.

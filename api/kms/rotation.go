@@ -9,7 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func rotationDays(in *wire.EnableKeyRotationInput) int {

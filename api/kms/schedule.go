@@ -10,7 +10,7 @@ import (
 	"eucad/api/kms/wire"
 	"eucad/api/query"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func pendingDays(in *wire.ScheduleKeyDeletionInput) int {

@@ -8,7 +8,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 // serviceKeys lets other services use keys inside their own transactions.

@@ -7,7 +7,7 @@ import (
 	"eucad/api/kms/wire"
 	"eucad/api/query"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func messageType(given *string) string { return cmp.Or(query.Val(given), "RAW") }

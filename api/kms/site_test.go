@@ -14,7 +14,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store/base/clock"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 	"eucad/store/storetest"
 )
 

@@ -8,7 +8,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 var tagRules = tags.Rules{Invalid: "TagException", TooMany: "TagException"}

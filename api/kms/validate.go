@@ -7,7 +7,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 // Limits of an encryption context, whose pairs become condition keys.

@@ -15,7 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
-	"eucad/store/logs"
+	"eucad/store/module/logs"
 )
 
 const standardClass = "STANDARD"

@@ -12,7 +12,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/logs"
+	"eucad/store/module/logs"
 )
 
 // asService returns the context in which KMS sees the regional service principal, as on AWS.

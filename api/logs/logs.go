@@ -8,7 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 	"eucad/store/traffic"
 )
 

@@ -11,7 +11,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/cloud/usage"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 const day = 24 * time.Hour

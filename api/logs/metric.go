@@ -9,8 +9,8 @@ import (
 
 	"eucad/api/logs/filter"
 	"eucad/store/cloud"
-	"eucad/store/logs"
-	"eucad/store/series"
+	"eucad/store/module/logs"
+	"eucad/store/module/series"
 )
 
 const (

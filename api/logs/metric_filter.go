@@ -13,8 +13,8 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/logs"
-	"eucad/store/series"
+	"eucad/store/module/logs"
+	"eucad/store/module/series"
 )
 
 // AWS's limits for a group.

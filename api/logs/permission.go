@@ -13,7 +13,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/logs"
+	"eucad/store/module/logs"
 )
 
 // permissions leave the actions on a group to their handlers, which know its tags.

@@ -12,7 +12,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/logs"
+	"eucad/store/module/logs"
 	"eucad/store/sql/postgres/pgtest"
 )
 

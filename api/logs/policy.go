@@ -12,7 +12,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/logs"
+	"eucad/store/module/logs"
 )
 
 // AWS's limits on the policies for a whole account.

@@ -7,8 +7,8 @@ import (
 
 	"eucad/api/logs/wire"
 	"eucad/api/service"
-	"eucad/store/logs"
-	"eucad/store/series"
+	"eucad/store/module/logs"
+	"eucad/store/module/series"
 )
 
 // AWS's limits on the timestamps of a batch.

@@ -13,7 +13,7 @@ import (
 	"eucad/api/protocol"
 	"eucad/api/query"
 	"eucad/api/service"
-	"eucad/store/logs"
+	"eucad/store/module/logs"
 )
 
 const endOfTime = 1 << 60 // later than any request can say

@@ -11,7 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store/cloud"
-	"eucad/store/logs"
+	"eucad/store/module/logs"
 )
 
 func (s *server) createLogStream(

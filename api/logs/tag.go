@@ -6,7 +6,7 @@ import (
 	"eucad/api/logs/wire"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/logs"
+	"eucad/store/module/logs"
 )
 
 var tagRules = tags.Rules{Invalid: invalidParameter, TooMany: "TooManyTagsException"}

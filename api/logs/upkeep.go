@@ -10,8 +10,8 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
-	"eucad/store/deletion"
-	"eucad/store/logs"
+	"eucad/store/module/deletion"
+	"eucad/store/module/logs"
 )
 
 const (

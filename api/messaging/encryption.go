@@ -18,7 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/envelope"
+	"eucad/store/module/envelope"
 )
 
 // Encryption is how a resource protects new messages.

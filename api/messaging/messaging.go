@@ -16,7 +16,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
-	"eucad/store/series"
+	"eucad/store/module/series"
 	"eucad/store/traffic"
 )
 

@@ -9,7 +9,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 // AWS's limits of a change batch. An UPSERT counts twice.

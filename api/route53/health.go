@@ -14,7 +14,7 @@ import (
 	"eucad/net/dns/record"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 func ownCheck(ctx context.Context, r store.Reader, id string) (*route53.HealthCheck, error) {

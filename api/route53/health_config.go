@@ -15,7 +15,7 @@ import (
 	"eucad/net/dns/record"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 // parseConfig validates a health check, and fills in AWS's defaults.

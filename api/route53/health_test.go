@@ -9,7 +9,7 @@ import (
 	"eucad/api/route53/wire"
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 func (c client) createCheck(members string) *servicetest.Response {

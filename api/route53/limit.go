@@ -8,7 +8,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 func (s *server) getZoneCount(

@@ -9,7 +9,7 @@ import (
 	"eucad/api/route53/wire"
 	"eucad/api/service"
 	"eucad/net/dns/record"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 // permissions decides from the input alone, because Route 53 has no condition keys for tags.

@@ -7,7 +7,7 @@ import (
 	"eucad/api/route53/wire"
 	"eucad/api/service/tags"
 	"eucad/store"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 // The types of resources, as paths and ARNs name them.

@@ -8,7 +8,7 @@ import (
 	"eucad/api/route53/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 func (s *server) checkRegion(region string) error {

@@ -12,7 +12,7 @@ import (
 	"eucad/net/dns/record"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 func ownZone(ctx context.Context, r store.Reader, id *string) (*route53.Zone, error) {

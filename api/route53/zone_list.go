@@ -11,7 +11,7 @@ import (
 	"eucad/net/dns/record"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 const zonesPerPage = 100

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
+	"eucad/store/module/outbox"
 	"eucad/store/object"
-	"eucad/store/outbox"
 )
 
 // An eventType has its name in notifications, and its detail type and reason in EventBridge.

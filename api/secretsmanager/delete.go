@@ -10,7 +10,7 @@ import (
 	"eucad/api/secretsmanager/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	sm "eucad/store/secretsmanager"
+	sm "eucad/store/module/secretsmanager"
 )
 
 const minRecoveryDays, maxRecoveryDays = 7, 30

@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"eucad/api/secretsmanager/wire"
-	sm "eucad/store/secretsmanager"
+	sm "eucad/store/module/secretsmanager"
 )
 
 // passes reports whether, in each filter, a secret matches one of the values and none of those that begin with "!".

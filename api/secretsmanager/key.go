@@ -12,7 +12,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	sm "eucad/store/secretsmanager"
+	sm "eucad/store/module/secretsmanager"
 )
 
 const (

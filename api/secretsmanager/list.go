@@ -10,7 +10,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
-	sm "eucad/store/secretsmanager"
+	sm "eucad/store/module/secretsmanager"
 )
 
 func (s *server) listSecrets(

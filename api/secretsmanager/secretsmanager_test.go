@@ -19,7 +19,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
-	sm "eucad/store/secretsmanager"
+	sm "eucad/store/module/secretsmanager"
 )
 
 func TestNamesAndValues(t *testing.T) {

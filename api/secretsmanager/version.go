@@ -10,7 +10,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	sm "eucad/store/secretsmanager"
+	sm "eucad/store/module/secretsmanager"
 )
 
 const maxValueBytes = 65536 // the model counts characters

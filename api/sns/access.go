@@ -12,7 +12,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 // A topic has an empty ID if it does not exist.

@@ -16,8 +16,8 @@ import (
 	"eucad/api/sns/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
-	"eucad/store/sns"
+	"eucad/store/module/deletion"
+	"eucad/store/module/sns"
 	"eucad/store/traffic"
 )
 

@@ -13,7 +13,7 @@ import (
 	"eucad/api/delivery"
 	"eucad/api/messaging"
 	"eucad/api/sns/webhook"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 // A notification is what a delivery's Note holds, encrypted. A delivery without one asks for confirmation.

@@ -5,7 +5,7 @@ import (
 
 	"eucad/api/messaging"
 	"eucad/api/pattern"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	"eucad/api/delivery"
 	"eucad/store"
-	stored "eucad/store/envelope"
-	"eucad/store/sns"
+	stored "eucad/store/module/envelope"
+	"eucad/store/module/sns"
 	"eucad/store/traffic"
 )
 

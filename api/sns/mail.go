@@ -9,7 +9,7 @@ import (
 
 	"eucad/api/delivery"
 	"eucad/api/sns/email"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 // maxEmailAge is how long AWS tries to send an email.

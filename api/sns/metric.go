@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"eucad/api/delivery"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 func (s *server) record(topicARN, name, unit string, value int) {

@@ -8,7 +8,7 @@ import (
 	"eucad/api/messaging"
 	"eucad/api/sns/wire"
 	"eucad/store"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 // defaultPolicy is AWS's. It allows only services that act for the owner, because no other request has aws:SourceOwner.

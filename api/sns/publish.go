@@ -14,8 +14,8 @@ import (
 	"eucad/api/sns/wire"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
-	"eucad/store/dedup"
-	"eucad/store/sns"
+	"eucad/store/module/dedup"
+	"eucad/store/module/sns"
 	"eucad/store/traffic"
 )
 

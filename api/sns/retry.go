@@ -9,7 +9,7 @@ import (
 
 	"eucad/api/messaging"
 	"eucad/api/protocol"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 // A deliveryPolicy is that of an HTTP subscription. AWS has deprecated Sickly and Guaranteed, but still returns them.

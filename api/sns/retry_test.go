@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 const phases = `{"healthyRetryPolicy": {"minDelayTarget": 1, "maxDelayTarget": 9, "numRetries": 6,

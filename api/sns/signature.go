@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 // CertificatePath is where anybody can get the certificate that verifies notifications.

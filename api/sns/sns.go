@@ -22,7 +22,7 @@ import (
 	"eucad/api/sns/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 // Outside is how SNS reaches endpoints outside the cloud.

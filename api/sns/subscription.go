@@ -17,7 +17,7 @@ import (
 	"eucad/api/sns/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 func (s *server) subscribe(ctx context.Context, tx store.Tx, in *wire.SubscribeInput) (*wire.SubscribeOutput, error) {

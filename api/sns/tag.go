@@ -9,7 +9,7 @@ import (
 	"eucad/api/sns/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 var tagRules = tags.Rules{Invalid: invalidParameter, TooMany: "TagLimitExceeded"}

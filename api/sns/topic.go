@@ -19,7 +19,7 @@ import (
 	"eucad/api/sns/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sns"
+	"eucad/store/module/sns"
 )
 
 func (s *server) createTopic(

@@ -11,7 +11,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sqs"
+	"eucad/store/module/sqs"
 	"eucad/store/traffic"
 )
 

@@ -10,8 +10,8 @@ import (
 	"eucad/api/sqs/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
-	"eucad/store/sqs"
+	"eucad/store/module/deletion"
+	"eucad/store/module/sqs"
 	"eucad/store/traffic"
 )
 

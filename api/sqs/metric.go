@@ -5,8 +5,8 @@ import (
 	"context"
 
 	"eucad/store/cloud/usage"
-	"eucad/store/series"
-	"eucad/store/sqs"
+	"eucad/store/module/series"
+	"eucad/store/module/sqs"
 	"eucad/store/traffic"
 )
 

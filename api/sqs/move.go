@@ -14,7 +14,7 @@ import (
 	"eucad/api/sqs/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sqs"
+	"eucad/store/module/sqs"
 	"eucad/store/traffic"
 )
 

@@ -8,7 +8,7 @@ import (
 	"eucad/api/sqs/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sqs"
+	"eucad/store/module/sqs"
 )
 
 func (s *server) addPermission(

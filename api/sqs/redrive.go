@@ -7,7 +7,7 @@ import (
 
 	"eucad/api/messaging"
 	"eucad/store"
-	"eucad/store/sqs"
+	"eucad/store/module/sqs"
 )
 
 type redrivePolicy struct {

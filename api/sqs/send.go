@@ -15,7 +15,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/sqs/wire"
 	"eucad/store/cloud"
-	"eucad/store/sqs"
+	"eucad/store/module/sqs"
 	"eucad/store/traffic"
 )
 

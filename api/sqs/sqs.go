@@ -1,4 +1,4 @@
-// Package sqs serves Amazon SQS. store/sqs has the design of its storage.
+// Package sqs serves Amazon SQS. store/module/sqs has the design of its storage.
 //
 // Actions on messages find their queue in a cache, encrypt and decrypt outside transactions, and commit before they
 // answer. A long poll holds no transaction: it sleeps until a signal, or until a message is due to become visible.
@@ -17,7 +17,7 @@ import (
 	"eucad/api/sqs/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/sqs"
+	"eucad/store/module/sqs"
 )
 
 type server struct {

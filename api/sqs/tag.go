@@ -7,7 +7,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/api/sqs/wire"
 	"eucad/store"
-	"eucad/store/sqs"
+	"eucad/store/module/sqs"
 )
 
 var tagRules = tags.Rules{Invalid: invalidParameter, TooMany: invalidParameter}

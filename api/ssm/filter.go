@@ -10,7 +10,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/ssm/wire"
 	"eucad/store/cloud"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 // Options of filters.

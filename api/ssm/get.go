@@ -12,7 +12,7 @@ import (
 	"eucad/api/ssm/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 func (s *server) metadataOf(p *ssm.Parameter, v ssm.Version) wire.ParameterMetadata {

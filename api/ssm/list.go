@@ -8,7 +8,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/ssm/wire"
 	"eucad/store"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 // One call examines at most maxScanned parameters. As on AWS, a page can then be short or empty and

@@ -5,7 +5,7 @@ import (
 	"regexp/syntax"
 
 	"eucad/store/cloud"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 // A match can visit every element of the pattern for each byte of the value.

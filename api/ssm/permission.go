@@ -11,7 +11,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/api/ssm/wire"
 	"eucad/store"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 // permissions follow AWS's service authorization reference. KMS authorizes the use of keys separately.

@@ -11,8 +11,8 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/kms"
-	"eucad/store/ssm"
+	"eucad/store/module/kms"
+	"eucad/store/module/ssm"
 	"eucad/store/storetest"
 )
 

@@ -10,7 +10,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 const defaultKey = "alias/aws/ssm"

@@ -11,7 +11,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/ssm/wire"
 	"eucad/store/cloud"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 // secretsPath precedes the name of a secret that is read like a parameter.

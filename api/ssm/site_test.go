@@ -10,7 +10,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 	"eucad/store/storetest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"eucad/api/ssm/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 var tagRules = tags.Rules{Invalid: "ValidationException", TooMany: "TooManyTagsError", LastWins: true}

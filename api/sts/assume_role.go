@@ -13,7 +13,7 @@ import (
 	"eucad/api/sts/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // assumeRole also serves a root user, unlike AWS, because many accounts have only root keys.

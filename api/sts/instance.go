@@ -8,7 +8,7 @@ import (
 	"eucad/api/sts/token"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // An instance's credentials are replaced long before they expire, so that they outlast an outage of the front end.

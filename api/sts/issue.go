@@ -13,7 +13,7 @@ import (
 	"eucad/api/sts/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // maxPolicyText is AWS's limit on the characters of a session's inline policy and policy ARNs together.

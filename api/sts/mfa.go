@@ -7,7 +7,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // verifyMFA checks the caller's MFA code and returns the time. Without a code it returns the zero time.

@@ -15,7 +15,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/base/clock"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 const (

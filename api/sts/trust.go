@@ -9,7 +9,7 @@ import (
 	"eucad/api/iam/directory"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // checkTrust returns the role, if the caller of ctx may start the session s in it by that action.

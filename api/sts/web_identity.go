@@ -15,7 +15,7 @@ import (
 	"eucad/api/sts/wire"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // A webIdentity is the subject of a verified token.

@@ -25,7 +25,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 type claims = map[string]any

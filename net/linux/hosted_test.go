@@ -12,7 +12,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 // Of two VPCs on one host, one resolves a private zone, and both a public zone that only their account sees.

@@ -13,8 +13,8 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/base/clock"
-	"eucad/store/deletion"
-	"eucad/store/kms"
+	"eucad/store/module/deletion"
+	"eucad/store/module/kms"
 	"eucad/store/sql/postgres"
 )
 

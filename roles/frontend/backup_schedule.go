@@ -16,7 +16,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/base/clock"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 const (

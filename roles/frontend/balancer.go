@@ -7,7 +7,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // balancers takes the statuses of the caller's load balancer nodes.

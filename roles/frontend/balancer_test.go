@@ -6,7 +6,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 func TestHostWithBalancersIsRemovedOnlyWhenLost(t *testing.T) {

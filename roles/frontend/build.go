@@ -38,10 +38,10 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
 	"eucad/store/cloud/place"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
+	"eucad/store/module/series"
 	"eucad/store/object"
 	"eucad/store/schema"
-	"eucad/store/series"
 	"eucad/store/traffic"
 )
 

@@ -7,10 +7,10 @@ import (
 	"log/slog"
 
 	"eucad/store"
-	"eucad/store/acm"
 	"eucad/store/cloud"
-	"eucad/store/elb"
-	"eucad/store/route53"
+	"eucad/store/module/acm"
+	"eucad/store/module/elb"
+	"eucad/store/module/route53"
 )
 
 // domainSetting holds the --domain of the last start.

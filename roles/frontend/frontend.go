@@ -43,7 +43,7 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 	"eucad/store/sql/postgres"
 	"eucad/store/traffic"
 )

@@ -14,7 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/crash"
 	"eucad/store/base/marker"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 // collectEvery is how often unused image contents are looked for, and the age

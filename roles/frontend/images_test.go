@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 // An openFile is an Image of which only Close is called.

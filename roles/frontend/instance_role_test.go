@@ -9,7 +9,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // Only an instance's own node gets its credentials, and only when those that it holds are not current.

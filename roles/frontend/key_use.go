@@ -18,7 +18,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/base/lazy"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // useEvery is how often it is written down when keys were last used: a write for

@@ -8,7 +8,7 @@ import (
 	"eucad/api/sigv4"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // A keyring finds secrets. What it found stays good until an access key or a user is written.

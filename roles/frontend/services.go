@@ -38,8 +38,8 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud/usage"
-	elbstore "eucad/store/elb"
-	"eucad/store/series"
+	elbstore "eucad/store/module/elb"
+	"eucad/store/module/series"
 	"eucad/store/traffic"
 )
 

@@ -15,9 +15,9 @@ import (
 	"eucad/api/sns"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
+	"eucad/store/module/sqs"
 	"eucad/store/schema"
-	"eucad/store/sqs"
 	"eucad/store/traffic"
 )
 

@@ -20,7 +20,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/sla"
 	"eucad/store/cloud/usage"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 	"eucad/store/object"
 )
 

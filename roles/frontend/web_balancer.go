@@ -5,7 +5,7 @@ import (
 
 	"eucad/api/console/balancer"
 	"eucad/store"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 func (f *FrontEnd) balancerSources() balancer.Sources {

@@ -10,7 +10,7 @@ import (
 	"eucad/roles/command/catalog"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 func (f *FrontEnd) instanceSources() instance.Sources {

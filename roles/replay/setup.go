@@ -16,7 +16,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 	"eucad/store/schema"
 )
 

@@ -8,7 +8,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // SetHealthy decides whether an instance passes the health checks that reach it. At first, all do.

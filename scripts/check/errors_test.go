@@ -57,12 +57,12 @@ func modelled(t *testing.T) map[string]map[string]int {
 			m.Errors[queryCode] = m.Errors[code]
 		}
 		if codes := m.Errors; codes != nil {
-			all[folder+"/"], all["store/"+name+"/"] = codes, codes
+			all[folder+"/"], all["store/module/"+name+"/"] = codes, codes
 		}
 	}
-	all["store/elb"] = all["api/elbv2/"]    // besides those of the Classic API
-	all["api/messaging/"] = all["api/sns/"] // SQS has the same codes for batches
-	all["store/series/"] = all["api/cloudwatch/"]
+	all["store/module/elb"] = all["api/elbv2/"] // besides those of the Classic API
+	all["api/messaging/"] = all["api/sns/"]     // SQS has the same codes for batches
+	all["store/module/series/"] = all["api/cloudwatch/"]
 	all["roles/frontend/accesslog/"] = all["api/elb/"]
 	for _, folder := range sayIAM {
 		all[folder] = all["api/iam/"]

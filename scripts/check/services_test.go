@@ -79,7 +79,7 @@ var coreUsers = map[string]string{
 var sharedMethods = []string{"Allow", "Audit", "Limits", "Meter", "Now", "Quotas", "RestoredAt", "Seal", "Unseal",
 	"Used"}
 
-// borrowed are the further names that a service or package may use: "iam" stands for all of store/iam.
+// borrowed are the further names that a service or package may use: "iam" stands for all of store/module/iam.
 var borrowed = map[string][]string{
 	// Root keys are older than IAM.
 	"iam": {"store.AccessKeys", "store.AccessKeysOf", "store.NewUserKey", "elb.CertificateUsers"},
@@ -89,12 +89,12 @@ var borrowed = map[string][]string{
 	"acm": {"elb.CertificateUsers", "elb.CheckCertificateNames", "route53", "store.Setting", "store.PutSetting"},
 
 	// Operator commands have no caller.
-	"ssm":            {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
-	"logs":           {"kms.Verify", "kms.Check", "kms.ParseCiphertext", "kms.KeyID"},
-	"store/sqs":      {"kms.Check", "kms.Context"},
-	"secretsmanager": {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
+	"ssm":              {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
+	"logs":             {"kms.Verify", "kms.Check", "kms.ParseCiphertext", "kms.KeyID"},
+	"store/module/sqs": {"kms.Check", "kms.Context"},
+	"secretsmanager":   {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
 
-	"store/sns": {"store.Setting", "store.PutSetting"}, // the cloud's signing key
+	"store/module/sns": {"store.Setting", "store.PutSetting"}, // the cloud's signing key
 
 	// As with AWS's service-linked role, these need no permission of the caller's.
 	"autoscaling": {"cloudwatch", "elb", "outbox", "iam.FindEntityByARN", "iam.AccountID", "iam.LinkedService"},
@@ -122,7 +122,7 @@ var borrowed = map[string][]string{
 	"elbv2": {"elb"}, // two APIs of one service
 
 	// Nodes are EC2's interfaces, and use certificates without a caller. Those must not name others' domains.
-	"store/elb": {"store", "acm", "iam", "route53"},
+	"store/module/elb": {"store", "acm", "iam", "route53"},
 
 	// AWS's service-linked role looks these up, so the caller needs no permission in EC2.
 	"api/elb": {"store.DefaultVpc", "store.GroupName", "store.Instances", "store.SubnetsOfVpc"},
@@ -148,7 +148,7 @@ func TestServicesKeepToTheirTables(t *testing.T) {
 		return slices.ContainsFunc(schema.Modules(), func(m store.Module) bool { return m.Name == name })
 	}
 	split := func(pkg string) (layer, name string) {
-		layer, name, _ = strings.Cut(pkg, "/")
+		layer, name, _ = strings.Cut(strings.Replace(pkg, "store/module/", "store/", 1), "/")
 		name, _, _ = strings.Cut(name, "/")
 		return layer, name
 	}

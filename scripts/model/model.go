@@ -13,7 +13,7 @@
 //   - Storage.Verify in store/identity: the front end starts without its object index.
 //   - verifyKept in store/backup: prune deleted the last good backup.
 //   - The replaced stores in readHistory, also there: an object's KMS key does not exist.
-//   - Paused in store/deletion: an object is gone after a jump of the clock.
+//   - Paused in store/module/deletion: an object is gone after a jump of the clock.
 //   - CheckObject in store/datakey: check passes an object that cannot be decrypted.
 //
 // testdata/released holds a small cloud and the command-line interface of each release. To add a release, add its

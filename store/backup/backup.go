@@ -24,7 +24,7 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
 	"eucad/store/dbcopy"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 	"eucad/store/object"
 	"eucad/store/schema"
 	"eucad/store/sql/postgres"

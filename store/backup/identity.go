@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 
 	"eucad/store"
-	"eucad/store/deletion"
 	"eucad/store/identity"
+	"eucad/store/module/deletion"
 )
 
 // verifyStorage refuses to back up storage that is not the cloud's: such a backup would displace the good ones. name is

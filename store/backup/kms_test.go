@@ -7,7 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 // The object index is copied after the store, so its objects may be under newer key material.

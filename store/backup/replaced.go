@@ -9,7 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/datakey"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
 )

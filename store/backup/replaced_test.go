@@ -9,8 +9,8 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
-	"eucad/store/kms"
+	"eucad/store/module/deletion"
+	"eucad/store/module/kms"
 	"eucad/store/object"
 )
 

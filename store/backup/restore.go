@@ -18,8 +18,8 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
 	"eucad/store/dbcopy"
-	"eucad/store/deletion"
-	"eucad/store/kms"
+	"eucad/store/module/deletion"
+	"eucad/store/module/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
 )

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"eucad/store"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 // pauseDeletions closes the deletion gate of db, the restored store in tmp. Until a takeover, the restore is a

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"eucad/store"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 // releaseSnapshots exempts the existing snapshots and images of a lifecycle policy from retention, if a replaced store

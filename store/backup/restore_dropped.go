@@ -5,15 +5,15 @@ import (
 	"slices"
 
 	"eucad/store"
-	"eucad/store/acm"
-	"eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/cloudwatch"
-	"eucad/store/dlm"
-	"eucad/store/elb"
-	"eucad/store/events"
-	"eucad/store/route53"
-	"eucad/store/sns"
+	"eucad/store/module/acm"
+	"eucad/store/module/autoscaling"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/dlm"
+	"eucad/store/module/elb"
+	"eucad/store/module/events"
+	"eucad/store/module/route53"
+	"eucad/store/module/sns"
 )
 
 // findDropped names the resources that only the replaced store has. They do not become orphans, so nothing else would

@@ -9,8 +9,8 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/cloudformation"
-	"eucad/store/dlm"
+	"eucad/store/module/cloudformation"
+	"eucad/store/module/dlm"
 )
 
 func TestRestoreKeepsNewerTPM(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/logs"
-	"eucad/store/sqs"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/logs"
+	"eucad/store/module/sqs"
 )
 
 // keepProtections carries over what owners have done since the backup to keep eucad from deleting their instances, logs

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"eucad/store"
-	asg "eucad/store/autoscaling"
-	"eucad/store/logs"
-	"eucad/store/sqs"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/logs"
+	"eucad/store/module/sqs"
 )
 
 func TestRestoreKeepsProtections(t *testing.T) {

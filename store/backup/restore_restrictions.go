@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"eucad/store"
-	"eucad/store/cloudwatch"
-	"eucad/store/elb"
-	"eucad/store/iam"
+	"eucad/store/module/cloudwatch"
+	"eucad/store/module/elb"
+	"eucad/store/module/iam"
 )
 
 // Restrictions lists accounts whose operator has restricted them differently since the backup.

@@ -6,7 +6,7 @@ import (
 	"reflect"
 
 	"eucad/store"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 // keepSSO removes the single sign-on rules that a replaced store has removed, and notes a change of the provider.

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"eucad/store"
-	cfn "eucad/store/cloudformation"
-	"eucad/store/logs"
-	"eucad/store/sqs"
-	"eucad/store/ssm"
+	cfn "eucad/store/module/cloudformation"
+	"eucad/store/module/logs"
+	"eucad/store/module/sqs"
+	"eucad/store/module/ssm"
 )
 
 // changedStacks finds the stacks that were created or changed since the backup. What they have created since can

@@ -10,10 +10,10 @@ import (
 	"slices"
 
 	"eucad/store"
-	"eucad/store/deletion"
-	"eucad/store/logs"
+	"eucad/store/module/deletion"
+	"eucad/store/module/logs"
+	"eucad/store/module/sqs"
 	"eucad/store/schema"
-	"eucad/store/sqs"
 	"eucad/store/traffic"
 )
 

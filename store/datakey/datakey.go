@@ -10,7 +10,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
 )

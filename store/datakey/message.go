@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
+	"eucad/store/module/sqs"
 	"eucad/store/schema"
-	"eucad/store/sqs"
 	"eucad/store/traffic"
 )
 

@@ -1,12 +1,12 @@
 package schema
 
 import (
-	"eucad/store/dedup"
-	"eucad/store/delivery"
-	"eucad/store/logs"
-	"eucad/store/series"
-	"eucad/store/series/gaplog"
-	"eucad/store/sqs"
+	"eucad/store/module/dedup"
+	"eucad/store/module/delivery"
+	"eucad/store/module/logs"
+	"eucad/store/module/series"
+	"eucad/store/module/series/gaplog"
+	"eucad/store/module/sqs"
 	"eucad/store/traffic"
 )
 

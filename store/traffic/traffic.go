@@ -5,7 +5,7 @@
 // and is created by its first use. Its failures reach only its own callers, as the fault Unavailable.
 //
 // No transaction spans two databases. So a module keys its rows by the unique ID of a resource in the store, and
-// sweeps the rows of resources that are gone, unless store/deletion has paused deletions.
+// sweeps the rows of resources that are gone, unless store/module/deletion has paused deletions.
 // roles/frontend/upkeep does the background work that all modules need.
 package traffic
 

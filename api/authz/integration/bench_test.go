@@ -18,7 +18,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // fiftyStatements returns 10 policies of 5 statements. Those that allow the measured calls are last.

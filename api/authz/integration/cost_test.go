@@ -9,7 +9,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 func TestCostlyParameterPatternIsRefused(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	asg "eucad/store/autoscaling"
+	asg "eucad/store/module/autoscaling"
 )
 
 // A tally is capacity by zone and market.

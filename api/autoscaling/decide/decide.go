@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"eucad/net/balancer"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 // A View is a group as one transaction sees it.

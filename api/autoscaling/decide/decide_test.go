@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"eucad/net/balancer"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)

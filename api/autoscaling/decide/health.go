@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"eucad/net/balancer"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 const (

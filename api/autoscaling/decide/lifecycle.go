@@ -1,8 +1,8 @@
 package decide
 
 import (
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 // Next returns the lifecycle state that follows that of m, or the same state while m has to wait.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	asg "eucad/store/autoscaling"
+	asg "eucad/store/module/autoscaling"
 )
 
 // The states of an instance refresh.

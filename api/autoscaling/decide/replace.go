@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	asg "eucad/store/autoscaling"
+	asg "eucad/store/module/autoscaling"
 )
 
 // A Mark asks for a member to be replaced.

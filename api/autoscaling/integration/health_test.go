@@ -8,9 +8,9 @@ import (
 
 	"eucad/roles/sim"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/deletion"
 )
 
 func TestLoadBalancerHealth(t *testing.T) {

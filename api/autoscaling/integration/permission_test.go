@@ -8,9 +8,9 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/iam"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	asg "eucad/store/autoscaling"
 	"eucad/store/cloud"
+	asg "eucad/store/module/autoscaling"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // suspend suspends the account as the operator does, and resumes it after a time.

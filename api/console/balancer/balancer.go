@@ -12,7 +12,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/protocol"
 	"eucad/api/query"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // Sources supply what no public API has. They check no permission, so pages call them only for a resource that the

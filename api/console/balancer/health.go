@@ -12,7 +12,7 @@ import (
 	"eucad/api/elbv2/wire"
 	"eucad/api/query"
 	"eucad/net/balancer"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 func (s Sources) targetSection(r *page.Request, arn string) ui.Section {

@@ -10,7 +10,7 @@ import (
 	classic "eucad/api/elb/wire"
 	"eucad/api/elbv2/wire"
 	"eucad/api/query"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // A Summary is what load balancers of all kinds have.

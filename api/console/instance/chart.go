@@ -5,7 +5,7 @@ import (
 	"eucad/api/console/chart"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 // Charts shows an instance's metrics. It needs no permission for CloudWatch, so it also serves operators.

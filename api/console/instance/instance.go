@@ -12,7 +12,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 // Sources supply what no public API has. They check no permission, so pages call them only for an instance that

@@ -10,7 +10,7 @@ import (
 	"eucad/api/console/consoletest"
 	"eucad/api/service/servicetest"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 const userPassword = "Correct horse 1!"

@@ -15,7 +15,7 @@ import (
 	"eucad/api/console/login"
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 const password, newPassword = "First-password-1", "Second-password-2"

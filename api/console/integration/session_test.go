@@ -16,7 +16,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/base/clock"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 func loggedIn(b *consoletest.Browser, headers ...string) bool {

@@ -22,7 +22,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 // method names how a session was started.

@@ -10,8 +10,8 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
-	"eucad/store/console"
-	"eucad/store/iam"
+	"eucad/store/module/console"
+	"eucad/store/module/iam"
 )
 
 // These are CloudTrail's texts.

@@ -7,7 +7,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/store"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 func (s *Server) keyPage(r *page.Request) (*ui.Page, error) {

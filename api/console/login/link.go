@@ -10,7 +10,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/store/cloud"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 const (

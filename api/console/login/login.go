@@ -17,7 +17,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 // A Server serves the login pages. Set its fields before the first request.

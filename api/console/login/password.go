@@ -10,7 +10,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // passwordPage returns the form of the step that a login by password has reached.

@@ -7,7 +7,7 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/store/cloud"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 const (

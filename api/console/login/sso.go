@@ -13,7 +13,7 @@ import (
 	"eucad/api/console/sso"
 	"eucad/api/console/ui"
 	"eucad/store"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 const (

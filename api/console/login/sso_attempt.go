@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/api/console/sso"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/store/cloud"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 const choicePath = "/login/sso/role"

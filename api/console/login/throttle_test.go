@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/api/console/page"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 var start = time.Unix(1e9, 0)

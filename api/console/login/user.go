@@ -10,8 +10,8 @@ import (
 	"eucad/api/console/session"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/console"
-	"eucad/store/iam"
+	"eucad/store/module/console"
+	"eucad/store/module/iam"
 )
 
 // A user is what a login by password needs to know. What does not exist is zero.

@@ -13,8 +13,8 @@ import (
 	"eucad/net/guard"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/console"
-	"eucad/store/iam"
+	"eucad/store/module/console"
+	"eucad/store/module/iam"
 )
 
 // maxCached bounds the sessions in memory. A full cache starts again empty.

@@ -8,8 +8,8 @@ import (
 	"eucad/api/console/page"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/console"
-	"eucad/store/iam"
+	"eucad/store/module/console"
+	"eucad/store/module/iam"
 )
 
 // Fingerprint returns a text that changes whenever a password is set, even to the same one.

@@ -5,7 +5,7 @@ import (
 
 	"eucad/api/console/ui"
 	"eucad/store"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 const (

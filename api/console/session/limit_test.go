@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 func TestFullAccountEvictsFromWhoHasMost(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/iam/directory"
 	"eucad/store"
-	"eucad/store/console"
-	"eucad/store/iam"
+	"eucad/store/module/console"
+	"eucad/store/module/iam"
 )
 
 const lifetime = 12 * time.Hour // as in AWS's console

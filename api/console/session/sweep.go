@@ -8,8 +8,8 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/store"
-	"eucad/store/console"
-	"eucad/store/iam"
+	"eucad/store/module/console"
+	"eucad/store/module/iam"
 )
 
 // sweepEvery is the least time between two sweeps for expired sessions.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 const (

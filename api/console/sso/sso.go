@@ -24,7 +24,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"eucad/store/base/inert"
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 // CallbackPath is the console's page to which the provider sends the browser back.

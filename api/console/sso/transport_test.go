@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/store/console"
+	"eucad/store/module/console"
 )
 
 func TestCheckURL(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	hypersim "eucad/hyper/sim"
 	"eucad/roles/plan"
 	"eucad/store/cloud"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 // Whatever fails, the guest is frozen at most once and then thawed, and its snapshots complete with a truthful tag.

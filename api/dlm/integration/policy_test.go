@@ -7,7 +7,7 @@ import (
 	"eucad/api/dlm/wire"
 	"eucad/api/service/servicetest"
 	"eucad/store/cloud"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 const invalid, notFound, denied = "InvalidRequestException", "ResourceNotFoundException", "AccessDeniedException"

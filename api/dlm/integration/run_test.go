@@ -11,8 +11,8 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
-	"eucad/store/dlm"
+	"eucad/store/module/deletion"
+	"eucad/store/module/dlm"
 )
 
 const keepADay = `{"Name": "hourly", "CreateRule": {"Interval": 1}, "RetainRule": {"Interval": 1, "IntervalUnit": "DAYS"}}`

@@ -11,7 +11,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 const (

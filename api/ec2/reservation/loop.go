@@ -9,7 +9,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 // Loop starts and ends reservations, moves their slots, and reports breaches to eucad doctor.

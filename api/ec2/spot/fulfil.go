@@ -10,7 +10,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 )
 
 // batch is how many requests one transaction handles. Other writes wait meanwhile.

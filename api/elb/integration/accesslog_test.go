@@ -14,7 +14,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/scripts/tier"
 	"eucad/store"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 const logService = `{"Service": "logdelivery.elasticloadbalancing.amazonaws.com"}`

@@ -16,7 +16,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/net/balancer/proxy"
 	"eucad/store"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // A node is the real proxy on loopback, with the stored configuration of the load balancer web.

@@ -27,7 +27,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 	"eucad/store/storetest"
 )
 

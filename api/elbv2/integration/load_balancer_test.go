@@ -11,7 +11,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/scripts/tier"
 	"eucad/store"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 func TestLoadBalancers(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"eucad/api/policy"
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // A Directory reads IAM's tables. It is safe for concurrent use.

@@ -13,7 +13,7 @@ import (
 	"eucad/api/policy"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // ErrDeleted is the error for a principal whose user, role or account no longer exists, or whose session is revoked.

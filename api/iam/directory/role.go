@@ -8,7 +8,7 @@ import (
 	"eucad/api/policy"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // Assume implements service.Directory.

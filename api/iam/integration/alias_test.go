@@ -15,7 +15,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/scripts/tier"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 	"eucad/store/storetest"
 )
 

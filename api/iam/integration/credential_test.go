@@ -15,7 +15,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store/base/clock"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // allowOnSelf allows actions on the calling user only.

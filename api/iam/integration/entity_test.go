@@ -14,7 +14,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 	"eucad/store/storetest"
 )
 

@@ -8,7 +8,7 @@ import (
 	"eucad/api/iam/policydoc"
 	"eucad/api/policy"
 	"eucad/api/service/servicetest"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // policyOfSize returns a document of that size without its white space, of which it has more.

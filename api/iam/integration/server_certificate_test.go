@@ -14,7 +14,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 type testCertificate struct {

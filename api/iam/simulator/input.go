@@ -16,7 +16,7 @@ import (
 	"eucad/api/policy"
 	"eucad/api/query"
 	"eucad/store/cloud"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 // Limits of a request.

@@ -12,7 +12,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
-	queues "eucad/store/sqs"
+	queues "eucad/store/module/sqs"
 	"eucad/store/traffic"
 )
 

@@ -22,7 +22,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 	"eucad/store/traffic"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 const denied = "AccessDenied"

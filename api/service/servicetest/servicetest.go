@@ -20,7 +20,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 	"eucad/store/storetest"
 )
 

@@ -21,7 +21,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 const (

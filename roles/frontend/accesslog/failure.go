@@ -10,7 +10,7 @@ import (
 
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // failureLife is longer than hosts wait between attempts. A failure that is not repeated has lost its cause.

@@ -8,10 +8,10 @@ import (
 
 	"eucad/net/balancer"
 	"eucad/store"
-	"eucad/store/acm"
 	"eucad/store/cloud"
-	"eucad/store/elb"
-	"eucad/store/iam"
+	"eucad/store/module/acm"
+	"eucad/store/module/elb"
+	"eucad/store/module/iam"
 )
 
 // An input stands for rows from which a configuration was built. An empty field matches all.

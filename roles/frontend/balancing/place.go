@@ -8,7 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // refusal returns why a host takes no new nodes, or "".

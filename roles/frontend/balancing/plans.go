@@ -15,7 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // Plans has the desired state of all nodes. It is for one goroutine.

@@ -7,7 +7,7 @@ import (
 
 	"eucad/net/balancer"
 	"eucad/store"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // The limits of what is stored of a report, in bytes.

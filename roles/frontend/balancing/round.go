@@ -14,7 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // A round examines one load balancer in one transaction. If it changes anything, the change feed causes another.

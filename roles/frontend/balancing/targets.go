@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"eucad/store"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // deregister removes terminated instances from their target groups soon, along with the targets that have drained.

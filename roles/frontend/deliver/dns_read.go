@@ -14,8 +14,8 @@ import (
 	"eucad/net/dns/record"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
-	"eucad/store/route53"
+	"eucad/store/module/elb"
+	"eucad/store/module/route53"
 )
 
 // A dnsMaster is the DNS data of the whole cloud. Only the Sender's pass uses it.

@@ -11,7 +11,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/base/clock"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/route53"
+	"eucad/store/module/route53"
 	"eucad/store/schema"
 )
 

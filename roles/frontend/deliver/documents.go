@@ -11,7 +11,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // documents are what hosts are told of VPCs and of each other. Those of VPCs

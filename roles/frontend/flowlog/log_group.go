@@ -16,7 +16,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/file"
 	"eucad/store/cloud"
-	"eucad/store/logs"
+	"eucad/store/module/logs"
 )
 
 // appendEvent adds a line to the file of a flow log for CloudWatch Logs. The record's own fields may lack its stream

@@ -9,8 +9,8 @@ import (
 	"eucad/net/balancer"
 	"eucad/net/balancer/stats"
 	"eucad/roles/plan/measure"
-	"eucad/store/series"
-	"eucad/store/series/gaplog"
+	"eucad/store/module/series"
+	"eucad/store/module/series/gaplog"
 )
 
 // counters has the names of the counters in each namespace. As on AWS, those of errors and status codes have no point

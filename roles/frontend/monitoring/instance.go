@@ -6,8 +6,8 @@ import (
 
 	"eucad/hyper"
 	"eucad/store/cloud"
-	"eucad/store/series"
-	"eucad/store/series/gaplog"
+	"eucad/store/module/series"
+	"eucad/store/module/series/gaplog"
 )
 
 const statusPrefix = "StatusCheckFailed"

@@ -7,8 +7,8 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/elb"
-	"eucad/store/series"
+	"eucad/store/module/elb"
+	"eucad/store/module/series"
 )
 
 // groupTag names the Auto Scaling group of an instance.

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/roles/plan/measure"
-	"eucad/store/series"
-	"eucad/store/series/gaplog"
+	"eucad/store/module/series"
+	"eucad/store/module/series/gaplog"
 )
 
 const (
@@ -188,7 +188,7 @@ func (c *Collector) askNode(ctx context.Context, m *minute, node string, parts [
 	return err
 }
 
-// value rounds to three decimals, which store/series compresses well.
+// value rounds to three decimals, which store/module/series compresses well.
 func value[T uint64 | uint32 | float64](name, unit string, v T) series.Measure {
 	return series.Measure{Name: name, Unit: unit, Stats: series.Value(math.Round(float64(v)*1000) / 1000)}
 }

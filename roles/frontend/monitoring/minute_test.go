@@ -9,8 +9,8 @@ import (
 	"eucad/net/balancer"
 	"eucad/net/balancer/stats"
 	"eucad/roles/plan/measure"
-	"eucad/store/elb"
-	"eucad/store/series"
+	"eucad/store/module/elb"
+	"eucad/store/module/series"
 )
 
 // runMinute returns the measures that the nodes' reports lead to, by source and name.

@@ -2,7 +2,7 @@
 // balancers.
 //
 // Just after each minute, the Collector asks every node for its report of that minute. Nodes keep an hour of them, so
-// a restart, a takeover and a broken link are all handled by asking again; store/series counts a sample only once. The
+// a restart, a takeover and a broken link are all handled by asking again; store/module/series counts a sample only once. The
 // store says what runs where, and the rest of a report is ignored, so a node can describe only its own guests.
 //
 // Each metric comes from a task, which needs some parts of the reports. A task publishes nothing until it has all its
@@ -25,9 +25,9 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/plan/measure"
 	"eucad/store"
-	"eucad/store/elb"
-	"eucad/store/series"
-	"eucad/store/series/gaplog"
+	"eucad/store/module/elb"
+	"eucad/store/module/series"
+	"eucad/store/module/series/gaplog"
 	"eucad/store/traffic"
 )
 

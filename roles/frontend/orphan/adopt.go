@@ -11,8 +11,8 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/peer/volume"
 	"eucad/store"
-	"eucad/store/autoscaling"
 	"eucad/store/cloud"
+	"eucad/store/module/autoscaling"
 )
 
 // An adoption writes the rows of one orphan and of its parts, in one transaction.

@@ -7,7 +7,7 @@ import (
 
 	"eucad/store/block"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 	"eucad/store/schema"
 )
 

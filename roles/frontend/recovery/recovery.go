@@ -18,7 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 	"eucad/store/object"
 )
 

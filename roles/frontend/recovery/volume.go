@@ -11,7 +11,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/kms"
+	"eucad/store/module/kms"
 )
 
 // volume creates a volume from a backup's snapshot. The blocks become a deleted snapshot, which no account sees, and

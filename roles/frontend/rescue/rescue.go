@@ -27,7 +27,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 // A Fencer is the heads of the zones, which hold the volumes of

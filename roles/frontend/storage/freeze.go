@@ -10,7 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 // Why a snapshot is only crash-consistent.

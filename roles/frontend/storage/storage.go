@@ -22,7 +22,7 @@ import (
 	"eucad/store/block"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
-	gate "eucad/store/deletion"
+	gate "eucad/store/module/deletion"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/store"
 	"eucad/store/base/clock"
-	"eucad/store/deletion"
+	"eucad/store/module/deletion"
 	"eucad/store/object"
 	"eucad/store/sql/postgres"
 	"eucad/store/traffic"

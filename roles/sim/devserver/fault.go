@@ -10,8 +10,8 @@ import (
 
 	"eucad/roles/sim"
 	"eucad/store"
-	"eucad/store/autoscaling"
 	"eucad/store/cloud"
+	"eucad/store/module/autoscaling"
 )
 
 // fail cuts the power of a node, of an instance's node, or of a zone with its head. The front end is informed at once

@@ -16,7 +16,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/ssm"
+	"eucad/store/module/ssm"
 )
 
 // rootKeyID is the stored access key for which Key stands. Its own secret is random.

@@ -10,7 +10,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/dlm"
+	"eucad/store/module/dlm"
 )
 
 // scheduleEvery is the number of steps between new lifecycle policies.

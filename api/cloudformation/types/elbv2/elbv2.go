@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"eucad/api/cloudformation/resource"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 type (

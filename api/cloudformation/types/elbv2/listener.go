@@ -9,7 +9,7 @@ import (
 
 	"eucad/api/cloudformation/resource"
 	"eucad/net/balancer"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 var listenerAttributes = attributeList{"Listener", func(p values) attributeModel {

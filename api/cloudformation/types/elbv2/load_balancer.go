@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/cloudformation/resource"
 	"eucad/net/balancer"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 var balancerAttributes = attributeList{"LoadBalancer", func(p values) attributeModel {

@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/cloudformation/resource"
 	"eucad/net/balancer"
-	"eucad/store/elb"
+	"eucad/store/module/elb"
 )
 
 const protocols = "HTTP HTTPS TCP TCP_UDP TLS UDP"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"eucad/api/cloudformation/resource"
-	"eucad/store/iam"
+	"eucad/store/module/iam"
 )
 
 func accessKeyType() *resource.Type {

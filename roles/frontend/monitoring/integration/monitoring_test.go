@@ -14,7 +14,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/series"
+	"eucad/store/module/series"
 )
 
 // A site has one node in each of two zones. It runs in virtual time.

@@ -1,0 +1,93 @@
+package secretsmanager
+
+import (
+	"context"
+	"time"
+
+	"eucad/store"
+	"eucad/store/module/deletion"
+)
+
+// A Secret is everything about a secret except its values.
+type Secret struct {
+	ARN, AccountID, Name string
+	Description          string `json:",omitempty"`
+	KeyID                string `json:",omitempty"` // as the caller named it; "" for the AWS managed key
+
+	Versions []*Version        // oldest first
+	Stages   map[string]string // staging labels to version IDs
+	Tags     map[string]string // nil until it is first tagged
+
+	Policy   string            `json:",omitempty"`
+	Bindings map[string]string // see policy.Policy
+
+	Created, Changed time.Time
+	Accessed         time.Time `json:",omitzero"` // the day
+	Deleted, Expires time.Time `json:",omitzero"` // the recovery window
+
+	// Revision orders the copies of a secret in different stores. It follows the clock, but never decreases.
+	Revision int64
+}
+
+var (
+	named   = secrets.Where("account_id = ? AND name = ?")
+	expired = secrets.Where("expires > 0 AND expires <= ?") + " LIMIT 100"
+)
+
+// Find returns the secret with that complete ARN, and whether it exists.
+func Find(ctx context.Context, r store.Reader, arn string) (*Secret, bool, error) {
+	s, ok, err := secrets.Find(ctx, r, arn)
+	return &s, ok, err
+}
+
+// FindByName returns an account's secret, and whether it exists.
+func FindByName(ctx context.Context, r store.Reader, account, name string) (*Secret, bool, error) {
+	s, ok, err := secrets.First(ctx, r, named, account, name)
+	return &s, ok, err
+}
+
+// List returns all secrets of an account.
+func List(ctx context.Context, r store.Reader, account string) ([]Secret, error) {
+	return secrets.List(ctx, r, account)
+}
+
+// Add stores a new secret.
+func (s *Secret) Add(ctx context.Context, tx store.Tx) error {
+	if err := tx.Allow(ctx, s.AccountID, quotaSecrets, 1); err != nil {
+		return err
+	}
+	s.Created = tx.Now()
+	return s.Grow(ctx, tx)
+}
+
+// Save stores a change that must also be possible for an account that exceeds its storage quota.
+func (s *Secret) Save(ctx context.Context, tx store.Tx) error {
+	s.Changed, s.Revision = tx.Now(), max(s.Revision+1, tx.Now().UnixMicro())
+	return secrets.Put(ctx, tx, *s)
+}
+
+// Grow stores a change, and fails if the account then exceeds its storage quota.
+func (s *Secret) Grow(ctx context.Context, tx store.Tx) error {
+	if err := s.Save(ctx, tx); err != nil {
+		return err
+	}
+	return tx.Allow(ctx, s.AccountID, quotaBytes, 1)
+}
+
+// Delete destroys s and its values.
+func (s *Secret) Delete(ctx context.Context, tx store.Tx) error {
+	for _, v := range s.Versions {
+		if err := values.Delete(ctx, tx, s.value(v, nil)); err != nil {
+			return err
+		}
+	}
+	return secrets.Delete(ctx, tx, *s)
+}
+
+// Expired returns the first secrets whose recovery window has ended, or none while deletions are paused.
+func Expired(ctx context.Context, rx store.Rx) ([]Secret, error) {
+	if paused, err := deletion.Paused(ctx, rx); paused {
+		return nil, err
+	}
+	return secrets.Query(ctx, rx, expired, rx.Now().UnixMilli())
+}

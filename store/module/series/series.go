@@ -1,0 +1,117 @@
+// Package series keeps CloudWatch's metrics in the telemetry database, and answers queries about them.
+//
+// The unit of storage is a set: one custom metric, or all metrics of one resource. Its ID is a hash of its identity, so
+// there is no index in memory. A set's row holds its newest points, the tail, which becomes a chunk when it is full
+// (set.go). Points of the same time merge in any order, so chunks may overlap, and late points need no special care.
+//
+// Custom metrics are committed before Put returns. Resources' metrics collect in memory (head.go). Every five minutes
+// and at shutdown, one transaction writes them to a journal, together with the minutes that each source has reported.
+// So a sample that is resent after a crash counts once, both for its resource and in aggregates. Short transactions
+// then move the journal into the sets (save.go).
+//
+// As points age, they are rolled up, moved to the object store and deleted (compact.go). Queries also say where
+// eucad itself may have missed data (gap.go), so that alarms can tell an outage from silence.
+package series
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"eucad/store"
+	"eucad/store/cloud/usage"
+	"eucad/store/module/series/expr"
+	"eucad/store/traffic"
+)
+
+// Stored times are Unix seconds.
+const (
+	minute = 60
+	hour   = 60 * minute
+	day    = 24 * hour
+)
+
+// A Dimension is part of a metric's identity.
+type Dimension = expr.Dimension
+
+// A Key identifies a metric. The order of its dimensions does not matter.
+type Key struct {
+	Account, Namespace, Name string
+	Dimensions               []Dimension
+}
+
+// Custom reports whether a namespace is for tenants' own metrics.
+func Custom(namespace string) bool { return !strings.HasPrefix(namespace, "AWS/") }
+
+// A Resource identifies a set of metrics. It is immutable.
+type Resource struct {
+	id, account, namespace string
+	dimensions             []Dimension // sorted
+}
+
+// NewResource returns the resource, or aggregate of resources, that has these dimensions in an AWS/ namespace.
+func NewResource(account, namespace string, dimensions ...Dimension) Resource {
+	return Key{Account: account, Namespace: namespace, Dimensions: dimensions}.resource()
+}
+
+func (k Key) resource() Resource {
+	r := Resource{account: k.Account, namespace: k.Namespace, dimensions: slices.Clone(k.Dimensions)}
+	slices.SortFunc(r.dimensions, func(a, b Dimension) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Value, b.Value))
+	})
+	identity := make(encoder, 0, 256).text(k.Account).text(k.Namespace).dimensions(r.dimensions)
+	if Custom(k.Namespace) {
+		identity = identity.text(k.Name)
+	}
+	sum := sha256.Sum256(identity)
+	r.id = hex.EncodeToString(sum[:16])
+	return r
+}
+
+// A Store holds the metrics of all accounts. Its methods may be called concurrently.
+type Store struct {
+	// SaveWanted and CompactWanted wake the loops that call Save and Compact.
+	SaveWanted, CompactWanted chan struct{}
+
+	db       *traffic.DB
+	cloud    *store.DB
+	meter    func(usage.Event, int64)
+	coverage Coverage
+	resent   []string // namespaces
+	started  time.Time
+
+	loading sync.Mutex
+	loaded  bool
+
+	saving   sync.Mutex
+	lastSave time.Time // by the clock's Now
+	unsaved  *state    // as of the last freeze, until it is durable
+
+	mu        sync.Mutex
+	used      bool
+	state     state
+	active    *generation
+	frozen    []*generation // not yet in the sets, the oldest first; their points no longer change
+	maxMemory int
+}
+
+// New returns a store, without using either database yet. meter counts usage.
+func New(telemetry *traffic.DB, cloud *store.DB, meter func(usage.Event, int64)) *Store {
+	return &Store{SaveWanted: make(chan struct{}, 1), CompactWanted: make(chan struct{}, 1), db: telemetry, cloud: cloud,
+		meter: meter, started: cloud.Now(), lastSave: cloud.Clock().Now(), active: newGeneration(), maxMemory: maxMemory}
+}
+
+func (s *Store) now() int64 { return s.cloud.Now().Unix() }
+
+func wake(loop chan<- struct{}) {
+	select {
+	case loop <- struct{}{}:
+	default:
+	}
+}
+
+func unix(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
