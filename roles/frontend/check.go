@@ -11,8 +11,8 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/frontend/storage"
 	"eucad/roles/peer/volume"
+	"eucad/store/backup/content"
 	"eucad/store/block"
-	"eucad/store/content"
 	"eucad/store/object"
 )
 

@@ -16,9 +16,9 @@ import (
 	"eucad/api/admin"
 	"eucad/net/guard"
 	"eucad/roles/peer"
+	"eucad/store/backup/identity"
 	"eucad/store/base/file"
 	"eucad/store/base/trouble"
-	"eucad/store/identity"
 	"eucad/store/object"
 )
 

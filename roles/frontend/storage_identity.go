@@ -12,8 +12,8 @@ import (
 	"eucad/roles/frontend/storage"
 	"eucad/roles/peer"
 	"eucad/store"
+	"eucad/store/backup/identity"
 	"eucad/store/cloud"
-	"eucad/store/identity"
 )
 
 // verifyStorage returns an error if a disk was unmounted or replaced since the start.

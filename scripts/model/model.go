@@ -10,11 +10,11 @@
 // TestHistories, and the others are for TestBytes:
 //
 //   - request.check in net/stale: a call ran after its client had gone.
-//   - Storage.Verify in store/identity: the front end starts without its object index.
+//   - Storage.Verify in store/backup/identity: the front end starts without its object index.
 //   - verifyKept in store/backup: prune deleted the last good backup.
 //   - The replaced stores in readHistory, also there: an object's KMS key does not exist.
 //   - Paused in store/module/deletion: an object is gone after a jump of the clock.
-//   - CheckObject in store/datakey: check passes an object that cannot be decrypted.
+//   - CheckObject in store/backup/datakey: check passes an object that cannot be decrypted.
 //
 // testdata/released holds a small cloud and the command-line interface of each release. To add a release, add its
 // commit to releases in released_test.go, and run this as root in a clone with the full history:

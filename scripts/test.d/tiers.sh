@@ -26,7 +26,7 @@ bench    | long   |      | browser guests | . | Each benchmark once, except thos
 
 # These packages belong to a tier as a whole.
 guest_packages=(./hyper/libvirt ./hyper/libvirt/libvirttest ./net/linux ./scripts/image)
-postgres_packages=(./roles/frontend/{database,lead,member} ./store/{dbcopy,sql/postgres,traffic})
+postgres_packages=(./roles/frontend/{database,lead,member} ./store/{backup/dbcopy,sql/postgres,traffic})
 
 tier_default() {
 	local list

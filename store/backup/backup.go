@@ -21,9 +21,9 @@ import (
 	"filippo.io/age"
 
 	"eucad/store"
+	"eucad/store/backup/dbcopy"
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
-	"eucad/store/dbcopy"
 	"eucad/store/module/deletion"
 	"eucad/store/object"
 	"eucad/store/schema"

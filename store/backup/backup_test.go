@@ -19,8 +19,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/store"
+	"eucad/store/backup/dbcopy"
 	"eucad/store/cloud"
-	"eucad/store/dbcopy"
 	"eucad/store/sql/sqlite"
 )
 

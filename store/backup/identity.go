@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"eucad/store"
-	"eucad/store/identity"
+	"eucad/store/backup/identity"
 	"eucad/store/module/deletion"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"eucad/store"
-	"eucad/store/datakey"
+	"eucad/store/backup/datakey"
 	"eucad/store/module/kms"
 	"eucad/store/schema"
 )

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"eucad/store"
-	"eucad/store/dbcopy"
+	"eucad/store/backup/dbcopy"
 	"eucad/store/object"
 	"eucad/store/sql/postgres"
 )

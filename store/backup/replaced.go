@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/datakey"
+	"eucad/store/backup/datakey"
 	"eucad/store/module/kms"
 	"eucad/store/object"
 	"eucad/store/schema"

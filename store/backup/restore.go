@@ -15,9 +15,9 @@ import (
 	"filippo.io/age"
 
 	"eucad/store"
+	"eucad/store/backup/dbcopy"
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
-	"eucad/store/dbcopy"
 	"eucad/store/module/deletion"
 	"eucad/store/module/kms"
 	"eucad/store/object"

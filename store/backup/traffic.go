@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"eucad/store"
-	"eucad/store/datakey"
-	"eucad/store/dbcopy"
+	"eucad/store/backup/datakey"
+	"eucad/store/backup/dbcopy"
 	"eucad/store/schema"
 	"eucad/store/sql/postgres"
 	"eucad/store/traffic"

@@ -114,7 +114,7 @@ func (l Layout) Create(dir string) error {
 	return c.Close()
 }
 
-// A Loader gives an empty database the tables that another one has, on either engine. store/dbcopy fills them.
+// A Loader gives an empty database the tables that another one has, on either engine. store/backup/dbcopy fills them.
 type Loader struct {
 	Layout
 	versions map[string]int

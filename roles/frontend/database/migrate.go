@@ -13,8 +13,8 @@ import (
 	"eucad/api/admin"
 	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/backup/dbcopy"
 	"eucad/store/base/crash"
-	"eucad/store/dbcopy"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqldb"
 )

@@ -12,7 +12,7 @@ import (
 	"eucad/roles/config"
 	"eucad/store"
 	"eucad/store/backup"
-	"eucad/store/dbcopy"
+	"eucad/store/backup/dbcopy"
 	"eucad/store/object"
 	"eucad/store/schema"
 	"eucad/store/sql/postgres"

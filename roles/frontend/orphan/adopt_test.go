@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"eucad/store/backup/content"
 	"eucad/store/block"
 	"eucad/store/cloud"
-	"eucad/store/content"
 )
 
 func TestMemoryImageIsNotAdopted(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/frontend/storage"
 	"eucad/store"
+	"eucad/store/backup/content"
 	"eucad/store/block"
 	"eucad/store/cloud"
-	"eucad/store/content"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"eucad/roles/peer/volume"
 	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/backup/content"
 	"eucad/store/cloud"
-	"eucad/store/content"
 	"eucad/store/object"
 )
 

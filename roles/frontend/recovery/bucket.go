@@ -8,7 +8,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/store"
-	"eucad/store/datakey"
+	"eucad/store/backup/datakey"
 	"eucad/store/object"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"eucad/roles/peer/volume"
 	"eucad/store"
+	"eucad/store/backup/identity"
 	"eucad/store/block"
-	"eucad/store/identity"
 )
 
 // ListPool is volume.List for callers that draw conclusions from what a zone's pool has or lacks. It returns an

@@ -9,9 +9,9 @@ import (
 
 	"eucad/roles/peer/volume"
 	"eucad/store"
+	"eucad/store/backup/identity"
 	"eucad/store/block"
 	"eucad/store/cloud"
-	"eucad/store/identity"
 )
 
 // A zone is surveyed less often the more volumes it has, because both sides look at each of them.

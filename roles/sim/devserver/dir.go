@@ -16,8 +16,8 @@ import (
 	"eucad/roles/frontend"
 	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/backup/dbcopy"
 	"eucad/store/base/file"
-	"eucad/store/dbcopy"
 	"eucad/store/sql/sqlite"
 )
 

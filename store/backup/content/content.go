@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"eucad/store"
+	"eucad/store/backup/datakey"
 	"eucad/store/block"
-	"eucad/store/datakey"
 	"eucad/store/object"
 )
 

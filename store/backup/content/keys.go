@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"eucad/store/datakey"
+	"eucad/store/backup/datakey"
 	"eucad/store/object"
 )
 
