@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"eucad/api/cloudformation/wire"
-	"eucad/api/delivery"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	cfn "eucad/store/module/cloudformation"
 	"eucad/store/module/outbox"
 )
@@ -100,8 +100,8 @@ func notify(ctx context.Context, tx store.Tx, st *cfn.Stack, e *event) error {
 			"status-details": map[string]string{"status": string(e.Status), "status-reason": e.Reason}}})
 }
 
-func isTopic(arn, region string) bool {
-	a := delivery.ParseARN(arn)
+func isTopic(text, region string) bool {
+	a := arn.Parse(text)
 	return a.Service == "sns" && a.Region == region && !a.FIFO()
 }
 

@@ -12,6 +12,7 @@ import (
 	"eucad/api/iam/directory"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/cloudwatch"
 )
@@ -22,14 +23,11 @@ const (
 )
 
 // instanceVerb returns what an EC2 action does, or "" if the ARN is not of one.
-func instanceVerb(arn string) string {
-	part := strings.Split(arn, ":")
-	if len(part) != 6 || !strings.HasPrefix(arn, "arn:aws:") {
-		return ""
-	}
+func instanceVerb(action string) string {
+	a := arn.Parse(action)
 	for _, name := range []string{"Stop", "Terminate", "Reboot", "Recover"} {
-		if verb := strings.ToLower(name); part[2] == "automate" && part[4] == "ec2" && part[5] == verb ||
-			part[2] == "swf" && part[5] == "action/actions/AWS_EC2.InstanceId."+name+"/1.0" {
+		if verb := strings.ToLower(name); a.Service == "automate" && a.Account == "ec2" && a.Resource == verb ||
+			a.Service == "swf" && a.Resource == "action/actions/AWS_EC2.InstanceId."+name+"/1.0" {
 			return verb
 		}
 	}

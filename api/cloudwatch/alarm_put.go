@@ -12,6 +12,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/tags"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/module/cloudwatch"
 	"eucad/store/module/series"
 )
@@ -100,23 +101,24 @@ func isPolicy(arn string) bool { return strings.HasPrefix(arn, "arn:aws:autoscal
 
 // checkActions refuses the actions that could never run. As on AWS, their targets need not exist yet.
 func (s *alarmServer) checkActions(account string, c *cloudwatch.Config) error {
-	for _, arn := range c.AllActions() {
-		part, verb := strings.Split(arn, ":"), instanceVerb(arn)
-		topic := isTopic(arn) && len(part) == 6
-		policy := isPolicy(arn) && len(part) > 8 && part[5] == "scalingPolicy"
+	for _, action := range c.AllActions() {
+		a, complete := arn.Split(action)
+		verb, colons := instanceVerb(action), strings.Count(a.Resource, ":")
+		topic := isTopic(action) && complete && colons == 0
+		policy := isPolicy(action) && colons >= 3 && strings.HasPrefix(a.Resource, "scalingPolicy:")
 		switch {
 		case !topic && !policy && verb == "":
 			return cloudwatch.Invalid("The action %s is not supported. Use an SNS topic, a scaling policy or an EC2 "+
-				"action.", arn)
-		case part[3] != s.Site.Region:
-			return cloudwatch.Invalid("Invalid region %s specified. Only %s is supported.", part[3], s.Site.Region)
-		case topic && strings.HasSuffix(arn, ".fifo"):
+				"action.", action)
+		case a.Region != s.Site.Region:
+			return cloudwatch.Invalid("Invalid region %s specified. Only %s is supported.", a.Region, s.Site.Region)
+		case topic && strings.HasSuffix(action, ".fifo"):
 			return cloudwatch.Invalid("An alarm cannot notify a FIFO topic.")
 		case topic:
 		case c.Metric == nil:
 			return cloudwatch.Invalid("The actions of a composite alarm must be SNS topics.")
-		case part[2] != "automate" && part[4] != account:
-			return cloudwatch.Invalid("The action %s belongs to another account.", arn)
+		case a.Service != "automate" && a.Account != account:
+			return cloudwatch.Invalid("The action %s belongs to another account.", action)
 		case verb != "" && c.Metric.InstanceID() == "":
 			return cloudwatch.Invalid("An EC2 action needs an alarm on a single metric with the dimension InstanceId.")
 		case verb == "recover" && c.Metric.Queries[0].Name != "StatusCheckFailed_System":

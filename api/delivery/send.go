@@ -5,30 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"eucad/api/service"
 	sns "eucad/api/sns/wire"
 	sqs "eucad/api/sqs/wire"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 )
-
-// An ARN names a target.
-type ARN struct{ Service, Region, Account, Resource string }
-
-// ParseARN returns the zero ARN if text is not one.
-func ParseARN(text string) ARN {
-	p := strings.SplitN(text, ":", 6)
-	if len(p) < 6 || p[0] != "arn" || p[1] != "aws" || p[5] == "" {
-		return ARN{}
-	}
-	return ARN{p[2], p[3], p[4], p[5]}
-}
-
-// FIFO reports whether a names a FIFO queue or topic.
-func (a ARN) FIFO() bool {
-	return (a.Service == "sqs" || a.Service == "sns") && strings.HasSuffix(a.Resource, ".fifo")
-}
 
 // Send makes one attempt at once, for a test message. Call it outside transactions.
 func (q *Queue) Send(ctx context.Context, d Delivery) error { return q.send(ctx, &d) }
@@ -36,7 +19,7 @@ func (q *Queue) Send(ctx context.Context, d Delivery) error { return q.send(ctx,
 var errRole = errors.New("assume the role")
 
 func (q *Queue) send(ctx context.Context, d *Delivery) (err error) {
-	sender := q.senders[cmp.Or(d.Kind, ParseARN(d.Target).Service)]
+	sender := q.senders[cmp.Or(d.Kind, arn.Parse(d.Target).Service)]
 	if sender == nil {
 		return Reject("NO_RESOURCE", "This cloud cannot deliver to "+cloud.Clip(d.Target)+".")
 	}

@@ -3,11 +3,11 @@ package diskkey
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"eucad/api/authz"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 )
 
@@ -84,11 +84,11 @@ func (u user) allow(ctx context.Context, arn, action, diskID string) error {
 }
 
 // accountCaller returns the root user of an account, as a caller in the region of a key.
-func accountCaller(account, arn string) *authz.Caller {
+func accountCaller(account, keyARN string) *authz.Caller {
 	id := &authz.Identity{Account: account}
 	id.Keys.Add("aws:PrincipalArn", id.Name())
 	id.Keys.Add("aws:PrincipalAccount", account)
 	var request authz.Keys
-	request.Add("aws:RequestedRegion", strings.Split(arn, ":")[3])
+	request.Add("aws:RequestedRegion", arn.Parse(keyARN).Region)
 	return authz.NewCaller(id, "ec2", request)
 }

@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"eucad/api/authz"
-	"eucad/api/delivery"
 	"eucad/api/policy"
 	"eucad/api/protocol"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/events"
 )
@@ -40,9 +40,9 @@ type bus struct {
 // findBus takes a name, an ARN, or nil for the default bus.
 func (s *server) findBus(ctx context.Context, rx store.Rx, id *string) (*bus, error) {
 	account, name := service.Account(ctx), cmp.Or(query.Val(id), events.DefaultBus)
-	arn := delivery.ParseARN(name)
-	if rest, ok := strings.CutPrefix(arn.Resource, "event-bus/"); ok && name == s.arn(arn.Account, arn.Resource) {
-		account, name = arn.Account, rest
+	a := arn.Parse(name)
+	if rest, ok := strings.CutPrefix(a.Resource, "event-bus/"); ok && name == s.arn(a.Account, a.Resource) {
+		account, name = a.Account, rest
 	}
 	if account == "" || !protocol.Matches(`[.\-_A-Za-z0-9]+`, name) {
 		return nil, invalid("'%s' is neither the name of an event bus nor its ARN in this region.", cloud.Clip(name))
@@ -125,8 +125,8 @@ func (s *server) openRule(
 }
 
 // splitRuleARN returns the names of a rule's bus and of the rule.
-func splitRuleARN(arn string) (bus, rule string) {
-	path := strings.TrimPrefix(delivery.ParseARN(arn).Resource, "rule/")
+func splitRuleARN(text string) (bus, rule string) {
+	path := strings.TrimPrefix(arn.Parse(text).Resource, "rule/")
 	if bus, rule, ok := strings.Cut(path, "/"); ok {
 		return bus, rule
 	}
@@ -135,12 +135,12 @@ func splitRuleARN(arn string) (bus, rule string) {
 
 // passRole checks that the caller may give a rule the role, if there is one.
 func passRole(ctx context.Context, r *events.Rule, role string) error {
-	switch arn := delivery.ParseARN(role); {
+	switch a := arn.Parse(role); {
 	case role == "":
 		return nil
-	case arn.Service != "iam" || !strings.HasPrefix(arn.Resource, "role/"):
+	case a.Service != "iam" || !strings.HasPrefix(a.Resource, "role/"):
 		return invalid("RoleArn %s is not the ARN of a role.", cloud.Clip(role))
-	case arn.Account != r.AccountID:
+	case a.Account != r.AccountID:
 		return cloud.Faultf(cloud.AccessDeniedJSON, "Cross-account pass role is not allowed.")
 	}
 	return authz.Check(ctx, authz.PassRole(role, principal, r.ARN))

@@ -14,6 +14,7 @@ import (
 	"eucad/api/pattern"
 	"eucad/api/query"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/module/events"
 	"eucad/store/module/outbox"
 )
@@ -147,16 +148,16 @@ func (r *rule) delivery(target int, e *event, fits bool) delivery.Delivery {
 			fmt.Sprintf("The event's deliveries exceed %d MiB.", maxFanOut>>20))
 	}
 	d.Body = r.inputs[target](&r.Rule, e)
-	switch arn := delivery.ParseARN(t.ARN); {
+	switch parsed := arn.Parse(t.ARN); {
 	case d.Body == "":
 		return refusal(d, e.json.Text, "INVALID_PARAMETER", "The transformed event is too large.")
-	case arn.Service == toBus && e.forwarded:
+	case parsed.Service == toBus && e.forwarded:
 		return refusal(d, d.Body, "THIRD_ACCOUNT_HOP_DETECTED", "An event can be sent to another event bus only once.")
-	case arn.Service == toBus:
+	case parsed.Service == toBus:
 		d.RoleARN = cmp.Or(t.RoleARN, r.RoleARN)
-	case arn.Service == toLogs && t.Template != "":
+	case parsed.Service == toLogs && t.Template != "":
 		d.Note = []byte(transformed)
-	case arn.FIFO():
+	case parsed.FIFO():
 		d.Order = t.MessageGroup
 	}
 	return d

@@ -9,6 +9,7 @@ import (
 	"eucad/api/delivery"
 	logs "eucad/api/logs/wire"
 	"eucad/api/service"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 )
 
@@ -52,7 +53,7 @@ func (s *server) sendToLogs(ctx context.Context, d *delivery.Delivery) error {
 			return delivery.Reject("INVALID_JSON", "The input of a log group must have the form "+logTemplate)
 		}
 	}
-	group := strings.TrimSuffix(strings.TrimPrefix(delivery.ParseARN(d.Target).Resource, "log-group:"), ":*")
+	group := strings.TrimSuffix(strings.TrimPrefix(arn.Parse(d.Target).Resource, "log-group:"), ":*")
 	_, stream := splitRuleARN(d.SourceARN)
 	put := func() error {
 		out, err := service.Call[logs.PutLogEventsOutput](ctx, s.Client, &logs.PutLogEventsInput{LogGroupName: &group,

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"eucad/api/authz"
-	"eucad/api/delivery"
 	"eucad/api/events/wire"
 	"eucad/api/service/tags"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/events"
 )
@@ -19,13 +19,13 @@ var tagRules = tags.Rules{Invalid: "ValidationException", TooMany: "ValidationEx
 func (s *server) openTags(
 	ctx context.Context, rx store.Rx, action, text string, keys authz.Keys,
 ) (*map[string]string, func(store.Tx) error, error) {
-	arn := delivery.ParseARN(text)
-	if text != s.arn(arn.Account, arn.Resource) {
+	parsed := arn.Parse(text)
+	if text != s.arn(parsed.Account, parsed.Resource) {
 		return nil, nil, invalid("'%s' is not the ARN of an event bus or a rule in this region.", cloud.Clip(text))
 	}
-	if strings.HasPrefix(arn.Resource, "rule/") {
+	if strings.HasPrefix(parsed.Resource, "rule/") {
 		busName, name := splitRuleARN(text)
-		r, err := s.openRule(ctx, rx, action, new(s.arn(arn.Account, "event-bus/"+busName)), name, keys)
+		r, err := s.openRule(ctx, rx, action, new(s.arn(parsed.Account, "event-bus/"+busName)), name, keys)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"eucad/api/authz"
-	"eucad/api/delivery"
 	"eucad/api/events/wire"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/events"
 )
@@ -82,31 +82,31 @@ func wireTarget(t *events.Target) wire.Target {
 
 // checkTarget refuses what could never be delivered. As on AWS, the target need not exist yet.
 func (s *server) checkTarget(r *events.Rule, t *events.Target) error {
-	arn, deadLetter := delivery.ParseARN(t.ARN), delivery.ParseARN(t.DeadLetter)
-	prefix, served := map[string]string{toQueue: "", toTopic: "", toLogs: "log-group:", toBus: "event-bus/"}[arn.Service]
+	to, deadLetter := arn.Parse(t.ARN), arn.Parse(t.DeadLetter)
+	prefix, served := map[string]string{toQueue: "", toTopic: "", toLogs: "log-group:", toBus: "event-bus/"}[to.Service]
 	var problem string
 	switch {
-	case !served || !strings.HasPrefix(arn.Resource, prefix) || arn.Service == toTopic && arn.FIFO():
+	case !served || !strings.HasPrefix(to.Resource, prefix) || to.Service == toTopic && to.FIFO():
 		problem = "This cloud delivers only to the ARNs of SQS queues, standard SNS topics, log groups and event buses"
-	case arn.Region != s.Site.Region:
+	case to.Region != s.Site.Region:
 		problem = "The target must be in the region " + s.Site.Region
-	case t.DeadLetter != "" && (deadLetter.Service != toQueue || deadLetter.FIFO() || deadLetter.Region != arn.Region):
+	case t.DeadLetter != "" && (deadLetter.Service != toQueue || deadLetter.FIFO() || deadLetter.Region != to.Region):
 		problem = "The dead-letter queue must be a standard SQS queue in this region"
-	case arn.FIFO() && t.MessageGroup == "":
+	case to.FIFO() && t.MessageGroup == "":
 		problem = "SqsParameters must be specified for a FIFO queue"
-	case arn.Service != toQueue && t.MessageGroup != "":
+	case to.Service != toQueue && t.MessageGroup != "":
 		problem = "SqsParameters are only for queues"
-	case arn.Service == toLogs && (arn.Account != r.AccountID || t.RoleARN != ""):
+	case to.Service == toLogs && (to.Account != r.AccountID || t.RoleARN != ""):
 		problem = "A log group must be in the rule's account, and takes no RoleArn"
-	case arn.Service == toLogs && t.Input+t.InputPath != "",
-		arn.Service == toLogs && t.Template != "" && !strings.Contains(t.Template, `"message"`):
+	case to.Service == toLogs && t.Input+t.InputPath != "",
+		to.Service == toLogs && t.Template != "" && !strings.Contains(t.Template, `"message"`):
 		problem = "A log group takes only the event, or an InputTemplate of the form " + logTemplate
 	case t.ARN == s.arn(r.AccountID, "event-bus/"+r.Bus):
 		problem = "Source EventBus and Target EventBus must not be the same"
-	case arn.Service == toBus && t.Input+t.InputPath+t.Template != "":
+	case to.Service == toBus && t.Input+t.InputPath+t.Template != "":
 		problem = "Modifying the input is not supported for an event bus"
-	case arn.Service == toBus && t.RoleARN+r.RoleARN == "",
-		arn.Service != toBus && arn.Account != r.AccountID && t.RoleARN == "":
+	case to.Service == toBus && t.RoleARN+r.RoleARN == "",
+		to.Service != toBus && to.Account != r.AccountID && t.RoleARN == "":
 		problem = "RoleArn is required for an event bus, and for a target in another account"
 	default:
 		return nil

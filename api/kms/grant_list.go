@@ -3,12 +3,12 @@ package kms
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"eucad/api/kms/wire"
 	"eucad/api/policy"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/kms"
 )
@@ -71,8 +71,8 @@ func (s *server) listGrants(
 func (s *server) listRetirableGrants(
 	ctx context.Context, rx store.Rx, in *wire.ListRetirableGrantsInput,
 ) (*wire.ListRetirableGrantsOutput, error) {
-	part := strings.SplitN(*in.RetiringPrincipal, ":", 6)
-	if *in.RetiringPrincipal != service.Account(ctx) && (len(part) < 6 || part[4] != service.Account(ctx)) {
+	a, ok := arn.Split(*in.RetiringPrincipal)
+	if *in.RetiringPrincipal != service.Account(ctx) && (!ok || a.Account != service.Account(ctx)) {
 		return nil, cloud.Faultf("InvalidArnException", "The retiring principal must be in the caller's account.")
 	}
 	retiring, err := s.principal(ctx, rx, *in.RetiringPrincipal)

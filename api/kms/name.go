@@ -6,6 +6,7 @@ import (
 
 	"eucad/api/policy"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/module/kms"
 )
 
@@ -18,10 +19,10 @@ type keyName struct {
 // parseName reads a name that a caller in account gave.
 func (a *access) parseName(account, text string) keyName {
 	n, resource := keyName{region: a.region, account: account}, text
-	switch part := strings.SplitN(text, ":", 6); {
-	case len(part) == 6 && strings.HasPrefix(text, "arn:aws:kms:") && part[4] != "" && policy.Account(part[4]) == part[4]:
-		n.region, n.account, resource = part[3], part[4], part[5]
-	case part[0] != "arn" && !strings.HasPrefix(text, "alias/"):
+	switch p, ok := arn.Split(text); {
+	case ok && strings.HasPrefix(text, "arn:aws:kms:") && p.Account != "" && policy.Account(p.Account) == p.Account:
+		n.region, n.account, resource = p.Region, p.Account, p.Resource
+	case p.Prefix != "arn" && !strings.HasPrefix(text, "alias/"):
 		resource = "key/" + text
 	}
 	n.arn = kms.ARN(n.region, n.account, resource)

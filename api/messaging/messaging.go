@@ -14,6 +14,7 @@ import (
 	"eucad/api/policy"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
 	"eucad/store/module/series"
@@ -34,10 +35,10 @@ func (d *Deps) CountRequest(what, owner string, size int) {
 }
 
 // ParseARN returns the account and the name in an ARN, and whether it belongs to that service and region.
-func ParseARN(arn, service, region string) (account, name string, ok bool) {
-	rest, ok := strings.CutPrefix(arn, "arn:aws:"+service+":"+region+":")
-	account, name, _ = strings.Cut(rest, ":")
-	return account, name, ok && policy.Account(account) != "" && name != "" && len(name) <= 512
+func ParseARN(text, service, region string) (account, name string, ok bool) {
+	a := arn.Parse(text)
+	return a.Account, a.Resource,
+		a.Service == service && a.Region == region && policy.Account(a.Account) != "" && len(a.Resource) <= 512
 }
 
 // Access decides who may use a queue or a topic.

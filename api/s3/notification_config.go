@@ -12,6 +12,7 @@ import (
 
 	"eucad/api/delivery"
 	"eucad/api/protocol"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -139,12 +140,12 @@ func (n *notifications) normalize(region string) (err error) {
 
 func (d *destination) normalize(element, target, service, region string) error {
 	d.ID = cmp.Or(d.ID, protocol.NewID())
-	switch arn := delivery.ParseARN(target); {
-	case arn.Service != service || target != d.arn():
+	switch parsed := arn.Parse(target); {
+	case parsed.Service != service || target != d.arn():
 		return invalidArg(element, target, "The ARN could not be parsed")
-	case arn.Region != region:
+	case parsed.Region != region:
 		return invalidArg(element, target, "The notification destination must be in the bucket's region")
-	case arn.FIFO():
+	case parsed.FIFO():
 		return invalidArg(element, target,
 			"FIFO queues and topics are not supported. Reach a FIFO queue through EventBridge.")
 	case len(d.Events) == 0 || len(d.Events) > 2*len(eventTypes) || len(d.ID) > 255:

@@ -7,6 +7,7 @@ import (
 	"eucad/api/protocol"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	sm "eucad/store/module/secretsmanager"
 )
@@ -27,14 +28,14 @@ func (s *server) partialARN(account, name string) string {
 
 // find resolves a name, an ARN or a partial ARN. If there is no such secret, it returns a stand-in to authorize on.
 func (s *server) find(ctx context.Context, rx store.Rx, id string) (secret *sm.Secret, exists bool, err error) {
-	if !protocol.Matches(`(arn:aws:secretsmanager:[\w-]+:\d{12}:secret:)?`+namePattern, id) {
+	if !protocol.Matches(`(text:aws:secretsmanager:[\w-]+:\d{12}:secret:)?`+namePattern, id) {
 		return nil, false, errInvalidName
 	}
 	if !strings.Contains(id, ":") {
 		return s.findByName(ctx, rx, service.Account(ctx), id)
 	}
-	arn := strings.Split(id, ":")
-	account, name := arn[4], arn[6]
+	a := arn.Parse(id)
+	account, name := a.Account, strings.TrimPrefix(a.Resource, "secret:")
 	// As on AWS, whatever looks like a suffix is one.
 	if id == s.partialARN(account, name) && !protocol.Matches(`.+-[[:alnum:]]{6}`, name) {
 		return s.findByName(ctx, rx, account, name)

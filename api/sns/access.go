@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"eucad/api/authz"
-	"eucad/api/delivery"
 	"eucad/api/messaging"
 	"eucad/api/pattern"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/sns"
 )
@@ -34,12 +34,12 @@ var (
 	errNoSubscription = cloud.Faultf("NotFound", "Subscription does not exist")
 )
 
-func load(ctx context.Context, rx store.Rx, arn string) (*topic, error) {
-	t, _, err := sns.Topics.Find(ctx, rx, arn)
+func load(ctx context.Context, rx store.Rx, topicARN string) (*topic, error) {
+	t, _, err := sns.Topics.Find(ctx, rx, topicARN)
 	if err != nil {
 		return nil, err
 	}
-	a, err := messaging.LoadAccess(ctx, rx, arn, delivery.ParseARN(arn).Account, t.Tags, t.Policy, t.Bindings)
+	a, err := messaging.LoadAccess(ctx, rx, topicARN, arn.Parse(topicARN).Account, t.Tags, t.Policy, t.Bindings)
 	return &topic{Topic: t, Access: a}, err
 }
 

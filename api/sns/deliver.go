@@ -13,6 +13,7 @@ import (
 	"eucad/api/delivery"
 	"eucad/api/messaging"
 	"eucad/api/sns/webhook"
+	"eucad/store/base/arn"
 	"eucad/store/module/sns"
 )
 
@@ -33,7 +34,7 @@ const (
 )
 
 func newDelivery(sub *sns.Subscription) delivery.Delivery {
-	d := delivery.Delivery{Account: delivery.ParseARN(sub.ARN).Account, Service: principal, SourceARN: sub.TopicARN,
+	d := delivery.Delivery{Account: arn.Parse(sub.ARN).Account, Service: principal, SourceARN: sub.TopicARN,
 		Kind: deliveryKind, Target: sub.ARN, MaxAge: maxAge}
 	if sub.Protocol != "sqs" {
 		d.Target = external + sub.ARN

@@ -5,13 +5,14 @@ import (
 	"log/slog"
 
 	"eucad/api/delivery"
+	"eucad/store/base/arn"
 	"eucad/store/module/series"
 )
 
 func (s *server) record(topicARN, name, unit string, value int) {
-	arn := delivery.ParseARN(topicARN)
-	key := series.Key{Account: arn.Account, Namespace: "AWS/SNS", Name: name,
-		Dimensions: []series.Dimension{{Name: "TopicName", Value: arn.Resource}}}
+	parsed := arn.Parse(topicARN)
+	key := series.Key{Account: parsed.Account, Namespace: "AWS/SNS", Name: name,
+		Dimensions: []series.Dimension{{Name: "TopicName", Value: parsed.Resource}}}
 	s.Series.Record(key, unit, s.DB.Now(), series.Value(float64(value)))
 }
 

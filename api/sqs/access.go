@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/sqs"
 	"eucad/store/traffic"
@@ -23,12 +24,13 @@ type queue struct {
 
 var errNoQueue = cloud.Faultf("QueueDoesNotExist", "The specified queue does not exist.")
 
-func load(ctx context.Context, rx store.Rx, arn string) (*queue, error) {
-	q, _, err := sqs.Queues.Find(ctx, rx, arn)
+func load(ctx context.Context, rx store.Rx, queueARN string) (*queue, error) {
+	q, _, err := sqs.Queues.Find(ctx, rx, queueARN)
 	if err != nil {
 		return nil, err
 	}
-	a, err := messaging.LoadAccess(ctx, rx, arn, strings.Split(arn, ":")[4], q.Tags, q.Policy, q.Bindings)
+	fields, _ := arn.Split(queueARN)
+	a, err := messaging.LoadAccess(ctx, rx, queueARN, fields.Account, q.Tags, q.Policy, q.Bindings)
 	return &queue{q, a}, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"eucad/api/authz"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/ssm"
 )
@@ -22,9 +23,9 @@ type reference struct {
 func (s *server) parse(ctx context.Context, text string) (reference, error) {
 	text = strings.Trim(text, " ")
 	var ref reference
-	if part := strings.SplitN(text, ":", 6); len(part) == 6 && part[0] == "arn" {
-		path, ok := strings.CutPrefix(part[5], "parameter/")
-		if !ok || part[2] != "ssm" {
+	if a, complete := arn.Split(text); complete && a.Prefix == "arn" {
+		path, ok := strings.CutPrefix(a.Resource, "parameter/")
+		if !ok || a.Service != "ssm" {
 			return ref, ssm.Invalid("The ARN '%s' is not that of a parameter.", cloud.Clip(text))
 		}
 		text = "/" + path
@@ -32,7 +33,7 @@ func (s *server) parse(ctx context.Context, text string) (reference, error) {
 		if ssm.IsPublic(text) {
 			owner = ""
 		}
-		ref.foreign = part[3] != s.Site.Region || part[4] != owner
+		ref.foreign = a.Region != s.Site.Region || a.Account != owner
 	}
 	name, selector, selected := strings.Cut(text, ":")
 	if selected && (selector == "" || strings.Contains(selector, ":")) {

@@ -2,12 +2,12 @@ package sts
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"eucad/api/authz"
 	"eucad/api/iam/directory"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/iam"
 )
@@ -45,7 +45,10 @@ func checkTrust(
 }
 
 // accountOf returns the account in an ARN that matches the pattern of RoleArn in package wire.
-func accountOf(arn string) string { return strings.Split(arn, ":")[4] }
+func accountOf(roleARN string) string {
+	a, _ := arn.Split(roleARN)
+	return a.Account
+}
 
 // AWS's limits on the duration of a role session.
 const (

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"eucad/api/catalog"
+	"eucad/store/base/arn"
 )
 
 const output = "api/authz/reference"
@@ -80,8 +81,8 @@ func run(args []string) error {
 // prefixesOf returns the constant beginnings of the last field of a service's own ARNs, sorted.
 func prefixesOf(service string, types map[string]struct{ ARN string }) (all []string) {
 	for _, t := range types {
-		if arn := strings.SplitN(t.ARN, ":", 6); len(arn) == 6 && arn[2] == service {
-			prefix, _, _ := strings.Cut(arn[5], "$")
+		if a, ok := arn.Split(t.ARN); ok && a.Service == service {
+			prefix, _, _ := strings.Cut(a.Resource, "$")
 			all = append(all, prefix)
 		}
 	}

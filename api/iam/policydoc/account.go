@@ -6,6 +6,7 @@ import (
 
 	"eucad/api/authz/reference"
 	"eucad/api/policy"
+	"eucad/store/base/arn"
 )
 
 // Account parses the operator's policy for an account. Unlike Identity, which must accept what AWS does, it also
@@ -20,8 +21,13 @@ var commonKeys = reference.Keys{"aws:ARN", "aws:RequestTag/*", "aws:ResourceTag/
 
 // splitARN returns the service and the resource of an ARN pattern. A part that it lacks is "*".
 func splitARN(pattern string) (service, resource string) {
-	arn := append(strings.SplitN(variableForm().ReplaceAllString(pattern, "*"), ":", 6), "*", "*", "*", "*", "*")
-	return arn[2], arn[5]
+	pattern = variableForm().ReplaceAllString(pattern, "*")
+	a, complete := arn.Split(pattern)
+	if !complete {
+		a, _ = arn.Split(pattern + ":*:*")
+		a.Resource = "*"
+	}
+	return a.Service, a.Resource
 }
 
 // mayName reports whether an ARN pattern can match resources of a type, whose ARNs end in TYPE/NAME.

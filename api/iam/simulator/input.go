@@ -15,6 +15,7 @@ import (
 	"eucad/api/iam/wire"
 	"eucad/api/policy"
 	"eucad/api/query"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/iam"
 )
@@ -130,9 +131,9 @@ func (s *Simulation) setResources(in *wire.SimulateCustomPolicyInput) error {
 	if s.Resources = in.ResourceArns; len(s.Resources) > maxResources {
 		return invalid("A simulation can have at most %d resources.", maxResources)
 	}
-	for _, arn := range s.Resources {
-		if arn != "*" && (!strings.HasPrefix(arn, "arn:") || strings.Count(arn, ":") < 5) {
-			return invalid("The resource %s is neither * nor a valid ARN.", cloud.Clip(arn))
+	for _, text := range s.Resources {
+		if a, ok := arn.Split(text); text != "*" && (!ok || a.Prefix != "arn") {
+			return invalid("The resource %s is neither * nor a valid ARN.", cloud.Clip(text))
 		}
 	}
 	if in.ResourceOwner != nil {
@@ -148,7 +149,7 @@ func (s *Simulation) setResources(in *wire.SimulateCustomPolicyInput) error {
 		return invalid("The ResourceHandlingOption %s is not supported.", cloud.Clip(*in.ResourceHandlingOption))
 	}
 	for t := range strings.FieldsSeq(required) {
-		if !slices.ContainsFunc(s.Resources, func(arn string) bool { return strings.Contains(arn, ":"+t+"/") }) {
+		if !slices.ContainsFunc(s.Resources, func(text string) bool { return strings.Contains(text, ":"+t+"/") }) {
 			return invalid("%s requires a resource of type %s.", *in.ResourceHandlingOption, t)
 		}
 	}

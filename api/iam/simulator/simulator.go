@@ -7,11 +7,11 @@ package simulator
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"eucad/api/authz"
 	"eucad/api/iam/wire"
 	"eucad/api/policy"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 )
 
@@ -163,8 +163,8 @@ func (r *run) evaluate(action string) wire.EvaluationResult {
 
 func (r *run) decide(action, resource string) (o outcome) {
 	owner := cmp.Or(r.Owner, r.Account)
-	if parts := strings.SplitN(resource, ":", 6); len(parts) == 6 {
-		owner = cmp.Or(policy.Account(parts[4]), owner)
+	if a, ok := arn.Split(resource); ok {
+		owner = cmp.Or(policy.Account(a.Account), owner)
 	}
 	keys := append(slices.Clip(r.Keys), authz.Key{Name: "aws:ResourceAccount", Values: []string{owner}},
 		authz.Key{Name: "aws:ViaAWSService", Values: []string{"false"}})

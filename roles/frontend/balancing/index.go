@@ -8,6 +8,7 @@ import (
 
 	"eucad/net/balancer"
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/acm"
 	"eucad/store/module/elb"
@@ -114,9 +115,7 @@ func addAddressSpace(ctx context.Context, rx store.Rx, lb *elb.LoadBalancer, set
 }
 
 // accountOf returns the account in an ARN.
-func accountOf(arn string) string {
-	if parts := strings.Split(arn, ":"); len(parts) > 4 {
-		return parts[4]
-	}
-	return ""
+func accountOf(text string) string {
+	a, _ := arn.Split(text)
+	return a.Account
 }

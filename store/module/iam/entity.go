@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/base/arn"
 )
 
 // An EntityType is a kind of Entity, as ARNs name it.
@@ -76,11 +77,11 @@ func ARN(account, resourceType, path, name string) string {
 }
 
 // ParseARN returns the parts of what ARN made. All are empty for any other text.
-func ParseARN(arn string) (account, resourceType, path, name string) {
-	rest, ok := strings.CutPrefix(arn, "arn:aws:iam::")
-	account, rest, _ = strings.Cut(rest, ":")
+func ParseARN(text string) (account, resourceType, path, name string) {
+	a := arn.Parse(text)
+	account, rest := a.Account, a.Resource
 	first, last := strings.IndexByte(rest, '/'), strings.LastIndexByte(rest, '/')
-	if !ok || first < 0 {
+	if a.Service != "iam" || a.Region != "" || first < 0 {
 		return "", "", "", ""
 	}
 	return account, rest[:first], rest[first : last+1], rest[last+1:]

@@ -30,7 +30,7 @@ var Module = store.Module{
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkAliases, checkEntities, checkPolicies,
 		checkCredentials},
-	ARN: arn,
+	ARN: resourceARN,
 }
 
 func quota(kind, name string, limit int64) cloud.Quota {
@@ -38,9 +38,9 @@ func quota(kind, name string, limit int64) cloud.Quota {
 		Per: "account", Fault: "LimitExceeded"}
 }
 
-// arn names a resource. IAM is global, so its ARNs have no region. An alias is an attribute of
+// resourceARN names a resource. IAM is global, so its ARNs have no region. An alias is an attribute of
 // the account and has no ARN of its own. A unique ID does not tell an ARN, so handlers report those themselves.
-func arn(_, account, id string) string {
+func resourceARN(_, account, id string) string {
 	switch {
 	case id == account:
 		return "arn:aws:iam::" + account + ":root"

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"eucad/api/cloudformation/resource"
+	"eucad/store/base/arn"
 )
 
 func ruleType() *resource.Type {
@@ -101,11 +102,11 @@ func checkRule(p resource.Values) []resource.Problem {
 	return found
 }
 
-func isServedTarget(arn string) bool {
-	parts := strings.SplitN(arn, ":", 6)
-	if len(parts) < 6 {
+func isServedTarget(text string) bool {
+	a, ok := arn.Split(text)
+	if !ok {
 		return false
 	}
-	prefix, served := map[string]string{"sqs": "", "sns": "", "logs": "log-group:", "events": "event-bus/"}[parts[2]]
-	return served && strings.HasPrefix(parts[5], prefix) && !(parts[2] == "sns" && strings.HasSuffix(arn, ".fifo"))
+	prefix, served := map[string]string{"sqs": "", "sns": "", "logs": "log-group:", "events": "event-bus/"}[a.Service]
+	return served && strings.HasPrefix(a.Resource, prefix) && !(a.Service == "sns" && a.FIFO())
 }
