@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/store/base/backoff"
 	"eucad/store/cloud"
 )
 
@@ -47,7 +48,7 @@ func retryDelay(err error, attempts int) (delay time.Duration, temporary bool) {
 		return v.delay, v.temporary
 	}
 	code := cloud.FaultCode(err)
-	delay = min(time.Second<<min(attempts, 16), maxBackOff)
+	delay = backoff.After(attempts, time.Second, maxBackOff)
 	return delay/2 + rand.N(delay/2),
 		err != nil && (code == "" || isThrottling(err) || containsAny(code, "Unavailable", "Internal", "Blocked"))
 }

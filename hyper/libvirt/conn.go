@@ -13,6 +13,8 @@ import (
 
 	golibvirt "github.com/digitalocean/go-libvirt"
 	"github.com/digitalocean/go-libvirt/socket/dialers"
+
+	"eucad/store/base/backoff"
 )
 
 const (
@@ -131,7 +133,7 @@ func (c *client) get(ctx context.Context) (*conn, error) {
 		break
 	}
 	end := time.Now().Add(dialTime)
-	for wait := minBackoff; ; wait = min(2*wait, maxBackoff) {
+	for wait := minBackoff; ; wait = backoff.Next(wait, minBackoff, maxBackoff) {
 		cn, err := c.dial(ctx)
 		if err == nil || isAnswer(err) || time.Now().Add(wait).After(end) {
 			return cn, err

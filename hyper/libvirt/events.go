@@ -8,6 +8,7 @@ import (
 	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"eucad/hyper"
+	"eucad/store/base/backoff"
 )
 
 // Events reports changes until ctx ends, and returns its error. It begins with
@@ -35,7 +36,7 @@ func (d *machines) follow(ctx context.Context, f func(hyper.Status), read readin
 		if err := sleep(ctx, wait); err != nil {
 			return err
 		}
-		wait = min(2*wait, maxBackoff)
+		wait = backoff.Next(wait, minBackoff, maxBackoff)
 	}
 }
 

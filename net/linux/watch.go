@@ -11,6 +11,7 @@ import (
 
 	"eucad/net/link"
 	"eucad/net/nft"
+	"eucad/store/base/backoff"
 )
 
 // A repair is work that an event has made necessary. Requests that arrive while it runs
@@ -42,7 +43,7 @@ func (r repair) serve(ctx context.Context, do func()) {
 			return
 		case <-r:
 		}
-		if pause = min(2*pause, maxRepairPause); time.Since(last) > maxRepairPause {
+		if pause = backoff.Next(pause, minRepairPause, maxRepairPause); time.Since(last) > maxRepairPause {
 			pause = minRepairPause
 		}
 		do()

@@ -15,6 +15,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/base/textfile"
 )
@@ -47,7 +48,7 @@ func join(ctx context.Context, c config.Config) (*peer.Credentials, error) {
 	if slices.Contains(c.Roles, "cluster") {
 		role = peer.Cluster
 	}
-	for wait := loop.RetryMin; ; wait = min(2*wait, loop.RetryMax) {
+	for wait := loop.RetryMin; ; wait = backoff.Next(wait, loop.RetryMin, loop.RetryMax) {
 		creds, err := peer.Join(ctx, peer.JoinOptions{Token: token, Address: c.Join, Name: name, Role: role,
 			Zone: c.Zone, Dir: dir, Version: config.Version})
 		if err == nil || peer.ErrorCode(err) != "" || ctx.Err() != nil {

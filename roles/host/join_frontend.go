@@ -16,6 +16,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/peer"
 	"eucad/store"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 )
 
@@ -47,7 +48,7 @@ func JoinFrontEnd(ctx context.Context, c config.Config) error {
 	if err := checkHeadCanStay(c, parsed); err != nil {
 		return err
 	}
-	for wait := loop.RetryMin; ; wait = min(2*wait, loop.RetryMax) {
+	for wait := loop.RetryMin; ; wait = backoff.Next(wait, loop.RetryMin, loop.RetryMax) {
 		if err = member.Join(ctx, c, name, token); !errors.Is(err, member.ErrUnreachable) {
 			break
 		}

@@ -34,6 +34,7 @@ import (
 	"eucad/roles/peer/guest"
 	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/base/metric"
 	"eucad/store/base/trouble"
@@ -334,7 +335,7 @@ func (r *remote) follow(ctx context.Context) error {
 		if !loop.Pause(ctx, clock.System, wait) {
 			return nil
 		}
-		wait = min(2*wait, loop.RetryMax)
+		wait = backoff.Next(wait, loop.RetryMin, loop.RetryMax)
 	}
 }
 

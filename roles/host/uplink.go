@@ -16,6 +16,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/peer/gossip"
 	"eucad/roles/plan"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 )
 
@@ -240,7 +241,7 @@ func (u *uplink) refresh(ctx context.Context) error {
 		if !loop.Pause(ctx, clock.System, wait) {
 			return nil
 		}
-		wait = min(2*wait, loop.RetryMax)
+		wait = backoff.Next(wait, loop.RetryMin, loop.RetryMax)
 	}
 }
 

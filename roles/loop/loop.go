@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/base/metric"
 	"eucad/store/base/trouble"
@@ -109,7 +110,7 @@ func (l *Loop) RunOn(ctx context.Context, changed func() <-chan struct{}) error 
 			metric.LoopErrors.WithLabelValues(l.name).Inc()
 		}
 		l.troubles.Note("the pass of "+l.name, err, "")
-		if rest = min(max(2*rest, RetryMin), RetryMax); err == nil {
+		if rest = backoff.Next(rest, RetryMin, RetryMax); err == nil {
 			rest = 0
 		} else if !clock.Sleep(ctx, l.clock, rest) {
 			return nil

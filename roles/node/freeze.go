@@ -11,6 +11,7 @@ import (
 	"eucad/hyper"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
@@ -194,7 +195,9 @@ func (a *Agent) freezeShare(id string) *semaphore.Weighted {
 func (a *Agent) ensureThawed(ctx context.Context, d hyper.Freezer, f *freeze) {
 	defer close(f.done)
 	defer a.freezes.byGuest.Delete(f.Instance)
-	for delay := time.Second; a.freezes.retries.Acquire(ctx, 1) == nil; delay = min(2*delay, maxThawDelay) {
+	var delay time.Duration
+	for a.freezes.retries.Acquire(ctx, 1) == nil {
+		delay = backoff.Next(delay, time.Second, maxThawDelay)
 		_, err := d.Thaw(ctx, f.Instance)
 		a.freezes.retries.Release(1)
 		if err == nil || !clock.Sleep(ctx, a.clock, delay) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 )
 
@@ -14,7 +15,7 @@ import (
 func (a *Agent) learn(ctx context.Context) error {
 	a.learnMu.Lock()
 	defer a.learnMu.Unlock()
-	for wait := 100 * time.Millisecond; ; wait = min(2*wait, 5*time.Second) {
+	for wait := 100 * time.Millisecond; ; wait = backoff.Next(wait, 100*time.Millisecond, 5*time.Second) {
 		a.mu.Lock()
 		a.heard = map[string]bool{}
 		a.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"eucad/net/fabric"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/base/crash"
 	"eucad/store/base/metric"
@@ -155,7 +156,7 @@ func (a *Agent) done(m *machine, want plan.Machine, was, now hyper.Status, phase
 	case err != nil:
 		st.Err, st.Final = err.Error(), final(err)
 		st.Refusal, _ = errors.AsType[hyper.Refusal](err)
-		retry = min(loop.RetryMin<<min(m.retries, 5), loop.RetryMax)
+		retry = backoff.After(m.retries, loop.RetryMin, loop.RetryMax)
 		m.retries++
 	case !want.Ended && want.Power == hyper.Off && now.State == hyper.Running, rebooting(want, now):
 		retry = askAgain

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"eucad/roles/loop"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/cloud/authority"
 )
@@ -43,7 +44,7 @@ func (c *Credentials) Run(ctx context.Context, renew func(context.Context, Renew
 		}
 		if c.due(at) { // also after a success, if this host's clock is wrong
 			loop.Pause(ctx, clock.System, wait)
-			wait = min(2*wait, renewRetryMax)
+			wait = backoff.Next(wait, renewRetryMin, renewRetryMax)
 		}
 	}
 	return nil

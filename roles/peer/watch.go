@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"eucad/roles/loop"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 )
 
@@ -62,7 +63,7 @@ func (c *Client) Watch(
 		if cancel(); ctx.Err() != nil {
 			return ctx.Err()
 		}
-		wait = min(2*wait, watchRetryMax)
+		wait = backoff.Next(wait, watchRetryMin, watchRetryMax)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"eucad/scripts/tier"
+	"eucad/store/base/backoff"
 )
 
 // stepTimeout bounds each step. It is long, because guests are emulated and other tests share the machine.
@@ -117,7 +118,7 @@ func (b *Browser) Repeat(expression string, attempt func()) {
 	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
 	defer cancel()
 	var attempted time.Time
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second/2) {
+	for pause := 20 * time.Millisecond; ; pause = backoff.Next(pause, 20*time.Millisecond, time.Second/2) {
 		if time.Since(attempted) > retryEvery {
 			attempt()
 			attempted = time.Now()

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/singleflight"
 	"golang.org/x/sys/unix"
 
+	"eucad/store/base/backoff"
 	"eucad/store/base/file"
 )
 
@@ -233,7 +234,7 @@ func (b *base) bring(ctx context.Context, block int64) error {
 // fetch brings a block, however often it has to try. Who needs it no more need not wait for
 // that, nor for others who try.
 func (b *base) fetch(ctx context.Context, block int64) error {
-	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
+	for wait := time.Second; ; wait = backoff.Next(wait, time.Second, time.Minute) {
 		var err error
 		select {
 		case <-ctx.Done():

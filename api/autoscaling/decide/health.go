@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"eucad/net/balancer"
+	"eucad/store/base/backoff"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
 )
@@ -113,7 +114,7 @@ func BackOff(b asg.Backoff, now time.Time) asg.Backoff {
 	if now.Sub(b.Until) > forgetBackoff { // launches have worked since
 		b.Delay = 0
 	}
-	delay := min(max(2*b.Delay, minBackoff), maxBackoff)
+	delay := backoff.Next(b.Delay, minBackoff, maxBackoff)
 	return asg.Backoff{Delay: delay, Until: now.Add(delay)}
 }
 

@@ -12,6 +12,7 @@ import (
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
+	"eucad/store/base/backoff"
 	"eucad/store/cloud"
 )
 
@@ -178,7 +179,7 @@ func attachWhenReady(r *page.Request, id string, i *wire.Instance) (page.Outcome
 
 func awaitCreation(r *page.Request, id string) (*wire.Volume, error) {
 	limit := time.After(maxCreation)
-	for delay := minDelay; ; delay = min(2*delay, maxDelay) {
+	for delay := minDelay; ; delay = backoff.Next(delay, minDelay, maxDelay) {
 		v, err := get(r, id)
 		if err != nil || *v.State != "creating" {
 			return v, err

@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/backoff"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
 )
@@ -197,7 +198,7 @@ func (f *fleet) backOff(i *cloud.Instance, now time.Time) {
 	if i.Created.Sub(f.Resume) > earlyFailure { // launches have worked since
 		f.Backoff = 0
 	}
-	f.Backoff = min(max(2*f.Backoff, retryAfter), maxBackoff)
+	f.Backoff = backoff.Next(f.Backoff, retryAfter, maxBackoff)
 	f.Resume = now.Add(f.Backoff)
 	f.Record(cloud.FleetEvent{At: now, Type: serviceError, SubType: i.Reason.Code, InstanceID: i.ID,
 		Text: fmt.Sprintf("The instance failed soon after its launch. Launches resume in %s.", f.Backoff)})

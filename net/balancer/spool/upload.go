@@ -10,6 +10,8 @@ import (
 	"log/slog"
 	"os"
 	"time"
+
+	"eucad/store/base/backoff"
 )
 
 const (
@@ -107,6 +109,6 @@ func (s *Spool) finish(f *File, err error) {
 	if q.backoff == 0 {
 		slog.Warn("cannot deliver an access log; retrying", "interface", f.NodeID, "err", err)
 	}
-	q.backoff = min(max(2*q.backoff, scanEvery), maxBackoff)
+	q.backoff = backoff.Next(q.backoff, scanEvery, maxBackoff)
 	q.retryAt = time.Now().Add(q.backoff)
 }

@@ -15,6 +15,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/net/balancer/stats"
 	"eucad/net/link"
+	"eucad/store/base/backoff"
 )
 
 const (
@@ -197,7 +198,7 @@ func (n *node) start(ctx context.Context, ns *link.NS, want *balancer.Node) {
 	case age > stableTime:
 		n.backoff = 0
 	}
-	n.started, n.backoff = time.Now(), min(max(2*n.backoff, minBackoff), maxBackoff)
+	n.started, n.backoff = time.Now(), backoff.Next(n.backoff, minBackoff, maxBackoff)
 	p, err := startProcess(n.dir, n.id, n.binary, ns, n.origin)
 	if err != nil {
 		n.failure = fmt.Errorf("start the worker: %w", err)

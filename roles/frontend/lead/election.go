@@ -12,6 +12,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/loop"
 	"eucad/roles/peer"
+	"eucad/store/base/backoff"
 	"eucad/store/sql/postgres"
 )
 
@@ -248,7 +249,8 @@ func (e *election) noteEndOfTerm() {
 	case postgres.Unavailable(t.failure): // it is not this front end's fault
 		e.failedAt, e.backoff = time.Now(), loop.RetryMin
 	default: // the others get their turn meanwhile
-		e.failure, e.failedAt, e.backoff = t.failure, time.Now(), min(max(2*e.backoff, loop.RetryMin), loop.RetryMax)
+		e.failure, e.failedAt = t.failure, time.Now()
+		e.backoff = backoff.Next(e.backoff, loop.RetryMin, loop.RetryMax)
 	}
 }
 

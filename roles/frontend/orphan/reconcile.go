@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/block"
 	"eucad/store/cloud"
@@ -27,7 +28,7 @@ func (m *Manager) Reconcile(ctx context.Context) error {
 	var zones sync.WaitGroup
 	for _, zone := range m.Zones() {
 		zones.Go(func() {
-			for wait := minRetry; ; wait = min(2*wait, maxRetry) {
+			for wait := minRetry; ; wait = backoff.Next(wait, minRetry, maxRetry) {
 				err := m.reconcileZone(ctx, zone)
 				if err == nil || !clock.Sleep(ctx, m.DB.Clock(), wait) {
 					return

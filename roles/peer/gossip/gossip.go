@@ -24,6 +24,7 @@ import (
 
 	"eucad/roles/loop"
 	"eucad/roles/peer"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 )
 
@@ -225,7 +226,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 			}
 			return nil
 		}
-		wait = min(2*wait, rejoinEvery)
+		wait = backoff.Next(wait, time.Second, rejoinEvery)
 	}
 }
 
