@@ -1,6 +1,6 @@
 // Package messaging has what SQS and SNS share: access to a queue or topic under its policy, a cache that keeps
 // messages from reading the store, the rules for attributes and batches, and envelope encryption.
-// The tests of both services are in its subpackage integration.
+// The tests of both services are in api/integration/application.
 package messaging
 
 import (

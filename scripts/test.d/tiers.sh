@@ -43,7 +43,7 @@ slow_race_packages=(./hyper/disk ./net/{linux,nft} ./roles/{replay,sim/simtest} 
 
 # The default tier runs all of these tests, and only slowrace repeats them with the race detector. The first group
 # spends its time in other programs. The second makes many or large calls, one after the other.
-client_tests='AWSCLI|ForeignAWS|Clients|Boto3|Botocore|SettingsWithBoto3'
+client_tests='.*AWSCLI|ForeignAWS|Clients|.*Boto3|Botocore'
 bulk_tests='ManyRules|DenialMatrix|DecideAgreesWithOracle|Denials|TransientFailures'
 slow_race_tests="Test($client_tests|$bulk_tests)"
 
@@ -99,7 +99,7 @@ tier_postgres() {
 	# The long tier adds the tests of clients.
 	timed "repeating the suites of the stores and APIs" go_test suites -p 3 -skip "^Test($client_tests)\$" \
 		./store ./store/{object,schema} ./store/module/{logs,series,sqs} \
-		./api/{autoscaling,messaging,s3,iam,elb,elbv2}/integration "${services[@]}"
+		./api/integration/... "${services[@]}"
 	timed "repeating EC2's recorded requests" go_test ec2 -run '^TestScripts$' ./api/ec2
 }
 
@@ -134,7 +134,7 @@ tier_long() {
 	timed "running the tests in full size" go_test full "${sized[@]}"
 	timed "running the other long tests" run_required long "${sized[@]}"
 	EUCAD_TIER=postgres EUCAD_TEST_ENGINE=postgres timed "repeating all APIs on PostgreSQL" go_test postgres \
-		./api/... ./roles/frontend/{deliver,control,storage,transfer,rescue}/...
+		./api/... ./roles/frontend/{deliver,control,storage,transfer,rescue,integration}/...
 }
 
 tier_fuzz() {

@@ -1,2 +1,0 @@
-// Package integration tests the collection of metrics in a simulated cloud.
-package integration
