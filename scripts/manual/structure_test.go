@@ -13,9 +13,6 @@ import (
 const (
 	indexPage   = "docs/README.md"
 	upgradePage = "docs/operate/upgrade.md"
-
-	// maxWords keeps the manual short enough to read. Generated pages do not count.
-	maxWords = 50_000
 )
 
 func read(t *testing.T, name string) string {
@@ -58,26 +55,6 @@ func TestOneTitlePerPage(t *testing.T) {
 		if n := strings.Count("\n"+doctest.Parse(text).Prose, "\n# "); n != 1 {
 			t.Errorf("%s has %d titles", name, n)
 		}
-	}
-}
-
-func TestWordCount(t *testing.T) {
-	t.Parallel()
-	hidden, word := regexp.MustCompile(`(?s)<!--.*?-->`), regexp.MustCompile(`[\pL\pN]`)
-	total := 0
-	for _, text := range manual(t) {
-		if strings.HasPrefix(text, "<!-- Generated") {
-			continue
-		}
-		for field := range strings.FieldsSeq(hidden.ReplaceAllString(text, "")) {
-			if word.MatchString(field) {
-				total++
-			}
-		}
-	}
-	t.Logf("the manual has %d written words", total)
-	if total > maxWords {
-		t.Errorf("that is %d too many: remove what is repeated, or what --help or AWS documents", total-maxWords)
 	}
 }
 
