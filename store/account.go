@@ -18,7 +18,7 @@ var Accounts = BuildTable(
 	func(a *cloud.Account) (id, account string) { return a.ID, a.ID },
 	Column[cloud.Account]{"name", func(a *cloud.Account) any { return a.Name }},
 	Column[cloud.Account]{"state", func(a *cloud.Account) any { return string(a.State) }},
-).stated((*cloud.Account).Standing).Table()
+).Stated((*cloud.Account).Standing).Table()
 
 var accountByName = Accounts.Where("name = ?")
 
@@ -75,25 +75,61 @@ func (tx Tx) AddAccount(ctx context.Context, name string) (cloud.Account, error)
 // DeleteAccount forgets the account with every row that still belongs to it,
 // but the audit trail and its usage, which are the cloud's. Its instances must be terminated before.
 func (tx Tx) DeleteAccount(ctx context.Context, a cloud.Account) error {
-	if err := tx.deleteForeignTags(ctx, a.ID); err != nil {
-		return err
-	}
-	// deleteAll reads no rows and so runs no hooks. Only that of snapshots frees something outside the store.
-	if err := tx.c.exec(ctx, `INSERT INTO snapshot_gone (id) SELECT id FROM snapshot WHERE account_id = ?
-		ON CONFLICT DO NOTHING`, a.ID); err != nil {
-		return err
+	plain := []string{"tag", "client_token", "account_use"}
+	for _, m := range tx.c.modules {
+		plain = append(plain, m.AccountTables...)
+		if m.DeleteAccount != nil {
+			if err := m.DeleteAccount(ctx, tx, a.ID); err != nil {
+				return err
+			}
+		}
 	}
 	for _, n := range tablesOf(tx.c.modules) {
 		if err := n.deleteAll(ctx, tx, a.ID); err != nil {
 			return err
 		}
 	}
-	for _, t := range []string{"tag", "client_token", "console", "account_use", "released_address"} { // they are no nouns
+	for _, t := range plain {
 		if err := tx.c.exec(ctx, "DELETE FROM "+t+" WHERE account_id = ?", a.ID); err != nil {
 			return err
 		}
 	}
 	tx.Meter(usage.Event{Op: usage.Deleted, Account: a.ID})
-	tx.c.pools = pools{} // its addresses went without a word to them
 	return nil
+}
+
+// A Left is what must end before an account can go, such as an instance that is not
+// terminated, or a volume that no instance takes along.
+type Left struct {
+	ID     string
+	State  string
+	Volume bool
+	Ending bool
+}
+
+// CloseAccount begins the deletion of an account: its access keys are no good
+// any more, and what it owns is to end. An account that is closed stays so.
+func (tx Tx) CloseAccount(ctx context.Context, a *cloud.Account) error {
+	if a.State != cloud.AccountActive {
+		return nil
+	}
+	keys, err := AccessKeys.List(ctx, tx, a.ID)
+	if err != nil {
+		return err
+	}
+	for _, k := range keys {
+		k.Inactive = true
+		if err := AccessKeys.Put(ctx, tx, k); err != nil {
+			return err
+		}
+	}
+	for _, m := range tx.c.modules {
+		if m.CloseAccount != nil {
+			if err := m.CloseAccount(ctx, tx, a.ID); err != nil {
+				return err
+			}
+		}
+	}
+	a.Move(cloud.AccountDeleting, tx.now)
+	return Accounts.Put(ctx, tx, *a)
 }

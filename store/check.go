@@ -6,73 +6,21 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
 
 	"eucad/store/base/trouble"
 )
 
-// A reference is a column, or what a body holds, that names a row of another table.
-type reference struct {
-	kind  Kind
-	value string // SQL
-	to    Kind
-	where string // SQL; "": all that name one
+// A Reference is a column, or what a body holds, that names a row of another table.
+type Reference struct {
+	Kind  Kind
+	Value string // SQL
+	To    Kind
+	Where string // SQL; "": all that name one
 }
 
-const living = "state <> 'terminated'" // of what a terminated instance had, much is gone
-
-// references are all that there are between nouns. A test names columns that are
-// in none of them.
-var references = []reference{
-	{KindAcl, "vpc_id", KindVpc, ""},
-	{KindAddress, "instance_id", KindInstance, ""},
-	{KindAddress, "interface_id", KindInterface, ""},
-	{KindDeviceClaim, "instance_id", KindInstance, ""},
-	{KindDeviceClaim, "node", KindNode, ""},
-	{KindEgressGateway, "vpc_id", KindVpc, ""},
-	{KindEndpoint, "vpc_id", KindVpc, ""},
-	{KindFlowLog, "vpc_id", KindVpc, ""},
-	{KindGateway, "vpc_id", KindVpc, ""},
-	{KindGroup, "vpc_id", KindVpc, ""},
-	{KindInstance, "node", KindNode, living},
-	{KindInstance, "body ->> '$.VpcID'", KindVpc, living},
-	{KindInstance, "body ->> '$.SubnetID'", KindSubnet, living},
-	{KindInterface, "instance_id", KindInstance, ""},
-	{KindInterface, "subnet_id", KindSubnet, ""},
-	{KindInterface, "vpc_id", KindVpc, ""},
-	{KindNatGateway, "subnet_id", KindSubnet, ""},
-	{KindNatGateway, "vpc_id", KindVpc, ""},
-	{KindPeering, "accepter", KindVpc, "state = 'active'"},
-	{KindPeering, "requester", KindVpc, "state = 'active'"},
-	{KindRootReplacement, "instance_id", KindInstance, ""},
-	{KindRouteTable, "vpc_id", KindVpc, ""},
-	{KindSiteAssociation, "vpc_id", KindVpc, ""},
-	{KindSiteGrant, "granted_vpc", KindVpc, ""},
-	{KindSiteGrant, "body ->> '$.SiteID'", KindSiteNetwork, ""},
-	{KindStray, "node", KindNode, ""},
-	{KindSubnet, "vpc_id", KindVpc, ""},
-	{KindVolume, "instance_id", KindInstance, ""},
-	{KindVolume, "node", KindNode, ""},
-	{"account_use", "account_id", KindAccount, ""},
-	{"capacity_slot", "instance_id", KindInstance, ""},
-	{"capacity_slot", "node", KindNode, ""},
-	{"capacity_slot", "reservation_id", KindCapacityReservation, ""},
-	{"group_rule", "account_id", KindAccount, ""},
-	{"group_rule", "group_id", KindGroup, ""},
-	{"interface_group", "interface_id", KindInterface, ""},
-	{"interface_group", "group_id", KindGroup, ""},
-	{"ipv6_range", "vpc_id", KindVpc, ""},
-	{"private_address", "interface_id", KindInterface, ""},
-	{"private_address", "subnet_id", KindSubnet, ""},
-	{"private_address", "vpc_id", KindVpc, ""},
-	{"released_address", "account_id", KindAccount, ""},
-	{"volume_sharer", "instance_id", KindInstance, ""},
-	{"volume_sharer", "volume_id", KindVolume, ""},
-}
-
-// problemsMost bounds what is told of each kind of problem.
-const problemsMost = 20
+// MaxProblems bounds what is told of each kind of problem.
+const MaxProblems = 20
 
 // A Problem is something that is wrong in a store, in words for its operator.
 type Problem struct {
@@ -80,9 +28,17 @@ type Problem struct {
 	Fatal     bool // with this the store cannot be gone on with
 }
 
+// A Checker finds one kind of Problem.
+type Checker struct {
+	Find  func(context.Context, Rx) ([]string, error) // returns the Text of each
+	Fix   string
+	Fatal bool
+}
+
+// The usual values of Problem.Fix.
 const (
-	fixDamage = "do not delete anything; restore a backup with eucad restore"
-	fixFault  = "the cloud keeps running; this is a bug in eucad, so please report it"
+	FixDamage = "do not delete anything; restore a backup with eucad restore"
+	FixBug    = "the cloud keeps running; this is a bug in eucad, so please report it"
 )
 
 // Check returns all that is wrong in the store of the file name: damaged pages,
@@ -91,7 +47,7 @@ const (
 func Check(ctx context.Context, name string, modules ...Module) ([]Problem, error) {
 	for _, needed := range []string{name, name + KeySuffix} {
 		if _, err := os.Stat(needed); errors.Is(err, fs.ErrNotExist) {
-			return []Problem{{needed + " is missing", fixDamage, true}}, nil
+			return []Problem{{needed + " is missing", FixDamage, true}}, nil
 		}
 	}
 	c, err := newConn(name, sealer{}, &trouble.List{Quiet: true})
@@ -104,7 +60,7 @@ func Check(ctx context.Context, name string, modules ...Module) ([]Problem, erro
 		c.seal, err = openSealer(ctx, c, name)
 	}
 	if err != nil {
-		return []Problem{{err.Error(), fixDamage, true}}, nil
+		return []Problem{{err.Error(), FixDamage, true}}, nil
 	}
 	return checkAll(ctx, c)
 }
@@ -149,7 +105,7 @@ func checkAll(ctx context.Context, c *conn) (problems []Problem, err error) {
 	}
 	defer c.exec(ctx, `ROLLBACK`)
 	rx := Rx{c: c}
-	pages, err := rx.texts(ctx, fmt.Sprintf(`PRAGMA integrity_check(%d)`, problemsMost))
+	pages, err := rx.texts(ctx, fmt.Sprintf(`PRAGMA integrity_check(%d)`, MaxProblems))
 	if err != nil && !Damaged(err) {
 		return nil, storeFault(err)
 	}
@@ -159,7 +115,7 @@ func checkAll(ctx context.Context, c *conn) (problems []Problem, err error) {
 	for _, p := range pages {
 		if p != "ok" {
 			text := "damaged: " + strings.ReplaceAll(strings.TrimSpace(p), "\n", "; ")
-			problems = append(problems, Problem{text, fixDamage, true})
+			problems = append(problems, Problem{text, FixDamage, true})
 		}
 	}
 	if other, err := otherVersion(ctx, rx); err != nil || other {
@@ -172,29 +128,26 @@ func checkAll(ctx context.Context, c *conn) (problems []Problem, err error) {
 	}
 	for _, n := range tablesOf(rx.c.modules) {
 		if err := n.readAll(ctx, rx); err != nil {
-			problems = append(problems, Problem{err.Error(), fixDamage, true})
+			problems = append(problems, Problem{err.Error(), FixDamage, true})
 		}
 	}
 	for _, t := range c.troubles.All() {
-		problems = append(problems, Problem{t.What + " cannot be read: " + t.Why, fixDamage, false})
+		problems = append(problems, Problem{t.What + " cannot be read: " + t.Why, FixDamage, false})
 	}
 	if len(problems) > 0 { // what else seems wrong may follow from that
 		return problems, nil
 	}
-	for _, look := range []struct {
-		at    func(context.Context, Rx) ([]string, error)
-		fix   string
-		fatal bool
-	}{{checkSecrets, fixDamage, true}, {checkReferences, fixFault, false}, {checkLaws, fixFault, false},
-		{checkFirmware, fixFirmware, false},
-		{checkInvariants, fixFault, false}, {checkUse, fixFault, false}, {checkCapacity, fixFault, false},
-		{checkReservations, fixFault, false}, {checkDevices, fixFault, false}, {checkHosts, fixFault, false}} {
-		found, err := look.at(ctx, rx)
+	checkers := []Checker{{checkSecrets, FixDamage, true}, {checkReferences, FixBug, false}}
+	for _, m := range c.modules {
+		checkers = append(checkers, m.Checkers...)
+	}
+	for _, look := range append(checkers, Checker{checkInvariants, FixBug, false}) {
+		found, err := look.Find(ctx, rx)
 		if err != nil {
 			return nil, storeFault(err)
 		}
 		for _, text := range found {
-			problems = append(problems, Problem{text, look.fix, look.fatal})
+			problems = append(problems, Problem{text, look.Fix, look.Fatal})
 		}
 	}
 	return problems, nil
@@ -203,7 +156,7 @@ func checkAll(ctx context.Context, c *conn) (problems []Problem, err error) {
 // checkSecrets opens all that is sealed and kept for long.
 func checkSecrets(ctx context.Context, rx Rx) (problems []string, err error) {
 	note := func(err error) {
-		if err != nil && len(problems) < problemsMost {
+		if err != nil && len(problems) < MaxProblems {
 			problems = append(problems, err.Error())
 		}
 	}
@@ -216,71 +169,33 @@ func checkSecrets(ctx context.Context, rx Rx) (problems []string, err error) {
 		_, err := rx.c.seal.open(k.Sealed, k.ID)
 		note(err)
 	}
-	if err != nil {
-		return nil, err
-	}
-	volumes, err := Volumes.All(ctx, rx)
-	if err != nil {
-		return nil, err
-	}
-	for _, v := range volumes {
-		if v.Encrypted || v.Key != nil { // a memory image has only the key
-			note(rx.checkDiskKey(ctx, v.ID, v.DiskKey()))
-		}
-	}
-	snapshots, err := Snapshots.All(ctx, rx)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range snapshots {
-		if s.Encrypted() {
-			note(rx.checkDiskKey(ctx, s.ID, s.DiskKey()))
-		}
-	}
-	all, err := Instances.All(ctx, rx)
-	for _, i := range all {
-		if _, err := rx.UserData(i); err != nil {
-			note(fmt.Errorf("instance %s: %w", i.ID, err))
-		}
-	}
 	return problems, err
 }
 
 func checkReferences(ctx context.Context, rx Rx) (problems []string, err error) {
-	all := slices.Clone(references)
+	all := []Reference{{"account_use", "account_id", KindAccount, ""}}
+	for _, m := range rx.c.modules {
+		all = append(all, m.References...)
+	}
 	for _, n := range tablesOf(rx.c.modules) {
 		if k := n.noun().Kind; k != KindAccount {
-			all = append(all, reference{k, "account_id", KindAccount, ""})
+			all = append(all, Reference{k, "account_id", KindAccount, ""})
 		}
 	}
 	for _, r := range all {
 		query := fmt.Sprintf(`SELECT DISTINCT %[2]s FROM %[1]s WHERE %[2]s <> '' AND NOT EXISTS
-			(SELECT 1 FROM %[3]s o WHERE o.id = %[1]s.%[2]s)`, r.kind, r.value, r.to)
-		if r.where != "" {
-			query += " AND " + r.where
+			(SELECT 1 FROM %[3]s o WHERE o.id = %[1]s.%[2]s)`, r.Kind, r.Value, r.To)
+		if r.Where != "" {
+			query += " AND " + r.Where
 		}
-		gone, err := rx.texts(ctx, query+fmt.Sprintf(" LIMIT %d", problemsMost))
+		gone, err := rx.texts(ctx, query+fmt.Sprintf(" LIMIT %d", MaxProblems))
 		if err != nil {
-			return nil, fmt.Errorf("check %s: %w", r.kind, err)
+			return nil, fmt.Errorf("check %s: %w", r.Kind, err)
 		}
 		for _, id := range gone {
 			problems = append(problems, fmt.Sprintf("a row of %s names the %s %s, which does not exist",
-				r.kind, r.to, id))
+				r.Kind, r.To, id))
 		}
 	}
 	return problems, nil
-}
-
-// checkUse compares what is added up of nodes with what is on them.
-func checkUse(ctx context.Context, rx Rx) ([]string, error) {
-	return rx.texts(ctx, `WITH
-		runs AS (SELECT node, SUM(n) AS n, SUM(cpus) AS cpus, SUM(memory_mib) AS memory FROM (
-			SELECT node, 1 AS n, cpus, memory_mib FROM instance WHERE cpus > 0 UNION ALL
-			SELECT next_node, 0, cpus, memory_mib FROM instance WHERE next_node <> '') GROUP BY node),
-		keeps AS (SELECT node, SUM(size_gib) AS disk FROM volume WHERE node <> '' GROUP BY node)
-		SELECT 'the recorded usage of node ' || u.node || ' does not match its instances and volumes'
-		FROM node_use u LEFT JOIN runs USING (node) LEFT JOIN keeps USING (node)
-		WHERE u.node <> '' AND (u.instances, u.cpus, u.memory_mib, u.disk_gib) IS NOT
-			(COALESCE(runs.n, 0), COALESCE(runs.cpus, 0), COALESCE(runs.memory, 0), COALESCE(keeps.disk, 0))
-		LIMIT 20`)
 }

@@ -25,16 +25,15 @@ type conn struct {
 	modules []Module
 	scratch *scratch
 
-	spotNotice time.Duration // of the writer
-
 	troubles *trouble.List // rows that cannot be read
 	writes   bool          // it is the writer's
 
-	preloaded preloaded // of a reader
+	preloaded Preloaded // of a reader
 
-	fleet   *fleet // see Tx.Fleet
-	pools   pools
-	wrote   bool   // since the open savepoint began
+	states     []State // of the writer
+	depth      int     // open calls of Tx.Try
+	writeCount uint64  // see Tx.WriteCount
+
 	changes []byte // lines of the change feed, of the open batch
 	changed int    // how many
 	used    []byte // its events of usage
@@ -111,22 +110,8 @@ func (db *DB) newReader() (*conn, error) {
 
 // exec runs a statement that writes. On PostgreSQL it is queued, and a later call may return its error.
 func (c *conn) exec(_ context.Context, query string, args ...any) error {
-	c.wrote = true
+	c.writeCount++
 	return c.Queue(query, args...)
-}
-
-// insertNew runs an INSERT of one row, and reports false if its primary key is taken.
-func (c *conn) insertNew(ctx context.Context, query string, args ...any) (bool, error) {
-	if c.file != nil {
-		err := c.exec(ctx, query, args...)
-		if taken(err) {
-			return false, nil
-		}
-		return err == nil, err
-	}
-	c.wrote = true
-	added, err := Rx{c: c}.texts(ctx, query+` ON CONFLICT DO NOTHING RETURNING ''`, args...) // an error would abort
-	return len(added) > 0, err
 }
 
 // writeOn lets the transaction write again after it has read a damaged page.
@@ -153,7 +138,7 @@ func (c *conn) transaction(fn func() error) error {
 
 // endRead ends a reader's transaction.
 func (c *conn) endRead() {
-	c.preloaded = preloaded{}
+	c.preloaded = nil
 	c.Rollback()
 }
 
@@ -170,11 +155,7 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 	if err := c.exec(w.ctx, `SAVEPOINT w`); err != nil {
 		return err
 	}
-	c.pools.claims = c.pools.claims[:0]
-	if c.wrote = false; c.fleet != nil {
-		c.fleet.own = false
-	}
-	changes, changed, used := len(c.changes), c.changed, len(c.used)
+	saved := c.saveMemory()
 	err := w.run(Tx{Rx{c: c, now: now}})
 	if err == nil && cloud.CallFrom(w.ctx).DryRun {
 		err = cloud.ErrDryRun
@@ -184,13 +165,11 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 	}
 	if err == nil {
 		if cloud.CallFrom(w.ctx).Changed != nil {
-			w.changes = string(c.changes[changes:])
+			w.changes = string(c.changes[saved.changes:])
 		}
 		return nil
 	}
-	c.changes, c.changed, c.used = c.changes[:changes], changed, c.used[:used]
-	c.forget()
-	c.pools.rollBack()
+	c.rollBackMemory(saved)
 	if lost(err) {
 		return err
 	}
@@ -216,13 +195,6 @@ func (c *conn) undo(rollBack, release string) error {
 		return fmt.Errorf("%w: %w", errNotUndone, err)
 	}
 	return nil
-}
-
-// forget drops what was read of nodes if some of that is being rolled back.
-func (c *conn) forget() {
-	if c.fleet != nil && c.fleet.own {
-		c.fleet = nil
-	}
 }
 
 // run calls w.fn; a panic in it becomes its error, for the other writes of

@@ -17,11 +17,6 @@ type dialect struct {
 	ledger     string // creates the table migration
 	tables     string // selects the names of all tables
 
-	// SQLite uses a partial index only for a condition that has the index's own words, and these are not
-	// boolean on PostgreSQL.
-	flagSet    string // follows an integer column
-	restarting string
-
 	useTriggers string // selects statements that drop the triggers of quota.go
 	trigger     string // creates one, from name, event, table, condition and statements
 
@@ -36,8 +31,6 @@ var dialects = [...]dialect{
 		migrations: "migrate/*.sql",
 		ledger:     `CREATE TABLE IF NOT EXISTS migration (name TEXT PRIMARY KEY, hash TEXT NOT NULL) STRICT`,
 		tables:     `SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY name`,
-
-		restarting: `json_valid(body) AND json_extract(body, '$.Relocation.Restart')`,
 
 		useTriggers: `SELECT 'DROP TRIGGER ' || name FROM sqlite_schema WHERE type = 'trigger' AND name GLOB 'use_*'`,
 		trigger:     "CREATE TRIGGER %s AFTER %s ON %s WHEN %s BEGIN %s END;\n",
@@ -54,9 +47,6 @@ var dialects = [...]dialect{
 		ledger:     `CREATE TABLE IF NOT EXISTS migration (name text COLLATE "C" PRIMARY KEY, hash text NOT NULL)`,
 		tables:     `SELECT tablename` + ownTables + ` ORDER BY 1`,
 
-		flagSet:    ` = 1`,
-		restarting: `body -> '$.Relocation.Restart' = 'true'`,
-
 		useTriggers: `SELECT 'DROP FUNCTION ' || proname || ' CASCADE' FROM pg_proc
 			WHERE pronamespace = current_schema()::regnamespace AND starts_with(proname, 'use_')`,
 		trigger: "CREATE FUNCTION %[1]s() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN %[5]s RETURN NULL; END $$;\n" +
@@ -68,9 +58,6 @@ var dialects = [...]dialect{
 }
 
 const ownTables = ` FROM pg_tables WHERE schemaname = current_schema()`
-
-// isSet returns the condition that an integer column is 1, for a column with a partial index.
-func (d *dialect) isSet(column string) string { return column + d.flagSet }
 
 // createTrigger returns the statements that create a row trigger.
 func (d *dialect) createTrigger(name, event, table, when, do string) string {

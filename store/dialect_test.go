@@ -2,22 +2,15 @@ package store
 
 import (
 	"cmp"
-	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
-	"net/netip"
 	"path"
 	"slices"
-	"strings"
 	"testing"
 
 	gocmp "github.com/google/go-cmp/cmp"
 
-	"eucad/store/cloud"
-	"eucad/store/cloud/place"
 	"eucad/store/sql/postgres/pgtest"
 )
 
@@ -49,7 +42,7 @@ func dump(t *testing.T, db *DB, query string, columns int) (lines []string) {
 
 func TestSchemasAreTheSame(t *testing.T) {
 	t.Parallel()
-	lite, pg := openOn(t, nil), openOn(t, pgtest.Term(t, TestDatabase(t)))
+	lite, pg := openOn(t, nil), openOn(t, pgtest.Term(t, template.Database(t)))
 	for _, tt := range []struct {
 		what, sqlite, postgres string
 		columns                int
@@ -96,137 +89,5 @@ func TestSchemasAreTheSame(t *testing.T) {
 	}
 	if d := gocmp.Diff(later(lite.write.dialect), later(pg.write.dialect)); d != "" {
 		t.Errorf("migrations after 0073 come in pairs (-SQLite +PostgreSQL):\n%s", d)
-	}
-}
-
-// derived are the queries of all that triggers maintain.
-var derived = []string{
-	`SELECT node, ` + useColumns + ` FROM node_use`,
-	`SELECT account_id, kind, used FROM account_use WHERE used <> 0`,
-	`SELECT id, reservation_id, node, instance_id, vacant, spare_gib FROM capacity_slot`,
-	`SELECT id, idle_cpus, freed, missing FROM capacity_reservation`,
-	`SELECT id, account_id, group_id FROM group_rule`,
-	`SELECT group_id, interface_id FROM interface_group`,
-	`SELECT vpc_id, subnet_id, ip, interface_id FROM private_address`,
-	`SELECT ip, account_id FROM released_address`,
-	`SELECT rev, lines FROM change`,
-}
-
-// The triggers are written twice. The same random writes must have the same effects on both engines.
-func TestEnginesAgree(t *testing.T) {
-	t.Parallel()
-	lite, pg := openOn(t, nil), openOn(t, pgtest.Term(t, TestDatabase(t)))
-	ctx, random := t.Context(), rand.New(rand.NewPCG(27, 1))
-	for step := range 400 {
-		write := randomWrite(ctx, random)
-		liteErr, pgErr := lite.Write(ctx, write), pg.Write(ctx, write)
-		if (liteErr == nil) != (pgErr == nil) || cloud.FaultCode(liteErr) != cloud.FaultCode(pgErr) {
-			t.Fatalf("step %d: SQLite: %v; PostgreSQL: %v", step, liteErr, pgErr)
-		}
-		if step%20 != 19 {
-			continue
-		}
-		for _, query := range derived {
-			columns := strings.Count(query, ",") + 1
-			if d := gocmp.Diff(dump(t, lite, query, columns), dump(t, pg, query, columns)); d != "" {
-				t.Fatalf("after step %d, %s (-SQLite +PostgreSQL):\n%s", step, query, d)
-			}
-		}
-		if d := gocmp.Diff(instanceRows(t, lite), instanceRows(t, pg)); d != "" {
-			t.Fatalf("after step %d, preloaded rows (-SQLite +PostgreSQL):\n%s", step, d)
-		}
-	}
-}
-
-// instanceRows returns all that Preload covers, as text.
-func instanceRows(t *testing.T, db *DB) (out []string) {
-	ctx, ids := t.Context(), []string{"i-0", "i-1", "i-2", "i-3", "i-none"}
-	add := func(v any, err error) { out = append(out, fmt.Sprint(v, err)) }
-	err := db.Read(ctx, func(rx Rx) error {
-		err := errors.Join(rx.Preload(ctx, ids[:2]), rx.Preload(ctx, ids))
-		for n, id := range ids {
-			i, _, err := Instances.Find(ctx, rx, id)
-			add(i.Type, err)
-			add(rx.VolumeIDsOfInstance(ctx, id))
-			add(rx.InterfaceIDsOfInstance(ctx, id))
-			add(rx.InterfacesOfInstance(ctx, id))
-			add(rx.AddressIDsOfInterface(ctx, fmt.Sprint("eni-", n)))
-			add(rx.AddressesOfInterface(ctx, fmt.Sprint("eni-", n)))
-			add(rx.Tags(ctx, "a", "", id))
-			add(rx.Tags(ctx, "b", "", id))
-		}
-		return err
-	})
-	add(nil, err)
-	return out
-}
-
-// randomWrite returns a write among so few rows that most meet others.
-func randomWrite(ctx context.Context, r *rand.Rand) func(Tx) error {
-	one := func(of ...string) string { return of[r.IntN(len(of))] }
-	id := func(prefix string) string { return fmt.Sprint(prefix, "-", r.IntN(4)) }
-	ip := func() netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(r.IntN(12))}) }
-	odd := one("", "\x00", `\u0000`, "<é>") // PostgreSQL's JSON refuses a NUL
-	node := cloud.Node{Name: id("n"), Zone: "z", CPUs: 1 + r.IntN(5), MemoryMiB: 64, DiskGiB: 99}
-	reservation := cloud.CapacityReservation{ID: one("cr-0", "cr-1"), AccountID: "a", State: cloud.ReservationActive,
-		Zone: "z", Type: "t", Count: 1 + r.IntN(3), Size: cloud.Capacity{CPUs: 1, MemoryMiB: 2, DiskGiB: 5}}
-	i := cloud.Instance{ID: id("i"), AccountID: "a", Zone: "z", Type: "t" + odd, Node: id("n"), CPUs: 1, MemoryMiB: 2,
-		State: cloud.InstanceState(one("running", "running", "stopped", "terminated"))}
-	set := fmt.Sprintf(`UPDATE instance SET %s WHERE id = '%s'`, one(
-		"preemption = '"+one("", "spot", "leaving")+"'", "next_node = '"+one("", id("n"))+"'",
-		"capacity_reservation = '"+one("", "cr-0", "cr-1")+"'", "node = '"+id("n")+"'"), id("i"))
-	v := cloud.Volume{ID: id("vol"), AccountID: "a", Type: one("gp2", "gp3"), Node: one("", id("n")),
-		SizeGiB: 1 + r.Int64N(3), VolumeAttachment: cloud.VolumeAttachment{InstanceID: one("", id("i"))}}
-	n := cloud.Interface{ID: id("eni"), AccountID: "a", VpcID: "vpc-0", SubnetID: "subnet-0", Description: odd,
-		InstanceID: id("i"), PrivateIP: ip(), Secondary: []netip.Addr{ip()}, Groups: []string{id("sg")}}
-	g := cloud.Group{ID: id("sg"), AccountID: "a", Description: odd, Rules: []cloud.Rule{{ID: id("sgr")}, {ID: id("sgr")}}}
-	g.Name = g.ID
-	a := cloud.Address{ID: id("eipalloc"), AccountID: one("a", "b"), IP: ip(), InterfaceID: one("", id("eni"))}
-	p := cloud.Peering{ID: id("pcx"), State: cloud.PeeringState(one(string(cloud.PeeringPending), "active"))}
-	tag := cloud.Tag{ResourceID: id("i"), Key: one("x", "y", "Z"), Value: odd}
-	writes := []func(Tx) error{
-		func(tx Tx) error { return Nodes.Put(ctx, tx, node) },
-		func(tx Tx) error { return tx.c.exec(ctx, Nodes.core.remove, node.Name) },
-		func(tx Tx) error { return tx.PutReservation(ctx, new(reservation), place.DefaultPolicy) },
-		func(tx Tx) error { return tx.RepairReservations(ctx, place.DefaultPolicy) },
-		func(tx Tx) error { return CapacityReservations.Delete(ctx, tx, reservation) },
-		func(tx Tx) error { return Instances.Put(ctx, tx, i) },
-		func(tx Tx) error { return Instances.Delete(ctx, tx, i) },
-		func(tx Tx) error { return tx.c.exec(ctx, set) },
-		func(tx Tx) error { return Volumes.Put(ctx, tx, v) },
-		func(tx Tx) error { return Volumes.Delete(ctx, tx, v) },
-		func(tx Tx) error { return Interfaces.Add(ctx, tx, n) },
-		func(tx Tx) error { return Interfaces.Put(ctx, tx, n) },
-		func(tx Tx) error { return Interfaces.Delete(ctx, tx, n) },
-		func(tx Tx) error { return Groups.Put(ctx, tx, g) },
-		func(tx Tx) error { return Groups.Delete(ctx, tx, g) },
-		func(tx Tx) error { return Addresses.Put(ctx, tx, a) },
-		func(tx Tx) error { return Addresses.Delete(ctx, tx, a) },
-		func(tx Tx) error { return Peerings.Put(ctx, tx, p) },
-		func(tx Tx) error { return tx.PutTag(ctx, "a", tag) },
-	}
-	often := []int{0, 0, 2, 5, 5, 5, 7, 7, 7, 7} // what fills the nodes
-	if pick := r.IntN(len(writes) + len(often)); pick < len(writes) {
-		return writes[pick]
-	}
-	return writes[often[r.IntN(len(often))]]
-}
-
-// Accepting one of several pending peering connections lowers their count by one.
-func TestPendingPeeringsAreCounted(t *testing.T) {
-	db, ctx := open(t), t.Context()
-	err := db.Write(ctx, func(tx Tx) (err error) {
-		for _, p := range []cloud.Peering{{ID: "pcx-1", State: cloud.PeeringPending},
-			{ID: "pcx-2", State: cloud.PeeringPending}, {ID: "pcx-1", State: cloud.PeeringActive}} {
-			err = errors.Join(err, Peerings.Put(ctx, tx, p))
-		}
-		used, more := tx.Used(ctx, "")
-		if n := used[cloud.QuotaPeeringRequests]; n != 1 {
-			t.Errorf("pending = %d, want 1", n)
-		}
-		return errors.Join(err, more)
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -7,11 +7,12 @@ import (
 	"slices"
 
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 )
 
-// A Module is the part of the store that belongs to one service. Its package, store/NAME,
-// declares the tables; its migrations are in store/migrate; store/schema lists it. Accounts
-// and EC2's tables are in this package and need no Module.
+// A Module is the part of the store that belongs to one service. Its package, store/module/NAME, declares the tables;
+// its migrations are in store/migrate; store/schema lists it, and hooks run in the order of that list. All hooks but
+// ARN are optional.
 //
 // The rows of a module are deleted with their account, counted against its quotas, reported
 // in the change feed and examined by Check. A module gets no connection of its own.
@@ -21,17 +22,47 @@ type Module struct {
 
 	Tables []AnyTable
 
+	// AccountTables names further SQL tables with a column account_id, whose rows are deleted with the account.
+	AccountTables []string
+
+	// NoAccountIndex names the SQL tables that the deletion of an account has to scan. A scratch store indexes them.
+	NoAccountIndex []string
+
 	// Quotas limit what the tables' Uses count; Rx.Allow enforces them.
 	Quotas []cloud.Quota
 
 	// Invariants return one message for each violation that they find.
 	Invariants []func(context.Context, Rx) ([]string, error)
 
+	// References must name rows that exist. Check adds the account of each of Tables.
+	References []Reference
+
+	// Checkers are like Invariants, but choose their own fix, severity and limit.
+	Checkers []Checker
+
 	// ARN returns the name of the resource in the row id, or "" if it has none.
 	ARN func(region, account, id string) string
 
-	// Observers follow writes to the tables of this package.
+	// Observers follow writes to tables.
 	Observers []Observer
+
+	// NewState returns what the module keeps in the writer's memory; see StateOf.
+	NewState func() State
+
+	// TagChanged runs after Tx.PutTag (usage.Tagged) and Tx.DeleteTag (usage.Untagged), for any resource.
+	TagChanged func(ctx context.Context, tx Tx, op usage.Op, account string, t cloud.Tag) error
+
+	// CloseAccount runs when the deletion of an account begins.
+	CloseAccount func(ctx context.Context, tx Tx, account string) error
+
+	// DeleteAccount runs before an account's remaining rows are deleted, for which no write hook of a table runs.
+	DeleteAccount func(ctx context.Context, tx Tx, account string) error
+
+	// MeterAll gives a new or damaged usage ledger the events that do not follow from metered rows.
+	MeterAll func(context.Context, Tx) error
+
+	// SealPlaintext encrypts the secrets in a store that is older than its key. It runs once, during Open.
+	SealPlaintext func(context.Context, Tx) error
 
 	// Encrypted is set by a module that keeps values under KMS keys.
 	Encrypted *Encrypted
@@ -52,11 +83,13 @@ func untyped(tables ...AnyTable) (all []*table) {
 
 // WithModules adds services' tables to a store. Open it with the same modules every time,
 // because it stops counting the quotas of a module that is left out; store/schema does.
-func WithModules(modules ...Module) Option { return func(db *DB) { db.modules = modules } }
+func WithModules(modules ...Module) Option {
+	return func(db *DB) { db.modules, db.states = modules, newStates(modules) }
+}
 
 // tablesOf returns the tables of this package followed by those of the modules.
 func tablesOf(modules []Module) []*table {
-	all := slices.Clone(registry)
+	all := untyped(Accounts, AccessKeys)
 	for _, m := range modules {
 		all = append(all, untyped(m.Tables...)...)
 	}
@@ -71,15 +104,15 @@ func checkInvariants(ctx context.Context, rx Rx) (problems []string, err error) 
 			if err != nil {
 				return nil, fmt.Errorf("check %s: %w", m.Name, err)
 			}
-			problems = append(problems, found[:min(len(found), problemsMost)]...)
+			problems = append(problems, found[:min(len(found), MaxProblems)]...)
 		}
 	}
 	return problems, nil
 }
 
-// Quotas returns EC2's quotas followed by those of the modules.
+// Quotas returns those of all modules.
 func (rx Rx) Quotas() []cloud.Quota {
-	all := cloud.Quotas()
+	var all []cloud.Quota
 	for _, m := range rx.c.modules {
 		all = append(all, m.Quotas...)
 	}
@@ -93,19 +126,19 @@ func (rx Rx) quota(kind string) (cloud.Quota, bool) {
 			return m.Quotas[i], true
 		}
 	}
-	return cloud.FindQuota(kind)
+	return cloud.Quota{}, false
 }
 
 // ARN returns the name of the resource in the row id, which a call to service changed, or ""
-// if it has none. Services without a module change EC2's resources.
+// if it has none. For a service without a module, the prefix of the id selects one.
 func (db *DB) ARN(service, region, account, id string) string {
 	for _, m := range db.modules {
 		if cmp.Or(m.SigningName, m.Name) == service {
 			return m.ARN(region, account, id)
 		}
 	}
-	if kind := cloud.ResourceType(id); kind != "" {
-		return "arn:aws:ec2:" + region + ":" + account + ":" + kind + "/" + id
+	if m, _ := findPrefix(db.modules, idPrefix(id)); m != nil {
+		return m.ARN(region, account, id)
 	}
 	return ""
 }

@@ -11,44 +11,12 @@ import (
 // A Kind names a table, and its lines in the change feed.
 type Kind string
 
-// The kinds of rows. A tag counts as a change of its own kind, with the id of
+// The kinds of the engine's rows. A tag counts as a change of its own kind, with the id of
 // the resource that has it.
 const (
-	KindAccount         Kind = "account"
-	KindAccessKey       Kind = "access_key"
-	KindAcl             Kind = "acl"
-	KindAddress         Kind = "address"
-	KindCluster         Kind = "cluster"
-	KindDhcpOptions     Kind = "dhcp_options"
-	KindEgressGateway   Kind = "egress_gateway"
-	KindEndpoint        Kind = "vpc_endpoint"
-	KindFlowLog         Kind = "flow_log"
-	KindGateway         Kind = "gateway"
-	KindGroup           Kind = "security_group"
-	KindImage           Kind = "image"
-	KindInstance        Kind = "instance"
-	KindInterface       Kind = "interface"
-	KindJoinToken       Kind = "join_token"
-	KindKeyPair         Kind = "key_pair"
-	KindNatGateway      Kind = "nat_gateway"
-	KindPeering         Kind = "peering"
-	KindNode            Kind = "node"
-	KindPlacementGroup  Kind = "placement_group"
-	KindPrefixList      Kind = "prefix_list"
-	KindRootReplacement Kind = "root_replacement"
-	KindRouteTable      Kind = "route_table"
-	KindSiteAssociation Kind = "site_association"
-	KindSiteGrant       Kind = "site_grant"
-	KindSiteNetwork     Kind = "site_network"
-	KindSnapshot        Kind = "snapshot"
-	KindStray           Kind = "stray"
-	KindSubnet          Kind = "subnet"
-	KindTag             Kind = "tag"
-	KindTemplate        Kind = "launch_template"
-	KindTemplateVersion Kind = "launch_template_version"
-	KindTransfer        Kind = "transfer"
-	KindVolume          Kind = "volume"
-	KindVpc             Kind = "vpc"
+	KindAccount   Kind = "account"
+	KindAccessKey Kind = "access_key"
+	KindTag       Kind = "tag"
 )
 
 // A Noun says what the rows of a Table are. What must be done for each noun
@@ -72,22 +40,12 @@ type Noun struct {
 	// DB.Watch reports them; DB.RevOf may not.
 	Unlisted bool
 
+	// SharedTags says that accounts other than the owner may have tags on a row. They are deleted with it.
+	SharedTags bool
+
 	// Tombstones records the id of each deleted row; see HasTombstone.
 	Tombstones bool
 }
-
-// registry holds every noun of this package. A test asks each for its parts, and
-// names tables that are not in it.
-var registry = untyped(
-	Accounts, AccessKeys,
-	Instances, Volumes, RootReplacements, Images, Snapshots, KeyPairs, Templates, TemplateVersions, PlacementGroups,
-	Vpcs, Subnets, Gateways, EgressGateways, Endpoints, RouteTables, NatGateways, Peerings, Acls, DhcpOptions, PrefixLists,
-	FlowLogs, Transfers,
-	SiteNetworks, SiteGrants, SiteAssociations,
-	Groups, Interfaces, Addresses,
-	SpotRequests, CapacityReservations, DedicatedHosts, Fleets, deviceClaims,
-	Nodes, Clusters, JoinTokens, Strays,
-)
 
 // Nouns returns the nouns of this package, followed by those of the modules.
 func Nouns(modules ...Module) (all []Noun) {
@@ -104,8 +62,8 @@ func (rx Rx) Owned(ctx context.Context, account string, ids ...string) error {
 	parts := map[string]map[string]bool{} // by prefix, once one was asked for
 	var missing []string
 	for _, id := range ids {
-		prefix := id[:max(0, strings.LastIndexByte(id, '-'))]
-		n := nounOf(prefix)
+		prefix := idPrefix(id)
+		_, n := findPrefix(rx.c.modules, prefix)
 		if n == nil {
 			return cloud.Faultf("InvalidID", "The ID '%.128s' is not valid", id)
 		}
@@ -135,12 +93,16 @@ func (rx Rx) Owned(ctx context.Context, account string, ids ...string) error {
 	return nil
 }
 
-// nounOf returns the noun in whose rows ids with this prefix are, or nil.
-func nounOf(prefix string) *table {
-	for _, n := range registry {
-		if slices.Contains(n.noun().Prefixes, prefix) || slices.Contains(n.partPrefixes(), prefix) {
-			return n
+func idPrefix(id string) string { return id[:max(0, strings.LastIndexByte(id, '-'))] }
+
+// findPrefix returns the module and the table in whose rows ids with this prefix are, or nil.
+func findPrefix(modules []Module, prefix string) (*Module, *table) {
+	for i := range modules {
+		for _, t := range modules[i].Tables {
+			if t.untyped().hasPrefix(prefix) {
+				return &modules[i], t.untyped()
+			}
 		}
 	}
-	return nil
+	return nil, nil
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// An Observer lets a module add to each transaction that writes a row of one of this package's tables. It does not
+// An Observer lets a module add to each transaction that writes a row of a table, in any module. It does not
 // run in a replay, or for the rows that are left when an account is deleted.
 type Observer struct {
 	Of Kind

@@ -41,15 +41,15 @@ func (t *table) page(ctx context.Context, r Reader, account string, p *Part, out
 		p.More = false
 		return t.sound(ctx, r, out, p.From, t.of, account)
 	}
-	p.moved(l.Len(), func() string {
+	p.Advance(l.Len(), func() string {
 		id, _ := t.key(l.at(l.Len() - 1))
 		return id
 	})
 	return err
 }
 
-// moved notes that n rows were returned, up to last.
-func (p *Part) moved(n int, last func() string) {
+// Advance notes that n rows were returned, up to last.
+func (p *Part) Advance(n int, last func() string) {
 	if p.More = p.Most > 0 && n == p.Most; p.More {
 		p.From = last() + "\x01" // no id has a NUL, and PostgreSQL would sort one last
 	}

@@ -19,7 +19,7 @@ import (
 
 func addKey(ctx context.Context, db *DB, name string) error {
 	return db.Write(ctx, func(tx Tx) error {
-		return KeyPairs.Add(ctx, tx, cloud.KeyPair{ID: "key-" + name, AccountID: "a", Name: name})
+		return keyPairs.Add(ctx, tx, cloud.KeyPair{ID: "key-" + name, AccountID: "a", Name: name})
 	})
 }
 
@@ -46,7 +46,7 @@ func expectUnavailable(t *testing.T, what string, err error, says string) {
 // takeOver opens old's store in the next term.
 func takeOver(t *testing.T, database *postgres.Database, old *DB) *DB {
 	t.Helper()
-	db, err := Open(old.file, WithModules(AllModules...), WithPostgres(pgtest.Term(t, database)))
+	db, err := Open(old.file, WithModules(testModules...), WithPostgres(pgtest.Term(t, database)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestEndOfTerm(t *testing.T) {
 		}, "handing over", false, "1 4"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			ctx, database := t.Context(), TestDatabase(t)
+			ctx, database := t.Context(), template.Database(t)
 			link := pgtest.NewLink(database)
 			old := openOn(t, pgtest.Term(t, link.Database))
 			if err := addKey(ctx, old, "1"); err != nil {
@@ -106,7 +106,7 @@ func TestEndOfTerm(t *testing.T) {
 // A full disk fails writes, but neither reads nor the term.
 func TestDatabaseDiskFull(t *testing.T) {
 	t.Parallel()
-	db, ctx := openOn(t, pgtest.Term(t, TestDatabase(t))), t.Context()
+	db, ctx := openOn(t, pgtest.Term(t, template.Database(t))), t.Context()
 	err := db.Write(ctx, func(tx Tx) error {
 		return tx.c.Script(`CREATE FUNCTION full_disk() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 			RAISE 'No space left on device' USING ERRCODE = 'disk_full'; END $$;
@@ -129,13 +129,13 @@ func TestDatabaseDiskFull(t *testing.T) {
 // A statement that fails long after it was queued undoes its own write or attempt, and no other in the batch.
 func TestQueuedFailure(t *testing.T) {
 	t.Parallel()
-	db, ctx := openOn(t, pgtest.Term(t, TestDatabase(t))), t.Context()
+	db, ctx := openOn(t, pgtest.Term(t, template.Database(t))), t.Context()
 	if err := addKey(ctx, db, "0"); err != nil {
 		t.Fatal(err)
 	}
 	boom := errors.New("boom")
 	add := func(tx Tx, name string) error {
-		return KeyPairs.Add(ctx, tx, cloud.KeyPair{ID: "key-" + name, AccountID: "a", Name: name})
+		return keyPairs.Add(ctx, tx, cloud.KeyPair{ID: "key-" + name, AccountID: "a", Name: name})
 	}
 	var wg sync.WaitGroup
 	for n, tt := range []struct {
@@ -168,7 +168,7 @@ func TestQueuedFailure(t *testing.T) {
 
 func TestOpenRefuses(t *testing.T) {
 	t.Parallel()
-	ctx, database := t.Context(), TestDatabase(t)
+	ctx, database := t.Context(), template.Database(t)
 	db := openOn(t, pgtest.Term(t, database))
 	if _, err := os.Stat(db.file); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a SQLite file was made: %v", err)
@@ -199,7 +199,7 @@ func TestOpenRefuses(t *testing.T) {
 		if err := c.Script(tt.script); err != nil || tt.key != nil && os.WriteFile(file+KeySuffix, tt.key, 0o600) != nil {
 			t.Fatal(tt.name, err)
 		}
-		_, err := Open(file, WithModules(AllModules...), WithPostgres(pgtest.Term(t, tt.database)))
+		_, err := Open(file, WithModules(testModules...), WithPostgres(pgtest.Term(t, tt.database)))
 		if err == nil || !strings.Contains(err.Error(), tt.says) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.says)
 		}

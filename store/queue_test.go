@@ -113,7 +113,7 @@ func TestBatchThatIsShared(t *testing.T) {
 			go func() {
 				done <- db.Write(cloud.WithCall(t.Context(), cloud.Call{AccountID: a}), func(tx Tx) error {
 					time.Sleep(batchTime) // as much as a batch takes on
-					return KeyPairs.Put(context.Background(), tx, cloud.KeyPair{ID: cloud.NewID("key"), AccountID: a,
+					return keyPairs.Put(context.Background(), tx, cloud.KeyPair{ID: cloud.NewID("key"), AccountID: a,
 						Name: cloud.NewID("k")})
 				})
 			}()
@@ -139,7 +139,7 @@ func TestBatchLength(t *testing.T) {
 				writes.Go(func() {
 					err := db.Write(cloud.WithCall(t.Context(), cloud.Call{AccountID: string(a)}), func(tx Tx) error {
 						time.Sleep(shortWrite)
-						tx.touch(string(a), KindKeyPair, "key")
+						tx.Touch(string(a), keyPairs.Kind, "key")
 						return nil
 					})
 					if err != nil {

@@ -17,12 +17,6 @@ type Use struct {
 	N    string // how much, in SQL too: an integer, not a condition
 }
 
-// takesOne is the Use of a row that counts as one.
-func takesOne(kind string) Use { return Use{"'" + kind + "'", "1"} }
-
-// oneIf is the N of a Use that counts the rows for which a condition holds.
-func oneIf(cond string) string { return "CASE WHEN " + cond + " THEN 1 ELSE 0 END" }
-
 // useSetting holds the hash of what countUse has made.
 const useSetting = "counted-use"
 
@@ -98,7 +92,7 @@ func (u *Use) count(script *strings.Builder, d *dialect, table string, i int) {
 // Used returns what an account has of each kind of quota that is counted by the
 // account.
 func (rx Rx) Used(ctx context.Context, account string) (map[string]int64, error) {
-	return rx.counts(ctx, `SELECT kind, used FROM account_use WHERE account_id = ?`, account)
+	return rx.Counts(ctx, `SELECT kind, used FROM account_use WHERE account_id = ?`, account)
 }
 
 // Limits returns what an account may have. Who is no account has a new one's.

@@ -19,7 +19,7 @@ func TestRevOf(t *testing.T) {
 		changes bool
 	}{
 		{"put", put, true},
-		{"other kind", func(tx Tx) error { return Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}) }, false},
+		{"other kind", func(tx Tx) error { return keyPairs.Put(ctx, tx, cloud.KeyPair{ID: "key-1", AccountID: "a"}) }, false},
 		{"rollback", func(tx Tx) error { return errors.Join(put(tx), refused) }, false},
 		{"delete after a rollback", func(tx Tx) error { return AccessKeys.Delete(ctx, tx, key) }, true},
 		{"put again", put, true},

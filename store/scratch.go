@@ -3,17 +3,12 @@ package store
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
-
-	"eucad/store/cloud"
-	"eucad/store/cloud/place"
 )
 
 // scratch is the state of a store that was opened with WithScratch.
 type scratch struct {
-	changed   func(Change)
-	instances uint64 // IDs that were handed out
+	changed func(Change)
 }
 
 // WithScratch opens a store whose contents are thrown away, for one goroutine. Read and Write run at once on the
@@ -42,7 +37,11 @@ func (s *scratch) prepare(ctx context.Context, c *conn) error {
 // cloud seldom deletes an account, but some traces have a tenant for every other VM.
 func beginScratch(ctx context.Context, c *conn) error {
 	err := c.exec(ctx, `BEGIN IMMEDIATE`)
-	for _, table := range []string{"account", "node", "console"} {
+	tables := []string{"account"}
+	for _, m := range c.modules {
+		tables = append(tables, m.NoAccountIndex...)
+	}
+	for _, table := range tables {
 		if err == nil {
 			err = c.exec(ctx, fmt.Sprintf(`CREATE INDEX scratch_%s ON %[1]s (account_id)`, table))
 		}
@@ -66,31 +65,4 @@ func (db *DB) writeScratch(w *write) error {
 		db.scratch.changed(changeOf(strings.TrimSuffix(line, "\n")))
 	}
 	return w.err
-}
-
-// NewInstanceID returns the ID for a new instance. Those of a scratch store are consecutive, so that a replay is
-// repeatable although policies see them. Like real IDs they ascend, and they sort after those of a backup.
-func (tx Tx) NewInstanceID() string {
-	s := tx.c.scratch
-	if s == nil {
-		return cloud.NewID("i")
-	}
-	s.instances++
-	return fmt.Sprintf("i-f%016x", s.instances)
-}
-
-// DeleteSpotPrices deletes the price history of a type that a replay no longer offers.
-func (tx Tx) DeleteSpotPrices(ctx context.Context, instanceType string) error {
-	return tx.c.exec(ctx, `DELETE FROM spot_price WHERE type = ?`, instanceType)
-}
-
-// copyFleet is ReadFleet for a scratch store, whose reads use the writer's connection and so can use its cache. A
-// replay runs a pass after most VMs, and decoding every node each time would cost far more than the VMs do.
-func (rx Rx) copyFleet(ctx context.Context) (place.Fleet, error) {
-	cached, err := Tx{Rx: rx}.Fleet(ctx)
-	f := slices.Clone(cached)
-	for n := range f {
-		f[n].Turn = 0
-	}
-	return f, err
 }

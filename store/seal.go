@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -103,7 +105,7 @@ func checkKey(ctx context.Context, c *conn, store string) error {
 			err = tx.PutSetting(ctx, keyCheckSetting, "1")
 		}
 	}
-	if errors.Is(err, errWrongKey) {
+	if errors.Is(err, ErrWrongKey) {
 		return fmt.Errorf("%s is not the key of the cloud in this database: check the database's URL, or copy the "+
 			"file from another front end", store+KeySuffix)
 	}
@@ -133,6 +135,16 @@ func (rx Rx) Unseal(sealed []byte, label string) ([]byte, error) {
 	return rx.c.seal.open(sealed, label)
 }
 
+// DeriveKey returns a 256-bit key that depends only on the store's key and on label.
+func (rx Rx) DeriveKey(label string) []byte {
+	mac := hmac.New(sha256.New, rx.c.seal.key)
+	mac.Write([]byte(label))
+	return mac.Sum(nil)
+}
+
+// SettingKey returns the key of this store's secret settings.
+func (rx Rx) SettingKey() SettingKey { return SettingKey{rx.c.seal} }
+
 // Seal is Rx.Seal for a secret that is stored outside the database.
 func (db *DB) Seal(secret []byte, label string) []byte { return db.seal.seal(secret, label) }
 
@@ -144,12 +156,13 @@ func (s sealer) seal(secret []byte, what string) []byte {
 	return s.aead.Seal(nil, nil, secret, []byte(what))
 }
 
-var errWrongKey = errors.New("the store's key file does not decrypt it; restore the matching key with eucad restore")
+// ErrWrongKey is in the chain of the error for a secret that cannot be decrypted.
+var ErrWrongKey = errors.New("the store's key file does not decrypt it; restore the matching key with eucad restore")
 
 func (s sealer) open(sealed []byte, what string) ([]byte, error) {
 	b, err := s.aead.Open(nil, nil, sealed, []byte(what))
 	if err != nil {
-		return nil, fmt.Errorf("secret of %s: %w: %w", what, errWrongKey, err)
+		return nil, fmt.Errorf("secret of %s: %w: %w", what, ErrWrongKey, err)
 	}
 	return b, nil
 }
@@ -189,7 +202,7 @@ func (c *conn) sealRows(ctx context.Context, tx Tx) error {
 	if err := c.exec(ctx, `BEGIN IMMEDIATE`); err != nil {
 		return err
 	}
-	err := c.exec(ctx, `DELETE FROM console`) // they are kept for an hour at most
+	var err error
 	for _, key := range secretSettings {
 		v, serr := tx.Setting(ctx, key)
 		if serr == nil && v != "" {
@@ -197,11 +210,9 @@ func (c *conn) sealRows(ctx context.Context, tx Tx) error {
 		}
 		err = errors.Join(err, serr)
 	}
-	all, ierr := Instances.All(ctx, tx)
-	err = errors.Join(err, ierr)
-	for _, i := range all {
-		if i.UserData != nil && err == nil {
-			err = Instances.Put(ctx, tx, i)
+	for _, m := range c.modules {
+		if m.SealPlaintext != nil && err == nil {
+			err = m.SealPlaintext(ctx, tx)
 		}
 	}
 	c.changes, c.changed = c.changes[:0], 0 // for hosts and callers nothing has

@@ -1,15 +1,12 @@
 package store
 
 import (
-	"encoding/base64"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"eucad/store/cloud"
 )
 
 // sealed makes a store with an access key, or with the secrets that are left when
@@ -92,64 +89,4 @@ func TestFirstStartThatDied(t *testing.T) {
 		t.Fatal(err)
 	}
 	db.Close()
-}
-
-// What an older eucad left in the clear is sealed by the first start, and in none
-// of the store's files any more.
-func TestSealOld(t *testing.T) {
-	t.Parallel()
-	ctx, name := t.Context(), filepath.Join(t.TempDir(), "db")
-	const gossip = "the key of gossip"
-	data := []byte("the user's password")
-	clear := base64.StdEncoding.EncodeToString(data)
-	use := func(fn func(Tx) error) {
-		t.Helper()
-		db, err := Open(name)
-		if err == nil {
-			err = errors.Join(db.Write(ctx, fn), db.Close())
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	told := func(text string) bool {
-		t.Helper()
-		for _, suffix := range []string{"", "-wal"} {
-			b, err := os.ReadFile(name + suffix)
-			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				t.Fatal(err)
-			}
-			if strings.Contains(string(b), text) {
-				return true
-			}
-		}
-		return false
-	}
-	use(func(tx Tx) error {
-		return errors.Join(Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "alice"}),
-			Instances.Put(ctx, tx, cloud.Instance{ID: "i-1", AccountID: "a"}), tx.PutSetting(ctx, "gossip-lan", gossip))
-	})
-	if told(gossip) {
-		t.Error("the key of gossip is in the clear")
-	}
-	use(func(tx Tx) error {
-		return errors.Join(tx.c.exec(ctx, `UPDATE instance SET body = json_set(body, '$.UserData', ?)`, clear),
-			tx.c.exec(ctx, `UPDATE setting SET value = ? WHERE key = 'gossip-lan'`, gossip),
-			tx.c.exec(ctx, `DELETE FROM setting WHERE key = ?`, sealedSetting))
-	})
-	if !told(gossip) || !told(clear) {
-		t.Fatal("the store is not as an older eucad left it")
-	}
-	use(func(tx Tx) error {
-		i, _, err := Instances.Find(ctx, tx, "i-1")
-		got, derr := tx.UserData(i)
-		key, kerr := tx.Setting(ctx, "gossip-lan")
-		if string(got) != string(data) || key != gossip {
-			t.Errorf("the user data is %q now, and the key %q", got, key)
-		}
-		return errors.Join(err, derr, kerr)
-	})
-	if told(gossip) || told(clear) {
-		t.Error("the store still tells secrets")
-	}
 }

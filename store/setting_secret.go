@@ -45,7 +45,7 @@ func (tx Tx) KeepSecretSetting(ctx context.Context, key string, replaced []strin
 	if err != nil || kept != "" {
 		return err
 	}
-	readEach(replaced, func(c *sqlite.Conn) error {
+	ReadEachFile(replaced, func(c *sqlite.Conn) error {
 		var stored string
 		if err := c.Row(`SELECT value FROM setting WHERE key = ?`, key).Scan(&stored); err != nil {
 			return err

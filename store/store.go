@@ -7,6 +7,9 @@
 //
 // Every row carries its noun as JSON beside the columns that queries need.
 // Each write also leaves a line in the change feed (see Changes).
+//
+// This package is the engine, and knows no service. It has accounts and their keys, quotas, tags, the audit trail and
+// the usage ledger. Each service adds its tables and hooks as a Module.
 package store
 
 import (
@@ -47,19 +50,19 @@ type DB struct {
 	file    string
 	term    *postgres.Term // nil on SQLite
 	modules []Module
+	states  []State
 	scratch *scratch // nil for a durable store
 
-	spotNotice time.Duration
-	seal       sealer
-	read       idleReaders
-	each       seats // of accounts, at the readers
-	write      *conn // of the writer
-	queue      *queue
-	rev        atomic.Uint64 // of the last committed change
-	clock      clock.Clock
-	meter      meter
-	stop       chan struct{}
-	done       chan struct{}
+	seal  sealer
+	read  idleReaders
+	each  seats // of accounts, at the readers
+	write *conn // of the writer
+	queue *queue
+	rev   atomic.Uint64 // of the last committed change
+	clock clock.Clock
+	meter meter
+	stop  chan struct{}
+	done  chan struct{}
 
 	troubles trouble.List
 	failed   atomic.Pointer[time.Time] // when the disk or the memory below the store last did; nil once it is over
@@ -106,7 +109,7 @@ func Open(name string, options ...Option) (*DB, error) {
 		file:  name,
 		read:  idleReaders{ready: make(chan struct{}, readers)},
 		queue: newQueue(),
-		clock: clock.System, spotNotice: cloud.SpotNotice,
+		clock: clock.System,
 		stop:  make(chan struct{}),
 		done:  make(chan struct{}),
 		watch: make(chan struct{}),
@@ -137,7 +140,7 @@ func (db *DB) start() error {
 	if err != nil {
 		return err
 	}
-	db.write, w.writes, w.modules, w.spotNotice = w, true, db.modules, db.spotNotice
+	db.write, w.writes, w.modules, w.states = w, true, db.modules, db.states
 	db.queue.shortWrite = w.dialect.shortWrite
 	if err := db.scratch.prepare(ctx, w); err != nil {
 		return err
@@ -392,8 +395,7 @@ func (db *DB) batch(c *conn, first *write) {
 	if err == nil {
 		db.meter.last = metered
 	} else {
-		c.used = nil
-		c.fleet, c.pools, c.changes, c.changed = nil, pools{}, c.changes[:0], 0
+		c.resetMemory()
 		// A commit of unknown outcome has ended the term, so nothing is ever built on the assumption that it failed.
 		c.Rollback()
 		err = db.fault(err)

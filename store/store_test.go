@@ -13,16 +13,6 @@ import (
 	"eucad/store/cloud"
 )
 
-func open(t testing.TB) *DB {
-	t.Helper()
-	db, err := openSelected(t, filepath.Join(t.TempDir(), "db"), WithModules(AllModules...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	return db
-}
-
 func TestWriteIsAllOrNothing(t *testing.T) {
 	db, ctx := open(t), t.Context()
 	boom := errors.New("boom")
@@ -30,7 +20,7 @@ func TestWriteIsAllOrNothing(t *testing.T) {
 	for i := range 64 { // many at once share commits; each stands alone
 		wg.Go(func() {
 			err := db.Write(ctx, func(tx Tx) error {
-				if err := KeyPairs.Put(ctx, tx, cloud.KeyPair{ID: fmt.Sprintf("key-%d", i), AccountID: "a",
+				if err := keyPairs.Put(ctx, tx, cloud.KeyPair{ID: fmt.Sprintf("key-%d", i), AccountID: "a",
 					Name: fmt.Sprint(i)}); err != nil {
 					return err
 				}
@@ -46,7 +36,7 @@ func TestWriteIsAllOrNothing(t *testing.T) {
 	}
 	wg.Wait()
 	db.Read(ctx, func(rx Rx) error {
-		k, err := KeyPairs.List(ctx, rx, "a")
+		k, err := keyPairs.List(ctx, rx, "a")
 		if err != nil || len(k) != 32 {
 			t.Errorf("%d key pairs, %v; want 32", len(k), err)
 		}
@@ -75,7 +65,7 @@ func TestDryRun(t *testing.T) {
 	ctx := cloud.WithCall(t.Context(), cloud.Call{DryRun: true})
 	rev := db.Rev()
 	err := db.Write(ctx, func(tx Tx) error {
-		return KeyPairs.Put(ctx, tx, cloud.KeyPair{ID: "key-1", AccountID: "a", Name: "k"})
+		return keyPairs.Put(ctx, tx, cloud.KeyPair{ID: "key-1", AccountID: "a", Name: "k"})
 	})
 	if !errors.Is(err, cloud.ErrDryRun) || db.Rev() != rev {
 		t.Errorf("err = %v, revision %d → %d", err, rev, db.Rev())
@@ -88,60 +78,6 @@ func TestReaderCannotWrite(t *testing.T) {
 	if err == nil {
 		t.Error("a reader could write")
 	}
-}
-
-func TestUseFollowsInstances(t *testing.T) {
-	db, ctx := open(t), t.Context()
-	i := cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Pending, Node: "n1", CPUs: 2, MemoryMiB: 512}
-	step := func(want cloud.Use) {
-		t.Helper()
-		var got map[string]cloud.Use
-		err := db.Write(ctx, func(tx Tx) error {
-			if err := Instances.Put(ctx, tx, i); err != nil {
-				return err
-			}
-			var err error
-			got, err = tx.Use(ctx)
-			return err
-		})
-		if err != nil || got["n1"] != want {
-			t.Errorf("%s: use = %+v, %v; want %+v", i.State, got["n1"], err, want)
-		}
-	}
-	step(cloud.Use{Instances: 1, CPUs: 2, MemoryMiB: 512})
-	i.State = cloud.Running
-	step(cloud.Use{Instances: 1, CPUs: 2, MemoryMiB: 512})
-	i.State = cloud.Stopped
-	step(cloud.Use{})
-	i.State, i.CPUs = cloud.Pending, 4
-	step(cloud.Use{Instances: 1, CPUs: 4, MemoryMiB: 512})
-	i.State = cloud.Terminated
-	step(cloud.Use{})
-}
-
-func TestChanges(t *testing.T) {
-	db, ctx := open(t), t.Context()
-	woken := db.Changed()
-	n := cloud.NewDefaultNetwork("a", []string{"z1", "z2"})
-	if err := db.Write(ctx, func(tx Tx) error { return tx.AddNetwork(ctx, &n) }); err != nil {
-		t.Fatal(err)
-	}
-	select {
-	case <-woken:
-	default:
-		t.Fatal("Write returned before it woke the watchers")
-	}
-	db.Read(ctx, func(rx Rx) error {
-		c, err := rx.Changes(ctx, 0, 100)
-		if err != nil || len(c) != 8 || c[1].Kind != "vpc" || c[1].ID != n.Vpc.ID || c[7].Rev != db.Rev() {
-			t.Errorf("changes = %+v, %v; rev %d", c, err, db.Rev())
-		}
-		v, err := rx.DefaultVpc(ctx, "a")
-		if err != nil || v.VNI != 1 {
-			t.Errorf("default VPC %+v, %v", v, err)
-		}
-		return nil
-	})
 }
 
 func TestIdempotent(t *testing.T) {
@@ -210,31 +146,31 @@ func TestUnchanged(t *testing.T) {
 	}
 	start := db.Rev()
 	if err := db.Write(ctx, func(tx Tx) error {
-		err := Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"})
-		if tx.Unchanged(db.Rev(), KindVpc) {
+		err := keyPairs.Put(ctx, tx, cloud.KeyPair{ID: "key-1", AccountID: "a"})
+		if tx.Unchanged(db.Rev(), keyPairs.Kind) {
 			t.Error("a row that was written, and is not durable, is unchanged")
 		}
 		return err
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if unchanged(start, KindImage, KindVpc) {
+	if unchanged(start, KindAccount, keyPairs.Kind) {
 		t.Error("a row that was written is unchanged")
 	}
-	if !unchanged(start, KindImage, KindGroup) {
+	if !unchanged(start, KindAccount, KindAccessKey) {
 		t.Error("rows of other kinds have changed")
 	}
-	if !unchanged(db.Rev(), KindVpc) {
+	if !unchanged(db.Rev(), keyPairs.Kind) {
 		t.Error("what was read after the change has changed")
 	}
 	boom := errors.New("boom")
 	now := db.Rev()
 	if err := db.Write(ctx, func(tx Tx) error {
-		return errors.Join(Groups.Put(ctx, tx, cloud.Group{ID: "sg-1", AccountID: "a"}), boom)
+		return errors.Join(AccessKeys.Put(ctx, tx, cloud.AccessKey{ID: "AKIA1", AccountID: "a"}), boom)
 	}); !errors.Is(err, boom) {
 		t.Fatal(err)
 	}
-	if unchanged(now, KindGroup) {
+	if unchanged(now, KindAccessKey) {
 		t.Error("a row that was seen, and rolled back, is unchanged")
 	}
 }

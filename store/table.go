@@ -1,12 +1,6 @@
 package store
 
-import (
-	"context"
-	"encoding/json"
-	"fmt"
-
-	"eucad/store/sql/rowjson"
-)
+import "context"
 
 // A Reader is a transaction, be it an Rx or a Tx: what only reads takes either.
 type Reader interface{ reader() Rx }
@@ -62,25 +56,10 @@ func (t *Table[T]) Find(ctx context.Context, r Reader, id string) (v T, ok bool,
 	return
 }
 
-// amongThese is a condition for ids that a parameter lists; see these.
-const amongThese = "IN (SELECT value FROM json_each(?))"
-
-func these(ids []string) string {
-	b, _ := json.Marshal(ids) // strings cannot fail
-	return string(b)
-}
-
 // Among returns those of the rows ids that are there, by id, whoever owns them.
 func (t *Table[T]) Among(ctx context.Context, r Reader, ids []string) (map[string]*T, error) {
 	out := make(map[string]*T, len(ids))
-	return out, t.core.each(ctx, r, t.core.among, these(ids), func(id string, v any) { out[id] = v.(*T) })
-}
-
-func decode(body []byte, v any) error {
-	if err := rowjson.Unmarshal(body, v); err != nil {
-		return fmt.Errorf("%w: %w", errBody, err)
-	}
-	return nil
+	return out, t.core.each(ctx, r, t.core.among, List(ids), func(id string, v any) { out[id] = v.(*T) })
 }
 
 // Get returns the row id if account may see it, or else a NotFound Fault.
@@ -119,11 +98,6 @@ func (t *Table[T]) None(ctx context.Context, r Reader) (bool, error) {
 // not, for it may decide by what there is.
 func (t *Table[T]) Query(ctx context.Context, r Reader, query string, args ...any) (all []T, err error) {
 	err = t.core.query(ctx, r, &all, query, args...)
-	return
-}
-
-func (t *Table[T]) rows(ctx context.Context, r Reader, query string, args ...any) (all []T, err error) {
-	err = t.core.rows(ctx, r, &all, query, args...)
 	return
 }
 

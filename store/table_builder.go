@@ -18,26 +18,26 @@ func BuildTable[T any](n Noun, key func(*T) (id, account string), columns ...Col
 // Table returns the finished table.
 func (b TableBuilder[T]) Table() *Table[T] { return b.t }
 
-// seenBy has Get and List show rows to those for whom visible says so.
-func (b TableBuilder[T]) seenBy(visible func(v *T, account string) bool) TableBuilder[T] {
+// SeenBy has Get and List show rows to those for whom visible says so.
+func (b TableBuilder[T]) SeenBy(visible func(v *T, account string) bool) TableBuilder[T] {
 	b.t.core.visible = func(v any, account string) bool { return visible(v.(*T), account) }
 	return b
 }
 
-// listed has List without ids return bhe rows for which cond, of the account ?1, holds.
-func (b TableBuilder[T]) listed(cond string) TableBuilder[T] {
+// Listed has List without ids return the rows for which cond, of the account ?1, holds.
+func (b TableBuilder[T]) Listed(cond string) TableBuilder[T] {
 	b.t.core.listed(cond)
 	return b
 }
 
-// stated has the change feed tell the state of rows.
-func (b TableBuilder[T]) stated(state func(*T) string) TableBuilder[T] {
+// Stated has the change feed tell the state of rows.
+func (b TableBuilder[T]) Stated(state func(*T) string) TableBuilder[T] {
 	b.t.core.state = func(v any) string { return state(v.(*T)) }
 	return b
 }
 
-// withParts says that ids with this prefix lie in rows of the noun.
-func (b TableBuilder[T]) withParts(prefix string, ids func(*T) []string) TableBuilder[T] {
+// WithParts says that ids with this prefix lie in rows of the noun.
+func (b TableBuilder[T]) WithParts(prefix string, ids func(*T) []string) TableBuilder[T] {
 	b.t.core.parts = append(b.t.core.parts, parts{prefix, func(v any) []string { return ids(v.(*T)) }})
 	return b
 }
@@ -54,8 +54,8 @@ func (b TableBuilder[T]) AfterWriting(rule func(context.Context, Tx, Writing, *T
 	return b
 }
 
-// metered has rows count as so much of a kind for as long as they are so.
-func (b TableBuilder[T]) metered(holds func(*T) usage.Event) TableBuilder[T] {
+// Metered has rows count as so much of a kind for as long as they are so.
+func (b TableBuilder[T]) Metered(holds func(*T) usage.Event) TableBuilder[T] {
 	b.t.core.holds = func(v any) usage.Event { return holds(v.(*T)) }
 	return b
 }
@@ -63,10 +63,10 @@ func (b TableBuilder[T]) metered(holds func(*T) usage.Event) TableBuilder[T] {
 // MeteredWithTags counts a module's rows in the usage ledger, under the tags that they hold.
 func (b TableBuilder[T]) MeteredWithTags(holds func(*T) usage.Event, tags func(*T) map[string]string) TableBuilder[T] {
 	b.t.core.tags = func(v any) map[string]string { return tags(v.(*T)) }
-	return b.metered(holds)
+	return b.Metered(holds)
 }
 
-// reserves meters rows as reserved capacity. The ledger works out from the instances how much of it is idle.
-func (b TableBuilder[T]) reserves(reserved func(*T) usage.Reserved) TableBuilder[T] {
-	return b.metered(func(v *T) usage.Event { return reserved(v).Event() })
+// Reserves meters rows as reserved capacity. The ledger works out from the instances how much of it is idle.
+func (b TableBuilder[T]) Reserves(reserved func(*T) usage.Reserved) TableBuilder[T] {
+	return b.Metered(func(v *T) usage.Event { return reserved(v).Event() })
 }

@@ -86,7 +86,7 @@ func (t *table) init(n *Noun, out any) {
 		" VALUES (?" + strings.Repeat(", ?", len(names)-1) + ")"
 	t.upsert = t.insert + " ON CONFLICT (id) DO UPDATE SET " + strings.Join(set, ", ")
 	t.one = "SELECT body FROM " + name + " WHERE id = ?"
-	t.among = t.where("id " + amongThese)
+	t.among = t.where("id " + InList)
 	t.listed("account_id = ?1")
 	t.all = "SELECT body FROM " + name + " ORDER BY id"
 	t.remove = "DELETE FROM " + name + " WHERE id = ?"
@@ -102,7 +102,10 @@ func (t *table) where(cond string) string {
 }
 
 func (t *table) find(ctx context.Context, r Reader, id string, v any) (ok bool, err error) {
-	body := r.reader().c.preloaded.bodies[kindID{t.Kind, id}]
+	var body []byte
+	if p := r.reader().c.preloaded; p != nil {
+		body = p.Body(t.Kind, id)
+	}
 	if body == nil {
 		err = r.reader().c.queryRow(ctx, t.one, id).Scan(&body)
 	}
@@ -110,7 +113,7 @@ func (t *table) find(ctx context.Context, r Reader, id string, v any) (ok bool, 
 		return false, nil
 	}
 	if err == nil {
-		err = decode(body, v)
+		err = Decode(body, v)
 	}
 	if Damaged(err) {
 		t.leftOut(r.reader().c, id, err)
@@ -237,7 +240,7 @@ func (t *table) rows(ctx context.Context, r Reader, out any, query string, args 
 	var body sql.RawBytes
 	for err == nil && rows.Next() {
 		if err = rows.Scan(&body); err == nil {
-			err = decode(body, l.add())
+			err = Decode(body, l.add())
 		}
 	}
 	if err == nil {
@@ -348,12 +351,12 @@ func (t *table) delete(ctx context.Context, tx Tx, v any) error {
 		return err
 	}
 	if len(t.Prefixes) > 0 {
-		if err := tx.deleteTags(ctx, account, id); err != nil {
+		if err := tx.deleteTags(ctx, account, id, t.SharedTags); err != nil {
 			return err
 		}
 	}
 	for _, p := range t.parts {
-		if err := tx.deletePartTags(ctx, account, p.prefix, p.ids(v)); err != nil {
+		if err := tx.DeletePartTags(ctx, account, p.prefix, p.ids(v)); err != nil {
 			return err
 		}
 	}
@@ -394,14 +397,6 @@ func (t *table) has(column string) bool {
 	return false
 }
 
-// partPrefixes returns the prefixes of ids of parts.
-func (t *table) partPrefixes() (out []string) {
-	for _, p := range t.parts {
-		out = append(out, p.prefix)
-	}
-	return out
-}
-
 // owns reports whether account owns the row id, and may name it.
 func (t *table) owns(ctx context.Context, rx Rx, account, id string) (bool, error) {
 	v := reflect.New(t.slice.Elem()).Interface()
@@ -426,4 +421,10 @@ func (t *table) partsOf(ctx context.Context, rx Rx, account, prefix string) (map
 		}
 	}
 	return nil, nil
+}
+
+// hasPrefix reports whether ids with this prefix name rows of the table, or parts of them.
+func (t *table) hasPrefix(prefix string) bool {
+	return slices.Contains(t.Prefixes, prefix) ||
+		slices.ContainsFunc(t.parts, func(p parts) bool { return p.prefix == prefix })
 }

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
@@ -17,9 +16,11 @@ func (rx Rx) Tags(ctx context.Context, account, prefix string, ids ...string) ([
 	}
 	var out []cloud.Tag
 	for _, id := range ids {
-		if tags := rx.c.preloaded.tags; tags != nil && tags[account+"/"+id] != nil {
-			out = append(out, tags[account+"/"+id]...)
-			continue
+		if p := rx.c.preloaded; p != nil {
+			if tags := p.Tags(account, id); tags != nil {
+				out = append(out, tags...)
+				continue
+			}
 		}
 		if err := rx.tags(
 			ctx, &out, `SELECT resource_id, key, value FROM tag WHERE account_id = ? AND resource_id = ? ORDER BY key`,
@@ -83,23 +84,7 @@ func (tx Tx) PutTag(ctx context.Context, account string, t cloud.Tag) error {
 		account, t.ResourceID, t.Key, t.Value); err != nil {
 		return err
 	}
-	tx.touch(account, KindTag, t.ResourceID)
-	if err := tx.followAWSNames(ctx, account, t.ResourceID, t.Key); err != nil {
-		return err
-	}
-	return tx.meterOwnTag(ctx, usage.Tagged, account, t)
-}
-
-// meterOwnTag meters a tag unless it is on another account's snapshot, whose owner pays for it.
-func (tx Tx) meterOwnTag(ctx context.Context, op usage.Op, account string, t cloud.Tag) error {
-	if strings.HasPrefix(t.ResourceID, "snap-") {
-		others, err := tx.texts(ctx, `SELECT id FROM snapshot WHERE id = ? AND account_id <> ?`, t.ResourceID, account)
-		if err != nil || len(others) > 0 {
-			return err
-		}
-	}
-	tx.meterTag(op, account, t)
-	return nil
+	return tx.tagChanged(ctx, usage.Tagged, account, t)
 }
 
 // DeleteTag removes the tag key of a resource, if it is there.
@@ -108,16 +93,25 @@ func (tx Tx) DeleteTag(ctx context.Context, account, resource, key string) error
 		resource, key); err != nil {
 		return err
 	}
-	tx.touch(account, KindTag, resource)
-	if err := tx.followAWSNames(ctx, account, resource, key); err != nil {
-		return err
-	}
-	return tx.meterOwnTag(ctx, usage.Untagged, account, cloud.Tag{ResourceID: resource, Key: key})
+	return tx.tagChanged(ctx, usage.Untagged, account, cloud.Tag{ResourceID: resource, Key: key})
 }
 
-// deletePartTags removes all tags of parts that go, whose ids have this prefix.
+// tagChanged reports a tag to the change feed and to the modules.
+func (tx Tx) tagChanged(ctx context.Context, op usage.Op, account string, t cloud.Tag) error {
+	tx.Touch(account, KindTag, t.ResourceID)
+	for i := range tx.c.modules {
+		if changed := tx.c.modules[i].TagChanged; changed != nil {
+			if err := changed(ctx, tx, op, account, t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// DeletePartTags removes all tags of parts that go, whose ids have this prefix.
 // There may be thousands of them, of which most often none has a tag.
-func (tx Tx) deletePartTags(ctx context.Context, account, prefix string, ids []string) error {
+func (tx Tx) DeletePartTags(ctx context.Context, account, prefix string, ids []string) error {
 	if len(ids) == 0 {
 		return nil
 	}
@@ -131,25 +125,19 @@ func (tx Tx) deletePartTags(ctx context.Context, account, prefix string, ids []s
 		if !slices.Contains(ids, id) {
 			continue
 		}
-		if err := tx.deleteTags(ctx, account, id); err != nil {
+		if err := tx.deleteTags(ctx, account, id, false); err != nil {
 			return err
 		}
-		tx.touch(account, KindTag, id)
+		tx.Touch(account, KindTag, id)
 	}
 	return nil
 }
 
 // deleteTags removes all tags of a resource that goes.
-func (tx Tx) deleteTags(ctx context.Context, account, resource string) error {
-	if kind := cloud.ResourceType(resource); kind == "image" || kind == "snapshot" { // others may have tagged it
+func (tx Tx) deleteTags(ctx context.Context, account, resource string, shared bool) error {
+	if shared { // others may have tagged it
 		return tx.c.exec(ctx, `DELETE FROM tag WHERE account_id IN (SELECT id FROM account UNION SELECT ?)
 			AND resource_id = ?`, account, resource)
 	}
 	return tx.c.exec(ctx, `DELETE FROM tag WHERE account_id = ? AND resource_id = ?`, account, resource)
-}
-
-// deleteForeignTags removes the tags that others have put on an account's images and snapshots.
-func (tx Tx) deleteForeignTags(ctx context.Context, owner string) error {
-	return tx.c.exec(ctx, `DELETE FROM tag WHERE resource_id IN
-		(SELECT id FROM image WHERE account_id = ?1 UNION ALL SELECT id FROM snapshot WHERE account_id = ?1)`, owner)
 }

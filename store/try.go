@@ -5,18 +5,12 @@ import "context"
 // Try runs fn in a nested savepoint. If fn fails, its writes are rolled back and the transaction can go on.
 func (tx Tx) Try(_ context.Context, fn func() error) error {
 	c := tx.c
-	wrote, changes, changed, used, claims := c.wrote, len(c.changes), c.changed, len(c.used), len(c.pools.claims)
 	if err := c.Exec(`SAVEPOINT try`); err != nil { // not queued: an earlier statement's error is not fn's
 		return err
 	}
-	// A failure that wrote nothing keeps the cached nodes: a full cloud refuses many attempts.
-	c.wrote = false
-	defer func() {
-		if c.fleet != nil && wrote { // they include what the transaction wrote before
-			c.fleet.own = true
-		}
-		c.wrote = true
-	}()
+	c.depth++
+	defer func() { c.depth-- }()
+	saved := c.saveMemory()
 	err := fn()
 	if err == nil {
 		err = c.Exec(`RELEASE try`)
@@ -24,16 +18,38 @@ func (tx Tx) Try(_ context.Context, fn func() error) error {
 	if err == nil || lost(err) {
 		return err
 	}
-	if c.wrote {
-		c.changes, c.changed, c.used = c.changes[:changes], changed, c.used[:used]
-		c.fleet = nil
-		kept := c.pools.claims[:claims]
-		c.pools.claims = c.pools.claims[claims:]
-		c.pools.rollBack()
-		c.pools.claims = kept
-	}
+	c.rollBackMemory(saved)
 	if undone := c.undo(`ROLLBACK TO try`, `RELEASE try`); undone != nil {
 		return undone // not the Fault of fn, after which the caller would go on
 	}
 	return err
+}
+
+// A memoryMark is the part of a savepoint that the database does not hold.
+type memoryMark struct {
+	Savepoint
+	changes, changed, used int
+}
+
+func (c *conn) saveMemory() memoryMark {
+	m := memoryMark{Savepoint{c.depth, c.writeCount}, len(c.changes), c.changed, len(c.used)}
+	for _, s := range c.states {
+		s.Savepoint(m.Savepoint)
+	}
+	return m
+}
+
+func (c *conn) rollBackMemory(m memoryMark) {
+	c.changes, c.changed, c.used = c.changes[:m.changes], m.changed, c.used[:m.used]
+	for _, s := range c.states {
+		s.RollBack(m.Savepoint)
+	}
+}
+
+// resetMemory drops what a failed batch has left in memory.
+func (c *conn) resetMemory() {
+	c.changes, c.changed, c.used = c.changes[:0], 0, nil
+	for _, s := range c.states {
+		s.Reset()
+	}
 }

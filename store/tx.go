@@ -26,11 +26,6 @@ func (rx Rx) Strict() Rx {
 	return rx
 }
 
-// Column returns the single text column of a SELECT. It works for rows whose bodies cannot be read.
-func (rx Rx) Column(ctx context.Context, query string, args ...any) ([]string, error) {
-	return rx.texts(ctx, query, args...)
-}
-
 // Now returns the time of the transaction; see DB.Now.
 func (rx Rx) Now() time.Time { return rx.now }
 
@@ -53,25 +48,6 @@ func (rx Rx) texts(ctx context.Context, query string, args ...any) ([]string, er
 		out = append(out, s)
 	}
 	return out, rows.Err()
-}
-
-// counts returns the numbers of a SELECT by the texts before them.
-func (rx Rx) counts(ctx context.Context, query string, args ...any) (map[string]int64, error) {
-	rows, err := rx.c.query(ctx, query, args...)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	all := map[string]int64{}
-	for rows.Next() {
-		var key string
-		var n int64
-		if err := rows.Scan(&key, &n); err != nil {
-			return nil, err
-		}
-		all[key] = n
-	}
-	return all, rows.Err()
 }
 
 // A Change is one line of the change feed: something that became different.
@@ -114,11 +90,7 @@ func (w *write) tellChanged() {
 // asked for: read everything.
 var ErrTooOld = errors.New("the revision is no longer in the change feed")
 
-// touch adds a line to the change feed. The batch writes it at its end, with
-// those of the others: no transaction sees lines of its own.
-func (tx Tx) touch(account string, kind Kind, id string) { tx.touchAs(account, kind, id, "") }
-
-// touchAs is touch that tells what the row Is now.
+// touchAs is Touch that tells what the row Is now.
 func (tx Tx) touchAs(account string, kind Kind, id, is string) {
 	c := tx.c
 	c.written[kind] = pendingRev

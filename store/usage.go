@@ -5,11 +5,9 @@ import (
 	"database/sql"
 	"encoding/json"
 	"errors"
-	"strings"
 	"time"
 
 	"eucad/store/base/clock"
-	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
 )
 
@@ -86,11 +84,6 @@ func (tx Tx) Meter(e usage.Event) {
 // MarkMeter notes the meter's reading: until now there was a front end.
 func (tx Tx) MarkMeter() { tx.c.mark = true }
 
-// MeterSpotPrice records the hourly price that running Spot instances of a type and zone pay from now on.
-func (tx Tx) MeterSpotPrice(zone, instanceType string, price float64) {
-	tx.Meter(usage.Event{Op: usage.Priced, Kind: usage.Kind{Type: instanceType, Zone: zone}, Price: price})
-}
-
 func (t *table) meter(tx Tx, w Writing, v any) {
 	if t.holds == nil {
 		return
@@ -110,26 +103,14 @@ func (tx Tx) meterAll(ctx context.Context) error {
 			return err
 		}
 	}
-	return tx.meterSpotPrices(ctx)
-}
-
-// meterSpotPrices notes the current Spot prices.
-func (tx Tx) meterSpotPrices(ctx context.Context) error {
-	rows, err := tx.c.query(ctx, `SELECT zone, type, price FROM spot_price
-		WHERE (type, zone, at) IN (SELECT type, zone, MAX(at) FROM spot_price GROUP BY type, zone) ORDER BY type, zone`)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var zone, instanceType string
-		var price int64
-		if err := rows.Scan(&zone, &instanceType, &price); err != nil {
-			return err
+	for _, m := range tx.c.modules {
+		if m.MeterAll != nil {
+			if err := m.MeterAll(ctx, tx); err != nil {
+				return err
+			}
 		}
-		tx.MeterSpotPrice(zone, instanceType, float64(price)/1e6)
 	}
-	return rows.Err()
+	return nil
 }
 
 func (t *table) meterAll(ctx context.Context, tx Tx) error {
@@ -150,7 +131,7 @@ func (t *table) meterAll(ctx context.Context, tx Tx) error {
 			return err
 		}
 		for _, tag := range tags {
-			tx.meterTag(usage.Tagged, account, tag)
+			tx.Meter(usage.Event{Op: usage.Tagged, Account: account, ID: id, Key: tag.Key, Value: tag.Value})
 		}
 	}
 	return err
@@ -170,55 +151,4 @@ func (t *table) meterOwnTags(tx Tx, old map[string]string, v any) {
 			tx.Meter(usage.Event{Op: usage.Untagged, Account: account, ID: id, Key: key})
 		}
 	}
-}
-
-// meterTag notes a tag that comes or goes, if its resource is metered.
-func (tx Tx) meterTag(op usage.Op, account string, t cloud.Tag) {
-	switch prefix, _, _ := strings.Cut(t.ResourceID, "-"); prefix {
-	case "i", "vol", "snap", "eipalloc", "cr", "h":
-		tx.Meter(usage.Event{Op: op, Account: account, ID: t.ResourceID, Key: t.Key, Value: t.Value})
-	}
-}
-
-func instanceHolds(i *cloud.Instance) usage.Event {
-	e := usage.Event{Health: instanceHealth(i)}
-	if i.State == cloud.Terminated {
-		return e
-	}
-	e.N, e.Kind = 1, usage.Kind{What: usage.Instance, Type: i.Type, Zone: i.Zone, State: string(i.State), CPUs: i.CPUs,
-		MemoryMiB: i.MemoryMiB, Devices: i.Devices.Count, Unsure: i.Impaired && i.State != cloud.Stopped}
-	switch e.In = i.InReservation(); {
-	case i.IsSpot():
-		e.Market, e.In = usage.Spot, ""
-	case i.Tenancy.Host:
-		if e.Market, e.In = usage.DedicatedHost, ""; i.Holds() {
-			e.In = i.Tenancy.HostID
-		}
-	case e.In != "" && i.Reserved.Block:
-		e.Market = usage.CapacityBlock
-	case e.In != "":
-		e.Market = usage.CapacityReservation
-	}
-	return e
-}
-
-func volumeHolds(v *cloud.Volume) usage.Event {
-	if v.Type == cloud.InstanceStore || v.State == cloud.VolumeDeleting || v.State == cloud.VolumeError {
-		return usage.Event{}
-	}
-	return usage.Event{Kind: usage.Kind{What: usage.Volume, Type: v.Type, Zone: v.Zone}, N: v.SizeGiB}
-}
-
-func snapshotHolds(s *cloud.Snapshot) usage.Event {
-	if s.State != cloud.SnapshotCompleted || s.AccountID == "" { // nobody pays for a published image
-		return usage.Event{}
-	}
-	return usage.Event{Kind: usage.Kind{What: usage.Snapshot}, N: s.SizeGiB}
-}
-
-func addressHolds(a *cloud.Address) usage.Event {
-	if a.InterfaceID == "" {
-		return usage.Event{Kind: usage.Kind{What: usage.Address, State: usage.Idle}, N: 1}
-	}
-	return usage.Event{Kind: usage.Kind{What: usage.Address, State: usage.InUse}, N: 1}
 }

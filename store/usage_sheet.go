@@ -48,7 +48,7 @@ func (rx Rx) ledger(ctx context.Context) (*ledger, error) {
 		l.Pass(m)
 		for line := range bytes.Lines(lines) {
 			var e usage.Event
-			if rx.sound("a usage event", decode(line, &e)) {
+			if rx.sound("a usage event", Decode(line, &e)) {
 				l.Note(e)
 			} else {
 				l.anew = true

@@ -8,6 +8,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/lazy"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // nameForm is what an account may be called.
@@ -28,7 +29,7 @@ func accountOf(ctx context.Context, rx store.Rx, a cloud.Account) (Account, erro
 	if a.State == cloud.AccountActive {
 		return out, nil
 	}
-	left, err := rx.AccountLeft(ctx, a.ID)
+	left, err := ec2.AccountLeft(ctx, rx, a.ID)
 	for _, l := range left {
 		if l.Volume {
 			out.Volumes++
@@ -52,7 +53,7 @@ func AddAccount(
 		return a, k, cloud.Vpc{}, err
 	}
 	n := cloud.NewDefaultNetwork(a.ID, zones)
-	return a, k, n.Vpc, tx.AddNetwork(ctx, &n)
+	return a, k, n.Vpc, ec2.AddNetwork(ctx, tx, &n)
 }
 
 func (s *Server) listAccounts(r *http.Request) ([]Account, error) {
@@ -154,7 +155,7 @@ func (s *Server) credentials(r *http.Request) (c Credentials, err error) {
 		if _, c.SecretAccessKey, _, err = rx.AccessKey(ctx, newest.ID); err != nil {
 			return err
 		}
-		if v, err := rx.DefaultVpc(ctx, a.ID); err == nil {
+		if v, err := ec2.DefaultVpc(ctx, rx, a.ID); err == nil {
 			c.VpcID = v.ID
 		}
 		return nil

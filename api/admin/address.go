@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // An AddressPool is a range of public addresses.
@@ -19,11 +20,11 @@ type AddressPool struct {
 func (s *Server) listAddressPools(r *http.Request) ([]AddressPool, error) {
 	ctx, pools := r.Context(), []AddressPool{}
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		ranges, err := rx.PublicRanges(ctx, s.Site.PublicRange)
+		ranges, err := ec2.PublicRanges(ctx, rx, s.Site.PublicRange)
 		if err != nil {
 			return err
 		}
-		addresses, err := store.Addresses.All(ctx, rx)
+		addresses, err := ec2.Addresses.All(ctx, rx)
 		for _, public := range ranges {
 			pool := AddressPool{Zone: public.Zone, Range: public.Prefix, Size: public.Size()}
 			for _, a := range addresses {

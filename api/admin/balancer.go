@@ -5,16 +5,17 @@ import (
 
 	"eucad/store"
 	"eucad/store/base/metric"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
 // residentsOf returns what keeps a host in use, including the nodes of load balancers.
 func residentsOf(ctx context.Context, rx store.Rx, name string) ([]Resident, error) {
-	all, err := rx.Residents(ctx, name)
+	all, err := ec2.Residents(ctx, rx, name)
 	if err != nil {
 		return nil, err
 	}
-	host, _, err := store.Nodes.Find(ctx, rx, name)
+	host, _, err := ec2.Nodes.Find(ctx, rx, name)
 	if err != nil {
 		return nil, err
 	}

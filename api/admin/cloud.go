@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // Terms are what a host must know of a cloud to join it.
@@ -58,7 +59,7 @@ func (s *Server) readCloud(ctx context.Context, countVolumes bool) (c Cloud, err
 	}
 	hosts := map[string]Host{}
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		nodes, err := store.Nodes.All(ctx, rx)
+		nodes, err := ec2.Nodes.All(ctx, rx)
 		if err != nil {
 			return err
 		}
@@ -68,11 +69,11 @@ func (s *Server) readCloud(ctx context.Context, countVolumes bool) (c Cloud, err
 		}
 		var volumes map[string]int64
 		if countVolumes {
-			if volumes, err = rx.VolumesByZone(ctx); err != nil {
+			if volumes, err = ec2.VolumesByZone(ctx, rx); err != nil {
 				return err
 			}
 		}
-		clusters, err := store.Clusters.All(ctx, rx)
+		clusters, err := ec2.Clusters.All(ctx, rx)
 		for _, k := range clusters {
 			for _, head := range k.AllHeads() {
 				h := cmp.Or(hosts[head.Name], Host{Name: head.Name, Zone: k.Zone, Address: head.Net.Addr, Version: head.Version})

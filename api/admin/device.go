@@ -6,6 +6,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // A Device is a PCI device that a node offers.
@@ -30,7 +31,7 @@ func devicesOf(ctx context.Context, rx store.Rx, n *cloud.Node) (all []Device, e
 	if len(n.Devices) == 0 {
 		return nil, nil
 	}
-	claims, err := rx.DeviceClaims(ctx, n.Name)
+	claims, err := ec2.DeviceClaims(ctx, rx, n.Name)
 	holders := map[string]string{}
 	for _, c := range claims {
 		holders[c.Address] = c.InstanceID

@@ -6,10 +6,11 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Resident keeps a node in use.
-type Resident = store.Resident
+type Resident = ec2.Resident
 
 // drain answers POST /nodes/{name}/drain: nothing is placed on the node any more, and its
 // stopped instances are placed elsewhere when they start. Those that run go on on others
@@ -23,7 +24,7 @@ func (s *Server) drain(r *http.Request) ([]Resident, error) {
 	how := drainMode(r)
 	var all []Resident
 	err := s.DB.Write(ctx, func(tx store.Tx) error {
-		instances, err := tx.InstancesOnNode(ctx, name)
+		instances, err := ec2.InstancesOnNode(ctx, tx.Rx, name)
 		if err != nil {
 			return err
 		}
@@ -33,7 +34,7 @@ func (s *Server) drain(r *http.Request) ([]Resident, error) {
 				return err
 			}
 		}
-		if err := tx.Drain(ctx, name, how); err != nil {
+		if err := ec2.Drain(ctx, tx, name, how); err != nil {
 			return err
 		}
 		all, err = residentsOf(ctx, tx.Rx, name)
@@ -69,14 +70,14 @@ func (s *Server) draining(r *http.Request) (all []Resident, err error) {
 // stopAll asks the instances on a node to shut down. One that can't be stopped
 // now, as it starts for the first time, is there for the next call.
 func stopAll(ctx context.Context, tx store.Tx, node string) error {
-	all, err := tx.InstancesOnNode(ctx, node)
+	all, err := ec2.InstancesOnNode(ctx, tx.Rx, node)
 	if err != nil {
 		return err
 	}
 	why := &cloud.StateReason{Code: "Server.ScheduledStop",
 		Message: "Server.ScheduledStop: Stopped because its host is being taken out of service"}
 	for n := range all {
-		if err := tx.StopInstance(ctx, &all[n], false, why); err != nil && cloud.FaultCode(err) == "" {
+		if err := ec2.StopInstance(ctx, tx, &all[n], false, why); err != nil && cloud.FaultCode(err) == "" {
 			return err
 		}
 	}
@@ -92,7 +93,7 @@ func (s *Server) removeNode(r *http.Request) (Member, error) {
 	}
 	ctx, name := audited(r, "RemoveNode"), r.PathValue("name")
 	if r.FormValue("lost") == "true" {
-		if err := s.DB.Write(ctx, func(tx store.Tx) error { return tx.Bury(ctx, name) }); err != nil {
+		if err := s.DB.Write(ctx, func(tx store.Tx) error { return ec2.Bury(ctx, tx, name) }); err != nil {
 			return Member{}, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Departure is how far an instance or a volume has got in leaving a drained node.
@@ -76,7 +77,7 @@ func (s *Server) drainProgress(r *http.Request) ([]Departure, error) {
 		}
 		for n := range all {
 			d := &all[n]
-			i, ok, err := store.Instances.Find(ctx, rx, d.ID)
+			i, ok, err := ec2.Instances.Find(ctx, rx, d.ID)
 			if err != nil {
 				return err
 			}

@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/module/console"
+	"eucad/store/module/ec2"
 )
 
 // A Change is something that happened to a row of the store.
@@ -85,7 +86,7 @@ func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 		named, err := resourceNames(ctx, rx, all)
 		for _, c := range all {
 			// Keys change whenever they are used, and an older eucad has noted no times.
-			dull := c.Kind == store.KindAccessKey && c.Is == "" || c.Kind == store.KindStray || c.At.Unix() == 0 ||
+			dull := c.Kind == store.KindAccessKey && c.Is == "" || c.Kind == ec2.KindStray || c.At.Unix() == 0 ||
 				c.Kind == console.Sessions.Kind // logins are in the audit trail
 			if out.Rev = c.Rev; !dull && (account == "" || account == c.AccountID) {
 				out.Changes = append(out.Changes, Change{c.At, names.of(c.AccountID), string(c.Kind), c.ID,

@@ -9,6 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // An Explanation tells what became of an instance, start by start, or what a
@@ -97,14 +98,14 @@ func (s *Server) Explain(ctx context.Context, id string) (e Explanation, err err
 		return e, err
 	}
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		i, ok, err := store.Instances.Find(ctx, rx, id)
+		i, ok, err := ec2.Instances.Find(ctx, rx, id)
 		if err != nil {
 			return err
 		}
 		if !ok {
 			return cloud.NotFound(id)
 		}
-		events, err := rx.History(ctx, id)
+		events, err := ec2.History(ctx, rx, id)
 		e = Explanation{Instance: id, Account: i.AccountID, Type: i.Type, State: string(i.State), Zone: i.Zone,
 			Node: i.Node, Starts: starts(events)}
 		if why := i.Why(); why != nil {
@@ -122,7 +123,7 @@ func (s *Server) explainVolume(ctx context.Context, id string) (e Explanation, e
 		return e, err
 	}
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		v, ok, err := store.Volumes.Find(ctx, rx, id)
+		v, ok, err := ec2.Volumes.Find(ctx, rx, id)
 		if err == nil && !ok {
 			err = cloud.NotFound(id)
 		}

@@ -11,6 +11,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -120,7 +121,7 @@ func explainTargets(ctx context.Context, rx store.Rx, groups []string, names ...
 
 // explainRegistrations returns the targets that name an instance, or one of its addresses in its VPC.
 func explainRegistrations(ctx context.Context, rx store.Rx, instance string) ([]Target, error) {
-	interfaces, err := rx.InterfacesOfInstance(ctx, instance)
+	interfaces, err := ec2.InterfacesOfInstance(ctx, rx, instance)
 	if err != nil {
 		return nil, err
 	}

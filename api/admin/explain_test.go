@@ -11,6 +11,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -57,7 +58,7 @@ func TestExplainVolume(t *testing.T) {
 	v := cloud.Volume{ID: "vol-0123456789abcdef0", AccountID: "a", State: cloud.VolumeDeleting, Node: "n1", Zone: "z",
 		Type: "gp3", Late: "its node n1 is not heard of"}
 	ctx := t.Context()
-	if err := db.Write(ctx, func(tx store.Tx) error { return store.Volumes.Put(ctx, tx, v) }); err != nil {
+	if err := db.Write(ctx, func(tx store.Tx) error { return ec2.Volumes.Put(ctx, tx, v) }); err != nil {
 		t.Fatal(err)
 	}
 	s := &Server{DB: db}

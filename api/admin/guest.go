@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Guest is an instance on a node, with what a drain would do to it.
@@ -42,7 +43,7 @@ func (s *Server) listGuests(r *http.Request) ([]Guest, error) {
 		if err != nil {
 			return err
 		}
-		instances, err := rx.InstancesOnNode(ctx, n.Name)
+		instances, err := ec2.InstancesOnNode(ctx, rx, n.Name)
 		if err != nil {
 			return err
 		}
@@ -51,7 +52,7 @@ func (s *Server) listGuests(r *http.Request) ([]Guest, error) {
 			if g.Name, err = nameTag(ctx, rx, &i); err != nil {
 				return err
 			}
-			volumes, err := rx.VolumesOfInstance(ctx, i.ID)
+			volumes, err := ec2.VolumesOfInstance(ctx, rx, i.ID)
 			if err != nil {
 				return err
 			}
@@ -64,7 +65,7 @@ func (s *Server) listGuests(r *http.Request) ([]Guest, error) {
 }
 
 func findNode(ctx context.Context, rx store.Rx, name string) (cloud.Node, error) {
-	n, ok, err := store.Nodes.Find(ctx, rx, name)
+	n, ok, err := ec2.Nodes.Find(ctx, rx, name)
 	if err == nil && !ok {
 		err = noNode(name)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/ssm"
 )
 
@@ -152,7 +153,7 @@ func (s *Server) doImport(ctx context.Context, r *http.Request, progress func(st
 		if err := in.findOwner(ctx, rx); err != nil {
 			return err
 		}
-		return rx.CheckImport(ctx, m)
+		return ec2.CheckImport(ctx, rx, m)
 	}); err != nil {
 		return Progress{}, err
 	}
@@ -176,7 +177,7 @@ func (s *Server) doImport(ctx context.Context, r *http.Request, progress func(st
 		if err := in.findOwner(ctx, tx.Rx); err != nil {
 			return err
 		}
-		if err := tx.ImportImage(ctx, m, in.rootGiB, in.rootType, c.More...); err != nil {
+		if err := ec2.ImportImage(ctx, tx, m, in.rootGiB, in.rootType, c.More...); err != nil {
 			return err
 		}
 		if err := setParameters(ctx, tx, in.parameters, m.ID); err != nil {

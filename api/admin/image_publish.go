@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/ssm"
 )
 
@@ -37,9 +38,9 @@ func (s *Server) handlePublishedImages(mux *http.ServeMux) {
 func listImages(ctx context.Context, rx store.Rx, ofAccounts bool) (_ []PublishedImage, err error) {
 	var images []cloud.Image
 	if ofAccounts {
-		images, err = store.Images.All(ctx, rx)
+		images, err = ec2.Images.All(ctx, rx)
 	} else {
-		images, err = rx.PublishedImages(ctx)
+		images, err = ec2.PublishedImages(ctx, rx)
 	}
 	if err != nil {
 		return nil, err
@@ -76,7 +77,7 @@ func setParameters(ctx context.Context, tx store.Tx, names []string, id string) 
 		}
 		if m.PublicParameter != first {
 			m.PublicParameter = first
-			if err := store.Images.Put(ctx, tx, m.Image); err != nil {
+			if err := ec2.Images.Put(ctx, tx, m.Image); err != nil {
 				return err
 			}
 		}
@@ -91,7 +92,7 @@ func (s *Server) changePublished(
 	ctx, id := audited(r, action), r.PathValue("id")
 	err = s.DB.Write(ctx, func(tx store.Tx) (err error) {
 		var ok bool
-		switch m, ok, err = store.Images.Find(ctx, tx, id); {
+		switch m, ok, err = ec2.Images.Find(ctx, tx, id); {
 		case err != nil:
 			return err
 		case !ok:
@@ -115,10 +116,10 @@ func (s *Server) moveParameters(r *http.Request) (cloud.Image, error) {
 
 func (s *Server) unpublishImage(r *http.Request) (cloud.Image, error) {
 	return s.changePublished(r, "UnpublishImage", func(ctx context.Context, tx store.Tx, m cloud.Image) error {
-		if err := tx.UnpublishImage(ctx, m); err != nil {
+		if err := ec2.UnpublishImage(ctx, tx, m); err != nil {
 			return err
 		}
-		public, err := store.Images.List(ctx, tx, "")
+		public, err := ec2.Images.List(ctx, tx, "")
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // An Instance is one as administrators see it.
@@ -55,7 +56,7 @@ func (s *Server) listInstances(r *http.Request) (list []ListedInstance, err erro
 	}
 	is := func(wanted, has string) bool { return wanted == "" || wanted == has }
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		all, err := store.Instances.All(ctx, rx)
+		all, err := ec2.Instances.All(ctx, rx)
 		if err != nil {
 			return err
 		}
@@ -68,7 +69,7 @@ func (s *Server) listInstances(r *http.Request) (list []ListedInstance, err erro
 }
 
 func findInstance(ctx context.Context, rx store.Rx, id string) (cloud.Instance, error) {
-	i, ok, err := store.Instances.Find(ctx, rx, id)
+	i, ok, err := ec2.Instances.Find(ctx, rx, id)
 	if err == nil && !ok {
 		err = cloud.Faultf(cloud.NoSuchEntity, "There is no instance %q; see eucad instances --all-accounts.", id)
 	}
@@ -87,7 +88,7 @@ func (s *Server) stopInstance(r *http.Request) (Instance, error) {
 		if i.StopProtected && !force {
 			return protected(i)
 		}
-		return tx.StopInstance(ctx, i, force, byOperator("Stopped by the operator of this cloud"))
+		return ec2.StopInstance(ctx, tx, i, force, byOperator("Stopped by the operator of this cloud"))
 	})
 }
 
@@ -100,9 +101,9 @@ func (s *Server) terminateInstance(r *http.Request) (Instance, error) {
 		}
 		why := byOperator("Terminated by the operator of this cloud")
 		if force {
-			return tx.EndInstanceNow(ctx, i, why)
+			return ec2.EndInstanceNow(ctx, tx, i, why)
 		}
-		return tx.EndInstance(ctx, i, why)
+		return ec2.EndInstance(ctx, tx, i, why)
 	})
 }
 
@@ -150,7 +151,7 @@ func (s *Server) console(r *http.Request) (Console, error) {
 	var kept bool
 	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
 		if i, err = findInstance(ctx, rx, r.PathValue("id")); err == nil {
-			posted, kept, err = rx.Console(ctx, i.ID)
+			posted, kept, err = ec2.Console(ctx, rx, i.ID)
 		}
 		return err
 	})

@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A ListedInstance is an Instance with its size, and with what people search for.
@@ -74,11 +75,11 @@ func addressesByInstance(
 	for _, i := range instances {
 		ids = append(ids, i.Interfaces...)
 	}
-	interfaces, err := store.Interfaces.Among(ctx, rx, ids)
+	interfaces, err := ec2.Interfaces.Among(ctx, rx, ids)
 	if err != nil {
 		return nil, err
 	}
-	public, err := rx.AddressesOfInterfaces(ctx, ids)
+	public, err := ec2.AddressesOfInterfaces(ctx, rx, ids)
 	all := map[string][]netip.Addr{}
 	for _, id := range ids {
 		n := interfaces[id]
@@ -115,10 +116,10 @@ func (s *Server) getInstance(r *http.Request) (d InstanceDetail, err error) {
 		if d.Migration, err = lastMigration(ctx, rx, &i); err != nil {
 			return err
 		}
-		if d.MigrationObstacle, err = rx.MigrationObstacle(ctx, i); err != nil {
+		if d.MigrationObstacle, err = ec2.MigrationObstacle(ctx, rx, i); err != nil {
 			return err
 		}
-		volumes, err := rx.VolumesOfInstance(ctx, i.ID)
+		volumes, err := ec2.VolumesOfInstance(ctx, rx, i.ID)
 		for _, v := range volumes {
 			d.Volumes = append(d.Volumes, InstanceVolume{v.ID, v.Type, v.SizeGiB})
 		}
@@ -136,7 +137,7 @@ func (s *Server) listInstancesOnNode(r *http.Request) (list []ListedInstance, er
 		return nil, err
 	}
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		all, err := rx.InstancesOnNode(ctx, r.PathValue("name"))
+		all, err := ec2.InstancesOnNode(ctx, rx, r.PathValue("name"))
 		if err == nil {
 			list, err = names.listed(ctx, rx, all...)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A LiveMigration is the state of an instance's latest live migration, whoever started it.
@@ -35,7 +36,7 @@ func (s *Server) migrateInstance(r *http.Request) (Instance, error) {
 				return err
 			}
 		}
-		refusal, err := tx.MigrateInstance(ctx, i, to, s.Policy)
+		refusal, err := ec2.MigrateInstance(ctx, tx, i, to, s.Policy)
 		if err == nil && refusal != "" {
 			err = cloud.Faultf("OperationNotPermitted", "%s cannot be live-migrated: %s.", i.ID, refusal)
 		}
@@ -49,7 +50,7 @@ func lastMigration(ctx context.Context, rx store.Rx, i *cloud.Instance) (*LiveMi
 		return &LiveMigration{State: MigrationRunning, Text: "is live-migrating from " + i.Node + " to " + to,
 			Percent: i.PercentSent(), At: i.Relocation.Since}, nil
 	}
-	history, err := rx.History(ctx, i.ID)
+	history, err := ec2.History(ctx, rx, i.ID)
 	for _, e := range slices.Backward(history) {
 		switch e.Kind {
 		case cloud.EventMoved:

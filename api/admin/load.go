@@ -10,6 +10,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // loadTimeout is how long a page waits for the nodes. Its next update asks again.
@@ -36,7 +37,7 @@ type GuestLoad struct {
 func (s *Server) listLoads(r *http.Request) (map[string]*Load, error) {
 	var nodes []cloud.Node
 	err := s.DB.Read(r.Context(), func(rx store.Rx) (err error) {
-		nodes, err = store.Nodes.All(r.Context(), rx)
+		nodes, err = ec2.Nodes.All(r.Context(), rx)
 		return err
 	})
 	if err != nil {

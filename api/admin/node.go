@@ -8,6 +8,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -63,7 +64,7 @@ func (s *Server) listNodes(r *http.Request) ([]Node, error) {
 	ctx := r.Context()
 	list := []Node{}
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		fleet, err := rx.ReadFleet(ctx)
+		fleet, err := ec2.ReadFleet(ctx, rx)
 		if err != nil {
 			return err
 		}
@@ -74,7 +75,7 @@ func (s *Server) listNodes(r *http.Request) ([]Node, error) {
 			}
 			list = append(list, n)
 		}
-		zones, err := store.Clusters.All(ctx, rx)
+		zones, err := ec2.Clusters.All(ctx, rx)
 		if err != nil {
 			return err
 		}
@@ -128,7 +129,7 @@ func (s *Server) uncordon(r *http.Request) (Node, error) {
 // setCordon says whether a node takes new instances. Those it has stay.
 func (s *Server) setCordon(ctx context.Context, name string, cordoned bool) (out Node, err error) {
 	err = s.DB.Write(ctx, func(tx store.Tx) error {
-		n, ok, err := store.Nodes.Find(ctx, tx, name)
+		n, ok, err := ec2.Nodes.Find(ctx, tx, name)
 		if err != nil {
 			return err
 		}
@@ -138,10 +139,10 @@ func (s *Server) setCordon(ctx context.Context, name string, cordoned bool) (out
 		if n.Cordoned = cordoned; !cordoned {
 			n.Drain = ""
 		}
-		if err := store.Nodes.Put(ctx, tx, n); err != nil {
+		if err := ec2.Nodes.Put(ctx, tx, n); err != nil {
 			return err
 		}
-		use, err := tx.Use(ctx)
+		use, err := ec2.NodeUse(ctx, tx.Rx)
 		out = newNode(n, use[name])
 		if err != nil {
 			return err

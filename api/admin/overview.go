@@ -13,6 +13,7 @@ import (
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // An Overview is the cloud at a glance.
@@ -63,13 +64,13 @@ func (s *Server) overview(ctx context.Context) (Overview, error) {
 	}
 	var clusters []cloud.Cluster
 	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		if clusters, err = store.Clusters.All(ctx, rx); err != nil {
+		if clusters, err = ec2.Clusters.All(ctx, rx); err != nil {
 			return err
 		}
-		if o.fleet, err = rx.ReadFleet(ctx); err != nil {
+		if o.fleet, err = ec2.ReadFleet(ctx, rx); err != nil {
 			return err
 		}
-		if o.Instances, err = rx.InstancesByState(ctx); err != nil {
+		if o.Instances, err = ec2.InstancesByState(ctx, rx); err != nil {
 			return err
 		}
 		return o.addWaiting(ctx, rx, names)
@@ -102,9 +103,9 @@ func (o *Overview) addNode(c place.Candidate) {
 }
 
 func (o *Overview) addWaiting(ctx context.Context, rx store.Rx, names names) error {
-	moving, err := rx.InstancesMoving(ctx)
+	moving, err := ec2.InstancesMoving(ctx, rx)
 	for _, i := range moving {
-		history, err := rx.History(ctx, i.ID)
+		history, err := ec2.History(ctx, rx, i.ID)
 		if err != nil {
 			return err
 		}
@@ -154,7 +155,7 @@ func (s *Server) room(fleet place.Fleet, pattern string) []Room {
 func (s *Server) listRoom(r *http.Request) ([]Room, error) {
 	var fleet place.Fleet
 	err := s.DB.Read(r.Context(), func(rx store.Rx) (err error) {
-		fleet, err = rx.ReadFleet(r.Context())
+		fleet, err = ec2.ReadFleet(r.Context(), rx)
 		return err
 	})
 	if name := r.FormValue("node"); name != "" && err == nil {

@@ -11,6 +11,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A SiteNetwork is a cloud.SiteNetwork with its grants.
@@ -45,14 +46,14 @@ func (s *Server) handleSiteNetworks(mux *http.ServeMux) {
 
 func describeSiteNetwork(ctx context.Context, rx store.Rx, n *cloud.SiteNetwork) (SiteNetwork, error) {
 	out := SiteNetwork{n.ID, n.Name, n.Zone, n.Interface, n.Address, n.Router, n.Ranges, []SiteGrant{}}
-	grants, err := store.SiteGrants.All(ctx, rx)
+	grants, err := ec2.SiteGrants.All(ctx, rx)
 	for _, g := range grants {
 		if g.SiteID != n.ID {
 			continue
 		}
 		a, _, err1 := store.Accounts.Find(ctx, rx, g.AccountID)
-		v, _, err2 := store.Vpcs.Find(ctx, rx, g.VpcID)
-		_, associated, err3 := rx.SiteAssociation(ctx, g.VpcID, n.ID)
+		v, _, err2 := ec2.Vpcs.Find(ctx, rx, g.VpcID)
+		_, associated, err3 := ec2.SiteAssociation(ctx, rx, g.VpcID, n.ID)
 		if err := cmp.Or(err1, err2, err3); err != nil {
 			return out, err
 		}
@@ -72,7 +73,7 @@ func describeSiteNetwork(ctx context.Context, rx store.Rx, n *cloud.SiteNetwork)
 func (s *Server) listSiteNetworks(r *http.Request) (out []SiteNetwork, err error) {
 	ctx := r.Context()
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		all, err := store.SiteNetworks.All(ctx, rx)
+		all, err := ec2.SiteNetworks.All(ctx, rx)
 		out = make([]SiteNetwork, len(all))
 		for i := 0; err == nil && i < len(all); i++ {
 			out[i], err = describeSiteNetwork(ctx, rx, &all[i])
@@ -84,7 +85,7 @@ func (s *Server) listSiteNetworks(r *http.Request) (out []SiteNetwork, err error
 
 // findSiteNetwork returns the one with that name or ID, or nil.
 func findSiteNetwork(ctx context.Context, rx store.Rx, name string) (*cloud.SiteNetwork, error) {
-	all, err := store.SiteNetworks.All(ctx, rx)
+	all, err := ec2.SiteNetworks.All(ctx, rx)
 	if i := slices.IndexFunc(all, func(n cloud.SiteNetwork) bool { return n.Name == name || n.ID == name }); i >= 0 {
 		return &all[i], nil
 	}
@@ -159,7 +160,7 @@ func (s *Server) setSiteNetwork(r *http.Request, tx store.Tx, n *cloud.SiteNetwo
 		return cloud.Faultf("InvalidParameterValue", "Specify with --zone whose heads have the interface. The zones are: %s.",
 			strings.Join(zones, ", "))
 	}
-	if err := tx.PutSiteNetwork(r.Context(), *n); err != nil {
+	if err := ec2.PutSiteNetwork(r.Context(), tx, *n); err != nil {
 		return err
 	}
 	return s.checkCloudRanges(r.Context(), tx.Rx, append(slices.Clip(n.Ranges), n.Address.Masked()))
@@ -201,12 +202,12 @@ func readSiteSettings(q url.Values, n *cloud.SiteNetwork) (err error) {
 
 // checkCloudRanges refuses a change that has brought ranges to the site which the cloud itself uses.
 func (s *Server) checkCloudRanges(ctx context.Context, rx store.Rx, added []netip.Prefix) error {
-	public, err := rx.PublicRanges(ctx, s.Site.PublicRange)
+	public, err := ec2.PublicRanges(ctx, rx, s.Site.PublicRange)
 	for _, p := range added {
 		err = cmp.Or(err, s.CheckSiteRange(p))
 	}
 	for _, p := range public {
-		err = cmp.Or(err, rx.CheckSitesAgainst(ctx, p.Prefix))
+		err = cmp.Or(err, ec2.CheckSitesAgainst(ctx, rx, p.Prefix))
 	}
 	return err
 }
@@ -220,29 +221,29 @@ func removeSiteNetwork(r *http.Request, tx store.Tx, n *cloud.SiteNetwork) error
 		return cloud.Faultf("DependencyViolation", "The site network %s still has grants (%d), such as for %s. "+
 			"Revoke them first.", n.Name, len(d.Grants), d.Grants[0].VpcID)
 	}
-	return store.SiteNetworks.Delete(r.Context(), tx, *n)
+	return ec2.SiteNetworks.Delete(r.Context(), tx, *n)
 }
 
 func (s *Server) grantSiteNetwork(r *http.Request, tx store.Tx, n *cloud.SiteNetwork) error {
 	ctx := r.Context()
-	v, ok, err := store.Vpcs.Find(ctx, tx, r.PathValue("id"))
+	v, ok, err := ec2.Vpcs.Find(ctx, tx, r.PathValue("id"))
 	if !ok {
 		return cmp.Or(err, cloud.Faultf(cloud.NoSuchEntity, "There is no VPC %q.", r.PathValue("id")))
 	}
 	if err := tx.CheckAccountActive(ctx, v.AccountID); err != nil {
 		return err
 	}
-	if err := tx.GrantSite(ctx, n.ID, v); err != nil {
+	if err := ec2.GrantSite(ctx, tx, n.ID, v); err != nil {
 		return err
 	}
 	return s.checkCloudRanges(ctx, tx.Rx, v.IPv4Ranges())
 }
 
 func revokeSiteNetwork(r *http.Request, tx store.Tx, n *cloud.SiteNetwork) error {
-	g, ok, err := tx.SiteGrant(r.Context(), r.PathValue("id"), n.ID)
+	g, ok, err := ec2.SiteGrant(r.Context(), tx.Rx, r.PathValue("id"), n.ID)
 	if !ok {
 		return cmp.Or(err, cloud.Faultf(cloud.NoSuchEntity, "The site network %s has no grant for %q.", n.Name,
 			r.PathValue("id")))
 	}
-	return tx.RevokeSite(r.Context(), g)
+	return ec2.RevokeSite(r.Context(), tx, g)
 }

@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -23,7 +24,7 @@ func TestSiteNetworksWaitForUpgrade(t *testing.T) {
 	s, ctx := &Server{DB: db, Hosts: hostsOfVersion2{}}, t.Context()
 	for version, refused := range map[string]bool{"1": true, "2": false} {
 		n := cloud.Node{Name: "n1", Version: version}
-		if err := db.Write(ctx, func(tx store.Tx) error { return store.Nodes.Put(ctx, tx, n) }); err != nil {
+		if err := db.Write(ctx, func(tx store.Tx) error { return ec2.Nodes.Put(ctx, tx, n) }); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.refuseDuringUpgrade(ctx); (err != nil) != refused || refused && !strings.Contains(err.Error(), "n1") {

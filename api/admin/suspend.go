@@ -11,6 +11,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/module/autoscaling"
 	"eucad/store/module/cloudwatch"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -48,7 +49,7 @@ func (s *Server) suspendInstances(
 				return err
 			}
 		}
-		all, err := store.Instances.List(ctx, tx, a.ID)
+		all, err := ec2.Instances.List(ctx, tx, a.ID)
 		for _, i := range all {
 			if i.Ending() || i.State == cloud.Stopped && !stop {
 				continue
@@ -57,7 +58,7 @@ func (s *Server) suspendInstances(
 				out.GoOn[i.ID] = ""
 				continue
 			}
-			switch err := tx.StopInstance(ctx, &i, false, new(autoscaling.SuspensionReason)); {
+			switch err := ec2.StopInstance(ctx, tx, &i, false, new(autoscaling.SuspensionReason)); {
 			case err == nil:
 				out.Stopping = append(out.Stopping, i.ID)
 			case cloud.FaultCode(err) != "":

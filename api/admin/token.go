@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Hosts is how the cloud takes in other hosts.
@@ -81,7 +82,7 @@ func (s *Server) createToken(r *http.Request) (Token, error) {
 
 func (s *Server) listTokens(r *http.Request) (all []cloud.JoinToken, err error) {
 	err = s.DB.Read(r.Context(), func(rx store.Rx) error {
-		all, err = store.JoinTokens.All(r.Context(), rx)
+		all, err = ec2.JoinTokens.All(r.Context(), rx)
 		for i := range all {
 			all[i].Hash = ""
 		}

@@ -6,6 +6,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A LocalVolume is an EBS volume that has a file on a node's own disk.
@@ -41,14 +42,14 @@ func (s *Server) handleLocalVolumes(mux *http.ServeMux, migrate Migrator) {
 func (s *Server) localVolumes(r *http.Request) ([]LocalVolume, error) {
 	ctx, out := r.Context(), []LocalVolume{}
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		all, err := rx.VolumesToMigrate(ctx)
+		all, err := ec2.VolumesToMigrate(ctx, rx)
 		if err != nil {
 			return err
 		}
 		for _, v := range all {
 			l := LocalVolume{ID: v.ID, Account: v.AccountID, Node: v.Node, Zone: v.Zone, SizeGiB: v.SizeGiB,
 				Instance: v.InstanceID}
-			if _, err := rx.CheckIdle(ctx, v); err != nil && cloud.FaultCode(err) == "" {
+			if _, err := ec2.CheckIdle(ctx, rx, v); err != nil && cloud.FaultCode(err) == "" {
 				return err
 			} else if err != nil && v.NeedsMigration() {
 				l.Blocked = errorOf(err).Message

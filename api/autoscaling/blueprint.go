@@ -19,6 +19,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
+	ec2store "eucad/store/module/ec2"
 )
 
 // A blueprint says what a group launches. It has one of its first three fields.
@@ -200,7 +201,7 @@ func (s *server) identify(ctx context.Context, rx store.Rx, t *wire.LaunchTempla
 	if err != nil {
 		return err
 	}
-	row, _, err := store.Templates.Find(ctx, rx, *data.LaunchTemplate.LaunchTemplateId)
+	row, _, err := ec2store.Templates.Find(ctx, rx, *data.LaunchTemplate.LaunchTemplateId)
 	if err == nil && t.LaunchTemplateName != nil && *t.LaunchTemplateName != row.Name {
 		return invalid("LaunchTemplateId and LaunchTemplateName name different templates.")
 	}

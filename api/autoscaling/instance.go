@@ -14,6 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/ec2"
 )
 
 var instanceActions = service.Table[*server]{
@@ -131,7 +132,7 @@ func (s *server) attachInstances(
 
 func (p *pass) attachInstance(ctx context.Context, id string) error {
 	g := p.Group
-	i, _, err := store.Instances.Find(ctx, p.tx, id)
+	i, _, err := ec2.Instances.Find(ctx, p.tx, id)
 	if err != nil {
 		return err
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/google/uuid"
 
 	"eucad/api/autoscaling/decide"
-	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/ec2"
 )
 
 // The origins and destinations of instances, as AWS's events name them.
@@ -76,7 +76,7 @@ func (p *pass) announce(ctx context.Context, m *member) error {
 		return nil
 	}
 	i.TargetState = target
-	return store.Instances.Put(ctx, p.tx, *i)
+	return ec2.Instances.Put(ctx, p.tx, *i)
 }
 
 // end records the end of a member's activity, if it has one.
@@ -189,7 +189,7 @@ func (p *pass) enter(ctx context.Context, m *member, state asg.State) error {
 	case asg.PendingProceed:
 		return p.park(ctx, m)
 	case asg.TerminatingProceed:
-		return p.tx.EndInstance(ctx, m.Instance, new(cloud.UserInitiated))
+		return ec2.EndInstance(ctx, p.tx, m.Instance, new(cloud.UserInitiated))
 	case asg.Detached:
 		if err := p.tx.DeleteTag(ctx, m.AccountID, m.ID, groupNameTag); err != nil {
 			return err

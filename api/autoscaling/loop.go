@@ -17,6 +17,7 @@ import (
 	asg "eucad/store/module/autoscaling"
 	"eucad/store/module/cloudwatch"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -52,7 +53,7 @@ func (s *server) groupLoop() service.Loop {
 	c := &controller{server: s, watches: map[string][]string{},
 		watchers: map[string]map[string]bool{}, due: map[string]time.Time{}, pruned: map[string]time.Time{}}
 	return service.Loop{Name: "auto scaling groups", Until: c.run, On: []store.Kind{asg.KindGroup, asg.KindMember,
-		store.KindInstance, store.KindAccount, store.KindNode, elb.KindHealth, cloudwatch.KindAlarm}}
+		ec2.KindInstance, store.KindAccount, ec2.KindNode, elb.KindHealth, cloudwatch.KindAlarm}}
 }
 
 func (c *controller) run(ctx context.Context) (next time.Time, err error) {

@@ -16,6 +16,7 @@ import (
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -36,7 +37,7 @@ type pass struct {
 
 // newPass returns a pass over some or all of a group's members.
 func (s *server) newPass(ctx context.Context, tx store.Tx, g *asg.Group, rows []asg.Member) (*pass, error) {
-	instances, err := store.Instances.Among(ctx, tx, service.Convert(rows, func(m *asg.Member) string { return m.ID }))
+	instances, err := ec2.Instances.Among(ctx, tx, service.Convert(rows, func(m *asg.Member) string { return m.ID }))
 	p := &pass{server: s, tx: tx, stored: rows, View: decide.View{Group: g, Now: tx.Now()}}
 	for _, row := range rows {
 		m := &member{Member: row, Instance: instances[row.ID]}

@@ -6,9 +6,9 @@ import (
 	"github.com/google/uuid"
 
 	"eucad/api/autoscaling/decide"
-	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/ec2"
 )
 
 // startHalted starts the members that were stopped with their account. Replacing them would delete their volumes.
@@ -44,7 +44,7 @@ func (p *pass) start(ctx context.Context, m *member) error {
 	if err := p.instances.Start(ctx, p.tx, &i, "by its group, after a suspension"); err != nil {
 		return err
 	}
-	if err := store.Instances.Put(ctx, p.tx, i); err != nil {
+	if err := ec2.Instances.Put(ctx, p.tx, i); err != nil {
 		return err
 	}
 	m.Instance = &i

@@ -16,6 +16,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/ec2"
 	"eucad/store/module/iam"
 )
 
@@ -210,7 +211,7 @@ func (s *server) setZones(ctx context.Context, rx store.Rx, g *asg.Group, in *se
 	}
 	var ofSubnets, vpcs []string
 	for _, id := range g.Subnets {
-		subnet, err := store.Subnets.Get(ctx, rx, g.AccountID, id)
+		subnet, err := ec2.Subnets.Get(ctx, rx, g.AccountID, id)
 		if faultOf(err) != nil {
 			return invalid("The subnet ID '%s' does not exist", cloud.Clip(id))
 		} else if err != nil {

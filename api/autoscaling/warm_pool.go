@@ -12,6 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/ec2"
 )
 
 var warmPoolActions = service.Table[*server]{
@@ -168,9 +169,9 @@ func (p *pass) park(ctx context.Context, m *member) error {
 	case m.Spot || m.Instance.InstanceStore:
 		return p.abort(ctx, m, decide.Failed, "A warm pool can stop only On-Demand Instances with an EBS root volume.", true)
 	case p.Group.WarmPool.State == asg.Hibernated:
-		return p.tx.HibernateInstance(ctx, m.Instance, new(cloud.UserHibernated))
+		return ec2.HibernateInstance(ctx, p.tx, m.Instance, new(cloud.UserHibernated))
 	}
-	return p.tx.StopInstance(ctx, m.Instance, false, new(cloud.UserInitiated))
+	return ec2.StopInstance(ctx, p.tx, m.Instance, false, new(cloud.UserInitiated))
 }
 
 // takeFromWarmPool leaves an instance that cannot start where it is, so that the group tries a new one instead.

@@ -15,6 +15,7 @@ import (
 	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/cloudwatch"
+	ec2store "eucad/store/module/ec2"
 )
 
 const (
@@ -185,9 +186,9 @@ func (s *alarmServer) callerFor(ctx context.Context, rx store.Rx, a *cloudwatch.
 }
 
 func recoverInstance(ctx context.Context, tx store.Tx, a *cloudwatch.InstanceAction) error {
-	i, err := store.Instances.Get(ctx, tx, a.Alarm.AccountID, a.InstanceID)
+	i, err := ec2store.Instances.Get(ctx, tx, a.Alarm.AccountID, a.InstanceID)
 	if err != nil {
 		return err
 	}
-	return tx.RecoverInstance(ctx, i)
+	return ec2store.RecoverInstance(ctx, tx, i)
 }

@@ -6,6 +6,7 @@ import (
 	"eucad/api/authz"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Grant records that a caller was allowed to connect to an instance.
@@ -75,7 +76,7 @@ func checkAccount(ctx context.Context, rx store.Rx, id string) error {
 
 // running returns g's instance, or a Fault if it does not run.
 func (g *Grant) running(ctx context.Context, rx store.Rx) (cloud.Instance, error) {
-	i, err := store.Instances.Get(ctx, rx, g.call.AccountID, g.instance)
+	i, err := ec2.Instances.Get(ctx, rx, g.call.AccountID, g.instance)
 	switch {
 	case cloud.FaultCode(err) != "":
 		return i, cloud.Faultf("EC2InstanceNotFoundException", "The instance '%s' does not exist.", g.instance)

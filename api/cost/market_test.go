@@ -17,6 +17,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -41,8 +42,8 @@ func useMarkets(t *testing.T, db *store.DB) {
 			for _, e := range events {
 				tx.Meter(e)
 			}
-			tx.MeterSpotPrice("a", "m5.large", spotPrice)
-			tx.MeterSpotPrice("b", "m5.large", 100)
+			ec2.MeterSpotPrice(tx, "a", "m5.large", spotPrice)
+			ec2.MeterSpotPrice(tx, "b", "m5.large", 100)
 			return nil
 		})
 		if err != nil {

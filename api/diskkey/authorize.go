@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/arn"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Denied is the code of the Fault for a key that the caller may not use.
@@ -25,10 +26,10 @@ func AllowAttach(ctx context.Context, rx store.Rx, keys service.Keys, v *cloud.V
 // AllowStart is AllowAttach for all volumes of an instance. A start in the background needs only enabled keys,
 // because the volumes' attachment was authorized.
 func AllowStart(ctx context.Context, rx store.Rx, keys service.Keys, instance string) error {
-	volumes, err := rx.VolumesOfInstance(ctx, instance)
+	volumes, err := ec2.VolumesOfInstance(ctx, rx, instance)
 	for n := 0; err == nil && n < len(volumes); n++ {
 		if authz.InBackground(ctx) {
-			err = rx.CheckKMSKey(ctx, volumes[n].KMSKey)
+			err = ec2.CheckKMSKey(ctx, rx, volumes[n].KMSKey)
 		} else {
 			err = AllowAttach(ctx, rx, keys, &volumes[n])
 		}
@@ -59,7 +60,7 @@ type user struct {
 
 // allow returns a Fault unless a key is enabled and the caller may have EC2 use it for a disk.
 func (u user) allow(ctx context.Context, arn, action, diskID string) error {
-	err := u.rx.CheckKMSKey(ctx, arn)
+	err := ec2.CheckKMSKey(ctx, u.rx, arn)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/dlm"
+	ec2store "eucad/store/module/ec2"
 )
 
 const managedTag = "dlm:managed"
@@ -59,10 +60,10 @@ func (s *server) backUp(ctx context.Context, tx store.Tx, p *policy, target, gro
 func (p *policy) findTarget(ctx context.Context, rx store.Rx, id string) (exists, tagged bool, _ error) {
 	tags, tagErr := rx.Tags(ctx, p.AccountID, "", id)
 	if tagged = hasAny(tags, p.details.TargetTags); p.targetsInstances() {
-		i, ok, err := store.Instances.Find(ctx, rx, id)
+		i, ok, err := ec2store.Instances.Find(ctx, rx, id)
 		return ok && !i.Ending(), tagged, cmp.Or(tagErr, err)
 	}
-	v, ok, err := store.Volumes.Find(ctx, rx, id)
+	v, ok, err := ec2store.Volumes.Find(ctx, rx, id)
 	return ok && v.State != cloud.VolumeCreating && v.State != cloud.VolumeDeleting && !v.Hidden(),
 		tagged, cmp.Or(tagErr, err)
 }
@@ -84,7 +85,7 @@ func (s *server) createSnapshots(ctx context.Context, tx store.Tx, b *backup, gr
 		if err := cmp.Or(err, c.Err()); err != nil {
 			return err
 		}
-		snapshot, err := tx.AddSnapshot(ctx, v, b.description(), group)
+		snapshot, err := ec2store.AddSnapshot(ctx, tx, v, b.description(), group)
 		if err != nil {
 			return err
 		}
@@ -100,14 +101,14 @@ func (s *server) createSnapshots(ctx context.Context, tx store.Tx, b *backup, gr
 // volumes returns those of the target that the policy does not exclude.
 func (b *backup) volumes(ctx context.Context, rx store.Rx) (included []cloud.Volume, err error) {
 	if !b.policy.targetsInstances() {
-		return store.Volumes.List(ctx, rx, b.AccountID, b.Target)
+		return ec2store.Volumes.List(ctx, rx, b.AccountID, b.Target)
 	}
-	i, err := store.Instances.Get(ctx, rx, b.AccountID, b.Target)
+	i, err := ec2store.Instances.Get(ctx, rx, b.AccountID, b.Target)
 	if err != nil {
 		return nil, err
 	}
 	options := query.Val(b.policy.details.Parameters)
-	all, err := rx.VolumesOfInstance(ctx, i.ID)
+	all, err := ec2store.VolumesOfInstance(ctx, rx, i.ID)
 	if all = slices.DeleteFunc(all, func(v cloud.Volume) bool { return v.Hidden() }); err == nil && len(all) == 0 {
 		return nil, cloud.Faultf("InvalidParameterValue", "The instance '%s' has no EBS volumes.", i.ID)
 	}

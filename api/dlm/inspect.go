@@ -8,6 +8,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/dlm"
+	"eucad/store/module/ec2"
 )
 
 // A condition is what has become of a backup.
@@ -42,14 +43,14 @@ func inspect(ctx context.Context, rx store.Rx, p *policy, target string) (all []
 			imageIDs = append(imageIDs, b.ID)
 		}
 	}
-	images, err := store.Images.Among(ctx, rx, imageIDs)
+	images, err := ec2.Images.Among(ctx, rx, imageIDs)
 	if err != nil {
 		return nil, err
 	}
 	for _, m := range images {
 		snapshotIDs = append(snapshotIDs, image.Snapshots(m)...)
 	}
-	snapshots, err := store.Snapshots.Among(ctx, rx, snapshotIDs)
+	snapshots, err := ec2.Snapshots.Among(ctx, rx, snapshotIDs)
 	for _, b := range records {
 		all = append(all, classify(b, images[b.ID], snapshots))
 	}

@@ -10,6 +10,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/dlm"
+	"eucad/store/module/ec2"
 )
 
 // runBatch limits the groups of targets in one transaction, for which all other writers wait.
@@ -43,7 +44,7 @@ func (p *policy) startRun(ctx context.Context, tx store.Tx, schedules []string) 
 	}
 	maps.DeleteFunc(tags, func(_ string, have []cloud.Tag) bool { return !hasAny(have, p.details.TargetTags) })
 	targets, groups := slices.Sorted(maps.Keys(tags)), map[string][]string{}
-	volumes, err := store.Volumes.Among(ctx, tx, targets)
+	volumes, err := ec2.Volumes.Among(ctx, tx, targets)
 	for _, id := range targets {
 		key := id
 		if v := volumes[id]; v != nil && len(v.Attachments()) == 1 && v.Missing.IsZero() { // a group fails together

@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Contents have what snapshots consist of.
@@ -77,7 +78,7 @@ func told(err error) error {
 func (o *server) open(ctx context.Context, id string) (s cloud.Snapshot, err error) {
 	account := query.FromContext(ctx).Account
 	err = o.DB.Read(ctx, func(rx store.Rx) (err error) {
-		s, err = store.Snapshots.Get(ctx, rx, account, id)
+		s, err = ec2.Snapshots.Get(ctx, rx, account, id)
 		return err
 	})
 	if err == nil && s.State != cloud.SnapshotCompleted {
@@ -95,7 +96,7 @@ func (o *server) dataKey(ctx context.Context, s *cloud.Snapshot) (key []byte, er
 		if err := diskkey.AllowRead(ctx, rx, o.Keys, s); err != nil {
 			return err
 		}
-		key, err = rx.OpenDiskKey(ctx, s.DiskKey())
+		key, err = ec2.OpenDiskKey(ctx, rx, s.DiskKey())
 		return err
 	})
 	return key, told(err)

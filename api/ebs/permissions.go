@@ -13,6 +13,7 @@ import (
 	"eucad/api/service/tags"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 func (o *server) permissions() authz.Declarations {
@@ -39,7 +40,7 @@ func (o *server) snapshotARN(id string) string {
 func (o *server) authorize(ctx context.Context, action, id string, request authz.Keys) error {
 	account, keys := query.FromContext(ctx).Account, slices.Clone(request)
 	err := o.DB.Read(ctx, func(rx store.Rx) error {
-		switch snapshot, err := store.Snapshots.Get(ctx, rx, account, id); {
+		switch snapshot, err := ec2.Snapshots.Get(ctx, rx, account, id); {
 		case err == nil:
 			keys.Add("aws:ResourceAccount", snapshot.Owner().ID)
 		case cloud.FaultCode(err) == "":

@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // usualTimeout is for how many minutes a snapshot waits for its next block.
@@ -40,7 +41,7 @@ func (o *server) start(
 	}
 	direct := &cloud.DirectWrite{Parent: query.Val(in.ParentSnapshotId),
 		Timeout: time.Duration(cmp.Or(query.Val(in.Timeout), usualTimeout)) * time.Minute}
-	s, err := tx.StartSnapshot(ctx, cloud.Snapshot{AccountID: service.Account(ctx), SizeGiB: *in.VolumeSize,
+	s, err := ec2.StartSnapshot(ctx, tx, cloud.Snapshot{AccountID: service.Account(ctx), SizeGiB: *in.VolumeSize,
 		Description: query.Val(in.Description), Direct: direct}, e)
 	for _, t := range tags.From(in.Tags) {
 		if err == nil {
@@ -58,7 +59,7 @@ func snapshotID(out *wire.StartSnapshotOutput) (string, error) { return *out.Sna
 func (o *server) startAgain(
 	ctx context.Context, tx store.Tx, in *wire.StartSnapshotInput, id string,
 ) (*wire.StartSnapshotOutput, error) {
-	s, err := store.Snapshots.Get(ctx, tx, service.Account(ctx), id)
+	s, err := ec2.Snapshots.Get(ctx, tx, service.Account(ctx), id)
 	if err != nil {
 		return nil, told(err)
 	}
@@ -96,7 +97,7 @@ func (o *server) encryption(
 		return diskkey.Use(ctx, tx, o.Keys,
 			diskkey.Request{Account: account, Encrypt: query.Val(in.Encrypted), Key: query.Val(in.KmsKeyArn)})
 	}
-	parent, err := store.Snapshots.Get(ctx, tx, account, *in.ParentSnapshotId)
+	parent, err := ec2.Snapshots.Get(ctx, tx, account, *in.ParentSnapshotId)
 	if err != nil {
 		return e, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // verify compares the blocks that were put into a snapshot with the client's count and, if it sent one, its checksum.
@@ -17,7 +18,7 @@ func (o *server) verify(ctx context.Context, s *cloud.Snapshot, count int64, che
 	switch {
 	case s.Direct.Recorded:
 		err = o.DB.Read(ctx, func(rx store.Rx) (err error) {
-			written, err = rx.RecordedBlocks(ctx, s.ID, aggregate)
+			written, err = ec2.RecordedBlocks(ctx, rx, s.ID, aggregate)
 			return err
 		})
 	case s.Direct.Parent != "": // 0.10.0 started it, and recorded nothing

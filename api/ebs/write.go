@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // begun returns a snapshot that is being written, and notes that somebody still does, and their progress.
@@ -20,7 +21,7 @@ func (o *server) begun(ctx context.Context, id string, percent *int64) (s cloud.
 	account := query.FromContext(ctx).Account
 	late := false
 	read := func(rx store.Rx) (err error) {
-		if s, err = store.Snapshots.Get(ctx, rx, account, id); err != nil {
+		if s, err = ec2.Snapshots.Get(ctx, rx, account, id); err != nil {
 			return err
 		}
 		if s.Direct == nil || s.State != cloud.SnapshotPending || s.AccountID != account {
@@ -39,7 +40,7 @@ func (o *server) begun(ctx context.Context, id string, percent *int64) (s cloud.
 				return err
 			}
 			s.Direct.Until = tx.Now().Add(s.Direct.Timeout)
-			return store.Snapshots.Put(ctx, tx, s)
+			return ec2.Snapshots.Put(ctx, tx, s)
 		})
 	}
 	return s, told(err)
@@ -74,7 +75,7 @@ func (o *server) put(ctx context.Context, in *wire.PutSnapshotBlockInput) (*wire
 	}
 	err = o.contents.WriteBlock(ctx, s.ID, n, body)
 	if err == nil && s.Direct.Recorded {
-		err = o.DB.Write(ctx, func(tx store.Tx) error { return tx.RecordBlock(ctx, s.ID, n, sum[:]) })
+		err = o.DB.Write(ctx, func(tx store.Tx) error { return ec2.RecordBlock(ctx, tx, s.ID, n, sum[:]) })
 	}
 	if err != nil {
 		return nil, told(err)
@@ -95,15 +96,15 @@ func (o *server) complete(ctx context.Context, in *wire.CompleteSnapshotInput) (
 		return nil, told(err)
 	}
 	err = service.Audited(ctx, o, func(tx store.Tx) error {
-		now, err := store.Snapshots.Get(ctx, tx, s.AccountID, s.ID)
+		now, err := ec2.Snapshots.Get(ctx, tx, s.AccountID, s.ID)
 		if err != nil {
 			return err
 		}
-		if err := tx.ForgetBlocks(ctx, s.ID); err != nil {
+		if err := ec2.ForgetBlocks(ctx, tx, s.ID); err != nil {
 			return err
 		}
 		now.State, now.Percent, now.Direct = cloud.SnapshotCompleted, 100, nil
-		return store.Snapshots.Put(ctx, tx, now)
+		return ec2.Snapshots.Put(ctx, tx, now)
 	})
 	return &wire.CompleteSnapshotOutput{Status: new(cloud.SnapshotCompleted)}, told(err)
 }

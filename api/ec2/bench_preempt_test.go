@@ -9,6 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // BenchmarkPreemption compares the CPU time of a launch that preempts, on 1,000 nodes full of Spot instances, with
@@ -19,14 +20,14 @@ func BenchmarkPreemption(b *testing.B) {
 	measure := func(cpus int) time.Duration {
 		c, _ := benchSite(b, 1)
 		c.write(func(tx store.Tx) error {
-			old, err := store.Nodes.All(c.ctx(), tx)
+			old, err := ec2.Nodes.All(c.ctx(), tx)
 			for _, n := range old {
 				if n.Cordoned = true; err == nil {
-					err = store.Nodes.Put(c.ctx(), tx, n)
+					err = ec2.Nodes.Put(c.ctx(), tx, n)
 				}
 			}
 			for n := 0; n < nodes && err == nil; n++ {
-				err = store.Nodes.Put(c.ctx(), tx, cloud.Node{Name: fmt.Sprintf("n%04d", n), Zone: "test-1a", Arch: "x86_64",
+				err = ec2.Nodes.Put(c.ctx(), tx, cloud.Node{Name: fmt.Sprintf("n%04d", n), Zone: "test-1a", Arch: "x86_64",
 					Kind: "sim", CPUs: cpus, MemoryMiB: 1 << 20, DiskGiB: 1 << 20})
 			}
 			return err

@@ -26,6 +26,8 @@ import (
 	"eucad/store"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+	"eucad/store/schema"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/postgres/pgtest"
 )
@@ -89,7 +91,7 @@ func (c *site) alone() {
 		}
 		term = pgtest.Term(c.t, database)
 	}
-	db, err := store.Open(c.cloud.StoreFile(), store.WithPostgres(term))
+	db, err := schema.Open(c.cloud.StoreFile(), store.WithPostgres(term))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -110,7 +112,7 @@ func (c *site) alone() {
 
 func firstInstance(c *site) (id string) {
 	if err := c.db().Read(c.ctx(), func(rx store.Rx) error {
-		list, err := store.Instances.List(c.ctx(), rx, c.account["alice"])
+		list, err := ec2.Instances.List(c.ctx(), rx, c.account["alice"])
 		if len(list) > 0 {
 			id = list[0].ID
 		}
@@ -283,7 +285,7 @@ func benchRunInstances(b *testing.B, nodes int, rate float64, change ...func(*si
 		for n := 2; n < nodes; n++ {
 			node := cloud.Node{Name: fmt.Sprintf("n%04d", n), Zone: "test-1a", Arch: "x86_64", Kind: "sim",
 				CPUs: 1 << 24, MemoryMiB: 1 << 40, DiskGiB: 1 << 40}
-			if err := store.Nodes.Put(c.ctx(), tx, node); err != nil {
+			if err := ec2.Nodes.Put(c.ctx(), tx, node); err != nil {
 				return err
 			}
 		}
@@ -301,7 +303,7 @@ func benchRunInstances(b *testing.B, nodes int, rate float64, change ...func(*si
 			if err := store.Accounts.Put(c.ctx(), tx, a); err != nil {
 				return err
 			}
-			if err := tx.AddNetwork(c.ctx(), new(cloud.NewDefaultNetwork(a.ID, []string{"test-1a"}))); err != nil {
+			if err := ec2.AddNetwork(c.ctx(), tx, new(cloud.NewDefaultNetwork(a.ID, []string{"test-1a"}))); err != nil {
 				return err
 			}
 		}

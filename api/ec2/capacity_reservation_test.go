@@ -20,6 +20,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -95,7 +96,7 @@ func (c reserving) wait(d time.Duration) {
 func (c reserving) instance(id string) (i cloud.Instance) {
 	c.t.Helper()
 	c.write(func(tx store.Tx) (err error) {
-		i, _, err = store.Instances.Find(c.ctx(), tx, id)
+		i, _, err = ec2.Instances.Find(c.ctx(), tx, id)
 		return err
 	})
 	return i
@@ -104,12 +105,12 @@ func (c reserving) instance(id string) (i cloud.Instance) {
 func (c reserving) changeNode(name string, change func(*cloud.Node)) {
 	c.t.Helper()
 	c.write(func(tx store.Tx) error {
-		n, _, err := store.Nodes.Find(c.ctx(), tx, name)
+		n, _, err := ec2.Nodes.Find(c.ctx(), tx, name)
 		if err != nil {
 			return err
 		}
 		change(&n)
-		return store.Nodes.Put(c.ctx(), tx, n)
+		return ec2.Nodes.Put(c.ctx(), tx, n)
 	})
 }
 
@@ -272,7 +273,7 @@ func TestBreachIsShownAndRepaired(t *testing.T) {
 		"cordoned": func(c reserving) { c.changeNode("a2", func(n *cloud.Node) { n.Cordoned = true }) },
 		"shrunk":   func(c reserving) { c.changeNode("a2", func(n *cloud.Node) { n.MemoryMiB = 1024 }) },
 		"removed": func(c reserving) {
-			c.write(func(tx store.Tx) error { return store.Nodes.Delete(c.ctx(), tx, cloud.Node{Name: "a2"}) })
+			c.write(func(tx store.Tx) error { return ec2.Nodes.Delete(c.ctx(), tx, cloud.Node{Name: "a2"}) })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -28,7 +29,7 @@ func TestDamagedRows(t *testing.T) {
 		})
 		db := storetest.Connect(t, c.cloud.StoreFile())
 		defer db.Close()
-		for _, n := range store.Nouns() {
+		for _, n := range store.Nouns(ec2.Module) {
 			var id, body string
 			err := db.Row(`SELECT id, body FROM `+string(n.Kind)+` WHERE account_id = ? AND id <> ?`,
 				c.account["alice"], signing.ID).Scan(&id, &body)

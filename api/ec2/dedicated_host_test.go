@@ -10,6 +10,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -52,7 +53,7 @@ func (c *site) expectAnswer(who, form, want string) {
 // hostIs fails the test unless h-#1 has this state and these nodes, the current one first.
 func (c *site) hostIs(state cloud.HostState, nodes ...string) {
 	c.t.Helper()
-	if h := storedRow(c, store.DedicatedHosts, "h-#1"); h.State != state || !slices.Equal(h.Nodes(), nodes) {
+	if h := storedRow(c, ec2.DedicatedHosts, "h-#1"); h.State != state || !slices.Equal(h.Nodes(), nodes) {
 		c.t.Fatalf("the host is %s on %v (%s), want %s on %v", h.State, h.Nodes(), h.Cause, state, nodes)
 	}
 	c.checkStore()
@@ -60,7 +61,7 @@ func (c *site) hostIs(state cloud.HostState, nodes ...string) {
 
 func (c *site) runsOn(id, node string) {
 	c.t.Helper()
-	if i := storedRow(c, store.Instances, id); i.State != cloud.Running || i.Node != node {
+	if i := storedRow(c, ec2.Instances, id); i.State != cloud.Running || i.Node != node {
 		c.t.Fatalf("%s is %s on %q, want running on %s", id, i.State, i.Node, node)
 	}
 }
@@ -71,11 +72,11 @@ func (c *site) addNodeInZoneA(name string, cpus int) {
 
 func (c *site) setDrain(name string, how cloud.Drain) {
 	c.write(func(tx store.Tx) error {
-		n, _, err := store.Nodes.Find(c.ctx(), tx, name)
+		n, _, err := ec2.Nodes.Find(c.ctx(), tx, name)
 		if n.Cordoned, n.Drain = how != "", how; err != nil {
 			return err
 		}
-		return store.Nodes.Put(c.ctx(), tx, n)
+		return ec2.Nodes.Put(c.ctx(), tx, n)
 	})
 }
 
@@ -177,7 +178,7 @@ func TestHostFailsOver(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		lose("shared")
-		if i := storedRow(c, store.Instances, "i-#2"); i.Node != "shared" {
+		if i := storedRow(c, ec2.Instances, "i-#2"); i.Node != "shared" {
 			t.Fatalf("another tenant's instance failed over to %q", i.Node)
 		}
 		c.expectAnswer("bob", "Action=TerminateInstances&InstanceId.1=i-#2", "shutting-down")
@@ -192,7 +193,7 @@ func TestHostSurvivesRemovalOfItsNode(t *testing.T) {
 	t.Parallel()
 	play(t, func(_ *testing.T, c *site) {
 		c.must(allocateHost)
-		c.write(func(tx store.Tx) error { return store.Nodes.Delete(c.ctx(), tx, cloud.Node{Name: "n1"}) })
+		c.write(func(tx store.Tx) error { return ec2.Nodes.Delete(c.ctx(), tx, cloud.Node{Name: "n1"}) })
 		time.Sleep(10 * time.Second)
 		c.hostIs(cloud.HostImpaired)
 		c.addNodeInZoneA("n1", 8)
@@ -207,7 +208,7 @@ func TestHostKeepsANodeThatRejoinsAtOnce(t *testing.T) {
 	play(t, func(_ *testing.T, c *site) {
 		c.must(allocateHost)
 		time.Sleep(time.Second) // between two passes
-		c.write(func(tx store.Tx) error { return store.Nodes.Delete(c.ctx(), tx, cloud.Node{Name: "n1"}) })
+		c.write(func(tx store.Tx) error { return ec2.Nodes.Delete(c.ctx(), tx, cloud.Node{Name: "n1"}) })
 		c.addNodeInZoneA("n1", 8)
 		time.Sleep(10 * time.Second)
 		c.expectAnswer("bob", runInZoneA, "InsufficientInstanceCapacity")

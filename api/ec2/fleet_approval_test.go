@@ -14,6 +14,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // inEndpoint gives a client's requests the context that they have behind a VPC endpoint.
@@ -103,7 +104,7 @@ func TestFleetIsNotRefusedForOneZonesVolumeLimit(t *testing.T) {
 	t.Parallel()
 	s := newLaunchSite(t)
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-		return tx.PutVolumeLimit(ctx, "test-1a", 20)
+		return ec2.PutVolumeLimit(ctx, tx, "test-1a", 20)
 	}))
 	s.template(s.Root, "CreateLaunchTemplate", "large",
 		"BlockDeviceMapping.1.DeviceName=/dev/sdf BlockDeviceMapping.1.Ebs.VolumeSize=30")

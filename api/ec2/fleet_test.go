@@ -14,6 +14,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // In these tests each zone has room for four instances of 2 vCPUs, and t3.small is cheaper than t3.micro.
@@ -49,7 +50,7 @@ func fleetForm(fleetType, market string, total int, more string) string {
 func (c *site) live(who string) (all []cloud.Instance) {
 	c.t.Helper()
 	err := c.db().Read(c.ctx(), func(rx store.Rx) (err error) {
-		all, err = store.Instances.List(c.ctx(), rx, c.account[who])
+		all, err = ec2.Instances.List(c.ctx(), rx, c.account[who])
 		return err
 	})
 	if err != nil {
@@ -299,7 +300,7 @@ func TestFleetRebalances(t *testing.T) {
 		c.expectAnswer("bob", strings.ReplaceAll(runInZoneA, "Count=1", "Count=3"), "pending")
 		c.write(func(tx store.Tx) error {
 			first.Spot.Rebalance = tx.Now()
-			return store.Instances.Put(c.ctx(), tx, first)
+			return ec2.Instances.Put(c.ctx(), tx, first)
 		})
 		time.Sleep(3 * time.Minute) // the delay starts only when there is a replacement
 		if all := c.live("alice"); len(all) != 1 || all[0].ID != first.ID {
@@ -329,9 +330,9 @@ func TestFleetLeavesClosingWorkstation(t *testing.T) {
 	playFleets(t, func(_ *testing.T, c *site) {
 		lend := func(s cloud.LendingState) {
 			c.write(func(tx store.Tx) error {
-				n, _, err := store.Nodes.Find(c.ctx(), tx, "n1")
+				n, _, err := ec2.Nodes.Find(c.ctx(), tx, "n1")
 				n.Lending = cloud.Lending{State: s, Since: tx.Now(), Until: tx.Now().Add(10 * time.Minute)}
-				return errors.Join(err, store.Nodes.Put(c.ctx(), tx, n))
+				return errors.Join(err, ec2.Nodes.Put(c.ctx(), tx, n))
 			})
 		}
 		lend(cloud.LendingOpen)
@@ -351,12 +352,12 @@ func TestFleetBacksOffWhenInstancesFail(t *testing.T) {
 		driver := c.cloud.Host("n1").Driver
 		driver.FailStarts(1_000_000, errors.New("the hypervisor is broken"))
 		c.must(fleetForm("maintain", "on-demand", 2, "&O1.AvailabilityZone=test-1a"))
-		for n := 0; n < 300 && storedRow(c, store.Fleets, "fleet-#1").Backoff < 2*time.Minute; n++ {
+		for n := 0; n < 300 && storedRow(c, ec2.Fleets, "fleet-#1").Backoff < 2*time.Minute; n++ {
 			time.Sleep(10 * time.Second)
 		}
 		var waits []time.Duration
 		launched := 0
-		for _, e := range storedRow(c, store.Fleets, "fleet-#1").History {
+		for _, e := range storedRow(c, ec2.Fleets, "fleet-#1").History {
 			if e.SubType == "launched" {
 				launched++
 			} else if _, text, ok := strings.Cut(e.Text, "Launches resume in "); ok && e.Type == "service-error" {
@@ -403,7 +404,7 @@ func TestFleetEndsWithItsAccount(t *testing.T) {
 		c.expectAnswer("bob", createFleetTemplate, "lt-#2")
 		c.expectAnswer("bob", fleetForm("maintain", "spot", 2, ""), "fleet-#1")
 		c.closeAccount("bob")
-		if f := storedRow(c, store.Fleets, "fleet-#1"); f.ID != "" {
+		if f := storedRow(c, ec2.Fleets, "fleet-#1"); f.ID != "" {
 			t.Errorf("the fleet is still %s", f.State)
 		}
 	})

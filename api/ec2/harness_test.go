@@ -28,6 +28,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -118,7 +119,7 @@ func (c *site) addNode(n cloud.Node) {
 			c.t.Fatal(err)
 		}
 	}
-	c.write(func(tx store.Tx) error { return store.Nodes.Put(c.ctx(), tx, n) })
+	c.write(func(tx store.Tx) error { return ec2.Nodes.Put(c.ctx(), tx, n) })
 }
 
 // A typist has guests that have booted write what the site says.
@@ -147,7 +148,7 @@ func (c *site) addImages() {
 	ari := cloud.Image{AccountID: alice, Name: "ramdisk", Type: "ramdisk", Arch: "x86_64", State: "available",
 		Hash: "da7a", SizeBytes: 1 << 20}
 	c.write(func(tx store.Tx) error {
-		return errors.Join(tx.AddImage(c.ctx(), &aki), tx.AddImage(c.ctx(), &ari))
+		return errors.Join(ec2.AddImage(c.ctx(), tx, &aki), ec2.AddImage(c.ctx(), tx, &ari))
 	})
 	for _, id := range []string{snap.ID, ami.ID, aki.ID, ari.ID} {
 		c.stableText(id)
@@ -249,9 +250,9 @@ func (c *site) rest() {
 	for moves := true; moves; {
 		changed := c.db().Changed()
 		err := c.db().Read(ctx, func(rx store.Rx) error {
-			instances, err := rx.InstancesMoving(ctx)
+			instances, err := ec2.InstancesMoving(ctx, rx)
 			moves = len(instances) > 0
-			volumes, more := rx.VolumesAtWork(ctx)
+			volumes, more := ec2.VolumesAtWork(ctx, rx)
 			moves, err = moves || len(volumes) > 0, errors.Join(err, more)
 			return err
 		})
@@ -417,38 +418,38 @@ var commands = map[string]func(c *site, args []string) error{
 	"post": func(c *site, args []string) error {
 		posted := cloud.Console{At: time.Now(), Packed: cloud.PackConsole([]byte(strings.Join(args[1:], " ")))}
 		return c.db().Write(c.ctx(), func(tx store.Tx) error {
-			i, err := store.Instances.Get(c.ctx(), tx, c.account["alice"], c.randomText(args[0]))
+			i, err := ec2.Instances.Get(c.ctx(), tx, c.account["alice"], c.randomText(args[0]))
 			if err != nil {
 				return err
 			}
-			return tx.PutConsole(c.ctx(), i, posted)
+			return ec2.PutConsole(c.ctx(), tx, i, posted)
 		})
 	},
 	// forget INSTANCE: control drops the row of a terminated one in time.
 	"forget": func(c *site, args []string) error {
 		return c.db().Write(c.ctx(), func(tx store.Tx) error {
-			i, err := store.Instances.Get(c.ctx(), tx, c.account["alice"], c.randomText(args[0]))
+			i, err := ec2.Instances.Get(c.ctx(), tx, c.account["alice"], c.randomText(args[0]))
 			if err != nil {
 				return err
 			}
-			return store.Instances.Delete(c.ctx(), tx, i)
+			return ec2.Instances.Delete(c.ctx(), tx, i)
 		})
 	},
 	// impair INSTANCE: its node is not heard of.
 	"impair": func(c *site, args []string) error {
 		return c.db().Write(c.ctx(), func(tx store.Tx) error {
-			i, err := store.Instances.Get(c.ctx(), tx, c.account["alice"], c.randomText(args[0]))
+			i, err := ec2.Instances.Get(c.ctx(), tx, c.account["alice"], c.randomText(args[0]))
 			if err != nil {
 				return err
 			}
 			i.Impaired, i.StatusSince = true, tx.Now()
-			return store.Instances.Put(c.ctx(), tx, i)
+			return ec2.Instances.Put(c.ctx(), tx, i)
 		})
 	},
 	// range ZONE CIDR: the head of the zone brought public addresses
 	"range": func(c *site, args []string) error {
 		k := cloud.Cluster{Zone: args[0], Head: "head-" + args[0], PublicRange: netip.MustParsePrefix(args[1])}
-		return c.db().Write(c.ctx(), func(tx store.Tx) error { return store.Clusters.Put(c.ctx(), tx, k) })
+		return c.db().Write(c.ctx(), func(tx store.Tx) error { return ec2.Clusters.Put(c.ctx(), tx, k) })
 	},
 	// admin METHOD PATH: calls the operator's API
 	"admin": func(c *site, args []string) error {

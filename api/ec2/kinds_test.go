@@ -12,6 +12,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // kinds are what accounts may have thousands of, but instances, which have benchmarks
@@ -75,52 +76,52 @@ func (c *site) fill(n int) map[string]string {
 			d := cloud.DhcpOptions{ID: cloud.NewID("dopt"), AccountID: account,
 				Options: []cloud.DhcpOption{{Key: "domain-name", Values: []string{name}}}}
 			v.DhcpOptionsID = d.ID
-			put(tx, "DescribeDhcpOptions", d.ID, store.DhcpOptions.Put(ctx, tx, d))
-			put(tx, "DescribeVpcs", v.ID, store.Vpcs.Put(ctx, tx, *v))
-			put(tx, "DescribeSubnets", sub.ID, store.Subnets.Put(ctx, tx, net.Subnets[0]))
-			put(tx, "DescribeNetworkAcls", net.Acl.ID, store.Acls.Put(ctx, tx, net.Acl))
-			put(tx, "DescribeSecurityGroups", net.Group.ID, store.Groups.Put(ctx, tx, net.Group))
+			put(tx, "DescribeDhcpOptions", d.ID, ec2.DhcpOptions.Put(ctx, tx, d))
+			put(tx, "DescribeVpcs", v.ID, ec2.Vpcs.Put(ctx, tx, *v))
+			put(tx, "DescribeSubnets", sub.ID, ec2.Subnets.Put(ctx, tx, net.Subnets[0]))
+			put(tx, "DescribeNetworkAcls", net.Acl.ID, ec2.Acls.Put(ctx, tx, net.Acl))
+			put(tx, "DescribeSecurityGroups", net.Group.ID, ec2.Groups.Put(ctx, tx, net.Group))
 			put(tx, "DescribeSecurityGroupRules", net.Group.Rules[0].ID, nil)
 			net.Routes.VpcID = home.Vpc.ID
 			g := cloud.Gateway{ID: cloud.NewID("igw"), AccountID: account, VpcID: v.ID}
-			put(tx, "DescribeInternetGateways", g.ID, store.Gateways.Put(ctx, tx, g))
+			put(tx, "DescribeInternetGateways", g.ID, ec2.Gateways.Put(ctx, tx, g))
 			e := cloud.EgressGateway{ID: cloud.NewID("eigw"), AccountID: account, VpcID: v.ID}
-			put(tx, "DescribeEgressOnlyInternetGateways", e.ID, store.EgressGateways.Put(ctx, tx, e))
+			put(tx, "DescribeEgressOnlyInternetGateways", e.ID, ec2.EgressGateways.Put(ctx, tx, e))
 			net.Routes.Routes = append(net.Routes.Routes, cloud.Route{Dest: cloud.AnyIPv4, Target: g.ID, Origin: "CreateRoute"})
-			put(tx, "DescribeRouteTables", net.Routes.ID, store.RouteTables.Put(ctx, tx, net.Routes))
+			put(tx, "DescribeRouteTables", net.Routes.ID, ec2.RouteTables.Put(ctx, tx, net.Routes))
 			nat := cloud.NatGateway{ID: cloud.NewID("nat"), AccountID: account, VpcID: home.Vpc.ID,
 				SubnetID: sub.ID, Zone: sub.Zone, InterfaceID: cloud.NewID("eni"), Created: now}
-			put(tx, "DescribeNatGateways", nat.ID, store.NatGateways.Put(ctx, tx, nat))
+			put(tx, "DescribeNatGateways", nat.ID, ec2.NatGateways.Put(ctx, tx, nat))
 			nic := cloud.Interface{ID: nat.InterfaceID, AccountID: account, VpcID: home.Vpc.ID, SubnetID: sub.ID, Zone: sub.Zone,
 				MAC: "02:00:00:00:00:01", PrivateIP: netip.MustParseAddr("10.0.0.10"),
 				Groups: []string{home.Group.ID}, Manager: nat.ID}
-			put(tx, "DescribeNetworkInterfaces", nic.ID, store.Interfaces.Put(ctx, tx, nic))
+			put(tx, "DescribeNetworkInterfaces", nic.ID, ec2.Interfaces.Put(ctx, tx, nic))
 			a := cloud.Address{ID: cloud.NewID("eipalloc"), AccountID: account, IP: addr("10.9.0.0", i), InterfaceID: nic.ID,
 				PrivateIP: nic.PrivateIP, AssociationID: cloud.NewID("eipassoc")}
-			put(tx, "DescribeAddresses", a.ID, store.Addresses.Put(ctx, tx, a))
+			put(tx, "DescribeAddresses", a.ID, ec2.Addresses.Put(ctx, tx, a))
 			if last.Vpc.ID != "" {
 				p := cloud.Peering{ID: cloud.NewID("pcx"), State: cloud.PeeringActive, Since: now,
 					Requester: cloud.PeeringSide{AccountID: account, VpcID: last.Vpc.ID},
 					Accepter:  cloud.PeeringSide{AccountID: account, VpcID: home.Vpc.ID}}
-				put(tx, "DescribeVpcPeeringConnections", p.ID, store.Peerings.Put(ctx, tx, p))
+				put(tx, "DescribeVpcPeeringConnections", p.ID, ec2.Peerings.Put(ctx, tx, p))
 			}
 			l := cloud.PrefixList{ID: cloud.NewID("pl"), AccountID: account, Name: name, MaxEntries: 1, State: "create-complete",
 				Version: 1}
-			put(tx, "DescribeManagedPrefixLists", l.ID, store.PrefixLists.Put(ctx, tx, l))
+			put(tx, "DescribeManagedPrefixLists", l.ID, ec2.PrefixLists.Put(ctx, tx, l))
 			k := cloud.KeyPair{ID: cloud.NewID("key"), AccountID: account, Name: name, Type: "ed25519", Created: now}
-			put(tx, "DescribeKeyPairs", k.ID, store.KeyPairs.Put(ctx, tx, k))
+			put(tx, "DescribeKeyPairs", k.ID, ec2.KeyPairs.Put(ctx, tx, k))
 			t := cloud.Template{ID: cloud.NewID("lt"), AccountID: account, Name: name, Created: now, Default: 1, Latest: 1}
-			put(tx, "DescribeLaunchTemplates", t.ID, store.Templates.Put(ctx, tx, t))
+			put(tx, "DescribeLaunchTemplates", t.ID, ec2.Templates.Put(ctx, tx, t))
 			pg := cloud.PlacementGroup{ID: cloud.NewID("pg"), AccountID: account, Name: name, Strategy: "cluster"}
-			put(tx, "DescribePlacementGroups", pg.ID, store.PlacementGroups.Put(ctx, tx, pg))
+			put(tx, "DescribePlacementGroups", pg.ID, ec2.PlacementGroups.Put(ctx, tx, pg))
 			s := cloud.Snapshot{ID: cloud.NewID("snap"), AccountID: account, State: "completed", SizeGiB: 1, Created: now}
-			put(tx, "DescribeSnapshots", s.ID, store.Snapshots.Put(ctx, tx, s))
+			put(tx, "DescribeSnapshots", s.ID, ec2.Snapshots.Put(ctx, tx, s))
 			m := cloud.Image{ID: cloud.NewID("ami"), AccountID: account, Name: name, Type: "machine", Arch: "x86_64",
 				State: "available", RootDevice: "/dev/sda1", Created: now}
-			put(tx, "DescribeImages", m.ID, store.Images.Put(ctx, tx, m))
+			put(tx, "DescribeImages", m.ID, ec2.Images.Put(ctx, tx, m))
 			vol := cloud.Volume{ID: cloud.NewID("vol"), AccountID: account, State: "available", SizeGiB: 1, Type: "gp3",
 				Zone: sub.Zone, Pool: cloud.PoolNetwork, Created: now}
-			put(tx, "DescribeVolumes", vol.ID, store.Volumes.Put(ctx, tx, vol))
+			put(tx, "DescribeVolumes", vol.ID, ec2.Volumes.Put(ctx, tx, vol))
 			ids["DescribeTags"] = v.ID
 		}
 		return nil

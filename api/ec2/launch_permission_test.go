@@ -14,6 +14,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/iam"
 )
 
@@ -308,9 +309,9 @@ func TestFleetsAndSpotRequestsNeedRunInstances(t *testing.T) {
 	launchCall(user, "ModifyFleet", "FleetId="+id, fleetTarget+"0").OK()
 
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-		m, err := store.Images.Get(ctx, tx, s.Root.Account, s.image)
+		m, err := ec2.Images.Get(ctx, tx, s.Root.Account, s.image)
 		m.State = "failed" // the controller would make a pending one available
-		return cmp.Or(err, store.Images.Put(ctx, tx, m))
+		return cmp.Or(err, ec2.Images.Put(ctx, tx, m))
 	}))
 	launchCall(user, "RequestSpotInstances", large).Fails("InvalidAMIID.Unavailable")
 }

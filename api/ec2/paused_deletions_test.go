@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 )
 
 // acrossPause lets time pass while deletions are paused, and then after they have resumed. It checks after each.
@@ -63,7 +64,7 @@ func TestPausedSnapshotCollection(t *testing.T) {
 	playFleets(t, func(t *testing.T, c *site) {
 		wantGarbage := func(want int) {
 			c.write(func(tx store.Tx) error {
-				left, err := tx.SnapshotsToCollect(c.ctx())
+				left, err := ec2.SnapshotsToCollect(c.ctx(), tx.Rx)
 				if len(left) != want {
 					t.Errorf("the blocks of %v are left, want %d snapshots", left, want)
 				}

@@ -25,6 +25,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -180,7 +181,7 @@ func (r *requester) lie() {
 		s.Taken = map[netip.Addr]string{netip.AddrFrom4([4]byte{198, 18, 0, byte(r.rand.Uint32())}): r.text("id")}
 	}
 	if err := r.c.db().Read(r.c.ctx(), func(rx store.Rx) error {
-		i, ok, err := store.Instances.Find(r.c.ctx(), rx, s.ID)
+		i, ok, err := ec2.Instances.Find(r.c.ctx(), rx, s.ID)
 		r.revived = r.revived || ok && i.State != cloud.Running && s.State == hyper.Running && s.Boot > i.Boot
 		return err
 	}); err != nil {

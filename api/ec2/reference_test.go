@@ -21,6 +21,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/cloud"
+	ec2store "eucad/store/module/ec2"
 )
 
 // launches are declared apart from the tables, and have their own tests.
@@ -113,12 +114,12 @@ func newProber(c *site) *prober {
 	add("CreateCapacityReservation&InstanceType=t2.micro&InstancePlatform=Linux/UNIX&AvailabilityZone=test-1a&"+
 		"InstanceCount=1", "cr", "CapacityReservationId")
 	c.write(func(tx store.Tx) error {
-		i, _, err := store.Instances.Find(c.ctx(), tx, c.random[instance])
+		i, _, err := ec2store.Instances.Find(c.ctx(), tx, c.random[instance])
 		if err != nil {
 			return err
 		}
 		i.Profile = &cloud.ProfileAssociation{ID: cloud.NewID("iip-assoc"), ProfileARN: "arn:aws:iam::1:instance-profile/a"}
-		return store.Instances.Put(c.ctx(), tx, i)
+		return ec2store.Instances.Put(c.ctx(), tx, i)
 	})
 	return p
 }

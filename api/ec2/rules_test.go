@@ -9,6 +9,7 @@ import (
 	"eucad/api/ec2/group"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // TestManyRules fills a group up to its limit, as many as one request can hold at a time.
@@ -78,7 +79,7 @@ func BenchmarkAuthorize(b *testing.B) {
 			c := newSite(b)
 			c.must("Action=CreateSecurityGroup&GroupName=big&GroupDescription=x")
 			c.write(func(tx store.Tx) error {
-				list, err := store.Groups.List(c.ctx(), tx, c.account["alice"], c.random["sg-#1"])
+				list, err := ec2.Groups.List(c.ctx(), tx, c.account["alice"], c.random["sg-#1"])
 				if err != nil {
 					return err
 				}
@@ -87,7 +88,7 @@ func BenchmarkAuthorize(b *testing.B) {
 					g.Rules = append(g.Rules, cloud.Rule{ID: cloud.NewID("sgr"), Protocol: group.TCP, From: 443, To: 443,
 						CIDR: netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 0}), 24)})
 				}
-				return store.Groups.Put(c.ctx(), tx, g)
+				return ec2.Groups.Put(c.ctx(), tx, g)
 			})
 			c.alone()
 			rule := "&GroupId=sg-#1&IpProtocol=udp&FromPort=53&ToPort=53&CidrIp=0.0.0.0/0"

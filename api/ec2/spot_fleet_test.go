@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 func TestSpotFleetKeepsItsTarget(t *testing.T) {
@@ -20,7 +21,7 @@ func TestSpotFleetKeepsItsTarget(t *testing.T) {
 			spec + "2.ImageId=ami-#1" + spec + "2.InstanceType=t3.micro" + spec + "2.SpotPrice=5" +
 			spec + "2.Placement.AvailabilityZone=test-1b" + spec + "2.UserData=c2VjcmV0")
 		c.write(func(tx store.Tx) error {
-			f, err := store.Fleets.Get(c.ctx(), tx, c.account["alice"], c.randomText("sfr-#1"))
+			f, err := ec2.Fleets.Get(c.ctx(), tx, c.account["alice"], c.randomText("sfr-#1"))
 			if strings.Contains(string(f.Config), "c2VjcmV0") {
 				t.Errorf("the store has the user data in plaintext: %s", f.Config)
 			}

@@ -17,6 +17,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // A c5.xlarge takes all the memory of n1, which is the only node of its zone.
@@ -117,9 +118,9 @@ func TestSpotInstanceIsPreemptedAfterItsNotice(t *testing.T) {
 
 		// Moving the request back in time spares the test four hours of timers.
 		c.write(func(tx store.Tx) error {
-			r, _, _ := store.SpotRequests.Find(c.ctx(), tx, c.random["sir-#1"])
+			r, _, _ := ec2.SpotRequests.Find(c.ctx(), tx, c.random["sir-#1"])
 			r.Updated = tx.Now().Add(time.Minute - cloud.SpotRetention)
-			return store.SpotRequests.Put(c.ctx(), tx, r)
+			return ec2.SpotRequests.Put(c.ctx(), tx, r)
 		})
 		c.pass(50 * time.Second)
 		c.wantRequest("sir-#1", "closed instance-terminated-no-capacity i-#1")
@@ -185,9 +186,9 @@ func TestSpotInstanceStoppedByOperatorStays(t *testing.T) {
 		c.must(run + spotStops)
 		c.pass(10 * time.Second)
 		c.write(func(tx store.Tx) error {
-			all, err := store.Instances.All(c.ctx(), tx)
+			all, err := ec2.Instances.All(c.ctx(), tx)
 			for _, i := range all {
-				err = errors.Join(err, tx.StopInstance(c.ctx(), &i, false, &cloud.StateReason{Code: "Server.ScheduledStop"}))
+				err = errors.Join(err, ec2.StopInstance(c.ctx(), tx, &i, false, &cloud.StateReason{Code: "Server.ScheduledStop"}))
 			}
 			return err
 		})
@@ -210,13 +211,13 @@ func TestSpotPriceIsRecheckedAfterFailover(t *testing.T) {
 		c.addNode(cloud.Node{Name: "n3", Zone: "test-1a", CPUs: 8, MemoryMiB: 8192, DiskGiB: 100})
 		c.pass(10 * time.Second)
 		c.write(func(tx store.Tx) error {
-			err := tx.SetSpotPrice(c.ctx(), store.SpotPrice{Type: "c5.xlarge", Zone: "test-1a", Price: 0.2, OnDemand: 1})
-			i, _, _ := store.Instances.Find(c.ctx(), tx, c.random["i-#1"])
-			choice, placeErr := tx.PlaceElsewhere(c.ctx(), &i, place.DefaultPolicy)
+			err := ec2.SetSpotPrice(c.ctx(), tx, ec2.SpotPrice{Type: "c5.xlarge", Zone: "test-1a", Price: 0.2, OnDemand: 1})
+			i, _, _ := ec2.Instances.Find(c.ctx(), tx, c.random["i-#1"])
+			choice, placeErr := ec2.PlaceElsewhere(c.ctx(), tx, &i, place.DefaultPolicy)
 			if err := errors.Join(err, placeErr); err != nil {
 				return err
 			}
-			return tx.StartAgain(c.ctx(), &i, choice, "because its node is lost")
+			return ec2.StartAgain(c.ctx(), tx, &i, choice, "because its node is lost")
 		})
 		c.pass(10 * time.Second)
 		c.wantRequest("sir-#1", "active marked-for-termination i-#1")
@@ -395,7 +396,7 @@ func TestPersistentSpotRequestEndsWithItsAccount(t *testing.T) {
 		c.pass(2 * time.Minute)
 		c.write(func(tx store.Tx) error {
 			_, exists, _ := store.Accounts.Find(c.ctx(), tx, c.account["alice"])
-			requests, err := store.SpotRequests.All(c.ctx(), tx)
+			requests, err := ec2.SpotRequests.All(c.ctx(), tx)
 			if exists || len(requests) > 0 {
 				t.Errorf("the account exists: %t; %d requests are left", exists, len(requests))
 			}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 var (
@@ -87,7 +88,7 @@ func nobodys(random string) string {
 // shared reports whether an image is there for everybody.
 func (c *site) shared(name string) bool {
 	return strings.HasPrefix(name, "ami-") && c.db().Read(c.ctx(), func(rx store.Rx) error {
-		_, err := store.Images.Get(c.ctx(), rx, c.account["carol"], c.random[name])
+		_, err := ec2.Images.Get(c.ctx(), rx, c.account["carol"], c.random[name])
 		return err
 	}) == nil
 }

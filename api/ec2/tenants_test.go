@@ -15,6 +15,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // BenchmarkTenants has alice, whom nobody limits, do to the cloud what she can,
@@ -121,7 +122,7 @@ func (c *site) timeWrites(who, vpc string, n int) []time.Duration {
 
 func (c *site) vpcOf(who string) (id string) {
 	c.write(func(tx store.Tx) error {
-		v, err := tx.DefaultVpc(c.ctx(), c.account[who])
+		v, err := ec2.DefaultVpc(c.ctx(), tx.Rx, c.account[who])
 		id = v.ID
 		return err
 	})
@@ -132,14 +133,14 @@ func (c *site) vpcOf(who string) (id string) {
 func (c *site) emptyPool() {
 	c.write(func(tx store.Tx) error {
 		for {
-			ip, err := tx.FreePublicIP(c.ctx(), cloud.PublicRange{Prefix: c.opt.Config.PublicRange})
+			ip, err := ec2.FreePublicIP(c.ctx(), tx, cloud.PublicRange{Prefix: c.opt.Config.PublicRange})
 			if cloud.FaultCode(err) == cloud.NoAddressLeft {
 				return nil
 			}
 			if err != nil {
 				return err
 			}
-			if err := store.Addresses.Add(c.ctx(), tx, cloud.Address{ID: cloud.NewID("eipalloc"),
+			if err := ec2.Addresses.Add(c.ctx(), tx, cloud.Address{ID: cloud.NewID("eipalloc"),
 				AccountID: c.account["alice"], IP: ip}); err != nil {
 				return err
 			}
@@ -154,7 +155,7 @@ func (c *site) addGroups(n int) {
 		for i := range n {
 			g := cloud.Group{ID: cloud.NewID("sg"), AccountID: c.account["alice"], Name: fmt.Sprint(i), VpcID: vpc}
 			c.name(g.ID, fmt.Sprint("sg-#t", i))
-			if err := store.Groups.Add(c.ctx(), tx, g); err != nil {
+			if err := ec2.Groups.Add(c.ctx(), tx, g); err != nil {
 				return err
 			}
 		}
@@ -203,6 +204,6 @@ func (c *site) fullGroup() {
 				CIDR: netip.MustParsePrefix("192.0.2.0/24")})
 		}
 		c.name(g.Rules[0].ID, "sgr-#one")
-		return store.Groups.Add(c.ctx(), tx, g)
+		return ec2.Groups.Add(c.ctx(), tx, g)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 func TestVolumeLimitFollowsTheType(t *testing.T) {
@@ -30,9 +31,9 @@ func TestVolumeLimitFollowsTheType(t *testing.T) {
 		}
 
 		c.write(func(tx store.Tx) error { // as an older release started it
-			i, _, _ := store.Instances.Find(c.ctx(), tx, c.random["i-#1"])
+			i, _, _ := ec2.Instances.Find(c.ctx(), tx, c.random["i-#1"])
 			i.VolumeSlots = 0
-			return store.Instances.Put(c.ctx(), tx, i)
+			return ec2.Instances.Put(c.ctx(), tx, i)
 		})
 		fill(24)
 		do("Action=StopInstances&InstanceId.1=i-#1")

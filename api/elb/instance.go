@@ -9,6 +9,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -18,7 +19,7 @@ func idsOf(list []wire.Instance) []string {
 
 // findInstance returns one of the caller's instances, which may be terminated.
 func findInstance(ctx context.Context, rx store.Rx, id string) (cloud.Instance, error) {
-	i, _, err := store.Instances.Find(ctx, rx, id)
+	i, _, err := ec2.Instances.Find(ctx, rx, id)
 	if err == nil && i.AccountID != service.Account(ctx) {
 		err = cloud.Faultf("InvalidInstance", "Could not find EC2 instance %s.", cloud.Clip(id))
 	}

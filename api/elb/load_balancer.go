@@ -17,6 +17,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -141,7 +142,7 @@ func list(ctx context.Context, rx store.Rx, names []string) (all []elb.LoadBalan
 
 func describe(ctx context.Context, rx store.Rx, lb *elb.LoadBalancer) (wire.LoadBalancerDescription, error) {
 	instances, err1 := instancesOf(ctx, rx, lb)
-	group, err2 := rx.GroupName(ctx, lb.AccountID, lb.SecurityGroups[0])
+	group, err2 := ec2.GroupName(ctx, rx, lb.AccountID, lb.SecurityGroups[0])
 	d := wire.LoadBalancerDescription{
 		LoadBalancerName: &lb.Name, DNSName: &lb.DNSName, CreatedTime: &lb.Created, Scheme: new(lb.Scheme()),
 		VPCId: &lb.VpcID, Subnets: subnetsOf(lb), AvailabilityZones: zonesOf(lb), SecurityGroups: lb.SecurityGroups,

@@ -8,6 +8,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -102,13 +103,13 @@ func defaultSubnets(ctx context.Context, rx store.Rx, vpc string, zones []string
 		return nil, nil
 	}
 	if vpc == "" {
-		v, err := rx.DefaultVpc(ctx, service.Account(ctx))
+		v, err := ec2.DefaultVpc(ctx, rx, service.Account(ctx))
 		if err != nil && cloud.FaultCode(err) != cloud.NoDefaultVpc {
 			return nil, err
 		}
 		vpc = v.ID
 	}
-	subnets, err := rx.SubnetsOfVpc(ctx, vpc)
+	subnets, err := ec2.SubnetsOfVpc(ctx, rx, vpc)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"eucad/net/linux"
 	"eucad/roles/plan"
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // A namedVpc has one guest, and its cloud has the bucket "shared".
@@ -60,7 +61,7 @@ func (v *namedVpc) addEndpoint() string {
 func (v *namedVpc) client(addr string) func(url string) string {
 	roots := x509.NewCertPool()
 	v.write(func(ctx context.Context, tx store.Tx) error {
-		ca, _, err := tx.GuestCA(ctx)
+		ca, _, err := ec2.GuestCA(ctx, tx.Rx)
 		roots.AddCert(ca.Cert)
 		return err
 	})

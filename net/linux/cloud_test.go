@@ -25,6 +25,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A region is a whole cloud: its API, store and plans are those of the product, its hosts
@@ -116,7 +117,7 @@ func newRegion(t testing.TB, n int, regime plan.Regime, zones bool, change ...fu
 	r.write(func(ctx context.Context, tx store.Tx) error {
 		var err error
 		for i, z := range o.Zones {
-			err = errors.Join(err, store.Clusters.Put(ctx, tx, cloud.Cluster{Zone: z, Head: r.hosts[i].name(),
+			err = errors.Join(err, ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: z, Head: r.hosts[i].name(),
 				Regime: string(regime), Net: add[i].Node.Net}))
 		}
 		return err
@@ -183,10 +184,10 @@ func (r *region) launch(n int, subnet, group string, more string) *guest {
 func (r *region) start(n int, subnet, group string, more string) *guest {
 	r.t.Helper()
 	r.write(func(ctx context.Context, tx store.Tx) error {
-		nodes, err := store.Nodes.All(ctx, tx)
+		nodes, err := ec2.Nodes.All(ctx, tx)
 		for _, row := range nodes {
 			if row.Cordoned = row.Name != r.hosts[n].name(); err == nil {
-				err = store.Nodes.Put(ctx, tx, row)
+				err = ec2.Nodes.Put(ctx, tx, row)
 			}
 		}
 		return err

@@ -19,6 +19,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // labServer is also the router to 10.200.0.1, which is within labSite's ranges, and to 10.201.0.1, which is not.
@@ -112,9 +113,9 @@ func TestSiteNetwork(t *testing.T) {
 				labServer)
 			r.write(func(ctx context.Context, tx store.Tx) error {
 				s := labSite
-				v, _, err := store.Vpcs.Find(ctx, tx, vpc)
-				return errors.Join(err, tx.PutSiteNetwork(ctx, cloud.SiteNetwork{ID: s.ID, Name: s.Name, Zone: "test-1a",
-					Interface: s.Interface, Address: s.Address, Router: s.Router, Ranges: s.Ranges}), tx.GrantSite(ctx, s.ID, v))
+				v, _, err := ec2.Vpcs.Find(ctx, tx, vpc)
+				return errors.Join(err, ec2.PutSiteNetwork(ctx, tx, cloud.SiteNetwork{ID: s.ID, Name: s.Name, Zone: "test-1a",
+					Interface: s.Interface, Address: s.Address, Router: s.Router, Ranges: s.Ranges}), ec2.GrantSite(ctx, tx, s.ID, v))
 			})
 			r.ec2("", "CreateLocalGatewayRouteTableVpcAssociation VpcId=%s LocalGatewayRouteTableId=%s", vpc,
 				r.ec2("localGatewayRouteTableId", "DescribeLocalGatewayRouteTables"))
@@ -147,8 +148,8 @@ func TestSiteNetwork(t *testing.T) {
 			g.reaches("10.200.0.1:81", me)
 
 			r.write(func(ctx context.Context, tx store.Tx) error {
-				grant, _, err := tx.SiteGrant(ctx, vpc, labSite.ID)
-				return errors.Join(err, tx.RevokeSite(ctx, grant))
+				grant, _, err := ec2.SiteGrant(ctx, tx.Rx, vpc, labSite.ID)
+				return errors.Join(err, ec2.RevokeSite(ctx, tx, grant))
 			})
 			r.settled(g, "10.200.0.1:81", "")
 		})

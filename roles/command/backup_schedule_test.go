@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/base/trouble"
+	"eucad/store/module/ec2"
 	"eucad/store/schema"
 )
 
@@ -173,7 +174,7 @@ func TestContentThatASimulatorNeverStored(t *testing.T) {
 	if _, err := c.try("check"); err == nil {
 		t.Error("the loss of an image that was stored is not reported")
 	}
-	c.restartWithSetting(store.NeverStoredSetting, "")
+	c.restartWithSetting(ec2.NeverStoredSetting, "")
 	if out := c.eucad("check"); !strings.Contains(out, "earlier simulator") {
 		t.Errorf("check does not say what it skips:\n%s", out)
 	}

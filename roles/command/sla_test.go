@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/sla"
+	"eucad/store/module/ec2"
 )
 
 // A pastCloud runs in virtual time, which begins on 1 January 2000. Its nodes have 4 CPUs each.
@@ -115,8 +116,8 @@ func playIncidents(t *testing.T, dir string) {
 	a.CutHead(true)
 	a.CutFrontEnd(true)
 	c.must(c.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-		i, _, err := store.Instances.Find(ctx, tx, older)
-		return errors.Join(err, tx.Interrupt(ctx, &i, cloud.CausePrice, "test"))
+		i, _, err := ec2.Instances.Find(ctx, tx, older)
+		return errors.Join(err, ec2.Interrupt(ctx, tx, &i, cloud.CausePrice, "test"))
 	}))
 	time.Sleep(2 * time.Minute)
 

@@ -14,6 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
+	"eucad/store/module/ec2"
 )
 
 // issuerSetting, followed by a host's name, holds the fingerprint of the new CA from which it has a certificate.
@@ -111,7 +112,7 @@ func (a *authorities) checkCanFollow(ctx context.Context, hosts []admin.Host) er
 	}
 	return a.f.db.Read(ctx, func(rx store.Rx) error {
 		for _, h := range a.joined(hosts) {
-			known, err := rx.HostsNamed(ctx, h.Name)
+			known, err := ec2.HostsNamed(ctx, rx, h.Name)
 			if err := errors.Join(err, checkVersion(h.Name, h.Version)); err != nil {
 				return err
 			}
@@ -139,7 +140,7 @@ func (a *authorities) change(
 		return err
 	}
 	if kind == authority.Guests {
-		return a.f.db.Write(ctx, func(tx store.Tx) error { return errors.Join(tx.PutGuestCA(ctx, s), tx.Audit(ctx)) })
+		return a.f.db.Write(ctx, func(tx store.Tx) error { return errors.Join(ec2.PutGuestCA(ctx, tx, s), tx.Audit(ctx)) })
 	}
 	err = a.f.db.Write(ctx, func(tx store.Tx) error {
 		if a.f.db.Postgres() {
@@ -177,9 +178,9 @@ func shareCA(ctx context.Context, tx store.Tx, kind authority.Kind, s authority.
 // Holds reports whether a host joined with a key; see peer.Registry.
 func (s trust) Holds(ctx context.Context, id peer.Identity, key string) (ok bool, err error) {
 	err = s.db.Write(ctx, func(tx store.Tx) error {
-		known, err := tx.HostsNamed(ctx, id.Name)
+		known, err := ec2.HostsNamed(ctx, tx.Rx, id.Name)
 		if err == nil && slices.Contains(known, id.String()) {
-			ok, err = tx.ClaimHost(ctx, id.String(), key)
+			ok, err = ec2.ClaimHost(ctx, tx, id.String(), key)
 		}
 		return err
 	})

@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
+	"eucad/store/module/ec2"
 )
 
 // awsNames serves the connections that instances make to AWS's host names, at fabric.APIRelay.
@@ -48,12 +49,12 @@ func (a *awsNames) refresh(ctx context.Context, c *guestConn) error {
 		return nil
 	}
 	return a.db.Read(ctx, func(rx store.Rx) error {
-		v, _, err := store.Vpcs.Find(ctx, rx, c.vpc)
+		v, _, err := ec2.Vpcs.Find(ctx, rx, c.vpc)
 		if err != nil {
 			return err
 		}
 		route.on = v.AWSNames.On()
-		if route.gateway, _, err = rx.EndpointFor(ctx, c.vpc, c.from); err == nil {
+		if route.gateway, _, err = ec2.EndpointFor(ctx, rx, c.vpc, c.from); err == nil {
 			c.route = route
 		}
 		return err
@@ -98,9 +99,9 @@ func (e *endpoints) through(r *http.Request, by cloud.Endpoint) *http.Request {
 // authorityOf returns the guests' CA, or false if the VPC does not use AWS's host names.
 func (a *awsNames) authorityOf(ctx context.Context, vpc string) (ca authority.State, ok bool, err error) {
 	err = a.db.Read(ctx, func(rx store.Rx) error {
-		v, _, err := store.Vpcs.Find(ctx, rx, vpc)
+		v, _, err := ec2.Vpcs.Find(ctx, rx, vpc)
 		if err == nil && v.AWSNames.On() {
-			ca, ok, err = rx.GuestCA(ctx)
+			ca, ok, err = ec2.GuestCA(ctx, rx)
 		}
 		return err
 	})
@@ -129,7 +130,7 @@ func (a *awsNames) certificateFor(ctx context.Context, c *guestConn, name string
 func (f *FrontEnd) guestCA(ctx context.Context) (ca authority.State, err error) {
 	err = f.db.Read(ctx, func(rx store.Rx) (err error) {
 		var ok bool
-		if ca, ok, err = rx.GuestCA(ctx); err == nil && !ok {
+		if ca, ok, err = ec2.GuestCA(ctx, rx); err == nil && !ok {
 			return cloud.Faultf(cloud.NoSuchEntity, "This cloud has not needed the CA %q yet.", authority.Guests)
 		}
 		return err
@@ -142,7 +143,7 @@ func checkServesAWSNames(ctx context.Context, rx store.Rx, n *cloud.Node) error 
 	if n.Features&cloud.FeatureAWSNames != 0 {
 		return nil
 	}
-	vpcs, err := rx.VpcsWithAWSNames(ctx)
+	vpcs, err := ec2.VpcsWithAWSNames(ctx, rx)
 	if err != nil || len(vpcs) == 0 {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"eucad/api/admin"
 	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/module/ec2"
 )
 
 // lastBackupSetting holds an admin.FullBackup. It is in the store so that the next leader knows it.
@@ -56,7 +57,7 @@ func (v backupVolumes) Release(ctx context.Context) {
 func (b *backupSupport) RecordFullBackup(ctx context.Context, made admin.FullBackup) error {
 	var omitted bool
 	err := b.db.Read(ctx, func(rx store.Rx) error {
-		groups, err := rx.VolumeGroups(ctx)
+		groups, err := ec2.VolumeGroups(ctx, rx)
 		omitted = len(groups) > 0 && !made.Volumes
 		return err
 	})

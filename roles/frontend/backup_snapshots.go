@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
@@ -53,7 +54,7 @@ func (b *backupSupport) SnapshotVolumes(
 	r := &snapshotRun{db: b.db, running: map[string]cloud.Snapshot{}, fresh: map[string]string{},
 		advanced: map[string]advance{}, unanswered: map[string]int{}}
 	err := b.db.Read(ctx, func(rx store.Rx) (err error) {
-		r.waiting, err = rx.VolumeGroups(ctx)
+		r.waiting, err = ec2.VolumeGroups(ctx, rx)
 		return err
 	})
 	var total int64
@@ -75,7 +76,7 @@ func (b *backupSupport) SnapshotVolumes(
 		}
 	}
 	ctx = context.WithoutCancel(ctx) // interrupted runs must not pile up snapshots either
-	expired := b.db.Write(ctx, func(tx store.Tx) error { return tx.ExpireBackupSnapshots(ctx, r.fresh) })
+	expired := b.db.Write(ctx, func(tx store.Tx) error { return ec2.ExpireBackupSnapshots(ctx, tx, r.fresh) })
 	if err = cmp.Or(err, expired); err != nil {
 		_ = b.ReleaseSnapshots(ctx) // the hold expires otherwise
 	}
@@ -86,7 +87,7 @@ func (b *backupSupport) SnapshotVolumes(
 func (b *backupSupport) ReleaseSnapshots(ctx context.Context) error { return b.hold(ctx, 0) }
 
 func (b *backupSupport) hold(ctx context.Context, d time.Duration) error {
-	return b.db.Write(ctx, func(tx store.Tx) error { return tx.HoldBackupSnapshots(ctx, d) })
+	return b.db.Write(ctx, func(tx store.Tx) error { return ec2.HoldBackupSnapshots(ctx, tx, d) })
 }
 
 // A snapshotRun snapshots all volumes, a few groups at a time.
@@ -144,11 +145,11 @@ func (r *snapshotRun) step(ctx context.Context) error {
 	pending := map[string]cloud.Snapshot{} // by volume
 	err := r.db.Read(ctx, func(rx store.Rx) error {
 		for id, was := range r.running {
-			s, ok, err := store.Snapshots.Find(ctx, rx, id)
+			s, ok, err := ec2.Snapshots.Find(ctx, rx, id)
 			if err != nil {
 				return err
 			}
-			v, exists, err := store.Volumes.Find(ctx, rx, was.VolumeID)
+			v, exists, err := ec2.Volumes.Find(ctx, rx, was.VolumeID)
 			if err != nil {
 				return err
 			}
@@ -168,7 +169,7 @@ func (r *snapshotRun) step(ctx context.Context) error {
 				r.running[id] = s
 			}
 		}
-		all, err := rx.SnapshotsAtWork(ctx)
+		all, err := ec2.SnapshotsAtWork(ctx, rx)
 		for _, s := range all {
 			if first, ok := pending[s.VolumeID]; !ok || s.Created.Before(first.Created) { // the others are queued
 				pending[s.VolumeID] = s
@@ -209,9 +210,9 @@ func (r *snapshotRun) start(
 	if busy {
 		return false, nil
 	}
-	var started store.BackupSnapshots
+	var started ec2.BackupSnapshots
 	err := r.db.Write(ctx, func(tx store.Tx) (err error) {
-		started, err = tx.AddBackupSnapshots(ctx, group)
+		started, err = ec2.AddBackupSnapshots(ctx, tx, group)
 		return err
 	})
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/schema"
 )
 
@@ -50,9 +51,9 @@ func TestSnapshotVolumes(t *testing.T) {
 			err := store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "alice"})
 			for _, v := range []cloud.Volume{volume("vol-1", "up", "i-1"), volume("vol-2", "up", "i-2"),
 				volume("vol-shared", "up", "i-1", "i-2"), alone, volume("vol-away", "down")} {
-				err = errors.Join(err, store.Volumes.Put(ctx, tx, v))
+				err = errors.Join(err, ec2.Volumes.Put(ctx, tx, v))
 			}
-			_, own := tx.AddSnapshot(ctx, alone, "the user's own, still pending", "")
+			_, own := ec2.AddSnapshot(ctx, tx, alone, "the user's own, still pending", "")
 			return errors.Join(err, own)
 		})
 
@@ -67,7 +68,7 @@ func TestSnapshotVolumes(t *testing.T) {
 			}
 			byVolume := map[string]cloud.Snapshot{}
 			write(func(tx store.Tx) error {
-				all, err := store.Snapshots.All(ctx, tx)
+				all, err := ec2.Snapshots.All(ctx, tx)
 				for _, s := range all {
 					if !strings.HasPrefix(s.Group, "backup-") {
 						continue
@@ -90,7 +91,7 @@ func TestSnapshotVolumes(t *testing.T) {
 		shared := first["vol-1"]
 		shared.Public = true
 		write(func(tx store.Tx) error {
-			return errors.Join(store.Volumes.Delete(ctx, tx, alone), store.Snapshots.Put(ctx, tx, shared))
+			return errors.Join(ec2.Volumes.Delete(ctx, tx, alone), ec2.Snapshots.Put(ctx, tx, shared))
 		})
 		second := run()
 		if !slices.Equal(slices.Sorted(maps.Keys(second)), []string{"vol-1", "vol-2", "vol-away", "vol-shared"}) ||
@@ -98,14 +99,14 @@ func TestSnapshotVolumes(t *testing.T) {
 			t.Errorf("after the second run: %+v", second)
 		}
 
-		restored, err := db.MarkRestored(ctx, true)
+		restored, err := ec2.MarkRestored(ctx, db, true)
 		if err != nil || len(restored.Fallbacks) != 3 || !slices.Equal(restored.Unprotected, []string{"vol-away"}) ||
 			!slices.Equal(restored.FailedSnapshots, []string{first["vol-away"].ID}) {
 			t.Errorf("a restore finds %+v, %v", restored, err)
 		}
 		write(func(tx store.Tx) error {
-			_, kept, err1 := store.Snapshots.Find(ctx, tx, shared.ID)
-			v, _, err2 := store.Volumes.Find(ctx, tx, "vol-2")
+			_, kept, err1 := ec2.Snapshots.Find(ctx, tx, shared.ID)
+			v, _, err2 := ec2.Volumes.Find(ctx, tx, "vol-2")
 			if !kept || v.RestoreFrom != second["vol-2"].ID {
 				t.Errorf("the shared snapshot is kept: %v; vol-2 is restored from %q", kept, v.RestoreFrom)
 			}
@@ -136,11 +137,11 @@ func TestBackupWaitsForQueuedSnapshots(t *testing.T) {
 		queue := make([]cloud.Snapshot, 3)
 		write(func(tx store.Tx) error {
 			err := errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "alice"}),
-				store.Volumes.Put(ctx, tx, v))
+				ec2.Volumes.Put(ctx, tx, v))
 			for n, age := range []time.Duration{time.Minute, time.Hour, time.Second} {
 				queue[n] = cloud.Snapshot{ID: fmt.Sprint("snap-", n), AccountID: "a", State: cloud.SnapshotPending,
 					VolumeID: v.ID, Zone: v.Zone, SizeGiB: 1, Frozen: true, Created: tx.Now().Add(-age)}
-				err = errors.Join(err, store.Snapshots.Put(ctx, tx, queue[n]))
+				err = errors.Join(err, ec2.Snapshots.Put(ctx, tx, queue[n]))
 			}
 			return err
 		})
@@ -150,7 +151,7 @@ func TestBackupWaitsForQueuedSnapshots(t *testing.T) {
 			time.Sleep(snapshotStallMax / 2)
 			write(func(tx store.Tx) error {
 				if oldest.Percent += 20; oldest.Percent < 100 {
-					return store.Snapshots.Put(ctx, tx, oldest)
+					return ec2.Snapshots.Put(ctx, tx, oldest)
 				}
 				return completeSnapshots(ctx, tx, "up")
 			})
@@ -162,11 +163,11 @@ func TestBackupWaitsForQueuedSnapshots(t *testing.T) {
 }
 
 func completeSnapshots(ctx context.Context, tx store.Tx, zone string) error {
-	pending, err := tx.SnapshotsAtWork(ctx)
+	pending, err := ec2.SnapshotsAtWork(ctx, tx.Rx)
 	for _, s := range pending {
 		if s.Zone == zone {
 			s.State = cloud.SnapshotCompleted
-			err = errors.Join(err, store.Snapshots.Put(ctx, tx, s))
+			err = errors.Join(err, ec2.Snapshots.Put(ctx, tx, s))
 		}
 	}
 	return err

@@ -39,6 +39,7 @@ import (
 	"eucad/store/cloud/authority"
 	"eucad/store/cloud/place"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 	"eucad/store/module/series"
 	"eucad/store/object"
 	"eucad/store/schema"
@@ -176,7 +177,7 @@ func (f *FrontEnd) build(
 	ctx context.Context, objectStore *object.Store, types *cloud.Types, policy place.Policy,
 ) error {
 	db, cfg := f.db, f.cfg
-	db.WatchPolicy(policy)
+	ec2.WatchPolicy(db, policy)
 	var pageKey string
 	err := db.Write(ctx, func(tx store.Tx) (err error) {
 		if pageKey, err = setting(ctx, tx, "page-key", newPageKey); err != nil {
@@ -190,7 +191,7 @@ func (f *FrontEnd) build(
 		if err := followDomain(ctx, tx, cfg.Site); err != nil {
 			return err
 		}
-		if err := tx.SetDefaultAWSNames(ctx, cfg.AWSNames); err != nil {
+		if err := ec2.SetDefaultAWSNames(ctx, tx, cfg.AWSNames); err != nil {
 			return err
 		}
 		return f.firstAccount(ctx, tx)

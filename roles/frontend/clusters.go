@@ -12,6 +12,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // zones returns the availability zones there are.
@@ -20,7 +21,7 @@ func (f *FrontEnd) zones() []string { return *f.zoneNames.Load() }
 // readZones makes of the clusters in the store the zones there are.
 func (f *FrontEnd) readZones(ctx context.Context, rx store.Rx) error {
 	names := slices.Clone(f.opt.Zones)
-	clusters, err := store.Clusters.All(ctx, rx)
+	clusters, err := ec2.Clusters.All(ctx, rx)
 	for _, c := range clusters {
 		if !slices.Contains(names, c.Zone) {
 			names = append(names, c.Zone)
@@ -37,7 +38,7 @@ func (f *FrontEnd) addSubnets(ctx context.Context, tx store.Tx) error {
 		return err
 	}
 	for _, a := range all {
-		if err := tx.AddMissingSubnets(ctx, a.ID, f.zones()); err != nil {
+		if err := ec2.AddMissingSubnets(ctx, tx, a.ID, f.zones()); err != nil {
 			return err
 		}
 	}
@@ -56,7 +57,7 @@ func (f *FrontEnd) AddCluster(ctx context.Context, c cloud.Cluster) error {
 		c.PublicRange = netip.Prefix{}
 	}
 	return f.db.Write(ctx, func(tx store.Tx) error {
-		was, known, err := store.Clusters.Find(ctx, tx, c.Zone)
+		was, known, err := ec2.Clusters.Find(ctx, tx, c.Zone)
 		if err != nil {
 			return err
 		}
@@ -80,7 +81,7 @@ func (f *FrontEnd) AddCluster(ctx context.Context, c cloud.Cluster) error {
 		h.Term, h.Growth = before.Term, before.Growth
 		next.PutHead(h)
 		keepPool(&next, was)
-		if err := store.Clusters.Put(ctx, tx, next); err != nil {
+		if err := ec2.Clusters.Put(ctx, tx, next); err != nil {
 			return err
 		}
 		if err := f.readZones(ctx, tx.Rx); err != nil {
@@ -97,10 +98,10 @@ func (f *FrontEnd) checkRange(ctx context.Context, rx store.Rx, c cloud.Cluster)
 		if err := plan.CheckPublicRange(c.PublicRange); err != nil {
 			return fault("zone %s: %s", c.Zone, err)
 		}
-		if err := rx.CheckSitesAgainst(ctx, c.PublicRange); err != nil {
+		if err := ec2.CheckSitesAgainst(ctx, rx, c.PublicRange); err != nil {
 			return fault("the --public-range of zone %s: %s", c.Zone, err)
 		}
-		ranges, err := rx.PublicRanges(ctx, f.cfg.PublicRange)
+		ranges, err := ec2.PublicRanges(ctx, rx, f.cfg.PublicRange)
 		if err != nil {
 			return err
 		}
@@ -120,7 +121,7 @@ func (f *FrontEnd) checkRange(ctx context.Context, rx store.Rx, c cloud.Cluster)
 			}
 		}
 	}
-	all, err := rx.AddressesOfZone(ctx, c.Zone)
+	all, err := ec2.AddressesOfZone(ctx, rx, c.Zone)
 	if err != nil {
 		return err
 	}
@@ -155,11 +156,11 @@ func (f *FrontEnd) checkCloudRange(ctx context.Context, rx store.Rx) error {
 		if err := plan.CheckPublicRange(p); err != nil {
 			return err
 		}
-		if err := rx.CheckSitesAgainst(ctx, p); err != nil {
+		if err := ec2.CheckSitesAgainst(ctx, rx, p); err != nil {
 			return fmt.Errorf("--public-range: %w", err)
 		}
 	}
-	ranges, err := rx.PublicRanges(ctx, p)
+	ranges, err := ec2.PublicRanges(ctx, rx, p)
 	if err != nil {
 		return err
 	}
@@ -168,7 +169,7 @@ func (f *FrontEnd) checkCloudRange(ctx context.Context, rx store.Rx) error {
 			return fmt.Errorf("the public range %s overlaps with %s; choose another --public-range", p, r)
 		}
 	}
-	used, err := rx.AddressesOfZone(ctx, "")
+	used, err := ec2.AddressesOfZone(ctx, rx, "")
 	if err != nil {
 		return err
 	}
@@ -177,7 +178,7 @@ func (f *FrontEnd) checkCloudRange(ctx context.Context, rx store.Rx) error {
 		slog.Warn("public addresses in use are outside the cloud's range and are unreachable",
 			"range", p.String(), "count", len(used), "one", used[0].IP.String())
 	}
-	n, one, err := rx.IPv6Beside(ctx, f.cfg.IPv6Range)
+	n, one, err := ec2.IPv6Beside(ctx, rx, f.cfg.IPv6Range)
 	if n > 0 {
 		slog.Warn("IPv6 addresses of VPCs are outside the cloud's range and are unreachable from outside",
 			"range", f.cfg.IPv6Range.String(), "count", n, "one", one.String())
@@ -189,13 +190,13 @@ func (f *FrontEnd) checkCloudRange(ctx context.Context, rx store.Rx) error {
 // in use goes on without one: another head must bring them.
 func (f *FrontEnd) unhead(ctx context.Context, tx store.Tx, c cloud.Cluster) error {
 	if c.PublicRange.IsValid() {
-		used, err := tx.AddressesOfZone(ctx, c.Zone)
+		used, err := ec2.AddressesOfZone(ctx, tx.Rx, c.Zone)
 		if err != nil {
 			return err
 		}
 		if len(used) > 0 {
-			return store.Clusters.Put(ctx, tx, cloud.Cluster{Zone: c.Zone, Regime: c.Regime, PublicRange: c.PublicRange})
+			return ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: c.Zone, Regime: c.Regime, PublicRange: c.PublicRange})
 		}
 	}
-	return store.Clusters.Delete(ctx, tx, cloud.Cluster{Zone: c.Zone})
+	return ec2.Clusters.Delete(ctx, tx, cloud.Cluster{Zone: c.Zone})
 }

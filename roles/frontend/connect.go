@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
+	"eucad/store/module/ec2"
 )
 
 // serialSSH is the SSH server for serial consoles.
@@ -98,12 +99,12 @@ func (g *gate) reidentify(ctx context.Context, d *directory.Directory, call clou
 func (f *FrontEnd) ensureGuestCA(ctx context.Context) (ca authority.State, err error) {
 	var ok bool
 	err = f.db.Read(ctx, func(rx store.Rx) (err error) {
-		ca, ok, err = rx.GuestCA(ctx)
+		ca, ok, err = ec2.GuestCA(ctx, rx)
 		return err
 	})
 	if err == nil && !ok {
 		err = f.db.Write(ctx, func(tx store.Tx) (err error) {
-			ca, err = tx.EnsureGuestCA(ctx)
+			ca, err = ec2.EnsureGuestCA(ctx, tx)
 			return err
 		})
 	}

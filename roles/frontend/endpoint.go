@@ -17,6 +17,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // endpoints serve the connections of instances to VPC endpoints. The instance's host accepts a
@@ -163,9 +164,9 @@ func (c *endpointPolicies) compile(text string) *policy.Policy {
 func (e *endpoints) find(ctx context.Context, c *guestConn) (by cloud.Endpoint, n cloud.Interface, err error) {
 	err = e.db.Read(ctx, func(rx store.Rx) (err error) {
 		if c.to.IsValid() {
-			by, n, err = rx.EndpointAt(ctx, c.vpc, c.to.Addr())
+			by, n, err = ec2.EndpointAt(ctx, rx, c.vpc, c.to.Addr())
 		} else {
-			by, _, err = rx.EndpointFor(ctx, c.vpc, c.from)
+			by, _, err = ec2.EndpointFor(ctx, rx, c.vpc, c.from)
 		}
 		return err
 	})

@@ -12,6 +12,7 @@ import (
 	"eucad/api/sigv4/sigv4test"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // TestEndpoint has an instance reach S3 by the endpoint of its route table, and no further
@@ -30,12 +31,12 @@ func TestEndpoint(t *testing.T) {
 		}
 	}
 	write(func(tx store.Tx) error {
-		vpcs, err := store.Vpcs.All(ctx, tx)
+		vpcs, err := ec2.Vpcs.All(ctx, tx)
 		if err != nil {
 			return err
 		}
 		vpc = vpcs[0]
-		subnets, err := tx.SubnetsOfVpc(ctx, vpc.ID)
+		subnets, err := ec2.SubnetsOfVpc(ctx, tx.Rx, vpc.ID)
 		if err != nil {
 			return err
 		}
@@ -75,14 +76,14 @@ func TestEndpoint(t *testing.T) {
 
 	e := cloud.Endpoint{ID: "vpce-1", AccountID: vpc.AccountID, VpcID: vpc.ID, Policy: cloud.AnyEndpointPolicy}
 	write(func(tx store.Tx) error {
-		tables, err := tx.RouteTablesOfVpc(ctx, vpc.ID)
+		tables, err := ec2.RouteTablesOfVpc(ctx, tx.Rx, vpc.ID)
 		if err == nil {
-			err = tx.LeadToEndpoint(ctx, &e, tables[0])
+			err = ec2.LeadToEndpoint(ctx, tx, &e, tables[0])
 		}
 		if err != nil {
 			return err
 		}
-		return store.Endpoints.Put(ctx, tx, e)
+		return ec2.Endpoints.Put(ctx, tx, e)
 	})
 	asks("GET", "", "", "", http.StatusOK)
 	asks("PUT", "", "mine", "", http.StatusOK)
@@ -91,7 +92,7 @@ func TestEndpoint(t *testing.T) {
 
 	e.Policy = `{"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::mine/*"},
 		{"Effect": "Deny", "Principal": "*", "Action": "*", "Resource": "*", "Condition": {"StringEquals": {"aws:SourceVpce": "vpce-2"}}}]}`
-	write(func(tx store.Tx) error { return store.Endpoints.Put(ctx, tx, e) })
+	write(func(tx store.Tx) error { return ec2.Endpoints.Put(ctx, tx, e) })
 	asks("GET", "mine.", "a/b", "", http.StatusOK)
 	asks("PUT", "", "mine/a/c", "hello", http.StatusForbidden)
 	asks("GET", "", "", "", http.StatusForbidden)

@@ -14,6 +14,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Group is the front ends that share a database; see roles/frontend/lead.
@@ -113,10 +114,10 @@ func (e frontEnds) Remove(ctx context.Context, name string) error {
 	}
 	id := frontEndIdentity(name)
 	err = f.db.Write(ctx, func(tx store.Tx) error {
-		if err := tx.FreeHost(ctx, id); err != nil {
+		if err := ec2.FreeHost(ctx, tx, id); err != nil {
 			return err
 		}
-		return tx.DenyHosts(ctx, id)
+		return ec2.DenyHosts(ctx, tx, id)
 	})
 	if err != nil {
 		return err
@@ -174,9 +175,9 @@ func (f *FrontEnd) followGroup(ctx context.Context) error {
 		}
 		// Plans change only with the store's revision, and the addresses are in the plans of zones.
 		err := f.db.Write(ctx, func(tx store.Tx) error {
-			zones, err := store.Clusters.All(ctx, tx)
+			zones, err := ec2.Clusters.All(ctx, tx)
 			for _, k := range zones {
-				err = errors.Join(err, store.Clusters.Put(ctx, tx, k))
+				err = errors.Join(err, ec2.Clusters.Put(ctx, tx, k))
 			}
 			return err
 		})

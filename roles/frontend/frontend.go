@@ -43,6 +43,7 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/series"
 	"eucad/store/sql/postgres"
 	"eucad/store/traffic"
@@ -226,7 +227,7 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 	wake := false
 	err := f.db.Write(ctx, func(tx store.Tx) error {
 		for _, n := range nodes {
-			was, ok, err := store.Nodes.Find(ctx, tx, n.Name)
+			was, ok, err := ec2.Nodes.Find(ctx, tx, n.Name)
 			if err != nil {
 				return err
 			}
@@ -243,7 +244,7 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 			n.Dedication = was.Dedication
 			wake = wake || n.Lending.State != was.Lending.State // its Spot instances may have to leave
 			if !ok {
-				if err := tx.TurnFence(ctx, &n, false); err != nil {
+				if err := ec2.TurnFence(ctx, tx, &n, false); err != nil {
 					return err
 				}
 			}
@@ -252,7 +253,7 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 					return err
 				}
 			}
-			if err := store.Nodes.Put(ctx, tx, n); err != nil {
+			if err := ec2.Nodes.Put(ctx, tx, n); err != nil {
 				return err
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/peer/gossip"
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // openPools takes this host's places in gossip.
@@ -53,7 +54,7 @@ func (p *peers) openPools(ctx context.Context) error {
 // this host is somewhere else than it was, it has to tell them.
 func (p *peers) seeds(ctx context.Context, zone string) (lan, wan []netip.AddrPort, err error) {
 	err = p.f.db.Read(ctx, func(rx store.Rx) error {
-		nodes, err := store.Nodes.All(ctx, rx)
+		nodes, err := ec2.Nodes.All(ctx, rx)
 		if err != nil {
 			return err
 		}
@@ -69,7 +70,7 @@ func (p *peers) seeds(ctx context.Context, zone string) (lan, wan []netip.AddrPo
 				lan = append(lan, at)
 			}
 		}
-		clusters, err := store.Clusters.All(ctx, rx)
+		clusters, err := ec2.Clusters.All(ctx, rx)
 		for _, c := range clusters {
 			for _, h := range c.AllHeads() {
 				if at, err := netip.ParseAddrPort(h.Net.Addr); err == nil && !slices.Contains(skip, h.Name) {

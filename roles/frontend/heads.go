@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // checkFurtherHead returns why the head that c describes can't be one of the zone's, which has others.
@@ -51,7 +52,7 @@ func (f *FrontEnd) removeHead(ctx context.Context, tx store.Tx, k cloud.Cluster,
 	}
 	k.Volumes = new(k.Pool())
 	k.RemoveHead(name)
-	return store.Clusters.Put(ctx, tx, k)
+	return ec2.Clusters.Put(ctx, tx, k)
 }
 
 // confirm takes what a head has put into effect.
@@ -70,7 +71,7 @@ func (f *FrontEnd) headNamed(ctx context.Context, zone, name string) (*peer.Clie
 	}
 	var k cloud.Cluster
 	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
-		k, _, err = store.Clusters.Find(ctx, rx, zone)
+		k, _, err = ec2.Clusters.Find(ctx, rx, zone)
 		return err
 	})
 	if err != nil {
@@ -97,8 +98,8 @@ func (p *peers) node(ctx context.Context, name string) (*peer.Client, error) {
 	var isNode bool
 	var zones []cloud.Cluster
 	err := p.f.db.Read(ctx, func(rx store.Rx) (err error) {
-		if n, isNode, err = store.Nodes.Find(ctx, rx, name); err == nil {
-			zones, err = store.Clusters.All(ctx, rx)
+		if n, isNode, err = ec2.Nodes.Find(ctx, rx, name); err == nil {
+			zones, err = ec2.Clusters.All(ctx, rx)
 		}
 		return err
 	})

@@ -11,6 +11,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // hello takes what a host says of itself. One that says what it may not is as it
@@ -92,11 +93,11 @@ func checkOthers(ctx context.Context, tx store.Tx, name string, at reach, n clou
 		}
 		return nil
 	}
-	nodes, err := store.Nodes.All(ctx, tx)
+	nodes, err := ec2.Nodes.All(ctx, tx)
 	if err != nil {
 		return err
 	}
-	clusters, err := store.Clusters.All(ctx, tx)
+	clusters, err := ec2.Clusters.All(ctx, tx)
 	if err != nil {
 		return err
 	}

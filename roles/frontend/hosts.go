@@ -12,6 +12,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Hosts returns what takes in other hosts, nil for nothing.
@@ -31,7 +32,7 @@ func (p *peers) CreateToken(ctx context.Context, role, zone, name string, life t
 	}
 	if name != "" {
 		id := peer.Identity{Role: peer.Role(role), Name: name, Zone: zone}.String()
-		if err := p.f.db.Write(ctx, func(tx store.Tx) error { return tx.AdmitHost(ctx, id) }); err != nil {
+		if err := p.f.db.Write(ctx, func(tx store.Tx) error { return ec2.AdmitHost(ctx, tx, id) }); err != nil {
 			return "", err
 		}
 		if err := p.readDenied(ctx); err != nil {
@@ -82,21 +83,21 @@ func (p *peers) RemoveHost(ctx context.Context, name string) error {
 	}
 	var gone []string
 	err := p.f.db.Write(ctx, func(tx store.Tx) error {
-		if n, ok, err := store.Nodes.Find(ctx, tx, name); err != nil {
+		if n, ok, err := ec2.Nodes.Find(ctx, tx, name); err != nil {
 			return err
 		} else if ok {
 			if err := checkNoBalancers(ctx, tx.Rx, &n); err != nil {
 				return err
 			}
 			gone = append(gone, peer.Identity{Role: peer.Node, Name: name, Zone: n.Zone}.String())
-			if err := store.Nodes.Delete(ctx, tx, cloud.Node{Name: name}); err != nil {
+			if err := ec2.Nodes.Delete(ctx, tx, cloud.Node{Name: name}); err != nil {
 				return err
 			}
 		}
 		if err := removeVolumeServer(ctx, tx, name); err != nil {
 			return err
 		}
-		clusters, err := store.Clusters.All(ctx, tx)
+		clusters, err := ec2.Clusters.All(ctx, tx)
 		if err != nil {
 			return err
 		}
@@ -108,7 +109,7 @@ func (p *peers) RemoveHost(ctx context.Context, name string) error {
 				}
 			}
 		}
-		joined, err := tx.HostsNamed(ctx, name) // it may have said nothing yet
+		joined, err := ec2.HostsNamed(ctx, tx.Rx, name) // it may have said nothing yet
 		if err != nil {
 			return err
 		}
@@ -121,11 +122,11 @@ func (p *peers) RemoveHost(ctx context.Context, name string) error {
 			return cloud.Faultf(cloud.NoSuchEntity, "There is no host %s; see eucad node list and eucad members.", name)
 		}
 		for _, id := range gone {
-			if err := tx.FreeHost(ctx, id); err != nil {
+			if err := ec2.FreeHost(ctx, tx, id); err != nil {
 				return err
 			}
 		}
-		return tx.DenyHosts(ctx, gone...)
+		return ec2.DenyHosts(ctx, tx, gone...)
 	})
 	if err != nil {
 		return err
@@ -140,7 +141,7 @@ func (p *peers) RemoveHost(ctx context.Context, name string) error {
 // readDenied has those who were removed shut out, here and by all other hosts.
 func (p *peers) readDenied(ctx context.Context) error {
 	err := p.f.db.Read(ctx, func(rx store.Rx) error {
-		denied, err := rx.DeniedHosts(ctx)
+		denied, err := ec2.DeniedHosts(ctx, rx)
 		if err == nil {
 			p.deny.Set(denied)
 		}

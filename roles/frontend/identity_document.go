@@ -18,6 +18,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // IdentityCertificatePath is where anybody can get the certificate that verifies instance identity documents.
@@ -68,7 +69,7 @@ func (f *FrontEnd) SignIdentity(ctx context.Context, node, instance string) (imd
 	var i cloud.Instance
 	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
 		var ok bool
-		i, ok, err = store.Instances.Find(ctx, rx, instance)
+		i, ok, err = ec2.Instances.Find(ctx, rx, instance)
 		if err == nil && (!ok || !i.Holds() || i.Node != node && i.Next() != node) {
 			err = peer.Errorf(http.StatusForbidden, peer.WrongRole, "%.40q does not run on %s", instance, node)
 		}

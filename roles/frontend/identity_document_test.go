@@ -18,6 +18,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 func publishedCertificate(t *testing.T, f *FrontEnd) *x509.Certificate {
@@ -47,7 +48,7 @@ func TestOneCertificateVerifiesAllNodes(t *testing.T) {
 		id := cloud.NewID("i")
 		s.write(func(tx store.Tx) error {
 			a, _, _, err := admin.AddAccount(ctx, tx, node, nil)
-			return errors.Join(err, store.Instances.Put(ctx, tx, cloud.Instance{ID: id, AccountID: a.ID,
+			return errors.Join(err, ec2.Instances.Put(ctx, tx, cloud.Instance{ID: id, AccountID: a.ID,
 				State: cloud.Running, Since: tx.Now(), Zone: "az1", Node: node, PrivateIP: netip.MustParseAddr("10.0.0.7")}))
 		})
 		for caller, h := range hosts {

@@ -15,6 +15,7 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/marker"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 )
 
 // collectEvery is how often unused image contents are looked for, and the age
@@ -93,10 +94,10 @@ func (f *FrontEnd) keepsImage(ctx context.Context, hash string) (bool, error) {
 // imageRecorded reports whether the store needs the content of an image.
 func (f *FrontEnd) imageRecorded(ctx context.Context, hash string) (used bool, err error) {
 	err = f.db.Read(ctx, func(rx store.Rx) (err error) {
-		if used, err = rx.CopyRepairDue(ctx); err != nil || used { // it may be the source of an empty copy
+		if used, err = ec2.CopyRepairDue(ctx, rx); err != nil || used { // it may be the source of an empty copy
 			return err
 		}
-		used, err = rx.HashUsed(ctx, hash)
+		used, err = ec2.HashUsed(ctx, rx, hash)
 		return err
 	})
 	return used, err

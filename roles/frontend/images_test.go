@@ -11,6 +11,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 )
 
 // An openFile is an Image of which only Close is called.
@@ -48,7 +49,7 @@ func TestCollectImages(t *testing.T) {
 	collect := f.imageCollector()
 	err = errors.Join(f.db.Write(ctx, func(tx store.Tx) error {
 		_, err := deletion.AfterRestore(ctx, tx, false)
-		return errors.Join(err, tx.EndCopyRepair(ctx))
+		return errors.Join(err, ec2.EndCopyRepair(ctx, tx))
 	}), collect(ctx))
 	if _, missing := os.Stat(name); err != nil || missing != nil {
 		t.Fatalf("while deletions are paused: %v, %v", err, missing)

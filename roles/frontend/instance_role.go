@@ -8,6 +8,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // InstanceRoles returns new credentials for those instances of a node whose held ones are not current.
@@ -16,7 +17,7 @@ func (f *FrontEnd) InstanceRoles(ctx context.Context, node string, held plan.Hel
 	roles := plan.Roles{}
 	err := f.db.Read(ctx, func(rx store.Rx) error {
 		for id, version := range held {
-			i, ok, err := store.Instances.Find(ctx, rx, id)
+			i, ok, err := ec2.Instances.Find(ctx, rx, id)
 			if ok && i.Profile != nil && i.Holds() && (i.Node == node || i.Next() == node) {
 				roles[id], err = sts.InstanceRole(ctx, f.db, rx, f.cfg.Region, &i, version)
 			}

@@ -9,6 +9,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/iam"
 )
 
@@ -28,7 +29,7 @@ func TestInstanceRolesOverPeerAPI(t *testing.T) {
 				Trust: `{"Statement": {"Effect": "Allow", "Action": "*", "Principal": {"Service": "ec2.amazonaws.com"}}}`}),
 			iam.Entities.Add(ctx, tx, iam.Entity{ID: "AIPA1", AccountID: a.ID, Type: iam.InstanceProfile, Name: "app",
 				Path: "/", RoleID: "AROA1"}),
-			store.Instances.Put(ctx, tx, cloud.Instance{ID: id, AccountID: a.ID, State: cloud.Running, Since: tx.Now(),
+			ec2.Instances.Put(ctx, tx, cloud.Instance{ID: id, AccountID: a.ID, State: cloud.Running, Since: tx.Now(),
 				Zone: "az1", Node: "own", Profile: &cloud.ProfileAssociation{ID: "iip-assoc-1", ProfileID: "AIPA1"}}))
 	})
 	fetch := func(h *host, held cloud.RoleVersion) (roles plan.Roles) {

@@ -10,6 +10,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // checkFrontEndsCanJoin returns why this cloud cannot have a further front end.
@@ -54,7 +55,8 @@ func sharedMeshAddr(ctx context.Context, tx store.Tx, id peer.Identity) (netip.A
 		return netip.Addr{}, nil
 	}
 	front := peer.Identity{Role: peer.FrontEnd, Name: id.Name}.String()
-	if names, err := tx.HostsNamed(ctx, id.Name); err != nil || len(names) < 2 { // else it joined with the same key
+	// With two names or more, it joined with the same key.
+	if names, err := ec2.HostsNamed(ctx, tx.Rx, id.Name); err != nil || len(names) < 2 {
 		return netip.Addr{}, err
 	}
 	text, err := tx.Setting(ctx, meshSetting+front)

@@ -9,6 +9,7 @@ import (
 	"eucad/roles/frontend/member"
 	"eucad/roles/peer"
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 func TestOnlyFrontEndsGetKeys(t *testing.T) {
@@ -36,7 +37,7 @@ func TestHeadSharesNameWithFrontEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.write(func(tx store.Tx) error {
-		_, err := tx.ClaimHost(t.Context(), front.String(), key)
+		_, err := ec2.ClaimHost(t.Context(), tx, front.String(), key)
 		return err
 	})
 	before, err := s.f.peers.authority.WelcomeOf(t.Context(), front)

@@ -20,6 +20,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // watch follows one of the front end's streams until the test ends.
@@ -108,7 +109,7 @@ func TestLostHostIsNoticed(t *testing.T) {
 	}
 	lost := func() (lost bool) {
 		err := s.f.db.Read(t.Context(), func(rx store.Rx) error {
-			n, ok, err := store.Nodes.Find(t.Context(), rx, "l1")
+			n, ok, err := ec2.Nodes.Find(t.Context(), rx, "l1")
 			if err == nil && !ok {
 				t.Fatal("there is no node l1")
 			}

@@ -10,6 +10,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // MayCreate allows a volume server to create a volume that has never existed; see volume.Cloud.
@@ -40,12 +41,12 @@ func (c serverContents) Created(ctx context.Context, id string) error {
 		return err
 	}
 	return c.db.Write(ctx, func(tx store.Tx) error {
-		v, ok, err := store.Volumes.Find(ctx, tx, id)
+		v, ok, err := ec2.Volumes.Find(ctx, tx, id)
 		if err != nil || !ok {
 			return err
 		}
 		v.Unprovisioned, v.Replaced = false, false
-		return store.Volumes.Put(ctx, tx, v)
+		return ec2.Volumes.Put(ctx, tx, v)
 	})
 }
 
@@ -53,7 +54,7 @@ func (c serverContents) Created(ctx context.Context, id string) error {
 func (c *contents) volumeOfCaller(ctx context.Context, id string) (v cloud.Volume, err error) {
 	var ok bool
 	err = c.db.Read(ctx, func(rx store.Rx) (err error) {
-		v, ok, err = store.Volumes.Find(ctx, rx, id)
+		v, ok, err = ec2.Volumes.Find(ctx, rx, id)
 		return err
 	})
 	if who := peer.Caller(ctx); err == nil && (!ok || who.Role != "" && who.Zone != v.Zone) {

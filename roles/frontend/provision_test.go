@@ -24,6 +24,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A poolSite is a front end with a real volume server, and a node that reaches it as another host.
@@ -112,7 +113,7 @@ func (p *poolSite) launched() hyper.Disk {
 	v := cloud.Volume{ID: cloud.NewID("vol"), AccountID: p.account, Zone: "az1", SizeGiB: 1, Type: "gp3",
 		State: cloud.VolumeInUse, Pool: cloud.PoolNetwork,
 		VolumeAttachment: cloud.VolumeAttachment{InstanceID: "i-1", Holder: "n1", Epoch: 1}}
-	p.write(func(tx store.Tx) error { return tx.AddVolume(p.t.Context(), &v) })
+	p.write(func(tx store.Tx) error { return ec2.AddVolume(p.t.Context(), tx, &v) })
 	d := hyper.Disk{ID: v.ID, SizeBytes: 1 << 30, Epoch: 1}
 	p.must(p.node.Make(p.t.Context(), d))
 	return d
@@ -228,13 +229,13 @@ func TestRestoreFromSnapshot(t *testing.T) {
 	var snapshots []cloud.Snapshot
 	p.restart(func() { p.must(os.RemoveAll(filepath.Join(p.pool, lost.ID))) })
 	p.write(func(tx store.Tx) (err error) {
-		snapshots, err = store.Snapshots.All(t.Context(), tx)
+		snapshots, err = ec2.Snapshots.All(t.Context(), tx)
 		for _, s := range snapshots {
-			v, _, verr := store.Volumes.Find(t.Context(), tx, s.VolumeID)
+			v, _, verr := ec2.Volumes.Find(t.Context(), tx, s.VolumeID)
 			if v.RestoreFrom = s.ID; v.ID == lost.ID {
 				lost.Base = s.ID
 			}
-			err = errors.Join(err, verr, store.Volumes.Put(t.Context(), tx, v))
+			err = errors.Join(err, verr, ec2.Volumes.Put(t.Context(), tx, v))
 		}
 		return err
 	})
@@ -298,7 +299,7 @@ func TestVolumeTooLarge(t *testing.T) {
 	}
 	for known := int64(0); known != limit; time.Sleep(10 * time.Millisecond) {
 		p.must(p.f.DB().Read(t.Context(), func(rx store.Rx) (err error) {
-			known, err = rx.VolumeLimit(t.Context(), "az1")
+			known, err = ec2.VolumeLimit(t.Context(), rx, "az1")
 			return err
 		}))
 	}

@@ -9,6 +9,7 @@ import (
 	"eucad/roles/frontend/redundancy"
 	"eucad/store"
 	"eucad/store/block"
+	"eucad/store/module/ec2"
 )
 
 // redundancyTime bounds the questions to the database and to Ceph.
@@ -18,15 +19,15 @@ const redundancyTime = 15 * time.Second
 func (f *FrontEnd) singlePoints(ctx context.Context) ([]admin.Finding, error) {
 	c := redundancy.Cloud{FrontEnds: frontEnds{f}.List(), Endpoint: f.cfg.Endpoint, Objects: f.cfg.Objects}
 	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
-		if c.Fleet, err = rx.ReadFleet(ctx); err != nil {
+		if c.Fleet, err = ec2.ReadFleet(ctx, rx); err != nil {
 			return err
 		}
-		local, err := rx.VolumesToMigrate(ctx)
+		local, err := ec2.VolumesToMigrate(ctx, rx)
 		if err != nil {
 			return err
 		}
 		c.LocalVolumes = len(local)
-		c.Zones, err = store.Clusters.All(ctx, rx)
+		c.Zones, err = ec2.Clusters.All(ctx, rx)
 		return err
 	})
 	if err != nil {

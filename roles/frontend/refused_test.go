@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Who is not let in is told why, and so is whoever reads the front end's log.
@@ -158,7 +159,7 @@ func TestPublicRangeInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := cloud.Address{ID: cloud.NewID("eipalloc"), AccountID: "1", IP: netip.MustParseAddr("203.0.113.9"), Zone: "az1"}
-	s.write(func(tx store.Tx) error { return store.Addresses.Put(t.Context(), tx, a) })
+	s.write(func(tx store.Tx) error { return ec2.Addresses.Put(t.Context(), tx, a) })
 	refused(
 		t, h.head(""), "cannot change the public range of zone az1 to the cloud's range: old addresses are "+
 			"in use (1, such as 203.0.113.9)",
@@ -175,7 +176,7 @@ func TestPublicRangeInUse(t *testing.T) {
 	if err := next.head("203.0.113.0/24"); err != nil {
 		t.Errorf("the next head with the same range: %v", err)
 	}
-	s.write(func(tx store.Tx) error { return store.Addresses.Delete(t.Context(), tx, a) })
+	s.write(func(tx store.Tx) error { return ec2.Addresses.Delete(t.Context(), tx, a) })
 	if err := next.head(""); err != nil {
 		t.Errorf("when none is in use: %v", err)
 	}
@@ -185,10 +186,10 @@ func TestPublicRangeInUse(t *testing.T) {
 	b := cloud.Address{ID: cloud.NewID("eipalloc"), AccountID: "1", IP: netip.MustParseAddr("198.18.0.9"),
 		InterfaceID: n.ID, AssociationID: "x"}
 	s.write(func(tx store.Tx) error {
-		if err := store.Interfaces.Put(t.Context(), tx, n); err != nil {
+		if err := ec2.Interfaces.Put(t.Context(), tx, n); err != nil {
 			return err
 		}
-		return store.Addresses.Put(t.Context(), tx, b)
+		return ec2.Addresses.Put(t.Context(), tx, b)
 	})
 	refused(t, next.head("203.0.113.0/24"),
 		"to 203.0.113.0/24: old addresses are in use (1, such as 198.18.0.9)")

@@ -27,6 +27,7 @@ import (
 	"eucad/store/block"
 	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 	"eucad/store/object/objecttest"
 	"eucad/store/sql/postgres"
@@ -93,7 +94,7 @@ func (l *leader) importImage(data []byte) error {
 func (l *leader) register(name string, data []byte) {
 	hash, _ := imageFile("", data)
 	l.must(l.db.Write(l.t.Context(), func(tx store.Tx) error {
-		return tx.ImportImage(l.t.Context(), &cloud.Image{Name: name, Type: "kernel", Arch: "x86_64", Hash: hash,
+		return ec2.ImportImage(l.t.Context(), tx, &cloud.Image{Name: name, Type: "kernel", Arch: "x86_64", Hash: hash,
 			SizeBytes: int64(len(data)), State: cloud.ImageAvailable, Vendor: cloud.Vendor{ID: "137112412989"}}, 0, "")
 	}))
 }
@@ -141,7 +142,7 @@ func TestNextLeaderHasAllFiles(t *testing.T) {
 	a.must(a.db.Write(ctx, func(tx store.Tx) error {
 		all, err := store.Accounts.All(ctx, tx)
 		account = all[0].ID
-		return cmp.Or(err, store.FlowLogs.Add(ctx, tx, cloud.FlowLog{ID: "fl-1", AccountID: account,
+		return cmp.Or(err, ec2.FlowLogs.Add(ctx, tx, cloud.FlowLog{ID: "fl-1", AccountID: account,
 			To: cloud.BucketARN + "logs", Fields: []string{"action"}}))
 	}), a.objects.Store.CreateBucket(ctx, "logs", account, nil, nil))
 	open := filepath.Join(dirA, "flow-logs", "open")

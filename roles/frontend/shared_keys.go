@@ -15,6 +15,7 @@ import (
 	"eucad/api/sns"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/kms"
 	"eucad/store/module/sqs"
 	"eucad/store/schema"
@@ -66,13 +67,13 @@ func (u *keyUses) read(ctx context.Context, rx store.Rx) (err error) {
 			accountsErr = errors.Join(accountsErr, u.addDefault(ctx, rx, &a))
 		}
 	}
-	volumes, volumesErr := store.Volumes.All(ctx, rx)
+	volumes, volumesErr := ec2.Volumes.All(ctx, rx)
 	for _, v := range volumes {
 		if v.State != cloud.VolumeDeleting {
 			u.add(v.AccountID, v.ID, v.KMSKey)
 		}
 	}
-	snapshots, snapshotsErr := store.Snapshots.All(ctx, rx)
+	snapshots, snapshotsErr := ec2.Snapshots.All(ctx, rx)
 	for _, s := range snapshots {
 		u.add(s.AccountID, s.ID, s.KMSKey)
 	}

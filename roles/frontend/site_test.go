@@ -22,6 +22,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // testVersion has a major version and others before it, unlike the first of ours.
@@ -201,7 +202,7 @@ func (s *site) write(fn func(store.Tx) error) {
 func (s *site) cluster(zone string) (c cloud.Cluster) {
 	s.t.Helper()
 	err := s.f.db.Read(s.t.Context(), func(rx store.Rx) (err error) {
-		c, _, err = store.Clusters.Find(s.t.Context(), rx, zone)
+		c, _, err = ec2.Clusters.Find(s.t.Context(), rx, zone)
 		return err
 	})
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // stackGuestRole names an instance that has authenticated with its identity document, as AWS names its instance
@@ -72,7 +73,7 @@ func (g stackGuests) principal(ctx context.Context, document, signature []byte) 
 		return nil, cloud.Faultf(cloud.AccessDenied, "The instance identity document was not signed by this cloud.")
 	}
 	err = g.f.db.Read(ctx, func(rx store.Rx) error {
-		i, ok, err := store.Instances.Find(ctx, rx, id)
+		i, ok, err := ec2.Instances.Find(ctx, rx, id)
 		if err != nil {
 			return err
 		}

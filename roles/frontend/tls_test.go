@@ -24,8 +24,8 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/peer"
-	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/schema"
 )
 
 // outside is an address that other hosts reach.
@@ -161,7 +161,7 @@ func TestRestoredCertificate(t *testing.T) {
 	t.Parallel()
 	c := config.Config{Dir: t.TempDir()}
 	_, bundle := secured(t, c, outside)
-	db, err := store.Open(filepath.Join(c.Dir, StoreFile))
+	db, err := schema.Open(filepath.Join(c.Dir, StoreFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,7 +224,7 @@ func TestReplacedCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f.db, err = store.Open(filepath.Join(dir, StoreFile)); err != nil {
+	if f.db, err = schema.Open(filepath.Join(dir, StoreFile)); err != nil {
 		t.Fatal(err)
 	}
 	defer f.db.Close()

@@ -8,6 +8,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // SyncTPM stores and returns the TPM state of an instance that is on a node or is migrating to it. Problems of the
@@ -24,7 +25,7 @@ func (f *FrontEnd) SyncTPM(ctx context.Context, node string, in plan.TPMUpdate) 
 }
 
 func syncTPM(ctx context.Context, tx store.Tx, node string, in plan.TPMUpdate) (out plan.TPMReply, err error) {
-	i, ok, err := store.Instances.Find(ctx, tx, in.ID)
+	i, ok, err := ec2.Instances.Find(ctx, tx, in.ID)
 	if store.Damaged(err) {
 		return plan.TPMReply{Refused: err.Error()}, nil
 	}
@@ -34,8 +35,8 @@ func syncTPM(ctx context.Context, tx store.Tx, node string, in plan.TPMUpdate) (
 	if !ok || !i.HasTPMState() || i.Node != node && i.Next() != node {
 		return plan.TPMReply{Refused: "the instance is not on this node"}, nil
 	}
-	stored, err := tx.TPM(ctx, i.ID)
-	if errors.Is(err, store.ErrTPMLost) {
+	stored, err := ec2.ReadTPM(ctx, tx.Rx, i.ID)
+	if errors.Is(err, ec2.ErrTPMLost) {
 		out.Lost = err.Error()
 	} else if err != nil {
 		return out, err
@@ -48,13 +49,13 @@ func syncTPM(ctx context.Context, tx store.Tx, node string, in plan.TPMUpdate) (
 		}
 	case newest.Before(in.State.TPMVersion), out.Lost != "": // a current copy repairs a damaged row
 		newest, out.Lost = in.State, ""
-		err := tx.PutTPM(ctx, i.ID, store.TPM{Version: store.TPMVersion(newest.TPMVersion), Data: newest.Data})
+		err := ec2.PutTPM(ctx, tx, i.ID, ec2.TPM{Version: ec2.TPMVersion(newest.TPMVersion), Data: newest.Data})
 		if err != nil {
 			return out, err
 		}
 	}
 	if in.Fetch && out.Lost == "" {
-		out.TPMStart = hyper.TPMStart{Key: tx.TPMKey(i.ID), State: newest}
+		out.TPMStart = hyper.TPMStart{Key: ec2.TPMKey(tx.Rx, i.ID), State: newest}
 	}
 	return out, nil
 }

@@ -8,6 +8,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // trust keeps the authority's tokens and names in the store.
@@ -31,7 +32,7 @@ func (s trust) Add(ctx context.Context, r peer.TokenRecord) error {
 	return s.db.Write(ctx, func(tx store.Tx) error {
 		t := cloud.JoinToken{ID: r.ID, Hash: r.Hash, Role: string(r.Role), Zone: r.Zone, Created: r.Created,
 			Expires: r.Expires, Used: r.Used, UsedBy: r.UsedBy, Revoked: r.Revoked}
-		if err := store.JoinTokens.Put(ctx, tx, t); err != nil {
+		if err := ec2.JoinTokens.Put(ctx, tx, t); err != nil {
 			return err
 		}
 		return tx.Audit(ctx)
@@ -41,7 +42,7 @@ func (s trust) Add(ctx context.Context, r peer.TokenRecord) error {
 // Find returns a token; see peer.TokenStore.
 func (s trust) Find(ctx context.Context, id string) (r peer.TokenRecord, found bool, err error) {
 	err = s.db.Read(ctx, func(rx store.Rx) error {
-		t, ok, err := store.JoinTokens.Find(ctx, rx, id)
+		t, ok, err := ec2.JoinTokens.Find(ctx, rx, id)
 		r, found = record(t), ok
 		return err
 	})
@@ -69,7 +70,7 @@ func (s trust) Revoke(ctx context.Context, id string, at time.Time) error {
 
 func (s trust) change(ctx context.Context, id string, f func(*cloud.JoinToken)) error {
 	return s.db.Write(ctx, func(tx store.Tx) error {
-		t, ok, err := store.JoinTokens.Find(ctx, tx, id)
+		t, ok, err := ec2.JoinTokens.Find(ctx, tx, id)
 		if err == nil && !ok {
 			err = cloud.Faultf(cloud.NoSuchEntity, "There is no token %s; see eucad token list.", id)
 		}
@@ -77,7 +78,7 @@ func (s trust) change(ctx context.Context, id string, f func(*cloud.JoinToken)) 
 			return err
 		}
 		f(&t)
-		return store.JoinTokens.Put(ctx, tx, t)
+		return ec2.JoinTokens.Put(ctx, tx, t)
 	})
 }
 
@@ -88,7 +89,7 @@ func (s trust) Claim(ctx context.Context, id peer.Identity, key string) (ok bool
 		return false, nameTaken(id.Name, "this front end")
 	}
 	err = s.db.Write(ctx, func(tx store.Tx) error {
-		others, err := tx.HostsNamed(ctx, id.Name)
+		others, err := ec2.HostsNamed(ctx, tx.Rx, id.Name)
 		if err != nil {
 			return err
 		}
@@ -100,7 +101,7 @@ func (s trust) Claim(ctx context.Context, id peer.Identity, key string) (ok bool
 				return err
 			}
 		}
-		ok, err = tx.ClaimHost(ctx, id.String(), key)
+		ok, err = ec2.ClaimHost(ctx, tx, id.String(), key)
 		return err
 	})
 	return ok, err
@@ -114,13 +115,13 @@ func shareName(ctx context.Context, tx store.Tx, id peer.Identity, other, key st
 	if !isHead && (id.Role != peer.FrontEnd || o.Role != peer.Cluster) {
 		return nameTaken(id.Name, other)
 	}
-	switch same, err := tx.ClaimHost(ctx, other, key); {
+	switch same, err := ec2.ClaimHost(ctx, tx, other, key); {
 	case err != nil:
 		return err
 	case !same:
 		return nameTaken(id.Name, other)
 	case isHead: // a host that was restored from a backup has a new key
-		return tx.FreeHost(ctx, id.String())
+		return ec2.FreeHost(ctx, tx, id.String())
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/sla"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 	"eucad/store/object"
 )
@@ -182,7 +183,7 @@ func (f *FrontEnd) TakeTraffic(ctx context.Context, node, zone string, t plan.Tr
 			return err
 		}
 		ids := slices.Collect(maps.Keys(t.Bytes))
-		guests, err := store.Instances.Among(ctx, tx, ids)
+		guests, err := ec2.Instances.Among(ctx, tx, ids)
 		if err != nil {
 			return err
 		}

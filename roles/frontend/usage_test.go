@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 )
 
 // Traffic counts once, and only by the word of a node of the instance's zone.
@@ -16,7 +17,7 @@ func TestTraffic(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.write(func(tx store.Tx) error {
-		return tx.AddInstance(t.Context(), cloud.Instance{ID: "i-1", AccountID: "a", Zone: "z", State: cloud.Stopped})
+		return ec2.AddInstance(t.Context(), tx, cloud.Instance{ID: "i-1", AccountID: "a", Zone: "z", State: cloud.Stopped})
 	})
 	own, stranger := s.join(peer.Node, "z", "own"), s.join(peer.Node, "y", "stranger")
 	for n, tt := range []struct {

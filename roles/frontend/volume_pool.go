@@ -13,6 +13,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // keepPool carries a zone's volume pool over to its next row, so that the pool does not follow the gateway. The first
@@ -30,7 +31,7 @@ func (f *FrontEnd) AddVolumeServer(ctx context.Context, zone, host string, head 
 	var k cloud.Cluster
 	var next cloud.VolumePool
 	decide := func(rx store.Rx) (changed bool, err error) {
-		if k, _, err = store.Clusters.Find(ctx, rx, zone); err == nil {
+		if k, _, err = ec2.Clusters.Find(ctx, rx, zone); err == nil {
 			next, err = poolWith(ctx, rx, k, host, head, in)
 		}
 		return err == nil && !reflect.DeepEqual(next, k.Pool()), err
@@ -53,7 +54,7 @@ func (f *FrontEnd) AddVolumeServer(ctx context.Context, zone, host string, head 
 			}
 		}
 		k.Volumes = &next
-		return store.Clusters.Put(ctx, tx, k)
+		return ec2.Clusters.Put(ctx, tx, k)
 	})
 }
 
@@ -77,7 +78,7 @@ func poolWith(ctx context.Context, rx store.Rx, k cloud.Cluster, host string, he
 		return others, nil
 	case head && k.Zone != "" && len(others.Servers) == 0:
 		// The default directory of a further head is empty, and must not stand in for a server that was removed.
-		counts, err := rx.VolumesByZone(ctx)
+		counts, err := ec2.VolumesByZone(ctx, rx)
 		if err != nil || pool.Has(host) || has != (plan.VolumesHello{}) || counts[k.Zone] == 0 {
 			return cloud.VolumePool{Shared: shared, Servers: []string{host}}, err
 		}
@@ -100,11 +101,11 @@ func poolWith(ctx context.Context, rx store.Rx, k cloud.Cluster, host string, he
 
 // removeVolumeServer takes a host that leaves the cloud out of its zone's pool.
 func removeVolumeServer(ctx context.Context, tx store.Tx, host string) error {
-	clusters, err := store.Clusters.All(ctx, tx)
+	clusters, err := ec2.Clusters.All(ctx, tx)
 	for _, k := range clusters {
 		if pool := k.Pool(); err == nil && (pool.Has(host) || slices.Contains(pool.OldNodes, host)) {
 			k.Volumes = new(pool.Without(host))
-			err = store.Clusters.Put(ctx, tx, k)
+			err = ec2.Clusters.Put(ctx, tx, k)
 		}
 	}
 	return err
@@ -112,7 +113,7 @@ func removeVolumeServer(ctx context.Context, tx store.Tx, host string) error {
 
 func (f *FrontEnd) volumePool(ctx context.Context, zone string) (pool cloud.VolumePool, err error) {
 	err = f.db.Read(ctx, func(rx store.Rx) error {
-		k, _, err := store.Clusters.Find(ctx, rx, zone)
+		k, _, err := ec2.Clusters.Find(ctx, rx, zone)
 		pool = k.Pool()
 		return err
 	})
@@ -122,7 +123,7 @@ func (f *FrontEnd) volumePool(ctx context.Context, zone string) (pool cloud.Volu
 // isVolumeServer reports whether a host has its zone's pool. A node can only have a shared one.
 func (f *FrontEnd) isVolumeServer(ctx context.Context, host peer.Identity) (is bool) {
 	err := f.db.Read(ctx, func(rx store.Rx) error {
-		k, registered, err := store.Clusters.Find(ctx, rx, host.Zone)
+		k, registered, err := ec2.Clusters.Find(ctx, rx, host.Zone)
 		if pool := k.Pool(); host.Role == peer.Cluster {
 			is = pool.Has(host.Name) || !registered // the zone's first head
 		} else {

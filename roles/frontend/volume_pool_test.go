@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Only hosts that show the secret of the head's pool become servers, and each gets only its own volumes.
@@ -33,7 +34,7 @@ func TestVolumeServers(t *testing.T) {
 	ceph := &plan.VolumesHello{Secret: "one"}
 	s.write(func(tx store.Tx) error {
 		return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),
-			store.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", SizeGiB: 1,
+			ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", SizeGiB: 1,
 				State: cloud.VolumeInUse, Pool: cloud.PoolNetwork,
 				VolumeAttachment: cloud.VolumeAttachment{InstanceID: "i-1", Holder: "n1", Epoch: 1}}))
 	})
@@ -68,8 +69,8 @@ func TestDirectoryHasOneServer(t *testing.T) {
 	gateway := s.join(peer.Cluster, "az1", "h2")
 	s.write(func(tx store.Tx) error {
 		return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),
-			store.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "h1"}),
-			store.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", Pool: cloud.PoolNetwork}))
+			ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "h1"}),
+			ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", Pool: cloud.PoolNetwork}))
 	})
 	add := func(head string, directory bool) error {
 		return s.f.AddVolumeServer(ctx, "az1", head, true, &plan.VolumesHello{Directory: directory})

@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
@@ -133,7 +134,7 @@ func (c *contents) failed(hash string, m Image, err error) error {
 // Key returns the key of an encrypted volume, to the front end and to the head of its zone.
 func (c serverContents) Key(ctx context.Context, id string) (key []byte, err error) {
 	err = c.db.Read(ctx, func(rx store.Rx) error {
-		v, ok, err := store.Volumes.Find(ctx, rx, id)
+		v, ok, err := ec2.Volumes.Find(ctx, rx, id)
 		if err != nil {
 			return err
 		}
@@ -141,7 +142,7 @@ func (c serverContents) Key(ctx context.Context, id string) (key []byte, err err
 			return fmt.Errorf("%s has no volume %s", cmp.Or(who.Zone, "the cloud"), id)
 		}
 		// A head that takes over needs the keys of running guests and of backups, even if a KMS key is disabled.
-		key, err = rx.UnwrapDiskKey(ctx, v.DiskKey())
+		key, err = ec2.UnwrapDiskKey(ctx, rx, v.DiskKey())
 		return err
 	})
 	return key, err
@@ -151,7 +152,7 @@ func (c serverContents) Key(ctx context.Context, id string) (key []byte, err err
 func (c *contents) Confirm(ctx context.Context, claim volume.Claim) error {
 	id, guest, _ := strings.Cut(cmp.Or(claim.Lease, claim.Spec.ID), "/")
 	return c.db.Read(ctx, func(rx store.Rx) error {
-		v, ok, err := store.Volumes.Find(ctx, rx, id)
+		v, ok, err := ec2.Volumes.Find(ctx, rx, id)
 		if err != nil {
 			return err
 		}
@@ -166,7 +167,7 @@ func (c *contents) Confirm(ctx context.Context, claim volume.Claim) error {
 			ok = ok && v.Lease() == claim.Lease && v.Holder == claim.Holder && v.Epoch == claim.Epoch
 		}
 		if ok && claim.To != "" {
-			i, _, err := store.Instances.Find(ctx, rx, v.InstanceID)
+			i, _, err := ec2.Instances.Find(ctx, rx, v.InstanceID)
 			if err != nil {
 				return err
 			}

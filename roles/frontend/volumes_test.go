@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A node gets the volumes that the cloud has given it, as the cloud has them, whatever it says.
@@ -30,7 +31,7 @@ func TestNodeClaimsVolumes(t *testing.T) {
 	here.Cloud = volume.Snapshots{Client: s.join(peer.Cluster, "az1", "h1").Client}
 	s.write(func(tx store.Tx) error {
 		return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),
-			store.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", SizeGiB: 1,
+			ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", SizeGiB: 1,
 				State: cloud.VolumeInUse, Pool: cloud.PoolNetwork, Unprovisioned: true,
 				VolumeAttachment: cloud.VolumeAttachment{InstanceID: "i-1", Holder: "n1", Epoch: 2}}))
 	})

@@ -10,6 +10,7 @@ import (
 	"eucad/roles/command/catalog"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/series"
 )
 
@@ -21,7 +22,7 @@ func (f *FrontEnd) instanceSources() instance.Sources {
 func (f *FrontEnd) formerRoots(ctx context.Context, id string) (volumes []string, err error) {
 	var replacements []cloud.RootReplacement
 	err = f.db.Read(ctx, func(rx store.Rx) (err error) {
-		replacements, err = rx.ReplacementsOfInstance(ctx, id)
+		replacements, err = ec2.ReplacementsOfInstance(ctx, rx, id)
 		return err
 	})
 	for _, r := range replacements {
@@ -33,7 +34,7 @@ func (f *FrontEnd) formerRoots(ctx context.Context, id string) (volumes []string
 func (f *FrontEnd) volumesHealthy(ctx context.Context) bool {
 	var impaired bool
 	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
-		impaired, err = rx.AnyVolumeImpaired(ctx)
+		impaired, err = ec2.AnyVolumeImpaired(ctx, rx)
 		return err
 	})
 	return err == nil && !impaired
@@ -42,7 +43,7 @@ func (f *FrontEnd) volumesHealthy(ctx context.Context) bool {
 func (f *FrontEnd) sshUser(ctx context.Context, imageID string) string {
 	var m cloud.Image
 	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
-		m, _, err = store.Images.Find(ctx, rx, imageID)
+		m, _, err = ec2.Images.Find(ctx, rx, imageID)
 		return err
 	})
 	if err != nil || m.SSHUser != "" {
@@ -74,7 +75,7 @@ func (f *FrontEnd) instanceMetrics(
 ) ([]series.Result, error) {
 	var i cloud.Instance
 	err := f.db.Read(ctx, func(rx store.Rx) (err error) {
-		i, _, err = store.Instances.Find(ctx, rx, id)
+		i, _, err = ec2.Instances.Find(ctx, rx, id)
 		return err
 	})
 	if err != nil {

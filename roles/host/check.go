@@ -24,6 +24,7 @@ import (
 	"eucad/store/base/marker"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 	s3 "eucad/store/object/remote"
 	"eucad/store/schema"
@@ -128,7 +129,7 @@ var errStopped = content.Skip("eucad is not running; start it and check again")
 func (p stoppedPools) List(ctx context.Context, zone string) ([]block.Info, error) {
 	var k cloud.Cluster
 	err := p.read(ctx, func(rx store.Rx) (err error) {
-		k, _, err = store.Clusters.Find(ctx, rx, zone)
+		k, _, err = ec2.Clusters.Find(ctx, rx, zone)
 		return err
 	})
 	if err != nil {

@@ -26,6 +26,7 @@ import (
 	"eucad/store/backup"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // A simulator is a whole cloud with real node agents, in a synctest bubble.
@@ -74,7 +75,7 @@ func (s *simulator) call(form string) string {
 
 func (s *simulator) instances() (all []cloud.Instance) {
 	must(s.t, s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		all, err = store.Instances.All(ctx, rx)
+		all, err = ec2.Instances.All(ctx, rx)
 		return err
 	}))
 	return all
@@ -205,12 +206,12 @@ func TestWhatIfWithOtherNodes(t *testing.T) {
 	saved := backUp(t, 4, func(s *simulator) {
 		synctest.Wait() // until the hosts have connected
 		must(s.t, s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
-			nodes, err := store.Nodes.All(ctx, tx)
+			nodes, err := ec2.Nodes.All(ctx, tx)
 			for _, n := range nodes {
 				if n.Arch = "arm64"; n.Name == "n2" {
 					n.Lending.State = cloud.LendingClosed
 				}
-				err = errors.Join(err, store.Nodes.Put(ctx, tx, n))
+				err = errors.Join(err, ec2.Nodes.Put(ctx, tx, n))
 			}
 			return err
 		}))

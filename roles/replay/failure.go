@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Failure is a node that loses power and does not come back.
@@ -58,7 +59,7 @@ func (r *run) fail(ctx context.Context, n *node) error {
 	r.after(plan.MoveAfter, foreground, r.passes.rescue.do)
 	var all []cloud.Instance
 	err := r.db.Read(ctx, func(rx store.Rx) (err error) {
-		all, err = rx.InstancesOnNode(ctx, n.name)
+		all, err = ec2.InstancesOnNode(ctx, rx, n.name)
 		return err
 	})
 	for k := 0; err == nil && k < len(all); k++ {
@@ -79,7 +80,7 @@ func (r *run) trackFailover(ctx context.Context, v *vm, i *cloud.Instance, down 
 		return nil
 	}
 	return r.db.Read(ctx, func(rx store.Rx) error {
-		volumes, err := rx.VolumesOfInstance(ctx, i.ID)
+		volumes, err := ec2.VolumesOfInstance(ctx, rx, i.ID)
 		if v.movable = cloud.OnNetwork(volumes) && (!i.NoAutoRecovery || i.Ending()); v.movable {
 			r.movable++
 			r.trigger(&r.passes.rescue)
@@ -100,7 +101,7 @@ func (r *run) listStranded(ctx context.Context) error {
 			if r.result.Stranded++; r.result.Stranded > maxDown {
 				continue
 			}
-			history, err := rx.History(ctx, id)
+			history, err := ec2.History(ctx, rx, id)
 			if err != nil {
 				return err
 			}

@@ -8,6 +8,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A node is a modelled host.
@@ -72,7 +73,7 @@ func (r *run) instanceChanged(ctx context.Context, c store.Change) error {
 	var i cloud.Instance
 	var found bool
 	err := r.db.Read(ctx, func(rx store.Rx) (err error) {
-		i, found, err = store.Instances.Find(ctx, rx, c.ID)
+		i, found, err = ec2.Instances.Find(ctx, rx, c.ID)
 		return err
 	})
 	if err != nil || !found {
@@ -229,8 +230,8 @@ func (r *run) migrate(ctx context.Context, v *vm) error {
 	var i cloud.Instance
 	var root cloud.Volume
 	err := r.db.Read(ctx, func(rx store.Rx) (err error) {
-		if i, _, err = store.Instances.Find(ctx, rx, v.id); err == nil && i.Next() != "" && len(i.Volumes) > 0 {
-			root, _, err = store.Volumes.Find(ctx, rx, i.Volumes[0].VolumeID)
+		if i, _, err = ec2.Instances.Find(ctx, rx, v.id); err == nil && i.Next() != "" && len(i.Volumes) > 0 {
+			root, _, err = ec2.Volumes.Find(ctx, rx, i.Volumes[0].VolumeID)
 		}
 		return err
 	})
@@ -250,7 +251,7 @@ func (r *run) migrate(ctx context.Context, v *vm) error {
 func (r *run) removeStray(ctx context.Context, key string) error {
 	var s cloud.Stray
 	err := r.db.Read(ctx, func(rx store.Rx) (err error) {
-		s, _, err = store.Strays.Find(ctx, rx, key)
+		s, _, err = ec2.Strays.Find(ctx, rx, key)
 		return err
 	})
 	if n := r.byName[s.Node]; err != nil || n == nil || n.failed {
@@ -262,7 +263,7 @@ func (r *run) removeStray(ctx context.Context, key string) error {
 // deleteVolume stands in for the volume server.
 func (r *run) deleteVolume(ctx context.Context, c store.Change) error {
 	return r.db.Write(ctx, func(tx store.Tx) error {
-		return store.Volumes.Delete(ctx, tx, cloud.Volume{ID: c.ID, AccountID: c.AccountID})
+		return ec2.Volumes.Delete(ctx, tx, cloud.Volume{ID: c.ID, AccountID: c.AccountID})
 	})
 }
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"eucad/roles/frontend/rescue"
-	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // A pass is one round of a loop of the front end. A live cloud polls. A replay, which covers months, runs a pass
@@ -39,8 +39,8 @@ func (r *run) setUpPasses(ctx context.Context, nodes []cloud.Node) {
 	p.draining = slices.ContainsFunc(nodes, func(n cloud.Node) bool { return n.Drain != "" })
 	if place.Consolidates(policy) {
 		var busyUntil time.Duration
-		p.consolidation = pass{every: store.ConsolidateEvery, kind: background, do: func() error {
-			started, err := r.db.Consolidate(ctx, policy)
+		p.consolidation = pass{every: ec2.ConsolidateEvery, kind: background, do: func() error {
+			started, err := ec2.Consolidate(ctx, r.db, policy)
 			if len(started) > 0 {
 				busyUntil = r.now() + consolidateFor
 			}

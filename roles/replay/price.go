@@ -9,6 +9,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 )
 
 // Every type of a trace costs 1 per hour on demand, so that a Spot price is also its share of that.
@@ -35,9 +36,9 @@ func (r *run) addType(ctx context.Context, t cloud.Type) error {
 	r.types++
 	return r.db.Write(ctx, func(tx store.Tx) error {
 		for _, zone := range r.zones {
-			p := store.SpotPrice{Type: t.Name, Zone: zone}
+			p := ec2.SpotPrice{Type: t.Name, Zone: zone}
 			p.Set(1, place.DefaultSpotFraction)
-			if err := tx.SetSpotPrice(ctx, p); err != nil {
+			if err := ec2.SetSpotPrice(ctx, tx, p); err != nil {
 				return err
 			}
 		}
@@ -59,7 +60,7 @@ func (r *run) removeIdleTypes(ctx context.Context) error {
 			if inUse[t.Name] {
 				r.env.Cfg.Types.Add(t)
 				r.types++
-			} else if err := tx.DeleteSpotPrices(ctx, t.Name); err != nil {
+			} else if err := ec2.DeleteSpotPrices(ctx, tx, t.Name); err != nil {
 				return err
 			}
 		}

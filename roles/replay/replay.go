@@ -25,6 +25,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // Options describe the cloud of a replay. Times are virtual, and count from the first request.
@@ -254,11 +255,11 @@ func (r *run) settle(ctx context.Context) error {
 		var err error
 		switch c := r.changes[n]; {
 		case c.Is == store.Deleted:
-		case c.Kind == store.KindInstance:
+		case c.Kind == ec2.KindInstance:
 			err = r.instanceChanged(ctx, c)
-		case c.Kind == store.KindVolume && c.Is == string(cloud.VolumeDeleting):
+		case c.Kind == ec2.KindVolume && c.Is == string(cloud.VolumeDeleting):
 			err = r.deleteVolume(ctx, c)
-		case c.Kind == store.KindStray:
+		case c.Kind == ec2.KindStray:
 			err = r.removeStray(ctx, c.ID)
 		}
 		if err != nil {

@@ -21,6 +21,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 func TestMain(m *testing.M) {
@@ -392,14 +393,14 @@ func TestNothingAccumulates(t *testing.T) {
 	_, err := r.play(ctx, &vms)
 	must(t, err)
 	must(t, r.db.Read(ctx, func(rx store.Rx) error {
-		instances, err1 := store.Instances.All(ctx, rx)
-		volumes, err2 := store.Volumes.All(ctx, rx)
-		interfaces, err3 := store.Interfaces.All(ctx, rx)
-		requests, err4 := store.SpotRequests.All(ctx, rx)
-		vpcs, err5 := store.Vpcs.All(ctx, rx)
+		instances, err1 := ec2.Instances.All(ctx, rx)
+		volumes, err2 := ec2.Volumes.All(ctx, rx)
+		interfaces, err3 := ec2.Interfaces.All(ctx, rx)
+		requests, err4 := ec2.SpotRequests.All(ctx, rx)
+		vpcs, err5 := ec2.Vpcs.All(ctx, rx)
 		changes, err6 := rx.Changes(ctx, 0, 10)
 		usage, err7 := rx.UsageWaiting(ctx)
-		prices, err8 := rx.SpotPrices(ctx, "trace.1x1000", r.zones[0], rx.Now(), 1)
+		prices, err8 := ec2.SpotPrices(ctx, rx, "trace.1x1000", r.zones[0], rx.Now(), 1)
 		if types := len(r.env.Cfg.Types.Names()); types > 30 || len(prices) > 0 {
 			t.Errorf("%d instance types are left, and the first has the prices %v", types, prices)
 		}
@@ -446,7 +447,7 @@ func TestPassesDecodeNoNodes(t *testing.T) {
 	must(t, r.setUp(ctx))
 	read := func() (f place.Fleet) {
 		must(t, r.db.Read(ctx, func(rx store.Rx) (err error) {
-			f, err = rx.ReadFleet(ctx)
+			f, err = ec2.ReadFleet(ctx, rx)
 			return err
 		}))
 		return f

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // reservationsEvery is the period of a live cloud's loop.
@@ -18,15 +19,15 @@ func (r *run) reservationPass(ctx context.Context) pass {
 	var deadline *event
 	return pass{every: reservationsEvery, kind: background, do: func() error {
 		return r.db.Write(ctx, func(tx store.Tx) error {
-			due, next, err := tx.ReservationsDue(ctx)
+			due, next, err := ec2.ReservationsDue(ctx, tx.Rx)
 			for k := 0; err == nil && k < len(due); k++ {
-				err = tx.StepReservation(ctx, due[k])
+				err = ec2.StepReservation(ctx, tx, due[k])
 			}
 			if r.queue.cancel(deadline); err != nil || next.IsZero() {
 				return err
 			}
 			deadline = r.after(max(next.Sub(tx.Now()), reservationsEvery), background, r.passes.reservations.do)
-			return tx.RepairReservations(ctx, r.opt.Policy)
+			return ec2.RepairReservations(ctx, tx, r.opt.Policy)
 		})
 	}}
 }
@@ -34,7 +35,7 @@ func (r *run) reservationPass(ctx context.Context) pass {
 // countMissingSlots adds the breaches of reservations at the end of the run to the result.
 func (r *run) countMissingSlots(ctx context.Context) error {
 	return r.db.Read(ctx, func(rx store.Rx) error {
-		breached, err := rx.ReservationsBreached(ctx)
+		breached, err := ec2.ReservationsBreached(ctx, rx)
 		for _, b := range breached {
 			r.result.MissingSlots += b.Missing
 		}

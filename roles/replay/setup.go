@@ -17,6 +17,7 @@ import (
 	"eucad/store/backup"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 	"eucad/store/schema"
 )
 
@@ -47,7 +48,7 @@ func (r *run) openStore(ctx context.Context) (err error) {
 		r.result.Provenance.Add("backup", b.At, sum)
 	}
 	r.db, err = schema.Open(filepath.Join(dir, backup.StoreFile), store.WithClock(r.clock),
-		store.WithSpotNotice(r.opt.SpotNotice),
+		ec2.WithSpotNotice(r.opt.SpotNotice),
 		store.WithScratch(func(c store.Change) { r.changes = append(r.changes, c) }))
 	return err
 }
@@ -57,7 +58,7 @@ func (r *run) setUp(ctx context.Context) error {
 	var nodes []cloud.Node
 	var existing []cloud.Instance
 	err := r.db.Write(ctx, func(tx store.Tx) (err error) {
-		if existing, err = store.Instances.All(ctx, tx); err != nil {
+		if existing, err = ec2.Instances.All(ctx, tx); err != nil {
 			return err
 		}
 		if err := r.resumeClock(ctx, tx.Rx); err != nil {
@@ -111,7 +112,7 @@ func (r *run) setUp(ctx context.Context) error {
 
 // addNodes stores the nodes of the options, and returns all nodes by name.
 func (r *run) addNodes(ctx context.Context, tx store.Tx) ([]cloud.Node, error) {
-	nodes, err := store.Nodes.All(ctx, tx)
+	nodes, err := ec2.Nodes.All(ctx, tx)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +137,7 @@ func (r *run) addNodes(ctx context.Context, tx store.Tx) ([]cloud.Node, error) {
 		}
 		n.Devices = nodeDevices(add.GPUs)
 		n.SetHost(cloud.Capacity{CPUs: add.CPUs, MemoryMiB: add.MemoryMiB}, over)
-		if err := store.Nodes.Put(ctx, tx, n); err != nil {
+		if err := ec2.Nodes.Put(ctx, tx, n); err != nil {
 			return nil, err
 		}
 		nodes = append(nodes, n)
@@ -175,7 +176,7 @@ func (r *run) addImage(ctx context.Context) error {
 		m := cloud.Image{AccountID: owner.id, Name: "replay", Type: "machine", Arch: r.arch, State: "available",
 			RootDevice: root, SizeBytes: s.SizeBytes, Public: true, Mappings: []cloud.ImageMapping{
 				{Device: root, SnapshotID: s.ID, SizeGiB: s.SizeGiB, DeleteOnTermination: true, VolumeType: "gp3"}}}
-		err := errors.Join(store.Snapshots.Put(ctx, tx, s), tx.AddImage(ctx, &m))
+		err := errors.Join(ec2.Snapshots.Put(ctx, tx, s), ec2.AddImage(ctx, tx, &m))
 		r.image = m.ID
 		return err
 	})

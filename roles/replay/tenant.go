@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -74,7 +75,7 @@ func (r *run) launch(ctx context.Context, v *vm) error {
 		return err
 	}
 	var i cloud.Instance
-	var price store.SpotPrice
+	var price ec2.SpotPrice
 	asTenant := service.As(ctx, v.account.id, authz.NewCaller(&authz.Identity{Account: v.account.id}, "ec2", nil))
 	err = r.db.Write(asTenant, func(tx store.Tx) error {
 		checked, err := r.instances.Check(asTenant, tx.Rx, in)
@@ -87,7 +88,7 @@ func (r *run) launch(ctx context.Context, v *vm) error {
 			return err
 		}
 		if i = launched[0]; v.spot {
-			price, err = tx.SpotPrice(ctx, i.Type, i.Zone)
+			price, err = ec2.CurrentSpotPrice(ctx, tx.Rx, i.Type, i.Zone)
 		}
 		return err
 	})
@@ -156,11 +157,11 @@ func (r *run) input(ctx context.Context, v *vm) (*wire.RunInstancesInput, error)
 // terminate does what TerminateInstances does for v.
 func (r *run) terminate(ctx context.Context, v *vm) error {
 	return r.db.Write(ctx, func(tx store.Tx) error {
-		i, err := store.Instances.Get(ctx, tx, v.account.id, v.id)
+		i, err := ec2.Instances.Get(ctx, tx, v.account.id, v.id)
 		if err != nil {
 			return err
 		}
-		return tx.EndInstance(ctx, &i, new(cloud.UserInitiated))
+		return ec2.EndInstance(ctx, tx, &i, new(cloud.UserInitiated))
 	})
 }
 
@@ -168,12 +169,12 @@ func (r *run) terminate(ctx context.Context, v *vm) error {
 func (r *run) purge(ctx context.Context, v *vm) error {
 	err := r.db.Write(ctx, func(tx store.Tx) error {
 		if v.requestID != "" {
-			err := store.SpotRequests.Delete(ctx, tx, cloud.SpotRequest{ID: v.requestID, AccountID: v.account.id})
+			err := ec2.SpotRequests.Delete(ctx, tx, cloud.SpotRequest{ID: v.requestID, AccountID: v.account.id})
 			if err != nil {
 				return err
 			}
 		}
-		return store.Instances.Delete(ctx, tx, cloud.Instance{ID: v.id, AccountID: v.account.id})
+		return ec2.Instances.Delete(ctx, tx, cloud.Instance{ID: v.id, AccountID: v.account.id})
 	})
 	if err != nil {
 		return err
@@ -203,7 +204,7 @@ func (r *run) account(ctx context.Context, name string) (*account, error) {
 		if err := store.Accounts.Put(ctx, tx, a); err != nil {
 			return err
 		}
-		return tx.AddNetwork(ctx, r.network(id))
+		return ec2.AddNetwork(ctx, tx, r.network(id))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("create the account %s: %w", name, err)

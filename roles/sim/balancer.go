@@ -8,6 +8,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -38,7 +39,7 @@ func (c *Cloud) checkTarget(
 		if err != nil {
 			return err
 		}
-		if instance, _, err = store.Instances.Find(ctx, rx, eni.InstanceID); err == nil {
+		if instance, _, err = ec2.Instances.Find(ctx, rx, eni.InstanceID); err == nil {
 			blocks, err = elb.Blocks(ctx, rx, n.ID, to)
 		}
 		return err

@@ -19,6 +19,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -102,7 +103,7 @@ func (s *gpuSite) launch(typeAndMore string) string {
 
 func (s *gpuSite) instance(id string) (i cloud.Instance) {
 	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		i, _, err = store.Instances.Find(ctx, rx, id)
+		i, _, err = ec2.Instances.Find(ctx, rx, id)
 		return err
 	}))
 	return i
@@ -215,10 +216,10 @@ func TestDevicesDrainAndFailOver(t *testing.T) {
 		s.Admin("POST", "/nodes/gpu/cordon")
 		i := s.instance(a)
 		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) (err error) {
-			if refusal, err = tx.MigrateInstance(ctx, &i, "spare", place.DefaultPolicy); err != nil {
+			if refusal, err = ec2.MigrateInstance(ctx, tx, &i, "spare", place.DefaultPolicy); err != nil {
 				return err
 			}
-			return tx.Drain(ctx, "gpu", cloud.DrainAll)
+			return ec2.Drain(ctx, tx, "gpu", cloud.DrainAll)
 		}))
 		if !strings.Contains(refusal, "PCI devices") {
 			s.t.Errorf("a live migration is refused with %q", refusal)

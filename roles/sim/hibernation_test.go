@@ -18,6 +18,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const hibernation = "&HibernationOptions.Configured=true"
@@ -49,7 +50,7 @@ func (f *farm) booted(i cloud.Instance) time.Time {
 
 func (f *farm) memoryImages() (all []cloud.Volume) {
 	f.check(f.cloud.Read(f.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		all, err = store.Volumes.All(ctx, rx)
+		all, err = ec2.Volumes.All(ctx, rx)
 		return err
 	}))
 	return slices.DeleteFunc(all, func(v cloud.Volume) bool { return v.Type != cloud.MemoryVolume })

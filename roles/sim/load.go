@@ -9,6 +9,7 @@ import (
 	"eucad/roles/plan/measure"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // loads are the CPU loads that SetLoad has set.
@@ -102,7 +103,7 @@ func (g guests) Load(node string) (cloud.NodeLoad, error) {
 func (c *Cloud) SetResponsive(ctx context.Context, id string, responsive bool) error {
 	defer c.recheck()
 	return c.Write(ctx, func(ctx context.Context, tx store.Tx) error {
-		i, ok, err := store.Instances.Find(ctx, tx, id)
+		i, ok, err := ec2.Instances.Find(ctx, tx, id)
 		if !ok || (i.FailedBoot != i.Boot) == responsive {
 			return err
 		}
@@ -112,7 +113,7 @@ func (c *Cloud) SetResponsive(ctx context.Context, id string, responsive bool) e
 		if !i.Impaired {
 			i.StatusSince = tx.Now()
 		}
-		return store.Instances.Put(ctx, tx, i)
+		return ec2.Instances.Put(ctx, tx, i)
 	})
 }
 

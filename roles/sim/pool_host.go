@@ -14,6 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/block/fence"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var errNoServer = errors.New("no connection to the volume server")
@@ -35,10 +36,10 @@ func (c *Cloud) registerServers(ctx context.Context, f *frontend.FrontEnd, hosts
 			continue
 		}
 		err := f.DB().Write(ctx, func(tx store.Tx) error { // a head that is no host has no row
-			if _, ok, err := store.Clusters.Find(ctx, tx, h.Zone); err != nil || ok {
+			if _, ok, err := ec2.Clusters.Find(ctx, tx, h.Zone); err != nil || ok {
 				return err
 			}
-			return store.Clusters.Put(ctx, tx, cloud.Cluster{Zone: h.Zone, Regime: c.opt.Config.Regime})
+			return ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: h.Zone, Regime: c.opt.Config.Regime})
 		})
 		if err == nil {
 			err = f.AddVolumeServer(ctx, h.Zone, h.Name, true, &plan.VolumesHello{Secret: h.Zone})

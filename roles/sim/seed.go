@@ -8,6 +8,7 @@ import (
 	"eucad/api/admin"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // AddAccount makes an account with a default VPC in all zones and without limits,
@@ -41,7 +42,7 @@ func (c *Cloud) AddImage(ctx context.Context, account, name string, sizeGiB int6
 			RootDevice: root, Hash: s.Hash, SizeBytes: s.SizeBytes, Public: true, EnaSupport: true,
 			Mappings: []cloud.ImageMapping{{Device: root, SnapshotID: s.ID, SizeGiB: sizeGiB, DeleteOnTermination: true,
 				VolumeType: "gp3"}}}
-		return errors.Join(store.Snapshots.Put(ctx, tx, s), tx.AddImage(ctx, &m))
+		return errors.Join(ec2.Snapshots.Put(ctx, tx, s), ec2.AddImage(ctx, tx, &m))
 	})
 	return m, s, err
 }

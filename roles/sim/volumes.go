@@ -7,6 +7,7 @@ import (
 	"eucad/roles/frontend"
 	"eucad/roles/peer/volume"
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // blankHead returns the head of a zone as the front end sees it, or nil.
@@ -56,7 +57,7 @@ func (v blankVolumes) Space(ctx context.Context) (used, total int64, err error) 
 		return 0, 0, errors.New("the front end is down")
 	}
 	err = f.DB().Read(ctx, func(rx store.Rx) error {
-		all, err := rx.VolumesServedIn(ctx, v.zone)
+		all, err := ec2.VolumesServedIn(ctx, rx, v.zone)
 		for _, one := range all {
 			used += one.SizeGiB << 30
 		}
@@ -77,7 +78,7 @@ func (v blankVolumes) Progress(ctx context.Context, id, snapshot string) (done, 
 	var sizeGiB int64
 	var exists bool
 	err = f.DB().Read(ctx, func(rx store.Rx) error {
-		s, ok, err := store.Snapshots.Find(ctx, rx, snapshot)
+		s, ok, err := ec2.Snapshots.Find(ctx, rx, snapshot)
 		sizeGiB, exists = s.SizeGiB, ok
 		return err
 	})

@@ -20,6 +20,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -134,7 +135,7 @@ func (f *farm) refuses(options string) {
 // now reads an instance again.
 func (f *farm) now(i cloud.Instance) cloud.Instance {
 	f.check(f.cloud.Read(f.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		i, _, err = store.Instances.Find(ctx, rx, i.ID)
+		i, _, err = ec2.Instances.Find(ctx, rx, i.ID)
 		return err
 	}))
 	return i
@@ -383,7 +384,7 @@ func TestNodeWithGuaranteesBecomesWorkstation(t *testing.T) {
 		f.addServer()
 		f.sleep(time.Minute)
 		f.check(f.cloud.Read(t.Context(), func(ctx context.Context, rx store.Rx) error {
-			use, err := rx.Use(ctx)
+			use, err := ec2.NodeUse(ctx, rx)
 			if use["desk"].Reserved.CPUs != 0 || use["server"].Reserved.CPUs != 1 {
 				t.Errorf("the reserved slot has not moved to the server: %+v", use)
 			}
@@ -398,7 +399,7 @@ func TestDrainInterruptsSpotInstanceThatCannotMove(t *testing.T) {
 		spot, onDemand := f.launch(spotMarket), f.launch("")
 		for _, how := range []cloud.Drain{cloud.DrainLive, cloud.DrainAll} {
 			f.check(f.cloud.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-				return tx.Drain(ctx, "server", how)
+				return ec2.Drain(ctx, tx, "server", how)
 			}))
 			f.sleep(10 * time.Second)
 			if m := f.told(server, spot); m.Deadline.IsZero() != (how == cloud.DrainLive) {

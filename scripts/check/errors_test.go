@@ -14,6 +14,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // documented returns AWS's error codes, each with the section of
@@ -452,7 +453,7 @@ func TestCodesOfIDs(t *testing.T) {
 			t.Errorf("%s: not a kind", tt.prefix)
 		}
 	}
-	for _, n := range store.Nouns() {
+	for _, n := range store.Nouns(ec2.Module) {
 		for _, prefix := range n.Prefixes {
 			if !checked[prefix] {
 				t.Errorf("%s: say in this table which codes AWS documents for ids that begin with %s-", n.Kind, prefix)

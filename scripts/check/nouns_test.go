@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // TestNounsHaveAllParts asks each noun for what package store can't see: the
@@ -19,7 +20,7 @@ func TestNounsHaveAllParts(t *testing.T) {
 	constants := kindConstants(t)
 	told := kindsToldToHosts(t)
 	actions := load(t).actions("api/ec2")
-	for _, n := range store.Nouns() {
+	for _, n := range store.Nouns(ec2.Module) {
 		if _, ok := actions[n.Describe]; n.Describe != "" && !ok {
 			t.Errorf("%s: api/ec2 has no action %s", n.Kind, n.Describe)
 		}

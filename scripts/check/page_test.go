@@ -19,6 +19,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var update = flag.Bool("update", false, "write docs/reference/actions.md")
@@ -201,7 +202,7 @@ func newAsker(t *testing.T) *asker {
 	}
 	if err == nil {
 		err = a.cloud.Read(t.Context(), func(ctx context.Context, rx store.Rx) error {
-			subnets, err := store.Subnets.List(ctx, rx, a.account)
+			subnets, err := ec2.Subnets.List(ctx, rx, a.account)
 			for _, s := range subnets {
 				a.has = map[string]string{"VpcId": s.VpcID, "SubnetId": s.ID}
 			}
@@ -212,14 +213,14 @@ func newAsker(t *testing.T) *asker {
 		n := cloud.SiteNetwork{ID: cloud.NewID("lgw")}
 		a.has["LocalGatewayRouteTableId"] = cloud.SitePartID("lgw-rtb", n.ID)
 		err = a.cloud.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-			return cmp.Or(store.SiteNetworks.Add(ctx, tx, n),
-				tx.GrantSite(ctx, n.ID, cloud.Vpc{ID: a.has["VpcId"], AccountID: a.account}))
+			return cmp.Or(ec2.SiteNetworks.Add(ctx, tx, n),
+				ec2.GrantSite(ctx, tx, n.ID, cloud.Vpc{ID: a.has["VpcId"], AccountID: a.account}))
 		})
 	}
 	if err == nil {
 		a.has["FleetId"] = cloud.NewID("fleet")
 		err = a.cloud.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-			return store.Fleets.Add(ctx, tx, cloud.Fleet{ID: a.has["FleetId"], AccountID: a.account,
+			return ec2.Fleets.Add(ctx, tx, cloud.Fleet{ID: a.has["FleetId"], AccountID: a.account,
 				Type: cloud.FleetInstant, State: cloud.FleetActive, Config: []byte("{}")})
 		})
 	}

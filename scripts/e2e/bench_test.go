@@ -26,6 +26,8 @@ import (
 	"eucad/api/sigv4/sigv4test"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+	"eucad/store/schema"
 )
 
 // httpClient returns a client in the machine's network, which is not ours.
@@ -269,7 +271,7 @@ func BenchmarkStart(b *testing.B) {
 
 // fill adds n stopped instances to a store.
 func fill(b *testing.B, file string, n int) {
-	db, err := store.Open(file)
+	db, err := schema.Open(file)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -285,7 +287,7 @@ func fill(b *testing.B, file string, n int) {
 			i := cloud.Instance{ID: cloud.NewID("i"), AccountID: all[0].ID, ReservationID: cloud.NewID("r"),
 				State: cloud.Stopped, Since: now, Launched: now, Created: now,
 				Type: "t2.nano", CPUs: 1, MemoryMiB: 512, Arch: "x86_64", Boot: 1}
-			if err := store.Instances.Put(ctx, tx, i); err != nil {
+			if err := ec2.Instances.Put(ctx, tx, i); err != nil {
 				return err
 			}
 		}

@@ -30,13 +30,12 @@ is read.
 func quotasPage() string {
 	var b strings.Builder
 	b.WriteString(strings.ReplaceAll(quotasIntroduction, "~", "`"))
-	writeQuotas(&b, "EC2, EBS, VPC and S3", cloud.Quotas(), true)
 	titles := map[string]string{"ssm": "Parameter Store", "secretsmanager": "Secrets Manager", "route53": "Route 53",
 		"logs": "CloudWatch Logs", "events": "EventBridge", "dlm": "Data Lifecycle Manager",
-		"cloudformation": "CloudFormation"}
+		"cloudformation": "CloudFormation", "ec2": "EC2, EBS, VPC and S3"}
 	for _, m := range schema.Modules() {
 		if len(m.Quotas) > 0 {
-			writeQuotas(&b, cmp.Or(titles[m.Name], strings.ToUpper(m.Name)), m.Quotas, m.Name == "elb")
+			writeQuotas(&b, cmp.Or(titles[m.Name], strings.ToUpper(m.Name)), m.Quotas, m.Name == "ec2" || m.Name == "elb")
 		}
 	}
 	return b.String()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 	"eucad/store/schema"
 )
 
@@ -88,7 +89,7 @@ func TestInterruptedMigration(t *testing.T) {
 
 	// Opening a named pipe blocks, which holds the migration at the start of its copy.
 	c.must(syscall.Mkfifo(file, 0o600))
-	lease := func() uint64 { return store.ReadReplaced(c.path("front/eucad.db")).Volumes[m.Root].Epoch }
+	lease := func() uint64 { return ec2.ReadReplaced(c.path("front/eucad.db")).Volumes[m.Root].Epoch }
 	hold := func() <-chan error {
 		before, ended := lease(), make(chan error, 1)
 		go func() {
@@ -178,9 +179,9 @@ func TestMigrationFromAnotherNode(t *testing.T) {
 	db, err := schema.Open(c.path("front/eucad.db"))
 	c.must(err)
 	c.must(errors.Join(db.Write(t.Context(), func(tx store.Tx) error {
-		v, _, err := store.Volumes.Find(t.Context(), tx, id)
+		v, _, err := ec2.Volumes.Find(t.Context(), tx, id)
 		v.Node = "other"
-		return errors.Join(err, store.Volumes.Put(t.Context(), tx, v))
+		return errors.Join(err, ec2.Volumes.Put(t.Context(), tx, v))
 	}), db.Close()))
 	c.startAndRejoin(m)
 	c.wantFailure("there is no node other", "volume", "migrate", id)

@@ -21,6 +21,8 @@ import (
 	"eucad/store"
 	"eucad/store/backup/dbcopy"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+	"eucad/store/schema"
 	"eucad/store/sql/sqlite"
 )
 
@@ -44,7 +46,7 @@ func newFrontEnd(t *testing.T) *frontEnd {
 		k, secret, err := tx.NewAccessKey(t.Context(), "a")
 		f.key, f.secret = k.ID, secret
 		return errors.Join(err, store.Accounts.Put(t.Context(), tx, cloud.Account{ID: "a", Name: "alice"}),
-			store.Instances.Put(t.Context(), tx, cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Stopped,
+			ec2.Instances.Put(t.Context(), tx, cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Stopped,
 				UserData: []byte("the user's password")}),
 			tx.PutSetting(t.Context(), "gossip-lan", "0123456789abcdef"))
 	})
@@ -65,7 +67,7 @@ func (f *frontEnd) change(fn func(store.Tx) error) {
 	if err := Finish(f.dir); err != nil {
 		f.t.Fatal(err)
 	}
-	db, err := store.Open(filepath.Join(f.dir, StoreFile))
+	db, err := schema.Open(filepath.Join(f.dir, StoreFile))
 	if err == nil {
 		err = errors.Join(db.Write(f.t.Context(), fn), db.Close())
 	}
@@ -81,7 +83,7 @@ func (f *frontEnd) expect(instances ...string) (epoch uint64) {
 		if _, secret, ok, err := tx.AccessKey(f.t.Context(), f.key); secret != f.secret || !ok || err != nil {
 			f.t.Errorf("the access key: %v, %v", ok, err)
 		}
-		all, err := store.Instances.All(f.t.Context(), tx)
+		all, err := ec2.Instances.All(f.t.Context(), tx)
 		if err != nil {
 			return err
 		}
@@ -133,8 +135,8 @@ func TestRestore(t *testing.T) {
 		}
 	}
 	f.change(func(tx store.Tx) error {
-		return errors.Join(store.Instances.Put(t.Context(), tx, cloud.Instance{ID: "i-2", AccountID: "a"}),
-			store.Strays.Put(t.Context(), tx, cloud.Stray{InstanceID: "i-1", Node: "n"}))
+		return errors.Join(ec2.Instances.Put(t.Context(), tx, cloud.Instance{ID: "i-2", AccountID: "a"}),
+			ec2.Strays.Put(t.Context(), tx, cloud.Stray{InstanceID: "i-1", Node: "n"}))
 	})
 	f.write("name", "renamed")
 	f.write(StoreFile+"-wal", "the log of a store that was killed")
@@ -149,13 +151,13 @@ func TestRestore(t *testing.T) {
 	if done.Unknown != 2 || len(done.Missing) != 0 {
 		t.Errorf("restored %+v; want two unknown contents, and none missing", done)
 	}
-	if was := store.ReadReplaced(filepath.Join(done.Kept, StoreFile)).Instances; was["i-2"].ID == "" {
+	if was := ec2.ReadReplaced(filepath.Join(done.Kept, StoreFile)).Instances; was["i-2"].ID == "" {
 		t.Errorf("the replaced store has the instances %v", was)
 	}
 	f.restore(f.backUp(day), "") // a second restore keeps them too
 	f.change(func(tx store.Tx) error {
 		for _, hash := range []string{"abc", "def"} {
-			if used, err := tx.HashUsed(t.Context(), hash); err != nil || !used {
+			if used, err := ec2.HashUsed(t.Context(), tx.Rx, hash); err != nil || !used {
 				t.Errorf("the content %s, which the backup does not know, is not kept: %v", hash, err)
 			}
 		}
@@ -230,7 +232,7 @@ func TestRestoreThatDied(t *testing.T) {
 	path := f.backUp(day)
 	for steps := 0; ; steps++ {
 		f.change(func(tx store.Tx) error {
-			return store.Instances.Put(t.Context(), tx, cloud.Instance{ID: fmt.Sprint("i-new-", steps), AccountID: "a"})
+			return ec2.Instances.Put(t.Context(), tx, cloud.Instance{ID: fmt.Sprint("i-new-", steps), AccountID: "a"})
 		})
 		f.write(StoreFile+"-wal", "old")
 		b, err := os.Open(path)
@@ -345,7 +347,7 @@ func TestBucket(t *testing.T) {
 		t.Fatalf("the copy is at %s, %v", at, err)
 	}
 	f.change(func(tx store.Tx) error {
-		return store.Instances.Put(t.Context(), tx, cloud.Instance{ID: "i-2", AccountID: "a"})
+		return ec2.Instances.Put(t.Context(), tx, cloud.Instance{ID: "i-2", AccountID: "a"})
 	})
 	f.restore(at, "")
 	f.expect("i-1")

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"eucad/store"
 	"eucad/store/base/file"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 	"eucad/store/sql/postgres"
 )
@@ -259,7 +259,7 @@ func (p *packer) noteAbsent(tmp string, files []content, index *object.Index) er
 			images[hash] = true
 		}
 	}
-	usesObjects, err := store.EachContent(filepath.Join(tmp, StoreFile), func(id, hash string) (err error) {
+	usesObjects, err := ec2.EachContent(filepath.Join(tmp, StoreFile), func(id, hash string) (err error) {
 		present := hash != "" && images[hash]
 		if hash == "" && index != nil {
 			present, err = index.HasDisk(id)

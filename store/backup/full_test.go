@@ -22,6 +22,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
@@ -325,8 +326,8 @@ func TestAbsentContentIsReported(t *testing.T) {
 	s.change(func(tx store.Tx) error {
 		return errors.Join(
 			tx.PutSetting(t.Context(), "storage/images", "*"), // as after eucad storage accept images
-			store.Images.Put(t.Context(), tx, cloud.Image{ID: "aki-1", AccountID: "a", State: "available", Hash: hash}),
-			store.Snapshots.Put(t.Context(), tx, cloud.Snapshot{ID: "snap-blocks", AccountID: "a", State: "completed"}))
+			ec2.Images.Put(t.Context(), tx, cloud.Image{ID: "aki-1", AccountID: "a", State: "available", Hash: hash}),
+			ec2.Snapshots.Put(t.Context(), tx, cloud.Snapshot{ID: "snap-blocks", AccountID: "a", State: "completed"}))
 	})
 	s.full()
 	s.stop()

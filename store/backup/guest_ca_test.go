@@ -5,6 +5,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud/authority"
+	"eucad/store/module/ec2"
 )
 
 func TestRestoreKeepsNewerGuestCA(t *testing.T) {
@@ -12,7 +13,7 @@ func TestRestoreKeepsNewerGuestCA(t *testing.T) {
 	f, ctx := newFrontEnd(t), t.Context()
 	put := func(ca authority.State, err error) authority.State {
 		must(t, err)
-		f.change(func(tx store.Tx) error { return tx.PutGuestCA(ctx, ca) })
+		f.change(func(tx store.Tx) error { return ec2.PutGuestCA(ctx, tx, ca) })
 		return ca
 	}
 	first := put(authority.NewGuests())
@@ -21,7 +22,7 @@ func TestRestoreKeepsNewerGuestCA(t *testing.T) {
 		t.Helper()
 		f.restore(backup, "")
 		f.change(func(tx store.Tx) error {
-			got, ok, err := tx.GuestCA(ctx)
+			got, ok, err := ec2.GuestCA(ctx, tx.Rx)
 			if !ok || !got.Key.Equal(want.Key) {
 				t.Errorf("the restored CA is not %s", want.Cert.Subject)
 			}

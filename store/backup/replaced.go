@@ -9,6 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/backup/datakey"
+	"eucad/store/module/ec2"
 	"eucad/store/module/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
@@ -97,7 +98,8 @@ func (out *Restored) keepSecrets(ctx context.Context, db *store.DB, current stri
 			}
 			out.Encrypted = append(out.Encrypted, merged)
 		}
-		return errors.Join(tx.KeepNewerTPMs(ctx, h.recent), tx.KeepSecretSetting(ctx, store.IdentityKeySetting, h.recent))
+		return errors.Join(ec2.KeepNewerTPMs(ctx, tx, h.recent),
+			tx.KeepSecretSetting(ctx, store.IdentityKeySetting, h.recent))
 	})
 }
 

@@ -19,6 +19,7 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 	"eucad/store/module/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
@@ -74,7 +75,7 @@ type RestoreOptions struct {
 
 // A Restored describes the outcome of a restore.
 type Restored struct {
-	store.Renewal
+	ec2.Renewal
 
 	Kept    string  // the directory with what was there before; "": there was nothing
 	Full    bool    // the backup was made with --all
@@ -84,7 +85,7 @@ type Restored struct {
 
 	Deletions deletion.State // before any takeover
 
-	Unconfirmed int      // see store.DB.ProtectKeptVolumes
+	Unconfirmed int      // see ec2.ProtectKeptVolumes
 	Protected   []string // see keepProtections
 	Released    []string // see releaseSnapshots
 
@@ -274,7 +275,7 @@ func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h hist
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	unknown, err := db.Renew(ctx, hashes)
+	unknown, err := ec2.Renew(ctx, db, hashes)
 	if err != nil {
 		return err
 	}
@@ -282,7 +283,7 @@ func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h hist
 	if err := bindRestored(ctx, db, dir, tmp, current); err != nil {
 		return err
 	}
-	if out.Renewal, err = db.MarkRestored(ctx, haveSnapshots); err != nil {
+	if out.Renewal, err = ec2.MarkRestored(ctx, db, haveSnapshots); err != nil {
 		return err
 	}
 	if err := out.keepSecrets(ctx, db, current, h); err != nil {
@@ -296,7 +297,7 @@ func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h hist
 		if err := out.keepRecreated(ctx, tx, replaced); err != nil {
 			return err
 		}
-		if err := tx.KeepNewerGuestCA(ctx, replaced); err != nil {
+		if err := ec2.KeepNewerGuestCA(ctx, tx, replaced); err != nil {
 			return err
 		}
 		if out.Released, err = releaseSnapshots(ctx, tx, h.recent); err != nil {
@@ -318,7 +319,7 @@ func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h hist
 	if err := out.pauseDeletions(ctx, db, tmp, dir, current); err != nil {
 		return err
 	}
-	out.Unconfirmed, err = db.ProtectKeptVolumes(ctx, filepath.Join(current, StoreFile))
+	out.Unconfirmed, err = ec2.ProtectKeptVolumes(ctx, db, filepath.Join(current, StoreFile))
 	return err
 }
 

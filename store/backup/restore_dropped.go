@@ -10,6 +10,7 @@ import (
 	"eucad/store/module/autoscaling"
 	"eucad/store/module/cloudwatch"
 	"eucad/store/module/dlm"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 	"eucad/store/module/events"
 	"eucad/store/module/route53"
@@ -65,8 +66,8 @@ func dropped[T any](t *store.Table[T], describe func(T) string) finder {
 
 // droppedAWSNames finds the VPCs whose guests will send their requests to Amazon again.
 func droppedAWSNames(ctx context.Context, rx store.Rx, replaced string) (names []string, _ error) {
-	newer, _ := store.ReadReplacedRows(store.Vpcs, replaced)
-	vpcs, err := store.Vpcs.All(ctx, rx)
+	newer, _ := store.ReadReplacedRows(ec2.Vpcs, replaced)
+	vpcs, err := ec2.Vpcs.All(ctx, rx)
 	for _, v := range vpcs {
 		if was := newer[v.ID].AWSNames; was.On() && was.Scope != v.AWSNames.Scope {
 			names = append(names, "tag "+cloud.AWSNamesTag+"="+was.Scope+" on "+v.ID+" of account "+v.AccountID)

@@ -14,6 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/file"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
@@ -105,11 +106,11 @@ func selectItem(ctx context.Context, tmp string, index *object.Index, o RestoreO
 	}
 	var newest cloud.Snapshot
 	err = store.Inspect(ctx, filepath.Join(tmp, StoreFile), func(rx store.Rx) error {
-		v, found, err := store.Volumes.Find(ctx, rx, o.Volume)
+		v, found, err := ec2.Volumes.Find(ctx, rx, o.Volume)
 		if !found {
 			return cmp.Or(err, fmt.Errorf("the backup has no volume %q", o.Volume))
 		}
-		all, err := store.Snapshots.All(ctx, rx)
+		all, err := ec2.Snapshots.All(ctx, rx)
 		for _, s := range all {
 			if s.VolumeID == v.ID && s.State == cloud.SnapshotCompleted && s.Created.After(newest.Created) {
 				newest = s

@@ -11,14 +11,16 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/module/cloudformation"
 	"eucad/store/module/dlm"
+	"eucad/store/module/ec2"
+	"eucad/store/schema"
 )
 
 func TestRestoreKeepsNewerTPM(t *testing.T) {
 	t.Parallel()
 	f, ctx := newFrontEnd(t), t.Context()
 	put := func(f *frontEnd, generation, serial int64, data string) {
-		state := store.TPM{Version: store.TPMVersion{Generation: generation, Serial: serial}, Data: []byte(data)}
-		f.change(func(tx store.Tx) error { return tx.PutTPM(ctx, "i-1", state) })
+		state := ec2.TPM{Version: ec2.TPMVersion{Generation: generation, Serial: serial}, Data: []byte(data)}
+		f.change(func(tx store.Tx) error { return ec2.PutTPM(ctx, tx, "i-1", state) })
 	}
 	put(f, 2, 5, "backup")
 	backup, key := f.backUp(day), filepath.Join(f.dir, KeyFile)
@@ -35,7 +37,7 @@ func TestRestoreKeepsNewerTPM(t *testing.T) {
 		put(c.on, c.generation, c.serial, c.data)
 		c.on.restore(backup, key)
 		c.on.change(func(tx store.Tx) error {
-			got, err := tx.TPM(ctx, "i-1")
+			got, err := ec2.ReadTPM(ctx, tx.Rx, "i-1")
 			if string(got.Data) != c.want {
 				t.Errorf("restored over %q: got %q, want %q", c.data, got.Data, c.want)
 			}
@@ -47,7 +49,7 @@ func TestRestoreKeepsNewerTPM(t *testing.T) {
 func TestRestoreKeepsIdentityKey(t *testing.T) {
 	t.Parallel()
 	key := func(f *frontEnd, ifNew string) string {
-		db, err := store.Open(filepath.Join(f.dir, StoreFile))
+		db, err := schema.Open(filepath.Join(f.dir, StoreFile))
 		must(t, err)
 		got, err := db.SecretSetting(t.Context(), store.IdentityKeySetting,
 			func() ([]byte, error) { return []byte(ifNew), nil })
@@ -116,11 +118,11 @@ func TestRestoreNamesDroppedPolicyAndAWSNames(t *testing.T) {
 	t.Parallel()
 	f, ctx := newFrontEnd(t), t.Context()
 	vpc := cloud.Vpc{ID: "vpc-1", AccountID: "a"}
-	f.change(func(tx store.Tx) error { return store.Vpcs.Put(ctx, tx, vpc) })
+	f.change(func(tx store.Tx) error { return ec2.Vpcs.Put(ctx, tx, vpc) })
 	backup := f.backUp(day)
 	vpc.AWSNames.Scope = cloud.AWSNamesGlobal
 	f.change(func(tx store.Tx) error {
-		return errors.Join(store.Vpcs.Put(ctx, tx, vpc), dlm.Policies.Put(ctx, tx, dlm.Policy{ID: "p", AccountID: "a"}))
+		return errors.Join(ec2.Vpcs.Put(ctx, tx, vpc), dlm.Policies.Put(ctx, tx, dlm.Policy{ID: "p", AccountID: "a"}))
 	})
 	want := []string{"lifecycle policy p of account a", "tag eucad:aws-names=global on vpc-1 of account a"}
 	if got := f.restore(backup, "").Dropped; !slices.Equal(got, want) {

@@ -8,6 +8,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/ec2"
 	"eucad/store/module/logs"
 	"eucad/store/module/sqs"
 )
@@ -84,14 +85,14 @@ func keepHalted(ctx context.Context, tx store.Tx, replaced string) (ids []string
 	if len(members) == 0 {
 		return nil, err
 	}
-	newer, _ := store.ReadReplacedRows(store.Instances, replaced)
+	newer, _ := store.ReadReplacedRows(ec2.Instances, replaced)
 	for _, m := range members {
 		if !asg.Halted(new(newer[m.ID])) {
 			continue
 		}
-		i, _, err := store.Instances.Find(ctx, tx, m.ID)
+		i, _, err := ec2.Instances.Find(ctx, tx, m.ID)
 		if i.State == cloud.Running && i.Boot <= newer[m.ID].Boot {
-			ids, err = append(ids, m.ID), tx.StopInstance(ctx, &i, false, new(asg.SuspensionReason))
+			ids, err = append(ids, m.ID), ec2.StopInstance(ctx, tx, &i, false, new(asg.SuspensionReason))
 		}
 		if err != nil {
 			return nil, err
@@ -107,7 +108,7 @@ func keepDetached(ctx context.Context, tx store.Tx, replaced string) (ids []stri
 	if damage != nil || len(members) == 0 { // after damage, a missing row proves nothing
 		return nil, err
 	}
-	instances, _ := store.ReadReplacedRows(store.Instances, replaced)
+	instances, _ := store.ReadReplacedRows(ec2.Instances, replaced)
 	for _, m := range members {
 		if i, known := instances[m.ID]; !known || i.Ending() || newer[m.ID].Group == m.Group {
 			continue

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // Volumes is what a full backup needs of a running front end to include volumes.
@@ -44,7 +45,7 @@ func snapshotVolumes(ctx context.Context, o Options) (s Snapshots, release func(
 // copy, and the hold on snapshots can end early, as it does at a takeover.
 func (s *Snapshots) confirm(ctx context.Context, tmp string) error {
 	return store.Inspect(ctx, filepath.Join(tmp, checkDir, StoreFile), func(rx store.Rx) error {
-		ids, err := rx.VolumesWithoutBackupSnapshot(ctx)
+		ids, err := ec2.VolumesWithoutBackupSnapshot(ctx, rx)
 		for _, id := range ids {
 			names := func(line string) bool { return strings.HasPrefix(line, id) }
 			switch {

@@ -56,7 +56,7 @@ type Instance struct {
 	Arch        string // "x86_64"
 	KeyName     string `json:",omitempty"`
 	PublicKey   string `json:",omitempty"` // of KeyName, as it was at launch
-	UserData    []byte `json:",omitempty"` // on its way into the store; see store.Rx.UserData
+	UserData    []byte `json:",omitempty"` // on its way into the store; see ec2.UserData
 	SealedData  []byte `json:",omitempty"` // the user data of an instance that was stored
 	KernelHash  string `json:",omitempty"` // content of KernelID
 	RamdiskHash string `json:",omitempty"` // content of RamdiskID

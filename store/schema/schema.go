@@ -14,6 +14,7 @@ import (
 	"eucad/store/module/cloudwatch"
 	"eucad/store/module/console"
 	"eucad/store/module/dlm"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 	"eucad/store/module/events"
 	"eucad/store/module/iam"
@@ -28,9 +29,9 @@ import (
 	"eucad/store/sql/sqldb"
 )
 
-// Modules returns the modules of all services that have tables of their own.
+// Modules returns the modules of all services that have tables of their own, in the order of their hooks.
 func Modules() []store.Module {
-	return []store.Module{iam.Module, kms.Module, ssm.Module, secretsmanager.Module, console.Module,
+	return []store.Module{ec2.Module, iam.Module, kms.Module, ssm.Module, secretsmanager.Module, console.Module,
 		outbox.Module, events.Module, sqs.Module, sns.Module,
 		route53.Module, acm.Module, cloudwatch.Module, autoscaling.Module,
 		elb.Module, logs.Module, dlm.Module, cloudformation.Module}

@@ -13,6 +13,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 type seedRecorder struct {
@@ -51,7 +52,7 @@ func TestImageDecidesUserAndSeed(t *testing.T) {
 	}
 	launch(image.ID, "debian", false)
 	image.NoCloud, image.SSHUser = true, "ops"
-	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error { return store.Images.Put(ctx, tx, image) }))
+	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error { return ec2.Images.Put(ctx, tx, image) }))
 	launch(s.Root.Query("ec2:CreateImage", "InstanceId", launch(image.ID, "ops", true), "Name", "al2023-mine",
 		"NoReboot", "true").OK().Field("imageId"), "ec2-user", true)
 }

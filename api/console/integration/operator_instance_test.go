@@ -14,6 +14,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // tenantInstance runs an instance of Root on the node n1, and returns its ID and its page for operators.
@@ -75,7 +76,7 @@ func TestMigrateInstance(t *testing.T) {
 		tier.WaitUntil(t, "the removal of copies", func() bool {
 			var copies []cloud.Stray
 			s.Must(s.Read(t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-				copies, err = rx.StraysOfInstance(ctx, id)
+				copies, err = ec2.StraysOfInstance(ctx, rx, id)
 				return err
 			}))
 			return len(copies) == 0

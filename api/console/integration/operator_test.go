@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/sql/postgres/pgtest"
 )
 
@@ -148,7 +149,7 @@ func TestOverviewAndFindings(t *testing.T) {
 
 	addNode(t, s, "n1")
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-		return store.Nodes.Put(ctx, tx, cloud.Node{Name: "n2", Zone: "test-1a", Lost: true})
+		return ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n2", Zone: "test-1a", Lost: true})
 	}))
 	b.Get("/operator").Has("1 of 2 1 lost", "No contact with 1 node", "replace "+hostile).Click("n2").Has("No contact")
 }

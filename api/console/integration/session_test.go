@@ -17,6 +17,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/module/console"
+	"eucad/store/module/ec2"
 )
 
 func loggedIn(b *consoletest.Browser, headers ...string) bool {
@@ -66,7 +67,7 @@ func TestSessionsEnd(t *testing.T) {
 		}
 	}
 	ends("restore", b, func() {
-		_, err := s.FrontEnd().DB().MarkRestored(t.Context(), true)
+		_, err := ec2.MarkRestored(t.Context(), s.FrontEnd().DB(), true)
 		s.Must(err)
 		s.Must(s.Stop())
 		s.Must(s.Start(t.Context()))

@@ -10,6 +10,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 func TestOutagesAreShown(t *testing.T) {
@@ -91,11 +92,11 @@ func TestMissingAndRecreatedVolumesAreShown(t *testing.T) {
 	id, b := s.Root.Query("ec2:DescribeVolumes").OK().Field("volumeId"), s.Login(s.Root)
 	mark := func(missing, recreated time.Time) {
 		s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-			v, err := store.Volumes.Get(ctx, tx, s.Root.Account, id)
+			v, err := ec2.Volumes.Get(ctx, tx, s.Root.Account, id)
 			if v.Missing, v.Recreated = missing, recreated; err != nil {
 				return err
 			}
-			return store.Volumes.Put(ctx, tx, v)
+			return ec2.Volumes.Put(ctx, tx, v)
 		}))
 	}
 	mark(time.Now(), time.Time{})

@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // EC2's network border groups are where public addresses are advertised from,
@@ -16,7 +17,7 @@ import (
 
 // PublicRange returns where interfaces in a zone get public addresses from.
 func (e *Env) PublicRange(ctx context.Context, rx store.Rx, zone string) (cloud.PublicRange, error) {
-	return rx.PublicRange(ctx, zone, e.Cfg.PublicRange)
+	return ec2.PublicRange(ctx, rx, zone, e.Cfg.PublicRange)
 }
 
 // BorderGroup returns the network border group of the range that is the zone's own.

@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Selection says which resources of one kind a Describe call asks for.
@@ -88,17 +89,17 @@ func Next[T any](ctx context.Context, rx store.Rx, t *store.Table[T], at *Cursor
 }
 
 // NextRules returns where the rules of security groups are that a Describe call is to look at next.
-func NextRules(ctx context.Context, rx store.Rx, at *Cursor) ([]store.RuleAt, error) {
+func NextRules(ctx context.Context, rx store.Rx, at *Cursor) ([]ec2.RuleAt, error) {
 	if len(at.ids) == 0 {
-		return rx.NextRules(ctx, Account(ctx), &at.part)
+		return ec2.NextRules(ctx, rx, Account(ctx), &at.part)
 	}
-	found, err := rx.NextRules(ctx, Account(ctx), &store.Part{IDs: at.ids})
+	found, err := ec2.NextRules(ctx, rx, Account(ctx), &store.Part{IDs: at.ids})
 	if err != nil {
 		return nil, err
 	}
 	var missing []string
 	for _, id := range at.ids {
-		if !slices.ContainsFunc(found, func(r store.RuleAt) bool { return r.ID == id }) && !slices.Contains(missing, id) {
+		if !slices.ContainsFunc(found, func(r ec2.RuleAt) bool { return r.ID == id }) && !slices.Contains(missing, id) {
 			missing = append(missing, id)
 		}
 	}

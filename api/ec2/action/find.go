@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // What a handler is asked for it finds here, and nowhere else: that something
@@ -82,50 +83,50 @@ func Allow(ctx context.Context, rx store.Rx, kind string, more int64) error {
 
 // DefaultVpc returns the caller's default VPC.
 func DefaultVpc(ctx context.Context, rx store.Rx) (cloud.Vpc, error) {
-	return rx.DefaultVpc(ctx, Account(ctx))
+	return ec2.DefaultVpc(ctx, rx, Account(ctx))
 }
 
 // Group returns the caller's security group of that name in a VPC.
 func Group(ctx context.Context, rx store.Rx, vpc, name string) (cloud.Group, error) {
-	return rx.GroupByName(ctx, Account(ctx), vpc, name)
+	return ec2.GroupByName(ctx, rx, Account(ctx), vpc, name)
 }
 
 // Template returns the caller's launch template of that name, and whether there is one.
 func Template(ctx context.Context, rx store.Rx, name string) (cloud.Template, bool, error) {
-	return rx.TemplateByName(ctx, Account(ctx), name)
+	return ec2.TemplateByName(ctx, rx, Account(ctx), name)
 }
 
 // PlacementGroup returns the caller's placement group of that name, and whether there is one.
 func PlacementGroup(ctx context.Context, rx store.Rx, name string) (cloud.PlacementGroup, bool, error) {
-	return rx.PlacementGroupByName(ctx, Account(ctx), name)
+	return ec2.PlacementGroupByName(ctx, rx, Account(ctx), name)
 }
 
 // KeyPair returns the caller's key pair of that name.
 func KeyPair(ctx context.Context, rx store.Rx, name string) (cloud.KeyPair, error) {
-	return rx.KeyPairByName(ctx, Account(ctx), name)
+	return ec2.KeyPairByName(ctx, rx, Account(ctx), name)
 }
 
 // ElasticIP returns the caller's Elastic IP with an address, and whether it has
 // it. An address that an instance got by itself is none.
 func ElasticIP(ctx context.Context, rx store.Rx, ip netip.Addr) (cloud.Address, bool, error) {
-	a, ok, err := rx.AddressByIP(ctx, Account(ctx), ip)
+	a, ok, err := ec2.AddressByIP(ctx, rx, Account(ctx), ip)
 	return a, ok && !a.Auto, err
 }
 
 // Association returns the caller's Elastic IP with an association, and whether there is one.
 func Association(ctx context.Context, rx store.Rx, id string) (cloud.Address, bool, error) {
-	a, ok, err := rx.AddressByAssociation(ctx, Account(ctx), id)
+	a, ok, err := ec2.AddressByAssociation(ctx, rx, Account(ctx), id)
 	return a, ok && !a.Auto, err
 }
 
 // Reservation returns the caller's instances that one launch made.
 func Reservation(ctx context.Context, rx store.Rx, id string) ([]cloud.Instance, error) {
-	return rx.InstancesOfReservation(ctx, Account(ctx), id)
+	return ec2.InstancesOfReservation(ctx, rx, Account(ctx), id)
 }
 
 // HidePublicSnapshots hides the caller's public snapshots from other accounts, or shows them again.
 func HidePublicSnapshots(ctx context.Context, tx store.Tx, hide bool) error {
-	return tx.HidePublicSnapshots(ctx, Account(ctx), hide)
+	return ec2.HidePublicSnapshots(ctx, tx, Account(ctx), hide)
 }
 
 // Tags returns the tags on the caller's resources ids, or of all whose ids

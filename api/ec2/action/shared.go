@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Accounts can see images and snapshots of others. Each account has its own tags on these.
@@ -22,9 +23,9 @@ func Taggable(ctx context.Context, rx store.Rx, ids ...string) (foreign []string
 		isForeign := false
 		switch cloud.ResourceType(id) {
 		case "image":
-			isForeign, err = seesForeign(ctx, rx, store.Images, id)
+			isForeign, err = seesForeign(ctx, rx, ec2.Images, id)
 		case "snapshot":
-			isForeign, err = seesForeign(ctx, rx, store.Snapshots, id)
+			isForeign, err = seesForeign(ctx, rx, ec2.Snapshots, id)
 		}
 		switch {
 		case err != nil:
@@ -59,13 +60,13 @@ func WithSharedTags(ctx context.Context, rx store.Rx, m *cloud.Image, tags []clo
 // NextImages is Next for images. As on EC2, naming one that the caller has just deregistered, or
 // still has instances of, is no error.
 func NextImages(ctx context.Context, rx store.Rx, at *Cursor) ([]cloud.Image, error) {
-	list, err := Next(ctx, rx, store.Images, at)
+	list, err := Next(ctx, rx, ec2.Images, at)
 	if cloud.FaultCode(err) == "" {
 		return list, err
 	}
 	var missing []string
 	for _, id := range at.ids {
-		m, err := store.Images.Get(ctx, rx, Account(ctx), id)
+		m, err := ec2.Images.Get(ctx, rx, Account(ctx), id)
 		if err == nil {
 			list = append(list, m)
 			continue
@@ -75,7 +76,7 @@ func NextImages(ctx context.Context, rx store.Rx, at *Cursor) ([]cloud.Image, er
 		}
 		knew := false
 		if err = nil; missing == nil { // else the call fails anyway, and a search for each id would be slow
-			knew, err = rx.KnewImage(ctx, Account(ctx), id)
+			knew, err = ec2.KnewImage(ctx, rx, Account(ctx), id)
 		}
 		if err != nil {
 			return nil, err

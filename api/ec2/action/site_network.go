@@ -6,15 +6,16 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // SiteNetworks returns those for which one of the caller's VPCs has a grant, by ID.
 func SiteNetworks(ctx context.Context, rx store.Rx) ([]cloud.SiteNetwork, error) {
-	grants, err := List(ctx, rx, store.SiteGrants)
+	grants, err := List(ctx, rx, ec2.SiteGrants)
 	if err != nil || len(grants) == 0 {
 		return nil, err
 	}
-	all, err := store.SiteNetworks.All(ctx, rx)
+	all, err := ec2.SiteNetworks.All(ctx, rx)
 	return Keep(all, func(n cloud.SiteNetwork) bool {
 		return slices.ContainsFunc(grants, func(g cloud.SiteGrant) bool { return g.SiteID == n.ID })
 	}), err

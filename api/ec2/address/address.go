@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves: each file has a table of its own.
@@ -31,7 +32,7 @@ func elasticIPs(
 	ctx context.Context, rx store.Rx, at *action.Cursor, ids, ips []string,
 ) (list []cloud.Address, err error) {
 	if len(ids) > 0 || len(ips) == 0 {
-		if list, err = action.Next(ctx, rx, store.Addresses, at); err != nil {
+		if list, err = action.Next(ctx, rx, ec2.Addresses, at); err != nil {
 			return nil, err
 		}
 	}
@@ -49,7 +50,7 @@ func findAddress(ctx context.Context, rx store.Rx, allocation, ip *string) (clou
 		return cloud.Address{}, cloud.Faultf("InvalidParameterCombination",
 			"You may specify public IP or allocation id, but not both in the same call")
 	case query.Val(allocation) != "":
-		return action.Get(ctx, rx, store.Addresses, *allocation)
+		return action.Get(ctx, rx, ec2.Addresses, *allocation)
 	case query.Val(ip) != "":
 		return addressByIP(ctx, rx, *ip)
 	}
@@ -105,7 +106,7 @@ func (s *Server) allocateAddress(
 		return nil, err
 	}
 	a := cloud.Address{ID: cloud.NewID("eipalloc"), AccountID: action.Account(ctx), IP: ip, Zone: r.Zone}
-	if err := store.Addresses.Add(ctx, tx, a); err != nil {
+	if err := ec2.Addresses.Add(ctx, tx, a); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "elastic-ip", a.ID); err != nil {
@@ -118,9 +119,9 @@ func (s *Server) allocateAddress(
 // publicIP returns a free address of the range: the one that is wanted, if any.
 func publicIP(ctx context.Context, tx store.Tx, r cloud.PublicRange, want netip.Addr) (netip.Addr, error) {
 	if !want.IsValid() {
-		return tx.FreePublicIP(ctx, r)
+		return ec2.FreePublicIP(ctx, tx, r)
 	}
-	return tx.Recover(ctx, action.Account(ctx), want)
+	return ec2.Recover(ctx, tx, action.Account(ctx), want)
 }
 
 // releaseAddress gives an address back to the pool.
@@ -139,7 +140,7 @@ func (s *Server) releaseAddress(
 		return nil, cloud.Faultf("InvalidIPAddress.InUse",
 			"Address %s is in use: it is associated with %s; disassociate it first.", a.IP, a.InterfaceID)
 	}
-	return nil, store.Addresses.Delete(ctx, tx, a)
+	return nil, ec2.Addresses.Delete(ctx, tx, a)
 }
 
 func addressID(a *cloud.Address) string { return a.ID }
@@ -160,7 +161,7 @@ func (s *Server) describeAddresses(
 				if list[i].InterfaceID == "" {
 					continue
 				}
-				if subnets[list[i].InterfaceID], err = rx.SubnetOfInterface(ctx, list[i].InterfaceID); err != nil {
+				if subnets[list[i].InterfaceID], err = ec2.SubnetOfInterface(ctx, rx, list[i].InterfaceID); err != nil {
 					return nil, err
 				}
 			}

@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var associationActions = action.Table[*Server]{
@@ -51,7 +52,7 @@ func (s *Server) associateAddress(
 	if err := checkMovable(ctx, tx.Rx, &a); err != nil {
 		return nil, err
 	}
-	if err := tx.Associate(ctx, &a, &n, ip, stay, s.Cfg.PublicRange); err != nil {
+	if err := ec2.Associate(ctx, tx, &a, &n, ip, stay, s.Cfg.PublicRange); err != nil {
 		return nil, err
 	}
 	return &wire.AssociateAddressOutput{AssociationId: &a.AssociationID}, nil
@@ -65,7 +66,7 @@ func associable(ctx context.Context, rx store.Rx, instance, eni string) (n cloud
 	case instance != "":
 		n, err = OnlyInterface(ctx, rx, instance)
 	case eni != "":
-		n, err = action.Get(ctx, rx, store.Interfaces, eni)
+		n, err = action.Get(ctx, rx, ec2.Interfaces, eni)
 	default:
 		return n, cloud.Faultf("MissingParameter", "Either instance ID or network interface id must be specified")
 	}
@@ -80,7 +81,7 @@ func associable(ctx context.Context, rx store.Rx, instance, eni string) (n cloud
 		return n, cloud.Faultf("InvalidParameterValue",
 			"The network interface %s is IPv6-only and cannot have a public IPv4 address.", n.ID)
 	}
-	gateways, err := action.List(ctx, rx, store.Gateways)
+	gateways, err := action.List(ctx, rx, ec2.Gateways)
 	if err == nil && !slices.ContainsFunc(gateways, func(g cloud.Gateway) bool { return g.VpcID == n.VpcID }) {
 		err = cloud.Faultf("Gateway.NotAttached", "Network %s is not attached to any internet gateway", n.VpcID)
 	}
@@ -89,11 +90,11 @@ func associable(ctx context.Context, rx store.Rx, instance, eni string) (n cloud
 
 // OnlyInterface returns the interface of an instance that has just one.
 func OnlyInterface(ctx context.Context, rx store.Rx, instance string) (n cloud.Interface, err error) {
-	i, err := action.Get(ctx, rx, store.Instances, instance)
+	i, err := action.Get(ctx, rx, ec2.Instances, instance)
 	if err != nil {
 		return n, err
 	}
-	enis, err := rx.InterfacesOfInstance(ctx, i.ID)
+	enis, err := ec2.InterfacesOfInstance(ctx, rx, i.ID)
 	switch {
 	case err != nil:
 		return n, err
@@ -156,7 +157,7 @@ func (s *Server) disassociateAddress(
 		return nil, err
 	}
 	if a.AssociationID != "" {
-		if err := tx.Disassociate(ctx, a, s.Cfg.PublicRange); err != nil {
+		if err := ec2.Disassociate(ctx, tx, a, s.Cfg.PublicRange); err != nil {
 			return nil, err
 		}
 	}
@@ -168,7 +169,7 @@ func checkMovable(ctx context.Context, rx store.Rx, a *cloud.Address) error {
 	if a.InterfaceID == "" || a.InstanceID != "" {
 		return nil
 	}
-	n, err := action.Get(ctx, rx, store.Interfaces, a.InterfaceID)
+	n, err := action.Get(ctx, rx, ec2.Interfaces, a.InterfaceID)
 	if err == nil && n.OfBalancer() {
 		err = cloud.Faultf("AuthFailure", "You do not have permission to access the specified resource: "+
 			"the address %s is used by %s.", a.IP, n.Manager)

@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // borderGroup returns the range of the group name, or without a name the one
@@ -17,7 +18,7 @@ import (
 func (s *Server) borderGroup(
 	ctx context.Context, rx store.Rx, name *string, want netip.Addr,
 ) (cloud.PublicRange, error) {
-	ranges, err := rx.PublicRanges(ctx, s.Cfg.PublicRange)
+	ranges, err := ec2.PublicRanges(ctx, rx, s.Cfg.PublicRange)
 	if err != nil {
 		return cloud.PublicRange{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -248,7 +249,7 @@ func (a *allocation) launch(ctx context.Context, p *pool, m market, count float6
 		b.instances, err = checked.Run(ctx, a.tx)
 		for n := 0; confined && err == nil && n < len(b.instances); n++ {
 			b.instances[n].Reserved.Only = false // or it could not start again once the reservation has ended
-			err = store.Instances.Put(ctx, a.tx, b.instances[n])
+			err = ec2.Instances.Put(ctx, a.tx, b.instances[n])
 		}
 		return err
 	}); err != nil {

@@ -14,6 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // byConfig makes a filter of a value in a fleet's configuration.
@@ -45,7 +46,7 @@ func excessPolicy(c *wire.CreateFleetInput) string {
 func choose(ctx context.Context, rx store.Rx, sel action.Selection) ([]action.Tagged[cloud.Fleet], *string, error) {
 	return action.Choose(ctx, rx, sel, filters, func(f *cloud.Fleet) string { return f.ID },
 		func(at *action.Cursor) ([]cloud.Fleet, error) {
-			all, err := action.Next(ctx, rx, store.Fleets, at)
+			all, err := action.Next(ctx, rx, ec2.Fleets, at)
 			return slices.DeleteFunc(all, func(f cloud.Fleet) bool { return !strings.HasPrefix(f.ID, sel.Prefix) }), err
 		})
 }

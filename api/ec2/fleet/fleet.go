@@ -21,6 +21,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves.
@@ -96,7 +97,7 @@ func get(ctx context.Context, rx store.Rx, prefix, id string) (*fleet, error) {
 	if err := cloud.CheckID(prefix, id); err != nil {
 		return nil, err
 	}
-	row, err := action.Get(ctx, rx, store.Fleets, id)
+	row, err := action.Get(ctx, rx, ec2.Fleets, id)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +116,7 @@ func (f *fleet) put(ctx context.Context, tx store.Tx) (err error) {
 	if f.Config, err = json.Marshal(c); err != nil {
 		return err
 	}
-	return store.Fleets.Put(ctx, tx, f.Fleet)
+	return ec2.Fleets.Put(ctx, tx, f.Fleet)
 }
 
 func (s *Server) createFleet(

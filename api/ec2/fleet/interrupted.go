@@ -8,6 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A fleet whose Spot instances stop or hibernate keeps them as idle members. It replaces them if it can, and starts
@@ -45,7 +46,7 @@ func (s *Server) restartInterrupted(ctx context.Context, tx store.Tx, f *fleet) 
 		if !m.Spot || i.State != cloud.Stopped || f.missing(spot) <= epsilon || !f.affords(spot, m.Price) {
 			continue
 		}
-		r, _, err := store.SpotRequests.Find(ctx, tx, i.Spot.RequestID)
+		r, _, err := ec2.SpotRequests.Find(ctx, tx, i.Spot.RequestID)
 		if err == nil && r.Interrupted() {
 			err = tx.Try(ctx, func() error {
 				return s.instances.StartSpot(ctx, tx, i, &r, "because its fleet is below its target")
@@ -75,10 +76,10 @@ func cancelRequests(ctx context.Context, tx store.Tx, instances []*cloud.Instanc
 		if !i.Spot.Stops {
 			continue
 		}
-		r, ok, err := store.SpotRequests.Find(ctx, tx, i.Spot.RequestID)
+		r, ok, err := ec2.SpotRequests.Find(ctx, tx, i.Spot.RequestID)
 		if err == nil && ok {
 			r.Cancel(cloud.SpotCancelledEarly, tx.Now())
-			err = store.SpotRequests.Put(ctx, tx, r)
+			err = ec2.SpotRequests.Put(ctx, tx, r)
 		}
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // maxPools bounds what InstanceRequirements expand to.
@@ -142,7 +143,7 @@ func (s *Server) typesOf(ctx context.Context, rx store.Rx, f *fleet, p *pool) ([
 	if r := p.requirements(); r != nil {
 		// The launch reports an image that cannot be resolved or found.
 		id, _ := s.ResolveImage(ctx, rx, cmp.Or(f.approval.Images[p.image()], p.image()))
-		image, _, err := store.Images.Find(ctx, rx, id)
+		image, _, err := ec2.Images.Find(ctx, rx, id)
 		return slices.DeleteFunc(s.Cfg.Types.All(), func(t cloud.Type) bool {
 			return !t.Runs(image.Arch) || !meets(t, r) || !f.approval.covers(p, t)
 		}), err
@@ -182,7 +183,7 @@ func (s *Server) zoneOf(ctx context.Context, rx store.Rx, p *pool) (string, erro
 		case by.id != "":
 			return s.Zone(nil, &by.id)
 		case by.subnet != "":
-			u, err := action.Get(ctx, rx, store.Subnets, by.subnet)
+			u, err := action.Get(ctx, rx, ec2.Subnets, by.subnet)
 			if cloud.FaultCode(err) != "" {
 				return "", nil
 			}
@@ -311,7 +312,7 @@ func (s *Server) survey(ctx context.Context, tx store.Tx, p *pool, m market) err
 		zones = s.Cfg.Zones()
 	}
 	for n, zone := range zones {
-		prices, err := tx.SpotPrice(ctx, p.typ.Name, zone)
+		prices, err := ec2.CurrentSpotPrice(ctx, tx.Rx, p.typ.Name, zone)
 		if err != nil {
 			return err
 		}
@@ -326,7 +327,7 @@ func (s *Server) survey(ctx context.Context, tx store.Tx, p *pool, m market) err
 	if !m.spot || m.strategy == lowestPrice || p.typ.CPUs == 0 {
 		return nil
 	}
-	nodes, err := tx.Fleet(ctx)
+	nodes, err := ec2.Fleet(ctx, tx)
 	p.room = float64(nodes.SpotRoom(p.zone, p.typ)) * p.weight
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"eucad/store/base/backoff"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -40,7 +41,7 @@ func (s *Server) Loop() service.Loop {
 func (s *Server) reconcileAll(ctx context.Context) error {
 	var due []string
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		ids, err := rx.FleetsDue(ctx)
+		ids, err := ec2.FleetsDue(ctx, rx)
 		for _, id := range ids {
 			steady, more := isSteady(ctx, rx, id)
 			if err = errors.Join(err, more); !steady && more == nil {
@@ -59,7 +60,7 @@ func (s *Server) reconcileAll(ctx context.Context) error {
 
 // isSteady reports whether a fleet needs nothing, so that a pass over fleets at their target writes nothing.
 func isSteady(ctx context.Context, rx store.Rx, id string) (bool, error) {
-	row, ok, err := store.Fleets.Find(ctx, rx, id)
+	row, ok, err := ec2.Fleets.Find(ctx, rx, id)
 	if err != nil || !ok || !row.Due.IsZero() {
 		return !ok, err
 	}
@@ -78,12 +79,12 @@ func isSteady(ctx context.Context, rx store.Rx, id string) (bool, error) {
 }
 
 func (s *Server) step(ctx context.Context, tx store.Tx, id string) error {
-	row, ok, err := store.Fleets.Find(ctx, tx, id)
+	row, ok, err := ec2.Fleets.Find(ctx, tx, id)
 	if err != nil || !ok || row.Due.After(tx.Now()) {
 		return err
 	}
 	if row.State == cloud.FleetDeleted {
-		return store.Fleets.Delete(ctx, tx, row)
+		return ec2.Fleets.Delete(ctx, tx, row)
 	}
 	if err := tx.CheckAccountActive(ctx, row.AccountID); cloud.FaultCode(err) != "" {
 		return nil // the fleet waits for a suspension to end, or goes with its account
@@ -211,7 +212,7 @@ func AddRecommendations(ctx context.Context, rx store.Rx, instances map[string]*
 	for _, i := range instances {
 		names = append(names, i.Node)
 	}
-	nodes, err := store.Nodes.Among(ctx, rx, names)
+	nodes, err := ec2.Nodes.Among(ctx, rx, names)
 	for _, i := range instances {
 		n := nodes[i.Node]
 		if n != nil && n.IsWorkstation() && n.Lending.State != cloud.LendingOpen && i.IsSpot() && i.Spot.Rebalance.IsZero() {
@@ -227,7 +228,7 @@ func (f *fleet) refresh(ctx context.Context, rx store.Rx) (instances []*cloud.In
 	for n, m := range f.Members {
 		ids[n] = m.ID
 	}
-	byID, err := store.Instances.Among(ctx, rx, ids)
+	byID, err := ec2.Instances.Among(ctx, rx, ids)
 	rebalances := rebalancing(f.config).ReplacementStrategy != nil
 	if err == nil && rebalances {
 		err = AddRecommendations(ctx, rx, byID)
@@ -290,7 +291,7 @@ func (f *fleet) close(ctx context.Context, tx store.Tx, terminate bool) error {
 	for _, i := range instances {
 		if !i.Ending() && (!terminate || i.TerminationProtected) {
 			state = cloud.FleetAbandoned
-		} else if err := tx.EndInstance(ctx, i, new(cloud.UserInitiated)); err != nil {
+		} else if err := ec2.EndInstance(ctx, tx, i, new(cloud.UserInitiated)); err != nil {
 			return err
 		}
 	}

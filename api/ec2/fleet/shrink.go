@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // retires reports whether the fleet must terminate an instance because it is unhealthy or has been replaced.
@@ -28,7 +29,7 @@ func (s *Server) shrink(ctx context.Context, tx store.Tx, f *fleet, instances []
 	}
 	end := func(n int) error {
 		f.Members[n].Idle = true
-		return tx.EndInstance(ctx, instances[n], new(cloud.UserInitiated))
+		return ec2.EndInstance(ctx, tx, instances[n], new(cloud.UserInitiated))
 	}
 	for n, i := range instances {
 		if f.retires(f.Members[n], i, tx.Now()) {

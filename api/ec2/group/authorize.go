@@ -7,6 +7,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var authorizeActions = action.Table[*Server]{
@@ -69,7 +70,7 @@ func (s *Server) authorize(
 	if err := addRules(&g, rules, &limits); err != nil {
 		return nil, err
 	}
-	if err := store.Groups.Put(ctx, tx, g); err != nil {
+	if err := ec2.Groups.Put(ctx, tx, g); err != nil {
 		return nil, err
 	}
 	out := make([]wire.SecurityGroupRule, len(rules))
@@ -147,7 +148,7 @@ func (s *Server) revoke(
 	for i := range gone {
 		out[i] = wireRevoked(&g, &gone[i])
 	}
-	return out, unknown, tx.PutWithoutRules(ctx, g, gone)
+	return out, unknown, ec2.PutWithoutRules(ctx, tx, g, gone)
 }
 
 // splitUnknown separates the rules that g lacks, if g is in a default VPC (EC2 API Reference:
@@ -170,7 +171,7 @@ func splitUnknown(
 	if len(missing) == 0 {
 		return rules, nil, nil
 	}
-	v, err := action.Get(ctx, rx, store.Vpcs, g.VpcID)
+	v, err := action.Get(ctx, rx, ec2.Vpcs, g.VpcID)
 	if err != nil || !v.Default {
 		return rules, nil, err
 	}

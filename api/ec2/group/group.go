@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves: each file has a table of its own.
@@ -66,13 +67,13 @@ func (s *Server) createSecurityGroup(
 	if vpcID == "" {
 		v, err = action.DefaultVpc(ctx, tx.Rx)
 	} else {
-		v, err = action.Get(ctx, tx, store.Vpcs, vpcID)
+		v, err = action.Get(ctx, tx, ec2.Vpcs, vpcID)
 	}
 	if err != nil {
 		return nil, err
 	}
 	g.VpcID, g.Rules = v.ID, cloud.AllowAllEgress(v)
-	switch taken, err := tx.GroupNameTaken(ctx, v.ID, name); {
+	switch taken, err := ec2.GroupNameTaken(ctx, tx.Rx, v.ID, name); {
 	case err != nil:
 		return nil, err
 	case taken:
@@ -81,7 +82,7 @@ func (s *Server) createSecurityGroup(
 	if err := action.Allow(ctx, tx.Rx, cloud.QuotaGroups, 1); err != nil {
 		return nil, err
 	}
-	if err := store.Groups.Put(ctx, tx, g); err != nil {
+	if err := ec2.Groups.Put(ctx, tx, g); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "security-group", g.ID); err != nil {
@@ -103,7 +104,7 @@ func (s *Server) deleteSecurityGroup(
 		return nil, cloud.Faultf("CannotDelete",
 			"the specified group: %q name: \"default\" cannot be deleted by a user", g.ID)
 	}
-	return &wire.DeleteSecurityGroupOutput{Return: new(true), GroupId: &g.ID}, tx.EndGroup(ctx, g)
+	return &wire.DeleteSecurityGroupOutput{Return: new(true), GroupId: &g.ID}, ec2.EndGroup(ctx, tx, g)
 }
 
 func groupID(g *cloud.Group) string { return g.ID }
@@ -118,7 +119,7 @@ func (s *Server) describeSecurityGroups(
 	page, next, err := action.Choose(ctx, rx, sel, groupFilters(names), groupID,
 		func(at *action.Cursor) (list []cloud.Group, err error) {
 			if len(in.GroupIds) > 0 || len(in.GroupNames) == 0 {
-				if list, err = action.Next(ctx, rx, store.Groups, at); err != nil {
+				if list, err = action.Next(ctx, rx, ec2.Groups, at); err != nil {
 					return nil, err
 				}
 			}
@@ -153,7 +154,7 @@ func (s *Server) describeSecurityGroups(
 func (s *Server) getSecurityGroupsForVpc(
 	ctx context.Context, rx store.Rx, in *wire.GetSecurityGroupsForVpcInput,
 ) (*wire.GetSecurityGroupsForVpcOutput, error) {
-	v, err := action.Get(ctx, rx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, rx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +167,7 @@ func (s *Server) getSecurityGroupsForVpc(
 		"primary-vpc-id": action.Field(func(g *cloud.Group) string { return g.VpcID }),
 	}
 	page, next, err := action.Choose(ctx, rx, sel, fields, groupID, func(*action.Cursor) ([]cloud.Group, error) {
-		return rx.GroupsOfVpc(ctx, v.ID)
+		return ec2.GroupsOfVpc(ctx, rx, v.ID)
 	})
 	if err != nil {
 		return nil, err
@@ -190,7 +191,7 @@ func (s *Server) readGroupNames(
 	}) {
 		return nil
 	}
-	all, err := action.List(ctx, rx, store.Groups)
+	all, err := action.List(ctx, rx, ec2.Groups)
 	for i := range all {
 		names[all[i].ID] = all[i].Name
 	}

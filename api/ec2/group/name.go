@@ -8,6 +8,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Names finds the names of security groups; nil reads each when it is asked for.
@@ -21,7 +22,7 @@ func (g Names) Of(ctx context.Context, rx store.Rx, account string, ids []string
 		name, ok := g[id]
 		if !ok {
 			var err error
-			if name, err = rx.GroupName(ctx, account, id); err != nil {
+			if name, err = ec2.GroupName(ctx, rx, account, id); err != nil {
 				return nil, err
 			}
 			g[id] = name
@@ -55,7 +56,7 @@ func (known Names) Resolve(ctx context.Context, tx store.Tx, vpc string, ids, na
 	}
 	var groups []cloud.Group
 	if len(ids) > 0 {
-		if groups, err = action.List(ctx, tx, store.Groups, ids...); err != nil {
+		if groups, err = action.List(ctx, tx, ec2.Groups, ids...); err != nil {
 			return nil, err
 		}
 	}

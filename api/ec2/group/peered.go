@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var peeredActions = action.Table[*Server]{
@@ -29,7 +30,7 @@ func peerGroup(ctx context.Context, rx store.Rx, g *cloud.Group, id, name, owner
 		peer, err := action.Group(ctx, rx, g.VpcID, name)
 		return cloud.Rule{GroupID: peer.ID, GroupOwner: peer.AccountID}, err
 	}
-	peer, ok, err := store.Groups.Find(ctx, rx, id)
+	peer, ok, err := ec2.Groups.Find(ctx, rx, id)
 	if err != nil {
 		return r, err
 	}
@@ -40,7 +41,7 @@ func peerGroup(ctx context.Context, rx store.Rx, g *cloud.Group, id, name, owner
 	if peer.VpcID == g.VpcID {
 		return r, nil
 	}
-	p, ok, err := rx.PeeringBetween(ctx, g.VpcID, peer.VpcID)
+	p, ok, err := ec2.PeeringBetween(ctx, rx, g.VpcID, peer.VpcID)
 	if err == nil && !ok {
 		err = missing
 	}
@@ -66,7 +67,7 @@ func (s peeringStates) read(ctx context.Context, rx store.Rx, g *cloud.Group) er
 		if id == "" || s[id] != "" {
 			continue
 		}
-		p, ok, err := store.Peerings.Find(ctx, rx, id)
+		p, ok, err := ec2.Peerings.Find(ctx, rx, id)
 		if err != nil {
 			return err
 		}
@@ -82,11 +83,11 @@ func (s peeringStates) read(ctx context.Context, rx store.Rx, g *cloud.Group) er
 func (s *Server) describeStaleSecurityGroups(
 	ctx context.Context, rx store.Rx, in *wire.DescribeStaleSecurityGroupsInput,
 ) (*wire.DescribeStaleSecurityGroupsOutput, error) {
-	v, err := action.Get(ctx, rx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, rx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
-	groups, err := rx.GroupsOfVpc(ctx, v.ID)
+	groups, err := ec2.GroupsOfVpc(ctx, rx, v.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +102,7 @@ func (s *Server) describeStaleSecurityGroups(
 			if r.Peering == "" {
 				continue
 			}
-			_, there, err := store.Groups.Find(ctx, rx, r.GroupID)
+			_, there, err := ec2.Groups.Find(ctx, rx, r.GroupID)
 			if err != nil {
 				return nil, err
 			}
@@ -144,17 +145,17 @@ func (s *Server) describeSecurityGroupReferences(
 ) (*wire.DescribeSecurityGroupReferencesOutput, error) {
 	out := &wire.DescribeSecurityGroupReferencesOutput{}
 	for _, id := range in.GroupId {
-		g, err := action.Get(ctx, rx, store.Groups, id)
+		g, err := action.Get(ctx, rx, ec2.Groups, id)
 		if err != nil {
 			return nil, err
 		}
-		peerings, err := rx.PeeringsOfVpc(ctx, g.VpcID)
+		peerings, err := ec2.PeeringsOfVpc(ctx, rx, g.VpcID)
 		if err != nil {
 			return nil, err
 		}
 		for _, p := range peerings {
 			vpc := p.Other(g.VpcID).VpcID
-			naming, err := rx.GroupsNaming(ctx, vpc, g.ID)
+			naming, err := ec2.GroupsNaming(ctx, rx, vpc, g.ID)
 			if err != nil {
 				return nil, err
 			}

@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var ruleActions = action.Table[*Server]{
@@ -83,7 +84,7 @@ func findGroup(ctx context.Context, rx store.Rx, id, name *string) (cloud.Group,
 		id = name
 	}
 	if query.Val(id) != "" {
-		return action.Get(ctx, rx, store.Groups, *id)
+		return action.Get(ctx, rx, ec2.Groups, *id)
 	}
 	v, err := action.DefaultVpc(ctx, rx)
 	if err != nil {
@@ -101,7 +102,7 @@ func resolvePeers(ctx context.Context, rx store.Rx, g *cloud.Group, asked []aske
 		r, name := &out[i], asked[i].groupName
 		*r = asked[i].Rule
 		if l := r.List; l != nil {
-			list, err := action.Get(ctx, rx, store.PrefixLists, l.ID)
+			list, err := action.Get(ctx, rx, ec2.PrefixLists, l.ID)
 			if err != nil {
 				return nil, err
 			}
@@ -276,7 +277,7 @@ func (s *Server) describeSecurityGroupRules(
 func rulesOf(ctx context.Context, rx store.Rx, groups []string) ([]groupRule, error) {
 	var out []groupRule
 	for _, id := range groups {
-		g, err := action.Get(ctx, rx, store.Groups, id)
+		g, err := action.Get(ctx, rx, ec2.Groups, id)
 		if err != nil && cloud.FaultCode(err) == "" {
 			return nil, err
 		}
@@ -288,12 +289,12 @@ func rulesOf(ctx context.Context, rx store.Rx, groups []string) ([]groupRule, er
 }
 
 // pickRules returns the rules at places. Groups that cannot be read are left out.
-func pickRules(ctx context.Context, rx store.Rx, places []store.RuleAt) ([]groupRule, error) {
+func pickRules(ctx context.Context, rx store.Rx, places []ec2.RuleAt) ([]groupRule, error) {
 	wanted := map[string]bool{}
 	for _, p := range places {
 		wanted[p.ID] = true
 	}
-	groups, err := store.Groups.Among(ctx, rx, action.Each(places, func(p *store.RuleAt) string { return p.Group }))
+	groups, err := ec2.Groups.Among(ctx, rx, action.Each(places, func(p *ec2.RuleAt) string { return p.Group }))
 	var out []groupRule
 	for _, g := range groups {
 		for _, r := range g.Rules {

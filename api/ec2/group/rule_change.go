@@ -8,6 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var ruleChangeActions = action.Table[*Server]{
@@ -60,7 +61,7 @@ func (s *Server) modifySecurityGroupRules(
 	if err := replaceRules(&g, rules); err != nil {
 		return nil, err
 	}
-	if err := store.Groups.Put(ctx, tx, g); err != nil {
+	if err := ec2.Groups.Put(ctx, tx, g); err != nil {
 		return nil, err
 	}
 	return &wire.ModifySecurityGroupRulesOutput{Return: new(true)}, nil
@@ -189,5 +190,5 @@ func (s *Server) describeRules(
 		}
 		g.Rules[k].Description = query.Val(d.Description)
 	}
-	return store.Groups.Put(ctx, tx, g)
+	return ec2.Groups.Put(ctx, tx, g)
 }

@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 var filters = query.Fields[action.Tagged[cloud.DedicatedHost]]{
@@ -27,7 +28,7 @@ func (s *Server) describeHosts(
 		Token: in.NextToken}
 	all, next, err := action.Choose(ctx, rx, sel, filters, func(h *cloud.DedicatedHost) string { return h.ID },
 		func(at *action.Cursor) ([]cloud.DedicatedHost, error) {
-			return action.Next(ctx, rx, store.DedicatedHosts, at)
+			return action.Next(ctx, rx, ec2.DedicatedHosts, at)
 		})
 	if err != nil {
 		return nil, err
@@ -63,13 +64,13 @@ func (s *Server) addUse(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost
 	if h.State == cloud.HostReleased {
 		return nil
 	}
-	on, err := rx.InstancesOnHost(ctx, h)
+	on, err := ec2.InstancesOnHost(ctx, rx, h)
 	if err != nil {
 		return err
 	}
 	size, free := h.Size, cloud.Capacity{}
 	devices, taken := map[string]int{h.Devices.Model: h.Devices.Count}, map[string]int{} // by model
-	if node, ok, err := store.Nodes.Find(ctx, rx, h.Node); err != nil {
+	if node, ok, err := ec2.Nodes.Find(ctx, rx, h.Node); err != nil {
 		return err
 	} else if ok && h.State == cloud.HostAvailable {
 		size = cloud.Capacity{CPUs: node.CPUs, MemoryMiB: node.MemoryMiB, DiskGiB: node.DiskGiB}

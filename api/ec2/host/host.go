@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves.
@@ -81,7 +82,7 @@ func (s *Server) allocateHosts(
 
 func (s *Server) allocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) error {
 	t := s.types(h)[0]
-	found, err := tx.TakeNode(ctx, h,
+	found, err := ec2.TakeNode(ctx, tx, h,
 		place.Need{Arch: t.Arch, Hypervisor: t.Hypervisor, CPUs: t.CPUs, MemoryMiB: t.MemoryMiB,
 			DiskGiB: t.AutoDiskGiB(), Devices: t.Devices})
 	if err != nil {
@@ -95,7 +96,7 @@ func (s *Server) allocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHo
 	if err := activate(ctx, tx, h); err != nil {
 		return err
 	}
-	return tx.PutHost(ctx, *h)
+	return ec2.PutHost(ctx, tx, *h)
 }
 
 // types returns the instance types that h supports, the smallest first.
@@ -200,21 +201,21 @@ func changeEach(
 		return nil, nil, err
 	}
 	one := func(id string) error {
-		h, err := action.Get(ctx, tx, store.DedicatedHosts, id)
+		h, err := action.Get(ctx, tx, ec2.DedicatedHosts, id)
 		if err != nil {
 			return err
 		}
 		if h.State == cloud.HostReleased {
 			return cloud.NotFound(id)
 		}
-		on, err := tx.InstancesOnHost(ctx, &h)
+		on, err := ec2.InstancesOnHost(ctx, tx.Rx, &h)
 		if err != nil {
 			return err
 		}
 		if err := change(&h, on); err != nil {
 			return err
 		}
-		return tx.PutHost(ctx, h)
+		return ec2.PutHost(ctx, tx, h)
 	}
 	for _, id := range ids {
 		if err = one(id); err == nil {

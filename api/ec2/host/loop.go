@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // keepReleased is how long DescribeHosts lists a released host.
@@ -25,7 +26,7 @@ func (s *Server) Loop() service.Loop {
 
 // Blocker keeps an account until its hosts are released, because their nodes would otherwise stay dedicated.
 func Blocker(ctx context.Context, rx store.Rx, account string) (left []store.Left, err error) {
-	hosts, err := store.DedicatedHosts.List(ctx, rx, account)
+	hosts, err := ec2.DedicatedHosts.List(ctx, rx, account)
 	for _, h := range hosts {
 		if h.State != cloud.HostReleased {
 			left = append(left, store.Left{ID: h.ID, State: string(h.State), Ending: true})
@@ -37,7 +38,7 @@ func Blocker(ctx context.Context, rx store.Rx, account string) (left []store.Lef
 func (s *Server) reconcileAll(ctx context.Context) error {
 	var due []string
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		hosts, err := store.DedicatedHosts.All(ctx, rx)
+		hosts, err := ec2.DedicatedHosts.All(ctx, rx)
 		for _, h := range hosts {
 			settled, more := isSettled(ctx, rx, &h)
 			if err = errors.Join(err, more); !settled {
@@ -49,7 +50,7 @@ func (s *Server) reconcileAll(ctx context.Context) error {
 	impaired := map[string]error{}
 	for _, id := range due {
 		err = errors.Join(err, s.DB.Write(ctx, func(tx store.Tx) error {
-			h, ok, err := store.DedicatedHosts.Find(ctx, tx, id)
+			h, ok, err := ec2.DedicatedHosts.Find(ctx, tx, id)
 			if err != nil || !ok {
 				return err
 			}
@@ -79,7 +80,7 @@ func isSettled(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost) (bool, 
 
 // outage returns why a node of h cannot serve it, or "" if it can.
 func outage(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost, name string) (string, error) {
-	n, ok, err := store.Nodes.Find(ctx, rx, name)
+	n, ok, err := ec2.Nodes.Find(ctx, rx, name)
 	switch {
 	case err != nil:
 		return "", err
@@ -99,18 +100,18 @@ func reconcile(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) error {
 		if tx.Now().Sub(h.Released) < keepReleased {
 			return nil
 		}
-		return store.DedicatedHosts.Delete(ctx, tx, *h)
+		return ec2.DedicatedHosts.Delete(ctx, tx, *h)
 	}
 	account, _, err := store.Accounts.Find(ctx, tx, h.AccountID)
 	if err != nil {
 		return err
 	}
 	if account.State != cloud.AccountActive {
-		if on, err := tx.InstancesOnHost(ctx, h); err != nil || len(on) > 0 {
+		if on, err := ec2.InstancesOnHost(ctx, tx.Rx, h); err != nil || len(on) > 0 {
 			return err
 		}
 		release(tx, h)
-		return tx.PutHost(ctx, *h)
+		return ec2.PutHost(ctx, tx, *h)
 	}
 	was := *h
 	cause, err := outage(ctx, tx.Rx, h, h.Node)
@@ -123,7 +124,7 @@ func reconcile(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) error {
 		return err
 	}
 	slog.Info("dedicated host changed", "host", h.ID, "state", h.State, "node", h.Node, "why", h.Cause)
-	return tx.PutHost(ctx, *h)
+	return ec2.PutHost(ctx, tx, *h)
 }
 
 // relocate decides which node is the current one of h, and which others it must keep. cause is the outage of its
@@ -148,7 +149,7 @@ func relocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost, cause st
 	case serving != "": // prefer the node that has its instances, so that an empty replacement is shared again
 		h.Node = serving
 	case cause != "":
-		found, err := tx.TakeNode(ctx, h,
+		found, err := ec2.TakeNode(ctx, tx, h,
 			place.Need{Hypervisor: h.Hypervisor, CPUs: h.Size.CPUs, MemoryMiB: h.Size.MemoryMiB, Devices: h.Devices})
 		if err != nil {
 			return err
@@ -163,7 +164,7 @@ func relocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost, cause st
 
 // impair records that h has no node in service. It keeps its node for when that returns, unless it was removed.
 func impair(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost, needed []string, cause string) error {
-	n, _, err := store.Nodes.Find(ctx, rx, h.Node)
+	n, _, err := ec2.Nodes.Find(ctx, rx, h.Node)
 	if n.Dedication.HostID != h.ID {
 		h.Node = ""
 	}
@@ -180,11 +181,11 @@ func setFormer(h *cloud.DedicatedHost, needed []string) {
 
 // isNeeded reports whether instances of h run on a node, are migrating to it, or have local volumes there.
 func isNeeded(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost, node string) (bool, error) {
-	on, err := rx.InstancesOnNode(ctx, node)
+	on, err := ec2.InstancesOnNode(ctx, rx, node)
 	if err != nil {
 		return false, err
 	}
-	coming, err := rx.InstancesComing(ctx, node)
+	coming, err := ec2.InstancesComing(ctx, rx, node)
 	if err != nil {
 		return false, err
 	}
@@ -195,7 +196,7 @@ func isNeeded(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost, node str
 		if i.Holds() {
 			return true, nil
 		}
-		if vols, err := rx.VolumesOfInstance(ctx, i.ID); err != nil || !cloud.OnNetwork(vols) {
+		if vols, err := ec2.VolumesOfInstance(ctx, rx, i.ID); err != nil || !cloud.OnNetwork(vols) {
 			return true, err
 		}
 	}
@@ -204,7 +205,7 @@ func isNeeded(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost, node str
 
 // activate sets the state of a host whose current node is in service: it is pending until Spot instances have left.
 func activate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) error {
-	fleet, err := tx.Fleet(ctx)
+	fleet, err := ec2.Fleet(ctx, tx)
 	if err != nil {
 		return err
 	}

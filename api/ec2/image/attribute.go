@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var attributeActions = action.Join(publicAccessActions, action.Table[*Server]{
@@ -27,7 +28,7 @@ var fixedAttributes = []string{"blockDeviceMapping", "bootMode", "deregistration
 func (s *Server) describeImageAttribute(
 	ctx context.Context, rx store.Rx, in *wire.DescribeImageAttributeInput,
 ) (*wire.DescribeImageAttributeOutput, error) {
-	m, err := action.Own(ctx, rx, store.Images, *in.ImageId)
+	m, err := action.Own(ctx, rx, ec2.Images, *in.ImageId)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +101,7 @@ func (s *Server) modifyImageAttribute(
 		return nil, cloud.Faultf("InvalidParameterCombination",
 			"Fields for multiple attribute types specified: change one attribute in each call.")
 	}
-	m, err := action.Own(ctx, tx, store.Images, *in.ImageId)
+	m, err := action.Own(ctx, tx, ec2.Images, *in.ImageId)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +141,7 @@ func (s *Server) modifyImageAttribute(
 			}
 		}
 	}
-	return nil, store.Images.Put(ctx, tx, m)
+	return nil, ec2.Images.Put(ctx, tx, m)
 }
 
 // setLaunch gives or takes one launch permission.
@@ -215,10 +216,10 @@ func (s *Server) resetImageAttribute(
 	if *in.Attribute != "launchPermission" {
 		return nil, action.Invalid("attribute", *in.Attribute, "It must be launchPermission.")
 	}
-	m, err := action.Own(ctx, tx, store.Images, *in.ImageId)
+	m, err := action.Own(ctx, tx, ec2.Images, *in.ImageId)
 	if err != nil {
 		return nil, err
 	}
 	m.Public, m.LaunchTo = false, nil
-	return nil, store.Images.Put(ctx, tx, m)
+	return nil, ec2.Images.Put(ctx, tx, m)
 }

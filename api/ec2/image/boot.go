@@ -6,6 +6,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // BootHash returns the content of the kernel or ramdisk image id of the
@@ -17,7 +18,7 @@ func BootHash(ctx context.Context, r store.Reader, kind, id string) (string, err
 	if err := action.CheckIDs(cloud.ImagePrefix(kind), id); err != nil {
 		return "", err
 	}
-	m, err := action.Get(ctx, r, store.Images, id)
+	m, err := action.Get(ctx, r, ec2.Images, id)
 	if err != nil {
 		return "", err
 	}
@@ -31,7 +32,7 @@ func BootHashOf(ctx context.Context, r store.Reader, m *cloud.Image, kind, id st
 	if id == "" {
 		return "", nil
 	}
-	boot, err := store.Images.Get(ctx, r, m.AccountID, id)
+	boot, err := ec2.Images.Get(ctx, r, m.AccountID, id)
 	if err != nil {
 		return "", err
 	}

@@ -14,13 +14,14 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves: each file has a table of its own.
 var Actions = action.Join(attributeActions, imageActions, makeActions, transferActions, registerActions)
 
 var imageActions = action.Table[*Server]{
-	"DescribeImages": action.Held(store.Images, func(in *wire.DescribeImagesInput) []string { return in.ImageIds },
+	"DescribeImages": action.Held(ec2.Images, func(in *wire.DescribeImagesInput) []string { return in.ImageIds },
 		func(m *cloud.Image) bool { return m.State != cloud.ImagePending }, (*Server).describeImages),
 }
 
@@ -73,7 +74,7 @@ func checkOwners(ctx context.Context, rx store.Rx, owners []string) error {
 	if action.CheckAccounts(owners, aliases...) == nil {
 		return nil
 	}
-	published, err := rx.PublishedImages(ctx)
+	published, err := ec2.PublishedImages(ctx, rx)
 	for _, m := range published {
 		if m.Vendor.Alias != "" {
 			aliases = append(aliases, m.Vendor.Alias)

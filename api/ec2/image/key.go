@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // encryptImport sets how the snapshot of an import is encrypted.
@@ -27,7 +28,7 @@ func (s *Server) allowExport(ctx context.Context, rx store.Rx, m *cloud.Image) e
 	if at < 0 {
 		return nil
 	}
-	root, _, err := store.Snapshots.Find(ctx, rx, m.Mappings[at].SnapshotID)
+	root, _, err := ec2.Snapshots.Find(ctx, rx, m.Mappings[at].SnapshotID)
 	if err != nil {
 		return err
 	}
@@ -43,7 +44,7 @@ func (s *Server) checkSameKey(ctx context.Context, rx store.Rx, im *cloud.ImageM
 	if err != nil {
 		return err
 	}
-	v, _, err := store.Volumes.Find(ctx, rx, im.VolumeID)
+	v, _, err := ec2.Volumes.Find(ctx, rx, im.VolumeID)
 	if err == nil && v.KMSKey != arn && v.KMSKey != name {
 		err = volume.BadMapping("%s: a snapshot has the KMS key of its volume; use CopyImage to change it", im.Device)
 	}
@@ -59,13 +60,13 @@ func (s *Server) checkShareable(ctx context.Context, rx store.Rx, m *cloud.Image
 		var arn string
 		switch {
 		case im.SnapshotID != "":
-			snapshot, _, err := store.Snapshots.Find(ctx, rx, im.SnapshotID)
+			snapshot, _, err := ec2.Snapshots.Find(ctx, rx, im.SnapshotID)
 			if err != nil {
 				return err
 			}
 			arn = snapshot.KMSKey
 		case im.VolumeID != "": // the image is pending
-			v, _, err := store.Volumes.Find(ctx, rx, im.VolumeID)
+			v, _, err := ec2.Volumes.Find(ctx, rx, im.VolumeID)
 			if err != nil {
 				return err
 			}

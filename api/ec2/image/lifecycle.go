@@ -9,6 +9,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Create authorizes and performs CreateImage in another service's transaction, and adds that service's system tags.
@@ -23,10 +24,10 @@ func Create(
 	if err != nil {
 		return "", err
 	}
-	m, err := action.Own(ctx, tx, store.Images, *out.ImageId)
+	m, err := action.Own(ctx, tx, ec2.Images, *out.ImageId)
 	if err == nil && m.Restart { // it gets its snapshots once the instance has shut down
 		m.SnapTags = append(m.SnapTags, system["snapshot"]...)
-		err = store.Images.Put(ctx, tx, m)
+		err = ec2.Images.Put(ctx, tx, m)
 	}
 	if err != nil {
 		return "", err

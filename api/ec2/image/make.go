@@ -14,6 +14,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var makeActions = action.Table[*Server]{
@@ -39,7 +40,7 @@ func (s *Server) createImage(
 	if err != nil {
 		return nil, err
 	}
-	i, err := action.Get(ctx, tx, store.Instances, *in.InstanceId)
+	i, err := action.Get(ctx, tx, ec2.Instances, *in.InstanceId)
 	if err != nil {
 		return nil, err
 	}
@@ -67,17 +68,17 @@ func (s *Server) createImage(
 			m.SizeBytes = im.SizeGiB << 30
 		}
 	}
-	if err := tx.AddImage(ctx, &m); err != nil {
+	if err := ec2.AddImage(ctx, tx, &m); err != nil {
 		return nil, err
 	}
 	if i.State == cloud.Running && !query.Val(in.NoReboot) {
 		i.Imaging, m.Restart = m.ID, true
-		err = tx.StopInstance(ctx, &i, false, nil)
+		err = ec2.StopInstance(ctx, tx, &i, false, nil)
 	} else {
-		err = tx.SnapImage(ctx, &m)
+		err = ec2.SnapImage(ctx, tx, &m)
 	}
 	if err == nil {
-		err = store.Images.Put(ctx, tx, m)
+		err = ec2.Images.Put(ctx, tx, m)
 	}
 	if err == nil {
 		err = tags.Put(ctx, tx, "image", m.ID)
@@ -90,7 +91,7 @@ func (s *Server) createImage(
 func (s *Server) mapInstance(
 	ctx context.Context, tx store.Tx, i *cloud.Instance, changes []wire.BlockDeviceMapping,
 ) (out []cloud.ImageMapping, err error) {
-	volumes, err := tx.VolumesOfInstance(ctx, i.ID)
+	volumes, err := ec2.VolumesOfInstance(ctx, tx.Rx, i.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +173,7 @@ func (s *Server) mapInstance(
 func (s *Server) awaitImage(ctx context.Context, out *wire.CreateImageOutput) error {
 	var ids []string
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		m, err := action.Get(ctx, rx, store.Images, *out.ImageId)
+		m, err := action.Get(ctx, rx, ec2.Images, *out.ImageId)
 		for _, im := range m.Mappings {
 			if im.SnapshotID != "" {
 				ids = append(ids, im.SnapshotID)
@@ -206,7 +207,7 @@ func (s *Server) copyImage(
 	if err != nil {
 		return nil, err
 	}
-	from, err := action.Get(ctx, tx, store.Images, *in.SourceImageId)
+	from, err := action.Get(ctx, tx, ec2.Images, *in.SourceImageId)
 	if err != nil {
 		return nil, err
 	}
@@ -243,7 +244,7 @@ func (s *Server) copyImage(
 		if err != nil {
 			return nil, err
 		}
-		c, err := tx.CopySnapshot(ctx, snap, acct, "Copied for "+m.Name+" from "+from.ID+" of "+s.Cfg.Region, e)
+		c, err := ec2.CopySnapshot(ctx, tx, snap, acct, "Copied for "+m.Name+" from "+from.ID+" of "+s.Cfg.Region, e)
 		if err != nil {
 			return nil, err
 		}
@@ -255,7 +256,7 @@ func (s *Server) copyImage(
 			return nil, err
 		}
 	}
-	if err := tx.AddImage(ctx, &m); err != nil {
+	if err := ec2.AddImage(ctx, tx, &m); err != nil {
 		return nil, err
 	}
 	all := tags["image"]
@@ -274,14 +275,14 @@ func (s *Server) copyImage(
 
 // change changes an image of the caller's.
 func change(ctx context.Context, tx store.Tx, id string, f func(*cloud.Image) error) error {
-	m, err := action.Own(ctx, tx, store.Images, id)
+	m, err := action.Own(ctx, tx, ec2.Images, id)
 	if err == nil {
 		err = f(&m)
 	}
 	if err != nil {
 		return err
 	}
-	return store.Images.Put(ctx, tx, m)
+	return ec2.Images.Put(ctx, tx, m)
 }
 
 // disableImage has nobody launch an image any more. Whom it was shared with loses it.

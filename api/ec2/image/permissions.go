@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Permissions names the resources on which the family's actions are authorized.
@@ -61,7 +62,7 @@ func checkMappedSnapshots(c *permission.Checker, mappings []wire.BlockDeviceMapp
 // checkCopyImage does not check the source, for which AWS's reference has no resource-level permissions.
 func checkCopyImage(ctx context.Context, c *permission.Checker, in *wire.CopyImageInput) {
 	specs := in.TagSpecifications
-	if from := permission.Find(c, store.Images, in.SourceImageId); from.ID != "" && query.Val(in.CopyImageTags) {
+	if from := permission.Find(c, ec2.Images, in.SourceImageId); from.ID != "" && query.Val(in.CopyImageTags) {
 		tags, err := action.Tags(ctx, c.Rx, "", from.ID)
 		if c.Found(err) {
 			tags, err = action.WithSharedTags(ctx, c.Rx, &from, tags)

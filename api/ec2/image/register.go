@@ -13,6 +13,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var registerActions = action.Table[*Server]{
@@ -37,7 +38,7 @@ func (s *Server) registerImage(
 		return nil, err
 	}
 	m.AccountID = action.Account(ctx)
-	if err := tx.AddImage(ctx, &m); err != nil {
+	if err := ec2.AddImage(ctx, tx, &m); err != nil {
 		return nil, err
 	}
 	if m.InstanceStore {
@@ -213,7 +214,7 @@ func (s *Server) imageMapping(
 		return im, snap, err
 	}
 	if vol.SnapshotID != "" {
-		if snap, err = action.Get(ctx, tx, store.Snapshots, vol.SnapshotID); err != nil {
+		if snap, err = action.Get(ctx, tx, ec2.Snapshots, vol.SnapshotID); err != nil {
 			return im, snap, err
 		}
 	}
@@ -237,7 +238,7 @@ func (s *Server) imageMapping(
 func (s *Server) deregisterImage(
 	ctx context.Context, tx store.Tx, in *wire.DeregisterImageInput,
 ) (*wire.DeregisterImageOutput, error) {
-	m, err := action.Own(ctx, tx, store.Images, *in.ImageId)
+	m, err := action.Own(ctx, tx, ec2.Images, *in.ImageId)
 	if err != nil {
 		return nil, err
 	}
@@ -250,7 +251,7 @@ func (s *Server) deregisterImage(
 			action.Instant(m.ProtectedUntil)[0])
 	}
 	out := &wire.DeregisterImageOutput{Return: new(true)}
-	if err := tx.DeregisterImage(ctx, m); err != nil || !query.Val(in.DeleteAssociatedSnapshots) {
+	if err := ec2.DeregisterImage(ctx, tx, m); err != nil || !query.Val(in.DeleteAssociatedSnapshots) {
 		return out, err
 	}
 	for _, im := range m.Mappings {

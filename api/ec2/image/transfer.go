@@ -14,6 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var transferActions = action.Table[*Server]{
@@ -40,7 +41,7 @@ func (s *Server) addTransfer(
 		return nil, noBucket(t.Bucket)
 	}
 	t.AccountID = action.Account(ctx)
-	if err := tx.AddTransfer(ctx, prefix, t); err != nil {
+	if err := ec2.AddTransfer(ctx, tx, prefix, t); err != nil {
 		return nil, err
 	}
 	needs, key := "s3:GetObject", t.Key
@@ -190,7 +191,7 @@ func (s *Server) exportImage(
 	if in.S3ExportLocation == nil || query.Val(in.S3ExportLocation.S3Bucket) == "" {
 		return nil, action.Missing("S3ExportLocation.S3Bucket")
 	}
-	i, err := action.Own(ctx, tx, store.Images, t.ImageID)
+	i, err := action.Own(ctx, tx, ec2.Images, t.ImageID)
 	if err != nil {
 		return nil, err
 	}
@@ -221,7 +222,7 @@ func transfers(
 ) ([]action.Tagged[cloud.Transfer], *string, error) {
 	return action.Choose(ctx, rx, sel, transferFilters, func(t *cloud.Transfer) string { return t.ID },
 		func(at *action.Cursor) ([]cloud.Transfer, error) {
-			all, err := action.Next(ctx, rx, store.Transfers, at)
+			all, err := action.Next(ctx, rx, ec2.Transfers, at)
 			return action.Keep(all, func(t cloud.Transfer) bool { return t.Is(prefix) }), err
 		})
 }
@@ -271,7 +272,7 @@ func (s *Server) describeExportImageTasks(
 
 // cancel ends a transfer that is under way, and returns what it was.
 func cancel(ctx context.Context, tx store.Tx, id string, prefixes ...string) (was string, err error) {
-	t, err := action.Own(ctx, tx, store.Transfers, id)
+	t, err := action.Own(ctx, tx, ec2.Transfers, id)
 	if err != nil {
 		return "", err
 	}
@@ -282,10 +283,10 @@ func cancel(ctx context.Context, tx store.Tx, id string, prefixes ...string) (wa
 		return "", cloud.Faultf("IncorrectState", "The task '%s' is %s, not active.", id, t.State)
 	}
 	was = t.State
-	if err := tx.EndTransfer(ctx, &t, cloud.TransferDeleted, "user cancelled"); err != nil {
+	if err := ec2.EndTransfer(ctx, tx, &t, cloud.TransferDeleted, "user cancelled"); err != nil {
 		return "", err
 	}
-	return was, store.Transfers.Put(ctx, tx, t)
+	return was, ec2.Transfers.Put(ctx, tx, t)
 }
 
 func (s *Server) cancelImportTask(

@@ -13,6 +13,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var associationActions = action.Table[*Server]{
@@ -83,7 +84,7 @@ func setProfile(
 			"The instance '%s' is not in the 'running' or 'stopped' states.", i.ID)
 	}
 	i.Profile = newAssociation(tx, p)
-	return wireProfileAssociation(&i, "associating"), store.Instances.Put(ctx, tx, i)
+	return wireProfileAssociation(&i, "associating"), ec2.Instances.Put(ctx, tx, i)
 }
 
 // An associationChange is a request to replace or remove an association.
@@ -109,7 +110,7 @@ func hasAssociation(id string) func(*instanceItem) bool {
 
 // instance returns the instance that has the association now.
 func (c associationChange) instance(ctx context.Context, rx store.Rx) (cloud.Instance, error) {
-	i, ok, err := store.Instances.Find(ctx, rx, c.instanceID)
+	i, ok, err := ec2.Instances.Find(ctx, rx, c.instanceID)
 	if err == nil && (!ok || i.Profile == nil || i.Profile.ID != c.id) {
 		err = associationNotFound(c.id)
 	}
@@ -163,7 +164,7 @@ func (s *Server) disassociateProfile(
 	}
 	w := wireProfileAssociation(&i, "disassociating")
 	i.Profile = nil
-	return &wire.DisassociateIamInstanceProfileOutput{IamInstanceProfileAssociation: w}, store.Instances.Put(ctx, tx, i)
+	return &wire.DisassociateIamInstanceProfileOutput{IamInstanceProfileAssociation: w}, ec2.Instances.Put(ctx, tx, i)
 }
 
 // A change takes effect with its transaction, so only the answer to it shows another state.

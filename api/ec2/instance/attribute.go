@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var attributeActions = action.Table[*Server]{
@@ -46,7 +47,7 @@ func fillAttribute(
 	case "ramdisk":
 		out.RamdiskId = text(i.RamdiskID)
 	case "userData":
-		data, err := rx.UserData(*i)
+		data, err := ec2.UserData(rx, *i)
 		if err != nil {
 			return err
 		}
@@ -104,7 +105,7 @@ func shutdownBehavior(i *cloud.Instance) string {
 }
 
 func primaryInterface(ctx context.Context, rx store.Rx, i *cloud.Instance) (cloud.Interface, error) {
-	enis, err := rx.InterfacesOfInstance(ctx, i.ID)
+	enis, err := ec2.InterfacesOfInstance(ctx, rx, i.ID)
 	if err != nil {
 		return cloud.Interface{}, err
 	}
@@ -153,7 +154,7 @@ func modifyInstance(ctx context.Context, tx store.Tx, id *string, change func(*c
 	if err := change(&i); err != nil {
 		return err
 	}
-	return store.Instances.Put(ctx, tx, i)
+	return ec2.Instances.Put(ctx, tx, i)
 }
 
 // attributeNames are the values that EC2 allows for Attribute.

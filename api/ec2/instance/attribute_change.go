@@ -13,6 +13,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // An attributeChange changes the row of an instance, and others with it.
@@ -174,7 +175,7 @@ func changeInterface(change func(context.Context, store.Tx, *cloud.Interface) er
 		if err := change(ctx, tx, &n); err != nil {
 			return err
 		}
-		return store.Interfaces.Put(ctx, tx, n)
+		return ec2.Interfaces.Put(ctx, tx, n)
 	}
 }
 
@@ -202,7 +203,7 @@ func changeMappings(in []wire.InstanceBlockDeviceMappingSpecification) attribute
 					cloud.Clip(*m.Ebs.VolumeId), cloud.Clip(device), i.ID)
 			}
 			keep := m.Ebs.DeleteOnTermination != nil && !*m.Ebs.DeleteOnTermination
-			if err := tx.KeepVolume(ctx, i, at, keep); err != nil {
+			if err := ec2.KeepVolume(ctx, tx, i, at, keep); err != nil {
 				return err
 			}
 		}
@@ -224,7 +225,7 @@ func (s *Server) resetInstanceAttribute(
 	case "sourceDestCheck":
 		ask.SourceDestCheck = &wire.AttributeBooleanValue{Value: new(true)}
 	case "kernel", "ramdisk":
-		m, err := action.Get(ctx, tx, store.Images, i.ImageID)
+		m, err := action.Get(ctx, tx, ec2.Images, i.ImageID)
 		if err != nil {
 			return nil, err
 		}

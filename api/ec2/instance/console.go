@@ -13,6 +13,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var consoleActions = action.Table[*Server]{
@@ -44,7 +45,7 @@ func (s *Server) getConsoleOutput(
 	var kept bool
 	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
 		if i, err = getInstance(ctx, rx, in.InstanceId); err == nil {
-			posted, kept, err = rx.Console(ctx, i.ID)
+			posted, kept, err = ec2.Console(ctx, rx, i.ID)
 		}
 		return err
 	})

@@ -14,6 +14,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -39,10 +40,10 @@ func TestConsoleOfANodeThatIsAway(t *testing.T) {
 				defer db.Close()
 				i := cloud.Instance{ID: "i-0123456789abcdef0", State: cloud.Running, Node: "n1"}
 				err = db.Write(ctx, func(tx store.Tx) error {
-					if err := store.Instances.Put(ctx, tx, i); err != nil || tt.kept == "" {
+					if err := ec2.Instances.Put(ctx, tx, i); err != nil || tt.kept == "" {
 						return err
 					}
-					return tx.PutConsole(ctx, i, cloud.Console{At: tx.Now(), Packed: cloud.PackConsole([]byte(tt.kept))})
+					return ec2.PutConsole(ctx, tx, i, cloud.Console{At: tx.Now(), Packed: cloud.PackConsole([]byte(tt.kept))})
 				})
 				if err != nil {
 					t.Fatal(err)
@@ -89,7 +90,7 @@ func TestScreenshotDeadline(t *testing.T) {
 		}
 		defer db.Close()
 		i := cloud.Instance{ID: "i-0123456789abcdef0", State: cloud.Running, Node: "n1"}
-		err = db.Write(t.Context(), func(tx store.Tx) error { return store.Instances.Put(t.Context(), tx, i) })
+		err = db.Write(t.Context(), func(tx store.Tx) error { return ec2.Instances.Put(t.Context(), tx, i) })
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/uefi"
+	"eucad/store/module/ec2"
 )
 
 var firmwareActions = action.Table[*Server]{
@@ -29,7 +30,7 @@ func (s *Server) getInstanceUefiData(
 	case i.State == cloud.Terminated:
 		return nil, cloud.Faultf("IncorrectInstanceState", "The instance '%s' is terminated.", i.ID)
 	}
-	vars, err := rx.UEFIVariables(ctx, &i)
+	vars, err := ec2.UEFIVariables(ctx, rx, &i)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // checkHibernation refuses to promise hibernation to instances that cannot hibernate with these disks.
@@ -64,7 +65,7 @@ func checkNotHibernated(i *cloud.Instance, what string) error {
 
 // hibernate is StopInstances with Hibernate, for one instance.
 func hibernate(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
-	switch why, err := tx.HibernationObstacle(ctx, i); {
+	switch why, err := ec2.HibernationObstacle(ctx, tx.Rx, i); {
 	case err != nil:
 		return err
 	case why != "":
@@ -72,5 +73,5 @@ func hibernate(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
 	case i.State == cloud.Pending, i.Imaging != "", i.Restarts():
 		return cloud.Faultf("IncorrectInstanceState", "The instance '%s' is not ready to hibernate yet.", i.ID)
 	}
-	return tx.HibernateInstance(ctx, i, new(cloud.UserHibernated))
+	return ec2.HibernateInstance(ctx, tx, i, new(cloud.UserHibernated))
 }

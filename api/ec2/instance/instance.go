@@ -8,6 +8,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves: each file has a table of its own.
@@ -33,5 +34,5 @@ func getInstance(ctx context.Context, rx store.Rx, id *string) (cloud.Instance, 
 	if err := action.CheckIDs("i", *id); err != nil {
 		return cloud.Instance{}, err
 	}
-	return action.Get(ctx, rx, store.Instances, *id)
+	return action.Get(ctx, rx, ec2.Instances, *id)
 }

@@ -13,6 +13,7 @@ import (
 	"eucad/api/ec2/network"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // An instanceItem is an instance with all that describing it takes. It does
@@ -87,14 +88,14 @@ func (it *instanceItem) size() int {
 func (s *Server) readItem(
 	ctx context.Context, rx store.Rx, i cloud.Instance, names group.Names,
 ) (*instanceItem, error) {
-	enis, err := rx.InterfacesOfInstance(ctx, i.ID)
+	enis, err := ec2.InterfacesOfInstance(ctx, rx, i.ID)
 	if err != nil {
 		return nil, err
 	}
 	nics := make([]network.NIC, len(enis))
 	for n, eni := range enis {
 		nics[n].Interface = eni
-		if nics[n].Addresses, err = rx.AddressesOfInterface(ctx, eni.ID); err != nil {
+		if nics[n].Addresses, err = ec2.AddressesOfInterface(ctx, rx, eni.ID); err != nil {
 			return nil, err
 		}
 		if nics[n].GroupSet, err = names.Of(ctx, rx, i.AccountID, eni.Groups); err != nil {
@@ -111,10 +112,10 @@ func (s *Server) readItem(
 // readItems reads the named instances of the caller's, each of which must exist.
 func (s *Server) readItems(ctx context.Context, ids []string) (items []*instanceItem, err error) {
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		if err := rx.Preload(ctx, ids); err != nil {
+		if err := ec2.Preload(ctx, rx, ids); err != nil {
 			return err
 		}
-		list, err := action.List(ctx, rx, store.Instances, ids...)
+		list, err := action.List(ctx, rx, ec2.Instances, ids...)
 		if err != nil {
 			return err
 		}
@@ -137,15 +138,15 @@ func sortItems(items []*instanceItem) {
 
 // readAll reads all instances of account, with one query for each kind of row.
 func (s *Server) readAll(ctx context.Context, rx store.Rx, account string) ([]*instanceItem, error) {
-	list, err := store.Instances.List(ctx, rx, account)
+	list, err := ec2.Instances.List(ctx, rx, account)
 	if err != nil || len(list) == 0 {
 		return nil, err
 	}
-	enis, err := store.Interfaces.List(ctx, rx, account)
+	enis, err := ec2.Interfaces.List(ctx, rx, account)
 	if err != nil {
 		return nil, err
 	}
-	addresses, err := store.Addresses.List(ctx, rx, account)
+	addresses, err := ec2.Addresses.List(ctx, rx, account)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +154,7 @@ func (s *Server) readAll(ctx context.Context, rx store.Rx, account string) ([]*i
 	if err != nil {
 		return nil, err
 	}
-	groups, err := store.Groups.List(ctx, rx, account)
+	groups, err := ec2.Groups.List(ctx, rx, account)
 	if err != nil {
 		return nil, err
 	}

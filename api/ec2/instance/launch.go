@@ -13,6 +13,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Limits of a launch.
@@ -41,9 +42,9 @@ type launch struct {
 	found      *found            // what it names
 	public     cloud.PublicRange // that its interfaces get addresses of
 	accepted   cloud.Event
-	slots      []store.IdleSlots // of the Capacity Reservations that its instances can use
-	spot       *spotLaunch       // nil unless it launches Spot instances
-	strictTags bool              // see checkTagged
+	slots      []ec2.IdleSlots // of the Capacity Reservations that its instances can use
+	spot       *spotLaunch     // nil unless it launches Spot instances
+	strictTags bool            // see checkTagged
 
 	asked      *wire.RunInstancesInput // the request without its template
 	templateID string

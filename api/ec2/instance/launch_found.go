@@ -10,6 +10,7 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Found is what a launch names and what follows from that: all that it reads
@@ -31,8 +32,8 @@ type found struct {
 }
 
 // foundKinds are the kinds of the rows that found is read from.
-var foundKinds = []store.Kind{store.KindImage, store.KindSnapshot, store.KindKeyPair, store.KindVpc, store.KindSubnet,
-	store.KindGroup, store.KindCluster, store.KindAccount}
+var foundKinds = []store.Kind{ec2.KindImage, ec2.KindSnapshot, ec2.KindKeyPair, ec2.KindVpc, ec2.KindSubnet,
+	ec2.KindGroup, ec2.KindCluster, store.KindAccount}
 
 // findings are what launches have named of late, by foundKey: those that launch
 // much name the same again and again, and reading that takes a fifth of the time
@@ -99,7 +100,7 @@ func (f *found) read(ctx context.Context, tx store.Tx, s *Server, l *launch) (er
 // readImage looks up the image, what instances of it boot with besides it (what
 // the request names, or what the image brings), and the key.
 func (f *found) readImage(ctx context.Context, tx store.Tx, l *launch) (err error) {
-	m, err := action.Get(ctx, tx, store.Images, l.imageID)
+	m, err := action.Get(ctx, tx, ec2.Images, l.imageID)
 	switch {
 	case err != nil:
 		return err

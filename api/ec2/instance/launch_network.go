@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A nicSpec is an interface that an instance shall have.
@@ -208,14 +209,14 @@ func (l *launch) subnetsFor(ctx context.Context, tx store.Tx, zones []string) ([
 	n := l.nics[0]
 	id := n.subnetID
 	if n.existing != "" {
-		eni, err := action.Get(ctx, tx, store.Interfaces, n.existing)
+		eni, err := action.Get(ctx, tx, ec2.Interfaces, n.existing)
 		if err != nil {
 			return nil, err
 		}
 		id = eni.SubnetID
 	}
 	if id != "" {
-		sub, err := action.Get(ctx, tx, store.Subnets, id)
+		sub, err := action.Get(ctx, tx, ec2.Subnets, id)
 		if err == nil && l.zone != "" && sub.Zone != l.zone {
 			err = cloud.Faultf("InvalidParameterValue", "The subnet '%s' is in zone %s, not in %s.", id, sub.Zone,
 				cloud.Clip(l.zone))
@@ -226,7 +227,7 @@ func (l *launch) subnetsFor(ctx context.Context, tx store.Tx, zones []string) ([
 	if err != nil {
 		return nil, err
 	}
-	all, err := tx.SubnetsOfVpc(ctx, vpc.ID)
+	all, err := ec2.SubnetsOfVpc(ctx, tx.Rx, vpc.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -257,7 +258,7 @@ func (l *launch) planNICs(ctx context.Context, tx store.Tx, sub cloud.Subnet, na
 			p.attach, n.subnetID = true, p.eni.SubnetID
 			fallthrough
 		case i > 0 && n.subnetID != "":
-			if p.subnet, err = action.Get(ctx, tx, store.Subnets, n.subnetID); err != nil {
+			if p.subnet, err = action.Get(ctx, tx, ec2.Subnets, n.subnetID); err != nil {
 				return nil, err
 			}
 		}
@@ -304,7 +305,7 @@ func (l *launch) getsPublicIP(n *nicSpec, subnet *cloud.Subnet, pool cloud.Publi
 
 // freeInterface returns an interface that can be attached.
 func freeInterface(ctx context.Context, tx store.Tx, id string) (cloud.Interface, error) {
-	eni, err := action.Get(ctx, tx, store.Interfaces, id)
+	eni, err := action.Get(ctx, tx, ec2.Interfaces, id)
 	if err == nil && (eni.InstanceID != "" || eni.Manager != "") {
 		err = cloud.Faultf("InvalidNetworkInterface.InUse", "Interface: [%s] in use.", id)
 	}

@@ -16,6 +16,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const runInstances = "RunInstances"
@@ -161,7 +162,7 @@ func (c *launchChecker) namedByNIC(ctx context.Context, n *nicSpec) {
 	own := len(asked.NetworkInterfaces) > 0
 	if n.existing != "" {
 		c.existing("network-interface", n.existing, nil, own)
-		if eni, err := action.Get(ctx, c.Rx, store.Interfaces, n.existing); c.Found(err) {
+		if eni, err := action.Get(ctx, c.Rx, ec2.Interfaces, n.existing); c.Found(err) {
 			subnet, groups = eni.SubnetID, eni.Groups
 		}
 	}
@@ -230,7 +231,7 @@ func (c *launchChecker) newVolumes(ctx context.Context, zone string, disks []vol
 		v := disks[n].Volume
 		v.Zone, v.Encrypted = zone, v.Encrypted || c.l.found.account.EncryptVolumes
 		if !v.Encrypted && v.SnapshotID != "" && v.Hash == "" { // a snapshot with a hash is not encrypted
-			source, _, err := store.Snapshots.Find(ctx, c.Rx, v.SnapshotID)
+			source, _, err := ec2.Snapshots.Find(ctx, c.Rx, v.SnapshotID)
 			v.Encrypted = c.Found(err) && source.Encrypted()
 		}
 		c.create("volume", &v, c.keys(c.l.mapsItself(disks[n].Device)))

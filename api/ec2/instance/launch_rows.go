@@ -9,6 +9,7 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // addInstance writes the rows of one instance of a launch. When the public
@@ -18,10 +19,10 @@ func (s *Server) addInstance(
 	names group.Names,
 ) (*instanceItem, error) {
 	i := l.base
-	i.ID = tx.NewInstanceID()
+	i.ID = ec2.NewInstanceID(tx)
 	i.LaunchIndex = index
 	i.Node = at.node.Name
-	i.Reserved.Last = store.TakeSlot(l.slots, i.Zone, i.Node)
+	i.Reserved.Last = ec2.TakeSlot(l.slots, i.Zone, i.Node)
 	i.Hypervisor = at.node.Hypervisor()
 	i.Tenancy.Bind(at.node.Dedication)
 	i.PlacementGroup = i.PlacementGroup.In(at.partition)
@@ -34,7 +35,7 @@ func (s *Server) addInstance(
 	var public netip.Addr
 	if nics[0].publicN {
 		var err error
-		if public, err = tx.FreePublicIP(ctx, l.public); err != nil {
+		if public, err = ec2.FreePublicIP(ctx, tx, l.public); err != nil {
 			return nil, err
 		}
 	}
@@ -60,20 +61,20 @@ func (s *Server) addInstance(
 	if err := l.addSpotRequest(ctx, tx, &i, at.choice); err != nil {
 		return nil, err
 	}
-	if err := tx.Preempt(ctx, &i, at.choice); err != nil {
+	if err := ec2.Preempt(ctx, tx, &i, at.choice); err != nil {
 		return nil, err
 	}
-	if err := tx.AddInstance(ctx, i, l.accepted, at.why); err != nil {
+	if err := ec2.AddInstance(ctx, tx, i, l.accepted, at.why); err != nil {
 		return nil, err
 	}
-	if err := tx.InitFirmware(ctx, &i, &l.found.image); err != nil {
+	if err := ec2.InitFirmware(ctx, tx, &i, &l.found.image); err != nil {
 		return nil, err
 	}
 	if err := l.tags.Put(ctx, tx, "instance", i.ID); err != nil {
 		return nil, err
 	}
 	if public.IsValid() {
-		if err := store.Addresses.Add(ctx, tx,
+		if err := ec2.Addresses.Add(ctx, tx,
 			cloud.NewAutoAddress(&have[0].Interface, l.public, public)); err != nil {
 			return nil, err
 		}
@@ -97,12 +98,13 @@ func addNIC(ctx context.Context, tx store.Tx, l *launch, i *cloud.Instance, p *n
 	n.DeleteOnTermination = !p.keep
 	n.PrivateDNS = p.naming
 	if p.attach {
-		return n, tx.MoveInterface(ctx, &n)
+		return n, ec2.MoveInterface(ctx, tx, &n)
 	}
-	if err := tx.NewInterface(ctx, p.subnet, &n, p.more, p.subnet.IPv6For(p.ipv6.Count, len(p.ipv6.Named))); err != nil {
+	ipv6 := p.subnet.IPv6For(p.ipv6.Count, len(p.ipv6.Named))
+	if err := ec2.NewInterface(ctx, tx, p.subnet, &n, p.more, ipv6); err != nil {
 		return n, err
 	}
-	if _, err := tx.AddPrefixes(ctx, &n, nil, p.prefixes.IPv4, p.prefixes.IPv6); err != nil {
+	if _, err := ec2.AddPrefixes(ctx, tx, &n, nil, p.prefixes.IPv4, p.prefixes.IPv6); err != nil {
 		return n, err
 	}
 	return n, l.tags.Put(ctx, tx, "network-interface", n.ID)
@@ -139,7 +141,7 @@ func (s *Server) addDisk(ctx context.Context, tx store.Tx, l *launch, i *cloud.I
 	if err != nil {
 		return err
 	}
-	if err := tx.AddVolume(ctx, &v); err != nil {
+	if err := ec2.AddVolume(ctx, tx, &v); err != nil {
 		return err
 	}
 	i.Volumes = append(i.Volumes, cloud.Mapping{Device: v.Device, VolumeID: v.ID, Attached: v.Attached,

@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // spotRequestTags is the resource type of Spot requests in a TagSpecification.
@@ -162,17 +163,17 @@ func vcpuQuota(i *cloud.Instance) string {
 // because the Spot loop seldom reprices a type that nobody uses.
 func (s *Server) quote(ctx context.Context, tx store.Tx, t cloud.Type, zone string) (float64, place.Price, error) {
 	decided := place.Price{Fraction: place.DefaultSpotFraction}
-	p, err := tx.SpotPrice(ctx, t.Name, zone)
+	p, err := ec2.CurrentSpotPrice(ctx, tx.Rx, t.Name, zone)
 	if err != nil || !place.Prices(s.policy()) {
 		return p.Price, decided, err
 	}
-	fleet, err := tx.Fleet(ctx)
+	fleet, err := ec2.Fleet(ctx, tx)
 	if err != nil {
 		return 0, decided, err
 	}
 	decided = place.SpotPrice(s.policy(), zone, t, fleet.Load(zone, tx.Now()))
 	p.Set(p.OnDemand, decided.Fraction)
-	return p.Price, decided, tx.SetSpotPrice(ctx, p)
+	return p.Price, decided, ec2.SetSpotPrice(ctx, tx, p)
 }
 
 func priceTooLow(maxPrice, price float64) error {
@@ -243,5 +244,5 @@ func (l *launch) addSpotRequest(ctx context.Context, tx store.Tx, i *cloud.Insta
 	i.Spot.RequestID, r.InstanceID = r.ID, i.ID
 	c.Price = l.spot.prices[i.Zone].Decision()
 	r.Follow(i, tx.Now())
-	return store.SpotRequests.Put(ctx, tx, r)
+	return ec2.SpotRequests.Put(ctx, tx, r)
 }

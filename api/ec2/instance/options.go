@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var optionsActions = action.Table[*Server]{
@@ -165,7 +166,7 @@ func (s *Server) setCredit(ctx context.Context, tx store.Tx, id, credits string)
 	if err := action.CheckIDs("i", id); err != nil {
 		return err
 	}
-	i, err := action.Get(ctx, tx, store.Instances, id)
+	i, err := action.Get(ctx, tx, ec2.Instances, id)
 	if err != nil {
 		return err
 	}
@@ -176,7 +177,7 @@ func (s *Server) setCredit(ctx context.Context, tx store.Tx, id, credits string)
 	if i.State == cloud.ShuttingDown || i.State == cloud.Terminated {
 		return cloud.Faultf("IncorrectInstanceState", "The instance '%s' is %s.", id, i.State)
 	}
-	return store.Instances.Put(ctx, tx, i)
+	return ec2.Instances.Put(ctx, tx, i)
 }
 
 // creditFault returns the code by which the answer lists an instance that

@@ -8,7 +8,7 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // Permissions names the resources on which the family's actions are authorized.
@@ -58,7 +58,7 @@ func checkModifyInstanceAttribute(_ context.Context, c *permission.Checker, in *
 	if len(in.BlockDeviceMappings) == 0 {
 		return
 	}
-	for _, v := range permission.Find(c, store.Instances, in.InstanceId).Volumes {
+	for _, v := range permission.Find(c, ec2.Instances, in.InstanceId).Volumes {
 		if v.Virtual == "" && slices.ContainsFunc(in.BlockDeviceMappings,
 			func(m wire.InstanceBlockDeviceMappingSpecification) bool {
 				return volume.SameDevice(v.Device, query.Val(m.DeviceName))

@@ -12,6 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // A seat is where one instance goes, and the line of its history that says why.
@@ -35,11 +36,11 @@ func (s *Server) policy() place.Policy {
 func (s *Server) place(
 	ctx context.Context, tx store.Tx, l *launch, disks []volume.Disk, subs []cloud.Subnet,
 ) (cloud.Subnet, []seat, error) {
-	fleet, err := tx.Fleet(ctx)
+	fleet, err := ec2.Fleet(ctx, tx)
 	if err != nil {
 		return cloud.Subnet{}, nil, err
 	}
-	need := tx.Need(&l.base)
+	need := ec2.Need(tx.Rx, &l.base)
 	need.Account, need.Hypervisor = action.Account(ctx), l.typ.Hypervisor
 	need.Tags = func() ([]cloud.Tag, error) { return l.tags["instance"], nil } // which are not stored yet
 	for _, d := range disks {
@@ -48,7 +49,7 @@ func (s *Server) place(
 			need.DiskGiB += d.Volume.SizeGiB
 		}
 	}
-	group, err := tx.Placing(ctx, l.base.PlacementGroup, "")
+	group, err := ec2.Placing(ctx, tx.Rx, l.base.PlacementGroup, "")
 	if err != nil {
 		return cloud.Subnet{}, nil, err
 	}
@@ -58,7 +59,7 @@ func (s *Server) place(
 		}
 	}
 	// Free capacity in any zone comes before preemption. Within one zone, Group.Place keeps that order itself.
-	victims := func() *place.Victims { return tx.Victims(ctx) }
+	victims := func() *place.Victims { return ec2.Victims(ctx, tx) }
 	first := victims
 	if len(subs) > 1 {
 		first = func() *place.Victims { return nil }
@@ -141,7 +142,7 @@ func (s *Server) admit(ctx context.Context, tx store.Tx, seats []seat, least int
 	for n := range seats {
 		choices[n] = seats[n].choice
 	}
-	n, err := tx.Admit(ctx, s.policy(), choices...)
+	n, err := ec2.Admit(ctx, tx, s.policy(), choices...)
 	if n < least || err != nil && cloud.FaultCode(err) == "" {
 		return nil, err
 	}
@@ -187,5 +188,5 @@ func (s *Server) modifyInstancePlacement(
 	if i.PlacementGroup, err = placement.Join(ctx, tx, tx.Rx, id, name, in.PartitionNumber); err != nil {
 		return nil, err
 	}
-	return &wire.ModifyInstancePlacementOutput{Return: new(true)}, store.Instances.Put(ctx, tx, i)
+	return &wire.ModifyInstancePlacementOutput{Return: new(true)}, ec2.Instances.Put(ctx, tx, i)
 }

@@ -9,6 +9,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var privateDNSActions = action.Table[*Server]{
@@ -25,7 +26,7 @@ func (s *Server) modifyPrivateDnsNameOptions(
 	}
 	out := &wire.ModifyPrivateDnsNameOptionsOutput{Return: new(true)}
 	return out, modifyInstance(ctx, tx, in.InstanceId, func(i *cloud.Instance) error {
-		interfaces, err := tx.InterfacesOfInstance(ctx, i.ID)
+		interfaces, err := ec2.InterfacesOfInstance(ctx, tx.Rx, i.ID)
 		if err != nil {
 			return err
 		}
@@ -43,7 +44,7 @@ func (s *Server) modifyPrivateDnsNameOptions(
 			return cloud.Faultf("IncorrectInstanceState",
 				"The instance '%s' is %s; stop it to change its hostname type.", i.ID, shownState(i))
 		}
-		return store.Interfaces.Put(ctx, tx, n)
+		return ec2.Interfaces.Put(ctx, tx, n)
 	})
 }
 

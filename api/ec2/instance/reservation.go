@@ -12,6 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 var reservationActions = action.Table[*Server]{
@@ -74,12 +75,12 @@ func (s *Server) modifyReservationAttributes(
 			return nil, err
 		}
 	}
-	return &wire.ModifyInstanceCapacityReservationAttributesOutput{Return: new(true)}, store.Instances.Put(ctx, tx, i)
+	return &wire.ModifyInstanceCapacityReservationAttributesOutput{Return: new(true)}, ec2.Instances.Put(ctx, tx, i)
 }
 
 // target returns the reservation that i names, or a Fault if it does not suit i in one of these zones.
 func target(ctx context.Context, rx store.Rx, i *cloud.Instance, zones []string) (cloud.CapacityReservation, error) {
-	r, err := action.Get(ctx, rx, store.CapacityReservations, i.Reserved.Target)
+	r, err := action.Get(ctx, rx, ec2.CapacityReservations, i.Reserved.Target)
 	switch {
 	case err != nil:
 	case r.Block != i.Reserved.Block:
@@ -121,7 +122,7 @@ func noSlots(ctx context.Context, rx store.Rx, i *cloud.Instance, zones []string
 // allowStart returns a Fault if a stopped instance lacks the reservation or the quota to start. An idle slot counts
 // against the quota already.
 func (s *Server) allowStart(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
-	idle, err := tx.IdleSlots(ctx, i)
+	idle, err := ec2.IdleSlotsFor(ctx, tx, i)
 	switch {
 	case err != nil || len(idle) > 0 || i.InReservation() != "":
 		return err
@@ -137,7 +138,7 @@ func (s *Server) allowStart(ctx context.Context, tx store.Tx, i *cloud.Instance)
 }
 
 // slotsIn counts the slots in a zone.
-func slotsIn(idle []store.IdleSlots, zone string) (n int) {
+func slotsIn(idle []ec2.IdleSlots, zone string) (n int) {
 	for _, s := range idle {
 		if s.Zone == zone {
 			n += s.Count
@@ -148,18 +149,18 @@ func slotsIn(idle []store.IdleSlots, zone string) (n int) {
 
 // findSlots sets l.slots to the idle slots that the launch can use in these subnets.
 func (s *Server) findSlots(ctx context.Context, tx store.Tx, l *launch, subs []cloud.Subnet) (err error) {
-	if err := tx.RepairReservations(ctx, s.policy()); err != nil {
+	if err := ec2.RepairReservations(ctx, tx, s.policy()); err != nil {
 		return err
 	}
 	l.base.AccountID, l.base.Zone = action.Account(ctx), ""
-	if l.slots, err = tx.IdleSlots(ctx, &l.base); err != nil || len(l.slots) == 0 && !l.base.Reserved.Required() {
+	if l.slots, err = ec2.IdleSlotsFor(ctx, tx, &l.base); err != nil || len(l.slots) == 0 && !l.base.Reserved.Required() {
 		return err
 	}
 	zones, most := make([]string, len(subs)), 0
 	for n := range subs {
 		zones[n], most = subs[n].Zone, max(most, slotsIn(l.slots, subs[n].Zone))
 	}
-	l.slots = slices.DeleteFunc(l.slots, func(s store.IdleSlots) bool { return !slices.Contains(zones, s.Zone) })
+	l.slots = slices.DeleteFunc(l.slots, func(s ec2.IdleSlots) bool { return !slices.Contains(zones, s.Zone) })
 	if l.base.Reserved.Required() && most < l.min {
 		return noSlots(ctx, tx.Rx, &l.base, zones)
 	}
@@ -196,7 +197,7 @@ func (s *Server) placeReserved(
 		if slots == 0 || slots+unreserved < l.min {
 			break
 		}
-		need.Zone, need.Victims = sub.Zone, tx.Victims(ctx)
+		need.Zone, need.Victims = sub.Zone, ec2.Victims(ctx, tx)
 		seats, err := s.placeSlotsFirst(fleet, group, need, l.slots, min(l.max, slots+unreserved))
 		if len(seats) >= l.min {
 			return sub, seats, nil
@@ -213,7 +214,7 @@ func (s *Server) placeReserved(
 // placeSlotsFirst places up to limit instances on the nodes of idle slots, and the rest wherever they fit. If a slot's
 // node does not suit, for example because of a placement group, the slot then follows the instance.
 func (s *Server) placeSlotsFirst(
-	fleet place.Fleet, group *place.Group, need place.Need, idle []store.IdleSlots, limit int,
+	fleet place.Fleet, group *place.Group, need place.Need, idle []ec2.IdleSlots, limit int,
 ) (seats []seat, err error) {
 	fleet, group, need.Slots = slices.Clone(fleet), group.Clone(), map[string]int{}
 	extraDisk := int64(0) // that an instance needs beyond its slot's

@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var rootActions = action.Table[*Server]{
@@ -41,7 +42,7 @@ func (s *Server) createReplaceRootVolumeTask(
 	if err != nil {
 		return nil, err
 	}
-	before, err := tx.ReplacementsOfInstance(ctx, i.ID)
+	before, err := ec2.ReplacementsOfInstance(ctx, tx.Rx, i.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +77,7 @@ func (s *Server) createReplaceRootVolumeTask(
 		return nil, err
 	}
 	r.VolumeID, r.SnapshotID = v.ID, v.SnapshotID
-	if err := store.RootReplacements.Add(ctx, tx, r); err != nil {
+	if err := ec2.RootReplacements.Add(ctx, tx, r); err != nil {
 		return nil, err
 	}
 	w := wireReplacement(&r, tags[taskType])
@@ -85,7 +86,7 @@ func (s *Server) createReplaceRootVolumeTask(
 
 // rootOf returns the root volume of an instance.
 func rootOf(ctx context.Context, tx store.Tx, i *cloud.Instance) (root cloud.Volume, err error) {
-	have, err := tx.VolumesOfInstance(ctx, i.ID)
+	have, err := ec2.VolumesOfInstance(ctx, tx.Rx, i.ID)
 	if err != nil {
 		return root, err
 	}
@@ -102,7 +103,7 @@ func rootOf(ctx context.Context, tx store.Tx, i *cloud.Instance) (root cloud.Vol
 
 // existingRoot returns a volume of the caller's, if it can replace root.
 func existingRoot(ctx context.Context, tx store.Tx, id string, root *cloud.Volume) (cloud.Volume, error) {
-	v, err := action.Get(ctx, tx, store.Volumes, id)
+	v, err := action.Get(ctx, tx, ec2.Volumes, id)
 	switch {
 	case err != nil:
 		return v, err
@@ -148,7 +149,7 @@ func (s *Server) newRoot(
 		v.SizeGiB, v.SnapshotID, v.Encrypted = d.SizeGiB, d.SnapshotID, v.Encrypted || d.Encrypted
 		find = volume.Of(ctx, tx, &m)
 	case r.SnapshotID == "":
-		snap, err := tx.RootAtLaunch(ctx, root, before)
+		snap, err := ec2.RootAtLaunch(ctx, tx, root, before)
 		if err != nil {
 			return v, err
 		}
@@ -180,7 +181,7 @@ func (s *Server) newRoot(
 	}
 	v.ID, v.AccountID, v.Zone, v.Pool = cloud.NewID("vol"), i.AccountID, i.Zone, cloud.PoolNetwork
 	v.State, v.Created = cloud.VolumeCreating, tx.Now()
-	source, _, err := store.Snapshots.Find(ctx, tx, v.SnapshotID)
+	source, _, err := ec2.Snapshots.Find(ctx, tx, v.SnapshotID)
 	if err != nil {
 		return v, err
 	}
@@ -195,7 +196,7 @@ func (s *Server) newRoot(
 func (s *Server) imageOfRoot(
 	ctx context.Context, tx store.Tx, i *cloud.Instance, r *cloud.RootReplacement,
 ) (cloud.Image, error) {
-	m, err := action.Get(ctx, tx, store.Images, r.ImageID)
+	m, err := action.Get(ctx, tx, ec2.Images, r.ImageID)
 	switch {
 	case err != nil:
 		return m, err
@@ -243,7 +244,7 @@ func (s *Server) describeReplaceRootVolumeTasks(
 	page, next, err := action.Choose(ctx, rx, sel, replacementFilters,
 		func(r *cloud.RootReplacement) string { return r.ID },
 		func(at *action.Cursor) ([]cloud.RootReplacement, error) {
-			return action.Next(ctx, rx, store.RootReplacements, at)
+			return action.Next(ctx, rx, ec2.RootReplacements, at)
 		})
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var runActions = action.Table[*Server]{
@@ -70,7 +71,7 @@ func (s *Server) runAgain(ctx context.Context, tx store.Tx, l *launch, reservati
 func (l *launch) OtherZone(ctx context.Context, rx store.Rx, reservation string) (string, error) {
 	zone := l.zone
 	if id := l.nics[0].subnetID; id != "" {
-		subnet, err := action.Get(ctx, rx, store.Subnets, id)
+		subnet, err := action.Get(ctx, rx, ec2.Subnets, id)
 		if err != nil {
 			return "", err
 		}
@@ -274,7 +275,7 @@ func (l *launch) addressesFor(ctx context.Context, tx store.Tx, nics []nicPlan, 
 		if p.subnet.IPv6Only() {
 			continue
 		}
-		free, err := tx.FreePrivateIPs(ctx, p.subnet)
+		free, err := ec2.FreePrivateIPs(ctx, tx, p.subnet)
 		if err != nil {
 			return 0, err
 		}

@@ -11,6 +11,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // NewSpotRequest returns a request, not yet stored, that launches in on the given terms; see SpotTerms. It
@@ -60,7 +61,7 @@ func checkSpotStop(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
 	if !i.IsSpot() || i.State != cloud.Running && i.State != cloud.Pending {
 		return nil
 	}
-	r, err := action.Get(ctx, tx, store.SpotRequests, i.Spot.RequestID)
+	r, err := action.Get(ctx, tx, ec2.SpotRequests, i.Spot.RequestID)
 	switch {
 	case err != nil:
 		return err
@@ -80,7 +81,7 @@ func checkSpotStop(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
 
 // startSpotForOwner starts a Spot instance that its owner has stopped.
 func (s *Server) startSpotForOwner(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
-	r, err := action.Get(ctx, tx, store.SpotRequests, i.Spot.RequestID)
+	r, err := action.Get(ctx, tx, ec2.SpotRequests, i.Spot.RequestID)
 	if err != nil {
 		return err
 	}

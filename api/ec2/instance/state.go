@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var stateActions = action.Table[*Server]{
@@ -41,7 +42,7 @@ func named(ctx context.Context, tx store.Tx, ids []string) ([]cloud.Instance, er
 	if err := action.CheckIDs("i", ids...); err != nil {
 		return nil, err
 	}
-	return action.List(ctx, tx, store.Instances, ids...)
+	return action.List(ctx, tx, ec2.Instances, ids...)
 }
 
 func changeEach(ctx context.Context, tx store.Tx, list []cloud.Instance,
@@ -55,7 +56,7 @@ func changeEach(ctx context.Context, tx store.Tx, list []cloud.Instance,
 			return nil, err
 		}
 		if changed {
-			if err := store.Instances.Put(ctx, tx, *i); err != nil {
+			if err := ec2.Instances.Put(ctx, tx, *i); err != nil {
 				return nil, err
 			}
 		}
@@ -93,9 +94,9 @@ func (s *Server) terminateInstances(
 			return false, nil
 		}
 		if query.Val(in.Force) || query.Val(in.SkipOsShutdown) {
-			return false, tx.EndInstanceNow(ctx, i, new(cloud.UserInitiated))
+			return false, ec2.EndInstanceNow(ctx, tx, i, new(cloud.UserInitiated))
 		}
-		return false, tx.EndInstance(ctx, i, new(cloud.UserInitiated))
+		return false, ec2.EndInstance(ctx, tx, i, new(cloud.UserInitiated))
 	})
 	if err == nil && fault != nil {
 		err = action.Partial(fault)
@@ -122,7 +123,7 @@ func (s *Server) stopInstances(
 		if query.Val(in.Hibernate) {
 			return false, hibernate(ctx, tx, i)
 		}
-		return false, tx.StopInstance(ctx, i, cut, new(cloud.UserInitiated))
+		return false, ec2.StopInstance(ctx, tx, i, cut, new(cloud.UserInitiated))
 	})
 	return &wire.StopInstancesOutput{StoppingInstances: out}, err
 }
@@ -165,24 +166,24 @@ func (s *Server) start(ctx context.Context, tx store.Tx, i *cloud.Instance, why 
 	if err := diskkey.AllowStart(ctx, tx.Rx, s.Keys, i.ID); err != nil {
 		return err
 	}
-	choice, err := tx.PlaceAgain(ctx, i, s.policy())
+	choice, err := ec2.PlaceAgain(ctx, tx, i, s.policy())
 	if err != nil {
 		return err
 	}
-	if _, err := tx.Admit(ctx, s.policy(), &choice); err != nil {
+	if _, err := ec2.Admit(ctx, tx, s.policy(), &choice); err != nil {
 		return err
 	}
 	choice.Price = price
-	enis, err := tx.InterfacesOfInstance(ctx, i.ID)
+	enis, err := ec2.InterfacesOfInstance(ctx, tx.Rx, i.ID)
 	if err != nil {
 		return err
 	}
 	for n := range enis {
-		if err := tx.GivePublic(ctx, &enis[n], s.Cfg.PublicRange); err != nil {
+		if err := ec2.GivePublic(ctx, tx, &enis[n], s.Cfg.PublicRange); err != nil {
 			return err
 		}
 	}
-	return tx.StartAgain(ctx, i, choice, why)
+	return ec2.StartAgain(ctx, tx, i, choice, why)
 }
 
 // rebootInstances has the nodes shut guests down and start them again; the instances

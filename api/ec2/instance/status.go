@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var statusActions = action.Table[*Server]{
@@ -146,6 +147,6 @@ func (s *Server) reportInstanceStatus(
 	if err := action.CheckIDs("i", in.Instances...); err != nil {
 		return nil, err
 	}
-	_, err := action.List(ctx, tx, store.Instances, in.Instances...)
+	_, err := action.List(ctx, tx, ec2.Instances, in.Instances...)
 	return nil, err
 }

@@ -7,6 +7,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const ebsStatusFilter = "attached-ebs-status.status"
@@ -26,7 +27,7 @@ func (s *Server) impairedVolumesOf(ctx context.Context, items []*instanceItem) (
 		return nil, nil
 	}
 	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		found, err = rx.ImpairedVolumes(ctx, ids)
+		found, err = ec2.ImpairedVolumes(ctx, rx, ids)
 		return err
 	})
 	return found, err

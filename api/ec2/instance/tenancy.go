@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // setTenancy changes t as a request asks. A host or an affinity for one implies the tenancy host.
@@ -46,7 +47,7 @@ func checkTenancy(ctx context.Context, tx store.Tx, i *cloud.Instance, spot bool
 	if !i.Tenancy.Targeted {
 		return nil
 	}
-	h, err := action.Get(ctx, tx, store.DedicatedHosts, i.Tenancy.HostID)
+	h, err := action.Get(ctx, tx, ec2.DedicatedHosts, i.Tenancy.HostID)
 	switch d := h.Dedication(); {
 	case err != nil:
 		return err
@@ -76,7 +77,7 @@ func modifyTenancy(ctx context.Context, tx store.Tx, i *cloud.Instance, in *wire
 	if err := checkTenancy(ctx, tx, i, i.IsSpot(), []cloud.Subnet{{Zone: i.Zone}}); err != nil {
 		return err
 	}
-	return store.Instances.Put(ctx, tx, *i)
+	return ec2.Instances.Put(ctx, tx, *i)
 }
 
 // affinity returns the affinity as EC2 names it, or "" for an instance on shared nodes.

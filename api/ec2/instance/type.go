@@ -13,6 +13,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var typeActions = action.Table[*Server]{
@@ -301,7 +302,7 @@ func (s *Server) describeInstanceTypeOfferings(
 	if err != nil {
 		return nil, err
 	}
-	fleet, err := rx.ReadFleet(ctx)
+	fleet, err := ec2.ReadFleet(ctx, rx)
 	if err != nil {
 		return nil, err
 	}

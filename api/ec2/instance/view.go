@@ -12,6 +12,7 @@ import (
 	"eucad/api/ec2/group"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Bounds of the views.
@@ -176,11 +177,11 @@ func (s *Server) follow(ctx context.Context, rx store.Rx) error {
 	}
 	var changed []string
 	for _, c := range changes {
-		if c.Kind == store.KindInstance && vs.of[c.AccountID] != nil {
+		if c.Kind == ec2.KindInstance && vs.of[c.AccountID] != nil {
 			changed = append(changed, c.ID)
 		}
 	}
-	if err := rx.Preload(ctx, changed); err != nil {
+	if err := ec2.Preload(ctx, rx, changed); err != nil {
 		return err
 	}
 	stale := map[string]map[string]bool{} // account → instances
@@ -212,7 +213,7 @@ func (s *Server) follow(ctx context.Context, rx store.Rx) error {
 		before := v.bytes
 		names := group.Names{}
 		for id := range ids {
-			i, ok, err := store.Instances.Find(ctx, rx, id)
+			i, ok, err := ec2.Instances.Find(ctx, rx, id)
 			if err != nil {
 				return err
 			}
@@ -233,18 +234,18 @@ func (s *Server) follow(ctx context.Context, rx store.Rx) error {
 // to is marked as a changed interface by the store; groups keep their names.
 func (v *view) concerned(ctx context.Context, rx store.Rx, c store.Change) ([]string, error) {
 	switch c.Kind {
-	case store.KindInstance:
+	case ec2.KindInstance:
 		return []string{c.ID}, nil
 	case store.KindTag:
 		if cloud.ResourceType(c.ID) == "instance" {
 			return []string{c.ID}, nil
 		}
-	case store.KindInterface:
+	case ec2.KindInterface:
 		var ids []string
 		if was := v.owner[c.ID]; was != "" {
 			ids = append(ids, was)
 		}
-		n, ok, err := store.Interfaces.Find(ctx, rx, c.ID)
+		n, ok, err := ec2.Interfaces.Find(ctx, rx, c.ID)
 		if err == nil && ok && n.InstanceID != "" {
 			ids = append(ids, n.InstanceID)
 		}

@@ -11,6 +11,7 @@ import (
 	"eucad/api/throttle"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves: sorted, one a line.
@@ -150,7 +151,7 @@ func addKeyPair(ctx context.Context, tx store.Tx, k *newKey) error {
 	}
 	k.ID, k.AccountID, k.Created = cloud.NewID("key"), action.Account(ctx), tx.Now()
 	k.PublicKey += " " + k.Name // as EC2 does
-	if err := store.KeyPairs.Put(ctx, tx, k.KeyPair); err != nil {
+	if err := ec2.KeyPairs.Put(ctx, tx, k.KeyPair); err != nil {
 		return err
 	}
 	return k.tags.Put(ctx, tx, "key-pair", k.ID)
@@ -165,7 +166,7 @@ func (s *Server) describeKeyPairs(
 	list, _, err := action.Choose(ctx, rx, sel, keyPairFilters, keyPairID,
 		func(at *action.Cursor) (list []cloud.KeyPair, err error) {
 			if len(in.KeyPairIds) > 0 || len(in.KeyNames) == 0 {
-				list, err = action.Next(ctx, rx, store.KeyPairs, at)
+				list, err = action.Next(ctx, rx, ec2.KeyPairs, at)
 			}
 			if err != nil {
 				return nil, err
@@ -220,7 +221,7 @@ func (s *Server) deleteKeyPair(
 	var list []cloud.KeyPair
 	var err error
 	if id != "" {
-		list, err = action.List(ctx, tx, store.KeyPairs, id)
+		list, err = action.List(ctx, tx, ec2.KeyPairs, id)
 	} else {
 		list = make([]cloud.KeyPair, 1)
 		list[0], err = action.KeyPair(ctx, tx.Rx, name)
@@ -232,5 +233,5 @@ func (s *Server) deleteKeyPair(
 		return nil, err
 	}
 	out.KeyPairId = &list[0].ID
-	return out, store.KeyPairs.Delete(ctx, tx, list[0])
+	return out, ec2.KeyPairs.Delete(ctx, tx, list[0])
 }

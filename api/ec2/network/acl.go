@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var aclActions = action.Table[*Server]{
@@ -25,7 +26,7 @@ func (s *Server) describeNetworkAcls(
 	sel := action.Selection{Param: "networkAclIds", Prefix: "acl", IDs: in.NetworkAclIds, Filters: in.Filters,
 		Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, aclFilters, aclID, func(at *action.Cursor) ([]cloud.Acl, error) {
-		return action.Next(ctx, rx, store.Acls, at)
+		return action.Next(ctx, rx, ec2.Acls, at)
 	})
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var aclChangeActions = action.Table[*Server]{
@@ -30,12 +31,12 @@ func (s *Server) createNetworkAcl(
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
 	a := cloud.NewAcl(v)
-	if err := tx.AddAcl(ctx, a); err != nil {
+	if err := ec2.AddAcl(ctx, tx, a); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "network-acl", a.ID); err != nil {
@@ -49,11 +50,11 @@ func (s *Server) createNetworkAcl(
 func (s *Server) deleteNetworkAcl(
 	ctx context.Context, tx store.Tx, in *wire.DeleteNetworkAclInput,
 ) (*wire.DeleteNetworkAclOutput, error) {
-	a, err := action.Get(ctx, tx, store.Acls, *in.NetworkAclId)
+	a, err := action.Get(ctx, tx, ec2.Acls, *in.NetworkAclId)
 	if err != nil {
 		return nil, err
 	}
-	return nil, tx.EndAcl(ctx, a)
+	return nil, ec2.EndAcl(ctx, tx, a)
 }
 
 // replaceNetworkAclAssociation puts a subnet under another network ACL.
@@ -63,11 +64,11 @@ func (s *Server) replaceNetworkAclAssociation(
 	if err := action.CheckIDs("aclassoc", *in.AssociationId); err != nil {
 		return nil, err
 	}
-	a, err := action.Get(ctx, tx, store.Acls, *in.NetworkAclId)
+	a, err := action.Get(ctx, tx, ec2.Acls, *in.NetworkAclId)
 	if err != nil {
 		return nil, err
 	}
-	id, err := tx.MoveSubnetAcl(ctx, *in.AssociationId, a)
+	id, err := ec2.MoveSubnetAcl(ctx, tx, *in.AssociationId, a)
 	return &wire.ReplaceNetworkAclAssociationOutput{NewAssociationId: &id}, err
 }
 
@@ -81,7 +82,7 @@ func (s *Server) createNetworkAclEntry(
 	if err != nil {
 		return nil, err
 	}
-	a, err := action.Get(ctx, tx, store.Acls, *in.NetworkAclId)
+	a, err := action.Get(ctx, tx, ec2.Acls, *in.NetworkAclId)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func (s *Server) createNetworkAclEntry(
 		return nil, err
 	}
 	a.Put(e)
-	return nil, store.Acls.Put(ctx, tx, a)
+	return nil, ec2.Acls.Put(ctx, tx, a)
 }
 
 // replaceNetworkAclEntry changes an entry.
@@ -120,7 +121,7 @@ func (s *Server) replaceNetworkAclEntry(
 		return nil, err
 	}
 	a.Put(e)
-	return nil, store.Acls.Put(ctx, tx, a)
+	return nil, ec2.Acls.Put(ctx, tx, a)
 }
 
 // deleteNetworkAclEntry takes an entry out.
@@ -135,11 +136,11 @@ func (s *Server) deleteNetworkAclEntry(
 		return nil, err
 	}
 	a.Entries = append(a.Entries[:at:at], a.Entries[at+1:]...)
-	return nil, store.Acls.Put(ctx, tx, a)
+	return nil, ec2.Acls.Put(ctx, tx, a)
 }
 
 func findEntry(ctx context.Context, tx store.Tx, acl string, egress bool, number int64) (cloud.Acl, int, error) {
-	a, err := action.Get(ctx, tx, store.Acls, acl)
+	a, err := action.Get(ctx, tx, ec2.Acls, acl)
 	if err != nil {
 		return a, 0, err
 	}

@@ -8,6 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var attachmentActions = action.Table[*Server]{
@@ -28,16 +29,16 @@ func (s *Server) attachNetworkInterface(
 			"Value (%d) for parameter deviceIndex is invalid. It must be from 1 to 31; index 0 is the primary interface.",
 			*in.DeviceIndex)
 	}
-	i, err := action.Get(ctx, tx, store.Instances, *in.InstanceId)
+	i, err := action.Get(ctx, tx, ec2.Instances, *in.InstanceId)
 	if err != nil {
 		return nil, err
 	}
-	n, err := action.Get(ctx, tx, store.Interfaces, *in.NetworkInterfaceId)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, *in.NetworkInterfaceId)
 	if err != nil {
 		return nil, err
 	}
 	t, _ := s.Cfg.Types.Get(i.Type)
-	if err := tx.AttachInterface(ctx, &i, &n, *in.DeviceIndex, t.MaxInterfaces()); err != nil {
+	if err := ec2.AttachInterface(ctx, tx, &i, &n, *in.DeviceIndex, t.MaxInterfaces()); err != nil {
 		return nil, err
 	}
 	return &wire.AttachNetworkInterfaceOutput{AttachmentId: &n.AttachmentID, NetworkCardIndex: new(int64(0))}, nil
@@ -51,7 +52,7 @@ func (s *Server) detachNetworkInterface(
 	if err := action.CheckIDs("eni-attach", id); err != nil {
 		return nil, err
 	}
-	all, err := action.List(ctx, tx, store.Interfaces)
+	all, err := action.List(ctx, tx, ec2.Interfaces)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +61,7 @@ func (s *Server) detachNetworkInterface(
 			return nil, cloud.Faultf("OperationNotPermitted", "The interface %s is managed by %s.", n.ID, n.Manager)
 		}
 		if n.AttachmentID == id {
-			return nil, tx.DetachInterface(ctx, &n)
+			return nil, ec2.DetachInterface(ctx, tx, &n)
 		}
 	}
 	return nil, cloud.NotFound(id)

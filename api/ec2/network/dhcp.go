@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var dhcpActions = action.Table[*Server]{
@@ -44,7 +45,7 @@ func (s *Server) createDhcpOptions(
 	if err := action.Allow(ctx, tx.Rx, cloud.QuotaDhcpOptions, 1); err != nil {
 		return nil, err
 	}
-	if err := store.DhcpOptions.Put(ctx, tx, d); err != nil {
+	if err := ec2.DhcpOptions.Put(ctx, tx, d); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "dhcp-options", d.ID); err != nil {
@@ -121,27 +122,27 @@ func (s *Server) associateDhcpOptions(
 ) (*wire.AssociateDhcpOptionsOutput, error) {
 	id := *in.DhcpOptionsId
 	if id != cloud.NoDhcpOptions {
-		if _, err := action.Get(ctx, tx, store.DhcpOptions, id); err != nil {
+		if _, err := action.Get(ctx, tx, ec2.DhcpOptions, id); err != nil {
 			return nil, err
 		}
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
 	v.DhcpOptionsID = id
-	return nil, store.Vpcs.Put(ctx, tx, v)
+	return nil, ec2.Vpcs.Put(ctx, tx, v)
 }
 
 // deleteDhcpOptions deletes a set that no VPC goes by.
 func (s *Server) deleteDhcpOptions(
 	ctx context.Context, tx store.Tx, in *wire.DeleteDhcpOptionsInput,
 ) (*wire.DeleteDhcpOptionsOutput, error) {
-	d, err := action.Get(ctx, tx, store.DhcpOptions, *in.DhcpOptionsId)
+	d, err := action.Get(ctx, tx, ec2.DhcpOptions, *in.DhcpOptionsId)
 	if err != nil {
 		return nil, err
 	}
-	return nil, tx.EndDhcpOptions(ctx, d)
+	return nil, ec2.EndDhcpOptions(ctx, tx, d)
 }
 
 // describeDhcpOptions tells about sets of DHCP options.
@@ -164,7 +165,7 @@ func (s *Server) describeDhcpOptions(
 		"owner-id":        action.Field(func(d *cloud.DhcpOptions) string { return d.AccountID }),
 		"value":           values(func(o cloud.DhcpOption) []string { return o.Values }),
 	}, dhcpID, func(at *action.Cursor) ([]cloud.DhcpOptions, error) {
-		return action.Next(ctx, rx, store.DhcpOptions, at)
+		return action.Next(ctx, rx, ec2.DhcpOptions, at)
 	})
 	if err != nil {
 		return nil, err

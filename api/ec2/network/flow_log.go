@@ -12,6 +12,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var flowLogActions = action.Table[*Server]{
@@ -126,15 +127,15 @@ func addFlowLog(ctx context.Context, tx store.Tx, kind string, l cloud.FlowLog) 
 	switch kind {
 	case "VPC":
 		var v cloud.Vpc
-		v, err = action.Get(ctx, tx, store.Vpcs, l.Resource)
+		v, err = action.Get(ctx, tx, ec2.Vpcs, l.Resource)
 		l.VpcID = v.ID
 	case "Subnet":
 		var v cloud.Subnet
-		v, err = action.Get(ctx, tx, store.Subnets, l.Resource)
+		v, err = action.Get(ctx, tx, ec2.Subnets, l.Resource)
 		l.VpcID = v.VpcID
 	case "NetworkInterface":
 		var v cloud.Interface
-		v, err = action.Get(ctx, tx, store.Interfaces, l.Resource)
+		v, err = action.Get(ctx, tx, ec2.Interfaces, l.Resource)
 		l.VpcID = v.VpcID
 	default:
 		return action.Unsupported("A flow log for the ResourceType " + cloud.Clip(kind))
@@ -142,7 +143,7 @@ func addFlowLog(ctx context.Context, tx store.Tx, kind string, l cloud.FlowLog) 
 	if err != nil {
 		return err
 	}
-	all, err := tx.FlowLogsOfVpc(ctx, l.VpcID)
+	all, err := ec2.FlowLogsOfVpc(ctx, tx.Rx, l.VpcID)
 	if err != nil {
 		return err
 	}
@@ -157,7 +158,7 @@ func addFlowLog(ctx context.Context, tx store.Tx, kind string, l cloud.FlowLog) 
 	if err := action.Allow(ctx, tx.Rx, cloud.QuotaFlowLogs, 1); err != nil {
 		return err
 	}
-	return store.FlowLogs.Add(ctx, tx, l)
+	return ec2.FlowLogs.Add(ctx, tx, l)
 }
 
 func (s *Server) deleteFlowLogs(
@@ -165,9 +166,9 @@ func (s *Server) deleteFlowLogs(
 ) (*wire.DeleteFlowLogsOutput, error) {
 	out := &wire.DeleteFlowLogsOutput{Unsuccessful: []wire.UnsuccessfulItem{}}
 	for _, id := range in.FlowLogIds {
-		l, err := action.Get(ctx, tx, store.FlowLogs, id)
+		l, err := action.Get(ctx, tx, ec2.FlowLogs, id)
 		if err == nil {
-			err = store.FlowLogs.Delete(ctx, tx, l)
+			err = ec2.FlowLogs.Delete(ctx, tx, l)
 		}
 		if out.Unsuccessful, err = action.Unsuccessful(out.Unsuccessful, id, err); err != nil {
 			return nil, err
@@ -205,7 +206,7 @@ func (s *Server) describeFlowLogs(
 		"resource-id":          action.Field(func(l *cloud.FlowLog) string { return l.Resource }),
 		"traffic-type":         action.Field(func(l *cloud.FlowLog) string { return l.Traffic }),
 	}, flowLogID, func(at *action.Cursor) ([]cloud.FlowLog, error) {
-		return action.Next(ctx, rx, store.FlowLogs, at)
+		return action.Next(ctx, rx, ec2.FlowLogs, at)
 	})
 	if err != nil {
 		return nil, err

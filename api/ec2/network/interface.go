@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var interfaceActions = action.Table[*Server]{
@@ -29,7 +30,7 @@ func (s *Server) describeNetworkInterfaces(
 		Filters: in.Filters, Max: in.MaxResults, Token: in.NextToken}
 	attachments, _ := action.Exact(in.Filters, "attachment.attachment-id")
 	page, next, err := action.Choose(ctx, rx, sel, s.nicFilters(), nicID, func(at *action.Cursor) ([]NIC, error) {
-		list, err := action.Next(ctx, rx, store.Interfaces, at)
+		list, err := action.Next(ctx, rx, ec2.Interfaces, at)
 		if err != nil {
 			return nil, err
 		}
@@ -56,7 +57,8 @@ func (s *Server) describeNetworkInterfaces(
 func (s *Server) readNICs(ctx context.Context, rx store.Rx, list ...cloud.Interface) ([]NIC, error) {
 	names := group.Names{}
 	out := make([]NIC, len(list))
-	addresses, err := rx.AddressesOfInterfaces(ctx, action.Each(list, func(n *cloud.Interface) string { return n.ID }))
+	addresses, err := ec2.AddressesOfInterfaces(ctx, rx,
+		action.Each(list, func(n *cloud.Interface) string { return n.ID }))
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +138,7 @@ func wireAttachment(n *cloud.Interface) *wire.NetworkInterfaceAttachment {
 func (s *Server) describeNetworkInterfaceAttribute(
 	ctx context.Context, rx store.Rx, in *wire.DescribeNetworkInterfaceAttributeInput,
 ) (*wire.DescribeNetworkInterfaceAttributeOutput, error) {
-	n, err := action.Get(ctx, rx, store.Interfaces, *in.NetworkInterfaceId)
+	n, err := action.Get(ctx, rx, ec2.Interfaces, *in.NetworkInterfaceId)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var interfaceChangeActions = action.Table[*Server]{
@@ -39,7 +40,7 @@ func (s *Server) createNetworkInterface(
 	if len(n.Description) > group.MaxText {
 		return nil, cloud.Faultf("InvalidParameterValue", "A description can have at most %d bytes.", group.MaxText)
 	}
-	sub, err := action.Get(ctx, tx, store.Subnets, *in.SubnetId)
+	sub, err := action.Get(ctx, tx, ec2.Subnets, *in.SubnetId)
 	if err != nil {
 		return nil, err
 	}
@@ -49,10 +50,10 @@ func (s *Server) createNetworkInterface(
 	if err := action.Allow(ctx, tx.Rx, cloud.QuotaInterfaces, 1); err != nil {
 		return nil, err
 	}
-	if err := tx.NewInterface(ctx, sub, &n, more, sub.IPv6For(in.Ipv6AddressCount, len(n.IPv6))); err != nil {
+	if err := ec2.NewInterface(ctx, tx, sub, &n, more, sub.IPv6For(in.Ipv6AddressCount, len(n.IPv6))); err != nil {
 		return nil, err
 	}
-	if _, err := tx.AddPrefixes(ctx, &n, nil, prefixes.IPv4, prefixes.IPv6); err != nil {
+	if _, err := ec2.AddPrefixes(ctx, tx, &n, nil, prefixes.IPv4, prefixes.IPv6); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "network-interface", n.ID); err != nil {
@@ -122,7 +123,7 @@ func (s *Server) resetNetworkInterfaceAttribute(
 		return nil, err
 	}
 	n.NoSourceDestCheck = false
-	return nil, store.Interfaces.Put(ctx, tx, n)
+	return nil, ec2.Interfaces.Put(ctx, tx, n)
 }
 
 // deleteNetworkInterface deletes an interface that no instance has.
@@ -133,11 +134,11 @@ func (s *Server) deleteNetworkInterface(
 	if id == "" {
 		return nil, action.Missing("NetworkInterfaceId")
 	}
-	n, err := action.Get(ctx, tx, store.Interfaces, id)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, id)
 	if err != nil {
 		return nil, err
 	}
-	return nil, tx.EndInterface(ctx, n)
+	return nil, ec2.EndInterface(ctx, tx, n)
 }
 
 // modifyNetworkInterfaceAttribute changes one attribute of an interface.
@@ -159,7 +160,7 @@ func (s *Server) modifyNetworkInterfaceAttribute(
 	if err := change(ctx, tx, &n); err != nil {
 		return nil, err
 	}
-	return nil, store.Interfaces.Put(ctx, tx, n)
+	return nil, ec2.Interfaces.Put(ctx, tx, n)
 }
 
 // nicChange returns the one change that a request asks for.

@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var ipv6Actions = action.Table[*Server]{
@@ -32,15 +33,15 @@ func (s *Server) associateSubnetCidrBlock(
 	if err != nil {
 		return nil, err
 	}
-	sub, err := action.Get(ctx, tx, store.Subnets, *in.SubnetId)
+	sub, err := action.Get(ctx, tx, ec2.Subnets, *in.SubnetId)
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, sub.VpcID)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, sub.VpcID)
 	if err != nil {
 		return nil, err
 	}
-	if err := tx.AddSubnetIPv6(ctx, v, &sub, cidr); err != nil {
+	if err := ec2.AddSubnetIPv6(ctx, tx, v, &sub, cidr); err != nil {
 		return nil, err
 	}
 	return &wire.AssociateSubnetCidrBlockOutput{SubnetId: &sub.ID,
@@ -55,14 +56,14 @@ func (s *Server) disassociateSubnetCidrBlock(
 	if err := action.CheckIDs("subnet-cidr-assoc", id); err != nil {
 		return nil, err
 	}
-	subnets, err := action.List(ctx, tx, store.Subnets)
+	subnets, err := action.List(ctx, tx, ec2.Subnets)
 	if err != nil {
 		return nil, err
 	}
 	for _, sub := range subnets {
 		if sub.IPv6AssociationID == id {
 			return &wire.DisassociateSubnetCidrBlockOutput{SubnetId: &sub.ID,
-				Ipv6CidrBlockAssociation: new(wireSubnetIPv6(&sub, "disassociating"))}, tx.EndSubnetIPv6(ctx, sub)
+				Ipv6CidrBlockAssociation: new(wireSubnetIPv6(&sub, "disassociating"))}, ec2.EndSubnetIPv6(ctx, tx, sub)
 		}
 	}
 	return nil, cloud.NotFound(id)
@@ -101,10 +102,10 @@ func (s *Server) assignIpv6Addresses(
 		return nil, err
 	}
 	if prefixes.Any() {
-		added, err := tx.AddPrefixes(ctx, &n, prefixes.Named, 0, prefixes.IPv6)
+		added, err := ec2.AddPrefixes(ctx, tx, &n, prefixes.Named, 0, prefixes.IPv6)
 		return &wire.AssignIpv6AddressesOutput{NetworkInterfaceId: &n.ID, AssignedIpv6Prefixes: prefixTexts(added)}, err
 	}
-	added, err := tx.AddIPv6(ctx, &n, want.Named, int(min(more, cloud.MaxPrivateIPs+1)))
+	added, err := ec2.AddIPv6(ctx, tx, &n, want.Named, int(min(more, cloud.MaxPrivateIPs+1)))
 	return &wire.AssignIpv6AddressesOutput{NetworkInterfaceId: &n.ID, AssignedIpv6Addresses: texts(added)}, err
 }
 
@@ -131,11 +132,11 @@ func (s *Server) unassignIpv6Addresses(
 	if err != nil {
 		return nil, err
 	}
-	if err := tx.RemovePrefixes(ctx, &n, prefixes.Named...); err != nil {
+	if err := ec2.RemovePrefixes(ctx, tx, &n, prefixes.Named...); err != nil {
 		return nil, err
 	}
 	return &wire.UnassignIpv6AddressesOutput{NetworkInterfaceId: &n.ID, UnassignedIpv6Addresses: texts(ips),
-		UnassignedIpv6Prefixes: prefixTexts(prefixes.Named)}, tx.RemoveIPv6(ctx, &n, ips...)
+		UnassignedIpv6Prefixes: prefixTexts(prefixes.Named)}, ec2.RemoveIPv6(ctx, tx, &n, ips...)
 }
 
 // IPv6 is what a request wants of IPv6 for an interface.

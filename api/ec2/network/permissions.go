@@ -7,8 +7,8 @@ import (
 	"eucad/api/ec2/group"
 	"eucad/api/ec2/permission"
 	"eucad/api/ec2/wire"
-	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Permissions names the resources on which the family's actions are authorized.
@@ -60,7 +60,7 @@ var Permissions = permission.Table{
 func checkCreateNetworkInterface(ctx context.Context, c *permission.Checker, in *wire.CreateNetworkInterfaceInput) {
 	c.New("network-interface", in.TagSpecifications)
 	c.Existing("subnet", *in.SubnetId)
-	group.CheckMembership(ctx, c, permission.Find(c, store.Subnets, in.SubnetId).VpcID, in.Groups)
+	group.CheckMembership(ctx, c, permission.Find(c, ec2.Subnets, in.SubnetId).VpcID, in.Groups)
 }
 
 func checkCreateSubnetCidrReservation(
@@ -71,7 +71,7 @@ func checkCreateSubnetCidrReservation(
 }
 
 func checkDetachNetworkInterface(_ context.Context, c *permission.Checker, in *wire.DetachNetworkInterfaceInput) {
-	n := permission.First(c, store.Interfaces, func(n cloud.Interface) bool { return n.AttachmentID == *in.AttachmentId })
+	n := permission.First(c, ec2.Interfaces, func(n cloud.Interface) bool { return n.AttachmentID == *in.AttachmentId })
 	c.Through(*in.AttachmentId, "network-interface", n.ID)
 	c.Existing("instance", n.InstanceID)
 }
@@ -79,12 +79,12 @@ func checkDetachNetworkInterface(_ context.Context, c *permission.Checker, in *w
 func checkDisassociateSubnetCidrBlock(
 	_ context.Context, c *permission.Checker, in *wire.DisassociateSubnetCidrBlockInput,
 ) {
-	s := permission.First(c, store.Subnets, func(s cloud.Subnet) bool { return s.IPv6AssociationID == *in.AssociationId })
+	s := permission.First(c, ec2.Subnets, func(s cloud.Subnet) bool { return s.IPv6AssociationID == *in.AssociationId })
 	c.Through(*in.AssociationId, "subnet", s.ID)
 }
 
 func checkDisassociateVpcCidrBlock(_ context.Context, c *permission.Checker, in *wire.DisassociateVpcCidrBlockInput) {
-	v := permission.First(c, store.Vpcs, func(v cloud.Vpc) bool {
+	v := permission.First(c, ec2.Vpcs, func(v cloud.Vpc) bool {
 		return slices.ContainsFunc(v.Ranges(), func(r cloud.VpcRange) bool { return r.AssociationID == *in.AssociationId })
 	})
 	c.Through(*in.AssociationId, "vpc", v.ID)
@@ -96,7 +96,7 @@ func checkModifyNetworkInterfaceAttribute(
 	c.Modified("network-interface", *in.NetworkInterfaceId, in, "NetworkInterfaceId")
 	c.Each("security-group", in.Groups)
 	if in.Attachment != nil {
-		c.Existing("instance", permission.Find(c, store.Interfaces, in.NetworkInterfaceId).InstanceID)
+		c.Existing("instance", permission.Find(c, ec2.Interfaces, in.NetworkInterfaceId).InstanceID)
 	}
 }
 
@@ -104,7 +104,7 @@ func checkReplaceNetworkAclAssociation(
 	ctx context.Context, c *permission.Checker, in *wire.ReplaceNetworkAclAssociationInput,
 ) {
 	c.Existing("network-acl", *in.NetworkAclId)
-	all, err := c.Rx.AclsOfVpc(ctx, permission.Find(c, store.Acls, in.NetworkAclId).VpcID)
+	all, err := ec2.AclsOfVpc(ctx, c.Rx, permission.Find(c, ec2.Acls, in.NetworkAclId).VpcID)
 	c.Found(err)
 	subnet := ""
 	for _, acl := range all {

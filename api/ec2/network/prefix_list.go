@@ -13,6 +13,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var prefixListActions = action.Table[*Server]{
@@ -60,7 +61,7 @@ func (s *Server) createManagedPrefixList(
 		return nil, err
 	}
 	l.ID = cloud.NewID("pl")
-	if err := store.PrefixLists.Add(ctx, tx, l); err != nil {
+	if err := ec2.PrefixLists.Add(ctx, tx, l); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "prefix-list", l.ID); err != nil {
@@ -150,7 +151,7 @@ func changeEntries(
 func (s *Server) modifyManagedPrefixList(
 	ctx context.Context, tx store.Tx, in *wire.ModifyManagedPrefixListInput,
 ) (*wire.ModifyManagedPrefixListOutput, error) {
-	l, err := action.Own(ctx, tx, store.PrefixLists, *in.PrefixListId)
+	l, err := action.Own(ctx, tx, ec2.PrefixLists, *in.PrefixListId)
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +187,7 @@ func (s *Server) modifyManagedPrefixList(
 		l.Change(to)
 	}
 	l.State = "modify-complete"
-	if err := tx.PutPrefixList(ctx, l); err != nil {
+	if err := ec2.PutPrefixList(ctx, tx, l); err != nil {
 		return nil, err
 	}
 	return &wire.ModifyManagedPrefixListOutput{PrefixList: s.wirePrefixList(&l, nil)}, nil
@@ -204,7 +205,7 @@ func sameVersion(l *cloud.PrefixList, v *int64) error {
 func (s *Server) restoreManagedPrefixListVersion(
 	ctx context.Context, tx store.Tx, in *wire.RestoreManagedPrefixListVersionInput,
 ) (*wire.RestoreManagedPrefixListVersionOutput, error) {
-	l, err := action.Own(ctx, tx, store.PrefixLists, *in.PrefixListId)
+	l, err := action.Own(ctx, tx, ec2.PrefixLists, *in.PrefixListId)
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +223,7 @@ func (s *Server) restoreManagedPrefixListVersion(
 	}
 	l.Change(to)
 	l.State = "restore-complete"
-	if err := tx.PutPrefixList(ctx, l); err != nil {
+	if err := ec2.PutPrefixList(ctx, tx, l); err != nil {
 		return nil, err
 	}
 	return &wire.RestoreManagedPrefixListVersionOutput{PrefixList: s.wirePrefixList(&l, nil)}, nil
@@ -243,11 +244,11 @@ func entriesAt(l *cloud.PrefixList, v *int64) ([]cloud.PrefixEntry, error) {
 func (s *Server) deleteManagedPrefixList(
 	ctx context.Context, tx store.Tx, in *wire.DeleteManagedPrefixListInput,
 ) (*wire.DeleteManagedPrefixListOutput, error) {
-	l, err := action.Own(ctx, tx, store.PrefixLists, *in.PrefixListId)
+	l, err := action.Own(ctx, tx, ec2.PrefixLists, *in.PrefixListId)
 	if err != nil {
 		return nil, err
 	}
-	if err := tx.EndPrefixList(ctx, l); err != nil {
+	if err := ec2.EndPrefixList(ctx, tx, l); err != nil {
 		return nil, err
 	}
 	l.State = "delete-complete"
@@ -264,7 +265,7 @@ func (s *Server) describeManagedPrefixLists(
 		"prefix-list-id":   action.Field(prefixListID),
 		"prefix-list-name": action.Field(s.listName),
 	}, prefixListID, func(at *action.Cursor) ([]cloud.PrefixList, error) {
-		return action.Next(ctx, rx, store.PrefixLists, at)
+		return action.Next(ctx, rx, ec2.PrefixLists, at)
 	})
 	if err != nil {
 		return nil, err
@@ -280,7 +281,7 @@ func (s *Server) describeManagedPrefixLists(
 func (s *Server) getManagedPrefixListEntries(
 	ctx context.Context, rx store.Rx, in *wire.GetManagedPrefixListEntriesInput,
 ) (*wire.GetManagedPrefixListEntriesOutput, error) {
-	l, err := action.Get(ctx, rx, store.PrefixLists, *in.PrefixListId)
+	l, err := action.Get(ctx, rx, ec2.PrefixLists, *in.PrefixListId)
 	if err != nil {
 		return nil, err
 	}
@@ -304,11 +305,11 @@ func (s *Server) getManagedPrefixListEntries(
 func (s *Server) getManagedPrefixListAssociations(
 	ctx context.Context, rx store.Rx, in *wire.GetManagedPrefixListAssociationsInput,
 ) (*wire.GetManagedPrefixListAssociationsOutput, error) {
-	l, err := action.Own(ctx, rx, store.PrefixLists, *in.PrefixListId)
+	l, err := action.Own(ctx, rx, ec2.PrefixLists, *in.PrefixListId)
 	if err != nil {
 		return nil, err
 	}
-	groups, tables, err := rx.NamingPrefixList(ctx, &l)
+	groups, tables, err := ec2.NamingPrefixList(ctx, rx, &l)
 	if err != nil {
 		return nil, err
 	}
@@ -342,7 +343,7 @@ func (s *Server) describePrefixLists(
 		"prefix-list-id":   action.Field(prefixListID),
 		"prefix-list-name": action.Field(s.listName),
 	}, prefixListID, func(*action.Cursor) ([]cloud.PrefixList, error) {
-		return store.PrefixLists.List(ctx, rx, "", in.PrefixListIds...)
+		return ec2.PrefixLists.List(ctx, rx, "", in.PrefixListIds...)
 	})
 	if err != nil {
 		return nil, err

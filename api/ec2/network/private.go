@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var privateActions = action.Table[*Server]{
@@ -45,11 +46,11 @@ func (s *Server) assignPrivateIpAddresses(
 		return nil, err
 	}
 	if prefixes.Any() {
-		added, err := tx.AddPrefixes(ctx, &n, prefixes.Named, prefixes.IPv4, 0)
+		added, err := ec2.AddPrefixes(ctx, tx, &n, prefixes.Named, prefixes.IPv4, 0)
 		return &wire.AssignPrivateIpAddressesOutput{NetworkInterfaceId: &n.ID,
 			AssignedIpv4Prefixes: wireIPv4Prefixes(added)}, err
 	}
-	added, err := tx.AddPrivate(ctx, &n, ips, int(more), query.Val(in.AllowReassignment))
+	added, err := ec2.AddPrivate(ctx, tx, &n, ips, int(more), query.Val(in.AllowReassignment))
 	out := &wire.AssignPrivateIpAddressesOutput{NetworkInterfaceId: &n.ID}
 	for _, ip := range added {
 		out.AssignedPrivateIpAddresses = append(out.AssignedPrivateIpAddresses,
@@ -77,10 +78,10 @@ func (s *Server) unassignPrivateIpAddresses(
 	if err != nil {
 		return nil, err
 	}
-	if err := tx.RemovePrefixes(ctx, &n, prefixes.Named...); err != nil {
+	if err := ec2.RemovePrefixes(ctx, tx, &n, prefixes.Named...); err != nil {
 		return nil, err
 	}
-	return nil, tx.RemovePrivate(ctx, &n, ips...)
+	return nil, ec2.RemovePrivate(ctx, tx, &n, ips...)
 }
 
 func parseIPs(texts []string) ([]netip.Addr, error) {
@@ -97,7 +98,7 @@ func parseIPs(texts []string) ([]netip.Addr, error) {
 
 // ownInterface returns an interface that the caller may change: no NAT gateway or endpoint manages it.
 func ownInterface(ctx context.Context, tx store.Tx, id string) (cloud.Interface, error) {
-	n, err := action.Get(ctx, tx, store.Interfaces, id)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, id)
 	if err == nil && n.Manager != "" {
 		err = cloud.Faultf("OperationNotPermitted", "The interface %s is managed by %s and cannot be modified directly.",
 			n.ID,

@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var reservationActions = action.Table[*Server]{
@@ -52,13 +53,13 @@ func (s *Server) createSubnetCidrReservation(
 	if err != nil {
 		return nil, err
 	}
-	sub, err := action.Get(ctx, tx, store.Subnets, *in.SubnetId)
+	sub, err := action.Get(ctx, tx, ec2.Subnets, *in.SubnetId)
 	if err != nil {
 		return nil, err
 	}
 	r := cloud.SubnetReservation{ID: cloud.NewID("scr"), CIDR: cidr, Explicit: *in.ReservationType == "explicit",
 		Description: query.Val(in.Description)}
-	if err := tx.Reserve(ctx, &sub, r); err != nil {
+	if err := ec2.Reserve(ctx, tx, &sub, r); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "subnet-cidr-reservation", r.ID); err != nil {
@@ -76,7 +77,7 @@ func (s *Server) deleteSubnetCidrReservation(
 	if err := action.CheckIDs("scr", id); err != nil {
 		return nil, err
 	}
-	subnets, err := action.List(ctx, tx, store.Subnets)
+	subnets, err := action.List(ctx, tx, ec2.Subnets)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +87,7 @@ func (s *Server) deleteSubnetCidrReservation(
 			continue
 		}
 		w := wireReservation(&reservationRow{sub.Reservations[at], &sub}, nil)
-		return &wire.DeleteSubnetCidrReservationOutput{DeletedSubnetCidrReservation: &w}, tx.EndReservation(ctx, sub, at)
+		return &wire.DeleteSubnetCidrReservationOutput{DeletedSubnetCidrReservation: &w}, ec2.EndReservation(ctx, tx, sub, at)
 	}
 	return nil, cloud.NotFound(id)
 }
@@ -95,7 +96,7 @@ func (s *Server) deleteSubnetCidrReservation(
 func (s *Server) getSubnetCidrReservations(
 	ctx context.Context, rx store.Rx, in *wire.GetSubnetCidrReservationsInput,
 ) (*wire.GetSubnetCidrReservationsOutput, error) {
-	sub, err := action.Get(ctx, rx, store.Subnets, *in.SubnetId)
+	sub, err := action.Get(ctx, rx, ec2.Subnets, *in.SubnetId)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var subnetActions = action.Table[*Server]{
@@ -37,12 +38,12 @@ func (s *Server) describeSubnets(
 		Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, s.subnetFilters(), subnetID,
 		func(at *action.Cursor) ([]subnetRow, error) {
-			list, err := action.Next(ctx, rx, store.Subnets, at)
+			list, err := action.Next(ctx, rx, ec2.Subnets, at)
 			rows := make([]subnetRow, len(list))
 			for i := range list {
 				rows[i].Subnet = list[i]
 				if err == nil {
-					rows[i].free, err = rx.FreePrivateIPs(ctx, list[i])
+					rows[i].free, err = ec2.CountFreePrivateIPs(ctx, rx, list[i])
 				}
 			}
 			return rows, err

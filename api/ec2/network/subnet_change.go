@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var subnetChangeActions = action.Table[*Server]{
@@ -38,7 +39,7 @@ func (s *Server) createSubnet(
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
@@ -79,13 +80,13 @@ func readSubnetCIDR(in *wire.CreateSubnetInput) (cidr netip.Prefix, err error) {
 func (s *Server) addSubnet(
 	ctx context.Context, tx store.Tx, v cloud.Vpc, sub cloud.Subnet, tags action.TagSpecifications,
 ) (*wire.Subnet, error) {
-	if err := tx.AddSubnet(ctx, v, &sub); err != nil {
+	if err := ec2.AddSubnet(ctx, tx, v, &sub); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "subnet", sub.ID); err != nil {
 		return nil, err
 	}
-	free, err := tx.FreePrivateIPs(ctx, sub)
+	free, err := ec2.FreePrivateIPs(ctx, tx, sub)
 	return new(s.wireSubnet(&subnetRow{sub, free}, tags["subnet"])), err
 }
 
@@ -110,7 +111,7 @@ func (s *Server) createDefaultSubnet(
 	if err != nil {
 		return nil, err
 	}
-	have, err := tx.SubnetsOfVpc(ctx, v.ID)
+	have, err := ec2.SubnetsOfVpc(ctx, tx.Rx, v.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -133,11 +134,11 @@ func (s *Server) createDefaultSubnet(
 func (s *Server) deleteSubnet(
 	ctx context.Context, tx store.Tx, in *wire.DeleteSubnetInput,
 ) (*wire.DeleteSubnetOutput, error) {
-	sub, err := action.Get(ctx, tx, store.Subnets, *in.SubnetId)
+	sub, err := action.Get(ctx, tx, ec2.Subnets, *in.SubnetId)
 	if err != nil {
 		return nil, err
 	}
-	return nil, tx.EndSubnet(ctx, sub)
+	return nil, ec2.EndSubnet(ctx, tx, sub)
 }
 
 // modifySubnetAttribute changes one attribute of a subnet.
@@ -151,7 +152,7 @@ func (s *Server) modifySubnetAttribute(
 	if subnetAttributeCount(in) > 1 {
 		return nil, cloud.Faultf("InvalidParameterCombination", "Only one subnet attribute can be modified at a time.")
 	}
-	sub, err := action.Get(ctx, tx, store.Subnets, *in.SubnetId)
+	sub, err := action.Get(ctx, tx, ec2.Subnets, *in.SubnetId)
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +173,7 @@ func (s *Server) modifySubnetAttribute(
 	if err := checkSubnetAttributes(&sub); err != nil {
 		return nil, err
 	}
-	return nil, store.Subnets.Put(ctx, tx, sub)
+	return nil, ec2.Subnets.Put(ctx, tx, sub)
 }
 
 func subnetAttributeCount(in *wire.ModifySubnetAttributeInput) (n int) {

@@ -8,6 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var vpcActions = action.Table[*Server]{
@@ -25,7 +26,7 @@ func (s *Server) describeVpcs(
 	sel := action.Selection{Param: "vpcIds", Prefix: "vpc", IDs: in.VpcIds, Filters: in.Filters,
 		Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, vpcFilters, vpcID, func(at *action.Cursor) ([]cloud.Vpc, error) {
-		return action.Next(ctx, rx, store.Vpcs, at)
+		return action.Next(ctx, rx, ec2.Vpcs, at)
 	})
 	if err != nil {
 		return nil, err
@@ -104,7 +105,7 @@ func (s *Server) describeVpcAttribute(
 	if err := action.CheckIDs("vpc", id); err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, rx, store.Vpcs, id)
+	v, err := action.Get(ctx, rx, ec2.Vpcs, id)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +131,7 @@ func (s *Server) describeVpcClassicLink(
 	sel := action.Selection{Param: "vpcIds", Prefix: "vpc", IDs: in.VpcIds, Filters: in.Filters}
 	page, _, err := action.Choose(ctx, rx, sel,
 		query.Fields[action.Tagged[cloud.Vpc]]{"is-classic-link-enabled": action.Always[cloud.Vpc]("false")}, vpcID,
-		func(at *action.Cursor) ([]cloud.Vpc, error) { return action.Next(ctx, rx, store.Vpcs, at) })
+		func(at *action.Cursor) ([]cloud.Vpc, error) { return action.Next(ctx, rx, ec2.Vpcs, at) })
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var vpcChangeActions = action.Table[*Server]{
@@ -53,14 +54,14 @@ func (s *Server) createVpc(
 		return nil, err
 	}
 	n := cloud.NewNetwork(action.Account(ctx), cidr)
-	if err := tx.AddNetwork(ctx, &n); err != nil {
+	if err := ec2.AddNetwork(ctx, tx, &n); err != nil {
 		return nil, err
 	}
 	if query.Val(in.AmazonProvidedIpv6CidrBlock) {
-		if n.Vpc, err = action.Get(ctx, tx, store.Vpcs, n.Vpc.ID); err != nil { // as the store has it
+		if n.Vpc, err = action.Get(ctx, tx, ec2.Vpcs, n.Vpc.ID); err != nil { // as the store has it
 			return nil, err
 		}
-		if _, err := tx.AddIPv6Range(ctx, &n.Vpc, s.Cfg.IPv6Range); err != nil {
+		if _, err := ec2.AddIPv6Range(ctx, tx, &n.Vpc, s.Cfg.IPv6Range); err != nil {
 			return nil, err
 		}
 	}
@@ -113,7 +114,7 @@ func (s *Server) createDefaultVpc(
 		return nil, err
 	}
 	n := cloud.NewDefaultNetwork(action.Account(ctx), s.Cfg.Zones())
-	if err := tx.AddNetwork(ctx, &n); err != nil {
+	if err := ec2.AddNetwork(ctx, tx, &n); err != nil {
 		return nil, err
 	}
 	w := s.wireVpc(&n.Vpc, nil)
@@ -125,18 +126,18 @@ func (s *Server) createDefaultVpc(
 func (s *Server) deleteVpc(
 	ctx context.Context, tx store.Tx, in *wire.DeleteVpcInput,
 ) (*wire.DeleteVpcOutput, error) {
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
-	return nil, tx.EndVpc(ctx, v)
+	return nil, ec2.EndVpc(ctx, tx, v)
 }
 
 // modifyVpcAttribute changes one attribute of a VPC.
 func (s *Server) modifyVpcAttribute(
 	ctx context.Context, tx store.Tx, in *wire.ModifyVpcAttributeInput,
 ) (*wire.ModifyVpcAttributeOutput, error) {
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +157,7 @@ func (s *Server) modifyVpcAttribute(
 		return nil, cloud.Faultf("InvalidParameterCombination",
 			"A request must modify exactly one VPC attribute; you specified %d.", n)
 	}
-	return nil, tx.PutVpcAttributes(ctx, v)
+	return nil, ec2.PutVpcAttributes(ctx, tx, v)
 }
 
 // modifyVpcTenancy accepts the only tenancy that there is.
@@ -166,7 +167,7 @@ func (s *Server) modifyVpcTenancy(
 	if *in.InstanceTenancy != "default" {
 		return nil, cloud.Faultf("UnsupportedTenancy", "The tenancy of a VPC can be changed to default only.")
 	}
-	_, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	_, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	return &wire.ModifyVpcTenancyOutput{ReturnValue: new(true)}, err
 }
 
@@ -193,11 +194,11 @@ func (s *Server) associateVpcCidrBlock(
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
-	r, err := tx.AddVpcRange(ctx, &v, cidr)
+	r, err := ec2.AddVpcRange(ctx, tx, &v, cidr)
 	return &wire.AssociateVpcCidrBlockOutput{VpcId: &v.ID, CidrBlockAssociation: wireRange(r, "associating")}, err
 }
 
@@ -207,11 +208,11 @@ func (s *Server) associateIPv6(
 	if err := s.checkBorder(in.Ipv6CidrBlockNetworkBorderGroup); err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
-	r, err := tx.AddIPv6Range(ctx, &v, s.Cfg.IPv6Range)
+	r, err := ec2.AddIPv6Range(ctx, tx, &v, s.Cfg.IPv6Range)
 	return &wire.AssociateVpcCidrBlockOutput{VpcId: &v.ID,
 		Ipv6CidrBlockAssociation: s.wireIPv6Range(r, "associating")}, err
 }
@@ -224,7 +225,7 @@ func (s *Server) disassociateVpcCidrBlock(
 	if err := action.CheckIDs("vpc-cidr-assoc", id); err != nil {
 		return nil, err
 	}
-	vpcs, err := action.List(ctx, tx, store.Vpcs)
+	vpcs, err := action.List(ctx, tx, ec2.Vpcs)
 	if err != nil {
 		return nil, err
 	}
@@ -243,7 +244,7 @@ func (s *Server) disassociateVpcCidrBlock(
 			} else {
 				out.Ipv6CidrBlockAssociation = s.wireIPv6Range(r, "disassociating")
 			}
-			return out, tx.EndVpcRange(ctx, &v, r)
+			return out, ec2.EndVpcRange(ctx, tx, &v, r)
 		}
 	}
 	return nil, cloud.NotFound(id)

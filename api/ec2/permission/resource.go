@@ -10,6 +10,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A resource is the subject of a permission.
@@ -119,29 +120,29 @@ var kinds = map[string]struct {
 	get     getter // for Checker.KeysOf
 	eager   bool   // the ARN or the owner depends on the row
 }{
-	"capacity-reservation": {get: from(store.CapacityReservations)},
-	"dedicated-host":       {get: from(store.DedicatedHosts)},
+	"capacity-reservation": {get: from(ec2.CapacityReservations)},
+	"dedicated-host":       {get: from(ec2.DedicatedHosts)},
 	"dhcp-options":         {nameKey: "ec2:DhcpOptionsID"},
-	"elastic-ip":           {nameKey: "ec2:AllocationId", get: from(store.Addresses)},
-	"image":                {nameKey: "ec2:ImageID", get: from(store.Images), eager: true},
-	"instance":             {nameKey: "ec2:InstanceID", get: from(store.Instances)},
+	"elastic-ip":           {nameKey: "ec2:AllocationId", get: from(ec2.Addresses)},
+	"image":                {nameKey: "ec2:ImageID", get: from(ec2.Images), eager: true},
+	"instance":             {nameKey: "ec2:InstanceID", get: from(ec2.Instances)},
 	"internet-gateway":     {nameKey: "ec2:InternetGatewayID"},
-	"key-pair":             {nameKey: "ec2:KeyPairName", get: from(store.KeyPairs), eager: true},
+	"key-pair":             {nameKey: "ec2:KeyPairName", get: from(ec2.KeyPairs), eager: true},
 	"local-gateway-route-table": {get: func(ctx context.Context, rx store.Rx, id string) (any, error) {
 		return action.SiteNetwork(ctx, rx, "lgw-rtb", id)
 	}},
-	"natgateway":             {get: from(store.NatGateways)},
-	"network-acl":            {nameKey: "ec2:NetworkAclID", get: from(store.Acls)},
-	"network-interface":      {nameKey: "ec2:NetworkInterfaceID", get: from(store.Interfaces)},
-	"placement-group":        {nameKey: "ec2:PlacementGroupName", get: from(store.PlacementGroups), eager: true},
-	"prefix-list":            {get: from(store.PrefixLists), eager: true},
-	"route-table":            {nameKey: "ec2:RouteTableID", get: from(store.RouteTables)},
-	"security-group":         {nameKey: "ec2:SecurityGroupID", get: from(store.Groups)},
-	"snapshot":               {nameKey: "ec2:SnapshotID", get: from(store.Snapshots), eager: true},
-	"subnet":                 {nameKey: "ec2:SubnetID", get: from(store.Subnets)},
-	"volume":                 {nameKey: "ec2:VolumeID", get: from(store.Volumes)},
-	"vpc":                    {nameKey: "ec2:VpcID", get: from(store.Vpcs)},
-	"vpc-peering-connection": {nameKey: "ec2:VpcPeeringConnectionID", get: from(store.Peerings)},
+	"natgateway":             {get: from(ec2.NatGateways)},
+	"network-acl":            {nameKey: "ec2:NetworkAclID", get: from(ec2.Acls)},
+	"network-interface":      {nameKey: "ec2:NetworkInterfaceID", get: from(ec2.Interfaces)},
+	"placement-group":        {nameKey: "ec2:PlacementGroupName", get: from(ec2.PlacementGroups), eager: true},
+	"prefix-list":            {get: from(ec2.PrefixLists), eager: true},
+	"route-table":            {nameKey: "ec2:RouteTableID", get: from(ec2.RouteTables)},
+	"security-group":         {nameKey: "ec2:SecurityGroupID", get: from(ec2.Groups)},
+	"snapshot":               {nameKey: "ec2:SnapshotID", get: from(ec2.Snapshots), eager: true},
+	"subnet":                 {nameKey: "ec2:SubnetID", get: from(ec2.Subnets)},
+	"volume":                 {nameKey: "ec2:VolumeID", get: from(ec2.Volumes)},
+	"vpc":                    {nameKey: "ec2:VpcID", get: from(ec2.Vpcs)},
+	"vpc-peering-connection": {nameKey: "ec2:VpcPeeringConnectionID", get: from(ec2.Peerings)},
 }
 
 // A getter returns a pointer to a row, or nil if the caller sees none with that ID.

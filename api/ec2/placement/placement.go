@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves.
@@ -52,7 +53,7 @@ func (s *Server) createPlacementGroup(
 		return nil, err
 	}
 	g.ID, g.AccountID = cloud.NewID("pg"), action.Account(ctx)
-	if err := store.PlacementGroups.Add(ctx, tx, g); err != nil {
+	if err := ec2.PlacementGroups.Add(ctx, tx, g); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "placement-group", g.ID); err != nil {
@@ -120,7 +121,7 @@ func (s *Server) deletePlacementGroup(
 	if err != nil {
 		return nil, err
 	}
-	have, err := tx.InstancesInPlacementGroup(ctx, g.ID)
+	have, err := ec2.InstancesInPlacementGroup(ctx, tx.Rx, g.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +129,7 @@ func (s *Server) deletePlacementGroup(
 		return nil, cloud.Faultf("InvalidPlacementGroup.InUse",
 			"The placement group '%s' is in use (by %s) and may not be deleted.", g.Name, have[0].ID)
 	}
-	return &wire.DeletePlacementGroupOutput{}, store.PlacementGroups.Delete(ctx, tx, g)
+	return &wire.DeletePlacementGroupOutput{}, ec2.PlacementGroups.Delete(ctx, tx, g)
 }
 
 // find returns the caller's group of an id or of a name, one of which is "".
@@ -137,7 +138,7 @@ func find(ctx context.Context, r store.Reader, rx store.Rx, id, name string) (cl
 		if err := action.CheckIDs("pg", id); err != nil {
 			return cloud.PlacementGroup{}, err
 		}
-		return action.Get(ctx, r, store.PlacementGroups, id)
+		return action.Get(ctx, r, ec2.PlacementGroups, id)
 	}
 	g, ok, err := action.PlacementGroup(ctx, rx, name)
 	if err == nil && !ok {
@@ -191,7 +192,7 @@ func (s *Server) describePlacementGroups(
 		var list []cloud.PlacementGroup
 		if len(in.GroupIds) > 0 || len(in.GroupNames) == 0 {
 			var err error
-			if list, err = action.Next(ctx, rx, store.PlacementGroups, at); err != nil {
+			if list, err = action.Next(ctx, rx, ec2.PlacementGroups, at); err != nil {
 				return nil, err
 			}
 		}

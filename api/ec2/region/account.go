@@ -9,6 +9,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var accountActions = action.Table[*Server]{
@@ -23,7 +24,7 @@ func (s *Server) describeAccountAttributes(
 	if err != nil {
 		return nil, err
 	}
-	ranges, err := rx.PublicRanges(ctx, s.Cfg.PublicRange)
+	ranges, err := ec2.PublicRanges(ctx, rx, s.Cfg.PublicRange)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var zoneActions = action.Table[*Server]{
@@ -28,14 +29,14 @@ func (s *Server) describeAvailabilityZones(
 		in.ZoneNames = nil
 	}
 	serves, own := map[string]bool{}, map[string]bool{} // by zone: has a node in service, has public addresses of its own
-	nodes, err := store.Nodes.All(ctx, rx)
+	nodes, err := ec2.Nodes.All(ctx, rx)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range nodes {
 		serves[n.Zone] = serves[n.Zone] || !n.Cordoned && !n.Lost
 	}
-	ranges, err := rx.PublicRanges(ctx, s.Cfg.PublicRange)
+	ranges, err := ec2.PublicRanges(ctx, rx, s.Cfg.PublicRange)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func (s *Server) addRoom(ctx context.Context, rx store.Rx, zones []wire.Availabi
 	if a, _, err := rx.AccountByName(ctx, "admin"); err != nil || a.ID != action.Account(ctx) {
 		return cmp.Or(err, unknown("availability zone", []string{"verbose"}, nil))
 	}
-	fleet, err := rx.ReadFleet(ctx)
+	fleet, err := ec2.ReadFleet(ctx, rx)
 	for n := range zones {
 		for _, t := range s.Cfg.Types.All() {
 			if free, most := fleet.Room(*zones[n].ZoneName, t); most > 0 {

@@ -16,6 +16,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 )
 
 var blockActions = action.Table[*Server]{
@@ -127,13 +128,13 @@ func (s *Server) describeCapacityBlockOfferings(
 
 // zonesFor returns the zones that can hold r, those with the most capacity first.
 func (s *Server) zonesFor(ctx context.Context, rx store.Rx, r cloud.CapacityReservation) (zones []string, err error) {
-	fleet, err := rx.ReadFleet(ctx)
+	fleet, err := ec2.ReadFleet(ctx, rx)
 	if err != nil {
 		return nil, err
 	}
 	left := map[string]int{}
 	for _, r.Zone = range s.Cfg.Zones() {
-		if left[r.Zone] = fleet.SlotsLeft(rx.SlotNeed(&r)); left[r.Zone] >= r.Count {
+		if left[r.Zone] = fleet.SlotsLeft(ec2.SlotNeed(rx, &r)); left[r.Zone] >= r.Count {
 			zones = append(zones, r.Zone)
 		}
 	}

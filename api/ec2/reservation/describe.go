@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var describeActions = action.Table[*Server]{
@@ -63,7 +64,7 @@ func (s *Server) describeCapacityReservations(
 		Filters: in.Filters, Max: in.MaxResults, Token: in.NextToken, Limit: pageLimit}
 	all, next, err := action.Choose(ctx, rx, sel, fields, func(r *cloud.CapacityReservation) string { return r.ID },
 		func(at *action.Cursor) ([]cloud.CapacityReservation, error) {
-			return action.Next(ctx, rx, store.CapacityReservations, at)
+			return action.Next(ctx, rx, ec2.CapacityReservations, at)
 		})
 	if err != nil {
 		return nil, err
@@ -86,7 +87,7 @@ func counts(ctx context.Context, rx store.Rx, r *cloud.CapacityReservation) (use
 	if r.State != cloud.ReservationActive {
 		return 0, 0, nil
 	}
-	u, a, err := rx.SlotCounts(ctx, r.ID)
+	u, a, err := ec2.SlotCounts(ctx, rx, r.ID)
 	return int64(u), int64(a), err
 }
 
@@ -122,7 +123,7 @@ func (s *Server) wireReservation(
 func (s *Server) getCapacityReservationUsage(
 	ctx context.Context, rx store.Rx, in *wire.GetCapacityReservationUsageInput,
 ) (*wire.GetCapacityReservationUsageOutput, error) {
-	r, err := action.Get(ctx, rx, store.CapacityReservations, *in.CapacityReservationId)
+	r, err := action.Get(ctx, rx, ec2.CapacityReservations, *in.CapacityReservationId)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 )
 
 // Loop starts and ends reservations, moves their slots, and reports breaches to eucad doctor.
@@ -34,7 +35,7 @@ func (k *keeper) pass(ctx context.Context) error {
 	k.done, k.rev = false, rev
 	var due []string
 	err := k.DB.Read(ctx, func(rx store.Rx) (err error) {
-		due, k.next, err = rx.ReservationsDue(ctx)
+		due, k.next, err = ec2.ReservationsDue(ctx, rx)
 		return err
 	})
 	if err != nil {
@@ -59,7 +60,7 @@ func (k *keeper) pass(ctx context.Context) error {
 
 // step advances a reservation. The end of a Capacity Block terminates instances, so it waits for paused deletions.
 func step(ctx context.Context, tx store.Tx, id string) error {
-	r, _, err := store.CapacityReservations.Find(ctx, tx, id)
+	r, _, err := ec2.CapacityReservations.Find(ctx, tx, id)
 	if err != nil {
 		return err
 	}
@@ -68,18 +69,19 @@ func step(ctx context.Context, tx store.Tx, id string) error {
 			return err
 		}
 	}
-	return tx.StepReservation(ctx, id)
+	return ec2.StepReservation(ctx, tx, id)
 }
 
 // repair moves slots, and reports the reservations that still lack some.
 func (k *keeper) repair(ctx context.Context) error {
 	var breached []cloud.CapacityReservation
 	if !k.next.IsZero() {
-		if err := k.DB.Write(ctx, func(tx store.Tx) error { return tx.RepairReservations(ctx, k.policy()) }); err != nil {
+		err := k.DB.Write(ctx, func(tx store.Tx) error { return ec2.RepairReservations(ctx, tx, k.policy()) })
+		if err != nil {
 			return err
 		}
-		err := k.DB.Read(ctx, func(rx store.Rx) (err error) {
-			breached, err = rx.ReservationsBreached(ctx)
+		err = k.DB.Read(ctx, func(rx store.Rx) (err error) {
+			breached, err = ec2.ReservationsBreached(ctx, rx)
 			return err
 		})
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves.
@@ -115,10 +116,10 @@ func (s *Server) add(
 // put stores r, which has so many more slots than before. The site's policy decides on their admission now, because
 // it is not asked about launches into them.
 func (s *Server) put(ctx context.Context, tx store.Tx, r *cloud.CapacityReservation, more int) error {
-	if err := tx.AdmitSlots(ctx, s.policy(), r, more); err != nil {
+	if err := ec2.AdmitSlots(ctx, tx, s.policy(), r, more); err != nil {
 		return err
 	}
-	err := tx.PutReservation(ctx, r, s.policy())
+	err := ec2.PutReservation(ctx, tx, r, s.policy())
 	s.DB.NoteRefusal(ctx, r.Type, r.Zone, err)
 	return err
 }
@@ -205,7 +206,7 @@ func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // changeable returns the caller's reservation id, unless it has ended or is a Capacity Block.
 func changeable(ctx context.Context, tx store.Tx, id string) (cloud.CapacityReservation, error) {
-	r, err := action.Get(ctx, tx, store.CapacityReservations, id)
+	r, err := action.Get(ctx, tx, ec2.CapacityReservations, id)
 	switch {
 	case err != nil:
 	case r.Block:
@@ -251,7 +252,7 @@ func (s *Server) modifyCapacityReservation(
 	if err != nil {
 		return nil, err
 	}
-	used, _, err := tx.SlotCounts(ctx, r.ID)
+	used, _, err := ec2.SlotCounts(ctx, tx.Rx, r.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -273,7 +274,7 @@ func (s *Server) cancelCapacityReservation(
 		err = checkCommitment(&r, tx.Now())
 	}
 	if err == nil {
-		err = tx.EndCapacityReservation(ctx, &r, cloud.ReservationCancelled)
+		err = ec2.EndCapacityReservation(ctx, tx, &r, cloud.ReservationCancelled)
 	}
 	return &wire.CancelCapacityReservationOutput{Return: new(true)}, err
 }

@@ -7,6 +7,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var associationActions = action.Table[*Server]{
@@ -27,11 +28,11 @@ func (s *Server) associateRouteTable(
 	case in.SubnetId == nil:
 		return nil, action.Missing("subnetId")
 	}
-	t, err := action.Get(ctx, tx, store.RouteTables, *in.RouteTableId)
+	t, err := action.Get(ctx, tx, ec2.RouteTables, *in.RouteTableId)
 	if err != nil {
 		return nil, err
 	}
-	sub, err := action.Get(ctx, tx, store.Subnets, *in.SubnetId)
+	sub, err := action.Get(ctx, tx, ec2.Subnets, *in.SubnetId)
 	switch {
 	case err != nil:
 		return nil, err
@@ -40,7 +41,7 @@ func (s *Server) associateRouteTable(
 			"the specified association for route table %s conflicts with an existing association: %s has %s", t.ID, sub.ID,
 			sub.RouteTableID)
 	case sub.RouteTableID == "":
-		if err := tx.SetRouteTable(ctx, &sub, t); err != nil {
+		if err := ec2.SetRouteTable(ctx, tx, &sub, t); err != nil {
 			return nil, err
 		}
 	}
@@ -60,14 +61,14 @@ func (s *Server) disassociateRouteTable(
 			main.AssociationID)
 	}
 	sub.RouteTableID, sub.RouteAssociationID = "", ""
-	return nil, store.Subnets.Put(ctx, tx, *sub)
+	return nil, ec2.Subnets.Put(ctx, tx, *sub)
 }
 
 // replaceRouteTableAssociation has a subnet go by another table, or all that name none.
 func (s *Server) replaceRouteTableAssociation(
 	ctx context.Context, tx store.Tx, in *wire.ReplaceRouteTableAssociationInput,
 ) (*wire.ReplaceRouteTableAssociationOutput, error) {
-	t, err := action.Get(ctx, tx, store.RouteTables, *in.RouteTableId)
+	t, err := action.Get(ctx, tx, ec2.RouteTables, *in.RouteTableId)
 	if err != nil {
 		return nil, err
 	}
@@ -78,12 +79,12 @@ func (s *Server) replaceRouteTableAssociation(
 	out := &wire.ReplaceRouteTableAssociationOutput{AssociationState: associated}
 	if main == nil {
 		out.NewAssociationId = &sub.RouteAssociationID
-		return out, tx.SetRouteTable(ctx, sub, t)
+		return out, ec2.SetRouteTable(ctx, tx, sub, t)
 	}
 	if main.VpcID != t.VpcID {
-		return nil, store.OtherNetwork(t.ID, main.VpcID)
+		return nil, ec2.OtherNetwork(t.ID, main.VpcID)
 	}
-	id, err := tx.SetMainRouteTable(ctx, t)
+	id, err := ec2.SetMainRouteTable(ctx, tx, t)
 	out.NewAssociationId = &id
 	return out, err
 }
@@ -93,7 +94,7 @@ func findAssociation(ctx context.Context, r store.Reader, id string) (*cloud.Sub
 	if err := action.CheckIDs("rtbassoc", id); err != nil {
 		return nil, nil, err
 	}
-	subnets, err := action.List(ctx, r, store.Subnets)
+	subnets, err := action.List(ctx, r, ec2.Subnets)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -102,7 +103,7 @@ func findAssociation(ctx context.Context, r store.Reader, id string) (*cloud.Sub
 			return &subnets[i], nil, nil
 		}
 	}
-	tables, err := action.List(ctx, r, store.RouteTables)
+	tables, err := action.List(ctx, r, ec2.RouteTables)
 	for i := range tables {
 		if tables[i].AssociationID == id {
 			return nil, &tables[i], nil

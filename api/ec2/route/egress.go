@@ -8,6 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var egressActions = action.Table[*Server]{
@@ -24,11 +25,11 @@ func (s *Server) createEgressOnlyInternetGateway(
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
-	have, ok, err := tx.EgressGatewayOfVpc(ctx, v.ID)
+	have, ok, err := ec2.EgressGatewayOfVpc(ctx, tx.Rx, v.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +41,7 @@ func (s *Server) createEgressOnlyInternetGateway(
 		return nil, err
 	}
 	g := cloud.EgressGateway{ID: cloud.NewID("eigw"), AccountID: v.AccountID, VpcID: v.ID}
-	if err := store.EgressGateways.Put(ctx, tx, g); err != nil {
+	if err := ec2.EgressGateways.Put(ctx, tx, g); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "egress-only-internet-gateway", g.ID); err != nil {
@@ -54,11 +55,11 @@ func (s *Server) createEgressOnlyInternetGateway(
 func (s *Server) deleteEgressOnlyInternetGateway(
 	ctx context.Context, tx store.Tx, in *wire.DeleteEgressOnlyInternetGatewayInput,
 ) (*wire.DeleteEgressOnlyInternetGatewayOutput, error) {
-	g, err := action.Get(ctx, tx, store.EgressGateways, *in.EgressOnlyInternetGatewayId)
+	g, err := action.Get(ctx, tx, ec2.EgressGateways, *in.EgressOnlyInternetGatewayId)
 	if err != nil {
 		return nil, err
 	}
-	return &wire.DeleteEgressOnlyInternetGatewayOutput{ReturnCode: new(true)}, store.EgressGateways.Delete(ctx, tx, g)
+	return &wire.DeleteEgressOnlyInternetGatewayOutput{ReturnCode: new(true)}, ec2.EgressGateways.Delete(ctx, tx, g)
 }
 
 // describeEgressOnlyInternetGateways tells about egress-only internet gateways, for
@@ -72,7 +73,7 @@ func (s *Server) describeEgressOnlyInternetGateways(
 		Lax: true, Filters: in.Filters, Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, query.Fields[action.Tagged[cloud.EgressGateway]]{},
 		func(g *cloud.EgressGateway) string { return g.ID }, func(at *action.Cursor) ([]cloud.EgressGateway, error) {
-			return action.Next(ctx, rx, store.EgressGateways, at)
+			return action.Next(ctx, rx, ec2.EgressGateways, at)
 		})
 	if err != nil {
 		return nil, err

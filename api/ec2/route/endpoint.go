@@ -14,6 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var endpointActions = action.Table[*Server]{
@@ -47,7 +48,7 @@ func (s *Server) createVpcEndpoint(
 			return nil, err
 		}
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +122,7 @@ func (s *Server) addGatewayEndpoint(
 	if err := s.leadToEndpoint(ctx, tx, e, in.RouteTableIds); err != nil {
 		return err
 	}
-	return store.Endpoints.Put(ctx, tx, *e)
+	return ec2.Endpoints.Put(ctx, tx, *e)
 }
 
 // gatewayDNS reports whether DNS options ask only for what a gateway endpoint does anyway.
@@ -180,11 +181,11 @@ func readPolicy(e *cloud.Endpoint, text string) (string, error) {
 // leadToEndpoint gives route tables the route to an endpoint.
 func (s *Server) leadToEndpoint(ctx context.Context, tx store.Tx, e *cloud.Endpoint, tables []string) error {
 	for _, id := range tables {
-		t, err := action.Get(ctx, tx, store.RouteTables, id)
+		t, err := action.Get(ctx, tx, ec2.RouteTables, id)
 		if err != nil {
 			return err
 		}
-		if err := tx.LeadToEndpoint(ctx, e, t); err != nil {
+		if err := ec2.LeadToEndpoint(ctx, tx, e, t); err != nil {
 			return err
 		}
 	}
@@ -195,7 +196,7 @@ func (s *Server) leadToEndpoint(ctx context.Context, tx store.Tx, e *cloud.Endpo
 func (s *Server) modifyVpcEndpoint(
 	ctx context.Context, tx store.Tx, in *wire.ModifyVpcEndpointInput,
 ) (*wire.ModifyVpcEndpointOutput, error) {
-	e, err := action.Get(ctx, tx, store.Endpoints, *in.VpcEndpointId)
+	e, err := action.Get(ctx, tx, ec2.Endpoints, *in.VpcEndpointId)
 	if err != nil {
 		return nil, err
 	}
@@ -222,11 +223,11 @@ func (s *Server) modifyVpcEndpoint(
 		return nil, err
 	}
 	for _, id := range in.RemoveRouteTableIds {
-		t, err := action.Get(ctx, tx, store.RouteTables, id)
+		t, err := action.Get(ctx, tx, ec2.RouteTables, id)
 		if err != nil {
 			return nil, err
 		}
-		had, err := tx.LeaveEndpoint(ctx, &e, t)
+		had, err := ec2.LeaveEndpoint(ctx, tx, &e, t)
 		if err != nil {
 			return nil, err
 		}
@@ -237,7 +238,7 @@ func (s *Server) modifyVpcEndpoint(
 	if err := s.leadToEndpoint(ctx, tx, &e, in.AddRouteTableIds); err != nil {
 		return nil, err
 	}
-	return &wire.ModifyVpcEndpointOutput{Return: new(true)}, store.Endpoints.Put(ctx, tx, e)
+	return &wire.ModifyVpcEndpointOutput{Return: new(true)}, ec2.Endpoints.Put(ctx, tx, e)
 }
 
 // deleteVpcEndpoints deletes endpoints with their routes, and tells of those that it can't delete.
@@ -246,9 +247,9 @@ func (s *Server) deleteVpcEndpoints(
 ) (*wire.DeleteVpcEndpointsOutput, error) {
 	out := &wire.DeleteVpcEndpointsOutput{Unsuccessful: []wire.UnsuccessfulItem{}}
 	for _, id := range in.VpcEndpointIds {
-		e, err := action.Get(ctx, tx, store.Endpoints, id)
+		e, err := action.Get(ctx, tx, ec2.Endpoints, id)
 		if err == nil {
-			err = tx.EndEndpoint(ctx, e)
+			err = ec2.EndEndpoint(ctx, tx, e)
 		} else if cloud.FaultCode(err) == cloud.FaultCode(cloud.NotFound("vpce-")) { // only this action omits "Id"
 			err = cloud.Faultf("InvalidVpcEndpoint.NotFound", "The VPC endpoint '%s' does not exist", id)
 		}

@@ -13,6 +13,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // An endpointRow is an endpoint with its route tables, or with its interfaces and their groups.
@@ -53,7 +54,7 @@ func (s *Server) describeVpcEndpoints(
 		"vpc-endpoint-type":  action.Field((*endpointRow).kind),
 		"vpc-id":             action.Field(func(r *endpointRow) string { return r.VpcID }),
 	}, endpointID, func(at *action.Cursor) ([]endpointRow, error) {
-		list, err := action.Next(ctx, rx, store.Endpoints, at)
+		list, err := action.Next(ctx, rx, ec2.Endpoints, at)
 		rows := make([]endpointRow, len(list))
 		for i := 0; i < len(list) && err == nil; i++ {
 			rows[i], err = readEndpoint(ctx, rx, list[i])
@@ -73,7 +74,7 @@ func (s *Server) describeVpcEndpoints(
 func readEndpoint(ctx context.Context, rx store.Rx, e cloud.Endpoint) (endpointRow, error) {
 	row := endpointRow{Endpoint: e}
 	if e.IsGateway() {
-		tables, err := rx.RouteTablesOfVpc(ctx, e.VpcID)
+		tables, err := ec2.RouteTablesOfVpc(ctx, rx, e.VpcID)
 		for _, t := range tables {
 			if slices.ContainsFunc(t.Routes, func(r cloud.Route) bool { return r.Target == e.ID }) {
 				row.tables = append(row.tables, t.ID)
@@ -81,7 +82,7 @@ func readEndpoint(ctx context.Context, rx store.Rx, e cloud.Endpoint) (endpointR
 		}
 		return row, err
 	}
-	groups, err := store.Groups.Among(ctx, rx, e.Groups)
+	groups, err := ec2.Groups.Among(ctx, rx, e.Groups)
 	if err != nil {
 		return row, err
 	}
@@ -90,7 +91,7 @@ func readEndpoint(ctx context.Context, rx store.Rx, e cloud.Endpoint) (endpointR
 			row.groups = append(row.groups, wire.SecurityGroupIdentifier{GroupId: &g.ID, GroupName: &g.Name})
 		}
 	}
-	row.interfaces, err = rx.InterfacesOfEndpoint(ctx, &e)
+	row.interfaces, err = ec2.InterfacesOfEndpoint(ctx, rx, &e)
 	return row, err
 }
 

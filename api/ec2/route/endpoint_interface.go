@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // serviceDefined is the DNS record type that gives a record to each address of an endpoint.
@@ -21,7 +22,7 @@ const serviceDefined = "service-defined"
 func (s *Server) addInterfaceEndpoint(
 	ctx context.Context, tx store.Tx, e *cloud.Endpoint, in *wire.CreateVpcEndpointInput,
 ) error {
-	others, err := tx.EndpointsOfVpc(ctx, e.VpcID)
+	others, err := ec2.EndpointsOfVpc(ctx, tx.Rx, e.VpcID)
 	if err != nil {
 		return err
 	}
@@ -64,12 +65,12 @@ func (s *Server) changeInterfaceEndpoint(
 	if err := changePrivateDNS(ctx, tx, e, in); err != nil {
 		return err
 	}
-	return tx.PutInterfaceEndpoint(ctx, *e, s.Cfg.Region)
+	return ec2.PutInterfaceEndpoint(ctx, tx, *e, s.Cfg.Region)
 }
 
 func changeEndpointGroups(ctx context.Context, tx store.Tx, e *cloud.Endpoint, in *wire.ModifyVpcEndpointInput) error {
 	// While an endpoint has no interface, nothing keeps its groups from being deleted.
-	exist, err := store.Groups.Among(ctx, tx, e.Groups)
+	exist, err := ec2.Groups.Among(ctx, tx, e.Groups)
 	if err != nil {
 		return err
 	}
@@ -91,7 +92,7 @@ func changeEndpointGroups(ctx context.Context, tx store.Tx, e *cloud.Endpoint, i
 
 // changeEndpointSubnets removes and adds interfaces. One whose address changes is replaced, as on AWS.
 func changeEndpointSubnets(ctx context.Context, tx store.Tx, e *cloud.Endpoint, in *wire.ModifyVpcEndpointInput) error {
-	interfaces, err := tx.InterfacesOfEndpoint(ctx, e)
+	interfaces, err := ec2.InterfacesOfEndpoint(ctx, tx.Rx, e)
 	if err != nil {
 		return err
 	}
@@ -105,7 +106,7 @@ func changeEndpointSubnets(ctx context.Context, tx store.Tx, e *cloud.Endpoint, 
 			return cloud.Faultf("InvalidParameter", "The subnet %s is not associated with the endpoint %s.",
 				cloud.Clip(id), e.ID)
 		}
-		if err := tx.RemoveEndpointInterface(ctx, e, n); err != nil {
+		if err := ec2.RemoveEndpointInterface(ctx, tx, e, n); err != nil {
 			return err
 		}
 		delete(have, id)
@@ -125,7 +126,7 @@ func changeEndpointSubnets(ctx context.Context, tx store.Tx, e *cloud.Endpoint, 
 			return cloud.Faultf("InvalidParameter", "The subnet %s of a subnet configuration is not one of the endpoint's.",
 				cloud.Clip(id))
 		case ok && (want[0].IsValid() && want[0] != n.PrivateIP || want[1].IsValid() && !slices.Contains(n.IPv6, want[1])):
-			if err := tx.RemoveEndpointInterface(ctx, e, n); err != nil {
+			if err := ec2.RemoveEndpointInterface(ctx, tx, e, n); err != nil {
 				return err
 			}
 			delete(have, id)
@@ -136,11 +137,11 @@ func changeEndpointSubnets(ctx context.Context, tx store.Tx, e *cloud.Endpoint, 
 		if _, ok := have[id]; ok {
 			continue
 		}
-		sub, err := action.Get(ctx, tx, store.Subnets, id)
+		sub, err := action.Get(ctx, tx, ec2.Subnets, id)
 		if err != nil {
 			return err
 		}
-		if err := tx.AddEndpointInterface(ctx, e, sub, addresses[id][0], addresses[id][1]); err != nil {
+		if err := ec2.AddEndpointInterface(ctx, tx, e, sub, addresses[id][0], addresses[id][1]); err != nil {
 			return err
 		}
 		have[id] = cloud.Interface{}
@@ -162,7 +163,7 @@ func readSubnetConfiguration(c *wire.SubnetConfiguration) (want [2]netip.Addr, e
 
 // changeAddressType sets the IP versions of the endpoint's addresses and of its DNS records.
 func changeAddressType(ctx context.Context, tx store.Tx, e *cloud.Endpoint, in *wire.ModifyVpcEndpointInput) error {
-	interfaces, err := tx.InterfacesOfEndpoint(ctx, e)
+	interfaces, err := ec2.InterfacesOfEndpoint(ctx, tx.Rx, e)
 	if err != nil {
 		return err
 	}
@@ -214,11 +215,11 @@ func changePrivateDNS(ctx context.Context, tx store.Tx, e *cloud.Endpoint, in *w
 	if !e.PrivateDNS || was.PrivateDNS && was.ResolverOnly == e.ResolverOnly {
 		return nil
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, e.VpcID)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, e.VpcID)
 	if err != nil {
 		return err
 	}
-	others, err := tx.EndpointsOfVpc(ctx, e.VpcID)
+	others, err := ec2.EndpointsOfVpc(ctx, tx.Rx, e.VpcID)
 	switch {
 	case err != nil:
 		return err

@@ -8,6 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var gatewayActions = action.Table[*Server]{
@@ -31,7 +32,7 @@ func (s *Server) createInternetGateway(
 		return nil, err
 	}
 	g := cloud.Gateway{ID: cloud.NewID("igw"), AccountID: action.Account(ctx)}
-	if err := store.Gateways.Put(ctx, tx, g); err != nil {
+	if err := ec2.Gateways.Put(ctx, tx, g); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "internet-gateway", g.ID); err != nil {
@@ -44,40 +45,40 @@ func (s *Server) createInternetGateway(
 func (s *Server) attachInternetGateway(
 	ctx context.Context, tx store.Tx, in *wire.AttachInternetGatewayInput,
 ) (*wire.AttachInternetGatewayOutput, error) {
-	g, err := action.Get(ctx, tx, store.Gateways, *in.InternetGatewayId)
+	g, err := action.Get(ctx, tx, ec2.Gateways, *in.InternetGatewayId)
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
-	return nil, tx.AttachGateway(ctx, g, v)
+	return nil, ec2.AttachGateway(ctx, tx, g, v)
 }
 
 // detachInternetGateway takes a VPC's gateway away.
 func (s *Server) detachInternetGateway(
 	ctx context.Context, tx store.Tx, in *wire.DetachInternetGatewayInput,
 ) (*wire.DetachInternetGatewayOutput, error) {
-	g, err := action.Get(ctx, tx, store.Gateways, *in.InternetGatewayId)
+	g, err := action.Get(ctx, tx, ec2.Gateways, *in.InternetGatewayId)
 	if err != nil {
 		return nil, err
 	}
 	if err := action.CheckIDs("vpc", *in.VpcId); err != nil {
 		return nil, err
 	}
-	return nil, tx.DetachGateway(ctx, g, *in.VpcId)
+	return nil, ec2.DetachGateway(ctx, tx, g, *in.VpcId)
 }
 
 // deleteInternetGateway deletes a gateway that no VPC has.
 func (s *Server) deleteInternetGateway(
 	ctx context.Context, tx store.Tx, in *wire.DeleteInternetGatewayInput,
 ) (*wire.DeleteInternetGatewayOutput, error) {
-	g, err := action.Get(ctx, tx, store.Gateways, *in.InternetGatewayId)
+	g, err := action.Get(ctx, tx, ec2.Gateways, *in.InternetGatewayId)
 	if err != nil {
 		return nil, err
 	}
-	return nil, tx.EndGateway(ctx, g)
+	return nil, ec2.EndGateway(ctx, tx, g)
 }
 
 func gatewayID(g *cloud.Gateway) string { return g.ID }
@@ -90,7 +91,7 @@ func (s *Server) describeInternetGateways(
 		Filters: in.Filters, Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, gatewayFilters, gatewayID,
 		func(at *action.Cursor) ([]cloud.Gateway, error) {
-			return action.Next(ctx, rx, store.Gateways, at)
+			return action.Next(ctx, rx, ec2.Gateways, at)
 		})
 	if err != nil {
 		return nil, err

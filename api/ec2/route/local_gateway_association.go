@@ -8,6 +8,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var siteAssociationActions = action.Table[*Server]{
@@ -29,11 +30,11 @@ func (s *Server) createLocalGatewayRouteTableVpcAssociation(
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
-	a, err := tx.AssociateSite(ctx, n.ID, v)
+	a, err := ec2.AssociateSite(ctx, tx, n.ID, v)
 	if err != nil {
 		return nil, err
 	}
@@ -46,13 +47,13 @@ func (s *Server) createLocalGatewayRouteTableVpcAssociation(
 func (s *Server) deleteLocalGatewayRouteTableVpcAssociation(
 	ctx context.Context, tx store.Tx, in *wire.DeleteLocalGatewayRouteTableVpcAssociationInput,
 ) (*wire.DeleteLocalGatewayRouteTableVpcAssociationOutput, error) {
-	a, err := action.Get(ctx, tx, store.SiteAssociations, *in.LocalGatewayRouteTableVpcAssociationId)
+	a, err := action.Get(ctx, tx, ec2.SiteAssociations, *in.LocalGatewayRouteTableVpcAssociationId)
 	if err != nil {
 		return nil, err
 	}
 	out := &wire.DeleteLocalGatewayRouteTableVpcAssociationOutput{
 		LocalGatewayRouteTableVpcAssociation: s.wireSiteAssociation(&a, "disassociated", nil)}
-	return out, store.SiteAssociations.Delete(ctx, tx, a)
+	return out, ec2.SiteAssociations.Delete(ctx, tx, a)
 }
 
 // describeLocalGatewayRouteTableVpcAssociations skips unknown IDs, as Terraform's provider expects after a deletion.
@@ -73,7 +74,7 @@ func (s *Server) describeLocalGatewayRouteTableVpcAssociations(
 	sel := action.Selection{Param: "localGatewayRouteTableVpcAssociationIds", Prefix: "lgw-vpc-assoc", Lax: true,
 		IDs: in.LocalGatewayRouteTableVpcAssociationIds, Filters: in.Filters, Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, fields, id, func(at *action.Cursor) ([]row, error) {
-		return action.Next(ctx, rx, store.SiteAssociations, at)
+		return action.Next(ctx, rx, ec2.SiteAssociations, at)
 	})
 	out := &wire.DescribeLocalGatewayRouteTableVpcAssociationsOutput{NextToken: next}
 	for _, a := range page {

@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var siteRouteActions = action.Table[*Server]{
@@ -21,7 +22,7 @@ var siteRouteActions = action.Table[*Server]{
 // than the site's ranges; the gateway drops the rest.
 func checkLocalGateway(ctx context.Context, rx store.Rx, id, vpc string, to dest) error {
 	n, err1 := action.SiteNetwork(ctx, rx, "lgw", id)
-	_, associated, err2 := rx.SiteAssociation(ctx, vpc, n.ID)
+	_, associated, err2 := ec2.SiteAssociation(ctx, rx, vpc, n.ID)
 	switch err := cmp.Or(err1, err2); {
 	case err != nil:
 		return err
@@ -45,13 +46,13 @@ func siteRoutes(ctx context.Context, rx store.Rx, n *cloud.SiteNetwork) (all []s
 	for _, p := range n.Ranges {
 		all = append(all, siteRoute{dest: p, kind: "static"})
 	}
-	associations, err := action.List(ctx, rx, store.SiteAssociations)
+	associations, err := action.List(ctx, rx, ec2.SiteAssociations)
 	for _, a := range associations {
 		if a.SiteID != n.ID {
 			continue
 		}
-		g, _, err1 := rx.SiteGrant(ctx, a.VpcID, n.ID)
-		subnets, err2 := rx.SubnetsOfVpc(ctx, a.VpcID)
+		g, _, err1 := ec2.SiteGrant(ctx, rx, a.VpcID, n.ID)
+		subnets, err2 := ec2.SubnetsOfVpc(ctx, rx, a.VpcID)
 		if err := cmp.Or(err1, err2); err != nil {
 			return nil, err
 		}

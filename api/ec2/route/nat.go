@@ -9,6 +9,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var natActions = action.Table[*Server]{
@@ -43,19 +44,19 @@ func (s *Server) createNatGateway(
 			return nil, err
 		}
 	}
-	sub, err := action.Get(ctx, tx, store.Subnets, *in.SubnetId)
+	sub, err := action.Get(ctx, tx, ec2.Subnets, *in.SubnetId)
 	if err != nil {
 		return nil, err
 	}
 	if sub.IPv6Only() {
 		return nil, cloud.Faultf("InvalidParameterValue", "The subnet %s is IPv6-only; a NAT gateway needs IPv4.", sub.ID)
 	}
-	a, err := action.Get(ctx, tx, store.Addresses, *in.AllocationId)
+	a, err := action.Get(ctx, tx, ec2.Addresses, *in.AllocationId)
 	if err != nil {
 		return nil, err
 	}
 	row := natRow{address: &a}
-	if row.NatGateway, err = tx.AddNatGateway(ctx, sub, ip, row.address, s.Cfg.PublicRange); err != nil {
+	if row.NatGateway, err = ec2.AddNatGateway(ctx, tx, sub, ip, row.address, s.Cfg.PublicRange); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "natgateway", row.ID); err != nil {
@@ -97,14 +98,14 @@ func checkConnectivity(in *wire.CreateNatGatewayInput) error {
 func (s *Server) deleteNatGateway(
 	ctx context.Context, tx store.Tx, in *wire.DeleteNatGatewayInput,
 ) (*wire.DeleteNatGatewayOutput, error) {
-	g, err := action.Get(ctx, tx, store.NatGateways, *in.NatGatewayId)
+	g, err := action.Get(ctx, tx, ec2.NatGateways, *in.NatGatewayId)
 	if err != nil {
 		return nil, err
 	}
 	if !g.Ended.IsZero() { // a second time does nothing, as on EC2
 		return &wire.DeleteNatGatewayOutput{NatGatewayId: &g.ID}, nil
 	}
-	return &wire.DeleteNatGatewayOutput{NatGatewayId: &g.ID}, tx.EndNatGateway(ctx, g)
+	return &wire.DeleteNatGatewayOutput{NatGatewayId: &g.ID}, ec2.EndNatGateway(ctx, tx, g)
 }
 
 // describeNatGateways tells about NAT gateways, also those that are deleted since a short time.
@@ -114,7 +115,7 @@ func (s *Server) describeNatGateways(
 	sel := action.Selection{Param: "natGatewayIds", Prefix: "nat", IDs: in.NatGatewayIds, Filters: in.Filter,
 		Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, natFilters, natID, func(at *action.Cursor) ([]natRow, error) {
-		list, err := action.Next(ctx, rx, store.NatGateways, at)
+		list, err := action.Next(ctx, rx, ec2.NatGateways, at)
 		var rows []natRow
 		for _, g := range list {
 			switch {
@@ -149,11 +150,11 @@ func readNats(ctx context.Context, rx store.Rx, rows ...*natRow) error {
 	for i, r := range rows {
 		ids[i] = r.InterfaceID
 	}
-	enis, err := store.Interfaces.Among(ctx, rx, ids)
+	enis, err := ec2.Interfaces.Among(ctx, rx, ids)
 	if err != nil {
 		return err
 	}
-	addresses, err := rx.AddressesOfInterfaces(ctx, ids)
+	addresses, err := ec2.AddressesOfInterfaces(ctx, rx, ids)
 	for _, r := range rows {
 		r.eni = cloud.Interface{ID: r.InterfaceID, PrivateIP: r.PrivateIP}
 		if n := enis[r.InterfaceID]; n != nil {

@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var peeringActions = action.Table[*Server]{
@@ -54,13 +55,13 @@ func (s *Server) createVpcPeeringConnection(
 			return nil, err
 		}
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
 	p := cloud.Peering{Requester: cloud.PeeringSide{AccountID: v.AccountID, VpcID: v.ID},
 		Accepter: cloud.PeeringSide{AccountID: cmp.Or(query.Val(in.PeerOwnerId), v.AccountID), VpcID: *in.PeerVpcId}}
-	if err := tx.AskPeering(ctx, &p); err != nil {
+	if err := ec2.AskPeering(ctx, tx, &p); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "vpc-peering-connection", p.ID); err != nil {
@@ -78,7 +79,7 @@ func (s *Server) acceptVpcPeeringConnection(
 	if err != nil {
 		return nil, err
 	}
-	if err := tx.AcceptPeering(ctx, &p); err != nil {
+	if err := ec2.AcceptPeering(ctx, tx, &p); err != nil {
 		return nil, err
 	}
 	tags, err := action.Tags(ctx, tx.Rx, "", p.ID)
@@ -100,12 +101,12 @@ func (s *Server) rejectVpcPeeringConnection(
 	if err := p.Move(cloud.PeeringRejected, tx.Now()); err != nil {
 		return nil, err
 	}
-	return &wire.RejectVpcPeeringConnectionOutput{Return: new(true)}, store.Peerings.Put(ctx, tx, p)
+	return &wire.RejectVpcPeeringConnectionOutput{Return: new(true)}, ec2.Peerings.Put(ctx, tx, p)
 }
 
 // asked returns a peering that the caller was asked for.
 func asked(ctx context.Context, tx store.Tx, id, what string) (cloud.Peering, error) {
-	p, err := action.Get(ctx, tx, store.Peerings, id)
+	p, err := action.Get(ctx, tx, ec2.Peerings, id)
 	if err == nil && p.Accepter.AccountID != action.Account(ctx) {
 		err = cloud.Faultf("OperationNotPermitted", "User %s cannot %s peering %s: only the owner of %s can",
 			action.Account(ctx),
@@ -118,7 +119,7 @@ func asked(ctx context.Context, tx store.Tx, id, what string) (cloud.Peering, er
 func (s *Server) deleteVpcPeeringConnection(
 	ctx context.Context, tx store.Tx, in *wire.DeleteVpcPeeringConnectionInput,
 ) (*wire.DeleteVpcPeeringConnectionOutput, error) {
-	p, err := action.Get(ctx, tx, store.Peerings, *in.VpcPeeringConnectionId)
+	p, err := action.Get(ctx, tx, ec2.Peerings, *in.VpcPeeringConnectionId)
 	if err != nil {
 		return nil, err
 	}
@@ -129,14 +130,14 @@ func (s *Server) deleteVpcPeeringConnection(
 	if err := p.Move(cloud.PeeringDeleted, tx.Now()); err != nil {
 		return nil, err
 	}
-	return &wire.DeleteVpcPeeringConnectionOutput{Return: new(true)}, store.Peerings.Put(ctx, tx, p)
+	return &wire.DeleteVpcPeeringConnectionOutput{Return: new(true)}, ec2.Peerings.Put(ctx, tx, p)
 }
 
 // modifyVpcPeeringConnectionOptions says what names mean on the other side.
 func (s *Server) modifyVpcPeeringConnectionOptions(
 	ctx context.Context, tx store.Tx, in *wire.ModifyVpcPeeringConnectionOptionsInput,
 ) (*wire.ModifyVpcPeeringConnectionOptionsOutput, error) {
-	p, err := action.Get(ctx, tx, store.Peerings, *in.VpcPeeringConnectionId)
+	p, err := action.Get(ctx, tx, ec2.Peerings, *in.VpcPeeringConnectionId)
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +170,7 @@ func (s *Server) modifyVpcPeeringConnectionOptions(
 		*side.out = &wire.PeeringConnectionOptions{AllowDnsResolutionFromRemoteVpc: &side.side.DNS,
 			AllowEgressFromLocalClassicLinkToRemoteVpc: new(false), AllowEgressFromLocalVpcToRemoteClassicLink: new(false)}
 	}
-	return out, store.Peerings.Put(ctx, tx, p)
+	return out, ec2.Peerings.Put(ctx, tx, p)
 }
 
 // describeVpcPeeringConnections tells about peerings, of either side.
@@ -180,7 +181,7 @@ func (s *Server) describeVpcPeeringConnections(
 		Filters: in.Filters, Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, peeringFilters, peeringID,
 		func(at *action.Cursor) ([]peeringRow, error) {
-			list, err := action.Next(ctx, rx, store.Peerings, at)
+			list, err := action.Next(ctx, rx, ec2.Peerings, at)
 			if err != nil {
 				return nil, err
 			}
@@ -204,7 +205,7 @@ func peeringRows(ctx context.Context, rx store.Rx, list ...cloud.Peering) ([]pee
 	for _, p := range list {
 		ids = append(ids, p.Requester.VpcID, p.Accepter.VpcID)
 	}
-	vpcs, err := store.Vpcs.Among(ctx, rx, ids)
+	vpcs, err := ec2.Vpcs.Among(ctx, rx, ids)
 	rows := make([]peeringRow, len(list))
 	for i, p := range list {
 		r := &rows[i]

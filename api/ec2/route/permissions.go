@@ -10,8 +10,8 @@ import (
 	"eucad/api/ec2/permission"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Permissions names the resources on which the family's actions are authorized.
@@ -50,7 +50,7 @@ func checkAcceptVpcPeeringConnection(
 	_ context.Context, c *permission.Checker, in *wire.AcceptVpcPeeringConnectionInput,
 ) {
 	c.Existing("vpc-peering-connection", *in.VpcPeeringConnectionId)
-	c.Existing("vpc", permission.Find(c, store.Peerings, in.VpcPeeringConnectionId).Accepter.VpcID)
+	c.Existing("vpc", permission.Find(c, ec2.Peerings, in.VpcPeeringConnectionId).Accepter.VpcID)
 }
 
 func checkCreateVpcPeeringConnection(
@@ -70,7 +70,7 @@ func checkCreateVpcEndpoint(ctx context.Context, c *permission.Checker, in *wire
 	c.Each("route-table", in.RouteTableIds)
 	c.Each("subnet", in.SubnetIds)
 	if query.Val(in.VpcEndpointType) == interfaceType {
-		group.CheckMembership(ctx, c, permission.Find(c, store.Vpcs, in.VpcId).ID, in.SecurityGroupIds)
+		group.CheckMembership(ctx, c, permission.Find(c, ec2.Vpcs, in.VpcId).ID, in.SecurityGroupIds)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves: each file has a table of its own.
@@ -48,7 +49,7 @@ func (s *Server) createRoute(
 	if err != nil {
 		return nil, err
 	}
-	t, err := action.Get(ctx, tx, store.RouteTables, *in.RouteTableId)
+	t, err := action.Get(ctx, tx, ec2.RouteTables, *in.RouteTableId)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +63,7 @@ func (s *Server) createRoute(
 	if r.Target, err = way.find(ctx, tx, &t, to); err != nil {
 		return nil, err
 	}
-	return &wire.CreateRouteOutput{Return: new(true)}, tx.AddRoute(ctx, t, r)
+	return &wire.CreateRouteOutput{Return: new(true)}, ec2.AddRoute(ctx, tx, t, r)
 }
 
 // replaceRoute has a route lead elsewhere.
@@ -88,7 +89,7 @@ func (s *Server) replaceRoute(
 	if err != nil {
 		return nil, err
 	}
-	t, err := action.Get(ctx, tx, store.RouteTables, *in.RouteTableId)
+	t, err := action.Get(ctx, tx, ec2.RouteTables, *in.RouteTableId)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func (s *Server) replaceRoute(
 	if t.Routes[at].Target, err = way.find(ctx, tx, &t, to); err != nil {
 		return nil, err
 	}
-	return nil, store.RouteTables.Put(ctx, tx, t)
+	return nil, ec2.RouteTables.Put(ctx, tx, t)
 }
 
 // deleteRoute takes a route out of a table.
@@ -117,7 +118,7 @@ func (s *Server) deleteRoute(
 	if err != nil {
 		return nil, err
 	}
-	t, err := action.Get(ctx, tx, store.RouteTables, *in.RouteTableId)
+	t, err := action.Get(ctx, tx, ec2.RouteTables, *in.RouteTableId)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +133,7 @@ func (s *Server) deleteRoute(
 		return nil, cloud.Faultf("InvalidParameterValue", "cannot remove local route %s in route table %s", to, t.ID)
 	}
 	t.Routes = append(t.Routes[:at:at], t.Routes[at+1:]...)
-	return nil, store.RouteTables.Put(ctx, tx, t)
+	return nil, ec2.RouteTables.Put(ctx, tx, t)
 }
 
 // ofEndpoint reports whether a route is one of a VPC endpoint's, with which it comes and goes.
@@ -168,7 +169,7 @@ func (d *dest) peer(ctx context.Context, tx store.Tx) (*cloud.ListPeer, error) {
 	if d.list == "" {
 		return nil, nil
 	}
-	l, err := action.Get(ctx, tx, store.PrefixLists, d.list)
+	l, err := action.Get(ctx, tx, ec2.PrefixLists, d.list)
 	d.ipv6 = l.IPv6
 	return l.Peer(), err
 }
@@ -231,7 +232,7 @@ func oneTarget(all targets) (w way, err error) {
 // or a peering of t's VPC.
 func (w way) find(ctx context.Context, tx store.Tx, t *cloud.RouteTable, to dest) (string, error) {
 	dest := to.cidr
-	v, err := action.Get(ctx, tx, store.Vpcs, t.VpcID)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, t.VpcID)
 	if err != nil {
 		return "", err
 	}
@@ -248,13 +249,13 @@ func (w way) find(ctx context.Context, tx store.Tx, t *cloud.RouteTable, to dest
 		}
 		return cloud.RouteLocal, nil
 	case "gatewayId":
-		g, err := action.Get(ctx, tx, store.Gateways, id)
+		g, err := action.Get(ctx, tx, ec2.Gateways, id)
 		if err != nil {
 			return "", err
 		}
 		vpc = g.VpcID
 	case "egressOnlyInternetGatewayId":
-		g, err := action.Get(ctx, tx, store.EgressGateways, id)
+		g, err := action.Get(ctx, tx, ec2.EgressGateways, id)
 		if err != nil {
 			return "", err
 		}
@@ -272,7 +273,7 @@ func (w way) find(ctx context.Context, tx store.Tx, t *cloud.RouteTable, to dest
 			return "", cloud.Faultf("InvalidParameterValue",
 				"A NAT gateway translates only the IPv6 destinations in %s, not %s.", cloud.NAT64Prefix, to)
 		}
-		g, err := action.Get(ctx, tx, store.NatGateways, id)
+		g, err := action.Get(ctx, tx, ec2.NatGateways, id)
 		if err != nil {
 			return "", err
 		}
@@ -280,7 +281,7 @@ func (w way) find(ctx context.Context, tx store.Tx, t *cloud.RouteTable, to dest
 			return "", cloud.NotFound(id)
 		}
 	case "vpcPeeringConnectionId":
-		p, err := action.Get(ctx, tx, store.Peerings, id)
+		p, err := action.Get(ctx, tx, ec2.Peerings, id)
 		if err != nil {
 			return "", err
 		}
@@ -292,7 +293,7 @@ func (w way) find(ctx context.Context, tx store.Tx, t *cloud.RouteTable, to dest
 			vpc = t.VpcID
 		}
 	case "instanceId":
-		i, err := action.Get(ctx, tx, store.Instances, id)
+		i, err := action.Get(ctx, tx, ec2.Instances, id)
 		if err != nil {
 			return "", err
 		}
@@ -303,7 +304,7 @@ func (w way) find(ctx context.Context, tx store.Tx, t *cloud.RouteTable, to dest
 		id = i.Interfaces[0]
 		fallthrough
 	case "networkInterfaceId":
-		n, err := action.Get(ctx, tx, store.Interfaces, id)
+		n, err := action.Get(ctx, tx, ec2.Interfaces, id)
 		if err != nil {
 			return "", err
 		}
@@ -334,7 +335,7 @@ func (w way) find(ctx context.Context, tx store.Tx, t *cloud.RouteTable, to dest
 // mustBeSubnet returns the Fault of a route that leads a part of the VPC through an
 // appliance, when that part is no subnet (VPC guide: "Middlebox routing").
 func mustBeSubnet(ctx context.Context, tx store.Tx, t *cloud.RouteTable, dest netip.Prefix) error {
-	subnets, err := tx.SubnetsOfVpc(ctx, t.VpcID)
+	subnets, err := ec2.SubnetsOfVpc(ctx, tx.Rx, t.VpcID)
 	if err != nil || t.Route(dest, "") >= 0 {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var tableActions = action.Table[*Server]{
@@ -26,12 +27,12 @@ func (s *Server) createRouteTable(
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Vpcs, *in.VpcId)
+	v, err := action.Get(ctx, tx, ec2.Vpcs, *in.VpcId)
 	if err != nil {
 		return nil, err
 	}
 	t := cloud.NewRouteTable(v)
-	if err := tx.AddRouteTable(ctx, t); err != nil {
+	if err := ec2.AddRouteTable(ctx, tx, t); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "route-table", t.ID); err != nil {
@@ -49,11 +50,11 @@ func (s *Server) createRouteTable(
 func (s *Server) deleteRouteTable(
 	ctx context.Context, tx store.Tx, in *wire.DeleteRouteTableInput,
 ) (*wire.DeleteRouteTableOutput, error) {
-	t, err := action.Get(ctx, tx, store.RouteTables, *in.RouteTableId)
+	t, err := action.Get(ctx, tx, ec2.RouteTables, *in.RouteTableId)
 	if err != nil {
 		return nil, err
 	}
-	return nil, tx.EndRouteTable(ctx, t)
+	return nil, ec2.EndRouteTable(ctx, tx, t)
 }
 
 // A tableRow is a route table with the subnets that name it, and its routes as EC2
@@ -73,7 +74,7 @@ func (s *Server) describeRouteTables(
 	sel := action.Selection{Param: "routeTableIds", Prefix: "rtb", IDs: in.RouteTableIds, Filters: in.Filters,
 		Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, tableFilters, tableID, func(at *action.Cursor) ([]tableRow, error) {
-		list, err := action.Next(ctx, rx, store.RouteTables, at)
+		list, err := action.Next(ctx, rx, ec2.RouteTables, at)
 		if err != nil {
 			return nil, err
 		}
@@ -98,7 +99,7 @@ func (s *Server) tableRows(ctx context.Context, rx store.Rx, list []cloud.RouteT
 		own, ok := subnets[list[i].VpcID]
 		if !ok {
 			var err error
-			if own, err = rx.SubnetsOfVpc(ctx, list[i].VpcID); err != nil {
+			if own, err = ec2.SubnetsOfVpc(ctx, rx, list[i].VpcID); err != nil {
 				return nil, err
 			}
 			subnets[list[i].VpcID] = own
@@ -159,43 +160,43 @@ func wireTarget(ctx context.Context, rx store.Rx, vpc, id string) (wire.Route, e
 	alive := true
 	switch kind, _, _ := strings.Cut(id, "-"); kind {
 	case "igw":
-		g, ok, err := store.Gateways.Find(ctx, rx, id)
+		g, ok, err := ec2.Gateways.Find(ctx, rx, id)
 		if err != nil && !store.Damaged(err) {
 			return w, err
 		}
 		w.GatewayId, alive = &id, ok && g.VpcID == vpc
 	case "eigw":
-		_, ok, err := store.EgressGateways.Find(ctx, rx, id)
+		_, ok, err := ec2.EgressGateways.Find(ctx, rx, id)
 		if err != nil && !store.Damaged(err) {
 			return w, err
 		}
 		w.EgressOnlyInternetGatewayId, alive = &id, ok
 	case "nat":
-		g, ok, err := store.NatGateways.Find(ctx, rx, id)
+		g, ok, err := ec2.NatGateways.Find(ctx, rx, id)
 		if err != nil && !store.Damaged(err) {
 			return w, err
 		}
 		w.NatGatewayId, alive = &id, ok && g.Ended.IsZero()
 	case "lgw":
-		_, ok, err := rx.SiteAssociation(ctx, vpc, id)
+		_, ok, err := ec2.SiteAssociation(ctx, rx, vpc, id)
 		if err != nil {
 			return w, err
 		}
 		w.LocalGatewayId, alive = &id, ok
 	case "pcx":
-		p, ok, err := store.Peerings.Find(ctx, rx, id)
+		p, ok, err := ec2.Peerings.Find(ctx, rx, id)
 		if err != nil && !store.Damaged(err) {
 			return w, err
 		}
 		w.VpcPeeringConnectionId, alive = &id, ok && p.State == cloud.PeeringActive
 	case "eni":
-		n, _, err := store.Interfaces.Find(ctx, rx, id)
+		n, _, err := ec2.Interfaces.Find(ctx, rx, id)
 		if err != nil && !store.Damaged(err) {
 			return w, err
 		}
 		w.NetworkInterfaceId, alive = &id, false
 		if n.InstanceID != "" {
-			i, _, err := store.Instances.Find(ctx, rx, n.InstanceID)
+			i, _, err := ec2.Instances.Find(ctx, rx, n.InstanceID)
 			if err != nil && !store.Damaged(err) {
 				return w, err
 			}

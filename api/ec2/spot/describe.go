@@ -13,6 +13,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 type shown = wire.SpotInstanceRequest
@@ -26,7 +27,7 @@ func (m *Market) describeRequests(
 	id := func(w *shown) string { return *w.SpotInstanceRequestId }
 	page, next, err := action.Choose(ctx, rx, sel, requestFilters, id,
 		func(at *action.Cursor) ([]shown, error) {
-			list, err := action.Next(ctx, rx, store.SpotRequests, at)
+			list, err := action.Next(ctx, rx, ec2.SpotRequests, at)
 			all := make([]shown, len(list))
 			for n := 0; n < len(list) && err == nil; n++ {
 				all[n], err = m.wireRequest(ctx, rx, list[n])
@@ -96,7 +97,7 @@ func (m *Market) wireRequest(ctx context.Context, rx store.Rx, r cloud.SpotReque
 	// Without a maximum, EC2 shows the on-demand price, which no Spot price exceeds.
 	w.SpotPrice = new(priceText(r.MaxPrice))
 	if zones := m.Cfg.Zones(); r.MaxPrice == 0 && len(zones) > 0 {
-		p, err := rx.SpotPrice(ctx, r.Type, cmp.Or(r.Zone, zones[0]))
+		p, err := ec2.CurrentSpotPrice(ctx, rx, r.Type, cmp.Or(r.Zone, zones[0]))
 		if err != nil {
 			return w, err
 		}

@@ -11,6 +11,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 )
 
 // batch is how many requests one transaction handles. Other writes wait meanwhile.
@@ -21,7 +22,7 @@ const batch = 16
 func (m *Market) Fulfil(ctx context.Context) error {
 	var due []cloud.SpotRequest
 	err := m.DB.Read(ctx, func(rx store.Rx) (err error) {
-		due, err = rx.SpotRequestsDue(ctx)
+		due, err = ec2.SpotRequestsDue(ctx, rx)
 		return err
 	})
 	if err != nil {
@@ -61,7 +62,7 @@ type attempt struct {
 }
 
 func (p *pass) step(ctx context.Context, tx store.Tx, id string) error {
-	r, ok, err := store.SpotRequests.Find(ctx, tx, id)
+	r, ok, err := ec2.SpotRequests.Find(ctx, tx, id)
 	if err != nil || !ok {
 		return err
 	}
@@ -77,26 +78,26 @@ func (p *pass) step(ctx context.Context, tx store.Tx, id string) error {
 		return recheck(ctx, tx, r)
 	case r.OwesNotice():
 		return withInstance(ctx, tx, &r, func(i *cloud.Instance) error {
-			return tx.Interrupt(ctx, i, cloud.CauseGroup, "another instance of its launch group is interrupted")
+			return ec2.Interrupt(ctx, tx, i, cloud.CauseGroup, "another instance of its launch group is interrupted")
 		})
 	case account.CheckActive() != nil: // it gets nothing, and loses nothing
 		return nil
 	case r.Abandoned():
 		return withInstance(ctx, tx, &r, func(i *cloud.Instance) error {
-			return tx.EndInstance(ctx, i, new(cloud.SpotAbandoned))
+			return ec2.EndInstance(ctx, tx, i, new(cloud.SpotAbandoned))
 		})
 	case r.Ended():
-		return store.SpotRequests.Delete(ctx, tx, r)
+		return ec2.SpotRequests.Delete(ctx, tx, r)
 	case r.Expires() && r.ValidUntil.UnixMilli() <= now.UnixMilli():
 		if paused, err := deletion.Paused(ctx, tx.Rx); err != nil || paused && r.InstanceID != "" {
 			return err // a stopped instance would be terminated with its request
 		}
 		r.Cancel(cloud.SpotExpired, now)
-		return store.SpotRequests.Put(ctx, tx, r)
+		return ec2.SpotRequests.Put(ctx, tx, r)
 	case r.ValidFrom.After(now) && r.InstanceID == "":
 		r.Set(cloud.SpotOpen, cloud.SpotNotScheduledYet, now)
 		r.Retry = r.ValidFrom
-		return store.SpotRequests.Put(ctx, tx, r)
+		return ec2.SpotRequests.Put(ctx, tx, r)
 	case r.State == cloud.SpotOpen && r.LaunchGroup != "":
 		return p.launchGroup(ctx, tx, r)
 	case r.State == cloud.SpotOpen:
@@ -108,18 +109,18 @@ func (p *pass) step(ctx context.Context, tx store.Tx, id string) error {
 // recheck interrupts an instance again if the price still exceeds its maximum.
 func recheck(ctx context.Context, tx store.Tx, r cloud.SpotRequest) error {
 	r.Recheck = false
-	if err := store.SpotRequests.Put(ctx, tx, r); err != nil {
+	if err := ec2.SpotRequests.Put(ctx, tx, r); err != nil {
 		return err
 	}
-	price, err := tx.SpotPrice(ctx, r.Type, r.Zone)
+	price, err := ec2.CurrentSpotPrice(ctx, tx.Rx, r.Type, r.Zone)
 	if err != nil {
 		return err
 	}
-	return tx.InterruptOutbid(ctx, &r, price)
+	return ec2.InterruptOutbid(ctx, tx, &r, price)
 }
 
 func withInstance(ctx context.Context, tx store.Tx, r *cloud.SpotRequest, do func(*cloud.Instance) error) error {
-	i, err := store.Instances.Get(ctx, tx, r.AccountID, r.InstanceID)
+	i, err := ec2.Instances.Get(ctx, tx, r.AccountID, r.InstanceID)
 	if err != nil {
 		return err
 	}
@@ -161,7 +162,7 @@ func afterFailure(fault *cloud.Fault) (state, status string) {
 // restart starts the interrupted instance of a persistent request, or records why it cannot.
 func (p *pass) restart(ctx context.Context, tx store.Tx, r cloud.SpotRequest, i *cloud.Instance) error {
 	if i.Spot.Interrupted() && !r.Stops { // its guest shut down before the notice period was over
-		return tx.Reclaim(ctx, i)
+		return ec2.Reclaim(ctx, tx, i)
 	}
 	err := p.try(ctx, tx, &r, func(ctx context.Context) error {
 		return p.instances.StartSpot(ctx, tx, i, &r, "because its Spot request is persistent")
@@ -189,7 +190,7 @@ func record(ctx context.Context, tx store.Tx, r cloud.SpotRequest, state, status
 	slog.Info("Spot request not fulfilled", "request", r.ID, "account", r.AccountID, "status", status, "err", fault)
 	r.Set(state, status, tx.Now())
 	r.Fault = shown
-	return store.SpotRequests.Put(ctx, tx, r)
+	return ec2.SpotRequests.Put(ctx, tx, r)
 }
 
 // holdingStatus returns the status of an open request whose launch failed with an error code.

@@ -14,6 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var historyLimit = query.Limit{Min: 1, Max: 1000, Default: 1000}
@@ -64,18 +65,18 @@ func priceText(price float64) string { return strconv.FormatFloat(price, 'f', 6,
 func poolKey(instanceType, zone string) string { return instanceType + " " + zone + " " }
 
 // priceKey orders prices as they are listed.
-func priceKey(p store.SpotPrice) string {
+func priceKey(p ec2.SpotPrice) string {
 	return fmt.Sprintf("%s%019d", poolKey(p.Type, p.Zone), math.MaxInt64-p.At.UnixMilli())
 }
 
 // A history collects one page of prices, and one price more if there is another page.
 type history struct {
 	start, end time.Time
-	freeAt     time.Time                  // the timestamp of a type that has never had a price
-	match      func(store.SpotPrice) bool // nil matches all
-	after      string                     // the key of the previous page's last price
+	freeAt     time.Time                // the timestamp of a type that has never had a price
+	match      func(ec2.SpotPrice) bool // nil matches all
+	after      string                   // the key of the previous page's last price
 	limit      int
-	found      []store.SpotPrice
+	found      []ec2.SpotPrice
 }
 
 func (m *Market) readHistory(
@@ -84,7 +85,7 @@ func (m *Market) readHistory(
 	if in.StartTime != nil && in.EndTime != nil && in.EndTime.Before(*in.StartTime) {
 		return h, action.Invalid("endTime", in.EndTime.Format(time.RFC3339), "It must not be earlier than startTime.")
 	}
-	h.start, h.end = now.Add(-store.SpotHistory), time.UnixMilli(math.MaxInt64/2)
+	h.start, h.end = now.Add(-ec2.SpotHistory), time.UnixMilli(math.MaxInt64/2)
 	if in.StartTime != nil && in.StartTime.After(h.start) {
 		h.start = *in.StartTime
 	}
@@ -108,14 +109,14 @@ func (m *Market) readHistory(
 	return h, err
 }
 
-func (m *Market) priceFilters() query.Fields[store.SpotPrice] {
-	return query.Fields[store.SpotPrice]{
-		"availability-zone":    func(p store.SpotPrice) []string { return action.One(p.Zone) },
-		"availability-zone-id": func(p store.SpotPrice) []string { return action.One(cloud.ZoneID(m.Cfg.Region, p.Zone)) },
-		"instance-type":        func(p store.SpotPrice) []string { return action.One(p.Type) },
-		"product-description":  func(store.SpotPrice) []string { return []string{product, product + " (Amazon VPC)"} },
-		"spot-price":           func(p store.SpotPrice) []string { return action.One(priceText(p.Price)) },
-		"timestamp":            func(p store.SpotPrice) []string { return action.Instant(p.At) },
+func (m *Market) priceFilters() query.Fields[ec2.SpotPrice] {
+	return query.Fields[ec2.SpotPrice]{
+		"availability-zone":    func(p ec2.SpotPrice) []string { return action.One(p.Zone) },
+		"availability-zone-id": func(p ec2.SpotPrice) []string { return action.One(cloud.ZoneID(m.Cfg.Region, p.Zone)) },
+		"instance-type":        func(p ec2.SpotPrice) []string { return action.One(p.Type) },
+		"product-description":  func(ec2.SpotPrice) []string { return []string{product, product + " (Amazon VPC)"} },
+		"spot-price":           func(p ec2.SpotPrice) []string { return action.One(priceText(p.Price)) },
+		"timestamp":            func(p ec2.SpotPrice) []string { return action.Instant(p.At) },
 	}
 }
 
@@ -161,7 +162,7 @@ func (h *history) add(ctx context.Context, rx store.Rx, instanceType, zone strin
 		return nil
 	}
 	for len(h.found) <= h.limit {
-		prices, err := rx.SpotPrices(ctx, instanceType, zone, until, historyChunk)
+		prices, err := ec2.SpotPrices(ctx, rx, instanceType, zone, until, historyChunk)
 		if err != nil {
 			return err
 		}
@@ -180,7 +181,7 @@ func (h *history) add(ctx context.Context, rx store.Rx, instanceType, zone strin
 
 // addFree lists a type that has never had a price, because clients take a missing type to be unavailable.
 func (h *history) addFree(ctx context.Context, rx store.Rx, instanceType, zone string) error {
-	p, err := rx.SpotPrice(ctx, instanceType, zone)
+	p, err := ec2.CurrentSpotPrice(ctx, rx, instanceType, zone)
 	if err == nil && p.At.IsZero() {
 		p.At = h.freeAt
 		h.keep(p)
@@ -188,7 +189,7 @@ func (h *history) addFree(ctx context.Context, rx store.Rx, instanceType, zone s
 	return err
 }
 
-func (h *history) keep(p store.SpotPrice) {
+func (h *history) keep(p ec2.SpotPrice) {
 	if priceKey(p) > h.after && (h.match == nil || h.match(p)) {
 		h.found = append(h.found, p)
 	}

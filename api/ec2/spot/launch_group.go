@@ -8,6 +8,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -25,7 +26,7 @@ func checkLaunchGroup(ctx context.Context, rx store.Rx, r *cloud.SpotRequest, co
 	case r.Stops:
 		return cloud.Faultf("InvalidParameterCombination", "A launch group needs the interruption behavior 'terminate'.")
 	}
-	group, err := rx.LaunchGroup(ctx, r)
+	group, err := ec2.LaunchGroup(ctx, rx, r)
 	if err == nil && len(group)+count > maxLaunchGroup {
 		return cloud.Faultf("ResourceCountExceeded", "A launch group can have at most %d Spot requests.", maxLaunchGroup)
 	}
@@ -39,7 +40,7 @@ func (p *pass) launchGroup(ctx context.Context, tx store.Tx, r cloud.SpotRequest
 		return nil
 	}
 	p.triedGroups[key] = true
-	group, err := tx.LaunchGroup(ctx, &r)
+	group, err := ec2.LaunchGroup(ctx, tx.Rx, &r)
 	if err != nil || slices.ContainsFunc(group, func(m cloud.SpotRequest) bool { return m.GroupInterrupted }) {
 		return err // persistent requests launch again together, once all their instances have ended
 	}

@@ -11,6 +11,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -64,7 +65,7 @@ func (m *Market) Reprice(ctx context.Context) error {
 
 // reprice prices all types, or those in use. The policy runs outside any transaction, because a script may be slow.
 func (m *Market) reprice(ctx context.Context, list *usage.Prices, pass *priced, all bool) error {
-	var stored []store.SpotPrice
+	var stored []ec2.SpotPrice
 	loads := map[string]place.ZoneLoad{}
 	err := m.DB.Read(ctx, func(rx store.Rx) error {
 		types, err := m.typesToPrice(ctx, rx, list, all)
@@ -73,12 +74,12 @@ func (m *Market) reprice(ctx context.Context, list *usage.Prices, pass *priced, 
 		}
 		var fleet place.Fleet
 		if pass.byPolicy {
-			if fleet, err = rx.ReadFleet(ctx); err != nil {
+			if fleet, err = ec2.ReadFleet(ctx, rx); err != nil {
 				return err
 			}
 		}
 		if all && pass.routine { // spare the history the types that nobody can launch or waits for
-			used, err := rx.SpotTypesInUse(ctx)
+			used, err := ec2.SpotTypesInUse(ctx, rx)
 			if err != nil {
 				return err
 			}
@@ -90,7 +91,7 @@ func (m *Market) reprice(ctx context.Context, list *usage.Prices, pass *priced, 
 		for _, zone := range pass.zones {
 			loads[zone] = fleet.Load(zone, rx.Now())
 			for _, t := range types {
-				p, err := rx.SpotPrice(ctx, t, zone)
+				p, err := ec2.CurrentSpotPrice(ctx, rx, t, zone)
 				if err != nil {
 					return err
 				}
@@ -102,7 +103,7 @@ func (m *Market) reprice(ctx context.Context, list *usage.Prices, pass *priced, 
 	if err != nil {
 		return err
 	}
-	var changed []store.SpotPrice
+	var changed []ec2.SpotPrice
 	for _, p := range stored {
 		if t, ok := m.Cfg.Types.Get(p.Type); ok && m.price(&p, t, list, loads[p.Zone]) {
 			changed = append(changed, p)
@@ -111,7 +112,7 @@ func (m *Market) reprice(ctx context.Context, list *usage.Prices, pass *priced, 
 	for part := range slices.Chunk(changed, pricesPerWrite) {
 		err := m.DB.Write(ctx, func(tx store.Tx) error {
 			for _, p := range part {
-				if err := tx.SetSpotPrice(ctx, p); err != nil {
+				if err := ec2.SetSpotPrice(ctx, tx, p); err != nil {
 					return err
 				}
 			}
@@ -126,16 +127,16 @@ func (m *Market) reprice(ctx context.Context, list *usage.Prices, pass *priced, 
 
 func (m *Market) typesToPrice(ctx context.Context, rx store.Rx, list *usage.Prices, all bool) ([]string, error) {
 	if !all {
-		return rx.SpotTypesInUse(ctx)
+		return ec2.SpotTypesInUse(ctx, rx)
 	}
-	if ever, err := rx.HasSpotPrices(ctx); err != nil || !ever && len(list.Prices) == 0 { // all are 0, and stay so
+	if ever, err := ec2.HasSpotPrices(ctx, rx); err != nil || !ever && len(list.Prices) == 0 { // all are 0, and stay so
 		return nil, err
 	}
 	return m.Cfg.Types.Names(), nil
 }
 
 // price updates p, and reports whether it has changed.
-func (m *Market) price(p *store.SpotPrice, t cloud.Type, list *usage.Prices, load place.ZoneLoad) bool {
+func (m *Market) price(p *ec2.SpotPrice, t cloud.Type, list *usage.Prices, load place.ZoneLoad) bool {
 	onDemand := list.Hourly(usage.OnDemand, t.Name, p.Zone, t.CPUs, t.MemoryMiB, t.Devices.Count)
 	if onDemand == 0 {
 		return p.Set(0, 0)

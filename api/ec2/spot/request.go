@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -65,7 +66,7 @@ func (m *Market) request(
 	out := &wire.RequestSpotInstancesOutput{}
 	for range count {
 		r.ID = cloud.NewID("sir")
-		if err := store.SpotRequests.Add(ctx, tx, r); err != nil {
+		if err := ec2.SpotRequests.Add(ctx, tx, r); err != nil {
 			return nil, err
 		}
 		if err := tags.Put(ctx, tx, tagType, r.ID); err != nil {
@@ -161,14 +162,14 @@ func (m *Market) cancel(
 	if err := action.CheckIDs("sir", in.SpotInstanceRequestIds...); err != nil {
 		return nil, err
 	}
-	list, err := action.List(ctx, tx, store.SpotRequests, in.SpotInstanceRequestIds...)
+	list, err := action.List(ctx, tx, ec2.SpotRequests, in.SpotInstanceRequestIds...)
 	if err != nil {
 		return nil, err
 	}
 	out := &wire.CancelSpotInstanceRequestsOutput{}
 	for _, r := range list {
 		r.Cancel(cloud.SpotCancelledEarly, tx.Now())
-		if err := store.SpotRequests.Put(ctx, tx, r); err != nil {
+		if err := ec2.SpotRequests.Put(ctx, tx, r); err != nil {
 			return nil, err
 		}
 		state := r.State

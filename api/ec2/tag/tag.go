@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves: sorted, one a line.
@@ -57,7 +58,7 @@ func (s *Server) createTags(
 			}
 		}
 		if strings.HasPrefix(id, "i-") {
-			i, err := action.Get(ctx, tx, store.Instances, id)
+			i, err := action.Get(ctx, tx, ec2.Instances, id)
 			if err == nil {
 				err = action.CheckMetadataKeys(i.Metadata, tags)
 			}

@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves: each file has a table of its own.
@@ -60,7 +61,7 @@ func (s *Server) createLaunchTemplate(
 	}
 	t := cloud.Template{ID: cloud.NewID("lt"), AccountID: action.Account(ctx), Name: *in.LaunchTemplateName,
 		Created: tx.Now(), Default: 1}
-	if err := tx.AddTemplateVersion(ctx, &t, &v); err != nil {
+	if err := ec2.AddTemplateVersion(ctx, tx, &t, &v); err != nil {
 		return nil, err
 	}
 	if err := tags.Put(ctx, tx, "launch-template", t.ID); err != nil {
@@ -88,7 +89,7 @@ func find(ctx context.Context, r store.Reader, rx store.Rx, id, name *string) (c
 		return cloud.Template{}, cloud.Faultf("InvalidParameterCombination",
 			"Specify either a launch template ID or a name, not both.")
 	case id != nil:
-		return action.Get(ctx, r, store.Templates, *id)
+		return action.Get(ctx, r, ec2.Templates, *id)
 	case name == nil:
 		return cloud.Template{}, action.Missing("LaunchTemplateId")
 	}
@@ -108,7 +109,7 @@ func (s *Server) deleteLaunchTemplate(
 	if err != nil {
 		return nil, err
 	}
-	return &wire.DeleteLaunchTemplateOutput{LaunchTemplate: wireTemplate(&t, nil)}, tx.EndTemplate(ctx, t)
+	return &wire.DeleteLaunchTemplateOutput{LaunchTemplate: wireTemplate(&t, nil)}, ec2.EndTemplate(ctx, tx, t)
 }
 
 // modifyLaunchTemplate says which version of a template is the default one.
@@ -127,7 +128,7 @@ func (s *Server) modifyLaunchTemplate(
 		return nil, err
 	}
 	t.Default = v.Number
-	if err := store.Templates.Put(ctx, tx, t); err != nil {
+	if err := ec2.Templates.Put(ctx, tx, t); err != nil {
 		return nil, err
 	}
 	tags, err := action.Tags(ctx, tx.Rx, "", t.ID)
@@ -146,7 +147,7 @@ func (s *Server) describeLaunchTemplates(
 		"launch-template-name": action.Field(func(t *cloud.Template) string { return t.Name }),
 	}, templateID, func(at *action.Cursor) (list []cloud.Template, err error) {
 		if len(in.LaunchTemplateIds) > 0 || len(in.LaunchTemplateNames) == 0 {
-			if list, err = action.Next(ctx, rx, store.Templates, at); err != nil {
+			if list, err = action.Next(ctx, rx, ec2.Templates, at); err != nil {
 				return nil, err
 			}
 		}

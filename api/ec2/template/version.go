@@ -15,6 +15,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var versionActions = action.Table[*Server]{
@@ -125,7 +126,7 @@ func version(ctx context.Context, rx store.Rx, t *cloud.Template, name string) (
 	switch name {
 	case "", "$Default":
 	case "$Latest":
-		all, err := rx.VersionsOfTemplate(ctx, t.ID)
+		all, err := ec2.VersionsOfTemplate(ctx, rx, t.ID)
 		if err != nil {
 			return cloud.TemplateVersion{}, err
 		}
@@ -136,7 +137,7 @@ func version(ctx context.Context, rx store.Rx, t *cloud.Template, name string) (
 				"It must be a number, $Latest or $Default.")
 		}
 	}
-	v, ok, err := store.TemplateVersions.Find(ctx, rx, (&cloud.TemplateVersion{TemplateID: t.ID, Number: n}).Key())
+	v, ok, err := ec2.TemplateVersions.Find(ctx, rx, (&cloud.TemplateVersion{TemplateID: t.ID, Number: n}).Key())
 	if err == nil && !ok {
 		err = cloud.Faultf("InvalidLaunchTemplateId.VersionNotFound",
 			"Could not find launch template version %d for %s", n, t.ID)
@@ -188,7 +189,7 @@ func (s *Server) createLaunchTemplateVersion(
 			return nil, err
 		}
 	}
-	if err := tx.AddTemplateVersion(ctx, &t, &v); err != nil {
+	if err := ec2.AddTemplateVersion(ctx, tx, &t, &v); err != nil {
 		return nil, err
 	}
 	w, err := wireVersion(&t, &v)
@@ -235,7 +236,7 @@ func (s *Server) deleteLaunchTemplateVersions(
 		case v.Number == t.Default:
 			code, message = "unexpectedError", "The default version of a launch template cannot be deleted."
 		default:
-			if err := store.TemplateVersions.Delete(ctx, tx, v); err != nil {
+			if err := ec2.TemplateVersions.Delete(ctx, tx, v); err != nil {
 				return nil, err
 			}
 			out.SuccessfullyDeletedLaunchTemplateVersions = append(out.SuccessfullyDeletedLaunchTemplateVersions,
@@ -310,7 +311,7 @@ func versionRows(ctx context.Context, rx store.Rx, in *wire.DescribeLaunchTempla
 			return nil, action.Missing("LaunchTemplateId")
 		}
 		var err error
-		if templates, err = action.List(ctx, rx, store.Templates); err != nil {
+		if templates, err = action.List(ctx, rx, ec2.Templates); err != nil {
 			return nil, err
 		}
 	}
@@ -330,7 +331,7 @@ func versionRows(ctx context.Context, rx store.Rx, in *wire.DescribeLaunchTempla
 			list = append(list, v)
 		}
 		if len(in.Versions) == 0 {
-			if list, err = rx.VersionsOfTemplate(ctx, t.ID); err != nil {
+			if list, err = ec2.VersionsOfTemplate(ctx, rx, t.ID); err != nil {
 				return nil, err
 			}
 		}
@@ -413,7 +414,7 @@ func profileARN(d *wire.ResponseLaunchTemplateData) *string {
 func (s *Server) getLaunchTemplateData(
 	ctx context.Context, rx store.Rx, in *wire.GetLaunchTemplateDataInput,
 ) (*wire.GetLaunchTemplateDataOutput, error) {
-	i, err := action.Get(ctx, rx, store.Instances, *in.InstanceId)
+	i, err := action.Get(ctx, rx, ec2.Instances, *in.InstanceId)
 	if err != nil {
 		return nil, err
 	}
@@ -448,12 +449,12 @@ func (s *Server) getLaunchTemplateData(
 	if d.InstanceMarketOptions, err = marketOf(ctx, rx, &i); err != nil {
 		return nil, err
 	}
-	userData, err := rx.UserData(i)
+	userData, err := ec2.UserData(rx, i)
 	if err != nil {
 		return nil, err
 	}
 	d.UserData = action.Opt(base64.StdEncoding.EncodeToString(userData))
-	enis, err := rx.InterfacesOfInstance(ctx, i.ID)
+	enis, err := ec2.InterfacesOfInstance(ctx, rx, i.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -468,7 +469,7 @@ func (s *Server) getLaunchTemplateData(
 		}
 		d.NetworkInterfaces = append(d.NetworkInterfaces, w)
 	}
-	vols, err := rx.VolumesOfInstance(ctx, i.ID)
+	vols, err := ec2.VolumesOfInstance(ctx, rx, i.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -498,7 +499,7 @@ func marketOf(ctx context.Context, rx store.Rx, i *cloud.Instance) (*wire.Launch
 	if !i.IsSpot() {
 		return nil, nil
 	}
-	r, _, err := store.SpotRequests.Find(ctx, rx, i.Spot.RequestID)
+	r, _, err := ec2.SpotRequests.Find(ctx, rx, i.Spot.RequestID)
 	o := &wire.LaunchTemplateSpotMarketOptions{SpotInstanceType: new("one-time"),
 		InstanceInterruptionBehavior: new(i.Spot.Action())}
 	if i.Spot.Stops { // RunInstances has no persistent request that terminates

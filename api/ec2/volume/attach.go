@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var attachActions = action.Table[*Server]{
@@ -29,11 +30,11 @@ func (s *Server) attachVolume(
 			"Value (%s) for parameter device is invalid. %s is not a valid EBS device name.", cloud.Clip(*in.Device),
 			cloud.Clip(*in.Device))
 	}
-	i, err := action.Get(ctx, tx, store.Instances, *in.InstanceId)
+	i, err := action.Get(ctx, tx, ec2.Instances, *in.InstanceId)
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Volumes, *in.VolumeId)
+	v, err := action.Get(ctx, tx, ec2.Volumes, *in.VolumeId)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +46,7 @@ func (s *Server) attachVolume(
 	if err != nil {
 		return nil, err
 	}
-	if err := tx.AttachVolume(ctx, &i, &v, *in.Device, i.MaxVolumes()); err != nil {
+	if err := ec2.AttachVolume(ctx, tx, &i, &v, *in.Device, i.MaxVolumes()); err != nil {
 		return nil, err
 	}
 	return &wire.AttachVolumeOutput{VolumeId: &v.ID, InstanceId: &v.InstanceID, Device: &v.Device, AttachTime: &v.Attached,
@@ -56,7 +57,7 @@ func (s *Server) attachVolume(
 func (s *Server) detachVolume(
 	ctx context.Context, tx store.Tx, in *wire.DetachVolumeInput,
 ) (*wire.DetachVolumeOutput, error) {
-	v, err := action.Get(ctx, tx, store.Volumes, *in.VolumeId)
+	v, err := action.Get(ctx, tx, ec2.Volumes, *in.VolumeId)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +72,7 @@ func (s *Server) detachVolume(
 		return nil, cloud.Faultf("InvalidAttachment.NotFound", "Volume '%s' is not attached to '%s' as %s.", v.ID,
 			cloud.Clip(instance), cloud.Clip(device))
 	}
-	if err := tx.DetachVolume(ctx, &v, query.Val(in.Force)); err != nil {
+	if err := ec2.DetachVolume(ctx, tx, &v, query.Val(in.Force)); err != nil {
 		return nil, err
 	}
 	return &wire.DetachVolumeOutput{VolumeId: &v.ID, InstanceId: &was.InstanceID, Device: &was.Device,

@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var changeActions = action.Table[*Server]{
@@ -71,7 +72,7 @@ func (s *Server) createVolumeAgain(
 	if err := json.Unmarshal([]byte(kept), &first); err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Volumes, first.VolumeId)
+	v, err := action.Get(ctx, tx, ec2.Volumes, first.VolumeId)
 	if cloud.FaultCode(err) != "" || v.State == cloud.VolumeDeleting {
 		return nil, action.SpentToken(ctx, first.VolumeId)
 	}
@@ -150,7 +151,7 @@ func (s *Server) created(
 func (s *Server) modifyVolume(
 	ctx context.Context, tx store.Tx, in *wire.ModifyVolumeInput,
 ) (*wire.ModifyVolumeOutput, error) {
-	v, err := action.Get(ctx, tx, store.Volumes, *in.VolumeId)
+	v, err := action.Get(ctx, tx, ec2.Volumes, *in.VolumeId)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +180,7 @@ func (s *Server) modifyVolume(
 	}
 	root := ""
 	if v.InstanceID != "" {
-		i, err := action.Get(ctx, tx, store.Instances, v.InstanceID)
+		i, err := action.Get(ctx, tx, ec2.Instances, v.InstanceID)
 		if err != nil {
 			return nil, err
 		}
@@ -197,7 +198,7 @@ func (s *Server) modifyVolume(
 		return nil, bare(err)
 	}
 	if v.SizeGiB > from.SizeGiB {
-		if err := tx.CheckVolumeSize(ctx, &v); err != nil {
+		if err := ec2.CheckVolumeSize(ctx, tx.Rx, &v); err != nil {
 			return nil, err
 		}
 	}
@@ -209,7 +210,7 @@ func (s *Server) modifyVolume(
 		return nil, err
 	}
 	v.Change = &cloud.VolumeChange{State: cloud.Modifying, Start: tx.Now(), From: from, To: v.Kind()}
-	if err := store.Volumes.Put(ctx, tx, v); err != nil {
+	if err := ec2.Volumes.Put(ctx, tx, v); err != nil {
 		return nil, err
 	}
 	return &wire.ModifyVolumeOutput{VolumeModification: new(wireChange(&v))}, nil
@@ -266,7 +267,7 @@ func (s *Server) describeVolumesModifications(
 		Max: in.MaxResults, Token: in.NextToken, Limit: query.Limit{Max: 500}}
 	page, next, err := action.Choose(ctx, rx, sel, modificationFilters, volumeID,
 		func(at *action.Cursor) ([]cloud.Volume, error) {
-			list, err := action.Next(ctx, rx, store.Volumes, at)
+			list, err := action.Next(ctx, rx, ec2.Volumes, at)
 			unmodified := func(v cloud.Volume) bool { return v.Change == nil }
 			if n := slices.IndexFunc(list, unmodified); n >= 0 && err == nil && len(in.VolumeIds) > 0 {
 				return nil, cloud.Faultf("InvalidVolumeModification.NotFound", "Modification for volume '%s' does not exist.",

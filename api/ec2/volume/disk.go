@@ -11,6 +11,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Disk is a volume that each instance of a launch gets.
@@ -64,12 +65,12 @@ type Finder func(id string) (cloud.Snapshot, error)
 
 // Own finds the caller's.
 func Own(ctx context.Context, r store.Reader) Finder {
-	return func(id string) (cloud.Snapshot, error) { return action.Get(ctx, r, store.Snapshots, id) }
+	return func(id string) (cloud.Snapshot, error) { return action.Get(ctx, r, ec2.Snapshots, id) }
 }
 
 // Of finds those that an image brings, which need not be the caller's.
 func Of(ctx context.Context, r store.Reader, m *cloud.Image) Finder {
-	return func(id string) (cloud.Snapshot, error) { return store.Snapshots.Get(ctx, r, m.AccountID, id) }
+	return func(id string) (cloud.Snapshot, error) { return ec2.Snapshots.Get(ctx, r, m.AccountID, id) }
 }
 
 // PlanDisk returns a volume that is blank or made from a snapshot.

@@ -11,6 +11,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var keyActions = action.Table[*Server]{
@@ -36,7 +37,7 @@ func Add(ctx context.Context, tx store.Tx, keys service.Keys, v *cloud.Volume) e
 	if err := ChooseKey(ctx, tx, keys, v); err != nil {
 		return err
 	}
-	return tx.AddVolume(ctx, v)
+	return ec2.AddVolume(ctx, tx, v)
 }
 
 // ChooseKey settles the encryption of a planned volume, or returns a Fault if the caller cannot use its key.
@@ -47,7 +48,7 @@ func ChooseKey(ctx context.Context, tx store.Tx, keys service.Keys, v *cloud.Vol
 	}
 	r := diskkey.Request{Account: v.AccountID, DiskID: v.ID, Encrypt: v.Encrypted, Key: v.KMSKey}
 	if v.SnapshotID != "" && v.Hash == "" {
-		if r.Source, _, err = store.Snapshots.Find(ctx, tx, v.SnapshotID); err != nil {
+		if r.Source, _, err = ec2.Snapshots.Find(ctx, tx, v.SnapshotID); err != nil {
 			return err
 		}
 	}
@@ -97,7 +98,7 @@ func (s *Server) modifyEbsDefaultKmsKeyId(
 ) (*wire.ModifyEbsDefaultKmsKeyIdOutput, error) {
 	arn, err := diskkey.Resolve(ctx, tx.Rx, s.Keys, action.Account(ctx), *in.KmsKeyId)
 	if err == nil {
-		err = tx.CheckKMSKey(ctx, arn)
+		err = ec2.CheckKMSKey(ctx, tx.Rx, arn)
 	}
 	if err != nil {
 		return nil, err

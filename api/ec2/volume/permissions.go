@@ -10,8 +10,8 @@ import (
 	"eucad/api/ec2/permission"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Permissions names the resources on which the family's actions are authorized.
@@ -38,7 +38,7 @@ var Permissions = permission.Table{
 // checkCreateVolume gives the keys the values that the volume would have, with all defaults applied.
 func checkCreateVolume(ctx context.Context, c *permission.Checker, in *wire.CreateVolumeInput) {
 	c.Optional("snapshot", in.SnapshotId)
-	from, v := permission.Find(c, store.Snapshots, in.SnapshotId), requestedVolume(in)
+	from, v := permission.Find(c, ec2.Snapshots, in.SnapshotId), requestedVolume(in)
 	v.SizeGiB = cmp.Or(v.SizeGiB, from.SizeGiB)
 	e, err := diskkey.Choose(ctx, c.Rx, c.Keys, diskkey.Request{Account: action.Account(ctx), Source: from,
 		Encrypt: query.Val(in.Encrypted), Key: query.Val(in.KmsKeyId)})
@@ -57,13 +57,13 @@ func encrypts(ctx context.Context, c *permission.Checker, requested *bool, from 
 
 func checkDetachVolume(_ context.Context, c *permission.Checker, in *wire.DetachVolumeInput) {
 	c.Existing("volume", *in.VolumeId)
-	v := permission.Find(c, store.Volumes, in.VolumeId)
+	v := permission.Find(c, ec2.Volumes, in.VolumeId)
 	c.Optional("instance", cmp.Or(in.InstanceId, action.Opt(v.InstanceID)))
 }
 
 func checkCopySnapshot(ctx context.Context, c *permission.Checker, in *wire.CopySnapshotInput) {
 	c.Existing("snapshot", *in.SourceSnapshotId)
-	from := permission.Find(c, store.Snapshots, in.SourceSnapshotId)
+	from := permission.Find(c, ec2.Snapshots, in.SourceSnapshotId)
 	c.New("snapshot", in.TagSpecifications, permission.Key("ec2:Owner", action.Account(ctx)),
 		permission.Key("ec2:Encrypted", encrypts(ctx, c, in.Encrypted, &from)),
 		permission.Key("ec2:VolumeSize", from.SizeGiB), c.ARNKey("ec2:ParentSnapshot", "snapshot", *in.SourceSnapshotId))
@@ -71,7 +71,7 @@ func checkCopySnapshot(ctx context.Context, c *permission.Checker, in *wire.Copy
 
 func checkCreateSnapshot(_ context.Context, c *permission.Checker, in *wire.CreateSnapshotInput) {
 	c.Existing("volume", *in.VolumeId)
-	v := permission.Find(c, store.Volumes, in.VolumeId)
+	v := permission.Find(c, ec2.Volumes, in.VolumeId)
 	v.ID = *in.VolumeId
 	CheckNewSnapshot(c, &v, in.TagSpecifications)
 }
@@ -79,7 +79,7 @@ func checkCreateSnapshot(_ context.Context, c *permission.Checker, in *wire.Crea
 func checkCreateSnapshots(ctx context.Context, c *permission.Checker, in *wire.CreateSnapshotsInput) {
 	of := query.Val(in.InstanceSpecification)
 	c.Existing("instance", query.Val(of.InstanceId))
-	root := permission.Find(c, store.Instances, of.InstanceId).RootDevice
+	root := permission.Find(c, ec2.Instances, of.InstanceId).RootDevice
 	for _, v := range OfInstance(ctx, c, of.InstanceId) {
 		if slices.Contains(of.ExcludeDataVolumeIds, v.ID) || query.Val(of.ExcludeBootVolume) && v.Device == root {
 			continue
@@ -97,11 +97,11 @@ func checkCreateSnapshots(ctx context.Context, c *permission.Checker, in *wire.C
 
 // OfInstance returns the EBS volumes of an instance of the caller's, or none if there is no such instance.
 func OfInstance(ctx context.Context, c *permission.Checker, id *string) []cloud.Volume {
-	i := permission.Find(c, store.Instances, id)
+	i := permission.Find(c, ec2.Instances, id)
 	if i.ID == "" {
 		return nil
 	}
-	all, err := c.Rx.VolumesOfInstance(ctx, i.ID)
+	all, err := ec2.VolumesOfInstance(ctx, c.Rx, i.ID)
 	c.Found(err)
 	return slices.DeleteFunc(all, func(v cloud.Volume) bool { return v.Hidden() })
 }

@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var shareActions = action.Table[*Server]{
@@ -24,7 +25,7 @@ const createVolumePermission = "createVolumePermission"
 func (s *Server) describeSnapshotAttribute(
 	ctx context.Context, rx store.Rx, in *wire.DescribeSnapshotAttributeInput,
 ) (*wire.DescribeSnapshotAttributeOutput, error) {
-	v, err := action.Own(ctx, rx, store.Snapshots, *in.SnapshotId)
+	v, err := action.Own(ctx, rx, ec2.Snapshots, *in.SnapshotId)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func (s *Server) modifySnapshotAttribute(
 	case len(change.Add)+len(change.Remove) > maxShareChanges:
 		return nil, cloud.Faultf("InvalidParameterValue", "One call makes up to %d modifications.", maxShareChanges)
 	}
-	v, err := action.Own(ctx, tx, store.Snapshots, *in.SnapshotId)
+	v, err := action.Own(ctx, tx, ec2.Snapshots, *in.SnapshotId)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +98,7 @@ func (s *Server) modifySnapshotAttribute(
 			}
 		}
 	}
-	return nil, store.Snapshots.Put(ctx, tx, v)
+	return nil, ec2.Snapshots.Put(ctx, tx, v)
 }
 
 const maxShareChanges = 500 // in one call, as on EC2
@@ -149,10 +150,10 @@ func (s *Server) resetSnapshotAttribute(
 	if *in.Attribute != createVolumePermission {
 		return nil, action.Invalid("attribute", *in.Attribute, "It is "+createVolumePermission+".")
 	}
-	v, err := action.Own(ctx, tx, store.Snapshots, *in.SnapshotId)
+	v, err := action.Own(ctx, tx, ec2.Snapshots, *in.SnapshotId)
 	if err != nil {
 		return nil, err
 	}
 	v.Public, v.Hidden, v.ShareWith = false, false, nil
-	return nil, store.Snapshots.Put(ctx, tx, v)
+	return nil, ec2.Snapshots.Put(ctx, tx, v)
 }

@@ -13,6 +13,7 @@ import (
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var snapshotActions = action.Table[*Server]{
@@ -20,7 +21,7 @@ var snapshotActions = action.Table[*Server]{
 	"CreateSnapshot":  service.Then(action.Write((*Server).createSnapshot), (*Server).awaitSnapshot),
 	"CreateSnapshots": service.Then(action.Write((*Server).createSnapshots), (*Server).awaitSnapshots),
 	"DeleteSnapshot":  action.Write((*Server).deleteSnapshot),
-	"DescribeSnapshots": action.Held(store.Snapshots,
+	"DescribeSnapshots": action.Held(ec2.Snapshots,
 		func(in *wire.DescribeSnapshotsInput) []string { return in.SnapshotIds },
 		func(s *cloud.Snapshot) bool { return !s.AtWork() || s.Direct != nil }, (*Server).describeSnapshots),
 	"ListSnapshotsInRecycleBin": action.Read((*Server).listSnapshotsInRecycleBin),
@@ -40,11 +41,11 @@ func (s *Server) createSnapshot(
 	if err != nil {
 		return nil, err
 	}
-	v, err := action.Get(ctx, tx, store.Volumes, *in.VolumeId)
+	v, err := action.Get(ctx, tx, ec2.Volumes, *in.VolumeId)
 	if err != nil {
 		return nil, err
 	}
-	snap, err := tx.AddSnapshot(ctx, v, query.Val(in.Description), "")
+	snap, err := ec2.AddSnapshot(ctx, tx, v, query.Val(in.Description), "")
 	if err != nil {
 		return nil, err
 	}
@@ -71,11 +72,11 @@ func (s *Server) createSnapshots(
 		return nil, action.Missing("InstanceSpecification.InstanceId")
 	}
 	of := in.InstanceSpecification
-	i, err := action.Get(ctx, tx, store.Instances, *of.InstanceId)
+	i, err := action.Get(ctx, tx, ec2.Instances, *of.InstanceId)
 	if err != nil {
 		return nil, err
 	}
-	volumes, err := tx.VolumesOfInstance(ctx, i.ID)
+	volumes, err := ec2.VolumesOfInstance(ctx, tx.Rx, i.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +93,7 @@ func (s *Server) createSnapshots(
 			query.Val(of.ExcludeBootVolume) && v.Device == i.RootDevice {
 			continue
 		}
-		snap, err := tx.AddSnapshot(ctx, v, query.Val(in.Description), group)
+		snap, err := ec2.AddSnapshot(ctx, tx, v, query.Val(in.Description), group)
 		if err != nil {
 			return nil, err
 		}
@@ -149,7 +150,7 @@ func AwaitInstants(ctx context.Context, e *action.Env, ids ...string) error {
 		left = cloud.Snapshot{}
 		err = e.DB.Read(ctx, func(rx store.Rx) error {
 			for _, id := range ids {
-				s, err := action.Get(ctx, rx, store.Snapshots, id)
+				s, err := action.Get(ctx, rx, ec2.Snapshots, id)
 				if cloud.FaultCode(err) != "" { // it was deleted since
 					continue
 				}
@@ -185,11 +186,11 @@ func (s *Server) deleteSnapshot(
 
 // EndSnapshot deletes a snapshot of the caller's, unless an image or a running backup needs it.
 func EndSnapshot(ctx context.Context, tx store.Tx, id string) error {
-	snap, err := action.Own(ctx, tx, store.Snapshots, id)
+	snap, err := action.Own(ctx, tx, ec2.Snapshots, id)
 	if err != nil {
 		return err
 	}
-	images, err := action.List(ctx, tx, store.Images)
+	images, err := action.List(ctx, tx, ec2.Images)
 	if err != nil {
 		return err
 	}
@@ -199,10 +200,10 @@ func EndSnapshot(ctx context.Context, tx store.Tx, id string) error {
 			return cloud.Faultf("InvalidSnapshot.InUse", "The snapshot %s is currently in use by %s", snap.ID, m.ID)
 		}
 	}
-	if err := tx.CheckBackupHold(ctx, snap); err != nil {
+	if err := ec2.CheckBackupHold(ctx, tx, snap); err != nil {
 		return err
 	}
-	return store.Snapshots.Delete(ctx, tx, snap)
+	return ec2.Snapshots.Delete(ctx, tx, snap)
 }
 
 // copySnapshot makes another snapshot that has what one has that the caller may use.
@@ -224,7 +225,7 @@ func (s *Server) copySnapshot(
 	if err != nil {
 		return nil, err
 	}
-	from, err := action.Get(ctx, tx, store.Snapshots, *in.SourceSnapshotId)
+	from, err := action.Get(ctx, tx, ec2.Snapshots, *in.SourceSnapshotId)
 	if err != nil {
 		return nil, err
 	}
@@ -233,7 +234,7 @@ func (s *Server) copySnapshot(
 	if err != nil {
 		return nil, err
 	}
-	to, err := tx.CopySnapshot(ctx, from, action.Account(ctx), query.Val(in.Description), e)
+	to, err := ec2.CopySnapshot(ctx, tx, from, action.Account(ctx), query.Val(in.Description), e)
 	if err != nil {
 		return nil, err
 	}
@@ -277,7 +278,7 @@ func (s *Server) describeSnapshots(
 			if err := action.CheckAccounts(in.RestorableByUserIds, "self", "all"); err != nil {
 				return nil, err
 			}
-			list, err := action.Next(ctx, rx, store.Snapshots, at)
+			list, err := action.Next(ctx, rx, ec2.Snapshots, at)
 			return action.Keep(list, func(v cloud.Snapshot) bool {
 				return v.Owner().Among(in.OwnerIds, acct) && restorableBy(&v, acct, in.RestorableByUserIds)
 			}), err

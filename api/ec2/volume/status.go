@@ -10,6 +10,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 var statusActions = action.Table[*Server]{
@@ -20,7 +21,7 @@ var statusActions = action.Table[*Server]{
 }
 
 // health returns the status of a volume, and what its details say.
-func health(v *store.VolumeStatus) (status, io, performance string) {
+func health(v *ec2.VolumeStatus) (status, io, performance string) {
 	switch {
 	case v.State == cloud.VolumeError, !v.Missing.IsZero():
 		return "impaired", "failed", "not-applicable"
@@ -31,7 +32,7 @@ func health(v *store.VolumeStatus) (status, io, performance string) {
 }
 
 // eventsOf returns why a volume is impaired, or else that it was rolled back.
-func eventsOf(v *store.VolumeStatus) []wire.VolumeStatusEvent {
+func eventsOf(v *ec2.VolumeStatus) []wire.VolumeStatusEvent {
 	event := func(kind string, since *time.Time, text string) []wire.VolumeStatusEvent {
 		return []wire.VolumeStatusEvent{{EventId: new("evol-" + strings.TrimPrefix(v.ID, "vol-")), EventType: &kind,
 			InstanceId: action.Opt(v.InstanceID), NotBefore: since, Description: &text}}
@@ -59,13 +60,13 @@ func (s *Server) describeVolumeStatus(
 ) (*wire.DescribeVolumeStatusOutput, error) {
 	sel := action.Selection{Param: "volumeIds", Prefix: "vol", IDs: in.VolumeIds, Filters: in.Filters,
 		Max: in.MaxResults, Token: in.NextToken}
-	page, next, err := action.Choose(ctx, rx, sel, s.statusFilters(), func(v *store.VolumeStatus) string { return v.ID },
-		func(at *action.Cursor) ([]store.VolumeStatus, error) {
-			volumes, err := action.Next(ctx, rx, store.Volumes, at)
+	page, next, err := action.Choose(ctx, rx, sel, s.statusFilters(), func(v *ec2.VolumeStatus) string { return v.ID },
+		func(at *action.Cursor) ([]ec2.VolumeStatus, error) {
+			volumes, err := action.Next(ctx, rx, ec2.Volumes, at)
 			if err != nil {
 				return nil, err
 			}
-			return rx.VolumeStatuses(ctx, volumes)
+			return ec2.VolumeStatuses(ctx, rx, volumes)
 		})
 	if err != nil {
 		return nil, err
@@ -88,15 +89,15 @@ func (s *Server) describeVolumeStatus(
 	return out, nil
 }
 
-func (s *Server) statusFilters() query.Fields[action.Tagged[store.VolumeStatus]] {
-	none := action.Field(func(*store.VolumeStatus) string { return "" })
-	event := func(get func(*wire.VolumeStatusEvent) string) func(action.Tagged[store.VolumeStatus]) []string {
-		return action.Fields(func(v *store.VolumeStatus) []string { return action.Each(eventsOf(v), get) })
+func (s *Server) statusFilters() query.Fields[action.Tagged[ec2.VolumeStatus]] {
+	none := action.Field(func(*ec2.VolumeStatus) string { return "" })
+	event := func(get func(*wire.VolumeStatusEvent) string) func(action.Tagged[ec2.VolumeStatus]) []string {
+		return action.Fields(func(v *ec2.VolumeStatus) []string { return action.Each(eventsOf(v), get) })
 	}
-	return query.Fields[action.Tagged[store.VolumeStatus]]{
+	return query.Fields[action.Tagged[ec2.VolumeStatus]]{
 		"action.code": none, "action.description": none, "action.event-id": none,
-		"availability-zone": action.Field(func(v *store.VolumeStatus) string { return v.Zone }),
-		"availability-zone-id": action.Field(func(v *store.VolumeStatus) string {
+		"availability-zone": action.Field(func(v *ec2.VolumeStatus) string { return v.Zone }),
+		"availability-zone-id": action.Field(func(v *ec2.VolumeStatus) string {
 			return cloud.ZoneID(s.Cfg.Region, v.Zone)
 		}),
 		"event.description": event(func(e *wire.VolumeStatusEvent) string { return *e.Description }),
@@ -104,15 +105,15 @@ func (s *Server) statusFilters() query.Fields[action.Tagged[store.VolumeStatus]]
 		"event.event-type":  event(func(e *wire.VolumeStatusEvent) string { return *e.EventType }),
 		"event.not-after":   none,
 		"event.not-before":  event(func(e *wire.VolumeStatusEvent) string { return action.Instant(*e.NotBefore)[0] }),
-		"volume-status.details-name": action.Fields(func(*store.VolumeStatus) []string {
+		"volume-status.details-name": action.Fields(func(*ec2.VolumeStatus) []string {
 			return []string{"io-enabled",
 				"io-performance"}
 		}),
-		"volume-status.details-status": action.Fields(func(v *store.VolumeStatus) []string {
+		"volume-status.details-status": action.Fields(func(v *ec2.VolumeStatus) []string {
 			_, io, performance := health(v)
 			return []string{io, performance}
 		}),
-		"volume-status.status": action.Field(func(v *store.VolumeStatus) string {
+		"volume-status.status": action.Field(func(v *ec2.VolumeStatus) string {
 			status, _, _ := health(v)
 			return status
 		}),
@@ -123,7 +124,7 @@ func (s *Server) statusFilters() query.Fields[action.Tagged[store.VolumeStatus]]
 func (s *Server) describeVolumeAttribute(
 	ctx context.Context, rx store.Rx, in *wire.DescribeVolumeAttributeInput,
 ) (*wire.DescribeVolumeAttributeOutput, error) {
-	v, err := action.Get(ctx, rx, store.Volumes, *in.VolumeId)
+	v, err := action.Get(ctx, rx, ec2.Volumes, *in.VolumeId)
 	if err != nil {
 		return nil, err
 	}
@@ -146,18 +147,18 @@ func (s *Server) modifyVolumeAttribute(
 	if in.AutoEnableIO == nil || in.AutoEnableIO.Value == nil {
 		return nil, action.Missing("AutoEnableIO.Value")
 	}
-	v, err := action.Get(ctx, tx, store.Volumes, *in.VolumeId)
+	v, err := action.Get(ctx, tx, ec2.Volumes, *in.VolumeId)
 	if err != nil {
 		return nil, err
 	}
 	v.HoldIO = !*in.AutoEnableIO.Value
-	return nil, store.Volumes.Put(ctx, tx, v)
+	return nil, ec2.Volumes.Put(ctx, tx, v)
 }
 
 // enableVolumeIO has nothing to do, for a volume's reads and writes are never switched off.
 func (s *Server) enableVolumeIO(
 	ctx context.Context, rx store.Rx, in *wire.EnableVolumeIOInput,
 ) (*wire.EnableVolumeIOOutput, error) {
-	_, err := action.Get(ctx, rx, store.Volumes, *in.VolumeId)
+	_, err := action.Get(ctx, rx, ec2.Volumes, *in.VolumeId)
 	return nil, err
 }

@@ -14,6 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Actions are what the family serves: each file has a table of its own.
@@ -22,7 +23,7 @@ var Actions = action.Join(attachActions, changeActions, keyActions, publicAccess
 
 var volumeActions = action.Table[*Server]{
 	"DeleteVolume": action.Write((*Server).deleteVolume),
-	"DescribeVolumes": action.Held(store.Volumes, func(in *wire.DescribeVolumesInput) []string { return in.VolumeIds },
+	"DescribeVolumes": action.Held(ec2.Volumes, func(in *wire.DescribeVolumesInput) []string { return in.VolumeIds },
 		atRest, (*Server).describeVolumes),
 }
 
@@ -46,7 +47,7 @@ func (s *Server) describeVolumes(
 		Max: in.MaxResults, Token: in.NextToken}
 	page, next, err := action.Choose(ctx, rx, sel, s.volumeFilters(), volumeID,
 		func(at *action.Cursor) ([]cloud.Volume, error) {
-			return action.Next(ctx, rx, store.Volumes, at)
+			return action.Next(ctx, rx, ec2.Volumes, at)
 		})
 	if err != nil {
 		return nil, err
@@ -68,11 +69,11 @@ func (s *Server) deleteVolume(
 	if id == "" {
 		return nil, action.Missing("VolumeId")
 	}
-	v, err := action.Get(ctx, tx, store.Volumes, id)
+	v, err := action.Get(ctx, tx, ec2.Volumes, id)
 	if err != nil {
 		return nil, err
 	}
-	return nil, tx.EndVolume(ctx, v)
+	return nil, ec2.EndVolume(ctx, tx, v)
 }
 
 // wireVolume returns a volume as the API shows it. Clients want snapshotId and

@@ -11,6 +11,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // wantRunning lets the cloud settle, and returns the instances that run. It reads the store, because a suspended
@@ -19,7 +20,7 @@ func (s *authzSite) wantRunning(want int) (all []cloud.Instance) {
 	s.t.Helper()
 	s.settle()
 	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		all, err = store.Instances.All(ctx, rx)
+		all, err = ec2.Instances.All(ctx, rx)
 		return err
 	}))
 	if all = slices.DeleteFunc(all, func(i cloud.Instance) bool { return !i.Holds() }); len(all) != want {
@@ -77,16 +78,16 @@ func TestSuspensionPausesImports(t *testing.T) {
 		s.settle()
 		s.admin("POST", "/accounts/first/suspend", "")
 		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error { // as if it had not had its turn
-			task, err := store.Transfers.Get(ctx, tx, s.Root.Account, id)
+			task, err := ec2.Transfers.Get(ctx, tx, s.Root.Account, id)
 			if err != nil {
 				return err
 			}
 			task.State, task.SnapshotID = cloud.TransferActive, ""
-			return store.Transfers.Put(ctx, tx, task)
+			return ec2.Transfers.Put(ctx, tx, task)
 		}))
 		s.settle()
 		s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) error {
-			active, err := rx.TransfersActive(ctx)
+			active, err := ec2.TransfersActive(ctx, rx)
 			if len(active) != 1 {
 				s.t.Error("the import has ended during the suspension")
 			}

@@ -26,6 +26,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const sendSSHKey = "ec2-instance-connect:SendSSHPublicKey"
@@ -40,7 +41,7 @@ func (s *connectSite) send(c *servicetest.Client, instance, user, zone string) *
 func (s *connectSite) managed(instance, path string) string {
 	var i cloud.Instance
 	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		i, _, err = store.Instances.Find(ctx, rx, instance)
+		i, _, err = ec2.Instances.Find(ctx, rx, instance)
 		return err
 	}))
 	w := httptest.NewRecorder()

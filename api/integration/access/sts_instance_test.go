@@ -21,6 +21,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -67,7 +68,7 @@ func (g *guest) wait(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 	g.Must(g.Read(g.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		g.Instance, _, err = store.Instances.Find(ctx, rx, g.id)
+		g.Instance, _, err = ec2.Instances.Find(ctx, rx, g.id)
 		return err
 	}))
 }
@@ -145,9 +146,9 @@ func TestInstanceCredentials(t *testing.T) {
 		first.Query("ec2:DescribeVpcs").OK()
 
 		g.Must(g.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-			n, _, _ := store.Nodes.Find(ctx, tx, g.Node)
+			n, _, _ := ec2.Nodes.Find(ctx, tx, g.Node)
 			n.Cordoned, n.Drain = true, cloud.DrainAll
-			return store.Nodes.Put(ctx, tx, n)
+			return ec2.Nodes.Put(ctx, tx, n)
 		}))
 		boot := g.Boot
 		if g.wait(time.Minute); g.Node != other || g.Boot != boot {

@@ -16,6 +16,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // An alarmSite runs in virtual time. A test starts in the middle of a minute.
@@ -158,7 +159,7 @@ func (s *alarmSite) launch(more ...string) string {
 
 func (s *alarmSite) instance(id string) (i cloud.Instance) {
 	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		i, err = store.Instances.Get(ctx, rx, s.Root.Account, id)
+		i, err = ec2.Instances.Get(ctx, rx, s.Root.Account, id)
 		return err
 	}))
 	return i

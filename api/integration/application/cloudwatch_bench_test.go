@@ -20,6 +20,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/series"
 )
 
@@ -186,7 +187,7 @@ func (c *benchCloud) awaitRunning(n int) (running []cloud.Instance) {
 	for range 100 {
 		awaitIdle()
 		c.Must(c.Read(c.b.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-			running, err = store.Instances.Query(ctx, rx, store.Instances.Where("state = 'running'"))
+			running, err = ec2.Instances.Query(ctx, rx, ec2.Instances.Where("state = 'running'"))
 			return err
 		}))
 		if len(running) == n {

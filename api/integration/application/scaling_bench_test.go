@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // newLargeSite has capacity for 2,500 instances in the subnet that it returns.
@@ -24,7 +25,7 @@ func (s *scalingSite) awaitRunning(want int64) {
 	for deadline := time.Now().Add(5 * time.Minute); time.Now().Before(deadline); time.Sleep(25 * time.Millisecond) {
 		var counts map[string]int64
 		s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-			counts, err = rx.InstancesByState(ctx)
+			counts, err = ec2.InstancesByState(ctx, rx)
 			return err
 		}))
 		if counts["running"] == want {

@@ -9,6 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 func TestGroupKeepsItsCapacity(t *testing.T) {
@@ -138,7 +139,7 @@ func TestLaunchConfiguration(t *testing.T) {
 
 func TestZones(t *testing.T) {
 	simulate(t, func(s *scalingSite) {
-		cordon := func(on bool) { changeRow(s, store.Nodes, "b1", func(n *cloud.Node) { n.Cordoned = on }) }
+		cordon := func(on bool) { changeRow(s, ec2.Nodes, "b1", func(n *cloud.Node) { n.Cordoned = on }) }
 		cordon(true)
 		s.create(4, "AvailabilityZoneDistribution.CapacityDistributionStrategy=balanced-only")
 		s.expect(byZone, "2 test-1a")
@@ -187,7 +188,7 @@ func TestMixedInstances(t *testing.T) {
 
 		victim := s.row(s.instances()[0].ID)
 		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
-			return tx.Interrupt(ctx, &victim, cloud.CauseCapacity, "test")
+			return ec2.Interrupt(ctx, tx, &victim, cloud.CauseCapacity, "test")
 		}))
 		wait(10 * time.Second)
 		s.expectState(victim.ID, "")

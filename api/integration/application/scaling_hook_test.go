@@ -15,6 +15,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // putHook names the hook after its transition.
@@ -151,7 +152,7 @@ func (s *scalingSite) scaleWithKills(random *rand.Rand) {
 	}
 	s.expect(byState, "")
 	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) error {
-		all, err := store.Instances.All(ctx, rx)
+		all, err := ec2.Instances.All(ctx, rx)
 		if len(all) != 2*size {
 			s.t.Errorf("%d instances were launched, want %d", len(all), 2*size)
 		}

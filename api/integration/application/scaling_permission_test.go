@@ -10,6 +10,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
+	"eucad/store/module/ec2"
 	"eucad/store/module/iam"
 )
 
@@ -114,7 +115,7 @@ func TestGroupObeysTheOperator(t *testing.T) {
 		i := s.row(s.instances()[0].ID)
 		s.changeAccount(func(a *cloud.Account) { a.Suspended = true })
 		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
-			return tx.StopInstance(ctx, &i, false, new(cloud.UserInitiated))
+			return ec2.StopInstance(ctx, tx, &i, false, new(cloud.UserInitiated))
 		}))
 		if wait(time.Minute); s.row(i.ID).State != cloud.Stopped {
 			s.t.Errorf("a suspended account's instance is %s", s.row(i.ID).State)

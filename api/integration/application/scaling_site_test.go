@@ -16,6 +16,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -159,7 +160,7 @@ func (s *scalingSite) activities(texts ...string) string {
 
 func (s *scalingSite) row(id string) (i cloud.Instance) {
 	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		i, _, err = store.Instances.Find(ctx, rx, id)
+		i, _, err = ec2.Instances.Find(ctx, rx, id)
 		return err
 	}))
 	return i

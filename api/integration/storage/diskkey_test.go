@@ -9,6 +9,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/kms"
 )
 
@@ -134,10 +135,10 @@ func TestCheckFindsDamageUnderDisabledKey(t *testing.T) {
 		id := s.id(createVolume(s.Root, diskKeyWith(key)...), "volumeId")
 		s.setState(key, kms.Disabled)
 		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
-			v, _, err := store.Volumes.Find(ctx, tx, id)
+			v, _, err := ec2.Volumes.Find(ctx, tx, id)
 			s.Must(err)
 			v.Key[len(v.Key)-1]++
-			return store.Volumes.Put(ctx, tx, v)
+			return ec2.Volumes.Put(ctx, tx, v)
 		}))
 		if got := s.problems(); len(got) != 1 {
 			s.t.Errorf("problems = %v, want one about %s", got, id)
@@ -264,7 +265,7 @@ func TestDefaultKeyOfOlderVolume(t *testing.T) {
 		v := cloud.Volume{ID: cloud.NewID("vol"), AccountID: c.Account, Zone: "test-1a", Pool: cloud.PoolNetwork,
 			Type: "gp2", SizeGiB: 1, State: cloud.VolumeCreating, Encrypted: true}
 		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
-			return tx.AddVolume(ctx, &v)
+			return ec2.AddVolume(ctx, tx, &v)
 		}))
 		wantKey(c, v.ID, "arn:aws:kms:test-1:"+c.Account+":alias/aws/ebs")
 		wantKey(c, v.ID, createVolume(c, "Encrypted", "true").OK(":key/").Field("kmsKeyId"))

@@ -19,6 +19,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -148,7 +149,7 @@ func (s *dlmSite) skip(d time.Duration) {
 // snapshots returns those that were taken of volumes, oldest first.
 func (s *dlmSite) snapshots() (all []cloud.Snapshot) {
 	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		all, err = store.Snapshots.All(ctx, rx)
+		all, err = ec2.Snapshots.All(ctx, rx)
 		return err
 	}))
 	slices.SortFunc(all, func(a, b cloud.Snapshot) int {

@@ -25,6 +25,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -153,7 +154,7 @@ type hostState struct{ exists, lost, open, closing, capable bool }
 // compareHosts schedules the load balancers on hosts that have changed, and all that wait for something.
 func (c *Controller) compareHosts(ctx context.Context) error {
 	return c.db.Read(ctx, func(rx store.Rx) error {
-		hosts, err := store.Nodes.All(ctx, rx)
+		hosts, err := ec2.Nodes.All(ctx, rx)
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"eucad/store/base/arn"
 	"eucad/store/cloud"
 	"eucad/store/module/acm"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 	"eucad/store/module/iam"
 )
@@ -85,7 +86,7 @@ func inputsOf(ctx context.Context, rx store.Rx, lb *elb.LoadBalancer, config *ba
 		}
 		for _, t := range targets {
 			if set[input{kind: elb.KindTarget, id: t.ID}] = true; t.InstanceID != "" {
-				set[input{kind: store.KindInstance, id: t.InstanceID}] = true
+				set[input{kind: ec2.KindInstance, id: t.InstanceID}] = true
 				continue
 			}
 			hasAddresses = true
@@ -102,13 +103,13 @@ func inputsOf(ctx context.Context, rx store.Rx, lb *elb.LoadBalancer, config *ba
 // addAddressSpace adds what decides whether IP targets are usable. They may be in a peered account's VPC, and any
 // account can request a peering.
 func addAddressSpace(ctx context.Context, rx store.Rx, lb *elb.LoadBalancer, set map[input]bool) error {
-	set[input{kind: store.KindPeering}] = true
-	set[input{kind: store.KindSubnet, account: lb.AccountID}] = true
-	set[input{kind: store.KindRouteTable, account: lb.AccountID}] = true
-	peerings, err := rx.PeeringsOfVpc(ctx, lb.VpcID)
+	set[input{kind: ec2.KindPeering}] = true
+	set[input{kind: ec2.KindSubnet, account: lb.AccountID}] = true
+	set[input{kind: ec2.KindRouteTable, account: lb.AccountID}] = true
+	peerings, err := ec2.PeeringsOfVpc(ctx, rx, lb.VpcID)
 	for _, p := range peerings {
 		if p.State == cloud.PeeringActive {
-			set[input{kind: store.KindSubnet, account: p.Other(lb.VpcID).AccountID}] = true
+			set[input{kind: ec2.KindSubnet, account: p.Other(lb.VpcID).AccountID}] = true
 		}
 	}
 	return err

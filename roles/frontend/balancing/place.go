@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -39,7 +40,7 @@ const maxRefusals = 5
 // chooseHost returns the next host for n: of the others in its zone, the one with the fewest nodes. Those on which n
 // has failed come last. If there is none, it sets n.Waits and returns "".
 func chooseHost(ctx context.Context, rx store.Rx, n *elb.Node) (best string, err error) {
-	hosts, err := store.Nodes.All(ctx, rx)
+	hosts, err := ec2.Nodes.All(ctx, rx)
 	if err != nil {
 		return "", err
 	}
@@ -81,7 +82,7 @@ func chooseHost(ctx context.Context, rx store.Rx, n *elb.Node) (best string, err
 // awaitUpgrades sets n.Waits if a host is too old to route replies back through a Network Load Balancer. Targets there
 // would pass their checks, and yet serve nobody.
 func awaitUpgrades(ctx context.Context, rx store.Rx, n *elb.Node) error {
-	hosts, err := store.Nodes.All(ctx, rx)
+	hosts, err := ec2.Nodes.All(ctx, rx)
 	if at := slices.IndexFunc(hosts, func(h cloud.Node) bool { return !h.Balancers && !h.Lost }); at >= 0 {
 		n.Waits = "upgrade eucad on " + hosts[at].Name + ": Network Load Balancers need the support of all hosts"
 	}

@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -55,9 +56,9 @@ func (p *Plans) Note(ctx context.Context, rx store.Rx, c store.Change) error {
 		return nil
 	}
 	switch {
-	case c.Kind == store.KindNode:
+	case c.Kind == ec2.KindNode:
 		p.c.schedule(hostsTask, 0)
-	case c.Kind == store.KindInstance && c.Is == string(cloud.Terminated):
+	case c.Kind == ec2.KindInstance && c.Is == string(cloud.Terminated):
 		p.c.deregister(c.ID)
 	case c.Kind == elb.KindTarget:
 		p.c.deregister()

@@ -14,6 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -57,7 +58,7 @@ func (r *round) run(ctx context.Context, in *report) error {
 		before[n.ID], r.nodes = n, append(r.nodes, &n)
 		names = append(append(names, n.Host), n.Former...)
 	}
-	if r.hosts, err = store.Nodes.Among(ctx, r.tx, names); err != nil {
+	if r.hosts, err = ec2.Nodes.Among(ctx, r.tx, names); err != nil {
 		return err
 	}
 	for _, n := range r.nodes {

@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -56,7 +57,7 @@ func (c *Control) accountSteps() *steps[cloud.Account, remainder] {
 
 // lookAtAccount reads what is left of an account.
 func (c *Control) lookAtAccount(ctx context.Context, rx store.Rx, a *cloud.Account) (*remainder, error) {
-	left, err := rx.AccountLeft(ctx, a.ID)
+	left, err := ec2.AccountLeft(ctx, rx, a.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -71,10 +72,10 @@ func (c *Control) lookAtAccount(ctx context.Context, rx store.Rx, a *cloud.Accou
 		return &remainder{left: left}, nil
 	}
 	if left[0].Volume {
-		v, _, err := store.Volumes.Find(ctx, rx, left[0].ID)
+		v, _, err := ec2.Volumes.Find(ctx, rx, left[0].ID)
 		return &remainder{left, v.Late}, err
 	}
-	i, _, err := store.Instances.Find(ctx, rx, left[0].ID)
+	i, _, err := ec2.Instances.Find(ctx, rx, left[0].ID)
 	return &remainder{left, i.Late}, err
 }
 
@@ -105,7 +106,7 @@ func applyAccount(ctx context.Context, tx store.Tx, was, next cloud.Account, r *
 		return false, tx.DeleteAccount(ctx, next)
 	}
 	if !r.ending() {
-		if err := tx.EndAccount(ctx, next.ID, batchMax); err != nil { // the next pass goes on
+		if err := ec2.EndAccount(ctx, tx, next.ID, batchMax); err != nil { // the next pass goes on
 			return false, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -87,7 +88,7 @@ func TestDeleteAccount(t *testing.T) {
 		put := func(id string, state cloud.InstanceState) {
 			t.Helper()
 			write(func(tx store.Tx) error {
-				return store.Instances.Put(ctx, tx, cloud.Instance{ID: id, AccountID: a.ID, State: state,
+				return ec2.Instances.Put(ctx, tx, cloud.Instance{ID: id, AccountID: a.ID, State: state,
 					Since: tx.Now(), Node: "n1", Boot: 1, CPUs: 1, TerminationProtected: true})
 			})
 		}
@@ -100,7 +101,7 @@ func TestDeleteAccount(t *testing.T) {
 					return err
 				}
 				out = append(out, string(now.State))
-				all, err := store.Instances.List(ctx, rx, a.ID)
+				all, err := ec2.Instances.List(ctx, rx, a.ID)
 				for _, i := range all {
 					out = append(out, string(i.State))
 				}

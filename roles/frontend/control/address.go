@@ -10,6 +10,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // loseAddresses takes from an instance the public addresses that the site has other
@@ -18,7 +19,7 @@ func (c *Control) loseAddresses(
 	ctx context.Context, tx store.Tx, i cloud.Instance, taken map[netip.Addr]string,
 ) error {
 	for _, ip := range slices.SortedFunc(maps.Keys(taken), netip.Addr.Compare) {
-		lost, err := tx.LoseAddress(ctx, i.ID, ip, c.opt.PublicRange)
+		lost, err := ec2.LoseAddress(ctx, tx, i.ID, ip, c.opt.PublicRange)
 		if err != nil {
 			return err
 		}
@@ -27,7 +28,7 @@ func (c *Control) loseAddresses(
 		}
 		slog.Warn("an instance lost its public address: another device uses it", "instance", i.ID, "node", i.Node,
 			"address", ip.String(), "holder", taken[ip])
-		err = tx.Note(ctx, i.ID, cloud.Event{Kind: cloud.EventWaiting, At: tx.Now(), Boot: i.Boot,
+		err = ec2.Note(ctx, tx, i.ID, cloud.Event{Kind: cloud.EventWaiting, At: tx.Now(), Boot: i.Boot,
 			Text: fmt.Sprintf("its public address %s was removed: the device %s already uses it", ip, taken[ip])})
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // An address that somebody at the site has is taken from its instance, once, and
@@ -20,8 +21,8 @@ func TestTakenAddress(t *testing.T) {
 	ip := netip.MustParseAddr("192.0.2.77")
 	err := c.db.Write(t.Context(), func(tx store.Tx) error {
 		n := cloud.Interface{ID: "eni-1", AccountID: "a", InstanceID: instance, WantsPublic: true}
-		return errors.Join(store.Interfaces.Add(t.Context(), tx, n),
-			store.Addresses.Add(t.Context(), tx, cloud.NewAutoAddress(&n, cloud.PublicRange{Prefix: c.opt.PublicRange}, ip)))
+		return errors.Join(ec2.Interfaces.Add(t.Context(), tx, n),
+			ec2.Addresses.Add(t.Context(), tx, cloud.NewAutoAddress(&n, cloud.PublicRange{Prefix: c.opt.PublicRange}, ip)))
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +32,7 @@ func TestTakenAddress(t *testing.T) {
 		report(t, c, plan.Status{Taken: map[netip.Addr]string{ip: "02:00:00:00:00:01"}})
 	}
 	err = c.db.Read(t.Context(), func(rx store.Rx) error {
-		as, err := rx.AddressesOfInterface(t.Context(), "eni-1")
+		as, err := ec2.AddressesOfInterface(t.Context(), rx, "eni-1")
 		if len(as) != 1 || as[0].IP == ip {
 			t.Errorf("it has %+v, want another address", as)
 		}

@@ -13,6 +13,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Terminating an instance with many volumes and tags is slow. Other writers must not wait for all such instances.
@@ -24,7 +25,7 @@ func TestSlowBatchYieldsToOtherWriters(t *testing.T) {
 		if err := c.db.Write(ctx, func(tx store.Tx) (err error) {
 			for n := range instances {
 				i := cloud.Instance{ID: fmt.Sprint("i-", n), AccountID: "a", State: cloud.ShuttingDown, Node: "n1"}
-				items, err = append(items, item[plan.Status]{id: i.ID}), errors.Join(err, store.Instances.Put(ctx, tx, i))
+				items, err = append(items, item[plan.Status]{id: i.ID}), errors.Join(err, ec2.Instances.Put(ctx, tx, i))
 			}
 			return err
 		}); err != nil {

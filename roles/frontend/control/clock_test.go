@@ -13,6 +13,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -37,7 +38,7 @@ func TestClockIsSet(t *testing.T) {
 				defer db.Close()
 				ctx := t.Context()
 				err = db.Write(ctx, func(tx store.Tx) error {
-					return store.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", State: cloud.Pending,
+					return ec2.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", State: cloud.Pending,
 						Since: tx.Now(), Node: "n1", Boot: 1, CPUs: 1})
 				})
 				if err != nil {
@@ -50,7 +51,7 @@ func TestClockIsSet(t *testing.T) {
 						t.Fatal(err)
 					}
 					err := db.Read(ctx, func(rx store.Rx) (err error) {
-						out, ok, err = store.Instances.Find(ctx, rx, instance)
+						out, ok, err = ec2.Instances.Find(ctx, rx, instance)
 						return err
 					})
 					if err != nil {

@@ -18,6 +18,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -174,7 +175,7 @@ func (c *Control) ReportFrom(ctx context.Context, name string, statuses []plan.S
 				own = append(own, s)
 				continue
 			}
-			stray, left, err := store.Strays.Find(ctx, rx, cloud.StrayKey(s.ID, name))
+			stray, left, err := ec2.Strays.Find(ctx, rx, cloud.StrayKey(s.ID, name))
 			switch {
 			case err != nil:
 				return err
@@ -193,7 +194,7 @@ func (c *Control) ReportFrom(ctx context.Context, name string, statuses []plan.S
 		err := c.db.Write(ctx, func(tx store.Tx) error {
 			for _, s := range gone {
 				slog.Info("node removed its stale copy of a reassigned instance", "node", name, "copy", s.Key())
-				if err := store.Strays.Delete(ctx, tx, s); err != nil {
+				if err := ec2.Strays.Delete(ctx, tx, s); err != nil {
 					return err
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // recordEviction stores the notice that a workstation has given by itself, and reclaims the instance if it has
@@ -20,7 +21,7 @@ func recordEviction(ctx context.Context, tx store.Tx, was, next cloud.Instance, 
 		return was, next, nil
 	}
 	i, e := was, s.Eviction
-	if err := tx.Interrupt(ctx, &i, cloud.CauseCapacity, "its node "+i.Node+" is closed: "+e.Reason); err != nil {
+	if err := ec2.Interrupt(ctx, tx, &i, cloud.CauseCapacity, "its node "+i.Node+" is closed: "+e.Reason); err != nil {
 		return was, next, err
 	}
 	if n := &i.Spot.Interruption; n.Delivered.IsZero() || e.Deadline.Before(n.Deadline) {
@@ -28,13 +29,13 @@ func recordEviction(ctx context.Context, tx store.Tx, was, next cloud.Instance, 
 			n.Issued, n.Delivered = e.Issued, e.Issued
 		}
 		n.Deadline = e.Deadline
-		if err := store.Instances.Put(ctx, tx, i); err != nil {
+		if err := ec2.Instances.Put(ctx, tx, i); err != nil {
 			return was, next, err
 		}
 	}
 	if !e.Expired.IsZero() || ended(i, s) || i.Spot.Hibernates {
 		slog.Info("a workstation has evicted a Spot instance", "instance", i.ID, "node", i.Node)
-		if err := tx.Reclaim(ctx, &i); err != nil {
+		if err := ec2.Reclaim(ctx, tx, &i); err != nil {
 			return was, next, err
 		}
 	}

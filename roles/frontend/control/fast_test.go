@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -38,9 +39,9 @@ func TestFastCloud(t *testing.T) {
 		start, wall := time.Now(), db.Now()
 		err = db.Write(ctx, func(tx store.Tx) error {
 			return errors.Join(
-				store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
-				store.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
-				tx.AddInstance(ctx, cloud.Instance{ID: "i-00000000000000001", AccountID: "a", VpcID: "vpc-1",
+				ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
+				ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
+				ec2.AddInstance(ctx, tx, cloud.Instance{ID: "i-00000000000000001", AccountID: "a", VpcID: "vpc-1",
 					State: cloud.Pending, Since: tx.Now(), Node: "n1", Boot: 1, CPUs: 1, MemoryMiB: 64}))
 		})
 		if err != nil {
@@ -50,7 +51,7 @@ func TestFastCloud(t *testing.T) {
 			t.Helper()
 			synctest.Wait()
 			err := db.Read(ctx, func(rx store.Rx) (err error) {
-				i, _, err = store.Instances.Find(ctx, rx, "i-00000000000000001")
+				i, _, err = ec2.Instances.Find(ctx, rx, "i-00000000000000001")
 				return err
 			})
 			if err != nil {

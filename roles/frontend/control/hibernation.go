@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // memoryFailures are what owners are told, who must learn nothing about hosts.
@@ -37,13 +38,13 @@ func (c *Control) settleMemory(ctx context.Context, tx store.Tx, was cloud.Insta
 	switch {
 	case outcome != "" && outcome != plan.MemorySaved:
 		slog.Warn("cannot use a memory image", "instance", i.ID, "node", i.Node, "err", s.Memory.Err)
-		err := tx.Note(ctx, i.ID, cloud.Event{Kind: cloud.EventMemoryFailed, At: tx.Now(), Boot: i.Boot,
+		err := ec2.Note(ctx, tx, i.ID, cloud.Event{Kind: cloud.EventMemoryFailed, At: tx.Now(), Boot: i.Boot,
 			Text: "on " + i.Node + ": " + s.Memory.Err})
 		if err != nil {
 			return err
 		}
 		if outcome == plan.MemoryIncompatible && i.Resuming() {
-			return tx.ResumeElsewhere(ctx, i, cmp.Or(c.opt.Policy, place.DefaultPolicy))
+			return ec2.ResumeElsewhere(ctx, tx, i, cmp.Or(c.opt.Policy, place.DefaultPolicy))
 		}
 	case i.SavingMemory() && i.Cut: // by its deadline
 		why, i.Cut = "saving the memory took too long", false
@@ -51,5 +52,5 @@ func (c *Control) settleMemory(ctx context.Context, tx store.Tx, was cloud.Insta
 		return nil
 	}
 	i.Since, i.Late = tx.Now(), "" // the shutdown or boot has its whole time
-	return tx.DiscardMemory(ctx, i, why)
+	return ec2.DiscardMemory(ctx, tx, i, why)
 }

@@ -9,6 +9,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // waitingTime is how long a start waits for a report before its history says
@@ -112,7 +113,7 @@ func (c *Control) noteSent(ctx context.Context) error {
 				if !unreported { // a report has recorded it while earlier parts were written
 					continue
 				}
-				if err := tx.Note(ctx, id, late[id].event()); err != nil {
+				if err := ec2.Note(ctx, tx, id, late[id].event()); err != nil {
 					return err
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -27,8 +28,8 @@ func newControl(t *testing.T) *Control {
 	t.Cleanup(func() { db.Close() })
 	err = db.Write(t.Context(), func(tx store.Tx) error {
 		return errors.Join(
-			store.Nodes.Put(t.Context(), tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
-			store.Instances.Put(t.Context(), tx, cloud.Instance{ID: instance, AccountID: "a", State: cloud.Pending,
+			ec2.Nodes.Put(t.Context(), tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
+			ec2.Instances.Put(t.Context(), tx, cloud.Instance{ID: instance, AccountID: "a", State: cloud.Pending,
 				Since: tx.Now(), Node: "n1", Boot: 1, CPUs: 1}))
 	})
 	if err != nil {
@@ -50,7 +51,7 @@ func history(t *testing.T, c *Control) string {
 	t.Helper()
 	var out []string
 	err := c.db.Read(t.Context(), func(rx store.Rx) error {
-		all, err := rx.History(t.Context(), instance)
+		all, err := ec2.History(t.Context(), rx, instance)
 		for _, e := range all {
 			out = append(out, strings.TrimSpace(string(e.Kind)+" "+e.Text))
 		}

@@ -12,6 +12,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Each state that waits has a deadline, after which the instance moves to a
@@ -28,8 +29,8 @@ const (
 // instanceSteps say how an instance gets from one state to the next.
 func (c *Control) instanceSteps() *steps[cloud.Instance, plan.Status] {
 	return &steps[cloud.Instance, plan.Status]{
-		db: c.db, table: store.Instances,
-		waiting: func(ctx context.Context, rx store.Rx) ([]cloud.Instance, error) { return rx.InstancesMoving(ctx) },
+		db: c.db, table: ec2.Instances,
+		waiting: func(ctx context.Context, rx store.Rx) ([]cloud.Instance, error) { return ec2.InstancesMoving(ctx, rx) },
 		node: func(i *cloud.Instance) string {
 			if i.Fencing { // it is being taken from its node
 				return ""
@@ -242,12 +243,12 @@ func (c *Control) applyInstance(ctx context.Context, tx store.Tx, was, next clou
 	}
 	if seen != nil && seen.Console != nil {
 		next.NotePassword(*seen.Console, tx.Now())
-		if err := tx.PutConsole(ctx, was, *seen.Console); err != nil {
+		if err := ec2.PutConsole(ctx, tx, was, *seen.Console); err != nil {
 			return false, err
 		}
 	}
 	if seen != nil && len(seen.NVRAM) > 0 {
-		if err := tx.PutNVRAM(ctx, was, seen.NVRAM); err != nil {
+		if err := ec2.PutNVRAM(ctx, tx, was, seen.NVRAM); err != nil {
 			return false, err
 		}
 	}
@@ -265,11 +266,11 @@ func (c *Control) applyInstance(ctx context.Context, tx store.Tx, was, next clou
 		seen = nil
 	}
 	if seen != nil && seen.Disks != nil {
-		if err := tx.SettleVolumes(ctx, &next, seen.Disks); err != nil {
+		if err := ec2.SettleVolumes(ctx, tx, &next, seen.Disks); err != nil {
 			return false, err
 		}
 		if seen.Err == "" {
-			if err := tx.NoteDiskSizes(ctx, was.ID, seen.Disks, seen.DiskBytes); err != nil {
+			if err := ec2.NoteDiskSizes(ctx, tx, was.ID, seen.Disks, seen.DiskBytes); err != nil {
 				return false, err
 			}
 		}
@@ -284,7 +285,7 @@ func (c *Control) applyInstance(ctx context.Context, tx store.Tx, was, next clou
 		return false, err
 	}
 	if was.Late == "" && next.Late != "" {
-		n, ok, err := store.Nodes.Find(ctx, tx, next.Node)
+		n, ok, err := ec2.Nodes.Find(ctx, tx, next.Node)
 		if err != nil {
 			return false, err
 		}
@@ -296,7 +297,7 @@ func (c *Control) applyInstance(ctx context.Context, tx store.Tx, was, next clou
 	noted = len(events) > 0
 	if !differs(&was, &next) {
 		if noted {
-			err = tx.Note(ctx, was.ID, events...)
+			err = ec2.Note(ctx, tx, was.ID, events...)
 		}
 		return noted, err
 	}
@@ -306,7 +307,7 @@ func (c *Control) applyInstance(ctx context.Context, tx store.Tx, was, next clou
 	if next.State == cloud.Stopped {
 		next.Cut = false
 	}
-	return noted, errors.Join(tx.Release(ctx, &next), tx.UpdateInstance(ctx, next, events...))
+	return noted, errors.Join(ec2.Release(ctx, tx, &next), ec2.UpdateInstance(ctx, tx, next, events...))
 }
 
 // noteUnstartable fails the status check of an instance that runs only on record, as one does that was terminated after
@@ -317,7 +318,7 @@ func noteUnstartable(ctx context.Context, tx store.Tx, i *cloud.Instance, seen *
 	}
 	var volumes []cloud.Volume
 	if i.State == cloud.Running && seen.State == hyper.Absent && (seen.Err != "" || i.Unstartable) {
-		volumes, err = tx.VolumesOfInstance(ctx, i.ID)
+		volumes, err = ec2.VolumesOfInstance(ctx, tx.Rx, i.ID)
 	}
 	lost := slices.ContainsFunc(volumes, func(v cloud.Volume) bool { return !v.Missing.IsZero() && v.RestoreFrom == "" })
 	if len(i.PCI) > 0 && i.State == cloud.Running && seen.State != hyper.Running { // its host came back without a device

@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // noticeSteps stop or terminate Spot instances when their notice period is over.
@@ -16,8 +17,8 @@ func (c *Control) noticeSteps() *steps[cloud.Instance, struct{}] {
 	}
 	due := func(_, next *cloud.Instance, _ *struct{}) bool { return runs(next) && next.Spot.Interruption.Expired }
 	return &steps[cloud.Instance, struct{}]{
-		db: c.db, table: store.Instances,
-		waiting: func(ctx context.Context, rx store.Rx) ([]cloud.Instance, error) { return rx.InstancesNoticed(ctx) },
+		db: c.db, table: ec2.Instances,
+		waiting: func(ctx context.Context, rx store.Rx) ([]cloud.Instance, error) { return ec2.InstancesNoticed(ctx, rx) },
 		visit: func(i *cloud.Instance) visit {
 			if !runs(i) {
 				return visit{id: i.ID}
@@ -37,7 +38,7 @@ func (c *Control) noticeSteps() *steps[cloud.Instance, struct{}] {
 			}
 			slog.Info("reclaiming a Spot instance", "instance", next.ID, "node", next.Node, "action", next.Spot.Action(),
 				"notice_delivered", !next.Spot.Interruption.Delivered.IsZero())
-			return false, tx.Reclaim(ctx, &next)
+			return false, ec2.Reclaim(ctx, tx, &next)
 		},
 	}
 }
@@ -49,7 +50,7 @@ type unblocker struct {
 }
 
 func (u *unblocker) read(ctx context.Context, rx store.Rx) (soon time.Duration, err error) {
-	u.ids, err = rx.InstancesUnblocked(ctx)
+	u.ids, err = ec2.InstancesUnblocked(ctx, rx)
 	return routine, err
 }
 
@@ -57,7 +58,7 @@ func (u *unblocker) write(ctx context.Context) error {
 	return each(ctx, u.db, u.ids, func(id string) string { return id }, func(part []string) error {
 		return u.db.Write(ctx, func(tx store.Tx) error {
 			for _, id := range part {
-				if err := tx.Unblock(ctx, id); err != nil {
+				if err := ec2.Unblock(ctx, tx, id); err != nil {
 					return err
 				}
 			}

@@ -10,6 +10,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -35,7 +36,7 @@ func (c *Control) purge(ctx context.Context) error {
 	}
 	var all []string
 	err := c.db.Read(ctx, func(rx store.Rx) (err error) {
-		all, err = rx.InstancesTerminated(ctx)
+		all, err = ec2.InstancesTerminated(ctx, rx)
 		return err
 	})
 	if err != nil {
@@ -59,9 +60,9 @@ func (c *Control) unlist(ctx context.Context, gone []string) error {
 	return each(ctx, c.db, gone, func(id string) string { return id }, func(part []string) error {
 		return c.db.Write(ctx, func(tx store.Tx) error {
 			for _, id := range part {
-				i, ok, err := store.Instances.Find(ctx, tx, id)
+				i, ok, err := ec2.Instances.Find(ctx, tx, id)
 				if err == nil && ok && i.State == cloud.Terminated {
-					err = tx.Unlist(ctx, i)
+					err = ec2.Unlist(ctx, tx, i)
 				}
 				if err != nil {
 					return err
@@ -95,13 +96,13 @@ func (c *Control) expireConsoles(ctx context.Context) error {
 	then := c.listed.notAfter(c.db.Now(), c.clock.Now()).Add(-listedTime)
 	var some bool
 	err := c.db.Read(ctx, func(rx store.Rx) (err error) {
-		some, err = rx.ConsolesTooMany(ctx, then)
+		some, err = ec2.ConsolesTooMany(ctx, rx, then)
 		return err
 	})
 	if err != nil || !some {
 		return err
 	}
-	return c.db.Write(ctx, func(tx store.Tx) error { return tx.ExpireConsoles(ctx, then) })
+	return c.db.Write(ctx, func(tx store.Tx) error { return ec2.ExpireConsoles(ctx, tx, then) })
 }
 
 // gone returns which of all instances that are terminated were so listedTime ago.

@@ -8,6 +8,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // relocate follows an instance that is to go on on another node while it runs, by what
@@ -15,7 +16,7 @@ import (
 func relocate(ctx context.Context, tx store.Tx, i *cloud.Instance, s *plan.Status) error {
 	if i.Next() == "" {
 		if i.Relocation != nil && i.Relocation.To != "" { // it is over
-			return tx.EndRelocation(ctx, i, "")
+			return ec2.EndRelocation(ctx, tx, i, "")
 		}
 		return nil
 	}
@@ -25,22 +26,22 @@ func relocate(ctx context.Context, tx store.Tx, i *cloud.Instance, s *plan.Statu
 	if s.Stays != nil && s.Stays.Node == i.Next() {
 		slog.Warn("instance cannot be live-migrated", "instance", i.ID, "node", i.Node, "to", i.Next(),
 			"err", s.Stays.Why)
-		return tx.EndRelocation(ctx, i, s.Stays.Why)
+		return ec2.EndRelocation(ctx, tx, i, s.Stays.Why)
 	}
-	came, err := tx.Came(ctx, i, s.Lease)
+	came, err := ec2.Came(ctx, tx.Rx, i, s.Lease)
 	if err != nil || !came || s.State != hyper.Running {
 		return err
 	}
 	slog.Info("instance was live-migrated", "instance", i.ID, "from", i.Node, "node", i.Next())
-	return tx.Relocated(ctx, i)
+	return ec2.Relocated(ctx, tx, i)
 }
 
 // arrived reports whether the instance that a node speaks of is to go on there, and does.
 func arrived(ctx context.Context, rx store.Rx, s *plan.Status, node string) (came, coming bool, err error) {
-	i, _, err := store.Instances.Find(ctx, rx, s.ID)
+	i, _, err := ec2.Instances.Find(ctx, rx, s.ID)
 	if err != nil || i.Next() != node {
 		return false, false, err
 	}
-	came, err = rx.Came(ctx, &i, s.Lease)
+	came, err = ec2.Came(ctx, rx, &i, s.Lease)
 	return came && s.State == hyper.Running, true, err
 }

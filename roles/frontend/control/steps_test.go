@@ -11,6 +11,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -29,8 +30,8 @@ func TestLateOnALostNode(t *testing.T) {
 			i := cloud.Instance{ID: instance, AccountID: "a", State: cloud.ShuttingDown, Since: tx.Now(),
 				Node: "n1", Boot: 1, CPUs: 1}
 			return errors.Join(
-				store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Lost: true}),
-				store.Instances.Put(ctx, tx, i))
+				ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Lost: true}),
+				ec2.Instances.Put(ctx, tx, i))
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -48,7 +49,7 @@ func TestLateOnALostNode(t *testing.T) {
 				}
 			}
 			err := db.Read(ctx, func(rx store.Rx) error {
-				i, _, err := store.Instances.Find(ctx, rx, instance)
+				i, _, err := ec2.Instances.Find(ctx, rx, instance)
 				if i.Late != want {
 					t.Errorf("it waits for %q, want %q", i.Late, want)
 				}

@@ -8,14 +8,15 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // volumeSteps say how a volume is deleted: it goes once its node has deleted
 // what there was of it, for what that took of the node is taken until then.
 func (c *Control) volumeSteps() *steps[cloud.Volume, plan.Status] {
 	return &steps[cloud.Volume, plan.Status]{
-		db: c.db, table: store.Volumes,
-		waiting: func(ctx context.Context, rx store.Rx) ([]cloud.Volume, error) { return rx.VolumesEnding(ctx) },
+		db: c.db, table: ec2.Volumes,
+		waiting: func(ctx context.Context, rx store.Rx) ([]cloud.Volume, error) { return ec2.VolumesEnding(ctx, rx) },
 		node:    func(v *cloud.Volume) string { return v.Node },
 		visit: func(v *cloud.Volume) visit {
 			if v.State != cloud.VolumeDeleting {
@@ -53,11 +54,11 @@ func applyVolume(ctx context.Context, tx store.Tx, was, next cloud.Volume, _ *pl
 	switch {
 	case next.State != was.State:
 		slog.Info("volume deleted", "volume", next.ID, "node", next.Node)
-		return false, store.Volumes.Delete(ctx, tx, next)
+		return false, ec2.Volumes.Delete(ctx, tx, next)
 	case next.Late == was.Late:
 		return false, nil
 	case was.Late == "":
-		n, ok, err := store.Nodes.Find(ctx, tx, next.Node)
+		n, ok, err := ec2.Nodes.Find(ctx, tx, next.Node)
 		if err != nil {
 			return false, err
 		}
@@ -65,5 +66,5 @@ func applyVolume(ctx context.Context, tx store.Tx, was, next cloud.Volume, _ *pl
 			next.Late = "its node " + next.Node + " is unreachable"
 		}
 	}
-	return false, store.Volumes.Put(ctx, tx, next)
+	return false, ec2.Volumes.Put(ctx, tx, next)
 }

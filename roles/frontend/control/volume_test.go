@@ -11,6 +11,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -61,7 +62,7 @@ func TestVolumeIsLate(t *testing.T) {
 			}
 			v := cloud.Volume{ID: "vol-1", AccountID: a.ID, State: cloud.VolumeAvailable, Node: "n1"}
 			return errors.Join(tx.CloseAccount(ctx, &a),
-				store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Lost: true}), store.Volumes.Put(ctx, tx, v))
+				ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Lost: true}), ec2.Volumes.Put(ctx, tx, v))
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -74,7 +75,7 @@ func TestVolumeIsLate(t *testing.T) {
 				}
 			}
 			err := db.Read(ctx, func(rx store.Rx) error {
-				v, _, err := store.Volumes.Find(ctx, rx, "vol-1")
+				v, _, err := ec2.Volumes.Find(ctx, rx, "vol-1")
 				if v.State != cloud.VolumeDeleting || v.Late != want {
 					t.Errorf("volume is %s, and waits for %q, want %q", v.State, v.Late, want)
 				}
@@ -93,7 +94,7 @@ func TestVolumeIsLate(t *testing.T) {
 			t.Fatal(err)
 		}
 		db.Read(ctx, func(rx store.Rx) error {
-			if _, ok, err := store.Volumes.Find(ctx, rx, "vol-1"); ok || err != nil {
+			if _, ok, err := ec2.Volumes.Find(ctx, rx, "vol-1"); ok || err != nil {
 				t.Errorf("it is still there, %v", err)
 			}
 			return nil
@@ -120,13 +121,13 @@ func TestLostGuestAndVolumeFailTheStatusCheck(t *testing.T) {
 	} {
 		v := step.volume
 		v.ID, v.AccountID, v.InstanceID, v.State = "vol-1", "a", instance, cloud.VolumeInUse
-		if err := c.db.Write(ctx, func(tx store.Tx) error { return store.Volumes.Put(ctx, tx, v) }); err != nil {
+		if err := c.db.Write(ctx, func(tx store.Tx) error { return ec2.Volumes.Put(ctx, tx, v) }); err != nil {
 			t.Fatal(err)
 		}
 		report(t, c, step.seen)
 		var i cloud.Instance
 		err := c.db.Read(ctx, func(rx store.Rx) (err error) {
-			i, _, err = store.Instances.Find(ctx, rx, instance)
+			i, _, err = ec2.Instances.Find(ctx, rx, instance)
 			return err
 		})
 		if err != nil || i.Unresponsive() != step.fails {

@@ -24,6 +24,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/schema"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/postgres/pgtest"
@@ -267,7 +268,7 @@ func TestRefusalsLeaveTheCloudWorking(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		setVersion := func(version string) {
 			r.must(r.cloud.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-				return store.Nodes.Put(ctx, tx, cloud.Node{Name: "other", Zone: zone, Version: version})
+				return ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "other", Zone: zone, Version: version})
 			}))
 		}
 		setVersion("0.9.0")

@@ -15,6 +15,7 @@ import (
 	"eucad/store/backup"
 	"eucad/store/backup/dbcopy"
 	"eucad/store/base/crash"
+	"eucad/store/module/ec2"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqldb"
 )
@@ -127,11 +128,11 @@ func CheckHosts(ctx context.Context, db *store.DB, self, version string) error {
 		}
 	}
 	err := db.Read(ctx, func(rx store.Rx) error {
-		nodes, err1 := store.Nodes.All(ctx, rx)
+		nodes, err1 := ec2.Nodes.All(ctx, rx)
 		for _, n := range nodes {
 			check(n.Name, n.Version)
 		}
-		clusters, err2 := store.Clusters.All(ctx, rx)
+		clusters, err2 := ec2.Clusters.All(ctx, rx)
 		for _, k := range clusters {
 			for _, h := range k.AllHeads() {
 				check(h.Name, h.Version)

@@ -6,6 +6,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
+	"eucad/store/module/ec2"
 )
 
 // guestCA returns the certificates that the guests of a VPC are to trust, in PEM.
@@ -13,7 +14,7 @@ func guestCA(ctx context.Context, rx store.Rx, v *cloud.Vpc) (string, error) {
 	if !v.AWSNames.On() {
 		return "", nil
 	}
-	ca, ok, err := rx.GuestCA(ctx)
+	ca, ok, err := ec2.GuestCA(ctx, rx)
 	if !ok {
 		return "", err
 	}

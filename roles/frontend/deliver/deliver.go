@@ -18,6 +18,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -217,25 +218,25 @@ func (s *Sender) sendWholeTo(ctx context.Context, name string) error {
 		s.rows.reset()
 		d := newDirty()
 		d.next = s.rev
-		all, err := rx.InstancesOnNode(ctx, name)
+		all, err := ec2.InstancesOnNode(ctx, rx, name)
 		if err != nil {
 			return nil, err
 		}
-		coming, err := rx.InstancesComing(ctx, name)
+		coming, err := ec2.InstancesComing(ctx, rx, name)
 		if err != nil {
 			return nil, err
 		}
 		for _, i := range append(all, coming...) {
 			d.instances[i.ID] = true
 		}
-		strays, err := rx.StraysOnNode(ctx, name)
+		strays, err := ec2.StraysOnNode(ctx, rx, name)
 		if err != nil {
 			return nil, err
 		}
 		for _, s := range strays {
 			d.strays[s.Key()] = true
 		}
-		ended, err := rx.VolumesDeleting(ctx, name)
+		ended, err := ec2.VolumesDeleting(ctx, rx, name)
 		for _, v := range ended {
 			d.ended[name] = append(d.ended[name], v.ID)
 		}

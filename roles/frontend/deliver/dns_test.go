@@ -20,6 +20,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/route53"
 	"eucad/store/schema"
 )
@@ -69,7 +70,7 @@ func inDNSCloud(t *testing.T, test func(*testing.T, *dnsCloud)) {
 		}})
 		c.write(func(tx store.Tx) error {
 			return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: tenant}), c.zone.Create(ctx, tx, c.opt.Site),
-				store.Nodes.Put(ctx, tx, cloud.Node{Name: "a"}), store.Nodes.Put(ctx, tx, cloud.Node{Name: "b"}))
+				ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "a"}), ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "b"}))
 		})
 		for name, h := range heads {
 			h.Replica = names.Open(names.Options{
@@ -180,14 +181,14 @@ func TestZonesGoOnlyWhereNeeded(t *testing.T) {
 			return errors.Join(private.Create(ctx, tx, c.opt.Site), public.Create(ctx, tx, c.opt.Site))
 		})
 		step("launch", 3, 1, func(tx store.Tx) error {
-			return errors.Join(store.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: tenant}),
-				store.Subnets.Put(ctx, tx, cloud.Subnet{ID: "subnet-1", AccountID: tenant, VpcID: "vpc-1"}),
-				store.Instances.Put(ctx, tx, guest), store.Interfaces.Add(ctx, tx, cloud.Interface{ID: "eni-1",
+			return errors.Join(ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: tenant}),
+				ec2.Subnets.Put(ctx, tx, cloud.Subnet{ID: "subnet-1", AccountID: tenant, VpcID: "vpc-1"}),
+				ec2.Instances.Put(ctx, tx, guest), ec2.Interfaces.Add(ctx, tx, cloud.Interface{ID: "eni-1",
 					AccountID: tenant, VpcID: "vpc-1", SubnetID: "subnet-1", InstanceID: instance,
 					PrivateIP: netip.MustParseAddr("10.0.0.4")}))
 		})
 		guest.Node = "b"
-		step("migrate", 1, 3, func(tx store.Tx) error { return store.Instances.Put(ctx, tx, guest) })
+		step("migrate", 1, 3, func(tx store.Tx) error { return ec2.Instances.Put(ctx, tx, guest) })
 		step("assign", 2, 3, func(tx store.Tx) error {
 			return route53.Domains.Put(ctx, tx, route53.Domain{Name: "example.", AccountID: tenant})
 		})

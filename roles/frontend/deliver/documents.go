@@ -11,6 +11,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -57,7 +58,7 @@ func (ds *documents) read(ctx context.Context, rx store.Rx, d dirty) error {
 	if !ds.begun {
 		// A head must know of them before any node that has a part of them is
 		// here: else it would stop passing on what it passed on so far.
-		all, err := rx.VpcsWithInstances(ctx)
+		all, err := ec2.VpcsWithInstances(ctx, rx)
 		if err != nil {
 			return err
 		}
@@ -137,7 +138,7 @@ func (ds *documents) documentOf(part, vpc string) *document {
 
 // readGroup puts a group that has changed into its document, if that is kept.
 func (ds *documents) readGroup(ctx context.Context, rx store.Rx, id string) error {
-	g, ok, err := store.Groups.Find(ctx, rx, id)
+	g, ok, err := ec2.Groups.Find(ctx, rx, id)
 	if err != nil {
 		return err
 	}
@@ -149,7 +150,7 @@ func (ds *documents) readGroup(ctx context.Context, rx store.Rx, id string) erro
 
 // readTable puts a route table that has changed into its document, if that is kept.
 func (ds *documents) readTable(ctx context.Context, rx store.Rx, id string) error {
-	t, ok, err := store.RouteTables.Find(ctx, rx, id)
+	t, ok, err := ec2.RouteTables.Find(ctx, rx, id)
 	if err != nil {
 		return err
 	}
@@ -168,7 +169,7 @@ func (ds *documents) readTable(ctx context.Context, rx store.Rx, id string) erro
 
 // readACL puts a network ACL that has changed into its document, if that is kept.
 func (ds *documents) readACL(ctx context.Context, rx store.Rx, id string) error {
-	a, ok, err := store.Acls.Find(ctx, rx, id)
+	a, ok, err := ec2.Acls.Find(ctx, rx, id)
 	if err != nil {
 		return err
 	}
@@ -292,7 +293,7 @@ func (ds *documents) putIface(doc *document, id string, n plan.Iface, ok bool) {
 
 // build reads a VPC whole.
 func (ds *documents) build(ctx context.Context, rx store.Rx, id string) error {
-	v, ok, err := store.Vpcs.Find(ctx, rx, id)
+	v, ok, err := ec2.Vpcs.Find(ctx, rx, id)
 	if err != nil {
 		return err
 	}
@@ -300,23 +301,23 @@ func (ds *documents) build(ctx context.Context, rx store.Rx, id string) error {
 		ds.forget(id)
 		return nil
 	}
-	parts, err := rx.VpcParts(ctx, v)
+	parts, err := ec2.VpcParts(ctx, rx, v)
 	if err != nil {
 		return err
 	}
-	groups, err := rx.GroupsOfVpc(ctx, id)
+	groups, err := ec2.GroupsOfVpc(ctx, rx, id)
 	if err != nil {
 		return err
 	}
-	ifaces, err := rx.InterfacesOfVpc(ctx, id)
+	ifaces, err := ec2.InterfacesOfVpc(ctx, rx, id)
 	if err != nil {
 		return err
 	}
-	addresses, err := rx.AddressesOfVpc(ctx, id)
+	addresses, err := ec2.AddressesOfVpc(ctx, rx, id)
 	if err != nil {
 		return err
 	}
-	places, err := rx.InstancesOfVpc(ctx, id)
+	places, err := ec2.InstancesOfVpc(ctx, rx, id)
 	if err != nil {
 		return err
 	}
@@ -324,7 +325,7 @@ func (ds *documents) build(ctx context.Context, rx store.Rx, id string) error {
 	for _, a := range addresses {
 		of[a.InterfaceID] = append(of[a.InterfaceID], a)
 	}
-	at := make(map[string]store.Place, len(places))
+	at := make(map[string]ec2.Place, len(places))
 	for _, p := range places {
 		at[p.ID] = p
 	}

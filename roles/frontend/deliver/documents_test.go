@@ -9,6 +9,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -35,12 +36,12 @@ func TestHeadIsFirst(t *testing.T) {
 	ctx := t.Context()
 	err = db.Write(ctx, func(tx store.Tx) error {
 		return errors.Join(
-			store.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
-			store.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "z", Head: "h", Regime: "head"}),
-			store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", Zone: "z"}),
-			store.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", State: cloud.Running, Node: "n1", Boot: 1,
+			ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
+			ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "z", Head: "h", Regime: "head"}),
+			ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", Zone: "z"}),
+			ec2.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", State: cloud.Running, Node: "n1", Boot: 1,
 				CPUs: 1, VpcID: "vpc-1"}),
-			store.Interfaces.Add(ctx, tx, cloud.Interface{ID: "eni-1", AccountID: "a", VpcID: "vpc-1", SubnetID: "subnet-1",
+			ec2.Interfaces.Add(ctx, tx, cloud.Interface{ID: "eni-1", AccountID: "a", VpcID: "vpc-1", SubnetID: "subnet-1",
 				PrivateIP: netip.MustParseAddr("10.0.0.4"), InstanceID: instance}),
 		)
 	})
@@ -70,15 +71,15 @@ func TestPartIsDeleted(t *testing.T) {
 	other := cloud.Subnet{ID: "subnet-2", AccountID: "a", VpcID: "vpc-1", CIDR: netip.MustParsePrefix("10.0.1.0/24")}
 	err = db.Write(ctx, func(tx store.Tx) error {
 		return errors.Join(
-			store.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
-			store.Subnets.Put(ctx, tx, cloud.Subnet{ID: "subnet-1", AccountID: "a", VpcID: "vpc-1",
+			ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
+			ec2.Subnets.Put(ctx, tx, cloud.Subnet{ID: "subnet-1", AccountID: "a", VpcID: "vpc-1",
 				CIDR: netip.MustParsePrefix("10.0.0.0/24")}),
-			store.Subnets.Put(ctx, tx, other),
-			store.EgressGateways.Put(ctx, tx, gateway),
-			store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", Zone: "z"}),
-			store.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", State: cloud.Running, Node: "n1", Boot: 1,
+			ec2.Subnets.Put(ctx, tx, other),
+			ec2.EgressGateways.Put(ctx, tx, gateway),
+			ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", Zone: "z"}),
+			ec2.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", State: cloud.Running, Node: "n1", Boot: 1,
 				CPUs: 1, VpcID: "vpc-1"}),
-			store.Interfaces.Add(ctx, tx, cloud.Interface{ID: "eni-1", AccountID: "a", VpcID: "vpc-1", SubnetID: "subnet-1",
+			ec2.Interfaces.Add(ctx, tx, cloud.Interface{ID: "eni-1", AccountID: "a", VpcID: "vpc-1", SubnetID: "subnet-1",
 				PrivateIP: netip.MustParseAddr("10.0.0.4"), InstanceID: instance}),
 		)
 	})
@@ -93,8 +94,8 @@ func TestPartIsDeleted(t *testing.T) {
 		egress  string
 		end     func(store.Tx) error
 	}{
-		{2, "eigw-1", func(tx store.Tx) error { return store.EgressGateways.Delete(ctx, tx, gateway) }},
-		{2, "", func(tx store.Tx) error { return store.Subnets.Delete(ctx, tx, other) }},
+		{2, "eigw-1", func(tx store.Tx) error { return ec2.EgressGateways.Delete(ctx, tx, gateway) }},
+		{2, "", func(tx store.Tx) error { return ec2.Subnets.Delete(ctx, tx, other) }},
 		{1, "", func(store.Tx) error { return nil }},
 	} {
 		if err := s.follow(ctx); err != nil {

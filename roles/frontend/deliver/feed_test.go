@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -45,14 +46,14 @@ func TestFeedIsCutOff(t *testing.T) {
 			InstanceID: instance, MAC: "02:00:00:00:00:01",
 			PrivateIP: netip.MustParseAddr("10.0.0.4"), Groups: []string{"sg-1"}}
 		return errors.Join(
-			store.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a", VNI: 1, CIDR: netip.MustParsePrefix("10.0.0.0/16")}),
-			store.Subnets.Put(ctx, tx, cloud.Subnet{ID: "subnet-1", AccountID: "a", VpcID: "vpc-1",
+			ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a", VNI: 1, CIDR: netip.MustParsePrefix("10.0.0.0/16")}),
+			ec2.Subnets.Put(ctx, tx, cloud.Subnet{ID: "subnet-1", AccountID: "a", VpcID: "vpc-1",
 				CIDR: netip.MustParsePrefix("10.0.0.0/24")}),
-			store.Groups.Put(ctx, tx, group),
-			store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
-			store.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", VpcID: "vpc-1", State: cloud.Pending,
+			ec2.Groups.Put(ctx, tx, group),
+			ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
+			ec2.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", VpcID: "vpc-1", State: cloud.Pending,
 				Since: tx.Now(), Node: "n1", Boot: 1, CPUs: 1, Interfaces: []string{"eni-1"}}),
-			store.Interfaces.Add(ctx, tx, n))
+			ec2.Interfaces.Add(ctx, tx, n))
 	})
 	s, n := New(db, Options{}), &notebook{}
 	s.Join("n1", n, true)
@@ -78,9 +79,9 @@ func TestFeedIsCutOff(t *testing.T) {
 	}
 	group.Rules = append(group.Rules,
 		cloud.Rule{ID: "sgr-1", Protocol: 6, From: 22, To: 22, CIDR: netip.MustParsePrefix("0.0.0.0/0")})
-	write(func(tx store.Tx) error { return store.Groups.Put(ctx, tx, group) })
+	write(func(tx store.Tx) error { return ec2.Groups.Put(ctx, tx, group) })
 	write(func(tx store.Tx) error {
-		return store.Nodes.Put(ctx, tx, cloud.Node{Name: "n2", CPUs: 8, Seen: tx.Now()})
+		return ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n2", CPUs: 8, Seen: tx.Now()})
 	})
 	cutFeed(t, name)
 	if got := rules(); got != 1 {
@@ -104,12 +105,12 @@ func TestWholePlanIsNotAhead(t *testing.T) {
 	}
 	err = db.Write(ctx, func(tx store.Tx) error {
 		errs := []error{
-			store.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
-			store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1"}), store.Nodes.Put(ctx, tx, cloud.Node{Name: "n2"}),
+			ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
+			ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1"}), ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n2"}),
 		}
 		for n := range 2 * changesMax {
 			node := []string{"n1", "n2"}[n%2]
-			errs = append(errs, store.Instances.Put(ctx, tx, cloud.Instance{ID: "i-0000000000000000" + node[1:],
+			errs = append(errs, ec2.Instances.Put(ctx, tx, cloud.Instance{ID: "i-0000000000000000" + node[1:],
 				AccountID: "a", VpcID: "vpc-1", State: cloud.Pending, Since: tx.Now(), Node: node, Boot: 1, CPUs: 1}))
 		}
 		return errors.Join(errs...)
@@ -160,9 +161,9 @@ func TestWholePlanIsFirst(t *testing.T) {
 	}
 	err = db.Write(ctx, func(tx store.Tx) error {
 		return errors.Join(
-			store.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
-			store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1"}),
-			store.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", VpcID: "vpc-1", State: cloud.Pending,
+			ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
+			ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1"}),
+			ec2.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", VpcID: "vpc-1", State: cloud.Pending,
 				Since: tx.Now(), Node: "n1", Boot: 1, CPUs: 1}))
 	})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -24,12 +25,12 @@ func TestMetadataFollowsVpcRanges(t *testing.T) {
 	vpc := cloud.Vpc{ID: "vpc-1", AccountID: "a", VNI: 1, CIDR: netip.MustParsePrefix("10.0.0.0/16")}
 	err = db.Write(ctx, func(tx store.Tx) error {
 		return errors.Join(
-			store.Vpcs.Put(ctx, tx, vpc),
-			store.Subnets.Put(ctx, tx, cloud.Subnet{ID: "subnet-1", AccountID: "a", VpcID: vpc.ID, CIDR: vpc.CIDR}),
-			store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
-			store.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", VpcID: vpc.ID, State: cloud.Running,
+			ec2.Vpcs.Put(ctx, tx, vpc),
+			ec2.Subnets.Put(ctx, tx, cloud.Subnet{ID: "subnet-1", AccountID: "a", VpcID: vpc.ID, CIDR: vpc.CIDR}),
+			ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
+			ec2.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", VpcID: vpc.ID, State: cloud.Running,
 				Since: tx.Now(), Node: "n1", Boot: 1, CPUs: 1, Interfaces: []string{"eni-1"}}),
-			store.Interfaces.Add(ctx, tx, cloud.Interface{ID: "eni-1", AccountID: "a", VpcID: vpc.ID, SubnetID: "subnet-1",
+			ec2.Interfaces.Add(ctx, tx, cloud.Interface{ID: "eni-1", AccountID: "a", VpcID: vpc.ID, SubnetID: "subnet-1",
 				InstanceID: instance, MAC: "02:00:00:00:00:01", PrivateIP: netip.MustParseAddr("10.0.0.4")}))
 	})
 	s, n := New(db, Options{}), &notebook{}
@@ -40,7 +41,7 @@ func TestMetadataFollowsVpcRanges(t *testing.T) {
 	n.told = nil
 	second := netip.MustParsePrefix("100.64.0.0/16")
 	vpc.More = []cloud.VpcRange{{CIDR: second}, {CIDR: netip.MustParsePrefix("2001:db8::/56")}}
-	err = db.Write(ctx, func(tx store.Tx) error { return store.Vpcs.Put(ctx, tx, vpc) })
+	err = db.Write(ctx, func(tx store.Tx) error { return ec2.Vpcs.Put(ctx, tx, vpc) })
 	if err := errors.Join(err, s.follow(ctx)); err != nil {
 		t.Fatal(err)
 	}

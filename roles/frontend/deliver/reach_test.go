@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -22,7 +23,7 @@ func TestReachBeforeAnyHostConnects(t *testing.T) {
 	defer db.Close()
 	ctx, addr := t.Context(), netip.MustParseAddr("203.0.113.2")
 	must(db.Write(ctx, func(tx store.Tx) error {
-		return store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", Seen: tx.Now(), Net: cloud.Net{Tunnel: addr}})
+		return ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", Seen: tx.Now(), Net: cloud.Net{Tunnel: addr}})
 	}))
 	s := New(db, Options{})
 	must(s.follow(ctx))

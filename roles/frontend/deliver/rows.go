@@ -5,6 +5,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // cachedMax is the number of rows of one table at which the next transaction starts without them.
@@ -37,13 +38,13 @@ type evicter interface {
 
 func newRowCache() *rowCache {
 	c := &rowCache{tables: map[store.Kind]evicter{}}
-	initTable(c, &c.instances, store.Instances)
-	initTable(c, &c.interfaces, store.Interfaces)
-	initTable(c, &c.volumes, store.Volumes)
-	initTable(c, &c.addresses, store.Addresses)
-	initTable(c, &c.groups, store.Groups)
-	initTable(c, &c.subnets, store.Subnets)
-	initTable(c, &c.vpcs, store.Vpcs)
+	initTable(c, &c.instances, ec2.Instances)
+	initTable(c, &c.interfaces, ec2.Interfaces)
+	initTable(c, &c.volumes, ec2.Volumes)
+	initTable(c, &c.addresses, ec2.Addresses)
+	initTable(c, &c.groups, ec2.Groups)
+	initTable(c, &c.subnets, ec2.Subnets)
+	initTable(c, &c.vpcs, ec2.Vpcs)
 	c.reset()
 	return c
 }
@@ -69,26 +70,26 @@ func (c *rowCache) limit(rows int) {
 	c.addressLists = map[string][]cloud.Address{}
 }
 
-// volumesOf is store.Rx.VolumesOfInstance.
+// volumesOf is ec2.VolumesOfInstance.
 func (c *rowCache) volumesOf(ctx context.Context, rx store.Rx, instance string) ([]cloud.Volume, error) {
-	all, err := c.volumes.children(ctx, rx, instance, rx.VolumeIDsOfInstance, rx.VolumesOfInstance)
+	all, err := c.volumes.children(ctx, rx, instance, ec2.VolumeIDsOfInstance, ec2.VolumesOfInstance)
 	for n := range all {
 		all[n].TurnTo(instance)
 	}
 	return all, err
 }
 
-// interfacesOf is store.Rx.InterfacesOfInstance.
+// interfacesOf is ec2.InterfacesOfInstance.
 func (c *rowCache) interfacesOf(ctx context.Context, rx store.Rx, instance string) ([]cloud.Interface, error) {
-	return c.interfaces.children(ctx, rx, instance, rx.InterfaceIDsOfInstance, rx.InterfacesOfInstance)
+	return c.interfaces.children(ctx, rx, instance, ec2.InterfaceIDsOfInstance, ec2.InterfacesOfInstance)
 }
 
-// addressesOf is store.Rx.AddressesOfInterface.
+// addressesOf is ec2.AddressesOfInterface.
 func (c *rowCache) addressesOf(ctx context.Context, rx store.Rx, iface string) ([]cloud.Address, error) {
 	if all, ok := c.addressLists[iface]; ok {
 		return all, nil
 	}
-	all, err := c.addresses.children(ctx, rx, iface, rx.AddressIDsOfInterface, rx.AddressesOfInterface)
+	all, err := c.addresses.children(ctx, rx, iface, ec2.AddressIDsOfInterface, ec2.AddressesOfInterface)
 	if err == nil {
 		c.addressLists[iface] = all
 	}
@@ -145,17 +146,18 @@ func (t *cachedTable[T]) get(ctx context.Context, rx store.Rx, account, id strin
 // children returns the rows that belong to parent, whose ids come from ids. If one cannot be read it calls uncached,
 // which knows how to skip damaged rows.
 func (t *cachedTable[T]) children(ctx context.Context, rx store.Rx, parent string,
-	ids func(context.Context, string) ([]string, error), uncached func(context.Context, string) ([]T, error),
+	ids func(context.Context, store.Rx, string) ([]string, error),
+	uncached func(context.Context, store.Rx, string) ([]T, error),
 ) ([]T, error) {
-	all, err := ids(ctx, parent)
+	all, err := ids(ctx, rx, parent)
 	if err != nil {
-		return uncached(ctx, parent)
+		return uncached(ctx, rx, parent)
 	}
 	var out []T
 	for _, id := range all {
 		v, ok, _ := t.find(ctx, rx, id)
 		if !ok {
-			return uncached(ctx, parent)
+			return uncached(ctx, rx, parent)
 		}
 		out = append(out, v)
 	}

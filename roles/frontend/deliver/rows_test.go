@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -55,30 +56,30 @@ func TestCachedRowsFollowChanges(t *testing.T) {
 		change func(store.Tx) error
 	}{
 		{"launch", func(tx store.Tx) error {
-			return errors.Join(store.Vpcs.Put(ctx, tx, vpc), store.Subnets.Put(ctx, tx, subnet),
-				store.Groups.Put(ctx, tx, group), store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1"}),
-				store.Instances.Put(ctx, tx, i), store.Interfaces.Add(ctx, tx, iface), store.Volumes.Put(ctx, tx, volume))
+			return errors.Join(ec2.Vpcs.Put(ctx, tx, vpc), ec2.Subnets.Put(ctx, tx, subnet),
+				ec2.Groups.Put(ctx, tx, group), ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1"}),
+				ec2.Instances.Put(ctx, tx, i), ec2.Interfaces.Add(ctx, tx, iface), ec2.Volumes.Put(ctx, tx, volume))
 		}},
 		{"instance", func(store.Tx) error { i.Boot++; return nil }},
-		{"volume", func(tx store.Tx) error { volume.SizeGiB++; return store.Volumes.Put(ctx, tx, volume) }},
-		{"interface", func(tx store.Tx) error { iface.DeviceIndex++; return store.Interfaces.Put(ctx, tx, iface) }},
-		{"group", func(tx store.Tx) error { group.Name = "h"; return store.Groups.Put(ctx, tx, group) }},
+		{"volume", func(tx store.Tx) error { volume.SizeGiB++; return ec2.Volumes.Put(ctx, tx, volume) }},
+		{"interface", func(tx store.Tx) error { iface.DeviceIndex++; return ec2.Interfaces.Put(ctx, tx, iface) }},
+		{"group", func(tx store.Tx) error { group.Name = "h"; return ec2.Groups.Put(ctx, tx, group) }},
 		{"subnet", func(tx store.Tx) error {
 			subnet.IPv6 = netip.MustParsePrefix("2001:db8::/64")
-			return store.Subnets.Put(ctx, tx, subnet)
+			return ec2.Subnets.Put(ctx, tx, subnet)
 		}},
 		{"VPC", func(tx store.Tx) error {
 			vpc.CIDR = netip.MustParsePrefix("10.0.0.0/17")
-			return store.Vpcs.Put(ctx, tx, vpc)
+			return ec2.Vpcs.Put(ctx, tx, vpc)
 		}},
-		{"new address", func(tx store.Tx) error { return store.Addresses.Put(ctx, tx, address) }},
+		{"new address", func(tx store.Tx) error { return ec2.Addresses.Put(ctx, tx, address) }},
 		{"address", func(tx store.Tx) error {
 			address.PrivateIP = netip.MustParseAddr("10.0.0.5")
-			return store.Addresses.Put(ctx, tx, address)
+			return ec2.Addresses.Put(ctx, tx, address)
 		}},
-		{"detached volume", func(tx store.Tx) error { volume.Free(); return store.Volumes.Put(ctx, tx, volume) }},
+		{"detached volume", func(tx store.Tx) error { volume.Free(); return ec2.Volumes.Put(ctx, tx, volume) }},
 	} {
-		err := db.Write(ctx, func(tx store.Tx) error { return errors.Join(step.change(tx), store.Instances.Put(ctx, tx, i)) })
+		err := db.Write(ctx, func(tx store.Tx) error { return errors.Join(step.change(tx), ec2.Instances.Put(ctx, tx, i)) })
 		if err != nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}

@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // dirty is what a stretch of the change feed concerns.
@@ -49,13 +50,13 @@ func (s *Sender) concerned(ctx context.Context, rx store.Rx, changes []store.Cha
 			return d, err
 		}
 		switch c.Kind {
-		case store.KindInstance:
+		case ec2.KindInstance:
 			d.instances[c.ID] = true
 		case store.KindTag:
 			if cloud.ResourceType(c.ID) == "instance" {
 				d.instances[c.ID] = true
 			}
-		case store.KindInterface:
+		case ec2.KindInterface:
 			d.ifaces[c.ID] = true
 			n, ok, err := s.rows.interfaces.find(ctx, rx, c.ID)
 			if store.Unusable(err) {
@@ -64,11 +65,11 @@ func (s *Sender) concerned(ctx context.Context, rx store.Rx, changes []store.Cha
 			if ok && n.InstanceID != "" { // else its instance changed too
 				d.instances[n.InstanceID] = true
 			}
-		case store.KindStray:
+		case ec2.KindStray:
 			d.strays[c.ID] = true
-		case store.KindGroup:
+		case ec2.KindGroup:
 			d.groups[c.ID] = true
-		case store.KindVolume:
+		case ec2.KindVolume:
 			v, ok, err := s.rows.volumes.find(ctx, rx, c.ID)
 			if store.Unusable(err) {
 				return d, err
@@ -84,8 +85,8 @@ func (s *Sender) concerned(ctx context.Context, rx store.Rx, changes []store.Cha
 					d.instances[a.InstanceID] = true
 				}
 			}
-		case store.KindSubnet:
-			sub, ok, err := store.Subnets.Find(ctx, rx, c.ID)
+		case ec2.KindSubnet:
+			sub, ok, err := ec2.Subnets.Find(ctx, rx, c.ID)
 			switch {
 			case store.Unusable(err):
 				return d, err
@@ -95,62 +96,62 @@ func (s *Sender) concerned(ctx context.Context, rx store.Rx, changes []store.Cha
 			default:
 				d.left = append(d.left, c.ID)
 			}
-		case store.KindRouteTable:
+		case ec2.KindRouteTable:
 			d.tables[c.ID] = true
-		case store.KindAcl:
+		case ec2.KindAcl:
 			d.acls[c.ID] = true
-		case store.KindGateway:
-			g, _, err := store.Gateways.Find(ctx, rx, c.ID)
+		case ec2.KindGateway:
+			g, _, err := ec2.Gateways.Find(ctx, rx, c.ID)
 			if store.Unusable(err) {
 				return d, err
 			}
 			d.vpcs[g.VpcID], d.left = true, append(d.left, c.ID)
-		case store.KindEgressGateway:
-			g, _, err := store.EgressGateways.Find(ctx, rx, c.ID)
+		case ec2.KindEgressGateway:
+			g, _, err := ec2.EgressGateways.Find(ctx, rx, c.ID)
 			if store.Unusable(err) {
 				return d, err
 			}
 			d.vpcs[g.VpcID], d.left = true, append(d.left, c.ID)
-		case store.KindNatGateway:
-			g, _, err := store.NatGateways.Find(ctx, rx, c.ID)
+		case ec2.KindNatGateway:
+			g, _, err := ec2.NatGateways.Find(ctx, rx, c.ID)
 			if store.Unusable(err) {
 				return d, err
 			}
 			d.vpcs[g.VpcID], d.left = true, append(d.left, c.ID)
-		case store.KindSiteAssociation:
-			a, _, err := store.SiteAssociations.Find(ctx, rx, c.ID)
+		case ec2.KindSiteAssociation:
+			a, _, err := ec2.SiteAssociations.Find(ctx, rx, c.ID)
 			if store.Unusable(err) {
 				return d, err
 			}
 			d.vpcs[a.VpcID], d.left = true, append(d.left, c.ID)
-		case store.KindSiteGrant: // a deleted one takes its association along
-			g, _, err := store.SiteGrants.Find(ctx, rx, c.ID)
+		case ec2.KindSiteGrant: // a deleted one takes its association along
+			g, _, err := ec2.SiteGrants.Find(ctx, rx, c.ID)
 			if store.Unusable(err) {
 				return d, err
 			}
 			d.vpcs[g.VpcID] = true
-		case store.KindFlowLog:
-			l, _, err := store.FlowLogs.Find(ctx, rx, c.ID)
+		case ec2.KindFlowLog:
+			l, _, err := ec2.FlowLogs.Find(ctx, rx, c.ID)
 			if store.Unusable(err) {
 				return d, err
 			}
 			d.vpcs[l.VpcID], d.left = true, append(d.left, c.ID)
-		case store.KindPeering:
-			p, _, err := store.Peerings.Find(ctx, rx, c.ID)
+		case ec2.KindPeering:
+			p, _, err := ec2.Peerings.Find(ctx, rx, c.ID)
 			if store.Unusable(err) {
 				return d, err
 			}
 			d.vpcs[p.Requester.VpcID], d.vpcs[p.Accepter.VpcID] = true, true
-		case store.KindVpc:
+		case ec2.KindVpc:
 			d.vpcs[c.ID] = true
-			in, err := rx.InstancesOfVpc(ctx, c.ID) // their metadata lists its address ranges
+			in, err := ec2.InstancesOfVpc(ctx, rx, c.ID) // their metadata lists its address ranges
 			if store.Unusable(err) {
 				return d, err
 			}
 			for _, i := range in {
 				d.instances[i.ID] = true
 			}
-		case store.KindNode, store.KindCluster, store.KindSiteNetwork:
+		case ec2.KindNode, ec2.KindCluster, ec2.KindSiteNetwork:
 			d.hosts = true
 		}
 	}
@@ -161,11 +162,11 @@ func (s *Sender) concerned(ctx context.Context, rx store.Rx, changes []store.Cha
 func preload(ctx context.Context, rx store.Rx, changes []store.Change) error {
 	var ids []string
 	for _, c := range changes {
-		if c.Kind == store.KindInstance {
+		if c.Kind == ec2.KindInstance {
 			ids = append(ids, c.ID)
 		}
 	}
-	return rx.Preload(ctx, ids)
+	return ec2.Preload(ctx, rx, ids)
 }
 
 // planFix is what can be done for a thing that its host cannot be told of. The
@@ -202,7 +203,7 @@ func (s *Sender) send(ctx context.Context, only []string, find func(store.Rx) (*
 				nodes, unread = s.joined(only), slices.Sorted(maps.Keys(d.instances))
 			}
 			part := unread[:min(len(unread), batchMax)]
-			if err := rx.Preload(ctx, part); err != nil {
+			if err := ec2.Preload(ctx, rx, part); err != nil {
 				return err
 			}
 			for _, id := range part {
@@ -286,7 +287,7 @@ func (s *Sender) addInstance(ctx context.Context, rx store.Rx, id string, d dirt
 	if err != nil {
 		return err
 	}
-	if m.NVRAM, err = rx.NVRAMToStart(ctx, i); err != nil {
+	if m.NVRAM, err = ec2.NVRAMToStart(ctx, rx, i); err != nil {
 		return err
 	}
 	if err := s.addMemoryKey(ctx, rx, &m); err != nil {
@@ -315,7 +316,7 @@ func (s *Sender) addStrays(
 		if nodes[name] == nil {
 			continue
 		}
-		stray, ok, err := store.Strays.Find(ctx, rx, key)
+		stray, ok, err := ec2.Strays.Find(ctx, rx, key)
 		if err != nil {
 			return err
 		}
@@ -338,7 +339,7 @@ func (s *Sender) addStrays(
 func (s *Sender) readMachine(ctx context.Context, rx store.Rx, i cloud.Instance) (plan.Machine, error) {
 	r := plan.InstanceRows{Instance: i}
 	var err error
-	if r.Instance.UserData, err = rx.UserData(i); err != nil {
+	if r.Instance.UserData, err = ec2.UserData(rx, i); err != nil {
 		return plan.Machine{}, err
 	}
 	if r.Volumes, err = s.rows.volumesOf(ctx, rx, i.ID); err != nil {
@@ -467,11 +468,11 @@ func (s *Sender) readHosts(ctx context.Context, rx store.Rx) error {
 	if err != nil {
 		return err
 	}
-	nodes, err := store.Nodes.All(ctx, rx)
+	nodes, err := ec2.Nodes.All(ctx, rx)
 	if err != nil {
 		return err
 	}
-	clusters, err := store.Clusters.All(ctx, rx)
+	clusters, err := ec2.Clusters.All(ctx, rx)
 	if err != nil {
 		return err
 	}
@@ -479,7 +480,7 @@ func (s *Sender) readHosts(ctx context.Context, rx store.Rx) error {
 	if s.opt.OtherAPIs != nil {
 		plan.AddAPIs(zones, s.opt.OtherAPIs())
 	}
-	networks, err := store.SiteNetworks.All(ctx, rx)
+	networks, err := ec2.SiteNetworks.All(ctx, rx)
 	if err != nil {
 		return err
 	}

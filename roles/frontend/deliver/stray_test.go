@@ -9,6 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -46,15 +47,15 @@ func TestRemovedCopyIsForgotten(t *testing.T) {
 				Node: "n2", Boot: 1, CPUs: 1}
 			stray := cloud.Stray{InstanceID: i.ID, Node: "n1", VpcID: vpc.ID}
 			deliver(func(tx store.Tx) error {
-				return errors.Join(store.Vpcs.Put(ctx, tx, vpc),
-					store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
-					store.Nodes.Put(ctx, tx, cloud.Node{Name: "n2", CPUs: 8, Seen: tx.Now()}),
-					store.Instances.Put(ctx, tx, i), store.Strays.Put(ctx, tx, stray))
+				return errors.Join(ec2.Vpcs.Put(ctx, tx, vpc),
+					ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
+					ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n2", CPUs: 8, Seen: tx.Now()}),
+					ec2.Instances.Put(ctx, tx, i), ec2.Strays.Put(ctx, tx, stray))
 			})
 
 			i.Node, i.Relocation = c.node, c.migration
 			deliver(func(tx store.Tx) error {
-				return errors.Join(store.Strays.Delete(ctx, tx, stray), store.Instances.Put(ctx, tx, i))
+				return errors.Join(ec2.Strays.Delete(ctx, tx, stray), ec2.Instances.Put(ctx, tx, i))
 			})
 			if len(n.told) != 1 {
 				t.Fatalf("the node was sent %+v, want one batch", n.told)

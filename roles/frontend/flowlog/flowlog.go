@@ -21,6 +21,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/file"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -137,13 +138,13 @@ func (w *Writer) target(ctx context.Context, host, port string) (*target, error)
 	var out target
 	err := w.db.Read(ctx, func(rx store.Rx) error {
 		now := rx.Now()
-		n, ok, err := store.Interfaces.Find(ctx, rx, port)
+		n, ok, err := ec2.Interfaces.Find(ctx, rx, port)
 		if err != nil {
 			return err
 		}
 		at := w.seen[port]
 		if ok {
-			i, _, err := store.Instances.Find(ctx, rx, n.InstanceID)
+			i, _, err := ec2.Instances.Find(ctx, rx, n.InstanceID)
 			if err != nil {
 				return err
 			}
@@ -156,7 +157,7 @@ func (w *Writer) target(ctx context.Context, host, port string) (*target, error)
 			return nil
 		}
 		out.Interface = at.Interface
-		all, err := rx.FlowLogsOfVpc(ctx, at.VpcID)
+		all, err := ec2.FlowLogsOfVpc(ctx, rx, at.VpcID)
 		out.logs = slices.DeleteFunc(all, func(l cloud.FlowLog) bool { return !l.Covers(&at.Interface) })
 		return err
 	})
@@ -205,7 +206,7 @@ func (w *Writer) Finish(ctx context.Context) error {
 		var now time.Time
 		rerr := w.db.Read(ctx, func(rx store.Rx) (err error) {
 			now = rx.Now()
-			l, _, err = store.FlowLogs.Find(ctx, rx, e.Name())
+			l, _, err = ec2.FlowLogs.Find(ctx, rx, e.Name())
 			return err
 		})
 		if rerr != nil {

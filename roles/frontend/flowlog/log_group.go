@@ -16,6 +16,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/file"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/logs"
 )
 
@@ -71,12 +72,12 @@ func (w *Writer) deliverEvents(ctx context.Context, l *cloud.FlowLog, path strin
 		return err
 	}
 	return errors.Join(err, w.db.Write(ctx, func(tx store.Tx) error {
-		current, exists, err := store.FlowLogs.Find(ctx, tx, l.ID)
+		current, exists, err := ec2.FlowLogs.Find(ctx, tx, l.ID)
 		if !exists {
 			return err
 		}
 		current.DeliveryError = status
-		return store.FlowLogs.Put(ctx, tx, current)
+		return ec2.FlowLogs.Put(ctx, tx, current)
 	}))
 }
 

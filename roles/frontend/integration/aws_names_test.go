@@ -21,6 +21,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
+	"eucad/store/module/ec2"
 )
 
 type relayConn struct{ net.Conn }
@@ -31,7 +32,7 @@ func (relayConn) LocalAddr() net.Addr {
 
 func guestCA(t testing.TB, s *servicetest.Site) (ca authority.State, roots *x509.CertPool) {
 	s.Must(s.Read(t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		ca, _, err = rx.GuestCA(ctx)
+		ca, _, err = ec2.GuestCA(ctx, rx)
 		return err
 	}))
 	roots = x509.NewCertPool()
@@ -49,7 +50,7 @@ func TestAWSNamesSetting(t *testing.T) {
 	has := func(vpc, want string) {
 		t.Helper()
 		s.Must(s.Read(t.Context(), func(ctx context.Context, rx store.Rx) error {
-			v, _, err := store.Vpcs.Find(ctx, rx, vpc)
+			v, _, err := ec2.Vpcs.Find(ctx, rx, vpc)
 			if v.AWSNames.Scope != want {
 				t.Errorf("the scope of %s is %q, want %q", vpc, v.AWSNames.Scope, want)
 			}
@@ -71,7 +72,7 @@ func TestAWSNamesSetting(t *testing.T) {
 	s.Must(s.FrontEnd().AddRemoteNode(t.Context(), node))
 
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-		return tx.SetDefaultAWSNames(ctx, "global")
+		return ec2.SetDefaultAWSNames(ctx, tx, "global")
 	}))
 	vpc := s.Root.Query("ec2:CreateVpc", "CidrBlock", "10.0.0.0/16").OK().Field("vpcId")
 	has(old, "")

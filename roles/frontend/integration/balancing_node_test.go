@@ -11,6 +11,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const steady = "active a1:serving* b1:serving*"
@@ -107,7 +108,7 @@ func TestRemovedHost(t *testing.T) {
 		s.create(balancer.Network)
 		s.Must(s.Host("a1").Kill())
 		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
-			return store.Nodes.Delete(ctx, tx, cloud.Node{Name: "a1"})
+			return ec2.Nodes.Delete(ctx, tx, cloud.Node{Name: "a1"})
 		}))
 		s.wait(0)
 		s.want("active a2:serving* b1:serving*")

@@ -17,6 +17,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -47,7 +48,7 @@ func newSiteWithPolicy(t *testing.T, policy string, names ...string) *rescueSite
 	})
 	s.start()
 	s.write(func(ctx context.Context, tx store.Tx) error {
-		return store.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"})
+		return ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"})
 	})
 	for _, n := range names {
 		row := sim.Node(n, zone, cloud.Capacity{CPUs: 2, MemoryMiB: 2048, DiskGiB: 100},
@@ -132,7 +133,7 @@ func (s *rescueSite) launch(n int, on, pool string, set func(*cloud.Instance)) s
 		if set != nil {
 			set(&i)
 		}
-		return errors.Join(store.Volumes.Put(ctx, tx, v), tx.AddInstance(ctx, i))
+		return errors.Join(ec2.Volumes.Put(ctx, tx, v), ec2.AddInstance(ctx, tx, i))
 	})
 	s.until(time.Minute, func() bool { return s.instance(id).State == cloud.Running })
 	s.expect(id, on)
@@ -143,15 +144,15 @@ func (s *rescueSite) launch(n int, on, pool string, set func(*cloud.Instance)) s
 func (s *rescueSite) change(id string, to cloud.InstanceState) {
 	s.t.Helper()
 	s.write(func(ctx context.Context, tx store.Tx) error {
-		i, _, err := store.Instances.Find(ctx, tx, id)
-		return errors.Join(err, i.Move(to, tx.Now()), store.Instances.Put(ctx, tx, i))
+		i, _, err := ec2.Instances.Find(ctx, tx, id)
+		return errors.Join(err, i.Move(to, tx.Now()), ec2.Instances.Put(ctx, tx, i))
 	})
 }
 
 func (s *rescueSite) instance(id string) (i cloud.Instance) {
 	s.t.Helper()
 	s.read(func(ctx context.Context, rx store.Rx) (err error) {
-		i, _, err = store.Instances.Find(ctx, rx, id)
+		i, _, err = ec2.Instances.Find(ctx, rx, id)
 		return err
 	})
 	return i
@@ -162,7 +163,7 @@ func (s *rescueSite) history(id string) string {
 	s.t.Helper()
 	var out []string
 	s.read(func(ctx context.Context, rx store.Rx) error {
-		all, err := rx.History(ctx, id)
+		all, err := ec2.History(ctx, rx, id)
 		for _, e := range all {
 			out = append(out, strings.TrimSpace(string(e.Kind)+" "+e.Text))
 		}

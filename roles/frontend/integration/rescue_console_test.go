@@ -10,6 +10,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // posted returns what is kept of the instance's console.
@@ -17,7 +18,7 @@ func (s *rescueSite) posted(id string) string {
 	s.t.Helper()
 	var text []byte
 	s.read(func(ctx context.Context, rx store.Rx) error {
-		c, ok, err := rx.Console(ctx, id)
+		c, ok, err := ec2.Console(ctx, rx, id)
 		if err == nil && ok {
 			text, err = c.Output()
 		}

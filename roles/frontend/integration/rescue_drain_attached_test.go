@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 func TestDrainWithHotAttachedVolume(t *testing.T) {
@@ -17,7 +18,7 @@ func TestDrainWithHotAttachedVolume(t *testing.T) {
 		v := cloud.Volume{ID: "vol-2", AccountID: "a", State: cloud.VolumeAvailable, SizeGiB: 1, Zone: zone,
 			Pool: cloud.PoolNetwork}
 		s.write(func(ctx context.Context, tx store.Tx) error {
-			return tx.AttachVolume(ctx, &i, &v, "/dev/sdf", cloud.MaxVolumes)
+			return ec2.AttachVolume(ctx, tx, &i, &v, "/dev/sdf", cloud.MaxVolumes)
 		})
 		s.sleep(10 * time.Second)
 		s.drain("n1", cloud.DrainLive)

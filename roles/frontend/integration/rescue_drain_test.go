@@ -13,14 +13,15 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 func (s *rescueSite) drain(node string, how cloud.Drain) {
 	s.t.Helper()
 	s.write(func(ctx context.Context, tx store.Tx) error {
-		n, _, err := store.Nodes.Find(ctx, tx, node)
+		n, _, err := ec2.Nodes.Find(ctx, tx, node)
 		n.Cordoned = true
-		return errors.Join(err, store.Nodes.Put(ctx, tx, n), tx.Drain(ctx, node, how))
+		return errors.Join(err, ec2.Nodes.Put(ctx, tx, n), ec2.Drain(ctx, tx, node, how))
 	})
 }
 
@@ -33,7 +34,7 @@ func (s *rescueSite) next(id string) string {
 func (s *rescueSite) what(node, id string) (what string) {
 	s.t.Helper()
 	s.read(func(ctx context.Context, rx store.Rx) error {
-		all, err := rx.Residents(ctx, node)
+		all, err := ec2.Residents(ctx, rx, node)
 		for _, r := range all {
 			if r.ID == id {
 				what = r.What
@@ -68,9 +69,9 @@ func TestDrain(t *testing.T) {
 			t.Errorf("it is said that it %s", got)
 		}
 		s.write(func(ctx context.Context, tx store.Tx) error {
-			n, _, err := store.Nodes.Find(ctx, tx, "n1")
+			n, _, err := ec2.Nodes.Find(ctx, tx, "n1")
 			n.Cordoned, n.Drain = false, ""
-			return errors.Join(err, store.Nodes.Put(ctx, tx, n))
+			return errors.Join(err, ec2.Nodes.Put(ctx, tx, n))
 		})
 		s.settled(one, "n1", time.Minute)
 		s.settled(two, "n1", time.Minute)
@@ -85,9 +86,9 @@ func TestDrainRefused(t *testing.T) {
 		s.hosts["n2"].Driver.FailStarts(1, fmt.Errorf("%w: the CPU here lacks avx", hyper.ErrInvalid))
 		shares := s.launch(3, "n1", cloud.PoolNetwork, nil)
 		s.write(func(ctx context.Context, tx store.Tx) error {
-			v, _, err := store.Volumes.Find(ctx, tx, "vol-3")
+			v, _, err := ec2.Volumes.Find(ctx, tx, "vol-3")
 			v.MultiAttach = true
-			return errors.Join(err, store.Volumes.Put(ctx, tx, v))
+			return errors.Join(err, ec2.Volumes.Put(ctx, tx, v))
 		})
 		s.drain("n1", cloud.DrainLive)
 		s.sleep(time.Minute)
@@ -139,9 +140,9 @@ func TestDrainRestartCompletes(t *testing.T) {
 		"the node is lost": {func(s *rescueSite) { s.lose("n1") }, "n2"},
 		"the drain is cancelled": {func(s *rescueSite) {
 			s.write(func(ctx context.Context, tx store.Tx) error {
-				n, _, err := store.Nodes.Find(ctx, tx, "n1")
+				n, _, err := ec2.Nodes.Find(ctx, tx, "n1")
 				n.Drain, n.Cordoned = "", false
-				return errors.Join(err, store.Nodes.Put(ctx, tx, n))
+				return errors.Join(err, ec2.Nodes.Put(ctx, tx, n))
 			})
 		}, "n1"},
 	} {
@@ -166,9 +167,9 @@ func TestDrainRestartCompletes(t *testing.T) {
 func TestDrainRestartsOnlyWhatFits(t *testing.T) {
 	multiAttach := func(s *rescueSite) { // the first instance restarts, and the second one could live-migrate
 		s.write(func(ctx context.Context, tx store.Tx) error {
-			v, _, err := store.Volumes.Find(ctx, tx, "vol-1")
+			v, _, err := ec2.Volumes.Find(ctx, tx, "vol-1")
 			v.MultiAttach = true
-			return errors.Join(err, store.Volumes.Put(ctx, tx, v))
+			return errors.Join(err, ec2.Volumes.Put(ctx, tx, v))
 		})
 	}
 	for name, tt := range map[string]struct {

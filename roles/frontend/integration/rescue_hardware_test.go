@@ -16,6 +16,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // hardware is a simulated hypervisor that has UEFI variables, and cannot attach vol-broken.
@@ -132,15 +133,15 @@ func TestBrokenVolumeBlocksNoOther(t *testing.T) {
 		id := s.launch(1, "n1", cloud.PoolNetwork, nil)
 		for _, name := range []string{"broken", "good"} {
 			s.write(func(ctx context.Context, tx store.Tx) error {
-				i, _, err := store.Instances.Find(ctx, tx, id)
+				i, _, err := ec2.Instances.Find(ctx, tx, id)
 				v := cloud.Volume{ID: "vol-" + name, AccountID: "a", State: cloud.VolumeAvailable, SizeGiB: 1, Zone: zone,
 					Pool: cloud.PoolNetwork}
-				return errors.Join(err, tx.AttachVolume(ctx, &i, &v, "/dev/"+name, cloud.MaxVolumes))
+				return errors.Join(err, ec2.AttachVolume(ctx, tx, &i, &v, "/dev/"+name, cloud.MaxVolumes))
 			})
 		}
 		s.sleep(time.Minute)
 		s.read(func(ctx context.Context, rx store.Rx) error {
-			all, err := rx.VolumesOfInstance(ctx, id)
+			all, err := ec2.VolumesOfInstance(ctx, rx, id)
 			for _, v := range all {
 				if attaching := v.Attachment == cloud.Attaching; attaching != (v.ID == "vol-broken") {
 					t.Errorf("%s is %q", v.ID, v.Attachment)

@@ -14,6 +14,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A node is cut off: its guest is paused, started elsewhere, and removed when
@@ -172,7 +173,7 @@ func TestLostNodeStaysLost(t *testing.T) {
 		s.lose("n1")
 		lost := func() (lost bool) {
 			s.read(func(ctx context.Context, rx store.Rx) error {
-				n, _, err := store.Nodes.Find(ctx, rx, "n1")
+				n, _, err := ec2.Nodes.Find(ctx, rx, "n1")
 				lost = n.Lost
 				return err
 			})
@@ -444,7 +445,7 @@ func TestStorm(t *testing.T) {
 				}
 				s.write(func(ctx context.Context, tx store.Tx) error {
 					for name := range s.hosts {
-						if left, err := tx.StraysOnNode(ctx, name); err != nil || len(left) > 0 {
+						if left, err := ec2.StraysOnNode(ctx, tx.Rx, name); err != nil || len(left) > 0 {
 							t.Errorf("strays on %s: %v, %v", name, left, err)
 						}
 					}

@@ -14,6 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // newSharedSite returns a site whose nodes each run a volume server.
@@ -28,7 +29,7 @@ func newSharedSite(t *testing.T, names ...string) *rescueSite {
 	})
 	s.start()
 	s.write(func(ctx context.Context, tx store.Tx) error {
-		return store.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"})
+		return ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"})
 	})
 	for _, n := range names {
 		hosts, err := s.cloud.AddHosts(t.Context(), sim.HostOptions{Node: sim.Node(n, zone,
@@ -50,7 +51,7 @@ func (s *rescueSite) server(volume string) string {
 func (s *rescueSite) create(v cloud.Volume) {
 	s.t.Helper()
 	v.AccountID, v.Zone, v.Pool, v.State, v.SizeGiB = "a", zone, cloud.PoolNetwork, cloud.VolumeCreating, 4
-	s.write(func(ctx context.Context, tx store.Tx) error { return store.Volumes.Put(ctx, tx, v) })
+	s.write(func(ctx context.Context, tx store.Tx) error { return ec2.Volumes.Put(ctx, tx, v) })
 	s.until(time.Minute, func() bool { v, _ := s.volume(v.ID); return v.State == cloud.VolumeAvailable })
 }
 
@@ -88,7 +89,7 @@ func TestSharedPool(t *testing.T) {
 
 		stays := s.launch(2, lost, cloud.PoolNetwork, func(i *cloud.Instance) { i.NoAutoRecovery = true })
 		s.write(func(ctx context.Context, tx store.Tx) error {
-			return store.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-there", AccountID: "a", Zone: zone, SizeGiB: 1,
+			return ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-there", AccountID: "a", Zone: zone, SizeGiB: 1,
 				Pool: cloud.PoolNetwork, State: cloud.VolumeAvailable, Server: lost, ServerEpoch: 1})
 		})
 		s.lose(lost)
@@ -107,9 +108,9 @@ func TestSharedPool(t *testing.T) {
 		// A restored store has an epoch that the pool has long passed.
 		s.heal(lost)
 		s.write(func(ctx context.Context, tx store.Tx) error {
-			v, _, err := store.Volumes.Find(ctx, tx, "vol-1")
+			v, _, err := ec2.Volumes.Find(ctx, tx, "vol-1")
 			v.Server, v.ServerEpoch = "n1", 0
-			return errors.Join(err, store.Volumes.Put(ctx, tx, v))
+			return errors.Join(err, ec2.Volumes.Put(ctx, tx, v))
 		})
 		s.sleep(15 * time.Second)
 		mustWrite(last)

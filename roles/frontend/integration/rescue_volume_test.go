@@ -9,13 +9,14 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // volume returns the volume id, and whether there is one.
 func (s *rescueSite) volume(id string) (v cloud.Volume, ok bool) {
 	s.t.Helper()
 	s.read(func(ctx context.Context, rx store.Rx) (err error) {
-		v, ok, err = store.Volumes.Find(ctx, rx, id)
+		v, ok, err = ec2.Volumes.Find(ctx, rx, id)
 		return err
 	})
 	return v, ok
@@ -30,11 +31,11 @@ func TestVolumeIsDeleted(t *testing.T) {
 		end := func(id string) {
 			s.t.Helper()
 			v, _ := s.volume(id)
-			s.write(func(ctx context.Context, tx store.Tx) error { return tx.EndVolume(ctx, v) })
+			s.write(func(ctx context.Context, tx store.Tx) error { return ec2.EndVolume(ctx, tx, v) })
 		}
 		for id, node := range map[string]string{"vol-1": "n1", "vol-2": "n2", "vol-3": "n3", "vol-4": "gone", "vol-5": ""} {
 			s.write(func(ctx context.Context, tx store.Tx) error {
-				return store.Volumes.Put(ctx, tx,
+				return ec2.Volumes.Put(ctx, tx,
 					cloud.Volume{ID: id, AccountID: "a", Node: node, State: cloud.VolumeAvailable, SizeGiB: 1})
 			})
 		}
@@ -59,7 +60,7 @@ func TestVolumeIsDeleted(t *testing.T) {
 		s.heal("n2")
 		s.until(time.Minute, func() bool { return gone("vol-2") })
 		s.write(func(ctx context.Context, tx store.Tx) error {
-			return store.Nodes.Delete(ctx, tx, cloud.Node{Name: "n3"})
+			return ec2.Nodes.Delete(ctx, tx, cloud.Node{Name: "n3"})
 		})
 		if !gone("vol-3") {
 			t.Error("its node is no more, and it is still there")
@@ -73,7 +74,7 @@ func TestLostNodeSharesVolume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRescueSite(t, "n1", "n2", "n3")
 		s.write(func(ctx context.Context, tx store.Tx) error {
-			return store.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-s", AccountID: "a", Zone: zone, Pool: cloud.PoolNetwork,
+			return ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-s", AccountID: "a", Zone: zone, Pool: cloud.PoolNetwork,
 				State: cloud.VolumeAvailable, SizeGiB: 4, Type: "io2", MultiAttach: true})
 		})
 		one, two := s.launch(1, "n1", cloud.PoolNetwork, nil), s.launch(2, "n2", cloud.PoolNetwork, nil)
@@ -81,19 +82,19 @@ func TestLostNodeSharesVolume(t *testing.T) {
 			s.change(id, cloud.Stopping) // simulated machines open volumes when they start
 			s.until(time.Minute, func() bool { return s.instance(id).State == cloud.Stopped })
 			s.write(func(ctx context.Context, tx store.Tx) error {
-				i, _, err := store.Instances.Find(ctx, tx, id)
+				i, _, err := ec2.Instances.Find(ctx, tx, id)
 				if err != nil {
 					return err
 				}
-				v, _, err := store.Volumes.Find(ctx, tx, "vol-s")
+				v, _, err := ec2.Volumes.Find(ctx, tx, "vol-s")
 				if err != nil {
 					return err
 				}
-				if err := tx.AttachVolume(ctx, &i, &v, "/dev/sdf", 2); err != nil {
+				if err := ec2.AttachVolume(ctx, tx, &i, &v, "/dev/sdf", 2); err != nil {
 					return err
 				}
 				i.Boot++
-				return errors.Join(i.Move(cloud.Pending, tx.Now()), store.Instances.Put(ctx, tx, i))
+				return errors.Join(i.Move(cloud.Pending, tx.Now()), ec2.Instances.Put(ctx, tx, i))
 			})
 			s.until(time.Minute, func() bool { return s.instance(id).State == cloud.Running })
 		}

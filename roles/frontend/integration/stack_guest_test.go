@@ -20,6 +20,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const guestStack = `
@@ -56,7 +57,7 @@ func launchStack(c *cfntest.Cloud, name string) (*cfntest.Stack, stackGuest) {
 func guestIn(c *cfntest.Cloud, id string) stackGuest {
 	var i cloud.Instance
 	c.Must(c.Read(c.T.Context(), func(ctx context.Context, rx store.Rx) (err error) {
-		i, _, err = store.Instances.Find(ctx, rx, id)
+		i, _, err = ec2.Instances.Find(ctx, rx, id)
 		return err
 	}))
 	signed, err := c.FrontEnd().SignIdentity(c.T.Context(), i.Node, id)

@@ -21,6 +21,7 @@ import (
 	"eucad/roles/frontend"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -109,7 +110,7 @@ func (s *site) seed(ctx context.Context, tx store.Tx) error {
 	m := cloud.Image{AccountID: a.ID, Name: "image", Type: "machine", Arch: "x86_64", State: "available",
 		RootDevice: "/dev/sda1", Hash: snapshot.Hash, SizeBytes: snapshot.SizeBytes, EnaSupport: true,
 		Mappings: []cloud.ImageMapping{{Device: "/dev/sda1", SnapshotID: snapshot.ID, SizeGiB: 1, VolumeType: "gp3"}}}
-	err = errors.Join(store.Accounts.Put(ctx, tx, a), store.Snapshots.Put(ctx, tx, snapshot), tx.AddImage(ctx, &m))
+	err = errors.Join(store.Accounts.Put(ctx, tx, a), ec2.Snapshots.Put(ctx, tx, snapshot), ec2.AddImage(ctx, tx, &m))
 	s.image = m.ID
 	return err
 }

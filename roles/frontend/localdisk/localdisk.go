@@ -22,6 +22,7 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -50,12 +51,12 @@ func (m *Migrator) Migrate(ctx context.Context, id, use string) (copied int64, e
 	var v cloud.Volume
 	err = m.DB.Read(ctx, func(rx store.Rx) (err error) {
 		var ok bool
-		switch v, ok, err = store.Volumes.Find(ctx, rx, id); {
+		switch v, ok, err = ec2.Volumes.Find(ctx, rx, id); {
 		case err != nil:
 		case !ok || v.Hidden():
 			err = cloud.Faultf(cloud.NoSuchEntity, "there is no such EBS volume; see eucad volume migrate --list")
 		case v.NeedsMigration():
-			_, err = rx.CheckIdle(ctx, v)
+			_, err = ec2.CheckIdle(ctx, rx, v)
 		}
 		return err
 	})
@@ -77,7 +78,7 @@ func (m *Migrator) Migrate(ctx context.Context, id, use string) (copied int64, e
 			v.Node, err)
 	}
 	crash.After("discard local file", id)
-	return copied, m.DB.Write(ctx, func(tx store.Tx) error { return tx.FinishMigration(ctx, id) })
+	return copied, m.DB.Write(ctx, func(tx store.Tx) error { return ec2.FinishMigration(ctx, tx, id) })
 }
 
 // switchOver puts the volume's data on the server, and commits the migration.
@@ -115,9 +116,9 @@ func (m *Migrator) switchOver(ctx context.Context, node Node, v cloud.Volume, us
 		return 0, cloud.Faultf("IncorrectState", "both node %s and the volume server have a copy; pass --use server if "+
 			"the volume was migrated and used after the restored backup was made, otherwise --use node", v.Node)
 	}
-	var run store.Migration
+	var run ec2.Migration
 	err = m.DB.Write(ctx, func(tx store.Tx) (err error) {
-		run, err = tx.BeginMigration(ctx, v.ID, there.Epoch)
+		run, err = ec2.BeginMigration(ctx, tx, v.ID, there.Epoch)
 		return err
 	})
 	if err != nil {
@@ -135,13 +136,13 @@ func (m *Migrator) switchOver(ctx context.Context, node Node, v cloud.Volume, us
 		}
 	}
 	crash.Before("commit migration", v.ID)
-	err = m.DB.Write(ctx, func(tx store.Tx) error { return tx.CommitMigration(ctx, run, there.Size>>30) })
+	err = m.DB.Write(ctx, func(tx store.Tx) error { return ec2.CommitMigration(ctx, tx, run, there.Size>>30) })
 	crash.After("commit migration", v.ID)
 	return copied, err
 }
 
 // copy has the node fill a fresh volume on the server. It gives up as soon as the volume is used.
-func (m *Migrator) copy(ctx context.Context, node Node, server volume.Server, run store.Migration) (int64, error) {
+func (m *Migrator) copy(ctx context.Context, node Node, server volume.Server, run ec2.Migration) (int64, error) {
 	v := run.Volume
 	if err := deleteCopy(ctx, server, v); err != nil { // the guest may have changed the file since an earlier attempt
 		return 0, fmt.Errorf("delete the copy of an earlier attempt: %w", err)
@@ -153,7 +154,7 @@ func (m *Migrator) copy(ctx context.Context, node Node, server volume.Server, ru
 	watcher.Go(func() {
 		for clock.Sleep(ctx, m.DB.Clock(), checkEvery) {
 			err := m.DB.Read(ctx, func(rx store.Rx) error {
-				_, err := rx.CheckMigration(ctx, run)
+				_, err := ec2.CheckMigration(ctx, rx, run)
 				return err
 			})
 			if cloud.FaultCode(err) != "" {
@@ -178,7 +179,7 @@ func (m *Migrator) abandon(ctx context.Context, server volume.Server, v cloud.Vo
 	defer cancel()
 	var now cloud.Volume
 	err := m.DB.Read(ctx, func(rx store.Rx) (err error) {
-		now, _, err = store.Volumes.Find(ctx, rx, v.ID)
+		now, _, err = ec2.Volumes.Find(ctx, rx, v.ID)
 		return err
 	})
 	if err == nil && now.Pool != cloud.PoolNetwork { // a commit that reports an error may have happened

@@ -15,6 +15,7 @@ import (
 	"eucad/store/backup"
 	"eucad/store/base/file"
 	"eucad/store/cloud/authority"
+	"eucad/store/module/ec2"
 )
 
 // Files in the state directory of a front end.
@@ -137,10 +138,10 @@ func Publish(ctx context.Context, tx store.Tx, c config.Config, name string) err
 	if err != nil {
 		return err
 	}
-	if err := tx.FreeHost(ctx, id); err != nil {
+	if err := ec2.FreeHost(ctx, tx, id); err != nil {
 		return err
 	}
-	if _, err := tx.ClaimHost(ctx, id, key); err != nil {
+	if _, err := ec2.ClaimHost(ctx, tx, id, key); err != nil {
 		return err
 	}
 	if stored, err := tx.Setting(ctx, digestSetting); err != nil || stored != "" {

@@ -14,6 +14,7 @@ import (
 	"eucad/roles/peer"
 	"eucad/store"
 	"eucad/store/base/trouble"
+	"eucad/store/module/ec2"
 	"eucad/store/schema"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/postgres/pgtest"
@@ -41,7 +42,7 @@ func newSite(t *testing.T) *site {
 	s.must(err)
 	t.Cleanup(func() { s.db.Close() })
 	s.change(func(tx store.Tx) error {
-		_, err := tx.ClaimHost(t.Context(), identity("two"), "key")
+		_, err := ec2.ClaimHost(t.Context(), tx, identity("two"), "key")
 		return errors.Join(err, tx.PutSetting(t.Context(), "page-key", "x"), Publish(t.Context(), tx, s.one, "one"))
 	})
 
@@ -128,7 +129,7 @@ func TestKeys(t *testing.T) {
 	}))
 	s.want(s.open(s.two, "two").Admit(t.Context()), "a newer eucad has migrated the store")
 
-	s.change(func(tx store.Tx) error { return tx.DenyHosts(t.Context(), identity("two")) })
+	s.change(func(tx store.Tx) error { return ec2.DenyHosts(t.Context(), tx, identity("two")) })
 	s.want(two.Admit(t.Context()), "has been removed")
 	s.refused(s.two, "two", "has been removed")
 }
@@ -169,7 +170,7 @@ func TestSettings(t *testing.T) {
 	s.two.Domain = "example.net"
 	s.refused(s.two, "two", "--domain") // one change was allowed
 
-	s.change(func(tx store.Tx) error { return tx.FreeHost(t.Context(), identity("two")) })
+	s.change(func(tx store.Tx) error { return ec2.FreeHost(t.Context(), tx, identity("two")) })
 	s.open(s.one, "one") // the only front end decides
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 	"eucad/store/module/series"
 )
@@ -60,7 +61,7 @@ func (v *inventory) oldest() (t time.Time) {
 // update reads the kinds of rows that have changed.
 func (v *inventory) update(ctx context.Context, db *store.DB) error {
 	next := *v
-	next.instancesRev = 1 + max(db.RevOf(store.KindInstance), db.RevOf(store.KindTag))
+	next.instancesRev = 1 + max(db.RevOf(ec2.KindInstance), db.RevOf(store.KindTag))
 	next.balancersRev = 1 + max(db.RevOf(elb.KindLoadBalancer), db.RevOf(elb.KindNode), db.RevOf(elb.KindTargetGroup))
 	err := db.Read(ctx, func(rx store.Rx) (err error) {
 		if next.instancesRev != v.instancesRev {
@@ -80,7 +81,7 @@ func (v *inventory) update(ctx context.Context, db *store.DB) error {
 			}
 		}
 		if volumes != nil {
-			next.volumes, err = rx.ImpairedVolumes(ctx, volumes)
+			next.volumes, err = ec2.ImpairedVolumes(ctx, rx, volumes)
 		}
 		return err
 	})
@@ -100,11 +101,11 @@ func (v *inventory) update(ctx context.Context, db *store.DB) error {
 	return nil
 }
 
-var running = store.Instances.Where("state = 'running'")
+var running = ec2.Instances.Where("state = 'running'")
 
 // Running calls f for each running instance. Its group is "" if it has none, or is only in its warm pool.
 func Running(ctx context.Context, rx store.Rx, f func(i *cloud.Instance, group string)) error {
-	rows, err := store.Instances.Query(ctx, rx, running)
+	rows, err := ec2.Instances.Query(ctx, rx, running)
 	groups, read := map[string]string{}, map[string]bool{}
 	for n := range rows {
 		i := &rows[n]

@@ -25,6 +25,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/roles/plan/measure"
 	"eucad/store"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 	"eucad/store/module/series"
 	"eucad/store/module/series/gaplog"
@@ -77,7 +78,7 @@ func (c *Collector) Run(ctx context.Context) error {
 		}
 		due = c.due()
 		return due, nil
-	}).WakeOn(c.db.Watch(store.KindInstance, elb.KindNode)).Run(ctx)
+	}).WakeOn(c.db.Watch(ec2.KindInstance, elb.KindNode)).Run(ctx)
 }
 
 // due returns the time of the next pass. Retries stop early, so that a node that hangs does not delay the next minute.

@@ -6,6 +6,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // adoptAccount recreates an account that only a replaced store has, with its keys and secrets. Such accounts are not
@@ -13,7 +14,7 @@ import (
 func (m *Manager) adoptAccount(
 	ctx context.Context, id string, opt admin.Adoption, notFound error,
 ) (admin.Outcome, error) {
-	a := &adoption{survey: &survey{records: store.ReadReplaced(m.replacedStores()...)}, m: m}
+	a := &adoption{survey: &survey{records: ec2.ReadReplaced(m.replacedStores()...)}, m: m}
 	if _, ok := a.records.Accounts[id]; !ok {
 		return admin.Outcome{}, notFound
 	}

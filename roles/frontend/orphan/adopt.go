@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/autoscaling"
+	"eucad/store/module/ec2"
 )
 
 // An adoption writes the rows of one orphan and of its parts, in one transaction.
@@ -140,7 +141,7 @@ func (a *adoption) account(ctx context.Context, want string) (string, error) {
 	}
 	account = a.records.Accounts[want]
 	account.ID = want
-	if account, err = a.tx.RecreateAccount(ctx, account, a.m.Zones()); err != nil {
+	if account, err = ec2.RecreateAccount(ctx, a.tx, account, a.m.Zones()); err != nil {
 		return "", err
 	}
 	a.out.say("recreated the account %s (%s) with a new access key: eucad credentials --account %[1]s", account.Name, want)
@@ -231,7 +232,7 @@ func (a *adoption) volume(ctx context.Context, o *orphan) (v cloud.Volume, err e
 	if v.AccountID, err = a.owner(ctx, o.ID, o.Account); err != nil {
 		return v, err
 	}
-	if err := store.Volumes.Add(ctx, a.tx, v); err != nil {
+	if err := ec2.Volumes.Add(ctx, a.tx, v); err != nil {
 		return v, err
 	}
 	return v, a.adopted(ctx, "volume", v.ID, v.AccountID)
@@ -269,8 +270,8 @@ func (a *adoption) keyFrom(ctx context.Context, id string) (none cloud.DiskKey, 
 		return none, refuse("It is unknown whether %s is encrypted. Pass --key-from none if it is not, or else "+
 			"--key-from with the ID of its volume.", id)
 	}
-	v, _, err := store.Volumes.Find(ctx, a.tx, a.opt.KeyFrom)
-	s, _, serr := store.Snapshots.Find(ctx, a.tx, a.opt.KeyFrom)
+	v, _, err := ec2.Volumes.Find(ctx, a.tx, a.opt.KeyFrom)
+	s, _, serr := ec2.Snapshots.Find(ctx, a.tx, a.opt.KeyFrom)
 	switch {
 	case err != nil || serr != nil:
 		return none, errors.Join(err, serr)
@@ -289,7 +290,7 @@ func (a *adoption) addSnapshot(ctx context.Context, s cloud.Snapshot, former str
 		return err
 	}
 	s.Public, s.ShareWith = false, nil
-	if err := store.Snapshots.Add(ctx, a.tx, s); err != nil {
+	if err := ec2.Snapshots.Add(ctx, a.tx, s); err != nil {
 		return err
 	}
 	return a.adopted(ctx, "snapshot", s.ID, s.AccountID)
@@ -297,7 +298,7 @@ func (a *adoption) addSnapshot(ctx context.Context, s cloud.Snapshot, former str
 
 // imageFile adds the images and snapshots that had an imported file, or a new image if none is recorded.
 func (a *adoption) imageFile(ctx context.Context, o *orphan) error {
-	if err := a.tx.ReleaseImageFile(ctx, o.hash); err != nil {
+	if err := ec2.ReleaseImageFile(ctx, a.tx, o.hash); err != nil {
 		return err
 	}
 	images, snapshots := a.recordsOfFile(o.hash)
@@ -332,7 +333,7 @@ func (a *adoption) unrecordedImage(ctx context.Context, o *orphan) (err error) {
 	if r.AccountID, err = a.owner(ctx, o.ID, ""); err != nil {
 		return err
 	}
-	if err := a.tx.AddImage(ctx, &r); err != nil {
+	if err := ec2.AddImage(ctx, a.tx, &r); err != nil {
 		return err
 	}
 	if r.Type == "machine" {
@@ -356,16 +357,16 @@ func (a *adoption) image(ctx context.Context, r cloud.Image) (err error) {
 		return err
 	}
 	r.Public, r.LaunchTo = false, nil
-	taken, err := a.tx.ImageNameTaken(ctx, r.AccountID, r.Name)
+	taken, err := ec2.ImageNameTaken(ctx, a.tx.Rx, r.AccountID, r.Name)
 	if taken {
 		a.out.say("the name %q is taken, so %s is called recovered-%[2]s", r.Name, r.ID)
 		r.Name = "recovered-" + r.ID
 	}
 	if err == nil {
-		err = a.tx.CheckImage(ctx, &r)
+		err = ec2.CheckImage(ctx, a.tx.Rx, &r)
 	}
 	if err == nil {
-		err = store.Images.Add(ctx, a.tx, r)
+		err = ec2.Images.Add(ctx, a.tx, r)
 	}
 	if err != nil {
 		return err
@@ -375,8 +376,8 @@ func (a *adoption) image(ctx context.Context, r cloud.Image) (err error) {
 
 // need adopts a snapshot, kernel or ramdisk of an image, unless the store has it.
 func (a *adoption) need(ctx context.Context, image, id string) error {
-	_, isSnapshot, err := store.Snapshots.Find(ctx, a.tx, id)
-	_, isImage, ierr := store.Images.Find(ctx, a.tx, id)
+	_, isSnapshot, err := ec2.Snapshots.Find(ctx, a.tx, id)
+	_, isImage, ierr := ec2.Images.Find(ctx, a.tx, id)
 	if err != nil || ierr != nil || id == "" || isSnapshot || isImage {
 		return errors.Join(err, ierr)
 	}

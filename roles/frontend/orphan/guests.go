@@ -9,6 +9,7 @@ import (
 	"eucad/api/admin"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // maxAsked limits how many nodes are asked at once.
@@ -18,7 +19,7 @@ const maxAsked = 32
 func (m *Manager) findGuests(ctx context.Context, s *survey) error {
 	var nodes []cloud.Node
 	err := m.DB.Read(ctx, func(rx store.Rx) (err error) {
-		nodes, err = store.Nodes.All(ctx, rx)
+		nodes, err = ec2.Nodes.All(ctx, rx)
 		return err
 	})
 	if err != nil {
@@ -45,7 +46,7 @@ func (m *Manager) findGuests(ctx context.Context, s *survey) error {
 				s.unchecked = append(s.unchecked, fmt.Sprintf("the guests of node %s: %v", node.Name, errs[n]))
 			}
 			for _, guest := range guests[n] {
-				i, _, err := store.Instances.Find(ctx, rx, guest.ID)
+				i, _, err := ec2.Instances.Find(ctx, rx, guest.ID)
 				if err != nil {
 					return err
 				}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // instance adds the instance of a guest, with its interfaces and volumes. A running guest keeps its leases, so that it
@@ -14,7 +14,7 @@ import (
 func (a *adoption) instance(ctx context.Context, o *orphan) error {
 	const instead = "Remove the guest, then adopt its volumes."
 	i := o.instance
-	known, exists, err := store.Instances.Find(ctx, a.tx, o.ID)
+	known, exists, err := ec2.Instances.Find(ctx, a.tx, o.ID)
 	switch {
 	case err != nil:
 		return err
@@ -26,7 +26,7 @@ func (a *adoption) instance(ctx context.Context, o *orphan) error {
 	case a.opt.Account != "" && a.opt.Account != i.AccountID:
 		return refuse("The instance %s cannot change its account. %s", o.ID, instead)
 	}
-	if _, err := store.Subnets.Get(ctx, a.tx, i.AccountID, i.SubnetID); cloud.FaultCode(err) != "" {
+	if _, err := ec2.Subnets.Get(ctx, a.tx, i.AccountID, i.SubnetID); cloud.FaultCode(err) != "" {
 		return refuse("The subnet %s of %s is not in the backup. %s", i.SubnetID, o.ID, instead)
 	} else if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (a *adoption) instance(ctx context.Context, o *orphan) error {
 			return err
 		}
 	}
-	if err := a.tx.AddInstance(ctx, i); err != nil {
+	if err := ec2.AddInstance(ctx, a.tx, i); err != nil {
 		return err
 	}
 	if err := a.adopted(ctx, "instance", i.ID, i.AccountID); err != nil || i.State != cloud.Running {
@@ -72,18 +72,18 @@ func (a *adoption) reconnect(ctx context.Context, i *cloud.Instance) error {
 	if slices.ContainsFunc(i.Volumes, func(m cloud.Mapping) bool { return m.Virtual != "" }) { // a stop would lose it
 		a.out.say("it has instance store, and is rebooting to get its network back")
 		i.Boot++
-		return store.Instances.Put(ctx, a.tx, *i)
+		return ec2.Instances.Put(ctx, a.tx, *i)
 	}
 	a.out.say("it is shutting down cleanly; to get its network back, start it once it is stopped: "+
 		"aws ec2 start-instances --instance-ids %s", i.ID)
-	return a.tx.StopInstance(ctx, i, false, &cloud.StateReason{Code: "Server.ScheduledStop",
+	return ec2.StopInstance(ctx, a.tx, i, false, &cloud.StateReason{Code: "Server.ScheduledStop",
 		Message: "Server.ScheduledStop: Stopped after it was recovered; start it to restore its network"})
 }
 
 // attachInterface attaches the n-th interface of i, which it creates unless the store has it.
 func (a *adoption) attachInterface(ctx context.Context, i *cloud.Instance, n int, now time.Time) error {
 	id := i.Interfaces[n]
-	eni, exists, err := store.Interfaces.Find(ctx, a.tx, id)
+	eni, exists, err := ec2.Interfaces.Find(ctx, a.tx, id)
 	if err != nil {
 		return err
 	}
@@ -102,9 +102,9 @@ func (a *adoption) attachInterface(ctx context.Context, i *cloud.Instance, n int
 	eni.AttachmentID, eni.Attached = cloud.NewID("eni-attach"), now
 	if exists {
 		eni.DeleteOnTermination = false
-		return a.tx.MoveInterface(ctx, &eni)
+		return ec2.MoveInterface(ctx, a.tx, &eni)
 	}
-	return store.Interfaces.Add(ctx, a.tx, eni)
+	return ec2.Interfaces.Add(ctx, a.tx, eni)
 }
 
 // lostInterface rebuilds the row of the n-th interface of i.
@@ -118,7 +118,7 @@ func (a *adoption) lostInterface(ctx context.Context, i *cloud.Instance, n int) 
 		eni = cloud.Interface{ID: id, AccountID: i.AccountID, VpcID: i.VpcID, SubnetID: i.SubnetID, Zone: i.Zone,
 			MAC: cloud.MAC(id), PrivateIP: i.PrivateIP, DeleteOnTermination: true}
 	}
-	subnet, err := store.Subnets.Get(ctx, a.tx, i.AccountID, eni.SubnetID)
+	subnet, err := ec2.Subnets.Get(ctx, a.tx, i.AccountID, eni.SubnetID)
 	if err != nil {
 		return eni, err
 	}
@@ -130,7 +130,7 @@ func (a *adoption) lostInterface(ctx context.Context, i *cloud.Instance, n int) 
 	}
 	var groups []string
 	for _, group := range eni.Groups {
-		_, ok, err := store.Groups.Find(ctx, a.tx, group)
+		_, ok, err := ec2.Groups.Find(ctx, a.tx, group)
 		if err != nil {
 			return eni, err
 		}
@@ -141,7 +141,7 @@ func (a *adoption) lostInterface(ctx context.Context, i *cloud.Instance, n int) 
 		}
 	}
 	if eni.Groups = groups; len(groups) == 0 {
-		g, err := a.tx.GroupByName(ctx, i.AccountID, eni.VpcID, "default")
+		g, err := ec2.GroupByName(ctx, a.tx.Rx, i.AccountID, eni.VpcID, "default")
 		if err != nil {
 			return eni, err
 		}
@@ -153,7 +153,7 @@ func (a *adoption) lostInterface(ctx context.Context, i *cloud.Instance, n int) 
 
 // attachVolume attaches the volume of a mapping, which it adopts unless the store has it.
 func (a *adoption) attachVolume(ctx context.Context, i *cloud.Instance, m *cloud.Mapping) error {
-	v, exists, err := store.Volumes.Find(ctx, a.tx, m.VolumeID)
+	v, exists, err := ec2.Volumes.Find(ctx, a.tx, m.VolumeID)
 	r, recorded := a.records.Volumes[m.VolumeID]
 	switch o := a.find(m.VolumeID); {
 	case err != nil:
@@ -166,7 +166,7 @@ func (a *adoption) attachVolume(ctx context.Context, i *cloud.Instance, m *cloud
 		v, err = a.volume(ctx, o)
 	case recorded && r.Pool != cloud.PoolNetwork:
 		v = r
-		err = store.Volumes.Add(ctx, a.tx, v)
+		err = ec2.Volumes.Add(ctx, a.tx, v)
 	default:
 		err = refuse("The volume %s of %s is missing. Remove the guest, then adopt its other volumes.", m.VolumeID, i.ID)
 	}
@@ -186,5 +186,5 @@ func (a *adoption) attachVolume(ctx context.Context, i *cloud.Instance, m *cloud
 		}
 	}
 	v.State, v.VolumeAttachment = cloud.VolumeInUse, attachment
-	return store.Volumes.Put(ctx, a.tx, v)
+	return ec2.Volumes.Put(ctx, a.tx, v)
 }

@@ -7,6 +7,7 @@ import (
 
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/kms"
 	"eucad/store/schema"
 )
@@ -14,7 +15,7 @@ import (
 // recoverKey returns the data key of an encrypted orphan in a form that this store can decrypt.
 // recorded is from a replaced store, or the zero value.
 func (a *adoption) recoverKey(ctx context.Context, id string, recorded cloud.DiskKey) (k cloud.DiskKey, err error) {
-	if key, err := a.tx.UnwrapDiskKey(ctx, recorded); err == nil && len(key) == block.KeySize {
+	if key, err := ec2.UnwrapDiskKey(ctx, a.tx.Rx, recorded); err == nil && len(key) == block.KeySize {
 		return recorded, nil
 	}
 	var key []byte
@@ -38,7 +39,7 @@ func (a *adoption) recoverKey(ctx context.Context, id string, recorded cloud.Dis
 	default:
 		return k, refuse("The recorded key of %s cannot be decrypted with this cloud's eucad.db.key.", id)
 	}
-	k.Wrapped, err = a.tx.WrapDiskKey(ctx, k.KMSKey, key)
+	k.Wrapped, err = ec2.WrapDiskKey(ctx, a.tx.Rx, k.KMSKey, key)
 	return k, err
 }
 

@@ -18,6 +18,7 @@ import (
 	"eucad/store/backup/content"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -41,7 +42,7 @@ type survey struct {
 	orphans   []orphan
 	unchecked []string
 	volumes   map[string]block.Info // all that the servers of orphans' zones have
-	records   store.Replaced
+	records   ec2.Replaced
 }
 
 func (s *survey) find(id string) *orphan {
@@ -72,13 +73,13 @@ func (m *Manager) survey(ctx context.Context) (*survey, error) {
 	// Unlike the inventory, these include files that an adopted volume is based on, and whose image is still lost.
 	var hashes []string
 	err = m.DB.Read(ctx, func(rx store.Rx) (err error) {
-		hashes, err = rx.KeptImageFiles(ctx)
+		hashes, err = ec2.KeptImageFiles(ctx, rx)
 		return err
 	})
 	if err != nil || len(items)+len(hashes)+len(s.orphans) == 0 {
 		return s, err
 	}
-	s.records = store.ReadReplaced(m.replacedStores()...)
+	s.records = ec2.ReadReplaced(m.replacedStores()...)
 	for n := range s.orphans {
 		s.describeGuest(&s.orphans[n])
 	}
@@ -217,7 +218,7 @@ func (m *Manager) addInstanceImages(ctx context.Context, s *survey) error {
 			if len(o.snapshots) == 0 || !usable(r) || s.find(r.ID) != nil {
 				continue
 			}
-			_, known, err := store.Images.Find(ctx, rx, r.ID)
+			_, known, err := ec2.Images.Find(ctx, rx, r.ID)
 			if err != nil {
 				return err
 			}

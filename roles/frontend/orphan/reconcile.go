@@ -13,6 +13,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Waits before a volume server that did not answer is asked again. They are short, because users see the outdated
@@ -44,7 +45,7 @@ func (m *Manager) Reconcile(ctx context.Context) error {
 func (m *Manager) reconcileZone(ctx context.Context, zone string) error {
 	var counts map[string]int64
 	err := m.DB.Read(ctx, func(rx store.Rx) (err error) {
-		counts, err = rx.VolumesByZone(ctx)
+		counts, err = ec2.VolumesByZone(ctx, rx)
 		return err
 	})
 	if err != nil || counts[zone] == 0 {
@@ -58,7 +59,7 @@ func (m *Manager) reconcileZone(ctx context.Context, zone string) error {
 	// Rows are read after the pool: a row grows before its volume does, so a smaller row is an outdated one.
 	var volumes []cloud.Volume
 	err = m.DB.Read(ctx, func(rx store.Rx) (err error) {
-		volumes, err = store.Volumes.All(ctx, rx)
+		volumes, err = ec2.Volumes.All(ctx, rx)
 		return err
 	})
 	for _, v := range volumes {
@@ -74,12 +75,12 @@ func (m *Manager) reconcileZone(ctx context.Context, zone string) error {
 
 // correct gives a volume its real size, and decides whether it outlives its instance.
 func correct(ctx context.Context, tx store.Tx, id string, info block.Info, hasData bool, started time.Time) error {
-	v, ok, err := store.Volumes.Find(ctx, tx, id)
+	v, ok, err := ec2.Volumes.Find(ctx, tx, id)
 	if err != nil || !ok {
 		return err
 	}
 	if size := info.Size >> 30; size > v.SizeGiB {
-		snapshots, err := store.Snapshots.List(ctx, tx, v.AccountID)
+		snapshots, err := ec2.Snapshots.List(ctx, tx, v.AccountID)
 		if err != nil {
 			return err
 		}
@@ -87,7 +88,7 @@ func correct(ctx context.Context, tx store.Tx, id string, info block.Info, hasDa
 			return s.VolumeID != id || s.Created.Before(started)
 		})
 		slog.Info("volume is larger than its record", "volume", id, "recorded_gib", v.SizeGiB, "size_gib", size)
-		if err := tx.LearnVolumeSize(ctx, &v, size, snapshots); err != nil {
+		if err := ec2.LearnVolumeSize(ctx, tx, &v, size, snapshots); err != nil {
 			return err
 		}
 	}
@@ -97,5 +98,5 @@ func correct(ctx context.Context, tx store.Tx, id string, info block.Info, hasDa
 	if hasData {
 		slog.Info("volume from a backup will be kept on termination", "volume", id, "instance", v.InstanceID)
 	}
-	return tx.ConfirmVolume(ctx, v, hasData)
+	return ec2.ConfirmVolume(ctx, tx, v, hasData)
 }

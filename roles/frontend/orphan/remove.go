@@ -10,6 +10,7 @@ import (
 	"eucad/api/admin"
 	"eucad/store"
 	"eucad/store/block"
+	"eucad/store/module/ec2"
 )
 
 // Remove deletes an orphan and its data.
@@ -93,7 +94,7 @@ func (m *Manager) removeSnapshots(ctx context.Context, ids []string, out *outcom
 	}
 	return m.DB.Write(ctx, func(tx store.Tx) error {
 		for _, id := range ids {
-			if err := tx.DiscardSnapshot(ctx, id); err != nil {
+			if err := ec2.DiscardSnapshot(ctx, tx, id); err != nil {
 				return err
 			}
 		}
@@ -112,10 +113,10 @@ func (m *Manager) removeImageFile(ctx context.Context, s *survey, o *orphan, out
 	}
 	var used bool
 	err := m.DB.Write(ctx, func(tx store.Tx) (err error) {
-		if err := tx.ReleaseImageFile(ctx, o.hash); err != nil {
+		if err := ec2.ReleaseImageFile(ctx, tx, o.hash); err != nil {
 			return err
 		}
-		if used, err = tx.HashUsed(ctx, o.hash); err != nil {
+		if used, err = ec2.HashUsed(ctx, tx.Rx, o.hash); err != nil {
 			return err
 		}
 		return tx.Audit(ctx)

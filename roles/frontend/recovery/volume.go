@@ -11,13 +11,14 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/kms"
 )
 
 // volume creates a volume from a backup's snapshot. The blocks become a deleted snapshot, which no account sees, and
 // which is collected with the volume.
 func (r *Restorer) volume(ctx context.Context, from source, snapshot string) (lines []string, err error) {
-	records := store.ReadReplaced(from.storeFile)
+	records := ec2.ReadReplaced(from.storeFile)
 	s := records.Snapshots[snapshot]
 	was := records.Volumes[s.VolumeID]
 	if !slices.Contains(r.Zones(), was.Zone) {
@@ -50,15 +51,15 @@ func (r *Restorer) volume(ctx context.Context, from source, snapshot string) (li
 
 // addVolume adds v with the tags of its original, which policies may depend on: the current ones if it exists.
 func addVolume(ctx context.Context, tx store.Tx, v cloud.Volume, original string, tags []cloud.Tag) error {
-	_, exists, err := store.Volumes.Find(ctx, tx, original)
+	_, exists, err := ec2.Volumes.Find(ctx, tx, original)
 	if exists {
 		tags, err = tx.Tags(ctx, v.AccountID, "", original)
 	}
-	if err := cmp.Or(err, checkOwner(ctx, tx, v.AccountID), tx.CheckVolumeSize(ctx, &v)); err != nil {
+	if err := cmp.Or(err, checkOwner(ctx, tx, v.AccountID), ec2.CheckVolumeSize(ctx, tx.Rx, &v)); err != nil {
 		return err
 	}
 	v.Created = tx.Now()
-	err = errors.Join(store.Volumes.Add(ctx, tx, v), tx.DiscardSnapshot(ctx, v.SnapshotID))
+	err = errors.Join(ec2.Volumes.Add(ctx, tx, v), ec2.DiscardSnapshot(ctx, tx, v.SnapshotID))
 	for _, t := range tags {
 		t.ResourceID = v.ID
 		err = errors.Join(err, tx.PutTag(ctx, v.AccountID, t))

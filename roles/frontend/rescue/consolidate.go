@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // Consolidate starts the live migrations that the policy proposes, until ctx ends. It has its own loop, so that a
@@ -17,17 +18,17 @@ func (r *Rescuer) Consolidate(ctx context.Context) error {
 	if _, ok := r.opt.Policy.(place.Consolidator); !ok {
 		return nil
 	}
-	return loop.New(r.clock, r.db.Troubles(), "consolidation", store.ConsolidateEvery, r.consolidate).Run(ctx)
+	return loop.New(r.clock, r.db.Troubles(), "consolidation", ec2.ConsolidateEvery, r.consolidate).Run(ctx)
 }
 
 func (r *Rescuer) consolidate(ctx context.Context) error {
 	var restarting bool
 	err := r.db.Read(ctx, func(rx store.Rx) error {
-		stopping, err := rx.InstancesStoppingToRestart(ctx)
+		stopping, err := ec2.InstancesStoppingToRestart(ctx, rx)
 		if err != nil {
 			return err
 		}
-		stopped, err := rx.InstancesRestarting(ctx)
+		stopped, err := ec2.InstancesRestarting(ctx, rx)
 		// One that the rescuer has passed over fits nowhere, and must not block consolidation.
 		recent := func(i cloud.Instance) bool { return rx.Now().Sub(i.Since) < 2*rescueEvery }
 		restarting = len(stopping) > 0 || slices.ContainsFunc(stopped, recent)
@@ -36,7 +37,7 @@ func (r *Rescuer) consolidate(ctx context.Context) error {
 	if err != nil || restarting { // a migration could take the capacity that they need
 		return err
 	}
-	started, err := r.db.Consolidate(ctx, r.opt.Policy)
+	started, err := ec2.Consolidate(ctx, r.db, r.opt.Policy)
 	for _, m := range started {
 		slog.Info("live-migrating an instance for consolidation", "instance", m.Instance, "node", m.To)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // drainMost is how many instances leave a node at once: each takes a share of its network.
@@ -30,7 +31,7 @@ func (r *Rescuer) drain(ctx context.Context) error {
 			if !closed && (n.Drain == "" || n.Lost) {
 				continue
 			}
-			on, err := rx.InstancesOnNode(ctx, n.Name)
+			on, err := ec2.InstancesOnNode(ctx, rx, n.Name)
 			if err != nil {
 				return err
 			}
@@ -66,11 +67,11 @@ func (r *Rescuer) drain(ctx context.Context) error {
 
 // leave has one instance leave its node, or notes why it stays.
 func (r *Rescuer) leave(ctx context.Context, tx store.Tx, id, node string) error {
-	n, ok, err := store.Nodes.Find(ctx, tx, node)
+	n, ok, err := ec2.Nodes.Find(ctx, tx, node)
 	if err != nil || !ok || n.Lost {
 		return err
 	}
-	i, ok, err := store.Instances.Find(ctx, tx, id)
+	i, ok, err := ec2.Instances.Find(ctx, tx, id)
 	switch {
 	case err != nil || !ok || i.Node != node:
 		return err
@@ -79,7 +80,7 @@ func (r *Rescuer) leave(ctx context.Context, tx store.Tx, id, node string) error
 	case n.Drain == "" || i.Next() != "" || i.Imaging != "":
 		return nil
 	}
-	vols, err := tx.VolumesOfInstance(ctx, id)
+	vols, err := ec2.VolumesOfInstance(ctx, tx.Rx, id)
 	switch {
 	case err != nil:
 		return err
@@ -87,10 +88,10 @@ func (r *Rescuer) leave(ctx context.Context, tx store.Tx, id, node string) error
 		return stayOrInterrupt(ctx, tx, &i, n.Drain, "its disks are on the node: stop it and run eucad volume "+
 			"migrate, or terminate it if they are instance store")
 	case i.State == cloud.Stopped && !i.Restarts(): // it is placed when it starts
-		if err := tx.MoveInstance(ctx, &i, ""); err != nil {
+		if err := ec2.MoveInstance(ctx, tx, &i, ""); err != nil {
 			return err
 		}
-		return store.Instances.Put(ctx, tx, i)
+		return ec2.Instances.Put(ctx, tx, i)
 	case i.State != cloud.Running || i.Restarts() || i.Spot.Interrupted():
 		return nil
 	}
@@ -116,20 +117,20 @@ func (r *Rescuer) leaveRunning(
 	case shared >= 0:
 		stays = vols[shared].ID + " is a Multi-Attach volume, which prevents live migration"
 	default:
-		if stays, err = tx.Relocate(ctx, &i, r.opt.Policy); stays == "" {
+		if stays, err = ec2.Relocate(ctx, tx, &i, r.opt.Policy); stays == "" {
 			return err
 		}
 	}
 	if how == cloud.DrainStopped || how == cloud.DrainLive {
-		return tx.Stay(ctx, &i, stays)
+		return ec2.Stay(ctx, tx, &i, stays)
 	}
-	if _, err := tx.PlaceElsewhere(ctx, &i, r.opt.Policy); err != nil { // it runs on, rather than wait for room
+	if _, err := ec2.PlaceElsewhere(ctx, tx, &i, r.opt.Policy); err != nil { // it runs on, rather than wait for room
 		return stayOrInterrupt(ctx, tx, &i, how, reasonOf(err))
 	}
 	slog.Info("stopping an instance on a drained node to restart it on another node", "instance", i.ID,
 		"node", i.Node, "why", stays)
 	i.Relocation = &cloud.Relocation{Restart: true, Since: tx.Now()}
-	return tx.StopInstance(ctx, &i, false, &cloud.StateReason{Code: scheduledStop,
+	return ec2.StopInstance(ctx, tx, &i, false, &cloud.StateReason{Code: scheduledStop,
 		Message: "Server.ScheduledStop: Stopped to restart on another host, because its host is being drained"})
 }
 
@@ -137,17 +138,17 @@ func (r *Rescuer) leaveRunning(
 // unless the operator has asked for a drain that stops no guest.
 func stayOrInterrupt(ctx context.Context, tx store.Tx, i *cloud.Instance, how cloud.Drain, why string) error {
 	if !i.IsSpot() || i.State != cloud.Running || how == cloud.DrainLive || how == cloud.DrainStopped {
-		return tx.Stay(ctx, i, why)
+		return ec2.Stay(ctx, tx, i, why)
 	}
-	return tx.Interrupt(ctx, i, cloud.CauseCapacity, "its node "+i.Node+" is drained, and it cannot move: "+why)
+	return ec2.Interrupt(ctx, tx, i, cloud.CauseCapacity, "its node "+i.Node+" is drained, and it cannot move: "+why)
 }
 
 // tidying reports whether a node that is heard of has yet to remove what was left there of an
 // instance: it may take the instance in a moment.
 func tidying(ctx context.Context, rx store.Rx, id string) (bool, error) {
-	left, err := rx.StraysOfInstance(ctx, id)
+	left, err := ec2.StraysOfInstance(ctx, rx, id)
 	for _, s := range left {
-		if n, ok, err := store.Nodes.Find(ctx, rx, s.Node); err != nil || ok && !n.Lost && !n.Cordoned {
+		if n, ok, err := ec2.Nodes.Find(ctx, rx, s.Node); err != nil || ok && !n.Lost && !n.Cordoned {
 			return true, err
 		}
 	}

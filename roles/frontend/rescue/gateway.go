@@ -11,6 +11,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // gatewayTime is how long heads have to answer about a gateway. It is short, because the question is repeated.
@@ -23,7 +24,7 @@ func (r *Rescuer) Confirm(ctx context.Context, zone, name string, c plan.Confirm
 	var h cloud.Head
 	news := false
 	read := func(rx store.Rx) (err error) {
-		k, _, err = store.Clusters.Find(ctx, rx, zone)
+		k, _, err = ec2.Clusters.Find(ctx, rx, zone)
 		was, ok := k.FindHead(name)
 		if h = was; c.Term == k.Term {
 			h.Term = c.Term
@@ -40,7 +41,7 @@ func (r *Rescuer) Confirm(ctx context.Context, zone, name string, c plan.Confirm
 				return err
 			}
 			k.PutHead(h)
-			return store.Clusters.Put(ctx, tx, k)
+			return ec2.Clusters.Put(ctx, tx, k)
 		})
 		r.confirmed.Wake()
 	}
@@ -80,7 +81,7 @@ func (r *Rescuer) watchGateways(ctx context.Context) {
 func (r *Rescuer) readGateways(ctx context.Context) (zones []cloud.Cluster, drained map[string]bool, err error) {
 	drained = map[string]bool{}
 	err = r.db.Read(ctx, func(rx store.Rx) error {
-		if zones, err = store.Clusters.All(ctx, rx); err != nil {
+		if zones, err = ec2.Clusters.All(ctx, rx); err != nil {
 			return err
 		}
 		for _, k := range zones {
@@ -88,7 +89,7 @@ func (r *Rescuer) readGateways(ctx context.Context) (zones []cloud.Cluster, drai
 				continue
 			}
 			for _, h := range k.Heads {
-				n, _, err := store.Nodes.Find(ctx, rx, h.Name)
+				n, _, err := ec2.Nodes.Find(ctx, rx, h.Name)
 				if err != nil {
 					return err
 				}
@@ -190,13 +191,13 @@ func (r *Rescuer) isUp(name string) bool { return r.known(name) && r.Silence(nam
 func (r *Rescuer) changeZone(ctx context.Context, k *cloud.Cluster, change func(*cloud.Cluster)) error {
 	was := *k
 	return r.db.Write(ctx, func(tx store.Tx) error {
-		now, ok, err := store.Clusters.Find(ctx, tx, was.Zone)
+		now, ok, err := ec2.Clusters.Find(ctx, tx, was.Zone)
 		if err != nil || !ok || now.Head != was.Head || now.Term != was.Term || now.Growth != was.Growth ||
 			len(now.Heads) != len(was.Heads) {
 			return err
 		}
 		change(&now)
 		*k = now
-		return store.Clusters.Put(ctx, tx, now)
+		return ec2.Clusters.Put(ctx, tx, now)
 	})
 }

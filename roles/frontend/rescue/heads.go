@@ -11,6 +11,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Reasons why the instances of a lost head wait for it.
@@ -25,7 +26,7 @@ var (
 func (r *Rescuer) askZone(ctx context.Context, zone string, f plan.Fence) (time.Duration, error) {
 	var k cloud.Cluster
 	err := r.db.Read(ctx, func(rx store.Rx) (err error) {
-		k, _, err = store.Clusters.Find(ctx, rx, zone)
+		k, _, err = ec2.Clusters.Find(ctx, rx, zone)
 		return err
 	})
 	switch {

@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // seenStep is how old the time at which a node was heard of may get in the
@@ -19,7 +20,7 @@ const seenStep = time.Minute
 func (r *Rescuer) Heard(ctx context.Context, name string, heard bool) error {
 	defer r.pass.Wake()
 	return r.db.Write(ctx, func(tx store.Tx) error {
-		n, ok, err := store.Nodes.Find(ctx, tx, name)
+		n, ok, err := ec2.Nodes.Find(ctx, tx, name)
 		switch {
 		case err != nil:
 			return err
@@ -37,7 +38,7 @@ func (r *Rescuer) Heard(ctx context.Context, name string, heard bool) error {
 		if n.Lost = !heard; heard {
 			n.Seen = tx.Now()
 		}
-		if err := store.Nodes.Put(ctx, tx, n); err != nil {
+		if err := ec2.Nodes.Put(ctx, tx, n); err != nil {
 			return err
 		}
 		return NoteHeard(ctx, tx, name, heard)
@@ -55,7 +56,7 @@ func old(seen, now time.Time) bool {
 // run, whether their status checks fail. What others were said to wait for is no
 // longer so once it is heard of again; control says anew what it is.
 func NoteHeard(ctx context.Context, tx store.Tx, node string, heard bool) error {
-	all, err := tx.InstancesOnNode(ctx, node)
+	all, err := ec2.InstancesOnNode(ctx, tx.Rx, node)
 	if err != nil {
 		return err
 	}
@@ -68,14 +69,14 @@ func NoteHeard(ctx context.Context, tx store.Tx, node string, heard bool) error 
 		default:
 			continue
 		}
-		if err := store.Instances.Put(ctx, tx, i); err != nil {
+		if err := ec2.Instances.Put(ctx, tx, i); err != nil {
 			return err
 		}
 	}
 	if !heard {
 		return nil
 	}
-	vols, err := tx.VolumesDeleting(ctx, node)
+	vols, err := ec2.VolumesDeleting(ctx, tx.Rx, node)
 	if err != nil {
 		return err
 	}
@@ -84,7 +85,7 @@ func NoteHeard(ctx context.Context, tx store.Tx, node string, heard bool) error 
 			continue
 		}
 		v.Late = ""
-		if err := store.Volumes.Put(ctx, tx, v); err != nil {
+		if err := ec2.Volumes.Put(ctx, tx, v); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A nodeCache saves the polling loops from decoding all nodes while none changes. They read a node again in the
@@ -22,12 +23,12 @@ type nodeCache struct {
 func (c *nodeCache) all(ctx context.Context) (nodes []cloud.Node, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	rev := c.db.RevOf(store.KindNode) // before the read, so that a concurrent commit invalidates it
+	rev := c.db.RevOf(ec2.KindNode) // before the read, so that a concurrent commit invalidates it
 	if c.nodes != nil && rev == c.rev {
 		return c.nodes, nil
 	}
 	err = c.db.Read(ctx, func(rx store.Rx) (err error) {
-		nodes, err = store.Nodes.All(ctx, rx)
+		nodes, err = ec2.Nodes.All(ctx, rx)
 		return err
 	})
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -19,7 +20,7 @@ func TestHeard(t *testing.T) {
 	}
 	t.Cleanup(func() { db.Close() })
 	err = db.Write(t.Context(), func(tx store.Tx) error {
-		return store.Nodes.Put(t.Context(), tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()})
+		return ec2.Nodes.Put(t.Context(), tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()})
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +28,7 @@ func TestHeard(t *testing.T) {
 	r := New(db, Options{})
 	places := func() bool {
 		err := db.Write(t.Context(), func(tx store.Tx) error {
-			f, err := tx.Fleet(t.Context())
+			f, err := ec2.Fleet(t.Context(), tx)
 			if err == nil {
 				_, err = f.Place(place.DefaultPolicy, place.Need{})
 			}
@@ -67,8 +68,8 @@ func TestHeardAgain(t *testing.T) {
 	write(func(tx store.Tx) error {
 		ends := cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.ShuttingDown, Node: "n1", CPUs: 1, Late: why}
 		runs := cloud.Instance{ID: "i-2", AccountID: "a", State: cloud.Running, Node: "n1", CPUs: 1}
-		return errors.Join(store.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
-			store.Instances.Put(ctx, tx, ends), store.Instances.Put(ctx, tx, runs))
+		return errors.Join(ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", CPUs: 8, Seen: tx.Now()}),
+			ec2.Instances.Put(ctx, tx, ends), ec2.Instances.Put(ctx, tx, runs))
 	})
 	for _, heard := range []bool{false, true} {
 		if err := r.Heard(ctx, "n1", heard); err != nil {
@@ -78,7 +79,7 @@ func TestHeardAgain(t *testing.T) {
 			return noteWait(ctx, tx, "i-1", "for its node n1")
 		})
 		write(func(tx store.Tx) error {
-			ends, _, err := store.Instances.Find(ctx, tx, "i-1")
+			ends, _, err := ec2.Instances.Find(ctx, tx, "i-1")
 			want := "it is waiting for its node n1"
 			if heard {
 				want = ""
@@ -86,7 +87,7 @@ func TestHeardAgain(t *testing.T) {
 			if ends.Late != want {
 				t.Errorf("heard of %t: it waits %q, want %q", heard, ends.Late, want)
 			}
-			runs, _, err2 := store.Instances.Find(ctx, tx, "i-2")
+			runs, _, err2 := ec2.Instances.Find(ctx, tx, "i-2")
 			if runs.Impaired != !heard || runs.Late != "" {
 				t.Errorf("heard of %t: impaired %t, late %q", heard, runs.Impaired, runs.Late)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // Every is the time between passes.
@@ -15,12 +16,12 @@ func (r *Rescuer) Once(ctx context.Context) error { return r.rescue(ctx) }
 // Lose records that a node is unreachable, as Heard does, but logs no error: the caller has caused the failure.
 func (r *Rescuer) Lose(ctx context.Context, name string) error {
 	return r.db.Write(ctx, func(tx store.Tx) error {
-		n, ok, err := store.Nodes.Find(ctx, tx, name)
+		n, ok, err := ec2.Nodes.Find(ctx, tx, name)
 		if err != nil || !ok || n.Lost {
 			return err
 		}
 		n.Lost = true
-		if err := store.Nodes.Put(ctx, tx, n); err != nil {
+		if err := ec2.Nodes.Put(ctx, tx, n); err != nil {
 			return err
 		}
 		return NoteHeard(ctx, tx, name, false)

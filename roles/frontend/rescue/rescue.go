@@ -27,6 +27,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
 
@@ -172,11 +173,11 @@ func (r *Rescuer) lost(ctx context.Context) (out []lostNode, err error) {
 				continue
 			}
 			l := lostNode{node: n}
-			if l.all, err = rx.InstancesOnNode(ctx, n.Name); err != nil {
+			if l.all, err = ec2.InstancesOnNode(ctx, rx, n.Name); err != nil {
 				return err
 			}
 			for _, i := range l.all {
-				vols, err := rx.VolumesOfInstance(ctx, i.ID)
+				vols, err := ec2.VolumesOfInstance(ctx, rx, i.ID)
 				if err != nil {
 					return err
 				}
@@ -233,21 +234,21 @@ func (r *Rescuer) evacuateLost(ctx context.Context) error {
 // noteWait notes what an instance of a lost node waits for, also where its owner
 // was told something else.
 func noteWait(ctx context.Context, tx store.Tx, id, why string) error {
-	i, ok, err := store.Instances.Find(ctx, tx, id)
+	i, ok, err := ec2.Instances.Find(ctx, tx, id)
 	if err != nil || !ok {
 		return err
 	}
-	n, ok, err := store.Nodes.Find(ctx, tx, i.Node)
+	n, ok, err := ec2.Nodes.Find(ctx, tx, i.Node)
 	if err != nil || ok && !n.Lost { // it was heard of meanwhile
 		return err
 	}
 	if i.Late != "" {
 		i.Late = "it is waiting " + why
-		if err := store.Instances.Put(ctx, tx, i); err != nil {
+		if err := ec2.Instances.Put(ctx, tx, i); err != nil {
 			return err
 		}
 	}
-	return tx.Note(ctx, id, waiting(i, why, tx.Now()))
+	return ec2.Note(ctx, tx, id, waiting(i, why, tx.Now()))
 }
 
 // fenceOff has the lost node n fenced off by the head of its zone, and reports
@@ -255,15 +256,15 @@ func noteWait(ctx context.Context, tx store.Tx, id, why string) error {
 func (r *Rescuer) fenceOff(ctx context.Context, n *cloud.Node) (off bool, why string, err error) {
 	if !n.Fence.On {
 		err := r.db.Write(ctx, func(tx store.Tx) error {
-			now, ok, err := store.Nodes.Find(ctx, tx, n.Name)
+			now, ok, err := ec2.Nodes.Find(ctx, tx, n.Name)
 			if err != nil || !ok || !now.Lost || now.Fence.On {
 				return err
 			}
-			if err := tx.TurnFence(ctx, &now, true); err != nil {
+			if err := ec2.TurnFence(ctx, tx, &now, true); err != nil {
 				return err
 			}
 			*n = now
-			return store.Nodes.Put(ctx, tx, now)
+			return ec2.Nodes.Put(ctx, tx, now)
 		})
 		if err != nil || !n.Fence.On {
 			return false, "", err
@@ -284,25 +285,25 @@ func fenceOf(n cloud.Node) plan.Fence {
 // evacuate takes one instance from the lost node n, which is fenced off, if that
 // is its fate.
 func (r *Rescuer) evacuate(ctx context.Context, tx store.Tx, id string, n cloud.Node) error {
-	now, ok, err := store.Nodes.Find(ctx, tx, n.Name)
+	now, ok, err := ec2.Nodes.Find(ctx, tx, n.Name)
 	if err != nil || !ok || !now.Lost || now.Fence != n.Fence {
 		return err
 	}
-	i, ok, err := store.Instances.Find(ctx, tx, id)
+	i, ok, err := ec2.Instances.Find(ctx, tx, id)
 	if err != nil || !ok || i.Node != n.Name {
 		return err
 	}
-	vols, err := tx.VolumesOfInstance(ctx, id)
+	vols, err := ec2.VolumesOfInstance(ctx, tx.Rx, id)
 	if err != nil {
 		return err
 	}
 	switch f, _ := fateOf(i, vols, r.Silence(n.Name)); f {
 	case leaves:
-		if err := tx.MoveInstance(ctx, &i, ""); err != nil {
+		if err := ec2.MoveInstance(ctx, tx, &i, ""); err != nil {
 			return err
 		}
 		slog.Info("releasing an instance from its lost node", "instance", id, "node", n.Name)
-		return store.Instances.Put(ctx, tx, i)
+		return ec2.Instances.Put(ctx, tx, i)
 	case moves:
 		return r.restartElsewhere(ctx, tx, i)
 	}
@@ -313,20 +314,20 @@ func (r *Rescuer) evacuate(ctx context.Context, tx store.Tx, id string, n cloud.
 // and is tried again with the next pass.
 func (r *Rescuer) restartElsewhere(ctx context.Context, tx store.Tx, i cloud.Instance) error {
 	from := i.Node
-	choice, err := tx.PlaceElsewhere(ctx, &i, r.opt.Policy)
+	choice, err := ec2.PlaceElsewhere(ctx, tx, &i, r.opt.Policy)
 	var full *cloud.Fault
 	if errors.As(err, &full) {
 		if i.IsSpot() { // it does not wait for capacity
-			return tx.LoseSpot(ctx, &i)
+			return ec2.LoseSpot(ctx, tx, &i)
 		}
-		return tx.Note(ctx, i.ID,
+		return ec2.Note(ctx, tx, i.ID,
 			waiting(i, fmt.Sprintf("to fail over, because its node %s is lost: %s", from, full.Msg), tx.Now()))
 	}
 	if err != nil {
 		return err
 	}
 	why := fmt.Sprintf("because its node %s was unreachable and has been fenced", from)
-	if err := tx.StartAgain(ctx, &i, choice, why); err != nil {
+	if err := ec2.StartAgain(ctx, tx, &i, choice, why); err != nil {
 		return err
 	}
 	slog.Info("instance is failing over from a lost node", "instance", i.ID, "node", i.Node, "from", from)
@@ -347,7 +348,7 @@ func (r *Rescuer) fence(ctx context.Context) error {
 	}
 	var all []leaving
 	err := r.db.Read(ctx, func(rx store.Rx) error {
-		fencing, err := rx.InstancesFencing(ctx)
+		fencing, err := ec2.InstancesFencing(ctx, rx)
 		if err != nil {
 			return err
 		}
@@ -367,17 +368,17 @@ func (r *Rescuer) fence(ctx context.Context) error {
 		i := l.i
 		if err := r.askAll(ctx, i.Zone, l.asks); err != nil {
 			why := fmt.Sprintf("until its previous node is fenced from its volumes: %s", err)
-			err := r.db.Write(ctx, func(tx store.Tx) error { return tx.Note(ctx, i.ID, waiting(i, why, tx.Now())) })
+			err := r.db.Write(ctx, func(tx store.Tx) error { return ec2.Note(ctx, tx, i.ID, waiting(i, why, tx.Now())) })
 			errs = append(errs, r.wrong("recording an event of "+i.ID, err))
 			continue
 		}
 		err := r.db.Write(ctx, func(tx store.Tx) error {
-			now, ok, err := store.Instances.Find(ctx, tx, i.ID)
+			now, ok, err := ec2.Instances.Find(ctx, tx, i.ID)
 			if err != nil || !ok || now.Node != i.Node || now.Boot != i.Boot {
 				return err // it has left that node too
 			}
 			now.Fencing = false
-			return store.Instances.Put(ctx, tx, now)
+			return ec2.Instances.Put(ctx, tx, now)
 		})
 		errs = append(errs, r.wrong("fencing "+i.ID, err))
 	}
@@ -388,7 +389,7 @@ func (r *Rescuer) fence(ctx context.Context) error {
 // That it has fenced the node off is asked again, for it may have been
 // restarted since, and have granted the node a lease.
 func fencesOf(ctx context.Context, rx store.Rx, i cloud.Instance) (asks []plan.Fence, err error) {
-	vols, err := rx.VolumesOfInstance(ctx, i.ID)
+	vols, err := ec2.VolumesOfInstance(ctx, rx, i.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -396,12 +397,12 @@ func fencesOf(ctx context.Context, rx store.Rx, i cloud.Instance) (asks []plan.F
 	for _, v := range vols {
 		leases = append(leases, plan.VolumeLease{Volume: v.Lease(), Holder: v.Holder, Epoch: v.Epoch})
 	}
-	strays, err := rx.StraysOfInstance(ctx, i.ID)
+	strays, err := ec2.StraysOfInstance(ctx, rx, i.ID)
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range strays {
-		n, ok, err := store.Nodes.Find(ctx, rx, s.Node)
+		n, ok, err := ec2.Nodes.Find(ctx, rx, s.Node)
 		if err != nil {
 			return nil, err
 		}
@@ -451,22 +452,22 @@ func (r *Rescuer) lift(ctx context.Context) error {
 	errs := []error{err}
 	for _, n := range back {
 		err := r.db.Write(ctx, func(tx store.Tx) error {
-			now, ok, err := store.Nodes.Find(ctx, tx, n.Name)
+			now, ok, err := ec2.Nodes.Find(ctx, tx, n.Name)
 			if err != nil || !ok || now.Lost || now.Fence != n.Fence {
 				return err
 			}
-			left, err := tx.StraysOnNode(ctx, n.Name)
+			left, err := ec2.StraysOnNode(ctx, tx.Rx, n.Name)
 			if err != nil || len(left) > 0 {
 				return err
 			}
 			if left, err := elb.NodesLeaving(ctx, tx, n.Name); err != nil || len(left) > 0 {
 				return err
 			}
-			if err := tx.TurnFence(ctx, &now, false); err != nil {
+			if err := ec2.TurnFence(ctx, tx, &now, false); err != nil {
 				return err
 			}
 			untold = append(untold, now)
-			return store.Nodes.Put(ctx, tx, now)
+			return ec2.Nodes.Put(ctx, tx, now)
 		})
 		errs = append(errs, r.wrong("the lease of node "+n.Name, err))
 	}
@@ -476,12 +477,12 @@ func (r *Rescuer) lift(ctx context.Context) error {
 			continue
 		}
 		err := r.db.Write(ctx, func(tx store.Tx) error {
-			now, ok, err := store.Nodes.Find(ctx, tx, n.Name)
+			now, ok, err := ec2.Nodes.Find(ctx, tx, n.Name)
 			if err != nil || !ok || now.Fence != n.Fence {
 				return err
 			}
 			now.Fence.Lift = false
-			return store.Nodes.Put(ctx, tx, now)
+			return ec2.Nodes.Put(ctx, tx, now)
 		})
 		errs = append(errs, r.wrong("the lease of node "+n.Name, err))
 	}

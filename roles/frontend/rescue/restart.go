@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // scheduledStop is the state reason of an instance that a drain shuts down.
@@ -17,7 +18,7 @@ const scheduledStop = "Server.ScheduledStop"
 func (r *Rescuer) restart(ctx context.Context) error {
 	var all []cloud.Instance
 	errs := []error{r.db.Read(ctx, func(rx store.Rx) (err error) {
-		all, err = rx.InstancesRestarting(ctx)
+		all, err = ec2.InstancesRestarting(ctx, rx)
 		return err
 	})}
 	for _, i := range all {
@@ -29,26 +30,26 @@ func (r *Rescuer) restart(ctx context.Context) error {
 
 // restartDrained starts one such instance, once a node has capacity for it.
 func (r *Rescuer) restartDrained(ctx context.Context, tx store.Tx, id string) error {
-	i, ok, err := store.Instances.Find(ctx, tx, id)
+	i, ok, err := ec2.Instances.Find(ctx, tx, id)
 	if err != nil || !ok || i.State != cloud.Stopped || !i.Restarts() || i.Imaging != "" {
 		return err
 	}
 	if i.Reason == nil || i.Reason.Code != scheduledStop { // a stale mark: its owner has started and stopped it since
-		return tx.StopInstance(ctx, &i, false, i.Reason)
+		return ec2.StopInstance(ctx, tx, &i, false, i.Reason)
 	}
 	node := "its node"
 	if i.Node != "" {
 		node += " " + i.Node
 	}
-	choice, err := tx.PlaceAgain(ctx, &i, r.opt.Policy)
+	choice, err := ec2.PlaceAgain(ctx, tx, &i, r.opt.Policy)
 	if cloud.FaultCode(err) != "" {
-		return tx.Note(ctx, id, waiting(i, "to start on another node, because "+node+" is drained: "+reasonOf(err),
+		return ec2.Note(ctx, tx, id, waiting(i, "to start on another node, because "+node+" is drained: "+reasonOf(err),
 			tx.Now()))
 	}
 	if err != nil {
 		return err
 	}
-	return tx.StartAgain(ctx, &i, choice, "because "+node+" is drained")
+	return ec2.StartAgain(ctx, tx, &i, choice, "because "+node+" is drained")
 }
 
 // awaitsRestarts reports whether i must stay on its drained node for now, because it would compete for capacity with
@@ -69,16 +70,16 @@ func (r *Rescuer) awaitsRestarts(ctx context.Context, tx store.Tx, i cloud.Insta
 		}
 		cpus, memoryMiB = max(cpus, o.CPUs), max(memoryMiB, o.MemoryMiB)
 	}
-	fleet, err := tx.Fleet(ctx)
+	fleet, err := ec2.Fleet(ctx, tx)
 	if err != nil {
 		return false, err
 	}
 	for _, o := range all {
-		strays, err := tx.StraysOfInstance(ctx, o.ID)
+		strays, err := ec2.StraysOfInstance(ctx, tx.Rx, o.ID)
 		if err != nil {
 			return false, err
 		}
-		nodes, need := fleet.Without(strays), tx.Need(&o)
+		nodes, need := fleet.Without(strays), ec2.Need(tx.Rx, &o)
 		need.Zone, need.CPUs, need.MemoryMiB = o.Zone, cpus, memoryMiB
 		places := nodes.SlotsLeft(need)
 		if o.IsSpot() { // it cannot preempt
@@ -95,12 +96,12 @@ func (r *Rescuer) awaitsRestarts(ctx context.Context, tx store.Tx, i cloud.Insta
 // restartsUnderWay returns the instances of a zone that a drain has shut down and that are about to take capacity.
 // It omits those that have stopped and fit nowhere, because they would block the drain indefinitely.
 func (r *Rescuer) restartsUnderWay(ctx context.Context, tx store.Tx, zone string) ([]cloud.Instance, error) {
-	all, err := tx.InstancesStoppingToRestart(ctx)
+	all, err := ec2.InstancesStoppingToRestart(ctx, tx.Rx)
 	if err != nil {
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, func(i cloud.Instance) bool { return i.Zone != zone })
-	stopped, err := tx.InstancesRestarting(ctx)
+	stopped, err := ec2.InstancesRestarting(ctx, tx.Rx)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +109,7 @@ func (r *Rescuer) restartsUnderWay(ctx context.Context, tx store.Tx, zone string
 		if i.Zone != zone {
 			continue
 		}
-		if _, err := tx.PlaceAgain(ctx, &i, r.opt.Policy); err == nil {
+		if _, err := ec2.PlaceAgain(ctx, tx, &i, r.opt.Policy); err == nil {
 			all = append(all, i)
 		} else if cloud.FaultCode(err) == "" {
 			return nil, err

@@ -6,6 +6,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // vacating reports whether a workstation has closed so recently that its guests can still migrate. Later the node
@@ -23,7 +24,7 @@ func mustVacate(i *cloud.Instance) bool {
 
 // vacate live-migrates a Spot instance from a closed workstation, or gives it its notice.
 func (r *Rescuer) vacate(ctx context.Context, tx store.Tx, i cloud.Instance, n *cloud.Node) error {
-	vols, err := tx.VolumesOfInstance(ctx, i.ID)
+	vols, err := ec2.VolumesOfInstance(ctx, tx.Rx, i.ID)
 	if err != nil {
 		return err
 	}
@@ -36,10 +37,10 @@ func (r *Rescuer) vacate(ctx context.Context, tx store.Tx, i cloud.Instance, n *
 	case i.Imaging != "":
 		stays = "an image is being made of it"
 	default:
-		if stays, err = tx.Relocate(ctx, &i, r.opt.Policy); stays == "" {
+		if stays, err = ec2.Relocate(ctx, tx, &i, r.opt.Policy); stays == "" {
 			return err
 		}
 	}
-	return tx.Interrupt(ctx, &i, cloud.CauseCapacity,
+	return ec2.Interrupt(ctx, tx, &i, cloud.CauseCapacity,
 		"its node "+n.Name+" is closed: "+n.Lending.Reason+"; it cannot be live-migrated: "+stays)
 }

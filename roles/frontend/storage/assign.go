@@ -9,13 +9,14 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Assign answers a server that is about to take a volume; see volume.Assigner. zone is that of the server, or "" if it
 // runs in this process.
 func Assign(ctx context.Context, db *store.DB, zone string, a volume.Assignment) (epoch uint64, err error) {
 	err = db.Write(ctx, func(tx store.Tx) error {
-		v, ok, err := store.Volumes.Find(ctx, tx, a.Volume)
+		v, ok, err := ec2.Volumes.Find(ctx, tx, a.Volume)
 		switch {
 		case err != nil:
 			return err
@@ -25,7 +26,7 @@ func Assign(ctx context.Context, db *store.DB, zone string, a volume.Assignment)
 		case !ok || zone != "" && zone != v.Zone:
 			return fmt.Errorf("%.80s is not in the cloud's records: %w", a.Volume, block.ErrMoved)
 		}
-		k, _, err := store.Clusters.Find(ctx, tx, v.Zone)
+		k, _, err := ec2.Clusters.Find(ctx, tx, v.Zone)
 		if err != nil {
 			return err
 		}
@@ -41,7 +42,7 @@ func Assign(ctx context.Context, db *store.DB, zone string, a volume.Assignment)
 		}
 		epoch = max(epoch, a.Above) + 1
 		v.Server, v.ServerEpoch = server, epoch
-		return store.Volumes.Put(ctx, tx, v)
+		return ec2.Volumes.Put(ctx, tx, v)
 	})
 	return epoch, err
 }
@@ -49,7 +50,7 @@ func Assign(ctx context.Context, db *store.DB, zone string, a volume.Assignment)
 // PinVolumes assigns a zone's existing volumes to its only server, before others can join it. They then move only by
 // a handover, which keeps their pending snapshots and cached bases.
 func PinVolumes(ctx context.Context, tx store.Tx, zone, host string) error {
-	all, err := tx.VolumesServedIn(ctx, zone)
+	all, err := ec2.VolumesServedIn(ctx, tx.Rx, zone)
 	for _, v := range all {
 		if err == nil && v.Server == "" {
 			err = setServer(ctx, tx, v, host)
@@ -61,13 +62,13 @@ func PinVolumes(ctx context.Context, tx store.Tx, zone, host string) error {
 // setServer gives a volume another server, and has the nodes of its instances told.
 func setServer(ctx context.Context, tx store.Tx, v cloud.Volume, host string) error {
 	v.Server, v.ServerEpoch, v.NextServer = host, v.ServerEpoch+1, ""
-	if err := store.Volumes.Put(ctx, tx, v); err != nil {
+	if err := ec2.Volumes.Put(ctx, tx, v); err != nil {
 		return err
 	}
 	for _, a := range v.Attachments() {
-		i, ok, err := store.Instances.Find(ctx, tx, a.InstanceID)
+		i, ok, err := ec2.Instances.Find(ctx, tx, a.InstanceID)
 		if err == nil && ok {
-			err = store.Instances.Put(ctx, tx, i)
+			err = ec2.Instances.Put(ctx, tx, i)
 		}
 		if err != nil {
 			return err

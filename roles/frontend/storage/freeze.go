@@ -11,6 +11,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/dlm"
+	"eucad/store/module/ec2"
 )
 
 // Why a snapshot is only crash-consistent.
@@ -68,14 +69,14 @@ func (k *Keeper) withFrozenGuest(ctx context.Context, all []cloud.Snapshot, take
 func guestOf(ctx context.Context, rx store.Rx, all []cloud.Snapshot) (i cloud.Instance, err error) {
 	var ids []string
 	for _, s := range all {
-		v, _, err := store.Volumes.Find(ctx, rx, s.VolumeID)
+		v, _, err := ec2.Volumes.Find(ctx, rx, s.VolumeID)
 		if err != nil || len(v.Attachments()) != 1 {
 			return i, err
 		}
 		ids = append(ids, v.InstanceID)
 	}
 	if ids = slices.Compact(ids); len(ids) == 1 {
-		i, _, err = store.Instances.Find(ctx, rx, ids[0])
+		i, _, err = ec2.Instances.Find(ctx, rx, ids[0])
 	}
 	return i, err
 }

@@ -12,6 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup/identity"
 	"eucad/store/block"
+	"eucad/store/module/ec2"
 )
 
 // ListPool is volume.List for callers that draw conclusions from what a zone's pool has or lacks. It returns an
@@ -59,12 +60,12 @@ func AcceptPool(ctx context.Context, db *store.DB, zone string, s volume.Server)
 
 func describeLosses(ctx context.Context, rx store.Rx, zone string, held map[string]block.Info) ([]string, error) {
 	lines := []string{"zone " + zone + " now uses this volume pool"}
-	rows, err := rx.VolumesServedIn(ctx, zone)
+	rows, err := ec2.VolumesServedIn(ctx, rx, zone)
 	for _, v := range rows {
 		if _, ok := held[v.ID]; ok || damage(v, held) == nil {
 			continue
 		}
-		switch s, ok, err := store.Snapshots.Find(ctx, rx, v.RestoreFrom); {
+		switch s, ok, err := ec2.Snapshots.Find(ctx, rx, v.RestoreFrom); {
 		case err != nil:
 			return nil, err
 		case ok:
@@ -79,14 +80,14 @@ func describeLosses(ctx context.Context, rx store.Rx, zone string, held map[stri
 
 // admitServers lets hosts register with a zone's new pool in Ceph.
 func admitServers(ctx context.Context, tx store.Tx, zone, id string) error {
-	k, _, err := store.Clusters.Find(ctx, tx, zone)
+	k, _, err := ec2.Clusters.Find(ctx, tx, zone)
 	shared, inCeph := strings.CutPrefix(id, block.CephIDPrefix)
 	pool := k.Pool()
 	if err != nil || !inCeph || pool.Shared == "" {
 		return err
 	}
 	pool.Shared, k.Volumes = shared, &pool
-	return store.Clusters.Put(ctx, tx, k)
+	return ec2.Clusters.Put(ctx, tx, k)
 }
 
 // poolID returns the ID of a shared pool. One server with a wrong --volumes does not make it another pool.
@@ -132,7 +133,7 @@ func (k *Keeper) verifyAfterRestore(ctx context.Context, zone string) error {
 func (k *Keeper) impairAll(ctx context.Context, zone string) error {
 	var ids []string
 	err := k.db.Read(ctx, func(rx store.Rx) error {
-		rows, err := rx.VolumesServedIn(ctx, zone)
+		rows, err := ec2.VolumesServedIn(ctx, rx, zone)
 		for _, v := range rows {
 			if v.Missing.IsZero() && damage(v, nil) != nil {
 				ids = append(ids, v.ID)
@@ -145,10 +146,10 @@ func (k *Keeper) impairAll(ctx context.Context, zone string) error {
 	}
 	return k.db.Write(ctx, func(tx store.Tx) error {
 		for _, id := range ids {
-			v, ok, err := store.Volumes.Find(ctx, tx, id)
+			v, ok, err := ec2.Volumes.Find(ctx, tx, id)
 			if err == nil && ok {
 				v.Missing = tx.Now()
-				err = store.Volumes.Put(ctx, tx, v)
+				err = ec2.Volumes.Put(ctx, tx, v)
 			}
 			if err != nil {
 				return err

@@ -14,6 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
@@ -79,21 +80,21 @@ func (r Repair) readLineage(ctx context.Context) (*lineage, error) {
 }
 
 func (l *lineage) readRows(ctx context.Context, rx store.Rx) error {
-	snapshots, err := store.Snapshots.All(ctx, rx)
+	snapshots, err := ec2.Snapshots.All(ctx, rx)
 	if err != nil {
 		return err
 	}
 	for _, s := range snapshots {
 		l.snapshots[s.ID] = s
 	}
-	images, err := store.Images.All(ctx, rx)
+	images, err := ec2.Images.All(ctx, rx)
 	if err != nil {
 		return err
 	}
 	for _, m := range images {
 		l.images[m.ID] = m
 	}
-	volumes, err := store.Volumes.All(ctx, rx)
+	volumes, err := ec2.Volumes.All(ctx, rx)
 	for _, v := range volumes {
 		if v.SnapshotID != "" {
 			l.volumes[v.SnapshotID] = v

@@ -12,6 +12,7 @@ import (
 	"eucad/store/backup/identity"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A zone is surveyed less often the more volumes it has, because both sides look at each of them.
@@ -39,13 +40,13 @@ func (k *Keeper) survey(ctx context.Context, zone string) error {
 	var rows []cloud.Volume
 	var known int64
 	err = k.db.Read(ctx, func(rx store.Rx) (err error) {
-		if known, err = rx.VolumeLimit(ctx, zone); err == nil {
-			rows, err = rx.VolumesServedIn(ctx, zone)
+		if known, err = ec2.VolumeLimit(ctx, rx, zone); err == nil {
+			rows, err = ec2.VolumesServedIn(ctx, rx, zone)
 		}
 		return err
 	})
 	if err == nil && known != limit {
-		err = k.db.Write(ctx, func(tx store.Tx) error { return tx.PutVolumeLimit(ctx, zone, limit) })
+		err = k.db.Write(ctx, func(tx store.Tx) error { return ec2.PutVolumeLimit(ctx, tx, zone, limit) })
 	}
 	if err != nil {
 		return err
@@ -118,7 +119,7 @@ func (k *Keeper) reconcile(ctx context.Context, was cloud.Volume, held map[strin
 	replaced := false
 	err := k.db.Write(ctx, func(tx store.Tx) (err error) {
 		var ok bool
-		v, ok, err = store.Volumes.Find(ctx, tx, was.ID)
+		v, ok, err = ec2.Volumes.Find(ctx, tx, was.ID)
 		if err != nil || !ok || v.MayCreate() != was.MayCreate() || !outdated(v, held) {
 			return err
 		}
@@ -134,7 +135,7 @@ func (k *Keeper) reconcile(ctx context.Context, was cloud.Volume, held map[strin
 		} else if v.Missing.IsZero() {
 			v.Missing = tx.Now()
 		}
-		return store.Volumes.Put(ctx, tx, v)
+		return ec2.Volumes.Put(ctx, tx, v)
 	})
 	if err != nil || !replaced {
 		return err
@@ -146,7 +147,7 @@ func (k *Keeper) reconcile(ctx context.Context, was cloud.Volume, held map[strin
 
 // replace turns v into a new volume of the snapshot RestoreFrom, and reports whether that is usable.
 func replace(ctx context.Context, tx store.Tx, v *cloud.Volume) (bool, error) {
-	s, ok, err := store.Snapshots.Find(ctx, tx, v.RestoreFrom)
+	s, ok, err := ec2.Snapshots.Find(ctx, tx, v.RestoreFrom)
 	if err != nil || !ok || s.State != cloud.SnapshotCompleted {
 		return false, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A volume's growth is complete when its guest sees the new size, or does not run.
@@ -32,12 +33,12 @@ func TestGrowthWaitsForGuest(t *testing.T) {
 				v := cloud.Volume{ID: "vol-1", AccountID: "a", State: cloud.VolumeInUse, SizeGiB: 2, Pool: cloud.PoolNetwork,
 					VolumeAttachment: cloud.VolumeAttachment{InstanceID: "i-1"}}
 				v.Change = &cloud.VolumeChange{State: cloud.Modifying, From: cloud.VolumeKind{SizeGiB: 1}, To: v.Kind()}
-				return errors.Join(store.Instances.Put(ctx, tx, cloud.Instance{ID: "i-1", AccountID: "a", State: tt.state}),
-					store.Volumes.Put(ctx, tx, v), tx.NoteDiskSizes(ctx, "i-1", tt.disks, tt.sizes))
+				return errors.Join(ec2.Instances.Put(ctx, tx, cloud.Instance{ID: "i-1", AccountID: "a", State: tt.state}),
+					ec2.Volumes.Put(ctx, tx, v), ec2.NoteDiskSizes(ctx, tx, "i-1", tt.disks, tt.sizes))
 			})
 			s.settle()
 			s.write(func(ctx context.Context, tx store.Tx) error {
-				v, _, err := store.Volumes.Find(ctx, tx, "vol-1")
+				v, _, err := ec2.Volumes.Find(ctx, tx, "vol-1")
 				if err == nil && v.Change.State != tt.want {
 					t.Errorf("the modification is %s, want %s", v.Change.State, tt.want)
 				}

@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A move brings a group of volumes to one server.
@@ -55,17 +56,17 @@ func (r router) balance(ctx context.Context, up map[string]bool) error {
 
 // planMoves returns the moves that are due. One whose volumes stay only ends an interrupted handover.
 func (r router) planMoves(ctx context.Context, rx store.Rx, up map[string]bool) (moves []move, _ error) {
-	all, err := rx.VolumesServedIn(ctx, r.zone)
+	all, err := ec2.VolumesServedIn(ctx, rx, r.zone)
 	if err != nil {
 		return nil, err
 	}
-	snapshots, err := rx.SnapshotsAtWork(ctx)
+	snapshots, err := ec2.SnapshotsAtWork(ctx, rx)
 	if err != nil {
 		return nil, err
 	}
 	s := servers{pool: r.pool, up: up, down: map[string]bool{}, drained: map[string]bool{}, load: map[string]int{}}
 	for _, host := range r.pool.Servers {
-		n, _, err := store.Nodes.Find(ctx, rx, host)
+		n, _, err := ec2.Nodes.Find(ctx, rx, host)
 		if err != nil {
 			return nil, err
 		}
@@ -108,12 +109,12 @@ func (r router) mustStay(ctx context.Context, rx store.Rx, all []cloud.Volume, p
 			return true, nil
 		}
 		if !down && len(v.Attachments()) > 0 {
-			if deleted, err := rx.KMSKeyIsDeleted(ctx, v.KMSKey); err != nil || deleted {
+			if deleted, err := ec2.KMSKeyIsDeleted(ctx, rx, v.KMSKey); err != nil || deleted {
 				return deleted, err
 			}
 		}
 		for _, a := range v.Attachments() {
-			i, _, err := store.Instances.Find(ctx, rx, a.InstanceID)
+			i, _, err := ec2.Instances.Find(ctx, rx, a.InstanceID)
 			switch {
 			case err != nil:
 				return false, err
@@ -137,7 +138,7 @@ func (r router) mustStay(ctx context.Context, rx store.Rx, all []cloud.Volume, p
 func (r router) move(ctx context.Context, m move) error {
 	stay := func(tx store.Tx, v cloud.Volume) error {
 		v.NextServer = ""
-		return store.Volumes.Put(ctx, tx, v)
+		return ec2.Volumes.Put(ctx, tx, v)
 	}
 	if m.to == "" {
 		return r.update(ctx, m.volumes, stay)
@@ -155,7 +156,7 @@ func (r router) move(ctx context.Context, m move) error {
 			release[v.Server] = append(release[v.Server], v.ID)
 		}
 		v.NextServer = m.to
-		return store.Volumes.Put(ctx, tx, v)
+		return ec2.Volumes.Put(ctx, tx, v)
 	})
 	if err != nil {
 		return err
@@ -199,7 +200,7 @@ func (r router) release(ctx context.Context, host string, ids []string) error {
 func (r router) update(ctx context.Context, all []cloud.Volume, f func(store.Tx, cloud.Volume) error) error {
 	return r.pools.db.Write(ctx, func(tx store.Tx) error {
 		for _, was := range all {
-			v, ok, err := store.Volumes.Find(ctx, tx, was.ID)
+			v, ok, err := ec2.Volumes.Find(ctx, tx, was.ID)
 			if err == nil && ok {
 				err = f(tx, v)
 			}
@@ -240,7 +241,7 @@ func (r router) tryTidy(ctx context.Context) error {
 	}
 	var rows []cloud.Volume
 	err = r.pools.db.Read(ctx, func(rx store.Rx) (err error) {
-		rows, err = rx.VolumesServedIn(ctx, r.zone)
+		rows, err = ec2.VolumesServedIn(ctx, rx, r.zone)
 		return err
 	})
 	if err != nil {

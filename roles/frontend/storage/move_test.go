@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A handover that a takeover has interrupted must not leave a volume without a server.
@@ -19,8 +20,8 @@ func TestInterruptedMoveWithoutTarget(t *testing.T) {
 	v := cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", Pool: cloud.PoolNetwork, SizeGiB: 1,
 		State: cloud.VolumeAvailable, Server: "a", ServerEpoch: 1, NextServer: "b"}
 	s.write(func(ctx context.Context, tx store.Tx) error {
-		return errors.Join(store.Volumes.Put(ctx, tx, v),
-			store.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "a", Volumes: &pool}))
+		return errors.Join(ec2.Volumes.Put(ctx, tx, v),
+			ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "a", Volumes: &pool}))
 	})
 	unreachable := errors.New("unreachable")
 	pools := NewPools(s.db, func(context.Context, string, string) (volume.Server, error) { return nil, unreachable })
@@ -38,7 +39,7 @@ func TestVolumeMovesOnlyAfterAttach(t *testing.T) {
 	s := newSite(t)
 	r := router{NewPools(s.db, nil), "az1", cloud.VolumePool{Shared: "x", Servers: []string{"a", "b"}}}
 	s.write(func(ctx context.Context, tx store.Tx) error {
-		err := store.Instances.Put(ctx, tx, cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Running})
+		err := ec2.Instances.Put(ctx, tx, cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Running})
 		for _, state := range []string{cloud.Attaching, cloud.Attached} {
 			v := cloud.Volume{ID: "vol-1", Server: "a",
 				VolumeAttachment: cloud.VolumeAttachment{InstanceID: "i-1", Holder: "b", Attachment: state}}

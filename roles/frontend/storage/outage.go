@@ -7,6 +7,7 @@ import (
 
 	"eucad/roles/peer/volume"
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // A probe is one attempt to reach the volume servers of a zone.
@@ -38,12 +39,12 @@ func (k *Keeper) noteOutages(ctx context.Context, p probe, recorded map[string]t
 		first, _ := k.failing.LoadOrStore(p.zone, p.sent)
 		if isShared && len(down) == len(shared.pool.Servers) ||
 			!isShared && k.db.Clock().Now().Sub(first.(time.Time)) >= downAfter {
-			add(store.AllServers)
+			add(ec2.AllServers)
 		}
 		maps.Copy(down, recorded)
 	}
 	if maps.EqualFunc(down, recorded, time.Time.Equal) {
 		return nil
 	}
-	return k.db.Write(ctx, func(tx store.Tx) error { return tx.PutOutages(ctx, p.zone, down) })
+	return k.db.Write(ctx, func(tx store.Tx) error { return ec2.PutOutages(ctx, tx, p.zone, down) })
 }

@@ -11,6 +11,7 @@ import (
 	"eucad/roles/peer/volume"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -52,7 +53,7 @@ func (p *Pools) Zone(zone string, pool cloud.VolumePool) volume.Server { return 
 func (p *Pools) look(ctx context.Context) error {
 	var clusters []cloud.Cluster
 	err := p.db.Read(ctx, func(rx store.Rx) (err error) {
-		clusters, err = store.Clusters.All(ctx, rx)
+		clusters, err = ec2.Clusters.All(ctx, rx)
 		return err
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud/audit"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
@@ -33,7 +34,7 @@ const whyEmpty = "it was copied without its data by an earlier version of this c
 func (r Repair) Run(ctx context.Context) error {
 	var due bool
 	err := r.DB.Read(ctx, func(rx store.Rx) (err error) {
-		due, err = rx.CopyRepairDue(ctx)
+		due, err = ec2.CopyRepairDue(ctx, rx)
 		return err
 	})
 	if err != nil || !due {
@@ -68,7 +69,7 @@ func (r Repair) fill(ctx context.Context, l *lineage, c emptyCopy) error {
 	var key []byte
 	if encrypt {
 		err := r.DB.Read(ctx, func(rx store.Rx) (err error) {
-			key, err = rx.UnwrapDiskKey(ctx, c.key)
+			key, err = ec2.UnwrapDiskKey(ctx, rx, c.key)
 			return err
 		})
 		if err != nil {
@@ -86,7 +87,7 @@ func (r Repair) fill(ctx context.Context, l *lineage, c emptyCopy) error {
 // that may be the source of a failed copy are kept, for an operator to adopt or remove.
 func finishRepair(ctx context.Context, tx store.Tx, l *lineage, failed []emptyCopy) error {
 	for _, c := range failed {
-		if err := tx.FailSnapshot(ctx, c.id, whyEmpty); err != nil {
+		if err := ec2.FailSnapshot(ctx, tx, c.id, whyEmpty); err != nil {
 			return err
 		}
 	}
@@ -95,18 +96,18 @@ func finishRepair(ctx context.Context, tx store.Tx, l *lineage, failed []emptyCo
 		return traced
 	})
 	for _, id := range slices.Sorted(maps.Keys(l.disks)) {
-		_, exists, err := store.Snapshots.Find(ctx, tx, id)
+		_, exists, err := ec2.Snapshots.Find(ctx, tx, id)
 		switch {
 		case err != nil:
 		case exists:
 		case slices.ContainsFunc(untraced, func(c emptyCopy) bool { return l.fits(id, c.id) }):
-			err = tx.ForgetSnapshot(ctx, id)
+			err = ec2.ForgetSnapshot(ctx, tx, id)
 		case l.wasDeleted(id):
-			err = tx.DiscardSnapshot(ctx, id)
+			err = ec2.DiscardSnapshot(ctx, tx, id)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return tx.EndCopyRepair(ctx)
+	return ec2.EndCopyRepair(ctx, tx)
 }

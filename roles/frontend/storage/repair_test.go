@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 	"eucad/store/storetest"
 )
@@ -110,7 +111,7 @@ func (s *site) wantCopy(id, of string) {
 func (s *site) snapshot(id string) (snap cloud.Snapshot) {
 	s.t.Helper()
 	s.must(s.db.Read(s.t.Context(), func(rx store.Rx) (err error) {
-		snap, _, err = store.Snapshots.Find(s.t.Context(), rx, id)
+		snap, _, err = ec2.Snapshots.Find(s.t.Context(), rx, id)
 		return err
 	}))
 	return snap
@@ -132,9 +133,9 @@ func TestRepairComesBeforeCollection(t *testing.T) {
 	s.write(func(ctx context.Context, tx store.Tx) (err error) {
 		for _, row := range []cloud.Snapshot{emptyRow("snap-a", 1, ""), emptyRow("snap-b", 1, ""),
 			emptyRow("snap-lost", 2, ""), pending} {
-			err = errors.Join(err, store.Snapshots.Put(ctx, tx, row))
+			err = errors.Join(err, ec2.Snapshots.Put(ctx, tx, row))
 		}
-		return errors.Join(err, tx.DiscardSnapshot(ctx, "snap-source"), tx.PutSetting(ctx, "repair-copies", "due"))
+		return errors.Join(err, ec2.DiscardSnapshot(ctx, tx, "snap-source"), tx.PutSetting(ctx, "repair-copies", "due"))
 	})
 	repair := Repair{DB: s.db, Contents: s, Disks: s.Disks, Trail: s.trail}
 
@@ -166,7 +167,7 @@ func TestCollectionWaitsForUsers(t *testing.T) {
 	pending := emptyRow("snap-copy", 1, "")
 	pending.State, pending.CopyOf = cloud.SnapshotPending, "snap-source"
 	s.write(func(ctx context.Context, tx store.Tx) error {
-		return errors.Join(store.Snapshots.Put(ctx, tx, pending), tx.DiscardSnapshot(ctx, "snap-source"))
+		return errors.Join(ec2.Snapshots.Put(ctx, tx, pending), ec2.DiscardSnapshot(ctx, tx, "snap-source"))
 	})
 	s.copies = 0
 	s.settle()
@@ -174,12 +175,12 @@ func TestCollectionWaitsForUsers(t *testing.T) {
 
 	v := cloud.Volume{ID: "vol-1", AccountID: "a", State: cloud.VolumeAvailable, SizeGiB: 1, Pool: cloud.PoolNetwork,
 		SnapshotID: "snap-source"}
-	s.write(func(ctx context.Context, tx store.Tx) error { return store.Volumes.Put(ctx, tx, v) })
+	s.write(func(ctx context.Context, tx store.Tx) error { return ec2.Volumes.Put(ctx, tx, v) })
 	s.copies = -1
 	s.settle()
 	s.wantDisks("snap-copy", "snap-source")
 
-	s.write(func(ctx context.Context, tx store.Tx) error { return store.Volumes.Delete(ctx, tx, v) })
+	s.write(func(ctx context.Context, tx store.Tx) error { return ec2.Volumes.Delete(ctx, tx, v) })
 	unavailable := errors.New("its head does not answer")
 	s.keeper.opt.Zones = func() []string { return []string{"az1"} }
 	s.keeper.opt.Server = func(context.Context, string) (volume.Server, error) { return nil, unavailable }

@@ -16,6 +16,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A router is a zone's shared pool as one volume.Server.
@@ -65,7 +66,7 @@ func (r router) hostOf(ctx context.Context, id string) (string, error) {
 
 func (r router) row(ctx context.Context, id string) (v cloud.Volume, ok bool, err error) {
 	err = r.pools.db.Read(ctx, func(rx store.Rx) (err error) {
-		v, ok, err = store.Volumes.Find(ctx, rx, id)
+		v, ok, err = ec2.Volumes.Find(ctx, rx, id)
 		return err
 	})
 	return v, ok, err

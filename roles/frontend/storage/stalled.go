@@ -10,16 +10,17 @@ import (
 	"eucad/roles/peer/volume"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // lookForStalled notes which volumes are stalled or missing on their server, and which servers do not answer,
 // for the status actions.
 func (k *Keeper) lookForStalled(ctx context.Context) error {
 	var noted []cloud.Volume
-	var outages store.Outages
+	var outages ec2.Outages
 	err := k.db.Read(ctx, func(rx store.Rx) (err error) {
-		if noted, err = rx.VolumesStalled(ctx); err == nil {
-			outages, err = rx.Outages(ctx)
+		if noted, err = ec2.VolumesStalled(ctx, rx); err == nil {
+			outages, err = ec2.ReadOutages(ctx, rx)
 		}
 		return err
 	})
@@ -69,7 +70,7 @@ func (k *Keeper) lookForStalled(ctx context.Context) error {
 func (k *Keeper) noteStalled(ctx context.Context, stalled, change []string) error {
 	return k.db.Write(ctx, func(tx store.Tx) error {
 		for _, id := range change {
-			v, ok, err := store.Volumes.Find(ctx, tx, id)
+			v, ok, err := ec2.Volumes.Find(ctx, tx, id)
 			if err != nil {
 				return err
 			}
@@ -79,7 +80,7 @@ func (k *Keeper) noteStalled(ctx context.Context, stalled, change []string) erro
 			if v.Stalled = (time.Time{}); slices.Contains(stalled, id) {
 				v.Stalled = tx.Now()
 			}
-			if err := store.Volumes.Put(ctx, tx, v); err != nil {
+			if err := ec2.Volumes.Put(ctx, tx, v); err != nil {
 				return err
 			}
 		}

@@ -23,6 +23,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
 	gate "eucad/store/module/deletion"
+	"eucad/store/module/ec2"
 )
 
 const (
@@ -108,22 +109,22 @@ func (k *Keeper) look(ctx context.Context) error {
 	var gone []string
 	var repairing bool
 	err := k.db.Read(ctx, func(rx store.Rx) (err error) {
-		if volumes, err = rx.VolumesAtWork(ctx); err != nil {
+		if volumes, err = ec2.VolumesAtWork(ctx, rx); err != nil {
 			return err
 		}
-		if snapshots, err = rx.SnapshotsAtWork(ctx); err != nil {
+		if snapshots, err = ec2.SnapshotsAtWork(ctx, rx); err != nil {
 			return err
 		}
-		if images, err = rx.ImagesPending(ctx); err != nil {
+		if images, err = ec2.ImagesPending(ctx, rx); err != nil {
 			return err
 		}
-		if roots, err = rx.ReplacementsAtWork(ctx); err != nil {
+		if roots, err = ec2.ReplacementsAtWork(ctx, rx); err != nil {
 			return err
 		}
-		if repairing, err = rx.CopyRepairDue(ctx); err != nil || repairing {
+		if repairing, err = ec2.CopyRepairDue(ctx, rx); err != nil || repairing {
 			return err
 		}
-		if gone, err = rx.SnapshotsToCollect(ctx); err != nil || len(gone) == 0 {
+		if gone, err = ec2.SnapshotsToCollect(ctx, rx); err != nil || len(gone) == 0 {
 			return err
 		}
 		paused, err := gate.Paused(ctx, rx)
@@ -157,10 +158,10 @@ func (k *Keeper) look(ctx context.Context) error {
 		k.begin(ctx, all[0].ID, func(ctx context.Context) error { return k.doSnapshots(ctx, all) })
 	}
 	for _, m := range images {
-		err = errors.Join(err, k.step(ctx, m.ID, "the image "+m.ID+" was created", store.Tx.StepImage))
+		err = errors.Join(err, k.step(ctx, m.ID, "the image "+m.ID+" was created", ec2.StepImage))
 	}
 	for _, r := range roots {
-		err = errors.Join(err, k.step(ctx, r.ID, "its root volume was replaced", store.Tx.StepReplacement))
+		err = errors.Join(err, k.step(ctx, r.ID, "its root volume was replaced", ec2.StepReplacement))
 	}
 	if err != nil {
 		return err
@@ -250,7 +251,7 @@ func (k *Keeper) doVolume(ctx context.Context, v cloud.Volume) error {
 		return err
 	}
 	return errors.Join(err, k.db.Write(ctx, func(tx store.Tx) error {
-		now, ok, rerr := store.Volumes.Find(ctx, tx, v.ID)
+		now, ok, rerr := ec2.Volumes.Find(ctx, tx, v.ID)
 		if rerr != nil || !ok || !now.AtWork() || now.State != v.State || now.SizeGiB != v.SizeGiB ||
 			now.Turn(isForced) != forced || now.Lease() != v.Lease() {
 			return rerr // another look sees to that
@@ -260,23 +261,23 @@ func (k *Keeper) doVolume(ctx context.Context, v cloud.Volume) error {
 				return nil
 			}
 			now.Late = err.Error()
-			return store.Volumes.Put(ctx, tx, now)
+			return ec2.Volumes.Put(ctx, tx, now)
 		}
 		now.Late = ""
 		switch {
 		case now.State == cloud.VolumeDeleting:
 			slog.Info("volume deleted", "volume", v.ID)
-			return store.Volumes.Delete(ctx, tx, now)
+			return ec2.Volumes.Delete(ctx, tx, now)
 		case forced:
 			now.Epoch = epoch
-			return tx.FencedVolume(ctx, now)
+			return ec2.FencedVolume(ctx, tx, now)
 		case now.State == cloud.VolumeCreating:
 			now.State = cloud.VolumeAvailable
 		}
 		if c := now.Change; c != nil && c.State == cloud.Modifying {
 			c.State, c.End = cloud.Modified, tx.Now()
 		}
-		return store.Volumes.Put(ctx, tx, now)
+		return ec2.Volumes.Put(ctx, tx, now)
 	}))
 }
 
@@ -288,11 +289,11 @@ func (k *Keeper) awaitGuests(ctx context.Context, v cloud.Volume) error {
 		return nil
 	}
 	return k.db.Read(ctx, func(rx store.Rx) error {
-		now, _, err := store.Volumes.Find(ctx, rx, v.ID)
+		now, _, err := ec2.Volumes.Find(ctx, rx, v.ID)
 		if err != nil {
 			return err
 		}
-		instance, err := rx.GuestBehind(ctx, now)
+		instance, err := ec2.GuestBehind(ctx, rx, now)
 		if err == nil && instance != "" {
 			err = fmt.Errorf("instance %s: %w", instance, errGuestBehind)
 		}
@@ -339,7 +340,7 @@ func (k *Keeper) doSnapshots(ctx context.Context, all []cloud.Snapshot) error {
 	volumes, disks := map[string]string{}, []hyper.Disk{}
 	err := k.db.Read(ctx, func(rx store.Rx) error {
 		for _, s := range all {
-			v, ok, err := store.Volumes.Find(ctx, rx, s.VolumeID)
+			v, ok, err := ec2.Volumes.Find(ctx, rx, s.VolumeID)
 			if err != nil {
 				return err
 			}
@@ -380,7 +381,7 @@ func (k *Keeper) doSnapshots(ctx context.Context, all []cloud.Snapshot) error {
 // copy gives a pending copy the content of its source.
 func (k *Keeper) copy(ctx context.Context, s cloud.Snapshot) error {
 	key, err := k.keyOfCopy(ctx, s) // under a disabled KMS key, the copy stays pending
-	if cloud.FaultCode(err) == store.KMSKeyDeleted {
+	if cloud.FaultCode(err) == ec2.KMSKeyDeleted {
 		return k.fail(ctx, []cloud.Snapshot{s}, whyKeyDeleted)
 	}
 	if err == nil {
@@ -404,7 +405,7 @@ func (k *Keeper) keyOfCopy(ctx context.Context, s cloud.Snapshot) (key []byte, e
 		return nil, nil
 	}
 	err = k.db.Read(ctx, func(rx store.Rx) (err error) {
-		key, err = rx.OpenDiskKey(ctx, s.DiskKey())
+		key, err = ec2.OpenDiskKey(ctx, rx, s.DiskKey())
 		return err
 	})
 	return key, err
@@ -420,7 +421,7 @@ func diskOf(v cloud.Volume) hyper.Disk {
 func (k *Keeper) write(ctx context.Context, all []cloud.Snapshot, change func(*cloud.Snapshot)) error {
 	return k.db.Write(ctx, func(tx store.Tx) error {
 		for _, s := range all {
-			now, ok, err := store.Snapshots.Find(ctx, tx, s.ID)
+			now, ok, err := ec2.Snapshots.Find(ctx, tx, s.ID)
 			if err != nil {
 				return err
 			}
@@ -428,7 +429,7 @@ func (k *Keeper) write(ctx context.Context, all []cloud.Snapshot, change func(*c
 				continue
 			}
 			change(&now)
-			if err := store.Snapshots.Put(ctx, tx, now); err != nil {
+			if err := ec2.Snapshots.Put(ctx, tx, now); err != nil {
 				return err
 			}
 		}
@@ -447,7 +448,7 @@ func (k *Keeper) failIfKeyDeleted(ctx context.Context, all []cloud.Snapshot) err
 	var lost []cloud.Snapshot
 	err := k.db.Read(ctx, func(rx store.Rx) error {
 		for _, s := range all {
-			deleted, err := rx.KMSKeyIsDeleted(ctx, s.KMSKey)
+			deleted, err := ec2.KMSKeyIsDeleted(ctx, rx, s.KMSKey)
 			if err != nil {
 				return err
 			}
@@ -518,10 +519,10 @@ func (k *Keeper) follow(ctx context.Context, s cloud.Snapshot) error {
 // step has something get on for which an instance may be shut down, and starts that again when
 // do returns it: after what was done.
 func (k *Keeper) step(
-	ctx context.Context, id, what string, do func(store.Tx, context.Context, string) (*cloud.Instance, error),
+	ctx context.Context, id, what string, do func(context.Context, store.Tx, string) (*cloud.Instance, error),
 ) error {
 	return k.db.Write(ctx, func(tx store.Tx) error {
-		i, err := do(tx, ctx, id)
+		i, err := do(ctx, tx, id)
 		if err != nil || i == nil {
 			return err
 		}
@@ -533,28 +534,28 @@ func (k *Keeper) step(
 func (k *Keeper) startAgain(ctx context.Context, tx store.Tx, i *cloud.Instance, what string) error {
 	if err := tx.CheckAccountActive(ctx, i.AccountID); cloud.FaultCode(err) != "" { // it stays stopped
 		i.Imaging = ""
-		return errors.Join(tx.Release(ctx, i), store.Instances.Put(ctx, tx, *i))
+		return errors.Join(ec2.Release(ctx, tx, i), ec2.Instances.Put(ctx, tx, *i))
 	} else if err != nil {
 		return err
 	}
-	if ok, err := tx.Resume(ctx, i, "after "+what); ok || err != nil {
+	if ok, err := ec2.Resume(ctx, tx, i, "after "+what); ok || err != nil {
 		return err
 	}
 	i.Imaging = ""
 	i.Reason = &cloud.StateReason{Code: "Server.InsufficientInstanceCapacity", // until it is placed
 		Message: "Server.InsufficientInstanceCapacity: " +
 			"There was not enough capacity to restart the instance after " + what}
-	if err := store.Instances.Put(ctx, tx, *i); err != nil {
+	if err := ec2.Instances.Put(ctx, tx, *i); err != nil {
 		return err
 	}
-	choice, err := tx.PlaceAgain(ctx, i, k.opt.Policy)
+	choice, err := ec2.PlaceAgain(ctx, tx, i, k.opt.Policy)
 	if cloud.FaultCode(err) != "" { // its node was taken out of service
-		return errors.Join(tx.Release(ctx, i), store.Instances.Put(ctx, tx, *i))
+		return errors.Join(ec2.Release(ctx, tx, i), ec2.Instances.Put(ctx, tx, *i))
 	}
 	if err != nil {
 		return err
 	}
-	return tx.StartAgain(ctx, i, choice, "after "+what)
+	return ec2.StartAgain(ctx, tx, i, choice, "after "+what)
 }
 
 // doGone deletes the blocks of a deleted snapshot that no row names any more. A volume server may
@@ -582,5 +583,5 @@ func (k *Keeper) doGone(ctx context.Context, id string) error {
 	if err := k.opt.Contents.Delete(ctx, id); err != nil {
 		return err
 	}
-	return k.db.Write(ctx, func(tx store.Tx) error { return tx.ForgetSnapshot(ctx, id) })
+	return k.db.Write(ctx, func(tx store.Tx) error { return ec2.ForgetSnapshot(ctx, tx, id) })
 }

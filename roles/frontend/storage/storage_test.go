@@ -11,6 +11,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -44,10 +45,10 @@ func TestDeleteAfterSnapshot(t *testing.T) {
 	defer db.Close()
 	if err := db.Write(ctx, func(tx store.Tx) error {
 		v := cloud.Volume{ID: "vol-1", AccountID: "a", State: cloud.VolumeDeleting, SizeGiB: 1, Pool: cloud.PoolNetwork}
-		if err := store.Volumes.Put(ctx, tx, v); err != nil {
+		if err := ec2.Volumes.Put(ctx, tx, v); err != nil {
 			return err
 		}
-		return store.Snapshots.Put(ctx, tx, cloud.Snapshot{ID: "snap-1", AccountID: "a", State: cloud.SnapshotPending,
+		return ec2.Snapshots.Put(ctx, tx, cloud.Snapshot{ID: "snap-1", AccountID: "a", State: cloud.SnapshotPending,
 			VolumeID: v.ID, SizeGiB: 1, Frozen: true})
 	}); err != nil {
 		t.Fatal(err)
@@ -62,11 +63,11 @@ func TestDeleteAfterSnapshot(t *testing.T) {
 		k.running.Wait()
 	}
 	if err := db.Read(ctx, func(rx store.Rx) error {
-		snap, _, err := store.Snapshots.Find(ctx, rx, "snap-1")
+		snap, _, err := ec2.Snapshots.Find(ctx, rx, "snap-1")
 		if err != nil {
 			return err
 		}
-		_, left, err := store.Volumes.Find(ctx, rx, "vol-1")
+		_, left, err := ec2.Volumes.Find(ctx, rx, "vol-1")
 		if snap.State != cloud.SnapshotCompleted || left {
 			t.Errorf("the snapshot is %s, and its volume is there: %v", snap.State, left)
 		}

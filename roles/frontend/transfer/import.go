@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // importObjects makes a snapshot or an image of a transfer's objects.
@@ -40,7 +41,7 @@ func (m *Mover) importObjects(ctx context.Context, t cloud.Transfer) error {
 		for n := range sizes {
 			t.More[n].SizeBytes = sizes[n]
 		}
-		return tx.FinishImport(ctx, t, c)
+		return ec2.FinishImport(ctx, tx, t, c)
 	})
 }
 

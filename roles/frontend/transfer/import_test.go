@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // The first container's file is safe from garbage collection while the second is read, but not once that has failed.
@@ -18,7 +19,7 @@ func TestSecondContainerFails(t *testing.T) {
 	wantUsed := func(want bool) {
 		t.Helper()
 		var used bool
-		err := db.Read(ctx, func(rx store.Rx) (err error) { used, err = rx.HashUsed(ctx, "first-hash"); return err })
+		err := db.Read(ctx, func(rx store.Rx) (err error) { used, err = ec2.HashUsed(ctx, rx, "first-hash"); return err })
 		if err != nil || used != want {
 			t.Errorf("used = %v, error = %v, want %v", used, err, want)
 		}
@@ -32,7 +33,7 @@ func TestSecondContainerFails(t *testing.T) {
 			return Content{}, cloud.Faultf("InvalidParameterValue", "The file is empty.")
 		}})
 	task := cloud.Transfer{AccountID: account, More: []cloud.TransferDisk{{Key: "b", Format: "RAW"}}}
-	err := db.Write(ctx, func(tx store.Tx) error { return tx.AddTransfer(ctx, cloud.ImportImage, &task) })
+	err := db.Write(ctx, func(tx store.Tx) error { return ec2.AddTransfer(ctx, tx, cloud.ImportImage, &task) })
 	if err == nil {
 		err = m.do(ctx, task)
 	}

@@ -16,6 +16,7 @@ import (
 	"eucad/roles/loop"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
@@ -79,13 +80,13 @@ func (m *Mover) Run(ctx context.Context) error {
 // look begins those that are to be done, one of each account at a time, and ends those that
 // were cancelled. Those of a suspended account stop too, and restart when it is resumed.
 func (m *Mover) look(ctx context.Context) error {
-	rev := m.db.RevOf(store.Transfers.Kind) + m.db.RevOf(store.Accounts.Kind)
+	rev := m.db.RevOf(ec2.Transfers.Kind) + m.db.RevOf(store.Accounts.Kind)
 	if m.idle && rev == m.rev { // a pass follows every commit, and few commits are about transfers
 		return nil
 	}
 	var all []cloud.Transfer
 	err := m.db.Read(ctx, func(rx store.Rx) (err error) {
-		active, err := rx.TransfersActive(ctx)
+		active, err := ec2.TransfersActive(ctx, rx)
 		for _, t := range active {
 			if err := rx.CheckAccountActive(ctx, t.AccountID); err == nil {
 				all = append(all, t)
@@ -174,21 +175,21 @@ func (m *Mover) do(ctx context.Context, t cloud.Transfer) error {
 		return err
 	}
 	return m.change(ctx, t.ID, func(tx store.Tx, t *cloud.Transfer) error {
-		return tx.EndTransfer(ctx, t, cloud.TransferDeleted, why)
+		return ec2.EndTransfer(ctx, tx, t, cloud.TransferDeleted, why)
 	})
 }
 
 // change changes the row of a transfer, if that is still active.
 func (m *Mover) change(ctx context.Context, id string, f func(store.Tx, *cloud.Transfer) error) error {
 	return m.db.Write(ctx, func(tx store.Tx) error {
-		t, ok, err := store.Transfers.Find(ctx, tx, id)
+		t, ok, err := ec2.Transfers.Find(ctx, tx, id)
 		if err != nil || !ok || t.State != cloud.TransferActive {
 			return err
 		}
 		if err := f(tx, &t); err != nil {
 			return err
 		}
-		return store.Transfers.Put(ctx, tx, t)
+		return ec2.Transfers.Put(ctx, tx, t)
 	})
 }
 
@@ -221,12 +222,12 @@ func (m *Mover) export(ctx context.Context, t cloud.Transfer) error {
 	var content, notice string
 	var key []byte
 	err := m.db.Read(ctx, func(rx store.Rx) error {
-		image, err := store.Images.Get(ctx, rx, t.AccountID, t.ImageID)
+		image, err := ec2.Images.Get(ctx, rx, t.AccountID, t.ImageID)
 		if err != nil {
 			return err
 		}
 		notice = exportNotice(&image)
-		content, key, err = rx.RootContent(ctx, t.AccountID, t.ImageID)
+		content, key, err = ec2.RootContent(ctx, rx, t.AccountID, t.ImageID)
 		return err
 	})
 	if err == nil {
@@ -236,7 +237,7 @@ func (m *Mover) export(ctx context.Context, t cloud.Transfer) error {
 		return err
 	}
 	return m.change(ctx, t.ID, func(tx store.Tx, t *cloud.Transfer) error {
-		return tx.EndTransfer(ctx, t, cloud.TransferCompleted, notice)
+		return ec2.EndTransfer(ctx, tx, t, cloud.TransferCompleted, notice)
 	})
 }
 

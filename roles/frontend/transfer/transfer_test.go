@@ -14,6 +14,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/storetest"
 )
 
@@ -24,7 +25,7 @@ func begin(t *testing.T, db *store.DB) string {
 	t.Helper()
 	row := cloud.Transfer{AccountID: account, Bucket: "disks", Key: "a"}
 	err := db.Write(t.Context(), func(tx store.Tx) error {
-		return tx.AddTransfer(t.Context(), cloud.ImportSnapshot,
+		return ec2.AddTransfer(t.Context(), tx, cloud.ImportSnapshot,
 			&row)
 	})
 	if err != nil {
@@ -36,7 +37,7 @@ func begin(t *testing.T, db *store.DB) string {
 func find(t *testing.T, db *store.DB, id string) (row cloud.Transfer) {
 	t.Helper()
 	err := db.Read(t.Context(), func(rx store.Rx) (err error) {
-		row, err = store.Transfers.Get(t.Context(), rx, account, id)
+		row, err = ec2.Transfers.Get(t.Context(), rx, account, id)
 		return err
 	})
 	if err != nil {
@@ -152,9 +153,9 @@ func TestGoesOn(t *testing.T) {
 		go m().Run(ctx)
 		time.Sleep(time.Second)
 		err := db.Write(ctx, func(tx store.Tx) error {
-			row, _, err := store.Transfers.Find(ctx, tx, id)
-			return errors.Join(err, tx.EndTransfer(ctx, &row, cloud.TransferDeleted, "user cancelled"),
-				store.Transfers.Put(ctx, tx, row))
+			row, _, err := ec2.Transfers.Find(ctx, tx, id)
+			return errors.Join(err, ec2.EndTransfer(ctx, tx, &row, cloud.TransferDeleted, "user cancelled"),
+				ec2.Transfers.Put(ctx, tx, row))
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -179,8 +180,8 @@ func TestExportNamesOmittedDisks(t *testing.T) {
 	defer db.Close()
 	row := cloud.Transfer{AccountID: account, ImageID: "ami-1"}
 	err := db.Write(ctx, func(tx store.Tx) error {
-		return errors.Join(tx.AddTransfer(ctx, cloud.ExportImage, &row),
-			store.Images.Put(ctx, tx, cloud.Image{ID: row.ImageID, AccountID: account, RootDevice: "/dev/sda1",
+		return errors.Join(ec2.AddTransfer(ctx, tx, cloud.ExportImage, &row),
+			ec2.Images.Put(ctx, tx, cloud.Image{ID: row.ImageID, AccountID: account, RootDevice: "/dev/sda1",
 				Mappings: []cloud.ImageMapping{{Device: "/dev/sdf", SnapshotID: "snap-1"}, {Device: "/dev/sdg", SizeGiB: 1}}}))
 	})
 	m := New(db, Options{Export: func(context.Context, cloud.Transfer, string, []byte, Progress) error { return nil }})

@@ -18,6 +18,7 @@ import (
 	"eucad/store/backup"
 	"eucad/store/backup/dbcopy"
 	"eucad/store/base/file"
+	"eucad/store/module/ec2"
 	"eucad/store/sql/sqlite"
 )
 
@@ -123,7 +124,7 @@ func (s *Server) checkStore() error {
 	// A missing store has no rows, and the start explains an unreadable one.
 	name := filepath.Join(s.opt.Dir, frontend.StoreFile)
 	accounts, _ := store.ReadReplacedRows(store.Accounts, name)
-	nodes, _ := store.ReadReplacedRows(store.Nodes, name)
+	nodes, _ := store.ReadReplacedRows(ec2.Nodes, name)
 	hosts := s.hosts()
 	_, hasAccount := accounts[accountID]
 	_, hasNode := nodes[hosts[0].Node.Name] // in case the user has deleted the account

@@ -12,6 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/autoscaling"
+	"eucad/store/module/ec2"
 )
 
 // fail cuts the power of a node, of an instance's node, or of a zone with its head. The front end is informed at once
@@ -87,12 +88,12 @@ func (g *generation) interrupt(ctx context.Context, id string) error {
 		if !i.IsSpot() {
 			return cloud.Faultf("UnsupportedOperation", "The instance %s is not a Spot instance.", id)
 		}
-		return tx.Interrupt(ctx, &i, cloud.CauseCapacity, "by eucad sim interrupt")
+		return ec2.Interrupt(ctx, tx, &i, cloud.CauseCapacity, "by eucad sim interrupt")
 	})
 }
 
 func activeInstance(ctx context.Context, rx store.Rx, id string) (cloud.Instance, error) {
-	i, ok, err := store.Instances.Find(ctx, rx, id)
+	i, ok, err := ec2.Instances.Find(ctx, rx, id)
 	switch {
 	case err != nil:
 	case !ok:

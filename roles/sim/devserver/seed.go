@@ -16,6 +16,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/ssm"
 )
 
@@ -29,7 +30,7 @@ func seed(ctx context.Context, tx store.Tx, c *sim.Cloud, zones []string) error 
 	key := cloud.AccessKey{ID: rootKeyID, AccountID: a.ID, Sealed: tx.Seal([]byte(rand.Text()), rootKeyID),
 		Created: tx.Now()}
 	network := cloud.NewDefaultNetwork(a.ID, zones)
-	if err := errors.Join(store.Accounts.Put(ctx, tx, a), tx.AddNetwork(ctx, &network),
+	if err := errors.Join(store.Accounts.Put(ctx, tx, a), ec2.AddNetwork(ctx, tx, &network),
 		store.AccessKeys.Put(ctx, tx, key)); err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func addPlaceholder(ctx context.Context, tx store.Tx, e catalog.Entry, arch stri
 	if len(parameters) > 0 {
 		m.PublicParameter = slices.Min(parameters)
 	}
-	if err := tx.ImportImage(ctx, &m, cmp.Or(e.RootGiB, 10), e.RootType); err != nil {
+	if err := ec2.ImportImage(ctx, tx, &m, cmp.Or(e.RootGiB, 10), e.RootType); err != nil {
 		return err
 	}
 	for _, name := range parameters {
@@ -80,7 +81,7 @@ func addPlaceholder(ctx context.Context, tx store.Tx, e catalog.Entry, arch stri
 		}
 	}
 	m.Created = m.Created.Add(-age)
-	return store.Images.Put(ctx, tx, m)
+	return ec2.Images.Put(ctx, tx, m)
 }
 
 // placeholderNames fills in an entry's patterns as its vendor does, so that filters such as al2023-ami-2023.* match.

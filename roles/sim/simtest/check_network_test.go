@@ -16,6 +16,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // checkNetworks compares each host's network with what its rows make of it,
@@ -25,13 +26,13 @@ func (w *world) checkNetworks(t *table) {
 	var hosts plan.Hosts
 	var docs []*plan.Vpc
 	w.front.read(func(ctx context.Context, rx store.Rx) error {
-		clusters, err := store.Clusters.All(ctx, rx)
+		clusters, err := ec2.Clusters.All(ctx, rx)
 		if err != nil {
 			return err
 		}
 		hosts.Hosts, hosts.Zones = plan.NewHosts(site, t.nodes, clusters)
 		for _, account := range w.front.accounts {
-			vpcs, err := store.Vpcs.List(ctx, rx, account)
+			vpcs, err := ec2.Vpcs.List(ctx, rx, account)
 			if err != nil {
 				return err
 			}
@@ -156,13 +157,13 @@ func (w *world) checkKept(t *table, h *host, docs []*plan.Vpc) {
 }
 
 func readVpc(ctx context.Context, rx store.Rx, site cloud.Site, v cloud.Vpc, t *table) (*plan.Vpc, error) {
-	parts, err := rx.VpcParts(ctx, v)
+	parts, err := ec2.VpcParts(ctx, rx, v)
 	if err != nil {
 		return nil, err
 	}
 	doc := plan.NewVpc(site, parts)
 	doc.AWSNames = plan.NewAWSNames(v.AWSNames, catalog.Names(), site.Region)
-	groups, err := rx.GroupsOfVpc(ctx, v.ID)
+	groups, err := ec2.GroupsOfVpc(ctx, rx, v.ID)
 	if err != nil {
 		return nil, err
 	}

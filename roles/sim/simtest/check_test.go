@@ -12,6 +12,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A table is what the store holds, of all accounts.
@@ -30,31 +31,31 @@ func (w *world) table() table {
 	t := table{instances: map[string]cloud.Instance{}, strays: map[string]bool{}}
 	w.front.read(func(ctx context.Context, rx store.Rx) (err error) {
 		for _, account := range w.front.accounts {
-			is, err := store.Instances.List(ctx, rx, account)
+			is, err := ec2.Instances.List(ctx, rx, account)
 			if err != nil {
 				return err
 			}
 			for _, i := range is {
 				t.instances[i.ID] = i
 			}
-			ns, err := store.Interfaces.List(ctx, rx, account)
+			ns, err := ec2.Interfaces.List(ctx, rx, account)
 			if err != nil {
 				return err
 			}
-			as, err := store.Addresses.List(ctx, rx, account)
+			as, err := ec2.Addresses.List(ctx, rx, account)
 			if err != nil {
 				return err
 			}
 			t.interfaces, t.addresses = append(t.interfaces, ns...), append(t.addresses, as...)
 		}
-		if t.volumes, err = store.Volumes.All(ctx, rx); err != nil { // List leaves some out
+		if t.volumes, err = ec2.Volumes.All(ctx, rx); err != nil { // List leaves some out
 			return err
 		}
-		if t.nodes, err = store.Nodes.All(ctx, rx); err != nil {
+		if t.nodes, err = ec2.Nodes.All(ctx, rx); err != nil {
 			return err
 		}
 		for _, n := range t.nodes {
-			all, err := rx.StraysOnNode(ctx, n.Name)
+			all, err := ec2.StraysOnNode(ctx, rx, n.Name)
 			if err != nil {
 				return err
 			}
@@ -62,7 +63,7 @@ func (w *world) table() table {
 				t.strays[s.Key()] = true
 			}
 		}
-		t.use, err = rx.Use(ctx)
+		t.use, err = ec2.NodeUse(ctx, rx)
 		return err
 	})
 	return t

@@ -18,6 +18,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 const region = "test-1"
@@ -63,9 +64,9 @@ func openFrontEnd(t testing.TB, c *sim.Cloud, accounts int) *frontEnd {
 func (f *frontEnd) bootFromNodes() {
 	f.t.Helper()
 	err := f.cloud.Write(context.Background(), func(ctx context.Context, tx store.Tx) error {
-		m, _, err := store.Images.Find(ctx, tx, f.image)
+		m, _, err := ec2.Images.Find(ctx, tx, f.image)
 		m.InstanceStore, m.Mappings = true, nil
-		return errors.Join(err, store.Images.Put(ctx, tx, m))
+		return errors.Join(err, ec2.Images.Put(ctx, tx, m))
 	})
 	if err != nil {
 		f.t.Fatal(err)
@@ -129,7 +130,7 @@ func (f *frontEnd) addHeads(nodes []cloud.Node, ranges map[string]netip.Prefix) 
 			if len(headed)%2 == 0 {
 				regime = plan.Head
 			}
-			if err := store.Clusters.Put(context.Background(), tx, cloud.Cluster{Zone: n.Zone, Head: n.Name,
+			if err := ec2.Clusters.Put(context.Background(), tx, cloud.Cluster{Zone: n.Zone, Head: n.Name,
 				Regime: string(regime), PublicRange: ranges[n.Zone], Net: n.Net}); err != nil {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 	"eucad/hyper"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Seeds above deviceSeeds add PCI devices to the market's.
@@ -105,11 +106,11 @@ func (w *world) checkDeviceCounts() {
 		return
 	}
 	w.front.write(func(tx store.Tx) error {
-		cached, err := tx.Fleet(context.Background())
+		cached, err := ec2.Fleet(context.Background(), tx)
 		if err != nil {
 			return err
 		}
-		fresh, err := tx.ReadFleet(context.Background())
+		fresh, err := ec2.ReadFleet(context.Background(), tx.Rx)
 		for n, c := range fresh {
 			if got, want := cached[n].DevicePools(), c.DevicePools(); !reflect.DeepEqual(got, want) || !c.KeepsDevices("") {
 				w.failf("%s has promised too many devices, or miscounts them: %+v, cached as %+v", c.Node.Name, want, got)

@@ -15,6 +15,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // headFails breaks something about a head, or mends it.
@@ -177,7 +178,7 @@ func (w *world) diskFails(h *host) {
 // cordon takes a node out of service, or into it again.
 func (w *world) cordon(h *host) {
 	w.front.write(func(tx store.Tx) error {
-		n, ok, err := store.Nodes.Find(context.Background(), tx, h.Name)
+		n, ok, err := ec2.Nodes.Find(context.Background(), tx, h.Name)
 		if err != nil || !ok {
 			return err
 		}
@@ -187,7 +188,7 @@ func (w *world) cordon(h *host) {
 			n.Drain = []cloud.Drain{"", cloud.DrainAll, cloud.DrainRestart}[w.rand.IntN(3)]
 		}
 		w.logf("%s cordoned: %v, drained: %q", n.Name, n.Cordoned, n.Drain)
-		return store.Nodes.Put(context.Background(), tx, n)
+		return ec2.Nodes.Put(context.Background(), tx, n)
 	})
 }
 
@@ -207,16 +208,16 @@ func (w *world) removeNode(h *host) {
 	}
 	ctx := context.Background()
 	w.front.write(func(tx store.Tx) error {
-		all, err := tx.Residents(ctx, h.Name)
+		all, err := ec2.Residents(ctx, tx.Rx, h.Name)
 		if err != nil || len(all) > 0 {
 			return err
 		}
-		strays, err := tx.StraysOnNode(ctx, h.Name)
+		strays, err := ec2.StraysOnNode(ctx, tx.Rx, h.Name)
 		if err != nil || len(strays) > 0 {
 			return err
 		}
 		h.removed = true
-		return store.Nodes.Delete(ctx, tx, cloud.Node{Name: h.Name})
+		return ec2.Nodes.Delete(ctx, tx, cloud.Node{Name: h.Name})
 	})
 	if h.removed {
 		w.logf("%s is removed", h.Name)
@@ -232,12 +233,12 @@ func (w *world) moveHead(h *host) {
 	}
 	ctx := context.Background()
 	w.front.write(func(tx store.Tx) error {
-		k, _, err := store.Clusters.Find(ctx, tx, h.Zone)
+		k, _, err := ec2.Clusters.Find(ctx, tx, h.Zone)
 		if err != nil {
 			return err
 		}
 		k.Head, k.Net, k.Regime = h.Name, h.row.Net, string([]plan.Regime{plan.Edge, plan.Head}[w.rand.IntN(2)])
-		return store.Clusters.Put(ctx, tx, k)
+		return ec2.Clusters.Put(ctx, tx, k)
 	})
 	for _, o := range w.hosts {
 		if o.Zone == h.Zone {

@@ -22,6 +22,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/postgres/pgtest"
 )
@@ -111,18 +112,18 @@ func (z *headedZone) ec2(element, action string, args ...string) string {
 
 func (z *headedZone) setNode(h *headedHost, change func(*cloud.Node)) {
 	z.write(func(tx store.Tx) error {
-		n, _, err := store.Nodes.Find(context.Background(), tx, h.Name)
+		n, _, err := ec2.Nodes.Find(context.Background(), tx, h.Name)
 		if err != nil {
 			return err
 		}
 		change(&n)
-		return store.Nodes.Put(context.Background(), tx, n)
+		return ec2.Nodes.Put(context.Background(), tx, n)
 	})
 }
 
 func (z *headedZone) row() (k cloud.Cluster) {
 	z.read(func(ctx context.Context, rx store.Rx) (err error) {
-		k, _, err = store.Clusters.Find(ctx, rx, zones[0])
+		k, _, err = ec2.Clusters.Find(ctx, rx, zones[0])
 		return err
 	})
 	return k

@@ -12,6 +12,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A node that would make a CD a writable virtio disk gets no such instance, even one that it ran before.
@@ -52,7 +53,7 @@ func TestCDNeedsACapableNode(t *testing.T) {
 		addNode("new", 0)
 		call("pending", "StartInstances", "InstanceId", id)
 		f.read(func(ctx context.Context, rx store.Rx) error {
-			i, _, err := store.Instances.Find(ctx, rx, id)
+			i, _, err := ec2.Instances.Find(ctx, rx, id)
 			if i.State != cloud.Running || i.Node != "new" {
 				t.Errorf("the instance is %s on %s", i.State, i.Node)
 			}

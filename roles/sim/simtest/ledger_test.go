@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // A ledger launches instances, puts objects and writes to the volumes of a headedZone's guests, and records what is
@@ -36,7 +37,7 @@ func newLedger(z *headedZone) *ledger {
 	z.read(func(ctx context.Context, rx store.Rx) error {
 		for _, guests := range z.guests {
 			for id := range guests {
-				volumes, err := rx.VolumesOfInstance(ctx, id)
+				volumes, err := ec2.VolumesOfInstance(ctx, rx, id)
 				if err != nil {
 					return err
 				}

@@ -11,6 +11,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/dlm"
+	"eucad/store/module/ec2"
 )
 
 // scheduleEvery is the number of steps between new lifecycle policies.
@@ -71,7 +72,7 @@ func (w *world) checkLifecycle() {
 				w.failf("%s has not finished its run: %+v", p.ID, p.Run)
 			}
 		}
-		snapshots, err := store.Snapshots.All(ctx, rx)
+		snapshots, err := ec2.Snapshots.All(ctx, rx)
 		for _, s := range snapshots {
 			if s.State == cloud.SnapshotPending {
 				w.failf("%s of %s is still pending", s.ID, s.VolumeID)

@@ -26,6 +26,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // rolePower is the variable by which this test has its own program play a part.
@@ -180,7 +181,7 @@ func sayAll(ctx context.Context, c *sim.Cloud, images *disk.Store) error {
 		for _, a := range accounts {
 			fmt.Println("has account", a.ID)
 		}
-		instances, err2 := store.Instances.All(ctx, rx)
+		instances, err2 := ec2.Instances.All(ctx, rx)
 		for _, i := range instances {
 			fmt.Println("has instance", i.ID)
 		}

@@ -10,9 +10,9 @@ import (
 
 	"eucad/hyper"
 	"eucad/roles/sim"
-	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
+	"eucad/store/schema"
 )
 
 // An older store that is brought back stops and removes no guest: those that it
@@ -101,7 +101,7 @@ func TestRestoredStore(t *testing.T) {
 			t.Error(err)
 		}
 		running(stays, fresh)
-		if wrong, err := store.Check(ctx, c.StoreFile()); err != nil || len(wrong) > 0 {
+		if wrong, err := schema.Check(ctx, c.StoreFile()); err != nil || len(wrong) > 0 {
 			t.Errorf("wrong in the store: %v, %v", wrong, err)
 		}
 	})

@@ -15,6 +15,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // BenchmarkScale raises one front end with many simulated nodes and instances
@@ -100,7 +101,7 @@ func newScale(b *testing.B, nodes, instances int) *scale {
 	}
 	s.settle()
 	s.front.read(func(ctx context.Context, rx store.Rx) error {
-		ns, err := store.Interfaces.List(ctx, rx, last)
+		ns, err := ec2.Interfaces.List(ctx, rx, last)
 		s.group = ns[0].Groups[0]
 		return err
 	})
@@ -123,7 +124,7 @@ func (s *scale) launch(account, zone string, count int) time.Duration {
 func (s *scale) settle() {
 	s.until(10*time.Minute, time.Second, func() (rest bool) { // it reads them all
 		s.front.read(func(ctx context.Context, rx store.Rx) error {
-			moving, err := rx.InstancesMoving(ctx)
+			moving, err := ec2.InstancesMoving(ctx, rx)
 			rest = len(moving) == 0
 			return err
 		})

@@ -23,6 +23,8 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+	"eucad/store/schema"
 )
 
 // A tpmModel is one instance, and what its TPM must hold. Of its four nodes, n0 has no TPMs.
@@ -79,15 +81,15 @@ func (m *tpmModel) ec2(action string, args ...string) string {
 
 func (m *tpmModel) instance() (i cloud.Instance) {
 	m.read(func(ctx context.Context, rx store.Rx) (err error) {
-		i, _, err = store.Instances.Find(ctx, rx, m.id)
+		i, _, err = ec2.Instances.Find(ctx, rx, m.id)
 		return err
 	})
 	return i
 }
 
-func (m *tpmModel) stored() (s store.TPM, err error) {
+func (m *tpmModel) stored() (s ec2.TPM, err error) {
 	err = m.cloud.Read(m.t.Context(), func(ctx context.Context, rx store.Rx) error {
-		s, err = rx.TPM(ctx, m.id)
+		s, err = ec2.ReadTPM(ctx, rx, m.id)
 		return err
 	})
 	return s, err
@@ -105,9 +107,9 @@ func (m *tpmModel) guestWrites(h *sim.Host) {
 
 func (m *tpmModel) setDrain(h *sim.Host, how cloud.Drain) {
 	m.must(m.cloud.Write(m.t.Context(), func(ctx context.Context, tx store.Tx) error {
-		n, _, err := store.Nodes.Find(ctx, tx, h.Name)
+		n, _, err := ec2.Nodes.Find(ctx, tx, h.Name)
 		n.Cordoned, n.Drain = how != "", how
-		return errors.Join(err, store.Nodes.Put(ctx, tx, n))
+		return errors.Join(err, ec2.Nodes.Put(ctx, tx, n))
 	}))
 }
 
@@ -207,7 +209,7 @@ func TestTPMFollowsItsInstance(t *testing.T) {
 					m.check(step.name)
 				}
 				m.ec2("TerminateInstances", "InstanceId", m.id)
-				if s, err := m.stored(); !errors.Is(err, store.ErrTPMLost) {
+				if s, err := m.stored(); !errors.Is(err, ec2.ErrTPMLost) {
 					t.Errorf("the store keeps %q of a terminated instance (%v)", s.Data, err)
 				}
 				for _, h := range m.cloud.Hosts() {
@@ -241,7 +243,7 @@ func TestDamagedTPM(t *testing.T) {
 			m.must(err)
 			_, err = db.Exec(`PRAGMA busy_timeout = 10000; UPDATE tpm SET data = substr(data, 2)`)
 			m.must(errors.Join(err, db.Close()))
-			if found, err := store.Check(t.Context(), m.cloud.StoreFile()); len(found) != 1 ||
+			if found, err := schema.Check(t.Context(), m.cloud.StoreFile()); len(found) != 1 ||
 				!strings.Contains(found[0].Text, m.id+": the stored TPM") {
 				t.Errorf("check found %v (%v)", found, err)
 			}

@@ -14,6 +14,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup/datakey"
 	"eucad/store/block"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
@@ -118,7 +119,7 @@ func (c *Checker) markCollectable(ctx context.Context, items []Item) error {
 			if it.Kind != Image {
 				continue
 			}
-			kept, err := rx.HashUsed(ctx, it.ID)
+			kept, err := ec2.HashUsed(ctx, rx, it.ID)
 			if err != nil {
 				return err
 			}

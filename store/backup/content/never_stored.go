@@ -7,15 +7,16 @@ import (
 	"slices"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
-// key names a source in store.NeverStoredSetting.
+// key names a source in ec2.NeverStoredSetting.
 func (s source) key() string { return cmp.Or(s.hash, s.snapshot) }
 
 // neverStored returns nil unless RecordNeverStored has run.
 func (c *Checker) neverStored(ctx context.Context) (keys []string, err error) {
 	err = c.Read(ctx, func(rx store.Rx) error {
-		text, err := rx.Setting(ctx, store.NeverStoredSetting)
+		text, err := rx.Setting(ctx, ec2.NeverStoredSetting)
 		if text == "" {
 			return err
 		}
@@ -51,7 +52,7 @@ func (c *Checker) RecordNeverStored(ctx context.Context, db *store.DB) error {
 	if err != nil {
 		return err
 	}
-	return db.Write(ctx, func(tx store.Tx) error { return tx.PutSetting(ctx, store.NeverStoredSetting, string(text)) })
+	return db.Write(ctx, func(tx store.Tx) error { return tx.PutSetting(ctx, ec2.NeverStoredSetting, string(text)) })
 }
 
 // skipNeverStored removes the resources from r that depend on content that was never stored.

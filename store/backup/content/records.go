@@ -6,6 +6,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // records are what the store says about content, at one moment.
@@ -44,14 +45,14 @@ func (c *Checker) readRecords(ctx context.Context) (*records, error) {
 		for _, a := range accounts {
 			r.named[a.ID] = true
 		}
-		gone, err := rx.SnapshotsGone(ctx)
+		gone, err := ec2.SnapshotsGone(ctx, rx)
 		if err != nil {
 			return err
 		}
 		for _, id := range gone {
 			r.named[id] = true
 		}
-		clusters, err := store.Clusters.All(ctx, rx)
+		clusters, err := ec2.Clusters.All(ctx, rx)
 		if err != nil {
 			return err
 		}
@@ -68,7 +69,7 @@ func (c *Checker) readRecords(ctx context.Context) (*records, error) {
 }
 
 func (r *records) readVolumes(ctx context.Context, rx store.Rx) error {
-	volumes, err := store.Volumes.All(ctx, rx)
+	volumes, err := ec2.Volumes.All(ctx, rx)
 	for _, v := range volumes {
 		r.named[v.ID], r.named[v.Hash] = true, true
 		if v.State == cloud.VolumeDeleting || v.State == cloud.VolumeError {
@@ -97,7 +98,7 @@ func (r *records) readVolumes(ctx context.Context, rx store.Rx) error {
 
 // readImages reads the snapshots, and the images that consist of them.
 func (r *records) readImages(ctx context.Context, rx store.Rx) error {
-	snapshots, err := store.Snapshots.All(ctx, rx)
+	snapshots, err := ec2.Snapshots.All(ctx, rx)
 	if err != nil {
 		return err
 	}
@@ -109,7 +110,7 @@ func (r *records) readImages(ctx context.Context, rx store.Rx) error {
 			r.needs[s.ID] = need{kind: Snapshot, sources: []source{{s.Hash, s.ID, ""}}}
 		}
 	}
-	images, err := store.Images.All(ctx, rx)
+	images, err := ec2.Images.All(ctx, rx)
 	for _, m := range images {
 		r.named[m.Hash] = true
 		if m.State != cloud.ImageAvailable && m.State != cloud.ImageDisabled {
@@ -131,7 +132,7 @@ func (r *records) readImages(ctx context.Context, rx store.Rx) error {
 	if err != nil {
 		return err
 	}
-	instances, err := store.Instances.All(ctx, rx)
+	instances, err := ec2.Instances.All(ctx, rx)
 	for _, i := range instances {
 		if i.State != cloud.Terminated {
 			r.named[i.KernelHash], r.named[i.RamdiskHash] = true, true

@@ -10,6 +10,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/module/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
@@ -37,21 +38,21 @@ type Objects interface {
 func CheckRecords(ctx context.Context, read Reader, report func(Failure)) error {
 	return read(ctx, func(rx store.Rx) error {
 		disk := func(kind, id string, k cloud.DiskKey) {
-			switch _, err := rx.UnwrapDiskKey(ctx, k); {
-			case cloud.FaultCode(err) == store.KMSKeyDeleted:
+			switch _, err := ec2.UnwrapDiskKey(ctx, rx, k); {
+			case cloud.FaultCode(err) == ec2.KMSKeyDeleted:
 				report(Failure{Kind: kind, ID: id, Deleted: true,
 					Err: fmt.Errorf("the KMS key %s %w", path.Base(k.KMSKey), kms.ErrDeleted)})
 			case err != nil:
 				report(Failure{Kind: kind, ID: id, Err: err})
 			}
 		}
-		volumes, err1 := store.Volumes.All(ctx, rx)
+		volumes, err1 := ec2.Volumes.All(ctx, rx)
 		for _, v := range volumes {
 			if v.Encrypted && v.State != cloud.VolumeDeleting {
 				disk("volume", v.ID, v.DiskKey())
 			}
 		}
-		snapshots, err2 := store.Snapshots.All(ctx, rx)
+		snapshots, err2 := ec2.Snapshots.All(ctx, rx)
 		for _, s := range snapshots {
 			if s.Encrypted() {
 				disk("snapshot", s.ID, s.DiskKey())

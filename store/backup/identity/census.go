@@ -11,6 +11,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
@@ -29,7 +30,7 @@ func (f FrontEnd) index(p *object.Probe) Storage {
 	s.census = func(ctx context.Context, rx store.Rx) (census, error) {
 		recorded, err1 := s.recorded(ctx, rx)
 		had, err2 := f.hadIndex(ctx, rx)
-		snapshots, err3 := store.Snapshots.All(ctx, rx)
+		snapshots, err3 := ec2.Snapshots.All(ctx, rx)
 		hasBlocks := slices.ContainsFunc(snapshots, func(s cloud.Snapshot) bool {
 			return s.State == cloud.SnapshotCompleted && s.Hash == ""
 		})
@@ -88,15 +89,15 @@ func (f FrontEnd) images(id string) Storage {
 
 // imageHashes returns the image files that images, snapshots and volumes need.
 func imageHashes(ctx context.Context, rx store.Rx) (hashes []string, _ error) {
-	images, err1 := store.Images.All(ctx, rx)
+	images, err1 := ec2.Images.All(ctx, rx)
 	for _, m := range images {
 		hashes = append(hashes, m.Hash)
 	}
-	snapshots, err2 := store.Snapshots.All(ctx, rx)
+	snapshots, err2 := ec2.Snapshots.All(ctx, rx)
 	for _, s := range snapshots {
 		hashes = append(hashes, s.Hash)
 	}
-	volumes, err3 := store.Volumes.All(ctx, rx)
+	volumes, err3 := ec2.Volumes.All(ctx, rx)
 	for _, v := range volumes {
 		hashes = append(hashes, v.Hash)
 	}

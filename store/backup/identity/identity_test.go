@@ -12,6 +12,7 @@ import (
 	"eucad/store/base/marker"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 	"eucad/store/storetest"
 )
@@ -70,7 +71,7 @@ func TestPool(t *testing.T) {
 				if err != nil || tt.row == "" {
 					return err
 				}
-				return store.Volumes.Put(ctx, tx, cloud.Volume{ID: tt.row, AccountID: "a", Zone: "az1",
+				return ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: tt.row, AccountID: "a", Zone: "az1",
 					Pool: cloud.PoolNetwork, State: cloud.VolumeAvailable})
 			}))
 			wantVerdict(t, pool.Bind(ctx, db), tt.refusal)

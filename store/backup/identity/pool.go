@@ -6,6 +6,7 @@ import (
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // Pool returns the volume pool that a zone's server has listed.
@@ -19,7 +20,7 @@ func Pool(zone string, l block.Listing) Storage {
 					sound[v.ID] = true
 				}
 			}
-			rows, err := rx.VolumesServedIn(ctx, zone)
+			rows, err := ec2.VolumesServedIn(ctx, rx, zone)
 			for _, v := range rows {
 				if v.MayCreate() || v.State == cloud.VolumeDeleting {
 					delete(sound, v.ID)

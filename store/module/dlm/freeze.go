@@ -6,6 +6,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // FrozenTag is a system tag of scheduled snapshots, which users can read but not change. Its value is FreezePending,
@@ -23,7 +24,7 @@ func AwaitsFreeze(ctx context.Context, rx store.Rx, s cloud.Snapshot) (bool, err
 
 // RecordFreeze sets the FrozenTag of a snapshot, unless that was deleted. whyNot is "" if the guest was frozen.
 func RecordFreeze(ctx context.Context, tx store.Tx, snapshot, whyNot string) error {
-	s, ok, err := store.Snapshots.Find(ctx, tx, snapshot)
+	s, ok, err := ec2.Snapshots.Find(ctx, tx, snapshot)
 	if !ok {
 		return err
 	}

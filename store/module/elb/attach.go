@@ -7,6 +7,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Registry is a target group or a Classic Load Balancer, for services that register their own instances.
@@ -99,7 +100,7 @@ func (lb *LoadBalancer) RegisterInstances(ctx context.Context, tx store.Tx, inst
 }
 
 func (lb *LoadBalancer) registerInstance(ctx context.Context, tx store.Tx, id string, t *Target) error {
-	switch i, _, err := store.Instances.Find(ctx, tx, id); {
+	switch i, _, err := ec2.Instances.Find(ctx, tx, id); {
 	case err != nil:
 		return err
 	case i.AccountID != lb.AccountID:

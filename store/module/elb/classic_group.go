@@ -7,21 +7,22 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // DefaultClassicGroups returns the security groups of a new Classic Load Balancer that names none. As on AWS, those
 // in a default VPC share one group, which this opens to everyone at the listeners' ports.
 func (lb *LoadBalancer) DefaultClassicGroups(ctx context.Context, tx store.Tx) ([]string, error) {
-	v, err := store.Vpcs.Get(ctx, tx, lb.AccountID, lb.VpcID)
+	v, err := ec2.Vpcs.Get(ctx, tx, lb.AccountID, lb.VpcID)
 	if err != nil {
 		return nil, err
 	}
 	if !v.Default {
-		g, err := tx.GroupByName(ctx, lb.AccountID, v.ID, "default")
+		g, err := ec2.GroupByName(ctx, tx.Rx, lb.AccountID, v.ID, "default")
 		return []string{g.ID}, err
 	}
 	name := "default_elb_" + v.ID
-	g, err := tx.GroupByName(ctx, lb.AccountID, v.ID, name)
+	g, err := ec2.GroupByName(ctx, tx.Rx, lb.AccountID, v.ID, name)
 	if cloud.FaultCode(err) != "" {
 		g = cloud.Group{ID: cloud.NewID("sg"), AccountID: lb.AccountID, Name: name, VpcID: v.ID,
 			Description: "For Classic Load Balancers that were created without a group", Rules: cloud.AllowAllEgress(v)}
@@ -48,5 +49,5 @@ func (lb *LoadBalancer) DefaultClassicGroups(ctx context.Context, tx store.Tx) (
 		return nil, err
 	}
 	g.Rules = append(g.Rules, added...)
-	return []string{g.ID}, store.Groups.Put(ctx, tx, g)
+	return []string{g.ID}, ec2.Groups.Put(ctx, tx, g)
 }

@@ -8,6 +8,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Block is something in the network that stops a health check.
@@ -32,7 +33,7 @@ type end struct {
 
 // Blocks returns what stops the TCP connections of a node to an address, according to the rows.
 func Blocks(ctx context.Context, rx store.Rx, nodeID string, to netip.AddrPort) (blocks []Block, err error) {
-	eni, ok, err := store.Interfaces.Find(ctx, rx, nodeID)
+	eni, ok, err := ec2.Interfaces.Find(ctx, rx, nodeID)
 	if !ok {
 		return nil, err
 	}
@@ -52,11 +53,11 @@ func Blocks(ctx context.Context, rx store.Rx, nodeID string, to netip.AddrPort) 
 		if blocks = append(blocks, found...); node.SubnetID == target.SubnetID { // ACLs apply at a subnet's edge
 			continue
 		}
-		subnet, err := store.Subnets.Get(ctx, rx, f.at.AccountID, f.at.SubnetID)
+		subnet, err := ec2.Subnets.Get(ctx, rx, f.at.AccountID, f.at.SubnetID)
 		if err != nil {
 			return nil, err
 		}
-		acl, err := store.Acls.Get(ctx, rx, f.at.AccountID, subnet.AclID)
+		acl, err := ec2.Acls.Get(ctx, rx, f.at.AccountID, subnet.AclID)
 		if err != nil {
 			return nil, err
 		}
@@ -68,15 +69,15 @@ func Blocks(ctx context.Context, rx store.Rx, nodeID string, to netip.AddrPort) 
 
 // InterfaceOfTarget returns the interface that has an address in a VPC, or in one that is peered with it.
 func InterfaceOfTarget(ctx context.Context, rx store.Rx, vpc string, ip netip.Addr) (cloud.Interface, bool, error) {
-	if n, ok, err := rx.InterfaceAt(ctx, vpc, ip); ok || err != nil {
+	if n, ok, err := ec2.InterfaceAt(ctx, rx, vpc, ip); ok || err != nil {
 		return n, ok, err
 	}
-	peerings, err := rx.PeeringsOfVpc(ctx, vpc)
+	peerings, err := ec2.PeeringsOfVpc(ctx, rx, vpc)
 	for _, p := range peerings {
 		if p.State != cloud.PeeringActive {
 			continue
 		}
-		if n, ok, err := rx.InterfaceAt(ctx, p.Other(vpc).VpcID, ip); ok || err != nil {
+		if n, ok, err := ec2.InterfaceAt(ctx, rx, p.Other(vpc).VpcID, ip); ok || err != nil {
 			return n, ok, err
 		}
 	}
@@ -104,7 +105,7 @@ func (f flow) String() string {
 // groupBlocks names all security groups of the interface if none allows f. An interface without any is not filtered.
 func (f flow) groupBlocks(ctx context.Context, rx store.Rx) (blocks []Block, err error) {
 	for _, id := range f.at.Groups {
-		g, err := store.Groups.Get(ctx, rx, f.at.AccountID, id)
+		g, err := ec2.Groups.Get(ctx, rx, f.at.AccountID, id)
 		if err != nil || slices.ContainsFunc(g.Rules, f.allowedBy) {
 			return nil, err
 		}

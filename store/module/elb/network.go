@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // SetSubnets validates the new subnets of lb, and fills in their zones and its VPC. It stores nothing.
@@ -16,7 +17,7 @@ func (lb *LoadBalancer) SetSubnets(ctx context.Context, rx store.Rx, mappings []
 	}
 	lb.Subnets = nil
 	for _, m := range mappings {
-		s, _, err := store.Subnets.Find(ctx, rx, m.SubnetID)
+		s, _, err := ec2.Subnets.Find(ctx, rx, m.SubnetID)
 		switch {
 		case err != nil:
 			return err
@@ -35,7 +36,7 @@ func (lb *LoadBalancer) SetSubnets(ctx context.Context, rx store.Rx, mappings []
 		lb.VpcID, lb.Subnets = s.VpcID, append(lb.Subnets, m)
 	}
 	slices.SortFunc(lb.Subnets, func(a, b SubnetMapping) int { return strings.Compare(a.Zone, b.Zone) })
-	_, attached, err := rx.GatewayOfVpc(ctx, lb.VpcID)
+	_, attached, err := ec2.GatewayOfVpc(ctx, rx, lb.VpcID)
 	if err == nil && !attached && !lb.Internal {
 		return cloud.Faultf("InvalidSubnet", "VPC %s has no internet gateway", lb.VpcID)
 	}
@@ -46,7 +47,7 @@ func (lb *LoadBalancer) SetSubnets(ctx context.Context, rx store.Rx, mappings []
 // but a Network Load Balancer get the VPC's default group.
 func (lb *LoadBalancer) SetSecurityGroups(ctx context.Context, rx store.Rx, ids []string) error {
 	if len(ids) == 0 && lb.Kind != nlb {
-		g, err := rx.GroupByName(ctx, lb.AccountID, lb.VpcID, "default")
+		g, err := ec2.GroupByName(ctx, rx, lb.AccountID, lb.VpcID, "default")
 		lb.SecurityGroups = []string{g.ID}
 		return err
 	}
@@ -59,7 +60,7 @@ func (lb *LoadBalancer) SetSecurityGroups(ctx context.Context, rx store.Rx, ids 
 		return misconfigured("A load balancer can have at most %d security groups.", limit)
 	}
 	for _, id := range lb.SecurityGroups {
-		switch g, _, err := store.Groups.Find(ctx, rx, id); {
+		switch g, _, err := ec2.Groups.Find(ctx, rx, id); {
 		case err != nil:
 			return err
 		case g.AccountID != lb.AccountID:

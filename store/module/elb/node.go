@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // KindNode is the kind of Nodes in the change feed.
@@ -90,7 +91,7 @@ func (n *Node) Place(ctx context.Context, tx store.Tx, host string) error {
 	if err := n.keepLogSource(ctx, tx); err != nil {
 		return err
 	}
-	eni, err := store.Interfaces.Get(ctx, tx, n.AccountID, n.ID)
+	eni, err := ec2.Interfaces.Get(ctx, tx, n.AccountID, n.ID)
 	if err != nil {
 		return err
 	}
@@ -98,7 +99,7 @@ func (n *Node) Place(ctx context.Context, tx store.Tx, host string) error {
 	*n = Node{ID: n.ID, AccountID: n.AccountID, Balancer: n.Balancer, Zone: n.Zone, SubnetID: n.SubnetID,
 		PrivateIP: n.PrivateIP, PublicIP: n.PublicIP, IPv6: n.IPv6, Host: host, Since: tx.Now(),
 		Former: n.Former, Failed: n.Failed}
-	if err := store.Interfaces.Put(ctx, tx, eni); err != nil {
+	if err := ec2.Interfaces.Put(ctx, tx, eni); err != nil {
 		return err
 	}
 	return n.SetHealth(ctx, tx, nil)
@@ -109,10 +110,10 @@ func (n *Node) Delete(ctx context.Context, tx store.Tx) error {
 	if err := n.keepLogSource(ctx, tx); err != nil {
 		return err
 	}
-	eni, ok, err := store.Interfaces.Find(ctx, tx, n.ID)
+	eni, ok, err := ec2.Interfaces.Find(ctx, tx, n.ID)
 	if ok {
 		eni.Manager = ""
-		err = tx.EndInterface(ctx, eni)
+		err = ec2.EndInterface(ctx, tx, eni)
 	}
 	if err != nil {
 		return err

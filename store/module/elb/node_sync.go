@@ -10,6 +10,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // maxRetired limits the nodes that changes of subnets leave in a zone. Each keeps its worker and its addresses for a
@@ -65,11 +66,11 @@ func recode(err error) error {
 
 // AddNode stores a new node of lb, which has no host yet.
 func AddNode(ctx context.Context, tx store.Tx, site cloud.Site, lb *LoadBalancer, m SubnetMapping) (Node, error) {
-	subnet, err := store.Subnets.Get(ctx, tx, lb.AccountID, m.SubnetID)
+	subnet, err := ec2.Subnets.Get(ctx, tx, lb.AccountID, m.SubnetID)
 	if err != nil {
 		return Node{}, err
 	}
-	if free, err := tx.FreePrivateIPs(ctx, subnet); err != nil {
+	if free, err := ec2.FreePrivateIPs(ctx, tx, subnet); err != nil {
 		return Node{}, err
 	} else if free == 0 {
 		return Node{}, cloud.Faultf("InvalidSubnet", "The subnet %s has no free IPv4 address.", subnet.ID)
@@ -77,18 +78,18 @@ func AddNode(ctx context.Context, tx store.Tx, site cloud.Site, lb *LoadBalancer
 	eni := lb.newInterface()
 	eni.PrivateIP, eni.WantsPublic = m.PrivateIP, !lb.Internal && m.AllocationID == ""
 	eni.AttachmentID, eni.DeviceIndex, eni.Attached = cloud.NewID("eni-attach"), 1, tx.Now()
-	if err := tx.NewInterface(ctx, subnet, &eni, 0, 0); err != nil {
+	if err := ec2.NewInterface(ctx, tx, subnet, &eni, 0, 0); err != nil {
 		return Node{}, recode(err)
 	}
 	if m.AllocationID != "" {
 		err = associateElasticIP(ctx, tx, site, &eni, m.AllocationID)
 	} else {
-		err = recode(tx.GivePublic(ctx, &eni, site.PublicRange))
+		err = recode(ec2.GivePublic(ctx, tx, &eni, site.PublicRange))
 	}
 	if err != nil {
 		return Node{}, err
 	}
-	public, err := tx.AddressesOfInterface(ctx, eni.ID)
+	public, err := ec2.AddressesOfInterface(ctx, tx.Rx, eni.ID)
 	if err != nil {
 		return Node{}, err
 	}
@@ -102,7 +103,7 @@ func AddNode(ctx context.Context, tx store.Tx, site cloud.Site, lb *LoadBalancer
 }
 
 func associateElasticIP(ctx context.Context, tx store.Tx, site cloud.Site, eni *cloud.Interface, id string) error {
-	a, _, err := store.Addresses.Find(ctx, tx, id)
+	a, _, err := ec2.Addresses.Find(ctx, tx, id)
 	switch {
 	case err != nil:
 		return err
@@ -111,34 +112,34 @@ func associateElasticIP(ctx context.Context, tx store.Tx, site cloud.Site, eni *
 	case a.AssociationID != "":
 		return cloud.Faultf("ResourceInUse", "The Elastic IP %s is already associated with %s.", id, a.InterfaceID)
 	}
-	pool, err := tx.PublicRange(ctx, eni.Zone, site.PublicRange)
+	pool, err := ec2.PublicRange(ctx, tx.Rx, eni.Zone, site.PublicRange)
 	if err != nil {
 		return err
 	}
 	if pool.Zone != a.Zone {
 		return misconfigured("The Elastic IP %s is not in the network border group of the zone %s.", id, eni.Zone)
 	}
-	return tx.Associate(ctx, &a, eni, eni.PrivateIP, true, site.PublicRange)
+	return ec2.Associate(ctx, tx, &a, eni, eni.PrivateIP, true, site.PublicRange)
 }
 
 // sync gives n the security groups and the address type of lb, and stores it. A zero ipv6 means any address.
 func (n *Node) sync(ctx context.Context, tx store.Tx, lb *LoadBalancer, ipv6 netip.Addr) error {
-	eni, err := store.Interfaces.Get(ctx, tx, n.AccountID, n.ID)
+	eni, err := ec2.Interfaces.Get(ctx, tx, n.AccountID, n.ID)
 	if err != nil {
 		return err
 	}
 	eni.Groups = lb.SecurityGroups
 	if !lb.DualStack || ipv6.IsValid() && ipv6 != n.IPv6 {
-		err = tx.RemoveIPv6(ctx, &eni, eni.IPv6...)
+		err = ec2.RemoveIPv6(ctx, tx, &eni, eni.IPv6...)
 	} else {
-		err = store.Interfaces.Put(ctx, tx, eni)
+		err = ec2.Interfaces.Put(ctx, tx, eni)
 	}
 	switch {
 	case err != nil || !lb.DualStack || len(eni.IPv6) > 0 || n.Retired:
 	case ipv6.IsValid():
-		_, err = tx.AddIPv6(ctx, &eni, []netip.Addr{ipv6}, 0)
+		_, err = ec2.AddIPv6(ctx, tx, &eni, []netip.Addr{ipv6}, 0)
 	default:
-		_, err = tx.AddIPv6(ctx, &eni, nil, 1)
+		_, err = ec2.AddIPv6(ctx, tx, &eni, nil, 1)
 	}
 	if err != nil {
 		return recode(err)

@@ -7,6 +7,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // AllZones is the Zone of a request for an IP target that every node uses.
@@ -78,7 +79,7 @@ func (g *TargetGroup) checkTargets(ctx context.Context, rx store.Rx, targets []T
 		return g.checkAddresses(ctx, rx, targets)
 	}
 	for _, t := range targets {
-		instance, _, err := store.Instances.Find(ctx, rx, t.InstanceID)
+		instance, _, err := ec2.Instances.Find(ctx, rx, t.InstanceID)
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A Resolved is a target with its current address, or the reason why its load balancer cannot use it.
@@ -59,12 +60,12 @@ func resolveInstances(ctx context.Context, rx store.Rx, targets []Resolved, ipv6
 	for i := range targets {
 		ids[i] = targets[i].InstanceID
 	}
-	if err := rx.Preload(ctx, ids); err != nil {
+	if err := ec2.Preload(ctx, rx, ids); err != nil {
 		return err
 	}
 	for i := range targets {
 		t := &targets[i]
-		instance, _, err := store.Instances.Find(ctx, rx, t.InstanceID)
+		instance, _, err := ec2.Instances.Find(ctx, rx, t.InstanceID)
 		if err == nil {
 			t.Addr, err = primaryAddr(ctx, rx, t.InstanceID, ipv6)
 		}
@@ -83,7 +84,7 @@ func resolveInstances(ctx context.Context, rx store.Rx, targets []Resolved, ipv6
 
 // primaryAddr returns the zero Addr if an instance has no primary address of that family.
 func primaryAddr(ctx context.Context, rx store.Rx, instance string, ipv6 bool) (netip.Addr, error) {
-	interfaces, err := rx.InterfacesOfInstance(ctx, instance)
+	interfaces, err := ec2.InterfacesOfInstance(ctx, rx, instance)
 	for _, n := range interfaces {
 		switch {
 		case !n.IsPrimary():
@@ -136,14 +137,14 @@ type addressSpace struct {
 }
 
 func readAddressSpace(ctx context.Context, rx store.Rx, vpc string) (s addressSpace, err error) {
-	if s.subnets, err = rx.SubnetsOfVpc(ctx, vpc); err != nil {
+	if s.subnets, err = ec2.SubnetsOfVpc(ctx, rx, vpc); err != nil {
 		return s, err
 	}
 	s.peerings = map[string]string{}
-	peerings, err := rx.PeeringsOfVpc(ctx, vpc)
+	peerings, err := ec2.PeeringsOfVpc(ctx, rx, vpc)
 	for _, p := range peerings {
 		if peer := p.Other(vpc).VpcID; p.State == cloud.PeeringActive {
-			subnets, err := rx.SubnetsOfVpc(ctx, peer)
+			subnets, err := ec2.SubnetsOfVpc(ctx, rx, peer)
 			if err != nil {
 				return s, err
 			}
@@ -175,7 +176,7 @@ func (s *addressSpace) routeTables(ctx context.Context, rx store.Rx, lb *LoadBal
 			used[subnet.RouteTableID] = true
 		}
 	}
-	tables, err := rx.RouteTablesOfVpc(ctx, lb.VpcID)
+	tables, err := ec2.RouteTablesOfVpc(ctx, rx, lb.VpcID)
 	return slices.DeleteFunc(tables, func(t cloud.RouteTable) bool { return !used[t.ID] && !(t.Main && used[""]) }), err
 }
 

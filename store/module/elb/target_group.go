@@ -7,6 +7,7 @@ import (
 	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // A TargetGroup belongs to at most one load balancer, and may outlive it and its VPC.
@@ -50,7 +51,7 @@ func GroupsOf(ctx context.Context, r store.Reader, arn string) ([]TargetGroup, e
 
 // Add stores a new target group, and gives it its ARN.
 func (g *TargetGroup) Add(ctx context.Context, tx store.Tx, region string) error {
-	switch vpc, _, err := store.Vpcs.Find(ctx, tx, g.VpcID); {
+	switch vpc, _, err := ec2.Vpcs.Find(ctx, tx, g.VpcID); {
 	case err != nil:
 		return err
 	case vpc.AccountID != g.AccountID:

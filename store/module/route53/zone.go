@@ -10,6 +10,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/ec2"
 )
 
 // A Zone is a hosted zone. Its row is written with each change of its records.
@@ -74,7 +75,7 @@ func (z *Zone) Delete(ctx context.Context, tx store.Tx) error {
 
 // Associate adds a VPC to a private zone. The caller stores the zone.
 func (z *Zone) Associate(ctx context.Context, rx store.Rx, vpcID string) error {
-	vpc, _, err1 := store.Vpcs.Find(ctx, rx, vpcID)
+	vpc, _, err1 := ec2.Vpcs.Find(ctx, rx, vpcID)
 	zones, err2 := Zones.List(ctx, rx, z.AccountID)
 	limits, err3 := rx.Limits(ctx, z.AccountID)
 	if err := cmp.Or(err1, err2, err3); err != nil {

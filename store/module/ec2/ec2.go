@@ -1,0 +1,47 @@
+// Package ec2 holds the tables and rules of EC2, EBS and VPC: instances, networks, volumes, images, capacity, and the
+// nodes that they run on. The row types are in store/cloud.
+//
+// A rule that spans rows is a function that takes a transaction, so that the API, the control loops and other modules
+// can combine several in one commit. The writer caches the nodes and the free addresses (state.go), because reading
+// them for each launch would cost more than the launch.
+package ec2
+
+import (
+	"context"
+
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// Module is EC2's part of the store. Its tables are older than modules, so their names have no prefix.
+var Module = store.Module{
+	Name:           "ec2",
+	Tables:         allTables,
+	AccountTables:  []string{"console", "released_address"},
+	NoAccountIndex: []string{"node", "console"},
+	Quotas:         cloud.Quotas(),
+	References:     references,
+	Checkers: []store.Checker{
+		{Find: checkSealed, Fix: store.FixDamage, Fatal: true},
+		{Find: checkLaws, Fix: store.FixBug},
+		{Find: checkFirmware, Fix: fixFirmware},
+	},
+	Invariants: []func(context.Context, store.Rx) ([]string, error){
+		checkUse, checkCapacity, checkReservations, checkDevices, checkHosts,
+	},
+	ARN:           resourceARN,
+	Observers:     eventObservers(),
+	NewState:      newState,
+	TagChanged:    tagChanged,
+	CloseAccount:  cancelReservations,
+	DeleteAccount: deleteAccount,
+	MeterAll:      meterSpotPrices,
+	SealPlaintext: sealPlaintext,
+}
+
+func resourceARN(region, account, id string) string {
+	if kind := cloud.ResourceType(id); kind != "" {
+		return "arn:aws:ec2:" + region + ":" + account + ":" + kind + "/" + id
+	}
+	return ""
+}

@@ -1,0 +1,102 @@
+package ec2
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// NatGateways let guests of private subnets out. Of one that is deleted the row stays for a while,
+// for people and tools to see its end; VPC and subnet have it no more.
+var NatGateways = store.NewTable(
+	store.Noun{Kind: KindNatGateway, Prefixes: []string{"nat"}, Describe: "DescribeNatGateways",
+		NotLimited: "a zone may have so many"},
+	func(g *cloud.NatGateway) (id, account string) { return g.ID, g.AccountID },
+	column("vpc_id", func(g *cloud.NatGateway) any { return whileThere(g, g.VpcID) }),
+	column("subnet_id", func(g *cloud.NatGateway) any { return whileThere(g, g.SubnetID) }))
+
+func whileThere(g *cloud.NatGateway, id string) string {
+	if !g.Ended.IsZero() {
+		return ""
+	}
+	return id
+}
+
+var natGatewaysOfVpc = NatGateways.Where("vpc_id = ?")
+
+// NatGatewaysOfVpc returns the NAT gateways of a VPC.
+func NatGatewaysOfVpc(ctx context.Context, rx store.Rx, vpc string) ([]cloud.NatGateway, error) {
+	return NatGateways.Query(ctx, rx, natGatewaysOfVpc, vpc)
+}
+
+// AddNatGateway makes a NAT gateway in a subnet, with an interface that has the private
+// address ip, or any one if that is the zero Addr, and the Elastic IP a.
+func AddNatGateway(
+	ctx context.Context, tx store.Tx, s cloud.Subnet, ip netip.Addr, a *cloud.Address, ofCloud netip.Prefix,
+) (cloud.NatGateway, error) {
+	g := cloud.NatGateway{ID: cloud.NewID("nat"), AccountID: s.AccountID, VpcID: s.VpcID, SubnetID: s.ID, Zone: s.Zone,
+		Created: tx.Now()}
+	have, err := NatGateways.List(ctx, tx, s.AccountID)
+	if err != nil {
+		return g, err
+	}
+	n := int64(0)
+	for _, o := range have {
+		switch {
+		case o.Over(tx.Now()):
+			if err := NatGateways.Delete(ctx, tx, o); err != nil {
+				return g, err
+			}
+		case o.Ended.IsZero() && o.Zone == s.Zone:
+			n++
+		}
+	}
+	limits, err := tx.Limits(ctx, s.AccountID)
+	if err == nil {
+		err = limits.Allow(cloud.QuotaNatGateways, n, 1)
+	}
+	if err != nil {
+		return g, err
+	}
+	if _, ok, err := GatewayOfVpc(ctx, tx.Rx, s.VpcID); err != nil || !ok {
+		return g, errors.Join(err, cloud.Faultf("Gateway.NotAttached",
+			"Network %s has no Internet gateway attached", s.VpcID))
+	}
+	eni := cloud.Interface{AccountID: s.AccountID, Description: "Interface for NAT Gateway " + g.ID, PrivateIP: ip,
+		Manager: g.ID, NoSourceDestCheck: true}
+	if err := NewInterface(ctx, tx, s, &eni, 0, 0); err != nil {
+		return g, err
+	}
+	g.InterfaceID = eni.ID
+	if err := Associate(ctx, tx, a, &eni, eni.PrivateIP, true, ofCloud); err != nil {
+		return g, err
+	}
+	return g, NatGateways.Put(ctx, tx, g)
+}
+
+// EndNatGateway deletes a NAT gateway. Its Elastic IP stays its owner's, and routes to
+// it lead nowhere.
+func EndNatGateway(ctx context.Context, tx store.Tx, g cloud.NatGateway) error {
+	eni, ok, err := Interfaces.Find(ctx, tx, g.InterfaceID)
+	if err != nil {
+		return err
+	}
+	if ok {
+		as, err := AddressesOfInterface(ctx, tx.Rx, eni.ID)
+		if err != nil {
+			return err
+		}
+		if len(as) > 0 {
+			g.Was = &as[0]
+		}
+		g.PrivateIP, eni.Manager = eni.PrivateIP, ""
+		if err := EndInterface(ctx, tx, eni); err != nil {
+			return err
+		}
+	}
+	g.Ended = tx.Now()
+	return NatGateways.Put(ctx, tx, g)
+}

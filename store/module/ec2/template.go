@@ -1,0 +1,66 @@
+package ec2
+
+import (
+	"context"
+
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// Templates are launch templates.
+var Templates = store.NewTable(
+	store.Noun{Kind: KindTemplate, Prefixes: []string{"lt"}, Describe: "DescribeLaunchTemplates",
+		Uses:        []store.Use{takesOne(cloud.QuotaTemplates)},
+		NotForHosts: "a launch reads them, and hosts are told of instances"},
+	func(t *cloud.Template) (id, account string) { return t.ID, t.AccountID },
+	column("name", func(t *cloud.Template) any { return t.Name }))
+
+// TemplateVersions are what launch templates say.
+var TemplateVersions = store.NewTable(
+	store.Noun{Kind: KindTemplateVersion, NotForHosts: "see Templates"},
+	func(v *cloud.TemplateVersion) (id, account string) { return v.Key(), v.AccountID },
+	column("template", func(v *cloud.TemplateVersion) any { return v.TemplateID }),
+	column("number", func(v *cloud.TemplateVersion) any { return v.Number }))
+
+var templateByName = Templates.Where("account_id = ? AND name = ?")
+
+// TemplateByName returns the launch template of that name, and whether account has one.
+func TemplateByName(ctx context.Context, rx store.Rx, account, name string) (cloud.Template, bool, error) {
+	return Templates.First(ctx, rx, templateByName, account, name)
+}
+
+var versionsOfTemplate = "SELECT body FROM launch_template_version WHERE template = ? ORDER BY number DESC"
+
+// VersionsOfTemplate returns the versions of a launch template, the newest first.
+func VersionsOfTemplate(ctx context.Context, rx store.Rx, id string) ([]cloud.TemplateVersion, error) {
+	return TemplateVersions.Query(ctx, rx, versionsOfTemplate, id)
+}
+
+// AddTemplateVersion adds a version, the newest, to a launch template.
+func AddTemplateVersion(ctx context.Context, tx store.Tx, t *cloud.Template, v *cloud.TemplateVersion) error {
+	have, err := tx.Column(ctx, `SELECT id FROM launch_template_version WHERE template = ?`, t.ID)
+	if err != nil {
+		return err
+	}
+	limits, err := tx.Limits(ctx, t.AccountID)
+	if err == nil {
+		err = limits.Allow(cloud.QuotaTemplateVersions, int64(len(have)), 1)
+	}
+	if err != nil {
+		return err
+	}
+	t.Latest++
+	v.TemplateID, v.AccountID, v.Number, v.Created = t.ID, t.AccountID, t.Latest, tx.Now()
+	if err := TemplateVersions.Add(ctx, tx, *v); err != nil {
+		return err
+	}
+	return Templates.Put(ctx, tx, *t)
+}
+
+// EndTemplate deletes a launch template with its versions.
+func EndTemplate(ctx context.Context, tx store.Tx, t cloud.Template) error {
+	if err := tx.Exec(ctx, `DELETE FROM launch_template_version WHERE template = ?`, t.ID); err != nil {
+		return err
+	}
+	return Templates.Delete(ctx, tx, t)
+}
