@@ -16,7 +16,7 @@ func (db *DB) StatementCounts(ctx context.Context) (map[string]sqlite.Counts, er
 	}
 	sum := map[string]sqlite.Counts{}
 	var held []*conn
-	for range readers {
+	for range db.opened.count() {
 		held = append(held, db.read.take())
 	}
 	for _, c := range held {

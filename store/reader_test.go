@@ -3,6 +3,9 @@ package store
 import (
 	"context"
 	"errors"
+	"os"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -67,6 +70,55 @@ func TestSeatsOfWhoHasGone(t *testing.T) {
 		}
 		if len(p.of) > 0 {
 			t.Error("the account is remembered")
+		}
+	})
+}
+
+// overlap starts n reads, and returns how many of them run at once. It needs a synctest bubble.
+func overlap(t *testing.T, db *DB, n int) int {
+	var running atomic.Int32
+	var reads sync.WaitGroup
+	release := make(chan struct{})
+	for range n {
+		reads.Go(func() {
+			err := db.Read(t.Context(), func(rx Rx) error {
+				running.Add(1)
+				<-release
+				_, err := Accounts.All(t.Context(), rx)
+				return err
+			})
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	synctest.Wait()
+	defer reads.Wait()
+	defer close(release)
+	return int(running.Load())
+}
+
+func TestReadersOpenOnDemand(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := openOn(t, nil)
+		for _, n := range []int{1, 1, 2, 2 * readers} {
+			if got, want := overlap(t, db, n), min(n, readers); got != want || db.opened.count() != want {
+				t.Errorf("of %d reads, %d ran at once on %d readers; want %d", n, got, db.opened.count(), want)
+			}
+		}
+	})
+}
+
+func TestNoReaderOpensAReplacedFile(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := openOn(t, nil)
+		if err := errors.Join(os.Rename(db.file, db.file+".old"), os.WriteFile(db.file, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if got := overlap(t, db, readers); got != 1 {
+			t.Errorf("%d reads ran at once, want all to share the first reader", got)
 		}
 	})
 }

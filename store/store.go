@@ -53,16 +53,17 @@ type DB struct {
 	states  []State
 	scratch *scratch // nil for a durable store
 
-	seal  sealer
-	read  idleReaders
-	each  seats // of accounts, at the readers
-	write *conn // of the writer
-	queue *queue
-	rev   atomic.Uint64 // of the last committed change
-	clock clock.Clock
-	meter meter
-	stop  chan struct{}
-	done  chan struct{}
+	seal   sealer
+	read   idleReaders
+	opened openedReaders
+	each   seats // of accounts, at the readers
+	write  *conn // of the writer
+	queue  *queue
+	rev    atomic.Uint64 // of the last committed change
+	clock  clock.Clock
+	meter  meter
+	stop   chan struct{}
+	done   chan struct{}
 
 	troubles trouble.List
 	failed   atomic.Pointer[time.Time] // when the disk or the memory below the store last did; nil once it is over
@@ -128,7 +129,7 @@ func Open(name string, options ...Option) (*DB, error) {
 		f.Close()
 	}
 	if err := d.start(); err != nil {
-		return nil, errors.Join(fmt.Errorf("open %s: %w", name, storeFault(err)), d.closeConns(len(d.read.ready)))
+		return nil, errors.Join(fmt.Errorf("open %s: %w", name, storeFault(err)), d.closeConns())
 	}
 	return d, nil
 }
@@ -175,13 +176,8 @@ func (db *DB) start() error {
 	if w.file != nil { // migrations have cached pages of every table; the readers can use that memory
 		w.file.FreeCache()
 	}
-	for range readers {
-		r, err := db.newReader()
-		if err != nil {
-			return err
-		}
-		r.modules = db.modules
-		db.read.put(r)
+	if err := db.startReaders(); err != nil {
+		return err
 	}
 	go db.writer(w)
 	return nil
@@ -191,17 +187,17 @@ func (db *DB) start() error {
 // the database.
 func (db *DB) Close() error {
 	if db.scratch != nil {
-		return db.closeConns(0)
+		return db.closeConns()
 	}
 	close(db.stop)
 	<-db.done
-	return db.closeConns(readers)
+	return db.closeConns()
 }
 
-// closeConns closes so many readers, which it waits for, and the writer.
-func (db *DB) closeConns(readers int) error {
+// closeConns closes the readers, which it waits for, and the writer.
+func (db *DB) closeConns() error {
 	var errs []error
-	for range readers {
+	for range db.opened.finish() {
 		errs = append(errs, db.read.take().Close())
 	}
 	if db.write != nil {
@@ -252,14 +248,9 @@ func (db *DB) Read(ctx context.Context, fn func(Rx) error) error {
 		}
 		defer db.each.giveBack(account)
 	}
-	var c *conn
-	select {
-	case <-db.read.ready:
-		c = db.read.pop()
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-db.stop:
-		return errClosed
+	c, err := db.takeReader(ctx)
+	if err != nil {
+		return err
 	}
 	defer db.read.put(c)
 	if err := c.Begin(); err != nil {
