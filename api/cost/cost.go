@@ -63,6 +63,7 @@ const noUnit = "N/A"
 func (s *server) getCostAndUsage(
 	ctx context.Context, in *wire.GetCostAndUsageInput,
 ) (*wire.GetCostAndUsageOutput, error) {
+	service.Ignore(ctx, "BillingViewArn", in.BillingViewArn != nil)
 	periods, form, err := periodsOf(in)
 	keys, kerr := s.keys(in.GroupBy)
 	wanted, ferr := s.filter(in.Filter, new(int))

@@ -74,6 +74,7 @@ func (*server) listServices(ctx context.Context, _ *wire.ListServicesInput) (*wi
 func (s *server) getServiceQuota(
 	ctx context.Context, rx store.Rx, in *wire.GetServiceQuotaInput,
 ) (*wire.GetServiceQuotaOutput, error) {
+	service.Ignore(ctx, "ContextId", in.ContextId != nil)
 	limits, err := rx.Limits(ctx, service.Account(ctx))
 	q, missing := s.get(rx, service.Account(ctx), limits, *in.ServiceCode, *in.QuotaCode)
 	return &wire.GetServiceQuotaOutput{Quota: q}, cmp.Or(err, missing)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"eucad/api/policy"
+	"eucad/api/service"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -36,18 +37,17 @@ func (c *call) explainMarker(err error) error {
 		"ResourceType", "DeleteMarker")
 }
 
-// unsupportedHeaders ask for features of directory buckets, or for MFA delete.
+// unsupportedHeaders ask for features of directory buckets.
 var unsupportedHeaders = []string{"X-Amz-If-Match-Initiated-Time", "X-Amz-If-Match-Last-Modified-Time",
-	"X-Amz-If-Match-Size", "X-Amz-Mfa", "X-Amz-Write-Offset-Bytes"}
+	"X-Amz-If-Match-Size", "X-Amz-Write-Offset-Bytes"}
 
-// checkHeaders refuses headers that would have no effect.
+var ignoredHeaders = []string{"X-Amz-Mfa", "X-Amz-Confirm-Remove-Self-Bucket-Access"}
+
+// checkHeaders refuses the unsupported headers that would change the result, and warns of the others.
 func (c *call) checkHeaders() error {
 	refused := unsupportedHeaders
 	if c.op.right == "PutObject" || c.op.right == "DeleteObject" {
 		refused = slices.Concat(refused, []string{"If-Modified-Since", "If-Unmodified-Since"})
-	}
-	if name := "X-Amz-Confirm-Remove-Self-Bucket-Access"; strings.EqualFold(c.Header.Get(name), "true") {
-		refused = []string{name}
 	}
 	for _, name := range refused {
 		if c.Header.Get(name) != "" {
@@ -55,9 +55,14 @@ func (c *call) checkHeaders() error {
 				"Header", strings.ToLower(name))
 		}
 	}
-	const bypass = "x-amz-bypass-governance-retention"
+	for _, name := range ignoredHeaders {
+		if c.Header.Get(name) != "" {
+			service.WarnIgnored(c.who.AccountID, c.op.name, name)
+		}
+	}
+	const bypass = "X-Amz-Bypass-Governance-Retention"
 	if strings.HasPrefix(c.op.name, "DeleteObject") && c.Header.Get(bypass) != "" && !c.bucket.Locking() {
-		return invalidArg(bypass, "", "%s is only applicable to Object Lock enabled buckets.", bypass)
+		service.WarnIgnored(c.who.AccountID, c.op.name, bypass)
 	}
 	return nil
 }

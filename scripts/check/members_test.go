@@ -22,15 +22,16 @@ var needNoCode = regexp.MustCompile(`^(` + strings.Join([]string{
 	`ReportInstanceStatus (Description|StartTime|EndTime)`,
 }, "|") + `)$`)
 
-// TestEC2IgnoresNoMember requires each action to use or refuse every member of its request, at any depth. Storing a
-// request does not count as using it.
+// TestEC2IgnoresNoMember requires each action to use, refuse or warn of every member of its request, at any depth.
+// Storing a request does not count as using it.
 func TestEC2IgnoresNoMember(t *testing.T) {
 	t.Parallel()
 	c, m := load(t), loadModel(t, "ec2")
 	bodies := c.bodies()
 	for name, s := range c.actions("api/ec2") {
 		r := &reader{code: c, bodies: bodies, seen: map[types.Object]bool{}, reading: &reading{
-			read: map[*types.Var]bool{}, refused: map[*types.Var]bool{}, kept: map[*types.Named]bool{}}}
+			read: map[*types.Var]bool{}, refused: map[*types.Var]bool{}, warned: map[*types.Var]bool{},
+			kept: map[*types.Named]bool{}}}
 		r.look(s.handler, nil)
 		clear(r.kept)
 		var g gap
@@ -38,7 +39,8 @@ func TestEC2IgnoresNoMember(t *testing.T) {
 		for _, member := range g.ignored {
 			if !needNoCode.MatchString(name+" "+member) && !converted.MatchString(member) &&
 				!translated.MatchString(name+" "+member) {
-				t.Errorf("%s ignores %s: implement it, or refuse it with action.Unsupported", name, member)
+				t.Errorf("%s ignores %s: implement it, or refuse it with action.Unsupported; if a release accepted it, "+
+					"call service.Ignore", name, member)
 			}
 		}
 	}

@@ -112,7 +112,7 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 			if svc.Name == "kms" { // its readKey and changeKey read this member by reflection
 				g.ignored = slices.DeleteFunc(g.ignored, func(member string) bool { return member == "KeyId" })
 			}
-			if text := list("Rejected", g.refused) + list("Ignored", g.ignored); text != "" {
+			if text := list("Rejected", g.refused) + list("Ignored", slices.Concat(g.ignored, g.warned)); text != "" {
 				remarks.WriteString(wrap("- ", "**"+name+".**"+text))
 			}
 			if strings.Join(g.ignored, " ") != withoutEffect[svc.Name+":"+name] &&

@@ -43,7 +43,7 @@ type GetCostAndUsageInput struct {
 	Granularity    *string       `enum:"DAILY,MONTHLY,HOURLY" required:"true"`
 	Metrics        []string      `item.max:"1024" item.min:"0" item.pattern:"[\\S\\s]*" required:"true"`
 	TimePeriod     *DateInterval `required:"true"`
-	BillingViewArn *string       `max:"2048" min:"20" pattern:"^arn:aws[a-z-]*:(billing)::[0-9]{12}:billingview/[-a-zA-Z0-9/:_+=.-@]{1,43}$" unsupported:"true"`
+	BillingViewArn *string       `max:"2048" min:"20" pattern:"^arn:aws[a-z-]*:(billing)::[0-9]{12}:billingview/[-a-zA-Z0-9/:_+=.-@]{1,43}$"`
 	Filter         *Expression
 	GroupBy        []GroupDefinition
 	NextPageToken  *string `role:"page-token"`

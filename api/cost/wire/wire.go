@@ -3,6 +3,5 @@ package wire
 
 //go:generate go -C ../../../scripts/genwire run . generate -model model/ce.json -tables ../../api/cost
 
-//genwire:set GetCostAndUsageInput.BillingViewArn unsupported=true
 //genwire:set Expression.CostCategories unsupported=true
 //genwire:set CostCategoryValues.Key pattern=

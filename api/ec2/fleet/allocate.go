@@ -240,9 +240,6 @@ func (a *allocation) launch(ctx context.Context, p *pool, m market, count float6
 	if err := a.f.checkProfile(ctx, a.tx.Rx, checked); err != nil {
 		return err
 	}
-	if a.f.Type == cloud.FleetInstant {
-		checked.StrictTags()
-	}
 	a.label(checked)
 	b := batch{pool: p, spot: m.spot}
 	if err := a.tx.Try(ctx, func() (err error) {

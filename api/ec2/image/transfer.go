@@ -12,6 +12,7 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -92,7 +93,8 @@ func source(b *wire.UserBucket, url, format *string) (d cloud.TransferDisk, err 
 func (s *Server) importSnapshot(
 	ctx context.Context, tx store.Tx, in *wire.ImportSnapshotInput,
 ) (*wire.ImportSnapshotOutput, error) {
-	if err := cmp.Or(refuseRole(in.RoleName), volume.CheckKey(in.Encrypted, in.KmsKeyId)); err != nil {
+	service.Ignore(ctx, "RoleName", cmp.Or(query.Val(in.RoleName), defaultRole) != defaultRole)
+	if err := volume.CheckKey(in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
 	if in.DiskContainer == nil {
@@ -131,18 +133,17 @@ func percentOf(t *cloud.Transfer) *string {
 func (s *Server) importImage(
 	ctx context.Context, tx store.Tx, in *wire.ImportImageInput,
 ) (*wire.ImportImageOutput, error) {
-	switch {
-	case cmp.Or(query.Val(in.Hypervisor), cloud.HypervisorType) != cloud.HypervisorType:
-		return nil, action.Invalid("Hypervisor", *in.Hypervisor, "The valid value is xen.")
-	case cmp.Or(query.Val(in.LicenseType), "BYOL") != "BYOL" ||
-		len(in.LicenseSpecifications) > 0 || query.Val(in.UsageOperation) != "":
+	service.Ignore(ctx, "Hypervisor", cmp.Or(query.Val(in.Hypervisor), cloud.HypervisorType) != cloud.HypervisorType)
+	if cmp.Or(query.Val(in.LicenseType), "BYOL") != "BYOL" ||
+		len(in.LicenseSpecifications) > 0 || query.Val(in.UsageOperation) != "" {
 		return nil, action.Unsupported("An image license")
 	}
-	if err := cmp.Or(refuseRole(in.RoleName), volume.CheckKey(in.Encrypted, in.KmsKeyId)); err != nil {
+	service.Ignore(ctx, "RoleName", cmp.Or(query.Val(in.RoleName), defaultRole) != defaultRole)
+	if err := volume.CheckKey(in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
 	t := cloud.Transfer{Description: query.Val(in.Description)}
-	err := readContainers(&t, in.DiskContainers)
+	err := readContainers(ctx, &t, in.DiskContainers)
 	if err == nil {
 		t.Hardware, err = chooseHardware(in.Platform, in.TagSpecifications)
 	}
@@ -185,9 +186,7 @@ func (s *Server) exportImage(
 	if utf8.RuneCountInString(t.Description) > 255 {
 		return nil, action.Invalid("Description", t.Description, "It can have at most 255 characters.")
 	}
-	if err := refuseRole(in.RoleName); err != nil {
-		return nil, err
-	}
+	service.Ignore(ctx, "RoleName", cmp.Or(query.Val(in.RoleName), defaultRole) != defaultRole)
 	if in.S3ExportLocation == nil || query.Val(in.S3ExportLocation.S3Bucket) == "" {
 		return nil, action.Missing("S3ExportLocation.S3Bucket")
 	}
@@ -305,12 +304,4 @@ func (s *Server) cancelExportTask(
 ) (*wire.CancelExportTaskOutput, error) {
 	_, err := cancel(ctx, tx, *in.ExportTaskId, cloud.ExportImage)
 	return nil, err
-}
-
-// refuseRole accepts only EC2's default, which Terraform always sends: a transfer has its caller's permissions.
-func refuseRole(name *string) error {
-	if cmp.Or(query.Val(name), "vmimport") != "vmimport" {
-		return action.Unsupported("A RoleName other than vmimport")
-	}
-	return nil
 }

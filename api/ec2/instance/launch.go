@@ -25,26 +25,25 @@ const (
 // A launch is a RunInstances request, checked as far as that goes without the
 // store.
 type launch struct {
-	min, max   int
-	token      string
-	imageID    string
-	zone       string          // "" for any
-	placement  *wire.Placement // as asked
-	typ        cloud.Type
-	base       cloud.Instance // what its instances have in common
-	keyName    string
-	kernelID   string
-	ramdiskID  string
-	metadata   *wire.InstanceMetadataOptionsRequest
-	nics       []nicSpec // by device index
-	disks      []wire.BlockDeviceMapping
-	tags       action.TagSpecifications
-	found      *found            // what it names
-	public     cloud.PublicRange // that its interfaces get addresses of
-	accepted   cloud.Event
-	slots      []ec2.IdleSlots // of the Capacity Reservations that its instances can use
-	spot       *spotLaunch     // nil unless it launches Spot instances
-	strictTags bool            // see checkTagged
+	min, max  int
+	token     string
+	imageID   string
+	zone      string          // "" for any
+	placement *wire.Placement // as asked
+	typ       cloud.Type
+	base      cloud.Instance // what its instances have in common
+	keyName   string
+	kernelID  string
+	ramdiskID string
+	metadata  *wire.InstanceMetadataOptionsRequest
+	nics      []nicSpec // by device index
+	disks     []wire.BlockDeviceMapping
+	tags      action.TagSpecifications
+	found     *found            // what it names
+	public    cloud.PublicRange // that its interfaces get addresses of
+	accepted  cloud.Event
+	slots     []ec2.IdleSlots // of the Capacity Reservations that its instances can use
+	spot      *spotLaunch     // nil unless it launches Spot instances
 
 	asked      *wire.RunInstancesInput // the request without its template
 	templateID string
@@ -54,9 +53,7 @@ type launch struct {
 
 // newLaunch checks a request.
 func (s *Server) newLaunch(ctx context.Context, in *wire.RunInstancesInput) (l *launch, err error) {
-	if query.Val(in.AdditionalInfo) != "" {
-		return nil, action.Unsupported("AdditionalInfo")
-	}
+	service.Ignore(ctx, "AdditionalInfo", query.Val(in.AdditionalInfo) != "")
 	// Only the request itself can have a stack's tags: anybody may have written its launch template.
 	own := *in
 	var stack action.TagSpecifications
@@ -166,25 +163,12 @@ func (s *Server) readLaunch(in *wire.RunInstancesInput, spot *cloud.SpotRequest)
 	return l, err
 }
 
-// checkTagged refuses tags for a resource type that the launch does not create. Stored fleets and Spot requests are
-// exempt: they must keep launching, and a fleet uses one template for both markets.
-func (l *launch) checkTagged(disks []volume.Disk) error {
-	var absent string
-	switch {
-	case !l.strictTags:
-		return nil
-	case l.tags[spotRequestTags] != nil && l.spot == nil:
-		absent = "Spot instances requests"
-	case l.tags["network-interface"] != nil &&
-		!slices.ContainsFunc(l.nics, func(n nicSpec) bool { return n.existing == "" }):
-		absent = "network interfaces"
-	case l.tags["volume"] != nil && !slices.ContainsFunc(disks, func(d volume.Disk) bool { return d.Virtual == "" }):
-		absent = "volumes"
-	default:
-		return nil
-	}
-	return cloud.Faultf("InvalidParameterValue",
-		"You cannot specify tags for %s if there are no %[1]s being created by the request.", absent)
+// hasUnusedTags reports whether the launch has tags for a resource type that it does not create.
+func (l *launch) hasUnusedTags(disks []volume.Disk) bool {
+	newInterface := slices.ContainsFunc(l.nics, func(n nicSpec) bool { return n.existing == "" })
+	newVolume := slices.ContainsFunc(disks, func(d volume.Disk) bool { return d.Virtual == "" })
+	return l.tags[spotRequestTags] != nil && l.spot == nil || l.tags["network-interface"] != nil && !newInterface ||
+		l.tags["volume"] != nil && !newVolume
 }
 
 func (l *launch) readCounts(in *wire.RunInstancesInput) error {

@@ -86,9 +86,6 @@ func (c *Launch) LookUp(ctx context.Context, tx store.Tx) error {
 	return err
 }
 
-// StrictTags makes Run refuse tags for resources that it does not create, as RunInstances does.
-func (c *Launch) StrictTags() { c.l.strictTags = true }
-
 // Run launches from MinCount to MaxCount instances. Call it once. It may have written rows when it fails, so the caller
 // must fail the transaction or use store.Tx.Try.
 func (c *Launch) Run(ctx context.Context, tx store.Tx) ([]cloud.Instance, error) {

@@ -168,9 +168,6 @@ func (s *Server) modifyInstancePlacement(
 	if err != nil {
 		return nil, err
 	}
-	if *in == (wire.ModifyInstancePlacementInput{InstanceId: in.InstanceId}) {
-		return nil, action.Missing("Affinity, HostId, Tenancy or GroupName")
-	}
 	if err := modifyTenancy(ctx, tx, &i, in); err != nil {
 		return nil, err
 	}

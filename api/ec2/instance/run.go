@@ -13,6 +13,7 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -26,7 +27,6 @@ var runActions = action.Table[*Server]{
 // runInstances places instances and writes all their rows; control and the
 // nodes do the rest.
 func (s *Server) runInstances(ctx context.Context, tx store.Tx, l *launch) (*launched, error) {
-	l.strictTags = true
 	items, err := s.launch(ctx, tx, l)
 	if l.spot == nil {
 		s.DB.NoteRefusal(ctx, l.typ.Name, l.zone, err)
@@ -155,9 +155,7 @@ func (s *Server) launch(ctx context.Context, tx store.Tx, l *launch) ([]*instanc
 	if err != nil {
 		return nil, err
 	}
-	if err := l.checkTagged(disks); err != nil {
-		return nil, err
-	}
+	service.Ignore(ctx, "TagSpecification for a resource that is not created", l.hasUnusedTags(disks))
 	f := l.found
 	if err := s.findSlots(ctx, tx, l, f.subnets); err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -31,11 +32,10 @@ func (s *Server) newVersion(
 	ctx context.Context, rx store.Rx, data *wire.RequestLaunchTemplateData, description *string,
 ) (cloud.TemplateVersion, error) {
 	v := cloud.TemplateVersion{Description: query.Val(description)}
+	service.Ignore(ctx, "ElasticGpuSpecification", len(data.ElasticGpuSpecifications) > 0)
 	switch {
 	case data.Operator != nil:
 		return v, action.Unsupported("Operator on a launch template")
-	case len(data.ElasticGpuSpecifications) > 0: // RunInstances has another name for it, and would not see it
-		return v, action.Unsupported("ElasticGpuSpecification")
 	case utf8.RuneCountInString(v.Description) > 255:
 		return v, cloud.Faultf("InvalidParameterValue", "A version description can have at most 255 characters.")
 	}

@@ -10,6 +10,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -89,8 +90,9 @@ func (s *Server) createVolumeAgain(
 // createVolume makes a volume that no instance has yet, blank or of a snapshot. It is
 // available once its zone's volume server has it.
 func (s *Server) createVolume(ctx context.Context, tx store.Tx, in volumeRequest) (*wire.CreateVolumeOutput, error) {
-	if query.Val(in.OutpostArn) != "" || in.Operator != nil {
-		return nil, action.Unsupported("OutpostArn or Operator")
+	service.Ignore(ctx, "Operator", in.Operator != nil)
+	if query.Val(in.OutpostArn) != "" {
+		return nil, action.Unsupported("OutpostArn")
 	}
 	if err := CheckKey(in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err

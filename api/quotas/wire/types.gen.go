@@ -44,7 +44,7 @@ type GetQuotaUtilizationReportOutput struct {
 type GetServiceQuotaInput struct {
 	QuotaCode   *string `max:"128" min:"1" pattern:"[a-zA-Z][a-zA-Z0-9-]{1,128}" required:"true"`
 	ServiceCode *string `max:"63" min:"1" pattern:"[a-zA-Z][a-zA-Z0-9-]{1,63}" required:"true"`
-	ContextId   *string `unsupported:"true"`
+	ContextId   *string
 }
 
 // GetServiceQuotaOutput is the answer of GetServiceQuota.

@@ -2,5 +2,3 @@
 package wire
 
 //go:generate go -C ../../../scripts/genwire run . generate -model model/servicequotas.json -tables ../../api/quotas
-
-//genwire:set GetServiceQuotaInput.ContextId unsupported=true
