@@ -65,7 +65,7 @@ func New(d service.Deps) service.Service {
 	permissions["ChangePassword"] = authz.Public // the password policy can allow it too, so only its handler decides
 	return service.Service{Model: wire.Model, Title: "IAM", Actions: service.Bind(&server{d}, all),
 		Permissions: permissions, Codes: service.Codes{Invalid: "ValidationError", Unsupported: "UnsupportedOperation"},
-		Options: map[string]service.Options{"*": {KeepEmpty: keepEmpty}}}
+		Options: map[string]service.Options{"*": {KeepEmpty: keepEmpty}}, OldPageToken: parseOldMarker}
 }
 
 // pathOrRoot returns a Path or PathPrefix parameter, or its default.

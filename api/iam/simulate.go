@@ -81,7 +81,8 @@ func simulate(
 		return nil, err
 	}
 	done, _ := strconv.Atoi(after) // 0 on the first page
-	rest := in.ActionNames[min(done, len(in.ActionNames)):]
+	done = min(max(done, 0), len(in.ActionNames))
+	rest := in.ActionNames[done:]
 	results, err := sim.Run(rest[:min(size, len(rest))])
 	if len(results) < len(rest) {
 		service.PageEnd(ctx, strconv.Itoa(done+len(results)))

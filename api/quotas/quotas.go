@@ -62,10 +62,13 @@ var services = map[string]string{
 // Unlimited is the value of a quota that there is none of: answers have to have a number.
 const Unlimited = 1e9
 
-func (*server) listServices(ctx context.Context, _ *wire.ListServicesInput) (*wire.ListServicesOutput, error) {
+func (*server) listServices(ctx context.Context, in *wire.ListServicesInput) (*wire.ListServicesOutput, error) {
 	var all []wire.ServiceInfo
 	for code, name := range services {
 		all = append(all, wire.ServiceInfo{ServiceCode: &code, ServiceName: &name})
+	}
+	if code := query.Val(in.NextToken); services[code] != "" { // see pageOf
+		in.NextToken = query.PageToken(ctx, code)
 	}
 	page, err := service.PageOf(ctx, all, func(s *wire.ServiceInfo) string { return *s.ServiceCode })
 	return &wire.ListServicesOutput{Services: page}, err
@@ -95,7 +98,7 @@ func (s *server) listServiceQuotas(
 	if query.Val(in.QuotaAppliedAtLevel) == "RESOURCE" {
 		all = nil
 	}
-	page, invalid := pageOf(ctx, all)
+	page, invalid := pageOf(ctx, all, in.NextToken, quotaCode)
 	return &wire.ListServiceQuotasOutput{Quotas: page}, cmp.Or(err, missing, invalid)
 }
 
@@ -103,14 +106,23 @@ func (s *server) listAWSDefaultServiceQuotas(
 	ctx context.Context, rx store.Rx, in *wire.ListAWSDefaultServiceQuotasInput,
 ) (*wire.ListAWSDefaultServiceQuotasOutput, error) {
 	all, missing := s.quotas(rx, "", cloud.Limits{}, *in.ServiceCode, "")
-	page, invalid := pageOf(ctx, all)
+	page, invalid := pageOf(ctx, all, in.NextToken, quotaCode)
 	return &wire.ListAWSDefaultServiceQuotasOutput{Quotas: page}, cmp.Or(missing, invalid)
 }
 
-// pageOf pages by position, because the set of quotas is fixed.
-func pageOf[T any](ctx context.Context, all []T) ([]T, error) {
+func quotaCode(q *wire.ServiceQuota) string { return *q.QuotaCode }
+
+// pageOf pages by position, because the set of quotas is fixed. Up to release 0.10.0, a token was the code of the last
+// item. It replaces such a token in the request.
+func pageOf[T any](ctx context.Context, all []T, token *string, code func(*T) string) ([]T, error) {
+	const position = "%04d"
+	for i := range all {
+		if token != nil && *token == code(&all[i]) {
+			*token = *query.PageToken(ctx, fmt.Sprintf(position, i+1))
+		}
+	}
 	n := 0
-	return service.PageOf(ctx, all, func(*T) string { n++; return fmt.Sprintf("%04d", n) })
+	return service.PageOf(ctx, all, func(*T) string { n++; return fmt.Sprintf(position, n) })
 }
 
 func (s *server) get(rx store.Rx, account string, limits cloud.Limits, of, quota string) (*wire.ServiceQuota, error) {

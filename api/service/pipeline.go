@@ -29,6 +29,7 @@ type call struct {
 	client, polls context.Context // of a call from the network; see Polling
 
 	paged    bool
+	oldToken bool // see Service.OldPageToken
 	nextPage *string
 }
 

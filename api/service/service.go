@@ -30,6 +30,10 @@ type Service struct {
 	Options map[string]Options // by action; those of "*" fill in the gaps
 	Codes   Codes
 
+	// OldPageToken reads a page token in an earlier release's format, so that a listing can span an upgrade. It returns
+	// what PageStart should. PageOf starts at that key, not after it. Such tokens are unsigned, so anybody can make one.
+	OldPageToken func(token string) (key string, ok bool)
+
 	Streaming http.Handler // S3's, whose Actions are only names
 
 	// Files answer anybody's GET, and Uploads anybody's PUT, by path. The paths must start with /_eucad/, which names
