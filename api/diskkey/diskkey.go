@@ -38,10 +38,13 @@ type Namer struct {
 }
 
 // Name returns the ARN of the key of an account's disk, or nil if the disk is not encrypted. It returns the alias's ARN
-// while KMS lacks the default key, as it may for disks from earlier releases.
+// for a disk that has always reported that, and while KMS lacks the default key.
 func (n *Namer) Name(ctx context.Context, account string, k cloud.DiskKey) *string {
 	if k.Wrapped == nil {
 		return nil
+	}
+	if k.ByAlias {
+		return new(ARN(n.Region, account, k.KMSKey))
 	}
 	if k.KMSKey == "" && account != n.account && n.Err == nil {
 		n.account = account

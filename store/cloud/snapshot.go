@@ -39,6 +39,8 @@ type Snapshot struct {
 	KMSKey    string `json:",omitempty"` // the ARN of the KMS key that wraps Key; "" if the store's key seals it
 	PlainCopy bool   `json:",omitempty"` // what CopyOf names is not
 
+	KeyByAlias bool `json:",omitempty"` // see DiskKey
+
 	Vendor Vendor `json:",omitzero"` // of one that the operator published
 
 	Direct *DirectWrite `json:",omitempty"` // of one that EBS's direct APIs write

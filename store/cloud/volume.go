@@ -96,6 +96,8 @@ type Volume struct {
 	KMSKey    string `json:",omitempty"` // the ARN of the KMS key that wraps Key; "" if the store's key seals it
 	PlainBase bool   `json:",omitempty"`
 
+	KeyByAlias bool `json:",omitempty"` // see DiskKey
+
 	Change *VolumeChange `json:",omitempty"` // the last modification
 	HoldIO bool          `json:",omitempty"` // AutoEnableIO was switched off
 

@@ -3,6 +3,7 @@ package ec2
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -136,4 +137,44 @@ func storeBefore(t *testing.T, name, script string) string {
 		t.Fatal(err)
 	}
 	return file
+}
+
+func TestUpgradeKeepsNamesOfKeys(t *testing.T) {
+	const (
+		ranNewer = `INSERT INTO setting VALUES ('storage/objects', 'id');`
+		ownKey   = `INSERT INTO kms_alias VALUES ('a/alias/aws/ebs', 'a', 'k', '{}');`
+		otherKey = `INSERT INTO kms_alias VALUES ('b/alias/aws/ebs', 'b', 'k', '{}');`
+	)
+	for _, tt := range []struct {
+		name, script, body string
+		byAlias            bool
+	}{
+		{"0.10.0 with the key", ownKey, `{"Key":"AA=="}`, true},
+		{"0.11.0 without the key", ranNewer + otherKey, `{"Key":"AA=="}`, true},
+		{"0.11.0 with the key", ranNewer + ownKey, `{"Key":"AA=="}`, false},
+		{"customer managed key", "", `{"Key":"AA==","KMSKey":"arn"}`, false},
+		{"not encrypted", "", `{}`, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			db, err := store.Open(storeBefore(t, "0103_key_by_alias.sql", tt.script+`
+				INSERT INTO volume (id, account_id, instance_id, node, size_gib, hash, body)
+					VALUES ('1', 'a', '', '', 0, '', '`+tt.body+`');
+				INSERT INTO snapshot (id, account_id, hash, body)
+					VALUES ('1', 'a', '', '`+tt.body+`')`), store.WithModules(Module))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer db.Close()
+			if err := db.Read(t.Context(), func(rx store.Rx) error {
+				v, _, err1 := Volumes.Find(t.Context(), rx, "1")
+				s, _, err2 := Snapshots.Find(t.Context(), rx, "1")
+				if v.DiskKey().ByAlias != tt.byAlias || s.DiskKey().ByAlias != tt.byAlias {
+					t.Errorf("the volume has %+v and the snapshot %+v", v.DiskKey(), s.DiskKey())
+				}
+				return errors.Join(err1, err2)
+			}); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
 }
