@@ -126,6 +126,12 @@ func writeReplay(c *cli.Context, o replay.Options, results []replay.Result, summ
 	switch {
 	case !c.Bool("json"):
 		err = report.WriteText(c.App.Writer, summary, o.Backup != nil || len(o.Failures) > 0)
+	case len(summary.Seeds) > 1 && len(summary.Policies) == 1:
+		err = printJSON(c, struct {
+			replay.Result                 // for scripts from when the last --seed overrode the others
+			Results       []replay.Result `json:"results"`
+			Summary       replay.Summary  `json:"summary"`
+		}{results[len(results)-1], results, summary})
 	case len(summary.Seeds) > 1:
 		err = printJSON(c, map[string]any{"results": results, "summary": summary})
 	case len(results) == 1:
