@@ -39,7 +39,7 @@ var volumesAloneOf = Volumes.Where("account_id = ? AND instance_id = ''")
 // EndAccount has what is left of an account end: instances, though they be
 // protected, with all their volumes and interfaces, and volumes that no instance
 // has. It ends up to so many of them, for one transaction. When nothing is left,
-// DeleteAccount may follow.
+// store.Tx.DeleteAccount may follow.
 func EndAccount(ctx context.Context, tx store.Tx, account string, most int) error {
 	left, err := AccountLeft(ctx, tx.Rx, account)
 	if err != nil {

@@ -319,7 +319,7 @@ func SubnetOfInterface(ctx context.Context, rx store.Rx, id string) (string, err
 	return strings.Join(subnets, ""), err
 }
 
-// FreePrivateIPs is that of Rx, without counting.
+// FreePrivateIPs is CountFreePrivateIPs from the writer's cache.
 func FreePrivateIPs(ctx context.Context, tx store.Tx, s cloud.Subnet) (int64, error) {
 	if s.IPv6Only() {
 		return 0, nil

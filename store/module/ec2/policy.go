@@ -66,7 +66,7 @@ func policyTags(rx store.Rx, i *cloud.Instance) place.Tags {
 	return func() ([]cloud.Tag, error) { return rx.Tags(context.Background(), account, "", id) }
 }
 
-// WatchPolicy makes the failures of a policy script part of Troubles.
+// WatchPolicy makes the failures of a policy script part of store.DB.Troubles.
 func WatchPolicy(db *store.DB, p place.Policy) {
 	script, ok := p.(*place.Script)
 	if !ok {
