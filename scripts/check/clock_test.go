@@ -20,6 +20,7 @@ import (
 var clocked = []string{
 	"api/ec2/", "hyper/sim", "roles/cluster", "roles/frontend/control", "roles/frontend/deliver", "roles/loop",
 	"roles/node", "roles/plan", "roles/replay", "roles/frontend/rescue", "roles/sim", "store", "store/cloud/place",
+	"store/module/ec2",
 }
 
 // ownTime are the functions of clocked packages that call package time (or

@@ -1,7 +1,11 @@
 package check
 
 import (
+	"go/ast"
+	"go/types"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -11,6 +15,9 @@ const (
 	leaves = "store/base|store/cloud/uefi|" +
 		"hyper/attach|net/(balancer$|balancer/stats|dns/(hosted|record)|guard|sockbuf|stale)"
 
+	// The store's engine, and what it may import.
+	engine = "store$|store/(sql|cloud)"
+
 	pipeline = "api/(authz|catalog|policy|protocol|query|service|sigv4|throttle)"
 )
 
@@ -18,8 +25,18 @@ const (
 // unless it ends in $. OWN is the folder that the rule matched.
 var rules = []struct{ pkg, may, why string }{
 	{`.*test$|\.|roles$|roles/(host|sim|command|replay)`, ".*", "they assemble the rest"},
-	{leaves + "|store/cloud", "store/cloud", "nearly everything imports them"},
-	{"store|hyper|net", "OWN", "records, hypervisors and networks know neither each other nor their users"},
+	{"store/(base|sql|cloud)", "OWN", "they are below the engine"},
+	{leaves, "store/cloud", "nearly everything imports them"},
+	{"store$", engine, "the engine knows no service"},
+	{"store/(traffic|object|block)", "OWN|store/(sql|cloud)", "they keep data outside the store"},
+	{"store/module/ec2", engine + "|store/module/(outbox|events)", "others build on EC2, which only emits events"},
+	{"store/module/(dlm|route53)", engine + "|store/module/ec2", "their rows refer to EC2's"},
+	{"store/module/elb", engine + "|store/module/(ec2|acm|iam|route53)", "a balancer has interfaces and certificates"},
+	{"store/module/[^/]+", "OWN|" + engine + "|store/(traffic|module/(dedup|deletion|envelope|events|kms|series))",
+		"a module uses only those that serve several services"},
+	{"store/schema", engine + "|store/(module|traffic)", "it only lists the modules"},
+	{"store/backup", "store", "it covers all that is stored"},
+	{"hyper|net", "OWN", "hypervisors and networks know neither each other nor their users"},
 	{pipeline, pipeline + "|store$|store/cloud", "the pipeline knows no service"},
 	{"api/(admin|console)", "api|store", "they cover all services, but know no host"},
 	{"api/autoscaling", "OWN|" + pipeline + "|api/([^/]+/wire|delivery|ec2/(action|fleet|instance|template))|store",
@@ -54,6 +71,48 @@ func TestImports(t *testing.T) {
 		}
 	}
 	for pkg := range imports {
-		t.Errorf("%s is outside the top-level folders", pkg)
+		t.Errorf("%s has no rule for its imports: move it to a folder that has", pkg)
+	}
+}
+
+// Otherwise a change to EC2's rules would recompile them.
+func TestIndependentOfEC2(t *testing.T) {
+	t.Parallel()
+	imports, seen := importsOf(t), map[string]bool{}
+	var visit func(pkg, chain string)
+	visit = func(pkg, chain string) {
+		if _, ok := imports[pkg]; !ok {
+			t.Errorf("%s does not exist", chain)
+		} else if pkg == "store/module/ec2" {
+			t.Errorf("%s: remove one of these imports", chain)
+		} else if !seen[pkg] {
+			seen[pkg] = true
+			for _, imp := range imports[pkg] {
+				visit(imp, chain+" → "+imp)
+			}
+		}
+	}
+	for _, pkg := range []string{"api/s3", "api/sqs"} {
+		visit(pkg, pkg)
+	}
+}
+
+// A new service is added to two lists, and hooks do the rest. Secrets Manager is the example in CONTRIBUTING.md. Its
+// console pages and stack types need only its wire types.
+func TestSimpleServiceIsInTwoLists(t *testing.T) {
+	t.Parallel()
+	service := regexp.MustCompile(`^(api|store/module)/secretsmanager(/|$)`)
+	var got []string
+	c := load(t)
+	c.eachUse(func(user string, id *ast.Ident, _ types.Object, owner string) {
+		if service.MatchString(owner) && !service.MatchString(user) && path.Base(owner) != "wire" {
+			file, _, _ := strings.Cut(c.place(id.Pos()), ":")
+			got = append(got, file)
+		}
+	})
+	slices.Sort(got)
+	got = slices.Compact(got)
+	if want := []string{"roles/frontend/services.go", "store/schema/schema.go"}; !slices.Equal(got, want) {
+		t.Errorf("Secrets Manager is used in %v, want only %v: use a hook of store.Module or service.Service", got, want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"path"
 	"strings"
@@ -15,7 +16,7 @@ import (
 
 // TestNounsHaveAllParts asks each noun for what package store can't see: the
 // action that lists it, and where its changes become plans. (That it has a
-// table, ids, and goes with its account, the store's own tests ask.)
+// table, ids, and goes with its account, the tests of store/schema ask.)
 func TestNounsHaveAllParts(t *testing.T) {
 	constants := kindConstants(t)
 	told := kindsToldToHosts(t)
@@ -27,28 +28,28 @@ func TestNounsHaveAllParts(t *testing.T) {
 		name := constants[string(n.Kind)]
 		switch {
 		case name == "":
-			t.Errorf("%s: store/noun.go has no constant for its kind", n.Kind)
+			t.Errorf("%s: store/module/ec2/table.go has no constant for its kind", n.Kind)
 		case told[name] && n.NotForHosts != "":
 			t.Errorf("%s: roles/frontend/deliver has a case for it, but it says that it is not for hosts: %s",
 				n.Kind, n.NotForHosts)
 		case !told[name] && n.NotForHosts == "":
 			t.Errorf(
-				"%s: no host is told of its changes: roles/frontend/deliver needs a case store.%s, or the noun a reason in "+
+				"%s: no host is told of its changes: roles/frontend/deliver needs a case ec2.%s, or the noun a reason in "+
 					"NotForHosts", n.Kind, name,
 			)
 		}
 	}
 }
 
-// kindConstants returns the names of store's constants by their values.
+// kindConstants returns the names of the engine's and EC2's constants by their values.
 func kindConstants(t *testing.T) map[string]string {
 	out := map[string]string{}
-	inspect(t, func(dir string) bool { return dir == "store" }, func(n ast.Node) {
+	inspect(t, func(dir string) bool { return dir == "store" || dir == "store/module/ec2" }, func(n ast.Node) {
 		spec, ok := n.(*ast.ValueSpec)
 		if !ok || len(spec.Values) != 1 {
 			return
 		}
-		if id, ok := spec.Type.(*ast.Ident); !ok || id.Name != "Kind" {
+		if spec.Type == nil || strings.TrimPrefix(types.ExprString(spec.Type), "store.") != "Kind" {
 			return
 		}
 		if lit, ok := spec.Values[0].(*ast.BasicLit); ok {

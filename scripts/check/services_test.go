@@ -62,31 +62,45 @@ func TestOnlySchemaOpensTheStore(t *testing.T) {
 	}
 }
 
-// coreUsers are the folders of api that may use the tables and rules of package store itself.
-var coreUsers = map[string]string{
-	"admin":       "the operator's API covers the whole cloud",
-	"autoscaling": "launches and terminates instances in its own transactions",
-	"cost":        "reports the usage ledger",
-	"diskkey":     "chooses the keys of EC2's disks",
-	"dlm":         "makes and deletes snapshots and images in its own transactions",
-	"ebs":         "reads and writes EC2's snapshots",
-	"ec2":         "they are its own",
-	"s3":          "looks for accounts that are being deleted",
-	"service":     "keeps the audit trail and client tokens for all",
+// engineFile returns the name of the file of package store that declares o, or "".
+func (c *code) engineFile(o types.Object) string {
+	if o.Pkg().Path() != module+"store" {
+		return ""
+	}
+	return path.Base(c.fset.File(o.Pos()).Name())
 }
 
-// sharedMethods are the methods of transactions that every service may call.
-var sharedMethods = []string{"Allow", "Audit", "Limits", "Meter", "Now", "Quotas", "RestoredAt", "Seal", "Unseal",
-	"Used"}
+// SQL bypasses the tables' hooks and the change feed, and a module's state is private.
+func TestOnlyModulesUseSQL(t *testing.T) {
+	t.Parallel()
+	c := load(t)
+	uses := map[string]int{"sql.go": 0, "state.go": 0}
+	c.eachUse(func(user string, id *ast.Ident, o types.Object, _ string) {
+		file := c.engineFile(o)
+		if _, restricted := uses[file]; !restricted {
+			return
+		}
+		if uses[file]++; !strings.HasPrefix(user, "store/module/") && !strings.HasSuffix(user, "test") {
+			t.Errorf("%s: only modules may use %s: add a function to one in store/module", c.place(id.Pos()), o.Name())
+		}
+	})
+	for file, n := range uses {
+		if n == 0 {
+			t.Errorf("no use of store/%s was found: has it been renamed?", file)
+		}
+	}
+}
+
+// keptByEngine names the services whose rows the engine holds, by its files.
+var keptByEngine = map[string]string{"access_key.go": "iam", "tag.go": "ec2"}
 
 // borrowed are the further names that a service or package may use: "iam" stands for all of store/module/iam.
 var borrowed = map[string][]string{
-	// Root keys are older than IAM.
-	"iam": {"store.AccessKeys", "store.AccessKeysOf", "store.NewUserKey", "elb.CertificateUsers"},
-	"sts": {"store.AccessKeys", "iam"}, // it issues the credentials of IAM's roles
+	"iam": {"elb.CertificateUsers"},
+	"sts": {"iam"}, // it issues the credentials of IAM's roles
 
-	// It decides in its own transaction, whatever the caller may see. A setting holds the cloud's CA.
-	"acm": {"elb.CertificateUsers", "elb.CheckCertificateNames", "route53", "store.Setting", "store.PutSetting"},
+	// It decides in its own transaction, whatever the caller may see.
+	"acm": {"elb.CertificateUsers", "elb.CheckCertificateNames", "route53"},
 
 	// Operator commands have no caller.
 	"ssm":              {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
@@ -94,24 +108,23 @@ var borrowed = map[string][]string{
 	"store/module/sqs": {"kms.Check", "kms.Context"},
 	"secretsmanager":   {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
 
-	"store/module/sns": {"store.Setting", "store.PutSetting"}, // the cloud's signing key
+	"ebs":     {"ec2"},           // reads and writes EC2's snapshots
+	"diskkey": {"ec2"},           // chooses the keys of EC2's disks
+	"dlm":     {"ec2", "outbox"}, // a run commits together with its snapshots
 
 	// As with AWS's service-linked role, these need no permission of the caller's.
-	"autoscaling": {"cloudwatch", "elb", "outbox", "iam.FindEntityByARN", "iam.AccountID", "iam.LinkedService"},
+	"autoscaling": {"cloudwatch", "ec2", "elb", "outbox", "iam.FindEntityByARN", "iam.AccountID", "iam.LinkedService"},
 
 	// An alarm's actions commit with its state. EC2's API has no action that recovers an instance.
-	"cloudwatch": {"outbox", "store.Changes", "store.CheckAccountActive", "store.Instances", "store.RecoverInstance",
-		"store.Strict"},
+	"cloudwatch": {"outbox", "ec2.KindInstance", "ec2.Instances", "ec2.RecoverInstance"},
 
-	// The outbox is shared. It asks whether an account has rules, and reads its own rows even if they are damaged.
-	"outbox":   {"events.KindRule", "store.Column", "store.HasRows"},
-	"delivery": {"outbox"},
-	"dlm":      {"outbox"},
-	"events":   {"outbox", "store.Column"},
-	"api/s3":   {"outbox"},
-
-	// Its loop waits for suspended accounts, and must not take a damaged row for a deleted resource.
-	"cloudformation": {"outbox", "store.CheckAccountActive", "store.Column", "store.Strict"},
+	// The outbox is shared. It asks whether an account has rules.
+	"outbox":           {"events.KindRule"},
+	"store/module/ec2": {"outbox", "events.KindRule"},
+	"delivery":         {"outbox"},
+	"events":           {"outbox"},
+	"api/s3":           {"outbox"},
+	"cloudformation":   {"outbox"},
 
 	// These use pure functions only. They have no transaction.
 	"api/cloudformation/types/elbv2": {"elb"},
@@ -122,22 +135,22 @@ var borrowed = map[string][]string{
 	"elbv2": {"elb"}, // two APIs of one service
 
 	// Nodes are EC2's interfaces, and use certificates without a caller. Those must not name others' domains.
-	"store/module/elb": {"store", "acm", "iam", "route53"},
+	"store/module/elb": {"ec2", "acm", "iam", "route53"},
 
 	// AWS's service-linked role looks these up, so the caller needs no permission in EC2.
-	"api/elb": {"store.DefaultVpc", "store.GroupName", "store.Instances", "store.SubnetsOfVpc"},
+	"api/elb": {"ec2.DefaultVpc", "ec2.GroupName", "ec2.Instances", "ec2.SubnetsOfVpc"},
 
 	"api/console/balancer": {"elb"}, // the types of its Sources; it has no transaction
 
-	"connect": {"store.Instances", "store.Tags"}, // its permission is on an instance, and needs no other
+	"connect": {"ec2.Instances", "store.Tags"}, // its permission is on an instance, and needs no other
 
-	"route53": {"store.Vpcs"}, // it requires ec2:DescribeVpcs for that
+	"route53": {"ec2.Vpcs"}, // it requires ec2:DescribeVpcs for that
 
 	"api/service/servicetest": {"iam"}, // adds users for tests
 
 	// They establish who the caller is. The console's pages may read no table.
-	"api/console/login":   {"iam", "store.AccessKey", "store.AccountAsTyped"},
-	"api/console/session": {"iam", "store.AccessKeys"},
+	"api/console/login":   {"iam"},
+	"api/console/session": {"iam"},
 }
 
 // A service that read another's tables would bypass its permissions and its audit trail.
@@ -158,16 +171,14 @@ func TestServicesKeepToTheirTables(t *testing.T) {
 			return
 		}
 		ownerLayer, ownerName := split(owner)
-		foreign := ownerLayer == "store" && isModule(ownerName) && ownerName != name && name != "admin"
-		if owner == "store" && coreUsers[name] == "" {
-			v, ok := o.(*types.Var)
-			table := ok && !v.IsField() && strings.Contains(v.Type().String(), "store.Table[")
-			rule := receiver(o) == "Rx" || receiver(o) == "Tx"
-			foreign = table && o.Name() != "Accounts" || rule && !slices.Contains(sharedMethods, o.Name())
+		pkg := path.Base(owner)
+		if service := keptByEngine[c.engineFile(o)]; service != "" {
+			ownerName = service
 		}
+		foreign := ownerLayer == "store" && isModule(ownerName) && ownerName != name && name != "admin"
 		may := slices.Concat(borrowed[name], borrowed[user])
-		if foreign && !slices.Contains(may, path.Base(owner)) && !slices.Contains(may, path.Base(owner)+"."+o.Name()) {
-			t.Errorf("%s: %s.%s belongs to another service: use service.Call", c.place(id.Pos()), path.Base(owner), o.Name())
+		if foreign && !slices.Contains(may, ownerName) && !slices.Contains(may, pkg+"."+o.Name()) {
+			t.Errorf("%s: %s.%s belongs to another service: use service.Call", c.place(id.Pos()), pkg, o.Name())
 		}
 	})
 }
@@ -180,7 +191,7 @@ func TestModulesAreComplete(t *testing.T) {
 			t.Errorf("module %s has no ARN function, which the audit trail needs", m.Name)
 		}
 		for _, n := range store.Nouns(m)[core:] {
-			if !strings.HasPrefix(string(n.Kind), m.Name+"_") {
+			if !strings.HasPrefix(string(n.Kind), m.Name+"_") && m.Name != "ec2" { // its tables are older than the rule
 				t.Errorf("table %s must be named %s_…", n.Kind, m.Name)
 			}
 		}
