@@ -98,7 +98,7 @@ tier_postgres() {
 	export EUCAD_TEST_ENGINE=postgres
 	# The long tier adds the tests of clients.
 	timed "repeating the suites of the stores and APIs" go_test suites -p 3 -skip "^Test($client_tests)\$" \
-		./store ./store/{object,schema} ./store/module/{logs,series,sqs} \
+		./store ./store/{object,schema} ./store/module/{ec2,logs,series,sqs} \
 		./api/integration/... "${services[@]}"
 	timed "repeating EC2's recorded requests" go_test ec2 -run '^TestScripts$' ./api/ec2
 }
