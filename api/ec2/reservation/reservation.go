@@ -1,4 +1,4 @@
-// Package reservation serves the actions about Capacity Reservations and Capacity Blocks. Package store holds their
+// Package reservation serves the actions about Capacity Reservations and Capacity Blocks. EC2's module holds their
 // slots, and package instance launches into them.
 package reservation
 

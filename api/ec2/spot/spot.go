@@ -1,5 +1,5 @@
 // Package spot serves Spot requests and Spot prices, and runs the loop that fulfils the requests and sets the prices.
-// Package instance launches the instances, and package store keeps each request in step with its instance.
+// Package instance launches the instances, and store/module/ec2 keeps each request in step with its instance.
 package spot
 
 import (

@@ -2,7 +2,7 @@
 // balancers.
 //
 // Just after each minute, the Collector asks every node for its report of that minute. Nodes keep an hour of them, so
-// a restart, a takeover and a broken link are all handled by asking again; store/module/series counts a sample only once. The
+// a restart, a takeover and a broken link are all handled by asking again; package series counts a sample once. The
 // store says what runs where, and the rest of a report is ignored, so a node can describe only its own guests.
 //
 // Each metric comes from a task, which needs some parts of the reports. A task publishes nothing until it has all its
