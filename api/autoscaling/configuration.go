@@ -69,7 +69,8 @@ func (s *server) checkConfiguration(ctx context.Context, rx store.Rx, in *wire.C
 	if _, err := s.instances.Check(ctx, rx, launchOf(in)); err != nil {
 		return err
 	}
-	if _, err := ec2store.Images.Get(ctx, rx, service.Account(ctx), *in.ImageId); err != nil || in.IamInstanceProfile == nil {
+	if _, err := ec2store.Images.Get(ctx, rx, service.Account(ctx), *in.ImageId); err != nil ||
+		in.IamInstanceProfile == nil {
 		return err
 	}
 	profile, _, err := s.Directory.InstanceProfile(ctx, rx, service.Account(ctx), *in.IamInstanceProfile)

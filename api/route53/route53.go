@@ -1,8 +1,8 @@
 // Package route53 serves Amazon Route 53: hosted zones, record sets and health checks.
 //
 // It only stores them. Hosts answer queries and run the checks, and the front end marks a change INSYNC once they have
-// it. What a record set must satisfy by itself is checked here, before the transaction; store/module/route53 has the rules
-// between sets.
+// it. What a record set must satisfy by itself is checked here, before the transaction; store/module/route53 has the
+// rules between sets.
 //
 // https://docs.aws.amazon.com/Route53/latest/APIReference/
 package route53

@@ -47,7 +47,7 @@ func TestHandlersLeaveItToTheKit(t *testing.T) {
 		{`\.Audit\(`, "action.Write writes the audit trail"},
 		{`\.DB\.Write\(`, "action.Write opens the transaction"},
 		{`\.(Idempotent|KeepToken)\(`, "action.Write keeps client tokens"},
-		{`\bstore\.[A-Z]\w*\.(Get|List|Find|Among)\(`, "action.Get and its like find what is the caller's"},
+		{`\b(store|ec2|ec2store)\.[A-Z]\w*\.(Get|List|Find|Among)\(`, "action.Get and its like find what is the caller's"},
 		{`(\.(Get|List)|Tags|Owned|Default\w+|\w+ByName)\(ctx, (\w+(\.\w+)?, )?action\.Account\(ctx\)`,
 			"action.Get and its like find what is the caller's"},
 	} {

@@ -53,7 +53,7 @@ func TestOnlySchemaOpensTheStore(t *testing.T) {
 		if owner != "store" || receiver(o) != "" || o.Name() != "Open" && o.Name() != "Check" {
 			return
 		}
-		if calls++; user != "store/schema" {
+		if calls++; user != "store/schema" && user != "store/storetest/moduletest" {
 			t.Errorf("%s: call schema.%s: store.%[2]s leaves out the tables of services", c.place(id.Pos()), o.Name())
 		}
 	})
@@ -120,7 +120,7 @@ var borrowed = map[string][]string{
 
 	// The outbox is shared. It asks whether an account has rules.
 	"outbox":           {"events.KindRule"},
-	"store/module/ec2": {"outbox", "events.KindRule"},
+	"store/module/ec2": {"outbox", "events.KindRule", "store.NewAccessKey"}, // a key is for an adopted account
 	"delivery":         {"outbox"},
 	"events":           {"outbox"},
 	"api/s3":           {"outbox"},
@@ -141,6 +141,7 @@ var borrowed = map[string][]string{
 	"api/elb": {"ec2.DefaultVpc", "ec2.GroupName", "ec2.Instances", "ec2.SubnetsOfVpc"},
 
 	"api/console/balancer": {"elb"}, // the types of its Sources; it has no transaction
+	"api/console/operator": {"ec2"}, // the types in the admin API's answers; it has no transaction
 
 	"connect": {"ec2.Instances", "store.Tags"}, // its permission is on an instance, and needs no other
 

@@ -42,7 +42,8 @@ var buildCrash = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	c := exec.Command("go", "build", "-trimpath", "-ldflags", "-s -w -X eucad/store/base/crash.enabled=1", "-o", name, "eucad")
+	c := exec.Command("go", "build", "-trimpath", "-ldflags", "-s -w -X eucad/store/base/crash.enabled=1",
+		"-o", name, "eucad")
 	c.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := c.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build eucad with crash points: %w\n%s", err, out)
