@@ -12,7 +12,7 @@ import (
 
 // A Module is the part of the store that belongs to one service. Its package, store/module/NAME, declares the tables;
 // its migrations are in store/migrate; store/schema lists it, and hooks run in the order of that list. All hooks but
-// ARN are optional.
+// ARN and Restore are optional.
 //
 // The rows of a module are deleted with their account, counted against its quotas, reported
 // in the change feed and examined by Check. A module gets no connection of its own.
@@ -57,6 +57,15 @@ type Module struct {
 
 	// DeleteAccount runs before an account's remaining rows are deleted, for which no write hook of a table runs.
 	DeleteAccount func(ctx context.Context, tx Tx, account string) error
+
+	// Suspended runs when the operator suspends or resumes an account, and after a restore for each suspended one. It
+	// may run several times during one suspension.
+	Suspended func(ctx context.Context, tx Tx, account string, s Suspension) error
+
+	// Restore has the policy of each SQL table. The rules in Recover run before the policies, and add what data outside
+	// the store needs. Those in Restored run after them. See DB.Restore.
+	Restore           []RestorePolicy
+	Recover, Restored []RestoreRule
 
 	// MeterAll gives a new or damaged usage ledger the events that do not follow from metered rows.
 	MeterAll func(context.Context, Tx) error

@@ -25,7 +25,7 @@ type Encrypted struct {
 	EachUndecryptable func(ctx context.Context, rx Rx, fn func(name string, absent bool, why error)) error
 
 	// ReadReplaced returns the resources in a replaced store file; with an error, those that it could read.
-	ReadReplaced func(file string) ([]*ReplacedResource, error)
+	ReadReplaced func(ReplacedStore) ([]*ReplacedResource, error)
 }
 
 // A ReplacedResource is a resource in a store that a restore has replaced.
@@ -43,7 +43,6 @@ var ErrUndecryptable = errors.New("it cannot be decrypted")
 // Merged lists resources by what Merge did with them.
 type Merged struct {
 	Noun       string
-	OnlyNew    bool
 	Kept       []string
 	Ownerless  []string // left out, because the store lacks their account
 	Unreadable []string // left out, because the store cannot decrypt them
@@ -52,8 +51,8 @@ type Merged struct {
 // Merge takes the resources that are newer in replaced store files: a password that has changed elsewhere does not
 // change back with a restore. The files are sorted newest first, and the first intact one that has an account decides
 // for it. Merge the KMS keys first. If account is not "", only its resources are taken.
-func (e *Encrypted) Merge(ctx context.Context, tx Tx, files []string, account string) (Merged, error) {
-	out := Merged{Noun: e.Noun, OnlyNew: e.OnlyNew}
+func (e *Encrypted) Merge(ctx context.Context, tx Tx, files []ReplacedStore, account string) (Merged, error) {
+	out := Merged{Noun: e.Noun}
 	decided := map[string]bool{"": true} // the cloud's own, such as public parameters, are rolled back
 	for _, file := range files {
 		accounts, err1 := ReadReplacedRows(Accounts, file)
@@ -88,5 +87,19 @@ func (out *Merged) merge(ctx context.Context, tx Tx, r *ReplacedResource) error 
 	} else if kept {
 		out.Kept = append(out.Kept, r.Name)
 	}
+	return err
+}
+
+// recover is Merge as a RestoreRule.
+func (e *Encrypted) recover(ctx context.Context, r *Restoration) error {
+	merged, err := e.Merge(ctx, r.Tx, r.Recent, "")
+	nouns, how := e.Noun+"s", "created or changed"
+	if e.OnlyNew {
+		how = "created"
+	}
+	r.NoteList(strings.ToUpper(nouns[:1])+nouns[1:]+" that were "+how+" after the backup are kept", merged.Kept)
+	r.NoteList("These "+nouns+" belong to accounts that the backup lacks, and come back when eucad orphan adopt "+
+		"ACCOUNT-ID recreates the account", merged.Ownerless)
+	r.NoteList("MISSING: the newer values of these "+nouns+" cannot be decrypted", merged.Unreadable)
 	return err
 }

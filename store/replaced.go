@@ -9,11 +9,25 @@ import (
 	"eucad/store/sql/sqlite"
 )
 
+// A ReplacedStore is a store of any release that a restore has replaced. It may be missing or damaged.
+type ReplacedStore struct{ file string }
+
+// ReplacedFile returns the ReplacedStore in a file.
+func ReplacedFile(name string) ReplacedStore { return ReplacedStore{name} }
+
+// ReplacedFiles is ReplacedFile for a list.
+func ReplacedFiles(names []string) (all []ReplacedStore) {
+	for _, name := range names {
+		all = append(all, ReplacedStore{name})
+	}
+	return all
+}
+
 // ReadReplacedRows reads a table from a store file that a restore has replaced. If the file is missing or damaged, it
 // returns an error with the rows that it could read. A store that is older than the table has no rows.
-func ReadReplacedRows[T any](t *Table[T], file string) (map[string]T, error) {
+func ReadReplacedRows[T any](t *Table[T], from ReplacedStore) (map[string]T, error) {
 	rows := map[string]T{}
-	return rows, ReadFile(file, func(c *sqlite.Conn) error {
+	return rows, ReadFile(from.file, func(c *sqlite.Conn) error {
 		var isStore, hasTable bool
 		err := c.Row(`SELECT COUNT(*) > 0, COUNT(*) FILTER (WHERE name = ?) > 0 FROM sqlite_schema`, string(t.Kind)).
 			Scan(&isStore, &hasTable)
@@ -38,10 +52,10 @@ func ReadEpoch(file string) (epoch int64, err error) {
 }
 
 // ReadEachFile calls read with each of the store files that exists.
-func ReadEachFile(files []string, read func(*sqlite.Conn) error) {
-	for _, name := range files {
-		if err := ReadFile(name, read); err != nil {
-			slog.Debug("a replaced store is not fully readable", "file", name, "err", err)
+func ReadEachFile(stores []ReplacedStore, read func(*sqlite.Conn) error) {
+	for _, s := range stores {
+		if err := ReadFile(s.file, read); err != nil {
+			slog.Debug("a replaced store is not fully readable", "file", s.file, "err", err)
 		}
 	}
 }

@@ -38,9 +38,9 @@ func (db *DB) SecretSetting(ctx context.Context, key string, create func() ([]by
 	return db.Unseal(sealed, key)
 }
 
-// KeepSecretSetting gives a restored store a SecretSetting that was first used after the backup, from the first of the
+// keepSecretSetting gives a restored store a SecretSetting that was first used after the backup, from the first of the
 // replaced store files that has it intact.
-func (tx Tx) KeepSecretSetting(ctx context.Context, key string, replaced []string) error {
+func (tx Tx) keepSecretSetting(ctx context.Context, key string, replaced []ReplacedStore) error {
 	kept, err := tx.Setting(ctx, key)
 	if err != nil || kept != "" {
 		return err

@@ -442,3 +442,9 @@ func taken(err error) bool {
 	e, ok := errors.AsType[*sqlite.Error](err)
 	return ok && e.Code == sqlite3.SQLITE_CONSTRAINT_PRIMARYKEY
 }
+
+// violatesUnique reports whether err says that another row has a value that must be unique.
+func violatesUnique(err error) bool {
+	e, ok := errors.AsType[*sqlite.Error](err)
+	return ok && e.Code == sqlite3.SQLITE_CONSTRAINT_UNIQUE
+}

@@ -25,8 +25,8 @@ func (n *Noun) HasTombstone(ctx context.Context, rx Rx, id string) (bool, error)
 }
 
 // ReadTombstones returns the ids of the deleted rows in a store file of any release.
-func (n *Noun) ReadTombstones(file string) (ids []string, err error) {
-	err = ReadFile(file, func(c *sqlite.Conn) error {
+func (n *Noun) ReadTombstones(from ReplacedStore) (ids []string, err error) {
+	err = ReadFile(from.file, func(c *sqlite.Conn) error {
 		rows, err := c.Query(`SELECT substr(key, length(?1) + 1) FROM setting WHERE instr(key, ?1) = 1`, n.tombstone(""))
 		if err != nil {
 			return err

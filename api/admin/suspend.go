@@ -9,10 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/module/autoscaling"
-	"eucad/store/module/cloudwatch"
 	"eucad/store/module/ec2"
-	"eucad/store/module/elb"
 )
 
 // A Suspension tells what became of the instances of an account that was suspended.
@@ -26,7 +23,11 @@ type Suspension struct {
 // it can start no others.
 func (s *Server) suspend(r *http.Request) (Suspension, error) {
 	ctx, stop := audited(r, "SuspendAccount"), r.FormValue("stop") == "true"
-	a, err := s.setSuspended(ctx, r.PathValue("name"), true)
+	order := store.Suspended
+	if stop {
+		order = store.Stopped
+	}
+	a, err := s.setSuspended(ctx, r.PathValue("name"), order)
 	if err != nil {
 		return Suspension{}, err
 	}
@@ -44,11 +45,6 @@ func (s *Server) suspendInstances(
 ) (out Suspension, launching bool, err error) {
 	out = Suspension{Account: a.Name, GoOn: map[string]string{}}
 	err = s.DB.Write(ctx, func(tx store.Tx) error {
-		if stop {
-			if err := elb.SetStopped(ctx, tx, a.ID, true); err != nil {
-				return err
-			}
-		}
 		all, err := ec2.Instances.List(ctx, tx, a.ID)
 		for _, i := range all {
 			if i.Ending() || i.State == cloud.Stopped && !stop {
@@ -58,7 +54,7 @@ func (s *Server) suspendInstances(
 				out.GoOn[i.ID] = ""
 				continue
 			}
-			switch err := ec2.StopInstance(ctx, tx, &i, false, new(autoscaling.SuspensionReason)); {
+			switch err := ec2.StopInstance(ctx, tx, &i, false, new(ec2.SuspensionReason)); {
 			case err == nil:
 				out.Stopping = append(out.Stopping, i.ID)
 			case cloud.FaultCode(err) != "":
@@ -75,29 +71,15 @@ func (s *Server) suspendInstances(
 
 // resume answers POST /accounts/{name}/resume.
 func (s *Server) resume(r *http.Request) (cloud.Account, error) {
-	return s.setSuspended(audited(r, "ResumeAccount"), r.PathValue("name"), false)
+	return s.setSuspended(audited(r, "ResumeAccount"), r.PathValue("name"), store.Resumed)
 }
 
-func (s *Server) setSuspended(ctx context.Context, name string, suspended bool) (a cloud.Account, err error) {
+func (s *Server) setSuspended(ctx context.Context, name string, order store.Suspension) (a cloud.Account, err error) {
 	err = s.DB.Write(ctx, func(tx store.Tx) (err error) {
 		if a, err = findActive(ctx, tx.Rx, name); err != nil {
 			return err
 		}
-		if a.Suspended != suspended {
-			err = cloudwatch.NoteSuspension(ctx, tx, a.ID, suspended)
-			if err == nil && !suspended {
-				err = autoscaling.RestartDeadlines(ctx, tx, a.ID)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		if a.Suspended = suspended; !suspended {
-			if err := elb.SetStopped(ctx, tx, a.ID, false); err != nil {
-				return err
-			}
-		}
-		return errors.Join(store.Accounts.Put(ctx, tx, a), tx.Audit(ctx))
+		return errors.Join(tx.SetSuspension(ctx, &a, order), tx.Audit(ctx))
 	})
 	if err != nil {
 		return a, err

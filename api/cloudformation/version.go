@@ -33,11 +33,11 @@ type version struct {
 
 func seal(rx store.Rx, id string, v any) ([]byte, error) {
 	b, err := json.Marshal(v)
-	return rx.Seal(b, "cloudformation "+id), err
+	return rx.Seal(b, cfn.SealLabel(id)), err
 }
 
 func unseal(rx store.Rx, id string, sealed []byte, v any) error {
-	b, err := rx.Unseal(sealed, "cloudformation "+id)
+	b, err := rx.Unseal(sealed, cfn.SealLabel(id))
 	if err == nil {
 		err = resource.Unmarshal(b, v)
 	}

@@ -2,9 +2,11 @@ package s3
 
 import (
 	"encoding/json"
+	"maps"
 	"reflect"
 	"slices"
 
+	"eucad/store"
 	"eucad/store/object"
 )
 
@@ -62,4 +64,20 @@ func hasOtherBinding(a, b *object.Bucket) bool {
 		}
 	}
 	return false
+}
+
+// Revived returns the settings for a deleted bucket that a restore brings back. Its grants, notifications and
+// lifecycle rules may have been withdrawn before, so it has none.
+func Revived(saved *object.Bucket) map[string]string {
+	b := &object.Bucket{Owner: saved.Owner, Settings: map[string]string{}}
+	maps.Copy(b.Settings, saved.Settings)
+	for _, name := range []string{"acl", "policy", lifecycleSetting, notificationSetting} {
+		delete(b.Settings, name)
+	}
+	if policy := store.DenyStatements(saved.Settings["policy"]); policy != "" {
+		b.Settings["policy"] = policy
+	}
+	b.Settings[publicAccessSetting] = publicAccess{true, true, true, true}.text()
+	_ = setOwnership(b, ownerEnforced) // it disables the objects' ACLs, and fails only if the bucket has one
+	return b.Settings
 }

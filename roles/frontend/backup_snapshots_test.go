@@ -99,9 +99,10 @@ func TestSnapshotVolumes(t *testing.T) {
 			t.Errorf("after the second run: %+v", second)
 		}
 
-		restored, err := ec2.MarkRestored(ctx, db, true)
-		if err != nil || len(restored.Fallbacks) != 3 || !slices.Equal(restored.Unprotected, []string{"vol-away"}) ||
-			!slices.Equal(restored.FailedSnapshots, []string{first["vol-away"].ID}) {
+		restored, err := db.Restore(ctx, store.RestoreOptions{HaveSnapshots: true})
+		notes := strings.Join(restored.Notes, "\n")
+		if err != nil || strings.Count(notes, "will be recreated") != 3 || !strings.Contains(notes, "has them: vol-away.") ||
+			!strings.Contains(notes, "state error: "+first["vol-away"].ID+".") {
 			t.Errorf("a restore finds %+v, %v", restored, err)
 		}
 		write(func(tx store.Tx) error {

@@ -80,10 +80,10 @@ func TestRestoreKeepsSSORulesRemoved(t *testing.T) {
 	c.eucad("sso", "set", "--issuer", provider.URL, "--ca-file", c.path("ca"), "--client-id", "new-client")
 	c.front.stop(syscall.SIGTERM)
 
-	c.wantParts(c.eucad("restore", backup), "stay removed: "+rule, "eucad sso set again")
+	c.wantParts(c.eucad("restore", backup), "Changes that are kept", rule, "sso provider")
 	c.start(c.front)
 	shown := c.eucad("sso", "show")
-	if c.wantParts(shown, "old-client", "sub=stays"); strings.Contains(shown, rule) {
+	if c.wantParts(shown, "new-client", "sub=stays"); strings.Contains(shown, rule) {
 		t.Errorf("the restore has revived a rule:\n%s", shown)
 	}
 }

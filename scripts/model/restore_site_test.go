@@ -19,10 +19,10 @@ func TestRestoreKeepsSiteGrantsRevoked(t *testing.T) {
 	c.eucad("site-network", "set", "stays", "--ranges", "192.168.40.9/32")
 	c.front.stop(syscall.SIGTERM)
 
-	c.wantParts(c.eucad("restore", backup), "stay revoked: "+vpc, "changed or removed since: stays.")
+	c.wantParts(c.eucad("restore", backup), "stay revoked: "+vpc, "(stays): Ranges")
 	c.start(c.front)
 	shown := c.eucad("site-network", "list")
-	if c.wantParts(shown, "via 192.168.40.2"); strings.Contains(shown, "via 192.168.41.2") {
+	if c.wantParts(shown, "via 192.168.40.2", "192.168.40.9/32"); strings.Contains(shown, "via 192.168.41.2") {
 		t.Errorf("the restore has revived a grant:\n%s", shown)
 	}
 }

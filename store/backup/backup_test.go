@@ -22,6 +22,7 @@ import (
 	"eucad/store/backup/dbcopy"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/object"
 	"eucad/store/schema"
 	"eucad/store/sql/sqlite"
 )
@@ -111,11 +112,28 @@ func (f *frontEnd) backUp(at time.Time) string {
 
 func (f *frontEnd) restore(path, key string) Restored {
 	f.t.Helper()
-	out, err := RestoreFrom(f.t.Context(), f.dir, path, RestoreOptions{KeyFile: key}, day.Add(time.Hour))
+	o := RestoreOptions{KeyFile: key, Revived: func(b *object.Bucket) map[string]string { return b.Settings }}
+	out, err := RestoreFrom(f.t.Context(), f.dir, path, o, day.Add(time.Hour))
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	return out
+}
+
+// noted reports whether a note of the report contains a text.
+func (out Restored) noted(text string) bool {
+	return strings.Contains(strings.Join(out.Store.Notes, "\n"), text)
+}
+
+// named returns the sorted IDs of the rows that have one of the outcomes.
+func (out Restored) named(outcomes ...store.Outcome) (ids []string) {
+	for _, row := range out.Store.Rows {
+		if slices.Contains(outcomes, row.Outcome) {
+			ids = append(ids, row.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // A backup brings everything back, on the same host and on another one, and tells
@@ -148,7 +166,7 @@ func TestRestore(t *testing.T) {
 	if name, _ := os.ReadFile(filepath.Join(f.dir, "name")); string(name) != "host-1" {
 		t.Errorf("the host's name is %q", name)
 	}
-	if done.Unknown != 2 || len(done.Missing) != 0 {
+	if !done.noted("2 files belong to images") || len(done.Missing) != 0 {
 		t.Errorf("restored %+v; want two unknown contents, and none missing", done)
 	}
 	if was := ec2.ReadReplaced(filepath.Join(done.Kept, StoreFile)).Instances; was["i-2"].ID == "" {

@@ -36,8 +36,8 @@ func (p *packer) noteUndecryptable(ctx context.Context, tmp string) error {
 // complete is false if some belongs to an account that the copy lacks.
 func addNewerKMSKeys(ctx context.Context, dir, tmp string) (complete bool, err error) {
 	name := filepath.Join(tmp, StoreFile)
-	live, liveErr := kms.ReadSource(filepath.Join(dir, StoreFile))
-	copied, err := kms.ReadSource(name)
+	live, liveErr := kms.ReadSource(store.ReplacedFile(filepath.Join(dir, StoreFile)))
+	copied, err := kms.ReadSource(store.ReplacedFile(name))
 	if err := errors.Join(liveErr, err); err != nil {
 		return false, fmt.Errorf("read the KMS keys: %w", err)
 	}

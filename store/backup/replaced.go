@@ -9,7 +9,6 @@ import (
 
 	"eucad/store"
 	"eucad/store/backup/datakey"
-	"eucad/store/module/ec2"
 	"eucad/store/module/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
@@ -72,35 +71,15 @@ func readHistory(dir, tmp string, current ...string) (h history) {
 	return h
 }
 
-// keepSecrets merges the KMS keys and encrypted values of a history into db, which replaces the store in current.
-func (out *Restored) keepSecrets(ctx context.Context, db *store.DB, current string, h history) error {
-	name := filepath.Join(current, StoreFile)
-	if h.lost && (there(name+store.KeySuffix) || there(filepath.Join(current, indexFile))) {
-		out.KMSUnreadable = errors.Join(out.KMSUnreadable, errors.New(name+" is missing")) // this is no new host
+// unreadableKeys returns why the KMS keys of the store in current cannot all be read.
+func (h history) unreadableKeys(current string) (err error) {
+	switch name := filepath.Join(current, StoreFile); {
+	case there(name):
+		_, err = kms.ReadSource(store.ReplacedFile(name))
+	case h.lost && (there(name+store.KeySuffix) || there(filepath.Join(current, indexFile))): // this is no new host
+		err = errors.New(name + " is missing")
 	}
-	var sources []kms.Source
-	for n, file := range slices.Concat(h.recent, h.outdated) {
-		s, err := kms.ReadSource(file)
-		if s.Outdated = n >= len(h.recent); file == name {
-			out.KMSUnreadable = errors.Join(out.KMSUnreadable, err)
-		}
-		sources = append(sources, s)
-	}
-	return db.Write(ctx, func(tx store.Tx) (err error) {
-		if out.KMSKeys, err = kms.Merge(ctx, tx, sources...); err != nil {
-			return err
-		}
-		out.Encrypted = nil
-		for _, m := range schema.Encrypting() {
-			merged, err := m.Encrypted.Merge(ctx, tx, h.recent, "")
-			if err != nil {
-				return err
-			}
-			out.Encrypted = append(out.Encrypted, merged)
-		}
-		return errors.Join(ec2.KeepNewerTPMs(ctx, tx, h.recent),
-			tx.KeepSecretSetting(ctx, store.IdentityKeySetting, h.recent))
-	})
+	return err
 }
 
 // recordDeletedKeys gives tombstones to the KMS keys that 0.10.0 or earlier has deleted from the backup in tmp.

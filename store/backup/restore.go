@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"filippo.io/age"
@@ -19,8 +18,6 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
 	"eucad/store/module/deletion"
-	"eucad/store/module/ec2"
-	"eucad/store/module/kms"
 	"eucad/store/object"
 	"eucad/store/schema"
 )
@@ -41,7 +38,10 @@ type RestoreOptions struct {
 	Partial     bool   // restore a full backup even if it lacks content
 	SkipObjects bool   // restore only the blobs that External lacks
 	TakeOver    bool   // see TakeOver
+	DryRun      bool   // only find out what the restore would do; eucad may be running
 	Progress    Progress
+
+	BringBack []string // see store.RestoreOptions; it may also name buckets
 
 	External object.Blobs // the external S3 backend; nil if it is unknown
 
@@ -49,6 +49,9 @@ type RestoreOptions struct {
 	// of the deleted objects of such a bucket: WidenedRestore, WidenedSkip, or "" to refuse the restore.
 	Widened   func(then, now object.Access) string
 	OnWidened string
+
+	// Revived returns the settings with which a deleted bucket comes back.
+	Revived func(saved *object.Bucket) map[string]string
 
 	// Bucket or Volume selects what ExtractItem unpacks. As is the new name of the bucket.
 	Bucket, As, Volume string
@@ -75,26 +78,18 @@ type RestoreOptions struct {
 
 // A Restored describes the outcome of a restore.
 type Restored struct {
-	ec2.Renewal
+	Store store.RestoreReport
+	Doubt Doubt    // if Store is in doubt
+	Hosts []string // see store.Rx.IsolatedFrom
 
 	Kept    string  // the directory with what was there before; "": there was nothing
 	Full    bool    // the backup was made with --all
 	Missing []Image // contents of images that the cloud had, and this host has not
 	Lost    string  // files that a partial restore could not read from the backup
-	Unknown int     // images on this host that the backup does not know
 
 	Deletions deletion.State // before any takeover
 
-	Unconfirmed int      // see ec2.ProtectKeptVolumes
-	Protected   []string // see keepProtections
-	Released    []string // see releaseSnapshots
-
-	KMSKeys       kms.Merged     // from the replaced store
-	KMSUnreadable error          // why that store's keys could not all be read
-	Encrypted     []store.Merged // parameters and the like
-	Restrictions  Restrictions
-	Dropped       []string // see findDropped
-	Stacks        []string // see changedStacks
+	KMSUnreadable error // why the replaced store's keys could not all be read
 
 	RefusedStorage string // why the replaced store would not have started with this directory's storage
 	OtherCloud     bool   // the directory held another cloud than the backup
@@ -107,6 +102,8 @@ type Restored struct {
 	Unlisted     error    // why SkipObjects could not find out what the external backend lacks
 	External     bool     // the backed-up cloud kept its blobs in an S3 backend
 	Copy         bool     // see object.Index.IsCopy
+
+	RevivedBuckets, BucketsBroughtBack []string // see restrictRevived
 }
 
 // RestoreFrom restores the backup at a path or s3://BUCKET/KEY into the directory dir of a
@@ -121,6 +118,9 @@ func RestoreFrom(ctx context.Context, dir, at string, o RestoreOptions, now time
 	}
 	defer r.Close()
 	o.place = placeOf(at)
+	if o.DryRun {
+		return dryRun(ctx, dir, r, o)
+	}
 	return restore(ctx, dir, r, o, now)
 }
 
@@ -134,42 +134,10 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 	}
 	at := nextStamp(dir, now)
 	tmp, old := filepath.Join(dir, readying+at), filepath.Join(dir, replaced+at)
-	defer os.RemoveAll(tmp)
-	o.Progress.start("reading the store and the object index", 0)
-	l, err := extract(r, key, tmp, Databases)
-	if err == nil {
-		err = sound(ctx, filepath.Join(tmp, StoreFile))
+	for _, suffix := range []string{"", "-current", "-" + formerDir} {
+		defer os.RemoveAll(tmp + suffix)
 	}
-	if err != nil {
-		return out, fmt.Errorf("read the backup: %w", err)
-	}
-	if o.current = dir; o.Export != nil {
-		o.Progress.start("saving the current store and object index", 0)
-		o.current = tmp + "-current"
-		defer os.RemoveAll(o.current)
-		if err := o.Export(ctx, Databases(o.current)); err != nil {
-			return out, err
-		}
-	}
-	former := tmp + "-" + formerDir
-	defer os.RemoveAll(former)
-	if o.ExportFormer != nil {
-		o.Progress.start("saving the former database", 0)
-		err := o.ExportFormer(ctx, Databases(former))
-		if _, partial := errors.AsType[dbcopy.Unreadable](err); err != nil && !partial {
-			out.KMSUnreadable = errors.Join(err, os.RemoveAll(former))
-		}
-	}
-	out.OtherCloud, _ = isOtherCloud(dir, tmp) // a new host has no key
-	out.RefusedStorage = refusedStorage(ctx, dir, o.current)
-	o.history = readHistory(dir, tmp, o.current, former)
-	if err := out.planTraffic(ctx, dir, tmp, former, o); err != nil {
-		return out, err
-	}
-	if err := out.stage(ctx, dir, tmp, old, key, l.manifest, o); err != nil {
-		return out, err
-	}
-	if out.Missing, err = missingImages(l.images, dir, tmp, o.current); err != nil {
+	if err := out.prepare(ctx, dir, tmp, old, r, key, &o); err != nil {
 		return out, err
 	}
 	if err := keepNewerCAs(dir, tmp); err != nil {
@@ -213,6 +181,70 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 	return out, nil
 }
 
+// dryRun prepares a restore in a temporary directory, and discards it.
+func dryRun(ctx context.Context, dir string, r io.Reader, o RestoreOptions) (out Restored, err error) {
+	if decided, _ := begunBy(dir, ready); len(decided) > 0 { // the steps below meet any error again
+		return out, settled(dir)
+	}
+	key, err := findKey(dir, o.KeyFile)
+	if err != nil {
+		return out, err
+	}
+	parent := dir // the unpacked backup has secrets, and may be too large for /tmp
+	if !there(dir) {
+		parent = os.TempDir()
+	}
+	work, err := os.MkdirTemp(parent, readying+"dry-run-")
+	if err != nil {
+		return out, err
+	}
+	defer os.RemoveAll(work)
+	err = out.prepare(ctx, dir, filepath.Join(work, "backup"), "", r, key, &o)
+	return out, err
+}
+
+// prepare unpacks the backup into tmp, and merges into it what the restore keeps of dir.
+func (out *Restored) prepare(
+	ctx context.Context, dir, tmp, old string, r io.Reader, key *age.X25519Identity, o *RestoreOptions,
+) error {
+	o.Progress.start("reading the store and the object index", 0)
+	l, err := extract(r, key, tmp, Databases)
+	if err == nil {
+		err = sound(ctx, filepath.Join(tmp, StoreFile))
+	}
+	if err != nil {
+		return fmt.Errorf("read the backup: %w", err)
+	}
+	if o.current = dir; o.Export != nil {
+		o.Progress.start("saving the current store and object index", 0)
+		o.current = tmp + "-current"
+		if err := o.Export(ctx, Databases(o.current)); err != nil {
+			return err
+		}
+	}
+	former := tmp + "-" + formerDir
+	if o.ExportFormer != nil {
+		o.Progress.start("saving the former database", 0)
+		err := o.ExportFormer(ctx, Databases(former))
+		if _, partial := errors.AsType[dbcopy.Unreadable](err); err != nil && !partial {
+			out.KMSUnreadable = errors.Join(err, os.RemoveAll(former))
+		}
+	}
+	out.OtherCloud, _ = isOtherCloud(dir, tmp) // a new host has no key
+	out.RefusedStorage = refusedStorage(ctx, dir, o.current)
+	o.history = readHistory(dir, tmp, o.current, former)
+	if err := out.planTraffic(ctx, dir, tmp, former, *o); err != nil {
+		return err
+	}
+	if err := out.stage(ctx, dir, tmp, old, key, l.manifest, *o); err != nil {
+		return err
+	}
+	if !o.DryRun || !out.Full { // a dry run has not unpacked the images
+		out.Missing, err = missingImages(l.images, dir, tmp, o.current)
+	}
+	return err
+}
+
 // stage readies the databases in tmp, and restores the content of a full backup into dir.
 func (out *Restored) stage(
 	ctx context.Context, dir, tmp, old string, key *age.X25519Identity, m *manifest, o RestoreOptions,
@@ -222,7 +254,7 @@ func (out *Restored) stage(
 	if err := recordDeletedKeys(ctx, tmp); err != nil {
 		return fmt.Errorf("check the keys of the backup's objects: %w", err)
 	}
-	index, err := out.planIndex(tmp, withBlobs, o)
+	index, err := out.planIndex(tmp, withBlobs, &o)
 	if err != nil {
 		return err
 	}
@@ -232,8 +264,11 @@ func (out *Restored) stage(
 	// Without its blobs, a snapshot would replace a lost volume with an unreadable one.
 	haveSnapshots := withBlobs || out.External || out.Index == IndexKept || out.Index == IndexMerged ||
 		object.HasFiles(filepath.Join(dir, objectsDir, object.BlobsDir))
-	if err := out.renew(ctx, tmp, dir, o.current, o.history, haveSnapshots); err != nil {
+	if err := out.renew(ctx, tmp, dir, o, haveSnapshots); err != nil {
 		return fmt.Errorf("prepare the restored store: %w", err)
+	}
+	if o.DryRun {
+		return nil
 	}
 	if out.Index == IndexRestored || o.Export != nil {
 		if err := file.MakeDir(filepath.Join(dir, objectsDir), 0o700); err != nil {
@@ -262,65 +297,6 @@ func (out *Restored) stage(
 	}
 	out.Lost = u.missing.String()
 	return unshare(tmp)
-}
-
-// renew prepares the restored store in tmp to replace the one in current, for the front end in dir.
-func (out *Restored) renew(ctx context.Context, tmp, dir, current string, h history, haveSnapshots bool) (err error) {
-	hashes, err := imageHashes(dir, tmp, current)
-	if err != nil {
-		return err
-	}
-	db, err := schema.Open(filepath.Join(tmp, StoreFile))
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	unknown, err := ec2.Renew(ctx, db, hashes)
-	if err != nil {
-		return err
-	}
-	out.Unknown = len(unknown)
-	if err := bindRestored(ctx, db, dir, tmp, current); err != nil {
-		return err
-	}
-	if out.Renewal, err = ec2.MarkRestored(ctx, db, haveSnapshots); err != nil {
-		return err
-	}
-	if err := out.keepSecrets(ctx, db, current, h); err != nil {
-		return err
-	}
-	if err := db.Write(ctx, func(tx store.Tx) error { return out.Restrictions.keep(ctx, tx, h.recent) }); err != nil {
-		return err
-	}
-	if err := db.Write(ctx, func(tx store.Tx) (err error) {
-		replaced := filepath.Join(current, StoreFile)
-		if err := out.keepRecreated(ctx, tx, replaced); err != nil {
-			return err
-		}
-		if err := ec2.KeepNewerGuestCA(ctx, tx, replaced); err != nil {
-			return err
-		}
-		if out.Released, err = releaseSnapshots(ctx, tx, h.recent); err != nil {
-			return err
-		}
-		if out.Stacks, err = changedStacks(ctx, tx.Rx, replaced); err != nil {
-			return err
-		}
-		if err := markSuperseded(ctx, tx, replaced); err != nil {
-			return err
-		}
-		if out.Dropped, err = findDropped(ctx, tx.Rx, replaced); err == nil {
-			out.Protected, err = keepProtections(ctx, tx, replaced)
-		}
-		return err
-	}); err != nil {
-		return err
-	}
-	if err := out.pauseDeletions(ctx, db, tmp, dir, current); err != nil {
-		return err
-	}
-	out.Unconfirmed, err = ec2.ProtectKeptVolumes(ctx, db, filepath.Join(current, StoreFile))
-	return err
 }
 
 // TakeOver declares that the front end in dir, which is not running, replaces the cloud
@@ -379,85 +355,4 @@ func syncAll(dir string) error {
 		}
 		return err
 	})
-}
-
-// Finish finishes the restore that was decided in dir, if there is one.
-func Finish(dir string) error {
-	all, err := begunBy(dir, ready)
-	if err != nil {
-		return err
-	}
-	for _, from := range all {
-		old := replaced + strings.TrimPrefix(filepath.Base(from), ready)
-		if err := install(dir, from, filepath.Join(dir, old)); err != nil {
-			return fmt.Errorf("finish the restore in %s: %w", from, err)
-		}
-	}
-	return nil
-}
-
-// install moves what is in from to dir, and what was there to old.
-func install(dir, from, old string) error {
-	for _, m := range moves(dir, from, old) {
-		if err := m.do(); err != nil {
-			return err
-		}
-	}
-	return errors.Join(os.RemoveAll(from), file.SyncDir(dir))
-}
-
-// A rename moves a file to another directory.
-type rename struct{ from, to string }
-
-// moves returns what has yet to be moved, in order, and so what is left to do of
-// what a process began that died. The log of the store that was there goes before
-// it: beside another one it would spoil that.
-func moves(dir, from, old string) (out []rename) {
-	for _, name := range append(members(), KeyFile) {
-		if !there(filepath.Join(from, name)) { // it is in its place, or was not in the backup
-			continue
-		}
-		away := []string{name}
-		if isDatabase(name) {
-			away = []string{name + "-wal", name + "-shm", name}
-		}
-		for _, a := range away {
-			if there(filepath.Join(dir, a)) {
-				out = append(out, rename{filepath.Join(dir, a), filepath.Join(old, a)})
-			}
-		}
-		out = append(out, rename{filepath.Join(from, name), filepath.Join(dir, name)})
-	}
-	return out
-}
-
-func (m rename) do() error {
-	if err := os.MkdirAll(filepath.Dir(m.to), 0o711); err != nil {
-		return err
-	}
-	crash.Before("restore", m.to)
-	var err error
-	if there(m.to) { // an interrupted move between file systems has copied it already
-		err = os.Remove(m.from)
-	} else if err = os.Rename(m.from, m.to); errors.Is(err, syscall.EXDEV) {
-		err = m.copy()
-	}
-	if err != nil {
-		return err
-	}
-	crash.After("restore", m.to)
-	return errors.Join(file.SyncDir(filepath.Dir(m.to)), file.SyncDir(filepath.Dir(m.from)))
-}
-
-// copy moves the file to another file system. The folder objects may be a mount point.
-func (m rename) copy() error {
-	in, err := os.Open(m.from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	if err := putFile(context.Background(), dirTarget(filepath.Dir(m.to)), filepath.Base(m.to), in); err != nil {
-		return err
-	}
-	return os.Remove(m.from)
 }

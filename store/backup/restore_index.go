@@ -28,7 +28,7 @@ const (
 // planIndex leaves the index that the cloud should get at indexFile in tmp, or none if its own
 // stays. withFiles says that the backup's blobs will be restored. It returns the backup's
 // index, which names those blobs, or nil.
-func (out *Restored) planIndex(tmp string, withFiles bool, o RestoreOptions) (_ *object.Index, err error) {
+func (out *Restored) planIndex(tmp string, withFiles bool, o *RestoreOptions) (_ *object.Index, err error) {
 	planned := filepath.Join(tmp, indexFile)
 	if _, err := os.Stat(planned); err != nil {
 		own, err := openIndex(o.current)
@@ -65,7 +65,7 @@ func (out *Restored) planIndex(tmp string, withFiles bool, o RestoreOptions) (_ 
 		return nil, err
 	}
 	if withFiles || backupNewer { // otherwise what was deleted since would come back without its content
-		out.Index, err = IndexMerged, out.mergeIndex(own, backup, planned, o)
+		out.Index, err = IndexMerged, out.mergeIndex(own, backup, backupNewer, tmp, o)
 	} else if out.Index = IndexKept; ownDir != o.current {
 		if err = own.CopyTo(planned); err == nil {
 			err = SyncDatabases(tmp)
@@ -83,9 +83,21 @@ const (
 	WidenedSkip    = "skip"
 )
 
-// mergeIndex merges two indexes into the file to. Buckets keep their current permissions, and an owner may have
+// mergeIndex merges two indexes into that of tmp. Buckets keep their current permissions, and an owner may have
 // deleted objects before widening those, so the operator decides whether such objects come back.
-func (out *Restored) mergeIndex(own, backup *object.Index, to string, o RestoreOptions) (err error) {
+func (out *Restored) mergeIndex(
+	own, backup *object.Index, backupNewer bool, tmp string, o *RestoreOptions,
+) (err error) {
+	to := filepath.Join(tmp, indexFile)
+	if o.DryRun { // merging migrates the cloud's own index
+		if err := own.CopyTo(to + ".own"); err != nil {
+			return err
+		}
+		if own, err = object.OpenIndex(to + ".own"); err != nil {
+			return err
+		}
+		defer own.Close()
+	}
 	err = own.ScreenRefills(backup, func(r object.Refill) bool {
 		if maps.Equal(r.Then.Settings, r.Now.Settings) && maps.Equal(r.Then.Account, r.Now.Account) {
 			return true
@@ -104,8 +116,10 @@ func (out *Restored) mergeIndex(own, backup *object.Index, to string, o RestoreO
 			"backup:\n  %s\nNothing was changed. Add --widened-buckets=skip to leave those objects out, or "+
 			"--widened-buckets=restore to expose them", strings.Join(out.Widened, "\n  "))
 	}
-	out.TakenBuckets, err = own.Merge(backup, to)
-	return err
+	if out.TakenBuckets, err = own.Merge(backup, to); err != nil {
+		return err
+	}
+	return out.restrictRevived(own, backup, backupNewer, tmp, o)
 }
 
 // absentBlobs returns the blobs that the restored cloud needs, and that its external backend lacks.

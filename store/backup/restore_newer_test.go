@@ -85,11 +85,11 @@ func TestRestoreReleasesScheduledSnapshots(t *testing.T) {
 		return errors.Join(dlm.Policies.Put(ctx, tx, changed), dlm.Policies.Delete(ctx, tx, policy("deleted")))
 	})
 	for range 2 { // the second time, only an earlier replaced store has the changes
-		named := f.restore(backup, "").Released
+		named := f.restore(backup, "").noted("no longer expire: changed, deleted.")
 		f.change(func(tx store.Tx) error {
 			managed, err := dlm.Backups.All(ctx, tx)
-			if len(named) != 2 || len(managed) != 1 || managed[0].Policy != "same" {
-				t.Errorf("released %q; retention still applies to %+v", named, managed)
+			if !named || len(managed) != 1 || managed[0].Policy != "same" {
+				t.Errorf("named: %v; retention still applies to %+v", named, managed)
 			}
 			return err
 		})
@@ -109,8 +109,8 @@ func TestRestoreNamesChangedStacks(t *testing.T) {
 	backup := f.backUp(day)
 	put("changed", 2)
 	put("new", 1)
-	if got, want := f.restore(backup, "").Stacks, []string{"a/changed", "a/new"}; !slices.Equal(got, want) {
-		t.Errorf("stacks = %q, want %q", got, want)
+	if done := f.restore(backup, ""); !done.noted("reuse them: a/changed, a/new.") {
+		t.Errorf("notes: %q", done.Store.Notes)
 	}
 }
 
@@ -124,8 +124,9 @@ func TestRestoreNamesDroppedPolicyAndAWSNames(t *testing.T) {
 	f.change(func(tx store.Tx) error {
 		return errors.Join(ec2.Vpcs.Put(ctx, tx, vpc), dlm.Policies.Put(ctx, tx, dlm.Policy{ID: "p", AccountID: "a"}))
 	})
-	want := []string{"lifecycle policy p of account a", "tag eucad:aws-names=global on vpc-1 of account a"}
-	if got := f.restore(backup, "").Dropped; !slices.Equal(got, want) {
-		t.Errorf("dropped %q, want %q", got, want)
+	done := f.restore(backup, "")
+	if !slices.Equal(done.named(store.Dropped), []string{"p"}) ||
+		!done.noted("eucad:aws-names=global on vpc-1 of account a") {
+		t.Errorf("report: %+v", done.Store)
 	}
 }

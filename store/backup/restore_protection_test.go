@@ -28,7 +28,7 @@ func TestRestoreKeepsProtections(t *testing.T) {
 	backup := f.backUp(day)
 	restore := func(want ...string) {
 		t.Helper()
-		if got := f.restore(backup, "").Protected; !slices.Equal(got, want) {
+		if got := f.restore(backup, "").named(store.ChangeKept, store.DeletionKept); !slices.Equal(got, want) {
 			t.Errorf("protected: %v, want %v", got, want)
 		}
 	}

@@ -7,12 +7,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"eucad/store"
 	"eucad/store/module/deletion"
-	"eucad/store/module/logs"
-	"eucad/store/module/sqs"
 	"eucad/store/schema"
 	"eucad/store/traffic"
 )
@@ -27,8 +24,6 @@ type RestoredTraffic struct {
 	InBackup bool
 	Kept     bool
 	SetAside error // why the one that was there is not kept
-
-	Recreated []string // see keepRecreated
 }
 
 // planTraffic leaves in tmp the traffic databases that the cloud should get, except those that stay in dir.
@@ -65,30 +60,6 @@ func (out *Restored) planTraffic(ctx context.Context, dir, tmp, former string, o
 			return fmt.Errorf("prepare %s: %w", l.Name.Title(), err)
 		}
 		out.Traffic = append(out.Traffic, done)
-	}
-	return nil
-}
-
-// keepRecreated takes the queues and log groups that were deleted and created again since the backup, if their database
-// is kept. That has their data, and no longer that of their predecessors.
-func (out *Restored) keepRecreated(ctx context.Context, tx store.Tx, replaced string) (err error) {
-	keepers := map[traffic.Name]keeper{
-		traffic.Messages: merged(sqs.Queues, func(q, newer *sqs.Queue) (recreated bool) {
-			*q, recreated = *newer, newer.ID != q.ID && !newer.Created.Before(q.Created)
-			return recreated
-		}),
-		traffic.Telemetry: merged(logs.Groups, func(g, newer *logs.Group) (recreated bool) {
-			*g, recreated = *newer, newer.ID != g.ID && newer.Created >= g.Created
-			return recreated
-		}),
-	}
-	for n := range out.Traffic {
-		if t := &out.Traffic[n]; t.Kept {
-			if t.Recreated, err = keepers[t.Name](ctx, tx, replaced); err != nil {
-				return err
-			}
-			slices.Sort(t.Recreated)
-		}
 	}
 	return nil
 }

@@ -3,8 +3,10 @@ package object
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
+	"slices"
 )
 
 // Access is what decides who may use a bucket.
@@ -97,4 +99,26 @@ func (x *Index) AbsentFrom(ctx context.Context, external Blobs) (map[int64]bool,
 		}
 		return nil
 	})
+}
+
+// ReviseSettings changes buckets in x, which Merge has made of live and backup. revise gets each of the backup's that x
+// has, and whether live lacks it. It returns the new settings, or nil to leave them.
+func (x *Index) ReviseSettings(live, backup *Index, revise func(saved *Bucket, deleted bool) map[string]string) error {
+	then, _, err1 := backup.settings()
+	now, _, err2 := live.settings()
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(then)) {
+		if now[name] != nil && now[name].Owner != then[name].Owner {
+			continue
+		}
+		if settings := revise(then[name], now[name] == nil); settings != nil {
+			text, _ := json.Marshal(settings) // strings cannot fail
+			if err := x.c.Exec(`UPDATE bucket SET settings = ? WHERE name = ?`, string(text), name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

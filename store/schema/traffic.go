@@ -22,3 +22,9 @@ func Telemetry() traffic.Layout {
 
 // Traffic returns the layouts of all traffic databases.
 func Traffic() []traffic.Layout { return []traffic.Layout{Messages(), Telemetry()} }
+
+// A MessageKey is a data key in the messages database, wrapped by a KMS key.
+type MessageKey = sqs.DataKey
+
+// MessageKeys returns those that stored messages need.
+func MessageKeys(rx traffic.Rx) ([]MessageKey, error) { return sqs.DataKeys(rx) }

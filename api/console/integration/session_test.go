@@ -17,7 +17,6 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/module/console"
-	"eucad/store/module/ec2"
 )
 
 func loggedIn(b *consoletest.Browser, headers ...string) bool {
@@ -67,8 +66,9 @@ func TestSessionsEnd(t *testing.T) {
 		}
 	}
 	ends("restore", b, func() {
-		_, err := ec2.MarkRestored(t.Context(), s.FrontEnd().DB(), true)
-		s.Must(err)
+		s.Must(s.FrontEnd().DB().Write(t.Context(), func(tx store.Tx) error {
+			return tx.PutSetting(t.Context(), "restored", tx.Now().Format(time.RFC3339)) // as DB.Restore does
+		}))
 		s.Must(s.Stop())
 		s.Must(s.Start(t.Context()))
 	})

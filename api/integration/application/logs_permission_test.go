@@ -122,7 +122,7 @@ func TestRestoreKeepsGroupsAndKeys(t *testing.T) {
 				g, _, err1 := logs.Groups.Find(ctx, tx, s.arn)
 				g.KeyARN, g.Keys = "", nil
 				err2 := rollBack(ctx, tx, g)
-				merged, err3 := logs.Module.Encrypted.Merge(ctx, tx, []string{replaced}, "")
+				merged, err3 := logs.Module.Encrypted.Merge(ctx, tx, store.ReplacedFiles([]string{replaced}), "")
 				if len(merged.Kept) != kept { // a group that only gets keys still loses its newer settings
 					t.Errorf("reported as kept: %q, want %d", merged.Kept, kept)
 				}

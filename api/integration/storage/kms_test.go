@@ -200,7 +200,7 @@ func TestRestorePostponesDeletion(t *testing.T) {
 	kmsCall(s.Root, "ScheduleKeyDeletion", key).OK()
 	s.pass(29)
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-		return tx.PutSetting(ctx, "restored", tx.Now().Format(time.RFC3339)) // as ec2.MarkRestored does
+		return tx.PutSetting(ctx, "restored", tx.Now().Format(time.RFC3339)) // as DB.Restore does
 	}))
 	s.pass(6)
 	kmsCall(s.Root, "DescribeKey", key).OK("PendingDeletion")

@@ -22,9 +22,14 @@ import (
 const SQLite = "sqlite"
 
 // Restore restores a backup into c.Database, which is a URL or SQLite; without it, into the engine that c.Dir uses.
-// The caller holds the directory's lock.
+// The caller holds the directory's lock, except for a dry run.
 func Restore(ctx context.Context, c config.Config, from string, o backup.RestoreOptions) (backup.Restored, error) {
-	if err := finish(ctx, c.Dir); err != nil && !o.TakeOver { // what the journal needs may be lost
+	if o.DryRun {
+		if exists(filepath.Join(c.Dir, journalFile)) && !o.TakeOver {
+			return backup.Restored{}, errors.New("a migration of the database is unfinished, and a dry run cannot " +
+				"finish it: repeat eucad database migrate, or add --take-over to ignore it")
+		}
+	} else if err := finish(ctx, c.Dir); err != nil && !o.TakeOver { // what the journal needs may be lost
 		return backup.Restored{}, fmt.Errorf("finish the migration of the database: %w; if that cannot work any "+
 			"more, add --take-over", err)
 	}
@@ -45,6 +50,9 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 		return backup.Restored{}, err
 	}
 	done, err := backup.RestoreFrom(ctx, c.Dir, from, o, time.Now())
+	if o.DryRun {
+		return done, err
+	}
 	if err == nil {
 		err = remove(c.Dir, journalFile)
 	}
@@ -80,7 +88,7 @@ func intoPostgres(ctx context.Context, c, recorded config.Config, o *backup.Rest
 			return err
 		}
 	}
-	seen, err := fence(ctx, db, nil)
+	seen, err := fenceUnless(ctx, db, o.DryRun)
 	if err != nil {
 		return err
 	}
@@ -136,7 +144,7 @@ func outOfPostgres(ctx context.Context, recorded config.Config, o *backup.Restor
 	case !has:
 		return nil
 	}
-	switch seen, err = fence(ctx, db, nil); {
+	switch seen, err = fenceUnless(ctx, db, o.DryRun); {
 	case errors.Is(err, postgres.ErrMoved): // by an earlier attempt
 		return nil
 	case err != nil:
@@ -147,6 +155,14 @@ func outOfPostgres(ctx context.Context, recorded config.Config, o *backup.Restor
 	}
 	o.Installed = func(ctx context.Context) error { return explainLeader(db.MarkMoved(ctx, seen.Term, rand.Text())) }
 	return nil
+}
+
+// fenceUnless is fence, which a dry run skips because it ends the leader's term.
+func fenceUnless(ctx context.Context, db *postgres.Database, dryRun bool) (postgres.Leader, error) {
+	if dryRun {
+		return postgres.Leader{}, nil
+	}
+	return fence(ctx, db, nil)
 }
 
 func exporter(db *postgres.Database) func(context.Context, dbcopy.Files) error {

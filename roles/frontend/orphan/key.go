@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 
+	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -70,7 +71,7 @@ func (a *adoption) restoreKey(ctx context.Context, arn string) (exists bool, err
 func (a *adoption) mergeKeys(ctx context.Context, match func(kms.Key) bool) error {
 	var sources []kms.Source
 	for _, file := range slices.Backward(a.m.replacedStores()) {
-		source, _ := kms.ReadSource(file) // the restore has reported damage
+		source, _ := kms.ReadSource(store.ReplacedFile(file)) // the restore has reported damage
 		sources = append(sources, source.Select(match))
 	}
 	merged, err := kms.Merge(ctx, a.tx, sources...)
@@ -85,7 +86,7 @@ func (a *adoption) restoreSecrets(ctx context.Context, account string) error {
 	if err := a.mergeKeys(ctx, func(k kms.Key) bool { return k.AccountID == account }); err != nil {
 		return err
 	}
-	files := a.m.replacedStores()
+	files := store.ReplacedFiles(a.m.replacedStores())
 	slices.Reverse(files)
 	for _, m := range schema.Encrypting() {
 		merged, err := m.Encrypted.Merge(ctx, a.tx, files, account)

@@ -90,7 +90,7 @@ func (r *Restorer) Restore(ctx context.Context, in admin.ItemRestore) (out admin
 
 // prepare confirms that an owner exists, and takes lost KMS keys, by ID, from the backup. It returns lines to print.
 func (r *Restorer) prepare(ctx context.Context, from source, owner string, lost map[string]bool) ([]string, error) {
-	keys, err := kms.ReadSource(from.storeFile)
+	keys, err := kms.ReadSource(store.ReplacedFile(from.storeFile))
 	if err != nil {
 		return nil, err
 	}

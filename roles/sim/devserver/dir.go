@@ -123,8 +123,8 @@ func (s *Server) checkStore() error {
 	}
 	// A missing store has no rows, and the start explains an unreadable one.
 	name := filepath.Join(s.opt.Dir, frontend.StoreFile)
-	accounts, _ := store.ReadReplacedRows(store.Accounts, name)
-	nodes, _ := store.ReadReplacedRows(ec2.Nodes, name)
+	accounts, _ := store.ReadReplacedRows(store.Accounts, store.ReplacedFile(name))
+	nodes, _ := store.ReadReplacedRows(ec2.Nodes, store.ReplacedFile(name))
 	hosts := s.hosts()
 	_, hasAccount := accounts[accountID]
 	_, hasNode := nodes[hosts[0].Node.Name] // in case the user has deleted the account

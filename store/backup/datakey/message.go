@@ -6,7 +6,6 @@ import (
 
 	"eucad/store"
 	"eucad/store/module/kms"
-	"eucad/store/module/sqs"
 	"eucad/store/schema"
 	"eucad/store/traffic"
 )
@@ -14,9 +13,9 @@ import (
 // CheckMessages reports the queues that have messages which cannot be decrypted, once for each KMS key. dir has the
 // messages database. That is read first, so that the store has the keys of all its messages.
 func CheckMessages(ctx context.Context, read Reader, dir string, report func(Failure)) error {
-	var keys []sqs.DataKey
+	var keys []schema.MessageKey
 	err := schema.Messages().ReadFile(dir, func(rx traffic.Rx) (err error) {
-		keys, err = sqs.DataKeys(rx)
+		keys, err = schema.MessageKeys(rx)
 		return err
 	})
 	if errors.Is(err, traffic.ErrMissing) {

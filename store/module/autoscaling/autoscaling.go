@@ -38,6 +38,9 @@ var Module = store.Module{
 			Default: 200, Unit: "launch configurations", Per: "account", Fault: "LimitExceeded"},
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkGroups},
+	Restore:    restorePolicies,
+	Restored:   restoreRules,
+	Suspended:  restartDeadlines,
 	ARN: func(_, _, id string) string {
 		if !strings.HasPrefix(id, "arn:") {
 			return ""

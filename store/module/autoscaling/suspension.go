@@ -6,20 +6,20 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
-
-// SuspensionReason is that of instances that the operator stopped with their account. Their groups start them again.
-var SuspensionReason = cloud.StateReason{Code: "Server.ScheduledStop",
-	Message: "Server.ScheduledStop: Stopped because its account is suspended"}
 
 // Halted reports whether an instance is stopping or stopped because its account was suspended.
 func Halted(i *cloud.Instance) bool {
-	return (i.State == cloud.Stopping || i.State == cloud.Stopped) && i.Reason != nil && *i.Reason == SuspensionReason
+	return (i.State == cloud.Stopping || i.State == cloud.Stopped) && i.Reason != nil && *i.Reason == ec2.SuspensionReason
 }
 
-// RestartDeadlines gives an account's hooks, refreshes and health checks their full time after its suspension, during
+// restartDeadlines gives an account's hooks, refreshes and health checks their full time after its suspension, during
 // which it could not meet them.
-func RestartDeadlines(ctx context.Context, tx store.Tx, account string) error {
+func restartDeadlines(ctx context.Context, tx store.Tx, account string, s store.Suspension) error {
+	if s != store.Resumed {
+		return nil
+	}
 	groups, err := Groups.List(ctx, tx, account)
 	for _, g := range groups {
 		if err := g.restartDeadlines(ctx, tx); err != nil {

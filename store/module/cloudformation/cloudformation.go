@@ -43,6 +43,8 @@ var Module = store.Module{
 			Fault: "LimitExceededException"},
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkStacks},
+	Restore:    restorePolicies,
+	Restored:   restoreRules,
 	ARN: func(_, _, id string) string {
 		if strings.HasPrefix(id, "arn:") {
 			return id
@@ -62,6 +64,9 @@ func part(kind store.Kind) store.Noun {
 func Key(stackID, name string) string {
 	return stackID[strings.LastIndexByte(stackID, '/')+1:] + "/" + name
 }
+
+// SealLabel returns the label under which a row's secrets are sealed.
+func SealLabel(id string) string { return "cloudformation " + id }
 
 func checkStacks(ctx context.Context, rx store.Rx) ([]string, error) {
 	return rx.Column(ctx, `

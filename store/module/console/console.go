@@ -10,7 +10,8 @@ import (
 
 // Module is the console's part of the store.
 var Module = store.Module{Name: "console", Tables: []store.AnyTable{Sessions, Providers, Rules},
-	ARN: func(_, _, _ string) string { return "" }} // a session is no resource of an API
+	Restore: restorePolicies,
+	ARN:     func(_, _, _ string) string { return "" }} // a session is no resource of an API
 
 const notForHosts = "only the front end serves the console"
 

@@ -27,6 +27,8 @@ var Module = store.Module{
 	Quotas: []cloud.Quota{{Kind: QuotaPolicies, Name: "Policies per Region", Default: 100, Unit: "lifecycle policies",
 		Per: "account", Fault: "LimitExceededException"}},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkBackups},
+	Restore:    restorePolicies,
+	Restored:   restoreRules,
 	ARN:        ARN,
 }
 
@@ -79,7 +81,7 @@ const notForHosts = "only the front end runs lifecycle policies"
 
 // Policies are the lifecycle policies of all accounts.
 var Policies = store.NewTable(
-	store.Noun{Kind: KindPolicy, NotForHosts: notForHosts, Tombstones: true,
+	store.Noun{Kind: KindPolicy, NotForHosts: notForHosts,
 		Uses: []store.Use{{Kind: "'" + QuotaPolicies + "'", N: "1"}}},
 	func(p *Policy) (id, account string) { return p.ID, p.AccountID },
 	store.Column[Policy]{Name: "due", Value: func(p *Policy) any {

@@ -117,24 +117,28 @@ func PutGuestCA(ctx context.Context, tx store.Tx, ca authority.State) error {
 	return tx.PutSetting(ctx, authority.Guests.Setting(), string(ca.Secret()))
 }
 
-// KeepNewerGuestCA gives a restored store the guests' CA of the store file that it replaces, if that is readable and
-// newer. Running guests trust that one, and the former key may be compromised.
-func KeepNewerGuestCA(ctx context.Context, tx store.Tx, replaced string) error {
-	var newer authority.State
-	store.ReadEachFile([]string{replaced}, func(c *sqlite.Conn) error {
+// keepNewerGuestCA gives a restored store the newest readable guests' CA of the stores that it replaces. Running guests
+// trust that one, and the former key may be compromised.
+func keepNewerGuestCA(ctx context.Context, r *store.Restoration) error {
+	newest, ok, _ := GuestCA(ctx, r.Rx) // a damaged one is replaced too
+	superseded := false
+	store.ReadEachFile(r.Recent, func(c *sqlite.Conn) error {
 		key, sealed := authority.Guests.Setting(), ""
 		if err := c.Row(`SELECT value FROM setting WHERE key = ?`, key).Scan(&sealed); err != nil {
 			return err
 		}
-		text, err := tx.SettingKey().Unseal(key, sealed)
-		if err == nil {
-			newer, err = authority.Parse([]byte(text))
+		text, err := r.SettingKey().Unseal(key, sealed)
+		if err != nil {
+			return err
+		}
+		ca, err := authority.Parse([]byte(text))
+		if err == nil && (!ok || ca.Supersedes(newest)) {
+			newest, ok, superseded = ca, true, true
 		}
 		return err
 	})
-	restored, ok, _ := GuestCA(ctx, tx.Rx) // a damaged one is replaced too
-	if newer.Key == nil || ok && !newer.Supersedes(restored) {
+	if !superseded {
 		return nil
 	}
-	return PutGuestCA(ctx, tx, newer)
+	return PutGuestCA(ctx, r.Tx, newest)
 }

@@ -29,6 +29,8 @@ var Module = store.Module{
 	Invariants: []func(context.Context, store.Rx) ([]string, error){
 		checkUse, checkCapacity, checkReservations, checkDevices, checkHosts,
 	},
+	Restore:       restorePolicies,
+	Restored:      restoreRules,
 	ARN:           resourceARN,
 	Observers:     eventObservers(),
 	NewState:      newState,

@@ -138,7 +138,7 @@ func mapImported(
 }
 
 // HashUsed reports whether anything still needs the content with this hash: a row
-// of a noun that has a column for it, an active import, or what an instance boots with. See Renew, too.
+// of a noun that has a column for it, an active import, or what an instance boots with. See keepUnknownImages.
 func HashUsed(ctx context.Context, rx store.Rx, hash string) (bool, error) {
 	query := `SELECT EXISTS (SELECT 1 FROM instance WHERE state <> 'terminated' AND instr(body, ?1) > 0)
 		OR EXISTS (SELECT 1 FROM transfer WHERE state = 'active' AND instr(body, ?1) > 0)

@@ -165,3 +165,7 @@ func releaseVolume(ctx context.Context, tx store.Tx, v cloud.Volume) error {
 	}
 	return Volumes.Put(ctx, tx, v)
 }
+
+// SuspensionReason is that of instances that the operator stopped with their account. Their groups start them again.
+var SuspensionReason = cloud.StateReason{Code: "Server.ScheduledStop",
+	Message: "Server.ScheduledStop: Stopped because its account is suspended"}

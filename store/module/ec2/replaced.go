@@ -1,7 +1,6 @@
 package ec2
 
 import (
-	"context"
 	"errors"
 
 	"eucad/store"
@@ -27,7 +26,7 @@ func ReadReplaced(files ...string) Replaced {
 	r := Replaced{map[string]cloud.Account{}, map[string]cloud.Instance{}, map[string]cloud.Interface{},
 		map[string]cloud.Volume{}, map[string]cloud.Snapshot{}, map[string]cloud.Image{},
 		map[string][]cloud.Tag{}}
-	store.ReadEachFile(files, func(c *sqlite.Conn) error {
+	store.ReadEachFile(store.ReplacedFiles(files), func(c *sqlite.Conn) error {
 		return errors.Join(store.Salvage(c, store.KindAccount, r.Accounts), store.Salvage(c, KindInstance, r.Instances),
 			store.Salvage(c, KindInterface, r.Interfaces), store.Salvage(c, KindVolume, r.Volumes),
 			store.Salvage(c, KindSnapshot, r.Snapshots), store.Salvage(c, KindImage, r.Images), r.salvageTags(c))
@@ -56,71 +55,4 @@ func (r Replaced) salvageTags(c *sqlite.Conn) error {
 		r.Tags[t.ResourceID] = append(r.Tags[t.ResourceID], t)
 	}
 	return rows.Err()
-}
-
-// ProtectKeptVolumes keeps a restored store from deleting volumes whose owners chose to keep them after the backup.
-// replaced is the file of the store that this one replaces; it may be missing or damaged. Where that file has the
-// volume, its DeleteOnTermination wins. The other volumes become Unconfirmed, and their number is returned.
-func ProtectKeptVolumes(ctx context.Context, db *store.DB, replaced string) (unconfirmed int, err error) {
-	newer := ReadReplaced(replaced).Volumes
-	err = db.Write(ctx, func(tx store.Tx) error {
-		unconfirmed = 0
-		all, err := Volumes.All(ctx, tx)
-		if err != nil {
-			return err
-		}
-		for _, v := range all {
-			if v.Hidden() || !v.Turn(func(a *cloud.VolumeAttachment) bool { return a.DeleteOnTermination }) {
-				continue
-			}
-			n, known := newer[v.ID]
-			switch {
-			case known && !n.Unconfirmed:
-				err = keepAttachments(ctx, tx, v, func(instance string) bool {
-					return n.State != cloud.VolumeDeleting && (!n.TurnTo(instance) || !n.DeleteOnTermination)
-				})
-			case v.Pool == cloud.PoolNetwork:
-				v.Unconfirmed = true
-				unconfirmed++
-				err = Volumes.Put(ctx, tx, v)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return unconfirmed, err
-}
-
-// ConfirmVolume settles an Unconfirmed volume. If its data outlived the store, it is kept on termination from now
-// on, which its owner can see and change. Otherwise there is nothing to protect.
-func ConfirmVolume(ctx context.Context, tx store.Tx, v cloud.Volume, hasData bool) error {
-	v.Unconfirmed = false
-	if err := Volumes.Put(ctx, tx, v); err != nil {
-		return err
-	}
-	return keepAttachments(ctx, tx, v, func(string) bool { return hasData })
-}
-
-// keepAttachments clears DeleteOnTermination on the attachments of v to the instances that keep selects.
-func keepAttachments(ctx context.Context, tx store.Tx, v cloud.Volume, keep func(instance string) bool) error {
-	for _, a := range v.Attachments() {
-		if !a.DeleteOnTermination || !keep(a.InstanceID) {
-			continue
-		}
-		i, _, err := Instances.Find(ctx, tx, a.InstanceID)
-		if err != nil {
-			return err
-		}
-		for n, m := range i.Volumes {
-			if m.VolumeID == v.ID {
-				err = errors.Join(KeepVolume(ctx, tx, &i, n, true), Instances.Put(ctx, tx, i))
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -12,10 +12,13 @@ import (
 func TestLeasesAfterRestore(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), open(t)
+	if db.Postgres() {
+		t.Skip("a restore prepares its store in SQLite")
+	}
 	v := cloud.Volume{ID: "vol-1", AccountID: "a", Pool: cloud.PoolNetwork}
 	v.Lend("n1")
 	put := db.Write(ctx, func(tx store.Tx) error { return Volumes.Put(ctx, tx, v) })
-	_, renew := Renew(ctx, db, nil)
+	_, renew := db.Restore(ctx, store.RestoreOptions{})
 	err := errors.Join(put, renew, db.Read(ctx, func(rx store.Rx) (err error) {
 		v, _, err = Volumes.Find(ctx, rx, v.ID)
 		return err

@@ -15,8 +15,8 @@ import (
 var SiteNetworks = store.NewTable(store.Noun{Kind: KindSiteNetwork},
 	func(n *cloud.SiteNetwork) (id, account string) { return n.ID, "" })
 
-// SiteGrants have tombstones, so that a restore does not undo a revocation.
-var SiteGrants = store.NewTable(store.Noun{Kind: KindSiteGrant, Tombstones: true},
+// SiteGrants allow VPCs on site networks.
+var SiteGrants = store.NewTable(store.Noun{Kind: KindSiteGrant},
 	func(g *cloud.SiteGrant) (id, account string) { return g.ID, g.AccountID },
 	// A column called vpc_id would keep the VPC from being deleted.
 	column("granted_vpc", func(g *cloud.SiteGrant) any { return g.VpcID }))

@@ -31,6 +31,9 @@ var Module = store.Module{
 		FormerLogSources},
 	Quotas:     quotas,
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkParents, checkConfigs, checkNodes},
+	Restore:    restorePolicies,
+	Restored:   restoreRules,
+	Suspended:  followSuspension,
 	ARN: func(_, _, id string) string {
 		if !strings.HasPrefix(id, "arn:") {
 			return ""

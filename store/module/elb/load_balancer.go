@@ -110,7 +110,7 @@ func (lb *LoadBalancer) Add(ctx context.Context, tx store.Tx, site cloud.Site) e
 
 // Delete removes lb with its nodes, listeners and rules. Its target groups remain.
 func (lb *LoadBalancer) Delete(ctx context.Context, tx store.Tx) error {
-	if Attributes(lb.Attributes).on("deletion_protection.enabled") {
+	if Attributes(lb.Attributes).on(deletionProtection) {
 		return cloud.Faultf("OperationNotPermitted",
 			"Load balancer '%s' cannot be deleted because deletion protection is enabled", lb.ARN)
 	}
@@ -159,9 +159,16 @@ func (lb *LoadBalancer) InZone(zone string) bool {
 // HostedZoneID is the zone by which an alias record names a load balancer. It is AWS's for us-east-1.
 const HostedZoneID = "Z35SXDOTRQ7X7K"
 
-// SetStopped closes the listeners of an account's load balancers, or opens them again. Redirects and fixed
+func followSuspension(ctx context.Context, tx store.Tx, account string, s store.Suspension) error {
+	if s == store.Suspended {
+		return nil
+	}
+	return setStopped(ctx, tx, account, s == store.Stopped)
+}
+
+// setStopped closes the listeners of an account's load balancers, or opens them again. Redirects and fixed
 // responses would otherwise outlast its stopped instances.
-func SetStopped(ctx context.Context, tx store.Tx, account string, stop bool) error {
+func setStopped(ctx context.Context, tx store.Tx, account string, stop bool) error {
 	all, err := LoadBalancers.List(ctx, tx, account)
 	for _, lb := range all {
 		if err == nil && lb.Stopped != stop {

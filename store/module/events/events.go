@@ -36,6 +36,8 @@ var Module = store.Module{
 			Fault: "LimitExceededException"},
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkParents},
+	Restore:    restorePolicies,
+	Restored:   restoreRules,
 	ARN:        func(_, _, id string) string { return id },
 }
 

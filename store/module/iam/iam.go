@@ -30,7 +30,9 @@ var Module = store.Module{
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkAliases, checkEntities, checkPolicies,
 		checkCredentials},
-	ARN: resourceARN,
+	Restore:  restorePolicies,
+	Restored: restoreRules,
+	ARN:      resourceARN,
 }
 
 func quota(kind, name string, limit int64) cloud.Quota {

@@ -50,7 +50,7 @@ func UnwrapWithReplaced(rx store.Rx, wrapped []byte, files []string) []byte {
 	}
 	// After several restores, each store may have different material for the same rotation.
 	for _, file := range slices.Backward(files) {
-		readable, _ := store.ReadReplacedRows(keys, file) // the caller has other sources
+		readable, _ := store.ReadReplacedRows(keys, store.ReplacedFile(file)) // the caller has other sources
 		k := readable[m.KeyID]
 		if key, err := k.open(rx, m, diskContext); err == nil {
 			return key

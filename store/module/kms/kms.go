@@ -34,6 +34,9 @@ var Module = store.Module{
 	},
 	KeyWrapper: diskWrapper{},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkKeys, checkReferences},
+	Recover:    []store.RestoreRule{recoverKeys},
+	Restore:    restorePolicies,
+	Restored:   restoreRules,
 	ARN: func(region, account, id string) string {
 		if alias, ok := strings.CutPrefix(id, account+"/"); ok {
 			return ARN(region, account, alias)

@@ -25,7 +25,7 @@ type Source struct {
 }
 
 // ReadSource reads a store file. If that is missing or damaged, it returns an error with what it could read.
-func ReadSource(file string) (Source, error) {
+func ReadSource(file store.ReplacedStore) (Source, error) {
 	all, keysErr := store.ReadReplacedRows(keys, file)
 	named, aliasesErr := store.ReadReplacedRows(aliases, file)
 	granted, grantsErr := store.ReadReplacedRows(grants, file)

@@ -75,7 +75,7 @@ func eachKeyUse(ctx context.Context, r store.Reader, fn func(account, name, keyI
 }
 
 // readReplaced keeps the groups and data keys that a restored store lacks, because their events outlive the restore.
-func readReplaced(file string) (found []*store.ReplacedResource, err error) {
+func readReplaced(file store.ReplacedStore) (found []*store.ReplacedResource, err error) {
 	all, err := store.ReadReplacedRows(Groups, file)
 	for _, g := range all {
 		found = append(found,

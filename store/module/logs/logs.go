@@ -53,6 +53,8 @@ var Module = store.Module{
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkKeys},
 	Encrypted: &store.Encrypted{Noun: "log group", EachKeyUse: eachKeyUse, EachUndecryptable: eachUndecryptable,
 		OnlyNew: true, ReadReplaced: readReplaced},
+	Restore:  restorePolicies,
+	Restored: restoreRules,
 	ARN: func(_, _, id string) string {
 		if !strings.HasPrefix(id, "arn:") { // a policy for the whole account has none
 			return ""

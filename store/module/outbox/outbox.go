@@ -21,9 +21,10 @@ const Kind store.Kind = "outbox_entry"
 
 // Module is the outbox's part of the store.
 var Module = store.Module{
-	Name:   "outbox",
-	Tables: []store.AnyTable{entries},
-	ARN:    func(_, _, _ string) string { return "" },
+	Name:    "outbox",
+	Tables:  []store.AnyTable{entries},
+	Restore: restorePolicies,
+	ARN:     func(_, _, _ string) string { return "" },
 }
 
 var entries = store.NewTable(

@@ -10,7 +10,7 @@ import (
 	"eucad/store/module/kms"
 )
 
-func readReplaced(file string) (found []*store.ReplacedResource, err error) {
+func readReplaced(file store.ReplacedStore) (found []*store.ReplacedResource, err error) {
 	all, err1 := store.ReadReplacedRows(secrets, file)
 	rows, err2 := store.ReadReplacedRows(values, file)
 	for _, s := range all {

@@ -28,6 +28,7 @@ var Module = store.Module{
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkValues},
 	Encrypted: &store.Encrypted{Noun: "secret", EachKeyUse: eachKeyUse, EachUndecryptable: eachUndecryptable,
 		ReadReplaced: readReplaced},
+	Restore: restorePolicies,
 	ARN: func(_, _, id string) string {
 		if !strings.HasPrefix(id, "arn:") { // a value has none
 			return ""

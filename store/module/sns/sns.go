@@ -34,7 +34,9 @@ var Module = store.Module{
 			Fault: "SubscriptionLimitExceeded"},
 		FanOutQuota, EmailQuota,
 	},
-	ARN: func(_, _, id string) string { return id },
+	Restore:  restorePolicies,
+	Restored: restoreRules,
+	ARN:      func(_, _, id string) string { return id },
 }
 
 const notForHosts = "only the front end delivers notifications"

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"eucad/store"
+	"eucad/store/traffic"
 )
 
 // encrypted serves only restores. The store holds no data keys of queues; see DataKeys.
@@ -13,7 +14,7 @@ var encrypted = store.Encrypted{Noun: "queue", OnlyNew: true, ReadReplaced: read
 }
 
 // readReplaced keeps the queues that a restored store lacks, because their messages outlive the restore.
-func readReplaced(file string) (found []*store.ReplacedResource, err error) {
+func readReplaced(file store.ReplacedStore) (found []*store.ReplacedResource, err error) {
 	all, err := store.ReadReplacedRows(Queues, file)
 	for _, q := range all {
 		found = append(found,
@@ -27,4 +28,23 @@ func (q *Queue) keepIfAbsent(ctx context.Context, tx store.Tx) (bool, error) {
 		return false, err
 	}
 	return true, Queues.Put(ctx, tx, *q)
+}
+
+var restorePolicies = []store.RestorePolicy{store.Merge(Queues, mergeQueue)}
+
+var restoreRules = []store.RestoreRule{keepRecreated}
+
+func mergeQueue(q, newest *Queue) {
+	deleted := newest.ARN == "" || newest.ID != q.ID
+	store.MergeResourcePolicy(&q.Policy, &q.Bindings, newest.Policy, newest.Bindings, deleted)
+	if !deleted {
+		q.Retention = max(q.Retention, newest.Retention)
+		q.RedrivePermission, q.RedriveSources = newest.RedrivePermission, newest.RedriveSources
+	}
+}
+
+// keepRecreated takes the queues that were deleted and created again since the backup, if the messages database is
+// kept. That has their messages, and no longer those of their predecessors.
+func keepRecreated(ctx context.Context, r *store.Restoration) error {
+	return store.KeepRecreated(ctx, r, Queues, string(traffic.Messages), func(q *Queue) string { return q.ID })
 }

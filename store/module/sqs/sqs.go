@@ -32,6 +32,8 @@ var Module = store.Module{
 	Quotas: []cloud.Quota{
 		{Kind: QuotaQueues, Name: "Queues", Default: 1000, Unit: "queues", Per: "account", Fault: "OverLimit"}, ByteQuota},
 	Encrypted: &encrypted,
+	Restore:   restorePolicies,
+	Restored:  restoreRules,
 	ARN:       func(_, _, id string) string { return id },
 }
 

@@ -10,13 +10,8 @@ import (
 	"eucad/store/module/kms"
 )
 
-// ReplacedParameters is store.ReadReplacedRows for parameters.
-func ReplacedParameters(file string) (map[string]Parameter, error) {
-	return store.ReadReplacedRows(parameters, file)
-}
-
-func readReplaced(file string) (found []*store.ReplacedResource, err error) {
-	all, err1 := ReplacedParameters(file)
+func readReplaced(file store.ReplacedStore) (found []*store.ReplacedResource, err error) {
+	all, err1 := store.ReadReplacedRows(parameters, file)
 	history, err2 := store.ReadReplacedRows(versions, file)
 	for id, p := range all {
 		keep := func(ctx context.Context, tx store.Tx) (bool, error) {

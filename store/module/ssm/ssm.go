@@ -34,6 +34,7 @@ var Module = store.Module{
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkParameters},
 	Encrypted: &store.Encrypted{Noun: "parameter", EachKeyUse: eachKeyUse, EachUndecryptable: eachUndecryptable,
 		ReadReplaced: readReplaced},
+	Restore: restorePolicies,
 	ARN: func(region, account, id string) string {
 		path, own := strings.CutPrefix(id, account+"/")
 		if !own || strings.Contains(path, ":") { // an earlier version has no ARN

@@ -1,0 +1,35 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	"eucad/store/cloud"
+)
+
+// A Suspension is the operator's order for an account.
+type Suspension int
+
+// The orders.
+const (
+	Resumed   Suspension = iota
+	Suspended            // its calls are refused
+	Stopped              // and what it runs stops too
+)
+
+// SetSuspension suspends or resumes an account, and calls each module's hook.
+func (tx Tx) SetSuspension(ctx context.Context, a *cloud.Account, s Suspension) error {
+	if s == Resumed && !a.Suspended {
+		return nil
+	}
+	for _, m := range tx.c.modules {
+		if m.Suspended == nil {
+			continue
+		}
+		if err := m.Suspended(ctx, tx, a.ID, s); err != nil {
+			return fmt.Errorf("%s: %w", m.Name, err)
+		}
+	}
+	a.Suspended = s != Resumed
+	return Accounts.Put(ctx, tx, *a)
+}

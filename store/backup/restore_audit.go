@@ -1,0 +1,80 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"eucad/store"
+	"eucad/store/base/trouble"
+	"eucad/store/cloud/audit"
+)
+
+// maxAuditEvents bounds the memory for the calls that a restore reads from the audit trail.
+const maxAuditEvents = 100_000
+
+// A Doubt is what the audit trail adds to an incomplete history.
+type Doubt struct {
+	Calls      []audit.Event // since the backup, and able to revoke, protect or withdraw something
+	Unreadable error         // why there may be more
+
+	DisabledKeys []string // access keys that the Calls have deleted or disabled
+	ActiveKeys   int      // see store.Rx.KeysInDoubt
+}
+
+// harmlessVerbs begin the actions that take nothing away. Any other counts, so that a new action is not overlooked.
+var harmlessVerbs = []string{"Allocate", "Assume", "Authorize", "Copy", "Create", "Get", "Import", "Reboot", "Run"}
+
+// mayRestrict reports whether a call may have made a change that a restore should keep.
+func mayRestrict(e *audit.Event) bool {
+	return strings.Contains(e.Name, "Policy") || strings.Contains(e.Name, "Acl") || strings.Contains(e.Name, "Rule") ||
+		!slices.ContainsFunc(harmlessVerbs, func(verb string) bool { return strings.HasPrefix(e.Name, verb) })
+}
+
+// consultAudit reads the audit trail in dir, and disables the access keys that it shows as revoked.
+func (out *Restored) consultAudit(ctx context.Context, db *store.DB, dir string, broughtBack []string) error {
+	d := &out.Doubt
+	trail := audit.Open(filepath.Join(dir, auditDir), "", &trouble.List{Quiet: true})
+	query := audit.Query{From: out.Store.Since.Truncate(time.Second), Changes: true}
+	if d.Calls, d.Unreadable = trail.Search(ctx, query, maxAuditEvents); len(d.Calls) == maxAuditEvents {
+		d.Unreadable = fmt.Errorf("only its last %d changes were read", maxAuditEvents)
+	}
+	d.Calls = slices.DeleteFunc(d.Calls, func(e audit.Event) bool { return !mayRestrict(&e) })
+	revoked := revokedIn(d.Calls)
+	return db.Write(ctx, func(tx store.Tx) error {
+		keys, err := tx.KeysInDoubt(ctx)
+		for _, k := range keys {
+			a, _, _ := store.Accounts.Find(ctx, tx, k.AccountID) // the key names the ID of a damaged one
+			names := []string{k.ID, k.AccountID, a.Name}
+			if !slices.ContainsFunc(names, func(name string) bool { return revoked[name].After(k.Created) }) ||
+				slices.ContainsFunc(names, func(name string) bool { return slices.Contains(broughtBack, name) }) {
+				d.ActiveKeys++
+				continue
+			}
+			k.Inactive, d.DisabledKeys = true, append(d.DisabledKeys, k.ID)
+			err = errors.Join(err, store.AccessKeys.Put(ctx, tx, k))
+		}
+		return err
+	})
+}
+
+// revokedIn returns by when access keys and accounts were revoked. The trail lacks the status that UpdateAccessKey has
+// set, so that counts as disabling.
+func revokedIn(calls []audit.Event) map[string]time.Time {
+	revoked := map[string]time.Time{}
+	for _, e := range calls {
+		switch id := cmp.Or(e.Parameters["AccessKeyId"], e.Parameters["id"], e.Parameters["name"]); e.Name {
+		case "DeleteAccessKey", "DisableAccessKey", "UpdateAccessKey", "DeleteAccount":
+			revoked[id] = e.Time.Add(time.Second) // the trail has whole seconds
+		case "EnableAccessKey":
+			delete(revoked, id)
+		}
+	}
+	delete(revoked, "")
+	return revoked
+}

@@ -1,0 +1,65 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path/filepath"
+
+	"eucad/store"
+	"eucad/store/schema"
+)
+
+// renew prepares the restored store in tmp to replace the one in o.current, for the front end in dir.
+func (out *Restored) renew(ctx context.Context, tmp, dir string, o RestoreOptions, haveSnapshots bool) (err error) {
+	options := store.RestoreOptions{
+		Recent: store.ReplacedFiles(o.history.recent), Outdated: store.ReplacedFiles(o.history.outdated),
+		Lost: o.history.lost, BringBack: o.BringBack, HaveSnapshots: haveSnapshots,
+	}
+	if options.ImageHashes, err = imageHashes(dir, tmp, o.current); err != nil {
+		return err
+	}
+	for _, t := range out.Traffic {
+		if t.Kept {
+			options.KeptTrafficDBs = append(options.KeptTrafficDBs, string(t.Name))
+		}
+	}
+	db, err := schema.Open(filepath.Join(tmp, StoreFile))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	if err := out.applyPolicies(ctx, db, cmp.Or(firstWith(indexFile, tmp, o.current), tmp), options); err != nil {
+		return err
+	}
+	out.KMSUnreadable = errors.Join(out.KMSUnreadable, o.history.unreadableKeys(o.current))
+	if out.Store.InDoubt() {
+		if err := out.consultAudit(ctx, db, dir, o.BringBack); err != nil {
+			return err
+		}
+	}
+	if err := out.pauseDeletions(ctx, db, tmp, dir, o.current); err != nil || o.DryRun {
+		return err
+	}
+	return bindRestored(ctx, db, dir, tmp, o.current)
+}
+
+// applyPolicies runs the store's restore. The restored cloud's object index is in withIndex, if it has one.
+func (out *Restored) applyPolicies(ctx context.Context, db *store.DB, withIndex string, o store.RestoreOptions) error {
+	o.LacksSnapshot = func(string) bool { return false }
+	if index, _ := openIndex(withIndex); index != nil { // damage is reported after the store is restored
+		defer index.Close()
+		o.LacksSnapshot = func(id string) bool {
+			has, err := index.HasDisk(id)
+			return err == nil && !has
+		}
+	}
+	var err error
+	if out.Store, err = db.Restore(ctx, o); err != nil {
+		return err
+	}
+	return db.Read(ctx, func(rx store.Rx) (err error) {
+		out.Hosts, err = rx.IsolatedFrom(ctx)
+		return err
+	})
+}

@@ -1,0 +1,152 @@
+package ec2
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"eucad/store"
+	"eucad/store/cloud"
+)
+
+// keptSetting holds the hashes of the image files that keepUnknownImages keeps.
+const keptSetting = "kept-contents"
+
+// keepUnknownImages keeps the image files that nothing in the backup needs, because they may be newer.
+func keepUnknownImages(ctx context.Context, r *store.Restoration) error {
+	var unknown []string
+	for _, hash := range r.ImageHashes {
+		used, err := HashUsed(ctx, r.Rx, hash)
+		if err != nil {
+			return err
+		}
+		if !used {
+			unknown = append(unknown, hash)
+		}
+	}
+	if len(unknown) > 0 {
+		r.Notef("%d files belong to images that the backup does not know; they are kept.", len(unknown))
+	}
+	before, err := r.Setting(ctx, keptSetting) // by an earlier restore; HashUsed counts those as used
+	if err != nil {
+		return err
+	}
+	return r.PutSetting(ctx, keptSetting, strings.Join(append(strings.Fields(before), unknown...), " "))
+}
+
+// failLostSnapshots tells owners which snapshots have no data: those that were pending, and deleted ones whose blocks
+// the backup does not bring back.
+func failLostSnapshots(ctx context.Context, r *store.Restoration) error {
+	var pending, deleted []string
+	fail := func(s cloud.Snapshot, ids *[]string, why string) error {
+		s.State, s.Why, *ids = cloud.SnapshotError, "the cloud was restored from a backup "+why, append(*ids, s.ID)
+		return Snapshots.Put(ctx, r.Tx, s)
+	}
+	all, err := SnapshotsAtWork(ctx, r.Rx)
+	for _, s := range all {
+		err = cmp.Or(err, fail(s, &pending, "in which the snapshot was still pending"))
+	}
+	err = cmp.Or(err, store.EachRestored(ctx, r, Snapshots, func(s, newest *cloud.Snapshot) error {
+		gone := newest == nil || newest.State == cloud.SnapshotError
+		if !gone || s.State != cloud.SnapshotCompleted || s.Hash != "" || !r.LacksSnapshot(s.ID) {
+			return nil
+		}
+		return fail(*s, &deleted, "that lacks the data of this deleted snapshot")
+	}))
+	r.NoteList("These snapshots were pending and are now in the state error", pending)
+	r.NoteList("MISSING: only a backup made with --all has the data of these deleted snapshots, which are now in the "+
+		"state error", deleted)
+	return err
+}
+
+// setFallbacks names the snapshot from which each volume is recreated if it is lost.
+func setFallbacks(ctx context.Context, r *store.Restoration) error {
+	newest, _, err1 := backupSnapshots(ctx, r.Rx)
+	all, err2 := Volumes.All(ctx, r)
+	all = slices.DeleteFunc(all, func(v cloud.Volume) bool { return !holdsData(v) })
+	if err := cmp.Or(err1, err2); err != nil || len(all) == 0 {
+		return err
+	}
+	var unprotected []string
+	for _, v := range all {
+		s, ok := newest[v.ID]
+		if !ok || !r.HaveSnapshots {
+			unprotected = append(unprotected, v.ID)
+			continue
+		}
+		r.Notef("If %s no longer exists, it will be recreated from %s, taken at %s.", v.ID, s.ID,
+			s.Created.Format(time.RFC3339))
+		v.RestoreFrom = s.ID
+		if err := Volumes.Put(ctx, r.Tx, v); err != nil {
+			return err
+		}
+	}
+	r.Notef("If a zone's whole volume pool is lost, confirm that after the start: eucad storage accept volumes ZONE.")
+	r.NoteList("The backup does not hold the data of these volumes, which will be impaired unless their volume server "+
+		"still has them", unprotected)
+	return nil
+}
+
+// protectKeptVolumes keeps a restored store from deleting volumes whose owners chose to keep them after the backup.
+// A volume whose newest DeleteOnTermination is unknown becomes Unconfirmed.
+func protectKeptVolumes(ctx context.Context, r *store.Restoration) error {
+	unconfirmed := 0
+	all, err := Volumes.All(ctx, r)
+	for _, v := range all {
+		if err != nil || v.Hidden() || !v.Turn(func(a *cloud.VolumeAttachment) bool { return a.DeleteOnTermination }) {
+			continue
+		}
+		c := store.ChangeOf(r, Volumes, v.ID)
+		n := c.Newest
+		if v.Pool == cloud.PoolNetwork && (r.InDoubt(KindVolume, v.ID) || c.Deleted() || n != nil && n.Unconfirmed) {
+			v.Unconfirmed = true
+			unconfirmed++
+			err = Volumes.Put(ctx, r.Tx, v)
+		}
+		if err == nil && n != nil {
+			err = keepAttachments(ctx, r.Tx, v, func(instance string) bool {
+				return n.State != cloud.VolumeDeleting && (!n.TurnTo(instance) || !n.DeleteOnTermination)
+			})
+		}
+	}
+	if unconfirmed > 0 {
+		r.Notef("The backup cannot tell whether owners have since chosen to keep %d attached volumes. Those that still "+
+			"exist get DeleteOnTermination=false.", unconfirmed)
+	}
+	return err
+}
+
+// ConfirmVolume settles an Unconfirmed volume. If its data outlived the store, it is kept on termination from now
+// on, which its owner can see and change. Otherwise there is nothing to protect.
+func ConfirmVolume(ctx context.Context, tx store.Tx, v cloud.Volume, hasData bool) error {
+	v.Unconfirmed = false
+	if err := Volumes.Put(ctx, tx, v); err != nil {
+		return err
+	}
+	return keepAttachments(ctx, tx, v, func(string) bool { return hasData })
+}
+
+// keepAttachments clears DeleteOnTermination on the attachments of v to the instances that keep selects.
+func keepAttachments(ctx context.Context, tx store.Tx, v cloud.Volume, keep func(instance string) bool) error {
+	for _, a := range v.Attachments() {
+		if !a.DeleteOnTermination || !keep(a.InstanceID) {
+			continue
+		}
+		i, _, err := Instances.Find(ctx, tx, a.InstanceID)
+		if err != nil {
+			return err
+		}
+		for n, m := range i.Volumes {
+			if m.VolumeID == v.ID {
+				err = errors.Join(KeepVolume(ctx, tx, &i, n, true), Instances.Put(ctx, tx, i))
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
