@@ -156,6 +156,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("DELETE /accounts/{name}/policy", answer(s.removeAccountPolicy))
 	mux.Handle("GET /accounts/{name}/keys", answer(s.listKeys))
 	mux.Handle("POST /accounts/{name}/keys", answer(s.createKey))
+	mux.Handle("POST /keys/disable-in-doubt", answer(s.disableKeysInDoubt))
 	mux.Handle("POST /keys/{id}/disable", answer(s.disableKey))
 	mux.Handle("POST /keys/{id}/enable", answer(s.enableKey))
 	mux.Handle("DELETE /keys/{id}", answer(s.deleteKey))

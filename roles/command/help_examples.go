@@ -49,6 +49,7 @@ var examples = []struct{ command, lines string }{
    eucad node drain node1     # before maintenance
    eucad node uncordon node1  # afterwards`},
 	{"eucad restore", `
+   eucad restore --dry-run FILE.backup                       # only the report
    eucad restore FILE.backup                                 # in place
    eucad restore --take-over --key backup.key FILE.backup    # on a new host
    eucad restore --volume vol-0123456789abcdef0 FILE.backup  # one volume, while eucad runs`},

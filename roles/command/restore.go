@@ -22,6 +22,8 @@ func restoreCommand(p Program) *cli.Command {
 		ArgsUsage: "FILE|s3://BUCKET/KEY",
 		Description: "The replaced store and keys are kept in replaced-TIME in --dir. Guests, volumes and objects\n" +
 			"that are newer than the backup are left alone; eucad orphan list shows them.\n\n" +
+			"Revocations, protections and withdrawn schedules that are newer than the backup stay in force.\n" +
+			"The report names each change that is kept or rolled back.\n\n" +
 			"A restore into another directory is safe to run beside the live cloud: it deletes nothing\n" +
 			"from a shared --objects bucket, and contacts no host that has not connected to it.\n" +
 			"--take-over lifts both limits. It also works later, without FILE.\n\n" +
@@ -29,6 +31,9 @@ func restoreCommand(p Program) *cli.Command {
 			"nothing that exists. Run them on the leading front end while eucad is running.",
 		Flags: []cli.Flag{
 			backupKeyFlag(),
+			&cli.BoolFlag{Name: "dry-run", Usage: "print the report and change nothing; eucad may be running"},
+			&cli.StringSliceFlag{Name: "bring-back", Usage: "restore the account, resource or bucket `ID` as the backup " +
+				"has it, even if it was deleted or restricted since (repeatable)"},
 			&cli.BoolFlag{Name: "take-over", Usage: "declare that the original front end is permanently gone"},
 			&cli.BoolFlag{Name: "partial", Usage: "restore a backup made with --all even if some of its content is lost"},
 			&cli.BoolFlag{Name: "skip-objects",
@@ -50,7 +55,7 @@ func restoreCommand(p Program) *cli.Command {
 				return err
 			}
 			from := ""
-			if c.Args().Present() || !c.Bool("take-over") {
+			if c.Args().Present() || !c.Bool("take-over") || c.Bool("dry-run") || c.IsSet("bring-back") {
 				if from, err = argument(c); err != nil {
 					return err
 				}
@@ -65,6 +70,7 @@ func restoreCommand(p Program) *cli.Command {
 			lines, err := p.Restore(c.Context, cfg, from, backup.RestoreOptions{KeyFile: c.String("key"),
 				TakeOver: c.Bool("take-over"), Partial: c.Bool("partial"), SkipObjects: c.Bool("skip-objects"),
 				Bucket: c.String("bucket"), As: c.String("as"), Volume: c.String("volume"),
+				DryRun: c.Bool("dry-run"), BringBack: c.StringSlice("bring-back"),
 				OnWidened: c.String("widened-buckets"), Progress: progress.show})
 			progress.end()
 			for _, line := range lines {
@@ -79,10 +85,14 @@ func checkRestoreFlags(c *cli.Context) error {
 	if v := c.String("widened-buckets"); v != "" && v != backup.WidenedSkip && v != backup.WidenedRestore {
 		return fmt.Errorf("--widened-buckets must be skip or restore, not %q", v)
 	}
+	if slices.Contains(c.StringSlice("bring-back"), "") {
+		return errors.New("--bring-back is empty")
+	}
 	if c.IsSet("as") && !c.IsSet("bucket") {
 		return errors.New("--as needs --bucket")
 	}
-	item, others := "bucket", []string{"take-over", "skip-objects", "objects", "database", "widened-buckets"}
+	item, others := "bucket", []string{"take-over", "skip-objects", "objects", "database", "widened-buckets", "dry-run",
+		"bring-back"}
 	if c.IsSet("volume") {
 		item, others = "volume", append(others, "bucket", "partial")
 	}
