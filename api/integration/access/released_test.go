@@ -2,6 +2,7 @@ package access
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"log"
 	"log/slog"
 	"os"
@@ -36,15 +37,17 @@ func TestOldIAMMarkers(t *testing.T) {
 
 func TestOldQuotaTokens(t *testing.T) {
 	t.Parallel()
-	c := servicetest.New(t).Root
+	s := servicetest.New(t)
+	c := s.Root
 	c.JSON("servicequotas:ListServices", `{"NextToken": "ebs", "MaxResults": 1}`).OK(`"ec2"`)
 	for action, input := range map[string]string{"ListServiceQuotas": `"ServiceCode": "vpc"`,
 		"ListAWSDefaultServiceQuotas": `"ServiceCode": "vpc"`, "GetQuotaUtilizationReport": `"ReportId": "current"`} {
 		var all, rest struct{ Quotas [2]struct{ QuotaCode string } }
-		c.JSON("servicequotas:"+action, "{"+input+"}").OK().Decode(&all)
-		c.JSON("servicequotas:"+action, "{"+input+`, "NextToken": "`+all.Quotas[0].QuotaCode+`"}`).OK().Decode(&rest)
-		if rest.Quotas[0] != all.Quotas[1] {
-			t.Errorf("%s continues %v with %v", action, all, rest)
+		list := func(members string) []byte { return []byte(c.JSON("servicequotas:"+action, "{"+members+"}").OK().Body) }
+		s.Must(json.Unmarshal(list(input), &all))
+		s.Must(json.Unmarshal(list(input+`, "NextToken": "`+all.Quotas[0].QuotaCode+`"`), &rest))
+		if got, want := rest.Quotas[0].QuotaCode, all.Quotas[1].QuotaCode; got != want {
+			t.Errorf("%s continues with %s, want %s", action, got, want)
 		}
 	}
 }
