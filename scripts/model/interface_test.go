@@ -79,10 +79,11 @@ func (c *cloud) observeInterface() map[string]bool {
 		"account delete carol", "audit", "check", "credentials", "doctor --libvirt /dev/null", "events", "explain INSTANCE",
 		"image import --name second FILE", "instances", "members", "node list", "node room", "node cordon head",
 		"node uncordon head", "node drain head", "orphan list", "tasks", "token create --zone ZONE", "token list", "top",
-		"usage", "instance stop INSTANCE",
+		"usage", "instance stop INSTANCE", "image list", "ca list", "deletions status",
+		"replay --quiet --generate --vms 5 --seed 1 --seed 2",
 	} {
 		name := regexp.MustCompile(` (--.*|carol|head|INSTANCE)$`).ReplaceAllString(command, "")
-		if !has["flag "+name+" --json"] {
+		if !has["flag "+name+" --json"] || name == "replay" && !has["flag replay --generate"] {
 			continue
 		}
 		out := c.eucad(strings.Fields(words.Replace(command) + " --json")...)

@@ -15,7 +15,16 @@ import (
 // A release's full backup alone brings back every byte, after the front end's disk and the volume pool are lost.
 func TestReleasedFullBackup(t *testing.T) {
 	t.Parallel()
-	c, m := unpackRelease(t, postgresRelease)
+	for _, r := range releases {
+		if r.fullBackups {
+			t.Run(r.commit, func(t *testing.T) { testFullBackup(t, r) })
+		}
+	}
+}
+
+func testFullBackup(t *testing.T, r release) {
+	t.Parallel()
+	c, m := unpackRelease(t, r)
 	c.rewritePacks(c.dir, encryptPack)
 	c.must(os.RemoveAll(c.path("head/volumes")))
 	out := c.eucad("restore", "--take-over", "--key", c.loseFrontEnd(), c.files("backup/full/*.backup")[0])
@@ -37,7 +46,7 @@ func TestReleasedFullBackup(t *testing.T) {
 	}
 	m.Rows["DescribeVolumes"] = rows
 	forgetDeleteOnTermination(m)
-	c.verifyRelease(postgresRelease, m)
+	c.verifyRelease(r, m)
 }
 
 // rewritePacks converts the packs of the fixture in dir. The archive has them decrypted, or they would not compress.

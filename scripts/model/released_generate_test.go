@@ -72,6 +72,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 			if r.localDisks {
 				c.useLibvirt()
 			}
+			c.keepObjectsCompressible(r)
 			c.bootWithTokenArgument(r.localDisks)
 			m := c.fill(r)
 			c.head.stop(syscall.SIGTERM)
@@ -110,6 +111,13 @@ func rerunInNetworkNamespace(t *testing.T, env ...string) bool {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return true
+}
+
+// keepObjectsCompressible turns off default encryption, which would add 12 MiB to a fixture. fill encrypts two objects.
+func (c *cloud) keepObjectsCompressible(r release) {
+	if r.services && *updateReleased {
+		c.front.args = append(c.front.args, "--unencrypted-buckets")
+	}
 }
 
 // useLibvirt makes the head run real guests on a private libvirtd.
@@ -205,12 +213,19 @@ func (c *cloud) fill(r release) manifest {
 		m.Objects["/bucket/kms"] = storedObject{35, 1000}
 		a.putUnder(a.createKey(), "/bucket/kms", pattern(35, 1000))
 	}
+	if r.services {
+		m.Services = c.fillServices(m.Image)
+	}
 	a.terminate(other)
 	if r.fullBackups {
 		if *updateReleased { // saveFixture cannot change what backups hold
 			c.setIndexHome(c.dir, "unknown")
 		}
 		c.eucad("backup", "--all", "--snapshot-volumes", "--to", c.path("backup/full"))
+		if *updateReleased { // the store records where that backup is
+			c.editDatabase(c.path("front/eucad.db"),
+				`UPDATE setting SET value = replace(value, '`+c.dir+`', '/mnt'); VACUUM`)
+		}
 	}
 	for _, action := range []string{"Addresses", "Images", "KeyPairs", "NetworkInterfaces", "SecurityGroups", "Snapshots",
 		"Subnets", "Tags", "Volumes", "Vpcs", "Instances"} {
@@ -298,9 +313,13 @@ func (c *cloud) fillObjects(m *manifest) {
 
 // setIndexHome removes this machine's ID and path from the object index below dir.
 func (c *cloud) setIndexHome(dir, home string) {
-	index, err := sqlite.Open(filepath.Join(dir, "front/objects/index.db"), waitMax)
+	c.editDatabase(filepath.Join(dir, "front/objects/index.db"), `UPDATE origin SET home = '`+home+`'; VACUUM`)
+}
+
+func (c *cloud) editDatabase(file, script string) {
+	db, err := sqlite.Open(file, waitMax)
 	c.must(err)
-	c.must(errors.Join(index.Script(`UPDATE origin SET home = '`+home+`'; VACUUM`), index.Close()))
+	c.must(errors.Join(db.Script(script), db.Close()))
 }
 
 // saveFixture archives the stopped cloud as if its state directories had been /var/lib/eucad.

@@ -27,21 +27,31 @@ func (c *cloud) psql(url string, args ...string) {
 func TestReleasedDatabase(t *testing.T) {
 	tier.Require(t, tier.Postgres)
 	t.Parallel()
-	if *updateReleased {
-		recordDatabase(t, postgresRelease)
+	for _, r := range releases {
+		if r.postgres {
+			t.Run(r.commit, func(t *testing.T) { testDatabase(t, r) })
+		}
 	}
-	c, m := unpackRelease(t, postgresFixture(postgresRelease))
+}
+
+func testDatabase(t *testing.T, r release) {
+	t.Parallel()
+	if *updateReleased {
+		recordDatabase(t, r)
+	}
+	c, m := unpackRelease(t, postgresFixture(r))
 	url := pgtest.URL(t)
 	c.psql(url, "--file", c.path("backup/database.sql"))
 	c.front.args = append(c.front.args, "--database", url)
 	c.startAndRejoin(m)
-	c.verifyRelease(postgresRelease, m)
+	c.verifyRelease(r, m)
 }
 
 func recordDatabase(t *testing.T, r release) {
 	c, url := newCloud(t), pgtest.URL(t)
 	c.binary = releasedBinary(t, r)
 	c.front.args = append(c.front.args, "--database", url)
+	c.keepObjectsCompressible(r)
 	c.bootWithTokenArgument(false)
 	r.fullBackups = false // they have the same format on both engines
 	m := c.fill(r)

@@ -28,13 +28,15 @@ type release struct {
 	identities bool // it has IAM and KMS
 
 	fullBackups bool // its fixture has one, with snapshots of all volumes
+	postgres    bool // it also has a fixture in PostgreSQL
+	services    bool // it has the messages and telemetry databases; see fillServices
 }
 
 var (
 	firstRelease = release{commit: "14ec411", localDisks: true} // store schema 5
 
-	// postgresRelease is 0.10.0, with store schema 73. It also has a fixture in PostgreSQL.
-	postgresRelease = release{commit: "ef88efab", secrets: true, identities: true, fullBackups: true}
+	// postgresRelease is 0.10.0, with store schema 73.
+	postgresRelease = release{commit: "ef88efab", secrets: true, identities: true, fullBackups: true, postgres: true}
 
 	releases = []release{
 		firstRelease,
@@ -42,6 +44,8 @@ var (
 		{commit: "0126c1a", secrets: true}, // 0.8.0, store schema 65
 		{commit: "0e14981", secrets: true, identities: true}, // 0.9.0, store schema 72
 		postgresRelease,
+		// 0.11.0, store schema 102
+		{commit: "9ad16c91", secrets: true, identities: true, fullBackups: true, postgres: true, services: true},
 	}
 )
 
@@ -57,6 +61,7 @@ type manifest struct {
 	Images    map[string][]uint64 // the content of their root devices
 	Objects   map[string]storedObject
 	User      admin.Credentials `json:",omitzero"` // may only read objects
+	Services  storedServices    `json:",omitzero"`
 }
 
 type storedObject struct {
@@ -137,6 +142,9 @@ func TestReleasedBackups(t *testing.T) {
 			for _, name := range []string{"images", "objects"} { // which that release's backups do not hold
 				c.must(os.Rename(filepath.Join(lost, name), filepath.Join(c.front.dir, name)))
 			}
+			for _, name := range append(c.files("lost/messages.db*"), c.files("lost/telemetry.db*")...) { // nor these
+				c.must(os.Rename(name, filepath.Join(c.front.dir, filepath.Base(name))))
+			}
 			c.eucad("restore", "--key", filepath.Join(lost, "backup.key"), c.files("backup/*.backup")[0])
 			for _, name := range []string{"eucad.db.key", "ca/ca.pem", "mesh.key", "name"} {
 				want, err := os.ReadFile(filepath.Join(lost, name))
@@ -211,6 +219,11 @@ func (c *cloud) verifyRelease(r release, m manifest) {
 			c.t.Errorf("the credentials of %s have changed", name)
 		}
 	}
+	// This creates the default key, which must not change the kmsKeyId of older disks.
+	key := a.field("CreateVolume", "kmsKeyId", "AvailabilityZone="+zone, "Size=1", "Encrypted=true")
+	if !strings.Contains(key, ":key/") {
+		c.t.Errorf("a new volume has the key %s, want a key's ARN", key)
+	}
 	for action, want := range m.Rows {
 		got := a.leaves(action)
 		for _, leaf := range want {
@@ -242,6 +255,9 @@ func (c *cloud) verifyRelease(r release, m manifest) {
 	if r.identities {
 		m.User.Endpoint = a.Endpoint
 		identities{user: &account{m.User, c}}.wantReadOnly("/bucket/encrypted", pattern(34, 1000))
+	}
+	if r.services {
+		c.verifyServices(m.Services)
 	}
 	for id, seeds := range m.Snapshots {
 		c.await("the snapshot "+id+" is readable", func() error { // empty copies are being repaired
