@@ -82,6 +82,7 @@ func New(s *Server) service.Service {
 			"SendSSHPublicKey":              authz.Declare(s.authorizeSendSSHKey),
 			"SendSerialConsoleSSHPublicKey": authz.Declare(s.authorizeSendKey),
 		},
+		IgnoreUnknown: true,
 	}
 }
 

@@ -26,7 +26,8 @@ func New(d service.Deps, prices string, loops ...service.Loop) service.Service {
 	s := &server{db: d.DB, region: d.Site.Region, prices: prices, turn: make(chan struct{}, 1)}
 	actions := service.Table[*server]{"GetCostAndUsage": service.Handle((*server).getCostAndUsage)}
 	return service.Service{Model: wire.Model, Title: "Cost Explorer", Actions: service.Bind(s, actions),
-		Loops: loops, Permissions: authz.Declarations{"GetCostAndUsage": authz.OnAny("ce:GetCostAndUsage")}}
+		Loops: loops, Permissions: authz.Declarations{"GetCostAndUsage": authz.OnAny("ce:GetCostAndUsage")},
+		IgnoreUnknown: true}
 }
 
 type server struct {

@@ -52,7 +52,8 @@ func New(d service.Deps, contents Contents) service.Service {
 	s := &server{d, contents}
 	return service.Service{Model: wire.Model, Title: "EBS direct APIs", Actions: service.Bind(s, actions),
 		Permissions: s.permissions(), Codes: service.Codes{ClientToken: "ConflictException"},
-		Options: map[string]service.Options{"*": {PageSize: 10_000}}, OldPageToken: parseOldToken}
+		Options: map[string]service.Options{"*": {PageSize: 10_000}}, OldPageToken: parseOldToken,
+		IgnoreUnknown: true}
 }
 
 func invalid(format string, args ...any) error {

@@ -28,6 +28,9 @@ type Exchange struct {
 	Form query.Form // of a Query API
 	Body []byte
 
+	// OnUnknown is called for each member of a JSON body that the model lacks. If it is nil, they are refused.
+	OnUnknown func()
+
 	codec  codec
 	http   *http.Request
 	served []*Model

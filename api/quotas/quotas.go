@@ -39,8 +39,9 @@ func New(d service.Deps) service.Service {
 			Keys:     authz.Keys{{Name: "servicequotas:service", Values: []string{*in.ServiceCode}}}})
 	})
 	return service.Service{Model: wire.Model, Title: "Service Quotas", Actions: service.Bind(s, actions),
-		Codes:       service.Codes{Invalid: "IllegalArgumentException", PageToken: "InvalidPaginationTokenException"},
-		Permissions: permissions}
+		Codes:         service.Codes{Invalid: "IllegalArgumentException", PageToken: "InvalidPaginationTokenException"},
+		Permissions:   permissions,
+		IgnoreUnknown: true}
 }
 
 func (s *server) arn(account, service, quota string) string {

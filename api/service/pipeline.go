@@ -112,6 +112,9 @@ func (c *call) decode(input reflect.Type) error {
 		}
 		return c.exchange.Decode(c.input)
 	}
+	if c.service.IgnoreUnknown {
+		c.exchange.OnUnknown = func() { WarnIgnored(c.Account, c.Action, "unknown member") }
+	}
 	if err := c.exchange.Decode(c.input); err != nil {
 		return err
 	}

@@ -30,6 +30,9 @@ type Service struct {
 	Options map[string]Options // by action; those of "*" fill in the gaps
 	Codes   Codes
 
+	// IgnoreUnknown accepts JSON members that the model lacks, with a warning. It is for services that once did so.
+	IgnoreUnknown bool
+
 	// OldPageToken reads a page token in an earlier release's format, so that a listing can span an upgrade. It returns
 	// what PageStart should. PageOf starts at that key, not after it. Such tokens are unsigned, so anybody can make one.
 	OldPageToken func(token string) (key string, ok bool)

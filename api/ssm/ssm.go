@@ -30,5 +30,6 @@ func New(d service.Deps) service.Service {
 	}
 	return service.Service{Title: "Systems Manager", Model: wire.Model, Actions: service.Bind(s, actions),
 		Permissions: s.permissions(), Codes: service.Codes{PageToken: "InvalidNextToken"},
-		Options: map[string]service.Options{"*": {PageSize: 10}, "GetParameterHistory": {PageSize: 50}}}
+		Options:       map[string]service.Options{"*": {PageSize: 10}, "GetParameterHistory": {PageSize: 50}},
+		IgnoreUnknown: true}
 }

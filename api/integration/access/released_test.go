@@ -76,3 +76,13 @@ func TestIgnoredParametersWarnOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestOldServicesIgnoreUnknownMembers(t *testing.T) {
+	t.Parallel()
+	c := servicetest.New(t).Root
+	for _, action := range []string{"kms:ListKeys", "ssm:DescribeParameters", "servicequotas:ListServices"} {
+		c.JSON(action, `{"Newer": 1}`).OK()
+	}
+	c.REST("ebs", "POST", "/snapshots", `{"VolumeSize": 1, "Tags": [{"Key": "k", "Value": "v", "Newer": 1}]}`).OK(`"k"`)
+	c.JSON("secretsmanager:ListSecrets", `{"Newer": 1}`).Fails("SerializationException", "Newer")
+}
