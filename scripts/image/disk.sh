@@ -31,18 +31,20 @@ versions() {
 # unpack DIR CACHE PACKAGE=VERSION... puts the packages' files below DIR. It
 # installs nothing; CACHE keeps the downloaded packages.
 unpack() {
-	local dir=$1 cache=$2 pv deb
+	local dir=$1 cache=$2 pv deb debs=() missing=()
 	shift 2
 	mkdir -p "$dir" "$cache"
 	for pv in "$@"; do
 		# apt writes the colon of an epoch as %3a in file names.
 		deb=$(echo "${pv/=/_}_" | sed 's/:/%3a/')
-		if ! compgen -G "$cache/$deb*.deb" >/dev/null; then
-			(cd "$cache" && apt-get -qq -o APT::Sandbox::User=root download "$pv" >/dev/null) ||
-				die "cannot download $pv: check the network and run apt-get update"
-		fi
-		dpkg-deb -x "$cache/$deb"*.deb "$dir"
+		debs+=("$deb")
+		compgen -G "$cache/$deb*.deb" >/dev/null || missing+=("$pv")
 	done
+	if ((${#missing[@]})); then # in one call, because each start of apt takes seconds
+		(cd "$cache" && apt-get -qq -o APT::Sandbox::User=root download "${missing[@]}" >/dev/null) ||
+			die "cannot download ${missing[*]}: check the network and run apt-get update"
+	fi
+	for deb in "${debs[@]}"; do dpkg-deb -x "$cache/$deb"*.deb "$dir"; done
 }
 
 # give FROM TO copies a result so that TO is never half there.
