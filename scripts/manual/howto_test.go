@@ -70,7 +70,7 @@ func TestHowTos(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("a network namespace needs root")
 	}
-	for _, tool := range []string{"aws", "curl", "ip", "unshare"} {
+	for _, tool := range []string{"curl", "ip", "unshare"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			tier.Missing(t, "%s is not installed", tool)
 		}
@@ -79,11 +79,11 @@ func TestHowTos(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eucad := binary(t)
+	eucad, aws := binary(t), startAWS(t)
 	for _, h := range howTos {
 		t.Run(filepath.Base(h.page), func(t *testing.T) {
 			t.Parallel()
-			script := doctest.AWSFunction + fmt.Sprintf("%s\n{ :; %s\n} >&2\n", prelude, h.before)
+			script := aws + doctest.AWSFunction + fmt.Sprintf("%s\n{ :; %s\n} >&2\n", prelude, h.before)
 			for _, b := range runnable(doctest.Read(t, root+h.page)) {
 				script += fmt.Sprintf("block=%d\n%s", b.Line, examples.Replace(b.Code))
 				if strings.HasSuffix(b.Code, "&\n") {
