@@ -37,15 +37,30 @@ packages() {
 		"${missing[@]}" >"$build/apt.log" 2>&1 || die "apt-get install failed; see $build/apt.log"
 }
 
-# test_packages installs what the tests and benchmarks need.
-test_packages() {
+# unit_packages installs the programs that the tests without guests run.
+unit_packages() {
+	packages git qemu-utils nftables iptables iproute2 iputils-ping procps e2fsprogs ovmf awscli python3-boto3 \
+		openssh-client busybox-static openssl cloud-init xz-utils bzip2 zstd lz4 zip pigz pbzip2 curl gdisk putty-tools \
+		isc-dhcp-client qemu-user libfaketime bind9-dnsutils
+}
+
+# libvirt_packages installs what builds and boots the tiny guest.
+libvirt_packages() {
 	# shellcheck disable=SC2046
-	packages git libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients qemu-system-x86 qemu-utils nftables \
-		iptables udev ntpsec-ntpdig iproute2 iputils-ping ipxe ovmf awscli python3-boto3 python3-boto python3-libcloud s3cmd rclone restic \
-		postgresql s3fs packer openssh-client busybox-static openssl cloud-init shellcheck gcc libc6-dev xz-utils bzip2 \
-		zstd lz4 zip pigz pbzip2 curl gdisk putty-tools isc-dhcp-client qemu-user libfaketime xorriso haproxy bind9-dnsutils \
-		swtpm-tools $("$root/scripts/image/tiny" --packages) $("$root/scripts/image/debian" --packages) \
-		$("$root/scripts/image/stock" --packages)
+	packages libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients qemu-system-x86 \
+		$("$root/scripts/image/tiny" --packages)
+}
+
+client_packages() { packages python3-boto python3-libcloud s3cmd rclone restic s3fs; }
+
+# test_packages installs what the guest tests, the long tiers and the benchmarks have in common.
+test_packages() {
+	unit_packages
+	libvirt_packages
+	client_packages
+	# shellcheck disable=SC2046
+	packages udev ntpsec-ntpdig ipxe postgresql packer gcc libc6-dev xorriso haproxy swtpm-tools \
+		$("$root/scripts/image/debian" --packages) $("$root/scripts/image/stock" --packages)
 }
 
 # install_opentofu installs OpenTofu and the AWS provider (1.3 GB) from conda-forge.
@@ -124,9 +139,10 @@ install_go() {
 		fi
 	done
 	packages golang-go ca-certificates
+	command -v go >/dev/null || die "Go is not installed; install Go $go_version or later and try again"
 	step "fetching Go $go_version"
 	local name arch dir
-	arch=$(dpkg --print-architecture)
+	arch=$(cd / && go env GOHOSTARCH)
 	name=golang.org/toolchain@v0.0.1-go$go_version.linux-$arch
 	(cd / && GOFLAGS="" GOMODCACHE=$build/gomod go mod download "$name") || die "cannot fetch Go $go_version; install it yourself and try again"
 	dir=$build/gomod/$name

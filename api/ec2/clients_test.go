@@ -24,7 +24,7 @@ func TestClients(t *testing.T) {
 		"boto3": {[]string{python, "-c", "import boto3"}, []string{python, "-P", "testdata/clients/boto3.py"}},
 		// Node looks for packages beside the script.
 		"javascript": {[]string{"sh", "-c", `node -v && cp testdata/clients/javascript.mjs "$0" &&
-			ln -s "$(realpath -e ../../build/javascript/node_modules)" "$0" || ! echo "scripts/test installs the SDK"`, dir},
+			ln -s "$(realpath -e ../../build/javascript/node_modules)" "$0" || ! echo "run scripts/test tools"`, dir},
 			[]string{"node", dir + "/javascript.mjs"}},
 		"libcloud": {[]string{python, "-c", "import libcloud"}, []string{python, "-P", "testdata/clients/libcloud.py"}},
 	} {

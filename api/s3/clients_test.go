@@ -23,7 +23,7 @@ func TestClients(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if _, err := exec.LookPath("/usr/bin/" + name); err != nil {
-				tier.Missing(t, "Debian's package is not installed; scripts/test does that")
+				tier.Missing(t, "Debian's package is not installed; scripts/test tools does that")
 			}
 			script, err := filepath.Abs(script)
 			if err != nil {

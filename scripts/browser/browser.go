@@ -42,11 +42,11 @@ func Start(t testing.TB) *Browser {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		tier.Missing(t, "chromium is not installed: scripts/test installs it")
+		tier.Missing(t, "chromium is not installed: scripts/test browser installs it")
 	}
 	axe, err := os.ReadFile(filepath.Join(buildDir, "browser/node_modules/axe-core/axe.min.js"))
 	if err != nil {
-		tier.Missing(t, "axe-core is not in build/browser: scripts/test installs it")
+		tier.Missing(t, "axe-core is not in build/browser: scripts/test browser installs it")
 	}
 	home, err := os.MkdirTemp("", "chromium")
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 func TestAWS(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
-	image := h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "tiny", h.tiny)
+	image := h.importDirectBoot("--dir", h.dir)
 	key, group := h.access(h.Dir)
 
 	script := "#!/bin/sh\necho from user data >/root/made\necho user data speaks\n"
@@ -161,7 +161,6 @@ func TestAWS(t *testing.T) {
 			t.Errorf("boot id %s, was %s", got, boot)
 		}
 	})
-	packed := h.packer(image, key, group, nil) // while the others go on
 	t.Run("elastic address", func(t *testing.T) {
 		f := strings.Fields(h.ec2("allocate-address", "--query", "[AllocationId,PublicIp]"))
 		h.ec2("associate-address", "--allocation-id", f[0], "--instance-id", two)
@@ -214,9 +213,6 @@ func TestAWS(t *testing.T) {
 		h.ec2Fails("UnsupportedOperation", "run-instances", "--image-id", image, "--user-data",
 			base64.StdEncoding.EncodeToString(nil), "--enclave-options", "Enabled=true")
 	})
-	if t.Run("Packer makes an image", packed) {
-		t.Run("an image goes out and comes back", func(t *testing.T) { h.travel(t, key, group) })
-	}
 	h.terminate(one)
 	h.ec2("release-address", "--allocation-id", h.ec2("describe-addresses", "--query", "Addresses[0].AllocationId"))
 	h.clean()

@@ -19,7 +19,7 @@ host second eucad-1a lan=10.77.0.2/24 -- --role node --join 10.77.0.1:8774 --mes
 	front := l.front("first")
 	front.ok("eucad", "node", "cordon", "first")
 	key, group := front.access(l.dir)
-	g := front.newGuest(front.ok("eucad", "image", "import", "--name", "tiny", l.tiny), key, group)
+	g := front.newGuest(front.importDirectBoot(), key, group)
 	g.sh("mkdir /www; echo guest >/www/index.html; httpd -h /www")
 	front.text("ec2 authorize-security-group-ingress --protocol tcp --port 80 --cidr 172.31.0.0/16 --group-id", group)
 	front.text("s3api create-bucket --bucket logs")

@@ -126,7 +126,7 @@ func (h *host) workerMiB() float64 {
 }
 
 func TestBalancerOnOneHost(t *testing.T) {
-	tier.Require(t, tier.Guests)
+	tier.Require(t, tier.Guests, tier.Smoke)
 	t.Parallel()
 	h := newHost(t)
 	subnets, web := h.webNetwork()
@@ -142,7 +142,7 @@ func TestBalancerOnOneHost(t *testing.T) {
 		"Key=access_logs.s3.bucket,Value=logs --load-balancer-arn", b.arn)
 
 	key, ssh := h.access(h.Dir)
-	g := h.newGuest(h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "tiny", h.tiny), key, ssh)
+	g := h.newGuest(h.importDirectBoot("--dir", h.dir), key, ssh)
 	g.sh("mkdir /www; echo guest >/www/index.html; httpd -h /www")
 	targets := h.text("elbv2 create-target-group --name web --protocol HTTP --port 80 --health-check-interval-seconds 5 "+
 		"--health-check-timeout-seconds 2 --healthy-threshold-count 2 --query TargetGroups[0].TargetGroupArn --vpc-id",

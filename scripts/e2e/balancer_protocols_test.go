@@ -26,7 +26,7 @@ func TestBalancerProtocols(t *testing.T) {
 	h := newHost(t)
 	subnets, web := h.webNetwork()
 	key, ssh := h.access(h.Dir)
-	g := h.newGuest(h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "tiny", h.tiny), key, ssh)
+	g := h.newGuest(h.importDirectBoot("--dir", h.dir), key, ssh)
 	g.install("identify")
 	client := g.sh("/bin/identify guest </dev/null >/dev/console 2>&1 & echo ${SSH_CONNECTION%% *}")
 	h.text("ec2 authorize-security-group-ingress --protocol tcp --port 7-80 --group-id", ssh, "--source-group", web)

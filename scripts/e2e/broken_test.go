@@ -202,7 +202,7 @@ func TestCables(t *testing.T) {
 // eucad is killed, and hosts crash, one kind after the other and at last all:
 // what can goes on, and all is well afterwards.
 func TestCrashes(t *testing.T) {
-	tier.Require(t, tier.Guests)
+	tier.Require(t, tier.Guests, tier.Smoke)
 	t.Parallel()
 	c := newSimCloud(t)
 

@@ -18,7 +18,7 @@ import (
 // In Chromium, a user launches a real guest on a second host, and uses its serial console and its screen. The console
 // reconnects when the front end restarts, and when the operator drains the guest's node.
 func TestConsole(t *testing.T) {
-	tier.Require(t, tier.Guests)
+	tier.Require(t, tier.Guests, tier.Smoke)
 	t.Parallel()
 	l := newLab(t, "pair")
 	front := l.front("first")

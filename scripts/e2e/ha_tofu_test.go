@@ -19,7 +19,7 @@ func tofuTools(t testing.TB) (tools, providers string) {
 	}
 	found, _ := filepath.Glob(tools + "/plugins/*/hashicorp")
 	if len(found) == 0 {
-		t.Skip("build/opentofu lacks OpenTofu and the AWS provider: scripts/test installs them with micromamba")
+		t.Skip("build/opentofu lacks OpenTofu and the AWS provider: scripts/test tools installs them with micromamba")
 	}
 	return tools, found[0]
 }

@@ -38,7 +38,8 @@ var build = sync.OnceValues(func() (made files, err error) {
 	if out, err := c.CombinedOutput(); err != nil {
 		return made, fmt.Errorf("build eucad: %w\n%s", err, out)
 	}
-	if out, err := exec.Command("../image/tiny", "--build", "../../build/image", made.tiny).CombinedOutput(); err != nil {
+	c = exec.Command("../image/tiny", "--build", "../../build/image", "--kernel", dir, made.tiny)
+	if out, err := c.CombinedOutput(); err != nil {
 		return made, fmt.Errorf("build the tiny guest: %w\n%s", err, out)
 	}
 	return made, nil

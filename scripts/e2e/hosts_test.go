@@ -13,12 +13,12 @@ import (
 // instances. Only the first has the public network; what guests say to each
 // other is encrypted between the machines.
 func TestSecondHost(t *testing.T) {
-	tier.Require(t, tier.Guests)
+	tier.Require(t, tier.Guests, tier.Smoke)
 	t.Parallel()
 	l := newLab(t, "pair")
 	h, n := l.front("first"), l.host("second")
 
-	image := h.ok("eucad", "image", "import", "--name", "tiny", l.tiny)
+	image := h.importDirectBoot()
 	key, group := h.access(l.dir)
 	ids := map[string]string{} // by node
 	for range 4 {              // spread over both; which comes first is the policy's business

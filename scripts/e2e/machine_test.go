@@ -120,6 +120,19 @@ func (m *machine) eventually(what string, f func() error) {
 	tier.Wait(m.t, patience, what, f)
 }
 
+// importDirectBoot imports the tiny guest with its kernel and ramdisk, and returns the image's ID. It boots a quarter
+// faster than through its boot loader.
+func (m *machine) importDirectBoot(flags ...string) string {
+	m.t.Helper()
+	tiny := needs(m.t).tiny
+	add := func(args ...string) string {
+		return m.ok(m.eucad, slices.Concat([]string{"image", "import"}, flags, args)...)
+	}
+	kernel := add("--name", "kernel", "--kind", "kernel", filepath.Join(filepath.Dir(tiny), "vmlinuz"))
+	ramdisk := add("--name", "ramdisk", "--kind", "ramdisk", filepath.Join(filepath.Dir(tiny), "initrd"))
+	return add("--name", "tiny", "--kernel", kernel, "--ramdisk", ramdisk, tiny)
+}
+
 // access makes a key pair, whose file it returns, and a security group that
 // lets SSH in.
 func (m *machine) access(dir string) (key, group string) {

@@ -13,6 +13,18 @@ import (
 	"eucad/scripts/tier"
 )
 
+func TestPacker(t *testing.T) {
+	tier.Require(t, tier.Guests, tier.Smoke)
+	t.Parallel()
+	h := newHost(t)
+	image := h.ok(h.eucad, "image", "import", "--dir", h.dir, "--name", "tiny", h.tiny)
+	key, group := h.access(h.Dir)
+	if t.Run("Packer makes an image", h.packer(image, key, group, nil)) {
+		t.Run("an image goes out and comes back", func(t *testing.T) { h.travel(t, key, group) })
+	}
+	h.clean()
+}
+
 // packer begins to make an image, named packed, with Packer's builder for EC2: it launches an
 // instance of another image, logs in, changes something, and stops it. packer returns what
 // waits for its end.

@@ -29,7 +29,7 @@ func TestQuickStart(t *testing.T) {
 	}
 	providers, _ := filepath.Glob(repo + "/build/opentofu/plugins/*/hashicorp")
 	if len(providers) == 0 {
-		t.Skip("build/opentofu lacks OpenTofu and the AWS provider: scripts/test installs them with micromamba")
+		t.Skip("build/opentofu lacks OpenTofu and the AWS provider: scripts/test tools installs them with micromamba")
 	}
 	t.Parallel()
 	h, run := newCheckout(t, repo)

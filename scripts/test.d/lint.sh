@@ -4,20 +4,30 @@
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 govulncheck=golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
-lint() {
+# lint_go has the default tier's compiler flags, so vet and staticcheck reuse what that has compiled.
+lint_go() {
 	local unformatted
 	unformatted=$(git ls-files '*.go' | xargs gofmt -l)
 	[ -z "$unformatted" ] || die "gofmt would change: $unformatted"
+	go vet ./...
+	GOGC=400 GOMEMLIMIT=off go run "$staticcheck" ./...
+	go mod tidy -diff
+}
+
+lint_shell() {
 	shellcheck -x scripts/{up,resolver,test,bench,lab,xenlab,package,vendor,screenshots} scripts/lab.d/{init,ceph,server} \
 		scripts/package.d/container.sh scripts/e2e/testdata/fresh-debian hyper/guestsetup/guest.sh \
 		scripts/lab.d/{ha.sh,freeze.sh,ha/mounts,ha/step,ha/bin/*} scripts/test.d/{*.sh,exec} .ci/run \
 		scripts/image/{tiny,debian,host,stock,trixie,installer*} scripts/package.d/p* roles/command/deploy/host.sh \
 		scripts/e2e/testdata/{,stock/}*.sh scripts/model/testdata/cdk.sh \
 		net/linux/testdata/boot-without-ipv6 docs/examples/kubernetes/node.sh
-	go vet ./...
-	GOGC=400 GOMEMLIMIT=off go run "$staticcheck" ./...
-	go mod tidy -diff
-	lint_scripts
+}
+
+lint_python() {
+	local files=(scripts/manual/testdata/*.py)
+	PATH=/usr/bin:$PATH # prefers the versions that the tier installs
+	flake8 --max-line-length 120 "${files[@]}"
+	mypy --strict --ignore-missing-imports --cache-dir "$build/mypy" "${files[@]}"
 }
 
 # lint_scripts type-checks and lints the console's own JavaScript. It is copied to where the checkers
@@ -35,7 +45,7 @@ lint_scripts() {
 generated() {
 	local stale
 	go generate ./...
-	scripts/vendor
+	if [ -z "$limitation" ]; then scripts/vendor; else leave_out "scripts/vendor, which installs packages"; fi
 	stale=$(git ls-files --modified --deleted --others --exclude-standard -- '*.gen.go' \
 		docs/reference/{actions,commands,metrics,quotas,resource-types}.md api/console/static/{vendor.tar.zst,licenses})
 	[ -z "$stale" ] || die "generated files are stale: run go generate ./... and scripts/vendor, and commit:" "$stale"

@@ -3,26 +3,31 @@
 
 gotestsum=gotest.tools/gotestsum@v1.13.0
 
-# run_tier NAME runs tier_NAME, and writes the result to its log directory.
+# run_tier NAME CPU-SECONDS runs tier_NAME, and writes the result to its log directory. Earlier tiers used those seconds.
 run_tier() {
-	local pass cpu
-	logs=$build/test/$1 pass=$(pass_file "$1") cpu=$(cpu_seconds) SECONDS=0
+	local pass=''
+	logs=$build/test/$1
+	[ -n "$limitation" ] || pass=$(pass_file "$1")
 	rm -rf "$logs" "$pass"
-	mkdir -p "$logs" "$(dirname "$pass")"
-	touch "$logs"/{steps,notes}
+	mkdir -p "$logs"
+	touch "$logs"/{steps,notes,cpu}
 	set_environment "$1"
 	step "tier $1, EUCAD_SEED=$EUCAD_SEED"
-	timed "installing and building" set_up "$1"
-	if ! failed; then "tier_$1"; fi
-	summarize "$1" $(($(cpu_seconds) - cpu))
+	if [[ -n $limitation && $(tier_field "$1" 3) == *guests* ]]; then
+		leave_out "the whole tier, because real guests need root on Debian 12"
+	else
+		timed "installing and building" set_up "$1"
+		if ! failed; then "tier_$1"; fi
+	fi
+	summarize "$1" $(($(cpu_seconds) - $2))
 	# The source may have been edited meanwhile.
-	if ! failed && [ "$pass" = "$(pass_file "$1")" ]; then cp "$logs/result" "$pass"; fi
+	if [ -n "$pass" ] && ! failed && [ "$pass" = "$(pass_file "$1")" ]; then install -Dm 0644 "$logs/result" "$pass"; fi
 }
 
 set_environment() {
 	export EUCAD_TIER=$1 EUCAD_BINARY=$build/bin/eucad CGO_ENABLED=0
 	export GOGC=off GOMEMLIMIT=1200MiB # saves the compiler a quarter of its time; go_test keeps this from the tests
-	GOFLAGS+=" -count=1"
+	[[ $1 == default && -z ${CI-} ]] || GOFLAGS+=" -count=1"
 	if [ "$(tier_field "$1" 2)" = long ]; then
 		: "${EUCAD_SEED:=$(date +%s%N)}"
 	else
@@ -35,25 +40,22 @@ set_environment() {
 
 set_up() {
 	local need
-	test_packages
+	if [ "$(tier_field "$1" 2)" = long ]; then test_packages; fi
 	GOBIN=$build/bin go install "$gotestsum"
-	for need in $(tier_field "$1" 4); do "need_$need"; done
+	for need in $(tier_field "$1" 3); do "need_$need"; done
 }
 
 # pass_file TIER prints the name of the file that records a pass on the current source. As in Go's test cache, the name
 # is a hash of the inputs.
 pass_file() {
 	local watched
-	read -ra watched <<<"$(tier_field "$1" 5)"
+	mapfile -t watched < <(watched_paths "$1")
 	{
 		go env GOVERSION
-		git ls-files -z --cached --others --exclude-standard -- "${watched[@]}" go.mod go.sum \
-			scripts/{test,test.d,tier,lib.sh} | sort -zu | xargs -0 sha256sum 2>&1 || true # a file may be deleted
+		git ls-files -z --cached --others --exclude-standard -- "${watched[@]}" |
+			sort -zu | xargs -0 sha256sum 2>&1 || true # a file may be deleted
 	} | sha256sum | sed "s|\(.\{32\}\).*|${XDG_CACHE_HOME:-$HOME/.cache}/eucad/test/$1-\1|"
 }
-
-# cpu_seconds prints the busy time of the whole machine. That of our children would miss guests and daemons.
-cpu_seconds() { awk -v hz="$(getconf CLK_TCK)" 'NR == 1 { print int(($2 + $3 + $4 + $7 + $8) / hz) }' /proc/stat; }
 
 minutes() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
@@ -80,10 +82,10 @@ go_test() {
 	local name=$1 limit=30m # for each package; then it prints what hangs, and the others continue
 	shift
 	[ "$(tier_field "${logs##*/}" 2)" != long ] || limit=120m # a step may have changed EUCAD_TIER
-	# Each package has its own mounts. Otherwise a namespace that one creates would keep another's file system busy.
-	local run="unshare --mount '$root/scripts/test.d/exec'"
-	alone "$build/bin/gotestsum" --format pkgname --format-hide-empty-pkg --hide-summary all \
-		--jsonfile "$logs/$name.json" -- -timeout "$limit" -vet=off -exec "$run" "$@" </dev/null
+	local run
+	run="env EUCAD_HOST_KEY=$(host_key) '$root/scripts/test.d/exec'" # Go's cache depends on this text
+	EUCAD_CPU_LOG=$logs/cpu ${EUCAD_NAMESPACES:+alone} "$build/bin/gotestsum" --format pkgname --format-hide-empty-pkg \
+		--hide-summary all --jsonfile "$logs/$name.json" -- -timeout "$limit" -vet=off -exec "$run" "$@" </dev/null
 }
 
 # guest_test is go_test for guests and browsers, two tests at a time. If all failures are timeouts of tier.Wait, it runs
@@ -129,22 +131,31 @@ count() { grep -c "\"Action\":\"$1\",\"Package\":\"[^\"]*\",\"Test\":" "$logs/al
 
 # summarize TIER CPU-SECONDS prints the summary, without the tests of other tiers.
 summarize() {
-	local result=ok budget
+	local result=ok failures
 	find "$logs" -name '*.json' -exec cat {} + | jq -cs '
 		def id: "\(.Package) \(.Test)";
 		INDEX(.[] | select(.Output // "" | contains(": in another tier: ")); id) as $other | .[] | select($other[id] | not)
 	' >"$logs/all"
 	if [ -s "$logs/all" ]; then
+		step "most costly packages, without compiling and linking"
+		awk '{ ms[$2] += $1 } END { for (p in ms) printf "%7.1f s CPU  %s\n", ms[p] / 1000, p }' "$logs/cpu" |
+			sort -rn | sed -n 1,10p
 		step "slowest tests"
 		"$build/bin/gotestsum" tool slowest --num 15 --jsonfile "$logs/all"
 		"$build/bin/gotestsum" --format none --raw-command -- cat "$logs/all" | grep -v '^DONE ' || true
 	fi
 	cat "$logs/notes"
+	if [ -n "$limitation" ]; then
+		result=PARTIAL
+		echo "=== PARTIAL: $limitation. For the tests that were skipped or left out, run as root on Debian 12."
+	fi
 	step "steps of the tier $1"
 	cat "$logs/steps"
+	[ -z "$cpu_note" ] || echo "The CPU times lack daemons and guests, because the kernel refused a performance counter."
 	! failed || result=FAILED
-	budget=$(tier_field "$1" 3)
-	printf '%-8s %-6s %d passed, %d failed, %d skipped, %d flaky in %s, %d s CPU%s\n' "$1" "$result" "$(count pass)" \
-		"$(count fail)" "$(count skip)" "$(grep -c '^=== FLAKY' "$logs/notes" || true)" "$(minutes "$SECONDS")" "$2" \
-		"${budget:+ (budget on fast cores: $budget)}" | tee "$logs/result"
+	failures=$(count fail)
+	((failures)) || failures=$(grep -cw FAILED "$logs/steps" || true) # such as a linter or a build
+	printf '%-9s %-7s %d passed, %d failed, %d skipped, %d flaky in %s, %d s CPU\n' "$1" "$result" "$(count pass)" \
+		"$failures" "$(count skip)" "$(grep -c '^=== FLAKY' "$logs/notes" || true)" "$(minutes "$SECONDS")" "$2" |
+		tee "$logs/result"
 }

@@ -20,6 +20,7 @@ type Tier string
 const (
 	Postgres Tier = "postgres"
 	Guests   Tier = "guests"
+	Smoke    Tier = "smoke" // the sample of Guests that CI runs
 	Xen      Tier = "xen"
 	Stock    Tier = "stock"
 	HA       Tier = "ha"
@@ -45,9 +46,18 @@ func Require(t testing.TB, tiers ...Tier) {
 	}
 }
 
-// Full reports whether tests use their full size, as they do outside the tiers that CI runs.
+// NeedsPostgres skips the test in the default tier, which installs no PostgreSQL. The race and slowrace tiers repeat
+// every package with a server installed.
+func NeedsPostgres(t testing.TB) {
+	t.Helper()
+	if current() == "default" && !Exhaustive() && os.Getenv("EUCAD_TEST_ENGINE") == "" {
+		t.Skip("in another tier: it needs PostgreSQL")
+	}
+}
+
+// Full reports whether tests use their full size, as they do in the long tiers.
 func Full() bool {
-	short := []Tier{"", "default", "race", "browser", Postgres, Guests}
+	short := []Tier{"", "default", "lint", "tools", "race", "browser", Postgres, Guests, Smoke}
 	return Exhaustive() || !slices.Contains(short, current())
 }
 
@@ -75,11 +85,11 @@ func Size[T any](short, long, exhaustive T) T {
 }
 
 // Missing ends a test that lacks a tool. Under plain go test it skips. In a tier it fails, because a tier installs
-// what its tests need.
+// what its tests need, unless scripts/test cannot install packages here and sets EUCAD_PARTIAL.
 func Missing(t testing.TB, format string, args ...any) {
 	t.Helper()
 	reason := fmt.Sprintf(format, args...)
-	if current() != "" {
+	if current() != "" && os.Getenv("EUCAD_PARTIAL") == "" {
 		t.Fatalf("the %s tier lacks a tool: %s", current(), reason)
 	}
 	t.Skip(reason)

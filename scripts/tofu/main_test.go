@@ -35,7 +35,7 @@ func runTests(m *testing.M) (status int, err error) {
 	}
 	found, _ := filepath.Glob(toolsDir + "/plugins/*/hashicorp/aws/*/*/terraform-provider-aws*")
 	if len(found) == 0 {
-		skipReason = "build/opentofu lacks OpenTofu and the AWS provider: scripts/test installs them with micromamba"
+		skipReason = "build/opentofu lacks OpenTofu and the AWS provider: scripts/test tools installs them with micromamba"
 		return m.Run(), nil
 	}
 	providerBinary = found[0]

@@ -2,6 +2,6 @@
 // binary on the simulator. The tests run in their own network, mount and process namespaces, so that
 // no request can leave the machine.
 //
-// scripts/test installs the tools in build/opentofu. EUCAD_SLOW runs every configuration, and
+// scripts/test tools installs the tools in build/opentofu. EUCAD_SLOW runs every configuration, and
 // EUCAD_BINARY names a binary to test instead of building one.
 package tofu

@@ -47,7 +47,7 @@ func start(kind string, addresses ...string) (*server, error) {
 	}
 	s := &server{dir: dir, cmd: exec.Command("sh", "-c", script, "server.sh", dir, kind, strings.Join(addresses, ","))}
 	if err := s.run(); err != nil {
-		return nil, errors.Join(fmt.Errorf("start PostgreSQL (scripts/test installs it): %w", err), os.RemoveAll(dir))
+		return nil, errors.Join(fmt.Errorf("start PostgreSQL: %w", err), os.RemoveAll(dir))
 	}
 	return s, nil
 }
@@ -107,6 +107,7 @@ func (s *server) admin(statement string) error {
 // requireServer looks for PostgreSQL where server.sh does.
 func requireServer(t testing.TB) {
 	t.Helper()
+	tier.NeedsPostgres(t)
 	debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if _, err := exec.LookPath("initdb"); err != nil && len(debian) == 0 {
 		tier.Missing(t, "no initdb: install postgresql to run this")

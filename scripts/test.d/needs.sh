@@ -1,0 +1,86 @@
+# shellcheck shell=bash disable=SC2154 # lib.sh sets build, and run.sh logs
+# What the tiers install and build. The table in tiers.sh names these functions. Long tiers also get test_packages.
+
+need_unit() { unit_packages; }
+need_libvirt() { libvirt_packages; }
+need_all() { test_packages; }
+need_postgres() { packages postgresql; }
+need_cgo() { packages gcc libc6-dev; }
+need_linters() { packages shellcheck flake8 mypy zstd; }
+need_eucad() { go build -ldflags '-s -w' -o "$EUCAD_BINARY" .; }
+need_node() { if has npm; then install_node_modules; fi; }
+need_browser() { if has npm; then browser_packages; fi; }
+need_clients() { client_packages && if has npm; then install_javascript_sdk; fi; }
+need_cdk() { if has npm; then install_cdk; fi; }
+need_tofu() { install_opentofu || step "cannot install OpenTofu, so its tests will be skipped"; }
+need_pooler() { packages pgbouncer; }
+need_ansible() { packages ansible; }
+need_installer() { packages rpm skopeo umoci podman jq debian-installer-12-netboot-amd64; }
+need_ceph() { packages ceph-mon ceph-mgr ceph-osd ceph-common qemu-block-extra; }
+need_patroni() { packages etcd-server patroni python3-etcd ssl-cert keepalived radosgw e2fsprogs procps; }
+need_xen() { scripts/xenlab build >/dev/null; }
+need_stock() { scripts/image/stock >/dev/null; }
+
+need_workloads() {
+	packages osslsigncode xorriso
+}
+
+need_hosts() {
+	scripts/image/host >/dev/null &
+	scripts/package --quick "$logs/package" >/dev/null # compiles the packager
+	wait $!
+}
+
+# need_prometheus only unpacks the package, because installing it would start a server.
+need_prometheus() {
+	[ -x "$build/prometheus/usr/bin/prometheus" ] ||
+		(mkdir -p "$build/prometheus" && cd "$build/prometheus" && apt-get download -qq prometheus &&
+			dpkg -x prometheus_*.deb . && rm prometheus_*.deb) ||
+		step "cannot download Prometheus, so its test will be skipped"
+}
+
+# need_resolved only unpacks systemd-resolved, because installing it would replace /etc/resolv.conf.
+need_resolved() {
+	packages dbus-daemon dnsmasq-base
+	[ -x "$build/resolved/usr/bin/resolvectl" ] ||
+		(mkdir -p "$build/resolved" && cd "$build/resolved" && apt-get download -qq systemd-resolved libsystemd-shared &&
+			printf '%s\n' ./*.deb | xargs -I{} dpkg -x {} . && rm ./*.deb) ||
+		step "cannot download systemd-resolved, so its test will be skipped"
+}
+
+# need_glewlwyd unpacks an OpenID Connect provider with its own libraries, because installing it would start a server.
+# Its web pages are copied, because it serves no symbolic links.
+need_glewlwyd() {
+	local dir=$build/glewlwyd
+	packages sqlite3 libcbor0.8 libconfig9 libcurl3-gnutls libjansson4 libmicrohttpd12 libpq5
+	[ -d "$dir" ] ||
+		(mkdir -p "$dir.new" && cd "$dir.new" &&
+			apt-get download -qq glewlwyd{,-common} lib{hoel1.4,iddawc1.1,mariadb3,oath0,orcania2.3} \
+				lib{rhonabwy1.1,ulfius2.7,yder2.0} libjs-{bootstrap4,jquery,popper.js} fonts-fork-awesome &&
+			printf '%s\n' ./*.deb | xargs -I{} dpkg -x {} . && rm ./*.deb &&
+			ln -sf ../templates/config.json usr/share/glewlwyd/webapp/config.json &&
+			cp -rL usr/share/glewlwyd/webapp usr/webapp && mv "$dir.new" "$dir") ||
+		step "cannot download Glewlwyd, so the test of single sign-on will be skipped"
+}
+
+# need_sops compiles sops if micromamba cannot install it, which takes some minutes.
+need_sops() {
+	local version=3.13.1
+	[ -x "$build/sops/bin/sops" ] ||
+		micromamba create -qy -p "$build/sops" -c conda-forge "go-sops=$version" &>/dev/null ||
+		GOBIN=$build/sops/bin go install "github.com/getsops/sops/v3/cmd/sops@v$version" ||
+		step "cannot install sops, so its test will be skipped"
+}
+
+need_servers() {
+	packages nginx-light nghttp2-client python3-grpcio
+	[ -x "$build/minio/bin/minio" ] || micromamba create -qy -p "$build/minio" -c conda-forge minio-server >/dev/null ||
+		step "cannot install MinIO, so its test will be skipped"
+}
+
+# need_guests also compiles the tests, so that no guest boots beside the compiler.
+need_guests() {
+	need_eucad
+	go list -test -export "${guest_packages[@]}" ./scripts/e2e >/dev/null
+	scripts/image/tiny --build "$build/image" --kernel "$build/tiny" "$build/tiny.qcow2"
+}
