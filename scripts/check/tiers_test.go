@@ -18,6 +18,7 @@ var defaultGuestTests = []string{"TestAWS", "TestFileSurvivesCopyAndRestore"}
 // A test that requires a tier is skipped everywhere else, so scripts/test must select it for that tier.
 func TestEveryTestHasATier(t *testing.T) {
 	t.Parallel()
+	tracked(t, "go.mod") // skips outside a checkout
 	script := exec.Command("bash", "-c", `. scripts/test.d/run.sh; . scripts/test.d/tiers.sh
 		for tier in $(all_tiers); do
 			declare -f "tier_$tier" >/dev/null || exit

@@ -22,7 +22,7 @@ changed_tiers() {
 # watched_paths TIER prints the paths in the table, and the files with tests that require the tier.
 watched_paths() {
 	tier_field "$1" 4 | tr ' ' '\n' | grep . || true
-	git grep --untracked -liE "tier\.Require\(.*tier\.$1[,)]" -- '*_test.go' || true
+	git grep --untracked -liE "tier\.Require\(.*tier\.$1[,)]" -- '*_test.go' ':!scripts/check' || true
 	[ "$(tier_field "$1" 2)" = long ] || printf '%s\n' go.mod go.sum scripts/{test,test.d,tier,lib.sh}
 }
 
