@@ -28,7 +28,7 @@ func (s *server) partialARN(account, name string) string {
 
 // find resolves a name, an ARN or a partial ARN. If there is no such secret, it returns a stand-in to authorize on.
 func (s *server) find(ctx context.Context, rx store.Rx, id string) (secret *sm.Secret, exists bool, err error) {
-	if !protocol.Matches(`(text:aws:secretsmanager:[\w-]+:\d{12}:secret:)?`+namePattern, id) {
+	if !protocol.Matches(`(arn:aws:secretsmanager:[\w-]+:\d{12}:secret:)?`+namePattern, id) {
 		return nil, false, errInvalidName
 	}
 	if !strings.Contains(id, ":") {
