@@ -53,8 +53,7 @@ def become(caller: socket.socket, setns: Callable[[int, int], int]) -> None:
         sys.exit("aws.py: cannot enter the caller's network namespace")
     sys.argv = ["aws", *args]
     sys.stdin, sys.stdout = open(0, closefd=False), open(1, "w", closefd=False)
-    os.environ.clear()
-    os.environ.update(environment)
+    os.environ.update(environment)  # keeps AWS_DATA_PATH, which the import has set
     os.chdir(directory)
     os.umask(umask)
 
