@@ -451,7 +451,7 @@ func TestClosedAccountReleasesItsSlots(t *testing.T) {
 // Whatever tenants and nodes do, the invariants hold and an available slot can be launched into.
 func TestReservationsUnderRandomFaults(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(2)
+	seeds := uint64(1)
 	if tier.Full() {
 		seeds = 40
 	}

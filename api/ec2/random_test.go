@@ -31,7 +31,7 @@ import (
 
 var (
 	seed     = flag.Uint64("seed", 0, "play the random requests of this seed")
-	requests = flag.Int("requests", 1_000, "play so many random requests; with EUCAD_SLOW, a hundred times as many")
+	requests = flag.Int("requests", 500, "play so many random requests; with EUCAD_SLOW, 200 times as many")
 )
 
 // TestRandomRequests sends requests of the scripts in any order, and what else AWS's
@@ -39,7 +39,7 @@ var (
 // AWS's client takes, none says that the cloud is at fault, and the store is sound.
 func TestRandomRequests(t *testing.T) {
 	t.Parallel()
-	n := *requests * tier.Size(1, 15, 100)
+	n := *requests * tier.Size(1, 30, 200)
 	if *seed == 0 {
 		fromEnv, _ := strconv.ParseUint(os.Getenv("EUCAD_SEED"), 10, 64)
 		*seed = cmp.Or(fromEnv, 1)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"eucad/api/ec2/group"
+	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -20,7 +21,14 @@ func TestManyRules(t *testing.T) {
 
 func testManyRules(t *testing.T, c *site) {
 	c.must("Action=CreateSecurityGroup&GroupName=big&GroupDescription=x")
-	const most, step = 10_000, 2000
+	const step = 2000
+	most := 10_000
+	if !tier.Full() {
+		most = step
+		if err := commands["limit"](c, []string{"alice", fmt.Sprint(cloud.QuotaRules, "=", most)}); err != nil {
+			t.Fatal(err)
+		}
+	}
 	form := func(first, n int) string {
 		var b strings.Builder
 		b.WriteString(
@@ -57,8 +65,8 @@ func testManyRules(t *testing.T, c *site) {
 		}
 		_, token, more := strings.Cut(body, "<nextToken>")
 		if !more {
-			if pages != 11 {
-				t.Errorf("%d pages, want 11", pages)
+			if want := most/999 + 1; pages != want {
+				t.Errorf("%d pages, want %d", pages, want)
 			}
 			break
 		}

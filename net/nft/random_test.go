@@ -127,7 +127,7 @@ func TestRandom(t *testing.T) {
 	if _, err := exec.LookPath("nft"); err != nil {
 		tier.Missing(t, "no nft(8) here to read tables with")
 	}
-	for seed := range uint64(4) {
+	for seed := range tier.Size[uint64](1, 4, 4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			ns := inNS(t)

@@ -68,7 +68,9 @@ tier_tools() {
 slow_race_packages=(./hyper/disk ./net/{linux,nft} ./roles/{replay,sim/simtest} ./store/backup)
 
 # These make many or large calls, one after the other. Only slowrace repeats them and the clients with the race detector.
-bulk_tests='ManyRules|DenialMatrix|DecideAgreesWithOracle|Denials|TransientFailures'
+bulk_tests='ManyRules|DenialMatrix|DecideAgreesWithOracle|Denials|TransientFailures|RandomRequests|DamagedRows'
+bulk_tests+='|PausedEndOfCapacityBlock|InstancesEndWithTheirBlock|FleetRequestRunsBetweenItsDates|Kills'
+bulk_tests+='|BrokenVersionReplacesNothing|EmptyBucketWith.*'
 slow_race_tests="Test($client_tests|$bulk_tests)"
 
 race_packages() { packages_except ./hyper/libvirt{,/libvirttest} "${slow_race_packages[@]}" | grep -v '^./scripts'; }
@@ -116,13 +118,13 @@ race_test() {
 
 tier_postgres() {
 	local services
-	mapfile -t services < <(printf '%s\n' ./api/{admin,delivery,s3,service} ./api/*/wire | sed '/ec2/d; s|/wire||')
+	mapfile -t services < <(printf '%s\n' ./api/{admin,delivery,s3} ./api/*/wire | sed '/ec2/d; s|/wire||')
 	timed "testing the packages that use PostgreSQL" go_test own -p 3 "${postgres_packages[@]}"
 	timed "testing clouds on PostgreSQL" run_required postgres "${postgres_packages[@]}"
 	timed "losing each host in virtual time" go_test availability -run '^TestAvailabilitySeeds$' ./roles/sim/simtest
 	export EUCAD_TEST_ENGINE=postgres
-	# The long tier adds the tests of clients.
-	timed "repeating the suites of the stores and APIs" go_test suites -p 3 -skip "^Test($client_tests)\$" \
+	# The long tier adds the tests of clients, and the bulk tests.
+	timed "repeating the suites of the stores and APIs" go_test suites -p 3 -skip "^Test($client_tests|$bulk_tests)\$" \
 		./store ./store/{object,schema} ./store/module/{ec2,logs,series,sqs} \
 		./api/integration/... "${services[@]}"
 	timed "repeating EC2's recorded requests" go_test ec2 -run '^TestScripts$' ./api/ec2

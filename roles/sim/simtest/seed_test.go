@@ -26,7 +26,7 @@ import (
 
 var (
 	seed  = flag.Uint64("seed", 0, "play this seed alone, and tell what happens")
-	steps = flag.Int("steps", 300, "steps of a seed before all is mended")
+	steps = flag.Int("steps", tier.Size(150, 300, 300), "steps of a seed before all is mended")
 )
 
 const (
@@ -85,7 +85,7 @@ func TestSeeds(t *testing.T) {
 				newWorld(t, s, dir).play(steps)
 			})
 			if t.Failed() {
-				t.Logf("to replay: go test ./roles/sim/simtest -run TestSeeds -seed %d -v", s)
+				t.Logf("to replay: go test ./roles/sim/simtest -run TestSeeds -seed %d -steps %d -v", s, steps)
 			}
 		})
 	}
