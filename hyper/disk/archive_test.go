@@ -16,6 +16,9 @@ import (
 func archive(t testing.TB, command string, files ...any) []byte {
 	t.Helper()
 	needTool(t, strings.Fields(command)[0])
+	if strings.HasPrefix(command, "tar -cJ") {
+		needTool(t, "xz")
+	}
 	dir := t.TempDir()
 	for i := 0; i < len(files); i += 2 {
 		write(t, fmt.Appendf(nil, "%s", files[i+1]), dir, files[i].(string))

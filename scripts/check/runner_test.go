@@ -43,7 +43,7 @@ func TestSinceChoosesTiersAndFuzzTargets(t *testing.T) {
 	chosen := regexp.MustCompile(`(?m)^\w+|Fuzz\w+`)
 	for change, want := range map[string]string{
 		"true":                                       "nothing",
-		"touch docs/a.md":                            always,
+		"touch docs/page":                            always,
 		"touch api/sqs/testdata/a":                   always + " race postgres fuzz FuzzQueue",
 		"echo >>store/block/pool.go":                 always + block,
 		"mv store/block/pool.go docs; commit":        always + block,

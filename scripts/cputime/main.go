@@ -4,9 +4,9 @@
 //
 //	cputime PID
 //
-// It prints the milliseconds so far for each line of its input. A shell's own count misses daemons and guests, because
-// nobody waits for them, so this uses a performance counter that children inherit. Where the kernel refuses that, as
-// it may without root, it prints the shell's count, followed by "incomplete".
+// For each line of input, which is the ID of the subshell that asks, it prints the milliseconds so far. A shell's own
+// count misses daemons and guests, because nobody waits for them, so this uses a performance counter that children
+// inherit. Where the kernel refuses that, as it may without root, it prints the shells' count and "incomplete".
 package main
 
 import (
@@ -34,12 +34,11 @@ func run() error {
 	if err != nil {
 		return errors.New("usage: cputime PID")
 	}
-	note := ""
+	in, note := bufio.NewScanner(os.Stdin), ""
 	read, err := openCounter(pid)
 	if err != nil {
-		read, note = func() (time.Duration, error) { return reapedTime(pid) }, " incomplete"
+		read, note = func() (time.Duration, error) { return reapedTime(in.Text(), os.Args[1]) }, " incomplete"
 	}
-	in := bufio.NewScanner(os.Stdin)
 	for in.Scan() {
 		used, err := read()
 		if err != nil {
@@ -52,12 +51,12 @@ func run() error {
 
 // openCounter counts the process and its future descendants, starting from its reapedTime.
 func openCounter(pid int) (read func() (time.Duration, error), err error) {
-	before, err := reapedTime(pid)
+	before, err := reapedTime(strconv.Itoa(pid), strconv.Itoa(pid))
 	if err != nil {
 		return nil, err
 	}
 	clock := unix.PerfEventAttr{Type: unix.PERF_TYPE_SOFTWARE, Config: unix.PERF_COUNT_SW_TASK_CLOCK,
-		Bits: unix.PerfBitInherit}
+		Bits: unix.PerfBitInherit | unix.PerfBitExcludeKernel} // needs less privilege; this clock still counts system time
 	fd, err := unix.PerfEventOpen(&clock, pid, -1, -1, 0)
 	if err != nil {
 		return nil, err
@@ -70,21 +69,27 @@ func openCounter(pid int) (read func() (time.Duration, error), err error) {
 	}, nil
 }
 
-// reapedTime returns the CPU time of the process, and of the descendants that have been waited for.
-func reapedTime(pid int) (time.Duration, error) {
+// reapedTime returns the CPU time of a process, of its ancestors up to top, and of the children that they waited for.
+func reapedTime(pid, top string) (time.Duration, error) {
 	const tick = 10 * time.Millisecond // USER_HZ
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, err
-	}
-	afterName := string(stat[strings.LastIndexByte(string(stat), ')')+1:])
 	var used time.Duration
-	for _, field := range strings.Fields(afterName)[11:15] { // utime to cstime in proc_pid_stat(5)
-		ticks, err := strconv.Atoi(field)
+	for {
+		stat, err := os.ReadFile("/proc/" + pid + "/stat")
 		if err != nil {
 			return 0, err
 		}
-		used += time.Duration(ticks) * tick
+		afterName := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
+		parent, times := afterName[1], afterName[11:15] // see proc_pid_stat(5)
+		for _, field := range times {
+			ticks, err := strconv.Atoi(field)
+			if err != nil {
+				return 0, err
+			}
+			used += time.Duration(ticks) * tick
+		}
+		if pid == top {
+			return used, nil
+		}
+		pid = parent
 	}
-	return used, nil
 }

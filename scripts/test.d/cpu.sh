@@ -10,7 +10,7 @@ start_cpu_count() {
 
 # read_cpu sets cpu_ms, and also cpu_note if daemons are not counted.
 read_cpu() {
-	echo >&"$to_counter"
+	echo "$BASHPID" >&"$to_counter"
 	read -r -u "$from_counter" cpu_ms cpu_note
 }
 

@@ -127,7 +127,7 @@ run_required() {
 }
 
 # count ACTION prints how many tests and subtests ended with pass, fail or skip.
-count() { grep -c "\"Action\":\"$1\",\"Package\":\"[^\"]*\",\"Test\":" "$logs/all" || true; }
+count() { grep "\"Action\":\"$1\"" "$logs/all" | grep -c '"Test":' || true; }
 
 # summarize TIER CPU-SECONDS prints the summary, without the tests of other tiers.
 summarize() {
