@@ -8,8 +8,8 @@ examine_host() {
 	limitation=''
 	if ((EUID != 0)); then
 		limitation="not running as root"
-	elif ! unshare --mount --net --pid --fork --mount-proc true 2>/dev/null; then
-		limitation="root cannot create namespaces here"
+	elif ! unshare --mount --net --pid --fork --mount-proc mount -t tmpfs probe /run 2>/dev/null; then
+		limitation="root cannot create namespaces and mounts here"
 	else
 		export EUCAD_NAMESPACES=1
 		[ "$(grep -csxE 'ID=debian|VERSION_ID="12"' /etc/os-release)" = 2 ] || limitation="this is not Debian 12"
