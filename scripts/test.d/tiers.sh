@@ -7,7 +7,7 @@
 tiers='
 default   | always | unit libvirt eucad | . | Unit and API tests on SQLite, simulations, checks of the source, the model of stored bytes, two tests with real guests and the AWS CLI
 lint      | short  | linters node | . | gofmt, vet, staticcheck, ShellCheck, tsc, ESLint, flake8, mypy, generated files
-tools     | short  | unit clients postgres resolved tofu eucad | . | The manual, OpenTofu, real clients, backups, restores and released formats
+tools     | short  | unit clients postgres resolved tofu eucad | . | The manual, OpenTofu, real clients, the command line, disk images, backups and restores, released formats, sweeps of faults
 race      | short  | unit postgres cgo | main.go api hyper net roles store | Unit and API tests, including the front end, with the race detector
 postgres  | short  | unit postgres pooler eucad | main.go api net/stale roles store scripts/model | Store and API suites on PostgreSQL, takeovers, linearizability
 browser   | short  | unit browser glewlwyd | api/console scripts/browser | The web console in Chromium
@@ -22,7 +22,7 @@ install   | long   | browser ansible installer tofu guests hosts | roles/command
 workloads | long   | guests hosts browser tofu kubernetes workloads | api/imds hyper/disk hyper/guestsetup hyper/libvirt roles/node roles/frontend/transfer scripts/image/debian* scripts/test.d/kubernetes.sh docs/*kubernetes* | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
 long      | long   | clients pooler resolved browser glewlwyd tofu guests | api/cloudformation roles/frontend/control roles/frontend/deliver roles/replay roles/sim store/backup store/migrate store/object store/sql store/traffic scripts/model | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak      | long   | browser guests hosts | hyper/libvirt net/linux roles/cluster roles/node store/base/crash scripts/e2e/crash* | The guests tier in full size, with six times as many crash points
-slowrace  | long   | clients | hyper/disk net/linux net/nft roles/loop roles/replay roles/sim store/backup | The race detector on the network driver, disk images, backups, simulations, clients, bulk tests and packages without concurrency
+slowrace  | long   | clients | hyper/disk net/linux net/nft api/console/integration roles/command roles/loop roles/replay roles/sim store/backup | The race detector on the network driver, disk images, backups, commands, the console, simulations, clients, bulk tests and packages without concurrency
 fuzz      | long   |  | go.mod | Each parser fuzzed for half a minute; govulncheck
 bench     | long   | browser guests | scripts/bench *bench*_test.go | Each benchmark once, except those that need Xen, Ceph or many hosts
 '
@@ -30,16 +30,20 @@ bench     | long   | browser guests | scripts/bench *bench*_test.go | Each bench
 # These packages belong to a tier as a whole.
 guest_packages=(./hyper/libvirt ./hyper/libvirt/libvirttest ./net/linux ./scripts/image)
 postgres_packages=(./roles/frontend/{database,lead,member} ./store/{backup/dbcopy,sql/postgres,traffic})
-tool_packages=(./scripts/{model,manual,tofu})
+tool_packages=(./scripts/{model,manual,tofu} ./hyper/disk ./roles/command ./store/backup)
 
-# These tests spend their time in other programs. The tools tier runs them.
+# The tools tier runs these instead of the default tier. Clients spend their time in other programs. Sweeps repeat a
+# fault at every step, or let hours of virtual time pass.
 client_tests='.*AWSCLI|ForeignAWS|Clients|.*Boto3|Botocore'
+sweep_tests='Denials|Kills|TransientFailures|DamagedRows|UsageAddsUp|BrokenVersionReplacesNothing'
+sweep_tests+='|PausedEndOfCapacityBlock|InstancesEndWithTheirBlock|FleetRequestRunsBetweenItsDates'
+tool_tests="$client_tests|$sweep_tests"
 
 tier_default() {
 	local list
 	mapfile -t list < <(packages_except "${guest_packages[@]}" "${postgres_packages[@]}" "${tool_packages[@]}" \
 		./scripts/{browser,e2e})
-	timed "running the tests without guests" go_test unit -p 3 -skip "^Test($client_tests)\$" "${list[@]}"
+	timed "running the tests without guests" go_test unit -p 3 -skip "^Test($tool_tests|MacOS)\$" "${list[@]}"
 	timed "comparing stored bytes with a model" go_test model -run '^TestBytes$' ./scripts/model
 	if [ -n "$limitation" ]; then
 		leave_out "the tests with real guests (scripts/e2e)"
@@ -50,6 +54,7 @@ tier_default() {
 
 tier_lint() {
 	timed "linting Go" lint_go
+	timed "type-checking for macOS" go_test macos -run '^TestMacOS$' ./scripts/check
 	if has shellcheck; then timed "linting shell scripts" lint_shell; fi
 	if has flake8 && has mypy; then timed "linting Python" lint_python; fi
 	if has npm; then timed "linting JavaScript" lint_scripts; fi
@@ -58,19 +63,18 @@ tier_lint() {
 
 tier_tools() {
 	local list
-	mapfile -t list < <(packages_with "Test($client_tests)")
-	timed "testing the manual, OpenTofu and the models" go_test tools -p 3 -skip '^TestBytes$' "${tool_packages[@]}"
-	timed "running real clients" go_test clients -p 3 -run "^Test($client_tests)\$" "${list[@]}"
+	mapfile -t list < <(packages_with "Test($tool_tests)")
+	timed "testing commands, backups and the manual" go_test tools -p 3 -skip '^TestBytes$' "${tool_packages[@]}"
+	timed "running real clients and sweeps" go_test clients -p 3 -run "^Test($tool_tests)\$" "${list[@]}"
 	(cd scripts/genwire && timed "testing the generator of wire types" go_test genwire .) # a module of its own
 }
 
-# These take minutes each under the race detector. CI runs them without it.
-slow_race_packages=(./hyper/disk ./net/{linux,nft} ./roles/{replay,sim/simtest} ./store/backup)
+# These take minutes each under the race detector, which only slowrace gives them.
+slow_race_packages=(./api/console/integration ./hyper/disk ./net/{linux,nft} ./roles/{command,replay,sim/simtest}
+	./store/{backup,schema})
 
 # These make many or large calls, one after the other. Only slowrace repeats them and the clients with the race detector.
-bulk_tests='ManyRules|DenialMatrix|DecideAgreesWithOracle|Denials|TransientFailures|RandomRequests|DamagedRows'
-bulk_tests+='|PausedEndOfCapacityBlock|InstancesEndWithTheirBlock|FleetRequestRunsBetweenItsDates|Kills'
-bulk_tests+='|BrokenVersionReplacesNothing|EmptyBucketWith.*'
+bulk_tests="$sweep_tests|ManyRules|DenialMatrix|DecideAgreesWithOracle|RandomRequests|Types"
 slow_race_tests="Test($client_tests|$bulk_tests)"
 
 race_packages() { packages_except ./hyper/libvirt{,/libvirttest} "${slow_race_packages[@]}" | grep -v '^./scripts'; }
