@@ -20,7 +20,7 @@ ceph      | long   | ceph guests | store/block roles/peer/volume scripts/lab.d/c
 clients   | long   | clients ansible cdk prometheus servers sops tofu eucad | api/*/wire/* api/protocol api/query api/sigv4 api/ec2/testdata/clients net/balancer/proxy roles/command/cdk store/object/remote scripts/genwire scripts/tofu docs/examples | Every OpenTofu resource type, the CDK, Ansible, the SDK for Go, MinIO, nginx, Prometheus, sops
 install   | long   | browser ansible installer tofu guests hosts | roles/command/catalog roles/command/deploy roles/command/hostcmd roles/command/pxe roles/host net/boot scripts/ansible scripts/image scripts/package* scripts/up docs/start/quick-start.md | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
 workloads | long   | guests hosts browser tofu kubernetes workloads | api/imds hyper/disk hyper/guestsetup hyper/libvirt roles/node roles/frontend/transfer scripts/image/debian* scripts/test.d/kubernetes.sh docs/*kubernetes* | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
-long      | long   | clients pooler resolved browser glewlwyd tofu guests | api/cloudformation roles/frontend/control roles/frontend/deliver roles/replay roles/sim store/backup store/migrate store/object store/sql store/traffic scripts/model | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
+long      | long   | clients pooler resolved browser glewlwyd tofu guests | api/cloudformation roles/frontend/control roles/frontend/deliver roles/replay roles/sim store/backup store/migrate store/module store/object store/sql store/traffic scripts/model | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak      | long   | browser guests hosts | hyper/libvirt net/linux roles/cluster roles/node store/base/crash scripts/e2e/crash* | The guests tier in full size, with six times as many crash points
 slowrace  | long   | clients | hyper/disk net/linux net/nft api/console/integration roles/command roles/loop roles/replay roles/sim store/backup | The race detector on the network driver, disk images, backups, commands, the console, simulations, clients, bulk tests and packages without concurrency
 fuzz      | long   |  | go.mod | Each parser fuzzed for half a minute; govulncheck
@@ -127,10 +127,10 @@ tier_postgres() {
 	timed "testing clouds on PostgreSQL" run_required postgres "${postgres_packages[@]}"
 	timed "losing each host in virtual time" go_test availability -run '^TestAvailabilitySeeds$' ./roles/sim/simtest
 	export EUCAD_TEST_ENGINE=postgres
-	# The long tier adds the tests of clients, and the bulk tests.
+	# The long tier adds api/integration/application, the tests of clients and the bulk tests.
 	timed "repeating the suites of the stores and APIs" go_test suites -p 3 -skip "^Test($client_tests|$bulk_tests)\$" \
 		./store ./store/{object,schema} ./store/module/{ec2,logs,series,sqs} \
-		./api/integration/... "${services[@]}"
+		./api/integration/{access,storage} "${services[@]}"
 	timed "repeating EC2's recorded requests" go_test ec2 -run '^TestScripts$' ./api/ec2
 }
 
