@@ -12,7 +12,7 @@ import (
 // restrictRevived revokes the permissions of the deleted buckets that the merged index in tmp has taken from the
 // backup, because their last permissions are unknown. Buckets that o.BringBack names get the backup's instead, and are
 // removed from that list.
-func (out *Restored) restrictRevived(own, backup *object.Index, backupNewer bool, tmp string, o *RestoreOptions) error {
+func (out *Restored) restrictRevived(own, backup *object.Index, tmp string, o *RestoreOptions) error {
 	accounts, err := store.ReadReplacedRows(store.Accounts, store.ReplacedFile(filepath.Join(tmp, StoreFile)))
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (out *Restored) restrictRevived(own, backup *object.Index, backupNewer bool
 		case named(saved.Name), named(saved.Owner), named(accounts[saved.Owner].Name):
 			out.BucketsBroughtBack = append(out.BucketsBroughtBack, saved.Name)
 			return saved.Settings
-		case deleted && !backupNewer:
+		case deleted:
 			out.RevivedBuckets = append(out.RevivedBuckets, saved.Name)
 			return o.Revived(saved)
 		}

@@ -65,7 +65,7 @@ func (out *Restored) planIndex(tmp string, withFiles bool, o *RestoreOptions) (_
 		return nil, err
 	}
 	if withFiles || backupNewer { // otherwise what was deleted since would come back without its content
-		out.Index, err = IndexMerged, out.mergeIndex(own, backup, backupNewer, tmp, o)
+		out.Index, err = IndexMerged, out.mergeIndex(own, backup, tmp, o)
 	} else if out.Index = IndexKept; ownDir != o.current {
 		if err = own.CopyTo(planned); err == nil {
 			err = SyncDatabases(tmp)
@@ -85,9 +85,7 @@ const (
 
 // mergeIndex merges two indexes into that of tmp. Buckets keep their current permissions, and an owner may have
 // deleted objects before widening those, so the operator decides whether such objects come back.
-func (out *Restored) mergeIndex(
-	own, backup *object.Index, backupNewer bool, tmp string, o *RestoreOptions,
-) (err error) {
+func (out *Restored) mergeIndex(own, backup *object.Index, tmp string, o *RestoreOptions) (err error) {
 	to := filepath.Join(tmp, indexFile)
 	if o.DryRun { // merging migrates the cloud's own index
 		if err := own.CopyTo(to + ".own"); err != nil {
@@ -119,7 +117,7 @@ func (out *Restored) mergeIndex(
 	if out.TakenBuckets, err = own.Merge(backup, to); err != nil {
 		return err
 	}
-	return out.restrictRevived(own, backup, backupNewer, tmp, o)
+	return out.restrictRevived(own, backup, tmp, o)
 }
 
 // absentBlobs returns the blobs that the restored cloud needs, and that its external backend lacks.
