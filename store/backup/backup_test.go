@@ -34,6 +34,7 @@ type frontEnd struct {
 	t           *testing.T
 	dir         string
 	key, secret string
+	mistake     string // a backup that is restored before each other one
 }
 
 func newFrontEnd(t *testing.T) *frontEnd {
@@ -51,6 +52,9 @@ func newFrontEnd(t *testing.T) *frontEnd {
 				UserData: []byte("the user's password")}),
 			tx.PutSetting(t.Context(), "gossip-lan", "0123456789abcdef"))
 	})
+	if strings.HasPrefix(t.Name(), "TestWithWrongBackupFirst/") {
+		f.mistake = f.backUp(day.Add(-time.Hour))
+	}
 	return f
 }
 
@@ -113,6 +117,10 @@ func (f *frontEnd) backUp(at time.Time) string {
 func (f *frontEnd) restore(path, key string) Restored {
 	f.t.Helper()
 	o := RestoreOptions{KeyFile: key, Revived: func(b *object.Bucket) map[string]string { return b.Settings }}
+	if f.mistake != "" && strings.HasPrefix(path, f.dir) {
+		_, err := RestoreFrom(f.t.Context(), f.dir, f.mistake, o, day.Add(time.Hour))
+		must(f.t, err)
+	}
 	out, err := RestoreFrom(f.t.Context(), f.dir, path, o, day.Add(time.Hour))
 	if err != nil {
 		f.t.Fatal(err)
@@ -185,7 +193,7 @@ func TestRestore(t *testing.T) {
 		t.Errorf("the replaced name is %q, %v", was, err)
 	}
 
-	other := &frontEnd{t, t.TempDir(), f.key, f.secret}
+	other := &frontEnd{t, t.TempDir(), f.key, f.secret, ""}
 	done = other.restore(path, filepath.Join(f.dir, KeyFile))
 	if region, err := os.ReadFile(filepath.Join(other.dir, "region")); string(region) != "us-east-1" {
 		t.Errorf("the restored region is %q, %v", region, err)

@@ -141,7 +141,7 @@ func (s *site) full() Result {
 
 // empty returns a stopped site in an empty directory that expects the current content of s.
 func (s *site) empty() *site {
-	other := &site{frontEnd: &frontEnd{s.t, s.t.TempDir(), s.key, s.secret}, model: maps.Clone(s.model)}
+	other := &site{frontEnd: &frontEnd{s.t, s.t.TempDir(), s.key, s.secret, ""}, model: maps.Clone(s.model)}
 	s.t.Cleanup(other.stop)
 	return other
 }
