@@ -13,8 +13,10 @@ func (r *Restoration) bringingBack(ctx context.Context, restore func(context.Con
 	if len(r.BringBack) == 0 {
 		return restore(ctx)
 	}
-	for _, name := range r.BringBack {
-		if err := r.exempt(ctx, name); err != nil {
+	r.BringBack = slices.Clone(r.BringBack)
+	for n, name := range r.BringBack {
+		r.BringBack[n] = r.rowID(name)
+		if err := r.exempt(ctx, r.BringBack[n]); err != nil {
 			return err
 		}
 	}
@@ -30,6 +32,18 @@ func (r *Restoration) bringingBack(ctx context.Context, restore func(context.Con
 		return fmt.Errorf("--bring-back must also name what these depend on (see --dry-run): %s", strings.Join(after, "; "))
 	}
 	return err
+}
+
+// rowID returns the ID of the backup's changed row that has an ARN. Any other name is returned as it is.
+func (r *Restoration) rowID(name string) string {
+	for _, c := range r.comparisons {
+		for id, d := range c.differences {
+			if c.arnIn(d.backup) == name {
+				return id
+			}
+		}
+	}
+	return name
 }
 
 // exempt marks the rows of an account, or those with an ID.

@@ -24,31 +24,34 @@ func openHistory(tx Tx, stores []ReplacedStore, lost bool) (*history, error) {
 	if err := h.backup.locate(false); err != nil {
 		return nil, err
 	}
-	var unplaced []*source
+	var unplaced *source
 	for _, replaced := range stores {
-		s := openSource(replaced.file)
+		s, n := openSource(replaced.file), len(h.replaced)
 		if s == nil {
-			lost = lost || h.replaced == nil
+			lost = lost || n == 0
 			continue
 		}
-		switch same, known := s.sameCloud(h.backup, tx.c.seal); {
-		case same && s.locate(true) == nil:
-			h.replaced = append(h.replaced, s)
-		case same && h.replaced == nil && !lost:
-			unplaced, lost = append(unplaced, s), true
-		default:
-			lost = lost || h.replaced == nil && (same || !known)
-			s.c.Close()
+		same, known := s.sameCloud(h.backup, tx.c.seal)
+		switch located := same && s.locate(true) == nil; {
+		case located && (n == 0 || s.at.compare(h.replaced[0].at) <= 0):
+			h.replaced = slices.Insert(h.replaced, 0, s)
+			continue
+		case located: // an older copy was put in its place by hand, so the two have diverged
+			lost = lost || s.at.compare(h.backup.at) > 0
+		case same && n == 0 && !lost:
+			unplaced, lost = s, true
+			continue
+		case same || !known:
+			lost = lost || n == 0
 		}
+		s.c.Close()
 	}
-	slices.Reverse(h.replaced)
-	slices.SortStableFunc(h.replaced, func(a, b *source) int { return a.at.compare(b.at) })
 	if n := len(h.replaced); n > 0 && !lost {
 		h.current = h.replaced[n-1]
 	}
-	for _, s := range unplaced { // its rows are the newest, but without a lineage a missing row proves nothing
-		s.lineage, s.at = lineage{}, position{Timeline: h.nextTimeline(time.Time{})}
-		h.replaced = append(h.replaced, s)
+	if unplaced != nil { // its rows are the newest, but without a lineage a missing row proves nothing
+		unplaced.lineage, unplaced.at = lineage{}, position{Timeline: h.nextTimeline(time.Time{})}
+		h.replaced = append(h.replaced, unplaced)
 	}
 	return h, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -42,7 +43,7 @@ type RestoredRow struct {
 	Outcome Outcome
 	Kind    Kind
 	ID      string
-	Name    string   // "" if it has none
+	Name    string   // or ARN; "" if it has none
 	Account string   // its name; "" for the cloud
 	Fields  []string // to which the outcome applies; none for the whole row
 }
@@ -102,7 +103,8 @@ func (r *Restoration) reportRows(ctx context.Context, c *comparison, restored ma
 			continue // the line of its deleted account covers it
 		}
 		c.outcomes(d, restored[id].body, func(o Outcome, fields ...string) {
-			r.report.Rows = append(r.report.Rows, RestoredRow{o, c.Kind, id, nameIn(cmp.Or(d.backup, d.newest)),
+			body := cmp.Or(d.backup, d.newest)
+			r.report.Rows = append(r.report.Rows, RestoredRow{o, c.Kind, id, cmp.Or(c.arnIn(body), nameIn(body)),
 				cmp.Or(account.Name, d.account), fields})
 		})
 	}
@@ -124,6 +126,9 @@ func (p *RestorePolicy) outcomes(d *difference, restored string, add func(Outcom
 		add(CreationKept)
 	default:
 		changed := p.differingFields(d.backup, d.newest)
+		if others := slices.DeleteFunc(slices.Clone(changed), isStamp); len(others) > 0 {
+			changed = others
+		}
 		if fields := Intersect(p.differingFields(restored, d.newest), changed); len(fields) > 0 {
 			add(RolledBack, fields...)
 		}
@@ -131,6 +136,21 @@ func (p *RestorePolicy) outcomes(d *difference, restored string, add func(Outcom
 			add(ChangeKept, fields...)
 		}
 	}
+}
+
+// isStamp reports whether a field only records that others have changed.
+func isStamp(field string) bool {
+	return slices.Contains([]string{"Changed", "Configured", "Modified", "Revision", "Since", "Updated"}, field)
+}
+
+// arnIn returns the ARN of a row that derives one from its fields, or "".
+func (p *RestorePolicy) arnIn(body string) string {
+	type named interface{ ARN() string }
+	if body == "" || !reflect.PointerTo(p.rowType()).Implements(reflect.TypeFor[named]()) {
+		return ""
+	}
+	row, _ := p.decode(body) // a damaged one gets an ARN that matches nothing
+	return row.(named).ARN()
 }
 
 // nameIn returns the field Name of a body, or "".

@@ -17,10 +17,10 @@ import (
 var outcomeHeadings = []string{
 	store.RolledBack:   "Changes that are rolled back",
 	store.Returned:     "Deleted resources that are back, without the access that they had granted",
-	store.Dropped:      "Newer records that are dropped; unless they become orphans, their owners must create them again",
+	store.Dropped:      "Newer resources that are dropped, and stop working",
 	store.ChangeKept:   "Changes that are kept",
 	store.DeletionKept: "Deletions that are kept",
-	store.CreationKept: "Newer records that are kept",
+	store.CreationKept: "Newer resources that are kept",
 	store.BroughtBack:  "Brought back as in the backup",
 }
 
@@ -68,7 +68,7 @@ func (r *report) doubt(done backup.Restored) {
 	if d.Unreadable != nil {
 		r.say("Warning: the audit trail may have further calls: %v.", d.Unreadable)
 	}
-	r.list("These access keys are disabled, because the audit trail shows that they were revoked or changed", d.DisabledKeys)
+	r.list("These access keys are disabled, because the audit trail shows them as revoked or changed", d.DisabledKeys)
 	if d.ActiveKeys > 0 {
 		r.say("Active access keys in doubt: %d. To disable them, start eucad and run: eucad account key disable --in-doubt",
 			d.ActiveKeys)

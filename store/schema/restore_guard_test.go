@@ -81,8 +81,8 @@ func (t table) call(ctx context.Context, tx store.Tx, method string, arg reflect
 }
 
 // identifier matches the fields that name a row or its parent.
-var identifier = regexp.MustCompile(`^(ID|ARN|Name|Account|(Account|Key|Site|Stack|Template|User|Vpc|Zone)ID|TopicARN|` +
-	`Balancer|Group|Listener|Node|Policy|Rule|URL|Zone)$`)
+var identifier = regexp.MustCompile(`^(ID|ARN|Name|Account|(Account|Key|Site|Stack|Template|User|Vpc|Zone)ID|` +
+	`TopicARN|Balancer|Group|Listener|Node|Policy|Rule|URL|Zone)$`)
 
 // newRow returns a row in which each identifier is the account's ID, so that all references are valid.
 func (t table) newRow(account string) reflect.Value {

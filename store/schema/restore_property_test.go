@@ -64,7 +64,7 @@ func newWorld(t *testing.T, modules []store.Module) *world {
 	return &world{site: newSite(t, modules), open: map[string]map[*fact]bool{}, ever: map[*fact]bool{}}
 }
 
-// addAccounts adds one account whose fields change, and one whose rows are deleted. A deletion can take other rows along.
+// addAccounts adds one account whose fields change, and one whose rows are deleted. A deletion can take others along.
 func (w *world) addAccounts() {
 	for _, deletions := range []bool{false, true} {
 		w.accounts++

@@ -45,7 +45,7 @@ func remove[T any](s *site, table *store.Table[T], row T) {
 func key(id string) cloud.AccessKey { return cloud.AccessKey{ID: id, AccountID: "a"} }
 
 func user(id, name string) iam.Entity {
-	return iam.Entity{ID: id, AccountID: "a", Type: iam.User, Name: name}
+	return iam.Entity{ID: id, AccountID: "a", Type: iam.User, Path: "/", Name: name}
 }
 
 const activeKeys = `SELECT id FROM access_key WHERE NOT body ->> 'Inactive' ORDER BY id`
@@ -56,7 +56,8 @@ func TestRestoreKeepsAccountDeleted(t *testing.T) {
 	backup := s.backUp()
 	s.write(func(ctx context.Context, tx store.Tx) error { return tx.DeleteAccount(ctx, cloud.Account{ID: "a"}) })
 	for range 2 {
-		if rows := s.restore(backup).Rows; fmt.Sprint(rows) != "[account a (alice)]" || rows[0].Outcome != store.DeletionKept {
+		rows := s.restore(backup).Rows
+		if fmt.Sprint(rows) != "[account a (alice)]" || rows[0].Outcome != store.DeletionKept {
 			t.Errorf("the report has %v", rows)
 		}
 		s.want(`SELECT id FROM account UNION ALL SELECT id FROM access_key`)
@@ -82,7 +83,7 @@ func TestBringBackNeedsTheParent(t *testing.T) {
 			t.Errorf("bringing back %s: %v", name, err)
 		}
 	}
-	s.restore(backup, "k", "u")
+	s.restore(backup, "k", "arn:aws:iam::a:user/bob")
 	s.want(activeKeys, "k")
 	s.want(`SELECT id FROM iam_entity`, "u")
 }
@@ -117,6 +118,22 @@ func TestOlderBackupFirstOnANewHost(t *testing.T) {
 		}
 		s.want(activeKeys, "new")
 	}
+}
+
+// A rollback by hand leaves a replaced store that has a higher revision, but not the latest decisions.
+func TestRestoreAfterManualRollback(t *testing.T) {
+	s := siteOfAlice(t)
+	put(s, store.AccessKeys, key("leaked"))
+	backup, copied := s.backUp(), s.backUp()
+	put(s, store.AccessKeys, key("1"), key("2"), key("3"))
+	s.replaced = []string{s.file}
+	s.must(errors.Join(s.db.Close(), os.Link(s.file+store.KeySuffix, copied+store.KeySuffix)))
+	s.open(copied)
+	remove(s, store.AccessKeys, key("leaked"))
+	if !s.restore(backup).Incomplete {
+		t.Error("the report hides that a store was left out")
+	}
+	s.want(activeKeys)
 }
 
 func TestRestoreReadsAroundDamage(t *testing.T) {

@@ -42,7 +42,8 @@ func mergeGroup(g, newest *Group) {
 		g.Suspended = newest.Suspended
 	}
 	// These decide when members are terminated.
-	g.Hooks, g.HealthCheckType, g.GracePeriod = newest.Hooks, newest.HealthCheckType, max(g.GracePeriod, newest.GracePeriod)
+	g.Hooks, g.HealthCheckType = newest.Hooks, newest.HealthCheckType
+	g.GracePeriod = max(g.GracePeriod, newest.GracePeriod)
 	g.CapacityRebalance = g.CapacityRebalance && newest.CapacityRebalance
 	if g.MaxLifetime > 0 && (newest.MaxLifetime == 0 || newest.MaxLifetime > g.MaxLifetime) {
 		g.MaxLifetime = newest.MaxLifetime
