@@ -182,6 +182,15 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 	return err
 }
 
+// withoutSavepoint runs fn outside the savepoint of the open write, so a failure does not undo it. Inside one, SQLite
+// walks the savepoint's whole journal after each statement, and a very large write takes quadratic time.
+func (c *conn) withoutSavepoint(fn func() error) error {
+	if err := c.Exec(`RELEASE w`); err != nil {
+		return err
+	}
+	return errors.Join(fn(), c.Exec(`SAVEPOINT w`))
+}
+
 // undo rolls back to a savepoint and releases it. If that fails, the whole transaction is lost.
 func (c *conn) undo(rollBack, release string) error {
 	err := c.Exec(rollBack)

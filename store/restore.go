@@ -43,7 +43,7 @@ type RestoreRule func(context.Context, *Restoration) error
 
 // Restore readies db, which is a backup's store in SQLite, to replace the cloud's. It first finds the newest known
 // version of every row. Then each module in turn recovers its data, has its policies applied, and runs its rules. The
-// report compares the result with the backup and with the newest versions.
+// report compares the result with the backup and with the newest versions. After an error, discard db.
 func (db *DB) Restore(ctx context.Context, o RestoreOptions) (report RestoreReport, err error) {
 	if db.Postgres() {
 		return report, errors.New("a restore must be prepared in SQLite")
@@ -55,7 +55,7 @@ func (db *DB) Restore(ctx context.Context, o RestoreOptions) (report RestoreRepo
 	policies = slices.DeleteFunc(policies, func(p RestorePolicy) bool { return p.query == "" })
 	err = db.Write(ctx, func(tx Tx) error {
 		r := &Restoration{Tx: tx, RestoreOptions: o, comparisons: map[Kind]*comparison{}, accessTags: map[string]bool{}}
-		err := r.run(ctx, policies)
+		err := tx.c.withoutSavepoint(func() error { return r.run(ctx, policies) })
 		report = r.report
 		return err
 	})
