@@ -26,7 +26,7 @@ var (
 		`Tokens|Trust`)
 	grantingList = regexp.MustCompile(`Actions|Allowed|Attached|CIDRs|ClientIDs|Entries|Grants|Groups|Hooks|Inline|` +
 		`LaunchTo|Notifications|Operations|Permissions|Principals|Ranges|Rules|ShareWith|Targets|Vpcs`)
-	protectingNumber = regexp.MustCompile(`Lifetime|Retention`)
+	protectingNumber = regexp.MustCompile(`Lifetime|^Min$|Retention`)
 )
 
 // notGuards are the tables and fields whose names mislead.
@@ -38,6 +38,7 @@ var notGuards = map[string]string{
 	"autoscaling_member.Actions":            "the hooks that it waits for",
 	"cloudformation_stack.Operation.Policy": "a restore stops the operation",
 	"console_session.Operator":              "every restore ends all sessions",
+	"autoscaling_refresh.Healthy.Min":       "the refresh has ended",
 	"dlm_backup.Policy":                     "the ID of its parent",
 	"elb_health.Targets":                    "results of health checks",
 	"elb_listener.ALPNPolicy":               "it chooses protocols",

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"eucad/store"
-	"eucad/store/cloud"
 	"eucad/store/module/ec2"
 )
 
@@ -22,7 +21,7 @@ var restorePolicies = []store.RestorePolicy{
 }
 
 var restoreRules = []store.RestoreRule{
-	store.DropDangling(Policies, "group_id", Groups), keepDetached, keepHalted, cancelRefreshes, skipOverdueActions,
+	store.DropDangling(Policies, "group_id", Groups), keepDetached, cancelRefreshes, skipOverdueActions,
 }
 
 // protections are the values of Group.Protection that have an effect, the weakest first.
@@ -41,7 +40,8 @@ func mergeGroup(g, newest *Group) {
 		maps.Copy(newest.Suspended, g.Suspended)
 		g.Suspended = newest.Suspended
 	}
-	// These decide when members are terminated.
+	// These decide when members are terminated. Newer scaling policies rely on the newer minimum.
+	g.Min, g.Max, g.Desired = max(g.Min, newest.Min), max(g.Max, newest.Min), max(g.Desired, newest.Min)
 	g.Hooks, g.HealthCheckType = newest.Hooks, newest.HealthCheckType
 	g.GracePeriod = max(g.GracePeriod, newest.GracePeriod)
 	g.CapacityRebalance = g.CapacityRebalance && newest.CapacityRebalance
@@ -73,19 +73,6 @@ func keepDetached(ctx context.Context, r *store.Restoration) error {
 			return nil
 		}
 		return errors.Join(Members.Delete(ctx, r.Tx, *m), r.DeleteTag(ctx, m.AccountID, m.ID, GroupNameTag))
-	})
-}
-
-// keepHalted stops the members that were stopped with their account, or their groups would take them for failed.
-func keepHalted(ctx context.Context, r *store.Restoration) error {
-	return store.EachRestored(ctx, r, ec2.Instances, func(i, newest *cloud.Instance) error {
-		if newest == nil || !Halted(newest) || i.State != cloud.Running || i.Boot > newest.Boot {
-			return nil
-		}
-		if _, isMember, err := Members.Find(ctx, r, i.ID); !isMember {
-			return err
-		}
-		return ec2.StopInstance(ctx, r.Tx, i, false, new(ec2.SuspensionReason))
 	})
 }
 

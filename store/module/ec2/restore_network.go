@@ -57,7 +57,7 @@ func mergeAcl(a, newest *cloud.Acl) {
 	}
 }
 
-// mergeRouteTable drops the removed routes through which others could reach the VPC.
+// mergeRouteTable drops the removed routes to the internet, other VPCs and the site.
 func mergeRouteTable(t, newest *cloud.RouteTable) {
 	t.Routes = slices.DeleteFunc(t.Routes, func(r cloud.Route) bool {
 		n := newest.Route(r.Dest, r.List.ListID())
@@ -65,7 +65,8 @@ func mergeRouteTable(t, newest *cloud.RouteTable) {
 			mergeListPeer(r.List, newest.Routes[n].List)
 		}
 		kind, _, _ := strings.Cut(r.Target, "-")
-		return slices.Contains([]string{"igw", "pcx", "lgw"}, kind) && (n < 0 || newest.Routes[n].Target != r.Target)
+		removed := n < 0 || newest.Routes[n].Target != r.Target
+		return removed && slices.Contains([]string{"igw", "eigw", "pcx", "lgw"}, kind)
 	})
 }
 

@@ -63,6 +63,7 @@ var restoreRules = []store.RestoreRule{
 	keepInterfaceGroups, keepSubnetAcls, keepEndpointsRestricted, dropUngrantedAssociations, noteAWSNames,
 	keepSnapshotsHidden, keepTransfersEnded, keepHostsRemoved, keepNewerTPMs, keepNewerGuestCA,
 	keepUnknownImages, outdateHostState, isolateFromHosts, failLostSnapshots, setFallbacks, protectKeptVolumes,
+	keepHalted,
 }
 
 func mergeInstance(i, newest *cloud.Instance) {
@@ -75,6 +76,17 @@ func mergeInstance(i, newest *cloud.Instance) {
 		i.ShutdownTerminates = i.ShutdownTerminates && newest.ShutdownTerminates
 		i.Metadata = newest.Metadata
 	}
+}
+
+// keepHalted stops the instances that were stopped with their account. Auto Scaling would take them for failed.
+func keepHalted(ctx context.Context, r *store.Restoration) error {
+	return store.EachRestored(ctx, r, Instances, func(i, newest *cloud.Instance) error {
+		halted := newest != nil && !newest.Ending() && newest.Reason != nil && *newest.Reason == SuspensionReason
+		if !halted || i.State != cloud.Running || i.Boot > newest.Boot {
+			return nil
+		}
+		return StopInstance(ctx, r.Tx, i, false, new(SuspensionReason))
+	})
 }
 
 // mergeImage leaves the operator's images public, because they have no owner who could share them again.

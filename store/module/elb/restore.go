@@ -82,12 +82,16 @@ func keepBalancersRestricted(ctx context.Context, r *store.Restoration) error {
 	})
 }
 
-// keepRoutesClosed repeats deletions of listeners and rules, and keeps new rules that block requests.
+// keepRoutesClosed repeats deletions of listeners and rules, and keeps new rules that block requests. A listener
+// that has another port or protocol is dropped: the former is closed, and the newer may need what the backup lacks.
 func keepRoutesClosed(ctx context.Context, r *store.Restoration) error {
 	changed := map[string]bool{} // balancers
 	err := store.EachRestored(ctx, r, Listeners, func(l, newest *Listener) error {
-		if changed[l.Balancer] = true; newest == nil {
+		if changed[l.Balancer] = true; newest == nil || newest.Port != l.Port || newest.Protocol != l.Protocol {
 			return l.Delete(ctx, r.Tx)
+		}
+		if newest.Default.Redirect != nil {
+			r.Notef("Warning: %s keeps its redirect. If that leads to a newer listener, create it again.", l.ARN)
 		}
 		return nil
 	})

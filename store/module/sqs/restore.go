@@ -40,6 +40,12 @@ func mergeQueue(q, newest *Queue) {
 	if !deleted {
 		q.Retention = max(q.Retention, newest.Retention)
 		q.RedrivePermission, q.RedriveSources = newest.RedrivePermission, newest.RedriveSources
+		if q.DeadLetterARN != "" {
+			q.DeadLetterARN, q.MaxReceives = newest.DeadLetterARN, newest.MaxReceives
+		}
+		if newest.KeyID != "" { // its policy restricts who can read
+			q.KeyID, q.KeyReuse, q.ManagedSSE = newest.KeyID, newest.KeyReuse, newest.ManagedSSE
+		}
 	}
 }
 
