@@ -129,7 +129,7 @@ func (r *run) note(def *template.Resource, live *row, next *config, a action, re
 	}
 	next.Resolved, next.Secrets = live.Applied.Resolved, union(next.Secrets, live.Applied.Secrets)
 	live.Applied, live.Needs, r.changed[live] = *next, needs, true
-	live.DeletionPolicy, live.UpdateReplacePolicy = def.DeletionPolicy, def.UpdateReplacePolicy
+	live.SetPolicies(def.DeletionPolicy, def.UpdateReplacePolicy)
 	if a == record || reason != "" {
 		r.report(live, cfn.UpdateInProgress, "")
 		r.report(live, cfn.UpdateComplete, reason)
@@ -162,7 +162,7 @@ func (r *run) beginChange(def *template.Resource, live *row, next *config, a act
 		}
 	}
 	live.Applied, live.Needs = *next, r.needs(def)
-	live.DeletionPolicy, live.UpdateReplacePolicy = def.DeletionPolicy, def.UpdateReplacePolicy
+	live.SetPolicies(def.DeletionPolicy, def.UpdateReplacePolicy)
 	r.beginStep(live, a, status, reason)
 }
 

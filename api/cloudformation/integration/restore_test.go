@@ -104,3 +104,18 @@ func TestUpdateFinishesACleanupThatARestoreHasStopped(t *testing.T) {
 		c.Root.Query("ec2:DescribeVpcs", "VpcId.1", id).Fails("InvalidVpcID.NotFound")
 	})
 }
+
+func TestRestoredTemplateDoesNotLiftRetain(t *testing.T) {
+	const kept = "\n  Kept: {Type: AWS::SSM::Parameter, Properties: {Name: kept, Type: String, Value: x}"
+	simulateRestores(t, func(c *cfntest.Cloud, backUp func() func()) {
+		s := c.Stack("s").Create(valueTemplate("p", "1", kept+"}"))
+		restore := backUp()
+		s.Start("UpdateStack", valueTemplate("p", "1", kept+", DeletionPolicy: Retain}")).OK()
+		s.Expect("UPDATE_COMPLETE")
+		restore()
+		s.Start("UpdateStack", valueTemplate("p", "2", kept+"}")).OK()
+		s.Expect("UPDATE_COMPLETE")
+		s.Delete()
+		expectValue(c, "kept", "x")
+	})
+}

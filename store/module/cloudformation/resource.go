@@ -30,6 +30,9 @@ type Resource struct {
 	// Superseded is set by a restore. The physical ID may stand for a newer resource, which the stack must not delete.
 	Superseded bool `json:",omitempty"`
 
+	// PoliciesKept says that a restore has kept stronger policies than the restored template has.
+	PoliciesKept bool `json:",omitempty"`
+
 	// Retired says why it no longer stands for its logical ID, and RetiredIn in which pass that happened.
 	Retired   Retirement `json:",omitempty"`
 	RetiredIn int64      `json:",omitempty"`

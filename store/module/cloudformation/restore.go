@@ -35,16 +35,28 @@ func mergeStack(s, newest *Stack) {
 // retentions are the deletion policies that keep something, the weakest first.
 var retentions = []string{"Snapshot", "RetainExceptOnCreate", "Retain"}
 
-func mergeResource(r, newest *Resource) {
-	stronger := func(a, b string) string {
-		if slices.Index(retentions, b) > slices.Index(retentions, a) {
-			return b
-		}
-		return a
+func stronger(a, b string) string {
+	if slices.Index(retentions, b) > slices.Index(retentions, a) {
+		return b
 	}
-	r.DeletionPolicy = stronger(r.DeletionPolicy, newest.DeletionPolicy)
-	r.UpdateReplacePolicy = stronger(r.UpdateReplacePolicy, newest.UpdateReplacePolicy)
-	r.Superseded = r.Superseded || newest.Superseded
+	return a
+}
+
+func mergeResource(r, newest *Resource) {
+	deletion := stronger(r.DeletionPolicy, newest.DeletionPolicy)
+	replacement := stronger(r.UpdateReplacePolicy, newest.UpdateReplacePolicy)
+	r.PoliciesKept = r.PoliciesKept || deletion != r.DeletionPolicy || replacement != r.UpdateReplacePolicy
+	r.DeletionPolicy, r.UpdateReplacePolicy, r.Superseded = deletion, replacement, r.Superseded || newest.Superseded
+}
+
+// SetPolicies applies a template's policies. Those that a restore has kept hold until a template has them too.
+func (r *Resource) SetPolicies(deletion, replacement string) {
+	if !r.PoliciesKept {
+		r.DeletionPolicy, r.UpdateReplacePolicy = "", ""
+	}
+	r.DeletionPolicy = stronger(deletion, r.DeletionPolicy)
+	r.UpdateReplacePolicy = stronger(replacement, r.UpdateReplacePolicy)
+	r.PoliciesKept = r.DeletionPolicy != deletion || r.UpdateReplacePolicy != replacement
 }
 
 // noteChangedStacks names the stacks that were created or changed since the backup. What they have created since can
@@ -56,8 +68,8 @@ func noteChangedStacks(_ context.Context, r *store.Restoration) error {
 			names = append(names, c.Account+"/"+c.Newest.Name)
 		}
 	}
-	r.NoteList("Warning: these stacks were created or changed after the backup. Buckets, queues, roles and instances "+
-		"that they made since belong to no stack, and deploying again does not reuse them", names)
+	r.NoteList("Warning: these stacks were created, changed or deleted after the backup. Buckets, queues, roles and "+
+		"instances that they made since belong to no stack, and deploying again does not reuse them", names)
 	return nil
 }
 
