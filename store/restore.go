@@ -94,7 +94,7 @@ func (r *Restoration) run(ctx context.Context, policies []RestorePolicy) (err er
 
 func (r *Restoration) restoreModules(ctx context.Context) error {
 	engine := Module{Name: "accounts", Restore: enginePolicies(),
-		Restored: []RestoreRule{keepAccountsDeleted, keepSecretSettings, keepAccessTags}}
+		Restored: []RestoreRule{keepAccountsDeleted, settleAccounts, keepSecretSettings, keepAccessTags}}
 	last := Module{Name: "accounts", Restored: []RestoreRule{repeatSuspensions, recordKeysInDoubt}}
 	for _, m := range slices.Concat([]Module{engine}, r.c.modules, []Module{last}) {
 		rules := slices.Clone(m.Recover)

@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"strings"
 
 	"eucad/store/cloud"
@@ -57,6 +58,26 @@ func keepAccountsDeleted(ctx context.Context, r *Restoration) error {
 	}
 	r.NoteList("Warning: the deletion of these accounts continues when eucad starts, unless you repeat the restore "+
 		"with --bring-back ACCOUNT", closing)
+	return nil
+}
+
+// settleAccounts revokes the sessions of accounts that are brought back, because their old SessionEpoch would revive
+// revoked ones. It also says how to regain the accounts that are dropped.
+func settleAccounts(ctx context.Context, r *Restoration) error {
+	var dropped []string
+	for id, d := range r.comparisons[KindAccount].sorted() {
+		a, exists, err := Accounts.Find(ctx, r, id)
+		if exists && d.broughtBack {
+			a.SessionEpoch = rand.Text()
+			err = Accounts.Put(ctx, r.Tx, a)
+		} else if !exists && d.newest != "" {
+			dropped = append(dropped, id+" ("+nameIn(d.newest)+")")
+		}
+		if err != nil && !Damaged(err) {
+			return err
+		}
+	}
+	r.NoteList("These accounts are newer than the backup; eucad orphan adopt ACCOUNT-ID recreates one", dropped)
 	return nil
 }
 

@@ -13,6 +13,8 @@ func (r *Restoration) bringingBack(ctx context.Context, restore func(context.Con
 	if len(r.BringBack) == 0 {
 		return restore(ctx)
 	}
+	r.NoteList("Warning: these lose their newer revocations, account policies and protections, but keep newer secrets "+
+		"and data", r.BringBack)
 	r.BringBack = slices.Clone(r.BringBack)
 	for n, name := range r.BringBack {
 		r.BringBack[n] = r.rowID(name)
@@ -29,7 +31,8 @@ func (r *Restoration) bringingBack(ctx context.Context, restore func(context.Con
 	}
 	after, err := r.violations(ctx)
 	if after = slices.DeleteFunc(after, func(p string) bool { return slices.Contains(before, p) }); len(after) > 0 {
-		return fmt.Errorf("--bring-back must also name what these depend on (see --dry-run): %s", strings.Join(after, "; "))
+		return fmt.Errorf("--bring-back must also name the accounts, users or other parents of these: %s",
+			strings.Join(after, "; "))
 	}
 	return err
 }
@@ -63,8 +66,8 @@ func (r *Restoration) exempt(ctx context.Context, name string) error {
 		found = found || known
 	}
 	if !found {
-		return fmt.Errorf("--bring-back: the backup has no account, resource or bucket %q; use an account's name, or "+
-			"an ID that eucad restore --dry-run prints", name)
+		return fmt.Errorf("--bring-back: the backup has no account or resource %q; use an account's name, or "+
+			"an ID that eucad restore --dry-run prints; a bucket needs a backup made with --all", name)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 // outcomeHeadings introduce the rows of a store.RestoreReport.
 var outcomeHeadings = []string{
 	store.RolledBack:   "Changes that are rolled back",
-	store.Returned:     "Deleted resources that are back, without the access that they had granted",
+	store.Returned:     "Deleted resources that are back, but no longer shared",
 	store.Dropped:      "Newer resources that are dropped, and stop working",
 	store.ChangeKept:   "Changes that are kept",
 	store.DeletionKept: "Deletions that are kept",
@@ -49,7 +49,7 @@ func (r *report) doubt(done backup.Restored) {
 	if !done.Store.InDoubt() {
 		return
 	}
-	cause := "a replaced store is damaged or missing"
+	cause := "a replaced store is damaged, missing or from a restore by an earlier release"
 	if !done.Store.Incomplete {
 		cause = fmt.Sprintf("a replaced store is damaged in the tables %v", done.Store.Damaged)
 	}
@@ -59,8 +59,8 @@ func (r *report) doubt(done backup.Restored) {
 	if len(d.Calls) > 0 {
 		r.say("The audit trail shows these calls since then; have them repeated:")
 	} else {
-		r.say("This host's audit trail shows no such call. If you have the old front end's directory audit, copy it " +
-			"here and repeat the restore.")
+		r.say("This host's audit trail shows no revocation since. If you have the old front end's directory audit, " +
+			"copy it here and repeat the restore.")
 	}
 	for i := range d.Calls {
 		r.say("  %s", describeCall(&d.Calls[i]))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"eucad/store"
 	"eucad/store/object"
@@ -21,7 +22,9 @@ func (out *Restored) restrictRevived(own, backup *object.Index, tmp string, o *R
 	if err != nil {
 		return err
 	}
-	named := func(name string) bool { return slices.Contains(o.BringBack, name) }
+	named := func(name string) bool {
+		return slices.ContainsFunc(o.BringBack, func(given string) bool { return strings.EqualFold(given, name) })
+	}
 	onlyBucket := map[string]bool{}
 	err = merged.ReviseSettings(own, backup, func(saved *object.Bucket, deleted bool) map[string]string {
 		switch onlyBucket[saved.Name] = true; {

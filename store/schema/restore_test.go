@@ -63,6 +63,7 @@ func TestRestoreKeepsAccountDeleted(t *testing.T) {
 		s.want(`SELECT id FROM account UNION ALL SELECT id FROM access_key`)
 	}
 	s.restore(backup, "alice")
+	s.want(`SELECT id FROM account WHERE body ->> 'SessionEpoch' <> ''`, "a")
 	s.want(activeKeys, "k")
 	s.restore(backup) // the operator's decision is now the newest
 	s.want(activeKeys, "k")

@@ -9,6 +9,7 @@ import (
 	"eucad/store/block"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/iam"
 	"eucad/store/module/kms"
 	"eucad/store/schema"
 )
@@ -81,13 +82,16 @@ func (a *adoption) mergeKeys(ctx context.Context, match func(kms.Key) bool) erro
 	return err
 }
 
-// restoreSecrets gives a recreated account its KMS keys and the values under them.
+// restoreSecrets gives a recreated account its account policy, its KMS keys and the values under them.
 func (a *adoption) restoreSecrets(ctx context.Context, account string) error {
 	if err := a.mergeKeys(ctx, func(k kms.Key) bool { return k.AccountID == account }); err != nil {
 		return err
 	}
 	files := store.ReplacedFiles(a.m.replacedStores())
 	slices.Reverse(files)
+	if err := iam.RecoverAccountPolicy(ctx, a.tx, files, account); err != nil {
+		return err
+	}
 	for _, m := range schema.Encrypting() {
 		merged, err := m.Encrypted.Merge(ctx, a.tx, files, account)
 		if err != nil {
