@@ -109,3 +109,25 @@ func TestInterruptedImport(t *testing.T) {
 	}
 	s.check()
 }
+
+func TestDeletedObjectReturnsWithoutItsACL(t *testing.T) {
+	t.Parallel()
+	s, ctx := newSite(t), t.Context()
+	const public = `{"p":"public-read"}`
+	for _, name := range []string{"block", "small"} {
+		must(t, s.objects.SetMeta(ctx, s.bucket(), name, "", func(v *object.Version) error { v.Meta = public; return nil }))
+	}
+	backup := s.full().Path
+	s.delete("small")
+	s.stop()
+	s.restore(backup, "")
+	s.start()
+	for name, want := range map[string]string{"block": public, "small": "{}"} {
+		must(t, s.objects.SetMeta(ctx, s.bucket(), name, "", func(v *object.Version) error {
+			if v.Meta != want {
+				t.Errorf("%s has the metadata %s, want %s", name, v.Meta, want)
+			}
+			return nil
+		}))
+	}
+}

@@ -102,23 +102,34 @@ func (x *Index) AbsentFrom(ctx context.Context, external Blobs) (map[int64]bool,
 }
 
 // ReviseSettings changes buckets in x, which Merge has made of live and backup. revise gets each of the backup's that x
-// has, and whether live lacks it. It returns the new settings, or nil to leave them.
+// has, and whether live lacks it. It returns the new settings, or nil to leave them. In that case the objects that
+// have returned lose their ACLs, which may have been revoked before their deletion.
 func (x *Index) ReviseSettings(live, backup *Index, revise func(saved *Bucket, deleted bool) map[string]string) error {
 	then, _, err1 := backup.settings()
 	now, _, err2 := live.settings()
-	if err := errors.Join(err1, err2); err != nil {
+	if err := errors.Join(err1, err2, x.c.Exec(`ATTACH ? AS live`, live.name)); err != nil {
 		return err
 	}
+	defer x.c.Exec(`DETACH live`)
 	for _, name := range slices.Sorted(maps.Keys(then)) {
 		if now[name] != nil && now[name].Owner != then[name].Owner {
 			continue
 		}
+		var err error
 		if settings := revise(then[name], now[name] == nil); settings != nil {
 			text, _ := json.Marshal(settings) // strings cannot fail
-			if err := x.c.Exec(`UPDATE bucket SET settings = ? WHERE name = ?`, string(text), name); err != nil {
-				return err
-			}
+			err = x.c.Exec(`UPDATE main.bucket SET settings = ? WHERE name = ?`, string(text), name)
+		} else if b := now[name]; b != nil {
+			err = x.c.Exec(removeAddedACLs, b.id, b.id)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
+
+// removeAddedACLs relies on api/s3 keeping an object's ACL in the member "p" of its metadata.
+const removeAddedACLs = `UPDATE main.version SET meta = json_remove(meta, '$.p')
+	WHERE bucket = ?1 AND instr(meta, '"p":') > 0 AND json_valid(meta)
+	AND (name, age) IN (SELECT name, age` + addedVersions + `)`
