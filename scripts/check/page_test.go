@@ -46,14 +46,14 @@ func TestActionsPage(t *testing.T) {
 	}
 }
 
-// CHANGELOG.md begins with the version that eucad --version says.
+// The newest release in CHANGELOG.md is the version that eucad --version says.
 func TestChangesTellTheVersion(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, newest, _ := strings.Cut(string(text), "\n## ")
+	_, newest, _ := strings.Cut(strings.Replace(string(text), "\n## Unreleased\n", "", 1), "\n## ")
 	newest, _, _ = strings.Cut(newest, "\n")
 	if newest != config.Version {
 		t.Errorf("the newest heading of CHANGELOG.md is %q; roles/config says that this is %s", newest, config.Version)
