@@ -70,7 +70,8 @@ tier_tools() {
 }
 
 # These take minutes each under the race detector, which only slowrace gives them.
-slow_race_packages=(./api/console/integration ./hyper/disk ./net/{linux,nft} ./roles/{command,replay,sim/simtest}
+slow_race_packages=(./api/integration/application
+	./api/console/integration ./hyper/disk ./net/{linux,nft} ./roles/{command,replay,sim/simtest}
 	./store/{backup,schema})
 
 # These make many or large calls, one after the other. Only slowrace repeats them and the clients with the race detector.
