@@ -4,32 +4,47 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
-// mergeGroup keeps the rules that both versions have. A rule that was revoked and authorized again has another ID.
+// mergeGroup keeps the rules of each version that the other allows too, so a rule that was narrowed stays narrowed.
 func mergeGroup(g, newest *cloud.Group) {
-	type permission struct {
-		rule cloud.Rule
-		list string
+	var rules []cloud.Rule
+	for _, r := range g.Rules {
+		if wider := coveringRule(newest.Rules, r); wider != nil {
+			mergeListPeer(r.List, wider.List)
+			rules = append(rules, r)
+		}
 	}
-	permissionOf := func(r cloud.Rule) permission {
-		list := r.List.ListID()
-		r.ID, r.Description, r.List = "", "", nil
-		return permission{r, list}
-	}
-	lists := map[permission]*cloud.ListPeer{}
 	for _, r := range newest.Rules {
-		lists[permissionOf(r)] = r.List
+		if coveringRule(g.Rules, r) != nil && coveringRule(rules, r) == nil {
+			if slices.ContainsFunc(rules, func(kept cloud.Rule) bool { return kept.ID == r.ID }) {
+				r.ID = cloud.NewID("sgr")
+			}
+			mergeListPeer(r.List, coveringRule(g.Rules, r).List)
+			rules = append(rules, r)
+		}
 	}
-	g.Rules = slices.DeleteFunc(g.Rules, func(r cloud.Rule) bool {
-		list, granted := lists[permissionOf(r)]
-		mergeListPeer(r.List, list)
-		return !granted
-	})
+	g.Rules = rules
+}
+
+// coveringRule returns one of the rules that allows all that r does, or nil.
+func coveringRule(rules []cloud.Rule, r cloud.Rule) *cloud.Rule {
+	const all, tcp, udp = -1, 6, 17
+	for i, w := range rules {
+		peers := w.CIDR == r.CIDR && w.GroupID == r.GroupID && w.List.ListID() == r.List.ListID() ||
+			w.CIDR.Contains(r.CIDR.Addr()) && w.CIDR.Bits() <= r.CIDR.Bits()
+		ports := (w.From == all || w.From == r.From) && (w.To == all || w.To == r.To) // ICMP's type and code
+		if w.Protocol == tcp || w.Protocol == udp {
+			ports = w.From <= r.From && r.To <= w.To
+		}
+		if w.Egress == r.Egress && peers && (w.Protocol == all || w.Protocol == r.Protocol && ports) {
+			return &rules[i]
+		}
+	}
+	return nil
 }
 
 func mergePrefixList(l, newest *cloud.PrefixList) {
@@ -55,19 +70,6 @@ func mergeAcl(a, newest *cloud.Acl) {
 	} else {
 		a.Entries = slices.DeleteFunc(a.Entries, func(e cloud.AclEntry) bool { return e.Allow })
 	}
-}
-
-// mergeRouteTable drops the removed routes to the internet, other VPCs and the site.
-func mergeRouteTable(t, newest *cloud.RouteTable) {
-	t.Routes = slices.DeleteFunc(t.Routes, func(r cloud.Route) bool {
-		n := newest.Route(r.Dest, r.List.ListID())
-		if n >= 0 {
-			mergeListPeer(r.List, newest.Routes[n].List)
-		}
-		kind, _, _ := strings.Cut(r.Target, "-")
-		removed := n < 0 || newest.Routes[n].Target != r.Target
-		return removed && slices.Contains([]string{"igw", "eigw", "pcx", "lgw"}, kind)
-	})
 }
 
 func mergePeering(p, newest *cloud.Peering) {

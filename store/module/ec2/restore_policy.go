@@ -25,16 +25,16 @@ var restorePolicies = []store.RestorePolicy{
 	store.Merge(PrefixLists, mergePrefixList),
 	store.Merge(RouteTables, mergeRouteTable),
 	store.Merge(Peerings, mergePeering).StaysDeleted(),
-	store.Merge(Subnets, mergeSubnet), // see also keepSubnetAcls
+	store.Merge(Subnets, mergeSubnet), // see also keepSubnetAcls and keepSubnetRouteTables
 	store.RollBack(Interfaces),        // see keepInterfaceGroups
 	store.RollBack(Endpoints),         // see keepEndpointsRestricted
 	store.RollBack(FlowLogs).StaysDeleted(),
 	store.RollBack(Vpcs),
-	store.RollBack(Gateways),
-	store.RollBack(EgressGateways),
-	store.RollBack(NatGateways),
+	store.Merge(Gateways, mergeGateway),
+	store.RollBack(EgressGateways).StaysDeleted(),
+	store.RollBack(NatGateways), // see keepNatGatewaysDeleted
 	store.RollBack(DhcpOptions),
-	store.RollBack(Addresses),
+	store.RollBack(Addresses), // see keepAddressesMoved
 	store.Follow(SiteNetworks),
 	store.Merge(SiteGrants, mergeSiteGrant).StaysDeleted(),
 	store.RollBack(SiteAssociations).StaysDeleted(),
@@ -60,6 +60,7 @@ var restorePolicies = []store.RestorePolicy{
 }
 
 var restoreRules = []store.RestoreRule{
+	keepSubnetRouteTables, keepMainRouteTables, keepNatGatewaysDeleted, keepAddressesMoved,
 	keepInterfaceGroups, keepSubnetAcls, keepEndpointsRestricted, dropUngrantedAssociations, noteAWSNames,
 	keepSnapshotsHidden, keepTransfersEnded, keepHostsRemoved, keepNewerTPMs, keepNewerGuestCA,
 	keepUnknownImages, outdateHostState, isolateFromHosts, failLostSnapshots, setFallbacks, protectKeptVolumes,

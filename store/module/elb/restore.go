@@ -15,13 +15,13 @@ var restorePolicies = []store.RestorePolicy{
 	store.Merge(Listeners, mergeListener),
 	store.Merge(Rules, mergeRule),
 	store.RollBack(TargetGroups),
-	store.RollBack(Targets),
+	store.RollBack(Targets), // see keepTargetsDeregistered
 	store.Bookkeeping(KindNode),
 	store.Bookkeeping(KindHealth),
 	store.Bookkeeping(KindLogSource),
 }
 
-var restoreRules = []store.RestoreRule{keepBalancersRestricted, keepRoutesClosed}
+var restoreRules = []store.RestoreRule{keepBalancersRestricted, keepRoutesClosed, keepTargetsDeregistered}
 
 const deletionProtection = "deletion_protection.enabled"
 
@@ -125,4 +125,24 @@ func relink(ctx context.Context, r *store.Restoration, arn string) error {
 		return nil
 	}
 	return err
+}
+
+// keepTargetsDeregistered repeats deregistrations, except of targets that were registered again under a new ID.
+func keepTargetsDeregistered(ctx context.Context, r *store.Restoration) error {
+	type registration struct {
+		group, name string
+		port        uint16
+	}
+	registered := map[registration]bool{}
+	for c := range store.ChangesOf(r, Targets) {
+		if t := c.Newest; t != nil && !t.Draining() {
+			registered[registration{t.Group, t.Name(), t.Port}] = true
+		}
+	}
+	return store.EachRestored(ctx, r, Targets, func(t, _ *Target) error {
+		if registered[registration{t.Group, t.Name(), t.Port}] {
+			return nil
+		}
+		return Targets.Delete(ctx, r.Tx, *t)
+	})
 }
