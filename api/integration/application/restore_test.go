@@ -66,6 +66,24 @@ func TestRestoreKeepsRefreshCancelled(t *testing.T) {
 	})
 }
 
+func TestDeletedGroupReturnsSuspended(t *testing.T) {
+	simulateRestores(t, func(s *restoreSite) {
+		s.create(1, "")
+		saved := s.backUp()
+		s.change("DeleteAutoScalingGroup" + web + "ForceDelete=true")
+		wait(time.Minute)
+		s.restore(saved, "Launch and Terminate suspended")
+		s.scale(2)
+		wait(time.Minute)
+		if members := s.instances(); len(members) > 1 {
+			s.t.Errorf("the group has launched again: %v", members)
+		}
+		s.change("DeleteAutoScalingGroup" + web + "ForceDelete=true")
+		wait(time.Minute)
+		s.do("DeleteAutoScalingGroup" + web).Fails("ValidationError")
+	})
+}
+
 func TestRestoreKeepsProtectionFromScaling(t *testing.T) {
 	simulateRestores(t, func(s *restoreSite) {
 		members := s.create(3, "")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"eucad/store"
 	"eucad/store/module/ec2"
@@ -21,7 +22,8 @@ var restorePolicies = []store.RestorePolicy{
 }
 
 var restoreRules = []store.RestoreRule{
-	store.DropDangling(Policies, "group_id", Groups), keepDetached, cancelRefreshes, skipOverdueActions,
+	store.DropDangling(Policies, "group_id", Groups), keepDetached, suspendDeletedGroups, cancelRefreshes,
+	skipOverdueActions,
 }
 
 // protections are the values of Group.Protection that have an effect, the weakest first.
@@ -74,6 +76,22 @@ func keepDetached(ctx context.Context, r *store.Restoration) error {
 		}
 		return errors.Join(Members.Delete(ctx, r.Tx, *m), r.DeleteTag(ctx, m.AccountID, m.ID, GroupNameTag))
 	})
+}
+
+// suspendDeletedGroups keeps a group that returns from launching and terminating instances again.
+func suspendDeletedGroups(ctx context.Context, r *store.Restoration) error {
+	var names []string
+	err := store.EachRestored(ctx, r, Groups, func(g, newest *Group) error {
+		if g.Deleting || newest != nil && !newest.Deleting {
+			return nil
+		}
+		suspended := map[Process]time.Time{Launch: r.Now(), Terminate: r.Now()}
+		maps.Copy(suspended, g.Suspended)
+		g.Suspended, names = suspended, append(names, g.ID)
+		return Groups.Put(ctx, r.Tx, *g)
+	})
+	r.NoteList("These deleted Auto Scaling groups return with Launch and Terminate suspended", names)
+	return err
 }
 
 // cancelRefreshes ends the instance refreshes that are not known to be still running.
