@@ -1,6 +1,7 @@
 package kms
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -34,6 +35,9 @@ func recoverKeys(ctx context.Context, r *store.Restoration) error {
 	for n, replaced := range slices.Concat(r.Recent, r.Outdated) {
 		s, _ := ReadSource(replaced) // the restore reports damage
 		s.Outdated = n >= len(r.Recent)
+		if err := s.takeNewestDeletions(ctx, r); err != nil {
+			return err
+		}
 		sources = append(sources, s)
 	}
 	merged, err := Merge(ctx, r.Tx, sources...)
@@ -45,4 +49,21 @@ func recoverKeys(ctx context.Context, r *store.Restoration) error {
 	r.NoteList("MISSING: the replaced store has damaged material for these KMS keys, so objects that they "+
 		"encrypted after the backup may be unreadable", merged.Damaged)
 	return err
+}
+
+// takeNewestDeletions corrects the state of the keys that the backup has pending deletion. The restore of a wrong
+// backup cancels such a deletion, which must not pass for the owner's decision.
+func (s Source) takeNewestDeletions(ctx context.Context, r *store.Restoration) error {
+	for id, k := range s.keys {
+		saved, _, err := keys.Find(ctx, r, id)
+		if err != nil {
+			return err
+		}
+		if saved.State == PendingDeletion && !r.InDoubt(keys.Kind, id) {
+			newest := cmp.Or(store.ChangeOf(r, keys, id).Newest, &saved)
+			k.State, k.Deletion = newest.State, newest.Deletion
+			s.keys[id] = k
+		}
+	}
+	return nil
 }
