@@ -126,8 +126,13 @@ func testRestoreWithoutReplacedStore(c *cloud, wrongFirst bool) {
 		revoked[name] = a.addAdministrator(name)
 	}
 	inDoubt := map[string]*account{"root": a, "user": a.addAdministrator("user")}
+	c.eucad("account", "create", "suspended")
+	suspended := c.account("suspended")
 	right := c.backUpStore()
 
+	c.eucad("account", "suspend", "suspended")
+	c.eucad("account", "suspend", "admin")
+	c.eucad("account", "resume", "admin")
 	c.eucad("account", "key", "delete", revoked["deleted"].AccessKeyID)
 	c.eucad("account", "key", "disable", revoked["disabled"].AccessKeyID)
 	a.iam("DeleteAccessKey", "UserName=iam-deleted", "AccessKeyId="+revoked["iam-deleted"].AccessKeyID)
@@ -157,6 +162,9 @@ func testRestoreWithoutReplacedStore(c *cloud, wrongFirst bool) {
 	}
 	c.wantAccess(revoked, false)
 	c.wantAccess(inDoubt, true)
+	if _, err := suspended.tryEC2("DescribeVpcs"); err == nil {
+		c.t.Error("the restore has lifted a suspension that the audit trail shows")
+	}
 
 	newer := a.addAdministrator("newer")
 	c.eucad("account", "key", "disable", "--in-doubt")

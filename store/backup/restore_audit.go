@@ -24,6 +24,7 @@ type Doubt struct {
 	Unreadable error         // why there may be more
 
 	DisabledKeys []string // access keys that the Calls have deleted or disabled
+	Suspended    []string // accounts that they have suspended
 	ActiveKeys   int      // see store.Rx.KeysInDoubt
 }
 
@@ -36,7 +37,7 @@ func mayRestrict(e *audit.Event) bool {
 		!slices.ContainsFunc(harmlessVerbs, func(verb string) bool { return strings.HasPrefix(e.Name, verb) })
 }
 
-// consultAudit reads the audit trail in dir, and disables the access keys that it shows as revoked.
+// consultAudit reads the audit trail in dir, and repeats its suspensions and its revocations of access keys.
 func (out *Restored) consultAudit(ctx context.Context, db *store.DB, dir string, broughtBack []string) error {
 	d := &out.Doubt
 	trail := audit.Open(filepath.Join(dir, auditDir), "", &trouble.List{Quiet: true})
@@ -47,6 +48,9 @@ func (out *Restored) consultAudit(ctx context.Context, db *store.DB, dir string,
 	d.Calls = slices.DeleteFunc(d.Calls, func(e audit.Event) bool { return !mayRestrict(&e) })
 	revoked := revokedIn(d.Calls)
 	return db.Write(ctx, func(tx store.Tx) error {
+		if err := d.repeatSuspensions(ctx, tx, broughtBack); err != nil {
+			return err
+		}
 		keys, err := tx.KeysInDoubt(ctx)
 		for _, k := range keys {
 			a, _, _ := store.Accounts.Find(ctx, tx, k.AccountID) // the key names the ID of a damaged one
@@ -61,6 +65,25 @@ func (out *Restored) consultAudit(ctx context.Context, db *store.DB, dir string,
 		}
 		return err
 	})
+}
+
+// repeatSuspensions suspends the accounts that the Calls have left suspended.
+func (d *Doubt) repeatSuspensions(ctx context.Context, tx store.Tx, broughtBack []string) error {
+	decided := slices.Clone(broughtBack)
+	for _, e := range slices.Backward(d.Calls) {
+		if e.Name != "SuspendAccount" && e.Name != "ResumeAccount" {
+			continue
+		}
+		a, ok, err := tx.AccountAsTyped(ctx, e.Parameters["name"])
+		if ok && e.Name == "SuspendAccount" && !slices.Contains(decided, a.ID) && !slices.Contains(decided, a.Name) {
+			d.Suspended, err = append(d.Suspended, a.Name), tx.SetSuspension(ctx, &a, store.Suspended)
+		}
+		if err != nil && !store.Damaged(err) {
+			return err
+		}
+		decided = append(decided, a.ID)
+	}
+	return nil
 }
 
 // revokedIn returns by when access keys and accounts were revoked. The trail lacks the status that UpdateAccessKey has
