@@ -9,9 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"filippo.io/age"
+	sqlite3 "modernc.org/sqlite/lib"
 
 	"eucad/store"
 	"eucad/store/backup/dbcopy"
@@ -20,6 +22,7 @@ import (
 	"eucad/store/module/deletion"
 	"eucad/store/object"
 	"eucad/store/schema"
+	"eucad/store/sql/sqlite"
 )
 
 // A restore happens in two steps. What is brought back is made ready in a directory
@@ -138,7 +141,7 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 		defer os.RemoveAll(tmp + suffix)
 	}
 	if err := out.prepare(ctx, dir, tmp, old, r, key, &o); err != nil {
-		return out, err
+		return out, explainFullRestore(err, dir)
 	}
 	if err := keepNewerCAs(dir, tmp); err != nil {
 		return out, err
@@ -200,7 +203,19 @@ func dryRun(ctx context.Context, dir string, r io.Reader, o RestoreOptions) (out
 	}
 	defer os.RemoveAll(work)
 	err = out.prepare(ctx, dir, filepath.Join(work, "backup"), "", r, key, &o)
-	return out, err
+	return out, explainFullRestore(err, parent)
+}
+
+// explainFullRestore adds the remedy if the disk became full while a restore was being prepared in dir.
+func explainFullRestore(err error, dir string) error {
+	e, ok := errors.AsType[*sqlite.Error](err)
+	if ok && (e.Code&0xff == sqlite3.SQLITE_FULL || e.Code == sqlite3.SQLITE_IOERR_SHMSIZE) {
+		err = fmt.Errorf("%s: %w", dir, syscall.ENOSPC) // the store's own advice is for a running cloud
+	}
+	if IsDiskFull(err) {
+		return fmt.Errorf("%w; the cloud is unchanged; free some space, and repeat the restore", err)
+	}
+	return err
 }
 
 // prepare unpacks the backup into tmp, and merges into it what the restore keeps of dir.
