@@ -166,6 +166,9 @@ func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 	carol := c.account("carol")
 	carol.call("s3", "PUT", "/carol", nil)
 	carol.putUnder("alias/aws/s3", "/carol/managed", pattern(5, 100))
+	const policy = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","NotAction":"sqs:*","Resource":"*"}]}`
+	c.must(os.WriteFile(c.path("policy"), []byte(policy), 0o600))
+	c.eucad("account", "policy", "set", "carol", c.path("policy"))
 	c.eucad("account", "create", "dave")
 	dave := c.account("dave")
 	shared := dave.createSharedKey(a)
@@ -183,6 +186,7 @@ func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 	}
 	c.awaitOrphans(snapshot, volume, "s3://carol", "s3://dave")
 	c.wantParts(c.eucad("orphan", "adopt", "carol"), "restored the KMS key")
+	c.wantParts(c.eucad("account", "policy", "show", "carol"), "sqs:*")
 	c.account("carol").wantObjectData("/carol/managed", pattern(5, 100))
 	c.wantParts(c.eucad("orphan", "adopt", "--account", "admin", "dave"), "restored the KMS key "+shared)
 	a.wantObjectData("/dave/shared", pattern(6, 100))

@@ -238,3 +238,26 @@ func TestRestoreKeepsQuarantine(t *testing.T) {
 	s.want(`SELECT identity FROM host_denied`, "node/az1/stolen")
 	s.want(`SELECT key FROM setting WHERE key LIKE 'gossip%'`, "gossip-lan")
 }
+
+func TestRestoreKeepsQueueKeyAndRedrive(t *testing.T) {
+	s := siteOfAlice(t)
+	put(s, sqs.Queues, sqs.Queue{ARN: "q", AccountID: "a", DeadLetterARN: "shared"})
+	backup := s.backUp()
+	put(s, sqs.Queues, sqs.Queue{ARN: "q", AccountID: "a", DeadLetterARN: "private", KeyID: "key"})
+	s.restore(backup)
+	s.want(`SELECT concat(body ->> 'DeadLetterARN', ' ', body ->> 'KeyID') FROM sqs_queue`, "private key")
+}
+
+func TestRestoreKeepsInstancesStoppedWithTheirAccount(t *testing.T) {
+	s := siteOfAlice(t)
+	i := cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Running, Boot: 1}
+	put(s, ec2.Instances, i)
+	backup := s.backUp()
+	s.write(func(ctx context.Context, tx store.Tx) error {
+		return ec2.StopInstance(ctx, tx, &i, false, new(ec2.SuspensionReason))
+	})
+	const query = `SELECT concat(body ->> 'State', body ->> 'Reason') FROM instance`
+	stopping := s.column(query)
+	s.restore(backup)
+	s.want(query, stopping...)
+}
