@@ -1,11 +1,16 @@
 package schema
 
 import (
+	"context"
+	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"testing"
 	"time"
 
+	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/autoscaling"
 	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 )
@@ -45,4 +50,70 @@ func TestRestoreKeepsListenersAndTargetsClosed(t *testing.T) {
 	s.restore(backup)
 	s.want(`SELECT id FROM elb_target ORDER BY id`, "again", "same")
 	s.want(`SELECT id FROM elb_listener`, "same")
+}
+
+func TestRestoreKeepsTargetGroupsDetached(t *testing.T) {
+	s := siteOfAlice(t)
+	g := autoscaling.Group{ID: "g", AccountID: "a",
+		Sources: []autoscaling.TrafficSource{{ARN: "same"}, {ARN: "draining"}, {ARN: "detached"}}}
+	put(s, autoscaling.Groups, g)
+	backup := s.backUp()
+	g.Sources = []autoscaling.TrafficSource{{ARN: "same"}, {ARN: "draining", Drained: time.Now()}, {ARN: "new"}}
+	put(s, autoscaling.Groups, g)
+	s.restore(backup)
+	s.want(`SELECT value ->> 'ARN' FROM autoscaling_group, json_each(body, '$.Sources')`, "same")
+}
+
+// Traffic to any address takes its newest route or none, and keeps a route if both versions have that destination.
+func TestRestoreDivertsNoTraffic(t *testing.T) {
+	s, random := siteOfAlice(t), rand.New(rand.NewPCG(1, 1))
+	prefixes := []string{"0.0.0.0/0", "192.0.0.0/8", "192.0.2.0/24", "192.0.2.128/25", "198.51.100.0/24"}
+	newTables := func(lists bool) (tables []cloud.RouteTable) {
+		for n := range 200 {
+			table := cloud.RouteTable{ID: fmt.Sprint("rtb-", n), AccountID: "a"}
+			for _, i := range random.Perm(len(prefixes))[random.IntN(len(prefixes)):] {
+				r := cloud.Route{Dest: netip.MustParsePrefix(prefixes[i]), Target: fmt.Sprint("nat-", random.IntN(3))}
+				if lists && random.IntN(5) == 0 {
+					r.List, r.Dest = &cloud.ListPeer{ID: fmt.Sprint("pl-", i), Prefixes: []netip.Prefix{r.Dest}}, netip.Prefix{}
+				}
+				table.Routes = append(table.Routes, r)
+			}
+			tables = append(tables, table)
+		}
+		put(s, ec2.RouteTables, tables...)
+		return tables
+	}
+	saved, backup, newest := newTables(false), s.backUp(), newTables(true)
+	s.restore(backup)
+	s.write(func(ctx context.Context, tx store.Tx) error {
+		for n := range saved {
+			restored, _, err := ec2.RouteTables.Find(ctx, tx, saved[n].ID)
+			if err != nil {
+				return err
+			}
+			for _, p := range prefixes {
+				to := netip.MustParsePrefix(p).Addr()
+				got, want := routeTo(restored, to), routeTo(newest[n], to)
+				if got.Target != want.Target && (got.Target != "" || saved[n].Route(want.Dest, "") >= 0) {
+					t.Errorf("%s: %s goes to %q, want %q", restored.ID, to, got.Target, want.Target)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// routeTo returns the most specific route to an address. Each prefix list has one entry.
+func routeTo(table cloud.RouteTable, to netip.Addr) (best cloud.Route) {
+	bits := -1
+	for _, r := range table.Routes {
+		p := r.Dest
+		if r.List != nil {
+			p = r.List.Prefixes[0]
+		}
+		if p.Contains(to) && p.Bits() > bits {
+			best, bits = r, p.Bits()
+		}
+	}
+	return best
 }

@@ -46,13 +46,15 @@ func TestRestoreKeepsNetworksCutOff(t *testing.T) {
 			interfaces[n] = s.parameter("NetworkInterfaceId", "CreateNetworkInterface"+v.subnet)
 			associations[n] = s.parameter("AssociationId", "AssociateAddress"+addresses[n]+interfaces[n])
 		}
-		nat := s.parameter("NatGatewayId", "CreateNatGateway"+v.subnet+s.parameter("AllocationId", "AllocateAddress"))
+		natAddress := s.parameter("AllocationId", "AllocateAddress")
+		nat := s.parameter("NatGatewayId", "CreateNatGateway"+v.subnet+natAddress)
 		saved := s.backUp()
 
 		s.do("ec2:DisassociateAddress" + associations[0]).OK()
 		s.do("ec2:AssociateAddress AllowReassociation=true" + addresses[1] + interfaces[2]).OK()
 		s.do("ec2:AssociateAddress AllowReassociation=true" + addresses[2] + interfaces[1]).OK()
 		s.do("ec2:DeleteNatGateway" + nat).OK()
+		s.do("ec2:AssociateAddress" + natAddress + interfaces[0]).OK()
 		s.do("ec2:DetachInternetGateway" + detached.gateway + detached.vpc).OK()
 		private := s.parameter("RouteTableId", "CreateRouteTable"+v.vpc)
 		s.do("ec2:AssociateRouteTable" + private + v.subnet).OK()
@@ -65,6 +67,7 @@ func TestRestoreKeepsNetworksCutOff(t *testing.T) {
 		for address, eni := range map[int]int{1: 2, 2: 1, 3: 3} {
 			s.do("ec2:DescribeAddresses" + item(addresses[address])).OK(valueOf(interfaces[eni]))
 		}
+		s.do("ec2:DescribeAddresses" + item(natAddress)).OK(valueOf(interfaces[0]))
 		s.do("ec2:DescribeNatGateways" + item(nat)).OK("<state>deleted<")
 		s.expectWithout("vpc-", s.do("ec2:DescribeInternetGateways"+item(detached.gateway)).OK())
 		s.expectWithout("igw-", s.do("ec2:DescribeRouteTables"+item(private)).OK(valueOf(v.subnet), ">local<"))

@@ -31,6 +31,10 @@ var protections = []string{"prevent-force-deletion", "prevent-all-deletion"}
 
 func mergeGroup(g, newest *Group) {
 	g.Notifications = newest.Notifications
+	g.Sources = slices.DeleteFunc(g.Sources, func(s TrafficSource) bool {
+		attached := func(n TrafficSource) bool { return n.ARN == s.ARN && n.Drained.IsZero() }
+		return !slices.ContainsFunc(newest.Sources, attached)
+	})
 	if newest.ID == "" {
 		return
 	}

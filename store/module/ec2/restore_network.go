@@ -56,7 +56,7 @@ func mergePrefixList(l, newest *cloud.PrefixList) {
 	})
 }
 
-// mergeListPeer is mergePrefixList for the copy in a rule or a route.
+// mergeListPeer is mergePrefixList for the copy in a rule.
 func mergeListPeer(l, newest *cloud.ListPeer) {
 	if l != nil && newest != nil {
 		l.Prefixes = store.Intersect(l.Prefixes, newest.Prefixes)

@@ -23,7 +23,7 @@ var restorePolicies = []store.RestorePolicy{
 	store.Merge(Groups, mergeGroup),
 	store.Merge(Acls, mergeAcl),
 	store.Merge(PrefixLists, mergePrefixList),
-	store.Merge(RouteTables, mergeRouteTable),
+	store.RollBack(RouteTables), // see keepRoutes
 	store.Merge(Peerings, mergePeering).StaysDeleted(),
 	store.Merge(Subnets, mergeSubnet), // see also keepSubnetAcls and keepSubnetRouteTables
 	store.RollBack(Interfaces),        // see keepInterfaceGroups
@@ -60,7 +60,7 @@ var restorePolicies = []store.RestorePolicy{
 }
 
 var restoreRules = []store.RestoreRule{
-	keepSubnetRouteTables, keepMainRouteTables, keepNatGatewaysDeleted, keepAddressesMoved,
+	keepRoutes, keepSubnetRouteTables, keepMainRouteTables, keepNatGatewaysDeleted, keepAddressesMoved,
 	keepInterfaceGroups, keepSubnetAcls, keepEndpointsRestricted, dropUngrantedAssociations, noteAWSNames,
 	keepSnapshotsHidden, keepTransfersEnded, keepHostsRemoved, keepNewerTPMs, keepNewerGuestCA,
 	keepUnknownImages, outdateHostState, isolateFromHosts, failLostSnapshots, setFallbacks, protectKeptVolumes,

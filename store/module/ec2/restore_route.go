@@ -3,6 +3,7 @@ package ec2
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -10,21 +11,77 @@ import (
 	"eucad/store/cloud"
 )
 
-// gatewayPrefixes begin the IDs of the targets that lead out of a VPC. A route to an interface is not among them,
-// because traffic would bypass a firewall appliance without it.
-var gatewayPrefixes = []string{"eigw", "igw", "lgw", "nat", "pcx", "vpce"}
-
-// mergeRouteTable drops the removed routes out of the VPC.
-func mergeRouteTable(t, newest *cloud.RouteTable) {
-	t.Routes = slices.DeleteFunc(t.Routes, func(r cloud.Route) bool {
-		n := newest.Route(r.Dest, r.List.ListID())
-		if n >= 0 {
-			mergeListPeer(r.List, newest.Routes[n].List)
-		}
-		prefix, _, _ := strings.Cut(r.Target, "-")
-		removed := n < 0 || newest.Routes[n].Target != r.Target
-		return removed && slices.Contains(gatewayPrefixes, prefix)
+// keepRoutes merges the routes of each changed table. A deleted table returns with only its local routes.
+func keepRoutes(ctx context.Context, r *store.Restoration) error {
+	return store.EachRestored(ctx, r, RouteTables, func(t, newest *cloud.RouteTable) error {
+		return mergeRoutes(ctx, r.Tx, t, cmp.Or(newest, &cloud.RouteTable{}))
 	})
+}
+
+// mergeRoutes stores t with the newest target for each of its destinations. A target that the backup lacks makes a
+// blackhole. A newer destination is dropped, unless its traffic would then take a wider route, perhaps past a firewall.
+func mergeRoutes(ctx context.Context, tx store.Tx, t, newest *cloud.RouteTable) error {
+	saved := *t
+	t.Routes = slices.DeleteFunc(slices.Clone(t.Routes), func(r cloud.Route) bool {
+		return r.Target != cloud.RouteLocal || newest.Route(r.Dest, r.List.ListID()) >= 0
+	})
+	for _, route := range newest.Routes {
+		diverts := route.Target != cloud.RouteLocal && hasWiderRoute(newest, route)
+		if !diverts && saved.Route(route.Dest, route.List.ListID()) < 0 {
+			continue
+		}
+		routes, err := restorableRoutes(ctx, tx.Rx, newest, route)
+		if err != nil {
+			return err
+		}
+		t.Routes = append(t.Routes, routes...)
+	}
+	return RouteTables.Put(ctx, tx, *t)
+}
+
+func destinations(r cloud.Route) []netip.Prefix {
+	if r.List != nil {
+		return r.List.Prefixes
+	}
+	return []netip.Prefix{r.Dest}
+}
+
+func hasWiderRoute(t *cloud.RouteTable, r cloud.Route) bool {
+	for _, other := range t.Routes {
+		for _, wide := range destinations(other) {
+			covered := func(p netip.Prefix) bool { return wide.Bits() <= p.Bits() && wide.Overlaps(p) }
+			if other.Target != r.Target && slices.ContainsFunc(destinations(r), covered) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// restorableRoutes adapts a route of the table newest to the backup's endpoints and prefix lists. A prefix that is not
+// in the restored list gets a route of its own.
+func restorableRoutes(
+	ctx context.Context, rx store.Rx, newest *cloud.RouteTable, r cloud.Route,
+) (routes []cloud.Route, err error) {
+	if r.List == nil {
+		return []cloud.Route{r}, nil
+	}
+	if strings.HasPrefix(r.Target, "vpce-") { // only its endpoint can remove such a route
+		if _, ok, err := Endpoints.Find(ctx, rx, r.Target); !ok {
+			return nil, err
+		}
+	}
+	list, ok, err := PrefixLists.Find(ctx, rx, r.List.ID)
+	restored := list.Peer()
+	if ok {
+		routes = append(routes, cloud.Route{List: restored, Target: r.Target, Origin: r.Origin})
+	}
+	for _, p := range r.List.Prefixes {
+		if list.ID != cloud.S3Addresses && !slices.Contains(restored.Prefixes, p) && newest.Route(p, "") < 0 {
+			routes = append(routes, cloud.Route{Dest: p, Target: r.Target, Origin: r.Origin})
+		}
+	}
+	return routes, err
 }
 
 func mergeGateway(g, newest *cloud.Gateway) {
@@ -76,7 +133,7 @@ func keepMainRouteTables(ctx context.Context, r *store.Restoration) error {
 }
 
 // successorTable returns the route table id, which has taken the place of former, or of the main table if former is "".
-// If the backup lacks it, it is added with the routes that it has kept, because its others may need newer resources.
+// If the backup lacks it, it is added as if it were the newest version of former.
 func successorTable(ctx context.Context, r *store.Restoration, vpc, former, id string) (cloud.RouteTable, bool, error) {
 	t, exists, err1 := RouteTables.Find(ctx, r, id)
 	all, err2 := RouteTablesOfVpc(ctx, r.Rx, vpc)
@@ -88,51 +145,6 @@ func successorTable(ctx context.Context, r *store.Restoration, vpc, former, id s
 	// The former table's own changes say nothing about its successor.
 	routes := cmp.Or(store.ChangeOf(r, RouteTables, all[n].ID).Backup, &all[n]).Routes
 	t = cloud.RouteTable{ID: id, AccountID: newest.AccountID, VpcID: vpc, Routes: routes}
-	mergeRouteTable(&t, newest)
-	return t, true, RouteTables.Put(ctx, r.Tx, t)
-}
-
-// keepAddressesMoved takes Elastic IPs off the interfaces that they have left, and then repeats their moves. Two steps
-// are needed, because addresses may have been swapped.
-func keepAddressesMoved(ctx context.Context, r *store.Restoration) error {
-	var moved []cloud.Address
-	err := store.EachRestored(ctx, r, Addresses, func(a, newest *cloud.Address) error {
-		if a.Auto || newest != nil && newest.InterfaceID == a.InterfaceID && newest.PrivateIP == a.PrivateIP {
-			return nil
-		}
-		// A balancer or NAT gateway that returns cannot do without its address.
-		if n, ok, err := Interfaces.Find(ctx, r, a.InterfaceID); !ok || n.Manager != "" {
-			return err
-		}
-		if newest != nil {
-			moved = append(moved, *newest)
-		}
-		a.Disassociate()
-		return Addresses.Put(ctx, r.Tx, *a)
-	})
-	for _, a := range moved {
-		if moveErr := repeatAssociation(ctx, r.Tx, a); !store.Damaged(moveErr) {
-			err = cmp.Or(err, moveErr)
-		}
-	}
-	return err
-}
-
-// repeatAssociation stores the newest version of an Elastic IP, if the backup has its private address.
-func repeatAssociation(ctx context.Context, tx store.Tx, a cloud.Address) error {
-	n, ok, err1 := Interfaces.Find(ctx, tx, a.InterfaceID)
-	others, err2 := AddressesOfInterface(ctx, tx.Rx, a.InterfaceID)
-	if err := cmp.Or(err1, err2); err != nil || !ok || n.Manager != "" || !slices.Contains(n.IPv4(), a.PrivateIP) {
-		return err
-	}
-	if i := slices.IndexFunc(others, func(o cloud.Address) bool { return o.PrivateIP == a.PrivateIP }); i >= 0 {
-		if !others[i].Auto { // the operator has brought it back
-			return nil
-		}
-		if err := Addresses.Delete(ctx, tx, others[i]); err != nil {
-			return err
-		}
-	}
-	a.InstanceID = n.InstanceID
-	return Addresses.Put(ctx, tx, a)
+	err := mergeRoutes(ctx, r.Tx, &t, newest)
+	return t, true, err
 }
