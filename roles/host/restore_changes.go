@@ -68,7 +68,7 @@ func (r *report) doubt(done backup.Restored) {
 	if d.Unreadable != nil {
 		r.say("Warning: the audit trail may have further calls: %v.", d.Unreadable)
 	}
-	r.list("These accounts are suspended, as the audit trail shows", d.Suspended)
+	r.list("These accounts are suspended, because the audit trail shows them as suspended or deleted", d.Suspended)
 	r.list("These access keys are disabled, because the audit trail shows them as revoked or changed", d.DisabledKeys)
 	if d.ActiveKeys > 0 {
 		r.say("Active access keys in doubt: %d. To disable them, start eucad and run: eucad account key disable --in-doubt",

@@ -12,7 +12,9 @@ import (
 
 	"eucad/store"
 	"eucad/store/base/trouble"
+	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
+	"eucad/store/module/ec2"
 )
 
 // maxAuditEvents bounds the memory for the calls that a restore reads from the audit trail.
@@ -24,7 +26,7 @@ type Doubt struct {
 	Unreadable error         // why there may be more
 
 	DisabledKeys []string // access keys that the Calls have deleted or disabled
-	Suspended    []string // accounts that they have suspended
+	Suspended    []string // accounts that they have suspended or deleted
 	ActiveKeys   int      // see store.Rx.KeysInDoubt
 }
 
@@ -67,23 +69,44 @@ func (out *Restored) consultAudit(ctx context.Context, db *store.DB, dir string,
 	})
 }
 
-// repeatSuspensions suspends the accounts that the Calls have left suspended.
+// repeatSuspensions suspends the accounts that the Calls have left suspended. A deleted account is suspended too: the
+// trail is too weak a reason to destroy data.
 func (d *Doubt) repeatSuspensions(ctx context.Context, tx store.Tx, broughtBack []string) error {
-	decided := slices.Clone(broughtBack)
+	resumed := map[string]bool{}
 	for _, e := range slices.Backward(d.Calls) {
-		if e.Name != "SuspendAccount" && e.Name != "ResumeAccount" {
+		if !slices.Contains([]string{"SuspendAccount", "ResumeAccount", "DeleteAccount"}, e.Name) {
 			continue
 		}
 		a, ok, err := tx.AccountAsTyped(ctx, e.Parameters["name"])
-		if ok && e.Name == "SuspendAccount" && !slices.Contains(decided, a.ID) && !slices.Contains(decided, a.Name) {
-			d.Suspended, err = append(d.Suspended, a.Name), tx.SetSuspension(ctx, &a, store.Suspended)
+		switch {
+		case !ok, slices.Contains(broughtBack, a.ID), slices.Contains(broughtBack, a.Name):
+		case a.Created.After(e.Time.Add(time.Second)): // the call was about an earlier account of that name
+		case e.Name == "ResumeAccount":
+			resumed[a.ID] = true
+		case e.Name == "DeleteAccount", !resumed[a.ID]:
+			if !a.Suspended {
+				d.Suspended = append(d.Suspended, a.Name)
+			}
+			err = suspend(ctx, tx, &a, e.Parameters["stop"] == "true")
 		}
 		if err != nil && !store.Damaged(err) {
 			return err
 		}
-		decided = append(decided, a.ID)
 	}
 	return nil
+}
+
+func suspend(ctx context.Context, tx store.Tx, a *cloud.Account, stop bool) error {
+	if !stop {
+		return tx.SetSuspension(ctx, a, store.Suspended)
+	}
+	instances, err := ec2.Instances.List(ctx, tx, a.ID)
+	for _, i := range instances {
+		if err == nil && i.State == cloud.Running && i.CheckStop() == nil {
+			err = ec2.StopInstance(ctx, tx, &i, false, new(ec2.SuspensionReason))
+		}
+	}
+	return errors.Join(err, tx.SetSuspension(ctx, a, store.Stopped))
 }
 
 // revokedIn returns by when access keys and accounts were revoked. The trail lacks the status that UpdateAccessKey has
