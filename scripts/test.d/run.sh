@@ -82,6 +82,7 @@ go_test() {
 	local name=$1 limit=30m # for each package; then it prints what hangs, and the others continue
 	shift
 	[ "$(tier_field "${logs##*/}" 2)" != long ] || limit=120m # a step may have changed EUCAD_TIER
+	[ "${logs##*/}" != guests ] || limit=120m                 # most of this tier is one package
 	local run
 	run="env EUCAD_HOST_KEY=$(host_key) '$root/scripts/test.d/exec'" # Go's cache depends on this text
 	EUCAD_CPU_LOG=$logs/cpu ${EUCAD_NAMESPACES:+alone} "$build/bin/gotestsum" --format pkgname --format-hide-empty-pkg \
