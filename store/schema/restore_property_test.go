@@ -55,6 +55,7 @@ type world struct {
 	*site
 	facts    []*fact
 	accounts int
+	updates  int
 	backups  []string
 	open     map[string]map[*fact]bool // by backup
 	ever     map[*fact]bool            // has been restricted
@@ -129,6 +130,11 @@ func (w *world) decide(restrict bool, choose func() bool) {
 			row.FieldByIndex(f.field).Set(f.closed)
 		default:
 			row.FieldByIndex(f.field).Set(f.open)
+		}
+		// Without the change feed, a repeated decision shows only in the time that the service records with it.
+		if updated := row.FieldByName("Updated"); updated.IsValid() && f.Elem().FieldByName("Unlisted").Bool() {
+			w.updates++
+			updated.Set(sample(updated.Type(), w.updates))
 		}
 		f.restricted, w.ever[f] = restrict, w.ever[f] || restrict
 		_, err := f.call(w.Context(), tx, method, row)
