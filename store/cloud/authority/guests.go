@@ -3,6 +3,7 @@ package authority
 import (
 	"crypto/rand"
 	"crypto/x509"
+	"math/big"
 	"net"
 )
 
@@ -12,7 +13,7 @@ const Guests Kind = "guests"
 
 // NewGuests creates a CA of the kind Guests.
 func NewGuests() (State, error) {
-	signer, err := newSigner(nil, limitToAWS)
+	signer, err := newSigner(nil, limitToAWS, setFullLengthSerial)
 	return State{Signer: signer}, err
 }
 
@@ -26,4 +27,14 @@ func limitToAWS(c *x509.Certificate) {
 	for _, size := range []int{net.IPv4len, net.IPv6len} { // a type of name that has no constraint is unlimited
 		c.ExcludedIPRanges = append(c.ExcludedIPRanges, &net.IPNet{IP: make(net.IP, size), Mask: make(net.IPMask, size)})
 	}
+}
+
+// setFullLengthSerial gives each field the same offset in every CA. During a replacement, a guest receives two CAs as
+// compressed base64 in one page of SMBIOS. A shorter serial number shifts the base64, so their common parts no longer
+// compress, and displace the names of a dozen volumes.
+func setFullLengthSerial(c *x509.Certificate) {
+	serial := make([]byte, 20) // the maximum of RFC 5280, section 4.1.2.2
+	rand.Read(serial)
+	serial[0] = 1 // DER neither drops nor pads this byte
+	c.SerialNumber = new(big.Int).SetBytes(serial)
 }
