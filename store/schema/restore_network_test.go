@@ -64,6 +64,21 @@ func TestRestoreKeepsTargetGroupsDetached(t *testing.T) {
 	s.want(`SELECT value ->> 'ARN' FROM autoscaling_group, json_each(body, '$.Sources')`, "same")
 }
 
+// No call adds a VPC's own route to a table, so a table that returned without it could not be repaired.
+func TestDeletedRouteTableReturnsWithItsLocalRoutes(t *testing.T) {
+	s := siteOfAlice(t)
+	table := cloud.RouteTable{ID: "rtb-1", AccountID: "a", Routes: []cloud.Route{
+		{Dest: netip.MustParsePrefix("10.0.0.0/16"), Target: "eni-1", Origin: "CreateRouteTable"},
+		{Dest: netip.MustParsePrefix("10.1.0.0/16"), Target: cloud.RouteLocal, Origin: "CreateRouteTable"},
+		{Dest: netip.MustParsePrefix("0.0.0.0/0"), Target: "igw-1", Origin: "CreateRoute"},
+	}}
+	put(s, ec2.RouteTables, table)
+	backup := s.backUp()
+	remove(s, ec2.RouteTables, table)
+	s.restore(backup)
+	s.want(`SELECT value ->> 'Gateway' FROM route_table, json_each(body, '$.Routes') ORDER BY 1`, "eni-1", "local")
+}
+
 // Traffic to any address takes its newest route or none, and keeps a route if both versions have that destination.
 func TestRestoreDivertsNoTraffic(t *testing.T) {
 	s, random := siteOfAlice(t), rand.New(rand.NewPCG(1, 1))

@@ -23,7 +23,8 @@ func keepRoutes(ctx context.Context, r *store.Restoration) error {
 func mergeRoutes(ctx context.Context, tx store.Tx, t, newest *cloud.RouteTable) error {
 	saved := *t
 	t.Routes = slices.DeleteFunc(slices.Clone(t.Routes), func(r cloud.Route) bool {
-		return r.Target != cloud.RouteLocal || newest.Route(r.Dest, r.List.ListID()) >= 0
+		local := r.Target == cloud.RouteLocal || r.Origin == "CreateRouteTable" // ReplaceRoute can change its target
+		return !local || newest.Route(r.Dest, r.List.ListID()) >= 0
 	})
 	for _, route := range newest.Routes {
 		diverts := route.Target != cloud.RouteLocal && hasWiderRoute(newest, route)
