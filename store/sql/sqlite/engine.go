@@ -47,8 +47,22 @@ func (e *Engine) Begin() error {
 	return e.Exec(`BEGIN IMMEDIATE`)
 }
 
+// All writes wait while a checkpoint copies the log's distinct pages. Small writes mostly repeat the same pages, but
+// large values do not, so they are checkpointed before the log reaches its usual size.
+const (
+	largeArguments  = 32 << 10 // bytes, in one statement
+	checkpointBytes = 1 << 20  // of such arguments
+)
+
 // Commit implements sqldb.Conn.
-func (e *Engine) Commit() error { return e.Exec(`COMMIT`) }
+func (e *Engine) Commit() error {
+	err := e.Exec(`COMMIT`)
+	if err == nil && !e.ReadOnly && e.largeBytes >= checkpointBytes {
+		e.largeBytes = 0
+		_ = e.Exec(`PRAGMA wal_checkpoint`) // the commit is durable without it
+	}
+	return err
+}
 
 // Rollback implements sqldb.Conn.
 func (e *Engine) Rollback() error { return e.Exec(`ROLLBACK`) }

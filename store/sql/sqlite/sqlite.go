@@ -32,6 +32,8 @@ type Conn struct {
 	db    uintptr
 	out   uintptr // room for a pointer that SQLite returns
 	stmts map[string]*stmt
+
+	largeBytes int // see Engine.Commit
 }
 
 // Open opens the database in the file name, which it makes if there is none.

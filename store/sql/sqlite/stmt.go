@@ -52,6 +52,9 @@ func (s *stmt) bind(args []any) error {
 	for _, a := range args {
 		size += sizeOf(a)
 	}
+	if size >= largeArguments {
+		s.c.largeBytes += size
+	}
 	if size > s.room {
 		if s.text != 0 {
 			libc.Xfree(s.c.tls, s.text)
