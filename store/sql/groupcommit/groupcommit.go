@@ -29,11 +29,13 @@ func Next[W any](c sqldb.Conn, waiting <-chan *W, n int) *W {
 		limit = postgresMax
 	}
 	for try := 0; try < 2 && n < limit; try++ {
+		if try > 0 {
+			runtime.Gosched()
+		}
 		select {
 		case w := <-waiting:
 			return w
 		default:
-			runtime.Gosched()
 		}
 	}
 	return nil
