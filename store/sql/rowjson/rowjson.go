@@ -7,6 +7,7 @@ package rowjson
 import (
 	"bytes"
 	"encoding"
+	"encoding/base64"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -65,7 +66,7 @@ func compile(t reflect.Type, outer []reflect.Type) decoder {
 		return nullable(pointerTo(compile(t.Elem(), outer)))
 	case reflect.Slice:
 		if t.Elem().Kind() == reflect.Uint8 {
-			return nullable(delegateString) // base64
+			return nullable(decodeBytes)
 		}
 		return nullable(sliceOf(compile(t.Elem(), outer)))
 	case reflect.Map:
@@ -254,6 +255,17 @@ func decodeString(data []byte, v reflect.Value) ([]byte, bool) {
 	}
 	v.SetString(string(data[1 : n-1]))
 	return data[n:], true
+}
+
+func decodeBytes(data []byte, v reflect.Value) ([]byte, bool) {
+	n, ok := plainString(data)
+	if !ok {
+		return nil, false
+	}
+	b := make([]byte, base64.StdEncoding.DecodedLen(n-2))
+	size, err := base64.StdEncoding.Decode(b, data[1:n-1])
+	v.SetBytes(b[:size])
+	return data[n:], err == nil
 }
 
 // delegateString finds the end of a string, and has encoding/json decode it.
