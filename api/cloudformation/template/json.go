@@ -3,6 +3,7 @@ package template
 import (
 	"encoding/json"
 	"fmt"
+	"runtime"
 	"strings"
 	"unicode/utf8"
 )
@@ -12,7 +13,11 @@ import (
 type jsonReader struct {
 	src       string
 	pos, line int
+	values    int
 }
+
+// yieldEvery so many values, the reader lets other calls run. They would otherwise wait for Go's preemption.
+const yieldEvery = 512
 
 func decodeJSON(src string) (*Node, error) {
 	r := jsonReader{src: src, line: 1}
@@ -59,6 +64,9 @@ func (r *jsonReader) accept(c byte) bool {
 }
 
 func (r *jsonReader) value(depth int) (*Node, error) {
+	if r.values++; r.values%yieldEvery == 0 {
+		runtime.Gosched()
+	}
 	c := r.peek()
 	if depth > maxDepth {
 		return nil, tooDeep(r.line)
