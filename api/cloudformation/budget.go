@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"eucad/api/cloudformation/template"
+	"eucad/store"
 	"eucad/store/base/budget"
 	cfn "eucad/store/module/cloudformation"
 )
 
 const (
-	maxLoadedBytes   = 48 << 20  // of the workspaces that stay in memory between turns
-	maxAncestorBytes = 192 << 20 // of the parsed templates above a nested stack, during a preview
-	maxNestedBytes   = 64 << 20  // of the nested change sets of a request, which one transaction stores
+	maxLoadedBytes = 48 << 20 // of the workspaces that stay in memory between turns
+	storedCopies   = 3        // of a nested change set, while one transaction stores them all
 
 	// turnTime is the estimated CPU time after which a turn starts no more nested stacks.
 	turnTime = 20 * time.Millisecond
@@ -59,11 +59,9 @@ func (p *proposal) proposeNested(ctx context.Context, name string, child *cfn.St
 	changed bool, _ error,
 ) {
 	f, own := p.family, p.template.Memory()+p.version.size()+p.previous.size()
-	f.ancestorBytes += own
-	defer func() { f.ancestorBytes -= own }()
-	if f.ancestorBytes > maxAncestorBytes {
-		return false, invalid("The templates above this nested stack need more than %d MiB of memory. Use fewer levels.",
-			maxAncestorBytes>>20)
+	defer func() { f.bytes -= own }() // it stays in memory only while its nested stacks are previewed
+	if err := p.countMemory(ctx, own); err != nil {
+		return false, err
 	}
 	inner, work := budget.Nest(ctx)
 	defer work.End()
@@ -83,11 +81,26 @@ func (p *proposal) proposeNested(ctx context.Context, name string, child *cfn.St
 	p.nested[name] = nested
 	changes, err := json.Marshal(nested.changes)
 	size := nested.version.size() + int64(len(changes))
-	if f.nestedBytes += size; f.nestedBytes > maxNestedBytes {
-		return false, invalid("The change sets of the nested stacks exceed %d MiB. Create the change set without "+
-			"IncludeNestedStacks.", maxNestedBytes>>20)
+	if err := cmp.Or(err, p.countMemory(ctx, storedCopies*size)); err != nil {
+		return false, err
 	}
-	return changed, cmp.Or(err, budget.Reserve(ctx, 2*size))
+	return changed, budget.Reserve(ctx, 2*size)
+}
+
+// countMemory adds to the memory of the request's nested templates, and checks the account's quota.
+func (p *proposal) countMemory(ctx context.Context, bytes int64) error {
+	f, quota := p.family, &cfn.NestedTemplateQuota
+	f.bytes += bytes
+	return p.DB.Read(ctx, func(rx store.Rx) error {
+		limits, err := rx.Limits(ctx, p.stack.AccountID)
+		mib := limits.OfQuota(quota)
+		if err != nil || f.bytes>>20 < mib {
+			return err
+		}
+		f.overQuota = true
+		return invalid("The nested templates need more than %d MiB of memory. Use fewer levels, create change sets "+
+			"without IncludeNestedStacks, or ask the operator to raise the limit '%s'.", mib, quota.Kind)
+	})
 }
 
 // admitAndPrepare is prepare within the account's budget.

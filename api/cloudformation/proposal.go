@@ -48,12 +48,12 @@ type family struct {
 	stacks, resources, depth int
 	matching                 time.Duration // spent on parameters' patterns
 
-	ancestorBytes, nestedBytes int64 // see proposeNested
+	bytes     int64 // see countMemory
+	overQuota bool
 }
 
 func (f *family) exceeded() bool {
-	return f.stacks > maxFamilyStacks || f.resources > maxFamilyResources || f.depth > maxNesting ||
-		f.nestedBytes > maxNestedBytes
+	return f.stacks > maxFamilyStacks || f.resources > maxFamilyResources || f.depth > maxNesting || f.overQuota
 }
 
 var errFamily = invalid("A stack and its nested stacks can have at most %d resources, %d stacks and %d levels.",

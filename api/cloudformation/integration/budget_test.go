@@ -7,6 +7,8 @@ import (
 
 	"eucad/api/cloudformation/cfntest"
 	"eucad/api/service/loadtest"
+	"eucad/api/service/servicetest"
+	"eucad/store/cloud"
 )
 
 func withinHeap(t *testing.T, mib int64, test func(*cfntest.Cloud)) {
@@ -43,5 +45,34 @@ func TestBudgetOfValidations(t *testing.T) {
 	withinHeap(t, 120, func(c *cfntest.Cloud) {
 		url := c.Upload(loadtest.YAML(loadtest.Template(loadtest.Handle, 180)))
 		loadtest.AtOnce(8, func() { c.Root.Query("cloudformation:ValidateTemplate", "TemplateURL", url).OK() })
+	})
+}
+
+func TestQuotaOfNestedTemplates(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		leaf := c.Upload(loadtest.Template(loadtest.Handle, 30))
+		nested := `{"Type": "AWS::CloudFormation::Stack", "Properties": {"TemplateURL": "` + leaf + `"}}`
+		deep := func() *servicetest.Response {
+			return c.Root.Query("cloudformation:CreateStack", "StackName", "deep",
+				"TemplateURL", c.Upload(loadtest.Template(nested, 30)))
+		}
+		wide := func(name, includeNested string) *servicetest.Response {
+			return c.Root.Query("cloudformation:CreateChangeSet", "StackName", name, "ChangeSetName", "c",
+				"ChangeSetType", "CREATE", "IncludeNestedStacks", includeNested, "TemplateBody", loadtest.Parent(leaf, 3))
+		}
+		describe := func(name string) *servicetest.Response {
+			return c.Root.Query("cloudformation:DescribeChangeSet", "StackName", name, "ChangeSetName", "c")
+		}
+
+		changeAccount(c, func(a *cloud.Account) { a.Limits.Set = map[string]int64{"nested-template-mib": 1} })
+		deep().Fails("ValidationError", "nested-template-mib")
+		wide("refused", "true").Fails("ValidationError", "nested-template-mib")
+		wide("flat", "false").OK()
+		describe("flat").OK("CREATE_COMPLETE")
+
+		changeAccount(c, func(a *cloud.Account) { a.Limits.Set = map[string]int64{"nested-template-mib": 4} })
+		deep().OK()
+		wide("allowed", "true").OK()
+		describe("allowed").OK("CREATE_COMPLETE")
 	})
 }

@@ -32,6 +32,10 @@ const (
 	QuotaChangeSets = "change-sets"
 )
 
+// NestedTemplateQuota limits the memory that one request may take for its nested stacks.
+var NestedTemplateQuota = cloud.Quota{Kind: "nested-template-mib", Name: "Memory for nested templates",
+	Default: 192, Unit: "MiB of memory for nested templates", Per: "request", Fault: "ValidationError"}
+
 // Module is CloudFormation's part of the store.
 var Module = store.Module{
 	Name:   "cloudformation",
@@ -41,6 +45,7 @@ var Module = store.Module{
 			Fault: "LimitExceededException"},
 		{Kind: QuotaChangeSets, Name: "Change sets", Default: 1000, Unit: "change sets", Per: "account",
 			Fault: "LimitExceededException"},
+		NestedTemplateQuota,
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkStacks},
 	Restore:    restorePolicies,
