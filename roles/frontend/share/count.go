@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"eucad/store"
@@ -101,7 +100,7 @@ func contentsByAccount(snapshots []cloud.Snapshot, images []cloud.Image, volumes
 		delete(deleted, content)
 	}
 	for _, s := range snapshots {
-		if !s.Recycled.InSafetyNet() && !isBackup(&s) {
+		if !s.Recycled.InSafetyNet() && !ec2.IsBackupSnapshot(&s) {
 			add(s.AccountID, s.Content())
 		}
 	}
@@ -119,6 +118,3 @@ func contentsByAccount(snapshots []cloud.Snapshot, images []cloud.Image, volumes
 	}
 	return all
 }
-
-// isBackup reports whether ec2.AddBackupSnapshots has made a snapshot.
-func isBackup(s *cloud.Snapshot) bool { return strings.HasPrefix(s.Group, "backup-") }

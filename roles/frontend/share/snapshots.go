@@ -36,7 +36,7 @@ func (g *Guard) AdmitBlock(ctx context.Context, id string) error {
 		s, found, err = ec2.Snapshots.Find(ctx, rx, id)
 		return err
 	})
-	if err != nil || !found || isBackup(&s) || s.State == cloud.SnapshotCompleted { // the last is a repair
+	if err != nil || !found || ec2.IsBackupSnapshot(&s) || s.State == cloud.SnapshotCompleted { // the last is a repair
 		return err
 	}
 	if err := g.admit(ctx, s.AccountID, 0); !errors.Is(err, errShare) || s.Direct != nil {

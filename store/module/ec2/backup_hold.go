@@ -3,7 +3,6 @@ package ec2
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"eucad/store"
@@ -28,7 +27,7 @@ func HoldBackupSnapshots(ctx context.Context, tx store.Tx, d time.Duration) erro
 
 // CheckBackupHold returns a fault if a running backup needs the snapshot.
 func CheckBackupHold(ctx context.Context, tx store.Tx, s cloud.Snapshot) error {
-	if !strings.HasPrefix(s.Group, backupGroup) {
+	if !IsBackupSnapshot(&s) {
 		return nil
 	}
 	text, err := tx.Setting(ctx, backupHoldSetting)

@@ -16,6 +16,9 @@ import (
 // API users can neither set nor copy a Group.
 const backupGroup = "backup-"
 
+// IsBackupSnapshot reports whether AddBackupSnapshots has made s.
+func IsBackupSnapshot(s *cloud.Snapshot) bool { return strings.HasPrefix(s.Group, backupGroup) }
+
 // holdsData reports whether a volume has data that a backup should protect.
 func holdsData(v cloud.Volume) bool {
 	return !v.Hidden() && (v.State == cloud.VolumeAvailable || v.State == cloud.VolumeInUse)
