@@ -20,6 +20,7 @@ import (
 	"os"
 
 	"eucad/roles/config"
+	"eucad/roles/frontend"
 	"eucad/roles/sim/devserver"
 	"eucad/store/base/file"
 	"eucad/store/base/platform"
@@ -31,6 +32,7 @@ func Run(ctx context.Context, c config.Config) error {
 		return err
 	}
 	defer tuneGC()()
+	defer frontend.KeepSpareProcessor()()
 	// Secrets are in memory, and a core that somebody sends us would tell them.
 	if err := platform.DisableCoreDumps(); err != nil {
 		return fmt.Errorf("disable core dumps: %w", err)

@@ -3,11 +3,13 @@ package roles
 import (
 	"context"
 
+	"eucad/roles/frontend"
 	"eucad/roles/sim/devserver"
 )
 
-// Simulate is devserver.Run, with the garbage collector tuned as for any other role.
+// Simulate is devserver.Run, with the runtime tuned as for any other role.
 func Simulate(ctx context.Context, o devserver.Options, use func(context.Context, *devserver.Server) error) error {
 	defer tuneGC()()
+	defer frontend.KeepSpareProcessor()()
 	return devserver.Run(ctx, o, use)
 }

@@ -18,6 +18,7 @@ import (
 func newBudget() *budget.Budget {
 	return budget.New(func(account string, d time.Duration) {
 		metric.BudgetWait.WithLabelValues(account).Add(d.Seconds())
+		noteContention()
 	})
 }
 
