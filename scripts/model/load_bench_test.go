@@ -53,7 +53,8 @@ func BenchmarkLoads(b *testing.B) {
 }
 
 func measureLoads(b *testing.B, all ...load) {
-	var idle, loaded latencies
+	var idle [2]latencies // the better one counts, because a stall of the disk would flatter the result
+	var loaded latencies
 	var peak, refused float64
 	for b.Loop() {
 		s := newSimulator(b, "")
@@ -67,7 +68,8 @@ func measureLoads(b *testing.B, all ...load) {
 			runs = append(runs, l.prepare(busy))
 		}
 		s.fill(0)
-		other.probe(&idle)
+		other.probe(&idle[0])
+		other.probe(&idle[1])
 		other.probe(&loaded, runs...)
 		peak, refused = max(peak, s.memory(s.front.cmd, "VmHWM:")), refused+float64(busy.refused.Load())
 		s.front.stop(syscall.SIGKILL)
@@ -80,7 +82,7 @@ func measureLoads(b *testing.B, all ...load) {
 	b.ReportMetric(refused/float64(b.N), "refused")
 	for n, name := range []string{"launch", "send"} {
 		b.ReportMetric(loaded.p99(n), name+"-p99-ms")
-		b.ReportMetric(loaded.p99(n)/idle.p99(n), name+"-x-idle")
+		b.ReportMetric(loaded.p99(n)/min(idle[0].p99(n), idle[1].p99(n)), name+"-x-idle")
 	}
 }
 
