@@ -108,6 +108,27 @@ func TestQuickStartInBrowser(t *testing.T) {
 	run("scripts/up --down")
 }
 
+// The cloud of scripts/up keeps its region, its settings and its guests' data through restarts.
+func TestQuickStartRestart(t *testing.T) {
+	tier.Require(t, tier.Install)
+	t.Parallel()
+	repo, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, run := newCheckout(t, repo)
+	login := regexp.MustCompile(`ssh .*root@\S+`).FindString(run("scripts/up --region eu-west-1"))
+	run(login + ` 'echo kept >/note; sync'`)
+	run(doctest.Script(t, quickStart, "Change settings"), "eu-west-1")
+	run("scripts/up --stop; ! build/eucad credentials", "scripts/up --restart")
+	run("! EUCAD_FLAGS=--no-such-flag scripts/up --restart", "no-such-flag")
+	run(doctest.Script(t, quickStart, "Stop and restart the cloud"), "eu-west-1")
+	run("! EUCAD_REGION=us-east-1 scripts/up --restart", "eu-west-1")
+	run("curl -fsS http://127.0.0.1:9773/metrics | grep -c ^eucad_")
+	run(login+` 'echo 3 >/proc/sys/vm/drop_caches; cat /note'`, "kept")
+	run("scripts/up --down")
+}
+
 // newCheckout returns a machine with a copy of the repository. run runs commands there in a new shell, checks that they
 // print each of want, and returns their output.
 func newCheckout(t *testing.T, repo string) (h *host, run func(script string, want ...string) string) {
