@@ -64,6 +64,11 @@ func (l *Log) Search(ctx context.Context, q Query) (Page, error) {
 	if err := budget.Reserve(ctx, searchMemory); err != nil {
 		return Page{}, err
 	}
+	if q.Cost != nil { // or many searches would decompress their first segments at once
+		if err := budget.TakeTurn(ctx); err != nil {
+			return Page{}, err
+		}
+	}
 	s := &search{Log: l, Query: q}
 	for from, to := q.From.Time/hour, q.To.Time/hour; !s.More; {
 		h, found, err := s.nextHour(ctx, from, to)
