@@ -111,10 +111,8 @@ func (j *job) addVolumes(ctx context.Context, tx store.Tx) error {
 
 func (j *job) reportAccount() {
 	j.say("Restored the account %s (%s), with a new root access key and a new default VPC.", j.Account.Name, j.ID)
-	j.say("These are back, without the access that they had granted to others:")
-	j.count(j.Returning)
-	j.say("These stay deleted, because they ran on hosts, had addresses, granted access or gave orders:")
-	j.count(j.LeftOut)
+	j.count("These are back, without the access that they had granted to others:", j.Returning)
+	j.count("These stay deleted, because they ran on hosts, had addresses, granted access or gave orders:", j.LeftOut)
 	for _, k := range store.RevivedRows[*kms.Key](j.Revival) {
 		if k.State != kms.Enabled {
 			j.say("Its owner must check the policy of this key, and enable it: %s", k.ARN)
@@ -124,8 +122,11 @@ func (j *job) reportAccount() {
 		j.Account.Name)
 }
 
-func (j *job) count(counts map[store.Kind]int64) {
-	for _, line := range admin.ResourceCounts(counts) {
+func (j *job) count(heading string, counts map[store.Kind]int64) {
+	for n, line := range admin.ResourceCounts(counts) {
+		if n == 0 {
+			j.say("%s", heading)
+		}
 		j.say("  %s", line)
 	}
 }
