@@ -3,7 +3,7 @@
 resource "aws_rbin_rule" "tagged" {
   description   = "step ${var.step}"
   resource_type = "EBS_SNAPSHOT"
-  tags          = { step = var.step }
+  tags          = { Name = "rule-${var.step}" }
 
   resource_tags {
     resource_tag_key   = "keep"
@@ -26,6 +26,15 @@ resource "aws_rbin_rule" "region" {
   retention_period {
     retention_period_unit  = "DAYS"
     retention_period_value = 7
+  }
+}
+
+resource "aws_rbin_rule" "replaced" {
+  resource_type = local.first ? "EBS_SNAPSHOT" : "EBS_VOLUME"
+
+  retention_period {
+    retention_period_unit  = "DAYS"
+    retention_period_value = 3
   }
 }
 
