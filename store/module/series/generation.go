@@ -1,7 +1,7 @@
 package series
 
 import (
-	"cmp"
+	"iter"
 	"maps"
 	"slices"
 )
@@ -89,7 +89,9 @@ func (g *generation) merge(b *buffer, k kind, at int64, s Stats) {
 }
 
 // points returns a copy of those of one metric, or of all for "".
-func (g *generation) points(b *buffer, only string) (all block) {
+func (g *generation) points(b *buffer, only string) block { return g.addPoints(nil, b, only) }
+
+func (g *generation) addPoints(all block, b *buffer, only string) block {
 	for _, c := range b.merged {
 		if only == "" || only == c.name {
 			all.merge(c)
@@ -114,23 +116,38 @@ func (g *generation) labels(b *buffer) labels {
 	return l
 }
 
-// batches yields a frozen generation's points, in the order of their rows' keys.
-func (g *generation) batches(yield func([]*update) bool) {
-	all := slices.SortedFunc(maps.Values(g.buffers), func(a, b *buffer) int { return cmp.Compare(a.id, b.id) })
-	for buffers := range slices.Chunk(all, batchSize) {
-		batch := make([]*update, len(buffers))
-		for i, b := range buffers {
-			batch[i] = &update{b.Resource, g.points(b, "")}
-		}
-		if !yield(batch) {
-			return
+// batches yields the points of frozen generations, in the order of their rows' keys.
+func batches(frozen ...*generation) iter.Seq[[]*update] {
+	buffers := map[string]*buffer{}
+	for _, g := range frozen {
+		maps.Copy(buffers, g.buffers)
+	}
+	return func(yield func([]*update) bool) {
+		for ids := range slices.Chunk(slices.Sorted(maps.Keys(buffers)), batchSize) {
+			batch := make([]*update, len(ids))
+			for i, id := range ids {
+				batch[i] = &update{buffers[id].Resource, pointsAfter(0, id, frozen)}
+			}
+			if !yield(batch) {
+				return
+			}
 		}
 	}
 }
 
+// pointsAfter returns a set's points in those generations whose numbers are above applied.
+func pointsAfter(applied int64, id string, frozen []*generation) (all block) {
+	for _, g := range frozen {
+		if b := g.buffers[id]; b != nil && g.number > applied {
+			all = g.addPoints(all, b, "")
+		}
+	}
+	return all
+}
+
 // encodeParts returns its rows in the journal.
 func (g *generation) encodeParts() (parts [][]byte) {
-	for batch := range g.batches {
+	for batch := range batches(g) {
 		var e encoder
 		for _, u := range batch {
 			e = e.text(u.account).text(u.namespace).dimensions(u.dimensions).bytes(u.encode())

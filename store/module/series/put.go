@@ -66,7 +66,7 @@ func (s *Store) commit(ctx context.Context, account string, updates []*update) e
 		return err
 	}
 	return s.db.Write(ctx, func(tx traffic.Tx) error {
-		g, err := writeUpdates(tx, updates, 0)
+		g, err := writeUpdates(tx, updates)
 		if err != nil {
 			return err
 		}

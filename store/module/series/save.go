@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	saveEvery = time.Minute
-	maxFrozen = 60 // generations that wait for a database that fails
+	saveEvery  = time.Minute
+	applyEvery = 5 * time.Minute // less often, because it rewrites the row of each set
+	maxFrozen  = 60              // generations that wait for a database that fails
 
 	// briefOutage is how long a planned restart may take without leaving a gap: clients retry for so long.
 	briefOutage = 10 * time.Second
@@ -139,6 +140,7 @@ func (s *Store) Save(ctx context.Context) (time.Time, error) {
 	defer s.saving.Unlock()
 	s.mu.Lock()
 	used, crowded := s.used, s.crowded()
+	apply := s.memory() >= s.maxMemory/3 || clock.Since(s.cloud.Clock(), s.lastApply) >= applyEvery
 	s.mu.Unlock()
 	if !used && !s.db.Exists() {
 		return time.Time{}, nil
@@ -148,11 +150,15 @@ func (s *Store) Save(ctx context.Context) (time.Time, error) {
 	}
 	if crowded || clock.Since(s.cloud.Clock(), s.lastSave) >= saveEvery {
 		s.freeze(false)
-		defer wake(s.CompactWanted) // also after a failure, because it frees space
+		if apply {
+			defer wake(s.CompactWanted) // also after a failure, because it frees space
+		}
 	}
 	err := s.writeJournal(ctx)
-	if err == nil {
-		err = s.applyJournal(ctx)
+	if err == nil && apply {
+		if err = s.applyJournal(ctx); err == nil {
+			s.lastApply = s.lastSave
+		}
 	}
 	if err != nil && ctx.Err() == nil {
 		s.shed()
@@ -246,29 +252,30 @@ func (s *Store) writeJournal(ctx context.Context) error {
 	return nil
 }
 
+// applyJournal moves all frozen generations into the sets, and writes each set once.
 func (s *Store) applyJournal(ctx context.Context) error {
-	for len(s.frozen) > 0 {
-		g := s.frozen[0]
-		for batch := range g.batches {
-			if err := s.apply(ctx, batch, g.number); err != nil {
-				return err
-			}
-		}
-		err := s.db.Write(ctx, func(tx traffic.Tx) error {
-			return tx.Exec(`DELETE FROM series_journal WHERE generation <= ?`, g.number)
-		})
-		if err != nil {
+	if len(s.frozen) == 0 {
+		return nil
+	}
+	for batch := range batches(s.frozen...) {
+		if err := s.apply(ctx, batch); err != nil {
 			return err
 		}
-		s.mu.Lock()
-		s.frozen = slices.Delete(s.frozen, 0, 1)
-		s.mu.Unlock()
 	}
+	err := s.db.Write(ctx, func(tx traffic.Tx) error {
+		return tx.Exec(`DELETE FROM series_journal WHERE generation <= ?`, s.frozen[len(s.frozen)-1].number)
+	})
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.frozen = nil
 	return nil
 }
 
 // apply writes updates, but not those of deleted accounts, whose rows may have been removed already.
-func (s *Store) apply(ctx context.Context, batch []*update, generation int64) error {
+func (s *Store) apply(ctx context.Context, batch []*update) error {
 	owners := map[string]bool{}
 	for _, u := range batch {
 		owners[u.account] = true
@@ -285,7 +292,7 @@ func (s *Store) apply(ctx context.Context, batch []*update, generation int64) er
 		return accounts[u.account] == nil || accounts[u.account].State != cloud.AccountActive
 	})
 	return s.db.Write(ctx, func(tx traffic.Tx) error {
-		_, err := writeUpdates(tx, batch, generation)
+		_, err := writeUpdates(tx, batch, s.frozen...)
 		return err
 	})
 }

@@ -7,7 +7,7 @@
 // Custom metrics are committed before Put returns. Resources' metrics collect in memory (head.go). Every minute
 // and at shutdown, one transaction writes them to a journal, together with the minutes that each source has reported.
 // So a sample that is resent after a crash counts once, both for its resource and in aggregates. Short transactions
-// then move the journal into the sets (save.go).
+// move the journal into the sets every five minutes (save.go).
 //
 // As points age, they are rolled up, moved to the object store and deleted (compact.go). Queries also say where
 // eucad itself may have missed data (gap.go), so that alarms can tell an outage from silence.
@@ -87,9 +87,10 @@ type Store struct {
 	loading sync.Mutex
 	loaded  bool
 
-	saving   sync.Mutex
-	lastSave time.Time // by the clock's Now
-	unsaved  *state    // as of the last freeze, until it is durable
+	saving    sync.Mutex
+	lastSave  time.Time // by the clock's Now
+	lastApply time.Time // zero at first, so that an earlier front end's journal is applied at once
+	unsaved   *state    // as of the last freeze, until it is durable
 
 	mu        sync.Mutex
 	used      bool

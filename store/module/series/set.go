@@ -134,8 +134,12 @@ type update struct {
 // growth is how a write changes what an account is charged for.
 type growth struct{ metrics, bytes, metricHours int64 }
 
-// writeUpdates adds points to sets. Unless generation is 0, it skips those that have that generation already.
-func writeUpdates(tx traffic.Tx, updates []*update, generation int64) (g growth, err error) {
+// writeUpdates adds points to sets. If they are from generations, it skips those that a set has already.
+func writeUpdates(tx traffic.Tx, updates []*update, from ...*generation) (g growth, err error) {
+	var generation int64
+	if len(from) > 0 {
+		generation = from[len(from)-1].number
+	}
 	for batch := range slices.Chunk(updates, batchSize) {
 		ids := make([]string, len(batch))
 		for i, u := range batch {
@@ -155,6 +159,11 @@ func writeUpdates(tx traffic.Tx, updates []*update, generation int64) (g growth,
 			} else if s.namespace == unowned {
 				if err := s.claim(tx, u.Resource, &g); err != nil {
 					return g, err
+				}
+			}
+			if generation != 0 && s.generation >= from[0].number { // an interrupted attempt has applied the first ones
+				if u.block = pointsAfter(s.generation, u.id, from); len(u.block) == 0 {
+					continue
 				}
 			}
 			s.generation = generation
