@@ -16,7 +16,7 @@ type jsonReader struct {
 	values    int
 }
 
-// yieldEvery so many values, the reader lets other calls run. They would otherwise wait for Go's preemption.
+// The reader yields after this many values, so that other calls need not wait for Go's preemption.
 const yieldEvery = 512
 
 func decodeJSON(src string) (*Node, error) {
