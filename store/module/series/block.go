@@ -40,7 +40,7 @@ func (b *block) column(name, unit string) *column {
 			return c
 		}
 	}
-	*b = append(*b, column{name, unit, make([]point, 0, 5)}) // the minutes of applyEvery
+	*b = append(*b, column{name, unit, make([]point, 0, 5)}) // one point for each minute in applyEvery
 	return &(*b)[len(*b)-1]
 }
 
