@@ -27,6 +27,7 @@ const (
 	Ceph     Tier = "ceph"
 	Clients  Tier = "clients"
 	Install  Tier = "install"
+	Site     Tier = "site"
 	Long     Tier = "long"
 
 	Workloads Tier = "workloads"
