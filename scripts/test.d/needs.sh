@@ -18,6 +18,7 @@ need_ansible() { packages ansible; }
 need_installer() { packages rpm skopeo umoci podman jq debian-installer-12-netboot-amd64; }
 need_ceph() { packages ceph-mon ceph-mgr ceph-osd ceph-common qemu-block-extra; }
 need_patroni() { packages etcd-server patroni python3-etcd ssl-cert keepalived radosgw e2fsprogs procps; }
+need_slurm() { packages slurmctld slurmd slurm-client munge; }
 need_xen() { scripts/xenlab build >/dev/null; }
 need_stock() { scripts/image/stock >/dev/null; }
 
