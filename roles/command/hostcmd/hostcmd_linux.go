@@ -4,6 +4,7 @@ import (
 	"eucad/net/balancer/worker"
 	"eucad/roles/command"
 	"eucad/roles/host"
+	"eucad/roles/testguest"
 )
 
 // Add returns p with those commands.
@@ -17,5 +18,9 @@ func Add(p command.Program) command.Program {
 	return p
 }
 
-// RunWorker does not return if this process is a load balancer's worker, which needs none of the command line's tables.
-func RunWorker() { worker.Main() }
+// RunWorker does not return if this process is a load balancer's worker or a test guest's init. They need none of the
+// command line's tables.
+func RunWorker() {
+	worker.Main()
+	testguest.Main()
+}
