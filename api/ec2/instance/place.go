@@ -31,6 +31,21 @@ func (s *Server) policy() place.Policy {
 	return s.Cfg.Policy
 }
 
+type nodeKey struct{}
+
+// OnNode returns a context whose launches go to that node or fail. No request from the network can have it.
+func OnNode(ctx context.Context, node string) context.Context {
+	return context.WithValue(ctx, nodeKey{}, place.Target(node))
+}
+
+// launchPolicy is the site's policy, unless OnNode replaces it.
+func (s *Server) launchPolicy(ctx context.Context) place.Policy {
+	if target, ok := ctx.Value(nodeKey{}).(place.Target); ok {
+		return target
+	}
+	return s.policy()
+}
+
 // place finds the subnet in whose zone the most instances fit, up to l.max,
 // and a place for each of them.
 func (s *Server) place(
@@ -64,9 +79,9 @@ func (s *Server) place(
 	if len(subs) > 1 {
 		first = func() *place.Victims { return nil }
 	}
-	sub, seats, err := s.placeInZone(fleet, group, need, l.max, subs, first)
+	sub, seats, err := s.placeInZone(ctx, fleet, group, need, l.max, subs, first)
 	if len(seats) < l.max && len(subs) > 1 && !need.Spot && fleet.HasSpot() {
-		sub, seats, err = s.placeInZone(fleet, group, need, l.max, subs, victims)
+		sub, seats, err = s.placeInZone(ctx, fleet, group, need, l.max, subs, victims)
 	}
 	if len(seats) < l.min {
 		return sub, nil, err
@@ -76,11 +91,12 @@ func (s *Server) place(
 
 // placeInZone returns the subnet in whose zone the most instances fit, up to limit, and why no more do.
 func (s *Server) placeInZone(
-	fleet place.Fleet, group *place.Group, need place.Need, limit int, subs []cloud.Subnet, victims func() *place.Victims,
+	ctx context.Context, fleet place.Fleet, group *place.Group, need place.Need, limit int, subs []cloud.Subnet,
+	victims func() *place.Victims,
 ) (cloud.Subnet, []seat, error) {
 	if len(subs) > 1 { // the zone that the policy likes best comes first
 		need.Victims = victims()
-		if c, err := group.Place(fleet, s.policy(), need); err == nil {
+		if c, err := group.Place(fleet, s.launchPolicy(ctx), need); err == nil {
 			zone := fleet[c.At].Node.Zone
 			if i := slices.IndexFunc(subs, func(u cloud.Subnet) bool { return u.Zone == zone }); i >= 0 {
 				subs[0], subs[i] = subs[i], subs[0]
@@ -98,7 +114,7 @@ func (s *Server) placeInZone(
 			break
 		}
 		need.Zone, need.Victims = candidate.Zone, victims()
-		fit, err := placeMany(fleet, group, s.policy(), need, limit, s.DB.Now())
+		fit, err := placeMany(fleet, group, s.launchPolicy(ctx), need, limit, s.DB.Now())
 		if len(fit) > len(best) {
 			sub, best = candidate, fit
 		}
@@ -135,7 +151,7 @@ func placeMany(
 
 // admit returns the seats of the instances that the policy admits. It fails if they are fewer than least.
 func (s *Server) admit(ctx context.Context, tx store.Tx, seats []seat, least int) ([]seat, error) {
-	if !place.Admits(s.policy()) {
+	if !place.Admits(s.launchPolicy(ctx)) {
 		return seats, nil
 	}
 	choices := make([]*place.Choice, len(seats))
