@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"net/netip"
 
@@ -18,7 +19,12 @@ type AddressPool struct {
 
 // listAddressPools answers GET /address-pools.
 func (s *Server) listAddressPools(r *http.Request) ([]AddressPool, error) {
-	ctx, pools := r.Context(), []AddressPool{}
+	return s.AddressPools(r.Context())
+}
+
+// AddressPools returns the public ranges with their use.
+func (s *Server) AddressPools(ctx context.Context) ([]AddressPool, error) {
+	pools := []AddressPool{}
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
 		ranges, err := ec2.PublicRanges(ctx, rx, s.Site.PublicRange)
 		if err != nil {

@@ -72,6 +72,8 @@ type Server struct {
 	AcceptPool func(ctx context.Context, zone string) (Outcome, error)
 	Deletions  *deletion.Watcher
 
+	SelfTest SelfTester
+
 	// Repair drops damaged data.
 	Repair func(context.Context, Repair) Repaired
 
@@ -182,6 +184,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("GET /nodes/{name}/instances", answer(s.listInstancesOnNode))
 	mux.Handle("GET /nodes/{name}/guests", answer(s.listGuests))
 	mux.Handle("POST /zones/{name}/pool/accept", answer(s.acceptPool))
+	mux.HandleFunc("POST /selftest", s.selfTest)
 	mux.Handle("GET /tasks", answer(s.listTasks))
 	mux.Handle("GET /troubles", TroublesHandler(s.DB.Troubles()))
 	mux.Handle("GET /tokens", answer(s.listTokens))

@@ -30,6 +30,7 @@ import (
 	"eucad/roles/frontend/recovery"
 	"eucad/roles/frontend/recycle"
 	"eucad/roles/frontend/rescue"
+	"eucad/roles/frontend/selfcheck"
 	"eucad/roles/frontend/storage"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
@@ -296,13 +297,15 @@ func (f *FrontEnd) build(
 		CheckContent: f.checkContent(objectStore), Backup: admin.BackupHandler(backups.support),
 		CountBuckets: func(account string) int { return len(objectStore.Buckets(account)) },
 	}
+	tester := selfcheck.New(selfcheck.Options{Admin: f.admin, API: api, Attach: f.Attach, Dir: cfg.Dir})
+	f.admin.SelfTest = tester.Run
 	f.api, f.services, f.objects, f.calls, f.streams = api, services, objects, calls, streams
 	f.Control, f.Sender, f.Rescuer, f.FlowLogs, f.Balancing = controller, sender, rescuer, flowLogs, balancers
 	f.tasks = []func(context.Context) error{
 		controller.Run, sender.Run, rescuer.Run, keeper.Run, f.pools.Run, mover.Run, calls.trail.Run, gate.run,
 		func(ctx context.Context) error { return objects.endpoints.run(ctx, f.whileLeading) },
 		orphans.Reconcile, rescuer.Consolidate, f.admin.RunCheckups, streams.Run, f.syncImages, f.syncTrail,
-		databases.run, restorer.Clean, backups.run, deletions.Run, balancers.Run,
+		databases.run, restorer.Clean, backups.run, deletions.Run, balancers.Run, tester.Clean,
 		loop.New(db.Clock(), db.Troubles(), "closed accounts", time.Hour, f.admin.DeleteClosedAccounts).Run,
 	}
 	for _, k := range f.upkeep {
