@@ -88,6 +88,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 		},
 		Commands: []*cli.Command{accountCommand(), auditCommand(), backupCommand(p), caCommand(), checkCommand(p),
 			databaseCommand(p), consoleCommand(), ssoCommand(), credentialsCommand(), deletionsCommand(), doctorCommand(p),
+			selfTestCommand(),
 			automationCommand(), cdkTemplateCommand(), recycleBinCommand(), siteNetworkCommand(),
 			eventsCommand(), explainCommand(), frontEndCommand(),
 			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),
