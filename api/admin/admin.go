@@ -189,6 +189,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("GET /troubles", TroublesHandler(s.DB.Troubles()))
 	mux.Handle("GET /tokens", answer(s.listTokens))
 	mux.Handle("POST /tokens", answer(s.createToken))
+	mux.Handle("POST /tokens/reusable", answer(s.createReusableTokens))
 	mux.Handle("DELETE /tokens/{id}", answer(s.revokeToken))
 	mux.Handle("GET /instances/{id}/explain", answer(s.explain))
 	mux.Handle("GET /balancers/explain", answer(s.explainBalancer))

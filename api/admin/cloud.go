@@ -45,7 +45,12 @@ type Host struct {
 	MemoryMiB                    int    // that a node has for guests
 	Lost                         bool
 	Volumes                      int // of a head that is its zone's only volume server
+
+	Diskless bool `json:",omitempty"` // it joined with a reusable token
 }
+
+// UpdateBootImage is how a diskless node gets another version.
+const UpdateBootImage = "put the cloud's version of eucad into the node's boot image, then drain and reboot the node"
 
 // cloud answers GET /cloud; Volumes are counted with volumes=true.
 func (s *Server) cloud(r *http.Request) (Cloud, error) {
@@ -63,9 +68,13 @@ func (s *Server) readCloud(ctx context.Context, countVolumes bool) (c Cloud, err
 		if err != nil {
 			return err
 		}
+		diskless, err := ec2.DisklessNodes(ctx, rx)
+		if err != nil {
+			return err
+		}
 		for _, n := range nodes {
 			hosts[n.Name] = Host{Name: n.Name, Zone: n.Zone, Address: n.Net.Addr, Version: n.Version, Node: true, Kind: n.Kind,
-				MemoryMiB: n.MemoryMiB, Lost: n.Lost}
+				MemoryMiB: n.MemoryMiB, Lost: n.Lost, Diskless: diskless[n.Name]}
 		}
 		var volumes map[string]int64
 		if countVolumes {
@@ -127,8 +136,11 @@ func (s *Server) doctor(ctx context.Context, h Host, version string) []Finding {
 			"doctor on it"}}
 	}
 	if h.Version != version {
-		found = append(found, Finding{What: "has eucad " + h.Version + ", but the front end has " + version,
-			Fix: "eucad upgrade"})
+		fix := "eucad upgrade"
+		if h.Diskless {
+			fix = UpdateBootImage
+		}
+		found = append(found, Finding{What: "has eucad " + h.Version + ", but the front end has " + version, Fix: fix})
 	}
 	for n := range found {
 		found[n].Host = h.Name

@@ -16,6 +16,9 @@ type Hosts interface {
 	// that was removed is welcome again.
 	CreateToken(ctx context.Context, role, zone, name string, life time.Duration) (string, error)
 
+	// CreateReusableTokens returns a token for each diskless node. With a life of 0, they never expire.
+	CreateReusableTokens(ctx context.Context, zone string, names []string, life time.Duration) ([]NodeToken, error)
+
 	// Members returns the hosts that seem to be there, this one too, as far as
 	// the front end's gossip reaches: front ends, heads, and nodes of its own zone.
 	Members() []Member
@@ -30,7 +33,7 @@ type Hosts interface {
 	// Doctor returns what eucad doctor says on another host.
 	Doctor(ctx context.Context, h Host) ([]Finding, error)
 
-	// RevokeToken takes a token back that was not used yet.
+	// RevokeToken takes a token back that is reusable or was not used yet.
 	RevokeToken(ctx context.Context, id string) error
 }
 
@@ -73,11 +76,15 @@ func (s *Server) createToken(r *http.Request) (Token, error) {
 	case role == "frontend" && zone != "":
 		return Token{}, cloud.Faultf("InvalidParameterValue", "A front end has no zone: omit --zone.")
 	case role != "frontend" && !nameForm.MatchString(zone):
-		return Token{}, cloud.Faultf("InvalidParameterValue",
-			"Invalid zone name %q: use up to 63 lower-case letters, digits and dashes.", zone)
+		return Token{}, invalidZone(zone)
 	}
 	t, err := h.CreateToken(audited(r, "CreateToken"), role, zone, r.FormValue("name"), life)
 	return Token{t}, err
+}
+
+func invalidZone(zone string) error {
+	return cloud.Faultf("InvalidParameterValue",
+		"Invalid zone name %q: use up to 63 lower-case letters, digits and dashes.", zone)
 }
 
 func (s *Server) listTokens(r *http.Request) (all []cloud.JoinToken, err error) {

@@ -62,7 +62,8 @@ var examples = []struct{ command, lines string }{
    eucad site-network set lab --router 192.168.40.1 --ranges 192.168.40.0/24,10.200.0.0/16
    eucad site-network grant lab vpc-0123456789abcdef0`},
 	{"eucad token", `
-   eucad token create --zone us-east-1a --ttl 1h`},
+   eucad token create --zone us-east-1a --ttl 1h
+   eucad token create --zone us-east-1a --reusable --name 'n[01-16]' --out tokens`},
 	{"eucad upgrade", `
    eucad upgrade eucad_VERSION_amd64.deb
    eucad upgrade --rollback`},

@@ -20,12 +20,16 @@ func tokenCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name:  "create",
-				Usage: "print a single-use join token for: eucad --role ROLE --join HOST:8774 --token FILE",
+				Usage: "print a join token for: eucad --role ROLE --join HOST:8774 --token FILE",
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "role", Value: "node",
 						Usage: "`ROLE` of the new host: node, cluster (the head of a zone), or frontend (also for --role all)"},
 					&cli.StringFlag{Name: "zone", Usage: "availability `ZONE` of the new node or head (required for them)"},
-					&cli.StringFlag{Name: "name", Usage: "allow the removed host `NAME` to join again"},
+					&cli.StringFlag{Name: "name", Usage: "allow the removed host `NAME` to join again; with --reusable, " +
+						"the node's host name, or a host list such as n[01-16]"},
+					&cli.BoolFlag{Name: "reusable", Usage: "let one diskless node join at every boot; " +
+						"the token expires only if you give --ttl"},
+					&cli.StringFlag{Name: "out", Usage: "with --reusable, write each token to NAME.token in `DIRECTORY`"},
 					&cli.DurationFlag{Name: "ttl", Aliases: []string{"life"}, Value: 24 * time.Hour,
 						Usage: "`DURATION` for which the token is valid"},
 					jsonFlag,
@@ -34,7 +38,7 @@ func tokenCommand() *cli.Command {
 			},
 			{Name: "list", Usage: "list join tokens and the hosts that used them",
 				Flags: []cli.Flag{jsonFlag}, Action: listTokens},
-			{Name: "revoke", Usage: "revoke an unused join token", ArgsUsage: "ID", Action: revokeToken},
+			{Name: "revoke", Usage: "revoke an unused or reusable join token", ArgsUsage: "ID", Action: revokeToken},
 		},
 	}
 }
@@ -42,6 +46,12 @@ func tokenCommand() *cli.Command {
 func createToken(c *cli.Context) error {
 	if c.String("role") != "frontend" && !c.IsSet("zone") {
 		return errors.New("--zone is required for the token of a node or head")
+	}
+	if c.Bool("reusable") {
+		return createReusableTokens(c)
+	}
+	if c.IsSet("out") {
+		return errors.New("--out needs --reusable; redirect a single-use token to a file instead")
 	}
 	q := url.Values{"role": {c.String("role")}, "zone": {c.String("zone")},
 		"life": {c.Duration("ttl").String()}, "name": {c.String("name")}}
@@ -69,6 +79,8 @@ func listTokens(c *cli.Context) error {
 	for _, t := range all {
 		state := "valid until " + t.Expires.Format("2006-01-02 15:04")
 		switch {
+		case t.Node != "":
+			state = reusableState(t)
 		case !t.Revoked.IsZero():
 			state = "revoked"
 		case !t.Used.IsZero():

@@ -126,6 +126,9 @@ func (p *peers) RemoveHost(ctx context.Context, name string) error {
 				return err
 			}
 		}
+		if _, err := ec2.RevokeReusableTokens(ctx, tx, func(t cloud.JoinToken) bool { return t.Node == name }); err != nil {
+			return err
+		}
 		return ec2.DenyHosts(ctx, tx, gone...)
 	})
 	if err != nil {
@@ -140,13 +143,19 @@ func (p *peers) RemoveHost(ctx context.Context, name string) error {
 
 // readDenied has those who were removed shut out, here and by all other hosts.
 func (p *peers) readDenied(ctx context.Context) error {
-	err := p.f.db.Read(ctx, func(rx store.Rx) error {
+	defer p.changed.broadcast()
+	return p.loadDenied(ctx)
+}
+
+// loadDenied is readDenied for this host alone.
+func (p *peers) loadDenied(ctx context.Context) error {
+	p.denyMu.Lock()
+	defer p.denyMu.Unlock()
+	return p.f.db.Read(ctx, func(rx store.Rx) error {
 		denied, err := ec2.DeniedHosts(ctx, rx)
 		if err == nil {
 			p.deny.Set(denied)
 		}
 		return err
 	})
-	p.changed.broadcast()
-	return err
 }

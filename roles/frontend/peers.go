@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -41,6 +42,9 @@ type peers struct {
 	gossip    gossipKeys
 	isolation isolation
 	changed   notifier // of what welcomes say
+
+	denyMu   sync.Mutex  // one loadDenied at a time, so that the newest list wins
+	revoking atomic.Bool // a broadcast is due; see revocationDelay
 
 	mu      sync.Mutex
 	clients map[string]*peer.Client // by address and identity
@@ -69,7 +73,7 @@ func (f *FrontEnd) openPeers(ctx context.Context) error {
 	if len(f.opt.Zones) > 0 {
 		store.own = f.opt.Name
 	}
-	p.authority = &peer.Authority{CA: ca, Tokens: store, Names: store, Registry: store, Deny: p.deny,
+	p.authority = &peer.Authority{CA: ca, Tokens: store, Names: store, Registry: store, Rejoiner: p, Deny: p.deny,
 		Welcome: func(ctx context.Context, id peer.Identity) (peer.Welcome, error) {
 			at, err := f.meshAddr(ctx, id, netip.Addr{})
 			if err != nil {

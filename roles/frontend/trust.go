@@ -24,15 +24,18 @@ var (
 
 func record(t cloud.JoinToken) peer.TokenRecord {
 	return peer.TokenRecord{ID: t.ID, Hash: t.Hash, Role: peer.Role(t.Role), Zone: t.Zone, Created: t.Created,
-		Expires: t.Expires, Used: t.Used, UsedBy: t.UsedBy, Revoked: t.Revoked}
+		Expires: t.Expires, Used: t.Used, UsedBy: t.UsedBy, Revoked: t.Revoked, Node: t.Node}
+}
+
+func tokenRow(r peer.TokenRecord) cloud.JoinToken {
+	return cloud.JoinToken{ID: r.ID, Hash: r.Hash, Role: string(r.Role), Zone: r.Zone, Created: r.Created,
+		Expires: r.Expires, Used: r.Used, UsedBy: r.UsedBy, Revoked: r.Revoked, Node: r.Node}
 }
 
 // Add keeps a new token; see peer.TokenStore.
 func (s trust) Add(ctx context.Context, r peer.TokenRecord) error {
 	return s.db.Write(ctx, func(tx store.Tx) error {
-		t := cloud.JoinToken{ID: r.ID, Hash: r.Hash, Role: string(r.Role), Zone: r.Zone, Created: r.Created,
-			Expires: r.Expires, Used: r.Used, UsedBy: r.UsedBy, Revoked: r.Revoked}
-		if err := ec2.JoinTokens.Put(ctx, tx, t); err != nil {
+		if err := ec2.JoinTokens.Put(ctx, tx, tokenRow(r)); err != nil {
 			return err
 		}
 		return tx.Audit(ctx)

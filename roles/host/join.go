@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"eucad/roles/config"
 	"eucad/roles/loop"
@@ -19,6 +20,12 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/base/textfile"
 )
+
+// joinRetryMax is short, because a diskless node is out of service from the end of its old lease until it tries again.
+const joinRetryMax = 5 * time.Second
+
+// transient are the codes of the errors after which a host tries to join again; "" is any that is not a refusal.
+var transient = []string{"", peer.LeaseHeld, peer.Unreachable, peer.TooManyRequests, peer.Internal}
 
 // join returns what this host is known by in its cloud: kept from an earlier
 // start, or got for the token.
@@ -48,10 +55,10 @@ func join(ctx context.Context, c config.Config) (*peer.Credentials, error) {
 	if slices.Contains(c.Roles, "cluster") {
 		role = peer.Cluster
 	}
-	for wait := loop.RetryMin; ; wait = backoff.Next(wait, loop.RetryMin, loop.RetryMax) {
+	for wait := loop.RetryMin; ; wait = backoff.Next(wait, loop.RetryMin, joinRetryMax) {
 		creds, err := peer.Join(ctx, peer.JoinOptions{Token: token, Address: c.Join, Name: name, Role: role,
 			Zone: c.Zone, Dir: dir, Version: config.Version})
-		if err == nil || peer.ErrorCode(err) != "" || ctx.Err() != nil {
+		if err == nil || !slices.Contains(transient, peer.ErrorCode(err)) || ctx.Err() != nil {
 			return creds, err
 		}
 		slog.Warn("cannot join yet", "front_end", c.Join, "err", err)

@@ -124,7 +124,8 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 		return fmt.Errorf("listen for other hosts: %w", err)
 	}
 	defer l.Close()
-	r.cache, err = disk.NewCache(disk.CacheOptions{Dir: filepath.Join(c.Dir, "cache"), Fetch: r.fetch, InUse: r.inUse})
+	r.cache, err = disk.NewCache(disk.CacheOptions{Dir: cacheDir(c), MaxBytes: cacheLimit(c), Fetch: r.fetch,
+		InUse: r.inUse})
 	if err != nil {
 		return err
 	}
@@ -433,6 +434,7 @@ func (r *remote) hello(ctx context.Context) error {
 		in.Node = &plan.NodeHello{Arch: has.Arch, Kind: has.Kind, Host: capacity(has), MachineTypes: has.MachineTypes,
 			Lending: r.host.lender.State(), Balancers: true, Features: features(has)}
 		in.Node.Devices = offeredDevices(r.c)
+		in.Node.Host = withoutMemoryDisk(r.c, in.Node.Host)
 	}
 	if r.zone != nil {
 		in.Cluster = &plan.ClusterHello{Regime: plan.Regime(r.c.Regime), PublicRange: r.own, Shares: true}

@@ -24,6 +24,7 @@ type Authority struct {
 	Tokens   TokenStore
 	Names    NameStore
 	Registry Registry // needed once the CA has been replaced
+	Rejoiner Rejoiner // needed for reusable tokens
 	Deny     *DenyList
 	Life     time.Duration // of certificates; default CertificateLife
 
@@ -141,10 +142,17 @@ func (a *Authority) tryJoin(ctx context.Context, in joinRequest) (Issued, error)
 	if err := rec.check(in.Host, by, time.Now()); err != nil {
 		return Issued{}, err
 	}
-	if err := a.Deny.check(in.Host.String()); err != nil {
+	if err := mayBring(ctx, in.Host); err != nil {
 		return Issued{}, err
 	}
-	if err := mayBring(ctx, in.Host); err != nil {
+	if rec.Node != "" {
+		if err := a.Rejoiner.Rejoin(ctx, in.Token, in.Host, key); err != nil {
+			return Issued{}, err
+		}
+		return a.issue(ctx, in.CSR, in.Host, a.Deny.generation(in.Host))
+	}
+	generation := a.Deny.generation(in.Host) // it may have been diskless before
+	if err := a.Deny.check(bearer{id: in.Host, generation: generation}); err != nil {
 		return Issued{}, err
 	}
 	// The name first: who gets it and then loses the race for the token can
@@ -167,7 +175,7 @@ func (a *Authority) tryJoin(ctx context.Context, in joinRequest) (Issued, error)
 			}
 		}
 	}
-	return a.issue(ctx, in.CSR, in.Host)
+	return a.issue(ctx, in.CSR, in.Host, generation)
 }
 
 // Renew answers POST /renew.
@@ -217,7 +225,7 @@ func (a *Authority) tryRenew(ctx context.Context, in RenewRequest) (Issued, Iden
 			return Issued{}, id, err
 		}
 	}
-	out, err := a.issue(ctx, in.CSR, id)
+	out, err := a.issue(ctx, in.CSR, id, generationOf(old))
 	return out, id, err
 }
 
@@ -241,7 +249,7 @@ func (a *Authority) RenewOwn(ctx context.Context, in RenewRequest) (Issued, erro
 	if err != nil {
 		return Issued{}, err
 	}
-	return a.issue(ctx, in.CSR, Identity{Role: FrontEnd, Name: old.Subject.CommonName})
+	return a.issue(ctx, in.CSR, Identity{Role: FrontEnd, Name: old.Subject.CommonName}, 0)
 }
 
 // mayBring says whether who called may ask on behalf of host: itself, or a
@@ -265,18 +273,18 @@ func (a *Authority) claim(ctx context.Context, id Identity, key string) error {
 	if !ok {
 		return Errorf(http.StatusConflict, NameTaken,
 			"another host is already %s: give this one another name, in the file \"name\" of its state directory, "+
-				"or remove that one", id)
+				"or remove that one; a diskless node needs eucad token create --reusable", id)
 	}
 	return nil
 }
 
-func (a *Authority) issue(ctx context.Context, csr []byte, id Identity) (Issued, error) {
+func (a *Authority) issue(ctx context.Context, csr []byte, id Identity, generation uint64) (Issued, error) {
 	life := a.Life
 	if life == 0 {
 		life = CertificateLife
 	}
 	ca := a.CA.state()
-	der, err := certify(ca.Signer, csr, id, life)
+	der, err := certify(ca.Signer, csr, id, generation, life)
 	if err == nil && ca.Overlap && id.Role != FrontEnd {
 		err = a.Registry.NoteIssuer(ctx, id, authority.Fingerprint(ca.Cert))
 	}

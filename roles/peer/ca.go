@@ -19,6 +19,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"time"
 
@@ -99,7 +100,7 @@ func (ca *CA) Fresh(c *tls.Certificate) bool {
 
 // certify returns a certificate (DER) for the key that signed csr (DER), for id.
 // Nothing else of csr is looked at.
-func certify(ca authority.Signer, csr []byte, id Identity, lifetime time.Duration) ([]byte, error) {
+func certify(ca authority.Signer, csr []byte, id Identity, generation uint64, lifetime time.Duration) ([]byte, error) {
 	pub, err := checkCSR(csr)
 	if err != nil {
 		return nil, err
@@ -120,6 +121,9 @@ func certify(ca authority.Signer, csr []byte, id Identity, lifetime time.Duratio
 		NotAfter:     now.Add(lifetime),
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
+	if generation != 0 {
+		t.Subject.SerialNumber = strconv.FormatUint(generation, 10)
 	}
 	return x509.CreateCertificate(rand.Reader, t, ca.Cert, pub, ca.Key)
 }

@@ -58,7 +58,7 @@ func TestIssue(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, id := range []Identity{fe1, head1, node1} {
-		der, err := certify(ca.state().Signer, csr, id, time.Hour)
+		der, err := certify(ca.state().Signer, csr, id, 0, time.Hour)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,11 +75,11 @@ func TestIssue(t *testing.T) {
 			}
 		}
 	}
-	if _, err := certify(ca.state().Signer, csr, Identity{Role: Node}, time.Hour); err == nil {
+	if _, err := certify(ca.state().Signer, csr, Identity{Role: Node}, 0, time.Hour); err == nil {
 		t.Error("a certificate for nobody")
 	}
 	csr[len(csr)-1] ^= 1
-	if _, err := certify(ca.state().Signer, csr, node1, time.Hour); err == nil {
+	if _, err := certify(ca.state().Signer, csr, node1, 0, time.Hour); err == nil {
 		t.Error("a certificate without proof of the key")
 	}
 }

@@ -62,7 +62,10 @@ type Client struct {
 
 // NewClient returns a Client. It connects when it is used.
 func NewClient(o ClientOptions) *Client {
-	return newClient(o, o.Credentials.clientTLS(o.Peer))
+	c := newClient(o, o.Credentials.clientTLS(o.Peer))
+	generation := generationOf(o.Credentials.Certificate()) // a renewal keeps it
+	c.calls.generation, c.bulk.generation = generation, generation
+	return c
 }
 
 func newClient(o ClientOptions, config *tls.Config) *Client {
@@ -219,10 +222,13 @@ type transport struct {
 	epoch   uint64
 	next    *http.Transport
 	clock   stale.RemoteClock
+
+	generation uint64
 }
 
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	req.Header.Set(versionHeader, t.version)
+	setGeneration(req.Header, t.generation)
 	if t.epoch != 0 {
 		req.Header.Set(epochHeader, strconv.FormatUint(t.epoch, 10))
 	}

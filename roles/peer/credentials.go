@@ -112,7 +112,7 @@ func selfCredentials(ctx context.Context, a *Authority, id Identity) (*Credentia
 	if err != nil {
 		return nil, err
 	}
-	is, err := a.issue(ctx, csr, id)
+	is, err := a.issue(ctx, csr, id, 0)
 	if err != nil {
 		return nil, err
 	}

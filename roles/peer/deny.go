@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+
+	"eucad/store/cloud"
 )
 
 // A DenyList names hosts that are no longer welcome though their certificates
@@ -15,25 +17,38 @@ import (
 type DenyList struct {
 	mu      sync.Mutex
 	entries map[string]bool
+	current map[string]uint64 // generations, by identity
 	open    map[*openRequest]struct{}
 }
 
+// A bearer is a host that is behind a request.
+type bearer struct {
+	id         Identity
+	serial     string // of its certificate; "" if a head relays for it
+	generation uint64
+}
+
+func bearerOf(id Identity, c *x509.Certificate) bearer { return bearer{id, Serial(c), generationOf(c)} }
+
 type openRequest struct {
-	names []string // of whoever is behind the request, as entries have them
+	hosts []bearer
 	end   context.CancelFunc
 }
 
 // Set replaces the list. An entry is an identity as Identity.String writes it,
-// or the serial number of one certificate as Serial writes it.
+// the serial number of one certificate as Serial writes it, or a cloud.Generation.
 func (d *DenyList) Set(entries []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.entries = map[string]bool{}
+	d.entries, d.current = map[string]bool{}, map[string]uint64{}
 	for _, e := range entries {
 		d.entries[e] = true
+		if g, ok := cloud.ParseGeneration(e); ok {
+			d.current[g.Identity] = max(d.current[g.Identity], g.Number)
+		}
 	}
 	for r := range d.open {
-		if d.has(r.names) {
+		if d.refusal(r.hosts) != nil {
 			r.end()
 		}
 	}
@@ -49,40 +64,52 @@ func (d *DenyList) Entries() []string {
 	return slices.Sorted(maps.Keys(d.entries))
 }
 
-func (d *DenyList) has(names []string) bool {
-	for _, n := range names {
-		if d.entries[n] {
-			return true
-		}
+// generation returns the one that a new certificate of id must have.
+func (d *DenyList) generation(id Identity) uint64 {
+	if d == nil {
+		return 0
 	}
-	return false
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.current[id.String()]
 }
 
-// check refuses whoever has one of the names.
-func (d *DenyList) check(names ...string) error {
+// refusal is check while d.mu is held.
+func (d *DenyList) refusal(hosts []bearer) error {
+	for _, h := range hosts {
+		switch id := h.id.String(); {
+		case d.entries[id] || d.entries[h.serial]:
+			return Errorf(http.StatusForbidden, Denied, "%s has been removed from this cloud", id)
+		case h.generation < d.current[id]:
+			return Errorf(http.StatusForbidden, Denied, "%s was replaced after its lease had expired, by a host with its "+
+				"reusable token: switch the replaced host off, or reboot it", id)
+		}
+	}
+	return nil
+}
+
+// check returns an error if one of the hosts is denied.
+func (d *DenyList) check(hosts ...bearer) error {
 	if d == nil {
 		return nil
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.has(names) {
-		return Errorf(http.StatusForbidden, Denied, "%s has been removed from this cloud", names[0])
-	}
-	return nil
+	return d.refusal(hosts)
 }
 
 func (d *DenyList) checkCertificate(id Identity, c *x509.Certificate) error {
-	return d.check(id.String(), Serial(c))
+	return d.check(bearerOf(id, c))
 }
 
-// follow cancels the context when one of the names gets on the list, until
+// follow cancels the context when one of the hosts gets on the list, until
 // done is called.
-func (d *DenyList) follow(ctx context.Context, names ...string) (_ context.Context, done func(), _ error) {
+func (d *DenyList) follow(ctx context.Context, hosts ...bearer) (_ context.Context, done func(), _ error) {
 	if d == nil {
 		return ctx, func() {}, nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r := &openRequest{names, cancel}
+	r := &openRequest{hosts, cancel}
 	d.mu.Lock()
 	if d.open == nil {
 		d.open = map[*openRequest]struct{}{}
@@ -96,7 +123,7 @@ func (d *DenyList) follow(ctx context.Context, names ...string) (_ context.Conte
 		d.mu.Unlock()
 	}
 	// After it is in d.open, so that no Set falls between.
-	if err := d.check(names...); err != nil {
+	if err := d.check(hosts...); err != nil {
 		done()
 		return nil, nil, err
 	}

@@ -30,6 +30,7 @@ const (
 	WrongZone      = "WrongZone"
 	WrongHost      = "WrongHost" // another host answered than was called
 	NameTaken      = "NameTaken" // by a host with another key
+	LeaseHeld      = "LeaseHeld" // by the predecessor of a node with a reusable token, which tries again
 	Denied         = "Denied"    // on the deny list
 
 	CertificateRequired = "CertificateRequired"

@@ -118,8 +118,10 @@ func pass(w http.ResponseWriter, r *http.Request, to *Client, path string, by Id
 			pr.Out.Host = ""
 			pr.Out.Header.Set(hopsHeader, strconv.Itoa(hops))
 			pr.Out.Header.Del(callerHeader)
+			pr.Out.Header.Del(generationHeader)
 			if by.Role == Node {
 				pr.Out.Header.Set(callerHeader, by.String())
+				setGeneration(pr.Out.Header, generationOf(visitorOf(r.Context()).cert))
 			}
 		},
 		ModifyResponse: func(res *http.Response) error {

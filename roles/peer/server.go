@@ -191,7 +191,7 @@ func Via(ctx context.Context) Identity {
 func (s *Server) caller(
 	w http.ResponseWriter, r *http.Request, v *visitor,
 ) (_ context.Context, done func(), err error) {
-	c, names := caller{id: v.id}, []string{v.id.String(), Serial(v.cert)}
+	c, hosts := caller{id: v.id}, []bearer{bearerOf(v.id, v.cert)}
 	if by := r.Header.Get(callerHeader); by != "" {
 		c.via = v.id
 		if c.id, err = ParseIdentity(by); err != nil {
@@ -205,7 +205,7 @@ func (s *Server) caller(
 			return nil, nil, Errorf(http.StatusForbidden, WrongZone,
 				"%s may not relay requests for %s, which is not a node of its zone", c.via, c.id)
 		}
-		names = append([]string{c.id.String()}, names...)
+		hosts = append(hosts, bearer{id: c.id, generation: parseGeneration(r.Header.Get(generationHeader))})
 	}
 	if former, err := s.opt.Credentials.checkIssuer(v.cert); former {
 		w.Header().Set("Connection", "close") // the next connection brings the certificate of the new CA
@@ -224,7 +224,7 @@ func (s *Server) caller(
 		w.Header().Set("Connection", "close")
 	}
 	ctx, cancel := context.WithDeadline(context.WithValue(r.Context(), callerKey{}, c), v.cert.NotAfter.Add(skew))
-	ctx, unfollow, err := s.opt.Credentials.deny.follow(ctx, names...)
+	ctx, unfollow, err := s.opt.Credentials.deny.follow(ctx, hosts...)
 	if err != nil {
 		cancel()
 		w.Header().Set("Connection", "close")

@@ -19,7 +19,7 @@ import (
 // never stored.
 type Token struct {
 	ID     string            // 16 hex digits
-	Secret [16]byte          // works once
+	Secret [16]byte          // works once, unless the record has a Node
 	CA     [sha256.Size]byte // SHA-256 of the CA's certificate: the host knows the cloud by it
 	Role   Role              // what the host will be: for display, the record decides
 	Zone   string
@@ -89,6 +89,7 @@ type TokenRecord struct {
 	Used    time.Time // zero: not yet
 	UsedBy  string    // identity and key of the host, as given to Use
 	Revoked time.Time // zero: no
+	Node    string    // see cloud.JoinToken
 }
 
 // A TokenStore keeps records of tokens. All methods may run at once.
@@ -146,13 +147,16 @@ func (r TokenRecord) check(host Identity, by string, now time.Time) error {
 	switch {
 	case !r.Revoked.IsZero():
 		return refuse(TokenRevoked, "token %s was revoked at %s", r.ID, r.Revoked.UTC().Format(time.RFC3339))
-	case !now.Before(r.Expires):
+	case !now.Before(r.Expires) && (r.Node == "" || !r.Expires.IsZero()):
 		return refuse(TokenExpired, "token %s expired at %s: create a new one", r.ID, r.Expires.UTC().Format(time.RFC3339))
-	case !r.Used.IsZero() && r.UsedBy != by:
+	case r.Node != "" && host.Name != r.Node:
+		return refuse(WrongHost, "token %s is for the node %s, but this host is %s: give it its own token, or correct "+
+			"the file \"name\" in its state directory", r.ID, r.Node, host.Name)
+	case r.Node == "" && !r.Used.IsZero() && r.UsedBy != by:
 		// The same host with the same key may ask again: it may not have got
 		// the answer. All a thief gets so is a certificate for another's key.
-		return refuse(TokenUsed, "token %s was used at %s: create a new one for each host", r.ID,
-			r.Used.UTC().Format(time.RFC3339))
+		return refuse(TokenUsed, "token %s was used at %s: create a new one for each host, or a --reusable one for "+
+			"a diskless node", r.ID, r.Used.UTC().Format(time.RFC3339))
 	case host.Role != r.Role:
 		return refuse(WrongRole, "token %s is for a %s, not a %s", r.ID, r.Role, host.Role)
 	case host.Zone != r.Zone:

@@ -14,4 +14,7 @@ type JoinToken struct {
 	Used    time.Time // zero: not yet
 	UsedBy  string    // identity and key of the host
 	Revoked time.Time // zero: no
+
+	// Node is set if the token is reusable, by that node alone. Used is then its last use; a zero Expires means never.
+	Node string `json:",omitempty"`
 }

@@ -25,6 +25,8 @@ func waves(c admin.Cloud, frontEnds []admin.FrontEnd, down bool) (all [][]admin.
 	for _, h := range c.Hosts {
 		switch zones = append(zones, h.Zone); {
 		case frontEnd(frontEnds, h.Name).Name != "":
+		case h.Diskless: // it is skipped, so it must not be the node that goes first
+			all = append(all, []admin.Host{h})
 		case h.Head:
 			heads[h.Zone] = append(heads[h.Zone], h)
 		default:
@@ -72,7 +74,8 @@ func (d *Deployment) Upgrade(ctx context.Context) error {
 		}
 	}
 	return d.roll(ctx, c, order, change{
-		due: func(h admin.Host) bool { return h.Version != version },
+		due:    func(h admin.Host) bool { return h.Version != version },
+		target: version,
 		version: func(f facts) (string, error) {
 			_, err := packageFor(f, packages)
 			return version, err
@@ -113,14 +116,19 @@ type change struct {
 	due     func(admin.Host) bool
 	version func(facts) (string, error)
 	do      func(*job) error
+	target  string // the version of all hosts; "" in a rollback
 }
 
 // roll looks at all hosts, and then changes wave after wave until one fails.
 func (d *Deployment) roll(ctx context.Context, c admin.Cloud, order [][]admin.Host, to change) error {
 	jobs := make([][]*job, len(order))
+	var diskless []*job
 	for n, wave := range order {
 		for _, h := range wave {
-			if j := d.jobOf(c, h.Name); to.due(h) {
+			if j := d.jobOf(c, h.Name); to.due(h) && h.Diskless {
+				j.skipDiskless(h, to.target)
+				diskless = append(diskless, j)
+			} else if to.due(h) {
 				jobs[n] = append(jobs[n], j)
 			} else {
 				j.step("has %s", h.Version)
@@ -134,7 +142,7 @@ func (d *Deployment) roll(ctx context.Context, c admin.Cloud, order [][]admin.Ho
 		}
 		return j.checkChange(ctx, c, to)
 	})
-	if err := failures(all, "nothing was changed"); err != nil || d.DryRun {
+	if err := failures(slices.Concat(all, diskless), "nothing was changed"); err != nil || d.DryRun {
 		return err
 	}
 	backedUp := false

@@ -109,6 +109,13 @@ func (s *Sender) Join(name string, n Node, net bool) {
 	s.pass.Wake()
 }
 
+// Subscribed reports whether the node name is between Join and Leave.
+func (s *Sender) Subscribed(name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.nodes[name] != nil
+}
+
 // Leave forgets the node name, if n is who joined as it last.
 func (s *Sender) Leave(name string, n Node) {
 	s.mu.Lock()

@@ -397,7 +397,9 @@ func fencesOf(ctx context.Context, rx store.Rx, i cloud.Instance) (asks []plan.F
 	}
 	var leases []plan.VolumeLease
 	for _, v := range vols {
-		leases = append(leases, plan.VolumeLease{Volume: v.Lease(), Holder: v.Holder, Epoch: v.Epoch})
+		if v.Pool == cloud.PoolNetwork {
+			leases = append(leases, plan.VolumeLease{Volume: v.Lease(), Holder: v.Holder, Epoch: v.Epoch})
+		}
 	}
 	strays, err := ec2.StraysOfInstance(ctx, rx, i.ID)
 	if err != nil {

@@ -171,6 +171,9 @@ func MoveInstance(ctx context.Context, tx store.Tx, i *cloud.Instance, node stri
 		}
 	}
 	for _, v := range vols {
+		if v.Pool != cloud.PoolNetwork { // see RecoverInPlace
+			continue
+		}
 		v.Lend(node)
 		if err := Volumes.Put(ctx, tx, v); err != nil {
 			return err
@@ -181,7 +184,7 @@ func MoveInstance(ctx context.Context, tx store.Tx, i *cloud.Instance, node stri
 
 // leaveNode is MoveInstance without the volumes.
 func leaveNode(ctx context.Context, tx store.Tx, i *cloud.Instance, node string) error {
-	if i.Node != "" {
+	if i.Node != "" && i.Node != node {
 		s := cloud.Stray{InstanceID: i.ID, Node: i.Node, VpcID: i.VpcID, Interfaces: i.Interfaces}
 		if err := Strays.Put(ctx, tx, s); err != nil {
 			return err

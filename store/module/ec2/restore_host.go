@@ -3,6 +3,7 @@ package ec2
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -29,7 +30,8 @@ func keepHostsRemoved(ctx context.Context, r *store.Restoration) (err error) {
 			removed = append(removed, c.ID)
 		}
 	}
-	r.NoteList("These removed hosts stay locked out; if eucad node list shows one, remove it again", removed)
+	r.NoteList("These removed hosts stay locked out; if eucad node list shows one, remove it again",
+		slices.DeleteFunc(slices.Clone(removed), isGeneration))
 	for c := range r.ValueChanges(kindHostKey) {
 		if c.Deleted() {
 			err = errors.Join(err, FreeHost(ctx, r.Tx, c.ID))

@@ -64,7 +64,7 @@ var restoreRules = []store.RestoreRule{
 	keepInterfaceGroups, keepSubnetAcls, keepEndpointsRestricted, dropUngrantedAssociations, noteAWSNames,
 	keepSnapshotsHidden, keepTransfersEnded, keepHostsRemoved, keepNewerTPMs, keepNewerGuestCA,
 	keepUnknownImages, outdateHostState, isolateFromHosts, failLostSnapshots, setFallbacks, protectKeptVolumes,
-	keepHalted, keepUnconfirmedEntries,
+	keepHalted, keepUnconfirmedEntries, revokeTokensInDoubt,
 }
 
 func mergeInstance(i, newest *cloud.Instance) {

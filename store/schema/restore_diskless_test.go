@@ -1,0 +1,42 @@
+package schema
+
+import (
+	"context"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+)
+
+func TestRestoreRevivesNoReusableToken(t *testing.T) {
+	const valid = `SELECT id FROM join_token WHERE body ->> 'Revoked' LIKE '0001-%'`
+	s := siteOfAlice(t)
+	boot := func(key string) {
+		s.write(func(ctx context.Context, tx store.Tx) error { return ec2.ReplaceHostKey(ctx, tx, "node/az1/n1", key) })
+	}
+	put(s, ec2.JoinTokens, cloud.JoinToken{ID: "kept", Node: "n1"})
+	put(s, ec2.JoinTokens, cloud.JoinToken{ID: "leaked", Node: "n2"})
+	boot("old")
+	backup := s.backUp()
+	put(s, ec2.JoinTokens, cloud.JoinToken{ID: "leaked", Node: "n2", Revoked: time.Now()})
+	put(s, ec2.JoinTokens, cloud.JoinToken{ID: "newer", Node: "n3"})
+	boot("new")
+	generation := s.column(`SELECT identity FROM host_denied`)
+
+	notes := strings.Join(s.restore(backup).Notes, "\n")
+	if !strings.Contains(notes, "--reusable): n3.") || strings.Contains(notes, "locked out") {
+		t.Errorf("the report says: %s", notes)
+	}
+	s.want(valid, "kept")
+	s.want(`SELECT key FROM host_key`, "new")
+	s.want(`SELECT max(identity) FROM host_denied`, generation...)
+
+	s.replaced = nil
+	_, err := s.tryRestore(backup, func(replaced string) error { return os.WriteFile(replaced, []byte("lost"), 0o600) })
+	s.must(err)
+	s.want(valid)
+}
