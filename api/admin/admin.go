@@ -194,6 +194,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("GET /instances/{id}/explain", answer(s.explain))
 	mux.Handle("GET /balancers/explain", answer(s.explainBalancer))
 	mux.Handle("GET /nodes", answer(s.listNodes))
+	mux.Handle("GET /borrowing", answer(s.borrowing))
 	mux.Handle("POST /nodes/{name}/cordon", answer(s.cordon))
 	mux.Handle("POST /nodes/{name}/uncordon", answer(s.uncordon))
 	mux.Handle("POST /accounts/{name}/suspend", answer(s.suspend))

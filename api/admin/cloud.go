@@ -43,7 +43,7 @@ type Host struct {
 	Gateway                      bool   // the head that has NAT gateways, and in the regime head public addresses
 	Kind                         string // of a node's hypervisor
 	MemoryMiB                    int    // that a node has for guests
-	Lost                         bool
+	Lost, Off                    bool
 	Volumes                      int // of a head that is its zone's only volume server
 
 	Diskless bool `json:",omitempty"` // it joined with a reusable token
@@ -74,7 +74,7 @@ func (s *Server) readCloud(ctx context.Context, countVolumes bool) (c Cloud, err
 		}
 		for _, n := range nodes {
 			hosts[n.Name] = Host{Name: n.Name, Zone: n.Zone, Address: n.Net.Addr, Version: n.Version, Node: true, Kind: n.Kind,
-				MemoryMiB: n.MemoryMiB, Lost: n.Lost, Diskless: diskless[n.Name]}
+				MemoryMiB: n.MemoryMiB, Lost: n.Lost, Off: n.IsOff(), Diskless: diskless[n.Name]}
 		}
 		var volumes map[string]int64
 		if countVolumes {
@@ -128,6 +128,9 @@ func (s *Server) checkOtherHosts(ctx context.Context) ([]Finding, error) {
 }
 
 func (s *Server) doctor(ctx context.Context, h Host, version string) []Finding {
+	if h.Off && !h.Head {
+		return []Finding{{Host: h.Name, OK: true, What: "is a closed batch node that is switched off or unreachable"}}
+	}
 	ctx, cancel := context.WithTimeout(ctx, hostTime)
 	defer cancel()
 	found, err := s.Hosts.Doctor(ctx, h)

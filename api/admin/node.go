@@ -29,6 +29,8 @@ type Node struct {
 	MaySleep  bool      `json:"may_sleep,omitempty"` // under the policy powersave
 	Lending   *Lending  `json:"lending,omitempty"`   // of a workstation
 
+	Off bool `json:"off,omitempty"` // Lost is no failure; see cloud.Node.IsOff
+
 	Devices []Device `json:"devices,omitempty"`
 
 	Drain cloud.Drain `json:"drain,omitempty"` // set from a drain until the node is uncordoned
@@ -42,6 +44,8 @@ type Lending struct {
 	Reason string    `json:"reason,omitempty"`
 	Closed time.Time `json:"closed_since,omitzero"`
 	Until  time.Time `json:"next_window_change,omitzero"`
+	Batch  bool      `json:"batch,omitempty"`
+	Job    string    `json:"job,omitempty"` // that holds a batch node
 }
 
 // NewLending returns nil for a node that is no workstation.
@@ -49,7 +53,7 @@ func NewLending(l cloud.Lending) *Lending {
 	if l.State == "" {
 		return nil
 	}
-	return &Lending{State: string(l.State), Reason: l.Reason, Closed: l.Closed, Until: l.Until}
+	return &Lending{State: string(l.State), Reason: l.Reason, Closed: l.Closed, Until: l.Until, Batch: l.Batch, Job: l.Job}
 }
 
 // An Amount is how much there is of each resource.
@@ -110,7 +114,7 @@ func newNode(n cloud.Node, u cloud.Use) Node {
 		Capacity:  Amount{CPUs: n.CPUs, MemoryMiB: n.MemoryMiB, DiskGiB: n.DiskGiB},
 		Used:      Amount{CPUs: u.CPUs, MemoryMiB: u.MemoryMiB, DiskGiB: u.DiskGiB},
 		Instances: u.Instances, Cordoned: n.Cordoned, Lost: n.Lost, Heard: n.Seen, Version: n.Version,
-		Lending: NewLending(n.Lending), Drain: n.Drain,
+		Lending: NewLending(n.Lending), Drain: n.Drain, Off: n.IsOff(),
 	}
 }
 

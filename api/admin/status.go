@@ -17,13 +17,13 @@ func (n Node) Status() string {
 	for _, s := range []struct {
 		is   bool
 		name string
-	}{{n.Lost, "lost"}, {n.Cordoned, "cordoned"}, {n.MaySleep, "may sleep"}} {
+	}{{n.Off, "off"}, {n.Failed(), "lost"}, {n.Cordoned, "cordoned"}, {n.MaySleep, "may sleep"}} {
 		if s.is {
 			all = append(all, s.name)
 		}
 	}
 	if n.Lending != nil {
-		all = append(all, "workstation: "+n.Lending.Status())
+		all = append(all, n.Lending.Kind()+": "+n.Lending.Status())
 	}
 	if len(all) == 0 {
 		return "in service"
@@ -31,8 +31,22 @@ func (n Node) Status() string {
 	return strings.Join(all, ", ")
 }
 
+// Failed reports whether the node is lost although it should be up.
+func (n Node) Failed() bool { return n.Lost && !n.Off }
+
+// Kind names the kind of node that is lent.
+func (l *Lending) Kind() string {
+	if l != nil && l.Batch {
+		return "batch node"
+	}
+	return "workstation"
+}
+
 // Status returns the state with its reason.
 func (l *Lending) Status() string {
+	if l.Reason == "" && l.Job != "" {
+		return l.State + " (job " + l.Job + ")"
+	}
 	if l.Reason == "" {
 		return l.State
 	}

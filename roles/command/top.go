@@ -101,7 +101,7 @@ func overviewRows(t table, o admin.Overview, most int) {
 		t.row(i.ID, i.Account, i.Node, i.State, ago(i.Since), i.Why)
 	}
 	urgency := func(n admin.Node) float64 {
-		if n.Lost {
+		if n.Failed() {
 			return math.Inf(1)
 		}
 		return float64(n.Used.MemoryMiB) / float64(max(n.Capacity.MemoryMiB, 1))

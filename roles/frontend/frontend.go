@@ -242,6 +242,9 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 				}
 			}
 			n.Dedication = was.Dedication
+			if was.Lending.Batch && !n.Lending.Batch {
+				ec2.MeterBorrowed(tx, &n, false)
+			}
 			wake = wake || n.Lending.State != was.Lending.State // its Spot instances may have to leave
 			if !ok {
 				if err := ec2.TurnFence(ctx, tx, &n, false); err != nil {

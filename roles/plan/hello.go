@@ -49,6 +49,9 @@ func (h *Hello) Check() error {
 	if l := n.Lending; !slices.Contains(states, l.State) || !phrase.MatchString(l.Reason) {
 		return fmt.Errorf("invalid lending state %.80q or reason %.80q", string(l.State), l.Reason)
 	}
+	if job := n.Lending.Job; job != "" && !cloud.IsJobID(job) {
+		return fmt.Errorf("invalid job ID %.80q", job)
+	}
 	if err := cloud.CheckNodeDevices(n.Devices); err != nil {
 		return err
 	}

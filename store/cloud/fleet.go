@@ -45,6 +45,8 @@ type Fleet struct {
 	Backoff time.Duration `json:",omitempty"`
 	Resume  time.Time     `json:",omitzero"`
 
+	LacksSpot bool `json:",omitempty"` // its last attempt found no capacity for Spot instances
+
 	// The capacity whose instances have ended, which a fleet of the type request does not replace.
 	EndedOnDemand float64 `json:",omitempty"`
 	EndedSpot     float64 `json:",omitempty"`

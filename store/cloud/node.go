@@ -40,6 +40,8 @@ type Node struct {
 // Standing tells in a word or two whether the node takes instances.
 func (n *Node) Standing() string {
 	switch {
+	case n.IsOff():
+		return "off"
 	case n.Lost:
 		return "lost"
 	case n.Cordoned:

@@ -23,7 +23,7 @@ func nodeLink(name string) ui.Value {
 
 func nodeState(n admin.Node) ui.Value {
 	switch {
-	case n.Lost:
+	case n.Failed():
 		return ui.Badge(n.Status(), ui.Bad)
 	case n.Cordoned:
 		return ui.Badge(n.Status(), ui.Warning)
@@ -46,6 +46,9 @@ func ofHost(c admin.Checkup, name string) admin.Checkup {
 }
 
 func nodeHealth(n admin.Node, c admin.Checkup) ui.Value {
+	if n.Off {
+		return noted(ui.Badge("Off", ui.Neutral), "last heard "+ago(n.Heard))
+	}
 	if n.Lost {
 		return noted(ui.Badge("No contact", ui.Bad), "last heard "+ago(n.Heard))
 	}

@@ -37,10 +37,12 @@ func (p pages) overview(r *page.Request) (*ui.Page, error) {
 }
 
 func nodesUp(nodes []admin.Node) ui.Value {
-	up, cordoned := 0, 0
+	up, off, cordoned := 0, 0, 0
 	for _, n := range nodes {
 		if !n.Lost {
 			up++
+		} else if n.Off {
+			off++
 		}
 		if n.Cordoned {
 			cordoned++
@@ -48,7 +50,8 @@ func nodesUp(nodes []admin.Node) ui.Value {
 	}
 	v := ui.Textf("%d of %d", up, len(nodes))
 	v.URL = nodesLink.URL
-	v.Note = admin.Counts(map[string]int64{"lost": int64(len(nodes) - up), "cordoned": int64(cordoned)})
+	v.Note = admin.Counts(map[string]int64{"lost": int64(len(nodes) - up - off), "off": int64(off),
+		"cordoned": int64(cordoned)})
 	if up == len(nodes) && cordoned == 0 {
 		v.Note = ""
 	}
@@ -73,7 +76,7 @@ func runningInstances(o admin.Overview) ui.Value {
 func lostNodes(nodes []admin.Node) ui.Component {
 	var lost []ui.Value
 	for _, n := range nodes {
-		if n.Lost {
+		if n.Failed() {
 			lost = append(lost, noted(nodeLink(n.Name), "last heard "+ago(n.Heard)))
 		}
 	}

@@ -134,7 +134,7 @@ func (s *Server) reconcile(ctx context.Context, tx store.Tx, f *fleet) error {
 	if err := s.shrink(ctx, tx, f, instances); err != nil {
 		return err
 	}
-	f.Due, f.Activity = time.Time{}, "fulfilled"
+	f.Due, f.Activity, f.LacksSpot = time.Time{}, "fulfilled", false
 	if !f.fulfilled() {
 		err = s.grow(ctx, tx, f)
 	} else if f.Type == cloud.FleetRequest && len(f.Members) == 0 {
@@ -178,6 +178,9 @@ func (s *Server) grow(ctx context.Context, tx store.Tx, f *fleet) error {
 	if fault == nil {
 		unmet := func(e failure) bool { return f.missing(f.market(e.spot)) > 0 }
 		fault = a.failures[slices.IndexFunc(a.failures, unmet)].fault
+		f.LacksSpot = slices.ContainsFunc(a.failures, func(e failure) bool {
+			return e.spot && unmet(e) && e.fault.Code == "InsufficientInstanceCapacity"
+		})
 	}
 	f.retryAt(tx.Now().Add(retryAfter))
 	e := cloud.FleetEvent{At: tx.Now(), Type: serviceError, SubType: fault.Code, Text: fault.Msg}

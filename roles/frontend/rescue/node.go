@@ -29,13 +29,16 @@ func (r *Rescuer) Heard(ctx context.Context, name string, heard bool) error {
 		case n.Lost == !heard && (!heard || !old(n.Seen, tx.Now())):
 			return nil
 		}
-		switch {
-		case n.Lost && heard:
+		wasLost := n.Lost
+		switch n.Lost = !heard; {
+		case wasLost && heard:
 			slog.Info("node is reachable again", "node", name)
+		case n.IsOff():
+			slog.Info("closed batch node is switched off or unreachable", "node", name)
 		case !heard:
 			slog.Error("node is unreachable", "node", name)
 		}
-		if n.Lost = !heard; heard {
+		if heard {
 			n.Seen = tx.Now()
 		}
 		if err := ec2.Nodes.Put(ctx, tx, n); err != nil {

@@ -136,10 +136,11 @@ func (l *Ledger) settleAll(away bool) {
 	}
 }
 
-// settle books what an item has used until now. While the front end is away only instances change.
+// settle books what an item has used until now. While the front end is away only instances and borrowed
+// nodes change.
 func (l *Ledger) settle(id string, it *Item, away bool) {
 	s := Series{it.Kind, it.Tags}
-	s.Unsure = s.Unsure || away && s.What == Instance
+	s.Unsure = s.Unsure || away && (s.What == Instance || s.What == BorrowedNode)
 	for from := l.Now.Wall - (l.Now.At - it.Since); it.N > 0 && from < l.Now.Wall; {
 		to := min(from-from%hourMS+hourMS, l.Now.Wall)
 		switch {

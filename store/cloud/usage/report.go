@@ -44,6 +44,8 @@ func (h *Sheet) Each(day Day, from, to time.Time, f func(Use)) {
 				if l.Devices > 0 {
 					tell(Device, n*float64(l.Devices))
 				}
+			} else if l.What == BorrowedNode {
+				tell(BorrowedCPU, n*float64(l.CPUs))
 			}
 		}
 	}

@@ -35,6 +35,9 @@ const (
 	Reservation = "reservation" // slots of Capacity Reservations and Capacity Blocks
 	Host        = "host"        // Dedicated Hosts
 
+	BorrowedNode = "borrowed-node" // from a batch system, by the cloud rather than an account
+	BorrowedCPU  = "borrowed-cpu"  // of those nodes
+
 	LoadBalancer = "load-balancer"
 	HostedZone   = "hosted-zone"
 	HealthCheck  = "health-check" // of Route 53
@@ -77,6 +80,7 @@ var units = map[string]struct {
 	Volume: {"GiB-hours", hourMS}, Snapshot: {"GiB-hours", hourMS}, Address: {"hours", hourMS},
 	Traffic: {"GiB", gib}, S3Storage: {"GiB-hours", gib * hourMS}, S3Requests: {"requests", 1}, S3Traffic: {"GiB", gib},
 	Reservation: {"hours", hourMS}, Host: {"hours", hourMS}, LoadBalancer: {"hours", hourMS},
+	BorrowedNode: {"hours", hourMS}, BorrowedCPU: {"hours", hourMS},
 	HostedZone: {"hours", hourMS}, HealthCheck: {"hours", hourMS},
 	Alarm: {"hours", hourMS}, Dashboard: {"hours", hourMS},
 	SQSRequests: {"requests", 1}, SNSRequests: {"requests", 1}, Events: {"requests", 1},

@@ -17,6 +17,9 @@ var Nodes = store.BuildTable(
 	func(n *cloud.Node) (id, account string) { return n.Name, "" },
 	column("zone", func(n *cloud.Node) any { return n.Zone }),
 ).BeforeWriting(func(ctx context.Context, tx store.Tx, w store.Writing, n *cloud.Node) error {
+	if n.Lending.Batch {
+		MeterBorrowed(tx, n, w != store.Deleting && n.IsBorrowed())
+	}
 	if w != store.Deleting {
 		return nil
 	}
