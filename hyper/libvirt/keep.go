@@ -72,7 +72,7 @@ func (d *machines) end(id string, how hyper.State) {
 	if r == nil || !r.state.alive() {
 		return
 	}
-	if r.marks&halted != 0 {
+	if d.gate != nil && d.gate.TakeKilled(id) || r.marks&halted != 0 {
 		how = hyper.Stopped
 	}
 	r.state.State, r.state.Since = how, time.Now().UTC()

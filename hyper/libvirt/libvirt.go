@@ -39,6 +39,8 @@ type Options struct {
 	LogDir string
 	// PCI are the addresses of the only devices that machines may have.
 	PCI []string
+	// Gate, if not nil, must admit each guest.
+	Gate Gate
 	// Log takes what an operator should know, by default slog's default.
 	Log *slog.Logger
 }
@@ -56,6 +58,7 @@ type machines struct {
 	locks   keyed // one operation at a time on each machine
 	streams attach.Table
 	tpms    *tpmTable
+	gate    Gate
 
 	mu    sync.Mutex
 	recs  map[string]*record
@@ -145,6 +148,7 @@ func openMachines(o Options, driver string) (*machines, error) {
 		hints:  map[string]hyper.State{},
 		asked:  map[string]time.Time{},
 		tpms:   newTPMTable(),
+		gate:   o.Gate,
 	}, nil
 }
 

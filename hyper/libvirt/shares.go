@@ -130,7 +130,9 @@ func (d *machines) createXML(ctx context.Context, x *libvirtxml.Domain, flags go
 		return err
 	}
 	return d.client.call(ctx, createTime, func(l *golibvirt.Libvirt) error {
-		_, err := l.DomainCreateXML(xml, flags)
-		return err
+		return d.admit(x.Name, func() error {
+			_, err := l.DomainCreateXML(xml, flags)
+			return err
+		})
 	})
 }

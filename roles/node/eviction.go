@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	"eucad/roles/node/lend"
 	"eucad/roles/plan"
 	"eucad/store/cloud"
 )
@@ -22,6 +23,8 @@ const (
 	// evictionTime is how long after a workstation has closed its guests are asked to shut down at the latest.
 	evictionTime = frontEndGrace + cloud.SpotNotice
 )
+
+const _ = uint(lend.EvictionTime - evictionTime - plan.ShutdownTime) // doesn't compile if a reclaim would cut in
 
 // isSpot reports whether the plan describes a Spot instance that has not ended.
 func isSpot(m *plan.Machine) bool { return m.Metadata != nil && m.Metadata.Spot != nil }
@@ -46,6 +49,10 @@ func (a *Agent) evict(ctx context.Context) error {
 			a.enqueueAll() // starts may have been withheld
 		}
 		halt, changed := a.stepEvictions(now, a.clock.Wall())
+		empty := a.ClosedAndEmpty()
+		if a.opt.Lender.SetEmpty(empty); !empty && a.opt.Lender.Heartbeat() {
+			a.cutAll(halt)
+		}
 		if changed {
 			a.keepLater()
 			_ = a.keepNow() // keepPlan reports errors, and a full disk must not keep the owner waiting
@@ -60,6 +67,17 @@ func (a *Agent) evict(ctx context.Context) error {
 			})
 		}
 		wg.Wait()
+	}
+}
+
+// cutAll adds all guests to those whose power is to be cut.
+func (a *Agent) cutAll(halt map[string]bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for id, m := range a.machines {
+		if m.alive() {
+			halt[id] = true
+		}
 	}
 }
 

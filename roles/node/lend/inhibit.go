@@ -19,7 +19,7 @@ const (
 // KeepAwake keeps the host from suspending until ctx ends, except while it is reclaimed and has no guests. That
 // includes the time outside its windows, because nothing would wake it for the next one.
 func (l *Lender) KeepAwake(ctx context.Context, hasGuests func() bool) {
-	if l.opt.Inhibit == nil {
+	if l.opt.Inhibit == nil || l.opt.Batch != nil { // a batch system manages its nodes' power
 		return
 	}
 	needed := func() bool { return l.State().Reason != Reclaimed || hasGuests() }

@@ -1,5 +1,6 @@
 // Package lend decides whether a workstation lends its capacity now: by weekly windows, by its owner's activity, and
-// by the owner's command. It needs no front end. Package node makes the guests leave.
+// by the owner's command. A batch node is lent while a job holds its Gate instead. Neither needs a front end.
+// Package node makes the guests leave.
 package lend
 
 import (
@@ -15,9 +16,11 @@ import (
 	"eucad/store/cloud"
 )
 
+// WarnTime is the time from the rebalance recommendation to the end of a window.
+const WarnTime = 10 * time.Minute
+
 const (
-	warnTime   = 10 * time.Minute // from the rebalance recommendation to the end of a window
-	senseEvery = 5 * time.Second  // between checks for the owner's activity
+	senseEvery = 5 * time.Second // between checks for the owner's activity
 
 	// maxFailures is how many checks in a row may fail before the owner is assumed to be active. One can fail
 	// because a session ends while it is being read.
@@ -31,6 +34,10 @@ const (
 	OwnerActive   = "its owner is active"
 	IdleUnknown   = "its owner's activity cannot be read"
 	WindowEnding  = "its window ends soon"
+
+	NoPlaceholder      = "no placeholder holds it"
+	PlaceholderEnding  = "its placeholder ends soon"
+	PlaceholderExpired = "its placeholder has reached its time limit"
 )
 
 // A Rule says when a node is lent. With the zero Rule it is no workstation.
@@ -38,10 +45,13 @@ type Rule struct {
 	Windows *Windows      // nil: at any time
 	Idle    time.Duration // for how long the owner must have been idle; 0: the owner may be active
 	Load    float64       // the owner is active while the host's own programs use more CPUs than this; 0: no limit
+
+	Batch  *Gate  // makes it a batch node, to which the above do not apply
+	Rebind string // the program of its Rebinder
 }
 
 // IsSet reports whether the rule makes its node a workstation.
-func (r Rule) IsSet() bool { return r.Windows != nil || r.Idle > 0 }
+func (r Rule) IsSet() bool { return r.Windows != nil || r.Idle > 0 || r.Batch != nil }
 
 // Options are what a Lender works with.
 type Options struct {
@@ -68,6 +78,7 @@ type Lender struct {
 
 	// Only Update uses these.
 	saved, saveFailed bool
+	empty             bool      // see SetEmpty
 	sensed            time.Time // by Clock.Now
 	active            time.Time // when the owner was last active
 	failures          int
@@ -127,7 +138,7 @@ func (l *Lender) Update(ctx context.Context) {
 	if next != was {
 		slog.Info("workstation changed its state", "state", next.State, "reason", next.Reason)
 		l.mu.Lock()
-		l.state, l.saved = next, false
+		l.state, l.saved, l.empty = next, false, false
 		l.mu.Unlock()
 		select {
 		case l.changed <- struct{}{}:
@@ -137,12 +148,21 @@ func (l *Lender) Update(ctx context.Context) {
 	if l.saved {
 		return
 	}
-	err := writeState(l.opt.Dir, next) // a full disk must not keep the owner from the machine
+	err := writeState(l.opt.Dir, savedState{next, l.empty}) // a full disk must not keep the owner from the machine
 	if err != nil && !l.saveFailed {
 		slog.Error("cannot save the workstation's state", "err", err)
 	}
 	l.saved, l.saveFailed = err == nil, err != nil
 }
+
+// SetEmpty makes the next Update save whether the node is closed and has no guest. Only its caller may call it.
+func (l *Lender) SetEmpty(empty bool) {
+	l.saved, l.empty = l.saved && empty == l.empty, empty
+}
+
+// Heartbeat keeps a reclaim of a batch node from killing the guests that the caller is evicting. It reports whether
+// the node has been handed back already, so that no guest may stay for a notice.
+func (l *Lender) Heartbeat() (handedBack bool) { return l.opt.Batch != nil && l.opt.Batch.heartbeat() }
 
 // earlier returns t, unless it is zero or the clock was set back to before it.
 func earlier(t, now time.Time) time.Time {
@@ -153,6 +173,9 @@ func earlier(t, now time.Time) time.Time {
 }
 
 func (l *Lender) decide(now time.Time) cloud.Lending {
+	if l.opt.Batch != nil {
+		return l.opt.Batch.State(now)
+	}
 	s := cloud.Lending{State: cloud.LendingClosed}
 	w, local := l.opt.Windows, now.In(l.opt.Location)
 	if minute := now.Truncate(time.Minute); w != nil && !minute.Equal(l.changeFor) {
@@ -168,7 +191,7 @@ func (l *Lender) decide(now time.Time) cloud.Lending {
 		s.Reason = IdleUnknown
 	case l.opt.Idle > 0 && now.Sub(l.active) < l.opt.Idle:
 		s.Reason = OwnerActive
-	case !s.Until.IsZero() && s.Until.Sub(now) <= warnTime:
+	case !s.Until.IsZero() && s.Until.Sub(now) <= WarnTime:
 		s.State, s.Reason = cloud.LendingClosing, WindowEnding
 	default:
 		s.State = cloud.LendingOpen

@@ -60,9 +60,9 @@ func TestWindowsAndIdleTime(t *testing.T) {
 		broken = nil
 		s := after(senseEvery, cloud.LendingOpen, "")
 
-		after(time.Until(s.Until)-warnTime-senseEvery, cloud.LendingOpen, "")
+		after(time.Until(s.Until)-WarnTime-senseEvery, cloud.LendingOpen, "")
 		after(senseEvery, cloud.LendingClosing, WindowEnding)
-		if s := after(warnTime, cloud.LendingClosed, OutsideWindow); s.Closed.Sub(s.Since) != warnTime {
+		if s := after(WarnTime, cloud.LendingClosed, OutsideWindow); s.Closed.Sub(s.Since) != WarnTime {
 			t.Errorf("the warning at %s is forgotten when the window closes: %+v", s.Since, s)
 		}
 

@@ -13,6 +13,7 @@ type process struct {
 	name        string // at most 15 bytes
 	tty         uint64 // the device number of its controlling terminal; 0: none
 	ticks       int64  // its user time, and that of the children it has waited for
+	exited      bool   // it is a zombie, and all its threads have ended
 }
 
 // processes lists the processes of the host.
@@ -30,7 +31,7 @@ func processes(proc string) (all []process, err error) {
 		_, stat, _ := strings.Cut(string(b), "(")
 		end := strings.LastIndexByte(stat, ')') // of the name, which may contain anything
 		fields := strings.Fields(stat[end+1:])
-		const ppid, ttyNr, utime, cutime = 1, 4, 11, 13 // counted from the field after the name
+		const ppid, ttyNr, utime, cutime, threads = 1, 4, 11, 13, 17 // counted from the field after the name
 		if end < 0 || len(fields) <= cutime {
 			continue
 		}
@@ -39,7 +40,8 @@ func processes(proc string) (all []process, err error) {
 			return n
 		}
 		all = append(all, process{pid: pid, parent: int(number(ppid)), name: stat[:end],
-			tty: uint64(uint32(number(ttyNr))), ticks: number(utime) + number(cutime)})
+			tty: uint64(uint32(number(ttyNr))), ticks: number(utime) + number(cutime),
+			exited: fields[0] == "Z" && len(fields) > threads && number(threads) <= 1})
 	}
 	return all, nil
 }

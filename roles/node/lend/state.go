@@ -20,11 +20,27 @@ const (
 )
 
 // ErrNoWorkstation says that eucad has not run on this host with a lending rule.
-var ErrNoWorkstation = errors.New("this host is not a workstation node: eucad runs here without --lend-windows " +
-	"and --lend-idle")
+var ErrNoWorkstation = errors.New("this host is not a workstation node: eucad runs here without --lend-windows, " +
+	"--lend-idle and --lend-batch")
+
+type savedState struct {
+	cloud.Lending
+	Empty bool `json:",omitempty"`
+}
 
 // ReadState returns the state that the daemon with this state directory last saved.
-func ReadState(dir string) (s cloud.Lending, err error) {
+func ReadState(dir string) (cloud.Lending, error) {
+	s, err := readState(dir)
+	return s.Lending, err
+}
+
+// ReclaimedAndEmpty reports whether the daemon has seen the owner's reclaim, and its last guest has left.
+func ReclaimedAndEmpty(dir string) (cloud.Lending, bool) {
+	s, _ := readState(dir)
+	return s.Lending, s.Reason == Reclaimed && s.Empty
+}
+
+func readState(dir string) (s savedState, err error) {
 	path := filepath.Join(dir, stateFile)
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -34,12 +50,12 @@ func ReadState(dir string) (s cloud.Lending, err error) {
 		return s, err
 	}
 	if err := json.Unmarshal(b, &s); err != nil {
-		return cloud.Lending{}, fmt.Errorf("%s is damaged; restart eucad to rewrite it: %w", path, err)
+		return savedState{}, fmt.Errorf("%s is damaged; restart eucad to rewrite it: %w", path, err)
 	}
 	return s, nil
 }
 
-func writeState(dir string, s cloud.Lending) error {
+func writeState(dir string, s savedState) error {
 	b, err := json.Marshal(s)
 	if err != nil {
 		return err
