@@ -30,6 +30,9 @@ func lendingRule(c *cli.Context) (r lend.Rule, err error) {
 			return r, fmt.Errorf("--lend-windows: %w", err)
 		}
 	}
+	if err := readBatchRule(c, &r); err != nil {
+		return r, err
+	}
 	roles := c.StringSlice("role")
 	switch {
 	case r.Idle != 0 && r.Idle < minLendIdle:
@@ -37,33 +40,41 @@ func lendingRule(c *cli.Context) (r lend.Rule, err error) {
 	case !(r.Load >= 0):
 		return r, fmt.Errorf("--lend-load must be 0 or a positive number of CPUs, not %g", r.Load)
 	case r.IsSet() && len(roles) > 0 && !slices.Contains(roles, "node") && !slices.Contains(roles, "all"):
-		return r, errors.New("--lend-windows and --lend-idle are settings of a node; set them on the workstation")
+		return r, errors.New("--lend-windows, --lend-idle and --lend-batch are settings of a node; set them there")
 	}
 	return r, nil
 }
 
-func reclaimCommand() *cli.Command {
+func reclaimCommand(shutDown ShutDownFunc) *cli.Command {
 	return &cli.Command{
-		Name:   "reclaim",
-		Usage:  "take this workstation back from its Spot instances until eucad node lend; works without the front end",
-		Flags:  []cli.Flag{jsonFlag},
-		Action: func(c *cli.Context) error { return setReclaimed(c, true) },
+		Name:  "reclaim",
+		Usage: "take this node back from its Spot instances until eucad node lend; works without the front end",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "wait",
+			Usage: "succeed only once all guests are gone, and end them if eucad is not running"}, jsonFlag},
+		Action: func(c *cli.Context) error { return reclaimNode(c, shutDown) },
 	}
 }
 
 func lendCommand() *cli.Command {
 	return &cli.Command{
-		Name:   "lend",
-		Usage:  "undo eucad node reclaim: lend this workstation again as its settings allow",
-		Flags:  []cli.Flag{jsonFlag},
-		Action: func(c *cli.Context) error { return setReclaimed(c, false) },
+		Name:  "lend",
+		Usage: "undo eucad node reclaim: lend this workstation again as its settings allow, or open this batch node",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "job", Usage: "`ID` of the placeholder job that holds this whole batch node"},
+			&cli.DurationFlag{Name: "for", Usage: "the `DURATION` that the job has left", DefaultText: "no limit"}, jsonFlag},
+		Action: func(c *cli.Context) error {
+			if c.IsSet("job") || c.IsSet("for") || isBatchNode(c) {
+				return lendBatchNode(c)
+			}
+			return setReclaimed(c, false)
+		},
 	}
 }
 
 func lendingCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "lending",
-		Usage: "show whether this workstation is lent now; works without the front end",
+		Usage: "show whether this workstation or batch node is lent now; works without the front end",
 		Flags: []cli.Flag{jsonFlag},
 		Action: func(c *cli.Context) error {
 			s, err := readLending(dir(c))
@@ -71,7 +82,7 @@ func lendingCommand() *cli.Command {
 				return err
 			}
 			if !daemonRuns(dir(c)) {
-				return fmt.Errorf("eucad is not running on this host; the workstation was last %s", s.State)
+				return fmt.Errorf("eucad is not running on this host; the %s was last %s", admin.NewLending(s).Kind(), s.State)
 			}
 			return printLending(c, s)
 		},
@@ -128,8 +139,10 @@ func printLending(c *cli.Context, s cloud.Lending) error {
 	}
 	w := c.App.Writer
 	at := func(t time.Time) string { return t.Local().Format("Mon 15:04:05 MST") }
-	fmt.Fprintln(w, "this workstation is", admin.NewLending(s).Status())
-	if s.State == cloud.LendingClosed {
+	fmt.Fprintln(w, "this", admin.NewLending(s).Kind(), "is", admin.NewLending(s).Status())
+	if c.Bool("wait") {
+		fmt.Fprintln(w, "it has no guests")
+	} else if !s.Closed.IsZero() {
 		fmt.Fprintf(w, "closed since %s; Spot instances leave within 5 minutes of that\n", at(s.Closed))
 	}
 	switch {

@@ -48,3 +48,28 @@ func TestBadLendingFlags(t *testing.T) {
 		}
 	}
 }
+
+func TestReclaimWaits(t *testing.T) {
+	c := newCloud(t, "--lend-windows", "Mon-Sun")
+	c.prints("node reclaim --wait", "^it has no guests$")
+}
+
+func TestBadBatchFlags(t *testing.T) {
+	const node = "--role node --lend-batch "
+	for line, want := range map[string]string{
+		node + "--lend-idle 15m":               "cannot be combined",
+		node + "--pci-devices t4=0000:3b:00.0": "needs --lend-rebind",
+		node + "--lend-rebind rebind":          "must be an absolute path",
+		"--role frontend --lend-batch":         "are settings of a node",
+		"node lend --for 1h":                   "pass its ID with --job",
+		"node lend --job 7 --for 5m":           "--for must be more than 10m",
+		"slurm borrow":                         "set --max",
+		"slurm borrow --min 3 --max 2":         "--min must be between",
+		"slurm borrow --max 2 --idle 1s":       "--idle must be at least",
+	} {
+		args := append([]string{"eucad", "--dir", t.TempDir()}, strings.Fields(line)...)
+		if err := Run(t.Context(), args, io.Discard, Program{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("eucad %s: %v, want an error with %q", line, err, want)
+		}
+	}
+}

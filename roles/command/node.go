@@ -12,10 +12,10 @@ import (
 	"eucad/api/admin"
 )
 
-func nodeCommand() *cli.Command {
+func nodeCommand(p Program) *cli.Command {
 	return &cli.Command{
 		Name:  "node",
-		Usage: "list, drain and remove nodes, and reclaim a workstation",
+		Usage: "list, drain and remove nodes, and reclaim a workstation or batch node",
 		Subcommands: []*cli.Command{
 			{Name: "list", Usage: "list nodes with their capacity and usage", Flags: []cli.Flag{jsonFlag},
 				Action: listNodes},
@@ -39,7 +39,7 @@ func nodeCommand() *cli.Command {
 					&cli.BoolFlag{Name: "stop", Usage: "stop all instances instead of moving them"}, jsonFlag},
 				Action: drainNode,
 			},
-			reclaimCommand(), lendCommand(), lendingCommand(),
+			reclaimCommand(p.ShutDown), lendCommand(), lendingCommand(),
 			{Name: "remove", Usage: "remove an empty node, or a head of a zone, from the cloud",
 				ArgsUsage: "NAME", Action: removeNode, Flags: []cli.Flag{&cli.BoolFlag{Name: "lost",
 					Usage: "the host is permanently lost: terminate its instances and delete its volumes"}}},

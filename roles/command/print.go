@@ -9,13 +9,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/roles/command/deploy"
+	"eucad/roles/command/slurm"
 )
 
 // printCommand makes what else tells of the command line, so that all of it says what the help does.
 func printCommand() *cli.Command {
 	return &cli.Command{
-		Name: "print", ArgsUsage: "bash|zsh|man|conf",
-		Usage: "print shell completions, the man page, or the default configuration file",
+		Name: "print", ArgsUsage: "bash|zsh|man|conf|slurm-hook",
+		Usage: "print shell completions, the man page, the default configuration file, or Slurm's hook",
 		Action: func(c *cli.Context) (err error) {
 			var text string
 			switch c.Args().First() {
@@ -27,6 +28,8 @@ func printCommand() *cli.Command {
 				text, err = c.App.ToMan()
 			case "conf":
 				text = freshConf()
+			case "slurm-hook":
+				text = slurm.Script
 			default:
 				err = errors.New("usage: eucad print " + c.Command.ArgsUsage)
 			}

@@ -71,6 +71,10 @@ func serveFlags() []cli.Flag {
 			"been idle for this `DURATION`, such as 15m"},
 		&cli.Float64Flag{Name: "lend-load", Value: d.Lend.Load, Usage: "with --lend-idle, the owner counts as active " +
 			"while programs other than guests use more than this many `CPUS`; 0 ignores the load"},
+		&cli.BoolFlag{Name: "lend-batch", Usage: "run only Spot instances on this node, and only while a placeholder job " +
+			"of Slurm or another batch system holds it"},
+		&cli.StringFlag{Name: "lend-rebind", Usage: "with --lend-batch, the `PROGRAM` that moves --pci-devices to vfio-pci " +
+			"and back; its arguments are lend or reclaim, and their addresses"},
 		&cli.StringFlag{Name: "volumes", Usage: "where a zone's EBS volumes are: a `DIRECTORY` on its first head, or " +
 			"rbd:POOL for Ceph, on each head and node that is to serve volumes (default: volumes in --dir)"},
 		&cli.StringFlag{Name: "database", Usage: "keep the cloud in PostgreSQL instead of SQLite, " +
@@ -167,6 +171,7 @@ func unusedSettings(c *cli.Context, cfg config.Config) (all []string) {
 	report(slices.Equal(cfg.Roles, []string{"frontend"}) || slices.Equal(cfg.Roles, []string{"cluster"}),
 		"without the role node", "pci-devices")
 	report(cfg.Lend.Idle == 0, "without --lend-idle", "lend-load")
+	report(cfg.Lend.Batch == nil || len(cfg.PCIDevices) == 0, "without --lend-batch and --pci-devices", "lend-rebind")
 	report(cfg.FullBackup.To == "", "without --full-backup-to", "full-backup-keep")
 	if c.String("sim-pool") == cloud.PoolNode {
 		all = append(all, "--sim-pool node has no effect: volumes are always on the volume server")

@@ -65,7 +65,10 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 	isNode := len(c.Roles) == 0 || slices.Contains(c.Roles, "all") || slices.Contains(c.Roles, "node")
 	if c.Hypervisor != "sim" && isNode && os.Geteuid() == 0 {
 		out = append(out, checkCgroups())
-		out = append(out, checkPCI(pci.System, c.PCIDevices)...)
+		if !jobsHaveDevices() {
+			out = append(out, checkPCI(pci.System, c.PCIDevices)...)
+		}
+		out = append(out, checkBatch(ctx)...)
 	}
 	lookAtDir(c, say)
 	askRunning(ctx, c.Dir, say)

@@ -292,7 +292,11 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 	}
 	h.claim = claim
 	if o.machines {
-		d, err := libvirt.Open(libvirt.Options{Dir: h.dir, Socket: c.Libvirt, PCI: pciAddresses(c.PCIDevices)})
+		gate, err := openGate(c)
+		if err != nil {
+			return nil, err
+		}
+		d, err := libvirt.Open(libvirt.Options{Dir: h.dir, Socket: c.Libvirt, PCI: pciAddresses(c.PCIDevices), Gate: gate})
 		if err != nil {
 			return nil, err
 		}

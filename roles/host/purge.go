@@ -13,6 +13,7 @@ import (
 	"eucad/net/linux"
 	"eucad/net/mesh"
 	"eucad/roles/config"
+	"eucad/roles/node/lend"
 	"eucad/roles/node/spill"
 	"eucad/store/base/file"
 )
@@ -47,7 +48,7 @@ func Purge(ctx context.Context, c config.Config) error {
 		return err
 	}
 	err = errors.Join(
-		worker.Remove(), spill.RemoveAll(),
+		worker.Remove(), spill.RemoveAll(), lend.HostGate().Disable(),
 		linux.Remove(ctx, linux.Options{PublicRange: c.PublicRange, PublicInterface: c.PublicInterface}),
 		mesh.Remove(slog.Default()), link.RemoveRoutes(), os.Remove(claimFile),
 	)
