@@ -150,16 +150,14 @@ var microsoftRoutes = dhcpv4.GenericOptionCode(249)
 // option (RFC 3442), so the way out is among them.
 func (l Lease) routes() []*dhcpv4.Route {
 	metadata := &net.IPNet{IP: net.IP{169, 254, 169, 254}, Mask: net.CIDRMask(32, 32)}
+	services := &net.IPNet{IP: net.IP{169, 254, 128, 0}, Mask: net.CIDRMask(17, 32)} // S3, AWS's names, DNS and NTP
+	// Windows, and guests with a link-local network of their own (RFC 3927), send neither to their default gateway.
+	routes := []*dhcpv4.Route{{Dest: metadata, Router: l.Router.AsSlice()}, {Dest: services, Router: l.Router.AsSlice()}}
+	if l.linkLocal() {
+		return routes
+	}
 	all := &net.IPNet{IP: net.IPv4zero.To4(), Mask: net.CIDRMask(0, 32)}
-	if l.linkLocal() { // the router's other services, and no default route
-		all = &net.IPNet{IP: net.IP{169, 254, 128, 0}, Mask: net.CIDRMask(17, 32)}
-	}
-	return []*dhcpv4.Route{
-		// Guests with a link-local network of their own (RFC 3927) would look for
-		// the metadata service there.
-		{Dest: metadata, Router: l.Router.AsSlice()},
-		{Dest: all, Router: l.Router.AsSlice()},
-	}
+	return append(routes, &dhcpv4.Route{Dest: all, Router: l.Router.AsSlice()})
 }
 
 // linkLocal reports whether the guest is IPv6-only, and has IPv4 only for the router's services.

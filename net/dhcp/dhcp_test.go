@@ -101,8 +101,9 @@ func TestOptions(t *testing.T) {
 	want := map[string]any{
 		"mask": "ffffff00", "router": "10.0.1.1", "dns": "10.0.0.2", "mtu": 1450,
 		"host": "ip-10-0-1-10", "domain": "az1.eucad.internal", "server": "10.0.1.1", "lease": leaseTime,
-		"routes":    "route to 169.254.169.254/32 via 10.0.1.1, route to 0.0.0.0/0 via 10.0.1.1",
-		"microsoft": []byte{32, 169, 254, 169, 254, 10, 0, 1, 1, 0, 10, 0, 1, 1},
+		"routes": "route to 169.254.169.254/32 via 10.0.1.1, route to 169.254.128.0/17 via 10.0.1.1, " +
+			"route to 0.0.0.0/0 via 10.0.1.1",
+		"microsoft": []byte{32, 169, 254, 169, 254, 10, 0, 1, 1, 17, 169, 254, 128, 10, 0, 1, 1, 0, 10, 0, 1, 1},
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error("options (-want +got):\n" + d)
