@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"os"
 	"path"
@@ -95,6 +96,27 @@ func (a *appliance) parts(f ovf.File) (parts []string) {
 	return parts
 }
 
+// skipped returns the names of the files that are not imported. oVirt's descriptor omits tpm.dat and nvram.dat.
+func (a *appliance) skipped() []string {
+	rest := maps.Clone(a.members)
+	listed := func(f ovf.File) {
+		for _, part := range a.parts(f) {
+			delete(rest, part)
+		}
+	}
+	for _, d := range a.Disks {
+		listed(d.File)
+	}
+	for _, name := range a.Others {
+		listed(ovf.File{Name: name})
+	}
+	maps.DeleteFunc(rest, func(name string, _ int) bool { // these describe the archive, or a Vagrant box
+		return isMacAttributes(name) || path.Base(name) == "Vagrantfile" ||
+			slices.Contains([]string{".ovf", ".mf", ".cert", ".json"}, strings.ToLower(path.Ext(name)))
+	})
+	return slices.Concat(a.Others, slices.Sorted(maps.Keys(rest)))
+}
+
 // copyFile joins the parts of a file, and verifies each.
 func (a *appliance) copyFile(w io.Writer, f ovf.File) error {
 	var total int64
@@ -147,8 +169,8 @@ func (b *batch) addAppliance(ctx context.Context, a *appliance) (Content, error)
 	// The machine's firmware skipped the disks that it could not boot, but an instance boots only from its root volume.
 	boot := max(0, slices.IndexFunc(disks, func(c Content) bool { return !c.NoUEFI || !a.UEFI && !c.NoBIOS }))
 	c := disks[boot]
-	c.More, c.UEFI, c.Windows, c.Skipped = slices.Delete(disks, boot, boot+1), a.UEFI, a.Windows, a.Others
-	c.SecureBoot, c.TPM = a.SecureBoot, a.TPM
+	c.More, c.UEFI, c.Windows, c.Skipped = slices.Delete(disks, boot, boot+1), a.UEFI, a.Windows, a.skipped()
+	c.SecureBoot, c.TPM, c.NoVirtio = a.SecureBoot, a.TPM, a.NoVirtio
 	return c, nil
 }
 

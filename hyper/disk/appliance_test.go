@@ -70,7 +70,7 @@ func TestImportSeveralDisks(t *testing.T) {
 				wantEmpty(t, s.opt.Dir)
 				return
 			}
-			if err != nil || len(c.More) != 1 {
+			if err != nil || len(c.More) != 1 || len(c.Skipped) > 0 || !c.NoVirtio {
 				t.Fatalf("content = %+v, error = %v", c, err)
 			}
 			if !bytes.Equal(storedBytes(t, s, c), system) || !bytes.Equal(storedBytes(t, s, c.More[0]), data) {
@@ -84,6 +84,10 @@ func TestImportSeveralDisks(t *testing.T) {
 		append(files, "b", read(t, "ovf/testdata/vmware.ovf"))...), "appliance")
 	if err != nil || !c.UEFI || !c.Windows || len(c.Skipped) != 1 || len(c.More) != 2 || c.More[0].SizeBytes != 3<<20 {
 		t.Errorf("with a blank disk: content = %+v, error = %v", c, err)
+	}
+	c, err = importBytes(t, s, archive(t, "echo x | tee tpm.dat >nvram.dat; "+tar, files...), "appliance")
+	if got := strings.Join(c.Skipped, " "); err != nil || got != "nvram.dat tpm.dat" {
+		t.Errorf("with oVirt's unlisted files: skipped %q, error = %v", got, err)
 	}
 }
 

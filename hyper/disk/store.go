@@ -45,6 +45,7 @@ type Content struct {
 	More            []Content
 	UEFI, Windows   bool
 	SecureBoot, TPM bool
+	NoVirtio        bool
 	Skipped         []string // files that were not imported
 }
 

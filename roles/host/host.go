@@ -481,7 +481,7 @@ func importTo(s *disk.Store) admin.Importer {
 		}
 		out := admin.Content{Hash: c.Hash, SizeBytes: c.SizeBytes, NoBIOS: c.NoBIOS, NoUEFI: c.NoUEFI,
 			HybridISO: c.HybridISO, UEFI: c.UEFI, Windows: c.Windows, SecureBoot: c.SecureBoot, TPM: c.TPM,
-			Skipped: c.Skipped}
+			NoVirtio: c.NoVirtio, Skipped: c.Skipped}
 		for n, d := range c.More {
 			device := cloud.DataDevice(n)
 			if d.CDROM {

@@ -16,6 +16,7 @@ type Imported struct {
 	More            []ImportedDisk
 	UEFI, Windows   bool     // according to an OVA's descriptor
 	SecureBoot, TPM bool     // likewise
+	NoVirtio        bool     // likewise: the machine had no virtio disk controller
 	Skipped         []string // the OVA's files that are not disks
 }
 
@@ -59,6 +60,10 @@ func (m *Image) UseImport(c Imported, choice HardwareChoice, bios bool) (notice 
 		if !m.TPM {
 			notice += " For a new TPM, import it with --tpm."
 		}
+	}
+	if c.NoVirtio && choice.Profile == "" && !m.Hardware.Emulated && !m.Paravirtual {
+		notice += " The machine had no virtio disk. If it cannot find its root disk, run dracut -f --no-hostonly before " +
+			"the export, or import it with --hardware emulated or the tag eucad:hardware=emulated."
 	}
 	if len(c.Skipped) > 0 {
 		notice += fmt.Sprintf(" Only the OVA's disks were imported, not %.200q.", strings.Join(c.Skipped, ", "))

@@ -14,3 +14,14 @@ func TestImportNamesLostFirmwareSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestImportWarnsOfMissingVirtio(t *testing.T) {
+	for choice, want := range map[HardwareChoice]bool{
+		{}: true, {Platform: "windows"}: false, {Profile: "emulated"}: false, {Profile: "virtio"}: false,
+	} {
+		notice := new(Image).UseImport(Imported{NoVirtio: true}, choice, false)
+		if strings.Contains(notice, "--no-hostonly") != want || strings.Contains(notice, "--hardware emulated") != want {
+			t.Errorf("with %+v, the notice is %q", choice, notice)
+		}
+	}
+}

@@ -10,17 +10,19 @@ import (
 )
 
 type diskElement struct {
-	ID       string `xml:"diskId,attr"`
-	File     string `xml:"fileRef,attr"`
-	Parent   string `xml:"parentRef,attr"`
-	Capacity string `xml:"capacity,attr"`
-	Units    string `xml:"capacityAllocationUnits,attr"`
-	Boot     string `xml:"boot,attr"` // oVirt
+	ID        string `xml:"diskId,attr"`
+	File      string `xml:"fileRef,attr"`
+	Parent    string `xml:"parentRef,attr"`
+	Capacity  string `xml:"capacity,attr"`
+	Units     string `xml:"capacityAllocationUnits,attr"`
+	Boot      string `xml:"boot,attr"`           // oVirt
+	Interface string `xml:"disk-interface,attr"` // oVirt
 }
 
 // An item is a device, such as a controller or a disk drive.
 type item struct {
 	Configurations  string `xml:"configuration,attr"` // those that have it; "" for all
+	Caption         token
 	InstanceID      token
 	ResourceType    token
 	ResourceSubType token
@@ -52,6 +54,17 @@ func (it item) diskID() string {
 
 // removable reports whether a drive is for floppies, CDs or DVDs. VirtualBox lists their images as disks.
 func (it item) removable() bool { return slices.Contains([]token{"14", "15", "16"}, it.ResourceType) }
+
+// isTPM recognizes VMware's and oVirt's. The latter's caption could also be the name of a disk.
+func (it item) isTPM() bool {
+	return it.ResourceSubType == "vmware.vtpm" || it.Caption == "TPM" && it.diskID() == ""
+}
+
+func (it item) isVirtioController() bool {
+	const scsi, otherStorage = "6", "20"
+	return (it.ResourceType == scsi || it.ResourceType == otherStorage) &&
+		startsWith(string(it.ResourceSubType), "virtio")
+}
 
 // disks returns the hard disks of the default configuration in order, and then those that no drive has.
 func (e *envelope) disks(s *system, items []item) (disks []Disk, err error) {

@@ -21,6 +21,7 @@ type Machine struct {
 	Windows bool
 
 	SecureBoot, TPM bool
+	NoVirtio        bool // it has no virtio disk controller, so its guest may lack the driver
 }
 
 // A Disk is a file, or is blank.
@@ -78,7 +79,11 @@ type system struct {
 	VirtualBoxTPM struct {
 		Type string `xml:"type,attr"`
 	} `xml:"Machine>Hardware>TrustedPlatformModule"`
+	BiosType token // oVirt
 }
+
+// oVirt's values of BiosType; 0 and 1 are SeaBIOS (OvfWriter.java).
+const oVirtUEFI, oVirtSecureBoot = "2", "3"
 
 type hardware struct {
 	Items        []item    `xml:"Item"`
@@ -136,10 +141,13 @@ func Parse(text string) (m Machine, err error) {
 			m.Others = append(m.Others, f.Name)
 		}
 	}
-	m.UEFI = startsWith(s.VirtualBoxFirmware.Type, "efi") || h.has("firmware", "efi")
-	m.SecureBoot = h.has("bootOptions.efiSecureBootEnabled", "true") || h.has("uefi.secureBoot.enabled", "true")
-	m.TPM = s.VirtualBoxTPM.Type != "" && s.VirtualBoxTPM.Type != "None" ||
-		slices.ContainsFunc(items, func(it item) bool { return it.ResourceSubType == "vmware.vtpm" })
+	m.UEFI = startsWith(s.VirtualBoxFirmware.Type, "efi") || h.has("firmware", "efi") ||
+		s.BiosType == oVirtUEFI || s.BiosType == oVirtSecureBoot
+	m.SecureBoot = h.has("bootOptions.efiSecureBootEnabled", "true") || h.has("uefi.secureBoot.enabled", "true") ||
+		s.BiosType == oVirtSecureBoot
+	m.TPM = s.VirtualBoxTPM.Type != "" && s.VirtualBoxTPM.Type != "None" || slices.ContainsFunc(items, item.isTPM)
+	m.NoVirtio = !slices.ContainsFunc(items, item.isVirtioController) &&
+		!slices.ContainsFunc(e.Disks, func(d diskElement) bool { return startsWith(d.Interface, "virtio") })
 	// The section's numeric ID is no help: exporters write "other" for systems that are newer than their list.
 	m.Windows = startsWith(s.OS.VMware, "win") || startsWith(s.OS.VirtualBox, "win") ||
 		strings.Contains(strings.ToLower(s.OS.Description), "windows")

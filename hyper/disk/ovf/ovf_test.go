@@ -40,6 +40,19 @@ func TestParse(t *testing.T) {
 		"VMware's TPM": {with(vmware, "<vmw:Config",
 			"<Item><ResourceSubType>vmware.vtpm</ResourceSubType></Item><vmw:Config"), "SecureBoot=false TPM=true"},
 		"VirtualBox's TPM": {with(virtualBox, "<Firmware", `<TrustedPlatformModule type="v2_0"`), "TPM=true"},
+		"oVirt's BIOS":     {with(virtualBox, end, "<BiosType>1</BiosType>"+end), plain},
+		"oVirt's UEFI": {with(virtualBox, end, "<BiosType>2</BiosType>"+end),
+			"UEFI=true Windows=false SecureBoot=false"},
+		"oVirt's Secure Boot and TPM": {with(virtualBox, end, "<BiosType>3</BiosType>"+end,
+			"<Item>", "<Item><rasd:Caption>TPM</rasd:Caption></Item><Item>"),
+			"UEFI=true Windows=false SecureBoot=true TPM=true"},
+		"a disk named TPM": {with(virtualBox, "<StorageItem>", "<StorageItem><Caption>TPM</Caption>"), "TPM=false"},
+		"VMware's SCSI":    {vmware, "NoVirtio=true"},
+		"oVirt's virtio":   {with(virtualBox, "<Disk ", `<Disk ovf:disk-interface="VirtIO_SCSI" `), "NoVirtio=false"},
+		"VirtualBox's virtio": {with(virtualBox, "<Item>", "<Item><ResourceSubType>VirtioSCSI</ResourceSubType>"),
+			"NoVirtio=false"},
+		"only a virtio network": {with(virtualBox, ">20<", ">10<", "<Item>",
+			"<Item><ResourceSubType>virtio</ResourceSubType>"), "NoVirtio=true"},
 
 		"empty":             {"", "no XML"},
 		"truncated":         {vmware[:len(vmware)/2], "unexpected EOF"},
@@ -55,8 +68,8 @@ func TestParse(t *testing.T) {
 		for _, d := range m.Disks {
 			disks = append(disks, cmp.Or(d.Name, fmt.Sprint(d.BlankBytes)))
 		}
-		got := fmt.Sprintf("%v %v UEFI=%v Windows=%v SecureBoot=%v TPM=%v", disks, m.Others, m.UEFI, m.Windows,
-			m.SecureBoot, m.TPM)
+		got := fmt.Sprintf("%v %v UEFI=%v Windows=%v SecureBoot=%v TPM=%v NoVirtio=%v", disks, m.Others, m.UEFI,
+			m.Windows, m.SecureBoot, m.TPM, m.NoVirtio)
 		if err != nil {
 			got = err.Error()
 		}
