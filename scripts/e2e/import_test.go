@@ -24,15 +24,19 @@ type importLab struct {
 	files, dir, key, group string
 }
 
-func newImportLab(t *testing.T) *importLab {
-	l := &importLab{lab: newLab(t, "pair")}
+func installerFiles(t *testing.T) string {
 	build := exec.Command("../image/installer")
 	build.Stderr = t.Output()
 	out, err := build.Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.machine, l.files, l.dir = l.lab.front("first"), strings.TrimSpace(string(out)), t.TempDir()
+	return strings.TrimSpace(string(out))
+}
+
+func newImportLab(t *testing.T) *importLab {
+	l := &importLab{lab: newLab(t, "pair")}
+	l.machine, l.files, l.dir = l.lab.front("first"), installerFiles(t), t.TempDir()
 	l.eventually("both nodes are in service", inService(l.machine, "first", "second"))
 	l.ok("eucad", "node", "cordon", "first")
 	_, l.group = l.access(l.dir)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"eucad/scripts/tier"
 )
@@ -15,8 +16,19 @@ func TestHeadOutage(t *testing.T) {
 	tier.Require(t, tier.Guests)
 	t.Parallel()
 	l := newLab(t, "pair")
+	headOutage(t, l, 0, l.tiny)
+}
+
+// This outage outlasts the timeout of SATA commands.
+func TestHeadOutageWithSATA(t *testing.T) {
+	tier.Require(t, tier.Workloads)
+	t.Parallel()
+	headOutage(t, newLab(t, "pair"), 40*time.Second, "--hardware", "emulated", installerFiles(t)+"/disk.vmdk")
+}
+
+func headOutage(t *testing.T, l *lab, longer time.Duration, importArgs ...string) {
 	head, node := l.front("first"), l.host("second")
-	image := head.ok("eucad", "image", "import", "--name", "tiny", l.tiny)
+	image := head.ok("eucad", append([]string{"image", "import", "--name", "tiny"}, importArgs...)...)
 	key, group := head.access(l.dir)
 	head.ok("eucad", "node", "cordon", "first")
 	id := head.ec2("run-instances", "--image-id", image, "--instance-type", "t2.nano", "--key-name", "mine",
@@ -41,6 +53,7 @@ func TestHeadOutage(t *testing.T) {
 	if err := frozen(); err != nil {
 		t.Errorf("after a restart of the node without a lease: %v", err)
 	}
+	time.Sleep(longer)
 	l.do("start", "first")
 	g.up()
 	if got := g.sh(bootID); got != boot {
