@@ -173,6 +173,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /keys/{id}/enable", answer(s.enableKey))
 	mux.Handle("DELETE /keys/{id}", answer(s.deleteKey))
 	mux.HandleFunc("POST /images", s.importImage)
+	mux.Handle("POST /images/{id}/update-keys", answer(s.updateImageKeys))
 	s.handlePublishedImages(mux)
 	HandleOrphans(mux, s.Orphans)
 	mux.Handle("POST /login-links", answer(s.createLoginLink))

@@ -103,7 +103,8 @@ func (s *Server) checkCloud(ctx context.Context) ([]Finding, error) {
 	hosts, hostsErr := s.checkOtherHosts(ctx)
 	single, err := s.SinglePoints(ctx)
 	certificates, certificatesErr := s.checkCertificates(ctx)
-	return slices.Concat(hosts, single, certificates), errors.Join(hostsErr, err, certificatesErr)
+	keys, keysErr := s.checkImageKeys(ctx)
+	return slices.Concat(hosts, single, certificates, keys), errors.Join(hostsErr, err, certificatesErr, keysErr)
 }
 
 // checkOtherHosts returns what all other hosts say of themselves.

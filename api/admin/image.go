@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"eucad/store"
@@ -173,6 +174,9 @@ func (s *Server) doImport(ctx context.Context, r *http.Request, progress func(st
 		return Progress{}, err
 	}
 	notice := m.UseImport(c, in.hardware, q.Get("bios") == "true")
+	if hasOutdatedKeys(m) {
+		notice = strings.TrimSpace(notice + " The keys lack Microsoft's CAs of 2023: run eucad image update-keys.")
+	}
 	return Progress{Image: m, Notice: notice}, s.DB.Write(ctx, func(tx store.Tx) error {
 		if err := in.findOwner(ctx, tx.Rx); err != nil {
 			return err

@@ -22,7 +22,7 @@ func imageCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "image",
 		Usage: "import disk images and publish stock images",
-		Subcommands: []*cli.Command{pullCommand(), catalogCommand(), importCommand(),
+		Subcommands: []*cli.Command{pullCommand(), catalogCommand(), importCommand(), updateKeysCommand(),
 			{Name: "list", Usage: "list the images of all accounts and vendors", Action: listImages,
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "all",
 					Usage: "include accounts' images in --json, which otherwise has only published images"}, jsonFlag}},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"eucad/api/admin"
 	"eucad/store/cloud"
 	"eucad/store/cloud/uefi"
 )
@@ -61,4 +62,26 @@ func confirmFirmware(q url.Values, m *cloud.Image) error {
 			"deregister the image, restart eucad, and import it again", m.ID)
 	}
 	return nil
+}
+
+func updateKeysCommand() *cli.Command {
+	return &cli.Command{Name: "update-keys", Usage: "add Microsoft's Secure Boot CAs of 2023 to an image",
+		Description: "Each CA is added only if the image trusts its predecessor of 2011.\n" +
+			"Existing instances keep their keys.",
+		ArgsUsage: "IMAGE-ID", Flags: []cli.Flag{jsonFlag}, Action: updateKeys}
+}
+
+func updateKeys(c *cli.Context) error {
+	id, err := argument(c)
+	if err != nil {
+		return err
+	}
+	return show(c, "POST", "/images/"+url.PathEscape(id)+"/update-keys", func(t table, keys admin.UpdatedKeys) {
+		if len(keys.Added) == 0 {
+			t.row(keys.Image + " is unchanged: it has the CAs of 2023, or does not trust those of 2011")
+		}
+		for _, name := range keys.Added {
+			t.row("added " + name)
+		}
+	})
 }

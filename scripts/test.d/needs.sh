@@ -24,6 +24,9 @@ need_stock() { scripts/image/stock >/dev/null; }
 
 need_workloads() {
 	packages osslsigncode xorriso
+	# Installing shim would change this machine's boot loader.
+	[ -d "$build/shim/usr" ] ||
+		(mkdir -p "$build/shim" && cd "$build/shim" && apt-get download -qq shim-signed && dpkg -x ./*.deb . && rm ./*.deb)
 }
 
 need_hosts() {

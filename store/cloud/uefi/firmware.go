@@ -46,6 +46,7 @@ func findFirmware(feature string) (Firmware, error) {
 }
 
 // VendorKeys returns the Secure Boot keys that this host's OVMF package enrols: Microsoft's and the distribution's.
+// It adds Microsoft's current CAs if the package is older.
 func VendorKeys() ([]Variable, error) {
 	firmware, err := findFirmware("enrolled-keys")
 	if err != nil {
@@ -62,6 +63,7 @@ func VendorKeys() ([]Variable, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", firmware.Template, err)
 	}
+	RenewCAs(vars)
 	keys := []variableID{{"PK", Global}, {"KEK", Global}, {"db", ImageSecurity}, {"dbx", ImageSecurity}}
 	return slices.DeleteFunc(vars, func(v Variable) bool { return !slices.Contains(keys, v.id()) }), nil
 }
