@@ -10,12 +10,10 @@ package pci
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 )
 
 // A Host is the directory that has sys, proc and dev.
@@ -32,6 +30,7 @@ const (
 // Prefixes of class codes (PCI Code and ID Assignment Specification, section 1).
 const (
 	classDisplay     = "0x03"
+	classHostBridge  = "0x0600"
 	classPCIBridge   = "0x0604"
 	classAccelerator = "0x12"
 )
@@ -48,9 +47,8 @@ func (p *Problem) Error() string { return "the PCI device " + p.Address + " " + 
 // ErrBusy is in the chain of the error for a device that a guest or another process has open.
 var ErrBusy = errors.New("its IOMMU group is in use")
 
-// A Group is an IOMMU group that a guest can have.
+// A Group is what a guest gets: a device's IOMMU group, and any others that the device's reset affects.
 type Group struct {
-	ID        string
 	Device    string   // the address by which it is offered
 	Functions []string // all addresses in order, without bridges
 }
@@ -101,6 +99,14 @@ func (h Host) ID(address string) string {
 	return strings.ReplaceAll(h.read(devicesDir, address, "vendor")+":"+h.read(devicesDir, address, "device"), "0x", "")
 }
 
+// CardID is ID, or "" if the device is missing or a virtual function. Those of a GPU can have the whole card's ID.
+func (h Host) CardID(address string) string {
+	if !h.exists(devicesDir, address, "vendor") || h.exists(devicesDir, address, "physfn") {
+		return ""
+	}
+	return h.ID(address)
+}
+
 // Discover returns the devices that an operator may want to offer: those that are bound to vfio-pci, accelerators, and
 // GPUs except the one with the host's console.
 func (h Host) Discover() []string {
@@ -113,22 +119,29 @@ func (h Host) Discover() []string {
 // Inspect returns the group of a device as far as it is known, and any reason why no guest can have it. offered lists
 // all devices that the host offers. It only reads.
 func (h Host) Inspect(address string, offered []string) (Group, *Problem) {
-	g := Group{ID: h.link(address, "iommu_group"), Device: address}
+	g := Group{Device: address}
 	problem := func(what, fix string) (Group, *Problem) { return g, &Problem{address, what, fix} }
 	switch {
 	case !h.exists(devicesDir, address):
 		return problem("is missing", "compare --pci-devices with lspci -D; addresses can change when cards are added")
-	case h.hasClass(address, classPCIBridge):
+	case h.hasClass(address, classPCIBridge) || h.hasClass(address, classHostBridge):
 		return problem("is a bridge", "list the device behind it in --pci-devices")
-	case g.ID == "" || h.read(devicesDir, address, "iommu_group/name") == "vfio-noiommu":
+	case h.link(address, "iommu_group") == "" || h.read(devicesDir, address, "iommu_group/name") == "vfio-noiommu":
 		return problem(h.explainIOMMU())
 	}
-	g.Functions = slices.DeleteFunc(h.list(devicesDir, address, "iommu_group/devices"),
-		func(a string) bool { return h.hasClass(a, classPCIBridge) })
-	const separate = "move the card to a slot with its own IOMMU group, or enable ACS in the firmware"
+	own, together := h.members(address), h.resetWith(address)
+	g.Functions = slices.Concat(own, together)
+	for _, a := range together {
+		g.Functions = append(g.Functions, h.members(a)...)
+	}
+	g.Functions = slices.Compact(slices.Sorted(slices.Values(g.Functions)))
 	for _, a := range g.Functions {
 		shares, sameCard := "shares its IOMMU group with "+a, Slot(a) == Slot(address)
-		bound, resets := h.link(a, "driver") == vfioDriver, h.exists(devicesDir, a, "reset")
+		separate := "move the card to a slot with its own IOMMU group, or enable ACS in the firmware"
+		if !slices.Contains(own, a) {
+			shares, separate = "can be reset only together with "+a, "use a card with function-level reset"
+		}
+		bound, resets := h.link(a, "driver") == vfioDriver, h.exists(devicesDir, a, "reset") || slices.Contains(together, a)
 		bind := "if the host does not need " + a + ", run: driverctl set-override " + a + " " + vfioDriver
 		switch {
 		case a == address && !bound:
@@ -147,6 +160,15 @@ func (h Host) Inspect(address string, offered []string) (Group, *Problem) {
 		}
 	}
 	return g, nil
+}
+
+// members returns the functions in a device's IOMMU group, without the bridges that VFIO lets the host keep. AMD's
+// root ports each come with a dummy host bridge.
+func (h Host) members(address string) []string {
+	return slices.DeleteFunc(h.list(devicesDir, address, "iommu_group/devices"), func(a string) bool {
+		unused := slices.Contains([]string{"", "pci-stub", vfioDriver}, h.link(a, "driver"))
+		return h.hasClass(a, classPCIBridge) || h.hasClass(a, classHostBridge) && unused
+	})
 }
 
 // explainIOMMU says why a device has no IOMMU group, and how to fix that.
@@ -168,30 +190,3 @@ func (h Host) explainIOMMU() (what, fix string) {
 
 // RemapsInterrupts reports whether the IOMMU also isolates interrupts, without which VFIO refuses guests.
 func (h Host) RemapsInterrupts() bool { return strings.Contains(h.read("proc/interrupts"), " IR-") }
-
-// Reset resets a group before a guest gets it. VFIO also tries that, but goes on if it fails. The error is ErrBusy, a
-// Problem, or one of opening the group.
-func (h Host) Reset(g Group) error {
-	// The open group keeps guests out: a reset must never hit one that still runs.
-	lock, err := os.OpenFile(h.path("dev/vfio", g.ID), os.O_RDWR, 0)
-	if errors.Is(err, syscall.EBUSY) {
-		err = ErrBusy
-	}
-	if err != nil {
-		return fmt.Errorf("open the PCI device %s: %w", g.Device, err)
-	}
-	defer lock.Close()
-	for _, a := range g.Functions {
-		f, err := os.OpenFile(h.path(devicesDir, a, "reset"), os.O_WRONLY, 0)
-		if err == nil {
-			_, err = f.WriteString("1")
-			f.Close()
-		}
-		// A card's other functions, such as a GPU's audio, often have no reset of their own.
-		unsupported := errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTTY)
-		if err != nil && !(unsupported && a != g.Device && Slot(a) == Slot(g.Device)) {
-			return fmt.Errorf("%w: %w", &Problem{Address: a, What: "could not be reset"}, err)
-		}
-	}
-	return nil
-}
