@@ -51,6 +51,9 @@ func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvir
 	if err := d.lendSockets(ctx, m); err != nil && m.Power != hyper.Cut {
 		return err
 	}
+	if done, err := d.continueStart(ctx, m, dom); done {
+		return err
+	}
 	if half, err := d.halfStarted(ctx, m.ID, dom); err != nil || half {
 		if err == nil {
 			err = d.cut(ctx, m.ID, dom)
@@ -251,6 +254,7 @@ func (d *Driver) start(ctx context.Context, m hyper.Machine) error {
 		release()
 		return err
 	}
+	defer d.abortStart(ctx, m)
 	crash.Before("start", m.ID)
 	err = d.create(ctx, x, m)
 	release()

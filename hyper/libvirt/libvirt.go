@@ -53,6 +53,7 @@ type machines struct {
 	log     *slog.Logger
 	client  *client
 	agents  *client // for guest agents, so that those which hang delay no other calls
+	pinning *client // for starts with PCI devices, which can take an hour
 	boot    string  // id of this boot of the host
 
 	locks   keyed // one operation at a time on each machine
@@ -143,12 +144,13 @@ func openMachines(o Options, driver string) (*machines, error) {
 	}
 	return &machines{
 		dir: dir, logDir: o.LogDir, sockets: o.Sockets, log: o.Log, boot: boot, recs: recs,
-		client: newClient(sockets, driver+":///system", o.Log),
-		agents: newClient(sockets, driver+":///system", o.Log),
-		hints:  map[string]hyper.State{},
-		asked:  map[string]time.Time{},
-		tpms:   newTPMTable(),
-		gate:   o.Gate,
+		client:  newClient(sockets, driver+":///system", o.Log),
+		agents:  newClient(sockets, driver+":///system", o.Log),
+		pinning: newClient(sockets, driver+":///system", o.Log),
+		hints:   map[string]hyper.State{},
+		asked:   map[string]time.Time{},
+		tpms:    newTPMTable(),
+		gate:    o.Gate,
 	}, nil
 }
 
@@ -158,6 +160,7 @@ func (d *machines) Close() error {
 	d.tpms.close()
 	d.client.close()
 	d.agents.close()
+	d.pinning.close()
 	return nil
 }
 

@@ -47,6 +47,9 @@ func (d *Driver) halfStarted(ctx context.Context, id string, dom golibvirt.Domai
 // endHalf ends a machine that was left half started, and reports whether it was: then all is as
 // before its start. One that is being started just now is waited for.
 func (d *Driver) endHalf(ctx context.Context, id string, dom golibvirt.Domain) (bool, error) {
+	if pinning, err := d.isPinning(ctx, id, dom); err != nil || pinning { // too long to wait for
+		return pinning, err
+	}
 	if half, err := d.halfStarted(ctx, id, dom); err != nil || !half {
 		return false, err
 	}

@@ -89,6 +89,10 @@ func addHostdevs(x *libvirtxml.Domain, functions []string) error {
 	if b := x.Devices.MemBalloon; b != nil { // VFIO pins all memory, so the guest can return none
 		b.FreePageReporting = ""
 	}
+	for _, iommu := range x.Devices.IOMMUs { // see allowManyCPUs
+		// QEMU refuses VFIO without caching mode, and the default 39 bits reach only 512 GiB.
+		iommu.Driver.CachingMode, iommu.Driver.AWBits = "on", 48
+	}
 	if x.CPU.Mode == cpuHostModel { // it never migrates, and a GPU's memory windows need the host's address width
 		x.CPU.Mode, x.CPU.MaxPhysAddr = cpuPassthrough, nil
 		x.Features.PMU = &libvirtxml.DomainFeatureState{State: "off"} // as for other guests

@@ -129,7 +129,11 @@ func (d *machines) createXML(ctx context.Context, x *libvirtxml.Domain, flags go
 	if err != nil {
 		return err
 	}
-	return d.client.call(ctx, createTime, func(l *golibvirt.Libvirt) error {
+	client, limit := d.client, createTime
+	if devices := len(x.Devices.Hostdevs); devices > 0 {
+		client, limit = d.pinning, deviceStartTime+hyper.PinTime(int(x.Memory.Value), devices)
+	}
+	return client.call(ctx, limit, func(l *golibvirt.Libvirt) error {
 		return d.admit(x.Name, func() error {
 			_, err := l.DomainCreateXML(xml, flags)
 			return err

@@ -70,25 +70,35 @@ func (a *Agent) work(ctx context.Context) {
 			w = &stopwatch{clock: a.clock, last: m.since, boot: want.Boot}
 			w.lap("queue")
 		}
+		if startsWithDevices(want, known) {
+			a.startWithDevices(ctx, m, want, known, w)
+			a.mu.Unlock()
+			continue
+		}
 		a.mu.Unlock()
 
 		now, err := a.apply(ctx, want, known, w)
 		if ctx.Err() != nil {
 			return
 		}
-		if errors.Is(err, errFetching) {
-			a.await(m, want.ID, w)
-			continue
-		}
-		a.images.leave(want.ID)
-		if err != nil || known.State == hyper.Running || now.State != hyper.Running {
-			w.phases = nil // they tell of starts
-		}
-		for _, p := range w.phases {
-			metric.PhaseTime.WithLabelValues(p.Name).Observe(p.Took.Seconds())
-		}
-		a.done(m, want, known, now, w.phases, err)
+		a.applied(m, want, known, now, w, err)
 	}
+}
+
+// applied takes the result of apply.
+func (a *Agent) applied(m *machine, want plan.Machine, known, now hyper.Status, w *stopwatch, err error) {
+	if errors.Is(err, errFetching) {
+		a.await(m, want.ID, w)
+		return
+	}
+	a.images.leave(want.ID)
+	if err != nil || known.State == hyper.Running || now.State != hyper.Running {
+		w.phases = nil // they tell of starts
+	}
+	for _, p := range w.phases {
+		metric.PhaseTime.WithLabelValues(p.Name).Observe(p.Took.Seconds())
+	}
+	a.done(m, want, known, now, w.phases, err)
 }
 
 // A stopwatch notes how long the phases of a start take.

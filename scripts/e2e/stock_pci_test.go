@@ -6,12 +6,20 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"eucad/scripts/tier"
 )
 
 // The server's card has two functions in one IOMMU group, as a GPU with audio has: an NVMe disk and QEMU's edu.
 const nvmeFunction, eduFunction = "0000:01:00.0", "0000:01:00.1"
+
+const sysfs = "/sys/bus/pci/devices/"
+
+func (s *stockServer) bindVFIO(address string) {
+	s.ok("modprobe vfio-pci; a=" + address + "; cd " + sysfs + "$a; echo vfio-pci >driver_override; " +
+		"[ ! -e driver ] || echo $a >driver/unbind; echo $a >/sys/bus/pci/drivers_probe")
+}
 
 // TestStockPassthrough gives KVM guests a card of the stock server, through its kernel's VFIO and an emulated IOMMU.
 func TestStockPassthrough(t *testing.T) {
@@ -29,17 +37,12 @@ func TestStockPassthrough(t *testing.T) {
 			t.Errorf("want %q in:\n%s", want, got)
 		}
 	}
-	const sysfs = "/sys/bus/pci/devices/"
-	bind := func(address string) {
-		s.ok("modprobe vfio-pci; a=" + address + "; cd " + sysfs + "$a; echo vfio-pci >driver_override; " +
-			"[ ! -e driver ] || echo $a >driver/unbind; echo $a >/sys/bus/pci/drivers_probe")
-	}
 
 	s.install()
 	contains(s.ok("! eucad doctor --pci-devices card="+nvmeFunction), nvmeFunction+" is not bound to vfio-pci")
-	bind(nvmeFunction)
+	s.bindVFIO(nvmeFunction)
 	contains(s.ok("! eucad doctor"), "is not offered to guests, and shares its IOMMU group with "+eduFunction)
-	bind(eduFunction)
+	s.bindVFIO(eduFunction)
 	s.ok(`echo '[{"Name": "card.nano", "CPUs": 1, "MemoryMiB": 256, "Devices": {"Model": "card", "Count": 1}}]' ` +
 		">/etc/eucad/types.json")
 	image, key, group := s.setUp("--types /etc/eucad/types.json --pci-devices card=" + nvmeFunction)
@@ -86,4 +89,33 @@ func TestStockPassthrough(t *testing.T) {
 	s.ok("echo 1 >" + sysfs + nvmeFunction + "/remove")
 	contains(s.ok("! eucad doctor"), nvmeFunction+" is missing")
 	s.ok("! journalctl -q _TRANSPORT=audit + _TRANSPORT=kernel | grep 'apparmor=.DENIED'")
+}
+
+// A display with audio has only a bus reset, which sysfs refuses. A hook slows its guest's start, as pinning does.
+func TestStockGPUWithAudio(t *testing.T) {
+	tier.Require(t, tier.Stock)
+	const display, audio = "0000:01:00.0", "0000:01:00.1"
+	s := bootStockServerWith(t, "intel_iommu=on", "-device intel-iommu,intremap=on,caching-mode=on "+
+		"-device pcie-root-port,id=rp,chassis=1 -device bochs-display,bus=rp,addr=0.0,multifunction=on,romfile= "+
+		"-device ich9-intel-hda,bus=rp,addr=0.1")
+	s.install()
+	s.bindVFIO(display)
+	s.bindVFIO(audio)
+	s.ok("cd " + sysfs + display + " && grep -x bus reset_method && ! echo 1 >reset")
+	s.ok(`mkdir -p /etc/libvirt/hooks; cd /etc/libvirt/hooks
+		printf '#!/bin/sh\ncase $1.$2 in i-*.start) echo $1 >>/run/starts; sleep 130; esac\n' >qemu
+		chmod +x qemu; systemctl restart libvirtd
+		echo '[{"Name": "card.nano", "CPUs": 1, "MemoryMiB": 256, "Devices": {"Model": "card", "Count": 1}}]' \
+			>/etc/eucad/types.json`)
+	image, key, group := s.setUp("--types /etc/eucad/types.json --pci-devices card=" + display)
+	id := s.site.ec2("run-instances", "--image-id", image, "--instance-type", "card.nano", "--key-name", "mine",
+		"--security-group-ids", group, "--query", "Instances[0].InstanceId")
+	time.Sleep(130 * time.Second)
+	s.site.await("running", id)
+	if got := s.ok("cat /run/starts"); got != id {
+		t.Errorf("libvirt started %q, want %s once", got, id)
+	}
+	g := s.site.guest(id, key)
+	g.up()
+	g.sh("grep 0x0380 " + sysfs + "*.0/class && grep 0x0403 " + sysfs + "*.1/class")
 }

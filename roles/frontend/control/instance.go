@@ -26,6 +26,11 @@ const (
 	usualTime = 20 * time.Second
 )
 
+// launchLimit returns for how long an instance may be pending.
+func launchLimit(i *cloud.Instance) time.Duration {
+	return launchTime + i.MemoryTime() + hyper.PinTime(i.MemoryMiB, i.Devices.Count)
+}
+
 // instanceSteps say how an instance gets from one state to the next.
 func (c *Control) instanceSteps() *steps[cloud.Instance, plan.Status] {
 	return &steps[cloud.Instance, plan.Status]{
@@ -50,7 +55,7 @@ func (c *Control) instanceSteps() *steps[cloud.Instance, plan.Status] {
 		limits: func(i *cloud.Instance) []time.Duration {
 			switch i.State {
 			case cloud.Pending:
-				return []time.Duration{usualTime, launchTime + i.MemoryTime()}
+				return []time.Duration{usualTime, launchLimit(i)}
 			case cloud.Stopping, cloud.ShuttingDown:
 				return []time.Duration{usualTime, stopTime + i.MemoryTime()}
 			}
@@ -172,12 +177,12 @@ func stepPending(i cloud.Instance, s *plan.Status, waited time.Duration, now tim
 		return guestEnded(i, s, now)
 	case s != nil && s.Final && s.Err != "" && !stale(i, s):
 		return launchFailed(i, s.Err, s.Refusal, now)
-	case waited > launchTime+i.MemoryTime():
+	case waited > launchLimit(&i):
 		why, told := "its node has not answered", hyper.Refusal("")
 		if s != nil && s.Err != "" {
 			why, told = s.Err, s.Refusal
 		}
-		return launchFailed(i, fmt.Sprintf("not running after %s: %s", launchTime, why), told, now)
+		return launchFailed(i, fmt.Sprintf("not running after %s: %s", launchLimit(&i), why), told, now)
 	}
 	return i
 }

@@ -212,7 +212,7 @@ func (w *world) checkDeadlines(t *table) {
 			if w.front.start.After(from) { // waits begin anew with the front end
 				from = w.front.start
 			}
-			if d := time.Since(from); d > launchTime+i.MemoryTime()+slack {
+			if d := time.Since(from); d > launchTime+i.MemoryTime()+hyper.PinTime(i.MemoryMiB, i.Devices.Count)+slack {
 				w.failf("%s is pending for %v", id, d)
 			}
 		case waited:
