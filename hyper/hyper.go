@@ -229,6 +229,7 @@ type Driver interface {
 	Restore(ctx context.Context, m Machine, r io.Reader) error
 
 	// SyncClock sets the clock of a guest that has resumed. It waits for the guest's agent until ctx ends.
+	// The error is ErrAgentFailed if the agent refuses.
 	SyncClock(ctx context.Context, id string) error
 
 	// Remove stops the machine at once and deletes its disks and all that

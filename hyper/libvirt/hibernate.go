@@ -53,6 +53,9 @@ func (d *Driver) SyncClock(ctx context.Context, id string) error {
 			_, err := l.QEMUDomainAgentCommand(dom, command, int32(agentTime/time.Second), 0)
 			return err
 		})
+		if isCode(err, golibvirt.ErrInternalError) || isCode(err, golibvirt.ErrAgentCommandFailed) { // by libvirt's version
+			return fmt.Errorf("%w: %w", hyper.ErrAgentFailed, err)
+		}
 		if !isCode(err, golibvirt.ErrAgentUnresponsive) || sleep(ctx, agentRetry) != nil {
 			return err
 		}

@@ -14,9 +14,10 @@ type Agent int
 
 // The behaviours of agents.
 const (
-	AgentWorks  Agent = iota
-	AgentAbsent       // it neither freezes nor thaws
-	AgentHangs        // it freezes without answering, and does not thaw
+	AgentWorks      Agent = iota
+	AgentAbsent           // it neither freezes nor thaws
+	AgentHangs            // it freezes without answering, and does not thaw
+	AgentKeepsClock       // it works, but refuses to set the clock
 )
 
 // SetAgent changes how the guests' agents behave from now on.
@@ -58,7 +59,7 @@ func (d *Driver) thaw(id string) (held bool, err error) {
 	if m == nil || !m.Frozen {
 		return false, nil
 	}
-	if m.Paused || d.agent != AgentWorks {
+	if m.Paused || d.agent == AgentAbsent || d.agent == AgentHangs {
 		return false, hyper.ErrAgentFailed
 	}
 	now := *m

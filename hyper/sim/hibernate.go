@@ -26,8 +26,15 @@ func (d *Driver) Restore(ctx context.Context, m hyper.Machine, r io.Reader) erro
 	return d.load(ctx, m, r, true)
 }
 
-// SyncClock does nothing: simulated guests have their host's clock.
-func (d *Driver) SyncClock(ctx context.Context, _ string) error { return ctx.Err() }
+// SyncClock sets nothing: simulated guests have their host's clock.
+func (d *Driver) SyncClock(ctx context.Context, _ string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.agent == AgentKeepsClock {
+		return hyper.ErrAgentFailed
+	}
+	return ctx.Err()
+}
 
 // A Device is an open volume with data, as a memory image needs it. It returns what was written at the same offset.
 type Device struct {

@@ -257,13 +257,20 @@ func (a *Agent) loadMemory(ctx context.Context, want plan.Machine, known hyper.S
 }
 
 // syncClock sets the clock of a guest that has resumed. The start does not wait, because the guest may have no agent.
-func (a *Agent) syncClock(ctx context.Context, id string) {
+func (a *Agent) syncClock(ctx context.Context, id string, boot uint64) {
 	a.moving.Go(func() {
 		err := a.within(ctx, syncClockTime, func(ctx context.Context) error {
 			return a.opt.Driver.SyncClock(ctx, id)
 		})
 		if err != nil {
 			a.log.Info("a resumed guest must set its clock by NTP", "instance", id, "err", err)
+		}
+		if errors.Is(err, hyper.ErrAgentFailed) {
+			a.update(id, func(m *machine) {
+				if m.wrongClock = boot; !a.stopped {
+					a.enqueue(id, m) // for a report
+				}
+			})
 		}
 	})
 }

@@ -178,6 +178,7 @@ type machine struct {
 
 	memory      plan.MemoryStatus // of the image in want
 	memoryTries int               // that have failed
+	wrongClock  uint64            // the Boot whose guest agent refused to set the clock
 
 	eviction *plan.Eviction      // the notice that this workstation has given it; nil: none
 	role     *cloud.InstanceRole // see currentRole
@@ -493,6 +494,7 @@ func (m *machine) observe(s hyper.Status) {
 func (m *machine) status() plan.Status {
 	s := plan.Status{ID: m.want.ID, State: m.known.State, Boot: m.known.Boot, Since: m.want.Since, Ended: m.ended,
 		Stays: m.stays, Eviction: m.eviction, Memory: m.memory}
+	s.ClockRefused = m.wrongClock > 0 && m.wrongClock == m.known.Boot
 	if len(m.want.Disks) > 0 {
 		s.Lease = m.want.Disks[0].Epoch
 	}

@@ -326,7 +326,7 @@ func (a *Agent) start(ctx context.Context, want plan.Machine, known hyper.Status
 	}
 	if want.Memory != nil { // once the guest runs, a plan without the image may arrive and cancel ctx
 		ctx = context.WithoutCancel(ctx)
-		defer a.syncClock(ctx, want.ID)
+		defer a.syncClock(ctx, want.ID, want.Boot)
 	}
 	if err := a.opt.Driver.Apply(ctx, want.Machine); err != nil {
 		if partial, ok := errors.AsType[*hyper.DeviceError](err); ok { // the other interfaces must not wait

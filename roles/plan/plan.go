@@ -91,6 +91,9 @@ type Status struct {
 	// Memory is what became of its MemoryImage.
 	Memory MemoryStatus `json:",omitzero"`
 
+	// ClockRefused says that its guest agent refused to set the clock when it resumed.
+	ClockRefused bool `json:",omitempty"`
+
 	// Sent is how many MiB of its memory have gone there.
 	Sent int `json:",omitempty"`
 

@@ -227,6 +227,24 @@ func TestHibernationWithDeadAgent(t *testing.T) {
 	})
 }
 
+func TestHibernationWithoutHwclock(t *testing.T) {
+	inFarm(t, "Mon", 0, func(t *testing.T, f *farm) {
+		driver := f.addKeeping("n1").Driver
+		i := f.launch(hibernation)
+		for _, agent := range []hypersim.Agent{hypersim.AgentKeepsClock, hypersim.AgentWorks} {
+			driver.SetAgent(agent)
+			f.do("StopInstances&Hibernate=true&InstanceId.1="+i.ID, "")
+			f.sleep(time.Minute)
+			f.do("StartInstances&InstanceId.1="+i.ID, "")
+			f.sleep(time.Minute)
+			why := f.do("DescribeInstances&InstanceId.1="+i.ID, "message")
+			if strings.Contains(why, "util-linux-extra") != (agent == hypersim.AgentKeepsClock) {
+				t.Errorf("with agent %d, the state reason is %q", agent, why)
+			}
+		}
+	})
+}
+
 func TestSpotHibernatesWhenOwnerReturns(t *testing.T) {
 	inFarm(t, "Mon-Sun", 0, func(t *testing.T, f *farm) {
 		i := f.launch(spotMarket + hibernation)

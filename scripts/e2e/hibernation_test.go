@@ -167,6 +167,18 @@ func TestDebianResumes(t *testing.T) {
 	if got, err := sh("ip -4 address | grep -q ' " + g.private + "/.*dynamic' && " + bootID); got != boot {
 		t.Errorf("the guest is in boot %q, want %q with its leased address: %v", got, boot, err)
 	}
+
+	if out, err := sh("sudo rm /sbin/hwclock"); err != nil { // as in Ubuntu 24.04
+		t.Fatal(out, err)
+	}
+	h.hibernate(g.id)
+	h.ec2("start-instances", "--instance-ids", g.id)
+	h.eventually("the owner learns that the clock was not set", func() error {
+		if why := h.stateReason(g.id); !strings.Contains(why, "util-linux-extra") {
+			return errors.New(why)
+		}
+		return nil
+	})
 }
 
 // BenchmarkResume measures the time from StartInstances until a hibernated Debian guest sends its SSH banner. The floor

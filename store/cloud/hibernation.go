@@ -19,7 +19,7 @@ type Hibernation struct {
 	Configured bool        `json:",omitempty"`
 	Image      MemoryImage `json:",omitzero"`
 
-	// Failure tells the owner why the latest hibernation lost the memory. It lasts until the next stop.
+	// Failure tells the owner why the latest hibernation lost the memory or the time. It lasts until the next stop.
 	Failure string `json:",omitempty"`
 }
 

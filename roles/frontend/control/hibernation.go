@@ -54,3 +54,11 @@ func (c *Control) settleMemory(ctx context.Context, tx store.Tx, was cloud.Insta
 	i.Since, i.Late = tx.Now(), "" // the shutdown or boot has its whole time
 	return ec2.DiscardMemory(ctx, tx, i, why)
 }
+
+// noteClock tells the owner of a resumed instance that its clock could not be set. s may be nil.
+func noteClock(i *cloud.Instance, s *plan.Status) {
+	if s != nil && s.ClockRefused && s.Boot == i.Boot && i.State == cloud.Running {
+		i.Hibernation.Failure = "The instance resumed, but its guest agent refused to set the clock, which may lag until " +
+			"NTP steps it. The agent needs hwclock: on Ubuntu and Debian, install util-linux-extra."
+	}
+}

@@ -84,6 +84,7 @@ func stepInstance(i cloud.Instance, s *plan.Status, waited time.Duration, now ti
 		i = stepOnce(i, s, waited, now)
 		if i.State == was {
 			i.Late = late(i, s, waited)
+			noteClock(&i, s)
 			return i
 		}
 		waited = 0
