@@ -1,7 +1,9 @@
 package host
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -32,9 +34,14 @@ func offeredDevices(c config.Config) []cloud.NodeDevice {
 	if c.Hypervisor == "sim" {
 		return c.PCIDevices
 	}
-	all, offered := slices.Clone(c.PCIDevices), pciAddresses(c.PCIDevices)
+	return describeDevices(pci.System, c.PCIDevices)
+}
+
+func describeDevices(h pci.Host, devices []cloud.NodeDevice) []cloud.NodeDevice {
+	all, offered := slices.Clone(devices), pciAddresses(devices)
 	for n := range all {
-		if _, problem := inspectPCI(pci.System, all[n].Address, offered); problem != nil {
+		all[n].ID = h.CardID(all[n].Address)
+		if _, problem := inspectPCI(h, all[n].Address, offered); problem != nil {
 			all[n].Problem = problem.What
 		}
 	}
@@ -44,18 +51,22 @@ func offeredDevices(c config.Config) []cloud.NodeDevice {
 // checkPCI checks the devices that the node offers, and points out others that it could.
 func checkPCI(h pci.Host, devices []cloud.NodeDevice) (found []admin.Finding) {
 	offered := pciAddresses(devices)
-	seen, usable := slices.Clone(offered), false
+	seen, usable := slices.Clone(offered), map[string][]pci.Group{}
 	for _, d := range devices {
 		group, problem := inspectPCI(h, d.Address, offered)
 		if seen = append(seen, group.Functions...); problem != nil {
 			found = append(found, admin.Finding{What: "node: " + problem.Error(), Fix: problem.Fix})
 			continue
 		}
-		usable = true
+		usable[d.Model] = append(usable[d.Model], group)
 		found = append(found, admin.Finding{OK: true, What: fmt.Sprintf("node: guests can have the %s (%s) at %s", d.Model,
 			h.ID(d.Address), strings.Join(group.Functions, " and "))})
 	}
-	if usable && !h.RemapsInterrupts() {
+	for _, model := range slices.Sorted(maps.Keys(usable)) {
+		found = slices.Concat(found, checkBARs(h, model, usable[model]),
+			describeGPUTypes(describeDevices(h, devices), model))
+	}
+	if len(usable) > 0 && !h.RemapsInterrupts() {
 		found = append(found, admin.Finding{What: "node: the IOMMU does not remap interrupts, which VFIO requires",
 			Fix: "enable interrupt remapping in the firmware, and remove intremap=off from the kernel's command line"})
 	}
@@ -63,7 +74,8 @@ func checkPCI(h pci.Host, devices []cloud.NodeDevice) (found []admin.Finding) {
 		if slices.Contains(seen, address) || libvirt.OnXen() {
 			continue
 		}
-		f := admin.Finding{OK: true, Note: true, Fix: "to offer it, add MODEL=" + address + " to --pci-devices",
+		model := cmp.Or(cloud.GPUModel(h.CardID(address)), "MODEL")
+		f := admin.Finding{OK: true, Note: true, Fix: "to offer it, add " + model + "=" + address + " to --pci-devices",
 			What: fmt.Sprintf("node: the PCI device %s (%s) is not offered to guests", address, h.ID(address))}
 		group, problem := h.Inspect(address, offered)
 		if problem != nil {
@@ -72,4 +84,32 @@ func checkPCI(h pci.Host, devices []cloud.NodeDevice) (found []admin.Finding) {
 		found, seen = append(found, f), append(seen, group.Functions...)
 	}
 	return found
+}
+
+// checkBARs warns if a guest's firmware could not place all the cards of a model that one instance can have.
+func checkBARs(h pci.Host, model string, cards []pci.Group) (found []admin.Finding) {
+	for _, limit := range h.Limits(cards[:min(len(cards), cloud.MaxTypeDevices)]) {
+		firmware, fix := "BIOS", "use instance types with fewer devices"
+		if limit.UEFI {
+			firmware, fix = "UEFI", fix+", or turn off Resizable BAR in the host's firmware"
+		}
+		found = append(found, admin.Finding{OK: true, Note: true, Fix: fix, What: fmt.Sprintf(
+			"node: a %s guest can use at most %d of the %s devices: %s", firmware, limit.Cards, model, limit.Why)})
+	}
+	return found
+}
+
+// describeGPUTypes names the built-in instance families that use the devices of a model.
+func describeGPUTypes(devices []cloud.NodeDevice, model string) []admin.Finding {
+	var families []string
+	for _, t := range cloud.NewTypes().All() {
+		if family, _, _ := strings.Cut(t.Name, "."); t.Devices.Among(devices).Model == model {
+			families = append(families, family)
+		}
+	}
+	if families == nil {
+		return nil
+	}
+	return []admin.Finding{{OK: true, What: fmt.Sprintf("node: the %s devices suit EC2's %s types", model,
+		strings.Join(slices.Compact(families), " and "))}}
 }

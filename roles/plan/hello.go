@@ -59,6 +59,9 @@ func (h *Hello) Check() error {
 		if !phrase.MatchString(d.Problem) {
 			return fmt.Errorf("invalid problem %.80q of the PCI device %s", d.Problem, d.Address)
 		}
+		if !phrase.MatchString(d.ID) {
+			return fmt.Errorf("invalid ID %.80q of the PCI device %s", d.ID, d.Address)
+		}
 	}
 	if len(n.MachineTypes) > maxMachineTypes {
 		return fmt.Errorf("a host can have at most %d machine types, not %d", maxMachineTypes, len(n.MachineTypes))

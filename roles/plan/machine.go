@@ -37,7 +37,7 @@ const maxQueues = 8
 // NewMachine returns what the instance's node should make of it.
 func NewMachine(s cloud.Site, r InstanceRows) Machine {
 	i := r.Instance
-	share := cloud.ShareOf(i.Type, i.CPUs)
+	share := cloud.ShareOf(i.Type, i.CPUs, i.Devices.Model)
 	cores, threads := i.Topology()
 	m := Machine{
 		Machine: hyper.Machine{

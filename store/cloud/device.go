@@ -18,7 +18,7 @@ const (
 
 // Devices are the PCI devices that an instance needs for itself. The zero value is none.
 type Devices struct {
-	Model string // as nodes name it. Only replay lists alternatives, such as "t4|a10".
+	Model string // as nodes name it, but see Among. Only replay lists alternatives, such as "t4|a10".
 	Count int
 }
 
@@ -50,6 +50,7 @@ func (t Type) GPUs() int {
 type NodeDevice struct {
 	Model   string
 	Address string // "0000:3b:00.0"
+	ID      string `json:",omitempty"` // of its vendor and device, "10de:1eb8"; older nodes omit it
 	Problem string `json:",omitempty"` // why no guest can have it now, such as "is missing"
 }
 

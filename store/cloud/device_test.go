@@ -12,7 +12,7 @@ import (
 func TestParseNodeDevices(t *testing.T) {
 	for in, want := range map[string]string{
 		"":                                "[] <nil>",
-		"A100=3B:00.0, nic=0001:05:1f.7,": "[{a100 0000:3b:00.0 } {nic 0001:05:1f.7 }] <nil>",
+		"A100=3B:00.0, nic=0001:05:1f.7,": "[{a100 0000:3b:00.0  } {nic 0001:05:1f.7  }] <nil>",
 		"3b:00.0":                         "is not MODEL=ADDRESS",
 		"a=10de:20b0":                     "is not a PCI address",
 		"a=../0000:3b:00.0":               "is not a PCI address",

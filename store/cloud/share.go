@@ -21,10 +21,11 @@ type Pace struct{ Steady, Best uint64 }
 // ShareOf returns what EC2 gives an instance of this type and with so many CPUs.
 // Types of which AWS tells no figures, and an operator's own, have about what those
 // of its general-purpose types are for each CPU.
-func ShareOf(typ string, cpus int) Share {
+// The device model tells a built-in GPU type from a site's own of the same name.
+func ShareOf(typ string, cpus int, deviceModel string) Share {
 	var s Share
 	types, shares := ec2Types()
-	if at, ok := findType(types, typ); ok {
+	if at, ok := findType(types, typ); ok && (types[at].GPUs() == 0 || types[at].Devices.Model == deviceModel) {
 		s = shares[at]
 	}
 	s.CPU = 100 * cpus

@@ -14,7 +14,7 @@ func TestShareOf(t *testing.T) {
 		{"t2.micro", 1, Share{10, 62_500_000, Pace{125_000_000, 125_000_000}, Pace{3000, 3000}}},
 		{"tiny.odd", 3, Share{300, 187_500_000, Pace{375_000_000, 375_000_000}, Pace{9000, 9000}}}, // an operator's own
 	} {
-		if got := ShareOf(tt.typ, tt.cpus); got != tt.want {
+		if got := ShareOf(tt.typ, tt.cpus, ""); got != tt.want {
 			t.Errorf("%s: %+v, want %+v", tt.typ, got, tt.want)
 		}
 	}

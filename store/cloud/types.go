@@ -28,8 +28,9 @@ type Type struct {
 
 	Hypervisor string // KVM or Xen, if a site wants it on those nodes alone
 
-	Devices Devices
-	GPU     GPU
+	Devices      Devices
+	GPU          GPU
+	GPUWorkloads []string // "graphics", "ml-ai"; only built-in types have them
 }
 
 // Runs reports whether the type can boot an image of an architecture.

@@ -34,6 +34,10 @@ func ParseTypes(table, arch string) ([]Type, []Share) {
 		if n(9) > 0 {
 			t.DisksGiB = slices.Repeat([]int64{int64(n(10))}, int(n(9)))
 		}
+		if len(f) > 12 {
+			t.Devices, t.GPUWorkloads = Devices{Model: builtinPrefix + f[13], Count: int(n(12))}, strings.Split(f[15], ",")
+			t.GPU = GPU{MemoryMiB: int(n(14)), Manufacturer: f[16], Name: strings.Join(f[17:], " ")}
+		}
 		types = append(types, t)
 		shares = append(shares,
 			Share{Network: n(4) * mbit, DiskBytes: Pace{n(5) * mbit, n(6) * mbit}, DiskOps: Pace{n(7), n(8)}})

@@ -74,7 +74,7 @@ func TestBuiltinTypes(t *testing.T) {
 	}
 	for _, name := range types.Names() {
 		typ, ok := types.Get(name)
-		s := ShareOf(name, typ.CPUs)
+		s := ShareOf(name, typ.CPUs, typ.Devices.Model)
 		if !ok || typ.CPUs < 1 || typ.MemoryMiB < 512 || len(typ.DisksGiB) > maxTypeDisks ||
 			typ.AutoDisks && typ.AutoDiskGiB() == 0 || s.DiskOps.Best < s.DiskOps.Steady ||
 			s.DiskBytes.Best < s.DiskBytes.Steady {

@@ -21,7 +21,7 @@ func (t Type) MaxVolumes() int {
 		return minVolumes
 	}
 	switch family {
-	case "t1", "t2", "m1", "m2", "m3", "m4", "c1", "c4", "r4", "i3", "h1", "x1", "x1e":
+	case "t1", "t2", "m1", "m2", "m3", "m4", "c1", "c4", "r4", "i3", "h1", "p3", "x1", "x1e":
 		return MaxVolumes
 	}
 	if at := strings.IndexAny(family, "0123456789"); at >= 0 && family[at] >= '7' {

@@ -36,7 +36,7 @@ var Actions = action.Table[*Server]{
 	"DescribeSpotFleetRequestHistory": action.Read((*Server).describeSpotFleetRequestHistory),
 	"DescribeSpotFleetRequests":       action.Read((*Server).describeSpotFleetRequests),
 
-	"GetInstanceTypesFromInstanceRequirements": action.Call((*Server).matchingTypes),
+	"GetInstanceTypesFromInstanceRequirements": action.Read((*Server).matchingTypes),
 
 	"ModifyFleet":            action.Write((*Server).modifyFleet),
 	"ModifySpotFleetRequest": action.Write((*Server).modifySpotFleetRequest),

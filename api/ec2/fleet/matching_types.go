@@ -3,16 +3,22 @@ package fleet
 import (
 	"context"
 	"slices"
+	"strings"
+	"sync"
 
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
+	"eucad/api/policy"
 	"eucad/api/query"
+	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/place"
+	"eucad/store/module/ec2"
 )
 
 // matchingTypes lists the types among which a fleet or an Auto Scaling group with these requirements chooses.
 func (s *Server) matchingTypes(
-	ctx context.Context, in *wire.GetInstanceTypesFromInstanceRequirementsInput,
+	ctx context.Context, rx store.Rx, in *wire.GetInstanceTypesFromInstanceRequirementsInput,
 ) (*wire.GetInstanceTypesFromInstanceRequirementsOutput, error) {
 	switch {
 	case len(in.ArchitectureTypes) == 0:
@@ -35,8 +41,12 @@ func (s *Server) matchingTypes(
 	if err := checkRequirements(in.InstanceRequirements); err != nil {
 		return nil, err
 	}
-	types := action.Keep(s.Cfg.Types.All(), func(t cloud.Type) bool {
-		return slices.Contains(in.ArchitectureTypes, t.Arch) && meets(t, in.InstanceRequirements) &&
+	types, err := s.selectTypes(in.InstanceRequirements, "", nodesOnce(ctx, rx))
+	if err != nil {
+		return nil, err
+	}
+	types = action.Keep(types, func(t cloud.Type) bool {
+		return slices.Contains(in.ArchitectureTypes, t.Arch) &&
 			(slices.Contains(in.VirtualizationTypes, "hvm") || t.RunsOn(cloud.Xen) == nil)
 	})
 	page, next, err := query.Page(ctx, types, func(t cloud.Type) string { return t.Name }, in.MaxResults, in.NextToken,
@@ -46,4 +56,31 @@ func (s *Server) matchingTypes(
 		out.InstanceTypes = append(out.InstanceTypes, wire.InstanceTypeInfoFromInstanceRequirements{InstanceType: &t.Name})
 	}
 	return out, err
+}
+
+// A nodeReader reads all nodes, which few requirements need.
+type nodeReader func() (place.Fleet, error)
+
+func nodesOnce(ctx context.Context, rx store.Rx) nodeReader {
+	return sync.OnceValues(func() (place.Fleet, error) { return ec2.ReadFleet(ctx, rx) })
+}
+
+// selectTypes returns the types that meet r in a zone, or in any if that is "".
+func (s *Server) selectTypes(r *wire.InstanceRequirementsRequest, zone string, read nodeReader) ([]cloud.Type, error) {
+	types := slices.DeleteFunc(s.Cfg.Types.All(), func(t cloud.Type) bool {
+		return !meets(t, r) || t.Devices.Builtin() && !asksForGPU(r, t)
+	})
+	if !slices.ContainsFunc(types, func(t cloud.Type) bool { return t.Devices.Builtin() }) {
+		return types, nil
+	}
+	nodes, err := read()
+	return slices.DeleteFunc(types, func(t cloud.Type) bool { return nodes.Lacks(zone, t) }), err
+}
+
+// asksForGPU reports whether r demands accelerators, or allows t by its family. On EC2, price protection keeps other
+// fleets off GPUs, but a site need not have prices.
+func asksForGPU(r *wire.InstanceRequirementsRequest, t cloud.Type) bool {
+	return !hasAccelerators(cloud.Type{}, r) || slices.ContainsFunc(r.AllowedInstanceTypes, func(pattern string) bool {
+		return !strings.HasPrefix(pattern, "*") && policy.Match(pattern, t.Name)
+	})
 }

@@ -61,7 +61,7 @@ func convert[To any](from any) (to To, err error) {
 // pools lists the pools of a fleet in the order of its configuration. "$Latest" and "$Default" are resolved each time,
 // unless the fleet's approval pins them.
 func (s *Server) pools(ctx context.Context, rx store.Rx, f *fleet) (all []pool, err error) {
-	origin, thinned := 0, false
+	origin, thinned, nodes := 0, false, nodesOnce(ctx, rx)
 	for n, c := range f.config.LaunchTemplateConfigs {
 		p := pool{spec: c.LaunchTemplateSpecification}
 		if p.template, err = f.template(ctx, rx, n); err != nil {
@@ -76,7 +76,7 @@ func (s *Server) pools(ctx context.Context, rx store.Rx, f *fleet) (all []pool, 
 			if err := checkRequirements(p.requirements()); err != nil { // a template's are not checked when it is created
 				return nil, err
 			}
-			types, err := s.typesOf(ctx, rx, f, &p)
+			types, err := s.typesOf(ctx, rx, f, &p, nodes)
 			if err != nil {
 				return nil, err
 			}
@@ -139,13 +139,17 @@ func (p *pool) requirements() *wire.InstanceRequirementsRequest {
 	return p.template.InstanceRequirements
 }
 
-func (s *Server) typesOf(ctx context.Context, rx store.Rx, f *fleet, p *pool) ([]cloud.Type, error) {
+func (s *Server) typesOf(ctx context.Context, rx store.Rx, f *fleet, p *pool, nodes nodeReader) ([]cloud.Type, error) {
 	if r := p.requirements(); r != nil {
 		// The launch reports an image that cannot be resolved or found.
 		id, _ := s.ResolveImage(ctx, rx, cmp.Or(f.approval.Images[p.image()], p.image()))
 		image, _, err := ec2.Images.Find(ctx, rx, id)
-		return slices.DeleteFunc(s.Cfg.Types.All(), func(t cloud.Type) bool {
-			return !t.Runs(image.Arch) || !meets(t, r) || !f.approval.covers(p, t)
+		if err != nil {
+			return nil, err
+		}
+		types, err := s.selectTypes(r, p.zone, nodes)
+		return slices.DeleteFunc(types, func(t cloud.Type) bool {
+			return !t.Runs(image.Arch) || !f.approval.covers(p, t)
 		}), err
 	}
 	name := cmp.Or(query.Val(p.override.InstanceType), query.Val(p.template.InstanceType), cloud.DefaultType)

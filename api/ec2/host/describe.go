@@ -69,12 +69,13 @@ func (s *Server) addUse(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost
 		return err
 	}
 	size, free := h.Size, cloud.Capacity{}
-	devices, taken := map[string]int{h.Devices.Model: h.Devices.Count}, map[string]int{} // by model
+	var cards []cloud.NodeDevice
+	devices, taken := map[string]int{h.Devices.Name(): h.Devices.Count}, map[string]int{} // by model
 	if node, ok, err := ec2.Nodes.Find(ctx, rx, h.Node); err != nil {
 		return err
 	} else if ok && h.State == cloud.HostAvailable {
 		size = cloud.Capacity{CPUs: node.CPUs, MemoryMiB: node.MemoryMiB, DiskGiB: node.DiskGiB}
-		free = size
+		free, cards = size, node.Devices
 		clear(devices)
 		for _, d := range node.Devices {
 			devices[node.UsableModel(d.Address)]++
@@ -88,13 +89,13 @@ func (s *Server) addUse(ctx context.Context, rx store.Rx, h *cloud.DedicatedHost
 			free.CPUs, free.MemoryMiB = max(free.CPUs-i.CPUs, 0), max(free.MemoryMiB-i.MemoryMiB, 0)
 			t, _ := s.Cfg.Types.Get(i.Type)
 			free.DiskGiB -= t.AutoDiskGiB()
-			taken[i.Devices.Model] += i.Devices.Count
+			taken[i.Devices.Among(cards).Model] += i.Devices.Count
 		}
 	}
 	w.HostProperties.TotalVCpus = new(int64(size.CPUs))
 	w.AvailableCapacity = &wire.AvailableCapacity{AvailableVCpus: new(int64(free.CPUs))}
 	for _, t := range s.types(h) {
-		model := t.Devices.Model
+		model := t.Devices.Among(cards).Model
 		if total := int64(min(place.Fit(&t, size), place.FitDevices(t.Devices, devices[model]))); total > 0 {
 			available := min(place.Fit(&t, free), place.FitDevices(t.Devices, devices[model]-taken[model]))
 			w.AvailableCapacity.AvailableInstanceCapacity = append(w.AvailableCapacity.AvailableInstanceCapacity,

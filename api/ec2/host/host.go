@@ -81,10 +81,7 @@ func (s *Server) allocateHosts(
 }
 
 func (s *Server) allocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) error {
-	t := s.types(h)[0]
-	found, err := ec2.TakeNode(ctx, tx, h,
-		place.Need{Arch: t.Arch, Hypervisor: t.Hypervisor, CPUs: t.CPUs, MemoryMiB: t.MemoryMiB,
-			DiskGiB: t.AutoDiskGiB(), Devices: t.Devices})
+	found, err := s.takeNode(ctx, tx, h)
 	if err != nil {
 		return err
 	}
@@ -97,6 +94,20 @@ func (s *Server) allocate(ctx context.Context, tx store.Tx, h *cloud.DedicatedHo
 		return err
 	}
 	return ec2.PutHost(ctx, tx, *h)
+}
+
+// takeNode gives h a node that can run its smallest type. A GPU family can mix built-in types with a site's own, and
+// then the smallest of either will do.
+func (s *Server) takeNode(ctx context.Context, tx store.Tx, h *cloud.DedicatedHost) (bool, error) {
+	alike := func(a, b cloud.Type) bool { return a.Devices.Builtin() == b.Devices.Builtin() }
+	for _, t := range slices.CompactFunc(s.types(h), alike) {
+		found, err := ec2.TakeNode(ctx, tx, h, place.Need{Arch: t.Arch, Hypervisor: t.Hypervisor, CPUs: t.CPUs,
+			MemoryMiB: t.MemoryMiB, DiskGiB: t.AutoDiskGiB(), Devices: t.Devices})
+		if found || err != nil {
+			return found, err
+		}
+	}
+	return false, nil
 }
 
 // types returns the instance types that h supports, the smallest first.

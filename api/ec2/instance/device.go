@@ -21,5 +21,5 @@ func gpuInfo(t cloud.Type) *wire.GpuInfo {
 	count, memory := int64(t.GPUs()), int64(t.GPU.MemoryMiB)
 	return &wire.GpuInfo{TotalGpuMemoryInMiB: new(count * memory), Gpus: []wire.GpuDeviceInfo{{
 		Name: new(t.GPU.Name), Manufacturer: new(t.GPU.Manufacturer), Count: &count, LogicalGpuCount: &count,
-		GpuPartitionSize: new(1.0), MemoryInfo: &wire.GpuDeviceMemoryInfo{SizeInMiB: &memory}}}}
+		GpuPartitionSize: new(1.0), Workloads: t.GPUWorkloads, MemoryInfo: &wire.GpuDeviceMemoryInfo{SizeInMiB: &memory}}}}
 }

@@ -144,7 +144,7 @@ func instanceStorage(t cloud.Type) *wire.InstanceStorageInfo {
 
 // volumePace tells how fast all volumes of an instance are together.
 func volumePace(t cloud.Type) *wire.EbsOptimizedInfo {
-	s := cloud.ShareOf(t.Name, t.CPUs)
+	s := cloud.ShareOf(t.Name, t.CPUs, t.Devices.Model)
 	mbps := func(n uint64) *int64 { return new(int64(n * 8 / 1e6)) }
 	return &wire.EbsOptimizedInfo{
 		BaselineBandwidthInMbps: mbps(s.DiskBytes.Steady), MaximumBandwidthInMbps: mbps(s.DiskBytes.Best),
@@ -156,7 +156,7 @@ func volumePace(t cloud.Type) *wire.EbsOptimizedInfo {
 
 // networkPace tells how fast each interface of an instance is.
 func networkPace(t cloud.Type) string {
-	return fmt.Sprintf("%g Gigabit", float64(cloud.ShareOf(t.Name, t.CPUs).Network)*8/1e9)
+	return fmt.Sprintf("%g Gigabit", float64(cloud.ShareOf(t.Name, t.CPUs, t.Devices.Model).Network)*8/1e9)
 }
 
 // usageClasses are the markets in which every type is offered.

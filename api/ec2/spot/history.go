@@ -14,6 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/place"
 	"eucad/store/module/ec2"
 )
 
@@ -43,8 +44,18 @@ func (m *Market) describePrices(
 		!slices.Contains(p, product+" (Amazon VPC)") {
 		types = nil
 	}
+	var fleet place.Fleet
+	typeOf := func(name string) cloud.Type { t, _ := m.Cfg.Types.Get(name); return t }
+	if slices.ContainsFunc(types, func(name string) bool { return typeOf(name).Devices.Builtin() }) {
+		if fleet, err = ec2.ReadFleet(ctx, rx); err != nil {
+			return nil, err
+		}
+	}
 	for _, t := range types {
 		for _, zone := range zones {
+			if fleet.Lacks(zone, typeOf(t)) {
+				continue
+			}
 			if err := h.add(ctx, rx, t, zone); err != nil {
 				return nil, err
 			}

@@ -66,13 +66,13 @@ func (m *Market) Reprice(ctx context.Context) error {
 // reprice prices all types, or those in use. The policy runs outside any transaction, because a script may be slow.
 func (m *Market) reprice(ctx context.Context, list *usage.Prices, pass *priced, all bool) error {
 	var stored []ec2.SpotPrice
+	var fleet place.Fleet
 	loads := map[string]place.ZoneLoad{}
 	err := m.DB.Read(ctx, func(rx store.Rx) error {
 		types, err := m.typesToPrice(ctx, rx, list, all)
 		if err != nil || len(types) == 0 {
 			return err
 		}
-		var fleet place.Fleet
 		if pass.byPolicy {
 			if fleet, err = ec2.ReadFleet(ctx, rx); err != nil {
 				return err
@@ -105,7 +105,12 @@ func (m *Market) reprice(ctx context.Context, list *usage.Prices, pass *priced, 
 	}
 	var changed []ec2.SpotPrice
 	for _, p := range stored {
-		if t, ok := m.Cfg.Types.Get(p.Type); ok && m.price(&p, t, list, loads[p.Zone]) {
+		t, ok := m.Cfg.Types.Get(p.Type)
+		policy := m.Cfg.Policy
+		if fleet.Lacks(p.Zone, t) { // a script may expect the zone to have the type's devices
+			policy = place.DefaultPolicy
+		}
+		if ok && price(&p, policy, t, list, loads[p.Zone]) {
 			changed = append(changed, p)
 		}
 	}
@@ -136,10 +141,10 @@ func (m *Market) typesToPrice(ctx context.Context, rx store.Rx, list *usage.Pric
 }
 
 // price updates p, and reports whether it has changed.
-func (m *Market) price(p *ec2.SpotPrice, t cloud.Type, list *usage.Prices, load place.ZoneLoad) bool {
+func price(p *ec2.SpotPrice, policy place.Policy, t cloud.Type, list *usage.Prices, load place.ZoneLoad) bool {
 	onDemand := list.Hourly(usage.OnDemand, t.Name, p.Zone, t.CPUs, t.MemoryMiB, t.Devices.Count)
 	if onDemand == 0 {
 		return p.Set(0, 0)
 	}
-	return p.Set(onDemand, place.SpotPrice(m.Cfg.Policy, p.Zone, t, load).Fraction)
+	return p.Set(onDemand, place.SpotPrice(policy, p.Zone, t, load).Fraction)
 }

@@ -255,7 +255,7 @@ func (ds *documents) iface(ctx context.Context, rx store.Rx, n cloud.Interface) 
 			return plan.Iface{}, err
 		}
 		if ok && i.Holds() {
-			host, rate = i.Node, cloud.ShareOf(i.Type, i.CPUs).Network
+			host, rate = i.Node, cloud.ShareOf(i.Type, i.CPUs, i.Devices.Model).Network
 		}
 	}
 	return plan.NewIface(ds.site, n, as, host, rate), nil
@@ -348,7 +348,7 @@ func (ds *documents) build(ctx context.Context, rx store.Rx, id string) error {
 	for _, n := range ifaces {
 		host, rate := n.Balancer.Host, uint64(0)
 		if p, ok := at[n.InstanceID]; ok {
-			host, rate = p.Node, cloud.ShareOf(p.Type, p.CPUs).Network
+			host, rate = p.Node, cloud.ShareOf(p.Type, p.CPUs, p.DeviceModel).Network
 		}
 		ds.putIface(doc, n.ID, plan.NewIface(ds.site, n, of[n.ID], host, rate), true)
 	}

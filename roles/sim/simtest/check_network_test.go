@@ -176,7 +176,7 @@ func readVpc(ctx context.Context, rx store.Rx, site cloud.Site, v cloud.Vpc, t *
 		}
 		host, rate := "", uint64(0)
 		if i := t.instances[n.InstanceID]; i.Holds() {
-			host, rate = i.Node, cloud.ShareOf(i.Type, i.CPUs).Network
+			host, rate = i.Node, cloud.ShareOf(i.Type, i.CPUs, i.Devices.Model).Network
 		}
 		var as []cloud.Address
 		for _, a := range t.addresses {

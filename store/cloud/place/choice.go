@@ -96,7 +96,7 @@ func (c *Choice) whyNot(i int, v verdict) string {
 		}
 		return "has another instance of its placement group"
 	case noDevices:
-		return "has no PCI devices of the model " + c.need.Devices.Model
+		return "has no PCI devices of the model " + c.need.Devices.Name()
 	case noSlot:
 		return "has no idle slot of its reservation"
 	case otherTenancy:

@@ -56,7 +56,7 @@ func (c *Candidate) SetClaims(claims []Claim) {
 				continue
 			}
 		}
-		pool(claim.Model).add(claim)
+		pool(claim.Among(c.Node.Devices).Model).add(claim)
 	}
 	c.devices = &pools
 }
@@ -88,7 +88,7 @@ func (c *Candidate) DevicePools() []DevicePool {
 
 // DevicePool returns the pool from which the node would provide d. It is zero if there is none.
 func (c *Candidate) DevicePool(d cloud.Devices) DevicePool {
-	if at := findPool(c.DevicePools(), d); at >= 0 {
+	if at := findPool(c.DevicePools(), d.Among(c.Node.Devices)); at >= 0 {
 		return c.DevicePools()[at]
 	}
 	return DevicePool{}
@@ -122,6 +122,7 @@ func (c *Candidate) giveDevices(n *Need) {
 // KeepsDevices reports whether the node has all the devices of a model, or of every model if that is "", that it has
 // guaranteed.
 func (c *Candidate) KeepsDevices(model string) bool {
+	model = cloud.Devices{Model: model}.Among(c.Node.Devices).Model
 	return !slices.ContainsFunc(c.DevicePools(), func(p DevicePool) bool {
 		return (model == "" || model == p.Model) && p.assured() < 0
 	})
@@ -167,7 +168,7 @@ func (n *Need) judgeDevices(c *Candidate) verdict {
 // deviceProblems names the devices that would suit the need if they worked.
 func (n *Need) deviceProblems(c *Candidate) (all []string) {
 	for _, d := range c.Node.Devices {
-		if d.Problem != "" && n.Devices.Accepts(d.Model) {
+		if d.Problem != "" && n.Devices.Among(c.Node.Devices).Accepts(d.Model) {
 			all = append(all, fmt.Sprintf("the PCI device %s of %s %s", d.Address, c.Node.Name, d.Problem))
 		}
 	}

@@ -15,6 +15,12 @@ func (f Fleet) Offers(zone string, t cloud.Type) bool {
 	return false
 }
 
+// Lacks reports whether t is a built-in GPU type that a zone, or the region, does not offer. Most sites have none of
+// these, so they stay out of prices and of selections by attributes.
+func (f Fleet) Lacks(zone string, t cloud.Type) bool {
+	return t.Devices.Builtin() && !f.Offers(zone, t)
+}
+
 func (c *Candidate) total() cloud.Capacity {
 	return cloud.Capacity{CPUs: c.Node.CPUs, MemoryMiB: c.Node.MemoryMiB, DiskGiB: c.Node.DiskGiB}
 }

@@ -300,7 +300,8 @@ func (n *Need) short(c *Choice) error {
 	case c.count[fenced] > 0:
 		return n.insufficient("its placement group excludes all nodes that have capacity", "")
 	case c.count[noDevices] > 0:
-		return n.insufficient("no node in service has PCI devices of the model "+n.Devices.Model, "")
+		return n.insufficient("no node in service has PCI devices of the model "+n.Devices.Name(),
+			" No host in service has this type's GPUs or other devices; see DescribeInstanceTypeOfferings.")
 	case c.count[lacksFeature] > 0:
 		return n.insufficient("no node in service supports "+n.Features.String()+"; see eucad doctor",
 			" No host in service supports "+n.Features.String()+".")
@@ -365,7 +366,7 @@ func (n *Need) lacks(c *Candidate) string {
 	check("CPUs", int64(n.CPUs), int64(f.CPUs))
 	check("GiB of disk", n.DiskGiB, f.DiskGiB)
 	if n.Devices.Count > 0 {
-		check(n.Devices.Model+" devices", int64(n.Devices.Count), int64(n.deviceRoom(c)))
+		check(n.Devices.Name()+" devices", int64(n.Devices.Count), int64(n.deviceRoom(c)))
 		all = append(all, n.deviceProblems(c)...)
 	}
 	return strings.Join(all, ", ")

@@ -63,7 +63,7 @@ func (n *needValue) Attr(name string) (starlark.Value, error) {
 	case "devices":
 		return starlark.MakeInt(n.Devices.Count), nil
 	case "device_model":
-		return starlark.String(n.Devices.Model), nil
+		return starlark.String(n.Devices.Name()), nil
 	case "last":
 		return starlark.String(n.Last), nil
 	case "account":
@@ -261,7 +261,7 @@ func (g *guestValue) Attr(name string) (starlark.Value, error) {
 	case "devices":
 		return starlark.MakeInt(g.Devices.Count), nil
 	case "device_model":
-		return starlark.String(g.Devices.Model), nil
+		return starlark.String(g.Devices.Name()), nil
 	case "launched":
 		return timeValue(g.Launched), nil
 	case "movable":
@@ -301,7 +301,7 @@ func typeValue(t cloud.Type) starlark.Value {
 	return structOf("type", starlark.StringDict{
 		"name": starlark.String(t.Name), "arch": starlark.String(t.Arch), "cpus": starlark.MakeInt(t.CPUs),
 		"memory_mib": starlark.MakeInt(t.MemoryMiB), "devices": starlark.MakeInt(t.Devices.Count),
-		"device_model": starlark.String(t.Devices.Model),
+		"device_model": starlark.String(t.Devices.Name()),
 	})
 }
 

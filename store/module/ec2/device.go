@@ -113,9 +113,10 @@ func freeDevices(ctx context.Context, rx store.Rx, node, model string) (free []s
 		return nil, 0, fmt.Errorf("read node %s: %w", node, err)
 	}
 	claims, err := DeviceClaims(ctx, rx, node)
+	wanted := cloud.Devices{Model: model}.Among(n.Devices)
 	for _, d := range n.Devices {
 		switch at := slices.IndexFunc(claims, func(c DeviceClaim) bool { return c.Address == d.Address }); {
-		case d.Problem != "" || !(cloud.Devices{Model: model}).Accepts(d.Model):
+		case d.Problem != "" || !wanted.Accepts(d.Model):
 		case at < 0:
 			free = append(free, d.Address)
 		case claims[at].Preemption == "leaving":

@@ -228,6 +228,7 @@ func VpcsWithInstances(ctx context.Context, rx store.Rx) ([]string, error) {
 type Place struct {
 	ID, Node, Type string
 	CPUs           int
+	DeviceModel    string
 }
 
 // InstancesOfVpc returns the instances with an interface in vpc that hold
@@ -254,7 +255,8 @@ func InstancesOfVpc(ctx context.Context, rx store.Rx, vpc string) ([]Place, erro
 }
 
 // placesOf selects Places. What has no good body is of no type.
-const placesOf = `SELECT i.id, i.node, CASE WHEN json_valid(i.body) THEN i.body ->> 'Type' ELSE '' END, i.cpus FROM `
+const placesOf = `SELECT i.id, i.node, CASE WHEN json_valid(i.body) THEN i.body ->> 'Type' ELSE '' END, i.cpus,
+  COALESCE(CASE WHEN json_valid(i.body) THEN i.body ->> '$.Devices.Model' END, '') FROM `
 
 func places(ctx context.Context, rx store.Rx, query string, args ...any) ([]Place, error) {
 	rows, err := rx.Query(ctx, query, args...)
@@ -265,7 +267,7 @@ func places(ctx context.Context, rx store.Rx, query string, args ...any) ([]Plac
 	var out []Place
 	for rows.Next() {
 		var p Place
-		if err := rows.Scan(&p.ID, &p.Node, &p.Type, &p.CPUs); err != nil {
+		if err := rows.Scan(&p.ID, &p.Node, &p.Type, &p.CPUs, &p.DeviceModel); err != nil {
 			return nil, err
 		}
 		out = append(out, p)
