@@ -15,6 +15,7 @@ func checkPlatform(config.Config) error { return nil }
 
 // play runs the roles of c once. Where a front end's store is may change between two calls.
 func play(ctx context.Context, c config.Config) error {
+	defer host.ServeReport(c)()
 	role := strings.Join(c.Roles, ",")
 	if role != "all" && role != "frontend" {
 		if c.PeerListen == "" {

@@ -177,6 +177,7 @@ func (s *Server) Handler() http.Handler {
 	s.handlePublishedImages(mux)
 	HandleOrphans(mux, s.Orphans)
 	mux.Handle("POST /login-links", answer(s.createLoginLink))
+	mux.Handle("POST /hosts/{name}/report", answer(s.reportHost))
 	mux.Handle("GET /members", answer(s.listMembers))
 	mux.Handle("DELETE /nodes/{name}", answer(s.removeNode))
 	mux.Handle("POST /nodes/{name}/drain", answer(s.drain))

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"time"
 
@@ -33,6 +34,9 @@ type Hosts interface {
 	// Doctor returns what eucad doctor says on another host.
 	Doctor(ctx context.Context, h Host) ([]Finding, error)
 
+	// Report returns a host's parts of a support bundle.
+	Report(ctx context.Context, name string) (json.RawMessage, error)
+
 	// RevokeToken takes a token back that is reusable or was not used yet.
 	RevokeToken(ctx context.Context, id string) error
 }
@@ -47,10 +51,13 @@ const (
 	maxTokenLife = 30 * 24 * time.Hour
 )
 
+// SingleHost is the code with which a cloud that accepts no other hosts refuses requests about them.
+const SingleHost = "UnsupportedOperation"
+
 // hosts returns what takes in hosts, or why there is nothing that does.
 func (s *Server) hosts() (Hosts, error) {
 	if s.Hosts == nil {
-		return nil, cloud.Faultf("UnsupportedOperation",
+		return nil, cloud.Faultf(SingleHost,
 			"Hosts cannot join this cloud yet: on the front end, run eucad setup --peer-listen ADDRESS:8774.")
 	}
 	return s.Hosts, nil

@@ -37,6 +37,7 @@ type Program struct {
 	// CheckContent compares the store with the content.
 	CheckContent func(ctx context.Context, c config.Config, deep bool) []admin.Finding
 
+	Report  ReportFunc
 	Backup  BackupFunc
 	Restore RestoreFunc
 
@@ -90,7 +91,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 			databaseCommand(p), consoleCommand(), ssoCommand(), credentialsCommand(), deletionsCommand(), doctorCommand(p),
 			selfTestCommand(),
 			automationCommand(), cdkTemplateCommand(), recycleBinCommand(), siteNetworkCommand(), slurmCommand(),
-			eventsCommand(), explainCommand(), frontEndCommand(),
+			eventsCommand(), explainCommand(), frontEndCommand(), reportCommand(p),
 			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),
 			metricsCommand(), nodeCommand(p), orphanCommand(), printCommand(), purgeCommand(p), pxeCommand(),
 			replayCommand(), restoreCommand(p), setupCommand(), shutdownCommand(p.ShutDown), slaCommand(), storageCommand(p),
@@ -213,6 +214,7 @@ func serve(c *cli.Context, p Program) error {
 	if err != nil {
 		return err
 	}
+	cfg.Given = givenOptions(c)
 	err = p.Run(c.Context, cfg)
 	if wrong, ok := errors.AsType[*config.RegionError](err); ok && !c.IsSet("region") { // only the store knew it
 		cfg.Region = wrong.Stored

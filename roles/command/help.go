@@ -18,7 +18,7 @@ var commandTasks = []task{
 	{"Manage tenants", "account sso site-network instances instance usage sla"},
 	{"Add and maintain hosts",
 		"install token pxe node slurm automation upgrade frontend database ca volume shutdown-guests uninstall purge"},
-	{"Monitor and troubleshoot", "doctor selftest top explain events tasks audit members metrics check"},
+	{"Monitor and troubleshoot", "doctor selftest top explain events tasks audit members metrics check report"},
 	{"Back up and recover", "backup restore recycle-bin orphan storage deletions"},
 	{"Study scheduling policies", "trace replay"},
 	{"Integrate with the shell", "print"},

@@ -14,6 +14,7 @@ import (
 	"eucad/net/guard"
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
+	"eucad/roles/support"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
 )
@@ -149,7 +150,7 @@ func settings(c *cli.Context) (config.Config, error) {
 	if err != nil {
 		return cfg, err
 	}
-	slog.SetDefault(slog.New(slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: level})))
+	slog.SetDefault(slog.New(slog.NewTextHandler(support.LogWriter(c.App.ErrWriter), &slog.HandlerOptions{Level: level})))
 	for _, text := range unusedSettings(c, cfg) {
 		slog.Warn(text)
 	}

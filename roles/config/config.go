@@ -55,6 +55,8 @@ type Config struct {
 
 	Notifications Notifications
 
+	Given map[string]string `json:"-"` // the options that were set, by their variables, for eucad report
+
 	Host
 	Sim Sim
 }

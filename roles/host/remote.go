@@ -34,6 +34,7 @@ import (
 	"eucad/roles/peer/guest"
 	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
+	"eucad/roles/support"
 	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/base/metric"
@@ -258,6 +259,7 @@ func (r *remote) server() *peer.Server {
 		w.Header().Set("Content-Type", "application/json")
 		json.NewEncoder(w).Encode(Doctor(req.Context(), c))
 	})
+	mux.Handle("GET "+support.Path, peer.Handle(r.report))
 	r.host.handleMaintenance(mux)
 	guest.Handle(mux, r.host.agent, r.creds.Identity().Zone)
 	all := http.NewServeMux()

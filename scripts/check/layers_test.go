@@ -51,7 +51,8 @@ var rules = []struct{ pkg, may, why string }{
 	{"roles/frontend/localdisk", "roles/(node|peer)|store|hyper$|hyper/disk", "it has both ends of a disk's migration"},
 	{"roles/testguest", "hyper/disk|net/link", "it runs inside a guest"},
 	{"roles/frontend",
-		"OWN|roles/(config|loop|peer|plan|testguest|command/catalog)|api|store|hyper$|hyper/disk|net/(fabric|dns/probe)",
+		"OWN|roles/(config|loop|peer|plan|support|testguest|command/catalog)|" +
+			"api|store|hyper$|hyper/disk|net/(fabric|dns/probe)",
 		"hosts are peers of the front end"},
 	{"roles/[^/]+", "OWN|roles/(loop|peer|plan|node/lend)|store/(block|cloud$|cloud/(authority|place))|hyper$|net/fabric",
 		"heads and nodes follow plans, with the drivers that they are given and without the database"},

@@ -63,6 +63,7 @@ func TestDisklessNode(t *testing.T) {
 		})
 	}
 
+	checkReport(front, node)
 	front.ok("eucad", "node", "cordon", "d1")
 	l.do("crash", "d1")
 	l.do("boot", "d1")
@@ -108,5 +109,16 @@ func checkTokenFiles(front *machine) {
 	got := front.ok("sh", "-c", "cd /run/tokens; stat -c '%a %n' *; eucad token list | grep -c '  reusable by n'")
 	if got != "600 n09.token\n600 n10.token\n2" {
 		front.t.Errorf("the files and the number of valid tokens:\n%s", got)
+	}
+}
+
+// checkReport covers what simulated hosts lack: a router, rules and a WireGuard key.
+func checkReport(front, node *machine) {
+	all := front.ok("sh", "-ec", "eucad report --out /run/report 2>/dev/null; tar -xOf /run/report eucad-report/hosts/d1")
+	if !regexp.MustCompile(`nsenter \S+ nft list ruleset\ntable `).MatchString(all) {
+		front.t.Error("the report lacks the rules of d1's router")
+	}
+	if strings.Contains(all, node.ok("cat", "/run/eucad/mesh.key")) {
+		front.t.Error("the report has d1's WireGuard key")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"eucad/store/base/lazy"
 	"eucad/store/base/textfile"
 )
 
@@ -53,3 +54,17 @@ func ConfWarnings(path string, isSetting func(string) bool) (warnings []error) {
 	}
 	return warnings
 }
+
+// Variables returns all that are set. It skips lines that do not look like a variable: they may be part of a secret.
+func (c Conf) Variables() map[string]string {
+	all := map[string]string{}
+	for line := range strings.Lines(string(c)) {
+		name, _, ok := strings.Cut(line, "=")
+		if name = strings.TrimSpace(name); ok && variableName.MatchString(name) {
+			all[name] = c.Get(name)
+		}
+	}
+	return all
+}
+
+var variableName = lazy.Regexp(`^([A-Z][A-Z0-9_]*|[a-z]+_proxy)$`)

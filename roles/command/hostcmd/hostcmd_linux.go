@@ -11,6 +11,7 @@ import (
 func Add(p command.Program) command.Program {
 	p.Doctor, p.Firewall = host.Doctor, host.CheckFirewall
 	p.Check, p.CheckContent = host.Check, host.CheckContent
+	p.Report = host.Report
 	p.Backup, p.Restore = host.Backup, host.Restore
 	p.MigrateDatabase, p.AcceptStorage = host.MigrateDatabase, host.AcceptStorage
 	p.RepairStorage = host.RepairStorage
