@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// driverDir holds the ramdisk's modules. Its presence also tells eucad that it runs in a test guest.
-const driverDir = "eucad-selftest"
+// DriverDir holds the ramdisk's modules. Its presence also tells eucad that it runs in a test guest.
+const DriverDir = "eucad-selftest"
 
 // Ramdisk returns the guest's initramfs, with program as init, and its size. It is not compressed, because an
 // emulated guest takes longer to decompress it than a node takes to fetch it. The same inputs give the same bytes, so
@@ -31,11 +31,11 @@ func (k Kernel) Ramdisk(ctx context.Context, program *os.File) (io.Reader, int64
 	}
 	const directory, executable = 0o040755, 0o100755
 	var a archive
-	for _, name := range []string{"dev", "proc", driverDir} {
+	for _, name := range []string{"dev", "proc", DriverDir} {
 		a.add(name, directory, strings.NewReader(""))
 	}
 	for n, m := range drivers {
-		a.add(fmt.Sprintf("%s/%02d-%s.ko", driverDir, n, m.name), executable, bytes.NewReader(m.content))
+		a.add(fmt.Sprintf("%s/%02d-%s.ko", DriverDir, n, m.name), executable, bytes.NewReader(m.content))
 	}
 	a.add("init", executable, io.NewSectionReader(program, 0, info.Size()))
 	a.add("TRAILER!!!", 0, strings.NewReader(""))

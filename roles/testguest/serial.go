@@ -83,8 +83,8 @@ func (c *Client) exchange(ctx context.Context, req Request) (Response, error) {
 	return Response{}, io.EOF
 }
 
-// serve is the guest's end. It keeps reading during an operation, so that repeated requests do not fill the port.
-func serve(port io.ReadWriter, perform func(Request) (Response, error)) {
+// Serve is the guest's end. It keeps reading during an operation, so that repeated requests do not fill the port.
+func Serve(port io.ReadWriter, perform func(Request) (Response, error)) {
 	requests := make(chan Request, 1)
 	go func() {
 		defer close(requests)

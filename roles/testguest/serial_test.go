@@ -24,7 +24,7 @@ func TestRequestSurvivesBootAndMigration(t *testing.T) {
 			}
 			go func() {
 				io.CopyN(far, far, 20) // the kernel echoes input until init starts
-				serve(far, func(req Request) (Response, error) {
+				Serve(far, func(req Request) (Response, error) {
 					performed++
 					time.Sleep(5 * resendEvery)
 					return Response{Text: req.Text}, errors.New("no such name")
@@ -56,7 +56,7 @@ func FuzzServe(f *testing.F) {
 	f.Add(bytes.Repeat(encode(requestPrefix, Request{ID: 1, Op: Write}), 2))
 	f.Fuzz(func(t *testing.T, input []byte) {
 		seen := map[int]bool{}
-		serve(struct {
+		Serve(struct {
 			io.Reader
 			io.Writer
 		}{bytes.NewReader(input), io.Discard}, func(req Request) (Response, error) {

@@ -4,7 +4,7 @@ import (
 	"eucad/net/balancer/worker"
 	"eucad/roles/command"
 	"eucad/roles/host"
-	"eucad/roles/testguest"
+	"eucad/roles/testguest/agent"
 )
 
 // Add returns p with those commands.
@@ -23,5 +23,5 @@ func Add(p command.Program) command.Program {
 // command line's tables.
 func RunWorker() {
 	worker.Main()
-	testguest.Main()
+	agent.Main()
 }

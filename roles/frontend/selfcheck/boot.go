@@ -22,6 +22,8 @@ import (
 const (
 	guestType = "t2.nano" // one vCPU and 512 MiB
 
+	noCapacity = "InsufficientInstanceCapacity"
+
 	seeLog = "look for the cause in the node's log: journalctl -u eucad"
 )
 
@@ -36,7 +38,7 @@ func (r *run) boot(ctx context.Context, n *node) result {
 		return *problem
 	}
 	err := r.launch(ctx, n)
-	if f, ok := errors.AsType[*cloud.Fault](err); ok && f.Code == "InsufficientInstanceCapacity" {
+	if f, ok := errors.AsType[*cloud.Fault](err); ok && f.Code == noCapacity {
 		return skipped("no capacity for the test guest: %s", f.Detail)
 	}
 	if err != nil {

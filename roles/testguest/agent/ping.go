@@ -1,4 +1,4 @@
-package testguest
+package agent
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
+
+	"eucad/roles/testguest"
 )
 
 const (
@@ -34,7 +36,7 @@ func pathMTU(to netip.Addr, mtu int, timeout time.Duration) (int, error) {
 		return 0, err
 	}
 	defer c.Close()
-	payload := Pattern(to.String())
+	payload := testguest.Pattern(to.String())
 	answers := func(size int, wait time.Duration) bool { return ping(c, payload[:size-pingHeaders], wait) }
 	if !answers(smallPacket, timeout/2) { // the first packet waits for routes and for WireGuard's handshake
 		return 0, nil

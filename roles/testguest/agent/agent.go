@@ -1,4 +1,6 @@
-package testguest
+// Package agent is the init of the test guest. It loads the drivers, and then performs the operations of package
+// testguest itself, because the guest has no other program.
+package agent
 
 import (
 	"context"
@@ -11,6 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
+
+	"eucad/roles/testguest"
 )
 
 const retryEvery = 100 * time.Millisecond
@@ -20,13 +24,13 @@ func Main() {
 	if os.Getpid() != 1 || os.Args[0] != "/init" {
 		return
 	}
-	drivers, err := os.ReadDir("/" + driverDir)
+	drivers, err := os.ReadDir("/" + testguest.DriverDir)
 	if err != nil { // a container
 		return
 	}
 	a := &agent{bootID: rand.Text(), bootErr: boot(drivers)}
 	for { // the kernel panics if init exits
-		serve(os.Stdin, a.perform) // the console, which is open for writing too
+		testguest.Serve(os.Stdin, a.perform) // the console, which is open for writing too
 		time.Sleep(retryEvery)
 	}
 }
@@ -35,7 +39,7 @@ func boot(drivers []os.DirEntry) error {
 	_, err := term.MakeRaw(int(os.Stdin.Fd()))
 	errs := []error{err, unix.Mount("dev", "/dev", "devtmpfs", 0, ""), unix.Mount("proc", "/proc", "proc", 0, "")}
 	for _, d := range drivers {
-		content, err := os.ReadFile(filepath.Join("/", driverDir, d.Name()))
+		content, err := os.ReadFile(filepath.Join("/", testguest.DriverDir, d.Name()))
 		if err == nil {
 			err = unix.InitModule(content, "")
 		}
@@ -53,27 +57,27 @@ type agent struct {
 	lease   lease
 }
 
-func (a *agent) perform(req Request) (resp Response, err error) {
+func (a *agent) perform(req testguest.Request) (resp testguest.Response, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), req.Timeout)
 	defer cancel()
 	switch req.Op {
-	case Hello:
-		return Response{Text: a.bootID}, a.bootErr
-	case Configure:
+	case testguest.Hello:
+		return testguest.Response{Text: a.bootID}, a.bootErr
+	case testguest.Configure:
 		if a.lease, err = retry(ctx, configure); err == nil {
 			err = serveFetch(a.bootID)
 		}
 		resp.Size, resp.Text = a.lease.mtu, a.lease.router.String()
-	case Metadata:
+	case testguest.Metadata:
 		resp.Text, err = retry(ctx, func(ctx context.Context) (string, error) { return metadata(ctx, req.Text) })
-	case Resolve:
+	case testguest.Resolve:
 		resp.Text, err = retry(ctx, func(ctx context.Context) (string, error) { return a.lease.resolve(ctx, req.Text) })
-	case Write, Verify:
+	case testguest.Write, testguest.Verify:
 		err = useDisk(ctx, req)
-	case Ping:
+	case testguest.Ping:
 		resp.Size, err = pathMTU(req.Addr, a.lease.mtu, req.Timeout)
-	case Connect:
-		err = Fetch(ctx, req.Addr, req.Text)
+	case testguest.Connect:
+		err = testguest.Fetch(ctx, req.Addr, req.Text)
 	default:
 		err = fmt.Errorf("unknown operation %q", req.Op)
 	}

@@ -1,4 +1,4 @@
-package testguest
+package agent
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/miekg/dns"
 
 	"eucad/net/link"
+	"eucad/roles/testguest"
 )
 
 const device = "eth0"
@@ -118,11 +119,11 @@ func callMetadata(ctx context.Context, method, path, header, value string) (stri
 
 // serveFetch answers Fetch for as long as the guest runs. It reads nothing, because strangers may reach the port.
 func serveFetch(bootID string) error {
-	l, err := net.ListenTCP("tcp4", &net.TCPAddr{Port: Port})
+	l, err := net.ListenTCP("tcp4", &net.TCPAddr{Port: testguest.Port})
 	if err != nil {
 		return err
 	}
-	content := Pattern(bootID)[:fetchSize]
+	content := testguest.Pattern(bootID)[:testguest.FetchSize]
 	go func() {
 		for {
 			if c, err := l.Accept(); err == nil {
