@@ -242,7 +242,9 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 				}
 			}
 			n.Dedication = was.Dedication
-			if was.Lending.Batch && !n.Lending.Batch {
+			if was.Lending.Batch && !n.Lending.Batch { // perhaps by mistake, while it still runs jobs
+				slog.Warn("cordoned a node that no longer has --lend-batch; to use it, run eucad node uncordon", "node", n.Name)
+				n.Cordoned = true
 				ec2.MeterBorrowed(tx, &n, false)
 			}
 			wake = wake || n.Lending.State != was.Lending.State // its Spot instances may have to leave

@@ -112,7 +112,7 @@ func TestSlurmJobIsAlone(t *testing.T) {
 		return shell("n1", `(until set -- /run/libvirt/qemu/i-*; [ -e $1 ]; do sleep 0.02; done
 			kill -`+signal+` `+daemonPID+`; touch /run/signalled) </dev/null >/dev/null 2>&1 &`)
 	}
-	signalled := shell("n1", "until rm /run/signalled; do sleep 1; done")
+	signalled := shell("n1", "until rm /run/signalled; do sleep 1; done; ls /run/eucad-batch/start.*")
 	revive := func(b *batchLab) { b.sh("n1", "kill -CONT "+daemonPID+" || true"); b.do("start", "n1") }
 	for _, tt := range []struct {
 		name, node              string
@@ -221,6 +221,31 @@ func TestSlurmEmptyNodeIsNotDrained(t *testing.T) {
 		b.expectAlone(b.watch("n2"))
 		b.sh("n2", tt.fix)
 	}
+}
+
+// TestSlurmOccupiedNodeIsDrained leaves nothing that could end the guest. The node's GPU does not exist.
+func TestSlurmOccupiedNodeIsDrained(t *testing.T) {
+	tier.Require(t, tier.Site)
+	const gpu = "00ff:ff:1f.0"
+	b := newBatchLab(t, "--pci-devices t4="+gpu, "--lend-rebind /run/rebind")
+	b.sh("n1", `printf '#!/bin/sh\necho $* >/run/rebound\n' >/run/rebind; chmod +x /run/rebind`)
+	rebound := func(action string) { t.Helper(); b.sh("n1", "grep -x '"+action+" "+gpu+"' /run/rebound") }
+	b.open("n1")
+	b.sh("n1", hideBinary)
+	b.expectAlone(b.watch("n1"))
+	rebound("reclaim")
+	b.sh("n1", restoreBinary)
+
+	b.open("n1")
+	b.head.await("running", b.launchSpot(simImage(b.head)))
+	b.do("kill", "n1")
+	b.sh("n1", hideBinary)
+	job := b.watch("n1")
+	b.sh("head", "until sinfo --nodes n1 | grep drain; do sleep 2; done; test ! -e /etc/slurm/slurm-"+job+".out")
+	rebound("lend")
+	b.sh("n1", "eucad node reclaim --wait; : >/etc/slurm/slurmctld.log; scontrol update NodeName=n1 State=RESUME")
+	b.expectAlone(job)
+	rebound("reclaim")
 }
 
 // TestSlurmOnlyPlaceholderOpens runs other jobs in a partition that was left open by mistake.

@@ -23,7 +23,7 @@ type batchLab struct {
 	conf string // /etc/slurm of all hosts
 }
 
-func newBatchLab(t testing.TB) *batchLab {
+func newBatchLab(t testing.TB, nodeFlags ...string) *batchLab {
 	needsRootAnd(t, "slurmctld", "slurmd", "sbatch", "munged")
 	// Lab hosts have no service, so the layout gets the options of eucad setup.
 	setup, installHook, _ := strings.Cut(doctest.Script(t, slurmPage, "Prepare the nodes"), "\n")
@@ -31,7 +31,7 @@ func newBatchLab(t testing.TB) *batchLab {
 host head eucad-1a lan=10.77.0.9/24 -- --role all --peer-listen 10.77.0.9:8774 --public-routing head --mesh off
 host n1 eucad-1a lan=10.77.0.1/24 -- --role node --join 10.77.0.9:8774 --mesh off %s
 diskless n2 eucad-1a lan=10.77.0.2/24 -- --role node --join 10.77.0.9:8774 --mesh off %[1]s
-`, strings.TrimPrefix(setup, "eucad setup ")))}
+`, strings.TrimPrefix(setup, "eucad setup ")+" "+strings.Join(nodeFlags, " ")))}
 	b.head, b.conf = b.front("head"), filepath.Join(b.dir, "slurm")
 	t.Cleanup(b.printSlurmLogs)
 	b.head.ok("eucad", "node", "cordon", "head")

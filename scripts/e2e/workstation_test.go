@@ -58,3 +58,17 @@ func TestWorkstation(t *testing.T) {
 	h.tells("workstation: open", "node", "list", "--dir", h.dir)
 	h.ok(h.eucad, "check", "--dir", h.dir)
 }
+
+func TestReclaimWithoutDaemon(t *testing.T) {
+	tier.Require(t, tier.Site)
+	l := newLab(t, "host outside -\nhost desk eucad-1a lan=10.77.0.1/24 -- --role all --lend-windows Mon-Sun\n")
+	h := l.front("desk")
+	id := h.ec2("run-instances", "--image-id", simImage(h), "--instance-type", "t2.nano", "--query",
+		"Instances[].InstanceId", "--instance-market-options", "MarketType=spot")
+	h.await("running", id)
+	l.do("kill", "desk")
+	out := h.ok("eucad", "node", "reclaim", "--wait")
+	if left := h.ok("virsh", "-q", "list"); left != "" || !strings.Contains(out, "shut down "+id) {
+		t.Errorf("the reclaim left %q, and said: %s", left, out)
+	}
+}
