@@ -31,6 +31,7 @@ var alive = map[string]string{
 	"api/imds":                            "fields are read by who parses the signed document, as ASN.1",
 	"api/messaging.Document":              "fields are read by who parses the policy",
 	"api/sns.envelope":                    "fields are read by subscribers, as JSON",
+	"store/cloud.Fleet.LacksSpot":         "a query reads it",
 	"store/cloud.Transfer.Hashes":         "a query reads it",
 	"store/module/sns.Subscription.Ask":   "a query reads it",
 	"api/s3":                              "fields are read by who parses the answers, which are XML",

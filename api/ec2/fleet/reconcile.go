@@ -26,6 +26,8 @@ const (
 	unhealthyFor = 5 * time.Minute  // longer than a failover takes, which keeps the instance
 )
 
+const noCapacity = "InsufficientInstanceCapacity"
+
 // The types of events in a fleet's history.
 const (
 	fleetChange    = "fleet-change"
@@ -179,7 +181,7 @@ func (s *Server) grow(ctx context.Context, tx store.Tx, f *fleet) error {
 		unmet := func(e failure) bool { return f.missing(f.market(e.spot)) > 0 }
 		fault = a.failures[slices.IndexFunc(a.failures, unmet)].fault
 		f.LacksSpot = slices.ContainsFunc(a.failures, func(e failure) bool {
-			return e.spot && unmet(e) && e.fault.Code == "InsufficientInstanceCapacity"
+			return e.spot && unmet(e) && e.fault.Code == noCapacity
 		})
 	}
 	f.retryAt(tx.Now().Add(retryAfter))
