@@ -37,16 +37,17 @@ trust() {
 	# Debian's tool starts hundreds of processes, which takes minutes under emulation. It is needed only to remove a CA,
 	# or to run hooks such as Java's.
 	[ -e /etc/debian_version ] && [ ! -e /etc/eucad/trusted ] && [ -z "$(ls /etc/ca-certificates/update.d)" ] && update=:
-	mkdir -p "$dir" $certs /etc/cfn
+	# Flatcar's /usr is read-only, and its tool takes the .pem files in $certs.
+	mkdir -p $certs /etc/cfn "$dir" && [ -w "$dir" ] || dir=/etc/eucad
 	# cfn-init and cfn-signal bring their own CAs, unless this file exists.
 	ln -s $certs/ca-certificates.crt /etc/cfn/ca-override.pem || :
 	rm -f "$dir"/eucad_guest_CA_* $certs/eucad_guest_CA_*
 	echo "$cas" | while read -r name der; do
 		file=$dir/$name.crt
 		printf '%s\n' '-----BEGIN CERTIFICATE-----' "$der" '-----END CERTIFICATE-----' | fold -w64 >"$file"
+		ln -sf "$file" "$certs/$name.pem"
 		[ "$update" = : ] || continue
 		cat "$file" >>$certs/ca-certificates.crt
-		ln -sf "$file" "$certs/$name.pem"
 		ln -sf "$file" "$certs/$(openssl x509 -hash -noout <"$file").0"
 	done
 	"$update"

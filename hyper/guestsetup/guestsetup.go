@@ -37,10 +37,15 @@ C /dev/.run/eucad/sh.gz - - - - /run/credentials/@system/eucad
 f /dev/.run/eucad/run - - - - eval "$(gzip -dc /run/eucad/sh.gz)"
 f /dev/.run/udev/rules.d/70-eucad.rules - - - - ` + strings.Join(rules, `\n`) + `\n` + "\n"
 
+// dropIn has cloud-init's first stage queue the installation of the CA, which its later stages then wait for. udev may
+// get to that only after they have begun. systemd reads drop-ins from credentials since version 256.
+const dropIn = "[Unit]\nAfter=systemd-udevd.service\n[Service]\nExecStartPre=-sh /run/eucad/run on_boot"
+
 // OEMStrings returns the SMBIOS OEM strings for a machine that has a Setup. The guest asks the metadata service for the
 // names of any volumes that do not fit.
 func OEMStrings(m hyper.Machine) []string {
-	first := credential("tmpfiles.extra", []byte(tmpfiles))
+	first := "io.systemd.credential:tmpfiles.extra=" + tmpfiles // as text, which is shorter
+	third := "io.systemd.credential:systemd.unit-dropin.cloud-init-local.service=" + dropIn
 	var packed bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // the level is valid
 	for volumes := m.Setup.VolumeNames; ; volumes = volumes[:len(volumes)-1] {
@@ -49,14 +54,11 @@ func OEMStrings(m hyper.Machine) []string {
 		fmt.Fprintf(w, "start=%s-%d\ncas=%s\nvolumes=%s\n%s", m.ID, m.Boot, quote(certificates(m.Setup.CA)), quote(volumes),
 			minify(script))
 		w.Close() // a buffer does not fail
-		if second := credential("eucad", packed.Bytes()); len(first)+len(second) <= maxBytes || len(volumes) == 0 {
-			return []string{first, second}
+		second := "io.systemd.credential.binary:eucad=" + base64.StdEncoding.EncodeToString(packed.Bytes())
+		if len(first)+len(second)+len(third) <= maxBytes || len(volumes) == 0 {
+			return []string{first, second, third}
 		}
 	}
-}
-
-func credential(name string, content []byte) string {
-	return "io.systemd.credential.binary:" + name + "=" + base64.StdEncoding.EncodeToString(content)
 }
 
 // certificates returns a line for each certificate, with a file name and its DER in base64. EC2 Instance Connect's
