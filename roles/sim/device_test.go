@@ -28,6 +28,7 @@ const (
 	 "GPU": {"Manufacturer": "NVIDIA", "Name": "T4", "MemoryMiB": 16384}},
 	{"Name": "g.two", "CPUs": 1, "MemoryMiB": 512, "Devices": {"Model": "t4", "Count": 2},
 	 "GPU": {"Manufacturer": "NVIDIA", "Name": "T4", "MemoryMiB": 16384}},
+	{"Name": "g6.2xlarge", "CPUs": 1, "MemoryMiB": 32768, "Devices": {"Model": "tesla", "Count": 1}},
 	{"Name": "f.one", "CPUs": 1, "MemoryMiB": 512, "Devices": {"Model": "fpga", "Count": 1}}]`
 
 	firstGPU, secondGPU = "0000:01:00.0", "0000:02:00.0"

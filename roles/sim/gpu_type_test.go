@@ -72,9 +72,11 @@ func TestBuiltinGPUTypesFindCardsByID(t *testing.T) {
 		s.launch("g.two")
 		s.run("g.one").Fails(noCapacity) // a site's own type matches only by name
 
-		host := s.ec2("AllocateHosts InstanceFamily g4dn Quantity 1 AvailabilityZone test-1a").OK().Field("item")
-		s.ec2("DescribeHosts").OK("g4dn.xlarge", "<totalCapacity>2<")
-		s.ec2("ReleaseHosts HostId.1 " + host).OK()
+		for _, family := range []string{"g4dn", "g6"} { // of g6, only the site's own type fits
+			host := s.ec2("AllocateHosts Quantity 1 AvailabilityZone test-1a InstanceFamily " + family).OK().Field("item")
+			s.ec2("DescribeHosts").OK(family+".2xlarge", "<totalCapacity>2<")
+			s.ec2("ReleaseHosts HostId.1 " + host).OK()
+		}
 
 		reservation := s.ec2(strings.Replace(reserveGPU, "g.one", "g4dn.xlarge", 1)).OK().Field("capacityReservationId")
 		s.limit("devices=3")
