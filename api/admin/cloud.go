@@ -104,7 +104,9 @@ func (s *Server) checkCloud(ctx context.Context) ([]Finding, error) {
 	single, err := s.SinglePoints(ctx)
 	certificates, certificatesErr := s.checkCertificates(ctx)
 	keys, keysErr := s.checkImageKeys(ctx)
-	return slices.Concat(hosts, single, certificates, keys), errors.Join(hostsErr, err, certificatesErr, keysErr)
+	types, typesErr := s.checkMachineTypes(ctx)
+	return slices.Concat(hosts, single, certificates, keys, types),
+		errors.Join(hostsErr, err, certificatesErr, keysErr, typesErr)
 }
 
 // checkOtherHosts returns what all other hosts say of themselves.

@@ -7,6 +7,7 @@ import (
 
 	"eucad/net/fabric"
 	"eucad/store/cloud"
+	"eucad/store/cloud/place"
 )
 
 // Hosts is who is in the cloud, as far as their networks must know each other:
@@ -27,7 +28,7 @@ type Host struct {
 	Key      string     `json:",omitempty"` // public key in the mesh, base64
 	Endpoint string     `json:",omitempty"` // where its mesh is reached: address:port
 
-	// MachineType is what its guests start with: the newest that all nodes of its zone have.
+	// MachineType is what its guests start with: see place.MachineTypes.
 	MachineType string `json:",omitempty"`
 
 	// SharesVolumes says that it runs a server of its zone's shared pool.
@@ -70,10 +71,10 @@ type Zone struct {
 // has none until another one joins; one without public addresses has the site's.
 func NewHosts(s cloud.Site, nodes []cloud.Node, clusters []cloud.Cluster) (Parts[Host], Parts[Zone]) {
 	hosts, zones := Parts[Host]{}, Parts[Zone]{}
-	types := commonMachineTypes(nodes)
+	types := place.MachineTypes(nodes)
 	add := func(name, zone string, n cloud.Net) {
 		hosts[name] = Host{Zone: zone, Addr: n.Addr, Tunnel: n.Tunnel, Key: n.Key, Endpoint: n.Endpoint,
-			MachineType: types[zone]}
+			MachineType: types[name]}
 	}
 	for _, n := range nodes {
 		add(n.Name, n.Zone, n.Net)
