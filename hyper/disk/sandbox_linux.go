@@ -90,12 +90,26 @@ const (
 		unix.LANDLOCK_ACCESS_FS_WRITE_FILE | unix.LANDLOCK_ACCESS_FS_TRUNCATE // what a file can have, and no directory needs
 )
 
+// CheckLandlock returns why the sandbox cannot hide this host's files.
+func CheckLandlock() error {
+	_, err := landlockVersion()
+	return err
+}
+
+func landlockVersion() (uintptr, error) {
+	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
+	if errno != 0 {
+		return 0, errno
+	}
+	return version, nil
+}
+
 // bindFiles leaves the thread the files of its working directory, and programs
 // to read. Without Landlock (Linux before 5.13, or not in its list of modules) a
 // file's own mode has to do.
 func bindFiles() error {
-	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
-	if errno != 0 {
+	version, err := landlockVersion()
+	if err != nil {
 		return nil
 	}
 	all := uint64(1)<<fileRights[min(int(version), len(fileRights)-1)] - 1

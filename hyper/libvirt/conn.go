@@ -15,6 +15,7 @@ import (
 	"github.com/digitalocean/go-libvirt/socket/dialers"
 
 	"eucad/store/base/backoff"
+	"eucad/store/base/distro"
 )
 
 const (
@@ -42,6 +43,8 @@ type client struct {
 	slots   chan struct{}
 	idle    chan *conn
 	down    atomic.Bool // so that an outage is logged once
+
+	advice atomic.Pointer[string] // how to start libvirt; found once for each outage
 }
 
 func newClient(sockets []string, uri string, log *slog.Logger) *client {
@@ -169,8 +172,11 @@ func (c *client) dialOnce(ctx context.Context) (*conn, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("no libvirtd on %s (start it with \"systemctl start libvirtd\" or \"virtlogd -d; "+
-			"libvirtd -d\"): %w", strings.Join(c.sockets, " or "), err)
+		if !c.down.Load() || c.advice.Load() == nil {
+			c.advice.Store(new(distro.StartLibvirt(ctx)))
+		}
+		return nil, fmt.Errorf("no libvirtd on %s (start it with %q): %w", strings.Join(c.sockets, " or "),
+			*c.advice.Load(), err)
 	}
 	cn := &conn{Conn: nc, in: newOrderly(nc), gone: make(chan struct{})}
 	cn.lv = golibvirt.NewWithDialer(dialers.NewAlreadyConnected(cn))
@@ -194,7 +200,7 @@ func (c *client) dialOnce(ctx context.Context) (*conn, error) {
 	if err != nil {
 		nc.Close()
 		if strings.Contains(err.Error(), "libxenlight state driver is not active") {
-			err = fmt.Errorf("%w (if it started before xenstored: systemctl restart libvirtd)", err)
+			err = fmt.Errorf("%w (if it started before xenstored: %s)", err, distro.RestartLibvirt(ctx))
 		}
 		return nil, fmt.Errorf("open %s at libvirtd: %w", c.uri, err)
 	}

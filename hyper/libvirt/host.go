@@ -34,7 +34,7 @@ func (d *Driver) Host(ctx context.Context) (hyper.Host, error) {
 	}
 	h.Kind, h.Warning = kind, d.warning
 	h.MachineTypes = d.reportedMachineTypes(ctx)
-	h.TPM, h.SecureBoot = CheckTPM() == nil, CheckSecureBoot() == nil
+	h.TPM, h.SecureBoot = d.offersTPM(ctx), CheckSecureBoot() == nil
 	// libvirt adds up what the kernel shows of NUMA nodes, where memory that
 	// was plugged in later may be missing.
 	var mem unix.Sysinfo_t

@@ -73,6 +73,8 @@ type Driver struct {
 	pause time.Duration // movePause, but for tests
 	root  string        // prefix of the paths that libvirt reports; only tests, whose libvirtd has its own mounts, set it
 
+	tpmProbe tpmProbe
+
 	attaching keyed // see openSerial
 	freezing  keyed // one Freeze or Thaw at a time; taken after locks
 

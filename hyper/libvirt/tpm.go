@@ -10,7 +10,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"time"
@@ -40,14 +39,10 @@ type tpmRecord struct {
 
 var _ hyper.TPMHost = (*Driver)(nil)
 
-// CheckTPM returns why this host cannot give guests a TPM.
-func CheckTPM() error {
-	for _, tool := range []string{"swtpm", "swtpm_setup", "swtpm_ioctl"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			return errors.New(tool + " is missing: install the package swtpm-tools")
-		}
-	}
-	return nil
+func qemuTPMs(m hyper.Machine) []libvirtxml.DomainTPM {
+	return []libvirtxml.DomainTPM{{Model: "tpm-crb", Backend: &libvirtxml.DomainTPMBackend{
+		Emulator: &libvirtxml.DomainTPMBackendEmulator{Version: "2.0", PersistentState: "yes",
+			Encryption: &libvirtxml.DomainTPMBackendEncryption{Secret: m.UUID}}}}}
 }
 
 func (d *Driver) swtpmDir(m hyper.Machine) string { return filepath.Join(d.root, swtpmDir, m.UUID) }
@@ -60,9 +55,7 @@ func (d *Driver) addTPM(ctx context.Context, x *libvirtxml.Domain, m hyper.Machi
 	if m.TPMStart == nil {
 		return nil, errors.New("its TPM state has not been fetched")
 	}
-	x.Devices.TPMs = []libvirtxml.DomainTPM{{Model: "tpm-crb", Backend: &libvirtxml.DomainTPMBackend{
-		Emulator: &libvirtxml.DomainTPMBackendEmulator{Version: "2.0", PersistentState: "yes",
-			Encryption: &libvirtxml.DomainTPMBackendEncryption{Secret: m.UUID}}}}}
+	x.Devices.TPMs = qemuTPMs(m)
 	xml, err := (&libvirtxml.Secret{Ephemeral: "yes", Private: "yes", UUID: m.UUID,
 		Usage: &libvirtxml.SecretUsage{Type: "vtpm", Name: m.ID}}).Marshal()
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
+	"eucad/store/base/distro"
 )
 
 // vifScript gives the host's end of an interface its name, and leaves it down and in no bridge:
@@ -114,7 +115,8 @@ func withKernel(d *libvirtxml.Domain, m hyper.Machine) error {
 	}
 	if d.OS.Kernel = installed(grub); d.OS.Kernel == "" {
 		return fmt.Errorf("%w: %w", hyper.ErrInvalid,
-			hyper.Refusal("its host has no GRUB for Xen (package grub-xen-host); an image with a kernel (aki-…) works"))
+			hyper.Refusal("its host has no GRUB for Xen ("+distro.Install("xen-grub")+"); "+
+				"an image with a kernel (aki-…) works"))
 	}
 	return nil
 }

@@ -20,6 +20,8 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 	"github.com/pin/tftp/v3"
 	"golang.org/x/sync/errgroup"
+
+	"eucad/store/base/distro"
 )
 
 // A Server answers on one device. Its fields are set before it serves.
@@ -76,6 +78,9 @@ func (s *Server) serveTFTP(ctx context.Context, c net.PacketConn) error {
 			return fs.ErrNotExist
 		}
 		f, err := os.Open(filepath.Join(s.Loaders, name))
+		if err != nil && name == UEFILoader {
+			f, err = os.Open(filepath.Join(s.Loaders, distro.Host().Get("ipxe-efi")))
+		}
 		if err != nil {
 			return err
 		}

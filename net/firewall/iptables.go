@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/google/nftables/expr"
+
+	"eucad/store/base/distro"
 )
 
 // An iptables edits the table "filter" by the iptables command, never by netlink:
@@ -34,7 +36,7 @@ func readLegacy(ctx context.Context) (tables []*table, err error) {
 			tables = append(tables, t)
 		} else if readErr == nil {
 			readErr = fmt.Errorf("the kernel has %[1]stables-legacy rules, but %[1]stables-legacy-save is missing: "+
-				"install the package iptables", ip)
+				"%[2]s", ip, distro.Install("iptables"))
 		}
 		err = errors.Join(err, readErr)
 	}

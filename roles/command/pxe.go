@@ -11,6 +11,7 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
 	"eucad/roles/command/pxe"
+	"eucad/store/base/distro"
 	"eucad/store/base/textfile"
 )
 
@@ -42,7 +43,7 @@ func pxeCommand() *cli.Command {
 			text("firmware", "", "Debian's firmware.cpio.gz `FILE`, for network cards and disks that need firmware"),
 			text("preseed", "", "preseed `FILE` whose answers override the built-in ones"),
 			text("append", "", "extra kernel `PARAMETERS` for the installer, such as \"--- console=ttyS0\""),
-			text("ipxe", "/usr/lib/ipxe", "`DIRECTORY` with iPXE's undionly.kpxe and snponly.efi"),
+			text("ipxe", distro.Host().Get("ipxe-dir"), "`DIRECTORY` with iPXE's undionly.kpxe and snponly.efi"),
 			&cli.IntFlag{Name: "port", Value: 8779, Usage: "HTTP `PORT` from which the machines download the installer and " +
 				"packages"},
 			zoneFlag, setFlag, packageFlag,

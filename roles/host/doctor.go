@@ -17,11 +17,13 @@ import (
 	"time"
 
 	"eucad/api/admin"
+	"eucad/hyper/disk"
 	"eucad/hyper/libvirt"
 	"eucad/hyper/pci"
 	"eucad/net/linux"
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
+	"eucad/store/base/distro"
 	"eucad/store/base/trouble"
 )
 
@@ -52,8 +54,7 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 	}{
 		{[]string{"frontend", "node"}, lookAtTools},
 		{[]string{"cluster", "node"}, lookAtKernel},
-		{[]string{"node"}, lookAtHypervisor},
-		{[]string{"node"}, lookAtFirmware},
+		{[]string{"node"}, func(say func(bool, string, string)) { lookAtHypervisor(ctx, say) }},
 		{[]string{"node"}, lookAtSELinux},
 		{[]string{"node"}, func(say func(bool, string, string)) { lookAtLibvirt(ctx, c, say) }},
 	} {
@@ -69,6 +70,9 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 			out = append(out, checkPCI(pci.System, c.PCIDevices)...)
 		}
 		out = append(out, checkBatch(ctx)...)
+	}
+	if c.Hypervisor != "sim" && (isNode || slices.Contains(c.Roles, "frontend")) {
+		out = append(out, sandboxFinding(disk.CheckLandlock()))
 	}
 	lookAtDir(c, say)
 	askRunning(ctx, c.Dir, say)
@@ -87,14 +91,19 @@ func ownDoctor(c config.Config, name string) func(context.Context) []admin.Findi
 	}
 }
 
-func lookForTool(say func(bool, string, string), tool, in string) {
-	_, err := exec.LookPath(tool)
-	say(err == nil, tool+" is installed", "install the package "+in)
+// lookForTool looks for one of some programs, whose package is in that row of the table of distributions.
+func lookForTool(say func(bool, string, string), programs, row string) {
+	all := strings.Fields(programs)
+	at := slices.IndexFunc(all, func(program string) bool {
+		_, err := exec.LookPath(program)
+		return err == nil
+	})
+	say(at >= 0, all[max(at, 0)]+" is installed", distro.Install(row))
 }
 
 func lookAtTools(say func(bool, string, string)) {
-	lookForTool(say, "qemu-img", "qemu-utils")
-	lookForTool(say, "prlimit", "util-linux")
+	lookForTool(say, "qemu-img", "qemu-img")
+	lookForTool(say, "prlimit", "prlimit")
 }
 
 func lookAtKernel(say func(bool, string, string)) {
@@ -111,21 +120,19 @@ func lookAtSELinux(say func(bool, string, string)) {
 	say(f.OK, f.What, f.Fix)
 }
 
-func lookAtHypervisor(say func(bool, string, string)) {
+func lookAtHypervisor(ctx context.Context, say func(bool, string, string)) {
 	if libvirt.OnXen() {
-		lookForTool(say, "xenstore-read", "xenstore-utils")
-		lookForTool(say, "ip", "iproute2")
+		lookForTool(say, "xenstore-read", "xenstore")
+		lookForTool(say, "ip", "ip")
 		return
 	}
-	if _, err := os.Stat("/usr/libexec/qemu-kvm"); err != nil { // as EL has it
-		lookForTool(say, "qemu-system-x86_64", "qemu-system-x86")
-	}
-	lookAtKVM(say)
+	lookForTool(say, distro.Host().Get("qemu-program"), "qemu")
+	lookAtKVM(ctx, say)
 }
 
 // lookAtKVM knows of a trap: where /dev/kvm is there and libvirt's QEMU can't
 // open it, libvirt probes QEMU anew at each start of a guest, for most of a minute.
-func lookAtKVM(say func(bool, string, string)) {
+func lookAtKVM(ctx context.Context, say func(bool, string, string)) {
 	info, err := os.Stat("/dev/kvm")
 	if errors.Is(err, fs.ErrNotExist) {
 		say(true, "there is no /dev/kvm: guests are emulated", "")
@@ -133,10 +140,11 @@ func lookAtKVM(say func(bool, string, string)) {
 	}
 	open := err == nil && info.Mode().Perm()&0o006 == 0o006
 	if st, ok := sys(info); err == nil && !open && ok {
-		open = mayOpen("libvirt-qemu", st)
+		open = mayOpen(distro.Host().Get("qemu-user"), st)
 	}
 	say(open, "libvirt's QEMU user can open /dev/kvm",
-		"run chmod 0666 /dev/kvm and restart libvirtd; otherwise each guest takes almost a minute to start")
+		"run chmod 0666 /dev/kvm and "+distro.RestartLibvirt(ctx)+
+			"; otherwise each guest takes almost a minute to start")
 }
 
 func sys(info fs.FileInfo) (*syscall.Stat_t, bool) {
@@ -173,11 +181,12 @@ func lookAtLibvirt(ctx context.Context, c config.Config, say func(bool, string, 
 	defer d.Close()
 	host, err := d.Host(ctx)
 	if err != nil {
-		say(false, "libvirtd answers: "+err.Error(), "systemctl start libvirtd, or by hand: virtlogd -d; libvirtd -d")
+		say(false, "libvirtd answers: "+err.Error(), distro.StartLibvirt(ctx))
 		return
 	}
 	say(true, fmt.Sprintf("libvirtd answers: %d CPUs, %d MiB of memory, guests run by %s", host.CPUs,
 		host.MemoryMiB, host.Kind), "")
+	lookAtFirmware(ctx, d, say)
 	switch {
 	case host.Warning != "" && libvirt.OnXen():
 		say(false, host.Warning, "")
@@ -218,7 +227,7 @@ func askRunning(ctx context.Context, dir string, say func(bool, string, string))
 	}
 	var orphans []string
 	if err := cl.Call(ctx, "GET", "/orphans", &orphans); err != nil {
-		say(false, "eucad can list this host's guests: "+err.Error(), "check that libvirtd is running")
+		say(false, "eucad can list this host's guests: "+err.Error(), distro.StartLibvirt(ctx))
 	}
 	if len(orphans) > 0 {
 		say(false, fmt.Sprintf("%d guests on this host are unknown to the cloud and were left untouched: %s", len(orphans),

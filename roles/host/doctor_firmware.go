@@ -1,10 +1,18 @@
 package host
 
-import "eucad/hyper/libvirt"
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"eucad/hyper/libvirt"
+	"eucad/store/base/distro"
+)
 
 // lookAtFirmware reports optional features. A node without them is healthy, and gets no instance that needs them.
-func lookAtFirmware(say func(bool, string, string)) {
-	if libvirt.OnXen() {
+func lookAtFirmware(ctx context.Context, h libvirt.Hypervisor, say func(bool, string, string)) {
+	d, ok := h.(*libvirt.Driver)
+	if !ok { // Xen
 		return
 	}
 	report := func(feature string, err error) {
@@ -14,6 +22,10 @@ func lookAtFirmware(say func(bool, string, string)) {
 		}
 		say(true, "instances with "+feature+" can run here", "")
 	}
-	report("a TPM", libvirt.CheckTPM())
+	err := d.CheckTPM(ctx)
+	if errors.Is(err, libvirt.ErrNoSecretDriver) {
+		err = fmt.Errorf("%w; %s, then %s", err, distro.Install("secrets"), distro.StartLibvirt(ctx))
+	}
+	report("a TPM", err)
 	report("Secure Boot", libvirt.CheckSecureBoot())
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"eucad/store/base/distro"
 )
 
 // CephUser is who eucad is to Ceph: client.eucad.
@@ -50,7 +52,7 @@ func runUnbounded(ctx context.Context, name string, args ...string) ([]byte, err
 	c.Stderr, c.Env = &stderr, cephEnv()
 	out, err := c.Output()
 	if errors.Is(err, exec.ErrNotFound) {
-		return nil, fmt.Errorf("%w: install ceph-common, qemu-system-common and qemu-block-extra", err)
+		return nil, fmt.Errorf("%w: %s", err, distro.Install("ceph"))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w: %.500s", name, args[0], err, bytes.TrimSpace(stderr.Bytes()))

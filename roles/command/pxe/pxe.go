@@ -24,6 +24,7 @@ import (
 	"eucad/api/admin"
 	"eucad/net/boot"
 	"eucad/roles/command/deploy"
+	"eucad/store/base/distro"
 )
 
 // Options say where machines are, and what they get.
@@ -103,7 +104,7 @@ func (s *server) prepare(ctx context.Context) error {
 	s.Installer = cmp.Or(s.Installer,
 		s.Mirror+"/dists/"+s.Suite+"/main/installer-amd64/current/images/netboot/debian-installer/amd64")
 	for _, need := range [][3]string{
-		{s.Loaders, boot.BIOSLoader, "install the package ipxe"},
+		{s.Loaders, boot.BIOSLoader, distro.Install("ipxe")},
 		{s.Mirror, "dists/" + s.Suite + "/Release", "choose another --mirror or --suite"},
 		{s.Installer, "initrd.gz", "pass --installer, for example from the package debian-installer-12-netboot-amd64"},
 	} {

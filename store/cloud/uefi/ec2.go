@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"unicode/utf8"
+
+	"eucad/store/base/distro"
 )
 
 // EC2's format is the magic, a CRC-32C of the rest, a version, and a zlib stream. The stream has a count and then the
@@ -38,8 +40,7 @@ var dictionaries = []string{
 }
 
 // ErrNoDictionary says that data may be valid, but that this host cannot decompress it.
-var ErrNoDictionary = errors.New("it is compressed with AWS's dictionary, which the front end lacks: the operator " +
-	"must install python3-virt-firmware, or copy that package's dict.v0 to /etc/eucad")
+var ErrNoDictionary = errors.New("it is compressed with AWS's dictionary, which the front end lacks")
 
 // IsEC2 reports whether b claims to be in EC2's format.
 func IsEC2(b []byte) bool { return bytes.HasPrefix(b, []byte(ec2Magic)) }
@@ -105,7 +106,8 @@ func decompress(stream []byte) (io.Reader, error) {
 			}
 		}
 	}
-	return nil, ErrNoDictionary
+	return nil, fmt.Errorf("%w: the operator must %s, or copy that package's dict.v0 to /etc/eucad", ErrNoDictionary,
+		distro.Install("uefi-tools"))
 }
 
 func parseList(list []byte) (vars []Variable, err error) {

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"eucad/store/base/distro"
 )
 
 // descriptors is where packages describe their firmware; see QEMU's docs/interop/firmware.json.
@@ -42,7 +44,7 @@ func findFirmware(feature string) (Firmware, error) {
 			return Firmware{m.Executable.Filename, m.Template.Filename}, nil
 		}
 	}
-	return Firmware{}, errors.New("no firmware with Secure Boot is installed: install the package ovmf or edk2-ovmf")
+	return Firmware{}, errors.New("no firmware with Secure Boot is installed: " + distro.Install("firmware"))
 }
 
 // VendorKeys returns the Secure Boot keys that this host's OVMF package enrols: Microsoft's and the distribution's.
