@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"eucad/api/admin"
+	"eucad/store/base/distro"
 	"eucad/store/base/lazy"
 )
 
@@ -40,7 +41,6 @@ func (j *job) look(ctx context.Context, addresses ...string) error {
 }
 
 const (
-	supported = "eucad needs systemd and Debian 12, Ubuntu 24.04, EL 9 or later"
 	skewMost  = 60   // seconds: certificates are good from a few minutes before they are made
 	freeLeast = 1024 // MiB, for eucad, libvirt and QEMU
 	mtuLeast  = 1410 // leaves guests IPv6's 1280 inside VXLAN and WireGuard
@@ -50,18 +50,21 @@ const (
 var HostName = lazy.Regexp(`^[A-Za-z0-9]([A-Za-z0-9.-]{0,61}[A-Za-z0-9])?$`)
 
 func (f facts) checkSystem() error {
-	least := map[string]int64{"debian": 12, "ubuntu": 24, "rhel": 9, "fedora": 38}
-	for family := range strings.FieldsSeq(f["system"] + " " + f["like"]) {
-		if least[family] == 0 {
-			continue
-		}
-		if f["systemd"] != "" && (f["release"] == "" || f.number("release") >= least[family]) { // Debian's next has none
-			return nil
-		}
-		break
+	_, oldest, known := distro.Find(f["system"] + " " + f["like"])
+	if known && f["systemd"] != "" && (f["release"] == "" || f.number("release") >= int64(oldest)) { // sid has none
+		return nil
 	}
-	return problemf(supported, "unsupported operating system: %s %s",
+	return problemf(supported(), "unsupported operating system: %s %s",
 		cmp.Or(f["system"], "an unknown system"), f["release"])
+}
+
+func supported() string {
+	var systems []string
+	for _, family := range distro.Families() {
+		_, oldest, _ := strings.Cut(strings.Fields(family.Get("systems"))[0], ":")
+		systems = append(systems, family.Get("name")+" "+oldest)
+	}
+	return "eucad needs systemd and " + strings.Join(systems, ", ") + " or later"
 }
 
 func (f facts) checkClock() error {

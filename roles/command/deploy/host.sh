@@ -2,14 +2,13 @@
 # What eucad install, upgrade and uninstall do on a host, as its superuser. The
 # first argument names a function. Each can be done again, and one that changes
 # something goes on to its end when the connection is cut. The last line on
-# standard error says why it failed.
+# standard error says why it failed. store/base/distro/distro.sh precedes this file.
 set -u
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive PATH=/usr/sbin:/usr/bin:/sbin:/bin
 unset EUCAD_DIR
 umask 022
 cache=/var/cache/eucad
-format=rpm
-! command -v apt-get >/dev/null || format=deb
+format=$(distro format)
 
 die() {
 	echo "$*" >&2
@@ -28,8 +27,6 @@ state_dir() { sed -n 's/^EUCAD_DIR=//p' /etc/eucad/eucad.conf 2>/dev/null | tr -
 # A front end with a database has only the store's key.
 is_front_end() { [ -e "$(state_dir)/eucad.db" ] || [ -e "$(state_dir)/eucad.db.key" ]; }
 
-on_xen() { grep -qs control_d /proc/xen/capabilities; }
-
 # facts [ADDRESS:PORT…] prints NAME=VALUE of the host, and of its way to the first of these that answers.
 facts() {
 	local dir at
@@ -37,7 +34,8 @@ facts() {
 	echo "clock=$(date +%s)"
 	# shellcheck disable=SC1091
 	(. /etc/os-release && printf '%s\n' "system=${ID-}" "like=${ID_LIKE-}" "release=${VERSION_ID-}")
-	printf '%s\n' "arch=$(uname -m)" "format=$format" "version=$(installed)" "previous=$(cat $cache/previous)"
+	printf '%s\n' "arch=$(uname -m)" "format=$format" "version=$(installed)"
+	[ ! -e "$cache/eucad-$(cat $cache/previous).$format" ] || echo "previous=$(cat $cache/previous)"
 	echo "name=$(cat "$dir/name" || uname -n)"
 	echo "ca=$(sed -n 's/.*"ca":"\([^"]*\)".*/\1/p' "$dir/peer/host.json")"
 	if is_front_end; then
@@ -69,6 +67,9 @@ way_to() {
 
 # describe FILE prints the version and architecture of a package.
 describe() {
+	local tool=dpkg
+	[[ $1 != *.rpm ]] || tool=rpm
+	command -v $tool >/dev/null || die "$tool is needed to read it: run $(distro install) $(distro $tool)"
 	# shellcheck disable=SC2016 # for dpkg
 	case $1 in
 	*.rpm) rpm -qp --qf '%{NAME} %{VERSION} %{ARCH}' "$1" ;;
@@ -77,12 +78,16 @@ describe() {
 }
 
 # keep has the installed package be in the cache, and prints its path. One that
-# came by apt is packed again.
+# came by apt is packed again. For one that came by dnf it prints nothing: see keepPackage.
 keep() {
 	local file tree path
 	file=$cache/eucad-$(installed).$format
 	if ! [ -e "$file" ]; then
-		{ [ $format = deb ] && [ -n "$(installed)" ]; } || die "the package file of the installed version is not available"
+		[ -n "$(installed)" ] || die "eucad's package is not installed"
+		if [ "$format" = rpm ]; then
+			! ln "$cache/$(rpm -q eucad).rpm" "$file" 2>/dev/null || echo "$file" # Ansible's copy
+			return
+		fi
 		mkdir -p $cache && tree=$(mktemp -d) && chmod 0755 "$tree" && mkdir "$tree/DEBIAN" || exit
 		dpkg-query -L eucad | while read -r path; do [ ! -f "$path" ] || cp --parents "$path" "$tree" || exit; done || exit
 		cp /usr/share/eucad/eucad.conf "$tree/etc/eucad/eucad.conf" || exit # not ours, which may hold secrets
@@ -94,13 +99,35 @@ keep() {
 	ls "$file"
 }
 
+# rpm_contents prints the installed files and then the tags, each as a line "SIZE MODE FLAGS TIME:NAME" and its bytes.
+rpm_contents() {
+	local numbers path from tag text
+	set -o pipefail
+	echo rpm contents
+	rpm -q --qf '[%{FILEMODES} %{FILEFLAGS} %{FILEMTIMES}:%{FILENAMES}\n]' eucad | while IFS=: read -r numbers path; do
+		from=${path/#\/etc\/eucad\/eucad.conf//usr/share/eucad/eucad.conf} # not ours, which may hold secrets
+		if [ -d "$from" ]; then
+			echo "0 $numbers:$path"
+		elif [[ -e $from || ! $from =~ ^/usr/share/(doc|man)/ ]]; then # sites may omit documentation
+			stat -Lc "%s $numbers:$path" "$from" && cat "$from" || exit
+		fi
+	done || exit
+	for tag in requires recommends POSTIN PREUN POSTUN SUMMARY DESCRIPTION LICENSE ARCH RELEASE VERSION; do
+		case $tag in
+		[a-z]*) text=$(rpm -q --$tag eucad) ;;
+		*) text=$(rpm -q --qf "%|$tag?{%{$tag}}|" eucad) ;;
+		esac || exit
+		printf '%d 0 0 0:%s\n%s' ${#text} $tag "$text"
+	done
+}
+
 # alone waits for whoever else changes this host, and has nothing end it from then on.
 alone() {
 	trap '' HUP PIPE
 	mkdir -p $cache && exec 9<$cache && flock 9 || exit
 }
 
-# receive VERSION SUM takes a package from standard input.
+# receive VERSION SUM takes a package from standard input, and prints its path.
 receive() {
 	local file=$cache/eucad-$1.$format
 	mkdir -p $cache || exit
@@ -108,22 +135,30 @@ receive() {
 		rm -f "$file.$$"
 		die "the package was damaged in transfer"
 	fi
-	mv "$file.$$" "$file"
+	mv "$file.$$" "$file" && echo "$file"
 }
 
-# put VERSION installs a package of the cache, and what it needs.
+# put VERSION [fetch] installs a package of the cache, and what it needs. With "fetch", it only downloads that.
 put() {
-	local all=("$cache/eucad-$1.$format") log=$cache/log
-	local apt=(apt-get -y -q -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove)
-	[ $format = rpm ] || ! on_xen || all+=(libvirt-daemon-driver-xen qemu-system-xen grub-xen-host)
-	[ $format = rpm ] || all+=(ovmf)
-	if [ $format = deb ]; then
+	local all log=$cache/log
+	local apt=(apt-get -y -q -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold --no-install-recommends
+		--no-remove --allow-downgrades ${2:+--download-only})
+	# shellcheck disable=SC2046,SC2207 # lists of words
+	all=("$cache/eucad-$1.$format" $(distro $(distro extras; ! on_xen || distro xen-extras)))
+	if [ "$format" = deb ]; then
 		dpkg --force-confold --configure -a # after a power cut
-		"${apt[@]}" --allow-downgrades install "${all[@]}" ||
-			{ apt-get -q update --error-on=any && "${apt[@]}" --allow-downgrades install "${all[@]}"; }
+		"${apt[@]}" install "${all[@]}" || { apt-get -q update --error-on=any && "${apt[@]}" install "${all[@]}"; }
 	else
-		dnf -y install "${all[@]}" && { systemctl enable --now virtqemud.socket || systemctl enable --now libvirtd; }
-	fi </dev/null >$log 2>&1 9<&- || die "$(grep -E '^(E: [^S]|Error|dpkg: error)' $log | tail -1) (see $log)"
+		dnf -y ${2:+--downloadonly} install "${all[@]}"
+	fi </dev/null >$log 2>&1 9<&- ||
+		die "$(grep -E '^(E: [^S]|Error|dpkg: error|  - )' $log | tail -1 | sed 's/^  - //') (see $log)"
+}
+
+# prepare VERSION [SUM] gets all that change needs, and fails if the package manager would refuse it.
+prepare() {
+	[ $# = 1 ] || receive "$@"
+	alone
+	put "$1" fetch
 }
 
 # install VERSION SUM
@@ -131,6 +166,7 @@ install() {
 	receive "$@"
 	alone
 	put "$1"
+	start_libvirt enable || true # for an older eucad; a newer one's setup does it, and explains a failure
 }
 
 # place PATH takes a file from standard input, for root only. It replaces no file that has other content.
@@ -173,12 +209,11 @@ await() {
 	die "eucad failed to start: $(journalctl -q -o cat -n 1 -t eucad | sed 's/^eucad: //')"
 }
 
-# change VERSION [SUM] goes over to another version, and back at once if that does not
+# change VERSION goes over to a prepared version, and back at once if that does not
 # start: a node that is away for long loses its guests to others.
 change() {
 	local was why time=15 # less than a lease lasts
 	! is_front_end || time=600 # a store may have to be changed
-	[ $# = 1 ] || receive "$@"
 	alone
 	was=$(installed)
 	if [ "$was" = "$1" ]; then
@@ -202,6 +237,7 @@ remove() {
 	alone
 	if command -v eucad >/dev/null; then
 		systemctl -q disable --now eucad
+		start_libvirt # purge asks it for guests
 		[ ! -e "$(state_dir)" ] || eucad purge --yes || exit
 	fi
 	case $format in

@@ -23,7 +23,7 @@ type Package struct {
 // ReadPackages returns those in some files, which are of one version; without any, that of this host.
 func ReadPackages(ctx context.Context, paths []string) (all []Package, err error) {
 	if len(paths) == 0 {
-		own, err := local.run(ctx, nil, "keep")
+		own, err := local.keepPackage(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("pass a package built by scripts/package with --package: %w", err)
 		}

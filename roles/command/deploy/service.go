@@ -90,6 +90,9 @@ func SetUp(ctx context.Context, conf Conf, token string) (did string, err error)
 	if err := conf.checkSELinux(os.DirFS("/")); err != nil {
 		return "", err
 	}
+	if err := conf.startLibvirt(ctx); err != nil {
+		return "", err
+	}
 	if token != "" {
 		if token, err = readToken(token); err != nil {
 			return "", err

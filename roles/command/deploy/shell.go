@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"eucad/store/base/distro"
 )
 
 //go:embed host.sh
@@ -40,24 +42,33 @@ const runTime = 30 * time.Minute
 
 // run returns what a function prints. Its error is a *problem.
 func (s shell) run(ctx context.Context, in io.Reader, args ...string) (string, error) {
+	var out lastBytes
+	if err := s.stream(ctx, in, &out, args...); err != nil {
+		return "", err
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+// stream is run for binary or large output.
+func (s shell) stream(ctx context.Context, in io.Reader, out io.Writer, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, runTime)
 	defer cancel()
-	command := append([]string{"bash", "-c", script, "eucad"}, args...)
+	command := append([]string{"bash", "-c", distro.Script() + script, "eucad"}, args...)
 	if s != local {
 		line := strings.ReplaceAll(Quote(append([]string{"sh", "-c", asRoot, "eucad"}, command...)...), caller,
 			`'"${SSH_CONNECTION%% *}"'`)
 		command = []string{"sh", "-c", "exec " + s.ssh + " " + sshOptions + ` -- "$@"`, "ssh", s.host, line}
 	}
 	c := exec.CommandContext(ctx, command[0], command[1:]...)
-	var out, said lastBytes
-	c.Stdin, c.Stdout, c.Stderr, c.WaitDelay = in, &out, &said, time.Second
+	var said lastBytes
+	c.Stdin, c.Stdout, c.Stderr, c.WaitDelay = in, out, &said, time.Second
 	if s == local { // as on other hosts, it goes on to its end without us
 		c.SysProcAttr, c.Cancel, c.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, nil, 0
 	}
 	if err := c.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a ControlMaster may keep the pipes
-		return "", s.explain(cmp.Or(strings.TrimSpace(string(said)), err.Error()), c.ProcessState.ExitCode())
+		return s.explain(cmp.Or(strings.TrimSpace(string(said)), err.Error()), c.ProcessState.ExitCode())
 	}
-	return strings.TrimSpace(string(out)), nil
+	return nil
 }
 
 // Quote returns words as a shell reads them.
@@ -86,19 +97,20 @@ var mends = []struct {
 	{regexp.MustCompile(`IDENTIFICATION HAS CHANGED`),
 		"its SSH host key has changed; if you expected that, remove the old key with ssh-keygen -R"},
 	{regexp.MustCompile(`Host key verification failed`), "log in once, and check its fingerprint: ssh HOST"},
-	{regexp.MustCompile(`Permission denied \(`), "ssh-copy-id HOST; for your agent under sudo: sudo -E eucad …"},
+	{regexp.MustCompile(`Permission denied \(`),
+		"ssh-copy-id HOST; for your agent under sudo: sudo --preserve-env=SSH_AUTH_SOCK eucad …"},
 	{regexp.MustCompile(`Could not resolve hostname`), "use its IP address, or add it to ~/.ssh/config"},
 	{regexp.MustCompile(`connect to host`), "check that the host is up and runs sshd"},
 	{regexp.MustCompile(`sudo: (a password|not found|.* not allowed)|sudoers`),
 		"log in as root, or let this user sudo without a password"},
-	{regexp.MustCompile(`bash: (command )?not found`), supported},
+	{regexp.MustCompile(`bash: (command )?not found`), supported()},
 	{regexp.MustCompile(`No space left|enough free space`), "free disk space on that host"},
-	{regexp.MustCompile(`Failed to (fetch|download)|Unable to (fetch|locate|correct)|no installation candidate`),
+	{regexp.MustCompile(`Failed to (fetch|download)|Unable to (fetch|locate|correct)|no installation candidate|nothing provides`),
 		"give it a mirror of its distribution that it can reach"},
 	{regexp.MustCompile(`written by a newer eucad`),
 		"stop eucad, install the older package of /var/cache/eucad, and eucad restore the backup from before the upgrade"},
-	{regexp.MustCompile(`installed version is not available`),
-		"pass it with --package, or copy it to /var/cache/eucad/eucad-VERSION.rpm"},
+	{regexp.MustCompile(`Held packages|Unable to find a match`),
+		"run apt-mark unhold eucad there, or remove eucad from dnf's excludes and version locks"},
 }
 
 // explain makes a problem of what a function said that ended with this status.

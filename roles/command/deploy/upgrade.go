@@ -68,11 +68,6 @@ func (d *Deployment) Upgrade(ctx context.Context) error {
 	}
 	version := packages[0].Version
 	order := waves(c, d.frontEnds, compareVersions(version, c.Version) < 0)
-	if !d.DryRun {
-		if err := file.Write(filepath.Join(d.Dir, upgradeFile), []byte(version)); err != nil {
-			return err
-		}
-	}
 	return d.roll(ctx, c, order, change{
 		due:    func(h admin.Host) bool { return h.Version != version },
 		target: version,
@@ -80,7 +75,9 @@ func (d *Deployment) Upgrade(ctx context.Context) error {
 			_, err := packageFor(f, packages)
 			return version, err
 		},
-		do: func(j *job) error { return j.send(ctx, "change", packages) },
+		prepare: func(j *job) error { return j.send(ctx, "prepare", packages) },
+		record:  func() error { return file.Write(filepath.Join(d.Dir, upgradeFile), []byte(version)) },
+		do:      func(j *job) error { return j.changeTo(ctx, version) },
 	})
 }
 
@@ -100,14 +97,15 @@ func (d *Deployment) GoBack(ctx context.Context) error {
 		due: func(h admin.Host) bool { return h.Version == string(last) },
 		version: func(f facts) (string, error) {
 			if f["previous"] == "" {
-				return "", problemf("pass the older package: eucad upgrade FILE", "it had no version before %s", last)
+				return "", problemf("pass the older package: eucad upgrade FILE", "it has no package from before %s", last)
 			}
 			return f["previous"], nil
 		},
-		do: func(j *job) error {
-			_, err := j.run(ctx, nil, "change", j.facts["previous"])
+		prepare: func(j *job) error {
+			_, err := j.run(ctx, nil, "prepare", j.facts["previous"])
 			return err
 		},
+		do: func(j *job) error { return j.changeTo(ctx, j.facts["previous"]) },
 	})
 }
 
@@ -115,8 +113,35 @@ func (d *Deployment) GoBack(ctx context.Context) error {
 type change struct {
 	due     func(admin.Host) bool
 	version func(facts) (string, error)
+	prepare func(*job) error // optional: it changes only the host's caches
+	record  func() error     // optional: it is called when all hosts are prepared
 	do      func(*job) error
 	target  string // the version of all hosts; "" in a rollback
+}
+
+func (j *job) changeTo(ctx context.Context, version string) error {
+	_, err := j.run(ctx, nil, "change", version)
+	return err
+}
+
+// prepareAll gives every host all that it needs to install the other version, and to roll back.
+func (to change) prepareAll(ctx context.Context, all []*job) error {
+	if to.prepare == nil {
+		return nil
+	}
+	each(all, func(j *job) error {
+		j.step("preparing")
+		if j.facts["version"] != "" { // else its last installation was interrupted
+			if _, err := j.keepPackage(ctx); err != nil {
+				return err
+			}
+		}
+		return to.prepare(j)
+	})
+	if err := failures(all, "nothing was changed"); err != nil || to.record == nil {
+		return err
+	}
+	return to.record()
 }
 
 // roll looks at all hosts, and then changes wave after wave until one fails.
@@ -143,6 +168,9 @@ func (d *Deployment) roll(ctx context.Context, c admin.Cloud, order [][]admin.Ho
 		return j.checkChange(ctx, c, to)
 	})
 	if err := failures(slices.Concat(all, diskless), "nothing was changed"); err != nil || d.DryRun {
+		return err
+	}
+	if err := to.prepareAll(ctx, all); err != nil {
 		return err
 	}
 	backedUp := false
@@ -173,7 +201,7 @@ func (j *job) checkChange(ctx context.Context, c admin.Cloud, to change) error {
 		}
 	}
 	if f["active"] == "" {
-		return problemf("install the package there, and run eucad setup", "its eucad does not run as eucad.service")
+		return problemf("install eucad's package there, and run eucad setup", "its eucad does not run as eucad.service")
 	}
 	version, err := to.version(f)
 	if err == nil {
@@ -210,7 +238,7 @@ func (d *Deployment) change(ctx context.Context, c admin.Cloud, j *job, to chang
 	}
 	if _, err := d.await(ctx, j.Host, version, as); err != nil {
 		if ctx.Err() == nil { // the cloud does not know of its version, so GoBack would pass it over
-			_, back := j.run(ctx, nil, "change", j.facts["version"])
+			back := j.changeTo(ctx, j.facts["version"])
 			err = errors.Join(err, cmp.Or(back, problemf("", "it rolled back to %s", j.facts["version"])))
 		}
 		return err

@@ -10,10 +10,9 @@
   block:
     - name: Install guest firmware and Xen support
       ansible.builtin.apt:
-        name: "{{ ['ovmf'] + (eucad_xen if 'xen' in ansible_facts.virtualization_tech_host else []) }}"
+        name: "{{ eucad_extras.deb + (eucad_xen_extras.deb if 'xen' in ansible_facts.virtualization_tech_host else []) }}"
         install_recommends: false
         update_cache: "{{ eucad_update_cache }}"
-      vars: {eucad_xen: [libvirt-daemon-driver-xen, qemu-system-xen, grub-xen-host]}
     - name: Install the package
       ansible.builtin.apt:
         deb: "{{ eucad_copy.dest }}"
@@ -21,13 +20,9 @@
 
 - name: Install eucad (EL)
   when: eucad_package is search('\.rpm$')
-  block:
-    - name: Install the package
-      ansible.builtin.dnf:
-        name: "{{ eucad_copy.dest }}"
-        disable_gpg_check: true # it is the operator's own file
-    - name: Start libvirt
-      ansible.builtin.systemd: {name: virtqemud.socket, enabled: true, state: started}
+  ansible.builtin.dnf:
+    name: "{{ eucad_copy.dest }}"
+    disable_gpg_check: true # it is the operator's own file
 
 - name: Check whether the host has joined
   ansible.builtin.stat:
