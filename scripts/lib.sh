@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Shared by the scripts beside this file: source it.
 #
-# It prints messages, installs the Go toolchain, Debian packages and AWS clients,
+# It prints messages, installs the Go toolchain, system packages and AWS clients,
 # and starts libvirtd.
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -20,15 +20,34 @@ die() {
 
 need_root() { [ "$(id -u)" = 0 ] || die "must run as root to start virtual machines and their networks; try: sudo $0"; }
 
-# packages NAME… installs those Debian packages that are missing.
+# load_distro provides the table of distributions: see distro.sh.
+load_distro() {
+	distro_table=$(<"$root/store/base/distro/table.txt")
+	# shellcheck source=store/base/distro/distro.sh
+	. "$root/store/base/distro/distro.sh"
+}
+
+# on_debian succeeds on the releases whose packages the tests and the test guest are made of.
+on_debian() { [ "$(grep -csxE 'ID=debian|VERSION_ID="1[23]"' /etc/os-release)" = 2 ]; }
+
+# packages NAME… installs those packages that are missing.
 packages() {
-	local missing=() p
+	local missing=() p format
+	load_distro
+	format=$(distro format)
 	for p in "$@"; do
-		[ "$(dpkg-query -W -f '${db:Status-Status}' "$p" 2>/dev/null)" = installed ] || missing+=("$p")
+		case $format in
+		deb) [ "$(dpkg-query -W -f '${db:Status-Status}' "$p" 2>/dev/null)" = installed ] ;;
+		rpm) rpm -q --quiet --whatprovides "$p" ;; # such as curl-minimal, which conflicts with curl
+		esac || missing+=("$p")
 	done
 	[ ${#missing[@]} = 0 ] && return
-	command -v apt-get >/dev/null || die "these Debian packages are missing, and there is no apt-get: ${missing[*]}"
 	step "installing ${missing[*]}"
+	if [ "$format" = rpm ]; then
+		dnf -y install "${missing[@]}" >"$build/dnf.log" 2>&1 || die "dnf install failed; see $build/dnf.log"
+		return
+	fi
+	command -v apt-get >/dev/null || die "there is neither apt-get nor dnf; see docs/start/requirements.md"
 	# Debian starts a daemon as soon as it is installed; where there is no
 	# systemd that fails, and libvirtd below starts it.
 	[ -n "${apt_updated-}" ] || apt-get update -qq
@@ -46,20 +65,26 @@ unit_packages() {
 
 # libvirt_packages installs what builds and boots the tiny guest.
 libvirt_packages() {
+	load_distro
 	# shellcheck disable=SC2046
-	packages libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients qemu-system-x86 \
-		$("$root/scripts/image/tiny" --packages)
+	packages $(distro libvirt virsh qemu) $("$root/scripts/image/tiny" --packages)
 }
 
-client_packages() { packages python3-boto python3-libcloud s3cmd rclone restic s3fs; }
+on_debian12() { grep -qsx 'VERSION_ID="12"' /etc/os-release; }
+
+# debian12_packages is packages for those that Debian 13 has dropped. Their tests are skipped there.
+debian12_packages() { if on_debian12; then packages "$@"; fi; }
+
+client_packages() { packages python3-libcloud s3cmd rclone restic s3fs && debian12_packages python3-boto; }
 
 # test_packages installs what the guest tests, the long tiers and the benchmarks have in common.
 test_packages() {
 	unit_packages
 	libvirt_packages
 	client_packages
+	debian12_packages packer
 	# shellcheck disable=SC2046
-	packages udev ntpsec-ntpdig ipxe postgresql packer gcc libc6-dev xorriso haproxy swtpm-tools \
+	packages udev ntpsec-ntpdig ipxe postgresql gcc libc6-dev xorriso haproxy swtpm-tools \
 		$("$root/scripts/image/debian" --packages) $("$root/scripts/image/stock" --packages)
 }
 
@@ -138,7 +163,9 @@ install_go() {
 			return
 		fi
 	done
-	packages golang-go ca-certificates
+	load_distro
+	# shellcheck disable=SC2046
+	packages $(distro go)
 	command -v go >/dev/null || die "Go is not installed; install Go $go_version or later and try again"
 	step "fetching Go $go_version"
 	local name arch dir
@@ -227,23 +254,24 @@ has_systemd() { [ -d /run/systemd/system ]; }
 # libvirtd_up has a libvirtd running. KVM that libvirt's QEMU user cannot open
 # makes libvirt probe QEMU anew at every start of a guest, for 48 s.
 libvirtd_up() {
-	if [ -e /dev/kvm ] && ! runuser -u libvirt-qemu -- test -r /dev/kvm -a -w /dev/kvm; then
+	local daemon
+	load_distro
+	if [ -e /dev/kvm ] && ! runuser -u "$(distro qemu-user)" -- test -r /dev/kvm -a -w /dev/kvm; then
 		step "giving libvirt's QEMU user access to /dev/kvm"
 		chmod 0666 /dev/kvm
 	fi
 	if has_systemd; then
-		systemctl start libvirtd
+		start_libvirt || die "cannot start libvirt; see systemctl status $(libvirt_units)"
 	elif ! virsh -q -c qemu:///system version >/dev/null 2>&1; then
 		step "starting libvirtd directly, because systemd is not running"
 		mkdir -p /run/libvirt
-		virtlogd -d
-		libvirtd -d
+		for daemon in $(libvirt_daemons | tr ' ' '\n' | tac); do "$daemon" -d; done
 	fi
 	for _ in $(seq 100); do
 		virsh -q -c qemu:///system version >/dev/null 2>&1 && return
 		sleep 0.1
 	done
-	die "libvirtd is not responding; see /var/log/libvirt or journalctl -u libvirtd"
+	die "libvirtd is not responding; see /var/log/libvirt or journalctl -u $(libvirt_daemons | cut -d ' ' -f 1)"
 }
 
 mkdir -p "$build"

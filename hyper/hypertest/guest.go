@@ -68,16 +68,13 @@ func buildGuest() (Guest, error) {
 		c.add(dir, fs.ModeDir|0o755, nil)
 	}
 	c.add("init", 0o755, []byte(guestInit))
-	files := map[string]string{"bin/busybox": busybox}
-	for i, m := range guestModules {
-		files[fmt.Sprintf("mod/%02d.ko", i)] = filepath.Join(root, "lib/modules", release, "kernel", m+".ko")
+	program, err := os.ReadFile(busybox)
+	if err != nil {
+		return Guest{}, err
 	}
-	for name, path := range files {
-		b, err := os.ReadFile(path)
-		if err != nil {
-			return Guest{}, err
-		}
-		c.add(name, 0o755, b)
+	c.add("bin/busybox", 0o755, program)
+	if err := c.addModules(root, release, guestModules); err != nil {
+		return Guest{}, err
 	}
 	// QEMU's user must be able to read them, so they can't be in a home directory.
 	dir := filepath.Join(os.TempDir(), fmt.Sprintf("eucad-hypertest-%d-%s", os.Getuid(), release))

@@ -1,7 +1,6 @@
 package hypertest
 
 import (
-	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -32,16 +31,13 @@ func RunProgram(t testing.TB, program, cmdline string, modules ...string) string
 	for _, dir := range []string{"proc", "tmp", "mod"} {
 		c.add(dir, fs.ModeDir|0o755, nil)
 	}
-	files := map[string]string{"init": program}
-	for i, m := range modules {
-		files[fmt.Sprintf("mod/%02d.ko", i)] = filepath.Join(root, "lib/modules", release, "kernel", m+".ko")
+	b, err := os.ReadFile(program)
+	if err != nil {
+		t.Fatal(err)
 	}
-	for name, path := range files {
-		b, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.add(name, 0o755, b)
+	c.add("init", 0o755, b)
+	if err := c.addModules(root, release, modules); err != nil {
+		t.Fatal(err)
 	}
 	initrd := filepath.Join(t.TempDir(), "initrd")
 	if err := os.WriteFile(initrd, c.bytes(), 0o600); err != nil {

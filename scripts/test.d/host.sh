@@ -12,7 +12,7 @@ examine_host() {
 		limitation="root cannot create namespaces and mounts here"
 	else
 		export EUCAD_NAMESPACES=1
-		[ "$(grep -csxE 'ID=debian|VERSION_ID="12"' /etc/os-release)" = 2 ] || limitation="this is not Debian 12"
+		on_debian || limitation="this is not Debian 12 or 13"
 	fi
 	if [ -n "$limitation" ]; then
 		export EUCAD_PARTIAL=1

@@ -15,11 +15,12 @@ need_cdk() { if has npm; then install_cdk; fi; }
 need_tofu() { install_opentofu || step "cannot install OpenTofu, so its tests will be skipped"; }
 need_pooler() { packages pgbouncer; }
 need_ansible() { packages ansible; }
-need_installer() { packages rpm skopeo umoci podman jq debian-installer-12-netboot-amd64; }
+need_installer() { packages rpm skopeo umoci podman jq && debian12_packages debian-installer-12-netboot-amd64; }
 need_ceph() { packages ceph-mon ceph-mgr ceph-osd ceph-common qemu-block-extra; }
 need_patroni() { packages etcd-server patroni python3-etcd ssl-cert keepalived radosgw e2fsprogs procps; }
 need_slurm() { packages slurmctld slurmd slurm-client munge; }
 need_xen() { scripts/xenlab build >/dev/null; }
+need_distros() { scripts/image/trixie --server >/dev/null; }
 need_stock() { scripts/image/stock >/dev/null; }
 
 need_workloads() {
@@ -56,7 +57,7 @@ need_resolved() {
 # Its web pages are copied, because it serves no symbolic links.
 need_glewlwyd() {
 	local dir=$build/glewlwyd
-	packages sqlite3 libcbor0.8 libconfig9 libcurl3-gnutls libjansson4 libmicrohttpd12 libpq5
+	debian12_packages sqlite3 libcbor0.8 libconfig9 libcurl3-gnutls libjansson4 libmicrohttpd12 libpq5
 	[ -d "$dir" ] ||
 		(mkdir -p "$dir.new" && cd "$dir.new" &&
 			apt-get download -qq glewlwyd{,-common} lib{hoel1.4,iddawc1.1,mariadb3,oath0,orcania2.3} \

@@ -14,7 +14,7 @@ run_tier() {
 	set_environment "$1"
 	step "tier $1, EUCAD_SEED=$EUCAD_SEED"
 	if [[ -n $limitation && $(tier_field "$1" 3) == *guests* ]]; then
-		leave_out "the whole tier, because real guests need root on Debian 12"
+		leave_out "the whole tier, because real guests need root on Debian 12 or 13"
 	else
 		timed "installing and building" set_up "$1"
 		if ! failed; then "tier_$1"; fi
@@ -27,6 +27,7 @@ run_tier() {
 set_environment() {
 	export EUCAD_TIER=$1 EUCAD_BINARY=$build/bin/eucad CGO_ENABLED=0
 	export GOGC=off GOMEMLIMIT=1200MiB # saves the compiler a quarter of its time; go_test keeps this from the tests
+	[ "$1" = default ] || on_debian12 || export EUCAD_PARTIAL=1 # see debian12_packages
 	[[ $1 == default && -z ${CI-} ]] || GOFLAGS+=" -count=1"
 	if [ "$(tier_field "$1" 2)" = long ]; then
 		: "${EUCAD_SEED:=$(date +%s%N)}"
@@ -148,7 +149,7 @@ summarize() {
 	cat "$logs/notes"
 	if [ -n "$limitation" ]; then
 		result=PARTIAL
-		echo "=== PARTIAL: $limitation. For the tests that were skipped or left out, run as root on Debian 12."
+		echo "=== PARTIAL: $limitation. For the tests that were skipped or left out, run as root on Debian 12 or 13."
 	fi
 	step "steps of the tier $1"
 	cat "$logs/steps"
