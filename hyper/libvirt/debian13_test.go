@@ -43,7 +43,7 @@ qemu-system-x86_64 --version
 XDG_CACHE_HOME=/cache TMPDIR=/tmp /suite "$@"
 `
 
-// TestDebian13 runs this package's tests with Debian 13's libvirt, QEMU, OVMF and udev:
+// TestDebian13 runs this package's tests with Debian 13's libvirt, QEMU, OVMF and udev, and with its backports:
 //
 //	EUCAD_SLOW=1 go test ./hyper/libvirt -run TestDebian13 -timeout 30m -v
 func TestDebian13(t *testing.T) {
@@ -51,7 +51,12 @@ func TestDebian13(t *testing.T) {
 	if why := libvirttest.Missing(); why != "" {
 		t.Skip(why)
 	}
-	build := exec.CommandContext(t.Context(), "../../scripts/image/trixie")
+	t.Run("stable", func(t *testing.T) { testInDebian13(t) })
+	t.Run("backports", func(t *testing.T) { testInDebian13(t, "--backports") })
+}
+
+func testInDebian13(t *testing.T, imageOptions ...string) {
+	build := exec.CommandContext(t.Context(), "../../scripts/image/trixie", imageOptions...)
 	build.Stderr = t.Output()
 	root, err := build.Output()
 	if err != nil {
@@ -74,6 +79,9 @@ func TestDebian13(t *testing.T) {
 	t.Logf("in Debian 13:\n%s", strings.ReplaceAll("\n"+string(out), "\n", "\n| "))
 	if err != nil {
 		t.Fatal(err)
+	}
+	if len(imageOptions) > 0 && !strings.Contains(string(out), "~bpo13") {
+		t.Error("QEMU is not that of the backports")
 	}
 	if *debian13Run != "" {
 		return

@@ -40,12 +40,15 @@ func needsRootAnd(t testing.TB, tools ...string) {
 }
 
 // freshDebian returns a directory for testdata/fresh-debian, with a copy of this checkout in "current".
-func freshDebian(t testing.TB) string {
+func freshDebian(t testing.TB) string { return freshSystem(t, "bookworm", "scripts/up --packages") }
+
+// freshSystem is freshDebian for any release. Its mirror has the packages that a command prints there.
+func freshSystem(t testing.TB, suite, listPackages string) string {
 	needsRootAnd(t, "mmdebstrap")
 	dir := t.TempDir()
 	inDir(t, dir, `mkdir $0/current
 		git -C ../.. ls-files -zco --exclude-standard | tar -C ../.. -c --null -T - | tar -C $0/current -x
-		testdata/fresh-debian prepare $0 $(../up --packages) $(../image/tiny --contents)`)
+		testdata/fresh-debian prepare $0 $1 "$2; scripts/image/tiny --contents"`, suite, listPackages)
 	return dir
 }
 
