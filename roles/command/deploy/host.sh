@@ -145,9 +145,11 @@ put() {
 		--no-remove --allow-downgrades ${2:+--download-only})
 	# shellcheck disable=SC2046,SC2207 # lists of words
 	all=("$cache/eucad-$1.$format" $(distro $(distro extras; ! on_xen || distro xen-extras)))
+	# shellcheck disable=SC2094 # grep reads what apt has written
 	if [ "$format" = deb ]; then
 		dpkg --force-confold --configure -a # after a power cut
-		"${apt[@]}" install "${all[@]}" || { apt-get -q update --error-on=any && "${apt[@]}" install "${all[@]}"; }
+		"${apt[@]}" install "${all[@]}" ||
+			{ ! grep -q '^E: Held' $log && apt-get -q update --error-on=any && "${apt[@]}" install "${all[@]}"; }
 	else
 		dnf -y ${2:+--downloadonly} install "${all[@]}"
 	fi </dev/null >$log 2>&1 9<&- ||
