@@ -105,7 +105,8 @@ var mends = []struct {
 		"log in as root, or let this user sudo without a password"},
 	{regexp.MustCompile(`bash: (command )?not found`), supported()},
 	{regexp.MustCompile(`No space left|enough free space`), "free disk space on that host"},
-	{regexp.MustCompile(`Failed to (fetch|download)|Unable to (fetch|locate|correct)|no installation candidate|nothing provides`),
+	{regexp.MustCompile(`Failed to (fetch|download)|Unable to (fetch|locate|correct)|no installation candidate|` +
+		`nothing provides`),
 		"give it a mirror of its distribution that it can reach"},
 	{regexp.MustCompile(`written by a newer eucad`),
 		"stop eucad, install the older package of /var/cache/eucad, and eucad restore the backup from before the upgrade"},

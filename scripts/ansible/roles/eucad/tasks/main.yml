@@ -10,7 +10,8 @@
   block:
     - name: Install guest firmware and Xen support
       ansible.builtin.apt:
-        name: "{{ eucad_extras.deb + (eucad_xen_extras.deb if 'xen' in ansible_facts.virtualization_tech_host else []) }}"
+        name: "{{ eucad_extras.deb +
+          (eucad_xen_extras.deb if 'xen' in ansible_facts.virtualization_tech_host else []) }}"
         install_recommends: false
         update_cache: "{{ eucad_update_cache }}"
     - name: Install the package
