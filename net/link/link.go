@@ -49,6 +49,8 @@ type Device struct {
 	Index   uint32
 	Name    string
 	Kind    string // "veth", "wireguard", …; "" for a physical one
+	Type    uint16 // of its link layer, such as unix.ARPHRD_ETHER
+	Master  uint32 // the bridge or bond whose port it is, or 0
 	Up      bool   // as set by an administrator
 	Carrier bool   // of a tap: somebody has it open
 	MTU     int
@@ -71,12 +73,15 @@ func (c *Conn) Devices() ([]Device, error) {
 }
 
 func device(m rtnetlink.LinkMessage) Device {
-	d := Device{Index: m.Index, Up: m.Flags&unix.IFF_UP != 0}
+	d := Device{Index: m.Index, Type: m.Type, Up: m.Flags&unix.IFF_UP != 0}
 	if a := m.Attributes; a != nil {
 		d.Name, d.MTU, d.MAC = a.Name, int(a.MTU), a.Address
 		d.Carrier = a.Carrier != nil && *a.Carrier == 1
 		if a.Info != nil {
 			d.Kind = a.Info.Kind
+		}
+		if a.Master != nil {
+			d.Master = *a.Master
 		}
 		if a.Alias != nil {
 			d.Alias = *a.Alias

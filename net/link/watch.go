@@ -20,12 +20,15 @@ type Watcher struct {
 type Event struct {
 	Device  string     // that was added, changed or removed
 	Address netip.Addr // that was added or removed
+
+	Forwarding bool // a forwarding sysctl has changed
 }
 
 // Watch returns a Watcher for the namespace.
 func (n *NS) Watch() (*Watcher, error) {
 	conn, err := netlink.Dial(unix.NETLINK_ROUTE, &netlink.Config{NetNS: n.FD(),
-		Groups: unix.RTMGRP_LINK | unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV6_IFADDR})
+		Groups: unix.RTMGRP_LINK | unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV6_IFADDR |
+			1<<(unix.RTNLGRP_IPV4_NETCONF-1) | 1<<(unix.RTNLGRP_IPV6_NETCONF-1)})
 	if err != nil {
 		return nil, fmt.Errorf("watch devices: %w", err)
 	}
@@ -44,11 +47,23 @@ func (w *Watcher) Next() ([]Event, error) {
 	if err != nil {
 		return nil, fmt.Errorf("watch devices: %w", err)
 	}
-	events := make([]Event, len(messages))
-	for i, m := range messages {
-		events[i] = decodeEvent(m)
+	var events []Event
+	for _, m := range messages {
+		if m.Header.Type != unix.RTM_NEWNETCONF && m.Header.Type != unix.RTM_DELNETCONF {
+			events = append(events, decodeEvent(m))
+		} else if changesForwarding(m) {
+			events = append(events, Event{Forwarding: true})
+		}
 	}
 	return events, nil
+}
+
+// changesForwarding reports whether a netconf message has only a device's index and its forwarding. That of a new
+// device has all settings.
+func changesForwarding(m netlink.Message) bool {
+	const header, forwarding = 4, 2 // struct netconfmsg and NETCONFA_FORWARDING of linux/netconf.h
+	attrs, err := netlink.UnmarshalAttributes(m.Data[min(header, len(m.Data)):])
+	return err == nil && len(attrs) == 2 && attrs[1].Type == forwarding
 }
 
 func decodeEvent(m netlink.Message) (e Event) {

@@ -6,9 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/mdlayher/ndp"
 
@@ -110,32 +108,6 @@ func (r *router) closeIPv6() error {
 
 // withoutIPv6 takes all IPv6 addresses and routes from a namespace.
 var withoutIPv6 = map[string]string{"ipv6/conf/all/disable_ipv6": "1", "ipv6/conf/default/disable_ipv6": "1"}
-
-// forwardIPv6 has the host pass IPv6 packets on. Whoever does so takes no routes from
-// its neighbours by itself, unless told to (accept_ra: 2).
-func (f *Fabric) forwardIPv6() error {
-	if f.forwards {
-		return nil
-	}
-	keep := map[string]string{}
-	err := f.host.Do(func() error {
-		all, err := filepath.Glob("/proc/sys/net/ipv6/conf/*/accept_ra")
-		for _, path := range all {
-			if b, err := os.ReadFile(path); err == nil && strings.TrimSpace(string(b)) == "1" {
-				keep["ipv6/conf/"+filepath.Base(filepath.Dir(path))+"/accept_ra"] = "2"
-			}
-		}
-		return err
-	})
-	if err == nil {
-		err = f.host.Sysctl(keep)
-	}
-	if err == nil {
-		err = f.host.Sysctl(map[string]string{"ipv6/conf/all/forwarding": "1"})
-	}
-	f.forwards = err == nil
-	return err
-}
 
 // wayOutIPv6 returns the default route of IPv6 packets.
 func (r *router) wayOutIPv6(cfg *fabric.Router) link.Route {

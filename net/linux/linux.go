@@ -45,8 +45,8 @@ const (
 // A router is the namespace "eucad-" + id with the device up0 towards the host,
 // the taps of its guests and, when it reaches other hosts, the VXLAN device vx0.
 // The host's end of that link is "euv" + part of
-// the id; a /31 of Options.Transit lies between. The host forwards: New sets
-// net.ipv4.ip_forward, and the nftables table inet eucad of the host closes the
+// the id; a /31 of Options.Transit lies between. The host forwards (see
+// Routing), and the nftables table inet eucad of the host closes the
 // host's own services to guests and translates what leaves it.
 //
 // A node of a load balancer is the namespace "eucad-lb." + its port's id, with a veth in place of the tap.
@@ -78,6 +78,8 @@ type Fabric struct {
 	closed  bool
 
 	forwards bool // the host passes IPv6 on
+	routing  nft.RoutingGuard
+	sysctls  *sysctlJournal
 
 	last  fabric.Config // without its routers
 	flows uint32        // most connections that a namespace tracks
@@ -168,10 +170,10 @@ func (f *Fabric) open() (err error) {
 	if err := f.openTunnel(); err != nil {
 		return err
 	}
-	if err := f.host.Sysctl(map[string]string{"ipv4/ip_forward": "1"}); err != nil {
+	if f.sysctls, err = openSysctlJournal(f.host, f.opt.SysctlFile, f.opt.Log); err != nil {
 		return err
 	}
-	if err := f.outside.open(f.host, f.links, f.opt); err != nil {
+	if err := f.outside.open(f.host, f.links, f.sysctls, f.opt); err != nil {
 		return err
 	}
 	f.adoptGate()
@@ -209,7 +211,7 @@ func (f *Fabric) open() (err error) {
 		}
 		f.routers[r.id] = r
 	}
-	return f.filter() // which must know the tunnels of these
+	return f.reconcileRouting() // whose filters must know the tunnels of these
 }
 
 // openTunnel looks at the network between hosts.
@@ -241,7 +243,7 @@ func (f *Fabric) filter() error {
 		Devices: vethPrefix + "*", Transit: f.opt.Transit, PublicRange: f.outside.public,
 		Open: f.opt.PublicInterface != "", Ports: f.opt.HostPorts,
 		Tunnel: f.opt.Tunnel.Addr.IsValid(), Peers: f.peers(),
-		Hosts: f.last.Hosts, API: f.last.API, Flows: f.flows / routerShare,
+		Hosts: f.last.Hosts, API: f.last.API, Flows: f.flows / routerShare, Routing: f.routing,
 	}
 	h.IPv6, h.Reach = f.last.IPv6Range, slices.Concat(f.opt.Reach, f.last.PublicRanges)
 	if f.opt.Narrow || h.IPv6.IsValid() {
@@ -359,7 +361,7 @@ func (f *Fabric) Apply(ctx context.Context, c fabric.Config) error {
 		errs = append(errs, err)
 	}
 	if c.Anew {
-		errs = append(errs, f.reread())
+		errs = append(errs, f.reread(), f.reconcileRouting())
 		f.firewalls.request() // iptables-legacy causes no events
 	}
 	f.configured = true
@@ -529,6 +531,10 @@ func (f *Fabric) Close() error {
 	}
 	f.closed = true
 	errs := []error{f.outside.proxyPrefixes(nil)}
+	// Until the next start, nothing would restore the guard after a firewall's reload.
+	if f.configured && len(f.routers) == 0 && f.opt.Routing != RoutingOn {
+		errs = append(errs, f.stopForwarding())
+	}
 	for _, r := range f.routers {
 		errs = append(errs, r.close())
 	}
@@ -552,11 +558,15 @@ func (f *Fabric) Close() error {
 
 // Remove takes away all that Fabrics made of this host, its nftables table
 // and its rules in other firewalls too. Guests lose their network.
-// net.ipv4.ip_forward stays as it is, for others may have come to need it.
+// Forwarding stays on only where other programs need it.
 func Remove(ctx context.Context, o Options) error {
+	o.removing = true
 	f, err := openFabric(o, nsPrefix)
 	if err != nil {
 		return err
+	}
+	if err := f.restoreSysctls(); err != nil { // the guard must outlast the forwarding
+		return errors.Join(err, f.Close())
 	}
 	return errors.Join(f.Apply(ctx, fabric.Config{}), f.table.Delete(), firewall.Remove(ctx), f.Close())
 }

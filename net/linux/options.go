@@ -28,6 +28,12 @@ type Options struct {
 	// all hosts: a gateway's packets come from its last link, which no host makes.
 	Transit netip.Prefix
 
+	// Routing says whether the host routes between its own networks.
+	Routing Routing
+
+	// SysctlFile keeps the earlier values of the host's sysctls for Remove.
+	SysctlFile string
+
 	// Tunnel joins routers with those of other hosts.
 	Tunnel Tunnel
 
@@ -80,6 +86,8 @@ type Options struct {
 
 	// Log is told what nobody waits for; default slog.Default().
 	Log *slog.Logger
+
+	removing bool // Remove turns no forwarding on
 }
 
 // complete fills in what was left to us.

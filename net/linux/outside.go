@@ -3,7 +3,6 @@ package linux
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/netip"
 	"slices"
 
@@ -16,10 +15,12 @@ type outside struct {
 	host    *link.NS
 	links   *link.Conn
 	opt     Options
+	sysctls *sysctlJournal
+	mac     string       // of the public interface; a bond may change it when it fails over
 	index   uint32       // of Options.PublicInterface; 0 when there is none, or while it is missing
 	up      bool         // it is administratively up
 	carrier bool         // it has a link
-	unheard bool         // it has gained a carrier: earlier announcements were lost
+	unheard bool         // it has gained a carrier or another MAC: earlier announcements were lost
 	public  netip.Prefix // where public addresses are
 	source  netip.Addr   // of the host's own packets to public addresses; zero for any
 	stale   bool         // routes may have another source address
@@ -45,10 +46,10 @@ func (h hop) dest(a netip.Addr) netip.Prefix {
 	return fabric.Remote{Addr: a, Delegated: h.delegated}.Dest()
 }
 
-func (o *outside) open(host *link.NS, links *link.Conn, opt Options) error {
+func (o *outside) open(host *link.NS, links *link.Conn, sysctls *sysctlJournal, opt Options) error {
 	*o = outside{host: host, links: links, opt: opt, public: opt.PublicRange, routes: map[netip.Addr]hop{},
 		found: map[string]bool{}, proxy: map[netip.Addr]bool{}, claims: newClaims(),
-		gate: &gate{repeat: map[netip.Addr]int{}}}
+		gate: &gate{repeat: map[netip.Addr]int{}}, sysctls: sysctls}
 	if err := o.refresh(); err != nil {
 		return err
 	}
@@ -85,8 +86,8 @@ func (o *outside) device() error {
 	if o.up && !d.Up {
 		o.opt.Log.Warn("the public interface is down or missing; public addresses are unreachable", "device", name)
 	}
-	o.unheard = o.unheard || d.Carrier && !o.carrier && o.index != 0
-	o.index, o.up, o.carrier = d.Index, d.Up, d.Carrier
+	o.unheard = o.unheard || d.Carrier && (!o.carrier || d.MAC.String() != o.mac) && o.index != 0
+	o.index, o.up, o.carrier, o.mac = d.Index, d.Up, d.Carrier, d.MAC.String()
 	addrs, err := o.links.Addresses(d.Index)
 	if err != nil {
 		return err
@@ -99,11 +100,7 @@ func (o *outside) device() error {
 	if !ok {
 		return nil
 	}
-	err = o.host.Sysctl(map[string]string{"ipv4/neigh/" + name + "/proxy_delay": "0"})
-	if errors.Is(err, fs.ErrNotExist) { // it has just been removed, which causes another refresh
-		return nil
-	}
-	return err
+	return o.sysctls.set(map[string]string{"ipv4/neigh/" + name + "/proxy_delay": "0"})
 }
 
 // findProxies learns what the kernel answers ARP for. An earlier process may have
@@ -257,7 +254,7 @@ func (o *outside) announce(want map[netip.Addr]hop) error {
 		if o.up && (!o.proxy[a] || o.unheard) {
 			if a.Is6() && !proxiesIPv6 {
 				proxiesIPv6 = true
-				errs = append(errs, o.host.Sysctl(map[string]string{
+				errs = append(errs, o.sysctls.set(map[string]string{
 					"ipv6/conf/" + o.opt.PublicInterface + "/proxy_ndp":    "1",
 					"ipv6/neigh/" + o.opt.PublicInterface + "/proxy_delay": "0",
 				}))

@@ -103,6 +103,8 @@ func (f *Fabric) siteInterface(name string) (link.Device, error) {
 	case err != nil:
 	case !ok:
 		err = fmt.Errorf("this host has no interface %s", name)
+	case d.CheckEthernet() != nil:
+		err = fmt.Errorf("%w, which a site network needs", d.CheckEthernet())
 	case !d.Up || !d.Carrier:
 		err = fmt.Errorf("the interface %s is down or has no carrier", name)
 	}

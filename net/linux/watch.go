@@ -68,9 +68,11 @@ func (f *Fabric) watchHost(ctx context.Context) error {
 	}
 	context.AfterFunc(ctx, func() { devices.Close() })
 
-	table, addresses := newRepair(), newRepair()
+	table, addresses, routing := newRepair(), newRepair(), newRepair()
+	routing.request()     // a device may have appeared before the watch did
 	f.firewalls.request() // a firewall may have started before the watch did
 	f.running.Go(func() { table.serve(ctx, f.restoreTable) })
+	f.running.Go(func() { routing.serve(ctx, f.restoreRouting) })
 	f.running.Go(func() { addresses.serve(ctx, func() { f.restoreAddresses(ctx) }) })
 	f.running.Go(func() { f.firewalls.serve(ctx, func() { f.openFirewalls(ctx) }) })
 	f.watch(ctx, func() error {
@@ -88,6 +90,9 @@ func (f *Fabric) watchHost(ctx context.Context) error {
 		events, err := devices.Next()
 		if slices.ContainsFunc(events, f.matters) {
 			addresses.request()
+		}
+		if slices.ContainsFunc(events, affectsRouting) {
+			routing.request()
 		}
 		return err
 	})
@@ -112,7 +117,18 @@ func (f *Fabric) matters(e link.Event) bool {
 	if e.Device != "" {
 		return e.Device == f.opt.PublicInterface || f.sites.uses(e.Device)
 	}
-	return !e.Address.IsValid() || f.isHostAddress(e.Address)
+	return e == link.Event{} || f.isHostAddress(e.Address)
+}
+
+func affectsRouting(e link.Event) bool { return !e.Address.IsValid() && !isOwnDevice(e.Device) }
+
+// restoreRouting adapts to new devices, and to other programs that turn forwarding on or off.
+func (f *Fabric) restoreRouting() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.reconcileRouting(); err != nil {
+		f.opt.Log.Error("cannot adapt to a change of the host's forwarding", "err", err)
+	}
 }
 
 // isHostAddress reports whether guests could reach a local address if nothing filtered.

@@ -26,6 +26,8 @@ type Host struct {
 
 	IPv6 netip.Prefix // of guests; zero for none
 
+	Routing RoutingGuard
+
 	Tunnel bool         // VXLAN comes to the host
 	Peers  []netip.Addr // from these only
 	Mesh   string       // device that it comes by, and that guests get nothing by; "" for any
@@ -42,7 +44,7 @@ var vxlan = part{"meta l4proto 17 th dport 4789", slices.Concat(
 	protocol(unix.IPPROTO_UDP).exprs, is(dport, expr.CmpOpEq, []byte{4789 >> 8, 4789 & 255}, "").exprs)}
 
 // CompileHost returns the host's table. It judges only what comes from or goes
-// to routers and, with a tunnel, VXLAN; for all else the host is as before.
+// to routers and, with a tunnel, VXLAN; all else is up to h.Routing.
 func CompileHost(h Host) *Ruleset {
 	out := &Ruleset{Family: nftables.TableFamilyINet}
 	ports := Set{Name: setServices, Key: nftables.TypeInetService}
@@ -70,14 +72,14 @@ func CompileHost(h Host) *Ruleset {
 			translate = append(translate, rule(notTo(h.Devices), within6(ip6Src, h.IPv6), masquerade))
 		}
 	}
-	forward := append(guestsOut(h), rule(established, accept))
+	forward := slices.Concat(addRoutingGuard(out, h), guestsOut(h), []Rule{rule(established, accept)})
 	forward = append(append(forward, inside...), rule(from(h.Devices), drop))
 
 	filter := func(name string, num *nftables.ChainHook, rules []Rule) Chain {
 		return Chain{Name: name, Hook: &Hook{nftables.ChainTypeFilter, num, 0, false}, Rules: rules}
 	}
 	redirect := is(payload("icmp type", expr.PayloadBaseTransportHeader, 0, 1), expr.CmpOpEq, []byte{5}, "redirect")
-	out.Chains = []Chain{
+	out.Chains = append(out.Chains, []Chain{
 		filter("input", nftables.ChainHookInput, append(tunnelIn(h),
 			rule(from(h.Devices), established, accept),
 			rule(v4, from(h.Devices), protocol(unix.IPPROTO_TCP), in(setServices, dport), accept),
@@ -89,7 +91,7 @@ func CompileHost(h Host) *Ruleset {
 			[]Rule{rule(v4, to(h.Devices), protocol(unix.IPPROTO_ICMP), redirect, drop)}),
 		{Name: "guests", Rules: guests(h)},
 		{Name: "srcnat", Hook: &Hook{nftables.ChainTypeNAT, nftables.ChainHookPostrouting, 100, false}, Rules: translate},
-	}
+	}...)
 	if h.IPv6.IsValid() {
 		out.Chains = append(out.Chains, Chain{Name: "guests-ipv6", Rules: guestsIPv6(h)})
 	}
