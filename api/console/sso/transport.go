@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"eucad/net/outbound"
 )
 
 // The limits of one request to the provider.
@@ -30,7 +32,7 @@ func newHTTPClient(ca string) (*http.Client, error) {
 	return &http.Client{
 		Timeout:       requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: transport{&http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
+		Transport: transport{&http.Transport{Proxy: outbound.ProxyFor, DisableKeepAlives: true,
 			TLSClientConfig: &tls.Config{RootCAs: roots}, TLSHandshakeTimeout: requestTimeout}},
 	}, nil
 }

@@ -1,7 +1,7 @@
 // Package webhook posts to tenants' URLs from the front end, without lending them its place in the network.
 //
 // Each request resolves its host once, and connects to an address that it has checked, so a name cannot change in
-// between. Redirects are not followed, proxies are not used, and the tenant never sees a response.
+// between. That also holds with a proxy. Redirects are not followed, and the tenant never sees a response.
 package webhook
 
 import (
@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/net/outbound"
 	"eucad/store/base/clock"
 )
 
@@ -34,14 +35,13 @@ type Client struct {
 	reach     Reach
 	extra     []netip.Prefix
 	resolve   func(ctx context.Context, network, host string) ([]netip.Addr, error)
-	dial      func(ctx context.Context, network, address string) (net.Conn, error)
+	dial      func(ctx context.Context, name, address string, timeout time.Duration) (net.Conn, error)
 	transport http.Transport
 }
 
 // New returns a Client that connects to what reach allows, and to the extra networks that the operator has opened.
 func New(reach Reach, extra []netip.Prefix) *Client {
-	c := &Client{reach: reach, extra: extra, resolve: net.DefaultResolver.LookupNetIP,
-		dial: (&net.Dialer{Timeout: dialTimeout}).DialContext}
+	c := &Client{reach: reach, extra: extra, resolve: net.DefaultResolver.LookupNetIP, dial: outbound.Dial}
 	c.transport = http.Transport{DialContext: c.connect, DisableKeepAlives: true, TLSHandshakeTimeout: timeout,
 		MaxResponseHeaderBytes: 64 << 10}
 	return c
@@ -60,7 +60,7 @@ func (c *Client) NeverAllows(host string) bool {
 	return err == nil && !addr.IsGlobalUnicast() && !c.opened(addr.Unmap())
 }
 
-func (c *Client) connect(ctx context.Context, network, address string) (net.Conn, error) {
+func (c *Client) connect(ctx context.Context, _, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout) // the transport lets a dial outlive its request
 	defer cancel()
 	host, port, _ := net.SplitHostPort(address)
@@ -82,7 +82,7 @@ func (c *Client) connect(ctx context.Context, network, address string) (net.Conn
 			continue
 		}
 		var conn net.Conn
-		if conn, err = c.dial(ctx, network, net.JoinHostPort(addr.String(), port)); err == nil {
+		if conn, err = c.dial(ctx, host, net.JoinHostPort(addr.String(), port), dialTimeout); err == nil {
 			return conn, nil
 		}
 	}

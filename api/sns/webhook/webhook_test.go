@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"eucad/net/dns/probe"
 )
@@ -50,9 +51,9 @@ func TestGuard(t *testing.T) {
 			return all, nil
 		}
 		var dialled string
-		c.dial = func(_ context.Context, network, address string) (net.Conn, error) {
+		c.dial = func(_ context.Context, _, address string, _ time.Duration) (net.Conn, error) {
 			dialled += address
-			return net.Dial(network, server.Listener.Addr().String())
+			return net.Dial("tcp", server.Listener.Addr().String())
 		}
 		err := c.Post(t.Context(), "https://user:password@example.com"+tt.path, http.Header{}, "")
 		if !errors.Is(err, tt.want) || dialled != tt.dialled {

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"eucad/net/outbound"
 )
 
 // Tenants choose the URLs and the servers, so everything about a fetch is bounded.
@@ -77,7 +79,7 @@ func get(ctx context.Context, url string, thumbprints []string, document any) er
 		return errors.New("not an https URL")
 	}
 	transport := &http.Transport{
-		DialContext:            (&net.Dialer{Control: checkAddress, Timeout: fetchTime}).DialContext,
+		DialContext:            dial,
 		TLSHandshakeTimeout:    fetchTime,
 		DisableKeepAlives:      true,
 		MaxResponseHeaderBytes: maxHeader,
@@ -100,6 +102,27 @@ func get(ctx context.Context, url string, thumbprints []string, document any) er
 		return fmt.Errorf("not the expected JSON, or larger than %d KiB", maxDocument>>10)
 	}
 	return nil
+}
+
+// dial connects to an address that checkAddress allows.
+func dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
+	if !outbound.HasProxy() { // Go's dialer tries IPv4 and IPv6 at the same time
+		return (&net.Dialer{Control: checkAddress, Timeout: fetchTime}).DialContext(ctx, network, address)
+	}
+	ctx, cancel := context.WithTimeout(ctx, fetchTime) // the transport lets a dial outlive its request
+	defer cancel()
+	host, port, _ := net.SplitHostPort(address)
+	all, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	for _, addr := range all {
+		to := net.JoinHostPort(addr.Unmap().String(), port)
+		if err = checkAddress(network, to, nil); err != nil {
+			continue
+		}
+		if conn, err = outbound.Dial(ctx, host, to, fetchTime/2); err == nil {
+			break
+		}
+	}
+	return conn, err
 }
 
 // metadataIPv6 is where EC2 has its link-local services in IPv6.

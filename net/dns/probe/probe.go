@@ -16,12 +16,14 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"eucad/net/dns/record"
+	"eucad/net/outbound"
 )
 
 // AWS's limits.
@@ -38,6 +40,7 @@ const maxResponse = 64 << 10 // with its headers
 type Prober struct {
 	Resolve func(ctx context.Context, name string) (netip.Addr, error)
 	Allows  func(netip.Addr) bool
+	Direct  []netip.Prefix // the cloud's own ranges, which are never checked through a proxy
 }
 
 // Probe checks an endpoint once. The status repeats nothing that the endpoint sent but its status code.
@@ -53,7 +56,7 @@ func (p Prober) Probe(ctx context.Context, c record.HealthCheck) record.Observat
 		return failure("Health checkers may not connect to " + addr.String() + ".")
 	}
 	to := netip.AddrPortFrom(addr, c.Port)
-	o := check(ctx, to, c)
+	o := p.check(ctx, to, c)
 	o.Source = sourceFor(to)
 	return o
 }
@@ -69,12 +72,19 @@ func sourceFor(to netip.AddrPort) netip.Addr {
 	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
-func check(ctx context.Context, to netip.AddrPort, c record.HealthCheck) record.Observation {
+func (p Prober) dial(ctx context.Context, to netip.AddrPort, c record.HealthCheck) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: httpConnectTime}
 	if c.Type == record.TCP {
 		dialer.Timeout = tcpConnectTime
 	}
-	conn, err := dialer.DialContext(ctx, "tcp", to.String())
+	if slices.ContainsFunc(p.Direct, func(r netip.Prefix) bool { return r.Contains(to.Addr()) }) {
+		return dialer.DialContext(ctx, "tcp", to.String())
+	}
+	return outbound.Dial(ctx, strings.TrimSuffix(c.Host, "."), to.String(), dialer.Timeout)
+}
+
+func (p Prober) check(ctx context.Context, to netip.AddrPort, c record.HealthCheck) record.Observation {
+	conn, err := p.dial(ctx, to, c)
 	if err != nil {
 		return failure(describe(err, "The endpoint is unreachable."))
 	}

@@ -1,0 +1,83 @@
+package outbound
+
+import (
+	"bufio"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"time"
+)
+
+const maxProxyResponse = 32 << 10
+
+// Dial opens a TCP connection to an address that the caller has checked. The name that resolved to it, which may be
+// empty, only selects whether to bypass the proxy.
+func Dial(ctx context.Context, name, address string, timeout time.Duration) (net.Conn, error) {
+	to, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	// At the proxy, a local address would mean another machine than the one that was checked.
+	if p := current.Load(); p != nil && to.Addr().Unmap().IsGlobalUnicast() {
+		proxy, err := p.route(address, net.JoinHostPort(name, fmt.Sprint(to.Port())))
+		if err != nil {
+			return nil, err
+		}
+		if proxy != nil {
+			// An IPv6 zone is free text, and means nothing on another host.
+			return tunnel(ctx, proxy, netip.AddrPortFrom(to.Addr().WithZone(""), to.Port()).String())
+		}
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
+
+func tunnel(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", proxy.Host)
+	if err != nil {
+		return nil, fmt.Errorf("connect to the proxy: %w", err)
+	}
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	err = connect(conn, proxy.User, address)
+	if !stop() {
+		err = ctx.Err()
+	}
+	if err != nil {
+		conn.Close()
+		return nil, fmt.Errorf("connect to %s through the proxy: %w", address, err)
+	}
+	return conn, nil
+}
+
+// connect asks for a tunnel (RFC 9110, section 9.3.6). In HTTP and TLS the client speaks first, so the buffer can
+// hold nothing but the proxy's response.
+func connect(conn net.Conn, user *url.Userinfo, address string) error {
+	r := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: address}, Host: address, Header: http.Header{}}
+	if password, ok := user.Password(); ok {
+		login := user.Username() + ":" + password
+		r.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(login)))
+	}
+	if err := r.Write(conn); err != nil {
+		return err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxProxyResponse)), r)
+	if err != nil {
+		return err
+	}
+	switch status := response.StatusCode; {
+	case status/100 == 2:
+		return nil
+	case status == http.StatusProxyAuthRequired, status == http.StatusUnauthorized:
+		return fmt.Errorf("status %d; check the user in --proxy, and --proxy-password-file", status)
+	case status == http.StatusForbidden:
+		return fmt.Errorf("status %d; the proxy must allow CONNECT to this address and port", status)
+	default:
+		return fmt.Errorf("status %d", status)
+	}
+}
