@@ -19,6 +19,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/hyper/attach"
+	"eucad/store/base/cpulist"
 	"eucad/store/base/file"
 )
 
@@ -41,6 +42,8 @@ type Options struct {
 	PCI []string
 	// Gate, if not nil, must admit each guest.
 	Gate Gate
+	// CPUs are those of the host on which machines run, by default all.
+	CPUs cpulist.List
 	// Log takes what an operator should know, by default slog's default.
 	Log *slog.Logger
 }
@@ -55,6 +58,8 @@ type machines struct {
 	agents  *client // for guest agents, so that those which hang delay no other calls
 	pinning *client // for starts with PCI devices, which can take an hour
 	boot    string  // id of this boot of the host
+
+	cpus cpulist.List // Options.CPUs
 
 	locks   keyed // one operation at a time on each machine
 	streams attach.Table
@@ -95,6 +100,9 @@ type Driver struct {
 type Hypervisor interface {
 	hyper.Driver
 	hyper.Meter
+	RemoveSockets(machines []hyper.Status) error
+	ConfineRunning(ctx context.Context) error
+	ReservedMiB(ctx context.Context) (int, error)
 	Close() error
 }
 
@@ -145,7 +153,7 @@ func openMachines(o Options, driver string) (*machines, error) {
 		}
 	}
 	return &machines{
-		dir: dir, logDir: o.LogDir, sockets: o.Sockets, log: o.Log, boot: boot, recs: recs,
+		dir: dir, logDir: o.LogDir, sockets: o.Sockets, log: o.Log, boot: boot, recs: recs, cpus: o.CPUs,
 		client:  newClient(sockets, driver+":///system", o.Log),
 		agents:  newClient(sockets, driver+":///system", o.Log),
 		pinning: newClient(sockets, driver+":///system", o.Log),

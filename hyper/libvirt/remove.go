@@ -66,3 +66,16 @@ func (d *machines) erase(r record) error {
 	crash.After("erase", id)
 	return nil
 }
+
+// RemoveSockets deletes what a stopped eucad has left in Options.Sockets for machines that are now removed.
+func (d *machines) RemoveSockets(removed []hyper.Status) error {
+	var errs []error
+	for _, m := range removed {
+		paths, _ := filepath.Glob(filepath.Join(d.sockets, "*"+m.ID))
+		for _, path := range paths {
+			errs = append(errs, os.RemoveAll(path))
+		}
+	}
+	os.Remove(d.sockets) // unless another eucad uses it
+	return errors.Join(errs...)
+}

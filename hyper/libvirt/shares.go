@@ -125,6 +125,7 @@ func (d *Driver) create(ctx context.Context, x *libvirtxml.Domain, m hyper.Machi
 }
 
 func (d *machines) createXML(ctx context.Context, x *libvirtxml.Domain, flags golibvirt.DomainCreateFlags) error {
+	d.confine(x)
 	xml, err := x.Marshal()
 	if err != nil {
 		return err
