@@ -29,6 +29,9 @@ func play(ctx context.Context, c config.Config) error {
 	if err := database.Prepare(ctx, &c); err != nil {
 		return err
 	}
+	if err := host.CheckNewStore(c); err != nil {
+		return err
+	}
 	switch {
 	case role == "frontend":
 		return host.RunFrontEnd(ctx, c)

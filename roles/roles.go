@@ -19,6 +19,7 @@ import (
 	"log/slog"
 	"os"
 
+	"eucad/net/outbound"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
 	"eucad/roles/sim/devserver"
@@ -31,6 +32,7 @@ func Run(ctx context.Context, c config.Config) error {
 	if err := checkPlatform(c); err != nil {
 		return err
 	}
+	outbound.Use(c.Proxy)
 	defer tuneGC()()
 	defer frontend.KeepSpareProcessor()()
 	// Secrets are in memory, and a core that somebody sends us would tell them.

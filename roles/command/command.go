@@ -62,7 +62,7 @@ func Run(ctx context.Context, args []string, out io.Writer, p Program) error {
 func runApp(ctx context.Context, app *cli.App, args []string) error {
 	app.Before = func(c *cli.Context) error {
 		warnOfRepeated(c, args[1:])
-		return nil
+		return useServiceProxy(c)
 	}
 	return app.RunContext(ctx, optionsFirst(app, args))
 }

@@ -31,6 +31,7 @@ var optionTasks = []task{
 	{"Connect instances", "public-* ipv6-range domain dns-listen aws-names guests-reach"},
 	{"Run and place instances", "hypervisor libvirt policy types pci-devices *-overcommit"},
 	{"Lend a workstation or batch node", "lend-*"},
+	{"Share a host with other work", "host-routing node-cpus node-memory proxy*"},
 	{"Store data", "volumes objects unencrypted-buckets database*"},
 	{"Schedule backups", "backup-every full-backup-*"},
 	{"Monitor and report", "log metrics prices sla usage-days"},

@@ -51,6 +51,18 @@ func serveFlags() []cli.Flag {
 		&cli.StringFlag{Name: "guests-reach", Value: "all",
 			Usage: "site networks that instances may reach: all, none, or `CIDR,…`; the internet and instances' public " +
 				"addresses are always allowed, the cloud's hosts never"},
+		&cli.StringFlag{Name: "host-routing", Usage: "`MODE` of routing between this host's own networks: on, off, or " +
+			"auto to route only what it would without eucad (default on a new host: auto)"},
+		&cli.StringFlag{Name: "node-cpus", Usage: "`LIST` of the CPU numbers on which this node runs instances, such as " +
+			"4-15,20-31 (default: all)"},
+		&cli.StringFlag{Name: "node-memory", Usage: "`SIZE` limit for the memory of this node's instances, such as 96G; " +
+			"auto subtracts only huge pages and other libvirt domains, and all does not (default on a new host: auto)"},
+		&cli.StringFlag{Name: "proxy", Usage: "HTTP proxy for this host's connections to other sites, " +
+			"`http://USER@HOST:PORT`; the user is optional"},
+		&cli.StringFlag{Name: "proxy-password-file", Usage: "`FILE` with the password of the user in --proxy; changes " +
+			"apply without a restart"},
+		&cli.StringFlag{Name: "proxy-bypass", Usage: "comma-separated `LIST` of domains, addresses and CIDRs to reach " +
+			"without --proxy"},
 		snsReachFlag(),
 		&cli.StringFlag{Name: "smtp", Usage: "mail server for email subscriptions, `smtp://USER@HOST:PORT`, with STARTTLS " +
 			"if it offers that; smtps:// starts with TLS"},
@@ -168,9 +180,13 @@ func unusedSettings(c *cli.Context, cfg config.Config) (all []string) {
 	}
 	report(remote, "on a head or node; set it on the front end", deploy.FrontEndOnly...)
 	report(cfg.Hypervisor != "sim", "without --hypervisor sim", "sim-zones", "sim-nodes")
-	report(cfg.Hypervisor == "sim", "with --hypervisor sim", "libvirt")
+	report(cfg.Hypervisor == "sim", "with --hypervisor sim", "libvirt", "host-routing")
 	report(slices.Equal(cfg.Roles, []string{"frontend"}) || slices.Equal(cfg.Roles, []string{"cluster"}),
-		"without the role node", "pci-devices")
+		"without the role node", "pci-devices", "node-cpus", "node-memory")
+	report(slices.Equal(cfg.Roles, []string{"frontend"}), "on a host that is only a front end", "host-routing")
+	report(cfg.Hypervisor == "sim" && slices.Contains(cfg.Roles, "all"), "in a simulated cloud",
+		"node-cpus", "node-memory")
+	report(cfg.Proxy == nil, "without --proxy", "proxy-bypass", "proxy-password-file")
 	report(cfg.Lend.Idle == 0, "without --lend-idle", "lend-load")
 	report(cfg.Lend.Batch == nil || len(cfg.PCIDevices) == 0, "without --lend-batch and --pci-devices", "lend-rebind")
 	report(cfg.FullBackup.To == "", "without --full-backup-to", "full-backup-keep")
@@ -255,6 +271,12 @@ func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 		return cfg, err
 	}
 	if cfg.Narrow, cfg.Reach, err = guestsReach(c.String("guests-reach")); err != nil {
+		return cfg, err
+	}
+	if cfg.Sharing, err = readSharing(c); err != nil {
+		return cfg, err
+	}
+	if cfg.Proxy, err = readProxy(c.String, cfg.PublicRange, cfg.IPv6Range); err != nil {
 		return cfg, err
 	}
 	if cfg.Notifications, err = readNotifications(c); err != nil {

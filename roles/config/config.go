@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/net/outbound"
 	"eucad/roles/node/lend"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
@@ -56,6 +57,8 @@ type Config struct {
 	Notifications Notifications
 
 	Given map[string]string `json:"-"` // the options that were set, by their variables, for eucad report
+
+	Proxy *outbound.Proxy `json:"-"` // for connections to other sites; nil for none
 
 	Host
 	Sim Sim
@@ -117,6 +120,8 @@ type Host struct {
 	// docs/install/hardening.md.
 	Narrow bool
 	Reach  []netip.Prefix
+
+	Sharing Sharing
 
 	Hypervisor string // "libvirt" or "sim"
 	Libvirt    string // libvirtd's socket; "" finds it

@@ -58,7 +58,7 @@ func (p *peers) learn(ctx context.Context, id peer.Identity, in plan.Hello) erro
 			Version: in.Version, Net: in.Net, MachineTypes: in.Node.MachineTypes, Lending: in.Node.Lending,
 			Balancers: in.Node.Balancers, Features: in.Node.Features}
 		n.Devices = in.Node.Devices
-		n.SetHost(in.Node.Host, p.f.cfg.Overcommit)
+		n.SetHost(in.Node.Host, p.f.cfg.NodeOvercommit(in.Node.MemoryLimited))
 		if err := p.f.AddRemoteNode(ctx, n); err != nil {
 			return err
 		}

@@ -51,7 +51,7 @@ func (h *host) openNames(c config.Config, report func(context.Context, plan.DNSR
 			if err != nil {
 				return record.Observation{}, err
 			}
-			return probe.Prober{Resolve: resolve, Allows: reach.Allows}.Probe(ctx, check), nil
+			return probe.Prober{Resolve: resolve, Allows: reach.Allows, Direct: reach.Public}.Probe(ctx, check), nil
 		}
 	}
 	h.names = names.Open(o)

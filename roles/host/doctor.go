@@ -76,6 +76,7 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 	}
 	lookAtDir(c, say)
 	askRunning(ctx, c.Dir, say)
+	out = append(out, doctorSharing(ctx, c)...)
 	out = append(out, doctorBackup(ctx, c.Dir)...)
 	return append(out, doctorContent(ctx, c)...)
 }

@@ -64,6 +64,9 @@ type host struct {
 
 	lender *lend.Lender // nil: it is no workstation
 
+	sharing     sharing
+	reservedMiB int // as last measured; see offer
+
 	troubles *trouble.List // what eucad doctor tells of this host
 }
 
@@ -203,6 +206,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	g, ctx := errgroup.WithContext(ctx)
 	f.Sender.Join(h.name, h.agent, true)
 	g.Go(func() error { return h.agent.Run(ctx) })
+	g.Go(func() error { return h.confineGuests(ctx) })
 	g.Go(func() error { return h.serveShutdown(ctx, c.Dir) })
 	g.Go(func() error { return h.agent.HoldLease(ctx, localGrantors(f, leases, zone, h.name)) })
 	g.Go(func() error { return h.serveDNS(ctx, c, at.Addr()) })
@@ -238,6 +242,9 @@ type hostOptions struct {
 // traffic that are there go on undisturbed.
 func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err error) {
 	h.name, h.dir = o.name, filepath.Join(c.Dir, "node")
+	if h.sharing, err = openSharing(c); err != nil {
+		return err
+	}
 	// QEMU's user must be able to search the way to its disks, not to list it.
 	volumes := filepath.Join(h.dir, "volumes")
 	for _, dir := range []string{h.dir, volumes} {
@@ -291,12 +298,16 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 		return nil, err
 	}
 	h.claim = claim
+	if err := h.checkPublicInterface(c.PublicInterface); err != nil {
+		return nil, err
+	}
 	if o.machines {
 		gate, err := openGate(c)
 		if err != nil {
 			return nil, err
 		}
-		d, err := libvirt.Open(libvirt.Options{Dir: h.dir, Socket: c.Libvirt, PCI: pciAddresses(c.PCIDevices), Gate: gate})
+		d, err := libvirt.Open(libvirt.Options{Dir: h.dir, Socket: c.Libvirt, PCI: pciAddresses(c.PCIDevices), Gate: gate,
+			CPUs: c.Sharing.CPUs})
 		if err != nil {
 			return nil, err
 		}
@@ -312,6 +323,7 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 		Metadata: metadata, ConnContext: imds.NewServer(metadata).ConnContext,
 		HostPorts: apiPort(c.Listen), Narrow: c.Narrow, Reach: c.Reach,
 		Taken: h.addressesTaken, Vifs: libvirt.OnXen(), Hosted: h.names.Catalog,
+		Routing: h.sharing.routing(), SysctlFile: filepath.Join(c.Dir, sysctlsFile),
 		SiteProblems: h.siteProblems, AddressesChanged: h.names.AddressesChanged,
 		S3: func(ctx context.Context, c net.Conn, vpc string) {
 			if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
@@ -394,7 +406,7 @@ func (h *host) register(ctx context.Context, c config.Config, zone string, at cl
 		wait := loop.RetryMin
 		has, err := h.driver.Host(ctx)
 		if err == nil {
-			n := h.row(c, zone, has)
+			n := h.row(ctx, c, zone, has)
 			n.Version, n.Net, n.Lending = config.Version, at, h.lender.State()
 			err = f.AddNode(ctx, n)
 			if err == nil && !said {
@@ -414,11 +426,11 @@ func (h *host) register(ctx context.Context, c config.Config, zone string, at cl
 }
 
 // row is what the host can give to guests.
-func (h *host) row(c config.Config, zone string, has hyper.Host) cloud.Node {
+func (h *host) row(ctx context.Context, c config.Config, zone string, has hyper.Host) cloud.Node {
 	n := cloud.Node{Name: h.name, Zone: zone, Arch: has.Arch, Kind: has.Kind, MachineTypes: has.MachineTypes,
 		Balancers: true, Features: features(has)}
 	n.Devices = offeredDevices(c)
-	n.SetHost(capacity(has), c.Overcommit)
+	n.SetHost(h.offer(ctx, capacity(has)), c.NodeOvercommit(c.Sharing.Memory.IsLimit()))
 	return n
 }
 

@@ -49,7 +49,7 @@ func Purge(ctx context.Context, c config.Config) error {
 	}
 	err = errors.Join(
 		worker.Remove(), spill.RemoveAll(), lend.HostGate().Disable(),
-		linux.Remove(ctx, linux.Options{PublicRange: c.PublicRange, PublicInterface: c.PublicInterface}),
+		d.RemoveSockets(all), removeNetwork(ctx, c),
 		mesh.Remove(slog.Default()), link.RemoveRoutes(), os.Remove(claimFile),
 	)
 	if err != nil {
@@ -61,4 +61,20 @@ func Purge(ctx context.Context, c config.Config) error {
 		}
 	}
 	return nil
+}
+
+// removeNetwork warns if the host is left routing because of eucad, or routes again without it.
+func removeNetwork(ctx context.Context, c config.Config) error {
+	err := linux.Remove(ctx, linux.Options{PublicRange: c.PublicRange, PublicInterface: c.PublicInterface,
+		SysctlFile: filepath.Join(c.Dir, sysctlsFile)})
+	if err != nil {
+		return err
+	}
+	status, err := linux.ReadRouting()
+	s, damaged := loadSharing(c.Dir)
+	if len(status.Global) > 0 && (s.Upgraded || s.routing() == linux.RoutingOff || damaged != nil) {
+		slog.Warn("this host routes between its own networks: forwarding stays on, because other programs may need it",
+			"fix", stopRouting(status))
+	}
+	return err
 }

@@ -158,6 +158,7 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 	}
 	g.Go(func() error { return r.run(ctx) })
 	g.Go(func() error { return r.host.agent.Run(ctx) })
+	g.Go(func() error { return r.host.confineGuests(ctx) })
 	g.Go(func() error { return r.host.serveShutdown(ctx, c.Dir) })
 	g.Go(func() error { return r.server().Serve(ctx, l) })
 	g.Go(func() error { return r.host.serveDNS(ctx, c, r.peers.Addr()) })
@@ -433,10 +434,11 @@ func (r *remote) hello(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		in.Node = &plan.NodeHello{Arch: has.Arch, Kind: has.Kind, Host: capacity(has), MachineTypes: has.MachineTypes,
+		in.Node = &plan.NodeHello{Arch: has.Arch, Kind: has.Kind, MachineTypes: has.MachineTypes,
 			Lending: r.host.lender.State(), Balancers: true, Features: features(has)}
+		in.Node.Host = r.host.offer(ctx, withoutMemoryDisk(r.c, capacity(has)))
+		in.Node.MemoryLimited = r.c.Sharing.Memory.IsLimit()
 		in.Node.Devices = offeredDevices(r.c)
-		in.Node.Host = withoutMemoryDisk(r.c, in.Node.Host)
 	}
 	if r.zone != nil {
 		in.Cluster = &plan.ClusterHello{Regime: plan.Regime(r.c.Regime), PublicRange: r.own, Shares: true}

@@ -42,6 +42,9 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 		}
 		return []string{c.Dir + " now replaces the cloud that it was restored or copied from. Start eucad."}, nil
 	}
+	if err := CheckNewStore(c); err != nil {
+		return nil, err
+	}
 	o.Widened, o.Revived = s3.Widened, s3.Revived
 	if external, err := backend.Open(c.Objects, os.Getenv); c.Objects != "" && err == nil { // the report has the error
 		o.External = external

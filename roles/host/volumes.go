@@ -44,6 +44,9 @@ func openVolumes(ctx context.Context, c config.Config, name string, s volume.Clo
 	switch pool, is := strings.CutPrefix(c.Volumes, "rbd:"); {
 	case !is:
 		o.Dir = cmp.Or(c.Volumes, filepath.Join(c.Dir, "volumes"))
+		if err := checkPool(c, o.Dir, t); err != nil {
+			return volumeServer{}, err
+		}
 	case pool == "":
 		return volumeServer{}, errors.New("--volumes rbd:POOL needs the name of a Ceph pool")
 	default:

@@ -51,6 +51,8 @@ type NodeHello struct {
 	Arch, Kind string
 	Host       cloud.Capacity // for guests, before over-commit
 
+	MemoryLimited bool `json:",omitempty"` // the operator has limited its memory, which is then not overcommitted
+
 	Devices []cloud.NodeDevice `json:",omitempty"` // older nodes offer none, so they never get Machine.PCI
 
 	MachineTypes []string `json:",omitempty"` // see hyper.Host

@@ -19,6 +19,7 @@ contents:
   - {src: eucad.ufw, dst: /etc/ufw/applications.d/eucad, type: config|noreplace, packager: deb}
   - {src: firewalld-eucad.xml, dst: /usr/lib/firewalld/services/eucad.xml}
   - {src: firewalld-eucad-api.xml, dst: /usr/lib/firewalld/services/eucad-api.xml}
+  - {src: NetworkManager.conf, dst: /usr/lib/NetworkManager/conf.d/90-eucad.conf}
   - {src: libvirtd.conf, dst: /usr/lib/systemd/system/libvirtd.service.d/eucad.conf, packager: deb}
   - {src: _eucad, dst: /usr/share/zsh/vendor-completions/_eucad, packager: deb}
   - {src: _eucad, dst: /usr/share/zsh/site-functions/_eucad, packager: rpm}

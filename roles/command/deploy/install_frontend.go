@@ -21,12 +21,13 @@ import (
 var (
 	// inherited are the settings that a further front end takes from this one, unless the operator sets them.
 	inherited = append([]string{"database-password-file", "domain", "endpoint", "guests-reach", "insecure-http",
-		"ipv6-range", "listen", "metrics", "public-interface", "public-range", "regime", "region", "volumes"},
+		"ipv6-range", "listen", "metrics", "public-interface", "public-range", "regime", "region", "volumes",
+		"proxy", "proxy-bypass", "proxy-password-file"},
 		FrontEndOnly...)
 
 	listenSettings = []string{"console", "listen", "metrics", "serial-ssh"}
 	fileSettings   = []string{"database-password-file", "policy", "prices", "sla", "smtp-password-file", "tls-cert",
-		"tls-key", "types"}
+		"tls-key", "types", "proxy-password-file"}
 	fileVariables = []string{"AWS_BACKUP_CA_BUNDLE", "AWS_CA_BUNDLE", "PGPASSFILE", "PGSSLCERT", "PGSSLKEY",
 		"PGSSLROOTCERT"}
 	fileParameters = []string{"passfile", "sslcert", "sslkey", "sslrootcert"} // of the database's URL

@@ -1,0 +1,73 @@
+package command
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"eucad/roles/config"
+	"eucad/store/base/cpulist"
+	"eucad/store/base/lazy"
+)
+
+func readSharing(c *cli.Context) (s config.Sharing, err error) {
+	s.Routing = c.String("host-routing")
+	if !slices.Contains([]string{"", "auto", "on", "off"}, s.Routing) {
+		return s, fmt.Errorf("--host-routing must be auto, on or off, not %q", s.Routing)
+	}
+	if text := c.String("node-cpus"); text != "" {
+		if s.CPUs, err = cpulist.Parse(text); err == nil && c.String("hypervisor") != "sim" {
+			err = checkOnline(s.CPUs)
+		}
+		if err != nil {
+			return s, fmt.Errorf("--node-cpus: %w", err)
+		}
+	}
+	s.Memory, err = parseNodeMemory(c.String("node-memory"))
+	return s, err
+}
+
+func checkOnline(cpus cpulist.List) error {
+	if xen, _ := os.ReadFile("/proc/xen/capabilities"); strings.Contains(string(xen), "control_d") {
+		return nil // Domain-0 sees only its own virtual CPUs
+	}
+	text, err := os.ReadFile("/sys/devices/system/cpu/online")
+	if err != nil {
+		return err
+	}
+	online, err := cpulist.Parse(string(text))
+	if err != nil {
+		return err
+	}
+	for _, cpu := range cpus {
+		if !slices.Contains(online, cpu) {
+			return fmt.Errorf("this host has no CPU %d online; choose from %s", cpu, online)
+		}
+	}
+	return nil
+}
+
+var memorySize = lazy.Regexp(`^(\d{1,9}(?:\.\d+)?) ?([MGT])(?:I?B)?$`)
+
+// parseNodeMemory takes all units as binary, as Slurm and systemd do.
+func parseNodeMemory(text string) (config.NodeMemory, error) {
+	switch text {
+	case "":
+		return config.MemoryDefault, nil
+	case "auto":
+		return config.MemoryAuto, nil
+	case "all":
+		return config.MemoryAll, nil
+	}
+	if m := memorySize().FindStringSubmatch(strings.ToUpper(text)); m != nil {
+		n, err := strconv.ParseFloat(m[1], 64)
+		if mib := n * map[string]float64{"M": 1, "G": 1 << 10, "T": 1 << 20}[m[2]]; err == nil && mib >= 1 {
+			return config.NodeMemory(mib), nil
+		}
+	}
+	return 0, fmt.Errorf("--node-memory must be auto, all, or a size with a unit, such as 512M or 96G, not %q", text)
+}

@@ -1,0 +1,150 @@
+package host
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"eucad/hyper/libvirt"
+	"eucad/net/link"
+	"eucad/net/linux"
+	"eucad/roles/config"
+	"eucad/roles/loop"
+	"eucad/store/base/clock"
+	"eucad/store/base/file"
+	"eucad/store/base/trouble"
+	"eucad/store/cloud"
+)
+
+// These files in the state directory describe this machine, so backups leave them out.
+const (
+	sharingFile = "node/sharing.json"
+	sysctlsFile = "node/sysctls.json"
+)
+
+// sharing is how eucad shares this host with its other work. It is saved at each start, for doctor and purge.
+type sharing struct {
+	config.Sharing
+
+	// Upgraded is set if a release that took the whole host has run here. The site may rely on what that did.
+	Upgraded bool `json:"upgraded"`
+}
+
+// loadSharing returns the settings of the last start.
+func loadSharing(dir string) (s sharing, err error) {
+	name := filepath.Join(dir, sharingFile)
+	saved, err := os.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err := os.Stat(filepath.Join(dir, "node", "volumes")) // each start creates it, and no restore does
+		return sharing{Upgraded: err == nil}, nil
+	}
+	if err == nil && json.Unmarshal(saved, &s) != nil {
+		err = fmt.Errorf(`%s is damaged; write {} into it, or {"upgraded":true} if this host is to keep the routing and `+
+			"capacity of an earlier release", name)
+	}
+	return s, err
+}
+
+// openSharing returns and saves the settings of this start. It must precede the creation of node/volumes.
+func openSharing(c config.Config) (sharing, error) {
+	s, err := loadSharing(c.Dir)
+	if err != nil {
+		return s, err
+	}
+	s.Sharing = c.Sharing
+	name := filepath.Join(c.Dir, sharingFile)
+	saved, _ := os.ReadFile(name)
+	data, err := json.Marshal(s)
+	if err != nil || bytes.Equal(data, saved) {
+		return s, err
+	}
+	err = errors.Join(file.MakeDir(filepath.Dir(name), 0o711), file.Write(name, data))
+	if err != nil && (s.Upgraded || saved != nil) { // a full disk must not prevent a restart
+		slog.Warn("cannot save the host's settings; eucad doctor may describe earlier ones", "err", err)
+		err = nil
+	}
+	return s, err
+}
+
+func (s sharing) routing() linux.Routing {
+	if s.Upgraded && s.Routing == "" {
+		return linux.RoutingGlobal
+	}
+	return cmp.Or(linux.Routing(s.Routing), linux.RoutingAuto)
+}
+
+// offersReserved reports whether the node's capacity includes huge pages and other domains.
+func (s sharing) offersReserved() bool {
+	return s.Memory == config.MemoryAll || s.Upgraded && s.Memory == config.MemoryDefault
+}
+
+// limit returns the part of the whole host that guests may have.
+func (s sharing) limit(whole cloud.Capacity, reservedMiB int) cloud.Capacity {
+	if len(s.CPUs) > 0 {
+		whole.CPUs = min(whole.CPUs, len(s.CPUs))
+	}
+	if !s.offersReserved() {
+		whole.MemoryMiB = max(whole.MemoryMiB-reservedMiB, 0)
+	}
+	if s.Memory.IsLimit() {
+		whole.MemoryMiB = min(whole.MemoryMiB, int(s.Memory))
+	}
+	return whole
+}
+
+// refuse turns a problem into the error that ends a start. An upgraded host may have run with it for years, so there
+// it becomes a finding.
+func (s sharing) refuse(t *trouble.List, what string, problem error, fix string) error {
+	if problem != nil && !s.Upgraded {
+		return fmt.Errorf("%s: %w; %s", what, problem, fix)
+	}
+	t.Note(what, problem, fix+"; a new host would refuse to start")
+	return nil
+}
+
+// checkPublicInterface leaves a missing interface to the network driver.
+func (h *host) checkPublicInterface(name string) error {
+	if name == "" {
+		return nil
+	}
+	d, ok, err := link.Find(name)
+	if err != nil || !ok {
+		return err
+	}
+	return h.sharing.refuse(h.troubles, "--public-interface", d.CheckEthernet(),
+		"public addresses need ARP, so choose an Ethernet interface, or use --public-routing head")
+}
+
+// offer returns the capacity that the node reports. Only one goroutine may call it.
+func (h *host) offer(ctx context.Context, whole cloud.Capacity) cloud.Capacity {
+	if d, ok := h.driver.(libvirt.Hypervisor); ok && !h.sharing.offersReserved() {
+		ctx, cancel := context.WithTimeout(ctx, slowCall) // another program's stuck domain must not make the node look lost
+		defer cancel()
+		if mib, err := d.ReservedMiB(ctx); err == nil {
+			h.reservedMiB = mib
+		} else {
+			slog.Warn("cannot measure the memory of the host's other work; using the last value", "err", err)
+		}
+	}
+	return h.sharing.limit(whole, h.reservedMiB)
+}
+
+// confineGuests applies --node-cpus to the guests that already run. It retries until that succeeds or ctx ends.
+func (h *host) confineGuests(ctx context.Context) error {
+	for d, again := h.driver.(libvirt.Hypervisor); again; {
+		err := d.ConfineRunning(ctx)
+		if ctx.Err() != nil {
+			break
+		}
+		h.troubles.Note("--node-cpus", err, "check that libvirt runs, and that machine.slice may use these CPUs")
+		again = err != nil && loop.Pause(ctx, clock.System, loop.RetryMax)
+	}
+	return nil
+}

@@ -1,0 +1,95 @@
+package host
+
+import (
+	"errors"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/moby/sys/mountinfo"
+
+	"eucad/net/linux"
+	"eucad/roles/config"
+	"eucad/store/base/file"
+	"eucad/store/base/trouble"
+	"eucad/store/cloud"
+)
+
+func TestUpgradedHostKeepsItsDefaults(t *testing.T) {
+	dir := t.TempDir()
+	unpack := exec.Command("tar", "-xf", "../../scripts/model/testdata/released/9ad16c91.tar.gz", "-C", dir,
+		"./head/node")
+	if out, err := unpack.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for name, upgraded := range map[string]bool{"head": true, "new": false} {
+		for range 2 {
+			c := config.Config{Dir: filepath.Join(dir, name)}
+			s, err := openSharing(c)
+			if err := errors.Join(err, file.MakeDir(filepath.Join(c.Dir, "node", "volumes"), 0o711)); err != nil {
+				t.Fatal(err)
+			}
+			troubles := &trouble.List{Quiet: true}
+			for what, got := range map[string]bool{
+				"routes":               s.routing() == linux.RoutingGlobal,
+				"note on routing":      routingFinding(s.routing(), linux.RoutingStatus{}).Note,
+				"offers huge pages":    s.offersReserved(),
+				"note on capacity":     capacityFinding(s, cloud.Capacity{MemoryMiB: 4000}, 1000).Note,
+				"reports, then starts": s.refuse(troubles, "pool", errors.New("unsafe"), "") == nil && len(troubles.All()) == 1,
+			} {
+				if got != upgraded {
+					t.Errorf("%s: %s = %t", name, what, got)
+				}
+			}
+		}
+	}
+}
+
+func TestLimitedCapacity(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		config.Sharing
+		reserved, cpus, memory int
+	}{
+		{"default", config.Sharing{}, 1000, 8, 3000},
+		{"nothing left", config.Sharing{}, 5000, 8, 0},
+		{"all", config.Sharing{Memory: config.MemoryAll}, 1000, 8, 4000},
+		{"limits", config.Sharing{CPUs: []int{2, 5}, Memory: 2000}, 1000, 2, 2000},
+		{"more than is left", config.Sharing{Memory: 3500}, 1000, 8, 3000},
+	} {
+		got := sharing{Sharing: tt.Sharing}.limit(cloud.Capacity{CPUs: 8, MemoryMiB: 4000}, tt.reserved)
+		if got.CPUs != tt.cpus || got.MemoryMiB != tt.memory {
+			t.Errorf("%s: %+v, want %d CPUs and %d MiB", tt.name, got, tt.cpus, tt.memory)
+		}
+	}
+}
+
+func TestNetworkFileSystems(t *testing.T) {
+	for _, tt := range []struct {
+		mount           string
+		volumes, sqlite bool // are safe
+	}{
+		{"xfs /dev/sda1 rw,attr2,inode64", true, true},
+		{"nfs4 files:/pool rw,vers=4.2,hard,proto=tcp,local_lock=none", true, false},
+		{"nfs files:/pool rw,vers=3,hard,nolock,local_lock=all", false, false},
+		{"nfs files:/pool rw,vers=3,hard,local_lock=flock", false, false},
+		{"nfs files:/pool rw,vers=3,hard,local_lock=posix", true, false},
+		{"lustre 10.0.0.1@o2ib:/work rw,checksum,flock,lazystatfs", true, false},
+		{"lustre 10.0.0.1@o2ib:/work rw,checksum,localflock,lazystatfs", false, false},
+		{"lustre 10.0.0.1@o2ib:/work rw,noflock", false, false},
+		{"cifs //files/pool rw,vers=3.1.1,nobrl", false, false},
+		{"ceph 10.0.0.1:/ rw,name=eucad,acl", true, false},
+	} {
+		all, err := mountinfo.GetMountsFromReader(strings.NewReader("90 29 0:52 / /srv rw shared:1 - "+tt.mount), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if v, s := lockProblem(*all[0]), sqliteProblem(*all[0]); (v == nil) != tt.volumes || (s == nil) != tt.sqlite {
+			t.Errorf("%s: volumes: %v; SQLite: %v", tt.mount, v, s)
+		}
+	}
+	if m, err := mountOf("/proc/self/not/created/yet"); m.FSType != "proc" {
+		t.Errorf("mountOf = %+v, %v; want proc", m, err)
+	}
+}
