@@ -14,6 +14,7 @@ need_clients() { client_packages && if has npm; then install_javascript_sdk; fi;
 need_cdk() { if has npm; then install_cdk; fi; }
 need_tofu() { install_opentofu || step "cannot install OpenTofu, so its tests will be skipped"; }
 need_pooler() { packages pgbouncer; }
+need_proxy() { packages tinyproxy-bin; }
 need_ansible() { packages ansible; }
 need_installer() { packages rpm skopeo umoci podman jq && debian12_packages debian-installer-12-netboot-amd64; }
 need_ceph() { packages ceph-mon ceph-mgr ceph-osd ceph-common qemu-block-extra; }
