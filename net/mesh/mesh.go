@@ -254,6 +254,16 @@ func (m *Mesh) open(mtu int) (device, error) {
 	return openUser(mtu, m.log)
 }
 
+// up sets the device up. The kernel's WireGuard then clears the whole host's send_redirects, which the mesh does not
+// need, because no packet is forwarded within it.
+func (m *Mesh) up(index uint32, mtu int) error {
+	before, err := m.host.ReadSysctls("ipv4/conf/all/send_redirects")
+	if err != nil {
+		return err
+	}
+	return errors.Join(m.links.Up(index, mtu), m.host.Sysctl(before))
+}
+
 // route gives the device its address and MTU, and routes to what lies beyond
 // the mesh's prefix.
 func (m *Mesh) route(c Config) error {
@@ -278,7 +288,7 @@ func (m *Mesh) route(c Config) error {
 		}
 	}
 	if mtu := c.Underlay - overhead; !d.Up || d.MTU != mtu {
-		if err := m.links.Up(d.Index, mtu); err != nil {
+		if err := m.up(d.Index, mtu); err != nil {
 			return err
 		}
 	}

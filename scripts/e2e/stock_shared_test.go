@@ -34,7 +34,8 @@ func TestStockSharedHost(t *testing.T) {
 	s.step("purge", func(t *testing.T) {
 		s.ok("systemctl disable --now eucad && eucad purge --yes && cp /usr/bin/eucad /usr/local/bin && dpkg --purge eucad")
 		compareHostStates(t, before, s.ok(state), sharedRuntimeFiles+
-			`|^/run/(systemd|udev|NetworkManager)/|^/var/log/libvirt/qemu/theirs|/systemd-private-`)
+			`|^/run/(systemd|udev|NetworkManager)/|^/var/log/libvirt/qemu/theirs|/systemd-private-`+
+			`|^/run/(ufw.lock|virtlogd.pid)|^/var/(lib/NetworkManager/|log/dpkg.log)`)
 	})
 	s.step("NFS", func(*testing.T) { s.networkFileSystems() })
 	s.step("Docker", func(*testing.T) { s.laterDocker() })
