@@ -6,6 +6,8 @@ import (
 	"runtime/metrics"
 	"sync"
 	"time"
+
+	"eucad/store/base/tick"
 )
 
 const (
@@ -54,8 +56,8 @@ func tuneGC() (stop func()) {
 	done := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {
-		ticker := time.NewTicker(gcPeriod)
-		defer ticker.Stop()
+		ticks, stop := tick.Clock.Tick(gcPeriod)
+		defer stop()
 		var t gcTuner
 		started := time.After(idleTime) // a start leaves garbage, but is too short to count as busy
 		collected, current := nextCollection(), idleGCPercent
@@ -64,7 +66,7 @@ func tuneGC() (stop func()) {
 			select {
 			case <-done:
 				return
-			case <-ticker.C:
+			case <-ticks:
 				becameIdle = t.tick(sumMetrics("/gc/heap/allocs:bytes"))
 			case <-started:
 				becameIdle = t.busyFor == 0

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"eucad/store/base/platform"
+	"eucad/store/base/tick"
 )
 
 const (
@@ -40,7 +41,7 @@ func startStallDetector() *stallDetector {
 
 func (d *stallDetector) run() {
 	d.tick(uptime())
-	time.AfterFunc(tickEvery, d.run)
+	time.AfterFunc(tick.Until(tickEvery), d.run)
 }
 
 func (d *stallDetector) tick(now time.Duration) {

@@ -41,6 +41,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store/base/file"
 	"eucad/store/base/metric"
+	"eucad/store/base/tick"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 )
@@ -259,13 +260,14 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 	if c.Hypervisor != "sim" {
 		lending.Inhibit = lend.InhibitSleep
 	}
+	lending.Clock = tick.Clock
 	if h.lender, err = lend.Open(ctx, lending); err != nil {
 		return err
 	}
 	no := node.Options{Name: h.name, Dir: h.dir, Report: o.report, Image: o.image, Leased: o.leased, Volumes: o.volumes,
 		Moves: o.moves, Traffic: o.traffic, Flows: o.flows, Roles: o.roles, Hosts: o.tunnels.follow, Lender: h.lender}
 	h.openNames(c, o.dns)
-	no.Names = h.names
+	no.Names, no.Clock = h.names, tick.Clock
 	if c.Hypervisor == "sim" {
 		no.Network, err = h.openSim(o)
 	} else {
