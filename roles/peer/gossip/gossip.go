@@ -61,6 +61,7 @@ type Meta struct {
 	Addr    string `json:"a,omitempty"` // of its Server, host:port
 	Up      string `json:"u,omitempty"` // of a head: where its front end's Server is
 	Version string `json:"v,omitempty"` // of eucad
+	Pausing bool   `json:"p,omitempty"` // it is about to leave, and will return by itself
 }
 
 // A Member is a host that seems to be there.
@@ -413,7 +414,7 @@ func (d *delegate) note(n *memberlist.Node, there bool) {
 	default:
 		delete(d.members, c.Name)
 		d.losses++
-		if len(d.lost) < maxLost {
+		if m, _ := parseMember(&c); !m.Pausing && len(d.lost) < maxLost {
 			d.lost[c.Name] = lost{c.Address(), time.Now()}
 		}
 	}

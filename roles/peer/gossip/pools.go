@@ -8,9 +8,11 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"eucad/roles/loop"
 	"eucad/roles/peer"
 )
 
@@ -28,6 +30,10 @@ type Pools struct {
 	mu       sync.Mutex
 	lan, wan pool
 	up       string // that a head tells its zone
+
+	paused       bool // see SetPaused
+	searchEnd    time.Time
+	pauseChanged loop.Signal
 }
 
 // A pool is one that a host is in, or will be in, or not.
@@ -56,7 +62,7 @@ type PoolOptions struct {
 // OpenPools joins the pools that the options give the keys of. Others are
 // looked for in Run, at the addresses that Seeds says.
 func OpenPools(o PoolOptions) (*Pools, error) {
-	p := &Pools{opt: o,
+	p := &Pools{opt: o, pauseChanged: make(loop.Signal, 1),
 		lan: pool{id: o.Identity, port: lanPort, keys: o.Welcome.LAN, opened: make(chan struct{})},
 		wan: pool{id: o.Identity, port: wanPort, keys: o.Welcome.WAN, opened: make(chan struct{})},
 	}
@@ -144,6 +150,7 @@ func (l *pool) seed(all []netip.AddrPort) {
 
 // Find returns where the Server of a host may be: gossip is a hint.
 func (p *Pools) Find(id peer.Identity) []string {
+	p.noteSearch()
 	var out []string
 	for _, pool := range p.all() {
 		for _, m := range pool.Members() {
@@ -206,7 +213,11 @@ func (p *Pools) Run(ctx context.Context) error {
 			case <-ctx.Done():
 				return nil
 			}
-			if err := l.gossip.Run(ctx); err != nil && ctx.Err() == nil {
+			run := l.gossip.Run
+			if l == &p.lan && l.id.Role == peer.Node {
+				run = p.runPausable
+			}
+			if err := run(ctx); err != nil && ctx.Err() == nil {
 				return fmt.Errorf("gossip: %w", err)
 			}
 			return nil
