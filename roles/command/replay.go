@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/roles/replay"
+	"eucad/roles/replay/borrow"
 	"eucad/roles/replay/report"
 	"eucad/roles/replay/trace"
 	"eucad/store/base/clock"
@@ -28,9 +29,11 @@ func replayCommand() *cli.Command {
 		Name:  "replay",
 		Usage: "run a trace through the real store and policy code in virtual time, and compare policies",
 		Description: "Replay needs neither root nor a running cloud. The same inputs and seed give the same output.\n" +
-			"With --from-backup it starts from a real cloud's nodes and instances; it only reads the backup.\n\n" +
+			"With --from-backup it starts from a real cloud's nodes and instances; it only reads the backup.\n" +
+			"With --batch-log it reports what eucad could borrow from a batch system, and how long jobs would wait.\n\n" +
 			"Examples:\n" +
 			"  eucad replay --trace trace.csv --nodes nodes.csv --policy site.star --report report.html\n" +
+			"  eucad replay --batch-log jobs.txt\n" +
 			"  eucad replay --generate --seed 1-10 --warm-up 8h --duration 1d --policy spread --policy greedy",
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "trace", Usage: "`FILE` of VM requests, which may be compressed"},
@@ -72,7 +75,7 @@ func replayCommand() *cli.Command {
 			jsonFlag,
 			&cli.BoolFlag{Name: "generate",
 				Usage: "generate a trace for each seed from the options below; --duration lifts the default of --vms"},
-		}, workloadFlags()...),
+		}, append(workloadFlags(), batchLogFlags()...)...),
 		Action: runReplay,
 	}
 }
@@ -80,11 +83,17 @@ func replayCommand() *cli.Command {
 func runReplay(c *cli.Context) (err error) {
 	// The controllers log each change of state, as in a live cloud.
 	defer slog.SetLogLoggerLevel(slog.SetLogLoggerLevel(slog.LevelWarn))
+	if c.IsSet("batch-log") { // migrations to nodes that close fail routinely
+		slog.SetLogLoggerLevel(slog.LevelError)
+	}
 	defer func() {
 		if err != nil && c.Context.Err() != nil {
 			err = errors.New("the replay was interrupted")
 		}
 	}()
+	if onlyBatchLog(c) {
+		return estimateBorrowing(c)
+	}
 	e, err := newExperiment(c)
 	if err != nil {
 		return err
@@ -98,6 +107,7 @@ func runReplay(c *cli.Context) (err error) {
 		summary.Caveats = append(summary.Caveats,
 			"All seeds replay the same trace, so the figures hold only for it. --generate draws a trace for each seed.")
 	}
+	summary.Caveats = append(summary.Caveats, batchCaveats(e.Options, results[0])...)
 	return errors.Join(writeReplay(c, e.Options, results, summary), policyFailures(e.Policies, summary))
 }
 
@@ -165,6 +175,7 @@ func replayOptions(c *cli.Context) (o replay.Options, err error) {
 		SpotShare: c.Float64("spot-share"), SpotMaxPrice: c.Float64("spot-max-price"),
 		RetryFor: c.Duration("retry-for"), Duration: c.Duration("duration"), WarmUp: c.Duration("warm-up"),
 		LifetimeHints: c.Bool("lifetime-hints"), HintError: c.Float64("hint-error"),
+		Batch: borrow.Options{After: c.Duration("borrow-after"), MaxNodes: c.Int("borrow-max")},
 		Provenance: replay.Provenance{Version: version(), Inputs: []replay.Input{},
 			Command: append([]string{"eucad"}, c.Lineage()[1].Args().Slice()...)},
 	}
@@ -177,8 +188,8 @@ func replayOptions(c *cli.Context) (o replay.Options, err error) {
 		return o, errors.New("--gpus needs --format openb: other traces have no GPU columns")
 	case from != "":
 		o.Backup = &replay.Backup{At: from, Dir: dir(c), KeyFile: c.String("key")}
-	case !c.Bool("generate") && (c.String("trace") == "" || c.String("nodes") == ""):
-		return o, errors.New("replay needs --trace FILE and --nodes FILE, or --generate, or --from-backup FILE")
+	case !c.Bool("generate") && c.String("batch-log") == "" && (c.String("trace") == "" || c.String("nodes") == ""):
+		return o, errors.New("replay needs --trace FILE and --nodes FILE, or --generate, --from-backup or --batch-log")
 	case c.IsSet("key"):
 		return o, errors.New("--key needs --from-backup")
 	}
@@ -212,7 +223,8 @@ func checkReplayOutput(c *cli.Context, flag string) error {
 	if output.IsDir() {
 		return fmt.Errorf("--%s %s is a directory; name a file", flag, file)
 	}
-	inputs := []string{c.String("trace"), c.String("nodes"), c.String("from-backup"), c.String("key")}
+	inputs := []string{c.String("trace"), c.String("nodes"), c.String("from-backup"), c.String("key"),
+		c.String("batch-log")}
 	for _, name := range append(inputs, c.StringSlice("policy")...) {
 		if input, err := os.Stat(name); err == nil && os.SameFile(input, output) {
 			return fmt.Errorf("--%s %s would overwrite an input of this replay", flag, file)
@@ -239,7 +251,10 @@ func newExperiment(c *cli.Context) (*replay.Experiment, error) {
 	if e.Parallel < 1 {
 		return nil, errors.New("--parallel must be at least 1")
 	}
-	return e, errors.Join(readNodeList(c, e), readWorkload(c, e), readPolicies(c, e))
+	if err := errors.Join(readNodeList(c, e), readWorkload(c, e), readPolicies(c, e)); err != nil {
+		return nil, err
+	}
+	return e, addBatchNodes(c, &e.Options)
 }
 
 func runExperiment(c *cli.Context, e *replay.Experiment) (_ []replay.Result, err error) {

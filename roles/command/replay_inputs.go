@@ -115,7 +115,7 @@ func readWorkload(c *cli.Context, e *replay.Experiment) error {
 		seeded.Seed = seed
 		return seeded.Generate()
 	}
-	if c.String("nodes") == "" && e.Options.Backup == nil {
+	if c.String("nodes") == "" && e.Options.Backup == nil && c.String("batch-log") == "" {
 		e.Options.Nodes, err = nodesFor(c, w)
 	}
 	return err

@@ -35,7 +35,7 @@ func slurmCommand() *cli.Command {
 					&cli.DurationFlag{Name: "idle", Value: 5 * time.Minute,
 						Usage: "return a node that has been empty for this `DURATION`"},
 				},
-				Action: borrow,
+				Action: runBorrower,
 			},
 			{Name: "prolog", Usage: "open this node for a placeholder, or empty it for any other job (Slurm's hook runs this)",
 				Action: func(c *cli.Context) error { return hook.Prolog(c.Context) }},
@@ -45,7 +45,7 @@ func slurmCommand() *cli.Command {
 	}
 }
 
-func borrow(c *cli.Context) error {
+func runBorrower(c *cli.Context) error {
 	client := admin.NewClient(dir(c))
 	b := slurm.Borrower{Min: c.Int("min"), Max: c.Int("max"), Idle: c.Duration("idle"), Options: c.Args().Slice(),
 		Slurm: slurm.Exec, Cloud: func(ctx context.Context) (state admin.Borrowing, err error) {

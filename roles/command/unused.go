@@ -10,12 +10,12 @@ import (
 
 // dependencies lists the options that have no effect without any of some others, or with any of them. Releases have
 // accepted these command lines, so they get a warning and no error.
-var dependencies = []struct{ command, options, without, with string }{
+var dependencies = []struct{ command, options, without, with, unless string }{
 	{command: "credentials", options: "env", with: "json"},
 	{command: "credentials", options: "write profile", with: "json env"},
 	{command: "doctor", options: "cloud libvirt", with: "firewall"},
 	{command: "instances", options: "all-accounts", with: "account"},
-	{command: "replay", options: "cpu-overcommit memory-overcommit", without: "nodes generate"},
+	{command: "replay", options: "cpu-overcommit memory-overcommit", without: "nodes generate", unless: "batch-log"},
 	{command: "replay", options: "format", without: "trace"},
 	{command: "replay", options: "spot-share spot-max-price retry-for lifetime-hints", without: "trace generate"},
 	{command: "replay", options: "jitter", without: "boot-time shutdown-time migration-time"},
@@ -23,7 +23,8 @@ var dependencies = []struct{ command, options, without, with string }{
 	{command: "replay", options: "hint-error", without: "lifetime-hints"},
 	{command: "replay", options: "vms per-hour daily-cycle lifetime distribution sizes spot accounts",
 		without: "generate"},
-	{command: "replay", options: "node-size load", without: "generate", with: "nodes from-backup"},
+	{command: "replay", options: "node-size", without: "generate", with: "nodes from-backup", unless: "batch-log"},
+	{command: "replay", options: "load", without: "generate", with: "nodes from-backup batch-log"},
 	{command: "restore", options: "database-password-file", with: "bucket volume"},
 }
 
@@ -81,7 +82,7 @@ func warnOfDependencies(c *cli.Context) {
 	for _, d := range dependencies {
 		with, without := strings.Fields(d.with), strings.Fields(d.without)
 		for name := range strings.FieldsSeq(d.options) {
-			if d.command != c.Command.Name || !isOn(name) {
+			if d.command != c.Command.Name || !isOn(name) || d.unless != "" && isOn(d.unless) {
 				continue
 			}
 			if i := slices.IndexFunc(with, isOn); i >= 0 {

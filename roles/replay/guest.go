@@ -21,6 +21,7 @@ type node struct {
 	closed   bool // a workstation that takes no guests; it counts as no capacity
 	failed   bool
 	failedAt time.Duration
+	eviction *event // see scheduleEviction
 }
 
 // A vm is a request of the trace, or an instance of the backup.
@@ -158,9 +159,11 @@ func (r *run) observe(v *vm, was phase, host *node) {
 	}
 	if v.host != nil {
 		r.meter.occupy(v.host, v, -1)
+		r.guestsChanged(v.host)
 	}
 	if host != nil {
 		r.meter.occupy(host, v, 1)
+		r.guestsChanged(host)
 	}
 	r.loadChanged(v.host != nil)
 	v.host = host
@@ -239,8 +242,8 @@ func (r *run) migrate(ctx context.Context, v *vm) error {
 		return err
 	}
 	s := plan.Status{ID: i.ID, Boot: i.Boot, Since: i.Since, State: hyper.Running}
-	if to := r.byName[i.Next()]; to == nil || to.failed {
-		s.Stays = &cloud.Other{Node: i.Next(), Why: "it has failed"}
+	if to := r.byName[i.Next()]; to == nil || to.failed || to.closed {
+		s.Stays = &cloud.Other{Node: i.Next(), Why: "it has failed or closed"}
 		return r.control.ReportOnce(ctx, i.Node, s)
 	}
 	s.Lease = root.Epoch + 1 // the source has passed it on

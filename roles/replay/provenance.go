@@ -14,7 +14,7 @@ type Provenance struct {
 
 // An Input is a file that a replay has read.
 type Input struct {
-	Kind   string `json:"kind"` // "trace", "nodes", "policy" or "backup"
+	Kind   string `json:"kind"` // "trace", "nodes", "policy", "batch-log" or "backup"
 	Name   string `json:"name"`
 	SHA256 string `json:"sha256"` // of its bytes, before any decompression
 }

@@ -3,6 +3,7 @@
 // One goroutine drives everything from a queue of events. Tenants (tenant.go) launch and terminate instances in a
 // scratch store. Modelled nodes (guest.go) see each change of an instance, and send roles/frontend/control the report
 // that a real node would. The front end's periodic passes run only when they can have work (passes.go).
+// A batch system's log can open and close nodes (batch.go).
 //
 // An Experiment repeats such runs over policies and seeds, and a Summary gives their means with confidence intervals.
 package replay
@@ -21,6 +22,7 @@ import (
 	"eucad/roles/frontend/control"
 	"eucad/roles/frontend/rescue"
 	"eucad/roles/plan"
+	"eucad/roles/replay/borrow"
 	"eucad/roles/replay/trace"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -38,6 +40,8 @@ type Options struct {
 
 	Backup   *Backup // nil: an empty cloud
 	Failures []Failure
+
+	Batch borrow.Options // if it has a Log, a batch system owns those of Nodes that the log names
 
 	BootTime, ShutdownTime, MigrationTime time.Duration
 	Jitter                                float64 // varies each of these by up to this share
@@ -111,7 +115,7 @@ func (o *Options) Check() error {
 			return fmt.Errorf("the failure of node %s at %s is outside the run", f.Node, f.At)
 		}
 	}
-	return nil
+	return o.checkBatch()
 }
 
 // A run is one replay.
@@ -147,6 +151,7 @@ type run struct {
 	waiting int            // VMs that wait for preempted ones
 	movable int            // VMs on failed nodes that can fail over
 	passes  passes
+	batch   batch
 
 	arrivals int   // including those of the warm-up
 	meter    meter // its time starts after the warm-up
@@ -234,6 +239,9 @@ func (r *run) loop(ctx context.Context) error {
 		if end == 0 && r.queue.foreground > 0 {
 			end = 2 * maxTime // the last arrival, and its lifetime
 		}
+		if log := r.opt.Batch.Log; log != nil {
+			end = min(end, log.Duration())
+		}
 		e := r.queue.next(max(end, r.now()))
 		if e == nil {
 			r.advance(max(r.opt.Duration, r.now()))
@@ -298,6 +306,9 @@ func (r *run) finish(ctx context.Context) (Result, error) {
 		r.result.PolicyFailures = script.Failures()
 	}
 	r.meter.summarise(&r.result)
+	if r.batch.model != nil {
+		r.result.Batch = new(r.batch.model.Finish(r.now()))
+	}
 	err := errors.Join(r.listStranded(ctx), r.countMissingSlots(ctx))
 	return r.result, err
 }

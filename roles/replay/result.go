@@ -1,5 +1,7 @@
 package replay
 
+import "eucad/roles/replay/borrow"
+
 // A Result is the outcome of one replay. It depends only on the inputs and the seed.
 type Result struct {
 	Policy string `json:"policy"`
@@ -57,6 +59,8 @@ type Result struct {
 	Down       []Down `json:"down,omitempty"`
 
 	MissingSlots int `json:"missing_slots"` // of the backup's Capacity Reservations, at the end
+
+	Batch *borrow.Result `json:"batch,omitempty"` // only with a batch log
 
 	// Series has one Sample for each StepSeconds of virtual time, and at most MaxSamples.
 	StepSeconds float64  `json:"step_seconds"`

@@ -107,7 +107,7 @@ func (r *run) setUp(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.scheduleFailures(ctx, nodes)
+	return errors.Join(r.setUpBatch(ctx), r.scheduleFailures(ctx, nodes))
 }
 
 // addNodes stores the nodes of the options, and returns all nodes by name.

@@ -94,6 +94,9 @@ func (r *Result) figures(codes []string) map[string]float64 {
 	for _, code := range codes {
 		all["rejections."+code] = float64(r.Rejections[code])
 	}
+	if r.Batch != nil {
+		maps.Copy(all, r.Batch.Figures())
+	}
 	if r.GPUs > 0 {
 		all["gpu_hours"], all["gpu_utilisation"] = r.GPUHours, r.GPUUtilisation
 	}

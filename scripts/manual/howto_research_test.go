@@ -12,6 +12,9 @@ import (
 var researchHowTos = []howTo{
 	{page: "docs/research/replay.md", after: "grep -o '<svg' report.html; grep sha256 result.json; tail -1 events.csv",
 		want: `spread +powersave.*<svg.*sha256.*terminated`},
+	{page: "docs/research/borrowing.md",
+		before: `sacct() { printf 'JobID|Start|End|NodeList\n1|1800000000|1800000590|a\n2|1800004200|1800004300|a\n'; }`,
+		want:   `borrowed node-hours +1\.0\n.*POLICY.*with guests`},
 	{page: "docs/research/tutorial.md", before: "start_cloud; launch", after: `launch; eucad explain "$instance"`,
 		want: `failed over +1\n.*POLICY +bestfit\.star\n.*policy bestfit\.star`},
 }

@@ -25,6 +25,9 @@ const (
 	commandTime = 30 * time.Second
 )
 
+// Partition and BorrowEvery are what eucad replay must know to model a Borrower.
+const Partition, BorrowEvery = partition, borrowEvery
+
 // A Client runs one of Slurm's commands, and returns its output.
 type Client func(ctx context.Context, command string, args ...string) (string, error)
 

@@ -75,7 +75,10 @@ func notes(s replay.Summary) (all []string) {
 
 // provenance returns labels and values.
 func provenance(s replay.Summary) [][2]string {
-	p := s.Policies[0].Runs[0].Provenance
+	return provenanceLines(s.Policies[0].Runs[0].Provenance)
+}
+
+func provenanceLines(p replay.Provenance) [][2]string {
 	var words []string
 	plain := regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 	for _, word := range p.Command {

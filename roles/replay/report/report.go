@@ -125,6 +125,7 @@ func measures(s replay.Summary) []measure {
 		{"Instances still down", "stranded", 0, lowest | optional},
 		{"Reserved slots missing", "missing_slots", 0, lowest | optional},
 	}...)
+	all = append(all, batchPageMeasures(s)...)
 	return slices.DeleteFunc(all, func(m measure) bool {
 		return m.flags&optional != 0 &&
 			!slices.ContainsFunc(s.Policies, func(p replay.PolicySummary) bool { return p.Means[m.figure].Mean != 0 })

@@ -67,7 +67,7 @@ func (m measure) text(e replay.Estimate, difference bool) string {
 		switch {
 		case m.flags&percent != 0:
 			return digits + "%"
-		case strings.HasPrefix(m.figure, "wait_seconds"):
+		case strings.Contains(m.figure, "wait_seconds"):
 			return digits + "s"
 		}
 		return digits
@@ -116,5 +116,5 @@ func textMeasures(s replay.Summary, whatIf bool) []measure {
 			{"reserved slots missing", "missing_slots", 0, 0},
 		}...)
 	}
-	return all
+	return append(all, batchMeasures(s)...)
 }

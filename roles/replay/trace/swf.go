@@ -14,19 +14,29 @@ const swfFields = 18
 // The status of a line that describes a part of a job's execution is from swfContinued to swfLastFailed.
 const swfContinued, swfLastFailed = 2, 4
 
+const swfCancelled = 5
+
 // A job is a line of the Standard Workload Format. Unknown values are -1.
 type job struct {
-	id, user                  string
+	id, user, waited          string
 	submitted, ran, perCPUKiB float64
 	cpus, status, line        int
 }
 
 // readSWF reads version 2.2 of the Standard Workload Format. Each job becomes one VM.
 func readSWF(t *text, r *Reader) error {
+	return eachJob(t, r, func(_, _ string) {}, func(j job) error { return j.addTo(r) })
+}
+
+// eachJob passes each header comment to header, and each job to add.
+func eachJob(t *text, r *Reader, header func(name, value string), add func(job) error) error {
 	// With the header "Preemption: Yes" a split job has only the lines of its parts. With "Double" it also has a summary.
 	onlyParts := false
 	t.onComment = func(line string) {
-		if name, value, _ := strings.Cut(line, ":"); strings.EqualFold(strings.Trim(name, "; \t"), "Preemption") {
+		name, value, _ := strings.Cut(line, ":")
+		name = strings.Trim(name, "; \t")
+		header(name, value)
+		if strings.EqualFold(name, "Preemption") {
 			onlyParts = strings.EqualFold(strings.TrimSpace(value), "Yes")
 		}
 	}
@@ -62,14 +72,14 @@ func readSWF(t *text, r *Reader) error {
 			r.note(t.Line, "partial executions that are joined with the rest of their job")
 			continued[j.id] = j
 		default:
-			if err := j.addTo(r); err != nil {
+			if err := add(j); err != nil {
 				return err
 			}
 		}
 	}
 	byLine := func(a, b job) int { return cmp.Compare(a.line, b.line) }
 	for _, j := range slices.SortedFunc(maps.Values(continued), byLine) {
-		if err := j.addTo(r); err != nil {
+		if err := add(j); err != nil {
 			return err
 		}
 	}
@@ -95,7 +105,7 @@ func readJob(t *text, f []string) (job, error) {
 	if perCPUKiB <= 0 {
 		perCPUKiB = usedKiB
 	}
-	return job{f[0], f[11], submitted, ran, perCPUKiB, cpus, status, t.Line}, t.err
+	return job{f[0], f[11], f[2], submitted, ran, perCPUKiB, cpus, status, t.Line}, t.err
 }
 
 func (j job) addTo(r *Reader) error {

@@ -38,6 +38,7 @@ type text struct {
 	stopped func() error
 
 	onComment func(line string) // optional; words calls it
+	again     string            // if not empty, the last line, which next returns once more
 }
 
 // fromText adapts the parser of a text format.
@@ -139,6 +140,10 @@ func splitLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 
 // next returns the next line, or io.EOF.
 func (t *text) next() (string, error) {
+	if line := t.again; line != "" {
+		t.again = ""
+		return line, nil
+	}
 	more := t.lines.Scan()
 	// The error comes first, because the last line before it may be incomplete.
 	if err := t.lines.Err(); err != nil || t.stopped() != nil {
