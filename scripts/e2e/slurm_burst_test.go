@@ -148,11 +148,11 @@ func TestSlurmBurstingGuest(t *testing.T) {
 	}
 	disk := debianDisk(t, b.dir, "--include", "slurmd,munge,python3-boto3")
 	b.setUp(b.cloud.ok("eucad", "image", "import", "--name", "slurm", disk), "t2.small",
-		"s/CPUs=2 RealMemory=3500/CPUs=1 RealMemory=1500/; s/SuspendTime=10/SuspendTime=30/")
-	out := b.controller.ok("sh", "-ec", "cd /\n"+doctest.Script(t, burstPage, "Run a job")+`
+		"s/CPUs=2 RealMemory=3500/CPUs=1 RealMemory=1500/; s/SuspendTime=10/SuspendTime=30/; s/=600/=1800/")
+	out, err := b.controller.within(3*patience, "sh", "-ec", "cd /\n"+doctest.Script(t, burstPage, "Run a job")+`
 		srun -p cloud -w cloud1 sh -c 'cat /sys/class/dmi/id/sys_vendor; ! ip route get 169.254.169.254 uid 1000 2>&1'`)
-	if !regexp.MustCompile(`(?ms)^cloud1$.*^Amazon EC2$.*Permission denied`).MatchString(out) {
-		t.Errorf("the jobs printed %q", out)
+	if err != nil || !regexp.MustCompile(`(?ms)^cloud1$.*^Amazon EC2$.*Permission denied`).MatchString(out) {
+		t.Fatalf("the jobs printed %q; error %v", out, err)
 	}
 	b.awaitInstances("cloud1", "terminated")
 }
