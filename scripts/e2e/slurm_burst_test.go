@@ -55,7 +55,7 @@ func (b *burstLab) setUp(image, instanceType, edits string) {
 	b.controller.ok("sh", "-ec", `
 		sed "s/SuspendTime=300/SuspendTime=10/; s/SuspendTimeout=150/SuspendTimeout=5/; $1" \
 			../../docs/examples/slurm/slurm.conf | ../lab.d/slurm configure $0 ctl 192.168.40.9
-		sed -i /SlurmdLogFile/d $0/slurm.conf
+		sed -i '/SlurmdLogFile/d; s,^\(SlurmdSpoolDir=\).*,\1/run/slurmd-%n,' $0/slurm.conf
 		../lab.d/slurm client $0`, b.slurmDir, edits)
 	steps := strings.NewReplacer("/etc/munge", b.slurmDir, "c5.large", instanceType).
 		Replace(doctest.Script(b.t, burstPage, "Set it up"))
