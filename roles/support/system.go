@@ -13,6 +13,8 @@ import (
 	"runtime"
 	"strings"
 	"time"
+
+	"eucad/store/base/distro"
 )
 
 const (
@@ -28,7 +30,7 @@ func System(dir, version string) []Source {
 		{Name: "versions.txt", Write: func(ctx context.Context, w io.Writer) error {
 			fmt.Fprintf(w, "eucad %s, %s\nclock: %s\n", version, runtime.Version(), time.Now().Format(time.RFC3339))
 			commands := []string{"uname -srvm", "cat /etc/os-release"}
-			for _, program := range []string{"libvirtd", "virtqemud", "qemu-system-x86_64", "/usr/libexec/qemu-kvm"} {
+			for program := range strings.FieldsSeq("libvirtd virtqemud " + distro.Host().Get("qemu-program")) {
 				if _, err := exec.LookPath(program); err == nil { // no host has all of them
 					commands = append(commands, program+" --version")
 				}
