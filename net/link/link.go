@@ -146,6 +146,15 @@ func (c *Conn) Down(index uint32) error {
 	return nil
 }
 
+// Rename renames a device that is down.
+func (c *Conn) Rename(index uint32, name string) error {
+	rename := &rtnetlink.LinkMessage{Index: index, Attributes: &rtnetlink.LinkAttributes{Name: name}}
+	if err := effect("rename", "a device", func() error { return c.rt.Link.Set(rename) }); err != nil {
+		return fmt.Errorf("rename device %d to %s: %w", index, name, err)
+	}
+	return nil
+}
+
 // Move moves the device of that name into another namespace.
 func (c *Conn) Move(name string, to *NS) error {
 	d, ok, err := c.Device(name)

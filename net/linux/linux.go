@@ -397,6 +397,7 @@ func (f *Fabric) Apply(ctx context.Context, c fabric.Config) error {
 		}
 	}
 	f.byPort = ports
+	errs = append(errs, f.sweepDetached())
 	errs = append(errs, f.joinPeers(), f.filter(), f.outside.apply(f.routers), f.sweep(), f.sweepNodes(c))
 	f.applySites(ctx, c, changed)
 	return errors.Join(errs...)

@@ -55,6 +55,7 @@ type router struct {
 	cidrs    map[netip.Prefix]bool  // that lead nowhere but to ports
 	ports    map[string]fabric.Port // by id, as applied
 	taps     map[string]uint32      // index by port id, of those in the namespace
+	detached []string               // see detachTap
 	ways     map[way]link.Route
 	peers    map[string]uint32   // index by name, of devices towards peers; nil: not known
 	held     holders             // of addresses, as applied

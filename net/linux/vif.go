@@ -36,14 +36,14 @@ func (r *router) takeVif(p fabric.Port) error {
 // dropPort takes the device of a port out of service. A vif can't be deleted, and goes when its
 // guest lets go of it.
 func (r *router) dropPort(name string) error {
-	if !r.f.opt.Vifs {
-		return r.links.Delete(name)
-	}
 	d, ok, err := r.links.Device(name)
 	if err != nil || !ok {
 		return err
 	}
-	if d.Kind == "veth" { // of a load balancer's node
+	if !r.f.opt.Vifs && d.Kind == "tun" && d.Carrier {
+		return r.detachTap(d)
+	}
+	if !r.f.opt.Vifs || d.Kind == "veth" { // a veth is that of a load balancer's node
 		return r.links.Delete(name)
 	}
 	return r.links.Down(d.Index)
