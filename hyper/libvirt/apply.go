@@ -48,7 +48,7 @@ func (d *Driver) Apply(ctx context.Context, m hyper.Machine) error {
 // applyRunning makes a running machine do what m.Power says.
 func (d *Driver) applyRunning(ctx context.Context, m hyper.Machine, dom golibvirt.Domain) error {
 	// First of all, for eucad may have made them anew: QEMU does next to nothing while it waits for a disk.
-	if err := d.lendSockets(ctx, m); err != nil && m.Power != hyper.Cut {
+	if err := errors.Join(d.confineRunning(ctx, m, dom), d.lendSockets(ctx, m)); err != nil && m.Power != hyper.Cut {
 		return err
 	}
 	if done, err := d.continueStart(ctx, m, dom); done {

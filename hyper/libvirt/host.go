@@ -230,7 +230,7 @@ func (d *Driver) explain(ctx context.Context, m hyper.Machine, err error) error 
 			}
 		}
 	}
-	return nil
+	return explainSELinux()
 }
 
 // An account is the user and group that a process runs as.

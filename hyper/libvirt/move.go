@@ -18,6 +18,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
+	"eucad/hyper/selinux"
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
 )
@@ -152,12 +153,15 @@ func (d *Driver) sendState(ctx context.Context, id string, dom golibvirt.Domain,
 	}
 	path := filepath.Join(d.sockets, stateSocket+"dest."+id)
 	os.Remove(path) // of an eucad that died
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
+	l, err := selinux.Listen(path)
 	if err != nil {
 		return err
 	}
 	defer l.Close()
 	if err := l.SetDeadline(time.Now().Add(moveTime)); err != nil {
+		return err
+	}
+	if err := d.labelForGuest(ctx, dom, path); err != nil {
 		return err
 	}
 	if err := errors.Join(os.Chmod(path, 0o600), os.Chown(path, int(qemu.uid), int(qemu.gid))); err != nil {
@@ -413,6 +417,9 @@ func (d *Driver) receiveState(ctx context.Context, id string, dom golibvirt.Doma
 		return err
 	}
 	defer os.RemoveAll(dir)
+	if err := d.labelForGuest(ctx, dom, dir); err != nil {
+		return err
+	}
 	if err := os.Chown(dir, int(qemu.uid), int(qemu.gid)); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	"eucad/hyper/selinux"
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
 )
@@ -28,6 +29,8 @@ type made struct {
 	Machine hyper.Machine
 	// Made are the paths of the disks that the driver made, and so removes.
 	Made []string
+	// Level is the machine's SELinux level on this host, once it has run with eucad's module.
+	Level selinux.Level `json:",omitempty"`
 }
 
 // state is the content of state.json.

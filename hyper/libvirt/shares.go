@@ -94,6 +94,9 @@ func (d *Driver) create(ctx context.Context, x *libvirtxml.Domain, m hyper.Machi
 	if err := useSecureFirmware(x, m); err != nil {
 		return err
 	}
+	if err := d.confine(ctx, x, m); err != nil {
+		return err
+	}
 	release, err := d.addTPM(ctx, x, m)
 	if err != nil {
 		return err

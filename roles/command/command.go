@@ -49,6 +49,9 @@ type Program struct {
 	// AcceptStorage makes a stopped front end use its objects, images or bucket as they are.
 	AcceptStorage func(ctx context.Context, c config.Config, which string) error
 
+	// RepairLabels sets the SELinux labels of a node's files, and returns how many were wrong.
+	RepairLabels func(dir string) (int, error)
+
 	// SimulatorOnly refuses hostCommands, whose functions above may then be nil.
 	SimulatorOnly bool
 }
@@ -91,7 +94,7 @@ func newApp(out io.Writer, p Program) *cli.App {
 			databaseCommand(p), consoleCommand(), ssoCommand(), credentialsCommand(), deletionsCommand(), doctorCommand(p),
 			selfTestCommand(),
 			automationCommand(), cdkTemplateCommand(), recycleBinCommand(), siteNetworkCommand(), slurmCommand(),
-			eventsCommand(), explainCommand(), frontEndCommand(), reportCommand(p),
+			eventsCommand(), explainCommand(), frontEndCommand(), reportCommand(p), selinuxCommand(p),
 			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),
 			metricsCommand(), nodeCommand(p), orphanCommand(), printCommand(), purgeCommand(p), pxeCommand(),
 			replayCommand(), restoreCommand(p), setupCommand(), shutdownCommand(p.ShutDown), slaCommand(), storageCommand(p),

@@ -17,7 +17,8 @@ var commandTasks = []task{
 	{"Get started", "sim setup credentials console image cdk-template"},
 	{"Manage tenants", "account sso site-network instances instance usage sla"},
 	{"Add and maintain hosts",
-		"install token pxe node slurm automation upgrade frontend database ca volume shutdown-guests uninstall purge"},
+		"install token pxe node slurm automation upgrade frontend database ca volume setup-selinux " +
+			"shutdown-guests uninstall purge"},
 	{"Monitor and troubleshoot", "doctor selftest top explain events tasks audit members metrics check report"},
 	{"Back up and recover", "backup restore recycle-bin orphan storage deletions"},
 	{"Study scheduling policies", "trace replay"},

@@ -9,7 +9,7 @@ import (
 
 // hostCommands work on a real host or install one. The others simulate, or only call a running eucad.
 var hostCommands = []string{"backup", "check", "database", "doctor", "install", "purge", "pxe", "restore", "setup",
-	"report", "shutdown-guests", "slurm", "storage", "uninstall", "upgrade"}
+	"report", "setup-selinux", "shutdown-guests", "slurm", "storage", "uninstall", "upgrade"}
 
 // refuseHostCommands makes them fail before they change anything.
 func refuseHostCommands(commands []*cli.Command) {

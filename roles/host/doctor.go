@@ -21,7 +21,6 @@ import (
 	"eucad/hyper/libvirt"
 	"eucad/hyper/pci"
 	"eucad/net/linux"
-	"eucad/roles/command/deploy"
 	"eucad/roles/config"
 	"eucad/store/base/distro"
 	"eucad/store/base/trouble"
@@ -55,7 +54,6 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 		{[]string{"frontend", "node"}, lookAtTools},
 		{[]string{"cluster", "node"}, lookAtKernel},
 		{[]string{"node"}, func(say func(bool, string, string)) { lookAtHypervisor(ctx, say) }},
-		{[]string{"node"}, lookAtSELinux},
 		{[]string{"node"}, func(say func(bool, string, string)) { lookAtLibvirt(ctx, c, say) }},
 	} {
 		has := func(role string) bool { return role == "all" || slices.Contains(need.roles, role) }
@@ -65,6 +63,7 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 	}
 	isNode := len(c.Roles) == 0 || slices.Contains(c.Roles, "all") || slices.Contains(c.Roles, "node")
 	if c.Hypervisor != "sim" && isNode && os.Geteuid() == 0 {
+		out = append(out, checkSELinux(ctx, c)...)
 		out = append(out, checkCgroups())
 		if !jobsHaveDevices() {
 			out = append(out, checkPCI(pci.System, c.PCIDevices)...)
@@ -114,11 +113,6 @@ func lookAtKernel(say func(bool, string, string)) {
 	if !linux.KernelHasIPv6() {
 		say(true, "IPv6 is disabled in the kernel: guests here get only IPv4, also in VPCs with IPv6", "")
 	}
-}
-
-func lookAtSELinux(say func(bool, string, string)) {
-	f := deploy.CheckSELinux(os.DirFS("/"))
-	say(f.OK, f.What, f.Fix)
 }
 
 func lookAtHypervisor(ctx context.Context, say func(bool, string, string)) {

@@ -314,6 +314,7 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 			return nil, err
 		}
 		h.driver = d
+		repairLabelsAtStart(c.Dir)
 	}
 	metadata, err := h.metadata(o)
 	if err != nil {

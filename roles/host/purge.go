@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"eucad/hyper/libvirt"
+	"eucad/hyper/selinux"
 	"eucad/net/balancer/worker"
 	"eucad/net/link"
 	"eucad/net/linux"
@@ -64,7 +65,7 @@ func Purge(ctx context.Context, c config.Config) error {
 			return err
 		}
 	}
-	return nil
+	return selinux.Remove(ctx)
 }
 
 // removeNetwork warns if the host is left routing because of eucad, or routes again without it.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	"eucad/hyper/selinux"
 	"eucad/net/sockbuf"
 	"eucad/store/base/clock"
 	"eucad/store/base/crash"
@@ -163,7 +164,7 @@ func (s *sockets) listen(id string, d hyper.Disk) (*socket, error) {
 	if err := os.Remove(d.Path); err != nil && !errors.Is(err, os.ErrNotExist) { // of an eucad that died
 		return nil, err
 	}
-	l, err := net.Listen("unix", d.Path)
+	l, err := selinux.Listen(d.Path)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"testing/fstest"
 
 	"eucad/api/admin"
+	"eucad/hyper/selinux"
 	"eucad/store/base/textfile"
 )
 
@@ -39,6 +40,7 @@ func TestChecks(t *testing.T) {
 		"routes=192.0.2.0/25":                  "public address range",
 		"selinux=0":                            "<nil>",
 		"selinux=1":                            "SELinux is enforcing",
+		"selinux=1 semodule=yes":               "<nil>",
 		"mtu=1300":                             "needs 1410",
 	} {
 		in := installation{Deployment: &Deployment{Tell: func(Progress) {}}, packages: []Package{{Kind: "deb x86_64"}}}
@@ -116,9 +118,10 @@ func TestSetUpRefusesSELinux(t *testing.T) {
 		{"node", enforcing, "EUCAD_ROLE=cluster,node", true},
 		{"no memory available", enforcing, "EUCAD_ROLE=frontend", false},
 		{"simulator", enforcing, "EUCAD_ROLE=all\nEUCAD_HYPERVISOR=sim", false},
-		{"own policy", fstest.MapFS{enforce: {Data: []byte("1")}, selinuxMarker: {}}, "EUCAD_ROLE=all", false},
+		{"own policy", fstest.MapFS{enforce: {Data: []byte("1")}, selinux.SitePolicyFile[1:]: {}}, "EUCAD_ROLE=all", false},
+		{"semodule", fstest.MapFS{enforce: {Data: []byte("1")}, selinux.Semodule[1:]: {}}, "EUCAD_ROLE=all", false},
 	} {
-		if err := tt.conf.checkSELinux(tt.root); strings.Contains(fmt.Sprint(err), "setenforce 0") != tt.refused {
+		if err := tt.conf.checkSELinux(tt.root); strings.Contains(fmt.Sprint(err), "policycoreutils") != tt.refused {
 			t.Errorf("%s: %v; want refused = %t", tt.name, err, tt.refused)
 		}
 	}

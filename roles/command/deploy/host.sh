@@ -44,6 +44,7 @@ facts() {
 	fi
 	[ ! -d /run/systemd/system ] || echo systemd=yes
 	[ -e /etc/eucad/selinux-policy-installed ] || echo "selinux=$(cat /sys/fs/selinux/enforce)"
+	[ ! -x /usr/sbin/semodule ] || echo semodule=yes
 	! systemctl -q is-active eucad || echo active=yes
 	if on_xen; then echo hypervisor=xen; elif grep -qwE 'vmx|svm' /proc/cpuinfo && [ -e /dev/kvm ]; then echo hypervisor=kvm; fi
 	echo "guests=$(find "$dir"/{node/machines,node/volumes,volumes} -maxdepth 1 -name 'i-*' -o -name 'vol-*' | wc -l)"

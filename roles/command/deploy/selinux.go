@@ -1,49 +1,60 @@
 package deploy
 
 import (
+	"cmp"
+	"context"
 	"io/fs"
+	"log/slog"
+	"os"
 	"slices"
 	"strings"
 
 	"eucad/api/admin"
+	"eucad/hyper/selinux"
+	"eucad/roles/config"
 )
 
-// selinuxMarker is a file by which an operator says that the host's policy suits eucad.
-const selinuxMarker = "etc/eucad/selinux-policy-installed"
-
 var selinuxProblem = admin.Finding{
-	What: "SELinux is enforcing, and its stock policy keeps QEMU from eucad's volume sockets and virtlogd from " +
-		"eucad's console logs, so no guest would start",
-	Fix: "run setenforce 0 and set SELINUX=permissive in /etc/selinux/config; or install a policy of your own and " +
-		"create the file /" + selinuxMarker,
+	What: "SELinux is enforcing, and semodule is missing, so eucad cannot install the policy module that guests need",
+	Fix:  "install the package policycoreutils",
 }
 
-// CheckSELinux reports whether guests can start under the SELinux mode of the host whose
-// root directory is given.
-func CheckSELinux(root fs.FS) admin.Finding {
-	mode, _ := fs.ReadFile(root, "sys/fs/selinux/enforce") // absent without SELinux
-	if strings.TrimSpace(string(mode)) != "1" {
-		return admin.Finding{OK: true, What: "SELinux is not enforcing"}
-	}
-	if _, err := fs.Stat(root, selinuxMarker); err == nil {
-		return admin.Finding{OK: true, What: "SELinux is enforcing with the site's own policy"}
-	}
-	return selinuxProblem
+// RunsGuests reports whether the settings are those of a node with real guests.
+func (c Conf) RunsGuests() bool {
+	isNode := func(role string) bool { return slices.Contains([]string{"all", "node"}, strings.TrimSpace(role)) }
+	roles := strings.Split(cmp.Or(c.Get(Variable("role")), "all"), ",")
+	return slices.ContainsFunc(roles, isNode) && c.Get(Variable("hypervisor")) != "sim"
 }
 
-// checkSELinux refuses settings that would run guests under the stock SELinux policy.
+// installSELinux installs or renews the policy module, if these settings and this host need it.
+func (c Conf) installSELinux(ctx context.Context) (changed bool, err error) {
+	if err := c.checkSELinux(os.DirFS("/")); err != nil || !c.RunsGuests() {
+		return false, err
+	}
+	changed, err = selinux.Install(ctx, cmp.Or(c.Get(Variable("dir")), config.Default().Dir))
+	if err != nil && !selinux.Enforcing() {
+		slog.Warn("guests will run only while SELinux is not enforcing", "err", err)
+		return false, nil
+	}
+	return changed, err
+}
+
+// checkSELinux refuses a node that needs the policy module and cannot install it.
 func (c Conf) checkSELinux(root fs.FS) error {
-	roles := strings.Split(c.Get(Variable("role")), ",")
-	runsGuests := slices.Contains(roles, "all") || slices.Contains(roles, "node")
-	if f := CheckSELinux(root); !f.OK && runsGuests && c.Get(Variable("hypervisor")) != "sim" {
-		return problemf("", "%s; %s", f.What, f.Fix)
+	has := func(path string) bool {
+		_, err := fs.Stat(root, path[1:])
+		return err == nil
+	}
+	mode, _ := fs.ReadFile(root, "sys/fs/selinux/enforce") // absent without SELinux
+	if string(mode) == "1" && c.RunsGuests() && !has(selinux.Semodule) && !has(selinux.SitePolicyFile) {
+		return problemf("", "%s; %s", selinuxProblem.What, selinuxProblem.Fix)
 	}
 	return nil
 }
 
-// checkSELinux is CheckSELinux for another host; see facts in host.sh.
+// checkSELinux is the same check for another host; see facts in host.sh.
 func (f facts) checkSELinux(t Target) error {
-	if f["selinux"] == "1" && t.has("node") && t.Settings["hypervisor"] != "sim" {
+	if f["selinux"] == "1" && f["semodule"] == "" && t.has("node") && t.Settings["hypervisor"] != "sim" {
 		return new(problem(selinuxProblem))
 	}
 	return nil

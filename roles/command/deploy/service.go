@@ -87,7 +87,8 @@ func SetUp(ctx context.Context, conf Conf, token string) (did string, err error)
 	if err := checkDir(conf.Get(Variable("dir"))); err != nil {
 		return "", err
 	}
-	if err := conf.checkSELinux(os.DirFS("/")); err != nil {
+	newPolicy, err := conf.installSELinux(ctx)
+	if err != nil {
 		return "", err
 	}
 	if err := conf.startLibvirt(ctx); err != nil {
@@ -112,7 +113,7 @@ func SetUp(ctx context.Context, conf Conf, token string) (did string, err error)
 	if _, err := os.Stat("/run/systemd/system"); err != nil {
 		return "eucad is enabled and will start at boot", nil
 	}
-	if did = "eucad is already running with these settings"; !ran || conf != Conf(was) || token != "" {
+	if did = "eucad is already running with these settings"; !ran || conf != Conf(was) || token != "" || newPolicy {
 		did, err = "eucad is running", systemctl(ctx, "restart")
 	}
 	if err == nil {

@@ -14,7 +14,7 @@ func Add(p command.Program) command.Program {
 	p.Report = host.Report
 	p.Backup, p.Restore = host.Backup, host.Restore
 	p.MigrateDatabase, p.AcceptStorage = host.MigrateDatabase, host.AcceptStorage
-	p.RepairStorage = host.RepairStorage
+	p.RepairStorage, p.RepairLabels = host.RepairStorage, host.RepairLabels
 	p.ShutDown, p.Purge = host.ShutDownGuests, host.Purge
 	return p
 }
