@@ -35,15 +35,26 @@ func bootStockServer(t *testing.T) *stockServer { return bootStockServerWith(t, 
 // bootStockServerWith adds options for the server's kernel and for its QEMU.
 func bootStockServerWith(t *testing.T, kernel, qemu string) *stockServer {
 	t.Helper()
-	l := newLab(t, "host outside -\n")
-	build := exec.Command("../image/stock")
+	needs(t)
+	return bootServer(t, buildImage(t, "stock"), "qemu-system-x86_64", kernel, qemu)
+}
+
+// buildImage runs a script of scripts/image, and returns the directory that it prints.
+func buildImage(t *testing.T, script string) string {
+	t.Helper()
+	build := exec.Command("../image/" + script)
 	build.Stderr = os.Stderr
 	out, err := build.Output()
 	if err != nil {
-		t.Fatalf("scripts/image/stock: %v", err)
+		t.Fatalf("scripts/image/%s: %v", script, err)
 	}
-	image := strings.TrimSpace(string(out))
+	return strings.TrimSpace(string(out))
+}
 
+// bootServer boots an image like that of scripts/image/stock with the command emulator.
+func bootServer(t *testing.T, image, emulator, kernel, qemu string) *stockServer {
+	t.Helper()
+	l := newLab(t, "host outside -\n")
 	s := &stockServer{lab: l, site: l.host("outside")}
 	s.machine = &machine{t: t, eucad: "eucad", env: slices.Clone(l.env)}
 	s.command = func(ctx context.Context, line string, more ...string) *exec.Cmd {
@@ -81,7 +92,7 @@ func bootStockServerWith(t *testing.T, kernel, qemu string) *stockServer {
 		ip address add `+siteWeb+`/32 dev lo
 		mkdir /run/www; echo hello >/run/www/index.html`)
 	s.site.background("busybox httpd -f -h /run/www")
-	s.serial, _ = s.site.background(fmt.Sprintf("qemu-system-x86_64 -machine q35 -accel tcg,thread=multi "+
+	s.serial, _ = s.site.background(emulator + fmt.Sprintf(" -machine q35 -accel tcg,thread=multi "+
 		"-cpu EPYC,+svm,+npt -smp 2 -m 6G -kernel %[1]s/vmlinuz -initrd %[1]s/initrd.img "+
 		"-append 'root=/dev/vda ro console=ttyS0 net.ifnames=0 %[4]s' %[5]s -drive file=%[2]s,if=virtio,cache=unsafe "+
 		"-device virtio-rng-pci -nic tap,ifname=manage,%[3]s -nic tap,ifname=site,%[3]s "+

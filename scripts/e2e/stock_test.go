@@ -109,7 +109,7 @@ func (s *stockServer) hotPlug(t *testing.T, g guest) {
 	cloud.ec2("detach-network-interface", "--attachment-id", attachment)
 	cloud.available(vol)
 	cloud.available(restored)
-	g.sh("while [ -e /sys/block/vdb -o -e /sys/class/net/eth1 ]; do sleep 1; done")
+	g.sh("while [ -e " + diskOf(vol) + " -o -e /sys/class/net/eth1 ]; do sleep 1; done")
 	s.ok("! journalctl -u eucad | grep level=ERROR")
 }
 

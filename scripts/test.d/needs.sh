@@ -22,6 +22,7 @@ need_patroni() { packages etcd-server patroni python3-etcd ssl-cert keepalived r
 need_slurm() { packages slurmctld slurmd slurm-client munge; }
 need_xen() { scripts/xenlab build >/dev/null; }
 need_distros() { scripts/image/trixie --server >/dev/null; }
+need_selinux() { scripts/image/selinux >/dev/null && scripts/image/trixie >/dev/null; }
 need_stock() { scripts/image/stock >/dev/null; }
 
 need_workloads() {
