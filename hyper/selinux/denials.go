@@ -19,6 +19,9 @@ const (
 
 	// maxAuditBytes is how much of a log's end is searched. auditd rotates at this size by default.
 	maxAuditBytes = 8 << 20
+
+	// maxDenials is how many of the newest records are parsed, so that a flood does not make doctor time out.
+	maxDenials = 500
 )
 
 var (
@@ -26,7 +29,8 @@ var (
 		`avc: +denied +\{ ([a-z_ ]+) \}(.*) scontext=([\w:,.-]+) tcontext=([\w:,.-]+) tclass=(\w+)`)
 	denialTime   = lazy.Regexp(`audit\((\d+)\.`)
 	denialObject = lazy.Regexp(` (?:path|name)="([!#-~]{1,200})"`)
-	ourDenial    = lazy.Regexp(`eucad|scontext=\w+:\w+:(svirt|svirt_tcg|swtpm|virtd|virtqemud|virtlogd)_t:`)
+
+	ourDenials = []string{"eucad", ":svirt_", ":swtpm_t:", ":virtd_t:", ":virtqemud_t:", ":virtlogd_t:"}
 )
 
 // Denials describes what SELinux has denied to eucad, libvirt and guests since a time, newest first, and each
@@ -58,16 +62,25 @@ func readEnd(path string) (string, error) {
 
 // parseDenials leaves out semodule, which Debian's policy harmlessly denies something for each module, eucad's too.
 func parseDenials(log string, since time.Time) (denials []string) {
-	seen := map[string]bool{}
+	seen, parsed := map[string]bool{}, 0
 	for _, line := range slices.Backward(strings.Split(log, "\n")) {
-		m := denialRecord().FindStringSubmatch(line)
-		if m == nil || !ourDenial.MatchString(line) || strings.Contains(m[3], ":semanage_t:") {
+		if !strings.Contains(line, "avc: ") || strings.Contains(line, ":semanage_t:") {
 			continue
 		}
 		if at := denialTime().FindStringSubmatch(line); at != nil { // the journal has selected by time
 			if seconds, _ := strconv.ParseInt(at[1], 10, 64); seconds < since.Unix() {
 				continue
 			}
+		}
+		if !slices.ContainsFunc(ourDenials, func(word string) bool { return strings.Contains(line, word) }) {
+			continue
+		}
+		if parsed++; parsed > maxDenials {
+			break
+		}
+		m := denialRecord().FindStringSubmatch(line)
+		if m == nil {
+			continue
 		}
 		source, _ := Split(m[3])
 		target, _ := Split(m[4])
