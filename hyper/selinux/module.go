@@ -53,7 +53,7 @@ func quote(path string) string {
 		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '/' || c == '_' || c == '-' {
 			out = append(out, c)
 		} else {
-			out = fmt.Appendf(out, `\x%02x`, c)
+			out = fmt.Appendf(out, `[\x%02x]`, c) // libselinux warns of such an escape outside brackets
 		}
 	}
 	return string(out)
