@@ -115,6 +115,7 @@ func (s *selinuxTest) wrongLabels(*testing.T) {
 	s.prints("! eucad doctor", "wrong SELinux labels", "has var_lib_t:s0 instead of", "run eucad setup-selinux")
 	s.prints("eucad setup-selinux", "up to date; labels repaired")
 	s.prints("eucad doctor", "have the right SELinux labels")
+	s.newDenials() // caused by the wrong labels
 	s.linux.check("the repair")
 
 	s.prints("! eucad doctor --dir /srv/other", "module is outdated")
