@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"errors"
 	"testing"
 
 	"eucad/store"
@@ -34,6 +35,27 @@ func TestUseFollowsInstances(t *testing.T) {
 	step(cloud.Use{Instances: 1, CPUs: 4, MemoryMiB: 512})
 	i.State = cloud.Terminated
 	step(cloud.Use{})
+}
+
+// A restore deletes the accounts that were deleted since its backup, whatever their instances were doing.
+func TestUseOfMigrationEndsWithAccount(t *testing.T) {
+	ctx := t.Context()
+	i := cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Running, Node: "n1", CPUs: 2, MemoryMiB: 512,
+		Relocation: &cloud.Relocation{To: "n2"}}
+	err := open(t).Write(ctx, func(tx store.Tx) error {
+		expect := func(want cloud.Use) error {
+			got, err := NodeUse(ctx, tx.Rx)
+			if got["n2"] != want {
+				t.Errorf("the destination's use = %+v, want %+v", got["n2"], want)
+			}
+			return err
+		}
+		return errors.Join(Nodes.Put(ctx, tx, cloud.Node{Name: "n2"}), Instances.Put(ctx, tx, i),
+			expect(cloud.Use{CPUs: 2, MemoryMiB: 512}), tx.DeleteAccount(ctx, cloud.Account{ID: "a"}), expect(cloud.Use{}))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func TestChanges(t *testing.T) {

@@ -1,0 +1,11 @@
+-- A restore can add or delete the row of a migrating instance, which also uses its destination.
+CREATE TRIGGER instance_use_next_new AFTER INSERT ON instance FOR EACH ROW WHEN (NEW.next_node <> '')
+  EXECUTE FUNCTION instance_use_next();
+CREATE TRIGGER instance_use_next_old AFTER DELETE ON instance FOR EACH ROW WHEN (OLD.next_node <> '')
+  EXECUTE FUNCTION instance_use_next();
+
+-- Earlier restores may have left capacity in use.
+UPDATE node_use SET (cpus, memory_mib) = (SELECT COALESCE(SUM(i.cpus), 0), COALESCE(SUM(i.memory_mib), 0) FROM (
+  SELECT cpus, memory_mib FROM instance WHERE node = node_use.node AND state <> 'terminated' AND cpus > 0 UNION ALL
+  SELECT cpus, memory_mib FROM instance WHERE next_node = node_use.node AND next_node <> '') i)
+  WHERE node <> '';
