@@ -65,6 +65,9 @@ func qemuDomain(kind string, m hyper.Machine, dir string) *libvirtxml.Domain {
 	}
 	if m.Kernel != "" {
 		d.OS.Initrd, d.OS.Cmdline = m.Initrd, m.Cmdline
+		if kind == "qemu" { // on a busy host, Linux panics at this check, which it skips by itself under KVM
+			d.OS.Cmdline = "no_timer_check " + m.Cmdline
+		}
 	} else {
 		d.OS.BootDevices = []libvirtxml.DomainBootDevice{{Dev: "hd"}}
 	}
