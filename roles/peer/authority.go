@@ -60,6 +60,10 @@ type joinRequest struct {
 	Secret []byte   `json:"secret"`
 	Host   Identity `json:"host"`
 	CSR    []byte   `json:"csr"` // DER
+
+	// CanRejoin is false for a release without diskless nodes. It would offer its memory as instance store, and ignore
+	// EUCAD_LEND_BATCH.
+	CanRejoin bool `json:"can_rejoin,omitempty"`
 }
 
 // A RenewRequest asks for a new certificate for the key of an old one. It
@@ -129,6 +133,10 @@ func (a *Authority) tryJoin(ctx context.Context, in joinRequest) (Issued, error)
 	if !found || !rec.opens(in.Secret) { // nobody learns which ids exist
 		return Issued{}, Errorf(http.StatusForbidden, TokenUnknown,
 			"token %.100s is not known to this cloud: create a new one", in.Token)
+	}
+	if rec.Node != "" && !in.CanRejoin {
+		return Issued{}, Errorf(http.StatusBadRequest, BadRequest,
+			"this eucad is too old for a reusable token: update the node's boot image")
 	}
 	pub, err := checkCSR(in.CSR)
 	if err != nil {

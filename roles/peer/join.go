@@ -74,7 +74,7 @@ func Join(ctx context.Context, o JoinOptions) (*Credentials, error) {
 	}
 	c := newClient(ClientOptions{Address: o.Address, Version: o.Version, Dial: o.Dial}, config)
 	defer c.Close()
-	in := joinRequest{Token: t.ID, Secret: t.Secret[:], Host: id, CSR: csr}
+	in := joinRequest{Token: t.ID, Secret: t.Secret[:], Host: id, CSR: csr, CanRejoin: true}
 	if err := c.Call(ctx, http.MethodPost, joinPath, in, &k.Issued); err != nil {
 		return nil, err
 	}

@@ -2,7 +2,9 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -32,6 +34,20 @@ func TestRelayStatesGeneration(t *testing.T) {
 		deny.Set(s.fe.deny.Entries())
 		if err := call(7); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestReusableTokenRefusesOlderRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newRelayed(t, whoami, nil).auth
+		token, record, err := a.NewReusableToken(node1.Name, node1.Zone, 0)
+		if err := errors.Join(err, a.Tokens.Add(t.Context(), record)); err != nil {
+			t.Fatal(err)
+		}
+		_, err = a.tryJoin(t.Context(), joinRequest{Token: token.ID, Secret: token.Secret[:], Host: node1})
+		if err == nil || !strings.Contains(err.Error(), "too old") {
+			t.Errorf("got %v", err)
 		}
 	})
 }
