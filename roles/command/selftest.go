@@ -16,6 +16,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/store/base/clock"
+	"eucad/store/base/hostlist"
 	"eucad/store/cloud"
 )
 
@@ -30,7 +31,7 @@ func selfTestCommand() *cli.Command {
 			"or if a named node, or every node, could not be tested.",
 		Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "timeout", Value: 5 * time.Minute,
-				Usage: "`DURATION` that a boot or a migration may take; other checks get a tenth of it"},
+				Usage: "`DURATION` that a boot or a migration may take, at least 1m; other checks get a tenth of it"},
 			&cli.StringFlag{Name: "kernel",
 				Usage: "`DIRECTORY` with an unpacked kernel package for the guests (default: the front end's own kernel)"},
 			jsonFlag,
@@ -40,7 +41,14 @@ func selfTestCommand() *cli.Command {
 }
 
 func selfTest(c *cli.Context) error {
-	q := url.Values{"node": c.Args().Slice(), "timeout": {c.Duration("timeout").String()}}
+	q := url.Values{"timeout": {c.Duration("timeout").String()}}
+	for _, list := range c.Args().Slice() {
+		names, err := hostlist.Expand(list)
+		if err != nil {
+			return err
+		}
+		q["node"] = append(q["node"], names...)
+	}
 	if c.IsSet("kernel") {
 		path, err := filepath.Abs(c.String("kernel"))
 		if err != nil {

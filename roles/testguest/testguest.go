@@ -20,7 +20,7 @@ type Op string
 // The operations. Each reads the fields of the Request that it names.
 const (
 	Hello     Op = "hello"     // returns Text that is unique to this boot
-	Configure Op = "configure" // configures the network by DHCP, and returns the MTU as Size and the router as Text
+	Configure Op = "configure" // configures the network by DHCP, and returns the MTU as Size
 	Metadata  Op = "metadata"  // returns the metadata at the path Text
 	Resolve   Op = "resolve"   // returns the address of the name Text
 	Write     Op = "write"     // writes Pattern(Text) to Disk

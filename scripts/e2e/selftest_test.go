@@ -83,7 +83,7 @@ func TestSelfTestOfOneHost(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, c := range report.Nodes[0].Checks {
-		if (c.Status == "passed") == (c.Check == "migration") {
+		if (c.Status == "passed") == (c.Check == "packets" || c.Check == "migration") {
 			t.Errorf("%s is %s", c.Check, c.Status)
 		}
 	}

@@ -126,6 +126,27 @@ func TestSelfTest(t *testing.T) {
 	})
 }
 
+func TestSelfTestLosesNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newSelfTestSite(t, 3)
+		s.Host("n0").Driver.SetDelays(20*time.Second, 0)
+		time.AfterFunc(5*time.Second, func() {
+			s.post(t.Context(), "/nodes/n1/cordon")
+			s.Host("n2").CutFrontEnd(true)
+		})
+		report := s.selfTest(t.Context(), "").Report
+		const volume = 3
+		if report.Summary != "nodes: 1 passed, 1 failed, 1 not tested" || report.Pending == "" ||
+			!strings.Contains(report.Nodes[2].Checks[volume].Detail, "unreachable") {
+			t.Errorf("%+v", report)
+		}
+		s.Host("n2").CutFrontEnd(false)
+		time.Sleep(time.Minute)
+		s.expectNothingLeft()
+	})
+}
+
 func TestSelfTestIsInterrupted(t *testing.T) {
 	t.Parallel()
 	for _, crash := range []bool{false, true} {

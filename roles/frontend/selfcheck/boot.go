@@ -51,14 +51,10 @@ func (r *run) boot(ctx context.Context, n *node) result {
 	if n.simulated() {
 		return passed("simulated")
 	}
-	booting, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	hello, err := n.guest.Do(booting, testguest.Request{Op: testguest.Hello})
-	if err != nil {
-		return failed(fmt.Errorf("%w; %s", err, r.lastOutput(ctx, n)), "on a slow host, raise --timeout; otherwise try "+
-			"another --kernel, and read the guest's log in /var/log/libvirt on the node")
+	if err := r.awaitInit(ctx, n); err != nil {
+		return failed(err, "on a slow host, raise --timeout; otherwise try another --kernel, and read the guest's log in "+
+			"/var/log/libvirt on the node")
 	}
-	n.bootID = hello.Text
 	return passed("with %s", n.Kind)
 }
 
@@ -140,15 +136,30 @@ func (r *run) awaitRunning(ctx context.Context, n *node) error {
 	return fmt.Errorf("the guest did not start: %w", err)
 }
 
-// lastOutput describes the end of a guest's console, which is deleted with the guest.
-func (r *run) lastOutput(ctx context.Context, n *node) string {
+// awaitInit quotes the console in its error, because that is deleted with the guest.
+func (r *run) awaitInit(ctx context.Context, n *node) error {
+	for end := time.Now().Add(r.Timeout); ; {
+		hello, err := r.ask(ctx, n, testguest.Request{Op: testguest.Hello})
+		if n.bootID = hello.Text; !errors.Is(err, testguest.ErrNoResponse) {
+			return err
+		}
+		out := r.console(ctx, n)
+		if _, cause, panicked := strings.Cut(out, "Kernel panic - "); panicked {
+			cause, _, _ = strings.Cut(cause, "\r")
+			return fmt.Errorf("the guest's kernel panicked: %.200s", cause)
+		}
+		if time.Now().After(end) || ctx.Err() != nil {
+			const shown = 300
+			return fmt.Errorf("%w; its console ends with %q", err, out[max(0, len(out)-shown):])
+		}
+	}
+}
+
+// console returns "" if it cannot be read.
+func (r *run) console(ctx context.Context, n *node) string {
 	ctx, cancel := context.WithTimeout(ctx, r.checkTime())
 	defer cancel()
-	i, _ := r.instanceOf(ctx, n) // Console then fails too
-	out, _, err := r.Admin.Console(ctx, i)
-	if err != nil {
-		return "its console cannot be read: " + err.Error()
-	}
-	const shown = 300
-	return fmt.Sprintf("its console ends with %q", out[max(0, len(out)-shown):])
+	i, _ := r.instanceOf(ctx, n)
+	out, _, _ := r.Admin.Console(ctx, i)
+	return string(out)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/netip"
 
 	"eucad/api/ec2/wire"
 	"eucad/roles/testguest"
@@ -34,9 +33,6 @@ const restartServices = "the node itself serves DHCP, metadata and DNS: restart 
 
 func (r *run) metadata(ctx context.Context, n *node) result {
 	lease, err := r.ask(ctx, n, testguest.Request{Op: testguest.Configure})
-	if err == nil {
-		n.router, err = netip.ParseAddr(lease.Text)
-	}
 	if err == nil {
 		n.mtu, err = lease.Size, r.readInstanceID(ctx, n)
 	}

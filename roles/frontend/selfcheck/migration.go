@@ -16,7 +16,7 @@ import (
 // migration moves the guest to the next node of its zone, so that every node sends one guest and receives one.
 func (r *run) migration(ctx context.Context, n *node) result {
 	next := r.following(n, 1, func(other *node) bool {
-		return other.Zone == n.Zone && other.Kind == n.Kind && other.passed(admin.CheckBoot)
+		return other.Zone == n.Zone && other.Kind == n.Kind && other.hasGuest()
 	})
 	if len(next) == 0 {
 		return skipped("the zone has no other working node with the same hypervisor")

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"eucad/api/admin"
 	"eucad/roles/testguest"
@@ -20,13 +21,14 @@ type node struct {
 	cloud.Node
 	results  []result // in the order of admin.SelfTestChecks
 	findings []admin.Finding
+	lost     atomic.Pointer[string] // why the test cannot continue on it
 
-	instance        string
-	hostname        string
-	address, router netip.Addr
-	mtu             int // 0 until the guest has a lease
-	bootID          string
-	guest           testguest.Client
+	instance string
+	hostname string
+	address  netip.Addr
+	mtu      int // 0 until the guest has a lease
+	bootID   string
+	guest    testguest.Client
 }
 
 type result = admin.CheckResult
@@ -57,16 +59,23 @@ func (n *node) passed(check string) bool {
 
 func (n *node) simulated() bool { return n.Kind == "sim" }
 
+// hasGuest reports whether a guest has booted there, and is still of use.
+func (n *node) hasGuest() bool { return n.passed(admin.CheckBoot) && n.lost.Load() == nil }
+
 // online reports whether the guest can use its network.
-func (n *node) online() bool { return n.mtu > 0 }
+func (n *node) online() bool { return n.mtu > 0 && n.lost.Load() == nil }
 
 // obstacle returns why a check cannot run, or "".
 func (n *node) obstacle(check string) string {
 	switch {
 	case check == admin.CheckBoot:
 		return ""
+	case n.lost.Load() != nil:
+		return *n.lost.Load()
 	case !n.passed(admin.CheckBoot):
 		return "no guest has booted"
+	case check == admin.CheckMigration && n.simulated() && n.Net.Addr != "":
+		return "simulated guests cannot migrate between processes"
 	case check == admin.CheckMigration, check == admin.CheckVolume:
 		return ""
 	case n.simulated():

@@ -33,7 +33,7 @@ func (r *run) checkPackets(ctx context.Context) {
 	r.check(ctx, admin.CheckPackets, func(ctx context.Context, n *node) result {
 		peers := r.peers(n)
 		if len(peers) == 0 {
-			return r.pingRouter(ctx, n)
+			return skipped("no other node has a guest")
 		}
 		for _, peer := range peers {
 			resp, err := r.ask(ctx, n, testguest.Request{Op: testguest.Ping, Addr: peer.address})
@@ -48,7 +48,7 @@ func (r *run) checkPackets(ctx context.Context) {
 		return passed("%d bytes", n.mtu)
 	})
 	for _, n := range r.nodes {
-		if broken := blame(n, paths); len(broken) > 0 {
+		if broken := blame(n, paths); len(broken) > 0 && n.online() {
 			failure, recorded := describePaths(n, broken), &n.results[len(n.results)-1]
 			recorded.Status, recorded.Detail, recorded.Fix = failure.Status, failure.Detail, failure.Fix
 		}
@@ -65,22 +65,13 @@ func (r *run) peers(n *node) []*node {
 	return peers
 }
 
-func (r *run) pingRouter(ctx context.Context, n *node) result {
-	resp, err := r.ask(ctx, n, testguest.Request{Op: testguest.Ping, Addr: n.router})
-	if err == nil && resp.Size < n.mtu {
-		err = fmt.Errorf("the guest's router does not answer packets of %d bytes", n.mtu)
-	}
-	if err != nil {
-		return failed(err, seeLog)
-	}
-	return passed("%d bytes, only to the guest's router, because no other node has a guest", n.mtu)
-}
-
 // blame returns the broken paths that count against n. If most paths of only one end are broken, that end is at fault.
 func blame(n *node, paths map[*node][]path) []path {
 	broken := func(n *node) []path { return slices.DeleteFunc(slices.Clone(paths[n]), path.works) }
 	suspect := func(n *node) bool { return 2*len(broken(n)) > len(paths[n]) }
-	return slices.DeleteFunc(broken(n), func(p path) bool { return !suspect(n) && suspect(p.other(n)) })
+	return slices.DeleteFunc(broken(n), func(p path) bool {
+		return !p.other(n).online() || !suspect(n) && suspect(p.other(n))
+	})
 }
 
 // describePaths names the worst fault among a node's broken paths.

@@ -61,7 +61,11 @@ func (r *run) testNodes(ctx context.Context, account string) error {
 	r.check(ctx, admin.CheckMigration, r.migration)
 	r.diagnose(ctx)
 	// Otherwise the nodes would be blamed for the suspension or deletion of the account.
-	return r.db.Read(ctx, func(rx store.Rx) error { return rx.CheckAccountActive(ctx, r.account.ID) })
+	err = r.db.Read(ctx, func(rx store.Rx) error { return rx.CheckAccountActive(ctx, r.account.ID) })
+	if code := cloud.FaultCode(err); code != "" {
+		err = cloud.Faultf(code, "The test's account %s was suspended or deleted. Run the test again.", account)
+	}
+	return err
 }
 
 // check runs a check on all nodes at once. The results are recorded at its end, so a check can read those before it.
@@ -73,7 +77,7 @@ func (r *run) check(ctx context.Context, name string, check func(context.Context
 				results[at] = skipped("%s", why)
 			} else {
 				start := time.Now()
-				results[at] = check(ctx, n)
+				results[at] = r.review(ctx, n, name, check(ctx, n))
 				results[at].Seconds = time.Since(start).Round(time.Millisecond).Seconds()
 			}
 			results[at].Check = name
@@ -111,7 +115,7 @@ func (r *run) report() *admin.SelfTestReport {
 		switch {
 		case n.result().Has(admin.CheckFailed):
 			bad++
-		case n.passed(admin.CheckBoot):
+		case n.hasGuest():
 			good++
 		default:
 			untested++

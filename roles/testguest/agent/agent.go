@@ -67,7 +67,7 @@ func (a *agent) perform(req testguest.Request) (resp testguest.Response, err err
 		if a.lease, err = retry(ctx, configure); err == nil {
 			err = serveFetch(a.bootID)
 		}
-		resp.Size, resp.Text = a.lease.mtu, a.lease.router.String()
+		resp.Size = a.lease.mtu
 	case testguest.Metadata:
 		resp.Text, err = retry(ctx, func(ctx context.Context) (string, error) { return metadata(ctx, req.Text) })
 	case testguest.Resolve:
