@@ -15,7 +15,7 @@ import (
 
 // TestSlurmManual lends two nodes as the manual says. Jobs take each back in turn, and a guest's process lives on.
 func TestSlurmManual(t *testing.T) {
-	tier.Require(t, tier.Site)
+	tier.Require(t, tier.Slurm)
 	b := newBatchLab(t)
 	section := func(name string) string { return doctest.Script(t, slurmPage, name) }
 	if out := b.host("n1").ok("sh", "-c", section("Configure Slurm")); !strings.Contains(out, "ok    slurm: jobs") {
@@ -68,7 +68,7 @@ func TestSlurmManual(t *testing.T) {
 
 // TestSlurmDemand borrows a node for a waiting Spot request, and returns it afterwards.
 func TestSlurmDemand(t *testing.T) {
-	tier.Require(t, tier.Site)
+	tier.Require(t, tier.Slurm)
 	b := newBatchLab(t)
 	b.head.ok("sh", "-c", "eucad slurm borrow --max 1 --idle 1m -- -w n1 --time=60 </dev/null >$0/slurm-borrow.log 2>&1 &",
 		b.conf)
@@ -101,7 +101,7 @@ func (b *batchLab) in(t testing.TB) *batchLab {
 
 // TestSlurmJobIsAlone takes a node with a guest back under faults. The guest has no system, so it never shuts down.
 func TestSlurmJobIsAlone(t *testing.T) {
-	tier.Require(t, tier.Site)
+	tier.Require(t, tier.Slurm)
 	b := newBatchLab(t)
 	image := simImage(b.head)
 	type step func(*batchLab)
@@ -196,7 +196,7 @@ func TestSlurmJobIsAlone(t *testing.T) {
 
 // TestSlurmEmptyNodeIsNotDrained breaks eucad ever more. Placeholders and jobs must still come and go.
 func TestSlurmEmptyNodeIsNotDrained(t *testing.T) {
-	tier.Require(t, tier.Site)
+	tier.Require(t, tier.Slurm)
 	b := newBatchLab(t)
 	for _, tt := range []struct{ name, fault, fix string }{
 		{"a full disk", fillRun, freeRun},
@@ -225,7 +225,7 @@ func TestSlurmEmptyNodeIsNotDrained(t *testing.T) {
 
 // TestSlurmOccupiedNodeIsDrained leaves nothing that could end the guest. The node's GPU does not exist.
 func TestSlurmOccupiedNodeIsDrained(t *testing.T) {
-	tier.Require(t, tier.Site)
+	tier.Require(t, tier.Slurm)
 	const gpu = "00ff:ff:1f.0"
 	b := newBatchLab(t, "--pci-devices t4="+gpu, "--lend-rebind /run/rebind")
 	b.sh("n1", `printf '#!/bin/sh\necho $* >/run/rebound\n' >/run/rebind; chmod +x /run/rebind`)
@@ -250,7 +250,7 @@ func TestSlurmOccupiedNodeIsDrained(t *testing.T) {
 
 // TestSlurmOnlyPlaceholderOpens runs other jobs in a partition that was left open by mistake.
 func TestSlurmOnlyPlaceholderOpens(t *testing.T) {
-	tier.Require(t, tier.Site)
+	tier.Require(t, tier.Slurm)
 	b := newBatchLab(t)
 	n1 := b.host("n1")
 	b.sh("head", "chmod 1777 /etc/slurm; scontrol update PartitionName=eucad RootOnly=NO OverSubscribe=NO")

@@ -86,7 +86,7 @@ func (b *burstLab) awaitInstances(node string, states ...string) {
 
 // With simulated instances, their slurmd runs on the controller.
 func TestSlurmBursting(t *testing.T) {
-	tier.Require(t, tier.Site)
+	tier.Require(t, tier.Slurm)
 	t.Parallel()
 	b := newBurstLab(t, "--hypervisor sim")
 	image, ctl := simImage(b.cloud), b.controller
@@ -141,7 +141,7 @@ func TestSlurmBursting(t *testing.T) {
 
 // A real Debian guest fetches the key, joins the cluster over the site network, and runs a job.
 func TestSlurmBurstingGuest(t *testing.T) {
-	tier.Require(t, tier.Site)
+	tier.Require(t, tier.Slurm)
 	b := newBurstLab(t, "")
 	if routes := b.host("head").ok("ip", "route", "show", "default"); routes != "" {
 		t.Fatalf("the guest could reach Amazon by this route: %s", routes)

@@ -19,7 +19,8 @@ ha        | long   | ceph patroni tofu guests | roles/frontend/database roles/fr
 ceph      | long   | ceph guests | store/block roles/peer/volume scripts/lab.d/ceph | Volumes in a real Ceph cluster
 clients   | long   | clients ansible cdk prometheus servers sops tofu eucad | api/*/wire/* api/protocol api/query api/sigv4 api/ec2/testdata/clients net/balancer/proxy roles/command/cdk store/object/remote scripts/genwire scripts/tofu docs/examples | Every OpenTofu resource type, the CDK, Ansible, the SDK for Go, MinIO, nginx, Prometheus, sops
 install   | long   | browser ansible installer tofu guests hosts | roles/command/catalog roles/command/deploy roles/command/hostcmd roles/command/pxe roles/host net/boot scripts/ansible scripts/image scripts/package* scripts/up docs/start/quick-start.md | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
-site      | long   | guests hosts | roles/command/deploy roles/node/lend | Hosts that a site already runs
+site      | long   | guests hosts distros proxy | net/linux roles/command/deploy roles/frontend/selfcheck roles/host roles/testguest scripts/image/trixie scripts/package* scripts/up store/base/distro *selinux* *diskless* | eucad selftest, shared and diskless hosts, proxies, Debian 13, SELinux, a stand-in for Enterprise Linux with rpm and dnf
+slurm     | long   | guests slurm | roles/node/lend *slurm* | Real Slurm lends nodes, takes them back despite faults, and bursts into the cloud
 workloads | long   | guests hosts browser tofu kubernetes workloads | api/imds hyper/disk hyper/guestsetup hyper/libvirt roles/node roles/frontend/transfer scripts/image/debian* scripts/test.d/kubernetes.sh docs/*kubernetes* | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
 long      | long   | clients pooler resolved browser glewlwyd tofu guests | api/cloudformation roles/frontend/control roles/frontend/deliver roles/replay roles/sim store/backup store/migrate store/module store/object store/sql store/traffic scripts/model | Longer random tests and simulations, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak      | long   | browser guests hosts | hyper/libvirt net/linux roles/cluster roles/node store/base/crash scripts/e2e/crash* | The guests tier in full size, with six times as many crash points
@@ -151,6 +152,7 @@ tier_ha() { timed "losing each of three hosts" run_required ha; }
 tier_ceph() { timed "testing volumes in Ceph" run_required ceph; }
 tier_install() { timed "testing installations" run_required install; }
 tier_site() { timed "sharing the hosts of a site" run_required site; }
+tier_slurm() { timed "sharing nodes with Slurm" run_required slurm; }
 tier_workloads() { timed "running real workloads" run_required workloads; }
 tier_soak() { tier_guests; }
 tier_bench() { timed "running each benchmark once" benchmarks; }

@@ -28,6 +28,7 @@ const (
 	Clients  Tier = "clients"
 	Install  Tier = "install"
 	Site     Tier = "site"
+	Slurm    Tier = "slurm"
 	Long     Tier = "long"
 
 	Workloads Tier = "workloads"
