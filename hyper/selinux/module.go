@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"eucad/store/base/distro"
 	"eucad/store/base/lazy"
 )
 
@@ -104,7 +105,7 @@ func stored() bool {
 
 func semodule(ctx context.Context, args ...string) error {
 	if !exists(Semodule) {
-		return fmt.Errorf("%s is missing: install the package policycoreutils", Semodule)
+		return fmt.Errorf("%s is missing: %s", Semodule, distro.Install("selinux"))
 	}
 	if !exists(selinuxFS + "enforce") {
 		args = append(args, "--noreload")

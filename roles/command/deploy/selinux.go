@@ -9,15 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/api/admin"
 	"eucad/hyper/selinux"
 	"eucad/roles/config"
+	"eucad/store/base/distro"
 )
 
-var selinuxProblem = admin.Finding{
-	What: "SELinux is enforcing, and semodule is missing, so eucad cannot install the policy module that guests need",
-	Fix:  "install the package policycoreutils",
-}
+const noSemodule = "SELinux is enforcing, and semodule is missing, so eucad cannot install the policy module that " +
+	"guests need"
 
 // RunsGuests reports whether the settings are those of a node with real guests.
 func (c Conf) RunsGuests() bool {
@@ -47,7 +45,7 @@ func (c Conf) checkSELinux(root fs.FS) error {
 	}
 	mode, _ := fs.ReadFile(root, "sys/fs/selinux/enforce") // absent without SELinux
 	if string(mode) == "1" && c.RunsGuests() && !has(selinux.Semodule) && !has(selinux.SitePolicyFile) {
-		return problemf("", "%s; %s", selinuxProblem.What, selinuxProblem.Fix)
+		return problemf("", "%s; %s", noSemodule, distro.Install("selinux"))
 	}
 	return nil
 }
@@ -55,7 +53,8 @@ func (c Conf) checkSELinux(root fs.FS) error {
 // checkSELinux is the same check for another host; see facts in host.sh.
 func (f facts) checkSELinux(t Target) error {
 	if f["selinux"] == "1" && f["semodule"] == "" && t.has("node") && t.Settings["hypervisor"] != "sim" {
-		return new(problem(selinuxProblem))
+		family, _, _ := distro.Find(f["system"] + " " + f["like"])
+		return problemf(family.Install("selinux"), noSemodule)
 	}
 	return nil
 }
