@@ -24,6 +24,12 @@ const machinesDir = "/var/lib/eucad/node/machines/"
 func TestSELinux(t *testing.T) {
 	tier.Require(t, tier.Site)
 	s := &selinuxTest{enforcingCloud: startEnforcingCloud(t)}
+	s.step("self-test", func(t *testing.T) {
+		out := s.ok("eucad selftest --timeout 20m")
+		if t.Log(out); !regexp.MustCompile(`stock( +ok \S+){4} +skipped +ok`).MatchString(out) {
+			t.Error("a check of the only node did not pass")
+		}
+	})
 	s.step("load balancer", func(t *testing.T) { balancerUnderSystemd(t, s.site, s.machine) })
 	s.step("direct kernel boot", s.directBoot)
 	if s.step("launch", s.launch) && s.step("cached image and PCI device", s.launchNeighbour) {
