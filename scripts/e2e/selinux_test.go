@@ -25,8 +25,8 @@ func TestSELinux(t *testing.T) {
 	tier.Require(t, tier.Site)
 	s := &selinuxTest{enforcingCloud: startEnforcingCloud(t)}
 	s.step("self-test", func(t *testing.T) {
-		out := s.ok("eucad selftest --timeout 20m")
-		if t.Log(out); !regexp.MustCompile(`stock( +ok \S+){4} +skipped +ok`).MatchString(out) {
+		out, err := s.within(3*patience, "eucad selftest --timeout 20m")
+		if t.Log(out); err != nil || !regexp.MustCompile(`stock( +ok \S+){4} +skipped +ok`).MatchString(out) {
 			t.Error("a check of the only node did not pass")
 		}
 	})
