@@ -62,7 +62,7 @@ func (r *remote) runDormancy(ctx context.Context) {
 	processors := runtime.GOMAXPROCS(0)
 	dormancy{idle: r.host.agent.ClosedAndEmpty, trim: trimMemory, setDormant: func(dormant bool) {
 		slog.Info("node changed its dormancy", "dormant", dormant)
-		r.pools.SetPaused(dormant)
+		r.pools.SetPaused(dormant && r.c.Lend.Batch != nil) // sites monitor their workstations with eucad members
 		if dormant {
 			runtime.GOMAXPROCS(1) // or each wake-up involves a second thread, and each CPU keeps caches of memory
 			return
