@@ -76,6 +76,9 @@ var alive = map[string]string{
 	"store/cloud/audit":                   "fields are read by who parses the trail, which is JSON",
 	"api/autoscaling.activityDetails":     "fields are read by clients, as JSON",
 	"store/cloud/place.fixed":             "starlark calls it, by the types that embed it",
+
+	"hyper/libvirt.machines.ConfineRunning": "called as that of a Hypervisor, which embeds it",
+	"hyper/libvirt.machines.RemoveSockets":  "as ConfineRunning",
 }
 
 // TestNamesAreUsed finds what nothing but tests uses: functions, methods, types,

@@ -127,7 +127,8 @@ func TestBackgroundWorkHasAnOrigin(t *testing.T) {
 	t.Parallel()
 	c := load(t)
 	c.eachUse(func(user string, id *ast.Ident, o types.Object, owner string) {
-		exempt := user == owner || user == "roles/replay" || strings.HasSuffix(user, "test")
+		ownAccounts := user == "roles/replay" || user == "roles/frontend/selfcheck" // which have no credentials
+		exempt := user == owner || ownAccounts || strings.HasSuffix(user, "test")
 		if owner == "api/service" && o.Name() == "As" && !exempt {
 			t.Errorf("%s: use service.AsRequester or AsRole, with the origin of the work", c.place(id.Pos()))
 		}

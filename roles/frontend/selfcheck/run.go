@@ -62,8 +62,8 @@ func (r *run) testNodes(ctx context.Context, account string) error {
 	r.diagnose(ctx)
 	// Otherwise the nodes would be blamed for the suspension or deletion of the account.
 	err = r.db.Read(ctx, func(rx store.Rx) error { return rx.CheckAccountActive(ctx, r.account.ID) })
-	if code := cloud.FaultCode(err); code != "" {
-		err = cloud.Faultf(code, "The test's account %s was suspended or deleted. Run the test again.", account)
+	if cloud.FaultCode(err) != "" {
+		err = cloud.Faultf("Blocked", "The test's account %s was suspended or deleted. Run the test again.", account)
 	}
 	return err
 }
