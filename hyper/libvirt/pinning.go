@@ -32,7 +32,7 @@ func (d *Driver) isPinning(ctx context.Context, id string, dom golibvirt.Domain)
 }
 
 // continueStart takes over the start of a machine with PCI devices from an eucad that was killed. It reports whether
-// there is nothing more to apply for now.
+// there is nothing more to apply in this pass.
 func (d *Driver) continueStart(ctx context.Context, m hyper.Machine, dom golibvirt.Domain) (done bool, err error) {
 	switch pinning, err := d.isPinning(ctx, m.ID, dom); {
 	case err != nil:

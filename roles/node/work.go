@@ -93,7 +93,7 @@ func (a *Agent) applied(m *machine, want plan.Machine, known, now hyper.Status, 
 	}
 	a.images.leave(want.ID)
 	if err != nil || known.State == hyper.Running || now.State != hyper.Running {
-		w.phases = nil // they tell of starts
+		w.phases = nil // they describe only starts
 	}
 	for _, p := range w.phases {
 		metric.PhaseTime.WithLabelValues(p.Name).Observe(p.Took.Seconds())

@@ -117,7 +117,7 @@ func callMetadata(ctx context.Context, method, path, header, value string) (stri
 	return string(body), err
 }
 
-// serveFetch answers Fetch for as long as the guest runs. It reads nothing, because strangers may reach the port.
+// serveFetch answers Fetch for as long as the guest runs. It reads nothing, because the port is public.
 func serveFetch(bootID string) error {
 	l, err := net.ListenTCP("tcp4", &net.TCPAddr{Port: testguest.Port})
 	if err != nil {
