@@ -108,7 +108,8 @@ func (c *Control) once(ctx context.Context) error {
 // many wait that to read them takes long, it does so now and then only: a pass
 // follows each commit, and must not become slower with each launch.
 func (c *Control) stepWaiting(ctx context.Context) error {
-	if c.look.took > lookLong && time.Since(c.look.at) < lookShare*c.look.took {
+	if rest := lookShare*c.look.took - time.Since(c.look.at); c.look.took > lookLong && rest > 0 {
+		c.alarm.Reset(rest) // this pass may be for the last commit of a burst
 		return nil
 	}
 	c.look.at = time.Now()

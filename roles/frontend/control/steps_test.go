@@ -101,3 +101,31 @@ func TestDeadlineWakes(t *testing.T) {
 		})
 	})
 }
+
+// A change that arrives while passes are throttled does not wait for the routine pass.
+func TestThrottledPassIsRepeated(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		db, err := storetest.Open(t, filepath.Join(dir, "db"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { synctest.Wait(); db.Close() })
+		ctx, c := t.Context(), New(db, Options{})
+		c.look = look{at: time.Now(), took: 2 * lookLong}
+		go c.Run(ctx)
+		err = db.Write(ctx, func(tx store.Tx) error {
+			a, err := tx.AddAccount(ctx, "leaving")
+			return errors.Join(err, tx.CloseAccount(ctx, &a))
+		})
+		time.Sleep(routine / 2)
+		var left []cloud.Account
+		err = errors.Join(err, db.Read(ctx, func(rx store.Rx) (err error) {
+			left, err = rx.AccountsMoving(ctx)
+			return err
+		}))
+		if err != nil || len(left) > 0 {
+			t.Errorf("still being deleted: %v, %v", left, err)
+		}
+	})
+}
