@@ -35,12 +35,7 @@ func (n Node) Status() string {
 func (n Node) Failed() bool { return n.Lost && !n.Off }
 
 // Kind names the kind of node that is lent.
-func (l *Lending) Kind() string {
-	if l != nil && l.Batch {
-		return "batch node"
-	}
-	return "workstation"
-}
+func (l *Lending) Kind() string { return cloud.Lending{Batch: l != nil && l.Batch}.Kind() }
 
 // Status returns the state with its reason.
 func (l *Lending) Status() string {

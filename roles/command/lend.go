@@ -82,7 +82,7 @@ func lendingCommand() *cli.Command {
 				return err
 			}
 			if !daemonRuns(dir(c)) {
-				return fmt.Errorf("eucad is not running on this host; the %s was last %s", admin.NewLending(s).Kind(), s.State)
+				return fmt.Errorf("eucad is not running on this host; the %s was last %s", s.Kind(), s.State)
 			}
 			return printLending(c, s)
 		},
@@ -139,7 +139,7 @@ func printLending(c *cli.Context, s cloud.Lending) error {
 	}
 	w := c.App.Writer
 	at := func(t time.Time) string { return t.Local().Format("Mon 15:04:05 MST") }
-	fmt.Fprintln(w, "this", admin.NewLending(s).Kind(), "is", admin.NewLending(s).Status())
+	fmt.Fprintln(w, "this", s.Kind(), "is", admin.NewLending(s).Status())
 	if c.Bool("wait") {
 		fmt.Fprintln(w, "it has no guests")
 	} else if !s.Closed.IsZero() {

@@ -64,6 +64,9 @@ func lendBatchNode(c *cli.Context) error {
 	}
 	if !isBatchNode(c) {
 		warn(c, "warning: this takes effect only when eucad runs here with --lend-batch")
+		if !c.Bool("json") {
+			return nil
+		}
 	}
 	return printLending(c, g.State(time.Now()))
 }

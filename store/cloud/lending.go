@@ -47,3 +47,11 @@ func (n *Node) IsOff() bool { return n.Lending.Batch && n.Lending.State == Lendi
 func IsJobID(s string) bool {
 	return s != "" && len(s) <= 100 && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
 }
+
+// Kind names the kind of node that is lent.
+func (l Lending) Kind() string {
+	if l.Batch {
+		return "batch node"
+	}
+	return "workstation"
+}

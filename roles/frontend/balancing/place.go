@@ -20,7 +20,7 @@ func refusal(h *cloud.Node) string {
 	case !h.Balancers:
 		return "needs a newer eucad"
 	case h.IsWorkstation():
-		return "is a workstation"
+		return "is a " + h.Lending.Kind()
 	case h.Dedication.HostID != "":
 		return "is a Dedicated Host"
 	case h.Cordoned || h.Drain != "":

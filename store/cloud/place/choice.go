@@ -38,7 +38,8 @@ var told = []struct {
 	{onlyParavirtual, "run paravirtual images only"}, {lacksFeature, "lack a feature that it needs"},
 	{noDevices, "have no PCI devices of its model"},
 	{noSlot, "have no idle slot of its reservation"}, {otherTenancy, "have another tenancy"},
-	{onlySpot, "are workstations, which run only Spot instances"}, {notLending, "are workstations that are not open"},
+	{onlySpot, "are workstations or batch nodes, which run only Spot instances"},
+	{notLending, "are workstations or batch nodes that are not open"},
 	{fenced, "are excluded by its placement group"}, {fits, "are eligible"}, {otherZone, "are in another zone"},
 }
 
@@ -105,9 +106,9 @@ func (c *Choice) whyNot(i int, v verdict) string {
 		}
 		return "is not a Dedicated Host"
 	case onlySpot:
-		return "is a workstation, which runs only Spot instances"
+		return "is a " + n.Lending.Kind() + ", which runs only Spot instances"
 	case notLending:
-		return "is a workstation that is " + string(n.Lending.State) + ": " + n.Lending.Reason
+		return "is a " + n.Lending.Kind() + " that is " + string(n.Lending.State) + ": " + n.Lending.Reason
 	case otherZone:
 		return "is in zone " + n.Zone
 	}

@@ -306,9 +306,9 @@ func (n *Need) short(c *Choice) error {
 		return n.insufficient("no node in service supports "+n.Features.String()+"; see eucad doctor",
 			" No host in service supports "+n.Features.String()+".")
 	case c.count[onlySpot] > 0:
-		return n.insufficient("only workstations are in service, and they run only Spot instances", "")
+		return n.insufficient("only workstations or batch nodes are in service, and they run only Spot instances", "")
 	case c.count[notLending] > 0:
-		return n.insufficient("only workstations are in service, and none is open", "")
+		return n.insufficient("only workstations or batch nodes are in service, and none is open", "")
 	case c.count[otherHypervisor] > 0 && n.Paravirtual:
 		return n.insufficient("no node with Xen is in service",
 			" A paravirtual image needs a host with Xen, and none is in service; an hvm image would work.")
