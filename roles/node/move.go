@@ -45,7 +45,7 @@ const (
 	stillAgain = time.Second     // between looks whether a machine that has come may go on
 	backTime   = 5 * time.Minute // for a machine that could not be sent to go on here
 
-	incomingTimeout = 5 * time.Second // for which an incoming migration waits for its machine's worker
+	incomingTimeout = 5 * time.Second // for which an incoming migration waits for its plan and its machine's worker
 	incomingPoll    = 20 * time.Millisecond
 )
 
@@ -208,21 +208,23 @@ func (a *Agent) Receive(ctx context.Context, from, id string, state io.Reader) e
 	return err
 }
 
-// awaitIncoming returns the machine that is to migrate here, once no worker has it. After an interrupted migration, a
-// worker checks its lease every second, and a refusal would use up one of the source's attempts. The caller holds a.mu,
-// which is released during the wait.
+// awaitIncoming returns the machine that is to migrate here, once the plan names it and no worker has it. The source
+// may get its plan first, and after an interrupted migration a worker checks the lease every second. A refusal would
+// use up one of the source's attempts. The caller holds a.mu, which is released during the wait.
 func (a *Agent) awaitIncoming(ctx context.Context, from, id string) (*machine, error) {
 	for start := a.clock.Now(); ctx.Err() == nil; {
-		switch m := a.machines[id]; {
+		m, late := a.machines[id], clock.Since(a.clock, start) >= incomingTimeout
+		expected := m != nil && !m.want.Ended && m.want.From == from && m.known.State != hyper.Running
+		switch {
 		case a.halting:
 			return nil, fmt.Errorf("%s is shutting down", a.opt.Name)
 		case a.opt.Lender.State().State == cloud.LendingClosed:
-			return nil, fmt.Errorf("%s is a workstation that has closed", a.opt.Name)
-		case m == nil || m.want.Ended || m.want.From != from || m.known.State == hyper.Running:
-			return nil, fmt.Errorf("%s does not expect %s yet", a.opt.Name, id)
-		case !m.busy && !m.queued:
+			return nil, fmt.Errorf("%s is a %s that has closed", a.opt.Name, a.opt.Lender.State().Kind())
+		case expected && !m.busy && !m.queued:
 			return m, nil
-		case clock.Since(a.clock, start) >= incomingTimeout:
+		case late && !expected:
+			return nil, fmt.Errorf("%s does not expect %s yet", a.opt.Name, id)
+		case late:
 			return nil, fmt.Errorf("%s is still busy with an earlier operation on %s", a.opt.Name, id)
 		}
 		a.mu.Unlock()

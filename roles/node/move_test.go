@@ -51,10 +51,14 @@ func TestReceiveDuringLeaseCheck(t *testing.T) {
 				d.options = func(o *Options) { o.Moves = slowHead{delay: tt.delay} }
 				defer d.start()()
 				m.From, m.Disks = "n2", []hyper.Disk{{ID: "vol-1", Format: "raw", SizeBytes: 1 << 30, Target: "vda"}}
-				if err := d.Deliver(plan.Batch{Full: true, Machines: []plan.Machine{m}}); err != nil {
-					t.Fatal(err)
+				if err := d.Receive(t.Context(), "n2", one, nil); err == nil || !strings.Contains(err.Error(), "not expect") {
+					t.Errorf("without a plan: %v", err)
 				}
-				synctest.Wait()
+				time.AfterFunc(time.Second, func() { // the source has got its plan first
+					if err := d.Deliver(plan.Batch{Full: true, Machines: []plan.Machine{m}}); err != nil {
+						t.Error(err)
+					}
+				})
 				if err := d.Receive(t.Context(), "n2", one, bytes.NewReader(state.Bytes())); err != nil {
 					t.Fatal(err)
 				}
