@@ -138,6 +138,12 @@ func unreferencedFinding(it content.Item) admin.Finding {
 	if it.Collectable {
 		f.Fix = "no action is needed: unused image files are removed within two hours"
 	}
+	if it.Damage != nil {
+		f.What += fmt.Sprintf("; full backups are incomplete until it is removed, because it is damaged: %v", it.Damage)
+		if it.Collectable {
+			f.Fix = "unused image files are removed within two hours, unless deletions are paused"
+		}
+	}
 	return f
 }
 

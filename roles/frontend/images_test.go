@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -45,6 +46,9 @@ func TestCollectImages(t *testing.T) {
 		f.db.Write(ctx, func(tx store.Tx) error { return tx.PutSetting(ctx, "repair-copies", "due") }), f.collectImages(ctx))
 	if _, missing := os.Stat(name); err != nil || missing != nil {
 		t.Fatalf("before the repair: %v, %v", err, missing)
+	}
+	if found, err := f.admin.CheckContent(ctx, true); !strings.Contains(fmt.Sprint(found), "backups are incomplete") {
+		t.Errorf("the file does not match its name, but the check reports %v, %v", found, err)
 	}
 	collect := f.imageCollector()
 	err = errors.Join(f.db.Write(ctx, func(tx store.Tx) error {

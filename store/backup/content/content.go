@@ -79,7 +79,8 @@ type Item struct {
 	Base       string // of a Volume: the snapshot or image file that it was created from
 	Owner      string // of a Bucket: the unknown account
 	SizeBytes  int64
-	Incomplete bool // a Snapshot that was still being written
+	Incomplete bool  // a Snapshot that was still being written
+	Damage     error // of an Image
 
 	// Collectable says that an Image is removed automatically. One that a restored store found on
 	// the disk is not.

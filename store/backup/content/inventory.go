@@ -202,7 +202,7 @@ func (inv *inventory) hasSource(s source) error {
 		if !inv.blobsChecked {
 			return errUnchecked
 		}
-		return cmp.Or(inv.objects.Images[s.hash], inv.damaged[s.hash])
+		return inv.imageDamage(s.hash)
 	}
 	if s.hash != "" {
 		if inv.files[s.hash].size == 0 {
@@ -221,6 +221,10 @@ func (inv *inventory) hasSource(s source) error {
 	return inv.objects.Disks[s.snapshot]
 }
 
+func (inv *inventory) imageDamage(hash string) error {
+	return cmp.Or(inv.objects.Images[hash], inv.damaged[hash])
+}
+
 // unreferenced returns the content that was named neither before nor after it was listed.
 func (inv *inventory) unreferenced(before, after *records) (items []Item) {
 	for zone, pool := range inv.pools {
@@ -232,11 +236,11 @@ func (inv *inventory) unreferenced(before, after *records) (items []Item) {
 		items = append(items, Item{Kind: Snapshot, ID: id, SizeBytes: d.Size, Incomplete: !d.Whole})
 	}
 	for hash, f := range inv.files {
-		items = append(items, Item{Kind: Image, ID: hash, SizeBytes: f.size})
+		items = append(items, Item{Kind: Image, ID: hash, SizeBytes: f.size, Damage: inv.imageDamage(hash)})
 	}
 	for hash, m := range inv.stored {
 		if _, cached := inv.files[hash]; !cached {
-			items = append(items, Item{Kind: Image, ID: hash, SizeBytes: m.Size})
+			items = append(items, Item{Kind: Image, ID: hash, SizeBytes: m.Size, Damage: inv.imageDamage(hash)})
 		}
 	}
 	for _, b := range inv.buckets {
