@@ -105,8 +105,9 @@ func (s *Server) checkCloud(ctx context.Context) ([]Finding, error) {
 	certificates, certificatesErr := s.checkCertificates(ctx)
 	keys, keysErr := s.checkImageKeys(ctx)
 	types, typesErr := s.checkMachineTypes(ctx)
-	return slices.Concat(hosts, single, certificates, keys, types),
-		errors.Join(hostsErr, err, certificatesErr, keysErr, typesErr)
+	tokens, tokensErr := s.checkReusableTokens(ctx)
+	return slices.Concat(hosts, single, certificates, keys, types, tokens),
+		errors.Join(hostsErr, err, certificatesErr, keysErr, typesErr, tokensErr)
 }
 
 // checkOtherHosts returns what all other hosts say of themselves.

@@ -1,6 +1,8 @@
 package frontend
 
 import (
+	"net/http/httptest"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -165,4 +167,22 @@ func TestReusableTokenOutlivesCA(t *testing.T) {
 	clk.expireLeases()
 	s.wantCode("the next boot", s.boot(token).node(), "")
 	s.wantCode("the predecessor's renewal", first.creds.Renew(t.Context(), s.f.peers.authority.Renew), peer.Denied)
+}
+
+func TestDoctorNamesNodesWithoutToken(t *testing.T) {
+	t.Parallel()
+	s, _ := newDisklessSite(t)
+	for name, life := range map[string]time.Duration{"expiring": time.Hour, "fine": 0, "replaced": 0, "revoked": 0} {
+		token := s.reusable(name, life)
+		if s.boot(token); name == "replaced" || name == "revoked" {
+			parsed, _ := peer.ParseToken(token.Token)
+			s.wantCode("revocation", s.f.peers.RevokeToken(t.Context(), parsed.ID), "")
+		}
+	}
+	s.reusable("replaced", 1000*time.Hour)
+	w := httptest.NewRecorder()
+	s.f.admin.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/cloud/doctor", nil))
+	if want := `a week: expiring, revoked"`; !strings.Contains(w.Body.String(), want) {
+		t.Errorf("doctor reports %s, want %s", w.Body, want)
+	}
 }
