@@ -44,11 +44,11 @@ var restorePolicies = []store.RestorePolicy{
 	store.RollBack(CapacityReservations),
 	store.RollBack(DedicatedHosts),
 
-	store.Merge(Nodes, mergeNode).Ignoring("Seen", "Lost", "Fence", "Version"),
+	store.Merge(Nodes, mergeNode).Ignoring("Seen", "Lost", "Fence", "Version", "Lending"),
 	store.RollBack(Clusters),
 	store.Follow(JoinTokens),
-	store.RollBackValues(kindDeniedHost, "identity", "''", "''", "TRUE"), // see keepHostsRemoved
-	store.RollBackValues(kindHostKey, "identity", "''", "key", "TRUE"),   // likewise
+	store.RollBackValues(kindDeniedHost, "identity", "''", "''", "TRUE").Silently(), // see keepHostsRemoved
+	store.RollBackValues(kindHostKey, "identity", "''", "key", "TRUE").Silently(),   // likewise
 
 	store.Bookkeeping("tpm"), // see keepNewerTPMs
 	store.Bookkeeping(KindDeviceClaim), store.Bookkeeping(KindStray), store.Bookkeeping("capacity_slot"),
