@@ -42,6 +42,7 @@ const (
 	TooManyHops         = "TooManyHops"
 	Unreachable         = "Unreachable" // a relay cannot reach the host behind it
 	StaleEpoch          = "StaleEpoch"  // the calling front end has been replaced
+	NotRunning          = "NotRunning"  // the node does not run that guest
 	Internal            = "Internal"
 )
 

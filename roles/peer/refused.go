@@ -26,7 +26,8 @@ type refusalLog struct {
 
 // note logs what a person may have to mend.
 func (l *refusalLog) note(host string, e *Error) {
-	if e.Status < 400 || e.Status >= 500 || e.Status == http.StatusNotFound || e.Status == http.StatusTooManyRequests {
+	if e.Status < 400 || e.Status >= 500 || e.Status == http.StatusNotFound || e.Status == http.StatusTooManyRequests ||
+		e.Code == NotRunning {
 		return
 	}
 	l.say("host refused", host, e.Message)

@@ -5,6 +5,8 @@
 // node can say why it ends: a 16-bit length, and that many bytes. An empty frame means attach.ErrReplaced.
 package guest
 
+import "eucad/roles/peer"
+
 // protocol is what a console's connection is upgraded to.
 const protocol = "eucad-attach"
 
@@ -16,5 +18,5 @@ const (
 // Codes of a node's refusals.
 const (
 	codeRefused    = "AttachRefused" // the message is an attach.Refusal
-	codeNotRunning = "NotRunning"
+	codeNotRunning = peer.NotRunning
 )
