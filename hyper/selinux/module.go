@@ -107,7 +107,7 @@ func semodule(ctx context.Context, args ...string) error {
 	if !exists(Semodule) {
 		return fmt.Errorf("%s is missing: %s", Semodule, distro.Install("selinux"))
 	}
-	if !exists(selinuxFS + "enforce") {
+	if !hasPolicy() {
 		args = append(args, "--noreload")
 	}
 	if out, err := exec.CommandContext(ctx, Semodule, args...).CombinedOutput(); err != nil {

@@ -31,7 +31,7 @@ type State struct {
 // Inspect returns the state of this host, whose state directory is dir.
 func Inspect(dir string) State {
 	_, version := module(dir)
-	return State{Enabled: exists(selinuxFS + "enforce"), Enforcing: Enforcing(), SitePolicy: exists(SitePolicyFile),
+	return State{Enabled: hasPolicy(), Enforcing: Enforcing(), SitePolicy: exists(SitePolicyFile),
 		Loaded: Loaded(), Current: hasType(version)}
 }
 
@@ -47,9 +47,13 @@ func BooleanOff(name string) bool { return strings.HasPrefix(read(selinuxFS+"boo
 // HasEmulatorDomain reports whether the policy has a domain for guests without KVM, as Enterprise Linux's does.
 func HasEmulatorDomain() bool { return hasType("svirt_tcg_t") }
 
+// hasPolicy reports whether a policy is loaded. A kernel can run SELinux without one, as Debian's does with apparmor=0,
+// and then accepts any context.
+func hasPolicy() bool { return exists(selinuxFS + "class/file") }
+
 // hasType asks the kernel, as security_check_context(3) does.
 func hasType(name string) bool {
-	return write(selinuxFS+"context", Context(name, Everyone)+"\x00") == nil
+	return hasPolicy() && write(selinuxFS+"context", Context(name, Everyone)+"\x00") == nil
 }
 
 func exists(path string) bool {

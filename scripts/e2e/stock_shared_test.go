@@ -82,7 +82,9 @@ func (s *stockServer) sharedCapacity(g guest) {
 	s.ok("sysctl -qw vm.nr_hugepages=500 && " + startForeignDomain("theirs", "") + " && " +
 		startForeignDomain("theirs-huge", "<memoryBacking><hugepages/></memoryBacking>"))
 	s.awaitOffer("stock", nodeOffer{4, whole.MemoryMiB - 1000 - 256})
-	s.t.Log(s.ok("eucad doctor"))
+	if out := s.ok("eucad doctor"); !strings.Contains(out, "SELinux is not enforcing") {
+		s.t.Errorf("with apparmor=0, the kernel has SELinux but no policy:\n%s", out)
+	}
 
 	// The guest is suspended, so it may move to CPU 0.
 	s.ok("systemctl set-property machine.slice AllowedCPUs=0-1; eucad setup --node-cpus 0 --node-memory 256M")
