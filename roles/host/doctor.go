@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -34,13 +35,13 @@ const doctorTime = 15 * time.Second
 func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 	ctx, cancel := context.WithTimeout(ctx, doctorTime)
 	defer cancel()
-	var out []admin.Finding
-	say := func(ok bool, what, fix string) {
-		if ok {
-			fix = ""
-		}
-		out = append(out, admin.Finding{OK: ok, What: what, Fix: fix})
-	}
+	var out, daemon, backups []admin.Finding
+	var asking sync.WaitGroup
+	asking.Go(func() { // or a libvirt that uses up the time would make eucad look dead too
+		askRunning(ctx, c.Dir, collectInto(&daemon))
+		backups = doctorBackup(ctx, c.Dir)
+	})
+	say := collectInto(&out)
 	if c.Hypervisor != "sim" {
 		say(os.Geteuid() == 0, "running as root", "run with sudo: guests and their networks need root")
 	}
@@ -74,10 +75,17 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 		out = append(out, sandboxFinding(disk.CheckLandlock()))
 	}
 	lookAtDir(c, say)
-	askRunning(ctx, c.Dir, say)
-	out = append(out, doctorSharing(ctx, c)...)
-	out = append(out, doctorBackup(ctx, c.Dir)...)
-	return append(out, doctorContent(ctx, c)...)
+	asking.Wait()
+	return slices.Concat(out, daemon, doctorSharing(ctx, c), backups, doctorContent(ctx, c))
+}
+
+func collectInto(found *[]admin.Finding) func(ok bool, what, fix string) {
+	return func(ok bool, what, fix string) {
+		if ok {
+			fix = ""
+		}
+		*found = append(*found, admin.Finding{OK: ok, What: what, Fix: fix})
+	}
 }
 
 // ownDoctor returns Doctor for a front end on the host that has this name.
