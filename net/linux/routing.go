@@ -71,7 +71,7 @@ func (f *Fabric) reconcileRouting() error {
 	if now[globalIPv4] == "0" {
 		err = f.enableIPv4(devices, now)
 	}
-	if f.forwards && now[globalIPv6] == "0" {
+	if (f.forwards || f.opt.Routing == RoutingOn) && now[globalIPv6] == "0" {
 		err = errors.Join(err, f.enableIPv6())
 	}
 	return err

@@ -198,10 +198,16 @@ func TestHeadIsNoRouter(t *testing.T) {
 	if out, _ := head.try("eucad", "--role", "all", "--public-interface", "ib0"); !strings.Contains(out, "not Ethernet") {
 		t.Errorf("with a tun device as the public interface: %s", out)
 	}
+	l.start("--host-routing on")
+	l.routes("46", "with --host-routing on, before any guest has IPv6")
 	l.start("")
 	head.launchBlank(simImage(head))
 	l.routes("", "after the start")
 	head.tells("ok    routing: eucad adds none", "doctor")
+	const hungLibvirt = "p=$(cat /run/libvirtd.pid); kill -STOP $p; eucad doctor; kill -CONT $p"
+	if out := head.ok("sh", "-c", hungLibvirt); !strings.Contains(out, "ok    eucad runs") {
+		t.Errorf("doctor blames eucad for a hung libvirt:\n%s", out)
+	}
 	l.do("kill", "head")
 	l.routes("", "with eucad killed")
 	head.ok("nft", "flush", "ruleset")
