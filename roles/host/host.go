@@ -207,7 +207,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	g, ctx := errgroup.WithContext(ctx)
 	f.Sender.Join(h.name, h.agent, true)
 	g.Go(func() error { return h.agent.Run(ctx) })
-	g.Go(func() error { return h.confineGuests(ctx) })
+	g.Go(func() error { return h.applySharing(ctx) })
 	g.Go(func() error { return h.serveShutdown(ctx, c.Dir) })
 	g.Go(func() error { return h.agent.HoldLease(ctx, localGrantors(f, leases, zone, h.name)) })
 	g.Go(func() error { return h.serveDNS(ctx, c, at.Addr()) })

@@ -158,7 +158,7 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 	}
 	g.Go(func() error { return r.run(ctx) })
 	g.Go(func() error { return r.host.agent.Run(ctx) })
-	g.Go(func() error { return r.host.confineGuests(ctx) })
+	g.Go(func() error { return r.host.applySharing(ctx) })
 	g.Go(func() error { return r.host.serveShutdown(ctx, c.Dir) })
 	g.Go(func() error { return r.server().Serve(ctx, l) })
 	g.Go(func() error { return r.host.serveDNS(ctx, c, r.peers.Addr()) })

@@ -59,18 +59,21 @@ func openSharing(c config.Config) (sharing, error) {
 		return s, err
 	}
 	s.Sharing = c.Sharing
-	name := filepath.Join(c.Dir, sharingFile)
+	_, absent := os.Stat(filepath.Join(c.Dir, sharingFile))
+	if err := s.save(c.Dir); !s.Upgraded && absent != nil {
+		return s, err
+	}
+	return s, nil // a full disk must not prevent a restart, so applySharing tries again
+}
+
+func (s sharing) save(dir string) error {
+	name := filepath.Join(dir, sharingFile)
 	saved, _ := os.ReadFile(name)
 	data, err := json.Marshal(s)
 	if err != nil || bytes.Equal(data, saved) {
-		return s, err
+		return err
 	}
-	err = errors.Join(file.MakeDir(filepath.Dir(name), 0o711), file.Write(name, data))
-	if err != nil && (s.Upgraded || saved != nil) { // a full disk must not prevent a restart
-		slog.Warn("cannot save the host's settings; eucad doctor may describe earlier ones", "err", err)
-		err = nil
-	}
-	return s, err
+	return errors.Join(file.MakeDir(filepath.Dir(name), 0o711), file.Write(name, data))
 }
 
 func (s sharing) routing() linux.Routing {
@@ -136,15 +139,21 @@ func (h *host) offer(ctx context.Context, whole cloud.Capacity) cloud.Capacity {
 	return h.sharing.limit(whole, h.reservedMiB)
 }
 
-// confineGuests applies --node-cpus to the guests that already run. It retries until that succeeds or ctx ends.
-func (h *host) confineGuests(ctx context.Context) error {
-	for d, again := h.driver.(libvirt.Hypervisor); again; {
-		err := d.ConfineRunning(ctx)
+// applySharing saves the settings, and applies --node-cpus to the guests that already run. It retries until both
+// succeed or ctx ends.
+func (h *host) applySharing(ctx context.Context) error {
+	for again := true; again; {
+		var unconfined error
+		if d, ok := h.driver.(libvirt.Hypervisor); ok {
+			unconfined = d.ConfineRunning(ctx)
+		}
 		if ctx.Err() != nil {
 			break
 		}
-		h.troubles.Note("--node-cpus", err, "check that libvirt runs, and that machine.slice may use these CPUs")
-		again = err != nil && loop.Pause(ctx, clock.System, loop.RetryMax)
+		h.troubles.Note("--node-cpus", unconfined, "check that libvirt runs, and that machine.slice may use these CPUs")
+		unsaved := h.sharing.save(filepath.Dir(h.dir))
+		h.troubles.Note(sharingFile, unsaved, "free disk space; until then, doctor describes earlier routing and capacity")
+		again = cmp.Or(unconfined, unsaved) != nil && loop.Pause(ctx, clock.System, loop.RetryMax)
 	}
 	return nil
 }

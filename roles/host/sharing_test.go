@@ -2,10 +2,13 @@ package host
 
 import (
 	"errors"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/moby/sys/mountinfo"
 
@@ -44,6 +47,26 @@ func TestUpgradedHostKeepsItsDefaults(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestSettingsAreSavedLater(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		h := &host{dir: filepath.Join(dir, "node"), troubles: &trouble.List{Quiet: true}}
+		h.sharing.Routing = "on"
+		if err := os.WriteFile(h.dir, nil, 0o600); err != nil { // in the directory's way
+			t.Fatal(err)
+		}
+		time.AfterFunc(time.Second, func() {
+			if err := os.Remove(h.dir); err != nil || len(h.troubles.All()) != 1 {
+				t.Errorf("while it cannot be saved: %v, %v", h.troubles.All(), err)
+			}
+		})
+		h.applySharing(t.Context())
+		if s, err := loadSharing(dir); s.Routing != "on" || len(h.troubles.All()) != 0 {
+			t.Errorf("saved: %+v, %v, %v", s, h.troubles.All(), err)
+		}
+	})
 }
 
 func TestLimitedCapacity(t *testing.T) {
