@@ -47,7 +47,8 @@ func System(dir, version string) []Source {
 			return transcript(ctx, w, "nft list ruleset")
 		}},
 		{Name: "routes.txt", Write: func(ctx context.Context, w io.Writer) error {
-			return transcript(ctx, w, "ip address", "ip rule", "ip route show table all")
+			return transcript(ctx, w, "ip address", "ip rule", "ip route show table all",
+				"grep -r --include=*forwarding . /proc/sys/net")
 		}},
 		{Name: "routers.txt", Write: routers},
 	}
