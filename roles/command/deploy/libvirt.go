@@ -9,8 +9,7 @@ import (
 
 // startLibvirt enables and starts the host's libvirt, if these settings use it.
 func (c Conf) startLibvirt(ctx context.Context) error {
-	isNode := Target{Settings: map[string]string{"role": c.Get(Variable("role"))}}.has("node")
-	if !isNode || c.Get(Variable("hypervisor")) == "sim" || c.Get(Variable("libvirt")) != "" {
+	if !c.RunsGuests() || c.Get(Variable("libvirt")) != "" {
 		return nil
 	}
 	if _, err := local.run(ctx, nil, "start_libvirt", "enable"); err != nil {
