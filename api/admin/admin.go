@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"eucad/api/service"
+	"eucad/net/outbound"
 	"eucad/store"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
@@ -277,5 +278,7 @@ func drain(r io.Reader) { io.CopyN(io.Discard, r, 1<<20) }
 // TroublesHandler serves GET /troubles, which every host does: what eucad there
 // has found to be wrong, and left out.
 func TroublesHandler(l *trouble.List) http.Handler {
-	return answer(func(*http.Request) ([]trouble.Trouble, error) { return l.All(), nil })
+	return answer(func(*http.Request) ([]trouble.Trouble, error) {
+		return append(l.All(), outbound.Troubles()...), nil
+	})
 }

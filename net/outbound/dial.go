@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -11,9 +12,24 @@ import (
 	"net/netip"
 	"net/url"
 	"time"
+
+	"eucad/store/base/trouble"
 )
 
 const maxProxyResponse = 32 << 10
+
+var troubles trouble.List
+
+// Troubles says why the last connection could not use the proxy. Tenants see only that their endpoint is unreachable.
+func Troubles() []trouble.Trouble { return troubles.All() }
+
+// noteProxy records whether the proxy itself works, and returns err.
+func noteProxy(err error) error {
+	if !errors.Is(err, context.Canceled) {
+		troubles.Note("the HTTP proxy", err, "check --proxy; until it works, tenants' webhooks and health checks fail")
+	}
+	return err
+}
 
 // Dial opens a TCP connection to an address that the caller has checked. The name that resolved to it, which may be
 // empty, only selects whether to bypass the proxy.
@@ -28,7 +44,7 @@ func Dial(ctx context.Context, name, address string, timeout time.Duration) (net
 	if p := current.Load(); p != nil && to.Addr().Unmap().IsGlobalUnicast() {
 		proxy, err := p.route(address, net.JoinHostPort(name, fmt.Sprint(to.Port())))
 		if err != nil {
-			return nil, err
+			return nil, noteProxy(err)
 		}
 		if proxy != nil {
 			// An IPv6 zone is free text, and means nothing on another host.
@@ -41,7 +57,7 @@ func Dial(ctx context.Context, name, address string, timeout time.Duration) (net
 func tunnel(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", proxy.Host)
 	if err != nil {
-		return nil, fmt.Errorf("connect to the proxy: %w", err)
+		return nil, noteProxy(fmt.Errorf("connect to the proxy: %w", err))
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	err = connect(conn, proxy.User, address)
@@ -70,11 +86,17 @@ func connect(conn net.Conn, user *url.Userinfo, address string) error {
 	if err != nil {
 		return err
 	}
-	switch status := response.StatusCode; {
+	return checkStatus(response.StatusCode)
+}
+
+// checkStatus explains the answer to CONNECT.
+func checkStatus(status int) error {
+	if status == http.StatusProxyAuthRequired || status == http.StatusUnauthorized {
+		return noteProxy(fmt.Errorf("status %d; check the user in --proxy, and --proxy-password-file", status))
+	}
+	switch noteProxy(nil); { // other refusals depend on the destination
 	case status/100 == 2:
 		return nil
-	case status == http.StatusProxyAuthRequired, status == http.StatusUnauthorized:
-		return fmt.Errorf("status %d; check the user in --proxy, and --proxy-password-file", status)
 	case status == http.StatusForbidden:
 		return fmt.Errorf("status %d; the proxy must allow CONNECT to this address and port", status)
 	default:

@@ -7,6 +7,7 @@
 package outbound
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -35,9 +36,10 @@ type Options struct {
 	Bypass       []string // domains, addresses and CIDRs; loopback is always direct
 }
 
-var domain = lazy.Regexp(`^(\*?\.)?[\w-]+(\.[\w-]+)*$`)
+// domain needs a letter in its last label, so that it matches no mistyped address.
+var domain = lazy.Regexp(`^(\*?\.)?([\w-]+\.)*[\w-]*[A-Za-z][\w-]*$`)
 
-// New checks o. It returns nil if o has no URL.
+// New checks o, without reading its file. It returns nil if o has no URL.
 func New(o Options) (*Proxy, error) {
 	if o.URL == "" {
 		return nil, nil
@@ -59,15 +61,21 @@ func New(o Options) (*Proxy, error) {
 		}
 	}
 	c := httpproxy.Config{HTTPProxy: u.String(), HTTPSProxy: u.String(), NoProxy: strings.Join(o.Bypass, ",")}
-	p := &Proxy{choose: c.ProxyFunc(), passwordFile: o.PasswordFile}
-	_, err = p.withPassword(u)
-	return p, err
+	return &Proxy{choose: c.ProxyFunc(), passwordFile: o.PasswordFile}, nil
+}
+
+// CheckPassword reads the password's file, if p is not nil and has one.
+func (p *Proxy) CheckPassword() (err error) {
+	if p != nil {
+		_, err = p.withPassword(&url.URL{})
+	}
+	return err
 }
 
 // parseURL does not quote a malformed URL, which may hold a password.
 func parseURL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
-	if err == nil && u.Scheme == "http" && u.Hostname() != "" && u.RequestURI() == "/" {
+	if err == nil && u.Scheme == "http" && u.Hostname() != "" && u.RequestURI() == "/" && u.Fragment == "" {
 		if port, err := strconv.ParseUint(u.Port(), 10, 16); err == nil && port > 0 {
 			return u, nil
 		}
@@ -83,8 +91,12 @@ func (p *Proxy) withPassword(proxy *url.URL) (*url.URL, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--proxy-password-file: %w", err)
 	}
+	password := strings.TrimRight(f.Text, "\r\n")
+	if password == "" || strings.Contains(password, "\n") {
+		return nil, fmt.Errorf("--proxy-password-file: %s must have the password on its only line", p.passwordFile)
+	}
 	u := *proxy
-	u.User = url.UserPassword(u.User.Username(), strings.TrimRight(f.Text, "\r\n"))
+	u.User = url.UserPassword(u.User.Username(), password)
 	return &u, nil
 }
 
@@ -103,7 +115,14 @@ var current atomic.Pointer[Proxy]
 // Use makes p, which may be nil, the proxy of this process. Call it before the first request.
 func Use(p *Proxy) {
 	if current.Store(p); p != nil {
-		http.DefaultTransport.(*http.Transport).Proxy = ProxyFor
+		t := http.DefaultTransport.(*http.Transport)
+		t.Proxy = ProxyFor
+		t.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, r *http.Response) error {
+			if err := checkStatus(r.StatusCode); err != nil {
+				return fmt.Errorf("connect through the proxy: %w", err)
+			}
+			return nil
+		}
 	}
 }
 

@@ -24,8 +24,12 @@ func TestBadOptions(t *testing.T) {
 		{Options{URL: "http://u@proxy:3128"}, "together"},
 		{Options{URL: "http://u@proxy:3128", PasswordFile: t.TempDir() + "/missing"}, "missing"},
 		{Options{URL: "http://proxy:3128", Bypass: []string{"10.0.0.0/33"}}, "10.0.0.0/33"},
+		{Options{URL: "http://proxy:3128", Bypass: []string{"10.0.0.1-10.0.0.9"}}, "must list"},
+		{Options{URL: "http://u:123#secret@proxy:3128"}, "must be http://"},
+		{Options{URL: "http://u@proxy:3128", PasswordFile: "outbound_test.go"}, "only line"},
 	} {
-		_, err := New(tt.Options)
+		p, err := New(tt.Options)
+		err = errors.Join(err, p.CheckPassword())
 		if got := fmt.Sprint(err); !strings.Contains(got, tt.want) || strings.Contains(got, "secret") {
 			t.Errorf("New(%v) = %v, want %q and no password", tt.Options, err, tt.want)
 		}

@@ -276,7 +276,8 @@ func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 	if cfg.Sharing, err = readSharing(c); err != nil {
 		return cfg, err
 	}
-	if cfg.Proxy, err = readProxy(c.String, cfg.PublicRange, cfg.IPv6Range); err != nil {
+	cfg.Proxy, err = readProxy(c.String, cfg.PublicRange, cfg.IPv6Range)
+	if err = errors.Join(err, cfg.Proxy.CheckPassword()); err != nil {
 		return cfg, err
 	}
 	if cfg.Notifications, err = readNotifications(c); err != nil {
