@@ -56,14 +56,12 @@ func Purge(ctx context.Context, c config.Config) error {
 	if err != nil {
 		return err
 	}
-	if os.RemoveAll(c.Dir) == nil {
-		return nil
+	if os.RemoveAll(c.Dir) != nil {
+		lock.Close() // NFS keeps a deleted file under another name while it is open
+		err = os.RemoveAll(c.Dir)
 	}
-	lock.Close() // NFS keeps a deleted file under another name while it is open
-	if err := os.RemoveAll(c.Dir); err != nil {
-		if left, _ := os.ReadDir(c.Dir); len(left) > 0 { // else it is where a disk is mounted
-			return err
-		}
+	if left, _ := os.ReadDir(c.Dir); err != nil && len(left) > 0 { // else it is where a disk is mounted
+		return err
 	}
 	return selinux.Remove(ctx)
 }
