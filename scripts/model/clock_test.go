@@ -2,6 +2,7 @@ package model
 
 import (
 	"crypto/md5"
+	"debug/elf"
 	"encoding/base64"
 	"fmt"
 	"os"
@@ -27,6 +28,15 @@ func (c *cloud) restartAhead(days int) (ok bool) {
 	library, _ := filepath.Glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
 	if err != nil || len(library) == 0 {
 		c.t.(*testing.T).Run("a wrong clock", func(t *testing.T) { tier.Missing(t, "install qemu-user and libfaketime") })
+		return false
+	}
+	emulator, err := elf.Open(qemu)
+	c.must(err)
+	defer emulator.Close()
+	if emulator.Section(".interp") == nil {
+		c.t.(*testing.T).Run("a wrong clock", func(t *testing.T) {
+			t.Skip("this qemu-user is linked statically, as in Debian 13, so it cannot preload libfaketime")
+		})
 		return false
 	}
 	script := fmt.Sprintf("#!/bin/sh\nLD_PRELOAD=%q FAKETIME=+%dd DONT_FAKE_MONOTONIC=1 exec %q %q \"$@\"\n",
