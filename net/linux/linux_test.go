@@ -302,7 +302,7 @@ echo "$ip/$mask $router $dns $mtu $hostname $domain $search $staticroutes $lease
 `), 0o755)
 	got := a.sh("busybox udhcpc -i eth0 -n -q -f -t 5 -T 1 -O mtu -O search -O staticroutes -s %s 2>/dev/null", script)
 	want := "10.0.0.10/24 10.0.0.1 10.0.0.2 1400 ip-10-0-0-10 az1.eucad.internal az1.eucad.internal " +
-		"169.254.169.254/32 10.0.0.1 0.0.0.0/0 10.0.0.1 86400"
+		"169.254.169.254/32 10.0.0.1 169.254.128.0/17 10.0.0.1 0.0.0.0/0 10.0.0.1 86400"
 	if strings.TrimSpace(got) != want {
 		t.Errorf("lease = %q\nwant    %q", got, want)
 	}
