@@ -110,9 +110,9 @@ host front - lan=10.1.0.1/24 -- --role all --peer-listen 10.1.0.1:8774`+flags+"\
 
 	t.Log("doctor reports a wrong password, and local commands need none")
 	inDir(t, dir, "echo expired >$0/password")
-	front.tells("the HTTP proxy: status 40", "doctor")
+	front.tells("check the user in --proxy", "doctor")
 	inDir(t, dir, "echo sesame >$0/password")
-	front.awaitOutput("0", "sh", "-c", "eucad doctor | grep 'HTTP proxy' | wc -l")
+	front.awaitOutput("0", "sh", "-c", "eucad doctor 2>&1 | grep 'HTTP proxy' | wc -l")
 	front.ok("env", "HTTPS_PROXY=", "https_proxy=", "EUCAD_PROXY="+address, "EUCAD_PROXY_PASSWORD_FILE=/missing",
 		"eucad", "backup", "--to", t.TempDir())
 
