@@ -5,6 +5,9 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"eucad/api/admin"
@@ -26,6 +29,34 @@ func (r *run) addressPools(ctx context.Context) (addressPools, error) {
 	}
 	return pools, err
 }
+
+// A publicAddress is the state of a guest's Elastic IP. Without one, the guest cannot connect to those of others.
+type publicAddress struct {
+	reached atomic.Bool // from the front end
+
+	mu         sync.RWMutex // read-locked by the checks that use it
+	associated bool
+}
+
+func (a *publicAddress) set(associated bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.associated = associated
+}
+
+// pin reports whether the address is associated, and then keeps it so until unpin.
+func (a *publicAddress) pin() bool {
+	if !a.mu.TryRLock() {
+		return false
+	}
+	if !a.associated {
+		a.unpin()
+		return false
+	}
+	return true
+}
+
+func (a *publicAddress) unpin() { a.mu.RUnlock() }
 
 // address gives the guest an Elastic IP for as long as it takes to connect to it.
 func (r *run) address(ctx context.Context, n *node, pools addressPools) result {
@@ -55,6 +86,8 @@ func (r *run) address(ctx context.Context, n *node, pools addressPools) result {
 	}
 	defer call[wire.DisassociateAddressOutput](ctx, r,
 		&wire.DisassociateAddressInput{AssociationId: associated.AssociationId})
+	n.public.set(true)
+	defer n.public.set(false)
 	return r.connect(ctx, n, netip.MustParseAddr(*address.PublicIp))
 }
 
@@ -65,6 +98,7 @@ func (r *run) connect(ctx context.Context, n *node, public netip.Addr) result {
 		attempt, cancel := context.WithTimeout(ctx, r.checkTime()/4)
 		err = testguest.Fetch(attempt, public, n.bootID)
 		if cancel(); err == nil {
+			n.public.reached.Store(true)
 			return passed("%s, from the front end", public)
 		}
 		if time.Now().After(end) || !clock.Sleep(ctx, clock.System, 250*time.Millisecond) {
@@ -74,14 +108,27 @@ func (r *run) connect(ctx context.Context, n *node, public netip.Addr) result {
 	const fix = "check --public-range, --public-interface and --public-routing, and that the network lets port %d/tcp " +
 		"reach that range; see docs/install/network.md"
 	outcome := failed(fmt.Errorf("the front end cannot reach the guest's public address: %w", err), fix, testguest.Port)
-	peers := r.following(n, 1, func(other *node) bool { return other.passed(admin.CheckPackets) })
-	peer := append(peers, n)[0]
-	req := testguest.Request{Op: testguest.Connect, Addr: public, Text: n.bootID, Timeout: r.checkTime() / 3}
-	if _, err := r.ask(ctx, peer, req); err == nil {
+	onNetwork := slices.ContainsFunc(r.nodes, func(o *node) bool { return o.Zone == n.Zone && o.public.reached.Load() })
+	if !onNetwork && r.connectFromGuest(ctx, n, public) == nil {
 		outcome.Status, outcome.Detail = admin.CheckWarning, "guests can reach its public address, but the front end cannot"
 		outcome.Fix = "nothing, if the front end is not on the public network; otherwise " + outcome.Fix
 	} else if !n.passed(admin.CheckPackets) {
 		outcome.Fix = "first fix the check of packets, because public traffic can take the same path"
 	}
 	return outcome
+}
+
+// connectFromGuest uses another node's guest that has a public address at present, or else n's own.
+func (r *run) connectFromGuest(ctx context.Context, n *node, public netip.Addr) error {
+	from := n
+	for _, peer := range r.following(n, len(r.nodes), func(o *node) bool { return o.passed(admin.CheckPackets) }) {
+		if peer.public.pin() {
+			defer peer.public.unpin()
+			from = peer
+			break
+		}
+	}
+	_, err := r.ask(ctx, from,
+		testguest.Request{Op: testguest.Connect, Addr: public, Text: n.bootID, Timeout: r.checkTime() / 3})
+	return err
 }

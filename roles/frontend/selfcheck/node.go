@@ -29,6 +29,7 @@ type node struct {
 	mtu      int // 0 until the guest has a lease
 	bootID   string
 	guest    testguest.Client
+	public   publicAddress
 }
 
 type result = admin.CheckResult
