@@ -204,7 +204,7 @@ func TestHeadIsNoRouter(t *testing.T) {
 	head.launchBlank(simImage(head))
 	l.routes("", "after the start")
 	head.tells("ok    routing: eucad adds none", "doctor")
-	const hungLibvirt = "p=$(cat /run/libvirtd.pid); kill -STOP $p; eucad doctor; kill -CONT $p"
+	const hungLibvirt = "p=" + libvirtPID + "; kill -STOP $p; eucad doctor; kill -CONT $p"
 	if out := head.ok("sh", "-c", hungLibvirt); !strings.Contains(out, "ok    eucad runs") {
 		t.Errorf("doctor blames eucad for a hung libvirt:\n%s", out)
 	}
