@@ -13,7 +13,7 @@ import (
 const (
 	// Every package may import the leaves.
 	leaves = "store/base|store/cloud/uefi|" +
-		"hyper/(attach|selinux)|net/(balancer$|balancer/stats|dns/(hosted|record)|guard|outbound|sockbuf|stale)"
+		"hyper/(attach|selinux)|net/(balancer$|balancer/stats|dns/(hosted|record)|guard|outbound|sockbuf|splice|stale)"
 
 	// The store's engine, and what it may import.
 	engine = "store$|store/(sql|cloud)"
