@@ -139,7 +139,8 @@ func (v *volume) tryWrite(ctx context.Context, b []byte, off int64) error {
 	if err := v.bring(ctx, off, int64(len(b))); err != nil {
 		return err
 	}
-	return v.modify(ctx, off, int64(len(b)), func(block, at, n int64) error {
+	whole := func() error { return v.put(ctx, b, off) }
+	return v.modify(ctx, off, int64(len(b)), whole, func(block, at, n int64) error {
 		return v.changeBlock(ctx, block, at, n, func(from, to int64) error {
 			if from < at || to > at+n { // the base has what is around it
 				return v.writeAround(ctx, b[at-off:at-off+n], at, from, to)
@@ -188,19 +189,28 @@ func eachBlock(off, n int64, f func(block, at, n int64) error) error {
 	return nil
 }
 
+// prepared reports whether n bytes from off on can change without any record or saved copy. The gate is held.
+func (v *volume) prepared(off, n int64) bool {
+	all := true
+	_ = eachBlock(off, n, func(block, at, n int64) error { // which returns only our nil
+		word, mine := v.now.get(block), clusterBits(at, n)
+		all = all && word&isChanged != 0 && word&(isWanted|isSaved) != isWanted && word&v.savingBits == v.savingBits &&
+			(v.base.Load() == nil || word&mine == mine)
+		return nil
+	})
+	return all
+}
+
 // changeBlock has do change n bytes from at on, within one block. do is told where the
 // clusters begin and end that it has to fill, if these are the base's.
 func (v *volume) changeBlock(ctx context.Context, block, at, n int64, do func(from, to int64) error) error {
-	mine := clusterBits(at, n)
-	word := v.now.get(block)
-	if word&isChanged != 0 && word&(isWanted|isSaved) != isWanted && word&v.savingBits == v.savingBits &&
-		(v.base.Load() == nil || word&mine == mine) {
+	if v.prepared(at, n) {
 		return do(at, at+n)
 	}
 	lock := &v.blocks[block%int64(len(v.blocks))]
 	lock.Lock()
 	defer lock.Unlock()
-	word = v.now.get(block)
+	word, mine := v.now.get(block), clusterBits(at, n)
 	if word&isChanged == 0 {
 		if err := v.noteActive(ctx, block/partBlocks); err != nil {
 			return err
@@ -343,7 +353,7 @@ func (v *volume) tryZero(ctx context.Context, off, n int64, trim, hole bool) err
 	if err := v.bring(ctx, off, n); err != nil {
 		return err
 	}
-	return v.modify(ctx, off, n, func(block, at, n int64) error {
+	return v.modify(ctx, off, n, nil, func(block, at, n int64) error {
 		if trim { // of whole clusters only: others need not be zeros
 			end := (at + n) / clusterSize * clusterSize
 			at = (at + clusterSize - 1) / clusterSize * clusterSize

@@ -93,9 +93,10 @@ func dropCache(f *os.File) {
 	}
 }
 
-// modify calls write for the part of n bytes from off on that is in each block. Before the first
-// write after an idle time it durably notes that the volume has unflushed writes.
-func (v *volume) modify(ctx context.Context, off, n int64, write func(block, at, n int64) error) error {
+// modify calls write for the part of n bytes from off on that is in each block, or else whole, if that is set and all
+// blocks are prepared. Before the first write after an idle time it durably notes that the volume has unflushed writes.
+func (v *volume) modify(ctx context.Context, off, n int64, whole func() error,
+	write func(block, at, n int64) error) error {
 	if err := v.dirty.Load().admit(ctx); err != nil {
 		return err
 	}
@@ -116,6 +117,9 @@ func (v *volume) modify(ctx context.Context, off, n int64, write func(block, at,
 		}
 	}
 	defer v.busy.Store(true)
+	if whole != nil && n > 0 && v.prepared(off, n) {
+		return whole()
+	}
 	if !v.through || off%BlockSize+n <= BlockSize {
 		return eachBlock(off, n, write)
 	}
