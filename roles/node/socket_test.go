@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	"eucad/net/splice"
 	"eucad/roles/node/disklimit"
 	"eucad/store/base/clock"
 )
@@ -177,5 +178,36 @@ func TestVolumesShareALimit(t *testing.T) {
 	attachAndRead(other, "c")
 	if d := <-v.served; d.ID != "c" || len(v.served) > 0 {
 		t.Error("the second volume did not wait for what the first had used")
+	}
+}
+
+type splicingVolumes struct {
+	farVolumes
+	possible chan bool
+}
+
+func (v *splicingVolumes) Serve(_ context.Context, c net.Conn, _ hyper.Disk) error {
+	v.possible <- splice.Socket(c) != nil
+	return nil
+}
+
+func TestLimitAndTPMAllowSplicedReads(t *testing.T) {
+	t.Parallel()
+	v := &splicingVolumes{possible: make(chan bool, 1)}
+	var s sockets
+	s.init(Options{Sockets: t.TempDir(), Volumes: v}, slog.New(slog.DiscardHandler), clock.System)
+	s.order = func(_ context.Context, _ string, c net.Conn) net.Conn { return barrierConn{Conn: c} }
+	defer s.close()
+	m := &hyper.Machine{ID: "i-1", Disks: []hyper.Disk{{ID: "a", Epoch: 1}}}
+	if err := s.open(t.Context(), m); err != nil {
+		t.Fatal(err)
+	}
+	c, err := net.Dial("unix", m.Disks[0].Path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if !<-v.possible {
+		t.Error("the volume server cannot reach the guest's socket, and has to copy")
 	}
 }

@@ -194,6 +194,9 @@ type barrierConn struct {
 	wait func() error
 }
 
+// Unfiltered implements splice.ReadFilter.
+func (c barrierConn) Unfiltered() net.Conn { return c.Conn }
+
 func (c barrierConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {

@@ -199,7 +199,7 @@ func testLives(t *testing.T, dir string, o Options, seed uint64, lossy *lossyDis
 		c, err = s.open(id, "", 0)
 		must(t, err)
 		b := make([]byte, sectors*sector)
-		must(t, c.read(b, 0))
+		c.readInParts(t, b)
 		for i := range h {
 			w := writeOf(t, b[i*sector:(i+1)*sector])
 			if !slices.Contains(h[i], w) {

@@ -200,8 +200,11 @@ type session struct {
 	in   *bufio.Reader
 	out  []byte // answers that have yet to be written; of the reader
 
-	mu      sync.Mutex // of writes to conn
-	workers chan struct{}
+	mu sync.Mutex // of writes to conn
+
+	// Workers last as long as the session, because growing a new goroutine's stack costs as much as a small request.
+	work    chan *request
+	workers int
 	waiting sync.WaitGroup
 }
 
@@ -220,9 +223,10 @@ func serve(ctx context.Context, c net.Conn, dev device, size int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	s := &session{ctx: ctx, dev: dev, size: size, conn: c, in: bufio.NewReaderSize(c, 64<<10),
-		workers: make(chan struct{}, workersMost)}
+		work: make(chan *request)}
 	defer func() { free(s.out) }()
 	defer s.waiting.Wait()
+	defer close(s.work)
 	defer cancel()
 	for {
 		if s.in.Buffered() < requestLength && len(s.out) > 0 {
@@ -276,6 +280,9 @@ func (s *session) begin(r *request) error {
 	}
 	switch r.kind {
 	case cmdRead:
+		if s.canSplice(r) {
+			break
+		}
 		if len(s.out)+replyLength+r.n > batchMost {
 			if err := s.flush(); err != nil {
 				return err
@@ -296,12 +303,26 @@ func (s *session) begin(r *request) error {
 			return s.answer(r, errnoOf(err))
 		}
 	}
-	s.workers <- struct{}{}
-	s.waiting.Go(func() {
-		defer func() { <-s.workers }()
-		s.finish(r)
-	})
+	s.dispatch(r)
 	return nil
+}
+
+// dispatch gives a request to an idle worker, or to a new one, or waits.
+func (s *session) dispatch(r *request) {
+	select {
+	case s.work <- r:
+		return
+	default:
+	}
+	if s.workers < workersMost {
+		s.workers++
+		s.waiting.Go(func() {
+			for r := range s.work {
+				s.finish(r)
+			}
+		})
+	}
+	s.work <- r
 }
 
 // check returns the error of a request that can't be.
@@ -330,6 +351,9 @@ func (s *session) finish(r *request) {
 	answer := appendReply(nil, r.cookie, 0)
 	switch r.kind {
 	case cmdRead:
+		if s.canSplice(r) && s.spliceRead(r) {
+			return
+		}
 		b := bufferOf(len(answer) + r.n)
 		defer free(b)
 		copy(b, answer)

@@ -39,6 +39,7 @@ func suite(t *testing.T, fresh func(t *testing.T, dir string) *rig) {
 		run  func(t *testing.T, dir string, r *rig)
 	}{
 		{"requests", testQEMU},
+		{"spliced reads", testSplicedReads},
 		{"grow", testGrow},
 		{"lease", testLease},
 		{"lives", func(t *testing.T, dir string, r *rig) { testLives(t, dir, r.options, 4, nil) }},

@@ -45,6 +45,9 @@ type conn struct {
 	buffer []byte // of held
 }
 
+// Unfiltered implements splice.ReadFilter.
+func (c *conn) Unfiltered() net.Conn { return c.Conn }
+
 func (c *conn) Close() error {
 	c.cancel()
 	return c.Conn.Close()
