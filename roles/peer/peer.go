@@ -8,6 +8,6 @@
 // Calls: a [Server] answers those with a certificate of the cloud, a [Client]
 // calls one host and knows which host must answer. Calls are JSON over HTTP/2;
 // a watch ([Client.Watch], [Stream]) is lines of JSON that go on for ever; bulk
-// bytes are plain HTTP/1.1. The head of a cluster is the [Relay] between the
-// front end and its nodes.
+// bytes are plain HTTP/1.1, and disks use [Client.ConnectBulk]. The head of a
+// cluster is the [Relay] between the front end and its nodes.
 package peer

@@ -3,6 +3,7 @@ package peer
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,15 @@ import (
 // caller asked for by Client.Connect. The server speaks first. The connection ends with
 // the handler; the context of the request goes on until then.
 func Upgrade(w http.ResponseWriter, r *http.Request, protocol string) (net.Conn, error) {
+	c, err := upgrade(w, r, protocol, "")
+	if err != nil {
+		return nil, err
+	}
+	return batched(c, c), nil
+}
+
+// upgrade adds lines to the header of the response.
+func upgrade(w http.ResponseWriter, r *http.Request, protocol, lines string) (net.Conn, error) {
 	if r.Header.Get("Upgrade") != protocol {
 		return nil, Errorf(http.StatusUpgradeRequired, BadRequest, "%.100s is for the protocol %s", r.URL.Path, protocol)
 	}
@@ -28,20 +38,24 @@ func Upgrade(w http.ResponseWriter, r *http.Request, protocol string) (net.Conn,
 	}
 	*unused.Reader, *unused.Writer = bufio.Reader{}, bufio.Writer{} // or the server keeps 8 KiB until the handler ends
 	if err = c.SetDeadline(time.Time{}); err == nil {
-		_, err = fmt.Fprintf(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n\r\n",
-			protocol, versionHeader, version)
+		_, err = fmt.Fprintf(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n%s\r\n",
+			protocol, versionHeader, version, lines)
 	}
 	if err != nil {
 		c.Close()
 		return nil, fmt.Errorf("%w: the client disconnected: %w", context.Canceled, err)
 	}
-	return batched(c, c), nil
+	return c, nil
 }
 
 // Connect has the peer speak another protocol; see Upgrade. The caller closes the
 // connection, which outlives ctx and c. It breaks when a Failover leaves its route, because a frozen host would hold
 // it open.
 func (c *Client) Connect(ctx context.Context, path, protocol string) (net.Conn, error) {
+	return c.connect(ctx, path, protocol, false)
+}
+
+func (c *Client) connect(ctx context.Context, path, protocol string, offerRecords bool) (net.Conn, error) {
 	c = c.route()
 	ctx, stop := until(ctx, c.chosen.left)
 	defer stop()
@@ -53,6 +67,9 @@ func (c *Client) Connect(ctx context.Context, path, protocol string) (net.Conn, 
 	}
 	req.Header.Set("Connection", "Upgrade")
 	req.Header.Set("Upgrade", protocol)
+	if offerRecords {
+		req.Header.Set(recordsHeader, recordFormat)
+	}
 	res, err := c.do(c.bulk, req)
 	if err != nil {
 		return nil, err
@@ -62,6 +79,11 @@ func (c *Client) Connect(ctx context.Context, path, protocol string) (net.Conn, 
 		return nil, c.explain(http.MethodGet, path, fmt.Errorf("the peer does not speak %s", protocol))
 	}
 	stream := batched(conn, res.Body)
+	if offerRecords && res.Header.Get(recordsHeader) == recordFormat {
+		if stream, err = startRecords(conn.(*tls.Conn)); err != nil {
+			return nil, c.explain(http.MethodGet, path, err)
+		}
+	}
 	if c.chosen.left == nil {
 		return stream, nil
 	}

@@ -196,7 +196,7 @@ func open(w http.ResponseWriter, r *http.Request, s Server) error {
 	if writesLost(s, cmp.Or(d.Lease, d.ID), host, d.Epoch) {
 		return fmt.Errorf("%s: %w", d.ID, block.ErrWritesLost)
 	}
-	c, err := peer.Upgrade(w, r, protocol)
+	c, err := peer.UpgradeBulk(w, r, protocol)
 	if err != nil {
 		return err
 	}
@@ -279,7 +279,7 @@ func (c There) Serve(ctx context.Context, conn net.Conn, _ string, d hyper.Disk)
 	if err != nil {
 		return err
 	}
-	server, err := c.Connect(ctx, Path+"open?disk="+url.QueryEscape(string(text)), protocol)
+	server, err := c.ConnectBulk(ctx, Path+"open?disk="+url.QueryEscape(string(text)), protocol)
 	if err != nil {
 		return decoded(err)
 	}
