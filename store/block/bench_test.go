@@ -17,147 +17,100 @@ import (
 
 	"eucad/net/sockbuf"
 	"eucad/scripts/tier"
+	"eucad/store/block/speedtest"
 )
 
-// qemuImg runs QEMU's benchmark of its block layer, which is what guests' disks go
-// through, and returns its seconds.
-func qemuImg(b *testing.B, args ...string) float64 {
-	b.Helper()
-	out, err := exec.Command("qemu-img", append([]string{"bench", "-f", "raw"}, args...)...).CombinedOutput()
-	m := regexp.MustCompile(`completed in ([0-9.]+) seconds`).FindSubmatch(out)
-	if err != nil || m == nil {
-		b.Fatalf("qemu-img bench %v: %v\n%s", args, err, out)
+// qemuDisk is a disk for QEMU's benchmark of its block layer, which is what guests' disks go through. It writes the
+// disk once.
+func qemuDisk(b *testing.B, name string, size int, disk ...string) speedtest.Disk {
+	run := func(b *testing.B, l speedtest.Load) float64 {
+		args := []string{"bench", "-f", "raw", "-s", fmt.Sprint(l.Size), "-d", fmt.Sprint(l.Depth), "-c", fmt.Sprint(l.Count)}
+		if l.Write {
+			args = append(args, "-w", "--pattern", "90")
+		}
+		if l.Size < 1<<20 {
+			args = append(args, "-S", "1052672") // all over the disk
+		}
+		out, err := exec.Command("qemu-img", append(args, disk...)...).CombinedOutput()
+		m := regexp.MustCompile(`completed in ([0-9.]+) seconds`).FindSubmatch(out)
+		if err != nil || m == nil {
+			b.Fatalf("qemu-img %v %v: %v\n%s", args, disk, err, out)
+		}
+		s, _ := strconv.ParseFloat(string(m[1]), 64) // it matches
+		return s
 	}
-	s, _ := strconv.ParseFloat(string(m[1]), 64) // it matches
-	return s
+	run(b, speedtest.Load{Write: true, Size: 1 << 20, Depth: 4, Count: size >> 20})
+	return speedtest.Disk{Name: name, Run: run}
 }
 
-// BenchmarkDisk has QEMU read and write a volume at our server, the same file at qemu-nbd,
-// and the file itself, in turns. x-nbd and x-file are ratios of the medians of their pace:
-// more than 1 is faster than those.
+// listen creates a volume, serves it as a node does, and returns its URL for QEMU.
+func (s *site) listen(want Spec) string {
+	must(s.t, s.Make(s.t.Context(), want))
+	_, err := s.open(want.ID, "", 0) // as a guest does: otherwise each run would open and close the volume
+	must(s.t, err)
+	l, err := net.Listen("unix", filepath.Join(s.t.TempDir(), "socket"))
+	must(s.t, err)
+	s.t.Cleanup(func() { l.Close() })
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			sockbuf.Grow(c, adviceMost)
+			go s.Serve(context.Background(), c, want.ID, "", 0)
+		}
+	}()
+	return "nbd+unix:///" + want.ID + "?socket=" + l.Addr().String()
+}
+
+// qemuNBD serves a disk with qemu-nbd, and returns its URL.
+func qemuNBD(b *testing.B, disk ...string) string {
+	socket := filepath.Join(b.TempDir(), "socket")
+	nbd := exec.Command("qemu-nbd", append([]string{"-f", "raw", "--cache=none", "-t", "-k", socket}, disk...)...)
+	must(b, nbd.Start())
+	b.Cleanup(func() { nbd.Process.Kill(); nbd.Wait() })
+	tier.Wait(b, time.Minute, "the socket of qemu-nbd", func() error { _, err := os.Stat(socket); return err })
+	return "nbd+unix:///?socket=" + socket
+}
+
+// BenchmarkDisk has QEMU read and write a volume, a file at qemu-nbd, a file that it opens itself, and an encrypted
+// volume. speedtest.Compare describes the metrics.
 func BenchmarkDisk(b *testing.B) {
 	if _, err := exec.LookPath("qemu-nbd"); err != nil {
 		b.Skip("no qemu-nbd: install qemu-utils to run this")
 	}
-	const size = 1 << 30
+	const size = 512 << 20
 	dir := b.TempDir()
 	s := newSite(b, dir, Options{Keys: testKey, Key: make([]byte, 32)})
 	defer s.close()
-	ctx := b.Context()
-	serve := func(id string, encrypted bool) (url string) {
-		must(b, s.Make(ctx, Spec{ID: id, Size: size, Encrypted: encrypted}))
-		l, err := net.Listen("unix", filepath.Join(dir, id))
-		must(b, err)
-		b.Cleanup(func() { l.Close() })
-		go func() {
-			for {
-				c, err := l.Accept()
-				if err != nil {
-					return
-				}
-				go s.Serve(context.Background(), c, id, "", 0)
-			}
-		}()
-		return "nbd+unix:///" + id + "?socket=" + l.Addr().String()
+	file := func(name string) string {
+		path := filepath.Join(dir, name)
+		must(b, errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, size)))
+		return path
 	}
-	ours, sealed := serve("vol-1", false), serve("vol-2", true)
-	file, socket := filepath.Join(dir, "plain"), filepath.Join(dir, "theirs")
-	must(b, os.WriteFile(file, nil, 0o600))
-	must(b, os.Truncate(file, size))
-	// As libvirt's guests would have the file.
-	nbd := exec.Command("qemu-nbd", "-f", "raw", "--cache=none", "--aio=native", "-t", "-e", "8", "-k", socket, file)
-	must(b, nbd.Start())
-	defer func() { nbd.Process.Kill(); nbd.Wait() }()
-	for _, err := os.Stat(socket); err != nil; _, err = os.Stat(socket) {
-		time.Sleep(time.Millisecond)
-	}
-	theirs := "nbd+unix:///?socket=" + socket
-	for _, url := range []string{ours, sealed, theirs} { // all of it is written once
-		qemuImg(b, "-w", "-c", "1024", "-s", "1M", "-d", "4", url)
-	}
-	for _, k := range []struct {
-		name string
-		args []string
-	}{
-		{"read-4k-1", []string{"-c", "4000", "-s", "4k", "-S", "1052672", "-d", "1"}}, // all over the disk
-		{"read-4k-32", []string{"-c", "16000", "-s", "4k", "-S", "1052672", "-d", "32"}},
-		{"write-4k-1", []string{"-w", "-c", "4000", "-s", "4k", "-S", "1052672", "-d", "1"}},
-		{"write-4k-32", []string{"-w", "-c", "16000", "-s", "4k", "-S", "1052672", "-d", "32"}},
-		{"read-1m", []string{"-c", "1024", "-s", "1M", "-d", "4"}},
-		{"write-1m", []string{"-w", "-c", "512", "-s", "1M", "-d", "4"}},
-	} {
-		b.Run(k.name, func(b *testing.B) {
-			var all [4][]float64
-			for b.Loop() {
-				for i, to := range [][]string{{ours}, {theirs}, {"-t", "none", "-n", file}, {sealed}} {
-					all[i] = append(all[i], qemuImg(b, slices.Concat(k.args, to)...))
-				}
-			}
-			median := func(v []float64) float64 { slices.Sort(v); return v[len(v)/2] }
-			us := median(all[0])
-			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(median(all[1])/us, "x-nbd")
-			b.ReportMetric(median(all[2])/us, "x-file")
-			b.ReportMetric(us/median(all[3]), "x-encrypted")
-		})
-	}
+	speedtest.Compare(b, speedtest.Loads(1500),
+		qemuDisk(b, "volume", size, s.listen(Spec{ID: "vol-1", Size: size})),
+		qemuDisk(b, "nbd", size, qemuNBD(b, "--aio=native", file("nbd"))),
+		qemuDisk(b, "file", size, "-t", "none", "-n", file("file")),
+		qemuDisk(b, "encrypted", size, s.listen(Spec{ID: "vol-2", Size: size, Encrypted: true})))
 }
 
-// BenchmarkCeph has QEMU read and write a volume in Ceph, and an RBD image that it opens itself, in turns. x-rbd is the
-// ratio of the medians of their speed.
+// BenchmarkCeph has QEMU read and write a volume in Ceph, an RBD image that it opens itself, and one at qemu-nbd.
 //
-// Each request passes through two more processes than QEMU's own, the volume server and its helper. perf record -a
-// shows that the server uses about a fifth of the CPU time of parallel reads, so tuning it alone cannot close the gap
-// on two cores.
+// Each request of a volume passes through two more processes than QEMU's own, the volume server and its helper.
+// qemu-nbd is such a helper alone, and so the floor of any design that keeps Ceph's key out of the guest's QEMU.
 func BenchmarkCeph(b *testing.B) {
-	const size = 256 << 20
+	const size = 128 << 20
 	tier.Require(b, tier.Ceph)
 	startCeph(b)
-	dir := b.TempDir()
-	s := newSite(b, dir, Options{Ceph: "eucad"})
+	s := newSite(b, b.TempDir(), Options{Ceph: "eucad"})
 	defer s.close()
-	must(b, s.Make(b.Context(), Spec{ID: "vol-1", Size: size}))
-	held, err := s.open("vol-1", "", 0) // as a guest does: otherwise each run would open and close the volume
-	must(b, err)
-	defer held.conn.Close()
-	l, err := net.Listen("unix", filepath.Join(dir, "socket"))
-	must(b, err)
-	defer l.Close()
-	go func() {
-		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			sockbuf.Grow(c, adviceMost) // as a node does for its guests
-			go s.Serve(context.Background(), c, "vol-1", "", 0)
-		}
-	}()
-	_, err = s.ceph.run("rbd", "create", "--size", kib(size), "eucad/plain")
-	must(b, err)
-	disks := [][]string{{"nbd+unix:///vol-1?socket=" + l.Addr().String()}, {"-t", "none", "rbd:eucad/plain:id=eucad"}}
-	for _, disk := range disks {
-		qemuImg(b, slices.Concat([]string{"-w", "-c", "256", "-s", "1M", "-d", "4"}, disk)...)
+	image := func(name string) string {
+		_, err := s.ceph.run("rbd", "create", "--size", kib(size), "eucad/"+name)
+		must(b, err)
+		return "rbd:eucad/" + name + ":id=eucad"
 	}
-	for _, k := range []struct {
-		name string
-		args []string
-	}{
-		{"read-4k-1", []string{"-c", "1000", "-s", "4k", "-S", "1052672", "-d", "1"}},
-		{"read-4k-32", []string{"-c", "4000", "-s", "4k", "-S", "1052672", "-d", "32"}},
-		{"write-4k-1", []string{"-w", "-c", "300", "-s", "4k", "-S", "1052672", "-d", "1"}},
-		{"write-4k-32", []string{"-w", "-c", "2000", "-s", "4k", "-S", "1052672", "-d", "32"}},
-		{"read-1m", []string{"-c", "256", "-s", "1M", "-d", "4"}},
-		{"write-1m", []string{"-w", "-c", "128", "-s", "1M", "-d", "4"}},
-	} {
-		b.Run(k.name, func(b *testing.B) {
-			var all [2][]float64
-			for b.Loop() {
-				for i, disk := range disks {
-					all[i] = append(all[i], qemuImg(b, slices.Concat(k.args, disk)...))
-				}
-			}
-			median := func(v []float64) float64 { slices.Sort(v); return v[len(v)/2] }
-			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(median(all[1])/median(all[0]), "x-rbd")
-		})
-	}
+	speedtest.Compare(b, speedtest.Loads(300),
+		qemuDisk(b, "volume", size, s.listen(Spec{ID: "vol-1", Size: size})),
+		qemuDisk(b, "rbd", size, "-t", "none", image("plain")),
+		qemuDisk(b, "nbd", size, qemuNBD(b, image("served"))))
 }
 
 // BenchmarkSnapshot makes snapshots of a volume of 10 GiB that has changed in 100 MiB since

@@ -1,81 +1,120 @@
-// Disk reads or writes a disk, past all caches of this system, and says how long
-// that took:
+// Disk reads or writes disks, past all caches of this system, and says how long that took. Each line of its input,
 //
-//	disk DEVICE read|write BYTES DEPTH COUNT
+//	DEVICE read|write BYTES DEPTH COUNT
 //
-// does COUNT requests of BYTES each, DEPTH at once, in the first 128 MiB of DEVICE:
-// small ones anywhere, large ones one after the other. It prints the seconds of all,
-// and the milliseconds of the slowest but one percent.
+// makes COUNT requests of BYTES each, DEPTH at once, in the first 128 MiB of DEVICE: small ones anywhere, large ones one
+// after the other. It prints their seconds.
+//
+// Like fio, it uses Linux's asynchronous I/O from one thread. With a goroutine for each request, an emulated guest
+// spends two cores in Go's scheduler, and that is what gets measured.
 package main
 
 import (
+	"bufio"
 	"fmt"
 	"log"
 	"math/rand/v2"
 	"os"
 	"slices"
-	"strconv"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
+	"unsafe"
 )
 
 const (
 	area  = 128 << 20 // bytes
 	large = 64 << 10  // bytes from which on requests follow each other
+
+	maxDepth, maxBytes = 32, 4 << 20 // in flight
+)
+
+// A request and an event are struct iocb and struct io_event of linux/aio_abi.h.
+type (
+	request struct {
+		data             uint64
+		_, _             uint32
+		write            uint16
+		_                int16
+		fd               uint32
+		buffer, size, at uint64
+		_, _             uint64
+	}
+	event struct {
+		data, _   uint64
+		result, _ int64
+	}
 )
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 6 {
-		log.Fatal("usage: disk DEVICE read|write BYTES DEPTH COUNT")
-	}
-	var n [3]int
-	for i := range n {
-		var err error
-		if n[i], err = strconv.Atoi(os.Args[3+i]); err != nil {
-			log.Fatal(err)
-		}
-	}
-	size, depth, count := n[0], n[1], n[2]
-	f, err := os.OpenFile(os.Args[1], os.O_RDWR|syscall.O_DIRECT, 0)
+	// Memory of its own is aligned, as O_DIRECT wants it.
+	b, err := syscall.Mmap(-1, 0, maxBytes, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	if err != nil {
 		log.Fatal(err)
 	}
-	do := f.ReadAt
-	if os.Args[2] == "write" {
-		do = f.WriteAt
+	for i := range b {
+		b[i] = byte(i) | 1 // zeros might be left out
 	}
-	took := make([]time.Duration, count)
-	var next atomic.Int64
-	var all sync.WaitGroup
-	begin := time.Now()
-	for range depth {
-		// Memory of its own is aligned, as O_DIRECT wants it.
-		b, err := syscall.Mmap(-1, 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	var queue uintptr
+	if _, _, errno := syscall.RawSyscall(syscall.SYS_IO_SETUP, maxDepth, uintptr(unsafe.Pointer(&queue)), 0); errno != 0 {
+		log.Fatal("io_setup: ", errno)
+	}
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		var device, kind string
+		var size, depth, count int
+		_, err := fmt.Sscan(lines.Text(), &device, &kind, &size, &depth, &count)
+		if err != nil || min(size, depth, count) < 1 || depth > maxDepth || size*depth > maxBytes {
+			log.Fatalf("%q is not DEVICE read|write BYTES DEPTH COUNT, or too large", lines.Text())
+		}
+		fd, err := syscall.Open(device, syscall.O_RDWR|syscall.O_DIRECT, 0)
 		if err != nil {
 			log.Fatal(err)
 		}
-		for i := range b {
-			b[i] = byte(i) | 1 // zeros might be left out
-		}
-		all.Go(func() {
-			for i := next.Add(1) - 1; i < int64(count); i = next.Add(1) - 1 {
-				at := i
-				if size < large {
-					at = rand.Int64N(area / int64(size))
-				}
-				begin := time.Now()
-				if _, err := do(b, at*int64(size)%area); err != nil {
-					log.Fatal(err)
-				}
-				took[i] = time.Since(begin)
+		requests := make([]*request, depth)
+		for i := range requests {
+			requests[i] = &request{data: uint64(i), fd: uint32(fd), size: uint64(size),
+				buffer: uint64(uintptr(unsafe.Pointer(&b[i*size])))}
+			if kind == "write" {
+				requests[i].write = 1
 			}
-		})
+		}
+		took := run(queue, requests, count)
+		syscall.Close(fd)
+		fmt.Println(took.Seconds())
 	}
-	all.Wait()
-	seconds := time.Since(begin).Seconds()
-	slices.Sort(took)
-	fmt.Println(seconds, took[count*99/100].Seconds()*1000)
+}
+
+// run keeps the requests in flight until count of them are done. Its raw system calls keep Go's scheduler asleep.
+func run(queue uintptr, all []*request, count int) time.Duration {
+	idle, events := slices.Clone(all), make([]event, len(all))
+	begin := time.Now()
+	for sent, done := 0, 0; done < count; {
+		idle = idle[:min(len(idle), count-sent)]
+		for _, r := range idle {
+			if r.at = uint64(sent) * r.size % area; r.size < large {
+				r.at = rand.Uint64N(area/r.size) * r.size
+			}
+			sent++
+		}
+		if len(idle) > 0 {
+			n, _, errno := syscall.RawSyscall(syscall.SYS_IO_SUBMIT, queue, uintptr(len(idle)),
+				uintptr(unsafe.Pointer(&idle[0])))
+			if int(n) != len(idle) {
+				log.Fatalf("io_submit took %d of %d requests: %v", int(n), len(idle), errno)
+			}
+		}
+		n, _, errno := syscall.RawSyscall6(syscall.SYS_IO_GETEVENTS, queue, 1, uintptr(len(events)),
+			uintptr(unsafe.Pointer(&events[0])), 0, 0)
+		if errno != 0 && errno != syscall.EINTR {
+			log.Fatal("io_getevents: ", errno)
+		}
+		idle = idle[:0]
+		for _, e := range events[:max(int(n), 0)] {
+			if e.result != int64(all[e.data].size) {
+				log.Fatal("a request failed: ", syscall.Errno(-e.result))
+			}
+			idle, done = append(idle, all[e.data]), done+1
+		}
+	}
+	return time.Since(begin)
 }

@@ -1,0 +1,86 @@
+// Package speedtest compares the speed of a volume with that of other disks, for benchmarks.
+//
+// The disks take short turns, so that a change in the machine's speed affects them alike.
+package speedtest
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"time"
+)
+
+// A Load is one turn: Count requests of Size bytes, Depth at once.
+type Load struct {
+	Name               string
+	Write              bool
+	Size, Depth, Count int
+}
+
+// Loads returns the usual ones. Each makes about as much work as n small reads, one at a time.
+func Loads(n int) []Load {
+	return []Load{
+		{"read-4k-1", false, 4 << 10, 1, n}, {"read-4k-32", false, 4 << 10, 32, 4 * n},
+		{"write-4k-1", true, 4 << 10, 1, n}, {"write-4k-32", true, 4 << 10, 32, 4 * n},
+		{"read-1m", false, 1 << 20, 4, n / 3}, {"write-1m", true, 1 << 20, 4, n / 3},
+	}
+}
+
+// A Disk runs a load, and returns its seconds.
+type Disk struct {
+	Name string
+	Run  func(*testing.B, Load) float64
+}
+
+// Compare runs a benchmark for each load. For the first disk it reports IOPS or MiB/s, and cpu-µs, the whole machine's
+// CPU time for a request. The others' metrics begin with their names. x-NAME is the median of the first disk's speed
+// relative to that one's.
+func Compare(b *testing.B, loads []Load, disks ...Disk) {
+	for _, load := range loads {
+		b.Run(load.Name, func(b *testing.B) {
+			seconds, ratios := make([][]float64, len(disks)), make([][]float64, len(disks))
+			cpu := make([]time.Duration, len(disks))
+			for turn := 0; b.Loop(); turn++ {
+				for k := range disks {
+					i, before := (turn+k)%len(disks), machineCPU(b)
+					seconds[i] = append(seconds[i], disks[i].Run(b, load))
+					cpu[i] += machineCPU(b) - before
+				}
+				for i := range disks {
+					ratios[i] = append(ratios[i], seconds[i][turn]/seconds[0][turn])
+				}
+			}
+			b.ReportMetric(0, "ns/op")
+			for i, d := range disks {
+				prefix := ""
+				if i > 0 {
+					prefix = d.Name + "-"
+					b.ReportMetric(median(ratios[i]), "x-"+d.Name)
+				}
+				rate := float64(load.Count) / median(seconds[i])
+				if load.Size < 1<<20 {
+					b.ReportMetric(rate, prefix+"IOPS")
+				} else {
+					b.ReportMetric(rate*float64(load.Size)/(1<<20), prefix+"MiB/s")
+				}
+				b.ReportMetric(float64(cpu[i].Microseconds())/float64(b.N*load.Count), prefix+"cpu-µs")
+			}
+		})
+	}
+}
+
+func median(v []float64) float64 { return slices.Sorted(slices.Values(v))[len(v)/2] }
+
+// machineCPU counts all processes, because a request's work is spread over several, and the kernel.
+func machineCPU(b *testing.B) time.Duration {
+	text, err := os.ReadFile("/proc/stat")
+	var user, nice, system, idle, wait, irq, softIRQ int64
+	if err == nil {
+		_, err = fmt.Sscanf(string(text), "cpu %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &wait, &irq, &softIRQ)
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(user+nice+system+irq+softIRQ) * 10 * time.Millisecond
+}
