@@ -12,9 +12,6 @@ import (
 	"eucad/scripts/tier"
 )
 
-// sequentialUp is a commit whose scripts/up does one thing at a time.
-const sequentialUp = "98aebdf2"
-
 // inDir runs a script that must succeed, with dir as $0, and returns its output.
 func inDir(t testing.TB, dir, script string, args ...string) string {
 	t.Helper()
@@ -52,10 +49,10 @@ func freshSystem(t testing.TB, suite, listPackages string) string {
 	return dir
 }
 
-// timeUp returns the seconds from the start of a checkout's scripts/up until it has logged in to an instance.
-func timeUp(t testing.TB, dir, checkout string) float64 {
-	out := inDir(t, dir, `testdata/fresh-debian up $0 $0/$1 | grep -v "go: downloading"`, checkout)
-	t.Logf("%s:\n%s", checkout, out)
+// timeUp returns the seconds from the start of scripts/up until it has logged in to an instance.
+func timeUp(t testing.TB, dir string) float64 {
+	out := inDir(t, dir, `testdata/fresh-debian up $0 $0/current | grep -v "go: downloading"`)
+	t.Log(out)
 	for _, want := range []string{"installing libvirt", "building a test guest", "is running. Log in to it"} {
 		if !strings.Contains(out, want) {
 			t.Fatalf("the output lacks %q", want)
@@ -73,27 +70,21 @@ func TestUpOnFreshDebian(t *testing.T) {
 	tier.Require(t, tier.Install)
 	dir := freshDebian(t)
 	t.Setenv("SHARED_GOCACHE", inDir(t, dir, "go env GOCACHE"))
-	timeUp(t, dir, "current")
+	timeUp(t, dir)
 }
 
+// BenchmarkColdUp measures scripts/up with empty Go caches and local mirrors. Compiling eucad takes most of the time.
 func BenchmarkColdUp(b *testing.B) {
 	if !tier.Exhaustive() {
-		b.Skip("it compiles everything twice: run scripts/bench ColdUp")
-	}
-	if exec.Command("git", "cat-file", "-e", sequentialUp).Run() != nil {
-		b.Skipf("this checkout lacks the commit %s", sequentialUp)
+		b.Skip("it compiles everything: run scripts/bench ColdUp")
 	}
 	dir := freshDebian(b)
-	inDir(b, dir, `git -C ../.. archive --prefix sequential/ $1 | tar -C $0 -x`, sequentialUp)
-	var current, sequential float64
+	var seconds float64
 	for b.Loop() {
-		current += timeUp(b, dir, "current") // first, so that the page cache cannot favour it
-		sequential += timeUp(b, dir, "sequential")
+		seconds += timeUp(b, dir)
 	}
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(current/float64(b.N), "s")
-	b.ReportMetric(sequential/float64(b.N), "sequential-s")
-	b.ReportMetric(current/sequential, "x-sequential")
+	b.ReportMetric(seconds/float64(b.N), "s")
 }
 
 // The build that scripts/up runs in the background reports its failure, and never outlives the script.

@@ -10,17 +10,9 @@ import (
 	"testing"
 )
 
-// beforeDevices is the last commit whose placement does not count PCI devices.
-var beforeDevices = release{commit: "62aa2070"}
-
-func BenchmarkUnusedDevices(b *testing.B) { comparePlacement(b, beforeDevices, "x-before") }
-
-// BenchmarkPlacement includes the policy balance, with a load report from each node.
-func BenchmarkPlacement(b *testing.B) { comparePlacement(b, releases[len(releases)-1], "x-release") }
-
-// comparePlacement runs store/cloud/place's BenchmarkPlace of an earlier commit and of this one, in turns. A policy
-// that the former lacks is compared with its default.
-func comparePlacement(b *testing.B, earlier release, unit string) {
+// BenchmarkPlacement runs store/cloud/place's BenchmarkPlace of the last release and of this build, in turns. A policy
+// that the release lacks is compared with its default. The policy balance has a load report from each node.
+func BenchmarkPlacement(b *testing.B) {
 	output := func(name string, args ...string) string {
 		out, err := exec.Command(name, args...).CombinedOutput()
 		if err != nil {
@@ -48,7 +40,8 @@ func comparePlacement(b *testing.B, earlier release, unit string) {
 		}
 		return byPolicy
 	}
-	before, current, ratios := compile(releasedSource(b, earlier)), compile("../.."), map[string][]float64{}
+	before, current := compile(releasedSource(b, releases[len(releases)-1])), compile("../..")
+	ratios := map[string][]float64{}
 	for b.Loop() {
 		baselines := measure(before)
 		for policy, took := range measure(current) {
@@ -58,6 +51,6 @@ func comparePlacement(b *testing.B, earlier release, unit string) {
 	b.ReportMetric(0, "ns/op")
 	for policy, all := range ratios {
 		slices.Sort(all)
-		b.ReportMetric(all[len(all)/2], policy+"-"+unit)
+		b.ReportMetric(all[len(all)/2], policy+"-x-release")
 	}
 }
