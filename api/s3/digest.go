@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/minio/crc64nvme"
@@ -179,46 +180,68 @@ func (d *digest) etag() string { return hex.EncodeToString(d.md5.sum()) }
 
 // A sideHash hashes on another processor: MD5 takes as long as all else that is done with a body.
 type sideHash struct {
-	hash hash.Hash
-	next []byte        // the piece that is being filled
-	free chan []byte   // buffers for further pieces
-	done chan struct{} // closed when the last full piece is hashed
+	hash  hash.Hash
+	size  int64
+	next  []byte        // the piece that is being filled, from sidePieces
+	queue chan struct{} // has an element for each piece that waits
+	done  chan struct{} // closed when the last full piece is hashed
 }
 
 const (
+	sideMin   = 128 << 10 // bytes that are hashed in place, so that a small body is not copied
 	sidePiece = 256 << 10 // bytes that are worth another goroutine
 	sideQueue = 7         // pieces that may wait, so that hashing never pauses for the reader
 )
 
-// write gives each piece a goroutine that waits for the one before. An abandoned body thus leaves none running.
+var sidePieces = sync.Pool{New: func() any { return new([sidePiece]byte) }}
+
 func (h *sideHash) write(b []byte) {
-	if h.next = append(h.next, b...); len(h.next) < sidePiece {
+	if h.size += int64(len(b)); h.size <= sideMin {
+		h.hash.Write(b)
 		return
 	}
-	if h.free == nil {
-		h.free = make(chan []byte, sideQueue+1)
-		for range sideQueue {
-			h.free <- nil
+	for len(b) > 0 {
+		if h.next == nil {
+			h.next = sidePieces.Get().(*[sidePiece]byte)[:0]
+		}
+		n := min(len(b), sidePiece-len(h.next))
+		if h.next, b = append(h.next, b[:n]...), b[n:]; len(h.next) == sidePiece {
+			h.handOver()
 		}
 	}
+}
+
+// handOver gives the next piece a goroutine that waits for the one before. An abandoned body thus leaves none running.
+func (h *sideHash) handOver() {
+	if h.queue == nil {
+		h.queue = make(chan struct{}, sideQueue)
+	}
+	h.queue <- struct{}{}
 	piece, before, done := h.next, h.done, make(chan struct{})
 	go func() {
 		if before != nil {
 			<-before
 		}
-		h.hash.Write(piece)
-		h.free <- piece[:0]
+		h.consume(piece)
+		<-h.queue
 		close(done)
 	}()
-	h.next, h.done = <-h.free, done
+	h.next, h.done = nil, done
+}
+
+func (h *sideHash) consume(piece []byte) {
+	h.hash.Write(piece)
+	sidePieces.Put((*[sidePiece]byte)(piece[:sidePiece]))
 }
 
 func (h *sideHash) sum() []byte {
 	if h.done != nil {
 		<-h.done
 	}
-	h.hash.Write(h.next)
-	h.next = nil
+	if h.next != nil {
+		h.consume(h.next)
+		h.next = nil
+	}
 	return h.hash.Sum(nil)
 }
 

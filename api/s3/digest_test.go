@@ -1,12 +1,34 @@
 package s3
 
 import (
+	"bytes"
+	"crypto/md5"
+	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"eucad/api/sigv4/sigv4test"
 )
+
+func TestSideHash(t *testing.T) {
+	t.Parallel()
+	data := make([]byte, (sideQueue+3)*sidePiece)
+	rand.NewChaCha8([32]byte{}).Read(data)
+	for _, size := range []int{0, sideMin, sideMin + 1, sidePiece, sideMin + sidePiece, len(data)} {
+		want := md5.Sum(data[:size])
+		for _, step := range []int{1000, sideMin, len(data)} {
+			h, buf := sideHash{hash: md5.New()}, make([]byte, step)
+			for chunk := range slices.Chunk(data[:size], step) {
+				h.write(buf[:copy(buf, chunk)]) // the caller reuses its buffer
+			}
+			if !bytes.Equal(h.sum(), want[:]) || !bytes.Equal(h.sum(), want[:]) {
+				t.Errorf("%d bytes in steps of %d have the wrong MD5", size, step)
+			}
+		}
+	}
+}
 
 // A checksum that is to follow the body does, and is right.
 func TestTrailer(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 
 	"eucad/store/base/crash"
@@ -22,6 +23,8 @@ const (
 	pieceSize = 256 << 10 // is read while the one before is written
 	flushSize = 8 << 20   // the disk has begun with it by the time that the last one comes
 )
+
+var pieceBuffers = sync.Pool{New: func() any { return new([pieceSize]byte) }}
 
 const folders = 256
 
@@ -72,8 +75,11 @@ func (f files) makeFolder(dir string) error {
 // on the way, so both happen at once.
 func (f files) copy(out *os.File, r io.Reader) error {
 	full, free := make(chan []byte, 1), make(chan []byte, 2)
-	free <- make([]byte, pieceSize)
-	free <- make([]byte, pieceSize)
+	for range cap(free) {
+		buf := pieceBuffers.Get().(*[pieceSize]byte)
+		defer pieceBuffers.Put(buf) // every return waits for the writer
+		free <- buf[:]
+	}
 	done := make(chan error, 1)
 	go func() {
 		var at int64
