@@ -64,7 +64,7 @@ func TestPgBouncer(t *testing.T) {
 	conn, err := connect(direct)
 	c.must(err)
 	defer conn.Close()
-	c.must(conn.Script(`DO $$ DECLARE o record; BEGIN
+	c.must(conn.Script(`DROP TABLE short_lease; DO $$ DECLARE o record; BEGIN
 		FOR o IN SELECT i.* FROM pg_depend, pg_identify_object(classid, objid, 0) i
 			WHERE refobjid IN ('eucad_store'::regnamespace, 'eucad_objects'::regnamespace) AND type <> 'sequence'
 				AND identity !~ 'outbox_entry|high_water' ORDER BY 1

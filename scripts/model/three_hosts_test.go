@@ -85,8 +85,7 @@ func (c *threeHosts) through(n int) *account {
 	return &a
 }
 
-// TestThreeHosts joins three hosts, and stops each in turn while it leads. With EUCAD_SLOW=1 it kills them, after
-// which a takeover needs ten seconds.
+// TestThreeHosts joins three hosts, and stops each in turn while it leads. With EUCAD_SLOW=1 it kills them.
 func TestThreeHosts(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {

@@ -360,7 +360,7 @@ func TestBackupCheckAndRestoreOnPostgres(t *testing.T) {
 		leader := pgtest.Term(t, r.database())
 		election := r.database().Election()
 		defer election.Close()
-		beat := time.AfterFunc(time.Second, func() { election.Beat(t.Context(), leader) })
+		beat := time.AfterFunc(time.Second, func() { election.Beat(t.Context(), leader, false) })
 		defer beat.Stop()
 		r.refused(restore(""), "stop eucad on all front ends")
 
@@ -416,7 +416,7 @@ func TestRestoreIntoAnotherDatabase(t *testing.T) {
 		election := r.database().Election()
 		defer election.Close()
 		leader := pgtest.Term(t, r.database())
-		beat := time.AfterFunc(time.Second, func() { election.Beat(t.Context(), leader) })
+		beat := time.AfterFunc(time.Second, func() { election.Beat(t.Context(), leader, false) })
 		defer beat.Stop()
 		r.refused(restore(other), "stop eucad on all front ends")
 

@@ -2,6 +2,12 @@ package lead
 
 import (
 	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -59,20 +65,52 @@ func BenchmarkHandover(b *testing.B) {
 	b.ReportMetric(longest.Seconds(), "s-longest-call")
 }
 
-// BenchmarkTakeover measures the time from the leader's loss of its database until a standby answers.
+// BenchmarkTakeover measures the longest time from SIGKILL of the leader's process until a standby answers.
 func BenchmarkTakeover(b *testing.B) {
 	s := newSite(b)
-	servers := s.startServers(true, "a", "b")
+	standby := s.startServers(false, "a")[0]
+	await := func(done func() bool) {
+		for began := time.Now(); !done(); time.Sleep(10 * time.Millisecond) {
+			if time.Since(began) > time.Minute {
+				b.Fatal("no progress for a minute")
+			}
+		}
+	}
 	var longest time.Duration
 	for n := 0; b.Loop(); n++ {
-		leader, standby := servers[n%2], servers[(n+1)%2]
-		began := time.Now()
-		leader.database.SetCut(true)
-		for standby.router.current().term == nil || !standby.ec2("Action=DescribeInstances").ok() {
-			sleep(b.Context(), retryEvery, nil)
+		name := fmt.Sprint("b", n)
+		leader := exec.Command(os.Args[0], "-test.run", "^TestFrontEndProcess$")
+		leader.Env = append(os.Environ(), processVariable+"="+strings.Join([]string{s.url, s.dir, name, standby.ip}, "\n"))
+		leader.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		s.must(leader.Start())
+		kill := func() { leader.Process.Kill(); leader.Wait() }
+		b.Cleanup(kill)
+		await(func() bool { _, err := standby.admin.Handover(b.Context(), name); return err == nil })
+		s.expect(standby.ec2("Action=DescribeInstances"), 200, "")
+		time.Sleep(2*beatEvery + rand.N(renewEvery)) // to any point between two heartbeats
+		if l := standby.router.current().leader; l == nil || l.Holder != name {
+			b.Fatal("the other process does not lead")
 		}
+
+		began := time.Now()
+		kill()
+		await(func() bool { return standby.ec2("Action=DescribeInstances").ok() })
 		longest = max(longest, time.Since(began))
-		leader.database.SetCut(false)
 	}
 	b.ReportMetric(longest.Seconds(), "s-takeover")
+}
+
+const processVariable = "EUCAD_TEST_FRONT_END"
+
+// TestFrontEndProcess is the process that BenchmarkTakeover kills.
+func TestFrontEndProcess(t *testing.T) {
+	args := strings.Split(os.Getenv(processVariable), "\n")
+	if len(args) == 1 {
+		return
+	}
+	s, name, ip := &site{t: t, url: args[0], dir: args[1]}, args[2], args[3]
+	s.seeded.Do(func() {})
+	c := s.config(name)
+	c.Listen, c.PeerListen = ip+":18783", ip+":18784"
+	s.must(Run(t.Context(), c, s.options(name)))
 }

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// holdTime is how long a call waits for a leader. It covers a handover, but not a takeover.
+	// holdTime is how long a call waits for a leader. It covers a handover and a crash, but not the loss of a host.
 	holdTime = 5 * time.Second
 
 	// retryEvery is the time between attempts at a leader that refuses calls, as it does at both ends of its term.

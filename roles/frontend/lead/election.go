@@ -17,16 +17,22 @@ import (
 )
 
 const (
-	beatEvery = time.Second
+	beatEvery  = time.Second            // each front end renews its registration
+	renewEvery = 500 * time.Millisecond // the leader writes a heartbeat
 
 	// leaseTime is how long after sending a successful heartbeat the leader answers. takeoverTime is how long a
 	// standby must see no heartbeat. The difference allows for clocks that run at different rates.
 	leaseTime    = 6 * time.Second
 	takeoverTime = 10 * time.Second
 
-	// ownTakeoverTime applies when the silent leader has this front end's name and address. The lock on the state
-	// directory proves that process dead, and the wait only protects against a cloned host.
-	ownTakeoverTime = 2 * time.Second
+	// These are the same for a heartbeat that asks for a short lease, and a leader that has crashed (crash.go). When a
+	// short lease runs out, the leader holds calls, and still keeps its term until leaseTime.
+	shortLeaseTime    = 1750 * time.Millisecond
+	crashTakeoverTime = 2 * time.Second
+
+	// A heartbeat asks for a short lease only if the last successful one was sent within promptTime. A slow database
+	// could not renew it in time.
+	promptTime = 750 * time.Millisecond
 
 	// successorTime is how long the others leave the lead to the front end that a handover named.
 	successorTime = 3 * time.Second
@@ -48,8 +54,9 @@ type election struct {
 	retired chan struct{} // closed once the member is stopping and no longer leads
 	fatal   error
 
-	seen  postgres.Leader
-	since time.Time // when seen was first read; zero before the first read
+	seen    postgres.Leader
+	since   time.Time // when seen was first read; zero before the first read
+	crashed bool      // as of the last read; see hasCrashed
 
 	rollback rollbackWatch
 
@@ -94,16 +101,27 @@ func (e *election) run(ctx, candidate context.Context, stop func()) {
 		}
 		e.noteDatabase(err)
 		e.noteProblem()
-		period := pollEvery
-		if err != nil || e.leads() {
-			period = beatEvery
-		}
+		period := e.period(began, err)
 		sleep(ctx, minPollEvery-time.Since(began), nil)
 		sleep(ctx, period-time.Since(began), e.poll)
 	}
 	if e.term != nil {
 		<-e.term.closed
 	}
+}
+
+// period returns the time from a step that began then, and ended with err, to the next.
+func (e *election) period(began time.Time, err error) time.Duration {
+	switch {
+	case e.leads():
+		return renewEvery
+	case err != nil:
+		return beatEvery
+	}
+	if left := crashTakeoverTime - began.Sub(e.since); left > 0 {
+		return min(left, pollEvery)
+	}
+	return pollEvery
 }
 
 func (e *election) leads() bool { return e.term != nil && e.term.Context().Err() == nil }
@@ -139,12 +157,13 @@ func (e *election) step(ctx, candidate context.Context) error {
 
 func (e *election) beat(ctx context.Context) error {
 	sent := time.Now()
-	beats, err := e.conn.Beat(ctx, e.term.Term)
+	short := e.term.shorten(sent)
+	beats, err := e.conn.Beat(ctx, e.term.Term, short)
 	switch {
 	case err == nil:
 		e.rollback.observe(postgres.Leader{Term: e.term.Number, Beats: beats})
 		e.rollback.confirm()
-		e.term.renew(sent)
+		e.term.renew(lease{sent, short})
 		e.router.wake()
 	case errors.Is(err, postgres.ErrTermEnded):
 		return nil
@@ -161,7 +180,8 @@ func (e *election) observe(ctx context.Context) error {
 	if now != e.seen || e.since.IsZero() {
 		e.seen, e.since = now, time.Now()
 	}
-	return nil
+	e.crashed, err = e.hasCrashed(ctx)
+	return err
 }
 
 // followLeader forwards calls to the leader, as long as its heartbeats are seen.
@@ -187,10 +207,10 @@ func (e *election) hasTurn() bool {
 		return l.Successor == "" || l.Successor == e.name || silence >= successorTime
 	case l.Term == e.lastTerm && l.Holder == e.name: // its resignation did not reach the database
 		return true
-	case l.Holder == e.name && l.Address == e.address:
-		return silence >= ownTakeoverTime
+	case l.Holder == e.name && l.Address == e.address: // the lock on the state directory proves that process dead
+		return silence >= crashTakeoverTime
 	}
-	return silence >= takeoverTime
+	return silence >= takeoverTime || e.crashed
 }
 
 // admit returns only errors of the database.
@@ -218,7 +238,7 @@ func (e *election) takeOver(ctx, candidate context.Context) error {
 	if err != nil {
 		return fmt.Errorf("take over: %w", err)
 	}
-	slog.Info("taking over as the leader", "term", won.Number, "previous", e.seen.Holder)
+	slog.Info("taking over as the leader", "term", won.Number, "previous", e.seen.Holder, "crashed", e.crashed)
 	e.rollback.confirm()
 	e.router.follow(nil)
 	e.term, e.lastTerm = newTerm(e.member, won, sent), won.Number
@@ -241,6 +261,7 @@ func (e *election) noteEndOfTerm() {
 		return
 	}
 	e.term = nil
+	e.conn.Close() // which releases the term's lock
 	switch {
 	case errors.Is(t.failure, config.ErrRestart):
 		e.fatal = t.failure

@@ -19,6 +19,7 @@ import (
 // The goals for the time without an answer.
 const (
 	handoverGoal = 2 * time.Second
+	crashGoal    = 3 * time.Second
 	takeoverGoal = 15 * time.Second
 )
 
@@ -101,9 +102,13 @@ func (c *cluster) loseLeader(name, fault string) time.Duration {
 	c.must(err)
 	began := time.Now()
 	var killed sync.WaitGroup
+	earliest, latest := leaseTime, takeoverGoal
 	switch fault {
 	case "kill":
-		killed.Go(func() { h.kill() })
+		h.kill()
+		killed.Go(func() { h.stop() })
+		c.awaitSessionEnd()
+		earliest, latest = shortLeaseTime-renewEvery, crashGoal
 	case "freeze":
 		h.freeze()
 	case "cut":
@@ -111,7 +116,7 @@ func (c *cluster) loseLeader(name, fault string) time.Duration {
 	}
 	leader := c.awaitLeader(other(name), name)
 	took := time.Since(began)
-	if took < leaseTime || took > takeoverGoal {
+	if took < earliest || took > latest {
 		t.Errorf("the takeover from %s took %v", name, took)
 	}
 	if epoch, err := epochOf(c.host(leader.Name).router.current().term); err != nil || epoch <= oldEpoch {
@@ -241,9 +246,10 @@ func TestMembership(t *testing.T) {
 			t.Errorf("%s leads %v after SIGTERM", leader.Name, time.Since(began))
 		}
 		c.host("b").kill()
+		c.host("b").stop()
 		c.start("b")
 		began = time.Now()
-		if c.awaitLeader("b"); time.Since(began) > ownTakeoverTime+beatEvery {
+		if c.awaitLeader("b"); time.Since(began) > crashTakeoverTime+beatEvery {
 			t.Errorf("a restarted leader took %v", time.Since(began))
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -36,7 +37,9 @@ type host struct {
 	api      *pushListener
 	stop     func() error // as SIGTERM does
 
-	loseAnswer atomic.Bool // of the next call that is forwarded to it
+	loseAnswer atomic.Bool  // of the next call that is forwarded to it
+	rejects    atomic.Bool  // a firewall refuses connections to it
+	latency    atomic.Int64 // of all that it receives
 
 	mu     sync.Mutex
 	dead   bool
@@ -74,7 +77,7 @@ func (c *cluster) start(name string, change ...func(*Options)) {
 	db, err := postgres.Parse(c.url, "")
 	c.must(err)
 	h := &host{api: newPushListener()}
-	h.database = pgtest.NewLink(db.Through(h.attach))
+	h.database = pgtest.NewLink(db.Through(h.attachDatabase))
 	o := c.options(name)
 	o.FrontEnd.Silent = true
 	for _, f := range change {
@@ -82,16 +85,16 @@ func (c *cluster) start(name string, change ...func(*Options)) {
 	}
 	h.member = newMember(c.config(name), o, h.database.Database)
 	h.address = name
-	h.dial = func(_ context.Context, l postgres.Leader) (net.Conn, error) {
-		near, far := net.Pipe()
+	h.dial = func(ctx context.Context, l postgres.Leader) (net.Conn, error) {
 		leader := c.host(l.Address)
+		if err := leader.accept(ctx); err != nil {
+			return nil, err
+		}
+		near, far := net.Pipe()
 		near, err1 := h.attach(near)
 		far, err2 := leader.attach(far)
 		if err := errors.Join(err1, err2); err != nil {
 			return nil, err
-		}
-		if leader.router.current().term == nil { // only a leader listens
-			return nil, errors.New("connection refused")
 		}
 		leader.links.add(lossyConn{far, &leader.loseAnswer})
 		return near, nil
@@ -161,8 +164,56 @@ func (c *cluster) handOver(to string) time.Duration {
 	return time.Since(began)
 }
 
+// accept returns the error of a connection to the host's peer API.
+func (h *host) accept(ctx context.Context) error {
+	h.mu.Lock()
+	dead := h.dead
+	h.mu.Unlock()
+	switch {
+	case dead || h.rejects.Load():
+		return syscall.ECONNREFUSED
+	case h.isCutOff():
+		sleep(ctx, 2*time.Second, nil)
+		return syscall.ETIMEDOUT
+	case h.serving() == nil: // only a leader listens
+		return syscall.ECONNREFUSED
+	}
+	return nil
+}
+
+// serving returns the host's term, even if its lease has run out.
+func (h *host) serving() *term {
+	h.router.mu.Lock()
+	defer h.router.mu.Unlock()
+	return h.router.route.term
+}
+
+// sql runs a script in the schema of the election.
+func (s *site) sql(script string) {
+	s.t.Helper()
+	db, err := postgres.Parse(s.url, "")
+	s.must(err)
+	conn, err := db.Connect(context.Background(), postgres.Control)
+	s.must(err)
+	defer conn.Close()
+	s.must(conn.Script(script))
+}
+
+// endSession ends the leader's election session at the server. It waits for that, which takes no virtual time.
+func (s *site) endSession() {
+	s.t.Helper()
+	s.sql(`SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ExclusiveLock'
+		AND granted AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`)
+	s.awaitSessionEnd()
+}
+
+func (s *site) awaitSessionEnd() {
+	s.t.Helper()
+	s.sql(`SET lock_timeout = '1min'; SELECT pg_advisory_xact_lock_shared(8773, term::int) FROM leader`)
+}
+
 // kill breaks all connections before the process can say anything.
-func (h *host) kill() error {
+func (h *host) kill() {
 	h.mu.Lock()
 	h.dead = true
 	for _, c := range h.conns {
@@ -170,7 +221,6 @@ func (h *host) kill() error {
 	}
 	h.mu.Unlock()
 	h.api.Close()
-	return h.stop()
 }
 
 // cut drops all packets until heal.
@@ -185,7 +235,7 @@ func (h *host) freeze() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.cutOff, h.frozen = make(chan struct{}), true
-	if t := h.router.current().term; t != nil {
+	if t := h.serving(); t != nil {
 		t.watchdog.Stop()
 	}
 }
@@ -216,12 +266,31 @@ func (h *host) attach(c net.Conn) (net.Conn, error) {
 	return f, nil
 }
 
+// attachDatabase is attach for a connection whose writes must not wait. If one does, pgx starts a background read,
+// which stops virtual time. The next read sends them.
+func (h *host) attachDatabase(c net.Conn) (net.Conn, error) {
+	c, err := h.attach(c)
+	if err == nil {
+		c.(*faultyConn).buffers = true
+	}
+	return c, err
+}
+
+func (h *host) isCutOff() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.cutOff != nil
+}
+
 type faultyConn struct {
 	net.Conn
 	host     *host
 	closed   chan struct{}
 	close    func()
 	deadline atomic.Pointer[time.Time]
+
+	buffers bool // see attachDatabase
+	unsent  []byte
 }
 
 // wait blocks while no packets pass.
@@ -250,6 +319,10 @@ func (c *faultyConn) wait() error {
 }
 
 func (c *faultyConn) Write(b []byte) (int, error) {
+	if c.buffers && c.host.isCutOff() {
+		c.unsent = append(c.unsent, b...)
+		return len(b), nil
+	}
 	if err := c.wait(); err != nil {
 		return 0, err
 	}
@@ -260,8 +333,15 @@ func (c *faultyConn) Read(b []byte) (int, error) {
 	if err := c.wait(); err != nil {
 		return 0, err
 	}
+	if unsent := c.unsent; unsent != nil {
+		c.unsent = nil
+		if _, err := c.Conn.Write(unsent); err != nil {
+			return 0, err
+		}
+	}
 	n, err := c.Conn.Read(b)
 	if err == nil {
+		time.Sleep(time.Duration(c.host.latency.Load()))
 		err = c.wait()
 	}
 	return n, err

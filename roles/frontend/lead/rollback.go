@@ -9,7 +9,7 @@ import (
 
 const (
 	// unreplicatedBeats is how many heartbeats others may see that no standby has. An abandoned commit becomes
-	// visible, and a leader abandons at most two before its lease ends.
+	// visible, and a leader abandons at most two before its term ends.
 	unreplicatedBeats = 2
 
 	// staleTime is how long a former primary may still be read before its cluster manager stops it.

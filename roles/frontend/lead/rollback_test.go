@@ -44,12 +44,7 @@ func TestRollbackIsReported(t *testing.T) {
 			c.host(name).database.SetCut(true)
 		}
 		time.Sleep(leaseTime + beatEvery)
-		db, err := postgres.Parse(c.url, "")
-		c.must(err)
-		conn, err := db.Connect(t.Context(), postgres.Control)
-		c.must(err)
-		defer conn.Close()
-		c.must(conn.Exec(`UPDATE leader SET beats = beats - 5`))
+		c.sql(`UPDATE leader SET beats = beats - 5`)
 		for _, name := range names {
 			c.host(name).database.SetCut(false)
 		}

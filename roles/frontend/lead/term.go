@@ -35,7 +35,7 @@ type term struct {
 	*postgres.Term
 	m *member
 
-	sent     atomic.Pointer[time.Time] // of the last successful heartbeat
+	lease    atomic.Pointer[lease] // only the election changes it
 	watchdog *time.Timer
 	handover chan string // the successor that an operator has named
 
@@ -49,25 +49,45 @@ type term struct {
 	failure  error // why it could not serve; valid once closed is
 }
 
+// A lease is that of the last successful heartbeat.
+type lease struct {
+	sent  time.Time
+	short bool
+}
+
 func newTerm(m *member, won *postgres.Term, sent time.Time) *term {
 	t := &term{Term: won, m: m, handover: make(chan string, 1),
 		resigned: make(chan struct{}), closed: make(chan struct{})}
-	t.sent.Store(&sent)
+	t.lease.Store(&lease{sent: sent})
 	t.watchdog = time.AfterFunc(leaseTime-time.Since(sent), func() { t.End(errLeaseExpired) })
 	return t
 }
 
-// renew extends the lease after a successful heartbeat.
-func (t *term) renew(sent time.Time) {
-	t.sent.Store(&sent)
-	t.watchdog.Reset(leaseTime - time.Since(sent))
+// shorten reports whether a heartbeat that is sent now asks for a short lease. If so, the current lease becomes short
+// first: standbys may see a heartbeat whose answer is lost.
+func (t *term) shorten(now time.Time) bool {
+	sent := t.lease.Load().sent
+	if now.Sub(sent) >= promptTime {
+		return false
+	}
+	t.lease.Store(&lease{sent, true})
+	return true
+}
+
+// renew replaces the lease after a successful heartbeat.
+func (t *term) renew(l lease) {
+	t.lease.Store(&l)
+	t.watchdog.Reset(leaseTime - time.Since(l.sent))
 }
 
 // Leads does not rely on the watchdog, which may run after a call when a frozen process wakes. It also reads the wall
 // clock, because the monotonic one stops while a host is suspended.
 func (t *term) Leads() bool {
-	sent, now := *t.sent.Load(), time.Now()
-	return now.Sub(sent) < leaseTime && now.Round(0).Sub(sent.Round(0)) < leaseTime && t.Context().Err() == nil
+	l, limit, now := t.lease.Load(), leaseTime, time.Now()
+	if l.short {
+		limit = shortLeaseTime
+	}
+	return now.Sub(l.sent) < limit && now.Round(0).Sub(l.sent.Round(0)) < limit && t.Context().Err() == nil
 }
 
 func (t *term) hasResigned() bool {

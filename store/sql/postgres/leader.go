@@ -40,6 +40,17 @@ BEGIN
 END $$;
 `
 
+// shortLeaseSchema is created by each takeover, because a database from an earlier release lacks it. Its row names the
+// last heartbeat that asked for a short lease. A leader of version 0.11.0 leaves it alone.
+const shortLeaseSchema = `
+CREATE TABLE IF NOT EXISTS eucad.short_lease (
+	single boolean PRIMARY KEY DEFAULT true CHECK (single),
+	term   bigint NOT NULL,
+	beats  bigint NOT NULL
+);
+INSERT INTO eucad.short_lease (term, beats) VALUES (0, 0) ON CONFLICT DO NOTHING;
+`
+
 // ErrNotElected says that the leader row changed between Election.Leader and Election.TakeOver.
 var ErrNotElected = errors.New("another front end leads")
 
@@ -152,6 +163,9 @@ func startTerm(c *Conn, seen Leader, holder, address string) error {
 		WHERE datname = current_database() AND usename = current_user AND application_name = ?`, writerName); err != nil {
 		return err
 	}
+	if err := c.Script(shortLeaseSchema); err != nil {
+		return err
+	}
 	// A database from an earlier release lacks these rows.
 	if err := c.Queue(`INSERT INTO fence VALUES (?, 0), (?, 0) ON CONFLICT DO NOTHING`, Messages, Telemetry); err != nil {
 		return err
@@ -160,20 +174,35 @@ func startTerm(c *Conn, seen Leader, holder, address string) error {
 }
 
 // Beat shows the other front ends that t's leader is alive, and returns the term's number of heartbeats. If t was
-// superseded, it ends t.
-func (e *Election) Beat(ctx context.Context, t *Term) (beats int64, err error) {
+// superseded, it ends t. For short, and for the lock that the session keeps from then on, see Abandoned.
+func (e *Election) Beat(ctx context.Context, t *Term, short bool) (beats int64, err error) {
 	if t.life.Err() != nil {
 		return 0, context.Cause(t.life)
 	}
 	err = e.with(ctx, func(c *Conn) error {
-		return c.Row(`UPDATE leader SET beats = beats + 1 WHERE term = ? AND holder = ? RETURNING beats`,
-			t.Number, t.holder).Scan(&beats)
+		var locked bool // if not, an earlier session or a standby has the lock, and the next heartbeat tries again
+		return c.Row(`WITH beat AS (UPDATE leader SET beats = beats + 1 WHERE term = ? AND holder = ? RETURNING term, beats),
+			mark AS (UPDATE short_lease SET term = beat.term, beats = beat.beats FROM beat WHERE ?)
+			SELECT beats, pg_try_advisory_lock(8773, term::int) FROM beat`, t.Number, t.holder, short).Scan(&beats, &locked)
 	})
 	if errors.Is(err, sql.ErrNoRows) {
 		t.End(errSuperseded)
 		return 0, context.Cause(t.life)
 	}
 	return beats, err
+}
+
+// Abandoned reports whether the heartbeat in seen asked for a short lease, and the leader has no session any more.
+// The leader may still be alive.
+func (e *Election) Abandoned(ctx context.Context, seen Leader) (abandoned bool, err error) {
+	err = e.with(ctx, func(c *Conn) error {
+		return c.Row(`SELECT pg_try_advisory_xact_lock_shared(8773, term::int) FROM short_lease WHERE term = ? AND beats = ?`,
+			seen.Term, seen.Beats).Scan(&abandoned)
+	})
+	if errors.Is(err, sql.ErrNoRows) || Code(err) == undefinedTable {
+		return false, nil
+	}
+	return abandoned, err
 }
 
 // Resign ends t, and lets another front end take over at once. The caller must have stopped answering.

@@ -105,13 +105,13 @@ func TestHeartbeatPreventsTakeOver(t *testing.T) {
 	defer e.Close()
 	seen, err := e.Leader(t.Context())
 	must(t, err)
-	_, err = e.Beat(t.Context(), term)
+	_, err = e.Beat(t.Context(), term, false)
 	must(t, err)
 	if _, err := e.TakeOver(t.Context(), seen, "b", ""); !errors.Is(err, postgres.ErrNotElected) {
 		t.Errorf("takeover from a live leader: %v", err)
 	}
 	pgtest.Term(t, db)
-	if _, err := e.Beat(t.Context(), term); !errors.Is(err, postgres.ErrTermEnded) || term.Context().Err() == nil {
+	if _, err := e.Beat(t.Context(), term, false); !errors.Is(err, postgres.ErrTermEnded) || term.Context().Err() == nil {
 		t.Errorf("heartbeat of a superseded term: %v", err)
 	}
 	must(t, e.Resign(t.Context(), term))
@@ -131,11 +131,11 @@ func TestTermEndsWhenItsNumberIsReused(t *testing.T) {
 	must(t, c.Script(`UPDATE leader SET term = 0, holder = ''; UPDATE fence SET term = 0`))
 	next, err := e.TakeOver(t.Context(), postgres.Leader{}, "next", "")
 	must(t, err)
-	if _, err := e.Beat(t.Context(), lost); !errors.Is(err, postgres.ErrTermEnded) {
+	if _, err := e.Beat(t.Context(), lost, false); !errors.Is(err, postgres.ErrTermEnded) {
 		t.Errorf("heartbeat of the lost term: %v", err)
 	}
 	must(t, e.Resign(t.Context(), lost))
-	_, err = e.Beat(t.Context(), next)
+	_, err = e.Beat(t.Context(), next, false)
 	must(t, err)
 }
 
