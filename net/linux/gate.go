@@ -17,8 +17,9 @@ import (
 // announcement after a takeover would keep sending to the old host.
 const repeats = 3
 
-// stall is how much longer than allowed the gate may stay open because writing it took so long.
-const stall = 3 * time.Second
+// stall is how much longer than allowed the gate may stay open because writing it took so long. It must be less
+// than the time between the end of a gateway's lease and its replacement.
+const stall = 1500 * time.Millisecond
 
 // A gate limits how long the host answers for public addresses; see fabric.Config.Gated.
 type gate struct {

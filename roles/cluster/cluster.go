@@ -82,7 +82,7 @@ func (h *Head) Handler(own http.Handler) http.Handler {
 }
 
 // grant renews the lease of a host of the zone. A front end asks for the head that runs inside it.
-func (h *Head) grant(ctx context.Context, _ struct{}) (out plan.Grant, err error) {
+func (h *Head) grant(ctx context.Context, in plan.GrantRequest) (out plan.Grant, err error) {
 	id := peer.Caller(ctx)
 	if id.Role == peer.FrontEnd {
 		own := h.opt.Hosts().Hosts[id.Name]
@@ -95,7 +95,7 @@ func (h *Head) grant(ctx context.Context, _ struct{}) (out plan.Grant, err error
 		return out, peer.Errorf(http.StatusForbidden, peer.WrongZone,
 			"%s belongs to zone %s, but this host is the head of %s", id.Name, id.Zone, h.opt.Self.Zone)
 	}
-	return h.Leases.Grant(id.Name)
+	return h.Leases.Grant(id.Name, in)
 }
 
 // fence does as the front end wants with the lease of a node.

@@ -44,8 +44,10 @@ type lease struct {
 	number  uint64    // of the newest Fence
 	fenced  bool
 
-	term    uint64    // that the last grant stated
-	earlier time.Time // of the last grant that stated another one
+	last    plan.Grant
+	ends    time.Time // when no grant lets the node answer as the gateway any more
+	earlier time.Time // the same, for the grants before the first that stated last.Term
+	probed  time.Time // when its kernel last answered a probe; see WatchGateway
 }
 
 // NewLeases returns the leases of a head that starts now, which are measured by
@@ -74,7 +76,7 @@ func (l lease) here(now time.Time) bool {
 }
 
 // Grant renews the lease of a node, unless that is fenced off.
-func (l *Leases) Grant(node string) (plan.Grant, error) {
+func (l *Leases) Grant(node string, r plan.GrantRequest) (plan.Grant, error) {
 	var term uint64
 	if l.Term != nil {
 		term = l.Term()
@@ -91,28 +93,16 @@ func (l *Leases) Grant(node string) (plan.Grant, error) {
 	if term >= l.begun { // from now on the plan counts, whose term goes back if the store is restored
 		l.begun = 0
 	}
-	if term = max(term, l.begun); term != now.term {
-		now.term, now.earlier = term, now.granted
+	grant := plan.Grant{Term: max(term, l.begun), Short: r.Short}
+	if grant.Term != now.last.Term {
+		now.earlier = now.ends
 	}
-	now.granted = l.clock.Now()
+	now.last, now.granted = grant, l.clock.Now()
+	if ends := now.granted.Add(grant.ReplaceAfter()); ends.After(now.ends) { // a short grant does not revoke a long one
+		now.ends = ends
+	}
 	l.nodes[node] = now
-	return plan.Grant{Term: term}, nil
-}
-
-// gatewayWait returns how long the gateway may still answer by a lease from before f.Term, or by any if that is 0.
-func (l *Leases) gatewayWait(f plan.Fence) time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.begun = max(l.begun, f.Term)
-	n := l.nodes[f.Node]
-	last := n.granted
-	if f.Term != 0 && n.term >= f.Term {
-		last = n.earlier
-	}
-	if last.IsZero() {
-		last = l.start
-	}
-	return max(plan.GatewayAfter-clock.Since(l.clock, last), 0)
+	return grant, nil
 }
 
 // Fence does as a front end wants, and returns how long it takes until that

@@ -13,6 +13,8 @@ import (
 	"eucad/roles/plan"
 )
 
+var long, short = plan.GrantRequest{}, plan.GrantRequest{Short: true}
+
 func TestLeaseArithmetic(t *testing.T) {
 	start := time.Now()
 	at := func(d time.Duration) time.Time { return start.Add(d) }
@@ -70,17 +72,21 @@ func TestLeases(t *testing.T) {
 			time.Sleep(plan.LeaseTime)
 		}, on, plan.MoveAfter - plan.LeaseTime, "", 0},
 		{"it has heard nothing for long", func(*Leases) { time.Sleep(plan.MoveAfter) }, on, 0, "", 1},
-		{"the node is there", func(l *Leases) { time.Sleep(time.Hour); l.Grant("n"); time.Sleep(soon) }, on, 0, "reach n", 0},
+		{"the node is there", func(l *Leases) {
+			time.Sleep(time.Hour)
+			l.Grant("n", long)
+			time.Sleep(soon)
+		}, on, 0, "reach n", 0},
 		{"the node is silent", func(l *Leases) {
-			l.Grant("n")
+			l.Grant("n", long)
 			time.Sleep(plan.LeaseTime)
 		}, on, plan.MoveAfter - plan.LeaseTime, "", 0},
-		{"its lease is over", func(l *Leases) { l.Grant("n"); time.Sleep(plan.MoveAfter) }, on, 0, "", 1},
+		{"its lease is over", func(l *Leases) { l.Grant("n", long); time.Sleep(plan.MoveAfter) }, on, 0, "", 1},
 		{"it asks again in vain", func(l *Leases) {
-			l.Grant("n")
+			l.Grant("n", long)
 			time.Sleep(plan.LeaseTime)
 			l.Fence(t.Context(), on)
-			l.Grant("n")
+			l.Grant("n", long)
 			time.Sleep(plan.MoveAfter - plan.LeaseTime)
 		}, on, 0, "", 1},
 		{"lifted", func(l *Leases) { time.Sleep(time.Hour); l.Fence(t.Context(), on) }, lifted, 0, "", 1},
@@ -116,7 +122,7 @@ func TestGrant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &server{err: errors.New("no answer")}
 		l := NewLeases(nil, s)
-		if _, err := l.Grant("n"); err != nil {
+		if _, err := l.Grant("n", long); err != nil {
 			t.Errorf("grant: %v", err)
 		}
 		time.Sleep(time.Hour)
@@ -124,16 +130,16 @@ func TestGrant(t *testing.T) {
 		if peer.ErrorCode(err) != noVolumes {
 			t.Errorf("with a volume server that does not answer: %v", err)
 		}
-		if _, err := l.Grant("n"); peer.ErrorCode(err) != isFenced {
+		if _, err := l.Grant("n", long); peer.ErrorCode(err) != isFenced {
 			t.Errorf("grant to a node that is fenced off: %v", err)
 		}
-		if _, err := l.Grant("m"); err != nil {
+		if _, err := l.Grant("m", long); err != nil {
 			t.Errorf("grant to another one: %v", err)
 		}
 		if _, err := l.Fence(t.Context(), plan.Fence{Node: "n", Number: 2, Lifted: true}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := l.Grant("n"); err != nil {
+		if _, err := l.Grant("n", long); err != nil {
 			t.Errorf("grant when that is lifted: %v", err)
 		}
 	})

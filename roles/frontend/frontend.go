@@ -123,7 +123,7 @@ type Options struct {
 
 // A Head grants the leases of a zone's nodes; see cluster.Leases.
 type Head interface {
-	Grant(node string) (plan.Grant, error)
+	Grant(node string, r plan.GrantRequest) (plan.Grant, error)
 	Fence(ctx context.Context, f plan.Fence) (time.Duration, error)
 
 	// Volumes returns the zone's volume server, nil for none.

@@ -230,13 +230,13 @@ func (p *peers) lease(ctx context.Context, _ struct{}) (out struct{}, err error)
 }
 
 // grant renews the lease of a node whose zone has its head in this process.
-func (p *peers) grant(ctx context.Context, _ struct{}) (out plan.Grant, err error) {
+func (p *peers) grant(ctx context.Context, in plan.GrantRequest) (out plan.Grant, err error) {
 	id := peer.Caller(ctx)
 	h := p.f.head(id.Zone)
 	if h == nil {
 		return out, peer.Errorf(http.StatusConflict, peer.WrongHost, "%s is not the head of zone %s", p.f.opt.Name, id.Zone)
 	}
-	return h.Grant(id.Name)
+	return h.Grant(id.Name, in)
 }
 
 // volumes serves the volumes of the caller's zone, if its head is in this process.

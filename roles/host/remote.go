@@ -165,6 +165,9 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 	g.Go(func() error { return r.follow(ctx) })
 	g.Go(func() error { return r.announce(ctx) })
 	g.Go(func() error { return r.host.agent.HoldLease(ctx, r.grantors()) })
+	if r.zone != nil {
+		g.Go(func() error { return r.zone.Leases.WatchGateway(ctx, cluster.ProbeTCP(r.host.agent.Host)) })
+	}
 	g.Go(func() error { r.runDormancy(ctx); return nil })
 	slog.Info("ready", "node", r.creds.Identity().Name, "zone", r.creds.Identity().Zone, "peers", r.peers.String())
 	return g.Wait()

@@ -291,6 +291,17 @@ func TestFindsNoOther(t *testing.T) {
 	}
 }
 
+func TestAskHead(t *testing.T) {
+	t.Parallel()
+	f := newFront(t)
+	node := f.join(peer.Node, "n1", f.join(peer.Cluster, "h1", f.addr).addr)
+	for _, short := range []bool{false, true} {
+		if got, err := askHead(t.Context(), node.joined, plan.GrantRequest{Short: short}); err != nil || got.Short != short {
+			t.Errorf("asking with short = %v: %+v, %v", short, got, err)
+		}
+	}
+}
+
 // Who is let out of the cloud is let out everywhere at once, and gossip gets keys
 // that it does not know.
 func TestRemovedHostIsOutEverywhere(t *testing.T) {

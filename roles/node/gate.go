@@ -22,7 +22,7 @@ type gate struct {
 	net     fabric.Network
 	clock   clock.Clock
 	log     *slog.Logger
-	changed loop.Signal // the host's standing has changed, so HoldLease asks at once
+	changed loop.Signal // the host's standing or the leader has changed, so HoldLease asks at once
 	due     loop.Signal // a grant has arrived
 
 	grantMu sync.Mutex       // never held while the network is called
@@ -38,17 +38,19 @@ type gate struct {
 }
 
 type grant struct {
+	plan.Grant
 	sent time.Time
-	term uint64
 }
 
 // granted takes a lease that was asked for at sent. It does not wait for the network: a long Apply must not hold up
 // the next lease, without which guests are paused.
-func (g *gate) granted(from string, sent time.Time, term uint64) {
+func (g *gate) granted(from string, sent time.Time, got plan.Grant) {
 	g.grantMu.Lock()
 	defer g.grantMu.Unlock()
-	g.grants[from] = grant{sent, term}
-	g.due.Wake()
+	if !sent.Before(g.grants[from].sent) { // calls for short leases overlap
+		g.grants[from] = grant{got, sent}
+		g.due.Wake()
+	}
 }
 
 // run passes grants on to the network, until ctx ends.
@@ -59,10 +61,15 @@ func (g *gate) run(ctx context.Context) {
 			return
 		case <-g.due:
 		}
-		g.mu.Lock()
-		g.renew(ctx)
-		g.mu.Unlock()
+		g.flush(ctx)
 	}
+}
+
+// flush passes the grants on now.
+func (g *gate) flush(ctx context.Context) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.renew(ctx)
 }
 
 // follow takes the standing of the plan that the network has now.
@@ -96,13 +103,13 @@ func (g *gate) renew(ctx context.Context) {
 	until, withdraw := g.applied.answers(g.me, g.grants, now)
 	g.grantMu.Unlock()
 	g.noteShortage(until.IsZero() && !withdraw && g.applied.public && g.applied.quorum() > 1, now)
-	if withdraw == g.withdrawn && !until.After(g.until) && !g.failed {
+	if withdraw == g.withdrawn && (until.IsZero() || until.Equal(g.until)) && !g.failed {
 		return
 	}
 	if withdraw && !g.withdrawn {
 		g.log.Info("this host is no longer its zone's gateway, and withdraws its public addresses")
 	}
-	err := g.net.Renew(ctx, max(until.Sub(now), 0))
+	err := g.net.Renew(ctx, max(until.Sub(g.clock.Now()), 0))
 	if err != nil && !g.failed && ctx.Err() == nil {
 		g.log.Error("cannot renew the public addresses of this host", "err", err)
 	}
@@ -143,10 +150,10 @@ func (s standing) answers(me string, grants map[string]grant, now time.Time) (un
 	}
 	var ends []time.Time
 	for from, g := range grants {
-		end := g.sent.Add(plan.StopAfter)
+		end := g.sent.Add(g.AnswerFor())
 		switch {
 		case !end.After(now):
-		case replaceable && g.term > s.term:
+		case replaceable && g.Term > s.term:
 			return time.Time{}, true
 		case from == me && replaceable && !s.local:
 		case from == leader && (!replaceable || len(s.heads) > 2):

@@ -27,7 +27,7 @@ func TestLeaseWithBusyNetwork(t *testing.T) {
 		a.net.gate.applied = &standing{}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*plan.StopAfter)
 		defer cancel()
-		grant := func(context.Context, string) (plan.Grant, error) { return plan.Grant{}, nil }
+		grant := func(context.Context, string, plan.GrantRequest) (plan.Grant, error) { return plan.Grant{}, nil }
 		if err := a.HoldLease(ctx, Grantors{Local: true, Head: grant}); err != nil {
 			t.Fatal(err)
 		}
@@ -54,7 +54,7 @@ func TestTooFewHeadsAreLogged(t *testing.T) {
 			}
 			for range 20 {
 				time.Sleep(plan.LeaseEvery)
-				g.granted("a", time.Now(), 0)
+				g.granted("a", time.Now(), plan.Grant{})
 				g.renew(t.Context())
 			}
 			if got := strings.Count(log.String(), "too few"); got != want {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"eucad/roles/plan"
@@ -14,7 +15,7 @@ import (
 // Grantors are those whom a host asks for its lease.
 type Grantors struct {
 	// Head asks a head of the zone, which may be this host.
-	Head func(ctx context.Context, name string) (plan.Grant, error)
+	Head func(ctx context.Context, name string, r plan.GrantRequest) (plan.Grant, error)
 
 	// Leader posts to plan.ConfirmPath.
 	Leader func(ctx context.Context, c plan.Confirmed) (plan.Grant, error)
@@ -45,6 +46,12 @@ func newStanding(hosts *plan.Hosts, me string) standing {
 
 func (s standing) several() bool { return len(s.heads) > 1 }
 
+// wantsShort reports whether the host asks for short leases. The gateway of two heads does not: its lease must last
+// until a new leader renews it, if the other head's host had the leader.
+func (s standing) wantsShort() bool {
+	return s.gateway && !s.local && len(s.heads) >= cloud.RedundantHeads
+}
+
 // grantors returns whom the host me asks; see plan.StopAfter.
 func (s standing) grantors(me string, local bool) []string {
 	all := slices.DeleteFunc(slices.Clone(s.heads), func(name string) bool { return name == me })
@@ -59,43 +66,92 @@ func (s standing) grantors(me string, local bool) []string {
 
 // HoldLease keeps the host's lease until ctx ends. It asks all grantors at once, so one that hangs costs nothing.
 func (a *Agent) HoldLease(ctx context.Context, g Grantors) error {
+	defer a.extendLease(context.WithoutCancel(ctx), g)
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	calls.Go(func() { a.net.gate.run(ctx) })
-	ticks, stop := a.clock.Tick(plan.LeaseEvery)
-	defer stop()
+	longTicks, stopLong := a.clock.Tick(plan.LeaseEvery)
+	defer stopLong()
+	shortTicks, stopShort := a.clock.Tick(plan.ShortLeaseEvery)
+	defer stopShort()
 	askers := map[string]*asker{}
-	for {
-		sent := a.clock.Now()
-		for _, name := range a.net.planned().grantors(a.opt.Name, g.Local) {
+	for longDue, shortDue := true, true; ; {
+		s, sent := a.net.planned(), a.clock.Now()
+		for _, name := range s.grantors(a.opt.Name, g.Local) {
 			if askers[name] == nil {
 				askers[name] = &asker{}
 			}
-			if k := askers[name]; k.busy.TryLock() {
+			k, r := askers[name], plan.GrantRequest{Short: s.wantsShort()}
+			short := r.Short && k.grantsShort.Load()
+			if short && shortDue || !short && longDue && k.calls.Load() == 0 {
+				k.calls.Add(1)
 				calls.Go(func() {
-					defer k.busy.Unlock()
-					if err := a.ask(ctx, g, name, sent); ctx.Err() == nil && name != leader {
-						k.log(a.log, name, err)
+					defer k.calls.Add(-1)
+					if grant, err := a.ask(ctx, g, name, r, sent); ctx.Err() == nil && name != leader {
+						k.note(a.log, name, sent, grant, err)
 					}
 				})
 			}
 		}
+		var often <-chan time.Time
+		if s.wantsShort() {
+			often = shortTicks
+		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-ticks:
+		case <-longTicks:
+			longDue, shortDue = true, false
+		case <-often:
+			longDue, shortDue = false, true
 		case <-a.net.gate.changed:
+			longDue, shortDue = true, true
 		}
 	}
 }
 
-// An asker makes one call at a time to one grantor.
-type asker struct {
-	busy   sync.Mutex
-	logged string // the last error
+// extendLease takes a long lease for a gateway whose eucad stops, so that it stays the gateway through a restart.
+func (a *Agent) extendLease(ctx context.Context, g Grantors) {
+	a.mu.Lock()
+	halting := a.halting
+	a.mu.Unlock()
+	s, sent := a.net.planned(), a.clock.Now()
+	if halting || !s.wantsShort() {
+		return
+	}
+	call, cancel := a.clock.WithTimeout(ctx, plan.ShortLeaseEvery)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, name := range s.grantors(a.opt.Name, g.Local) {
+		if name != leader {
+			calls.Go(func() { a.ask(call, g, name, plan.GrantRequest{}, sent) }) // if all fail, the short lease stays
+		}
+	}
+	calls.Wait()
+	a.net.gate.flush(ctx)
 }
 
-func (k *asker) log(log *slog.Logger, head string, err error) {
+// An asker is the state of the calls to one grantor. Only those for short leases overlap: such a lease cannot wait for
+// a call whose packets were lost.
+type asker struct {
+	calls       atomic.Int32 // under way
+	grantsShort atomic.Bool
+
+	mu     sync.Mutex
+	newest time.Time // when the newest call that has ended was sent
+	logged string    // its error
+}
+
+// note takes the result of a call to a head.
+func (k *asker) note(log *slog.Logger, head string, sent time.Time, grant plan.Grant, err error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if sent.Before(k.newest) {
+		return
+	}
+	if k.newest = sent; err == nil {
+		k.grantsShort.Store(grant.Short)
+	}
 	switch {
 	case err != nil && err.Error() != k.logged:
 		log.Warn("node cannot renew its lease with the zone's head", "head", head, "err", err)
@@ -107,20 +163,19 @@ func (k *asker) log(log *slog.Logger, head string, err error) {
 }
 
 // ask renews the lease with one grantor.
-func (a *Agent) ask(ctx context.Context, g Grantors, name string, sent time.Time) error {
+func (a *Agent) ask(ctx context.Context, g Grantors, name string, r plan.GrantRequest,
+	sent time.Time) (grant plan.Grant, err error) {
 	call, cancel := a.clock.WithTimeout(ctx, plan.LeaseTime)
 	defer cancel()
-	var grant plan.Grant
-	var err error
 	if name == leader {
 		grant, err = g.Leader(call, a.confirmed())
-	} else if grant, err = g.Head(call, name); err == nil {
+	} else if grant, err = g.Head(call, name, r); err == nil {
 		a.Renewed(sent)
 	}
 	if err == nil {
-		a.net.gate.granted(name, sent, grant.Term)
+		a.net.gate.granted(name, sent, grant)
 	}
-	return err
+	return grant, err
 }
 
 // confirmed returns what of the zone's state is in effect on this host. A restart must not bring the earlier rules

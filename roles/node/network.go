@@ -82,7 +82,7 @@ func (n *network) deliver(b plan.Batch) error {
 		}
 		n.addrs = n.hosts.Addrs()
 		was := n.standing
-		if n.standing = newStanding(&n.hosts, n.me); !slices.Equal(was.heads, n.standing.heads) {
+		if n.standing = newStanding(&n.hosts, n.me); b.Full || !slices.Equal(was.heads, n.standing.heads) {
 			n.gate.changed.Wake()
 		}
 		for id := range n.vpcs {

@@ -55,7 +55,8 @@ const (
 
 // A Grant is a renewed lease.
 type Grant struct {
-	Term uint64 `json:",omitempty"` // the zone's, as far as the grantor knows; see GatewayAfter
+	Term  uint64 `json:",omitempty"` // the zone's, as far as the grantor knows; see GatewayAfter
+	Short bool   `json:",omitempty"` // see ShortLease
 }
 
 // A Fence is what a front end wants of a zone's head: that a node gets no more

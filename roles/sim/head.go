@@ -52,9 +52,9 @@ func (c *Cloud) Fence(ctx context.Context, zone string, f plan.Fence) (time.Dura
 }
 
 // grant asks the head of a zone for the lease of a node.
-func (c *Cloud) grant(zone, node string) (plan.Grant, error) {
+func (c *Cloud) grant(zone, node string, r plan.GrantRequest) (plan.Grant, error) {
 	if l := c.head(zone); l != nil {
-		return l.Grant(node)
+		return l.Grant(node, r)
 	}
 	return plan.Grant{}, plan.ErrNoHead
 }
@@ -81,7 +81,9 @@ func (c *Cloud) headOf(zone string) frontend.Head {
 }
 
 // Grant renews the lease of a node of another host.
-func (w wayTo) Grant(node string) (plan.Grant, error) { return w.c.grant(w.zone, node) }
+func (w wayTo) Grant(node string, r plan.GrantRequest) (plan.Grant, error) {
+	return w.c.grant(w.zone, node, r)
+}
 
 // Fence asks by Options.Fencer.
 func (w wayTo) Fence(ctx context.Context, f plan.Fence) (time.Duration, error) {

@@ -63,19 +63,62 @@ func (h *Host) fence(ctx context.Context, f plan.Fence) (time.Duration, error) {
 	return l.Fence(ctx, f)
 }
 
+// A HeadPath is the network between a host and its zone's heads. It may delay or lose what it carries.
+type HeadPath interface {
+	// Ask carries the host's call for a lease, which reaches the head by deliver.
+	Ask(ctx context.Context, head string, r plan.GrantRequest,
+		deliver func(plan.GrantRequest) (plan.Grant, error)) (plan.Grant, error)
+
+	// Probe carries a head's probe of the host, and reports whether its answer came back.
+	Probe(ctx context.Context) bool
+}
+
+// SetHeadPath replaces the perfect network between the host and the heads.
+func (h *Host) SetHeadPath(p HeadPath) { h.path.Store(&p) }
+
+// Stop is Kill as SIGTERM does it: the agent can still call the heads while it ends.
+func (h *Host) Stop() error {
+	h.mu.Lock()
+	end := h.kill
+	h.mu.Unlock()
+	if end != nil {
+		end() // Kill returns its error
+	}
+	return h.Kill()
+}
+
+// askHead is a call of this host for a lease.
+func (h *Host) askHead(ctx context.Context, name string, r plan.GrantRequest) (plan.Grant, error) {
+	head := h.c.Host(name)
+	if killed := h.opt.Head && h.leases.Load() == nil; head == nil || killed {
+		return plan.Grant{}, plan.ErrNoHead
+	}
+	l, err := head.reachLeases(ctx, head != h && (h.alone.Load() || head.alone.Load()))
+	if err != nil {
+		return plan.Grant{}, err
+	}
+	return l.Grant(h.Name, r)
+}
+
+// probe is this head's cluster.Probe. The kernel of a frozen host answers.
+func (h *Host) probe(ctx context.Context, name string) bool {
+	to := h.c.Host(name)
+	if to == nil || to.leases.Load() == nil || h.alone.Load() || to.alone.Load() && !to.frozen.Load() {
+		return false
+	}
+	p := to.path.Load()
+	return p == nil || (*p).Probe(ctx)
+}
+
 // grantors are whom the host asks in a zone whose heads are hosts.
 func (h *Host) grantors() node.Grantors {
 	return node.Grantors{
-		Head: func(ctx context.Context, name string) (plan.Grant, error) {
-			head := h.c.Host(name)
-			if head == nil {
-				return plan.Grant{}, plan.ErrNoHead
+		Head: func(ctx context.Context, name string, r plan.GrantRequest) (plan.Grant, error) {
+			deliver := func(r plan.GrantRequest) (plan.Grant, error) { return h.askHead(ctx, name, r) }
+			if p := h.path.Load(); p != nil {
+				return (*p).Ask(ctx, name, r, deliver)
 			}
-			l, err := head.reachLeases(ctx, head != h && (h.alone.Load() || head.alone.Load()))
-			if err != nil {
-				return plan.Grant{}, err
-			}
-			return l.Grant(h.Name)
+			return deliver(r)
 		},
 		Leader: func(ctx context.Context, c plan.Confirmed) (plan.Grant, error) {
 			if h.cut.Load() {

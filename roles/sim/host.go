@@ -77,6 +77,7 @@ type Host struct {
 	frozen atomic.Bool // see Freeze
 
 	leases atomic.Pointer[cluster.Leases] // of a head that is up
+	path   atomic.Pointer[HeadPath]       // see SetHeadPath
 
 	mu    sync.Mutex
 	agent *node.Agent  // nil: it is down
@@ -216,6 +217,9 @@ func (h *Host) Boot() {
 		g.Go(func() error { return h.live(ctx, a, headsAreHosts) })
 		if headsAreHosts {
 			g.Go(func() error { return a.HoldLease(ctx, h.grantors()) })
+		}
+		if l := h.leases.Load(); l != nil {
+			g.Go(func() error { return l.WatchGateway(ctx, h.probe) })
 		}
 		if lender != nil {
 			g.Go(func() error { return h.announce(ctx, lender) })

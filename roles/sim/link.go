@@ -171,7 +171,7 @@ func (h *Host) live(ctx context.Context, a *node.Agent, headsAreHosts bool) erro
 		}
 		granted, sent := h.hung.Load() || h.frozen.Load(), clk.Now() // a frozen eucad pauses no guest
 		if !h.alone.Load() && !headsAreHosts {
-			_, err := h.c.grant(h.Zone, h.Name)
+			_, err := h.c.grant(h.Zone, h.Name, plan.GrantRequest{})
 			granted = granted || err == nil
 		}
 		if granted {

@@ -14,8 +14,13 @@ import (
 	"eucad/store/module/ec2"
 )
 
-// gatewayTime is how long heads have to answer about a gateway. It is short, because the question is repeated.
-const gatewayTime = 2 * time.Second
+const (
+	// gatewayTime is how long heads have to answer about a gateway. It is short, because the question is repeated.
+	gatewayTime = 2 * time.Second
+
+	// urgentEvery replaces watchEvery while a gateway's lease may be about to end.
+	urgentEvery = 200 * time.Millisecond
+)
 
 // Confirm records what a head has put into effect, and grants it the leader's lease; see plan.GatewayAfter.
 func (r *Rescuer) Confirm(ctx context.Context, zone, name string, c plan.Confirmed) (grant plan.Grant, err error) {
@@ -51,15 +56,16 @@ func (r *Rescuer) Confirm(ctx context.Context, zone, name string, c plan.Confirm
 // watchGateways replaces gateways that are lost or drained, until ctx ends. It is apart from the pass that rescues
 // instances, which may wait long for volume servers.
 func (r *Rescuer) watchGateways(ctx context.Context) {
-	ticks, stop := r.clock.Tick(watchEvery)
-	defer stop()
+	timer := r.clock.NewTimer(urgentEvery)
+	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticks:
+		case <-timer.C():
 		case <-r.confirmed:
 		}
+		timer.Reset(watchEvery)
 		zones, drained, err := r.readGateways(ctx)
 		if err != nil && ctx.Err() == nil {
 			slog.Error("cannot list the heads of zones", "err", err)
@@ -68,6 +74,9 @@ func (r *Rescuer) watchGateways(ctx context.Context) {
 			var err error
 			if len(k.Heads) > 1 {
 				err = r.replaceGateway(ctx, k, drained)
+				if !r.isUp(k.Head) && r.Silence(k.Head) < plan.GatewayAfter {
+					timer.Reset(urgentEvery)
+				}
 			}
 			if ctx.Err() == nil {
 				r.db.Troubles().Note("the takeover of the gateway of zone "+k.Zone, err,

@@ -27,8 +27,11 @@ import (
 	"eucad/store/sql/postgres/pgtest"
 )
 
-// takeoverTime is the longest that public addresses may be silent after a gateway's death, while there is a leader.
-const takeoverTime = 45 * time.Second
+// The longest that public addresses may be silent after a gateway's failure, while there is a leader.
+const (
+	takeoverTime      = 45 * time.Second
+	shortTakeoverTime = 15 * time.Second // among three heads, unless its kernel still answers
+)
 
 // A headedZone is a zone whose heads are hosts, with one further node and an instance on each host. Another zone has
 // one host.
@@ -323,19 +326,22 @@ func inHeadedZone(t *testing.T, heads int, regime plan.Regime, play func(*testin
 
 // The gateway fails in each way, so that each of three heads has its turn.
 func TestGatewayTakeover(t *testing.T) {
+	dead := []hostFault{powerLoss, kill, cutOff}
 	for _, tt := range []struct {
 		regime             plan.Regime
 		faults             []hostFault
 		leaderless, within time.Duration
 	}{
-		{plan.Head, hostFaults, 0, takeoverTime},
-		{plan.Head, hostFaults[:1], 15 * time.Second, takeoverTime},     // it held the leader
-		{plan.Head, hostFaults[2:], 40 * time.Second, takeoverTime},     // and the database's primary
-		{plan.Edge, hostFaults[1:], 0, plan.MoveAfter + 15*time.Second}, // the addresses of its instances wait for those
+		{plan.Head, dead, 0, shortTakeoverTime},
+		{plan.Head, []hostFault{freeze}, 0, takeoverTime},
+		{plan.Head, hostFaults[:1], 12 * time.Second, shortTakeoverTime}, // it held the leader
+		{plan.Head, hostFaults[2:], 40 * time.Second, takeoverTime},      // and the database's primary
+		{plan.Edge, hostFaults[1:], 0, plan.MoveAfter + 15*time.Second},  // the addresses of its instances wait for those
 	} {
 		t.Run(fmt.Sprint(tt.regime, ",", tt.leaderless), func(t *testing.T) {
 			inHeadedZone(t, 3, tt.regime, func(t *testing.T, z *headedZone) {
 				for _, f := range tt.faults {
+					time.Sleep(plan.GatewayAfter) // a head that has just started allows for long leases
 					old := z.gateway()
 					takeover, failover := z.suffer(old, f, tt.leaderless+time.Minute, tt.leaderless)
 					t.Logf("addresses answer after %v, instances run after %v", takeover, failover)
