@@ -92,8 +92,13 @@ need_inventory() {
 
 need_servers() {
 	packages nginx-light nghttp2-client python3-grpcio
-	[ -x "$build/minio/bin/minio" ] || micromamba create -qy -p "$build/minio" -c conda-forge minio-server >/dev/null ||
-		step "cannot install MinIO, so its test will be skipped"
+	need_minio
+}
+
+need_minio() {
+	[ -x "$build/minio/bin/minio" ] ||
+		micromamba create -qy -p "$build/minio" -c conda-forge minio-server=2025.01.20 >/dev/null ||
+		step "cannot install MinIO, so its test and its benchmark will be skipped"
 }
 
 # need_guests also compiles the tests, so that no guest boots beside the compiler.
