@@ -168,8 +168,10 @@ func BenchmarkLaunch(b *testing.B) {
 	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(ms(median(with.start)), "launch-ms")
+	b.ReportMetric(ms(median(without.start)), "floor-ms")
 	b.ReportMetric(float64(median(with.start))/float64(median(without.start)), "x-floor")
 	b.ReportMetric(ms(median(with.stop)), "end-ms")
+	b.ReportMetric(ms(median(without.stop)), "destroy-ms")
 	b.ReportMetric(float64(median(with.stop))/float64(median(without.stop)), "x-destroy")
 }
 

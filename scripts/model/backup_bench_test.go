@@ -61,7 +61,9 @@ func BenchmarkBackup(b *testing.B) {
 		second += took
 	}
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(float64(b.N*blobs*blockSize)/1e6/first.Seconds(), "MB/s")
+	mib := float64(b.N*blobs*blockSize) / (1 << 20)
+	b.ReportMetric(mib/first.Seconds(), "MiB/s")
+	b.ReportMetric(mib/copying.Seconds(), "copy-MiB/s")
 	b.ReportMetric(second.Seconds()*1000/float64(b.N), "second-ms")
 	b.ReportMetric(float64(memory)/1024, "MiB")
 	b.ReportMetric(copying.Seconds()/first.Seconds(), "x-copy")

@@ -43,6 +43,7 @@ func BenchmarkMoto(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 	for unit, sum := range sums[1] {
 		b.ReportMetric(sum/float64(b.N), unit)
+		b.ReportMetric(sums[0][unit]/float64(b.N), "moto-"+unit)
 		b.ReportMetric(sum/sums[0][unit], unit+"-x-moto")
 	}
 }

@@ -161,28 +161,32 @@ func (s setup) start(b *testing.B, size, perClient int) (round func() float64) {
 	return round
 }
 
+// BenchmarkRequest compares the CPU time of a proxy for an HTTPS request. The clients and targets share its processors,
+// so requests/cpu-s, the rate that a core of its own would sustain, is derived from that time.
 func BenchmarkRequest(b *testing.B) {
 	for _, bb := range []struct {
-		name, unit      string
+		name, peer      string
 		size, perClient int
 		ours, floor     setup
 	}{
-		{"1KiB", "x-haproxy", 1 << 10, 100, setup{eucadCommand, 10, 1}, setup{haproxyCommand, 10, 1}},
-		{"64KiB", "x-haproxy", 64 << 10, 30, setup{eucadCommand, 10, 1}, setup{haproxyCommand, 10, 1}},
-		{"100Rules1000Targets", "x-one", 1 << 10, 100, setup{eucadCommand, 100, 1000}, setup{eucadCommand, 1, 1}},
+		{"1KiB", "haproxy", 1 << 10, 100, setup{eucadCommand, 10, 1}, setup{haproxyCommand, 10, 1}},
+		{"64KiB", "haproxy", 64 << 10, 30, setup{eucadCommand, 10, 1}, setup{haproxyCommand, 10, 1}},
+		{"100Rules1000Targets", "one", 1 << 10, 100, setup{eucadCommand, 100, 1000}, setup{eucadCommand, 1, 1}},
 	} {
 		b.Run(bb.name, func(b *testing.B) {
 			ours, floor := bb.ours.start(b, bb.size, bb.perClient), bb.floor.start(b, bb.size, bb.perClient)
-			var times, ratios []float64
+			var times, floors, ratios []float64
 			for b.Loop() {
-				took := ours()
-				times, ratios = append(times, took), append(ratios, took/floor())
+				took, least := ours(), floor()
+				times, floors, ratios = append(times, took), append(floors, least), append(ratios, took/least)
 			}
-			slices.Sort(times)
-			slices.Sort(ratios)
+			median := func(all []float64) float64 { slices.Sort(all); return all[len(all)/2] }
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(times[len(times)/2], "cpu-µs/request")
-			b.ReportMetric(ratios[len(ratios)/2], bb.unit)
+			for prefix, all := range map[string][]float64{"": times, bb.peer + "-": floors} {
+				b.ReportMetric(median(all), prefix+"cpu-µs/request")
+				b.ReportMetric(1e6/median(all), prefix+"requests/cpu-s")
+			}
+			b.ReportMetric(median(ratios), "x-"+bb.peer)
 		})
 	}
 }
