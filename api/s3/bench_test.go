@@ -196,7 +196,8 @@ func syncs(b *testing.B, dir string) float64 {
 }
 
 // BenchmarkLargeObjects stores and reads objects of 64 MiB, in turns with the floors that bound them. Each metric is
-// a throughput relative to that of a file in the same directory; see docs/reference/benchmarks.md.
+// a throughput relative to that of a file in the same directory. The page cache is empty, and writes are durable.
+// The processors bound S3, so a faster disk lowers the ratios.
 //
 // MD5 cannot use a second core, which limits a write. A read is limited by the copy through the socket: eucad
 // verifies each block, so it cannot use sendfile.

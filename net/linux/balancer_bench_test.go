@@ -19,6 +19,8 @@ import (
 // with nftables or with HAProxy in TCP mode. Both baselines are in a VPC without load balancers: "routed" takes the
 // same path through a namespace that only forwards, and "direct" has two forwarding steps fewer. No hypervisor or
 // physical link limits any of them.
+//
+// With the node on the client's host, the sender's CPU is the limit, because it also translates each packet.
 func BenchmarkNetworkBalancer(b *testing.B) {
 	if _, err := exec.LookPath("haproxy"); err != nil || runtime.NumCPU() < 2 {
 		b.Skip("needs haproxy, and a CPU for each of two hosts")

@@ -373,6 +373,8 @@ func TestSiteProblems(t *testing.T) {
 }
 
 // BenchmarkSiteNetwork measures TCP to a site network, beside a bridge and a route that were made by hand.
+//
+// That baseline has no filters, and one hop less.
 func BenchmarkSiteNetwork(b *testing.B) {
 	hand, ours := cable(b, 1), cable(b, 3) // the second of each is the site
 	for _, hosts := range [][]*host{hand, ours} {

@@ -8,7 +8,7 @@ import (
 )
 
 // BenchmarkStack compares the creation of a stack with OpenTofu's creation of the same resources. The provider is
-// running before OpenTofu's time starts.
+// running before OpenTofu's time starts. OpenTofu spends most of that time waiting.
 func BenchmarkStack(b *testing.B) {
 	template, err := os.ReadFile("testdata/benchmark/web.yaml")
 	if err != nil {
