@@ -69,7 +69,7 @@ func TestMigratedHostKeepsItsPlace(t *testing.T) {
 			if hosts := h.agent.Hosts(); hosts.Hosts["first"].Addr != headAt || !hosts.IsGateway("first") {
 				return fmt.Errorf("the node's plan has the hosts %+v", hosts)
 			}
-			_, err := node.grantors().Head(ctx, "first")
+			_, err := node.grantors().Head(ctx, "first", plan.GrantRequest{})
 			return err
 		})
 	}
