@@ -33,14 +33,17 @@ type point struct {
 }
 
 // column finds or adds a column, to which the caller must add a point.
-func (b *block) column(name, unit string) *column {
+func (b *block) column(name, unit string) *column { return b.sizedColumn(name, unit, 5) }
+
+// sizedColumn is column with the number of points that a new one is likely to get.
+func (b *block) sizedColumn(name, unit string, points int) *column {
 	unit = cmp.Or(unit, "None")
 	for i := range *b {
 		if c := &(*b)[i]; c.name == name && c.unit == unit {
 			return c
 		}
 	}
-	*b = append(*b, column{name, unit, make([]point, 0, 5)}) // one point for each minute in applyEvery
+	*b = append(*b, column{name, unit, make([]point, 0, points)})
 	return &(*b)[len(*b)-1]
 }
 
@@ -108,7 +111,10 @@ func (b block) encode() []byte {
 // of its bins.
 func (e encoder) points(points []point) encoder {
 	n := len(points)
-	intervals, shapes, counts, minima := make([]int64, n), make([]int64, n), make([]float64, n), make([]float64, n)
+	var integers [2][fewPoints]int64
+	var floats [2][fewPoints]float64
+	intervals, shapes := sized(integers[0][:], n), sized(integers[1][:], n)
+	counts, minima := sized(floats[0][:], n), sized(floats[1][:], n)
 	var maxima, sums, binCounts []float64
 	var binIndexes []int64
 	for i, p := range points {

@@ -34,9 +34,21 @@ func TestStoredFormat(t *testing.T) {
 func FuzzBlock(f *testing.F) {
 	f.Add(exampleBlock().encode())
 	f.Add([]byte(encoder{}.text("1").text("AWS/EC2").dimensions(nil).bytes(exampleBlock().encode())))
+	resource := NewResource("1", "AWS/EC2")
+	l := newLog(resource.id.shard())
+	l.add(resource, 60, []Measure{{"single", "Count", Value(0.5)}})
+	l.add(resource, 60, []Measure{{"spread", "Count", Stats{Count: 2, Sum: 3, Min: 1, Max: 2}}})
+	l.freeze(2)
+	f.Add(append([]byte(encoder{}.count(offsetBias)), l.data...))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		decodeLabels(data)
-		_ = newGeneration().decodePart(data) // it must not panic
+		var j journalReader // it must not panic
+		_, _ = j.readBlocks(1, data), j.readLog(2, resource.id.shard(), data)
+		for _, l := range j.logs {
+			for id := range l.index {
+				l.addPoints(nil, id, "", 0)
+			}
+		}
 		b, err := decodeBlock(data, "")
 		if err != nil {
 			return

@@ -40,6 +40,17 @@ func (e encoder) integers(values []int64) encoder {
 	return e
 }
 
+// fewPoints is the length up to which a column is encoded on the stack. Nearly all new ones are that short.
+const fewPoints = 32
+
+// sized returns n zeros, in space if they fit.
+func sized[T any](space []T, n int) []T {
+	if n <= len(space) {
+		return space[:n]
+	}
+	return make([]T, n)
+}
+
 // rawFloats is the number of decimals that stands for eight plain bytes.
 const rawFloats = 13
 
@@ -63,7 +74,8 @@ func (e encoder) floats(values []float64) encoder {
 		}
 		return e
 	}
-	parts := make([]int64, 2*len(values))
+	var space [2 * fewPoints]int64
+	parts := sized(space[:], 2*len(values))
 	for i, v := range values {
 		parts[i], parts[len(values)+i] = toDecimal(v, decimals)
 	}

@@ -3,15 +3,12 @@ package series
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 )
 
-const (
-	// maxMemory limits the points in memory. Five minutes of 10,000 instances take about a tenth of it.
-	maxMemory = 256 << 20
-
-	resendMinutes = 64 // the bits in a mark
-)
+// maxMemory limits the points in memory. Those of 100,000 instances with a volume each take about 40 % of it.
+const maxMemory = 256 << 20
 
 var errFull = errors.New("metrics arrive faster than the telemetry database stores them")
 
@@ -29,22 +26,6 @@ type Sample struct {
 	Measures  []Measure
 }
 
-// A mark records which minutes a source has reported: bit n stands for the minute n before Newest.
-type mark struct {
-	Newest int64  `json:"n"`
-	Bits   uint64 `json:"b"`
-}
-
-// add records a minute, and reports whether it is new.
-func (m *mark) add(minute int64) bool {
-	if minute > m.Newest {
-		m.Newest, m.Bits = minute, m.Bits<<(minute-m.Newest)
-	}
-	before := m.Bits
-	m.Bits |= 1 << (m.Newest - minute)
-	return m.Bits != before
-}
-
 // Report takes samples in any order, without retaining them. It ignores those that it has taken before, also before a
 // restart, and those from the future or from over an hour ago. After an error, send them again.
 func (s *Store) Report(ctx context.Context, samples ...Sample) error {
@@ -55,17 +36,18 @@ func (s *Store) Report(ctx context.Context, samples ...Sample) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, sample := range samples {
-		at, m := sample.Time.Unix()/minute, s.state.Marks[sample.Source]
+		source := hashSource(sample.Source)
+		at, m := sample.Time.Unix()/minute, s.marks[source]
 		if m.Newest > latest { // the clock was set back
 			m = mark{}
 		}
 		if at > latest || at <= latest-resendMinutes || !m.add(at) {
 			continue
 		}
-		if s.memory() >= s.maxMemory {
+		if s.size >= s.maxMemory {
 			return errFull
 		}
-		s.state.Marks[sample.Source] = m
+		s.marks[source] = m
 		for _, r := range sample.Resources {
 			s.add(r, at*minute, sample.Measures...)
 		}
@@ -79,7 +61,7 @@ func (s *Store) Record(key Key, unit string, at time.Time, stats Stats) {
 	r, start := key.resource(), max(at.Unix(), 0)/minute*minute
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.memory() >= s.maxMemory {
+	if s.size >= s.maxMemory {
 		s.state.Dropped.note(start, start+minute)
 		return
 	}
@@ -91,7 +73,14 @@ func (s *Store) add(r Resource, at int64, measures ...Measure) {
 	if Custom(r.namespace) {
 		panic("series: custom metrics need Put, which applies the quotas")
 	}
-	s.active.add(r, at, measures)
+	shard := r.id.shard()
+	if s.open[shard] == nil {
+		s.open[shard] = newLog(shard)
+	}
+	l := s.open[shard]
+	before := l.size()
+	l.add(r, at, measures)
+	s.size, s.fresh = s.size+l.size()-before, s.fresh+l.size()-before
 	if s.use(); s.crowded() {
 		wake(s.SaveWanted)
 	}
@@ -105,22 +94,22 @@ func (s *Store) use() {
 	}
 }
 
-func (s *Store) crowded() bool { return s.active.size >= s.maxMemory/3 }
+func (s *Store) crowded() bool { return s.fresh >= s.maxMemory/3 }
 
-func (s *Store) memory() int {
-	size := s.active.size
-	for _, g := range s.frozen {
-		size += g.size
-	}
-	return size
-}
-
-// generations yields those in memory with their numbers.
-func (s *Store) generations(yield func(int64, *generation) bool) {
-	for _, g := range s.frozen {
-		if !yield(g.number, g) {
-			return
+// logs returns those in memory, the sealed ones first.
+func (s *Store) logs() []*log {
+	all := slices.Clone(s.sealed)
+	for _, l := range s.open {
+		if l != nil {
+			all = append(all, l)
 		}
 	}
-	yield(s.state.Generation+1, s.active)
+	return all
+}
+
+func (s *Store) recount() {
+	s.size = 0
+	for _, l := range s.logs() {
+		s.size += l.size()
+	}
 }

@@ -33,7 +33,8 @@ func (p position) compare(o position) int {
 type listing struct {
 	position
 	labels
-	generation *generation // if the labels are still to be read from memory
+	log *log  // if the labels are still to be read from memory
+	set setID // in that log
 }
 
 // List calls yield for each metric, in a stable order, until it returns false.
@@ -78,9 +79,12 @@ func (s *Store) mergeListings(all []listing) (merged []listing) {
 		if len(merged) == 0 || merged[len(merged)-1].id != l.id {
 			merged = append(merged, listing{position: l.position})
 		}
-		if g := l.generation; g != nil {
+		if l.log != nil {
 			s.mu.Lock()
-			l.labels = g.labels(g.buffers[l.id])
+			l.dimensions = l.log.resource(l.set).dimensions
+			for _, c := range l.log.addPoints(nil, l.set, "", 0) {
+				l.touch(c.name, never)
+			}
 			s.mu.Unlock()
 		}
 		last := &merged[len(merged)-1]
@@ -95,11 +99,15 @@ func (s *Store) mergeListings(all []listing) (merged []listing) {
 // listRecent returns the sets in memory, sorted. A set may occur more than once.
 func (s *Store) listRecent(f Filter, from position) (all []listing) {
 	s.mu.Lock()
-	for _, g := range s.generations {
-		for _, b := range g.buffers {
-			at := position{b.namespace, b.id}
-			if b.account == f.Account && (f.Namespace == "" || f.Namespace == b.namespace) && at.compare(from) >= 0 {
-				all = append(all, listing{position: at, generation: g})
+	for _, l := range s.logs() {
+		for id, n := range l.index {
+			d := l.identity(n)
+			account, namespace := d.bytes(), d.bytes()
+			if string(account) != f.Account || f.Namespace != "" && f.Namespace != string(namespace) {
+				continue
+			}
+			if at := (position{string(namespace), id.String()}); at.compare(from) >= 0 {
+				all = append(all, listing{position: at, log: l, set: id})
 			}
 		}
 	}

@@ -23,7 +23,7 @@ type Datum struct {
 // Put durably stores all data or none. It ignores the accounts in their keys.
 func (s *Store) Put(ctx context.Context, account string, data []Datum) error {
 	var updates []*update
-	byID := map[string]*update{}
+	byID := map[setID]*update{}
 	for _, d := range data {
 		at := d.Time.Unix()
 		if !Custom(d.Namespace) || d.Name == "" || !d.Stats.valid() || at < 0 {

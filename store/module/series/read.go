@@ -74,8 +74,8 @@ func (r *reader) read(ctx context.Context, key Key, in Range, histograms bool) (
 		return nil, nil, err
 	}
 	id := key.resource().id
-	recent := r.recent(id, key.Name)
-	chunks, generation, err := r.stored(ctx, id, t.from, t.to)
+	logs := r.logsOf(id)
+	chunks, generation, err := r.stored(ctx, id.String(), t.from, t.to)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -91,28 +91,32 @@ func (r *reader) read(ctx context.Context, key Key, in Range, histograms bool) (
 			return nil, nil, tooLarge()
 		}
 	}
-	for _, part := range recent {
-		if part.generation > generation {
-			t.add(part.block)
-		}
-	}
+	t.add(r.recent(logs, id, key.Name, generation))
 	slices.SortFunc(t.block, func(a, b column) int { return cmp.Compare(a.unit, b.unit) })
 	return t.block, gaps, nil
 }
 
-type recentBlock struct {
-	generation int64
-	block      block
-}
-
-// recent copies a metric's points from memory.
-func (s *Store) recent(id, name string) (all []recentBlock) {
+// logsOf returns the logs of a set's shard. They keep their points after they have been applied.
+func (s *Store) logsOf(id setID) (all []*log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for number, g := range s.generations {
-		if b := g.buffers[id]; b != nil {
-			all = append(all, recentBlock{number, g.points(b, name)})
+	for _, l := range s.sealed {
+		if l.shard == id.shard() {
+			all = append(all, l)
 		}
+	}
+	if l := s.open[id.shard()]; l != nil {
+		all = append(all, l)
+	}
+	return all
+}
+
+// recent copies the points of a metric that are newer than a generation.
+func (s *Store) recent(logs []*log, id setID, name string, applied int64) (all block) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range logs {
+		all = l.addPoints(all, id, name, applied)
 	}
 	return all
 }

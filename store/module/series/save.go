@@ -1,12 +1,12 @@
 package series
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"database/sql"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"log/slog"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -14,14 +14,17 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
-	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
 )
 
 const (
 	saveEvery  = time.Minute
 	applyEvery = 5 * time.Minute // less often, because it rewrites the row of each set
-	maxFrozen  = 60              // generations that wait for a database that fails
+	maxSealed  = 60 * shards     // logs that wait for a database that fails
+
+	// maxApplied is the number of sets after which a save begins no further shard, unless memory is short. A round over
+	// more than five times as many takes longer than applyEvery, so its work in each minute stays the same.
+	maxApplied = 10_000
 
 	// briefOutage is how long a planned restart may take without leaving a gap: clients retry for so long.
 	briefOutage = 10 * time.Second
@@ -32,7 +35,8 @@ type state struct {
 	Generation int64     // the last that was frozen
 	Saved      time.Time // nothing that arrived before is lost, but for the gaps
 	Stopped    bool      // and nothing arrived afterwards
-	Marks      map[string]mark
+	MarkGroups []markGroup
+	Marks      map[string]mark `json:",omitempty"` // by source, as version 0.11.0 wrote them
 
 	Outages Gaps // of the front end
 	Refused Gaps // Put failed
@@ -46,8 +50,8 @@ func (s *Store) load(ctx context.Context) (err error) {
 	if s.loaded {
 		return nil
 	}
-	st := state{Stopped: true, Marks: map[string]mark{}}
-	var journal []*generation
+	st := state{Stopped: true}
+	var journal []*log
 	if s.db.Exists() {
 		err = s.db.Read(ctx, func(rx traffic.Rx) (err error) {
 			journal, err = readJournal(rx, &st)
@@ -67,7 +71,9 @@ func (s *Store) load(ctx context.Context) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st.Refused, st.Dropped = union(st.Refused, s.state.Refused), union(st.Dropped, s.state.Dropped)
-	s.state, s.frozen, s.loaded = st, journal, true
+	s.marks = st.takeMarks()
+	s.state, s.sealed, s.loaded = st, journal, true
+	s.recount()
 	return nil
 }
 
@@ -86,45 +92,6 @@ func (s *Store) founded(ctx context.Context) (time.Time, error) {
 	return oldest, err
 }
 
-func readJournal(rx traffic.Rx, st *state) (journal []*generation, err error) {
-	var body string
-	var checksum int64
-	switch err = rx.Row(`SELECT body, checksum FROM series_state`).Scan(&body, &checksum); {
-	case errors.Is(err, sql.ErrNoRows):
-		return nil, nil
-	case err != nil:
-	case traffic.Intact(checksum, []byte(body)):
-		err = json.Unmarshal([]byte(body), st)
-	default: // all the past then counts as a gap
-		slog.Error("the record of gaps in metrics is damaged")
-		err = rx.Row(lastGeneration).Scan(&st.Generation)
-	}
-	if err != nil {
-		return nil, err
-	}
-	err = rx.Each(func(r sqldb.Row) error {
-		var number int64
-		var data []byte
-		if err := r.Scan(&number, &data, &checksum); err != nil {
-			return err
-		}
-		if len(journal) == 0 || journal[len(journal)-1].number != number {
-			g := newGeneration()
-			g.number, g.journaled, journal = number, true, append(journal, g)
-		}
-		err := errDamaged
-		if traffic.Intact(checksum, data) {
-			err = journal[len(journal)-1].decodePart(data)
-		}
-		if err != nil {
-			slog.Error("recent metrics of resources are lost", "err", err)
-			st.Dropped.note(st.Saved.Unix()-resendMinutes*minute, st.Saved.Unix())
-		}
-		return nil
-	}, `SELECT generation, data, checksum FROM series_journal ORDER BY generation`)
-	return journal, err
-}
-
 // Saved returns a time before which all that was reported is durable.
 func (s *Store) Saved(ctx context.Context) (time.Time, error) {
 	err := s.load(ctx)
@@ -140,7 +107,6 @@ func (s *Store) Save(ctx context.Context) (time.Time, error) {
 	defer s.saving.Unlock()
 	s.mu.Lock()
 	used, crowded := s.used, s.crowded()
-	apply := s.memory() >= s.maxMemory/3 || clock.Since(s.cloud.Clock(), s.lastApply) >= applyEvery
 	s.mu.Unlock()
 	if !used && !s.db.Exists() {
 		return time.Time{}, nil
@@ -149,16 +115,13 @@ func (s *Store) Save(ctx context.Context) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if crowded || clock.Since(s.cloud.Clock(), s.lastSave) >= saveEvery {
-		s.freeze(false)
-		if apply {
+		if s.freeze(false, s.sealDue) {
 			defer wake(s.CompactWanted) // also after a failure, because it frees space
 		}
 	}
 	err := s.writeJournal(ctx)
-	if err == nil && apply {
-		if err = s.applyJournal(ctx); err == nil {
-			s.lastApply = s.lastSave
-		}
+	if err == nil {
+		err = s.applySealed(ctx)
 	}
 	if err != nil && ctx.Err() == nil {
 		s.shed()
@@ -184,24 +147,61 @@ func (s *Store) flush(ctx context.Context, stopping bool) error {
 	if err := s.load(ctx); err != nil {
 		return err
 	}
-	s.freeze(stopping)
+	s.freeze(stopping, func() bool { return false })
 	return s.writeJournal(ctx)
 }
 
 // freeze ends the active generation, and copies the state that belongs to it. Like the methods below it needs s.saving,
-// which also allows reading s.frozen.
-func (s *Store) freeze(stopping bool) {
+// which also allows reading s.sealed and its logs.
+//
+// It returns the result of seal, which it calls while no log has newer points: a set must get all of a generation.
+func (s *Store) freeze(stopping bool, seal func() bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.active.buffers) > 0 {
+	if logs := s.logs(); slices.ContainsFunc(logs, (*log).hasActive) {
 		s.state.Generation++
-		s.active.number = s.state.Generation
-		s.frozen, s.active = append(s.frozen, s.active), newGeneration()
+		for _, l := range logs {
+			l.freeze(s.state.Generation)
+		}
 	}
-	now := s.cloud.Now()
-	maps.DeleteFunc(s.state.Marks, func(_ string, m mark) bool { return m.Newest < now.Unix()/minute-resendMinutes })
-	s.unsaved = &state{Generation: s.state.Generation, Saved: now, Stopped: stopping, Marks: maps.Clone(s.state.Marks)}
-	s.lastSave = s.cloud.Clock().Now()
+	s.fresh, s.lastSave = 0, s.cloud.Clock().Now()
+	s.recount()
+	result, now := seal(), s.cloud.Now()
+	s.unsaved = &state{Generation: s.state.Generation, Saved: now, Stopped: stopping,
+		MarkGroups: s.marks.groups(now.Unix()/minute - resendMinutes)}
+	return result
+}
+
+// sealDue seals the logs whose turn it is, and reports whether compaction is due. It needs s.mu.
+func (s *Store) sealDue() (compact bool) {
+	if s.unsaved != nil || len(s.sealed) > 0 { // the database fails, and shed drops whole logs; or this is the start
+		for shard := range shards {
+			s.seal(shard)
+		}
+		s.lastRound, s.nextShard = s.lastSave, 0
+		return true
+	}
+	for sets, size := 0, s.size; ; s.nextShard = (s.nextShard + 1) % shards {
+		roundDue := s.lastSave.Sub(s.lastRound) >= applyEvery
+		if size <= s.maxMemory/2 && (sets >= s.maxApplied || s.nextShard == 0 && (compact || !roundDue)) {
+			return compact
+		}
+		if compact = true; s.nextShard == 0 {
+			s.lastRound = s.lastSave
+		}
+		if l := s.seal(s.nextShard); l != nil {
+			sets, size = sets+len(l.sets), size-l.size()
+		}
+	}
+}
+
+// seal returns the log that it has sealed, or nil.
+func (s *Store) seal(shard int) *log {
+	l := s.open[shard]
+	if s.open[shard] = nil; l != nil && len(l.ends) > 0 {
+		s.sealed = append(s.sealed, l)
+	}
+	return l
 }
 
 func (s *Store) writeJournal(ctx context.Context) error {
@@ -215,24 +215,19 @@ func (s *Store) writeJournal(ctx context.Context) error {
 	}
 	s.mu.Lock()
 	st.Outages, st.Refused, st.Dropped = s.state.Outages, s.state.Refused, s.state.Dropped
+	logs := s.logs()
+	data := make([][]byte, len(logs)) // an open log grows meanwhile
+	for i, l := range logs {
+		data[i] = l.data
+	}
 	s.mu.Unlock()
 	body, err := json.Marshal(st)
 	if err != nil {
 		return err
 	}
-	var rows [][]any
-	for _, g := range s.frozen {
-		if !g.journaled {
-			for part, data := range g.encodeParts() {
-				rows = append(rows, []any{g.number, part, data, traffic.Checksum(data)})
-			}
-		}
-	}
 	err = s.db.Write(ctx, func(tx traffic.Tx) error {
-		for _, row := range rows {
-			err := tx.Exec(`INSERT INTO series_journal (generation, part, data, checksum) VALUES (?, ?, ?, ?)
-				ON CONFLICT DO NOTHING`, row...)
-			if err != nil {
+		for i, l := range logs {
+			if err := l.writeJournal(tx, data[i]); err != nil {
 				return err
 			}
 		}
@@ -243,8 +238,8 @@ func (s *Store) writeJournal(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, g := range s.frozen {
-		g.journaled = true
+	for _, l := range logs {
+		l.journaled = len(l.ends)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -252,26 +247,51 @@ func (s *Store) writeJournal(ctx context.Context) error {
 	return nil
 }
 
-// applyJournal moves all frozen generations into the sets, and writes each set once.
-func (s *Store) applyJournal(ctx context.Context) error {
-	if len(s.frozen) == 0 {
+// applySealed moves the sealed logs into the sets, and writes each set once.
+func (s *Store) applySealed(ctx context.Context) error {
+	if len(s.sealed) == 0 {
 		return nil
 	}
-	for batch := range batches(s.frozen...) {
-		if err := s.apply(ctx, batch); err != nil {
-			return err
+	var batch []*update
+	for shard := range shards {
+		logs := slices.DeleteFunc(slices.Clone(s.sealed), func(l *log) bool { return l.shard != shard })
+		for u := range updatesOf(logs) {
+			if batch = append(batch, u); len(batch) == batchSize {
+				if err := s.apply(ctx, batch); err != nil {
+					return err
+				}
+				batch = nil
+			}
 		}
 	}
-	err := s.db.Write(ctx, func(tx traffic.Tx) error {
-		return tx.Exec(`DELETE FROM series_journal WHERE generation <= ?`, s.frozen[len(s.frozen)-1].number)
-	})
-	if err != nil {
+	if err := s.apply(ctx, batch); err != nil {
+		return err
+	}
+	if err := s.db.Write(ctx, func(tx traffic.Tx) error { return deleteJournal(tx, s.sealed) }); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.frozen = nil
+	s.sealed = nil
+	s.recount()
 	return nil
+}
+
+// updatesOf yields the sets in sealed logs of one shard, in the order of their rows' keys.
+func updatesOf(logs []*log) iter.Seq[*update] {
+	holders := map[setID]*log{}
+	for _, l := range logs {
+		for id := range l.index {
+			holders[id] = l
+		}
+	}
+	return func(yield func(*update) bool) {
+		for _, id := range slices.SortedFunc(maps.Keys(holders), func(a, b setID) int { return bytes.Compare(a[:], b[:]) }) {
+			if !yield(&update{Resource: holders[id].resource(id), logs: logs}) {
+				return
+			}
+		}
+	}
 }
 
 // apply writes updates, but not those of deleted accounts, whose rows may have been removed already.
@@ -292,7 +312,7 @@ func (s *Store) apply(ctx context.Context, batch []*update) error {
 		return accounts[u.account] == nil || accounts[u.account].State != cloud.AccountActive
 	})
 	return s.db.Write(ctx, func(tx traffic.Tx) error {
-		_, err := writeUpdates(tx, batch, s.frozen...)
+		_, err := writeUpdates(tx, batch)
 		return err
 	})
 }
@@ -301,13 +321,20 @@ func (s *Store) apply(ctx context.Context, batch []*update) error {
 func (s *Store) shed() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.frozen) > maxFrozen || len(s.frozen) > 0 && s.memory()-s.active.size > s.maxMemory*2/3 {
+	for len(s.sealed) > maxSealed || len(s.sealed) > 0 && s.size-s.fresh > s.maxMemory*2/3 {
+		oldest := slices.MinFunc(s.sealed, func(a, b *log) int { return cmp.Compare(a.last().number, b.last().number) })
 		from, to := int64(never), int64(0)
-		for _, b := range s.frozen[0].buffers {
-			first, last := s.frozen[0].points(b, "").span()
-			from, to = min(from, first), max(to, last+minute)
-		}
+		s.sealed = slices.DeleteFunc(s.sealed, func(l *log) bool {
+			if l.last().number > oldest.last().number {
+				return false
+			}
+			for id := range l.index {
+				first, last := l.addPoints(nil, id, "", 0).span()
+				from, to = min(from, first), max(to, last+minute)
+			}
+			return true
+		})
 		s.state.Dropped.note(from, to)
-		s.frozen = slices.Delete(s.frozen, 0, 1)
+		s.recount()
 	}
 }

@@ -4,10 +4,11 @@
 // there is no index in memory. A set's row holds its newest points, the tail, which becomes a chunk when it is full
 // (set.go). Points of the same time merge in any order, so chunks may overlap, and late points need no special care.
 //
-// Custom metrics are committed before Put returns. Resources' metrics collect in memory (head.go). Every minute
-// and at shutdown, one transaction writes them to a journal, together with the minutes that each source has reported.
-// So a sample that is resent after a crash counts once, both for its resource and in aggregates. Short transactions
-// move the journal into the sets every five minutes (save.go).
+// Custom metrics are committed before Put returns. Resources' metrics collect in memory (head.go), in a log for each
+// shard of the sets (log.go). Every minute and at shutdown, one transaction writes the new records, a generation, to a
+// journal (journal.go), together with the minutes that each source has reported (mark.go). So a sample that is resent
+// after a crash counts once, both for its resource and in aggregates. Short transactions move the logs into the sets
+// every five minutes, or in a large cloud a few shards each minute (save.go).
 //
 // As points age, they are rolled up, moved to the object store and deleted (compact.go). Queries also say where
 // eucad itself may have missed data (gap.go), so that alarms can tell an outage from silence.
@@ -49,9 +50,20 @@ func Custom(namespace string) bool { return !strings.HasPrefix(namespace, "AWS/"
 
 // A Resource identifies a set of metrics. It is immutable.
 type Resource struct {
-	id, account, namespace string
-	dimensions             []Dimension // sorted
+	id                 setID
+	account, namespace string
+	dimensions         []Dimension // sorted
 }
+
+// A setID is a hash of a set's identity. The database has it as a string.
+type setID [16]byte
+
+func (id setID) String() string { return hex.EncodeToString(id[:]) }
+
+// shards is the number of ranges of IDs whose points move from memory into their sets together.
+const shards = 32
+
+func (id setID) shard() int { return int(id[0]) * shards / 256 }
 
 // NewResource returns the resource, or aggregate of resources, that has these dimensions in an AWS/ namespace.
 func NewResource(account, namespace string, dimensions ...Dimension) Resource {
@@ -68,7 +80,7 @@ func (k Key) resource() Resource {
 		identity = identity.text(k.Name)
 	}
 	sum := sha256.Sum256(identity)
-	r.id = hex.EncodeToString(sum[:16])
+	r.id = setID(sum[:])
 	return r
 }
 
@@ -89,21 +101,26 @@ type Store struct {
 
 	saving    sync.Mutex
 	lastSave  time.Time // by the clock's Now
-	lastApply time.Time // zero at first, so that an earlier front end's journal is applied at once
+	lastRound time.Time // when a round over the shards last began
+	nextShard int       // of that round; 0 once it is over
 	unsaved   *state    // as of the last freeze, until it is durable
 
-	mu        sync.Mutex
-	used      bool
-	state     state
-	active    *generation
-	frozen    []*generation // not yet in the sets, the oldest first; their points no longer change
-	maxMemory int
+	mu     sync.Mutex
+	used   bool
+	state  state
+	marks  marks
+	open   [shards]*log // nil without points
+	sealed []*log       // that take no more points, and wait to be applied; those of a shard are in order
+	size   int          // of all logs
+	fresh  int          // by how much they have grown since the last freeze
+
+	maxMemory, maxApplied int
 }
 
 // New returns a store, without using either database yet. meter counts usage.
 func New(telemetry *traffic.DB, cloud *store.DB, meter func(usage.Event, int64)) *Store {
 	return &Store{SaveWanted: make(chan struct{}, 1), CompactWanted: make(chan struct{}, 1), db: telemetry, cloud: cloud,
-		meter: meter, started: cloud.Now(), lastSave: cloud.Clock().Now(), active: newGeneration(), maxMemory: maxMemory}
+		meter: meter, started: cloud.Now(), lastSave: cloud.Clock().Now(), maxMemory: maxMemory, maxApplied: maxApplied}
 }
 
 func (s *Store) now() int64 { return s.cloud.Now().Unix() }

@@ -32,17 +32,13 @@ func TestJournalIsAppliedOnce(t *testing.T) {
 	f.must(f.Report(t.Context(), sample("i-1", epoch, 1), sample("i-2", epoch, 2)))
 	f.advance(time.Minute)
 	f.must(f.Stop(t.Context()))
-	var part []byte
-	f.must(f.db.Read(t.Context(), func(rx traffic.Rx) error {
-		return rx.Row(`SELECT data FROM series_journal`).Scan(&part)
-	}))
+	putBack := f.copyJournal()
 	for range 2 {
 		f.restart()
 		f.want("3", load("AWS/EC2", "Sum"))
 		f.pass(0)
 		f.want("3", load("AWS/EC2", "Sum"))
-		// As if a crash had prevented its deletion.
-		f.exec(`INSERT INTO series_journal (generation, part, data) VALUES (1, 0, ?)`, part)
+		putBack() // as if a crash had prevented its deletion
 	}
 }
 
@@ -51,20 +47,17 @@ func TestPartlyAppliedJournalCountsOnce(t *testing.T) {
 	f := newFixture(t)
 	f.must(f.Report(t.Context(), sample("i-1", epoch, 1), sample("i-2", epoch, 2)))
 	f.must(f.Flush(t.Context()))
-	var part []byte
-	f.must(f.db.Read(t.Context(), func(rx traffic.Rx) error {
-		return rx.Row(`SELECT data FROM series_journal`).Scan(&part)
-	}))
+	putBack := f.copyJournal()
 	f.pass(time.Minute)
 	for range 2 {
 		f.must(f.Report(t.Context(), sample("i-1", f.Now(), 5)))
 		f.pass(time.Minute)
 	}
-	if n := f.number(`SELECT COUNT(*) FROM series_journal`); n != 2 {
+	if n := f.number(`SELECT COUNT(DISTINCT generation) FROM series_journal`); n != 2 {
 		t.Fatalf("%d minutes wait in the journal, want 2", n)
 	}
 	f.must(f.Stop(t.Context()))
-	f.exec(`INSERT INTO series_journal (generation, part, data) VALUES (1, 0, ?)`, part) // its deletion has failed
+	putBack() // its deletion has failed
 	f.restart()
 	f.pass(0)
 	f.want("3 5 5", load("AWS/EC2", "Sum"))

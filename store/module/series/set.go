@@ -21,6 +21,9 @@ const (
 	maxTail        = 1500
 	maxDecodedTail = 512 * pointSize
 
+	// minChunk is the number of minutes from which a resource's new points bypass the tail, which they would half fill.
+	minChunk = 12
+
 	rowSize   = 128 // what a row and its index entries are charged beside their data
 	batchSize = 128 // sets in a statement, and in a transaction of background work
 	never     = math.MaxInt64
@@ -129,45 +132,44 @@ func (s *set) spill(tx traffic.Tx, tail block) (int64, error) {
 type update struct {
 	Resource
 	block
+
+	logs []*log // sealed ones that have the points, in order; block is then nil
 }
 
 // growth is how a write changes what an account is charged for.
 type growth struct{ metrics, bytes, metricHours int64 }
 
-// writeUpdates adds points to sets. If they are from generations, it skips those that a set has already.
-func writeUpdates(tx traffic.Tx, updates []*update, from ...*generation) (g growth, err error) {
-	var generation int64
-	if len(from) > 0 {
-		generation = from[len(from)-1].number
-	}
+// writeUpdates adds points to sets. Of logs, it skips the generations that a set has already.
+func writeUpdates(tx traffic.Tx, updates []*update) (g growth, err error) {
 	for batch := range slices.Chunk(updates, batchSize) {
 		ids := make([]string, len(batch))
 		for i, u := range batch {
-			ids[i] = u.id
+			ids[i] = u.id.String()
 		}
 		sets, err := readSets(tx.Rx, ids...)
 		if err != nil {
 			return g, err
 		}
-		for _, u := range batch {
-			s := sets[u.id]
+		for i, u := range batch {
+			s := sets[ids[i]]
 			if s == nil {
-				s = &set{id: u.id, account: u.account, namespace: u.namespace, due: never}
+				s = &set{id: ids[i], account: u.account, namespace: u.namespace, due: never}
 				g.bytes += s.size()
-			} else if generation != 0 && generation <= s.generation {
+			}
+			points, applied := u.block, s.generation
+			for _, l := range u.logs {
+				points = l.addPoints(points, u.id, "", applied)
+				s.generation = max(s.generation, l.last().number)
+			}
+			if len(points) == 0 {
 				continue
-			} else if s.namespace == unowned {
+			}
+			if s.namespace == unowned {
 				if err := s.claim(tx, u.Resource, &g); err != nil {
 					return g, err
 				}
 			}
-			if generation != 0 && s.generation >= from[0].number { // an interrupted attempt has applied the first ones
-				if u.block = pointsAfter(s.generation, u.id, from); len(u.block) == 0 {
-					continue
-				}
-			}
-			s.generation = generation
-			if err := s.append(tx, u, &g); err != nil {
+			if err := s.append(tx, u.dimensions, points, &g); err != nil {
 				return g, err
 			}
 		}
@@ -175,7 +177,7 @@ func writeUpdates(tx traffic.Tx, updates []*update, from ...*generation) (g grow
 	return g, nil
 }
 
-func (s *set) append(tx traffic.Tx, u *update, g *growth) error {
+func (s *set) append(tx traffic.Tx, dimensions []Dimension, points block, g *growth) error {
 	now, before := tx.Now().Unix(), s.size()
 	if err := s.setDamageAside(tx); err != nil {
 		return err
@@ -186,21 +188,32 @@ func (s *set) append(tx traffic.Tx, u *update, g *growth) error {
 	if s.written/hour != now/hour {
 		g.metricHours++
 	}
-	l, tail := labels{u.dimensions, decodeLabels(s.labels).names}, s.decodeTail()
-	for _, c := range u.block {
+	l := labels{dimensions, decodeLabels(s.labels).names}
+	for _, c := range points {
 		l.touch(c.name, now)
 	}
-	tail.merge(u.block...)
-	s.written, s.due, s.labels, s.tail = now, min(s.due, s.tailDue(tail)), l.encode(), tail.encode()
-	if len(s.tail) > maxTail || tail.size() > maxDecodedTail {
-		size, err := s.spill(tx, tail)
-		if err != nil {
-			return err
-		}
-		g.bytes += size
+	s.written, s.due, s.labels = now, min(s.due, s.tailDue(points)), l.encode()
+	size, err := s.addPoints(tx, points)
+	if err != nil {
+		return err
 	}
+	g.bytes += size
 	g.bytes += s.size() - before
 	return s.put(tx)
+}
+
+// addPoints returns the size of the chunk that it has made, if any.
+func (s *set) addPoints(tx traffic.Tx, points block) (int64, error) {
+	if !Custom(s.namespace) && len(points[0].points) >= minChunk {
+		c := newChunk(points, points.encode(), raw)
+		return c.size, c.insert(tx, s)
+	}
+	tail := s.decodeTail()
+	tail.merge(points...)
+	if s.tail = tail.encode(); len(s.tail) > maxTail || tail.size() > maxDecodedTail {
+		return s.spill(tx, tail)
+	}
+	return 0, nil
 }
 
 func (g growth) charge(tx traffic.Tx, account string, limits cloud.Limits) error {

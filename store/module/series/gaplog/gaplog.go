@@ -92,8 +92,12 @@ func (l *Log) Add(s Subject, gap series.Gap) {
 
 // Fill records that the data of some time has arrived.
 func (l *Log) Fill(s Subject, filled series.Gap) {
+	gaps := l.Of(s)
+	if gaps == nil {
+		return
+	}
 	var rest series.Gaps
-	for _, g := range l.Of(s) {
+	for _, g := range gaps {
 		if !g.From.Before(filled.To) || !g.To.After(filled.From) {
 			rest = append(rest, g)
 			continue
