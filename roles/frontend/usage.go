@@ -183,10 +183,6 @@ func (f *FrontEnd) TakeTraffic(ctx context.Context, node, zone string, t plan.Tr
 			return err
 		}
 		ids := slices.Collect(maps.Keys(t.Bytes))
-		guests, err := ec2.Instances.Among(ctx, tx, ids)
-		if err != nil {
-			return err
-		}
 		balancers, err := elb.Nodes.Among(ctx, tx, ids)
 		if err != nil {
 			return err
@@ -199,8 +195,9 @@ func (f *FrontEnd) TakeTraffic(ctx context.Context, node, zone string, t plan.Tr
 				}
 			}
 		}
-		for id, i := range guests {
-			meter(id, i.Zone, i.AccountID, id)
+		err = ec2.EachInstanceOwner(ctx, tx.Rx, ids, func(id, account, in string) { meter(id, in, account, id) })
+		if err != nil {
+			return err
 		}
 		for id, n := range balancers {
 			meter(id, n.Zone, n.AccountID, n.Balancer)

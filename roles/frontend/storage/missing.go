@@ -42,13 +42,18 @@ func (k *Keeper) survey(ctx context.Context, zone string) error {
 	for _, p := range view.set.Pools {
 		limit = min(limit, p.MaxGiB)
 	}
-	var rows []cloud.Volume
-	var known int64
+	disagrees := func(v cloud.Volume) bool { return outdated(v, held) || view.corrects(&v, held[v.ID]) }
+	var rows []cloud.Volume // that are not in order
+	var known, count int64
 	err = k.db.Read(ctx, func(rx store.Rx) (err error) {
-		if known, err = ec2.VolumeLimit(ctx, rx, zone); err == nil {
-			rows, err = ec2.VolumesServedIn(ctx, rx, zone)
+		if known, err = ec2.VolumeLimit(ctx, rx, zone); err != nil {
+			return err
 		}
-		return err
+		return ec2.EachVolumeServedIn(ctx, rx, zone, func(v *cloud.Volume) {
+			if count++; disagrees(*v) || damage(*v, held) != nil {
+				rows = append(rows, *v)
+			}
+		})
 	})
 	if err == nil && known != limit {
 		err = k.db.Write(ctx, func(tx store.Tx) error { return ec2.PutVolumeLimit(ctx, tx, zone, limit) })
@@ -56,9 +61,9 @@ func (k *Keeper) survey(ctx context.Context, zone string) error {
 	if err != nil {
 		return err
 	}
-	k.surveyed.Store(zone, k.db.Now().Add(min(time.Duration(len(rows))*surveyPerVolume, surveyMax)))
+	k.surveyed.Store(zone, k.db.Now().Add(min(time.Duration(count)*surveyPerVolume, surveyMax)))
 	rows, _ = split(rows, func(v cloud.Volume) bool { return view.covers(v) || held[v.ID].Size > 0 })
-	due, _ := split(rows, func(v cloud.Volume) bool { return outdated(v, held) || view.corrects(&v, held[v.ID]) })
+	due, _ := split(rows, disagrees)
 	if len(due) > 0 {
 		// Only a listing that is newer than the rows proves that a volume is gone.
 		if view, err = k.list(ctx, zone); err != nil {

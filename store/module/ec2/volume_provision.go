@@ -9,7 +9,9 @@ import (
 	"eucad/store/cloud"
 )
 
-var volumesServed = Volumes.Where("body ->> 'Pool' = '" + cloud.PoolNetwork + "' AND body ->> 'Zone' " + store.InList)
+const servedIn = "body ->> 'Pool' = '" + cloud.PoolNetwork + "' AND body ->> 'Zone' " + store.InList
+
+var volumesServed = Volumes.Where(servedIn)
 
 // VolumesServedIn returns the volumes, of every account, that belong on a zone's volume server.
 func VolumesServedIn(ctx context.Context, rx store.Rx, zone string) ([]cloud.Volume, error) {
