@@ -12,11 +12,16 @@ import (
 
 const (
 	idleGCPercent = 50  // keeps an idle process small
-	busyGCPercent = 100 // the least for a busy one: Go's default
+	busyGCPercent = 100 // for a busy one: Go's default
 
 	// busyHeadroom is how far the heap of a busy process may grow between collections, if busyGCPercent allows less.
 	// With a live heap of a few MiB it would otherwise collect dozens of times a second.
 	busyHeadroom = 64 << 20
+
+	// maxHeadroom is how far a large heap may grow between collections, unless minGCPercent allows more. Doubling it
+	// would decide how much memory the front end of a large cloud needs.
+	maxHeadroom  = 192 << 20
+	minGCPercent = 25
 
 	busyRate = 8 << 20 // bytes allocated a second, from which a process is busy
 	gcPeriod = time.Second
@@ -42,11 +47,13 @@ func (t *gcTuner) tick(allocated uint64) (becameIdle bool) {
 
 // percent returns the target for a heap in which a collection found that many live bytes.
 func (t *gcTuner) percent(live uint64) int {
-	if t.busyFor == 0 {
-		return idleGCPercent
-	}
 	const minHeap = 4 << 20 // the runtime scales its smallest heap by the percentage too
-	return max(busyGCPercent, int(100*busyHeadroom/max(live, minHeap)))
+	allowing := func(headroom uint64) int { return int(100 * headroom / max(live, minHeap)) }
+	limit := max(minGCPercent, allowing(maxHeadroom))
+	if t.busyFor == 0 {
+		return min(idleGCPercent, limit)
+	}
+	return min(max(busyGCPercent, allowing(busyHeadroom)), limit)
 }
 
 // tuneGC trades memory for CPU time while the process is busy, and returns the memory to the system afterwards. It
