@@ -69,10 +69,8 @@ func (s *Server) instanceFields(ctx context.Context, filters []wire.Filter) (que
 
 func (it *instanceItem) pageKey() string { return it.key }
 
-func (it *instanceItem) tagMap() map[string]string { return it.tagged }
-
 // instancesAnswer is a wire.DescribeInstancesOutput whose instances are
-// encoded already.
+// usually encoded already.
 type instancesAnswer struct {
 	s     *Server
 	items []*instanceItem
@@ -121,7 +119,7 @@ func (a *instancesAnswer) StreamXML(b []byte, flush func([]byte) []byte) []byte 
 			b = append(b, "</ownerId><groupSet/><instancesSet>"...)
 		}
 		b = append(b, "<item>"...)
-		b = append(b, it.xml...)
+		b = a.s.appendItem(b, it)
 		b = append(b, "</item>"...)
 		if i == len(a.items)-1 || it.ReservationID != a.items[i+1].ReservationID {
 			b = append(b, "</instancesSet></item>"...)

@@ -24,11 +24,13 @@ type instanceItem struct {
 	key            string
 	nics           []network.NIC // by device index
 	tags           []cloud.Tag
-	tagged         map[string]string
 	privateName    string // DNS names; "" for none
 	publicName     string
-	xml            []byte // the instance as an element of instancesSet, without <item>
 	summary        summary.Instance
+
+	// These follow from the rest and double its size, so only the items of a view within viewEncoded have them.
+	xml    []byte // the instance as an element of instancesSet, without <item>
+	tagged map[string]string
 }
 
 // instanceKey orders instances by age; those of a reservation follow each
@@ -37,15 +39,37 @@ func instanceKey(i *cloud.Instance) string {
 	return fmt.Sprintf("%013x %s %06d", i.Created.UnixMilli(), i.ReservationID, i.LaunchIndex)
 }
 
-// newItem returns the item of i and encodes it.
-func (s *Server) newItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag) *instanceItem {
+// newItem returns the item of i, and encodes it if asked to.
+func (s *Server) newItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag, encode bool) *instanceItem {
 	it := s.bareItem(i, nics, tags)
 	w := s.wireInstance(it)
 	it.privateName, it.publicName = *w.PrivateDnsName, *w.PublicDnsName
-	it.xml = slices.Clip(w.AppendXML(make([]byte, 0, 4096)))
 	it.summary = summary.Of(&w)
 	it.summary.HostLost = i.Impaired
+	if encode {
+		it.xml, it.tagged = w.AppendXML(make([]byte, 0, 4096)), it.tagMap()
+	}
 	return it
+}
+
+func (it *instanceItem) tagMap() map[string]string {
+	if it.tagged != nil || len(it.tags) == 0 {
+		return it.tagged
+	}
+	tagged := make(map[string]string, len(it.tags))
+	for _, t := range it.tags {
+		tagged[t.Key] = t.Value
+	}
+	return tagged
+}
+
+// appendItem appends the instance as an element of instancesSet, without <item>.
+func (s *Server) appendItem(b []byte, it *instanceItem) []byte {
+	if it.xml != nil {
+		return append(b, it.xml...)
+	}
+	w := s.wireInstance(it)
+	return w.AppendXML(b)
 }
 
 // shownState returns the state that the owner sees. An instance that is shut down for an image is rebooting, as EC2
@@ -67,12 +91,6 @@ func (s *Server) bareItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag
 	}
 	slices.SortFunc(nics, func(a, b network.NIC) int { return int(a.DeviceIndex - b.DeviceIndex) })
 	it := &instanceItem{Instance: i, cfg: &s.Cfg, key: instanceKey(&i), nics: nics, tags: tags}
-	if len(tags) > 0 {
-		it.tagged = make(map[string]string, len(tags))
-		for _, t := range tags {
-			it.tagged[t.Key] = t.Value
-		}
-	}
 	for n := range nics {
 		nics[n].PrivateName = cloud.PrivateName(nics[n].PrivateIP, s.Cfg.Region)
 	}
@@ -81,12 +99,12 @@ func (s *Server) bareItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag
 
 // size is about how much memory the item takes.
 func (it *instanceItem) size() int {
-	return len(it.xml) + len(it.summary.Text) + 2304 + 512*len(it.nics) + 128*len(it.tags)
+	return cap(it.xml) + len(it.summary.Text) + 1792 + 640*len(it.nics) + 128*(len(it.tags)+len(it.tagged))
 }
 
 // readItem reads what i needs besides itself, one query for each kind.
 func (s *Server) readItem(
-	ctx context.Context, rx store.Rx, i cloud.Instance, names group.Names,
+	ctx context.Context, rx store.Rx, i cloud.Instance, names group.Names, encode bool,
 ) (*instanceItem, error) {
 	enis, err := ec2.InterfacesOfInstance(ctx, rx, i.ID)
 	if err != nil {
@@ -106,7 +124,7 @@ func (s *Server) readItem(
 	if err != nil {
 		return nil, err
 	}
-	return s.newItem(i, nics, tags), nil
+	return s.newItem(i, nics, tags, encode), nil
 }
 
 // readItems reads the named instances of the caller's, each of which must exist.
@@ -122,7 +140,7 @@ func (s *Server) readItems(ctx context.Context, ids []string) (items []*instance
 		names := group.Names{}
 		items = make([]*instanceItem, len(list))
 		for n, i := range list {
-			if items[n], err = s.readItem(ctx, rx, i, names); err != nil {
+			if items[n], err = s.readItem(ctx, rx, i, names, false); err != nil {
 				return err
 			}
 		}
@@ -134,54 +152,4 @@ func (s *Server) readItems(ctx context.Context, ids []string) (items []*instance
 
 func sortItems(items []*instanceItem) {
 	slices.SortFunc(items, func(a, b *instanceItem) int { return strings.Compare(a.key, b.key) })
-}
-
-// readAll reads all instances of account, with one query for each kind of row.
-func (s *Server) readAll(ctx context.Context, rx store.Rx, account string) ([]*instanceItem, error) {
-	list, err := ec2.Instances.List(ctx, rx, account)
-	if err != nil || len(list) == 0 {
-		return nil, err
-	}
-	enis, err := ec2.Interfaces.List(ctx, rx, account)
-	if err != nil {
-		return nil, err
-	}
-	addresses, err := ec2.Addresses.List(ctx, rx, account)
-	if err != nil {
-		return nil, err
-	}
-	tags, err := rx.TagsByResource(ctx, account, "i-")
-	if err != nil {
-		return nil, err
-	}
-	groups, err := ec2.Groups.List(ctx, rx, account)
-	if err != nil {
-		return nil, err
-	}
-	names := make(group.Names, len(groups))
-	for _, g := range groups {
-		names[g.ID] = g.Name
-	}
-	leads := map[string][]cloud.Address{}
-	for _, a := range addresses {
-		leads[a.InterfaceID] = append(leads[a.InterfaceID], a)
-	}
-	nics := map[string][]network.NIC{}
-	for _, eni := range enis {
-		if eni.InstanceID == "" {
-			continue
-		}
-		ids, err := names.Of(ctx, rx, account, eni.Groups)
-		if err != nil {
-			return nil, err
-		}
-		nics[eni.InstanceID] = append(nics[eni.InstanceID],
-			network.NIC{Interface: eni, GroupSet: ids, Addresses: leads[eni.ID]})
-	}
-	items := make([]*instanceItem, len(list))
-	for n, i := range list {
-		items[n] = s.newItem(i, nics[i.ID], tags[i.ID])
-	}
-	sortItems(items)
-	return items, nil
 }

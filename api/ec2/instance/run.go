@@ -59,7 +59,7 @@ func (s *Server) runAgain(ctx context.Context, tx store.Tx, l *launch, reservati
 	names := group.Names{}
 	items := make([]*instanceItem, len(list))
 	for n, i := range list {
-		if items[n], err = s.readItem(ctx, tx.Rx, i, names); err != nil {
+		if items[n], err = s.readItem(ctx, tx.Rx, i, names, false); err != nil {
 			return nil, err
 		}
 	}

@@ -21,6 +21,10 @@ const (
 	viewBytes = 96 << 20        // of all views; older ones go first, the newest always stays
 	viewSteps = 20_000          // changes that are followed; when there are more, reading anew is cheaper
 	viewIDs   = 64              // named instances that are read one by one when their account has no view
+
+	// viewEncoded is the number of instances up to which a view keeps their XML. A larger one takes less than half as
+	// much for each, and calls encode only what they return.
+	viewEncoded = 30_000
 )
 
 // views hold, for each account that describes its instances, all of them as
@@ -148,9 +152,10 @@ func (s *Server) refresh(ctx context.Context, account string) error {
 		}
 		vs.rev = rev
 		if v := vs.of[account]; v != nil {
+			vs.trim(account) // views grow with their accounts
 			return nil
 		}
-		items, err := s.readAll(ctx, rx, account)
+		items, err := s.readAll(ctx, rx, account, viewEncoded)
 		if err != nil {
 			return err
 		}
@@ -219,7 +224,7 @@ func (s *Server) follow(ctx context.Context, rx store.Rx) error {
 			}
 			var it *instanceItem
 			if ok && i.AccountID == account {
-				if it, err = s.readItem(ctx, rx, i, names); err != nil {
+				if it, err = s.readItem(ctx, rx, i, names, len(v.sorted) < viewEncoded); err != nil {
 					return err
 				}
 			}
@@ -254,7 +259,7 @@ func (v *view) concerned(ctx context.Context, rx store.Rx, c store.Change) ([]st
 	return nil, nil
 }
 
-// add keeps v and lets older views go until all fit.
+// add keeps v.
 func (vs *views) add(account string, v *view) {
 	if vs.of == nil {
 		vs.of = map[string]*view{}
@@ -262,6 +267,14 @@ func (vs *views) add(account string, v *view) {
 	v.used = time.Now()
 	vs.of[account] = v
 	vs.bytes += v.bytes
+	vs.trim(account)
+	if vs.clock == nil {
+		vs.clock = time.AfterFunc(viewIdle, vs.expire)
+	}
+}
+
+// trim drops the views of other accounts, the oldest first, until all fit.
+func (vs *views) trim(account string) {
 	for vs.bytes > viewBytes && len(vs.of) > 1 {
 		oldest := ""
 		for a, o := range vs.of {
@@ -270,9 +283,6 @@ func (vs *views) add(account string, v *view) {
 			}
 		}
 		vs.remove(oldest)
-	}
-	if vs.clock == nil {
-		vs.clock = time.AfterFunc(viewIdle, vs.expire)
 	}
 }
 

@@ -2,6 +2,7 @@ package instance
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 
 	"eucad/api/ec2/action"
@@ -174,7 +175,11 @@ func wireMonitoring(on bool) *wire.Monitoring {
 
 // volumes leaves out what is of instance store, which is not shown.
 func volumes(ms []cloud.Mapping) []cloud.Mapping {
-	return action.Keep(ms, func(m cloud.Mapping) bool { return m.Virtual == "" })
+	instanceStore := func(m cloud.Mapping) bool { return m.Virtual != "" }
+	if !slices.ContainsFunc(ms, instanceStore) {
+		return ms
+	}
+	return slices.DeleteFunc(slices.Clone(ms), instanceStore) // calls share ms
 }
 
 func wireMappings(ms []cloud.Mapping) []wire.InstanceBlockDeviceMapping {

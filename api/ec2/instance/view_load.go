@@ -1,0 +1,107 @@
+package instance
+
+import (
+	"context"
+	"strings"
+
+	"eucad/api/ec2/action"
+	"eucad/api/ec2/group"
+	"eucad/api/ec2/network"
+	"eucad/api/ec2/wire"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+)
+
+// loadBatch is how many instances readAll decodes at once, beside the items that it has made.
+const loadBatch = 1000
+
+// readAll reads all instances of account. It encodes them unless there are more than maxEncoded.
+func (s *Server) readAll(ctx context.Context, rx store.Rx, account string, maxEncoded int) ([]*instanceItem, error) {
+	count, err := ec2.CountInstances(ctx, rx, account)
+	if err != nil || count == 0 {
+		return nil, err
+	}
+	groups, err := ec2.Groups.List(ctx, rx, account)
+	if err != nil {
+		return nil, err
+	}
+	l := loader{account: account, names: group.Names{}, groupSets: map[string][]wire.GroupIdentifier{},
+		texts: map[string]string{}}
+	for _, g := range groups {
+		l.names[g.ID] = g.Name
+	}
+	items := make([]*instanceItem, 0, count)
+	for part := (store.Part{Most: loadBatch, More: true}); part.More; {
+		list, err := ec2.Instances.Next(ctx, rx, account, &part)
+		if err != nil {
+			return nil, err
+		}
+		nics, tags, err := l.readParts(ctx, rx, list)
+		if err != nil {
+			return nil, err
+		}
+		for _, i := range list {
+			m := &i.Metadata
+			l.intern(&i.AccountID, &i.ReservationID, &i.ImageID, &i.Type, &i.Arch, &i.KeyName, &i.PublicKey, &i.RootDevice,
+				&i.GuestCPU, &i.VpcID, &i.SubnetID, &i.Zone, &i.Node, &i.ClientToken, &m.Tokens, &m.Endpoint, &m.IPv6, &m.Tags)
+			items = append(items, s.newItem(i, nics[i.ID], tags[i.ID], count <= maxEncoded))
+		}
+	}
+	sortItems(items)
+	return items, nil
+}
+
+// A loader has what the items of one account share.
+type loader struct {
+	account   string
+	names     group.Names
+	groupSets map[string][]wire.GroupIdentifier // by the groups' IDs
+	texts     map[string]string
+}
+
+// intern makes equal strings share their memory.
+func (l *loader) intern(all ...*string) {
+	for _, s := range all {
+		if known, ok := l.texts[*s]; ok {
+			*s = known
+		} else {
+			l.texts[*s] = *s
+		}
+	}
+}
+
+// readParts returns the interfaces and tags of sorted instances by their IDs, with one query for each kind of row.
+func (l *loader) readParts(
+	ctx context.Context, rx store.Rx, list []cloud.Instance,
+) (nics map[string][]network.NIC, tags map[string][]cloud.Tag, _ error) {
+	if len(list) == 0 {
+		return nil, nil, nil
+	}
+	enis, err := ec2.InterfacesOfInstances(ctx, rx, action.Each(list, func(i *cloud.Instance) string { return i.ID }))
+	if err != nil {
+		return nil, nil, err
+	}
+	addresses, err := ec2.AddressesOfInterfaces(ctx, rx, action.Each(enis, func(n *cloud.Interface) string { return n.ID }))
+	if err != nil {
+		return nil, nil, err
+	}
+	nics, tags = make(map[string][]network.NIC, len(list)), map[string][]cloud.Tag{}
+	for _, n := range enis {
+		key := strings.Join(n.Groups, " ")
+		if l.groupSets[key] == nil {
+			if l.groupSets[key], err = l.names.Of(ctx, rx, l.account, n.Groups); err != nil {
+				return nil, nil, err
+			}
+		}
+		l.intern(&n.AccountID, &n.VpcID, &n.SubnetID, &n.Zone)
+		nics[n.InstanceID] = append(nics[n.InstanceID],
+			network.NIC{Interface: n, GroupSet: l.groupSets[key], Addresses: addresses[n.ID]})
+	}
+	all, err := rx.TagsAmong(ctx, l.account, list[0].ID, list[len(list)-1].ID)
+	for _, t := range all {
+		l.intern(&t.Key, &t.Value)
+		tags[t.ResourceID] = append(tags[t.ResourceID], t)
+	}
+	return nics, tags, err
+}
