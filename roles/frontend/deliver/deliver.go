@@ -161,10 +161,17 @@ func (s *Sender) follow(ctx context.Context) error {
 			} else {
 				s.rows.evict(changes)
 			}
+			next := changes[len(changes)-1].Rev
+			changes = s.docs.nodes.dropHeartbeats(ctx, rx, changes)
 			d, err = s.concerned(ctx, rx, changes)
-			d.next, d.more = changes[len(changes)-1].Rev, more
+			if d.next, d.more = next, more; len(changes) == 0 {
+				return nil, err
+			}
 			return &d, err
 		})
+		if err != nil {
+			s.docs.nodes = nil // hosts have not been sent what was read
+		}
 		if errors.Is(err, store.ErrTooOld) {
 			return s.startOver(ctx)
 		}

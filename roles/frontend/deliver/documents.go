@@ -26,6 +26,7 @@ type documents struct {
 	vpcs     map[string]*document
 	of       map[string]string // VPC, by id of what is in one of vpcs
 	hosts    plan.HostsMaster
+	nodes    nodeRows
 	hasHosts bool // they have been read, though there may be none
 	begun    bool // those of all VPCs with an instance somewhere were made
 }

@@ -493,5 +493,7 @@ func (s *Sender) readHosts(ctx context.Context, rx store.Rx) error {
 		return err
 	}
 	s.docs.setHosts(hosts, zones, sites, baselines, rev)
-	return nil
+	// rx may see changes that the feed has yet to bring, and these will then pass for heartbeats.
+	s.docs.nodes = newNodeRows(nodes)
+	return s.balancers.Note(ctx, rx, store.Change{Kind: ec2.KindNode})
 }
