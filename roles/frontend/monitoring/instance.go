@@ -1,6 +1,8 @@
 package monitoring
 
 import (
+	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -18,96 +20,165 @@ type target struct {
 	series.Dimension
 }
 
-// addInstances adds the tasks of instances, their aggregates and their volumes. watched says that a front end was
-// running, so the store knows the status checks. Otherwise an instance passes them only if its node has measured it.
-// It returns each instance's part.
-func (m *minute) addInstances(v *inventory, watched bool) (guests []*part) {
-	members := map[target][]*part{}
+// guestParts returns the part of each instance that ran in the minute.
+func (m *minute) guestParts(v *inventory) []*part {
+	guests := make([]*part, 0, len(v.instances))
 	for _, i := range v.instances {
-		if !i.since.Before(m.To) {
-			continue
-		}
-		p := &part{node: i.node, id: i.id, instance: i, optional: !i.since.Before(m.From)}
-		guests = append(guests, p)
-		for _, d := range i.dimensions {
-			t := target{i.account, ec2Namespace, d}
-			members[t] = append(members[t], p)
-		}
-		for _, volume := range i.volumes {
-			if volume.Virtual == "" && volume.Attached.Before(m.To) {
-				t := target{i.account, ebsNamespace, series.Dimension{Name: "VolumeId", Value: volume.VolumeID}}
-				members[t] = append(members[t], p)
-			}
-		}
-	}
-	impairedVolumes := v.volumes
-	for t, all := range members {
-		live := slices.DeleteFunc(slices.Clone(all), func(p *part) bool { return p.instance.impaired })
-		use := &task{subjects: []gaplog.Subject{subject(t.account, t.Dimension, false)}, parts: all}
-		if len(live) > 0 {
-			use.parts, use.partial = live, len(live) < len(all)
-		}
-		if m.tasks = append(m.tasks, use); t.namespace == ebsNamespace {
-			use.samples = func(parts []*part) []series.Sample {
-				samples := t.samples(t.Value, parts, func(p *part) []series.Measure { return volumeUse(p, t.Value) })
-				if since, ok := impairedVolumes[t.Value]; ok && since.Before(m.To) && samples != nil {
-					samples = append(samples, t.stalled(parts))
-				}
-				return samples
-			}
-			continue
-		}
-		use.samples = func(parts []*part) []series.Sample { return t.samples(t.Name, parts, instanceUse) }
-		checks := &task{subjects: []gaplog.Subject{subject(t.account, t.Dimension, true)}}
-		checks.samples = func([]*part) []series.Sample {
-			return t.samples(t.Name+" status", all, func(p *part) []series.Measure {
-				return p.instance.checks(m.To, impairedVolumes)
-			})
-		}
-		if m.tasks = append(m.tasks, checks); !watched {
-			checks.parts = live
+		if i.since.Before(m.To) {
+			guests = append(guests, &part{node: i.node, id: i.id, instance: i, optional: !i.since.Before(m.From)})
 		}
 	}
 	return guests
 }
 
-// samples returns one for each part that has measures. kind distinguishes an instance's samples of one minute.
-func (t target) samples(kind string, parts []*part, measures func(*part) []series.Measure) (all []series.Sample) {
-	var dimensions []series.Dimension
-	if t.Name != "" {
-		dimensions = append(dimensions, t.Dimension)
-	}
-	resources := []series.Resource{series.NewResource(t.account, t.namespace, dimensions...)}
-	for _, p := range parts {
-		if list := measures(p); list != nil {
-			all = append(all, series.Sample{Source: p.id + " " + kind, Resources: resources, Measures: list})
+// targets yields the instances, their aggregates and their volumes, each with its members.
+func (m *minute) targets(guests []*part) iter.Seq2[target, []*part] {
+	return func(yield func(target, []*part) bool) {
+		attached := func(v cloud.Mapping) bool { return v.Virtual == "" && v.Attached.Before(m.To) }
+		users := make(map[string]int32, len(guests)) // by volume
+		for _, p := range guests {
+			for _, v := range p.instance.volumes {
+				users[v.VolumeID]++
+			}
 		}
+		shared := map[target][]*part{}
+		for _, p := range guests {
+			i, alone := p.instance, []*part{p}
+			if !yield(target{i.account, ec2Namespace, i.dimensions[0]}, alone) {
+				return
+			}
+			for _, d := range i.dimensions[1:] {
+				t := target{i.account, ec2Namespace, d}
+				shared[t] = append(shared[t], p)
+			}
+			for _, v := range i.volumes {
+				switch t := (target{i.account, ebsNamespace, series.Dimension{Name: "VolumeId", Value: v.VolumeID}}); {
+				case !attached(v):
+				case users[v.VolumeID] > 1:
+					shared[t] = append(shared[t], p)
+				case !yield(t, alone):
+					return
+				}
+			}
+		}
+		maps.All(shared)(yield)
+	}
+}
+
+// instanceTasks yields the tasks of the targets one by one, because most are done at once. watched says that a front
+// end was running, so the store knows the status checks. Otherwise an instance passes them only if its node has measured
+// it.
+func (m *minute) instanceTasks(guests []*part, impairedVolumes map[string]time.Time, watched bool) iter.Seq[*task] {
+	return func(yield func(*task) bool) {
+		impaired := func(p *part) bool { return p.instance.impaired }
+		for t, all := range m.targets(guests) {
+			live := all
+			if slices.ContainsFunc(all, impaired) {
+				live = slices.DeleteFunc(slices.Clone(all), impaired)
+			}
+			g := &group{target: t, minute: m, members: all, impairedVolumes: impairedVolumes}
+			g.resources[0] = t.resource()
+			use := &task{subjects: []gaplog.Subject{subject(t.account, t.Dimension, false)}, parts: all}
+			if len(live) > 0 {
+				use.parts, use.partial = live, len(live) < len(all)
+			}
+			if t.namespace == ebsNamespace {
+				if use.samples = g.volumeSamples; !yield(use) {
+					return
+				}
+				continue
+			}
+			use.samples = g.useSamples
+			checks := &task{subjects: []gaplog.Subject{subject(t.account, t.Dimension, true)}, samples: g.checkSamples}
+			if !watched {
+				checks.parts = live
+			}
+			if !yield(use) || !yield(checks) {
+				return
+			}
+		}
+	}
+}
+
+func (t target) resource() series.Resource {
+	if t.Name == "" {
+		return series.NewResource(t.account, t.namespace)
+	}
+	return series.NewResource(t.account, t.namespace, t.Dimension)
+}
+
+// A group is a target with its members in one minute.
+type group struct {
+	target
+	resources       [1]series.Resource
+	minute          *minute
+	members         []*part
+	impairedVolumes map[string]time.Time
+}
+
+func (g *group) useSamples(parts []*part) []series.Sample {
+	return g.samples(g.Name, "", parts, instanceUse)
+}
+
+func (g *group) checkSamples([]*part) []series.Sample {
+	return g.samples(g.Name, " status", g.members, func(all []series.Measure, p *part) []series.Measure {
+		return p.instance.checks(all, g.minute.To, g.impairedVolumes)
+	})
+}
+
+func (g *group) volumeSamples(parts []*part) []series.Sample {
+	samples := g.samples(g.Value, "", parts, func(all []series.Measure, p *part) []series.Measure {
+		return volumeUse(all, p, g.Value)
+	})
+	if since, ok := g.impairedVolumes[g.Value]; ok && since.Before(g.minute.To) && samples != nil {
+		samples = append(samples, g.stalled(parts))
+	}
+	return samples
+}
+
+// samples returns one for each part that has measures. kind and suffix distinguish an instance's samples of one minute.
+func (g *group) samples(
+	kind, suffix string, parts []*part, appendMeasures func([]series.Measure, *part) []series.Measure,
+) []series.Sample {
+	m := g.minute
+	all, measures := m.samples[:0], m.measures[:0]
+	for _, p := range parts {
+		if list := appendMeasures(measures, p); len(list) > 0 {
+			all = append(all, series.Sample{Source: p.id + " " + kind + suffix, Resources: g.resources[:], Measures: list})
+			if len(all) < len(parts) {
+				measures = make([]series.Measure, 0, len(list))
+			}
+		}
+	}
+	if len(all) == 0 {
+		return nil
 	}
 	return all
 }
 
-// checks returns the status checks of the minute before end.
-func (i *instance) checks(end time.Time, impairedVolumes map[string]time.Time) []series.Measure {
-	check := func(suffix string, failed bool) series.Measure {
+// checks appends the status checks of the minute before end.
+func (i *instance) checks(all []series.Measure, end time.Time, impairedVolumes map[string]time.Time) []series.Measure {
+	check := func(name string, failed bool) series.Measure {
 		if failed {
-			return value(statusPrefix+suffix, "Count", 1.0)
+			return value(name, "Count", 1.0)
 		}
-		return value(statusPrefix+suffix, "Count", 0.0)
+		return value(name, "Count", 0.0)
 	}
 	failed := (i.impaired || i.unresponsive) && i.statusSince.Before(end)
-	all := []series.Measure{check("", failed), check("_Instance", failed), check("_System", failed && i.impaired)}
+	all = append(all, check(statusPrefix, failed), check(statusPrefix+"_Instance", failed),
+		check(statusPrefix+"_System", failed && i.impaired))
 	if i.impaired { // nobody knows whether a lost node reaches its volumes
 		return all
 	}
-	return append(all, check("_AttachedEBS", slices.ContainsFunc(i.volumes, func(m cloud.Mapping) bool {
+	return append(all, check(statusPrefix+"_AttachedEBS", slices.ContainsFunc(i.volumes, func(m cloud.Mapping) bool {
 		since, ok := impairedVolumes[m.VolumeID]
 		return ok && since.Before(end)
 	})))
 }
 
-func instanceUse(p *part) []series.Measure {
+func instanceUse(all []series.Measure, p *part) []series.Measure {
 	g := p.guest
-	all := append(make([]series.Measure, 0, 9), value("CPUUtilization", "Percent", min(max(g.CPU, 0), 100)),
+	all = append(all, value("CPUUtilization", "Percent", min(max(g.CPU, 0), 100)),
 		value("NetworkIn", "Bytes", g.Network.RxBytes), value("NetworkOut", "Bytes", g.Network.TxBytes))
 	if g.BytesOnly {
 		d := g.Disks[0]
@@ -115,33 +186,33 @@ func instanceUse(p *part) []series.Measure {
 	}
 	all = append(all, value("NetworkPacketsIn", "Count", g.Network.RxPackets),
 		value("NetworkPacketsOut", "Count", g.Network.TxPackets))
-	for _, prefix := range [...]string{"EBS", "Disk"} { // the second is instance store
+	for _, names := range [...]*ioNames{ebsNames, instanceStoreNames} {
 		var sum hyper.DiskCounters
 		var found bool
 		for _, m := range p.instance.volumes {
-			if d := g.Disk(m.VolumeID); d != nil && (m.Virtual == "") == (prefix == "EBS") {
+			if d := g.Disk(m.VolumeID); d != nil && (m.Virtual == "") == (names == ebsNames) {
 				sum.Read.Bytes, sum.Read.Ops = sum.Read.Bytes+d.Read.Bytes, sum.Read.Ops+d.Read.Ops
 				sum.Write.Bytes, sum.Write.Ops = sum.Write.Bytes+d.Write.Bytes, sum.Write.Ops+d.Write.Ops
 				found = true
 			}
 		}
 		if found {
-			all = appendIO(all, prefix, sum)
+			all = names.append(all, sum)
 		}
 	}
 	return all
 }
 
-func volumeUse(p *part, id string) []series.Measure {
+func volumeUse(all []series.Measure, p *part, id string) []series.Measure {
 	d := p.guest.Disk(id)
 	if d == nil {
 		return nil
 	}
 	read, write := d.Read.Time.Seconds(), d.Write.Time.Seconds()
-	return appendIO([]series.Measure{
+	return volumeNames.append(append(all,
 		value("VolumeTotalReadTime", "Seconds", read), value("VolumeTotalWriteTime", "Seconds", write),
 		value("VolumeQueueLength", "Count", (read+write)/max(p.guest.Seconds, 1)), // by Little's law
-	}, "Volume", d.DiskCounters)
+	), d.DiskCounters)
 }
 
 // stalled reports an impaired volume, also for each of its instances. Zeros for the others would double their sets.
@@ -154,7 +225,16 @@ func (t target) stalled(parts []*part) series.Sample {
 	return s
 }
 
-func appendIO(all []series.Measure, prefix string, d hyper.DiskCounters) []series.Measure {
-	return append(all, value(prefix+"ReadBytes", "Bytes", d.Read.Bytes), value(prefix+"ReadOps", "Count", d.Read.Ops),
-		value(prefix+"WriteBytes", "Bytes", d.Write.Bytes), value(prefix+"WriteOps", "Count", d.Write.Ops))
+// ioNames are the metrics of a kind of disk.
+type ioNames struct{ readBytes, readOps, writeBytes, writeOps string }
+
+var (
+	ebsNames           = &ioNames{"EBSReadBytes", "EBSReadOps", "EBSWriteBytes", "EBSWriteOps"}
+	instanceStoreNames = &ioNames{"DiskReadBytes", "DiskReadOps", "DiskWriteBytes", "DiskWriteOps"}
+	volumeNames        = &ioNames{"VolumeReadBytes", "VolumeReadOps", "VolumeWriteBytes", "VolumeWriteOps"}
+)
+
+func (n *ioNames) append(all []series.Measure, d hyper.DiskCounters) []series.Measure {
+	return append(all, value(n.readBytes, "Bytes", d.Read.Bytes), value(n.readOps, "Count", d.Read.Ops),
+		value(n.writeBytes, "Bytes", d.Write.Bytes), value(n.writeOps, "Count", d.Write.Ops))
 }

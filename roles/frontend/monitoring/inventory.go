@@ -2,6 +2,9 @@ package monitoring
 
 import (
 	"context"
+	"errors"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +18,9 @@ import (
 // groupTag names the Auto Scaling group of an instance.
 const groupTag = "aws:autoscaling:groupName"
 
+// maxFollowed is the number of changed instances beyond which reading all of them is no more work.
+const maxFollowed = 10_000
+
 // An inventory is what runs in the cloud. Its instances and balancers are replaced, and never modified.
 type inventory struct {
 	instances []*instance
@@ -23,7 +29,8 @@ type inventory struct {
 	balancers []*loadBalancer
 	accounts  map[string]bool
 
-	instancesRev, balancersRev uint64
+	followed     uint64 // the revision of the store that instances are of; 0 before they are read
+	balancersRev uint64
 }
 
 // An instance has what metrics need of a running one.
@@ -61,26 +68,23 @@ func (v *inventory) oldest() (t time.Time) {
 // update reads the kinds of rows that have changed.
 func (v *inventory) update(ctx context.Context, db *store.DB) error {
 	next := *v
-	next.instancesRev = 1 + max(db.RevOf(ec2.KindInstance), db.RevOf(store.KindTag))
 	next.balancersRev = 1 + max(db.RevOf(elb.KindLoadBalancer), db.RevOf(elb.KindNode), db.RevOf(elb.KindTargetGroup))
 	err := db.Read(ctx, func(rx store.Rx) (err error) {
-		if next.instancesRev != v.instancesRev {
-			if next.instances, err = readInstances(ctx, rx); err != nil {
-				return err
-			}
+		if err := next.followInstances(ctx, rx); err != nil {
+			return err
 		}
 		if next.balancersRev != v.balancersRev {
 			if next.balancers, err = readBalancers(ctx, rx); err != nil {
 				return err
 			}
 		}
-		var volumes []string
+		volumes := make([]string, 0, len(next.instances))
 		for _, i := range next.instances {
 			for _, m := range i.volumes {
 				volumes = append(volumes, m.VolumeID)
 			}
 		}
-		if volumes != nil {
+		if len(volumes) > 0 {
 			next.volumes, err = ec2.ImpairedVolumes(ctx, rx, volumes)
 		}
 		return err
@@ -101,48 +105,113 @@ func (v *inventory) update(ctx context.Context, db *store.DB) error {
 	return nil
 }
 
-var running = ec2.Instances.Where("state = 'running'")
+// followInstances reads the instances that have changed, or all if those are too many or not known.
+func (v *inventory) followInstances(ctx context.Context, rx store.Rx) error {
+	rev, err := rx.Rev(ctx)
+	if err != nil {
+		return err
+	}
+	changed, err := changedInstances(ctx, rx, v.followed)
+	var all []*instance
+	add := func(i *cloud.Instance, group string) { all = append(all, newInstance(i, group)) }
+	switch {
+	case errors.Is(err, store.ErrTooOld):
+		err = Running(ctx, rx, add)
+	case len(changed) == 0:
+		all = v.instances
+	default:
+		all = slices.DeleteFunc(slices.Clone(v.instances), func(i *instance) bool { return changed[i.id] })
+		err = runningAmong(ctx, rx, slices.Sorted(maps.Keys(changed)), add)
+	}
+	v.instances, v.followed = all, rev
+	return err
+}
+
+// changedInstances returns those whose rows or tags have changed since a revision, or store.ErrTooOld.
+func changedInstances(ctx context.Context, rx store.Rx, since uint64) (map[string]bool, error) {
+	const page = 4096
+	changed := map[string]bool{}
+	for since > 0 && len(changed) <= maxFollowed {
+		changes, err := rx.Changes(ctx, since, page)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range changes {
+			switch since = c.Rev; {
+			case c.Kind == ec2.KindInstance, c.Kind == store.KindTag && cloud.ResourceType(c.ID) == "instance":
+				changed[c.ID] = true
+			case c.Kind == store.KindAccount && c.Is == store.Deleted: // with all rows at once
+				return nil, store.ErrTooOld
+			}
+		}
+		if len(changes) < page {
+			return changed, nil
+		}
+	}
+	return nil, store.ErrTooOld
+}
 
 // Running calls f for each running instance. Its group is "" if it has none, or is only in its warm pool.
 func Running(ctx context.Context, rx store.Rx, f func(i *cloud.Instance, group string)) error {
-	rows, err := ec2.Instances.Query(ctx, rx, running)
+	ids, err := ec2.RunningIDs(ctx, rx)
+	if err != nil {
+		return err
+	}
 	groups, read := map[string]string{}, map[string]bool{}
-	for n := range rows {
-		i := &rows[n]
+	return ec2.EachRunning(ctx, rx, ids, func(i *cloud.Instance) error {
 		if !read[i.AccountID] {
 			read[i.AccountID] = true
-			tags, err := rx.Tags(ctx, i.AccountID, "i-")
-			if err != nil {
+			if err := readGroups(ctx, rx, groups, i.AccountID); err != nil {
 				return err
 			}
-			for _, t := range tags {
-				if t.Key == groupTag {
-					groups[t.ResourceID] = t.Value
-				}
-			}
 		}
-		if strings.HasPrefix(i.TargetState, "Warmed:") {
-			delete(groups, i.ID)
+		f(i, groupOf(i, groups))
+		return nil
+	})
+}
+
+// runningAmong is Running for a few instances.
+func runningAmong(ctx context.Context, rx store.Rx, ids []string, f func(i *cloud.Instance, group string)) error {
+	if err := ec2.Preload(ctx, rx, ids); err != nil {
+		return err
+	}
+	groups := map[string]string{}
+	return ec2.EachRunning(ctx, rx, ids, func(i *cloud.Instance) error {
+		err := readGroups(ctx, rx, groups, i.AccountID, i.ID)
+		f(i, groupOf(i, groups))
+		return err
+	})
+}
+
+// readGroups adds the groups of some of an account's instances, or of all.
+func readGroups(ctx context.Context, rx store.Rx, groups map[string]string, account string, ids ...string) error {
+	tags, err := rx.Tags(ctx, account, "i-", ids...)
+	for _, t := range tags {
+		if t.Key == groupTag {
+			groups[t.ResourceID] = t.Value
 		}
-		f(i, groups[i.ID])
 	}
 	return err
 }
 
-func readInstances(ctx context.Context, rx store.Rx) (all []*instance, err error) {
-	err = Running(ctx, rx, func(i *cloud.Instance, group string) {
-		dimensions := []series.Dimension{{Name: "InstanceId", Value: i.ID}}
-		if group != "" {
-			dimensions = append(dimensions, series.Dimension{Name: "AutoScalingGroupName", Value: group})
-		}
-		if i.Monitoring {
-			dimensions = append(dimensions, series.Dimension{Name: "ImageId", Value: i.ImageID},
-				series.Dimension{Name: "InstanceType", Value: i.Type}, series.Dimension{})
-		}
-		all = append(all, &instance{id: i.ID, account: i.AccountID, node: i.Node, since: i.Since, volumes: i.Volumes,
-			dimensions: dimensions, impaired: i.Impaired, unresponsive: i.Unresponsive(), statusSince: i.StatusSince})
-	})
-	return all, err
+func groupOf(i *cloud.Instance, groups map[string]string) string {
+	if strings.HasPrefix(i.TargetState, "Warmed:") {
+		return ""
+	}
+	return groups[i.ID]
+}
+
+func newInstance(i *cloud.Instance, group string) *instance {
+	dimensions := []series.Dimension{{Name: "InstanceId", Value: i.ID}}
+	if group != "" {
+		dimensions = append(dimensions, series.Dimension{Name: "AutoScalingGroupName", Value: group})
+	}
+	if i.Monitoring {
+		dimensions = append(dimensions, series.Dimension{Name: "ImageId", Value: i.ImageID},
+			series.Dimension{Name: "InstanceType", Value: i.Type}, series.Dimension{})
+	}
+	return &instance{id: i.ID, account: i.AccountID, node: i.Node, since: i.Since, volumes: i.Volumes,
+		dimensions: dimensions, impaired: i.Impaired, unresponsive: i.Unresponsive(), statusSince: i.StatusSince}
 }
 
 func readBalancers(ctx context.Context, rx store.Rx) (all []*loadBalancer, _ error) {

@@ -3,6 +3,7 @@ package monitoring
 import (
 	"cmp"
 	"context"
+	"iter"
 	"log/slog"
 	"math"
 	"slices"
@@ -30,6 +31,10 @@ var namespaces = []string{ec2Namespace, ebsNamespace, applicationNamespace, netw
 type minute struct {
 	series.Gap
 	tasks []*task
+
+	// Space for the first sample of a task, which most often is its only one.
+	samples  [1]series.Sample
+	measures [16]series.Measure
 }
 
 // A task publishes the metrics of one resource or aggregate.
@@ -38,7 +43,8 @@ type task struct {
 	parts    []*part
 	partial  bool // members on a lost node were left out, so its sums are not known
 
-	// samples gets the parts that were measured. If it returns nothing for them, the minute is a gap.
+	// samples gets the parts that were measured. If it returns nothing for them, the minute is a gap. Its result
+	// is valid until another task of the minute runs.
 	samples func([]*part) []series.Sample
 }
 
@@ -91,16 +97,37 @@ func (p *part) take(r *measure.Report) {
 func (c *Collector) collect(ctx context.Context, m *minute, silent map[string]bool) error {
 	// An account without resources may have been deleted, and must get no new rows.
 	m.tasks = slices.DeleteFunc(m.tasks, func(t *task) bool { return !c.inventory.accounts[t.subjects[0].Account] })
-	c.askNodes(ctx, m, silent)
-	var waiting []*task
+	c.askNodes(ctx, m, m.missingParts(), silent)
+	waiting, err := c.publish(ctx, m, slices.Values(m.tasks))
+	if err == nil {
+		m.tasks = waiting
+	}
+	return cmp.Or(err, ctx.Err())
+}
+
+// missingParts returns those that the tasks wait for, each once.
+func (m *minute) missingParts() (missing []*part) {
+	seen := map[*part]bool{}
 	for _, t := range m.tasks {
+		for _, p := range t.parts {
+			if !p.answered && !seen[p] {
+				missing, seen[p] = append(missing, p), true
+			}
+		}
+	}
+	return missing
+}
+
+// publish runs tasks, and returns those that must wait.
+func (c *Collector) publish(ctx context.Context, m *minute, tasks iter.Seq[*task]) (waiting []*task, _ error) {
+	for t := range tasks {
 		samples, known, done := t.run()
 		for i := range samples {
 			samples[i].Time = m.From
 		}
 		if len(samples) > 0 {
 			if err := c.metrics.Report(ctx, samples...); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		for _, s := range t.subjects {
@@ -114,8 +141,7 @@ func (c *Collector) collect(ctx context.Context, m *minute, silent map[string]bo
 			waiting = append(waiting, t)
 		}
 	}
-	m.tasks = waiting
-	return ctx.Err()
+	return waiting, nil
 }
 
 // run returns the task's samples, whether they leave no gap, and whether that is final.
@@ -144,13 +170,11 @@ func (t *task) run() (samples []series.Sample, known, done bool) {
 }
 
 // askNodes skips the nodes that are silent, and adds those that fail to them.
-func (c *Collector) askNodes(ctx context.Context, m *minute, silent map[string]bool) {
-	byNode, seen := map[string][]*part{}, map[*part]bool{}
-	for _, t := range m.tasks {
-		for _, p := range t.parts {
-			if !p.answered && !seen[p] && !silent[p.node] && !c.inventory.lost[p.node] {
-				byNode[p.node], seen[p] = append(byNode[p.node], p), true
-			}
+func (c *Collector) askNodes(ctx context.Context, m *minute, missing []*part, silent map[string]bool) {
+	byNode := map[string][]*part{}
+	for _, p := range missing {
+		if !silent[p.node] && !c.inventory.lost[p.node] {
+			byNode[p.node] = append(byNode[p.node], p)
 		}
 	}
 	var mu sync.Mutex
@@ -171,7 +195,7 @@ func (c *Collector) askNodes(ctx context.Context, m *minute, silent map[string]b
 }
 
 func (c *Collector) askNode(ctx context.Context, m *minute, node string, parts []*part) error {
-	var instances []string
+	instances := make([]string, 0, len(parts))
 	for _, p := range parts {
 		if p.instance != nil {
 			instances = append(instances, p.id)

@@ -3,6 +3,7 @@ package monitoring
 import (
 	"context"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -20,11 +21,11 @@ func runMinute(t *testing.T, v inventory, reports map[string]measure.Report) map
 		return reports[node], nil
 	}}
 	m := &minute{Gap: series.Gap{From: time.Unix(0, 0), To: time.Unix(60, 0)}}
-	m.addInstances(&v, true)
+	guests := m.guestParts(&v)
 	m.addBalancers(v.balancers)
-	c.askNodes(t.Context(), m, nil)
+	c.askNodes(t.Context(), m, append(m.missingParts(), guests...), nil)
 	all := map[string]series.Stats{}
-	for _, task := range m.tasks {
+	for _, task := range slices.AppendSeq(m.tasks, m.instanceTasks(guests, v.volumes, true)) {
 		samples, _, _ := task.run()
 		for _, s := range samples {
 			for _, m := range s.Measures {

@@ -15,6 +15,7 @@
 package monitoring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -50,9 +51,9 @@ type Collector struct {
 	ask       Ask
 	started   time.Time
 
-	inventory inventory
-	pending   []*minute // oldest first
-	guests    []*part   // of the latest minute
+	inventory  inventory
+	pending    []*minute // oldest first
+	unmeasured []*part   // instances that the latest minute lacked when it was first collected
 
 	mu   sync.Mutex  // Run alone writes the rest
 	gaps *gaplog.Log // nil until it is loaded
@@ -168,13 +169,20 @@ func (c *Collector) collectNext(ctx context.Context, silent map[string]bool) err
 		return err
 	}
 	m := &minute{Gap: series.Gap{From: c.next, To: c.next.Add(time.Minute)}}
-	guests := m.addInstances(&c.inventory, m.To.After(c.started))
-	markOverdue(guests, c.guests, c.db.Now())
+	guests := m.guestParts(&c.inventory)
+	markOverdue(guests, c.unmeasured, c.db.Now())
 	m.addBalancers(c.inventory.balancers)
-	if err := c.collect(ctx, m, silent); err != nil {
+	c.askNodes(ctx, m, slices.Concat(guests, m.missingParts()), silent)
+	balancers, err := c.publish(ctx, m, slices.Values(m.tasks))
+	if err != nil {
 		return err
 	}
-	c.pending, c.guests = append(c.pending, m), guests
+	waiting, err := c.publish(ctx, m, m.instanceTasks(guests, c.inventory.volumes, m.To.After(c.started)))
+	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return err
+	}
+	m.tasks, c.pending = append(balancers, waiting...), append(c.pending, m)
+	c.unmeasured = slices.DeleteFunc(guests, func(p *part) bool { return p.guest != nil })
 	c.gaps.Fill(gaplog.Subject{}, m.Gap)
 	c.setNext(m.To)
 	return nil
@@ -207,7 +215,7 @@ func (c *Collector) coverage(_ context.Context, key series.Key, from, to time.Ti
 // subject stands for the metrics that have a dimension: either their status checks, or all others.
 func subject(account string, d series.Dimension, status bool) gaplog.Subject {
 	if status {
-		d.Name += " status"
+		return gaplog.Subject{Account: account, Name: d.Name + " status=" + d.Value}
 	}
 	return gaplog.Subject{Account: account, Name: d.Name + "=" + d.Value}
 }
