@@ -20,7 +20,6 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/sla"
 	"eucad/store/cloud/usage"
-	"eucad/store/module/ec2"
 	"eucad/store/module/elb"
 	"eucad/store/object"
 )
@@ -48,6 +47,7 @@ type books struct {
 	rolled time.Time        // last, by the clock's Now
 	warned []string         // about the prices, as last logged
 	stored map[string]int64 // bytes in S3 by account, as last noted
+	owners guestOwners
 
 	mu      sync.Mutex
 	counted map[usage.Event]int64 // since the last note: N, by the rest of the event
@@ -183,6 +183,11 @@ func (f *FrontEnd) TakeTraffic(ctx context.Context, node, zone string, t plan.Tr
 			return err
 		}
 		ids := slices.Collect(maps.Keys(t.Bytes))
+		guests, err := f.calls.books.owners.of(ctx, tx.Rx, node, ids)
+		if err != nil {
+			return err
+		}
+		ids = slices.DeleteFunc(ids, func(id string) bool { return guests[id] != guestOwner{} })
 		balancers, err := elb.Nodes.Among(ctx, tx, ids)
 		if err != nil {
 			return err
@@ -195,9 +200,8 @@ func (f *FrontEnd) TakeTraffic(ctx context.Context, node, zone string, t plan.Tr
 				}
 			}
 		}
-		err = ec2.EachInstanceOwner(ctx, tx.Rx, ids, func(id, account, in string) { meter(id, in, account, id) })
-		if err != nil {
-			return err
+		for id, o := range guests {
+			meter(id, o.zone, o.account, id)
 		}
 		for id, n := range balancers {
 			meter(id, n.Zone, n.AccountID, n.Balancer)
