@@ -126,10 +126,10 @@ func (f *fleet) fillNode(image, zone string) error {
 }
 
 // countRunning reads all pages of DescribeInstances.
-func (f *fleet) countRunning() (n int) {
+func (c *cloud) countRunning() (n int) {
 	for query := ""; ; {
-		body, err := f.callEC2("DescribeInstances&MaxResults=1000" + query)
-		f.must(err)
+		body, err := c.callEC2("DescribeInstances&MaxResults=1000" + query)
+		c.must(err)
 		n += bytes.Count(body, []byte("<name>running</name>"))
 		token := element(body[:min(len(body), 4096)], "nextToken")
 		if token == "" {
@@ -156,9 +156,9 @@ func (f *fleet) checkMetrics(minute time.Time) {
 	}
 }
 
-func (f *fleet) callEC2(action string) ([]byte, error) {
-	r, err := sigv4test.Post(f.admin.Endpoint, "Version=2016-11-15&Action="+action, f.admin.AccessKeyID,
-		f.admin.SecretAccessKey)
+func (c *cloud) callEC2(action string) ([]byte, error) {
+	r, err := sigv4test.Post(c.admin.Endpoint, "Version=2016-11-15&Action="+action, c.admin.AccessKeyID,
+		c.admin.SecretAccessKey)
 	if err != nil {
 		return nil, err
 	}
@@ -171,4 +171,26 @@ func element(body []byte, name string) string {
 		return string(m[1])
 	}
 	return ""
+}
+
+// BenchmarkHostSize measures the process of a head that is also its zone's only node, with 100 running instances and
+// their volumes. The hypervisor is simulated, so the figures have no guest, network or volume I/O in them.
+func BenchmarkHostSize(b *testing.B) {
+	c := newCloud(b).boot()
+	image, _ := c.importImage("image", disk{})
+	_, err := c.callEC2(fmt.Sprintf("RunInstances&InstanceType=t2.nano&ImageId=%s&MinCount=%d&MaxCount=%[2]d", image,
+		guestsPerNode))
+	c.must(err)
+	c.await("all instances run", func() error {
+		if n := c.countRunning(); n < guestsPerNode {
+			return fmt.Errorf("%d do", n)
+		}
+		return nil
+	})
+	for b.Loop() {
+		time.Sleep(10 * time.Second)
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(c.memory(c.head.cmd, "RssAnon:"), "MiB")
+	b.ReportMetric(c.memory(c.head.cmd, "VmHWM:"), "peak-MiB")
 }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -62,6 +63,7 @@ type fakeHost struct {
 // A fakePool is a zone's volume server. It lists its volumes, because the front end compares them with its records.
 type fakePool struct {
 	*sim.Volumes
+	id    string
 	cloud peervolume.Snapshots
 	infos sync.Map // block.Info by ID
 }
@@ -74,7 +76,7 @@ func (p *fakePool) create(ctx context.Context, d hyper.Disk) error {
 func (p *fakePool) Space(context.Context) (used, total int64, _ error) { return 0, 1 << 50, nil }
 
 func (p *fakePool) List(context.Context) (block.Listing, error) {
-	l := block.Listing{MaxSize: 16 << 40}
+	l := block.Listing{ID: p.id, MaxSize: 16 << 40}
 	for _, info := range p.infos.Range {
 		l.Volumes = append(l.Volumes, info.(block.Info))
 	}
@@ -143,7 +145,7 @@ func (f *fleet) addHead(zone string, at netip.AddrPort) *fakeHost {
 	f.must(err)
 	server, address := head.creds.Server()
 	head.up, head.hello.Cluster = head.dial(address, server), &plan.ClusterHello{Regime: plan.Edge, Shares: true}
-	head.pool = &fakePool{Volumes: sim.NewVolumes(nil), cloud: peervolume.Snapshots{Client: head.up}}
+	head.pool = &fakePool{Volumes: sim.NewVolumes(nil), id: zone, cloud: peervolume.Snapshots{Client: head.up}}
 	relay := cluster.New(cluster.Options{Self: head.creds.Identity(), Credentials: head.creds, Version: config.Version,
 		FrontEnd: head.up, Hosts: func() plan.Hosts { return plan.Hosts{} }, Term: func() uint64 { return 0 },
 		Volumes: head.pool})
@@ -185,9 +187,17 @@ func (h *fakeHost) announce() error {
 	return h.up.Call(h.ctx, "POST", plan.HelloPath, h.hello, nil)
 }
 
-// run starts the host's watches and the calls that it makes every minute.
+// run starts the host's watches and the calls that it makes every minute. It returns when the host has its plan.
 func (h *fakeHost) run() {
-	h.running.Go(func() { h.up.Watch(h.ctx, plan.PlanPath, "", h.takePlan) })
+	planned, gotPlan := context.WithTimeout(h.ctx, waitMax)
+	defer gotPlan()
+	h.running.Go(func() {
+		h.up.Watch(h.ctx, plan.PlanPath, "", func(_ string, data json.RawMessage) error {
+			defer gotPlan()
+			return h.takePlan(data)
+		})
+	})
+	<-planned.Done()
 	h.running.Go(func() { h.up.Watch(h.ctx, plan.WelcomePath, "", func(string, json.RawMessage) error { return nil }) })
 	h.every(time.Minute, func() { h.call(plan.HelloPath, h.hello) })
 	var number int64
@@ -206,7 +216,10 @@ func (h *fakeHost) run() {
 }
 
 // takePlan creates the volume of each new machine, and reports it as running.
-func (h *fakeHost) takePlan(_ string, data json.RawMessage) error {
+func (h *fakeHost) takePlan(data json.RawMessage) error {
+	if !bytes.Contains(data, []byte(`"Machines"`)) { // decoding the list of hosts would take a good part of the run
+		return nil
+	}
 	var m struct{ Machines []plan.Machine }
 	if err := json.Unmarshal(data, &m); err != nil {
 		return err
