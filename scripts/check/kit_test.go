@@ -30,7 +30,7 @@ var ownRows = map[string]string{
 	"instance/root.go":              "the snapshot that an image brings",
 	"volume/key.go":                 "the snapshot that an image brings",
 	"instance/image_metadata.go":    "the images of instances that were found",
-	"instance/item.go":              "all that an account's view shows",
+	"instance/view_load.go":         "all that an account's view shows",
 	"instance/launch_found.go":      "what the account has chosen for all of its launches",
 	"network/prefix_list.go":        "the cloud's own lists",
 	"route/endpoint_describe.go":    "the security groups of an endpoint that was found",

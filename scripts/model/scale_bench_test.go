@@ -92,22 +92,25 @@ func newLargeCloud(b *testing.B, nodes int) *fleet {
 	for range 2 {
 		clients.Go(func() (err error) {
 			for n := int(next.Add(1)) - 1; n < nodes && err == nil; n = int(next.Add(1)) - 1 {
-				err = f.fillNode(image, zoneOf(n))
-				for err == nil && int(f.started.Load()) < (n-4)*guestsPerNode && f.ctx.Err() == nil {
-					time.Sleep(5 * time.Millisecond) // a longer backlog would add events to the histories
+				if err = f.awaitStarted((n - 4) * guestsPerNode); err == nil { // a longer backlog would add events to histories
+					err = f.fillNode(image, zoneOf(n))
 				}
 			}
 			return err
 		})
 	}
 	c.must(clients.Wait())
-	c.await("all instances run", func() error {
-		if n := int(f.started.Load()); n < nodes*guestsPerNode {
-			return fmt.Errorf("%d have started", n)
-		}
-		return nil
-	})
+	c.must(f.awaitStarted(nodes * guestsPerNode))
 	return f
+}
+
+func (f *fleet) awaitStarted(want int) error {
+	for start := time.Now(); int(f.started.Load()) < want; time.Sleep(5 * time.Millisecond) {
+		if time.Since(start) > waitMax {
+			return fmt.Errorf("%d instances have started, want %d", f.started.Load(), want)
+		}
+	}
+	return nil
 }
 
 func (f *fleet) fillNode(image, zone string) error {
@@ -115,7 +118,8 @@ func (f *fleet) fillNode(image, zone string) error {
 	if err != nil {
 		return err
 	}
-	body, err = f.callEC2("CreateSubnet&CidrBlock=10.0.0.0/24&AvailabilityZone=" + zone + "&VpcId=" + element(body, "vpcId"))
+	vpc := element(body, "vpcId")
+	body, err = f.callEC2("CreateSubnet&CidrBlock=10.0.0.0/24&AvailabilityZone=" + zone + "&VpcId=" + vpc)
 	if err != nil {
 		return err
 	}

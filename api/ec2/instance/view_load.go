@@ -82,7 +82,8 @@ func (l *loader) readParts(
 	if err != nil {
 		return nil, nil, err
 	}
-	addresses, err := ec2.AddressesOfInterfaces(ctx, rx, action.Each(enis, func(n *cloud.Interface) string { return n.ID }))
+	ids := action.Each(enis, func(n *cloud.Interface) string { return n.ID })
+	addresses, err := ec2.AddressesOfInterfaces(ctx, rx, ids)
 	if err != nil {
 		return nil, nil, err
 	}

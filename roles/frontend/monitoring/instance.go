@@ -66,8 +66,8 @@ func (m *minute) targets(guests []*part) iter.Seq2[target, []*part] {
 }
 
 // instanceTasks yields the tasks of the targets one by one, because most are done at once. watched says that a front
-// end was running, so the store knows the status checks. Otherwise an instance passes them only if its node has measured
-// it.
+// end was running, so the store knows the status checks. Otherwise an instance passes them only if its node has
+// measured it.
 func (m *minute) instanceTasks(guests []*part, impairedVolumes map[string]time.Time, watched bool) iter.Seq[*task] {
 	return func(yield func(*task) bool) {
 		impaired := func(p *part) bool { return p.instance.impaired }

@@ -116,7 +116,8 @@ func TestJournalOfBlocks(t *testing.T) {
 	f := newFixture(t)
 	f.exec(`INSERT INTO series_state (id, body) VALUES (1, ?)`, fmt.Sprintf(
 		`{"Generation":1,"Saved":"2030-01-01T00:01:00Z","Stopped":true,"Marks":{"i-1":{"n":%d,"b":1}}}`, epoch.Unix()/60))
-	f.exec(`INSERT INTO series_journal (generation, part, data) VALUES (1, 0, ?)`, series.BlockRow(sample("i-1", epoch, 3)))
+	f.exec(`INSERT INTO series_journal (generation, part, data) VALUES (1, 0, ?)`,
+		series.BlockRow(sample("i-1", epoch, 3)))
 	f.advance(time.Minute)
 	f.restart()
 	for range 2 {
