@@ -16,9 +16,11 @@ import (
 	"eucad/store/module/ec2"
 )
 
-// A zone is surveyed less often the more volumes it has, because both sides look at each of them.
+// A zone is surveyed less often the more volumes it has, because both sides look at each of them. The database
+// also reads those of other zones to find them.
 const (
 	surveyPerVolume = 10 * time.Millisecond
+	surveyPerOther  = 2 * time.Millisecond
 	surveyMax       = 5 * time.Minute
 )
 
@@ -61,7 +63,7 @@ func (k *Keeper) survey(ctx context.Context, zone string) error {
 	if err != nil {
 		return err
 	}
-	k.surveyed.Store(zone, k.db.Now().Add(min(time.Duration(count)*surveyPerVolume, surveyMax)))
+	k.surveyed.Store(zone, k.db.Now().Add(k.surveyInterval(zone, count)))
 	rows, _ = split(rows, func(v cloud.Volume) bool { return view.covers(v) || held[v.ID].Size > 0 })
 	due, _ := split(rows, disagrees)
 	if len(due) > 0 {
@@ -85,6 +87,18 @@ func (k *Keeper) survey(ctx context.Context, zone string) error {
 	k.db.Troubles().Among("zone "+zone+": volume ", wrong, "put the volume's files back, in exactly one pool; "+
 		"if no copy is left, delete the volume and create another from a snapshot")
 	return err
+}
+
+// surveyInterval notes the number of a zone's volumes, and returns the time until its next survey.
+func (k *Keeper) surveyInterval(zone string, count int64) time.Duration {
+	k.counted.Store(zone, count)
+	interval := time.Duration(count) * surveyPerVolume
+	for other, n := range k.counted.Range {
+		if other != zone {
+			interval += time.Duration(n.(int64)) * surveyPerOther
+		}
+	}
+	return min(interval, surveyMax)
 }
 
 // list returns the pools of a zone, and at least the names of their volumes.

@@ -79,6 +79,7 @@ type Keeper struct {
 	turn  chan struct{}
 
 	surveyed sync.Map // by zone: the time before which its volumes are not listed again
+	counted  sync.Map // by zone: the number of its volumes in its last survey
 	failing  sync.Map // by zone: when the first of its failed probes was sent
 
 	mu      sync.Mutex
