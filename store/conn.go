@@ -9,6 +9,7 @@ import (
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/sql/postgres"
+	"eucad/store/sql/rowjson"
 	"eucad/store/sql/sqldb"
 	"eucad/store/sql/sqlite"
 )
@@ -23,6 +24,7 @@ type conn struct {
 
 	seal    sealer
 	modules []Module
+	quotas  []cloud.Quota // of modules; nil before Rx.Quotas
 	scratch *scratch
 
 	troubles *trouble.List // rows that cannot be read
@@ -40,6 +42,9 @@ type conn struct {
 	mark    bool   // it is to note the meter's reading
 
 	written map[Kind]uint64 // revision of the last change of each kind, pendingRev while it is not durable
+	pending []Kind          // those at pendingRev
+
+	buffer []byte // for encode
 
 	owners map[Kind]map[string]bool // see Tx.HasRows
 }
@@ -112,6 +117,16 @@ func (db *DB) newReader() (*conn, error) {
 func (c *conn) exec(_ context.Context, query string, args ...any) error {
 	c.writeCount++
 	return c.Queue(query, args...)
+}
+
+// encode returns the JSON of the row that v points to.
+func (c *conn) encode(v any) (string, error) {
+	const maxKept = 64 << 10
+	b, err := rowjson.Append(c.buffer[:0], v)
+	if cap(b) <= maxKept {
+		c.buffer = b
+	}
+	return string(b), err
 }
 
 // writeOn lets the transaction write again after it has read a damaged page.

@@ -122,13 +122,14 @@ func checkInvariants(ctx context.Context, rx Rx) (problems []string, err error) 
 	return problems, nil
 }
 
-// Quotas returns those of all modules.
+// Quotas returns those of all modules. The caller must not modify them.
 func (rx Rx) Quotas() []cloud.Quota {
-	var all []cloud.Quota
-	for _, m := range rx.c.modules {
-		all = append(all, m.Quotas...)
+	if rx.c.quotas == nil {
+		for _, m := range rx.c.modules {
+			rx.c.quotas = append(rx.c.quotas, m.Quotas...)
+		}
 	}
-	return all
+	return slices.Clip(rx.c.quotas)
 }
 
 // quota returns the quota of a kind, and whether there is one.

@@ -18,9 +18,12 @@ type Observer struct {
 }
 
 func (t *table) observe(ctx context.Context, tx Tx, w Writing, v any) error {
+	if tx.c.scratch != nil {
+		return nil
+	}
 	for i := range tx.c.modules {
 		for _, o := range tx.c.modules[i].Observers {
-			if o.Of != t.Kind || tx.c.scratch != nil {
+			if o.Of != t.Kind {
 				continue
 			}
 			if err := o.run(ctx, tx, t, w, v); err != nil {
@@ -87,7 +90,7 @@ func (db *DB) wakeWatchers(c *conn) {
 	db.watchMu.Lock()
 	defer db.watchMu.Unlock()
 	for _, w := range db.watchers {
-		if slices.ContainsFunc(w.kinds, func(k Kind) bool { return c.written[k] == pendingRev }) {
+		if slices.ContainsFunc(w.kinds, func(k Kind) bool { return slices.Contains(c.pending, k) }) {
 			select {
 			case w.wake <- struct{}{}:
 			default:

@@ -71,7 +71,7 @@ type DB struct {
 
 	paused atomic.Bool // see Pause
 
-	kindRevs sync.Map // Kind → uint64; see RevOf
+	kindRevs sync.Map // Kind → *atomic.Uint64; see RevOf
 
 	watchMu sync.Mutex
 	watch   chan struct{} // closed by the next commit
@@ -227,9 +227,10 @@ func (db *DB) Rev() uint64 { return db.rev.Load() }
 // RevOf returns a number that changes with each commit that writes a row of a kind, before that write returns.
 // What is read of such rows after the call is current for as long as RevOf returns the same number.
 func (db *DB) RevOf(kind Kind) uint64 {
-	stored, _ := db.kindRevs.Load(kind)
-	rev, _ := stored.(uint64)
-	return rev
+	if rev, ok := db.kindRevs.Load(kind); ok {
+		return rev.(*atomic.Uint64).Load()
+	}
+	return 0
 }
 
 // Changed returns a channel that is closed at the next commit.
@@ -421,10 +422,12 @@ func (db *DB) batch(c *conn, first *write) {
 
 // publish makes rev the current revision, also of each kind that c has written.
 func (db *DB) publish(c *conn, rev uint64) {
-	for kind, at := range c.written {
-		if at == pendingRev {
-			db.kindRevs.Store(kind, rev)
+	for _, kind := range c.pending {
+		stored, ok := db.kindRevs.Load(kind)
+		if !ok {
+			stored, _ = db.kindRevs.LoadOrStore(kind, new(atomic.Uint64))
 		}
+		stored.(*atomic.Uint64).Store(rev)
 	}
 	db.rev.Store(rev)
 }

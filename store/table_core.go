@@ -3,8 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -102,26 +100,35 @@ func (t *table) where(cond string) string {
 }
 
 func (t *table) find(ctx context.Context, r Reader, id string, v any) (ok bool, err error) {
-	var body []byte
-	if p := r.reader().c.preloaded; p != nil {
-		body = p.Body(t.Kind, id)
-	}
-	if body == nil {
-		err = r.reader().c.queryRow(ctx, t.one, id).Scan(&body)
-	}
-	if errors.Is(err, sql.ErrNoRows) {
-		return false, nil
-	}
-	if err == nil {
-		err = Decode(body, v)
+	if ok, err = t.decodeRow(ctx, r.reader().c, id, v); err == nil {
+		return ok, nil
 	}
 	if Damaged(err) {
 		t.leftOut(r.reader().c, id, err)
 	}
-	if err != nil {
-		return false, fmt.Errorf("read %s %s: %w", t.Kind, id, err)
+	return false, fmt.Errorf("read %s %s: %w", t.Kind, id, err)
+}
+
+// decodeRow decodes the body in the engine's memory, which saves a copy of it.
+func (t *table) decodeRow(ctx context.Context, c *conn, id string, v any) (ok bool, err error) {
+	if c.preloaded != nil {
+		if body := c.preloaded.Body(t.Kind, id); body != nil {
+			return true, Decode(body, v)
+		}
 	}
-	return true, nil
+	rows, err := c.query(ctx, t.one, id)
+	if err != nil {
+		return false, err
+	}
+	defer rows.Close()
+	if !rows.Next() {
+		return false, rows.Err()
+	}
+	var body sql.RawBytes
+	if err := rows.Scan(&body); err != nil {
+		return false, err
+	}
+	return true, Decode(body, v)
 }
 
 func (t *table) get(ctx context.Context, r Reader, account, id string, v any) error {
@@ -300,7 +307,7 @@ func (t *table) write(ctx context.Context, tx Tx, w Writing, query string, v any
 		}
 		t.meterOwnTags(tx, t.tags(old), v)
 	}
-	body, err := json.Marshal(v)
+	body, err := tx.c.encode(v)
 	if err != nil {
 		return fmt.Errorf("put %s %s: %w", t.Kind, id, err)
 	}
@@ -309,7 +316,7 @@ func (t *table) write(ctx context.Context, tx Tx, w Writing, query string, v any
 	for _, c := range t.columns {
 		args = append(args, c.value(v))
 	}
-	args = append(append(args, string(body)), more...)
+	args = append(append(args, body), more...)
 	if err := tx.c.exec(ctx, query, args...); err != nil {
 		return fmt.Errorf("put %s %s: %w", t.Kind, id, err)
 	}
@@ -329,7 +336,7 @@ func (t *table) written(ctx context.Context, tx Tx, w Writing, v any) error {
 	}
 	id, account := t.key(v)
 	if t.Unlisted {
-		tx.c.written[t.Kind] = pendingRev
+		tx.c.noteWritten(t.Kind)
 	} else {
 		tx.touchAs(account, t.Kind, id, is)
 	}

@@ -93,7 +93,7 @@ var ErrTooOld = errors.New("the revision is no longer in the change feed")
 // touchAs is Touch that tells what the row Is now.
 func (tx Tx) touchAs(account string, kind Kind, id, is string) {
 	c := tx.c
-	c.written[kind] = pendingRev
+	c.noteWritten(kind)
 	if c.changed++; len(c.changes) > 0 {
 		c.changes = append(c.changes, '\n')
 	}
@@ -108,6 +108,13 @@ func (tx Tx) touchAs(account string, kind Kind, id, is string) {
 // pendingRev stands for the revision that the open batch will make.
 const pendingRev = math.MaxUint64
 
+// noteWritten records that the open batch has written a row of a kind.
+func (c *conn) noteWritten(kind Kind) {
+	if !slices.Contains(c.pending, kind) {
+		c.written[kind], c.pending = pendingRev, append(c.pending, kind)
+	}
+}
+
 // Unchanged reports whether no row of these kinds was written after the revision
 // since: what was read of them when DB.Rev was since is still so, and the one
 // writer, for whom all others wait, need not read it again. When in doubt it is
@@ -119,12 +126,11 @@ func (tx Tx) Unchanged(since uint64, kinds ...Kind) bool {
 // settled notes that the batch is over which began at revision began and ended
 // at rev. What it took back counts as written: a transaction may have read that.
 func (c *conn) settled(began, rev uint64) {
-	for kind, at := range c.written {
-		if at == pendingRev {
-			c.written[kind] = max(rev, began+1)
-			delete(c.owners, kind)
-		}
+	for _, kind := range c.pending {
+		c.written[kind] = max(rev, began+1)
+		delete(c.owners, kind)
 	}
+	c.pending = c.pending[:0]
 }
 
 // keepChanges writes what transactions have touched, after revision rev, and

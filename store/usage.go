@@ -3,12 +3,12 @@ package store
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"time"
 
 	"eucad/store/base/clock"
 	"eucad/store/cloud/usage"
+	"eucad/store/sql/rowjson"
 )
 
 // A meter measures for how long things are used: by what passes while the store is open, and by
@@ -77,15 +77,15 @@ func (m *meter) keep(ctx context.Context, c *conn) (usage.Moment, error) {
 // Meter notes an event of usage, which counts if the transaction does. Those of rows and their
 // tags are noted when these are written.
 func (tx Tx) Meter(e usage.Event) {
-	b, _ := json.Marshal(e) // of texts and numbers
-	tx.c.used = append(append(tx.c.used, b...), '\n')
+	b, _ := rowjson.Append(tx.c.used, &e) // of texts and numbers
+	tx.c.used = append(b, '\n')
 }
 
 // MarkMeter notes the meter's reading: until now there was a front end.
 func (tx Tx) MarkMeter() { tx.c.mark = true }
 
 func (t *table) meter(tx Tx, w Writing, v any) {
-	if t.holds == nil {
+	if t.holds == nil || tx.c.scratch != nil {
 		return
 	}
 	e := usage.Event{Op: usage.Deleted}

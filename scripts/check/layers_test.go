@@ -12,7 +12,7 @@ import (
 
 const (
 	// Every package may import the leaves.
-	leaves = "store/base|store/cloud/uefi|" +
+	leaves = "store/base|store/cloud/uefi|store/sql/rowjson|" +
 		"hyper/(attach|selinux)|net/(balancer$|balancer/stats|dns/(hosted|record)|guard|outbound|sockbuf|splice|stale)"
 
 	// The store's engine, and what it may import.

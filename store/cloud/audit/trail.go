@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,13 +21,16 @@ import (
 	"eucad/store/base/metric"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
+	"eucad/store/sql/rowjson"
 )
 
 const (
-	fileMost   = 32 << 20 // bytes, from which on another file is begun
-	filesMost  = 16       // full files of each kind; the oldest ones go
-	countMost  = 1000     // files of each kind, however small
-	waitMost   = 8 << 20  // bytes of each kind that wait for the disk
+	fileMost   = 32 << 20  // bytes, from which on another file is begun
+	filesMost  = 16        // full files of each kind; the oldest ones go
+	countMost  = 1000      // files of each kind, however small
+	waitMost   = 8 << 20   // bytes of each kind that wait for the disk
+	spareMost  = 256 << 10 // bytes of a buffer that is used again
+	usualLine  = 768       // bytes
 	flushEvery = 100 * time.Millisecond
 )
 
@@ -57,6 +59,8 @@ type journal struct {
 
 	waiting []byte // under Trail.mu
 	lost    int    // events of which it has not told yet; the same
+
+	spare []byte // the buffer of the last flush, under Trail.flushMu
 }
 
 // Open returns the trail in dir, of the cloud of a region. troubles is told while events are lost.
@@ -101,7 +105,7 @@ func (t *Trail) line(e Event) []byte {
 	if e.Region = t.region; e.Response == nil {
 		e.Response = e.responseElements()
 	}
-	b, _ := json.Marshal(&e) // of texts, and a time of ours
+	b, _ := rowjson.Append(make([]byte, 0, usualLine), &e) // of texts, and a time of ours
 	return append(inert.JSON(b), '\n')
 }
 
@@ -132,7 +136,7 @@ const LossEvent = "LostEvents"
 func (t *Trail) flush(j *journal) error {
 	t.mu.Lock()
 	lines, lost := j.waiting, j.lost
-	j.waiting, j.lost = nil, 0
+	j.waiting, j.spare, j.lost = j.spare[:0], nil, 0
 	t.mu.Unlock()
 	events := bytes.Count(lines, []byte("\n"))
 	if lost > 0 {
@@ -144,6 +148,9 @@ func (t *Trail) flush(j *journal) error {
 		return nil
 	}
 	err := j.write(lines)
+	if cap(lines) <= spareMost {
+		j.spare = lines
+	}
 	if err != nil {
 		metric.AuditLost.Add(float64(events))
 		t.mu.Lock()

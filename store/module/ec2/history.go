@@ -3,7 +3,6 @@ package ec2
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -98,15 +97,15 @@ func readHistory(ctx context.Context, rx store.Rx, id string) (text string, all 
 
 // appendHistory adds events to the text of a history, and drops the oldest ones that have no room.
 func appendHistory(text string, events []cloud.Event) (string, error) {
-	var lines strings.Builder
-	lines.WriteString(text)
-	encoder := json.NewEncoder(&lines)
+	lines := append(make([]byte, 0, len(text)+512*len(events)), text...)
 	for n := range events {
-		if err := encoder.Encode(&events[n]); err != nil {
+		line, err := rowjson.Append(lines, &events[n])
+		if err != nil {
 			return "", err
 		}
+		lines = append(line, '\n')
 	}
-	text = lines.String()
+	text = string(lines)
 	for n := strings.Count(text, "\n"); n > eventsMax || len(text) > historyMax; n-- {
 		_, text, _ = strings.Cut(text, "\n")
 	}

@@ -3,8 +3,10 @@ package rowjson
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/netip"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -107,6 +109,70 @@ func compareWithStandard(t *testing.T, data []byte, row any) {
 	if fmt.Sprint(gotErr) != fmt.Sprint(wantErr) || !reflect.DeepEqual(got, want) {
 		t.Fatalf("%q:\n got %+v, %v\nwant %+v, %v", data, got, gotErr, want, wantErr)
 	}
+	compareEncoding(t, want)
+}
+
+func compareEncoding(t *testing.T, v any) {
+	t.Helper()
+	got, gotErr := Append([]byte("before"), v)
+	want, wantErr := json.Marshal(v)
+	if fmt.Sprint(gotErr) != fmt.Sprint(wantErr) || string(got) != "before"+string(want) {
+		t.Fatalf("%+v:\n got %s, %v\nwant %s, %v", v, got, gotErr, want, wantErr)
+	}
+}
+
+// even counts as zero by its own rule.
+type even int
+
+func (n even) IsZero() bool { return n%2 == 0 }
+
+type optional[T any] struct {
+	Always T
+	Empty  T `json:",omitempty"`
+	Zero   T `json:",omitzero"`
+	Both   T `json:",omitempty,omitzero"`
+}
+
+func compareOptional[T any](t *testing.T, values ...T) {
+	t.Helper()
+	for _, v := range append(values, *new(T)) {
+		compareEncoding(t, &optional[T]{v, v, v, v})
+	}
+}
+
+func TestAppend(t *testing.T) {
+	t.Parallel()
+	for _, row := range hotRows {
+		v := reflect.New(reflect.TypeOf(row))
+		compareEncoding(t, v.Interface())
+		fill(v.Elem())
+		compareEncoding(t, v.Interface())
+	}
+	text := strings.Repeat("a", 2)
+	compareOptional(t, "a", text[:0], "<", ">", "&", `"`, `\`, "\n", "\x7f", "ä\u2028", "\xff")
+	compareOptional(t, true)
+	compareOptional(t, -1, math.MinInt64)
+	compareOptional[uint64](t, math.MaxUint64)
+	compareOptional[uint8](t, 1)
+	compareOptional(t, 1.5, math.Copysign(0, -1), math.NaN())
+	compareOptional[even](t, 1, 2)
+	compareOptional(t, new(even(2)))
+	compareOptional(t, new(0), new(1))
+	compareOptional(t, []byte{}, []byte{1, 2})
+	compareOptional(t, []string{}, []string{"", "b"})
+	compareOptional(t, []float64{1, math.Inf(1)})
+	compareOptional(t, [2]int{0, 1})
+	compareOptional(t, [0]int{})
+	compareOptional(t, struct{}{})
+	compareOptional(t, Embedded{E: text[:0]}, Embedded{E: "e"})
+	compareOptional(t, map[string]string{}, map[string]string{"b": "<", "a<": "", "B": "c"})
+	compareOptional(t, map[string]any{}, map[string]any{"a": []any{1, nil}})
+	compareOptional[any](t, 0, "a", make(chan int))
+	compareOptional(t, json.RawMessage(`{ "a": 1 }`), json.RawMessage(`{`))
+	compareOptional[json.Number](t, "1", "x")
+	compareOptional(t, time.Time{}.Local(), time.Unix(1, 5000).In(time.FixedZone("", 3600)), time.Unix(1e12, 0))
+	compareOptional(t, netip.MustParseAddr("::ffff:10.0.0.1"), netip.MustParseAddr("fe80::1%<"))
+	compareOptional(t, netip.MustParsePrefix("10.0.0.0/8"))
 }
 
 func TestDamagedRows(t *testing.T) {
