@@ -119,6 +119,10 @@ func (n *Need) judgeSelf(c *Candidate) verdict {
 			return v
 		}
 	}
+	return n.judgeRoom(c)
+}
+
+func (n *Need) judgeRoom(c *Candidate) verdict {
 	if f := n.room(c); n.CPUs > f.CPUs || n.MemoryMiB > f.MemoryMiB || n.DiskGiB > f.DiskGiB {
 		return tooSmall
 	}
@@ -128,8 +132,9 @@ func (n *Need) judgeSelf(c *Candidate) verdict {
 // A judge says the same as Need.judge, for one pass over a fleet: it remembers
 // what it said of kinds.
 type judge struct {
-	need *Need
-	said []saying
+	need  *Need
+	said  []saying
+	plain bool // the need asks nothing of an ordinary node but room
 }
 
 type saying struct {
@@ -137,7 +142,10 @@ type saying struct {
 	verdict verdict
 }
 
-func newJudge(n *Need) judge { return judge{n, make([]saying, 0, 8)} }
+func newJudge(n *Need) judge {
+	plain := !n.Tenancy.Host && n.fence == nil && n.Slots == nil && n.Compatible == nil && n.Devices.Count == 0
+	return judge{n, make([]saying, 0, 8), plain}
+}
 
 func (j *judge) of(c *Candidate) verdict {
 	if j.need.Node != "" { // of all but one it is said without a look at their kind
@@ -147,6 +155,9 @@ func (j *judge) of(c *Candidate) verdict {
 		if s := &j.said[i]; s.kind == c.kind {
 			if s.verdict != fits {
 				return s.verdict
+			}
+			if j.plain && !c.isDedicated && !c.hasUnits {
+				return j.need.judgeRoom(c)
 			}
 			return j.need.judgeSelf(c)
 		}

@@ -60,15 +60,17 @@ type Candidate struct {
 
 	kind        unique.Handle[kind]
 	hardware    unique.Handle[hardware]
-	devices     *[]DevicePool // nil for none; a slice would make every pass over a fleet read more memory
-	isDedicated bool          // reading this from Node would cost a pass a cache miss for each node
-	hasUnits    bool          // likewise
+	devices     *[]DevicePool  // nil for none; a slice would make every pass over a fleet read more memory
+	isDedicated bool           // reading this from Node would cost a pass a cache miss for each node
+	hasUnits    bool           // likewise
+	capacity    cloud.Capacity // likewise
 }
 
 // NewCandidate returns the node n, which has so much in use.
 func NewCandidate(n *cloud.Node, use cloud.Use, turn int64) Candidate {
 	c := Candidate{Node: n, Use: use, Turn: turn, kind: unique.Make(kindOf(n)), isDedicated: n.Dedication.HostID != ""}
 	c.hardware, c.hasUnits = hardwareOf(n), n.Units != cloud.Units{}
+	c.capacity = cloud.Capacity{CPUs: n.CPUs, MemoryMiB: n.MemoryMiB, DiskGiB: n.DiskGiB}
 	c.SetClaims(nil)
 	return c
 }
@@ -84,9 +86,9 @@ func (c *Candidate) dedicated() bool { return c.isDedicated }
 // Free returns what is left for instances.
 func (c *Candidate) Free() cloud.Capacity {
 	return cloud.Capacity{
-		CPUs:      c.Node.CPUs - c.Use.CPUs,
-		MemoryMiB: c.Node.MemoryMiB - c.Use.MemoryMiB,
-		DiskGiB:   c.Node.DiskGiB - c.Use.DiskGiB - c.Use.Reserved.DiskGiB,
+		CPUs:      c.capacity.CPUs - c.Use.CPUs,
+		MemoryMiB: c.capacity.MemoryMiB - c.Use.MemoryMiB,
+		DiskGiB:   c.capacity.DiskGiB - c.Use.DiskGiB - c.Use.Reserved.DiskGiB,
 	}
 }
 

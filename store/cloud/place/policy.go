@@ -76,7 +76,7 @@ func reason(p Policy) string {
 	return "is what " + p.Name() + " picked"
 }
 
-func (c *Candidate) freeMemory() int { return c.Node.MemoryMiB - c.Use.MemoryMiB }
+func (c *Candidate) freeMemory() int { return c.capacity.MemoryMiB - c.Use.MemoryMiB }
 
 func moreFree(a, b *Candidate) bool { return a.freeMemory() > b.freeMemory() }
 
