@@ -67,6 +67,11 @@ func (r *run) setUp(ctx context.Context) error {
 		if err := deletion.Disable(ctx, tx); err != nil {
 			return err
 		}
+		if r.opt.Backup == nil {
+			if err := ec2.TrimSchema(ctx, tx, r.opt.Policy); err != nil {
+				return err
+			}
+		}
 		nodes, err = r.addNodes(ctx, tx)
 		return err
 	})

@@ -240,6 +240,9 @@ func (r *run) release(ctx context.Context, a *account) error {
 	if r.idle <= r.maxIdle {
 		return nil
 	}
+	if err := r.db.Write(ctx, func(tx store.Tx) error { return ec2.IndexAccounts(ctx, tx) }); err != nil {
+		return err
+	}
 	r.idle = 0
 	for id, a := range r.accounts { // the order has no effect on a result
 		if a.vms > 0 {

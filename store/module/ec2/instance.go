@@ -122,6 +122,9 @@ func InstancesTerminated(ctx context.Context, rx store.Rx) ([]string, error) {
 
 // AddInstance adds i, which must be new, with the first events of its history.
 func AddInstance(ctx context.Context, tx store.Tx, i cloud.Instance, events ...cloud.Event) error {
+	if _, ok := tx.Scratch(); ok { // a replay reads only later events, and these are as large as the row
+		events = nil
+	}
 	text, err := appendHistory("", events)
 	if err != nil {
 		return fmt.Errorf("write history of %s: %w", i.ID, err)
