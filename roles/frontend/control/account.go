@@ -38,7 +38,7 @@ func (r *remainder) ending() bool {
 func (c *Control) accountSteps() *steps[cloud.Account, remainder] {
 	return &steps[cloud.Account, remainder]{
 		db: c.db, table: store.Accounts,
-		waiting: func(ctx context.Context, rx store.Rx) ([]cloud.Account, error) { return rx.AccountsMoving(ctx) },
+		waiting: c.accountsMoving,
 		visit:   func(a *cloud.Account) visit { return visit{a.ID, string(a.State), a.Since} },
 		look:    c.lookAtAccount,
 		step:    stepAccount,
@@ -53,6 +53,16 @@ func (c *Control) accountSteps() *steps[cloud.Account, remainder] {
 			return []time.Duration{usualTime}
 		},
 	}
+}
+
+// accountsMoving returns the accounts that are being deleted, and has Run follow every commit while there are any.
+func (c *Control) accountsMoving(ctx context.Context, rx store.Rx) ([]cloud.Account, error) {
+	all, err := rx.AccountsMoving(ctx)
+	was := c.closing
+	if c.closing = len(all) > 0; c.closing && !was {
+		c.pass.Wake() // Run has already chosen what ends its next wait
+	}
+	return all, err
 }
 
 // lookAtAccount reads what is left of an account.

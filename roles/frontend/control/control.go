@@ -45,6 +45,8 @@ type Control struct {
 	alarm  clock.Timer // wakes the pass when a wait comes to a limit
 	listed listed      // of the pass
 	look   look        // of the pass, at all that wait
+
+	closing bool // the last pass saw an account that is being deleted
 }
 
 // A noun is the steps of one.
@@ -58,6 +60,7 @@ type reported interface {
 	// nodeOf returns the node that may speak of the row id, "" for none.
 	nodeOf(ctx context.Context, rx store.Rx, id string) (node string, there bool, err error)
 	stepAll(ctx context.Context, items []item[plan.Status]) error
+	stepOwn(ctx context.Context, node string, it item[plan.Status]) error
 }
 
 // A look is how long the last reading of all instances that wait took.
@@ -97,7 +100,15 @@ func New(db *store.DB, o Options) *Control {
 }
 
 // Run follows the store until ctx ends.
-func (c *Control) Run(ctx context.Context) error { return c.pass.RunOn(ctx, c.db.Changed) }
+func (c *Control) Run(ctx context.Context) error {
+	own := c.db.Watch(ec2.KindInstance, ec2.KindVolume, ec2.KindNode, store.KindAccount)
+	return c.pass.RunOn(ctx, func() <-chan struct{} {
+		if c.closing { // it may wait for a row of any service
+			return c.db.Changed()
+		}
+		return own
+	})
+}
 
 // once gives up what is late, and forgets what is over.
 func (c *Control) once(ctx context.Context) error {
@@ -143,6 +154,11 @@ func (c *Control) stepWaiting(ctx context.Context) error {
 // node that was lost comes back with guests that were started elsewhere since, and
 // that theirs have ended there must not end the new ones.
 func (c *Control) ReportFrom(ctx context.Context, name string, statuses []plan.Status) error {
+	if len(statuses) == 1 { // the usual report, which then needs no read transaction
+		if err := c.reportOwn(ctx, name, statuses[0]); err == nil || store.Unusable(err) {
+			return err
+		}
+	}
 	var own []plan.Status
 	var gone []cloud.Stray // strays
 	err := c.db.Read(ctx, func(rx store.Rx) error {
@@ -209,6 +225,16 @@ func (c *Control) ReportFrom(ctx context.Context, name string, statuses []plan.S
 		}
 	}
 	return c.report(ctx, own)
+}
+
+// reportOwn takes a status of a row that is on the node. It fails for any other, and then writes nothing.
+func (c *Control) reportOwn(ctx context.Context, node string, s plan.Status) error {
+	s.Bound()
+	n := c.reported[cloud.ResourceType(s.ID)]
+	if n == nil {
+		return errNotOwn
+	}
+	return n.stepOwn(ctx, node, item[plan.Status]{s.ID, &s})
 }
 
 // report takes what a node says of machines that are on it.

@@ -1,7 +1,9 @@
 package control
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"eucad/store"
@@ -163,19 +165,45 @@ func (s *steps[T, S]) stepAll(ctx context.Context, items []item[S]) error {
 	})
 }
 
+var errNotOwn = errors.New("the row is not on the node that reports it")
+
+// stepOwn is stepAll for one row, if the node may speak of it. Otherwise it returns errNotOwn.
+func (s *steps[T, S]) stepOwn(ctx context.Context, node string, it item[S]) error {
+	var noted bool
+	err := s.db.Write(ctx, func(tx store.Tx) error {
+		row, ok, err := s.table.Find(ctx, tx, it.id)
+		if err != nil || !ok || s.node(&row) != node {
+			return cmp.Or(err, errNotOwn)
+		}
+		noted, err = s.stepRow(ctx, tx, &row, it.seen)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if noted && s.noted != nil {
+		s.noted([]string{it.id})
+	}
+	s.db.Troubles().Clear(stepOf(it.id))
+	return nil
+}
+
 // stepOne steps one row with all that follows, in one transaction.
 func (s *steps[T, S]) stepOne(ctx context.Context, tx store.Tx, it item[S]) (noted bool, err error) {
 	row, ok, err := s.table.Find(ctx, tx, it.id)
 	if err != nil || !ok {
 		return false, err
 	}
-	seen := it.seen
+	return s.stepRow(ctx, tx, &row, it.seen)
+}
+
+func (s *steps[T, S]) stepRow(ctx context.Context, tx store.Tx, row *T, seen *S) (noted bool, err error) {
 	if seen == nil && s.look != nil {
-		if seen, err = s.look(ctx, tx.Rx, &row); err != nil {
+		if seen, err = s.look(ctx, tx.Rx, row); err != nil {
 			return false, err
 		}
 	}
-	waited := s.waited.of(s.visit(&row), s.db.Clock().Now())
-	next := s.step(row, seen, waited, tx.Now())
-	return s.apply(ctx, tx, row, next, seen)
+	waited := s.waited.of(s.visit(row), s.db.Clock().Now())
+	next := s.step(*row, seen, waited, tx.Now())
+	return s.apply(ctx, tx, *row, next, seen)
 }

@@ -77,6 +77,7 @@ type Keeper struct {
 	watch *loop.Loop
 	moves *loop.Loop
 	turn  chan struct{}
+	idle  bool // the last look found nothing to do or to wait for
 
 	surveyed sync.Map // by zone: the time before which its volumes are not listed again
 	counted  sync.Map // by zone: the number of its volumes in its last survey
@@ -101,7 +102,13 @@ func (k *Keeper) Run(ctx context.Context) error {
 	defer k.running.Wait()
 	k.running.Go(func() { k.watch.Run(ctx) })
 	k.running.Go(func() { k.moves.Run(ctx) })
-	return k.pass.RunOn(ctx, k.db.Changed)
+	own := k.db.Watch(ec2.KindVolume, ec2.KindSnapshot, ec2.KindImage, ec2.KindRootReplacement, ec2.KindTransfer)
+	return k.pass.RunOn(ctx, func() <-chan struct{} {
+		if k.idle {
+			return own
+		}
+		return k.db.Changed() // work under way may wait for any row
+	})
 }
 
 // look begins what has yet to be done.
@@ -111,7 +118,7 @@ func (k *Keeper) look(ctx context.Context) error {
 	var images []cloud.Image
 	var roots []cloud.RootReplacement
 	var gone []string
-	var repairing bool
+	var repairing, paused bool
 	err := k.db.Read(ctx, func(rx store.Rx) (err error) {
 		if volumes, err = ec2.VolumesAtWork(ctx, rx); err != nil {
 			return err
@@ -131,14 +138,18 @@ func (k *Keeper) look(ctx context.Context) error {
 		if gone, err = ec2.SnapshotsToCollect(ctx, rx); err != nil || len(gone) == 0 {
 			return err
 		}
-		paused, err := gate.Paused(ctx, rx)
-		if paused {
+		if paused, err = gate.Paused(ctx, rx); paused {
 			gone = nil
 		}
 		return err
 	})
 	if err != nil {
 		return err
+	}
+	was := k.idle
+	k.idle = len(volumes)+len(snapshots)+len(images)+len(roots)+len(gone) == 0 && !repairing && !paused
+	if was && !k.idle {
+		k.pass.Wake() // Run has already chosen what ends its next wait
 	}
 	for _, v := range volumes {
 		// Who follows its snapshots asks the server about it: it goes after them.
