@@ -24,7 +24,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	defer c.writing.Unlock()
 	switch {
 	case c.early == nil || len(b) == 0:
-		return c.Conn.Write(b)
+		return c.write(b)
 	case b[0] != c.early[0]:
 		return 0, errEarly
 	}

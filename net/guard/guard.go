@@ -169,7 +169,7 @@ func addrOf(s unix.Sockaddr) netip.Addr {
 // enter returns the connection with a place, or closes it.
 func (g *Guard) enter(in net.Conn, source func(netip.Addr) string) (net.Conn, bool) {
 	from, _ := netip.ParseAddrPort(in.RemoteAddr().String())
-	c := &conn{Conn: in, g: g, source: source(from.Addr())}
+	c := &conn{Conn: in, g: g, source: source(from.Addr()), raw: rawTCP(in)}
 	if g.admit(c) {
 		return c, true
 	}
@@ -202,6 +202,7 @@ type conn struct {
 	net.Conn
 	g      *Guard
 	source string
+	raw    syscall.RawConn // nil unless it is TCP
 
 	place  *list.Element // in one of the lists of g; nil: it has none any more
 	friend bool          // which

@@ -4,8 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"eucad/store/base/platform"
 	"eucad/store/base/tick"
 )
@@ -20,11 +18,7 @@ const (
 )
 
 // uptime is the clock of this package. Nobody can set it, and unlike Go's it runs while the host is suspended.
-func uptime() time.Duration {
-	var t unix.Timespec
-	unix.ClockGettime(platform.BootClock, &t)
-	return time.Duration(t.Nano())
-}
+func uptime() time.Duration { return platform.Uptime() }
 
 // A stallDetector notices that its ticks have paused.
 type stallDetector struct{ ticked, woke atomic.Int64 }

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -70,7 +71,8 @@ func Accept(listener int) (int, unix.Sockaddr, error) {
 // PeerHangup also sees a close behind data that has not been read. It returns 0 for an open connection.
 func PeerHangup(fd int) Hangup {
 	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-	unix.Poll(fds, 0) // a signal interrupts it only if there is no event
+	var now unix.Timespec // a signal interrupts it only if there is no event
+	unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&fds[0])), 1, uintptr(unsafe.Pointer(&now)), 0, 0, 0)
 	switch events := fds[0].Revents; {
 	case events&(unix.POLLHUP|unix.POLLERR) != 0:
 		return Closed

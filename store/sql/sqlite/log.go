@@ -36,6 +36,9 @@ var register = sync.OnceValue(func() error {
 	if base == 0 {
 		return fmt.Errorf("SQLite has no file system")
 	}
+	if err := replaceFcntl(tls); err != nil {
+		return err
+	}
 	name, err := libc.CString(fileSystem)
 	if err != nil {
 		return err
