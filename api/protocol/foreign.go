@@ -141,8 +141,9 @@ func serviceOf(r *http.Request) string {
 		credential = strings.ReplaceAll(r.URL.Query().Get("X-Amz-Credential"), "%2F", "/")
 	}
 	credential, _, _ = strings.Cut(credential, ",")
-	if part := strings.Split(credential, "/"); len(part) == 5 {
-		return strings.ToLower(part[3])
+	if strings.Count(credential, "/") == 4 { // KEY/DATE/REGION/SERVICE/aws4_request
+		scope := credential[:strings.LastIndexByte(credential, '/')]
+		return strings.ToLower(scope[strings.LastIndexByte(scope, '/')+1:])
 	}
 	_, agent, _ := strings.Cut(r.UserAgent(), " api/") // as the newer SDKs have it: "… api/s3#1.2.3 …"
 	if name, _, ok := strings.Cut(agent, "#"); ok && !strings.Contains(name, " ") {

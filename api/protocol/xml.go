@@ -18,8 +18,8 @@ const xmlHead = `<?xml version="1.0" encoding="UTF-8"?>` + "\n"
 // under flushSize; a larger one is sent in pieces of that size, so that a
 // Describe of thousands does not hold megabytes.
 const (
-	flushSize = 64 << 10
-	maxKept   = 4 * flushSize // a buffer that grew beyond is left to the collector
+	flushSize = 128 << 10
+	maxKept   = 2 * flushSize // a buffer that grew beyond is left to the collector
 
 	// The server sends so much, and a head, at once. What is longer may be cut off when eucad
 	// is killed, and is sent in chunks: by their end clients see that it is whole, while many

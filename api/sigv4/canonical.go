@@ -17,7 +17,7 @@ type pathRules struct {
 
 // canonicalRequest is the text whose hash is signed.
 func canonicalRequest(r *http.Request, s *signature, query, payload string, rules pathRules) []byte {
-	b := make([]byte, 0, 1024)
+	b := make([]byte, 0, 512)
 	b = append(b, r.Method...)
 	b = append(b, '\n')
 	b = append(b, canonicalPath(rawPath(r), rules)...)
@@ -61,6 +61,12 @@ func headerValues(r *http.Request, name string) []string {
 	switch name {
 	case "host":
 		return []string{r.Host}
+	case "content-type": // CanonicalHeaderKey is slow for names in lower case, and nearly every request has these
+		return r.Header["Content-Type"]
+	case "x-amz-date":
+		return r.Header["X-Amz-Date"]
+	case "x-amz-target":
+		return r.Header[target]
 	case "content-length":
 		if r.Header["Content-Length"] == nil && r.ContentLength >= 0 {
 			return []string{strconv.FormatInt(r.ContentLength, 10)}
@@ -71,8 +77,9 @@ func headerValues(r *http.Request, name string) []string {
 
 // appendSqueezed appends s without blanks at its ends and with single ones inside.
 func appendSqueezed(b []byte, s string) []byte {
-	for i, word := range strings.Fields(s) {
-		if i > 0 {
+	start := len(b)
+	for word := range strings.FieldsSeq(s) {
+		if len(b) > start {
 			b = append(b, ' ')
 		}
 		b = append(b, word...)

@@ -160,14 +160,14 @@ func (v *Verifier) header(r *http.Request, auth string) (claim, error) {
 	if len(auth) > maxAuth {
 		return nil, refuse(Incomplete, "Authorization header is longer than %d bytes", maxAuth)
 	}
-	fields := authFields(strings.TrimPrefix(auth, algorithm+" "))
-	s := &signature{sum: fields["Signature"], token: r.Header.Get("X-Amz-Security-Token")}
-	for _, name := range []string{"Credential", "SignedHeaders", "Signature"} {
-		if fields[name] == "" {
-			return nil, refuse(Incomplete, "Authorization header requires '%s' parameter.", name)
+	credential, signed, sum := authFields(strings.TrimPrefix(auth, algorithm+" "))
+	for _, f := range [...][2]string{{"Credential", credential}, {"SignedHeaders", signed}, {"Signature", sum}} {
+		if f[1] == "" {
+			return nil, refuse(Incomplete, "Authorization header requires '%s' parameter.", f[0])
 		}
 	}
-	if err := s.credential(fields["Credential"], fields["SignedHeaders"]); err != nil {
+	s := &signature{sum: sum, token: r.Header.Get("X-Amz-Security-Token")}
+	if err := s.credential(credential, signed); err != nil {
 		return nil, err
 	}
 	var err error
@@ -183,13 +183,18 @@ func (v *Verifier) header(r *http.Request, auth string) (claim, error) {
 }
 
 // authFields splits "A=x, B=y"; the blanks are optional (boto 2 sends none).
-func authFields(s string) map[string]string {
-	m := make(map[string]string, 3)
+func authFields(s string) (credential, signed, sum string) {
 	for part := range strings.SplitSeq(s, ",") {
-		k, val, _ := strings.Cut(strings.TrimSpace(part), "=")
-		m[k] = val
+		switch name, value, _ := strings.Cut(strings.TrimSpace(part), "="); name {
+		case "Credential":
+			credential = value
+		case "SignedHeaders":
+			signed = value
+		case "Signature":
+			sum = value
+		}
 	}
-	return m
+	return credential, signed, sum
 }
 
 // presigned reads a signature in the query.
@@ -242,26 +247,20 @@ func (v *Verifier) presigned(r *http.Request) (claim, error) {
 
 // credential takes KEY/DATE/REGION/SERVICE/aws4_request and the list of signed headers apart.
 func (s *signature) credential(cred, signed string) error {
-	p := strings.Split(cred, "/")
-	if len(p) != 5 || p[0] == "" || len(p[1]) != 8 || p[4] != terminator || len(cred) > 512 {
+	rest := cred
+	for _, part := range [...]*string{&s.keyID, &s.date, &s.region, &s.service} {
+		*part, rest, _ = strings.Cut(rest, "/")
+	}
+	if s.keyID == "" || len(s.date) != 8 || rest != terminator || len(cred) > 512 {
 		return refuse(Incomplete, "Credential must be KEY/YYYYMMDD/REGION/SERVICE/%s, not '%s'", terminator, cloud.Clip(cred))
 	}
-	s.keyID = p[0]
-	s.date = p[1]
-	s.region = p[2]
-	s.service = p[3]
 	if strings.Count(signed, ";") >= maxSigned {
 		return refuse(Incomplete, "SignedHeaders names more than %d headers", maxSigned)
 	}
-	host := false
-	for name := range strings.SplitSeq(signed, ";") {
-		s.signed = append(s.signed, name)
-		host = host || name == "host"
-	}
-	if !host {
+	if s.signed = strings.Split(signed, ";"); !slices.Contains(s.signed, "host") {
 		return refuse(Incomplete, "'Host' must be a 'SignedHeader' in the signature.")
 	}
-	if raw, err := hex.DecodeString(s.sum); err != nil || len(raw) != sha256.Size {
+	if len(s.sum) != 2*sha256.Size || strings.Trim(s.sum, "0123456789abcdefABCDEF") != "" {
 		return refuse(Incomplete, "Signature must be %d hex digits", 2*sha256.Size)
 	}
 	return nil
@@ -291,10 +290,10 @@ func headerTime(h http.Header) (time.Time, error) {
 
 // checkDay says whether the credential is for the day of the signature.
 func (s *signature) checkDay() error {
-	if day := s.at.UTC().Format("20060102"); s.date != day {
+	if day := s.at.UTC().AppendFormat(make([]byte, 0, 8), "20060102"); s.date != string(day) {
 		return refuse(Incomplete,
 			"Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date from HTTP: '%s' != '%s'",
-			s.date, day)
+			s.date, string(day))
 	}
 	return nil
 }
@@ -335,7 +334,7 @@ func (s *signature) matches(key, request []byte) bool {
 func (s *signature) compute(key, request []byte) string {
 	hash := sha256.Sum256(request)
 	b := append(make([]byte, 0, 256), algorithm+"\n"...)
-	b = append(b, s.at.UTC().Format(basicTime)...)
+	b = s.at.UTC().AppendFormat(b, basicTime)
 	b = append(b, '\n')
 	b = append(b, s.scope()...)
 	b = append(b, '\n')

@@ -5,6 +5,8 @@ package metric
 import (
 	"context"
 	"net/http"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -36,10 +38,21 @@ var (
 	BudgetWait = counter("budget_wait_seconds_total", "Time that work has waited for memory or CPU time.", "account")
 )
 
+// callSeries caches the series of calls by service, action and result, which Prometheus takes long to look up.
+var callSeries sync.Map // [3]string → func(time.Duration)
+
 // Call counts one of the APIs.
 func Call(service, action, result string, took time.Duration) {
-	requests.WithLabelValues(service, action, result).Inc()
-	requestTime.WithLabelValues(service, action).Observe(took.Seconds())
+	observe, ok := callSeries.Load([3]string{service, action, result})
+	if !ok {
+		count, times := requests.WithLabelValues(service, action, result), requestTime.WithLabelValues(service, action)
+		observe = func(took time.Duration) {
+			count.Inc()
+			times.Observe(took.Seconds())
+		}
+		callSeries.Store([3]string{service, strings.Clone(action), result}, observe) // action is a part of the request
+	}
+	observe.(func(time.Duration))(took)
 }
 
 // What is looked at when Prometheus asks.
