@@ -27,6 +27,10 @@ const (
 
 	lookLong  = 20 * time.Millisecond // for reading all instances that wait: some 1,000 of them
 	lookShare = 10                    // then it takes no more than this part of the time
+
+	// A quick reading is followed by a short rest, so that a burst of commits shares few of them.
+	quickShare = 100
+	quickRest  = 20 * time.Millisecond // at most
 )
 
 // A Control steps all that waits.
@@ -67,6 +71,14 @@ type reported interface {
 type look struct {
 	at   time.Time
 	took time.Duration
+}
+
+// interval returns the least time from the start of this reading to that of the next.
+func (l look) interval() time.Duration {
+	if l.took > lookLong {
+		return lookShare * l.took
+	}
+	return min(quickShare*l.took, quickRest)
 }
 
 // Options are what a Control works with.
@@ -119,7 +131,7 @@ func (c *Control) once(ctx context.Context) error {
 // many wait that to read them takes long, it does so now and then only: a pass
 // follows each commit, and must not become slower with each launch.
 func (c *Control) stepWaiting(ctx context.Context) error {
-	if rest := lookShare*c.look.took - time.Since(c.look.at); c.look.took > lookLong && rest > 0 {
+	if rest := c.look.interval() - time.Since(c.look.at); rest > 0 {
 		c.alarm.Reset(rest) // this pass may be for the last commit of a burst
 		return nil
 	}
