@@ -23,7 +23,7 @@ const (
 	maxHeadroom  = 192 << 20
 	minGCPercent = 25
 
-	busyRate = 8 << 20 // bytes allocated a second, from which a process is busy
+	busyRate = 2 << 20 // bytes allocated a second, from which a process is busy
 	gcPeriod = time.Second
 	idleTime = 5 * time.Second // below busyRate, after which a process is idle again
 )
