@@ -71,9 +71,23 @@ func (r *run) addNode(n *cloud.Node) {
 	}
 }
 
+// A writtenInstance is the last instance that a tenant has stored. Its node need not read it, unless any instance has
+// been written since.
+type writtenInstance struct {
+	*cloud.Instance
+	rev uint64
+}
+
+func (r *run) noteWritten(i *cloud.Instance) {
+	r.written = writtenInstance{i, r.db.RevOf(ec2.KindInstance)}
+}
+
 func (r *run) instanceChanged(ctx context.Context, c store.Change) error {
 	if c.Is == string(cloud.Terminated) { // which saves reading it
 		return r.follow(ctx, &cloud.Instance{ID: c.ID, State: cloud.Terminated})
+	}
+	if w := &r.written; w.Instance != nil && w.ID == c.ID && w.rev == r.db.RevOf(ec2.KindInstance) {
+		return r.follow(ctx, w.Instance)
 	}
 	var i cloud.Instance
 	var found bool

@@ -78,6 +78,11 @@ const (
 
 	// maxTime limits all virtual times, so that their sums fit into a time.Duration.
 	maxTime = 100 * 365 * 24 * time.Hour
+
+	// A run's live heap is a few MiB, so Go would collect garbage many times a second. After ballastAfter requests, a
+	// run holds memory that it never touches. Unlike a higher GOGC, that ends with the run and does not grow with it.
+	ballastSize  = 32 << 20
+	ballastAfter = 1000
 )
 
 // Check returns an error for options that are out of range.
@@ -137,6 +142,8 @@ type run struct {
 	control   *control.Control
 	rescuer   *rescue.Rescuer
 	changes   []store.Change // that the nodes have yet to see
+	written   writtenInstance
+	ballast   []byte // see ballastSize
 
 	arch     string // of the trace's VMs
 	image    string

@@ -16,8 +16,10 @@ import (
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
+	"eucad/store/cloud/place"
 	"eucad/store/module/deletion"
 	"eucad/store/module/ec2"
+	"eucad/store/module/ec2/trim"
 	"eucad/store/schema"
 )
 
@@ -68,7 +70,7 @@ func (r *run) setUp(ctx context.Context) error {
 			return err
 		}
 		if r.opt.Backup == nil {
-			if err := ec2.TrimSchema(ctx, tx, r.opt.Policy); err != nil {
+			if err := trim.Schema(ctx, tx, r.opt.needs()); err != nil {
 				return err
 			}
 		}
@@ -113,6 +115,13 @@ func (r *run) setUp(ctx context.Context) error {
 		}
 	}
 	return errors.Join(r.setUpBatch(ctx), r.scheduleFailures(ctx, nodes))
+}
+
+// needs returns what a run without a backup needs of the schema. Any script may read the guests of a node.
+func (o *Options) needs() trim.Needs {
+	_, script := o.Policy.(*place.Script)
+	return trim.Needs{AccountUse: place.Admits(o.Policy),
+		Nodes: script || place.Consolidates(o.Policy) || len(o.Failures) > 0 || o.Batch.Log != nil}
 }
 
 // addNodes stores the nodes of the options, and returns all nodes by name.
@@ -175,11 +184,11 @@ func (r *run) addImage(ctx context.Context) error {
 	}
 	r.hold(owner)
 	return r.db.Write(ctx, func(tx store.Tx) error {
-		const root = "/dev/sda1"
+		const root, hash = "/dev/sda1", "replay" // with the hash of an imported file, a launch reads no snapshot
 		s := cloud.Snapshot{ID: cloud.NewID("snap"), AccountID: owner.id, State: cloud.SnapshotCompleted, SizeGiB: 1,
-			SizeBytes: 1 << 30, Created: tx.Now()}
+			SizeBytes: 1 << 30, Hash: hash, Created: tx.Now()}
 		m := cloud.Image{AccountID: owner.id, Name: "replay", Type: "machine", Arch: r.arch, State: "available",
-			RootDevice: root, SizeBytes: s.SizeBytes, Public: true, Mappings: []cloud.ImageMapping{
+			RootDevice: root, Hash: hash, SizeBytes: s.SizeBytes, Public: true, Mappings: []cloud.ImageMapping{
 				{Device: root, SnapshotID: s.ID, SizeGiB: s.SizeGiB, DeleteOnTermination: true, VolumeType: "gp3"}}}
 		err := errors.Join(ec2.Snapshots.Put(ctx, tx, s), ec2.AddImage(ctx, tx, &m))
 		r.image = m.ID

@@ -19,6 +19,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
 	"eucad/store/module/ec2"
+	"eucad/store/module/ec2/trim"
 )
 
 const (
@@ -48,7 +49,10 @@ func (r *run) request(ctx context.Context, t trace.VM) error {
 		return err
 	}
 	r.hold(v.account)
-	if r.arrivals++; r.measures(v.arrival) {
+	if r.arrivals++; r.arrivals == ballastAfter {
+		r.ballast = make([]byte, ballastSize)
+	}
+	if r.measures(v.arrival) {
 		if r.result.Requests++; v.spot {
 			r.result.SpotRequests++
 		}
@@ -74,7 +78,7 @@ func (r *run) launch(ctx context.Context, v *vm) error {
 	if err != nil {
 		return err
 	}
-	var i cloud.Instance
+	var i *cloud.Instance
 	var price ec2.SpotPrice
 	asTenant := service.As(ctx, v.account.id, authz.NewCaller(&authz.Identity{Account: v.account.id}, "ec2", nil))
 	err = r.db.Write(asTenant, func(tx store.Tx) error {
@@ -87,7 +91,7 @@ func (r *run) launch(ctx context.Context, v *vm) error {
 		if err != nil {
 			return err
 		}
-		if i = launched[0]; v.spot {
+		if i = &launched[0]; v.spot {
 			price, err = ec2.CurrentSpotPrice(ctx, tx.Rx, i.Type, i.Zone)
 		}
 		return err
@@ -97,6 +101,7 @@ func (r *run) launch(ctx context.Context, v *vm) error {
 	case err == nil:
 		v.id, v.requestID = i.ID, i.Spot.RequestID
 		r.vms[v.id] = v
+		r.noteWritten(i)
 		if v.spot && r.measures(v.arrival) {
 			r.meter.spotPrices, r.meter.spotLaunches = r.meter.spotPrices+price.Price, r.meter.spotLaunches+1
 		}
@@ -156,13 +161,15 @@ func (r *run) input(ctx context.Context, v *vm) (*wire.RunInstancesInput, error)
 
 // terminate does what TerminateInstances does for v.
 func (r *run) terminate(ctx context.Context, v *vm) error {
-	return r.db.Write(ctx, func(tx store.Tx) error {
-		i, err := ec2.Instances.Get(ctx, tx, v.account.id, v.id)
-		if err != nil {
+	var i cloud.Instance
+	err := r.db.Write(ctx, func(tx store.Tx) (err error) {
+		if i, err = ec2.Instances.Get(ctx, tx, v.account.id, v.id); err != nil {
 			return err
 		}
 		return ec2.EndInstance(ctx, tx, &i, new(cloud.UserInitiated))
 	})
+	r.noteWritten(&i)
+	return err
 }
 
 // purge deletes the rows of a terminated VM of the trace at once. A live cloud lists them for some hours.
@@ -240,7 +247,7 @@ func (r *run) release(ctx context.Context, a *account) error {
 	if r.idle <= r.maxIdle {
 		return nil
 	}
-	if err := r.db.Write(ctx, func(tx store.Tx) error { return ec2.IndexAccounts(ctx, tx) }); err != nil {
+	if err := r.db.Write(ctx, func(tx store.Tx) error { return trim.IndexAccounts(ctx, tx) }); err != nil {
 		return err
 	}
 	r.idle = 0

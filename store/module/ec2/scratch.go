@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -36,61 +35,4 @@ func copyFleet(ctx context.Context, tx store.Tx) (place.Fleet, error) {
 		f[n].Turn = 0
 	}
 	return f, err
-}
-
-// accountIndexed are the tables with a row for each instance. A replay reads them by account only to delete one.
-var accountIndexed = []store.Kind{KindInstance, KindInterface, KindVolume, KindSpotRequest}
-
-// Indexes and triggers that TrimSchema drops.
-const (
-	unusedIndexes = `instance_reservation instance_gone instance_placement_group spot_request_due
-		volume_hash volume_ending volume_at_work volume_snapshot volume_impaired volume_bin_due volume_bin_account
-		volume_move_rank`
-	unusedTriggers = `slot_instance_new slot_instance_old slot_instance_change instance_use_next_new
-		volume_use_new volume_use_old volume_use_move interface_old interface_old_prefixes`
-
-	// releaseAddress replaces interface_old, which builds temporary tables for the lists in the row.
-	releaseAddress = `CREATE TRIGGER interface_old AFTER DELETE ON interface BEGIN
-		DELETE FROM private_address
-			WHERE vpc_id = OLD.vpc_id AND subnet_id = OLD.subnet_id AND ip = OLD.body ->> '$.PrivateIP';
-		DELETE FROM interface_group WHERE group_id = OLD.body ->> '$.Groups[0]' AND interface_id = OLD.id;
-		END`
-)
-
-// TrimSchema drops the indexes and triggers that the VMs of a trace do not need, and that would take a large part of
-// their time. It is for an empty scratch store, whose accounts have no quotas and whose instances each get one network
-// volume, one address and one security group. The use of quotas is counted only if p reads it.
-//
-// Call IndexAccounts before an account is deleted.
-func TrimSchema(ctx context.Context, tx store.Tx, p place.Policy) error {
-	triggers, err := tx.Column(ctx, `SELECT name FROM sqlite_schema
-		WHERE type = 'trigger' AND name GLOB 'use_*' AND NOT (? AND tbl_name NOT IN ('volume', 'interface'))`,
-		place.Admits(p))
-	var statements []string
-	for _, name := range append(triggers, strings.Fields(unusedTriggers)...) {
-		statements = append(statements, "DROP TRIGGER "+name)
-	}
-	for name := range strings.FieldsSeq(unusedIndexes) {
-		statements = append(statements, "DROP INDEX "+name)
-	}
-	for _, table := range accountIndexed {
-		statements = append(statements, fmt.Sprintf("DROP INDEX %s_account", table))
-	}
-	for _, s := range append(statements, releaseAddress) {
-		if err == nil {
-			err = tx.Exec(ctx, s)
-		}
-	}
-	return err
-}
-
-// IndexAccounts restores the indexes by account, if TrimSchema has dropped them.
-func IndexAccounts(ctx context.Context, tx store.Tx) error {
-	for _, table := range accountIndexed {
-		err := tx.Exec(ctx, fmt.Sprintf(`CREATE INDEX IF NOT EXISTS %s_account ON %[1]s (account_id, id)`, table))
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
