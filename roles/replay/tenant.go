@@ -49,7 +49,7 @@ func (r *run) request(ctx context.Context, t trace.VM) error {
 		return err
 	}
 	r.hold(v.account)
-	if r.arrivals++; r.arrivals == ballastAfter {
+	if r.arrivals++; r.arrivals >= ballastAfter && r.ballast == nil {
 		r.ballast = make([]byte, ballastSize)
 	}
 	if r.measures(v.arrival) {

@@ -29,7 +29,7 @@ var rules = []struct{ pkg, may, why string }{
 	{leaves, "store/cloud", "nearly everything imports them"},
 	{"store$", engine, "the engine knows no service"},
 	{"store/(traffic|object|block)", "OWN|store/(sql|cloud)", "they keep data outside the store"},
-	{"store/module/ec2", engine + "|store/module/(outbox|events|deletion|rbin)",
+	{"store/module/ec2", "OWN|" + engine + "|store/module/(outbox|events|deletion|rbin)",
 		"others build on EC2, which only emits events and asks how long to keep deleted data"},
 	{"store/module/(autoscaling|dlm|route53)", engine + "|store/module/ec2", "their rows refer to EC2's"},
 	{"store/module/elb", engine + "|store/module/(ec2|acm|iam|route53)", "a balancer has interfaces and certificates"},

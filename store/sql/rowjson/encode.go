@@ -150,10 +150,10 @@ func encodePointer(elem encoder) encoder {
 	}
 }
 
-// A sliceHeader is the layout of any slice.
+// A sliceHeader is the start of any slice.
 type sliceHeader struct {
-	data     unsafe.Pointer
-	len, cap int
+	data unsafe.Pointer
+	len  int
 }
 
 func encodeSlice(elem encoder, size uintptr) encoder {
