@@ -45,7 +45,8 @@ func TestPackages(t *testing.T) {
 	tier.Require(t, tier.Install)
 	needs(t)
 	dir := libvirttest.Dir(t)
-	inDir(t, dir, `../package $0/a; (umask 077; TZ=Asia/Tokyo ../package $0/b); diff -r $0/a $0/b
+	inDir(t, dir, `export EUCAD_PGO=off # which would compile everything once more
+		../package $0/a; (umask 077; TZ=Asia/Tokyo ../package $0/b); diff -r $0/a $0/b
 		grep -q modernc.org/sqlite $0/a/*.json
 		for p in $0/a/*.rpm; do rpm --dbpath $0/rpm -K $p; rpm --dbpath $0/rpm -qcp $p | grep /etc/eucad/eucad.conf; done`)
 	inDir(t, dir, `cd $0/a; sha256sum -c SHA256SUMS; diff <(ls eucad* | sort) <(cut -c67- SHA256SUMS | sort)`)
