@@ -1,6 +1,7 @@
 package libvirt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -138,12 +139,15 @@ func (d *Driver) attachDisk(ctx context.Context, m hyper.Machine, disk hyper.Dis
 		return fmt.Errorf("%w: %s is a local file, which cannot be attached to a running machine", hyper.ErrInvalid,
 			disk.ID)
 	}
-	have, err := d.devices(ctx, dom)
+	have, err := d.definition(ctx, dom)
 	if err != nil {
 		return err
 	}
 	x := qemuDisk(m, disk)
-	x.Address = portAfterRoot(have)
+	x.Address = portAfterRoot(cmp.Or(have.Devices, &libvirtxml.DomainDeviceList{}))
+	if have.IOThreads == 0 { // started by eucad 0.11.0
+		x.Driver.IOThread = nil
+	}
 	xml, err := x.Marshal()
 	if err != nil {
 		return err

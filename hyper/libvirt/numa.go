@@ -200,7 +200,8 @@ func (d *Driver) endAllocation(ctx context.Context, id string) {
 }
 
 func setAffinity(x *libvirtxml.Domain, f numa.Affinity) {
-	x.CPUTune = &libvirtxml.DomainCPUTune{EmulatorPin: &libvirtxml.DomainCPUTuneEmulatorPin{CPUSet: f.Emulator.String()}}
+	x.CPUTune = &libvirtxml.DomainCPUTune{EmulatorPin: &libvirtxml.DomainCPUTuneEmulatorPin{CPUSet: f.Emulator.String()},
+		IOThreadPin: pinIOThread(f.Emulator)}
 	for i, cpus := range f.VCPUs {
 		x.CPUTune.VCPUPin = append(x.CPUTune.VCPUPin, libvirtxml.DomainCPUTuneVCPUPin{VCPU: uint(i), CPUSet: cpus.String()})
 	}
@@ -264,7 +265,7 @@ func (d *Driver) repin(ctx context.Context, dom golibvirt.Domain, f numa.Affinit
 				return err
 			}
 		}
-		return l.DomainPinEmulator(dom, f.Emulator.Bitmap(), golibvirt.DomainAffectLive)
+		return repinQEMU(l, dom, f.Emulator)
 	})
 	if err != nil && !isCode(err, golibvirt.ErrNoDomain) {
 		return fmt.Errorf("move %s to the CPUs %s: %w", dom.Name, f.Emulator, err)

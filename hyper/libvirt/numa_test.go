@@ -198,17 +198,25 @@ func (r cpuRig) cells(t *testing.T) {
 	check(r.from, "after hibernation")
 }
 
-// wantCPUs checks where the kernel runs a machine's first vCPU.
+// wantCPUs checks where the kernel runs a machine's first vCPU, and its I/O thread.
 func (r cpuRig) wantCPUs(t *testing.T, d *Driver, m hyper.Machine, want string) {
 	t.Helper()
 	var cpus []struct {
 		Thread int `json:"thread-id"`
 	}
 	noError(t, d.monitor(t.Context(), domainOf(t, d, m), "query-cpus-fast", nil, &cpus))
-	status, err := os.ReadFile(fmt.Sprintf("%s/proc/%d/status", r.daemon.Root(), cpus[0].Thread))
-	noError(t, err)
-	if got := regexp.MustCompile(`Cpus_allowed_list:\s*(\S+)`).FindSubmatch(status)[1]; string(got) != want {
+	status := func(thread any, field string) string {
+		text, err := os.ReadFile(fmt.Sprintf("%s/proc/%v/status", r.daemon.Root(), thread))
+		noError(t, err)
+		return string(regexp.MustCompile(field + `:\s*(\S+)`).FindSubmatch(text)[1])
+	}
+	const allowed = "Cpus_allowed_list"
+	if got := status(cpus[0].Thread, allowed); got != want {
 		t.Errorf("the guest runs on the CPUs %s, want %s", got, want)
+	}
+	noError(t, d.monitor(t.Context(), domainOf(t, d, m), "query-iothreads", nil, &cpus))
+	if got, want := status(cpus[0].Thread, allowed), status(status(cpus[0].Thread, "Tgid"), allowed); got != want {
+		t.Errorf("the I/O thread runs on the CPUs %s, and QEMU's main thread on %s", got, want)
 	}
 }
 

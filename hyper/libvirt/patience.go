@@ -197,7 +197,9 @@ func (d *Driver) setDrive(ctx context.Context, dom golibvirt.Domain, disk hyper.
 	if disk.Drive == hyper.Virtio {
 		device += "/virtio-backend"
 	}
-	return d.monitor(ctx, dom, "qom-set", map[string]any{"path": device, "property": "drive", "value": node}, nil)
+	return d.inDeviceThread(ctx, dom, node, func() error {
+		return d.monitor(ctx, dom, "qom-set", map[string]any{"path": device, "property": "drive", "value": node}, nil)
+	})
 }
 
 // monitor has QEMU do what libvirt has no word for.

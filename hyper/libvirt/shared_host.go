@@ -49,7 +49,7 @@ func (d *machines) ConfineRunning(ctx context.Context) error {
 			if err != nil || OnXen() {
 				return err
 			}
-			return l.DomainPinEmulator(dom, d.cpus.Bitmap(), golibvirt.DomainAffectLive)
+			return repinQEMU(l, dom, d.cpus)
 		})
 		if err != nil && !isCode(err, golibvirt.ErrNoDomain) {
 			errs = append(errs, fmt.Errorf("move %s to the CPUs %s: %w", id, d.cpus, err))

@@ -43,7 +43,7 @@ func group(x *libvirtxml.Domain, m hyper.Machine) {
 		GlobalQuota:  &libvirtxml.DomainCPUTuneQuota{Value: cpuPeriod * int64(m.CPUs+1)},
 	}
 	if pins != nil {
-		x.CPUTune.VCPUPin, x.CPUTune.EmulatorPin = pins.VCPUPin, pins.EmulatorPin
+		x.CPUTune.VCPUPin, x.CPUTune.EmulatorPin, x.CPUTune.IOThreadPin = pins.VCPUPin, pins.EmulatorPin, pins.IOThreadPin
 	}
 	if m.Shares.CPU > 0 {
 		x.CPUTune.Shares = &libvirtxml.DomainCPUTuneShares{Value: uint(weightOf(m.Shares))}

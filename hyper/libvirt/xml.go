@@ -38,6 +38,8 @@ func qemuDomain(kind string, m hyper.Machine, dir string) *libvirtxml.Domain {
 		Clock:    &libvirtxml.DomainClock{Offset: "utc"},
 		PM:       &libvirtxml.DomainPM{SuspendToMem: off, SuspendToDisk: off},
 
+		IOThreads: ioThread,
+
 		OnPoweroff: "destroy", OnReboot: "restart", OnCrash: "destroy",
 
 		Devices: &libvirtxml.DomainDeviceList{
@@ -118,7 +120,7 @@ func qemuDisks(m hyper.Machine) (out []libvirtxml.DomainDisk) {
 func qemuDisk(m hyper.Machine, d hyper.Disk) libvirtxml.DomainDisk {
 	x := libvirtxml.DomainDisk{
 		Device: "disk",
-		Driver: &libvirtxml.DomainDiskDriver{Name: "qemu", Type: d.Format, Discard: "unmap"},
+		Driver: &libvirtxml.DomainDiskDriver{Name: "qemu", Type: d.Format, Discard: "unmap", IOThread: ioThreadOf(d)},
 		Source: &libvirtxml.DomainDiskSource{File: &libvirtxml.DomainDiskSourceFile{File: d.Path}},
 		Target: &libvirtxml.DomainDiskTarget{Dev: d.Target, Bus: "virtio"},
 		Serial: serialOf(d.ID),

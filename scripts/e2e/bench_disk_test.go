@@ -17,7 +17,7 @@ import (
 // on the volume's host, and then on another one. There it also has a file of the volume's host, which its QEMU reads
 // from qemu-nbd over TLS. speedtest.Compare describes the metrics.
 //
-// Each disk has one queue per guest CPU, and no I/O thread.
+// Each disk has one queue per guest CPU. Only the volume has an I/O thread: libvirt gives none to a disk by default.
 func BenchmarkGuestDisk(b *testing.B) {
 	l := newLab(b, "pair")
 	h := l.front("first")
