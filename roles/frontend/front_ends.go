@@ -19,8 +19,9 @@ import (
 
 // A Group is the front ends that share a database; see roles/frontend/lead.
 type Group interface {
-	// Leads reports whether this front end is certain that no other has taken over.
-	Leads() bool
+	// AwaitLease reports whether this front end is certain that no other has taken over. If a heartbeat is late, it waits
+	// until one succeeds, or until the term or ctx ends.
+	AwaitLease(ctx context.Context) bool
 
 	// Members returns the registered front ends, by name.
 	Members() []admin.FrontEnd
@@ -195,7 +196,7 @@ func (f *FrontEnd) whileLeading(h http.Handler) http.Handler {
 		return h
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !f.opt.Group.Leads() {
+		if !f.opt.Group.AwaitLease(r.Context()) {
 			panic(http.ErrAbortHandler) // the caller then does what it does when the leader is gone
 		}
 		h.ServeHTTP(w, r)

@@ -98,6 +98,32 @@ func TestCrashWithLongLease(t *testing.T) {
 	}
 }
 
+// The calls of hosts, and those to guests' endpoints, wait for a late heartbeat instead of losing their connections.
+func TestAwaitLease(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		a := c.host("a")
+		term := a.serving()
+		a.awaitBeat()
+		a.latency.Store(int64(shortLeaseTime))
+		for end := time.Now().Add(leaseTime); term.Leads(); time.Sleep(time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatal("the short lease does not lapse")
+			}
+		}
+		a.latency.Store(0)
+		if !term.AwaitLease(t.Context()) {
+			t.Fatal("a late heartbeat refuses requests")
+		}
+		a.cut()
+		time.Sleep(shortLeaseTime)
+		if term.AwaitLease(t.Context()) {
+			t.Error("a leader that is cut off admits requests")
+		}
+	})
+}
+
 // The real dialer must let hasCrashed tell a refusal from other errors.
 func TestDialReportsRefusal(t *testing.T) {
 	t.Parallel()

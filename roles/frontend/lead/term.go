@@ -90,6 +90,17 @@ func (t *term) Leads() bool {
 	return now.Sub(l.sent) < limit && now.Round(0).Sub(l.sent.Round(0)) < limit && t.Context().Err() == nil
 }
 
+// AwaitLease implements frontend.Group.
+func (t *term) AwaitLease(ctx context.Context) bool {
+	for !t.Leads() {
+		if ctx.Err() != nil || t.Context().Err() != nil {
+			return false
+		}
+		sleep(ctx, retryEvery, t.Context().Done())
+	}
+	return true
+}
+
 func (t *term) hasResigned() bool {
 	select {
 	case <-t.resigned:
