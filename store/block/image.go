@@ -158,7 +158,7 @@ func (m *image) link() (*link, error) {
 	for len(m.idle) > 0 {
 		l := m.idle[len(m.idle)-1]
 		m.idle = m.idle[:len(m.idle)-1]
-		if !l.daemon.ended() {
+		if !l.daemon.ended() && !l.spoiled {
 			m.useMu.Unlock()
 			return l, nil
 		}

@@ -13,6 +13,8 @@ type client struct {
 	conn net.Conn
 	size int64
 	next uint64
+
+	spoiled bool // a part of a reply is unread
 }
 
 // connect agrees with a server on the volume name.

@@ -96,7 +96,7 @@ func (d section) splice(_ context.Context, m *splice.Message, off int64, n int) 
 			return err
 		}
 		if failed = m.AddSocket(splice.Socket(c.conn), n); failed != nil { // m cannot take the request again
-			c.conn.Close()
+			c.spoiled = true
 		}
 		return nil
 	})
