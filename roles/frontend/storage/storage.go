@@ -102,7 +102,8 @@ func (k *Keeper) Run(ctx context.Context) error {
 	defer k.running.Wait()
 	k.running.Go(func() { k.watch.Run(ctx) })
 	k.running.Go(func() { k.moves.Run(ctx) })
-	own := k.db.Watch(ec2.KindVolume, ec2.KindSnapshot, ec2.KindImage, ec2.KindRootReplacement, ec2.KindTransfer)
+	own := k.db.Watch(ec2.KindVolume, ec2.KindSnapshot, ec2.KindImage, ec2.KindRootReplacement, ec2.KindTransfer,
+		store.KindAccount)
 	return k.pass.RunOn(ctx, func() <-chan struct{} {
 		if k.idle {
 			return own
