@@ -15,8 +15,8 @@ const maxPipes = 4
 
 var errTooLarge = errors.New("the message does not fit in its pipes")
 
-// A Message is a sequence of bytes in the kernel, of somewhat less than 4 MiB at most. The zero value is empty. After an
-// error it can only be released.
+// A Message is a sequence of bytes in the kernel, of somewhat less than 4 MiB at most. The zero value is empty. After
+// an error it can only be released.
 //
 // The pages of a file show later writes until the receiver has read them.
 type Message struct{ pipes []pipe }

@@ -2,8 +2,8 @@
 //
 //	DEVICE read|write BYTES DEPTH COUNT
 //
-// makes COUNT requests of BYTES each, DEPTH at once, in the first 128 MiB of DEVICE: small ones anywhere, large ones one
-// after the other. It prints their seconds.
+// makes COUNT requests of BYTES each, DEPTH at once, in the first 128 MiB of DEVICE: small ones anywhere, large ones
+// one after the other. It prints their seconds.
 //
 // Like fio, it uses Linux's asynchronous I/O from one thread. With a goroutine for each request, an emulated guest
 // spends two cores in Go's scheduler, and that is what gets measured.
