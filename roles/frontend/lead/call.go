@@ -102,7 +102,7 @@ type response struct {
 
 // begin completes the header. It replaces an internal error that is due to the database with a retryable one.
 func (w *response) begin(status int) {
-	if w.begun {
+	if w.begun || status == http.StatusContinue {
 		return
 	}
 	w.begun = true

@@ -177,6 +177,8 @@ func (x *exchange) send(deadline stale.Time) (*http.Response, error) {
 			started = true
 			http.NewResponseController(x.w).EnableFullDuplex()
 			x.upload.Go(x.sendBody)
+		} else if x.r.ContentLength == 0 && expectsContinue(x.r) { // net/http sends it only when a body is read
+			x.w.WriteHeader(http.StatusContinue)
 		}
 	}
 }

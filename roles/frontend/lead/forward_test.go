@@ -14,6 +14,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/cookiejar"
+	"net/http/httptrace"
+	"net/textproto"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -192,6 +194,7 @@ func (s *site) checkS3(v *server) {
 		s.expect(v.s3("PUT", path, content, "X-Amz-Meta-Colour", "red", "Expect", expect), 200, "")
 		s.expect(v.s3("PUT", "/nowhere/key", content[:2*maxBuffered], "Expect", expect), 404, "NoSuchBucket")
 	}
+	s.checkEmptyUploadContinues(v)
 	r, err := http.NewRequest("GET", v.url+path, nil)
 	s.must(err)
 	r.Header.Set(originHeader, origin{service: adminService, source: "192.0.2.1:1"}.String()) // it is ignored
@@ -279,4 +282,21 @@ func FuzzOrigin(f *testing.F) {
 		peekHeader(bufio.NewReader(strings.NewReader(text)))
 		splitHeader(text)
 	})
+}
+
+// Without 100 Continue, botocore hangs at its next request on the connection.
+func (s *site) checkEmptyUploadContinues(v *server) {
+	var interim atomic.Int32
+	trace := &httptrace.ClientTrace{Got1xxResponse: func(status int, _ textproto.MIMEHeader) error {
+		interim.Add(int32(status))
+		return nil
+	}}
+	ctx := httptrace.WithClientTrace(s.t.Context(), trace)
+	r, err := http.NewRequestWithContext(ctx, "PUT", v.url+"/bucket/empty", nil)
+	s.must(err)
+	r.Header.Set("Expect", "100-continue")
+	sigv4test.Sign(r, "UNSIGNED-PAYLOAD", s.keyID, s.secret)
+	if s.expect(v.do(r, nil), 200, ""); interim.Load() != http.StatusContinue {
+		s.t.Error("an empty upload did not get one 100 Continue")
+	}
 }
