@@ -23,7 +23,7 @@ func TestSideHash(t *testing.T) {
 			for chunk := range slices.Chunk(data[:size], step) {
 				h.write(buf[:copy(buf, chunk)]) // the caller reuses its buffer
 			}
-			if !bytes.Equal(h.sum(), want[:]) || !bytes.Equal(h.sum(), want[:]) {
+			if first, again := h.sum(), h.sum(); !bytes.Equal(first, want[:]) || !bytes.Equal(again, want[:]) {
 				t.Errorf("%d bytes in steps of %d have the wrong MD5", size, step)
 			}
 		}
