@@ -46,8 +46,8 @@ func repinQEMU(l *golibvirt.Libvirt, dom golibvirt.Domain, cpus cpulist.List) er
 	return err
 }
 
-// inDeviceThread repeats use, which gives a block node to a device, until the node is in the device's thread. QEMU moves
-// a device between the I/O thread and the main loop whenever the guest starts or resets it.
+// inDeviceThread repeats use, which gives a block node to a device, until the node is in the device's thread. QEMU
+// moves a device between the I/O thread and the main loop whenever the guest starts or resets it.
 func (d *Driver) inDeviceThread(ctx context.Context, dom golibvirt.Domain, node string, use func() error) error {
 	err := use()
 	for _, thread := range []any{ioThreadName, nil} {
