@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,8 +35,12 @@ type maintainedCloud struct {
 	nodes       []string
 }
 
+var maintainedClouds atomic.Uint32
+
 func newMaintainedCloud(t *testing.T) *maintainedCloud {
-	c := &maintainedCloud{simCloud: newCloud(t, "--sim-nodes", "3", "--peer-listen", "127.0.0.1:0"), site: t.TempDir()}
+	// Gossip needs the next two ports. After an ephemeral one, any connection on the machine could have them.
+	peers := fmt.Sprintf("127.%d.%d.%d:8774", 224+os.Getpid()%31, os.Getpid()/31%256, maintainedClouds.Add(1)%256)
+	c := &maintainedCloud{simCloud: newCloud(t, "--sim-nodes", "3", "--peer-listen", peers), site: t.TempDir()}
 	c.write("ssh", simulatedSSH)
 	for _, n := range c.list() {
 		c.nodes = append(c.nodes, n.Name)

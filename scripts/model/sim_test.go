@@ -23,7 +23,8 @@ func simShell(t *testing.T, script string) *exec.Cmd {
 		t.Fatal(err)
 	}
 	cmd := exec.Command("bash", "-c", script)
-	cmd.Dir, cmd.Env = t.TempDir(), []string{"PATH=/usr/bin:/bin", "eucad=" + binary, "TMPDIR=" + tmp}
+	cmd.Dir, cmd.Env = t.TempDir(), []string{"PATH=/usr/bin:/bin", "eucad=" + binary, "TMPDIR=" + tmp,
+		"peers=" + nextSubnet() + "1:18774"} // gossip needs the next two ports, which port 0 would not reserve
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // without the developer's terminal
 	t.Cleanup(func() {
 		if cmd.Process != nil {
@@ -69,7 +70,7 @@ func TestSimCommand(t *testing.T) {
 		{"doctor", `"$eucad" sim -- "$eucad" doctor | grep -E 'root|QEMU|libvirt|eucad runs'`,
 			`^eucad sim: [^\n]*\nok +eucad runs[^\n]*\n$`, 0},
 		{"a real cloud's store", `"$eucad" --dir state sim -- true
-			"$eucad" --role frontend --dir real --region us-east-1 --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 2>log &
+			"$eucad" --role frontend --dir real --region us-east-1 --listen 127.0.0.1:0 --peer-listen $peers 2>log &
 			"$eucad" credentials --dir real --wait 2m >log; kill $!; wait
 			"$eucad" restore --dir state --key real/backup.key "$("$eucad" backup --dir real | tail -n 1)" >log
 			touch real/simulator; sha256sum */eucad.db >sums
@@ -77,7 +78,7 @@ func TestSimCommand(t *testing.T) {
 			`real holds a cloud that.*state holds a cloud that`, 0},
 		{"other commands refuse the keys", `"$eucad" --dir state sim -- true
 			"$eucad" --role frontend --dir state --listen 127.0.0.1:0
-			rm state/simulator; "$eucad" --role frontend --dir state --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 2>log &
+			rm state/simulator; "$eucad" --role frontend --dir state --listen 127.0.0.1:0 --peer-listen $peers 2>log &
 			eval "$("$eucad" credentials --dir state --wait 2m --env)"
 			curl -s "${AWS_ENDPOINT_URL}_eucad/health"
 			for keys in test:test "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"; do
