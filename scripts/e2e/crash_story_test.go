@@ -236,7 +236,7 @@ func (s *story) begin() []operation {
 		{name: "delete the image", done: s.says(made, "<imagesSet/>"), do: s.ends(made, "imageId",
 			"Action=DeregisterImage&DeleteAssociatedSnapshots=true&ImageId=")},
 		{name: "start", done: s.is("running"), do: s.asks(ofInstance("Action=StartInstances&InstanceId.1=%s"))},
-		{name: "reboot", idle: true, done: s.booted, do: func() error {
+		{name: "reboot", idle: true, cuts: true, done: s.booted, do: func() error {
 			if s.boot == 0 {
 				s.boot = s.bootNow()
 			}
