@@ -70,6 +70,7 @@ func (h *Head) Open() http.Handler { return h.relay.Open() }
 func (h *Head) Handler(own http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /frontend"+plan.ImagePath+"{hash}", h.image)
+	mux.Handle("POST /frontend"+plan.LeasePath, &peer.Coalescer{Relay: h.relay, Path: plan.LeasesPath})
 	mux.Handle("/frontend/", h.relay)
 	mux.Handle("/node/", h.relay)
 	mux.Handle("POST "+plan.GrantPath, peer.Handle(h.grant))

@@ -139,6 +139,7 @@ func (p *peers) handler() http.Handler {
 	mux.HandleFunc("POST "+plan.DNSPath, peer.Handle(p.dns))
 	mux.HandleFunc("POST "+plan.HelloPath, peer.Handle(p.hello))
 	mux.HandleFunc("POST "+plan.LeasePath, peer.Handle(p.lease))
+	mux.Handle("POST "+plan.LeasesPath, p.creds.HandleCoalesced(func(node peer.Identity) { p.f.Rescuer.Renew(node.Name) }))
 	mux.HandleFunc("POST "+plan.GrantPath, peer.Handle(p.grant))
 	mux.HandleFunc("POST "+plan.ConfirmPath, peer.Handle(p.confirm))
 	mux.HandleFunc("GET "+plan.ImagePath+"{hash}", p.image)

@@ -85,6 +85,7 @@ const (
 	ReportPath = "/report"
 	HelloPath  = "/hello"
 	LeasePath  = "/lease"
+	LeasesPath = "/leases" // LeasePath for several nodes of a head: see peer.Coalescer
 
 	WelcomePath = "/welcome"
 	ImagePath   = "/image/"  // and a content hash
