@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -63,7 +64,10 @@ func compile(t reflect.Type, outer []reflect.Type) decoder {
 		}
 		return nullable(sliceOf(t, compile(t.Elem(), outer)))
 	case reflect.Map:
-		return nullable(unsupported)
+		if t.Key() != reflect.TypeFor[string]() {
+			return nullable(unsupported)
+		}
+		return nullable(mapOf(t, compile(t.Elem(), outer)))
 	case reflect.Struct:
 		if fields, ok := appendFields(nil, t, 0); ok {
 			return structOf(fields, outer)
@@ -76,7 +80,7 @@ func compile(t reflect.Type, outer []reflect.Type) decoder {
 }
 
 var scalarDecoders = map[reflect.Kind]decoder{
-	reflect.Bool: decodeBool, reflect.String: decodeString,
+	reflect.Bool: decodeBool, reflect.String: decodeString, reflect.Float64: decodeFloat,
 	reflect.Int: decodeInt[int], reflect.Int8: decodeInt[int8], reflect.Int16: decodeInt[int16],
 	reflect.Int32: decodeInt[int32], reflect.Int64: decodeInt[int64],
 	reflect.Uint: decodeUint[uint], reflect.Uint8: decodeUint[uint8], reflect.Uint16: decodeUint[uint16],
@@ -131,6 +135,36 @@ func sliceOf(t reflect.Type, elem decoder) decoder {
 			}
 			if data, more = cut(data, ","); !more {
 				return cut(data, "]")
+			}
+		}
+		return nil, false
+	}
+}
+
+func mapOf(t reflect.Type, elem decoder) decoder {
+	return func(data []byte, p unsafe.Pointer) ([]byte, bool) {
+		m := reflect.MakeMap(t)
+		reflect.NewAt(t, p).Elem().Set(m)
+		if rest, ok := cut(data, "{}"); ok {
+			return rest, true
+		}
+		key, value := reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
+		data, more := cut(data, "{")
+		for more {
+			var ok bool
+			if data, ok = decodeString(data, unsafe.Pointer(key.UnsafeAddr())); !ok {
+				break
+			}
+			if data, ok = cut(data, ":"); !ok {
+				break
+			}
+			value.SetZero()
+			if data, ok = elem(data, unsafe.Pointer(value.UnsafeAddr())); !ok {
+				break
+			}
+			m.SetMapIndex(key, value)
+			if data, more = cut(data, ","); !more {
+				return cut(data, "}")
 			}
 		}
 		return nil, false
@@ -212,6 +246,19 @@ func decodeUint[N uint | uint8 | uint16 | uint32 | uint64](data []byte, p unsafe
 	n, rest, ok := digits(data)
 	*(*N)(p) = N(n)
 	return rest, ok && int64(N(n)) == n
+}
+
+// decodeFloat takes numbers without an exponent.
+func decodeFloat(data []byte, p unsafe.Pointer) ([]byte, bool) {
+	unsigned, _ := cut(data, "-")
+	_, rest, ok := digits(unsigned)
+	if fraction, has := cut(rest, "."); has {
+		_, rest, _ = digits(fraction) // any number of them, and leading zeros
+		ok = ok && len(rest) < len(fraction)
+	}
+	f, err := strconv.ParseFloat(string(data[:len(data)-len(rest)]), 64)
+	*(*float64)(p) = f
+	return rest, ok && err == nil
 }
 
 // plainString returns the length, with its quotes, of a string of printable ASCII that has no escapes.

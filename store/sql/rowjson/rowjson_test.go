@@ -32,6 +32,8 @@ type sample struct {
 	Hidden string `json:"-"`
 	Embedded
 	Map      map[string]int
+	Maps     map[string]map[string]*Embedded
+	ByNumber map[int]string
 	Float    float64
 	Number   json.Number
 	Raw      json.RawMessage
@@ -45,9 +47,9 @@ type sample struct {
 	}
 }
 
-// hotRows are the types that every launch decodes.
+// hotRows are the types that every launch decodes, and the shape of the reports of nodes.
 var hotRows = []any{cloud.Instance{}, cloud.Volume{}, cloud.Interface{}, cloud.Address{}, cloud.Event{},
-	cloud.AccessKey{}, cloud.Subnet{}, usage.Event{}}
+	cloud.AccessKey{}, cloud.Subnet{}, usage.Event{}, struct{ Reports map[string]*[]float64 }{}}
 
 // fill sets every field, so that none is omitted.
 func fill(v reflect.Value) {
@@ -68,6 +70,14 @@ func fill(v reflect.Value) {
 			v.SetInt(-12)
 		case v.CanUint():
 			v.SetUint(34)
+		case v.CanFloat():
+			v.SetFloat(0.25)
+		case kind == reflect.Map:
+			key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
+			fill(key)
+			fill(value)
+			v.Set(reflect.MakeMap(v.Type()))
+			v.SetMapIndex(key, value)
 		case kind == reflect.Pointer:
 			v.Set(reflect.New(v.Type().Elem()))
 			fill(v.Elem())
@@ -197,6 +207,10 @@ func FuzzUnmarshal(f *testing.F) {
 		`{"I":1,"S":"a"}`, `{"Unknown":1}`, `{"S":null}`, `{"S":1}`, `{"S":"\u00e4\"\\ä"}`, "{\"S\":\"\xff\"}", `{"S":"\x"}`,
 		`{"I":127}`, `{"I":128}`, `{"I":-128}`, `{"I":-0}`, `{"I":01}`, `{"I":1.0}`, `{"I":1e1}`, `{"I":-}`,
 		`{"Long":999999999999999999}`, `{"Long":9223372036854775808}`, `{"Long":18446744073709551617}`,
+		`{"Map":{}}`, `{"Map":{"a":1,"\u00e4":2,"a":3}}`, `{"Map":{"a":1,}}`, `{"Map":{"a"1}}`, `{"Map":{"a":null}}`,
+		`{"Maps":{"a":{"b":{"E":"e"},"c":{},"d":null},"e":null,"a":{}}}`, `{"ByNumber":{"1":"a"}}`,
+		`{"Float":0.05}`, `{"Float":-0}`, `{"Float":1.}`, `{"Float":.5}`, `{"Float":01.5}`, `{"Float":1.5e-7}`,
+		`{"Float":12.3456789012345678901234}`, `{"Float":-}`,
 		`{"U":-1}`, `{"U":65536}`, `{"B":true}`, `{"B":falsey}`, `{"Bytes":""}`, `{"Bytes":"AQI="}`, `{"Bytes":"A"}`,
 		`{"Bytes":[1]}`, `{"List":[]}`, `{"List":null}`, `{"List":[1,2,3]}`, `{"List":[1,]}`, `{"List":[null]}`,
 		`{"P":""}`, `{"P":null}`, `{"Time":"2026-01-02T03:04:05+01:00"}`, `{"Time":"noon"}`, `{"Time":null}`,
