@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"eucad/net/stale"
+	"eucad/store/sql/rowjson"
 )
 
 const (
@@ -126,7 +127,7 @@ func (c *Client) Close() {
 	c.bulk.next.CloseIdleConnections()
 }
 
-// Call sends in as JSON and reads the answer into out; nil is nothing. A
+// Call sends in as JSON and replaces what out points to with the answer; nil is nothing. A
 // refusal by the peer is an *Error. It takes at most 30 s, or what ctx says.
 func (c *Client) Call(ctx context.Context, method, path string, in, out any) error {
 	c = c.route()
@@ -151,7 +152,7 @@ func (c *Client) Call(ctx context.Context, method, path string, in, out any) err
 	defer res.Body.Close()
 	b, err := readAll(res, maxBody)
 	if err == nil && out != nil {
-		err = json.Unmarshal(b, out)
+		err = rowjson.Unmarshal(b, out)
 	}
 	if err != nil {
 		return c.explain(method, path, err)

@@ -10,6 +10,7 @@ import (
 	"net/http"
 
 	"eucad/net/stale"
+	"eucad/store/sql/rowjson"
 )
 
 // maxBody bounds a call's request and answer, and a line of a watch. The
@@ -47,7 +48,7 @@ func call[In, Out any](
 	}
 	var in In
 	if len(b) > 0 { // a GET has none
-		if err := json.Unmarshal(b, &in); err != nil {
+		if err := rowjson.Unmarshal(b, &in); err != nil {
 			return out, Errorf(http.StatusBadRequest, BadRequest, "malformed request: %s", err)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"eucad/store/base/tick"
 )
 
 const (
@@ -72,8 +74,8 @@ func Stream(
 	if err := s.write(nil); err != nil { // so that the peer knows it is connected
 		return err
 	}
-	tick := time.NewTicker(heartbeat)
-	defer tick.Stop()
+	beat := time.NewTimer(tick.Until(heartbeat)) // the streams on a head's connection then share one write
+	defer beat.Stop()
 	for {
 		if err := s.flush(); err != nil {
 			return fmt.Errorf("stream: %w", err)
@@ -93,7 +95,8 @@ func Stream(
 					more = false
 				}
 			}
-		case <-tick.C:
+		case <-beat.C:
+			beat.Reset(tick.Until(heartbeat))
 			if err := s.write(nil); err != nil {
 				return fmt.Errorf("stream: %w", err)
 			}
