@@ -56,6 +56,14 @@ func (t *gcTuner) percent(live uint64) int {
 	return min(max(busyGCPercent, allowing(busyHeadroom)), limit)
 }
 
+// heapMetrics add up to the memory that the heap has taken from the system.
+var heapMetrics = []string{"/memory/classes/heap/objects:bytes", "/memory/classes/heap/unused:bytes",
+	"/memory/classes/heap/free:bytes"}
+
+// worthFreeing reports whether a heap holds much more memory than its live bytes need. Freeing begins with a collection,
+// which takes seconds in a large cloud, and the metrics of such a cloud make its front end busy every minute.
+func worthFreeing(live, held uint64) bool { return live < maxHeadroom || held > 2*live }
+
 // tuneGC trades memory for CPU time while the process is busy, and returns the memory to the system afterwards. It
 // works until stop is called.
 func tuneGC() (stop func()) {
@@ -85,7 +93,7 @@ func tuneGC() (stop func()) {
 				debug.SetGCPercent(p)
 				current = p
 			}
-			if becameIdle {
+			if becameIdle && worthFreeing(live, sumMetrics(heapMetrics...)) {
 				debug.FreeOSMemory()
 			}
 		}

@@ -24,3 +24,11 @@ func TestGCTuner(t *testing.T) {
 		t.Errorf("percent after the load = %d, want %d", got, idleGCPercent)
 	}
 }
+
+func TestWorthFreeing(t *testing.T) {
+	t.Parallel()
+	const large = 600 << 20
+	if !worthFreeing(10<<20, 15<<20) || worthFreeing(large, large+maxHeadroom) || !worthFreeing(large, 3*large) {
+		t.Error("a small heap is always freed, and a large one only after it has shrunk")
+	}
+}
