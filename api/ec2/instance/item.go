@@ -27,8 +27,11 @@ type instanceItem struct {
 	privateName    string // DNS names; "" for none
 	publicName     string
 	summary        summary.Instance
+	encoded        *encodedItem // nil unless the item is in a view within viewEncoded
+}
 
-	// These follow from the rest and double its size, so only the items of a view within viewEncoded have them.
+// An encodedItem follows from its item, and doubles its size.
+type encodedItem struct {
 	xml    []byte // the instance as an element of instancesSet, without <item>
 	tagged map[string]string
 }
@@ -47,14 +50,17 @@ func (s *Server) newItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag,
 	it.summary = summary.Of(&w)
 	it.summary.HostLost = i.Impaired
 	if encode {
-		it.xml, it.tagged = w.AppendXML(make([]byte, 0, 4096)), it.tagMap()
+		it.encoded = &encodedItem{w.AppendXML(make([]byte, 0, 4096)), it.tagMap()}
 	}
 	return it
 }
 
 func (it *instanceItem) tagMap() map[string]string {
-	if it.tagged != nil || len(it.tags) == 0 {
-		return it.tagged
+	if it.encoded != nil {
+		return it.encoded.tagged
+	}
+	if len(it.tags) == 0 {
+		return nil
 	}
 	tagged := make(map[string]string, len(it.tags))
 	for _, t := range it.tags {
@@ -65,8 +71,8 @@ func (it *instanceItem) tagMap() map[string]string {
 
 // appendItem appends the instance as an element of instancesSet, without <item>.
 func (s *Server) appendItem(b []byte, it *instanceItem) []byte {
-	if it.xml != nil {
-		return append(b, it.xml...)
+	if it.encoded != nil {
+		return append(b, it.encoded.xml...)
 	}
 	w := s.wireInstance(it)
 	return w.AppendXML(b)
@@ -99,7 +105,11 @@ func (s *Server) bareItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag
 
 // size is about how much memory the item takes.
 func (it *instanceItem) size() int {
-	return cap(it.xml) + len(it.summary.Text) + 1792 + 640*len(it.nics) + 128*(len(it.tags)+len(it.tagged))
+	size := len(it.summary.Text) + 1536 + 640*len(it.nics) + 128*len(it.tags)
+	if e := it.encoded; e != nil {
+		size += cap(e.xml) + 128*len(e.tagged)
+	}
+	return size
 }
 
 // readItem reads what i needs besides itself, one query for each kind.
