@@ -9,6 +9,7 @@ import (
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // hello has the host say how it is reached in the mesh, and what it has.
@@ -90,4 +91,27 @@ func TestZonesWithTheSameAddresses(t *testing.T) {
 		}
 	}
 	refused(t, at(s.join(peer.Node, "az2", "twin"), "10.0.0.2"), "give it a unique address")
+}
+
+func TestRepeatedHelloChangesNoRow(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	h := s.join(peer.Node, "az1", "n1")
+	changes := func(cpus int) bool {
+		t.Helper()
+		before := s.f.db.RevOf(ec2.KindNode)
+		if err := h.hello("", netip.MustParseAddr("10.0.0.9"), cpus); err != nil {
+			t.Fatal(err)
+		}
+		return s.f.db.RevOf(ec2.KindNode) != before
+	}
+	changes(8)
+	for tries := 1; changes(8); tries++ { // the Rescuer writes a new node's row once, when it lifts the fence
+		if tries == 3 {
+			t.Fatal("the same hello rewrites the node's row")
+		}
+	}
+	if !changes(16) {
+		t.Error("a hello with more CPUs did not change the node's row")
+	}
 }

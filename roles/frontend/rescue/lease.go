@@ -94,11 +94,14 @@ func (r *Rescuer) Watch(ctx context.Context) error {
 		for _, n := range nodes {
 			here := r.Silence(n.Name) < plan.LeaseTime
 			// One that was lost is still, after a restart, until it is heard of.
-			if !here && !n.Lost || here && r.known(n.Name) && (n.Lost || old(n.Seen, r.db.Now())) {
+			if !here && !n.Lost || here && r.known(n.Name) && n.Lost {
 				if err := r.Heard(ctx, n.Name, here); err != nil && ctx.Err() == nil {
 					slog.Error("cannot record whether a node is reachable", "node", n.Name, "err", err)
 				}
 			}
+		}
+		if err := r.refreshSeen(ctx, nodes); err != nil && ctx.Err() == nil {
+			slog.Error("cannot record when nodes were last heard", "err", err)
 		}
 	}
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
+	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -26,20 +28,17 @@ func (r *Rescuer) Heard(ctx context.Context, name string, heard bool) error {
 			return err
 		case !ok:
 			return fmt.Errorf("there is no node %s", name)
-		case n.Lost == !heard && (!heard || !old(n.Seen, tx.Now())):
+		case n.Lost == !heard:
 			return nil
 		}
-		wasLost := n.Lost
 		switch n.Lost = !heard; {
-		case wasLost && heard:
+		case heard:
+			n.Seen = tx.Now()
 			slog.Info("node is reachable again", "node", name)
 		case n.IsOff():
 			slog.Info("closed batch node is switched off or unreachable", "node", name)
-		case !heard:
+		default:
 			slog.Error("node is unreachable", "node", name)
-		}
-		if heard {
-			n.Seen = tx.Now()
 		}
 		if err := ec2.Nodes.Put(ctx, tx, n); err != nil {
 			return err
@@ -53,6 +52,39 @@ func (r *Rescuer) Heard(ctx context.Context, name string, heard bool) error {
 func old(seen, now time.Time) bool {
 	age := now.Sub(seen)
 	return age < 0 || age >= seenStep
+}
+
+// refreshSeen stores the time at which reachable nodes were heard, once that is old for one of them. It includes those
+// that are halfway there, so that all nodes soon change in the same second, and readers decode them once a minute.
+func (r *Rescuer) refreshSeen(ctx context.Context, nodes []cloud.Node) error {
+	const perCommit = 100 // launches wait for the writer meanwhile
+	var names []string
+	now, due := r.db.Now(), false
+	for _, n := range nodes {
+		isOld := old(n.Seen, now)
+		if (isOld || now.Sub(n.Seen) >= seenStep/2) && !n.Lost && r.known(n.Name) && r.Silence(n.Name) < plan.LeaseTime {
+			names, due = append(names, n.Name), due || isOld
+		}
+	}
+	if !due {
+		return nil
+	}
+	for batch := range slices.Chunk(names, perCommit) {
+		err := r.db.Write(ctx, func(tx store.Tx) error {
+			current, err := ec2.Nodes.Among(ctx, tx, batch)
+			for _, name := range batch {
+				if n := current[name]; err == nil && n != nil && !n.Lost {
+					n.Seen = tx.Now()
+					err = ec2.Nodes.Put(ctx, tx, *n)
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // NoteHeard notes in the instances of a node whether it is heard of: of those that
