@@ -110,7 +110,7 @@ func outrun(i cloud.Instance, s *plan.Status, now time.Time) cloud.Instance {
 	switch i.State {
 	case cloud.Pending, cloud.Stopping, cloud.Stopped:
 		i.State, i.Since, i.StatusSince = cloud.Running, now, now
-		i.Cut, i.Late, i.Reason = false, "", nil
+		i.Cut, i.Impaired, i.Late, i.Reason = false, false, "", nil
 	}
 	return i
 }

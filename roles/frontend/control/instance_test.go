@@ -173,3 +173,12 @@ func TestLateReport(t *testing.T) {
 		})
 	}
 }
+
+// The backup has the instance as stopped while its node was lost, and the node has started it since.
+func TestOutrunInstanceIsNotImpaired(t *testing.T) {
+	t.Parallel()
+	stopped := cloud.Instance{State: cloud.Stopped, Boot: 1, Impaired: true}
+	if i := outrun(stopped, &plan.Status{State: hyper.Running, Boot: 3}, time.Now()); i.Impaired {
+		t.Errorf("it is %s and impaired", i.State)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"eucad/hyper"
+	"eucad/roles/frontend/rescue"
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -280,4 +281,21 @@ func TestDrainLost(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A migration can finish while the front end does not hear from its source.
+func TestMigratedInstanceIsNotImpaired(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newRescueSite(t, "n1", "n2")
+		id := s.launch(1, "n1", cloud.PoolNetwork, nil)
+		s.write(func(ctx context.Context, tx store.Tx) error { return rescue.NoteHeard(ctx, tx, "n1", false) })
+		if !s.instance(id).Impaired {
+			t.Fatal("an instance on a silent node is not impaired")
+		}
+		s.drain("n1", cloud.DrainLive)
+		s.settled(id, "n2", time.Minute)
+		if s.instance(id).Impaired {
+			t.Error("it is still impaired on its new node")
+		}
+	})
 }

@@ -108,6 +108,9 @@ func Came(ctx context.Context, rx store.Rx, i *cloud.Instance, lease uint64) (bo
 func Relocated(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
 	from, to := i.Node, i.Next()
 	i.Relocation = nil
+	if i.Impaired { // its source was lost meanwhile
+		i.Impaired, i.StatusSince = false, tx.Now()
+	}
 	vols, err := VolumesOfInstance(ctx, tx.Rx, i.ID)
 	if err != nil {
 		return err
