@@ -11,28 +11,30 @@ import (
 	"eucad/store/base/clock"
 )
 
-// coalesceTime is the longest that a Coalescer delays a call.
-const coalesceTime = 250 * time.Millisecond
+const (
+	coalesceTime = 250 * time.Millisecond // the longest that a Coalescer delays a call
+	maxCoalesced = 4096                   // callers in one request
+)
 
-// A Coalescer relays a frequent call that has no input or output, and says only that its node is there. Calls that
-// follow each other closely reach the front end in one request, because its cost is in the request.
+// A Coalescer relays the heartbeats of nodes: frequent calls without input or output. Those that follow each other
+// closely reach the front end in one request, because receiving a request is all that they cost.
 //
-// A call that this request does not settle is relayed alone. Its node thus gets the front end's own error, and a
-// front end without HandleCoalesced still works.
+// A call that the front end does not accept in this way is relayed alone. Its node thus gets the front end's own error,
+// and a front end without HandleCoalesced still works.
 type Coalescer struct {
 	Relay *Relay
 	Path  string // of the front end's HandleCoalesced
 
 	mu   sync.Mutex
-	next time.Time  // before which no request is sent
-	open *callGroup // that waits for that time
+	next time.Time  // the earliest time of the next request
+	open *callGroup // the calls that wait for it
 }
 
 // A callGroup is the calls that share a request.
 type callGroup struct {
 	callers  []coalescedCaller
 	done     chan struct{}
-	accepted []string // names; valid once done is closed
+	accepted []coalescedCaller // valid once done is closed
 }
 
 // A coalescedCaller is a node in the zone of the head that sends it.
@@ -72,7 +74,7 @@ func (c *Coalescer) share(ctx context.Context, to *Client) bool {
 	}
 	select {
 	case <-g.done:
-		return slices.Contains(g.accepted, me.Name)
+		return slices.Contains(g.accepted, me)
 	case <-ctx.Done():
 		return false
 	}
@@ -87,7 +89,7 @@ func (c *Coalescer) send(ctx context.Context, to *Client, g *callGroup, wait tim
 	if !due {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTime) // the deadline of a request is the end of its certificate
+	ctx, cancel := context.WithTimeout(ctx, callTime) // the request's own deadline is its certificate's expiry
 	defer cancel()
 	if to.Call(ctx, http.MethodPost, c.Path, g.callers, &g.accepted) != nil {
 		g.accepted = nil
@@ -96,12 +98,15 @@ func (c *Coalescer) send(ctx context.Context, to *Client, g *callGroup, wait tim
 
 // HandleCoalesced answers a head's Coalescer. It calls f for each node that could have made the call through that head.
 func (c *Credentials) HandleCoalesced(f func(node Identity)) http.Handler {
-	return Only(Handle(func(ctx context.Context, callers []coalescedCaller) (accepted []string, _ error) {
+	return Only(Handle(func(ctx context.Context, callers []coalescedCaller) (accepted []coalescedCaller, _ error) {
+		if len(callers) > maxCoalesced {
+			return nil, Errorf(http.StatusBadRequest, BadRequest, "a request may have at most %d callers", maxCoalesced)
+		}
 		for _, by := range callers {
 			id := Identity{Role: Node, Name: by.Name, Zone: Caller(ctx).Zone}
 			if id.Check() == nil && c.deny.check(bearer{id: id, generation: by.Generation}) == nil {
 				f(id)
-				accepted = append(accepted, by.Name)
+				accepted = append(accepted, by)
 			}
 		}
 		return accepted, nil

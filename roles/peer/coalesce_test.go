@@ -115,5 +115,7 @@ func TestCoalescerRefusesAsTheRelayDoes(t *testing.T) {
 		}
 		direct := s.client(s.host(node1), "fe", fe1)
 		wantCode(t, direct.Call(t.Context(), "POST", "/all", []coalescedCaller{{Name: "n7"}}, nil), WrongRole)
+		many := make([]coalescedCaller, maxCoalesced+1)
+		wantCode(t, s.client(s.host(head1), "fe", fe1).Call(t.Context(), "POST", "/all", many, nil), BadRequest)
 	})
 }

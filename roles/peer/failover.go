@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	probeTime  = 2 * time.Second        // a host that is frozen or has no power never answers
-	probeEvery = time.Second            // between probes of one route, and between searches
-	headStart  = 250 * time.Millisecond // of the current route, so that one failed call does not change it
+	probeTime  = 2 * time.Second // a host that is frozen or has no power never answers
+	probeEvery = time.Second     // between probes of one route, and between searches
+
+	// headStart is that of the current route, so that one failed call does not change it. A busy head delays probes.
+	headStart = coalesceTime + 250*time.Millisecond
 )
 
 // FailoverOptions are what a Failover works with.
