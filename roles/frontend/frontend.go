@@ -261,7 +261,7 @@ func (f *FrontEnd) putNodes(ctx context.Context, own bool, nodes ...cloud.Node) 
 					return err
 				}
 			}
-			if ok && !own && saysNothingNew(n, was) {
+			if ok && !own && nodeUnchanged(n, was) {
 				continue
 			}
 			if err := ec2.Nodes.Put(ctx, tx, n); err != nil {

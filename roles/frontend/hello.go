@@ -33,9 +33,9 @@ func (p *peers) hello(ctx context.Context, in plan.Hello) (out struct{}, err err
 	return p.lease(ctx, struct{}{})
 }
 
-// saysNothingNew reports whether the row of a node would stay as it was, but for Seen, which the Rescuer keeps current.
+// nodeUnchanged reports whether the row of a node would stay as it was, except for Seen, which the Rescuer keeps current.
 // Each node says hello every minute, and a commit wakes every loop that follows nodes.
-func saysNothingNew(n, was cloud.Node) bool {
+func nodeUnchanged(n, was cloud.Node) bool {
 	n.Seen, n.Aliases = was.Seen, was.Aliases // the store sets the aliases
 	is, err := json.Marshal(n)
 	stored, _ := json.Marshal(was)

@@ -231,7 +231,7 @@ type operation struct {
 	do   func() error // accepted once it is nil
 	done func() error // arrived once it is nil
 	idle bool         // nothing is missed without it
-	cuts bool         // it ends the guest's process, as a reboot does too
+	cuts bool         // it terminates the guest's process, as a reboot does too
 }
 
 // try returns what has the operation accepted, once, and looks whether it has

@@ -13,8 +13,8 @@ import (
 
 // nodeRows are the nodes that the document of hosts was built from, by name.
 //
-// Each node rewrites its row every minute, with the time and its free disk space. No plan has either, and reading all
-// nodes for each such heartbeat would cost the square of their number.
+// A node's row changes often, with the time of its last contact and its free disk space. No plan has either, and
+// reading all nodes for each such heartbeat would cost the square of their number.
 type nodeRows map[string]cloud.Node
 
 func newNodeRows(nodes []cloud.Node) nodeRows {

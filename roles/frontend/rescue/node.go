@@ -54,8 +54,8 @@ func old(seen, now time.Time) bool {
 	return age < 0 || age >= seenStep
 }
 
-// refreshSeen stores the time at which reachable nodes were heard, once that is old for one of them. It includes those
-// that are halfway there, so that all nodes soon change in the same second, and readers decode them once a minute.
+// refreshSeen updates Seen of reachable nodes when any is older than seenStep. It includes those older than half of
+// that, so that all nodes soon change in the same second, and readers decode them once a minute.
 func (r *Rescuer) refreshSeen(ctx context.Context, nodes []cloud.Node) error {
 	const perCommit = 100 // launches wait for the writer meanwhile
 	var names []string

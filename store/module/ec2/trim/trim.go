@@ -11,7 +11,7 @@ import (
 	"eucad/store/module/ec2"
 )
 
-// Needs say what a replay does besides launching, preempting and terminating instances.
+// Needs describes what a replay does besides launching, preempting and terminating instances.
 type Needs struct {
 	AccountUse bool // its policy reads what accounts use
 	Nodes      bool // it lists the instances of a node, or moves them to another
@@ -24,7 +24,7 @@ const (
 	triggers = `slot_instance_new slot_instance_old slot_instance_change instance_use_next_new volume_use_new
 		volume_use_old volume_use_move interface_old interface_old_prefixes`
 
-	// Unless it Needs.Nodes.
+	// Dropped unless Needs.Nodes is set.
 	nodeIndexes  = `instance_node instance_moving instance_restarting volume_alone`
 	nodeTriggers = `instance_use_next instance_use_next_old`
 )
