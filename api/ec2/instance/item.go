@@ -47,6 +47,9 @@ func (s *Server) newItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag,
 	it := s.bareItem(i, nics, tags)
 	w := s.wireInstance(it)
 	it.privateName, it.publicName = *w.PrivateDnsName, *w.PublicDnsName
+	if len(nics) > 0 && nics[0].PrivateName == it.privateName {
+		it.privateName = nics[0].PrivateName // one copy is enough
+	}
 	it.summary = summary.Of(&w)
 	it.summary.HostLost = i.Impaired
 	if encode {

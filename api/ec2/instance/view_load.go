@@ -2,6 +2,7 @@ package instance
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"eucad/api/ec2/action"
@@ -42,9 +43,7 @@ func (s *Server) readAll(ctx context.Context, rx store.Rx, account string, maxEn
 			return nil, err
 		}
 		for _, i := range list {
-			m := &i.Metadata
-			l.intern(&i.AccountID, &i.ReservationID, &i.ImageID, &i.Type, &i.Arch, &i.KeyName, &i.PublicKey, &i.RootDevice,
-				&i.GuestCPU, &i.VpcID, &i.SubnetID, &i.Zone, &i.Node, &i.ClientToken, &m.Tokens, &m.Endpoint, &m.IPv6, &m.Tags)
+			l.share(&i, nics[i.ID], tags[i.ID])
 			items = append(items, s.newItem(i, nics[i.ID], tags[i.ID], count <= maxEncoded))
 		}
 	}
@@ -58,6 +57,26 @@ type loader struct {
 	names     group.Names
 	groupSets map[string][]wire.GroupIdentifier // by the groups' IDs
 	texts     map[string]string
+}
+
+// share replaces the strings of an instance and its parts by equal ones that are in memory already.
+func (l *loader) share(i *cloud.Instance, nics []network.NIC, tags []cloud.Tag) {
+	m := &i.Metadata
+	l.intern(&i.AccountID, &i.ReservationID, &i.ImageID, &i.Type, &i.Arch, &i.KeyName, &i.PublicKey, &i.RootDevice,
+		&i.GuestCPU, &i.VpcID, &i.SubnetID, &i.Zone, &i.Node, &i.ClientToken, &m.Tokens, &m.Endpoint, &m.IPv6, &m.Tags,
+		(*string)(&i.State), &i.CreditSpec, &i.Hypervisor)
+	for n := range i.Volumes {
+		l.intern(&i.Volumes[n].Device)
+	}
+	for n := range nics {
+		nics[n].InstanceID = i.ID
+		if at := slices.Index(i.Interfaces, nics[n].ID); at >= 0 {
+			i.Interfaces[at] = nics[n].ID
+		}
+	}
+	for n := range tags {
+		tags[n].ResourceID = i.ID
+	}
 }
 
 // intern makes equal strings share their memory.
@@ -96,6 +115,9 @@ func (l *loader) readParts(
 			}
 		}
 		l.intern(&n.AccountID, &n.VpcID, &n.SubnetID, &n.Zone)
+		for g := range n.Groups {
+			l.intern(&n.Groups[g])
+		}
 		nics[n.InstanceID] = append(nics[n.InstanceID],
 			network.NIC{Interface: n, GroupSet: l.groupSets[key], Addresses: addresses[n.ID]})
 	}
