@@ -46,8 +46,8 @@ func (rx Rx) ledger(ctx context.Context) (*ledger, error) {
 			return nil, err
 		}
 		l.Pass(m)
+		var e usage.Event // which Decode resets
 		for line := range bytes.Lines(lines) {
-			var e usage.Event
 			if rx.sound("a usage event", Decode(line, &e)) {
 				l.Note(e)
 			} else {

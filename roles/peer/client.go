@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 
 	"eucad/net/stale"
@@ -150,9 +152,10 @@ func (c *Client) Call(ctx context.Context, method, path string, in, out any) err
 		return err
 	}
 	defer res.Body.Close()
-	b, err := readAll(res, maxBody)
-	if err == nil && out != nil {
-		err = rowjson.Unmarshal(b, out)
+	answer := bodyBuffers.Get().(*bytes.Buffer)
+	defer recycle(answer)
+	if err = readAll(answer, res, maxBody); err == nil && out != nil {
+		err = rowjson.Unmarshal(answer.Bytes(), out)
 	}
 	if err != nil {
 		return c.explain(method, path, err)
@@ -194,11 +197,11 @@ func (c *Client) do(t *transport, req *http.Request) (*http.Response, error) {
 		return res, nil
 	}
 	defer res.Body.Close()
-	b, err := readAll(res, maxRefusal)
-	if err != nil {
+	var b bytes.Buffer
+	if err := readAll(&b, res, maxRefusal); err != nil {
 		return nil, c.explain(method, path, err)
 	}
-	refusal := readError(res.StatusCode, b)
+	refusal := readError(res.StatusCode, b.Bytes())
 	if refusal.Code == Unreachable {
 		c.chosen.failed(refusal)
 	}
@@ -209,12 +212,24 @@ func (c *Client) explain(method, path string, err error) error {
 	return fmt.Errorf("%s %s%s at %s: %w", method, c.prefix, path, c.at.now(), err)
 }
 
-func readAll(res *http.Response, most int64) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(res.Body, most+1))
-	if err == nil && int64(len(b)) > most {
+func readAll(to *bytes.Buffer, res *http.Response, most int64) error {
+	n, err := to.ReadFrom(io.LimitReader(res.Body, most+1))
+	if err == nil && n > most {
 		err = fmt.Errorf("the response is larger than %d bytes", most)
 	}
-	return b, err
+	return err
+}
+
+// bodyBuffers hold answers while they are decoded. Every minute, each node answers with the metrics of all its guests.
+var bodyBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func recycle(b *bytes.Buffer) {
+	const maxKept = 256 << 10
+	if b.Cap() <= maxKept {
+		clear(b.Bytes()) // some answers have keys
+		b.Reset()
+		bodyBuffers.Put(b)
+	}
 }
 
 // A transport states our version and looks at the peer's.

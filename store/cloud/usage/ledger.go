@@ -78,7 +78,10 @@ func (l *Ledger) Pass(m Moment) {
 // Note takes an event that happens now.
 func (l *Ledger) Note(e Event) {
 	l.History.Note(l, e)
-	it := cmp.Or(l.Items[e.ID], &Item{Account: e.Account})
+	it := l.Items[e.ID]
+	if it == nil {
+		it = &Item{Account: e.Account}
+	}
 	switch e.Op {
 	case Takes:
 		l.book(e.Account, Series{e.Kind, it.Tags}, l.Now.Wall, float64(e.N))
