@@ -20,8 +20,8 @@ const (
 
 	// maxHeadroom is how far a large heap may grow between collections, unless minGCPercent allows more. Doubling it
 	// would decide how much memory the front end of a large cloud needs.
-	maxHeadroom  = 192 << 20
-	minGCPercent = 25
+	maxHeadroom  = 112 << 20
+	minGCPercent = 15
 
 	busyRate = 2 << 20 // bytes allocated a second, from which a process is busy
 	gcPeriod = time.Second

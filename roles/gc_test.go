@@ -9,7 +9,7 @@ func TestGCTuner(t *testing.T) {
 		t.Fatalf("a quiet process is tuned as %+v", tuner)
 	}
 	tuner.tick(2 * busyRate)
-	for live, want := range map[uint64]int{0: 1600, 16 << 20: 400, 128 << 20: busyGCPercent, 384 << 20: 50,
+	for live, want := range map[uint64]int{0: 1600, 16 << 20: 400, 96 << 20: busyGCPercent, 224 << 20: 50,
 		1 << 30: minGCPercent} {
 		if got := tuner.percent(live); got != want {
 			t.Errorf("percent of a busy process with %d live bytes = %d, want %d", live, got, want)
