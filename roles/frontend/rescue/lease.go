@@ -1,8 +1,8 @@
 package rescue
 
 import (
+	"cmp"
 	"context"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -87,21 +87,21 @@ func (r *Rescuer) Watch(ctx context.Context) error {
 			return nil
 		case <-ticks:
 		}
-		nodes, err := r.nodes.all(ctx)
-		if err != nil && ctx.Err() == nil {
-			slog.Error("cannot list nodes", "err", err)
-		}
-		for _, n := range nodes {
-			here := r.Silence(n.Name) < plan.LeaseTime
-			// One that was lost is still, after a restart, until it is heard of.
-			if !here && !n.Lost || here && r.known(n.Name) && n.Lost {
-				if err := r.Heard(ctx, n.Name, here); err != nil && ctx.Err() == nil {
-					slog.Error("cannot record whether a node is reachable", "node", n.Name, "err", err)
-				}
-			}
-		}
-		if err := r.refreshSeen(ctx, nodes); err != nil && ctx.Err() == nil {
-			slog.Error("cannot record when nodes were last heard", "err", err)
+		if err := r.recordContacts(ctx); ctx.Err() == nil {
+			r.db.Troubles().Note("recording which nodes are reachable", err, "")
 		}
 	}
+}
+
+// recordContacts stores which nodes are lost or back, and when the others were last heard. It returns the first error.
+func (r *Rescuer) recordContacts(ctx context.Context) error {
+	nodes, err := r.nodes.all(ctx)
+	for _, n := range nodes {
+		here := r.Silence(n.Name) < plan.LeaseTime
+		// One that was lost is still, after a restart, until it is heard of.
+		if !here && !n.Lost || here && r.known(n.Name) && n.Lost {
+			err = cmp.Or(err, r.Heard(ctx, n.Name, here))
+		}
+	}
+	return cmp.Or(err, r.refreshSeen(ctx, nodes))
 }

@@ -21,7 +21,9 @@ const seenStep = time.Minute
 // been for too long: then nothing is placed on it until it is heard of again.
 func (r *Rescuer) Heard(ctx context.Context, name string, heard bool) error {
 	defer r.pass.Wake()
-	return r.db.Write(ctx, func(tx store.Tx) error {
+	var changed *cloud.Node
+	err := r.db.Write(ctx, func(tx store.Tx) error {
+		changed = nil
 		n, ok, err := ec2.Nodes.Find(ctx, tx, name)
 		switch {
 		case err != nil:
@@ -31,20 +33,24 @@ func (r *Rescuer) Heard(ctx context.Context, name string, heard bool) error {
 		case n.Lost == !heard:
 			return nil
 		}
-		switch n.Lost = !heard; {
-		case heard:
+		if changed, n.Lost = &n, !heard; heard {
 			n.Seen = tx.Now()
-			slog.Info("node is reachable again", "node", name)
-		case n.IsOff():
-			slog.Info("closed batch node is switched off or unreachable", "node", name)
-		default:
-			slog.Error("node is unreachable", "node", name)
 		}
 		if err := ec2.Nodes.Put(ctx, tx, n); err != nil {
 			return err
 		}
 		return NoteHeard(ctx, tx, name, heard)
 	})
+	switch {
+	case err != nil || changed == nil: // a failed commit is tried again every second
+	case heard:
+		slog.Info("node is reachable again", "node", name)
+	case changed.IsOff():
+		slog.Info("closed batch node is switched off or unreachable", "node", name)
+	default:
+		slog.Error("node is unreachable", "node", name)
+	}
+	return err
 }
 
 // old reports whether the time at which a node was heard of is to be stored
