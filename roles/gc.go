@@ -60,8 +60,9 @@ func (t *gcTuner) percent(live uint64) int {
 var heapMetrics = []string{"/memory/classes/heap/objects:bytes", "/memory/classes/heap/unused:bytes",
 	"/memory/classes/heap/free:bytes"}
 
-// worthFreeing reports whether a heap holds much more memory than its live bytes need. Freeing begins with a collection,
-// which takes seconds in a large cloud, and collecting instances' metrics makes its front end busy every minute.
+// worthFreeing reports whether a heap holds much more memory than its live bytes need. Freeing begins with a
+// collection, which takes seconds in a large cloud, and collecting instances' metrics makes its front end busy every
+// minute.
 func worthFreeing(live, held uint64) bool { return live < maxHeadroom || held > 2*live }
 
 // tuneGC trades memory for CPU time while the process is busy, and returns the memory to the system afterwards. It

@@ -33,8 +33,8 @@ func (p *peers) hello(ctx context.Context, in plan.Hello) (out struct{}, err err
 	return p.lease(ctx, struct{}{})
 }
 
-// nodeUnchanged reports whether the row of a node would stay as it was, except for Seen, which the Rescuer keeps current.
-// Each node says hello every minute, and a commit wakes every loop that follows nodes.
+// nodeUnchanged reports whether the row of a node would stay as it was, except for Seen, which the Rescuer keeps
+// current. Each node says hello every minute, and a commit wakes every loop that follows nodes.
 func nodeUnchanged(n, was cloud.Node) bool {
 	n.Seen, n.Aliases = was.Seen, was.Aliases // the store sets the aliases
 	is, err := json.Marshal(n)
