@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"io"
+	"log/slog"
 	"net/http"
 	"slices"
 	"sync"
@@ -91,7 +92,8 @@ func (c *Coalescer) send(ctx context.Context, to *Client, g *callGroup, wait tim
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTime) // the request's own deadline is its certificate's expiry
 	defer cancel()
-	if to.Call(ctx, http.MethodPost, c.Path, g.callers, &g.accepted) != nil {
+	if err := to.Call(ctx, http.MethodPost, c.Path, g.callers, &g.accepted); err != nil {
+		slog.Debug("a shared request failed; relaying its heartbeats one by one", "err", err)
 		g.accepted = nil
 	}
 }
