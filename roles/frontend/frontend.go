@@ -217,6 +217,9 @@ func (f *FrontEnd) AddNode(ctx context.Context, nodes ...cloud.Node) error {
 
 // AddRemoteNode adds or updates the rows of nodes that are lost when they are not heard of.
 func (f *FrontEnd) AddRemoteNode(ctx context.Context, nodes ...cloud.Node) error {
+	for _, n := range nodes {
+		f.Rescuer.Renew(n.Name) // before the row exists, or a new node counts as silent since the front end started
+	}
 	return f.putNodes(ctx, false, nodes...)
 }
 

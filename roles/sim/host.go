@@ -159,6 +159,11 @@ func (c *Cloud) register(ctx context.Context, f *frontend.FrontEnd, hosts []*Hos
 			rows = append(rows, h.row())
 		}
 	}
+	if c.opt.Lossy {
+		for _, n := range rows {
+			f.Rescuer.Renew(n.Name) // as a real hello does, before the host is recorded as a head or a volume server
+		}
+	}
 	if err := c.registerHeads(ctx, f, hosts); err != nil {
 		return err
 	}

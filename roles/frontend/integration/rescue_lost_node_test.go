@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"eucad/roles/plan"
+	"eucad/roles/sim"
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -454,4 +455,31 @@ func TestStorm(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A new node's silence counts from its registration, however long the front end has been running.
+func TestNewNodeIsReachable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newRescueSite(t)
+		s.sleep(2 * plan.LeaseTime)
+		row := sim.Node("n1", zone, cloud.Capacity{CPUs: 2, MemoryMiB: 2048, DiskGiB: 100},
+			cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})
+		if err := s.cloud.FrontEnd().AddRemoteNode(t.Context(), row); err != nil {
+			t.Fatal(err)
+		}
+		lostAfter := func(d time.Duration) bool {
+			s.sleep(d)
+			s.read(func(ctx context.Context, rx store.Rx) (err error) {
+				row, _, err = ec2.Nodes.Find(ctx, rx, "n1")
+				return err
+			})
+			return row.Lost
+		}
+		if lostAfter(plan.LeaseTime - time.Second) {
+			t.Error("the node is unreachable before its first lease has ended")
+		}
+		if !lostAfter(3 * time.Second) {
+			t.Error("the node is reachable though it has been silent for a whole lease")
+		}
+	})
 }
