@@ -11,6 +11,7 @@ import (
 	"eucad/api/cloudwatch/wire"
 	"eucad/api/console/chart"
 	"eucad/api/console/metric"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
@@ -18,10 +19,11 @@ import (
 
 // Register adds the pages.
 func Register(o page.Router) {
+	owned := owner.Of("AWS::CloudWatch::")
 	o.Page("/alarms", list)
-	o.Page("/alarms/detail", detail)
+	o.Page("/alarms/detail", owned.Mark(detail))
 	o.Form("/alarms/create", createForm, create)
-	o.Form("/alarms/delete", deleteForm, remove)
+	o.Form("/alarms/delete", owned.Mark(deleteForm), remove)
 }
 
 var parent = ui.Link("Alarms", "/alarms")

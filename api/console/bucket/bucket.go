@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 )
@@ -16,10 +17,13 @@ const createPath = "/buckets/_create"
 
 // Register adds the pages. Keys are in the query, because browsers and servers normalize paths.
 func Register(o page.Router) {
+	owned := owner.Finder(func(r *page.Request) []owner.Owner {
+		return []owner.Owner{owner.Find(r, "AWS::S3::Bucket", r.PathValue("bucket"))}
+	})
 	o.Page("/buckets", list)
 	o.Form(createPath, createForm, create)
-	o.Page("/buckets/{bucket}", browse)
-	o.Form("/buckets/{bucket}/delete", deleteForm, remove)
+	o.Page("/buckets/{bucket}", owned.Mark(browse))
+	o.Form("/buckets/{bucket}/delete", owned.Mark(deleteForm), remove)
 	o.Form("/buckets/{bucket}/empty", emptyForm, empty)
 	o.Form("/buckets/{bucket}/create-folder", folderForm, createFolder)
 	o.Form("/buckets/{bucket}/delete-objects", deleteObjectsForm, deleteObjects)

@@ -14,6 +14,7 @@ import (
 
 	"eucad/api/cloudwatch/wire"
 	"eucad/api/console/chart"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
@@ -23,11 +24,12 @@ import (
 
 // Register adds the pages.
 func Register(o page.Router) {
+	owned := owner.Of("AWS::CloudWatch::Dashboard")
 	o.Page("/dashboards", list)
-	o.Page("/dashboards/detail", detail)
+	o.Page("/dashboards/detail", owned.Mark(detail))
 	o.Form("/dashboards/create", createForm, create)
-	o.Form("/dashboards/edit", editForm, put)
-	o.Form("/dashboards/delete", deleteForm, remove)
+	o.Form("/dashboards/edit", owned.Mark(editForm), put)
+	o.Form("/dashboards/delete", owned.Mark(deleteForm), remove)
 }
 
 var parent = ui.Link("Dashboards", "/dashboards")

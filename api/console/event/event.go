@@ -4,6 +4,7 @@ package event
 import (
 	"strings"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
@@ -13,18 +14,19 @@ const root = "/event-rules"
 
 // Register adds the pages.
 func Register(o page.Router) {
+	owned := owner.Converted("AWS::Events::", physicalID)
 	o.Page(root, list)
-	o.Page(root+"/rule", ruleDetail)
+	o.Page(root+"/rule", owned.Mark(ruleDetail))
 	o.Form(root+"/create", createForm, create)
-	o.Form(root+"/edit", editForm, edit)
+	o.Form(root+"/edit", owned.Mark(editForm), edit)
 	o.Action(root+"/enable", setState("events:EnableRule", "Enabled"))
 	o.Action(root+"/disable", setState("events:DisableRule", "Disabled"))
-	o.Form(root+"/delete", deleteForm, remove)
-	o.Form(root+"/add-target", targetForm, addTarget)
-	o.Form(root+"/remove-target", removeTargetForm, removeTarget)
-	o.Page(root+"/bus", busDetail)
+	o.Form(root+"/delete", owned.Mark(deleteForm), remove)
+	o.Form(root+"/add-target", owned.Mark(targetForm), addTarget)
+	o.Form(root+"/remove-target", owned.Mark(removeTargetForm), removeTarget)
+	o.Page(root+"/bus", owned.Mark(busDetail))
 	o.Form(root+"/create-bus", createBusForm, createBus)
-	o.Form(root+"/delete-bus", deleteBusForm, deleteBus)
+	o.Form(root+"/delete-bus", owned.Mark(deleteBusForm), deleteBus)
 	o.Form(root+"/policy", policyForm, putPolicy)
 	o.Form(root+"/send", sendForm, send)
 	tagEditor.Register(o)
@@ -56,6 +58,17 @@ func split(arn string) (bus, rule string) {
 		return bus, rule
 	}
 	return defaultBus, path
+}
+
+// physicalID returns how a stack names a rule or a bus.
+func physicalID(_ *page.Request, arn string) string {
+	bus, rule := split(arn)
+	if rule == "" {
+		return bus
+	} else if bus == defaultBus {
+		return rule
+	}
+	return bus + "|" + rule
 }
 
 func link(arn string) ui.Value {

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -176,6 +177,11 @@ func TestStackLinksToItsResources(t *testing.T) {
   Group: {Type: AWS::IAM::Group}
   Key: {Type: AWS::KMS::Key}
   Logs: {Type: AWS::Logs::LogGroup}
+  Pair: {Type: AWS::EC2::KeyPair, Properties: {KeyName: pair}}
+  Queue: {Type: AWS::SQS::Queue}
+  Retention:
+    Type: AWS::Rbin::Rule
+    Properties: {ResourceType: EBS_SNAPSHOT, RetentionPeriod: {RetentionPeriodValue: 1, RetentionPeriodUnit: DAYS}}
   Rule: {Type: AWS::Events::Rule, Properties: {EventBusName: !Ref Bus, EventPattern: {source: [app]}}}
   Schedule: {Type: AWS::Events::Rule, Properties: {ScheduleExpression: rate(1 day)}}
   Secret: {Type: AWS::SecretsManager::Secret}
@@ -190,7 +196,15 @@ func TestStackLinksToItsResources(t *testing.T) {
 		frame, linked := strings.Join(s.browser.Get("/stacks").Links(), " ")+" ", 0
 		for _, link := range p.Links() {
 			if !strings.Contains(frame, link+" ") && !strings.HasPrefix(link, "/stacks") {
-				s.browser.Get(link).Is(http.StatusOK)
+				linkedPage := s.browser.Get(link).Is(http.StatusOK)
+				if strings.HasPrefix(link, "/key-pairs") {
+					linkedPage = linkedPage.Click("pair")
+					linkedPage.Click("all").Has("CREATE_COMPLETE") // the tag's value
+					linkedPage.Click("Delete").Has("Update the stack instead")
+				}
+				if !regexp.MustCompile(`^/(vpcs|target-groups|hosted-zones)/`).MatchString(link) {
+					linkedPage.Has("Managed by the stack all").Lacks("Delete tag").Click("Open the stack").Has("CREATE_COMPLETE")
+				}
 				linked++
 			}
 		}

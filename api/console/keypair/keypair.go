@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"net/url"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -15,10 +16,10 @@ import (
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page("/key-pairs", list)
-	o.Page("/key-pairs/{id}", detail)
+	o.Page("/key-pairs/{id}", owner.EC2.Mark(detail))
 	o.Form("/key-pairs/create", createForm, create)
 	o.Form("/key-pairs/import", importForm, importKey)
-	o.Form("/key-pairs/delete", deleteForm, remove)
+	o.Form("/key-pairs/delete", owner.EC2.Mark(deleteForm), remove)
 }
 
 var parent = ui.Link("Key pairs", "/key-pairs")

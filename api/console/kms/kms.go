@@ -9,23 +9,25 @@ import (
 	"slices"
 	"time"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 )
 
 // Register adds the pages.
 func Register(o page.Router) {
+	owned := owner.Of("AWS::KMS::Key")
 	const one = "/kms-keys/{id}"
 	o.Page("/kms-keys", list)
 	o.Form("/kms-keys/create", createForm, create)
-	o.Page(one, withKey(detail))
-	o.Form(one+"/edit", withKey(editForm), edit)
+	o.Page(one, owned.Mark(withKey(detail)))
+	o.Form(one+"/edit", owned.Mark(withKey(editForm)), edit)
 	o.Action(one+"/enable", simply("kms:EnableKey", "Enabled the key."))
-	o.Form(one+"/disable", withKey(disableForm), simply("kms:DisableKey", "Disabled the key."))
-	o.Form(one+"/delete", withKey(deleteForm), scheduleDeletion)
+	o.Form(one+"/disable", owned.Mark(withKey(disableForm)), simply("kms:DisableKey", "Disabled the key."))
+	o.Form(one+"/delete", owned.Mark(withKey(deleteForm)), scheduleDeletion)
 	o.Action(one+"/restore", simply("kms:CancelKeyDeletion", "Cancelled the deletion. Enable the key to use it again."))
-	o.Form(one+"/policy", withKey(policyForm), putPolicy)
-	o.Form(one+"/rotation", withKey(rotationForm), setRotation)
+	o.Form(one+"/policy", owned.Mark(withKey(policyForm)), putPolicy)
+	o.Form(one+"/rotation", owned.Mark(withKey(rotationForm)), setRotation)
 	o.Form(one+"/rotate", withKey(rotateForm), simply("kms:RotateKeyOnDemand", "Rotated the key."))
 	o.Form(one+"/aliases/create", withKey(aliasForm), addAlias)
 	o.Form(one+"/aliases/delete", withKey(deleteAliasForm), deleteAlias)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
@@ -20,11 +21,12 @@ var parent = ui.Link("Lifecycle policies", root)
 
 // Register adds the pages.
 func Register(o page.Router) {
+	owned := owner.Of("AWS::DLM::LifecyclePolicy")
 	o.Page(root, list)
-	o.Page(root+"/detail", detail)
+	o.Page(root+"/detail", owned.Mark(detail))
 	o.Form(root+"/create", createForm, create)
-	o.Form(root+"/edit", editForm, edit)
-	o.Form(root+"/delete", deleteForm, remove)
+	o.Form(root+"/edit", owned.Mark(editForm), edit)
+	o.Form(root+"/delete", owned.Mark(deleteForm), remove)
 	tagEditor.Register(o)
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"eucad/api/console/kms"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
@@ -18,12 +19,13 @@ import (
 
 // Register adds the pages.
 func Register(o page.Router) {
+	owned := owner.Of("AWS::Logs::LogGroup")
 	o.Page("/log-groups", list)
-	o.Page("/log-groups/detail", detail)
+	o.Page("/log-groups/detail", owned.Mark(detail))
 	o.Page("/log-groups/events", events)
 	o.Form("/log-groups/create", createForm, create)
-	o.Form("/log-groups/edit", editForm, edit)
-	o.Form("/log-groups/delete", deleteForm, remove)
+	o.Form("/log-groups/edit", owned.Mark(editForm), edit)
+	o.Form("/log-groups/delete", owned.Mark(deleteForm), remove)
 	o.Form("/log-groups/delete-stream", deleteStreamForm, deleteStream)
 	o.Form("/log-groups/create-filter", filterForm, putFilter)
 	o.Form("/log-groups/delete-filter", deleteFilterForm, deleteFilter)

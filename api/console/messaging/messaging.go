@@ -10,6 +10,7 @@ import (
 
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/kms"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/messaging"
@@ -17,28 +18,30 @@ import (
 
 // Register adds the pages.
 func Register(o page.Router) {
+	queue := owner.Converted("AWS::SQS::Queue", queueURL)
+	topic := owner.Converted("AWS::SNS::Topic", func(r *page.Request, _ string) string { return topicARN(r) })
 	o.Page("/queues", listQueues)
-	o.Page("/queues/detail", showQueue)
+	o.Page("/queues/detail", queue.Mark(showQueue))
 	o.Form("/queues/create", createQueueForm, createQueue)
-	o.Form("/queues/edit", editQueueForm, editQueue)
+	o.Form("/queues/edit", queue.Mark(editQueueForm), editQueue)
 	o.Form("/queues/send", sendForm, send)
 	o.Form("/queues/receive", receiveForm, receive)
 	o.Form("/queues/delete-message", deleteMessageForm, deleteMessage)
 	o.Form("/queues/purge", purgeForm, purge)
 	o.Form("/queues/redrive", redriveForm, redrive)
 	o.Action("/queues/cancel-redrive", cancelRedrive)
-	o.Form("/queues/delete", deleteQueueForm, deleteQueue)
+	o.Form("/queues/delete", queue.Mark(deleteQueueForm), deleteQueue)
 	queueTags.Register(o)
 
 	o.Page("/topics", listTopics)
-	o.Page("/topics/detail", showTopic)
+	o.Page("/topics/detail", topic.Mark(showTopic))
 	o.Form("/topics/create", createTopicForm, createTopic)
-	o.Form("/topics/edit", editTopicForm, editTopic)
+	o.Form("/topics/edit", topic.Mark(editTopicForm), editTopic)
 	o.Form("/topics/publish", publishForm, publish)
 	o.Form("/topics/subscribe", subscribeForm, subscribe)
 	o.Form("/topics/subscription", subscriptionForm, editSubscription)
 	o.Form("/topics/unsubscribe", unsubscribeForm, unsubscribe)
-	o.Form("/topics/delete", deleteTopicForm, deleteTopic)
+	o.Form("/topics/delete", topic.Mark(deleteTopicForm), deleteTopic)
 	topicTags.Register(o)
 }
 

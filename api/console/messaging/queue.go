@@ -27,6 +27,15 @@ func queueLink(name string) ui.Value { return ui.Link(name, page.URL("/queues/de
 
 func thisQueue(r *page.Request) ui.Value { return queueLink(r.Value("name")) }
 
+// queueURL returns "" if the user may not ask for the URL.
+func queueURL(r *page.Request, name string) string {
+	var out struct{ QueueURL string }
+	if r.JSON("sqs:GetQueueUrl", input{"QueueName": name}, &out) != nil {
+		return ""
+	}
+	return out.QueueURL
+}
+
 // onQueue calls an action on the queue that the URL names.
 func onQueue(r *page.Request, action string, in input, out any) error {
 	in["QueueUrl"] = r.Value("name")
@@ -129,13 +138,10 @@ func showQueue(r *page.Request) (*ui.Page, error) {
 	counts.Add("Available", count(a, ""))
 	counts.Add("In flight", count(a, "NotVisible"))
 	counts.Add("Delayed", count(a, "Delayed"))
-	var out struct {
-		QueueURL string
-		Tags     map[string]string
+	if url := queueURL(r, name); url != "" {
+		details.Add("URL", ui.Mono(url))
 	}
-	if r.JSON("sqs:GetQueueUrl", input{"QueueName": name}, &out) == nil {
-		details.Add("URL", ui.Mono(out.QueueURL))
-	}
+	var out struct{ Tags map[string]string }
 	err = onQueue(r, "sqs:ListQueueTags", input{}, &out)
 	var tags []tagform.Tag
 	for _, key := range slices.Sorted(maps.Keys(out.Tags)) {

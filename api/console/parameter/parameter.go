@@ -10,18 +10,20 @@ import (
 	"strconv"
 	"time"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 )
 
 // Register adds the pages.
 func Register(o page.Router) {
+	owned := owner.Of("AWS::SSM::Parameter")
 	o.Page("/parameters", list)
-	o.Page("/parameters/detail", detail)
+	o.Page("/parameters/detail", owned.Mark(detail))
 	o.Action("/parameters/detail", reveal)
 	o.Form("/parameters/create", createForm, create)
-	o.Form("/parameters/edit", editForm, edit)
-	o.Form("/parameters/delete", deleteForm, remove)
+	o.Form("/parameters/edit", owned.Mark(editForm), edit)
+	o.Form("/parameters/delete", owned.Mark(deleteForm), remove)
 	tagEditor.Register(o)
 }
 

@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
@@ -21,13 +22,16 @@ var (
 )
 
 func registerRules(o page.Router) {
+	owned := owner.Converted("AWS::Rbin::Rule", func(r *page.Request, id string) string {
+		return "arn:aws:rbin:" + r.Site.Region + ":" + r.Session.Viewer.Account + ":rule/" + id
+	})
 	o.Page(rulesPath, listRules)
-	o.Page(rulesPath+"/detail", ruleDetail)
+	o.Page(rulesPath+"/detail", owned.Mark(ruleDetail))
 	o.Form(rulesPath+"/create", createForm, create)
-	o.Form(rulesPath+"/edit", editForm, edit)
+	o.Form(rulesPath+"/edit", owned.Mark(editForm), edit)
 	o.Form(rulesPath+"/lock", lockForm, lock)
 	o.Action(rulesPath+"/unlock", unlock)
-	o.Form(rulesPath+"/delete", deleteForm, remove)
+	o.Form(rulesPath+"/delete", owned.Mark(deleteForm), remove)
 	tagEditor.Register(o)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"eucad/api/console/lookup"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -16,11 +17,11 @@ import (
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page("/reservations", list)
-	o.Page("/reservations/{id}", detail)
+	o.Page("/reservations/{id}", owner.EC2.Mark(detail))
 	o.Form("/reservations/create", createForm, create)
 	o.Form("/reservations/purchase", purchaseForm, purchase)
-	o.Form("/reservations/{id}/modify", modifyForm, modify)
-	o.Form("/reservations/{id}/cancel", cancelForm, cancel)
+	o.Form("/reservations/{id}/modify", owner.EC2.Mark(modifyForm), modify)
+	o.Form("/reservations/{id}/cancel", owner.EC2.Mark(cancelForm), cancel)
 }
 
 var parent = ui.Link("Reservations", "/reservations")

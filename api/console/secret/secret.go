@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"eucad/api/console/kms"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
@@ -19,13 +20,14 @@ import (
 
 // Register adds the pages.
 func Register(o page.Router) {
+	owned := owner.Converted("AWS::SecretsManager::Secret", arnOf)
 	o.Page("/secrets", list)
-	o.Page("/secrets/detail", detail)
+	o.Page("/secrets/detail", owned.Mark(detail))
 	o.Action("/secrets/detail", reveal)
 	o.Action("/secrets/restore", restore)
 	o.Form("/secrets/create", createForm, create)
-	o.Form("/secrets/edit", editForm, edit)
-	o.Form("/secrets/delete", deleteForm, remove)
+	o.Form("/secrets/edit", owned.Mark(editForm), edit)
+	o.Form("/secrets/delete", owned.Mark(deleteForm), remove)
 	o.Form("/secrets/policy", policyForm, putPolicy)
 	o.Form("/secrets/promote", promoteForm, promote)
 	tagEditor.Register(o)
@@ -108,6 +110,11 @@ func list(r *page.Request) (*ui.Page, error) {
 func describe(r *page.Request) (s secret, err error) {
 	err = call(r, "secretsmanager:DescribeSecret", input{}, &s)
 	return s, err
+}
+
+func arnOf(r *page.Request, _ string) string {
+	s, _ := describe(r) // the page reports a failure
+	return s.ARN
 }
 
 func detail(r *page.Request) (*ui.Page, error) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"eucad/api/cloudformation/wire"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
@@ -46,17 +47,10 @@ func Register(o page.Router) {
 var parent = ui.Link("Stacks", base)
 
 // Link returns a link to the page of the stack that has an ID or a name.
-func Link(id string) ui.Value {
-	return ui.Link(nameOf(id), page.URL(base+"/detail", "name", id))
-}
+func Link(id string) ui.Value { return owner.StackLink(id) }
 
 // nameOf returns the name in the ARN of a stack or a change set.
-func nameOf(id string) string {
-	if parts := strings.Split(id, "/"); len(parts) == 3 {
-		return parts[1]
-	}
-	return id
-}
+func nameOf(id string) string { return Link(id).Text }
 
 func button(r *page.Request, label, path, id, action string) ui.Action {
 	return r.Action(label, page.URL(base+path, "name", id), prefix+action)

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"net/url"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
@@ -53,6 +54,10 @@ func Section(r *page.Request, id string, tags []wire.Tag) ui.Section {
 		Empty: ui.Empty{Text: "No tags. Add the tag Name to give this resource a name."}}
 	for _, tag := range tags {
 		key := query.Val(tag.Key)
+		if owner.IsSystemTag(key) {
+			t.Add("", ui.Text(key), owner.TagValue(key, query.Val(tag.Value)), ui.Value{})
+			continue
+		}
 		t.Add("", ui.Text(key), ui.Text(query.Val(tag.Value)), ui.Buttons(
 			r.Action("Edit tag", page.URL(base+"/edit", "key", key), "ec2:CreateTags"),
 			r.Action("Delete tag", page.URL(base+"/delete", "key", key), "ec2:DeleteTags").As(ui.Danger)))

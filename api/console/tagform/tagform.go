@@ -2,6 +2,7 @@
 package tagform
 
 import (
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 )
@@ -53,6 +54,10 @@ func (e *Editor) Section(r *page.Request, name string, tags []Tag, err error) ui
 	add, remove := e.permission(r, name, e.AddAction), e.permission(r, name, e.RemoveAction)
 	t := ui.Table{Label: "Tags", Columns: []string{"Key", "Value", ""}, Empty: ui.Empty{Text: "No tags."}}
 	for _, tag := range tags {
+		if owner.IsSystemTag(tag.Key) {
+			t.Add("", ui.Text(tag.Key), owner.TagValue(tag.Key, tag.Value), ui.Value{})
+			continue
+		}
 		url := page.URL(e.Path+"/untag", "name", name, "key", tag.Key)
 		t.Add("", ui.Text(tag.Key), ui.Text(tag.Value), ui.Buttons(r.Action("Delete tag", url, remove).As(ui.Danger)))
 	}

@@ -26,6 +26,7 @@ func (k Kind) RegisterDelete(o page.Router, intro string, cleanup Cleanup) {
 		default:
 			p.Intro, p.Body = intro, []ui.Component{Planned(steps)}
 			p.Form = &ui.Form{Submit: "Delete", Danger: true}
+			e.AddOwner(r, p)
 		}
 		return p, nil
 	}, func(r *page.Request) (page.Outcome, error) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/iam/wire"
@@ -147,7 +148,13 @@ func (e Ref) Page(r *page.Request) (*ui.Page, *Entity, error) {
 		simulate := r.Action("Simulate", page.URL(SimulatorURL, "principal", found.ARN), "iam:SimulatePrincipalPolicy")
 		p.Actions = append([]ui.Action{simulate}, p.Actions...)
 	}
+	e.AddOwner(r, p)
 	return p, &found, nil
+}
+
+// AddOwner names the entity's stack on a page about it.
+func (e Ref) AddOwner(r *page.Request, p *ui.Page) {
+	owner.Add(p, owner.Find(r, "AWS::IAM::"+string(e.Kind), e.Name))
 }
 
 func (e *Entity) details() (d ui.Details) {
