@@ -41,21 +41,11 @@ var examples = strings.NewReplacer(
 	"/var/lib/", "$PWD/var/lib/",
 )
 
-// runnable returns the shell blocks that a page does not exempt.
-func runnable(page doctest.Page) (blocks []doctest.Block) {
-	for _, b := range page.Blocks {
-		if b.Language == "sh" && b.NotRun == "" {
-			blocks = append(blocks, b)
-		}
-	}
-	return blocks
-}
-
 func TestEveryBlockRunsOrSaysWhyNot(t *testing.T) {
 	t.Parallel()
 	for name, page := range pages(t) {
 		listed := slices.ContainsFunc(howTos, func(h howTo) bool { return h.page == name })
-		if blocks := runnable(page); len(blocks) > 0 && !listed {
+		if blocks := page.Runnable(doctest.Simulator); len(blocks) > 0 && !listed {
 			t.Errorf("%s:%d: add the page to howTos, or put <!-- not run here: REASON --> above the block",
 				name, blocks[0].Line)
 		} else if len(blocks) == 0 && listed {
@@ -79,12 +69,12 @@ func TestHowTos(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eucad, aws := binary(t), startAWS(t)
+	eucad, aws := binary(t), doctest.StartAWS(t)
 	for _, h := range howTos {
 		t.Run(filepath.Base(h.page), func(t *testing.T) {
 			t.Parallel()
-			script := aws + doctest.AWSFunction + fmt.Sprintf("%s\n{ :; %s\n} >&2\n", prelude, h.before)
-			for _, b := range runnable(doctest.Read(t, root+h.page)) {
+			script := fmt.Sprintf("PATH=%q:$PATH\n%s%s\n{ :; %s\n} >&2\n", aws, doctest.AWSFunction, prelude, h.before)
+			for _, b := range doctest.Read(t, root+h.page).Runnable(doctest.Simulator) {
 				script += fmt.Sprintf("block=%d\n%s", b.Line, examples.Replace(b.Code))
 				if strings.HasSuffix(b.Code, "&\n") {
 					script += "await_start\n"

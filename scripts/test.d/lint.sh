@@ -25,7 +25,7 @@ lint_shell() {
 }
 
 lint_python() {
-	local files=(scripts/manual/testdata/*.py docs/examples/slurm/*.py scripts/e2e/testdata/slurm_policy.py)
+	local files=(scripts/manual/doctest/*.py docs/examples/slurm/*.py scripts/e2e/testdata/slurm_policy.py)
 	PATH=/usr/bin:$PATH # prefers the versions that the tier installs
 	flake8 --max-line-length 120 "${files[@]}"
 	mypy --strict --ignore-missing-imports --cache-dir "$build/mypy" "${files[@]}"
