@@ -39,9 +39,9 @@ func TestQuickStart(t *testing.T) {
 	run(doctest.Script(t, quickStart, "Start a real cloud"), "is running. Log in to it",
 		"http://127.0.0.1:8780/login/link#", "scripts/resolver add eucad.internal 127.0.0.153")
 	run("export PATH=$PWD/build:$PATH\n"+doctest.AWSFunction+balancerByName, "reached by name")
-	run("export PATH=$PWD/build:$PATH\n"+doctest.AWSFunction+doctest.Script(t, quickStart, "Launch an instance")+
+	run(doctest.Script(t, quickStart, "Launch an instance")+
 		"echo; ssh -i mine.pem root@$ip imds meta-data/placement/availability-zone\n"+
-		"aws ec2 terminate-instances --instance-ids $id", "\ni-", "us-east-1a", "shutting-down")
+		doctest.Script(t, quickStart, "Terminate the instance"), "\ni-", "us-east-1a", "shutting-down")
 
 	example := doctest.Script(t, "../../docs/use/terraform.md", "Apply the web server example")
 	run("export PATH=$PWD/build:$PATH\n"+example,

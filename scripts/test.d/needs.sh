@@ -14,6 +14,7 @@ need_clients() { client_packages && if has npm; then install_javascript_sdk; fi;
 need_cdk() { if has npm; then install_cdk; fi; }
 need_tofu() { install_opentofu || step "cannot install OpenTofu, so its tests will be skipped"; }
 need_plugin() { install_session_plugin; }
+need_dig() { packages bind9-dnsutils openssl; }
 need_pooler() { packages pgbouncer; }
 need_proxy() { packages tinyproxy-bin; }
 need_ansible() { packages ansible; }

@@ -19,6 +19,7 @@ ha        | long   | ceph patroni tofu guests | roles/frontend/database roles/fr
 ceph      | long   | ceph guests | store/block roles/peer/volume scripts/lab.d/ceph | Volumes in a real Ceph cluster
 clients   | long   | clients ansible cdk inventory plugin prometheus servers sops tofu eucad | api/*/wire/* api/protocol api/query api/service/empty api/sigv4 api/ssm api/tagging api/ec2/testdata/clients net/balancer/proxy roles/command/cdk store/object/remote scripts/genwire scripts/tofu docs/examples | Every OpenTofu resource type, the CDK, Ansible, Cloud Custodian, the SDK for Go, MinIO, nginx, Prometheus, sops
 install   | long   | browser ansible installer tofu guests hosts | roles/command/catalog roles/command/deploy roles/command/hostcmd roles/command/pxe roles/host net/boot scripts/ansible scripts/image scripts/package* scripts/up docs/start/quick-start.md | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
+guides    | long   | dig guests hosts | docs/README.md docs/start docs/use docs/operate docs/research docs/examples scripts/manual/doctest scripts/up | The tutorials and guides, in the order of the index, on one real trial cloud
 site      | long   | guests hosts distros proxy selinux | net/linux roles/command/deploy roles/frontend/selfcheck roles/host roles/testguest scripts/image/trixie scripts/package* scripts/up store/base/distro *selinux* *diskless* | eucad selftest, shared and diskless hosts, proxies, Debian 13, SELinux, a stand-in for Enterprise Linux with rpm and dnf
 slurm     | long   | guests slurm | roles/node/lend *slurm* | Real Slurm lends nodes, takes them back despite faults, and bursts into the cloud
 workloads | long   | guests hosts browser tofu kubernetes workloads plugin | api/imds hyper/disk hyper/guestsetup hyper/libvirt roles/node roles/frontend/transfer scripts/image/debian* scripts/test.d/kubernetes.sh docs/*kubernetes* | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
@@ -151,6 +152,7 @@ tier_stock() { timed "testing on stock servers" run_required stock; }
 tier_ha() { timed "losing each of three hosts" run_required ha; }
 tier_ceph() { timed "testing volumes in Ceph" run_required ceph; }
 tier_install() { timed "testing installations" run_required install; }
+tier_guides() { timed "following the manual" run_required guides; }
 tier_site() { timed "sharing the hosts of a site" run_required site; }
 tier_slurm() { timed "sharing nodes with Slurm" run_required slurm; }
 tier_workloads() { timed "running real workloads" run_required workloads; }

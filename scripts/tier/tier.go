@@ -27,6 +27,7 @@ const (
 	Ceph     Tier = "ceph"
 	Clients  Tier = "clients"
 	Install  Tier = "install"
+	Guides   Tier = "guides"
 	Site     Tier = "site"
 	Slurm    Tier = "slurm"
 	Long     Tier = "long"

@@ -21,6 +21,7 @@ private() {
 	mount -t devpts -o newinstance,ptmxmode=0666,mode=0620,gid=5 devpts "$dir/dev/pts" || return
 	ln -s pts/ptmx "$dir/dev/ptmx"
 	ln -s /proc/self/fd "$dir/dev/fd"
+	ln -s fd/0 "$dir/dev/stdin" && ln -s fd/1 "$dir/dev/stdout" && ln -s fd/2 "$dir/dev/stderr"
 	mknod -m 0666 "$dir/dev/net/tun" c 10 200
 	umount -l -R /dev # libvirt looks for the mounts below it, hidden ones too
 	mount --move "$dir/dev" /dev
