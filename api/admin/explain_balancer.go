@@ -15,13 +15,15 @@ import (
 	"eucad/store/module/elb"
 )
 
-// A BalancerExplanation says what a load balancer waits for, and why its targets are unhealthy. That of a target group
-// has only its targets, and no load balancer if none uses it.
+// A BalancerExplanation says why a load balancer cannot serve, and why its targets are unhealthy. That of a target
+// group has only its targets, and no load balancer if none uses it.
 type BalancerExplanation struct {
 	Balancer string         `json:"balancer,omitempty"`
 	Account  string         `json:"account"`
 	State    elb.State      `json:"state,omitempty"`
 	Reason   string         `json:"reason,omitempty"`
+	Health   elb.Verdict    `json:"health,omitempty"`
+	Problems []elb.Problem  `json:"problems,omitempty"`
 	DNSName  string         `json:"dns_name,omitempty"`
 	Addrs    []netip.Addr   `json:"addresses,omitempty"` // that DNS gives now
 	Nodes    []BalancerNode `json:"nodes,omitempty"`
@@ -88,12 +90,12 @@ func (e *BalancerExplanation) read(ctx context.Context, rx store.Rx, arn string)
 	if !ok {
 		return err
 	}
-	name, _, err := elb.NamesOf(ctx, rx, arn)
+	report, err := elb.Examine(ctx, rx, arn)
 	if err != nil {
 		return err
 	}
 	e.Balancer, e.Account, e.State, e.Reason = arn, lb.AccountID, lb.State, lb.Reason
-	e.DNSName, e.Addrs = lb.DNSName, name.Addrs
+	e.DNSName, e.Addrs, e.Health, e.Problems = lb.DNSName, report.Addrs, report.Verdict, report.Problems
 	nodes, err := elb.NodesOf(ctx, rx, arn)
 	for _, n := range nodes {
 		e.Nodes = append(e.Nodes, BalancerNode{ID: n.ID, Zone: n.Zone, Host: n.Host, PrivateIP: n.PrivateIP,

@@ -10,6 +10,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/net/balancer"
+	"eucad/store/module/elb"
 )
 
 func explainBalancer(c *cli.Context, name string) error {
@@ -26,10 +27,13 @@ func explainBalancer(c *cli.Context, name string) error {
 		fmt.Fprintf(out, "No load balancer of account %s uses this target group.\n", e.Account)
 	} else {
 		fmt.Fprintf(out, "%s of account %s is %s\n", resourceOf(e.Balancer), e.Account, e.State)
-		printReasons(out, "", e.Reason)
+		printProblems(out, &e)
 		fmt.Fprintf(out, "%s resolves to %s\n\n", e.DNSName, strings.Trim(fmt.Sprint(e.Addrs), "[]"))
 	}
 	for _, n := range e.Nodes {
+		if n.State == "serving" && (e.Health == elb.Down || e.Health == elb.Starting) {
+			n.State = "running"
+		}
 		if fmt.Fprintf(out, "%s (%s) in %s is %s", n.ID, n.PrivateIP, n.Zone, n.State); n.Host != "" {
 			fmt.Fprint(out, " on node ", n.Host)
 		}
@@ -40,6 +44,23 @@ func explainBalancer(c *cli.Context, name string) error {
 		fmt.Fprintln(out, "\nNo targets are registered.")
 	}
 	return nil
+}
+
+func printProblems(out io.Writer, e *admin.BalancerExplanation) {
+	switch e.Health {
+	case elb.Down:
+		fmt.Fprintln(out, "It cannot serve:")
+	case elb.Starting:
+		fmt.Fprintln(out, "It cannot serve yet:")
+	case elb.Degraded:
+		fmt.Fprintln(out, "It is degraded:")
+	}
+	for _, p := range e.Problems {
+		printReasons(out, "  ", p.Text)
+		for _, b := range p.Blocks {
+			printReasons(out, "    ", b.Text)
+		}
+	}
 }
 
 func printTargets(out io.Writer, targets []admin.Target) {

@@ -34,12 +34,12 @@ func TestExplainBalancer(t *testing.T) {
 	}
 	c.until(func() bool { return !strings.Contains(c.eucad("explain", "vol-web"), "is initial") })
 	for name, want := range map[string]string{
-		"vol-web":  "is serving on node sim-",
+		"vol-web":  "It cannot serve:\n  No instance is healthy.",
 		e.Instance: "the target's security group sg-",
 	} {
 		text := c.eucad("explain", name)
-		if !strings.Contains(text, want) {
-			t.Errorf("explain %s lacks %q:\n%s", name, want, text)
+		if !strings.Contains(text, want) || strings.Contains(text, "serving") {
+			t.Errorf("explain %s lacks %q, or says serving:\n%s", name, want, text)
 		}
 	}
 	if _, err := c.try("explain", "other"); err == nil || !strings.Contains(err.Error(), "no load balancer") {

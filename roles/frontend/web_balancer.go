@@ -9,7 +9,7 @@ import (
 )
 
 func (f *FrontEnd) balancerSources() balancer.Sources {
-	return balancer.Sources{Diagnose: f.diagnoseTargets, LogFailure: f.AccessLogs.Failure}
+	return balancer.Sources{Diagnose: f.diagnoseTargets, Examine: f.examineBalancer, LogFailure: f.AccessLogs.Failure}
 }
 
 func (f *FrontEnd) diagnoseTargets(ctx context.Context, arn string) (all []elb.Diagnosis, err error) {
@@ -18,4 +18,12 @@ func (f *FrontEnd) diagnoseTargets(ctx context.Context, arn string) (all []elb.D
 		return err
 	})
 	return all, err
+}
+
+func (f *FrontEnd) examineBalancer(ctx context.Context, arn string) (report elb.Report, err error) {
+	err = f.db.Read(ctx, func(rx store.Rx) (err error) {
+		report, err = elb.Examine(ctx, rx, arn)
+		return err
+	})
+	return report, err
 }

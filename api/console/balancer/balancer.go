@@ -21,13 +21,16 @@ type Sources struct {
 	// Diagnose examines the targets of a target group or a Classic Load Balancer.
 	Diagnose func(ctx context.Context, arn string) ([]elb.Diagnosis, error)
 
+	// Examine says whether a load balancer or a target group can serve.
+	Examine func(ctx context.Context, arn string) (elb.Report, error)
+
 	// LogFailure returns why the access logs of a load balancer are not delivered, or "".
 	LogFailure func(arn string) string
 }
 
 // Register adds the pages.
 func Register(o page.Router, s Sources) {
-	o.Page("/load-balancers", list)
+	o.Page("/load-balancers", s.list)
 	o.Page("/load-balancers/detail", s.detail)
 	o.Page("/load-balancers/classic", s.classicDetail)
 	o.Form("/load-balancers/create", createForm, create)
@@ -43,7 +46,7 @@ func Register(o page.Router, s Sources) {
 	o.Form("/load-balancers/delete-rule", deleteRuleForm, deleteRule)
 	tagEditor(balancers).Register(o)
 
-	o.Page("/target-groups", groupList)
+	o.Page("/target-groups", s.groupList)
 	o.Page("/target-groups/detail", s.groupDetail)
 	o.Form("/target-groups/create", createGroupForm, createGroup)
 	o.Form("/target-groups/delete", deleteGroupForm, deleteGroup)

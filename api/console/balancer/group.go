@@ -16,20 +16,21 @@ func Groups(r *page.Request, pairs ...string) ([]wire.TargetGroup, error) {
 		func(out *wire.DescribeTargetGroupsOutput) []wire.TargetGroup { return out.TargetGroups }, pairs...)
 }
 
-func groupList(r *page.Request) (*ui.Page, error) {
+func (s Sources) groupList(r *page.Request) (*ui.Page, error) {
 	all, err := Groups(r)
 	if err != nil {
 		return nil, err
 	}
 	create := r.Action("Create target group", "/target-groups/create", prefix+"CreateTargetGroup")
-	t := ui.Table{Label: "Target groups", Columns: []string{"Name", "Protocol", "Port", "Target type", "Load balancer"},
+	t := ui.Table{Label: "Target groups",
+		Columns: []string{"Name", "Health", "Protocol", "Port", "Target type", "Load balancer"},
 		Empty: ui.Empty{Text: "No target groups yet. A load balancer forwards to the instances or addresses in one.",
 			Actions: []ui.Action{create}}}
 	for _, g := range all {
-		t.Add(*g.TargetGroupArn, Link(*g.TargetGroupArn), text(g.Protocol), ui.Number(*g.Port), text(g.TargetType),
-			each(g.LoadBalancerArns, Link))
+		t.Add(*g.TargetGroupArn, Link(*g.TargetGroupArn), ui.Value{}, text(g.Protocol), ui.Number(*g.Port),
+			text(g.TargetType), each(g.LoadBalancerArns, Link))
 	}
-	return &ui.Page{Title: "Target groups", Live: true, Body: []ui.Component{r.List(t, "Protocol")},
+	return &ui.Page{Title: "Target groups", Live: true, Body: []ui.Component{s.withHealth(r, t, "Protocol")},
 		Actions: []ui.Action{create.As(ui.Primary)}}, nil
 }
 

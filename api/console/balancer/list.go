@@ -79,19 +79,19 @@ func List(r *page.Request) (all []Summary, _ error) {
 	return all, cmp.Or(err1, err2)
 }
 
-func list(r *page.Request) (*ui.Page, error) {
+func (s Sources) list(r *page.Request) (*ui.Page, error) {
 	all, err := List(r)
 	if err != nil {
 		return nil, err
 	}
 	create := r.Action("Create load balancer", "/load-balancers/create", prefix+"CreateLoadBalancer")
-	t := ui.Table{Label: "Load balancers", Columns: []string{"Name", "Type", "State", "Scheme", "DNS name", "Zones"},
+	t := ui.Table{Label: "Load balancers", Columns: []string{"Name", "Health", "Type", "Scheme", "DNS name", "Zones"},
 		Empty: ui.Empty{Text: "No load balancers yet. Create one to spread traffic over several instances.",
 			Actions: []ui.Action{create}}}
 	for _, lb := range all {
-		t.Add(lb.Name, Link(lb.Name), ui.Text(lb.Type), lb.state, ui.Text(lb.Scheme), ui.Mono(lb.DNSName),
+		t.Add(lb.ARN, Link(lb.Name), ui.Value{}, ui.Text(lb.Type), ui.Text(lb.Scheme), ui.Mono(lb.DNSName),
 			each(lb.Zones, ui.Text))
 	}
-	return &ui.Page{Title: "Load balancers", Live: true, Body: []ui.Component{r.List(t, "Type", "State")},
+	return &ui.Page{Title: "Load balancers", Live: true, Body: []ui.Component{s.withHealth(r, t, "Type")},
 		Actions: []ui.Action{create.As(ui.Primary)}}, nil
 }

@@ -11,14 +11,14 @@ import (
 	"eucad/store/module/ec2"
 )
 
-// A Block is something in the network that stops a health check.
+// A Block is something in the network that stops a connection.
 type Block struct {
 	Resource string `json:"resource"` // a security group, a network ACL or a VPC, possibly of a peered account
 	Text     string `json:"text"`
 }
 
 const (
-	protocolTCP = 6
+	protocolTCP, protocolUDP = 6, 17
 
 	// Checks come from the ip_local_port_range that package linux gives a node.
 	firstEphemeral, lastEphemeral = 1024, 65535
@@ -117,7 +117,7 @@ func (f flow) groupBlocks(ctx context.Context, rx store.Rx) (blocks []Block, err
 
 func (f flow) allowedBy(r cloud.Rule) bool {
 	hasPeer := func(p netip.Prefix) bool { return p.Contains(f.peer.addr) }
-	return r.Egress == f.egress && coversTCP(r.Protocol, r.From, r.To, f.first) &&
+	return r.Egress == f.egress && covers(r.Protocol, r.From, r.To, protocolTCP, f.first) &&
 		(hasPeer(r.CIDR) || slices.Contains(f.peer.Groups, r.GroupID) ||
 			r.List != nil && slices.ContainsFunc(r.List.Prefixes, hasPeer))
 }
@@ -129,22 +129,30 @@ func (f flow) aclBlocks(acl *cloud.Acl) []Block {
 		ports = append(ports, e.From, e.To+1)
 	}
 	for _, port := range ports {
-		at := slices.IndexFunc(acl.Entries, func(e cloud.AclEntry) bool {
-			return e.Egress == f.egress && e.CIDR.Contains(f.peer.addr) && coversTCP(e.Protocol, e.From, e.To, port)
-		})
-		if port < f.first || port > f.last || at >= 0 && acl.Entries[at].Allow {
-			continue
+		rule := denial(acl, f.egress, f.peer.addr, protocolTCP, port)
+		if rule != "" && f.first <= port && port <= f.last {
+			return []Block{{acl.ID,
+				fmt.Sprintf("rule %s of the %s's network ACL %s denies %s", rule, f.at.role, acl.ID, f)}}
 		}
-		rule := "*"
-		if at >= 0 && acl.Entries[at].Number < cloud.LastAclEntry {
-			rule = fmt.Sprint(acl.Entries[at].Number)
-		}
-		return []Block{{acl.ID,
-			fmt.Sprintf("rule %s of the %s's network ACL %s denies %s", rule, f.at.role, acl.ID, f)}}
 	}
 	return nil
 }
 
-func coversTCP(protocol, from, to, port int) bool {
-	return protocol < 0 || protocol == protocolTCP && (from < 0 || from <= port && port <= to)
+// denial returns the number of the entry that denies a packet, or "" if the packet is allowed.
+func denial(acl *cloud.Acl, egress bool, peer netip.Addr, protocol, port int) string {
+	at := slices.IndexFunc(acl.Entries, func(e cloud.AclEntry) bool {
+		return e.Egress == egress && e.CIDR.Contains(peer) && covers(e.Protocol, e.From, e.To, protocol, port)
+	})
+	switch {
+	case at >= 0 && acl.Entries[at].Allow:
+		return ""
+	case at >= 0 && acl.Entries[at].Number < cloud.LastAclEntry:
+		return fmt.Sprint(acl.Entries[at].Number)
+	}
+	return "*"
+}
+
+// covers reports whether a rule's protocol and range of ports match a packet.
+func covers(ruleProtocol, from, to, protocol, port int) bool {
+	return ruleProtocol < 0 || ruleProtocol == protocol && (from < 0 || from <= port && port <= to)
 }
