@@ -6,6 +6,7 @@
 package console
 
 import (
+	"io/fs"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -34,6 +35,7 @@ type Options struct {
 	Admin    http.Handler     // the admin API, for the operators' pages
 	Revision func() uint64    // of the store
 	Now      func() time.Time // likewise
+	Manual   fs.FS            // see package manual
 
 	Instances instance.Sources
 	Balancers balancer.Sources

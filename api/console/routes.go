@@ -19,6 +19,7 @@ import (
 	"eucad/api/console/kms"
 	"eucad/api/console/lifecycle"
 	"eucad/api/console/loggroup"
+	"eucad/api/console/manual"
 	"eucad/api/console/messaging"
 	"eucad/api/console/metric"
 	"eucad/api/console/operator"
@@ -98,6 +99,7 @@ func register(m *page.Mux, o Options) {
 	// Login.
 	o.Login.Register(m)
 
+	manual.Register(tenant, o.Manual)
 	search.Register(tenant, operator.SearchSources(o.Admin))
 	tenant.Handle("GET /{$}", start)
 	tenant.Handle("/", func(http.ResponseWriter, *page.Request) error { return page.ErrNotFound })

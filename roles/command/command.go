@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -25,6 +26,8 @@ type Program struct {
 	Run    func(ctx context.Context, c config.Config) error           // plays the roles of c
 	Purge  func(ctx context.Context, c config.Config) error           // takes all of eucad's off the host
 	Doctor func(ctx context.Context, c config.Config) []admin.Finding // looks at the host
+
+	Manual fs.FS // see config.Config
 
 	Simulate SimulateFunc
 	Umask    int // with which the process started; the command of eucad sim gets it back
@@ -219,7 +222,7 @@ func serve(c *cli.Context, p Program) error {
 	if err != nil {
 		return err
 	}
-	cfg.Given = givenOptions(c)
+	cfg.Given, cfg.Manual = givenOptions(c), p.Manual
 	err = p.Run(c.Context, cfg)
 	if wrong, ok := errors.AsType[*config.RegionError](err); ok && !c.IsSet("region") { // only the store knew it
 		cfg.Region = wrong.Stored

@@ -91,6 +91,7 @@ func simulate(c *cli.Context, p Program) error {
 	signal.Notify(pipes, syscall.SIGPIPE)
 	defer signal.Stop(pipes)
 
+	o.Manual = p.Manual
 	var status int
 	err = p.Simulate(ctx, o, func(ctx context.Context, s *devserver.Server) error {
 		link, err := s.LoginLink(context.WithoutCancel(ctx))

@@ -5,6 +5,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"slices"
 	"strings"
@@ -58,6 +59,8 @@ type Config struct {
 	Notifications Notifications
 
 	Given map[string]string `json:"-"` // the options that were set, by their variables, for eucad report
+
+	Manual fs.FS `json:"-"` // what the web console serves as the manual; package main embeds it
 
 	Proxy *outbound.Proxy `json:"-"` // for connections to other sites; nil for none
 

@@ -39,6 +39,7 @@ func (f *FrontEnd) buildWebConsole(api *service.Handler, gate *gate, agents *man
 		Admin:    f.Admin(),
 		Revision: f.db.Rev,
 		Now:      f.db.Now,
+		Manual:   f.cfg.Manual,
 
 		Instances: f.instanceSources(),
 		Balancers: f.balancerSources(),

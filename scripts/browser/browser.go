@@ -174,13 +174,15 @@ func (b *Browser) Open(url string) {
 	b.Do("open "+url, chromedp.Navigate(url))
 }
 
-// focus focuses the last visible and enabled control with a label.
+// focus focuses the last visible and enabled control with a label. Failing that, it opens the menu that has one.
 func (b *Browser) focus(selector, label string) {
 	b.t.Helper()
 	if !Eval[bool](b, fmt.Sprintf(`(() => {
 		const label = e => e.ariaLabel ?? (e.labels?.[0] ?? e).textContent.replace("(optional)", "").trim();
-		const e = [...document.querySelectorAll(%s)].findLast(e => label(e) === %s && e.checkVisibility() &&
-			!e.disabled && !e.ariaDisabled);
+		const all = [...document.querySelectorAll(%s)].filter(e => label(e) === %s && !e.disabled && !e.ariaDisabled);
+		const visible = () => all.findLast(e => e.checkVisibility());
+		if (!visible()) all.find(e => e.matches("#menu details a"))?.closest("details").firstElementChild.click();
+		const e = visible();
 		e?.focus();
 		e?.select?.();
 		return document.activeElement === e;

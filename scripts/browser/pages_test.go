@@ -82,6 +82,9 @@ var routeWord = regexp.MustCompile(`^[_~]?[a-z-]+$`)
 // kindOf returns a name for the pages that differ from a URL only in their resource or their view of a list.
 func kindOf(link string) string {
 	path, query, _ := strings.Cut(link, "?")
+	if strings.HasPrefix(path, "/manual") { // TestManual inspects more of it
+		return "manual"
+	}
 	parts := strings.Split(path[1:], "/")
 	for i, part := range parts {
 		if !routeWord.MatchString(part) {

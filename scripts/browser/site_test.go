@@ -28,6 +28,7 @@ func newSite(t testing.TB) *site {
 	prices := filepath.Join(t.TempDir(), "prices.json")
 	s := &site{t: t, Site: consoletest.New(t, func(o *sim.Options) {
 		o.Listen, o.Zones = true, []string{"test-1a", "test-1b"}
+		o.Config.Manual = os.DirFS("../..")
 		o.Config.Listen, o.Config.Console, o.Config.Prices = "127.0.0.1:0", "127.0.0.1:0", prices
 		if err := os.WriteFile(prices, []byte(`{"Currency": "EUR", "Prices": [{"What": "instance", "Price": 0.02},
 			{"What": "volume", "Price": 0.0001}]}`), 0o600); err != nil {

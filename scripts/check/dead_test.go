@@ -21,7 +21,7 @@ var alive = map[string]string{
 	"api/console/ui":                      "fields are read by its templates",
 	"api/console/ui.Chart":                "its template calls its methods",
 	"api/console/ui.Field.Has":            "templates call it",
-	"api/console/ui.Frame.Menus":          "a template calls it",
+	"api/console/ui.Frame.Help":           "a template calls it",
 	"api/console/parameter.tagsInput":     "fields are read by SSM, as JSON",
 	"api/console/stream":                  "fields are read by its template, and by the page's script",
 	"api/console/vpc":                     "fields are read by the map's template",

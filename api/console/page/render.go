@@ -87,8 +87,8 @@ func (r *Request) fail(err error) {
 
 // parentOf returns a way out of an error page.
 func parentOf(path string) ui.Value {
-	if link, ok := ui.MenuLink(path); ok && link.URL != path {
-		return link
+	if place := ui.PlaceOf(path); place.Menu != "" && place.Path != path {
+		return place.Link()
 	}
 	return ui.Value{}
 }
