@@ -41,7 +41,7 @@ func TestNothingIsWithdrawn(t *testing.T) {
 		}
 		for member := range strings.FieldsSeq(members) {
 			if !slices.Contains(has, member) {
-				t.Errorf("a release offered %s in %s: keep it; see Compatibility in CONTRIBUTING.md", member, name)
+				t.Errorf("a release offered %s in %s: keep it; see docs/develop/compatibility.md", member, name)
 			}
 		}
 	}

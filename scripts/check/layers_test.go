@@ -102,7 +102,7 @@ func TestIndependentOfEC2(t *testing.T) {
 	}
 }
 
-// A new service is added to two lists, and hooks do the rest. Secrets Manager is the example in CONTRIBUTING.md. Its
+// A new service is added to two lists, and hooks do the rest. Secrets Manager is the example in docs/develop. Its
 // console pages and stack types need only its wire types.
 func TestSimpleServiceIsInTwoLists(t *testing.T) {
 	t.Parallel()
