@@ -153,7 +153,7 @@ func TestUpOnDebian13(t *testing.T) {
 	tier.Require(t, tier.Site)
 	dir := freshSystem(t, "trixie", "scripts/up --packages")
 	t.Setenv("SHARED_GOCACHE", inDir(t, dir, "go env GOCACHE"))
-	timeUp(t, dir)
+	timeUp(t, dir, "current")
 }
 
 // scripts/test installs all that it needs on a fresh Debian 13, and leaves nothing out.

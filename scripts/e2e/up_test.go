@@ -49,9 +49,9 @@ func freshSystem(t testing.TB, suite, listPackages string) string {
 	return dir
 }
 
-// timeUp returns the seconds from the start of scripts/up until it has logged in to an instance.
-func timeUp(t testing.TB, dir string) float64 {
-	out := inDir(t, dir, `testdata/fresh-debian up $0 $0/current | grep -v "go: downloading"`)
+// timeUp returns the seconds from the start of a checkout's scripts/up until it has logged in to an instance.
+func timeUp(t testing.TB, dir, checkout string) float64 {
+	out := inDir(t, dir, `testdata/fresh-debian up $0 $0/$1 | grep -v "go: downloading"`, checkout)
 	t.Log(out)
 	for _, want := range []string{"installing libvirt", "building a test guest", "is running. Log in to it"} {
 		if !strings.Contains(out, want) {
@@ -70,19 +70,23 @@ func TestUpOnFreshDebian(t *testing.T) {
 	tier.Require(t, tier.Install)
 	dir := freshDebian(t)
 	t.Setenv("SHARED_GOCACHE", inDir(t, dir, "go env GOCACHE"))
-	timeUp(t, dir)
+	timeUp(t, dir, "current")
 }
 
-// BenchmarkColdUp measures scripts/up with empty Go caches and local mirrors. Compiling eucad takes most of the time.
+// BenchmarkColdUp compares scripts/up with that of release 0.11.0, with empty Go caches and local mirrors. Compiling eucad
+// takes most of the time.
 func BenchmarkColdUp(b *testing.B) {
 	if !tier.Exhaustive() {
 		b.Skip("it compiles everything: run scripts/bench ColdUp")
 	}
 	dir := freshDebian(b)
-	var seconds float64
+	inDir(b, dir, `mkdir $0/release; git -C ../.. archive 9ad16c91 | tar -C $0/release -x`)
+	var seconds, release float64
 	for b.Loop() {
-		seconds += timeUp(b, dir)
+		release += timeUp(b, dir, "release")
+		seconds += timeUp(b, dir, "current")
 	}
+	b.ReportMetric(seconds/release, "x-0.11.0")
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(seconds/float64(b.N), "s")
 }
