@@ -76,7 +76,7 @@ func runApp(ctx context.Context, app *cli.App, args []string) error {
 func newApp(out io.Writer, p Program) *cli.App {
 	app := &cli.App{
 		Name:      "eucad",
-		Usage:     "a self-hosted cloud that serves the Amazon EC2 and S3 APIs",
+		Usage:     "a self-hosted cloud that serves Amazon EC2 and the AWS services around it",
 		UsageText: "eucad COMMAND [options] [arguments]\neucad --role ROLE [server options]",
 		Description: "Every server option can also be set as an environment variable, such as EUCAD_PEER_LISTEN for\n" +
 			"--peer-listen. The systemd service reads them from " + deploy.ConfFile + ", which eucad setup writes.",

@@ -14,8 +14,8 @@ const resourceTypesIntroduction = `# CloudFormation resource types
 [Stacks](../use/cloudformation.md) can have these %d types. Their properties and attributes are AWS's, except for those
 that are listed:
 
-- **Refused**: a template may set the property only to false, to an empty value, or to the value after ~=~. It cannot
-  read such an attribute.
+- **Refused**: a template may set the property only to false, to an empty value, or to the one value that the table
+  allows. It cannot read such an attribute.
 - **No effect**: the property is accepted, and changes nothing.
 
 Some values of other properties are refused too, if the [service lacks that feature](differences-from-aws.md). Drift
@@ -40,11 +40,17 @@ func resourceTypesPage(all resource.Table) string {
 	return b.String()
 }
 
-// codeList formats a list of paths that are separated by spaces.
+// codeList formats a list of paths that are separated by spaces. PATH=VALUE exempts one value.
 func codeList(paths string) string {
 	list := slices.Compact(slices.Sorted(strings.FieldsSeq(paths)))
 	if list == nil {
 		return "-"
 	}
-	return "`" + strings.Join(list, "`, `") + "`"
+	for i, entry := range list {
+		path, allowed, ok := strings.Cut(entry, "=")
+		if list[i] = "`" + path + "`"; ok {
+			list[i] += " other than `" + allowed + "`"
+		}
+	}
+	return strings.Join(list, ", ")
 }
