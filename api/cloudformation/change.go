@@ -44,6 +44,9 @@ func (p *proposal) context(c *config) *string {
 	if len(c.Metadata) > 0 {
 		sections["Metadata"] = c.Metadata
 	}
+	if len(c.UpdatePolicy) > 0 { // it decides whether a group replaces its instances
+		sections["UpdatePolicy"] = c.UpdatePolicy
+	}
 	return new(p.redactor.json(sections))
 }
 

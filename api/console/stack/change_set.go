@@ -67,14 +67,16 @@ func (c change) kind() string {
 	return modify
 }
 
+func (c change) retained() bool { return strings.HasSuffix(query.Val(c.PolicyAction), "Retain") }
+
 // fate says what becomes of the existing resource, or "" if it stays in the stack.
 func (c change) fate() string {
-	switch policy := query.Val(c.PolicyAction); {
+	switch {
 	case c.kind() == modify, c.kind() == add:
 		return ""
-	case strings.HasSuffix(policy, "Retain"):
+	case c.retained():
 		return "kept outside the stack"
-	case strings.HasSuffix(policy, "Snapshot"):
+	case strings.HasSuffix(query.Val(c.PolicyAction), "Snapshot"):
 		return "deleted after a snapshot"
 	}
 	return "deleted with its data"
@@ -118,7 +120,7 @@ func losses(changes []change) ui.Component {
 	return n
 }
 
-func totals(changes []change) ui.Tiles {
+func totals(changes []change, groups rollouts) ui.Tiles {
 	count := map[string]int64{}
 	for _, c := range changes {
 		count[c.kind()]++
@@ -129,26 +131,40 @@ func totals(changes []change) ui.Tiles {
 			d.Add(kind, ui.Number(count[kind]))
 		}
 	}
+	if count, found := groups.replaced(); found {
+		d.Add("Instances replaced", count)
+	}
 	return ui.Tiles(d)
 }
 
-// properties lists what changes in a resource. The API has one detail for each cause of a change.
-func (c change) properties() (list ui.Value) {
+// maxLeaves limits what the preview lists of one resource.
+const maxLeaves = 100
+
+// properties lists what changes in a resource, and returns the diffs of its texts.
+func (c change) properties() (list ui.Value, diffs []ui.Component) {
+	seen := map[string]bool{} // the API has one detail for each cause of a change
 	for _, d := range c.Details {
 		target := query.Val(d.Target)
-		item := ui.Text(cmp.Or(strings.TrimPrefix(query.Val(target.Path), "/Properties/"), query.Val(target.Name),
-			query.Val(target.Attribute)))
-		if query.Val(target.RequiresRecreation) == "Always" {
-			item.Text += " (forces replacement)"
+		path := cmp.Or(query.Val(target.Path), query.Val(target.Name), query.Val(target.Attribute))
+		if seen[path] {
+			continue
 		}
-		if target.BeforeValue != nil || target.AfterValue != nil {
-			item.Note = cmp.Or(query.Val(target.BeforeValue), "none") + " → " + cmp.Or(query.Val(target.AfterValue), "none")
-		}
-		if !slices.ContainsFunc(list.Items, func(v ui.Value) bool { return v.Text == item.Text }) {
-			list.Items = append(list.Items, item)
+		seen[path] = true
+		for _, l := range leaves(cmp.Or(query.Val(target.Name), query.Val(target.Attribute)),
+			target.BeforeValue, target.AfterValue) {
+			item := ui.Value{Text: l.path, Note: l.summary}
+			if query.Val(target.RequiresRecreation) == "Always" {
+				item.Text += " (forces replacement)"
+			}
+			if list.Items = append(list.Items, item); l.lines != "" {
+				diffs = append(diffs, ui.Code{Label: c.name + ": " + l.path, Text: l.lines})
+			}
 		}
 	}
-	return list
+	if n := len(list.Items) - maxLeaves; n > 0 {
+		list.Items = append(list.Items[:maxLeaves], ui.Textf("and %d more", n))
+	}
+	return list, diffs
 }
 
 func changeSetDetail(r *page.Request) (*ui.Page, error) {
@@ -172,11 +188,19 @@ func changeSetDetail(r *page.Request) (*ui.Page, error) {
 	tones := map[string]ui.Tone{replace: ui.Bad, mayReplace: ui.Warning, removal: ui.Bad, modify: ui.Busy, add: ui.Good}
 	t := ui.Table{Label: "Changes", Columns: []string{"Change", "Logical ID", "Resource", "Properties"},
 		Empty: ui.Empty{Text: "No resource changes."}}
+	var diffs []ui.Component
 	for _, c := range changes {
+		properties, texts := c.properties()
+		diffs = append(diffs, texts...)
 		t.Add("", ui.Badge(c.kind(), tones[c.kind()]), ui.Value{Text: c.name, Note: query.Val(c.ResourceType)},
-			physical(r, c.ResourceType, c.PhysicalResourceId), c.properties())
+			physical(r, c.ResourceType, c.PhysicalResourceId), properties)
 	}
-	p.Body = []ui.Component{losses(changes), totals(changes), ui.Box(t.Label, t), parameterList(set.Parameters)}
+	groups := findRollouts(r, changes)
+	p.Body = []ui.Component{losses(changes), groups.notice(), totals(changes, groups), ui.Box(t.Label, t)}
+	if diffs != nil {
+		p.Body = append(p.Body, ui.Box("Changed lines", diffs...))
+	}
+	p.Body = append(p.Body, parameterList(set.Parameters))
 	return p, nil
 }
 
@@ -185,14 +209,15 @@ func executeForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	warning := losses(changes)
-	f := &ui.Form{Submit: "Execute", Danger: warning != nil, Permission: prefix + "ExecuteChangeSet"}
+	warning, groups := losses(changes), findRollouts(r, changes)
+	f := &ui.Form{Submit: "Execute", Permission: prefix + "ExecuteChangeSet",
+		Danger: warning != nil || slices.ContainsFunc(groups, rollout.terminates)}
 	if set.OnStackFailure == nil { // the API refuses both together
 		f.Fields = []ui.Field{keepOnFailure}
 	}
 	return &ui.Page{Title: "Execute the change set?", Parent: changeSetLink(*set.ChangeSetId), Form: f,
 		Intro: "This changes the stack " + query.Val(set.StackName) + ", and deletes its other change sets.",
-		Body:  []ui.Component{warning, totals(changes)}}, nil
+		Body:  []ui.Component{warning, groups.notice(), totals(changes, groups)}}, nil
 }
 
 func execute(r *page.Request) (page.Outcome, error) {

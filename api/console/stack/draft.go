@@ -33,10 +33,12 @@ type draft struct {
 	source  url.Values                     // the template, as the API takes it
 	summary *wire.GetTemplateSummaryOutput // nil if there is no valid template
 	refusal error                          // why it is nil
+
+	choices map[string][]ui.Option // by parameter type
 }
 
 func newDraft(r *page.Request, s *wire.Stack) *draft {
-	d := &draft{r: r, stack: s}
+	d := &draft{r: r, stack: s, choices: map[string][]ui.Option{}}
 	if s != nil {
 		if text, _ := templateOf(r, s, "Original"); len(text) <= maxBody { // an empty field keeps the template too
 			d.current = text
@@ -212,7 +214,9 @@ func (d *draft) parameterField(p wire.ParameterDeclaration) ui.Field {
 		}
 	default:
 		f.Options = ui.Options(allowed...)
-		f = textfield.With(f, query.Val(value))
+		if f = textfield.With(f, query.Val(value)); allowed == nil {
+			f = d.offer(f, kind, value)
+		}
 	}
 	return f
 }
@@ -303,6 +307,8 @@ func (d *draft) parameterValue(p wire.ParameterDeclaration) (member, value strin
 	if value = strings.TrimSpace(d.r.Text(name)); query.Val(p.NoEcho) {
 		value = d.r.Text(name)
 		unchanged = value == ""
+	} else if strings.HasPrefix(query.Val(p.ParameterType), "List<AWS::") {
+		value, unchanged = checked(d.r.Values(name), query.Val(shown))
 	}
 	switch {
 	case !unchanged:
