@@ -23,6 +23,10 @@ func Register(o page.Router) {
 	o.Page("/alarms", list)
 	o.Page("/alarms/detail", owned.Mark(detail))
 	o.Form("/alarms/create", createForm, create)
+	o.Form("/alarms/edit", owned.Mark(editForm), edit)
+	o.Action("/alarms/mute", setMuted("cloudwatch:DisableAlarmActions",
+		"Muted the alarm. It still changes its state, but runs no actions."))
+	o.Action("/alarms/unmute", setMuted("cloudwatch:EnableAlarmActions", "Unmuted the alarm."))
 	o.Form("/alarms/delete", owned.Mark(deleteForm), remove)
 }
 
@@ -33,7 +37,8 @@ const maxListed = 1000
 // An Alarm is a metric alarm, or the members that a composite alarm shares with one.
 type Alarm struct {
 	wire.MetricAlarm
-	rule string
+	rule      string
+	composite *wire.CompositeAlarm // nil for a metric alarm
 }
 
 func bothTypes(in url.Values) url.Values {
@@ -55,7 +60,7 @@ func List(r *page.Request, in url.Values) (all []Alarm, more bool, err error) {
 			all = append(all, Alarm{wire.MetricAlarm{AlarmName: a.AlarmName, AlarmArn: a.AlarmArn,
 				AlarmDescription: a.AlarmDescription, ActionsEnabled: a.ActionsEnabled, AlarmActions: a.AlarmActions,
 				OKActions: a.OKActions, InsufficientDataActions: a.InsufficientDataActions, StateValue: a.StateValue,
-				StateReason: a.StateReason, StateUpdatedTimestamp: a.StateUpdatedTimestamp}, *a.AlarmRule})
+				StateReason: a.StateReason, StateUpdatedTimestamp: a.StateUpdatedTimestamp}, *a.AlarmRule, &a})
 		}
 		more = out.NextToken != nil
 		in.Set("NextToken", query.Val(out.NextToken))
@@ -77,14 +82,20 @@ func Link(name string) ui.Value { return ui.Link(name, page.URL("/alarms/detail"
 
 // State returns the alarm's badge.
 func (a *Alarm) State() ui.Value {
+	v := ui.Badge("Insufficient data", ui.Neutral)
 	switch *a.StateValue {
 	case "ALARM":
-		return ui.Badge("In alarm", ui.Bad)
+		v = ui.Badge("In alarm", ui.Bad)
 	case "OK":
-		return ui.Badge("OK", ui.Good)
+		v = ui.Badge("OK", ui.Good)
 	}
-	return ui.Badge("Insufficient data", ui.Neutral)
+	if a.muted() {
+		v.Note = "Muted"
+	}
+	return v
 }
+
+func (a *Alarm) muted() bool { return a.ActionsEnabled != nil && !*a.ActionsEnabled }
 
 var comparisons = []ui.Option{{Value: "GreaterThanThreshold", Label: ">"},
 	{Value: "GreaterThanOrEqualToThreshold", Label: "≥"}, {Value: "LessThanThreshold", Label: "<"},
@@ -199,19 +210,27 @@ func detail(r *page.Request) (*ui.Page, error) {
 	}
 	d.Add("Description", ui.Text(query.Val(a.AlarmDescription)))
 	var actions ui.Value
-	for i, arns := range [][]string{a.AlarmActions, a.OKActions, a.InsufficientDataActions} {
-		for _, arn := range arns {
-			when := [...]string{"In alarm", "When OK", "With insufficient data"}[i]
-			actions.Items = append(actions.Items, ui.Value{Text: arn, Mono: true, Note: when})
+	for state, list := range a.actions() {
+		for _, arn := range *list {
+			v := describeAction(r, arn)
+			v.Note = states[state]
+			actions.Items = append(actions.Items, v)
 		}
 	}
 	d.Add("Actions", actions)
-	d.Add("Actions enabled", ui.YesNo(query.Val(a.ActionsEnabled)))
+	d.Add("Actions enabled", ui.YesNo(!a.muted()))
 	d.Add("ARN", ui.Mono(*a.AlarmArn))
-	remove := r.Action("Delete", page.URL("/alarms/delete", "name", *a.AlarmName), "cloudwatch:DeleteAlarms")
+	button := func(label, path, permission string) ui.Action {
+		return r.Action(label, page.URL("/alarms/"+path, "name", *a.AlarmName), permission)
+	}
+	mute := button("Mute", "mute", "cloudwatch:DisableAlarmActions")
+	if a.muted() {
+		mute = button("Unmute", "unmute", "cloudwatch:EnableAlarmActions")
+	}
 	return &ui.Page{Title: *a.AlarmName, Parent: parent, Status: a.State(), Intro: query.Val(a.StateReason), Live: true,
-		Actions: []ui.Action{remove.As(ui.Danger)},
-		Body:    []ui.Component{graph, ui.Box("Details", d), ui.Box("Recent history", history(r, *a.AlarmName))}}, nil
+		Actions: []ui.Action{button("Edit", "edit", a.putAction()), mute.Immediate(),
+			button("Delete", "delete", "cloudwatch:DeleteAlarms").As(ui.Danger)},
+		Body: []ui.Component{graph, ui.Box("Details", d), ui.Box("Recent history", history(r, *a.AlarmName))}}, nil
 }
 
 func history(r *page.Request, name string) ui.Component {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -63,6 +64,25 @@ func collect(r *page.Request) (all []wire.Metric, more bool, err error) {
 	name, value, _ := strings.Cut(r.Value("with"), "=")
 	in := page.Params("Namespace", r.Value("namespace"), "MetricName", r.Value("metric"),
 		"Dimensions.member.1.Name", name, "Dimensions.member.1.Value", value)
+	if r.Value("instance") == "" {
+		return listMetrics(r, in, nil)
+	}
+	ids, err := instancesNamed(r, r.Value("instance"))
+	member := "Dimensions.member.1"
+	if name != "" {
+		member = "Dimensions.member.2"
+	}
+	for i := 0; i < len(ids) && !more && err == nil; i++ {
+		in.Set(member+".Name", instanceDimension)
+		in.Set(member+".Value", ids[i])
+		all, more, err = listMetrics(r, maps.Clone(in), all)
+		more = more || i+1 == maxNamesakes && len(ids) > maxNamesakes
+	}
+	return all, more, err
+}
+
+// listMetrics appends to all, up to about maxListed.
+func listMetrics(r *page.Request, in url.Values, all []wire.Metric) (_ []wire.Metric, more bool, _ error) {
 	for more = true; more && len(all) < maxListed; {
 		out, err := page.Call[wire.ListMetricsOutput](r, "cloudwatch:ListMetrics", in)
 		if err != nil {
@@ -82,9 +102,13 @@ func list(r *page.Request) (*ui.Page, error) {
 	t := ui.Table{Label: "Metrics", Columns: []string{"Metric", "Namespace", "Dimensions"},
 		Empty: ui.Empty{Text: "No metrics found. Running instances report theirs at the end of each minute."}}
 	namespaces, names := map[string]bool{}, map[string]bool{}
+	instances, instanceNames := nameTags(r, metrics), map[string]bool{}
 	for _, m := range metrics {
-		link := Link(&m)
-		t.Add("", ui.Link(link.Text, link.URL), ui.Text(*m.Namespace), ui.Text(link.Note))
+		link, name := Link(&m), instances[instanceOf(&m)]
+		t.Add("", ui.Link(link.Text, link.URL), ui.Text(*m.Namespace), ui.Value{Text: link.Note, Note: name})
+		if name != "" {
+			instanceNames[name] = true
+		}
 		namespaces[*m.Namespace], names[*m.MetricName] = true, true
 	}
 	slices.SortFunc(t.Rows, func(a, b ui.Row) int { return cmp.Compare(a.Cells[0].URL, b.Cells[0].URL) }) // by resource
@@ -94,10 +118,10 @@ func list(r *page.Request) (*ui.Page, error) {
 	}
 	filter := ui.Filter{Path: "/metrics", Submit: "Show", Fields: []ui.Field{
 		field("namespace", "Namespace", "AWS/EC2", namespaces), field("metric", "Metric name", "CPUUtilization", names),
-		field("with", "Dimension", "Name=value", nil)}}
+		field("instance", "Instance", "Name or ID", instanceNames), field("with", "Dimension", "Name=value", nil)}}
 	p := &ui.Page{Title: "Metrics", Body: []ui.Component{filter, r.List(t)}}
 	if more {
-		p.Intro = fmt.Sprintf("These are the first %d. Enter a namespace, name or dimension to find others.", len(metrics))
+		p.Intro = fmt.Sprintf("These are the first %d. Fill in a field below to find others.", len(metrics))
 	}
 	return p, nil
 }
@@ -116,10 +140,15 @@ func detail(r *page.Request) (*ui.Page, error) {
 	for _, dimension := range m.Dimensions {
 		d.Add(*dimension.Name, ui.Mono(*dimension.Value))
 	}
+	if id := instanceOf(m); id != "" {
+		if name := nameTags(r, []wire.Metric{*m})[id]; name != "" {
+			d.Add("Instance", ui.Link(name, ui.Resource(id).URL))
+		}
+	}
 	var choices []ui.Action
 	for _, o := range stat.Options {
-		url := page.URL("/metrics/detail", append(params(m), "stat", o.Value, "range", r.Value("range"))...)
-		choices = append(choices, r.Action(o.Label, url, ""))
+		target := page.URL("/metrics/detail", append(params(m), "stat", o.Value, "range", r.Value("range"))...)
+		choices = append(choices, r.Action(o.Label, target, ""))
 	}
 	create := page.URL("/alarms/create", append(params(m), "stat", stat.Value)...)
 	return &ui.Page{Title: *m.MetricName, Parent: ui.Link("Metrics", "/metrics"), Live: true,
