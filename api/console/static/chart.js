@@ -62,6 +62,24 @@ function isolated(values) {
 }
 
 /**
+ * Returns the index of the time that the legend shows without a pointer: the last at which anything was measured.
+ * @param {Chart} chart
+ * @returns {number}
+ */
+function latest({ series, times }) {
+  const index = times.findLastIndex((_, t) => series.some(({ values, dashed }) => !dashed && values[t] !== null));
+  return index < 0 ? times.length - 1 : index;
+}
+
+/**
+ * @param {number | undefined} seconds
+ * @returns {string}
+ */
+function formatTime(seconds) {
+  return seconds ? new Date(seconds * 1000).toISOString().slice(0, 16).replace("T", " ") : "";
+}
+
+/**
  * @param {Element} box
  * @param {Chart} chart
  * @returns {uPlot}
@@ -76,6 +94,7 @@ function draw(box, chart) {
   const margin = step > 0 ? step / 2 : 43200; // the outer bars need space too
   const axisUnit = unit === "B/s" || unit === "%" ? unit : ""; // the title has the others, which may be long
   const least = unit === "B/s" ? 1024 : unit === "%" ? 10 : 0.01;
+  const resting = latest(chart);
   return new uPlot({
     width: box.clientWidth,
     height,
@@ -91,7 +110,7 @@ function draw(box, chart) {
         values: (_, ticks) => ticks.map((tick) => format(tick, axisUnit)) },
     ],
     series: [
-      { label: "UTC", value: (_, t) => t ? new Date(t * 1000).toISOString().slice(0, 16).replace("T", " ") : "" },
+      { label: "UTC", value: (_, __, ___, at) => formatTime(times[at ?? resting]) },
       ...chart.series.map(({ label, values, dashed }, i) => {
         const colour = colours[i % colours.length] ?? "";
         return {
@@ -103,7 +122,7 @@ function draw(box, chart) {
           points: { show: false, filter: () => bars ? null : isolated(values) },
           paths: bars ? uPlot.paths.bars?.({ size: [0.7, 40] }) : undefined,
           /** @type {uPlot.Series.Value} */
-          value: (_, __, ___, at) => format(at === null ? values.findLast((v) => v !== null) : values[at], unit),
+          value: (_, __, ___, at) => format(values[at ?? resting], unit),
         };
       }),
     ],
