@@ -12,14 +12,15 @@ func TestLifecyclePolicies(t *testing.T) {
 	t.Parallel()
 	s := consoletest.New(t)
 	s.Root.Query("ec2:CreateTags", "ResourceId.1", s.RunningInstance(s.Equip()), "Tag.1.Key", "backup").OK()
-	role := s.Root.Query("iam:CreateRole", "RoleName", "dlm", "AssumeRolePolicyDocument", servicetest.Policy(
-		`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "dlm.amazonaws.com"}`)).OK().Field("Arn")
-	s.Root.Query("iam:AttachRolePolicy", "RoleName", "dlm",
-		"PolicyArn", "arn:aws:iam::aws:policy/service-role/AWSDataLifecycleManagerServiceRole").OK()
 	b := s.Login(s.Root)
+	s.Login(s.Root.AddUser("ann", servicetest.Policy(
+		`"Effect": "Allow", "Action": ["dlm:*", "iam:List*", "iam:CreateRole"], "Resource": "*"`))).
+		Get("/lifecycle-policies/create").Fill("Description", "x").Press("Create").Has("iam:AttachRolePolicy")
+	b.Get("/roles").Has("No roles yet")
 	p := b.Get("/lifecycle-policies").Has("No lifecycle policies yet").Click("Create policy").
-		Fill("Description", "nightly").Fill("Role ARN", role).Check("All volumes of tagged instances", true).
-		Fill("Tag key", "backup").Fill("Snapshots to keep", "many").Press("Create").Refused("Snapshots to keep", "").
+		Fill("Description", "nightly").Check("All volumes of tagged instances", true).
+		Fill("Tag key", "backup").Fill("Snapshots to keep", "many").Press("Create").
+		Refused("Snapshots to keep", "DefaultRole was created").Lacks("Create the default role").
 		Fill("Snapshots to keep", "3").Press("Create").Has("Every 24 h", "The last 3")
 	s.AwaitAnswer("snap-", "ec2:DescribeSnapshots", "Filter.1.Name", "tag:aws:dlm:frozen", "Filter.1.Value.1", "true")
 	p.Click("Add tag").Fill("Key", "my team").Fill("Value", "blue").Press("Save").Has("my team blue", "snap-", "true")

@@ -8,20 +8,21 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/dlm/wire"
 	"eucad/api/protocol"
+	"eucad/api/query"
 )
 
-func commonFields(description, role string) []ui.Field {
+func commonFields(description string, role ui.Field) []ui.Field {
 	return []ui.Field{
 		{Name: "Description", Label: "Description", Value: description, Required: true,
 			Help: "Letters, digits, spaces, _ and -."},
-		{Name: "ExecutionRoleArn", Label: "Role ARN", Value: role, Required: true,
-			Help: "A role that trusts dlm.amazonaws.com. The command aws dlm create-default-role makes one."},
+		role,
 	}
 }
 
-func createForm(*page.Request) (*ui.Page, error) {
+func createForm(r *page.Request) (*ui.Page, error) {
+	role := forSnapshots.field(r, "")
 	return &ui.Page{Title: "Create lifecycle policy", Parent: parent, Form: &ui.Form{Submit: "Create",
-		Permission: "dlm:CreateLifecyclePolicy", Fields: append(commonFields("", ""), []ui.Field{
+		Permission: "dlm:CreateLifecyclePolicy", Fields: append(commonFields("", role), []ui.Field{
 			{Name: "ResourceTypes", Label: "Take snapshots of", Heading: "Targets", Type: ui.Radios, Value: "VOLUME",
 				Options: []ui.Option{{Value: "VOLUME", Label: "Tagged volumes"},
 					{Value: "INSTANCE", Label: "All volumes of tagged instances"}}},
@@ -44,13 +45,13 @@ func create(r *page.Request) (page.Outcome, error) {
 	if start := r.Value("Times"); start != "" {
 		schedule.CreateRule.Times = []string{start}
 	}
-	var out wire.CreateLifecyclePolicyOutput
-	err := r.RESTJSON(wire.Model, &wire.CreateLifecyclePolicyInput{Description: new(r.Value("Description")),
+	in := &wire.CreateLifecyclePolicyInput{Description: new(r.Value("Description")),
 		ExecutionRoleArn: new(r.Value("ExecutionRoleArn")), State: new("ENABLED"),
 		PolicyDetails: &wire.PolicyDetails{ResourceTypes: []string{r.Value("ResourceTypes")},
 			TargetTags: []wire.Tag{{Key: new(r.Value("Key")), Value: new(r.Value("Value"))}},
-			Schedules:  []wire.Schedule{schedule}}}, &out)
-	if err != nil {
+			Schedules:  []wire.Schedule{schedule}}}
+	var out wire.CreateLifecyclePolicyOutput
+	if err := forSnapshots.with(r, func() error { return r.RESTJSON(wire.Model, in, &out) }); err != nil {
 		return page.Outcome{}, err
 	}
 	return page.Done(link(*out.PolicyId).URL, "Created the policy."), nil
@@ -64,8 +65,9 @@ func editForm(r *page.Request) (*ui.Page, error) {
 	if *p.State == "ERROR" {
 		*p.State = "ENABLED"
 	}
+	role := defaultRoleFor(*p.PolicyDetails.PolicyType).field(r, *p.ExecutionRoleArn)
 	return &ui.Page{Title: "Edit lifecycle policy", Parent: link(*p.PolicyId), Form: &ui.Form{Submit: "Save",
-		Permission: "dlm:UpdateLifecyclePolicy", Fields: append(commonFields(*p.Description, *p.ExecutionRoleArn),
+		Permission: "dlm:UpdateLifecyclePolicy", Fields: append(commonFields(*p.Description, role),
 			ui.Field{Name: "State", Label: "State", Type: ui.Radios, Value: *p.State,
 				Options: []ui.Option{{Value: "ENABLED", Label: "Enabled"}, {Value: "DISABLED", Label: "Disabled"}}},
 			ui.Field{Name: "PolicyDetails", Label: "Targets and schedules", Type: ui.TextArea, Required: true,
@@ -80,7 +82,9 @@ func edit(r *page.Request) (page.Outcome, error) {
 	if err := protocol.DecodeJSON([]byte(r.Text("PolicyDetails")), in.PolicyDetails); err != nil {
 		return page.Outcome{}, page.Invalid("PolicyDetails", "This is not valid JSON for a policy: %v", err)
 	}
-	return page.Done(link(*in.PolicyId).URL, "Saved the policy."), r.RESTJSON(wire.Model, in, nil)
+	role := defaultRoleFor(query.Val(in.PolicyDetails.PolicyType))
+	return page.Done(link(*in.PolicyId).URL, "Saved the policy."),
+		role.with(r, func() error { return r.RESTJSON(wire.Model, in, nil) })
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {

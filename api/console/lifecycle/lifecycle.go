@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"eucad/api/console/iam/entity"
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
@@ -85,7 +86,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 	var d ui.Details
 	d.Add("ARN", ui.Mono(*p.PolicyArn))
 	d.Add("Makes", kind(p.PolicyDetails.PolicyType))
-	d.Add("Role", ui.Mono(*p.ExecutionRoleArn))
+	d.Add("Role", entity.Role.Named(entity.NameOf(*p.ExecutionRoleArn)).Link())
 	for _, t := range p.PolicyDetails.TargetTags {
 		d.Add("Target "+strings.ToLower(p.PolicyDetails.ResourceTypes[0])+"s", ui.Mono(*t.Key+"="+*t.Value))
 	}
