@@ -36,14 +36,14 @@ func readModel(r *page.Request) (m model, err error) {
 	}
 	m.values = map[string]string{"Name": tag.Name(i.Tags), "ImageId": query.Val(i.ImageId),
 		"InstanceType": *i.InstanceType, "SubnetId": query.Val(i.SubnetId), "IamInstanceProfile": profileName(i),
-		"Spot":                strconv.FormatBool(i.SpotInstanceRequestId != nil),
-		hibernationField.Name: strconv.FormatBool(canHibernate(i))}
+		"Spot":                       strconv.FormatBool(i.SpotInstanceRequestId != nil),
+		lookup.HibernationField.Name: strconv.FormatBool(canHibernate(i))}
 	if stateOf(i) == cloud.Running { // a stopped instance has released its address
 		m.values["AssociatePublicIpAddress"] = strconv.FormatBool(i.PublicIpAddress != nil)
 	} else {
 		m.intro += " It is not running, so check the choice of a public IP address."
 	}
-	if data, err := userData(r, id); err == nil && isText(data) {
+	if data, err := userData(r, id); err == nil && lookup.IsText(data) {
 		m.values["UserData"] = data
 	} else {
 		m.intro += " Its user data could not be copied."

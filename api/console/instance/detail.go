@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"eucad/api/console/lookup"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -22,6 +23,7 @@ func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 	id, state, image := *i.InstanceId, stateOf(i), imageOf(r, i)
 	p := &ui.Page{Title: title(i), Parent: parent, Status: ui.State(string(state)), Tabs: ui.InstanceTabs(id),
 		Actions: stateActions(r, id, state), Live: true}
+	owner.Add(p, owner.FromTags(i.Tags))
 	if state == cloud.Running {
 		checks := lookup.InstanceChecks(r, id)
 		p.Status, p.Body = checks.State(id, string(state)), append(p.Body, checks.Notice(id))
@@ -32,6 +34,9 @@ func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 	switch reason := query.Val(query.Val(i.StateReason).Message); reason {
 	case "", cloud.UserInitiated.Message:
 	case cloud.UserHibernated.Message:
+		if state == cloud.Stopped {
+			p.Status = hibernatedBadge
+		}
 		p.Body = append(p.Body, ui.Notice{Text: "The instance hibernates. Its programs continue when you start it."})
 	default:
 		p.Body = append(p.Body, ui.Notice{Tone: ui.Warning, Text: reason})
@@ -88,6 +93,14 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	}
 	d.Add("Key pair", ui.Text(query.Val(i.KeyName)))
 	d.Add("Instance profile", ui.Text(profileName(i)))
+	if o := owner.FromTags(i.Tags); o.Group != "" && o.Stack != "" { // the page's notice names only the group
+		d.Add("Stack", owner.StackLink(o.Stack))
+	}
+	if id := tagValue(i, "aws:ec2launchtemplate:id"); id != "" {
+		template := lookup.VersionLink(id, tagValue(i, "aws:ec2launchtemplate:version"))
+		template.Text, template.Note = id, "Version "+template.Text
+		d.Add("Launch template", template)
+	}
 	if request := i.SpotInstanceRequestId; request != nil {
 		d.Add("Spot request", ui.Resource(*request))
 	}
@@ -104,6 +117,15 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	return ui.Section{Title: "Details", Body: []ui.Component{d}, Actions: []ui.Action{
 		r.Action("Change type", base+"/type", modify), r.Action("Change protection", base+"/protection", modify),
 		roleAction(r, i)}}
+}
+
+func tagValue(i *wire.Instance, key string) string {
+	for _, t := range i.Tags {
+		if query.Val(t.Key) == key {
+			return query.Val(t.Value)
+		}
+	}
+	return ""
 }
 
 // memory returns a dash if the user cannot read the instance's type.

@@ -7,14 +7,12 @@ import (
 	"eucad/api/query"
 )
 
-var hibernationField = ui.Field{Name: "Hibernation", Label: "Allow hibernation", Type: ui.Checkbox,
-	Causes: []string{"UnsupportedHibernationConfiguration"},
-	Help: "The instance can then be stopped without losing its memory. This cannot be enabled later. " +
-		"It makes a Spot request persistent."}
-
 func canHibernate(i *wire.Instance) bool {
 	return query.Val(query.Val(i.HibernationOptions).Configured)
 }
+
+// hibernatedBadge stands in place of the state stopped.
+var hibernatedBadge = ui.Badge("stopped, hibernated", ui.Neutral)
 
 func hibernateAction(r *page.Request, id string) ui.Action {
 	return r.Action("Hibernate", page.URL("/instances/hibernate", "id", id), "ec2:StopInstances")

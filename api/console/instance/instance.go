@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"eucad/api/console/lookup"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -38,18 +39,18 @@ func Register(o page.Router, s Sources) {
 	o.Page("/instances", s.list)
 	o.Form("/instances/launch", launchForm, launch)
 	o.Action("/instances/start", start)
-	o.Form("/instances/stop", stopForm, stop)
-	o.Form("/instances/hibernate", hibernateForm, hibernate)
+	o.Form("/instances/stop", owner.EC2.Mark(stopForm), stop)
+	o.Form("/instances/hibernate", owner.EC2.Mark(hibernateForm), hibernate)
 	o.Form("/instances/reboot", rebootForm, reboot)
-	o.Form("/instances/terminate", terminateForm, terminate)
+	o.Form("/instances/terminate", owner.EC2.Mark(terminateForm), terminate)
 	o.Page("/instances/{id}", s.detail)
 	o.Page("/instances/{id}/output", output)
 	o.Page("/instances/{id}/password", windowsPassword)
-	o.Form("/instances/{id}/role", roleForm, changeRole)
-	o.Form("/instances/{id}/rollback", s.rollbackForm, rollback)
-	o.Form("/instances/{id}/type", typeForm, changeType)
-	o.Form("/instances/{id}/security-groups", groupsForm, changeGroups)
-	o.Form("/instances/{id}/protection", protectionForm, changeProtection)
+	o.Form("/instances/{id}/role", owner.EC2.Mark(roleForm), changeRole)
+	o.Form("/instances/{id}/rollback", owner.EC2.Mark(s.rollbackForm), rollback)
+	o.Form("/instances/{id}/type", owner.EC2.Mark(typeForm), changeType)
+	o.Form("/instances/{id}/security-groups", owner.EC2.Mark(groupsForm), changeGroups)
+	o.Form("/instances/{id}/protection", owner.EC2.Mark(protectionForm), changeProtection)
 }
 
 var parent = ui.Link("Instances", "/instances")

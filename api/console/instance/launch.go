@@ -3,10 +3,8 @@ package instance
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
@@ -49,40 +47,17 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 		{Name: "Count", Label: "Number of instances", Type: ui.Integer, Value: "1", Required: true,
 			Causes: []string{"minCount", "maxCount", "ResourceCountExceeded", "InstanceLimitExceeded"}},
 	}
-	if size := rootSize(&image); size > 0 {
-		fields = append(fields, ui.Field{Name: "VolumeSize", Label: "Root volume size in GiB", Type: ui.Integer,
-			Placeholder: strconv.FormatInt(size, 10), Help: fmt.Sprintf("The image needs at least %d GiB.", size),
-			Causes: []string{"InvalidBlockDeviceMapping", "VolumeLimitExceeded", "Volume of"}})
+	fields = append(slices.Concat(fields, lookup.RootSizeFields(&image), key, sshFields(r)), passwordField(r), subnet,
+		groups, lookup.PublicIPField, profile, lookup.SpotField, lookup.HibernationField, lookup.UserDataField)
+	if r.May(createTemplate) {
+		fields = append(fields, templateField)
 	}
-	fields = append(slices.Concat(fields, key, sshFields(r)), passwordField(r), subnet, groups,
-		ui.Field{Name: "AssociatePublicIpAddress", Label: "Public IP address", Type: ui.Select,
-			Causes: []string{"InsufficientAddressCapacity", "public IPv4"}, Options: []ui.Option{
-				{Label: "As the subnet specifies"}, {Value: "true", Label: "Yes"}, {Value: "false", Label: "No"}}},
-		profile,
-		ui.Field{Name: "Spot", Label: "Spot instance", Type: ui.Checkbox,
-			Help: "Runs on spare capacity, and is interrupted when others need the capacity."},
-		hibernationField,
-		ui.Field{Name: "UserData", Label: "User data", Type: ui.TextArea, Causes: []string{"User data"},
-			Help: "A script or a cloud-init configuration for the first boot."})
 	for n := range fields {
 		like.prefill(&fields[n])
 	}
 	p.Form = &ui.Form{Fields: fields, Submit: "Launch", Permission: "ec2:RunInstances", Dynamic: true}
 	p.Form.Warning, p.Form.After = preview(r, fields, query.Val(image.RootDeviceName))
 	return p, nil
-}
-
-// rootSize returns the size of an image's root volume in GiB, or 0 if a launch cannot choose it.
-func rootSize(image *wire.Image) int64 {
-	if query.Val(image.RootDeviceType) != "ebs" {
-		return 0
-	}
-	for _, m := range image.BlockDeviceMappings {
-		if query.Val(m.DeviceName) == query.Val(image.RootDeviceName) && m.Ebs != nil {
-			return max(query.Val(m.Ebs.VolumeSize), 1)
-		}
-	}
-	return 1
 }
 
 // preview returns the warning and the command for what the fields show.
@@ -110,6 +85,9 @@ func preview(r *page.Request, fields []ui.Field, rootDevice string) (ui.Componen
 	if s.newKey || s.sshSources != nil {
 		shown = append(shown, ui.Paragraph("The command does not create a key pair or add the group for SSH."))
 	}
+	if s.template != "" {
+		shown = append(shown, ui.Paragraph("The command does not save the launch template."))
+	}
 	return s.accessWarning(r, values[passwordName] != ""), shown
 }
 
@@ -126,6 +104,7 @@ func launch(r *page.Request) (page.Outcome, error) {
 		}
 		s.rootDevice = query.Val(query.Val(lookup.FindImage(images, s.image)).RootDeviceName)
 	}
+	s.templateData = s.userData
 	if password := r.PostForm.Get(passwordName); password != "" {
 		if s.userData, err = withPassword(s.userData, password, r.Session.ID+r.ClientToken()); err != nil {
 			return page.Outcome{}, err
@@ -139,7 +118,7 @@ func launch(r *page.Request) (page.Outcome, error) {
 	return outcome, nil
 }
 
-// launch creates the key pair and the group that s asks for, and then its instances.
+// launch creates the key pair, the group and the template that s asks for, and then its instances.
 func (c *created) launch(r *page.Request, s spec) (o page.Outcome, err error) {
 	var privateKey string
 	if s.newKey {
@@ -152,8 +131,16 @@ func (c *created) launch(r *page.Request, s spec) (o page.Outcome, err error) {
 			return o, err
 		}
 	}
+	if s.template != "" {
+		if err = c.saveTemplate(r, s); err != nil {
+			return o, err
+		}
+	}
 	if o, err = s.run(r); err != nil {
 		return o, err
+	}
+	if s.template != "" {
+		o.Message.Text += " Saved the launch template " + s.template + "."
 	}
 	if o.Cookie = rememberKey(r, s.key); s.newKey {
 		o.Page = keyPage(s.key, privateKey, o)

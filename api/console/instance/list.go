@@ -41,7 +41,11 @@ func (s Sources) list(r *page.Request) (*ui.Page, error) {
 		if i.Spot {
 			kind.Note = "Spot"
 		}
-		t.Add(i.ID, ui.Named(i.ID, i.Name), checks.State(i.ID, i.State.Value()), kind, ui.Text(i.Zone.Value()),
+		state := checks.State(i.ID, i.State.Value())
+		if i.Hibernated {
+			state = hibernatedBadge
+		}
+		t.Add(i.ID, ui.Named(i.ID, i.Name), state, kind, ui.Text(i.Zone.Value()),
 			address(i.PrivateIP), address(i.PublicIP), ui.Time(i.Launched))
 	}
 	return &ui.Page{Title: "Instances", Live: true, Actions: []ui.Action{launch.As(ui.Primary)},

@@ -28,6 +28,12 @@ func typeForm(r *page.Request) (*ui.Page, error) {
 		p.Body = []ui.Component{notice}
 		return p, nil
 	}
+	if lookup.Hibernated(i) {
+		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Text: "The instance is hibernated, and its saved memory fits " +
+			"only its current type. Start it and stop it first, which ends its programs.",
+			Actions: []ui.Action{startAction(r, *i.InstanceId)}}}
+		return p, nil
+	}
 	field, err := lookup.TypeField(r, query.Val(i.Architecture), query.Val(i.VirtualizationType))
 	field.Value = *i.InstanceType
 	p.Form = &ui.Form{Submit: "Save", Permission: modify, Fields: []ui.Field{field}}

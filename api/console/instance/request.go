@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/store/cloud"
@@ -28,6 +29,9 @@ type spec struct {
 	// What is created before the launch:
 	newKey     bool
 	sshSources []netip.Prefix
+
+	template     string // the name of a launch template
+	templateData string // its user data, which has no password
 }
 
 // readSpec reads the launch form, except for its groups. The caller also sets rootDevice.
@@ -36,7 +40,7 @@ func readSpec(value func(field string) string) (s spec, err error) {
 	s = spec{name: trimmed("Name"), image: trimmed("ImageId"), kind: trimmed("InstanceType"), key: value("KeyName"),
 		subnet: trimmed("SubnetId"), profile: trimmed("IamInstanceProfile"), public: value("AssociatePublicIpAddress"),
 		spot: value("Spot") == "true", userData: strings.ReplaceAll(value("UserData"), "\r\n", "\n")}
-	s.hibernates = value(hibernationField.Name) == "true"
+	s.hibernates, s.template = value(lookup.HibernationField.Name) == "true", trimmed(templateField.Name)
 	if s.count, err = strconv.Atoi(trimmed("Count")); err != nil || s.count < 1 {
 		return s, page.Invalid("Count", "The number of instances must be a whole number, 1 or more.")
 	}

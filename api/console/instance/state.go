@@ -85,13 +85,18 @@ func start(r *page.Request) (page.Outcome, error) {
 }
 
 func stopForm(r *page.Request) (*ui.Page, error) {
-	p, _, err := confirmation(r, ui.Form{Submit: "Stop", Permission: "ec2:StopInstances", Fields: []ui.Field{
+	p, instances, err := confirmation(r, ui.Form{Submit: "Stop", Permission: "ec2:StopInstances", Fields: []ui.Field{
 		{Name: "Force", Label: "Power off at once", Type: ui.Checkbox,
 			Help: "The guest does not shut down, and may lose data that it has not written yet."}}})
 	if err != nil {
 		return nil, err
 	}
 	p.Intro = "Volumes and private addresses stay. A public address is released unless it is an Elastic IP."
+	if slices.ContainsFunc(instances, func(i wire.Instance) bool {
+		return stateOf(&i) == cloud.Stopping && lookup.Hibernated(&i)
+	}) {
+		p.Form.Fields[0].Help += " An instance that is still hibernating loses its memory."
+	}
 	return p, nil
 }
 

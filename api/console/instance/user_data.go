@@ -2,9 +2,8 @@ package instance
 
 import (
 	"encoding/base64"
-	"strings"
-	"unicode/utf8"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -21,18 +20,14 @@ func userData(r *page.Request, id string) (string, error) {
 	return string(data), err
 }
 
-func isText(data string) bool { return utf8.ValidString(data) && !strings.Contains(data, "\x00") }
-
 func userDataSection(r *page.Request, id string) ui.Section {
 	data, err := userData(r, id)
-	var body ui.Component = ui.Code{Label: "Text", Text: data}
+	var body ui.Component = lookup.UserData(data)
 	switch {
 	case err != nil:
 		body = ui.Failed(err)
 	case data == "":
 		body = ui.Paragraph("This instance has no user data.")
-	case !isText(data):
-		body = ui.Code{Label: "Binary data, in Base64", Text: base64.StdEncoding.EncodeToString([]byte(data))}
 	}
 	return ui.Box("User data", body)
 }

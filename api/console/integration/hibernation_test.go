@@ -13,9 +13,16 @@ func TestHibernate(t *testing.T) {
 	b.Get("/instances/" + id).Click("Launch more like this").Has("--hibernation-options")
 	b.Get("/instances/" + id).Click("Hibernate").Press("Hibernate").Has("Hibernating " + id)
 	root := s.await(id, "stopped").OK("Client.UserInitiatedHibernate").Field("volumeId")
-	b.Get("/instances/" + id).Has("Its programs continue")
+	b.Get("/instances/" + id).Has("Its programs continue").Click("Attach volume").Has("discards its saved memory")
+	b.Get("/instances").Has("stopped, hibernated")
+	b.Get("/instances/" + id).Click("Change type").Has("fits only its current type")
+	b.Get("/instances/" + plain).Click("Attach volume").Lacks("saved memory")
+	for _, form := range []string{"Detach", "Grow"} {
+		b.Get("/volumes/"+root).Click(form).Has("sleeper", "discards its saved memory")
+	}
 	s.Root.Query("ec2:DetachVolume", "VolumeId", root).OK()
 	b.Get("/instances/" + id).Has("memory was discarded").Lacks("Its programs continue")
+	b.Get("/instances").Lacks("hibernated")
 }
 
 func TestTerminateWarnsOfSpotReplacement(t *testing.T) {

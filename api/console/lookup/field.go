@@ -1,7 +1,10 @@
 package lookup
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -43,4 +46,33 @@ func Choice(r *page.Request, f ui.Field, read func(*page.Request) ([]ui.Option, 
 	}
 	f.Type, f.Options = ui.Select, append(f.Options, options...)
 	return f
+}
+
+// Preset gives a field the value of a stored setting. A list gets it as a choice if it lacks it, because saving the
+// form would otherwise change the setting unasked.
+func Preset(f *ui.Field, value string) {
+	if f.Value = value; f.Type == ui.Select && !f.Offers(value) {
+		f.Options = slices.Insert(slices.Clone(f.Options), 0, ui.Option{Value: value, Label: cmp.Or(value, "Not set")})
+	}
+}
+
+// PresetAll is Preset for checkboxes, and for the line of text that replaces them if their choices cannot be listed.
+func PresetAll(f *ui.Field, values []string) {
+	f.Value, f.Values = strings.Join(values, " "), values
+	for _, v := range values {
+		if f.Type == ui.Checkboxes && !f.Offers(v) {
+			f.Options = append(f.Options, ui.Options(v)...)
+		}
+	}
+}
+
+// Posted returns what is checked in a field of checkboxes, or typed in its place, in sorted order.
+func Posted(r *page.Request, field string) []string {
+	words := strings.Fields(strings.ReplaceAll(strings.Join(r.PostForm[field], " "), ",", " "))
+	return slices.Compact(slices.Sorted(slices.Values(words)))
+}
+
+// Integer returns a field that requires a whole number.
+func Integer(name, label string, value int64) ui.Field {
+	return ui.Field{Name: name, Label: label, Type: ui.Integer, Value: strconv.FormatInt(value, 10), Required: true}
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"eucad/api/console/page"
-	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	iam "eucad/api/iam/wire"
@@ -170,8 +169,7 @@ func SubnetField(r *page.Request) (f ui.Field, vpcs map[string]string, err error
 		if vpcs[*s.SubnetId] = *s.VpcId; query.Val(s.DefaultForAz) {
 			vpcs[""] = *s.VpcId
 		}
-		f.Options = append(f.Options, ui.Option{Value: *s.SubnetId, Label: fmt.Sprintf("%s, %s in %s",
-			tag.Label(*s.SubnetId, s.Tags), cmp.Or(query.Val(s.CidrBlock), "IPv6 only"), query.Val(s.AvailabilityZone))})
+		f.Options = append(f.Options, subnetOption(s))
 	}
 	switch {
 	case vpcs[""] != "":
@@ -195,7 +193,11 @@ func GroupsField(r *page.Request, vpc string) (ui.Field, error) {
 		return unlisted(f, err, "the groups' IDs, separated by spaces")
 	}
 	for _, g := range out.SecurityGroups {
-		f.Options = append(f.Options, ui.Option{Value: *g.GroupId, Label: *g.GroupName + " (" + *g.GroupId + ")"})
+		label := *g.GroupName + " (" + *g.GroupId + ")"
+		if vpc == "" {
+			label += " in " + query.Val(g.VpcId)
+		}
+		f.Options = append(f.Options, ui.Option{Value: *g.GroupId, Label: label})
 		if vpc != "" && *g.GroupName == "default" {
 			f.Values = []string{*g.GroupId}
 		}

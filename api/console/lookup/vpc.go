@@ -34,3 +34,38 @@ func VpcField(r *page.Request, help string) (ui.Field, error) {
 	}
 	return vpc, nil
 }
+
+// SubnetsField offers several subnets of a VPC, or of all VPCs for "". The default subnets are chosen, or in a VPC
+// without any, the first of each zone.
+func SubnetsField(r *page.Request, vpc string) (ui.Field, error) {
+	f := ui.Field{Name: "SubnetId", Label: "Subnets", Type: ui.Checkboxes, Causes: []string{"subnet"}}
+	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", Filters("vpc-id", vpc))
+	if err != nil {
+		return unlisted(f, err, "the subnets' IDs, separated by spaces")
+	}
+	ui.SortFunc(out.Subnets, func(a, b wire.Subnet) int {
+		return cmp.Or(cmp.Compare(*a.VpcId, *b.VpcId), cmp.Compare(*a.AvailabilityZone, *b.AvailabilityZone))
+	})
+	var first []string
+	for n, s := range out.Subnets {
+		f.Options = append(f.Options, subnetOption(s))
+		if query.Val(s.DefaultForAz) {
+			f.Values = append(f.Values, *s.SubnetId)
+		}
+		if vpc != "" && (n == 0 || *s.AvailabilityZone != *out.Subnets[n-1].AvailabilityZone) {
+			first = append(first, *s.SubnetId)
+		}
+	}
+	if f.Values == nil {
+		f.Values = first
+	}
+	if f.Options == nil {
+		f.Help = "There is no subnet. Create one on the page VPCs first."
+	}
+	return f, nil
+}
+
+func subnetOption(s wire.Subnet) ui.Option {
+	return ui.Option{Value: *s.SubnetId, Label: tag.Label(*s.SubnetId, s.Tags) + ", " +
+		cmp.Or(query.Val(s.CidrBlock), "IPv6 only") + " in " + query.Val(s.AvailabilityZone)}
+}

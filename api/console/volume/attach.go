@@ -100,7 +100,8 @@ func attachForm(r *page.Request) (*ui.Page, error) {
 	device := ui.Field{Name: "Device", Label: "Device", Placeholder: freeDevice(chosen), Causes: []string{"device"},
 		Help: "The default is the next free name. In the instance, the disk can have another one, such as /dev/vdb."}
 	p.Form = &ui.Form{Submit: "Attach", Permission: "ec2:AttachVolume", Dynamic: true,
-		Fields: slices.Concat([]ui.Field{instance}, fields, []ui.Field{device})}
+		Warning: lookup.MemoryWarning(chosen, "Attaching a volume"),
+		Fields:  slices.Concat([]ui.Field{instance}, fields, []ui.Field{device})}
 	return p, nil
 }
 
@@ -195,6 +196,19 @@ func awaitCreation(r *page.Request, id string) (*wire.Volume, error) {
 	}
 }
 
+// memoryWarnings is lookup.MemoryWarning for the instances of a volume.
+func memoryWarnings(r *page.Request, v *wire.Volume, change string) (warnings []ui.Component) {
+	for _, a := range v.Attachments {
+		i, err := lookup.Instance(r, *a.InstanceId)
+		if err != nil {
+			return []ui.Component{ui.Notice{Tone: ui.Warning,
+				Text: change + " discards the saved memory of its instance, if that is hibernated."}}
+		}
+		warnings = append(warnings, lookup.MemoryWarning(i, change))
+	}
+	return warnings
+}
+
 func detachForm(r *page.Request) (*ui.Page, error) {
 	v, err := get(r, r.PathValue("id"))
 	if err != nil {
@@ -203,6 +217,7 @@ func detachForm(r *page.Request) (*ui.Page, error) {
 	return &ui.Page{Title: "Detach " + tag.Label(*v.VolumeId, v.Tags) + "?", Parent: ui.Resource(*v.VolumeId),
 		Intro: "Unmount it in the instance first, or unwritten data is lost. The volume is kept. " +
 			"A root volume can be detached only while its instance is stopped.",
+		Body: memoryWarnings(r, v, "Detaching the volume"),
 		Form: &ui.Form{Submit: "Detach", Danger: true, Permission: "ec2:DetachVolume", Fields: []ui.Field{
 			{Name: "Force", Label: "Force, even if the instance does not release it", Type: ui.Checkbox},
 		}}}, nil

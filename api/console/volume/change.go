@@ -74,6 +74,7 @@ func growForm(r *page.Request) (*ui.Page, error) {
 	field.Value, field.Help = strconv.FormatInt(*v.Size+1, 10), "It has "+size(v).Text+" now, and can never shrink."
 	return &ui.Page{Title: "Grow " + tag.Label(*v.VolumeId, v.Tags), Parent: ui.Resource(*v.VolumeId),
 		Intro: "The volume can stay in use. Afterwards, extend its partition and file system in the instance.",
+		Body:  memoryWarnings(r, v, "Growing the volume"),
 		Form:  &ui.Form{Submit: "Grow", Permission: "ec2:ModifyVolume", Fields: []ui.Field{field}}}, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
 	"eucad/store/base/fold"
+	"eucad/store/cloud"
 )
 
 // An Answer is what DescribeInstances gives to a query.Receiver.
@@ -32,7 +33,7 @@ type Instance struct {
 
 	PrivateIP, PublicIP netip.Addr
 	Launched            time.Time
-	Spot                bool
+	Spot, Hibernated    bool
 
 	// HostLost is no part of the answer. It only says that a call of DescribeInstanceStatus is worth its cost.
 	HostLost bool
@@ -45,6 +46,8 @@ func Of(w *wire.Instance) Instance {
 	s.PrivateIP, _ = netip.ParseAddr(query.Val(w.PrivateIpAddress)) // the zero Addr stands for none
 	s.PublicIP, _ = netip.ParseAddr(query.Val(w.PublicIpAddress))
 	lines := append(make([]string, 0, 12), s.ID, *w.InstanceType, s.State.Value(), s.Zone.Value())
+	s.Hibernated = *w.State.Name == string(cloud.Stopped) &&
+		query.Val(query.Val(w.StateReason).Code) == cloud.UserHibernated.Code
 	for _, n := range w.NetworkInterfaces {
 		for _, a := range n.PrivateIpAddresses {
 			lines = append(lines, query.Val(a.PrivateIpAddress))

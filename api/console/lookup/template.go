@@ -1,0 +1,51 @@
+package lookup
+
+import (
+	"cmp"
+	"net/url"
+	"strconv"
+
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// Templates calls DescribeLaunchTemplates.
+func Templates(r *page.Request, params url.Values) ([]wire.LaunchTemplate, error) {
+	out, err := page.Call[wire.DescribeLaunchTemplatesOutput](r, "ec2:DescribeLaunchTemplates", params)
+	return query.Val(out).LaunchTemplates, err
+}
+
+// TemplateVersion returns a version of a launch template: a number, $Latest or $Default.
+func TemplateVersion(r *page.Request, id, version string) (*wire.LaunchTemplateVersion, error) {
+	out, err := page.Call[wire.DescribeLaunchTemplateVersionsOutput](r, "ec2:DescribeLaunchTemplateVersions",
+		page.Params("LaunchTemplateId", id, "LaunchTemplateVersion.1", version))
+	if err != nil || len(out.LaunchTemplateVersions) == 0 {
+		return nil, cmp.Or(err, page.ErrNotFound)
+	}
+	return &out.LaunchTemplateVersions[0], nil
+}
+
+// VersionOptions offers the newest versions of a launch template, the latest first.
+func VersionOptions(r *page.Request, id string) (options []ui.Option, _ error) {
+	out, err := page.Call[wire.DescribeLaunchTemplateVersionsOutput](r, "ec2:DescribeLaunchTemplateVersions",
+		page.Params("LaunchTemplateId", id, "MaxResults", "200"))
+	for _, v := range query.Val(out).LaunchTemplateVersions {
+		number := strconv.FormatInt(*v.VersionNumber, 10)
+		o := ui.Option{Value: number, Label: number}
+		if *v.DefaultVersion {
+			o.Label += " (default)"
+		}
+		if v.VersionDescription != nil {
+			o.Label += ": " + *v.VersionDescription
+		}
+		options = append(options, o)
+	}
+	return options, err
+}
+
+// VersionLink returns a link to one version on the page of a launch template.
+func VersionLink(id, version string) ui.Value {
+	return ui.Link(version, page.URL(ui.Resource(id).URL, "version", version))
+}
