@@ -17,6 +17,7 @@ import (
 	"eucad/api/console/instance"
 	"eucad/api/console/keypair"
 	"eucad/api/console/kms"
+	"eucad/api/console/launchtemplate"
 	"eucad/api/console/lifecycle"
 	"eucad/api/console/loggroup"
 	"eucad/api/console/manual"
@@ -40,6 +41,7 @@ import (
 	"eucad/api/console/usage"
 	"eucad/api/console/volume"
 	"eucad/api/console/vpc"
+	"eucad/api/console/webservice"
 )
 
 // register is the only list of the packages of pages.
@@ -52,7 +54,9 @@ func register(m *page.Mux, o Options) {
 	keypair.Register(tenant)
 	stream.Register(tenant, o.Streams)
 	reservation.Register(tenant)
-	scaling.Register(tenant)
+	launchtemplate.Register(tenant)
+	scaling.Register(tenant, scaling.Sources{Balancers: o.Balancers})
+	webservice.Register(tenant, scaling.Sources{Balancers: o.Balancers})
 	spot.Register(tenant)
 	stack.Register(tenant)
 	tag.Register(tenant)

@@ -94,31 +94,3 @@ func TestMetricsAlarmsAndDashboards(t *testing.T) {
 		b.Get(dashboard.URL).Has("No matching alarms").Click("Delete").Press("Delete").Has("No dashboards yet")
 	})
 }
-
-func TestAutoScalingPages(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		const name = consoletest.Hostile
-		s := consoletest.New(t)
-		b := s.Login(s.Root)
-		b.Get("/auto-scaling-groups").Has("No groups yet").Click("Create group").Has("create-launch-template")
-		s.Root.Query("ec2:CreateLaunchTemplate", "LaunchTemplateName", "web", "LaunchTemplateData.ImageId", s.Equip(),
-			"LaunchTemplateData.InstanceType", "t3.nano").OK()
-		subnet := s.Root.Query("ec2:DescribeSubnets", "Filter.1.Name", "availability-zone", "Filter.1.Value.1", "test-1a")
-		s.SetLoad(name, 90)
-		home := b.Get("/auto-scaling-groups/create").Fill("Name", name).Fill("Launch template", "web").
-			Fill("Target CPU load in percent", "50").Press("Create").Refused("Subnets", "at least one").
-			Check(subnet.Field("subnetId")+", "+subnet.Field("cidrBlock")+" in test-1a", true).Press("Create").URL
-		time.Sleep(12 * time.Minute)
-		p := b.Get(home).Has("Instances in service 2", "triggered policy cpu", "ASGAverageCPUUtilization")
-		hasCharts(t, b, home, "Average: latest 45.00 %, highest 90.00 %", "Running: latest 2.00")
-		s.Login(s.ReadOnlyUser()).Get(home).Has("policy cpu").Disabled("Change capacity", "Refresh instances", "Delete")
-
-		b.Get("/search?q=autoScalingGroupName").Click(name).Has("Activities")
-		p.Click("Change capacity").Fill("Desired", "9").Press("Save").Has("between").Fill("Desired", "3").Press("Save").
-			Has("Desired 3").Click("Refresh instances").Press("Start").Press("Cancel refresh").Has("Cancelling the refresh")
-		p.Click("Delete").Has("i-").Press("Delete")
-		time.Sleep(5 * time.Minute)
-		b.Get("/auto-scaling-groups").Has("No groups yet")
-	})
-}

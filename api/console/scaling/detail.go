@@ -6,31 +6,33 @@ import (
 	"time"
 
 	"eucad/api/autoscaling/wire"
-	"eucad/api/console/alarm"
 	"eucad/api/console/balancer"
 	"eucad/api/console/chart"
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
 )
 
-func detail(r *page.Request) (*ui.Page, error) {
+func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 	g, err := fromURL(r)
 	if err != nil {
 		return nil, err
 	}
+	name, h := *g.AutoScalingGroupName, s.NewChecker(r).Examine(g)
 	var sizes ui.Details
 	sizes.Add("Instances in service", ui.Number(inService(g)))
 	sizes.Add("Desired", ui.Number(*g.DesiredCapacity))
 	sizes.Add("Minimum", ui.Number(*g.MinSize))
 	sizes.Add("Maximum", ui.Number(*g.MaxSize))
-	return &ui.Page{Title: *g.AutoScalingGroupName, Parent: parent, Status: state(g.Status), Live: true,
-		Actions: []ui.Action{
-			button(r, "Change capacity", "/capacity", "autoscaling:UpdateAutoScalingGroup").As(ui.Primary),
-			button(r, "Refresh instances", "/refresh", "autoscaling:StartInstanceRefresh"),
-			button(r, "Delete", "/delete", "autoscaling:DeleteAutoScalingGroup").As(ui.Danger)},
-		Body: []ui.Component{ui.Tiles(sizes), charts(r, *g.AutoScalingGroupName), latestRefresh(r), activities(r),
-			instances(r, g), policies(r), schedule(r), settings(g)}}, nil
+	p := &ui.Page{Title: name, Parent: parent, Status: h.Badge(), Live: true,
+		Actions: []ui.Action{button(r, name, "Edit", "/edit", "UpdateAutoScalingGroup").As(ui.Primary),
+			CapacityAction(r, name), button(r, name, "Roll out", "/refresh", "StartInstanceRefresh"),
+			button(r, name, "Delete", "/delete", "DeleteAutoScalingGroup").As(ui.Danger)},
+		Body: append(h.Notices(), ui.Tiles(sizes), h.Rollout(), h.Instances(), charts(r, name), activities(r),
+			policies(r, name), schedule(r), ui.Columns{settings(g), tagSection(r, g)})}
+	lookup.MarkOwner(p, ec2Tags(g))
+	return p, nil
 }
 
 func charts(r *page.Request, name string) ui.Section {
@@ -77,54 +79,6 @@ func activities(r *page.Request) ui.Component {
 		add("Older", *next)
 	}
 	return section(t, err, pages...)
-}
-
-func latestRefresh(r *page.Request) ui.Component {
-	out, err := page.Call[wire.DescribeInstanceRefreshesOutput](r, "autoscaling:DescribeInstanceRefreshes",
-		named(r, "MaxRecords", "1"))
-	t := ui.Table{Label: "Latest instance refresh", Columns: []string{"Started", "Status", "Progress", "Reason"}}
-	var actions []ui.Action
-	for _, f := range query.Val(out).InstanceRefreshes {
-		percent := query.Val(f.PercentageComplete)
-		t.Add("", ui.Time(query.Val(f.StartTime)), state(f.Status),
-			ui.Progress(float64(percent), 100, ui.Number(percent).Text+" %"), ui.Text(query.Val(f.StatusReason)))
-		if f.EndTime == nil {
-			actions = append(actions,
-				button(r, "Cancel refresh", "/cancel-refresh", "autoscaling:CancelInstanceRefresh").Immediate())
-		}
-	}
-	return section(t, err, actions...)
-}
-
-func instances(r *page.Request, g *wire.AutoScalingGroup) ui.Component {
-	t := ui.Table{Label: "Instances", Empty: ui.Empty{Text: "The group has no instances."},
-		Columns: []string{"Instance", "Lifecycle", "Health", "Type", "Zone", "Template version", "Protected"}}
-	for _, i := range g.Instances {
-		t.Add("", ui.Resource(*i.InstanceId), state(i.LifecycleState), state(i.HealthStatus),
-			ui.Text(query.Val(i.InstanceType)), ui.Text(*i.AvailabilityZone),
-			ui.Text(query.Val(query.Val(i.LaunchTemplate).Version)), ui.YesNo(*i.ProtectedFromScaleIn))
-	}
-	if len(t.Rows) > page.PageSize {
-		t = r.List(t, "Lifecycle", "Health")
-	}
-	return section(t, nil)
-}
-
-func policies(r *page.Request) ui.Component {
-	out, err := page.Call[wire.DescribePoliciesOutput](r, "autoscaling:DescribePolicies", named(r))
-	t := ui.Table{Label: "Scaling policies", Columns: []string{"Name", "Type", "Target", "Enabled", "Alarms"}}
-	for _, p := range query.Val(out).ScalingPolicies {
-		var target, alarms ui.Value
-		if c := p.TargetTrackingConfiguration; c != nil {
-			target = ui.Textf("%g", *c.TargetValue)
-			target.Note = query.Val(query.Val(c.PredefinedMetricSpecification).PredefinedMetricType)
-		}
-		for _, a := range p.Alarms {
-			alarms.Items = append(alarms.Items, alarm.Link(*a.AlarmName))
-		}
-		t.Add("", ui.Text(*p.PolicyName), ui.Text(*p.PolicyType), target, ui.YesNo(query.Val(p.Enabled)), alarms)
-	}
-	return section(t, err)
 }
 
 func schedule(r *page.Request) ui.Component {

@@ -1,6 +1,7 @@
 package scaling
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,18 +10,16 @@ import (
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	ec2 "eucad/api/ec2/wire"
 	"eucad/api/query"
 )
 
-func integer(name, label string, value int64) ui.Field {
-	return ui.Field{Name: name, Label: label, Type: ui.Integer, Value: strconv.FormatInt(value, 10), Required: true}
-}
+const (
+	subnetsField = "SubnetId"
+	targetsField = "TargetGroupARNs"
 
-func sizeFields(desired, least, most int64) []ui.Field {
-	return []ui.Field{integer("DesiredCapacity", "Desired", desired), integer("MinSize", "Minimum", least),
-		integer("MaxSize", "Maximum", most)}
-}
+	// shownDesired is the desired capacity that a form has started with. A policy may have changed it since.
+	shownDesired = "shown-desired"
+)
 
 // posted returns pairs of the names and the values of fields.
 func posted(r *page.Request, fields ...string) (pairs []string) {
@@ -36,12 +35,25 @@ func change(r *page.Request, message, action string, pairs ...string) (page.Outc
 	return page.Done(Link(r.FormValue("name")).URL, "%s", message), err
 }
 
-func templates(r *page.Request) (options []ui.Option, _ error) {
-	out, err := page.Call[ec2.DescribeLaunchTemplatesOutput](r, "ec2:DescribeLaunchTemplates", nil)
-	for _, t := range query.Val(out).LaunchTemplates {
-		options = append(options, ui.Options(*t.LaunchTemplateName)...)
+func sizeFields(r *page.Request, g *group) []ui.Field {
+	desired, least, most := lookup.Integer("DesiredCapacity", "Desired", *g.DesiredCapacity),
+		lookup.Integer("MinSize", "Minimum", *g.MinSize), lookup.Integer("MaxSize", "Maximum", *g.MaxSize)
+	desired.Causes, least.Causes, most.Causes = []string{"Desired capacity"}, []string{"negative"}, []string{"Max bound"}
+	return []ui.Field{desired, least, most,
+		{Name: shownDesired, Type: ui.Hidden, Value: cmp.Or(r.PostForm.Get(shownDesired), desired.Value)}}
+}
+
+// changedSizes returns the parameters for the sizes of an existing group. Without a desired capacity, the group keeps
+// its current one within the new limits.
+func changedSizes(r *page.Request) []string {
+	if r.Value("DesiredCapacity") == r.Value(shownDesired) {
+		return posted(r, "MinSize", "MaxSize")
 	}
-	return options, err
+	return posted(r, "DesiredCapacity", "MinSize", "MaxSize")
+}
+
+func subnetsOf(g *group) []string {
+	return slices.Sorted(strings.FieldsSeq(strings.ReplaceAll(query.Val(g.VPCZoneIdentifier), ",", " ")))
 }
 
 func targetGroups(r *page.Request) (options []ui.Option, _ error) {
@@ -54,128 +66,142 @@ func targetGroups(r *page.Request) (options []ui.Option, _ error) {
 	return options, err
 }
 
-const templateName = "LaunchTemplate.LaunchTemplateName"
+// settingFields returns the fields that follow the template, with a group's values.
+func settingFields(r *page.Request, g *group) ([]ui.Field, error) {
+	subnets, err := lookup.SubnetsField(r, "")
+	if subnets.Heading = "Network"; g.AutoScalingGroupARN != nil {
+		lookup.PresetAll(&subnets, subnetsOf(g))
+	}
+	if len(subnetsOf(g)) == 0 && len(g.AvailabilityZones) > 0 {
+		subnets.Help = "With none chosen, the group keeps its zones: " + strings.Join(g.AvailabilityZones, ", ") + "."
+	}
+	targets := lookup.Choice(r, ui.Field{Name: targetsField, Label: "Target groups", Causes: []string{"targetgroup"},
+		Help: "The group registers its instances in them, so that load balancers send them requests."}, targetGroups)
+	if targets.Type == ui.Select {
+		if targets.Type = ui.Checkboxes; len(targets.Options) == 0 {
+			targets.Help = "You have no target group. The group does not need one unless it is behind a load balancer."
+		}
+	}
+	lookup.PresetAll(&targets, g.TargetGroupARNs)
+	check := ui.Field{Name: "HealthCheckType", Label: "Replace an instance", Type: ui.Select, Heading: "Health checks",
+		Options: []ui.Option{{Value: "ELB", Label: "If it stops, or fails a status check or a load balancer's health check"},
+			{Value: "EC2", Label: "Only if it stops, or fails a status check"}}}
+	lookup.Preset(&check, *g.HealthCheckType)
+	grace := lookup.Integer("HealthCheckGracePeriod", "Grace period in seconds", query.Val(g.HealthCheckGracePeriod))
+	grace.Help = "A new instance has this long to start before failed checks count."
+	sizes := sizeFields(r, g)
+	sizes[0].Heading = "Capacity"
+	return append(sizes, subnets, targets, check, grace), err
+}
 
 func createForm(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: "Create Auto Scaling group", Parent: parent}
-	template := lookup.Choice(r, ui.Field{Name: templateName, Label: "Launch template", Required: true}, templates)
-	if template.Type == ui.Select && len(template.Options) == 0 {
-		p.Intro = "A group launches its instances from a launch template. Create one first."
-		p.Body = []ui.Component{ui.Code{Label: "AWS CLI", Text: "aws ec2 create-launch-template " +
-			"--launch-template-name web \\\n  --launch-template-data ImageId=IMAGE,InstanceType=t3.micro"}}
+	template := templateFields(r, nil, r.Value("template"), r.Value("version"))
+	if template[0].Type == ui.Select && len(template[0].Options) == 0 {
+		p.Body = []ui.Component{ui.Empty{Text: "A group launches its instances from a launch template. Create one first. " +
+			"To get a group behind a load balancer in one step, create a web service.", Actions: []ui.Action{
+			r.Action("Create launch template", "/launch-templates/create?for=group", "ec2:CreateLaunchTemplate").As(ui.Primary),
+			r.Action("Create web service", "/web-services/create", "cloudformation:CreateStack")}}}
 		return p, nil
 	}
-	subnets, _, err := lookup.SubnetField(r)
-	if subnets.Label, subnets.Value = "Subnets", ""; subnets.Type == ui.Select {
-		subnets.Type = ui.Checkboxes
-		subnets.Options = slices.DeleteFunc(subnets.Options, func(o ui.Option) bool { return o.Value == "" })
-	} else {
-		subnets.Help = "Enter their IDs, separated by commas."
-	}
-	p.Form = &ui.Form{Submit: "Create", Permission: "autoscaling:CreateAutoScalingGroup", Fields: slices.Concat(
-		[]ui.Field{
-			{Name: "name", Label: "Name", Required: true, Causes: []string{"AlreadyExists"}},
-			template,
-			{Name: "LaunchTemplate.Version", Label: "Version", Value: "$Default", Required: true,
-				Options: ui.Options("$Default", "$Latest")},
-			subnets,
-		}, sizeFields(1, 1, 4), []ui.Field{
-			{Name: "TargetValue", Label: "Target CPU load in percent", Type: ui.Integer,
-				Help: "The group grows and shrinks to keep this average. Leave it empty for a fixed size."},
-			lookup.Choice(r, ui.Field{Name: "TargetGroupARNs.member.1", Label: "Target group",
-				Help: "Instances that fail its health check are replaced.", Options: []ui.Option{{Label: "None"}}}, targetGroups),
-			integer("HealthCheckGracePeriod", "Seconds before health checks count", 300),
-		})}
+	fields, err := settingFields(r, &group{DesiredCapacity: new(int64(1)), MinSize: new(int64(1)), MaxSize: new(int64(4)),
+		HealthCheckType: new("ELB"), HealthCheckGracePeriod: new(int64(300))})
+	fields = slices.Insert(fields, 3, ui.Field{Name: "TargetValue", Label: "Target CPU load in percent", Type: ui.Integer,
+		Help: "The group grows and shrinks to keep this average. Leave it empty for a fixed size."})
+	p.Form = &ui.Form{Submit: "Create", Permission: "autoscaling:CreateAutoScalingGroup", Dynamic: true,
+		Fields: slices.Concat([]ui.Field{{Name: "name", Label: "Name", Required: true,
+			Causes: []string{"AlreadyExists", "AutoScalingGroupName"}}}, template, fields)}
 	return p, err
 }
 
+var errNoSubnet = page.Invalid(subnetsField, "Choose at least one subnet.")
+
 func create(r *page.Request) (page.Outcome, error) {
-	subnets := strings.Join(r.Values("SubnetId"), ",")
+	subnets := strings.Join(lookup.Posted(r, subnetsField), ",")
 	if subnets == "" {
-		return page.Outcome{}, page.Invalid("SubnetId", "Choose at least one subnet.")
+		return page.Outcome{}, errNoSubnet
 	}
 	target := r.Value("TargetValue")
 	if n, _ := strconv.Atoi(target); target != "" && (n < 1 || n > 100) {
 		return page.Outcome{}, page.Invalid("TargetValue", "Enter a number from 1 to 100.")
 	}
-	pairs := append(posted(r, templateName, "LaunchTemplate.Version", "DesiredCapacity", "MinSize", "MaxSize",
-		"TargetGroupARNs.member.1", "HealthCheckGracePeriod"), "VPCZoneIdentifier", subnets)
-	if r.Value("TargetGroupARNs.member.1") != "" {
-		pairs = append(pairs, "HealthCheckType", "ELB")
-	}
-	done, err := change(r, "Created the group.", "autoscaling:CreateAutoScalingGroup", pairs...)
+	params := named(r, slices.Concat(postedTemplate(r, &group{}, ""), []string{"VPCZoneIdentifier", subnets},
+		posted(r, "DesiredCapacity", "MinSize", "MaxSize", "HealthCheckType", "HealthCheckGracePeriod"))...)
+	done := page.Done(Link(r.FormValue("name")).URL, "Created the group.")
+	_, err := r.Query("autoscaling:CreateAutoScalingGroup",
+		page.Members(params, targetsField+".member", lookup.Posted(r, targetsField)))
 	if err != nil || target == "" {
 		return done, err
 	}
-	const tracking = "TargetTrackingConfiguration."
-	if _, err := r.Query("autoscaling:PutScalingPolicy", named(r, "PolicyName", "cpu",
-		"PolicyType", "TargetTrackingScaling", tracking+"TargetValue", target,
-		tracking+"PredefinedMetricSpecification.PredefinedMetricType", "ASGAverageCPUUtilization")); err != nil {
+	if _, err := r.Query("autoscaling:PutScalingPolicy", named(r, "PolicyName", "cpu", "PolicyType", tracking,
+		targetValue, target, predefinedMetric+"PredefinedMetricType", cpuMetric)); err != nil {
 		return page.Partly(done.URL, "Created the group, but not its scaling policy.", err), nil
 	}
 	return done, nil
 }
 
-func capacityForm(r *page.Request) (*ui.Page, error) {
+func editForm(r *page.Request, g *group) (*ui.Page, error) {
+	id, version := TemplateOf(g)
+	fields, err := settingFields(r, g)
+	return &ui.Page{Title: "Edit " + *g.AutoScalingGroupName,
+		Intro: "Another template or version applies only to new instances. To replace the running ones, use Roll out. " +
+			"A lower capacity terminates instances.",
+		Form: &ui.Form{Submit: "Save", Permission: "autoscaling:UpdateAutoScalingGroup", Dynamic: true,
+			Fields: append(templateFields(r, g, id, version), fields...)}}, err
+}
+
+// edit names the template and the subnets only if they change, because that needs the permissions of a launch.
+func edit(r *page.Request) (page.Outcome, error) {
 	g, err := fromURL(r)
 	if err != nil {
-		return nil, err
+		return page.Outcome{}, err
 	}
-	return &ui.Page{Title: "Change capacity", Parent: Link(*g.AutoScalingGroupName),
+	pairs := slices.Concat(postedTemplate(r, g, ""), changedSizes(r),
+		posted(r, "HealthCheckType", "HealthCheckGracePeriod"))
+	if subnets := lookup.Posted(r, subnetsField); !slices.Equal(subnets, subnetsOf(g)) {
+		if len(subnets) == 0 {
+			return page.Outcome{}, errNoSubnet
+		}
+		pairs = append(pairs, "VPCZoneIdentifier", strings.Join(subnets, ","))
+	}
+	done, err := change(r, "Saved the group's settings.", "autoscaling:UpdateAutoScalingGroup", pairs...)
+	if err != nil {
+		return done, err
+	}
+	wanted := lookup.Posted(r, targetsField)
+	if err = changeTargets(r, "Attach", wanted, g.TargetGroupARNs); err == nil { // first, so that it keeps serving
+		err = changeTargets(r, "Detach", g.TargetGroupARNs, wanted)
+	}
+	if err != nil {
+		return page.Partly(done.URL, "Saved the group's settings, but not all changes of its target groups.", err), nil
+	}
+	return done, nil
+}
+
+// changeTargets attaches or detaches the target groups that are in one list but not in another.
+func changeTargets(r *page.Request, verb string, in, notIn []string) error {
+	const perCall = 10
+	arns := slices.DeleteFunc(slices.Clone(in), func(arn string) bool { return slices.Contains(notIn, arn) })
+	for some := range slices.Chunk(arns, perCall) {
+		params := page.Members(named(r), targetsField+".member", some)
+		if _, err := r.Query("autoscaling:"+verb+"LoadBalancerTargetGroups", params); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CapacityAction leads to the form for a group's sizes.
+func CapacityAction(r *page.Request, name string) ui.Action {
+	return button(r, name, "Change capacity", "/capacity", "UpdateAutoScalingGroup")
+}
+
+func capacityForm(r *page.Request, g *group) (*ui.Page, error) {
+	return &ui.Page{Title: "Change capacity",
 		Intro: "A lower capacity terminates instances. Scaling policies may change the desired capacity again.",
-		Form: &ui.Form{Submit: "Save", Permission: "autoscaling:UpdateAutoScalingGroup",
-			Fields: sizeFields(*g.DesiredCapacity, *g.MinSize, *g.MaxSize)}}, nil
+		Form:  &ui.Form{Submit: "Save", Permission: "autoscaling:UpdateAutoScalingGroup", Fields: sizeFields(r, g)}}, nil
 }
 
 func changeCapacity(r *page.Request) (page.Outcome, error) {
-	return change(r, "Changed the capacity.", "autoscaling:UpdateAutoScalingGroup",
-		posted(r, "DesiredCapacity", "MinSize", "MaxSize")...)
-}
-
-func refreshForm(r *page.Request) (*ui.Page, error) {
-	g, err := fromURL(r)
-	if err != nil {
-		return nil, err
-	}
-	return &ui.Page{Title: "Refresh instances", Parent: Link(*g.AutoScalingGroupName),
-		Intro: "This terminates the group's instances step by step, and replaces them with new ones.",
-		Body:  []ui.Component{ui.Details{{Label: "Launches from", Value: launchSource(g)}}},
-		Form: &ui.Form{Submit: "Start", Danger: true, Permission: "autoscaling:StartInstanceRefresh", Fields: []ui.Field{
-			integer("Preferences.MinHealthyPercentage", "Minimum healthy percentage", 100),
-			integer("Preferences.MaxHealthyPercentage", "Maximum healthy percentage", 110),
-			{Name: "Preferences.InstanceWarmup", Label: "Warm-up in seconds", Type: ui.Integer,
-				Help: "Leave it empty for the group's default."},
-			{Name: "Preferences.SkipMatching", Label: "Keep instances that are up to date", Type: ui.Checkbox},
-		}}}, nil
-}
-
-func refresh(r *page.Request) (page.Outcome, error) {
-	return change(r, "Started the refresh.", "autoscaling:StartInstanceRefresh",
-		posted(r, "Preferences.MinHealthyPercentage", "Preferences.MaxHealthyPercentage", "Preferences.InstanceWarmup",
-			"Preferences.SkipMatching")...)
-}
-
-func cancelRefresh(r *page.Request) (page.Outcome, error) {
-	return change(r, "Cancelling the refresh.", "autoscaling:CancelInstanceRefresh")
-}
-
-func deleteForm(r *page.Request) (*ui.Page, error) {
-	g, err := fromURL(r)
-	if err != nil {
-		return nil, err
-	}
-	group := Link(*g.AutoScalingGroupName)
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes:", Items: []ui.Value{group}}
-	for _, i := range g.Instances {
-		deleted.Items = append(deleted.Items, ui.Resource(*i.InstanceId))
-	}
-	return &ui.Page{Title: "Delete Auto Scaling group?", Parent: group, Body: []ui.Component{deleted},
-		Intro: "All its instances are terminated, including any warm pool, with the volumes that are deleted on " +
-			"termination. Its policies and scheduled actions are deleted too.",
-		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: "autoscaling:DeleteAutoScalingGroup"}}, nil
-}
-
-func remove(r *page.Request) (page.Outcome, error) {
-	_, err := r.Query("autoscaling:DeleteAutoScalingGroup", named(r, "ForceDelete", "true"))
-	return page.Done(parent.URL, "Deleting the group %s.", r.FormValue("name")), err
+	return change(r, "Changed the capacity.", "autoscaling:UpdateAutoScalingGroup", changedSizes(r)...)
 }

@@ -1,4 +1,7 @@
 // Package scaling has the console's pages for Auto Scaling groups.
+//
+// Auto Scaling calls a member healthy until it decides to replace it, so the pages judge a group themselves.
+// See Health.
 package scaling
 
 import (
@@ -7,6 +10,8 @@ import (
 	"strings"
 
 	"eucad/api/autoscaling/wire"
+	"eucad/api/console/balancer"
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
@@ -14,16 +19,26 @@ import (
 
 const base = "/auto-scaling-groups"
 
+// Sources supply the causes of failing health checks, which no public API has.
+type Sources struct{ Balancers balancer.Sources }
+
 // Register adds the pages.
-func Register(o page.Router) {
-	o.Page(base, list)
-	o.Page(base+"/detail", detail)
+func Register(o page.Router, s Sources) {
+	o.Page(base, s.list)
+	o.Page(base+"/detail", s.detail)
 	o.Form(base+"/create", createForm, create)
-	o.Form(base+"/capacity", capacityForm, changeCapacity)
-	o.Form(base+"/refresh", refreshForm, refresh)
+	o.Form(base+"/edit", about(editForm), edit)
+	o.Form(base+"/capacity", about(capacityForm), changeCapacity)
+	o.Form(base+"/refresh", about(refreshForm), refresh)
 	o.Action(base+"/cancel-refresh", cancelRefresh)
+	o.Action(base+"/roll-back", rollBack)
+	o.Form(base+"/policy", about(policyForm), putPolicy)
+	o.Form(base+"/delete-policy", about(deletePolicyForm), deletePolicy)
 	o.Form(base+"/delete", deleteForm, remove)
+	tagEditor.Register(o)
 }
+
+type group = wire.AutoScalingGroup
 
 var parent = ui.Link("Auto Scaling groups", base)
 
@@ -35,9 +50,26 @@ func named(r *page.Request, pairs ...string) url.Values {
 	return page.Params(append(pairs, "AutoScalingGroupName", r.FormValue("name"))...)
 }
 
-// button leads to another page about the same group.
-func button(r *page.Request, label, path, permission string) ui.Action {
-	return r.Action(label, page.URL(base+path, "name", r.FormValue("name")), permission)
+// button leads to another page about a group. pairs are further parameters.
+func button(r *page.Request, name, label, path, action string, pairs ...string) ui.Action {
+	return r.Action(label, page.URL(base+path, append(pairs, "name", name)...), "autoscaling:"+action)
+}
+
+// about returns the builder of a form about the group that the URL names.
+func about(build func(*page.Request, *group) (*ui.Page, error)) page.Builder {
+	return func(r *page.Request) (*ui.Page, error) {
+		g, err := fromURL(r)
+		if err != nil {
+			return nil, err
+		}
+		p, err := build(r, g)
+		if err != nil {
+			return nil, err
+		}
+		p.Parent = Link(*g.AutoScalingGroupName)
+		lookup.MarkOwner(p, ec2Tags(g))
+		return p, nil
+	}
 }
 
 func describe(r *page.Request, in url.Values) (all []wire.AutoScalingGroup, _ error) {
@@ -58,8 +90,8 @@ func List(r *page.Request) ([]wire.AutoScalingGroup, error) {
 	return describe(r, page.Params("MaxRecords", "100"))
 }
 
-func fromURL(r *page.Request) (*wire.AutoScalingGroup, error) {
-	name := r.FormValue("name")
+// Find returns the group that has a name.
+func Find(r *page.Request, name string) (*wire.AutoScalingGroup, error) {
 	found, err := describe(r, page.Params("AutoScalingGroupNames.member.1", name))
 	if len(found) == 0 || name == "" {
 		return nil, cmp.Or(err, page.ErrNotFound)
@@ -67,23 +99,15 @@ func fromURL(r *page.Request) (*wire.AutoScalingGroup, error) {
 	return &found[0], nil
 }
 
-func inService(g *wire.AutoScalingGroup) (n int64) {
+func fromURL(r *page.Request) (*group, error) { return Find(r, r.FormValue("name")) }
+
+func inService(g *group) (n int64) {
 	for _, i := range g.Instances {
 		if *i.LifecycleState == "InService" {
 			n++
 		}
 	}
 	return n
-}
-
-// launchSource names a group's launch template or launch configuration.
-func launchSource(g *wire.AutoScalingGroup) ui.Value {
-	t := cmp.Or(g.LaunchTemplate, query.Val(query.Val(g.MixedInstancesPolicy).LaunchTemplate).LaunchTemplateSpecification)
-	if t == nil {
-		return ui.Value{Text: query.Val(g.LaunchConfigurationName), Note: "Launch configuration"}
-	}
-	return ui.Value{Text: query.Val(cmp.Or(t.LaunchTemplateName, t.LaunchTemplateId)),
-		Note: "Version " + cmp.Or(query.Val(t.Version), "$Default")}
 }
 
 // state returns the badge of an instance, an activity or a refresh.
@@ -100,22 +124,28 @@ func state(name *string) ui.Value {
 	}
 }
 
-func list(r *page.Request) (*ui.Page, error) {
+func (s Sources) list(r *page.Request) (*ui.Page, error) {
 	groups, err := List(r)
 	if err != nil {
 		return nil, err
 	}
 	create := r.Action("Create group", base+"/create", "autoscaling:CreateAutoScalingGroup")
 	t := ui.Table{Label: parent.Text,
-		Columns: []string{"Name", "In service", "Desired", "Minimum", "Maximum", "Launches from", "Zones"},
+		Columns: []string{"Name", "Health", "In service", "Desired", "Minimum", "Maximum", "Launches from", "Zones"},
 		Empty: ui.Empty{Text: "No groups yet. A group replaces unhealthy instances, and can grow and shrink with its load.",
 			Actions: []ui.Action{create}}}
+	byName := map[string]*group{}
 	for _, g := range groups {
-		name := Link(*g.AutoScalingGroupName)
-		name.Note = query.Val(g.Status)
-		t.Add("", name, ui.Number(inService(&g)), ui.Number(*g.DesiredCapacity), ui.Number(*g.MinSize),
+		name := *g.AutoScalingGroupName
+		byName[name] = &g
+		t.Add(name, Link(name), ui.Value{}, ui.Number(inService(&g)), ui.Number(*g.DesiredCapacity), ui.Number(*g.MinSize),
 			ui.Number(*g.MaxSize), launchSource(&g), ui.Text(strings.Join(g.AvailabilityZones, ", ")))
 	}
-	return &ui.Page{Title: parent.Text, Live: true, Body: []ui.Component{r.List(t)},
+	t = r.List(t)
+	c := s.NewChecker(r)
+	for _, row := range t.Rows { // only those that are shown
+		row.Cells[1] = c.Glance(byName[row.ID]).Summary()
+	}
+	return &ui.Page{Title: parent.Text, Live: true, Body: []ui.Component{t},
 		Actions: []ui.Action{create.As(ui.Primary)}}, nil
 }

@@ -40,7 +40,8 @@ func physical(r *page.Request, resourceType, physicalID *string) ui.Value {
 		return dashboard.Link(id)
 	case "DLM::LifecyclePolicy":
 		return ui.Link(id, page.URL("/lifecycle-policies/detail", "id", id))
-	case "EC2::CapacityReservation", "EC2::Instance", "EC2::SecurityGroup", "EC2::Subnet", "EC2::Volume", "EC2::VPC":
+	case "EC2::CapacityReservation", "EC2::Instance", "EC2::LaunchTemplate", "EC2::SecurityGroup", "EC2::Subnet",
+		"EC2::Volume", "EC2::VPC":
 		return ui.Resource(id)
 	case "EC2::EIP":
 		return ui.Link(id, page.URL("/addresses", "q", id))

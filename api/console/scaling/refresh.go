@@ -1,0 +1,138 @@
+package scaling
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"eucad/api/autoscaling/wire"
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/ui"
+	"eucad/api/query"
+)
+
+const (
+	startRefresh = "autoscaling:StartInstanceRefresh"
+
+	// With these percentages, a new instance must be healthy before an old one is terminated.
+	minHealthy, maxHealthy = 100, 110
+)
+
+// RollOutAction leads to the form that rolls out a version of a group's template.
+func RollOutAction(r *page.Request, name, version string) ui.Action {
+	return button(r, name, "Roll out version "+version, "/refresh", "StartInstanceRefresh", "version", version)
+}
+
+// latestRefresh returns nil if the group has never had one.
+func latestRefresh(r *page.Request, g *group) (*wire.InstanceRefresh, error) {
+	out, err := page.Call[wire.DescribeInstanceRefreshesOutput](r, "autoscaling:DescribeInstanceRefreshes",
+		page.Params("AutoScalingGroupName", *g.AutoScalingGroupName, "MaxRecords", "1"))
+	if err != nil || len(out.InstanceRefreshes) == 0 {
+		return nil, err
+	}
+	return &out.InstanceRefreshes[0], nil
+}
+
+func active(f *wire.InstanceRefresh) bool { return f != nil && f.EndTime == nil }
+
+// stopActions returns the buttons that end an active refresh.
+func stopActions(r *page.Request, g *group, f *wire.InstanceRefresh) []ui.Action {
+	if !active(f) || *f.Status == "Cancelling" {
+		return nil
+	}
+	name := *g.AutoScalingGroupName
+	cancel := button(r, name, "Cancel rollout", "/cancel-refresh", "CancelInstanceRefresh").Immediate()
+	if f.RollbackDetails != nil {
+		return []ui.Action{cancel}
+	}
+	back := button(r, name, "Roll back", "/roll-back", "RollbackInstanceRefresh").Immediate()
+	if f.DesiredConfiguration == nil || !numbered(g) {
+		back.Disabled = cmp.Or(back.Disabled, "Only a rollout that leaves a numbered version can be rolled back.")
+	}
+	return []ui.Action{back, cancel}
+}
+
+// Rollout shows the latest instance refresh. It is nil if there is none.
+func (h *Health) Rollout() ui.Component {
+	t := ui.Table{Label: "Latest rollout", Columns: []string{"Started", "To", "Status", "Progress", "Reason"}}
+	if f := h.refresh; f != nil {
+		to, desired := ui.Text("The group's own settings"), query.Val(f.DesiredConfiguration)
+		if spec := mainTemplate(desired.LaunchTemplate, desired.MixedInstancesPolicy); spec != nil {
+			to = templateLink(spec)
+		}
+		percent, reason := query.Val(f.PercentageComplete), ui.Text(query.Val(f.StatusReason))
+		if b := f.RollbackDetails; b != nil {
+			reason = ui.Value{Text: query.Val(b.RollbackReason), Note: reason.Text}
+		}
+		t.Add("", ui.Time(query.Val(f.StartTime)), to, state(f.Status),
+			ui.Progress(float64(percent), 100, ui.Number(percent).Text+" %"), reason)
+	}
+	return section(t, h.refreshErr, stopActions(h.r, h.g, h.refresh)...)
+}
+
+// Occupied says that a group cannot start a rollout, because one is in progress. It is nil if none is known to be.
+func Occupied(r *page.Request, g *wire.AutoScalingGroup) ui.Component {
+	f, _ := latestRefresh(r, g) // the API refuses a second one anyway
+	if !active(f) {
+		return nil
+	}
+	return ui.Notice{Tone: ui.Warning, Title: "A rollout is in progress", Actions: stopActions(r, g, f),
+		Text: "Wait for it to end, or roll it back. If you cancel it, the instances that it has launched stay."}
+}
+
+func refreshForm(r *page.Request, g *group) (*ui.Page, error) {
+	p := &ui.Page{Title: "Roll out a version"}
+	if notice := Occupied(r, g); notice != nil {
+		p.Body = []ui.Component{notice}
+		return p, nil
+	}
+	id, version := TemplateOf(g)
+	if numbered(g) {
+		version = "" // the latest
+	}
+	least := lookup.Integer("Preferences.MinHealthyPercentage", "Minimum healthy percentage", minHealthy)
+	least.Heading, least.Causes = "Pace", []string{"MinHealthyPercentage"}
+	least.Help = "At 100, an instance is terminated only after its successor has passed its health checks."
+	most := lookup.Integer("Preferences.MaxHealthyPercentage", "Maximum healthy percentage", maxHealthy)
+	most.Help = "A higher percentage replaces more instances at once, and needs quota for them."
+	fields := append(templateFields(r, g, id, cmp.Or(r.Value("version"), version)), least, most,
+		ui.Field{Name: "Preferences.InstanceWarmup", Label: "Warm-up in seconds", Type: ui.Integer,
+			Placeholder: strconv.FormatInt(query.Val(cmp.Or(g.DefaultInstanceWarmup, g.HealthCheckGracePeriod)), 10),
+			Help:        "How long a new instance runs before it counts. Leave it empty for the group's default."},
+		ui.Field{Name: "Preferences.SkipMatching", Label: "Keep instances that are up to date", Type: ui.Checkbox})
+	p.Intro = "This starts an instance refresh, which replaces the group's instances step by step. " +
+		"The group keeps the chosen version when all of them have it."
+	p.Body = []ui.Component{ui.Details{{Label: "Launches from", Value: launchSource(g)}}}
+	p.Form = &ui.Form{Submit: "Roll out", Danger: true, Permission: startRefresh, Dynamic: true, Fields: fields}
+	return p, nil
+}
+
+func refresh(r *page.Request) (page.Outcome, error) {
+	g, err := fromURL(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	return change(r, "Started the rollout.", startRefresh, append(postedTemplate(r, g, "DesiredConfiguration."),
+		posted(r, "Preferences.MinHealthyPercentage", "Preferences.MaxHealthyPercentage", "Preferences.InstanceWarmup",
+			"Preferences.SkipMatching")...)...)
+}
+
+// RollOut starts to replace a group's instances by those of a version of its template, without a loss of capacity.
+func RollOut(r *page.Request, g *wire.AutoScalingGroup, version string) error {
+	id, _ := TemplateOf(g)
+	return r.Do(startRefresh, slices.Concat(templateParams(g, "DesiredConfiguration.", id, version), []string{
+		"AutoScalingGroupName", *g.AutoScalingGroupName, "Preferences.AutoRollback", strconv.FormatBool(numbered(g)),
+		"Preferences.MinHealthyPercentage", strconv.Itoa(minHealthy),
+		"Preferences.MaxHealthyPercentage", strconv.Itoa(maxHealthy)})...)
+}
+
+func cancelRefresh(r *page.Request) (page.Outcome, error) {
+	_, err := r.Query("autoscaling:CancelInstanceRefresh", named(r))
+	return page.Done(r.Back(), "Cancelling the rollout. The instances that it has launched stay."), err
+}
+
+func rollBack(r *page.Request) (page.Outcome, error) {
+	_, err := r.Query("autoscaling:RollbackInstanceRefresh", named(r))
+	return page.Done(r.Back(), "Rolling back to the previous version."), err
+}

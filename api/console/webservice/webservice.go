@@ -1,0 +1,104 @@
+// Package webservice has the console's pages for web services: Auto Scaling groups behind load balancers.
+//
+// A service is a CloudFormation stack with a tag, so a failed creation is rolled back, and deletion is one step. A
+// release is not an update of the stack, whose rolling update would need signals from the guests to notice a broken
+// version. It is an instance refresh, which waits for the load balancer's health checks.
+package webservice
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"eucad/api/cloudformation/wire"
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/scaling"
+	"eucad/api/console/stack"
+	"eucad/api/console/ui"
+	"eucad/api/query"
+	"eucad/store/cloud"
+)
+
+// Register adds the pages.
+func Register(o page.Router, s scaling.Sources) {
+	p := pages{s}
+	o.Page("/web-services", p.list)
+	o.Form("/web-services/create", createForm, create)
+	o.Page("/web-services/detail", p.detail)
+	o.Form("/web-services/release", releaseForm, release)
+}
+
+type pages struct{ scaling.Sources }
+
+var parent = ui.Link("Web services", "/web-services")
+
+// The logical IDs in template.yaml.
+const (
+	balancerID = "Balancer"
+	groupID    = "Servers"
+)
+
+// A service is a stack with its resources.
+type service struct {
+	wire.Stack
+	resources []wire.StackResource
+}
+
+func isService(s wire.Stack) bool {
+	return s.ParentId == nil && slices.ContainsFunc(s.Tags, func(t wire.Tag) bool { return *t.Key == lookup.ServiceTag })
+}
+
+func read(r *page.Request, s wire.Stack) (*service, error) {
+	out, err := page.Call[wire.DescribeStackResourcesOutput](r, "cloudformation:DescribeStackResources",
+		page.Params("StackName", *s.StackId))
+	return &service{s, query.Val(out).StackResources}, err
+}
+
+func fromURL(r *page.Request) (*service, error) {
+	out, err := page.Call[wire.DescribeStacksOutput](r, "cloudformation:DescribeStacks",
+		page.Params("StackName", r.Value("name")))
+	switch found := query.Val(out).Stacks; {
+	case r.Value("name") == "", cloud.FaultCode(err) == "ValidationError": // a missing stack has no code of its own
+		return nil, page.ErrNotFound
+	case len(found) == 0 || !isService(found[0]):
+		return nil, cmp.Or(err, page.ErrNotFound)
+	}
+	return read(r, out.Stacks[0])
+}
+
+// physical returns the ID of a resource, or "" if it has not been created or is being deleted.
+func (s *service) physical(logicalID string) string {
+	for _, x := range s.resources {
+		if *x.LogicalResourceId == logicalID && !strings.HasPrefix(*x.ResourceStatus, "DELETE") {
+			return query.Val(x.PhysicalResourceId)
+		}
+	}
+	return ""
+}
+
+func (p pages) list(r *page.Request) (*ui.Page, error) {
+	stacks, err := stack.List(r)
+	if err != nil {
+		return nil, err
+	}
+	create := r.Action("Create web service", "/web-services/create", "cloudformation:CreateStack")
+	t := ui.Table{Label: parent.Text, Columns: []string{"Name", "Health", "URL", "Created"},
+		Empty: ui.Empty{Actions: []ui.Action{create}, Text: "No web services yet. A web service runs an image on several " +
+			"instances behind a load balancer. It replaces those that fail, and adds more under load."}}
+	byID := map[string]wire.Stack{}
+	for _, s := range slices.DeleteFunc(stacks, func(s wire.Stack) bool { return !isService(s) }) {
+		var url ui.Value
+		for _, o := range s.Outputs {
+			if *o.OutputKey == "URL" {
+				url = ui.Mono(query.Val(o.OutputValue))
+			}
+		}
+		byID[*s.StackId] = s
+		t.Add(*s.StackId, lookup.ServiceLink(*s.StackId), ui.Value{}, url, ui.Time(*s.CreationTime))
+	}
+	t = r.List(t)
+	p.fillHealth(r, t.Rows, byID)
+	return &ui.Page{Title: parent.Text, Live: true, Body: []ui.Component{t},
+		Actions: []ui.Action{create.As(ui.Primary)}}, nil
+}
