@@ -150,17 +150,23 @@ func (s *Server) readItems(ctx context.Context, ids []string) (items []*instance
 		if err != nil {
 			return err
 		}
-		names := group.Names{}
-		items = make([]*instanceItem, len(list))
-		for n, i := range list {
-			if items[n], err = s.readItem(ctx, rx, i, names, false); err != nil {
-				return err
-			}
-		}
-		return nil
+		items, err = s.itemsOf(ctx, rx, list)
+		return err
 	})
-	sortItems(items)
 	return items, err
+}
+
+// itemsOf reads the items of a few instances, and returns them by key.
+func (s *Server) itemsOf(ctx context.Context, rx store.Rx, list []cloud.Instance) (items []*instanceItem, err error) {
+	names := group.Names{}
+	items = make([]*instanceItem, len(list))
+	for n, i := range list {
+		if items[n], err = s.readItem(ctx, rx, i, names, false); err != nil {
+			return nil, err
+		}
+	}
+	sortItems(items)
+	return items, nil
 }
 
 func sortItems(items []*instanceItem) {

@@ -33,7 +33,7 @@ func (s *Server) describeInstanceStatus(
 	if err != nil {
 		return nil, err
 	}
-	items, err := s.selectInstances(ctx, in.InstanceIds)
+	items, err := s.selectForStatus(ctx, in)
 	if err != nil {
 		return nil, err
 	}
@@ -65,6 +65,33 @@ func (s *Server) describeInstanceStatus(
 		}
 	}
 	return out, nil
+}
+
+// selectForStatus is selectInstances, but leaves out the healthy ones if a filter asks only for impaired ones. That
+// spares the console's home page a view of all instances.
+func (s *Server) selectForStatus(ctx context.Context, in *wire.DescribeInstanceStatusInput) ([]*instanceItem, error) {
+	onlyImpaired := slices.ContainsFunc(in.Filters, func(f wire.Filter) bool {
+		name := query.Val(f.Name)
+		return (name == "instance-status.status" || name == "system-status.status") &&
+			slices.Equal(f.Values, []string{"impaired"})
+	})
+	if !onlyImpaired || len(in.InstanceIds) > 0 {
+		return s.selectInstances(ctx, in.InstanceIds)
+	}
+	var items []*instanceItem
+	var many bool
+	err := s.DB.Read(ctx, func(rx store.Rx) error {
+		list, err := ec2.InstancesImpaired(ctx, rx, action.Account(ctx), viewIDs+1)
+		if many = len(list) > viewIDs; many || err != nil {
+			return err
+		}
+		items, err = s.itemsOf(ctx, rx, list)
+		return err
+	})
+	if many {
+		return s.selectInstances(ctx, nil)
+	}
+	return items, err
 }
 
 // A check is one of an instance's status checks. Both fail if its node is lost.

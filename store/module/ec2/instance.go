@@ -23,6 +23,9 @@ var Instances = store.BuildTable(
 	column("next_node", func(i *cloud.Instance) any { return i.Next() }),
 	column("preemption", preemption),
 	column("capacity_reservation", func(i *cloud.Instance) any { return i.InReservation() }),
+	column("impaired", func(i *cloud.Instance) any { // its owner sees it as running while an image is made
+		return i.Impaired && (i.State == cloud.Running || i.Imaging != "") || i.Unresponsive()
+	}),
 ).BeforeWriting(func(ctx context.Context, tx store.Tx, w store.Writing, i *cloud.Instance) error {
 	if i.UserData != nil { // it was not stored yet, or is to replace what was
 		i.SealedData = nil
@@ -95,6 +98,14 @@ func InstancesOnNode(ctx context.Context, rx store.Rx, node string) ([]cloud.Ins
 	return Instances.Query(ctx, rx, instancesOnNode, node)
 }
 
+var instancesImpaired = Instances.Where("account_id = ? AND impaired = 1") + " LIMIT ?"
+
+// InstancesImpaired returns up to limit running instances of an account that fail their system or instance status
+// check. Its cost does not depend on the number of the others.
+func InstancesImpaired(ctx context.Context, rx store.Rx, account string, limit int) ([]cloud.Instance, error) {
+	return Instances.Query(ctx, rx, instancesImpaired, account, limit)
+}
+
 // The second test lets SQLite use the partial index.
 var instancesComing = Instances.Where("next_node = ? AND next_node <> ''")
 
@@ -135,8 +146,8 @@ func AddInstance(ctx context.Context, tx store.Tx, i cloud.Instance, events ...c
 // One statement: a launch must not cost more for having a history.
 const addInstance = `INSERT INTO instance
 	(id, account_id, reservation_id, state, since, node, cpus, memory_mib, placement_group, next_node, preemption,
-	capacity_reservation, body, history)
-  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
+	capacity_reservation, impaired, body, history)
+  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
 
 // UpdateInstance stores i, which must have been read in this transaction, and adds events to its history as Note does.
 func UpdateInstance(ctx context.Context, tx store.Tx, i cloud.Instance, events ...cloud.Event) error {
@@ -153,7 +164,8 @@ func UpdateInstance(ctx context.Context, tx store.Tx, i cloud.Instance, events .
 // updateInstance takes the arguments of addInstance. It does not set the account and the reservation, which never
 // change, because SQLite rewrites the index entries of every column that is set.
 const updateInstance = `UPDATE instance SET state = ?4, since = ?5, node = ?6, cpus = ?7, memory_mib = ?8,
-	placement_group = ?9, next_node = ?10, preemption = ?11, capacity_reservation = ?12, body = ?13, history = ?14
+	placement_group = ?9, next_node = ?10, preemption = ?11, capacity_reservation = ?12, impaired = ?13, body = ?14,
+	history = ?15
 	WHERE id = ?1 AND +account_id = ?2 AND +reservation_id = ?3`
 
 // MoveInstance takes i, all of whose volumes are on the network, from its node

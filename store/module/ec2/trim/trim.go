@@ -20,7 +20,7 @@ type Needs struct {
 // Objects that are dropped, by name.
 const (
 	indexes = `instance_reservation instance_gone instance_placement_group spot_request_due volume_hash volume_ending
-		volume_at_work volume_snapshot volume_impaired volume_bin_due volume_bin_account volume_move_rank`
+		volume_at_work volume_snapshot volume_impaired volume_bin_due volume_bin_account volume_move_rank instance_impaired`
 	triggers = `slot_instance_new slot_instance_old slot_instance_change instance_use_next_new volume_use_new
 		volume_use_old volume_use_move interface_old interface_old_prefixes`
 
