@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/autoscaling/decide"
 	"eucad/api/autoscaling/wire"
 	"eucad/api/query"
 	"eucad/api/service"
@@ -50,6 +51,13 @@ func (f *activityFilter) rejects(a asg.Activity) bool {
 		!f.to.IsZero() && a.Started.After(f.to) || !f.deleted && !f.groups[a.Group]
 }
 
+// onlyEnded reports whether the filter rejects all activities in progress, which take a read of each member to find.
+func (f *activityFilter) onlyEnded() bool {
+	return len(f.statuses) > 0 && !slices.ContainsFunc(f.statuses, func(s string) bool {
+		return s != decide.Successful && s != decide.Failed && s != decide.Cancelled
+	})
+}
+
 // ended returns at least limit activities that have ended and follow a key, if there are so many.
 func (f *activityFilter) ended(
 	ctx context.Context, rx store.Rx, group, after string, limit int,
@@ -84,7 +92,9 @@ func (*server) describeActivities(
 	}
 	var current []asg.Activity
 	for _, g := range groups {
-		f.groups[g.ID] = true
+		if f.groups[g.ID] = true; f.onlyEnded() {
+			continue
+		}
 		members, err := asg.MembersOf(ctx, rx, g.ID)
 		if err != nil {
 			return nil, err

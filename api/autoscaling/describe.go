@@ -59,6 +59,10 @@ func (s *server) describeGroups(
 			return nil, err
 		}
 		w.LaunchConfigurationName, w.LaunchTemplate, w.MixedInstancesPolicy = b.Configuration, b.Template, b.Mixed
+		withInstances := *cmp.Or(in.IncludeInstances, new(true))
+		if !withInstances && g.WarmPool == nil {
+			continue
+		}
 		members, err := asg.MembersOf(ctx, rx, g.ID)
 		if err != nil {
 			return nil, err
@@ -67,7 +71,7 @@ func (s *server) describeGroups(
 		if g.WarmPool != nil {
 			w.WarmPoolSize = new(int64(len(members) - len(live)))
 		}
-		if *cmp.Or(in.IncludeInstances, new(true)) {
+		if withInstances {
 			w.Instances = service.Convert(live, func(m *asg.Member) wire.Instance { return s.wireMember(m, b.weighted(g)) })
 		}
 	}
