@@ -29,6 +29,7 @@ const useEvery = 5 * time.Minute
 // of refusals, so that nobody guesses unseen.
 type gate struct {
 	verifier *sigv4.Verifier
+	tokens   *token.Verifier
 	db       *store.DB
 	refusals
 
@@ -37,9 +38,10 @@ type gate struct {
 }
 
 func newGate(db *store.DB, d *directory.Directory) *gate {
-	sessions := token.NewVerifier(db, d)
+	tokens := token.NewVerifier(db, d)
 	keys := &keyring{db: db, known: map[string]knownKey{}}
-	return &gate{verifier: &sigv4.Verifier{Key: keys.find, Session: sessions.Find}, db: db, uses: map[string]use{}}
+	return &gate{verifier: &sigv4.Verifier{Key: keys.find, Session: tokens.Find}, tokens: tokens, db: db,
+		uses: map[string]use{}}
 }
 
 // A use is the last one of an access key or a role.

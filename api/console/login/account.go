@@ -29,7 +29,7 @@ func (s *Server) accountPage(r *page.Request) (*ui.Page, error) {
 	}
 	viewer := r.Session.Viewer
 	arn, _ := r.Session.Identity.Principal.Identity(viewer.Account)
-	var who, session, api ui.Details
+	var who, session ui.Details
 	who.Add("User", ui.Text(viewer.User))
 	who.Add("ARN", ui.Mono(arn))
 	who.Add("Account", ui.Text(viewer.AccountName))
@@ -40,22 +40,36 @@ func (s *Server) accountPage(r *page.Request) (*ui.Page, error) {
 	session.Add("Started", ui.Time(stored.Created))
 	session.Add("Expires", ui.Time(stored.Expires))
 	session.Add("Login page of this account", ui.Mono(s.URL+page.URL("/login", "account", viewer.AccountName)))
-	api.Add("Endpoint", ui.Mono(r.Site.Endpoint))
-	api.Add("Region", ui.Mono(r.Site.Region))
 
 	p := &ui.Page{Title: "Your login", Body: []ui.Component{
-		ui.Columns{ui.Box("Identity", who), ui.Box("Session", session)},
-		ui.Box("AWS CLI and SDKs", api,
-			ui.Paragraph("They need an access key, which you or an administrator can create under Users. If the "+
-				"endpoint's certificate is from the cloud's own CA, ask the operator for ca-bundle.pem and set ca_bundle too."),
-			ui.Code{Label: "Set up a profile", Text: fmt.Sprintf(profileCommands, r.Site.Region, r.Site.Endpoint)}),
-	}}
+		ui.Columns{ui.Box("Identity", who), ui.Box("Session", session)}, s.clientSection(r, &stored)}}
 	if stored.RuleID != "" {
 		p.Actions = s.ssoButton("Switch role", "")
 	} else if stored.UserID != "" {
 		p.Actions = []ui.Action{r.Action("Change password", "/account/password", "")}
 	}
 	return p, nil
+}
+
+// clientSection says how to get credentials for AWS's tools.
+func (s *Server) clientSection(r *page.Request, stored *console.Session) ui.Section {
+	var api ui.Details
+	api.Add("Endpoint", ui.Mono(r.Site.Endpoint))
+	api.Add("Region", ui.Mono(r.Site.Region))
+	section := ui.Box("AWS CLI and SDKs", api)
+	if stored.RuleID != "" {
+		section.Actions = []ui.Action{r.Action("Get credentials", credentialsPath, "").Immediate()}
+		section.Body = append(section.Body, ui.Paragraph("You can get temporary credentials for them. "+terms(stored)))
+		return section
+	}
+	commands := fmt.Sprintf(profileCommands, r.Site.Region, r.Site.Endpoint)
+	if s.CABundle != "" {
+		commands = "aws configure set ca_bundle " + bundleOnClient + " --profile eucad\n" + commands
+	}
+	section.Body = append(section.Body,
+		ui.Paragraph("They need an access key, which you or an administrator can create under Users."),
+		s.bundleNotice(), ui.Code{Label: "Set up a profile", Text: commands})
+	return section
 }
 
 const profileCommands = `aws configure set region %s --profile eucad

@@ -26,6 +26,7 @@ type Server struct {
 	Sessions *session.Manager
 	Trail    *audit.Trail
 	URL      string // of the console, without a path; "" if it is turned off
+	CABundle string // the file with the CAs that the API's clients must trust; "" if they need none
 
 	// KeyUsed is called for each login with an access key, with the client's address.
 	KeyUsed func(id, from string)
@@ -49,6 +50,8 @@ func (s *Server) Register(m *page.Mux) {
 	m.Public().Form(choicePath, welcome(s.choicePage), s.submitChoice)
 	m.Public().Action("/logout", s.logout)
 	m.Tenant().Page("/account", s.accountPage)
+	m.Tenant().Action(credentialsPath, s.issueCredentials)
+	m.Tenant().Handle("GET "+bundlePath, s.serveBundle)
 	m.Tenant().Form("/account/password", changePage, s.submitChange)
 }
 

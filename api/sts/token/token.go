@@ -26,10 +26,20 @@ const keyPrefix = "ASIA"
 type content struct {
 	Secret    string
 	Principal *cloud.Principal
+	Login     string `json:",omitempty"` // the ID of the console's session with which the token ends
 }
 
 // Issue returns credentials for p, which must have a Session. The token is padded to at least minSize bytes.
 func Issue(db *store.DB, p *cloud.Principal, minSize int) (cloud.Credentials, error) {
+	return issue(db, p, "", minSize)
+}
+
+// IssueForLogin is Issue for credentials that also end when a session of the web console does; see Verifier.Login.
+func IssueForLogin(db *store.DB, p *cloud.Principal, login string) (cloud.Credentials, error) {
+	return issue(db, p, login, 0)
+}
+
+func issue(db *store.DB, p *cloud.Principal, login string, minSize int) (cloud.Credentials, error) {
 	keyID, err := newKeyID(p.Account)
 	if err != nil {
 		return cloud.Credentials{}, err
@@ -37,7 +47,7 @@ func Issue(db *store.DB, p *cloud.Principal, minSize int) (cloud.Credentials, er
 	var secret [30]byte
 	rand.Read(secret[:])
 	c := cloud.Credentials{KeyID: keyID, Secret: base64.StdEncoding.EncodeToString(secret[:]), Expires: p.Session.Expires}
-	sealed, err := seal(db, label(keyID), content{c.Secret, p}, (minSize+3)/4*3)
+	sealed, err := seal(db, label(keyID), content{c.Secret, p, login}, (minSize+3)/4*3)
 	if err != nil {
 		return cloud.Credentials{}, fmt.Errorf("encode a session: %w", err)
 	}
