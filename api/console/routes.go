@@ -12,6 +12,7 @@ import (
 	"eucad/api/console/dashboard"
 	"eucad/api/console/dns"
 	"eucad/api/console/event"
+	"eucad/api/console/home"
 	"eucad/api/console/iam"
 	"eucad/api/console/image"
 	"eucad/api/console/instance"
@@ -105,6 +106,6 @@ func register(m *page.Mux, o Options) {
 
 	manual.Register(tenant, o.Manual)
 	search.Register(tenant, operator.SearchSources(o.Admin))
-	tenant.Handle("GET /{$}", start)
+	home.Register(tenant, home.Sources{Balancers: o.Balancers, VolumesHealthy: o.Instances.VolumesHealthy})
 	tenant.Handle("/", func(http.ResponseWriter, *page.Request) error { return page.ErrNotFound })
 }

@@ -135,6 +135,7 @@ func TestReadOnlyUser(t *testing.T) {
 	s.Fill("User name", "ann")
 	s.Fill("Password", password)
 	s.Follow("Log in")
+	s.Follow("Instances")
 	s.Has("ann @ first", id, "Not allowed: you need the permission ec2:RunInstances")
 	for _, link := range Eval[[]string](s.Browser, `[...document.querySelectorAll("#menu a")].map(a => a.href)`) {
 		s.Open(link)

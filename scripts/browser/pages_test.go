@@ -26,7 +26,7 @@ func TestEveryPage(t *testing.T) {
 	s.Open(s.Link("").ResolveReference(&url.URL{Path: "/login"}).String())
 	s.crawl(seen, "/login", "/login", "/login/link")
 	s.login(s.Root.Account)
-	s.crawl(seen, "/", "/instances", "/search", "/search?q=hostile")
+	s.crawl(seen, "/", "/", "/instances", "/search", "/search?q=hostile")
 	s.login("")
 	s.Inspect("empty")
 	s.crawl(seen, "/operator", "/operator")
@@ -59,7 +59,7 @@ const links = `[...document.querySelectorAll("a[href^='/']:not([download])")].ma
 func (s *site) crawl(seen map[string]bool, prefix string, queue ...string) {
 	for ; len(queue) > 0; queue = queue[1:] {
 		kind := kindOf(queue[0])
-		if seen[kind] || queue[0] == "/" || !strings.HasPrefix(queue[0], prefix) || kind == download {
+		if seen[kind] || !strings.HasPrefix(queue[0], prefix) || kind == download {
 			continue
 		}
 		seen[kind] = true
@@ -82,7 +82,10 @@ var routeWord = regexp.MustCompile(`^[_~]?[a-z-]+$`)
 // kindOf returns a name for the pages that differ from a URL only in their resource or their view of a list.
 func kindOf(link string) string {
 	path, query, _ := strings.Cut(link, "?")
-	if strings.HasPrefix(path, "/manual") { // TestManual inspects more of it
+	switch {
+	case path == "/":
+		return "home"
+	case strings.HasPrefix(path, "/manual"): // TestManual inspects more of it
 		return "manual"
 	}
 	parts := strings.Split(path[1:], "/")

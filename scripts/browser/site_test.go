@@ -47,12 +47,14 @@ func newSite(t testing.TB) *site {
 	return s
 }
 
-// login logs in with a link: as the root user of an account, or as an operator for "".
+// login logs in with a link: as the root user of an account, or as an operator for "". It goes on from the home page
+// to the list of instances.
 func (s *site) login(account string) {
 	s.t.Helper()
 	s.Open("about:blank")
 	s.Open(s.Link("account=" + account).String())
 	s.Follow("Log in")
+	s.Open("/instances")
 }
 
 // launch returns a running instance. Further parameters are pairs of name and value.

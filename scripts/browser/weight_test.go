@@ -2,9 +2,10 @@ package browser
 
 import "testing"
 
-const maxFirstPageKiB = 150
+const maxFirstPageKiB = 100
 
-// firstPageKiB returns what a browser with an empty cache receives from the login link to a full list of instances.
+// firstPageKiB returns what a browser with an empty cache receives from the login link, through the home page, to a
+// full list of instances.
 func firstPageKiB(t testing.TB) float64 {
 	s := newSite(t)
 	s.launch(s.Root, "web", "t3.nano", "MinCount", "50", "MaxCount", "50", "InstanceType", "t2.nano")

@@ -101,7 +101,7 @@ func (s *Site) sendAdmin(method, path string, body io.Reader) []byte {
 	return w.Body.Bytes()
 }
 
-// login does not load the start page, which would count against the account's request rate.
+// login does not load the home page, which would count against the account's request rate.
 func (s *Site) login(path string, form url.Values) *Browser {
 	s.t.Helper()
 	b := s.Browser()

@@ -108,7 +108,7 @@ func TestLife(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	b := s.Login(s.Root)
-	b.Get("/").Has("No instances yet").Click("Launch instance").Has("Ask the cloud's operator")
+	b.Get("/instances").Has("No instances yet").Click("Launch instance").Has("Ask the cloud's operator")
 	s.addImage(t)
 	s.Root.Query("ec2:CreateKeyPair", "KeyName", consoletest.Hostile, "KeyType", "ed25519").OK()
 	id := path.Base(b.Get("/instances/launch").Has("t2.micro (1 vCPU, 1 GiB)", "--image-id "+s.image).

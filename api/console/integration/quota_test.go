@@ -27,8 +27,8 @@ func TestQuotas(t *testing.T) {
 	}
 	b := s.Login(s.ReadOnlyUser())
 	b.Get("/quotas").Has("gp3-gib Storage 7 of 30 30", "gp2-gib Storage 7 Unlimited", "spot-vcpus Compute None allowed",
-		"Subnets per VPC", "iam-users IAM 1 Unlimited", "eucad account limit first").Lacks("Not allowed")
-	b.Get("/quotas?service=IAM").Lacks("gp3")
+		"Subnets per VPC", "Application Load Balancers", "hosted-zones", "eucad account limit first").Lacks("Not allowed")
+	b.Get("/quotas?service=IAM").Has("iam-users IAM 1 Unlimited").Lacks("gp3")
 
 	limited := s.Root.AddUser("limited",
 		servicetest.Policy(`"Effect": "Allow", "Action": "servicequotas:ListServiceQuotas", "Resource": "*"`))

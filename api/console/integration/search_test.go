@@ -102,19 +102,3 @@ func TestListsMatchWordsAndIgnoreAccents(t *testing.T) {
 		}
 	}
 }
-
-func TestStartPageFollowsPermissions(t *testing.T) {
-	t.Parallel()
-	s := consoletest.New(t)
-	user := s.Root.AddUser("ann")
-	b := s.Login(user)
-	for _, step := range [][2]string{{"", "/account"}, {"AmazonS3FullAccess", "/buckets"},
-		{"ReadOnlyAccess", "/instances"}} {
-		if step[0] != "" {
-			s.Root.Query("iam:AttachUserPolicy", "UserName", "ann", "PolicyArn", "arn:aws:iam::aws:policy/"+step[0]).OK()
-		}
-		if got := b.Get("/").Is(http.StatusOK).URL; got != step[1] {
-			t.Errorf("with %q: the start page is %s, want %s", step[0], got, step[1])
-		}
-	}
-}

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"testing"
 	"testing/synctest"
@@ -60,6 +61,7 @@ func TestOutagesAreShown(t *testing.T) {
 				time.Sleep(40 * time.Second)
 				b.Get("/instances").Has("running, impaired")
 				b.Get("/instances/"+instance).Has("running, impaired", tt.instance)
+				b.Get("/").Has("impaired", instance, cmp.Or(tt.volume, tt.instance))
 				if tt.volume == "" {
 					healthy(all[:2]...)
 				} else {
@@ -79,7 +81,7 @@ func TestOutagesAreShown(t *testing.T) {
 
 				tt.fault(s, volume, false)
 				time.Sleep(time.Minute)
-				healthy(all...)
+				healthy(append(all, "/")...)
 			})
 		})
 	}

@@ -114,7 +114,7 @@ func (r *Request) Follow(o Outcome) error {
 	return nil
 }
 
-// Back returns the console's page that the request came from, or the start page.
+// Back returns the console's page that the request came from, or the home page.
 func (r *Request) Back() string {
 	u, err := url.Parse(r.Referer())
 	if err != nil {

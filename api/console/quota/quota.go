@@ -2,13 +2,18 @@
 package quota
 
 import (
+	"fmt"
 	"math"
+	"slices"
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/iam/wire"
 	"eucad/api/quotas"
 	"eucad/store/cloud"
+	"eucad/store/module/acm"
+	"eucad/store/module/elb"
+	"eucad/store/module/route53"
 )
 
 // Register adds the page.
@@ -24,19 +29,23 @@ type row struct {
 }
 
 func (q row) cells() []ui.Value {
-	limit, use := ui.Number(q.limit), ui.Value{Order: -1}
-	switch {
-	case q.limit >= unlimited:
+	limit := ui.Number(q.limit)
+	if q.limit >= unlimited {
 		limit.Text = "Unlimited"
-		if q.counted {
-			use = ui.Textf("%d", q.used)
-		}
-	case q.counted && q.limit == 0: // the API tells the use as a share of the limit
-		use = ui.Meter(1, 1, "None allowed")
-	case q.counted:
-		use = ui.Meter(float64(q.used), float64(q.limit), ui.Number(q.used).Text+" of "+limit.Text)
 	}
-	return []ui.Value{{Text: q.label, Note: q.kind}, ui.Text(q.service), use, limit}
+	return []ui.Value{{Text: q.label, Note: q.kind}, ui.Text(q.service), q.use(), limit}
+}
+
+func (q row) use() ui.Value {
+	switch {
+	case !q.counted:
+		return ui.Value{Order: -1}
+	case q.limit >= unlimited:
+		return ui.Textf("%d", q.used)
+	case q.limit == 0: // the API tells the use as a share of the limit
+		return ui.Meter(1, 1, "None allowed")
+	}
+	return ui.Meter(float64(q.used), float64(q.limit), fmt.Sprintf("%d of %d", q.used, q.limit))
 }
 
 func show(r *page.Request) (*ui.Page, error) {
@@ -84,20 +93,21 @@ func list(r *page.Request, action string, in map[string]string) (all []entry, er
 	}
 }
 
-// utilization returns what is in use, by quota code.
-func utilization(r *page.Request) (map[string]float64, error) {
+// utilization returns the quotas whose use is counted, by their codes.
+func utilization(r *page.Request) (map[string]entry, error) {
 	all, err := list(r, "GetQuotaUtilizationReport", map[string]string{"ReportId": quotas.CurrentReport})
-	used := map[string]float64{}
+	used := map[string]entry{}
 	for _, e := range all {
-		used[e.QuotaCode] = e.Utilization / 100 * e.AppliedValue
+		used[e.QuotaCode] = e
 	}
 	return used, err
 }
 
-var serviceNames = map[string]string{"ec2": "Compute", "ebs": "Storage", "s3": "Storage", "vpc": "Network"}
+var serviceNames = map[string]string{"ec2": "Compute", "ebs": "Storage", "s3": "Storage", "vpc": "Network",
+	"elasticloadbalancing": "Network", "acm": "Network", "route53": "Network"}
 
-// serviceQuotas labels the quotas as the operator's command does, because AWS's names are long and use other units.
-func serviceQuotas(r *page.Request, used map[string]float64) (rows []row, err error) {
+// serviceQuotas returns all quotas that Service Quotas has.
+func serviceQuotas(r *page.Request, used map[string]entry) ([]row, error) {
 	limits := map[string]float64{}
 	for service := range serviceNames {
 		all, err := list(r, "ListServiceQuotas", map[string]string{"ServiceCode": service})
@@ -108,20 +118,26 @@ func serviceQuotas(r *page.Request, used map[string]float64) (rows []row, err er
 			limits[e.QuotaCode] = e.Value
 		}
 	}
-	for _, q := range cloud.Quotas() {
+	return rowsOf(limits, used), nil
+}
+
+// rowsOf labels the quotas as the operator's command does, because AWS's names are long and use other units.
+func rowsOf(limits map[string]float64, used map[string]entry) (rows []row) {
+	for _, q := range slices.Concat(cloud.Quotas(), elb.Module.Quotas, acm.Module.Quotas, route53.Module.Quotas) {
 		limit, ok := limits[q.Code]
 		if !ok {
 			continue
 		}
 		scale := func(v float64) int64 { return int64(math.Round(v * float64(q.Scale()))) }
-		use, counted := used[q.Code]
-		next := row{label(&q), q.Kind, serviceNames[q.Service], scale(limit), scale(use), counted}
+		e, counted := used[q.Code]
+		next := row{label(&q), q.Kind, serviceNames[q.Service], scale(limit), scale(e.Utilization / 100 * e.AppliedValue),
+			counted}
 		if limit == quotas.Unlimited {
 			next.limit = unlimited
 		}
 		rows = append(rows, next)
 	}
-	return rows, nil
+	return rows
 }
 
 func label(q *cloud.Quota) string {

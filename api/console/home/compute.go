@@ -1,0 +1,139 @@
+package home
+
+import (
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	autoscaling "eucad/api/autoscaling/wire"
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/scaling"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// instances needs only one filter, because the instance check also fails when the system check does.
+func instances(r *page.Request) (found findings, _ error) {
+	in := lookup.Filters("instance-status.status", "impaired")
+	in.Set("MaxResults", enough)
+	out, err := page.Call[wire.DescribeInstanceStatusOutput](r, "ec2:DescribeInstanceStatus", in)
+	if err != nil || len(out.InstanceStatuses) == 0 {
+		return found, err
+	}
+	var ids []string
+	for _, s := range out.InstanceStatuses {
+		ids = append(ids, *s.InstanceId)
+	}
+	names := map[string]string{}
+	described, _ := lookup.Instances(r, page.Members(url.Values{}, "InstanceId", ids)) // or the IDs have to do
+	for _, i := range described {
+		names[*i.InstanceId] = tag.Name(i.Tags)
+	}
+	for _, s := range out.InstanceStatuses {
+		cause := "The guest does not respond."
+		if *s.SystemStatus.Status == "impaired" {
+			cause = "The instance's host is unreachable."
+		}
+		found.add(ui.Named(*s.InstanceId, names[*s.InstanceId]), ui.State("impaired"), cause)
+	}
+	return found, nil
+}
+
+func (s Sources) volumes(r *page.Request) (found findings, _ error) {
+	if s.VolumesHealthy(r.Context()) {
+		return found, nil
+	}
+	in := lookup.Filters("volume-status.status", "impaired")
+	in.Set("MaxResults", enough)
+	out, err := page.Call[wire.DescribeVolumeStatusOutput](r, "ec2:DescribeVolumeStatus", in)
+	for _, v := range query.Val(out).VolumeStatuses {
+		var causes []string
+		for _, e := range v.Events {
+			causes = append(causes, query.Val(e.Description))
+		}
+		for _, a := range v.AttachmentStatuses {
+			causes = append(causes, "It is attached to "+*a.InstanceId+".")
+		}
+		found.add(ui.Resource(*v.VolumeId), ui.State("impaired"), strings.Join(causes, " "))
+	}
+	return found, err
+}
+
+// maxGroups limits the calls for one page, because each group takes one.
+const maxGroups = 50
+
+func groups(r *page.Request) (found findings, _ error) {
+	all, err := describeGroups(r, page.Params("IncludeInstances", "false", "MaxRecords", "100"))
+	if err != nil {
+		return found, err
+	}
+	all = slices.DeleteFunc(all, func(g autoscaling.AutoScalingGroup) bool { return *g.DesiredCapacity == 0 })
+	found.unexamined = max(len(all)-maxGroups, 0)
+	for _, g := range all[:min(len(all), maxGroups)] {
+		cause, err := obstacle(r, &g)
+		if err != nil {
+			return found, err
+		}
+		if cause == "" {
+			continue
+		}
+		// The failure no longer matters if the group has all that it wants.
+		named, err := describeGroups(r, page.Params("AutoScalingGroupNames.member.1", *g.AutoScalingGroupName))
+		if err != nil {
+			return found, err
+		}
+		if len(named) == 1 && inService(&named[0]) < *g.DesiredCapacity {
+			found.add(scaling.Link(*g.AutoScalingGroupName), ui.Badge("cannot launch", ui.Bad), cause)
+		}
+	}
+	return found, nil
+}
+
+func describeGroups(r *page.Request, in url.Values) (all []autoscaling.AutoScalingGroup, _ error) {
+	for {
+		out, err := page.Call[autoscaling.DescribeAutoScalingGroupsOutput](r, "autoscaling:DescribeAutoScalingGroups", in)
+		if err != nil {
+			return nil, err
+		}
+		if all = append(all, out.AutoScalingGroups...); out.NextToken == nil {
+			return all, nil
+		}
+		in.Set("NextToken", *out.NextToken)
+	}
+}
+
+// obstacle returns why a group's latest launch failed, or why it makes none. Otherwise it returns "".
+func obstacle(r *page.Request, g *autoscaling.AutoScalingGroup) (string, error) {
+	for _, p := range g.SuspendedProcesses {
+		if *p.ProcessName == "Launch" {
+			return "Its process Launch is suspended.", nil
+		}
+	}
+	// Without the filter, the API would read each of the group's instances.
+	in := page.Params("AutoScalingGroupName", *g.AutoScalingGroupName, "MaxRecords", "20", "Filters.member.1.Name", "Status")
+	out, err := page.Call[autoscaling.DescribeScalingActivitiesOutput](r, "autoscaling:DescribeScalingActivities",
+		page.Members(in, "Filters.member.1.Values.member", []string{"Successful", "Failed"}))
+	for _, a := range query.Val(out).Activities {
+		if launch := strings.HasPrefix(query.Val(a.Description), "Launching"); launch && *a.StatusCode == "Failed" {
+			return query.Val(a.StatusMessage), nil
+		} else if launch {
+			break
+		}
+	}
+	return "", err
+}
+
+// inService returns a group's capacity in the unit of its desired capacity.
+func inService(g *autoscaling.AutoScalingGroup) (units int64) {
+	for _, i := range g.Instances {
+		if *i.LifecycleState == "InService" {
+			weight, _ := strconv.ParseInt(query.Val(i.WeightedCapacity), 10, 64) // most groups have none
+			units += max(weight, 1)
+		}
+	}
+	return units
+}
