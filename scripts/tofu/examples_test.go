@@ -10,10 +10,12 @@ import (
 	"eucad/scripts/tier"
 )
 
-// pageCommands returns the shell commands under a heading of docs/use/terraform.md.
+const page = "../../docs/use/terraform.md"
+
+// pageCommands returns the shell commands under a heading of the page.
 func pageCommands(t *testing.T, heading string) string {
 	t.Helper()
-	return doctest.AWSFunction + doctest.Script(t, "../../docs/use/terraform.md", heading)
+	return doctest.AWSFunction + doctest.Script(t, page, heading)
 }
 
 // startWithExamples starts a cloud with a copy of docs/examples, and a local mirror that has a Debian image.
@@ -73,12 +75,21 @@ func TestBastionExample(t *testing.T) {
 func TestStateBackendExample(t *testing.T) {
 	t.Parallel()
 	c := startWithExamples(t, "us-east-1")
-	c.run(pageCommands(t, "Keep the state in S3"))
-	out := c.run(`curl -sSfi --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" \
+	out := c.run(pageCommands(t, "Keep the state in S3"))
+	if !strings.HasSuffix(out, "\naws_vpc.example\n") {
+		t.Errorf("the output does not end with the state's resource:\n%s", out)
+	}
+	out = c.run(`curl -sSfi --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" \
 		-H x-amz-content-sha256:UNSIGNED-PAYLOAD "${AWS_ENDPOINT_URL%/}/tofu-state/example/terraform.tfstate"`)
 	for _, want := range []string{"x-amz-server-side-encryption: aes256", "10.0.0.0/16"} {
 		if !strings.Contains(strings.ToLower(out), want) {
 			t.Errorf("the stored state lacks %q:\n%s", want, out)
+		}
+	}
+	if tier.Full() {
+		out = c.run("cd docs/examples/state-backend\n" + pageCommands(t, "Clean up"))
+		if !strings.Contains(out, "Resources: 2 destroyed") {
+			t.Errorf("the bucket was not deleted:\n%s", out)
 		}
 	}
 }
