@@ -50,7 +50,7 @@ func TestKubernetes(t *testing.T) {
 	c.scaleWithKarpenter()
 	t.Log("Karpenter has added and removed a node")
 
-	c.shell(doctest.Script(t, kubernetesPage, "Delete the cluster"))
+	c.shell(doctest.Script(t, kubernetesPage, "Clean up"))
 	c.says("", "describe-vpcs", "--filters", "Name=is-default,Values=false")
 	c.clean()
 }
