@@ -22,12 +22,17 @@ func TestStorage(t *testing.T) {
 	image := h.ok("eucad", "image", "import", "--name", "tiny", l.tiny)
 	h.ok("eucad", "node", "cordon", "first")
 
+	// The quick start's instance stands in for that of volumes.md, and is kept for the rest of the test.
+	script := doctest.Script(t, quickStart, "Launch an instance") + "export AWS_DEFAULT_OUTPUT=text\n"
+	for _, section := range []string{"Create and attach a volume", "Create and restore a snapshot",
+		"Detach and delete a volume", "Create an image of an instance", "Replace a root volume"} {
+		script += doctest.Script(t, docs+"use/volumes.md", section)
+	}
+	script += doctest.Script(t, docs+"use/images.md", "Import and export disks through S3")
 	got, err := h.within(3*patience, "bash", "-ec", `
 cd `+l.dir+`
 ssh() { command ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR -o ConnectTimeout=60 "$@"; }
-`+doctest.AWSFunction+doctest.Script(t, quickStart, "Launch an instance")+
-		doctest.Script(t, "../../docs/use/volumes.md", "")+
-		doctest.Script(t, "../../docs/use/images.md", "Import and export disks through S3")+`
+`+doctest.AWSFunction+script+`
 echo "$id $group"`)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, got)
@@ -38,8 +43,8 @@ echo "$id $group"`)
 	if strings.Count(got, "\n"+id) < 2 { // the last line is ours
 		t.Errorf("the guest did not print its instance ID:\n%s", got)
 	}
-	if !strings.Contains(got, "one\ntwo\n") {
-		t.Errorf("the files of the snapshot and of the volume are not %q:\n%s", "one two", got)
+	if want := "/old/file:one\n/data/file:two\n"; !strings.Contains(got, want) {
+		t.Errorf("the files of the snapshot and of the volume are not %q:\n%s", want, got)
 	}
 
 	g.up()
