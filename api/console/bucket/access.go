@@ -1,12 +1,6 @@
 package bucket
 
 import (
-	"io"
-	"net/http"
-	"net/url"
-	"strings"
-
-	"eucad/api/console/page"
 	"eucad/api/console/ui"
 )
 
@@ -36,13 +30,11 @@ func (b *bucket) readGrants() func(action string) bool {
 	if !b.r.May("s3:GetBucketPolicy") {
 		return unknown
 	}
-	var text strings.Builder
-	status, err := b.r.S3To(page.S3Request{Method: http.MethodGet, Bucket: b.name, Query: url.Values{"policy": {""}}},
-		func(int, http.Header) io.Writer { return &text })
-	if status == http.StatusNotFound {
-		return func(string) bool { return false }
-	} else if err != nil {
+	text, err := b.policy()
+	if err != nil {
 		return unknown
+	} else if text == "" {
+		return func(string) bool { return false }
 	}
-	return b.r.Grants(text.String(), "arn:aws:s3:::"+b.name)
+	return b.r.Grants(text, "arn:aws:s3:::"+b.name)
 }

@@ -45,7 +45,7 @@ func browse(r *page.Request) (*ui.Page, error) {
 		b.action("Create folder", page.URL(b.url+"/create-folder", "prefix", encode(prefix)), "s3:PutObject"),
 		upload.As(ui.Primary)}}
 	if prefix == "" {
-		p.Actions = slices.Insert(p.Actions, 0, b.emptyButton(),
+		p.Actions = slices.Insert(p.Actions, 0, r.Action("Settings", b.settingsLink().URL, ""), b.emptyButton(),
 			b.action("Delete bucket", b.url+"/delete", "s3:DeleteBucket").As(ui.Danger))
 	} else {
 		above, name := split(prefix)

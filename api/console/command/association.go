@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
@@ -12,12 +13,13 @@ import (
 )
 
 func registerAssociations(o page.Router) {
+	owned := owner.Of("AWS::SSM::Association")
 	o.Page(associations.URL, listAssociations)
-	o.Page(associations.URL+"/detail", showAssociation)
+	o.Page(associations.URL+"/detail", owned.Mark(showAssociation))
 	o.Form(associations.URL+"/create", createAssociationForm, createAssociation)
-	o.Form(associations.URL+"/edit", editAssociationForm, editAssociation)
+	o.Form(associations.URL+"/edit", owned.Mark(editAssociationForm), editAssociation)
 	o.Action(associations.URL+"/apply", applyAssociation)
-	o.Form(associations.URL+"/delete", deleteAssociationsForm, deleteAssociations)
+	o.Form(associations.URL+"/delete", owned.Mark(deleteAssociationsForm), deleteAssociations)
 }
 
 func associationURL(verb, id string) string { return page.URL(associations.URL+"/"+verb, "id", id) }

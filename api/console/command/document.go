@@ -3,6 +3,7 @@ package command
 import (
 	"strings"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
@@ -10,11 +11,12 @@ import (
 )
 
 func registerDocuments(o page.Router) {
+	owned := owner.Of("AWS::SSM::Document")
 	o.Page(documents.URL, listDocuments)
-	o.Page(documents.URL+"/detail", showDocument)
+	o.Page(documents.URL+"/detail", owned.Mark(showDocument))
 	o.Form(documents.URL+"/create", createDocumentForm, createDocument)
-	o.Form(documents.URL+"/edit", editDocumentForm, editDocument)
-	o.Form(documents.URL+"/delete", deleteDocumentsForm, deleteDocuments)
+	o.Form(documents.URL+"/edit", owned.Mark(editDocumentForm), editDocument)
+	o.Form(documents.URL+"/delete", owned.Mark(deleteDocumentsForm), deleteDocuments)
 }
 
 const sampleDocument = `schemaVersion: "2.2"

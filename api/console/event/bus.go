@@ -1,8 +1,11 @@
 package event
 
 import (
+	"strings"
+
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/store/cloud"
 )
@@ -49,6 +52,7 @@ func busDetail(r *page.Request) (*ui.Page, error) {
 	}
 	policy.Actions = []ui.Action{button(r, "Edit policy", "/policy", "events:PutPermission")}
 	actions := []ui.Action{button(r, "Send event", "/send", "events:PutEvents"),
+		button(r, "Edit", "/edit-bus", "events:UpdateEventBus"),
 		button(r, "Create rule", "/create", "events:PutRule").As(ui.Primary)}
 	if b.Name != defaultBus {
 		actions = append(actions, button(r, "Delete", "/delete-bus", "events:DeleteEventBus").As(ui.Danger))
@@ -67,6 +71,18 @@ func createBus(r *page.Request) (page.Outcome, error) {
 	var out struct{ EventBusArn string }
 	err := r.JSON("events:CreateEventBus", filled(r, input{}, "Name", "Description"), &out)
 	return page.Done(link(out.EventBusArn).URL, "Created the event bus."), err
+}
+
+func editBusForm(r *page.Request) (*ui.Page, error) {
+	b, err := describeBus(r)
+	return &ui.Page{Title: "Edit event bus", Parent: current(r),
+		Form: &ui.Form{Submit: "Save", Permission: "events:UpdateEventBus", Fields: []ui.Field{
+			textfield.With(ui.Field{Name: "Description", Label: "Description"}, b.Description)}}}, err
+}
+
+func editBus(r *page.Request) (page.Outcome, error) {
+	return page.Done(current(r).URL, "Saved the event bus."), r.JSON("events:UpdateEventBus",
+		input{"Name": busName(r), "Description": strings.TrimSpace(r.Text("Description"))}, nil)
 }
 
 func deleteBusForm(r *page.Request) (*ui.Page, error) {

@@ -2,13 +2,16 @@ package image
 
 import (
 	"cmp"
+	"net/url"
 	"strconv"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
+	"eucad/api/query"
 )
 
 func createForm(r *page.Request) (*ui.Page, error) {
@@ -51,6 +54,27 @@ func create(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, err
 	}
 	return page.Done(ui.Resource(*out.ImageId).URL, "Creating the image %s.", *out.ImageId), nil
+}
+
+func editForm(r *page.Request) (*ui.Page, error) {
+	m, err := get(r)
+	if err != nil {
+		return nil, err
+	}
+	return &ui.Page{Title: "Edit " + cmp.Or(*m.Name, *m.ImageId), Parent: ui.Resource(*m.ImageId),
+		Intro: "An image's name and disks cannot change.",
+		Form: &ui.Form{Submit: "Save", Permission: "ec2:ModifyImageAttribute", Fields: []ui.Field{
+			textfield.With(ui.Field{Name: "Description", Label: "Description"}, query.Val(m.Description))}}}, nil
+}
+
+func edit(r *page.Request) (page.Outcome, error) {
+	m, err := get(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	_, err = r.Query("ec2:ModifyImageAttribute", url.Values{"ImageId": {*m.ImageId},
+		"Description.Value": {textfield.Value(r, "Description", query.Val(m.Description))}})
+	return page.Done(ui.Resource(*m.ImageId).URL, "Saved the image."), err
 }
 
 func deregisterForm(r *page.Request) (*ui.Page, error) {

@@ -24,6 +24,10 @@ func Register(o, operator page.Router, im *Imports) {
 	o.Page("/images", im.list)
 	o.Page("/images/{id}", detail)
 	o.Form("/images/create", createForm, create)
+	o.Form("/images/import", importForm, startImport)
+	o.Page(taskList.URL, listTasks)
+	o.Action("/images/cancel-import", cancelImport)
+	o.Form("/images/{id}/edit", editForm, edit)
 	o.Form("/images/{id}/deregister", deregisterForm, deregister)
 	shares.Register(o)
 }
@@ -91,8 +95,12 @@ func (im *Imports) list(r *page.Request) (*ui.Page, error) {
 		t.Add(*m.ImageId, ui.Named(*m.ImageId, *m.Name), ui.State(*m.State), ui.Text(source(r, &m)),
 			ui.Text(*m.Architecture), date(m.CreationDate), ui.Buttons(launch(r, &m, "")...))
 	}
-	p := &ui.Page{Title: "Images", Live: true, Actions: append(lookup.NoImages(r).Actions,
-		r.Action("Create image", "/images/create", "ec2:CreateImage"))}
+	p := &ui.Page{Title: "Images", Live: true}
+	if r.Session.Viewer.Operator {
+		p.Actions = lookup.NoImages(r).Actions
+	}
+	p.Actions = append(p.Actions, r.Action("Create image", "/images/create", "ec2:CreateImage"),
+		r.Action("Import image", "/images/import", "ec2:ImportImage"))
 	p.Actions[0].Style = ui.Primary
 	if r.Session.Viewer.Operator {
 		p.Body = append(p.Body, im.section())
@@ -132,7 +140,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 	p.Body = append(p.Body, ui.Box("Details", d), disks(r, m))
 	if owned(r, m) {
 		p.Body = append(p.Body, shares.Section(r, id))
-		p.Actions = append(p.Actions,
+		p.Actions = append(p.Actions, r.Action("Edit", parent.URL+"/"+id+"/edit", "ec2:ModifyImageAttribute"),
 			r.Action("Deregister", parent.URL+"/"+id+"/deregister", "ec2:DeregisterImage").As(ui.Danger))
 	}
 	p.Body = append(p.Body, tag.Section(r, id, m.Tags))

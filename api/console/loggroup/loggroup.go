@@ -28,6 +28,7 @@ func Register(o page.Router) {
 	o.Form("/log-groups/delete", owned.Mark(deleteForm), remove)
 	o.Form("/log-groups/delete-stream", deleteStreamForm, deleteStream)
 	o.Form("/log-groups/create-filter", filterForm, putFilter)
+	o.Form("/log-groups/edit-filter", editFilterForm, editFilter)
 	o.Form("/log-groups/delete-filter", deleteFilterForm, deleteFilter)
 	tagEditor.Register(o)
 }

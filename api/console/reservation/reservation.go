@@ -4,6 +4,7 @@ package reservation
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/owner"
@@ -20,6 +21,7 @@ func Register(o page.Router) {
 	o.Page("/reservations/{id}", owner.EC2.Mark(detail))
 	o.Form("/reservations/create", createForm, create)
 	o.Form("/reservations/purchase", purchaseForm, purchase)
+	o.Form("/reservations/{id}/launch", launchForm, launch)
 	o.Form("/reservations/{id}/modify", owner.EC2.Mark(modifyForm), modify)
 	o.Form("/reservations/{id}/cancel", owner.EC2.Mark(cancelForm), cancel)
 }
@@ -102,6 +104,10 @@ func detail(r *page.Request) (*ui.Page, error) {
 		p.Actions = []ui.Action{r.Action("Modify", base+"/modify", "ec2:ModifyCapacityReservation"),
 			r.Action("Cancel reservation", base+"/cancel", "ec2:CancelCapacityReservation").As(ui.Danger)}
 	}
+	if *c.State == "active" {
+		p.Actions = slices.Insert(p.Actions, 0,
+			r.Action("Launch instances", ui.Resource(id).URL+"/launch", "ec2:RunInstances").As(ui.Primary))
+	}
 	return p, nil
 }
 
@@ -112,12 +118,8 @@ func instances(r *page.Request, c *wire.CapacityReservation) ui.Section {
 	}
 	t := ui.Table{Label: "Instances", Columns: []string{"Instance", "State"},
 		Empty: ui.Empty{Text: "No instance uses it."}}
-	switch {
-	case *c.State != "active":
-	case query.Val(c.InstanceMatchCriteria) == "open":
+	if *c.State == "active" && query.Val(c.InstanceMatchCriteria) == "open" {
 		t.Empty.Text += " Launch a " + *c.InstanceType + " instance in " + *c.AvailabilityZone + "."
-	default:
-		t.Empty.Text += " Name it in the --capacity-reservation-specification of “aws ec2 run-instances”."
 	}
 	for _, i := range found {
 		t.Add("", ui.Named(*i.InstanceId, tag.Name(i.Tags)), ui.State(*i.State.Name))

@@ -2,8 +2,11 @@
 package tagform
 
 import (
+	"cmp"
+
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 )
 
@@ -58,22 +61,30 @@ func (e *Editor) Section(r *page.Request, name string, tags []Tag, err error) ui
 			t.Add("", ui.Text(tag.Key), owner.TagValue(tag.Key, tag.Value), ui.Value{})
 			continue
 		}
-		url := page.URL(e.Path+"/untag", "name", name, "key", tag.Key)
-		t.Add("", ui.Text(tag.Key), ui.Text(tag.Value), ui.Buttons(r.Action("Delete tag", url, remove).As(ui.Danger)))
+		t.Add("", ui.Text(tag.Key), ui.Text(tag.Value), ui.Buttons(
+			r.Action("Edit tag", page.URL(e.Path+"/tag", "name", name, "key", tag.Key, "value", tag.Value), add),
+			r.Action("Delete tag", page.URL(e.Path+"/untag", "name", name, "key", tag.Key), remove).As(ui.Danger)))
 	}
 	return ui.Section{Title: "Tags", Body: []ui.Component{t},
 		Actions: []ui.Action{r.Action("Add tag", page.URL(e.Path+"/tag", "name", name), add)}}
 }
 
+// addForm adds a tag, or edits the one whose key and value are in the URL.
 func (e *Editor) addForm(r *page.Request) (*ui.Page, error) {
-	name := r.Value("name")
-	return &ui.Page{Title: "Add tag", Parent: e.Link(name), Intro: "It replaces a tag that has the same key.",
-		Form: &ui.Form{Submit: "Save", Permission: e.permission(r, name, e.AddAction), Fields: []ui.Field{
-			{Name: "Key", Label: "Key", Required: true}, {Name: "Value", Label: "Value"}}}}, nil
+	name, q := r.Value("name"), r.URL.Query()
+	value := textfield.With(ui.Field{Name: "Value", Label: "Value"}, q.Get("value"))
+	p := &ui.Page{Title: "Edit tag " + q.Get("key"), Parent: e.Link(name),
+		Form: &ui.Form{Submit: "Save", Permission: e.permission(r, name, e.AddAction), Fields: []ui.Field{value}}}
+	if q.Get("key") == "" {
+		p.Title, p.Intro = "Add tag", "It replaces a tag that has the same key."
+		p.Form.Fields = []ui.Field{{Name: "Key", Label: "Key", Required: true}, value}
+	}
+	return p, nil
 }
 
 func (e *Editor) add(r *page.Request) (page.Outcome, error) {
-	name, tag := r.Value("name"), Tag{r.Value("Key"), r.Value("Value")}
+	name, q := r.Value("name"), r.URL.Query()
+	tag := Tag{cmp.Or(q.Get("key"), r.Value("Key")), textfield.Value(r, "Value", q.Get("value"))}
 	return page.Done(e.Link(name).URL, "Saved the tag %s.", tag.Key), e.call(r, e.AddAction, e.AddInput(name, tag))
 }
 

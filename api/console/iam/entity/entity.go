@@ -146,7 +146,8 @@ func (e Ref) Page(r *page.Request) (*ui.Page, *Entity, error) {
 		Body:    []ui.Component{Section("Details", found.details(), err)}}
 	if err == nil {
 		simulate := r.Action("Simulate", page.URL(SimulatorURL, "principal", found.ARN), "iam:SimulatePrincipalPolicy")
-		p.Actions = append([]ui.Action{simulate}, p.Actions...)
+		p.Actions = append([]ui.Action{simulate, found.Action(r, "Edit", e.Kind.action("Update*"), "/edit")},
+			p.Actions...)
 	}
 	e.AddOwner(r, p)
 	return p, &found, nil

@@ -15,6 +15,7 @@ func Register(o page.Router) {
 	o.Page(kind.Index().URL, kind.ListPage("No groups yet. Create one to give several users the same permissions."))
 	o.Page(kind.Route(""), detail)
 	o.Form(kind.CreateURL(), createForm, create)
+	kind.RegisterEdit(o)
 	kind.RegisterPolicies(o)
 	kind.RegisterMemberships(o)
 	kind.RegisterDelete(o, "The group's policies will no longer apply to its members. The users are kept.", cleanup)

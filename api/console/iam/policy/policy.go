@@ -2,11 +2,11 @@
 package policy
 
 import (
+	"cmp"
 	"net/url"
 
-	"cmp"
-
 	"eucad/api/console/iam/entity"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/iam/wire"
@@ -15,11 +15,12 @@ import (
 
 // Register adds the pages. They name a policy by its ARN, because a name alone does not identify one.
 func Register(o page.Router) {
+	owned := owner.Converted("AWS::IAM::ManagedPolicy", func(r *page.Request, _ string) string { return r.Value("arn") })
 	o.Page("/policies", list)
-	o.Page("/policies/view", detail)
+	o.Page("/policies/view", owned.Mark(detail))
 	entity.RegisterEditor(o, "/policies/create", createForm, create)
-	entity.RegisterEditor(o, "/policies/edit", editForm, edit)
-	o.Form("/policies/delete", deleteForm, remove)
+	entity.RegisterEditor(o, "/policies/edit", owned.Mark(editForm), edit)
+	o.Form("/policies/delete", owned.Mark(deleteForm), remove)
 	o.Action("/policies/versions/use", useVersion)
 	o.Form("/policies/versions/delete", deleteVersionForm, deleteVersion)
 	o.Form(entity.SimulatorURL, simulatorForm, submitSimulation)

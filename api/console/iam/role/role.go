@@ -17,6 +17,7 @@ func Register(o page.Router) {
 	o.Page(kind.Route(""), detail)
 	o.Form(kind.CreateURL(), createForm, create)
 	o.Form(kind.Route("/trust"), trustForm, setTrust)
+	kind.RegisterEdit(o)
 	kind.RegisterPolicies(o)
 	kind.RegisterDelete(o, "Instances and sessions that use the role lose its permissions at once.", cleanup)
 }

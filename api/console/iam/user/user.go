@@ -15,6 +15,7 @@ func Register(o page.Router) {
 	o.Page(kind.Index().URL, kind.ListPage("No users yet. Create one for each person or program that needs access."))
 	o.Page(kind.Route(""), detail)
 	o.Form(kind.CreateURL(), createForm, create)
+	kind.RegisterEdit(o)
 	kind.RegisterPolicies(o)
 	kind.RegisterMemberships(o)
 	kind.RegisterDelete(o, "The user loses all access at once. Resources that the user has created are kept.", cleanup)

@@ -1,0 +1,78 @@
+package reservation
+
+import (
+	"encoding/base64"
+	"errors"
+	"slices"
+	"strings"
+
+	"eucad/api/console/lookup"
+	"eucad/api/console/page"
+	"eucad/api/console/tag"
+	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
+	"eucad/api/query"
+)
+
+// launchForm launches instances that name the reservation, which has decided their type and their zone.
+func launchForm(r *page.Request) (*ui.Page, error) {
+	c, err := get(r)
+	if err != nil {
+		return nil, err
+	}
+	id := *c.CapacityReservationId
+	p := &ui.Page{Title: "Launch into " + tag.Label(id, c.Tags), Parent: ui.Resource(id),
+		Intro: "The instances get the type " + *c.InstanceType + " and the zone " + *c.AvailabilityZone + "."}
+	image, images, err := lookup.ImageField(r, r.PostForm.Get("ImageId"))
+	if err == nil && image.Type == ui.Select && len(images) == 0 {
+		p.Body = []ui.Component{lookup.NoImages(r)}
+		return p, nil
+	}
+	key, _, keyErr := lookup.KeyField(r)
+	subnet, vpcs, subnetErr := lookup.SubnetField(r)
+	subnet = inZone(subnet, *c.AvailabilityZone)
+	groups, groupsErr := lookup.GroupsField(r, vpcs[lookup.Entered(r, subnet)])
+	profile, profileErr := lookup.ProfileField(r)
+	p.Form = &ui.Form{Submit: "Launch", Permission: "ec2:RunInstances", Dynamic: true, Fields: []ui.Field{
+		nameField, image,
+		{Name: "MaxCount", Label: "Number of instances", Type: ui.Integer, Value: "1", Required: true,
+			Causes: []string{"ReservationCapacityExceeded", "MinCount"}, Help: available(c).Text + " are available."},
+		key, subnet, groups, profile,
+		{Name: "UserData", Label: "User data", Type: ui.TextArea},
+	}}
+	return p, errors.Join(err, keyErr, subnetErr, groupsErr, profileErr)
+}
+
+// inZone leaves only a zone's subnets in a field of lookup.SubnetField.
+func inZone(f ui.Field, zone string) ui.Field {
+	f.Options = slices.DeleteFunc(f.Options, func(o ui.Option) bool {
+		return o.Value != "" && !strings.HasSuffix(o.Label, " in "+zone)
+	})
+	if len(f.Options) == 0 {
+		return f
+	}
+	if f.Value = f.Options[0].Value; f.Value == "" {
+		f.Options[0].Label = "The zone's default subnet"
+	}
+	return f
+}
+
+func launch(r *page.Request) (page.Outcome, error) {
+	c, err := get(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	id := *c.CapacityReservationId
+	params := page.Params("ClientToken", r.ClientToken(), "ImageId", r.Value("ImageId"), "InstanceType", *c.InstanceType,
+		"Placement.AvailabilityZone", *c.AvailabilityZone, "MinCount", r.Value("MaxCount"), "MaxCount", r.Value("MaxCount"),
+		"KeyName", r.FormValue("KeyName"), "SubnetId", r.Value("SubnetId"),
+		"IamInstanceProfile.Name", r.Value("IamInstanceProfile"),
+		"UserData", base64.StdEncoding.EncodeToString([]byte(r.Text("UserData"))),
+		"CapacityReservationSpecification.CapacityReservationTarget.CapacityReservationId", id)
+	if isBlock(c) {
+		params.Set("InstanceMarketOptions.MarketType", "capacity-block")
+	}
+	page.Members(params, "SecurityGroupId", lookup.PostedGroups(r))
+	out, err := page.Call[wire.RunInstancesOutput](r, "ec2:RunInstances", tag.WithName(params, "instance", r.Value("Name")))
+	return page.Done(ui.Resource(id).URL, "Launched %d into the reservation.", len(query.Val(out).Instances)), err
+}
