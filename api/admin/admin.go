@@ -217,6 +217,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /tokens/reusable", answer(s.createReusableTokens))
 	mux.Handle("DELETE /tokens/{id}", answer(s.revokeToken))
 	mux.Handle("GET /instances/{id}/explain", answer(s.explain))
+	mux.Handle("GET /owners/explain", answer(s.explainOwner))
 	mux.Handle("GET /balancers/explain", answer(s.explainBalancer))
 	mux.Handle("GET /nodes", answer(s.listNodes))
 	mux.Handle("GET /borrowing", answer(s.borrowing))

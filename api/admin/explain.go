@@ -25,6 +25,9 @@ type Explanation struct {
 	Node     string  `json:"node"`
 	Starts   []Start `json:"starts"` // the oldest first; very old ones are forgotten
 
+	Group string `json:"group,omitempty"` // the ARN of its Auto Scaling group
+	Stack string `json:"stack,omitempty"` // the ARN of the stack that created it, or its group
+
 	Targets []Target `json:"targets,omitempty"` // its registrations with load balancers
 
 	// SystemsManager says why sessions and commands cannot reach a running instance.
@@ -82,6 +85,9 @@ type Rest struct {
 
 func (s *Server) explain(r *http.Request) (Explanation, error) {
 	e, err := s.Explain(r.Context(), r.PathValue("id"))
+	if err == nil {
+		err = s.DB.Read(r.Context(), func(rx store.Rx) error { return e.readOwners(r.Context(), rx) })
+	}
 	if err != nil || e.Instance == "" {
 		return e, err
 	}

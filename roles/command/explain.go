@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -14,17 +15,21 @@ import (
 
 	"eucad/api/admin"
 	"eucad/store/base/lazy"
+	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
 )
 
 func explainCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "explain",
-		Usage:     "show an instance's launch and placement, or why a volume or load balancer waits",
-		ArgsUsage: "INSTANCE|VOLUME|REQUEST|BALANCER|TARGET-GROUP",
+		Usage:     "show an instance's launch and placement, or why another resource waits or has failed",
+		ArgsUsage: "INSTANCE|VOLUME|REQUEST|BALANCER|TARGET-GROUP|STACK|GROUP",
 		Description: "Given the ID of an API request, it shows why an admission policy or a lack of capacity\n" +
 			"refused it. eucad audit --failed lists refused requests with their IDs.\n\n" +
-			"Given the name or ARN of a load balancer or target group, it shows why targets are unhealthy.",
+			"Given the name or ARN of a load balancer or target group, it shows why targets are unhealthy.\n\n" +
+			"For a stack, it shows the first failure and the unfinished resources. For an Auto Scaling\n" +
+			"group, it shows the instances and the latest activities. If a load balancer or target group\n" +
+			"has the same name, write stack/NAME or group/NAME.",
 		Flags:  []cli.Flag{jsonFlag},
 		Action: explain,
 	}
@@ -39,7 +44,11 @@ func explain(c *cli.Context) error {
 		return explainRequest(c, id)
 	}
 	if !instanceOrVolumeID.MatchString(id) {
-		return explainBalancer(c, id)
+		err := explainBalancer(c, id)
+		if e, ok := errors.AsType[*admin.Error](err); ok && e.Code == cloud.NoSuchEntity {
+			return explainOwner(c, id)
+		}
+		return err
 	}
 	var e admin.Explanation
 	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", "/instances/"+url.PathEscape(id)+"/explain", &e); err != nil {
@@ -57,6 +66,7 @@ func explain(c *cli.Context) error {
 	if e.Reason != "" {
 		fmt.Fprintln(out, harmless(e.Reason, ""))
 	}
+	printOwners(out, e.Group, e.Stack)
 	for _, s := range e.Starts {
 		if err := printStart(out, s); err != nil {
 			return err
