@@ -3,6 +3,8 @@ package browser
 import (
 	"fmt"
 	"strings"
+	"testing"
+	"time"
 
 	"eucad/api/console/consoletest"
 )
@@ -35,4 +37,23 @@ func (s *site) fillMonitoring() {
 		"LaunchTemplateData.InstanceType", "t3.nano").OK()
 	c.Query("autoscaling:CreateAutoScalingGroup", "AutoScalingGroupName", hostile, "MinSize", "1", "MaxSize", "4",
 		"LaunchTemplate.LaunchTemplateName", "web", "AvailabilityZones.member.1", "test-1a").OK()
+}
+
+func TestLegendShowsOneTime(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	now := s.FrontEnd().DB().Now()
+	s.Root.JSON("cloudwatch:PutMetricData", fmt.Sprintf(`{"Namespace": "App", "MetricData": [
+		{"MetricName": "Errors", "Timestamp": %d, "Value": 777}, {"MetricName": "Requests", "Timestamp": %d, "Value": 555}]}`,
+		now.Unix()-900, now.Unix()-120)).OK()
+	s.Root.Query("cloudwatch:PutDashboard", "DashboardName", "main", "DashboardBody", `{"widgets": [{"type": "metric",
+		"properties": {"region": "r", "period": 60, "metrics": [["App", "Errors"], ["App", "Requests"]]}}]}`).OK()
+	s.login(s.Root.Account)
+	s.Open("/dashboards/detail?name=main")
+	s.Await(".u-legend", "555")
+	legend := Eval[string](s.Browser, `document.querySelector(".u-legend").textContent`)
+	if when := now.Add(-2 * time.Minute).UTC().Format("15:04"); strings.Contains(legend, "777") ||
+		!strings.Contains(legend, when) {
+		t.Errorf("the legend is %q, want only the values of %s", legend, when)
+	}
 }
