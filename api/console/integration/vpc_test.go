@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/netip"
 	"path"
+	"strings"
 	"testing"
 
 	"eucad/api/console/consoletest"
@@ -64,7 +65,8 @@ func TestSubnetsAndRoutes(t *testing.T) {
 	b.Get(vpc+"/route-tables/"+table+"/delete").Press("Delete").Has("Deleted the route table").
 		Click("Remove").Has("drop their traffic").Press("Remove").Has("Blackhole", "10.0.0.0/24 Private").
 		Click("Add internet gateway").Fill("Add a route to 0.0.0.0/0 in", tableOf("tag:Name", "public")).Press("Add").
-		Has("Only partly done: added the internet gateway", "already exists", "No route")
+		Has("Only partly done: added the internet gateway", "already exists", "No route").
+		Click("Edit route").Press("Save").Has("Saved the route to 0.0.0.0/0.", "10.0.0.0/24 Public").Lacks("Blackhole")
 }
 
 func TestPartialCreation(t *testing.T) {
@@ -104,6 +106,12 @@ func TestGatewaysAndDeletion(t *testing.T) {
 		"goes to Endpoint", "com.amazonaws.test-1.s3", "The IPv6 internet", "of account "+s.Other.Account).
 		Click("Delete VPC").Has("It is in use", nat)
 	b.Post(vpc+"/delete", nil).Has("Nothing was deleted")
+	call("ReplaceRoute", "", "DestinationCidrBlock", "0.0.0.0/0", "NatGatewayId", nat, "RouteTableId",
+		call("DescribeRouteTables", "routeTableId", "Filter.1.Name", "tag:Name", "Filter.1.Value.1", "public"))
+	html := b.Get(vpc).Has("its own subnet is private").HTML()
+	if !strings.Contains(html, `"card bad"`) || !strings.Contains(html, `"badge bad">available`) {
+		t.Error("a NAT gateway that cannot reach the internet looks fine")
+	}
 	call("DeleteNatGateway", "", "NatGatewayId", nat)
 
 	// A permission that is missing for the last step stops the first one.

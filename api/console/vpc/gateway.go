@@ -41,6 +41,7 @@ type gateway struct {
 	id, state string
 	tags      []wire.Tag
 	leadsTo   string
+	fault     string   // why it carries no traffic, although the API may call it available
 	location  []string // the subnets that it is in
 	unrouted  bool     // it is reached by its address, without a route
 
@@ -92,7 +93,7 @@ func (n *network) readNATGateways(r *page.Request) error {
 		if len(w.NatGatewayAddresses) > 0 && w.NatGatewayAddresses[0].PublicIp != nil {
 			g.leadsTo = "The internet, outbound only, as " + *w.NatGatewayAddresses[0].PublicIp
 			if s := n.subnet(g.location[0]); s != nil && s.table != nil && !s.table.public() {
-				g.leadsTo = "Not to the internet, because its own subnet is private"
+				g.fault = "Not to the internet, because its own subnet is private"
 			}
 		}
 		n.gateways = append(n.gateways, g)
@@ -165,9 +166,9 @@ func (n *network) leadsTo(g *gateway) string {
 		places = append(places, nameOr(id, query.Val(n.subnet(id)).Tags))
 	}
 	if places == nil {
-		return g.leadsTo
+		return cmp.Or(g.fault, g.leadsTo)
 	}
-	return g.leadsTo + " (in subnet " + strings.Join(places, ", ") + ")"
+	return cmp.Or(g.fault, g.leadsTo) + " (in subnet " + strings.Join(places, ", ") + ")"
 }
 
 func (n *network) gatewaySection(r *page.Request) ui.Section {
@@ -177,8 +178,14 @@ func (n *network) gatewaySection(r *page.Request) ui.Section {
 		Empty: ui.Empty{Text: "This VPC has no gateways. Add an internet gateway to connect it to the internet."}}
 	for _, g := range n.gateways {
 		routes, buttons := ui.List(n.tablesTo(g.id)...), ui.Value{}
+		state := ui.State(g.state)
 		if routes.Items == nil && n.tablesErr == nil && !g.unrouted {
-			routes = ui.Badge("No route", ui.Warning)
+			if routes = ui.Badge("No route", ui.Warning); state.Tone == ui.Good {
+				state.Tone = ui.Neutral
+			}
+		}
+		if g.fault != "" {
+			state.Tone = ui.Bad
 		}
 		if kindOf(g.id) == internetGateway {
 			s.Actions = nil // a VPC has at most one
@@ -189,8 +196,7 @@ func (n *network) gatewaySection(r *page.Request) ui.Section {
 			buttons = ui.Buttons(
 				r.Action("Disassociate", n.url+"/local-gateways/"+g.association+"/delete", disassociateAction).As(ui.Danger))
 		}
-		t.Add("", ui.Value{Text: kindOf(g.id).name, Note: label(g.value())}, ui.State(g.state), ui.Text(n.leadsTo(&g)),
-			routes, buttons)
+		t.Add("", ui.Value{Text: kindOf(g.id).name, Note: label(g.value())}, state, ui.Text(n.leadsTo(&g)), routes, buttons)
 	}
 	if n.otherSites != nil {
 		s.Actions = append(s.Actions, r.Action("Associate local gateway", n.url+"/local-gateways/add", associateAction))

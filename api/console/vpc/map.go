@@ -1,55 +1,16 @@
 package vpc
 
 import (
-	_ "embed"
 	"slices"
 	"strings"
 
 	"eucad/api/console/page"
+	"eucad/api/console/resourcemap"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
 )
-
-const mapStyles = "vpc.css"
-
-//go:embed map.html
-var mapText string
-
-var mapTemplate = ui.Parse(mapText)
-
-// A lane is one row of the map. It reads from subnets through their route table to the targets of its routes,
-// so no lines cross, and a screen reader gets the same order.
-type lane struct {
-	Title, ID string // of the table; "" if the tables could not be read
-	Main      bool
-	Actions   []ui.Action
-
-	Zones   []zone
-	NoZones string // stands in their place
-	Routes  []route
-}
-
-type zone struct {
-	Name    string
-	Subnets []card
-}
-
-// A card shows a subnet.
-type card struct {
-	Link, Access ui.Value
-	Blocks       []string
-}
-
-type route struct {
-	Destination string
-	Kind        string
-	Target      ui.Value
-	LeadsTo     string
-	Tone        ui.Tone
-	Actions     []ui.Action
-}
 
 func (n *network) mapSection(r *page.Request) ui.Section {
 	s := ui.Section{Title: "Subnets and routes", Actions: []ui.Action{
@@ -58,73 +19,85 @@ func (n *network) mapSection(r *page.Request) ui.Section {
 	if n.subnetsErr != nil {
 		s.Body = append(s.Body, ui.Failed(n.subnetsErr))
 	}
-	var lanes []lane
+	var lanes []resourcemap.Lane
 	if n.tablesErr != nil {
 		s.Body = append(s.Body, ui.Failed(n.tablesErr))
 		lanes = append(lanes, n.lane(r, nil, n.subnets))
 	}
-	var unused []lane
+	var unused []resourcemap.Lane
 	for _, t := range n.tables {
-		if l := n.lane(r, t, n.subnets); l.Zones != nil {
+		if l := n.lane(r, t, n.subnets); l.Sources != nil {
 			lanes = append(lanes, l)
 		} else {
 			unused = append(unused, l)
 		}
 	}
-	s.Body = append(s.Body, ui.Custom{Template: mapTemplate, Data: slices.Concat(lanes, unused)})
+	s.Body = append(s.Body, resourcemap.Draw(slices.Concat(lanes, unused)...))
 	return s
 }
 
 // lane returns the lane of t, which may be nil, with those of subnets that use it.
-func (n *network) lane(r *page.Request, t *table, subnets []subnet) lane {
-	l := lane{NoZones: "No subnet uses this table."}
+func (n *network) lane(r *page.Request, t *table, subnets []subnet) resourcemap.Lane {
+	l := resourcemap.Lane{Title: "All subnets", NoSources: "No subnet uses this table.", Caption: "Routes"}
 	switch {
 	case n.subnetsErr != nil:
-		l.NoZones = "The subnets could not be read."
+		l.NoSources = "The subnets could not be read."
 	case len(subnets) == 0:
-		l.NoZones = "No subnets yet. Create one to launch instances in this VPC."
+		l.NoSources = "No subnets yet. Create one to launch instances in this VPC."
 	}
 	for _, s := range subnets {
 		if s.table != t {
 			continue
 		}
-		if name := query.Val(s.AvailabilityZone); l.Zones == nil || l.Zones[len(l.Zones)-1].Name != name {
-			l.Zones = append(l.Zones, zone{Name: name})
+		title := "Subnets in " + query.Val(s.AvailabilityZone)
+		if l.Sources == nil || l.Sources[len(l.Sources)-1].Title != title {
+			l.Sources = append(l.Sources, resourcemap.Box{Title: title})
 		}
-		z := &l.Zones[len(l.Zones)-1]
-		z.Subnets = append(z.Subnets, card{Link: s.link(), Access: s.access(), Blocks: s.blocks()})
+		z := &l.Sources[len(l.Sources)-1]
+		z.Cards = append(z.Cards, resourcemap.Card{Link: s.link(), Badge: s.access(), Lines: monoList(s.blocks()).Items})
 	}
 	if t == nil {
 		return l
 	}
-	l.Title, l.ID, l.Main = tag.Name(t.Tags), t.id, t.main
+	if l.Title, l.ID = "Route table "+tag.Name(t.Tags), t.id; t.main {
+		l.Badge = ui.Badge("Main", ui.Neutral)
+	}
 	l.Actions = []ui.Action{r.Action("Add route", t.url+"/routes/add", "ec2:CreateRoute")}
-	if !t.main && l.Zones == nil {
+	if !t.main && l.Sources == nil {
 		l.Actions = append(l.Actions, r.Action("Delete table", t.url+"/delete", "ec2:DeleteRouteTable").As(ui.Danger))
 	}
 	for i := range t.Routes {
-		l.Routes = append(l.Routes, n.route(r, t, &t.Routes[i]))
+		w := &t.Routes[i]
+		l.Arrows = append(l.Arrows,
+			resourcemap.Arrow{Prefix: "Traffic to", Label: ui.Mono(destinationOf(w)), To: n.target(r, t, w)})
 	}
 	return l
 }
 
-func (n *network) route(r *page.Request, t *table, w *wire.Route) route {
-	id := targetOf(w)
-	v := route{Destination: destinationOf(w), Kind: kindOf(id).name, Target: ui.Resource(id), Tone: ui.Busy}
-	if g := n.gateway(id); g != nil {
-		v.Target, v.LeadsTo = g.value(), n.leadsTo(g)
+// target returns the card that a route leads to.
+func (n *network) target(r *page.Request, t *table, w *wire.Route) resourcemap.Card {
+	id, leadsTo := targetOf(w), ""
+	c, g := resourcemap.Card{Kind: kindOf(id).name, Link: ui.Resource(id), Tone: ui.Busy}, n.gateway(id)
+	if g != nil {
+		c.Link, leadsTo = g.value(), n.leadsTo(g)
 	}
 	switch {
 	case blackhole(w):
-		v.LeadsTo, v.Tone = "Blackhole: the target is gone or not active, so this traffic is dropped", ui.Bad
+		leadsTo, c.Tone = "Blackhole: the target is gone or not active, so this traffic is dropped", ui.Bad
 	case id == "local":
-		v.Kind, v.Target, v.LeadsTo, v.Tone = "Local", ui.Value{}, "All subnets of this VPC", ui.Neutral
+		c.Kind, c.Link, leadsTo, c.Tone = "Local", ui.Value{}, "All subnets of this VPC", ui.Neutral
+	case g != nil && g.fault != "":
+		c.Tone = ui.Bad
 	case kindOf(id) == internetGateway:
-		v.Tone = ui.Good
+		c.Tone = ui.Good
+	}
+	if leadsTo != "" {
+		c.Lines = []ui.Value{ui.Text(leadsTo)}
 	}
 	if query.Val(w.Origin) == "CreateRoute" && !strings.HasPrefix(id, "vpce-") { // an endpoint manages its own routes
-		v.Actions = []ui.Action{r.Action("Delete route", page.URL(t.url+"/routes/delete", "destination", v.Destination),
-			"ec2:DeleteRoute").As(ui.Danger)}
+		which := page.URL("", "destination", destinationOf(w))
+		c.Actions = []ui.Action{r.Action("Edit route", t.url+"/routes/edit"+which, "ec2:ReplaceRoute"),
+			r.Action("Delete route", t.url+"/routes/delete"+which, "ec2:DeleteRoute").As(ui.Danger)}
 	}
-	return v
+	return c
 }

@@ -104,7 +104,17 @@ func addRouteForm(r *page.Request) (*ui.Page, error) {
 	if !slices.ContainsFunc(t.Routes, func(w wire.Route) bool { return destinationOf(&w) == everywhere }) {
 		destination.Value = everywhere
 	}
-	target := ui.Field{Name: "Target", Label: "Target", Type: ui.Select}
+	return n.formPage("Add route", "In the route table "+t.label()+". The most specific route that matches is used.",
+		&ui.Form{Submit: "Add route", Permission: "ec2:CreateRoute", Dynamic: true,
+			Fields: append([]ui.Field{destination}, n.targetFields(r, "")...)}), nil
+}
+
+// otherTarget is the choice for a target whose ID is entered as text.
+const otherTarget = "other"
+
+// targetFields offers the targets of a route. current may be "".
+func (n *network) targetFields(r *page.Request, current string) []ui.Field {
+	target := ui.Field{Name: "Target", Label: "Target", Type: ui.Select, Value: current}
 	for _, g := range n.gateways {
 		if k := kindOf(g.id); k.parameter != "" {
 			target.Options = append(target.Options, ui.Option{Value: g.id, Label: k.name + " " + label(g.value())})
@@ -114,29 +124,58 @@ func addRouteForm(r *page.Request) (*ui.Page, error) {
 		target.Help = "This VPC has no gateway. To reach the internet, add an internet gateway first."
 	}
 	target.Options = append(target.Options, ui.Option{Value: otherTarget, Label: "An instance or a network interface"})
-	fields := []ui.Field{destination, target}
-	if cmp.Or(r.Value("Target"), target.Options[0].Value) == otherTarget {
-		fields = append(fields, ui.Field{Name: "TargetId", Label: "ID of the target", Required: true,
-			Help: "To forward traffic, it needs its source/destination check turned off."})
+	id := ui.Field{Name: "TargetId", Label: "ID of the target", Required: true,
+		Help: "To forward traffic, it needs its source/destination check turned off."}
+	switch {
+	case strings.HasPrefix(current, "i-"), strings.HasPrefix(current, "eni-"):
+		target.Value, id.Value = otherTarget, current
+	case !target.Offers(current): // such as that of a blackhole
+		target.Value = target.Options[0].Value
 	}
-	return n.formPage("Add route", "In the route table "+t.label()+". The most specific route that matches is used.",
-		&ui.Form{Submit: "Add route", Permission: "ec2:CreateRoute", Dynamic: true, Fields: fields}), nil
+	if cmp.Or(r.Value("Target"), target.Value) == otherTarget {
+		return []ui.Field{target, id}
+	}
+	return []ui.Field{target}
 }
 
-// otherTarget is the choice for a target whose ID is entered as text.
-const otherTarget = "other"
-
-func addRoute(r *page.Request) (page.Outcome, error) {
-	destination, target := r.Value("Destination"), r.Value("Target")
+// putRoute calls CreateRoute or ReplaceRoute with the target that targetFields has chosen.
+func putRoute(r *page.Request, action, destination, done string) (page.Outcome, error) {
+	target := r.Value("Target")
 	if target == otherTarget {
 		target = r.Value("TargetId")
 	}
 	if kindOf(target).parameter == "" {
 		return page.Outcome{}, page.Invalid("TargetId", "Enter an ID that starts with i- or eni-.")
 	}
-	err := r.Do("ec2:CreateRoute", "RouteTableId", r.PathValue("table"), destinationParameter(destination), destination,
+	err := r.Do(action, "RouteTableId", r.PathValue("table"), destinationParameter(destination), destination,
 		kindOf(target).parameter, target)
-	return page.Done(ui.Resource(r.PathValue("id")).URL, "Added the route to %s.", destination), err
+	return page.Done(ui.Resource(r.PathValue("id")).URL, "%s the route to %s.", done, destination), err
+}
+
+func addRoute(r *page.Request) (page.Outcome, error) {
+	return putRoute(r, "ec2:CreateRoute", r.Value("Destination"), "Added")
+}
+
+func editRouteForm(r *page.Request) (*ui.Page, error) {
+	n, t, err := loadTable(r)
+	if err != nil {
+		return nil, err
+	}
+	destination := r.Value("destination")
+	i := slices.IndexFunc(t.Routes, func(w wire.Route) bool { return destinationOf(&w) == destination })
+	if i < 0 {
+		return nil, page.ErrNotFound
+	}
+	current := targetOf(&t.Routes[i])
+	if t.Routes[i].InstanceId != nil { // the instance may have several interfaces
+		current = cmp.Or(query.Val(t.Routes[i].NetworkInterfaceId), current)
+	}
+	return n.formPage("Edit the route to "+destination, "In the route table "+t.label()+". The change applies at once.",
+		&ui.Form{Submit: "Save", Permission: "ec2:ReplaceRoute", Dynamic: true, Fields: n.targetFields(r, current)}), nil
+}
+
+func editRoute(r *page.Request) (page.Outcome, error) {
+	return putRoute(r, "ec2:ReplaceRoute", r.Value("destination"), "Saved")
 }
 
 func deleteRouteForm(r *page.Request) (*ui.Page, error) {

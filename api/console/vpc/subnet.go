@@ -7,6 +7,7 @@ import (
 
 	"eucad/api/console/nic"
 	"eucad/api/console/page"
+	"eucad/api/console/resourcemap"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -56,11 +57,11 @@ func subnetDetail(r *page.Request) (*ui.Page, error) {
 	d.Add("New instances get a public IP", ui.YesNo(query.Val(s.MapPublicIpOnLaunch)))
 	d.Add("Default subnet of its zone", ui.YesNo(query.Val(s.DefaultForAz)))
 	base := s.link().URL
-	var routes ui.Component = ui.Custom{Template: mapTemplate, Data: []lane{n.lane(r, s.table, []subnet{*s})}}
+	routes := resourcemap.Draw(n.lane(r, s.table, []subnet{*s}))
 	if n.tablesErr != nil {
 		routes = ui.Failed(n.tablesErr)
 	}
-	return &ui.Page{Title: s.link().Text, Parent: n.link(), Status: s.access(), Styles: []string{mapStyles},
+	return &ui.Page{Title: s.link().Text, Parent: n.link(), Status: s.access(), Styles: []string{resourcemap.Styles},
 		Actions: []ui.Action{r.Action("Change public IP setting", base+"/public-ip", "ec2:ModifySubnetAttribute"),
 			r.Action("Delete subnet", base+"/delete", "ec2:DeleteSubnet").As(ui.Danger)},
 		Body: []ui.Component{

@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"strings"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
+	"eucad/api/console/resourcemap"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -15,26 +17,32 @@ import (
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page("/vpcs", list)
-	o.Page("/vpcs/{id}", detail)
+	o.Page("/vpcs/{id}", owner.EC2.Mark(detail))
 	o.Form("/vpcs/create", createForm, create)
-	o.Form("/vpcs/{id}/delete", deleteForm, remove)
+	o.Form("/vpcs/{id}/delete", owner.EC2.Mark(deleteForm), remove)
 	o.Form("/vpcs/{id}/aws-names", awsNamesForm, setAWSNames)
 
 	o.Form("/vpcs/{id}/internet-gateway/add", addGatewayForm, addGateway)
-	o.Form("/vpcs/{id}/internet-gateway/{gateway}/delete", deleteGatewayForm, deleteGateway)
+	o.Form("/vpcs/{id}/internet-gateway/{gateway}/delete", ownerOf("gateway").Mark(deleteGatewayForm), deleteGateway)
 	o.Form("/vpcs/{id}/local-gateways/add", associateForm, associate)
 	o.Form("/vpcs/{id}/local-gateways/{association}/delete", disassociateForm, disassociate)
 
 	o.Form("/vpcs/{id}/route-tables/create", createTableForm, createTable)
-	o.Form("/vpcs/{id}/route-tables/{table}/delete", deleteTableForm, deleteTable)
+	o.Form("/vpcs/{id}/route-tables/{table}/delete", ownerOf("table").Mark(deleteTableForm), deleteTable)
 	o.Form("/vpcs/{id}/route-tables/{table}/routes/add", addRouteForm, addRoute)
-	o.Form("/vpcs/{id}/route-tables/{table}/routes/delete", deleteRouteForm, deleteRoute)
+	o.Form("/vpcs/{id}/route-tables/{table}/routes/edit", ownerOf("table").Mark(editRouteForm), editRoute)
+	o.Form("/vpcs/{id}/route-tables/{table}/routes/delete", ownerOf("table").Mark(deleteRouteForm), deleteRoute)
 
 	o.Form("/vpcs/{id}/subnets/create", createSubnetForm, createSubnet)
-	o.Page("/subnets/{id}", subnetDetail)
+	o.Page("/subnets/{id}", owner.EC2.Mark(subnetDetail))
 	o.Form("/subnets/{id}/route-table", chooseTableForm, chooseTable)
 	o.Form("/subnets/{id}/public-ip", publicIPForm, setPublicIP)
-	o.Form("/subnets/{id}/delete", deleteSubnetForm, deleteSubnet)
+	o.Form("/subnets/{id}/delete", owner.EC2.Mark(deleteSubnetForm), deleteSubnet)
+}
+
+// ownerOf finds the stack of the part of a VPC that a wildcard of the path names.
+func ownerOf(wildcard string) owner.Finder {
+	return owner.Converted("AWS::EC2::", func(r *page.Request, _ string) string { return r.PathValue(wildcard) })
 }
 
 var parent = ui.Link("VPCs", "/vpcs")
@@ -84,7 +92,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("Default VPC", ui.YesNo(query.Val(n.IsDefault)))
 	d.Add("AWS host names", ui.Value{Text: n.awsNames()})
 	d.Add("Security groups", ui.Link("Show its groups", page.URL("/security-groups", "vpc", n.id)))
-	return &ui.Page{Title: n.link().Text, Parent: parent, Live: true, Styles: []string{mapStyles},
+	return &ui.Page{Title: n.link().Text, Parent: parent, Live: true, Styles: []string{resourcemap.Styles},
 		Actions: []ui.Action{r.Action("Change AWS host names", n.url+"/aws-names", "ec2:CreateTags"),
 			r.Action("Delete VPC", n.url+"/delete", "ec2:DeleteVpc").As(ui.Danger)},
 		Body: []ui.Component{ui.Box("Details", d), n.mapSection(r), n.gatewaySection(r), tag.Section(r, n.id, n.Tags)},
