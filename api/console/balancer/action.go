@@ -1,7 +1,9 @@
 package balancer
 
 import (
+	"cmp"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -33,62 +35,120 @@ func showActions(actions []wire.Action) (list ui.Value) {
 	return list
 }
 
-// actionFields returns the fields of an action for a listener of a load balancer. Their names begin with member.
-func actionFields(r *page.Request, member, balancerARN, protocol string) []ui.Field {
-	kind := ui.Field{Name: member + "Type", Label: "Action", Type: ui.Select, Value: "forward",
+// keepAction is the choice for an action that the fields cannot describe.
+const keepAction = "keep"
+
+// actionFields returns the fields of an action for a listener of a load balancer. Their names begin with member, and
+// they are filled in from the current action, if there is one.
+func actionFields(r *page.Request, member, balancerARN, protocol string, current ...wire.Action) []ui.Field {
+	a := wire.Action{Type: new("forward")}
+	if len(current) > 0 {
+		a = current[0]
+	}
+	kind := ui.Field{Name: member + "Type", Label: "Action", Type: ui.Select, Value: *a.Type,
 		Options: []ui.Option{{Value: "forward", Label: "Forward to a target group"}}}
 	if isHTTP(protocol) {
 		kind.Options = append(kind.Options, ui.Option{Value: "redirect", Label: "Redirect"},
 			ui.Option{Value: "fixed-response", Label: "Return a fixed response"})
 	}
+	if f := a.ForwardConfig; f != nil && (len(f.TargetGroups) > 1 || *f.TargetGroupStickinessConfig.Enabled) {
+		kind.Value = keepAction
+		kind.Options = append(kind.Options, ui.Option{Value: keepAction, Label: "Keep the weighted target groups"})
+	}
 	switch lookup.Entered(r, kind) {
+	case keepAction:
+		return []ui.Field{kind}
 	case "redirect":
-		member += "RedirectConfig."
-		const same = "Leave it empty to keep the request's."
-		return []ui.Field{kind, choice(member+"Protocol", "New protocol", "HTTPS", "HTTP"),
-			{Name: member + "Port", Label: "New port", Type: ui.Integer, Value: "443", Help: same},
-			{Name: member + "Host", Label: "New host", Help: same}, {Name: member + "Path", Label: "New path", Help: same},
-			choice(member+"StatusCode", "Status", "HTTP_301", "HTTP_302")}
+		return append([]ui.Field{kind}, redirectFields(member+"RedirectConfig.", a.RedirectConfig)...)
 	case "fixed-response":
 		member += "FixedResponseConfig."
-		return []ui.Field{kind, number(member+"StatusCode", "Status", 503),
-			choice(member+"ContentType", "Content type", "text/plain", "text/html", "application/json"),
-			{Name: member + "MessageBody", Label: "Body", Type: ui.TextArea}}
+		c := cmp.Or(a.FixedResponseConfig, &wire.FixedResponseActionConfig{StatusCode: new("503")})
+		return []ui.Field{kind, with(number(member+"StatusCode", "Status", 0), c.StatusCode),
+			with(choice(member+"ContentType", "Content type", "text/plain", "text/html", "application/json"), c.ContentType),
+			{Name: member + "MessageBody", Label: "Body", Type: ui.TextArea, Value: query.Val(c.MessageBody)}}
 	}
 	group := ui.Field{Name: member + "TargetGroupArn", Label: "Target group", Required: true,
-		Causes: []string{"target group"}, Help: "Create one on the page Target groups, in the load balancer's VPC."}
-	return []ui.Field{kind, lookup.Choice(r, group, func(r *page.Request) (options []ui.Option, _ error) {
+		Value: query.Val(a.TargetGroupArn), Causes: []string{"target group"},
+		Help: "Create one on the page Target groups, in the load balancer's VPC."}
+	return []ui.Field{kind, groupChoice(r, group, protocol, func(g *wire.TargetGroup) bool {
+		return len(g.LoadBalancerArns) == 0 || slices.Contains(g.LoadBalancerArns, balancerARN)
+	})}
+}
+
+// groupChoice offers the usable target groups that suit a listener's protocol.
+func groupChoice(r *page.Request, f ui.Field, protocol string, usable func(*wire.TargetGroup) bool) ui.Field {
+	return lookup.Choice(r, f, func(r *page.Request) (options []ui.Option, _ error) {
 		all, err := Groups(r)
 		for _, g := range all {
-			free := len(g.LoadBalancerArns) == 0 || slices.Contains(g.LoadBalancerArns, balancerARN)
-			if free && isHTTP(*g.Protocol) == isHTTP(protocol) {
+			if usable(&g) && isHTTP(*g.Protocol) == isHTTP(protocol) {
 				options = append(options, ui.Option{Value: *g.TargetGroupArn, Label: *g.TargetGroupName})
 			}
 		}
 		return options, err
-	})}
+	})
 }
 
-// listenerAction returns actionFields for the page's listener.
-func listenerAction(r *page.Request, member string) ([]ui.Field, error) {
+func redirectFields(member string, c *wire.RedirectActionConfig) []ui.Field {
+	const same = "Leave it empty to keep the request's."
+	c = cmp.Or(c, &wire.RedirectActionConfig{Port: new("443"), Query: new("#{query}")})
+	return []ui.Field{with(choice(member+"Protocol", "New protocol", "HTTPS", "HTTP"), c.Protocol),
+		{Name: member + "Port", Label: "New port", Value: query.Val(c.Port), Help: same, Causes: []string{"port of a"}},
+		{Name: member + "Host", Label: "New host", Value: query.Val(c.Host), Help: same, Causes: []string{"host of a"}},
+		{Name: member + "Path", Label: "New path", Value: query.Val(c.Path), Help: same, Causes: []string{"path of a"}},
+		{Name: member + "Query", Label: "New query", Value: query.Val(c.Query), Causes: []string{"query of a"},
+			Help: "#{query} stands for the request's."},
+		with(choice(member+"StatusCode", "Status", "HTTP_301", "HTTP_302"), c.StatusCode)}
+}
+
+// with returns f with a stored value, unless that is nil. A list then also offers it.
+func with(f ui.Field, stored *string) ui.Field {
+	if stored == nil {
+		return f
+	}
+	if f.Value = *stored; f.Type == ui.Select && !f.Offers(*stored) {
+		f.Options = append(f.Options, ui.Options(*stored)...)
+	}
+	return f
+}
+
+// postedAction is posted for actionFields.
+func postedAction(r *page.Request, fields []ui.Field, pairs ...string) url.Values {
+	if r.Value(fields[0].Name) == keepAction {
+		return page.Params(pairs...)
+	}
+	params := posted(r, fields, pairs...)
+	for _, f := range fields {
+		if strings.HasSuffix(f.Name, ".Query") && r.PostForm.Has(f.Name) { // an empty one drops the request's
+			params.Set(f.Name, r.Value(f.Name))
+		}
+	}
+	return params
+}
+
+// listenerAction returns actionFields for a rule of the page's listener.
+func listenerAction(r *page.Request, current ...wire.Action) ([]ui.Field, error) {
 	l, err := named(r, readListeners, "ListenerArns.1")
 	if err != nil {
 		return nil, err
 	}
-	return actionFields(r, member, *l.LoadBalancerArn, *l.Protocol), nil
+	return actionFields(r, "Actions.1.", *l.LoadBalancerArn, *l.Protocol, current...), nil
 }
 
 func defaultActionForm(r *page.Request) (*ui.Page, error) {
-	fields, err := listenerAction(r, "DefaultActions.1.")
-	return &ui.Page{Title: "Replace default action", Parent: Link(r.Value("name")),
+	l, err := named(r, readListeners, "ListenerArns.1")
+	if err != nil {
+		return nil, err
+	}
+	return &ui.Page{Title: "Edit default action", Parent: Link(r.Value("name")),
 		Intro: "The new action applies at once to all traffic that no rule matches.",
-		Form:  &ui.Form{Submit: "Replace", Permission: prefix + "ModifyListener", Dynamic: true, Fields: fields}}, err
+		Form: &ui.Form{Submit: "Save", Permission: prefix + "ModifyListener", Dynamic: true,
+			Fields: actionFields(r, "DefaultActions.1.", *l.LoadBalancerArn, *l.Protocol, l.DefaultActions...)}}, nil
 }
 
 func setDefaultAction(r *page.Request) (page.Outcome, error) {
-	fields, err := listenerAction(r, "DefaultActions.1.")
+	p, err := defaultActionForm(r)
 	if err == nil {
-		_, err = r.Query("elbv2:ModifyListener", posted(r, fields, "ListenerArn", r.Value("name")))
+		_, err = r.Query("elbv2:ModifyListener", postedAction(r, p.Form.Fields, "ListenerArn", r.Value("name")))
 	}
-	return page.Done(Link(r.Value("name")).URL, "Replaced the default action."), err
+	return page.Done(Link(r.Value("name")).URL, "Saved the default action."), err
 }

@@ -8,7 +8,9 @@ import (
 	"net/url"
 	"strings"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/protocol"
 	"eucad/api/query"
@@ -30,41 +32,54 @@ type Sources struct {
 
 // Register adds the pages.
 func Register(o page.Router, s Sources) {
+	mark := owner.Of("AWS::ElasticLoadBalancing").Mark
 	o.Page("/load-balancers", s.list)
-	o.Page("/load-balancers/detail", s.detail)
-	o.Page("/load-balancers/classic", s.classicDetail)
+	o.Page("/load-balancers/detail", mark(s.detail))
+	o.Page("/load-balancers/classic", mark(s.classicDetail))
 	o.Form("/load-balancers/create", createForm, create)
-	o.Form("/load-balancers/delete", deleteForm, remove)
+	o.Form("/load-balancers/delete", mark(deleteForm), remove)
+	o.Form("/load-balancers/security-groups", mark(securityGroupsForm), setSecurityGroups)
+	o.Form("/load-balancers/allow", mark(allowForm), allow)
+	o.Form("/load-balancers/subnets", mark(subnetsForm), setSubnets)
+	o.Form("/load-balancers/attributes", mark(attributesForm), setAttributes)
 	o.Form("/load-balancers/register", registerForm, register)
 	o.Form("/load-balancers/deregister", deregisterForm, deregister)
-	o.Form("/load-balancers/health-check", classicCheckForm, setClassicCheck)
-	o.Page("/load-balancers/listener", listenerDetail)
+	o.Form("/load-balancers/health-check", mark(classicCheckForm), setClassicCheck)
+	o.Page("/load-balancers/listener", mark(listenerDetail))
 	o.Form("/load-balancers/add-listener", addListenerForm, addListener)
-	o.Form("/load-balancers/delete-listener", deleteListenerForm, deleteListener)
-	o.Form("/load-balancers/default-action", defaultActionForm, setDefaultAction)
+	o.Form("/load-balancers/edit-listener", mark(editListenerForm), editListener)
+	o.Form("/load-balancers/delete-listener", mark(deleteListenerForm), deleteListener)
+	o.Form("/load-balancers/default-action", mark(defaultActionForm), setDefaultAction)
 	o.Form("/load-balancers/add-rule", addRuleForm, addRule)
-	o.Form("/load-balancers/delete-rule", deleteRuleForm, deleteRule)
+	o.Form("/load-balancers/edit-rule", ruleOwner.Mark(editRuleForm), editRule)
+	o.Form("/load-balancers/delete-rule", ruleOwner.Mark(deleteRuleForm), deleteRule)
 	tagEditor(balancers).Register(o)
 
 	o.Page("/target-groups", s.groupList)
-	o.Page("/target-groups/detail", s.groupDetail)
+	o.Page("/target-groups/detail", mark(s.groupDetail))
 	o.Form("/target-groups/create", createGroupForm, createGroup)
-	o.Form("/target-groups/delete", deleteGroupForm, deleteGroup)
+	o.Form("/target-groups/delete", mark(deleteGroupForm), deleteGroup)
 	o.Form("/target-groups/register", registerForm, register)
 	o.Form("/target-groups/deregister", deregisterForm, deregister)
-	o.Form("/target-groups/health-check", groupCheckForm, setGroupCheck)
+	o.Form("/target-groups/health-check", mark(groupCheckForm), setGroupCheck)
+	o.Form("/target-groups/attributes", mark(attributesForm), setAttributes)
 	tagEditor(groups).Register(o)
 }
 
 var (
 	balancers = ui.Link("Load balancers", "/load-balancers")
 	groups    = ui.Link("Target groups", "/target-groups")
+
+	ruleOwner = owner.Converted("AWS::ElasticLoadBalancingV2::ListenerRule",
+		func(r *page.Request, _ string) string { return r.Value("rule") })
 )
 
 // prefix is that of the permissions of both APIs.
 const prefix = "elasticloadbalancing:"
 
 func isClassic(name string) bool { return !strings.HasPrefix(name, "arn:") }
+
+func isGroup(name string) bool { return strings.Contains(name, ":targetgroup/") }
 
 // either returns the first text for a Classic Load Balancer, and otherwise the second.
 func either(name, classic, other string) string {
@@ -90,7 +105,12 @@ func Link(name string) ui.Value {
 
 // button leads to a form for the page's resource. pairs are further parameters.
 func button(r *page.Request, label, path, action string, pairs ...string) ui.Action {
-	return r.Action(label, page.URL(path, append(pairs, "name", r.Value("name"))...), prefix+action)
+	return buttonFor(r, r.Value("name"), label, path, action, pairs...)
+}
+
+// buttonFor is button for any resource.
+func buttonFor(r *page.Request, name, label, path, action string, pairs ...string) ui.Action {
+	return r.Action(label, page.URL(path, append(pairs, "name", name)...), prefix+action)
 }
 
 // confirmation returns a page that asks before it removes the page's resource, or a part of it.
@@ -103,7 +123,7 @@ func confirmation(r *page.Request, title, effect, action string) (*ui.Page, erro
 // posted returns the values of fields that are named like the API's parameters, and further pairs.
 func posted(r *page.Request, fields []ui.Field, pairs ...string) url.Values {
 	for _, f := range fields {
-		pairs = append(pairs, f.Name, r.Value(f.Name))
+		pairs = append(pairs, f.Name, textfield.Value(r, f.Name, f.Value))
 	}
 	return page.Params(pairs...)
 }

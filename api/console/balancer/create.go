@@ -1,106 +1,156 @@
 package balancer
 
 import (
+	"cmp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
-	"eucad/api/console/tag"
-	"eucad/api/console/ui"
-	ec2 "eucad/api/ec2/wire"
+	classic "eucad/api/elb/wire"
 	"eucad/api/elbv2/wire"
-	"eucad/api/query"
+	"eucad/store/cloud"
 )
 
-var nameField = ui.Field{Name: "Name", Label: "Name", Required: true, Help: "Up to 32 letters, digits and hyphens."}
+// A creation makes a load balancer with its security group, target group and listener. If a step fails, the earlier
+// ones are undone.
+type creation struct {
+	r    *page.Request
+	lb   Summary
+	done undo
 
-func createForm(r *page.Request) (*ui.Page, error) {
-	kind := ui.Field{Name: "Type", Label: "Type", Type: ui.Radios, Value: "application", Options: []ui.Option{
-		{Value: "application", Label: "Application: routes HTTP and HTTPS requests by rules"},
-		{Value: "network", Label: "Network: forwards TCP, UDP and TLS, with the client's address"},
-		{Value: "classic", Label: "Classic: forwards ports to one set of instances"}}}
-	scheme := ui.Field{Name: "Scheme", Label: "Scheme", Type: ui.Radios, Value: "internet-facing", Options: []ui.Option{
-		{Value: "internet-facing", Label: "Internet-facing: public addresses"},
-		{Value: "internal", Label: "Internal: private addresses only"}}, Causes: []string{"internet gateway"}}
-	vpc, err := lookup.VpcField(r, "The ID of a VPC.")
-	if err != nil {
-		return nil, err
-	}
-	securityGroups, err := lookup.GroupsField(r, lookup.Entered(r, vpc))
-	if err != nil {
-		return nil, err
-	}
-	securityGroups.Help = strings.TrimSpace("They must admit clients to the listeners' ports. " + securityGroups.Help)
-	fields := []ui.Field{nameField, kind, scheme, vpc, subnetsField(r, lookup.Entered(r, vpc)), securityGroups}
-	if lookup.Entered(r, kind) == "classic" {
-		fields[len(fields)-1].Help += " In a default VPC, choosing none opens the port to everyone."
-		listener := classicListenerFields(r)
-		listener[0].Heading = "First listener"
-		fields = append(fields, listener...)
-	} else {
-		fields = append(fields, ui.Field{Name: "IpAddressType", Label: "Addresses", Type: ui.Select, Value: "ipv4",
-			Options: []ui.Option{{Value: "ipv4", Label: "IPv4"}, {Value: "dualstack", Label: "IPv4 and IPv6"}}})
-	}
-	return &ui.Page{Title: "Create load balancer", Parent: balancers,
-		Form: &ui.Form{Submit: "Create", Permission: prefix + "CreateLoadBalancer", Dynamic: true, Fields: fields}}, nil
-}
-
-// subnetsField offers the subnets of a VPC, with the default ones chosen.
-func subnetsField(r *page.Request, vpc string) ui.Field {
-	f := ui.Field{Name: "Subnets", Label: "Subnets", Type: ui.Checkboxes, Causes: []string{"subnet"},
-		Help: "Choose one in each zone that has targets."}
-	out, err := page.Call[ec2.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", lookup.Filters("vpc-id", vpc))
-	if err != nil {
-		return typedIDs(f, err)
-	}
-	for _, s := range out.Subnets {
-		f.Options = append(f.Options,
-			ui.Option{Value: *s.SubnetId, Label: *s.AvailabilityZone + ": " + tag.Label(*s.SubnetId, s.Tags)})
-		if query.Val(s.DefaultForAz) {
-			f.Values = append(f.Values, *s.SubnetId)
-		}
-	}
-	ui.SortFunc(f.Options, func(a, b ui.Option) int { return strings.Compare(a.Label, b.Label) })
-	return f
-}
-
-// typedIDs turns checkboxes whose choices cannot be read into a line of text.
-func typedIDs(f ui.Field, err error) ui.Field {
-	f.Type, f.Help = "", "Enter IDs, separated by spaces. The choices cannot be listed. "+ui.Failed(err).Text
-	return f
-}
-
-// words returns what is checked in a field, or typed into it.
-func words(r *page.Request, field string) []string {
-	return strings.Fields(strings.Join(r.Values(field), " "))
+	protocol, port, targetPort string // protocol is "" without a listener
+	ownGroup                   string // the new security group, if any
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	name := r.Value("Name")
-	action, params := "elbv2:CreateLoadBalancer", page.Params("Name", name, "Scheme", r.Value("Scheme"),
-		"Type", r.Value("Type"), "IpAddressType", r.Value("IpAddressType"))
-	if r.Value("Type") == "classic" {
-		action = "elb:CreateLoadBalancer"
-		params = posted(r, classicListenerFields(r), "LoadBalancerName", name, "Scheme", r.Value("Scheme"))
+	c := &creation{r: r, protocol: r.Value("Protocol"), port: r.Value("Port"), targetPort: r.Value("TargetPort"),
+		lb: Summary{Name: r.Value("Name"), Type: r.Value("Type"), Scheme: r.Value("Scheme"), VpcID: r.Value("VpcId"),
+			Subnets: words(r, "Subnets"), SecurityGroups: lookup.PostedGroups(r), addressType: r.Value("IpAddressType")}}
+	name, ports, steps := c.lb.Name, []string{"Port", "TargetPort"}, c.current
+	if c.lb.Type == "classic" {
+		ports, steps = []string{"Listeners.1.LoadBalancerPort", "Listeners.1.InstancePort"}, c.classic
+		c.protocol, c.port, c.targetPort = "TCP", r.Value(ports[0]), r.Value(ports[1])
 	}
-	page.Members(params, "Subnets", words(r, "Subnets"))
-	out, err := r.Query(action, page.Members(params, "SecurityGroups", lookup.PostedGroups(r)))
-	if created, ok := out.(*wire.CreateLoadBalancerOutput); ok {
-		return page.Done(Link(*created.LoadBalancers[0].LoadBalancerArn).URL, "Created %s. Add a listener next.", name), nil
+	for _, field := range ports { // several APIs get them, and each has other words for a mistake
+		if n, err := strconv.ParseUint(r.Value(field), 10, 16); r.PostForm.Has(field) && (err != nil || n == 0) {
+			return page.Outcome{}, page.Invalid(field, "Enter a port from 1 to 65535.")
+		}
 	}
-	return page.Done(Link(name).URL, "Created %s. Register instances next.", name), err
+	err := steps()
+	return page.Done(Link(c.lb.Name).URL, "Created %s.", name), c.done.after(r, err)
 }
 
-func deleteForm(r *page.Request) (*ui.Page, error) {
-	name := r.Value("name")
-	return confirmation(r, "Delete the load balancer "+Link(name).Text+"?",
-		"Its connections are closed, and its DNS name is gone for good. "+either(name,
-			"Its listeners and policies are deleted. The instances are kept.",
-			"Its listeners and rules are deleted. The target groups and Elastic IPs are kept."), "DeleteLoadBalancer")
+// isNew reports whether a name is known to be unused. The APIs return an existing resource that has the same settings,
+// and undoing must never delete that. It refuses a name that is in use.
+func (c *creation) isNew(action, parameter, field, refusal string) (bool, error) {
+	err := c.r.Do(action, parameter, c.r.Value("Name"))
+	if err == nil && c.r.Value("Name") != "" {
+		return false, page.Invalid(field, "%s", refusal)
+	}
+	return strings.HasSuffix(cloud.FaultCode(err), "NotFound"), nil
 }
 
-func remove(r *page.Request) (page.Outcome, error) {
-	name := r.Value("name")
-	return page.Done(balancers.URL, "Deleted %s.", Link(name).Text),
-		r.Do(either(name, "elb", "elbv2")+":DeleteLoadBalancer", either(name, "LoadBalancerName", "LoadBalancerArn"), name)
+const nameInUse = "A load balancer with this name already exists."
+
+func (c *creation) allowClients() (err error) {
+	if c.protocol == "" || c.r.Value("Clients") == "" {
+		return nil
+	}
+	c.ownGroup, err = allowClients(c.r, &c.done, c.lb, c.protocol, c.port)
+	if !slices.Contains(c.lb.SecurityGroups, c.ownGroup) {
+		c.lb.SecurityGroups = append(c.lb.SecurityGroups, c.ownGroup)
+	}
+	return err
+}
+
+// register registers the chosen instances with a target group or a Classic Load Balancer.
+func (c *creation) register(name string) error {
+	ids := words(c.r, "Targets")
+	if len(ids) == 0 {
+		return nil
+	}
+	// The rules come first, because a target that fails its first check needs minutes to become healthy.
+	if c.ownGroup != "" && c.r.Value("AllowTargets") != "" {
+		if err := allowTargets(c.r, &c.done, c.lb, c.ownGroup, c.protocol, c.targetPort, ids); err != nil {
+			return page.InField("AllowTargets", err)
+		}
+	}
+	return page.InField("Targets", c.r.Do(either(name, "elb:RegisterInstancesWithLoadBalancer", "elbv2:RegisterTargets"),
+		targetParams(name, c.targetPort, ids...)...))
+}
+
+func (c *creation) classic() error {
+	isNew, err := c.isNew("elb:DescribeLoadBalancers", "LoadBalancerNames.1", "Name", nameInUse)
+	if err == nil {
+		err = c.allowClients()
+	}
+	if err != nil {
+		return err
+	}
+	params := posted(c.r, classicListenerFields(c.r, &classic.Listener{}), "LoadBalancerName", c.lb.Name,
+		"Scheme", c.lb.Scheme)
+	page.Members(page.Members(params, "Subnets", c.lb.Subnets), "SecurityGroups", c.lb.SecurityGroups)
+	if _, err := c.r.Query("elb:CreateLoadBalancer", params); err != nil {
+		return err
+	}
+	if isNew {
+		c.done.add("The load balancer", "elb:DeleteLoadBalancer", page.Params("LoadBalancerName", c.lb.Name))
+	}
+	return c.register(c.lb.Name)
+}
+
+// current creates an Application or Network Load Balancer.
+func (c *creation) current() error {
+	isNew, err := c.isNew("elbv2:DescribeLoadBalancers", "Names.1", "Name", nameInUse)
+	if err == nil {
+		err = c.allowClients()
+	}
+	if err != nil {
+		return err
+	}
+	params := page.Params("Name", c.lb.Name, "Scheme", c.lb.Scheme, "Type", c.lb.Type, "IpAddressType", c.lb.addressType)
+	page.Members(page.Members(params, "Subnets", c.lb.Subnets), "SecurityGroups", c.lb.SecurityGroups)
+	out, err := page.Call[wire.CreateLoadBalancerOutput](c.r, "elbv2:CreateLoadBalancer", params)
+	if err != nil {
+		return err
+	}
+	if c.lb = summarize(&out.LoadBalancers[0]); isNew {
+		c.done.add("The load balancer", "elbv2:DeleteLoadBalancer", page.Params("LoadBalancerArn", c.lb.ARN))
+	}
+	if c.protocol == "" {
+		return nil
+	}
+	group := c.r.Value("TargetGroup")
+	if group == "" {
+		if group, err = c.targetGroup(); err != nil {
+			return err
+		}
+	}
+	_, err = c.r.Query("elbv2:CreateListener", posted(c.r, portFields(c.r, c.protocol, &wire.Listener{}),
+		"LoadBalancerArn", c.lb.ARN, "Protocol", c.protocol, "DefaultActions.1.Type", "forward",
+		"DefaultActions.1.TargetGroupArn", group))
+	return err
+}
+
+// targetGroup creates one with the chosen instances. The load balancer ends TLS, so the targets need none.
+func (c *creation) targetGroup() (string, error) {
+	isNew, err := c.isNew("elbv2:DescribeTargetGroups", "Names.1", "TargetGroup",
+		"A target group with this name already exists. Choose it, or give the load balancer another name.")
+	if err != nil {
+		return "", err
+	}
+	protocol := cmp.Or(map[string]string{"HTTPS": "HTTP", "TLS": "TCP"}[c.protocol], c.protocol)
+	out, err := page.Call[wire.CreateTargetGroupOutput](c.r, "elbv2:CreateTargetGroup", page.Params(
+		"Name", c.r.Value("Name"), "VpcId", c.lb.VpcID, "Protocol", protocol, "Port", c.targetPort,
+		"HealthCheckPath", c.r.Value("HealthCheckPath")))
+	if err != nil {
+		return "", err
+	}
+	arn := *out.TargetGroups[0].TargetGroupArn
+	if isNew {
+		c.done.add("The target group", "elbv2:DeleteTargetGroup", page.Params("TargetGroupArn", arn))
+	}
+	return arn, c.register(arn)
 }

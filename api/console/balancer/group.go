@@ -46,18 +46,13 @@ func (s Sources) groupDetail(r *page.Request) (*ui.Page, error) {
 	d.Add("Load balancer", each(g.LoadBalancerArns, Link))
 	d.Add("VPC", ui.Resource(*g.VpcId))
 	d.Add("ARN", ui.Mono(arn))
-	out, err := page.Call[wire.DescribeTargetGroupAttributesOutput](r, "elbv2:DescribeTargetGroupAttributes",
-		page.Params("TargetGroupArn", arn))
-	attributes := attributeTable()
-	for _, a := range query.Val(out).Attributes {
-		attributes.Add("", text(a.Key), text(a.Value))
-	}
-	return &ui.Page{Title: *g.TargetGroupName, Parent: groups, Live: true,
-		Actions: []ui.Action{button(r, "Delete", "/target-groups/delete", "DeleteTargetGroup").As(ui.Danger)},
-		Body: []ui.Component{ui.Box("Details", d), s.targetSection(r, arn),
-			charts(r, cmp.Or(g.LoadBalancerArns...), arn),
-			checkSection(r, groupCheckFields(g, *g.HealthCheckProtocol), groups, "ModifyTargetGroup"),
-			section(attributes, err), tagSection(r, groups, arn)}}, nil
+	p := &ui.Page{Title: *g.TargetGroupName, Parent: groups, Live: true,
+		Actions: []ui.Action{button(r, "Delete", "/target-groups/delete", "DeleteTargetGroup").As(ui.Danger)}}
+	s.judge(r, p, arn)
+	p.Body = append(p.Body, ui.Box("Details", d), s.targetSection(r, arn), charts(r, cmp.Or(g.LoadBalancerArns...), arn),
+		checkSection(r, groupCheckFields(g, *g.HealthCheckProtocol), groups, "ModifyTargetGroup"),
+		attributeSection(r), tagSection(r, groups, arn))
+	return p, nil
 }
 
 func groupFields(r *page.Request) ([]ui.Field, error) {

@@ -31,7 +31,7 @@ func (s Sources) targetSection(r *page.Request, arn string) ui.Section {
 			ui.Buttons(button(r, "Deregister", "/target-groups/deregister", "DeregisterTargets",
 				"target", id, "port", fmt.Sprint(port)).As(ui.Danger)))
 	}
-	return section(r.List(t, "Health"), nil, button(r, "Register targets", "/target-groups/register", "RegisterTargets"))
+	return section(r.List(t, "Health"), nil, registerButton(r, arn))
 }
 
 func (s Sources) instanceSection(r *page.Request, lb Summary) ui.Section {
@@ -50,8 +50,7 @@ func (s Sources) instanceSection(r *page.Request, lb Summary) ui.Section {
 			ui.Buttons(button(r, "Deregister", "/load-balancers/deregister", "DeregisterInstancesFromLoadBalancer",
 				"target", id).As(ui.Danger)))
 	}
-	return section(r.List(t, "Health"), nil,
-		button(r, "Register instances", "/load-balancers/register", "RegisterInstancesWithLoadBalancer"))
+	return section(r.List(t, "Health"), nil, registerButton(r, lb.Name))
 }
 
 type target struct {
@@ -65,6 +64,9 @@ type reasons struct {
 	checks  map[target][]elb.Check
 	visible map[string]bool // by the ID of a resource that blocks a check
 	failure string          // why there is no diagnosis
+
+	first       target // that is not healthy
+	description string // of its state
 }
 
 func (s Sources) diagnose(r *page.Request, arn string) *reasons {
@@ -76,6 +78,9 @@ func (s Sources) diagnose(r *page.Request, arn string) *reasons {
 	for _, d := range diagnoses {
 		t := target{d.Name(), int64(d.Port)}
 		all.checks[t] = append(all.checks[t], d.Checks...)
+		if all.first.id == "" && !slices.Contains([]balancer.State{balancer.Healthy, elb.Draining}, d.State) {
+			all.first, all.description = t, d.Description
+		}
 	}
 	return all
 }
@@ -93,14 +98,17 @@ func (all *reasons) of(t target, description string) (list ui.Value) {
 			add(ui.Text("From " + c.Zone + ": " + c.Cause))
 		}
 		for _, b := range c.Blocks {
-			if all.mayDescribe(b.Resource) {
-				add(ui.Link("Blocked: "+b.Text, ui.Resource(b.Resource).URL))
-			} else {
-				add(ui.Text("Blocked by a network setting that you are not allowed to see."))
-			}
+			add(all.block(b))
 		}
 	}
 	return list
+}
+
+func (all *reasons) block(b elb.Block) ui.Value {
+	if !all.mayDescribe(b.Resource) {
+		return ui.Text("Blocked by a network setting that you are not allowed to see.")
+	}
+	return ui.Link("Blocked: "+b.Text, ui.Resource(b.Resource).URL)
 }
 
 // mayDescribe asks EC2, which also hides the resources of a peered VPC's owner.
@@ -110,10 +118,12 @@ func (all *reasons) mayDescribe(id string) bool {
 		switch kind, _, _ := strings.Cut(id, "-"); kind {
 		case "sg":
 			action, parameter = "ec2:DescribeSecurityGroups", "GroupId.1"
+		case "subnet":
+			action, parameter = "ec2:DescribeRouteTables", "" // the text names its table
 		case "acl":
 			action, parameter = "ec2:DescribeNetworkAcls", "NetworkAclId.1"
 		}
-		all.visible[id] = all.r.May(action) && all.r.Do(action, parameter, id) == nil
+		all.visible[id] = all.r.May(action) && (parameter == "" || all.r.Do(action, parameter, id) == nil)
 	}
 	return all.visible[id]
 }

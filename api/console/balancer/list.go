@@ -2,14 +2,12 @@ package balancer
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	classic "eucad/api/elb/wire"
 	"eucad/api/elbv2/wire"
-	"eucad/api/query"
 	"eucad/store/module/elb"
 )
 
@@ -19,8 +17,8 @@ type Summary struct {
 	ARN, Type, DNSName, Scheme, VpcID string
 	Zones, Subnets, SecurityGroups    []string
 
-	state   ui.Value // a Classic Load Balancer has none
-	created time.Time
+	state, addressType string // a Classic Load Balancer has neither
+	created            time.Time
 }
 
 func readBalancers(r *page.Request, pairs ...string) ([]wire.LoadBalancer, error) {
@@ -38,8 +36,7 @@ func readClassic(r *page.Request, pairs ...string) ([]classic.LoadBalancerDescri
 func summarize(lb *wire.LoadBalancer) Summary {
 	s := Summary{Name: *lb.LoadBalancerArn, ARN: *lb.LoadBalancerArn, Type: *lb.Type, DNSName: *lb.DNSName,
 		Scheme: *lb.Scheme, VpcID: *lb.VpcId, SecurityGroups: lb.SecurityGroups, created: *lb.CreatedTime,
-		state: state(*lb.State.Code)}
-	s.state.Note = query.Val(lb.State.Reason)
+		state: *lb.State.Code, addressType: *lb.IpAddressType}
 	for _, z := range lb.AvailabilityZones {
 		s.Zones, s.Subnets = append(s.Zones, *z.ZoneName), append(s.Subnets, *z.SubnetId)
 	}
@@ -53,17 +50,33 @@ func summarizeClassic(r *page.Request, lb *classic.LoadBalancerDescription) Summ
 		created: *lb.CreatedTime}
 }
 
-// state returns the badge of a load balancer or a target.
+// state returns the badge of a target.
 func state(name string) ui.Value {
 	switch name {
 	case "healthy", "InService":
 		return ui.Badge(name, ui.Good)
-	case "provisioning", "initial", "draining":
+	case "initial", "draining":
 		return ui.Badge(name, ui.Busy)
-	case "active_impaired", "unhealthy", "OutOfService":
-		return ui.Badge(strings.ReplaceAll(name, "_", ", "), ui.Bad)
+	case "unhealthy", "OutOfService":
+		return ui.Badge(name, ui.Bad)
 	}
 	return ui.State(name)
+}
+
+// load returns the page's load balancer.
+func load(r *page.Request) (Summary, error) {
+	if isClassic(r.Value("name")) {
+		lb, err := named(r, readClassic, "LoadBalancerNames.1")
+		if err != nil {
+			return Summary{}, err
+		}
+		return summarizeClassic(r, lb), nil
+	}
+	lb, err := named(r, readBalancers, "LoadBalancerArns.1")
+	if err != nil {
+		return Summary{}, err
+	}
+	return summarize(lb), nil
 }
 
 // List returns the account's load balancers.

@@ -3,14 +3,18 @@ package balancer
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"eucad/api/console/certificate"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	classic "eucad/api/elb/wire"
 	"eucad/api/elbv2/wire"
 	iam "eucad/api/iam/wire"
+	"eucad/api/query"
 	"eucad/net/balancer"
+	"eucad/store/module/elb"
 )
 
 func readListeners(r *page.Request, pairs ...string) ([]wire.Listener, error) {
@@ -26,9 +30,9 @@ func number(name, label string, value int64) ui.Field {
 	return ui.Field{Name: name, Label: label, Type: ui.Integer, Required: true, Value: fmt.Sprint(value)}
 }
 
-func portField(name string) ui.Field {
-	f := number(name, "Port", 80)
-	f.Causes = []string{"DuplicateListener"}
+func portField(name string, current *int64) ui.Field {
+	f := number(name, "Port", cmp.Or(query.Val(current), 80))
+	f.Causes = []string{"DuplicateListener", "loadBalancerPort'"}
 	return f
 }
 
@@ -57,54 +61,75 @@ func certificateField(r *page.Request, name string) ui.Field {
 	})
 }
 
-func classicListenerFields(r *page.Request) []ui.Field {
-	protocol := choice("Listeners.1.Protocol", "Protocol", "HTTP", "HTTPS", "TCP", "SSL")
-	chosen, backends := lookup.Entered(r, protocol), []string{"TCP", "SSL"}
+// classicListenerFields returns the fields of a listener, filled in from l.
+func classicListenerFields(r *page.Request, l *classic.Listener) []ui.Field {
+	protocol := with(choice("Listeners.1.Protocol", "Protocol", "HTTP", "HTTPS", "TCP", "SSL"), l.Protocol)
+	chosen := lookup.Entered(r, protocol)
+	backend := choice("Listeners.1.InstanceProtocol", "Instance protocol", "TCP", "SSL")
 	if isHTTP(chosen) {
-		backends = []string{"HTTP", "HTTPS"}
+		backend = choice(backend.Name, backend.Label, "HTTP", "HTTPS")
 	}
-	fields := []ui.Field{protocol, portField("Listeners.1.LoadBalancerPort"),
-		choice("Listeners.1.InstanceProtocol", "Instance protocol", backends...),
-		number("Listeners.1.InstancePort", "Instance port", 80)}
+	if backend.Offers(query.Val(l.InstanceProtocol)) {
+		backend.Value = *l.InstanceProtocol
+	}
+	port := number("Listeners.1.InstancePort", "Instance port", cmp.Or(query.Val(l.InstancePort), 80))
+	port.Causes = []string{"instancePort'"}
+	fields := []ui.Field{protocol, portField("Listeners.1.LoadBalancerPort", l.LoadBalancerPort), backend, port}
 	if chosen == "HTTPS" || chosen == "SSL" {
-		fields = append(fields, certificateField(r, "Listeners.1.SSLCertificateId"))
+		fields = append(fields, with(certificateField(r, "Listeners.1.SSLCertificateId"), l.SSLCertificateId))
 	}
 	return fields
 }
 
 func isHTTP(protocol string) bool { return protocol == "HTTP" || protocol == "HTTPS" }
 
+// protocolField offers the protocols of an Application or Network Load Balancer.
+func protocolField(kind balancer.Kind) ui.Field {
+	if kind == balancer.Network {
+		return choice("Protocol", "Protocol", "TCP", "UDP", "TCP_UDP", "TLS")
+	}
+	return choice("Protocol", "Protocol", "HTTP", "HTTPS")
+}
+
+// portFields returns the fields that follow a listener's protocol, filled in from l.
+func portFields(r *page.Request, protocol string, l *wire.Listener) []ui.Field {
+	fields := []ui.Field{portField("Port", l.Port)}
+	if protocol != "HTTPS" && protocol != "TLS" {
+		return fields
+	}
+	// The API's default still allows TLS 1.0.
+	policy := ui.Field{Name: "SslPolicy", Label: "Security policy", Type: ui.Select,
+		Value: "ELBSecurityPolicy-TLS13-1-2-Res-2021-06"}
+	for _, p := range balancer.SecurityPolicies(elb.KindOf(balancer.Protocol(protocol))) {
+		policy.Options = append(policy.Options, ui.Options(p.Name)...)
+	}
+	certificate := certificateField(r, "Certificates.1.CertificateArn")
+	if len(l.Certificates) > 0 {
+		certificate = with(certificate, l.Certificates[0].CertificateArn)
+	}
+	return append(fields, certificate, with(policy, l.SslPolicy))
+}
+
 // listenerFields returns the fields of a new listener of the page's load balancer.
 func listenerFields(r *page.Request) ([]ui.Field, error) {
 	if isClassic(r.Value("name")) {
-		return classicListenerFields(r), nil
+		return classicListenerFields(r, &classic.Listener{}), nil
 	}
-	lb, err := named(r, readBalancers, "LoadBalancerArns.1")
+	lb, err := load(r)
 	if err != nil {
 		return nil, err
 	}
-	kind, protocol := balancer.Kind(*lb.Type), choice("Protocol", "Protocol", "HTTP", "HTTPS")
-	if kind == balancer.Network {
-		protocol = choice("Protocol", "Protocol", "TCP", "UDP", "TCP_UDP", "TLS")
-	}
-	fields, chosen := []ui.Field{protocol, portField("Port")}, lookup.Entered(r, protocol)
-	if chosen == "HTTPS" || chosen == "TLS" {
-		// The API's default still allows TLS 1.0.
-		policy := ui.Field{Name: "SslPolicy", Label: "Security policy", Type: ui.Select,
-			Value: "ELBSecurityPolicy-TLS13-1-2-Res-2021-06"}
-		for _, p := range balancer.SecurityPolicies(kind) {
-			policy.Options = append(policy.Options, ui.Options(p.Name)...)
-		}
-		fields = append(fields, certificateField(r, "Certificates.1.CertificateArn"), policy)
-	}
-	return append(fields, actionFields(r, "DefaultActions.1.", *lb.LoadBalancerArn, chosen)...), nil
+	protocol := protocolField(balancer.Kind(lb.Type))
+	chosen := lookup.Entered(r, protocol)
+	return slices.Concat([]ui.Field{protocol}, portFields(r, chosen, &wire.Listener{}),
+		actionFields(r, "DefaultActions.1.", lb.ARN, chosen)), nil
 }
 
 func addListenerForm(r *page.Request) (*ui.Page, error) {
 	name := r.Value("name")
 	fields, err := listenerFields(r)
 	return &ui.Page{Title: "Add listener", Parent: Link(name),
-		Intro: "The load balancer's security groups must also allow clients to reach the port.",
+		Intro: "If the load balancer's security groups do not allow the port, its page then offers a rule.",
 		Form: &ui.Form{Submit: "Add", Dynamic: true, Fields: fields,
 			Permission: prefix + either(name, "CreateLoadBalancerListeners", "CreateListener")}}, err
 }
@@ -114,9 +139,14 @@ func addListener(r *page.Request) (page.Outcome, error) {
 	fields, err := listenerFields(r)
 	if err == nil {
 		_, err = r.Query(either(name, "elb:CreateLoadBalancerListeners", "elbv2:CreateListener"),
-			posted(r, fields, either(name, "LoadBalancerName", "LoadBalancerArn"), name))
+			postedAction(r, fields, either(name, "LoadBalancerName", "LoadBalancerArn"), name))
 	}
 	return page.Done(Link(name).URL, "Added the listener."), err
+}
+
+func deleteListenerButton(r *page.Request, balancerName string, port int64) ui.Action {
+	return buttonFor(r, balancerName, "Delete listener", "/load-balancers/delete-listener",
+		either(balancerName, "DeleteLoadBalancerListeners", "DeleteListener"), "port", fmt.Sprint(port)).As(ui.Danger)
 }
 
 func deleteListenerForm(r *page.Request) (*ui.Page, error) {

@@ -39,11 +39,20 @@ func targetFields(r *page.Request) ([]ui.Field, error) {
 	return []ui.Field{targets, number("Port", "Port", *g.Port)}, nil
 }
 
+// maxOffered is how many instances a form lists.
+const maxOffered = 500
+
 func instancesField(r *page.Request, vpc string) ui.Field {
 	f := ui.Field{Name: "Targets", Label: "Instances", Type: ui.Checkboxes, Help: "The running instances in " + vpc + "."}
-	instances, err := lookup.Instances(r, lookup.Filters("vpc-id", vpc, "instance-state-name", "running"))
+	params := lookup.Filters("vpc-id", vpc, "instance-state-name", "running")
+	params.Set("MaxResults", fmt.Sprint(maxOffered+1))
+	instances, err := lookup.Instances(r, params)
 	if err != nil {
 		return typedIDs(f, err)
+	}
+	if len(instances) > maxOffered {
+		f.Type, f.Help = "", "Enter IDs, separated by spaces. The VPC has too many running instances to list."
+		return f
 	}
 	for _, i := range instances {
 		f.Options = append(f.Options,

@@ -1,12 +1,10 @@
 package balancer
 
 import (
-	"fmt"
-	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/elbv2/wire"
@@ -38,47 +36,22 @@ func listenerDetail(r *page.Request) (*ui.Page, error) {
 			Empty: ui.Empty{Text: "No rules. All requests get the default action."}}
 		for _, rule := range rules {
 			t.Add("", text(rule.Priority), showConditions(rule.Conditions), showActions(rule.Actions), ui.Buttons(
+				button(r, "Edit rule", "/load-balancers/edit-rule", "ModifyRule", "rule", *rule.RuleArn),
 				button(r, "Delete rule", "/load-balancers/delete-rule", "DeleteRule", "rule", *rule.RuleArn).As(ui.Danger)))
 		}
 		body = append(body, section(t, err, button(r, "Add rule", "/load-balancers/add-rule", "CreateRule")))
 	}
 	return &ui.Page{Title: "Listener " + endpoint(l.Protocol, l.Port).Text, Parent: Link(*l.LoadBalancerArn), Live: true,
-		Body:    append(body, tagSection(r, balancers, *l.ListenerArn)),
-		Actions: []ui.Action{button(r, "Replace default action", "/load-balancers/default-action", "ModifyListener")}}, nil
+		Body: append(body, tagSection(r, balancers, *l.ListenerArn)),
+		Actions: []ui.Action{button(r, "Edit listener", "/load-balancers/edit-listener", "ModifyListener"),
+			button(r, "Edit default action", "/load-balancers/default-action", "ModifyListener"),
+			deleteListenerButton(r, *l.LoadBalancerArn, *l.Port)}}, nil
 }
 
-func showConditions(conditions []wire.RuleCondition) (list ui.Value) {
-	add := func(subject string, values []string) {
-		if len(values) > 0 {
-			list.Items = append(list.Items, ui.Text(subject+" "+strings.Join(values, " or ")))
-		}
-	}
-	for _, c := range conditions {
-		host, path, header := query.Val(c.HostHeaderConfig), query.Val(c.PathPatternConfig), query.Val(c.HttpHeaderConfig)
-		add("Host is", host.Values)
-		add("Host matches", host.RegexValues)
-		add("Path is", path.Values)
-		add("Path matches", path.RegexValues)
-		add("Header "+query.Val(header.HttpHeaderName)+" is", header.Values)
-		add("Header "+query.Val(header.HttpHeaderName)+" matches", header.RegexValues)
-		add("Method is", query.Val(c.HttpRequestMethodConfig).Values)
-		add("Source is in", query.Val(c.SourceIpConfig).Values)
-		var pairs []string
-		for _, p := range query.Val(c.QueryStringConfig).Values {
-			pairs = append(pairs, strings.TrimPrefix(query.Val(p.Key)+"="+query.Val(p.Value), "="))
-		}
-		add("Query has", pairs)
-	}
-	return list
-}
-
-var conditionKinds = [...]struct{ field, config, label, example string }{
-	{"host-header", "HostHeaderConfig", "Hosts", "example.com *.example.com"},
-	{"path-pattern", "PathPatternConfig", "Paths", "/api/*"},
-	{"http-request-method", "HttpRequestMethodConfig", "Methods", "GET HEAD"},
-	{"source-ip", "SourceIpConfig", "Source ranges", "10.0.0.0/8"},
-	{"query-string", "QueryStringConfig", "Query parameters", "version=2"},
-	{"http-header", "HttpHeaderConfig", "Header and its values", "User-Agent: *Firefox*"},
+func priorityField(value int64) ui.Field {
+	f := number("Priority", "Priority", value)
+	f.Help, f.Causes = "Rules with lower numbers are tried first.", []string{"priority"}
+	return f
 }
 
 func addRuleForm(r *page.Request) (*ui.Page, error) {
@@ -88,57 +61,29 @@ func addRuleForm(r *page.Request) (*ui.Page, error) {
 		priority, _ := strconv.ParseInt(*rule.Priority, 10, 64)
 		last = max(last, priority)
 	}
-	fields := []ui.Field{number("Priority", "Priority", last+10)}
-	fields[0].Help, fields[0].Causes = "Rules with lower numbers are tried first.", []string{"priority"}
-	for _, k := range conditionKinds {
-		fields = append(fields, ui.Field{Name: k.field, Label: k.label, Help: "For example: " + k.example})
-	}
-	action, err := listenerAction(r, "Actions.1.")
+	fields := append([]ui.Field{priorityField(last + 10)}, conditionFields(nil)...)
+	action, err := listenerAction(r)
 	return &ui.Page{Title: "Add rule", Parent: Link(r.Value("name")),
-		Intro: "A request must meet every condition that you fill in. Separate alternatives with spaces.",
+		Intro: aboutConditions,
 		Form:  &ui.Form{Submit: "Add", Permission: prefix + "CreateRule", Dynamic: true, Fields: append(fields, action...)},
 	}, err
 }
 
 func addRule(r *page.Request) (page.Outcome, error) {
-	action, err := listenerAction(r, "Actions.1.")
+	action, err := listenerAction(r)
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	params := posted(r, action, "ListenerArn", r.Value("name"), "Priority", r.Value("Priority"))
-	if !addConditions(r, params) {
-		return page.Outcome{}, page.Invalid(conditionKinds[0].field, "Fill in at least one condition.")
+	params := postedAction(r, action, "ListenerArn", r.Value("name"), "Priority", r.Value("Priority"))
+	if err := addConditions(r, params); err != nil {
+		return page.Outcome{}, err
 	}
 	_, err = r.Query("elbv2:CreateRule", params)
 	return page.Done(Link(r.Value("name")).URL, "Added the rule."), err
 }
 
-// addConditions adds those of the posted form to params, and reports whether there are any.
-func addConditions(r *page.Request, params url.Values) (found bool) {
-	for i, k := range conditionKinds {
-		entered, member := r.Value(k.field), fmt.Sprintf("Conditions.%d.", i+1)
-		if entered == "" {
-			continue
-		}
-		params.Set(member+"Field", k.field)
-		switch found, member = true, member+k.config; k.field {
-		case "query-string":
-			for j, pair := range strings.Fields(entered) {
-				at := strings.IndexByte(pair, '=') // without one, it is the value of any key
-				params.Set(fmt.Sprintf("%s.Values.%d.Key", member, j+1), pair[:max(at, 0)])
-				params.Set(fmt.Sprintf("%s.Values.%d.Value", member, j+1), pair[at+1:])
-			}
-		case "http-header":
-			name, values, _ := strings.Cut(entered, ":")
-			page.Members(params, member+".Values", strings.Fields(values)).Set(member+".HttpHeaderName", name)
-		default:
-			page.Members(params, member+".Values", strings.Fields(entered))
-		}
-	}
-	return found
-}
-
-func deleteRuleForm(r *page.Request) (*ui.Page, error) {
+// findRule returns the rule of the page's listener that the parameter rule names.
+func findRule(r *page.Request) (*wire.Rule, error) {
 	rules, err := readRules(r, "ListenerArn", r.Value("name"))
 	if err != nil {
 		return nil, err
@@ -147,7 +92,65 @@ func deleteRuleForm(r *page.Request) (*ui.Page, error) {
 	if i < 0 {
 		return nil, page.ErrNotFound
 	}
-	return confirmation(r, "Delete the rule with priority "+*rules[i].Priority+"?",
+	return &rules[i], nil
+}
+
+var replaceConditions = ui.Field{Name: "ReplaceConditions", Label: "Replace the conditions", Type: ui.Checkbox,
+	Help: "This form cannot show the current ones in its fields. They stay unless you replace them all."}
+
+func editRuleForm(r *page.Request) (*ui.Page, error) {
+	rule, err := findRule(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Edit rule", Parent: Link(r.Value("name")), Intro: aboutConditions}
+	fields := []ui.Field{with(priorityField(0), rule.Priority)}
+	if texts, ok := conditionTexts(rule.Conditions); ok {
+		fields = append(fields, conditionFields(texts)...)
+	} else {
+		p.Body = []ui.Component{ui.Details{{Label: "Current conditions", Value: showConditions(rule.Conditions)}}}
+		if fields = append(fields, replaceConditions); lookup.Entered(r, replaceConditions) != "" {
+			fields = append(fields, conditionFields(nil)...)
+		}
+	}
+	action, err := listenerAction(r, rule.Actions...)
+	p.Form = &ui.Form{Submit: "Save", Permission: prefix + "ModifyRule", Dynamic: true, Fields: append(fields, action...)}
+	return p, err
+}
+
+func editRule(r *page.Request) (page.Outcome, error) {
+	rule, err := findRule(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	action, err := listenerAction(r, rule.Actions...)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	params := postedAction(r, action, "RuleArn", *rule.RuleArn)
+	if _, shown := conditionTexts(rule.Conditions); shown || r.Value(replaceConditions.Name) != "" {
+		err = addConditions(r, params)
+	}
+	var done undo
+	if priority := r.Value("Priority"); err == nil && priority != *rule.Priority {
+		const set = "elbv2:SetRulePriorities"
+		pairs := []string{"RulePriorities.1.RuleArn", *rule.RuleArn, "RulePriorities.1.Priority"}
+		if err = r.Do(set, append(pairs, priority)...); err == nil {
+			done.add("The new priority", set, page.Params(append(pairs, *rule.Priority)...))
+		}
+	}
+	if err == nil && len(params) > 1 {
+		_, err = r.Query("elbv2:ModifyRule", params)
+	}
+	return page.Done(Link(r.Value("name")).URL, "Saved the rule."), done.after(r, err)
+}
+
+func deleteRuleForm(r *page.Request) (*ui.Page, error) {
+	rule, err := findRule(r)
+	if err != nil {
+		return nil, err
+	}
+	return confirmation(r, "Delete the rule with priority "+*rule.Priority+"?",
 		"Its requests will get the next rule that matches, or the default action.", "DeleteRule")
 }
 

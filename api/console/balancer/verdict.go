@@ -26,10 +26,27 @@ func (s Sources) examine(r *page.Request, arn string) (elb.Report, error) {
 	return s.Examine(r.Context(), arn)
 }
 
-// verdict returns the badge of a load balancer, a listener or a target group.
+// verdict returns the badge of a load balancer or a listener.
 func verdict(v elb.Verdict) ui.Value {
-	tone := map[elb.Verdict]ui.Tone{elb.Serving: ui.Good, elb.Starting: ui.Busy, elb.Degraded: ui.Warning, elb.Down: ui.Bad}
+	tone := map[elb.Verdict]ui.Tone{elb.Serving: ui.Good, elb.Starting: ui.Busy, elb.Degraded: ui.Warning,
+		elb.Down: ui.Bad}
 	return ui.Badge(cmp.Or(string(v), "health unknown"), cmp.Or(tone[v], ui.Neutral))
+}
+
+// targetsVerdict returns the badge of targets, which can be healthy although no client reaches their listener.
+func targetsVerdict(v elb.Verdict) ui.Value {
+	if v == elb.Serving {
+		return ui.Badge("healthy", ui.Good)
+	}
+	return verdict(v)
+}
+
+// verdictOf returns the badge of a load balancer or a target group.
+func verdictOf(arn string, v elb.Verdict) ui.Value {
+	if isGroup(arn) {
+		return targetsVerdict(v)
+	}
+	return verdict(v)
 }
 
 func count(h elb.GroupHealth) string { return fmt.Sprintf("%d of %d healthy", h.Healthy, h.Total) }
@@ -40,7 +57,7 @@ func (s Sources) health(r *page.Request, arn string) ui.Value {
 	if err != nil {
 		return ui.Value{Text: verdict("").Text, Tone: ui.Warning, Note: ui.Failed(err).Text}
 	}
-	v := verdict(report.Verdict)
+	v := verdictOf(arn, report.Verdict)
 	if h, ok := report.Groups[arn]; ok && report.Verdict == elb.Serving {
 		v.Note = count(h)
 	} else if report.Verdict != elb.Serving && len(report.Problems) > 0 {

@@ -19,13 +19,15 @@ func TestApplicationLoadBalancer(t *testing.T) {
 		Fill("IP addresses", "172.31.0.99").Fill("Port", "81").Press("Register").Has("172.31.0.99 81 unused").
 		Click("Edit health check").Fill("Path", "/ready").Press("Save").Has("Path /ready")
 	lb := b.Get("/load-balancers").Click("Create load balancer").Fill("Name", "no good").Press("Create").
-		Refused("Name", "").Fill("Name", "shop").Press("Create").Has("No listeners").
-		Click("Add listener").Fill("Target group", "app").Press("Add").Has("HTTP:80 Forward to app").
+		Refused("Name", "").Fill("Name", "shop").Fill("Protocol", "No listener yet").Changed().Press("Create").
+		Has("shop not serving", "It has no listener.").Click("Add listener").Fill("Target group", "app").Press("Add").
+		Has("Listener HTTP:80", "Target group app 0 of 1 healthy", "172.31.0.99 port 81").
 		Click("Add tag").Fill("Key", "team").Fill("Value", "blue").Press("Save").Has("team blue")
 	listener := lb.Click("HTTP:80").Click("Add rule").Press("Add").Refused("Hosts", "at least one").
 		Fill("Action", "fixed-response").Changed().Fill("Paths", "/a /b*").Fill("Query parameters", "v=2 old").
 		Fill("Header and its values", "X-Team: red").Fill("Body", consoletest.Hostile).Press("Add").
 		Has("Path is /a or /b*", "Query has v=2 or old", "Header X-Team is red", "Respond with 503", consoletest.Hostile)
+	b.Get(lb.URL).Has("Rule 10 goes to Path is /a or /b*", "goes to Respond with 503")
 	b.Crawl("/load-balancers")
 	b.Crawl("/target-groups")
 	b.Get("/search?q=team%3Dblue").Click("shop").Has("DNS name")
@@ -39,7 +41,7 @@ func TestApplicationLoadBalancer(t *testing.T) {
 
 	group.Click("Delete").Press("Delete").Has("ResourceInUse")
 	listener.Click("Delete rule").Has("priority 10").Press("Delete").Has("No rules").
-		Click("Replace default action").Fill("Action", "redirect").Changed().Press("Replace").Has("Redirect to https://")
+		Click("Edit default action").Fill("Action", "redirect").Changed().Press("Save").Has("Redirect to https://")
 	group.Click("Deregister").Press("Deregister").Has("Deregistered").
 		Click("Delete").Press("Delete").Has("No target groups")
 	lb.Click("Delete tag").Press("Delete").Has("No tags").Click("Delete listener").Press("Delete").Has("No listeners").
@@ -74,9 +76,10 @@ func TestClassicLoadBalancer(t *testing.T) {
 	group := s.Root.Query("ec2:DescribeSecurityGroups").OK().Field("groupId")
 	lb := b.Get("/load-balancers/create").Fill("Name", "web").
 		Check("Classic: forwards ports to one set of instances", true).
-		Changed().Check("default ("+group+")", false).Fill("Instance port", "8080").Press("Create").Has("HTTP:80 HTTP:8080").
+		Changed().Check("default ("+group+")", false).Fill("Instance port", "8080").Press("Create").
+		Has("HTTP:80 Rules HTTP:8080 goes to Instances").
 		Click("Add listener").Fill("Protocol", "TCP").Changed().Press("Add").Refused("Port", "already exists").
-		Fill("Port", "22").Press("Add").Has("TCP:22 TCP:80").
+		Fill("Port", "22").Press("Add").Has("TCP:22 Rules TCP:80 goes to").
 		Click("Edit health check").Fill("Target", "HTTP:81").Press("Save").Refused("Target", "port/path").
 		Fill("Target", "HTTP:81/").Press("Save").
 		Click("Add tag").Fill("Key", "team").Fill("Value", "blue").Press("Save").Has("team blue")
