@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"eucad/api/console/nic"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -16,9 +17,9 @@ import (
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page("/addresses", list)
-	o.Page("/addresses/{id}", detail)
+	o.Page("/addresses/{id}", owner.EC2.Mark(detail))
 	o.Form("/addresses/allocate", allocateForm, allocate)
-	o.Form("/addresses/release", releaseForm, release)
+	o.Form("/addresses/release", owner.EC2.Mark(releaseForm), release)
 	o.Form("/addresses/{id}/associate", associateForm, associate)
 	o.Form("/addresses/{id}/disassociate", disassociateForm, disassociate)
 }

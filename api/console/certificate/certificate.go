@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
@@ -15,11 +16,12 @@ import (
 
 // Register adds the pages.
 func Register(o page.Router) {
+	stack := owner.Of("AWS::CertificateManager::")
 	o.Page("/certificates", list)
-	o.Page("/certificates/detail", detail)
+	o.Page("/certificates/detail", stack.Mark(detail))
 	o.Form("/certificates/request", requestForm, request)
 	o.Form("/certificates/import", importForm, importCertificate)
-	o.Form("/certificates/delete", deleteForm, remove)
+	o.Form("/certificates/delete", stack.Mark(deleteForm), remove)
 	tagEditor.Register(o)
 }
 

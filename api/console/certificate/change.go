@@ -9,7 +9,7 @@ import (
 
 func requestForm(*page.Request) (*ui.Page, error) {
 	return &ui.Page{Title: "Request certificate", Parent: parent,
-		Intro: "It is issued when your public hosted zones have its validation records, which the next page shows.",
+		Intro: "It is issued when your public hosted zones have its validation records, which the next page can create.",
 		Form: &ui.Form{Submit: "Request", Permission: "acm:RequestCertificate", Fields: []ui.Field{
 			{Name: "DomainName", Label: "Domain name", Required: true, Help: "It may begin with *. to cover subdomains."},
 			{Name: "SubjectAlternativeNames", Label: "Other names", Type: ui.TextArea, Help: "One on each line."},

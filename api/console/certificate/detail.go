@@ -11,14 +11,15 @@ type certificate struct {
 	Summary
 	Issuer, Serial                   string
 	SubjectAlternativeNames, InUseBy []string
-	DomainValidationOptions          []validation
+	DomainValidationOptions          []Validation
 	RenewalSummary                   *struct {
 		RenewalStatus           string
-		DomainValidationOptions []validation
+		DomainValidationOptions []Validation
 	}
 }
 
-type validation struct {
+// A Validation has the CNAME record that proves control of a domain.
+type Validation struct {
 	DomainName, ValidationStatus string
 	ResourceRecord               struct{ Name, Value string }
 }
@@ -26,7 +27,28 @@ type validation struct {
 func describe(r *page.Request) (*certificate, error) {
 	var out struct{ Certificate certificate }
 	err := r.JSON("acm:DescribeCertificate", input{"CertificateArn": r.Value("name")}, &out)
+	if renewal := out.Certificate.RenewalSummary; renewal != nil {
+		out.Certificate.DomainValidationOptions = renewal.DomainValidationOptions
+	}
 	return &out.Certificate, err
+}
+
+func (c *certificate) pending() (all []Validation) {
+	for _, v := range c.DomainValidationOptions {
+		if v.ValidationStatus == "PENDING_VALIDATION" {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// ValidatePath is that of the form that creates a certificate's validation records. Package dns has it.
+const ValidatePath = "/certificates/validate"
+
+// Pending returns a link to the page's certificate, and its domains that are not validated yet.
+func Pending(r *page.Request) (ui.Value, []Validation, error) {
+	c, err := describe(r)
+	return c.Link(), c.pending(), err
 }
 
 func detail(r *page.Request) (*ui.Page, error) {
@@ -38,7 +60,6 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("Status", status(c.Status))
 	if renewal := c.RenewalSummary; renewal != nil {
 		d.Add("Renewal", status(renewal.RenewalStatus))
-		c.DomainValidationOptions = renewal.DomainValidationOptions
 	}
 	d.Add("Type", c.origin())
 	d.Add("Names", ui.Text(strings.Join(c.SubjectAlternativeNames, ", ")))
@@ -52,7 +73,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 	if c.imported() {
 		p.Actions = []ui.Action{r.Action("Replace", page.URL("/certificates/import", "name", c.ARN), "acm:ImportCertificate")}
 	} else {
-		p.Body = append(p.Body, validationRecords(c))
+		p.Body = append(p.Body, validationRecords(r, c))
 	}
 	if !c.imported() && c.Serial != "" {
 		p.Body = append(p.Body, ui.Box("Certificate authority", authority(r, c)))
@@ -64,14 +85,19 @@ func detail(r *page.Request) (*ui.Page, error) {
 	return p, nil
 }
 
-func validationRecords(c *certificate) ui.Section {
+func validationRecords(r *page.Request, c *certificate) ui.Section {
 	t := ui.Table{Label: "Validation records", Columns: []string{"Domain", "Status", "Record name", "Value"}}
 	for _, v := range c.DomainValidationOptions {
 		t.Add("", ui.Text(v.DomainName), status(v.ValidationStatus), ui.Mono(v.ResourceRecord.Name),
 			ui.Mono(v.ResourceRecord.Value))
 	}
-	return ui.Box("Validation records",
+	s := ui.Box("Validation records",
 		ui.Notice{Text: "Each domain needs its CNAME record in one of your public hosted zones, also for renewal."}, t)
+	if c.pending() != nil {
+		s.Actions = []ui.Action{r.Action("Create records in Route 53", page.URL(ValidatePath, "name", c.ARN),
+			"route53:ChangeResourceRecordSets").As(ui.Primary)}
+	}
+	return s
 }
 
 func authority(r *page.Request, c *certificate) ui.Component {

@@ -57,7 +57,8 @@ func targetFields(r *page.Request, s *wire.ResourceRecordSet) []ui.Field {
 	if alias := query.Val(s.AliasTarget); lookup.Entered(r, choice) == "Alias" {
 		return []ui.Field{choice,
 			{Name: "DNSName", Label: "Target", Required: true, Value: DisplayName(alias.DNSName), Causes: []string{"an alias"},
-				Help: "The DNS name of a load balancer, an interface endpoint or another record of this zone."},
+				Options: aliasTargets(r, s),
+				Help:    "Choose or enter the DNS name of a load balancer, an interface endpoint or another record of this zone."},
 			checkbox("EvaluateTargetHealth", "Evaluate the target's health", alias.EvaluateTargetHealth)}
 	}
 	return []ui.Field{choice,

@@ -5,6 +5,7 @@ import (
 	"encoding/pem"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"eucad/api/console/consoletest"
@@ -18,6 +19,16 @@ func TestCertificatePages(t *testing.T) {
 		Fill("Domain name", "eucad.internal").Press("Request").Refused("Domain name", "").
 		Fill("Domain name", "example.com").Fill("Other names", "a.example.com\nb.example.com").Press("Request").
 		Has("pending validation", ".b.example.com.", "acm-validations.aws")
+	p.Click("Create records in Route 53").Has("no public hosted zone for these domains: example.com").
+		Click("Create hosted zone").Fill("Domain name", "a.example.com").Press("Create")
+	p.Click("Create records in Route 53").Press("Create records").
+		Has("records of a.example.com.", "zone for example.com, b.example.com.", "a.example.com success")
+	b.Get("/hosted-zones/create").Fill("Domain name", "example.com").Press("Create")
+	p.Click("Create records in Route 53").Press("Create records").Has("records of example.com, b.example.com.")
+	for changed := s.FrontEnd().DB().Changed(); !strings.Contains(b.Get(p.URL).HTML(), ">issued<"); {
+		<-changed
+		changed = s.FrontEnd().DB().Changed()
+	}
 	p.Click("Add tag").Fill("Key", "team").Fill("Value", "blue").Press("Save").Has("team blue")
 	b.Get("/search?q=blue").Has("example.com")
 	b.Get(p.URL).Click("Delete tag").Press("Delete").Has("No tags")

@@ -26,6 +26,9 @@ func TestHostedZones(t *testing.T) {
 		Fill("Target", "none.example.edu").Press("Save").Refused("Target", "not found").
 		Fill("Target", "web.example.edu").Press("Save").Has("www.example.edu A web.example.edu alias").
 		Click("Edit").Fill("Target", "a-1.test-1.elb.eucad.internal").Press("Save").Has("elb.eucad.internal alias")
+	b.Get("/load-balancers/create").Fill("Name", "shop").Press("Create")
+	b.Get(p.URL).Click("Create record").Fill("Answer with", "Alias").Changed().
+		Has("Load balancer shop", "Record of this zone")
 	b.Crawl("/hosted-zones")
 	b.Get("/search?q=team%3Dblue").Has("example.edu")
 	s.Login(s.ReadOnlyUser()).Get(p.URL).Disabled("Create record", "Delete zone", "Add tag")

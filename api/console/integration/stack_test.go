@@ -2,7 +2,6 @@ package integration
 
 import (
 	"net/http"
-	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -202,9 +201,7 @@ func TestStackLinksToItsResources(t *testing.T) {
 					linkedPage.Click("all").Has("CREATE_COMPLETE") // the tag's value
 					linkedPage.Click("Delete").Has("Update the stack instead")
 				}
-				if !regexp.MustCompile(`^/(vpcs|target-groups|hosted-zones)/`).MatchString(link) {
-					linkedPage.Has("Managed by the stack all").Lacks("Delete tag").Click("Open the stack").Has("CREATE_COMPLETE")
-				}
+				linkedPage.Has("Managed by the stack all").Lacks("Delete tag").Click("Open the stack").Has("CREATE_COMPLETE")
 				linked++
 			}
 		}

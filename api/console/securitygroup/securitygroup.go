@@ -8,6 +8,7 @@ import (
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/nic"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -18,13 +19,13 @@ import (
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page("/security-groups", list)
-	o.Page("/security-groups/{id}", detail)
+	o.Page("/security-groups/{id}", owner.EC2.Mark(detail))
 	o.Form("/security-groups/create", createForm, create)
-	o.Form("/security-groups/delete", deleteForm, remove)
+	o.Form("/security-groups/delete", owner.EC2.Mark(deleteForm), remove)
 	for _, d := range []direction{inbound, outbound} {
 		o.Form("/security-groups/{id}/"+d.name+"/add", d.addForm, d.add)
-		o.Form("/security-groups/{id}/"+d.name+"/{rule}/edit", d.editForm, d.edit)
-		o.Form("/security-groups/{id}/"+d.name+"/{rule}/delete", d.deleteForm, d.remove)
+		o.Form("/security-groups/{id}/"+d.name+"/{rule}/edit", owner.EC2.Mark(d.editForm), d.edit)
+		o.Form("/security-groups/{id}/"+d.name+"/{rule}/delete", owner.EC2.Mark(d.deleteForm), d.remove)
 	}
 }
 
