@@ -3,9 +3,11 @@
 # the reader types the same commands in both.
 
 cluster_prepare() {
-	packages awscli curl
+	packages awscli
+	mkdir -p "$lab/hosts/outside/bin"
 	cluster_kernel
 	cluster_ssh
+	cluster_aws
 }
 
 # cluster_kernel installs a kernel on the head, from which eucad selftest makes its guests. The head does not boot it.
@@ -19,7 +21,6 @@ cluster_kernel() {
 # ~/.ssh/known_hosts.
 cluster_ssh() {
 	local dir=$lab/hosts/outside tool
-	mkdir -p "$dir/bin"
 	cat >"$dir/ssh_config" <<-END
 		Host * !head
 		UserKnownHostsFile "$dir/known_hosts"
@@ -30,4 +31,12 @@ cluster_ssh() {
 		printf '#!/usr/bin/env bash\nexec %q -F %q "$@"\n' "/usr/bin/$tool" "$dir/ssh_config" >"$dir/bin/$tool"
 		chmod +x "$dir/bin/$tool"
 	done
+}
+
+# cluster_aws makes Debian 12's AWS CLI obey AWS_ENDPOINT_URL, as later versions do.
+cluster_aws() {
+	install /dev/stdin "$lab/hosts/outside/bin/aws" <<-'END'
+		#!/bin/sh
+		exec /usr/bin/aws --endpoint-url "${AWS_ENDPOINT_URL:?}" "$@"
+	END
 }
