@@ -49,6 +49,7 @@ func Register(o page.Router, s Sources) {
 	o.Form("/instances/{id}/role", owner.EC2.Mark(roleForm), changeRole)
 	o.Form("/instances/{id}/rollback", owner.EC2.Mark(s.rollbackForm), rollback)
 	o.Form("/instances/{id}/type", owner.EC2.Mark(typeForm), changeType)
+	o.Form("/instances/{id}/user-data", owner.EC2.Mark(userDataForm), changeUserData)
 	o.Form("/instances/{id}/security-groups", owner.EC2.Mark(groupsForm), changeGroups)
 	o.Form("/instances/{id}/protection", owner.EC2.Mark(protectionForm), changeProtection)
 }

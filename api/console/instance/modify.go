@@ -13,25 +13,32 @@ import (
 
 const modify = "ec2:ModifyInstanceAttribute"
 
+// needsStop says why a setting that needs a stopped instance cannot be changed now. It is nil if it can.
+func needsStop(r *page.Request, i *wire.Instance, setting string) []ui.Component {
+	n := ui.Notice{Tone: ui.Warning}
+	switch state := stateOf(i); {
+	case state != cloud.Stopped:
+		n.Text = "The instance is " + string(state) + ". Its " + setting + " can be changed only while it is stopped."
+		if state == cloud.Running {
+			n.Actions = []ui.Action{stopAction(r, *i.InstanceId)}
+		}
+	case lookup.Hibernated(i):
+		n.Text = "The instance is hibernated. To change its " + setting +
+			", start it and then stop it, which ends its programs."
+		n.Actions = []ui.Action{startAction(r, *i.InstanceId)}
+	default:
+		return nil
+	}
+	return []ui.Component{n}
+}
+
 func typeForm(r *page.Request) (*ui.Page, error) {
 	i, err := fromPath(r)
 	if err != nil {
 		return nil, err
 	}
 	p := &ui.Page{Title: "Change instance type", Parent: linkTo(i)}
-	if state := stateOf(i); state != cloud.Stopped {
-		notice := ui.Notice{Tone: ui.Warning,
-			Text: "The instance is " + string(state) + ". Its type can be changed only while it is stopped."}
-		if state == cloud.Running {
-			notice.Actions = []ui.Action{stopAction(r, *i.InstanceId)}
-		}
-		p.Body = []ui.Component{notice}
-		return p, nil
-	}
-	if lookup.Hibernated(i) {
-		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Text: "The instance is hibernated, and its saved memory fits " +
-			"only its current type. Start it and stop it first, which ends its programs.",
-			Actions: []ui.Action{startAction(r, *i.InstanceId)}}}
+	if p.Body = needsStop(r, i, "type"); p.Body != nil {
 		return p, nil
 	}
 	field, err := lookup.TypeField(r, query.Val(i.Architecture), query.Val(i.VirtualizationType))

@@ -29,5 +29,32 @@ func userDataSection(r *page.Request, id string) ui.Section {
 	case data == "":
 		body = ui.Paragraph("This instance has no user data.")
 	}
-	return ui.Box("User data", body)
+	return ui.Section{Title: "User data", Body: []ui.Component{body},
+		Actions: []ui.Action{r.Action("Edit user data", ui.Resource(id).URL+"/user-data", modify)}}
+}
+
+func userDataForm(r *page.Request) (*ui.Page, error) {
+	i, err := fromPath(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &ui.Page{Title: "Edit user data", Parent: linkTo(i)}
+	if p.Body = needsStop(r, i, "user data"); p.Body != nil {
+		return p, nil
+	}
+	f := lookup.UserDataField
+	f.Help = "The instance can read it after its next start. Most images run user data only at the first boot."
+	if f.Value, err = userData(r, *i.InstanceId); !lookup.IsText(f.Value) {
+		f.Value, p.Intro = "", "The user data is binary, and cannot be edited here. Saving replaces it."
+	}
+	p.Form = &ui.Form{Submit: "Save", Permission: modify, Fields: []ui.Field{f}}
+	return p, err
+}
+
+func changeUserData(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	params := page.Params("InstanceId", id)
+	params.Set("UserData.Value", base64.StdEncoding.EncodeToString([]byte(r.Text("UserData")))) // also an empty one
+	_, err := r.Query(modify, params)
+	return page.Done(ui.Resource(id).URL, "Saved the user data."), err
 }

@@ -15,7 +15,7 @@ func TestHibernate(t *testing.T) {
 	root := s.await(id, "stopped").OK("Client.UserInitiatedHibernate").Field("volumeId")
 	b.Get("/instances/" + id).Has("Its programs continue").Click("Attach volume").Has("discards its saved memory")
 	b.Get("/instances").Has("stopped, hibernated")
-	b.Get("/instances/" + id).Click("Change type").Has("fits only its current type")
+	b.Get("/instances/" + id).Click("Change type").Has("start it and then stop it")
 	b.Get("/instances/" + plain).Click("Attach volume").Lacks("saved memory")
 	for _, form := range []string{"Detach", "Grow"} {
 		b.Get("/volumes/"+root).Click(form).Has("sleeper", "discards its saved memory")
@@ -23,6 +23,8 @@ func TestHibernate(t *testing.T) {
 	s.Root.Query("ec2:DetachVolume", "VolumeId", root).OK()
 	b.Get("/instances/" + id).Has("memory was discarded").Lacks("Its programs continue")
 	b.Get("/instances").Lacks("hibernated")
+	b.Get("/instances/"+id).Click("Edit user data").Fill("User data", "changed").Press("Save").Has("Text Copy changed").
+		Click("Edit user data").Fill("User data", "").Press("Save").Has("no user data")
 }
 
 func TestTerminateWarnsOfSpotReplacement(t *testing.T) {

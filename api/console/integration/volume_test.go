@@ -37,6 +37,9 @@ func TestVolumes(t *testing.T) {
 	b.Get("/volumes/"+id).Click("Grow").Fill("Size in GiB", "2").Press("Grow").Refused("Size in GiB", "smaller").
 		Fill("Size in GiB", "10").Press("Grow")
 	await(id, "<size>10<")
+	b.Get("/volumes/"+second).Click("Change type").Fill("Type", "io2").Changed().Lacks("Throughput").Fill("IOPS", "1").
+		Press("Save").Refused("IOPS", "").Fill("IOPS", "200").Press("Save")
+	await(second, "<iops>200<")
 
 	reader := s.Login(s.ReadOnlyUser())
 	reader.Get("/volumes/"+id).Disabled("Take snapshot", "Grow", "Detach", "Delete")

@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"eucad/api/console/lookup"
+	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -16,12 +17,13 @@ import (
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page("/volumes", list)
-	o.Page("/volumes/{id}", detail)
+	o.Page("/volumes/{id}", owner.EC2.Mark(detail))
 	o.Form("/volumes/create", createForm, create)
 	o.Form("/volumes/attach", attachForm, attach)
-	o.Form("/volumes/delete", deleteForm, remove)
-	o.Form("/volumes/{id}/detach", detachForm, detach)
-	o.Form("/volumes/{id}/grow", growForm, grow)
+	o.Form("/volumes/delete", owner.EC2.Mark(deleteForm), remove)
+	o.Form("/volumes/{id}/detach", owner.EC2.Mark(detachForm), detach)
+	o.Form("/volumes/{id}/grow", owner.EC2.Mark(growForm), grow)
+	o.Form("/volumes/{id}/type", owner.EC2.Mark(typeForm), changeType)
 }
 
 var parent = ui.Link("Volumes", "/volumes")
@@ -86,6 +88,9 @@ func detail(r *page.Request) (*ui.Page, error) {
 	if v.Iops != nil {
 		d.Add("IOPS", ui.Number(*v.Iops))
 	}
+	if v.Throughput != nil {
+		d.Add("Throughput", ui.Textf("%d MiB/s", *v.Throughput))
+	}
 	d.Add("Zone", ui.Text(*v.AvailabilityZone))
 	d.Add("Encrypted", ui.YesNo(*v.Encrypted))
 	if v.KmsKeyId != nil {
@@ -100,6 +105,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 		Actions: []ui.Action{
 			r.Action("Take snapshot", page.URL("/snapshots/create", "volume", id), "ec2:CreateSnapshot"),
 			r.Action("Grow", ui.Resource(id).URL+"/grow", "ec2:ModifyVolume"),
+			r.Action("Change type", ui.Resource(id).URL+"/type", "ec2:ModifyVolume"),
 			r.Action("Delete", page.URL("/volumes/delete", "id", id), "ec2:DeleteVolume").As(ui.Danger),
 		}}
 	if len(v.Attachments) == 0 || *v.MultiAttachEnabled {
