@@ -49,6 +49,7 @@ func TestSubnetsAndRoutes(t *testing.T) {
 			t.Fatalf("the subnet uses %q, want %s", got, id)
 		}
 	}
+	p.Click("Rename table").Fill("Name", "second").Press("Save").Has("Route table second " + table)
 	p = p.Click("Change public IP setting").Check("Give new instances a public IPv4 address", true).Press("Save")
 	s.Root.Query("ec2:DescribeSubnets", "SubnetId.1", subnet).OK("<mapPublicIpOnLaunch>true<")
 

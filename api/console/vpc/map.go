@@ -62,7 +62,8 @@ func (n *network) lane(r *page.Request, t *table, subnets []subnet) resourcemap.
 	if l.Title, l.ID = "Route table "+tag.Name(t.Tags), t.id; t.main {
 		l.Badge = ui.Badge("Main", ui.Neutral)
 	}
-	l.Actions = []ui.Action{r.Action("Add route", t.url+"/routes/add", "ec2:CreateRoute")}
+	l.Actions = []ui.Action{r.Action("Add route", t.url+"/routes/add", "ec2:CreateRoute"),
+		r.Action("Rename table", t.url+"/rename", "ec2:CreateTags")}
 	if !t.main && l.Sources == nil {
 		l.Actions = append(l.Actions, r.Action("Delete table", t.url+"/delete", "ec2:DeleteRouteTable").As(ui.Danger))
 	}

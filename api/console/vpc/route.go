@@ -7,6 +7,7 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -72,6 +73,26 @@ func createTable(r *page.Request) (page.Outcome, error) {
 	vpc := r.PathValue("id")
 	id, err := newTable(r, vpc, r.Value("Name"))
 	return page.Done(ui.Resource(vpc).URL, "Created the route table %s.", id), err
+}
+
+func renameTableForm(r *page.Request) (*ui.Page, error) {
+	n, t, err := loadTable(r)
+	if err != nil {
+		return nil, err
+	}
+	return n.formPage("Rename the route table "+t.id, "", &ui.Form{Submit: "Save", Permission: "ec2:CreateTags",
+		Fields: []ui.Field{textfield.With(nameField, tag.Name(t.Tags))}}), nil
+}
+
+func renameTable(r *page.Request) (page.Outcome, error) {
+	n, t, err := loadTable(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	params := page.Params("ResourceId.1", t.id, "Tag.1.Key", "Name")
+	params.Set("Tag.1.Value", textfield.Value(r, nameField.Name, tag.Name(t.Tags)))
+	_, err = r.Query("ec2:CreateTags", params)
+	return page.Done(n.url, "Renamed the route table."), err
 }
 
 func deleteTableForm(r *page.Request) (*ui.Page, error) {

@@ -28,6 +28,7 @@ func Register(o page.Router) {
 	o.Form("/vpcs/{id}/local-gateways/{association}/delete", disassociateForm, disassociate)
 
 	o.Form("/vpcs/{id}/route-tables/create", createTableForm, createTable)
+	o.Form("/vpcs/{id}/route-tables/{table}/rename", ownerOf("table").Mark(renameTableForm), renameTable)
 	o.Form("/vpcs/{id}/route-tables/{table}/delete", ownerOf("table").Mark(deleteTableForm), deleteTable)
 	o.Form("/vpcs/{id}/route-tables/{table}/routes/add", addRouteForm, addRoute)
 	o.Form("/vpcs/{id}/route-tables/{table}/routes/edit", ownerOf("table").Mark(editRouteForm), editRoute)
