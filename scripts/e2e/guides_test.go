@@ -21,8 +21,8 @@ const (
 	guideTime = 3 * patience
 )
 
-// TestGuides follows the manual in the order of its index, on the one cloud that the quick start creates. Each page must
-// run without a failed step, print its sample output, and delete what it has created.
+// TestGuides follows the manual in the order of its index, on the one cloud that the quick start creates. Each page
+// must run without a failed step, print its sample output, and delete what it has created.
 func TestGuides(t *testing.T) {
 	tier.Require(t, tier.Guides)
 	needsRootAnd(t, "curl", "dig", "openssl")
@@ -99,8 +99,8 @@ func (r reader) follow(t *testing.T, page, prepare string) {
 	}
 }
 
-// resources lists the accounts, the first one's usage of each quota, and the files of the checkout. It leaves out what a
-// user cannot delete at once: on AWS too, keys wait for days, and metrics and histories expire.
+// resources lists the accounts, the first one's usage of each quota, and the files of the checkout. It leaves out what
+// a user cannot delete at once: on AWS too, keys wait for days, and metrics and histories expire.
 func (r reader) resources() []string {
 	return strings.Split(r.ok("bash", "-eo", "pipefail", "-c", `cd "$0"
 		build/eucad account list | awk '{ print "account", $1 }'

@@ -73,8 +73,8 @@ func TestUpOnFreshDebian(t *testing.T) {
 	timeUp(t, dir, "current")
 }
 
-// BenchmarkColdUp compares scripts/up with that of release 0.11.0, with empty Go caches and local mirrors. Compiling eucad
-// takes most of the time.
+// BenchmarkColdUp compares scripts/up with that of release 0.11.0, with empty Go caches and local mirrors. Compiling
+// eucad takes most of the time.
 func BenchmarkColdUp(b *testing.B) {
 	if !tier.Exhaustive() {
 		b.Skip("it compiles everything: run scripts/bench ColdUp")

@@ -35,7 +35,8 @@ var (
 )
 
 // Matches reports whether output differs from a sample only in IDs, addresses, zones, times, sizes, decimal or large
-// numbers, and the width of columns. In the sample, a line "..." stands for any lines, and "..." in a line for any text.
+// numbers, and the width of columns. In the sample, a line "..." stands for any lines, and "..." within a line for any
+// text.
 func Matches(sample, output string) bool {
 	var pattern strings.Builder
 	for line := range strings.Lines(sample) {
