@@ -251,6 +251,8 @@ func TestWhatIf(t *testing.T) {
 			"1 failed over, 1 stranded, 0 rejected, 0 migrations", "sufficient m5.large capacity"},
 		{"a node fails and one is added", "", nil, Options{Failures: []Failure{{Node: "n2"}}, Nodes: spare},
 			"2 failed over, 0 stranded, 0 rejected, 0 migrations", ""},
+		{"the whole zone fails", "", nil, Options{Failures: []Failure{{Node: "n1"}, {Node: "n2"}}},
+			"0 failed over, 4 stranded, 0 rejected, 0 migrations", manual + " n1 waits for its node n1"},
 		{"auto-recovery is off", "", nil, Options{Failures: []Failure{{"n1", time.Hour}}, Nodes: spare},
 			"1 failed over, 1 stranded, 0 rejected, 0 migrations", manual + " n1 waits for its node n1"},
 		{"a large VM arrives", "", large, Options{}, "0 failed over, 0 stranded, 1 rejected, 0 migrations", ""},

@@ -98,7 +98,7 @@ func (r *run) setUp(ctx context.Context) error {
 		Zones: func() []string { return r.zones }, Types: &cloud.Types{}, Policy: r.opt.Policy}}
 	r.instances = &instance.Server{Env: r.env}
 	r.control = control.New(r.db, control.Options{})
-	r.rescuer = rescue.New(r.db, rescue.Options{Policy: r.opt.Policy, Fencer: head{r}})
+	r.rescuer = rescue.New(r.db, rescue.Options{Policy: r.opt.Policy, Fencer: head{r}, OutagesExpected: true})
 	r.setUpPasses(ctx, nodes)
 	if err := r.addImage(ctx); err != nil {
 		return err

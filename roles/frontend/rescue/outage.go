@@ -38,9 +38,12 @@ func (r *Rescuer) recordOutages(ctx context.Context) error {
 		return nil
 	}
 	err = r.db.Write(ctx, func(tx store.Tx) error { return deletion.SetOutages(ctx, tx, slices.Collect(maps.Keys(lost))) })
-	if err == nil {
-		r.outages = lost
+	if err != nil {
+		return err
+	}
+	r.outages = lost
+	if !r.opt.OutagesExpected {
 		r.db.Troubles().Among("automation in the zone ", lost, "start its hosts, or run eucad node remove --lost for each")
 	}
-	return err
+	return nil
 }

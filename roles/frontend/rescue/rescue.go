@@ -70,6 +70,9 @@ type Options struct {
 	Policy place.Policy // says where instances go whose node is lost; nil for the default one
 	Fencer Fencer       // nil: nobody grants leases, and nothing is started elsewhere
 	Load   ec2.AskLoad  // required by Consolidate
+
+	// OutagesExpected keeps a zone without nodes from being reported as a problem, for a replay that fails them.
+	OutagesExpected bool
 }
 
 // New returns a Rescuer that does nothing before Run.
