@@ -104,7 +104,8 @@ func (r reader) follow(t *testing.T, page, prepare string) {
 func (r reader) resources() []string {
 	return strings.Split(r.ok("bash", "-eo", "pipefail", "-c", `cd "$0"
 		build/eucad account list | awk '{ print "account", $1 }'
-		build/eucad account limit admin | awk '$1 !~ /^(kms-keys|custom-metric.*|.*history.*|.*-bytes)$/ { print $1, $3 }'
+		build/eucad account limit admin |
+			awk '$1 !~ /^(kms-keys|kms-aliases|custom-metric.*|.*history.*|.*-bytes)$/ { print $1, $3 }'
 		find . -path ./build -prune -o -print`, r.checkout), "\n")
 }
 
