@@ -1,3 +1,4 @@
+# docs/start/web-service.md is a tutorial for this template.
 Description: >-
   Web servers behind a load balancer, in a VPC of their own. Their group follows the CPU load. A new release rolls out
   one server at a time, and rolls back if a server does not start.
@@ -15,12 +16,18 @@ Parameters:
     Type: Number
     Default: 80
     Description: Any other port than 80 breaks the servers. Try it to see a rollback.
+  RequestsPerServer:
+    Type: Number
+    Default: 0
+    MinValue: 0
+    Description: Add servers when each gets more requests a minute than this. With 0, only the CPU load counts.
   SecondZone:
     Type: String
     Default: ""
     Description: Required if several zones have hosts of their own, because the load balancer then needs two.
 
 Conditions:
+  CountRequests: !Not [!Equals [!Ref RequestsPerServer, "0"]]
   TwoZones: !Not [!Equals [!Ref SecondZone, ""]]
 
 Resources:
@@ -196,6 +203,20 @@ Resources:
         PredefinedMetricSpecification: {PredefinedMetricType: ASGAverageCPUUtilization}
         TargetValue: 60
 
+  RequestScaling:
+    Type: AWS::AutoScaling::ScalingPolicy
+    Condition: CountRequests
+    Properties:
+      AutoScalingGroupName: !Ref Servers
+      PolicyType: TargetTrackingScaling
+      TargetTrackingConfiguration:
+        PredefinedMetricSpecification:
+          PredefinedMetricType: ALBRequestCountPerTarget
+          ResourceLabel: !Sub ${Balancer.LoadBalancerFullName}/${Targets.TargetGroupFullName}
+        TargetValue: !Ref RequestsPerServer
+
 Outputs:
   URL:
     Value: !Sub http://${Balancer.DNSName}/
+  Group:
+    Value: !Ref Servers
