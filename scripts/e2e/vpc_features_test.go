@@ -196,7 +196,7 @@ func (v *featureVPC) prefixes() {
 	v.ec2("detach-network-interface", "--attachment-id", attachment)
 }
 
-// nat64 follows the steps in docs/use/vpc.md.
+// nat64 follows the steps in docs/use/private-networks.md.
 func (v *featureVPC) nat64() {
 	allocation, public, _ := strings.Cut(v.ec2("allocate-address", "--query", "[AllocationId,PublicIp]"), "\t")
 	gateway := v.ec2("create-nat-gateway", "--subnet-id", v.publicSubnet, "--allocation-id", allocation,

@@ -11,7 +11,7 @@ import (
 	"eucad/scripts/tier"
 )
 
-// TestTutorial does what docs/use/vpc.md says, word for word, and has the instance that nobody
+// TestTutorial builds and deletes the VPC of docs/use/private-networks.md, and has the instance that nobody
 // reaches ask the world who it is, and S3 for an object.
 func TestTutorial(t *testing.T) {
 	tier.Require(t, tier.Guests)
@@ -43,7 +43,9 @@ http.server.HTTPServer(("", 8080), Mirror).serve_forever()`)
 		"ConnectTimeout 60\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	script := doctest.Script(t, "../../docs/use/vpc.md", "Create a VPC with public and private subnets")
+	const page = "../../docs/use/private-networks.md"
+	script := doctest.Script(t, page, "Create a VPC with public and private subnets") +
+		"ssh-add mine.pem\nssh -J root@$bastion_ip root@$server_ip\n" + doctest.Script(t, page, "Clean up")
 	got, err := front.within(3*patience, "bash", "-ec", doctest.AWSFunction+`
 cd `+filepath.Dir(key)+` && mv `+key+` mine.pem
 ssh() { # a newcomer types what is to be done there, and again while the guest starts
