@@ -116,18 +116,18 @@ func compareLists(path string, before, after []any) (found []leaf) {
 }
 
 func scalar(path string, before, after any) leaf {
-	if reflect.DeepEqual(before, after) {
+	// If only one side is masked, the other can have the same secret, from before its parameter had NoEcho.
+	userData := strings.HasSuffix(path, "UserData")
+	if reflect.DeepEqual(before, after) || userData && (before == masked || after == masked) {
 		return leaf{path: path, summary: "It has a secret, so its change cannot be shown."}
 	}
-	if strings.HasSuffix(path, "UserData") {
+	if userData {
 		before, after = decode(before), decode(after)
 	}
 	a, b, texts := both[string](before, after)
 	switch {
 	case !texts || !strings.Contains(a+b, "\n"):
 		return leaf{path: path, summary: show(before) + " → " + show(after)}
-	case a == masked || b == masked:
-		return leaf{path: path, summary: "It has a secret, so its change cannot be shown."}
 	case b == unknown:
 		return leaf{path: path, summary: "The new text is " + show(b) + "."}
 	}

@@ -21,7 +21,7 @@ func TestLeaves(t *testing.T) {
 			`Tags[b].Value: 2 → 3|Tags[a]: {"Key":"a","Value":"1"} → none`},
 		{"unknown", "P", `{"Version":"1"}`, `{"Version":"` + unknown + `"}`, "P.Version: 1 → known after the update"},
 		{"secret", "P", `{"A":"****","B":1}`, `{"A":"****","B":2}`, "P.A: " + hidden + "|P.B: 1 → 2"},
-		{"user data gets a secret", "UserData", encode("a\nb\n"), masked, "UserData: " + hidden},
+		{"user data gets a secret", "UserData", encode("password=x"), masked, "UserData: " + hidden},
 		{"binary", "UserData", encode("\x1f\x8b"), encode("a"), "UserData: 2 bytes of binary data → a"},
 		{"lines", "UserData", encode("1\n2\n3\n4\n5\n6\n7\n8\n9\n10\n11\n"), encode("1\n2\n3\nx\n5\n6\n7\n8\n9\n11\n"),
 			"UserData: The lines that change are below.  …\n  2\n  3\n- 4\n+ x\n  5\n  6\n  …\n  8\n  9\n- 10\n  11\n"},
