@@ -135,9 +135,9 @@ func explainStack(ctx context.Context, rx store.Rx, st *cfn.Stack) (*StackExplan
 }
 
 func explainGroup(ctx context.Context, rx store.Rx, g *asg.Group) (*GroupExplanation, error) {
-	e := &GroupExplanation{ARN: g.ID, Name: g.Name, Account: g.AccountID, Stack: g.Tags[stackIDTag], Min: g.Min, Max: g.Max,
-		Desired: g.Desired, Deleting: g.Deleting, Suspended: slices.Sorted(maps.Keys(g.Suspended)),
-		Instances: []GroupInstance{}, Activities: []GroupActivity{}}
+	e := &GroupExplanation{ARN: g.ID, Name: g.Name, Account: g.AccountID, Stack: g.Tags[stackIDTag],
+		Min: g.Min, Max: g.Max, Desired: g.Desired, Deleting: g.Deleting,
+		Suspended: slices.Sorted(maps.Keys(g.Suspended)), Instances: []GroupInstance{}, Activities: []GroupActivity{}}
 	if g.Backoff.Until.After(rx.Now()) {
 		e.Retry = g.Backoff.Until
 	}

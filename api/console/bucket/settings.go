@@ -111,7 +111,8 @@ func setVersioning(r *page.Request) (page.Outcome, error) {
 	b, status := of(r), r.Value("Status")
 	done := page.Done(b.settingsLink().URL, "Versioning is %s.", strings.ToLower(status))
 	if status == "Enabled" || status == "Suspended" {
-		return done, b.configure("versioning", "<VersioningConfiguration><Status>"+status+"</Status></VersioningConfiguration>")
+		return done, b.configure("versioning",
+			"<VersioningConfiguration><Status>"+status+"</Status></VersioningConfiguration>")
 	}
 	state, err := b.versioning()
 	if err == nil && state != status {

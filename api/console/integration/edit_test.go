@@ -83,6 +83,7 @@ func TestImportImageAndLaunchIntoReservation(t *testing.T) {
 	s.Equip()
 	b.Get("/reservations/create").Fill("Instance type", "t3.nano").
 		Check("Only instances that name the reservation", true).Press("Create").Click("Launch instances").
-		Fill("Name", "web").Fill("Image", image).Fill("Number of instances", "2").Press("Launch").
-		Refused("Number of instances", "").Fill("Number of instances", "1").Press("Launch").Has("0 of 1", "web i-")
+		Has("in test-1a").Fill("Name", "web").Fill("Image", image).Fill("Number of instances", "2").
+		Press("Launch").Refused("Number of instances", "").Fill("Number of instances", "1").Press("Launch").
+		Has("0 of 1", "web i-")
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"slices"
-	"strings"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
@@ -30,7 +29,7 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 	}
 	key, _, keyErr := lookup.KeyField(r)
 	subnet, vpcs, subnetErr := lookup.SubnetField(r)
-	subnet = inZone(subnet, *c.AvailabilityZone)
+	subnet = inZone(r, subnet, *c.AvailabilityZone)
 	groups, groupsErr := lookup.GroupsField(r, vpcs[lookup.Entered(r, subnet)])
 	profile, profileErr := lookup.ProfileField(r)
 	p.Form = &ui.Form{Submit: "Launch", Permission: "ec2:RunInstances", Dynamic: true, Fields: []ui.Field{
@@ -44,9 +43,13 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 }
 
 // inZone leaves only a zone's subnets in a field of lookup.SubnetField.
-func inZone(f ui.Field, zone string) ui.Field {
+func inZone(r *page.Request, f ui.Field, zone string) ui.Field {
+	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", lookup.Filters("availability-zone", zone))
+	if err != nil { // the field is a line of text then
+		return f
+	}
 	f.Options = slices.DeleteFunc(f.Options, func(o ui.Option) bool {
-		return o.Value != "" && !strings.HasSuffix(o.Label, " in "+zone)
+		return o.Value != "" && !slices.ContainsFunc(out.Subnets, func(s wire.Subnet) bool { return *s.SubnetId == o.Value })
 	})
 	if len(f.Options) == 0 {
 		return f
@@ -73,6 +76,7 @@ func launch(r *page.Request) (page.Outcome, error) {
 		params.Set("InstanceMarketOptions.MarketType", "capacity-block")
 	}
 	page.Members(params, "SecurityGroupId", lookup.PostedGroups(r))
-	out, err := page.Call[wire.RunInstancesOutput](r, "ec2:RunInstances", tag.WithName(params, "instance", r.Value("Name")))
+	out, err := page.Call[wire.RunInstancesOutput](r, "ec2:RunInstances",
+		tag.WithName(params, "instance", r.Value("Name")))
 	return page.Done(ui.Resource(id).URL, "Launched %d into the reservation.", len(query.Val(out).Instances)), err
 }
