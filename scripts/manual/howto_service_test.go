@@ -1,18 +1,21 @@
 package main
 
 var serviceHowTos = []howTo{
+	{page: "docs/start/class.md", before: preparedShell + "; ami=$(eucad image import empty.raw --name tiny --public)",
+		after: "eucad account list | grep -c student || true",
+		want: `user/student1\n.*\(VcpuLimitExceeded\).*\(UnauthorizedOperation\).*\n0\n.*InvalidInstanceID.NotFound.*` +
+			`student1 is stopping.*student2 is suspended.*to be deleted.*\n0\n$`},
 	{page: "docs/use/iam.md", before: preparedShell,
-		want: `\ni-[0-9a-f]+\n.*\(UnauthorizedOperation\).*user/intern .*no identity-based policy allows the ` +
-			`ec2:RunInstances.*instance-profile/reader\n.*t2\.nano\st2\.nano\n$`},
-	{page: "docs/use/events.md", before: preparedShell,
-		after: `aws sqs receive-message --queue-url "$queue" --max-number-of-messages 10`,
-		want:  `"source":"aws.ec2".*s3:TestEvent`},
-	{page: "docs/use/notifications.md", before: preparedShell, want: `"Message":"hello"`},
-	{page: "docs/use/queues.md", before: preparedShell, want: `MESSAGES\thello`},
-	{page: "docs/use/s3.md", before: preparedShell, after: "aws s3api get-bucket-logging --bucket demo",
-		want: `\nWelcome\n.*logs\tdemo/\n$`},
-	{page: "docs/use/logs.md", before: preparedShell, want: `web.*ERROR disk full`},
+		want: `\(DryRunOperation\).*\(UnauthorizedOperation\).*user/intern .*no identity-based policy allows the ` +
+			`ec2:RunInstances.*\nASIA\w+\n.*assumed-role/auditor/audit\nt2\.nano\n.*StopInstances\timplicitDeny`},
+	{page: "docs/use/events.md", before: preparedShell, want: `"event": "createVolume".*"key":"hello.txt"`},
+	{page: "docs/use/notifications.md", before: preparedShell, want: `^Release 2 is out\nAn error message\n$`},
+	{page: "docs/use/queues.md", before: preparedShell,
+		want: `resize-photo\n.*NotVisible": "0".*\n(broken-photo\n){2}None\nbroken-photo\nbuild\ttest\n$`},
+	{page: "docs/use/s3.md", before: preparedShell, want: `\n(Welcome\n){4}`},
+	{page: "docs/use/logs.md", before: preparedShell, want: `web\tERROR disk full`},
 	{page: "docs/use/secrets.md", before: preparedShell,
-		want: `shop/db\sexample.*/shop/db/password\sexample.*my secret\nVerified OK.*has the default key policy`},
-	{page: "docs/use/tags.md", before: preparedShell, want: `arn:aws:s3:::receipts\tarn:aws:sns:\S+:orders`},
+		want: `second-password\nfirst-password\n.*/shop/db/password\sexample.*my secret\nVerified OK.*` +
+			`has the default key policy`},
+	{page: "docs/use/tags.md", before: preparedShell, want: `arn:aws:s3:::receipts\narn:aws:sns:\S+:orders`},
 }
