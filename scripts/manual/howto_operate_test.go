@@ -16,5 +16,5 @@ var operateHowTos = []howTo{
 	{page: "docs/operate/troubleshooting.md", before: "start_cloud", want: `^ok .*1 image`},
 	{page: "docs/operate/upgrade.md", before: "start_cloud; launch", after: "await_state stopped",
 		want: `no node-local volumes`},
-	{page: "docs/operate/usage.md", before: "start_cloud; launch", want: `EUR.*ResultsByTime.*admission +95% `},
+	{page: "docs/operate/usage.md", before: "start_cloud; launch", want: `EUR.*BoxUsage:t3\.micro.*admission +95% .*EUR`},
 }

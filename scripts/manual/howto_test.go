@@ -31,7 +31,6 @@ var examples = strings.NewReplacer(
 	"ami-0123456789abcdef0", "ami-0123456789abcdef0", // not an instance ID
 	"i-0123456789abcdef0", "$instance",
 	"node1", "$node",
-	"AKIAIOSFODNN7EXAMPLE", "${key:=$(first_key alice)}",
 	"/mnt/backups/eucad-20261218T053000Z.backup", "$(newest_backup $PWD/mnt/backups)",
 	"/var/lib/eucad/backups/eucad-20261218T053000Z.backup", "$(newest_backup $PWD/var/lib/eucad/backups)",
 	"/etc/eucad/", "$PWD/etc/eucad/",

@@ -67,6 +67,3 @@ await_state() {
 }
 
 newest_backup() { find "$1" -name '*.backup' | sort | tail -1; }
-
-# first_key prints the access key that an account got when it was created.
-first_key() { eucad credentials --account "$1" --env | sed -n 's/.*AWS_ACCESS_KEY_ID=//p'; }
