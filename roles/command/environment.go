@@ -10,7 +10,8 @@ import (
 )
 
 // staleVariables may be left over from work with AWS, and would spoil the signature or disable the endpoints.
-const staleVariables = "AWS_SESSION_TOKEN AWS_SECURITY_TOKEN AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"
+const staleVariables = "AWS_SESSION_TOKEN AWS_SECURITY_TOKEN AWS_CREDENTIAL_EXPIRATION " +
+	"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"
 
 // cdkPathStyle makes the CDK upload assets without a host name for the bucket, which would need wildcard DNS.
 const cdkPathStyle = "CDK_S3_FORCE_PATH_STYLE=1"

@@ -57,7 +57,8 @@ func TestShellOverridesAWS(t *testing.T) {
 	const endpoint = "http://127.0.0.1:8773"
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", shellText(admin.Credentials{Endpoint: endpoint})+"env")
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "AWS_SESSION_TOKEN=stale", "AWS_ENDPOINT_URL_EC2=stale",
-		"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS=stale", "AWS_ENDPOINT_URL_S3_CONTROL=stale", "AWS_URL=stale"}
+		"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS=stale", "AWS_ENDPOINT_URL_S3_CONTROL=stale", "AWS_URL=stale",
+		"AWS_CREDENTIAL_EXPIRATION=stale"}
 	out, err := cmd.Output()
 	if err != nil || strings.Contains(string(out), "stale") ||
 		!slices.Contains(strings.Fields(string(out)), "AWS_ENDPOINT_URL="+endpoint) {
