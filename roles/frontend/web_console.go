@@ -23,8 +23,8 @@ func (f *FrontEnd) buildWebConsole(api *service.Handler, gate *gate, agents *man
 		sessions.Speed = f.cfg.Sim.Speed
 	}
 	gate.tokens.Login = sessions.Lasts
-	logins := &login.Server{DB: f.db, Sessions: sessions, Trail: f.calls.trail, URL: f.cfg.ConsoleURL, CABundle: f.bundle,
-		Alias: f.opt.Development.Alias, AliasOf: f.opt.Development.AliasOf,
+	logins := &login.Server{DB: f.db, Sessions: sessions, Trail: f.calls.trail, URL: f.cfg.ConsoleURL,
+		CABundle: f.bundle, Alias: f.opt.Development.Alias, AliasOf: f.opt.Development.AliasOf,
 		KeyUsed: func(id, from string) { gate.note(sigv4.Identity{AccessKeyID: id}, from, "signin") }}
 	f.admin.LoginLink, f.admin.ConsoleURL = logins.Link, logins.URL
 	f.tasks = append(f.tasks, sessions.Run)

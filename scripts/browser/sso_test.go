@@ -28,6 +28,9 @@ func TestSingleSignOn(t *testing.T) {
 
 	rule := s.AllowSSO("groups", "admins", "")
 	s.Open("/account")
+	s.Follow("Get credentials")
+	s.Inspect("sso-credentials")
+	s.Open("/account")
 	s.Follow("Switch role")
 	provider.confirm()
 	s.Inspect("sso-choice")
