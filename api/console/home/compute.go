@@ -114,7 +114,8 @@ func obstacle(r *page.Request, g *autoscaling.AutoScalingGroup) (string, error) 
 		}
 	}
 	// Without the filter, the API would read each of the group's instances.
-	in := page.Params("AutoScalingGroupName", *g.AutoScalingGroupName, "MaxRecords", "20", "Filters.member.1.Name", "Status")
+	in := page.Params("AutoScalingGroupName", *g.AutoScalingGroupName, "MaxRecords", "20",
+		"Filters.member.1.Name", "Status")
 	out, err := page.Call[autoscaling.DescribeScalingActivitiesOutput](r, "autoscaling:DescribeScalingActivities",
 		page.Members(in, "Filters.member.1.Values.member", []string{"Successful", "Failed"}))
 	for _, a := range query.Val(out).Activities {

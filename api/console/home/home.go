@@ -31,13 +31,17 @@ func (s Sources) show(r *page.Request) (*ui.Page, error) {
 	if r.May(quota.UsagePermission) {
 		uses, usesErr = quota.Usage(r)
 	}
-	p := &ui.Page{Title: "Home", Live: true}
+	p := &ui.Page{Title: "Home", Live: true, Styles: []string{"home.css"}}
 	launch := r.Action("Launch instance", "/instances/launch", "ec2:RunInstances")
 	serve := r.Action("Create web service", "/web-services/create", "cloudformation:CreateStack")
 	if launch.Disabled == "" && isEmpty(r) {
 		p.Body = append(p.Body, firstSteps(r, launch.As(ui.Primary), serve))
 	} else if launch.Disabled == "" {
 		p.Actions = []ui.Action{serve, launch.As(ui.Primary)}
+	}
+	if viewer := r.Session.Viewer; viewer.Operator {
+		p.Intro = "This page covers only the account " + viewer.AccountName + ", and not the hosts or other accounts."
+		p.Actions = append([]ui.Action{r.Action("Overview of the cloud", "/operator", "")}, p.Actions...)
 	}
 	p.Body = append(p.Body, attention(r, s.checks(uses, usesErr)), usage(r, uses), services(r))
 	return p, nil

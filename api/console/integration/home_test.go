@@ -25,7 +25,7 @@ func TestHomeFollowsPermissions(t *testing.T) {
 	s := consoletest.New(t)
 	s.Login(s.Root).Get("/").Has("Start with a virtual machine", "No problems found", "vCPUs 0", "VPCs 1").
 		Lacks("Not checked", "Nodes").Click("Launch instance").Is(http.StatusOK)
-	s.Operator().Get("/").Has("Nodes")
+	s.Operator().Get("/").Has("Nodes", "only the account admin").Click("Overview of the cloud").Is(http.StatusOK)
 	s.Login(s.ReadOnlyUser()).Get("/").Has("No problems found", "vCPUs").Lacks("Not checked", "Launch instance")
 
 	b := s.Login(s.Root.AddUser("ann"))
@@ -138,9 +138,10 @@ func BenchmarkHome(b *testing.B) {
 		browsers = append(browsers, s.Login(c))
 	}
 	load := func(times *[2][]time.Duration) {
-		for n, browser := range browsers {
+		turn := len(times[0]) % 2 // neither is always the first
+		for _, n := range []int{turn, 1 - turn} {
 			start := time.Now()
-			w := browser.Send(http.MethodGet, "/", nil)
+			w := browsers[n].Send(http.MethodGet, "/", nil)
 			times[n] = append(times[n], time.Since(start))
 			if body := w.Body.String(); !strings.Contains(body, "does not respond") || strings.Contains(body, "ot checked") {
 				b.Fatalf("%d %s", w.Code, w.Body)
@@ -151,10 +152,10 @@ func BenchmarkHome(b *testing.B) {
 	for b.Loop() {
 		load(&times)
 	}
-	for range 9 {
+	for range 20 {
 		s.Must(s.Stop())
 		s.Must(s.Start(b.Context()))
-		s.Operator().Get("/") // prepares the statements, which would count against the account that comes first
+		s.Operator().Get("/") // prepares the statements
 		load(&first)
 	}
 	b.ReportMetric(median(times[0]).Seconds()*1000, "ms")
