@@ -224,6 +224,23 @@ func TestWhatIfWithOtherNodes(t *testing.T) {
 	}
 }
 
+// A cloud whose new VPCs get AWS's host names needs that feature on all nodes, and a hibernating guest needs its own.
+func TestAddedNodeHasTheFeatures(t *testing.T) {
+	t.Parallel()
+	saved := backUp(t, 2, func(s *simulator) {
+		s.launch("m5.large", "&HibernationOptions.Configured=true")
+		s.launch("m5.large", "")
+		must(s.t, s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+			return ec2.SetDefaultAWSNames(ctx, tx, "global")
+		}))
+	})
+	spare := []trace.Node{{Name: "spare", CPUs: 2, MemoryMiB: 16384}}
+	r, _ := replay(t, nil, Options{Backup: saved, Failures: []Failure{{Node: "n1"}}, Nodes: spare})
+	if r.FailedOver != 1 {
+		t.Errorf("%d instances failed over, want 1; down: %v", r.FailedOver, r.Down)
+	}
+}
+
 func TestWhatIf(t *testing.T) {
 	t.Parallel()
 	var manual string

@@ -143,10 +143,11 @@ func (r *run) addNodes(ctx context.Context, tx store.Tx) ([]cloud.Node, error) {
 			return nil, fmt.Errorf("cannot add node %s: there already is a node of that name", add.Name)
 		}
 		taken[add.Name] = true
-		n := cloud.Node{Name: add.Name, Zone: cmp.Or(add.Zone, zone, region+"a"), Arch: arch, Kind: "sim"}
+		n := cloud.Node{Name: add.Name, Zone: cmp.Or(add.Zone, zone, region+"a"), Arch: arch, Kind: "sim",
+			Features: cloud.FeatureAWSNames}
 		for _, z := range []string{zone, n.Zone} { // or the backup's instances could not run on it
 			if model, ok := models[z]; ok {
-				n.Arch, n.Kind = model.Arch, model.Kind
+				n.Arch, n.Kind, n.Features = model.Arch, model.Kind, model.Features
 			}
 		}
 		n.Devices = nodeDevices(add.GPUs)
