@@ -7,7 +7,7 @@ import (
 	"eucad/store/sql/sqldb"
 )
 
-// A dialect is what differs between the engines. All other SQL is written once; CONTRIBUTING.md has the rules.
+// A dialect is what differs between the engines. All other SQL is written once; docs/develop/sql.md has the rules.
 type dialect struct {
 	remote     bool          // each statement that is not queued costs a round trip
 	batchMax   int           // writes that share one commit

@@ -10,7 +10,7 @@ import (
 )
 
 // This file is the SQL interface for what a Table cannot express. It bypasses write hooks and the change feed, so
-// scripts/check lets only modules use it. CONTRIBUTING.md says how to write SQL that runs on both engines.
+// scripts/check lets only modules use it. docs/develop/sql.md says how to write SQL that runs on both engines.
 
 // Query runs a SELECT. The caller closes the rows.
 func (rx Rx) Query(_ context.Context, query string, args ...any) (sqldb.Rows, error) {
