@@ -20,7 +20,7 @@ func TestWebService(t *testing.T) {
 			Fill("Server port", "80").Fill("User data", "{{resolve:ssm:x}} "+consoletest.Hostile).Press("Create").
 			Refused("Name", "").Fill("Name", "shop").Press("Create").Has("creating").URL
 		time.Sleep(5 * time.Minute)
-		p := b.Get(home).Has("shop serving", "URL http://", "InService Healthy healthy 1")
+		p := b.Get(home).Has("shop serving", "URL Copy http://shop-", "InService Healthy healthy 1")
 		b.Get("/web-services").Has("shop serving http://")
 		s.Login(s.ReadOnlyUser()).Get(home).Has("shop serving").Disabled("Release new version", "Delete")
 

@@ -30,6 +30,10 @@ func (p pages) detail(r *page.Request) (*ui.Page, error) {
 		return out, nil
 	}
 	created := out.Status.Text == ""
+	if !created {
+		out.Intro = "The service is being created, which takes a few minutes. This page shows its address and health " +
+			"as they become known."
+	}
 	g, err := scaling.Find(r, s.physical(groupID))
 	if v := withoutGroup(g, err); created && v.Text != "" {
 		out.Status, out.Body = ui.Badge(v.Text, v.Tone), []ui.Component{ui.Notice{Tone: v.Tone, Text: v.Note}}
@@ -67,13 +71,11 @@ func (p pages) addresses(r *page.Request, s *service) ui.Component {
 		return ui.Box("Address", ui.Failed(cmp.Or(err, page.ErrNotFound)))
 	}
 	lb := out.LoadBalancers[0]
-	link := func(host string) ui.Value {
-		return ui.Value{Text: "http://" + host + "/", URL: "http://" + host + "/", Mono: true}
-	}
+	url := func(host string) string { return "http://" + host + "/" }
 	var addrs ui.Value
 	for _, a := range report.Addrs {
 		if a.Is4() {
-			addrs.Items = append(addrs.Items, link(a.String()))
+			addrs.Items = append(addrs.Items, ui.Value{Text: url(a.String()), URL: url(a.String()), Mono: true})
 		}
 	}
 	help := "If your computer does not resolve the cloud's names, use an address. Addresses can change."
@@ -82,8 +84,8 @@ func (p pages) addresses(r *page.Request, s *service) ui.Component {
 	} else if r.UserAddress().ViaHost {
 		help += " Send requests from the cloud's host, unless its operator routes these addresses to your network."
 	}
-	return ui.Box("Address", ui.Details{{Label: "URL", Value: link(*lb.DNSName)}, {Label: "By IP address", Value: addrs}},
-		ui.Paragraph(help))
+	return ui.Box("Address", ui.Code{Label: "URL", Text: url(*lb.DNSName)},
+		ui.Details{{Label: "By IP address", Value: addrs}}, ui.Paragraph(help))
 }
 
 // parts lists the resources of a service, in the order of a request's path.
