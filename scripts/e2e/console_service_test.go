@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -35,10 +36,9 @@ func TestConsoleWebService(t *testing.T) {
 		b.Await(serviceStatus, "rolling out")
 	}
 	release("Version 1", "Version 2")
-	b.Await(`[aria-label="Latest rollout"] .badge`, "InProgress")
+	awaitBadge(h, b, rolloutStatus, "InProgress")
 	b.Inspect("service-5-rollout")
-	b.Await(`[aria-label="Instances"] .badge`, "Terminating") // one wait for the whole rollout could be too long
-	b.Await(`[aria-label="Latest rollout"] .badge`, "Successful")
+	awaitBadge(h, b, rolloutStatus, "Successful")
 	awaitService(h, b, "Version 2")
 
 	release("busybox httpd -p $port -h /srv/www >/dev/null 2>&1", "webserver --port $port")
@@ -54,7 +54,7 @@ func TestConsoleWebService(t *testing.T) {
 	b.Inspect("service-7-cause")
 	b.Open(home)
 	b.Follow("Roll back")
-	b.Await(`[aria-label="Latest rollout"] .badge`, "RollbackSuccessful")
+	awaitBadge(h, b, rolloutStatus, "RollbackSuccessful")
 	awaitService(h, b, "Version 2")
 
 	for _, part := range []string{"auto-scaling-groups", "launch-templates"} {
@@ -81,7 +81,21 @@ func TestConsoleWebServiceOnDebian(t *testing.T) {
 	deleteService(h, b, b.Path())
 }
 
-const serviceStatus = "main > .heading .badge"
+const (
+	serviceStatus = "main > .heading .badge"
+	rolloutStatus = "[aria-label='Latest rollout'] .badge"
+)
+
+// awaitBadge waits longer than the browser would, because several guests boot meanwhile.
+func awaitBadge(h *host, b *browser.Browser, selector, want string) {
+	h.t.Helper()
+	h.eventually("the page says "+want, func() error {
+		if browser.Eval[bool](b, `document.querySelector("`+selector+`")?.textContent === "`+want+`"`) {
+			return nil
+		}
+		return errors.New(browser.Eval[string](b, `document.querySelector("main").innerText`))
+	})
+}
 
 // newTenant returns a browser on the list of a new account's web services.
 func newTenant(h *host) *browser.Browser {
@@ -94,7 +108,7 @@ func newTenant(h *host) *browser.Browser {
 // awaitService waits until the page says that the service serves, checks that it does, and returns its URL.
 func awaitService(h *host, b *browser.Browser, version string) string {
 	h.t.Helper()
-	b.Until(`document.querySelector("` + serviceStatus + `").textContent === "serving"`)
+	awaitBadge(h, b, serviceStatus, "serving")
 	address := browser.Eval[string](b, `document.querySelector("main dd li a[href^='http://']").href`)
 	if err := answers(h, address, version); err != nil {
 		h.t.Fatal(err)

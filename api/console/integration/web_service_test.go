@@ -1,12 +1,15 @@
 package integration
 
 import (
+	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"eucad/api/console/consoletest"
+	"eucad/api/service/servicetest"
 )
 
 func TestWebService(t *testing.T) {
@@ -28,6 +31,24 @@ func TestWebService(t *testing.T) {
 			Press("Release").Has("rolling out").Click("Release new version").Has("A rollout is in progress")
 		time.Sleep(10 * time.Minute)
 		b.Get(home).Has("shop serving", "Version 2 Successful", "healthy 2").Lacks("healthy 1")
+
+		// An update of the stack does not undo the release.
+		update := []string{"StackName", "shop", "UsePreviousTemplate", "true"}
+		for n, key := range strings.Fields("MaxSize ImageId InstanceType Port HealthCheckPath MinSize TargetValue VpcId " +
+			"SubnetId Scheme Clients GracePeriod") {
+			item := fmt.Sprintf("Parameters.member.%d.", n+1)
+			if update = append(update, item+"ParameterKey", key); n == 0 {
+				update = append(update, item+"ParameterValue", "5")
+			} else {
+				update = append(update, item+"UsePreviousValue", "true")
+			}
+		}
+		s.Root.Query("cloudformation:UpdateStack", update...).OK()
+		time.Sleep(time.Minute)
+		b.Get(home).Has("UPDATE_COMPLETE").Click("Change capacity").Press("Save").Has("Maximum 5", "Version 2 Zones")
+		s.Login(s.Root.AddUser("narrow", servicetest.Policy(
+			`"Effect":"Allow","Action":["cloudformation:Describe*","autoscaling:Describe*"],"Resource":"*"`))).
+			Get(home).Has("shop health unknown", "Not allowed", "InService")
 
 		// Without its security group, a server gets no health checks.
 		form := p.Click("Release new version")

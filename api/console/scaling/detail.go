@@ -30,7 +30,7 @@ func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 			CapacityAction(r, name), button(r, name, "Roll out", "/refresh", "StartInstanceRefresh"),
 			button(r, name, "Delete", "/delete", "DeleteAutoScalingGroup").As(ui.Danger)},
 		Body: append(h.Notices(), ui.Tiles(sizes), h.Rollout(), h.Instances(), charts(r, name), activities(r),
-			policies(r, name), schedule(r), ui.Columns{settings(g), tagSection(r, g)})}
+			policies(r, name), schedule(r), settings(g), tagSection(r, g))}
 	lookup.MarkOwner(p, ec2Tags(g))
 	return p, nil
 }

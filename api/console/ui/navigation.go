@@ -8,7 +8,7 @@ import (
 // resourcePaths has the lists of EC2's resources, by the prefix of their IDs.
 var resourcePaths = map[string]string{
 	"i": "/instances", "ami": "/images", "key": "/key-pairs", "sir": "/spot-requests", "cr": "/reservations",
-	"lt": "/launch-templates",
+	"lt":  "/launch-templates",
 	"vol": "/volumes", "snap": "/snapshots",
 	"vpc": "/vpcs", "subnet": "/subnets", "sg": "/security-groups", "eipalloc": "/addresses",
 }

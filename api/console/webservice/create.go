@@ -47,6 +47,8 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	script, port := lookup.UserDataField, lookup.Integer("Port", "Server port", 80)
 	script.Value, script.Help = server, "It runs as root at an instance's first boot. This one starts a small web server."
 	port.Help = "Where your server listens. The load balancer takes requests on port 80."
+	grace := lookup.Integer("GracePeriod", "Grace period in seconds", 600) // an emulated guest can boot for minutes
+	grace.Help = "An instance that fails its health checks is replaced, but not before it has run this long."
 	least, target := lookup.Integer("MinSize", "Minimum instances", 2),
 		lookup.Integer("TargetValue", "Target CPU load in percent", 60)
 	target.Help = "Instances are added and removed to keep this average."
@@ -60,7 +62,7 @@ func createForm(r *page.Request) (*ui.Page, error) {
 		imageChoice, kind, script, port,
 		{Name: "HealthCheckPath", Label: "Health check path", Value: "/", Required: true,
 			Help: "An instance gets requests while it answers this path with the status 200."},
-		profile, least, lookup.Integer("MaxSize", "Maximum instances", 4), target, vpc, subnets,
+		grace, profile, least, lookup.Integer("MaxSize", "Maximum instances", 4), target, vpc, subnets,
 		{Name: "Scheme", Label: "Scheme", Type: ui.Radios, Value: "internet-facing", Options: []ui.Option{
 			{Value: "internet-facing", Label: "Internet-facing: public addresses"},
 			{Value: "internal", Label: "Internal: private addresses only"}}},
@@ -88,6 +90,8 @@ func check(r *page.Request) error {
 		return page.Invalid("Port", "The user data starts its server on port 80. Change the port there too.")
 	case !strings.HasPrefix(r.Value("HealthCheckPath"), "/") || strings.Contains(r.Value("HealthCheckPath"), " "):
 		return page.Invalid("HealthCheckPath", "Enter a path that starts with a slash, and has no blanks.")
+	case number("GracePeriod") < 0:
+		return page.Invalid("GracePeriod", "Enter a whole number, 0 or more.")
 	case number("MinSize") < 1:
 		return page.Invalid("MinSize", "The service needs at least one instance to answer requests.")
 	case number("MaxSize") < number("MinSize"):
@@ -133,7 +137,7 @@ func create(r *page.Request) (page.Outcome, error) {
 	params := page.Params("StackName", name, "TemplateBody", body, "ClientRequestToken", r.ClientToken(),
 		"Tags.member.1.Key", lookup.ServiceTag, "Tags.member.1.Value", name)
 	for n, field := range []string{"ImageId", "InstanceType", "IamInstanceProfile", "Port", "HealthCheckPath", "MinSize",
-		"MaxSize", "TargetValue", "VpcId", "SubnetId", "Scheme", "Clients"} {
+		"MaxSize", "GracePeriod", "TargetValue", "VpcId", "SubnetId", "Scheme", "Clients"} {
 		value := r.Value(field)
 		if field == "SubnetId" {
 			value = strings.Join(lookup.Posted(r, field), ",")

@@ -8,6 +8,7 @@ Parameters:
   IamInstanceProfile: {Type: String, Default: ""}
   Port: {Type: Number, Description: On which the servers listen.}
   HealthCheckPath: {Type: String}
+  GracePeriod: {Type: Number}
   MinSize: {Type: Number}
   MaxSize: {Type: Number}
   TargetValue: {Type: Number, Description: The average CPU load in percent that the group keeps.}
@@ -92,7 +93,7 @@ Resources:
       VPCZoneIdentifier: !Ref SubnetId
       TargetGroupARNs: [!Ref Targets]
       HealthCheckType: ELB
-      HealthCheckGracePeriod: 300
+      HealthCheckGracePeriod: !Ref GracePeriod
       DefaultInstanceWarmup: 30
 
   Scaling:
