@@ -35,14 +35,14 @@ func TestChartsSurviveRestart(t *testing.T) {
 		s.Must(s.Hosts()[0].Kill())
 		s.Must(s.Stop())
 		s.Must(s.Start(t.Context()))
-		const cpu = "Used: latest 30.00 %, highest 80.00 %"
+		const cpu = "Used: latest 30.00 %, highest 80.00 %, last measured 2000-01-01 00:0"
 		user := s.Root.AddUser("ann", servicetest.Policy(`"Effect": "Allow", "Action": "ec2:Describe*", "Resource": "*"`))
 		hasCharts(t, s.Login(user), "/instances/"+id, cpu, "Written: latest", "Out: latest")
 		hasCharts(t, s.Operator(), "/operator/instances/"+id, cpu)
 		s.Login(s.Other).Get("/instances/" + id).Lacks("Last hour")
 		volume := "/volumes/" + s.Root.Query("ec2:DescribeVolumes").Field("volumeId")
 		hasCharts(t, s.Login(s.Root), volume, "Throughput. Read: latest")
-		s.Login(user).Get(volume).Is(http.StatusOK).Lacks("Throughput")
+		s.Login(user).Get(volume).Is(http.StatusOK).Lacks("Last hour")
 	})
 }
 

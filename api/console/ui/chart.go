@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -63,10 +62,15 @@ func (c Chart) Summary() string {
 	}
 	parts := []string{c.Title + "."}
 	for _, s := range c.Series {
-		s.Values = slices.DeleteFunc(slices.Clone(s.Values), math.IsNaN)
-		if n := len(s.Values); n > 0 {
-			parts = append(parts,
-				fmt.Sprintf("%s: latest %s, highest %s.", s.Label, format(s.Values[n-1]), format(slices.Max(s.Values))))
+		last, highest := -1, math.Inf(-1)
+		for i, v := range s.Values {
+			if !math.IsNaN(v) {
+				last, highest = i, max(highest, v)
+			}
+		}
+		if last >= 0 { // without its time, an old value would pass for the current one
+			parts = append(parts, fmt.Sprintf("%s: latest %s, highest %s, last measured %s UTC.", s.Label,
+				format(s.Values[last]), format(highest), c.Times[last].UTC().Format("2006-01-02 15:04")))
 		}
 	}
 	return strings.Join(parts, " ")
