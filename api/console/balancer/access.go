@@ -15,6 +15,8 @@ import (
 	"eucad/store/cloud"
 )
 
+const duplicateRule = "InvalidPermission.Duplicate"
+
 const authorize = "ec2:AuthorizeSecurityGroupIngress"
 
 // The choices of the field Clients. Without one, no rule is added.
@@ -134,7 +136,7 @@ func addRules(r *page.Request, done *undo, group, protocol, port string, sources
 				rule+member, source)
 			if _, err := r.Query(authorize, params); err == nil {
 				done.add("The rule for port "+port+" in "+group, "ec2:RevokeSecurityGroupIngress", params)
-			} else if cloud.FaultCode(err) != "InvalidPermission.Duplicate" {
+			} else if cloud.FaultCode(err) != duplicateRule {
 				return err
 			}
 		}

@@ -16,6 +16,13 @@ import (
 	"eucad/store/cloud"
 )
 
+// S3's codes for what is not set.
+const (
+	noBucket            = "NoSuchBucket"
+	noPolicy            = "NoSuchBucketPolicy"
+	noPublicAccessBlock = "NoSuchPublicAccessBlockConfiguration"
+)
+
 // Each setting has a form of its own, because each is one call with a permission of its own.
 
 func (b *bucket) settingsLink() ui.Value { return ui.Link("Settings of "+b.name, b.url+"/settings") }
@@ -36,7 +43,7 @@ func (b *bucket) policy() (string, error) {
 	var text strings.Builder
 	_, err := b.r.S3To(page.S3Request{Method: http.MethodGet, Bucket: b.name, Query: url.Values{"policy": {""}}},
 		func(int, http.Header) io.Writer { return &text })
-	if cloud.FaultCode(err) == "NoSuchBucketPolicy" {
+	if cloud.FaultCode(err) == noPolicy {
 		err = nil
 	}
 	return text.String(), err
@@ -51,7 +58,7 @@ var blocks = []ui.Option{{Value: "BlockPublicAcls", Label: "Refuse new public AC
 func (b *bucket) blocked() (on []ui.Option, _ error) {
 	var out struct{ BlockPublicAcls, IgnorePublicAcls, BlockPublicPolicy, RestrictPublicBuckets bool }
 	err := b.get("publicAccessBlock", url.Values{}, &out)
-	if cloud.FaultCode(err) == "NoSuchPublicAccessBlockConfiguration" {
+	if cloud.FaultCode(err) == noPublicAccessBlock {
 		err = nil
 	}
 	for i, set := range []bool{out.BlockPublicAcls, out.IgnorePublicAcls, out.BlockPublicPolicy,
@@ -66,7 +73,7 @@ func (b *bucket) blocked() (on []ui.Option, _ error) {
 func settings(r *page.Request) (*ui.Page, error) {
 	b := of(r)
 	state, err := b.versioning()
-	if cloud.FaultCode(err) == "NoSuchBucket" {
+	if cloud.FaultCode(err) == noBucket {
 		return nil, err
 	}
 	versioning := entity.Section("Versioning", ui.Paragraph(state), err,

@@ -33,7 +33,7 @@ func TestPages(t *testing.T) {
 	t.Parallel()
 	get := serve(fstest.MapFS{"README.md": {}, "docs/a.svg": {Data: []byte("<svg/>")},
 		"docs/examples/main.tf": {Data: []byte("a <b>")},
-		"docs/guide.md": {Data: []byte("# Use `it`\n\n<!-- not run here -->\n\n<script>alert(1)</script>\n\n" +
+		"docs/a_guide.md": {Data: []byte("# Use `it`\n\n<!-- not run here -->\n\n<script>alert(1)</script>\n\n" +
 			"## What's [new](../README.md), in `--x_y`?\n\n## Limits\n\n### Limits\n\n" +
 			"[the *source*](../main.go) [AWS](https://example.com/a)\n\n| N |\n| ---: |\n| 1 |\n\n" +
 			"1. Run:\n\n   ```sh real\n   cat <<END\n   ```\n\n   ```text output\n   done\n   ```\n")}})
@@ -42,7 +42,7 @@ func TestPages(t *testing.T) {
 		status     int
 		has, lacks []string
 	}{
-		{"/manual/docs/guide.md", http.StatusOK,
+		{"/manual/docs/a_guide.md", http.StatusOK,
 			[]string{"<h1>Use it</h1>", `id="whats-new-in---x_y"`, `id="limits"`, `id="limits-1"`, `href="../README.md"`,
 				"<p>the <em>source</em> <a", `href="https://example.com/a"`, `<td align="right">`,
 				`Copy</button></figcaption><pre tabindex="0"><code>cat &lt;&lt;END` + "\n<", "Output</small>"},
@@ -51,7 +51,7 @@ func TestPages(t *testing.T) {
 		{"/manual/docs/examples/main.tf", http.StatusOK, []string{"a &lt;b&gt;", `data-save="main.tf"`}, nil},
 		{"/manual/docs/a.svg", http.StatusOK, []string{"<svg/>"}, []string{"<html"}},
 		{"/manual/docs/b.svg", http.StatusNotFound, nil, nil},
-		{"/manual/docs/other.md", http.StatusNotFound, nil, nil},
+		{"/manual/docs/no_guide.md", http.StatusNotFound, nil, nil},
 		{"/manual/%2e%2e/README.md", http.StatusNotFound, nil, nil},
 		{"/manual", http.StatusSeeOther, nil, nil},
 	} {
