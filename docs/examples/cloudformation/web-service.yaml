@@ -170,17 +170,18 @@ Resources:
               done
             - Host: !Select [1, !Split [":", !Select [0, !GetAtt Endpoint.DnsEntries]]]
 
-  # It has no DesiredCapacity, which each update would set again.
+  # It has no DesiredCapacity, which each update would set again. The timeouts and the grace period allow for emulated
+  # guests on a busy machine. A server that fails its own test signals that at once.
   Servers:
     Type: AWS::AutoScaling::AutoScalingGroup
     DependsOn: Listener
     CreationPolicy:
-      ResourceSignal: {Count: 2, Timeout: PT5M}
+      ResourceSignal: {Count: 2, Timeout: PT15M}
     UpdatePolicy:
       AutoScalingRollingUpdate:
         MinInstancesInService: 2
         WaitOnResourceSignals: true
-        PauseTime: PT5M
+        PauseTime: PT15M
         SuspendProcesses: [AlarmNotification, AZRebalance, HealthCheck, ReplaceUnhealthy, ScheduledActions]
     Properties:
       MinSize: "2"
@@ -191,7 +192,7 @@ Resources:
       VPCZoneIdentifier: [!Ref FirstSubnet, !If [TwoZones, !Ref SecondSubnet, !Ref AWS::NoValue]]
       TargetGroupARNs: [!Ref Targets]
       HealthCheckType: ELB
-      HealthCheckGracePeriod: 180
+      HealthCheckGracePeriod: 600
       DefaultInstanceWarmup: 30
 
   Scaling:
