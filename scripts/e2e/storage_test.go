@@ -40,7 +40,7 @@ echo "$id $group"`)
 	id, group, _ := strings.Cut(got[strings.LastIndex(got, "\n")+1:], " ")
 	key := filepath.Join(l.dir, "mine.pem")
 	g := h.guest(id, key)
-	if strings.Count(got, "\n"+id) < 2 { // the last line is ours
+	if strings.Count("\n"+got, "\n"+id) < 2 { // the last line is ours
 		t.Errorf("the guest did not print its instance ID:\n%s", got)
 	}
 	if want := "/old/file:one\n/data/file:two\n"; !strings.Contains(got, want) {
