@@ -14,7 +14,7 @@ func TestChangeSetOfWebService(t *testing.T) {
 		s.Must(err)
 		// Simulated guests send no signals.
 		template := strings.NewReplacer("WaitOnResourceSignals: true", "MaxBatchSize: 1",
-			"    CreationPolicy:\n      ResourceSignal: {Count: 2, Timeout: PT5M}\n", "").Replace(string(example))
+			"    CreationPolicy:\n      ResourceSignal: {Count: 2, Timeout: PT15M}\n", "").Replace(string(example))
 		image := s.Equip()
 		form := s.draft("web", template).Has("Choose…", "("+image+")").Fill("Image", image)
 		p := form.Press("Create")
