@@ -12,7 +12,7 @@ import (
 func TestReadmePictures(t *testing.T) {
 	dir := os.Getenv("EUCAD_README_PICTURES")
 	if dir == "" {
-		t.Skip("only scripts/screenshots makes the README's pictures")
+		t.Skip("only scripts/screenshots makes the pictures of the README and the manual")
 	}
 	s := newSite(t)
 	s.Must(os.MkdirAll(dir, 0o755))
@@ -33,4 +33,13 @@ func TestReadmePictures(t *testing.T) {
 	s.login("")
 	s.Open("/operator")
 	save("operator.png", dark)
+
+	s.login(s.Root.Account)
+	s.Open("/web-services/create")
+	s.Fill("Name", "shop")
+	s.Follow("Create")
+	s.Repeat(`document.querySelector("main > .heading .badge")?.textContent === "serving"`, func() {})
+	save("web-service.png", desktop)
+	s.Open(Eval[string](s.Browser, `document.querySelector("main dd a[href^='/load-balancers']").getAttribute("href")`))
+	save("balancer.png", desktop)
 }
