@@ -148,11 +148,12 @@ var borrowed = map[string][]string{
 	// AWS's service-linked role looks these up, so the caller needs no permission in EC2.
 	"api/elb": {"ec2.DefaultVpc", "ec2.GroupName", "ec2.Instances", "ec2.SubnetsOfVpc"},
 
-	"api/console/balancer":   {"elb"},                                        // the types of its Sources; it has no transaction
-	"api/console/scaling":    {"elb"},                                        // the same types
-	"api/console/webservice": {"elb"},                                        // the same types
-	"api/console/quota":      {"elb.Module", "acm.Module", "route53.Module"}, // their quotas' labels
-	"api/console/operator":   {"ec2"},                                        // the types in the admin API's answers; it has no transaction
+	// Pages have no transaction. They use the types of their Sources and of the admin API's answers, and quotas' labels.
+	"api/console/balancer":   {"elb"},
+	"api/console/scaling":    {"elb"},
+	"api/console/webservice": {"elb"},
+	"api/console/operator":   {"ec2"},
+	"api/console/quota":      {"elb.Module", "acm.Module", "route53.Module"},
 
 	// Its permissions are on instances. It explains from their networks why an agent cannot connect.
 	"api/ssm/managed": {"ec2", "outbox", "store.Tags", "store.AccessKeys"},
