@@ -86,7 +86,7 @@ func (h *Health) readBalancers(source string, report elb.Report) error {
 			return err
 		}
 		if !h.r.May("elasticloadbalancing:DescribeListeners") {
-			return cloud.Faultf(cloud.AccessDenied, "You need the permission elasticloadbalancing:DescribeListeners.")
+			return cloud.Faultf(cloud.Unauthorized, "You need the permission elasticloadbalancing:DescribeListeners.")
 		}
 		name = groups[n].LoadBalancerArns[0] // a target group has at most one
 		if report, err = h.Balancers.Examine(h.r.Context(), name); err != nil {

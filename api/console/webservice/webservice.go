@@ -20,6 +20,9 @@ import (
 	"eucad/store/cloud"
 )
 
+// missingStack is CloudFormation's general code, because a missing stack has none of its own.
+const missingStack = "ValidationError"
+
 // Register adds the pages.
 func Register(o page.Router, s scaling.Sources) {
 	p := pages{s}
@@ -59,7 +62,7 @@ func fromURL(r *page.Request) (*service, error) {
 	out, err := page.Call[wire.DescribeStacksOutput](r, "cloudformation:DescribeStacks",
 		page.Params("StackName", r.Value("name")))
 	switch found := query.Val(out).Stacks; {
-	case r.Value("name") == "", cloud.FaultCode(err) == "ValidationError": // a missing stack has no code of its own
+	case r.Value("name") == "", cloud.FaultCode(err) == missingStack:
 		return nil, page.ErrNotFound
 	case len(found) == 0 || !isService(found[0]):
 		return nil, cmp.Or(err, page.ErrNotFound)
