@@ -37,7 +37,7 @@ func newRenderer() html.Renderer {
 // render returns the page for a Markdown file. Its first heading becomes the title.
 func render(files fs.FS, name string, source []byte) (*ui.Page, error) {
 	p := &ui.Page{Title: path.Base(name), Styles: styles}
-	document := parser.New(parser.WithExtensions(extension.TableParser)).Parse(source)
+	document := parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(source)
 	seen := anchors{}
 	for _, n := range descendants(document) {
 		switch n := n.(type) {
