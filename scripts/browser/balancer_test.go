@@ -32,3 +32,13 @@ func (s *site) fillBalancers(vpc, instance string) {
 		"Instances.1.InstanceId", instance).OK()
 	s.await(c, ">unhealthy<", "elbv2:DescribeTargetHealth", "TargetGroupArn", group)
 }
+
+// createService creates a web service with its form, and stays on its page.
+func (s *site) createService(name, userData string) {
+	s.t.Helper()
+	s.Open("/web-services/create")
+	s.Fill("Name", name)
+	s.Fill("User data", userData)
+	s.Follow("Create")
+	s.Until(`document.querySelector("main > .heading .badge")?.textContent === "serving"`)
+}

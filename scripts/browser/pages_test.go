@@ -27,6 +27,9 @@ func TestEveryPage(t *testing.T) {
 	s.crawl(seen, "/login", "/login", "/login/link")
 	s.login(s.Root.Account)
 	s.crawl(seen, "/", "/", "/instances", "/search", "/search?q=hostile")
+	// With this in place earlier, the crawl would visit its parts instead of the hostile ones.
+	s.createService("site", consoletest.Hostile)
+	s.crawl(seen, "/web-services/", s.Path())
 	s.login("")
 	s.Inspect("empty")
 	s.crawl(seen, "/operator", "/operator")
@@ -40,7 +43,7 @@ func TestEveryPage(t *testing.T) {
 		"hosted-zones-_-records-edit+name+set+type", "health-checks-_-edit",
 		"secrets-policy+name", "operator-instances-_-migrate", "operator-instances-_-output",
 		"instances-_-role", "instances-_-rollback", "instances-launch+like", "buckets-_-empty",
-		"stacks-update+name", "stacks-execute+name", "stacks-drift+name"} {
+		"stacks-update+name", "stacks-execute+name", "stacks-drift+name", "web-services-release+name"} {
 		if !seen[want] {
 			t.Errorf("the crawl has missed %s; it has seen %v", want, slices.Sorted(maps.Keys(seen)))
 		}
@@ -161,7 +164,7 @@ func (s *site) fill() {
 	s.Must(err)
 	c.JSON("secretsmanager:CreateSecret", string(secret)).OK()
 	c.REST("dlm", http.MethodPost, "/policies", `{"Description": "Nightly", "State": "DISABLED", "Tags": {"team": "blue"},
-		"ExecutionRoleArn": "arn:aws:iam::`+c.Account+`:role/lifecycle", "PolicyDetails": {"ResourceTypes": ["VOLUME"],
+		"ExecutionRoleArn": "arn:aws:iam::`+c.Account+`:role/Web", "PolicyDetails": {"ResourceTypes": ["VOLUME"],
 		"TargetTags": [{"Key": "backup", "Value": "<hostile>"}],
 		"Schedules": [{"CreateRule": {"Interval": 24}, "RetainRule": {"Count": 7}}]}}`).OK()
 	c.REST("rbin", http.MethodPost, "/rules", `{"Description": "<hostile>", "ResourceType": "EC2_IMAGE",

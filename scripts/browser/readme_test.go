@@ -35,10 +35,7 @@ func TestReadmePictures(t *testing.T) {
 	save("operator.png", dark)
 
 	s.login(s.Root.Account)
-	s.Open("/web-services/create")
-	s.Fill("Name", "shop")
-	s.Follow("Create")
-	s.Repeat(`document.querySelector("main > .heading .badge")?.textContent === "serving"`, func() {})
+	s.createService("shop", "#!/bin/sh")
 	save("web-service.png", desktop)
 	s.Open(Eval[string](s.Browser, `document.querySelector("main dd a[href^='/load-balancers']").getAttribute("href")`))
 	save("balancer.png", desktop)
