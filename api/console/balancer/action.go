@@ -63,9 +63,12 @@ func actionFields(r *page.Request, member, balancerARN, protocol string, current
 	case "fixed-response":
 		member += "FixedResponseConfig."
 		c := cmp.Or(a.FixedResponseConfig, &wire.FixedResponseActionConfig{StatusCode: new("503")})
-		return []ui.Field{kind, with(number(member+"StatusCode", "Status", 0), c.StatusCode),
+		status := with(number(member+"StatusCode", "Status", 0), c.StatusCode)
+		status.Causes = []string{"StatusCode"}
+		return []ui.Field{kind, status,
 			with(choice(member+"ContentType", "Content type", "text/plain", "text/html", "application/json"), c.ContentType),
-			{Name: member + "MessageBody", Label: "Body", Type: ui.TextArea, Value: query.Val(c.MessageBody)}}
+			{Name: member + "MessageBody", Label: "Body", Type: ui.TextArea, Value: query.Val(c.MessageBody),
+				Causes: []string{"MessageBody"}}}
 	}
 	group := ui.Field{Name: member + "TargetGroupArn", Label: "Target group", Required: true,
 		Value: query.Val(a.TargetGroupArn), Causes: []string{"target group"},

@@ -40,13 +40,14 @@ func groupCheckFields(g *wire.TargetGroup, protocol string) []ui.Field {
 		{Name: "HealthCheckProtocol", Label: "Protocol", Type: ui.Select, Value: protocol,
 			Options: ui.Options("HTTP", "HTTPS")},
 		{Name: "HealthCheckPort", Label: "Port", Required: true, Value: *g.HealthCheckPort,
-			Help: "A number, or traffic-port for each target's own."},
+			Help: "A number, or traffic-port for each target's own.", Causes: []string{"health check port"}},
 	}
 	if !isHTTP(*g.Protocol) {
 		fields[0].Options = ui.Options("TCP", "HTTP", "HTTPS")
 	}
 	if matcher := query.Val(g.Matcher); isHTTP(protocol) {
-		codes := ui.Field{Name: "Matcher.HttpCode", Label: "Success codes", Value: query.Val(matcher.HttpCode)}
+		codes := ui.Field{Name: "Matcher.HttpCode", Label: "Success codes", Value: query.Val(matcher.HttpCode),
+			Causes: []string{"matcher '"}}
 		if matcher.GrpcCode != nil {
 			codes.Name, codes.Value = "Matcher.GrpcCode", *matcher.GrpcCode
 		}

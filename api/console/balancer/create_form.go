@@ -12,7 +12,8 @@ import (
 	"eucad/net/balancer"
 )
 
-var nameField = ui.Field{Name: "Name", Label: "Name", Required: true, Help: "Up to 32 letters, digits and hyphens."}
+var nameField = ui.Field{Name: "Name", Label: "Name", Required: true, Help: "Up to 32 letters, digits and hyphens.",
+	Causes: []string{"security group name"}} // the group for clients is named after it
 
 func createForm(r *page.Request) (*ui.Page, error) {
 	kind := ui.Field{Name: "Type", Label: "Type", Type: ui.Radios, Value: "application", Options: []ui.Option{

@@ -3,6 +3,7 @@ package integration
 import (
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 
 	"eucad/api/console/consoletest"
@@ -17,15 +18,21 @@ func TestApplicationLoadBalancer(t *testing.T) {
 		Check("IP addresses", true).Press("Create").
 		Click("Register targets").Fill("IP addresses", "192.0.2.1").Press("Register").Refused("IP addresses", "private").
 		Fill("IP addresses", "172.31.0.99").Fill("Port", "81").Press("Register").Has("172.31.0.99 81 unused").
-		Click("Edit health check").Fill("Path", "/ready").Press("Save").Has("Path /ready")
+		Click("Edit health check").Fill("Port", "0").Press("Save").Refused("Port", "").Fill("Port", "81").
+		Fill("Success codes", "9").Press("Save").Refused("Success codes", "").Fill("Success codes", "200").
+		Fill("Unhealthy threshold", "-7").Press("Save").Refused("Unhealthy threshold", "").Fill("Unhealthy threshold", "2").
+		Fill("Path", "/ready").Press("Save").Has("Path /ready")
 	lb := b.Get("/load-balancers").Click("Create load balancer").Fill("Name", "no good").Press("Create").
-		Refused("Name", "").Fill("Name", "shop").Fill("Protocol", "No listener yet").Changed().Press("Create").
+		Refused("Name", "").Fill("Name", "<b>").Press("Create").Refused("Name", "").
+		Fill("Name", "shop").Fill("Protocol", "No listener yet").Changed().Press("Create").
 		Has("shop not serving", "It has no listener.").Click("Add listener").Fill("Target group", "app").Press("Add").
 		Has("Listener HTTP:80", "Target group app 0 of 1 healthy", "172.31.0.99 port 81").
 		Click("Add tag").Fill("Key", "team").Fill("Value", "blue").Press("Save").Has("team blue")
 	listener := lb.Click("HTTP:80").Click("Add rule").Press("Add").Refused("Hosts", "at least one").
 		Fill("Action", "fixed-response").Changed().Fill("Paths", "/a /b*").Fill("Query parameters", "v=2 old").
-		Fill("Header and its values", "X-Team: red").Fill("Body", consoletest.Hostile).Press("Add").
+		Fill("Header and its values", "X-Team: red").Fill("Body", strings.Repeat("x", 2000)).Press("Add").
+		Refused("Body", "").Fill("Body", consoletest.Hostile).Fill("Status", "7").Press("Add").Refused("Status", "").
+		Fill("Status", "503").Press("Add").
 		Has("Path is /a or /b*", "Query has v=2 or old", "Header X-Team is red", "Respond with 503", consoletest.Hostile)
 	b.Get(lb.URL).Has("Rule 10 goes to Path is /a or /b*", "goes to Respond with 503")
 	b.Crawl("/load-balancers")

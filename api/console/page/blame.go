@@ -51,7 +51,12 @@ func blame(f *ui.Form, err error) {
 		func(f ui.Field) bool { return f.Name == named.name },
 		func(f ui.Field) bool { return slices.ContainsFunc(f.Causes, mentions) },
 		func(f ui.Field) bool { return len(f.Value) > 3 && mentions(f.Value) },
-		func(f ui.Field) bool { return mentions(f.Name) },
+		func(field ui.Field) bool { // a name can be a part of another, as HealthyThreshold is of UnhealthyThreshold
+			return mentions(field.Name) && !slices.ContainsFunc(f.Fields, func(other ui.Field) bool {
+				return other.Type != ui.Hidden && len(other.Name) > len(field.Name) && mentions(other.Name) &&
+					strings.Contains(strings.ToLower(other.Name), strings.ToLower(field.Name))
+			})
+		},
 	}
 	if ui.Denied(err) || cloud.FaultCode(err) == "" { // no other input would help
 		rules = nil
