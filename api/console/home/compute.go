@@ -81,12 +81,12 @@ func groups(r *page.Request) (found findings, _ error) {
 		if cause == "" {
 			continue
 		}
-		// The failure no longer matters if the group has all that it wants.
+		// The failure no longer matters if the group has all that it wants, and no rollout needs more.
 		named, err := describeGroups(r, page.Params("AutoScalingGroupNames.member.1", *g.AutoScalingGroupName))
 		if err != nil {
 			return found, err
 		}
-		if len(named) == 1 && inService(&named[0]) < *g.DesiredCapacity {
+		if len(named) == 1 && (inService(&named[0]) < *g.DesiredCapacity || scaling.Occupied(r, &g) != nil) {
 			found.add(scaling.Link(*g.AutoScalingGroupName), ui.Badge("cannot launch", ui.Bad), cause)
 		}
 	}

@@ -33,17 +33,7 @@ func TestWebService(t *testing.T) {
 		b.Get(home).Has("shop serving", "Version 2 Successful", "healthy 2").Lacks("healthy 1")
 
 		// An update of the stack does not undo the release.
-		update := []string{"StackName", "shop", "UsePreviousTemplate", "true"}
-		for n, key := range strings.Fields("MaxSize ImageId InstanceType Port HealthCheckPath MinSize TargetValue VpcId " +
-			"SubnetId Scheme Clients GracePeriod") {
-			item := fmt.Sprintf("Parameters.member.%d.", n+1)
-			if update = append(update, item+"ParameterKey", key); n == 0 {
-				update = append(update, item+"ParameterValue", "5")
-			} else {
-				update = append(update, item+"UsePreviousValue", "true")
-			}
-		}
-		s.Root.Query("cloudformation:UpdateStack", update...).OK()
+		s.Root.Query("cloudformation:UpdateStack", serviceUpdate("MaxSize", "5")...).OK()
 		time.Sleep(time.Minute)
 		b.Get(home).Has("UPDATE_COMPLETE").Click("Change capacity").Press("Save").Has("Maximum 5", "Version 2 Zones")
 		s.Login(s.Root.AddUser("narrow", servicetest.Policy(
@@ -79,4 +69,19 @@ func TestWebService(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		b.Get(home).Has("creation failed", "Servers: ", "Its resources have been deleted again")
 	})
+}
+
+// serviceUpdate returns the parameters of an update of the stack shop that changes one of its own parameters.
+func serviceUpdate(changed, value string) []string {
+	update := []string{"StackName", "shop", "UsePreviousTemplate", "true"}
+	for n, key := range strings.Fields("MaxSize ImageId InstanceType Port HealthCheckPath MinSize TargetValue VpcId " +
+		"SubnetId Scheme Clients GracePeriod") {
+		item := fmt.Sprintf("Parameters.member.%d.", n+1)
+		if update = append(update, item+"ParameterKey", key); key == changed {
+			update = append(update, item+"ParameterValue", value)
+		} else {
+			update = append(update, item+"UsePreviousValue", "true")
+		}
+	}
+	return update
 }

@@ -9,8 +9,10 @@ import (
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/textfield"
+	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/store/cloud"
 )
 
 type (
@@ -91,6 +93,9 @@ func (e *Editor) apply() error {
 		d.HibernationOptions = &wire.LaunchTemplateHibernationOptionsRequest{Configured: new(on != "")}
 	}
 	if name, ok := e.changed("Name"); ok {
+		if err := action.CheckTag(cloud.Tag{Key: "Name", Value: name}); err != nil { // EC2 checks it only at a launch
+			return page.InField("Name", err)
+		}
 		e.setName(name)
 	}
 	if err := e.applyNetwork(); err != nil {

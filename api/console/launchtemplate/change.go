@@ -77,13 +77,17 @@ func deleteVersionForm(r *page.Request) (*ui.Page, error) {
 
 func deleteVersion(r *page.Request) (page.Outcome, error) {
 	id, version := r.PathValue("id"), r.Value("version")
+	return page.Done(ui.Resource(id).URL, "Deleted version %s.", version), removeVersion(r, id, version)
+}
+
+func removeVersion(r *page.Request, id, version string) error {
 	out, err := page.Call[wire.DeleteLaunchTemplateVersionsOutput](r, "ec2:DeleteLaunchTemplateVersions",
 		page.Params("LaunchTemplateId", id, "LaunchTemplateVersion.1", version))
 	if err == nil && len(out.UnsuccessfullyDeletedLaunchTemplateVersions) > 0 {
 		err = cloud.Faultf("InvalidParameterValue", "%s",
 			*out.UnsuccessfullyDeletedLaunchTemplateVersions[0].ResponseError.Message)
 	}
-	return page.Done(ui.Resource(id).URL, "Deleted version %s.", version), err
+	return err
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {

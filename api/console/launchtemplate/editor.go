@@ -144,3 +144,8 @@ func (e *Editor) Save() (string, error) {
 	}
 	return number(out.LaunchTemplateVersion.VersionNumber), nil
 }
+
+// Discard deletes a version that Save has added.
+func (e *Editor) Discard(version string) error {
+	return removeVersion(e.r, *e.source.LaunchTemplateId, version)
+}

@@ -168,7 +168,8 @@ func (h *Health) explain(failing []wire.Instance, replaced bool) {
 	}
 	grace := time.Duration(query.Val(h.g.HealthCheckGracePeriod)) * time.Second
 	booting := func(i wire.Instance) bool {
-		return !replaced && *i.HealthStatus == "Healthy" && h.r.Now().Before(launched[*i.InstanceId].Add(grace))
+		return !slices.ContainsFunc(h.targets[*i.InstanceId], func(t target) bool { return t.state == unregistered }) &&
+			!replaced && *i.HealthStatus == "Healthy" && h.r.Now().Before(launched[*i.InstanceId].Add(grace))
 	}
 	for _, i := range failing {
 		list := &h.problems

@@ -78,7 +78,8 @@ func Occupied(r *page.Request, g *wire.AutoScalingGroup) ui.Component {
 		return nil
 	}
 	return ui.Notice{Tone: ui.Warning, Title: "A rollout is in progress", Actions: stopActions(r, g, f),
-		Text: "Wait for it to end, or roll it back. If you cancel it, the instances that it has launched stay."}
+		Text: "Wait for it to end, or roll it back. " +
+			"If you cancel it, the instances that it has replaced are not restored."}
 }
 
 func refreshForm(r *page.Request, g *group) (*ui.Page, error) {
@@ -119,17 +120,28 @@ func refresh(r *page.Request) (page.Outcome, error) {
 }
 
 // RollOut starts to replace a group's instances by those of a version of its template, without a loss of capacity.
+// It succeeds if that version is already being rolled out, as after a double click.
 func RollOut(r *page.Request, g *wire.AutoScalingGroup, version string) error {
 	id, _ := TemplateOf(g)
-	return r.Do(startRefresh, slices.Concat(templateParams(g, "DesiredConfiguration.", id, version), []string{
+	err := r.Do(startRefresh, slices.Concat(templateParams(g, "DesiredConfiguration.", id, version), []string{
 		"AutoScalingGroupName", *g.AutoScalingGroupName, "Preferences.AutoRollback", strconv.FormatBool(numbered(g)),
 		"Preferences.MinHealthyPercentage", strconv.Itoa(minHealthy),
 		"Preferences.MaxHealthyPercentage", strconv.Itoa(maxHealthy)})...)
+	if err == nil {
+		return nil
+	}
+	if f, _ := latestRefresh(r, g); active(f) && f.RollbackDetails == nil {
+		desired := query.Val(f.DesiredConfiguration)
+		if query.Val(query.Val(mainTemplate(desired.LaunchTemplate, desired.MixedInstancesPolicy)).Version) == version {
+			return nil
+		}
+	}
+	return err
 }
 
 func cancelRefresh(r *page.Request) (page.Outcome, error) {
 	_, err := r.Query("autoscaling:CancelInstanceRefresh", named(r))
-	return page.Done(r.Back(), "Cancelling the rollout. The instances that it has launched stay."), err
+	return page.Done(r.Back(), "Cancelling the rollout. The instances that it has replaced are not restored."), err
 }
 
 func rollBack(r *page.Request) (page.Outcome, error) {

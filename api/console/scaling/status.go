@@ -72,12 +72,33 @@ func (h *Health) Notices() (all []ui.Component) {
 	if f := h.refresh; f != nil && (*f.Status == "Failed" || *f.Status == "RollbackFailed") {
 		all = append(all, ui.Notice{Tone: ui.Bad, Title: "The latest rollout has failed", Text: query.Val(f.StatusReason)})
 	}
+	if n := h.outdated(); n > 0 {
+		_, version := TemplateOf(h.g)
+		all = append(all, ui.Notice{Tone: ui.Warning, Title: "New instances will differ from the running ones",
+			Text: ui.Textf("The group launches version %s of its template, but %d of its instances run another version.",
+				version, n).Text, Actions: []ui.Action{RollOutAction(h.r, *h.g.AutoScalingGroupName, version)}})
+	}
 	if h.unknown != nil {
 		n := ui.Failed(h.unknown)
 		n.Title = "The group's health is not fully known"
 		all = append(all, n)
 	}
 	return all
+}
+
+// outdated counts the members in service whose version is not the one that the group launches, outside a rollout.
+func (h *Health) outdated() (n int) {
+	if active(h.refresh) || !numbered(h.g) {
+		return 0
+	}
+	id, version := TemplateOf(h.g)
+	for _, i := range h.g.Instances {
+		if t := i.LaunchTemplate; t != nil && *i.LifecycleState == "InService" && *t.LaunchTemplateId == id &&
+			*t.Version != version {
+			n++
+		}
+	}
+	return n
 }
 
 // Instances lists the members. A page can have no other paged list.

@@ -20,6 +20,9 @@ type target struct {
 	causes []ui.Value // why its checks fail
 }
 
+// unregistered is the state of a member that a source lacks. The group registers a member only once, at its launch.
+const unregistered lb.State = "not registered"
+
 // mayReadTargets asks the API once for each kind of source, because a list of groups can have many.
 func (c *Checker) mayReadTargets(source string) error {
 	action, parameter := "elbv2:DescribeTargetHealth", "TargetGroupArn"
@@ -67,12 +70,21 @@ func (h *Health) readTargets(source string) error {
 	}
 	balancerErr := h.readBalancers(source, report)
 	diagnoses, err := h.Balancers.Diagnose(h.r.Context(), arn)
+	if err != nil || report.Verdict == elb.Idle {
+		return cmp.Or(err, balancerErr)
+	}
+	registered := map[string]bool{}
 	for _, d := range diagnoses {
-		if report.Verdict != elb.Idle {
-			h.targets[d.InstanceID] = append(h.targets[d.InstanceID], target{source, d.State, h.causes(d)})
+		registered[d.InstanceID] = true
+		h.targets[d.InstanceID] = append(h.targets[d.InstanceID], target{source, d.State, h.causes(d)})
+	}
+	for _, i := range h.g.Instances {
+		if id := *i.InstanceId; *i.LifecycleState == "InService" && !registered[id] {
+			cause := ui.Link("It is not registered in "+link.Text+", so it gets no requests.", link.URL)
+			h.targets[id] = append(h.targets[id], target{source, unregistered, []ui.Value{cause}})
 		}
 	}
-	return cmp.Or(err, balancerErr)
+	return balancerErr
 }
 
 // readBalancers reports what keeps clients from the load balancer of a source. A Classic Load Balancer's own report

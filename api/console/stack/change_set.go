@@ -196,7 +196,8 @@ func changeSetDetail(r *page.Request) (*ui.Page, error) {
 			physical(r, c.ResourceType, c.PhysicalResourceId), properties)
 	}
 	groups := findRollouts(r, changes)
-	p.Body = []ui.Component{losses(changes), groups.notice(), totals(changes, groups), ui.Box(t.Label, t)}
+	p.Body = []ui.Component{losses(changes), groups.reversions(), groups.notice(), totals(changes, groups),
+		ui.Box(t.Label, t)}
 	if diffs != nil {
 		p.Body = append(p.Body, ui.Box("Changed lines", diffs...))
 	}
@@ -211,13 +212,13 @@ func executeForm(r *page.Request) (*ui.Page, error) {
 	}
 	warning, groups := losses(changes), findRollouts(r, changes)
 	f := &ui.Form{Submit: "Execute", Permission: prefix + "ExecuteChangeSet",
-		Danger: warning != nil || slices.ContainsFunc(groups, rollout.terminates)}
+		Danger: warning != nil || groups.reversions() != nil || slices.ContainsFunc(groups, rollout.terminates)}
 	if set.OnStackFailure == nil { // the API refuses both together
 		f.Fields = []ui.Field{keepOnFailure}
 	}
 	return &ui.Page{Title: "Execute the change set?", Parent: changeSetLink(*set.ChangeSetId), Form: f,
 		Intro: "This changes the stack " + query.Val(set.StackName) + ", and deletes its other change sets.",
-		Body:  []ui.Component{warning, groups.notice(), totals(changes, groups)}}, nil
+		Body:  []ui.Component{warning, groups.reversions(), groups.notice(), totals(changes, groups)}}, nil
 }
 
 func execute(r *page.Request) (page.Outcome, error) {

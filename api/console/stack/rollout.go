@@ -21,6 +21,7 @@ type rollout struct {
 	policy    resource.Values // the group's AutoScalingRollingUpdate, or nil
 	certain   bool            // all instances are out of date, and not just perhaps some
 	instances int             // in the group now, or -1 if that is not known
+	foreign   string          // the version of its template that the group launches, if the stack has not chosen it
 }
 
 type rollouts []rollout
@@ -37,7 +38,7 @@ func findRollouts(r *page.Request, changes []change) (all rollouts) {
 		}
 		if affected {
 			after := resource.AsValues(parse(c.AfterContext))
-			all = append(all, rollout{c, after.Map("UpdatePolicy.AutoScalingRollingUpdate"), certain, -1})
+			all = append(all, rollout{c, after.Map("UpdatePolicy.AutoScalingRollingUpdate"), certain, -1, ""})
 			names = append(names, query.Val(c.PhysicalResourceId))
 		}
 	}
@@ -51,6 +52,10 @@ func findRollouts(r *page.Request, changes []change) (all rollouts) {
 	for _, g := range query.Val(out).AutoScalingGroups {
 		if i := slices.Index(names, *g.AutoScalingGroupName); i >= 0 {
 			all[i].instances = len(g.Instances)
+			known := resource.AsValues(parse(all[i].BeforeContext)).String("Properties.LaunchTemplate.Version")
+			if actual := query.Val(query.Val(g.LaunchTemplate).Version); known != "" && actual != known {
+				all[i].foreign = actual
+			}
 		}
 	}
 	return all
@@ -125,6 +130,21 @@ func (all rollouts) notice() ui.Component {
 		if n.Items = append(n.Items, ui.Text(o.String())); o.terminates() {
 			n.Tone, n.Title = ui.Warning, "This terminates instances of Auto Scaling groups:"
 		}
+	}
+	return n
+}
+
+// reversions warns of groups that lose a version which the stack does not know. It is nil if there are none.
+func (all rollouts) reversions() ui.Component {
+	n := ui.Notice{Tone: ui.Bad, Title: "This undoes changes that were made outside the stack:"}
+	for _, o := range all {
+		if o.foreign != "" && o.kind() != removal {
+			n.Items = append(n.Items, ui.Textf("%s now launches version %s of its template. After the update, it launches "+
+				"the settings in the stack's template instead, including their user data.", o.name, o.foreign))
+		}
+	}
+	if n.Items == nil {
+		return nil
 	}
 	return n
 }

@@ -81,7 +81,11 @@ func check(r *page.Request) error {
 		return n
 	}
 	clients, _ := netip.ParsePrefix(r.Value("Clients"))
+	// The resources' names begin with the stack's, and EC2 and Elastic Load Balancing reserve these two prefixes.
+	prefix, _, _ := strings.Cut(strings.ToLower(r.Value("StackName")), "-")
 	switch {
+	case prefix == "", prefix == "sg", prefix == "internal":
+		return page.Invalid("StackName", "Enter a name that starts with a letter, but not with the word sg or internal.")
 	case len(r.Text("UserData")) > action.MaxUserData:
 		return page.Invalid("UserData", "User data is limited to %d bytes.", action.MaxUserData)
 	case number("Port") < 1 || number("Port") > 65535:

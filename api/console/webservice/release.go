@@ -2,6 +2,7 @@ package webservice
 
 import (
 	"cmp"
+	"net/http"
 	"strconv"
 
 	autoscaling "eucad/api/autoscaling/wire"
@@ -54,15 +55,16 @@ func releaseForm(r *page.Request) (*ui.Page, error) {
 	}
 	p := &ui.Page{Title: "Release a new version", Parent: lookup.ServiceLink(*d.StackId)}
 	if notice := scaling.Occupied(r, d.group); notice != nil {
-		p.Body = []ui.Component{notice}
-		return p, nil
+		if p.Body = []ui.Component{notice}; r.Method != http.MethodPost { // a refused form keeps its input
+			return p, nil
+		}
 	}
 	p.Intro = "This saves a new version of the launch template, and replaces the instances step by step. " +
 		"An old instance serves until its successor passes the health checks."
 	if d.from != d.running {
-		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning,
+		p.Body = append(p.Body, ui.Notice{Tone: ui.Warning,
 			Text:    "The form starts from version " + d.from + ", but the service uses version " + d.running + ".",
-			Actions: []ui.Action{releaseAction(r, d.service, "Start from version "+d.running, d.running)}}}
+			Actions: []ui.Action{releaseAction(r, d.service, "Start from version "+d.running, d.running)}})
 	}
 	fields, err := d.Fields()
 	p.Form = &ui.Form{Submit: "Release", Permission: "ec2:CreateLaunchTemplateVersion", Dynamic: true,
@@ -81,6 +83,10 @@ func release(r *page.Request) (page.Outcome, error) {
 	}
 	next := lookup.ServiceLink(*d.StackId).URL
 	if err := scaling.RollOut(r, d.group, version); err != nil {
+		// The next form would start from the refused version. After a repeated form, the group may already use it.
+		if version != d.running && d.Discard(version) == nil {
+			return page.Outcome{}, err
+		}
 		return page.Partly(next, "Saved version "+version+", but could not roll it out.", err), nil
 	}
 	return page.Done(next, "Saved version %s, and started its rollout.", version), nil

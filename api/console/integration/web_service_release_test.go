@@ -1,0 +1,85 @@
+package integration
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"eucad/api/console/consoletest"
+)
+
+// runningService returns a browser, and the URL of a web service that serves.
+func runningService(t *testing.T) (*consoletest.Site, *consoletest.Browser, string) {
+	s := consoletest.New(t)
+	s.Equip()
+	b := s.Login(s.Root)
+	home := b.Get("/web-services/create").Fill("Name", "sg").Press("Create").Refused("Name", "the word sg").
+		Fill("Name", "shop").Press("Create").URL
+	time.Sleep(5 * time.Minute)
+	return s, b, home
+}
+
+func TestServiceWithoutTargetsIsNotGreen(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, b, home := runningService(t)
+		group := s.Root.Query("elbv2:DescribeTargetGroups").Field("TargetGroupArn")
+		for _, id := range regexp.MustCompile(`i-[0-9a-f]{17}`).FindAllString(
+			s.Root.Query("elbv2:DescribeTargetHealth", "TargetGroupArn", group).Body, -1) {
+			s.Root.Query("elbv2:DeregisterTargets", "TargetGroupArn", group, "Targets.1.Id", id).OK()
+		}
+		time.Sleep(time.Minute)
+		b.Get(home).Has("shop not serving", "It is not registered in shop-Targets")
+		b.Get("/web-services").Has("shop not serving")
+	})
+}
+
+func TestRefusedReleaseLeavesNoVersion(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, b, home := runningService(t)
+		first, second := b.Get(home).Click("Release new version"), b.Get(home).Click("Release new version")
+		first = first.Fill("Name of the instances", strings.Repeat("x", 300)).Press("Release").
+			Refused("Name of the instances", "256").Fill("Name of the instances", "shop").Fill("User data", "two")
+		first.Press("Release").Has("Saved version 2, and started")
+		first.Press("Release").Has("Saved version 2, and started") // a double click
+		second.Fill("User data", "from another tab").Press("Release").Has("A rollout is in progress", "from another tab")
+		s.Root.Query("ec2:DescribeLaunchTemplateVersions", "LaunchTemplateVersion.1", "$Latest").OK("<versionNumber>2<")
+		b.Crawl("/launch-templates")
+	})
+}
+
+func TestStackUpdateWarnsOfLosingARelease(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, b, home := runningService(t)
+		const warning = "Servers now launches version 2 of its template"
+		preview := func(name string) *consoletest.Page {
+			params := append(serviceUpdate("InstanceType", "t2.small"), "ChangeSetName", name)
+			id := s.Root.Query("cloudformation:CreateChangeSet", params...).OK().Field("Id")
+			time.Sleep(time.Minute)
+			return b.Get("/stacks/change-set?name=" + id)
+		}
+		preview("before").Has("InstanceType").Lacks("outside the stack")
+		b.Get(home).Click("Release new version").Fill("User data", "two").Press("Release")
+		time.Sleep(10 * time.Minute)
+		b.Get(home).Lacks("will differ")
+		preview("after").Has(warning).Click("Execute").Has(warning).Press("Execute")
+		time.Sleep(time.Minute)
+		b.Get(home).Has("launches version 3 of its template, but 2 of its instances run another version")
+	})
+}
+
+func TestHomeShowsBlockedRollout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, b, home := runningService(t)
+		s.Root.Query("autoscaling:SuspendProcesses", "ScalingProcesses.member.1", "Launch", "AutoScalingGroupName",
+			s.Root.Query("autoscaling:DescribeAutoScalingGroups").Field("AutoScalingGroupName")).OK()
+		b.Get("/").Lacks("cannot launch")
+		b.Get(home).Click("Release new version").Fill("User data", "two").Press("Release")
+		b.Get("/").Has("cannot launch")
+	})
+}
