@@ -30,6 +30,10 @@ type cluster struct {
 
 var names = []string{"a", "b", "c"}
 
+// backgroundCloseTime is how long pgx may take to close a broken connection. It does so in a goroutine that outlives
+// the front end, and first dials the server to cancel the query.
+const backgroundCloseTime = 15 * time.Second
+
 // A host is one life of a front end's process.
 type host struct {
 	*member
@@ -57,6 +61,7 @@ func newCluster(t testing.TB) *cluster {
 				t.Error(err)
 			}
 		}
+		time.Sleep(backgroundCloseTime) // virtual time stops when the test ends, and a sleeper then fails it
 	})
 	c.start("a")
 	c.awaitLeader("a")
