@@ -15,10 +15,11 @@ with open(sys.argv[1]) as f:
 
 # What AWS itself says though its model does not have it: the state of an internet
 # gateway's attachment, that of a VPC endpoint, and the type of a NAT gateway's interface;
-# and the state of an image that was disabled, a boot mode and values of reservations and Spot, which
-# botocore's older models lack.
+# and the state of an image that was disabled, a boot mode, a processor feature and values of
+# reservations and Spot, which botocore's older models lack.
 SAID_ANYWAY = {("AttachmentStatus", "available"), ("State", "available"), ("NetworkInterfaceType", "nat_gateway"),
                ("ImageState", "disabled"), ("BootModeValues", "uefi-preferred"),
+               ("SupportedAdditionalProcessorFeature", "nested-virtualization"),
                ("PlatformValues", "windows"),  # as EC2 documents and sends it; its model has "Windows"
                ("CapacityReservationState", "scheduled"), ("InstanceLifecycleType", "capacity-block"),
                ("CapacityReservationPreference", "capacity-reservations-only"), ("SpotInstanceState", "disabled")}
