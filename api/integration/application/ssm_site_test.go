@@ -3,6 +3,7 @@ package application
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"eucad/api/service/servicetest"
@@ -56,6 +57,8 @@ func (s *agentSite) launch(role string) *testAgent {
 
 func (a *testAgent) connect() *testAgent {
 	a.site.t.Helper()
+	// A pass of the dispatcher that overlaps the connection may send a job twice. The real agent drops the second.
+	synctest.Wait()
 	orders, err := a.Connect(a.site.t.Context())
 	a.site.Must(err)
 	a.orders = orders
