@@ -2,6 +2,7 @@
 # The table for shell scripts, and the choice between libvirt's daemon layouts.
 
 os_release=/etc/os-release
+systemd_dir=/run/systemd/system # exists while systemd runs
 
 # distro ROW… prints this host's cells. An unknown distribution gets those of the family whose package manager it has.
 distro() {
@@ -68,6 +69,7 @@ start_libvirt() {
 	for unit in $(libvirt_units); do
 		service=${unit%.*}.service
 		[ -z "${1-}" ] || unit_is enabled "$unit" || unit_is enabled "$service" || systemctl -q enable "$unit" || return
+		[ -d "$systemd_dir" ] || continue # an image that is being built starts them at its boot
 		unit_is active "$service" || systemctl start "$unit" || return # systemd refuses the socket of a running service
 	done
 }

@@ -63,6 +63,7 @@ func TestStartLibvirt(t *testing.T) {
 	const script = `declare -A fake
 		for unit in $1; do fake[${unit%=*}]=${unit#*=}; done
 		on_xen() { [ -n "${fake[xen]-}" ]; }
+		systemd_dir=${fake[systemd]-/}
 		systemctl() {
 			case $1 in
 			is-active) echo "${fake[$2]-inactive}" ;;
@@ -80,6 +81,7 @@ func TestStartLibvirt(t *testing.T) {
 			"enable virtqemud.socket start virtqemud.socket"},
 		{"both enabled", "ID=debian", modular + "libvirtd.socket=enabled", "start libvirtd.socket"},
 		{"with --listen", "ID=debian", "libvirtd.socket=masked libvirtd.service=enabled", "start libvirtd.service"},
+		{"systemd is not running", "ID=debian", "systemd=/absent libvirtd.socket=disabled", "enable libvirtd.socket"},
 		{"Xen", "ID=fedora", "xen=yes virtqemud.socket=enabled virtxend.socket=enabled", "start virtxend.socket"},
 	} {
 		if got := bash(t, tt.system, script, tt.units); got != tt.want {
