@@ -276,10 +276,9 @@ libvirtd_up() {
 
 mkdir -p "$build"
 
-# install_session_plugin adds the plugin of Session Manager to PATH, without the AWS CLI that its package asks for.
+# install_session_plugin puts the plugin of Session Manager in build/plugin, without the AWS CLI that it asks for.
 install_session_plugin() {
 	[ -x "$build/plugin/bin/session-manager-plugin" ] ||
 		micromamba create -qy --no-deps -p "$build/plugin" -c conda-forge aws-session-manager-plugin </dev/null >/dev/null ||
 		step "cannot install the plugin of Session Manager, so its tests will be skipped"
-	PATH+=:$build/plugin/bin
 }

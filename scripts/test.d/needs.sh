@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # lib.sh sets build, and run.sh logs
 # What the tiers install and build. The table in tiers.sh names these functions. Long tiers also get test_packages.
+# They run in a subshell, so a tier itself must add their programs to PATH.
 
 need_unit() { unit_packages; }
 need_libvirt() { libvirt_packages; }

@@ -155,13 +155,17 @@ tier_install() { timed "testing installations" run_required install; }
 tier_guides() { timed "following the manual" run_required guides; }
 tier_site() { timed "sharing the hosts of a site" run_required site; }
 tier_slurm() { timed "sharing nodes with Slurm" run_required slurm; }
-tier_workloads() { timed "running real workloads" run_required workloads; }
 tier_soak() { tier_guests; }
 tier_bench() { timed "running each benchmark once" benchmarks; }
 
+tier_workloads() {
+	PATH+=:$build/plugin/bin
+	timed "running real workloads" run_required workloads
+}
+
 tier_clients() {
 	PATH=$build/sops/bin:$PATH:$build/minio/bin
-	PATH+=:$build/prometheus/usr/bin
+	PATH+=:$build/prometheus/usr/bin:$build/plugin/bin
 	timed "running the clients" run_required clients
 	timed "comparing the wire types with the SDK for Go" scripts/genwire/conformance/test
 }
