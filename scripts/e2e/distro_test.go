@@ -163,7 +163,8 @@ func TestTestsOnDebian13(t *testing.T) {
 		`. scripts/lib.sh; packages() { echo "$@"; }; packages jq; unit_packages; libvirt_packages`)
 	t.Setenv("SHARED_GOCACHE", inDir(t, dir, "go env GOCACHE"))
 	inDir(t, dir, `cd $0/current; . scripts/test.d/run.sh; GOBIN=$0 go install $gotestsum; go mod download # for the mirror
-		git init -q; git add -A; git -c user.name=test -c user.email=test@example.com commit -qm checkout`)
+		git init -q; git config gc.auto 0 # which would delete objects while they are copied
+		git add -A; git -c user.name=test -c user.email=test@example.com commit -qm checkout`)
 	out, err := exec.CommandContext(t.Context(), "testdata/fresh-debian", "up", dir, dir+"/current",
 		*debian13Command).CombinedOutput()
 	t.Logf("%s", out)
