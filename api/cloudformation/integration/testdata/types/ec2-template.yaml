@@ -11,7 +11,10 @@ Resources:
     Properties: {CidrBlock: 10.0.0.0/16}
   Subnet:
     Type: AWS::EC2::Subnet
-    Properties: {VpcId: !Ref Vpc, CidrBlock: 10.0.0.0/24}
+    Properties: {VpcId: !Ref Vpc, CidrBlock: 10.0.1.0/24, AvailabilityZone: test-1a}
+  Fixed: # in Subnet, the instance's random address could be one that Interface asks for
+    Type: AWS::EC2::Subnet
+    Properties: {VpcId: !Ref Vpc, CidrBlock: 10.0.0.0/24, AvailabilityZone: test-1a}
   Gateway:
     Type: AWS::EC2::InternetGateway
   GatewayAttachment:
@@ -44,7 +47,7 @@ Resources:
   Interface:
     Type: AWS::EC2::NetworkInterface
     Properties:
-      SubnetId: !Ref Subnet
+      SubnetId: !Ref Fixed
       Description: !If [V1, second, !Ref AWS::NoValue]
       GroupSet: !If [V1, [!Ref Group], !Ref AWS::NoValue]
       SourceDestCheck: !If [V1, false, !Ref AWS::NoValue]

@@ -13,6 +13,9 @@ Resources:
   B:
     Type: AWS::EC2::Subnet
     Properties: {VpcId: !Ref Vpc, CidrBlock: 10.0.2.0/24, AvailabilityZone: test-1b}
+  Fixed: # in A, the other balancer's random address could be one that Network asks for
+    Type: AWS::EC2::Subnet
+    Properties: {VpcId: !Ref Vpc, CidrBlock: 10.0.3.0/24, AvailabilityZone: test-1a}
   Zone:
     Type: AWS::Route53::HostedZone
     Properties: {Name: example.org}
@@ -87,7 +90,7 @@ Resources:
       Type: network
       Scheme: internal
       SubnetMappings:
-        - {SubnetId: !Ref A, PrivateIPv4Address: !If [V3, 10.0.1.51, 10.0.1.50]}
+        - {SubnetId: !Ref Fixed, PrivateIPv4Address: !If [V3, 10.0.3.51, 10.0.3.50]}
         - !If [V1, !Ref AWS::NoValue, {SubnetId: !Ref B}]
   Stream:
     Type: AWS::ElasticLoadBalancingV2::TargetGroup
