@@ -101,6 +101,7 @@ func (z *headedZone) fillDatabase(lasts time.Duration) {
 	z.mustRefuse("a launch on a full disk", z.clients.launch)
 	z.mustRefuse("a PUT on a full disk", z.clients.put)
 	z.endure(lasts)
+	synctest.Wait()
 	free()
 	z.endure(10 * time.Second)
 	z.settle()

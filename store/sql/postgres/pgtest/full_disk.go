@@ -9,6 +9,7 @@ import (
 )
 
 // FillDisk makes every change to the store and the object index fail as on a full disk, until free is called.
+// Both lock all tables, so call them while no transaction runs, or they may deadlock with it.
 func FillDisk(t testing.TB, db *postgres.Database) (free func()) {
 	t.Helper()
 	run := func(script string) {
