@@ -53,6 +53,9 @@ type lineage struct {
 type baselineGroup struct {
 	AsOf    position
 	Digests map[string]string // by ID; "" for a row that is known to be deleted
+
+	// Exact holds digests that include the ignored fields, if the table has any.
+	Exact map[string]string `json:",omitempty"`
 }
 
 // digest identifies a version of a row.
@@ -69,13 +72,17 @@ func (p *RestorePolicy) digest(body string) string {
 			text, _ = json.Marshal(row) // it has just been decoded
 		}
 	}
+	return digestOf(text)
+}
+
+func digestOf(text []byte) string {
 	sum := sha256.Sum256(text)
 	return base64.RawStdEncoding.EncodeToString(sum[:9])
 }
 
 // saveBaseline records the rows with which a table begins the new timeline.
 func (r *Restoration) saveBaseline(ctx context.Context, c *comparison, rows map[string]storedRow) error {
-	digests := map[position]map[string]string{}
+	byPosition := map[position]baselineGroup{}
 	for id, asOf := range c.asOf {
 		body := rows[id].body
 		if d := c.differences[id]; d != nil && d.broughtBack {
@@ -83,15 +90,17 @@ func (r *Restoration) saveBaseline(ctx context.Context, c *comparison, rows map[
 		} else if body == "" && (d == nil || d.newest != "") {
 			continue // it was dropped, not deleted
 		}
-		if digests[asOf] == nil {
-			digests[asOf] = map[string]string{}
+		group, ok := byPosition[asOf]
+		if !ok {
+			group = baselineGroup{asOf, map[string]string{}, map[string]string{}}
+			byPosition[asOf] = group
 		}
-		digests[asOf][id] = c.digest(body)
+		group.Digests[id] = c.digest(body)
+		if c.ignored != nil && body != "" {
+			group.Exact[id] = digestOf([]byte(body))
+		}
 	}
-	var groups []baselineGroup
-	for _, asOf := range slices.SortedFunc(maps.Keys(digests), position.compare) {
-		groups = append(groups, baselineGroup{asOf, digests[asOf]})
-	}
+	groups := slices.SortedFunc(maps.Values(byPosition), func(a, b baselineGroup) int { return a.AsOf.compare(b.AsOf) })
 	return r.putJSONSetting(ctx, baselineSetting+string(c.Kind), groups)
 }
 

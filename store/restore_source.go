@@ -188,7 +188,10 @@ func (s *source) readVersions(p *RestorePolicy) (all map[string]version, complet
 	}
 	for _, group := range baseline {
 		for id, digest := range group.Digests {
-			if p.digest(rows[id].body) == digest {
+			// A write that has not even changed an ignored field is an owner who repeats a decision.
+			body := rows[id].body
+			repeated := s.written[p.Kind][id] && digestOf([]byte(body)) == group.Exact[id]
+			if p.digest(body) == digest && !repeated {
 				note(id, group.AsOf)
 			} else {
 				note(id, s.at)

@@ -261,3 +261,33 @@ func TestRestoreKeepsInstancesStoppedWithTheirAccount(t *testing.T) {
 	s.restore(backup)
 	s.want(query, stopping...)
 }
+
+// After a wrong restore, the owner's decision makes an instance's version the newest. A node's report does not.
+func TestRestoreSeesARepeatedDecision(t *testing.T) {
+	for _, tt := range []struct {
+		writer    string
+		write     func(*cloud.Instance)
+		protected []string
+	}{
+		{"owner", func(i *cloud.Instance) { i.StopProtected = true }, []string{"i-1"}},
+		{"node", func(i *cloud.Instance) { i.GuestCPU = "reported" }, nil},
+	} {
+		t.Run(tt.writer, func(t *testing.T) {
+			s := siteOfAlice(t)
+			i := cloud.Instance{ID: "i-1", AccountID: "a", State: cloud.Running, Boot: 1, StopProtected: true}
+			put(s, ec2.Instances, i)
+			wrong := s.backUp()
+			i.StopProtected = false
+			put(s, ec2.Instances, i)
+			right := s.backUp()
+			s.restore(wrong)
+			s.write(func(ctx context.Context, tx store.Tx) error {
+				i, _, err := ec2.Instances.Find(ctx, tx, i.ID)
+				tt.write(&i)
+				return errors.Join(err, ec2.Instances.Put(ctx, tx, i))
+			})
+			s.restore(right)
+			s.want(`SELECT id FROM instance WHERE body ->> 'StopProtected'`, tt.protected...)
+		})
+	}
+}
