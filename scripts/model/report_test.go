@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -200,6 +201,13 @@ func TestReportNamesOlderHost(t *testing.T) {
 	c.boot().binary = current
 	c.crash(c.front)
 	c.addNode(1, "--token", strings.TrimSpace(c.eucad("token", "create", "--zone", zone, "--reusable", "--name", "n1")))
-	c.wantInReport(c.report(), "index.txt", "hosts/head: its eucad is too old", "collected  hosts/n1")
+	var files map[string]string
+	c.await("gossip has told the head of n1", func() error {
+		if files = c.report(); strings.Contains(files["index.txt"], "knows no node") {
+			return errors.New(files["index.txt"])
+		}
+		return nil
+	})
+	c.wantInReport(files, "index.txt", "hosts/head: its eucad is too old", "collected  hosts/n1")
 	c.wantInReport(c.report("--local", "--dir", c.head.dir), "hosts/head/metrics.txt", "eucad_build")
 }
