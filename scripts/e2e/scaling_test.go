@@ -69,8 +69,7 @@ func TestAutoScalingExample(t *testing.T) {
 	stop()
 
 	page := openLink(t, b.api, b.api.ok("eucad", "console"))
-	page.Follow("Auto Scaling")
-	page.Follow("web")
+	page.Open("/auto-scaling-groups/detail?name=web") // in the list, its launch template's link has the same text
 	page.Has("CPU", "Capacity", last, "web-busy", "web-idle", "health check", "instance refresh")
 	page.Follow("Auto Scaling") // the live page would ask for the deleted group
 	b.call("autoscaling", "delete-auto-scaling-group", "--auto-scaling-group-name", "web", "--force-delete")
