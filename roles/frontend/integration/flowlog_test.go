@@ -24,6 +24,7 @@ import (
 
 // TestFiles asks EC2's API for logs of a VPC and reads their files.
 func TestFiles(t *testing.T) {
+	storetest.SQLiteOnly(t, "it expects one file for five minutes, and a database gets one each minute")
 	synctest.Test(t, func(t *testing.T) {
 		o := sim.Options{Config: config.Default(), Zones: []string{"test-1a"}}
 		o.Config.Dir = t.TempDir()
