@@ -155,9 +155,10 @@ func TestRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, secret := range []string{f.secret, f.key, "PRIVATE KEY", "password", "0123456789abcdef", "alice", "i-1"} {
+	// Each has at least eight bytes: ciphertext contains a shorter text by chance.
+	for _, secret := range []string{f.secret, f.key, "PRIVATE KEY", "password", "0123456789abcdef", "us-east-1"} {
 		if bytes.Contains(b, []byte(secret)) {
-			t.Errorf("the backup tells %q", secret)
+			t.Errorf("the backup contains %q in plaintext", secret)
 		}
 	}
 	f.change(func(tx store.Tx) error {
