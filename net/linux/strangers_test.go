@@ -229,8 +229,6 @@ func TestCrowd(t *testing.T) {
 	needHost(t)
 	lan(t, "203.0.113.9")
 	f := newFabric(t, linux.Options{PublicRange: publicNet})
-	// As many as a small host tracks. With far fewer, the parts in which they are
-	// counted are so small that one can be full while the whole is half empty.
 	f.SetFlows(128 * 1024)
 	r := vpc("vpc-1", port(1, 10), port(1, 11))
 	apply(t, f, r)
@@ -258,6 +256,21 @@ func TestCrowd(t *testing.T) {
 	}
 	if _, err := b.ask("203.0.113.9:80"); err != nil {
 		t.Errorf("another guest has no room left: %v", err)
+	}
+}
+
+func TestSmallHostDropsNothingBelowTheConnectionLimit(t *testing.T) {
+	needHost(t)
+	pc := lan(t, "203.0.113.9")
+	f := newFabric(t, linux.Options{PublicRange: publicNet})
+	const tableSize = 7680 // of a host with 1 GiB of memory
+	f.SetFlows(tableSize)
+	r := vpc("vpc-1", port(1, 10))
+	apply(t, f, r)
+	g := boot(t, f, r.Ports[0]).static(subnetA)
+	const limit = tableSize / 16
+	for range limit / 2 {
+		g.connect("tcp", pc.port.Addr, 80) // stays open
 	}
 }
 

@@ -255,28 +255,35 @@ var toHost = part{"fib daddr type local", []expr.Any{
 	&expr.Cmp{Op: expr.CmpOpEq, Register: reg, Data: binary.NativeEndian.AppendUint32(nil, unix.RTN_LOCAL)},
 }}
 
-// flows counts connections by device and part; see share.
+// flows counts connections by device and bucket; see share.
 var flows = Set{Name: "flows", Dynamic: true, Key: nftables.MustConcatSetType(nftables.TypeIFName, nftables.TypeMark)}
 
-// flowParts is how many parts the connections of a device are counted in: for each
-// tick with a new one the kernel looks at all of the same count (nf_conncount.c).
-const flowParts = 256
+// A device's connections are counted in hash buckets, because the kernel walks a bucket's whole list for a new
+// connection (nf_conncount.c). Small buckets would overflow by chance while the device is far below its limit.
+const (
+	maxFlowBuckets    = 256
+	minFlowBucketSize = 64
+)
 
 // share drops new connections of a device that has about most of them already; 0
-// sets no bound. They are spread over the parts by chance, so a device that comes
-// near its share finds some parts full before.
+// sets no bound. They are spread over the buckets by chance, so a device that comes
+// near its share finds some buckets full before.
 func share(device field, most uint32, when ...part) []Rule {
 	if most == 0 {
 		return nil
 	}
-	each, id := max(most/flowParts, 1), reg+device.words
+	buckets := uint32(maxFlowBuckets)
+	for buckets > 1 && most/buckets < minFlowBucketSize {
+		buckets /= 2
+	}
+	each, id := most/buckets, reg+device.words
 	return []Rule{rule(append(when, part{
-		fmt.Sprintf("add @%s { %s . ct id & %d ct count over %d }", flows.Name, device.text, flowParts-1, each),
+		fmt.Sprintf("add @%s { %s . ct id & %d ct count over %d }", flows.Name, device.text, buckets-1, each),
 		[]expr.Any{
 			device.load(reg),
 			&expr.Ct{Key: ctID, Register: id},
 			&expr.Bitwise{SourceRegister: id, DestRegister: id, Len: 4,
-				Mask: binary.NativeEndian.AppendUint32(nil, flowParts-1), Xor: make([]byte, 4)},
+				Mask: binary.NativeEndian.AppendUint32(nil, buckets-1), Xor: make([]byte, 4)},
 			&expr.Dynset{SrcRegKey: reg, SetName: flows.Name, Operation: unix.NFT_DYNSET_OP_ADD,
 				Exprs: []expr.Any{&expr.Connlimit{Count: each, Flags: expr.NFT_CONNLIMIT_F_INV}}},
 		},
