@@ -112,7 +112,7 @@ func checkCondition(c balancer.Condition) error {
 	}
 	for _, v := range slices.Concat(values, c.Regexps) {
 		if len(v) > maxValueSize || !protocol.Matches(`[ -~]+`, v) {
-			return invalid("A condition value must have 1 to %d printable ASCII characters.", maxValueSize)
+			return invalid("A value of a '%s' condition must have 1 to %d printable ASCII characters.", c.Field, maxValueSize)
 		}
 	}
 	for _, v := range values {

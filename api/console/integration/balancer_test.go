@@ -28,6 +28,11 @@ func TestApplicationLoadBalancer(t *testing.T) {
 		Has("shop not serving", "It has no listener.").Click("Add listener").Fill("Target group", "app").Press("Add").
 		Has("Listener HTTP:80", "Target group app 0 of 1 healthy", "172.31.0.99 port 81").
 		Click("Add tag").Fill("Key", "team").Fill("Value", "blue").Press("Save").Has("team blue")
+	for _, bad := range [][2]string{{"Hosts", "a.example b/"}, {"Paths", "/a /é"}, {"Methods", "get"},
+		{"Source ranges", "10.0.0.0/8 x"}, {"Query parameters", "v=é"}, {"Header and its values", "Host: a"},
+		{"Header and its values", "X-A"}} {
+		lb.Click("HTTP:80").Click("Add rule").Fill(bad[0], bad[1]).Press("Add").Refused(bad[0], "condition")
+	}
 	listener := lb.Click("HTTP:80").Click("Add rule").Press("Add").Refused("Hosts", "at least one").
 		Fill("Action", "fixed-response").Changed().Fill("Paths", "/a /b*").Fill("Query parameters", "v=2 old").
 		Fill("Header and its values", "X-Team: red").Fill("Body", strings.Repeat("x", 2000)).Press("Add").
