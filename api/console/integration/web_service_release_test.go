@@ -36,6 +36,25 @@ func TestServiceWithoutTargetsIsNotGreen(t *testing.T) {
 	})
 }
 
+// The instances still serve, but the group could not replace one.
+func TestServiceWarnsOfMissingLaunchResources(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, b, home := runningService(t)
+		s.Root.Query("ec2:CreateKeyPair", "KeyName", "admin").OK()
+		b.Get(home).Click("Release new version").Fill("Key pair", "admin").Press("Release")
+		time.Sleep(10 * time.Minute)
+		b.Get(home).Has("shop serving")
+
+		s.Root.Query("ec2:DeleteKeyPair", "KeyName", "admin").OK()
+		b.Get(home).Has("shop degraded", "cannot launch instances. Its key pair admin has been deleted.")
+
+		image := s.Root.Query("ec2:DescribeInstances").OK().Field("imageId")
+		s.Root.Query("ec2:DeregisterImage", "ImageId", image).OK()
+		b.Get(home).Has("shop degraded", "cannot launch instances. Its image "+image+" is no longer available.")
+	})
+}
+
 func TestRefusedReleaseLeavesNoVersion(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -81,13 +81,31 @@ func (c *Checker) Examine(g *wire.AutoScalingGroup) *Health {
 	h := &Health{Checker: c, g: g}
 	h.refresh, h.refreshErr = latestRefresh(c.r, g)
 	if id, version := TemplateOf(g); id != "" {
-		if _, err := lookup.TemplateVersion(c.r, id, version); strings.Contains(cloud.FaultCode(err), "NotFound") {
-			h.cannotLaunch("Its launch template, or version " + version + " of it, has been deleted.")
-		}
+		h.checkTemplate(id, version)
 	}
 	h.judge()
 	return h
 }
+
+// checkTemplate looks for what can be deleted while the members run. Otherwise only the next launch would reveal it.
+func (h *Health) checkTemplate(id, version string) {
+	v, err := lookup.TemplateVersion(h.r, id, version)
+	if notFound(err) {
+		h.cannotLaunch("Its launch template, or version " + version + " of it, has been deleted.")
+	}
+	data := query.Val(query.Val(v).LaunchTemplateData)
+	if image := query.Val(data.ImageId); strings.HasPrefix(image, "ami-") { // and not a parameter's name
+		images, err := lookup.Images(h.r, page.Params("ImageId.1", image))
+		if notFound(err) || err == nil && len(images) == 0 {
+			h.cannotLaunch("Its image " + image + " is no longer available.")
+		}
+	}
+	if key := query.Val(data.KeyName); key != "" && notFound(h.r.Do("ec2:DescribeKeyPairs", "KeyName.1", key)) {
+		h.cannotLaunch("Its key pair " + key + " has been deleted.")
+	}
+}
+
+func notFound(err error) bool { return strings.Contains(cloud.FaultCode(err), "NotFound") }
 
 func (h *Health) problem(v ui.Value) {
 	if !slices.ContainsFunc(h.problems, func(have ui.Value) bool { return have.Text == v.Text }) {
