@@ -36,7 +36,11 @@ func bootStockServer(t *testing.T) *stockServer { return bootStockServerWith(t, 
 func bootStockServerWith(t *testing.T, kernel, qemu string) *stockServer {
 	t.Helper()
 	needs(t)
-	return bootServer(t, buildImage(t, "stock"), "qemu-system-x86_64", kernel, qemu)
+	s := bootServer(t, buildImage(t, "stock"), "qemu-system-x86_64", kernel, qemu)
+	s.give("testdata/stock/hold-kvm.sh", "hold-kvm.sh")
+	s.give("testdata/stock/hold-kvm.service", "/etc/systemd/system/hold-kvm.service")
+	s.ok("systemctl enable --now hold-kvm.service")
+	return s
 }
 
 // buildImage runs a script of scripts/image, and returns the directory that it prints.
