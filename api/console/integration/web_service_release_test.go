@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"eucad/api/console/consoletest"
+	"eucad/api/service/servicetest"
 )
 
 // runningService returns a browser, and the URL of a web service that serves.
@@ -45,6 +46,12 @@ func TestServiceWarnsOfMissingLaunchResources(t *testing.T) {
 		b.Get(home).Click("Release new version").Fill("Key pair", "admin").Press("Release")
 		time.Sleep(10 * time.Minute)
 		b.Get(home).Has("shop serving")
+
+		// A lookup that is denied proves nothing.
+		for _, action := range []string{"DescribeLaunchTemplateVersions", "DescribeImages", "DescribeKeyPairs"} {
+			s.Login(s.Root.AddUser(action, servicetest.Policy(`"Effect":"Allow","NotAction":"ec2:`+action+
+				`","Resource":"*"`))).Get(home).Has("health is not fully known")
+		}
 
 		s.Root.Query("ec2:DeleteKeyPair", "KeyName", "admin").OK()
 		b.Get(home).Has("shop degraded", "cannot launch instances. Its key pair admin has been deleted.")

@@ -2,6 +2,7 @@ package scaling
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,22 +91,29 @@ func (c *Checker) Examine(g *wire.AutoScalingGroup) *Health {
 // checkTemplate looks for what can be deleted while the members run. Otherwise only the next launch would reveal it.
 func (h *Health) checkTemplate(id, version string) {
 	v, err := lookup.TemplateVersion(h.r, id, version)
-	if notFound(err) {
+	if h.missing(err) {
 		h.cannotLaunch("Its launch template, or version " + version + " of it, has been deleted.")
 	}
 	data := query.Val(query.Val(v).LaunchTemplateData)
 	if image := query.Val(data.ImageId); strings.HasPrefix(image, "ami-") { // and not a parameter's name
 		images, err := lookup.Images(h.r, page.Params("ImageId.1", image))
-		if notFound(err) || err == nil && len(images) == 0 {
+		if h.missing(err) || err == nil && len(images) == 0 {
 			h.cannotLaunch("Its image " + image + " is no longer available.")
 		}
 	}
-	if key := query.Val(data.KeyName); key != "" && notFound(h.r.Do("ec2:DescribeKeyPairs", "KeyName.1", key)) {
+	if key := query.Val(data.KeyName); key != "" && h.missing(h.r.Do("ec2:DescribeKeyPairs", "KeyName.1", key)) {
 		h.cannotLaunch("Its key pair " + key + " has been deleted.")
 	}
 }
 
-func notFound(err error) bool { return strings.Contains(cloud.FaultCode(err), "NotFound") }
+// missing reports whether a lookup found nothing. Any other error leaves the group's health unknown.
+func (h *Health) missing(err error) bool {
+	if errors.Is(err, page.ErrNotFound) || strings.Contains(cloud.FaultCode(err), "NotFound") {
+		return true
+	}
+	h.unknown = cmp.Or(h.unknown, err)
+	return false
+}
 
 func (h *Health) problem(v ui.Value) {
 	if !slices.ContainsFunc(h.problems, func(have ui.Value) bool { return have.Text == v.Text }) {
