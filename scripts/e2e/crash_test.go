@@ -355,7 +355,8 @@ var differs = []struct {
 	{regexp.MustCompile(`(?m)^(\S+) \d+: `), "$1 "},
 	{regexp.MustCompile(`@if\d+`), ""},
 	{regexp.MustCompile(`link-net(nsid|ns) \S+`), ""},
-	{regexp.MustCompile(`state (UP|UNKNOWN|DOWN)`), ""},
+	// The kernel updates these up to a second after the carrier, which LOWER_UP shows.
+	{regexp.MustCompile(`state (UP|UNKNOWN|DOWN|LOWERLAYERDOWN)|NO-CARRIER,`), ""},
 	{regexp.MustCompile(`(?m)^ \d+ +`), ""},
 	{regexp.MustCompile(`[ \t]+`), " "},
 }
