@@ -177,7 +177,7 @@ func (n *NS) Sysctl(values map[string]string) error {
 	return n.Do(func() error {
 		var errs []error
 		for name, v := range values {
-			err := effect("set", name, func() error { return os.WriteFile("/proc/sys/net/"+name, []byte(v), 0) })
+			err := writeSysctl(name, v)
 			if errors.Is(err, fs.ErrNotExist) && v == "1" && strings.HasSuffix(name, "/disable_ipv6") {
 				continue
 			}

@@ -38,3 +38,26 @@ func (n *NS) SysctlExisting(values map[string]string) error {
 	}
 	return errors.Join(errs...)
 }
+
+// SwapSysctls changes those of the sysctls that exist and have the value from. The kernel cannot do this atomically,
+// so each is read right before it is written.
+func (n *NS) SwapSysctls(from, to string, names ...string) error {
+	var errs []error
+	for _, name := range names {
+		err := n.Do(func() error {
+			now, err := os.ReadFile("/proc/sys/net/" + name)
+			if err != nil || strings.TrimSpace(string(now)) != from {
+				return err
+			}
+			return writeSysctl(name, to)
+		})
+		if !errors.Is(err, fs.ErrNotExist) {
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func writeSysctl(name, value string) error {
+	return effect("set", name, func() error { return os.WriteFile("/proc/sys/net/"+name, []byte(value), 0) })
+}

@@ -113,13 +113,26 @@ func (f *Fabric) enableIPv4(devices []link.Device, now map[string]string) error 
 	if f.opt.Routing == RoutingGlobal {
 		return f.sysctls.set(map[string]string{globalIPv4: "1"})
 	}
-	marks := map[string]string{}
+	var names []string
 	for _, d := range devices {
 		if name := forDevice(deviceIPv4, d.Name); now[name] == "0" && d.Index != loopback && !isGuestTap(d.Name) {
-			marks[name] = forGuests
+			names = append(names, name)
 		}
 	}
-	return f.host.SysctlExisting(marks)
+	return f.swapIPv4("0", forGuests, names)
+}
+
+// swapIPv4 changes the forwarding of devices. If another program turns it on for all devices meanwhile, that program
+// wins. libvirt does so right after it has created a bridge, which is when enableIPv4 runs.
+func (f *Fabric) swapIPv4(from, to string, names []string) error {
+	if err := f.host.SwapSysctls(from, to, names...); err != nil || len(names) == 0 {
+		return err
+	}
+	now, err := f.host.ReadSysctls(globalIPv4)
+	if err != nil || !hostWants(now[globalIPv4]) {
+		return err
+	}
+	return f.host.SwapSysctls(to, now[globalIPv4], names...)
 }
 
 // forwardIPv6 makes the host forward its guests' IPv6 packets from now on.
@@ -156,7 +169,7 @@ func (f *Fabric) enableIPv6() error {
 	if err := f.sysctls.expect(deviceIPv6, "0"); err != nil { // the global sysctl overwrites them
 		return err
 	}
-	return f.host.Sysctl(map[string]string{globalIPv6: forGuests})
+	return f.host.SwapSysctls("0", forGuests, globalIPv6)
 }
 
 // stopForwarding turns off the forwarding that only guests have needed.
@@ -169,13 +182,14 @@ func (f *Fabric) stopForwarding() error {
 	if err != nil {
 		return err
 	}
-	off := map[string]string{}
+	var marked []string
 	for name, value := range now {
-		if value == forGuests {
-			off[name] = "0"
+		if value == forGuests && name != globalIPv6 {
+			marked = append(marked, name)
 		}
 	}
-	if err := f.host.SysctlExisting(off); err != nil || hostWants(now[globalIPv6]) {
+	err = errors.Join(f.swapIPv4(forGuests, "0", marked), f.host.SwapSysctls(forGuests, "0", globalIPv6))
+	if err != nil || hostWants(now[globalIPv6]) {
 		return err
 	}
 	delete(forced, forDevice(forcedIPv6, "all"))

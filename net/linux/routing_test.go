@@ -231,6 +231,21 @@ func TestHostRoutingWithContainers(t *testing.T) {
 	}
 }
 
+// libvirt turns forwarding on right after it has created a bridge, which is when the Fabric marks that bridge.
+func TestHostRoutingKeepsConcurrentChange(t *testing.T) {
+	h := newSharedHead(t, linux.RoutingAuto)
+	for delay := range 10 {
+		h.start()
+		h.sh(fmt.Sprintf(`sleep 0.05; ip link add br0 type bridge; sleep 0.00%d
+			echo 1 >/proc/sys/net/ipv4/ip_forward`, delay))
+		h.stop()
+		if got := h.sh("cat /proc/sys/net/ipv4/conf/br0/forwarding"); got != "1" {
+			t.Errorf("after %d ms, the bridge has forwarding %s, want 1", delay, got)
+		}
+		h.sh("ip link del br0; echo 0 >/proc/sys/net/ipv4/ip_forward")
+	}
+}
+
 // With br_netfilter, a bridge's own frames pass the forward hook.
 func TestHostRoutingSparesSwitchedFrames(t *testing.T) {
 	h := newSharedHead(t, linux.RoutingAuto)
