@@ -27,7 +27,7 @@ long      | long   | clients pooler resolved browser glewlwyd tofu guests | api/
 soak      | long   | tofu browser guests hosts | hyper/libvirt net/linux roles/cluster roles/node store/base/crash scripts/e2e/crash* | The guests tier in full size, with six times as many crash points
 slowrace  | long   | clients | hyper/disk net/linux net/nft api/console/integration roles/command roles/loop roles/replay roles/sim store/backup | The race detector on the network driver, disk images, backups, commands, the console, simulations, clients, bulk tests and packages without concurrency
 fuzz      | long   |  | go.mod | Each parser fuzzed for half a minute; govulncheck
-bench     | long   | browser guests | scripts/bench *bench*_test.go | Each benchmark once, except those that need Xen, Ceph or many hosts
+bench     | long   | browser minio plugin slurm tofu guests | scripts/bench *bench*_test.go | Each benchmark once, except those that need Xen, Ceph, moto, many hosts or a new installation
 '
 
 # These packages belong to a tier as a whole.
@@ -156,7 +156,11 @@ tier_guides() { timed "following the manual" run_required guides; }
 tier_site() { timed "sharing the hosts of a site" run_required site; }
 tier_slurm() { timed "sharing nodes with Slurm" run_required slurm; }
 tier_soak() { tier_guests; }
-tier_bench() { timed "running each benchmark once" benchmarks; }
+
+tier_bench() {
+	PATH+=:$build/plugin/bin
+	timed "running each benchmark once" benchmarks
+}
 
 tier_workloads() {
 	PATH+=:$build/plugin/bin
