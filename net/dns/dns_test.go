@@ -215,6 +215,7 @@ func FuzzAnswer(f *testing.F) {
 		question("ip-10-0-1-10.az1.eucad.internal", dns.TypeA),
 		question("10.1.0.10.in-addr.arpa", dns.TypePTR),
 		question("az1.eucad.internal", dns.TypeANY).SetEdns0(4096, true),
+		question("elsewhere.test", dns.TypeA),
 	} {
 		b, err := q.Pack()
 		if err != nil {
@@ -222,8 +223,11 @@ func FuzzAnswer(f *testing.F) {
 		}
 		f.Add(b)
 	}
-	s := &Server{}
-	s.zone.Store(hostedZone())
+	s := Serve(hostedZone(), func(_ context.Context, query []byte) ([]byte, error) {
+		query[2] |= 0x80 // the QR bit makes it an empty answer
+		return query, nil
+	}, nil, nil)
+	f.Cleanup(func() { s.Close() })
 	f.Fuzz(func(t *testing.T, b []byte) {
 		q := new(dns.Msg)
 		if q.Unpack(b) != nil {
