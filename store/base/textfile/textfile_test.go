@@ -119,6 +119,7 @@ func FuzzDecode(f *testing.F) {
 	for _, seed := range []string{"a b\r\n# c", "\xff\xfea\x00\n\x00", "\x00a", "a\x00\x00\x00", "\xef\xbb\xbf\x81\x1a"} {
 		f.Add(seed)
 	}
+	f.Add(misreadMark + misreadMark) // each decoding removes one
 	f.Fuzz(func(t *testing.T, in string) {
 		file, err := Decode("f", strings.NewReader(in))
 		if err != nil {
@@ -128,7 +129,7 @@ func FuzzDecode(f *testing.F) {
 			t.Fatalf("%q decodes to %q", in, file.Text)
 		}
 		again, err := Decode("f", strings.NewReader(inUTF16(binary.BigEndian, byteOrderMark+file.Text+"\n")))
-		if err != nil || again.Text != file.Text+"\n" {
+		if err != nil || again.Text != strings.TrimPrefix(file.Text, misreadMark)+"\n" {
 			t.Fatalf("%q as UTF-16 decodes to %q, %v", file.Text, again.Text, err)
 		}
 	})
