@@ -157,8 +157,9 @@ type Sim struct {
 	Speed float64
 }
 
-// Version is of this eucad; CHANGELOG.md tells what is in it. scripts/package may set another.
-var Version = "0.11.0"
+// Version is the release that this source will become. Raise it right after each release, because eucad upgrade skips
+// hosts that report it already. scripts/package may set another.
+var Version = "0.12.0"
 
 // Default returns the settings that work without being told.
 func Default() Config {

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -47,17 +48,20 @@ func TestActionsPage(t *testing.T) {
 	}
 }
 
-// The newest release in CHANGELOG.md is the version that eucad --version says.
+// eucad upgrade skips a host that reports the package's version. So unreleased changes need a version of their own.
 func TestChangesTellTheVersion(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, newest, _ := strings.Cut(strings.Replace(string(text), "\n## Unreleased\n", "", 1), "\n## ")
-	newest, _, _ = strings.Cut(newest, "\n")
-	if newest != config.Version {
-		t.Errorf("the newest heading of CHANGELOG.md is %q; roles/config says that this is %s", newest, config.Version)
+	var versions []string
+	for _, heading := range regexp.MustCompile(`(?m)^## (\S+)`).FindAllStringSubmatch(string(text), -1) {
+		versions = append(versions, heading[1])
+	}
+	if versions[0] != config.Version || slices.Contains(versions[1:], config.Version) {
+		t.Errorf("roles/config says %s, which must be the first heading of CHANGELOG.md, and no later one: %q",
+			config.Version, versions)
 	}
 }
 
