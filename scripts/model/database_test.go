@@ -18,7 +18,7 @@ import (
 // database, is restored into another database, and moves back to SQLite.
 func TestReleasedCloudThroughPostgres(t *testing.T) {
 	t.Parallel()
-	r := releases[len(releases)-1]
+	r := lastRelease
 	c, m := unpackRelease(t, r)
 	c.useExternalBackend()
 	c.startAndRejoin(m)

@@ -40,7 +40,7 @@ func BenchmarkPlacement(b *testing.B) {
 		}
 		return byPolicy
 	}
-	before, current := compile(releasedSource(b, releases[len(releases)-1])), compile("../..")
+	before, current := compile(releasedSource(b, lastRelease)), compile("../..")
 	ratios := map[string][]float64{}
 	for b.Loop() {
 		baselines := measure(before)

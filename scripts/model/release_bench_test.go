@@ -20,12 +20,12 @@ import (
 	"eucad/api/sigv4/sigv4test"
 )
 
-// The benchmarks in this file compare the binary under test with that of release 0.10.0. They measure the CPU time of
+// The benchmarks in this file compare the binary under test with that of the last release. They measure the CPU time of
 // the eucad process in short alternating turns, so that other load on the machine affects both alike.
 
 // bothBinaries returns the release's binary and the one under test.
 func bothBinaries(b *testing.B) [2]string {
-	released := releasedBinary(b, postgresRelease)
+	released := releasedBinary(b, lastRelease)
 	current, err := testBinary()
 	if err != nil {
 		b.Fatal(err)

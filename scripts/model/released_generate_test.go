@@ -215,6 +215,8 @@ func (c *cloud) fill(r release) manifest {
 	}
 	if r.services {
 		m.Services = c.fillServices(m.Image)
+		m.Template = a.field("CreateLaunchTemplate", "launchTemplateId", "LaunchTemplateName=secret",
+			"LaunchTemplateData.UserData="+base64.StdEncoding.EncodeToString([]byte(userData)))
 	}
 	a.terminate(other)
 	if r.fullBackups {

@@ -38,6 +38,10 @@ var (
 	// postgresRelease is 0.10.0, with store schema 73.
 	postgresRelease = release{commit: "ef88efab", secrets: true, identities: true, fullBackups: true, postgres: true}
 
+	// lastRelease has store schema 108. Like the one before it, it calls itself 0.11.0.
+	lastRelease = release{commit: "a8884737", secrets: true, identities: true, fullBackups: true, postgres: true,
+		services: true}
+
 	releases = []release{
 		firstRelease,
 		{commit: "468d8a1"},                // 0.7.0, store schema 29
@@ -46,12 +50,14 @@ var (
 		postgresRelease,
 		// 0.11.0, store schema 102
 		{commit: "9ad16c91", secrets: true, identities: true, fullBackups: true, postgres: true, services: true},
+		lastRelease,
 	}
 )
 
 // A manifest says what a release was given. Content is named by the seeds that patternDisk and pattern expand.
 type manifest struct {
 	Accounts  map[string]admin.Credentials
+	Template  string              `json:",omitempty"` // a launch template with userData
 	Rows      map[string][]string // what the release answered, by Describe action; see leaves
 	Instance  string              // stopped, with userData
 	Root      string              // its root volume
@@ -236,6 +242,9 @@ func (c *cloud) verifyRelease(r release, m manifest) {
 	data := a.field("DescribeInstanceAttribute", "value", "InstanceId="+m.Instance, "Attribute=userData")
 	if data != base64.StdEncoding.EncodeToString([]byte(userData)) {
 		c.t.Errorf("the user data is %q", data)
+	}
+	if m.Template != "" && a.field("DescribeLaunchTemplateVersions", "userData", "LaunchTemplateId="+m.Template) != data {
+		c.t.Error("the launch template has lost its user data")
 	}
 	if len(c.bob.ec2("DescribeVolumes").Volumes) > 0 {
 		c.t.Error("bob sees another account's volumes")
