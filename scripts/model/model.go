@@ -16,9 +16,5 @@
 //   - Paused in store/module/deletion: an object is gone after a jump of the clock.
 //   - CheckObject in store/backup/datakey: check passes an object that cannot be decrypted.
 //
-// testdata/released holds a small cloud and the command-line interface of each release. To add a release, add its
-// commit to releases in released_test.go, and run this as root in a clone with the full history:
-//
-//	go test ./scripts/model -run 'TestUpgradeFromRelease|TestReleasedInterface' -update-released
-//	EUCAD_TIER=postgres go test ./scripts/model -run TestReleasedDatabase -update-released
+// testdata/released holds a small cloud of each release. Its README says how to add one.
 package model
