@@ -1,19 +1,12 @@
 package command
 
 import (
-	"bufio"
-	"context"
 	"fmt"
-	"io"
 	"net/url"
-	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sys/unix"
-	"golang.org/x/term"
 
 	"eucad/api/admin"
 	"eucad/store/cloud"
@@ -41,16 +34,6 @@ func closeAccountCommand() *cli.Command {
 	}
 }
 
-// isInteractive reports whether a person can see a question and answer it. A background job could not read the answer.
-func isInteractive(c *cli.Context) bool {
-	in, isFile := c.App.Reader.(*os.File)
-	if _, shown := terminal(c); !shown || !isFile || !term.IsTerminal(int(in.Fd())) {
-		return false
-	}
-	foreground, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCGPGRP)
-	return err != nil || foreground == syscall.Getpgrp()
-}
-
 // confirmDeletion lists what an account owns, and asks for its name. It returns the account's ID.
 func confirmDeletion(c *cli.Context, name string) (string, error) {
 	var v admin.Inventory
@@ -70,19 +53,4 @@ func confirmDeletion(c *cli.Context, name string) (string, error) {
 		return "", fmt.Errorf("account %s was not deleted, because you did not type its name", a.Name)
 	}
 	return a.ID, nil
-}
-
-// readLine returns "" if the command is interrupted.
-func readLine(ctx context.Context, r io.Reader) string {
-	line := make(chan string, 1)
-	go func() {
-		text, _ := bufio.NewReader(r).ReadString('\n') // the end of the input ends the line too
-		line <- strings.TrimSpace(text)
-	}()
-	select {
-	case text := <-line:
-		return text
-	case <-ctx.Done():
-		return ""
-	}
 }

@@ -50,7 +50,7 @@ func backupLocation(c *cli.Context) (string, error) {
 }
 
 func backupPruneCommand() *cli.Command {
-	return &cli.Command{
+	return destroying(planPrune, &cli.Command{
 		Name:      "prune",
 		Usage:     "delete old backups, and the data that no remaining backup needs",
 		ArgsUsage: "DIRECTORY|s3://BUCKET/PREFIX",
@@ -66,36 +66,54 @@ func backupPruneCommand() *cli.Command {
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
 			backupKeyFlag(), jsonFlag,
 		},
-		Action: func(c *cli.Context) error {
-			place, err := argument(c)
-			if err != nil {
-				return err
-			}
-			progress := newProgress(c)
-			done, err := backup.Prune(c.Context, dir(c), place, backup.PruneOptions{
-				Keep: backup.Policy{Last: c.Int("keep-last"), Daily: c.Int("keep-daily"), Weekly: c.Int("keep-weekly"),
-					Monthly: c.Int("keep-monthly")},
-				KeyFile: c.String("key"), DryRun: c.Bool("dry-run"), Progress: progress.show})
-			progress.end()
-			reportVerdict(c, done.Verified)
-			if err != nil {
-				return err
-			}
-			if c.Bool("json") {
-				return printJSON(c, done)
-			}
-			for _, e := range done.Future {
-				fmt.Fprintln(c.App.Writer, "not counted, because its date is in the future:", harmless(e.Path, ""))
-			}
-			verb := "deleted"
-			if c.Bool("dry-run") {
-				verb = "would delete"
-			}
-			for _, e := range done.Removed {
-				fmt.Fprintln(c.App.Writer, verb, harmless(e.Path, ""))
-			}
-			fmt.Fprintf(c.App.Writer, "%s %s of unused data; backups kept: %d\n", verb, byteSize(done.Freed), done.Kept)
-			return nil
-		},
+	})
+}
+
+func pruneOptions(c *cli.Context) backup.PruneOptions {
+	return backup.PruneOptions{KeyFile: c.String("key"), DryRun: c.Bool("dry-run"),
+		Keep: backup.Policy{Last: c.Int("keep-last"), Daily: c.Int("keep-daily"), Weekly: c.Int("keep-weekly"),
+			Monthly: c.Int("keep-monthly")}}
+}
+
+func planPrune(c *cli.Context) (destruction, error) {
+	d := destruction{run: pruneBackups}
+	place, err := argument(c)
+	if err != nil || c.Bool("dry-run") || c.Bool("yes") { // the prune lists the backups itself
+		return d, err
 	}
+	o := pruneOptions(c)
+	o.DryRun = true
+	found, err := backup.Prune(c.Context, dir(c), place, o)
+	d.summary = fmt.Sprintf("This keeps %d backups, and permanently deletes", found.Kept)
+	for _, e := range found.Removed {
+		d.items = append(d.items, e.Path)
+	}
+	d.items = append(d.items, byteSize(found.Freed)+" of unused data")
+	return d, err
+}
+
+func pruneBackups(c *cli.Context) error {
+	progress, o := newProgress(c), pruneOptions(c)
+	o.Progress = progress.show
+	done, err := backup.Prune(c.Context, dir(c), c.Args().First(), o)
+	progress.end()
+	reportVerdict(c, done.Verified)
+	if err != nil {
+		return err
+	}
+	if c.Bool("json") {
+		return printJSON(c, done)
+	}
+	for _, e := range done.Future {
+		fmt.Fprintln(c.App.Writer, "not counted, because its date is in the future:", harmless(e.Path, ""))
+	}
+	verb := "deleted"
+	if c.Bool("dry-run") {
+		verb = "would delete"
+	}
+	for _, e := range done.Removed {
+		fmt.Fprintln(c.App.Writer, verb, harmless(e.Path, ""))
+	}
+	fmt.Fprintf(c.App.Writer, "%s %s of unused data; backups kept: %d\n", verb, byteSize(done.Freed), done.Kept)
+	return nil
 }

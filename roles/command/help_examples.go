@@ -24,7 +24,7 @@ var examples = []struct{ command, lines string }{
 	{"eucad backup", `
    eucad backup --all --snapshot-volumes --to /mnt/backups
    eucad backup verify /mnt/backups
-   eucad backup prune /mnt/backups --keep-daily 7 --keep-weekly 4`},
+   eucad backup prune --yes /mnt/backups --keep-daily 7 --keep-weekly 4`},
 	{"eucad cdk-template", `
    eucad cdk-template >bootstrap.yaml  # then: cdk bootstrap --template bootstrap.yaml
    eucad sim --cdk -- npx cdk deploy   # the simulator can bootstrap itself`},

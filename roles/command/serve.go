@@ -381,24 +381,3 @@ func guestsReach(s string) (narrow bool, reach []netip.Prefix, err error) {
 	}
 	return true, reach, nil
 }
-
-func purgeCommand(p Program) *cli.Command {
-	return &cli.Command{
-		Name:  "purge",
-		Usage: "delete all of eucad's guests, disks, network devices and state from this host (stop eucad first)",
-		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "yes", Usage: "confirm that all instances, images and accounts on this host are to be deleted"},
-			&cli.StringFlag{Name: "libvirt", Usage: "`PATH` of libvirtd's socket (default: libvirt's standard location)"},
-		},
-		Action: func(c *cli.Context) error {
-			if !c.Bool("yes") {
-				return fmt.Errorf(
-					"this deletes all instances, images and accounts in %s; add --yes to confirm", dir(c),
-				)
-			}
-			cfg := config.Default()
-			cfg.Dir, cfg.Libvirt = dir(c), c.String("libvirt")
-			return p.Purge(c.Context, cfg)
-		},
-	}
-}

@@ -47,7 +47,7 @@ func TestDamagedBackupDoesNotCount(t *testing.T) {
 	c.wantLastBackup(true, "the last full backup is from")
 
 	c.must(os.Symlink(target, c.path("link")))
-	for _, command := range []string{"backup verify ", "backup prune --keep-last 1 "} {
+	for _, command := range []string{"backup verify ", "backup prune --yes --keep-last 1 "} {
 		flip("backups/packs/*/*")
 		c.wantCommandRefused(command+c.path("link"), "damaged")
 		c.wantLastBackup(false, "is damaged")
@@ -60,7 +60,7 @@ func TestDamagedBackupDoesNotCount(t *testing.T) {
 	for _, name := range []string{last, largest} {
 		data, err := os.ReadFile(name)
 		c.must(errors.Join(err, os.Truncate(name, 0)))
-		_, _ = c.try("backup", "prune", "--keep-last", "9", target) // it has nothing to delete
+		_, _ = c.try("backup", "prune", "--yes", "--keep-last", "9", target) // it has nothing to delete
 		c.wantLastBackup(false, "is damaged")
 		c.must(os.WriteFile(name, data, 0o600))
 		c.eucad("backup", "verify", last)

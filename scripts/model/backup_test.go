@@ -213,7 +213,7 @@ func TestRestoreRecreatesLostVolumes(t *testing.T) {
 	if got := a.ec2("DescribeSnapshots", "Owner.1=self").Snapshots; len(got) != 1+len(want) {
 		t.Errorf("the snapshots are %v; want the image's, and one for each volume", got)
 	}
-	c.wantParts(c.eucad("backup", "prune", "--keep-last", "1", c.path("backups")), "backups kept: 1")
+	c.wantParts(c.eucad("backup", "prune", "--yes", "--keep-last", "1", c.path("backups")), "backups kept: 1")
 	c.wantParts(c.eucad("backup", "list", c.path("backups")), "full", backup)
 	write(survivor, 0)
 

@@ -26,7 +26,7 @@ func TestPruneKeepsTheOnlyCopy(t *testing.T) {
 	displaced := backUp(c)
 	backUp(c)
 
-	pruned := c.eucad("backup", "prune", target, "--keep-last", "1")
+	pruned := c.eucad("backup", "prune", "--yes", target, "--keep-last", "1")
 	c.eucad("restore", "--bucket", "bucket", good)
 	a.wantObjectData("/bucket/large", data)
 	c.wantParts(pruned, empty, displaced, "backups kept: 3")

@@ -55,7 +55,7 @@ func TestRestoreRemembersRepair(t *testing.T) {
 			c.restoreAndStart(records)
 			a.wantRepairMessage(id, true)
 			c.backUpAll()
-			c.wantParts(c.eucad("backup", "prune", c.path("backups"), "--keep-last", "1"), displaced, "backups kept: 2")
+			c.wantParts(c.eucad("backup", "prune", "--yes", "--keep-last=1", c.path("backups")), displaced, "backups kept: 2")
 			c.restoreAndStart(intact)
 			a.wantSnapshot(id, content)
 			a.wantRepairMessage(id, false)

@@ -44,7 +44,7 @@ func (m *model) damageAndPrune() string {
 	newer := m.eucad("backup", "--all", "--to", target)
 	own := slices.DeleteFunc(m.files("damaged/packs/*/*"), func(p string) bool { return slices.Contains(shared, p) })
 	wantKept := func(good, after string) {
-		out, err := m.try("backup", "prune", "--keep-last", "1", target)
+		out, err := m.try("backup", "prune", "--yes", "--keep-last", "1", target)
 		if !slices.Contains(m.files("damaged/*.backup"), good) {
 			m.t.Fatalf("after %s, prune deleted the last good backup: %s, %v", after, out, err)
 		}
@@ -74,7 +74,8 @@ func (m *model) damageAndPrune() string {
 func (m *model) interruptBackup() string {
 	target := m.path("interrupted")
 	defer os.RemoveAll(target)
-	backUp, prune := []string{"backup", "--all", "--to", target}, []string{"backup", "prune", "--keep-last", "1", target}
+	backUp := []string{"backup", "--all", "--to", target}
+	prune := []string{"backup", "prune", "--yes", "--keep-last", "1", target}
 	m.eucad(backUp...)
 	m.putLargeObject()
 	changes := 1 + m.rand.IntN(4)

@@ -1,0 +1,91 @@
+package command
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/sys/unix"
+	"golang.org/x/term"
+)
+
+// A destruction is what a command is about to destroy. The command has changed nothing when it returns one.
+type destruction struct {
+	// summary is a sentence without its final colon. It is empty if this run destroys nothing, as with --dry-run.
+	summary string
+	items   []string
+	answer  string // what the operator must type; "yes" by default
+	run     cli.ActionFunc
+}
+
+var yesFlag = &cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation; required without a terminal"}
+
+// destroying gives cmd the action of a command that destroys: it lists what plan has found, and runs it only after a
+// typed answer or with --yes. TestEveryCommandIsClassified finds the commands that lack it.
+func destroying(plan func(*cli.Context) (destruction, error), cmd *cli.Command) *cli.Command {
+	cmd.Flags = append(cmd.Flags, yesFlag)
+	cmd.Action = func(c *cli.Context) error {
+		d, err := plan(c)
+		if err == nil && d.summary != "" {
+			err = d.confirm(c)
+		}
+		if err != nil {
+			return err
+		}
+		return d.run(c)
+	}
+	return cmd
+}
+
+// confirm uses standard error, so that the question is visible when the output is piped, and --json stays JSON.
+func (d destruction) confirm(c *cli.Context) error {
+	out, answer := c.App.ErrWriter, cmp.Or(d.answer, "yes")
+	fmt.Fprintf(out, "%s:\n", harmless(d.summary, "\n"))
+	for _, item := range d.items {
+		fmt.Fprintln(out, " ", harmless(item, ""))
+	}
+	switch {
+	case c.Bool("yes"):
+		return nil
+	case !isInteractive(c):
+		return errors.New("nothing was changed: add --yes to confirm, or run the command on a terminal")
+	}
+	fmt.Fprintf(out, "Type %s to continue: ", harmless(answer, ""))
+	if readLine(c.Context, c.App.Reader) != answer {
+		return fmt.Errorf("nothing was changed, because you did not type %s", answer)
+	}
+	return nil
+}
+
+// isInteractive reports whether a person can see a question and answer it. A background job could not read the answer.
+func isInteractive(c *cli.Context) bool {
+	in, _ := c.App.Reader.(*os.File)
+	out, _ := c.App.ErrWriter.(*os.File)
+	if in == nil || out == nil || !term.IsTerminal(int(in.Fd())) || !term.IsTerminal(int(out.Fd())) {
+		return false
+	}
+	foreground, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCGPGRP)
+	return err != nil || foreground == syscall.Getpgrp()
+}
+
+// readLine returns "" if the command is interrupted.
+func readLine(ctx context.Context, r io.Reader) string {
+	line := make(chan string, 1)
+	go func() {
+		text, _ := bufio.NewReader(r).ReadString('\n') // the end of the input ends the line too
+		line <- strings.TrimSpace(text)
+	}()
+	select {
+	case text := <-line:
+		return text
+	case <-ctx.Done():
+		return ""
+	}
+}
