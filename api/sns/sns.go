@@ -27,7 +27,7 @@ import (
 
 // Outside is how SNS reaches endpoints outside the cloud.
 type Outside struct {
-	Web  *webhook.Client
+	Web  webhook.Client
 	Mail *email.Server // nil if the operator has named none
 }
 

@@ -102,9 +102,9 @@ func (s *server) prepareURL(sub *sns.Subscription) error {
 	switch {
 	case err != nil || u.Scheme != sub.Protocol || u.Hostname() == "" || len(sub.Endpoint) > 2048:
 		return invalid("Endpoint must match the specified protocol")
-	case s.Web.NeverAllows(u.Hostname()):
+	case s.Web.Closes(u.Hostname()):
 		return cloud.Faultf(cloud.AccessDeniedSNS,
-			"Not authorized to subscribe internal endpoints. The operator can allow them with --sns-reach.")
+			"Not authorized to subscribe internal endpoints. The operator can allow them with --guests-reach or --sns-reach.")
 	case u.User != nil && u.Scheme != "https":
 		return invalid("Endpoint Reason: Inline credentials require https")
 	}

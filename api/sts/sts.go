@@ -8,6 +8,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/sts/oidc"
 	"eucad/api/sts/wire"
+	"eucad/net/outbound"
 )
 
 type server struct {
@@ -15,9 +16,10 @@ type server struct {
 	oidc oidc.Verifier
 }
 
-// New returns STS.
-func New(d service.Deps) service.Service {
-	return service.Service{Model: wire.Model, Title: "STS", Actions: service.Bind(&server{Deps: d}, actions),
+// New returns STS, which reaches tenants' identity providers through guard.
+func New(d service.Deps, guard outbound.Guard) service.Service {
+	s := &server{Deps: d, oidc: oidc.Verifier{Guard: guard}}
+	return service.Service{Model: wire.Model, Title: "STS", Actions: service.Bind(s, actions),
 		Permissions: permissions, ResourcePolicies: true,
 		Codes:   service.Codes{Invalid: "ValidationError", Unsupported: "UnsupportedOperation"},
 		Options: map[string]service.Options{"AssumeRoleWithWebIdentity": {Unsigned: true}}}

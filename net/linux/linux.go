@@ -28,6 +28,7 @@ import (
 	"eucad/net/keeper"
 	"eucad/net/link"
 	"eucad/net/nft"
+	"eucad/net/outbound"
 )
 
 const (
@@ -269,21 +270,11 @@ func (f *Fabric) filter() error {
 	return f.table.Apply(nft.CompileHost(h))
 }
 
-// private are ranges that are never the internet (RFC 1918, RFC 6598).
-var private = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"),
-	netip.MustParsePrefix("192.168.0.0/16"), netip.MustParsePrefix("100.64.0.0/10")}
-
-// uniqueLocal are IPv6's private ones (RFC 4193).
-var uniqueLocal = netip.MustParsePrefix("fc00::/7")
-
 // site returns the networks that are the site's own: the private ones, and those
 // that this host is in.
 func (f *Fabric) site() ([]netip.Prefix, error) {
 	all, err := f.links.Networks()
-	out := slices.Clone(private)
-	if f.last.IPv6Range.IsValid() {
-		out = append(out, uniqueLocal)
-	}
+	out := slices.Clone(outbound.Private)
 	for _, p := range all {
 		covered := func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) }
 		if !p.Addr().IsLoopback() && !p.Overlaps(f.last.IPv6Range) && !slices.ContainsFunc(out, covered) {

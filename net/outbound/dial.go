@@ -9,9 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
-	"time"
 
 	"eucad/store/base/trouble"
 )
@@ -29,29 +27,6 @@ func noteProxy(err error) error {
 		troubles.Note("the HTTP proxy", err, "check --proxy; until it works, tenants' webhooks and health checks fail")
 	}
 	return err
-}
-
-// Dial opens a TCP connection to an address that the caller has checked. The name that resolved to it, which may be
-// empty, only selects whether to bypass the proxy.
-func Dial(ctx context.Context, name, address string, timeout time.Duration) (net.Conn, error) {
-	to, err := netip.ParseAddrPort(address)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	// At the proxy, a local address would mean another machine than the one that was checked.
-	if p := current.Load(); p != nil && to.Addr().Unmap().IsGlobalUnicast() {
-		proxy, err := p.route(address, net.JoinHostPort(name, fmt.Sprint(to.Port())))
-		if err != nil {
-			return nil, noteProxy(err)
-		}
-		if proxy != nil {
-			// An IPv6 zone is free text, and means nothing on another host.
-			return tunnel(ctx, proxy, netip.AddrPortFrom(to.Addr().WithZone(""), to.Port()).String())
-		}
-	}
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
 
 func tunnel(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {

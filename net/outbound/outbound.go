@@ -1,9 +1,12 @@
-// Package outbound sends this process's connections to other sites through an HTTP proxy.
+// Package outbound makes this process's connections to other sites, directly or through an HTTP proxy.
 //
-// Like HTTPS_PROXY, the setting is for the whole process, so that it also reaches libraries. URLs that the operator
-// chooses go to the proxy by name, through http.DefaultTransport or [ProxyFor]. Those that tenants choose are resolved
-// and checked here first, and [Dial] tunnels to the checked address, so that the proxy's own DNS cannot redirect them.
-// They never use the environment's proxy, and connections between the cloud's hosts use none.
+// Every connection whose destination a tenant chooses comes from [Reach.Dial], so that tenants cannot borrow a host's
+// place in the site's network. It tunnels to the checked address, so that the proxy's own DNS cannot redirect it, and
+// never uses the environment's proxy.
+//
+// Like HTTPS_PROXY, the proxy is for the whole process, so that it also reaches libraries. URLs that the operator
+// chooses go to it by name, through http.DefaultTransport or [ProxyFor]. Connections between the cloud's hosts use
+// none.
 package outbound
 
 import (
@@ -125,9 +128,6 @@ func Use(p *Proxy) {
 		}
 	}
 }
-
-// HasProxy reports whether Use has set a proxy.
-func HasProxy() bool { return current.Load() != nil }
 
 // ProxyFor is an http.Transport.Proxy for URLs that the operator chooses. By default it follows the environment.
 func ProxyFor(r *http.Request) (*url.URL, error) {

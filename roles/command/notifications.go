@@ -11,8 +11,8 @@ import (
 )
 
 func snsReachFlag() cli.Flag {
-	return &cli.StringFlag{Name: "sns-reach", Usage: "`CIDRS` that all tenants' HTTP subscriptions may reach beyond " +
-		"what instances may, such as 127.0.0.1/32; separate several with commas"}
+	return &cli.StringFlag{Name: "sns-reach", Usage: "`CIDRS` that all tenants' HTTP subscriptions and OpenID " +
+		"Connect providers may use beyond --guests-reach, such as 127.0.0.1/32; separate several with commas"}
 }
 
 func readNotifications(c *cli.Context) (config.Notifications, error) {

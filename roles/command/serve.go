@@ -51,9 +51,10 @@ func serveFlags() []cli.Flag {
 			Usage: "`CIDR` of IPv6 addresses for instances, /56 or larger, or \"none\"; each VPC that requests IPv6 gets a /56"},
 		&cli.StringFlag{Name: "public-interface",
 			Usage: "network `INTERFACE` on which --public-range is reachable (default: reachable only from this host)"},
-		&cli.StringFlag{Name: "guests-reach", Value: "all",
-			Usage: "site networks that instances may reach: all, none, or `CIDR,…`; the internet and instances' public " +
-				"addresses are always allowed, the cloud's hosts never"},
+		&cli.StringFlag{Name: "guests-reach", Value: "none",
+			Usage: "site networks that tenants' instances, load balancers, subscriptions, health checks and identity " +
+				"providers may reach: none, all, or `CIDR,…`; the internet and instances' public addresses are always " +
+				"allowed, the cloud's hosts never"},
 		&cli.StringFlag{Name: "host-routing", Usage: "`MODE` of routing between this host's own networks: on, off, or " +
 			"auto to route only what it would without eucad (default on a new host: auto)"},
 		&cli.StringFlag{Name: "node-cpus", Usage: "`LIST` of the CPU numbers on which this node runs instances, such as " +
@@ -297,7 +298,7 @@ func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 	if cfg.IPv6Range, err = ipv6Range(c.String("ipv6-range")); err != nil {
 		return cfg, err
 	}
-	if cfg.Narrow, cfg.Reach, err = guestsReach(c.String("guests-reach")); err != nil {
+	if cfg.ReachAll, cfg.Reach, err = guestsReach(c.String("guests-reach")); err != nil {
 		return cfg, err
 	}
 	if cfg.Sharing, err = readSharing(c); err != nil {
@@ -364,12 +365,12 @@ func ipv6Range(s string) (none netip.Prefix, _ error) {
 }
 
 // guestsReach reads --guests-reach.
-func guestsReach(s string) (narrow bool, reach []netip.Prefix, err error) {
+func guestsReach(s string) (all bool, reach []netip.Prefix, err error) {
 	switch s {
 	case "all":
-		return false, nil, nil
-	case "none":
 		return true, nil, nil
+	case "none":
+		return false, nil, nil
 	}
 	for part := range strings.SplitSeq(s, ",") {
 		p, err := parseNetwork(part)
@@ -379,5 +380,5 @@ func guestsReach(s string) (narrow bool, reach []netip.Prefix, err error) {
 		}
 		reach = append(reach, p.Masked())
 	}
-	return true, reach, nil
+	return false, reach, nil
 }

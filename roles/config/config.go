@@ -120,10 +120,9 @@ func (a API) Check() error {
 type Host struct {
 	PublicInterface string // device of the network of public addresses; "" makes it host-only
 
-	// Narrow closes the site's own networks to guests, but for Reach; see
-	// docs/install/hardening.md.
-	Narrow bool
-	Reach  []netip.Prefix
+	// The site's own networks are closed to tenants, but for Reach. ReachAll opens them; see outbound.Reach.
+	ReachAll bool
+	Reach    []netip.Prefix
 
 	Sharing Sharing
 

@@ -90,7 +90,7 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 		sqs.New(messages),
 		sns.New(messages, deliveries, p.outside),
 		iam.New(d),
-		sts.New(d),
+		sts.New(d, p.outside.Web.Guard),
 		kms.New(d),
 		acm.New(d, recordsChanged),
 		route53.New(d, deliver.AnswerDNS, recordsChanged.Wake),

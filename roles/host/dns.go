@@ -15,6 +15,7 @@ import (
 	"eucad/net/dns/probe"
 	"eucad/net/dns/record"
 	"eucad/net/fabric"
+	"eucad/net/outbound"
 	"eucad/roles/config"
 	"eucad/roles/node/names"
 	"eucad/roles/peer"
@@ -51,17 +52,17 @@ func (h *host) openNames(c config.Config, report func(context.Context, plan.DNSR
 			if err != nil {
 				return record.Observation{}, err
 			}
-			return probe.Prober{Resolve: resolve, Allows: reach.Allows, Direct: reach.Public}.Probe(ctx, check), nil
+			return probe.Prober{Resolve: resolve, Reach: reach}.Probe(ctx, check), nil
 		}
 	}
 	h.names = names.Open(o)
 }
 
 // checkerReach returns what health checks may connect to now.
-func (h *host) checkerReach(c config.Config) (*probe.Reach, error) {
+func (h *host) checkerReach(c config.Config) (outbound.Reach, error) {
 	hosts, site := h.agent.Hosts(), h.names.Catalog.Site()
 	if len(hosts.Hosts) == 0 || site == nil {
-		return nil, errors.New("the addresses of the cloud's hosts are not known yet")
+		return outbound.Reach{}, errors.New("the addresses of the cloud's hosts are not known yet")
 	}
 	joined, _ := netip.ParseAddrPort(c.Join)
 	closed := append(hosts.Addrs(), joined.Addr())
@@ -70,29 +71,20 @@ func (h *host) checkerReach(c config.Config) (*probe.Reach, error) {
 			closed = append(closed, host.Addrs...)
 		}
 	}
-	own, err := net.InterfaceAddrs()
-	return &probe.Reach{
-		Hosts: closed, Attached: prefixesOf(own),
+	own, err := outbound.Attached()
+	return outbound.Reach{
+		Hosts: closed, Attached: own,
 		Internal: []netip.Prefix{fabric.Transit, plan.MeshPrefix}, Public: site.PublicRanges,
-		Narrow: c.Narrow, Allowed: c.Reach,
+		All: c.ReachAll, Allowed: c.Reach,
 	}, err
 }
 
 // ownAddrs returns the addresses at which another host may reach this one.
 func ownAddrs() (all []netip.Addr) {
-	addrs, _ := net.InterfaceAddrs() // the next report tries again
-	for _, p := range prefixesOf(addrs) {
+	addrs, _ := outbound.Attached() // the next report tries again
+	for _, p := range addrs {
 		if a := p.Addr(); a.IsGlobalUnicast() && !fabric.Transit.Contains(a) {
 			all = append(all, a)
-		}
-	}
-	return all
-}
-
-func prefixesOf(addrs []net.Addr) (all []netip.Prefix) {
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			all = append(all, p)
 		}
 	}
 	return all
@@ -152,7 +144,8 @@ func defaultDNSAddr(c config.Config, peers netip.Addr) netip.Addr {
 	var candidates []netip.Addr
 	if device, err := net.InterfaceByName(c.PublicInterface); err == nil {
 		addrs, _ := device.Addrs() // there are other candidates
-		for _, p := range prefixesOf(addrs) {
+		for _, a := range addrs {
+			p, _ := netip.ParsePrefix(a.String())
 			candidates = append(candidates, p.Addr())
 		}
 	}

@@ -332,7 +332,7 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 		PublicRange: c.PublicRange, PublicInterface: c.PublicInterface,
 		Tunnel:   linux.Tunnel{Addr: o.tunnels.addr, Mesh: o.tunnels.mesh != nil},
 		Metadata: metadata, ConnContext: imds.NewServer(metadata).ConnContext, Sockets: h.sockets,
-		HostPorts: apiPort(c.Listen), Narrow: c.Narrow, Reach: c.Reach,
+		HostPorts: apiPort(c.Listen), Narrow: !c.ReachAll, Reach: c.Reach,
 		Taken: h.addressesTaken, Vifs: libvirt.OnXen(), Hosted: h.names.Catalog,
 		Routing: h.sharing.routing(), SysctlFile: filepath.Join(c.Dir, sysctlsFile),
 		SiteProblems: h.siteProblems, AddressesChanged: h.names.AddressesChanged,

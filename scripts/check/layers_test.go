@@ -52,7 +52,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"roles/testguest", "OWN|hyper/disk|net/link", "it runs inside a guest"},
 	{"roles/frontend",
 		"OWN|roles/(config|loop|peer|plan|support|testguest|command/catalog)|" +
-			"api|store|hyper$|hyper/disk|net/(fabric|dns/probe)",
+			"api|store|hyper$|hyper/disk|net/fabric",
 		"hosts are peers of the front end"},
 	{"roles/[^/]+", "OWN|roles/(loop|peer|plan|node/lend)|store/(block|cloud$|cloud/(authority|place))|hyper$|net/fabric",
 		"heads and nodes follow plans, with the drivers that they are given and without the database"},

@@ -18,8 +18,8 @@ func TestTutorial(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, `
 host outside -   pub=203.0.113.1/25
-host front   az1 pub=203.0.113.2/25 -- --role all --mesh off --public-range 203.0.113.64/26 --public-interface pub
-`)
+host front   az1 pub=203.0.113.2/25 -- --role all --mesh off --public-range 203.0.113.64/26 --public-interface pub `+
+		"--guests-reach 203.0.113.1/32\n")
 	front := l.front("front")
 	image := front.ok("eucad", "image", "import", "--name", "tiny", l.tiny)
 	key, _ := front.access(l.dir)

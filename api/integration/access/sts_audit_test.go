@@ -24,7 +24,7 @@ func TestAuditTrail(t *testing.T) {
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})))
 
-	s := servicetest.New(t)
+	s := servicetest.New(t, servicetest.OpenLoopback)
 	const externalID, password = "the-external-id", "The-passw0rd"
 	arn := addRole(s.Root, "r", trusts(s.Other.Account,
 		`"Condition": {"StringEquals": {"sts:ExternalId": "`+externalID+`"}}`), allowDescribe)

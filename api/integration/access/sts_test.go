@@ -11,6 +11,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/api/sts"
+	"eucad/net/outbound"
 	"eucad/scripts/tier"
 )
 
@@ -27,7 +28,7 @@ func TestSTSAWSCLI(t *testing.T) {
 		}
 		return sigv4.Credential{Secret: "right", AccountID: "123456789012"}, nil
 	}}
-	srv := httptest.NewServer((&service.Handler{Verify: v.Verify}).Add(sts.New(service.Deps{})))
+	srv := httptest.NewServer((&service.Handler{Verify: v.Verify}).Add(sts.New(service.Deps{}, outbound.Guard{})))
 	defer srv.Close()
 	for _, tt := range []struct{ key, secret, want string }{
 		{"AKIAEXAMPLE", "right", "123456789012\tarn:aws:iam::123456789012:root\t123456789012"},

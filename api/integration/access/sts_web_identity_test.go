@@ -114,7 +114,7 @@ func exchange(c *servicetest.Client, arn, token string) *servicetest.Response {
 
 func TestWebIdentity(t *testing.T) {
 	t.Parallel()
-	s := servicetest.New(t)
+	s := servicetest.New(t, servicetest.OpenLoopback)
 	i, anonymous := newIssuer(t, s), &servicetest.Client{Site: s}
 	arn := i.addRole(allowDescribe + `,
 		"Condition": {"StringEquals": {"aws:PrincipalTag/team": "red", "ISSUER:sub": "ann"}}`)
@@ -166,10 +166,21 @@ func TestWebIdentity(t *testing.T) {
 	}
 }
 
+func TestProvidersFollowTheReach(t *testing.T) {
+	t.Parallel()
+	s := servicetest.New(t)
+	i := newIssuer(t, s)
+	exchange(&servicetest.Client{Site: s}, i.addRole(stsAllowAll), i.token(nil)).
+		Fails("InvalidIdentityToken", "retrieve verification key")
+	if got := i.fetches.Load(); got != 0 {
+		t.Errorf("the keys of a provider on loopback were fetched %d times", got)
+	}
+}
+
 // A provider that cannot be used always gives the same error, whatever it has answered.
 func TestUnusableProviders(t *testing.T) {
 	t.Parallel()
-	s := servicetest.New(t)
+	s := servicetest.New(t, servicetest.OpenLoopback)
 	i, anonymous := newIssuer(t, s), &servicetest.Client{Site: s}
 	arn := i.addRole(stsAllowAll)
 	exchange(anonymous, arn, i.token(nil)).OK()

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"eucad/api/service/servicetest"
 	"eucad/api/sns/email/emailtest"
 	"eucad/net/fabric"
 	"eucad/roles/config"
@@ -44,9 +45,7 @@ func TestHTTPSubscription(t *testing.T) {
 	}))
 	defer endpoint.Close()
 	newMessagingSite(t).topic("a").subscribe("http", endpoint.URL).Fails(unauthorized, "--sns-reach")
-	s := newMessagingSite(t, func(o *sim.Options) {
-		o.Config.Notifications.Reach = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
-	})
+	s := newMessagingSite(t, servicetest.OpenLoopback)
 	p := s.topic("a", "SignatureVersion", "2",
 		"DeliveryPolicy", `{"http": {"defaultHealthyRetryPolicy": {"numRetries": 2, "numNoDelayRetries": 2}}}`)
 	dead := p.inbox("dead")
@@ -79,8 +78,8 @@ func TestHTTPSubscription(t *testing.T) {
 	s.equal("the password is on disk", s.stores("hunter2"), false)
 }
 
-// This only asks the front end's rule, and makes no connection. Package webhook tests that the rule is applied.
-func TestGuestReach(t *testing.T) {
+// This only asks the front end's rule, and makes no connection. Package outbound tests that the rule is applied.
+func TestTenantReach(t *testing.T) {
 	play(t, func(s *messagingSite) {
 		node := sim.Node("n", "test-1a", cloud.Capacity{CPUs: 1, MemoryMiB: 1024, DiskGiB: 1}, config.Default().Overcommit)
 		_, err := s.AddHosts(s.t.Context(), sim.HostOptions{Node: node})
@@ -89,12 +88,12 @@ func TestGuestReach(t *testing.T) {
 			plan.DNSReport{Addrs: []netip.Addr{netip.MustParseAddr("203.0.113.2")}}))
 		for range 2 {
 			sleep(1)
-			allows, err := s.FrontEnd().GuestReach()
+			reach, err := s.FrontEnd().TenantReach()
 			s.Must(err)
 			for addr, want := range map[string]bool{"203.0.113.2": false, "203.0.113.3": true,
 				"127.0.0.2": false, "::1": false, "0.0.0.0": false, "169.254.0.1": false, "fe80::1": false,
-				fabric.Transit.Addr().Next().String(): false, "198.18.200.5": true} {
-				s.equal("whether "+addr+" is allowed", allows(netip.MustParseAddr(addr)), want)
+				fabric.Transit.Addr().Next().String(): false, "198.18.200.5": true, "10.77.0.2": false} {
+				s.equal("whether "+addr+" is allowed", reach.Allows(netip.MustParseAddr(addr)), want)
 			}
 			s.restart() // a simulated host does not repeat the report
 		}

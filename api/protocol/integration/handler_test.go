@@ -24,6 +24,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/sigv4"
 	"eucad/api/sts"
+	"eucad/net/outbound"
 	"eucad/store/cloud"
 )
 
@@ -93,7 +94,7 @@ func newTestHandler(log io.Writer) *service.Handler {
 		"StopInstances":     service.Handle(testServer.stopInstances),
 	})
 	h.Log = slog.New(slog.NewTextHandler(log, nil))
-	return h.Add(sts.New(service.Deps{}), service.Service{Model: quotas.Model,
+	return h.Add(sts.New(service.Deps{}, outbound.Guard{}), service.Service{Model: quotas.Model,
 		Actions: service.Bind(testServer{}, service.Table[testServer]{"Panic": service.Handle(testServer.listServices)})})
 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"strings"
@@ -50,6 +51,11 @@ func New(t testing.TB, change ...func(*sim.Options)) *Site {
 	s.Must(s.Start(t.Context()))
 	s.Root, s.Other = s.addAccount("first"), s.addAccount("second")
 	return s
+}
+
+// OpenLoopback lets the Site connect to a test's own servers for its tenants, as --sns-reach does.
+func OpenLoopback(o *sim.Options) {
+	o.Config.Notifications.Reach = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 }
 
 // Must ends the test if err is not nil.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"eucad/net/outbound"
 )
 
 const (
@@ -15,8 +17,10 @@ const (
 	maxProviders = 256              // in the cache; a full one starts again empty
 )
 
-// A Verifier caches the keys of providers. The zero Verifier is ready, and safe for concurrent use.
+// A Verifier caches the keys of providers. It is safe for concurrent use.
 type Verifier struct {
+	Guard outbound.Guard
+
 	mu   sync.Mutex
 	sets map[source]*keySet
 }
@@ -42,7 +46,7 @@ func (v *Verifier) keys(
 	fresh := time.Now().Before(s.expires)
 	if (!fresh || len(s.find(id)) == 0) && !time.Now().Before(s.paused) {
 		var keys []jose.JSONWebKey
-		if keys, s.err = fetchKeys(ctx, issuer, thumbprints); s.err == nil {
+		if keys, s.err = v.fetchKeys(ctx, issuer, thumbprints); s.err == nil {
 			s.keys, s.expires = keys, time.Now().Add(keysLifetime)
 		}
 		if s.err != nil || len(s.find(id)) == 0 {

@@ -11,31 +11,27 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
-
-	"eucad/net/outbound"
 )
 
 // Tenants choose the URLs and the servers, so everything about a fetch is bounded.
 const (
 	fetchTime   = 5 * time.Second // for both documents
 	maxDocument = 256 << 10
-	maxHeader   = 32 << 10
 	maxKeys     = 100
 	maxRSABits  = 8192
 )
 
 // fetchKeys returns the signing keys of an issuer.
 // https://openid.net/specs/openid-connect-discovery-1_0.html#ProviderConfig
-func fetchKeys(ctx context.Context, issuer string, thumbprints []string) (keys []jose.JSONWebKey, err error) {
+func (v *Verifier) fetchKeys(
+	ctx context.Context, issuer string, thumbprints []string,
+) (keys []jose.JSONWebKey, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTime)
 	defer cancel()
 	var config struct {
@@ -43,14 +39,14 @@ func fetchKeys(ctx context.Context, issuer string, thumbprints []string) (keys [
 		Keys   string `json:"jwks_uri"`
 	}
 	issuer = strings.TrimSuffix(issuer, "/")
-	if err := get(ctx, issuer+"/.well-known/openid-configuration", thumbprints, &config); err != nil {
+	if err := v.get(ctx, issuer+"/.well-known/openid-configuration", thumbprints, &config); err != nil {
 		return nil, fmt.Errorf("read the provider's configuration: %w", err)
 	}
 	if strings.TrimSuffix(config.Issuer, "/") != issuer {
 		return nil, errors.New("the provider's configuration names another issuer")
 	}
 	var set struct{ Keys []json.RawMessage }
-	if err := get(ctx, config.Keys, thumbprints, &set); err != nil {
+	if err := v.get(ctx, config.Keys, thumbprints, &set); err != nil {
 		return nil, fmt.Errorf("read the provider's keys: %w", err)
 	}
 	if len(set.Keys) > maxKeys {
@@ -73,23 +69,17 @@ func canVerify(key jose.JSONWebKey) bool {
 }
 
 // get reads a JSON document. It uses the transport directly, so it follows no redirects.
-func get(ctx context.Context, url string, thumbprints []string, document any) error {
+func (v *Verifier) get(ctx context.Context, url string, thumbprints []string, document any) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil || r.URL.Scheme != "https" {
 		return errors.New("not an https URL")
 	}
-	transport := &http.Transport{
-		DialContext:            dial,
-		TLSHandshakeTimeout:    fetchTime,
-		DisableKeepAlives:      true,
-		MaxResponseHeaderBytes: maxHeader,
-		TLSClientConfig: &tls.Config{
-			InsecureSkipVerify: true, // VerifyConnection takes its place
-			VerifyConnection: func(s tls.ConnectionState) error {
-				return verifyChain(s.PeerCertificates, r.URL.Hostname(), thumbprints)
-			},
+	transport := v.Guard.Transport(&tls.Config{
+		InsecureSkipVerify: true, // VerifyConnection takes its place
+		VerifyConnection: func(s tls.ConnectionState) error {
+			return verifyChain(s.PeerCertificates, r.URL.Hostname(), thumbprints)
 		},
-	}
+	}, fetchTime)
 	response, err := transport.RoundTrip(r)
 	if err != nil {
 		return fmt.Errorf("%.300s", err)
@@ -100,43 +90,6 @@ func get(ctx context.Context, url string, thumbprints []string, document any) er
 	}
 	if json.NewDecoder(io.LimitReader(response.Body, maxDocument)).Decode(document) != nil {
 		return fmt.Errorf("not the expected JSON, or larger than %d KiB", maxDocument>>10)
-	}
-	return nil
-}
-
-// dial connects to an address that checkAddress allows.
-func dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	if !outbound.HasProxy() { // Go's dialer tries IPv4 and IPv6 at the same time
-		return (&net.Dialer{Control: checkAddress, Timeout: fetchTime}).DialContext(ctx, network, address)
-	}
-	ctx, cancel := context.WithTimeout(ctx, fetchTime) // the transport lets a dial outlive its request
-	defer cancel()
-	host, port, _ := net.SplitHostPort(address)
-	all, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	for _, addr := range all {
-		to := net.JoinHostPort(addr.Unmap().String(), port)
-		if err = checkAddress(network, to, nil); err != nil {
-			continue
-		}
-		if conn, err = outbound.Dial(ctx, host, to, fetchTime/2); err == nil {
-			break
-		}
-	}
-	return conn, err
-}
-
-// metadataIPv6 is where EC2 has its link-local services in IPv6.
-var metadataIPv6 = netip.MustParsePrefix("fd00:ec2::/32")
-
-// checkAddress runs after name resolution, so DNS cannot get around it. Private addresses are allowed,
-// because that is where a site's own provider is.
-func checkAddress(_, address string, _ syscall.RawConn) error {
-	to, err := netip.ParseAddrPort(address)
-	if err != nil {
-		return err
-	}
-	if ip := to.Addr().Unmap().WithZone(""); !ip.IsGlobalUnicast() && !ip.IsLoopback() || metadataIPv6.Contains(ip) {
-		return errors.New("a provider cannot have a link-local or multicast address")
 	}
 	return nil
 }

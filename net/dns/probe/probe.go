@@ -1,7 +1,7 @@
 // Package probe makes the requests of Route 53's health checks.
 //
 // A request leaves from the host's own network namespace, which has no route to a VPC's private addresses. A name is
-// resolved once, and the address that was allowed is the one that is dialled. There is no proxy and no redirect.
+// resolved once, and the address that was allowed is the one that is dialled. There is no redirect.
 package probe
 
 import (
@@ -16,7 +16,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -40,8 +39,7 @@ const maxResponse = 64 << 10 // with its headers
 // A Prober checks endpoints.
 type Prober struct {
 	Resolve func(ctx context.Context, name string) (netip.Addr, error)
-	Allows  func(netip.Addr) bool
-	Direct  []netip.Prefix // the cloud's own ranges, which are never checked through a proxy
+	Reach   outbound.Reach
 }
 
 // Probe checks an endpoint once. The status repeats nothing that the endpoint sent but its status code.
@@ -53,7 +51,7 @@ func (p Prober) Probe(ctx context.Context, c record.HealthCheck) record.Observat
 			return failure("DNS resolution failed: " + err.Error())
 		}
 	}
-	if !p.Allows(addr) {
+	if !p.Reach.Allows(addr) {
 		return failure("Health checkers may not connect to " + addr.String() + ".")
 	}
 	to := netip.AddrPortFrom(addr, c.Port)
@@ -74,14 +72,11 @@ func sourceFor(to netip.AddrPort) netip.Addr {
 }
 
 func (p Prober) dial(ctx context.Context, to netip.AddrPort, c record.HealthCheck) (net.Conn, error) {
-	dialer := net.Dialer{Timeout: httpConnectTime}
+	timeout := httpConnectTime
 	if c.Type == record.TCP {
-		dialer.Timeout = tcpConnectTime
+		timeout = tcpConnectTime
 	}
-	if slices.ContainsFunc(p.Direct, func(r netip.Prefix) bool { return r.Contains(to.Addr()) }) {
-		return dialer.DialContext(ctx, "tcp", to.String())
-	}
-	return outbound.Dial(ctx, strings.TrimSuffix(c.Host, "."), to.String(), dialer.Timeout)
+	return p.Reach.Dial(ctx, strings.TrimSuffix(c.Host, "."), to, timeout)
 }
 
 func (p Prober) check(ctx context.Context, to netip.AddrPort, c record.HealthCheck) record.Observation {

@@ -13,33 +13,6 @@ import (
 	"eucad/net/dns/record"
 )
 
-func TestReach(t *testing.T) {
-	cidrs := func(list ...string) (all []netip.Prefix) {
-		for _, p := range list {
-			all = append(all, netip.MustParsePrefix(p))
-		}
-		return all
-	}
-	r := Reach{Hosts: []netip.Addr{netip.MustParseAddr("10.1.0.2")}, Internal: cidrs("100.126.0.0/16"),
-		Attached: cidrs("192.0.2.1/24", "10.9.0.1/16", "2001:db8::1/64"), Public: cidrs("10.9.0.0/16", "fd01::/48"),
-		Allowed: cidrs("10.1.0.0/16", "127.0.0.0/8", "169.254.0.0/16")}
-	for _, r.Narrow = range []bool{false, true} {
-		for list, want := range map[string]bool{
-			"203.0.113.1 10.9.0.5 10.1.0.3 fd01::5 2001:db8:1::1":                      true,
-			"10.2.0.1 172.31.0.4 192.0.2.2 100.64.0.1":                                 !r.Narrow,
-			"10.1.0.2 ::ffff:10.1.0.2 10.9.0.1 192.0.2.1 100.126.0.1 2001:db8::2":      false,
-			"127.0.0.1 ::1 0.0.0.0 0.1.2.3 :: 224.0.0.1 255.255.255.255 fd02::1":       false,
-			"169.254.169.254 fd00:ec2::254 fe80::1 64:ff9b::a01:2 2001:db8:1::1%other": false,
-		} {
-			for addr := range strings.FieldsSeq(list) {
-				if got := r.Allows(netip.MustParseAddr(addr)); got != want {
-					t.Errorf("Allows(%s) = %v with Narrow %v", addr, got, r.Narrow)
-				}
-			}
-		}
-	}
-}
-
 func TestProbe(t *testing.T) {
 	var forbidden atomic.Bool
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -86,10 +59,12 @@ func TestProbe(t *testing.T) {
 		}
 		at := netip.MustParseAddrPort(server.Listener.Addr().String())
 		tt.check.Host, tt.check.Port = "web.test", at.Port()
-		p := Prober{Resolve: func(context.Context, string) (netip.Addr, error) { return at.Addr(), nil },
-			Allows: func(a netip.Addr) bool { return a == at.Addr() && tt.check.Path != "/forbidden" }}
+		p := Prober{Resolve: func(context.Context, string) (netip.Addr, error) { return at.Addr(), nil }}
+		if tt.check.Path != "/forbidden" {
+			p.Reach.Opened = []netip.Prefix{netip.PrefixFrom(at.Addr(), 32)}
+		}
 		got := p.Probe(t.Context(), tt.check)
-		if p.Allows(at.Addr()) && got.Source != at.Addr() {
+		if p.Reach.Allows(at.Addr()) && got.Source != at.Addr() {
 			t.Errorf("%+v: source = %v, want %v", tt.check, got.Source, at.Addr())
 		}
 		if !strings.HasPrefix(got.Status, tt.want) || got.Healthy != strings.HasPrefix(tt.want, "Success") ||

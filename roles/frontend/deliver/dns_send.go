@@ -12,7 +12,7 @@ import (
 	"github.com/miekg/dns"
 
 	"eucad/net/dns/hosted"
-	"eucad/net/dns/probe"
+	"eucad/net/outbound"
 	"eucad/roles/plan"
 	"eucad/store/base/clock"
 )
@@ -30,7 +30,7 @@ type dnsState struct {
 	hosts    plan.Parts[plan.Host]
 	reports  map[string]plan.DNSReport // the latest addresses of each host
 	newAddrs bool
-	reach    *probe.Reach
+	reach    *outbound.Reach
 	pending  map[string]pendingChange // by ID
 	recheck  clock.Timer              // of pending
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"eucad/net/dns/probe"
 	"eucad/net/fabric"
+	"eucad/net/outbound"
 	"eucad/roles/plan"
 	"eucad/store"
 )
@@ -19,11 +19,11 @@ import (
 const addrsSetting = "host-addresses"
 
 // Reach returns the cloud's own addresses, for a guard on connections that the front end makes for tenants.
-func (s *Sender) Reach() (probe.Reach, error) {
+func (s *Sender) Reach() (outbound.Reach, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dns.reach == nil || s.dns.savedAddrs == nil {
-		return probe.Reach{}, errors.New("the addresses of the cloud's hosts are not known yet")
+		return outbound.Reach{}, errors.New("the addresses of the cloud's hosts are not known yet")
 	}
 	r := *s.dns.reach
 	r.Hosts = slices.Clip(r.Hosts)
@@ -35,7 +35,7 @@ func (s *Sender) Reach() (probe.Reach, error) {
 
 // setReach runs under s.mu.
 func (s *Sender) setReach(hosts *plan.Hosts, public []netip.Prefix) {
-	s.dns.reach = &probe.Reach{Hosts: hosts.Addrs(), Internal: []netip.Prefix{fabric.Transit, plan.MeshPrefix},
+	s.dns.reach = &outbound.Reach{Hosts: hosts.Addrs(), Internal: []netip.Prefix{fabric.Transit, plan.MeshPrefix},
 		Public: public}
 	s.addrs.Wake()
 }

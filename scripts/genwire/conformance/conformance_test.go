@@ -24,6 +24,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/sigv4"
 	eucadsts "eucad/api/sts"
+	"eucad/net/outbound"
 	wire "eucad/scripts/genwire/conformance/all"
 )
 
@@ -40,7 +41,7 @@ func newHandler(last *exchange) *service.Handler {
 		*last = exchange{in, out}
 	})))
 	h := &service.Handler{Verify: verifier.Verify}
-	return h.Add(service.Service{Model: wire.Model, Actions: actions}, eucadsts.New(service.Deps{}))
+	return h.Add(service.Service{Model: wire.Model, Actions: actions}, eucadsts.New(service.Deps{}, outbound.Guard{}))
 }
 
 // client is the transport of an SDK client that calls a handler directly.
