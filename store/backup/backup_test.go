@@ -386,6 +386,10 @@ func TestBucket(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "signature") {
 		t.Errorf("with a wrong secret: %v", err)
 	}
+	t.Setenv("AWS_ENDPOINT_URL_S3", s.URL+"/s3")
+	if _, err = CopyTo(t.Context(), path, "s3://clouds"); err == nil || !strings.Contains(err.Error(), "without a path") {
+		t.Errorf("with a path in the endpoint: %v", err)
+	}
 }
 
 // A copy in a directory is its owner's, as the backup is.

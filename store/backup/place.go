@@ -1,18 +1,10 @@
 package backup
 
 import (
-	"cmp"
 	"context"
-	"crypto/md5"
-	"crypto/sha256"
-	"encoding/base64"
-	"encoding/hex"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"path"
 	"path/filepath"
@@ -20,11 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	"github.com/aws/smithy-go/encoding/httpbinding"
-
-	"eucad/store/object/remote"
 	"eucad/store/sql/postgres"
 )
 
@@ -42,13 +29,6 @@ func CopyTo(ctx context.Context, path, to string) (at string, err error) {
 	at = join(to, filepath.Base(path))
 	if same, err := filepath.Abs(at); err == nil && same == path {
 		return at, nil
-	}
-	if needsPlainClient(to) {
-		answer, err := speak(ctx, http.MethodPut, at, f)
-		if err != nil {
-			return "", fmt.Errorf("copy the backup to %s: %w", at, err)
-		}
-		return at, answer.Close()
 	}
 	t, err := openTarget(to)
 	if err != nil {
@@ -103,10 +83,8 @@ func Open(ctx context.Context, at string) (r io.ReadCloser, err error) {
 	if !strings.HasPrefix(at, scheme) {
 		return os.Open(at)
 	}
-	var t target
-	if needsPlainClient(at) {
-		r, err = speak(ctx, http.MethodGet, at, nil)
-	} else if t, err = openTarget(placeOf(at)); err == nil {
+	t, err := openTarget(placeOf(at))
+	if err == nil {
 		r, err = t.open(ctx, path.Base(at))
 	}
 	if err != nil {
@@ -133,67 +111,4 @@ func CheckTarget(ctx context.Context, dir string, db *postgres.Database, place s
 			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for another S3 service", place)
 	}
 	return err
-}
-
-// needsPlainClient reports whether place is in an S3 service whose URL has a path, which
-// minio-go does not support. Single archives can still be written and read there.
-func needsPlainClient(place string) bool {
-	u, err := url.Parse(remote.Endpoint(targetEnv))
-	return strings.HasPrefix(place, scheme) && err == nil && strings.Trim(u.Path, "/") != "" && u.Host != ""
-}
-
-// speakTime bounds one request to a bucket, and so a copy that hangs.
-const speakTime = time.Hour
-
-// speak sends a request for the object at, with the body file unless that is nil.
-// One PUT and one GET are all of Amazon S3's protocol that backups take. AWS's own
-// variables tell where the bucket is, and who may use it.
-func speak(ctx context.Context, method, at string, file *os.File) (io.ReadCloser, error) {
-	region := cmp.Or(targetEnv("AWS_REGION"), targetEnv("AWS_DEFAULT_REGION"), "us-east-1")
-	endpoint := cmp.Or(remote.Endpoint(targetEnv), "https://s3."+region+".amazonaws.com")
-	who := aws.Credentials{AccessKeyID: targetEnv("AWS_ACCESS_KEY_ID"),
-		SecretAccessKey: targetEnv("AWS_SECRET_ACCESS_KEY"), SessionToken: targetEnv("AWS_SESSION_TOKEN")}
-	if !who.HasKeys() {
-		return nil, errors.New("no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-	}
-	r, err := http.NewRequestWithContext(ctx, method, endpoint, nil)
-	if err != nil || r.URL.Host == "" {
-		return nil, fmt.Errorf("AWS_ENDPOINT_URL_S3 %q is not a URL such as https://s3.example.org", endpoint)
-	}
-	r.URL.Path = strings.TrimRight(r.URL.Path, "/") + "/" + strings.TrimPrefix(at, scheme)
-	r.URL.RawPath = httpbinding.EscapePath(r.URL.Path, false)
-	hash := sha256.New()
-	if file != nil {
-		checksum := md5.New() // buckets with Object Lock require one
-		if r.ContentLength, err = io.Copy(io.MultiWriter(hash, checksum), file); err != nil {
-			return nil, err
-		}
-		if _, err := file.Seek(0, io.SeekStart); err != nil {
-			return nil, err
-		}
-		r.Body = file
-		r.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(checksum.Sum(nil)))
-	}
-	sum := hex.EncodeToString(hash.Sum(nil))
-	r.Header.Set("X-Amz-Content-Sha256", sum)
-	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true }) // S3 alone escapes once
-	if err := signer.SignHTTP(ctx, who, r, sum, "s3", region, time.Now()); err != nil {
-		return nil, err
-	}
-	transport, err := remote.Transport(targetEnv)
-	if err != nil {
-		return nil, err
-	}
-	transport.DisableKeepAlives = true
-	resp, err := (&http.Client{Transport: transport, Timeout: speakTime}).Do(r)
-	if err != nil {
-		return nil, err
-	}
-	if resp.StatusCode != http.StatusOK {
-		defer resp.Body.Close()
-		var e struct{ Code, Message string }
-		xml.NewDecoder(io.LimitReader(resp.Body, 1<<16)).Decode(&e) // a proxy may say something else
-		return nil, fmt.Errorf("%s returned %s", r.URL.Host, strings.TrimSpace(resp.Status+" "+e.Code+" "+e.Message))
-	}
-	return resp.Body, nil
 }

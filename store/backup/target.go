@@ -3,8 +3,10 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,8 +38,8 @@ func openTarget(place string) (target, error) {
 	if !strings.HasPrefix(place, scheme) {
 		return dirTarget(place), nil
 	}
-	if needsPlainClient(place) {
-		return nil, errors.New("full backups, listing and pruning need an AWS_ENDPOINT_URL_S3 without a path")
+	if u, err := url.Parse(remote.Endpoint(targetEnv)); err == nil && u.Host != "" && strings.Trim(u.Path, "/") != "" {
+		return nil, fmt.Errorf("AWS_ENDPOINT_URL_S3 has the path %s; give the S3 service's URL without a path", u.Path)
 	}
 	b, err := remote.Open(place, targetEnv)
 	return s3Target{b}, err
