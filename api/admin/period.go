@@ -25,7 +25,7 @@ func period(r *http.Request) (from, to time.Time, err error) {
 
 // parseTime reads an age, or a date that starts with the year. The time zone is UTC unless the text has an offset.
 func parseTime(text string, now time.Time) (time.Time, error) {
-	s := strings.ToLower(strings.Join(strings.Fields(text), " "))
+	s := strings.TrimSpace(text)
 	switch today := now.UTC().Truncate(24 * time.Hour); s {
 	case "now":
 		return now, nil
@@ -34,17 +34,13 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	case "yesterday":
 		return today.AddDate(0, 0, -1), nil
 	}
-	if age, err := clock.ParseDuration(strings.NewReplacer(" ago", "", " ", "").Replace(s)); err == nil {
+	if age, err := clock.ParseDuration(s); err == nil {
 		return now.Add(-age.Abs()), nil // reports cover only the past, so -2h equals 2h
 	}
-	s = strings.NewReplacer(" utc", "", "utc", "", " gmt", "", " z", "", "z", "", " +", "+", " -", "-", " ", "T", "t", "T",
-		"/", "-").Replace(s)
-	for _, layout := range []string{"2006", "2006-1", "2006-1-2", "20060102", "2006-1-2T15", "2006-1-2T15:04",
-		"2006-1-2T15:04:05", "20060102T150405"} {
-		for _, zone := range []string{"", "-07:00", "-0700", "-07"} {
-			if t, err := time.Parse(layout+zone, s); err == nil && (zone == "" || strings.Contains(layout, "T")) {
-				return t.UTC(), nil
-			}
+	for _, layout := range []string{"2006-01", time.DateOnly, "2006-01-02 15:04", time.DateTime, "2006-01-02T15:04",
+		"2006-01-02T15:04:05", time.RFC3339} {
+		if t, err := time.Parse(layout, s); err == nil {
+			return t.UTC(), nil
 		}
 	}
 	return time.Time{}, cloud.Faultf("InvalidParameterValue",

@@ -22,7 +22,7 @@ func (a *access) parseName(account, text string) keyName {
 	switch p, ok := arn.Split(text); {
 	case ok && strings.HasPrefix(text, "arn:aws:kms:") && p.Account != "" && policy.Account(p.Account) == p.Account:
 		n.region, n.account, resource = p.Region, p.Account, p.Resource
-	case p.Prefix != "arn" && !strings.HasPrefix(text, "alias/"):
+	case !strings.HasPrefix(text, "arn:") && !strings.HasPrefix(text, "alias/"):
 		resource = "key/" + text
 	}
 	n.arn = kms.ARN(n.region, n.account, resource)

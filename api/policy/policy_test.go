@@ -190,7 +190,7 @@ func TestParseErrors(t *testing.T) {
 	t.Parallel()
 	const valid = `"Effect": "Allow", "Action": "*"`
 	for text, want := range map[string]string{
-		document(valid, valid+","):                          "line 2, column 34: trailing comma",
+		document(valid, valid+","):                          "line 2, column 34: extra or trailing comma",
 		document(valid) + " {}":                             "unexpected text after",
 		document(valid, valid+`, "Effect": "Deny"`):         `"Effect" appears twice`,
 		document(valid, valid+`, "Resources": "*"`):         `unknown field "Resources" (statement 2, line 2)`,

@@ -23,7 +23,7 @@ type reference struct {
 func (s *server) parse(ctx context.Context, text string) (reference, error) {
 	text = strings.Trim(text, " ")
 	var ref reference
-	if a, complete := arn.Split(text); complete && a.Prefix == "arn" {
+	if a, ok := arn.Split(text); ok {
 		path, ok := strings.CutPrefix(a.Resource, "parameter/")
 		if !ok || a.Service != "ssm" {
 			return ref, ssm.Invalid("The ARN '%s' is not that of a parameter.", cloud.Clip(text))

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"eucad/store/base/crash"
+	"eucad/store/base/size"
 )
 
 // exports are the formats that Export makes of a raw disk, by their names in EC2, with what
@@ -56,7 +57,7 @@ func (s *Store) Export(
 
 // convertTo makes "out" of the raw disk "in", both in tmp.
 func (s *Store) convertTo(
-	ctx context.Context, tmp string, size int64, format string, progress func(string, int64, int64),
+	ctx context.Context, tmp string, diskBytes int64, format string, progress func(string, int64, int64),
 ) error {
 	options, ok := exports[format]
 	if !ok {
@@ -72,12 +73,12 @@ func (s *Store) convertTo(
 	if err != nil {
 		return err
 	}
-	most := size + size/50 + 64<<20 // with what the format says of it
+	most := diskBytes + diskBytes/50 + 64<<20 // with what the format says of it
 	err = qemuImg(ctx, tmp, min(most, room/maxConverting), func(percent float64) {
-		progress("converting", int64(percent/100*float64(size)), size)
+		progress("converting", int64(percent/100*float64(diskBytes)), diskBytes)
 	}, slices.Concat([]string{"convert", "-p", "-f", "raw"}, options, []string{"--", "in", "out"})...)
 	if err == errTooMuch {
-		return fmt.Errorf("not enough free space for %s: %w", sizeText(min(most, room/maxConverting)), unix.ENOSPC)
+		return fmt.Errorf("not enough free space for %s: %w", size.Text(min(most, room/maxConverting)), unix.ENOSPC)
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"eucad/store/base/file"
+	"eucad/store/base/size"
 )
 
 // StoreOptions are what a Store works with.
@@ -122,8 +123,8 @@ func (s *Store) checkSize(n int64) error {
 	case n <= 0:
 		return badf("The disk in the image is empty.")
 	case n > s.opt.MaxSizeBytes:
-		return badf("The disk in the image is %s, which exceeds the limit of %s.", sizeText(n),
-			sizeText(s.opt.MaxSizeBytes))
+		return badf("The disk in the image is %s, which exceeds the limit of %s.", size.Text(n),
+			size.Text(s.opt.MaxSizeBytes))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"eucad/store/base/file"
+	"eucad/store/base/size"
 )
 
 // An input is the file that somebody brings, as it comes in.
@@ -41,7 +42,7 @@ func (in *input) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func tooLong(most int64) error { return badf("The file is larger than %s.", sizeText(most)) }
+func tooLong(most int64) error { return badf("The file is larger than %s.", size.Text(most)) }
 
 // writeTo keeps the input, decompressed if packed says that it may be, in f,
 // and returns the length of that.

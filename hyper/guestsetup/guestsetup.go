@@ -16,6 +16,8 @@ import (
 	"fmt"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/hyper"
 )
 
@@ -74,9 +76,7 @@ func certificates(text string) (lines []string) {
 }
 
 // quote returns lines as one word of the shell.
-func quote(lines []string) string {
-	return "'" + strings.ReplaceAll(strings.Join(lines, "\n"), "'", `'\''`) + "'"
-}
+func quote(lines []string) string { return shellescape.Quote(strings.Join(lines, "\n")) }
 
 // minify drops a script's comment lines and indentation.
 func minify(text string) string {

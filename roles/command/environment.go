@@ -4,9 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/api/admin"
 	"eucad/api/catalog"
-	"eucad/store/base/lazy"
 )
 
 // staleVariables may be left over from work with AWS, and would spoil the signature or disable the endpoints.
@@ -39,18 +40,13 @@ func clientVariables(cr admin.Credentials) []string {
 // shellText returns shell commands that configure AWS's tools.
 func shellText(cr admin.Credentials) string { return exports(staleVariables, clientVariables(cr)) }
 
-var plainWord = lazy.Regexp(`^[\w+/=:.-]*$`)
-
 // exports returns shell commands that unset and set variables.
 func exports(unset string, set []string) string {
 	var b strings.Builder
 	b.WriteString("unset " + unset + ";\n")
 	for _, v := range set {
 		name, value, _ := strings.Cut(v, "=")
-		if name == "AWS_CA_BUNDLE" || !plainWord().MatchString(value) {
-			value = "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
-		}
-		b.WriteString("export " + name + "=" + value + "\n")
+		b.WriteString("export " + name + "=" + shellescape.Quote(value) + "\n")
 	}
 	return b.String()
 }

@@ -44,7 +44,7 @@ func TestFilesSavedOnWindows(t *testing.T) {
 	c.prints("usage --from=-7d --json",
 		`(?s)"currency": "€".*running.*"warnings": \[\s*"[^"]*prices: line 3: [^\n]*tt2[^\n]*"\s*\]`)
 	c.prints("usage --prices "+savedOnWindows(t, "comma", "{\"Prices\": [\n{\"Price\": 0,5}]}"),
-		"comma: line 2, column 12: comma inside a number")
+		"comma: line 2, column 13: object member name must be a string")
 
 	path := strings.TrimSpace(c.eucad("backup"))
 	key, err := os.ReadFile(filepath.Join(c.dir, "backup.key"))

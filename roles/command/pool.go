@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
+	"eucad/store/base/size"
 )
 
 func poolCommand() *cli.Command {
@@ -89,7 +90,7 @@ func moveQuery(c *cli.Context, options ...string) (url.Values, error) {
 	case "none", "0":
 		q.Set("limit", "0")
 	default:
-		mib, ok := parseMiB(strings.TrimSuffix(text, "/s"))
+		mib, ok := size.ParseMiB(strings.TrimSuffix(text, "/s"))
 		if !ok {
 			return nil, fmt.Errorf("--limit must be none, or a size of at least 1M, such as 100M or 1G, not %q", text)
 		}

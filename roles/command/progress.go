@@ -10,6 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"eucad/api/admin"
+	"eucad/store/base/size"
 )
 
 // progressEvery is the interval between lines of progress when standard error is a log.
@@ -63,10 +64,4 @@ func (p *progress) end() {
 }
 
 // byteSize formats a number of bytes for people.
-func byteSize(n int64) string {
-	size, unit := float64(n)/1024, 0
-	for ; size >= 1024 && unit < 4; unit++ {
-		size /= 1024
-	}
-	return fmt.Sprintf("%.1f %ciB", size, "KMGTP"[unit])
-}
+func byteSize(n int64) string { return size.Text(n) }

@@ -5,15 +5,16 @@ import (
 	"errors"
 	"time"
 
-	"eucad/store/base/clock"
+	"github.com/cenkalti/backoff/v5"
 )
 
 // retryWhile repeats try for as long as it fails with a transient error, up to a time limit.
 func retryWhile(ctx context.Context, transient error, limit time.Duration, try func() error) error {
-	for start := time.Now(); ; {
-		err := try()
-		if !errors.Is(err, transient) || time.Since(start) >= limit || !clock.Sleep(ctx, clock.System, 20*time.Millisecond) {
-			return err
+	_, err := backoff.Retry(ctx, func() (_ struct{}, err error) {
+		if err = try(); !errors.Is(err, transient) || limit <= 0 { // the library takes 0 for no limit
+			err = backoff.Permanent(err)
 		}
-	}
+		return struct{}{}, err
+	}, backoff.WithBackOff(backoff.NewConstantBackOff(20*time.Millisecond)), backoff.WithMaxElapsedTime(limit))
+	return err
 }

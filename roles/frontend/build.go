@@ -349,12 +349,9 @@ func loadTypes(file string) (*cloud.Types, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--types: %w", err)
 	}
-	types, warnings, err := cloud.LoadTypes(f)
+	types, err := cloud.LoadTypes(f)
 	if err != nil {
 		return nil, fmt.Errorf("--types: %w", err)
-	}
-	for _, w := range warnings {
-		slog.Warn("check the instance types", "problem", w)
 	}
 	return types, nil
 }

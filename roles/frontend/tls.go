@@ -149,7 +149,7 @@ func (p *pair) load() error {
 	return nil
 }
 
-// loadKeyPair is tls.LoadX509KeyPair for files in any text encoding.
+// loadKeyPair is tls.LoadX509KeyPair with messages that name the mistake.
 func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	var text [2][]byte
 	for i, path := range []string{certFile, keyFile} {
@@ -163,7 +163,9 @@ func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 		case i == 1 && (strings.Contains(f.Text, "ENCRYPTED PRIVATE KEY") || strings.Contains(f.Text, "4,ENCRYPTED")):
 			return tls.Certificate{}, fmt.Errorf("%s has a passphrase; remove it with openssl pkey", path)
 		}
-		text[i] = f.PEM()
+		if text[i], err = f.PEM(); err != nil {
+			return tls.Certificate{}, err
+		}
 	}
 	return tls.X509KeyPair(text[0], text[1])
 }

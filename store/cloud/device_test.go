@@ -51,7 +51,7 @@ func TestInvalidDevicesOfTypes(t *testing.T) {
 		`"Devices": {"Model": "a", "Count": 1}, "GPU": {"Name": "a"}`: "GPU needs",
 		`"Devices": {"Model": "a", "Count": 1}, "Hypervisor": "xen"`:  "Xen guests",
 	} {
-		_, _, err := LoadTypes(textfile.File{Text: `[{"Name": "g.a", "CPUs": 1, "MemoryMiB": 512, ` + fields + `}]`})
+		_, err := LoadTypes(textfile.File{Text: `[{"Name": "g.a", "CPUs": 1, "MemoryMiB": 512, ` + fields + `}]`})
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %s", fields, err, want)
 		}

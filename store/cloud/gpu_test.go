@@ -46,7 +46,7 @@ func TestDevicesAmong(t *testing.T) {
 
 func TestOwnTypeWithTheNameOfAGPUType(t *testing.T) {
 	const name = "g4dn.xlarge"
-	types, _, err := LoadTypes(textfile.File{
+	types, err := LoadTypes(textfile.File{
 		Text: `[{"Name": "g4dn.xlarge", "CPUs": 4, "MemoryMiB": 16384, "Devices": {"Model": "t4", "Count": 1}}]`})
 	if err != nil {
 		t.Fatal(err)

@@ -2,9 +2,7 @@ package cloud
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,28 +26,20 @@ const maxTypeDisks = minVolumes - 1 // beside the root device
 var typeName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}\.[a-z0-9][a-z0-9-]{0,31}$`)
 
 // LoadTypes returns EC2's instance types plus those of a JSON list. An entry replaces EC2's type of the
-// same name. The warnings describe parts of the file that have no effect.
-func LoadTypes(f textfile.File) (_ *Types, warnings []error, _ error) {
+// same name.
+func LoadTypes(f textfile.File) (*Types, error) {
 	var entries []typeEntry
-	doc, err := f.LenientJSON(&entries)
+	doc, err := f.JSON(&entries)
 	if err != nil {
-		return nil, nil, fmt.Errorf(`%w (example file: [{"Name": "x1.tiny", "CPUs": 1, "MemoryMiB": 256}])`, err)
+		return nil, fmt.Errorf(`%w (example file: [{"Name": "x1.tiny", "CPUs": 1, "MemoryMiB": 256}])`, err)
 	}
-	if len(doc.Ignored) > 0 && !json.Valid([]byte(f.Text)) { // a second list would be lost
-		return nil, nil, doc.Ignored[len(doc.Ignored)-1]
-	}
-	t, seen, warnings := NewTypes(), map[string]int{}, doc.Ignored
+	t, seen := NewTypes(), map[string]int{}
 	for i, e := range entries {
 		if err := e.check(); err != nil {
-			return nil, nil, doc.At(i).Errorf("%w", err)
+			return nil, doc.At(i).Errorf("%w", err)
 		}
 		if first, ok := seen[e.Name]; ok {
-			twice := doc.At(i).Errorf("%s is defined twice, first on line %d", e.Name, doc.At(first).Line)
-			if !reflect.DeepEqual(e, entries[first]) {
-				return nil, nil, twice
-			}
-			warnings = append(warnings, twice)
-			continue
+			return nil, doc.At(i).Errorf("%s is defined twice, first on line %d", e.Name, doc.At(first).Line)
 		}
 		seen[e.Name] = i
 		family, _, _ := strings.Cut(e.Name, ".")
@@ -58,7 +48,7 @@ func LoadTypes(f textfile.File) (_ *Types, warnings []error, _ error) {
 			Devices: e.Devices, GPU: e.GPU,
 			Hypervisor: e.Hypervisor, Burstable: burstable(e.Name), Current: !slices.ContainsFunc(t.list(), previous)})
 	}
-	return t, warnings, nil
+	return t, nil
 }
 
 func (e typeEntry) check() error {

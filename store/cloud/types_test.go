@@ -23,6 +23,7 @@ func TestLoadTypes(t *testing.T) {
 		{"two lists", `[] []`, "after the end"},
 		{"twice", `[{"Name": "a.b", "CPUs": 1, "MemoryMiB": 256},
 			{"Name": "a.b", "CPUs": 2, "MemoryMiB": 256}]`, "line 2: a.b is defined twice, first on line 1"},
+		{"repeated key", `[{"Name": "a.b", "CPUs": 1, "MemoryMiB": 256, "CPUs": 2}]`, `"CPUs" appears twice`},
 		{"unknown", `[{"Name": "a.b", "CPUs": 1, "MemoryMiB": 256, "DiskGiB": 9}]`, "DiskGiB"},
 		{"name", `[{"Name": "Large", "CPUs": 1, "MemoryMiB": 256}]`, "family.size"},
 		{"no CPUs", `[{"Name": "a.b", "MemoryMiB": 256}]`, "0 CPUs"},
@@ -31,7 +32,7 @@ func TestLoadTypes(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			types, _, err := LoadTypes(textfile.File{Text: tt.text})
+			types, err := LoadTypes(textfile.File{Text: tt.text})
 			if (err == nil) != (tt.fault == "") || err != nil && !strings.Contains(err.Error(), tt.fault) {
 				t.Fatalf("%s: %v, want %q", tt.text, err, tt.fault)
 			}
@@ -53,7 +54,7 @@ func TestLoadTypes(t *testing.T) {
 
 func TestBuiltinTypes(t *testing.T) {
 	t.Parallel()
-	own, _, err := LoadTypes(textfile.File{Text: `[{"Name": "m5d.4xlarge", "CPUs": 1, "MemoryMiB": 256}]`})
+	own, err := LoadTypes(textfile.File{Text: `[{"Name": "m5d.4xlarge", "CPUs": 1, "MemoryMiB": 256}]`})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,27 +7,43 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+	"golang.org/x/text/encoding/charmap"
 
 	"eucad/store/base/textfile"
 	"eucad/store/base/textfile/yamltext"
 	"eucad/store/cloud"
 )
 
-// Source returns a template in any encoding as UTF-8.
+// Source returns a template as UTF-8.
 func Source(body []byte) (string, error) {
 	if len(body) > maxBody {
 		return "", faultf(0, "Template may not exceed %d bytes in size.", maxBody)
 	}
 	if bytes.HasPrefix(body, []byte{0xff, 0xfe}) || bytes.HasPrefix(body, []byte{0xfe, 0xff}) {
 		body = body[:len(body)&^1] // a stored template in UTF-16 may have a stray last byte
+	} else if !utf8.Valid(body) {
+		body = fromWindows1252(body)
 	}
 	text, err := textfile.ToUTF8(body)
 	if err != nil {
-		return "", formatError(0, "the template %v.", err)
+		return "", formatError(0, "%v.", err)
 	}
 	return text, nil
+}
+
+// fromWindows1252 converts the bytes that are not UTF-8. Stacks store their templates as sent, and must still load them.
+func fromWindows1252(b []byte) (text []byte) {
+	for len(b) > 0 {
+		r, size := utf8.DecodeRune(b)
+		if size == 1 {
+			r = charmap.Windows1252.DecodeByte(b[0])
+		}
+		text, b = utf8.AppendRune(text, r), b[size:]
+	}
+	return text
 }
 
 // decode reads a template or an included snippet. As on AWS, only a snippet may have aliases.

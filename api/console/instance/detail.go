@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/api/console/lookup"
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
@@ -195,8 +197,9 @@ func connect(r *page.Request, i *wire.Instance, user string) ui.Section {
 	} else if r.UserAddress().ViaHost {
 		help = "Run this on the cloud's host, or add “-J USER@HOST” to connect through it. " + help
 	}
-	file := quote("./" + *i.KeyName + ".pem") // ssh refuses a key that others can read, as they can a download
-	command := "chmod 600 " + file + "\nssh -i " + file + " " + quote(user) + "@"
+	// ssh refuses a key that others can read, as they can a download.
+	file := shellescape.Quote("./" + *i.KeyName + ".pem")
+	command := "chmod 600 " + file + "\nssh -i " + file + " " + shellescape.Quote(user) + "@"
 	s.Body = []ui.Component{ui.Code{Label: "SSH", Text: command + host}}
 	if i.PublicIpAddress != nil && i.Ipv6Address != nil {
 		s.Body = append(s.Body, ui.Code{Label: "SSH over IPv6", Text: command + *i.Ipv6Address})

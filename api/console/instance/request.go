@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
@@ -164,19 +166,10 @@ func (q *request) command(site cloud.Site) string {
 	for _, option := range options {
 		b.WriteString(" \\\n ")
 		for _, word := range option {
-			b.WriteString(" " + quote(word))
+			b.WriteString(" " + shellescape.Quote(word))
 		}
 	}
 	return b.String()
-}
-
-// quote returns s as one word of a POSIX shell.
-func quote(s string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:"
-	if s != "" && strings.Trim(s, plain) == "" {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 func toJSON(v any) string {

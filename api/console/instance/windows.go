@@ -3,6 +3,8 @@ package instance
 import (
 	"cmp"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -52,7 +54,7 @@ func windowsPassword(r *page.Request) (*ui.Page, error) {
 		p.Scripts = []string{"password.js"}
 		p.Body = []ui.Component{ui.Custom{Template: decryptPassword, Data: *out.PasswordData},
 			ui.Code{Label: "Or use the AWS CLI", Text: "aws ec2 get-password-data --instance-id " + *i.InstanceId +
-				" --priv-launch-key " + quote("./"+query.Val(i.KeyName)+".pem")}}
+				" --priv-launch-key " + shellescape.Quote("./"+query.Val(i.KeyName)+".pem")}}
 	}
 	return p, nil
 }

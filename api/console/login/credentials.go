@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/store/cloud"
@@ -65,7 +67,7 @@ func (s *Server) exports(site cloud.Site, c cloud.Credentials) string {
 	lines := []string{"export AWS_ACCESS_KEY_ID=" + c.KeyID, "export AWS_SECRET_ACCESS_KEY=" + c.Secret,
 		"export AWS_SESSION_TOKEN=" + c.Token, "export AWS_CREDENTIAL_EXPIRATION=" + c.Expires.UTC().Format(time.RFC3339),
 		"export AWS_REGION=" + site.Region + " AWS_DEFAULT_REGION=" + site.Region,
-		"export AWS_ENDPOINT_URL='" + strings.ReplaceAll(site.Endpoint, "'", `'\''`) + "'"}
+		"export AWS_ENDPOINT_URL=" + shellescape.Quote(site.Endpoint)}
 	if s.CABundle != "" {
 		lines = append(lines, "export AWS_CA_BUNDLE="+bundleOnClient)
 	}

@@ -27,7 +27,11 @@ func newHTTPClient(ca string) (*http.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the system's CAs: %w", err)
 	}
-	if ca != "" && (!roots.AppendCertsFromPEM(textfile.File{Text: ca}.PEM()) || strings.Contains(ca, "PRIVATE KEY")) {
+	bundle, err := textfile.File{Name: "--ca-file", Text: ca}.PEM()
+	if err != nil {
+		return nil, err
+	}
+	if ca != "" && (!roots.AppendCertsFromPEM(bundle) || strings.Contains(ca, "PRIVATE KEY")) {
 		return nil, errors.New("--ca-file must hold certificates in PEM format, and no private key")
 	}
 	return &http.Client{

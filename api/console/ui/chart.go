@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"eucad/store/base/size"
 )
 
 // A Chart draws series over time.
@@ -56,7 +58,7 @@ func (c Chart) Data() (string, error) {
 func (c Chart) Summary() string {
 	format := func(v float64) string {
 		if c.Unit == "B/s" {
-			return formatBytes(v) + "/s"
+			return size.Text(math.Round(10*v)/10) + "/s"
 		}
 		return strings.TrimSpace(fmt.Sprintf("%.2f %s", v, c.Unit))
 	}

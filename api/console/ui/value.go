@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"eucad/store/base/fold"
+	"eucad/store/base/size"
 )
 
 // A Value is inline content: a table cell, or the right side of a Detail. The zero Value shows as a dash.
@@ -94,15 +95,7 @@ func Time(t time.Time) Value {
 func Number(n int64) Value { return Value{Text: strconv.FormatInt(n, 10), Order: float64(n)} }
 
 // Bytes returns a size in binary units.
-func Bytes(n int64) Value { return Value{Text: formatBytes(float64(n)), Order: float64(n)} }
-
-func formatBytes(n float64) string {
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"}
-	for ; n >= 1024 && len(units) > 1; units = units[1:] {
-		n /= 1024
-	}
-	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', 1, 64), ".0") + " " + units[0]
-}
+func Bytes(n int64) Value { return Value{Text: size.Text(n), Order: float64(n)} }
 
 // Meter returns a bar that shows how full something is, and warns when little is left.
 func Meter(used, total float64, text string) Value {

@@ -24,7 +24,7 @@ func splitARN(pattern string) (service, resource string) {
 	pattern = variableForm().ReplaceAllString(pattern, "*")
 	a, complete := arn.Split(pattern)
 	if !complete {
-		a, _ = arn.Split(pattern + ":*:*")
+		a, _ = arn.Split(pattern + ":*:*:*:*:*")
 		a.Resource = "*"
 	}
 	return a.Service, a.Resource

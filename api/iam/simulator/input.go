@@ -132,7 +132,7 @@ func (s *Simulation) setResources(in *wire.SimulateCustomPolicyInput) error {
 		return invalid("A simulation can have at most %d resources.", maxResources)
 	}
 	for _, text := range s.Resources {
-		if a, ok := arn.Split(text); text != "*" && (!ok || a.Prefix != "arn") {
+		if _, ok := arn.Split(text); text != "*" && !ok {
 			return invalid("The resource %s is neither * nor a valid ARN.", cloud.Clip(text))
 		}
 	}

@@ -16,7 +16,7 @@ func TestDocumentsNameTheirMistake(t *testing.T) {
 		}
 		call("events:PutRule", "Name", "r", "ScheduleExpression", "rate(1 day)\n").OK()
 		for text, want := range map[string]string{
-			"\ufeff{}": "byte order mark", "{\n“a”: 1}": "“", "{\n\u00a0}": "line 2, column 1: invisible character U+00A0",
+			"\ufeff{}": "byte order mark", "{\n“a”: 1}": "“", "{\n\u00a0}": "line 2, column 1: invalid character",
 		} {
 			for i, r := range []*servicetest.Response{
 				q.set("Policy", text), q.set("RedrivePolicy", text), q.set("RedriveAllowPolicy", text),

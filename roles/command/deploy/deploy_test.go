@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/api/admin"
 	"eucad/hyper/selinux"
 	"eucad/store/base/textfile"
@@ -134,7 +136,7 @@ func TestFirewallWarnings(t *testing.T) {
 		`echo '[{"ok":true,"what":"firewall: nothing blocks"}]'`:                                  "",
 		`echo 'flag provided but not defined' >&2; exit 1`:                                        "", // an older eucad
 	} {
-		j := job{shell: shell{"sh -c " + Quote(host), "host"}}
+		j := job{shell: shell{"sh -c " + shellescape.Quote(host), "host"}}
 		j.warnOfFirewalls(t.Context())
 		got := ""
 		for _, f := range j.Findings {

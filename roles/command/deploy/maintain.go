@@ -13,8 +13,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
+
 	"eucad/api/admin"
-	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/base/file"
 	"eucad/store/cloud"
@@ -260,17 +261,19 @@ func (m *maintenance) wait(ctx context.Context, j *job, try func(context.Context
 func retry(ctx context.Context, limit time.Duration, try func(context.Context) error) (last error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	const shortest, longest = 50 * time.Millisecond, 3 * time.Second
-	for pause := shortest; ; pause = backoff.Next(pause, shortest, longest) {
-		if err := try(ctx); isFinal(err) {
-			return err
+	pauses := &backoff.ExponentialBackOff{InitialInterval: 50 * time.Millisecond, Multiplier: 2,
+		MaxInterval: 3 * time.Second}
+	backoff.Retry(ctx, func() (struct{}, error) { // its error is last, or that of ctx
+		err := try(ctx)
+		if isFinal(err) {
+			last = err
+			return struct{}{}, nil
 		} else if last == nil || ctx.Err() == nil {
 			last = err
 		}
-		if !clock.Sleep(ctx, clock.System, pause) {
-			return last
-		}
-	}
+		return struct{}{}, err
+	}, backoff.WithBackOff(pauses), backoff.WithMaxElapsedTime(0))
+	return last
 }
 
 // isFinal reports whether a retry would have the same result.

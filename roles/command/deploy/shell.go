@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/store/base/distro"
 )
 
@@ -55,8 +57,8 @@ func (s shell) stream(ctx context.Context, in io.Reader, out io.Writer, args ...
 	defer cancel()
 	command := append([]string{"bash", "-c", distro.Script() + script, "eucad"}, args...)
 	if s != local {
-		line := strings.ReplaceAll(Quote(append([]string{"sh", "-c", asRoot, "eucad"}, command...)...), caller,
-			`'"${SSH_CONNECTION%% *}"'`)
+		line := shellescape.QuoteCommand(append([]string{"sh", "-c", asRoot, "eucad"}, command...))
+		line = strings.ReplaceAll(line, caller, `'"${SSH_CONNECTION%% *}"'`)
 		command = []string{"sh", "-c", "exec " + s.ssh + " " + sshOptions + ` -- "$@"`, "ssh", s.host, line}
 	}
 	c := exec.CommandContext(ctx, command[0], command[1:]...)
@@ -69,15 +71,6 @@ func (s shell) stream(ctx context.Context, in io.Reader, out io.Writer, args ...
 		return s.explain(cmp.Or(strings.TrimSpace(string(said)), err.Error()), c.ProcessState.ExitCode())
 	}
 	return nil
-}
-
-// Quote returns words as a shell reads them.
-func Quote(words ...string) string {
-	quoted := make([]string, len(words))
-	for n, w := range words {
-		quoted[n] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-	}
-	return strings.Join(quoted, " ")
 }
 
 // lastBytes keeps the end of what a host says.

@@ -70,7 +70,7 @@ func TestFirmware(t *testing.T) {
 		{machinePath + "boot", "/initrd.gz\ninitrd http://" + s.address() + "/firmware.cpio.gz\nboot\n"},
 		{"/firmware.cpio.gz", "the firmware"},
 		{machinePath + "preseed", "\nd-i apt-setup/non-free-firmware boolean true\n"},
-		{machinePath + "finish", "'bookworm' main non-free-firmware >"},
+		{machinePath + "finish", "bookworm main non-free-firmware >"},
 	} {
 		if got := get(tt[0]); !strings.Contains(got, tt[1]) {
 			t.Errorf("%s lacks %q:\n%s", tt[0], tt[1], got)

@@ -56,7 +56,7 @@ func TestApproval(t *testing.T) {
 	approve(mac+" new y", "has no head")
 	approve(mac+" new # the first", "<nil>")
 	gets("boot", "hostname=new")
-	gets("finish", "'--join=192.0.2.254:8774'")
+	gets("finish", " --join=192.0.2.254:8774")
 	gets("token?cards=02:00:00:00:00:02,", "the token")
 	approve(mac+" new", "<nil>") // as at the next start
 	gets("token", "it is installed")

@@ -20,6 +20,8 @@ import (
 	"text/template"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
 )
@@ -28,7 +30,7 @@ import (
 var answersText string
 
 func (s *server) handler() http.Handler {
-	answers := template.Must(template.New("").Funcs(template.FuncMap{"quote": deploy.Quote}).Parse(answersText))
+	answers := template.Must(template.New("").Funcs(template.FuncMap{"quote": shellescape.Quote}).Parse(answersText))
 	mux := http.NewServeMux()
 	mux.Handle("GET /debian/", http.StripPrefix("/debian", files(s.Mirror)))
 	mux.Handle("GET /installer/", http.StripPrefix("/installer", files(s.Installer)))
@@ -110,7 +112,7 @@ func (s *server) answer(r *http.Request, m *Machine) (name string, o order, err 
 	if err != nil {
 		return "", o, err
 	}
-	switch o.Flags = deploy.Quote(t.Flags(c, ways[0])...); name {
+	switch o.Flags = shellescape.QuoteCommand(t.Flags(c, ways[0])); name {
 	case "boot":
 		m.move(Installing)
 		m.Problem = ""

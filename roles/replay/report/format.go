@@ -3,8 +3,8 @@ package report
 import (
 	"fmt"
 	"math"
-	"regexp"
-	"strings"
+
+	"al.essio.dev/pkg/shellescape"
 
 	"eucad/roles/replay"
 )
@@ -79,15 +79,7 @@ func provenance(s replay.Summary) [][2]string {
 }
 
 func provenanceLines(p replay.Provenance) [][2]string {
-	var words []string
-	plain := regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-	for _, word := range p.Command {
-		if !plain.MatchString(word) {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		words = append(words, word)
-	}
-	all := [][2]string{{"Version", p.Version}, {"Command", strings.Join(words, " ")}}
+	all := [][2]string{{"Version", p.Version}, {"Command", shellescape.QuoteCommand(p.Command)}}
 	for _, in := range p.Inputs {
 		all = append(all, [2]string{"SHA-256 of " + in.Name, in.SHA256})
 	}

@@ -5,15 +5,14 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 	"unicode"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"golang.org/x/text/transform"
 
 	"eucad/hyper/disk"
 	"eucad/store/base/textfile"
@@ -103,7 +102,7 @@ func readText(ctx context.Context, name string, in io.Reader, parse func(*text) 
 }
 
 // decode returns r as UTF-8, or says what the file is instead of text.
-func decode(r *bufio.Reader, start string) (io.Reader, error) {
+func decode(r io.Reader, start string) (io.Reader, error) {
 	has := func(prefix string) bool { return strings.HasPrefix(start, prefix) }
 	switch {
 	case has("PK\x03\x04"):
@@ -114,14 +113,8 @@ func decode(r *bufio.Reader, start string) (io.Reader, error) {
 		return nil, errors.New("this is an SQLite database; Azure's packing trace needs --format azure-packing")
 	case len(start) > 262 && start[257:262] == "ustar":
 		return nil, errors.New("this is a tar archive; extract the trace from it")
-	case has("\xff\xfe\x00\x00"), has("\x00\x00\xfe\xff"):
-		return nil, errors.New("this is UTF-32 text; save it as UTF-8")
-	case has("\xff\xfe"), len(start) > 1 && start[0] != 0 && start[1] == 0:
-		return &utf16Reader{r, binary.LittleEndian}, nil
-	case has("\xfe\xff"), len(start) > 1 && start[0] == 0 && start[1] != 0:
-		return &utf16Reader{r, binary.BigEndian}, nil
 	}
-	return r, nil
+	return transform.NewReader(r, textfile.Decoder()), nil
 }
 
 // splitLines splits at LF, CRLF and CR.
@@ -153,10 +146,11 @@ func (t *text) next() (string, error) {
 		return "", io.EOF
 	}
 	t.Line++
-	// Excel saves CSV in Windows-1252. The store would change such a name in a row's JSON, but not in its key.
-	line := textfile.DecodeUTF8(t.lines.Bytes())
-	if strings.Contains(line, "\x00") {
-		return "", t.Errorf("not text: it contains NUL bytes")
+	line := t.lines.Text()
+	// Nothing depends on the letters of a comment, and published traces name their authors in any encoding.
+	isComment := strings.HasPrefix(line, "#") || t.onComment != nil && strings.HasPrefix(line, ";")
+	if at := textfile.IndexMisread(line); at >= 0 && (line[at] == 0 || !isComment) {
+		return "", t.Errorf("%w", textfile.ErrNotUTF8)
 	}
 	// Concatenated files have byte order marks in the middle. DOS tools end a file with Ctrl-Z.
 	return strings.TrimSuffix(strings.TrimPrefix(line, "\ufeff"), "\x1a"), nil
@@ -170,7 +164,7 @@ func (t *text) readError(err error) error {
 	case errors.Is(err, bufio.ErrTooLong):
 		t.Line++
 		return t.Errorf("longer than %d KiB", maxLine>>10)
-	case t.packing != "" && !errors.Is(err, errUTF16):
+	case t.packing != "":
 		return whole.Errorf("the %s stream is truncated or damaged (%v)", t.packing, err)
 	}
 	if path, ok := errors.AsType[*os.PathError](err); ok {
@@ -200,47 +194,4 @@ func (t *text) words(comment string) ([]string, error) {
 func isBlank(line string) bool {
 	blank := func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' || r == '"' }
 	return strings.TrimLeftFunc(line, blank) == ""
-}
-
-var errUTF16 = errors.New("starts as UTF-16 but is truncated or mixes encodings; save it as UTF-8")
-
-type utf16Reader struct {
-	in    *bufio.Reader
-	order binary.ByteOrder
-}
-
-// Read implements io.Reader. It returns whole characters only.
-func (u *utf16Reader) Read(b []byte) (n int, err error) {
-	if len(b) < utf8.UTFMax {
-		return 0, bufio.ErrTooLong // the scanner's buffer is full
-	}
-	for n+utf8.UTFMax <= len(b) {
-		r, err := u.unit()
-		if err == nil && utf16.IsSurrogate(r) {
-			var low rune
-			if low, err = u.unit(); err == nil || err == io.EOF {
-				if r = utf16.DecodeRune(r, low); r == utf8.RuneError {
-					err = errUTF16
-				}
-			}
-		}
-		if err != nil {
-			return n, err
-		}
-		n += utf8.EncodeRune(b[n:], r)
-	}
-	return n, nil
-}
-
-func (u *utf16Reader) unit() (rune, error) {
-	b, err := u.in.Peek(2)
-	if len(b) == 1 && err == io.EOF {
-		err = errUTF16
-	}
-	if err != nil {
-		return 0, err
-	}
-	r := rune(u.order.Uint16(b))
-	_, err = u.in.Discard(2)
-	return r, err
 }

@@ -4,28 +4,28 @@
 // the fields itself.
 package arn
 
-import "strings"
+import (
+	"strings"
 
-// An ARN holds the six fields of a resource name. Only Resource can contain colons.
-type ARN struct{ Prefix, Partition, Service, Region, Account, Resource string }
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
+)
+
+// An ARN holds the fields of a resource name. Only Resource can contain colons.
+type ARN struct{ Partition, Service, Region, Account, Resource string }
 
 // Parse returns the fields of an ARN that names a resource in the partition "aws", or the zero ARN for other text.
 func Parse(text string) ARN {
 	a, _ := Split(text)
-	if a.Prefix != "arn" || a.Partition != "aws" || a.Resource == "" {
+	if a.Partition != "aws" || a.Resource == "" {
 		return ARN{}
 	}
 	return a
 }
 
-// Split returns the fields of any text, such as a pattern in a policy, and whether it has all six.
-func Split(text string) (a ARN, complete bool) {
-	a.Prefix, text, _ = strings.Cut(text, ":")
-	a.Partition, text, _ = strings.Cut(text, ":")
-	a.Service, text, _ = strings.Cut(text, ":")
-	a.Region, text, _ = strings.Cut(text, ":")
-	a.Account, a.Resource, complete = strings.Cut(text, ":")
-	return a, complete
+// Split returns the fields of an ARN in any partition, such as a pattern in a policy, and whether the text is one.
+func Split(text string) (_ ARN, ok bool) {
+	a, err := arn.Parse(text)
+	return ARN{a.Partition, a.Service, a.Region, a.AccountID, a.Resource}, err == nil
 }
 
 // FIFO reports whether a names a FIFO queue or topic.

@@ -3,56 +3,31 @@ package cpulist
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
+
+	"k8s.io/utils/cpuset"
+
+	"eucad/store/base/lazy"
 )
 
-const maxCPUs = 8192 // Linux's largest NR_CPUS
+// tooLarge finds a number above 9999. Linux has at most 8192 CPUs, and cpuset would fill the memory with such a range.
+var tooLarge = lazy.Regexp(`\d{5}`)
 
 // A List holds CPU numbers in ascending order, each once.
 type List []int
 
 // Parse reads a list that is not empty.
 func Parse(text string) (List, error) {
-	var chosen [maxCPUs]bool
-	for part := range strings.SplitSeq(text, ",") {
-		from, to, isRange := strings.Cut(strings.TrimSpace(part), "-")
-		if !isRange {
-			to = from
-		}
-		first, firstErr := strconv.ParseUint(from, 10, 16)
-		last, lastErr := strconv.ParseUint(to, 10, 16)
-		if firstErr != nil || lastErr != nil || first > last || last >= maxCPUs {
-			return nil, fmt.Errorf("%q is not a list of CPU numbers, such as 4-15,20-31", text)
-		}
-		for cpu := first; cpu <= last; cpu++ {
-			chosen[cpu] = true
+	if !tooLarge().MatchString(text) {
+		if set, err := cpuset.Parse(strings.ReplaceAll(strings.TrimSpace(text), ", ", ",")); err == nil && !set.IsEmpty() {
+			return set.List(), nil
 		}
 	}
-	var l List
-	for cpu, is := range chosen {
-		if is {
-			l = append(l, cpu)
-		}
-	}
-	return l, nil
+	return nil, fmt.Errorf("%q is not a list of CPU numbers, such as 4-15,20-31", text)
 }
 
 // String returns the list as the kernel prints it.
-func (l List) String() string {
-	var parts []string
-	for len(l) > 0 {
-		part, n := strconv.Itoa(l[0]), 1
-		for n < len(l) && l[n] == l[0]+n {
-			n++
-		}
-		if n > 1 {
-			part += "-" + strconv.Itoa(l[n-1])
-		}
-		parts, l = append(parts, part), l[n:]
-	}
-	return strings.Join(parts, ",")
-}
+func (l List) String() string { return cpuset.New(l...).String() }
 
 // Bitmap returns the list with CPU 0 in the lowest bit of the first byte.
 func (l List) Bitmap() (bits []byte) {

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"al.essio.dev/pkg/shellescape"
 )
 
 var (
@@ -102,7 +104,7 @@ func Install(row string) string { return Host().Install(row) }
 
 // Script returns distro.sh with the table, for Bash on any host.
 func Script() string {
-	return "distro_table='" + strings.ReplaceAll(table, "'", `'\''`) + "'\n" + functions
+	return "distro_table=" + shellescape.Quote(table) + "\n" + functions
 }
 
 // StartLibvirt returns the command that starts the libvirt daemons that this host uses. It asks systemd each time.

@@ -18,25 +18,26 @@ type order struct {
 
 var jsonErrors = map[string]string{
 	" \n":                                   "f: empty; expected JSON",
-	"{\"name\": \"a\",\n}":                  "line 1, column 13: trailing comma before }",
-	"{\"Items\": [\n{},\n]}":                "line 2, column 3: trailing comma before ]",
-	"{\"Items\": [\n{\"Price\": 0,25}]}":    "line 2, column 12: comma inside a number",
-	"{\"Items\": [{}\n{}]}":                 "line 1, column 14: missing comma",
-	"{\n// note\n}":                         "line 2, column 1: JSON does not allow comments",
-	"{\n“name”: 1}":                         "line 2, column 1: JSON needs straight double quotes",
-	"{\n\u00a0\"name\": 1}":                 "line 2, column 1: invisible character U+00A0",
-	"{name: 1}":                             "line 1, column 2: keys must be in double quotes",
-	"{\"name\": \"a,\n\"Items\": []}":       "line 1, column 13: missing closing quote",
+	"{\"name\": \"a\",\n}":                  "line 1, column 13: extra or trailing comma",
+	"{\"Items\": [\n{},\n]}":                "line 2, column 3: extra or trailing comma",
+	"{\"Items\": [\n{\"Price\": 0,25}]}":    "line 2, column 13: object member name must be a string",
+	"{\"Items\": [{}\n{}]}":                 "line 2, column 1: invalid character '{' after array element",
+	"{\n// note\n}":                         "line 2, column 1: invalid character '/'",
+	"{\n“name”: 1}":                         "line 2, column 1: invalid character '“'",
+	"{\n\u00a0\"name\": 1}":                 `line 2, column 1: invalid character '\u00a0'`,
+	"{name: 1}":                             "line 1, column 3: invalid character 'a'",
+	"{\"name\": \"a,\n\"Items\": []}":       "line 1, column 13: invalid character '\\n' in string",
 	"{\n\"Items\": [\n\n":                   "line 2, column 11: the JSON ends too early",
-	"{\"Items\": [\n{\"Count\": 1.5}]}":     "line 2: Count must be a whole number without quotes, found number 1.5",
-	"\n{\"Items\": [\n{\"Price\": \"1\"}]}": "line 3: Price must be a number without quotes, found string",
-	"[]":                                    "line 1: the value must be an object in { }, found list",
-	"{\"name\": \"a\",\n\"NAME\": \"b\"}":   `line 2, column 1: "name" appears twice`,
+	"{\"Items\": [\n{\"Count\": 1.5}]}":     "line 2: Count must be a whole number",
+	"\n{\"Items\": [\n{\"Price\": \"1\"}]}": "line 3: Price must be a number without quotes",
+	"[]":                                    "line 1: the value must be an object in { }",
+	"{\"name\": \"a\",\n\"NAME\": \"b\"}":   `line 2, column 1: "NAME" appears twice`,
 	"{}\n{}":                                "line 2, column 1: unexpected text after",
 
-	strings.Repeat("[", 40) + strings.Repeat("]", 40): "nested more than 32 levels",
+	`{"Items": [{"Count": 16.000}]}`: "Count must be a whole number",
+	"\ufeff{}":                       "byte order mark",
 
-	"{\"Items\": [\n{\"name\": 1}]}": `line 2, column 2: unknown field "name"; the fields are Count, Price`,
+	"{\"Items\": [\n{\"name\": 1}]}": `line 2, column 2: unknown field "name"`,
 }
 
 func TestJSONErrorsHavePositionAndCause(t *testing.T) {
@@ -51,16 +52,16 @@ func TestJSONErrorsHavePositionAndCause(t *testing.T) {
 func TestJSONLocatesValues(t *testing.T) {
 	t.Parallel()
 	var o order
-	doc, err := File{"f", `{"labels": {"a": 1, "A": 1, "a": 2},
+	doc, err := File{"f", `{"labels": {"a": 1, "A": {"b": [1]}},
 		"items": [{"count": 1},
 			{"count": 2,
-			 "price": 0.5}]} trailer`}.LenientJSON(&o)
+			 "price": 0.5}]}`}.JSON(&o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := fmt.Sprint(o.Items, len(doc.Ignored), doc.At("Items", 1, "Price").Line, doc.At("Items", 1).Line,
+	got := fmt.Sprint(o.Items, doc.At("Items", 1, "Price").Line, doc.At("Items", 1).Line,
 		doc.At("Items", 0, "Price").Line, doc.At("name").Line)
-	if want := "[{1 0} {2 0.5}] 2 4 3 2 0"; got != want {
+	if want := "[{1 0} {2 0.5}] 4 3 2 0"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -1,11 +1,10 @@
 package textfile
 
 import (
+	"encoding/pem"
 	"errors"
 	"strings"
 	"unicode"
-
-	"eucad/store/base/lazy"
 )
 
 const typographicQuotes = "‘’“”„"
@@ -68,19 +67,22 @@ func Diagnose(value string) error {
 	return nil
 }
 
-var pemMarker = lazy.Regexp(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
+// ErrPEMLayout is the error for a PEM block that encoding/pem would skip.
+var ErrPEMLayout = errors.New("a PEM block is indented, incomplete, or has lost line breaks; " +
+	"-----BEGIN and -----END must each start a line of its own")
 
-// PEM returns the text in the layout that encoding/pem needs. It reads blocks that are indented, or joined without a
-// line break, or whose line breaks have become spaces or \n. Lines that start with # remain comments.
-func (f File) PEM() []byte {
-	var out []byte
-	f.Text = lineEndings.Replace(f.Text)
+// PEM returns the text if encoding/pem finds each of its blocks. A skipped one would be missing from a chain or a set
+// of CAs without a word. Lines that start with # are comments.
+func (f File) PEM() ([]byte, error) {
+	missing := 0
 	for _, line := range f.Lines() {
-		for part := range strings.Lines(pemMarker().ReplaceAllString(strings.ReplaceAll(line.Text, `\n`, "\n"), "\n$0\n")) {
-			if part = Trim(part); part != "" {
-				out = append(out, part+"\n"...)
-			}
-		}
+		missing += strings.Count(line.Text, "-----BEGIN")
 	}
-	return out
+	for block, rest := pem.Decode([]byte(f.Text)); block != nil; block, rest = pem.Decode(rest) {
+		missing--
+	}
+	if missing > 0 {
+		return nil, Position{File: f.Name}.Errorf("%w", ErrPEMLayout)
+	}
+	return []byte(f.Text), nil
 }

@@ -1,12 +1,13 @@
 package textfile
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // An Option changes how Unmarshal decodes.
@@ -30,19 +31,17 @@ func Unmarshal(text string, v any, options ...Option) error {
 	}
 	err := d.Decode(v)
 	if _, syntax := errors.AsType[*json.SyntaxError](err); syntax || err == io.EOF || err == io.ErrUnexpectedEOF {
-		return cmp.Or(CheckUTF8(text), f.syntaxError(err))
+		// encoding/json would name only the first byte of a character such as “.
+		in := jsontext.NewDecoder(strings.NewReader(text), jsontext.AllowDuplicateNames(true),
+			jsontext.AllowInvalidUTF8(true))
+		return f.syntaxError(in.SkipValue())
+	}
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return wrongType(f.position(int(e.Offset)-1), e.Field[strings.LastIndexByte(e.Field, '.')+1:], e.Type)
 	} else if err != nil {
-		return f.valueError(err)
+		return Position{}.Errorf("%.300s", strings.TrimPrefix(err.Error(), "json: "))
 	}
-	rest := strings.TrimLeft(text[d.InputOffset():], " \t\r\n")
-	if rest == "" {
-		return nil
-	}
-	at := f.position(len(text) - len(rest))
-	if r, ok := FirstInvisible(rest); ok && Trim(rest) == "" {
-		return at.Errorf("invisible character %U; remove it", r)
-	}
-	return at.Errorf(textAfterValue)
+	return f.checkEnd(int(d.InputOffset()))
 }
 
 // CheckJSON is Unmarshal for a document whose content does not matter.

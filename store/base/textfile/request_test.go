@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -12,10 +13,10 @@ var requestTests = map[string]string{
 	` {"A": 1, "A": 2}` + "\r\n": "<nil>",
 	"\ufeff{}":                   "byte order mark",
 	"ï»¿{}":                      "byte order mark",
-	"{\n“A”: 1}":                 "line 2, column 1: JSON needs straight double quotes",
-	"{\"A\":\u00a01}":            "line 1, column 6: invisible character U+00A0",
-	"{}\u200b":                   "line 1, column 3: invisible character U+200B",
-	"{\"A\": 1,\r\n}":            "line 1, column 8: trailing comma",
+	"{\n“A”: 1}":                 "line 2, column 1: invalid character '“'",
+	"{\"A\":\u00a01}":            `line 1, column 6: invalid character '\u00a0'`,
+	"{}\u200b":                   `column 3: unexpected text after the end of the JSON value: "\u200b"`,
+	"{\"A\": 1,\r\n}":            "line 1, column 8: extra or trailing comma",
 	"{}\n{}":                     "line 2, column 1: unexpected text after",
 	"{\n\"A\": \"1\"}":           "line 2: A must be a whole number",
 	`{"B": 1}`:                   `unknown field "B"`,
@@ -58,9 +59,13 @@ func TestDiagnose(t *testing.T) {
 
 func TestPEM(t *testing.T) {
 	const block = "-----BEGIN X-----\neA==\n-----END X-----\n"
-	for _, lineBreak := range []string{"\n", "", " ", `\n`, "\r", "\r\n\u00a0 ", "\n# -----BEGIN Y-----\n"} {
-		if got := (File{Text: strings.ReplaceAll(block+block, "\n", lineBreak)}).PEM(); string(got) != block+block {
-			t.Errorf("%q: got %q", lineBreak, got)
+	for text, valid := range map[string]bool{
+		block + "Root:\n" + block: true, "# -----BEGIN Y-----\n" + block: true,
+		strings.TrimSpace(block) + block: false, block + " " + block: false, block + block[:20]: false,
+		strings.ReplaceAll(block, "\n", " "): false, strings.ReplaceAll(block, "\n", `\n`): false,
+	} {
+		if got, err := (File{Text: text}).PEM(); valid && string(got) != text || !valid && !errors.Is(err, ErrPEMLayout) {
+			t.Errorf("%q: got %q, %v", text, got, err)
 		}
 	}
 }

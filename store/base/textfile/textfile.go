@@ -1,8 +1,8 @@
 // Package textfile reads the text that people give eucad: operators' files, and the documents and pasted values of
 // API requests.
 //
-// It accepts what editors and shells save: UTF-8, UTF-16 or UTF-32 with or without a byte order mark,
-// Windows-1252, and LF, CRLF or CR line endings. Errors name the file and the line.
+// It accepts what editors and shells save: UTF-8, UTF-16 with a byte order mark, and LF, CRLF or CR line endings.
+// Errors name the file and the line.
 //
 // An API stores and returns a JSON document as it was sent, so Unmarshal repairs nothing, and only names the mistake.
 // Package yamltext reads documents that may also be YAML.

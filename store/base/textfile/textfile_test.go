@@ -34,11 +34,8 @@ func TestEncodingsAndLineEndings(t *testing.T) {
 				"UTF-8":        text,
 				"Ctrl-Z":       text + "\x1a",
 				"concatenated": strings.Replace(text, "node2", byteOrderMark+"node2", 1),
-				"Windows-1252": strings.NewReplacer("ü", "\xfc", "€", "\x80").Replace(text),
-				"UTF-16LE":     inUTF16(binary.LittleEndian, text),
-				"UTF-16BE":     inUTF16(binary.BigEndian, text),
-				"UTF-32LE":     encode(binary.LittleEndian, []rune(text)),
-				"UTF-32BE":     encode(binary.BigEndian, []rune(text)),
+				"UTF-16LE":     inUTF16(binary.LittleEndian, byteOrderMark+text),
+				"UTF-16BE":     inUTF16(binary.BigEndian, byteOrderMark+text),
 			} {
 				if f, err := Decode("f", strings.NewReader(in)); err != nil || f.Text != want {
 					t.Errorf("%s, mark %q, ending %q: got %q, %v", name, mark, ending, f.Text, err)
@@ -52,11 +49,13 @@ func TestRefusedContent(t *testing.T) {
 	t.Parallel()
 	saved := inUTF16(binary.LittleEndian, byteOrderMark+"node1\r\n")
 	for in, want := range map[string]string{
-		"\x7fELF\x02\x01\x01\x00\x00": "f: not a text file",
+		"\x7fELF\x02\x01\x01\x00\x00": "f: line 1: not UTF-8 text",
 		`{\rtf1\ansi node1}`:          "rich text",
-		saved[:len(saved)-1]:          "UTF-16 but is truncated",
-		saved + "node2\n":             "UTF-16 but ends in another encoding",
-		"\xff\xfe\x00\x00a":           "UTF-32",
+		"node1\n# Z\xfcrich\n":        "f: line 2: not UTF-8 text; save it as UTF-8",
+		saved[2:]:                     "not UTF-8",
+		saved[:len(saved)-1]:          "not UTF-8",
+		saved + "node2\n":             "line 2: not UTF-8",
+		encode(binary.LittleEndian, []rune(byteOrderMark+"node1")): "not UTF-8",
 	} {
 		if _, err := Decode("f", strings.NewReader(in)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%q: got %v, want %s", in, err, want)
@@ -122,7 +121,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(misreadMark + misreadMark) // each decoding removes one
 	f.Fuzz(func(t *testing.T, in string) {
 		file, err := Decode("f", strings.NewReader(in))
-		if err != nil {
+		if err != nil || strings.Contains(file.Text, "\ufffd") { // in UTF-16 it is a sign of damage
 			return
 		}
 		if !utf8.ValidString(file.Text) || strings.ContainsAny(file.Text, "\r\x00"+byteOrderMark) {

@@ -29,7 +29,7 @@ type Upload struct {
 // Check verifies a certificate that is valid now, its key and its chain.
 // Its errors have IAM's codes. They never repeat the input, which may hold the key in the wrong place.
 func Check(body, key, chain string, now time.Time) (*Upload, error) {
-	body, key, chain = repair(body), repair(key), repair(chain)
+	body, key, chain = decode(body), decode(key), decode(chain)
 	leaf, err := Parse(body)
 	if err != nil {
 		return nil, cloud.Faultf("MalformedCertificate", "Unable to parse certificate: %v.", err)

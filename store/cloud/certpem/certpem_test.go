@@ -39,11 +39,10 @@ func TestLayouts(t *testing.T) {
 	inUTF16 := func(s string) string { return "\xff\xfe" + strings.Join(strings.Split(s, ""), "\x00") + "\x00" }
 	for name, tt := range map[string]struct {
 		body, key, chain string
-		repaired         bool
+		decoded          bool
 	}{
 		"certbot's fullchain.pem": {leaf, key, leaf + ca + root, false},
 		"root first, with notes":  {leaf, key, "Root:\r\n" + root + "\r\n" + ca, false},
-		"joined":                  {leaf, key, strings.TrimSpace(ca) + root, true},
 		"byte order marks":        {"\ufeff" + leaf, "ï»¿" + key, "\ufeff" + ca + "\ufeff" + root, true},
 		"UTF-16":                  {inUTF16(leaf), inUTF16(key), inUTF16(ca + root), true},
 	} {
@@ -54,7 +53,7 @@ func TestLayouts(t *testing.T) {
 		if got := ForTLS(u.Body, u.Chain); got != leaf+ca+root || KeyBlock(u.Key) != key {
 			t.Errorf("%s: a server gets another key, or the chain\n%s", name, got)
 		}
-		if !tt.repaired && u.Chain != strings.TrimSpace(tt.chain) {
+		if !tt.decoded && u.Chain != strings.TrimSpace(tt.chain) {
 			t.Errorf("%s: the chain reads back as\n%s", name, u.Chain)
 		}
 	}
@@ -64,6 +63,8 @@ func TestLayouts(t *testing.T) {
 	block, _ := pem.Decode([]byte(leaf))
 	for want, in := range map[string][3]string{
 		"add the immediate issuer": {leaf, key, leaf + root},
+		"line of its own":          {leaf, key, strings.TrimSpace(ca) + root},
+		"has lost line breaks":     {leaf, strings.ReplaceAll(key, "\n", " ")},
 		"cert.pem":                 {leaf + ca, key},
 		"x509 -inform DER":         {string(block.Bytes), key},
 		"pkcs7 -print_certs":       {leaf, key, encode("PKCS7", block.Bytes)},

@@ -7,16 +7,13 @@ import (
 	"eucad/store/base/textfile"
 )
 
-// repair undoes what editors and pasting do to PEM. A text that needs no repair is only trimmed, as on AWS, because
-// Terraform replaces a certificate that reads back differently.
-func repair(text string) string {
-	trimmed := strings.TrimSpace(text)
-	if decoded, err := textfile.ToUTF8([]byte(text)); err == nil {
-		if repaired := string(textfile.File{Text: decoded}.PEM()); len(Blocks(repaired)) > len(Blocks(trimmed)) {
-			return strings.TrimSpace(repaired)
-		}
+// decode removes byte order marks, which joined files also have in the middle. Other text is only trimmed, as on AWS,
+// because Terraform replaces a certificate that reads back differently.
+func decode(text string) string {
+	if decoded, err := textfile.ToUTF8([]byte(text)); err == nil { // else formatAdvice names the binary format
+		text = strings.ReplaceAll(decoded, "\ufeff", "")
 	}
-	return trimmed
+	return strings.TrimSpace(text)
 }
 
 const convertPKCS7 = "it is in PKCS #7 format; convert it with openssl pkcs7 -print_certs"
@@ -44,7 +41,7 @@ func formatAdvice(text string) string {
 func blockAdvice(block *pem.Block) string {
 	switch {
 	case block == nil:
-		return "a block is damaged or incomplete; copy the file again"
+		return textfile.ErrPEMLayout.Error()
 	case strings.HasPrefix(block.Type, "PKCS"), block.Type == "CMS":
 		return convertPKCS7
 	case strings.HasSuffix(block.Type, "REQUEST"):
@@ -61,6 +58,8 @@ func keyAdvice(text string) string {
 		return "remove its passphrase with openssl pkey"
 	case strings.Contains(text, "-----BEGIN") && !strings.Contains(text, "PRIVATE KEY"):
 		return "this file has no private key"
+	case strings.Contains(text, "-----BEGIN") && len(Blocks(text)) == 0:
+		return textfile.ErrPEMLayout.Error()
 	}
 	return "convert it with openssl pkey"
 }

@@ -174,20 +174,10 @@ func (s *Script) load() error {
 	if err := s.execute(); err != nil {
 		return err
 	}
-	if expectsStructGuests(s.source) {
-		slog.Warn(`the policy tests for the type "struct", but guests have the type "guest"; accept both`, "policy", s.file)
-	}
 	for _, p := range s.unused {
 		slog.Warn("the policy has a function that eucad does not call", "policy", s.file, "err", p.Err)
 	}
 	return nil
-}
-
-// expectsStructGuests reports whether a source seems to rely on the type that guests had up to release 0.10.0.
-func expectsStructGuests(source string) bool {
-	source = strings.ReplaceAll(source, "'", `"`)
-	has := func(text string) bool { return strings.Contains(source, text) }
-	return has(`"struct"`) && !has(`"guest"`) && (has(".guests") || has(".victims"))
 }
 
 // execute runs the top level of the source.

@@ -3,8 +3,6 @@ package place
 import (
 	"errors"
 	"fmt"
-	"log"
-	"log/slog"
 	"os"
 	"strings"
 	"sync"
@@ -181,24 +179,5 @@ def preempt(need, nodes):
 		{CPUs: 2, Spot: true, Tags: tagged("team", "x")}})
 	if got, failed := c.place(s, c.need(2)); got != "a 1" || failed != "" {
 		t.Errorf("placed %q (%s)", got, failed)
-	}
-}
-
-// It is not parallel, because it redirects the process's log.
-func TestOldGuestTypeWarns(t *testing.T) {
-	defer log.SetOutput(log.Writer())
-	defer slog.SetDefault(slog.Default())
-	for expression, want := range map[string]bool{
-		`type(nodes[0].guests[0]) == "struct"`:            true,
-		`type(nodes[0].victims[0]) != 'struct'`:           true,
-		`type(nodes[0].guests[0]) in ("guest", "struct")`: false,
-		`type(nodes[0].spot) == "struct"`:                 false,
-	} {
-		var logged strings.Builder
-		slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
-		load(t, "def place(need, nodes):\n    return "+expression)
-		if got := strings.Contains(logged.String(), "guests have the type"); got != want {
-			t.Errorf("%s: warned = %t, want %t", expression, got, want)
-		}
 	}
 }

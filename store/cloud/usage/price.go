@@ -2,7 +2,6 @@ package usage
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"path"
@@ -17,10 +16,8 @@ type Prices struct {
 	Currency string
 	Prices   []Price // the first one that matches counts
 
-	doc          *textfile.Document  // nil without a file
-	lines        []textfile.Position // of Prices
-	ignored      []error
-	nullCurrency bool
+	doc   *textfile.Document  // nil without a file
+	lines []textfile.Position // of Prices
 }
 
 // A Price is that of one Unit of What. The other texts are patterns, such as "t3.*". Left out they
@@ -49,44 +46,33 @@ func LoadPrices(path string) (*Prices, error) {
 // maxLists bounds the work for a file of many lists.
 const maxLists = 100
 
-// parsePrices joins the lists of a file, which has several if it was made with cat or >>. Other text after the first
-// list causes only a warning, because released versions accept it.
+// parsePrices joins the lists of a file, which has several if it was made with cat or >>.
 func parsePrices(f textfile.File) (*Prices, error) {
 	p, rest, err := parseList(f, "USD")
-	for n := 1; err == nil && strings.TrimSpace(rest.Text) != ""; n++ {
-		next, after, err := parseList(rest, p.Currency)
-		if err == nil && (next.Currency != p.Currency || n == maxLists) {
-			err = next.doc.At("Prices").Errorf("a file can have at most %d lists, all in one currency", maxLists)
-		}
-		if err != nil {
-			p.ignored = append(p.ignored, fmt.Errorf("unexpected text after the prices has no effect: %w", err))
-			break
-		}
-		p.Prices, p.lines = append(p.Prices, next.Prices...), append(p.lines, next.lines...)
-		p.ignored, rest = append(p.ignored, next.ignored...), after
+	if err != nil {
+		return nil, err
 	}
-	return p, err
+	for n := 1; strings.TrimSpace(rest.Text) != ""; n++ {
+		next, after, err := parseList(rest, p.Currency)
+		if err != nil {
+			return nil, err
+		}
+		if next.Currency != p.Currency || n == maxLists {
+			return nil, next.doc.At("Prices").Errorf("a file can have at most %d lists, all in one currency", maxLists)
+		}
+		p.Prices, p.lines, rest = append(p.Prices, next.Prices...), append(p.lines, next.lines...), after
+	}
+	return p, nil
 }
 
 // parseList reads the first JSON value of a file.
 func parseList(f textfile.File, currency string) (p *Prices, rest textfile.File, err error) {
 	p = &Prices{Currency: currency}
-	if p.doc, err = f.LenientJSON(p); err != nil {
+	if p.doc, rest, err = f.NextJSON(p); err != nil {
 		return nil, rest,
 			fmt.Errorf(`%w (example file: {"Currency": "EUR", "Prices": [{"What": "vcpu", "Price": 0.01}]})`, err)
 	}
-	f, rest = p.doc.Split()
-	var raw struct {
-		Currency json.RawMessage // a string cannot tell null from absent
-		Prices   []Price
-	}
-	if alone, err := f.LenientJSON(&raw); err == nil {
-		p.nullCurrency, p.ignored = string(raw.Currency) == "null", alone.Ignored
-	}
-	if err := p.normalize(); err != nil {
-		return nil, rest, err
-	}
-	return p, rest, nil
+	return p, rest, p.normalize()
 }
 
 // normalize checks the entries, and fills in their defaults.
@@ -171,7 +157,7 @@ func families(instanceTypes []string) []string {
 }
 
 // Warnings describes the parts of the file that have no effect in a cloud with these instance types and
-// zones. They are not errors: a type or zone may have existed earlier, and released versions accept such files.
+// zones. They are not errors: a type or zone may have existed earlier.
 func (p *Prices) Warnings(instanceTypes, zones []string) (all []string) {
 	if p.doc == nil {
 		return nil
@@ -179,17 +165,11 @@ func (p *Prices) Warnings(instanceTypes, zones []string) (all []string) {
 	warn := func(at textfile.Position, format string, args ...any) {
 		all = append(all, at.Errorf(format, args...).Error())
 	}
-	for _, err := range p.ignored {
-		all = append(all, err.Error())
-	}
 	if len(p.Prices) == 0 {
 		warn(p.doc.At("Prices"), "there are no Prices, so everything is free")
 	}
 	if p.Currency == "" {
-		warn(p.doc.At("Currency"), "Currency is empty, so reports omit the cost column")
-	}
-	if p.nullCurrency {
-		warn(p.doc.At("Currency"), `Currency is null, so reports use %s; name a currency, such as "EUR"`, p.Currency)
+		warn(p.doc.At("Currency"), "Currency is empty or null, so reports omit the cost column")
 	}
 	first := map[Kind]int{} // the index of the entry that applies
 	for i, x := range p.Prices {

@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -13,15 +14,13 @@ func TestPricesWithoutEffectAreReported(t *testing.T) {
 		`{"What": "instance", "Type": "t3.*", "Price": 1}, {"What": "instance", "Price": 0}`: "",
 		`{"What": "volume", "Zone": "a", "Price": 1}, {"What": "volume", "Price": 2}`:        "",
 
-		`{"What": "instance"}`:                              "f: line 2: Price is missing or null",
-		`{"What": "instance", "Price": null}`:               "f: line 2: Price is missing or null",
-		`{"What": "instance", "Type": "t4.*", "Price": 1}`:  `Type "t4.*" matches none of: t2.nano, t3.nano`,
-		`{"What": "volume", "Zone": "b", "Price": 1}`:       `Zone "b" matches none of: a`,
-		`{"What": "traffic", "State": "out", "Price": 1}`:   `State "out" matches none of: public-in`,
-		`{"What": "vcpu", "State": "stopped", "Price": 1}`:  `State "stopped" matches none of: running`,
-		`{"What": "snapshot", "Type": "gp3", "Price": 1}`:   "snapshot usage has no Type",
-		`{"What": "snapshot", "Price": 1, "price": 2}`:      `"Price" appears twice`,
-		`{"What": "snapshot", "Price": 1}]} {"Prices": [{}`: "unexpected text after",
+		`{"What": "instance"}`:                             "f: line 2: Price is missing or null",
+		`{"What": "instance", "Price": null}`:              "f: line 2: Price is missing or null",
+		`{"What": "instance", "Type": "t4.*", "Price": 1}`: `Type "t4.*" matches none of: t2.nano, t3.nano`,
+		`{"What": "volume", "Zone": "b", "Price": 1}`:      `Zone "b" matches none of: a`,
+		`{"What": "traffic", "State": "out", "Price": 1}`:  `State "out" matches none of: public-in`,
+		`{"What": "vcpu", "State": "stopped", "Price": 1}`: `State "stopped" matches none of: running`,
+		`{"What": "snapshot", "Type": "gp3", "Price": 1}`:  "snapshot usage has no Type",
 		``: "there are no Prices",
 
 		`{"What": "vcpu", "Market": "res*", "Price": 1}, {"What": "vcpu", "Price": 2}`:    "",
@@ -45,19 +44,18 @@ func TestPricesWithoutEffectAreReported(t *testing.T) {
 	}
 }
 
-func TestNullCurrencyIsReported(t *testing.T) {
+func TestPartlyReadableFilesAreRefused(t *testing.T) {
 	t.Parallel()
-	for currency, want := range map[string]string{
-		``: "", `"Currency": "USD",`: "", `"Currency": null,`: "f: line 2: Currency is null, so reports use USD",
+	const list = `{"Currency": "EUR", "Prices": [{"What": "instance", "Price": 1}]}` + "\n"
+	for text, want := range map[string]string{
+		`{"Prices": [{"What": "instance", "Price": 1}], "Prices": []}`: `"Prices" appears twice`,
+		`{"Prices": [{"What": "instance", "Price": 1, "price": 0}]}`:   `"price" appears twice`,
+		list + `{"Prices": [{"What": "vcpu", "Prise": 1}]}`:            `line 2, column 30: unknown field "Prise"`,
+		list + `{"Currency": "USD", "Prices": []}`:                     "line 2: a file can have at most 100 lists, all in one currency",
+		list + "EOF": "line 2, column 1: invalid character 'E'",
 	} {
-		text := "{\n" + currency + `"Prices": [{"What": "vcpu", "Price": 1}]}`
-		p, err := parsePrices(textfile.File{Name: "f", Text: text})
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := strings.Join(p.Warnings(nil, nil), "\n")
-		if p.Currency != "USD" || !strings.HasPrefix(got, want) || (got == "") != (want == "") {
-			t.Errorf("%s: currency %s with warnings %q, want USD with %q", currency, p.Currency, got, want)
+		if _, err := parsePrices(textfile.File{Text: text}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %s", text, err, want)
 		}
 	}
 }
@@ -92,15 +90,11 @@ func TestPricesOfMarkets(t *testing.T) {
 func TestPricesAreReadAsMeant(t *testing.T) {
 	t.Parallel()
 	p, err := parsePrices(textfile.File{Text: `{"Currency": "EUR", "Prices": [{"What": "snapshot", "Price": 1}]}
-		{"Prices": [{"What": "Instance", "Type": "T3.* ", "State": "Running", "Price": 2}]}
-		{"Currency": "USD", "Prices": [{"What": "vcpu", "Price": 3}]}`})
+		{"Prices": [{"What": "Instance", "Type": "T3.* ", "State": "Running", "Price": 2}]}`})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := p.listed(Kind{What: Instance, Type: "t3.nano", State: Running}); got != 2 || len(p.Prices) != 2 {
 		t.Errorf("an instance costs %v with %d prices, want 2 with 2", got, len(p.Prices))
-	}
-	if got := p.Warnings([]string{"t3.nano"}, nil); len(got) != 1 || !strings.Contains(got[0], "line 3: a file can") {
-		t.Errorf("warnings = %q, want one about the currency", got)
 	}
 }

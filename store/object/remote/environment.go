@@ -28,7 +28,11 @@ func Transport(env func(string) string) (*http.Transport, error) {
 	if name == "" || strings.HasPrefix(Endpoint(env), "http://") {
 		return t, nil
 	}
-	bundle, err := textfile.ReadRegular(name)
+	var bundle []byte
+	f, err := textfile.ReadRegular(name)
+	if err == nil {
+		bundle, err = f.PEM()
+	}
 	if err != nil {
 		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
 	}
@@ -36,7 +40,7 @@ func Transport(env func(string) string) (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !roots.AppendCertsFromPEM(bundle.PEM()) {
+	if !roots.AppendCertsFromPEM(bundle) {
 		return nil, fmt.Errorf("AWS_CA_BUNDLE: %s has no certificate in PEM format", name)
 	}
 	t.TLSClientConfig = &tls.Config{RootCAs: roots}

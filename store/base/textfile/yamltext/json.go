@@ -10,7 +10,7 @@ import (
 	"eucad/store/base/textfile"
 )
 
-// ToJSON returns a document in any encoding as valid JSON, for textfile.Unmarshal. Values stay on their lines, so that
+// ToJSON returns a document as valid JSON, for textfile.Unmarshal. Values stay on their lines, so that
 // later errors name the right one. A value with a custom tag becomes an object, such as {"!Ref": "x"}.
 func ToJSON(document string) (string, error) {
 	text, err := textfile.ToUTF8([]byte(document))

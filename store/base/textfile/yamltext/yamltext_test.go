@@ -8,13 +8,13 @@ import (
 
 var tests = []struct{ text, want string }{
 	{"ï»¿{\"a\": 1}", `{"a": 1}`},
-	{"# \xa9\na: [2.2, 0644, True, ~, '1', !Ref x]", "\n" + `{"a":[2.2,"0644",true,null,"1",{"!Ref":"x"}]}`},
+	{"# ©\na: [2.2, 0644, True, ~, '1', !Ref x]", "\n" + `{"a":[2.2,"0644",true,null,"1",{"!Ref":"x"}]}`},
 	{"# c\n%YAML 1.2\n---\na: 1", `{"a":1}`},
 	{"a: 1\r\n\t\r\nb: 2", "{\"a\":1,\n\n\"b\":2}"},
 	{"a: |\n  x\n  \t\n\t\n  y", `"x\n\t\n\ny"`},
 	{"{a: &x {b: 1, c: 1}, d: {c: 2, <<: [*x, {b: 3}]}}", `"d":{"c":2,"b":1}`},
 
-	{"// c\n{}", "line 1, column 1: JSON does not allow comments"},
+	{"// c\n{}", "line 1, column 1: invalid character '/'"},
 	{"z: 1\na:\n" + strings.Repeat("  b: 1\n", 201) + " c: 1\n  d: 1", "line 204: did not find expected key"},
 	{"a: 1\nb: [http://x/?a=b]", "line 2: a value with ? needs quotes"},
 	{"a:\n  b: 1\n\tc: 1", "line 3: indent with spaces"},
