@@ -82,7 +82,6 @@ func New(s *Server) service.Service {
 			"SendSSHPublicKey":              authz.Declare(s.authorizeSendSSHKey),
 			"SendSerialConsoleSSHPublicKey": authz.Declare(s.authorizeSendKey),
 		},
-		IgnoreUnknown: true,
 	}
 }
 

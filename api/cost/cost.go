@@ -26,8 +26,7 @@ func New(d service.Deps, prices string, loops ...service.Loop) service.Service {
 	s := &server{db: d.DB, region: d.Site.Region, prices: prices, turn: make(chan struct{}, 1)}
 	actions := service.Table[*server]{"GetCostAndUsage": service.Handle((*server).getCostAndUsage)}
 	return service.Service{Model: wire.Model, Title: "Cost Explorer", Actions: service.Bind(s, actions),
-		Loops: loops, Permissions: authz.Declarations{"GetCostAndUsage": authz.OnAny("ce:GetCostAndUsage")},
-		IgnoreUnknown: true}
+		Loops: loops, Permissions: authz.Declarations{"GetCostAndUsage": authz.OnAny("ce:GetCostAndUsage")}}
 }
 
 type server struct {
@@ -64,7 +63,10 @@ const noUnit = "N/A"
 func (s *server) getCostAndUsage(
 	ctx context.Context, in *wire.GetCostAndUsageInput,
 ) (*wire.GetCostAndUsageOutput, error) {
-	service.Ignore(ctx, "BillingViewArn", in.BillingViewArn != nil)
+	primary := "arn:aws:billing::" + service.Account(ctx) + ":billingview/primary"
+	if cmp.Or(query.Val(in.BillingViewArn), primary) != primary {
+		return nil, cloud.Faultf("ResourceNotFoundException", "The account's only billing view is %s.", primary)
+	}
 	periods, form, err := periodsOf(in)
 	keys, kerr := s.keys(in.GroupBy)
 	wanted, ferr := s.filter(in.Filter, new(int))

@@ -52,8 +52,7 @@ func New(d service.Deps, contents Contents) service.Service {
 	s := &server{d, contents}
 	return service.Service{Model: wire.Model, Title: "EBS direct APIs", Actions: service.Bind(s, actions),
 		Permissions: s.permissions(), Codes: service.Codes{ClientToken: "ConflictException"},
-		Options: map[string]service.Options{"*": {PageSize: 10_000}}, OldPageToken: parseOldToken,
-		IgnoreUnknown: true}
+		Options: map[string]service.Options{"*": {PageSize: 10_000}}}
 }
 
 func invalid(format string, args ...any) error {
@@ -118,12 +117,6 @@ func tokenOf(snapshot string, n int64) string {
 const tokensLast = 7 * 24 * time.Hour // so EC2 says; here they do as long as the snapshot
 
 func has(blocks []byte, n int64) bool { return n/8 < int64(len(blocks)) && blocks[n/8]&(1<<(n%8)) != 0 }
-
-// parseOldToken reads a page token of release 0.10.0 or earlier, which is the index of the next block.
-func parseOldToken(token string) (after string, ok bool) {
-	next, err := strconv.ParseUint(token, 10, 31)
-	return strconv.Itoa(int(next) - 1), err == nil
-}
 
 // page returns the current call's page of the indexes in a bitmap.
 func page(ctx context.Context, blocks []byte, start *int64) ([]int64, error) {

@@ -66,7 +66,7 @@ func New(d service.Deps) service.Service {
 	return service.Service{Model: wire.Model, Title: "IAM", Actions: service.Bind(&server{d}, all),
 		Taggables:   taggables(d),
 		Permissions: permissions, Codes: service.Codes{Invalid: "ValidationError", Unsupported: "UnsupportedOperation"},
-		Options: map[string]service.Options{"*": {KeepEmpty: keepEmpty}}, OldPageToken: parseOldMarker}
+		Options: map[string]service.Options{"*": {KeepEmpty: keepEmpty}}}
 }
 
 // pathOrRoot returns a Path or PathPrefix parameter, or its default.

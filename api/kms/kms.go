@@ -78,7 +78,7 @@ func New(d service.Deps) service.Service {
 	return service.Service{
 		Title: "Key Management Service", Model: wire.Model, Permissions: permissions, ResourcePolicies: true,
 		Taggables: taggables(d),
-		Actions:   service.Bind(s, operations), Options: options(), IgnoreUnknown: true,
+		Actions:   service.Bind(s, operations), Options: options(),
 		Codes: service.Codes{Unsupported: "UnsupportedOperationException", PageToken: "InvalidMarkerException"},
 		Loops: []service.Loop{{Name: "KMS keys", Every: time.Minute, Do: s.advance}},
 	}

@@ -37,7 +37,7 @@ func decodeCBOR(body []byte, message any) error {
 	if err := mode.Unmarshal(body, &document); err != nil {
 		return err
 	}
-	return assign(reflect.ValueOf(message).Elem(), document, "the body", nil)
+	return assign(reflect.ValueOf(message).Elem(), document, "the body", false)
 }
 
 func (cborCodec) decode(x *Exchange, in any) error {

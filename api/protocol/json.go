@@ -27,7 +27,7 @@ func (jsonCodec) decode(x *Exchange, in any) error {
 	if len(x.Body) > query.MaxBody && countValues(x.Body) > maxValues {
 		return tooManyValues()
 	}
-	return x.serializationFault("JSON", decodeJSON(x.Body, in, x.OnUnknown))
+	return x.serializationFault("JSON", decodeJSON(x.Body, in, x.SkipUnknown))
 }
 
 // maxValues is what a body of the usual size can hold. A value takes far more memory than its text, so a larger body
@@ -92,18 +92,18 @@ func (jsonCodec) unknownAction(x *Exchange) error {
 
 // DecodeJSON fills a wire struct. Unlike AWS, it refuses unknown members: they come from a newer model, and ask for
 // something that would not be done.
-func DecodeJSON(body []byte, message any) error { return decodeJSON(body, message, nil) }
+func DecodeJSON(body []byte, message any) error { return decodeJSON(body, message, false) }
 
-func decodeJSON(body []byte, message any, onUnknown func()) error {
+func decodeJSON(body []byte, message any, skipUnknown bool) error {
 	var document any
 	if err := json.Unmarshal(body, &document); err != nil || document == nil {
 		return err
 	}
-	return assign(reflect.ValueOf(message).Elem(), document, "the body", onUnknown)
+	return assign(reflect.ValueOf(message).Elem(), document, "the body", skipUnknown)
 }
 
 // assign stores a value of package json or cbor in the member of that name.
-func assign(v reflect.Value, from any, name string, onUnknown func()) (err error) {
+func assign(v reflect.Value, from any, name string, skipUnknown bool) (err error) {
 	v = allocate(v)
 	switch from := from.(type) {
 	case bool, []byte:
@@ -112,10 +112,10 @@ func assign(v reflect.Value, from any, name string, onUnknown func()) (err error
 			return nil
 		}
 	case int64:
-		return assign(v, float64(from), name, onUnknown)
+		return assign(v, float64(from), name, skipUnknown)
 	case time.Time:
 		if v.Type() == reflect.TypeOf(from) {
-			return assign(v, float64(from.Unix())+float64(from.Nanosecond())/1e9, name, onUnknown)
+			return assign(v, float64(from.Unix())+float64(from.Nanosecond())/1e9, name, skipUnknown)
 		}
 	case float64:
 		if !isFinite(from) {
@@ -130,19 +130,19 @@ func assign(v reflect.Value, from any, name string, onUnknown func()) (err error
 		if kindOf(v) == reflect.Slice {
 			v.Set(reflect.MakeSlice(v.Type(), len(from), len(from)))
 			for i := 0; i < len(from) && err == nil; i++ {
-				err = assign(v.Index(i), from[i], name, onUnknown)
+				err = assign(v.Index(i), from[i], name, skipUnknown)
 			}
 			return err
 		}
 	case map[string]any:
 		switch kindOf(v) {
 		case reflect.Struct:
-			return assignStruct(v, from, onUnknown)
+			return assignStruct(v, from, skipUnknown)
 		case reflect.Map:
 			v.Set(reflect.MakeMap(v.Type()))
 			for key, value := range from {
 				item := reflect.New(v.Type().Elem()).Elem()
-				err = cmp.Or(err, assign(item, value, name, onUnknown))
+				err = cmp.Or(err, assign(item, value, name, skipUnknown))
 				v.SetMapIndex(reflect.ValueOf(key), item)
 			}
 			return err
@@ -184,19 +184,18 @@ func assignNumber(v reflect.Value, n float64) bool {
 	return false
 }
 
-func assignStruct(v reflect.Value, from map[string]any, onUnknown func()) error {
+func assignStruct(v reflect.Value, from map[string]any, skipUnknown bool) error {
 	fields := fieldsOf(v.Type())
 	for name, value := range from {
 		switch i := slices.IndexFunc(fields, func(f Field) bool { return strings.EqualFold(f.name, name) }); {
 		case value == nil:
-		case i < 0 && onUnknown != nil:
-			onUnknown()
+		case i < 0 && skipUnknown:
 		case i < 0:
 			return fmt.Errorf("the member %s is not supported by this cloud", cloud.Clip(name))
 		case !v.Field(i).IsNil():
 			return fmt.Errorf("the member %s is given twice", fields[i].name)
 		default:
-			if err := assign(v.Field(i), value, name, onUnknown); err != nil {
+			if err := assign(v.Field(i), value, name, skipUnknown); err != nil {
 				return err
 			}
 		}

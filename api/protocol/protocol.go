@@ -28,8 +28,8 @@ type Exchange struct {
 	Form query.Form // of a Query API
 	Body []byte
 
-	// OnUnknown is called for each member of a JSON body that the model lacks. If it is nil, they are refused.
-	OnUnknown func()
+	// SkipUnknown accepts the members of a JSON body that the model lacks.
+	SkipUnknown bool
 
 	codec  codec
 	http   *http.Request

@@ -75,7 +75,7 @@ func (restCodec) decode(x *Exchange, in any) error {
 	if err != nil || len(body) == 0 {
 		return err
 	}
-	if err := decodeJSON(body, in, x.OnUnknown); err != nil {
+	if err := decodeJSON(body, in, x.SkipUnknown); err != nil {
 		return cloud.Faultf("ValidationException", "The request body is not valid JSON for %s: %v", x.Action, err)
 	}
 	return nil

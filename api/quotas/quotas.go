@@ -39,9 +39,8 @@ func New(d service.Deps) service.Service {
 			Keys:     authz.Keys{{Name: "servicequotas:service", Values: []string{*in.ServiceCode}}}})
 	})
 	return service.Service{Model: wire.Model, Title: "Service Quotas", Actions: service.Bind(s, actions),
-		Codes:         service.Codes{Invalid: "IllegalArgumentException", PageToken: "InvalidPaginationTokenException"},
-		Permissions:   permissions,
-		IgnoreUnknown: true}
+		Codes:       service.Codes{Invalid: "IllegalArgumentException", PageToken: "InvalidPaginationTokenException"},
+		Permissions: permissions}
 }
 
 func (s *server) arn(account, service, quota string) string {
@@ -63,13 +62,10 @@ var services = map[string]string{
 // Unlimited is the value of a quota that there is none of: answers have to have a number.
 const Unlimited = 1e9
 
-func (*server) listServices(ctx context.Context, in *wire.ListServicesInput) (*wire.ListServicesOutput, error) {
+func (*server) listServices(ctx context.Context, _ *wire.ListServicesInput) (*wire.ListServicesOutput, error) {
 	var all []wire.ServiceInfo
 	for code, name := range services {
 		all = append(all, wire.ServiceInfo{ServiceCode: &code, ServiceName: &name})
-	}
-	if code := query.Val(in.NextToken); services[code] != "" { // see pageOf
-		in.NextToken = query.PageToken(ctx, code)
 	}
 	page, err := service.PageOf(ctx, all, func(s *wire.ServiceInfo) string { return *s.ServiceCode })
 	return &wire.ListServicesOutput{Services: page}, err
@@ -78,7 +74,10 @@ func (*server) listServices(ctx context.Context, in *wire.ListServicesInput) (*w
 func (s *server) getServiceQuota(
 	ctx context.Context, rx store.Rx, in *wire.GetServiceQuotaInput,
 ) (*wire.GetServiceQuotaOutput, error) {
-	service.Ignore(ctx, "ContextId", in.ContextId != nil)
+	if cmp.Or(query.Val(in.ContextId), "*") != "*" {
+		return nil, cloud.Faultf("IllegalArgumentException",
+			"This cloud's quotas apply to the whole account, not to one resource. Omit ContextId.")
+	}
 	limits, err := rx.Limits(ctx, service.Account(ctx))
 	q, missing := s.get(rx, service.Account(ctx), limits, *in.ServiceCode, *in.QuotaCode)
 	return &wire.GetServiceQuotaOutput{Quota: q}, cmp.Or(err, missing)
@@ -99,7 +98,7 @@ func (s *server) listServiceQuotas(
 	if query.Val(in.QuotaAppliedAtLevel) == "RESOURCE" {
 		all = nil
 	}
-	page, invalid := pageOf(ctx, all, in.NextToken, quotaCode)
+	page, invalid := pageOf(ctx, all)
 	return &wire.ListServiceQuotasOutput{Quotas: page}, cmp.Or(err, missing, invalid)
 }
 
@@ -107,23 +106,14 @@ func (s *server) listAWSDefaultServiceQuotas(
 	ctx context.Context, rx store.Rx, in *wire.ListAWSDefaultServiceQuotasInput,
 ) (*wire.ListAWSDefaultServiceQuotasOutput, error) {
 	all, missing := s.quotas(rx, "", cloud.Limits{}, *in.ServiceCode, "")
-	page, invalid := pageOf(ctx, all, in.NextToken, quotaCode)
+	page, invalid := pageOf(ctx, all)
 	return &wire.ListAWSDefaultServiceQuotasOutput{Quotas: page}, cmp.Or(missing, invalid)
 }
 
-func quotaCode(q *wire.ServiceQuota) string { return *q.QuotaCode }
-
-// pageOf pages by position, because the set of quotas is fixed. Up to release 0.10.0, a token was the code of the last
-// item. It replaces such a token in the request.
-func pageOf[T any](ctx context.Context, all []T, token *string, code func(*T) string) ([]T, error) {
-	const position = "%04d"
-	for i := range all {
-		if token != nil && *token == code(&all[i]) {
-			*token = *query.PageToken(ctx, fmt.Sprintf(position, i+1))
-		}
-	}
+// pageOf pages by position, because the set of quotas is fixed.
+func pageOf[T any](ctx context.Context, all []T) ([]T, error) {
 	n := 0
-	return service.PageOf(ctx, all, func(*T) string { n++; return fmt.Sprintf(position, n) })
+	return service.PageOf(ctx, all, func(*T) string { n++; return fmt.Sprintf("%04d", n) })
 }
 
 func (s *server) get(rx store.Rx, account string, limits cloud.Limits, of, quota string) (*wire.ServiceQuota, error) {

@@ -32,7 +32,7 @@ func (*server) getQuotaUtilizationReport(
 	limits, err1 := rx.Limits(ctx, service.Account(ctx))
 	used, err2 := rx.Used(ctx, service.Account(ctx))
 	all := utilizations(rx.Quotas(), limits, used)
-	page, err3 := pageOf(ctx, all, in.NextToken, func(q *wire.QuotaUtilizationInfo) string { return *q.QuotaCode })
+	page, err3 := pageOf(ctx, all)
 	return &wire.GetQuotaUtilizationReportOutput{ReportId: in.ReportId, Status: new("COMPLETED"), Quotas: page,
 		GeneratedAt: new(rx.Now().Truncate(time.Second)), TotalCount: new(int64(len(all)))}, cmp.Or(err1, err2, err3)
 }

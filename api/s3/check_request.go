@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"eucad/api/policy"
-	"eucad/api/service"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -41,9 +40,7 @@ func (c *call) explainMarker(err error) error {
 var unsupportedHeaders = []string{"X-Amz-If-Match-Initiated-Time", "X-Amz-If-Match-Last-Modified-Time",
 	"X-Amz-If-Match-Size", "X-Amz-Write-Offset-Bytes"}
 
-var ignoredHeaders = []string{"X-Amz-Mfa", "X-Amz-Confirm-Remove-Self-Bucket-Access"}
-
-// checkHeaders refuses the unsupported headers that would change the result, and warns of the others.
+// checkHeaders refuses the unsupported headers that would change the result.
 func (c *call) checkHeaders() error {
 	refused := unsupportedHeaders
 	if c.op.right == "PutObject" || c.op.right == "DeleteObject" {
@@ -54,15 +51,6 @@ func (c *call) checkHeaders() error {
 			return with(cloud.Faultf("NotImplemented", "This cloud does not support the header %s here.", name),
 				"Header", strings.ToLower(name))
 		}
-	}
-	for _, name := range ignoredHeaders {
-		if c.Header.Get(name) != "" {
-			service.WarnIgnored(c.who.AccountID, c.op.name, name)
-		}
-	}
-	const bypass = "X-Amz-Bypass-Governance-Retention"
-	if strings.HasPrefix(c.op.name, "DeleteObject") && c.Header.Get(bypass) != "" && !c.bucket.Locking() {
-		service.WarnIgnored(c.who.AccountID, c.op.name, bypass)
 	}
 	return nil
 }

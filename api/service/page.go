@@ -37,7 +37,7 @@ func PageOf[T any](ctx context.Context, items []T, key func(*T) string) ([]T, er
 func pageOfKeys(ctx context.Context, keys []string) ([]int, error) {
 	return Page(ctx, func(i *int) string { return keys[*i] }, func(after string, _ int) (rest []int, _ error) {
 		for i, key := range keys {
-			if key > after || after == "" || key == after && callOf(ctx).oldToken {
+			if key > after || after == "" {
 				rest = append(rest, i)
 			}
 		}
@@ -51,11 +51,7 @@ func pageOfKeys(ctx context.Context, keys []string) ([]int, error) {
 func PageStart(ctx context.Context) (after string, size int, err error) {
 	c := callOf(ctx)
 	c.paged = true
-	token := *protocol.Member[string](c.input, "page-token")
-	if after, err = query.PageStart(ctx, token); err != nil && c.service.OldPageToken != nil {
-		after, c.oldToken = c.service.OldPageToken(*token)
-	}
-	if err != nil && !c.oldToken {
+	if after, err = query.PageStart(ctx, *protocol.Member[string](c.input, "page-token")); err != nil {
 		return "", 0, c.service.fault(c.service.Codes.PageToken, "The pagination token is not one that this call returned.")
 	}
 	size = int(query.Val(*protocol.Member[int64](c.input, "page-size")))

@@ -32,7 +32,6 @@ type call struct {
 	secure        bool
 
 	paged    bool
-	oldToken bool // see Service.OldPageToken
 	nextPage *string
 }
 
@@ -125,9 +124,7 @@ func (c *call) decode(input reflect.Type) error {
 		}
 		return c.exchange.Decode(c.input)
 	}
-	if c.service.IgnoreUnknown {
-		c.exchange.OnUnknown = func() { WarnIgnored(c.Account, c.Action, "unknown member") }
-	}
+	c.exchange.SkipUnknown = c.options.FromAgent
 	if err := c.exchange.Decode(c.input); err != nil {
 		return err
 	}

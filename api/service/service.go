@@ -33,13 +33,6 @@ type Service struct {
 	Options map[string]Options // by action; those of "*" fill in the gaps
 	Codes   Codes
 
-	// IgnoreUnknown accepts JSON members that the model lacks, with a warning. It is for services that once did so.
-	IgnoreUnknown bool
-
-	// OldPageToken reads a page token in an earlier release's format, so that a listing can span an upgrade. It returns
-	// what PageStart should. PageOf starts at that key, not after it. Such tokens are unsigned, so anybody can make one.
-	OldPageToken func(token string) (key string, ok bool)
-
 	Streaming http.Handler // S3's, whose Actions are only names
 
 	// Files answer anybody's GET, and Uploads anybody's PUT, by path. The paths must start with /_eucad/, which names
@@ -87,6 +80,10 @@ type Options struct {
 	// DataPlane marks an action that carries messages, metrics or log events. Only its denials reach the audit trail,
 	// and its Rate defaults to dataPlaneRate.
 	DataPlane bool
+
+	// FromAgent accepts JSON members that the model lacks. It is for the actions that only AWS's agent calls: they have
+	// no public model, and a newer agent that reports more must stay connected.
+	FromAgent bool
 }
 
 const dataPlaneRate = 10_000

@@ -35,8 +35,7 @@ func New(d service.Deps, m *managed.Server) service.Service {
 	all := service.Service{Title: "Systems Manager", Model: wire.Model, Actions: service.Bind(s, actions),
 		Taggables:   taggables(d),
 		Permissions: s.permissions(), Codes: service.Codes{PageToken: "InvalidNextToken"},
-		Options:       map[string]service.Options{"*": {PageSize: 10}, "GetParameterHistory": {PageSize: 50}},
-		IgnoreUnknown: true}
+		Options: map[string]service.Options{"*": {PageSize: 10}, "GetParameterHistory": {PageSize: 50}}}
 	m.Extend(&all)
 	return all
 }

@@ -124,7 +124,6 @@ func loadModel(t *testing.T, service string) model {
 type reading struct {
 	read    map[*types.Var]bool   // fields of wire types that have an effect
 	refused map[*types.Var]bool   // fields that are looked at to refuse them
-	warned  map[*types.Var]bool   // fields that are passed to service.Ignore
 	kept    map[*types.Named]bool // wire structs that are kept as they are
 	token   bool                  // a client token is kept
 	paged   bool
@@ -206,25 +205,10 @@ func (r *reader) look(n ast.Node, refusing map[ast.Node]bool) {
 				}
 			}
 		case *ast.CallExpr:
-			if types.ExprString(n.Fun) == "service.Ignore" {
-				r.warn(n)
-				return false
-			}
 			r.keep(n)
 		}
 		return true
 	})
-}
-
-// warn notes the fields that a call of service.Ignore looks at.
-func (r *reader) warn(call *ast.CallExpr) {
-	for n := range ast.Preorder(call) {
-		if selector, ok := n.(*ast.SelectorExpr); ok {
-			if f, ok := r.wireField(selector); ok {
-				r.warned[f] = true
-			}
-		}
-	}
 }
 
 // keep notes wire structs that a call takes as a value of any type: it has an eye to none of
@@ -354,8 +338,7 @@ type gap struct{ refused, ignored, warned []string }
 // gap compares an action with the model.
 func (c *code) gap(m model, s served, bodies map[types.Object]ast.Node) gap {
 	r := &reader{code: c, bodies: bodies, seen: map[types.Object]bool{}, reading: &reading{
-		read: map[*types.Var]bool{}, refused: map[*types.Var]bool{},
-		warned: map[*types.Var]bool{}, kept: map[*types.Named]bool{},
+		read: map[*types.Var]bool{}, refused: map[*types.Var]bool{}, kept: map[*types.Named]bool{},
 	}}
 	r.look(s.handler, nil)
 	var g gap
@@ -395,8 +378,6 @@ func (r *reader) members(m model, named *types.Named, path string, g *gap, above
 			}
 		case r.refused[f]:
 			g.refused = append(g.refused, path+name)
-		case r.warned[f]:
-			g.warned = append(g.warned, path+name)
 		case !r.kept[named]:
 			g.ignored = append(g.ignored, path+name)
 		}

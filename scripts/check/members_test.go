@@ -17,12 +17,14 @@ var needNoCode = regexp.MustCompile(`^(` + strings.Join([]string{
 	// Clients send these by themselves: SDKs add the first, and the others come back from a description.
 	`CopySnapshot PresignedUrl`, `\w+ IpPermissions.Groups.(PeeringStatus|VpcId|VpcPeeringConnectionId)`,
 	`RequestSpotFleet SpotFleetRequestConfig.(ClientToken|(OnDemand)?FulfilledCapacity)`, // the pipeline has the token
+	// AWS reserves the first. A transfer has its caller's permissions, and so needs no role.
+	`(Run|Start)Instances AdditionalInfo`, `(Import\w+|ExportImage) RoleName`,
 	// Remarks, which change no resource.
 	`CancelImportTask CancelReason`, `Import\w+ (ClientData|DiskContainer.Description)`,
 	`ReportInstanceStatus (Description|StartTime|EndTime)`,
 }, "|") + `)$`)
 
-// TestEC2IgnoresNoMember requires each action to use, refuse or warn of every member of its request, at any depth.
+// TestEC2IgnoresNoMember requires each action to use or refuse every member of its request, at any depth.
 // Storing a request does not count as using it.
 func TestEC2IgnoresNoMember(t *testing.T) {
 	t.Parallel()
@@ -30,8 +32,7 @@ func TestEC2IgnoresNoMember(t *testing.T) {
 	bodies := c.bodies()
 	for name, s := range c.actions("api/ec2") {
 		r := &reader{code: c, bodies: bodies, seen: map[types.Object]bool{}, reading: &reading{
-			read: map[*types.Var]bool{}, refused: map[*types.Var]bool{}, warned: map[*types.Var]bool{},
-			kept: map[*types.Named]bool{}}}
+			read: map[*types.Var]bool{}, refused: map[*types.Var]bool{}, kept: map[*types.Named]bool{}}}
 		r.look(s.handler, nil)
 		clear(r.kept)
 		var g gap
@@ -39,8 +40,7 @@ func TestEC2IgnoresNoMember(t *testing.T) {
 		for _, member := range g.ignored {
 			if !needNoCode.MatchString(name+" "+member) && !converted.MatchString(member) &&
 				!translated.MatchString(name+" "+member) {
-				t.Errorf("%s ignores %s: implement it, or refuse it with action.Unsupported; if a release accepted it, "+
-					"call service.Ignore", name, member)
+				t.Errorf("%s ignores %s: implement it, or refuse it with action.Unsupported", name, member)
 			}
 		}
 	}

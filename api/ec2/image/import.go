@@ -2,7 +2,6 @@ package image
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 
@@ -10,7 +9,6 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -22,9 +20,6 @@ const (
 )
 
 const importRoot = "/dev/sda1"
-
-// defaultRole is EC2's, which Terraform always sends. Here, a transfer has its caller's permissions.
-const defaultRole = "vmimport"
 
 // chooseHardware reads the platform and the hardware profile of a request.
 func chooseHardware(platform *string, specs []wire.TagSpecification) (cloud.HardwareChoice, error) {
@@ -38,16 +33,17 @@ func chooseHardware(platform *string, specs []wire.TagSpecification) (cloud.Hard
 }
 
 // readContainers sets the objects that t imports. The first is the root disk, an OVA or an installer.
-func readContainers(ctx context.Context, t *cloud.Transfer, containers []wire.ImageDiskContainer) error {
+func readContainers(t *cloud.Transfer, containers []wire.ImageDiskContainer) error {
 	switch {
 	case len(containers) == 0:
 		return action.Missing("DiskContainers")
 	case len(containers) > cloud.MaxImportedDisks:
 		return action.Invalid("DiskContainers", fmt.Sprint(len(containers), " disks"),
 			fmt.Sprintf("An import can have at most %d.", cloud.MaxImportedDisks))
+	case cmp.Or(query.Val(containers[0].DeviceName), importRoot) != importRoot:
+		return action.Invalid("DiskContainer.1.DeviceName", *containers[0].DeviceName,
+			"The root device of an imported image is "+importRoot+".")
 	}
-	service.Ignore(ctx, "DiskContainer.1.DeviceName",
-		cmp.Or(query.Val(containers[0].DeviceName), importRoot) != importRoot)
 	for n, c := range containers {
 		if query.Val(c.SnapshotId) != "" {
 			return action.Unsupported("A snapshot as the source of an import (use RegisterImage)")

@@ -12,7 +12,6 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -93,7 +92,6 @@ func source(b *wire.UserBucket, url, format *string) (d cloud.TransferDisk, err 
 func (s *Server) importSnapshot(
 	ctx context.Context, tx store.Tx, in *wire.ImportSnapshotInput,
 ) (*wire.ImportSnapshotOutput, error) {
-	service.Ignore(ctx, "RoleName", cmp.Or(query.Val(in.RoleName), defaultRole) != defaultRole)
 	if err := volume.CheckKey(in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
@@ -133,17 +131,18 @@ func percentOf(t *cloud.Transfer) *string {
 func (s *Server) importImage(
 	ctx context.Context, tx store.Tx, in *wire.ImportImageInput,
 ) (*wire.ImportImageOutput, error) {
-	service.Ignore(ctx, "Hypervisor", cmp.Or(query.Val(in.Hypervisor), cloud.HypervisorType) != cloud.HypervisorType)
+	if cmp.Or(query.Val(in.Hypervisor), cloud.HypervisorType) != cloud.HypervisorType {
+		return nil, action.Invalid("Hypervisor", *in.Hypervisor, "It must be "+cloud.HypervisorType+".")
+	}
 	if cmp.Or(query.Val(in.LicenseType), "BYOL") != "BYOL" ||
 		len(in.LicenseSpecifications) > 0 || query.Val(in.UsageOperation) != "" {
 		return nil, action.Unsupported("An image license")
 	}
-	service.Ignore(ctx, "RoleName", cmp.Or(query.Val(in.RoleName), defaultRole) != defaultRole)
 	if err := volume.CheckKey(in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
 	t := cloud.Transfer{Description: query.Val(in.Description)}
-	err := readContainers(ctx, &t, in.DiskContainers)
+	err := readContainers(&t, in.DiskContainers)
 	if err == nil {
 		t.Hardware, err = chooseHardware(in.Platform, in.TagSpecifications)
 	}
@@ -186,7 +185,6 @@ func (s *Server) exportImage(
 	if utf8.RuneCountInString(t.Description) > 255 {
 		return nil, action.Invalid("Description", t.Description, "It can have at most 255 characters.")
 	}
-	service.Ignore(ctx, "RoleName", cmp.Or(query.Val(in.RoleName), defaultRole) != defaultRole)
 	if in.S3ExportLocation == nil || query.Val(in.S3ExportLocation.S3Bucket) == "" {
 		return nil, action.Missing("S3ExportLocation.S3Bucket")
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"eucad/api/ec2/action"
-	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
 	"eucad/api/service"
@@ -46,6 +45,7 @@ type launch struct {
 	spot      *spotLaunch     // nil unless it launches Spot instances
 
 	asked      *wire.RunInstancesInput // the request without its template
+	callerTags []wire.TagSpecification // of asked, unless that comes from a stored stack, group or fleet
 	templateID string
 	profileRef profileRef
 	profile    service.InstanceProfile // what profileRef names
@@ -53,13 +53,15 @@ type launch struct {
 
 // newLaunch checks a request.
 func (s *Server) newLaunch(ctx context.Context, in *wire.RunInstancesInput) (l *launch, err error) {
-	service.Ignore(ctx, "AdditionalInfo", query.Val(in.AdditionalInfo) != "")
 	// Only the request itself can have a stack's tags: anybody may have written its launch template.
 	own := *in
 	var stack action.TagSpecifications
 	own.TagSpecifications, stack = action.CutStackSpecifications(ctx, in.TagSpecifications)
 	if l, err = s.readRequest(ctx, &own); err == nil {
 		l.tags.Add(stack)
+		if !service.IsInternal(ctx) {
+			l.callerTags = own.TagSpecifications
+		}
 	}
 	return l, err
 }
@@ -163,12 +165,24 @@ func (s *Server) readLaunch(in *wire.RunInstancesInput, spot *cloud.SpotRequest)
 	return l, err
 }
 
-// hasUnusedTags reports whether the launch has tags for a resource type that it does not create.
-func (l *launch) hasUnusedTags(disks []volume.Disk) bool {
-	newInterface := slices.ContainsFunc(l.nics, func(n nicSpec) bool { return n.existing == "" })
-	newVolume := slices.ContainsFunc(disks, func(d volume.Disk) bool { return d.Virtual == "" })
-	return l.tags[spotRequestTags] != nil && l.spot == nil || l.tags["network-interface"] != nil && !newInterface ||
-		l.tags["volume"] != nil && !newVolume
+// checkTagsAreUsed refuses the caller's tags for a resource type that the launch does not create. Those of a launch
+// template are exempt, because one template can serve Spot and On-Demand launches. So are those of volumes, because
+// Terraform sends its default tags for them with any image.
+func (l *launch) checkTagsAreUsed() error {
+	for _, spec := range l.callerTags {
+		kind, created := query.Val(spec.ResourceType), true
+		switch kind {
+		case "network-interface":
+			created = slices.ContainsFunc(l.nics, func(n nicSpec) bool { return n.existing == "" })
+		case spotRequestTags:
+			created = l.spot != nil
+		}
+		if !created && len(spec.Tags) > 0 {
+			return cloud.Faultf("InvalidParameterValue", "You cannot specify tags for %[1]ss if there are no %[1]ss "+
+				"being created by the request.", strings.ReplaceAll(kind, "-", " "))
+		}
+	}
+	return nil
 }
 
 func (l *launch) readCounts(in *wire.RunInstancesInput) error {

@@ -13,7 +13,6 @@ import (
 	"eucad/api/ec2/volume"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -155,7 +154,9 @@ func (s *Server) launch(ctx context.Context, tx store.Tx, l *launch) ([]*instanc
 	if err != nil {
 		return nil, err
 	}
-	service.Ignore(ctx, "TagSpecification for a resource that is not created", l.hasUnusedTags(disks))
+	if err := l.checkTagsAreUsed(); err != nil {
+		return nil, err
+	}
 	f := l.found
 	if err := s.findSlots(ctx, tx, l, f.subnets); err != nil {
 		return nil, err

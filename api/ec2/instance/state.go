@@ -7,7 +7,6 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -134,7 +133,6 @@ func (s *Server) stopInstances(
 func (s *Server) startInstances(
 	ctx context.Context, tx store.Tx, in *wire.StartInstancesInput,
 ) (*wire.StartInstancesOutput, error) {
-	service.Ignore(ctx, "AdditionalInfo", query.Val(in.AdditionalInfo) != "")
 	out, err := changeStates(ctx, tx, in.InstanceIds, func(i *cloud.Instance) (bool, error) {
 		switch {
 		case i.State == cloud.Running || i.State == cloud.Pending || i.Imaging != "":

@@ -29,7 +29,6 @@ func (s *Server) createFlowLogs(
 	if err != nil {
 		return nil, err
 	}
-	service.Ignore(ctx, "DeliverCrossAccountRole", query.Val(in.DeliverCrossAccountRole) != "")
 	l, err := readFlowLog(in)
 	if err != nil {
 		return nil, err
@@ -101,6 +100,8 @@ func readFlowLog(in *wire.CreateFlowLogsInput) (l cloud.FlowLog, err error) {
 		return l, action.Unsupported("A flow log destination other than S3 and CloudWatch Logs")
 	case len(in.TagFieldSpecifications) > 0:
 		return l, action.Unsupported("TagFieldSpecification")
+	case query.Val(in.DeliverCrossAccountRole) != "":
+		return l, action.Unsupported("DeliverCrossAccountRole")
 	case to == toBucket:
 		err = readBucketDestination(&l, in)
 	default:

@@ -7,7 +7,6 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -23,6 +22,9 @@ var vpcChangeActions = action.Table[*Server]{
 	"ModifyVpcTenancy":         action.Write((*Server).modifyVpcTenancy),
 }
 
+var errBorderWithoutIPv6 = cloud.Faultf("InvalidParameterCombination",
+	"Ipv6CidrBlockNetworkBorderGroup requires AmazonProvidedIpv6CidrBlock.")
+
 // createVpc makes a VPC with what each is born with.
 func (s *Server) createVpc(
 	ctx context.Context, tx store.Tx, in *wire.CreateVpcInput,
@@ -31,8 +33,6 @@ func (s *Server) createVpc(
 	if err != nil {
 		return nil, err
 	}
-	service.Ignore(ctx, "Ipv6CidrBlockNetworkBorderGroup",
-		in.Ipv6CidrBlockNetworkBorderGroup != nil && !query.Val(in.AmazonProvidedIpv6CidrBlock))
 	switch tenancy := query.Val(in.InstanceTenancy); {
 	case tenancy == "dedicated":
 		return nil, action.Unsupported("The tenancy 'dedicated'")
@@ -44,6 +44,8 @@ func (s *Server) createVpc(
 		return nil, action.Unsupported("An IPAM pool")
 	case in.VpcEncryptionControl != nil:
 		return nil, action.Unsupported("VPC encryption control")
+	case in.Ipv6CidrBlockNetworkBorderGroup != nil && !query.Val(in.AmazonProvidedIpv6CidrBlock):
+		return nil, errBorderWithoutIPv6
 	case in.CidrBlock == nil:
 		return nil, action.Missing("cidrBlock")
 	}
@@ -177,17 +179,17 @@ func (s *Server) associateVpcCidrBlock(
 	ctx context.Context, tx store.Tx, in *wire.AssociateVpcCidrBlockInput,
 ) (*wire.AssociateVpcCidrBlockOutput, error) {
 	ipv6 := query.Val(in.AmazonProvidedIpv6CidrBlock)
-	service.Ignore(ctx, "Ipv6CidrBlockNetworkBorderGroup", in.Ipv6CidrBlockNetworkBorderGroup != nil && !ipv6)
 	switch {
 	case in.Ipv6CidrBlock != nil || in.Ipv6Pool != nil || in.Ipv6IpamPoolId != nil || in.Ipv6NetmaskLength != nil:
 		return nil, action.Unsupported(otherIPv6)
 	case ipv6 && in.CidrBlock != nil:
 		return nil, cloud.Faultf("InvalidParameterCombination", "Specify either an IPv4 or an IPv6 CIDR block, not both.")
-	case ipv6:
-		service.Ignore(ctx, "Ipv4IpamPoolId or Ipv4NetmaskLength", in.Ipv4IpamPoolId != nil || in.Ipv4NetmaskLength != nil)
-		return s.associateIPv6(ctx, tx, in)
 	case in.Ipv4IpamPoolId != nil || in.Ipv4NetmaskLength != nil:
 		return nil, action.Unsupported("An IPAM pool")
+	case ipv6:
+		return s.associateIPv6(ctx, tx, in)
+	case in.Ipv6CidrBlockNetworkBorderGroup != nil:
+		return nil, errBorderWithoutIPv6
 	case in.CidrBlock == nil:
 		return nil, action.Missing("cidrBlock")
 	}

@@ -13,7 +13,6 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -32,8 +31,9 @@ func (s *Server) newVersion(
 	ctx context.Context, rx store.Rx, data *wire.RequestLaunchTemplateData, description *string,
 ) (cloud.TemplateVersion, error) {
 	v := cloud.TemplateVersion{Description: query.Val(description)}
-	service.Ignore(ctx, "ElasticGpuSpecification", len(data.ElasticGpuSpecifications) > 0)
 	switch {
+	case len(data.ElasticGpuSpecifications) > 0:
+		return v, action.Unsupported("ElasticGpuSpecification")
 	case data.Operator != nil:
 		return v, action.Unsupported("Operator on a launch template")
 	case utf8.RuneCountInString(v.Description) > 255:

@@ -10,7 +10,6 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -90,7 +89,9 @@ func (s *Server) createVolumeAgain(
 // createVolume makes a volume that no instance has yet, blank or of a snapshot. It is
 // available once its zone's volume server has it.
 func (s *Server) createVolume(ctx context.Context, tx store.Tx, in volumeRequest) (*wire.CreateVolumeOutput, error) {
-	service.Ignore(ctx, "Operator", in.Operator != nil)
+	if in.Operator != nil {
+		return nil, action.Unsupported("Operator on a volume")
+	}
 	if query.Val(in.OutpostArn) != "" {
 		return nil, action.Unsupported("OutpostArn")
 	}

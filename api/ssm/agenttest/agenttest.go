@@ -64,6 +64,7 @@ func (a *Agent) Call(ctx context.Context, action string) error {
 	in := map[string]string{"InstanceId": a.Instance}
 	if action == "UpdateInstanceInformation" {
 		in["AgentVersion"], in["PlatformType"] = version, "Linux"
+		in["NewerMember"] = "x" // as agents have added some over time
 	}
 	_, err := a.do(a.request(ctx, "ssm", http.MethodPost, "/", "AmazonSSM."+action, string(channel.JSON(in))), 200)
 	return err

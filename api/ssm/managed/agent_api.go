@@ -32,7 +32,7 @@ type channelRequest struct {
 func (s *Server) agentAPI() service.Service {
 	const control, data = "/v1/control-channel/{Id}", "/v1/data-channel/{Id}"
 	api := service.Service{Model: &protocol.Model{API: catalog.API{Name: "ssmmessages", Protocol: "rest-json"}},
-		Permissions: authz.Declarations{}, Options: map[string]service.Options{}, IgnoreUnknown: true}
+		Permissions: authz.Declarations{}, Options: map[string]service.Options{}}
 	actions := make(service.Table[*Server])
 	add := func(name, method, path string, do func(*Server, context.Context, *channelRequest) (http.HandlerFunc, error)) {
 		actions[name], api.Options[name] = service.Handle(do), ofAgents

@@ -34,6 +34,5 @@ func (s *Server) pollingAPI() service.Service {
 	})
 	api := catalog.API{Name: "ec2messages", Protocol: "json", Target: "EC2WindowsMessageDeliveryService"}
 	return service.Service{Model: &protocol.Model{API: api, Known: []string{name}}, Actions: service.Bind(s, actions),
-		Permissions: authz.Declarations{name: authz.Public}, Options: map[string]service.Options{name: ofAgents},
-		IgnoreUnknown: true}
+		Permissions: authz.Declarations{name: authz.Public}, Options: map[string]service.Options{name: ofAgents}}
 }

@@ -83,7 +83,7 @@ func (s *Server) Extend(to *service.Service) {
 }
 
 // ofAgents keeps agents' routine calls out of the audit trail, and lets all of an account's reconnect at once.
-var ofAgents = service.Options{DataPlane: true}
+var ofAgents = service.Options{DataPlane: true, FromAgent: true}
 
 func (s *Server) count(what, account string) {
 	s.Count(usage.Event{Op: usage.Takes, Account: account, Kind: usage.Kind{What: what}}, 1)
