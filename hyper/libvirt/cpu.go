@@ -81,9 +81,8 @@ func (c guestCPU) xml(m hyper.Machine) *libvirtxml.DomainCPU {
 		Topology: &libvirtxml.DomainCPUTopology{Sockets: 1, Dies: 1, Cores: m.CPUs / threads, Threads: threads},
 	}
 	if c.Mode == cpuCustom {
-		// With a full check libvirt compares the CPU that QEMU made with this definition, and
-		// refuses to start on any difference. Its own migration does the same.
-		x.Match, x.Check, x.Vendor = "exact", "full", c.Vendor
+		// Without a check, libvirt records how the CPU that QEMU made differs from this one; see checkSameCPU.
+		x.Match, x.Vendor = "exact", c.Vendor
 		x.Model = &libvirtxml.DomainCPUModel{Value: c.Model, Fallback: "forbid"}
 	}
 	for _, name := range c.Require {

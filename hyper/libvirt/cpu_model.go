@@ -20,6 +20,7 @@ import (
 type hostCPU struct {
 	cpumodel.CPU
 	usable cpumodel.Names // the models that it can provide in full
+	all    cpumodel.Names // Features, and those that do not decide where a guest can migrate
 	asked  time.Time
 }
 
@@ -60,9 +61,12 @@ func (d *Driver) probeCPU(ctx context.Context, kind string) (h hostCPU, err erro
 		c.addFeature(f.Policy, f.Name)
 	}
 	h.CPU, h.asked = cpumodel.CPU{Kind: kind, Vendor: c.Vendor, Model: c.Model}, time.Now()
-	if h.Features, err = d.expand(ctx, kind, c); err != nil {
+	if h.all, err = d.expand(ctx, kind, c); err != nil {
 		return h, err
 	}
+	h.Features = cpumodel.NewNames(slices.DeleteFunc(h.all.List(), func(name string) bool {
+		return isOfTopology(name) || isForNesting(name)
+	})...)
 	custom, err := d.cpuMode(ctx, kind, cpuCustom)
 	if err != nil {
 		return h, err
@@ -84,7 +88,7 @@ func (d *Driver) probeCPU(ctx context.Context, kind string) (h hostCPU, err erro
 	return h, h.Check()
 }
 
-// expand returns all features of a named CPU, except those that do not decide where a guest can migrate.
+// expand returns all features of a named CPU.
 func (d *Driver) expand(ctx context.Context, kind string, c guestCPU) (cpumodel.Names, error) {
 	text, err := c.xml(hyper.Machine{CPUs: 1}).Marshal()
 	if err != nil {
@@ -105,13 +109,16 @@ func (d *Driver) expand(ctx context.Context, kind string, c guestCPU) (cpumodel.
 	}
 	var names []string
 	for _, f := range x.Features {
-		ofTopology := f.Name == "ht" || f.Name == "cmp_legacy" // QEMU derives these from the number of vCPUs
-		if f.Policy == "require" && !ofTopology && !isForNesting(f.Name) && !slices.Contains(c.Disable, f.Name) {
+		if f.Policy == "require" && !slices.Contains(c.Disable, f.Name) {
 			names = append(names, f.Name)
 		}
 	}
 	return cpumodel.NewNames(names...), nil
 }
+
+// isOfTopology reports whether QEMU derives a feature from the number of vCPUs. Guests see the same with any QEMU, but
+// only from 10.0 on does it tell libvirt.
+func isOfTopology(feature string) bool { return feature == "ht" || feature == "cmp_legacy" }
 
 // svmFeatures are those that QEMU removes together with svm.
 const svmFeatures cpumodel.Names = "avic decodeassists flushbyasid lbrv npt nrip-save pause-filter pfthreshold " +
@@ -174,7 +181,6 @@ func (d *Driver) applyCPUModel(ctx context.Context, x *libvirtxml.Domain, m hype
 		c.Disable = append(here.Features.Without(want.Features).List(), nestedFeatures...)
 	}
 	x.CPU = c.xml(m)
-	x.CPU.Check = "none" // as with cpuHostModel, libvirt then records what QEMU has made of it
 	return nil
 }
 

@@ -55,13 +55,19 @@ func TestDebian13(t *testing.T) {
 	t.Run("backports", func(t *testing.T) { testInDebian13(t, "--backports") })
 }
 
-func testInDebian13(t *testing.T, imageOptions ...string) {
+// debian13 returns the directory of a root file system.
+func debian13(t *testing.T, imageOptions ...string) string {
 	build := exec.CommandContext(t.Context(), "../../scripts/image/trixie", imageOptions...)
 	build.Stderr = t.Output()
 	root, err := build.Output()
 	if err != nil {
 		t.Fatal(err)
 	}
+	return strings.TrimSpace(string(root))
+}
+
+func testInDebian13(t *testing.T, imageOptions ...string) {
+	root := debian13(t, imageOptions...)
 	repo, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
@@ -70,9 +76,9 @@ func testInDebian13(t *testing.T, imageOptions ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	suite := exec.CommandContext(t.Context(), "bash", "-c", enterRoot, "debian13", strings.TrimSpace(string(root)),
+	suite := exec.CommandContext(t.Context(), "bash", "-c", enterRoot, "debian13", root,
 		t.TempDir(), repo, hypertest.KernelTree(t), self,
-		"-test.v", "-test.run="+*debian13Run, "-test.skip=^TestDebian13$|Xen|CloudInit") // it has only libvirt and QEMU
+		"-test.v", "-test.run="+*debian13Run, "-test.skip=Debian13|Xen|CloudInit") // it has only libvirt and QEMU
 	suite.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID, Unshareflags: syscall.CLONE_NEWNS,
 		Pdeathsig: syscall.SIGKILL}
 	out, err := suite.CombinedOutput()

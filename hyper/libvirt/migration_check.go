@@ -120,7 +120,7 @@ func (c guestCPU) validate() error {
 }
 
 // acceptCPU returns the CPU that an arriving guest gets, or why this host cannot provide it. For
-// a named model libvirt has the last word, when it starts the domain.
+// a named model checkSameCPU has the last word.
 func (d *Driver) acceptCPU(ctx context.Context, kind string, c *guestCPU) (guestCPU, error) {
 	switch {
 	case c == nil && kind == "kvm":
@@ -135,11 +135,60 @@ func (d *Driver) acceptCPU(ctx context.Context, kind string, c *guestCPU) (guest
 	if c.Mode != cpuCustom {
 		return *c, d.checkIdenticalHost(ctx, kind, c.Host)
 	}
-	here, err := d.cpuMode(ctx, kind, cpuHostModel)
-	if err == nil && c.Vendor != "" && c.Vendor != here.Vendor {
-		err = refuse("the guest's CPU is from %s, and this host's from %s", c.Vendor, here.Vendor)
+	here, err := d.hostCPU(ctx, kind)
+	if !here.Known() {
+		return *c, err
 	}
-	return *c, err
+	if c.Vendor != "" && c.Vendor != here.Vendor {
+		return *c, refuse("the guest's CPU is from %s, and this host's from %s", c.Vendor, here.Vendor)
+	}
+	return c.within(here.all), nil
+}
+
+// within returns c without the disabled features that a host does not have anyway. libvirt refuses any name that it
+// does not know, and a newer one disables some.
+func (c guestCPU) within(host cpumodel.Names) guestCPU {
+	c.Disable = slices.DeleteFunc(slices.Clone(c.Disable), func(name string) bool {
+		return !host.Has(name) && !slices.Contains(nestedFeatures, name)
+	})
+	return c
+}
+
+// checkSameCPU checks that a domain, which has not run yet, has the named CPU that its guest had. libvirt's own full
+// check would also refuse what its versions merely describe differently.
+func (d *Driver) checkSameCPU(ctx context.Context, dom golibvirt.Domain, had *guestCPU) error {
+	if had == nil || had.Mode != cpuCustom {
+		return nil
+	}
+	x, err := d.definition(ctx, dom)
+	if err != nil {
+		return err
+	}
+	has, err := d.cpuOf(ctx, dom, x)
+	if err != nil {
+		return err
+	}
+	if difference := has.difference(*had); difference != "" {
+		return refuse("this host cannot give the guest the same CPU: %s", difference)
+	}
+	return nil
+}
+
+// difference describes how a guest would notice that c is not the CPU from which QEMU made it, or returns "".
+func (c guestCPU) difference(from guestCPU) string {
+	var parts []string
+	compare := func(what string, now, before []string) {
+		added := slices.DeleteFunc(slices.Clone(now), func(name string) bool {
+			inert := isForNesting(name) && !slices.Contains(nestedFeatures, name)
+			return inert || isOfTopology(name) || slices.Contains(before, name)
+		})
+		if len(added) > 0 {
+			parts = append(parts, what+" features: "+cpumodel.NewNames(added...).Summary())
+		}
+	}
+	compare("missing", c.Disable, from.Disable)
+	compare("extra", c.Require, from.Require)
+	return strings.Join(parts, "; ")
 }
 
 // checkIdenticalHost checks that this host is the same as one that describeHost described.

@@ -332,6 +332,9 @@ func (d *Driver) receive(ctx context.Context, m hyper.Machine, r io.Reader, newB
 	if err != nil || !running {
 		return errors.Join(err, errors.New("QEMU exited"))
 	}
+	if err := d.checkSameCPU(ctx, dom, p.GuestCPU); err != nil {
+		return err
+	}
 	if err := d.bePatient(ctx, dom, m.Disks...); err != nil {
 		return err
 	}

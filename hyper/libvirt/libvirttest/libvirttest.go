@@ -29,6 +29,8 @@ var (
 	private string
 	//go:embed ns.sh
 	orders string
+	//go:embed root.sh
+	enterRoot string
 )
 
 const (
@@ -55,17 +57,29 @@ func Start(t testing.TB) string { return New(t).Socket }
 
 // New is Start for tests that also stop and restart the daemon. Guests use
 // the network namespace of the calling thread.
-func New(t testing.TB) *Daemon { return start(t, 0) }
+func New(t testing.TB) *Daemon { return start(t, 0, kvmMode(), "") }
 
 // NewPrivate is New with a new, empty network namespace for the guests.
-func NewPrivate(t testing.TB) *Daemon { return start(t, syscall.CLONE_NEWNET) }
+func NewPrivate(t testing.TB) *Daemon { return start(t, syscall.CLONE_NEWNET, kvmMode(), "") }
 
-func start(t testing.TB, flags uintptr) *Daemon {
+// NewPausedKVM is NewPrivate for KVM domains that never run, which a machine without working KVM can often create. The
+// daemon is that of the root file system in the directory root, or with "" this machine's.
+func NewPausedKVM(t testing.TB, root string) *Daemon {
+	t.Helper()
+	kvm, err := os.OpenFile("/dev/kvm", os.O_RDWR, 0)
+	if err != nil {
+		t.Skip("needs KVM:", err)
+	}
+	kvm.Close()
+	return start(t, syscall.CLONE_NEWNET, "own", root)
+}
+
+func start(t testing.TB, flags uintptr, kvm, root string) *Daemon {
 	t.Helper()
 	if why := Missing(); why != "" {
 		t.Skip(why)
 	}
-	d, err := Open(Dir(t), flags)
+	d, err := open(Dir(t), flags, kvm, root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +102,17 @@ func Missing() string {
 
 // Open runs a private libvirtd, with its files in dir, until Close. dir must
 // be empty, and QEMU's user able to search it. flags may have CLONE_NEWNET.
-func Open(dir string, flags uintptr) (*Daemon, error) {
+func Open(dir string, flags uintptr) (*Daemon, error) { return open(dir, flags, kvmMode(), "") }
+
+// kvmMode returns private.sh's kvm for guests that run.
+func kvmMode() string {
+	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil && regexp.MustCompile(`(?m)^flags.*\b(vmx|svm)\b`).Match(b) {
+		return "keep"
+	}
+	return "hide"
+}
+
+func open(dir string, flags uintptr, kvm, root string) (*Daemon, error) {
 	d := &Daemon{Socket: dir + "/run/libvirt-sock", LogDir: dir + "/log/qemu", Dir: dir + "/scratch"}
 	for _, sub := range []string{"run", "lib", "log", "cache", "etc", "scratch"} {
 		if err := os.Mkdir(filepath.Join(dir, sub), 0o711); err != nil {
@@ -105,11 +129,7 @@ func Open(dir string, flags uintptr) (*Daemon, error) {
 			return nil, err
 		}
 	}
-	kvm := "hide"
-	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil && regexp.MustCompile(`(?m)^flags.*\b(vmx|svm)\b`).Match(b) {
-		kvm = "keep"
-	}
-	d.cmd = exec.Command("bash", "-c", private+orders, "libvirttest", dir, kvm)
+	d.cmd = exec.Command("bash", "-c", enterRoot+private+orders, "libvirttest", dir, kvm, root)
 	d.cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:   syscall.CLONE_NEWPID | flags,
 		Unshareflags: syscall.CLONE_NEWNS, // Go makes the mounts private too

@@ -1,6 +1,6 @@
 # A private libvirtd: sourced by process 1 of mount and process namespaces of
 # its own, which sets dir, a directory with run, lib, log, cache and etc, and
-# kvm, "hide" to have no /dev/kvm.
+# kvm, "hide" to have no /dev/kvm, or "own" for one that needs no group.
 
 # private puts what libvirtd uses in place of the machine's.
 private() {
@@ -14,7 +14,7 @@ private() {
 	done
 	# A /dev/kvm that exists but can't run guests makes libvirt 9 probe QEMU anew
 	# at each start of a domain, tens of seconds long.
-	[ "$kvm" = hide ] || return 0
+	[ "$kvm" = hide ] || [ "$kvm" = own ] || return 0
 	mkdir -p "$dir/dev" && mount -t tmpfs -o mode=0755 dev "$dir/dev" || return
 	for n in "$dir/dev"/{pts,shm,net}; do mkdir -p "$n"; done
 	for n in null zero full random urandom tty; do cp -a "/dev/$n" "$dir/dev/$n" || return; done
@@ -23,6 +23,7 @@ private() {
 	ln -s /proc/self/fd "$dir/dev/fd"
 	ln -s fd/0 "$dir/dev/stdin" && ln -s fd/1 "$dir/dev/stdout" && ln -s fd/2 "$dir/dev/stderr"
 	mknod -m 0666 "$dir/dev/net/tun" c 10 200
+	[ "$kvm" = hide ] || mknod -m 0666 "$dir/dev/kvm" c 10 232 || return
 	umount -l -R /dev # libvirt looks for the mounts below it, hidden ones too
 	mount --move "$dir/dev" /dev
 }
