@@ -85,7 +85,7 @@ func ReadBatchLog(ctx context.Context, path string, o BatchOptions) (*BatchLog, 
 
 func (l *BatchLog) read(t *text, r *Reader, o BatchOptions) (err error) {
 	first := ""
-	for strings.TrimSpace(first) == "" && err == nil {
+	for (strings.TrimSpace(first) == "" || strings.HasPrefix(first, "sep=")) && err == nil { // a spreadsheet's hint
 		first, err = t.next()
 	}
 	switch words := strings.Fields(first); {

@@ -31,8 +31,7 @@ type sacctReader struct {
 	opt  BatchOptions
 	note func(line int, text string)
 
-	delimiter                           string
-	id, partition, start, end, nodeList int // columns; partition may be -1
+	columns sacctColumns
 
 	byName  map[string]int32
 	lists   map[string]span // most jobs repeat an earlier host list
@@ -46,12 +45,7 @@ func (l *BatchLog) readSacct(t *text, r *Reader, header string, o BatchOptions) 
 	for _, name := range o.Nodes {
 		s.addNode(name)
 	}
-	s.delimiter = "|"
-	if n := strings.IndexAny(header, "|;\t"); n >= 0 { // not a comma, which host lists contain
-		s.delimiter = header[n : n+1]
-	}
-	names := s.split(nil, header)
-	s.readHeader(names)
+	s.columns.readHeader(t, header)
 	for row := []string(nil); t.err == nil; {
 		line, err := t.next()
 		if err == io.EOF {
@@ -60,57 +54,35 @@ func (l *BatchLog) readSacct(t *text, r *Reader, header string, o BatchOptions) 
 		} else if err != nil {
 			return err
 		}
-		switch row = s.split(row[:0], line); {
-		case strings.Trim(line, "|; \t") == "", slices.Equal(row, names): // several exports may be concatenated
-		case len(row) != len(names):
-			t.fail("has %d fields, but the header has %d; it is cut off, or a field such as JobName contains %q",
-				len(row), len(names), s.delimiter)
-		default:
-			s.readJob(row)
+		row = s.columns.split(row[:0], line)
+		if isBlank(strings.ReplaceAll(line, s.columns.delimiter, "")) || slices.Equal(row, s.columns.names) {
+			continue // several exports may be concatenated
+		}
+		if j, ok := s.columns.job(row, s.isTime); ok {
+			s.readJob(j)
+		} else {
+			s.note(s.Line, fmt.Sprintf("skipped lines that are cut off, or unclear because a field such as JobName contains %q",
+				s.columns.delimiter))
 		}
 	}
 	return fmt.Errorf("%w; %s", t.err, sacctAdvice)
 }
 
-func (s *sacctReader) split(row []string, line string) []string {
-	for field := range strings.SplitSeq(line, s.delimiter) {
-		row = append(row, strings.TrimSpace(field))
-	}
-	return row
-}
-
-func (s *sacctReader) readHeader(names []string) {
-	if len(names) == 1 {
-		s.fail("%.60q is neither a header of sacct with | between its columns, nor the Standard Workload Format", names[0])
-	}
-	find := func(name string) int {
-		return slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, name) })
-	}
-	s.id, s.partition = max(find("JobID"), find("JobIDRaw")), find("Partition")
-	s.start, s.end, s.nodeList = find("Start"), find("End"), find("NodeList")
-	if n := slices.Index([]int{s.id, s.start, s.end, s.nodeList}, -1); n >= 0 {
-		s.fail("the header has no column %s", []string{"JobID", "Start", "End", "NodeList"}[n])
-	}
-}
-
-func (s *sacctReader) readJob(row []string) {
-	unset := func(column int) bool {
-		return slices.Contains([]string{"Unknown", "None", "None assigned", "(null)"}, row[column])
-	}
+func (s *sacctReader) readJob(j sacctJob) {
 	switch {
-	case strings.Contains(row[s.id], "."): // a step runs within its job
+	case strings.Contains(j[jobID], "."): // a step runs within its job
 		return
-	case unset(s.start) || unset(s.nodeList):
+	case isUnset(j[jobStart]) || isUnset(j[jobNodes]):
 		s.note(s.Line, neverStarted)
 		return
-	case s.partition >= 0 && s.opt.Placeholder != "" && row[s.partition] == s.opt.Placeholder:
+	case s.opt.Placeholder != "" && j[jobPartition] == s.opt.Placeholder:
 		s.note(s.Line, "skipped placeholders in the partition "+s.opt.Placeholder)
 		return
 	}
-	start, nodes := s.second("Start", row[s.start]), s.nodes(row[s.nodeList])
+	start, nodes := s.second("Start", j[jobStart]), s.nodes(j[jobNodes])
 	end := start
-	if !unset(s.end) {
-		end = s.second("End", row[s.end])
+	if !isUnset(j[jobEnd]) {
+		end = s.second("End", j[jobEnd])
 	}
 	const hour = 3600
 	if s.local && end < start && start-end <= hour {
@@ -122,7 +94,7 @@ func (s *sacctReader) readJob(row []string) {
 		s.note(s.Line, "skipped jobs that end before they start")
 	case nodes.from == nodes.to:
 		s.note(s.Line, "skipped jobs outside --batch-nodes")
-	case unset(s.end):
+	case isUnset(j[jobEnd]):
 		s.note(s.Line, "jobs without an end run until the log ends")
 		s.running = append(s.running, change{start, nodes, true})
 	default:
@@ -132,31 +104,37 @@ func (s *sacctReader) readJob(row []string) {
 
 // second returns a Unix time.
 func (s *sacctReader) second(column, value string) uint32 {
-	var unix int64
-	var err error
-	if strings.Contains(value, ":") {
-		unix, err = s.parseDate(strings.Replace(value, " ", "T", 1))
-	} else {
-		unix, err = strconv.ParseInt(value, 10, 64)
-	}
-	if err != nil || unix < int64(unixTimes.Seconds()) || unix > maxSeconds {
+	unix, local, ok := s.parseTime(value)
+	if s.local = s.local || local; !ok {
 		s.fail("%s is %.40q, not a time since 1980 such as 1767225600 or 2026-01-01T00:00:00", column, value)
 	}
 	return uint32(unix)
 }
 
-func (s *sacctReader) parseDate(value string) (unix int64, err error) {
-	layout := "2006-01-02T15:04:05"
-	switch {
-	case len(value) <= len(layout):
-		s.local = true
-	case strings.Count(value, ":") > 2:
-		layout += "Z07:00"
-	default:
-		layout += "Z0700"
+func (s *sacctReader) isTime(value string) bool {
+	_, _, ok := s.parseTime(value)
+	return ok
+}
+
+// parseTime also reports whether the time is a date without an offset.
+func (s *sacctReader) parseTime(value string) (unix int64, local, ok bool) {
+	var err error
+	if strings.Contains(value, ":") {
+		layout := "2006-01-02T15:04:05"
+		switch local = len(value) <= len(layout); {
+		case local:
+		case strings.Count(value, ":") > 2:
+			layout += "Z07:00"
+		default:
+			layout += "Z0700"
+		}
+		var t time.Time
+		t, err = time.ParseInLocation(layout, strings.Replace(value, " ", "T", 1), cmp.Or(s.opt.Location, time.UTC))
+		unix = t.Unix()
+	} else {
+		unix, err = strconv.ParseInt(value, 10, 64)
 	}
-	t, err := time.ParseInLocation(layout, value, cmp.Or(s.opt.Location, time.UTC))
-	return t.Unix(), err
+	return unix, local, err == nil && unix >= int64(unixTimes.Seconds()) && unix <= maxSeconds
 }
 
 // nodes returns those of a host list that count.

@@ -3,6 +3,7 @@ package trace
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/csv"
 	"fmt"
 	"os"
 	"slices"
@@ -70,6 +71,11 @@ func TestRealSacct(t *testing.T) {
 		slices.Reverse(lines[1:])
 		for name, in := range map[string]string{
 			"plain": string(plain), "gzip": compressed.String(), "tabs": strings.ReplaceAll(string(plain), "|", "\t"),
+			"another delimiter":        strings.ReplaceAll(string(plain), "|", "^|^"),
+			"commas":                   strings.ReplaceAll(string(plain), "|", ","),
+			"saved with commas":        saveAsCSV(string(plain), ','),
+			"saved with semicolons":    "sep=;\n" + saveAsCSV(string(plain), ';'),
+			"all quoted":               `"` + strings.NewReplacer("|", `";"`, "\n", "\"\n\"").Replace(string(plain)) + `"`,
 			"Windows":                  "\ufeff\r\n" + strings.ReplaceAll(string(plain), "\n", "\r\n"),
 			"unsorted, in two exports": strings.Join(slices.Insert(lines, 4, "\n", lines[0]), ""),
 		} {
@@ -82,6 +88,17 @@ func TestRealSacct(t *testing.T) {
 			}
 		}
 	}
+}
+
+func saveAsCSV(export string, comma rune) string {
+	var b strings.Builder
+	w := csv.NewWriter(&b)
+	w.Comma = comma
+	for line := range strings.Lines(export) {
+		w.Write(strings.Split(strings.TrimSpace(line), "|"))
+	}
+	w.Flush()
+	return b.String()
 }
 
 func swfLine(submitted, waited, ran, cpus, status int) string {
@@ -111,6 +128,13 @@ func TestBatchLog(t *testing.T) {
 			`always idle, such as "b"`},
 		{"nodelist|Partition|JobIDRaw|End|Start\na|p|1|1800000009|1800000000\na|eucad|2|1800000099|1800000009",
 			BatchOptions{Placeholder: "eucad"}, "a:0-9", "skipped placeholders"},
+		{"JobID|JobName|Start|End|NodeList\n1|sort|uniq|1800000000|1800000060|a\n2|\"x|1800000000|1800000009|b",
+			BatchOptions{}, "a:0-60 b:0-9", ""},
+		{"Constraints|Eligible|End|Group|JobID|JobName|NNodes|NodeList|Start|State|SubmitLine\n" +
+			"a|b|1800000001|1800000060|staff|1|x|y|1|n1|1800000000|COMPLETED|sbatch --wrap a|b||c",
+			BatchOptions{}, "n1:0-60", ""},
+		{"JobID|Start|End|JobName|NodeList|Comment\n1|1800000000|1800000060|x|a|\n2|1800000000|1800000060|x|b|c|\n" +
+			"3|1800000000|1800000060|two\nlines|d|\n", BatchOptions{}, "a:0-60", `contains "|": 3, the first on line 3`},
 		{spring, BatchOptions{}, "a:0-7200", "--batch-timezone"},
 		{spring, BatchOptions{Location: berlin}, "a:0-3600", ""},
 		{sacctHeader + "1|2026-03-29T01:30:00+0100|2026-03-29 03:30:00+02:00|a\n", BatchOptions{}, "a:0-3600", ""},
@@ -142,7 +166,7 @@ var badBatchLogs = map[string]string{
 	"JobID           JobName  Partition\n------------ ---------- ----------\n": "line 1: \"JobID ",
 	"1|1800000000|1800000060|a\n":                         "line 1: the header has no column JobID",
 	"JobID|Start|End|NNodes\n":                            "no column NodeList",
-	sacctHeader + "1|1800000000|18000":                    "line 2: has 3 fields",
+	sacctHeader + "1|1800000000|18000":                    "cut off, or unclear",
 	sacctHeader + "1|Ystday 12:00|13:00:01|a":             `line 2: Start is "Ystday 12:00"`,
 	sacctHeader + "1|1970-01-01T01:00:00|1800000000|a":    "line 2: Start",
 	sacctHeader + "1|1800000000||a":                       "line 2: End",
@@ -171,6 +195,7 @@ func FuzzBatchLog(f *testing.F) {
 		f.Add(in)
 	}
 	f.Add(sacctHeader + "1|2026-10-25T02:50:00|Unknown|a[1-3],b\n2_1|1800000000|1800000001|a2\n")
+	f.Add("JobID,JobName,Start,End,NodeList\n1,\"a\",b,1800000000,1800000001,a[1,3],b\n")
 	f.Add(twoNodes + swfLine(0, 1, 9, 5, 1) + swfLine(3, -1, 0, 7, 1))
 	f.Fuzz(func(t *testing.T, in string) {
 		if l, err := parseBatch(t, in, BatchOptions{}); err == nil && len(l.Nodes) < 10_000 && busyPeriods(t, l) == "" {
