@@ -39,6 +39,8 @@ func slurmCommand() *cli.Command {
 			},
 			{Name: "prolog", Usage: "open this node for a placeholder, or empty it for any other job (Slurm's hook runs this)",
 				Action: func(c *cli.Context) error { return hook.Prolog(c.Context) }},
+			{Name: "evict", Usage: "empty this node when Slurm preempts its placeholder (the placeholder runs this)",
+				Action: func(c *cli.Context) error { return hook.Evict(c.Context) }},
 			{Name: "epilog", Usage: "empty this node when its placeholder has ended (Slurm's hook runs this)",
 				Action: func(c *cli.Context) error { return hook.Epilog(c.Context) }},
 		},

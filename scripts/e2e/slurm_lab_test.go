@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"eucad/roles/command/slurm"
 	"eucad/scripts/manual/doctest"
 	"eucad/scripts/tier"
 )
@@ -98,7 +99,7 @@ func (b *batchLab) output(job string) string {
 // hold starts a placeholder, and returns its ID.
 func (b *batchLab) hold(node string, options ...string) string {
 	b.t.Helper()
-	job := b.submit(node, "echo; exec sleep infinity",
+	job := b.submit(node, "echo; PATH=/usr/bin\n"+slurm.Placeholder,
 		append([]string{"--partition=eucad", "--job-name=eucad-placeholder", "--no-requeue"}, options...)...)
 	b.output(job)
 	return job

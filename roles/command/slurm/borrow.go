@@ -22,6 +22,9 @@ const (
 	settleTime  = 45 * time.Second // for waiting requests to find a new node; fleets retry every 30 s
 	openTime    = 3 * time.Minute  // for a node to open, also after a restart of its eucad
 	excludeTime = time.Hour        // for which a node that did not open gets no placeholder
+
+	// Slurm can plan a reservation only after a placeholder's time limit. It shortens a new one that would overlap.
+	timeLimit, leastTime = "--time=7-0", "--time-min=1:00:00"
 )
 
 // A Borrower keeps as many placeholders as Spot instances need. Slurm's queue is its only lasting state.
@@ -45,12 +48,15 @@ const (
 	empty
 	ending // its node has instances, but takes no more
 	busy
+	leaving // Slurm has preempted it, and it evicts the guests
 )
 
 type placeholder struct {
 	job
-	phase phase
-	since time.Time // when it entered the phase
+	phase  phase
+	since  time.Time // when it entered the phase
+	open   bool      // its node says that it holds it
+	logged string    // the last reason that was logged
 }
 
 // Run works until ctx ends, and leaves the placeholders to its successor. It fails only if its first pass does.
@@ -73,6 +79,34 @@ func (b *Borrower) pass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	recalled, unread := b.Slurm.recalledNodes(ctx)
+	jobs, uncancelled := b.recall(ctx, jobs, recalled)
+	return errors.Join(unread, uncancelled, b.Slurm.requireGraceTime(ctx), b.adjust(ctx, jobs))
+}
+
+// recall cancels the placeholders of nodes that Slurm wants back, and returns the others.
+func (b *Borrower) recall(ctx context.Context, jobs []job, states map[string]string) (kept []job, err error) {
+	for _, j := range jobs {
+		if state := states[j.node]; state != "" && !j.preempted {
+			failed := b.cancel(ctx, j, "Slurm shows its node as "+state)
+			if err = errors.Join(err, failed); failed == nil {
+				continue
+			}
+		}
+		kept = append(kept, j)
+	}
+	return kept, err
+}
+
+func (b *Borrower) cancel(ctx context.Context, j job, reason string) error {
+	_, err := b.Slurm(ctx, "scancel", j.id)
+	if err == nil {
+		slog.Info("cancelled a placeholder", "job", j.id, "node", j.node, "reason", reason)
+	}
+	return err
+}
+
+func (b *Borrower) adjust(ctx context.Context, jobs []job) error {
 	limited, cancel := context.WithTimeout(ctx, commandTime)
 	defer cancel()
 	state, err := b.Cloud(limited)
@@ -91,18 +125,26 @@ func (b *Borrower) pass(ctx context.Context) error {
 
 // observe returns the placeholders in the order of their phases.
 func (b *Borrower) observe(jobs []job, nodes []admin.Node) (all []placeholder) {
-	phases := map[string]phase{}
+	phases, open := map[string]phase{}, map[string]bool{}
 	for _, n := range nodes { // a job that was submitted by hand may have several
 		phases[n.Lending.Job] = max(phases[n.Lending.Job], phaseOf(n))
+		open[n.Lending.Job] = open[n.Lending.Job] || !n.Lost
 	}
 	known := map[string]placeholder{}
 	for _, j := range jobs {
-		p := placeholder{job: j, phase: max(phases[j.id], unusable), since: time.Now()}
-		if j.state == "PENDING" || j.state == "CONFIGURING" {
+		p := placeholder{job: j, phase: max(phases[j.id], unusable), since: time.Now(), open: open[j.id]}
+		switch {
+		case j.state == "PENDING" || j.state == "CONFIGURING":
 			p.phase = queued
+		case j.preempted:
+			p.phase = leaving
 		}
 		if was, ok := b.known[j.id]; ok && was.phase == p.phase {
-			p.since = was.since
+			p.since, p.logged = was.since, was.logged
+		}
+		if p.phase == queued && p.reason != p.logged && time.Since(p.since) >= settleTime {
+			slog.Info("a placeholder is pending", "job", p.id, "reason", p.reason)
+			p.logged = p.reason
 		}
 		known[j.id], all = p, append(all, p)
 	}
@@ -128,7 +170,7 @@ func phaseOf(n admin.Node) phase {
 // lasting counts the placeholders that need no successor yet.
 func lasting(all []placeholder) (n int) {
 	for _, p := range all {
-		if p.phase != ending {
+		if p.phase != ending && p.phase != leaving {
 			n++
 		}
 	}
@@ -141,7 +183,9 @@ func (b *Borrower) shrink(ctx context.Context, all []placeholder, wanted int) (k
 	for _, p := range all {
 		var reason string
 		switch {
-		case total > b.Max:
+		case p.phase == leaving && p.open && time.Since(p.since) >= borrowEvery:
+			reason = "it is preempted, but has not closed its node"
+		case p.phase != leaving && total > b.Max:
 			reason = "there are more than --max"
 		case p.phase == unusable && !p.end.IsZero() && time.Until(p.end) <= lend.WarnTime:
 			reason = "its node is empty, and its time limit is near"
@@ -157,10 +201,8 @@ func (b *Borrower) shrink(ctx context.Context, all []placeholder, wanted int) (k
 			continue
 		}
 		total, spare = total-1, spare-1
-		if _, failed := b.Slurm(ctx, "scancel", p.id); failed != nil {
+		if failed := b.cancel(ctx, p.job, reason); failed != nil {
 			kept, err = append(kept, p), errors.Join(err, failed)
-		} else {
-			slog.Info("cancelled a placeholder", "job", p.id, "node", p.node, "reason", reason)
 		}
 	}
 	return kept, err
@@ -183,15 +225,22 @@ func (b *Borrower) missing(all []placeholder, wanted int) int {
 	return min(max(wanted, b.Min-lasting(all)), b.Max-len(all))
 }
 
+func isTimeOption(arg string) bool {
+	return strings.HasPrefix(arg, "--time") || strings.HasPrefix(arg, "-t")
+}
+
 func (b *Borrower) submit(ctx context.Context, waiting int) error {
-	var args []string
+	args := []string{timeLimit}
+	if !slices.ContainsFunc(b.Options, isTimeOption) { // a shorter limit would conflict with it
+		args = append(args, leastTime)
+	}
 	maps.DeleteFunc(b.excluded, func(_ string, until time.Time) bool { return time.Now().After(until) })
 	if len(b.excluded) > 0 {
 		args = append(args, "--exclude="+strings.Join(slices.Sorted(maps.Keys(b.excluded)), ","))
 	}
 	// The last options win. A requeued job would wait two minutes, or be held for ever after a failed prolog.
 	args = append(append(args, b.Options...), "--partition="+partition, "--job-name="+jobName, "--nodes=1",
-		"--exclusive", "--no-requeue", "--chdir=/", "--output=/dev/null", "--parsable", "--wrap=exec sleep infinity")
+		"--exclusive", "--no-requeue", "--chdir=/", "--output=/dev/null", "--parsable", "--wrap="+Placeholder)
 	id, err := b.Slurm(ctx, "sbatch", args...)
 	if err == nil {
 		slog.Info("submitted a placeholder", "job", strings.TrimSpace(id), "waiting", waiting)

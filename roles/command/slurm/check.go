@@ -17,6 +17,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/node/lend"
+	"eucad/store/base/hostlist"
 )
 
 // Check returns eucad doctor's findings about a batch node.
@@ -42,8 +43,8 @@ func Check(ctx context.Context, c Client, g *lend.Gate) (found []admin.Finding) 
 	k.require(strings.Contains(k.config.get("PrologFlags"), "Alloc"),
 		"the prolog does not run before users can log in to their job's node", "add Alloc to PrologFlags")
 	k.checkPartitions(partitions)
-	if k.found == nil {
-		return append(found, admin.Finding{OK: true, What: "slurm: jobs preempt placeholders, and wait for guests to leave"})
+	if !slices.ContainsFunc(k.found, func(f admin.Finding) bool { return !f.OK }) {
+		found = append(found, admin.Finding{OK: true, What: "slurm: jobs preempt placeholders, and wait for guests to leave"})
 	}
 	return append(found, k.found...)
 }
@@ -122,7 +123,8 @@ func (k *checker) checkPartitions(text string) {
 		"placeholders may get only part of a node", give+"OverSubscribe=EXCLUSIVE")
 	kind := k.config.get("PreemptType")
 	if strings.HasSuffix(kind, "qos") {
-		k.found = append(k.found, admin.Finding{Skipped: true, What: "slurm: whether each QOS preempts the placeholders"})
+		k.found = append(k.found, admin.Finding{Skipped: true,
+			What: fmt.Sprint("slurm: whether each QOS preempts the placeholders, and theirs has GraceTime=", graceTime)})
 		return
 	}
 	k.require(strings.HasSuffix(kind, "partition_prio"), "jobs do not preempt placeholders",
@@ -130,8 +132,47 @@ func (k *checker) checkPartitions(text string) {
 	mode := ours.get("PreemptMode")
 	k.require(strings.Contains(mode, "CANCEL") || strings.Contains(mode, "REQUEUE"),
 		"preemption does not end a placeholder", give+"PreemptMode=CANCEL")
+	k.require(ours.number("GraceTime") >= graceTime, "a job may take back more nodes than it needs",
+		fmt.Sprint(give, "GraceTime=", graceTime))
 	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if name != partition {
+			k.checkPreempted(name, all)
+		}
 		k.require(name == partition || name == "" || all[name].number("PriorityTier") > ours.number("PriorityTier"),
 			"jobs in the partition "+name+" do not preempt placeholders", "give it a higher PriorityTier than "+partition)
 	}
+}
+
+// checkPreempted reports a partition of the site's whose jobs another can preempt. One that sets no PreemptMode has the
+// cluster's, which placeholders need to be on.
+func (k *checker) checkPreempted(name string, all map[string]settings) {
+	p := all[name]
+	mode := p.get("PreemptMode")
+	for _, other := range slices.Sorted(maps.Keys(all)) {
+		if mode == "" || mode == "OFF" || all[other].number("PriorityTier") <= p.number("PriorityTier") ||
+			!shareNodes(p, all[other]) {
+			continue
+		}
+		what := fmt.Sprintf("jobs in the partition %s preempt those in %s (%s)", other, name, mode)
+		if mode == "CANCEL" && k.config.get("PreemptMode") == mode {
+			k.require(false, what, "give "+name+" PreemptMode=OFF; if you want this, give "+name+" and "+partition+
+				" PreemptMode=CANCEL, and the cluster PreemptMode=REQUEUE")
+		} else {
+			k.found = append(k.found, admin.Finding{OK: true, Note: true, What: "slurm: " + what,
+				Fix: "if that is unwanted, give " + name + " PreemptMode=OFF"})
+		}
+		return
+	}
+}
+
+// shareNodes reports whether two partitions have a node in common, or that cannot be ruled out.
+func shareNodes(a, b settings) bool {
+	const maxNodes = 1 << 17
+	first, err := hostlist.ExpandUpTo(a.get("Nodes"), maxNodes)
+	second, more := hostlist.ExpandUpTo(b.get("Nodes"), maxNodes)
+	slices.Sort(first)
+	return err != nil || more != nil || slices.ContainsFunc(second, func(node string) bool {
+		_, found := slices.BinarySearch(first, node)
+		return found
+	})
 }

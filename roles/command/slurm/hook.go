@@ -16,6 +16,11 @@ import (
 //go:embed hook.sh
 var Script string
 
+// Placeholder is the batch script of a placeholder.
+//
+//go:embed placeholder.sh
+var Placeholder string
+
 // A Hook is a job's prolog or epilog on one node. An error drains the node, so it fails only if the node is unfit for
 // jobs.
 type Hook struct {
@@ -83,7 +88,12 @@ func (h Hook) checkAlone(ctx context.Context, here, id string) error {
 }
 
 // Epilog reclaims the node, unless another job holds it.
-func (h Hook) Epilog(ctx context.Context) error {
+func (h Hook) Epilog(ctx context.Context) error { return h.release(ctx, h.Gate.Reclaim) }
+
+// Evict is what a preempted placeholder runs. It leaves the devices to the Epilog, because a job may be denied them.
+func (h Hook) Evict(ctx context.Context) error { return h.release(ctx, h.Gate.Evict) }
+
+func (h Hook) release(ctx context.Context, empty func(context.Context) ([]string, error)) error {
 	id := h.Getenv("SLURM_JOB_ID")
 	if id == "" {
 		return errNoJob
@@ -91,11 +101,12 @@ func (h Hook) Epilog(ctx context.Context) error {
 	if holder := h.Gate.Job(); holder != "" && holder != id {
 		return nil
 	}
-	return h.reclaim(ctx)
+	return logKilled(empty(ctx))
 }
 
-func (h Hook) reclaim(ctx context.Context) error {
-	killed, err := h.Gate.Reclaim(ctx)
+func (h Hook) reclaim(ctx context.Context) error { return logKilled(h.Gate.Reclaim(ctx)) }
+
+func logKilled(killed []string, err error) error {
 	for _, id := range killed {
 		slog.Warn("killed a guest that eucad did not evict", "instance", id)
 	}

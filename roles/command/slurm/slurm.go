@@ -1,8 +1,9 @@
 // Package slurm borrows idle nodes from Slurm, which stays their owner.
 //
 // A placeholder is a job of root's that holds a whole node in a partition that all other jobs preempt. A Borrower
-// submits and cancels placeholders. Their Prolog opens the node's lend.Gate, and their Epilog reclaims the node while
-// Slurm waits. Any other job's Prolog reclaims it too, in case that Epilog never ran.
+// submits and cancels placeholders. Their Prolog opens the node's lend.Gate. A preempted one has the guests evicted
+// during its GraceTime, and its Epilog completes the reclaim. Any other job's Prolog reclaims the node too, in case
+// that Epilog never ran.
 package slurm
 
 import (
@@ -53,6 +54,8 @@ func Exec(ctx context.Context, command string, args ...string) (string, error) {
 type job struct {
 	id, state, node string
 	end             time.Time // zero without a time limit
+	preempted       bool      // it is in its GraceTime
+	reason          string    // why it is pending
 }
 
 // placeholders lists those that wait or run.
@@ -63,7 +66,8 @@ func (c Client) placeholders(ctx context.Context, filters ...string) ([]job, err
 
 // jobs asks for no field that a user can fill with text.
 func (c Client) jobs(ctx context.Context, filters ...string) ([]job, error) {
-	out, err := c(ctx, "squeue", append(filters, "--all", "--noheader", "--format=%A|%T|%N|%l|%e")...)
+	out, err := c(ctx, "squeue", append(filters, "--all", "--noheader",
+		"--Format=JobID:|,State:|,NodeList:|,TimeLimit:|,EndTime:|,PreemptTime:|,Reason:")...)
 	if err != nil {
 		return nil, err
 	}
@@ -72,11 +76,13 @@ func (c Client) jobs(ctx context.Context, filters ...string) ([]job, error) {
 
 func parseJobs(text string) (all []job, err error) {
 	for line := range strings.Lines(text) {
-		f := strings.Split(strings.TrimSpace(line), "|")
-		if _, err := strconv.ParseUint(f[0], 10, 64); err != nil || len(f) != 5 {
+		f := strings.SplitN(strings.TrimSpace(line), "|", 7)
+		if _, err := strconv.ParseUint(f[0], 10, 64); err != nil || len(f) != 7 {
 			return nil, fmt.Errorf("unexpected output of squeue: %.200q", line)
 		}
-		j := job{id: f[0], state: f[1], node: f[2]}
+		j := job{id: f[0], state: f[1], node: f[2], reason: f[6]}
+		preempted, _ := strconv.ParseInt(f[5], 10, 64)
+		j.preempted = preempted > 0
 		if end, err := strconv.ParseInt(f[4], 10, 64); err == nil && f[3] != "UNLIMITED" {
 			j.end = time.Unix(end, 0)
 		}

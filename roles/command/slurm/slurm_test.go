@@ -44,8 +44,8 @@ func answers(all ...string) Client {
 }
 
 func TestOnlyPlaceholderOpens(t *testing.T) {
-	const alone = "7|RUNNING|n1|1:00:00|4000000000\n"
-	const shared = alone + "8|RUNNING|n1|UNLIMITED|NONE\n"
+	const alone = "7|RUNNING|n1|1:00:00|4000000000|N/A|None\n"
+	const shared = alone + "8|RUNNING|n1|UNLIMITED|NONE|N/A|None\n"
 	for name, tt := range map[string]struct {
 		uid, partition string
 		slurm          Client
@@ -84,6 +84,8 @@ type queue struct {
 	states   map[string]string
 	last     int
 	lastArgs []string
+	nodes    string // as sinfo prints them
+	grace    string
 }
 
 func (q *queue) run(_ context.Context, command string, args ...string) (out string, _ error) {
@@ -93,9 +95,16 @@ func (q *queue) run(_ context.Context, command string, args ...string) (out stri
 		q.states[fmt.Sprint(q.last)], q.lastArgs = "PENDING", args
 	case "scancel":
 		delete(q.states, args[0])
+	case "sinfo":
+		out = q.nodes
+	case "scontrol":
+		if out = q.grace; args[0] == "update" {
+			q.grace = args[2]
+		}
 	case "squeue":
 		for _, id := range slices.Sorted(maps.Keys(q.states)) {
-			out += fmt.Sprintf("%s|%s|n%[1]s|UNLIMITED|NONE\n", id, q.states[id])
+			state, preempted, _ := strings.Cut(q.states[id], " since ")
+			out += fmt.Sprintf("%s|%s|n%[1]s|UNLIMITED|NONE|%[3]s|None\n", id, state, preempted)
 		}
 	}
 	return out, nil
@@ -130,7 +139,11 @@ func TestBorrow(t *testing.T) {
 			{"an idle node", func() { outage = nil }, 6 * time.Minute, "1"},
 			{"a successor", func() { state.Nodes[0].Lending.State = "closing" }, time.Minute, "1 5"},
 			{"a node that does not open", func() { q.states["5"] = "RUNNING" }, 4 * time.Minute, "1 6"},
-			{"a lower maximum", func() { b.Min, b.Max = 0, 0 }, time.Minute, ""},
+			{"a node that Slurm drains", func() { open("6", 1); q.nodes = "n1 allocated\nn6 draining\n" }, time.Minute, "1 7"},
+			{"a long eviction", func() { q.states["7"] = "RUNNING since 1" }, 5 * time.Minute, "1 7 8"},
+			{"a missed preemption", func() { open("8", 1); q.states["8"] = "RUNNING since 1" }, time.Minute, "1 7 9"},
+			{"a lower maximum during an eviction", func() { b.Min, b.Max = 0, 0 }, time.Minute, "7"},
+			{"its end", func() { delete(q.states, "7") }, time.Minute, ""},
 		} {
 			step.event()
 			for range step.wait / borrowEvery {
@@ -143,6 +156,9 @@ func TestBorrow(t *testing.T) {
 				t.Fatalf("%s: the placeholders are %q, want %q", step.name, got, step.want)
 			}
 		}
+		if q.grace != "GraceTime=300" || !slices.Contains(q.lastArgs, leastTime) {
+			t.Errorf("the partition has %q, and sbatch gets %q", q.grace, q.lastArgs)
+		}
 		if !slices.Contains(q.lastArgs, "--exclude=n5") {
 			t.Errorf("sbatch %q may get the node that did not open", q.lastArgs)
 		}
@@ -154,9 +170,11 @@ func TestCheck(t *testing.T) {
 	check(t, os.WriteFile(filepath.Join(dir, "hook"), []byte(Script), 0o700))
 	check(t, os.WriteFile(filepath.Join(dir, "plain"), []byte(Script), 0o600))
 	config := fmt.Sprintf("Prolog[0] = /other\nProlog[1] = %s/hook\nEpilog = %[1]s/h*\nPrologFlags = Alloc,Contain\n"+
-		"PrologEpilogTimeout = 65534\nPreemptType = preempt/partition_prio\n", dir)
-	const partitions = "PartitionName=batch PriorityTier=10\n" +
-		"PartitionName=eucad PriorityTier=1 RootOnly=YES OverSubscribe=EXCLUSIVE PreemptMode=CANCEL\n"
+		"PrologEpilogTimeout = 65534\nPreemptMode = CANCEL\nPreemptType = preempt/partition_prio\n", dir)
+	const partitions = "PartitionName=batch PriorityTier=10 Nodes=n[1-2] PreemptMode=OFF\n" +
+		"PartitionName=low Nodes=n2 PreemptMode=OFF PriorityTier=5\n" +
+		"PartitionName=apart Nodes=n3 PreemptMode=REQUEUE PriorityTier=5\n" +
+		"PartitionName=eucad PriorityTier=1 RootOnly=YES OverSubscribe=EXCLUSIVE PreemptMode=CANCEL GraceTime=300\n"
 	for _, tt := range []struct{ from, to, want string }{
 		{"", "", "jobs preempt placeholders"},
 		{"65534", "250", "the Prolog times out after 250 s"},
@@ -170,6 +188,8 @@ func TestCheck(t *testing.T) {
 		{"=YES", "=NO", "users can submit"},
 		{"=EXCLUSIVE", "=NO", "part of a node"},
 		{"=CANCEL", "=SUSPEND", "does not end a placeholder"},
+		{"=300", "=0", "more nodes than it needs"},
+		{"OFF PriorityTier=5", "CANCEL PriorityTier=5", "the partition batch preempt those in low"},
 		{"=10", "=1", "the partition batch do not preempt"},
 	} {
 		edit := strings.NewReplacer(tt.from, tt.to, dir, dir).Replace
@@ -178,10 +198,23 @@ func TestCheck(t *testing.T) {
 			t.Errorf("with %q for %q: %+v, want %q", tt.to, tt.from, found, tt.want)
 		}
 	}
+	found := Check(t.Context(), answers(config, strings.Replace(partitions, "n3", "n1", 1)), newGate(t))
+	if len(found) != 2 || !found[1].Note || !strings.Contains(found[1].What, "those in apart (REQUEUE)") {
+		t.Errorf("with a partition that is meant to be preempted: %+v", found)
+	}
+}
+
+func TestEvictLeavesTheRestToTheEpilog(t *testing.T) {
+	h := Hook{Gate: newGate(t), Getenv: func(string) string { return "7" }}
+	check(t, h.Gate.Grant(t.Context(), "7", time.Time{}))
+	check(t, h.Evict(t.Context()))
+	if _, err := os.Stat(filepath.Join(h.Gate.Dir, "revoked")); err != nil || h.Gate.Job() != "" {
+		t.Errorf("the job %q holds the node, and the hook would skip the epilog: %v", h.Gate.Job(), err)
+	}
 }
 
 func FuzzOutput(f *testing.F) {
-	f.Add("7|RUNNING|n1|1:00:00|4000000000\n8|PENDING||UNLIMITED|N/A\n")
+	f.Add("7|RUNNING|n1|1:00:00|4000000000|1|None\n8|PENDING||UNLIMITED|N/A|N/A|Resources\n")
 	f.Add("PartitionName=eucad PriorityTier=1\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		new(checker).checkPartitions(text)

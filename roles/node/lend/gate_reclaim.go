@@ -31,15 +31,20 @@ const (
 	reclaimEvery = 250 * time.Millisecond
 )
 
-// Reclaim closes the node, and returns nil once it has no guest and can get none. The daemon evicts the guests. If it
-// is silent or late, Reclaim kills their processes, which needs no libvirt, and returns their instance IDs.
+// Reclaim is Evict, after which it hands the node and its devices back.
 func (g *Gate) Reclaim(ctx context.Context) (killed []string, err error) {
+	if killed, err = g.Evict(ctx); err != nil {
+		return killed, err
+	}
+	return killed, errors.Join(g.returnDevices(ctx), removeIfExists(g.path(revokedFile)))
+}
+
+// Evict closes the node, and returns nil once it has no guest and can get none. The daemon evicts the guests. If it
+// is silent or late, Evict kills their processes, which needs no libvirt, and returns their instance IDs.
+func (g *Gate) Evict(ctx context.Context) (killed []string, err error) {
 	now := g.Clock.Now()
 	r := reclaim{Gate: g, began: now, heard: now, killed: map[string]bool{}}
 	err = r.run(ctx)
-	if err == nil {
-		err = errors.Join(g.returnDevices(ctx), removeIfExists(g.path(revokedFile)))
-	}
 	return slices.Sorted(maps.Keys(r.killed)), err
 }
 
