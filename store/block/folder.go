@@ -467,6 +467,9 @@ func (f localFile) zero(off, n int64, trim, hole bool) error {
 }
 
 func (f localFile) extent(off int64) (from, to int64, err error) {
+	if !trustsHoles(f.File) {
+		return restOf(f.File, off)
+	}
 	from, err = unix.Seek(int(f.Fd()), off, unix.SEEK_DATA)
 	if errors.Is(err, unix.ENXIO) {
 		return 0, 0, io.EOF
