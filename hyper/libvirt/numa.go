@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math/bits"
 	"reflect"
@@ -38,7 +39,7 @@ const errNoCores hyper.Refusal = "its host has too few free cores"
 func (d *Driver) topology() (*numa.Host, error) {
 	o := d.numa.options
 	h, err := d.numa.sys.Host(o)
-	if !o.Dedicated && (err != nil || h.Nodes[0].ID == numa.Anywhere) {
+	if !o.Dedicated && (err != nil || h.Nodes[0].ID == numa.Anywhere && len(h.Isolated) == 0) {
 		return nil, nil
 	}
 	return h, err
@@ -122,6 +123,9 @@ func (d *Driver) allocations(ctx context.Context, h *numa.Host) (
 		a := h.Adapt(r.machine.Allocation)
 		if a.Cells == nil { // it started when there was nothing to place
 			a.Cells = []numa.Cell{{CPUs: r.machine.Machine.CPUs, Node: numa.Anywhere}}
+		}
+		if a.Turn == 0 { // it started before the host had isolated CPUs to share
+			a.Turn = int(crc32.ChecksumIEEE([]byte(id)) >> 8)
 		}
 		all[id] = a
 	}

@@ -21,8 +21,9 @@ type Options struct {
 
 // A Host is the part of a host that guests may use.
 type Host struct {
-	Nodes       []Node // at least one
-	CoreThreads int    // of each core that can be dedicated; 0 if none are
+	Nodes       []Node       // at least one
+	CoreThreads int          // of each core that can be dedicated; 0 if none are
+	Isolated    cpulist.List // its CPUs among which the kernel does not balance threads
 }
 
 // A Node is one of a host's NUMA nodes or, with the ID Anywhere, the whole host.
@@ -94,13 +95,19 @@ func (s Sysfs) allowedCPUs(o Options) cpulist.List {
 			cpus = intersect(cpus, limit)
 		}
 	}
-	isolated := s.list("devices/system/cpu/isolated") // the kernel does not balance threads among these
+	if o.Dedicated { // sites isolate the cores that they reserve for guests
+		return cpus
+	}
+	isolated := s.isolated()
 	return slices.DeleteFunc(cpus, func(cpu int) bool { return slices.Contains(isolated, cpu) })
 }
+
+func (s Sysfs) isolated() cpulist.List { return s.list("devices/system/cpu/isolated") }
 
 // Host reads the host's topology.
 func (s Sysfs) Host(o Options) (*Host, error) {
 	h, allowed, whole := &Host{}, s.allowedCPUs(o), Node{ID: Anywhere}
+	h.Isolated = intersect(allowed, s.isolated())
 	for _, cpu := range allowed {
 		siblings := s.list("devices/system/cpu/cpu%d/topology/thread_siblings_list", cpu)
 		if !slices.Contains(siblings, cpu) {

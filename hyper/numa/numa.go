@@ -42,6 +42,7 @@ type Allocation struct {
 	Cells []Cell       `json:",omitempty"`
 	Owned cpulist.List `json:",omitempty"` // all threads of its dedicated cores
 	Pins  []int        `json:",omitempty"` // the one of these on which each vCPU runs
+	Turn  int          `json:",omitempty"` // where its vCPUs begin among isolated CPUs that they share; see spread
 }
 
 // ErrNoCores says that other guests have the cores that a guest needs.
@@ -169,6 +170,8 @@ func (h *Host) Allocate(g Guest, cellsMiB []int, others []Allocation) (a Allocat
 	if cores > 0 {
 		all := slices.Concat(ownCores...)
 		a.Owned, a.Pins = slices.Sorted(slices.Values(slices.Concat(all...))), pins(g, all)
+	} else if len(h.Isolated) > 0 {
+		a.Turn = h.bestTurn(a, others)
 	}
 	return a, nil
 }
@@ -255,7 +258,7 @@ func (h *Host) Affinity(a Allocation, all []Allocation) (f Affinity) {
 				cpus = n.cpus()
 			}
 		}
-		f.VCPUs = append(f.VCPUs, slices.Repeat([]cpulist.List{cpus}, c.CPUs)...)
+		f.VCPUs = append(f.VCPUs, h.spread(cpus, a.Turn+len(f.VCPUs), c.CPUs)...)
 		f.Emulator = append(f.Emulator, cpus...)
 	}
 	slices.Sort(f.Emulator)

@@ -103,6 +103,33 @@ func TestSysfs(t *testing.T) {
 	}
 }
 
+// The operator lists the CPUs of isolcpus, or has them dedicated.
+func TestIsolatedCPUs(t *testing.T) {
+	files := numatest.Sysfs(0, node("0-7", 8192))
+	files["devices/system/cpu/isolated"] = &fstest.MapFile{Data: []byte("2-7\n")}
+	if got := cpulist.List(read(t, files, Options{Dedicated: true}).Dedicable()); got.String() != "1-7" {
+		t.Errorf("the CPUs %s can be dedicated, want 1-7", got)
+	}
+	h := read(t, files, Options{CPUs: cpulist.List{2, 3, 4, 5, 6, 7}})
+	var all []Allocation
+	for i, cpus := range []int{2, 1, 2, 1, 2} {
+		if i == 4 {
+			all = all[1:]
+		}
+		a, err := h.Allocate(Guest{CPUs: cpus, Threads: 1, MemoryMiB: 64}, []int{64}, all)
+		if all = append(all, a); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var used cpulist.List
+	for _, a := range all {
+		used = append(used, slices.Concat(h.Affinity(a, all).VCPUs...)...)
+	}
+	if slices.Sort(used); !slices.Equal(used, h.Isolated) {
+		t.Errorf("six vCPUs run on the CPUs %v, want one on each of %v", used, h.Isolated)
+	}
+}
+
 // Guests come and go in random order, with the cells of any host, and are admitted by sums alone, as by the front end.
 // Each must get its cores, however fragmented the host is.
 func TestAdmittedGuestsGetTheirCores(t *testing.T) {
