@@ -276,7 +276,7 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 		no.UnlimitedDisks = true
 		no.Network, err = h.openSim(o)
 	} else {
-		no.Network, err = h.openReal(c, o)
+		no.Network, err = h.openReal(ctx, c, o)
 	}
 	if err == nil {
 		no.ReportBalancers = o.balancers
@@ -299,7 +299,7 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 }
 
 // openReal opens libvirt, and the network of this machine.
-func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) {
+func (h *host) openReal(ctx context.Context, c config.Config, o hostOptions) (fabric.Network, error) {
 	claim, err := claimHost(claimFile)
 	if err != nil {
 		return nil, err
@@ -312,6 +312,9 @@ func (h *host) openReal(c config.Config, o hostOptions) (fabric.Network, error) 
 		return nil, err
 	}
 	if o.machines {
+		if err := requireModule(ctx, c.Dir); err != nil {
+			return nil, err
+		}
 		gate, err := openGate(c)
 		if err != nil {
 			return nil, err

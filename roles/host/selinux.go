@@ -39,6 +39,18 @@ func RepairLabels(dir string) (int, error) {
 	return selinux.Apply(slices.Concat(l.Labels, l.Unassigned)...)
 }
 
+// requireModule installs the module on a node that enforces SELinux and that no eucad setup has prepared, such as a
+// diskless one. No guest with a volume could start there.
+func requireModule(ctx context.Context, dir string) error {
+	if !selinux.Enforcing() || selinux.Loaded() {
+		return nil
+	}
+	if _, err := selinux.Install(ctx, dir); err != nil {
+		return fmt.Errorf("%w; SELinux is enforcing, so run eucad setup-selinux here or in the boot image", err)
+	}
+	return nil
+}
+
 // repairLabelsAtStart only logs a failure, because running guests need eucad for their volumes.
 func repairLabelsAtStart(dir string) {
 	if _, err := RepairLabels(dir); err != nil {
