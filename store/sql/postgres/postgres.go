@@ -82,7 +82,11 @@ func Parse(rawURL, passwordFile string) (*Database, error) {
 		config.ConnectTimeout = connectTimeout
 	}
 	config.DialFunc = dialer.DialContext
-	return &Database{url: rawURL, config: config, servers: newServerList(config)}, nil
+	servers := newServerList(config)
+	if !namesSSLMode(rawURL) {
+		servers.verifyRemote()
+	}
+	return &Database{url: rawURL, config: config, servers: servers}, nil
 }
 
 // checkServer refuses an old server, a standby, and a database that is not in UTF-8. There one row with a character

@@ -48,5 +48,5 @@ func (l *serverList) connect(ctx context.Context, config *pgconn.Config) (*pgcon
 			break
 		}
 	}
-	return nil, errors.Join(errs...)
+	return nil, explainTLS(errors.Join(errs...))
 }
