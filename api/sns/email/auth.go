@@ -31,8 +31,12 @@ func (s *Server) password() (string, error) {
 
 func (s *Server) logIn(c *smtp.Client) error {
 	err := c.Hello(s.domain())
-	if offered, _ := c.Extension("STARTTLS"); offered && s.startTLS {
+	switch offered, _ := c.Extension("STARTTLS"); {
+	case err != nil || !s.startTLS:
+	case offered:
 		err = c.StartTLS(s.tls)
+	case !s.tls.InsecureSkipVerify:
+		err = errors.New("it offers no STARTTLS; try port 587 or smtps://, or " + useInsecure)
 	}
 	if err != nil || s.user == "" {
 		return err
@@ -52,8 +56,6 @@ func (a *passwordAuth) Start(server *smtp.ServerInfo) (string, []byte, error) {
 		return slices.ContainsFunc(server.Auth, func(offer string) bool { return strings.EqualFold(offer, name) })
 	}
 	switch {
-	case !server.TLS && !isLocal(server.Name):
-		return "", nil, errors.New("it offers no STARTTLS to protect the password; try port 587, or smtps")
 	case offers("PLAIN") || len(server.Auth) == 0:
 		response := "\x00" + strings.Join(a.unsent, "\x00")
 		a.unsent = nil

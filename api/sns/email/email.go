@@ -43,6 +43,13 @@ const (
 	maxConnections = 4 // servers limit those of a client
 )
 
+// insecure is the scheme that takes STARTTLS with any certificate, and does without if the server offers none.
+const insecure = "smtp+insecure"
+
+const useInsecure = "on a trusted network, use --smtp " + insecure + "://HOST"
+
+var ports = map[string]string{"smtp": "25", insecure: "25", "smtps": "465"}
+
 // A Server is an SMTP server.
 type Server struct {
 	address, user, from, fromName, passwordFile string
@@ -59,24 +66,24 @@ func New(server, from, passwordFile string) (*Server, error) {
 	switch {
 	case server+from+passwordFile == "":
 		return nil, nil
-	case err != nil || u.Scheme != "smtp" && u.Scheme != "smtps" || u.Hostname() == "" || u.RequestURI() != "/":
-		return nil, errors.New("--smtp must be smtp://[USER@]HOST[:PORT], or the same with smtps")
+	case err != nil || ports[u.Scheme] == "" || u.Hostname() == "" || u.RequestURI() != "/":
+		return nil, errors.New("--smtp must be smtp://[USER@]HOST[:PORT], or the same with smtps or smtp+insecure")
 	case strings.Contains(u.User.String(), ":"):
 		return nil, errors.New("--smtp must not contain a password: put it in --smtp-password-file")
+	case u.Scheme == insecure && u.User != nil:
+		return nil, errors.New("--smtp with a user needs smtp:// or smtps://, which protect the password")
 	case malformed != nil || !IsAddress(sender.Address):
 		return nil, errors.New("--smtp-from must be an address such as cloud@example.org or 'Cloud <cloud@example.org>'")
 	case (u.User == nil) != (passwordFile == ""):
 		return nil, errors.New("--smtp-password-file and a user in --smtp must be given together")
 	}
-	host, port := u.Hostname(), cmp.Or(u.Port(), map[string]string{"smtp": "25", "smtps": "465"}[u.Scheme])
-	// Without a password, STARTTLS is optional. Whoever could present a false certificate could also remove the offer, so
-	// verifying it would only shut out relays with a self-signed one (RFC 7435).
-	config := &tls.Config{ServerName: host, InsecureSkipVerify: u.Scheme == "smtp" && u.User == nil}
+	host, port := u.Hostname(), cmp.Or(u.Port(), ports[u.Scheme])
+	config := &tls.Config{ServerName: host, InsecureSkipVerify: u.Scheme == insecure}
 	return &Server{address: net.JoinHostPort(host, port), user: u.User.Username(), passwordFile: passwordFile,
 		from: sender.Address, fromName: sender.Name,
 		tls: config, implicit: u.Scheme == "smtps", connections: make(chan struct{}, maxConnections),
 		// A relay on this host rarely has a valid certificate, and needs none.
-		startTLS: u.Scheme == "smtp" && !isLocal(host)}, nil
+		startTLS: u.Scheme != "smtps" && !isLocal(host)}, nil
 }
 
 func isLocal(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
@@ -143,6 +150,9 @@ func (s *Server) Send(ctx context.Context, m Message) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c, err := s.connect(ctx)
+	if _, unverified := errors.AsType[*tls.CertificateVerificationError](err); unverified {
+		err = fmt.Errorf("%w; add its CA to this host's trust store and restart eucad, or %s", err, useInsecure)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrServer, err)
 	}

@@ -2,14 +2,16 @@ package email
 
 import (
 	"bytes"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"mime"
 	"net/http/httptest"
 	"net/mail"
-	"net/smtp"
 	"net/textproto"
 	"os"
+	"strings"
 	"testing"
 
 	"eucad/api/sns/email/emailtest"
@@ -53,7 +55,7 @@ func TestSelfSignedRelay(t *testing.T) {
 	web := httptest.NewTLSServer(nil)
 	web.Close()
 	server := emailtest.Start(t, web.TLS, false)
-	s, err := New("smtp://"+server.Address, "Cloud <cloud@example.org>", "")
+	s, err := New("smtp+insecure://"+server.Address, "Cloud <cloud@example.org>", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,9 +73,24 @@ func TestSelfSignedRelay(t *testing.T) {
 	}
 }
 
-func TestPasswordNeedsTLS(t *testing.T) {
-	if _, _, err := new(passwordAuth).Start(&smtp.ServerInfo{Name: "mail.test", Auth: []string{"LOGIN"}}); err == nil {
-		t.Error("the password would travel in the clear")
+func TestRemoteRelayNeedsVerifiedTLS(t *testing.T) {
+	web := httptest.NewTLSServer(nil)
+	web.Close()
+	for _, tt := range []struct {
+		scheme string
+		server *tls.Config
+		want   string
+	}{{"smtp", nil, "no STARTTLS"}, {"smtp", web.TLS, "add its CA"}, {insecure, nil, "<nil>"}} {
+		server := emailtest.Start(t, tt.server, false)
+		s, err := New(tt.scheme+"://"+server.Address, "cloud@example.org", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.startTLS = true // as for another host
+		err = s.Send(t.Context(), Message{To: "a@example.org"})
+		if !strings.Contains(fmt.Sprint(err), tt.want) || err != nil && len(server.Messages) > 0 {
+			t.Errorf("%s: Send = %v with %d messages, want %q", tt.scheme, err, len(server.Messages), tt.want)
+		}
 	}
 }
 
@@ -100,7 +117,8 @@ func TestClassify(t *testing.T) {
 func TestBadSettings(t *testing.T) {
 	const from = "a@example.org"
 	for _, s := range [][3]string{{"mail:25", from, ""}, {"", from, ""}, {"smtp://mail", "", ""},
-		{"smtp://u:p@mail", from, "file"}, {"smtp://u@mail", from, ""}, {"smtp://mail", from, "file"}} {
+		{"smtp://u:p@mail", from, "file"}, {"smtp://u@mail", from, ""}, {"smtp://mail", from, "file"},
+		{"smtp+insecure://u@mail", from, "file"}} {
 		if _, err := New(s[0], s[1], s[2]); err == nil {
 			t.Errorf("New(%q) succeeded", s)
 		}
