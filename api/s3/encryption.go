@@ -53,6 +53,9 @@ func (c *call) customerKey(prefix string) ([]byte, error) {
 	key, err := base64.StdEncoding.DecodeString(text)
 	hash := md5.Sum(key)
 	switch {
+	case c.TLS == nil && c.internal == nil && !c.from().IsLoopback():
+		return nil, invalidArg(sseArgument, "", "Requests specifying Server Side Encryption with Customer provided "+
+			"keys must be made over a secure connection.")
 	case name == "" || text == "" || sum == "":
 		return nil, invalidArg(sseArgument, "", "Requests specifying Server Side Encryption with Customer provided "+
 			"keys must provide an encryption algorithm, a secret key and the MD5 of the secret key.")

@@ -88,6 +88,7 @@ func (c *call) sendObject(o *object.Object, m *meta) (err error) {
 			h.Set(name, v)
 		}
 	}
+	c.sandboxOnConsoleHost()
 	start, n, status := int64(0), o.Size, http.StatusOK
 	if text := c.params.Get("partNumber"); text != "" {
 		if c.Header.Get("Range") != "" {

@@ -41,6 +41,8 @@ type Server struct {
 	Region string
 	Host   string // of the endpoint, without port; BUCKET.Host is a bucket's
 
+	ConsoleHost string // of the web console, without port; "" if there is none
+
 	// Dir is on the disk that holds the objects; "" with an external backend.
 	Dir string
 

@@ -71,6 +71,9 @@ func newObjects(
 	if u, err := url.Parse(cfg.Endpoint); err == nil {
 		o.Host = u.Hostname()
 	}
+	if u, err := url.Parse(cfg.ConsoleURL); err == nil {
+		o.ConsoleHost = u.Hostname()
+	}
 	if cfg.Objects == "" {
 		o.Dir = filepath.Join(cfg.Dir, "objects")
 	}
