@@ -136,12 +136,10 @@ func (b *browser) showOutput(ctx context.Context, session broker.Conn, stream *c
 			return closed.Output
 		}
 		for _, m := range stream.Receive(m) {
-			switch handshake := m.PayloadType == channel.PayloadHandshakeRequest; {
-			case handshake && strings.Contains(string(m.Payload), `"KMSEncryption"`):
-				return "The console cannot encrypt sessions with KMS. Remove kmsKeyId from SSM-SessionManagerRunShell."
-			case handshake:
+			switch m.PayloadType {
+			case channel.PayloadHandshakeRequest:
 				err = stream.Send(ctx, channel.PayloadHandshakeResponse, []byte(channel.HandshakeResponse))
-			case m.PayloadType == channel.PayloadData:
+			case channel.PayloadData:
 				err = cmp.Or(ready(), b.conn.Write(ctx, websocket.MessageBinary, m.Payload))
 			}
 			if err != nil {

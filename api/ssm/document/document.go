@@ -41,7 +41,7 @@ type Content struct {
 	RuntimeConfig map[string]struct{ Properties any } // the steps of schema 1.2, by action
 
 	SessionType string
-	Inputs      struct{ IdleSessionTimeout, MaxSessionDuration any }
+	Inputs      struct{ IdleSessionTimeout, MaxSessionDuration, KMSKeyID any }
 }
 
 // A Step is one action of a command.
@@ -114,9 +114,19 @@ func (c *Content) checkSession() error {
 	if !slices.Contains(types, c.SessionType) {
 		return invalid("The sessionType must be one of %s.", strings.Join(types, ", "))
 	}
+	if c.HasKMSKey() {
+		return invalid(NoKMSKey)
+	}
 	_, _, err := c.SessionLimits(nil)
 	return err
 }
+
+// NoKMSKey says why a session document must not have a key.
+const NoKMSKey = "Remove kmsKeyId from the session document. It is not supported, because the Session Manager plugin " +
+	"would send its KMS call to Amazon, whatever the endpoint."
+
+// HasKMSKey reports whether a session document asks for encryption with KMS. AWS's examples have an empty key.
+func (c *Content) HasKMSKey() bool { return c.Inputs.KMSKeyID != nil && c.Inputs.KMSKeyID != "" }
 
 // The actions that agents can run here. The others need Distributor, Inventory or Amazon's buckets.
 const (

@@ -97,6 +97,9 @@ func (s *Server) sessionOrder(
 	if err != nil {
 		return nil, err
 	}
+	if v.content.HasKMSKey() { // an earlier release has stored it
+		return nil, cloud.Faultf("InvalidDocument", document.NoKMSKey)
+	}
 	row.IsPort = v.content.SessionType == "Port"
 	row.IdleTimeout, row.MaxDuration, err = v.content.SessionLimits(values)
 	runAs, _ := authz.From(ctx).Keys.Find("aws:PrincipalTag/SSMSessionRunAs")
