@@ -59,6 +59,12 @@ func (s *server) issue(ctx context.Context, p *cloud.Principal, d time.Duration,
 	}
 	p.Session.Issued = s.DB.Now().UTC().Truncate(time.Second)
 	p.Session.Expires = p.Session.Issued.Add(d)
+	// Otherwise whoever has leaked credentials could assume a role, and outlast the logout that revokes them.
+	if caller := query.FromContext(ctx).Principal; caller.Login() != "" {
+		if p.Session.Login = caller.Login(); caller.Session.Expires.Before(p.Session.Expires) {
+			p.Session.Expires = caller.Session.Expires
+		}
+	}
 	c, err := token.Issue(s.DB, p, int(query.Val(minSize)))
 	if err != nil {
 		return issued{}, err

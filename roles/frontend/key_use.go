@@ -29,7 +29,6 @@ const useEvery = 5 * time.Minute
 // of refusals, so that nobody guesses unseen.
 type gate struct {
 	verifier *sigv4.Verifier
-	tokens   *token.Verifier
 	db       *store.DB
 	refusals
 
@@ -40,7 +39,7 @@ type gate struct {
 func newGate(db *store.DB, d *directory.Directory) *gate {
 	tokens := token.NewVerifier(db, d)
 	keys := &keyring{db: db, known: map[string]knownKey{}}
-	return &gate{verifier: &sigv4.Verifier{Key: keys.find, Session: tokens.Find}, tokens: tokens, db: db,
+	return &gate{verifier: &sigv4.Verifier{Key: keys.find, Session: tokens.Find}, db: db,
 		uses: map[string]use{}}
 }
 

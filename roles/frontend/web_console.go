@@ -22,7 +22,7 @@ func (f *FrontEnd) buildWebConsole(api *service.Handler, gate *gate, agents *man
 	if f.opt.Clock != nil {
 		sessions.Speed = f.cfg.Sim.Speed
 	}
-	gate.tokens.Login = sessions.Lasts
+	sessions.Directory.Logins = sessions
 	logins := &login.Server{DB: f.db, Sessions: sessions, Trail: f.calls.trail, URL: f.cfg.ConsoleURL,
 		CABundle: f.bundle, Alias: f.opt.Development.Alias, AliasOf: f.opt.Development.AliasOf,
 		KeyUsed: func(id, from string) { gate.note(sigv4.Identity{AccessKeyID: id}, from, "signin") }}

@@ -37,6 +37,10 @@ type Session struct {
 	SourceIdentity  string    `json:",omitempty"`
 	Console         bool      `json:",omitempty"` // a login to the web console; its credentials never leave eucad
 
+	// Login is the ID of the web console's session with which this one ends. Only a token keeps it, so that stored work,
+	// such as a stack's update, outlasts a logout as it outlasts the credentials' expiry.
+	Login string `json:"-"`
+
 	Policy     string   `json:",omitempty"`
 	PolicyARNs []string `json:",omitempty"`
 
@@ -48,6 +52,14 @@ type Session struct {
 
 	// Epochs has the SessionEpoch of its account, and of each account from which a chain of roles led to it.
 	Epochs map[string]string `json:",omitempty"`
+}
+
+// Login returns the Login of p's session, or "". p may be nil.
+func (p *Principal) Login() string {
+	if p == nil || p.Session == nil {
+		return ""
+	}
+	return p.Session.Login
 }
 
 // SessionEpochs returns a copy of the Epochs of p's session, or nil if it has none. p may be nil.

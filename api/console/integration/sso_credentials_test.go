@@ -77,6 +77,10 @@ func TestSSOCredentialsEnd(t *testing.T) {
 	s := newSSOSite(t, func(o *sim.Options) {
 		o.Clock = clock.WithWall(nil, func() time.Time { return time.Now().Add(time.Duration(ahead.Load())).UTC() })
 	})
+	next := s.Root.Query("iam:CreateRole", "RoleName", "next", "AssumeRolePolicyDocument", servicetest.Policy(
+		`"Effect": "Allow", "Action": "sts:*", "Principal": {"AWS": "`+s.Root.Account+`"}`)).OK().Field("Arn")
+	s.Root.Query("iam:PutRolePolicy", "RoleName", "readers", "PolicyName", "Assume", "PolicyDocument",
+		servicetest.Policy(`"Effect": "Allow", "Action": "sts:*", "Resource": "*"`)).OK()
 	var b *consoletest.Browser
 	ends := func(why string, cause func()) {
 		t.Helper()
@@ -84,8 +88,13 @@ func TestSSOCredentialsEnd(t *testing.T) {
 		ahead.Add(int64(time.Minute)) // they must not get a full hour of their own
 		c := s.credentials(b)
 		c.Query("sts:GetCallerIdentity").OK()
+		chained := c.Session(c.Query("sts:AssumeRole", "RoleArn", next, "RoleSessionName", "ann"))
+		chained.Query("sts:GetCallerIdentity").OK()
 		if cause(); c.Query("sts:GetCallerIdentity").Status != http.StatusForbidden {
 			t.Errorf("credentials have outlasted %s", why)
+		}
+		if chained.Query("sts:GetCallerIdentity").Status != http.StatusForbidden {
+			t.Errorf("an assumed role has outlasted %s", why)
 		}
 	}
 	ends("a logout", func() { b.Post("/logout", nil) })

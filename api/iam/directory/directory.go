@@ -14,9 +14,18 @@ import (
 
 // A Directory reads IAM's tables. It is safe for concurrent use.
 type Directory struct {
+	// Logins must be set before the first use with a session that has a Login.
+	Logins Logins
+
 	db         *store.DB
 	identities cache[cachedIdentity] // by access key ID
 	compiled   cache[*policy.Policy] // by document, so that principals share them
+}
+
+// Logins says whether a session of the web console has not ended, outside a transaction and in one.
+type Logins interface {
+	Lasts(ctx context.Context, id string) (bool, error)
+	LastsIn(ctx context.Context, rx store.Rx, id string) (bool, error)
 }
 
 var _ service.Directory = (*Directory)(nil)

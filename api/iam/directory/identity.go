@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,11 @@ type cachedIdentity struct {
 // Identity returns the identity of an access key whose signature has been verified. p is nil for a root key.
 // The result is cached until a table that it depends on is written, so a change takes effect with its commit.
 func (d *Directory) Identity(ctx context.Context, keyID, account string, p *cloud.Principal) (*authz.Identity, error) {
+	if login := p.Login(); login != "" { // it also ends with time, which no revision shows
+		if lasts, err := d.Logins.Lasts(ctx, login); !lasts {
+			return nil, cmp.Or(err, ErrDeleted)
+		}
+	}
 	revision := [...]uint64{d.db.RevOf(iam.Entities.Kind), d.db.RevOf(iam.Policies.Kind),
 		d.db.RevOf(iam.AccountPolicies.Kind), d.db.RevOf(store.Accounts.Kind)}
 	// Two sessions may have the same key ID, so the principal must be the same too.
@@ -56,6 +62,11 @@ func (d *Directory) Load(
 	}
 	if !ok || a.State != cloud.AccountActive {
 		return nil, ErrDeleted
+	}
+	if login := p.Login(); login != "" {
+		if lasts, err := d.Logins.LastsIn(ctx, rx, login); !lasts {
+			return nil, cmp.Or(err, ErrDeleted)
+		}
 	}
 	id := &authz.Identity{Account: account, Principal: p, SessionEpoch: a.SessionEpoch}
 	var e iam.Entity

@@ -287,6 +287,14 @@ func TestRevokedSessionLosesConsole(t *testing.T) {
 	term.endsWith("revoked")
 }
 
+func TestLogoutClosesConsole(t *testing.T) {
+	s := newConnectSite(t)
+	c, logOut := s.Root.Login()
+	term := s.open(c, s.launch(s.Root, 1)[0])
+	logOut()
+	term.endsWith("revoked")
+}
+
 func TestStreamLimit(t *testing.T) {
 	s := newConnectSite(t)
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {

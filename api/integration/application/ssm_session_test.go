@@ -154,6 +154,17 @@ func TestSessionEndsWhenItIsNoLongerAllowed(t *testing.T) {
 	})
 }
 
+func TestSessionEndsWithItsLogin(t *testing.T) {
+	simulateAgents(t, func(s *agentSite) {
+		c, logOut := s.Root.Login()
+		session := s.launch("web").openSession(c)
+		wait(10 * time.Second)
+		session.exchange()
+		logOut()
+		session.expectClosed(session.user, "revoked")
+	})
+}
+
 func TestSessionDocuments(t *testing.T) {
 	simulateAgents(t, func(s *agentSite) {
 		a := s.launch("web")
@@ -169,6 +180,10 @@ func TestSessionDocuments(t *testing.T) {
 		start("AWS-StartPortForwardingSession", "22").Fails("AccessDeniedException")
 		start("AWS-StartSSHSession", "65536").Fails("InvalidParameters")
 		s.ssm("StartSession", shellScript+`"Target": %q`, a.Instance).Fails("InvalidDocument")
+
+		s.ssm("CreateDocument", `"Name": "encrypted", "DocumentType": "Session", "Content": %q`,
+			`{"schemaVersion": "1.0", "sessionType": "Standard_Stream", "inputs": {"kmsKeyId": "alias/shell"}}`).
+			Fails("InvalidDocumentContent", "kmsKeyId")
 
 		end := agenttest.NewEnd(s.t.Context(), channel.TypeInput, a.dialUser(start("AWS-StartSSHSession", "2222")))
 		order := a.next().Session

@@ -4,6 +4,7 @@ package servicetest
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -14,13 +15,17 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"eucad/api/catalog"
 	"eucad/api/protocol"
 	"eucad/api/sigv4/sigv4test"
+	"eucad/api/sts/token"
 	"eucad/roles/config"
 	"eucad/roles/sim"
 	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/module/console"
 	"eucad/store/module/iam"
 	"eucad/store/storetest"
 )
@@ -124,6 +129,28 @@ func (c *Client) Session(r *Response) *Client {
 	r.OK()
 	return &Client{Site: c.Site, Account: c.Account, KeyID: r.Field("AccessKeyId"), Secret: r.Field("SecretAccessKey"),
 		Token: r.Field("SessionToken")}
+}
+
+// Login returns a client with credentials of the root user that end with a session of the web console, as those of
+// single sign-on do, and a function that ends that session.
+func (c *Client) Login() (_ *Client, logOut func()) {
+	s, db := c.Site, c.Site.FrontEnd().DB()
+	s.t.Helper()
+	login := console.Session{ID: rand.Text(), AccountID: c.Account, Created: db.Now(), Expires: db.Now().Add(time.Hour)}
+	p := &cloud.Principal{Type: cloud.RootUser, Account: c.Account,
+		Session: &cloud.Session{Issued: login.Created, Expires: login.Expires, Login: login.ID}}
+	s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+		a, _, err := store.Accounts.Find(ctx, tx, c.Account)
+		p.Session.Epochs = map[string]string{c.Account: a.SessionEpoch}
+		return cmp.Or(err, console.Sessions.Add(ctx, tx, login))
+	}))
+	key, err := token.Issue(db, p, 0)
+	s.Must(err)
+	return &Client{Site: s, Account: c.Account, KeyID: key.KeyID, Secret: key.Secret, Token: key.Token}, func() {
+		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+			return console.Sessions.Delete(ctx, tx, login)
+		}))
+	}
 }
 
 // Query calls an action of a Query API, such as "iam:GetUser". Parameters are pairs of name and value.

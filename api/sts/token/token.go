@@ -26,20 +26,11 @@ const keyPrefix = "ASIA"
 type content struct {
 	Secret    string
 	Principal *cloud.Principal
-	Login     string `json:",omitempty"` // the ID of the console's session with which the token ends
+	Login     string `json:",omitempty"` // of the Principal's Session, whose JSON lacks it
 }
 
 // Issue returns credentials for p, which must have a Session. The token is padded to at least minSize bytes.
 func Issue(db *store.DB, p *cloud.Principal, minSize int) (cloud.Credentials, error) {
-	return issue(db, p, "", minSize)
-}
-
-// IssueForLogin is Issue for credentials that also end when a session of the web console does; see Verifier.Login.
-func IssueForLogin(db *store.DB, p *cloud.Principal, login string) (cloud.Credentials, error) {
-	return issue(db, p, login, 0)
-}
-
-func issue(db *store.DB, p *cloud.Principal, login string, minSize int) (cloud.Credentials, error) {
 	keyID, err := newKeyID(p.Account)
 	if err != nil {
 		return cloud.Credentials{}, err
@@ -47,7 +38,7 @@ func issue(db *store.DB, p *cloud.Principal, login string, minSize int) (cloud.C
 	var secret [30]byte
 	rand.Read(secret[:])
 	c := cloud.Credentials{KeyID: keyID, Secret: base64.StdEncoding.EncodeToString(secret[:]), Expires: p.Session.Expires}
-	sealed, err := seal(db, label(keyID), content{c.Secret, p, login}, (minSize+3)/4*3)
+	sealed, err := seal(db, label(keyID), content{c.Secret, p, p.Session.Login}, (minSize+3)/4*3)
 	if err != nil {
 		return cloud.Credentials{}, fmt.Errorf("encode a session: %w", err)
 	}
@@ -68,7 +59,9 @@ func open(db *store.DB, keyID, token string) (c content, ok bool) {
 		return c, false
 	}
 	sealed, err := base64.StdEncoding.Strict().DecodeString(token)
-	ok = err == nil && unseal(db, label(keyID), sealed, &c)
+	if ok = err == nil && unseal(db, label(keyID), sealed, &c); ok {
+		c.Principal.Session.Login = c.Login
+	}
 	return c, ok
 }
 

@@ -1,7 +1,6 @@
 package token
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -17,9 +16,6 @@ const maxCached = 4096
 
 // A Verifier opens session tokens. It is safe for concurrent use.
 type Verifier struct {
-	// Login reports whether a session of the web console still lasts. Set it before the first use.
-	Login func(ctx context.Context, id string) (bool, error)
-
 	db        *store.DB
 	directory *directory.Directory
 
@@ -43,11 +39,6 @@ func (v *Verifier) Find(ctx context.Context, keyID, token string) (sigv4.Credent
 	p := c.Principal
 	if !v.db.Now().Before(p.Session.Expires) {
 		return sigv4.Credential{}, sigv4.ErrExpiredToken
-	}
-	if c.Login != "" {
-		if lasts, err := v.Login(ctx, c.Login); !lasts {
-			return sigv4.Credential{}, cmp.Or(err, sigv4.ErrNoKey)
-		}
 	}
 	switch _, err := v.directory.Identity(ctx, keyID, p.Account, p); {
 	case errors.Is(err, directory.ErrDeleted):
