@@ -97,7 +97,7 @@ func printStart(out io.Writer, s admin.Start) error {
 	if p == nil {
 		return nil
 	}
-	shown := map[string]bool{"": true} // a file that does not load makes every decision fail with the same error
+	shown := map[string]bool{"": true} // several decisions can fail with the same error
 	printFailure := func(policy, failure string) {
 		if !shown[failure] {
 			fmt.Fprintf(out, "The %s failed: %s\n", policy, harmless(failure, ""))

@@ -89,11 +89,13 @@ def preempt(need, nodes):
 	write("def admit(need, account):\n    return )")
 	doctor, _ := c.try("doctor") // which finds other problems where tests run
 	expect(doctor, "the policy site.star", "site.star:2")
-	id = launch("InstanceType=t2.nano&MinCount=1&MaxCount=1")[0]
-	text := c.eucad("explain", id)
-	if expect(text, "Admission: accepted by default"); strings.Count(text, "site.star:2") != 1 {
-		t.Errorf("the syntax error is not shown exactly once:\n%s", text)
-	}
+	_, body = c.ec2(run + "InstanceType=t2.nano&MinCount=1&MaxCount=1")
+	expect(body, "OperationNotPermitted", "admin has enough") // from the last good version
+
+	write("def admit(need, account):\n    return {}[account.name]")
+	status, body := c.ec2(run + "InstanceType=t2.nano&MinCount=1&MaxCount=1")
+	expect(fmt.Sprint(status, body), "503", "Unavailable")
+	expect(explainRequest(body), "site.star: line 2")
 
 	write("def admit(need, account):\n    return None")
 	if doctor, _ = c.try("doctor"); strings.Contains(doctor, "the policy site.star") {

@@ -24,7 +24,7 @@ type Result struct {
 	Rejections     map[string]int `json:"rejections"` // by EC2 error code
 	Preempted      int            `json:"preempted"`
 	Migrations     int            `json:"migrations"`
-	PolicyFailures int            `json:"policy_failures"` // decisions that fell back to the default
+	PolicyFailures int            `json:"policy_failures"` // decisions that the policy failed to make
 
 	VCPUHours     float64 `json:"vcpu_hours"` // in the state running, on-demand and Spot
 	SpotVCPUHours float64 `json:"spot_vcpu_hours"`

@@ -17,7 +17,7 @@ type Account struct {
 
 // An Admitter is a Policy that also decides whether an instance may launch or start.
 type Admitter interface {
-	// Admit returns "" to accept, or a reason that the tenant will read. After an error the instance is accepted.
+	// Admit returns "" to accept, or a reason that the tenant will read. After an error the tenant may try again.
 	Admit(need Need, account Account) (refusal string, err error)
 }
 
@@ -39,7 +39,7 @@ func Admits(p Policy) bool {
 	return ok
 }
 
-// Admit returns the decision of p, or nil if p makes none. A refusal is a Fault. The default is to accept.
+// Admit returns the decision of p, or nil if p makes none. A refusal is a Fault, and so is a failure of p.
 // Reserved capacity is a guarantee, so p is not asked about a launch into it.
 func Admit(p Policy, need Need, account Account) (*cloud.Decision, error) {
 	own, ok := p.(Admitter)
@@ -54,7 +54,8 @@ func Admit(p Policy, need Need, account Account) (*cloud.Decision, error) {
 	case errors.Is(err, ErrUndecided):
 		return nil, nil
 	case err != nil:
-		return &cloud.Decision{Text: "accepted by default", Failure: failure(p, err)}, nil
+		return nil, &cloud.Fault{Code: cloud.Unavailable, Detail: "the policy failed: " + failure(p, err),
+			Msg: "The site's admission policy could not decide about the instance. Try again later."}
 	case refusal != "":
 		return nil, &cloud.Fault{Code: "OperationNotPermitted", Detail: "the policy " + p.Name() + " refused it",
 			Msg: "The site's admission policy refused the instance: " + clip(refusal)}

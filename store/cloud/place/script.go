@@ -82,8 +82,8 @@ type Script struct {
 
 	mu        sync.Mutex
 	read      os.FileInfo          // the file as it was last read
-	source    string               // its text
-	functions map[string]*function // of the last version that loaded
+	source    string               // of the last version that loaded, which stays in effect
+	functions map[string]*function // likewise
 	err       error                // why the present version does not load
 	health
 }
@@ -125,7 +125,7 @@ func (s *Script) Fork(seed uint64, output func(line int, text string)) (*Script,
 		seed: seed, parent: s}
 	s.mu.Unlock()
 	f.rosters.New, f.printed.to = s.rosters.New, output
-	return f, f.execute()
+	return f, f.execute(f.source)
 }
 
 // Name returns the name of the file.
@@ -136,7 +136,7 @@ func (s *Script) defines(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refresh()
-	return s.functions[name] != nil || s.err != nil && name == "place" // so that explanations show a broken edit
+	return s.functions[name] != nil
 }
 
 // refresh reads the file when it is not what was read.
@@ -170,10 +170,10 @@ func (s *Script) load() error {
 	if len(f.Text) > maxSource {
 		return fmt.Errorf("%s is larger than %d bytes", s.file, maxSource)
 	}
-	s.source = f.Text
-	if err := s.execute(); err != nil {
+	if err := s.execute(f.Text); err != nil {
 		return err
 	}
+	s.source = f.Text
 	for _, p := range s.unused {
 		slog.Warn("the policy has a function that eucad does not call", "policy", s.file, "err", p.Err)
 	}
@@ -181,10 +181,10 @@ func (s *Script) load() error {
 }
 
 // execute runs the top level of the source.
-func (s *Script) execute() error {
+func (s *Script) execute(source string) error {
 	var module metered.Module
 	_, err := s.bounded(s.time, func(m *metered.Meter) (err error) {
-		module, err = m.Load(s.file, s.source, s.seed)
+		module, err = m.Load(s.file, source, s.seed)
 		return err
 	})
 	if _, is := errors.AsType[*starlark.EvalError](err); is { // syntax errors have their position already
@@ -197,7 +197,8 @@ func (s *Script) execute() error {
 }
 
 // bind finds the functions. A policy that only places may have a helper or a variable with the name of another
-// function, so a mismatch there is no reason to refuse the file.
+// function, so a mismatch there is no reason to refuse the file. The exception is admit, without which every
+// launch would be accepted.
 func (s *Script) bind(module metered.Module) error {
 	functions, unused := map[string]*function{}, []Problem(nil)
 	var all []string
@@ -212,7 +213,7 @@ func (s *Script) bind(module metered.Module) error {
 			continue
 		}
 		err := fmt.Errorf("%s:%d: %s has other parameters than %s", s.file, f.Position().Line, sig.name, sig)
-		if sig.name == "place" || functions["place"] == nil {
+		if sig.name == "place" || sig.name == "admit" || functions["place"] == nil {
 			return err
 		}
 		unused = append(unused, Problem{Function: sig.name, Err: fmt.Errorf("%w, so eucad does not call it", err)})
@@ -263,9 +264,6 @@ func (s *Script) begin(name string) (*function, error) {
 	s.refresh()
 	f := s.functions[name]
 	switch {
-	case s.err != nil && (f != nil || name == "place"):
-		s.failures++
-		return nil, s.err
 	case f == nil:
 		return nil, ErrUndecided
 	case s.suspended(f):

@@ -112,16 +112,16 @@ func TestScriptAdmits(t *testing.T) {
 	} {
 		s := load(t, "def admit(need, account):\n    "+tt.body)
 		account := Account{ID: "111", Name: "alice", CPUs: 4, SpotCPUs: 2}
-		d, err := Admit(s, Need{Account: "111", Time: monday}, account)
+		_, err := Admit(s, Need{Account: "111", Time: monday}, account)
 		if tt.refusal != "" {
 			if cloud.FaultCode(err) != "OperationNotPermitted" || !strings.Contains(err.Error(), tt.refusal) ||
 				len(err.Error()) > 2*maxText {
 				t.Errorf("%s: %v, want the refusal %q", tt.body, err, tt.refusal)
 			}
-		} else if err != nil {
-			t.Errorf("%s: %v", tt.body, err)
-		} else {
-			expectFailure(t, s, d.Failure, tt.failure)
+		} else if f, ok := errors.AsType[*cloud.Fault](err); ok && f.Code == cloud.Unavailable {
+			expectFailure(t, s, f.Detail, tt.failure)
+		} else if err != nil || tt.failure != "" {
+			t.Errorf("%s: %v, want the failure %q", tt.body, err, tt.failure)
 		}
 	}
 }
@@ -359,8 +359,8 @@ func TestProblemsFollowTheFile(t *testing.T) {
 		}
 	}
 	for _, typ := range []string{"m", ""} { // a success does not hide the failure
-		if _, err := Admit(s, Need{Type: typ}, Account{}); err != nil {
-			t.Fatal(err)
+		if _, err := Admit(s, Need{Type: typ}, Account{}); (err != nil) != (typ != "") {
+			t.Fatalf("with the type %q: %v", typ, err)
 		}
 	}
 	expect("bad type")
@@ -371,11 +371,15 @@ func TestProblemsFollowTheFile(t *testing.T) {
 		"def admit(need, account):\n\n    retrun":  "site.star:3",
 		"x = 1\ny = x / 0":                         "site.star: line 2",
 		"\n\n\ndef admit(need):\n    return 'no!'": "site.star:4",
+
+		"def admit(need):\n    pass\ndef place(need, nodes):\n    pass": "site.star:1",
 	} {
 		write(t, file, source)
 		expect(want)
-		if d, err := Admit(s, Need{}, Account{}); err != nil || !strings.Contains(d.Failure, want) {
-			t.Errorf("with a broken file: %+v, %v", d, err)
+		now = now.Add(problemTime + time.Second)
+		expect(want)
+		if d, err := Admit(s, Need{}, Account{}); err != nil || d.Policy != s.Name() {
+			t.Errorf("the last good version does not decide: %+v, %v", d, err)
 		}
 	}
 	write(t, file, "def price(zone, type, usage):\n    return 1")

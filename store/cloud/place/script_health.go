@@ -46,13 +46,13 @@ type Problem struct {
 
 // health is what has gone wrong with a Script.
 type health struct {
-	failures int             // decisions that were left to the default
+	failures int             // decisions that it could not make
 	unused   []Problem       // functions that eucad does not call
 	problems []Problem       // of the present version of the file
 	logged   map[string]bool // likewise
 }
 
-// Failures returns how many decisions the default has made because the script failed.
+// Failures returns how many decisions the script has failed to make.
 func (s *Script) Failures() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,10 +65,7 @@ func (s *Script) Problems() []Problem {
 	defer s.mu.Unlock()
 	s.refresh()
 	all := slices.DeleteFunc(slices.Clone(s.problems), func(p Problem) bool {
-		if s.err != nil {
-			return p.Function != ""
-		}
-		return !s.deterministic && s.now().Sub(p.last) > problemTime
+		return p.Function != "" && !s.deterministic && s.now().Sub(p.last) > problemTime
 	})
 	if s.err == nil {
 		all = append(all, s.unused...)
@@ -107,7 +104,7 @@ func (s *Script) record(function string, err error) {
 		s.logged = map[string]bool{}
 	}
 	s.logged[function+" "+text] = true
-	slog.Error("the policy failed; using the default", "policy", s.file, "function", function, "err", text)
+	slog.Error("the policy failed", "policy", s.file, "function", function, "err", text)
 }
 
 // noteCost adds the penalties for a call that has just returned err.

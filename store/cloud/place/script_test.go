@@ -159,11 +159,11 @@ func TestScriptIsReadAgain(t *testing.T) {
 	write(t, file, "def place(need, nodes):\n    return 'n0002' # longer")
 	expect("n0002", "")
 	write(t, file, "def place(")
-	expect("n0000", "site.star:1")
+	expect("n0002", "") // the last good version
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	expect("n0000", "no such file")
+	expect("n0002", "")
 	write(t, file, "def place(need, nodes):\n    return 'n0001'")
 	expect("n0001", "")
 }

@@ -75,12 +75,15 @@ func WatchPolicy(db *store.DB, p place.Policy) {
 	began := db.Now()
 	db.Troubles().Watch(func() (all []trouble.Trouble) {
 		for _, p := range script.Problems() {
-			what := "the policy " + script.Name()
+			what, meanwhile := "the policy "+script.Name(), "its last good version decides, and eucad cannot start"
 			if p.Function != "" {
-				what = "the function " + p.Function + " of " + what
+				what, meanwhile = "the function "+p.Function+" of "+what, "the default decides"
+			}
+			if p.Function == "admit" && place.Admits(script) {
+				meanwhile = "the launches for which it fails are refused"
 			}
 			all = append(all, trouble.Trouble{What: what, Why: p.Err.Error(), Since: cmp.Or(p.Since, began).UTC(),
-				Fix: "correct the file, which needs no restart; until then the default decides"})
+				Fix: "correct the file, which needs no restart; until then " + meanwhile})
 		}
 		return all
 	})
