@@ -91,9 +91,6 @@ func (s *Server) explain(r *http.Request) (Explanation, error) {
 	if err != nil || e.Instance == "" {
 		return e, err
 	}
-	for n := range e.Starts {
-		e.Starts[n].Timeline = withWaiting(e.Starts[n].Timeline)
-	}
 	err = s.DB.Read(r.Context(), func(rx store.Rx) (err error) {
 		e.Targets, err = explainRegistrations(r.Context(), rx, e.Instance)
 		return err
@@ -102,28 +99,6 @@ func (s *Server) explain(r *http.Request) (Explanation, error) {
 		e.SystemsManager, err = s.DiagnoseAgent(r.Context(), e.Account, e.Instance)
 	}
 	return e, err
-}
-
-// withWaiting puts the step "waiting" before each failed live migration, because scripts for release 0.10.0 look for
-// that. A migration that an operator has requested waits for no other node.
-func withWaiting(timeline []Step) (out []Step) {
-	requested := false
-	for _, step := range timeline {
-		switch cloud.EventKind(step.Phase) {
-		case cloud.EventMigration:
-			requested = true
-		case cloud.EventMoved:
-			requested = false
-		case cloud.EventMigrationFailed:
-			if !requested {
-				out = append(out, Step{Phase: string(cloud.EventWaiting), AtMS: step.AtMS,
-					Text: "for another node, because live migration " + strings.Replace(step.Text, ": ", " failed: ", 1)})
-			}
-			requested = false
-		}
-		out = append(out, step)
-	}
-	return out
 }
 
 // Explain returns the Explanation of any account's instance or volume. It has details that only operators may see.

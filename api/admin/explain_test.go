@@ -81,12 +81,3 @@ func TestExplainVolume(t *testing.T) {
 		}
 	}
 }
-
-func TestFailedMigrationAlsoWaits(t *testing.T) {
-	t.Parallel()
-	requested, failed := Step{Phase: "migration"}, Step{Phase: "migration-failed", MS: 2, Text: "to n2: qemu: no"}
-	waiting := Step{Phase: "waiting", Text: "for another node, because live migration to n2 failed: qemu: no"}
-	if d := cmp.Diff([]Step{requested, failed, waiting, failed}, withWaiting([]Step{requested, failed, failed})); d != "" {
-		t.Error(d)
-	}
-}

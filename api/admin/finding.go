@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -23,14 +22,4 @@ type Finding struct {
 // TroubleFinding returns a trouble of a running eucad as a Finding.
 func TroubleFinding(t trouble.Trouble) Finding {
 	return Finding{What: fmt.Sprintf("%s, since %s: %s", t.What, t.Since.Format(time.DateTime), t.Why), Fix: t.Fix}
-}
-
-// MarshalJSON repeats OK and Fix as "well" and "mend", the names that scripts written for the first release read.
-func (f Finding) MarshalJSON() ([]byte, error) {
-	type fields Finding
-	return json.Marshal(struct {
-		fields
-		Well bool   `json:"well"`
-		Mend string `json:"mend,omitempty"`
-	}{fields(f), f.OK, f.Fix})
 }

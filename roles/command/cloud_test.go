@@ -42,8 +42,8 @@ func newCloud(t *testing.T, args ...string) *simCloud {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &simCloud{t: t, dir: dir, args: append([]string{"eucad", "--role", "all", "--hypervisor", "sim",
-		"--listen", "127.0.0.1:0", "--log", "error", "--dir", dir}, args...)}
+	c := &simCloud{t: t, dir: dir, args: tier.LastOptions([]string{"eucad", "--role", "all", "--hypervisor", "sim",
+		"--listen", "127.0.0.1:0", "--log", "error", "--dir", dir}, args)}
 	c.start()
 	t.Cleanup(func() {
 		c.stop()
@@ -84,7 +84,7 @@ func (c *simCloud) start() {
 // run runs a command of eucad's against the cloud.
 func (c *simCloud) try(args ...string) (string, error) {
 	var out bytes.Buffer
-	err := Run(c.t.Context(), append([]string{"eucad", "--dir", c.dir}, args...), &out, program)
+	err := Run(c.t.Context(), tier.LastOptions([]string{"eucad", "--dir", c.dir}, args), &out, program)
 	return out.String(), err
 }
 

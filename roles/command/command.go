@@ -66,11 +66,16 @@ func Run(ctx context.Context, args []string, out io.Writer, p Program) error {
 }
 
 func runApp(ctx context.Context, app *cli.App, args []string) error {
-	app.Before = func(c *cli.Context) error {
-		warnOfRepeated(c, args[1:])
-		return useServiceProxy(c)
+	app.Before = useServiceProxy
+	args = fromPreviousInstaller(args)
+	err := checkOptions(app, args)
+	if err == nil {
+		err = app.RunContext(ctx, optionsFirst(app, args))
 	}
-	return app.RunContext(ctx, optionsFirst(app, args))
+	if err != nil && printsVariables(args) {
+		disableCredentials(app.Writer)
+	}
+	return err
 }
 
 func newApp(out io.Writer, p Program) *cli.App {
@@ -83,7 +88,8 @@ func newApp(out io.Writer, p Program) *cli.App {
 		HideHelpCommand: true,
 		Version:         version(),
 		Writer:          out,
-		Flags:           withNumbers(append([]cli.Flag{dirFlag}, serveFlags()...)),
+		OnUsageError:    usageError,
+		Flags:           withNumbers(append([]cli.Flag{new(*dirFlag)}, serveFlags()...)),
 		Action: func(c *cli.Context) error {
 			if err := fillIn(c, os.Getenv); err != nil {
 				return err
@@ -115,11 +121,10 @@ func newApp(out io.Writer, p Program) *cli.App {
 	return app
 }
 
-// complete lets --dir stand behind any command, and has commands refuse arguments
-// that they would not read.
+// complete lets --dir stand behind any command, and makes commands refuse what they would not read.
 func complete(commands []*cli.Command) {
 	for _, c := range commands {
-		c.HideHelpCommand = true
+		c.HideHelpCommand, c.OnUsageError = true, usageError
 		if len(c.Subcommands) > 0 {
 			complete(c.Subcommands)
 			if c.Action == nil {
@@ -127,10 +132,7 @@ func complete(commands []*cli.Command) {
 				continue
 			}
 		}
-		c.Flags, c.Action = append(withNumbers(c.Flags), dirFlag), reportingUnused(c.Action)
-		if c.ArgsUsage == "" {
-			c.Before = noArguments
-		}
+		c.Flags, c.Action = append(withNumbers(c.Flags), new(*dirFlag)), checked(c.Action)
 	}
 }
 
@@ -143,14 +145,6 @@ func noCommand(c *cli.Context) error {
 		return cli.ShowAppHelp(c)
 	}
 	return cli.ShowSubcommandHelp(c)
-}
-
-func noArguments(c *cli.Context) error {
-	if c.Args().Present() {
-		return fmt.Errorf("%s: unexpected argument %q; run it with --help for its options",
-			c.Command.HelpName, c.Args().First())
-	}
-	return nil
 }
 
 // optionsFirst returns args with the options of the command moved before its
@@ -203,18 +197,20 @@ func width(flags []cli.Flag, option string) int {
 	return 1
 }
 
+// dirFlag is copied for each command, because the cli package stores the value of its variable in it.
 var dirFlag = &cli.StringFlag{Name: "dir", Value: "/var/lib/eucad", Usage: "state `DIRECTORY` of this host",
 	EnvVars: []string{"EUCAD_DIR"}}
 
-// dir returns the --dir that was given anywhere on the command line, or else that of the service.
+// dir returns the --dir that was given anywhere on the command line, or else EUCAD_DIR, or else that of the service.
 func dir(c *cli.Context) string {
+	variable := os.Getenv(deploy.Variable("dir")) // it counts as set at every level
 	for _, p := range c.Lineage() {
-		if p.IsSet("dir") {
+		if p.IsSet("dir") && p.String("dir") != variable {
 			return p.String("dir")
 		}
 	}
 	conf, _ := deploy.ReadConf() // there may be none
-	return cmp.Or(conf.Get(deploy.Variable("dir")), dirFlag.Value)
+	return cmp.Or(variable, conf.Get(deploy.Variable("dir")), dirFlag.Value)
 }
 
 func serve(c *cli.Context, p Program) error {

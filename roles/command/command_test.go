@@ -28,8 +28,8 @@ func TestOptionsFirst(t *testing.T) {
 // An argument that a command would not read is refused: who gives it means something.
 func TestStrayArguments(t *testing.T) {
 	for args, want := range map[string]string{
-		"eucad credentials --env alice": `eucad credentials: unexpected argument "alice"`,
-		"eucad account list bob":        `eucad account list: unexpected argument "bob"`,
+		"eucad credentials --env alice": `unexpected argument "alice"; usage: eucad credentials`,
+		"eucad account list bob":        `unexpected argument "bob"; usage: eucad account list`,
 		"eucad account lst":             `unknown command "lst"`,
 		"eucad nonsense":                `unknown command "nonsense"`,
 	} {

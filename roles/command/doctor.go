@@ -33,8 +33,8 @@ func doctorCommand(p Program) *cli.Command {
 			if _, err := pciDevices(c); err != nil {
 				return err
 			}
-			conf, _ := deploy.ReadConf() // there may be none
-			if err := fillIn(c, conf.Get); err != nil {
+			conf, _ := deploy.ReadConf()                                         // there may be none
+			if err := fillIn(c, conf.With("EUCAD_REGIME", "").Get); err != nil { // valueFindings reports that variable
 				return err
 			}
 			cfg := withListeners(here(c), conf)

@@ -39,7 +39,7 @@ func TestFilesSavedOnWindows(t *testing.T) {
 			{"What": "instance", "Type": "x1.*", "Zone": "eucad-1a", "Price": 1},
 			{"What": "instance", "Type": "tt2.*", "Price": 1}]}`))
 	c.prints("account domain add alice https://lab.example.edu", "without a scheme")
-	c.prints("node room --type x1.*", "x1.tiny")
+	c.prints("node capacity --type x1.*", "x1.tiny")
 	c.prints("explain "+c.id, `\(policy .*mine`)
 	c.prints("usage --from=-7d --json",
 		`(?s)"currency": "€".*running.*"warnings": \[\s*"[^"]*prices: line 3: [^\n]*tt2[^\n]*"\s*\]`)

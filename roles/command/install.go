@@ -76,8 +76,7 @@ func upgradeCommand() *cli.Command {
 			"If the new version does not start on a host, that host rolls back and the upgrade stops.\n" +
 			"Without PACKAGE, the hosts get this front end's version.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "rollback", Aliases: []string{"back"},
-				Usage: "roll back the last upgrade, even if it is incomplete"},
+			&cli.BoolFlag{Name: "rollback", Usage: "roll back the last upgrade, even if it is incomplete"},
 			packageFlag, sshFlag, dryRunFlag, jsonFlag,
 		},
 		Action: func(c *cli.Context) error {

@@ -86,7 +86,7 @@ func TestOperator(t *testing.T) {
 	c.prints("instances --all-accounts", c.id+` alice t2.nano eucad-1a \S+ 172\S+ running`)
 	c.prints("instances", `WHY\n\z`)
 	c.prints("top", "instances: 1 running")
-	c.prints("node room --type t2.nano", "^eucad-1a t2.nano 16383 16384 1 512")
+	c.prints("node capacity --type t2.nano", "^eucad-1a t2.nano 16383 16384 1 512")
 	if _, got := c.ec2("Action=DescribeAvailabilityZones&ZoneName.1=verbose"); !strings.Contains(got, "16383 / 16384") {
 		t.Error(got)
 	}

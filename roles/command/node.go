@@ -19,7 +19,7 @@ func nodeCommand(p Program) *cli.Command {
 		Subcommands: []*cli.Command{
 			{Name: "list", Usage: "list nodes with their capacity and usage", Flags: []cli.Flag{jsonFlag},
 				Action: listNodes},
-			{Name: "capacity", Aliases: []string{"room"},
+			{Name: "capacity",
 				Usage:     "show how many more instances of each type fit in each zone, or on one node",
 				ArgsUsage: "[NAME]", Action: showRoom,
 				Flags: []cli.Flag{&cli.StringFlag{Name: "type", Usage: "show only instance types that match `PATTERN`, such as " +

@@ -3,13 +3,13 @@ package command
 import (
 	"errors"
 	"flag"
+	"math/big"
 	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"eucad/store/base/clock"
-	"eucad/store/base/textfile"
 )
 
 type documentedFlag interface {
@@ -18,7 +18,7 @@ type documentedFlag interface {
 	cli.RequiredFlag
 }
 
-// A numberFlag reads more spellings than package flag, whose only error is "parse error".
+// A numberFlag reads what package flag does not: durations in days, percentages, and 010 as ten.
 type numberFlag struct {
 	documentedFlag
 	respell func(string) (string, error)
@@ -31,40 +31,35 @@ func (f *numberFlag) Apply(set *flag.FlagSet) error {
 	}
 	for _, name := range f.Names() {
 		defined := set.Lookup(name)
-		defined.Value = numberValue{defined.Value.(flag.Getter), f.respell, !f.TakesValue()}
+		defined.Value = numberValue{defined.Value.(flag.Getter), f.respell}
 	}
 	return nil
 }
 
 type numberValue struct {
 	flag.Getter
-	respell  func(string) (string, error)
-	isSwitch bool
+	respell func(string) (string, error)
 }
-
-// IsBoolFlag tells package flag that no value follows.
-func (v numberValue) IsBoolFlag() bool { return v.isSwitch }
 
 // Set implements flag.Value.
 func (v numberValue) Set(text string) error {
-	text, err := v.respell(textfile.Trim(text))
-	if err == nil && v.Getter.Set(text) != nil {
-		return errors.New("write a whole number such as 10, without separators or a unit")
+	text, err := v.respell(text)
+	if err != nil {
+		return err
 	}
-	return err
+	return v.Getter.Set(text)
 }
 
-// withNumbers returns the flags, with a numberFlag in place of each duration, number and switch.
+// withNumbers returns the flags, with a numberFlag in place of each duration, share and whole number.
 func withNumbers(flags []cli.Flag) (out []cli.Flag) {
 	for _, f := range flags {
 		switch typed := f.(type) {
 		case *cli.DurationFlag:
 			f = &numberFlag{typed, respellDuration}
 		case *cli.Float64Flag:
-			isShare := strings.Contains(typed.Usage, "`SHARE`") || strings.Contains(typed.Usage, "`RATIO`")
-			f = &numberFlag{typed, func(text string) (string, error) { return respellFloat(text, isShare) }}
-		case *cli.BoolFlag:
-			f = &numberFlag{typed, respellBool}
+			if strings.Contains(typed.Usage, "`SHARE`") || strings.Contains(typed.Usage, "`RATIO`") {
+				f = &numberFlag{typed, respellShare}
+			}
 		case *cli.IntFlag, *cli.Int64Flag, *cli.Uint64Flag:
 			f = &numberFlag{f.(documentedFlag), respellWhole}
 		}
@@ -73,39 +68,25 @@ func withNumbers(flags []cli.Flag) (out []cli.Flag) {
 	return out
 }
 
-func respellBool(text string) (string, error) {
-	switch strings.ToLower(text) {
-	case "true", "t", "1", "yes", "on":
-		return "true", nil
-	case "false", "f", "0", "no", "off":
-		return "false", nil
-	}
-	return "", errors.New("write true or false")
-}
-
 func respellDuration(text string) (string, error) {
 	d, err := clock.ParseDuration(text)
 	return d.String(), err
 }
 
-func respellFloat(text string, isShare bool) (string, error) {
-	form := "write a number such as 0.5"
-	if isShare {
-		form += ", or a percentage such as 50%"
-		if percent, ok := strings.CutSuffix(text, "%"); ok {
-			text = strings.TrimSpace(percent) + "e-2"
-		}
+func respellShare(text string) (string, error) {
+	if percent, ok := strings.CutSuffix(text, "%"); ok {
+		text = percent + "e-2"
 	}
 	if _, err := strconv.ParseFloat(text, 64); err != nil {
-		return "", errors.New(form)
+		return "", errors.New("write a number such as 0.5, or a percentage such as 50%")
 	}
 	return text, nil
 }
 
-// respellWhole drops leading zeros: package flag reads 010 as 8.
 func respellWhole(text string) (string, error) {
-	if n, err := strconv.Atoi(text); err == nil {
-		text = strconv.Itoa(n)
+	n, ok := new(big.Int).SetString(text, 10)
+	if !ok {
+		return "", errors.New("write a whole number such as 10, without separators or a unit")
 	}
-	return text, nil
+	return n.String(), nil
 }

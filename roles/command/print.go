@@ -76,9 +76,6 @@ func freshConf() string {
 	for _, f := range append(serveFlags(), dirFlag) {
 		if name, doc := f.Names()[0], f.(cli.DocGenerationFlag); !strings.HasPrefix(name, "sim-") {
 			text += "\n" + lines.ReplaceAllString(strings.ReplaceAll(doc.GetUsage(), "`", ""), "# $1\n")
-			for _, alias := range f.Names()[1:] {
-				text += "# " + deploy.Variable(alias) + " is another name for this setting.\n"
-			}
 			text += "#" + deploy.Variable(name) + "=" + strings.Trim(doc.GetDefaultText(), `"`) + "\n"
 		}
 	}

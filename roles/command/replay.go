@@ -48,8 +48,7 @@ func replayCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "seed", Value: cli.NewStringSlice("1"),
 				Usage: "`NUMBER` that seeds all random choices; repeat it, or give a range such as 1-10, for confidence intervals"},
 			&cli.IntFlag{Name: "parallel", DefaultText: "one for each CPU", Usage: "`NUMBER` of runs at a time"},
-			&cli.DurationFlag{Name: "warm-up", Aliases: []string{"warmup"},
-				Usage: "leave this `TIME` at the start of each run out of the results"},
+			&cli.DurationFlag{Name: "warm-up", Usage: "leave this `TIME` at the start of each run out of the results"},
 			&cli.BoolFlag{Name: "lifetime-hints", Usage: "tell policies each VM's lifetime, as its lifetime_hint"},
 			&cli.Float64Flag{Name: "hint-error", Usage: "multiply these hints by a lognormal factor with this `SIGMA`"},
 			&cli.Float64Flag{Name: "cpu-overcommit", Value: 1, Usage: "vCPUs per CPU of the nodes in --nodes, a `RATIO`"},
@@ -141,12 +140,6 @@ func writeReplay(c *cli.Context, o replay.Options, results []replay.Result, summ
 	switch {
 	case !c.Bool("json"):
 		err = report.WriteText(c.App.Writer, summary, o.Backup != nil || len(o.Failures) > 0)
-	case len(summary.Seeds) > 1 && len(summary.Policies) == 1:
-		err = printJSON(c, struct {
-			replay.Result                 // for scripts from when the last --seed overrode the others
-			Results       []replay.Result `json:"results"`
-			Summary       replay.Summary  `json:"summary"`
-		}{results[len(results)-1], results, summary})
 	case len(summary.Seeds) > 1:
 		err = printJSON(c, map[string]any{"results": results, "summary": summary})
 	case len(results) == 1:

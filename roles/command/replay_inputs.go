@@ -22,8 +22,7 @@ const maxSeeds = 1000
 // parseSeeds reads numbers, and ranges such as 1-10. It drops repeated seeds, which would narrow the intervals.
 func parseSeeds(args []string) (seeds []uint64, repeated bool, err error) {
 	number := func(text string) (uint64, error) {
-		text, _ = respellWhole(strings.TrimSpace(text))
-		return strconv.ParseUint(text, 0, 64)
+		return strconv.ParseUint(strings.TrimSpace(text), 10, 64)
 	}
 	for _, arg := range args {
 		from, to, isRange := strings.Cut(arg, "-")

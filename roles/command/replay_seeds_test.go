@@ -135,19 +135,3 @@ func FuzzParseSeeds(f *testing.F) {
 		}
 	})
 }
-
-func TestReplayKeepsTheLastSeedAtTheTop(t *testing.T) {
-	out, _ := outputsOf(t, "eucad replay --quiet --json --generate --vms 5 --seed 2 --seed 1")
-	var got struct {
-		replay.Result
-		Results [2]replay.Result
-		Summary replay.Summary
-	}
-	if err := json.Unmarshal([]byte(out), &got); err != nil {
-		t.Fatal(err)
-	}
-	if got.Requests != 5 || got.Seed != 1 || !reflect.DeepEqual(got.Result, got.Results[1]) ||
-		len(got.Summary.Seeds) != 2 {
-		t.Errorf("want the fields of seed 1, both results and a summary: %.500s", out)
-	}
-}

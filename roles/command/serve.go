@@ -121,8 +121,6 @@ func serveFlags() []cli.Flag {
 		&cli.IntFlag{Name: "sim-zones", Value: d.Sim.Zones, Usage: "`NUMBER` of simulated availability zones"},
 		&cli.IntFlag{Name: "sim-nodes", Value: d.Sim.Nodes, Usage: "`NUMBER` of simulated nodes in each zone"},
 		simCPUsFlag("sim-cpus"),
-		&cli.StringFlag{Name: "sim-pool", Value: cloud.PoolNetwork,
-			Usage: "deprecated and ignored: `POOL` may be node or network, but volumes are always on the volume server"},
 		&cli.Float64Flag{Name: "sim-speed", Value: d.Sim.Speed,
 			Usage: "speed `FACTOR` of the simulator's clock; at 60, an hour passes in a minute"},
 		&cli.StringFlag{Name: "peer-listen",
@@ -133,9 +131,8 @@ func serveFlags() []cli.Flag {
 				"that host moves and is not rediscovered",
 		},
 		&cli.StringFlag{Name: "token",
-			Usage: "`FILE` with a join token from eucad token create, or /dev/stdin to paste it; the token itself also works, " +
-				"but other users of the host can see it"},
-		&cli.StringFlag{Name: "public-routing", Aliases: []string{"regime"}, Value: d.Regime,
+			Usage: "`FILE` with a join token from eucad token create, or /dev/stdin to paste it"},
+		&cli.StringFlag{Name: "public-routing", Value: d.Regime,
 			Usage: "`MODE` of public addressing: edge if all hosts of the zone are on the public network, head if only its " +
 				"head is"},
 		&cli.StringFlag{Name: "mesh", Value: d.Mesh,
@@ -212,9 +209,6 @@ func unusedSettings(c *cli.Context, cfg config.Config) (all []string) {
 	report(cfg.Lend.Idle == 0, "without --lend-idle", "lend-load")
 	report(cfg.Lend.Batch == nil || len(cfg.PCIDevices) == 0, "without --lend-batch and --pci-devices", "lend-rebind")
 	report(cfg.FullBackup.To == "", "without --full-backup-to", "full-backup-keep")
-	if c.String("sim-pool") == cloud.PoolNode {
-		all = append(all, "--sim-pool node has no effect: volumes are always on the volume server")
-	}
 	return all
 }
 
@@ -313,9 +307,6 @@ func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 	}
 	if err := level.UnmarshalText([]byte(c.String("log"))); err != nil {
 		return cfg, fmt.Errorf("--log must be debug, info, warn or error, not %q", c.String("log"))
-	}
-	if pool := c.String("sim-pool"); pool != "" && pool != cloud.PoolNetwork && pool != cloud.PoolNode {
-		return cfg, fmt.Errorf("--sim-pool must be node or network, not %q", pool)
 	}
 	if len(cfg.Roles) == 0 { // setup does not need one
 		return cfg, nil

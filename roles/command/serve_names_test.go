@@ -18,7 +18,7 @@ func TestPastedSettings(t *testing.T) {
 		"EUCAD_PCI_DEVICES=t4=00000000:3B:00.0": "[]",
 		"EUCAD_SNS_REACH=127.0.0.1,\\\n ::1":    "[]",
 		"EUCAD_GUESTS_REACH=10.1.2.3":           "[]",
-		"EUCAD_UNENCRYPTED_BUCKETS=no":          "[]",
+		"EUCAD_UNENCRYPTED_BUCKETS=false":       "[]",
 		"EUCAD_UNENCRYPTED_BUCKETS=never":       "write true or false",
 		"EUCAD_DATABASE_TRAFFIC_GIB=16GiB":      "write a whole number",
 		"EUCAD_DOMAIN=“cloud.example.edu”":      "--domain must be a name",

@@ -76,7 +76,7 @@ func configure(c *cli.Context, conf deploy.Conf) (_ deploy.Conf, token string, e
 			}
 		}
 		if c.IsSet(name) && name != "token" {
-			conf = withSetting(conf, f, flagText(c, name))
+			conf = conf.With(deploy.Variable(name), flagText(c, name))
 		}
 	}
 	if c.IsSet("region") {
@@ -180,40 +180,21 @@ func checkRegion(was, conf deploy.Conf) error {
 
 // fillIn gives the flags of a command that were not given the values of their variables.
 func fillIn(c *cli.Context, variable func(string) string) error {
+	if variable("EUCAD_REGIME") != "" {
+		return errors.New("EUCAD_REGIME no longer exists; rename it to EUCAD_PUBLIC_ROUTING")
+	}
 	for _, f := range c.Command.Flags {
 		name := f.Names()[0]
-		if c.IsSet(name) || f == cli.VersionFlag || f == cli.HelpFlag {
+		from := deploy.Variable(name)
+		if c.IsSet(name) || f == cli.VersionFlag || f == cli.HelpFlag || variable(from) == "" {
 			continue
 		}
-		var previous string // a variable for another name of the flag
-		for _, spelling := range f.Names() {
-			from := deploy.Variable(spelling)
-			value := variable(from)
-			if value == "" {
-				continue
+		if err := c.Set(name, variable(from)); err != nil {
+			if _, isSwitch := f.(*cli.BoolFlag); isSwitch {
+				err = errors.New("write true or false")
 			}
-			if previous != "" && variable(previous) != value {
-				return fmt.Errorf("%s and %s are the same setting, but have different values; remove one", previous, from)
-			}
-			if err := c.Set(name, value); err != nil {
-				return fmt.Errorf("%s=%s: %w", from, value, err)
-			}
-			previous = from
+			return fmt.Errorf("%s=%s: %w", from, variable(from), err)
 		}
 	}
 	return nil
-}
-
-// withSetting sets the variable of a flag. A file that uses the flag's former name keeps that name, so that the
-// setting survives a rollback.
-func withSetting(conf deploy.Conf, f cli.Flag, value string) deploy.Conf {
-	variable := deploy.Variable(f.Names()[0])
-	for _, alias := range f.Names()[1:] {
-		if former := deploy.Variable(alias); conf.Has(former) || strings.Contains(string(conf), "#"+former+"=") {
-			if conf = conf.With(former, value); !conf.Has(variable) {
-				return conf
-			}
-		}
-	}
-	return conf.With(variable, value)
 }

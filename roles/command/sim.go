@@ -55,6 +55,7 @@ func simCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "log", Value: "warn", Usage: "log `LEVEL`: debug, info, warn or error"},
 		}),
 		HideHelpCommand: true,
+		OnUsageError:    usageError,
 		Subcommands:     simControlCommands(),
 		Before: func(c *cli.Context) error {
 			if runsCommand(c) { // it may have the name of a subcommand
@@ -62,7 +63,7 @@ func simCommand(p Program) *cli.Command {
 			}
 			return nil
 		},
-		Action: reportingUnused(func(c *cli.Context) error { return simulate(c, p) }),
+		Action: checked(func(c *cli.Context) error { return simulate(c, p) }),
 	}
 }
 

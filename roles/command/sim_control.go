@@ -35,7 +35,7 @@ func simControlCommands() []*cli.Command {
 			Usage: "set an instance's CPU load, or the total that a group's instances share"},
 	}
 	for _, c := range all {
-		c.HideHelpCommand, c.Action, c.Before = true, reportingUnused(c.Action), checkSimControl
+		c.HideHelpCommand, c.Action, c.OnUsageError = true, checked(c.Action), usageError
 		c.Flags = withNumbers([]cli.Flag{
 			&cli.StringFlag{Name: "endpoint", Value: "http://" + config.Default().Listen, Usage: "`URL` of the simulator",
 				EnvVars: []string{"AWS_ENDPOINT_URL"}},
@@ -43,18 +43,6 @@ func simControlCommands() []*cli.Command {
 		})
 	}
 	return all
-}
-
-// checkSimControl refuses options before the subcommand: ignoring --listen or --dir could reset the wrong simulator.
-func checkSimControl(c *cli.Context) error {
-	sim, root := c.Lineage()[1], c.Lineage()[2]
-	if sim.NumFlags()+root.NumFlags() > 0 {
-		return fmt.Errorf("options must follow %q; choose the simulator with: eucad sim %[1]s --endpoint URL", c.Command.Name)
-	}
-	if c.Command.ArgsUsage == "" {
-		return noArguments(c)
-	}
-	return nil
 }
 
 func changeSim(c *cli.Context) error {

@@ -30,8 +30,7 @@ func tokenCommand() *cli.Command {
 					&cli.BoolFlag{Name: "reusable", Usage: "let one diskless node join at every boot; " +
 						"the token expires only if you give --ttl"},
 					&cli.StringFlag{Name: "out", Usage: "with --reusable, write each token to NAME.token in `DIRECTORY`"},
-					&cli.DurationFlag{Name: "ttl", Aliases: []string{"life"}, Value: 24 * time.Hour,
-						Usage: "`DURATION` for which the token is valid"},
+					&cli.DurationFlag{Name: "ttl", Value: 24 * time.Hour, Usage: "`DURATION` for which the token is valid"},
 					jsonFlag,
 				},
 				Action: createToken,

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"eucad/scripts/tier"
 )
 
 // replayTrace replays two files as they are, and returns the numbers of requests and nodes.
@@ -30,7 +32,7 @@ func TestTraceGenerate(t *testing.T) {
 	vmsFile, nodesFile := filepath.Join(dir, "trace.csv"), filepath.Join(dir, "nodes.csv")
 	generate := func(args ...string) (string, error) {
 		var out bytes.Buffer
-		err := Run(t.Context(), append([]string{"eucad", "trace", "generate", "--vms", "40"}, args...), &out, program)
+		err := Run(t.Context(), tier.LastOptions(strings.Fields("eucad trace generate --vms 40"), args), &out, program)
 		return out.String(), err
 	}
 	if _, err := generate("--output", vmsFile, "--nodes-output", nodesFile); err != nil {

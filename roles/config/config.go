@@ -68,6 +68,10 @@ type Config struct {
 	Sim Sim
 }
 
+// ErrTokenAsArgument refuses a join token in place of the name of its file.
+var ErrTokenAsArgument = errors.New("--token takes a file, because other users of this host can see a command line: " +
+	"use --token FILE, or --token /dev/stdin")
+
 // CheckChoices refuses an unknown role, regime, mesh or hypervisor.
 func (c Config) CheckChoices() error {
 	if c.Regime != "edge" && c.Regime != "head" {

@@ -75,19 +75,17 @@ func joinsAgain(to, token string, creds *peer.Credentials) bool {
 	return err == nil && to != "" && creds.Token() != "" && t.ID != creds.Token()
 }
 
-// readToken returns the token in the named file, which may be standard input; "" for no name. A name that
-// is a token is returned as it is.
+// readToken returns the token in the named file, which may be standard input; "" for no name.
 func readToken(ctx context.Context, name string) (string, error) {
 	if name == "" {
 		return "", nil
 	}
 	if _, err := peer.ParseToken(name); err == nil {
-		slog.Warn("other users of this host can see a token on the command line; prefer --token FILE or /dev/stdin")
-		return name, nil
+		return name, config.ErrTokenAsArgument // a host that has joined with it still starts
 	}
 	f, err := os.Open(name)
 	if err != nil { // without the name, which may be a truncated token
-		return "", fmt.Errorf("--token is neither a complete token nor a readable file: %w", errors.Unwrap(err))
+		return "", fmt.Errorf("--token is not a readable file: %w", errors.Unwrap(err))
 	}
 	defer f.Close()
 	defer context.AfterFunc(ctx, func() { f.Close() })() // a person may never paste it

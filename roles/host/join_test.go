@@ -1,16 +1,24 @@
 package host
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"eucad/roles/config"
+	"eucad/roles/peer"
 )
 
 func TestTokenFiles(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "token")
+	token := peer.Token{ID: "0123456789abcdef", Role: peer.Node, Zone: "a"}.String()
+	if _, err := readToken(t.Context(), token); !errors.Is(err, config.ErrTokenAsArgument) {
+		t.Errorf("a token in place of its file: %v", err)
+	}
 	for text, want := range map[string]string{
 		"\n\n abc\n": "abc<nil>", "\ufeffabc\r\n": "abc<nil>", "\xff\xfea\x00b\x00c\x00\r\x00\n\x00": "abc<nil>",
 		"\n": "is empty",

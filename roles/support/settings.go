@@ -14,13 +14,13 @@ type Variables map[string]string
 
 // publicOptions are those whose values a report shows. Any other appears only by name.
 const publicOptions = `role dir region listen console serial-ssh tls-cert tls-key insecure-http trusted-proxies
-	peer-listen join mesh public-range public-interface public-routing regime ipv6-range domain dns-listen aws-names
+	peer-listen join mesh public-range public-interface public-routing ipv6-range domain dns-listen aws-names
 	cpu-model numa dedicated-cpus huge-pages nested-virtualization sim-cpus
 	guests-reach host-routing hypervisor libvirt policy types pci-devices cpu-overcommit memory-overcommit
 	disk-overcommit node-cpus node-memory lend-windows lend-idle lend-load lend-batch volumes volume-pool
 	unencrypted-buckets
 	database-traffic-gib backup-every full-backup-every full-backup-keep log metrics prices sla usage-days smtp-from
-	lend-rebind sns-reach proxy-bypass sim-zones sim-nodes sim-pool sim-speed zones`
+	lend-rebind sns-reach proxy-bypass sim-zones sim-nodes sim-speed zones`
 
 // urlOptions are shown without their user, password and query.
 const urlOptions = "endpoint console-url acme database objects full-backup-to smtp proxy"

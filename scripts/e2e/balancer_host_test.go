@@ -217,7 +217,7 @@ func TestBalancerAfterRebootWithoutFrontEnd(t *testing.T) {
 	tier.Require(t, tier.Guests)
 	t.Parallel()
 	l := newLab(t, `host outside -
-host first  eucad-1a lan=10.77.0.1/24 -- --role all --peer-listen 10.77.0.1:8774 --regime head --mesh off
+host first  eucad-1a lan=10.77.0.1/24 -- --role all --peer-listen 10.77.0.1:8774 --public-routing head --mesh off
 host second eucad-1a lan=10.77.0.2/24 -- --role node --join 10.77.0.1:8774 --mesh off
 `)
 	front, second := l.front("first"), l.host("second")

@@ -98,7 +98,7 @@ func (p *process) passed() []string {
 // begin starts it.
 func (p *process) begin() {
 	p.h.t.Helper()
-	c := p.h.Command(context.Background(), p.h.eucad, append([]string{"--dir", p.dir}, p.flags...)...)
+	c := p.h.Command(context.Background(), p.h.eucad, tier.LastOptions([]string{"--dir", p.dir}, p.flags)...)
 	c.Env = append(os.Environ(), "EUCAD_CRASH="+p.at)
 	c.Stdout, c.Stderr = &p.h.log, &p.h.log
 	if err := c.Start(); err != nil {

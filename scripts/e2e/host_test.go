@@ -152,7 +152,7 @@ func (h *host) start() {
 // launch starts eucad.
 func (h *host) launch() {
 	h.t.Helper()
-	args := append([]string{"--dir", h.dir}, h.flags...)
+	args := tier.LastOptions([]string{"--dir", h.dir}, h.flags)
 	h.run = h.Command(context.Background(), h.eucad, args...)
 	h.run.Stdout, h.run.Stderr = &h.log, &h.log
 	if err := h.run.Start(); err != nil {

@@ -68,7 +68,7 @@ func newHead(t testing.TB, layout string) (*lab, *machine) {
 	if head.ok("apt-get install /tmp/eucad.deb"); head.ok(network) != before {
 		t.Errorf("the package has changed the network, which was:\n%s", before)
 	}
-	head.ok("eucad setup --peer-listen 10.77.0.1:8774 --regime head --mesh off")
+	head.ok("eucad setup --peer-listen 10.77.0.1:8774 --public-routing head --mesh off")
 	return l, head
 }
 
@@ -229,7 +229,7 @@ func upgrades(l *lab, head *machine, g guest, hosts int) {
 	g.from.ok("touch", "/run/enough")
 	g.from.hears(calls, "away 1 times")
 	t.Log(calls)
-	head.ok("eucad upgrade --back && eucad upgrade --back") // and no further
+	head.ok("eucad upgrade --rollback && eucad upgrade --rollback") // and no further
 	have(hosts, config.Version)
 
 	if g.sh("echo >/flushed; sync; cat /proc/sys/kernel/random/boot_id") != boot {
@@ -256,7 +256,8 @@ func TestInstallZone(t *testing.T) {
 	tier.Require(t, tier.Guests)
 	t.Parallel()
 	_, head := newHead(t, servers(0)+"server h - lan=10.77.0.2/24 own=10.0.0.1/24\nserver n - own=10.0.0.2/24\n")
-	head.ok(`printf 'Host n\nProxyJump h\n' >>.ssh/config; printf 'n\nh role=cluster regime=head # first\n' >hosts`)
+	head.ok(`printf 'Host n\nProxyJump h\n' >>.ssh/config`)
+	head.ok(`printf 'n\nh role=cluster public-routing=head # first\n' >hosts`)
 	head.ok("eucad install --zone far --hosts hosts --dry-run && ! ssh h which eucad")
 	head.ok("eucad install --zone far --hosts hosts")
 	head.tells("n: eucad runs", "doctor", "--cloud")
@@ -271,7 +272,7 @@ func TestAnsible(t *testing.T) {
 	inventory := filepath.Join(l.dir, "hosts.yml")
 	if err := os.WriteFile(inventory, []byte(`
 all: {vars: {eucad_update_cache: false, eucad_package: `+deb(t)+`}}
-frontend: {hosts: {head: {eucad_settings: {peer-listen: "10.77.0.1:8774", regime: head}}}}
+frontend: {hosts: {head: {eucad_settings: {peer-listen: "10.77.0.1:8774", public-routing: head}}}}
 nodes: {hosts: {n1: }, vars: {eucad_settings: {join: "10.77.0.1:8774"}}}
 `), 0o600); err != nil {
 		t.Fatal(err)

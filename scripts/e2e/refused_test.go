@@ -61,7 +61,7 @@ func TestRefusedJoin(t *testing.T) {
 		{name: "wrong", token: forged(func(t *peer.Token) { t.Secret[0] ^= 1 }), join: toFront,
 			here: "is not known to this cloud: create a new one", log: "front",
 			there: "is not known to this cloud: create a new one"},
-		{name: "expired", token: token(front, "--zone", "az1", "--life", "1ns"), join: toFront,
+		{name: "expired", token: token(front, "--zone", "az1", "--ttl", "1ns"), join: toFront,
 			here: "expired at", log: "front", there: "expired at"},
 		{name: "used", token: used, join: toFront,
 			here: "create a new one for each host", log: "front", there: "create a new one for each host"},

@@ -12,7 +12,7 @@ import (
 // siteLayout has two hosts and a file server on a network that the cloud does not otherwise use.
 const siteLayout = `host outside -
 host nas - storage=192.168.40.9/24
-host first eucad-1a lan=10.77.0.1/24 storage=192.168.40.11/24 -- --role all --peer-listen 10.77.0.1:8774 --regime head
+host first eucad-1a lan=10.77.0.1/24 storage=192.168.40.11/24 -- --role all --peer-listen 10.77.0.1:8774 --public-routing head
 host second eucad-1a lan=10.77.0.2/24 storage=192.168.40.12/24 -- --role node --join 10.77.0.1:8774
 `
 

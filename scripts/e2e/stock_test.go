@@ -62,7 +62,7 @@ func (s *stockServer) install() {
 
 // setUp starts a cloud with more options, and returns what a launch needs.
 func (s *stockServer) setUp(options string) (image, key, group string) {
-	s.ok("eucad setup --peer-listen " + stockLAN + ":8774 --regime head --public-interface eno1.100 " + options)
+	s.ok("eucad setup --peer-listen " + stockLAN + ":8774 --public-routing head --public-interface eno1.100 " + options)
 	s.ok("eucad doctor")
 	return s.prepareLaunch()
 }

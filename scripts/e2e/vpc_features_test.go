@@ -35,7 +35,7 @@ func TestVPCFeatures(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, `
 host outside -        pub=203.0.113.1/25
-host front   eucad-1a pub=203.0.113.2/25 lan=10.77.0.1/24 -- --role all --peer-listen 10.77.0.1:8774 --regime head `+
+host front   eucad-1a pub=203.0.113.2/25 lan=10.77.0.1/24 -- --role all --peer-listen 10.77.0.1:8774 --public-routing head `+
 		`--public-range 203.0.113.64/26 --public-interface pub --guests-reach 203.0.113.1/32
 host node    eucad-1a lan=10.77.0.2/24 -- --role node --join 10.77.0.1:8774
 `)

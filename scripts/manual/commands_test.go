@@ -119,7 +119,7 @@ func TestValidate(t *testing.T) {
 		`eucad install --set "a=b c=d" n1 # eucad is fine`: "",
 		"eucad backup \\\n  --everything":                  "no option --everything",
 		`true && eucad node evacuate n1`:                   `no subcommand or argument "evacuate"`,
-		`lab ssh head 'eucad --role all --regime'`:         "",
+		`lab ssh head 'eucad --role all --public-routing'`: "",
 		`lab run front eucad top now`:                      `no subcommand or argument "now"`,
 	} {
 		lines := commandLines(code)

@@ -46,7 +46,7 @@ func TestReplaceHostsCA(t *testing.T) {
 	subnet := strings.TrimSuffix(strings.TrimPrefix(c.admin.Endpoint, "http://"), "1:18773/")
 	node := &process{name: "node", dir: c.path("node"), run: c.path("node-run"), args: []string{"--role", "node",
 		"--hypervisor", "sim", "--peer-listen", subnet + "3:18774", "--join", subnet + "2:18774",
-		"--token", c.eucad("token", "create", "--zone", zone)}}
+		"--token", c.tokenFile("--zone", zone)}}
 	c.must(errors.Join(os.MkdirAll(node.dir, 0o711), os.WriteFile(c.path("node/name"), []byte("sleeper\n"), 0o600)))
 	defer node.stop(syscall.SIGKILL)
 	c.start(node)
@@ -88,7 +88,7 @@ func TestReplaceCAsOfThreeHosts(t *testing.T) {
 	c.start(c.hosts[0])
 	c.admin = c.account("admin")
 	for _, p := range c.hosts[1:] {
-		p.args = append(p.args, "--join", c.subnet+"1:18774", "--token", c.eucad("token", "create", "--role", "frontend"))
+		p.args = append(p.args, "--join", c.subnet+"1:18774", "--token", c.tokenFile("--role", "frontend"))
 		c.start(p)
 	}
 	c.awaitAll()

@@ -172,7 +172,7 @@ func (c *cloud) start(p *process) {
 	log, err := os.OpenFile(c.path(p.name+".log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	c.must(err)
 	defer log.Close()
-	args := append([]string{"--dir", p.dir}, p.args...)
+	args := tier.LastOptions([]string{"--dir", p.dir}, p.args)
 	cmd := exec.Command(c.binary, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if p == c.head || p.run != "" {
@@ -215,7 +215,7 @@ func (c *cloud) crash(p *process) {
 
 // try runs a command of eucad on the front end, and returns its standard output.
 func (c *cloud) try(args ...string) (string, error) {
-	cmd := exec.Command(c.binary, append([]string{"--dir", c.front.dir}, args...)...)
+	cmd := exec.Command(c.binary, tier.LastOptions([]string{"--dir", c.front.dir}, args)...)
 	var stderr bytes.Buffer
 	cmd.Stderr, cmd.Env = &stderr, append(os.Environ(), c.front.env...)
 	out, err := cmd.Output()
@@ -230,6 +230,14 @@ func (c *cloud) eucad(args ...string) string {
 	out, err := c.try(args...)
 	c.must(err)
 	return out
+}
+
+// tokenFile creates a join token, and returns the name of its file.
+func (c *cloud) tokenFile(options ...string) string {
+	c.t.Helper()
+	path := filepath.Join(c.t.TempDir(), "token")
+	c.must(os.WriteFile(path, []byte(c.eucad(append([]string{"token", "create"}, options...)...)), 0o600))
+	return path
 }
 
 func (c *cloud) account(name string) *account {

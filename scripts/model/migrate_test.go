@@ -189,7 +189,7 @@ func TestMigrationFromAnotherNode(t *testing.T) {
 	head := c.head.args[slices.Index(c.head.args, "--peer-listen")+1]
 	other := &process{name: "other", dir: c.path("other"), args: []string{"--role", "node", "--hypervisor", "sim",
 		"--peer-listen", strings.Replace(head, ".2:", ".3:", 1), "--join", head,
-		"--token", c.eucad("token", "create", "--zone", zone)}}
+		"--token", c.tokenFile("--zone", zone)}}
 	t.Cleanup(func() { other.stop(syscall.SIGKILL) })
 	c.start(other)
 	c.await("the volume is migrated", func() error { // once the node and the head have their plans

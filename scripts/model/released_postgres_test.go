@@ -79,7 +79,8 @@ func TestDatabaseWithoutIndex(t *testing.T) {
 	a.call("s3", "PUT", "/bucket", nil)
 	c.front.stop(syscall.SIGTERM)
 	c.psql(url, "--command", "DROP SCHEMA eucad_objects CASCADE; CREATE SCHEMA eucad_objects")
-	standby := exec.CommandContext(t.Context(), c.binary, append([]string{"--dir", c.front.dir}, c.front.args...)...)
+	standby := exec.CommandContext(t.Context(), c.binary,
+		tier.LastOptions([]string{"--dir", c.front.dir}, c.front.args)...)
 	c.must(standby.Start())
 	c.await("doctor says why the front end does not lead", func() error {
 		if out, _ := c.try("doctor", "--role", "frontend"); !strings.Contains(out, "eucad storage accept objects") {

@@ -94,7 +94,8 @@ func (c *cloud) bootWithSecrets() (secrets []string) {
 		"--smtp", "smtp://me@127.0.0.1:1", "--smtp-from", "a@example.org")
 	a := c.boot().admin
 	token := strings.TrimSpace(c.eucad("token", "create", "--zone", zone, "--reusable", "--name", "n1"))
-	c.addNode(1, "--token", token)
+	c.must(os.WriteFile(c.path("reusable"), []byte(token), 0o600))
+	c.addNode(1, "--token", c.path("reusable"))
 	meshKey := base64.StdEncoding.EncodeToString([]byte("simulated hosts have no mesh key"))
 	c.must(os.WriteFile(c.path("head/mesh.key"), []byte(meshKey), 0o600))
 	secrets = append(secrets, a.AccessKeyID, a.SecretAccessKey, token, meshKey)
@@ -200,7 +201,7 @@ func TestReportNamesOlderHost(t *testing.T) {
 	c.binary = old
 	c.boot().binary = current
 	c.crash(c.front)
-	c.addNode(1, "--token", strings.TrimSpace(c.eucad("token", "create", "--zone", zone, "--reusable", "--name", "n1")))
+	c.addNode(1, "--token", c.tokenFile("--zone", zone, "--reusable", "--name", "n1"))
 	var files map[string]string
 	c.await("gossip has told the head of n1", func() error {
 		if files = c.report(); strings.Contains(files["index.txt"], "knows no node") {

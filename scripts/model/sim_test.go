@@ -58,7 +58,7 @@ func TestSimCommand(t *testing.T) {
 				"$eucad" sim --dir state --cdk -- bash -c 'stacks; "$eucad" sim reset; stacks'`,
 			`>CDKToolkit<.*>CREATE_COMPLETE<.*>CDKToolkit<.*>CREATE_COMPLETE<`, 0},
 		{"no separator", `"$eucad" sim pytest`, `eucad sim -- pytest`, 1},
-		{"misplaced option", `"$eucad" sim --dir other reset`, `options must follow`, 1},
+		{"misplaced option", `"$eucad" sim --dir other reset`, `options follow its name`, 1},
 		{"no nodes", `"$eucad" sim --nodes 0`, `--nodes must be between`, 1},
 		{"empty argument", `"$eucad" sim -- "$eucad" sim interrupt ""`, `usage: .*sim interrupt`, 1},
 		{"policy prints", `printf 'print("hello")\ndef admit(need, account): pass' >p.star

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"eucad/api/admin"
+	"eucad/scripts/tier"
 )
 
 // unmount takes away the files that match a pattern, and leaves empty directories, as a disk does that is not mounted.
@@ -44,7 +45,7 @@ func (c *cloud) wantStartRefused(parts ...string) {
 			time.Sleep(50 * time.Millisecond)
 		}
 	}()
-	cmd := exec.CommandContext(ctx, c.binary, append([]string{"--dir", c.front.dir}, c.front.args...)...)
+	cmd := exec.CommandContext(ctx, c.binary, tier.LastOptions([]string{"--dir", c.front.dir}, c.front.args)...)
 	cmd.Env = append(os.Environ(), c.front.env...)
 	out, err := cmd.CombinedOutput()
 	if err == nil || ctx.Err() != nil {

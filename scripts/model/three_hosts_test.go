@@ -54,7 +54,7 @@ func (c *threeHosts) refused(p *process, message string, args ...string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), waitMax)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, c.binary, slices.Concat([]string{"--dir", p.dir}, p.args, args)...)
+	cmd := exec.CommandContext(ctx, c.binary, tier.LastOptions([]string{"--dir", p.dir}, p.args, args)...)
 	cmd.Env = append(os.Environ(), p.env...)
 	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), message) {
 		c.t.Fatalf("%s %v: %v, want %q:\n%s", p.name, args, err, message, out)

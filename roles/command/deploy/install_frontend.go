@@ -21,8 +21,8 @@ import (
 var (
 	// inherited are the settings that a further front end takes from this one, unless the operator sets them.
 	inherited = append([]string{"database-password-file", "domain", "endpoint", "guests-reach", "insecure-http",
-		"ipv6-range", "listen", "metrics", "public-interface", "public-range", "regime", "region", "volumes",
-		"proxy", "proxy-bypass", "proxy-password-file"},
+		"ipv6-range", "listen", "metrics", "public-interface", "public-range", "public-routing", "region",
+		"volumes", "proxy", "proxy-bypass", "proxy-password-file"},
 		FrontEndOnly...)
 
 	listenSettings = []string{"console", "listen", "metrics", "serial-ssh"}
@@ -49,9 +49,6 @@ func readTemplate(conf Conf, dir string, t Target) (template, error) {
 	}
 	if database.DatabasePasswordFile != "" {
 		conf = conf.With(Variable("database-password-file"), database.DatabasePasswordFile)
-	}
-	if mode := conf.Get(Variable("public-routing")); mode != "" {
-		conf = conf.With(Variable("regime"), mode) // as in parseTarget
 	}
 	out := template{settings: map[string]string{}}
 	for _, name := range inherited {

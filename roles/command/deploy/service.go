@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"eucad/roles/config"
 	"eucad/store/base/file"
 	"eucad/store/base/textfile"
 )
@@ -78,7 +79,7 @@ func (c Conf) With(variable, value string) Conf {
 }
 
 // SetUp has this host's service run with these settings, and says what it did.
-// token is a join token, a file with one, or "". Settings that it does not start with are taken back.
+// token is a file with a join token, or "". Settings that it does not start with are taken back.
 func SetUp(ctx context.Context, conf Conf, token string) (did string, err error) {
 	was, err := os.ReadFile(ConfFile) // not decoded: a change of encoding needs a restart too
 	if err != nil {
@@ -130,14 +131,14 @@ func SetUp(ctx context.Context, conf Conf, token string) (did string, err error)
 	return "", errors.Join(err, file.Write(ConfFile, was), systemctl(context.WithoutCancel(ctx), undo...))
 }
 
-// readToken returns the join token in a file, or its argument if that is a token.
+// readToken returns the join token in a file.
 func readToken(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil && strings.HasPrefix(name, tokenPrefix) {
-		return name, nil
+		return "", config.ErrTokenAsArgument
 	}
 	if err != nil { // without the name, which may be a damaged token
-		return "", fmt.Errorf("--token is neither a token nor a readable file: %w", errors.Unwrap(err))
+		return "", fmt.Errorf("--token is not a readable file: %w", errors.Unwrap(err))
 	}
 	defer f.Close()
 	token, err := textfile.ReadFirstLine(name, f)

@@ -58,8 +58,8 @@ func parseTarget(words []string, defaults string, isSetting func(string) bool,
 			switch {
 			case ok && name == "zone":
 				t.Zone = value
-			case ok && name == "public-routing":
-				t.Settings["regime"] = value // the name that the packages of all releases know
+			case name == "regime":
+				return t, fmt.Errorf("%s: regime no longer exists; use public-routing", t.Host)
 			case ok && isSetting(name):
 				t.Settings[name] = value
 			default:

@@ -2,7 +2,6 @@ package ec2
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"strconv"
 
@@ -59,19 +58,6 @@ type Resident struct {
 	Leaves bool   `json:"leaves,omitempty"`
 
 	Percent int64 `json:"percent,omitempty"` // of its memory that was sent
-}
-
-// MarshalJSON repeats the ID of an instance as "instance", which scripts written for the first release read.
-func (r Resident) MarshalJSON() ([]byte, error) {
-	type fields Resident
-	instance := ""
-	if cloud.ResourceType(r.ID) == "instance" {
-		instance = r.ID
-	}
-	return json.Marshal(struct {
-		fields
-		Instance string `json:"instance,omitempty"`
-	}{fields(r), instance})
 }
 
 // newResident returns what is told of an instance on a node.

@@ -32,7 +32,7 @@
 
 - name: Create a join token
   ansible.builtin.command: >-
-    eucad token create --life 10m --zone {{ eucad_zone | quote }} --name {{ ansible_facts.nodename | quote }}
+    eucad token create --ttl 10m --zone {{ eucad_zone | quote }} --name {{ ansible_facts.nodename | quote }}
     --role {{ 'cluster' if 'cluster' in eucad_role else 'node' }}
   delegate_to: "{{ eucad_frontend }}"
   when: inventory_hostname != eucad_frontend and not eucad_identity.stat.exists
