@@ -114,7 +114,7 @@ func (s *server) addChangeSet(ctx context.Context, tx store.Tx, st *cfn.Stack, c
 	_ string, err error,
 ) {
 	c.ID = s.arn(st.AccountID, "changeSet/"+c.Name+"/"+uuid.NewString())
-	c.Settings, c.Version, c.Warning = p.version.Settings, p.version.id, p.version.Warning
+	c.Settings, c.Version, c.Traced = p.version.Settings, p.version.id, true
 	changes := slices.Clone(p.changes)
 	slices.SortStableFunc(changes, func(a, b wire.ResourceChange) int {
 		return strings.Compare(*a.LogicalResourceId, *b.LogicalResourceId)
@@ -204,7 +204,7 @@ func (s *server) describeChangeSet(
 		return nil, err
 	}
 	page, err := service.PageOf(ctx, changes, func(c *wire.ResourceChange) string { return *c.LogicalResourceId })
-	w := wireChangeSet(st, c)
+	w, withValues := wireChangeSet(st, c), query.Val(in.IncludePropertyValues) && c.Traced
 	return &wire.DescribeChangeSetOutput{ChangeSetId: w.ChangeSetId, ChangeSetName: w.ChangeSetName, StackId: w.StackId,
 		StackName: w.StackName, CreationTime: w.CreationTime, Description: w.Description, Status: w.Status,
 		StatusReason: w.StatusReason, ExecutionStatus: w.ExecutionStatus, IncludeNestedStacks: w.IncludeNestedStacks,
@@ -215,7 +215,7 @@ func (s *server) describeChangeSet(
 		NotificationARNs:      append([]string{}, c.Settings.NotificationARNs...),
 		RollbackConfiguration: &wire.RollbackConfiguration{},
 		Changes: service.Convert(page, func(c *wire.ResourceChange) wire.Change {
-			if !query.Val(in.IncludePropertyValues) {
+			if !withValues {
 				withoutValues(c)
 			}
 			return wire.Change{Type: new("Resource"), ResourceChange: c}

@@ -53,7 +53,7 @@ func (e *evaluator) environment(ctx context.Context) *environment {
 // config evaluates a resource. References to secrets remain.
 func (e *evaluator) config(ctx context.Context, def *template.Resource) (*config, error) {
 	env := e.environment(ctx)
-	c := &config{Tags: e.version.Settings.Tags, Lookups: env.used}
+	c := &config{Tags: e.version.Settings.Tags, Lookups: env.used, Traced: true}
 	for _, section := range []struct {
 		name string
 		node *template.Node

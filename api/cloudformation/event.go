@@ -3,6 +3,7 @@ package cloudformation
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/cloudformation/resource"
 	"eucad/api/cloudformation/wire"
 	"eucad/api/query"
 	"eucad/api/service"
@@ -32,12 +34,26 @@ type event struct {
 	Status                      cfn.Status
 	PhysicalID, Reason          string `json:",omitempty"`
 	Properties                  string `json:",omitempty"`
+	Traced                      bool   `json:",omitempty"` // see config
 	Token, Operation, Operating string `json:",omitempty"` // the request's token, and the operation's ID and type
 }
 
 func (e *event) id() string {
 	return e.LogicalID + "-" + string(e.Status) + "-" + e.Time.UTC().Format(query.TimeFormat) + "-" +
 		strconv.FormatInt(e.Number, 10)
+}
+
+// maskUntraced leaves only the names of properties in which a derived secret may not be masked.
+func (e *event) maskUntraced() {
+	if e.Traced || e.Properties == "" {
+		return
+	}
+	var properties map[string]any
+	_ = json.Unmarshal([]byte(e.Properties), &properties) // otherwise none is shown
+	for name := range properties {
+		properties[name] = mask
+	}
+	e.Properties = resource.JSON(properties)
 }
 
 // report sets a resource's status, and adds the event to the batch.
@@ -48,7 +64,8 @@ func (w *workspace) report(r *row, status cfn.Status, reason string) {
 	e := event{LogicalID: r.LogicalID, PhysicalID: w.redactor.text(r.PhysicalID), Type: r.Type, Status: status,
 		Reason: reason}
 	if p := r.Applied.Properties; p != nil && sizeOf(p) <= maxEventProperties {
-		e.Properties = w.redactor.json(p)
+		e.Properties, e.Traced = w.redactor.json(p), r.Applied.Traced || w.redactor.secrets == nil
+		e.maskUntraced()
 	}
 	w.events = append(w.events, e)
 }
@@ -141,6 +158,7 @@ func pageOfEvents(ctx context.Context, rx store.Rx, st *cfn.Stack, wanted func(*
 			}
 			for _, e := range slices.Backward(events) {
 				if e.Number < before && wanted(&e) {
+					e.maskUntraced()
 					page = append(page, e)
 				}
 			}

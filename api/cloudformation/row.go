@@ -18,6 +18,7 @@ type row struct {
 	state
 
 	due, progressed time.Time // of its step; not stored, so that downtime does not count as waiting
+	explained       time.Time // the progressed after which an event has said what it waits for
 	logged          *cfn.Step // the last one whose internal error is in the log
 
 	stoppedBy deletion.Cause // why its timeout stands still, as last reported
@@ -47,6 +48,9 @@ type config struct {
 
 	Secrets []string          `json:",omitempty"`
 	Lookups map[string]string `json:",omitempty"` // see version
+
+	// Traced says that Secrets also has what derives from secrets. Releases before 0.12.0 may have missed that.
+	Traced bool `json:",omitempty"`
 }
 
 func (c *config) values() resource.Values {

@@ -22,7 +22,8 @@ type ChangeSet struct {
 	Pass    int64  // of the stack when it was made; it is obsolete after any other
 	Version string `json:",omitempty"`
 	Failure string `json:",omitempty"`
-	Warning string `json:",omitempty"` // about its template
+	Warning string `json:",omitempty"` // about its template; only releases before 0.12.0 wrote one
+	Traced  bool   `json:",omitempty"` // its values also mask what derives from secrets, as those before 0.12.0 may not
 
 	Settings          Settings
 	RoleARN           string `json:",omitempty"`
