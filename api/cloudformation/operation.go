@@ -66,12 +66,7 @@ func (s *server) startChange(ctx context.Context, tx store.Tx, st *cfn.Stack, op
 		st.Updated = tx.Now()
 	}
 	st.Target, st.Settings = v.id, v.Settings
-	if err := s.start(ctx, tx, st, op, status); err != nil || v.Warning == "" {
-		return err
-	}
-	// It has its own event, because clients find the start of an operation by the reason userInitiated.
-	warning := event{LogicalID: st.Name, PhysicalID: st.ID, Type: stackType, Status: status, Reason: v.Warning}
-	return cmp.Or(s.emit(ctx, tx, st, warning), st.Save(ctx, tx))
+	return s.start(ctx, tx, st, op, status)
 }
 
 // enter gives the stack a new status, and with that a new pass. The caller saves it.

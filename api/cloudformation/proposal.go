@@ -1,6 +1,7 @@
 package cloudformation
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -129,7 +130,11 @@ func (p *proposal) check(ctx, reader context.Context, in *request) (err error) {
 	if err != nil {
 		return err
 	}
-	v.Settings.Description, v.Warning = doc.Description, doc.Warning()
+	if v.Settings.Description = doc.Description; p.isNew(in) {
+		if err := doc.CheckNew(); err != nil {
+			return err
+		}
+	}
 	if !in.changeSet && p.stack.ParentID == "" && slices.Contains(doc.Transforms, "AWS::LanguageExtensions") &&
 		!slices.Contains(v.Settings.Capabilities, capabilityExpand) {
 		return lacks(capabilityExpand)
@@ -164,6 +169,11 @@ func (p *proposal) check(ctx, reader context.Context, in *request) (err error) {
 	return p.checkTypes(in)
 }
 
+// isNew is false for a stored template. A nested stack's is read again in each update, so it counts while unchanged.
+func (p *proposal) isNew(in *request) bool {
+	return in.body != nil && (p.stack.ParentID == "" || p.previous == nil || !bytes.Equal(in.body, p.previous.Body))
+}
+
 func (p *proposal) load(ctx context.Context, rx store.Rx) (err error) {
 	if p.previous, err = loadVersion(ctx, rx, latestVersion(p.stack)); p.previous == nil || err != nil {
 		return err
@@ -186,6 +196,7 @@ func (p *proposal) bindings(ctx, reader context.Context, in *request) template.S
 	v := p.version
 	scope := p.scope(p.stack, v)
 	scope.Unknown, scope.SkipRules, v.Includes = in.unknown, len(in.unknown) > 0, map[string][]byte{}
+	scope.New = p.isNew(in)
 	scope.Include = func(location string) (b []byte, err error) {
 		if in.body == nil {
 			b = p.previous.Includes[location]

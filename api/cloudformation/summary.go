@@ -77,6 +77,9 @@ func summarize(ctx context.Context, body []byte, lenient bool) (*wire.GetTemplat
 	}
 	var p proposal
 	if !lenient {
+		if err := doc.CheckNew(); err != nil {
+			return nil, err
+		}
 		p.checkDeclared(doc)
 	}
 	if err := doc.Check(); err != nil || len(p.problems) > 0 {

@@ -21,7 +21,6 @@ type version struct {
 	Body     []byte
 	Includes map[string][]byte `json:",omitempty"`
 	Settings cfn.Settings
-	Warning  string `json:",omitempty"` // see template.Document.Warning
 
 	// Given has the parameters as the request had them, and Values as the template sees them.
 	Given, Values map[string]string `json:",omitempty"`

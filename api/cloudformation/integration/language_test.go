@@ -62,7 +62,8 @@ func TestGetStackOutputOfAnotherAccount(t *testing.T) {
 			s.Start("CreateStack", template).OK()
 			s.Expect("ROLLBACK_COMPLETE", reason)
 		}
-		fails(c.Stack("a"), consumerTemplate("OutputName: Out, StackName: '"+id+"'"), "does not exist")
+		fails(c.Stack("a"), strings.Replace(consumerTemplate("OutputName: Out"), "StackName: one", "StackName: '"+id+"'", 1),
+			"does not exist")
 		fails(c.StackOf(admin, "b"), through("own", `"Service": "cloudformation.amazonaws.com"`, describe), "may not assume")
 		fails(c.StackOf(c.Root.AddUser("plain", servicetest.Policy(allowStacks)), "c"), trusting, "may not assume")
 		c.StackOf(admin, "d").Start("CreateStack", through("weak", us, "sqs:*")).Fails("AccessDenied")
@@ -98,16 +99,8 @@ B: *q`)
 		c.Root.JSON("sqs:GetQueueAttributes", `{"AttributeNames": ["All"], "QueueUrl": "`+s.PhysicalID("B")+`"}`).
 			OK(`"VisibilityTimeout":"1200"`, `"DelaySeconds":"60"`)
 		s.Call("GetTemplate", "--TemplateStage=Original").OK("©")
-		s.Call("SetStackPolicy", "--StackPolicyBody={\n“Statement”: []}").Fails("ValidationError", "line 2", "straight")
+		s.Call("SetStackPolicy", "--StackPolicyBody={\n“Statement”: []}").Fails("ValidationError", "line 2")
 		s.Call("SetStackPolicy", `--StackPolicyBody={"Statement": {"Efect": 1}}`).Fails("ValidationError", "Efect")
-
-		twice := valueTemplate("a", "1") + "\n" + valueTemplate("b", "!Base64 'pw={{resolve:secretsmanager:db}}'")
-		const warning = "Resources in line 3 replaces the one in line 1"
-		s.Start("CreateChangeSet", twice, "--ChangeSetName=c").OK()
-		s.Call("DescribeChangeSet", "--ChangeSetName=c").OK("CREATE_COMPLETE", warning, "line 4 is inside Fn::Base64")
-		if events := s.Update(twice).Events().String(); !strings.Contains(events, warning) {
-			t.Errorf("no warning in %s", events)
-		}
 	})
 }
 
@@ -126,5 +119,39 @@ func TestRefusalsNameTheWayAround(t *testing.T) {
 		} {
 			c.Stack("s").Start("CreateStack", "Resources:\n  "+resource).Fails("ValidationError", want)
 		}
+	})
+}
+
+func TestLikelyMistakesAreRefused(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		const reference, encodedReference = "{{resolve:secretsmanager:db}}", "inside Fn::Base64 is never resolved"
+		first := valueTemplate("a", "1")
+		twice := first + "\n" + valueTemplate("b", "2")
+		s := c.Stack("s").Create(first)
+		for template, want := range map[string]string{
+			twice: "the key Resources is already in line 1",
+			`{"Resources": {"A": {"Type": "AWS::SQS::Queue"}, "A": {"Type": "AWS::SNS::Topic"}}}`: "the key A",
+			valueTemplate("a", "!Base64 'pw="+reference+"'"):                                      encodedReference,
+		} {
+			s.Start("UpdateStack", template).Fails("ValidationError", want)
+			s.Start("CreateChangeSet", template, "--ChangeSetName=c").Fails("ValidationError", want)
+			c.Root.Query("cloudformation:ValidateTemplate", "TemplateBody", template).Fails("ValidationError", want)
+		}
+		nested := "\n  Child: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: '" + c.Upload(twice) + "'}}"
+		included := "\n  Fn::Transform: {Name: AWS::Include, Parameters: {Location: '" +
+			c.Upload("Q: {Type: AWS::SQS::Queue}\nQ: {Type: AWS::SNS::Topic}") + "'}}"
+		s.Start("UpdateStack", first+nested).Fails("ValidationError", "the key Resources")
+		s.Start("UpdateStack", first+included).Fails("ValidationError", "the key Q")
+		s.Start("UpdateStack", "Parameters: {P: {Type: String}}\n"+valueTemplate("a", "{'Fn::Base64': !Ref P}"),
+			"P="+reference).Fails("ValidationError", encodedReference)
+		expectValue(c, "a", "1")
+	})
+}
+
+func TestFindInMapHasADefaultWithoutTheTransform(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		c.Stack("s").Create("Mappings: {M: {a: {b: found}}}\n" +
+			valueTemplate("v", "!FindInMap [M, a, other, DefaultValue: !Ref AWS::Region]"))
+		expectValue(c, "v", "test-1")
 	})
 }

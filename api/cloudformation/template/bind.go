@@ -20,6 +20,9 @@ type Scope struct {
 	// id is "" except for Fn::ValueOf.
 	Describe  func(function, awsType, id, attribute string) ([]string, error)
 	SkipRules bool
+
+	// New extends Document.CheckNew to snippets and to the values of parameters and mappings.
+	New bool
 }
 
 // Bind applies the transforms, checks the rules, decides the conditions, checks the references and orders the
@@ -39,6 +42,7 @@ func (d *Document) Bind(s Scope) (_ *Template, err error) {
 		return nil, faultf(0, "Parameters: [%s] must have values", nameList(missing))
 	}
 	t := d.newTemplate(s)
+	t.isNew = s.New
 	t.adopt(d.root)
 	e := &evaluator{Template: t, budget: maxBind}
 	if len(d.Transforms) > 0 {

@@ -74,6 +74,8 @@ var parseErrorTests = []struct{ name, body, want string }{
 	{"too large", strings.Repeat(" ", maxBody+1), "may not exceed"},
 	{"indentation", "a:\n  b: 1\n  c: 1\n d: 1", "check the indentation and the quotes. (line 4)"},
 	{"no-break space", "Resources:\n  R:\n    Type:\u00a0T", "Check line 3, column 10: invisible character U+00A0"},
+	{"no-break space above", "Resources:\n  R:\n    Type:\u00a0T\n    Properties:\n      A: 1",
+		"check line 3, column 10: invisible character U+00A0"},
 	{"zero-width space", oneResource + "Outputs\u200b: {}", "invisible character U+200B"},
 	{"comment before JSON", "// x\n{}", "invalid character '/'"},
 	{"JSON cut short", `{"this is invalid JSON"="bobbins"}`, "JSON not well-formed. (line 1, column 24)"},

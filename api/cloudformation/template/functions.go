@@ -120,6 +120,9 @@ func (e *evaluator) base64(n *Node) (any, error) {
 	if known, err := e.texts(n, n.items, s[:]); !known {
 		return Unknown{}, err
 	}
+	if e.isNew && strings.Contains(s[0], dynamicPrefix) {
+		return nil, encodedReference(n.arg())
+	}
 	if err := e.spend(n, base64.StdEncoding.EncodedLen(len(s[0]))); err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func newCall(name string, arg *Node) *Node {
 	return n
 }
 
-// set adds a member to a map under construction. As on AWS, the last of duplicate keys wins.
+// set adds a member to a map under construction. The last of duplicate keys wins; see Document.CheckNew.
 func (n *Node) set(key string, value *Node) {
 	if i := n.find(key); i >= 0 {
 		n.items[i] = value

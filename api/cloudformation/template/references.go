@@ -112,8 +112,6 @@ func (w *walker) checkCall(n *Node, p place) error {
 		return usageError(n)
 	case !w.extended && (n.fn == fnLength || n.fn == fnToJSONString):
 		return needsExtensions(arg, name)
-	case !w.extended && n.fn == fnFindInMap && len(arg.items) == 4:
-		return needsExtensions(arg, "the DefaultValue of Fn::FindInMap")
 	case n.fn >= fnRefAll && p.block != "Rules", n.fn == fnGetStackOutput && p.block == "Conditions":
 		return templateError(arg.line, "Cannot use %s in %s.", name, p.block)
 	case n.fn == fnGetAZs || n.fn == fnImportValue || n.fn == fnGetStackOutput:

@@ -10,7 +10,7 @@
 //   - Eval computes one expression of the resulting Template, and asks an Env about resources, exports and zones.
 //
 // Values are nil, string, bool, json.Number, []any, map[string]any or Unknown. Dynamic references are plain text to the
-// functions, and Resolve replaces them afterwards. So, as on AWS, one inside Fn::Base64 is encoded and never resolved.
+// functions, and Resolve replaces them afterwards. So, as on AWS, one inside Fn::Base64 would never be resolved.
 //
 // Templates are untrusted. Each stage is linear in the size of its input and output, and the limits below cap both.
 // Errors are ValidationError faults that name a line and never quote a NoEcho value.
@@ -79,6 +79,7 @@ type Template struct {
 
 	root       *Node // after transforms
 	extended   bool  // it declares AWS::LanguageExtensions
+	isNew      bool  // see Scope.New
 	mappings   *Node
 	values     map[string]binding // parameters and pseudo parameters
 	conditions map[string]*condition

@@ -180,6 +180,9 @@ func (x *transformer) load(call *Node, location string) (*Node, error) {
 		return nil, err
 	}
 	snippet, err := decode(body, true)
+	if err == nil && x.eval.isNew {
+		err = findMistake(snippet, false)
+	}
 	if err != nil {
 		reason := strings.TrimPrefix(err.Error(), "ValidationError: ")
 		return nil, includeError(call, "%s: %s", location, verbatim(reason))

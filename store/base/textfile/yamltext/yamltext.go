@@ -88,6 +88,11 @@ func syntaxError(text string, d *yaml.Decoder, err error) error {
 		cause = "indent with spaces, not tabs"
 	case at.Column <= len(found) && found[at.Column-1] == '?':
 		cause = "a value with ? needs quotes inside [ ] or { }"
+	case strings.HasPrefix(cause, "mapping values"):
+		// A no-break space after a colon makes the line a scalar, which continues up to the next key.
+		if stray := (textfile.File{Text: text}).Stray(max(at.Line-3, 1), at.Line-1); stray != nil {
+			cause += "; check " + stray.Error()
+		}
 	case strings.HasSuffix(cause, "expected key"), strings.HasSuffix(cause, "'-' indicator"):
 		cause += "; check the indentation and the quotes"
 	}
