@@ -31,6 +31,9 @@ const (
 	// A step that waits runs again after a quarter of the time that it has waited, within these limits.
 	minPoll, maxPoll = 20 * time.Millisecond, 2 * time.Second
 
+	// slowWait is after what time without progress the stack's events say what a step waits for.
+	slowWait = 30 * time.Second
+
 	// cleanupTries is how often a cleanup tries a deletion before it gives the resource up, as on AWS.
 	cleanupTries = 3
 )
@@ -123,6 +126,7 @@ func (h *host) execute(ctx context.Context) (err error) {
 	k, a := kindOf(h.row.Type), action(h.row.Step.Action)
 	h.step = h.stepFor(h.stack, h.row, h)
 	h.step.Now = h.step.Started.Add(h.waited(h.step.Started)) // so every handler's deadlines stand still in doubt
+	h.step.Doomed = h.doomed
 	switch {
 	case a.creates(): // also when it is cancelled, because only the handler can find the physical ID in its journal
 		return k.RunCreate(ctx, &h.step)
@@ -133,6 +137,16 @@ func (h *host) execute(ctx context.Context) (err error) {
 		return k.RunUpdate(ctx, &h.step)
 	}
 	return k.RunDelete(ctx, &h.step, policyFor(&h.stack.Operation, h.row) == "Snapshot" && k.Snapshot != nil)
+}
+
+// doomed is resource.Step.Doomed.
+func (h *host) doomed(id string) bool {
+	op, status := &h.stack.Operation, h.stack.Status
+	return slices.ContainsFunc(h.rows, func(r *row) bool {
+		removed := converges(status) && h.template != nil && h.template.Resource(r.LogicalID) == nil
+		deleted := status == cfn.DeleteInProgress && !slices.Contains(op.Skip, r.LogicalID)
+		return r.PhysicalID == id && (r.Retired != "" || removed || deleted) && policyFor(op, r) != "Retain"
+	})
 }
 
 // refreshAffected reads the attributes that the step has changed in other resources, such as an instance's address.
@@ -217,6 +231,10 @@ func (h *host) finish() {
 			r.logged = r.Step
 			slog.Error("resource step failed and will be retried", "account", h.account, "stack", h.id,
 				"resource", r.LogicalID, "err", h.Redact(h.err.Error()))
+		}
+		if waits && r.explained != r.progressed && h.waited(r.progressed) >= slowWait {
+			r.explained = r.progressed
+			h.report(r, r.Status, "Waiting: "+h.redactor.message(waiting.Reason))
 		}
 	case waits:
 		h.fail("The resource did not stabilize within " + stepTimeout.String() + ": " + waiting.Reason)

@@ -11,14 +11,17 @@ import (
 // hotPlug opens the disks that a running machine gains, and closes those that it loses. It takes a disk that cannot
 // be opened out of now, so that the next Apply tries again. It holds d.mu.
 func (d *Driver) hotPlug(was, now *machine, m hyper.Machine) error {
-	if d.volumes == nil {
-		return nil
-	}
 	is := func(id string) func(diskFacts) bool { return func(f diskFacts) bool { return f.ID == id } }
 	for _, disk := range was.Disks {
-		if !slices.ContainsFunc(now.Disks, is(disk.ID)) {
+		if slices.ContainsFunc(now.Disks, is(disk.ID)) {
+			continue
+		}
+		if d.unplugged++; d.volumes != nil {
 			d.volumes.close(disk.ID, d.name)
 		}
+	}
+	if d.volumes == nil {
+		return nil
 	}
 	var partial hyper.DeviceError
 	for _, disk := range m.Disks {

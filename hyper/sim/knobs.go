@@ -77,3 +77,10 @@ func (d *Driver) RebootHost() error {
 	d.publish(hyper.Status{})
 	return nil
 }
+
+// Unplugged returns how many disks were taken from guests while they ran.
+func (d *Driver) Unplugged() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.unplugged
+}

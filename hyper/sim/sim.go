@@ -61,6 +61,7 @@ type Driver struct {
 	stopDelay  time.Duration
 	failStarts int
 	failWith   error
+	unplugged  int // see Unplugged
 	agent      Agent
 	missingPCI []string
 	machines   map[string]*machine

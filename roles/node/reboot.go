@@ -46,3 +46,12 @@ func (a *Agent) askToShutDown(ctx context.Context, m hyper.Machine, boot uint64)
 	m.Power, m.Boot = hyper.Off, boot
 	return a.opt.Driver.Apply(ctx, m)
 }
+
+// cutForDetach powers off a guest that is to lose a disk in a reboot, and has not shut down in time. After a mere
+// reset it could mount the disk again before it is asked to release it.
+func (a *Agent) cutForDetach(ctx context.Context, want plan.Machine, known hyper.Status) (hyper.Status, error) {
+	if len(want.Leaving) == 0 || !rebooting(want, known) || a.awaitShutdown(want.ID, known.Boot) {
+		return known, nil
+	}
+	return a.powerOff(ctx, known)
+}

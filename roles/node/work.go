@@ -241,6 +241,9 @@ func (a *Agent) apply(ctx context.Context, want plan.Machine, known hyper.Status
 	if !ready {
 		return known, err
 	}
+	if known, err = a.cutForDetach(ctx, want, known); err != nil {
+		return known, err
+	}
 	switch {
 	case want.Power == hyper.On:
 		return a.start(ctx, want, known, w)

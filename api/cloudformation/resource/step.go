@@ -40,6 +40,9 @@ type Step struct {
 	Dirty                        bool // an earlier update has stopped halfway
 	Started, Now                 time.Time
 
+	// Doomed reports whether the operation will delete the stack's resource with this physical ID, if it succeeds.
+	Doomed func(id string) bool
+
 	Host    Host
 	Journal Journal  // must not be nil
 	Events  []string // progress that this run has to report

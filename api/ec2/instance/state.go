@@ -2,6 +2,7 @@ package instance
 
 import (
 	"context"
+	"slices"
 
 	"eucad/api/diskkey"
 	"eucad/api/ec2/action"
@@ -123,9 +124,20 @@ func (s *Server) stopInstances(
 		if query.Val(in.Hibernate) {
 			return false, hibernate(ctx, tx, i)
 		}
+		if !cloud.HotUnplugs(ctx) {
+			return false, stopForStack(ctx, tx, i)
+		}
 		return false, ec2.StopInstance(ctx, tx, i, cut, new(cloud.UserInitiated))
 	})
 	return &wire.StopInstancesOutput{StoppingInstances: out}, err
+}
+
+// stopForStack stops an instance that a rollback may have to start again.
+func stopForStack(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
+	if i.IsSpot() || slices.ContainsFunc(i.Volumes, func(m cloud.Mapping) bool { return m.Virtual != "" }) {
+		return cloud.Faultf("UnsupportedOperation", "A stop would lose the Spot capacity or instance store of '%s'.", i.ID)
+	}
+	return ec2.StopInstance(ctx, tx, i, false, new(cloud.StoppedByStack))
 }
 
 // startInstances starts stopped instances: on the node that has their disks

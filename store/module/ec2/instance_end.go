@@ -103,7 +103,8 @@ func Release(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
 		return err
 	}
 	for _, n := range enis {
-		if i.State == cloud.Stopped && (i.Imaging != "" || i.Restarts()) { // it goes on soon
+		mayReturn := i.Reason != nil && *i.Reason == cloud.StoppedByStack
+		if i.State == cloud.Stopped && (i.Imaging != "" || i.Restarts() || mayReturn) { // it goes on soon
 			break
 		}
 		if err := giveBackPublic(ctx, tx, n.ID); err != nil {

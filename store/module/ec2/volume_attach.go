@@ -74,7 +74,7 @@ func AttachVolume(ctx context.Context, tx store.Tx, i *cloud.Instance, v *cloud.
 }
 
 // DetachVolume takes a volume from the instance that it is turned to. A guest that runs has to let go of it, or
-// with force is refused at the volume's server.
+// with force is refused at the volume's server. See also cloud.WithoutHotUnplug.
 func DetachVolume(ctx context.Context, tx store.Tx, v *cloud.Volume, force bool) error {
 	i, ok, err := Instances.Find(ctx, tx, v.InstanceID)
 	if err != nil {
@@ -91,10 +91,18 @@ func DetachVolume(ctx context.Context, tx store.Tx, v *cloud.Volume, force bool)
 	case i.State == cloud.Stopped:
 		return detached(ctx, tx, &i, v)
 	}
-	if at := slices.IndexFunc(i.Volumes, func(m cloud.Mapping) bool { return m.VolumeID == v.ID }); at >= 0 {
-		if err := i.CheckHotPlug(i.Volumes[at]); err != nil {
-			return err
+	at := slices.IndexFunc(i.Volumes, func(m cloud.Mapping) bool { return m.VolumeID == v.ID })
+	switch {
+	case cloud.HotUnplugs(ctx):
+		if at >= 0 {
+			if err := i.CheckHotPlug(i.Volumes[at]); err != nil {
+				return err
+			}
 		}
+	case i.State == cloud.Pending, i.Next() != "":
+		return cloud.Faultf("IncorrectInstanceState", "The instance '%s' is starting or migrating.", i.ID)
+	case i.State == cloud.Running:
+		i.Boot++ // in the same plan, so its node changes the disks only once the guest is off
 	}
 	v.Attachment, v.Forced = cloud.Detaching, v.Forced || force
 	return errors.Join(Volumes.Put(ctx, tx, *v), Instances.Put(ctx, tx, i)) // its node is told by the latter

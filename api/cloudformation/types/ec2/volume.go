@@ -116,45 +116,6 @@ func snapshotVolume(ctx context.Context, s *resource.Step) error {
 	return resource.State("State", "completed", "pending")(item)
 }
 
-func volumeAttachment() *resource.Type {
-	return &resource.Type{
-		Create: operation{Action: "ec2:AttachVolume"}, ID: "$VolumeId $InstanceId", Recreate: true,
-		Get: func(ctx context.Context, s *resource.Step) (values, error) {
-			volume, instance, _ := strings.Cut(s.ID, "|")
-			return attachmentOf(ctx, s, volume, instance)
-		},
-		Ready: resource.State("State", "attached", "attaching"),
-		Delete: operation{Do: func(ctx context.Context, s *resource.Step) error {
-			volume, instance, _ := strings.Cut(s.ID, "|")
-			return detachVolume(ctx, s, volume, instance)
-		}},
-		Refused: "EbsCardIndex=0", Check: require("Device"),
-	}
-}
-
-// attachmentOf returns nil unless the volume is attached to the instance.
-func attachmentOf(ctx context.Context, s *resource.Step, volume, instance string) (values, error) {
-	item, err := describe(ctx, s, "Volume", volume)
-	return find(item.Maps("Attachments"), "InstanceId", instance), resource.Ignore(err, "NotFound")
-}
-
-// detachVolume waits until the guest has released the volume. It never forces it, which could corrupt its data.
-func detachVolume(ctx context.Context, s *resource.Step, volume, instance string) error {
-	return s.Once("detach "+volume, func() error {
-		attachment, err := attachmentOf(ctx, s, volume, instance)
-		if attachment != nil && attachment.String("State") != "detaching" {
-			if err := s.Do(ctx, "ec2:DetachVolume", values{"VolumeId": volume, "InstanceId": instance}); err != nil {
-				return err
-			}
-			attachment, err = attachmentOf(ctx, s, volume, instance)
-		}
-		if attachment != nil {
-			return resource.Wait("the instance has not released " + volume)
-		}
-		return err
-	})
-}
-
 func snapshotBlock() *resource.Type {
 	enable := operation{Coded: "State", Do: func(ctx context.Context, s *resource.Step) error {
 		err := s.Do(ctx, "ec2:EnableSnapshotBlockPublicAccess", pick(s.New, "State"))
