@@ -11,6 +11,7 @@ type Counters struct {
 	CPUs                int
 	CPUTime             time.Duration // of all its vCPUs together
 	DiskRead, DiskWrite uint64        // bytes, of all its disks
+	Paused              bool          // by the hypervisor itself, as when a disk of the host is full
 	Memory              int64         // bytes of the host's memory that it occupies now; 0 if unknown
 
 	Disks map[string]DiskCounters // by Disk.ID

@@ -34,6 +34,8 @@ func (n names) instance(i cloud.Instance) Instance {
 		out.Why = why.Message
 	} else if i.Impaired {
 		out.Why = "its node is unreachable"
+	} else if i.Unresponsive() {
+		out.Why = "it fails its instance status check"
 	}
 	return out
 }

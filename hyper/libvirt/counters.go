@@ -40,7 +40,8 @@ func (d *Driver) Counters(ctx context.Context) (map[string]hyper.Counters, error
 	var records []golibvirt.DomainStatsRecord
 	err := d.client.call(ctx, callTime, func(l *golibvirt.Libvirt) (err error) {
 		records, err = l.ConnectGetAllDomainStats(domains,
-			uint32(golibvirt.DomainStatsCPUTotal|golibvirt.DomainStatsBlock|golibvirt.DomainStatsBalloon),
+			uint32(golibvirt.DomainStatsState|golibvirt.DomainStatsCPUTotal|golibvirt.DomainStatsBlock|
+				golibvirt.DomainStatsBalloon),
 			uint32(golibvirt.ConnectGetAllDomainsStatsNowait))
 		return err
 	})
@@ -55,6 +56,8 @@ func (d *Driver) Counters(ctx context.Context) (map[string]hyper.Counters, error
 		for _, p := range r.Params {
 			n, _ := p.Value.I.(uint64)
 			switch {
+			case p.Field == "state.state":
+				c.Paused = p.Value.I == int32(golibvirt.DomainPaused)
 			case p.Field == "cpu.time":
 				c.CPUTime = time.Duration(n)
 			case p.Field == "balloon.rss": // of QEMU, in KiB; it needs no balloon device
@@ -138,7 +141,8 @@ func (x *Xen) Counters(ctx context.Context) (map[string]hyper.Counters, error) {
 	for _, dom := range x.metered() {
 		var c hyper.Counters
 		err := x.client.call(ctx, callTime, func(l *golibvirt.Libvirt) error {
-			_, _, memoryKiB, cpus, used, err := l.DomainGetInfo(dom)
+			state, _, memoryKiB, cpus, used, err := l.DomainGetInfo(dom)
+			c.Paused = golibvirt.DomainState(state) == golibvirt.DomainPaused
 			c.CPUs, c.CPUTime, c.Memory = int(cpus), time.Duration(used), int64(memoryKiB)<<10
 			return err
 		})

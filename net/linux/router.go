@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"sync/atomic"
 
@@ -63,6 +64,7 @@ type router struct {
 	held     holders             // of addresses, as applied
 	moved    map[netip.Addr]bool // addresses whose connections are to be forgotten
 	serve    servers
+	probes   *os.File // see Probe; nil before the first
 
 	translators map[uint16]*translator // of NAT64, by the number of the way
 
@@ -466,6 +468,9 @@ func nftRules(all []fabric.Rule) []nft.Rules {
 func (r *router) close() error {
 	if r.ns == nil {
 		return nil
+	}
+	if r.probes != nil {
+		r.probes.Close()
 	}
 	return errors.Join(r.serve.close(), r.stopTranslators(nil), r.filters.Close(), r.links.Close(), r.ns.Close())
 }

@@ -187,6 +187,7 @@ type machine struct {
 	role     *cloud.InstanceRole // see currentRole
 	sshKeys  []managedKey
 	history  history
+	check    statusCheck
 	password passwordReport
 }
 
@@ -498,6 +499,9 @@ func (m *machine) status() plan.Status {
 	s := plan.Status{ID: m.want.ID, State: m.known.State, Boot: m.known.Boot, Since: m.want.Since, Ended: m.ended,
 		Stays: m.stays, Eviction: m.eviction, Memory: m.memory}
 	s.ClockRefused = m.wrongClock > 0 && m.wrongClock == m.known.Boot
+	if m.check.boot == m.known.Boot {
+		s.Check = m.check.result
+	}
 	if len(m.want.Disks) > 0 {
 		s.Lease = m.want.Disks[0].Epoch
 	}

@@ -98,6 +98,9 @@ type Status struct {
 	// ClockRefused says that its guest agent refused to set the clock when it resumed.
 	ClockRefused bool `json:",omitempty"`
 
+	// Check is the result of the instance status check in this Boot. It is "" until there is one, and on older nodes.
+	Check Check `json:",omitempty"`
+
 	// Sent is how many MiB of its memory have gone there.
 	Sent int `json:",omitempty"`
 
@@ -159,3 +162,12 @@ func (s *Status) Bound() {
 		s.Taken[a] = cloud.Clip(who)
 	}
 }
+
+// A Check is the result of a guest's status check.
+type Check string
+
+// The results.
+const (
+	CheckPassed Check = "passed"
+	CheckFailed Check = "failed"
+)

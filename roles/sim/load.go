@@ -104,15 +104,10 @@ func (c *Cloud) SetResponsive(ctx context.Context, id string, responsive bool) e
 	defer c.recheck()
 	return c.Write(ctx, func(ctx context.Context, tx store.Tx) error {
 		i, ok, err := ec2.Instances.Find(ctx, tx, id)
-		if !ok || (i.FailedBoot != i.Boot) == responsive {
+		if !ok {
 			return err
 		}
-		if i.FailedBoot = 0; !responsive {
-			i.FailedBoot = i.Boot
-		}
-		if !i.Impaired {
-			i.StatusSince = tx.Now()
-		}
+		i.SetResponsive(responsive, tx.Now())
 		return ec2.Instances.Put(ctx, tx, i)
 	})
 }

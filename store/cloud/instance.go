@@ -160,10 +160,23 @@ func (i *Instance) Recovers() bool {
 	return !i.NoAutoRecovery || !i.RecoverFrom.IsZero() && i.RecoverFrom.Equal(i.StatusSince)
 }
 
-// Unresponsive reports whether the guest fails its instance status check even if its host is healthy. Only the
-// simulator sets FailedBoot, which lasts until the next Boot.
+// Unresponsive reports whether the guest fails its instance status check even if its host is healthy. FailedBoot
+// lasts until the guest responds again, or until the next Boot.
 func (i *Instance) Unresponsive() bool {
 	return i.State == Running && (i.Unstartable || i.FailedBoot != 0 && i.FailedBoot == i.Boot)
+}
+
+// SetResponsive records the result of the instance status check in this Boot.
+func (i *Instance) SetResponsive(responsive bool, now time.Time) {
+	if failed := i.FailedBoot == i.Boot; failed != responsive {
+		return
+	}
+	if i.FailedBoot = 0; !responsive {
+		i.FailedBoot = i.Boot
+	}
+	if !i.Impaired {
+		i.StatusSince = now
+	}
 }
 
 // A Relocation takes an instance from its node to another one.

@@ -178,7 +178,7 @@ func (f *fleet) pageOfInstances(
 	all, next, err = query.Page(ctx, all, func(i *cloud.Instance) string { return i.ID }, size, token, query.Thousand)
 	for _, i := range all {
 		health := "healthy"
-		if i.Impaired {
+		if i.Impaired || i.Unresponsive() {
 			health = "unhealthy"
 		}
 		page = append(page, wire.ActiveInstance{InstanceId: &i.ID, InstanceType: &i.Type,

@@ -16,7 +16,7 @@ import (
 
 // unhealthy reports whether ReplaceUnhealthyInstances applies to an instance.
 func (f *fleet) unhealthy(i *cloud.Instance, now time.Time) bool {
-	return query.Val(f.config.ReplaceUnhealthyInstances) && !i.TerminationProtected && i.Impaired &&
+	return query.Val(f.config.ReplaceUnhealthyInstances) && !i.TerminationProtected && (i.Impaired || i.Unresponsive()) &&
 		i.State == cloud.Running && now.Sub(i.StatusSince) >= unhealthyFor
 }
 

@@ -85,6 +85,7 @@ func stepInstance(i cloud.Instance, s *plan.Status, waited time.Duration, now ti
 		if i.State == was {
 			i.Late = late(i, s, waited)
 			noteClock(&i, s)
+			noteCheck(&i, s, now)
 			return i
 		}
 		waited = 0
@@ -292,6 +293,9 @@ func (c *Control) applyInstance(ctx context.Context, tx store.Tx, was, next clou
 	if err := noteUnstartable(ctx, tx, &next, seen); err != nil {
 		return false, err
 	}
+	if err := excuseStalledDisks(ctx, tx, &was, &next); err != nil {
+		return false, err
+	}
 	if err := relocate(ctx, tx, &next, seen); err != nil {
 		return false, err
 	}
@@ -346,5 +350,5 @@ func differs(was, next *cloud.Instance) bool {
 	return next.State != was.State || next.Cut != was.Cut || next.Late != was.Late || next.Boot != was.Boot ||
 		next.Relocation != was.Relocation || next.Graceful != was.Graceful || next.Spot != was.Spot ||
 		next.Unstartable != was.Unstartable || next.Hibernation != was.Hibernation || next.Password != was.Password ||
-		next.Restored != was.Restored || next.GuestCPU != was.GuestCPU
+		next.Restored != was.Restored || next.GuestCPU != was.GuestCPU || next.FailedBoot != was.FailedBoot
 }
