@@ -122,6 +122,8 @@ func (s *Server) Explain(ctx context.Context, id string) (e Explanation, err err
 			Node: i.Node, Starts: starts(events)}
 		if why := i.Why(); why != nil {
 			e.Reason = why.Message
+		} else if i.Unresponsive() {
+			e.Reason = "it fails its instance status check: read its console output, and then reboot it"
 		}
 		return err
 	})
@@ -143,6 +145,12 @@ func (s *Server) explainVolume(ctx context.Context, id string) (e Explanation, e
 			Zone: v.Zone, Node: v.Node, Starts: []Start{}}
 		if v.Move != nil && e.Reason == "" {
 			e.Reason = "its data is moving to another pool: see eucad pool status"
+		}
+		for _, a := range v.Attachments() {
+			if a.Attachment == cloud.Detaching && !a.Forced && e.Reason == "" {
+				e.Reason = "the guest of " + a.InstanceID + " has not released it: if that guest does not respond, run " +
+					"aws ec2 stop-instances --force --instance-ids " + a.InstanceID
+			}
 		}
 		if v.Recycled != nil && v.State != cloud.VolumeDeleting {
 			e.State, e.Reason = "recycled", "it is deleted, and its owner can restore it: see eucad recycle-bin list"

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,6 +73,13 @@ func TestExplainVolume(t *testing.T) {
 		Starts: []Start{}}
 	if d := cmp.Diff(want, got); d != "" || err != nil {
 		t.Error(err, d)
+	}
+	v.State, v.Late, v.InstanceID, v.Attachment = cloud.VolumeInUse, "", "i-1", cloud.Detaching
+	if err := db.Write(ctx, func(tx store.Tx) error { return ec2.Volumes.Put(ctx, tx, v) }); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := explain(v.ID); !strings.Contains(got.Reason, "stop-instances --force --instance-ids i-1") {
+		t.Errorf("while it is detaching: %q, %v", got.Reason, err)
 	}
 	for id, code := range map[string]string{
 		"vol-0123456789abcdef1": "InvalidVolume.NotFound", "vol-x": "InvalidParameterValue",
