@@ -64,7 +64,7 @@ func TestCertificateSavedOnWindows(t *testing.T) {
 	}
 	key, _ := x509.MarshalPKCS8PrivateKey(private)
 	save := func(label string, der []byte) string {
-		return savedOnWindows(t, "pem", "  "+string(pem.EncodeToMemory(&pem.Block{Type: label, Bytes: der})))
+		return savedOnWindows(t, "pem", string(pem.EncodeToMemory(&pem.Block{Type: label, Bytes: der})))
 	}
 	c := newCloud(t, "--tls-cert", save("CERTIFICATE", cert), "--tls-key", save("PRIVATE KEY", key))
 	if !strings.HasPrefix(c.cred.Endpoint, "https://") {

@@ -34,7 +34,7 @@ func Source(body []byte) (string, error) {
 	return text, nil
 }
 
-// fromWindows1252 converts the bytes that are not UTF-8. Stacks store their templates as sent, and must still load them.
+// fromWindows1252 converts the bytes that are not UTF-8. Stacks store templates as sent, and must load them.
 func fromWindows1252(b []byte) (text []byte) {
 	for len(b) > 0 {
 		r, size := utf8.DecodeRune(b)

@@ -25,8 +25,8 @@ var ErrNotUTF8 = errors.New("not UTF-8 text; save it as UTF-8")
 // unchanged, so the result needs IndexMisread.
 func Decoder() transform.Transformer { return unicode.BOMOverride(transform.Nop) }
 
-// IndexMisread returns the offset of the first character that shows a wrong encoding, or -1. Windows-1252 leaves invalid
-// bytes, damaged UTF-16 leaves U+FFFD, and UTF-32 or UTF-16 without a mark leaves NUL.
+// IndexMisread returns the offset of the first character that shows a wrong encoding, or -1. Windows-1252 leaves
+// invalid bytes, damaged UTF-16 leaves U+FFFD, and UTF-32 or UTF-16 without a mark leaves NUL.
 func IndexMisread(text string) int { return strings.IndexAny(text, "\x00\ufffd") }
 
 // ToUTF8 converts the encoding of a file, and removes a leading byte order mark. Unlike Decode, it changes nothing
