@@ -44,7 +44,7 @@ func TestCostlyAlarmsDoNotStopOtherAccounts(t *testing.T) {
 	withAlarms(t, func(s *alarmSite) {
 		s.slowDown()
 		for i := range 20 {
-			putAlarm(s.Other, fmt.Sprint(i), `"Namespace": "AWS/Slow"`).OK()
+			putAlarm(s.Other, fmt.Sprint(i), `"Namespace": "AWS/SQS", "MetricName": "SentMessageSize"`).OK()
 		}
 		putAlarm(s.Root, "busy", "").OK()
 		s.play("9", "9")

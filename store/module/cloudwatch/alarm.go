@@ -133,6 +133,9 @@ func (a *Alarm) Configure(ctx context.Context, tx store.Tx, c Config) error {
 	case (c.Composite == nil) != (a.Config.Composite == nil):
 		return Invalid("The alarm %s is a %s, and its type cannot be changed.", a.Name, a.Type())
 	}
+	if err := checkNewMetrics(a.Config.Metric, c.Metric); err != nil {
+		return err
+	}
 	before := a.Dependencies()
 	a.Config, a.Configured, a.HeldAt = c, tx.Now(), nil
 	if err := a.link(ctx, tx, before, a.Dependencies()); err != nil {
