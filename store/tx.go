@@ -78,10 +78,14 @@ func changeOf(line string) (c Change) {
 
 // tellChanged tells the call of a write that is over which rows it has changed.
 func (w *write) tellChanged() {
-	ids := cloud.CallFrom(w.ctx).Changed
+	call := cloud.CallFrom(w.ctx)
 	for line := range strings.SplitSeq(w.changes, "\n") {
-		if line != "" && w.err == nil {
-			*ids = append(*ids, changeOf(line).ID)
+		if line == "" || w.err != nil {
+			continue
+		}
+		// A tenant gets this list in events, and must not learn of others' rows, such as instances that it has preempted.
+		if c := changeOf(line); call.AccountID == "" || c.AccountID == "" || c.AccountID == call.AccountID {
+			*call.Changed = append(*call.Changed, c.ID)
 		}
 	}
 }
