@@ -3,6 +3,7 @@ package traffic
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"time"
@@ -74,7 +75,27 @@ func (db *DB) openFile() (_ *sqlite.Engine, err error) {
 	if err := db.limitLog(c); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
+	if err := db.keepCopy(c); err != nil {
+		return nil, errors.Join(fmt.Errorf("save a copy before migrating (the database is unchanged): %w", err), c.Close())
+	}
 	return c, nil
+}
+
+// keepCopy saves a file that is about to be migrated as FILE.before-N, which the previous release can open. N counts
+// the schemas of all modules, and so grows with each release that has a new one.
+func (db *DB) keepCopy(c *sqlite.Engine) error {
+	versions, err := db.readVersions(c)
+	if err != nil {
+		return nil // it is new, or upgrade reports the error
+	}
+	applied, known := 0, 0
+	for _, m := range db.modules() {
+		applied, known = applied+versions[m.Name], known+len(m.Schemas)
+	}
+	if applied == known {
+		return nil
+	}
+	return c.KeepCopy(fmt.Sprintf("%s.before-%d", db.path(), applied+1))
 }
 
 // checkFile keeps the writer from acknowledging writes to a file that somebody has deleted or replaced.

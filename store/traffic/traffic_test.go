@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -141,6 +142,20 @@ func TestCreationAndUpgrade(t *testing.T) {
 		f.contains(f.numbers(`SELECT pages FROM note`), "[7]")
 		f.restart(notes)
 		f.contains(f.write(addNote("a", 1, NoLimit)), "needs a newer eucad")
+		if f.opt.Term != nil {
+			return
+		}
+
+		// The previous release opens the copy from before the migration.
+		copies, err := filepath.Glob(f.db.path() + ".before-*")
+		if f.must(err); len(copies) != 1 {
+			f.Fatalf("the copies are %v, want one", copies)
+		}
+		f.opt.Dir = f.TempDir()
+		f.must(os.Rename(copies[0], filepath.Join(f.opt.Dir, Telemetry.File())))
+		f.restart(notes)
+		f.must(f.write(addNote("a", 1, NoLimit)))
+		f.contains(f.numbers(`SELECT COUNT(*) FROM note`), "[2]")
 	})
 }
 
