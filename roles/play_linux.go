@@ -2,6 +2,7 @@ package roles
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"eucad/roles/config"
@@ -17,6 +18,11 @@ func checkPlatform(config.Config) error { return nil }
 func play(ctx context.Context, c config.Config) error {
 	defer host.ServeReport(c)()
 	role := strings.Join(c.Roles, ",")
+	if role == "all" || slices.Contains(c.Roles, "cluster") {
+		if err := config.CheckPoolExists(c.Volumes); err != nil {
+			return err
+		}
+	}
 	if role != "all" && role != "frontend" {
 		if c.PeerListen == "" {
 			c.PeerListen = "0.0.0.0:8774"

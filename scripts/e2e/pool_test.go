@@ -57,7 +57,7 @@ host h2      az1 lan=10.9.0.12/24
 func TestNewHead(t *testing.T) {
 	tier.Require(t, tier.Guests)
 	t.Parallel()
-	volumes := filepath.Join(t.TempDir(), "volumes")
+	volumes := t.TempDir()
 	l := newLab(t, strings.ReplaceAll(headLayout, "VOLUMES", volumes))
 	front := l.front("front")
 	vol := front.ec2("create-volume", "--availability-zone", "az1", "--size", "1", "--query", "VolumeId")

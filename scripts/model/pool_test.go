@@ -134,6 +134,21 @@ func TestPools(t *testing.T) {
 	c.wantOnlyIn(g.root, first)
 }
 
+func TestMissingPoolIsNotCreated(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t).boot()
+	typo := c.path("mnt/volums")
+	c.restartWith(c.head, "--volume-pool", typo)
+	doctor, _ := c.try("doctor", "--dir", c.head.dir, "--role", "cluster")
+	c.wantParts(doctor, "the volume pool "+typo, "mount or create it")
+	c.head.stop(syscall.SIGTERM)
+	c.front.stop(syscall.SIGTERM)
+	c.wantError("--role all --hypervisor sim --volumes "+typo, "the volume pool "+typo+" does not exist")
+	if made := c.files("mnt"); len(made) > 0 {
+		t.Errorf("eucad has created %v", made)
+	}
+}
+
 // A restored store that has never heard of a pool does not replace a volume while that pool is unmounted.
 func TestRestoreWithoutTheNewPool(t *testing.T) {
 	t.Parallel()
@@ -165,7 +180,7 @@ func TestRestoreWithoutTheNewPool(t *testing.T) {
 func TestRestoreAfterTheSourceIsRetired(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t).boot()
-	g, third := newDiskUser(c), c.path("head/third")
+	g, third := newDiskUser(c), c.poolDir("head/third")
 	_, other := c.admin.launch(g.image)
 	backup := c.eucad("backup", "--all", "--snapshot-volumes", "--to", t.TempDir())
 	c.restartWith(c.head, "--volume-pool", c.secondPool(), "--volume-pool", third)

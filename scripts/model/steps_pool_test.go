@@ -3,6 +3,7 @@ package model
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 
 	"eucad/api/admin"
@@ -15,7 +16,13 @@ func (c *cloud) withSecondPool() *cloud {
 }
 
 func (c *cloud) firstPool() string  { return c.path("head/volumes") }
-func (c *cloud) secondPool() string { return c.path("head/volumes2") }
+func (c *cloud) secondPool() string { return c.poolDir("head/volumes2") }
+
+// poolDir returns a directory for a pool, which eucad does not create.
+func (c *cloud) poolDir(name string) string {
+	c.must(os.MkdirAll(c.path(name), 0o711))
+	return c.path(name)
+}
 
 // otherPool returns the directory that does not have a volume.
 func (c *cloud) otherPool(volume string) string {

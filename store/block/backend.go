@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 
@@ -44,8 +45,8 @@ func (s *Server) openBackends(boot string) error {
 			if _, broken := errors.AsType[*fs.PathError](err); !broken || at.Ceph != "" || len(s.backends) == 0 {
 				return err
 			}
-			s.opt.Troubles.Set("the volume pool "+at.Dir, err, "repair or mount it and restart eucad, or remove it from "+
-				"--volume-pool")
+			s.opt.Troubles.Set("the volume pool "+at.Dir, err, "repair, mount or create it and restart eucad, or remove it "+
+				"from --volume-pool")
 			continue // the other pools' guests must not wait for that
 		}
 		if s.backends = append(s.backends, b); b.ceph != nil && s.shared == nil {
@@ -56,6 +57,11 @@ func (s *Server) openBackends(boot string) error {
 }
 
 func (b *backend) openPool() (err error) {
+	if b.Ceph == "" && len(b.s.backends) > 0 { // a mistyped or unmounted path must not be created on the root disk
+		if _, err := os.Stat(b.Dir); err != nil {
+			return err
+		}
+	}
 	if err := errors.Join(file.MakeDir(b.Dir, 0o700), file.MakeDir(b.basesDir(), 0o700)); err != nil {
 		return err
 	}

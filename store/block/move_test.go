@@ -21,6 +21,7 @@ import (
 
 // twoPools returns options with the second pool "other" in dir.
 func twoPools(dir string) Options {
+	_ = os.Mkdir(filepath.Join(dir, "other"), 0o700) // it exists after a restart
 	return Options{More: []Location{{Dir: filepath.Join(dir, "other")}}, Keys: testKey, Key: make([]byte, 32)}
 }
 
