@@ -28,20 +28,19 @@ func (c *call) holdDocument() (ctx context.Context, _ error) {
 // shareStep is how far an upload gets between two looks at the disk.
 const shareStep = 1 << 20
 
-// shareCheck returns a function that refuses an account more bytes than remain free on the objects' disk, unless the
-// operator has chosen its quota. Free space ends where telemetry stops, which is before messages do.
+// shareCheck returns a function that refuses an account more bytes than its share of the objects' disk. Free space
+// ends where telemetry stops, which is before messages do.
 func (s *Server) shareCheck(limits cloud.Limits) func(has int64) error {
-	quota, _ := cloud.FindQuota(cloud.QuotaObjects)
-	applies := s.Dir != "" && limits.OfQuota(&quota) == quota.Default
 	var allowed atomic.Int64
 	return func(has int64) error {
-		if !applies || has < allowed.Load()+shareStep {
+		if s.Dir == "" || has < allowed.Load()+shareStep {
 			return nil
 		}
 		// The store has its own error for a disk that is full.
-		if errors.Is(traffic.Telemetry.CheckDisk(s.Dir, has), file.ErrNoRoom) && file.CheckRoom(s.Dir, 0) == nil {
-			return cloud.Faultf(quota.Fault, "This account has used its share of the cloud's free space. Delete "+
-				"objects, or ask the operator to add space or to set the limit '%s'.", quota.Kind)
+		if leave := limits.MustLeave(cloud.QuotaDiskShare, has); leave > 0 &&
+			errors.Is(traffic.Telemetry.CheckDisk(s.Dir, leave), file.ErrNoRoom) && file.CheckRoom(s.Dir, 0) == nil {
+			return cloud.Faultf("ServiceQuotaExceededException", "This account has used its share of the cloud's free "+
+				"space. Delete objects, or ask the operator to add space or to raise the limit '%s'.", cloud.QuotaDiskShare)
 		}
 		allowed.Store(has)
 		return nil

@@ -169,7 +169,7 @@ func (s *server) encrypt(ctx context.Context, q *queue, m *outgoing) (err error)
 
 // send stores valid messages in one transaction.
 func (s *server) send(ctx context.Context, q *queue, all ...*outgoing) error {
-	size, limit := 0, q.Limits.OfQuota(&sqs.ByteQuota)
+	size := 0
 	for _, m := range all {
 		size += m.size()
 		if h := service.TraceHeader(ctx); m.system == nil && len(h) <= maxTraceHeader && messaging.IsText(h) {
@@ -185,7 +185,7 @@ func (s *server) send(ctx context.Context, q *queue, all ...*outgoing) error {
 			if m.entry.DelaySeconds != nil && !q.FIFO {
 				delay = *m.entry.DelaySeconds
 			}
-			if m.duplicate, err = q.Send(tx, &m.stored, m.DeduplicationID, delay, limit); err != nil {
+			if m.duplicate, err = q.Send(tx, &m.stored, m.DeduplicationID, delay, &q.Limits); err != nil {
 				return err
 			}
 		}
@@ -195,7 +195,7 @@ func (s *server) send(ctx context.Context, q *queue, all ...*outgoing) error {
 		return traffic.ShareFault(&sqs.ByteQuota)
 	} else if errors.Is(err, traffic.ErrQuota) {
 		return cloud.Faultf("OverLimit", "The queues of this account are limited to %d bytes. Delete messages, or ask "+
-			"the operator to raise the limit '%s'.", limit, sqs.ByteQuota.Kind)
+			"the operator to raise the limit '%s'.", q.Limits.OfQuota(&sqs.ByteQuota), sqs.ByteQuota.Kind)
 	} else if err != nil {
 		return err
 	}

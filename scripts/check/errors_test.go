@@ -359,6 +359,9 @@ var triedElsewhere = map[string]string{
 	cloud.QuotaObjects:  "api/s3 tries it",
 	cloud.QuotaRequests: "api/throttle tries it",
 
+	cloud.QuotaDiskShare:     "scripts/model tries it",
+	cloud.QuotaDatabaseShare: "store/traffic tries it",
+
 	cloud.QuotaDevices:     "roles/sim tries it",
 	cloud.QuotaSpotDevices: "roles/sim tries it",
 }

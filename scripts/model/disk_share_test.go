@@ -98,12 +98,13 @@ func TestDiskShareOfVolumes(t *testing.T) {
 	c := newCloud(t)
 	leave := c.smallDisk(c.head.dir, 128) // of which 6 MiB are kept for other accounts
 	image := c.boot().imageForBob()
+	c.eucad("account", "limit", c.bob.Account, "gp2-gib=2000") // a lower quota does not lift the share
 	volume, instance := c.bob.guestVolume(image)
 	otherVolume, otherInstance := c.admin.guestVolume(image)
 	c.writeMiB(volume, instance, 0, 70)
 	leave(5)
 	named := "the volumes in " + zone + " of the account " + c.bob.Account
-	c.wantParts(c.awaitFinding(named, true), "eucad account limit ACCOUNT gp2-gib=N")
+	c.wantParts(c.awaitFinding(named, true), "eucad account limit ACCOUNT disk-share=unlimited")
 
 	leave(20)
 	c.writeMiB(volume, instance, 70, 75)
@@ -120,7 +121,7 @@ func TestDiskShareOfVolumes(t *testing.T) {
 		t.Fatalf("the account has used the space of others: %v", <-done)
 	}
 
-	c.eucad("account", "limit", c.bob.Account, "gp2-gib=2000")
+	c.eucad("account", "limit", c.bob.Account, "disk-share=unlimited")
 	c.must(<-done)
 	c.awaitFinding(named, false)
 }
@@ -143,7 +144,7 @@ func TestDiskShareOfSnapshots(t *testing.T) {
 	c.wantParts(fmt.Sprint(put(190, 230)), "402", why)
 	leave(7)
 	named := "the snapshots and imports of the account " + bob.Account
-	c.wantParts(c.awaitFinding(named, true), "snapshot-gib=N")
+	c.wantParts(c.awaitFinding(named, true), "disk-share=unlimited")
 	for _, id := range []string{bob.ec2("CreateSnapshot", "VolumeId="+volume).SnapshotID,
 		bob.ec2("CopySnapshot", "SourceSnapshotId="+plain, "SourceRegion="+region, "Encrypted=true").SnapshotID} {
 		bob.awaitSnapshot(id, "error")
@@ -158,10 +159,29 @@ func TestDiskShareOfSnapshots(t *testing.T) {
 	c.eucad("backup", "--all", "--snapshot-volumes", "--to", c.path("backups"))
 
 	leave(7)
-	c.eucad("account", "limit", bob.Account, "snapshot-gib=10000")
+	c.eucad("account", "limit", bob.Account, "disk-share=unlimited")
 	c.must(put(230, 231))
 	bob.wantSnapshot(bob.snapshotOf(volume), disk{gib: 1024}.write(0, randomBytes(0, 1<<20)))
 	c.awaitFinding(named, false)
+}
+
+func TestDiskShareOfObjectsUnderALowerQuota(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	leave := c.smallDisk(c.front.dir, 128)
+	bob := c.boot().bob
+	c.eucad("account", "limit", bob.Account, "object-gib=1")
+	bob.call("s3", "PUT", "/bucket", nil)
+	c.admin.call("s3", "PUT", "/other", nil)
+	leave(30)
+	var err error
+	for n := 0; err == nil && n < 15; n++ {
+		_, err = bob.rest("s3", "PUT", fmt.Sprint("/bucket/", n), randomBytes(uint64(n), 2<<20))
+	}
+	c.wantParts(fmt.Sprint(err), "has used its share", "disk-share")
+	c.admin.call("s3", "PUT", "/other/data", randomBytes(99, 4<<20))
+	c.eucad("account", "limit", bob.Account, "disk-share=unlimited")
+	bob.call("s3", "PUT", "/bucket/more", randomBytes(98, 2<<20))
 }
 
 // On a single host, an account's volumes, snapshots and objects add up. The safety net yields before anything fails.

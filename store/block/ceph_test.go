@@ -21,7 +21,7 @@ func TestCephAssumptions(t *testing.T) {
 		run  func(*testing.T, *site)
 	}{
 		{"large", testLargeImage}, {"interrupted", testInterruptedRemoval}, {"snapshots", testRBDSnapshots},
-		{"replication", testReplication},
+		{"replication", testReplication}, {"restriction", testCephRestriction},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			run(t, "rbd", "namespace", "create", "eucad/"+tt.name)

@@ -136,6 +136,9 @@ func (v *volume) withRoom(ctx context.Context, do func() error) error {
 func isFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
 
 func (v *volume) tryWrite(ctx context.Context, b []byte, off int64) error {
+	if home := v.home(); home.ceph != nil && home.floor.current.Load().names(v.id) {
+		return errRestricted
+	}
 	if err := v.bring(ctx, off, int64(len(b))); err != nil {
 		return err
 	}

@@ -2,25 +2,30 @@ package block
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 )
 
-// A Usage says what takes the space of a directory pool.
+// A Usage says what takes the space of a pool.
 type Usage struct {
-	FileSystem string           // see FileSystemID
+	FileSystem string           // see FileSystemID; "" for Ceph
 	Bytes      map[string]int64 // allocated, by the ID of a volume or base
 }
 
-// Usage measures all volumes and bases. For Ceph it returns errors.ErrUnsupported.
+// InCeph reports whether the pool is.
+func (u *Usage) InCeph() bool { return u.FileSystem == "" }
+
+// Usage measures all volumes, and the bases in a directory.
 func (p Pool) Usage(ctx context.Context) (Usage, error) {
 	if p.b.ceph != nil {
-		return Usage{}, errors.ErrUnsupported
+		return cephUsage(ctx, p.b.Ceph)
 	}
 	u := Usage{Bytes: map[string]int64{}}
 	err := p.b.measure(ctx, func() (err error) {
@@ -45,6 +50,29 @@ func (p Pool) Usage(ctx context.Context) (Usage, error) {
 	return u, nil
 }
 
+// cephUsage measures the images of a pool, which may be given as POOL/NAMESPACE.
+func cephUsage(ctx context.Context, pool string) (Usage, error) {
+	pool, namespace, _ := strings.Cut(pool, "/")
+	b, err := runCeph(ctx, "rbd", "du", "--pool", pool, "--namespace", namespace, "--format", "json")
+	if err != nil {
+		return Usage{}, err
+	}
+	var du struct {
+		Images []struct { // an image has one more for each of its snapshots
+			Name string
+			Used int64 `json:"used_size"`
+		}
+	}
+	if err := json.Unmarshal(b, &du); err != nil {
+		return Usage{}, fmt.Errorf("rbd du: %w", err)
+	}
+	u := Usage{Bytes: map[string]int64{}}
+	for _, image := range du.Images {
+		u.Bytes[image.Name] += image.Used
+	}
+	return u, nil
+}
+
 // AllocatedBytes returns the disk space of a sparse file, or 0 if it is missing.
 func AllocatedBytes(path string) int64 {
 	var st syscall.Stat_t
@@ -64,7 +92,8 @@ func FileSystemID(dir string) (string, error) {
 	return fmt.Sprintf("%d %s", st.Dev, boot), err
 }
 
-// A Restriction makes the disk full early for some volumes, and for the background download of some bases.
+// A Restriction makes the disk full early for some volumes, and for the background download of some bases. In Ceph,
+// which does not say whether a write needs space, it pauses all their writes at once.
 type Restriction struct {
 	IDs   map[string]bool
 	Leave int64         // bytes that they must leave free
@@ -94,7 +123,11 @@ func (p Pool) Restrict(_ context.Context, r Restriction) error {
 // blocks reports whether a volume or base may not grow, as of the last look at the disk.
 func (r *restrictor) blocks(id string) bool {
 	c := r.current.Load()
-	return c != nil && r.free.Load() < c.Leave && c.IDs[id] && time.Now().Before(c.until)
+	return c != nil && r.free.Load() < c.Leave && c.names(id)
+}
+
+func (c *restriction) names(id string) bool {
+	return c != nil && c.IDs[id] && time.Now().Before(c.until)
 }
 
 // retryRestricted repeats do each second while it returns errRestricted.

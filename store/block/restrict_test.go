@@ -46,3 +46,29 @@ func TestRestrictionExpires(t *testing.T) {
 	must(t, <-done)
 	tier.WaitUntil(t, "the base is downloaded", func() bool { return stored("snap-1") >= BlockSize })
 }
+
+func testCephRestriction(t *testing.T, s *site) {
+	pool := Pool{s.backend}
+	must(t, s.Make(t.Context(), Spec{ID: "vol-1", Size: 1 << 30}))
+	c, err := s.open("vol-1", "", 0)
+	must(t, err)
+	must(t, c.write(fill(BlockSize/sector, 1), 0))
+	must(t, c.flush())
+	if u, err := pool.Usage(t.Context()); err != nil || !u.InCeph() || u.Bytes["vol-1"] < BlockSize ||
+		u.Bytes["vol-1"] > 64<<20 {
+		t.Errorf("the usage is %v, %v; want a few MiB of vol-1", u, err)
+	}
+
+	must(t, pool.Restrict(t.Context(), Restriction{IDs: map[string]bool{"vol-1": true}, For: time.Hour}))
+	must(t, c.read(make([]byte, BlockSize), 0))
+	done := make(chan error, 1)
+	go func() { done <- c.write(fill(1, 2), 8*BlockSize) }()
+	tier.WaitUntil(t, "the write waits", func() bool {
+		ids, _ := s.Stalled(t.Context())
+		return len(ids) == 1
+	})
+	must(t, pool.Restrict(t.Context(), Restriction{}))
+	must(t, <-done)
+	must(t, s.Fence(t.Context(), "vol-1", "", 1))
+	must(t, s.Delete(t.Context(), "vol-1"))
+}

@@ -67,6 +67,8 @@ const (
 	QuotaSnapshotGiB        = "snapshot-gib"
 	QuotaBuckets            = "buckets"
 	QuotaObjects            = "object-gib"
+	QuotaDiskShare          = "disk-share"
+	QuotaDatabaseShare      = "database-share"
 	QuotaRequests           = "request-rate"
 )
 
@@ -165,6 +167,11 @@ var quotas = []Quota{
 	{QuotaBuckets, "s3", "L-DC2B2D3D", "General purpose buckets", 10_000, "buckets", "account", 0, "TooManyBuckets"},
 	{QuotaObjects, "", "", "Storage for objects, in GiB", 50 << 10, "GiB of objects", "account", 0,
 		"ServiceQuotaExceededException"},
+	// The quotas above know nothing of a site's disks. See Limits.MustLeave.
+	{QuotaDiskShare, "", "", "Share of the space for volumes, snapshots, images and objects, in percent", 50,
+		"percent of the space for volumes and objects", "account", 100, "ServiceQuotaExceededException"},
+	{QuotaDatabaseShare, "", "", "Share of the space for messages, logs and metrics, in percent", 50,
+		"percent of the space for messages, logs and metrics", "account", 100, "ServiceQuotaExceededException"},
 	{QuotaRequests, "", "", "Request throttling: requests, as a multiple of EC2's own rates", GenerousRate,
 		"times EC2's request rates", "account", 0, "RequestLimitExceeded"},
 }
@@ -172,7 +179,8 @@ var quotas = []Quota{
 // Counted reports whether the store counts what an account has of it. What is in
 // buckets is counted there.
 func (q *Quota) Counted() bool {
-	return q.Per == "account" && q.Kind != QuotaRequests && q.Kind != QuotaBuckets && q.Kind != QuotaObjects
+	return q.Per == "account" &&
+		!slices.Contains([]string{QuotaRequests, QuotaBuckets, QuotaObjects, QuotaDiskShare, QuotaDatabaseShare}, q.Kind)
 }
 
 // Scale returns how many of Unit are one in Service Quotas, which tells storage in TiB.
@@ -247,6 +255,16 @@ func (l *Limits) AllowQuota(q *Quota, used, more int64) error {
 	}
 	return Faultf(q.Fault, "This %s is limited to %d %s. It has %d, and the request needs %d more. %s, or ask the "+
 		"operator to raise the limit '%s'.", q.Per, limit, q.Unit, used, more, hint, q.Kind)
+}
+
+// MustLeave returns the bytes that an account must leave free if it holds so many. The kind is that of a share, which
+// limits what it holds to a percentage of that plus the free space. It is 0 for an account that is exempt.
+func (l *Limits) MustLeave(kind string, held int64) int64 {
+	percent := l.Of(kind)
+	if percent == 0 {
+		return math.MaxInt64 / 2 // more than any disk, and callers can add to it
+	}
+	return held * (100 - percent) / percent
 }
 
 // AllowEach is Allow for what is counted by a Tally.

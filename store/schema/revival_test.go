@@ -106,7 +106,7 @@ func TestImportReplacesAQueue(t *testing.T) {
 	defer from.Close()
 	err = errors.Join(err, from.Write(ctx, func(tx traffic.Tx) (err error) {
 		for n := 0; n < count && err == nil; n++ {
-			_, err = q.Send(tx, &sqs.Message{Data: []byte("data")}, "", 0, traffic.NoLimit)
+			_, err = q.Send(tx, &sqs.Message{Data: []byte("data")}, "", 0, &cloud.Limits{Unlimited: true})
 		}
 		return errors.Join(err, tx.Exec(`UPDATE sqs_message SET sent = 1`))
 	}))

@@ -1,6 +1,10 @@
 package traffic
 
-import "errors"
+import (
+	"errors"
+
+	"eucad/store/cloud"
+)
 
 // NoLimit is a limit for Tx.Charge, as is any negative number.
 const NoLimit = -1
@@ -8,9 +12,18 @@ const NoLimit = -1
 // ErrQuota says that an account would exceed its limit. Each service turns it into its own fault.
 var ErrQuota = errors.New("the account's quota is exceeded")
 
-// Charge adds delta to the bytes that an account uses of a kind, which is the Kind of a cloud.Quota. An increase fails
-// as CheckSpace does, with ErrQuota or with ErrShare, and then changes nothing. A decrease is never refused.
+// Charge adds delta to the bytes that an account uses of a kind. An increase fails as CheckSpace does, with ErrQuota or
+// with ErrShare, and then changes nothing. A decrease is never refused. With a limit, the default share applies.
 func (tx Tx) Charge(account, kind string, delta, limit int64) error {
+	return tx.charge(account, kind, delta, limit, &cloud.Limits{})
+}
+
+// ChargeQuota is Charge under an account's own quota and share.
+func (tx Tx) ChargeQuota(account string, q *cloud.Quota, delta int64, l *cloud.Limits) error {
+	return tx.charge(account, q.Kind, delta, l.OfQuota(q), l)
+}
+
+func (tx Tx) charge(account, kind string, delta, limit int64, l *cloud.Limits) error {
 	if delta <= 0 {
 		return tx.Adjust(account, kind, delta)
 	}
@@ -21,8 +34,8 @@ func (tx Tx) Charge(account, kind string, delta, limit int64) error {
 			return readErr
 		case delta > limit-used:
 			return ErrQuota
-		case err == nil && tx.db.isDefault(kind, limit):
-			err = tx.checkShare(account, kind, used, delta)
+		case err == nil:
+			err = tx.checkShare(account, kind, used, delta, l)
 		}
 	}
 	if err != nil && tx.notice {

@@ -4,16 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"eucad/store/cloud"
 )
 
-// A default quota knows nothing of the disk. So it lets an account have only as much as remains free: the first gets
-// half of the space, and the next a quarter. The cloud's own notices can exceed a share, and can use a reserve beyond
-// the point at which the database is full.
+// A quota knows nothing of the disk. So by default an account may also have only as much as remains free: the first
+// gets half of the space, and the next a quarter. The cloud's own notices can exceed a share, and can use a reserve
+// beyond the point at which the database is full.
 
 const (
 	reserveShare = 16 // the reserve is one part in so many of a size limit
@@ -33,7 +32,7 @@ var (
 // ShareFault explains ErrShare to a client.
 func ShareFault(q *cloud.Quota) error {
 	return cloud.Faultf(q.Fault, "This account has used its share of the cloud's free space for %s. Delete some, or "+
-		"ask the operator to add space or to set the limit '%s'.", q.Unit, q.Kind)
+		"ask the operator to add space or to raise the limit '%s'.", q.Unit, cloud.QuotaDatabaseShare)
 }
 
 type noticeKey struct{}
@@ -52,15 +51,9 @@ type shares struct {
 	borrowed map[charge]int64     // from the reserve
 }
 
-// isDefault reports whether a limit is not the operator's choice.
-func (db *DB) isDefault(kind string, limit int64) bool {
-	i := slices.IndexFunc(db.opt.Quotas, func(q cloud.Quota) bool { return q.Kind == kind })
-	return i < 0 || db.opt.Quotas[i].Default == limit
-}
-
-func (tx Tx) checkShare(account, kind string, used, delta int64) error {
+func (tx Tx) checkShare(account, kind string, used, delta int64, l *cloud.Limits) error {
 	db := tx.db
-	if used+delta <= db.space.free-delta {
+	if leave := l.MustLeave(cloud.QuotaDatabaseShare, used+delta); leave == 0 || leave <= db.space.free-delta {
 		return nil
 	}
 	if db.shares.refused == nil {
@@ -69,7 +62,8 @@ func (tx Tx) checkShare(account, kind string, used, delta int64) error {
 	what := "the account " + account + " in " + db.Name.Title()
 	db.shares.refused[what] = time.Now()
 	db.opt.Troubles.Set(what, fmt.Errorf("it has used its share of the free space, with %d MiB of %s", used>>20, kind),
-		"have it delete data, set its quota with eucad account limit, or add disk space and raise --database-traffic-gib")
+		"have it delete data, run eucad account limit ACCOUNT "+cloud.QuotaDatabaseShare+"=PERCENT, or add disk space "+
+			"and raise --database-traffic-gib")
 	return ErrShare
 }
 

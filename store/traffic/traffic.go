@@ -22,9 +22,9 @@ import (
 
 	"eucad/store/base/clock"
 	"eucad/store/base/trouble"
-	"eucad/store/cloud"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // A Name identifies one of the databases.
@@ -60,7 +60,6 @@ type Options struct {
 	Term     *postgres.Term // nil for SQLite
 	Clock    clock.Clock
 	Troubles *trouble.List
-	Quotas   []cloud.Quota // for their defaults; see share.go
 
 	Cloud      string               // its ID; "" accepts any cloud's database
 	HasAccount func(id string) bool // optional; identifies a database that records no cloud
@@ -90,7 +89,8 @@ type DB struct {
 	paused  atomic.Bool
 
 	writes  chan *write
-	queued  sync.Map // account → semaphore; see handOver
+	between chan func(*sqlite.Engine) // work for the writer that needs no transaction
+	queued  sync.Map                  // account → semaphore; see handOver
 	writer  sync.WaitGroup
 	reading chan struct{}   // a semaphore
 	idle    chan sqldb.Conn // readers
@@ -112,7 +112,7 @@ func Open(l Layout, opt Options) *DB {
 	if opt.Term != nil {
 		readers = postgresReaders
 	}
-	db := &DB{Layout: l, opt: opt, writes: make(chan *write),
+	db := &DB{Layout: l, opt: opt, writes: make(chan *write), between: make(chan func(*sqlite.Engine)),
 		reading: make(chan struct{}, readers), idle: make(chan sqldb.Conn, readers)}
 	db.life, db.end = context.WithCancel(context.Background())
 	found, err := db.find()

@@ -129,7 +129,9 @@ func TestLoadOfFullQueue(t *testing.T) {
 		theirs.send("hello").OK()
 		troubles("the account " + s.Root.Account)
 
-		s.limit("queue-bytes", 1<<30) // the operator's choice has no share
+		s.limit("queue-bytes", 1<<30)
+		fill("OverLimit", "its share") // a lower quota does not lift it
+		s.limit("database-share", 100)
 		fill("Unavailable", "is full")
 		troubles("the most data are " + s.Root.Account)
 		other.Query("ec2:RunInstances", other.equip(1)...).OK()

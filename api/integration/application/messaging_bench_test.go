@@ -68,7 +68,7 @@ func (q queue) load(n int, group func(i int) string) {
 			err := tx.Row(`SELECT message_id, data FROM sqs_body WHERE queue_id = ? LIMIT 1`, row.ID).Scan(&m.ID, &m.Data)
 			for i := start; err == nil && i < min(n, start+20_000); i++ {
 				m.Group = group(i)
-				_, err = row.Send(tx, &m, fmt.Sprint(i), 0, traffic.NoLimit)
+				_, err = row.Send(tx, &m, fmt.Sprint(i), 0, &cloud.Limits{Unlimited: true})
 			}
 			return err
 		}))

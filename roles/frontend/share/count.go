@@ -70,18 +70,18 @@ func (g *Guard) countState(ctx context.Context) (holdings, error) {
 	}
 	held := holdings{}
 	for account, l := range limits {
-		if isDefault(l, cloud.QuotaSnapshotGiB) {
-			if held[account], err = g.opt.Objects.Disks().StoredBytes(ctx, contents[account]); err != nil {
-				return nil, err
-			}
-			for _, hash := range contents[account] {
-				if path, ok := g.opt.ImagePath(hash); ok {
-					held[account] += block.AllocatedBytes(path)
-				}
-			}
+		if isExempt(l) {
+			continue
 		}
-		if isDefault(l, cloud.QuotaObjects) {
-			held[account] += objects[account]
+		stored, err := g.opt.Objects.Disks().StoredBytes(ctx, contents[account])
+		if err != nil {
+			return nil, err
+		}
+		held[account] = stored + objects[account]
+		for _, hash := range contents[account] {
+			if path, ok := g.opt.ImagePath(hash); ok {
+				held[account] += block.AllocatedBytes(path)
+			}
 		}
 	}
 	return held, nil

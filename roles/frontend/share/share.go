@@ -1,8 +1,8 @@
-// Package share keeps one account with default quotas from filling a disk with volumes, snapshots or images.
+// Package share keeps accounts from filling a disk with volumes, snapshots or images, alone or together.
 //
-// An account that holds more than half of a file system may not use the second half of the Recycle Bin's reserve. The
-// bin evicts in all of that reserve, so it acts first. Only stored bytes count, and only under quotas that have their
-// default value. Nothing is counted while there is plenty of space.
+// In the second half of the Recycle Bin's reserve, an account may add data only within its quota disk-share. By default
+// it must hold less than remains free, so the largest accounts stop first. The bin evicts in all of that reserve, so it
+// acts before them. Only stored bytes count. Nothing is counted while there is plenty of space.
 //
 // A volume server enforces the rule itself, from a list of volumes that it gets ahead of time and that expires
 // (volumes.go). The front end checks snapshot blocks and imports as they arrive (snapshots.go), against a cached count
@@ -89,22 +89,20 @@ func (s space) forOthers() int64 { return recycle.Reserve(s.total) / 2 }
 
 func (s space) nearlyFull() bool { return s.free() < s.forOthers() }
 
-func (s space) overShare(held int64) bool { return held > s.total/2 }
+// overShare reports whether an account may add nothing once the disk is nearly full.
+func (s space) overShare(l cloud.Limits, held int64) bool {
+	return l.MustLeave(cloud.QuotaDiskShare, held) > min(s.free(), s.forOthers())
+}
 
 // problem describes an account that is over its share to the operator.
 func (s space) problem(held int64, effect string) error {
 	return fmt.Errorf("it holds %d of %d MiB and the disk is nearly full, so %s", held>>20, s.total>>20, effect)
 }
 
-func fix(quota string) string {
-	return "have it delete data, add disk space, or set its quota with eucad account limit ACCOUNT " + quota
-}
+const fix = "have it delete data, add disk space, or exempt it with eucad account limit ACCOUNT " +
+	cloud.QuotaDiskShare + "=unlimited"
 
-// isDefault reports whether a quota is not the operator's choice.
-func isDefault(l cloud.Limits, kind string) bool {
-	q, ok := cloud.FindQuota(kind)
-	return ok && l.OfQuota(&q) == q.Default
-}
+func isExempt(l cloud.Limits) bool { return l.Of(cloud.QuotaDiskShare) == 100 }
 
 // allLimits returns the limits by account.
 func allLimits(ctx context.Context, rx store.Rx) (map[string]cloud.Limits, error) {

@@ -19,7 +19,7 @@ const (
 	stateTrouble = "the snapshots and imports of the account "
 
 	refusal = "This account has used its share of the cloud's free space. Delete snapshots or other data, or ask the " +
-		"operator to add space or to set the limit '" + cloud.QuotaSnapshotGiB + "'."
+		"operator to add space or to raise the limit '" + cloud.QuotaDiskShare + "'."
 )
 
 var errShare = cloud.Faultf("SnapshotLimitExceeded", refusal)
@@ -92,7 +92,7 @@ func (g *Guard) admit(ctx context.Context, account string, unrecorded int64) err
 	if problem == nil {
 		return err
 	}
-	g.db.Troubles().Set(stateTrouble+account, problem, fix(cloud.QuotaSnapshotGiB+"=N"))
+	g.db.Troubles().Set(stateTrouble+account, problem, fix)
 	g.refused.Store(account, unrecorded)
 	places := []string{""}
 	for z := range g.local.Range {
@@ -119,11 +119,11 @@ func (g *Guard) stateProblem(ctx context.Context, account string, unrecorded int
 		limits, err = rx.Limits(ctx, account)
 		return err
 	})
-	if err != nil || !isDefault(limits, cloud.QuotaSnapshotGiB) {
+	if err != nil || isExempt(limits) {
 		return nil, err
 	}
 	held, err := g.stateHoldings(ctx, s)
-	if err != nil || !s.overShare(held[account]+unrecorded) {
+	if err != nil || !s.overShare(limits, held[account]+unrecorded) {
 		return nil, err
 	}
 	return s.problem(held[account]+unrecorded, "its new snapshot data and imports are refused"), nil

@@ -3,9 +3,7 @@ package share
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,8 +16,8 @@ import (
 )
 
 const (
-	lease       = time.Minute // for which a restriction outlasts the front end
-	callTimeout = 10 * time.Second
+	lease       = time.Minute      // for which a restriction outlasts the front end
+	callTimeout = 30 * time.Second // Ceph takes a while to measure many volumes
 )
 
 // A zone is what the pass remembers of one of a zone's volume pools.
@@ -34,7 +32,7 @@ func (z *zone) trouble() string {
 	return "the volumes in " + strings.TrimSpace(z.name+" "+z.pool.Location) + " of the account "
 }
 
-// followPools gives g.zones an entry for each directory pool.
+// followPools gives g.zones an entry for each pool.
 func (g *Guard) followPools(ctx context.Context) error {
 	names, current := g.opt.Zones(), map[string]*zone{}
 	err := g.db.Read(ctx, func(rx store.Rx) error {
@@ -44,9 +42,8 @@ func (g *Guard) followPools(ctx context.Context) error {
 				return err
 			}
 			for _, id := range set.IDs() {
-				if pool, _ := set.Find(id); !pool.InCeph() {
-					current[name+id] = cmp.Or(g.zones[name+id], &zone{name: name, pool: pool})
-				}
+				pool, _ := set.Find(id)
+				current[name+id] = cmp.Or(g.zones[name+id], &zone{name: name, pool: pool})
 			}
 		}
 		return nil
@@ -90,8 +87,8 @@ func (g *Guard) measure(ctx context.Context, z *zone) (_ volume.Pools, s space, 
 	ctx, cancel := g.db.Clock().WithTimeout(ctx, callTimeout)
 	defer cancel()
 	found, err := g.opt.Server(ctx, z.name)
-	if _, inCeph := found.(volume.Shared); err != nil || inCeph && z.pool.ID == "" {
-		return nil, s, nil, cmp.Or(err, errors.ErrUnsupported)
+	if err != nil {
+		return nil, s, nil, err
 	}
 	server, err := volume.AsPools(found)
 	if err != nil {
@@ -106,6 +103,9 @@ func (g *Guard) measure(ctx context.Context, z *zone) (_ volume.Pools, s space, 
 		return server, s, nil, nil
 	}
 	usage, err := server.Usage(ctx, z.pool.ID)
+	if usage.InCeph() && !s.nearlyFull() { // measuring is costly there
+		z.next = g.db.Clock().Now().Add(lease / 3)
+	}
 	return server, s, &usage, err
 }
 
@@ -132,22 +132,33 @@ func (g *Guard) decide(ctx context.Context, z *zone, s space, usage *block.Usage
 			return r, err
 		}
 	}
-	ids := map[string]bool{}
-	for id, account := range owners {
-		if s.overShare(held[account]) {
-			ids[id] = true
-			r = block.Restriction{IDs: ids, Leave: s.forOthers(), For: lease}
-		}
-	}
-	quotas, problems := map[string]bool{}, map[string]error{}
+	r, problems := s.restriction(usage, owners, func(account string) bool {
+		return s.overShare(limits[account], held[account])
+	}), map[string]error{}
 	for _, v := range volumes {
-		if ids[v.ID] && s.nearlyFull() {
-			quotas[cloud.StorageQuota(v.Type)+"=N"] = true
+		if r.IDs[v.ID] && s.nearlyFull() {
 			problems[v.AccountID] = s.problem(held[v.AccountID], "its writes that need more space are paused")
 		}
 	}
-	g.db.Troubles().Among(z.trouble(), problems, fix(strings.Join(slices.Sorted(maps.Keys(quotas)), " ")))
+	g.db.Troubles().Among(z.trouble(), problems, fix)
 	return r, nil
+}
+
+// restriction names the volumes and bases of the accounts that are over their shares.
+func (s space) restriction(u *block.Usage, owners map[string]string, over func(account string) bool) block.Restriction {
+	ids := map[string]bool{}
+	for id, account := range owners {
+		if _, inPool := u.Bytes[id]; over(account) && (inPool || !u.InCeph()) {
+			ids[id] = true
+		}
+	}
+	switch {
+	case len(ids) == 0, u.InCeph() && !s.nearlyFull(): // Ceph's servers do not watch the free space
+		return block.Restriction{}
+	case u.InCeph():
+		return block.Restriction{IDs: ids, For: lease}
+	}
+	return block.Restriction{IDs: ids, Leave: s.forOthers(), For: lease}
 }
 
 // volumeOwners returns the account that each volume and base counts against, if any. A base counts only if all of its
@@ -159,7 +170,7 @@ func volumeOwners(volumes []cloud.Volume, limits map[string]cloud.Limits) map[st
 			continue
 		}
 		account := v.AccountID
-		if !isDefault(limits[account], cloud.StorageQuota(v.Type)) {
+		if isExempt(limits[account]) {
 			account = ""
 		}
 		owners[v.ID] = account

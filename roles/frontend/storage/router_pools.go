@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"eucad/roles/peer/volume"
 	"eucad/store/block"
@@ -35,20 +36,31 @@ func (found inventory) pools(id string, set ec2.PoolSet) (all []block.PoolInfo) 
 	return all
 }
 
-// serverWith returns a server that has a pool.
-func (r router) serverWith(ctx context.Context, pool string) (volume.Pools, error) {
-	if pool == "" { // the zone's only one, which is in Ceph and has no shares
-		return nil, errors.ErrUnsupported
-	}
+// hostsWith returns the servers that answer and have a pool. "" is the zone's only one.
+func (r router) hostsWith(ctx context.Context, pool string) ([]string, error) {
 	set, err := readPoolSet(ctx, r.pools.db, r.zone)
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(r.pool.Servers, func(host string) bool { return !r.isDown(host) && set.Reaches(host, pool) })
-	if at < 0 {
+	hosts := slices.DeleteFunc(slices.Clone(r.pool.Servers),
+		func(host string) bool { return r.isDown(host) || !set.Reaches(host, pool) })
+	if len(hosts) == 0 {
 		return nil, fmt.Errorf("no volume server of zone %s that has the pool answers", r.zone)
 	}
-	s, err := r.pools.dial(ctx, r.zone, r.pool.Servers[at])
+	return hosts, nil
+}
+
+// serverWith returns a server that has a pool.
+func (r router) serverWith(ctx context.Context, pool string) (volume.Pools, error) {
+	hosts, err := r.hostsWith(ctx, pool)
+	if err != nil {
+		return nil, err
+	}
+	return r.poolsOf(ctx, hosts[0])
+}
+
+func (r router) poolsOf(ctx context.Context, host string) (volume.Pools, error) {
+	s, err := r.pools.dial(ctx, r.zone, host)
 	if err != nil {
 		return nil, err
 	}
@@ -73,13 +85,21 @@ func (r router) Usage(ctx context.Context, pool string) (block.Usage, error) {
 	return s.Usage(ctx, pool)
 }
 
-// Restrict implements volume.Pools.
+// Restrict implements volume.Pools. Any of the pool's servers may have the volumes.
 func (r router) Restrict(ctx context.Context, pool string, restriction block.Restriction) error {
-	s, err := r.serverWith(ctx, pool)
-	if err != nil {
-		return err
+	hosts, err := r.hostsWith(ctx, pool)
+	errs := make([]error, len(hosts))
+	var all sync.WaitGroup
+	for i, host := range hosts {
+		all.Go(func() {
+			s, err := r.poolsOf(ctx, host)
+			if errs[i] = err; err == nil {
+				errs[i] = s.Restrict(ctx, pool, restriction)
+			}
+		})
 	}
-	return s.Restrict(ctx, pool, restriction)
+	all.Wait()
+	return cmp.Or(err, errors.Join(errs...))
 }
 
 // Move implements volume.Pools.

@@ -16,7 +16,6 @@ import (
 	"eucad/store/backup"
 	"eucad/store/backup/identity"
 	"eucad/store/base/clock"
-	"eucad/store/cloud"
 	"eucad/store/module/deletion"
 	"eucad/store/object"
 	"eucad/store/sql/postgres"
@@ -47,9 +46,7 @@ func Open(
 ) (*Keeper, error) {
 	k := &Keeper{store: db, wake: make(loop.Signal, 1), deleting: map[string]time.Time{}}
 	accounts := map[string]bool{}
-	var quotas []cloud.Quota
 	err := db.Read(ctx, func(rx store.Rx) error {
-		quotas = rx.Quotas()
 		all, err := store.Accounts.All(ctx, rx)
 		if err != nil {
 			return err
@@ -69,7 +66,7 @@ func Open(
 		chunks.dir = filepath.Join(cfg.Dir, "objects")
 	}
 	k.DB = traffic.Open(l, traffic.Options{Dir: cfg.Dir, Term: term, Clock: db.Clock(), Troubles: db.Troubles(),
-		Limit: cfg.TrafficLimit, Created: k.recorded, Archive: chunks, Wake: k.wake, Quotas: quotas,
+		Limit: cfg.TrafficLimit, Created: k.recorded, Archive: chunks, Wake: k.wake,
 		Cloud: identity.Cloud(backup.Databases(cfg.Dir).Store), HasAccount: func(id string) bool { return accounts[id] }})
 	return k, nil
 }

@@ -23,6 +23,9 @@ type Log struct {
 	// Unwrap decrypts a data key.
 	Unwrap func(ctx context.Context, k *DataKey) ([]byte, error)
 
+	// DeriveKey is that of the store.
+	DeriveKey func(label string) []byte
+
 	ciphers map[string]cipher.AEAD // by DataKey.ID
 }
 
@@ -89,13 +92,12 @@ func (l *Log) update(tx traffic.Tx, n int, size, ingested int64) (first int64, e
 }
 
 func (l *Log) charge(tx traffic.Tx, q *cloud.Quota, delta int64) error {
-	limit := l.Limits.OfQuota(q)
-	err := tx.Charge(l.AccountID, q.Kind, delta, limit)
+	err := tx.ChargeQuota(l.AccountID, q, delta, &l.Limits)
 	if errors.Is(err, traffic.ErrShare) {
 		return traffic.ShareFault(q)
 	} else if errors.Is(err, traffic.ErrQuota) {
 		return cloud.Faultf(LimitExceeded, "This account is limited to %d %s. Delete some, or ask the operator to "+
-			"raise the quota %s.", limit, q.Unit, q.Kind)
+			"raise the quota %s.", l.Limits.OfQuota(q), q.Unit, q.Kind)
 	}
 	return err
 }

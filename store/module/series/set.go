@@ -221,13 +221,12 @@ func (g growth) charge(tx traffic.Tx, account string, limits cloud.Limits) error
 		if more == 0 {
 			return nil
 		}
-		limit := limits.OfQuota(q)
-		err := tx.Charge(account, q.Kind, more, limit)
+		err := tx.ChargeQuota(account, q, more, &limits)
 		if errors.Is(err, traffic.ErrShare) {
 			return traffic.ShareFault(q)
 		} else if errors.Is(err, traffic.ErrQuota) {
 			return cloud.Faultf(LimitExceeded, "This account is limited to %d %s. Ask the operator to raise the limit '%s'.",
-				limit, q.Unit, q.Kind)
+				limits.OfQuota(q), q.Unit, q.Kind)
 		}
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"eucad/store/cloud"
 	"eucad/store/module/dedup"
 	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
@@ -28,8 +29,10 @@ type Message struct {
 }
 
 // Send adds a message with an ID, a Group and Data, which becomes visible after delay seconds. If it is a duplicate,
-// m gets the ID and Seq of the original instead. limit is the owner's ByteQuota.
-func (q *Queue) Send(tx traffic.Tx, m *Message, deduplicationID string, delay, limit int64) (duplicate bool, _ error) {
+// m gets the ID and Seq of the original instead. The limits are the owner's.
+func (q *Queue) Send(
+	tx traffic.Tx, m *Message, deduplicationID string, delay int64, limits *cloud.Limits,
+) (duplicate bool, _ error) {
 	key := q.ID + " send " + deduplicationID
 	if q.DeduplicationScope == "messageGroup" {
 		key += " " + m.Group
@@ -44,7 +47,7 @@ func (q *Queue) Send(tx traffic.Tx, m *Message, deduplicationID string, delay, l
 	}
 	m.Sent, m.size = tx.Now().UnixMilli(), int64(len(m.Data))+overhead
 	m.Visible = m.Sent + 1000*delay
-	if err := tx.Charge(q.AccountID, ByteQuota.Kind, m.size, limit); err != nil {
+	if err := tx.ChargeQuota(q.AccountID, &ByteQuota, m.size, limits); err != nil {
 		return false, err
 	}
 	if err := q.insert(tx, m); err != nil || !q.FIFO {
