@@ -115,6 +115,7 @@ func TestELBv2Quotas(t *testing.T) {
 		register = RegisterTargets TargetGroupArn=$tcp Targets.1.Id=10.0.1.10`)
 	for _, tt := range [][2]string{
 		{"network-load-balancers=1", "CreateLoadBalancer Name=x Type=network Subnets.1=$a -> TooManyLoadBalancers"},
+		{"interfaces=1", "CreateLoadBalancer Name=x Type=network Subnets.1=$a -> InvalidConfigurationRequest"},
 		{"target-groups=3", "CreateTargetGroup Name=x VpcId=$vpc Protocol=TCP Port=1 -> TooManyTargetGroups"},
 		{"listeners-per-load-balancer=2",
 			"CreateListener LoadBalancerArn=$alb Protocol=HTTP Port=1 $fixed -> TooManyListeners"},

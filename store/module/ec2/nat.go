@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -56,7 +57,7 @@ func AddNatGateway(
 	}
 	limits, err := tx.Limits(ctx, s.AccountID)
 	if err == nil {
-		err = limits.Allow(cloud.QuotaNatGateways, n, 1)
+		err = cmp.Or(limits.Allow(cloud.QuotaNatGateways, n, 1), tx.Allow(ctx, s.AccountID, cloud.QuotaInterfaces, 1))
 	}
 	if err != nil {
 		return g, err

@@ -48,6 +48,10 @@ func SyncNodes(ctx context.Context, tx store.Tx, site cloud.Site, lb *LoadBalanc
 		if retired[m.Zone] > maxRetired {
 			return misconfigured("Earlier changes of the subnet in %s are still in progress. Try again later.", m.Zone)
 		}
+		// AddNode has no quota, so that a failed node can always be replaced.
+		if err := tx.Allow(ctx, lb.AccountID, cloud.QuotaInterfaces, 1); err != nil {
+			return recode(err)
+		}
 		if _, err := AddNode(ctx, tx, site, lb, m); err != nil {
 			return err
 		}
