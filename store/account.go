@@ -68,7 +68,7 @@ func (tx Tx) AddAccount(ctx context.Context, name string) (cloud.Account, error)
 	if err != nil {
 		return cloud.Account{}, err
 	}
-	a := cloud.Account{ID: fmt.Sprintf("%012d", n.Int64()+1e11), Name: name, Created: tx.now}
+	a := cloud.Account{ID: fmt.Sprintf("%012d", n.Int64()+1e11), Name: name, Created: tx.now, BlockPublicImages: true}
 	return a, Accounts.Put(ctx, tx, a)
 }
 

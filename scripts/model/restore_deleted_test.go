@@ -254,6 +254,7 @@ func testRestoreDeletedItems(c *cloud) {
 	n := c.newTenant("alice")
 	a, data := n.account, randomBytes(1, 200<<10)
 	base, _ := c.importImage("plain", patternDisk(seedImage))
+	c.admin.ec2("DisableImageBlockPublicAccess")
 	c.admin.ec2("ModifyImageAttribute", "ImageId="+base, "LaunchPermission.Add.1.Group=all")
 	instance, volumes := a.launch(base, "BlockDeviceMapping.1.DeviceName="+rootDevice,
 		"BlockDeviceMapping.1.Ebs.Encrypted=true", "BlockDeviceMapping.1.Ebs.KmsKeyId="+n.key)

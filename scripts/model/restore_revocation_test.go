@@ -88,6 +88,7 @@ func (c *cloud) keyGrants() []grant {
 	c.eucad("account", "create", "carol")
 	leaked, carol, disabled := c.bob, c.account("carol"), c.admin.addRootKey()
 	image, _ := c.importImage("image", randomDisk(1))
+	c.admin.ec2("DisableImageBlockPublicAccess")
 	c.admin.ec2("ModifyImageAttribute", "ImageId="+image, "LaunchPermission.Add.1.Group=all")
 	carol.launch(image)
 	return []grant{

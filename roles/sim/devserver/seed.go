@@ -25,7 +25,7 @@ const rootKeyID = "AKIASIMULATOREXAMPLE"
 
 // seed creates the account and the images. Their IDs are the same in every run.
 func seed(ctx context.Context, tx store.Tx, c *sim.Cloud, zones []string) error {
-	a := cloud.Account{ID: accountID, Name: "admin", Created: tx.Now()}
+	a := cloud.Account{ID: accountID, Name: "admin", Created: tx.Now(), BlockPublicImages: true}
 	a.Limits.Unlimited = true
 	key := cloud.AccessKey{ID: rootKeyID, AccountID: a.ID, Sealed: tx.Seal([]byte(rand.Text()), rootKeyID),
 		Created: tx.Now()}

@@ -23,6 +23,7 @@ func RecreateAccount(ctx context.Context, tx store.Tx, a cloud.Account, zones []
 	if a.Created.IsZero() {
 		a.Created = tx.Now()
 	}
+	a.BlockPublicImages = true // adopted images are private
 	if a.State != cloud.AccountActive {
 		a.Move(cloud.AccountActive, tx.Now())
 	}
