@@ -92,7 +92,7 @@ func readImport(q url.Values) (*importRequest, error) {
 		State: cloud.ImageAvailable, RootDevice: cmp.Or(q.Get("root-device"), "/dev/sda1"),
 		KernelID: q.Get("kernel"), RamdiskID: q.Get("ramdisk"), Origin: q.Get("origin"),
 		UEFI: q.Get("uefi") == "true", Paravirtual: q.Get("paravirtual") == "true", EnaSupport: true,
-		NoCloud: q.Get("nocloud") == "true", SSHUser: q.Get("ssh-user"),
+		NoCloud: q.Get("nocloud") == "true", SSHUser: q.Get("ssh-user"), ImdsSupport: q.Get("imds-support"),
 		Public: q.Get("public") == "true" || q.Get("owner") != "",
 	}
 	m := &in.image
@@ -114,6 +114,8 @@ func readImport(q url.Values) (*importRequest, error) {
 		return nil, invalid("The image kind must be machine, iso, kernel or ramdisk, not %q.", m.Type)
 	case m.Arch != "x86_64" && m.Arch != "arm64":
 		return nil, invalid("The architecture must be x86_64 or arm64, not %q.", m.Arch)
+	case m.ImdsSupport != "" && m.ImdsSupport != "v2.0":
+		return nil, invalid("The IMDS support must be v2.0, not %q.", m.ImdsSupport)
 	case !cloud.IsRootDevice(m.RootDevice):
 		return nil, invalid("The root device must be /dev/sda1 or /dev/xvda, not %q.", m.RootDevice)
 	case m.Vendor.Alias != "" && m.Vendor.ID == "":

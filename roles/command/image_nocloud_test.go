@@ -30,7 +30,7 @@ func TestPullRecordsSeedAndUser(t *testing.T) {
 		t.Fatalf("%+v, %v", published, err)
 	}
 	for _, m := range published {
-		if m.SSHUser != "ec2-user" || m.NoCloud == (m.ID == strings.TrimSpace(without)) {
+		if m.SSHUser != "ec2-user" || m.ImdsSupport != "v2.0" || m.NoCloud == (m.ID == strings.TrimSpace(without)) {
 			t.Errorf("published %+v", m)
 		}
 	}

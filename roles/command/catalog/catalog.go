@@ -38,16 +38,17 @@ type Entry struct {
 	BuildFile   string `json:"build_file,omitempty"`
 	BuildMarker string `json:"build_marker,omitempty"` // the text before the build number in BuildFile
 
-	Owner      string   `json:"owner"`
-	OwnerAlias string   `json:"owner_alias,omitempty"`
-	ImageName  string   `json:"image_name"`
-	Parameters []string `json:"parameters,omitempty"`
-	Arch       string   `json:"arch,omitempty"`
-	UEFI       bool     `json:"uefi,omitempty"`
-	NoCloud    bool     `json:"nocloud,omitempty"`
-	RootDevice string   `json:"root_device,omitempty"`
-	RootGiB    int64    `json:"root_gib,omitempty"`
-	RootType   string   `json:"root_type,omitempty"`
+	Owner       string   `json:"owner"`
+	OwnerAlias  string   `json:"owner_alias,omitempty"`
+	ImageName   string   `json:"image_name"`
+	Parameters  []string `json:"parameters,omitempty"`
+	Arch        string   `json:"arch,omitempty"`
+	UEFI        bool     `json:"uefi,omitempty"`
+	NoCloud     bool     `json:"nocloud,omitempty"`
+	ImdsSupport string   `json:"imds_support,omitempty"`
+	RootDevice  string   `json:"root_device,omitempty"`
+	RootGiB     int64    `json:"root_gib,omitempty"`
+	RootType    string   `json:"root_type,omitempty"`
 }
 
 // Load reads the catalog in a file or at a URL, or the built-in one if location is "".
@@ -127,6 +128,7 @@ func (e *Entry) check() (field string, err error) {
 			return !publicParameter.MatchString(sample.Expand(p))
 		}), "must be paths under /aws/service/")},
 		{"arch", unless(slices.Contains([]string{"", "x86_64", "arm64"}, e.Arch), "must be x86_64 or arm64")},
+		{"imds_support", unless(e.ImdsSupport == "" || e.ImdsSupport == "v2.0", "must be v2.0")},
 		{"root_device", unless(e.RootDevice == "" || cloud.IsRootDevice(e.RootDevice), "must be /dev/sda1 or /dev/xvda")},
 		{"root_gib", unless(e.RootGiB >= 0 && e.RootGiB <= maxRootGiB, fmt.Sprint("must be 0 to ", maxRootGiB))},
 		{"root_type", unless(slices.Contains([]string{"", "gp2", "gp3"}, e.RootType), "must be gp2 or gp3")},

@@ -76,7 +76,7 @@ func (im Importer) publish(ctx context.Context, b *Build) (admin.Progress, error
 		"arch": {cmp.Or(b.Arch, "x86_64")}, "uefi": {strconv.FormatBool(b.UEFI)},
 		"owner": {b.Owner}, "owner-alias": {b.OwnerAlias}, "origin": {b.Origin()}, b.Algorithm: {b.Checksum},
 		"root-device": {b.RootDevice}, "root-gib": {strconv.FormatInt(b.RootGiB, 10)}, "root-type": {b.RootType},
-		"nocloud": {strconv.FormatBool(b.NoCloud)}, "ssh-user": {b.User},
+		"nocloud": {strconv.FormatBool(b.NoCloud)}, "ssh-user": {b.User}, "imds-support": {b.ImdsSupport},
 	}
 	for _, name := range b.Parameters {
 		q.Add("parameter", b.Expand(name))
