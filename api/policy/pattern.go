@@ -135,7 +135,7 @@ func (m *matcher) search(segment pattern, text []rune) int {
 func (e *evaluation) appendCharacters(out []rune, text string) []rune {
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
-		if r >= utf8.RuneSelf && (e.legacy || size == 1) {
+		if r >= utf8.RuneSelf && size == 1 {
 			r, size = utf8.MaxRune+rune(text[0]), 1
 		}
 		out, text = append(out, r), text[size:]

@@ -14,10 +14,6 @@ import (
 type Policy struct {
 	Statements []Statement
 
-	// Legacy evaluates a policy as eucad 0.7 did, so that an upgrade never widens a stored one:
-	// ${...} is literal text, and the wildcard ? matches one byte.
-	Legacy bool
-
 	// Bindings has the unique ID of each user and role that the policy named when it was stored, by
 	// ARN. A later user or role of the same name then gains nothing. If it is nil, ARNs match as text.
 	Bindings map[string]string
@@ -90,7 +86,7 @@ func (p *Policy) Explain(r *Request) (result Result) {
 	}
 	e := evaluations.Get().(*evaluation)
 	e.Request, e.bindings = r, p.Bindings
-	e.legacy, e.variables = p.Legacy, p.version == currentVersion && !p.Legacy
+	e.variables = p.version == currentVersion
 	for i := range p.Statements {
 		s := &p.Statements[i]
 		if filter&^s.excludes == 0 || !e.coversAction(s) {
@@ -116,8 +112,8 @@ func (p *Policy) Explain(r *Request) (result Result) {
 // An evaluation matches statements against one request.
 type evaluation struct {
 	*Request
-	bindings          map[string]string
-	legacy, variables bool
+	bindings  map[string]string
+	variables bool
 
 	undecided bool // the current test needed something that cannot be determined
 

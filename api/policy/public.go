@@ -11,14 +11,10 @@ func (p *Policy) Public() bool {
 	return slices.ContainsFunc(p.Statements, func(s Statement) bool {
 		named := s.Principal != nil && !slices.Contains(s.Principal.AWS, "*") && len(s.Principal.Federated) == 0
 		return s.Effect == "Allow" && !named && !slices.ContainsFunc(s.Conditions, func(c Condition) bool {
-			return c.identifiesCallers() && (!p.Legacy || slices.Contains(legacyRestrictions, c.Operator+" "+c.Key))
+			return c.identifiesCallers()
 		})
 	})
 }
-
-// legacyRestrictions are the only conditions that make a legacy policy non-public. Recognising
-// more would open a bucket that RestrictPublicBuckets has kept closed.
-var legacyRestrictions = []string{"IpAddress aws:SourceIp", "StringEquals aws:SourceVpc", "StringEquals aws:SourceVpce"}
 
 // identifyingKeys are the keys whose value a caller cannot choose.
 var identifyingKeys = []string{

@@ -124,7 +124,7 @@ func (k *accessCheck) decide() authz.Decision {
 		return c.caller().Decide(&authz.Permission{Action: k.action, Resource: k.resource(), Lookup: k.lookup})
 	}
 	// The bucket's owner and its policy can grant nothing on the data and ACL of another account's object.
-	foreignObject := objectPermissions[k.action] != "" && !k.creating && writersOwnObjects(b) && k.owner() != b.Owner
+	foreignObject := objectPermissions[k.action] != "" && !k.creating && aclsEnabled(b) && k.owner() != b.Owner
 	own := c.policyOf(b)
 	if c.isRootOf(b) && strings.HasSuffix(k.action, "BucketPolicy") { // so that no policy locks the owner out for good
 		own = nil
@@ -135,13 +135,6 @@ func (k *accessCheck) decide() authz.Decision {
 
 	caller := c.caller()
 	p := authz.Permission{Action: k.action, Resource: k.resource(), Owner: b.Owner, Policy: own, Lookup: k.lookup}
-	if own != nil && own.Legacy {
-		r := k.askLegacy(own)
-		if r.Decision == policy.Deny && !k.ownPoliciesOnly {
-			return authz.Decision{Kind: authz.ResourcePolicy, Explicit: true, Statement: r.Statement}
-		}
-		p.Policy, p.Grant = nil, r.Naming
-	}
 	d := caller.Decide(&p)
 	if d.Explicit {
 		return d
@@ -189,7 +182,7 @@ func (k *accessCheck) allowedByACL() bool {
 	c, b := k.c, k.bucket
 	account := c.who.AccountID
 	if k.creating { // whoever will own the object may give it an ACL and tags
-		return writersOwnObjects(b) && c.isGranted(c.s.bucketGrants(b), permWrite)
+		return aclsEnabled(b) && c.isGranted(c.s.bucketGrants(b), permWrite)
 	}
 	if p := objectPermissions[k.action]; p != "" {
 		m := k.object()

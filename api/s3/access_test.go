@@ -121,24 +121,6 @@ func TestConditionKeys(t *testing.T) {
 	other.expect("200", "PUT "+own+"?partNumber=1&uploadId="+strings.Split(id[1], "<")[0], "part")
 }
 
-// A bucket of release 0.7 has neither of the settings that select the newer rules.
-func TestUpgradeGrantsNothingNew(t *testing.T) {
-	t.Parallel()
-	me, other, _ := newRequesters(t)
-	text := policyText(statementText("Allow", toOther, "PutObject", demoObjects, ""),
-		statementText("Deny", `"*"`, "DeleteObjects", demoARN, ""),
-		statementText("Deny", `"*"`, "PutBucketTagging", demoARN, ""))
-	stored := map[string]string{"policy": text}
-	if err := me.site.Store.CreateBucket(t.Context(), "demo", myAccount, stored, nil); err != nil {
-		t.Fatal(err)
-	}
-	other.expect("200", "PUT /demo/k", "data", "X-Amz-Tagging: a=b")
-	other.expect(forbidden, "GET /demo/k", "")
-	me.expectText("data", "GET /demo/k")
-	me.expect(forbidden, "DELETE /v20180820/tags/arn%3Aaws%3As3%3A%3A%3Ademo?tagKeys=a", "",
-		"X-Amz-Account-Id: "+myAccount)
-}
-
 func TestGrants(t *testing.T) {
 	t.Parallel()
 	me, other, anonymous := newRequesters(t)
@@ -255,27 +237,6 @@ func TestCreateAndListBuckets(t *testing.T) {
 	me.expect("200", "PUT /aaa", "")
 	me.expectText("data", "GET /aaa/k")
 	other.expect("409 BucketAlreadyExists", "PUT /aaa", "")
-}
-
-// The old values of condition keys are for the old bucket policy, and do not reach a user's policies.
-func TestUsersAndLegacyPolicy(t *testing.T) {
-	t.Parallel()
-	me, other, _ := newRequesters(t)
-	const fromRange = `"IpAddress": {"aws:SourceIp": "192.0.2.0/24"}`
-	stored := map[string]string{"policy": policyText(statementText("Allow", toOther, "*Object", demoObjects, fromRange))}
-	if err := me.site.Store.CreateBucket(t.Context(), "demo", myAccount, stored, nil); err != nil {
-		t.Fatal(err)
-	}
-	other.prepare = func(r *http.Request) *http.Request { return throughEndpoint(r, cloud.AnyEndpointPolicy) }
-	other.expect("200", "PUT /demo/k", "")
-	other.asUser(func() { other.expect(forbidden, "GET /demo/k", "") },
-		statementText("Allow", `"*"`, "*", demoObjects, fromRange))
-	other.asUser(func() {
-		other.expect("200", "PUT /demo/k", "")
-		other.expect(forbidden, "PUT /demo/k", "", "X-Amz-Tagging: a=b")
-	}, statementText("Allow", `"*"`, "PutObject", demoObjects, ""))
-	other.asUser(func() { other.expect("200", "PUT /demo/k", "", "X-Amz-Tagging: a=b") },
-		statementText("Allow", `"*"`, "*", demoObjects, ""))
 }
 
 func TestExpiredSession(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"eucad/api/policy"
 	"eucad/store/cloud"
 	"eucad/store/object"
 )
@@ -61,20 +60,7 @@ func (c *call) serveControl() error {
 	if err := c.admit(); err != nil {
 		return err
 	}
-	if c.deniedByLegacyPolicy() {
-		return denied()
-	}
 	return c.run()
-}
-
-// deniedByLegacyPolicy reports whether a policy from before S3 Control was served denies the
-// equivalent S3 action. Its author could not have named S3 Control's.
-func (c *call) deniedByLegacyPolicy() bool {
-	k := accessCheck{c: c, bucket: c.bucket, action: "s3:PutBucketTagging"}
-	if c.Method == http.MethodGet {
-		k.action = "s3:GetBucketTagging"
-	}
-	return c.hasLegacyPolicy(c.bucket) && k.askLegacy(c.policyOf(c.bucket)).Decision == policy.Deny
 }
 
 func (c *call) listResourceTags() error {

@@ -25,8 +25,7 @@ func (s *Server) CheckExport(ctx context.Context, account, bucket, key string) e
 	return s.deps.DB.Read(ctx, c.checkDefaultKey)
 }
 
-// exportCall returns the authorized upload of an export. Like Fetch, it acts as the account. Legacy
-// policies are exempt, so that an upgrade stops no export.
+// exportCall returns the authorized upload of an export. Like Fetch, it acts as the account.
 func (s *Server) exportCall(ctx context.Context, account, bucket, key string) (*call, error) {
 	b, err := s.bucket(bucket)
 	if err != nil {
@@ -37,9 +36,7 @@ func (s *Server) exportCall(ctx context.Context, account, bucket, key string) (*
 		return nil, err
 	}
 	c.key = key
-	k := c.newCheck(b, "s3:PutObject", key)
-	k.ownPoliciesOnly = c.hasLegacyPolicy(b)
-	if err = k.run(); b.Owner != account || cloud.FaultCode(err) != "" {
+	if err = c.newCheck(b, "s3:PutObject", key).run(); b.Owner != account || cloud.FaultCode(err) != "" {
 		return nil, cloud.Faultf("AccessDenied", "The bucket %s denies s3:PutObject to your account.", bucket)
 	}
 	return c, err

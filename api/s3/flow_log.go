@@ -27,7 +27,7 @@ func (s *Server) AcceptsFlowLog(ctx context.Context, rx store.Rx, account, bucke
 }
 
 // flowLogCall returns the authorized upload of a flow log file. It looks only for a Deny, because AWS adds the
-// Allow itself when the bucket's owner creates a flow log. Legacy policies are exempt, so that an upgrade stops none.
+// Allow itself when the bucket's owner creates a flow log.
 func (s *Server) flowLogCall(ctx context.Context, account, bucket, key string) (*call, error) {
 	b, err := s.bucket(bucket)
 	if err != nil {
@@ -39,7 +39,7 @@ func (s *Server) flowLogCall(ctx context.Context, account, bucket, key string) (
 	c := s.serviceCall(ctx, b, flowLogService, "arn:aws:logs:"+s.Region+":"+account+":*", account)
 	c.key = key
 	k := c.newCheck(b, "s3:PutObject", key)
-	if !c.hasLegacyPolicy(b) && k.decide().Explicit {
+	if k.decide().Explicit {
 		return nil, cloud.Faultf("AccessDenied", "The policy of bucket %s denies s3:PutObject to %s.", bucket,
 			flowLogService)
 	}

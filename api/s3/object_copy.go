@@ -172,7 +172,6 @@ func (c *call) authorizeCopiedTags(tags []tag) error {
 	with := *c
 	with.Request = c.WithContext(context.WithValue(c.Context(), copiedTagsKey{}, tags))
 	put := with.newCheck(c.bucket, "s3:PutObject", c.key)
-	put.ownPoliciesOnly = c.hasLegacyPolicy(c.bucket)
 	return cmp.Or(read.run(), put.run(), with.authorizeNewTags())
 }
 

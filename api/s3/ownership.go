@@ -15,17 +15,9 @@ const (
 	objectWriter   = "ObjectWriter"
 )
 
-// writerOwnership is the setting that lets uploaders own their objects. Release 0.7 gave every
-// object to the bucket's owner, and its buckets keep that until their ownership controls change.
-const writerOwnership = "writerOwnership"
-
+// aclsEnabled also says whether objects in b can belong to other accounts than its owner.
 func aclsEnabled(b *object.Bucket) bool {
 	return !strings.Contains(b.Settings["ownershipControls"], ownerEnforced)
-}
-
-// writersOwnObjects reports whether objects in b can belong to other accounts than its owner.
-func writersOwnObjects(b *object.Bucket) bool {
-	return aclsEnabled(b) && b.Settings[writerOwnership] != ""
 }
 
 // setOwnership changes the ownership controls of b; the mode "" removes them.
@@ -34,7 +26,6 @@ func setOwnership(b *object.Bucket, mode string) error {
 		return cloud.Faultf("InvalidBucketAclWithObjectOwnership", "Bucket cannot have ACLs set with ObjectOwnership's "+
 			"BucketOwnerEnforced setting")
 	}
-	b.Settings[writerOwnership] = "true"
 	if mode == "" {
 		return storeSetting(b, "ownershipControls", "")
 	}
@@ -91,7 +82,7 @@ func (a *objectAccess) ownerIn(b *object.Bucket) string {
 
 // objectOwner returns the account that owns the object or upload with this stored meta.
 func objectOwner(b *object.Bucket, stored string) string {
-	if writersOwnObjects(b) && strings.Contains(stored, `"ow"`) { // lists call this for every object
+	if aclsEnabled(b) && strings.Contains(stored, `"ow"`) { // lists call this for every object
 		if m, err := readMeta("", stored); err == nil {
 			return m.ownerIn(b)
 		}
@@ -104,8 +95,7 @@ func (a acl) grantsMore() bool { return a != "" && a != "private" && a != bucket
 
 // authorizeNewTags checks that the caller may tag the object that it creates.
 func (c *call) authorizeNewTags() error {
-	return (&accessCheck{c: c, bucket: c.bucket, action: "s3:PutObjectTagging", key: c.key, creating: true,
-		ownPoliciesOnly: c.hasLegacyPolicy(c.bucket)}).run()
+	return (&accessCheck{c: c, bucket: c.bucket, action: "s3:PutObjectTagging", key: c.key, creating: true}).run()
 }
 
 // newObjectAccess returns the owner and the ACL of the object that a request creates. It checks
@@ -132,7 +122,7 @@ func (c *call) newObjectAccess() (a objectAccess, err error) {
 		other = ""
 	}
 	preferred := strings.Contains(b.Settings["ownershipControls"], ownerPreferred)
-	if writersOwnObjects(b) && !(preferred && a.ACL == bucketOwnerFullControl) {
+	if aclsEnabled(b) && !(preferred && a.ACL == bucketOwnerFullControl) {
 		a.Owner = other
 	}
 	if c.params.Has("uploads") {

@@ -19,9 +19,6 @@ import (
 
 const maxPolicy = 20 << 10 // bytes, without indentation
 
-// currentPolicy is the setting that marks a policy as stored after release 0.7; see policy.Policy.Legacy.
-const currentPolicy = "currentPolicy"
-
 // policyBindings is the setting that holds policy.Policy.Bindings, as JSON.
 const policyBindings = "policyBindings"
 
@@ -32,15 +29,10 @@ func (c *call) policyOf(b *object.Bucket) *policy.Policy {
 	}
 	if c.policyBucket != b {
 		p := *object.Parsed(b, "policy", loadPolicy) // the same text can be stored again with other bindings
-		p.Legacy, p.Bindings = b.Settings[currentPolicy] == "", object.Parsed(b, policyBindings, loadBindings)
+		p.Bindings = object.Parsed(b, policyBindings, loadBindings)
 		c.policyBucket, c.policy = b, &p
 	}
 	return c.policy
-}
-
-func (c *call) hasLegacyPolicy(b *object.Bucket) bool {
-	p := c.policyOf(b)
-	return p != nil && p.Legacy
 }
 
 func loadPolicy(text string) *policy.Policy {

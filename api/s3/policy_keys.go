@@ -13,10 +13,7 @@ import (
 )
 
 // A keyContext supplies the condition keys of a request to one policy.
-type keyContext struct {
-	*accessCheck
-	legacy bool // the keys of release 0.7 keep the values that they had
-}
+type keyContext struct{ *accessCheck }
 
 // A keyFunc returns the values of a condition key; none means that the request lacks it.
 type keyFunc func(keyContext) []string
@@ -50,7 +47,7 @@ func conditionKey(key string) keyFunc {
 		return keyContext.requestTagKeys
 	case slices.Contains(listKeys, name):
 		return func(x keyContext) []string {
-			if !x.legacy && (!slices.Contains(listActions, x.action) || x.c.key != "") {
+			if !slices.Contains(listActions, x.action) || x.c.key != "" {
 				return nil
 			}
 			values := x.c.params[name[len("s3:"):]]
@@ -143,7 +140,7 @@ func present(value string) []string {
 
 // header returns a header of the request or, for a part of a multipart upload, of the upload.
 func (x keyContext) header(name string) string {
-	if x.legacy || x.bucket == nil || x.action != "s3:PutObject" || !x.c.params.Has("uploadId") ||
+	if x.bucket == nil || x.action != "s3:PutObject" || !x.c.params.Has("uploadId") ||
 		!slices.Contains(uploadHeaders, name) {
 		return x.c.Header.Get(name)
 	}

@@ -13,7 +13,7 @@ import (
 // encrypt an upload. The header counts as well, because stored policies may require an alias or a key ID.
 func (x keyContext) kmsKeyNames() []string {
 	sent := present(x.header(kmsKeyHeader))
-	if x.legacy || x.bucket == nil || x.action != "s3:PutObject" && !x.creating {
+	if x.bucket == nil || x.action != "s3:PutObject" && !x.creating {
 		return sent
 	}
 	return slices.Compact(append(present(x.effectiveKey()), sent...))

@@ -8,7 +8,6 @@ import (
 	"eucad/store"
 
 	"eucad/store/cloud"
-	"eucad/store/object"
 )
 
 const myAccountHeader = "X-Amz-Account-Id: " + myAccount
@@ -112,15 +111,6 @@ func TestFlowLogsObeyDeny(t *testing.T) {
 			t.Errorf("Deny if %s: accepted = %v, want %v", condition, got, want)
 		}
 	}
-
-	me.setPolicy(statementText("Deny", `"*"`, "PutObject", demoObjects, ""))
-	err := me.site.Store.SetBucket(t.Context(), me.site.Store.Buckets(myAccount)[0], func(b *object.Bucket) error {
-		delete(b.Settings, currentPolicy)
-		return nil
-	})
-	if err != nil || !accepts() {
-		t.Errorf("a policy from release 0.7 stops flow logs (error: %v)", err)
-	}
 }
 
 func TestExportsObeyDeny(t *testing.T) {
@@ -141,14 +131,5 @@ func TestExportsObeyDeny(t *testing.T) {
 		if err := export(); cloud.FaultCode(err) != want || want == "" && err != nil {
 			t.Errorf("Deny if %s: error = %v, want %q", condition, err, want)
 		}
-	}
-
-	me.setPolicy(statementText("Deny", `"*"`, "PutObject", demoObjects, ""))
-	err := me.site.Store.SetBucket(t.Context(), me.site.Store.Buckets(myAccount)[0], func(b *object.Bucket) error {
-		delete(b.Settings, currentPolicy)
-		return nil
-	})
-	if err != nil || export() != nil {
-		t.Errorf("a policy from release 0.7 stops exports (error: %v)", err)
 	}
 }

@@ -71,11 +71,13 @@ func hasOtherBinding(a, b *object.Bucket) bool {
 func Revived(saved *object.Bucket) map[string]string {
 	b := &object.Bucket{Owner: saved.Owner, Settings: map[string]string{}}
 	maps.Copy(b.Settings, saved.Settings)
+	migratePolicy(b, false)
+	denials := store.DenyStatements(b.Settings["policy"])
 	for _, name := range []string{"acl", "policy", lifecycleSetting, notificationSetting} {
 		delete(b.Settings, name)
 	}
-	if policy := store.DenyStatements(saved.Settings["policy"]); policy != "" {
-		b.Settings["policy"] = policy
+	if denials != "" {
+		b.Settings["policy"] = denials
 	}
 	b.Settings[publicAccessSetting] = publicAccess{true, true, true, true}.text()
 	_ = setOwnership(b, ownerEnforced) // it disables the objects' ACLs, and fails only if the bucket has one

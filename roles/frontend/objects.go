@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -56,7 +57,14 @@ func openObjectStore(ctx context.Context, cfg config.Config, db *store.DB, term 
 		}
 		opt.Blobs = b
 	}
-	return identity.OpenObjects(ctx, db, cfg.Dir, opt)
+	all, err := identity.OpenObjects(ctx, db, cfg.Dir, opt)
+	if err != nil {
+		return nil, err
+	}
+	if err := s3.MigratePolicies(ctx, all); err != nil {
+		return nil, errors.Join(err, all.Close())
+	}
+	return all, nil
 }
 
 // newObjects returns S3. It is served at the address of the other APIs: every S3 client
