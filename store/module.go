@@ -73,6 +73,9 @@ type Module struct {
 	// MeterAll gives a new or damaged usage ledger the events that do not follow from metered rows.
 	MeterAll func(context.Context, Tx) error
 
+	// Migrations convert the rows of earlier releases.
+	Migrations []DataMigration
+
 	// SealPlaintext encrypts the secrets in a store that is older than its key. It runs once, during Open.
 	SealPlaintext func(context.Context, Tx) error
 

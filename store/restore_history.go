@@ -31,6 +31,7 @@ func openHistory(tx Tx, stores []ReplacedStore, lost bool) (*history, error) {
 			lost = lost || n == 0
 			continue
 		}
+		s.migrate = s.migrator(tx.Rx)
 		same, known := s.sameCloud(h.backup, tx.c.seal)
 		switch located := same && s.locate(true) == nil; {
 		case located && (n == 0 || s.at.compare(h.replaced[0].at) <= 0):
@@ -168,7 +169,7 @@ func (c *comparison) advance(newest map[string]version, unheardOf *version, s *s
 		if !ok {
 			v = *unheardOf
 		}
-		if next.body == v.body {
+		if next.body = s.migrate(c.table, next.body); next.body == v.body {
 			next.body = v.body // one copy in memory is enough
 		} else if _, err := c.decode(next.body); err != nil {
 			next.damaged = true

@@ -20,6 +20,8 @@ type source struct {
 	lineage
 	at      position
 	written map[Kind]map[string]bool // the rows that the change feed names since the timeline began
+
+	migrate func(t *table, body string) string // of a replaced store; see migrator
 }
 
 // eachRow scans each row of a query into dest, and calls visit.

@@ -12,7 +12,6 @@ import (
 	"io/fs"
 	"os"
 
-	"eucad/store/base/crash"
 	"eucad/store/base/file"
 )
 
@@ -136,8 +135,13 @@ func (rx Rx) Unseal(sealed []byte, label string) ([]byte, error) {
 }
 
 // DeriveKey returns a 256-bit key that depends only on the store's key and on label.
-func (rx Rx) DeriveKey(label string) []byte {
-	mac := hmac.New(sha256.New, rx.c.seal.key)
+func (rx Rx) DeriveKey(label string) []byte { return rx.c.seal.derive(label) }
+
+// DeriveKey is Rx.DeriveKey for data that is stored outside the database.
+func (db *DB) DeriveKey(label string) []byte { return db.seal.derive(label) }
+
+func (s sealer) derive(label string) []byte {
+	mac := hmac.New(sha256.New, s.key)
 	mac.Write([]byte(label))
 	return mac.Sum(nil)
 }
@@ -170,39 +174,8 @@ func (s sealer) open(sealed []byte, what string) ([]byte, error) {
 // sealedSetting is there once nothing of an older eucad lies in the clear any more.
 const sealedSetting = "sealed"
 
-// sealOld seals, once, what an older eucad left in the clear, and takes the clear
-// text out of the file.
-func sealOld(ctx context.Context, c *conn) error {
-	tx := Tx{Rx{c: c}}
-	done, err := tx.Setting(ctx, sealedSetting)
-	if err != nil || done != "" {
-		return err
-	}
-	var some bool
-	if err := c.queryRow(ctx, `SELECT EXISTS (SELECT id FROM account)`).Scan(&some); err != nil {
-		return err
-	}
-	if some && c.file != nil { // no older eucad has used PostgreSQL
-		if err := c.sealRows(ctx, tx); err != nil {
-			return fmt.Errorf("encrypt secrets that an older eucad stored in plaintext: %w", err)
-		}
-		crash.Before("vacuum", "")
-		err := errors.Join(c.exec(ctx, `VACUUM`), c.exec(ctx, `PRAGMA wal_checkpoint(TRUNCATE)`))
-		crash.After("vacuum", "")
-		if err != nil { // it takes as much room again as the store has
-			c.troubles.Set("plaintext secrets that an older eucad left in the store's free pages", err,
-				"free space in the store's file system, then restart eucad")
-			return nil
-		}
-	}
-	return tx.PutSetting(ctx, sealedSetting, "1")
-}
-
-func (c *conn) sealRows(ctx context.Context, tx Tx) error {
-	if err := c.exec(ctx, `BEGIN IMMEDIATE`); err != nil {
-		return err
-	}
-	var err error
+// sealOld seals what an eucad without a key left in the clear.
+func sealOld(ctx context.Context, tx Tx) (err error) {
 	for _, key := range secretSettings {
 		v, serr := tx.Setting(ctx, key)
 		if serr == nil && v != "" {
@@ -210,14 +183,10 @@ func (c *conn) sealRows(ctx context.Context, tx Tx) error {
 		}
 		err = errors.Join(err, serr)
 	}
-	for _, m := range c.modules {
+	for _, m := range tx.c.modules {
 		if m.SealPlaintext != nil && err == nil {
 			err = m.SealPlaintext(ctx, tx)
 		}
 	}
-	c.changes, c.changed = c.changes[:0], 0 // for hosts and callers nothing has
-	if err != nil {
-		return errors.Join(err, c.exec(ctx, `ROLLBACK`))
-	}
-	return c.exec(ctx, `COMMIT`)
+	return err
 }

@@ -162,7 +162,10 @@ func (db *DB) start() error {
 	if err := checkKey(ctx, w, db.file); err != nil {
 		return err
 	}
-	if err := sealOld(ctx, w); err != nil {
+	if err := migrateData(ctx, w); err != nil {
+		return err
+	}
+	if err := db.erasePlaintext(ctx, w); err != nil {
 		return err
 	}
 	if err := db.openMeter(ctx, w); err != nil {

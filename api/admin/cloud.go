@@ -84,7 +84,7 @@ func (s *Server) readCloud(ctx context.Context, countVolumes bool) (c Cloud, err
 		}
 		clusters, err := ec2.Clusters.All(ctx, rx)
 		for _, k := range clusters {
-			for _, head := range k.AllHeads() {
+			for _, head := range k.Heads {
 				h := cmp.Or(hosts[head.Name], Host{Name: head.Name, Zone: k.Zone, Address: head.Net.Addr, Version: head.Version})
 				if h.Head, h.Gateway = true, head.Name == k.Head; slices.Equal(k.Pool().Servers, []string{h.Name}) {
 					h.Volumes = int(volumes[k.Zone])

@@ -83,7 +83,7 @@ func (d *Downtime) checkHeads(name string, zone cloud.Cluster, answers func(stri
 	if _, ok := zone.FindHead(name); !ok {
 		return
 	}
-	if len(zone.AllHeads()) == 1 {
+	if len(zone.Heads) == 1 {
 		d.Outages = append(d.Outages, Finding{What: "it is the only head of " + zone.Zone + ", whose guests would pause"})
 		return
 	}

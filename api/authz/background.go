@@ -49,7 +49,7 @@ func OriginOf(ctx context.Context) *cloud.Origin {
 // policy of root's account limits it. That policy sees the keys of origin or, without any, those of the root user.
 func NewBackgroundCaller(root *Identity, service, region string, origin *cloud.Origin, now time.Time) *Caller {
 	id := &Identity{Account: root.Account, Limit: root.Limit, SessionEpoch: root.SessionEpoch}
-	if origin == nil {
+	if origin == nil || origin.Keys == nil {
 		id.Keys = append(Keys{{"aws:ViaAWSService", yes}, {"aws:SecureTransport", yes}}, root.Keys...)
 	} else {
 		for name, values := range origin.Keys {

@@ -18,8 +18,8 @@ var ErrRevoked = cloud.Faultf(cloud.AccessDenied,
 // for work that must stop. AsRequester and AsRole enforce it.
 //
 // Like a session, the work outlives its access key until sessions are revoked, so that rotating a key does not stop it.
-// Unlike a session, it survives a revocation while that key is active. Work that was stored without an origin is never
-// revoked.
+// Unlike a session, it survives a revocation while that key is active. Work that runs in a service's own name has no
+// origin, and is never revoked.
 func CheckOrigin(ctx context.Context, rx store.Rx, origin *cloud.Origin) error {
 	if origin == nil {
 		return nil
@@ -56,7 +56,7 @@ type Work struct {
 	Kind, Name string
 	Targets    []string // where it sends data
 
-	// Origin is nil if the work runs in the service's own name, or was stored without one.
+	// Origin is nil if the work runs in the service's own name.
 	Origin *cloud.Origin
 }
 

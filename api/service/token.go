@@ -4,24 +4,17 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"reflect"
 	"slices"
-	"strings"
 
 	"eucad/store"
 	"eucad/store/cloud"
 )
 
 // A token is the name that a caller gave a request, so that it is done once: a client token or an idempotency key.
-type token struct {
-	account, action, token, hash string
-
-	// A sealed token encrypts its output together with the request's hash, because either could reveal a secret.
-	sealed bool
-}
+type token struct{ account, action, token, hash string }
 
 func tokenOf(ctx context.Context) token {
 	c := callOf(ctx)
@@ -33,7 +26,7 @@ func tokenOf(ctx context.Context) token {
 	if c.key != "" { // no client's token can equal it
 		t.action += "@" + c.origin
 	}
-	if t.sealed = c.key != "" || c.Service != "ec2" && c.Service != "ebs"; t.sealed { // theirs are a released format
+	if c.key != "" || c.Service != "ec2" && c.Service != "ebs" { // theirs are a released format
 		t.action = c.Service + ":" + t.action
 	}
 	return t
@@ -73,11 +66,8 @@ type Zonal interface {
 
 // find looks the token up. If it was first used in another zone, t becomes the token of the request's zone.
 func (t *token) find(ctx context.Context, tx store.Tx, request any) (stored string, found bool, err error) {
-	switch {
-	case t.token == "":
+	if t.token == "" {
 		return "", false, nil
-	case t.sealed:
-		return t.findSealed(ctx, tx.Rx)
 	}
 	stored, found, err = tx.Idempotent(ctx, t.account, t.action, t.token, t.hash)
 	zonal, ok := request.(Zonal)
@@ -92,30 +82,9 @@ func (t *token) find(ctx context.Context, tx store.Tx, request any) (stored stri
 	return tx.Idempotent(ctx, t.account, t.action, t.token, t.hash)
 }
 
-func (t *token) findSealed(ctx context.Context, rx store.Rx) (string, bool, error) {
-	stored, found, err := rx.Idempotent(ctx, t.account, t.action, t.token, "")
-	if !found {
-		return "", false, err
-	}
-	b, err := base64.StdEncoding.DecodeString(stored)
-	if err == nil {
-		b, err = rx.Unseal(b, t.label())
-	}
-	stored, same := strings.CutPrefix(string(b), t.hash)
-	if err == nil && !same {
-		err = cloud.Faultf(store.TokenMismatch, "The token '%s' was used before, with other parameters.", t.token)
-	}
-	return stored, err == nil, err
-}
-
 func (t token) keep(ctx context.Context, tx store.Tx, stored string) error {
-	if t.sealed {
-		stored, t.hash = base64.StdEncoding.EncodeToString(tx.Seal([]byte(t.hash+stored), t.label())), ""
-	}
 	return tx.KeepToken(ctx, t.account, t.action, t.token, t.hash, stored)
 }
-
-func (t token) label() string { return "client token " + t.account + " " + t.action + " " + t.token }
 
 // A ReplayChecker is a Server that can refuse to repeat the output that a client token holds.
 type ReplayChecker interface {

@@ -118,7 +118,9 @@ func newRegion(t testing.TB, n int, regime plan.Regime, zones bool, change ...fu
 		var err error
 		for i, z := range o.Zones {
 			err = errors.Join(err, ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: z, Head: r.hosts[i].name(),
-				Regime: string(regime), Net: add[i].Node.Net}))
+				Regime: string(regime), Net: add[i].Node.Net,
+				Heads:   []cloud.Head{{Name: r.hosts[i].name(), Net: add[i].Node.Net}},
+				Volumes: &cloud.VolumePool{Servers: []string{r.hosts[i].name()}}}))
 		}
 		return err
 	})

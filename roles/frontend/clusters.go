@@ -38,7 +38,7 @@ func (f *FrontEnd) AddCluster(ctx context.Context, c cloud.Cluster) error {
 		if err != nil {
 			return err
 		}
-		h := c.AllHeads()[0]
+		h := c.Heads[0]
 		if err := checkFurtherHead(was, c, h); err != nil {
 			return err
 		}

@@ -72,7 +72,7 @@ func (p *peers) seeds(ctx context.Context, zone string) (lan, wan []netip.AddrPo
 		}
 		clusters, err := ec2.Clusters.All(ctx, rx)
 		for _, c := range clusters {
-			for _, h := range c.AllHeads() {
+			for _, h := range c.Heads {
 				if at, err := netip.ParseAddrPort(h.Net.Addr); err == nil && !slices.Contains(skip, h.Name) {
 					wan = append(wan, at)
 				}

@@ -15,7 +15,7 @@ import (
 
 // checkFurtherHead returns why the head that c describes can't be one of the zone's, which has others.
 func checkFurtherHead(zone, c cloud.Cluster, h cloud.Head) error {
-	for _, other := range zone.AllHeads() {
+	for _, other := range zone.Heads {
 		switch {
 		case other.Name == h.Name:
 		case !other.Shares || !h.Shares:
@@ -42,7 +42,7 @@ func checkFurtherHead(zone, c cloud.Cluster, h cloud.Head) error {
 
 // removeHead takes one head out of its zone.
 func (f *FrontEnd) removeHead(ctx context.Context, tx store.Tx, k cloud.Cluster, name string) error {
-	if len(k.AllHeads()) == 1 {
+	if len(k.Heads) == 1 {
 		return f.unhead(ctx, tx, k)
 	}
 	if k.Head == name && f.Rescuer.Silence(name) < plan.GatewayAfter {

@@ -132,7 +132,7 @@ func checkOthers(ctx context.Context, tx store.Tx, name string, at reach, n clou
 		}
 	}
 	for _, o := range clusters {
-		for _, h := range o.AllHeads() {
+		for _, h := range o.Heads {
 			if err := check(h.Name, reach{o.Zone, true}, h.Net); err != nil {
 				return err
 			}

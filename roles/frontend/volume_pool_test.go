@@ -69,7 +69,8 @@ func TestDirectoryHasOneServer(t *testing.T) {
 	gateway := s.join(peer.Cluster, "az1", "h2")
 	s.write(func(tx store.Tx) error {
 		return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),
-			ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "h1"}),
+			ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "h1", Heads: []cloud.Head{{Name: "h1"}},
+				Volumes: &cloud.VolumePool{Servers: []string{"h1"}}}),
 			ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", Pool: cloud.PoolNetwork}))
 	})
 	add := func(head string, directory bool) error {

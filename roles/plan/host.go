@@ -93,10 +93,10 @@ func NewHosts(s cloud.Site, nodes []cloud.Node, clusters []cloud.Cluster) (Parts
 			z.PublicRange = s.PublicRange
 		}
 		zones[k.Zone] = z
-		for _, head := range k.AllHeads() {
+		for _, head := range k.Heads {
 			add(head.Name, k.Zone, head.Net)
 			h := hosts[head.Name]
-			h.Head, h.FrontEnd = len(k.Heads) > 0, head.FrontEnd
+			h.Head, h.FrontEnd = true, head.FrontEnd
 			hosts[head.Name] = h
 		}
 	}

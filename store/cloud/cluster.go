@@ -14,7 +14,7 @@ type Cluster struct {
 	Net         Net          // of the gateway
 	Version     string       `json:",omitempty"` // of the gateway
 
-	Heads   []Head      `json:",omitempty"` // see AllHeads
+	Heads   []Head      `json:",omitempty"` // sorted by name
 	Volumes *VolumePool `json:",omitempty"` // read it with Pool
 
 	// A takeover raises Term and sets Leaving, which has the gateway withdraw. NameGateway ends it.

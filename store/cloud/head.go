@@ -23,17 +23,9 @@ type Head struct {
 // With fewer, the death of one head would pause the guests of the survivor.
 const RedundantHeads = 3
 
-// AllHeads returns the heads of the zone, sorted by name. The caller must not change the result.
-func (c Cluster) AllHeads() []Head {
-	if len(c.Heads) == 0 && c.Head != "" { // written by 0.9.0 or earlier
-		return []Head{{Name: c.Head, Net: c.Net, Version: c.Version}}
-	}
-	return c.Heads
-}
-
 // FindHead returns the head of that name.
 func (c Cluster) FindHead(name string) (Head, bool) {
-	for _, h := range c.AllHeads() {
+	for _, h := range c.Heads {
 		if h.Name == name {
 			return h, true
 		}
@@ -77,5 +69,5 @@ func (c *Cluster) setGateway(name string) {
 }
 
 func (c Cluster) without(name string) []Head {
-	return slices.DeleteFunc(slices.Clone(c.AllHeads()), func(h Head) bool { return h.Name == name })
+	return slices.DeleteFunc(slices.Clone(c.Heads), func(h Head) bool { return h.Name == name })
 }

@@ -23,7 +23,11 @@ type TemplateVersion struct {
 	Number      int64
 	Description string `json:",omitempty"`
 	Created     time.Time
-	Data        json.RawMessage // EC2's RequestLaunchTemplateData, without what is not there
+
+	// Data is EC2's RequestLaunchTemplateData, without what is not there. The store has it only in Sealed, because its
+	// user data may hold secrets.
+	Data   json.RawMessage `json:",omitempty"`
+	Sealed []byte          `json:",omitempty"`
 }
 
 // Key names the version among all of the cloud.

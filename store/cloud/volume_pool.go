@@ -15,15 +15,12 @@ type VolumePool struct {
 	OldNodes []string `json:",omitempty"`
 }
 
-// Pool returns the zone's volume pool. A row of version 0.9.0 has none, because its only head was the server.
+// Pool returns the zone's volume pool, which is empty before its first head.
 func (c *Cluster) Pool() VolumePool {
-	switch {
-	case c.Volumes != nil:
-		return *c.Volumes
-	case c.Head != "":
-		return VolumePool{Servers: []string{c.Head}}
+	if c.Volumes == nil {
+		return VolumePool{}
 	}
-	return VolumePool{}
+	return *c.Volumes
 }
 
 // Has reports whether a host runs a server of the pool.

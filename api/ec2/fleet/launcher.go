@@ -98,9 +98,6 @@ func (s *Server) NewLauncher(ctx context.Context, tx store.Tx, spec *Spec, a *Ap
 // renew moves the pins of an approval to the current template versions, images and types. It approves no other instance
 // profile, because whoever changed the template may not have the right to pass it.
 func (s *Server) renew(ctx context.Context, tx store.Tx, spec *Spec, a *Approval) error {
-	if a.Templates == nil { // an earlier release stored it for an unrestricted root user
-		a.Renewable = true
-	}
 	f := spec.fleet(approval{Origin: a.Origin})
 	pools, err := s.pools(ctx, tx.Rx, f)
 	if err == nil {

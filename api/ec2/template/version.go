@@ -130,7 +130,8 @@ func version(ctx context.Context, rx store.Rx, t *cloud.Template, name string) (
 		if err != nil {
 			return cloud.TemplateVersion{}, err
 		}
-		return all[0], nil // the default one cannot be deleted
+		err = ec2.OpenTemplateVersion(rx, &all[0]) // the default one cannot be deleted
+		return all[0], err
 	default:
 		if n, err = strconv.ParseInt(name, 10, 64); err != nil || n < 1 {
 			return cloud.TemplateVersion{}, action.Invalid("launchTemplateVersion", name,
@@ -141,6 +142,8 @@ func version(ctx context.Context, rx store.Rx, t *cloud.Template, name string) (
 	if err == nil && !ok {
 		err = cloud.Faultf("InvalidLaunchTemplateId.VersionNotFound",
 			"Could not find launch template version %d for %s", n, t.ID)
+	} else if err == nil {
+		err = ec2.OpenTemplateVersion(rx, &v)
 	}
 	return v, err
 }
@@ -337,6 +340,9 @@ func versionRows(ctx context.Context, rx store.Rx, in *wire.DescribeLaunchTempla
 		}
 		list = slices.DeleteFunc(list, func(v cloud.TemplateVersion) bool { return v.Number < lo || v.Number > hi })
 		for _, v := range list {
+			if err := ec2.OpenTemplateVersion(rx, &v); err != nil {
+				return nil, err
+			}
 			r := versionRow{TemplateVersion: v, template: t}
 			if err := unpack(v.Data, &r.data); err != nil {
 				return nil, err

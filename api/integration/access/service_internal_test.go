@@ -61,8 +61,9 @@ func TestIdempotencyKey(t *testing.T) {
 		}
 	}
 	site.Must(site.Read(t.Context(), func(ctx context.Context, rx store.Rx) error {
-		stored, found, err := rx.Idempotent(ctx, site.Root.Account, "iam:CreateAccessKey@scaling", "step 1", "")
-		if !found || strings.Contains(stored, secret) {
+		var stored string
+		err := rx.Row(ctx, `SELECT result FROM client_token WHERE token = 'step 1'`).Scan(&stored)
+		if strings.Contains(stored, secret) {
 			t.Errorf("the stored output is %q, want a sealed one", stored)
 		}
 		return err

@@ -134,7 +134,7 @@ func CheckHosts(ctx context.Context, db *store.DB, self, version string) error {
 		}
 		clusters, err2 := ec2.Clusters.All(ctx, rx)
 		for _, k := range clusters {
-			for _, h := range k.AllHeads() {
+			for _, h := range k.Heads {
 				check(h.Name, h.Version)
 			}
 		}

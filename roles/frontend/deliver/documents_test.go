@@ -37,7 +37,7 @@ func TestHeadIsFirst(t *testing.T) {
 	err = db.Write(ctx, func(tx store.Tx) error {
 		return errors.Join(
 			ec2.Vpcs.Put(ctx, tx, cloud.Vpc{ID: "vpc-1", AccountID: "a"}),
-			ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "z", Head: "h", Regime: "head"}),
+			ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "z", Head: "h", Heads: []cloud.Head{{Name: "h"}}, Regime: "head"}),
 			ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n1", Zone: "z"}),
 			ec2.Instances.Put(ctx, tx, cloud.Instance{ID: instance, AccountID: "a", State: cloud.Running, Node: "n1", Boot: 1,
 				CPUs: 1, VpcID: "vpc-1"}),

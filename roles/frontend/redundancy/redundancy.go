@@ -116,7 +116,7 @@ func (c Cloud) database() (found []admin.Finding) {
 
 func (c Cloud) zones() (found []admin.Finding) {
 	for _, k := range c.Zones {
-		switch heads := len(k.AllHeads()); {
+		switch heads := len(k.Heads); {
 		case heads == 1:
 			found = append(found, single(fmt.Sprintf("%s is the only head of zone %s", k.Head, k.Zone),
 				fmt.Sprintf("join heads until it has %d; %s", cloud.RedundantHeads, manual)))

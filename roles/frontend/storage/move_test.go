@@ -21,7 +21,8 @@ func TestInterruptedMoveWithoutTarget(t *testing.T) {
 		State: cloud.VolumeAvailable, Server: "a", ServerEpoch: 1, NextServer: "b"}
 	s.write(func(ctx context.Context, tx store.Tx) error {
 		return errors.Join(ec2.Volumes.Put(ctx, tx, v),
-			ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "a", Volumes: &pool}))
+			ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: "az1", Head: "a", Heads: []cloud.Head{{Name: "a"}},
+				Volumes: &pool}))
 	})
 	unreachable := errors.New("unreachable")
 	pools := NewPools(s.db, func(context.Context, string, string) (volume.Server, error) { return nil, unreachable })

@@ -131,7 +131,9 @@ func (f *frontEnd) addHeads(nodes []cloud.Node, ranges map[string]netip.Prefix) 
 				regime = plan.Head
 			}
 			if err := ec2.Clusters.Put(context.Background(), tx, cloud.Cluster{Zone: n.Zone, Head: n.Name,
-				Regime: string(regime), PublicRange: ranges[n.Zone], Net: n.Net}); err != nil {
+				Regime: string(regime), PublicRange: ranges[n.Zone], Net: n.Net,
+				Heads:   []cloud.Head{{Name: n.Name, Net: n.Net}},
+				Volumes: &cloud.VolumePool{Servers: []string{n.Name}}}); err != nil {
 				return err
 			}
 		}

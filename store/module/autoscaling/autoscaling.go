@@ -38,6 +38,7 @@ var Module = store.Module{
 			Default: 200, Unit: "launch configurations", Per: "account", Fault: "LimitExceeded"},
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkGroups},
+	Migrations: migrations,
 	Restore:    restorePolicies,
 	Restored:   restoreRules,
 	Revival:    revival,

@@ -27,6 +27,7 @@ var Module = store.Module{
 	Quotas: []cloud.Quota{{Kind: QuotaPolicies, Name: "Policies per Region", Default: 100, Unit: "lifecycle policies",
 		Per: "account", Fault: "LimitExceededException"}},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkBackups},
+	Migrations: migrations,
 	Restore:    restorePolicies,
 	Restored:   restoreRules,
 	ARN:        ARN,

@@ -96,6 +96,15 @@ func checkSealed(ctx context.Context, rx store.Rx) (problems []string, err error
 			note(checkDiskKey(ctx, rx, s.ID, s.DiskKey()))
 		}
 	}
+	versions, err := TemplateVersions.All(ctx, rx)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range versions {
+		if v.Sealed != nil {
+			note(OpenTemplateVersion(rx, &v))
+		}
+	}
 	all, err := Instances.All(ctx, rx)
 	for _, i := range all {
 		if _, err := UserData(rx, i); err != nil {

@@ -39,6 +39,7 @@ var Module = store.Module{
 	CloseAccount:  cancelReservations,
 	DeleteAccount: deleteAccount,
 	MeterAll:      meterSpotPrices,
+	Migrations:    migrations,
 	SealPlaintext: sealPlaintext,
 }
 

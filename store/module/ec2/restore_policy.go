@@ -16,7 +16,7 @@ var restorePolicies = []store.RestorePolicy{
 	store.RollBack(KeyPairs).StaysDeleted(),
 	store.RollBack(RootReplacements),
 	store.RollBack(Templates),
-	store.RollBack(TemplateVersions),
+	store.RollBack(TemplateVersions).Ignoring("Sealed"), // each migration of a version gives another ciphertext
 	store.RollBack(PlacementGroups),
 	store.RollBack(Transfers), // see keepTransfersEnded
 

@@ -15,12 +15,28 @@ var Templates = store.NewTable(
 	func(t *cloud.Template) (id, account string) { return t.ID, t.AccountID },
 	column("name", func(t *cloud.Template) any { return t.Name }))
 
-// TemplateVersions are what launch templates say.
-var TemplateVersions = store.NewTable(
+// TemplateVersions are what launch templates say. Their rows lack Data; see OpenTemplateVersion.
+var TemplateVersions = store.BuildTable(
 	store.Noun{Kind: KindTemplateVersion, NotForHosts: "see Templates"},
 	func(v *cloud.TemplateVersion) (id, account string) { return v.Key(), v.AccountID },
 	column("template", func(v *cloud.TemplateVersion) any { return v.TemplateID }),
-	column("number", func(v *cloud.TemplateVersion) any { return v.Number }))
+	column("number", func(v *cloud.TemplateVersion) any { return v.Number }),
+).BeforeWriting(func(ctx context.Context, tx store.Tx, _ store.Writing, v *cloud.TemplateVersion) error {
+	return sealTemplateVersion(ctx, tx.Rx, v)
+}).Table()
+
+func sealTemplateVersion(_ context.Context, rx store.Rx, v *cloud.TemplateVersion) error {
+	if v.Data != nil {
+		v.Data, v.Sealed = nil, rx.Seal(v.Data, v.Key())
+	}
+	return nil
+}
+
+// OpenTemplateVersion decrypts the Data of a stored version.
+func OpenTemplateVersion(rx store.Rx, v *cloud.TemplateVersion) (err error) {
+	v.Data, err = rx.Unseal(v.Sealed, v.Key())
+	return err
+}
 
 var templateByName = Templates.Where("account_id = ? AND name = ?")
 

@@ -41,6 +41,7 @@ var Module = store.Module{
 		ComparisonQuota,
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkParents},
+	Migrations: migrations,
 	Restore:    restorePolicies,
 	Restored:   restoreRules,
 	ARN:        func(_, _, id string) string { return id },
