@@ -38,7 +38,7 @@ func (s *server) logOf(g *logs.Group) *logs.Log {
 		})
 		return secret, err
 	}
-	return &logs.Log{Group: g, DB: s.telemetry, Unwrap: unwrap}
+	return &logs.Log{Group: g, DB: s.telemetry, Unwrap: unwrap, DeriveKey: s.DB.DeriveKey}
 }
 
 // setKey makes a KMS key the one for a group's new events.

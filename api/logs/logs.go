@@ -7,7 +7,9 @@ import (
 	"eucad/api/logs/wire"
 	"eucad/api/query"
 	"eucad/api/service"
+	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/logs"
 	"eucad/store/module/series"
 	"eucad/store/traffic"
 )
@@ -63,7 +65,8 @@ func New(d service.Deps, telemetry *traffic.DB, metrics *series.Store) service.S
 			"CreateLogStream": {Rate: 1000},
 			"PutLogEvents":    {DataPlane: true, Rate: 5000, MaxBody: query.MaxLargeBody}, // JSON escapes a byte to six
 		},
-		Loops: []service.Loop{{Name: "logs", Until: s.maintain, Wake: s.upkeep.wake}},
+		Loops: []service.Loop{{Name: "logs", Until: s.maintain, Wake: s.upkeep.wake},
+			{Name: "encryption of old log events", Until: s.encryptPlaintext, On: []store.Kind{logs.Groups.Kind}}},
 	}
 }
 

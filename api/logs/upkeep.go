@@ -72,6 +72,18 @@ func (s *server) maintain(ctx context.Context) (next time.Time, err error) {
 	return next, cmp.Or(err, compactErr)
 }
 
+// encryptPlaintext runs at the start, and when a group's row is written: it may have returned from an old backup.
+func (s *server) encryptPlaintext(ctx context.Context) (next time.Time, _ error) {
+	end, maySweep := s.DB.BeginSweep() // a restore has its group's events to itself
+	defer end()
+	if maySweep {
+		if done, err := logs.EncryptPlaintext(ctx, s.telemetry, s.logOf); done || err != nil {
+			return next, err
+		}
+	}
+	return s.DB.Now().Add(upkeepEvery), nil
+}
+
 // groupOf returns nil if the group was deleted.
 func groupOf(ctx context.Context, rx store.Rx, c logs.Content) (*logs.Group, error) {
 	g, _, err := logs.Groups.Find(ctx, rx, c.ARN)

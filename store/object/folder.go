@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"eucad/store/cloud"
+	"eucad/store/sql/sqldb"
 )
 
 // The cloud keeps files of its own as objects in a hidden bucket, so that checks, backups and
@@ -104,8 +105,16 @@ func (f Folder) delete(ctx context.Context, t Target) error {
 		return nil
 	}
 	t.Name = f.prefix + t.Name
-	_, err := f.s.Delete(ctx, b, t)
-	return err
+	return f.s.write(ctx, func(tx *tx) (err error) {
+		if tx.Dialect() == sqldb.SQLite { // a small file is in the index, and may be a log's plaintext from before 0.12
+			if err := tx.Script(`PRAGMA secure_delete = ON`); err != nil {
+				return err
+			}
+			defer func() { err = errors.Join(err, tx.Script(`PRAGMA secure_delete = OFF`)) }()
+		}
+		_, err = tx.delete(b, Unversioned, t)
+		return err
+	})
 }
 
 func isNoKey(err error) bool { return cloud.FaultCode(err) == noSuchKey }

@@ -21,11 +21,21 @@ type Chunk struct {
 var ErrChunkLost = errors.New("the chunk is lost")
 
 // NewChunk compresses up to a few MiB. Call it outside Write.
-func NewChunk(content []byte) Chunk {
+func NewChunk(content []byte) Chunk { return Chunk{rand.Text(), compress(content, zstd.SpeedDefault)} }
+
+// NewSealedChunk is NewChunk for content that seal encrypts, which must follow the compression. Read it with
+// ReadSealedChunk.
+func NewSealedChunk(content []byte, seal func([]byte) ([]byte, error)) (Chunk, error) {
+	sealed, err := seal(compress(content, zstd.SpeedDefault))
+	// The outer frame only adds the checksum that all chunks have.
+	return Chunk{rand.Text(), compress(sealed, zstd.SpeedFastest)}, err
+}
+
+func compress(content []byte, level zstd.EncoderLevel) []byte {
 	// A shared encoder would keep its buffers for ever.
 	e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20), zstd.WithZeroFrames(true),
-		zstd.WithLowerEncoderMem(true)) // fails only for invalid options
-	return Chunk{ID: rand.Text(), data: e.EncodeAll(content, nil)}
+		zstd.WithLowerEncoderMem(true), zstd.WithEncoderLevel(level)) // fails only for invalid options
+	return e.EncodeAll(content, nil)
 }
 
 // Size returns the compressed size.
@@ -49,9 +59,22 @@ func (tx Tx) DeleteChunk(id string) error {
 
 // ReadChunk returns what was passed to NewChunk. Call it outside Read and Write.
 func (db *DB) ReadChunk(ctx context.Context, id string) ([]byte, error) {
+	return db.ReadSealedChunk(ctx, id, nil)
+}
+
+// ReadSealedChunk returns what was passed to NewSealedChunk. open decrypts, and may do so in place.
+func (db *DB) ReadSealedChunk(ctx context.Context, id string, open func([]byte) ([]byte, error)) ([]byte, error) {
+	d := newDecoder()
+	defer d.Close()
 	data, err := db.compressed(ctx, id)
 	if err == nil {
-		data, err = decompress(data)
+		data, err = decode(d, data)
+	}
+	if err == nil && open != nil {
+		if data, err = open(data); err != nil {
+			return nil, err
+		}
+		data, err = decode(d, data)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read chunk %s: %w", id, err)
@@ -59,13 +82,22 @@ func (db *DB) ReadChunk(ctx context.Context, id string) ([]byte, error) {
 	return data, nil
 }
 
-func decompress(data []byte) (_ []byte, err error) {
+func newDecoder() *zstd.Decoder {
 	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)) // fails only for invalid options
-	defer d.Close()
+	return d
+}
+
+func decode(d *zstd.Decoder, data []byte) (_ []byte, err error) {
 	if data, err = d.DecodeAll(data, nil); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrChunkLost, err)
 	}
 	return data, nil
+}
+
+func decompress(data []byte) ([]byte, error) {
+	d := newDecoder()
+	defer d.Close()
+	return decode(d, data)
 }
 
 func (db *DB) compressed(ctx context.Context, id string) (data []byte, err error) {

@@ -10,6 +10,7 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/sql/groupcommit"
 	"eucad/store/sql/sqldb"
+	"eucad/store/sql/sqlite"
 )
 
 // A Tx changes a database.
@@ -119,6 +120,8 @@ func (db *DB) serve(c sqldb.Conn) {
 			}
 			db.commit(c, w)
 			idle.Reset(idleTime)
+		case work := <-db.between:
+			work(c.(*sqlite.Engine))
 		case <-idle.C:
 			db.freeMemory(c)
 		case <-db.life.Done():

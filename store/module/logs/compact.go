@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -80,11 +81,12 @@ func (l *Log) compactStream(ctx context.Context, stream int64) error {
 		return l.DB.Write(ctx, func(tx traffic.Tx) error { return l.reschedule(tx, stream) })
 	}
 	sortEvents(events)
-	chunk, err := l.newChunk(ctx, all[0].key, events)
+	key := cmp.Or(all[0].key, storeKey)
+	chunk, err := l.newChunk(ctx, key, encode(events))
 	if err != nil {
 		return err
 	}
-	merged := segment{stream: stream, first: events[0].Time, last: events[len(events)-1].Time, key: all[0].key}
+	merged := segment{stream: stream, first: events[0].Time, last: events[len(events)-1].Time, key: key}
 	return l.DB.Write(ctx, func(tx traffic.Tx) error { return l.replace(tx, batches, merged, chunk) })
 }
 

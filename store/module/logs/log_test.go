@@ -31,7 +31,8 @@ func newFixture(t testing.TB, streams ...string) *fixture {
 	f.reopen = traffictest.Opener(t,
 		clock.WithWall(nil, func() time.Time { return time.UnixMilli(f.now.Load()) }), Traffic)
 	f.Log = &Log{DB: f.reopen(), Group: &Group{ID: "g", AccountID: "1", Keys: []DataKey{{ID: "k", KeyARN: "key"}}},
-		Unwrap: func(context.Context, *DataKey) ([]byte, error) { return make([]byte, KeySize), nil }}
+		Unwrap:    func(context.Context, *DataKey) ([]byte, error) { return make([]byte, KeySize), nil },
+		DeriveKey: func(string) []byte { return slices.Repeat([]byte{1}, KeySize) }}
 	for _, name := range streams {
 		f.must(f.CreateStream(t.Context(), name))
 	}

@@ -3,9 +3,11 @@
 // A group's settings are in the store. Its streams and events are in the telemetry database, under the group's random
 // ID, so a new group of the same name is empty. Nothing is kept in memory.
 //
-// Events are stored in segments. A segment has events of one stream, one clock hour and one data key, in order. A new
+// Events are stored in segments. A segment has events of one stream, one clock hour and one key, in order. A new
 // batch is a segment in the database. Compaction merges those into chunks, which package traffic moves to the object
 // store. A search goes from hour to hour, and reads only segments that can have events for its page.
+//
+// Every segment is encrypted: with a data key under the group's KMS key, or else with a key derived from the store's.
 //
 // Times are Unix milliseconds.
 package logs

@@ -53,7 +53,9 @@ CREATE TABLE logs_segment (
 CREATE INDEX logs_segment_time ON logs_segment (group_id, last_at);
 CREATE INDEX logs_segment_stream ON logs_segment (group_id, stream_id, last_at);
 CREATE INDEX logs_segment_backlog ON logs_segment (group_id, stream_id, id) WHERE chunk_id = '';
-`, traffic.AddChecksum("logs_segment")},
+`, traffic.AddChecksum("logs_segment"), `
+CREATE INDEX logs_segment_plaintext ON logs_segment (group_id, id) WHERE key_id = '';
+`},
 	Checked: []traffic.Checked{checkedSegments},
 	Chunks:  usedChunks,
 	Repair:  repair,

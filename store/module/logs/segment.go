@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/klauspost/compress/zstd"
 	"golang.org/x/crypto/chacha20poly1305"
 
 	"eucad/store/sql/sqldb"
@@ -90,58 +89,60 @@ type segment struct {
 const rowOverhead = 256
 
 func (l *Log) newBatch(ctx context.Context, events []Event) (s segment, err error) {
-	s = segment{first: events[0].Time, last: events[len(events)-1].Time, key: l.CurrentKey().ID}
+	s = segment{first: events[0].Time, last: events[len(events)-1].Time, key: cmp.Or(l.CurrentKey().ID, storeKey)}
 	s.data, err = l.seal(ctx, s.key, encode(events))
 	s.size = int64(len(s.data)) + rowOverhead
 	return s, err
 }
 
-func (l *Log) newChunk(ctx context.Context, key string, events []Event) (traffic.Chunk, error) {
-	data := encode(events)
-	if key != "" { // the chunk's own compression comes too late
-		z, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(chunkSize)) // they are valid
-		data = z.EncodeAll(data, nil)
-	}
-	data, err := l.seal(ctx, key, data)
-	return traffic.NewChunk(data), err
+func (l *Log) newChunk(ctx context.Context, key string, encoded []byte) (traffic.Chunk, error) {
+	return traffic.NewSealedChunk(encoded, func(data []byte) ([]byte, error) { return l.seal(ctx, key, data) })
 }
 
-// read returns the events of a chunk, or of a batch that is loaded.
-func (l *Log) read(ctx context.Context, s *segment) (_ []Event, err error) {
-	data, base := s.data, Event{Stream: s.streamName}
+// read returns the events of a chunk, or of a batch that is loaded. It uses up the batch's data.
+func (l *Log) read(ctx context.Context, s *segment) ([]Event, error) {
+	data, err := l.open(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	base := Event{Stream: s.streamName}
 	if s.chunk == "" {
-		if !traffic.Intact(s.checksum, []byte(s.key), nil, data) {
-			l.DB.ReportDamage(fmt.Sprintf("log events in the stream %s of %s", s.streamName, l.ARN))
-			return nil, errDamaged
-		}
 		base.Seq = s.id
-	} else if data, err = l.DB.ReadChunk(ctx, s.chunk); err != nil {
-		return nil, err
-	}
-	if data, err = l.unseal(ctx, s.key, data); err != nil {
-		return nil, err
-	}
-	if s.key != "" && s.chunk != "" {
-		z, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)) // the option is valid
-		defer z.Close()
-		if data, err = z.DecodeAll(data, nil); err != nil {
-			return nil, errDamaged
-		}
 	}
 	return decode(data, base)
 }
 
+// open returns the encoded events of a segment.
+func (l *Log) open(ctx context.Context, s *segment) ([]byte, error) {
+	unseal := func(data []byte) ([]byte, error) { return l.unseal(ctx, s.key, data) }
+	switch {
+	case s.chunk != "" && s.key == "": // EncryptPlaintext has yet to reach it
+		return l.DB.ReadChunk(ctx, s.chunk)
+	case s.chunk != "":
+		return l.DB.ReadSealedChunk(ctx, s.chunk, unseal)
+	case !traffic.Intact(s.checksum, []byte(s.key), nil, s.data):
+		l.DB.ReportDamage(fmt.Sprintf("log events in the stream %s of %s", s.streamName, l.ARN))
+		return nil, errDamaged
+	case s.key == "":
+		return s.data, nil
+	}
+	return unseal(s.data)
+}
+
+// storeKey is the ID of a group's key that derives from the store's. It encrypts events unless a KMS key does.
+const storeKey = "store"
+
 // cipher returns XChaCha20-Poly1305, because a group may have more batches than AES-GCM allows random nonces.
-func (l *Log) cipher(ctx context.Context, id string) (cipher.AEAD, error) {
+func (l *Log) cipher(ctx context.Context, id string) (_ cipher.AEAD, err error) {
 	if c := l.ciphers[id]; c != nil {
 		return c, nil
 	}
-	k := l.key(id)
-	if k == nil {
+	var secret []byte
+	if id == storeKey {
+		secret = l.DeriveKey("log events " + l.ID)
+	} else if k := l.key(id); k == nil {
 		return nil, fmt.Errorf("%w: the store lacks their data key", errDamaged)
-	}
-	secret, err := l.Unwrap(ctx, k)
-	if err != nil {
+	} else if secret, err = l.Unwrap(ctx, k); err != nil {
 		return nil, err
 	}
 	if l.ciphers == nil {
@@ -152,38 +153,35 @@ func (l *Log) cipher(ctx context.Context, id string) (cipher.AEAD, error) {
 }
 
 func (l *Log) seal(ctx context.Context, key string, data []byte) ([]byte, error) {
-	if key == "" {
-		return data, nil
-	}
 	c, err := l.cipher(ctx, key)
 	if err != nil {
 		return nil, err
 	}
-	nonce := make([]byte, c.NonceSize())
+	nonce := make([]byte, c.NonceSize(), c.NonceSize()+len(data)+c.Overhead())
 	rand.Read(nonce)
 	return c.Seal(nonce, nonce, data, nil), nil
 }
 
+// unseal decrypts in place.
 func (l *Log) unseal(ctx context.Context, key string, data []byte) ([]byte, error) {
-	if key == "" {
-		return data, nil
-	}
 	c, err := l.cipher(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	if n := c.NonceSize(); len(data) >= n {
-		if data, err = c.Open(nil, data[:n], data[n:], nil); err == nil {
+		if data, err = c.Open(data[n:n], data[:n], data[n:], nil); err == nil {
 			return data, nil
 		}
 	}
 	return nil, errDamaged
 }
 
+func (s *segment) sum() int64 { return traffic.Checksum([]byte(s.key), []byte(s.chunk), s.data) }
+
 func (l *Log) insert(tx traffic.Tx, s *segment) error {
 	return tx.Exec(`INSERT INTO logs_segment (group_id, id, stream_id, first_at, last_at, size, key_id, chunk_id, data,
 		checksum) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`, l.ID, s.id, s.stream, s.first, s.last, s.size, s.key, s.chunk,
-		s.data, traffic.Checksum([]byte(s.key), []byte(s.chunk), s.data))
+		s.data, s.sum())
 }
 
 // segments returns those of the group that meet a condition, without their data.
@@ -215,12 +213,14 @@ func (l *Log) load(ctx context.Context, segments []segment) (bool, error) {
 	err := l.DB.Read(ctx, func(rx traffic.Rx) error {
 		return rx.Each(func(r sqldb.Row) error {
 			var s segment
-			if err := r.Scan(&s.id, &s.data, &s.checksum); err != nil {
+			if err := r.Scan(&s.id, &s.key, &s.data, &s.checksum); err != nil {
 				return err
 			}
-			wanted[s.id].data, wanted[s.id].checksum = s.data, s.checksum
+			if w := wanted[s.id]; w.chunk == "" { // EncryptPlaintext may have changed the key
+				w.key, w.data, w.checksum = s.key, s.data, s.checksum
+			}
 			return nil
-		}, `SELECT id, data, checksum FROM logs_segment
+		}, `SELECT id, key_id, data, checksum FROM logs_segment
 			WHERE id IN (?`+strings.Repeat(", ?", loadMax-1)+`) AND group_id = ?`, append(args, l.ID)...)
 	})
 	return segments[0].data != nil, err
