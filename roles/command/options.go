@@ -24,7 +24,7 @@ func checkOptions(app *cli.App, args []string) error {
 				cmd = &cli.Command{Flags: cmd.Flags} // the arguments have begun
 				continue
 			}
-			if values["dir"] != "" && (sub.Name == "sim" || path == "eucad sim") { // the others all read --dir
+			if values["dir"] != "" && path == "eucad sim" { // these find their simulator by --endpoint
 				early = "dir"
 			}
 			if early != "" && sub.Name != "setup" { // setup reads the server's options on either side

@@ -82,7 +82,6 @@ func TestOptionsAreRefused(t *testing.T) {
 		"account list --dir=":                            "--dir is empty",
 		"--region a print bash":                          `--region has no effect before "print"`,
 		"backup --to a list":                             `--to has no effect before "list"`,
-		"--dir a sim":                                    `--dir has no effect before "sim"`,
 		"sim --dir a reset":                              `--dir has no effect before "reset"`,
 		"print bash zsh":                                 `unexpected argument "zsh"`,
 		"account list --jsn":                             "-jsn; see eucad account list --help",
