@@ -36,13 +36,13 @@ func (a AWSNames) On() bool { return a.Scope != "" }
 
 // Hosts returns the names of a service that lead to the cloud, without regard to exceptions.
 func (a AWSNames) Hosts(service, region string) []string {
-	switch a.Scope {
-	case AWSNamesRegional:
-		return regionalHosts(service, region)
-	case AWSNamesGlobal:
+	switch {
+	case !a.On():
+		return nil
+	case a.Scope == AWSNamesGlobal, region == "us-east-1": // which serves the global names, so its clients use them
 		return AllServiceHosts(service, region)
 	}
-	return nil
+	return regionalHosts(service, region)
 }
 
 // IsAWSNamesTag reports whether ParseAWSNames reads a tag with this key.

@@ -2,9 +2,22 @@ package cloud
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
+
+// Debian's boto3 calls these names in us-east-1.
+func TestRegionalNamesOfUSEast1(t *testing.T) {
+	for service, host := range map[string]string{"s3": "s3.amazonaws.com", "sqs": "queue.amazonaws.com",
+		"sts": "sts.amazonaws.com", "iam": "iam.amazonaws.com"} {
+		for region, want := range map[string]bool{"us-east-1": true, "eu-west-1": false} {
+			if got := slices.Contains(AWSNames{Scope: AWSNamesRegional}.Hosts(service, region), host); got != want {
+				t.Errorf("%s leads to a cloud in %s = %t, want %t", host, region, got, want)
+			}
+		}
+	}
+}
 
 func FuzzParseAWSNames(f *testing.F) {
 	f.Add("global", "Repo.s3.amazonaws.com  ec2.us-east-1.api.aws")
