@@ -16,6 +16,7 @@ import (
 	"eucad/api/admin"
 	"eucad/api/sigv4/sigv4test"
 	"eucad/roles"
+	"eucad/roles/config/configtest"
 	"eucad/roles/host"
 	"eucad/scripts/tier"
 )
@@ -38,12 +39,17 @@ type simCloud struct {
 // and use no command line before it answers: the cli package has flags of its
 // own that all command lines share.
 func newCloud(t *testing.T, args ...string) *simCloud {
+	return startCloud(t, append(configtest.OneZone([]string{"--role", "all", "--hypervisor", "sim",
+		"--listen", "127.0.0.1:0", "--log", "error"}), args...))
+}
+
+// startCloud is newCloud with no other options than args and --dir.
+func startCloud(t *testing.T, args []string) *simCloud {
 	dir, err := os.MkdirTemp("", "eucad") // a socket's path has at most 108 bytes
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &simCloud{t: t, dir: dir, args: tier.LastOptions([]string{"eucad", "--role", "all", "--hypervisor", "sim",
-		"--listen", "127.0.0.1:0", "--log", "error", "--dir", dir}, args)}
+	c := &simCloud{t: t, dir: dir, args: tier.LastOptions([]string{"eucad", "--dir", dir}, args)}
 	c.start()
 	t.Cleanup(func() {
 		c.stop()

@@ -11,7 +11,7 @@ var examples = []struct{ command, lines string }{
 	{"eucad", `
    eucad sim                          # start a simulated cloud; needs no root
    eucad sim -- pytest                # run a command against a temporary one
-   eucad setup --region us-east-1     # make this host a real cloud
+   eucad setup                        # make this host a real cloud
    eval "$(eucad credentials --env)"  # point AWS clients at it
    eucad doctor                       # find out what is wrong`},
 	{"eucad account", `

@@ -15,9 +15,9 @@ import (
 )
 
 func TestCloudKeepsItsRegion(t *testing.T) {
-	c := newCloud(t, "--region", "us-east-1")
+	c := newCloud(t, "--region", "us-east-2")
 	c.ec2("Action=DescribeSubnets")
-	c.args = slices.Clip(c.args[:len(c.args)-2])
+	c.args = slices.Clip(c.args[:slices.Index(c.args, "--region")])
 	// Earlier releases recorded the region only in the file, or nowhere.
 	for _, tt := range []struct{ inStore, inFile bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
 		c.stop()
@@ -34,10 +34,10 @@ func TestCloudKeepsItsRegion(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		err = Run(ctx, append(c.args, "--region", "eucad-1"), io.Discard, program)
 		cancel()
-		if wrong, ok := errors.AsType[*config.RegionError](err); !ok || wrong.Stored != "us-east-1" {
+		if wrong, ok := errors.AsType[*config.RegionError](err); !ok || wrong.Stored != "us-east-2" {
 			t.Fatalf("%+v: a start in another region: %v", tt, err)
 		}
-		if c.start(); c.cred.Region != "us-east-1" {
+		if c.start(); c.cred.Region != "us-east-2" {
 			t.Fatalf("%+v: without --region, the region is %s", tt, c.cred.Region)
 		}
 	}

@@ -37,10 +37,10 @@ func serveFlags() []cli.Flag {
 			"path can read keys and user data, and replay requests"},
 		&cli.StringFlag{Name: "trusted-proxies", Usage: "comma-separated addresses or `CIDRS` of reverse proxies whose " +
 			"X-Forwarded-For and X-Forwarded-Proto headers the API and the web console believe"},
-		&cli.StringFlag{Name: "region", Value: d.Region, Usage: "`NAME` of the region, such as us-east-1; before the first " +
-			"start, choose the one that your configurations use; an existing cloud keeps its own"},
-		&cli.IntFlag{Name: "zones", Value: 1, Usage: "`NUMBER` of availability zones that a new cloud has on the hosts of " +
-			"its first; many configurations need 3; for an existing cloud, see eucad zone"},
+		&cli.StringFlag{Name: "region", Value: d.Region, Usage: "`NAME` of a new cloud's region; choose the one that your " +
+			"configurations use; an existing cloud keeps its own"},
+		&cli.IntFlag{Name: "zones", Value: config.DefaultZones, Usage: "`NUMBER` of availability zones that a new cloud " +
+			"has on the hosts of its first; for an existing cloud, see eucad zone"},
 		&cli.StringFlag{Name: "domain", Value: d.Domain, Usage: "`DOMAIN` of the DNS names of instances and load balancers"},
 		&cli.StringFlag{Name: "dns-listen", Usage: "listen `ADDRESS` of a head's name server, or off (default: port 53 " +
 			"at the address of --public-interface, --peer-listen or --listen; 127.0.0.153:53 instead of loopback)"},
@@ -114,8 +114,8 @@ func serveFlags() []cli.Flag {
 			"`s3://BUCKET/PREFIX`; set AWS_ENDPOINT_URL_S3, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for it (default: " +
 			"objects in --dir)"},
 		&cli.BoolFlag{Name: "unencrypted-buckets", Usage: "create S3 buckets without the default encryption AES256"},
-		&cli.StringFlag{Name: "aws-names", Value: "off",
-			Usage: "`SCOPE` of AWS's host names that lead to this cloud in new VPCs: off, regional or global"},
+		&cli.StringFlag{Name: "aws-names", Value: config.DefaultAWSNames, Usage: "`SCOPE` of AWS's host names that lead " +
+			"to this cloud in new VPCs: off, regional or global; without it, an existing cloud keeps its last one"},
 		&cli.StringFlag{Name: "policy", Value: d.Policy, Usage: policyUsage},
 		&cli.StringFlag{Name: "types", Usage: "JSON `FILE` with additional instance types"},
 		&cli.IntFlag{Name: "sim-zones", Value: d.Sim.Zones, Usage: "`NUMBER` of simulated availability zones"},
@@ -223,7 +223,9 @@ func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
 		return cfg, err
 	}
 	cfg.Region, cfg.Domain = c.String("region"), c.String("domain")
-	if stored := config.StoredRegion(cfg.Dir); stored != "" && !c.IsSet("region") {
+	cfg.Defaulted = config.Defaulted{Region: !c.IsSet("region"), Zones: !c.IsSet("zones"),
+		AWSNames: !c.IsSet("aws-names")}
+	if stored := config.StoredRegion(cfg.Dir); stored != "" && cfg.Defaulted.Region {
 		cfg.Region = stored
 	}
 	if cfg.Zones = c.Int("zones"); cfg.Zones < 1 || cfg.Zones > cloud.MaxZones {

@@ -29,11 +29,11 @@ func setupCommand() *cli.Command {
 			"and waits until eucad responds. By default, this host becomes a complete cloud.\n" +
 			"A new front end also gets --console on port 8780 and --serial-ssh on port 8722, at the address\n" +
 			"of --listen. An empty value turns them off.\n\n" +
-			"Choose the region at the first setup. Use the one that your Terraform configurations and\n" +
-			"scripts name, because zone names and ARNs contain it:\n\n" +
-			"   eucad setup --region us-east-1 --zones 3\n\n" +
+			"A new cloud has the region " + config.DefaultRegion + ". If your Terraform configurations and scripts name\n" +
+			"another, choose it at the first setup, because zone names and ARNs contain it:\n\n" +
+			"   eucad setup --region eu-west-1\n\n" +
 			"To let other hosts join, with this host as the head of their zone:\n\n" +
-			"   eucad setup --region us-east-1 --zones 3 --peer-listen ADDRESS:8774 --public-routing head",
+			"   eucad setup --peer-listen ADDRESS:8774 --public-routing head",
 		Flags:  serveFlags(),
 		Action: setUp,
 	}

@@ -55,24 +55,24 @@ func TestSetupRegion(t *testing.T) {
 }
 
 func TestSetupRefusesAnotherRegion(t *testing.T) {
-	c := newCloud(t, "--region", "us-east-1")
+	c := newCloud(t, "--region", "us-east-2")
 	_, body := c.ec2("Action=DescribeSubnets")
-	if c.cred.Region != "us-east-1" || !strings.Contains(body, ">us-east-1a<") {
+	if c.cred.Region != "us-east-2" || !strings.Contains(body, ">us-east-2a<") {
 		t.Errorf("the credentials are for %s, and the subnets are %s", c.cred.Region, body)
 	}
 	c.stop()
-	conf := deploy.Conf("").With("EUCAD_DIR", c.dir).With("EUCAD_REGION", "us-east-1")
+	conf := deploy.Conf("").With("EUCAD_DIR", c.dir).With("EUCAD_REGION", "us-east-2")
 	_, err := trySetup(t, conf, "setup", "--region", "eu-west-1")
-	if err == nil || !strings.Contains(err.Error(), "use --region us-east-1") {
+	if err == nil || !strings.Contains(err.Error(), "use --region us-east-2") {
 		t.Errorf("error = %v", err)
 	}
 	if _, err := trySetup(t, conf, "setup", "--region", "eu-west-1", "--dir", t.TempDir()); err != nil {
 		t.Errorf("with an empty state directory: %v", err)
 	}
-	if _, err := trySetup(t, conf.With("EUCAD_REGION", "eu-west-1"), "setup", "--region", "us-east-1"); err != nil {
+	if _, err := trySetup(t, conf.With("EUCAD_REGION", "eu-west-1"), "setup", "--region", "us-east-2"); err != nil {
 		t.Errorf("back in the first region: %v", err)
 	}
-	if got, err := trySetup(t, "", "setup", "--dir", c.dir); got.Get("EUCAD_REGION") != "us-east-1" {
+	if got, err := trySetup(t, "", "setup", "--dir", c.dir); got.Get("EUCAD_REGION") != "us-east-2" {
 		t.Errorf("without --region, the settings are %q, %v", got, err)
 	}
 }

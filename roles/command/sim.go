@@ -34,14 +34,14 @@ func simCommand(p Program) *cli.Command {
 			"listens on a free port, runs the command with AWS's variables set, and exits with the command's status.",
 		Flags: withNumbers([]cli.Flag{
 			&cli.StringFlag{Name: "listen", Value: d.Listen, Usage: "listen `ADDRESS` of the API; port 0 is a free one"},
-			&cli.StringFlag{Name: "region", Usage: "`NAME` of the region (default: " + devserver.DefaultRegion + ")"},
+			&cli.StringFlag{Name: "region", Usage: "`NAME` of the region (default: " + config.DefaultRegion + ")"},
 			&cli.StringFlag{Name: "dir", Usage: "keep the state in this `DIRECTORY` (default: a temporary one)"},
 			&cli.StringFlag{Name: "console", Usage: "listen `ADDRESS` of the web console (default: port 8780 if the API " +
 				"has 8773, otherwise a free one)"},
 			&cli.BoolFlag{Name: "allow-remote", Usage: "allow addresses other than loopback; anyone who reaches them " +
 				"controls the simulator"},
 			&cli.StringFlag{Name: "endpoint", Usage: "`URL` at which clients reach the API (default: derived from --listen)"},
-			&cli.IntFlag{Name: "zones", Value: 3, Usage: "`NUMBER` of availability zones"},
+			&cli.IntFlag{Name: "zones", Value: config.DefaultZones, Usage: "`NUMBER` of availability zones"},
 			&cli.IntFlag{Name: "nodes", Value: 2, Usage: "`NUMBER` of x86_64 nodes, and of arm64 nodes, in each zone"},
 			&cli.IntFlag{Name: "node-vcpus", Value: 16384, Usage: "`NUMBER` of vCPUs of each node"},
 			&cli.IntFlag{Name: "node-memory", Value: 65536, Usage: "memory of each node, in `GIB`"},

@@ -34,7 +34,7 @@ func newPastCloud(t *testing.T, dir, prices string, accounts ...string) *pastClo
 	slog.SetDefault(slog.New(slog.DiscardHandler))
 	t.Cleanup(func() { slog.SetDefault(logger) })
 	o := sim.Options{Config: config.Default(), Zones: []string{"eucad-1a"}, Lossy: true}
-	o.Config.Dir, o.Config.Prices, o.Config.BackupEvery = dir, prices, 0
+	o.Config.Dir, o.Config.Prices, o.Config.BackupEvery, o.Config.Region = dir, prices, 0, "eucad-1"
 	c := &pastCloud{Cloud: sim.New(o), t: t, accounts: map[string]string{}}
 	t.Cleanup(func() { c.must(c.Close()) })
 	c.must(c.Start(t.Context()))

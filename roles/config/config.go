@@ -37,6 +37,8 @@ type Config struct {
 
 	AWSNames string // the default for new VPCs, one of cloud.AWSNamesScopes; "" is off
 
+	Defaulted Defaulted
+
 	// Database is the URL of the PostgreSQL database that holds the cloud; "" for SQLite in Dir. See ResolveDatabase.
 	Database             string
 	DatabasePasswordFile string // "": PostgreSQL's environment variables give the password
@@ -169,7 +171,7 @@ func Default() Config {
 	return Config{
 		Dir: "/var/lib/eucad",
 		Site: cloud.Site{
-			Region:      "eucad-1",
+			Region:      DefaultRegion,
 			Domain:      "eucad.internal",
 			PublicRange: netip.MustParsePrefix("198.18.0.0/16"), // RFC 2544: not in use at any site
 			IPv6Range:   netip.MustParsePrefix("2001:2::/48"),   // RFC 5180: the same

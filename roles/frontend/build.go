@@ -199,9 +199,6 @@ func (f *FrontEnd) build(
 		if err := followDomain(ctx, tx, cfg.Site); err != nil {
 			return err
 		}
-		if err := ec2.SetDefaultAWSNames(ctx, tx, cfg.AWSNames); err != nil {
-			return err
-		}
 		return f.firstAccount(ctx, tx)
 	})
 	if err != nil {
@@ -362,6 +359,11 @@ func (f *FrontEnd) firstAccount(ctx context.Context, tx store.Tx) error {
 	none, err := store.Accounts.None(ctx, tx)
 	if err != nil {
 		return err
+	}
+	if none || !f.cfg.Defaulted.AWSNames {
+		if err := ec2.SetDefaultAWSNames(ctx, tx, f.cfg.AWSNames); err != nil {
+			return err
+		}
 	}
 	if err := f.openZones(ctx, tx, none); err != nil {
 		return err

@@ -53,7 +53,8 @@ func (f *FrontEnd) inferRegions(ctx context.Context, rx store.Rx) (regions []str
 	}
 	first := config.StoredRegion(f.cfg.Dir)
 	if add(first, first != ""); first == "" && len(f.opt.Zones) == 0 { // the operator has named all zones, freely
-		return nil, nil
+		add("eucad-1", f.cfg.Defaulted.Region) // the default of those releases
+		return regions, nil
 	}
 	own, _, err1 := ec2.Nodes.Find(ctx, rx, f.opt.Name)
 	add(strings.CutSuffix(own.Zone, "a"))

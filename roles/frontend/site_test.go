@@ -81,7 +81,9 @@ func newSite(t testing.TB, change ...func(*Options)) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{t: t, cfg: config.Default(), opt: Options{
+	cfg := config.Default()
+	cfg.Region = "eucad-1"
+	s := &site{t: t, cfg: cfg, opt: Options{
 		Name: "front-" + fmt.Sprint(nextHost.Add(1)), Version: testVersion,
 		ImagePath: func(string) (string, bool) { return "", false },
 		OpenImage: func(string) (Image, error) { return nil, os.ErrNotExist },

@@ -99,7 +99,7 @@ func (f *FrontEnd) openZones(ctx context.Context, tx store.Tx, isNew bool) error
 		return err
 	}
 	f.cfg.AWSZoneIDs = ids != ""
-	if have := len(f.zones()); have > 0 && have < f.cfg.Zones && !isNew {
+	if have := len(f.zones()); have > 0 && have < f.cfg.Zones && !isNew && !f.cfg.Defaulted.Zones {
 		slog.Warn("--zones applies only to a new cloud; add a zone with: eucad zone add ZONE", "zones", have)
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 
 func simulatedHost(t *testing.T, name, role string) config.Config {
 	c := config.Default()
+	c.Region = "eucad-1"
 	c.Roles, c.Hypervisor, c.Listen, c.PeerListen = []string{role}, "sim", "127.0.0.1:0", freeAddr().String()
 	var err error
 	if c.Dir, err = os.MkdirTemp("", "eucad"); err != nil { // a socket's path has at most 108 bytes

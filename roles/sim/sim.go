@@ -84,7 +84,7 @@ func (c *Cloud) FollowMigration(ctx context.Context) error {
 	return err
 }
 
-// Zones returns the names of n zones: "eucad-1a", "eucad-1b", ….
+// Zones returns the names of n zones: "us-east-1a", "us-east-1b", ….
 func Zones(region string, n int) ([]string, error) {
 	const most = 16 // subnets of a default VPC
 	if n < 1 || n > most {

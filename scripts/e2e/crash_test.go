@@ -23,6 +23,7 @@ import (
 
 	"eucad/api/sigv4/sigv4test"
 	"eucad/net/link"
+	"eucad/roles/config/configtest"
 	"eucad/scripts/tier"
 )
 
@@ -63,7 +64,7 @@ type process struct {
 }
 
 func newProcess(h *host, dir string, flags ...string) *process {
-	p := &process{h: h, dir: dir, flags: flags, at: dir + ".crash"}
+	p := &process{h: h, dir: dir, flags: configtest.OneZone(flags), at: dir + ".crash"}
 	h.t.Cleanup(p.end)
 	return p
 }

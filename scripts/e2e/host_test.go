@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"eucad/hyper/libvirt/libvirttest"
+	"eucad/roles/config/configtest"
 	"eucad/scripts/tier"
 )
 
@@ -152,7 +153,7 @@ func (h *host) start() {
 // launch starts eucad.
 func (h *host) launch() {
 	h.t.Helper()
-	args := tier.LastOptions([]string{"--dir", h.dir}, h.flags)
+	args := tier.LastOptions([]string{"--dir", h.dir}, configtest.OneZone(h.flags))
 	h.run = h.Command(context.Background(), h.eucad, args...)
 	h.run.Stdout, h.run.Stderr = &h.log, &h.log
 	if err := h.run.Start(); err != nil {

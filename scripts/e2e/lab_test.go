@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"eucad/hyper/libvirt/libvirttest"
+	"eucad/roles/config/configtest"
 )
 
 // A lab is a cloud of several hosts, raised by scripts/lab.
@@ -27,18 +28,29 @@ type lab struct {
 }
 
 // newLab raises the hosts of a layout of scripts/lab, its name or its text,
-// until the test ends.
+// until the test ends. Its front end gets the options of configtest.OneZone.
 func newLab(t testing.TB, layout string) *lab {
 	t.Helper()
 	l := emptyLab(t, (*lab).printLogs)
-	if strings.Contains(layout, "\n") {
-		file := filepath.Join(l.dir, "layout")
-		if err := os.WriteFile(file, []byte(layout), 0o600); err != nil {
+	if !strings.Contains(layout, "\n") {
+		text, err := os.ReadFile("../lab.d/layouts/" + layout)
+		if err != nil {
 			t.Fatal(err)
 		}
-		layout = file
+		layout = string(text)
 	}
-	l.do("up", layout)
+	lines := strings.Split(layout, "\n")
+	for n, line := range lines {
+		words := strings.Fields(line)
+		for _, word := range configtest.OneZone(words)[len(words):] {
+			lines[n] += " " + word
+		}
+	}
+	file := filepath.Join(l.dir, "layout")
+	if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	l.do("up", file)
 	return l
 }
 

@@ -14,7 +14,7 @@ import (
 func TestStockMixedCPUs(t *testing.T) {
 	tier.Require(t, tier.Stock)
 	s, older := bootMixedServers(t)
-	s.ok("eucad setup --peer-listen 192.168.78.1:8774 --public-routing head --public-interface eno1.100")
+	s.ok(setUpOneZone + "--peer-listen 192.168.78.1:8774 --public-routing head --public-interface eno1.100")
 	token := s.ok("eucad token create --role node --zone eucad-1a 2>/dev/null")
 	older.ok("echo " + token + " | eucad setup --role node --join 192.168.78.1:8774 --token /dev/stdin")
 	s.eventually("both nodes are in service", inService(s.machine, "stock", "older"))

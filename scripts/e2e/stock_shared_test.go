@@ -22,7 +22,7 @@ func TestStockSharedHost(t *testing.T) {
 	before := s.ok(state)
 
 	s.ok("dpkg -i eucad.deb")
-	s.ok("eucad setup --peer-listen " + stockLAN + ":8774 --public-interface bond0.100 --node-cpus 1")
+	s.ok(setUpOneZone + "--peer-listen " + stockLAN + ":8774 --public-interface bond0.100 --node-cpus 1")
 	s.eventually("eucad answers", inService(s.machine, "stock"))
 	s.credentials()
 	s.site.env = append(s.site.env, s.env...)

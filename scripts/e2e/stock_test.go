@@ -60,9 +60,12 @@ func (s *stockServer) install() {
 	s.ok("virsh capabilities") // libvirt probes QEMU once, which is slow here
 }
 
+// setUpOneZone starts the cloud of configtest.OneZone.
+const setUpOneZone = "eucad setup --region eucad-1 --zones 1 --aws-names off "
+
 // setUp starts a cloud with more options, and returns what a launch needs.
 func (s *stockServer) setUp(options string) (image, key, group string) {
-	s.ok("eucad setup --peer-listen " + stockLAN + ":8774 --public-routing head --public-interface eno1.100 " + options)
+	s.ok(setUpOneZone + "--peer-listen " + stockLAN + ":8774 --public-routing head --public-interface eno1.100 " + options)
 	s.ok("eucad doctor")
 	return s.prepareLaunch()
 }

@@ -10,8 +10,7 @@ grow_up() {
 		ln -sfn "$lab/kernel" "$lab/hosts/$host/state/selftest-kernel"
 		echo EUCAD_DIR=/run/eucad >>"$lab/hosts/$host/files/etc/eucad/eucad.conf"
 	done
-	member host1 || printf '%s\n' --role all --region us-east-1 --zones 3 --public-range "$ha_range" \
-		--public-interface pub >"$lab/hosts/host1/setup"
+	member host1 || printf '%s\n' --role all --public-range "$ha_range" --public-interface pub >"$lab/hosts/host1/setup"
 	start_eucad host1
 	await_members
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -180,7 +181,11 @@ func (c *cloud) start(p *process) {
 		c.must(os.MkdirAll(run, 0o711))
 		cmd = withRun(run, append([]string{c.binary}, args...)...)
 	}
-	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(os.Environ(), p.env...)
+	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, os.Environ()
+	if slices.Contains(p.args, "frontend") || slices.Contains(p.args, "all") { // old releases lack these options
+		cmd.Env = append(cmd.Env, "EUCAD_REGION="+region, "EUCAD_ZONES=1", "EUCAD_AWS_NAMES=off")
+	}
+	cmd.Env = append(cmd.Env, p.env...)
 	c.must(cmd.Start())
 	exited := make(chan struct{})
 	p.cmd, p.exited = cmd, exited

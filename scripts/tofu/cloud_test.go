@@ -55,7 +55,7 @@ func startCloud(t testing.TB, region string) *cloud {
 	c.must(err)
 	defer log.Close()
 	cmd := exec.Command(scratch+"/eucad", "--role", "all", "--hypervisor", "sim", "--sim-zones", "3", "--sim-nodes", "2",
-		"--region", region, "--listen", "127.0.0.1:0")
+		"--region", region, "--aws-names", "off", "--listen", "127.0.0.1:0")
 	cmd.Stderr = log
 	c.start(cmd)
 	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {

@@ -25,7 +25,7 @@ type ssmSite struct {
 func newSSMSite(t *testing.T) *ssmSite {
 	t.Helper()
 	o := sim.Options{Config: config.Default(), Zones: []string{"test-1a"}}
-	o.Config.Dir = t.TempDir()
+	o.Config.Dir, o.Config.Region = t.TempDir(), "eucad-1"
 	o.Config.Database = storetest.URL(t, o.Config.Dir)
 	s := &ssmSite{Cloud: sim.New(o), t: t, dir: o.Config.Dir}
 	t.Cleanup(func() { s.check(s.Close()) })

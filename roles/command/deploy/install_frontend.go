@@ -50,6 +50,9 @@ func readTemplate(conf Conf, dir string, t Target) (template, error) {
 	if database.DatabasePasswordFile != "" {
 		conf = conf.With(Variable("database-password-file"), database.DatabasePasswordFile)
 	}
+	if stored := config.StoredRegion(dir); stored != "" && !conf.Has(Variable("region")) {
+		conf = conf.With(Variable("region"), stored) // it may be the default of an earlier release
+	}
 	out := template{settings: map[string]string{}}
 	for _, name := range inherited {
 		if _, set := t.Settings[name]; set || !conf.Has(Variable(name)) {
@@ -147,5 +150,5 @@ func (in *installation) checkFrontEnd(c admin.Cloud, t Target) error {
 
 // ownZone is the zone of every --role all host.
 func (in *installation) ownZone() string {
-	return cmp.Or(in.conf.Get(Variable("region")), config.Default().Region) + "a"
+	return cmp.Or(in.conf.Get(Variable("region")), config.StoredRegion(in.Dir), config.DefaultRegion) + "a"
 }

@@ -55,6 +55,7 @@ func (s *site) must(err error) {
 // stands for the S3 service that they share.
 func (s *site) config(name string) config.Config {
 	c := config.Default()
+	c.Region = "eucad-1"
 	c.Dir, c.Database, c.BackupEvery = filepath.Join(s.dir, name), s.url, 0
 	if _, err := os.Stat(c.Dir); err == nil {
 		return c

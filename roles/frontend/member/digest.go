@@ -42,7 +42,10 @@ func digestOf(c config.Config) (digest, error) {
 		"objects": strings.TrimSuffix(c.Objects, "/"), "policy": c.Policy,
 		"cpu-overcommit": fmt.Sprint(c.Overcommit.CPU), "memory-overcommit": fmt.Sprint(c.Overcommit.Memory),
 		"disk-overcommit": fmt.Sprint(c.Overcommit.Disk), "usage-days": fmt.Sprint(c.KeepUsage.Hours() / 24),
-		"unencrypted-buckets": fmt.Sprint(c.PlainBuckets), "aws-names": c.AWSNames,
+		"unencrypted-buckets": fmt.Sprint(c.PlainBuckets),
+	}
+	if !c.Defaulted.AWSNames { // otherwise the store's stays
+		d["aws-names"] = c.AWSNames
 	}
 	files := map[string]string{"types": c.TypesFile, "prices": c.Prices, "sla": c.SLA}
 	if place.IsScript(c.Policy) {

@@ -52,6 +52,8 @@ type Member struct {
 // A refusal is an error that waiting does not fix.
 type refusal struct{ error }
 
+func (r refusal) Unwrap() error { return r.error }
+
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
 func isRefusal(err error) bool { return errors.As(err, new(refusal)) }
@@ -184,6 +186,9 @@ func (m *Member) checkSettings(r rows) error {
 	if m.accepted {
 		return m.followSettings(r, cloud)
 	}
+	if err := m.checkRegion(cloud["region"]); err != nil {
+		return err
+	}
 	others, err := r.texts(`SELECT identity FROM host_key WHERE identity LIKE ? AND identity <> ?`, identity("%"),
 		identity(m.name))
 	if err != nil {
@@ -209,6 +214,18 @@ func (m *Member) checkSettings(r rows) error {
 		return err
 	}
 	m.accepted = true
+	return nil
+}
+
+// checkRegion lets a front end that has never led learn its cloud's region.
+func (m *Member) checkRegion(region string) error {
+	switch {
+	case config.StoredRegion(m.cfg.Dir) != "":
+	case region == m.cfg.Region:
+		_ = m.cfg.RecordRegion() // a full disk must not refuse it; the next start asks again
+	case m.cfg.Defaulted.Region:
+		return refusal{&config.RegionError{Stored: region, Given: m.cfg.Region}}
+	}
 	return nil
 }
 

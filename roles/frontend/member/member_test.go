@@ -97,6 +97,25 @@ func (s *site) refused(c config.Config, name, text string) {
 	s.want(err, text)
 }
 
+func TestStandbyKeepsTheCloudsDefaults(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.change(func(tx store.Tx) error {
+		return tx.PutSetting(t.Context(), digestSetting, `{"region": "eucad-1", "aws-names": "off"}`)
+	})
+	s.two.AWSNames, s.two.Defaulted = config.DefaultAWSNames, config.Defaulted{Region: true, AWSNames: true}
+	_, err := Open(t.Context(), s.two, "two", nil)
+	wrong, ok := errors.AsType[*config.RegionError](err)
+	if !ok {
+		t.Fatalf("Open with the default region = %v", err)
+	}
+	s.two.Region = wrong.Stored
+	s.must(s.open(s.two, "two").Admit(t.Context()))
+	if got := config.StoredRegion(s.two.Dir); got != "eucad-1" {
+		t.Errorf("the recorded region is %q", got)
+	}
+}
+
 func TestKeys(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -25,9 +25,6 @@ const (
 	// Key is the well-known access key ID, and its secret.
 	Key = "test"
 
-	// DefaultRegion is the region of a new simulator.
-	DefaultRegion = "us-east-1"
-
 	accountID = "123456789012" // as in AWS's examples and in moto
 )
 

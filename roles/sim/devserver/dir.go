@@ -84,7 +84,7 @@ func (o *Options) lockDir(ctx context.Context) (*os.File, error) {
 		return nil, err
 	}
 	saved := config.StoredRegion(o.Dir)
-	if o.Region = cmp.Or(o.Region, saved, DefaultRegion); saved != "" && saved != o.Region {
+	if o.Region = cmp.Or(o.Region, saved, config.DefaultRegion); saved != "" && saved != o.Region {
 		return nil, fmt.Errorf("the simulator in %s has the region %s; omit --region, or choose another --dir", o.Dir, saved)
 	}
 	lock, err := file.LockStateDir(ctx, o.Dir)

@@ -6,7 +6,7 @@ trap 'echo "failed in the block at line ${block-0}: $BASH_COMMAND" >&2' ERR
 ip link set lo up
 mkdir -p etc/eucad mnt srv
 export EUCAD_DIR=$PWD/var/lib/eucad
-settings=(--role all --hypervisor sim --sim-nodes 2 --region us-east-1)
+settings=(--role all --hypervisor sim --sim-nodes 2 --zones 1 --aws-names off)
 starts=0
 
 # await_start waits until the server that was started last is ready.

@@ -7,8 +7,8 @@ eucad_frontend: "{{ groups['frontend'][0] }}"
 # On the front end: all or frontend. On other hosts: node, cluster or cluster,node.
 eucad_role: "{{ 'all' if inventory_hostname == eucad_frontend else 'cluster' if 'heads' in group_names else 'node' }}"
 
-# The zone of a joining host. The front end's zone is the region name followed by "a".
-eucad_zone: eucad-1a
+# The zone of a joining host. The default is the front end's: the cloud's region followed by "a".
+eucad_zone: "{{ eucad_region_file.content | b64decode | trim }}a"
 
 # Whether to update apt's package lists first.
 eucad_update_cache: true

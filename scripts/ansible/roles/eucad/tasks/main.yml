@@ -30,6 +30,13 @@
     path: "{{ eucad_settings.dir | default('/var/lib/eucad') }}/peer/host.json"
   register: eucad_identity
 
+- name: Read the cloud's region
+  ansible.builtin.slurp:
+    src: "{{ hostvars[eucad_frontend].eucad_settings.dir | default('/var/lib/eucad') }}/region"
+  delegate_to: "{{ eucad_frontend }}"
+  when: inventory_hostname != eucad_frontend and not eucad_identity.stat.exists
+  register: eucad_region_file
+
 - name: Create a join token
   ansible.builtin.command: >-
     eucad token create --ttl 10m --zone {{ eucad_zone | quote }} --name {{ ansible_facts.nodename | quote }}
