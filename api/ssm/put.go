@@ -10,9 +10,9 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/service/tags"
-	"eucad/api/ssm/allowed"
 	"eucad/api/ssm/wire"
 	"eucad/store"
+	"eucad/store/base/javaregexp"
 	"eucad/store/base/lazy"
 	"eucad/store/cloud"
 	"eucad/store/module/ssm"
@@ -146,13 +146,14 @@ func (s *server) nextVersion(
 	} else {
 		v.KeyID = query.Val(in.KeyId)
 	}
-	return p, v, checkVersion(v)
+	return p, v, checkVersion(v, p.Latest)
 }
 
 // nestedReference matches what other services would expand as a parameter.
-var nestedReference = lazy.Regexp(`\{\{\s*(ssm:[^{}]*)?\}\}`)
+var nestedReference = lazy.Regexp(`\{\{[^{}]*\}\}`)
 
-func checkVersion(v ssm.Version) error {
+// checkVersion lets a value that is already stored pass, so that its other settings can still change.
+func checkVersion(v, latest ssm.Version) error {
 	switch {
 	case v.Advanced && len(v.Value) > maxAdvancedValue:
 		return ssm.Invalid("Advanced tier parameters support a maximum parameter value of %d characters.",
@@ -162,7 +163,7 @@ func checkVersion(v ssm.Version) error {
 			"larger parameter value, upgrade the parameter to use the advanced-parameter tier.", maxStandardValue)
 	case v.Type != ssm.SecureString && v.KeyID != "":
 		return ssm.Invalid("KeyId is required for SecureString type parameter only.")
-	case v.Type != ssm.SecureString && nestedReference.MatchString(v.Value):
+	case v.Type != ssm.SecureString && v.Value != latest.Value && nestedReference.MatchString(v.Value):
 		return ssm.Invalid(`Parameter value can't nest another parameter. Do not use "{{}}" in the value.`)
 	case v.DataType == dataImage && v.Type != ssm.String:
 		return ssm.Invalid("The data type %s requires the parameter type String.", dataImage)
@@ -189,8 +190,14 @@ func (s *server) checkImage(ctx context.Context, v ssm.Version) error {
 
 // checkPattern checks that the allowed pattern matches the whole value.
 func checkPattern(v ssm.Version) error {
-	if ok, err := new(allowed.Matcher).Match(v.AllowedPattern, v.Value); ok || err != nil {
-		return err
+	matches, err := javaregexp.Compile(v.AllowedPattern, len(v.Value))
+	if err != nil {
+		return cloud.Faultf("InvalidAllowedPatternException", "The allowed pattern is not a valid regular expression.")
+	}
+	if ok, err := matches(v.Value); err != nil {
+		return cloud.Faultf("InvalidAllowedPatternException", "The allowed pattern takes too long to match this value.")
+	} else if ok {
+		return nil
 	}
 	return cloud.Faultf("ParameterPatternMismatchException",
 		"Parameter value, cannot be validated against allowedPattern: %s", v.AllowedPattern)

@@ -54,3 +54,17 @@ func TestConditionLeavesAnUnservedTypeOut(t *testing.T) {
 		expectValue(c, "p", "1")
 	})
 }
+
+func TestMissingDocumentOfAWSIsRefusedBeforeCreation(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		const template = `Resources:
+  A: {Type: AWS::SSM::Association, Properties: {Name: AWS-UpdateSSMAgent, Targets: [{Key: InstanceIds, Values: ["*"]}]}}
+  I:
+    Type: AWS::EC2::Instance
+    Properties: {ImageId: ami-12345678, SsmAssociations: [{DocumentName: AWS-RunPatchBaseline}]}`
+		s := c.Stack("s")
+		s.Start("CreateStack", template).Fails("ValidationError",
+			"Name is AWS-UpdateSSMAgent, which is not supported", "package manager", "DocumentName is AWS-RunPatchBaseline")
+		s.Call("DescribeStacks").Fails("ValidationError", "does not exist")
+	})
+}

@@ -44,6 +44,15 @@ func (v Values) Unless(path string, served func(string) bool) (problems []Proble
 	return problems
 }
 
+// Explain is Unless for values that have an alternative, which instead returns. For a served value, it returns "".
+func (v Values) Explain(path string, instead func(string) string) []Problem {
+	problems := v.Unless(path, func(s string) bool { return instead(s) == "" })
+	for i, p := range problems {
+		problems[i].Message += ". " + strings.TrimSuffix(instead(v.Known(p.Path)), ".")
+	}
+	return problems
+}
+
 // Only is Unless for a list of the served values.
 func (v Values) Only(path, served string) []Problem {
 	return v.Unless(path, func(s string) bool { return listed(served, s) })

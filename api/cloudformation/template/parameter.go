@@ -5,7 +5,12 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"eucad/store/base/javaregexp"
 )
+
+// maxPattern limits an AllowedPattern, in bytes.
+const maxPattern = 8192
 
 // A Parameter is a member of the Parameters section.
 type Parameter struct {
@@ -175,7 +180,7 @@ func (p *Parameter) Check(value string) error {
 	if k.List && !k.SSM {
 		items = sortedSet(splitList(value))
 	}
-	matches, err := compilePattern(p.pattern, len(value))
+	matches, err := javaregexp.Compile(p.pattern, len(value))
 	if err != nil {
 		return formatError(p.Line, "the AllowedPattern of parameter '%s' is not a valid regular expression.", p.Name)
 	}

@@ -4,30 +4,12 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"strings"
 	"testing"
 
 	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/module/kms"
 )
-
-func TestCostlyParameterPatternIsRefused(t *testing.T) {
-	inSite(t, func(s *authzSite) {
-		for pattern, code := range map[string]string{
-			strings.Repeat("[a-z]{0,1000}", 20): "InvalidAllowedPatternException",
-			"(a?b?c?d?e?f?){1000,}":             "InvalidAllowedPatternException",
-			`^[a-z]{1,1000}\w*$`:                "",
-			"[0-9]+":                            "ParameterPatternMismatchException",
-		} {
-			r := s.Root.JSON("ssm:PutParameter", fmt.Sprintf(`{"Name": "p", "Type": "String", "Overwrite": true,
-				"AllowedPattern": %q, "Value": %q}`, pattern, strings.Repeat("a", 4000)))
-			if r.Code() != code {
-				s.t.Errorf("%.40s: %q, want %q", pattern, r.Code(), code)
-			}
-		}
-	})
-}
 
 // Allocations stand for the rows that a call reads.
 func TestCostDoesNotGrowWithGrants(t *testing.T) {

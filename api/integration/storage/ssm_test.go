@@ -27,6 +27,19 @@ func get(name string) string { return fmt.Sprintf(`GetParameter {"Name":%q}`, na
 
 const overwrite = `,"Overwrite":true`
 
+func TestParameterPatternsAreJavas(t *testing.T) {
+	t.Parallel()
+	s := newSSMSite(t)
+	for _, tt := range [][3]string{
+		{`^.{1,1024}$`, "acd", "Version"}, {`\p{Alnum}+`, "acd", "Version"}, {`[a-z&&[^b]]+`, "acd", "Version"},
+		{`(?!x).*`, `{"a":{"b":{}}}`, "Version"}, {`^[a-z]{1,1000}\w*$`, strings.Repeat("a", 4000), "Version"},
+		{`[a-z&&[^b]]+`, "abc", fault("ParameterPatternMismatchException")},
+		{`(?=a)(a|aa|\1)+\1[bc]`, strings.Repeat("a", 100) + "!b", fault("InvalidAllowedPatternException")},
+	} {
+		s.expect(s.alice, put("p", tt[1], overwrite+fmt.Sprintf(`,"AllowedPattern":%q`, tt[0])), tt[2])
+	}
+}
+
 func TestVersionsAndLabels(t *testing.T) {
 	t.Parallel()
 	s := newSSMSite(t)
@@ -94,6 +107,7 @@ func TestBadRequests(t *testing.T) {
 			put("", "v", ""), put("a b", "v", ""), put("a/b", "v", ""), put("/a//b", "v", ""), put("/a/", "v", ""),
 			put("a:1", "v", ""), put("SSMx", "v", ""), put("awsx", "v", ""), put("/ssm/x", "v", ""),
 			put(strings.Repeat("n", 1000), "v", ""), put("n", "", ""), put("n", large, ""), put("n", "{{ssm:x}}", ""),
+			put("n", "a {{name}}", ""),
 			put("n", large+large, `,"Tier":"Advanced"`), put("big", "v", overwrite+`,"Tier":"Standard"`),
 			put("n", "v", `,"Tier":"Gold"`), put("n", "v", `,"DataType":"number"`), put("n", "v", `,"KeyId":"alias/aws/ssm"`),
 			put("n", "v", overwrite+`,"Tags":[{"Key":"k","Value":"v"}]`),

@@ -5,8 +5,11 @@
 package document
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,16 +41,17 @@ type Content struct {
 	Parameters    map[string]Parameter
 
 	MainSteps     []Step
-	RuntimeConfig map[string]struct{ Properties any } // the steps of schema 1.2, by action
+	RuntimeConfig map[string]struct{ Properties json.RawMessage } // the steps of schema 1.2, by action
 
 	SessionType string
 	Inputs      struct{ IdleSessionTimeout, MaxSessionDuration, KMSKeyID any }
+	Properties  json.RawMessage
 }
 
 // A Step is one action of a command.
 type Step struct {
 	Name, Action string
-	Inputs       any
+	Inputs       json.RawMessage
 	Precondition any
 }
 
@@ -85,7 +89,7 @@ var errTooLarge = cloud.Faultf("MaxDocumentSizeExceeded", "A document can have a
 // Load reads the JSON of a document that Parse has accepted.
 func Load(text string) (*Content, error) {
 	c := &Content{JSON: text}
-	return c, textfile.Unmarshal(text, c)
+	return c, textfile.Unmarshal(text, c, textfile.ExactNumbers) // the version 1.10 is not 1.1
 }
 
 // YAML returns the document in that format.
@@ -118,7 +122,7 @@ func (c *Content) checkSession() error {
 		return invalid(NoKMSKey)
 	}
 	_, _, err := c.SessionLimits(nil)
-	return err
+	return cmp.Or(err, c.checkReferences(c.Properties))
 }
 
 // NoKMSKey says why a session document must not have a key.
@@ -153,6 +157,9 @@ func (c *Content) checkCommand() error {
 		case !protocol.Matches(`[\w.:-]{1,128}`, s.Name) || seen[s.Name]:
 			return invalid("Each step needs a name of its own, without spaces. '%s' is not one.", cloud.Clip(s.Name))
 		}
+		if err := c.checkInputs(s); err != nil {
+			return err
+		}
 		seen[s.Name] = true
 	}
 	return nil
@@ -181,31 +188,11 @@ func (c *Content) Platforms() []string {
 	})
 }
 
-// ExecutionTimeout returns the longest time for which the agent lets all steps run.
-func (c *Content) ExecutionTimeout(values map[string]any) (total time.Duration) {
-	const usual, shortest, longest = 3600, 5, 172_800 // seconds, as in the agent
-	for _, s := range c.Steps() {
-		list, ok := s.Inputs.([]any)
-		if !ok {
-			list = []any{s.Inputs}
-		}
-		for _, item := range list {
-			inputs, _ := item.(map[string]any)
-			seconds, _ := strconv.Atoi(resolve(inputs["timeoutSeconds"], values))
-			if seconds < shortest || seconds > longest {
-				seconds = usual
-			}
-			total += time.Duration(seconds) * time.Second
-		}
-	}
-	return total
-}
-
 // SessionLimits returns how long a session may be idle, and how long it may last, or 0.
 func (c *Content) SessionLimits(values map[string]any) (idle, total time.Duration, err error) {
 	minutes := func(name string, input any, n, limit int) time.Duration {
 		if text := resolve(input, values); text != "" {
-			if n, _ = strconv.Atoi(text); n < 1 || n > limit {
+			if n = wholeNumber(text); n < 1 || n > limit {
 				err = invalid("%s must be between 1 and %d minutes.", name, limit)
 			}
 		}
@@ -225,4 +212,13 @@ func resolve(input any, values map[string]any) string {
 		return ""
 	}
 	return fmt.Sprint(input)
+}
+
+// wholeNumber returns 0 for other text.
+func wholeNumber(text string) int {
+	n, _ := strconv.ParseFloat(text, 64)
+	if !(n >= 0) {
+		return 0
+	}
+	return int(min(n, math.MaxInt32))
 }

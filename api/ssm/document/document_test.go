@@ -2,9 +2,13 @@ package document
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"eucad/api/ssm/wire"
 )
 
 const sample = `schemaVersion: "2.2"
@@ -27,6 +31,10 @@ func TestBuiltIn(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	want := append(slices.Clone(wire.AWSDocuments), DefaultSession)
+	if got := slices.Sorted(maps.Keys(BuiltIn())); !slices.Equal(got, want) {
+		t.Errorf("the built-in documents are %v, but package wire lists %v", got, want)
+	}
 }
 
 func TestParseRefuses(t *testing.T) {
@@ -34,7 +42,10 @@ func TestParseRefuses(t *testing.T) {
 		{`"2.2"`, `"0.3"`, "schemaVersion"}, {"mainSteps", "steps", "no steps"}, {"two", "one", "name of its own"},
 		{"runShellScript", "configurePackage", "Use aws:runShellScript"}, {"Integer", "int", "type of the parameter"},
 		{"[a-z]+", "(", "RE2"}, {"unit:", "a-b:", "alphanumeric"}, {"  mode", "\tmode", "line 4"},
-		{"start}", strings.Repeat("x", MaxSize) + "}", "64 KB"},
+		{"start}", strings.Repeat("x", MaxSize) + "}", "64 KB"}, {"default: 60", "default: 172801", "at most 172800"},
+		{`"{{ seconds }}"`, "2.592e5", "at most 172800"}, {"{{ seconds }}", "{{second}}", "Line 8: the parameter 'second'"},
+		{`timeoutSeconds: "{{ seconds }}"`, "runCommand: [echo true,\n true]", "Line 9: each item of runCommand"},
+		{`timeoutSeconds: "{{ seconds }}"`, "runCommand: ls", "Line 8: runCommand must be a list"},
 	} {
 		if _, err := Parse(strings.Replace(sample, tt[0], tt[1], 1), Command); !strings.Contains(fmt.Sprint(err), tt[2]) {
 			t.Errorf("with %.20q: %v, want %q", tt[1], err, tt[2])

@@ -1,6 +1,7 @@
 package document
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,8 +11,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"eucad/api/protocol"
-	"eucad/api/ssm/allowed"
 	"eucad/store/base/textfile"
 	"eucad/store/cloud"
 )
@@ -28,17 +30,53 @@ type Parameter struct {
 
 const parameterTypes = "String StringList Integer Boolean StringMap MapList"
 
+// ParameterNames returns the names in the document's order.
+func (c *Content) ParameterNames() (names []string) {
+	var raw struct{ Parameters json.RawMessage }
+	if textfile.Unmarshal(c.JSON, &raw) != nil { // Load has read it
+		return nil
+	}
+	d := jsontext.NewDecoder(bytes.NewReader(raw.Parameters), jsontext.AllowDuplicateNames(true))
+	for _, err := d.ReadToken(); err == nil && d.PeekKind() == '"'; err = d.SkipValue() {
+		if name, _ := d.ReadToken(); !slices.Contains(names, name.String()) {
+			names = append(names, name.String())
+		}
+	}
+	return names
+}
+
+// ForAgent returns the document with all allowedValues as strings. With any other, the agent cannot read its job.
+func (c *Content) ForAgent() []byte {
+	var tree map[string]any
+	for name, p := range c.Parameters {
+		if !slices.ContainsFunc(p.AllowedValues, func(v any) bool { return v != any(Text(v)) }) {
+			continue
+		}
+		if tree == nil && textfile.Unmarshal(c.JSON, &tree, textfile.ExactNumbers) != nil { // Load has read it
+			break
+		}
+		all, _ := tree["parameters"].(map[string]any)
+		if declared, ok := all[name].(map[string]any); ok {
+			declared["allowedValues"] = texts(p.AllowedValues)
+		}
+	}
+	if tree == nil {
+		return []byte(c.JSON)
+	}
+	return []byte(Text(tree))
+}
+
 func (c *Content) checkParameters() error {
-	var m allowed.Matcher
+	var m matcher
 	for _, name := range slices.Sorted(maps.Keys(c.Parameters)) {
 		p := c.Parameters[name]
-		switch _, err := m.Match(p.AllowedPattern, ""); {
+		switch _, err := m.match(p.AllowedPattern, ""); {
 		case !protocol.Matches(`[a-zA-Z0-9]+`, name):
 			return invalid("The parameter name '%s' is not alphanumeric.", cloud.Clip(name))
 		case !isAmong(parameterTypes, p.Type):
 			return invalid("The type of the parameter %s must be one of: %s.", cloud.Clip(name), parameterTypes)
 		case err != nil:
-			return invalid("Parameter %s: %v", cloud.Clip(name), err)
+			return invalid("The allowedPattern of the parameter %s %v.", cloud.Clip(name), err)
 		}
 	}
 	return nil
@@ -52,7 +90,7 @@ func (c *Content) Bind(given map[string][]string) (map[string]any, error) {
 			return nil, cloud.Faultf("InvalidParameters", "The document has no parameter '%s'.", cloud.Clip(name))
 		}
 	}
-	var m allowed.Matcher
+	var m matcher
 	values := map[string]any{}
 	for _, name := range slices.Sorted(maps.Keys(c.Parameters)) {
 		value, err := c.Parameters[name].bind(&m, given[name])
@@ -64,20 +102,20 @@ func (c *Content) Bind(given map[string][]string) (map[string]any, error) {
 	return values, nil
 }
 
-func (p Parameter) bind(m *allowed.Matcher, texts []string) (any, error) {
+func (p Parameter) bind(m *matcher, given []string) (any, error) {
 	isList := strings.HasSuffix(p.Type, "List")
 	switch {
-	case len(texts) == 0 && p.Default == nil:
+	case len(given) == 0 && p.Default == nil:
 		return nil, errors.New("is required")
-	case len(texts) == 0:
-		return p.Default, nil
-	case !isList && len(texts) > 1:
+	case len(given) == 0:
+		return p.defaultValue(), nil
+	case !isList && len(given) > 1:
 		return nil, errors.New("takes one value")
-	case isList && !within(len(texts), p.MinItems, p.MaxItems):
+	case isList && !within(len(given), p.MinItems, p.MaxItems):
 		return nil, errors.New("has too few or too many items")
 	}
-	items := make([]any, len(texts))
-	for n, text := range texts {
+	items := make([]any, len(given))
+	for n, text := range given {
 		err := p.check(m, text)
 		if err != nil {
 			return nil, err
@@ -92,8 +130,27 @@ func (p Parameter) bind(m *allowed.Matcher, texts []string) (any, error) {
 	return items[0], nil
 }
 
-func (p Parameter) check(m *allowed.Matcher, text string) error {
-	switch matches, err := m.Match(p.AllowedPattern, text); {
+// defaultValue returns as text what YAML has read as a number or a Boolean, where the type asks for text.
+func (p Parameter) defaultValue() any {
+	switch list, isList := p.Default.([]any); {
+	case p.Type == "String":
+		return Text(p.Default)
+	case p.Type == "StringList" && isList:
+		return texts(list)
+	}
+	return p.Default
+}
+
+func texts(values []any) []string {
+	all := make([]string, len(values))
+	for i, value := range values {
+		all[i] = Text(value)
+	}
+	return all
+}
+
+func (p Parameter) check(m *matcher, text string) error {
+	switch matches, err := m.match(p.AllowedPattern, text); {
 	case err != nil:
 		return errors.New("is too long for its allowedPattern")
 	case !matches:

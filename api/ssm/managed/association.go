@@ -24,6 +24,7 @@ var associationActions = service.Table[*Server]{
 	"DescribeAssociationExecutionTargets": service.Read((*Server).describeAssociationExecutionTargets),
 	"DescribeAssociationExecutions":       service.Read((*Server).describeAssociationExecutions),
 	"DescribeInstanceAssociationsStatus":  service.Read((*Server).describeInstanceAssociationsStatus),
+	"ListAssociationVersions":             service.Read((*Server).listAssociationVersions),
 	"ListAssociations":                    service.Read((*Server).listAssociations),
 	"StartAssociationsOnce":               service.Write((*Server).startAssociationsOnce),
 	"UpdateAssociation":                   service.Write((*Server).updateAssociation),
@@ -136,8 +137,12 @@ func (s *Server) configure(
 	a.OnlyOnSchedule = query.Val(in.ApplyOnlyAtCronInterval)
 	err = cmp.Or(err, s.allowDocument(ctx, currentAction(ctx), &d, keys), s.allowTargets(ctx, tx.Rx, targets, keys),
 		checkSchedule(a), planNext(a, tx.Now()))
+	if err != nil {
+		return nil, err
+	}
+	v, err := loadVersion(ctx, tx.Rx, d, a.DocumentVersion, "")
 	if err == nil {
-		err = a.PutVersion(ctx, tx, in.Parameters)
+		err = cmp.Or(v.content.CheckTimeouts(in.Parameters), a.PutVersion(ctx, tx, in.Parameters))
 	}
 	if err == nil && a.OnlyOnSchedule {
 		_, err = s.planAssociation(ctx, tx.Rx, a)

@@ -72,6 +72,28 @@ func (s *Server) describeAssociation(
 	return &wire.DescribeAssociationOutput{AssociationDescription: w}, cmp.Or(err, checkLatest(a, in.AssociationVersion))
 }
 
+// listAssociationVersions lists the latest version, which is the only one that is kept.
+func (s *Server) listAssociationVersions(
+	ctx context.Context, rx store.Rx, in *wire.ListAssociationVersionsInput,
+) (*wire.ListAssociationVersionsOutput, error) {
+	a, err := s.openAssociation(ctx, rx, *in.AssociationId)
+	if err != nil {
+		return nil, err
+	}
+	w, err := wireAssociation(ctx, rx, a)
+	if err != nil {
+		return nil, err
+	}
+	page, err := service.PageOf(ctx, []wire.AssociationVersionInfo{{AssociationId: w.AssociationId, Name: w.Name,
+		AssociationName: w.AssociationName, AssociationVersion: w.AssociationVersion, CreatedDate: &a.Updated,
+		DocumentVersion: w.DocumentVersion, Parameters: w.Parameters, Targets: w.Targets, OutputLocation: w.OutputLocation,
+		ScheduleExpression: w.ScheduleExpression, ScheduleOffset: w.ScheduleOffset, MaxErrors: w.MaxErrors,
+		ApplyOnlyAtCronInterval: w.ApplyOnlyAtCronInterval, MaxConcurrency: w.MaxConcurrency,
+		ComplianceSeverity: w.ComplianceSeverity, SyncCompliance: w.SyncCompliance}},
+		func(v *wire.AssociationVersionInfo) string { return *v.AssociationVersion })
+	return &wire.ListAssociationVersionsOutput{AssociationVersions: page}, err
+}
+
 func (s *Server) listAssociations(
 	ctx context.Context, rx store.Rx, in *wire.ListAssociationsInput,
 ) (*wire.ListAssociationsOutput, error) {

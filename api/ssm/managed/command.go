@@ -54,7 +54,7 @@ func newPlan(c ssm.Command, content *document.Content, parameters map[string][]s
 	c.ID, c.ExecutionTimeout = uuid.NewString(), content.ExecutionTimeout(values)
 	c.DeliveryTimeout = cmp.Or(c.DeliveryTimeout, defaultDeliveryTimeout)
 	c.Steps = service.Convert(content.Steps(), func(s *document.Step) string { return s.Name })
-	job := channel.JSON(channel.Job{CommandID: c.ID, DocumentName: c.DocumentName, DocumentContent: []byte(content.JSON),
+	job := channel.JSON(channel.Job{CommandID: c.ID, DocumentName: c.DocumentName, DocumentContent: content.ForAgent(),
 		Parameters: values, OutputS3BucketName: c.Bucket, OutputS3KeyPrefix: c.KeyPrefix,
 		CloudWatchOutputEnabled: c.Logs, CloudWatchLogGroupName: c.LogGroup})
 	return &plan{command: c, input: ssm.Input{Parameters: parameters, Job: string(job)}, platforms: content.Platforms(),
@@ -118,7 +118,8 @@ func (s *Server) prepareCommand(ctx context.Context, in *wire.SendCommandInput) 
 		if err != nil {
 			return err
 		}
-		if err := d.checkHash(query.Val(in.DocumentHashType), query.Val(in.DocumentHash)); err != nil {
+		if err := cmp.Or(d.checkHash(query.Val(in.DocumentHashType), query.Val(in.DocumentHash)),
+			d.content.CheckTimeouts(in.Parameters)); err != nil {
 			return err
 		}
 		if c.Notification, err = s.notification(ctx, rx, in); err != nil {

@@ -11,6 +11,7 @@ import (
 	"eucad/api/ssm/document"
 	"eucad/api/ssm/wire"
 	"eucad/store"
+	"eucad/store/base/textfile/yamltext"
 	"eucad/store/cloud"
 	"eucad/store/module/ssm"
 )
@@ -43,7 +44,7 @@ func (s *Server) createDocument(
 		return nil, err
 	case exists:
 		return nil, cloud.Faultf("DocumentAlreadyExists", "Document with same name %s already exists.", d.Name)
-	case isReserved(d.Name):
+	case wire.IsAWSDocument(d.Name):
 		return nil, cloud.Faultf("ValidationException", "A document's name cannot begin with aws, amazon or amzn.")
 	case d.Type != document.Command && d.Type != document.Session:
 		return nil, cloud.Faultf("ValidationException", "Documents of the type %s are not supported by this cloud. "+
@@ -61,6 +62,9 @@ func addVersion(
 		return nil, err
 	}
 	v := newInfo(source, cmp.Or(query.Val(format), "JSON"), content)
+	if v.Format == "JSON" && !yamltext.IsJSON(source) {
+		return nil, cloud.Faultf("InvalidDocumentContent", "The content is not JSON. For YAML, set DocumentFormat to YAML.")
+	}
 	v.Name, v.DisplayName = query.Val(label), query.Val(displayName)
 	if v.Name != "" && slices.ContainsFunc(d.Versions, func(old ssm.DocumentVersion) bool { return old.Name == v.Name }) {
 		return nil, cloud.Faultf("DuplicateDocumentVersionName", "The document already has a version named %s.", v.Name)

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"strings"
 
 	"eucad/api/query"
@@ -30,7 +28,7 @@ func (d *version) describe() *wire.DocumentDescription {
 		DocumentVersion: new(number(v.Number)), VersionName: optional(v.Name), DisplayName: optional(v.DisplayName),
 		CreatedDate: &v.Created, DocumentFormat: &v.Format, Hash: &v.Hash, HashType: new("Sha256"),
 		SchemaVersion: &v.SchemaVersion, PlatformTypes: v.Platforms, Description: optional(d.content.Description)}
-	for _, name := range slices.Sorted(maps.Keys(d.content.Parameters)) {
+	for _, name := range d.content.ParameterNames() {
 		p := d.content.Parameters[name]
 		item := wire.DocumentParameter{Name: &name, Type: &p.Type, Description: optional(p.Description)}
 		if p.Default != nil {

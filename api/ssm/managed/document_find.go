@@ -13,6 +13,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/ssm/document"
+	"eucad/api/ssm/wire"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ssm"
@@ -66,15 +67,10 @@ func checkExists(d *ssm.Document) error {
 		return nil
 	}
 	hint := ""
-	if isReserved(d.Name) {
-		hint = " This cloud has no patching, inventory, packages or automation. Use AWS-RunShellScript instead."
+	if instead := wire.DocumentAlternative(d.Name); instead != "" {
+		hint = " " + instead
 	}
 	return cloud.Faultf("InvalidDocument", "Document with name %s does not exist.%s", cloud.Clip(d.Name), hint)
-}
-
-func isReserved(name string) bool {
-	name = strings.ToLower(name)
-	return strings.HasPrefix(name, "aws") || strings.HasPrefix(name, "amazon") || strings.HasPrefix(name, "amzn")
 }
 
 // openDocument returns a document on which the caller may perform the current action.

@@ -104,7 +104,7 @@ func (s *Server) sessionOrder(
 	row.IdleTimeout, row.MaxDuration, err = v.content.SessionLimits(values)
 	runAs, _ := authz.From(ctx).Keys.Find("aws:PrincipalTag/SSMSessionRunAs")
 	content := channel.JSON(channel.Session{SessionID: row.ID, DocumentName: d.Name, SessionOwner: row.Owner,
-		DocumentContent: []byte(v.content.JSON), Parameters: values, RunAsUser: strings.Join(runAs, "")})
+		DocumentContent: v.content.ForAgent(), Parameters: values, RunAsUser: strings.Join(runAs, "")})
 	return channel.Frame(channel.TypeStartSession,
 		channel.Envelope{SchemaVersion: 1, TaskID: row.ID, Topic: "aws.ssm.startSession", Content: string(content)}), err
 }

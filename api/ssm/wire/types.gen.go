@@ -150,6 +150,31 @@ type AssociationStatus struct {
 	AdditionalInfo *string
 }
 
+// AssociationVersionInfo is AWS's type of that name.
+type AssociationVersionInfo struct {
+	ApplyOnlyAtCronInterval       *bool
+	AssociationDispatchAssumeRole *string
+	AssociationId                 *string
+	AssociationName               *string
+	AssociationVersion            *string
+	CalendarNames                 []string
+	ComplianceSeverity            *string
+	CreatedDate                   *time.Time
+	DocumentVersion               *string
+	Duration                      *int64
+	MaxConcurrency                *string
+	MaxErrors                     *string
+	Name                          *string
+	OutputLocation                *InstanceAssociationOutputLocation
+	Parameters                    map[string][]string
+	ScheduleExpression            *string
+	ScheduleOffset                *int64
+	SyncCompliance                *string
+	TargetLocations               []TargetLocation
+	TargetMaps                    []map[string][]string
+	Targets                       []Target
+}
+
 // AttachmentContent is AWS's type of that name.
 type AttachmentContent struct {
 	Hash     *string
@@ -777,6 +802,19 @@ type LabelParameterVersionInput struct {
 type LabelParameterVersionOutput struct {
 	InvalidLabels    []string
 	ParameterVersion *int64
+}
+
+// ListAssociationVersionsInput holds the parameters of ListAssociationVersions.
+type ListAssociationVersionsInput struct {
+	AssociationId *string `pattern:"[0-9a-fA-F]{8}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{12}" required:"true"`
+	MaxResults    *int64  `max:"50" min:"1" role:"page-size"`
+	NextToken     *string `role:"page-token"`
+}
+
+// ListAssociationVersionsOutput is the answer of ListAssociationVersions.
+type ListAssociationVersionsOutput struct {
+	AssociationVersions []AssociationVersionInfo
+	NextToken           *string `role:"page-token"`
 }
 
 // ListAssociationsInput holds the parameters of ListAssociations.

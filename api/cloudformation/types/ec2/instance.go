@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"eucad/api/cloudformation/resource"
+	ssm "eucad/api/ssm/wire"
 )
 
 const (
@@ -54,7 +55,7 @@ func instance() *resource.Type {
 			if !p.Has("LaunchTemplate") && !p.Has("ImageId") {
 				return require("ImageId")(p)
 			}
-			return servedTenancy("Tenancy")(p)
+			return append(servedTenancy("Tenancy")(p), p.Explain("SsmAssociations.DocumentName", ssm.DocumentAlternative)...)
 		},
 	}
 }

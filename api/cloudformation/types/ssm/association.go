@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"eucad/api/cloudformation/resource"
+	"eucad/api/ssm/wire"
 )
 
 const associationSettings = "ApplyOnlyAtCronInterval AssociationName ComplianceSeverity DocumentVersion " +
@@ -22,6 +23,7 @@ func association() *resource.Type {
 		Read:    resource.Operation{Action: "ssm:DescribeAssociation", ID: "AssociationId"}, Item: "AssociationDescription",
 		Actual: resource.Optional(associationSettings), Attributes: map[string]string{"AssociationId": "ID"},
 		Refused: "AutomationTargetParameterName CalendarNames",
+		Check:   func(p resource.Values) []resource.Problem { return p.Explain("Name", wire.DocumentAlternative) },
 	}
 }
 

@@ -11,7 +11,7 @@ SERVICES = """acm autoscaling ce cloudformation cloudwatch dlm ec2 elb elbv2 eve
 # These describe things that exist, so an empty list would be false.
 UNSERVED = """DescribeApplicationStatus DescribeCapacityBlockStatus DescribeCapacityBlocks
     DescribeCapacityReservationTopology DescribeInstanceProperties
-    DescribeInstanceTopology DescribePrincipalIdFormat DescribeSnapshotTierStatus DescribeType
+    DescribeInstanceTopology DescribePrincipalIdFormat DescribeType
     DescribeVpcClassicLinkDnsSupport ListCostAllocationTags ListGeoLocations ListNodes ListOrganizationsFeatures
     ListTypeVersions""".split()
 

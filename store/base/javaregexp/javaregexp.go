@@ -1,4 +1,5 @@
-package template
+// Package javaregexp matches values against the Java regular expressions that AWS's APIs take, at a bounded cost.
+package javaregexp
 
 import (
 	"errors"
@@ -12,7 +13,6 @@ import (
 
 // Limits on matching one parameter value against its AllowedPattern.
 const (
-	maxPattern     = 8192                   // bytes
 	maxMatchSteps  = 4 << 20                // of the standard engine: instructions times bytes of input
 	patternTimeout = 250 * time.Millisecond // of the backtracking engine
 )
@@ -65,9 +65,9 @@ func instructions(re *syntax.Regexp) int {
 	return n * max(re.Min, re.Max, 1)
 }
 
-// compilePattern returns a test of whole strings that have at most size bytes in total. It prefers the standard engine,
+// Compile returns a test of whole strings that have at most size bytes in total. It prefers the standard engine,
 // whose work is predictable, and uses the backtracking one for lookarounds, backreferences and huge repetitions.
-func compilePattern(pattern string, size int) (func(string) (bool, error), error) {
+func Compile(pattern string, size int) (func(string) (bool, error), error) {
 	if pattern == "" {
 		return func(string) (bool, error) { return true, nil }, nil
 	}

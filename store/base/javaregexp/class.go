@@ -1,4 +1,4 @@
-package template
+package javaregexp
 
 import "strings"
 

@@ -1,11 +1,10 @@
-// Package allowed matches values against the allowed patterns of parameters and documents, at a bounded cost.
-package allowed
+package document
 
 import (
+	"errors"
+	"fmt"
 	"regexp"
 	"regexp/syntax"
-
-	"eucad/store/cloud"
 )
 
 // A match can visit every element of the pattern for each byte of the value.
@@ -14,23 +13,23 @@ const (
 	compileSteps    = 256 // for each element, so that a short value does not admit a huge pattern
 )
 
-// A Matcher limits the total cost of one request's matches.
-type Matcher struct{ steps int }
+// A matcher limits the total cost of one request's matches. Unlike Parameter Store's, a document's patterns must be
+// RE2, because the agent checks them again with Go's engine.
+type matcher struct{ steps int }
 
-// Match reports whether a pattern matches the whole value. The empty pattern allows any.
-func (m *Matcher) Match(pattern, value string) (bool, error) {
+// match reports whether a pattern matches the whole value. The empty pattern allows any.
+func (m *matcher) match(pattern, value string) (bool, error) {
 	if pattern == "" {
 		return true, nil
 	}
 	if parsed, err := syntax.Parse(pattern, syntax.Perl); err == nil {
 		if m.steps += elements(parsed) * (len(value) + compileSteps); m.steps > maxPatternSteps {
-			return false, cloud.Faultf("InvalidAllowedPatternException", "The allowed pattern is too complex for a "+
-				"value of %d bytes. Use * or + instead of large counts such as {0,1000}.", len(value))
+			return false, errors.New("is too complex; use * or + instead of large counts such as {0,1000}")
 		}
 	}
 	re, err := regexp.Compile(pattern)
 	if err != nil {
-		return false, cloud.Faultf("InvalidAllowedPatternException", "The allowed pattern is not valid RE2 syntax: %v", err)
+		return false, fmt.Errorf("is not valid in RE2, which the agent uses: %w", err)
 	}
 	re.Longest()
 	found := re.FindStringIndex(value)
