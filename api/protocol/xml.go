@@ -48,11 +48,11 @@ func (x *Exchange) write(w http.ResponseWriter, status int, appendTo func(b []by
 			flushed = true
 			w.WriteHeader(status)
 		}
-		w.Write(b)        // an error means the client has gone
-		runtime.Gosched() // others' short calls go first
+		w.Write(x.forVersion(b)) // an error means the client has gone
+		runtime.Gosched()        // others' short calls go first
 		return b[:0]
 	})
-	if !flushed {
+	if b = x.forVersion(b); !flushed {
 		if len(b) <= oneWrite {
 			head["Content-Length"] = []string{strconv.Itoa(len(b))}
 		}
