@@ -48,7 +48,7 @@ func parseConfig(ctx context.Context, r store.Reader, in *wire.HealthCheckConfig
 }
 
 func checkEndpoint(c *record.HealthCheck) error {
-	_, badHost := record.Normalize(c.Host)
+	_, badHost := record.NormalizeHost(c.Host)
 	_, badPath := url.ParseRequestURI("/" + c.Path)
 	switch {
 	case c.Children != nil || c.HealthThreshold != 0:

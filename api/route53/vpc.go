@@ -23,7 +23,7 @@ func (s *server) associate(ctx context.Context, tx store.Tx, z *route53.Zone, vp
 		return cloud.Faultf("PublicZoneVPCAssociation", "Attempting to associate public zone: %s with vpc: %s", z.ID,
 			cloud.Clip(*vpc.VPCId))
 	}
-	return cmp.Or(s.checkRegion(*vpc.VPCRegion), z.Associate(ctx, tx.Rx, *vpc.VPCId))
+	return cmp.Or(s.checkRegion(*vpc.VPCRegion), z.Associate(ctx, tx.Rx, s.Site.Region, *vpc.VPCId))
 }
 
 func (s *server) associateVPC(

@@ -161,7 +161,9 @@ var borrowed = map[string][]string{
 
 	"connect": {"ec2.Instances", "store.Tags"}, // its permission is on an instance, and needs no other
 
-	"route53": {"ec2.Vpcs"}, // it requires ec2:DescribeVpcs for that
+	// A zone's association requires ec2:DescribeVpcs. A name in a VPC has one owner, whatever the caller may see.
+	"route53":       {"ec2.Vpcs", "ec2.EndpointsOfVpc"},
+	"api/ec2/route": {"route53.HasZoneOfService"},
 
 	"api/service/servicetest": {"iam", "ec2.Instances"}, // adds users and agents for tests
 

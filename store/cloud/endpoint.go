@@ -3,7 +3,6 @@ package cloud
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -45,25 +44,6 @@ func GatewayPrefixList(service string) string {
 		return "pl-02cd2c6b" // which is empty, so such an endpoint carries no traffic
 	}
 	return ""
-}
-
-// hostPrefix returns what precedes the region in a service's host names: api.ecr for ecr.api.
-func hostPrefix(service string) string {
-	labels := strings.Split(service, ".")
-	slices.Reverse(labels)
-	return strings.Join(labels, ".")
-}
-
-// ServiceHosts returns the DNS names that AWS's clients use for a service unless they are given an endpoint.
-func ServiceHosts(service, region string) []string {
-	host := hostPrefix(service) + "." + region + ".amazonaws.com"
-	switch service {
-	case "iam", "route53":
-		return []string{service + ".amazonaws.com"}
-	case "s3", "ecr.dkr", "execute-api":
-		return []string{host, "*." + host}
-	}
-	return []string{host}
 }
 
 // EndpointZoneID is the hosted zone by which an alias record names an interface endpoint.

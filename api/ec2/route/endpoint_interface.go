@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/route53"
 )
 
 // serviceDefined is the DNS record type that gives a record to each address of an endpoint.
@@ -62,7 +63,7 @@ func (s *Server) changeInterfaceEndpoint(
 	if err := changeAddressType(ctx, tx, e, in); err != nil {
 		return err
 	}
-	if err := changePrivateDNS(ctx, tx, e, in); err != nil {
+	if err := s.changePrivateDNS(ctx, tx, e, in); err != nil {
 		return err
 	}
 	return ec2.PutInterfaceEndpoint(ctx, tx, *e, s.Cfg.Region)
@@ -199,7 +200,9 @@ func changeAddressType(ctx context.Context, tx store.Tx, e *cloud.Endpoint, in *
 var addressTypes = []string{"ipv4", "dualstack", "ipv6"}
 
 // changePrivateDNS sets whether the service's usual name resolves to the endpoint.
-func changePrivateDNS(ctx context.Context, tx store.Tx, e *cloud.Endpoint, in *wire.ModifyVpcEndpointInput) error {
+func (s *Server) changePrivateDNS(
+	ctx context.Context, tx store.Tx, e *cloud.Endpoint, in *wire.ModifyVpcEndpointInput,
+) error {
 	was := *e
 	if in.PrivateDnsEnabled != nil {
 		e.PrivateDNS = *in.PrivateDnsEnabled
@@ -220,13 +223,14 @@ func changePrivateDNS(ctx context.Context, tx store.Tx, e *cloud.Endpoint, in *w
 		return err
 	}
 	others, err := ec2.EndpointsOfVpc(ctx, tx.Rx, e.VpcID)
-	switch {
+	hasZone, zoneErr := route53.HasZoneOfService(ctx, tx.Rx, e, s.Cfg.Region)
+	switch err := cmp.Or(err, zoneErr); {
 	case err != nil:
 		return err
 	case !v.DNSSupport || !v.DNSHostnames:
 		return cloud.Faultf("InvalidParameter", "Enabling private DNS requires both enableDnsSupport and "+
 			"enableDnsHostnames VPC attributes set to true for %s", v.ID)
-	case slices.ContainsFunc(others, func(o cloud.Endpoint) bool {
+	case hasZone && !was.PrivateDNS, slices.ContainsFunc(others, func(o cloud.Endpoint) bool {
 		return o.ID != e.ID && o.Service == e.Service && o.PrivateDNS
 	}):
 		return cloud.Faultf("InvalidParameter", "private-dns-enabled cannot be set because there is already a "+

@@ -120,3 +120,37 @@ func TestDomains(t *testing.T) {
 	operate(t, s, http.MethodGet, "/audit?last=99", `"domain":"lab.example.edu"`)
 	operate(t, s, http.MethodGet, "/audit?last=99", `"Change.1.DELETE.Name":"lab.example.edu"`)
 }
+
+func TestZoneAndEndpointCannotShareAName(t *testing.T) {
+	t.Parallel()
+	_, c, _ := start(t)
+	const name = "ssm.test-1.amazonaws.com"
+	vpc := c.vpc()
+	c.Query("ec2:ModifyVpcAttribute", "VpcId", *vpc.VPCId, "EnableDnsHostnames.Value", "true").OK()
+	endpoint := c.Query("ec2:CreateVpcEndpoint", "VpcId", *vpc.VPCId, "VpcEndpointType", "Interface",
+		"ServiceName", "com.amazonaws.test-1.ssm").OK().Field("vpcEndpointId")
+	privateDNS := func(on string) *servicetest.Response {
+		return c.Query("ec2:ModifyVpcEndpoint", "VpcEndpointId", endpoint, "PrivateDnsEnabled", on)
+	}
+	c.createZone(name, vpc).Fails("ConflictingDomainExists", endpoint)
+	c.call(&wire.AssociateVPCWithHostedZoneInput{HostedZoneId: c.zone(name, c.vpc()), VPC: vpc}).
+		Fails("ConflictingDomainExists")
+	privateDNS("false").OK()
+	privateDNS("true").OK() // the zone is another VPC's
+	privateDNS("false").OK()
+	c.zone(name, vpc)
+	privateDNS("true").Fails("InvalidParameter", "conflicting DNS domain")
+}
+
+func TestDotInsideALabel(t *testing.T) {
+	t.Parallel()
+	_, c, _ := start(t)
+	c.createZone(`a\056b.example.com`, nil).Fails("InvalidDomainName")
+	z := c.zone("example.com", nil)
+	c.change(z, `CREATE room\0562.example.com A 192.0.2.1; CREATE room.2.example.com A 192.0.2.2`).OK()
+	c.change(z, `CREATE room\056example.com A 192.0.2.3`).Fails("InvalidChangeBatch") // it lies in com
+	c.list(z).OK(`<Name>room\0562.example.com.<`, "<Name>room.2.example.com.<")
+	c.ask(z, `room\0562.example.com`, "A").OK("192.0.2.1")
+	c.ask(z, "room.2.example.com", "A").OK("192.0.2.2")
+	c.change(z, `DELETE room\0562.example.com A 192.0.2.1`).OK()
+}

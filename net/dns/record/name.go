@@ -14,7 +14,7 @@ const maxName = 255 // bytes on the wire
 // Normalize returns the canonical form of a name in Route 53's notation, whose escapes are octal. That form is what
 // package dns reads from the wire, in lower case: it ends in a dot, and a wildcard is "*".
 //
-// An escaped dot is refused, so that every dot in a canonical name ends a label.
+// A label can contain a dot, as the names of DNS-SD do. Use Parent to split such a name.
 func Normalize(name string) (string, error) {
 	var wire []byte
 	for label := range strings.SplitSeq(strings.TrimSuffix(name, "."), ".") {
@@ -29,8 +29,6 @@ func Normalize(name string) (string, error) {
 			return "", errors.New("DomainLabelEmpty (Domain label is empty)")
 		case len(raw) > 63:
 			return "", errors.New("DomainLabelTooLong (Domain label is too long)")
-		case strings.Contains(raw, "."):
-			return "", errors.New("UnsupportedCharacter (A label contains an escaped dot)")
 		}
 		wire = append(append(wire, byte(len(raw))), raw...)
 	}
@@ -41,11 +39,19 @@ func Normalize(name string) (string, error) {
 	return strings.ToLower(out), err
 }
 
+// NormalizeHost is Normalize for a host, a zone or a certificate's name, in which every dot must end a label.
+func NormalizeHost(name string) (string, error) {
+	if strings.Contains(name, `\056`) {
+		return "", errors.New("UnsupportedCharacter (A label contains an escaped dot)")
+	}
+	return Normalize(name)
+}
+
 // Format returns a canonical name as Route 53 lists it: `\052.example.com.`
 func Format(name string) string {
 	var b strings.Builder
 	for i := 0; i < len(name); i++ {
-		c := name[i]
+		c, endsLabel := name[i], name[i] == '.'
 		if c == '\\' && i+1 < len(name) {
 			if n, err := strconv.ParseUint(name[i+1:min(i+4, len(name))], 10, 8); err == nil {
 				c, i = byte(n), i+3
@@ -53,7 +59,7 @@ func Format(name string) string {
 				c, i = name[i+1], i+1
 			}
 		}
-		if 'a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.' {
+		if 'a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '_' || endsLabel {
 			b.WriteByte(c)
 		} else {
 			fmt.Fprintf(&b, `\%03o`, c)

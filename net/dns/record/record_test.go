@@ -13,7 +13,8 @@ func TestNames(t *testing.T) {
 		{"*.a.", "*.a.", `\052.a.`},
 		{`\052.\101`, "*.a.", `\052.a.`},
 		{`a@b\040\344.c`, `a\@b\ \228.c.`, `a\100b\040\344.c.`},
-		{in: ""}, {in: "."}, {in: "a..b"}, {in: "a b"}, {in: `a\056b`}, {in: `a\.b`}, {in: `\400`}, {in: "ä"},
+		{`room\0562.c`, `room\.2.c.`, `room\0562.c.`},
+		{in: ""}, {in: "."}, {in: "a..b"}, {in: "a b"}, {in: `a\.b`}, {in: `\400`}, {in: "ä"},
 		{in: strings.Repeat("a", 64)}, {in: strings.Repeat("a.", 128)},
 	} {
 		got, err := Normalize(tt.in)

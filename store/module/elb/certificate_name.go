@@ -29,7 +29,7 @@ func CheckCertificateNames(
 		allowed = append(append(allowed, lb.DNSName), lb.FormerNames...)
 	}
 	for _, text := range append([]string{leaf.Subject.CommonName}, leaf.DNSNames...) {
-		name, err := record.Normalize(text)
+		name, err := record.NormalizeHost(text)
 		if err != nil {
 			continue // no host has this name; a common name can be any text
 		}

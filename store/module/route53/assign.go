@@ -15,7 +15,7 @@ const conflictingDomain = "ConflictingDomainExists"
 
 // ParseDomain returns the canonical name of a zone or a domain.
 func ParseDomain(text string) (string, error) {
-	name, err := record.Normalize(text)
+	name, err := record.NormalizeHost(text)
 	switch {
 	case err != nil:
 		return "", cloud.Faultf("InvalidDomainName", "%v encountered with '%s'", err, cloud.Clip(text))

@@ -115,7 +115,7 @@ func (o *Owners) Permits(z *Zone, name string) bool {
 // Ownership returns an account's right to a certificate's name, which need not be canonical. A wildcard stands for one
 // label, and is Foreign if it matches any Foreign name. So is a malformed name.
 func Ownership(ctx context.Context, r store.Reader, site cloud.Site, account, name string) (Claim, error) {
-	name, invalid := record.Normalize(name)
+	name, invalid := record.NormalizeHost(name)
 	o, err := ReadOwners(ctx, r, site)
 	if invalid != nil || err != nil {
 		return Foreign, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"eucad/net/dns/record"
@@ -80,12 +81,25 @@ func (z *Zone) Delete(ctx context.Context, tx store.Tx) error {
 		Records.Delete(ctx, tx, z.record(record.Set{Name: z.Name, Type: "SOA"})), Zones.Delete(ctx, tx, *z))
 }
 
+func (z *Zone) isNamedAfter(service, region string) bool {
+	return slices.Contains(cloud.ServiceHosts(service, region), strings.TrimSuffix(z.Name, "."))
+}
+
+// HasZoneOfService reports whether a private zone in an endpoint's VPC has the name that private DNS would claim.
+func HasZoneOfService(ctx context.Context, rx store.Rx, e *cloud.Endpoint, region string) (bool, error) {
+	zones, err := Zones.List(ctx, rx, e.AccountID)
+	return slices.ContainsFunc(zones, func(z Zone) bool {
+		return slices.Contains(z.Vpcs, e.VpcID) && z.isNamedAfter(e.Service, region)
+	}), err
+}
+
 // Associate adds a VPC to a private zone. The caller stores the zone.
-func (z *Zone) Associate(ctx context.Context, rx store.Rx, vpcID string) error {
+func (z *Zone) Associate(ctx context.Context, rx store.Rx, region, vpcID string) error {
 	vpc, _, err1 := ec2.Vpcs.Find(ctx, rx, vpcID)
 	zones, err2 := Zones.List(ctx, rx, z.AccountID)
 	limits, err3 := rx.Limits(ctx, z.AccountID)
-	if err := cmp.Or(err1, err2, err3); err != nil {
+	endpoints, err4 := ec2.EndpointsOfVpc(ctx, rx, vpcID)
+	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return err
 	}
 	if vpc.AccountID != z.AccountID {
@@ -95,6 +109,12 @@ func (z *Zone) Associate(ctx context.Context, rx store.Rx, vpcID string) error {
 		if other.Name == z.Name && slices.Contains(other.Vpcs, vpcID) {
 			return cloud.Faultf(conflictingDomain,
 				"The VPC %s has already been associated with the hosted zone %s with the same domain name.", vpcID, other.ID)
+		}
+	}
+	for _, e := range endpoints {
+		if e.PrivateDNS && z.isNamedAfter(e.Service, region) {
+			return cloud.Faultf(conflictingDomain, "The VPC %s has the endpoint %s, whose private DNS has the same domain "+
+				"name. Turn that off first.", vpcID, e.ID)
 		}
 	}
 	z.Vpcs = append(z.Vpcs, vpcID)
