@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"eucad/net/balancer"
 	"eucad/net/fabric"
@@ -183,7 +184,7 @@ func newDHCP(d cloud.DhcpOptions) *fabric.DHCP {
 		}
 		switch o.Key {
 		case cloud.DhcpDomain:
-			out.Domain = o.Values[0]
+			out.Domain = strings.Join(o.Values, " ")
 		case cloud.DhcpDNS:
 			out.DNS = addrs
 		case cloud.DhcpNTP:

@@ -219,6 +219,27 @@ func checkTemplates(fleetType string, c *wire.CreateFleetInput) error {
 	return nil
 }
 
+// checkDistinct refuses a template whose overrides name one pool twice. It is not part of checkConfig, which stored
+// fleets must pass.
+func checkDistinct(c *wire.CreateFleetInput) error {
+	for _, t := range c.LaunchTemplateConfigs {
+		seen := map[[5]string]bool{}
+		for _, o := range bySubnet(t.Overrides) {
+			at := query.Val(o.Placement)
+			key := [...]string{query.Val(o.InstanceType), query.Val(o.SubnetId), query.Val(o.ImageId),
+				query.Val(cmp.Or(o.AvailabilityZone, at.AvailabilityZone, o.AvailabilityZoneId, at.AvailabilityZoneId)),
+				query.Val(cmp.Or(at.GroupName, at.GroupId))}
+			if o.InstanceRequirements != nil {
+				continue
+			} else if seen[key] {
+				return invalidConfig("The fleet configuration contains duplicate instance pools.")
+			}
+			seen[key] = true
+		}
+	}
+	return nil
+}
+
 func hasEmptyEntry(list string) bool {
 	return list != "" && slices.ContainsFunc(strings.Split(list, ","), func(s string) bool {
 		return strings.TrimSpace(s) == ""

@@ -144,7 +144,7 @@ func (s *Server) createFleet(
 func (s *Server) create(
 	ctx context.Context, tx store.Tx, f *fleet, verb string,
 ) (out *wire.CreateFleetOutput, err error) {
-	if err := checkConfig(f.Type, f.config, tx.Now()); err != nil {
+	if err := cmp.Or(checkConfig(f.Type, f.config, tx.Now()), checkDistinct(f.config)); err != nil {
 		return nil, err
 	}
 	if err := s.authorize(ctx, tx, f, verb); err != nil {
@@ -237,7 +237,7 @@ func (s *Server) modify(
 	raised := f.market(false).target > onDemand || f.market(true).target > spot
 	if newTemplates {
 		f.approval = approval{}
-		err = s.authorize(ctx, tx, f, verb)
+		err = cmp.Or(checkDistinct(f.config), s.authorize(ctx, tx, f, verb))
 	} else if raised && authz.Restricted(withoutOpenEndpoint(ctx)) {
 		// Raising the target must not approve a profile that somebody else has put in a template.
 		profiles := slices.Clip(f.approval.Profiles)

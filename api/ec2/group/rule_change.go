@@ -188,7 +188,7 @@ func (s *Server) describeRules(
 		if g.Rules[k].Egress != q.egress {
 			return cloud.NotFound(*d.SecurityGroupRuleId)
 		}
-		g.Rules[k].Description = query.Val(d.Description)
+		g.Rules[k].Description = ruleDescription(d.Description)
 	}
 	return ec2.Groups.Put(ctx, tx, g)
 }

@@ -61,7 +61,7 @@ func parsePermissions(in []wire.IpPermission, egress bool) ([]askedRule, error) 
 		for _, l := range p.PrefixListIds {
 			a := askedRule{Rule: base}
 			a.List = &cloud.ListPeer{ID: query.Val(l.PrefixListId)} // resolvePeers finds what it holds
-			a.Description = query.Val(l.Description)
+			a.Description = ruleDescription(l.Description)
 			if err := action.CheckIDs("pl", a.List.ID); err != nil {
 				return nil, err
 			}
@@ -101,7 +101,7 @@ func appendRange(out []askedRule, base cloud.Rule, cidr, description *string, v6
 	if a.CIDR, err = parseCIDR(query.Val(cidr), v6); err != nil {
 		return nil, err
 	}
-	a.Description = query.Val(description)
+	a.Description = ruleDescription(description)
 	return append(out, a), checkRuleDescription(a.Description)
 }
 
@@ -109,7 +109,7 @@ func parsePair(base cloud.Rule, pair wire.UserIdGroupPair) (askedRule, error) {
 	a := askedRule{Rule: base, groupName: query.Val(pair.GroupName)}
 	a.GroupID = query.Val(pair.GroupId)
 	a.GroupOwner = query.Val(pair.UserId)
-	a.Description = query.Val(pair.Description)
+	a.Description = ruleDescription(pair.Description)
 	switch {
 	case a.GroupID == "" && a.groupName == "":
 		return a, cloud.Faultf("MissingParameter", "A referenced security group must have a GroupId or a GroupName")
@@ -209,6 +209,14 @@ func parseCIDR(s string, v6 bool) (netip.Prefix, error) {
 		return netip.Prefix{}, cloud.Faultf("InvalidParameterValue", "CIDR block %s is malformed", cloud.Clip(s))
 	}
 	return p.Masked(), nil
+}
+
+// ruleDescription reads a blank description as none, as EC2 does.
+func ruleDescription(s *string) string {
+	if strings.Trim(query.Val(s), " ") == "" {
+		return ""
+	}
+	return *s
 }
 
 func checkRuleDescription(s string) error {

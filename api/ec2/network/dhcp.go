@@ -73,7 +73,8 @@ func readDhcpOption(in wire.NewDhcpConfiguration) (cloud.DhcpOption, error) {
 		check = func(v string) bool { return v == cloud.AmazonDNS || own(v) }
 	case cloud.DhcpNTP, "netbios-name-servers":
 	case cloud.DhcpDomain:
-		most, check = 1, domainNames
+		all := strings.Join(o.Values, " ") // guests get them in one option
+		check = func(v string) bool { return domainNames(v) && domainNames(all) }
 	case "netbios-node-type":
 		most, check = 1, func(v string) bool { return slices.Contains([]string{"1", "2", "4", "8"}, v) }
 	case "ipv6-address-preferred-lease-time":

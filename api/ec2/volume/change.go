@@ -181,6 +181,9 @@ func (s *Server) modifyVolume(
 	if v.Type == "gp3" && from.Type != "gp3" && v.IOPS > 0 { // Terraform sends the IOPS of the old type
 		v.IOPS = max(v.IOPS, volumeTypes["gp3"].minIOPS)
 	}
+	if v.Type == "gp3" && from.Type == "gp2" {
+		keepPerformance(&v, from)
+	}
 	if v.IOPS == 0 && (v.Type == "io1" || v.Type == "io2") {
 		v.IOPS = 3000 // EC2 API Reference: "ModifyVolume"
 	}
@@ -220,6 +223,16 @@ func (s *Server) modifyVolume(
 		return nil, err
 	}
 	return &wire.ModifyVolumeOutput{VolumeModification: new(wireChange(&v))}, nil
+}
+
+// keepPerformance gives a gp2 volume that becomes gp3 what it had, where the request is silent and gp3's baseline is
+// lower (EBS User Guide: "Request Amazon EBS volume modifications").
+func keepPerformance(v *cloud.Volume, from cloud.VolumeKind) {
+	const slowGiB, fullThroughput = 170, 250 // a larger gp2 volume reaches that many MiB/s
+	v.IOPS = cmp.Or(v.IOPS, max(from.IOPS, volumeTypes["gp3"].minIOPS))
+	if v.Throughput == 0 && from.SizeGiB > slowGiB {
+		v.Throughput = fullThroughput
+	}
 }
 
 // changeSharing has a volume be for several instances or for one, as far as EC2 lets that change

@@ -179,7 +179,7 @@ func TestLocksOutlastAClockJump(t *testing.T) {
 		s.skip(400 * 24 * time.Hour) // to the front end, this looks like a jump
 		rule(http.MethodDelete, "", "").Fails("ConflictException")
 		s.Root.Query("ec2:UnlockSnapshot", "SnapshotId", snapshot).Fails("OperationNotPermitted")
-		s.Root.Query("ec2:DeleteSnapshot", "SnapshotId", snapshot).Fails("OperationNotPermitted", "deletions resume")
+		s.Root.Query("ec2:DeleteSnapshot", "SnapshotId", snapshot).Fails("SnapshotLocked", "deletions resume")
 		err := s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) error {
 			return ec2.CheckNoLocks(ctx, rx, s.Root.Account)
 		})

@@ -2,6 +2,7 @@ package ec2
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"eucad/store"
@@ -33,16 +34,19 @@ func checkUnlocked(ctx context.Context, rx store.Rx, s *cloud.Snapshot) error {
 	if err != nil || state == "" || state == cloud.LockExpired {
 		return err
 	}
-	return lockedFault(rx, s, "it cannot be deleted")
+	return cloud.Faultf("SnapshotLocked", "%s, so it cannot be deleted.", describeLock(rx, s))
 }
 
 func lockedFault(rx store.Rx, s *cloud.Snapshot, consequence string) error {
+	return cloud.Faultf("OperationNotPermitted", "%s, so %s.", describeLock(rx, s), consequence)
+}
+
+func describeLock(rx store.Rx, s *cloud.Snapshot) string {
 	until := "the cloud's automatic deletions resume"
 	if end := s.Lock.Expires(rx.Now()); end.After(rx.Now()) {
 		until = end.Format(time.RFC3339)
 	}
-	return cloud.Faultf("OperationNotPermitted", "The snapshot '%s' is locked in %s mode until %s, so %s.", s.ID,
-		s.Lock.Mode, until, consequence)
+	return fmt.Sprintf("The snapshot '%s' is locked in %s mode until %s", s.ID, s.Lock.Mode, until)
 }
 
 // LockSnapshot locks a snapshot, or changes its lock. It sets the times of next.

@@ -70,7 +70,8 @@ func modifyVolume(ctx context.Context, s *resource.Step) error {
 
 func volumeChanges(s *resource.Step, item values) values {
 	want := values{"VolumeType": "gp2", "MultiAttachEnabled": false}
-	if s.New.String("VolumeType") == "gp3" {
+	keepsPerformance := item.String("VolumeType") == "gp2" && !s.Rollback
+	if s.New.String("VolumeType") == "gp3" && !keepsPerformance {
 		want["Iops"], want["Throughput"] = "3000", "125"
 	}
 	maps.Copy(want, pick(s.New, "Iops MultiAttachEnabled Size Throughput VolumeType"))
