@@ -60,6 +60,9 @@ func (s *server) putPolicy(ctx context.Context, tx store.Tx, r *policyRequest) (
 	} else if len(others) >= maxPolicies {
 		return nil, cloud.Faultf("LimitExceeded", "A group can have at most %d scaling policies.", maxPolicies)
 	}
+	if tracks := sameMetric(p); !tracks(old) && slices.ContainsFunc(others, tracks) {
+		return nil, invalid("Only one TargetTrackingScaling policy for a given metric specification is allowed.")
+	}
 	p.ARN, p.AccountID, p.Group = old.ARN, g.AccountID, g.ID
 	out := &wire.PutScalingPolicyOutput{PolicyARN: &p.ARN, Alarms: []wire.Alarm{}}
 	if old.Target != nil { // the states of its alarms say nothing about the new target

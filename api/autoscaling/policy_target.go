@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -60,6 +61,19 @@ func (r *policyRequest) parseTarget(c *wire.TargetTrackingConfiguration) (err er
 	r.policy.Target = t
 	t.Configuration, err = json.Marshal(c)
 	return err
+}
+
+// sameMetric returns a test of whether a policy tracks the metric that p tracks.
+func sameMetric(p *asg.Policy) func(asg.Policy) bool {
+	metricOf := func(t *asg.Target) any {
+		var c struct{ PredefinedMetricSpecification, CustomizedMetricSpecification any }
+		if t == nil || json.Unmarshal(t.Configuration, &c) != nil {
+			return nil
+		}
+		return c
+	}
+	own := metricOf(p.Target)
+	return func(other asg.Policy) bool { return own != nil && reflect.DeepEqual(own, metricOf(other.Target)) }
 }
 
 func (r *policyRequest) parsePredefined(m *wire.PredefinedMetricSpecification) error {

@@ -89,7 +89,21 @@ func (s *server) configure(ctx context.Context, tx store.Tx, g *asg.Group, in *s
 			err = s.approveAgain(ctx, tx, g, &g.Refresh.Launch)
 		}
 	}
+	if err == nil && (g.Max != was.Max || in.MixedInstancesPolicy != nil) {
+		err = checkOnDemandBase(g)
+	}
 	return desired, err
+}
+
+func checkOnDemandBase(g *asg.Group) error {
+	b, err := decodeBlueprint(g.Launch)
+	if err != nil {
+		return err
+	}
+	if mix := b.mix(); mix != nil && mix.Base > g.Max {
+		return invalid("Max bound, %d, must be greater than or equal to OnDemandBaseCapacity, %d.", g.Max, mix.Base)
+	}
+	return nil
 }
 
 func applySettings(g *asg.Group, in *settings) {

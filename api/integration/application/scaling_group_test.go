@@ -176,6 +176,16 @@ func (s *scalingSite) byMarket(i instance) string {
 	return "on-demand"
 }
 
+func TestOnDemandBaseIsWithinTheMaximum(t *testing.T) {
+	simulate(t, func(s *scalingSite) {
+		create := creation(0) + bothZones + mixed + distribution + "OnDemandBaseCapacity="
+		s.do(create+"21").Fails(validation, "OnDemandBaseCapacity, 21")
+		s.do(create + "20").OK()
+		s.do("UpdateAutoScalingGroup"+web+"MaxSize=19").Fails(validation, "Max bound, 19")
+		s.do("UpdateAutoScalingGroup" + web + "MaxSize=19" + distribution + "OnDemandBaseCapacity=19").OK()
+	})
+}
+
 func TestMixedInstances(t *testing.T) {
 	simulate(t, func(s *scalingSite) {
 		s.change(creation(12) + bothZones + mixed + override + "1.InstanceType=t2.small" + override + "1.WeightedCapacity=2" +

@@ -237,3 +237,15 @@ func TestGroupMetrics(t *testing.T) {
 		}
 	})
 }
+
+func TestOnePolicyTracksAMetric(t *testing.T) {
+	simulate(t, func(s *scalingSite) {
+		s.create(0, "")
+		load := tracking + custom + "Namespace=App" + custom + "Statistic=Average" + custom + "MetricName="
+		for name, metric := range map[string]string{"cpu": trackCPU, "load": load + "Load", "lag": load + "Lag"} {
+			s.do(putPolicy + name + metric).OK()
+			s.do(putPolicy + name + metric).OK()
+			s.do(putPolicy+"second"+metric).Fails(validation, "Only one")
+		}
+	})
+}
