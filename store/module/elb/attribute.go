@@ -171,6 +171,8 @@ func (a Attributes) change(table []attribute, kind balancer.Kind, stored *map[st
 				*stored = map[string]string{}
 			}
 			(*stored)[name] = value
+		case slices.ContainsFunc(table, func(t attribute) bool { return t.name == name && t.allows(value) }):
+			return misconfigured("The value '%s' of '%s' is not supported for the type '%s'.", cloud.Clip(value), name, kind)
 		case table[i].values == anyText:
 			return invalid("The value of '%s' must have at most %d bytes, and no control characters.", name, maxAttribute)
 		default:
