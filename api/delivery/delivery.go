@@ -43,6 +43,7 @@ type Delivery struct {
 
 	Subject, Body          string               `json:",omitempty"`
 	Attributes             map[string]Attribute `json:",omitempty"` // for a queue
+	TraceHeader            string               `json:",omitempty"` // likewise
 	Group, DeduplicationID string               `json:",omitempty"` // for a FIFO target
 	Note                   []byte               `json:",omitempty"` // for the source's Sender and observer
 

@@ -48,6 +48,10 @@ func (q *Queue) sendDeadLetter(ctx context.Context, d *Delivery) error {
 func (q *Queue) sendToQueue(ctx context.Context, d *Delivery) error {
 	in := &sqs.SendMessageInput{QueueUrl: &d.Target, MessageBody: &d.Body,
 		MessageGroupId: service.Optional(d.Group), MessageDeduplicationId: service.Optional(d.DeduplicationID)}
+	if d.TraceHeader != "" {
+		in.MessageSystemAttributes = map[string]sqs.MessageSystemAttributeValue{
+			"AWSTraceHeader": {DataType: new("String"), StringValue: &d.TraceHeader}}
+	}
 	if len(d.Attributes) > 0 {
 		in.MessageAttributes = map[string]sqs.MessageAttributeValue{}
 	}

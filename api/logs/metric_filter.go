@@ -34,7 +34,7 @@ func (s *server) readMetricFilter(ctx context.Context, in *wire.PutMetricFilterI
 		Metric: *t.MetricName, Value: *t.MetricValue, Unit: query.Val(t.Unit), Default: t.DefaultValue,
 		Dimensions: t.Dimensions}
 	x, err := newExtractor(ctx, &f)
-	switch {
+	switch err := cmp.Or(checkQuotes(f.Pattern), err); {
 	case err != nil:
 		return nil, err
 	case !series.Custom(f.Namespace):
@@ -132,7 +132,7 @@ func (s *server) testMetricFilter(
 	ctx context.Context, in *wire.TestMetricFilterInput,
 ) (*wire.TestMetricFilterOutput, error) {
 	pattern, err := compile(ctx, *in.FilterPattern)
-	if err != nil {
+	if err = cmp.Or(checkQuotes(*in.FilterPattern), err); err != nil {
 		return nil, err
 	}
 	out := &wire.TestMetricFilterOutput{Matches: []wire.MetricFilterMatchRecord{}}

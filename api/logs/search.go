@@ -97,6 +97,16 @@ func compile(ctx context.Context, text string) (*filter.Pattern, error) {
 	return p, nil
 }
 
+// checkQuotes is for the pattern of a new request. cmd.exe passes on the single quotes of AWS's examples, with which a
+// pattern would be valid and match nothing.
+func checkQuotes(pattern string) error {
+	if p := strings.TrimSpace(pattern); len(p) > 1 && p[0] == '\'' && p[len(p)-1] == '\'' {
+		return invalid("Invalid filter pattern: remove the single quotes around it. To search for them, put the term " +
+			"in double quotes.")
+	}
+	return nil
+}
+
 func (s *server) filterLogEvents(
 	ctx context.Context, in *wire.FilterLogEventsInput,
 ) (*wire.FilterLogEventsOutput, error) {
@@ -107,6 +117,7 @@ func (s *server) filterLogEvents(
 	l, err1 := s.openEither(ctx, in.LogGroupName, in.LogGroupIdentifier, "")
 	q, err2 := newQuery(in.StartTime, end, in.Limit, in.StartFromHead != nil && !*in.StartFromHead, in.NextToken)
 	pattern, err3 := compile(ctx, query.Val(in.FilterPattern))
+	err3 = cmp.Or(checkQuotes(query.Val(in.FilterPattern)), err3)
 	switch err := cmp.Or(err1, err2, err3); {
 	case err != nil:
 		return nil, err

@@ -4,8 +4,10 @@ import (
 	"context"
 
 	"eucad/api/logs/wire"
+	"eucad/api/protocol"
 	"eucad/api/service/tags"
 	"eucad/store"
+	"eucad/store/cloud"
 	"eucad/store/module/logs"
 )
 
@@ -41,21 +43,38 @@ func (s *server) tagsOf(ctx context.Context, rx store.Rx, id string) (map[string
 	return g.Tags, nil
 }
 
+// checkResourceARN mainly refuses the ARN that ends in :*, which DescribeLogGroups returns.
+func checkResourceARN(arn string) error {
+	if protocol.Matches(`[\w#+=/:,.@-]*`, arn) {
+		return nil
+	}
+	return cloud.Faultf("ValidationException", "Invalid resourceArn. Give a log group's ARN without a final :*.")
+}
+
 func (s *server) tagResource(
 	ctx context.Context, tx store.Tx, in *wire.TagResourceInput,
 ) (*wire.TagResourceOutput, error) {
+	if err := checkResourceARN(*in.ResourceArn); err != nil {
+		return nil, err
+	}
 	return nil, s.tag(ctx, tx, *in.ResourceArn, tags.FromMap(in.Tags))
 }
 
 func (s *server) untagResource(
 	ctx context.Context, tx store.Tx, in *wire.UntagResourceInput,
 ) (*wire.UntagResourceOutput, error) {
+	if err := checkResourceARN(*in.ResourceArn); err != nil {
+		return nil, err
+	}
 	return nil, s.untag(ctx, tx, *in.ResourceArn, in.TagKeys)
 }
 
 func (s *server) listTagsForResource(
 	ctx context.Context, rx store.Rx, in *wire.ListTagsForResourceInput,
 ) (*wire.ListTagsForResourceOutput, error) {
+	if err := checkResourceARN(*in.ResourceArn); err != nil {
+		return nil, err
+	}
 	all, err := s.tagsOf(ctx, rx, *in.ResourceArn)
 	return &wire.ListTagsForResourceOutput{Tags: all}, err
 }

@@ -32,6 +32,17 @@ func IsText(s string) bool {
 	return utf8.ValidString(s)
 }
 
+// MaxTraceHeader limits a message's AWSTraceHeader, in bytes.
+const MaxTraceHeader = 1024
+
+// TraceHeader returns a header if a message can carry it, or "". Libraries add it unasked, so it fails no request.
+func TraceHeader(h string) string {
+	if len(h) > MaxTraceHeader || !IsText(h) {
+		return ""
+	}
+	return h
+}
+
 // ContentID returns the deduplication ID of a body.
 func ContentID(body string) string {
 	sum := sha256.Sum256([]byte(body))

@@ -20,9 +20,10 @@ import (
 // A notification is what a delivery's Note holds, encrypted. A delivery without one asks for confirmation.
 // The sequence number of a FIFO message is known only after the encryption, and so is in the delivery's Subject.
 type notification struct {
-	Envelope   *envelope
-	Raw        bool                 `json:",omitempty"`
-	Attributes messaging.Attributes `json:",omitempty"`
+	Envelope    *envelope
+	Raw         bool                 `json:",omitempty"`
+	Attributes  messaging.Attributes `json:",omitempty"`
+	TraceHeader string               `json:",omitempty"`
 }
 
 const (
@@ -88,6 +89,7 @@ func (s *server) render(ctx context.Context, t *topic, sub *subscriber, d *deliv
 		return nil, err
 	}
 	e := n.Envelope
+	d.TraceHeader = n.TraceHeader
 	if d.DeadLetter = sub.DeadLetterARN; n.Raw {
 		d.Body, d.Attributes = e.Message, map[string]delivery.Attribute{}
 		for name, a := range n.Attributes {

@@ -130,7 +130,7 @@ func (s *server) fanOut(ctx context.Context, t *topic, m *publication) (err erro
 	if err := budget.Admit(ctx, len(t.subscribers)*deliverySize); err != nil {
 		return err
 	}
-	meter := pattern.NewMeter(ctx)
+	meter, trace := pattern.NewMeter(ctx), messaging.TraceHeader(service.TraceHeader(ctx))
 	for _, sub := range t.subscribers {
 		if sub.State != sns.Confirmed {
 			continue
@@ -143,9 +143,9 @@ func (s *server) fanOut(ctx context.Context, t *topic, m *publication) (err erro
 		}
 		v := variant{m.bodyFor(sub), sub.Raw}
 		if stored[v] == nil {
-			stored[v], err = s.seal(ctx, t, &notification{Raw: v.raw, Attributes: m.attributes, Envelope: &envelope{
-				Type: "Notification", MessageID: m.id, TopicARN: t.ARN, Subject: query.Val(m.entry.Subject),
-				Message: v.body, Timestamp: now}})
+			stored[v], err = s.seal(ctx, t, &notification{Raw: v.raw, Attributes: m.attributes,
+				TraceHeader: trace, Envelope: &envelope{Type: "Notification", MessageID: m.id,
+					TopicARN: t.ARN, Subject: query.Val(m.entry.Subject), Message: v.body, Timestamp: now}})
 		}
 		if err != nil {
 			return err

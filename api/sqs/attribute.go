@@ -77,7 +77,7 @@ func (s *server) getQueueAttributes(
 	wanted := func(name string) bool {
 		return slices.Contains(in.AttributeNames, name) || slices.Contains(in.AttributeNames, "All")
 	}
-	if len(q.Bindings) > 0 && wanted("Policy") {
+	if q.Policy != "" && wanted("Policy") {
 		err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
 			all["Policy"], err = messaging.ShowPolicy(ctx, rx, s.Directory, q.Policy, q.Bindings)
 			return err

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"eucad/store/cloud"
 )
 
 // A Drift compares a resource with its template. Both sides have only the properties that could be compared.
@@ -122,6 +124,9 @@ func compare(path string, expected, actual any) (found []Difference) {
 
 func sameScalar(a, b string) bool {
 	if a == b || strings.EqualFold(a, b) && listed("true false", strings.ToLower(a)) {
+		return true
+	}
+	if b == cloud.RootARN(a) { // how policies show an account
 		return true
 	}
 	var x, y any // numbers and documents

@@ -251,7 +251,7 @@ type ListLogGroupsOutput struct {
 
 // ListTagsForResourceInput holds the parameters of ListTagsForResource.
 type ListTagsForResourceInput struct {
-	ResourceArn *string `max:"1011" min:"1" name:"resourceArn" pattern:"[\\w#+=/:,.@-]*" required:"true"`
+	ResourceArn *string `max:"1011" min:"1" name:"resourceArn" required:"true"`
 }
 
 // ListTagsForResourceOutput is the answer of ListTagsForResource.
@@ -452,7 +452,7 @@ type TagLogGroupOutput struct {
 
 // TagResourceInput holds the parameters of TagResource.
 type TagResourceInput struct {
-	ResourceArn *string           `max:"1011" min:"1" name:"resourceArn" pattern:"[\\w#+=/:,.@-]*" required:"true"`
+	ResourceArn *string           `max:"1011" min:"1" name:"resourceArn" required:"true"`
 	Tags        map[string]string `item.max:"256" item.pattern:"^([\\p{L}\\p{Z}\\p{N}_.:/=+\\-@]*)$" key.max:"128" key.min:"1" key.pattern:"^([\\p{L}\\p{Z}\\p{N}_.:/=+\\-@]+)$" max:"50" min:"1" name:"tags" required:"true"`
 }
 
@@ -483,7 +483,7 @@ type UntagLogGroupOutput struct {
 
 // UntagResourceInput holds the parameters of UntagResource.
 type UntagResourceInput struct {
-	ResourceArn *string  `max:"1011" min:"1" name:"resourceArn" pattern:"[\\w#+=/:,.@-]*" required:"true"`
+	ResourceArn *string  `max:"1011" min:"1" name:"resourceArn" required:"true"`
 	TagKeys     []string `item.max:"128" item.min:"1" item.pattern:"^([\\p{L}\\p{Z}\\p{N}_.:/=+\\-@]+)$" max:"50" min:"0" name:"tagKeys" required:"true"`
 }
 

@@ -17,8 +17,8 @@ package wire
 //genwire:set PutResourcePolicyInput.PolicyDocument required=true
 //genwire:set *ResourcePolicyInput.PolicyName max=512
 
-// The names of log groups can contain #.
-//genwire:set *ResourceInput.ResourceArn pattern=[\w#+=/:,.@-]*
+// The names of log groups can contain #, and AWS reports a malformed ARN with another code than other violations.
+//genwire:set *ResourceInput.ResourceArn pattern=
 
 // RetentionDays are the values that PutRetentionPolicy accepts. The model has them only in its documentation.
 var RetentionDays = []int64{1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 545, 731, 1096, 1827, 2192, 2557,
