@@ -197,6 +197,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /hosts/{name}/report", answer(s.reportHost))
 	mux.Handle("GET /members", answer(s.listMembers))
 	mux.Handle("DELETE /nodes/{name}", answer(s.removeNode))
+	mux.Handle("GET /nodes/{name}/losses", answer(s.listLosses))
 	mux.Handle("POST /nodes/{name}/drain", answer(s.drain))
 	mux.Handle("GET /nodes/{name}/drain", answer(s.draining))
 	mux.Handle("GET /nodes/{name}/drain/progress", answer(s.drainProgress))

@@ -18,17 +18,23 @@ type Resident = ec2.Resident
 // restart=true only the second, and with stop=true they are stopped.
 func (s *Server) drain(r *http.Request) ([]Resident, error) {
 	ctx, name := audited(r, "DrainNode"), r.PathValue("name")
-	if _, err := s.setCordon(ctx, name, true); err != nil {
+	node, err := s.setCordon(ctx, name, true)
+	if err != nil {
 		return nil, err
 	}
 	how := drainMode(r)
 	var all []Resident
-	err := s.DB.Write(ctx, func(tx store.Tx) error {
+	err = s.DB.Write(ctx, func(tx store.Tx) error {
 		instances, err := ec2.InstancesOnNode(ctx, tx.Rx, name)
 		if err != nil {
 			return err
 		}
 		s.drains.remember(name, instances)
+		if node.Lost { // the drain's controller leaves such a node alone
+			if err := ec2.ReleaseStopped(ctx, tx, name); err != nil {
+				return err
+			}
+		}
 		if how == cloud.DrainStopped {
 			if err := stopAll(ctx, tx, name); err != nil {
 				return err
@@ -84,18 +90,38 @@ func stopAll(ctx context.Context, tx store.Tx, node string) error {
 	return tx.Audit(ctx)
 }
 
-// removeNode answers DELETE /nodes/{name}. With lost=true what only that node has is
-// over.
+// A Loss is what the removal of a lost node does to an instance or a volume.
+type Loss = ec2.Loss
+
+// listLosses answers GET /nodes/{name}/losses.
+func (s *Server) listLosses(r *http.Request) (all []Loss, err error) {
+	names, err := s.accountNames(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	err = s.DB.Read(r.Context(), func(rx store.Rx) error {
+		all, err = ec2.Losses(r.Context(), rx, r.PathValue("name"))
+		return err
+	})
+	for n := range all {
+		all[n].Account = names.of(all[n].Account)
+	}
+	return all, err
+}
+
+// removeNode answers DELETE /nodes/{name}. With lost=true, it gives up what is stored on that node.
 func (s *Server) removeNode(r *http.Request) (Member, error) {
 	h, err := s.hosts()
 	if err != nil {
 		return Member{}, err
 	}
 	ctx, name := audited(r, "RemoveNode"), r.PathValue("name")
+	vacate := ec2.ReleaseStopped
 	if r.FormValue("lost") == "true" {
-		if err := s.DB.Write(ctx, func(tx store.Tx) error { return ec2.Bury(ctx, tx, name) }); err != nil {
-			return Member{}, err
-		}
+		vacate = ec2.Bury
+	}
+	if err := s.DB.Write(ctx, func(tx store.Tx) error { return vacate(ctx, tx, name) }); err != nil {
+		return Member{}, err
 	}
 	if err = h.RemoveHost(ctx, name); err == nil {
 		s.drains.forget(name)

@@ -80,6 +80,24 @@ func drainNode(c *cli.Context) error {
 	return w.Flush()
 }
 
+// planNodeRemoval asks only for --lost: the cloud refuses to remove a node that still has something.
+func planNodeRemoval(c *cli.Context) (destruction, error) {
+	name, err := argument(c)
+	d := destruction{answer: name, run: removeNode}
+	if err != nil || !c.Bool("lost") {
+		return d, err
+	}
+	losses, err := fetch[[]admin.Loss](c, "/nodes/"+url.PathEscape(name)+"/losses")
+	d.summary = "This permanently gives up the host " + name + " and the data that is stored on it"
+	for _, l := range losses {
+		d.items = append(d.items, fmt.Sprintf("%s of %s %s", l.ID, l.Account, l.What))
+	}
+	if len(losses) == 0 {
+		d.items = []string{"no instance or volume is affected"}
+	}
+	return d, err
+}
+
 func removeNode(c *cli.Context) error {
 	name, err := argument(c)
 	if err != nil {

@@ -41,9 +41,10 @@ func nodeCommand(p Program) *cli.Command {
 				Action: drainOrPreview,
 			},
 			reclaimCommand(p.ShutDown), lendCommand(), lendingCommand(), maintainCommand(),
-			{Name: "remove", Usage: "remove an empty node, or a head of a zone, from the cloud",
-				ArgsUsage: "NAME", Action: removeNode, Flags: []cli.Flag{&cli.BoolFlag{Name: "lost",
-					Usage: "the host is permanently lost: terminate its instances and delete its volumes"}}},
+			destroying(planNodeRemoval, &cli.Command{Name: "remove", ArgsUsage: "NAME",
+				Usage: "remove an empty node, or a head of a zone, from the cloud",
+				Flags: []cli.Flag{&cli.BoolFlag{Name: "lost",
+					Usage: "the host is permanently lost: give up the disks that are stored on it, and stop its instances"}}}),
 		},
 	}
 }

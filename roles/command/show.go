@@ -29,6 +29,12 @@ func show[T any](c *cli.Context, method, path string, fill func(table, T)) error
 	return t.Flush()
 }
 
+// fetch reads something from the eucad of this host.
+func fetch[T any](c *cli.Context, path string) (answer T, err error) {
+	err = admin.NewClient(dir(c)).Call(c.Context, "GET", path, &answer)
+	return answer, err
+}
+
 // given returns the flags of these names as a query.
 func given(c *cli.Context, names ...string) url.Values {
 	q := url.Values{}

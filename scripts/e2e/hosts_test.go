@@ -94,7 +94,7 @@ func TestSecondHost(t *testing.T) {
 		t.Errorf("doctor:\n%s", got)
 	}
 	if out, err := h.try("eucad", "node", "remove", "second"); err == nil ||
-		!strings.Contains(out, "still has disks of 1 instances") {
+		!strings.Contains(out, "still has 1 instances") {
 		t.Errorf("remove a node in use: %v %s", err, out)
 	}
 	h.ec2("authorize-security-group-ingress", "--group-id", group, "--protocol", "icmp", "--port", "-1", "--cidr",

@@ -46,7 +46,12 @@ func (r *Rescuer) rehearseDrain(
 	}
 	for _, i := range all {
 		step := cloud.DrainStep{ID: i.ID, Account: i.AccountID}
+		needsNode, err := ec2.NeedsNode(ctx, tx.Rx, &i)
 		switch {
+		case err != nil:
+			return nil, err
+		case n.Lost && !needsNode:
+			step.Action, step.Why = cloud.ActionLeave, "it is "+string(i.State)
 		case n.Lost:
 			step.Action, step.Why = cloud.ActionStay, "its node is unreachable"
 		case how == cloud.DrainStopped && i.State == cloud.Running && i.CheckStop() == nil:

@@ -24,9 +24,9 @@ var Nodes = store.BuildTable(
 	}
 	left, err := residents(ctx, tx.Rx, n)
 	if err == nil && len(left) > 0 {
-		err = cloud.Faultf("DependencyViolation", "Node %s still has disks of %d instances and volumes, %s among "+
-			"them: eucad node drain %s lists them, and their owners must terminate or delete them.",
-			n.Name, len(left), left[0].ID, n.Name)
+		err = cloud.Faultf("DependencyViolation", "Node %s still has %d instances and volumes, %s among them. "+
+			"Move them with eucad node drain %[1]s. If the host is permanently lost, use eucad node remove --lost.",
+			n.Name, len(left), left[0].ID)
 	}
 	if err != nil {
 		return err
@@ -64,6 +64,8 @@ type Resident struct {
 func newResident(i *cloud.Instance, n *cloud.Node) Resident {
 	r := Resident{ID: i.ID, Account: i.AccountID, State: string(i.State), Leaves: n.Drain != "" && !n.Lost}
 	switch t := i.Relocation; {
+	case n.Lost:
+		r.What = "stays: the node is unreachable"
 	case !r.Leaves:
 	case i.Next() != "":
 		r.What, r.Percent = "is live-migrating to "+t.To, i.PercentSent()
@@ -133,52 +135,6 @@ func residents(ctx context.Context, rx store.Rx, n *cloud.Node) ([]Resident, err
 		}
 	}
 	return out, err
-}
-
-// Bury ends at once the instances and volumes whose disks are on a node that will never
-// be heard of again. It is a Fault when the node is heard of.
-func Bury(ctx context.Context, tx store.Tx, node string) error {
-	n, ok, err := Nodes.Find(ctx, tx, node)
-	if err != nil || !ok {
-		return err
-	}
-	if !n.Lost {
-		return cloud.Faultf("IncorrectState", "Node %s is still reachable: eucad node drain %[1]s lists what is on it.",
-			node)
-	}
-	instances, err := InstancesOnNode(ctx, tx.Rx, node)
-	if err != nil {
-		return err
-	}
-	for _, i := range instances {
-		err := EndInstance(ctx, tx, &i, &cloud.StateReason{Code: "Server.InternalError",
-			Message: "Server.InternalError: The instance and its disks are lost"})
-		if err == nil {
-			err = i.Move(cloud.Terminated, tx.Now())
-		}
-		if err == nil {
-			err = Release(ctx, tx, &i)
-		}
-		if err == nil {
-			err = Instances.Put(ctx, tx, i)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	volumes, err := Volumes.Query(ctx, tx.Rx, volumesAlone, node)
-	if err != nil {
-		return err
-	}
-	for _, v := range volumes {
-		if v.Pool == cloud.PoolNetwork { // migrated: the node had only its old file
-			continue
-		}
-		if err := Volumes.Delete(ctx, tx, v); err != nil {
-			return err
-		}
-	}
-	return tx.Audit(ctx)
 }
 
 // TurnFence makes a newer Fence of n's: n gets no lease when it is on. The
