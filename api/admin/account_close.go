@@ -12,6 +12,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
+	"eucad/store/module/rbin"
 )
 
 const (
@@ -27,11 +28,12 @@ type Closure struct {
 	DeleteAt time.Time `json:"delete_at"`
 }
 
-// closeAccount answers POST /accounts/{name}/close?days=N. Repeating it sets a new date.
+// closeAccount answers POST /accounts/{name}/close?days=N. Repeating it sets a new date. Without days, it is a deletion
+// that can be undone for the Recycle Bin's period, and keeps an earlier date.
 func (s *Server) closeAccount(r *http.Request) (out Closure, err error) {
 	ctx := audited(r, "CloseAccount")
 	days, err := strconv.Atoi(r.FormValue("days"))
-	if err != nil || days < 1 || days > maxClosedDays {
+	if r.Form.Has("days") && (err != nil || days < 1 || days > maxClosedDays) {
 		return out, cloud.Faultf("InvalidParameterValue", "The number of days must be from 1 to %d. To keep the account "+
 			"without a date, suspend it instead; if it is closed, resume it first.", maxClosedDays)
 	}
@@ -43,7 +45,11 @@ func (s *Server) closeAccount(r *http.Request) (out Closure, err error) {
 		if a, err = findActive(ctx, tx.Rx, a.ID); err != nil {
 			return err
 		}
-		a.DeleteAt = tx.Now().AddDate(0, 0, days)
+		if days > 0 {
+			a.DeleteAt = tx.Now().AddDate(0, 0, days)
+		} else if a.DeleteAt, err = deletionDate(ctx, tx.Rx, a); err != nil {
+			return err
+		}
 		return errors.Join(tx.SetSuspension(ctx, &a, store.Stopped), tx.Audit(ctx))
 	})
 	if out.DeleteAt = a.DeleteAt; err == nil {
@@ -53,6 +59,15 @@ func (s *Server) closeAccount(r *http.Request) (out Closure, err error) {
 		out.Suspension, err = s.settleInstances(ctx, a, true)
 	}
 	return out, err
+}
+
+// deletionDate returns until when a deletion of the account that is ordered now can be undone.
+func deletionDate(ctx context.Context, rx store.Rx, a cloud.Account) (time.Time, error) {
+	net, err := rbin.LoadSafetyNet(ctx, rx)
+	if date := rx.Now().Add(net.Retention); a.DeleteAt.IsZero() || date.Before(a.DeleteAt) {
+		return date, err
+	}
+	return a.DeleteAt, err
 }
 
 var closedAccounts = store.Accounts.Where("state = '' AND body ->> 'DeleteAt' IS NOT NULL")

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -18,6 +19,9 @@ type Inventory struct {
 	Account   cloud.Account        `json:"account"`
 	Resources map[store.Kind]int64 `json:"resources"`
 	Protected []string             `json:"protected,omitempty"` // instances with termination protection
+
+	// DeleteAt is until when the deletion could be undone.
+	DeleteAt time.Time `json:"delete_at"`
 }
 
 // Lines describes it to an operator.
@@ -48,7 +52,8 @@ func (s *Server) inventory(r *http.Request) (out Inventory, err error) {
 		}
 		counts, err1 := rx.CountResources(ctx, out.Account.ID)
 		instances, err2 := ec2.Instances.List(ctx, rx, out.Account.ID)
-		if err := errors.Join(err1, err2); err != nil {
+		out.DeleteAt, err = deletionDate(ctx, rx, out.Account)
+		if err := errors.Join(err, err1, err2); err != nil {
 			return err
 		}
 		for _, i := range instances {

@@ -40,6 +40,8 @@ type InstanceVolume struct {
 	ID      string `json:"id"`
 	Type    string `json:"type"`
 	SizeGiB int64  `json:"size_gib"`
+
+	DeleteOnTermination bool `json:"delete_on_termination"`
 }
 
 // listed describes instances with a number of queries that depends only on how many accounts own them.
@@ -121,7 +123,7 @@ func (s *Server) getInstance(r *http.Request) (d InstanceDetail, err error) {
 		}
 		volumes, err := ec2.VolumesOfInstance(ctx, rx, i.ID)
 		for _, v := range volumes {
-			d.Volumes = append(d.Volumes, InstanceVolume{v.ID, v.Type, v.SizeGiB})
+			d.Volumes = append(d.Volumes, InstanceVolume{v.ID, v.Type, v.SizeGiB, v.DeleteOnTermination})
 		}
 		return err
 	})

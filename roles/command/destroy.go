@@ -44,6 +44,16 @@ func destroying(plan func(*cli.Context) (destruction, error), cmd *cli.Command) 
 	return cmd
 }
 
+// naming returns the plan of a command whose arguments are what it destroys.
+func naming(summary string, run cli.ActionFunc) func(*cli.Context) (destruction, error) {
+	return func(c *cli.Context) (destruction, error) {
+		if c.Bool("dry-run") || !c.Args().Present() { // run reports the missing argument
+			return destruction{run: run}, nil
+		}
+		return destruction{summary: summary, items: c.Args().Slice(), run: run}, nil
+	}
+}
+
 // confirm uses standard error, so that the question is visible when the output is piped, and --json stays JSON.
 func (d destruction) confirm(c *cli.Context) error {
 	out, answer := c.App.ErrWriter, cmp.Or(d.answer, "yes")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,10 +27,11 @@ func imageCommand() *cli.Command {
 			{Name: "list", Usage: "list the images of all accounts and vendors", Action: listImages,
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "all",
 					Usage: "include accounts' images in --json, which otherwise has only published images"}, jsonFlag}},
-			{Name: "remove", Usage: "remove a published image and its snapshot", ArgsUsage: "IMAGE-ID",
+			destroying(planImageRemoval, &cli.Command{
+				Name: "remove", Usage: "remove a published image and its snapshot", ArgsUsage: "IMAGE-ID",
 				Description: "Instances and volumes that were made from the image keep working.\n" +
 					"Its public parameters return to the previous image, or are deleted if there is none.",
-				Flags: []cli.Flag{jsonFlag}, Action: removePublished},
+				Flags: []cli.Flag{jsonFlag}}),
 		},
 	}
 }
@@ -151,6 +153,19 @@ func listImages(c *cli.Context) error {
 				strings.Join(m.Parameters, " "))
 		}
 	})
+}
+
+func planImageRemoval(c *cli.Context) (destruction, error) {
+	item, err := argument(c)
+	if err != nil {
+		return destruction{}, err
+	}
+	all, err := fetch[[]admin.PublishedImage](c, admin.PublishedImagesPath)
+	if i := slices.IndexFunc(all, func(m admin.PublishedImage) bool { return m.ID == item }); i >= 0 {
+		item += " (" + all[i].Name + ")"
+	}
+	return destruction{summary: "This removes an image and its snapshot, for all accounts", items: []string{item},
+		run: removePublished}, err
 }
 
 func removePublished(c *cli.Context) error {

@@ -135,8 +135,8 @@ func TestPublishVendorImage(t *testing.T) {
 		MatchString(got) {
 		t.Errorf("image list:\n%s", got)
 	}
-	u.eucad("image", "remove", ami)
-	u.refused("does not exist", "image", "remove", ami)
+	u.eucad("image", "remove", "--yes", ami)
+	u.refused("does not exist", "image", "remove", "--yes", ami)
 	u.expectParameter(parameter, "ParameterNotFound")
 	u.expect("DescribeSnapshots&SnapshotId.1="+snapshot, "InvalidSnapshot.NotFound")
 	u.until(func() bool {
@@ -203,7 +203,7 @@ func TestPullFromMirror(t *testing.T) {
 	release("20261201-2", "rebuilt")
 	third := pull()
 	u.expect("DescribeImages&ImageId.1="+third, "<name>debian-12-amd64-20261201-2.1<")
-	u.eucad("image", "remove", third)
+	u.eucad("image", "remove", "--yes", third)
 	u.expectParameter(parameter, second)
 	release("20261101-1", "first") // the vendor withdraws a build
 	if got := pull(); got != first {

@@ -91,17 +91,18 @@ func upgradeCommand() *cli.Command {
 }
 
 func uninstallCommand() *cli.Command {
-	return &cli.Command{
+	return destroying(naming("This deletes eucad's package, settings and state from", uninstall), &cli.Command{
 		Name: "uninstall", ArgsUsage: "HOST…",
 		Usage: "remove empty hosts from the cloud and uninstall eucad from them (run on the front end)",
 		Flags: []cli.Flag{sshFlag, dryRunFlag, jsonFlag},
-		Action: func(c *cli.Context) error {
-			if !c.Args().Present() {
-				return errors.New("usage: eucad uninstall [options] HOST…")
-			}
-			return deployed(c, func(d *deploy.Deployment) error { return d.Uninstall(c.Context, c.Args().Slice()) })
-		},
+	})
+}
+
+func uninstall(c *cli.Context) error {
+	if !c.Args().Present() {
+		return errors.New("usage: eucad uninstall [options] HOST…")
 	}
+	return deployed(c, func(d *deploy.Deployment) error { return d.Uninstall(c.Context, c.Args().Slice()) })
 }
 
 // deployed does something with hosts, and shows how far each one is.

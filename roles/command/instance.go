@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 	"net/url"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -45,13 +46,29 @@ func instanceCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{Name: "stop", Usage: "stop an instance", ArgsUsage: "ID", Action: changeInstance,
 				Flags: force("skip the guest's shutdown, and override stop protection")},
-			{Name: "terminate", Usage: "terminate an instance", ArgsUsage: "ID", Action: changeInstance,
-				Flags: force("skip the guest's shutdown, and override termination protection")},
+			destroying(planTermination, &cli.Command{Name: "terminate", Usage: "terminate an instance", ArgsUsage: "ID",
+				Flags: force("skip the guest's shutdown, and override termination protection")}),
 			migrateInstanceCommand(),
 			{Name: "console", Usage: "print an instance's latest console output", ArgsUsage: "ID", Action: showConsole,
 				Flags: []cli.Flag{jsonFlag}},
 		},
 	}
+}
+
+func planTermination(c *cli.Context) (destruction, error) {
+	id, err := argument(c)
+	if err != nil {
+		return destruction{}, err
+	}
+	i, err := fetch[admin.InstanceDetail](c, "/instances/"+url.PathEscape(id))
+	items := []string{strings.TrimSpace(fmt.Sprintf("%s of %s, %s %s", i.ID, i.Account, i.State, i.Tags["Name"]))}
+	for _, v := range i.Volumes {
+		if v.DeleteOnTermination {
+			items = append(items, fmt.Sprintf("%s, %d GiB of %s", v.ID, v.SizeGiB, v.Type))
+		}
+	}
+	return destruction{summary: "This terminates an instance, and deletes the volumes that end with it", items: items,
+		run: changeInstance}, err
 }
 
 // changeInstance serves stop and terminate.

@@ -31,6 +31,7 @@ func keyCommand() *cli.Command {
 				return nil
 			}}
 	}
+	remove := change("delete", "delete an access key", "deleted", "DELETE", "")
 	return &cli.Command{
 		Name:  "key",
 		Usage: "manage access keys",
@@ -48,7 +49,7 @@ func keyCommand() *cli.Command {
 			withInDoubt(change("disable", "deactivate an access key",
 				"disabled: requests signed with it are rejected", "POST", "/disable")),
 			change("enable", "reactivate an access key", "enabled", "POST", "/enable"),
-			change("delete", "delete an access key", "deleted", "DELETE", ""),
+			destroying(naming("This permanently deletes the access key", remove.Action), remove),
 		},
 	}
 }

@@ -91,9 +91,9 @@ func TestOperator(t *testing.T) {
 		t.Error(got)
 	}
 	c.prints("instance console "+c.id, c.id)
-	c.prints("instance terminate "+c.id, "use --force to override")
+	c.prints("instance terminate --yes "+c.id, "use --force to override")
 	c.prints("instance stop "+c.id, "of alice is stopping")
-	c.prints("instance terminate --force "+c.id, "of alice is shutting-down")
+	c.prints("instance terminate --yes --force "+c.id, "of alice is shutting-down")
 	c.prints("audit --failed", "operator.* TerminateInstance OperationNotPermitted .*"+c.id)
 	c.prints("audit --action GetConsole", c.id)
 	c.prints("events --account alice", `(?s)`+c.id+` pending on.* running on.* stopping on.* shutting-down`)

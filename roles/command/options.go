@@ -64,6 +64,7 @@ const arguments = "arguments"
 
 // dependencies lists the options that have no effect without any of some others, or with any of them.
 var dependencies = []struct{ command, options, without, with, unless string }{
+	{command: "account delete", options: "no-wait", without: "now"},
 	{command: "credentials", options: "env", with: "json"},
 	{command: "credentials", options: "write profile", with: "json env"},
 	{command: "doctor", options: "cloud libvirt pci-devices", with: "firewall"},

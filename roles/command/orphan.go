@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -27,7 +28,8 @@ func orphanCommand() *cli.Command {
 						"volume or snapshot that it was made of, or none if it is not encrypted"},
 					&cli.StringFlag{Name: "kind", Usage: "for an image file without a record: machine, kernel or ramdisk"},
 				}},
-			{Name: "remove", Usage: "delete an orphan and its data permanently", ArgsUsage: "ID", Action: removeOrphan},
+			destroying(planOrphanRemoval,
+				&cli.Command{Name: "remove", Usage: "delete an orphan and its data permanently", ArgsUsage: "ID"}),
 		},
 	}
 }
@@ -80,6 +82,23 @@ func adoptOrphan(c *cli.Context) error {
 		return err
 	}
 	return settleOrphan(c, "POST", url.PathEscape(id)+"/adopt?"+given(c, "account", "key-from", "kind").Encode())
+}
+
+func planOrphanRemoval(c *cli.Context) (destruction, error) {
+	id, err := argument(c)
+	if err != nil {
+		return destruction{}, err
+	}
+	item := id
+	list, _ := fetch[admin.OrphanList](c, "/cloud/orphans") // only a front end has details; the removal reports errors
+	for _, o := range list.Orphans {
+		if o.ID == id {
+			item = fmt.Sprintf("%s: %s of %s, %s; %s", id, o.Kind, cmp.Or(o.Account, "an unknown account"),
+				byteSize(o.SizeBytes), orDash(o.Details))
+		}
+	}
+	return destruction{summary: "This permanently deletes an orphan and its data", items: []string{item},
+		run: removeOrphan}, nil
 }
 
 func removeOrphan(c *cli.Context) error {

@@ -19,7 +19,7 @@ func pxeCommand() *cli.Command {
 	text := func(name, value, usage string) cli.Flag {
 		return &cli.StringFlag{Name: name, Value: value, Usage: usage}
 	}
-	return &cli.Command{
+	return destroying(planPXE, &cli.Command{
 		Name:  "pxe",
 		Usage: "install Debian and eucad on bare-metal machines by network boot (run on the front end)",
 		Description: "The server runs until you stop it. It erases a machine's first disk only if the machine is listed\n" +
@@ -48,8 +48,25 @@ func pxeCommand() *cli.Command {
 				"packages"},
 			zoneFlag, setFlag, packageFlag,
 		},
-		Action: servePXE,
+	})
+}
+
+const erasesMachines = "This lets eucad pxe erase the first disk of"
+
+func planPXE(c *cli.Context) (destruction, error) {
+	d := destruction{run: servePXE}
+	if c.String("machines") == "" { // eucad node approve asks
+		return d, nil
 	}
+	f, err := textfile.Read(c.String("machines"))
+	if err != nil {
+		return d, fmt.Errorf("--machines: %w", err)
+	}
+	d.summary = erasesMachines + " those of these machines that it has not installed yet"
+	for _, line := range f.Lines() {
+		d.items = append(d.items, line.Text)
+	}
+	return d, nil
 }
 
 func servePXE(c *cli.Context) error {
@@ -86,7 +103,7 @@ func servePXE(c *cli.Context) error {
 }
 
 func approveCommand() *cli.Command {
-	return &cli.Command{
+	return destroying(planApproval, &cli.Command{
 		Name: "approve", ArgsUsage: "[MAC…]",
 		Usage: "allow eucad pxe to erase a machine's first disk and install it as a node; without MAC, list machines",
 		Flags: []cli.Flag{
@@ -94,8 +111,14 @@ func approveCommand() *cli.Command {
 			&cli.BoolFlag{Name: "again", Usage: "reinstall a machine that is already installed"},
 			&cli.BoolFlag{Name: "withdraw", Usage: "withdraw the approval, so that the machine is not erased"}, jsonFlag,
 		},
-		Action: approve,
+	})
+}
+
+func planApproval(c *cli.Context) (destruction, error) {
+	if c.Bool("withdraw") {
+		return destruction{run: approve}, nil
 	}
+	return naming(erasesMachines, approve)(c)
 }
 
 func approveMachines(c *cli.Context, register pxe.Register) error {

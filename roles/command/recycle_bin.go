@@ -27,11 +27,10 @@ func recycleBinCommand() *cli.Command {
 			Flags: []cli.Flag{jsonFlag,
 				&cli.StringFlag{Name: "period", Usage: "keep deleted data for this `DURATION`, such as 12h or 7d, or off"},
 				&cli.BoolFlag{Name: "clients", Usage: "also keep what clients delete themselves; --clients=false ends that"}},
-		}, {
+		}, destroying(planBinPurge, &cli.Command{
 			Name: "purge", Usage: "permanently delete entries that no retention rule keeps", ArgsUsage: "[ID...]",
-			Flags:  []cli.Flag{&cli.BoolFlag{Name: "all", Usage: "purge all such entries, of every account"}},
-			Action: purgeBinEntries,
-		}},
+			Flags: []cli.Flag{&cli.BoolFlag{Name: "all", Usage: "purge all such entries, of every account"}},
+		})},
 	}
 }
 
@@ -81,27 +80,35 @@ func setSafetyNet(c *cli.Context) error {
 	return show(c, "POST", "/recycle-bin?"+given(c, names...).Encode(), printRecycleBin)
 }
 
-func purgeBinEntries(c *cli.Context) error {
-	client, ids := admin.NewClient(dir(c)), c.Args().Slice()
+func planBinPurge(c *cli.Context) (destruction, error) {
+	ids := c.Args().Slice()
 	if c.Bool("all") == (len(ids) > 0) {
-		return errors.New("pass either the IDs of entries or --all")
+		return destruction{}, errors.New("pass either the IDs of entries or --all")
 	}
-	if c.Bool("all") {
-		var all []admin.BinEntry
-		if err := client.Call(c.Context, "GET", "/recycle-bin/entries", &all); err != nil {
-			return err
-		}
-		for _, e := range all {
-			switch {
-			case e.ByRule:
-				fmt.Fprintln(c.App.Writer, e.ID, "stays: a retention rule keeps it")
-			case e.Expires.IsZero() && !e.Missing:
-				fmt.Fprintln(c.App.Writer, e.ID, "stays unless you name it: its owner may have used it after the restored backup")
-			default:
-				ids = append(ids, e.ID)
-			}
+	all, err := fetch[[]admin.BinEntry](c, "/recycle-bin/entries")
+	details := map[string]string{}
+	for _, e := range all {
+		details[e.ID] = fmt.Sprintf(" of %s, %d GiB", e.Account, e.SizeGiB)
+		switch {
+		case !c.Bool("all"):
+		case e.ByRule:
+			fmt.Fprintln(c.App.Writer, e.ID, "stays: a retention rule keeps it")
+		case e.Expires.IsZero() && !e.Missing:
+			fmt.Fprintln(c.App.Writer, e.ID, "stays unless you name it: its owner may have used it after the restored backup")
+		default:
+			ids = append(ids, e.ID)
 		}
 	}
+	d := destruction{summary: fmt.Sprintf("This permanently deletes %d of the Recycle Bin's entries", len(ids)),
+		run: func(c *cli.Context) error { return purgeBinEntries(c, ids) }}
+	for _, id := range ids {
+		d.items = append(d.items, id+details[id])
+	}
+	return d, err
+}
+
+func purgeBinEntries(c *cli.Context, ids []string) error {
+	client := admin.NewClient(dir(c))
 	for _, id := range ids {
 		if err := client.Call(c.Context, "DELETE", "/recycle-bin/entries/"+url.PathEscape(id), &struct{}{}); err != nil {
 			return err

@@ -133,10 +133,10 @@ func TestAccessKeys(t *testing.T) {
 	listed(`disabled .* 127\.0\.0\.1`)
 	c.eucad("account", "key", "enable", k.ID)
 	good(true)
-	c.eucad("account", "key", "delete", k.ID)
+	c.eucad("account", "key", "delete", "--yes", k.ID)
 	good(false)
 	listed("")
-	_, err := c.try("account", "key", "delete", k.ID)
+	_, err := c.try("account", "key", "delete", "--yes", k.ID)
 	if err == nil || !strings.Contains(err.Error(), "There is no access key") {
 		t.Errorf("a key that is gone: %v", err)
 	}

@@ -23,8 +23,8 @@ func simControlCommands() []*cli.Command {
 	all := []*cli.Command{
 		{Name: "env", Usage: "print shell variables for clients: eval \"$(eucad sim env)\"", Action: printSimVariables},
 		{Name: "console", Usage: "print a one-time link that logs in to the web console", Action: printSimLoginLink},
-		{Name: "reset", Usage: "delete all resources and accounts, and end all failures",
-			Action: func(c *cli.Context) error { return callSim(c, "POST", "reset", new(any)) }},
+		destroying(planSimReset,
+			&cli.Command{Name: "reset", Usage: "delete all resources and accounts, and end all failures"}),
 		{Name: "fail", ArgsUsage: target, Usage: "cut the power of a node, a zone or an instance's node", Action: changeSim},
 		{Name: "recover", ArgsUsage: target, Usage: "restore the power after eucad sim fail", Action: changeSim},
 		{Name: "interrupt", ArgsUsage: "INSTANCE", Usage: "give a Spot instance its two-minute notice", Action: changeSim},
@@ -36,13 +36,24 @@ func simControlCommands() []*cli.Command {
 	}
 	for _, c := range all {
 		c.HideHelpCommand, c.Action, c.OnUsageError = true, checked(c.Action), usageError
-		c.Flags = withNumbers([]cli.Flag{
+		c.Flags = append(c.Flags, withNumbers([]cli.Flag{
 			&cli.StringFlag{Name: "endpoint", Value: "http://" + config.Default().Listen, Usage: "`URL` of the simulator",
 				EnvVars: []string{"AWS_ENDPOINT_URL"}},
 			&cli.DurationFlag{Name: "wait", Value: 5 * time.Second, Usage: "wait this `DURATION` for the simulator to start"},
-		})
+		})...)
 	}
 	return all
+}
+
+// planSimReset asks only if the simulator keeps its state. A temporary one loses all of it when it exits anyway.
+func planSimReset(c *cli.Context) (destruction, error) {
+	d := destruction{run: func(c *cli.Context) error { return callSim(c, "POST", "reset", new(any)) }}
+	var info devserver.Info
+	err := callSim(c, "GET", "info", &info)
+	if !info.Temporary {
+		d.summary, d.items = "This permanently deletes all resources and accounts of the simulator in", []string{info.Dir}
+	}
+	return d, err
 }
 
 func changeSim(c *cli.Context) error {

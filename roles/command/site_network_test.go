@@ -95,7 +95,7 @@ func TestSiteNetworks(t *testing.T) {
 	run(grant+bobs, "error.*suspended")
 	run("site-network list", "bob +true")
 	c.eucad("check")
-	c.eucad("account", "delete", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "bob")
 
 	c.cred = admin
 	run("site-network revoke lab "+first, "^revoked")

@@ -44,9 +44,8 @@ func ssoCommand() *cli.Command {
 				}},
 			{Name: "revoke", Usage: "remove a rule and end its sessions", ArgsUsage: "RULE-ID",
 				Flags: []cli.Flag{jsonFlag}, Action: removeSSORule},
-			{Name: "remove", Usage: "remove the provider and all rules, and end their sessions",
-				Flags:  []cli.Flag{jsonFlag},
-				Action: func(c *cli.Context) error { return show(c, "DELETE", "/sso", printSSO) }},
+			destroying(planSSORemoval, &cli.Command{Name: "remove", Flags: []cli.Flag{jsonFlag},
+				Usage: "remove the provider and all rules, and end their sessions"}),
 		},
 	}
 }
@@ -107,6 +106,16 @@ func removeSSORule(c *cli.Context) error {
 	return show(c, "DELETE", "/sso/rules/"+url.PathEscape(id), func(t table, r admin.SSORule) {
 		t.row("removed the rule for " + r.Claim + "=" + r.Value + " and ended its sessions")
 	})
+}
+
+func planSSORemoval(c *cli.Context) (destruction, error) {
+	s, err := fetch[admin.SSO](c, "/sso")
+	items := []string{"the provider " + orDash(s.Issuer) + ", with its client secret"}
+	for _, r := range s.Rules {
+		items = append(items, "the rule "+r.ID+" for "+r.Claim+"="+r.Value)
+	}
+	return destruction{summary: "This turns single sign-on off, and deletes", items: items,
+		run: func(c *cli.Context) error { return show(c, "DELETE", "/sso", printSSO) }}, err
 }
 
 func printSSO(t table, s admin.SSO) {

@@ -57,9 +57,9 @@ func TestSSO(t *testing.T) {
 	c.eucad("check")
 	c.start()
 
-	run("sso remove "+rule, "error.*unexpected argument")
+	run("sso remove --yes "+rule, "error.*unexpected argument")
 	run("sso revoke "+rule, "^removed")
 	run("sso revoke "+rule, "error.*no rule")
-	run("sso remove", "Issuer: +none")
+	run("sso remove --yes", "Issuer: +none")
 	run("audit --json", "PutSSOProvider")
 }

@@ -11,22 +11,12 @@ import (
 
 func storageCommand(p Program) *cli.Command {
 	stopped := func(name, usage string) *cli.Command {
-		return &cli.Command{Name: name, Usage: usage + "; stop eucad first",
+		return destroying(p.planAcceptance, &cli.Command{Name: name, Usage: usage + "; stop eucad first",
 			Flags: []cli.Flag{
 				&cli.StringFlag{Name: "database", Usage: "the cloud's database, `postgres://USER@HOST,…/NAME` " +
 					"(default: the one that the state directory uses)"},
 				passwordFileFlag(),
-			},
-			Action: func(c *cli.Context) error {
-				cfg := here(c)
-				cfg.Database, cfg.DatabasePasswordFile = c.String("database"), c.String("database-password-file")
-				if err := p.AcceptStorage(c.Context, cfg, name); err != nil {
-					return err
-				}
-				fmt.Fprintln(c.App.Writer, "Accepted. Start eucad, then run eucad check. Earlier backups may hold the "+
-					"only copy of the lost data: do not prune them.")
-				return nil
-			}}
+			}})
 	}
 	return &cli.Command{
 		Name:  "storage",
@@ -42,11 +32,35 @@ func storageCommand(p Program) *cli.Command {
 				stopped("messages", "replace a lost or damaged messages database with an empty one"),
 				stopped("objects", "accept the object index and the object directory"),
 				stopped("telemetry", "replace a lost or damaged telemetry database with an empty one"),
-				{Name: "volumes", ArgsUsage: "ZONE", Action: acceptPool,
-					Usage: "accept the pool that a zone's head has now; after a restore, recreate its volumes from the backup"},
+				destroying(naming("This gives up the volumes that the present pool lacks, in the zone", acceptPool),
+					&cli.Command{Name: "volumes", ArgsUsage: "ZONE",
+						Usage: "accept the pool that a zone's head has now; after a restore, recreate its volumes from the backup"}),
 			},
 		}, repairCommand(p)},
 	}
+}
+
+func (p Program) planAcceptance(c *cli.Context) (destruction, error) {
+	lost := map[string]string{
+		"bucket":    "the large objects and snapshots of the former --objects bucket",
+		"images":    "the image files that the directory lacks",
+		"messages":  "all queued messages and pending notifications",
+		"objects":   "the S3 objects and snapshots that the index or the directory lacks",
+		"telemetry": "all log events and metrics",
+	}
+	return destruction{summary: "This gives up, for all accounts", items: []string{lost[c.Command.Name]},
+		run: p.acceptStorage}, nil
+}
+
+func (p Program) acceptStorage(c *cli.Context) error {
+	cfg := here(c)
+	cfg.Database, cfg.DatabasePasswordFile = c.String("database"), c.String("database-password-file")
+	if err := p.AcceptStorage(c.Context, cfg, c.Command.Name); err != nil {
+		return err
+	}
+	fmt.Fprintln(c.App.Writer, "Accepted. Start eucad, then run eucad check. Earlier backups may hold the "+
+		"only copy of the lost data: do not prune them.")
+	return nil
 }
 
 func acceptPool(c *cli.Context) error {

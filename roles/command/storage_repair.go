@@ -1,7 +1,6 @@
 package command
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/urfave/cli/v2"
@@ -11,18 +10,8 @@ import (
 
 func repairCommand(p Program) *cli.Command {
 	kind := func(name, usage string) *cli.Command {
-		return &cli.Command{Name: name, Usage: usage,
-			Flags: []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be dropped"}},
-			Action: func(c *cli.Context) error {
-				if c.Args().Present() {
-					return errors.New("a repair takes no arguments: it covers all accounts; see what it drops with --dry-run")
-				}
-				out, err := p.RepairStorage(c.Context, here(c), admin.Repair{What: name, DryRun: c.Bool("dry-run")})
-				if err != nil {
-					return err
-				}
-				return printRepair(c, out)
-			}}
+		return destroying(p.planRepair, &cli.Command{Name: name, Usage: usage,
+			Flags: []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be dropped"}}})
 	}
 	return &cli.Command{
 		Name:  "repair",
@@ -36,6 +25,25 @@ func repairCommand(p Program) *cli.Command {
 			kind("telemetry", "drop damaged log events and points of metrics"),
 		},
 	}
+}
+
+func (p Program) planRepair(c *cli.Context) (destruction, error) {
+	d := destruction{run: func(c *cli.Context) error {
+		out, err := p.RepairStorage(c.Context, here(c), admin.Repair{What: c.Command.Name, DryRun: c.Bool("dry-run")})
+		if err != nil {
+			return err
+		}
+		return printRepair(c, out)
+	}}
+	if c.Bool("dry-run") || c.Bool("yes") { // the repair lists what it drops, and a preview would read all data twice
+		return d, nil
+	}
+	found, err := p.RepairStorage(c.Context, here(c), admin.Repair{What: c.Command.Name, DryRun: true})
+	if len(found.Lines) == 0 {
+		return destruction{run: func(c *cli.Context) error { return printRepair(c, found) }}, err
+	}
+	d.summary, d.items = "This permanently drops damaged data. The repair will have", found.Lines
+	return d, err
 }
 
 func printRepair(c *cli.Context, out admin.Repaired) error {

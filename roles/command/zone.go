@@ -25,10 +25,10 @@ func zoneCommand() *cli.Command {
 				Name: "list", Usage: "list the zones, and show which fail together", Flags: []cli.Flag{jsonFlag},
 				Action: func(c *cli.Context) error { return show(c, "GET", "/zones", printZoneList) },
 			},
-			{
+			destroying(naming("This deletes every account's default subnet in the zone", changeZone("DELETE")), &cli.Command{
 				Name: "remove", Usage: "remove an unused alias zone and its default subnets", ArgsUsage: "ZONE",
-				Flags: []cli.Flag{jsonFlag}, Action: changeZone("DELETE"),
-			},
+				Flags: []cli.Flag{jsonFlag},
+			}),
 		},
 	}
 }

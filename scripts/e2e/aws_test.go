@@ -145,10 +145,10 @@ func TestAWS(t *testing.T) {
 		if out := h.ok("virsh", "-q", "list", "--name"); !strings.Contains(out, late) {
 			t.Errorf("it was stopped; there run %s", out)
 		}
-		h.ok(h.eucad, "orphan", "remove", "--dir", h.dir, late)
+		h.ok(h.eucad, "orphan", "remove", "--yes", "--dir", h.dir, late)
 		h.tells(orphans[1], "orphan", "list", "--dir", h.dir)
 		h.eventually("its volume is removed", func() error {
-			if out, err := h.try(h.eucad, "orphan", "remove", "--dir", h.dir, orphans[1]); err != nil {
+			if out, err := h.try(h.eucad, "orphan", "remove", "--yes", "--dir", h.dir, orphans[1]); err != nil {
 				return errors.New(out)
 			}
 			return nil

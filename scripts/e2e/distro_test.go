@@ -76,7 +76,7 @@ func TestEnterpriseLinux(t *testing.T) {
 	g.sh("ls /run/same-boot")
 
 	g.from.terminate(g.id)
-	head.ok("eucad uninstall n1")
+	head.ok("eucad uninstall --yes n1")
 	node.ok("! rpm -q eucad && ! ls -d /{etc,var/lib,var/cache,usr/bin}/eucad 2>/dev/null | grep .")
 	head.ok("systemctl disable --now eucad && eucad purge --yes && dnf -y remove eucad")
 }
@@ -146,7 +146,7 @@ func TestPackageOnDebian13(t *testing.T) {
 	head.ok("apt-mark unhold eucad && eucad upgrade /tmp/next.deb && eucad upgrade --rollback")
 	g.sh("echo >/flushed; sync")
 	g.from.terminate(g.id)
-	head.ok("eucad uninstall n1")
+	head.ok("eucad uninstall --yes n1")
 }
 
 func TestUpOnDebian13(t *testing.T) {

@@ -105,7 +105,7 @@ func TestAccounts(t *testing.T) {
 	if got := h.ec2("describe-instances", "--query", "Reservations[].Instances[].InstanceId"); got != ids[1] {
 		t.Errorf("bob sees %q", got)
 	}
-	h.ok(h.eucad, "account", "delete", "--no-wait", "--dir", h.dir, "bob")
+	h.ok(h.eucad, "account", "delete", "--now", "--yes", "--no-wait", "--dir", h.dir, "bob")
 	if out, err := h.try("aws", "--endpoint-url", url, "ec2", "describe-instances"); err == nil ||
 		!strings.Contains(out, "AuthFailure") {
 		t.Errorf("keys of an account that is being deleted: %v %s", err, out)
@@ -118,7 +118,7 @@ func TestAccounts(t *testing.T) {
 		}
 		return nil
 	})
-	h.ok(h.eucad, "account", "delete", "--dir", h.dir, "alice")
+	h.ok(h.eucad, "account", "delete", "--now", "--yes", "--dir", h.dir, "alice")
 	h.env = admin
 	h.clean()
 }
@@ -184,7 +184,7 @@ func TestDiskFull(t *testing.T) {
 		return nil
 	})
 	h.await("running", two)
-	h.ok(h.eucad, "instance", "terminate", "--dir", h.dir, "--force", two) // it need not finish booting
+	h.ok(h.eucad, "instance", "terminate", "--yes", "--dir", h.dir, "--force", two) // it need not finish booting
 	h.terminate(one)
 	h.await("terminated", two)
 	if left := h.ok("sh", "-c", "ls -A "+h.dir+"/node/machines; ls -A "+h.dir+"/images | grep -v -e .eucad-id -e "+

@@ -109,9 +109,9 @@ func TestInstall(t *testing.T) {
 	g := front.newGuest(front.ok("eucad", "image", "import", "--name", "tiny", l.tiny), key, group)
 	upgrades(l, head, g, count+1)
 
-	head.fails("eucad uninstall n1 head", "n1: it has 1 guests", "head: it is the front end itself")
+	head.fails("eucad uninstall --yes n1 head", "n1: it has 1 guests", "head: it is the front end itself")
 	front.terminate(g.id)
-	head.ok("eucad uninstall " + strings.Join(nodes, " "))
+	head.ok("eucad uninstall --yes " + strings.Join(nodes, " "))
 	if after := l.server("n1").ok(traces); after != before {
 		t.Errorf("n1 had:\n%s\nand has:\n%s", before, after)
 	}
@@ -261,8 +261,8 @@ func TestInstallZone(t *testing.T) {
 	head.ok("eucad install --zone far --hosts hosts --dry-run && ! ssh h which eucad")
 	head.ok("eucad install --zone far --hosts hosts")
 	head.tells("n: eucad runs", "doctor", "--cloud")
-	head.fails("eucad uninstall h", "the head of far")
-	head.ok("eucad uninstall h n")
+	head.fails("eucad uninstall --yes h", "the head of far")
+	head.ok("eucad uninstall --yes h n")
 }
 
 func TestAnsible(t *testing.T) {
@@ -307,6 +307,6 @@ func BenchmarkInstall(b *testing.B) {
 		b.ReportMetric(one, "one-s")
 		b.ReportMetric(twenty/one, "x-one")
 		b.ReportMetric(worked/one, "head-x-one")
-		head.ok("eucad uninstall n{1..21}")
+		head.ok("eucad uninstall --yes n{1..21}")
 	}
 }

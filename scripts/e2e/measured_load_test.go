@@ -29,7 +29,8 @@ func TestPolicySeesTheLoadOfARealGuest(t *testing.T) {
 	}
 	l := newLab(t, `
 host outside -
-host first   eucad-1a lan=10.77.0.1/24 -- --role all --peer-listen 10.77.0.1:8774 --public-routing head --policy `+policy+`
+host first   eucad-1a lan=10.77.0.1/24 -- --role all --peer-listen 10.77.0.1:8774 --public-routing head `+
+		`--policy `+policy+`
 host second  eucad-1a lan=10.77.0.2/24 -- --role node --join 10.77.0.1:8774
 `)
 	head := l.front("first")

@@ -113,7 +113,7 @@ func TestNetworkBoot(t *testing.T) {
 		if n == 0 {
 			front.tells("waiting", "node", "approve")
 		}
-		front.ok("eucad", "node", "approve", mac)
+		front.ok("eucad", "node", "approve", "--yes", mac)
 		front.hears(said, "url=http://10.77.0.1:8779/machine/"+mac+"/preseed")
 		stop()
 		stopServer()
@@ -144,7 +144,8 @@ func (l *lab) installBare(installer string) {
 	l.t.Helper()
 	front, mac := l.host("first"), "52:54:00:00:00:01"
 	front.ok("sh", "-c", "echo "+mac+" metal eucad-1a >/run/machines")
-	served, _ := l.servePXE("--mirror " + l.mirror("first") + " --machines /run/machines --range 10.77.0.100-10.77.0.109" +
+	served, _ := l.servePXE("--mirror " + l.mirror("first") + " --yes --machines /run/machines" +
+		" --range 10.77.0.100-10.77.0.109" +
 		" --installer " + installer + " --append 'DEBIAN_FRONTEND=text --- console=ttyS0 mitigations=off'")
 	said, _ := l.bare(mac, "")
 	stuck, missing := regexp.MustCompile(`Prompt:|\[Press enter|Kernel panic`), regexp.MustCompile(`[^/]+\.udeb`)
@@ -158,7 +159,7 @@ func (l *lab) installBare(installer string) {
 	}
 	front.tells("installed", "node", "approve")
 	ssh := "ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -i " + filepath.Join(l.dir, "key")
-	front.ok("eucad", "uninstall", "--ssh", ssh, "metal")
+	front.ok("eucad", "uninstall", "--yes", "--ssh", ssh, "metal")
 }
 
 // mirror brings this machine's mirror of Debian to the loopback device of a host, and returns its URL there.

@@ -79,6 +79,6 @@ func TestGracefulShutdown(t *testing.T) {
 	if got := g.sh("imds meta-data/instance-id"); got != g.id {
 		t.Errorf("while the guest shuts down its metadata says %q", got)
 	}
-	h.ok(h.eucad, "instance", "terminate", "--dir", h.dir, "--force", g.id)
+	h.ok(h.eucad, "instance", "terminate", "--yes", "--dir", h.dir, "--force", g.id)
 	h.await("terminated", g.id)
 }

@@ -41,14 +41,17 @@ func TestAccountDeleteAsksOnATerminal(t *testing.T) {
 	a.createKey()
 	for _, answer := range []string{"", "yes"} {
 		shown := c.onTerminal(answer, "account", "delete", "admin")
-		c.wantParts(shown, "bucket: 1", "kms key: 1", "Warning:", "eucad account close admin", "exit status 1")
+		c.wantParts(shown, "bucket: 1", "kms key: 1", "Warning:", "did not type admin", "exit status 1")
 	}
 	c.wantAccess(map[string]*account{"admin": a}, true)
 	for name, options := range map[string]string{"typed": "", "yes": "--yes", "json": "--json"} {
 		c.eucad("account", "create", name)
-		shown := c.onTerminal("typed", strings.Fields("account delete --no-wait "+options+" "+name)...)
-		c.wantParts(shown, "deleting", "<nil>")
+		answer := strings.TrimPrefix(name, "yes") // --yes needs none
+		shown := c.onTerminal(answer, strings.Fields("account delete --now --no-wait "+options+" "+name)...)
+		c.wantParts(shown, "permanently deletes it now", "deleting", "<nil>")
 	}
+	c.wantError("account delete admin", "add --yes")
+	c.wantAccess(map[string]*account{"admin": a}, true)
 }
 
 func TestClosedAccountIsDeletedLater(t *testing.T) {
@@ -58,9 +61,9 @@ func TestClosedAccountIsDeletedLater(t *testing.T) {
 	c.startLeading()
 	for _, name := range []string{"due", "reopened", "waiting"} {
 		c.eucad("account", "create", name)
-		c.wantParts(c.eucad("account", "close", name), "eucad account resume "+name)
+		c.wantParts(c.eucad("account", "close", "--yes", name), "eucad account resume "+name)
 	}
-	c.wantError("account close --days 0 due", "from 1 to")
+	c.wantError("account close --yes --days 0 due", "from 1 to")
 	_, err := c.account("due").tryEC2("DescribeVpcs")
 	c.wantParts(fmt.Sprint(err), "Blocked")
 	c.eucad("account", "resume", "reopened")

@@ -165,7 +165,7 @@ func (f *filled) wantRepair() {
 	f.wantNotServed()
 	f.wantFailure(f.label, "check", "--deep")
 
-	said := f.eucad("storage", "repair", f.repair)
+	said := f.eucad("storage", "repair", f.repair, "--yes")
 	if strings.Count(said, "\n") != 1 || !strings.Contains(said, f.label) {
 		f.t.Errorf("the repair should name only %s:\n%s", f.label, said)
 	}
@@ -195,7 +195,8 @@ func (f *filled) wantForeignRefused(other *filled) {
 		f.start(f.front)
 		_, err := f.read(1)
 		f.wantParts(fmt.Sprint(err), "database is not its own")
-		for _, command := range []string{"check", "storage repair " + f.repair, "backup --all --to " + f.path("foreign")} {
+		for _, command := range []string{"check", "storage repair " + f.repair + " --yes",
+			"backup --all --to " + f.path("foreign")} {
 			f.wantFailure("belongs to another cloud", strings.Fields(command)...)
 		}
 		f.front.stop(syscall.SIGTERM)

@@ -122,12 +122,12 @@ func TestKMSKeys(t *testing.T) {
 	a.putUnder(shared, "/bucket/object", pattern(1, 100))
 	a.call("ssm", "POST", "/", fmt.Appendf(nil, `{"Name":"secret","Type":"SecureString","Value":"x","KeyId":%q}`, shared),
 		"X-Amz-Target=AmazonSSM.PutParameter")
-	_, err := c.try("account", "delete", "bob")
+	_, err := c.try("account", "delete", "--now", "--yes", "bob")
 	c.wantParts(fmt.Sprint(err), dependent, volume, "default volume encryption", "bucket bucket", "parameter secret")
 	a.wantSnapshot(dependent, want)
 	a.wantObjectData("/bucket/object", pattern(1, 100))
 	c.bob.kms("ScheduleKeyDeletion", shared)
-	c.eucad("account", "delete", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "bob")
 	c.wantParts(c.eucad("backup", "--all", "--snapshot-volumes", "--json", "--to", c.path("backups")),
 		volume+" is not in the backup")
 }

@@ -23,12 +23,12 @@ func TestAccountWithLegalHoldIsNotDeleted(t *testing.T) {
 	bob.call("s3", "PUT", "/bucket/key", []byte("evidence"))
 	hold("ON")
 
-	_, err := c.try("account", "delete", "--no-wait", "bob")
+	_, err := c.try("account", "delete", "--now", "--yes", "--no-wait", "bob")
 	c.wantParts(fmt.Sprint(err), "1 locked object")
 	bob.wantObjectData("/bucket/key", []byte("evidence"))
 
 	hold("OFF")
-	c.eucad("account", "delete", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "bob")
 }
 
 // With a wrong clock, locks look expired.
@@ -41,7 +41,7 @@ func TestLockingBucketOfDeletedAccountOutlastsPause(t *testing.T) {
 	bob.call("s3", "PUT", "/bucket", nil, "X-Amz-Bucket-Object-Lock-Enabled=true")
 	bob.call("s3", "PUT", "/bucket/key", randomBytes(1, 50<<10))
 	c.restoreAndStart(c.eucad("backup")) // pauses deletions
-	c.eucad("account", "delete", "--no-wait", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "--no-wait", "bob")
 	wantAnswer := func(code string) {
 		t.Helper()
 		c.crash(c.front)

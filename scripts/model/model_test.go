@@ -200,7 +200,7 @@ func (m *model) deleteEverything() {
 func (m *model) removeKeptImageFiles() {
 	for id := range strings.FieldsSeq(m.eucad("orphan", "list")) {
 		if len(m.files("front/images/"+id+".*")) > 0 || strings.HasPrefix(id, "ami-") {
-			m.t.Log(m.eucad("orphan", "remove", id))
+			m.t.Log(m.eucad("orphan", "remove", "--yes", id))
 		}
 	}
 }

@@ -21,7 +21,7 @@ func TestPruneKeepsTheOnlyCopy(t *testing.T) {
 
 	c.front.stop(syscall.SIGTERM)
 	c.unmount("front/objects")
-	c.eucad("storage", "accept", "objects")
+	c.eucad("storage", "accept", "objects", "--yes")
 	c.start(c.front)
 	displaced := backUp(c)
 	backUp(c)

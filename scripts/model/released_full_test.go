@@ -33,7 +33,7 @@ func testFullBackup(t *testing.T, r release) {
 	}
 	c.rejoin()
 	c.wantPoolRefused(c.account("admin"), m.Root)
-	c.eucad("storage", "accept", "volumes", zone)
+	c.eucad("storage", "accept", "volumes", "--yes", zone)
 	c.signAs(m)
 	for id := range m.Volumes {
 		c.awaitVolumeStatus(c.admin, id, "ok")

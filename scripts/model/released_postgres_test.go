@@ -89,7 +89,7 @@ func TestDatabaseWithoutIndex(t *testing.T) {
 		return nil
 	})
 	c.must(errors.Join(standby.Process.Signal(syscall.SIGTERM), standby.Wait()))
-	c.eucad("storage", "accept", "objects")
+	c.eucad("storage", "accept", "objects", "--yes")
 	c.start(c.front)
 	a.call("s3", "PUT", "/bucket", nil)
 	a.call("s3", "PUT", "/bucket/new", pattern(1, 50<<10))

@@ -48,7 +48,7 @@ func TestRestoreRemembersRepair(t *testing.T) {
 			c.restoreAndStart(c.backUpStore()) // this one loses nothing
 			intact, records := c.backUpAll(), c.backUpStore()
 			c.damageBlobs()
-			c.eucad("storage", "repair", "snapshots")
+			c.eucad("storage", "repair", "snapshots", "--yes")
 			if lost {
 				c.loseStore()
 			}
@@ -76,7 +76,7 @@ func TestRepairOfLockedAndRecycledSnapshots(t *testing.T) {
 	a.ec2("DeleteSnapshot", "SnapshotId="+recycled)
 	full := c.backUpAll()
 	c.damageBlobs()
-	c.wantFailure("lock keeps the damaged blocks of "+locked, "storage", "repair", "snapshots")
+	c.wantFailure("lock keeps the damaged blocks of "+locked, "storage", "repair", "snapshots", "--yes")
 	if _, err := a.readSnapshot(locked); err == nil {
 		t.Error("the locked snapshot's damaged block is readable")
 	}
@@ -117,7 +117,7 @@ func TestWrongKeyDoesNotCostTheMessages(t *testing.T) {
 	records := c.backUpStore()
 	c.front.stop(syscall.SIGTERM)
 	c.must(os.WriteFile(c.path("front/eucad.db.key"), randomBytes(1, 32), 0o600))
-	for _, command := range []string{"check", "storage repair messages", "storage accept messages"} {
+	for _, command := range []string{"check", "storage repair messages --yes", "storage accept messages --yes"} {
 		c.wantFailure("eucad.db.key does not decrypt", strings.Fields(command)...)
 	}
 	c.restoreAndStart("--take-over", records)
@@ -146,7 +146,7 @@ func TestRepairOfDatabaseThatRestoreSetAside(t *testing.T) {
 	for _, name := range c.files("front/replaced-*/messages.db*") {
 		c.must(os.Rename(name, c.path("front", filepath.Base(name))))
 	}
-	c.eucad("storage", "repair", "messages")
+	c.eucad("storage", "repair", "messages", "--yes")
 	c.restoreAndStart(records)
 	a.wantQueueLength("queue", 3)
 	a.wantQueueLength("newer", 2)
@@ -164,8 +164,8 @@ func TestOperatorCallsKeepTheirParametersInACrash(t *testing.T) {
 		{"ca replace hosts", "ReplaceCA.*kind=hosts"},
 		{"recycle-bin set --period 2d", "SetSafetyNet.*period="},
 		{"automation hold --reason move", "HoldAutomation.*reason=move"},
-		{"storage repair objects", "RepairStorage.*name=objects"},
-		{"account revoke-sessions alice", "RevokeSessions.*name=alice"}, {"account close alice", "CloseAccount.*name="},
+		{"storage repair objects --yes", "RepairStorage.*name=objects"},
+		{"account revoke-sessions alice", "RevokeSessions.*name=alice"}, {"account close --yes alice", "CloseAccount.*name="},
 	} {
 		a.ec2("DescribeRegions") // the trail's writer pauses after this event
 		c.eucad(strings.Fields(call[0])...)

@@ -28,9 +28,9 @@ func TestRestoreBringsBack(t *testing.T) {
 
 	userID := a.userID("user")
 	for name := range accounts {
-		c.eucad("account", "delete", name)
+		c.eucad("account", "delete", "--now", "--yes", name)
 	}
-	c.eucad("account", "key", "delete", key.AccessKeyID)
+	c.eucad("account", "key", "delete", "--yes", key.AccessKeyID)
 	a.iam("DetachUserPolicy", "UserName=user", administratorPolicy)
 	for _, bucket := range buckets {
 		a.call("s3", "DELETE", "/"+bucket+"-bucket/object", nil)
@@ -74,7 +74,7 @@ func TestRepeatedRestoreBringsBack(t *testing.T) {
 	bob.call("s3", "PUT", "/owned", nil)
 	bob.call("s3", "PUT", "/owned/object", []byte("data"), "X-Amz-Server-Side-Encryption=aws:kms")
 	backup := c.eucad("backup", "--all", "--to", c.path("backups"))
-	c.eucad("account", "delete", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "bob")
 	a.call("s3", "DELETE", "/bucket/object", nil)
 	a.call("s3", "DELETE", "/bucket", nil)
 

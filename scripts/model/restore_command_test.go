@@ -42,7 +42,7 @@ func testRestoreDryRun(c *cloud, state func() []string) {
 	records, full := c.backUpStore(), c.eucad("backup", "--all", "--to", c.path("backups"))
 	a.call("s3", "DELETE", "/bucket/deleted", nil)
 	c.eucad("account", "key", "disable", key.AccessKeyID)
-	c.eucad("account", "delete", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "bob")
 	vpc := a.field("CreateVpc", "vpcId", "CidrBlock=10.0.0.0/16")
 
 	reports := map[string]string{"while eucad runs": c.eucad("restore", "--dry-run", full)}
@@ -133,7 +133,7 @@ func testRestoreWithoutReplacedStore(c *cloud, wrongFirst bool) {
 	c.eucad("account", "suspend", "suspended")
 	c.eucad("account", "suspend", "admin")
 	c.eucad("account", "resume", "admin")
-	c.eucad("account", "key", "delete", revoked["deleted"].AccessKeyID)
+	c.eucad("account", "key", "delete", "--yes", revoked["deleted"].AccessKeyID)
 	c.eucad("account", "key", "disable", revoked["disabled"].AccessKeyID)
 	a.iam("DeleteAccessKey", "UserName=iam-deleted", "AccessKeyId="+revoked["iam-deleted"].AccessKeyID)
 	a.iam("UpdateAccessKey", "UserName=iam-disabled", "AccessKeyId="+revoked["iam-disabled"].AccessKeyID,

@@ -210,7 +210,7 @@ func testRefill(c *cloud) {
 	careless, other, deleted := c.newTenant("careless"), c.newTenant("other"), c.newTenant("deleted")
 	c.awaitChunks(3)
 	backup := c.backUpAll()
-	c.eucad("account", "delete", "deleted")
+	c.eucad("account", "delete", "--now", "--yes", "deleted")
 	careless.deleteQueueAndGroup()
 	careless.awaitSwept()
 	other.send(tenantItems + 1)
@@ -315,7 +315,7 @@ func testRestoreDeletedItems(c *cloud) {
 	}
 	wantBack()
 
-	c.eucad("account", "delete", "alice")
+	c.eucad("account", "delete", "--now", "--yes", "alice")
 	c.admin.ec2("DeregisterImage", "ImageId="+base, "DeleteAssociatedSnapshots=true")
 	for _, file := range c.files("front/images/[0-9a-f]*") { // the collector would wait for an hour
 		c.must(os.Remove(file))
@@ -380,7 +380,7 @@ func TestRestoreOfUnreadableItems(t *testing.T) {
 	snapshot := bob.putSnapshot(patternDisk(30), false)
 	backup := c.backUpAll()
 	a.secrets("DeleteSecret", `"SecretId": "password", "ForceDeleteWithoutRecovery": true`)
-	c.eucad("account", "delete", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "bob")
 	c.eucad("account", "create", "bob")
 	c.wantError("restore --secret password "+backup, "was deleted, so its data cannot be decrypted")
 
@@ -404,7 +404,7 @@ func TestRestoreAccountOfReleasedBackup(t *testing.T) {
 	c.startAndRejoin(m)
 	backup := c.files("backup/full/*.backup")[0]
 	c.resumeDeletions()
-	c.eucad("account", "delete", "admin")
+	c.eucad("account", "delete", "--now", "--yes", "admin")
 	report := c.eucad("restore", "--account", "admin", backup)
 	c.eucad("account", "resume", "admin")
 	a := c.account("admin")
@@ -449,7 +449,7 @@ func TestRestoreAccountIsRepeatable(t *testing.T) {
 	c.awaitChunks(1)
 	backup := c.backUpAll()
 	repeatUntilRestored := func(attempt func(round int)) {
-		c.eucad("account", "delete", "alice")
+		c.eucad("account", "delete", "--now", "--yes", "alice")
 		round := 0
 		for ; !strings.Contains(c.eucad("account", "list"), "alice"); round++ {
 			if attempt(round); round > 200 {

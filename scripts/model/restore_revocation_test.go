@@ -100,12 +100,12 @@ func (c *cloud) keyGrants() []grant {
 			c.eucad("account", "key", "disable", leaked.AccessKeyID)
 			c.eucad("account", "revoke-sessions", "bob")
 			c.bob = leaked.addRootKey()
-			c.eucad("account", "key", "delete", leaked.AccessKeyID)
+			c.eucad("account", "key", "delete", "--yes", leaked.AccessKeyID)
 		}},
 		{"disabled key", disabled.AccessKeyID, disabled.hasAccess, func() {
 			c.eucad("account", "key", "disable", disabled.AccessKeyID)
 		}},
-		{"deleted account", carol.Account, carol.hasAccess, func() { c.eucad("account", "delete", "carol") }},
+		{"deleted account", carol.Account, carol.hasAccess, func() { c.eucad("account", "delete", "--now", "--yes", "carol") }},
 	}
 }
 

@@ -152,7 +152,7 @@ func TestUndecryptableDataIsNamed(t *testing.T) {
 	c.wantOutput("check --deep", "note  the KMS key .* of account "+a.Account+" is disabled, so clients cannot read",
 		"note  the KMS key .* of account "+bob.Account+" is pending deletion")
 	a.kms("EnableKey", key)
-	c.eucad("account", "delete", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "bob")
 	before := c.backUpStore()
 	a.kms("RotateKeyOnDemand", key)
 	a.putUnder(key, "/bucket/lost", pattern(3, 100))

@@ -37,10 +37,10 @@ func TestSecretsManagerRecovery(t *testing.T) {
 	}
 	c.wantParts(a.secrets("GetSecretValue", `"SecretId": "changed", "VersionStage": "AWSPREVIOUS"`), `"old"`)
 
-	_, err := c.try("account", "delete", "bob")
+	_, err := c.try("account", "delete", "--now", "--yes", "bob")
 	c.wantParts(fmt.Sprint(err), "the secret created")
 	bob.kms("ScheduleKeyDeletion", key)
-	c.eucad("account", "delete", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "bob")
 	if out := c.eucad("check", "--deep"); !strings.Contains(out, a.Account+"/created") || strings.Contains(out, "/his") {
 		t.Errorf("eucad check should name only the secret whose key was deleted:\n%s", out)
 	}

@@ -55,7 +55,7 @@ func TestSimCommand(t *testing.T) {
 		{"bootstrapped for the CDK", `stacks() { curl -s --aws-sigv4 aws:amz:us-east-1:cloudformation -u test:test \
 				-d 'Version=2010-05-15&Action=DescribeStacks' "$AWS_ENDPOINT_URL"; }; export -f stacks
 			"$eucad" sim --dir state --cdk -- true &&
-				"$eucad" sim --dir state --cdk -- bash -c 'stacks; "$eucad" sim reset; stacks'`,
+				"$eucad" sim --dir state --cdk -- bash -c 'stacks; "$eucad" sim reset --yes; stacks'`,
 			`>CDKToolkit<.*>CREATE_COMPLETE<.*>CDKToolkit<.*>CREATE_COMPLETE<`, 0},
 		{"no separator", `"$eucad" sim pytest`, `eucad sim -- pytest`, 1},
 		{"misplaced option", `"$eucad" sim --dir other reset`, `options follow its name`, 1},

@@ -20,15 +20,15 @@ func TestUnmountedStorageStopsTheFrontEnd(t *testing.T) {
 	c.wantStorageRefused("front/objects", "the object index")
 	c.wantStorageRefused("front/objects/blobs", "the object directory")
 	c.wantStorageRefused("front/images", "the image directory")
-	c.wantCommandRefused("storage accept objects", "nothing was changed")
+	c.wantCommandRefused("storage accept objects --yes", "nothing was changed")
 
 	c.start(c.front)
 	mount := c.unmount("front/objects/blobs")
 	if _, err := a.rest("s3", "PUT", "/bucket/during", data); err == nil {
 		t.Error("an object was written to the empty mount point")
 	}
-	for _, command := range []string{"check", "doctor --role frontend", "backup", "orphan remove unindexed-blobs",
-		"storage repair objects"} {
+	for _, command := range []string{"check", "doctor --role frontend", "backup", "orphan remove --yes unindexed-blobs",
+		"storage repair objects --yes"} {
 		c.wantCommandRefused(command, "the object directory")
 	}
 	mount()
@@ -42,13 +42,13 @@ func TestUnmountedStorageStopsTheFrontEnd(t *testing.T) {
 	c.front.stop(syscall.SIGTERM)
 
 	mount = c.unmount("front/objects")
-	c.eucad("storage", "accept", "objects")
+	c.eucad("storage", "accept", "objects", "--yes")
 	c.start(c.front)
 	a.call("s3", "PUT", "/another", nil)
 	c.front.stop(syscall.SIGTERM)
 	mount()
 	c.wantStartRefused("is not the one that this cloud has used")
-	c.eucad("storage", "accept", "objects")
+	c.eucad("storage", "accept", "objects", "--yes")
 	c.start(c.front)
 	a.wantObjectData("/bucket/large", data)
 	c.eucad("check", "--deep")
@@ -90,9 +90,9 @@ func TestUnmountedPoolAfterRestore(t *testing.T) {
 	c.wantVolume(root, instance, friday)
 
 	restoreWithoutPool()
-	c.wantCommandRefused("storage accept volumes nowhere", "no zone")
-	c.wantParts(c.eucad("storage", "accept", "volumes", zone), root+" is recreated from snap-")
-	c.wantCommandRefused("storage accept volumes "+zone, "nothing was changed")
+	c.wantCommandRefused("storage accept volumes --yes nowhere", "no zone")
+	c.wantParts(c.eucad("storage", "accept", "volumes", "--yes", zone), root+" is recreated from snap-")
+	c.wantCommandRefused("storage accept volumes --yes "+zone, "nothing was changed")
 	c.awaitVolumeStatus(a, root, "ok")
 	c.wantVolume(root, instance, monday)
 	c.wantParts(a.field("DescribeVolumeStatus", "description", "VolumeId.1="+root), "recreated from snap-")
@@ -150,7 +150,7 @@ func TestAnotherCephPool(t *testing.T) {
 	if images := c.run("rbd", "ls", "eucad/other"); images != "eucad-pool\n" {
 		t.Errorf("the refused pool has the images %q", images)
 	}
-	c.wantParts(c.eucad("storage", "accept", "volumes", zone), root+" stays impaired")
+	c.wantParts(c.eucad("storage", "accept", "volumes", "--yes", zone), root+" stays impaired")
 	a.awaitVolume(waiting, "available")
 }
 

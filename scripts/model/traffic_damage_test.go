@@ -40,7 +40,7 @@ func TestAcceptKeepsArchivedLogs(t *testing.T) {
 	withoutDatabase := func(meanwhile func()) {
 		c.front.stop(syscall.SIGTERM)
 		c.must(os.Rename(name, name+".away"))
-		c.eucad("storage", "accept", "telemetry")
+		c.eucad("storage", "accept", "telemetry", "--yes")
 		c.start(c.front)
 		c.must(a.metricStream().send(a, 1))
 		c.awaitOrphans("telemetry-chunks")
@@ -54,9 +54,9 @@ func TestAcceptKeepsArchivedLogs(t *testing.T) {
 		t.Errorf("the events are %v, want 24", got)
 	}
 
-	withoutDatabase(func() { c.eucad("orphan", "remove", "telemetry-chunks") })
+	withoutDatabase(func() { c.eucad("orphan", "remove", "--yes", "telemetry-chunks") })
 	c.wantFailure("the object store lacks", "backup", "--all", "--to", c.path("backups"))
-	c.wantParts(c.eucad("storage", "repair", "telemetry"), "dropped log events")
+	c.wantParts(c.eucad("storage", "repair", "telemetry", "--yes"), "dropped log events")
 	c.must(logs.send(a, 24))
 	if got := logs.read(a); len(got) == 0 || len(got) > 24 {
 		t.Errorf("after the repair, the events are %v", got)
@@ -86,11 +86,11 @@ func TestRepairOfZeroedPage(t *testing.T) {
 		return b
 	})
 	c.start(c.front)
-	c.wantFailure("stop eucad, and run eucad storage repair messages", "storage", "repair", "messages")
+	c.wantFailure("stop eucad, and run eucad storage repair messages", "storage", "repair", "messages", "--yes")
 	c.front.stop(syscall.SIGTERM)
 	c.eucad("storage", "repair", "messages", "--dry-run")
 	c.wantFailure("eucad storage repair messages", "check")
-	said := c.eucad("storage", "repair", "messages")
+	said := c.eucad("storage", "repair", "messages", "--yes")
 	c.wantParts(said, fmt.Sprintf("dropped %d of the messages in %s", len(sent)-len(intact), a.arnOf("sqs", "queue")))
 	c.start(c.front)
 	for range 10 {
@@ -140,7 +140,7 @@ func TestDeletedWriteAheadLogIsReported(t *testing.T) {
 	c.awaitDoctor("-wal file was deleted")
 	c.crash(c.front)
 	c.wantFailure("-wal file was deleted", "check")
-	c.wantParts(c.eucad("storage", "repair", "messages"), "dropped writes after")
+	c.wantParts(c.eucad("storage", "repair", "messages", "--yes"), "dropped writes after")
 	c.eucad("check")
 }
 
@@ -172,7 +172,7 @@ func TestForeignDatabaseCanBeReplaced(t *testing.T) {
 	c.restoreAndStart("--database-only", "messages", full)
 	want(1)
 	misplace()
-	c.eucad("storage", "accept", "messages")
+	c.eucad("storage", "accept", "messages", "--yes")
 	c.start(c.front)
 	want(0)
 
@@ -209,7 +209,7 @@ func TestRepairRebuildsBookkeeping(t *testing.T) {
 			}
 			return b
 		})
-		return c.eucad("storage", "repair", name)
+		return c.eucad("storage", "repair", name, "--yes")
 	}
 	c.wantParts(lose("messages", "sqs_backlog sqs_message"), "requeued 3 of the messages")
 	lose("telemetry", "logs_content traffic_chunk series_state")

@@ -217,7 +217,7 @@ func TestKeysOfMessages(t *testing.T) {
 		h.produce(t.Context(), func() *account { return a })
 		c.must(h.lastErr)
 	}
-	_, err := c.try("account", "delete", "bob")
+	_, err := c.try("account", "delete", "--now", "--yes", "bob")
 	c.wantParts(fmt.Sprint(err), "the queue "+queue)
 	c.wantCheckPasses()
 
@@ -246,9 +246,9 @@ func TestKeysOfPendingNotifications(t *testing.T) {
 	bob.kms("DisableKey", key)
 	c.must(a.trySNS("Subscribe", "TopicArn="+topic, "Protocol=sqs", "Endpoint="+a.arnOf("sqs", "queue")))
 	c.must(a.trySNS("Publish", "TopicArn="+topic, "Message=waits for the key"))
-	_, err := c.try("account", "delete", "bob")
+	_, err := c.try("account", "delete", "--now", "--yes", "bob")
 	c.wantParts(fmt.Sprint(err), "a pending notification from "+topic, key)
 
 	c.must(a.trySNS("DeleteTopic", "TopicArn="+topic))
-	c.eucad("account", "delete", "bob")
+	c.eucad("account", "delete", "--now", "--yes", "bob")
 }

@@ -210,6 +210,8 @@ func TestAccountsAndAudit(t *testing.T) {
 		Press("Resume").Lacks("to be deleted")
 	b.Get(account).Click("Delete").Has("instances: 0", "buckets with their objects", "key pairs: 1").
 		Fill("Account name", "first").Press("Delete").Refused("Account name", "not the name").
-		Fill("Account name", "second").Press("Delete").Has("The account second is being deleted.")
+		Fill("Account name", "second").Press("Delete").Has("closed, to be deleted on").Click("Delete").
+		Fill("Account name", "second").Check("Delete it now; this cannot be undone", true).Press("Delete").
+		Has("The account second is being deleted.")
 	await(t, s, b, account, "There is no account").Is(http.StatusNotFound)
 }

@@ -76,10 +76,12 @@ func (p pages) deleteAccountForm(r *page.Request) (*ui.Page, error) {
 		}
 	}
 	return &ui.Page{Title: "Delete " + a.Name + "?", Parent: accountLink(a),
-		Intro: "Its access keys stop working at once. To delete it later instead, close it.",
-		Body:  []ui.Component{deleted, ownAccountWarning(r, a, "Deleting it ends your session.")},
+		Intro: "The account is suspended and its instances stop. It is deleted after the Recycle Bin's period, unless " +
+			"you resume it.",
+		Body: []ui.Component{deleted, ownAccountWarning(r, a, "Deleting it ends your session.")},
 		Form: &ui.Form{Submit: "Delete", Danger: true, Fields: []ui.Field{{Name: "confirmation", Label: "Account name",
-			Required: true, Help: "Type " + a.Name + " to confirm."}}}}, nil
+			Required: true, Help: "Type " + a.Name + " to confirm."},
+			{Name: "now", Label: "Delete it now; this cannot be undone", Type: ui.Checkbox}}}}, nil
 }
 
 func (p pages) deleteAccount(r *page.Request) (page.Outcome, error) {
@@ -89,6 +91,9 @@ func (p pages) deleteAccount(r *page.Request) (page.Outcome, error) {
 	}
 	if r.Value("confirmation") != a.Name {
 		return page.Outcome{}, page.Invalid("confirmation", "This is not the name of the account.")
+	}
+	if r.Value("now") != "true" {
+		return p.postClosure(r, path("accounts", r.PathValue("id"), "close"))
 	}
 	return page.Done(accountsLink.URL, "The account %s is being deleted.", a.Name),
 		p.call(r, http.MethodDelete, path("accounts", r.PathValue("id")), nil)
@@ -106,9 +111,17 @@ func (p pages) closeAccountForm(r *page.Request) (*ui.Page, error) {
 }
 
 func (p pages) closeAccount(r *page.Request) (page.Outcome, error) {
+	days := r.Value("days")
+	if days == "" { // it would mean the Recycle Bin's period
+		return page.Outcome{}, page.Invalid("days", "Enter a number of days.")
+	}
+	return p.postClosure(r, page.URL(path("accounts", r.PathValue("id"), "close"), "days", days))
+}
+
+func (p pages) postClosure(r *page.Request, route string) (page.Outcome, error) {
 	id := r.PathValue("id")
 	var c admin.Closure
-	if err := p.post(r, page.URL(path("accounts", id, "close"), "days", r.Value("days")), &c); err != nil {
+	if err := p.post(r, route, &c); err != nil {
 		return page.Outcome{}, err
 	}
 	return page.Done(accountURL(id), "Closed %s. It will be deleted on %s. Instances stopping: %d, still running: %d.",

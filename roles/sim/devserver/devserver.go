@@ -41,12 +41,14 @@ type Options struct {
 // Info is what clients need to know.
 type Info struct {
 	admin.Credentials
-	Dir string `json:"dir"`
+	Dir       string `json:"dir"`
+	Temporary bool   `json:"temporary"` // Dir is deleted when the simulator exits
 }
 
 // A Server is a running simulator.
 type Server struct {
 	opt       Options
+	temporary bool
 	zones     []string
 	listeners *frontend.Listeners
 	fail      context.CancelCauseFunc
@@ -62,12 +64,13 @@ func Run(ctx context.Context, o Options, use func(context.Context, *Server) erro
 	if err := o.resolveAddresses(); err != nil {
 		return err
 	}
+	temporary := o.Dir == ""
 	release, err := o.claimDir(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	s := &Server{opt: o}
+	s := &Server{opt: o, temporary: temporary}
 	if s.zones, err = sim.Zones(o.Region, o.Sim.Zones); err != nil {
 		return err
 	}
@@ -150,8 +153,8 @@ func localURL(address string, port int) string {
 
 // Info returns the settings for clients.
 func (s *Server) Info() Info {
-	return Info{Dir: s.opt.Dir, Credentials: admin.Credentials{Account: accountID, Name: "admin", AccessKeyID: Key,
-		SecretAccessKey: Key, Region: s.opt.Region, Endpoint: s.opt.Endpoint}}
+	return Info{Dir: s.opt.Dir, Temporary: s.temporary, Credentials: admin.Credentials{Account: accountID, Name: "admin",
+		AccessKeyID: Key, SecretAccessKey: Key, Region: s.opt.Region, Endpoint: s.opt.Endpoint}}
 }
 
 // LoginLink returns a one-time link that logs an operator in to the console.
