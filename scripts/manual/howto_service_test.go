@@ -4,7 +4,7 @@ var serviceHowTos = []howTo{
 	{page: "docs/start/class.md", before: preparedShell + "; ami=$(eucad image import empty.raw --name tiny --public)",
 		after: "eucad account list | grep -c student || true",
 		want: `user/student1\n.*\(VcpuLimitExceeded\).*\(UnauthorizedOperation\).*\n0\n.*InvalidInstanceID.NotFound.*` +
-			`student1 is stopping.*student2 is suspended.*to be deleted.*\n0\n$`},
+			`student1 is stopping.*student2 is suspended.*will be deleted.*\n0\n$`},
 	{page: "docs/use/iam.md", before: preparedShell,
 		want: `\(DryRunOperation\).*\(UnauthorizedOperation\).*user/intern .*no identity-based policy allows the ` +
 			`ec2:RunInstances.*\nASIA\w+\n.*assumed-role/auditor/audit\nt2\.nano\n.*StopInstances\timplicitDeny`},

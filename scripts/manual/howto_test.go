@@ -56,18 +56,7 @@ func TestEveryBlockRunsOrSaysWhyNot(t *testing.T) {
 // TestHowTos runs each page's commands in order, in one shell, against the real binary.
 func TestHowTos(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("a network namespace needs root")
-	}
-	for _, tool := range []string{"curl", "ip", "unshare"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			tier.Missing(t, "%s is not installed", tool)
-		}
-	}
-	prelude, err := os.ReadFile("testdata/prelude.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
+	prelude := preludeOfHowTos(t)
 	eucad, aws := binary(t), doctest.StartAWS(t)
 	for _, h := range howTos {
 		t.Run(filepath.Base(h.page), func(t *testing.T) {
@@ -85,6 +74,24 @@ func TestHowTos(t *testing.T) {
 			}
 		})
 	}
+}
+
+// preludeOfHowTos returns the start of each script, and skips the test if this machine cannot run one.
+func preludeOfHowTos(t *testing.T) []byte {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("a network namespace needs root")
+	}
+	for _, tool := range []string{"curl", "ip", "unshare"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			tier.Missing(t, "%s is not installed", tool)
+		}
+	}
+	prelude, err := os.ReadFile("testdata/prelude.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return prelude
 }
 
 // binary returns the eucad that scripts/test has built, or builds one.

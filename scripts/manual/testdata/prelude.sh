@@ -18,7 +18,18 @@ await_start() {
 	done
 }
 
+# drop_overridden keeps only the last value of each setting, as eucad setup does.
+drop_overridden() {
+	set -- "${settings[@]}"
+	settings=()
+	while (($#)); do
+		if [[ $1 == --* && $1 != --volume-pool && ${2-} != --* && " ${*:2} " == *" $1 "* ]]; then shift; else settings+=("$1"); fi
+		shift
+	done
+}
+
 systemctl() {
+	drop_overridden
 	case $* in
 	'start eucad') "$EUCAD" "${settings[@]}" & service=$! && await_start ;;
 	'stop eucad') kill "$service" && wait "$service" ;;
