@@ -165,25 +165,6 @@ func TestDiskShareOfSnapshots(t *testing.T) {
 	c.awaitFinding(named, false)
 }
 
-func TestDiskShareOfObjectsUnderALowerQuota(t *testing.T) {
-	t.Parallel()
-	c := newCloud(t)
-	leave := c.smallDisk(c.front.dir, 128)
-	bob := c.boot().bob
-	c.eucad("account", "limit", bob.Account, "object-gib=1")
-	bob.call("s3", "PUT", "/bucket", nil)
-	c.admin.call("s3", "PUT", "/other", nil)
-	leave(30)
-	var err error
-	for n := 0; err == nil && n < 15; n++ {
-		_, err = bob.rest("s3", "PUT", fmt.Sprint("/bucket/", n), randomBytes(uint64(n), 2<<20))
-	}
-	c.wantParts(fmt.Sprint(err), "has used its share", "disk-share")
-	c.admin.call("s3", "PUT", "/other/data", randomBytes(99, 4<<20))
-	c.eucad("account", "limit", bob.Account, "disk-share=unlimited")
-	bob.call("s3", "PUT", "/bucket/more", randomBytes(98, 2<<20))
-}
-
 // On a single host, an account's volumes, snapshots and objects add up. The safety net yields before anything fails.
 func TestDiskShareOfOneFileSystem(t *testing.T) {
 	t.Parallel()

@@ -131,6 +131,8 @@ func TestObjectsLeaveSpaceForOthers(t *testing.T) {
 	s.Root.REST("s3", "PUT", "/mine/last", body).Fails("ServiceQuotaExceededException", "its share")
 	s.Other.REST("s3", "PUT", "/theirs/k", body).OK()
 	s.limit("object-gib", 1)
+	s.Root.REST("s3", "PUT", "/mine/last", body).Fails("ServiceQuotaExceededException", "its share")
+	s.limit("disk-share", 100)
 	s.Root.REST("s3", "PUT", "/mine/last", body).OK()
 }
 
