@@ -175,6 +175,9 @@ func (f *Fabric) open() (err error) {
 	if f.sysctls, err = openSysctlJournal(f.host, f.opt.SysctlFile, f.opt.Log); err != nil {
 		return err
 	}
+	if err := f.sysctls.inherit(f.opt.Unrecorded); err != nil {
+		return err
+	}
 	if err := f.outside.open(f.host, f.links, f.sysctls, f.opt); err != nil {
 		return err
 	}

@@ -35,6 +35,9 @@ type Options struct {
 	// SysctlFile keeps the earlier values of the host's sysctls for Remove.
 	SysctlFile string
 
+	// Unrecorded says whose global forwarding, if it is on, an earlier release has turned on without SysctlFile.
+	Unrecorded Families
+
 	// Tunnel joins routers with those of other hosts.
 	Tunnel Tunnel
 

@@ -2,6 +2,7 @@ package linux
 
 import (
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -25,10 +26,6 @@ const (
 	RoutingAuto Routing = "auto" // as it would without eucad
 	RoutingOn   Routing = "on"
 	RoutingOff  Routing = "off" // only for the bridges of local containers and virtual machines
-
-	// RoutingGlobal sets the global sysctls to 1, as earlier releases did. Unlike RoutingOn, it also keeps a Docker
-	// that starts later from dropping the routed packets.
-	RoutingGlobal Routing = "global"
 )
 
 const (
@@ -64,7 +61,8 @@ func (f *Fabric) reconcileRouting() error {
 	if err != nil {
 		return err
 	}
-	f.routing = routingGuard(f.opt.Routing, devices, now)
+	f.sysctls.disinherit(now)
+	f.routing = routingGuard(f.opt.Routing, f.sysctls.inherited(now), devices, now)
 	if err := f.filter(); err != nil || f.opt.removing {
 		return err
 	}
@@ -77,21 +75,23 @@ func (f *Fabric) reconcileRouting() error {
 	return err
 }
 
-func routingGuard(mode Routing, devices []link.Device, sysctls map[string]string) (g nft.RoutingGuard) {
-	if mode == RoutingOn || mode == RoutingGlobal {
+func routingGuard(mode Routing, inherited Families, devices []link.Device,
+	sysctls map[string]string) (g nft.RoutingGuard) {
+	if mode == RoutingOn {
 		return g
 	}
 	off := mode == RoutingOff
-	g.IPv4.Drop, g.IPv6.Drop = off || !hostWants(sysctls[globalIPv4]), off || !hostWants(sysctls[globalIPv6])
+	off4, off6 := off || inherited.IPv4, off || inherited.IPv6
+	g.IPv4.Drop, g.IPv6.Drop = off4 || !hostWants(sysctls[globalIPv4]), off6 || !hostWants(sysctls[globalIPv6])
 	for _, d := range devices {
 		routed := hostWants(sysctls[forDevice(deviceIPv4, d.Name)])
-		if d.Kind == "bridge" && !(off && routed && isLocalBridge(d, devices)) {
+		if d.Kind == "bridge" && !((off4 || off6) && routed && isLocalBridge(d, devices)) {
 			g.Bridges = append(g.Bridges, d.Name)
 		}
 		if off || isOwnDevice(d.Name) {
 			continue
 		}
-		if routed {
+		if routed && !off4 {
 			g.IPv4.Except = append(g.IPv4.Except, d.Name)
 		}
 		if hostWants(sysctls[forDevice(forcedIPv6, d.Name)]) {
@@ -110,9 +110,6 @@ func isLocalBridge(d link.Device, all []link.Device) bool {
 
 // enableIPv4 leaves the default for new devices off, so that one which appears while eucad is stopped routes nothing.
 func (f *Fabric) enableIPv4(devices []link.Device, now map[string]string) error {
-	if f.opt.Routing == RoutingGlobal {
-		return f.sysctls.set(map[string]string{globalIPv4: "1"})
-	}
 	var names []string
 	for _, d := range devices {
 		if name := forDevice(deviceIPv4, d.Name); now[name] == "0" && d.Index != loopback && !isGuestTap(d.Name) {
@@ -163,9 +160,6 @@ func (f *Fabric) enableIPv6() error {
 	if err := f.sysctls.set(advertised); err != nil {
 		return err
 	}
-	if f.opt.Routing == RoutingGlobal {
-		return f.sysctls.set(map[string]string{globalIPv6: "1"})
-	}
 	if err := f.sysctls.expect(deviceIPv6, "0"); err != nil { // the global sysctl overwrites them
 		return err
 	}
@@ -202,7 +196,7 @@ func (f *Fabric) restoreSysctls() error {
 	if err != nil {
 		return err
 	}
-	// Docker and libvirt leave no trace if they find the 1 of RoutingGlobal.
+	// Docker and libvirt leave no trace if they find forwarding that eucad has inherited.
 	if !slices.ContainsFunc(devices, func(d link.Device) bool { return isLocalBridge(d, devices) }) {
 		err = f.sysctls.undo(globalIPv4, globalIPv6)
 	}
@@ -212,21 +206,29 @@ func (f *Fabric) restoreSysctls() error {
 // A RoutingStatus describes the forwarding of a host.
 type RoutingStatus struct {
 	Global    []string // the global forwarding sysctls that are on, by their names for sysctl(8)
+	Inherited []string // those that an earlier release has turned on, which Global lacks
 	ForGuests bool     // some forwarding is on only for guests
 	Guarded   bool     // the host has an nft.RoutingGuard
 }
 
-// ReadRouting returns the status of the calling thread's namespace.
-func ReadRouting() (s RoutingStatus, err error) {
+// ReadRouting returns the status of the calling thread's namespace. sysctlFile is Options.SysctlFile.
+func ReadRouting(sysctlFile string) (s RoutingStatus, err error) {
 	host, err := link.Here()
 	if err != nil {
 		return s, err
 	}
 	defer host.Close()
+	journal, err := openSysctlJournal(host, sysctlFile, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return s, err
+	}
 	now, err := host.ReadSysctls(globalIPv4, globalIPv6, deviceIPv4)
 	for _, name := range []string{globalIPv4, globalIPv6} {
-		if hostWants(now[name]) {
-			s.Global = append(s.Global, "net."+strings.ReplaceAll(name, "/", "."))
+		switch dotted := "net." + strings.ReplaceAll(name, "/", "."); {
+		case journal.inherits(name, now):
+			s.Inherited = append(s.Inherited, dotted)
+		case hostWants(now[name]):
+			s.Global = append(s.Global, dotted)
 		}
 	}
 	s.ForGuests, s.Guarded = slices.Contains(slices.Collect(maps.Values(now)), forGuests), nft.HasRoutingGuard()

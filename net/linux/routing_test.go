@@ -135,8 +135,6 @@ func TestHostRoutingModes(t *testing.T) {
 		{"router on one interface", "sysctl -qw net.ipv4.conf.cluster.forwarding=1", "", "4", "4"},
 		{"on", "", linux.RoutingOn, "46", ""},
 		{"off", routeBoth, linux.RoutingOff, "", "46"},
-		{"upgraded", "", linux.RoutingGlobal, "46", ""},
-		{"upgraded router", routeBoth, linux.RoutingGlobal, "46", "46"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h := newSharedHead(t, tt.mode)
@@ -153,6 +151,46 @@ func TestHostRoutingModes(t *testing.T) {
 			if diff := cmp.Diff(before, h.sysctls()); diff != "" {
 				t.Errorf("sysctls (-before +after the purge):\n%s", diff)
 			}
+		})
+	}
+}
+
+// An earlier release has turned the global sysctls on, and a container runtime has started since.
+func TestInheritedForwarding(t *testing.T) {
+	for _, tt := range []struct {
+		name, recorded string
+		unrecorded     linux.Families
+		routed         string
+	}{
+		{"unrecorded", "", linux.Families{IPv4: true, IPv6: true}, ""},
+		{"recorded", `"ipv4/ip_forward": {"from": "0", "to": "1"}, "ipv6/conf/all/forwarding": {"from": "0", "to": "1"}`,
+			linux.Families{}, ""},
+		{"the site's own IPv4", "", linux.Families{IPv6: true}, "4"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			h := newSharedHead(t, linux.RoutingAuto)
+			h.sh(routeBoth)
+			container := h.attach("br0", 3, true)
+			saved := fmt.Sprintf(`{"boot": "%s\n", "changes": {%s}}`, h.sh("cat /proc/sys/kernel/random/boot_id"), tt.recorded)
+			if err := os.WriteFile(h.opt.SysctlFile, []byte(saved), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			h.opt.Unrecorded = tt.unrecorded
+			h.start()
+			g := h.boot(port(1, 10))
+			h.cluster.serve(80)
+			for _, when := range []string{"after the first start", "after a restart"} {
+				h.cluster.awaitRouted(h.campus, tt.routed, when)
+				container.awaitRouted(h.campus, "46", "for the container "+when)
+				eventually(t, "the guest has its network "+when, func() bool { return g.connects("192.168.2.2:80") })
+				h.stop()
+				h.opt.Unrecorded = linux.Families{}
+				h.start()
+			}
+			h.sh("sysctl -qw net.ipv4.ip_forward=0")
+			eventually(t, "the Fabric notices", func() bool { return h.sh("sysctl -n net.ipv4.conf.campus.forwarding") != "0" })
+			h.sh(routeIPv4)
+			h.cluster.awaitRouted(h.campus, "4", "once the operator has turned forwarding on")
 		})
 	}
 }
@@ -204,7 +242,6 @@ func TestHostRoutingWithContainers(t *testing.T) {
 	}{
 		{"Docker", docker, linux.RoutingAuto, false, "", ""},
 		{"Docker while eucad is stopped", docker, linux.RoutingAuto, true, "", ""},
-		{"Docker on an upgraded host", docker, linux.RoutingGlobal, false, "46", "46"},
 		{"libvirt", routeIPv4, linux.RoutingAuto, false, "4", "4"}, // as without eucad
 		{"libvirt with routing off", routeIPv4, linux.RoutingOff, false, "", "4"},
 	} {
@@ -261,7 +298,7 @@ func TestSysctlsOfAnotherBoot(t *testing.T) {
 	const stale = `{"boot": "other", "changes": {"ipv4/ip_forward": {"from": "0", "to": "1"}}}`
 	for name, saved := range map[string]string{"copied": stale, "damaged": stale[:30]} {
 		t.Run(name, func(t *testing.T) {
-			h := newSharedHead(t, linux.RoutingGlobal)
+			h := newSharedHead(t, linux.RoutingAuto)
 			h.sh(routeBoth)
 			if err := os.WriteFile(h.opt.SysctlFile, []byte(saved), 0o600); err != nil {
 				t.Fatal(err)

@@ -75,7 +75,13 @@ func (j *sysctlJournal) record(now map[string]string, next func(name string) str
 			j.Changes[name] = sysctlChange{From: value, To: next(name)}
 		}
 	}
-	if j.file == "" || maps.Equal(before, j.Changes) {
+	if !maps.Equal(before, j.Changes) {
+		j.save()
+	}
+}
+
+func (j *sysctlJournal) save() {
+	if j.file == "" {
 		return
 	}
 	data, err := json.Marshal(j)

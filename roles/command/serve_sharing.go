@@ -69,9 +69,7 @@ func parseMiB(text string) (mib float64, ok bool) {
 
 func parseNodeMemory(text string) (config.NodeMemory, error) {
 	switch text {
-	case "":
-		return config.MemoryDefault, nil
-	case "auto":
+	case "", "auto":
 		return config.MemoryAuto, nil
 	case "all":
 		return config.MemoryAll, nil

@@ -5,8 +5,7 @@ import (
 	"eucad/store/cloud"
 )
 
-// Sharing says what eucad leaves to the host's other work. Where a setting is missing, a host that an earlier release
-// has set up keeps that release's behaviour.
+// Sharing says what eucad leaves to the host's other work.
 type Sharing struct {
 	Routing string       `json:"routing,omitempty"` // between the host's own networks: auto, on or off
 	CPUs    cpulist.List `json:"cpus,omitempty"`    // on which guests run; empty for all
@@ -24,9 +23,8 @@ type NodeMemory int
 
 // The values of NodeMemory that set no limit.
 const (
-	MemoryDefault NodeMemory = 0
-	MemoryAuto    NodeMemory = -1 // without huge pages and other domains
-	MemoryAll     NodeMemory = -2 // with them
+	MemoryAuto NodeMemory = 0  // without huge pages and other domains
+	MemoryAll  NodeMemory = -2 // with them
 )
 
 // NodeOvercommit returns the ratios for a node. The rest of a limited node's memory belongs to other work.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -15,7 +16,7 @@ import (
 	"eucad/store/cloud"
 )
 
-// doctorSharing reports how eucad affects the host's other work, and where a new host would differ.
+// doctorSharing reports how eucad affects the host's other work.
 func doctorSharing(ctx context.Context, c config.Config) (found []admin.Finding) {
 	if c.Hypervisor == "sim" || os.Geteuid() != 0 {
 		return nil
@@ -32,7 +33,7 @@ func doctorSharing(ctx context.Context, c config.Config) (found []admin.Finding)
 	if err != nil {
 		return append(found, admin.Finding{What: err.Error()})
 	}
-	if status, err := linux.ReadRouting(); err != nil {
+	if status, err := linux.ReadRouting(filepath.Join(c.Dir, sysctlsFile)); err != nil {
 		found = append(found, admin.Finding{Skipped: true, What: "routing: " + err.Error()})
 	} else {
 		found = append(found, routingFinding(s.routing(), status))
@@ -54,13 +55,10 @@ func doctorSharing(ctx context.Context, c config.Config) (found []admin.Finding)
 func routingFinding(mode linux.Routing, status linux.RoutingStatus) admin.Finding {
 	const routes = "routing: this host routes between its own networks"
 	switch {
-	case mode == linux.RoutingGlobal:
-		return admin.Finding{OK: true, Note: true,
-			What: routes + ", as before its upgrade; eucad adds no routing on a new host",
-			Fix:  "if no other machine needs that, run eucad setup --host-routing auto"}
 	case mode == linux.RoutingOn:
 		return admin.Finding{OK: true, What: routes + " (--host-routing on)"}
-	case !status.Guarded && (status.ForGuests || mode == linux.RoutingOff && len(status.Global) > 0):
+	case !status.Guarded && (status.ForGuests || len(status.Inherited) > 0 ||
+		mode == linux.RoutingOff && len(status.Global) > 0):
 		return admin.Finding{What: routes + ", because eucad's nftables rules are missing",
 			Fix: "start eucad, which restores them"}
 	case mode == linux.RoutingAuto && len(status.Global) > 0:
@@ -68,6 +66,10 @@ func routingFinding(mode linux.Routing, status linux.RoutingStatus) admin.Findin
 			What: routes + " unless its firewall prevents that, because of " + strings.Join(status.Global, " and "),
 			Fix: "if that is unwanted, run " + stopRouting(status) +
 				"; if Docker or libvirt needs it, run eucad setup --host-routing off instead"}
+	case mode == linux.RoutingAuto && len(status.Inherited) > 0:
+		return admin.Finding{OK: true, Note: true,
+			What: "routing: this host has stopped routing between its own networks, as an earlier release of eucad made it do",
+			Fix:  "if other machines need that, run eucad setup --host-routing on"}
 	}
 	return admin.Finding{OK: true, What: "routing: eucad adds none between this host's own networks"}
 }
@@ -101,11 +103,7 @@ func capacityFinding(s sharing, whole cloud.Capacity, reservedMiB int) admin.Fin
 	if reservedMiB > 0 {
 		f.What += fmt.Sprintf("; huge pages and other libvirt domains hold %d MiB", reservedMiB)
 	}
-	switch {
-	case reservedMiB > 0 && s.Upgraded && s.Memory == config.MemoryDefault:
-		f.Note, f.What = true, f.What+", which a new node would subtract"
-		f.Fix = "run eucad setup --node-memory auto, or keep this capacity with --node-memory all"
-	case s.Memory.IsLimit() && offered.MemoryMiB < int(s.Memory):
+	if s.Memory.IsLimit() && offered.MemoryMiB < int(s.Memory) {
 		f.Note, f.Fix = true, fmt.Sprintf("lower --node-memory: this host cannot spare %d MiB", s.Memory)
 	}
 	return f

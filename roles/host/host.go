@@ -308,7 +308,7 @@ func (h *host) openReal(ctx context.Context, c config.Config, o hostOptions) (fa
 	if h.sockets, err = keeper.Open(keeper.Dir, h.troubles); err != nil {
 		return nil, err
 	}
-	if err := h.checkPublicInterface(c.PublicInterface); err != nil {
+	if err := checkPublicInterface(c.PublicInterface); err != nil {
 		return nil, err
 	}
 	if o.machines {
@@ -338,6 +338,7 @@ func (h *host) openReal(ctx context.Context, c config.Config, o hostOptions) (fa
 		HostPorts: apiPort(c.Listen), Narrow: !c.ReachAll, Reach: c.Reach,
 		Taken: h.addressesTaken, Vifs: libvirt.OnXen(), Hosted: h.names.Catalog,
 		Routing: h.sharing.routing(), SysctlFile: filepath.Join(c.Dir, sysctlsFile),
+		Unrecorded:   h.sharing.unrecordedForwarding(os.DirFS("/"), c.Dir),
 		SiteProblems: h.siteProblems, AddressesChanged: h.names.AddressesChanged,
 		S3: func(ctx context.Context, c net.Conn, vpc string) {
 			if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {

@@ -14,7 +14,6 @@ import (
 
 	"eucad/roles/config"
 	"eucad/store/backup"
-	"eucad/store/base/trouble"
 )
 
 var nfsLocalLocks = []string{"nolock", "local_lock=all", "local_lock=flock"}
@@ -74,17 +73,13 @@ func sqliteProblem(m mountinfo.Info) error {
 }
 
 // checkPool refuses a directory of volumes whose locks are unsafe.
-func checkPool(c config.Config, dir string, t *trouble.List) error {
-	s, err := loadSharing(c.Dir)
-	if err != nil {
-		return err
-	}
+func checkPool(dir string) error {
 	m, err := mountOf(dir)
-	if err != nil {
-		return err
+	if problem := lockProblem(m); problem != nil {
+		return fmt.Errorf("the volumes in %s: %w; mount it without that option (Lustre needs flock), or choose another "+
+			"--volumes", dir, problem)
 	}
-	return s.refuse(t, "the volumes in "+dir, lockProblem(m),
-		"mount it without that option (Lustre needs flock), or choose another --volumes")
+	return err
 }
 
 const sqliteFix = "put --dir on a local disk, or keep the cloud in PostgreSQL"

@@ -74,9 +74,10 @@ func removeNetwork(ctx context.Context, c config.Config) error {
 	if err != nil {
 		return err
 	}
-	status, err := linux.ReadRouting()
+	status, err := linux.ReadRouting(filepath.Join(c.Dir, sysctlsFile))
 	s, damaged := loadSharing(c.Dir)
-	if len(status.Global) > 0 && (s.Upgraded || s.routing() == linux.RoutingOff || damaged != nil) {
+	status.Global = append(status.Global, status.Inherited...)
+	if len(status.Inherited) > 0 || len(status.Global) > 0 && (s.routing() == linux.RoutingOff || damaged != nil) {
 		slog.Warn("this host routes between its own networks: forwarding stays on, because other programs may need it",
 			"fix", stopRouting(status))
 	}

@@ -20,7 +20,6 @@ import (
 	"eucad/roles/loop"
 	"eucad/store/base/clock"
 	"eucad/store/base/file"
-	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 )
 
@@ -34,8 +33,8 @@ const (
 type sharing struct {
 	config.Sharing
 
-	// Upgraded is set if a release that took the whole host has run here. The site may rely on what that did.
-	Upgraded bool `json:"upgraded"`
+	// Upgraded is set if the last start was of a release that may have made the host a router; see unrecordedForwarding.
+	Upgraded bool `json:"upgraded,omitempty"`
 }
 
 // loadSharing returns the settings of the last start.
@@ -47,29 +46,28 @@ func loadSharing(dir string) (s sharing, err error) {
 		return sharing{Upgraded: err == nil}, nil
 	}
 	if err == nil && json.Unmarshal(saved, &s) != nil {
-		err = fmt.Errorf(`%s is damaged; write {} into it, or {"upgraded":true} if this host is to keep the routing and `+
-			"capacity of an earlier release", name)
+		err = fmt.Errorf("%s is damaged; delete it", name)
 	}
 	return s, err
 }
 
-// openSharing returns and saves the settings of this start. It must precede the creation of node/volumes.
+// openSharing returns the settings of this start. It must precede the creation of node/volumes.
 func openSharing(c config.Config) (sharing, error) {
 	s, err := loadSharing(c.Dir)
 	if err != nil {
 		return s, err
 	}
 	s.Sharing = c.Sharing
-	_, absent := os.Stat(filepath.Join(c.Dir, sharingFile))
-	if err := s.save(c.Dir); !s.Upgraded && absent != nil {
-		return s, err
+	if _, absent := os.Stat(filepath.Join(c.Dir, sharingFile)); absent != nil && !s.Upgraded {
+		return s, s.save(c.Dir)
 	}
-	return s, nil // a full disk must not prevent a restart, so applySharing tries again
+	return s, nil // applySharing saves them, so that a full disk does not prevent a restart
 }
 
 func (s sharing) save(dir string) error {
 	name := filepath.Join(dir, sharingFile)
 	saved, _ := os.ReadFile(name)
+	s.Upgraded = false // the network driver has recorded the forwarding by now
 	data, err := json.Marshal(s)
 	if err != nil || bytes.Equal(data, saved) {
 		return err
@@ -77,17 +75,10 @@ func (s sharing) save(dir string) error {
 	return errors.Join(file.MakeDir(filepath.Dir(name), 0o711), file.Write(name, data))
 }
 
-func (s sharing) routing() linux.Routing {
-	if s.Upgraded && s.Routing == "" {
-		return linux.RoutingGlobal
-	}
-	return cmp.Or(linux.Routing(s.Routing), linux.RoutingAuto)
-}
+func (s sharing) routing() linux.Routing { return cmp.Or(linux.Routing(s.Routing), linux.RoutingAuto) }
 
 // offersReserved reports whether the node's capacity includes huge pages and other domains.
-func (s sharing) offersReserved() bool {
-	return s.Memory == config.MemoryAll || s.Upgraded && s.Memory == config.MemoryDefault
-}
+func (s sharing) offersReserved() bool { return s.Memory == config.MemoryAll }
 
 // limit returns the part of the whole host that guests may have.
 func (s sharing) limit(whole cloud.Capacity, reservedMiB int) cloud.Capacity {
@@ -103,18 +94,8 @@ func (s sharing) limit(whole cloud.Capacity, reservedMiB int) cloud.Capacity {
 	return whole
 }
 
-// refuse turns a problem into the error that ends a start. An upgraded host may have run with it for years, so there
-// it becomes a finding.
-func (s sharing) refuse(t *trouble.List, what string, problem error, fix string) error {
-	if problem != nil && !s.Upgraded {
-		return fmt.Errorf("%s: %w; %s", what, problem, fix)
-	}
-	t.Note(what, problem, fix+"; a new host would refuse to start")
-	return nil
-}
-
 // checkPublicInterface leaves a missing interface to the network driver.
-func (h *host) checkPublicInterface(name string) error {
+func checkPublicInterface(name string) error {
 	if name == "" {
 		return nil
 	}
@@ -122,8 +103,11 @@ func (h *host) checkPublicInterface(name string) error {
 	if err != nil || !ok {
 		return err
 	}
-	return h.sharing.refuse(h.troubles, "--public-interface", d.CheckEthernet(),
-		"public addresses need ARP, so choose an Ethernet interface, or use --public-routing head")
+	if err := d.CheckEthernet(); err != nil {
+		return fmt.Errorf("--public-interface: %w; public addresses need ARP, so choose an Ethernet interface, or use "+
+			"--public-routing head", err)
+	}
+	return nil
 }
 
 // offer returns the capacity that the node reports. Only one goroutine may call it.

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 
@@ -19,31 +20,40 @@ import (
 	"eucad/store/cloud"
 )
 
-func TestUpgradedHostKeepsItsDefaults(t *testing.T) {
+func TestUpgradedHostIsLikeANewOne(t *testing.T) {
 	dir := t.TempDir()
 	unpack := exec.Command("tar", "-xf", "../../scripts/model/testdata/released/9ad16c91.tar.gz", "-C", dir,
 		"./head/node")
 	if out, err := unpack.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	for name, upgraded := range map[string]bool{"head": true, "new": false} {
+	const kept = `{"upgraded":true}` // by the release after that one
+	for name, saved := range map[string]time.Time{"running": time.Now(), "rebooted": time.Unix(1, 0)} {
+		path := filepath.Join(dir, name, sharingFile)
+		err := errors.Join(file.MakeDir(filepath.Dir(path), 0o711), file.Write(path, []byte(kept)),
+			os.Chtimes(path, saved, saved))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	site := fstest.MapFS{"etc/sysctl.conf": {Data: []byte("#net.ipv6.conf.all.forwarding=1\n")},
+		"etc/sysctl.d/gateway.conf": {Data: []byte("net.ipv4.ip_forward = 1")}}
+	for name, unrecorded := range map[string]bool{"head": true, "running": true, "rebooted": false, "new": false} {
 		for range 2 {
 			c := config.Config{Dir: filepath.Join(dir, name)}
 			s, err := openSharing(c)
 			if err := errors.Join(err, file.MakeDir(filepath.Join(c.Dir, "node", "volumes"), 0o711)); err != nil {
 				t.Fatal(err)
 			}
-			troubles := &trouble.List{Quiet: true}
-			for what, got := range map[string]bool{
-				"routes":               s.routing() == linux.RoutingGlobal,
-				"note on routing":      routingFinding(s.routing(), linux.RoutingStatus{}).Note,
-				"offers huge pages":    s.offersReserved(),
-				"note on capacity":     capacityFinding(s, cloud.Capacity{MemoryMiB: 4000}, 1000).Note,
-				"reports, then starts": s.refuse(troubles, "pool", errors.New("unsafe"), "") == nil && len(troubles.All()) == 1,
-			} {
-				if got != upgraded {
-					t.Errorf("%s: %s = %t", name, what, got)
-				}
+			if s.routing() != linux.RoutingAuto || s.limit(cloud.Capacity{MemoryMiB: 4000}, 1000).MemoryMiB != 3000 {
+				t.Errorf("%s: %+v differs from a new host", name, s)
+			}
+			plain, gateway := s.unrecordedForwarding(fstest.MapFS{}, c.Dir), s.unrecordedForwarding(site, c.Dir)
+			if plain != (linux.Families{IPv4: unrecorded, IPv6: unrecorded}) || gateway != (linux.Families{IPv6: unrecorded}) {
+				t.Errorf("%s: the unrecorded forwarding is %+v, and on a gateway %+v", name, plain, gateway)
+			}
+			if unrecorded = false; s.save(c.Dir) != nil {
+				t.Fatal("cannot save the settings")
 			}
 		}
 	}

@@ -13,18 +13,17 @@ import (
 
 	"eucad/roles/config"
 	"eucad/store/base/file"
-	"eucad/store/base/trouble"
 	"eucad/store/block"
 )
 
 // poolLocations returns the pool of --volumes, and then those of --volume-pool.
-func poolLocations(c config.Config, t *trouble.List) (all []block.Location, err error) {
+func poolLocations(c config.Config) (all []block.Location, err error) {
 	names := append([]string{cmp.Or(c.Volumes, filepath.Join(c.Dir, "volumes"))}, c.VolumePools...)
 	for _, name := range names {
 		at := block.Location{Dir: name}
 		switch pool, inCeph := strings.CutPrefix(name, "rbd:"); {
 		case !inCeph:
-			err = checkPool(c, name, t)
+			err = checkPool(name)
 		case pool == "":
 			err = errors.New("--volumes rbd:POOL needs the name of a Ceph pool")
 		default:

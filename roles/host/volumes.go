@@ -39,7 +39,7 @@ func servesVolumes(c config.Config) bool {
 // openVolumes opens the volume server of the host name.
 func openVolumes(ctx context.Context, c config.Config, name string, s volume.Cloud,
 	t *trouble.List) (volumeServer, error) {
-	pools, err := poolLocations(c, t)
+	pools, err := poolLocations(c)
 	if err != nil {
 		return volumeServer{}, err
 	}

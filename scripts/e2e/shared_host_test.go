@@ -244,7 +244,7 @@ func lastWholeHostRelease(t *testing.T) string {
 	return binary
 }
 
-func TestUpgradeKeepsRoutingAndCapacity(t *testing.T) {
+func TestUpgradedHostIsNoRouter(t *testing.T) {
 	tier.Require(t, tier.Site)
 	l := newCampusLab(t)
 	head, current := l.head, l.env
@@ -257,24 +257,21 @@ func TestUpgradeKeepsRoutingAndCapacity(t *testing.T) {
 
 	l.env = current
 	l.start("")
-	l.routes("46", "after the upgrade")
-	head.tells("eucad adds no routing on a new host", "doctor")
-	head.tells("hold 256 MiB, which a new node would subtract", "doctor")
+	l.routes("", "after the upgrade")
+	head.tells("has stopped routing between its own networks", "doctor")
+	head.awaitOffer("head", nodeOffer{whole.CPUs, whole.MemoryMiB - 256})
+	head.ok("sh", "-c", findGuests+"i-")
+	l.start("--host-routing on --node-memory all")
+	l.routes("46", "with --host-routing on")
 	head.awaitOffer("head", whole)
+	l.start("")
+	l.routes("", "without that option again")
 
 	l.reboot()
-	head.ok("sh", "-ec", "ip tuntap add ib0 mode tun; "+startForeignDomain("theirs", ""))
-	l.start("--public-interface ib0")
-	head.tells("ib0 is not Ethernet", "doctor")
-	head.awaitOutput("1", "sysctl", "-n", "net.ipv6.conf.all.forwarding")
-	l.routes("46", "after a reboot")
-
-	l.start("--host-routing auto --node-memory auto")
-	head.awaitOffer("head", nodeOffer{whole.CPUs, whole.MemoryMiB - 256})
-	const advice = "sysctl -w net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0"
-	head.tells(advice, "doctor")
-	head.ok("sh", "-c", advice)
-	l.routes("", "after doctor's advice")
+	l.start("")
+	head.awaitOutput("1", "sysctl", "-n", "net.ipv6.conf.campus.proxy_ndp")
+	l.routes("", "after a reboot")
+	head.tells("ok    routing: eucad adds none", "doctor")
 }
 
 func TestNodeLimits(t *testing.T) {
