@@ -87,16 +87,14 @@ func (c *call) getPolicy() error {
 	if text == "" {
 		return errNoPolicy
 	}
-	if bindings := c.policyOf(c.bucket).Bindings; len(bindings) > 0 {
-		if err := c.readStore(func(rx store.Rx) error {
-			names, err := c.s.deps.Directory.Renamed(c.Context(), rx, bindings)
-			if err == nil {
-				text, err = policy.RenamePrincipals(text, names)
-			}
-			return err
-		}); err != nil {
-			return err
+	if err := c.readStore(func(rx store.Rx) error {
+		names, err := c.s.deps.Directory.Renamed(c.Context(), rx, c.policyOf(c.bucket).Bindings)
+		if err == nil {
+			text, err = policy.RenamePrincipals(text, names)
 		}
+		return err
+	}); err != nil {
+		return err
 	}
 	return c.writeAs("application/json", http.StatusOK, []byte(text))
 }

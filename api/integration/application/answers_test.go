@@ -45,6 +45,10 @@ func TestPoliciesShowAnAccountAsItsRoot(t *testing.T) {
 		s.Root.JSON("sqs:GetQueueAttributes", `{"QueueUrl": "q", "AttributeNames": ["Policy"]}`).OK(root)
 		s.do("iam:CreateRole RoleName=r", "AssumeRolePolicyDocument", policy("sts:AssumeRole", "")).OK()
 		s.do("iam:GetRole RoleName=r").OK(url.QueryEscape(root))
+		s.Root.REST("s3", http.MethodPut, "/shared", "").OK()
+		s.Root.REST("s3", http.MethodPut, "/shared?policy=",
+			policy("s3:ListBucket", `, "Resource": "arn:aws:s3:::shared"`)).OK()
+		s.Root.REST("s3", http.MethodGet, "/shared?policy=", "").OK(root, `"aws:PrincipalAccount":"`+id)
 	})
 }
 

@@ -159,7 +159,8 @@ for name, code, args in (
         {"ID": "r", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 1}}]}}),
     ("bucket_tagging", "NoSuchTagSet", {"Tagging": {"TagSet": [{"Key": "a", "Value": "b"}]}}),
     ("bucket_policy", "NoSuchBucketPolicy", {"Policy": json.dumps({"Version": "2012-10-17", "Statement": [
-        {"Effect": "Allow", "Principal": {"AWS": "222222222222"}, "Action": ["s3:GetObject", "s3:ListBucket"],
+        {"Effect": "Allow", "Principal": {"AWS": "arn:aws:iam::222222222222:root"},
+         "Action": ["s3:GetObject", "s3:ListBucket"],
          "Resource": ["arn:aws:s3:::api", "arn:aws:s3:::api/dir/*"]}]})}),
 ):
     refused(code, getattr(me, "get_" + name), **b)
