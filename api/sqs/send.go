@@ -19,8 +19,6 @@ import (
 	"eucad/store/traffic"
 )
 
-const maxTraceHeader = 1024
-
 // An outgoing is a message that is being sent.
 type outgoing struct {
 	content
@@ -113,7 +111,7 @@ func (m *outgoing) check(q *queue) error {
 			len(m.Attributes))
 	case problem != "":
 		return cloud.Faultf(invalidParameter, "%s", problem)
-	case m.system != nil && (m.TraceHeader == "" || len(m.TraceHeader) > maxTraceHeader):
+	case m.system != nil && (m.TraceHeader == "" || len(m.TraceHeader) > messaging.MaxTraceHeader):
 		return invalid("AWSTraceHeader", m.TraceHeader, "Must be a string of at most 1024 bytes.")
 	}
 	return checkRange("DelaySeconds", m.entry.DelaySeconds, 0, maxDelay)
@@ -172,8 +170,8 @@ func (s *server) send(ctx context.Context, q *queue, all ...*outgoing) error {
 	size := 0
 	for _, m := range all {
 		size += m.size()
-		if h := service.TraceHeader(ctx); m.system == nil && len(h) <= maxTraceHeader && messaging.IsText(h) {
-			m.TraceHeader = h
+		if m.system == nil {
+			m.TraceHeader = messaging.TraceHeader(service.TraceHeader(ctx))
 		}
 		if err := s.encrypt(ctx, q, m); err != nil {
 			return err
