@@ -106,7 +106,7 @@ func keeperCommand() *exec.Cmd {
 	first, _ := os.ReadFile("/proc/1/comm")
 	if string(first) == "systemd\n" && unix.Access("/run/systemd/system", unix.F_OK) == nil && os.Geteuid() == 0 {
 		return exec.Command("systemd-run", "--scope", "--quiet", "--collect", "--unit=eucad-sockets-"+rand.Text()[:6],
-			"--description=eucad keeper of DNS, DHCP and metadata sockets", binary, command)
+			"--description=eucad keeper of listening sockets", binary, command)
 	}
 	cmd := exec.Command(binary, command)
 	cmd.Args[0] = "eucad-sockets"

@@ -86,7 +86,7 @@ func Remove(dir string) error {
 	if err != nil {
 		return err
 	}
-	s.Retain()
+	s.retain(nil)
 	_ = os.Remove(dir) // unless other hosts share it
 	return nil
 }
@@ -123,14 +123,19 @@ func (s *Store) releaseProgram() (ok bool) {
 }
 
 // Retain closes the unused sockets of all namespaces but those given. They would keep a deleted namespace alive.
+// It leaves the API and the Unix sockets to their owners.
 func (s *Store) Retain(namespaces ...Sockets) {
 	if s == nil {
 		return
 	}
-	wanted := map[uint64]bool{}
+	wanted := map[uint64]bool{unixNamespace: true, apiNamespace: true}
 	for _, n := range namespaces {
 		wanted[n.inode] = true
 	}
+	s.retain(wanted)
+}
+
+func (s *Store) retain(wanted map[uint64]bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for inode := range s.sockets {
@@ -158,10 +163,15 @@ func (s *Store) add(k key, f *os.File) *socket {
 
 // sweep closes a namespace's unused sockets, and returns when their addresses are free. s.mu is held.
 func (s *Store) sweep(namespace uint64) {
+	s.drop(namespace, func(_ string, kept *socket) bool { return !kept.inUse() })
+}
+
+// drop stops keeping some of a namespace's sockets. s.mu is held.
+func (s *Store) drop(namespace uint64, unwanted func(name string, kept *socket) bool) {
 	byName := s.sockets[namespace]
 	before := len(byName)
 	for name, socket := range byName {
-		if !socket.inUse() {
+		if unwanted(name, socket) {
 			socket.file.Close()
 			delete(byName, name)
 			s.keeper.send(message{op: opDrop, key: key{namespace, name}})
@@ -223,7 +233,7 @@ func (s *Store) replaceKeeper() (changed <-chan struct{}, ok bool) {
 		os.Remove(s.path + ".new")
 	}
 	s.troubles.Note("the keeper of sockets", err,
-		"check free memory and space in /run; until then, DNS and metadata requests fail while eucad restarts")
+		"check free memory and space in /run; until then, API, DNS and metadata requests fail while eucad restarts")
 	return changed, err == nil
 }
 

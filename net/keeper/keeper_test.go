@@ -200,3 +200,109 @@ func FuzzMessage(f *testing.F) {
 		}
 	})
 }
+
+// expectWaiting checks that l has a connection that was made before it was opened.
+func expectWaiting(t *testing.T, l net.Listener, client net.Conn) {
+	t.Helper()
+	defer l.Close()
+	must(io.WriteString(client, "waiting"))
+	defer client.Close()
+	c := must(l.Accept())
+	defer c.Close()
+	if b := make([]byte, 9); string(b[:must(c.Read(b))]) != "waiting" {
+		t.Errorf("%s got %q", l.Addr(), b)
+	}
+}
+
+func TestAPIIsKeptOnRequest(t *testing.T) {
+	dir := newDir(t)
+	run := func(address string, keep ...bool) string {
+		s := openStore(dir)
+		defer s.Close()
+		s.Retain()
+		s.Host().Sweep()
+		api := s.API()
+		l := must(api.Listen(address))
+		defer l.Close()
+		for _, k := range keep {
+			api.Keep(k)
+		}
+		return l.Addr().String()
+	}
+	expectRefusal := func(when, at string) {
+		if c, err := net.Dial("tcp", at); err == nil {
+			c.Close()
+			t.Errorf("%s, the API still takes connections", when)
+		}
+	}
+	at := run("127.0.0.1:0")
+	expectRefusal("without a request", at)
+
+	run(at, true)
+	client := must(net.Dial("tcp", at))
+	run(at) // it stops before it knows whether it is the only front end
+	s := openStore(dir)
+	expectWaiting(t, must(s.API().Listen(at)), client)
+	s.Close()
+
+	run(at, true, false)
+	expectRefusal("with another front end", at)
+
+	run(at, false, true)
+	run("127.0.0.2:0", true)
+	expectRefusal("after a change of the address", at)
+}
+
+func TestUnixSocketsAreKept(t *testing.T) {
+	dir, path := newDir(t), filepath.Join(t.TempDir(), "s")
+	create := func(path string) (*net.UnixListener, error) { return net.ListenUnix("unix", &net.UnixAddr{Name: path}) }
+	s := openStore(dir)
+	must(s.ListenUnix(path, create)).Close()
+	s.Close()
+
+	client := must(net.Dial("unix", path))
+	s = openStore(dir)
+	defer s.Close()
+	s.Retain()
+	expectWaiting(t, must(s.ListenUnix(path, create)), client)
+
+	os.Remove(path)
+	l := must(s.ListenUnix(path, create))
+	expectWaiting(t, l, must(net.Dial("unix", path)))
+
+	if s.RemoveUnix(path); len(s.UnixPaths()) > 0 || unix.Access(path, unix.F_OK) == nil {
+		t.Errorf("after its removal, %s exists or is in %q", path, s.UnixPaths())
+	}
+}
+
+func TestKeeperClosesTheAPIFirst(t *testing.T) {
+	control := must(net.ListenUnix("unixpacket", &net.UnixAddr{Name: filepath.Join(t.TempDir(), "k")}))
+	defer control.Close()
+	c := must(net.DialUnix("unixpacket", nil, control.Addr().(*net.UnixAddr)))
+	var addresses []string
+	for _, namespace := range []uint64{apiNamespace, hostNamespace} {
+		l := must(net.Listen("tcp", "127.0.0.1:0"))
+		f := must(duplicate(l.(*net.TCPListener)))
+		(&client{conn: c}).send(message{opKeep, key{namespace, "tcp"}, f})
+		f.Close()
+		addresses = append(addresses, l.Addr().String())
+		l.Close()
+	}
+	c.CloseWrite()
+	defer c.Close()
+	polls := 0
+	keep(control, 10*time.Millisecond, func() bool {
+		if polls++; polls == apiPolls || polls == apiPolls+1 {
+			for i, at := range addresses {
+				c, err := net.Dial("tcp", at)
+				if want := i == 1 || polls == apiPolls; (err == nil) != want {
+					t.Errorf("socket %d at poll %d: %v", i, polls, err)
+				}
+				if err == nil {
+					c.Close()
+				}
+			}
+		}
+		return polls > apiPolls
+	})
+}

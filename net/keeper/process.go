@@ -23,6 +23,9 @@ const (
 	pollEvery  = 500 * time.Millisecond
 	alonePolls = 240
 	rivalPolls = 4
+
+	// It closes the API after 30 seconds. Its users then learn that eucad is down, and another program can have the port.
+	apiPolls = 60
 )
 
 // canRun says that this program calls Main. Any other, such as a test, would run itself again instead of a keeper.
@@ -84,10 +87,21 @@ func keep(l *net.UnixListener, poll time.Duration, claimed func() bool) error {
 		case claimed():
 			rival++
 		default:
-			alone, rival = alone+1, 0
+			if alone, rival = alone+1, 0; alone == apiPolls {
+				closeAPI(fds)
+			}
 		}
 	}
 	return nil
+}
+
+func closeAPI(fds map[key]int) {
+	for k, fd := range fds {
+		if k.namespace == apiNamespace {
+			unix.Close(fd)
+			delete(fds, k)
+		}
+	}
 }
 
 // serve returns when the client has gone, which is also what a failed write means.

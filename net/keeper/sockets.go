@@ -14,7 +14,10 @@ import (
 )
 
 const (
-	hostNamespace = 0 // in place of an inode
+	// These stand in for inodes. The host's sockets have three, so that each owner sweeps only its own.
+	hostNamespace = 0
+	unixNamespace = 1
+	apiNamespace  = 2
 
 	// udpQueue holds about 2,500 DNS queries. The kernel's default holds 250.
 	udpQueue = 1 << 20
@@ -42,9 +45,9 @@ func (s *Store) In(ns *link.NS) Sockets {
 }
 
 // Host returns the sockets of this process's own namespace, which needs no privileges.
-func (s *Store) Host() Sockets {
-	return Sockets{s, func(f func() error) error { return f() }, hostNamespace}
-}
+func (s *Store) Host() Sockets { return Sockets{s, direct, hostNamespace} }
+
+func direct(f func() error) error { return f() }
 
 // Sweep closes the sockets that are not in use. It also works after the namespace was closed.
 func (n Sockets) Sweep() {
@@ -96,12 +99,8 @@ func open[T io.Closer](n Sockets, name string, reuse func(*os.File) (T, error), 
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if kept := s.sockets[n.inode][name]; kept != nil {
-		c, err := reuse(kept.file)
-		if err == nil {
-			kept.user = any(c).(syscall.Conn)
-		}
-		return c, err
+	if s.sockets[n.inode][name] != nil {
+		return reuseKept(s, key{n.inode, name}, reuse)
 	}
 	err := n.do(inside)
 	if errors.Is(err, unix.EADDRINUSE) { // perhaps by a kept socket, if either address is a wildcard
@@ -118,6 +117,16 @@ func open[T io.Closer](n Sockets, name string, reuse func(*os.File) (T, error), 
 	}
 	s.add(key{n.inode, name}, f).user = user
 	return c, nil
+}
+
+// reuseKept returns a duplicate of a kept socket, or the zero T if there is none. s.mu is held.
+func reuseKept[T any](s *Store, k key, reuse func(*os.File) (T, error)) (c T, err error) {
+	if kept := s.sockets[k.namespace][k.name]; kept != nil {
+		if c, err = reuse(kept.file); err == nil {
+			kept.user = any(c).(syscall.Conn)
+		}
+	}
+	return c, err
 }
 
 // control calls f with the descriptor of c. Unlike os.File.Fd, it never makes the socket blocking.
