@@ -81,6 +81,9 @@ type Options struct {
 	// Listeners are the sockets of a member of a Group, which roles/frontend/lead serves; nil: Open and Run do that.
 	Listeners *Listeners
 
+	// ListenAPI opens the API's listener in place of net.Listen, so that it can outlive the process.
+	ListenAPI func(address string) (net.Listener, error)
+
 	// Forwarded serves plan.ForwardPath, by which the other members of the Group pass calls on.
 	Forwarded http.Handler
 

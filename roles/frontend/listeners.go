@@ -105,6 +105,9 @@ func (l *Listeners) Close() {
 // pick returns, and that accepts only the connections which it is handed.
 func (f *FrontEnd) claim(addr string, pick func(*Listeners) net.Listener) (net.Listener, error) {
 	if f.opt.Listeners == nil {
+		if f.opt.ListenAPI != nil && f.listener == nil { // the API's address is the first
+			return f.opt.ListenAPI(addr)
+		}
 		return net.Listen("tcp", addr)
 	}
 	socket := pick(f.opt.Listeners)

@@ -24,24 +24,32 @@ func RunFrontEnd(ctx context.Context, c config.Config) (err error) {
 	if err != nil {
 		return err
 	}
+	sockets := frontEndSockets(c)
+	defer func() { err = errors.Join(err, sockets.close()) }()
 	if c.Database != "" {
 		troubles := &trouble.List{}
+		troubles.Watch(sockets.troubles.All)
 		m, err := member.Open(ctx, c, name, troubles)
 		if err != nil {
 			return err
 		}
-		return runMember(ctx, c, name, m, lead.Options{Troubles: troubles})
+		return runMember(ctx, c, name, m, sockets, lead.Options{Troubles: troubles})
 	}
-	f, err := openFrontEnd(ctx, c, name)
+	f, err := openFrontEnd(ctx, c, name, sockets)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+	f.DB().Troubles().Watch(sockets.troubles.All)
 	return f.Run(ctx)
 }
 
 // runMember is runLead until the cloud refuses this front end.
-func runMember(ctx context.Context, c config.Config, name string, m *member.Member, o lead.Options) error {
+func runMember(
+	ctx context.Context, c config.Config, name string, m *member.Member, sockets keptSockets, o lead.Options,
+) error {
+	api := sockets.API()
+	o.FrontEnd.ListenAPI, o.Alone = api.Listen, api.Keep
 	o.Admit, o.Deny, o.FrontEnd.ACME = m.Admit, &m.Deny, m.ACME()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return m.Run(ctx) })
@@ -58,8 +66,8 @@ func runLead(ctx context.Context, c config.Config, name string, o lead.Options) 
 }
 
 // openFrontEnd builds the front end of a host that has no guests.
-func openFrontEnd(ctx context.Context, c config.Config, name string) (*frontend.FrontEnd, error) {
-	var o frontend.Options
+func openFrontEnd(ctx context.Context, c config.Config, name string, sockets keptSockets) (*frontend.FrontEnd, error) {
+	o := frontend.Options{ListenAPI: sockets.listenAPI}
 	if err := addFrontEndOptions(&o, c, name); err != nil {
 		return nil, err
 	}

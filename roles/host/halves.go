@@ -28,7 +28,7 @@ const (
 
 // RunHalves plays --role all with a database: a front end, and a head and node that reaches the leader over the
 // network like any other, so that guests do not depend on which front end leads.
-func RunHalves(ctx context.Context, c config.Config) error {
+func RunHalves(ctx context.Context, c config.Config) (err error) {
 	at, err := frontEndAddr(c)
 	if err != nil {
 		return err
@@ -47,6 +47,12 @@ func RunHalves(ctx context.Context, c config.Config) error {
 	if err != nil {
 		return err
 	}
+	sockets, err := claimSockets(c)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, sockets.close()) }()
+	r.host.sockets = sockets
 	front, err := member.Open(ctx, c, name, &r.troubles)
 	if err != nil {
 		return err
@@ -56,7 +62,7 @@ func RunHalves(ctx context.Context, c config.Config) error {
 	rest, stop := context.WithCancel(context.WithoutCancel(ctx))
 	g.Go(func() error {
 		defer stop()
-		return runMember(ctx, c, name, front, lead.Options{Troubles: &r.troubles, FrontEnd: frontend.Options{
+		return runMember(ctx, c, name, front, sockets, lead.Options{Troubles: &r.troubles, FrontEnd: frontend.Options{
 			Orphans: half, Gauges: half.gauges,
 			// Guests that were launched before the migration are based on files in images.
 			IsBase: func(hash string) bool { return disk.IsBase(filepath.Join(c.Dir, "node"), hash) }}})

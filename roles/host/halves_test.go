@@ -53,7 +53,10 @@ func TestMigratedHostKeepsItsPlace(t *testing.T) {
 	api := admin.NewClient(first.Dir)
 	var token admin.Token
 	await(func() error { return api.Call(ctx, "POST", "/tokens?role=node&zone=eucad-1a", &token) })
-	second.Join, second.TokenFile = first.PeerListen, token.Token
+	second.Join, second.TokenFile = first.PeerListen, filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(second.TokenFile, []byte(token.Token), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	creds, err := join(ctx, second)
 	if err != nil {
 		t.Fatal(err)

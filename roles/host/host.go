@@ -29,7 +29,6 @@ import (
 	"eucad/hyper/sim"
 	"eucad/net/balancer"
 	"eucad/net/fabric"
-	"eucad/net/keeper"
 	"eucad/net/linux"
 	netsim "eucad/net/sim"
 	"eucad/roles/cluster"
@@ -62,9 +61,8 @@ type host struct {
 	fabric *linux.Fabric
 	agent  *node.Agent
 	names  *names.Replica
-	claim  io.Closer // see claimHost
 
-	sockets *keeper.Store // nil on a simulated host
+	sockets keptSockets // none on a simulated host
 
 	lender *lend.Lender // nil: it is no workstation
 
@@ -133,6 +131,10 @@ func Run(ctx context.Context, c config.Config) (err error) {
 		return err
 	}
 	h := &host{}
+	if h.sockets, err = claimSockets(c); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, h.sockets.close()) }()
 	name, err := nodeName(c.Dir)
 	if err != nil {
 		return err
@@ -146,6 +148,8 @@ func Run(ctx context.Context, c config.Config) (err error) {
 			}
 			return leases
 		},
+		ListenAPI: h.sockets.listenAPI,
+
 		Import: importTo(images), ImagePath: images.Path, OpenImage: openFrom(images), Export: images.Export,
 		IsBase:  func(hash string) bool { return disk.IsBase(filepath.Join(c.Dir, "node"), hash) },
 		Orphans: h, LocalDisks: h.localDisks, Gauges: func(set metric.Set) { h.agent.Gauges(set) },
@@ -276,6 +280,7 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 		no.UnlimitedDisks = true
 		no.Network, err = h.openSim(o)
 	} else {
+		no.SocketKeeper = h.sockets.Store
 		no.Network, err = h.openReal(ctx, c, o)
 	}
 	if err == nil {
@@ -300,14 +305,7 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 
 // openReal opens libvirt, and the network of this machine.
 func (h *host) openReal(ctx context.Context, c config.Config, o hostOptions) (fabric.Network, error) {
-	claim, err := claimHost(claimFile)
-	if err != nil {
-		return nil, err
-	}
-	h.claim = claim
-	if h.sockets, err = keeper.Open(keeper.Dir, h.troubles); err != nil {
-		return nil, err
-	}
+	h.troubles.Watch(h.sockets.troubles.All)
 	if err := checkPublicInterface(c.PublicInterface); err != nil {
 		return nil, err
 	}
@@ -334,7 +332,7 @@ func (h *host) openReal(ctx context.Context, c config.Config, o hostOptions) (fa
 	h.fabric, err = linux.New(linux.Options{
 		PublicRange: c.PublicRange, PublicInterface: c.PublicInterface,
 		Tunnel:   linux.Tunnel{Addr: o.tunnels.addr, Mesh: o.tunnels.mesh != nil},
-		Metadata: metadata, ConnContext: imds.NewServer(metadata).ConnContext, Sockets: h.sockets,
+		Metadata: metadata, ConnContext: imds.NewServer(metadata).ConnContext, Sockets: h.sockets.Store,
 		HostPorts: apiPort(c.Listen), Narrow: !c.ReachAll, Reach: c.Reach,
 		Taken: h.addressesTaken, Vifs: libvirt.OnXen(), Hosted: h.names.Catalog,
 		Routing: h.sharing.routing(), SysctlFile: filepath.Join(c.Dir, sysctlsFile),
@@ -385,9 +383,6 @@ func (h *host) close() error {
 	}
 	if h.driver != nil {
 		errs = append(errs, h.driver.Close())
-	}
-	if h.claim != nil {
-		errs = append(errs, h.sockets.Close(), h.claim.Close())
 	}
 	return errors.Join(errs...)
 }

@@ -10,7 +10,6 @@ import (
 	"eucad/hyper/libvirt"
 	"eucad/hyper/selinux"
 	"eucad/net/balancer/worker"
-	"eucad/net/keeper"
 	"eucad/net/link"
 	"eucad/net/linux"
 	"eucad/net/mesh"
@@ -50,7 +49,7 @@ func Purge(ctx context.Context, c config.Config) error {
 		return err
 	}
 	err = errors.Join(
-		worker.Remove(), keeper.Remove(keeper.Dir), spill.RemoveAll(), lend.HostGate().Disable(),
+		worker.Remove(), removeKeepers(), spill.RemoveAll(), lend.HostGate().Disable(),
 		d.RemoveSockets(all), removeNetwork(ctx, c),
 		mesh.Remove(slog.Default()), link.RemoveRoutes(), os.Remove(claimFile),
 	)

@@ -76,7 +76,7 @@ type remote struct {
 // and only a host that has a way to images and to its head takes guests in hand.
 // What was kept of the last life stands in until the front end answers, for this
 // host must come up without it.
-func RunRemote(ctx context.Context, c config.Config) error {
+func RunRemote(ctx context.Context, c config.Config) (err error) {
 	if err := os.MkdirAll(c.Dir, 0o711); err != nil {
 		return err
 	}
@@ -84,7 +84,13 @@ func RunRemote(ctx context.Context, c config.Config) error {
 	if err != nil {
 		return err
 	}
-	return (&remote{c: c}).play(ctx, creds)
+	sockets, err := claimSockets(c)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, sockets.close()) }()
+	sockets.API().Keep(false) // this host may have been a front end
+	return (&remote{c: c, host: host{sockets: sockets}}).play(ctx, creds)
 }
 
 // play is RunRemote for a host that has joined.

@@ -64,7 +64,7 @@ func (f *testFront) start() {
 	f.t.Helper()
 	c := config.Default()
 	c.Dir, c.Listen, c.PeerListen, c.PublicRange = f.dir, "127.0.0.1:0", f.addr.String(), netip.Prefix{}
-	front, err := openFrontEnd(f.t.Context(), c, "front")
+	front, err := openFrontEnd(f.t.Context(), c, "front", keptSockets{})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -365,7 +365,7 @@ func TestJoinsAgainWithAnotherToken(t *testing.T) {
 	if _, err := join(t.Context(), c); err == nil || strings.Contains(err.Error(), c.TokenFile) {
 		t.Errorf("a truncated token: %v, want an error that does not repeat it", err)
 	}
-	c.TokenFile = whole
+	c.TokenFile = file
 	if err := os.WriteFile(c.Dir+"/name", []byte("n1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -382,7 +382,6 @@ func TestJoinsAgainWithAnotherToken(t *testing.T) {
 		return peer.Serial(creds.Certificate())
 	}
 	was := peer.Serial(first.Certificate())
-	c.TokenFile = file
 	if serial() != was {
 		t.Error("it joined again with the token that it had")
 	}

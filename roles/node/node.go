@@ -49,6 +49,9 @@ type Options struct {
 	Volumes Volumes
 	Sockets string
 
+	// SocketKeeper keeps those sockets open while eucad restarts; nil: nothing does.
+	SocketKeeper SocketKeeper
+
 	// UnlimitedDisks is for a simulated hypervisor, which enforces no limits of instance types or volumes.
 	UnlimitedDisks bool
 
@@ -286,7 +289,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	if err := a.learn(ctx); err != nil {
 		return g.Wait() // ctx ended
 	}
+	a.removeDeadSockets()
 	a.mu.Lock()
+	a.resumeDisks()
 	newer := a.release()
 	a.mu.Unlock()
 	if newer != "" {
@@ -391,6 +396,9 @@ func (a *Agent) deliver(b plan.Batch, told bool) error {
 		if m := a.machines[id]; m != nil {
 			a.untrack(id, m)
 		}
+	}
+	if !a.stopped {
+		a.resumeDisks()
 	}
 	return nil
 }

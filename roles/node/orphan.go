@@ -37,5 +37,9 @@ func (a *Agent) RemoveOrphan(ctx context.Context, id string) error {
 		return fmt.Errorf("%.80q is not an orphaned guest on this host", id)
 	}
 	a.log.Info("removing an orphaned guest at the operator's request", "instance", id)
-	return a.opt.Driver.Remove(ctx, id)
+	if err := a.opt.Driver.Remove(ctx, id); err != nil {
+		return err
+	}
+	a.sockets.keep(id, nil)
+	return nil
 }

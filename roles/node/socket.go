@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"eucad/hyper/selinux"
 	"eucad/net/sockbuf"
 	"eucad/roles/node/disklimit"
+	"eucad/roles/plan"
 	"eucad/store/base/clock"
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
@@ -30,7 +32,8 @@ type Volumes interface {
 
 	// Serve serves a disk to the hypervisor behind c until one of them hangs up. ctx ends it.
 	// One without an Epoch was taken from its machine: all that is asked of it fails.
-	// hyper.ErrWritesLost says that the guest is refused until Restarted is called.
+	// hyper.ErrWritesLost says that the guest is refused until Restarted is called, and
+	// plan.ErrNoVolumeServer that c is unused.
 	Serve(ctx context.Context, c net.Conn, d hyper.Disk) error
 
 	// Restarted reports that the guest which had a disk open is powered off, so that it no
@@ -41,10 +44,12 @@ type Volumes interface {
 // sockets are where guests find their disks that a volume server has. QEMU knows nothing
 // but its socket, and comes back to it for as long as it takes: eucad may start anew, and
 // the server may be gone for a while, without the guest seeing more than a slow disk.
+// After each refusal QEMU doubles its wait, up to 16 seconds, so its connection is left waiting instead.
 type sockets struct {
 	node    string
 	dir     string
 	volumes Volumes
+	keeper  SocketKeeper
 	log     *slog.Logger
 	clock   clock.Clock
 
@@ -58,6 +63,8 @@ type sockets struct {
 
 	mu  sync.Mutex
 	all map[string]*socket // by path
+
+	inherited map[string][]string // the paths that an earlier process has left to the keeper, by machine
 }
 
 // A socket is where one guest finds one disk.
@@ -76,12 +83,19 @@ type socket struct {
 func (s *sockets) init(o Options, log *slog.Logger, c clock.Clock) {
 	s.node, s.clock, s.unlimited = o.Name, c, o.UnlimitedDisks
 	s.dir, s.volumes, s.log, s.all = cmp.Or(o.Sockets, "/run/libvirt/eucad"), o.Volumes, log, map[string]*socket{}
+	s.keeper, s.inherited = cmp.Or[SocketKeeper](o.SocketKeeper, unkept{}), map[string][]string{}
+	for _, path := range s.keeper.UnixPaths() {
+		_, id, _ := strings.Cut(filepath.Base(path), socketInfix)
+		s.inherited[id] = append(s.inherited[id], path)
+	}
 }
+
+const socketInfix = ".tunnelmigrate.dest."
 
 // path returns where machine id finds a disk. Where AppArmor holds QEMU in, as on Debian, it
 // lets a domain connect to sockets of such a name alone: libvirt's own for migrations.
 func (s *sockets) path(id, disk string) string {
-	return filepath.Join(s.dir, disk+".tunnelmigrate.dest."+id)
+	return filepath.Join(s.dir, disk+socketInfix+id)
 }
 
 // open has the disks of a machine that are at a volume server be found, and made.
@@ -104,7 +118,7 @@ func (s *sockets) open(ctx context.Context, m *hyper.Machine) error {
 			unmade[i] = k
 		}
 	}
-	// All sockets come first: a server can be slow after a restart, and QEMU doubles its wait whenever it finds none.
+	// All sockets come first: a server can be slow after a restart.
 	for i, d := range m.Disks {
 		if k := unmade[i]; k != nil {
 			if err := s.volumes.Make(ctx, d); err != nil {
@@ -169,14 +183,16 @@ func (s *sockets) listen(m *hyper.Machine, d hyper.Disk) (*socket, error) {
 		k.limit.Set(m.Shares)
 		return k, nil
 	}
+	return s.add(m, d)
+}
+
+// add opens a socket that is not open yet. s.mu is held.
+func (s *sockets) add(m *hyper.Machine, d hyper.Disk) (*socket, error) {
 	if err := file.MakeDir(s.dir, 0o711); err != nil {
 		return nil, err
 	}
 	crash.Before("listen", d.Path)
-	if err := os.Remove(d.Path); err != nil && !errors.Is(err, os.ErrNotExist) { // of an eucad that died
-		return nil, err
-	}
-	l, err := selinux.Listen(d.Path)
+	l, err := s.keeper.ListenUnix(d.Path, selinux.Listen)
 	if err != nil {
 		return nil, err
 	}
@@ -218,6 +234,9 @@ func (k *socket) update(d hyper.Disk, node string) {
 const (
 	refusedWait = time.Second // before QEMU, which comes again at once, may
 	answerRoom  = 2 << 20     // bytes that QEMU has yet to read: the answer to its largest request
+
+	// A connection waits for a volume server that is down. The limit ends those that QEMU has given up.
+	serverRetry, serverWait = 250 * time.Millisecond, 5 * time.Minute
 )
 
 // accept serves the hypervisor whenever it comes.
@@ -244,16 +263,32 @@ func (k *socket) accept(s *sockets) {
 			if s.order != nil {
 				c = s.order(ctx, k.machine, c)
 			}
-			err := s.volumes.Serve(ctx, c, d)
-			if err == nil || ctx.Err() != nil {
-				return
-			}
-			s.log.Warn("a guest cannot reach its volume; its I/O is paused", "instance", k.machine, "volume", d.ID, "err", err)
-			if errors.Is(err, hyper.ErrWritesLost) && s.lost != nil {
-				s.lost(k.machine)
-			}
-			clock.Sleep(ctx, s.clock, refusedWait)
+			s.serve(ctx, k.machine, c, d)
 		}()
+	}
+}
+
+// serve serves one connection.
+func (s *sockets) serve(ctx context.Context, machine string, c net.Conn, d hyper.Disk) {
+	for waited := time.Duration(0); ; waited += serverRetry {
+		err := s.volumes.Serve(ctx, c, d)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		down := errors.Is(err, plan.ErrNoVolumeServer)
+		if waited == 0 || !down {
+			s.log.Warn("a guest cannot reach its volume; its I/O is paused", "instance", machine, "volume", d.ID, "err", err)
+		}
+		if errors.Is(err, hyper.ErrWritesLost) && s.lost != nil {
+			s.lost(machine)
+		}
+		if !down {
+			clock.Sleep(ctx, s.clock, refusedWait)
+			return
+		}
+		if waited >= serverWait || !clock.Sleep(ctx, s.clock, serverRetry) {
+			return
+		}
 	}
 }
 
@@ -269,11 +304,18 @@ func (s *sockets) keep(id string, disks []hyper.Disk) {
 		if k.machine == id && !have[path] {
 			k.close()
 			delete(s.all, path)
+			s.keeper.RemoveUnix(path)
 		}
 	}
+	for _, path := range s.inherited[id] {
+		if !have[path] {
+			s.keeper.RemoveUnix(path)
+		}
+	}
+	delete(s.inherited, id)
 }
 
-// close ends all connections, to which QEMU comes back when there are sockets again.
+// close ends all connections. QEMU makes new ones, which wait in the kept sockets.
 func (s *sockets) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -284,7 +326,7 @@ func (s *sockets) close() {
 }
 
 func (k *socket) close() {
-	k.live.Close() // which removes the socket
+	k.live.Close()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.cancel()

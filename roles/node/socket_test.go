@@ -7,11 +7,13 @@ import (
 	"log/slog"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"eucad/hyper"
 	"eucad/net/splice"
 	"eucad/roles/node/disklimit"
+	"eucad/roles/plan"
 	"eucad/store/base/clock"
 )
 
@@ -210,4 +212,37 @@ func TestLimitAndTPMAllowSplicedReads(t *testing.T) {
 	if !<-v.possible {
 		t.Error("the volume server cannot reach the guest's socket, and has to copy")
 	}
+}
+
+// restartingVolumes are down for some attempts, and then greet.
+type restartingVolumes struct {
+	farVolumes
+	attempts int
+}
+
+func (v *restartingVolumes) Serve(_ context.Context, c net.Conn, _ hyper.Disk) error {
+	if v.attempts--; v.attempts > 0 {
+		return plan.ErrNoVolumeServer
+	}
+	_, err := io.WriteString(c, "greeting")
+	return err
+}
+
+// QEMU would double its wait after each connection that ends.
+func TestConnectionWaitsForTheServer(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		for attempts, want := range map[int]string{100: "greeting", 10_000: ""} {
+			var s sockets
+			s.init(Options{Volumes: &restartingVolumes{attempts: attempts}}, slog.New(slog.DiscardHandler), clock.System)
+			qemu, c := net.Pipe()
+			go func() {
+				defer c.Close()
+				s.serve(t.Context(), "i-1", c, hyper.Disk{})
+			}()
+			if got, _ := io.ReadAll(qemu); string(got) != want {
+				t.Errorf("after %d attempts, QEMU read %q, want %q", attempts, got, want)
+			}
+		}
+	})
 }

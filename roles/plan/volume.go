@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"errors"
 
 	"eucad/hyper"
 	"eucad/store/cloud"
@@ -44,3 +45,6 @@ func (h *Hosts) VolumeServer(node string, d hyper.Disk) string {
 	z := h.Zones[h.Hosts[node].Zone]
 	return cmp.Or(z.VolumeServer, z.Head) // a front end of version 0.9.0 names only the head
 }
+
+// ErrNoVolumeServer says that a node could not connect to a disk's volume server.
+var ErrNoVolumeServer = errors.New("the volume server does not answer")

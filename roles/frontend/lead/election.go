@@ -308,6 +308,9 @@ func (e *election) register(ctx context.Context, stopping bool) error {
 	}
 	e.announced, e.registered = own, sent
 	e.roster.update(all)
+	if e.opt.Alone != nil {
+		e.opt.Alone(len(all) == 1)
+	}
 	if e.unreachable = nil; e.ownAddress() == "" && len(all) > 1 {
 		e.unreachable = errors.New("the other front ends do not know where to reach it")
 	}

@@ -55,6 +55,9 @@ type Options struct {
 	// Start, if not nil, is called in each term before the first call is served. Its stop is called before f closes.
 	Start func(ctx context.Context, f *frontend.FrontEnd) (stop func() error, err error)
 
+	// Alone, if not nil, is told again and again whether this is the cloud's only front end.
+	Alone func(bool)
+
 	Deny     *peer.DenyList // hosts that a standby does not forward to; may be nil
 	Troubles *trouble.List  // of this process, for eucad doctor; may be nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/roles/peer"
+	"eucad/roles/plan"
 	"eucad/store/block"
 )
 
@@ -280,6 +281,9 @@ func (c There) Serve(ctx context.Context, conn net.Conn, _ string, d hyper.Disk)
 		return err
 	}
 	server, err := c.ConnectBulk(ctx, Path+"open?disk="+url.QueryEscape(string(text)), protocol)
+	if code := peer.ErrorCode(err); err != nil && (code == "" || code == peer.Unreachable) {
+		return fmt.Errorf("%w: %w", plan.ErrNoVolumeServer, err)
+	}
 	if err != nil {
 		return decoded(err)
 	}
