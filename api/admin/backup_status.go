@@ -2,11 +2,13 @@ package admin
 
 import "time"
 
-// A FullBackup is a complete backup that was made with --all.
+// A FullBackup is a backup from which the whole cloud can be restored.
 type FullBackup struct {
 	Made    time.Time `json:"made,omitzero"` // when it began
 	Path    string    `json:"path,omitempty"`
-	Volumes bool      `json:"volumes,omitempty"` // it was made with --snapshot-volumes
+	Volumes bool      `json:"volumes,omitempty"` // it was made without --skip-volumes
+
+	KeyCopied bool `json:"key_copied,omitempty"` // the operator had confirmed a copy of its key
 
 	Damage  string `json:"damage,omitempty"`  // what its latest verification found
 	Missing bool   `json:"missing,omitempty"` // from the target of scheduled backups
@@ -34,11 +36,13 @@ type LastBackup struct {
 	FullBackup
 	Automatic bool `json:"automatic"` // the front end makes full backups by itself
 	Overdue   bool `json:"overdue"`
+
+	KeyAdvice string `json:"key_advice,omitempty"` // set until the operator confirms a copy of its key
 }
 
 // Advice tells an operator how to get a recent full backup.
 func (b LastBackup) Advice() string {
-	const command = "eucad backup --all --snapshot-volumes --to TARGET on the front end"
+	const command = "eucad backup --to TARGET on the front end"
 	if b.Automatic {
 		return "wait for the scheduled backup unless eucad doctor reports that it fails, or run " + command
 	}
@@ -56,6 +60,9 @@ func (b LastBackup) Finding() Finding {
 	case b.Overdue:
 		return Finding{OK: !b.Automatic, Note: !b.Automatic, Fix: b.Advice(),
 			What: "there is no recent full backup; the last is dated " + made}
+	case b.KeyAdvice != "":
+		return Finding{OK: !b.Automatic, Note: !b.Automatic, Fix: b.KeyAdvice,
+			What: "the last full backup is from " + made + ", but its key may exist only on the front end"}
 	}
 	return Finding{OK: true, What: "the last full backup is from " + made}
 }

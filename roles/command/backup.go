@@ -26,45 +26,66 @@ func backupCommand(p Program) *cli.Command {
 		Name:      "backup",
 		Usage:     "back up the cloud, whether eucad is running or not; list, verify and prune backups",
 		ArgsUsage: " ", // the action checks; a check by the parser would also refuse the subcommands
-		Description: "Without --all, a backup holds the store, the object index and the keys. The front end\n" +
-			"writes one every hour to backups in --dir. With --all it also holds objects, snapshots,\n" +
-			"images and audit files, and copies only what the target does not have yet.\n" +
-			"The last line of output is what to pass to eucad restore.\n\n" +
-			"Backups are encrypted with backup.key in --dir. Keep a copy of that file elsewhere.\n" +
+		Description: "With --to, a backup holds everything: records, keys, volumes, snapshots, images, objects,\n" +
+			"messages, logs, metrics and settings. It copies only what the target lacks. The exit status is 1\n" +
+			"if anything is missing. The last line of output is what to pass to eucad restore.\n\n" +
+			"Without --to, it holds only records and keys, like the one that the front end writes every hour\n" +
+			"to backups in --dir.\n\n" +
+			"Backups are encrypted. Keep a copy of their key on another machine: see eucad backup key.\n" +
 			"For a bucket, set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, unless it is\n" +
 			"Amazon's, AWS_ENDPOINT_URL_S3.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Usage: "write the backup to `TARGET`, a directory or s3://BUCKET/PREFIX"},
-			&cli.BoolFlag{Name: "all",
-				Usage: "include objects, snapshots, images, audit files, messages, metrics and logs (needs --to)"},
-			&cli.BoolFlag{Name: "snapshot-volumes",
-				Usage: "snapshot all volumes first, so that restore can recreate them (needs --all and a running eucad)"},
+			&cli.StringFlag{Name: "to", Usage: "write a full backup to `TARGET`, a directory whose parent exists, or " +
+				"s3://BUCKET/PREFIX"},
+			&cli.BoolFlag{Name: "skip-volumes", Usage: "leave out the current data of volumes, which needs a running eucad"},
+			&cli.BoolFlag{Name: "records-only", Usage: "leave out all data but the records, the keys and objects of up to " +
+				"16 KiB"},
+			&cli.BoolFlag{Name: "all", Usage: "leave out nothing, which is the default with --to"},
+			&cli.BoolFlag{Name: "snapshot-volumes", Usage: "include volumes, which is the default with --to"},
 			&cli.StringFlag{Name: "objects",
-				Usage: "the front end's external S3 backend, `s3://BUCKET/PREFIX`; needed only for --all while eucad is stopped"},
+				Usage: "the front end's external S3 backend, `s3://BUCKET/PREFIX`; needed only while eucad is stopped"},
 			&cli.StringFlag{Name: "work-dir", Usage: "`DIRECTORY` for unencrypted temporary files if the disk of --dir " +
-				"lacks space (default: --to, if it is a directory)"},
+				"lacks space"},
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
 			jsonFlag,
 		},
-		Subcommands: []*cli.Command{backupListCommand(), backupPruneCommand(), backupVerifyCommand()},
+		Subcommands: []*cli.Command{backupKeyCommand(), backupListCommand(), backupPruneCommand(), backupVerifyCommand()},
 		Action:      func(c *cli.Context) error { return runBackup(c, p) },
 	}
 }
 
-func runBackup(c *cli.Context, p Program) error {
-	progress := newProgress(c)
-	o := backup.Options{To: c.String("to"), All: c.Bool("all"), SnapshotVolumes: c.Bool("snapshot-volumes"),
-		SpareDir: c.String("work-dir"), Progress: progress.show}
-	switch {
-	case c.Args().Present():
-		return noArguments(c)
-	case o.All && o.To == "":
-		return errors.New("--all needs --to DIRECTORY or --to s3://BUCKET/PREFIX")
-	case o.SpareDir != "" && o.To == "":
-		return errors.New("--work-dir needs --to")
-	case o.SnapshotVolumes && !o.All:
-		return errors.New("--snapshot-volumes needs --all")
+func checkBackupFlags(c *cli.Context) error {
+	if c.IsSet("to") && c.String("to") == "" { // as from an unset variable in a script
+		return errors.New("--to is empty")
 	}
+	for _, name := range []string{"all", "snapshot-volumes", "skip-volumes", "work-dir"} {
+		if c.IsSet(name) && !c.IsSet("to") {
+			return fmt.Errorf("--%s needs --to DIRECTORY or --to s3://BUCKET/PREFIX", name)
+		}
+	}
+	for _, less := range []string{"records-only", "skip-volumes"} {
+		for _, more := range []string{"all", "snapshot-volumes", "skip-volumes"} {
+			if less != more && c.Bool(less) && c.Bool(more) {
+				return fmt.Errorf("--%s cannot be combined with --%s", less, more)
+			}
+		}
+	}
+	for name, instead := range map[string]string{"all": "records-only", "snapshot-volumes": "skip-volumes"} {
+		if c.IsSet(name) && !c.Bool(name) {
+			return fmt.Errorf("instead of --%s=false, use --%s", name, instead)
+		}
+	}
+	return noArguments(c)
+}
+
+func runBackup(c *cli.Context, p Program) error {
+	if err := checkBackupFlags(c); err != nil {
+		return err
+	}
+	progress := newProgress(c)
+	o := backup.Options{To: c.String("to"), RecordsOnly: c.Bool("records-only") || !c.IsSet("to"),
+		SkipVolumes: c.Bool("skip-volumes"), Settings: deploy.SettingsOf(dir(c)), SpareDir: c.String("work-dir"),
+		Progress: progress.show}
 	result, err := p.Backup(c.Context, withObjects(c), o)
 	progress.end()
 	if result.Path == "" {
@@ -73,14 +94,13 @@ func runBackup(c *cli.Context, p Program) error {
 	if c.Bool("json") {
 		return errors.Join(err, printJSON(c, result))
 	}
-	if o.All {
-		progress.note("%s of content, of which %s were new", byteSize(result.Bytes), byteSize(result.Copied))
-		if !o.SnapshotVolumes {
-			warn(c, "the current data of volumes is not included; see --snapshot-volumes")
-		}
-	}
 	for _, note := range result.Notes {
 		warn(c, "%s", note)
+	}
+	if !o.RecordsOnly {
+		progress.note("%s of content, of which %s were new", byteSize(result.Bytes), byteSize(result.Copied))
+	} else if !c.Bool("records-only") {
+		progress.note("this backup holds only records, on the cloud's own disk; eucad backup --to TARGET holds all data")
 	}
 	fmt.Fprintln(c.App.Writer, result.Path)
 	return err

@@ -31,10 +31,7 @@ func backupListCommand() *cli.Command {
 			t := newTable(c.App.Writer)
 			t.row("TIME", "KIND", "SIZE", "BACKUP")
 			for _, e := range all {
-				if e.Rehearsal {
-					e.Kind += ",rehearsal"
-				}
-				t.row(e.Time.Format(time.RFC3339), e.Kind, byteSize(e.Bytes), e.Path)
+				t.row(e.Time.Format(time.RFC3339), e.Label(), byteSize(e.Bytes), e.Path)
 			}
 			return t.Flush()
 		},
@@ -54,7 +51,7 @@ func backupPruneCommand() *cli.Command {
 		Name:      "prune",
 		Usage:     "delete old backups, and the data that no remaining backup needs",
 		ArgsUsage: "DIRECTORY|s3://BUCKET/PREFIX",
-		Description: "A backup stays if any --keep option selects it. Backups made with and without --all are\n" +
+		Description: "A backup stays if any --keep option selects it. Each kind that eucad backup list shows is\n" +
 			"counted separately. Backups of other clouds are left alone, and so are those dated in the future.\n" +
 			"Prune first reads the backups that it keeps, and deletes nothing if one is damaged.",
 		Flags: []cli.Flag{

@@ -123,7 +123,7 @@ func TestOnlyABackupWithAllVolumesCounts(t *testing.T) {
 	c := newCloud(t)
 	c.await(c.launch(c.image()).Instance, "running")
 	target, client := t.TempDir(), admin.NewClient(c.dir)
-	c.eucad("backup", "--all", "--quiet", "--to", target)
+	c.eucad("backup", "--skip-volumes", "--quiet", "--to", target)
 	deleteSnapshot := func(want string) {
 		t.Helper()
 		_, all := c.ec2("Action=DescribeSnapshots&Filter.1.Name=description&Filter.1.Value.1=*backup*")
@@ -133,8 +133,7 @@ func TestOnlyABackupWithAllVolumesCounts(t *testing.T) {
 		}
 	}
 	backUp := func(meddle func()) (backup.Result, error) {
-		return frontend.BackUpFully(t.Context(), c.dir, backup.Options{To: target, All: true, SnapshotVolumes: true},
-			meddledBackup{client, meddle}, nil)
+		return frontend.BackUpFully(t.Context(), c.dir, backup.Options{To: target}, meddledBackup{client, meddle}, nil)
 	}
 
 	made, err := backUp(func() {

@@ -74,16 +74,17 @@ func TestFullBackupIntoEmptyDirectory(t *testing.T) {
 	instance := c.launch(c.image()).Instance
 	away := t.TempDir()
 	for args, want := range map[string]string{
-		"backup --all":                           "needs --to",
-		"backup --snapshot-volumes --to " + away: "needs --all",
-		"backup " + away:                         "unexpected argument",
-		"backup prune " + away:                   "--keep-last",
+		"backup --all": "needs --to",
+		"backup --all --skip-volumes --to " + away: "cannot be combined",
+		"backup --to=":         "--to is empty",
+		"backup " + away:       "unexpected argument",
+		"backup prune " + away: "--keep-last",
 	} {
 		if _, err := c.try(strings.Fields(args)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("eucad %s: %v, want %q", args, err, want)
 		}
 	}
-	path := strings.TrimSpace(c.eucad("backup", "--all", "--snapshot-volumes", "--quiet", "--to", away))
+	path := strings.TrimSpace(c.eucad("backup", "--quiet", "--to", away))
 	c.stop()
 	if _, err := c.try("backup", "--all", "--snapshot-volumes", "--to", away); err == nil {
 		t.Error("volumes were snapshotted while eucad is stopped")

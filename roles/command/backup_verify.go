@@ -36,7 +36,7 @@ func backupVerifyCommand() *cli.Command {
 			for _, v := range all {
 				verdict, detail := "BAD", v.Error
 				if v.OK {
-					verdict, detail = "ok", v.Kind+", "+byteSize(v.Bytes)
+					verdict, detail = "ok", v.Label()+", "+byteSize(v.Bytes)
 				} else if v.Kind == backup.KindForeign {
 					verdict = "skip"
 				}

@@ -54,6 +54,7 @@ func startCloud(t *testing.T, args []string) *simCloud {
 	t.Cleanup(func() {
 		c.stop()
 		os.RemoveAll(dir)
+		os.RemoveAll(dir + "-backup-keys")
 	})
 	return c
 }

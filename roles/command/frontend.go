@@ -57,7 +57,7 @@ func removeFrontEnd(c *cli.Context) error {
 		return err
 	}
 	fmt.Fprintf(c.App.Writer, "front end %s was removed; it still holds the cloud's keys and the database password, "+
-		"so erase its disk or run eucad purge --yes on it\n", name)
+		"so erase its disk, or run eucad purge --yes on it and delete the backup key that this keeps\n", name)
 	return nil
 }
 

@@ -22,7 +22,8 @@ var examples = []struct{ command, lines string }{
    eucad audit --failed
    eucad audit --account alice --changes`},
 	{"eucad backup", `
-   eucad backup --all --snapshot-volumes --to /mnt/backups
+   eucad backup key    # store this on another machine
+   eucad backup --to /mnt/backups
    eucad backup verify /mnt/backups
    eucad backup prune --yes /mnt/backups --keep-daily 7 --keep-weekly 4`},
 	{"eucad cdk-template", `

@@ -24,14 +24,17 @@ func BackUpFully(
 	ctx context.Context, dir string, o backup.Options, front admin.Backups, blobs backup.BlobReader,
 ) (backup.Result, error) {
 	began := time.Now()
-	o.Volumes = backupVolumes{front}
+	if !o.SkipVolumes {
+		o.Volumes = backupVolumes{front}
+	}
 	out, err := backup.MakeFull(ctx, dir, o, blobs, began)
 	if err != nil {
 		return out, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, backupCallTime)
 	defer cancel()
-	made := admin.FullBackup{Made: began.UTC(), Path: out.Path, Volumes: o.SnapshotVolumes}
+	made := admin.FullBackup{Made: began.UTC(), Path: out.Path, Volumes: !o.SkipVolumes,
+		KeyCopied: backup.KeyCopyConfirmed(dir)}
 	if err := front.RecordFullBackup(ctx, made); err != nil {
 		out.Notes = append(out.Notes, "eucad doctor and the console will not show this backup: "+err.Error())
 	}
@@ -43,7 +46,7 @@ type backupVolumes struct{ front admin.Backups }
 // Snapshot implements backup.Volumes.
 func (v backupVolumes) Snapshot(ctx context.Context, progress func(done, total int64)) (backup.Snapshots, error) {
 	report, err := v.front.SnapshotVolumes(ctx, progress)
-	return backup.Snapshots(report), err
+	return backup.Snapshots{Completed: report.Completed, Failures: report.Failures, Notes: report.Notes}, err
 }
 
 // Release implements backup.Volumes.
@@ -57,6 +60,9 @@ func (v backupVolumes) Release(ctx context.Context) {
 func (b *backupSupport) RecordFullBackup(ctx context.Context, made admin.FullBackup) error {
 	var omitted bool
 	err := b.db.Read(ctx, func(rx store.Rx) error {
+		var last admin.FullBackup
+		_ = readBackupSetting(ctx, rx, lastBackupSetting, &last) // this write repairs it
+		made.KeyCopied = made.KeyCopied || last.KeyCopied        // it may have been confirmed on another front end
 		groups, err := ec2.VolumeGroups(ctx, rx)
 		omitted = len(groups) > 0 && !made.Volumes
 		return err
@@ -91,6 +97,9 @@ func (f *FrontEnd) lastBackup(ctx context.Context) (admin.LastBackup, error) {
 	last := admin.LastBackup{Automatic: f.cfg.FullBackup.To != ""}
 	if err := loadBackupSetting(ctx, f.db, lastBackupSetting, &last.FullBackup); err != nil || last.Made.IsZero() {
 		return last, err
+	}
+	if !last.KeyCopied && !backup.KeyCopyConfirmed(f.cfg.Dir) {
+		last.KeyAdvice = "on the leading front end, " + backup.KeyAdvice
 	}
 	last.Overdue = time.Since(last.Made) > 2*f.cfg.FullBackup.Every || backup.InFuture(last.Made, time.Now())
 	return last, nil

@@ -113,12 +113,12 @@ func (s *backupSchedule) refuseRehearsal(ctx context.Context) error {
 // backUp makes a backup, prunes if that is due, and saves the state. It returns an error if it should be repeated.
 func (s *backupSchedule) backUp(ctx context.Context, state *scheduleState) error {
 	defer debug.FreeOSMemory()
-	o := backup.Options{To: state.To, All: true, SnapshotVolumes: true, Continue: !state.Began.IsZero(),
+	o := backup.Options{To: state.To, Settings: s.cfg.FullBackup.Settings, Continue: !state.Began.IsZero(),
 		Database: s.sharedDatabase()}
 	if _, err := os.Stat(o.To); err != nil && filepath.IsAbs(o.To) {
 		return fmt.Errorf("%w; mount or create the directory", err)
 	}
-	if err := backup.CheckTarget(ctx, s.cfg.Dir, o.Database, o.To); err != nil {
+	if err := backup.CheckTarget(ctx, s.cfg.Dir, o); err != nil {
 		return err
 	}
 	state.Began, state.Problem = time.Now(), ""

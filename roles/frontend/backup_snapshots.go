@@ -30,10 +30,12 @@ type backupSupport struct {
 	objects *object.Store
 	db      *store.DB
 	turn    chan struct{} // one run at a time
+
+	checkRoom func(context.Context) error // for the snapshots
 }
 
-func newBackupSupport(db *store.DB, objects *object.Store) admin.Backups {
-	return &backupSupport{objects, db, make(chan struct{}, 1)}
+func newBackupSupport(db *store.DB, objects *object.Store, checkRoom func(context.Context) error) admin.Backups {
+	return &backupSupport{objects, db, make(chan struct{}, 1), checkRoom}
 }
 
 // ReadBlob implements admin.Backups.
@@ -50,6 +52,9 @@ func (b *backupSupport) SnapshotVolumes(
 		defer func() { <-b.turn }()
 	case <-ctx.Done():
 		return admin.SnapshotReport{}, ctx.Err()
+	}
+	if err := b.checkRoom(ctx); err != nil {
+		return admin.SnapshotReport{}, err
 	}
 	r := &snapshotRun{db: b.db, running: map[string]cloud.Snapshot{}, fresh: map[string]string{},
 		advanced: map[string]advance{}, unanswered: map[string]int{}}

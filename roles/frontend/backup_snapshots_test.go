@@ -19,6 +19,8 @@ import (
 )
 
 // The test plays the volume servers: zone "up" completes snapshots, and zone "down" never answers.
+func hasRoom(context.Context) error { return nil }
+
 func TestSnapshotVolumes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -59,7 +61,7 @@ func TestSnapshotVolumes(t *testing.T) {
 
 		run := func() map[string]cloud.Snapshot {
 			t.Helper()
-			report, err := newBackupSupport(db, nil).SnapshotVolumes(ctx, func(int64, int64) {
+			report, err := newBackupSupport(db, nil, hasRoom).SnapshotVolumes(ctx, func(int64, int64) {
 				time.Sleep(10 * time.Second)
 				write(func(tx store.Tx) error { return completeSnapshots(ctx, tx, "up") })
 			})
@@ -148,7 +150,7 @@ func TestBackupWaitsForQueuedSnapshots(t *testing.T) {
 		})
 
 		oldest := queue[1]
-		report, err := newBackupSupport(db, nil).SnapshotVolumes(ctx, func(int64, int64) {
+		report, err := newBackupSupport(db, nil, hasRoom).SnapshotVolumes(ctx, func(int64, int64) {
 			time.Sleep(snapshotStallMax / 2)
 			write(func(tx store.Tx) error {
 				if oldest.Percent += 20; oldest.Percent < 100 {

@@ -282,7 +282,7 @@ func (f *FrontEnd) build(
 		}
 	}
 	databases := newDatabaseMover(f)
-	backups := &backupSchedule{FrontEnd: f, support: newBackupSupport(db, objectStore)}
+	backups := &backupSchedule{FrontEnd: f, support: newBackupSupport(db, objectStore, f.checkSnapshotRoom)}
 	restorer := &recovery.Restorer{DB: db, Objects: objectStore, Dir: cfg.Dir, Zones: f.zones,
 		BucketSettings: objects.RestoredSettings, RevivedSettings: s3.Revived, AddImageFile: f.images.restore,
 		Databases: []*traffic.DB{f.Messages, f.Telemetry}, Suspended: calls.suspended.read}

@@ -60,10 +60,10 @@ func (p zonePools) Verify(ctx context.Context, zone, id string, offset int64) (i
 var contentFixes = map[string]string{
 	content.Volume: "mount the zone's volume directory, or restore the content from a backup; " +
 		"otherwise create a new volume from a snapshot",
-	content.Snapshot: "restore the content from a backup made with --all; otherwise delete the snapshot, " +
+	content.Snapshot: "restore the content from a full backup; otherwise delete the snapshot, " +
 		"or keep its intact blocks with eucad storage repair snapshots",
-	content.Image: "restore the content from a backup made with --all, or import the same file again",
-	content.Object: "restore the content from a backup made with --all, or upload the object again; " +
+	content.Image: "restore the content from a full backup, or import the same file again",
+	content.Object: "restore the content from a full backup, or upload the object again; " +
 		"eucad storage repair objects deletes all damaged ones",
 }
 
@@ -93,7 +93,7 @@ func CheckContent(ctx context.Context, c *content.Checker, deep bool) ([]admin.F
 	for _, p := range r.Missing {
 		fix := contentFixes[p.Kind]
 		if object.InFolder(p.ID, string(traffic.Telemetry)) {
-			fix = "it holds older logs or metrics; restore a backup made with --all; or, " + traffic.Telemetry.RepairFix()
+			fix = "it holds older logs or metrics; restore a full backup; or, " + traffic.Telemetry.RepairFix()
 		}
 		out = append(out, admin.Finding{What: fmt.Sprintf("%s %s has missing or damaged content: %s", p.Kind, p.ID, p.Why),
 			Fix: fix})

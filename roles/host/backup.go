@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"eucad/api/admin"
@@ -24,13 +23,11 @@ func Backup(ctx context.Context, c config.Config, o backup.Options) (backup.Resu
 	if err != nil {
 		return backup.Result{}, err
 	}
-	if err := backup.CheckTarget(ctx, c.Dir, db, o.To); err != nil {
+	o.Database = db
+	if err := backup.CheckTarget(ctx, c.Dir, o); err != nil {
 		return backup.Result{}, err
 	}
-	if o.Database = db; o.SpareDir == "" && !strings.HasPrefix(o.To, "s3://") {
-		o.SpareDir = o.To
-	}
-	if !o.All {
+	if o.RecordsOnly {
 		return backup.MakeRecords(ctx, c.Dir, o, time.Now())
 	}
 	blobs, err := externalBlobs(c)
@@ -47,7 +44,7 @@ func doctorBackup(ctx context.Context, dir string) []admin.Finding {
 		return nil
 	}
 	f := last.Finding()
-	if f.OK && !f.Note && filepath.IsAbs(last.Path) && !existsWithin(last.Path, 10*time.Second) {
+	if f.OK && !last.Overdue && filepath.IsAbs(last.Path) && !existsWithin(last.Path, 10*time.Second) {
 		f.Note, f.What = true, f.What+", but this host cannot find that file"
 		f.Fix = "unless it is on another host or a removable disk, " + last.Advice()
 	}

@@ -70,6 +70,9 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 		r.say("The files that it replaced are in %s.", done.Kept)
 	}
 	r.outcome(done, o)
+	if saved := filepath.Join(c.Dir, backup.SettingsDir); len(done.OtherSettings) > 0 {
+		r.say("To use the backup's settings, review them, and run: cp -r %s/. /", saved)
+	}
 	r.checkContent(ctx, c)
 	r.isolation(c, done)
 	done.Deletions.Rehearsal = done.Deletions.Rehearsal && !o.TakeOver
@@ -135,6 +138,11 @@ func (r *report) outcome(done backup.Restored, o backup.RestoreOptions) {
 	r.widened(done, o.OnWidened)
 	r.kmsKeys(done)
 	r.content(done)
+	if done.LostPool != "" {
+		r.say("The volume pool %s is gone, so its volumes will be recreated from the backup. If you still have it, copy "+
+			"it there before you start eucad: its data is newer.", done.LostPool)
+	}
+	r.list("This host's settings differ from the backup's in", done.OtherSettings)
 }
 
 func (r *report) records(done backup.Restored) {
@@ -188,7 +196,7 @@ func (r *report) traffic(done backup.Restored, o backup.RestoreOptions) {
 		case t.InBackup:
 			r.say("The %s database is as in the backup: newer data is gone, and deleted data is back.", t.Name)
 		default:
-			r.say("MISSING: the %s database starts empty. A complete backup made with --all has it.", t.Name)
+			r.say("MISSING: the %s database starts empty. A full backup has it.", t.Name)
 		}
 		if t.Damaged && o.DryRun {
 			r.say("To keep its readable data, run eucad storage repair %s before the restore.", t.Name)

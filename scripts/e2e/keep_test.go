@@ -39,17 +39,15 @@ func TestFileSurvivesCopyAndRestore(t *testing.T) {
 	// This file is only on the instance's volume.
 	boot := g.bootID()
 	g.sh("echo " + boot + " >/root/later; sync")
-	out := h.ok(h.eucad, "backup", "--dir", h.dir, "--all", "--snapshot-volumes", "--to", filepath.Join(h.Dir, "backups"))
-	backup, backupKey := out[strings.LastIndex(out, "\n")+1:], filepath.Join(h.Dir, "backup.key")
-	h.ok("cp", filepath.Join(h.dir, "backup.key"), backupKey)
+	out := h.ok(h.eucad, "backup", "--dir", h.dir, "--to", filepath.Join(h.Dir, "backups"))
+	backup := out[strings.LastIndex(out, "\n")+1:]
 	h.stop(syscall.SIGTERM)
 	h.ok(h.eucad, "purge", "--dir", h.dir, "--yes")
 	if err := os.RemoveAll(h.dir); err != nil {
 		t.Fatal(err)
 	}
-	t.Log(h.ok(h.eucad, "restore", "--dir", h.dir, "--key", backupKey, "--take-over", backup))
+	t.Log(h.ok(h.eucad, "restore", "--dir", h.dir, "--take-over", backup))
 	h.start()
-	t.Log(h.ok(h.eucad, "storage", "accept", "volumes", "--dir", h.dir, "eucad-1a"))
 	g.up()
 	if got := g.sh("cat /root/later"); got != boot || g.bootID() == boot {
 		t.Errorf("the restored volume has %q, want %q in a new boot", got, boot)

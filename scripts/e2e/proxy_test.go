@@ -114,7 +114,7 @@ host front - lan=10.1.0.1/24 -- --role all --peer-listen 10.1.0.1:8774`+flags+"\
 	inDir(t, dir, "echo sesame >$0/password")
 	front.awaitOutput("0", "sh", "-c", "eucad doctor 2>&1 | grep 'HTTP proxy' | wc -l")
 	front.ok("env", "HTTPS_PROXY=", "https_proxy=", "EUCAD_PROXY="+address, "EUCAD_PROXY_PASSWORD_FILE=/missing",
-		"eucad", "backup", "--to", t.TempDir())
+		"eucad", "backup", "--records-only", "--to", t.TempDir())
 
 	t.Log("the operator's URLs need only the proxy's DNS")
 	front.ok("umount", "/etc/hosts")
@@ -123,7 +123,7 @@ host front - lan=10.1.0.1/24 -- --role all --peer-listen 10.1.0.1:8774`+flags+"\
 	front.env = append(front.env, "HTTPS_PROXY=", "https_proxy=", "EUCAD_PROXY="+address,
 		"EUCAD_PROXY_PASSWORD_FILE="+dir+"/password", "AWS_ENDPOINT_URL_S3=https://example.com", "AWS_ACCESS_KEY_ID=a")
 	arrives("/catalog")(front.try("eucad", "image", "pull", "--catalog", "https://example.com/catalog", "any"))
-	arrives("/backups")(front.try("eucad", "backup", "--to", "s3://backups/eucad"))
+	arrives("/backups")(front.try("eucad", "backup", "--records-only", "--to", "s3://backups/eucad"))
 
 	const second = "eucad --role frontend --listen 127.0.0.1:443 --peer-listen 127.0.0.1:9774 "
 	_, stop := front.background("env AWS_ENDPOINT_URL_S3=https://example.com AWS_ACCESS_KEY_ID=a " +

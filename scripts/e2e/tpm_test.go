@@ -180,7 +180,6 @@ func TestTPMInBackup(t *testing.T) {
 	}
 	h.ok(h.eucad, "restore", "--key", backupKey, "--take-over", backup)
 	h.start()
-	h.ok(h.eucad, "storage", "accept", "volumes", "eucad-1a")
 	g.check("a restore")
 }
 

@@ -1,7 +1,9 @@
 package model
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -10,6 +12,7 @@ import (
 	"testing"
 
 	"eucad/scripts/tier"
+	"eucad/store/base/file"
 	"eucad/store/sql/postgres/pgtest"
 )
 
@@ -62,8 +65,16 @@ func TestBackupOfAFullStateDisk(t *testing.T) {
 	if err := os.WriteFile(c.path("front/filler"), make([]byte, 64<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("the disk is not full: %v", err)
 	}
-	c.eucad("backup", "--to", c.path("backups"))
-	full := c.eucad("backup", "--all", "--to", c.path("backups"))
+	// As a killed run of an earlier release has left it.
+	owner, err := file.Identity(c.front.dir)
+	plaintext := fmt.Sprintf("backups/.full-%.8x-1", sha256.Sum256([]byte(owner)))
+	c.must(errors.Join(err, os.MkdirAll(c.path(plaintext), 0o700)))
+	for _, scope := range []string{"--records-only", "--all"} {
+		c.wantError("backup "+scope+" --to "+c.path("backups"), "not enough free space", "--work-dir")
+	}
+	c.wantError("backup --to "+c.path("backups")+" --work-dir "+c.path("backups"), "cannot be in the target")
+	c.eucad("backup", "--records-only", "--to", c.path("backups"), "--work-dir", t.TempDir())
+	full := c.eucad("backup", "--to", c.path("backups"), "--work-dir", t.TempDir())
 	if out := c.eucad("backup", "verify", c.path("backups")); strings.Count(out, "ok  ") != 2 {
 		t.Errorf("verify:\n%s", out)
 	}

@@ -72,7 +72,7 @@ func (c *cloud) wantParts(out string, parts ...string) {
 	}
 }
 
-// With an external backend, a backup without --all is enough to recover objects and snapshots.
+// With an external backend, a backup of the records is enough to recover objects and snapshots.
 func TestRestoreWithExternalBackend(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t)
@@ -86,8 +86,8 @@ func TestRestoreWithExternalBackend(t *testing.T) {
 	a.call("s3", "PUT", "/bucket/small", []byte("in the index"))
 	a.call("s3", "PUT", "/bucket/kms", data, "X-Amz-Server-Side-Encryption=aws:kms")
 	readers := a.addIdentities()
-	backup := c.eucad("backup", "--to", c.path("backups"))
-	full := c.eucad("backup", "--all", "--to", "s3://far/backups")
+	backup := c.eucad("backup", "--records-only", "--to", c.path("backups"))
+	full := c.eucad("backup", "--skip-volumes", "--to", "s3://far/backups")
 	key := c.loseFrontEnd()
 
 	c.wantParts(c.eucad("restore", "--key", key, backup), "same --objects", "--take-over")
@@ -129,7 +129,7 @@ func TestRehearsalLeavesTheLiveCloudAlone(t *testing.T) {
 	a.awaitVolume(volume, "available")
 	a.call("s3", "PUT", "/bucket", nil)
 	a.call("s3", "PUT", "/bucket/0", randomBytes(0, 50<<10))
-	backup := c.eucad("backup", "--to", c.path("backups"))
+	backup := c.eucad("backup", "--records-only", "--to", c.path("backups"))
 	restored, copied := c.spare(), c.spare()
 	c.must(os.Mkdir(copied.front.dir, 0o711))
 	c.must(exec.Command("cp", "-a", c.path("front/objects"), copied.front.dir).Run())
@@ -178,7 +178,7 @@ func TestRestoreNamesWhatTheBackupLacks(t *testing.T) {
 	a.awaitVolume(volume, "available")
 	a.call("s3", "PUT", "/bucket", nil)
 	a.call("s3", "PUT", "/bucket/large", randomBytes(3, 50<<10))
-	backup := c.eucad("backup", "--to", c.path("backups"))
+	backup := c.eucad("backup", "--records-only", "--to", c.path("backups"))
 
 	out := c.spare().eucad("restore", "--key", c.path("front/backup.key"), backup)
 	c.wantParts(out, "MISSING: image "+image, "MISSING: snapshot "+snapshot, "MISSING: object bucket/large",
@@ -247,7 +247,7 @@ func TestBackupIntoTheCloudItselfIsRefused(t *testing.T) {
 	a.call("s3", "PUT", "/backups", nil)
 	c.front.env = []string{"AWS_ENDPOINT_URL_S3=" + a.Endpoint, "AWS_ACCESS_KEY_ID=" + a.AccessKeyID,
 		"AWS_SECRET_ACCESS_KEY=" + a.SecretAccessKey, "AWS_REGION=" + region}
-	for _, args := range []string{"backup --to s3://backups/x", "backup --all --to s3://backups/x"} {
+	for _, args := range []string{"backup --to s3://backups/x", "backup --records-only --to s3://backups/x"} {
 		if _, err := c.try(strings.Fields(args)...); err == nil || !strings.Contains(err.Error(), "this cloud itself") {
 			t.Errorf("eucad %s: %v", args, err)
 		}

@@ -117,7 +117,7 @@ func TestRestorePausesExpiry(t *testing.T) {
 	a.call("s3", "PUT", "/old", nil)
 	a.call("s3", "PUT", "/old/report", data)
 	a.expireAll("/old", "<Date>2020-01-01T00:00:00Z</Date>")
-	out := c.eucad("backup", "--all", "--to", c.path("backups"))
+	out := c.eucad("backup", "--skip-volumes", "--to", c.path("backups"))
 	backup := out[strings.LastIndexByte(out, '\n')+1:]
 	restore := func(state string, args ...string) {
 		t.Helper()

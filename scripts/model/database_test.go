@@ -25,7 +25,7 @@ func TestReleasedCloudThroughPostgres(t *testing.T) {
 	c.wantParts(c.eucad("database", "migrate", "--to", pgtest.URL(t)), "copied and verified")
 	c.awaitOrphanSearch()
 	c.eucad("check", "--deep")
-	saved := c.eucad("backup", "--all", "--to", c.path("backups"))
+	saved := c.eucad("backup", "--skip-volumes", "--to", c.path("backups"))
 
 	key := c.loseFrontEnd()
 	out := c.eucad("restore", "--take-over", "--key", key, "--database", pgtest.URL(t), saved)

@@ -18,7 +18,7 @@ import (
 func (c *cloud) backUpStore() string {
 	c.t.Helper()
 	dir := c.t.TempDir()
-	c.eucad("backup", "--to", dir)
+	c.eucad("backup", "--records-only", "--to", dir)
 	files, err := filepath.Glob(dir + "/*.backup")
 	c.must(err)
 	return files[0]

@@ -83,7 +83,7 @@ func testRestoreOneItem(c *cloud) {
 	c.wantError("restore --bucket bucket "+backup, "exists; choose another name")
 	c.wantError("restore --bucket= "+backup, "--bucket is empty")
 	c.wantError("restore --bucket bucket --take-over "+backup, "cannot be combined")
-	c.wantError("restore --bucket bucket --as copy "+c.backUpStore(), "without --all")
+	c.wantError("restore --bucket bucket --as copy "+c.backUpStore(), "only records")
 	c.killAtNewFile("front/backups/.item-*/eucad.db", "restore", "--bucket", "bucket", "--as", "killed", backup)
 	c.eucad("restore", "--bucket", "bucket", "--as", "copy", backup)
 	c.wantParts(string(a.call("s3", "GET", "/copy?versions=", nil)), strings.Replace(versions, ">bucket<", ">copy<", 1))

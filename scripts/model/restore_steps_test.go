@@ -69,7 +69,7 @@ func (m *model) rotateKey() string {
 // interruptRestore kills a restore in place. The operator then starts eucad, with or without repeating it.
 func (m *model) interruptRestore() string {
 	m.wantCheckPasses()
-	backup := m.eucad("backup", "--all", "--to", m.t.TempDir())
+	backup := m.eucad("backup", "--skip-volumes", "--to", m.t.TempDir())
 	m.putEncryptedObject(m.admin.createKey())
 	m.front.stop(syscall.SIGKILL)
 	stages := []string{".restoring-*/eucad.db", "restore-*", "replaced-*/eucad.db", "replaced-*/objects/index.db"}

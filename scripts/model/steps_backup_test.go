@@ -39,9 +39,9 @@ func (m *model) damageAndPrune() string {
 	target := m.path("damaged")
 	defer os.RemoveAll(target)
 	m.putLargeObject()
-	older, objects, shared := m.eucad("backup", "--all", "--to", target), m.objects, m.files("damaged/packs/*/*")
+	older, objects, shared := m.eucad("backup", "--skip-volumes", "--to", target), m.objects, m.files("damaged/packs/*/*")
 	m.putLargeObject()
-	newer := m.eucad("backup", "--all", "--to", target)
+	newer := m.eucad("backup", "--skip-volumes", "--to", target)
 	own := slices.DeleteFunc(m.files("damaged/packs/*/*"), func(p string) bool { return slices.Contains(shared, p) })
 	wantKept := func(good, after string) {
 		out, err := m.try("backup", "prune", "--yes", "--keep-last", "1", target)
@@ -74,7 +74,7 @@ func (m *model) damageAndPrune() string {
 func (m *model) interruptBackup() string {
 	target := m.path("interrupted")
 	defer os.RemoveAll(target)
-	backUp := []string{"backup", "--all", "--to", target}
+	backUp := []string{"backup", "--skip-volumes", "--to", target}
 	prune := []string{"backup", "prune", "--yes", "--keep-last", "1", target}
 	m.eucad(backUp...)
 	m.putLargeObject()

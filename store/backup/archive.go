@@ -41,6 +41,8 @@ var keyMembers = []string{
 	"api/ca.pem", "api/ca.key", // signs the API's own certificate: its clients have it in their bundles
 	"mesh.key",                               // of the host in the mesh
 	"node/metadata.key", "node/identity.pem", // by which guests know their metadata service
+	confirmedFile,
+	"up.env", "first-key.pem", // of scripts/up: its settings, and the SSH key of its instance
 }
 
 // An Image is the content of an image, which has to be brought back in another way.
@@ -53,7 +55,7 @@ type Image struct {
 const window = 1 << 20
 
 // write writes the archive of the keys in dir and the databases in tmp to w.
-func write(w io.Writer, to age.Recipient, dir, tmp string, m *manifest) error {
+func write(w io.Writer, to age.Recipient, dir, tmp string, m *manifest, settings []string) error {
 	sealed, err := age.Encrypt(w, to)
 	if err != nil {
 		return err
@@ -81,10 +83,13 @@ func write(w io.Writer, to age.Recipient, dir, tmp string, m *manifest) error {
 		if isDatabase(name) {
 			from = tmp
 		}
-		err := add(archive, name, filepath.Join(from, name))
+		err := add(archive, name, filepath.Join(from, name), 0o600)
 		if err != nil && (slices.Contains(required, name) || !errors.Is(err, fs.ErrNotExist)) {
 			return err
 		}
+	}
+	if err := addSettings(archive, settings); err != nil {
+		return err
 	}
 	return errors.Join(archive.Close(), packed.Close(), sealed.Close())
 }
@@ -102,7 +107,7 @@ func addJSON(archive *tar.Writer, name string, v any) error {
 	return err
 }
 
-func add(archive *tar.Writer, name, path string) error {
+func add(archive *tar.Writer, name, path string, mode fs.FileMode) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
@@ -112,7 +117,7 @@ func add(archive *tar.Writer, name, path string) error {
 	if err != nil {
 		return err
 	}
-	h := &tar.Header{Name: name, Mode: 0o600, Size: info.Size(), ModTime: info.ModTime()}
+	h := &tar.Header{Name: name, Mode: int64(mode), Size: info.Size(), ModTime: info.ModTime()}
 	if err := archive.WriteHeader(h); err != nil {
 		return err
 	}
@@ -174,6 +179,10 @@ func extract(r io.Reader, key age.Identity, dir string, files scope) (l listing,
 		case isDatabase(h.Name) && !files.has(h.Name):
 		case slices.Contains(members(), h.Name):
 			err = writeFile(filepath.Join(dir, h.Name), archive)
+		case isSetting(h.Name):
+			if err = writeFile(filepath.Join(dir, h.Name), archive); err == nil {
+				err = os.Chmod(filepath.Join(dir, h.Name), h.FileInfo().Mode().Perm())
+			}
 		default:
 			return l, fmt.Errorf("it contains the unknown file %.80q: a newer eucad created it", h.Name)
 		}

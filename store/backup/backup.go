@@ -2,8 +2,9 @@
 //
 // Every backup has an archive with the store, the object index and the keys: a tar file,
 // compressed with zstd and encrypted with age for the key in KeyFile. A full backup's
-// archive also has the messages and telemetry databases, and a manifest, which names the packs
-// that hold its objects, snapshots, images and audit files. docs/develop/internals.md describes the format.
+// archive also has the messages and telemetry databases, the host's settings, and a manifest, which names
+// the packs that hold its objects, snapshots, images and audit files.
+// docs/develop/internals.md describes the format.
 package backup
 
 import (
@@ -99,12 +100,17 @@ func sealRecords(
 	if err := checkCopy(ctx, dir, tmp); err != nil {
 		return nil, err
 	}
-	return seal(key, dir, tmp, nil)
+	return seal(key, dir, tmp, nil, nil)
 }
 
-// MakeRecords is eucad backup without --all: it calls Make, copies the backup to o.To if that is set, and prunes Dir
-// unless deletions are paused.
-func MakeRecords(ctx context.Context, dir string, o Options, now time.Time) (Result, error) {
+// MakeRecords is eucad backup for the records alone: it calls Make, copies the backup to o.To if that is set, and
+// prunes Dir unless deletions are paused.
+func MakeRecords(ctx context.Context, dir string, o Options, now time.Time) (out Result, err error) {
+	defer func() {
+		if o.To != "" && out.Path != "" {
+			out.protect(dir, o.To)
+		}
+	}()
 	var gate deletion.State
 	path, err := makeLocal(ctx, dir, o.Database, now, func(rx store.Rx) (err error) {
 		gate, err = deletion.Load(ctx, rx)
@@ -243,13 +249,13 @@ func copyIndex(dir, tmp string) error {
 }
 
 // seal writes the archive of the databases in tmp and the keys in dir, and verifies it.
-// m is nil unless the backup is a full one.
-func seal(key *age.X25519Identity, dir, tmp string, m *manifest) (*os.File, error) {
+// m and settings are nil unless the backup is a full one.
+func seal(key *age.X25519Identity, dir, tmp string, m *manifest, settings []string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(tmp, "sealed"), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	if err := write(f, key.Recipient(), dir, tmp, m); err != nil {
+	if err := write(f, key.Recipient(), dir, tmp, m, settings); err != nil {
 		return nil, errors.Join(fmt.Errorf("write a backup: %w", err), f.Close())
 	}
 	if _, err = f.Seek(0, io.SeekStart); err == nil {
@@ -315,7 +321,8 @@ func room(ctx context.Context, files dbcopy.Files, db *postgres.Database, work s
 	}
 	if free := int64(disk.Bavail) * int64(disk.Bsize); free < needs {
 		return fmt.Errorf("%w: it needs %d MiB free in the file system of %s, which has %d; free some, or run eucad "+
-			"backup with --to and --work-dir on another disk", errNoSpace, needs>>20, work, free>>20)
+			"backup with --work-dir on another disk that may hold unencrypted copies", errNoSpace, needs>>20, work,
+			free>>20)
 	}
 	return nil
 }
@@ -338,9 +345,13 @@ func checkCopy(ctx context.Context, dir, tmp string) error {
 		return err
 	}
 	key, err := filepath.Abs(filepath.Join(dir, StoreFile+store.KeySuffix))
-	// A link keeps the key off a spare disk, but not every file system has links.
-	if err == nil && (!there(key) || os.Symlink(key, filepath.Join(check, filepath.Base(key))) != nil) {
-		err = copyInto(check, key)
+	if err == nil {
+		_, err = os.Stat(key)
+	}
+	if err == nil {
+		if err := os.Symlink(key, filepath.Join(check, filepath.Base(key))); err != nil { // a copy would leak the key
+			return fmt.Errorf("%w; choose a --work-dir whose file system has symbolic links", err)
+		}
 	}
 	err = errors.Join(err, copyInto(check, filepath.Join(tmp, StoreFile)))
 	if err == nil {

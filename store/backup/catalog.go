@@ -134,22 +134,38 @@ func catalogError(err error) error {
 func (k *catalog) reuse(s segment) (bool, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	p, err := k.packWith(s)
+	if p != nil {
+		p.used += s.size
+	}
+	return p != nil, err
+}
+
+// has is reuse without the counting.
+func (k *catalog) has(s segment) (bool, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	p, err := k.packWith(s)
+	return p != nil, err
+}
+
+// packWith returns a pack of the target that has a segment, or nil. k.mu is held.
+func (k *catalog) packWith(s segment) (*packUse, error) {
 	rows, err := k.c.Query(`SELECT pack FROM segment WHERE key = ?`, s.key())
 	if err != nil {
-		return false, catalogError(err)
+		return nil, catalogError(err)
 	}
 	defer rows.Close()
 	for rows.Next() {
 		var id int64
 		if err := rows.Scan(&id); err != nil {
-			return false, catalogError(err)
+			return nil, catalogError(err)
 		}
 		if p := k.packs[id]; p != nil {
-			p.used += s.size
-			return true, nil
+			return p, nil
 		}
 	}
-	return false, catalogError(rows.Err())
+	return nil, catalogError(rows.Err())
 }
 
 // add records a pack that is durable in the target.

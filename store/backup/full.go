@@ -28,15 +28,16 @@ type BlobReader func(ctx context.Context, id, start, n int64) (io.ReadCloser, er
 
 // Options are the settings of eucad backup.
 type Options struct {
-	To              string // a directory or s3://BUCKET/PREFIX
-	All             bool   // include objects, snapshots, images, audit files, messages and telemetry
-	SnapshotVolumes bool   // snapshot all volumes first
-	SpareDir        string // for temporary files if the state disk lacks space; "" for none
-	Continue        bool   // refuse a target without backups: it has had some, so it is probably not mounted
-	Progress        Progress
+	To          string   // a directory or s3://BUCKET/PREFIX
+	RecordsOnly bool     // the caller is to use MakeRecords
+	SkipVolumes bool     // the caller is to leave Volumes nil
+	Settings    []string // absolute paths of the host's files and directories of settings
+	SpareDir    string   // for temporary files if the state disk lacks space; "" for none
+	Continue    bool     // refuse a target without backups: it has had some, so it is probably not mounted
+	Progress    Progress
 
 	Database *postgres.Database // nil for a cloud in SQLite
-	Volumes  Volumes            // required with SnapshotVolumes
+	Volumes  Volumes            // nil leaves out their current data
 }
 
 // A Result describes a backup that was written.
@@ -45,14 +46,14 @@ type Result struct {
 	Bytes  int64  `json:"bytes,omitempty"`        // of the content in a full backup
 	Copied int64  `json:"copied_bytes,omitempty"` // of that, new in the target
 
-	Notes []string `json:"notes,omitempty"` // on what was left out without being a failure
+	Notes []string `json:"notes,omitempty"` // on what was left out without being a failure, and on risks
 }
 
 // fullPrefix begins the name of a full backup's work directory in Dir.
 const fullPrefix = ".full-"
 
-// MakeFull backs up the front end in dir, which may be running, to o.To with its objects,
-// snapshots, images and audit files. It copies only what the target lacks, and writes the
+// MakeFull backs up the front end in dir, which may be running, to o.To with its volumes, objects,
+// snapshots, images, audit files and settings. It copies only what the target lacks, and writes the
 // archive with the manifest last, so an interrupted run leaves no backup behind.
 //
 // If some content is missing or damaged, MakeFull backs up the rest and returns both a
@@ -85,19 +86,21 @@ func MakeFull(ctx context.Context, dir string, o Options, remote BlobReader, now
 	}
 	defer unlock()
 
-	snapshots, releaseSnapshots, err := snapshotVolumes(ctx, o)
-	if err != nil {
+	if err := sweepPlaintext(dir, o.To); err != nil {
 		return out, err
 	}
-	releaseSnapshots = sync.OnceFunc(releaseSnapshots)
-	defer releaseSnapshots()
-
-	o.Progress.start("copying the store and the object index", 0)
 	tmp, catalog, err := out.fullWorkDir(ctx, dir, work, o)
 	if err != nil {
 		return out, err
 	}
 	defer os.RemoveAll(tmp)
+	snapshots, releaseSnapshots := snapshotVolumes(ctx, o)
+	defer releaseSnapshots()
+	if ctx.Err() != nil {
+		return out, context.Cause(ctx)
+	}
+
+	o.Progress.start("copying the store and the object index", 0)
 	hold, err := holdContent(ctx, dir, o.Database)
 	if err != nil {
 		return out, err
@@ -133,16 +136,13 @@ func MakeFull(ctx context.Context, dir string, o Options, remote BlobReader, now
 		return out, err
 	}
 	p.noteTrafficDamage(ctx, tmp, unreadable)
-	m.Damaged = p.damaged.count
-	if o.SnapshotVolumes {
-		if err := snapshots.confirm(ctx, tmp); err != nil {
-			return out, err
-		}
-		m.Volumes, m.Damaged = snapshots.Failures, m.Damaged+len(snapshots.Failures)
+	if err := m.noteVolumes(ctx, dir, tmp, o, &snapshots); err != nil {
+		return out, err
 	}
+	m.Damaged = p.damaged.count + len(m.Volumes)
 
 	o.Progress.start("writing the manifest", 0)
-	f, err := seal(key, dir, tmp, m)
+	f, err := seal(key, dir, tmp, m, o.Settings)
 	if err != nil {
 		return out, err
 	}
@@ -153,12 +153,14 @@ func MakeFull(ctx context.Context, dir string, o Options, remote BlobReader, now
 	}
 	out = Result{Path: join(o.To, name), Bytes: m.Bytes, Copied: min(p.copied, m.Bytes),
 		Notes: append(out.Notes, snapshots.Notes...)}
+	out.protect(dir, o.To)
 	if p.damaged.count > 0 {
 		err = fmt.Errorf("the backup is incomplete, because this content in %s is missing or damaged: %v; "+
 			"run eucad check --deep for details", dir, &p.damaged)
 	}
 	if len(m.Volumes) > 0 {
-		err = errors.Join(err, fmt.Errorf("the backup is incomplete: it has no current snapshot of these volumes:\n  %s",
+		err = errors.Join(err, fmt.Errorf("the backup is incomplete: it has no current snapshot of these volumes:\n  %s"+
+			"\nfix the cause and repeat the backup, or leave out all volumes with --skip-volumes",
 			strings.Join(m.Volumes, "\n  ")))
 	}
 	return out, err
@@ -230,6 +232,9 @@ func (p *packer) copyContent(
 		return nil, nil, err
 	}
 	defer func() { err = errors.Join(err, p.catalog.close()) }()
+	if err := p.checkRoom(m.Files, index, m.Bytes); err != nil {
+		return nil, nil, err
+	}
 	p.meter = progress.start("copying objects, snapshots and images", m.Bytes)
 	if err := p.run(ctx, func(fn func(*content) error) error { return eachContent(m.Files, index, fn) }); err != nil {
 		return nil, nil, err

@@ -502,7 +502,7 @@ func TestBadArguments(t *testing.T) {
 	t.Parallel()
 	f := newFrontEnd(t)
 	for _, place := range []string{"s3:/bucket", "S3://bucket", "https://example.org/bucket"} {
-		if err := CheckTarget(t.Context(), f.dir, nil, place); err == nil {
+		if err := CheckTarget(t.Context(), f.dir, Options{To: place}); err == nil {
 			t.Errorf("%s is accepted as a directory", place)
 		}
 	}

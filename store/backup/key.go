@@ -29,6 +29,10 @@ func readKey(name string, may bool) (*age.X25519Identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("backup key: %w", err)
 	}
+	return parseKey(f)
+}
+
+func parseKey(f textfile.File) (*age.X25519Identity, error) {
 	for _, line := range f.Lines() {
 		if strings.HasPrefix(line.Text, "AGE-SECRET-KEY-1") {
 			key, err := age.ParseX25519Identity(line.Text)
@@ -39,7 +43,7 @@ func readKey(name string, may bool) (*age.X25519Identity, error) {
 		}
 	}
 	return nil, fmt.Errorf("%s does not contain a backup key; use a copy of %s from the front end's state directory",
-		name, KeyFile)
+		f.Name, KeyFile)
 }
 
 // MakeKey creates the backup key of the front end in dir, unless it has one.

@@ -30,6 +30,9 @@ type manifest struct {
 	Sums    map[string]packSum `json:",omitempty"` // by pack; absent up to 0.10.0
 	Volumes []string           `json:",omitempty"` // that lack a current snapshot, each with the reason
 
+	Kind    string `json:",omitempty"` // KindFull or KindNoVolumes; absent up to 0.11.0
+	OwnPool string `json:",omitempty"` // see ownPool
+
 	Rehearsal bool   `json:",omitempty"` // it was made from a restored copy of the cloud
 	LastLoss  string `json:",omitempty"` // see identity.LastLoss
 }

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"eucad/store/sql/postgres"
 )
 
 // scheme begins the place of a backup that is in a bucket: s3://BUCKET/KEY.
@@ -91,24 +89,4 @@ func Open(ctx context.Context, at string) (r io.ReadCloser, err error) {
 		return nil, fmt.Errorf("read %s: %w", at, err)
 	}
 	return r, nil
-}
-
-// CheckTarget returns an error if place is a mistyped URL, or a bucket of the cloud in dir
-// itself. The access key identifies the cloud under any of its addresses.
-func CheckTarget(ctx context.Context, dir string, db *postgres.Database, place string) error {
-	if !strings.HasPrefix(place, scheme) {
-		if strings.Contains(place, "://") || strings.HasPrefix(strings.ToLower(place), "s3:") {
-			return fmt.Errorf("%q is neither a directory nor s3://BUCKET/PREFIX", place) // it would become a local directory
-		}
-		return nil
-	}
-	if err := Settled(dir); err != nil {
-		return err
-	}
-	own, err := hasAccessKey(ctx, dir, db, targetEnv("AWS_ACCESS_KEY_ID"))
-	if own {
-		return fmt.Errorf("%s is in this cloud itself, so the backup would be lost with it; set AWS_ENDPOINT_URL_S3, "+
-			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for another S3 service", place)
-	}
-	return err
 }

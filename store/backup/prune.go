@@ -19,7 +19,8 @@ import (
 // Kinds of backups.
 const (
 	KindRecords    = "records"    // the store, the object index and the keys
-	KindFull       = "full"       // also objects, snapshots, images and audit files
+	KindFull       = "full"       // everything
+	KindNoVolumes  = "no-volumes" // everything but the current data of volumes
 	KindIncomplete = "incomplete" // a full backup that lacks some content
 	KindForeign    = "foreign"    // encrypted with another key
 	KindUnreadable = "unreadable"
@@ -35,15 +36,30 @@ type Entry struct {
 
 	Rehearsal bool `json:"rehearsal,omitempty"` // it was made from a restored copy of the cloud
 
+	// VolumesUnknown marks a full backup of 0.11.0 or earlier, which may have been made without volumes.
+	VolumesUnknown bool `json:"volumes_unknown,omitempty"`
+
 	lastLoss string
 	name     string
 	size     int64 // of the archive
 }
 
+// Label returns the kind as operators see it.
+func (e Entry) Label() string {
+	label := e.Kind
+	if e.VolumesUnknown && e.Kind == KindFull {
+		label += ",volumes-unknown"
+	}
+	if e.Rehearsal {
+		label += ",rehearsal"
+	}
+	return label
+}
+
 // Entries returns the backups in a directory or S3 prefix, newest first. keyFile opens
 // them; "" is the key of the front end in dir.
 func Entries(ctx context.Context, dir, place, keyFile string) ([]Entry, error) {
-	repo, err := openExisting(dir, place, keyFile)
+	repo, err := openExisting(ctx, dir, place, keyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -51,11 +67,14 @@ func Entries(ctx context.Context, dir, place, keyFile string) ([]Entry, error) {
 	return all, err
 }
 
-func openExisting(dir, place, keyFile string) (*repository, error) {
+func openExisting(ctx context.Context, dir, place, keyFile string) (*repository, error) {
 	if !strings.HasPrefix(place, scheme) {
 		if _, err := os.Stat(place); err != nil {
 			return nil, err
 		}
+	}
+	if keyFile == "" && !there(filepath.Join(dir, KeyFile)) {
+		keyFile = keyFileForTarget(ctx, dir, place)
 	}
 	key, err := findKey(dir, keyFile)
 	if err != nil {
@@ -89,7 +108,7 @@ func (r *repository) entries(ctx context.Context, only string) (all []Entry, pac
 		case err != nil:
 			e.Kind, e.Error = KindUnreadable, err.Error()
 		case m != nil:
-			e.Kind, e.Bytes = KindFull, e.Bytes+m.Bytes
+			e.Kind, e.VolumesUnknown, e.Bytes = cmp.Or(m.Kind, KindFull), m.Kind == "", e.Bytes+m.Bytes
 			e.Rehearsal, e.lastLoss = m.Rehearsal, m.LastLoss
 			found := m.omissions()
 			for _, name := range m.Packs {
@@ -142,7 +161,7 @@ func Prune(ctx context.Context, dir, place string, o PruneOptions) (out Pruned, 
 		return out, errors.New("specify which backups to keep: set --keep-last, --keep-daily, --keep-weekly or " +
 			"--keep-monthly to a positive number")
 	}
-	repo, err := openExisting(dir, place, o.KeyFile)
+	repo, err := openExisting(ctx, dir, place, o.KeyFile)
 	if err != nil {
 		return out, err
 	}
@@ -259,7 +278,7 @@ func (p Policy) split(all []Entry, now time.Time) (kept, future, removed []Entry
 		}
 		byKind[e.Kind] = append(byKind[e.Kind], e)
 	}
-	for _, kind := range []string{KindRecords, KindFull, KindIncomplete} {
+	for _, kind := range []string{KindRecords, KindNoVolumes, KindFull, KindIncomplete} {
 		for _, rehearsal := range []bool{false, true} { // a rehearsal's backups have new dates and old data
 			group := slices.DeleteFunc(slices.Clone(byKind[kind]), func(e Entry) bool { return e.Rehearsal != rehearsal })
 			k, r := p.apply(group)

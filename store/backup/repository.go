@@ -51,8 +51,8 @@ func (r *repository) requireBackups(ctx context.Context) error {
 	if err != nil || found {
 		return err
 	}
-	return fmt.Errorf("%s no longer has its backups; mount it, or start over with eucad backup --all "+
-		"--snapshot-volumes --to %[1]s", r.place)
+	return fmt.Errorf("%s no longer has its backups; mount it, or start over with eucad backup --to %[1]s",
+		r.place)
 }
 
 // S3 has no locks, so each run announces itself with a file and then looks for others.

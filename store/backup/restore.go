@@ -38,7 +38,7 @@ const (
 
 // RestoreOptions are the settings of eucad restore.
 type RestoreOptions struct {
-	KeyFile     string // opens the backup; "" is the directory's own
+	KeyFile     string // opens the backup; "" is the directory's own, or its spare copy
 	Partial     bool   // restore a full backup even if it lacks content
 	SkipObjects bool   // restore only the blobs that External lacks
 	TakeOver    bool   // see TakeOver
@@ -91,9 +91,12 @@ type Restored struct {
 	Hosts []string // see store.Rx.IsolatedFrom
 
 	Kept    string  // the directory with what was there before; "": there was nothing
-	Full    bool    // the backup was made with --all
+	Full    bool    // the backup has content, not only records
 	Missing []Image // contents of images that the cloud had, and this host has not
 	Lost    string  // files that a partial restore could not read from the backup
+
+	LostPool      string   // the volume pool whose volumes will be recreated; see ownPool
+	OtherSettings []string // files that differ from their copies in SettingsDir
 
 	Deletions deletion.State // before any takeover
 
@@ -125,7 +128,9 @@ func RestoreFrom(ctx context.Context, dir, at string, o RestoreOptions, now time
 		return Restored{}, err
 	}
 	defer r.Close()
-	o.place = placeOf(at)
+	if o.place = placeOf(at); o.KeyFile == "" {
+		o.KeyFile = keyFileFor(ctx, dir, at)
+	}
 	if o.DryRun {
 		return dryRun(ctx, dir, r, o)
 	}
@@ -257,6 +262,9 @@ func (out *Restored) prepare(
 		return err
 	}
 	if err := out.stage(ctx, dir, tmp, old, key, l.manifest, *o); err != nil {
+		return err
+	}
+	if err := errors.Join(out.stageOwnPool(dir, tmp, l.manifest), out.compareSettings(tmp)); err != nil {
 		return err
 	}
 	if !o.DryRun || !out.Full { // a dry run has not unpacked the images

@@ -45,7 +45,7 @@ type rename struct{ from, to string }
 // what a process began that died. The log of the store that was there goes before
 // it: beside another one it would spoil that.
 func moves(dir, from, old string) (out []rename) {
-	for _, name := range append(members(), KeyFile) {
+	for _, name := range append(members(), KeyFile, poolMarkerFile, SettingsDir) {
 		if !there(filepath.Join(from, name)) { // it is in its place, or was not in the backup
 			continue
 		}

@@ -116,7 +116,7 @@ func extractOwnFull(ctx context.Context, dir, at string, key age.Identity, tmp s
 	case err != nil:
 		return nil, err
 	case l.manifest == nil:
-		return nil, errors.New("it holds no data, because it was made without --all")
+		return nil, errors.New("it holds no data, because it has only records; use a full backup")
 	case other:
 		return nil, errors.New("it is of another cloud")
 	}
@@ -150,7 +150,7 @@ func selectItem(ctx context.Context, tmp string, index *object.Index, o RestoreO
 		return err
 	})
 	if err != nil || newest.ID == "" {
-		return "", cmp.Or(err, fmt.Errorf("the backup has no snapshot of %s; use one made with --snapshot-volumes", o.Volume))
+		return "", cmp.Or(err, fmt.Errorf("the backup has no snapshot of %s; use a full backup", o.Volume))
 	}
 	return newest.ID, index.Select(object.Selection{Disks: []string{newest.ID}})
 }

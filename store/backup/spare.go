@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"eucad/store/base/file"
@@ -14,11 +15,20 @@ import (
 // spareWorkDir is workDir in o.SpareDir, for a front end whose own disk is full. Other clouds may use it too.
 func (out *Result) spareWorkDir(ctx context.Context, dir string, o Options, s scope, prefix string) (string, error) {
 	owner, err := file.Identity(dir)
-	if err = errors.Join(err, makeDirs(o.SpareDir)); err != nil {
+	if err != nil {
 		return "", err
 	}
 	out.Notes = append(out.Notes, "the disk of "+dir+" lacks space, so temporary files were written to "+o.SpareDir)
 	return workDir(ctx, s(dir), o.Database, o.SpareDir, prefix+shortHash(owner)+"-")
+}
+
+// sweepPlaintext removes the unencrypted work directories that killed runs of earlier releases left in a target.
+func sweepPlaintext(dir, to string) error {
+	owner, err := file.Identity(dir)
+	if err != nil || strings.HasPrefix(to, scheme) {
+		return err
+	}
+	return errors.Join(sweep(to, tempPrefix+shortHash(owner)+"-"), sweep(to, fullPrefix+shortHash(owner)+"-"))
 }
 
 // makeRecordsInSpareDir backs up to o.To without leaving a backup in Dir.

@@ -36,7 +36,7 @@ func Verify(ctx context.Context, dir, at, keyFile string, progress Progress) ([]
 		strings.Count(at, "/") > 2 {
 		place, only = placeOf(at), path.Base(at)
 	}
-	repo, err := openExisting(dir, place, keyFile)
+	repo, err := openExisting(ctx, dir, place, keyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (r *repository) packsOf(ctx context.Context, all []Entry) (map[string]packS
 
 // manifestOf returns an empty manifest for a backup that was listed without one.
 func (r *repository) manifestOf(ctx context.Context, e Entry) (*manifest, error) {
-	if e.Kind != KindFull && e.Kind != KindIncomplete {
+	if e.Kind != KindFull && e.Kind != KindNoVolumes && e.Kind != KindIncomplete {
 		return &manifest{}, nil
 	}
 	m, err := r.manifest(ctx, e.name)

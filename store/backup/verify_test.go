@@ -88,7 +88,7 @@ func TestVerifyPacksWithoutHashInBucket(t *testing.T) {
 	if all, err := Verify(t.Context(), s.dir, path, "", nil); err != nil || len(all) != 1 {
 		t.Fatalf("verified %+v, %v", all, err)
 	}
-	repo, err := openExisting(s.dir, s.to, "")
+	repo, err := openExisting(t.Context(), s.dir, s.to, "")
 	must(t, err)
 	m, err := repo.manifest(t.Context(), filepath.Base(path))
 	must(t, err)
@@ -123,7 +123,7 @@ func TestOutageDuringListingIsNotDamage(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.full()
-	repo, err := openExisting(s.dir, s.to, "")
+	repo, err := openExisting(t.Context(), s.dir, s.to, "")
 	must(t, err)
 	reachable := repo.target
 	repo.target = unreachableTarget{reachable}

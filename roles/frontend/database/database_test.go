@@ -337,7 +337,7 @@ func TestBackupCheckAndRestoreOnPostgres(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		r.migrate(r.url)
 		r.grow()
-		full, err := backup.MakeFull(t.Context(), r.dir, backup.Options{To: t.TempDir(), All: true, Database: r.database()},
+		full, err := backup.MakeFull(t.Context(), r.dir, backup.Options{To: t.TempDir(), Database: r.database()},
 			nil, time.Now())
 		r.must(err)
 		restore := func(into string) error {

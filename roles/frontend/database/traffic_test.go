@@ -66,7 +66,7 @@ func (r *rig) wantChunks(name traffic.Name, n int) {
 func (r *rig) backUpFully() (string, error) {
 	db, err := database.Find(config.Config{Dir: r.dir})
 	r.must(err)
-	out, err := backup.MakeFull(r.t.Context(), r.dir, backup.Options{To: r.t.TempDir(), All: true, Database: db}, nil,
+	out, err := backup.MakeFull(r.t.Context(), r.dir, backup.Options{To: r.t.TempDir(), Database: db}, nil,
 		time.Now())
 	return out.Path, err
 }

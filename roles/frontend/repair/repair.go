@@ -124,7 +124,7 @@ func (r *Repairer) dropBlocks(ctx context.Context, damage *object.Damage, dryRun
 	for id, cause := range damage.Disks {
 		if slices.Contains(locked, id) {
 			err = errors.Join(err, fmt.Errorf("a snapshot lock keeps the damaged blocks of %s, also in snapshots that share "+
-				"them; restore a backup made with --all, or repeat the repair when it is unlocked", id))
+				"them; restore a full backup, or repeat the repair when it is unlocked", id))
 		} else if lost[id] == nil {
 			err = errors.Join(err, fmt.Errorf("cannot repair %s: %w; restore it from a backup, or delete it", id, cause))
 		}

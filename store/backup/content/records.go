@@ -76,7 +76,7 @@ func (r *records) readVolumes(ctx context.Context, rx store.Rx) error {
 	volumes, err := ec2.Volumes.All(ctx, rx)
 	for _, v := range volumes {
 		r.named[v.ID], r.named[v.Hash] = true, true
-		givenUp := v.Recycled != nil && (v.Recycled.Unconfirmed || !v.Missing.IsZero()) // no backup has its data
+		givenUp := v.Recycled != nil && (v.Recycled.Unconfirmed || !v.Missing.IsZero()) // it may have been purged
 		if v.State == cloud.VolumeDeleting || v.State == cloud.VolumeError || givenUp {
 			continue
 		}

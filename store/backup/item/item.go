@@ -106,7 +106,7 @@ func (p *Plan) addVolumes(ctx context.Context, rx store.Rx) error {
 		if s := newest[v.ID]; s != nil {
 			p.Volumes = append(p.Volumes, Volume{v, s, tags[v.ID]})
 		} else {
-			p.Missing = append(p.Missing, "the backup has no snapshot of "+v.ID+" (see eucad backup --snapshot-volumes)")
+			p.Missing = append(p.Missing, "the backup has no snapshot of "+v.ID+" (use a full backup)")
 		}
 	}
 	recycled, err3 := ec2.BinIDs(ctx, rx, p.Owner, ec2.KindVolume) // no backup has their data

@@ -12,16 +12,36 @@ import (
 	"eucad/store/cloud"
 )
 
-// backupGroup begins the Group of the snapshots that eucad backup --snapshot-volumes takes.
+// backupGroup begins the Group of the snapshots that eucad backup takes.
 // API users can neither set nor copy a Group.
 const backupGroup = "backup-"
 
 // IsBackupSnapshot reports whether AddBackupSnapshots has made s.
 func IsBackupSnapshot(s *cloud.Snapshot) bool { return strings.HasPrefix(s.Group, backupGroup) }
 
-// holdsData reports whether a volume has data that a backup should protect.
+// holdsData reports whether a volume has data that a backup should protect. Nobody would repair a deleted volume, so
+// one without data must not fail every backup.
 func holdsData(v cloud.Volume) bool {
+	if v.Recycled != nil {
+		return v.State == cloud.VolumeAvailable && v.Missing.IsZero() && !v.Unprovisioned
+	}
 	return !v.Hidden() && (v.State == cloud.VolumeAvailable || v.State == cloud.VolumeInUse)
+}
+
+// EachBackupVolume calls fn for each volume that holds data, and says whether its next snapshot will be incremental.
+func EachBackupVolume(ctx context.Context, rx store.Rx, fn func(v cloud.Volume, hasSnapshot bool)) error {
+	snapshots, err1 := Snapshots.All(ctx, rx)
+	volumes, err2 := Volumes.All(ctx, rx)
+	has := map[string]bool{}
+	for _, s := range snapshots {
+		has[s.VolumeID] = has[s.VolumeID] || s.State == cloud.SnapshotCompleted
+	}
+	for _, v := range volumes {
+		if holdsData(v) {
+			fn(v, has[v.ID])
+		}
+	}
+	return cmp.Or(err1, err2)
 }
 
 // VolumeGroups returns all volumes that hold data, in groups that must be
@@ -125,7 +145,8 @@ func backupSnapshots(
 // ExpireBackupSnapshots deletes the backup snapshots that failed, were superseded, or whose
 // volume is gone. Each volume keeps one, which makes its next snapshot incremental. fresh
 // holds those just completed, by volume, in case the clock was set back. A snapshot that
-// its owner has shared, locked or made an image of becomes an ordinary one.
+// its owner has shared, locked or made an image of becomes an ordinary one. That of a volume in the
+// Recycle Bin follows it there, where it is free and expires with the volume.
 func ExpireBackupSnapshots(ctx context.Context, tx store.Tx, fresh map[string]string) error {
 	newest, all, err := backupSnapshots(ctx, tx.Rx)
 	if err != nil {
@@ -147,10 +168,16 @@ func ExpireBackupSnapshots(ctx context.Context, tx store.Tx, fresh map[string]st
 	}
 	for _, s := range all {
 		v, exists, err := Volumes.Find(ctx, tx, s.VolumeID)
+		kept := exists && v.State != cloud.VolumeDeleting && keep[v.ID] == s.ID
+		claimed := inImage[s.ID] || s.Public || len(s.ShareWith) > 0 || s.Lock != nil
 		switch {
-		case err != nil:
-		case s.AtWork() || exists && v.State != cloud.VolumeDeleting && v.Recycled == nil && keep[v.ID] == s.ID:
-		case inImage[s.ID] || s.Public || len(s.ShareWith) > 0 || s.Lock != nil:
+		case err != nil, s.AtWork():
+		case kept && v.Recycled != nil && s.Recycled == nil && !claimed:
+			s.Recycled = &cloud.Recycled{Entered: v.Recycled.Entered, Until: v.Recycled.Until,
+				Unconfirmed: v.Recycled.Unconfirmed}
+			err = Snapshots.Put(ctx, tx, s)
+		case kept:
+		case claimed:
 			s.Group = strings.TrimPrefix(s.Group, backupGroup)
 			err = Snapshots.Put(ctx, tx, s)
 		default:

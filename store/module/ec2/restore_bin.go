@@ -19,7 +19,7 @@ func mergeRecycled(restored, newest *cloud.Recycled, exists bool) *cloud.Recycle
 
 func mergeVolume(v, newest *cloud.Volume) {
 	if v.Recycled != nil && (newest.ID == "" || newest.State == cloud.VolumeDeleting) {
-		v.State = cloud.VolumeDeleting // no backup has its data
+		v.State = cloud.VolumeDeleting // it was purged
 		return
 	}
 	v.Recycled = mergeRecycled(v.Recycled, newest.Recycled, true)

@@ -57,8 +57,8 @@ func failLostSnapshots(ctx context.Context, r *store.Restoration) error {
 		return fail(*s, &deleted, "that lacks the data of this deleted snapshot")
 	}))
 	r.NoteList("These snapshots were pending and are now in the state error", pending)
-	r.NoteList("MISSING: only a backup made with --all has the data of these deleted snapshots, which are now in the "+
-		"state error", deleted)
+	r.NoteList("MISSING: only a full backup has the data of these deleted snapshots, which are now in the state error",
+		deleted)
 	return err
 }
 
