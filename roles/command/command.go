@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -219,6 +220,16 @@ func serve(c *cli.Context, p Program) error {
 		return err
 	}
 	cfg.Given, cfg.Manual = givenOptions(c), p.Manual
+	if isFrontEnd(cfg) {
+		if err := deploy.CheckCloud(cfg); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithCancel(c.Context)
+		var recorder sync.WaitGroup
+		recorder.Go(func() { deploy.RecordCloudOnceCreated(ctx, cfg.Dir) })
+		defer recorder.Wait()
+		defer cancel()
+	}
 	err = p.Run(c.Context, cfg)
 	if wrong, ok := errors.AsType[*config.RegionError](err); ok && !c.IsSet("region") { // only the store knew it
 		cfg.Region = wrong.Stored

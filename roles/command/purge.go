@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"eucad/roles/command/deploy"
 	"eucad/roles/config"
 )
 
@@ -28,5 +29,10 @@ func (p Program) planPurge(c *cli.Context) (destruction, error) {
 		items = append(items, filepath.Join(cfg.Dir, e.Name()))
 	}
 	return destruction{summary: "This permanently deletes all instances, images and accounts on this host", items: items,
-		run: func(c *cli.Context) error { return p.Purge(c.Context, cfg) }}, nil
+		run: func(c *cli.Context) error {
+			if err := p.Purge(c.Context, cfg); err != nil {
+				return err
+			}
+			return deploy.ForgetCloud(cfg.Dir)
+		}}, nil
 }

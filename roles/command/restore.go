@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"eucad/roles/command/deploy"
 	"eucad/roles/config"
 	"eucad/store/backup"
 )
@@ -27,7 +28,7 @@ func restoreCommand(p Program) *cli.Command {
 			"A restore into another directory is safe to run beside the live cloud: it deletes nothing\n" +
 			"from a shared --objects bucket, and contacts no host that has not connected to it.\n" +
 			"--take-over lifts both limits. It also works later, without FILE.\n\n" +
-			"--bucket and --volume create a new bucket or volume from a backup made with --all, and change\n" +
+			"--bucket and --volume create a new bucket or volume from a full backup, and change\n" +
 			"nothing that exists. Run them on the leading front end while eucad is running. The same goes\n" +
 			"for the options that restore one deleted resource or account, which keeps its ID.",
 		Flags: append([]cli.Flag{
@@ -36,7 +37,7 @@ func restoreCommand(p Program) *cli.Command {
 			&cli.StringSliceFlag{Name: "bring-back", Usage: "restore the account, resource or bucket `ID` as the backup " +
 				"has it, even if it was deleted or restricted since (repeatable)"},
 			&cli.BoolFlag{Name: "take-over", Usage: "declare that the original front end is permanently gone"},
-			&cli.BoolFlag{Name: "partial", Usage: "restore a backup made with --all even if some of its content is lost"},
+			&cli.BoolFlag{Name: "partial", Usage: "restore a full backup even if some of its content is lost"},
 			&cli.BoolFlag{Name: "skip-objects",
 				Usage: "restore only the large objects and snapshots that the --objects bucket lacks"},
 			&cli.StringFlag{Name: "objects", Usage: "the front end's external S3 backend, `s3://BUCKET/PREFIX`, to check " +
@@ -80,7 +81,10 @@ func restoreCommand(p Program) *cli.Command {
 			for _, line := range lines {
 				fmt.Fprintln(c.App.Writer, harmless(line, ""))
 			}
-			return err
+			if err != nil || c.Bool("dry-run") {
+				return err
+			}
+			return deploy.RecordCloud(cfg.Dir)
 		},
 	}
 }

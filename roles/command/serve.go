@@ -140,8 +140,8 @@ func serveFlags() []cli.Flag {
 				"and on all hosts"},
 		&cli.DurationFlag{Name: "backup-every", Value: d.BackupEvery,
 			Usage: "`INTERVAL` between the front end's automatic backups to backups in --dir; 0 disables them"},
-		&cli.StringFlag{Name: "full-backup-to", Usage: "make scheduled full backups, with volumes, in `TARGET`, an " +
-			"existing directory or s3://BUCKET/PREFIX"},
+		&cli.StringFlag{Name: "full-backup-to", Usage: "make scheduled full backups in `TARGET`: an existing " +
+			"directory, s3://BUCKET/PREFIX or none"},
 		&cli.DurationFlag{Name: "full-backup-every", Value: d.FullBackup.Every,
 			Usage: "`INTERVAL` between full backups; eucad warns if the last one is older than twice this"},
 		&cli.StringFlag{Name: "full-backup-keep", Value: d.FullBackup.Keep,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"eucad/roles/command/deploy"
 	"eucad/roles/config"
 )
 
@@ -46,4 +47,15 @@ func checkNesting(pools []string) error {
 		}
 	}
 	return nil
+}
+
+// checkNewPools refuses a missing directory among the pools that setup adds. A starting head would only report it.
+func checkNewPools(cfg config.Config, was deploy.Conf) (err error) {
+	known := append(strings.Split(was.Get(deploy.Variable("volume-pool")), ","), was.Get(deploy.Variable("volumes")))
+	for _, location := range append([]string{cfg.Volumes}, cfg.VolumePools...) {
+		if !slices.Contains(known, location) {
+			err = errors.Join(err, config.CheckPoolExists(location))
+		}
+	}
+	return err
 }

@@ -40,11 +40,11 @@ func setupCommand() *cli.Command {
 }
 
 func setUp(c *cli.Context) error {
-	conf, err := deploy.ReadConf()
+	was, err := deploy.ReadConf()
 	if err != nil {
 		return fmt.Errorf("eucad setup needs root and the installed eucad package: %w", err)
 	}
-	conf, token, err := configure(c, conf)
+	conf, token, err := configure(c, was)
 	if err != nil {
 		return err
 	}
@@ -57,12 +57,12 @@ func setUp(c *cli.Context) error {
 		fmt.Fprintf(c.App.Writer, "the web console is on %s; for a link that logs you in, run: eucad console\n", address)
 	}
 	if _, err := os.Stat("/run/systemd/system"); err != nil { // in an installer's chroot the firewall is not the host's
-		return nil
+		return askForKeyCopy(c, was, conf)
 	}
 	for _, f := range deploy.FirewallProblems(c.Context) {
 		fmt.Fprintf(c.App.Writer, "warning: %s\n      fix: %s\n", f.What, f.Fix)
 	}
-	return nil
+	return askForKeyCopy(c, was, conf)
 }
 
 // configure returns conf with the options of the command line, once it has checked them. The token is not stored.
@@ -95,6 +95,12 @@ func configure(c *cli.Context, conf deploy.Conf) (_ deploy.Conf, token string, e
 	if conf, err = checkDatabase(cfg, conf); err != nil {
 		return "", "", err
 	}
+	if err := checkNewPools(cfg, was); err != nil {
+		return "", "", err
+	}
+	if conf, err = chooseBackupTarget(c, cfg, was, conf); err != nil {
+		return "", "", err
+	}
 	if !c.IsSet("region") && cfg.Region != config.Default().Region { // further front ends copy it from there
 		conf = conf.With(deploy.Variable("region"), cfg.Region)
 	}
@@ -124,8 +130,11 @@ func isNewFrontEnd(cfg config.Config, conf deploy.Conf) bool {
 	path := filepath.Join(cmp.Or(conf.Get(deploy.Variable("dir")), cfg.Dir), backup.StoreFile)
 	_, noStore := os.Stat(path)
 	_, noKey := os.Stat(path + store.KeySuffix) // all that a front end with a database has of the store
-	return errors.Is(noStore, fs.ErrNotExist) && errors.Is(noKey, fs.ErrNotExist) &&
-		(len(cfg.Roles) == 0 || slices.Contains(cfg.Roles, "all") || slices.Contains(cfg.Roles, "frontend"))
+	return errors.Is(noStore, fs.ErrNotExist) && errors.Is(noKey, fs.ErrNotExist) && isFrontEnd(cfg)
+}
+
+func isFrontEnd(cfg config.Config) bool {
+	return len(cfg.Roles) == 0 || slices.Contains(cfg.Roles, "all") || slices.Contains(cfg.Roles, "frontend")
 }
 
 // withConsoles turns on the web console and the SSH server for serial consoles, on the API's address, unless

@@ -88,6 +88,9 @@ func SetUp(ctx context.Context, conf Conf, token string) (did string, err error)
 	if err := checkDir(conf.Get(Variable("dir"))); err != nil {
 		return "", err
 	}
+	if err := conf.requireMounts(ctx); err != nil {
+		return "", err
+	}
 	newPolicy, err := conf.installSELinux(ctx)
 	if err != nil {
 		return "", err
@@ -128,7 +131,8 @@ func SetUp(ctx context.Context, conf Conf, token string) (did string, err error)
 	if ran || enabled {
 		undo = []string{"restart"}
 	}
-	return "", errors.Join(err, file.Write(ConfFile, was), systemctl(context.WithoutCancel(ctx), undo...))
+	ctx = context.WithoutCancel(ctx)
+	return "", errors.Join(err, file.Write(ConfFile, was), Conf(was).requireMounts(ctx), systemctl(ctx, undo...))
 }
 
 // readToken returns the join token in a file.
