@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/node/lend"
 	"eucad/roles/node/spill"
+	"eucad/store/backup"
 	"eucad/store/base/file"
 )
 
@@ -27,6 +29,14 @@ func Purge(ctx context.Context, c config.Config) error {
 		return err
 	}
 	defer lock.Close()
+	spareKey, err := backup.KeepSpareKey(c.Dir)
+	if err != nil {
+		return fmt.Errorf("%w; nothing was deleted; move that key to a safe place, and repeat the purge", err)
+	}
+	if spareKey != "" {
+		slog.Warn("the key of the cloud's backups stays on this host; delete it once you have another copy, or need none",
+			"file", spareKey)
+	}
 	claim, err := claimHost(claimFile)
 	if err != nil {
 		return err

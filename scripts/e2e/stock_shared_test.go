@@ -35,7 +35,7 @@ func TestStockSharedHost(t *testing.T) {
 		s.ok("systemctl disable --now eucad && eucad purge --yes && cp /usr/bin/eucad /usr/local/bin && dpkg --purge eucad")
 		compareHostStates(t, before, s.ok(state), sharedRuntimeFiles+
 			`|^/run/(systemd|udev|NetworkManager)/|^/var/log/libvirt/qemu/theirs|/systemd-private-`+
-			`|^/run/(ufw.lock|virtlogd.pid)|^/var/(lib/NetworkManager/|log/dpkg.log)`)
+			`|^/run/(ufw.lock|virtlogd.pid)|^/var/(lib/NetworkManager/|lib/eucad-backup-keys|log/dpkg.log)`)
 	})
 	s.step("NFS", func(*testing.T) { s.networkFileSystems() })
 	s.step("Docker", func(*testing.T) { s.laterDocker() })
@@ -100,7 +100,7 @@ func (s *stockServer) runByHand(dir, flags string) (stop func()) {
 }
 
 func (s *stockServer) networkFileSystems() {
-	s.ok(`set -e; mkdir -p /srv/nfs /mnt/safe /mnt/unsafe; printf '[nfsd]\ngrace-time=10\n' >/etc/nfs.conf
+	s.ok(`set -e; mkdir -p /srv/nfs/pool /mnt/safe /mnt/unsafe; printf '[nfsd]\ngrace-time=10\n' >/etc/nfs.conf
 		echo '/srv/nfs 127.0.0.1(rw,sync,no_root_squash,no_subtree_check)' >/etc/exports
 		systemctl start rpcbind nfs-server
 		mount -o vers=4.2 127.0.0.1:/srv/nfs /mnt/safe; mount -o vers=3,nolock 127.0.0.1:/srv/nfs /mnt/unsafe`)
