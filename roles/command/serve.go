@@ -56,11 +56,11 @@ func serveFlags() []cli.Flag {
 				"providers may reach: none, all, or `CIDR,…`; the internet and instances' public addresses are always " +
 				"allowed, the cloud's hosts never"},
 		&cli.StringFlag{Name: "host-routing", Usage: "`MODE` of routing between this host's own networks: on, off, or " +
-			"auto to route only what it would without eucad (default on a new host: auto)"},
+			"auto to route only what it would without eucad (default: auto)"},
 		&cli.StringFlag{Name: "node-cpus", Usage: "`LIST` of the CPU numbers on which this node runs instances, such as " +
 			"4-15,20-31 (default: all)"},
 		&cli.StringFlag{Name: "node-memory", Usage: "`SIZE` limit for the memory of this node's instances, such as 96G; " +
-			"auto subtracts only huge pages and other libvirt domains, and all does not (default on a new host: auto)"},
+			"auto subtracts only huge pages and other libvirt domains, and all does not (default: auto)"},
 		cpuModelFlag(),
 		&cli.StringFlag{Name: "numa", Usage: "`MODE` of placing instances on this node's NUMA nodes: auto or off " +
 			"(default: auto)"},
