@@ -232,7 +232,7 @@ func TestSimulatedCloud(t *testing.T) {
 	if out, err := c.try("account", "create", "bob", "--json"); err != nil || !strings.Contains(out, `"vpc_id": "vpc-`) {
 		t.Errorf("create: %v %s", err, out)
 	}
-	if _, err := c.try("account", "delete", "bob"); err != nil {
+	if _, err := c.try("account", "delete", "--now", "--yes", "bob"); err != nil {
 		t.Error(err)
 	}
 	if _, err := c.try("credentials", "--account", "bob"); err == nil || !strings.Contains(err.Error(), "no account") {
@@ -261,14 +261,14 @@ func TestDeleteAccount(t *testing.T) {
 		}
 	}
 	launch("alice")
-	out := c.eucad("account", "delete", "alice")
+	out := c.eucad("account", "delete", "--now", "--yes", "alice")
 	for _, want := range []string{"is deleting, with 1 instance left\n", "is gone, with all it owned\n"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("account delete says %q, want %q", out, want)
 		}
 	}
 	launch("bob")
-	if out := c.eucad("account", "delete", "--no-wait", "bob"); !strings.Contains(out, "is deleting") {
+	if out := c.eucad("account", "delete", "--now", "--yes", "--no-wait", "bob"); !strings.Contains(out, "is deleting") {
 		t.Errorf("account delete --no-wait says %q", out)
 	}
 	if code, body := c.ec2("Action=DescribeInstances"); code != http.StatusUnauthorized {

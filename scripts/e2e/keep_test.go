@@ -28,7 +28,7 @@ func TestFileSurvivesCopyAndRestore(t *testing.T) {
 	available(copied)
 	snapshot := h.ec2("describe-images", "--image-ids", original, "--query",
 		"Images[0].BlockDeviceMappings[0].Ebs.SnapshotId")
-	h.ok(h.eucad, "instance", "terminate", "--dir", h.dir, "--force", g.id)
+	h.ok(h.eucad, "instance", "terminate", "--yes", "--dir", h.dir, "--force", g.id)
 	h.await("terminated", g.id)
 	h.ec2("deregister-image", "--image-id", original)
 	h.ec2("delete-snapshot", "--snapshot-id", snapshot)

@@ -279,7 +279,7 @@ func TestNodeLimits(t *testing.T) {
 	if runtime.NumCPU() < 2 {
 		t.Skip("needs two CPUs")
 	}
-	const asFirst = "--role all --peer-listen 10.77.0.1:8774 --regime head --memory-overcommit 2 "
+	const asFirst = "--role all --peer-listen 10.77.0.1:8774 --public-routing head --memory-overcommit 2 "
 	const asSecond = "--role node --join 10.77.0.1:8774 "
 	l := newLab(t, "host outside -\n"+
 		"host first eucad-1a lan=10.77.0.1/24 -- "+asFirst+"--node-cpus 0 --node-memory 600M\n"+

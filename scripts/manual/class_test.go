@@ -18,7 +18,8 @@ func TestClassWithBadNames(t *testing.T) {
 		set +Eeu +o pipefail; trap - ERR
 		{
 		`
-	for _, section := range []string{"Create the accounts", "Limit what each student can use", "Hand out logins and keys"} {
+	for _, section := range []string{"Create the accounts", "Limit what each student can use",
+		"Hand out logins and keys"} {
 		script += doctest.Script(t, root+"docs/start/class.md", section)
 	}
 	script = strings.Replace(script, "student1 student2 >", "student1 Cy.Lee staff 'a b' admin >", 1) + `

@@ -151,8 +151,8 @@ func TestAdoptOrphans(t *testing.T) {
 	defer guest.Close()
 	c.await("the guest has its volume open", func() error { return guest.do(nbdFlush, 0, nil) })
 	c.wantFailure("adopt or remove that guest first", "orphan", "adopt", n.root)
-	c.wantFailure("Remove the guest that uses it", "orphan", "remove", n.root)
-	c.wantFailure("needs "+n.imported, "orphan", "remove", n.imported)
+	c.wantFailure("Remove the guest that uses it", "orphan", "remove", "--yes", n.root)
+	c.wantFailure("needs "+n.imported, "orphan", "remove", "--yes", n.imported)
 	c.wantFailure("no account", "orphan", "adopt", "--account", "nobody", n.encrypted)
 
 	for _, id := range []string{n.instance, n.encrypted, n.imported, n.created, n.snapshot, n.encryptedSnapshot,
@@ -160,7 +160,7 @@ func TestAdoptOrphans(t *testing.T) {
 		c.eucad("orphan", "adopt", id)
 	}
 	guest.Close()
-	c.wantFailure("no orphan", "orphan", "remove", n.encrypted)
+	c.wantFailure("no orphan", "orphan", "remove", "--yes", n.encrypted)
 	carol := c.account("carol")
 	if carol.Account != n.carol.Account {
 		t.Errorf("carol's account is %s, want %s", carol.Account, n.carol.Account)
@@ -205,11 +205,11 @@ func TestRemoveOrphans(t *testing.T) {
 	c.restoreStore(n.backup, false)
 	c.awaitOrphans(n.imported, n.instance, n.root, n.encrypted, n.snapshot, n.encryptedSnapshot, n.created,
 		n.createdSnapshot, "s3://newer")
-	if out := c.eucad("orphan", "remove", n.instance); !strings.Contains(out, "its volume "+n.root+" is kept") {
+	if out := c.eucad("orphan", "remove", "--yes", n.instance); !strings.Contains(out, "its volume "+n.root+" is kept") {
 		t.Errorf("removing the guest says: %s", out)
 	}
 	for list := c.orphans().Orphans; len(list) > 0; list = c.orphans().Orphans {
-		c.eucad("orphan", "remove", list[0].ID)
+		c.eucad("orphan", "remove", "--yes", list[0].ID)
 	}
 	c.bob.call("s3", "PUT", "/newer", nil)
 	c.resumeDeletions()
@@ -328,7 +328,7 @@ func TestRemoveUnindexedBlobs(t *testing.T) {
 	c.restoreStore(backup, true)
 	c.awaitOrphans("unindexed-blobs")
 	c.wantFailure("cannot be adopted", "orphan", "adopt", "unindexed-blobs")
-	c.eucad("orphan", "remove", "unindexed-blobs")
+	c.eucad("orphan", "remove", "--yes", "unindexed-blobs")
 	c.awaitOrphans()
 	if blobs := c.files("front/objects/blobs/*/*"); len(blobs) != 1 {
 		t.Errorf("the blobs are %v, want that of the older object", blobs)
@@ -352,7 +352,7 @@ func TestAdoptVolumeOfOrphanedSnapshot(t *testing.T) {
 		c.wantFailure("Adopt or remove that snapshot", "orphan", "adopt", id)
 	}
 	c.eucad("orphan", "adopt", adopted)
-	c.eucad("orphan", "remove", removed)
+	c.eucad("orphan", "remove", "--yes", removed)
 	a.wantSnapshot(adopted, patternDisk(10))
 	for id, seed := range volumes {
 		c.eucad("orphan", "adopt", id)

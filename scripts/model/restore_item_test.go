@@ -47,7 +47,7 @@ func TestRestoredVolumeSurvivesAWholeRestore(t *testing.T) {
 	c.awaitOrphanSearch()
 	c.wantParts(c.eucad("orphan", "list", "--long"), base, "deleted base of "+restored)
 	c.eucad("deletions", "resume")
-	c.eucad("orphan", "remove", base)
+	c.eucad("orphan", "remove", "--yes", base)
 	c.eucad("orphan", "adopt", restored)
 	a.attach(restored, instance, "/dev/sdf")
 	c.wantVolume(restored, instance, patternDisk(seedImage, 10))

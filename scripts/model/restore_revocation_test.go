@@ -105,7 +105,8 @@ func (c *cloud) keyGrants() []grant {
 		{"disabled key", disabled.AccessKeyID, disabled.hasAccess, func() {
 			c.eucad("account", "key", "disable", disabled.AccessKeyID)
 		}},
-		{"deleted account", carol.Account, carol.hasAccess, func() { c.eucad("account", "delete", "--now", "--yes", "carol") }},
+		{"deleted account", carol.Account, carol.hasAccess,
+			func() { c.eucad("account", "delete", "--now", "--yes", "carol") }},
 	}
 }
 
