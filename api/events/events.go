@@ -2,7 +2,7 @@
 //
 // An event is matched with its bus's rules once (route.go), and is not stored itself. Each target of a matching rule
 // gets a delivery in package delivery, which retries it. PutEvents commits those before it answers. The cloud's own
-// events and those of schedules arrive through store/module/outbox.
+// events, those of schedules and audited calls (call.go) arrive through store/module/outbox.
 //
 // https://docs.aws.amazon.com/eventbridge/latest/APIReference/
 package events
@@ -22,6 +22,7 @@ type server struct {
 	messaging.Deps
 	deliveries *delivery.Queue
 	rules      ruleCache
+	calls      *Calls
 
 	replanner deletion.Replanner
 }
@@ -54,8 +55,8 @@ var actions = service.Table[*server]{
 const principal = "events.amazonaws.com"
 
 // New returns EventBridge. It also runs the loops of deliveries, which need its rules.
-func New(d messaging.Deps, deliveries *delivery.Queue) service.Service {
-	s := &server{Deps: d, deliveries: deliveries}
+func New(d messaging.Deps, deliveries *delivery.Queue, calls *Calls) service.Service {
+	s := &server{Deps: d, deliveries: deliveries, calls: calls}
 	deliveries.RouteWith(s.routeEntry)
 	deliveries.Register(toBus, s.sendToBus)
 	deliveries.Register(toLogs, s.sendToLogs)
@@ -67,7 +68,7 @@ func New(d messaging.Deps, deliveries *delivery.Queue) service.Service {
 		Work:        listWork,
 		Permissions: permissions(), ResourcePolicies: true,
 		Options: map[string]service.Options{"PutEvents": {DataPlane: true, MaxBody: 8 * maxEventBytes}},
-		Loops: append(deliveries.Loops(),
+		Loops: append(deliveries.Loops(), s.callLoop(),
 			service.Loop{Name: "event schedules", Until: s.runSchedules, On: []store.Kind{events.KindSchedule}}),
 	}
 }

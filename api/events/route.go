@@ -51,6 +51,7 @@ type rule struct {
 	events.Rule
 	pattern *pattern.Pattern // nil for a schedule alone
 	inputs  []input          // of its targets
+	calls   callLevel
 }
 
 func parseRule(stored events.Rule) (r *rule, err error) {
@@ -58,6 +59,7 @@ func parseRule(stored events.Rule) (r *rule, err error) {
 	if r.Pattern != "" {
 		r.pattern, err = parsePattern(r.Pattern)
 	}
+	r.calls = callsOf(r)
 	for i := 0; err == nil && i < len(r.Targets); i++ {
 		r.inputs[i], err = parseInput(&r.Targets[i])
 	}
@@ -122,7 +124,8 @@ func (s *server) route(ctx context.Context, b busKey, e *event, limit func(compa
 	room, meter := maxFanOut, pattern.NewMeter(ctx)
 	meter.Limit = limit
 	for _, r := range rules {
-		if r.ARN != e.scheduled && (e.scheduled != "" || r.pattern == nil || doc == nil || !r.pattern.Match(doc, meter)) {
+		byPattern := e.scheduled == "" && r.pattern != nil && doc != nil && r.takes(e, doc)
+		if r.ARN != e.scheduled && !(byPattern && r.pattern.Match(doc, meter)) {
 			continue
 		}
 		matched = append(matched, r.ARN)

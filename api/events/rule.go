@@ -18,7 +18,12 @@ import (
 	"eucad/store/module/events"
 )
 
-const enabled, disabled = "ENABLED", "DISABLED"
+// The states of a rule.
+const (
+	enabled         = "ENABLED"
+	disabled        = "DISABLED"
+	enabledForReads = "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS"
+)
 
 func parsePattern(text string) (*pattern.Pattern, error) {
 	p, err := pattern.Parse(text, pattern.Events)
@@ -57,16 +62,22 @@ func (s *server) putRule(ctx context.Context, tx store.Tx, in *wire.PutRuleInput
 	if err = cmp.Or(err, patternErr); err != nil {
 		return nil, err
 	}
-	state := cmp.Or(query.Val(in.State), enabled)
+	state, before := cmp.Or(query.Val(in.State), enabled), r.Pattern
 	r.Pattern, r.Schedule, r.Disabled = query.Val(in.EventPattern), query.Val(in.ScheduleExpression), state == disabled
-	r.Description, r.RoleARN = query.Val(in.Description), query.Val(in.RoleArn)
+	r.Description, r.RoleARN, r.ReadCalls = query.Val(in.Description), query.Val(in.RoleArn), state == enabledForReads
 	switch {
-	case state != enabled && state != disabled:
-		return nil, invalid("This cloud does not send CloudTrail's events. State must be ENABLED or DISABLED.")
 	case r.Pattern == "" && r.Schedule == "":
 		return nil, invalid("Parameter(s) EventPattern or ScheduleExpression must be specified.")
 	case r.Schedule != "" && r.Bus != events.DefaultBus:
 		return nil, invalid("ScheduleExpression is supported only on the default event bus.")
+	case r.Schedule == "" && r.Pattern != before: // an existing rule must not fail every update of its stack
+		parsed, err := parseRule(*r)
+		if err == nil {
+			err = checkCanFire(parsed)
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
 	if err := passRole(ctx, r, r.RoleARN); err != nil {
 		return nil, err
@@ -134,6 +145,8 @@ func wireRule(r *events.Rule) wire.Rule {
 	state := enabled
 	if r.Disabled {
 		state = disabled
+	} else if r.ReadCalls {
+		state = enabledForReads
 	}
 	return wire.Rule{Arn: &r.ARN, Name: &r.Name, EventBusName: &r.Bus, State: &state,
 		Description: service.Optional(r.Description), EventPattern: service.Optional(r.Pattern),

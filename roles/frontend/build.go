@@ -251,7 +251,7 @@ func (f *FrontEnd) build(
 		s3: &objects.Server, emptied: wakeControl.Wake, contents: contents, connect: streams, checkLogs: f.AccessLogs.Check,
 		outside: outside, count: books.count, managed: agents, clusters: f.clusters,
 		prices: cfg.Prices, usage: service.Loop{Name: "usage", Every: bookEvery, Do: books.pass},
-		messages: f.Messages, telemetry: f.Telemetry, series: f.Series,
+		messages: f.Messages, telemetry: f.Telemetry, series: f.Series, calls: calls.events,
 	})
 	services[0].Files = map[string]http.HandlerFunc{IdentityCertificatePath: f.serveIdentityCertificate} // EC2
 	api.Add(services...)

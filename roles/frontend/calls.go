@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"eucad/api/events"
 	"eucad/api/query"
 	"eucad/api/throttle"
 	"eucad/roles/config"
@@ -31,6 +32,7 @@ type calls struct {
 	region     string
 	books      *books
 	trail      *audit.Trail
+	events     *events.Calls
 	throttle   throttle.Throttle
 	throttled  throttleLog
 	suspended  suspensions
@@ -58,6 +60,8 @@ func openCalls(
 	if err := c.mendTrail(ctx); err != nil {
 		slog.Warn("the audit trail may be missing the last requests before this start", "err", err)
 	}
+	c.events = events.NewCalls(db)
+	c.trail.Observe = c.events.Add
 	return c, c.suspended.read(ctx)
 }
 

@@ -59,6 +59,7 @@ type serviceParts struct {
 	usage    service.Loop
 	connect  *connect.Server
 	managed  *managed.Server
+	calls    *events.Calls
 
 	checkLogs elbstore.LogCheck
 	outside   sns.Outside
@@ -85,7 +86,7 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 		s3.New(d, p.s3, deliveries, p.emptied),
 		elb.New(d, p.checkLogs),
 		elbv2.New(d, p.clusters, p.checkLogs),
-		events.New(messages, deliveries),
+		events.New(messages, deliveries, p.calls),
 		cloudwatch.New(d, p.series, deliveries, autoscaling.Scaler{}),
 		sqs.New(messages),
 		sns.New(messages, deliveries, p.outside),

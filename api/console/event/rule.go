@@ -10,7 +10,10 @@ import (
 	"eucad/api/console/ui"
 )
 
-func state(rule resource) ui.Value { return ui.State(strings.ToLower(rule.State)) }
+func state(rule resource) ui.Value {
+	word, _, _ := strings.Cut(rule.State, "_WITH_")
+	return ui.State(strings.ToLower(word))
+}
 
 func ruleTable(r *page.Request, bus string) (ui.Table, error) {
 	rules, err := listAll(r, "events:ListRules", input{"EventBusName": bus})

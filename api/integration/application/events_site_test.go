@@ -129,11 +129,23 @@ func (u user) receive(queue string) (all []string) {
 			return all
 		}
 		m := out.Messages[0]
+		u.allowsRuleFor(*m.Body)
 		for name, value := range m.MessageAttributes {
 			*m.Body += " " + name + "=" + *value.StringValue
 		}
 		all = append(all, *m.Body)
 		u.call("sqs:DeleteMessage", "QueueUrl", queue, "ReceiptHandle", m.ReceiptHandle).OK()
+	}
+}
+
+// allowsRuleFor keeps api/events/sent.txt complete.
+func (u user) allowsRuleFor(body string) {
+	var e object
+	json.Unmarshal([]byte(body), &e) // other messages have no source
+	if source, _ := e["source"].(string); strings.HasPrefix(source, "aws.") && e["detail-type"] != nil {
+		u.call("PutRule", "Name", "probe", "State", "DISABLED",
+			"EventPattern", fmt.Sprintf(`{"source": [%q], "detail-type": [%q]}`, source, e["detail-type"])).OK()
+		u.call("DeleteRule", "Name", "probe").OK()
 	}
 }
 

@@ -37,6 +37,8 @@ type Event struct {
 
 	Additional  map[string]string `json:"additionalEventData,omitempty"`
 	FromConsole string            `json:"sessionCredentialFromConsole,omitempty"` // "true" or ""
+
+	internal bool // a service has made the call
 }
 
 // Categories of events.
@@ -79,7 +81,7 @@ func New(c cloud.Call, at time.Time) Event {
 	if c.Principal.FromConsole() {
 		e.FromConsole = "true"
 	}
-	e.ReadOnly = OnlyReads(c.Action)
+	e.ReadOnly, e.internal = OnlyReads(c.Action), c.Internal && !c.Principal.FromConsole()
 	return e
 }
 

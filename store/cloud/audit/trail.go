@@ -41,6 +41,9 @@ type Trail struct {
 	wake     chan struct{}
 	archive  Archive // nil unless the trail is or was shared
 
+	// Observe, if it is set before the first call, gets each added event. It must not block.
+	Observe func(Event)
+
 	mu              sync.Mutex
 	changes, others journal
 	day             int
@@ -72,6 +75,9 @@ func Open(dir, region string, troubles *trouble.List) *Trail {
 
 // Add has an event be written soon.
 func (t *Trail) Add(e Event) {
+	if t.Observe != nil {
+		t.Observe(e)
+	}
 	j, line := &t.others, t.line(e)
 	t.mu.Lock()
 	if e.Who.Type == operator || e.changes() && t.affords(&e, len(line)) {

@@ -64,6 +64,7 @@ type Rule struct {
 	Description               string            `json:",omitempty"`
 	Pattern, Schedule         string            `json:",omitempty"`
 	Disabled                  bool              `json:",omitempty"`
+	ReadCalls                 bool              `json:",omitempty"` // it also gets read-only API calls
 	RoleARN                   string            `json:",omitempty"` // for buses among its targets that have none
 	Targets                   []Target          `json:",omitempty"` // ordered by ID
 	Tags                      map[string]string `json:",omitempty"`

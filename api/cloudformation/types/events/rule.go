@@ -90,7 +90,7 @@ func deleteRule(ctx context.Context, s *resource.Step) error {
 }
 
 func checkRule(p resource.Values) []resource.Problem {
-	found := append(p.Only("State", "ENABLED DISABLED"), p.Unless("Targets.Arn", isServedTarget)...)
+	found := p.Unless("Targets.Arn", isServedTarget)
 	seen := map[string]bool{}
 	for i, target := range p.Maps("Targets") {
 		id := target.Known("Id")
