@@ -16,7 +16,6 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/command/catalog"
-	"eucad/store/cloud"
 )
 
 func imageCommand() *cli.Command {
@@ -113,20 +112,7 @@ func importImage(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(confirmFirmware(q, result.Image), confirmHardware(q, result.Image)); err != nil {
-		return err
-	}
 	return printImported(c, result)
-}
-
-// confirmHardware detects a front end that has ignored --platform and --hardware.
-func confirmHardware(q url.Values, m *cloud.Image) error {
-	choice, err := cloud.ParseHardware(q.Get("platform"), q.Get("hardware"))
-	if err == nil && choice.Resolve(m.Hardware.Windows) != m.Hardware {
-		err = fmt.Errorf("the running eucad is too old for --platform and --hardware, and imported %s without them: "+
-			"deregister the image, restart eucad, and import it again", m.ID)
-	}
-	return err
 }
 
 func printImported(c *cli.Context, result admin.Progress) error {

@@ -10,7 +10,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"eucad/api/admin"
-	"eucad/store/cloud"
 	"eucad/store/cloud/uefi"
 )
 
@@ -53,15 +52,6 @@ func readUEFIData(path string) (string, error) {
 		return "", fmt.Errorf("%s is neither EC2's UefiData nor an OVMF variable store", path)
 	}
 	return string(b), nil
-}
-
-// confirmFirmware fails if an older front end has ignored what addFirmware added.
-func confirmFirmware(q url.Values, m *cloud.Image) error {
-	if q.Has("tpm") && !m.TPM || (q.Has("secure-boot") || q.Has("uefi-data")) && !m.SecureBoot() {
-		return fmt.Errorf("the running eucad is too old for TPMs and Secure Boot, and imported %s without them: "+
-			"deregister the image, restart eucad, and import it again", m.ID)
-	}
-	return nil
 }
 
 func updateKeysCommand() *cli.Command {

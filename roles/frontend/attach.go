@@ -62,7 +62,7 @@ func (f *FrontEnd) PushKey(ctx context.Context, i cloud.Instance, key cloud.Mana
 }
 
 // Minute asks a node what it has measured; see monitoring.Ask.
-func (f *FrontEnd) Minute(ctx context.Context, name string, start time.Time, ids []string) (measure.Report, error) {
+func (f *FrontEnd) Minute(ctx context.Context, name string, start time.Time) (measure.Report, error) {
 	if f.opt.Guests != nil {
 		if report, err := f.opt.Guests.Minute(ctx, name, start); !errors.Is(err, ErrNotHere) {
 			return report, err
@@ -72,7 +72,7 @@ func (f *FrontEnd) Minute(ctx context.Context, name string, start time.Time, ids
 	if err != nil {
 		return measure.Report{}, err
 	}
-	return guest.Minute(ctx, node, start, ids)
+	return guest.Minute(ctx, node, start)
 }
 
 // Freeze asks a node to freeze or thaw a guest's file systems.

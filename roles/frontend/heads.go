@@ -18,14 +18,6 @@ func checkFurtherHead(zone, c cloud.Cluster, h cloud.Head) error {
 	for _, other := range zone.Heads {
 		switch {
 		case other.Name == h.Name:
-		case !other.Shares || !h.Shares:
-			old := other.Name
-			if other.Shares {
-				old = h.Name
-			}
-			return fault("the zone %s already has the head %s, and %s runs a version of eucad that allows only one; "+
-				"upgrade %[3]s, remove the other head (eucad node remove %[2]s), or join %[4]s to another zone",
-				c.Zone, other.Name, old, h.Name)
 		case zone.Regime != c.Regime:
 			return fault("the heads of zone %s use the public routing %s, not %s; restart %s with --public-routing %[2]s",
 				c.Zone, zone.Regime, c.Regime, h.Name)

@@ -76,7 +76,7 @@ func (p *peers) learn(ctx context.Context, id peer.Identity, in plan.Hello) erro
 	if in.Node != nil {
 		n := cloud.Node{Name: id.Name, Zone: id.Zone, Arch: in.Node.Arch, Kind: in.Node.Kind,
 			Version: in.Version, Net: in.Net, MachineTypes: in.Node.MachineTypes, Lending: in.Node.Lending,
-			Balancers: in.Node.Balancers, Features: in.Node.Features}
+			Features: in.Node.Features}
 		n.Devices, n.Units = in.Node.Devices, in.Node.Units
 		n.CPU = cloud.NodeCPU{Setting: in.Node.CPUModel, Reported: &in.Node.CPU}
 		n.SetHost(in.Node.Host, p.f.cfg.NodeOvercommit(in.Node.MemoryLimited))
@@ -94,7 +94,7 @@ func (p *peers) learnHead(ctx context.Context, id peer.Identity, in plan.Hello) 
 	p.learnAddress(ctx)
 	return p.f.AddCluster(ctx, cloud.Cluster{Zone: id.Zone, Regime: string(in.Cluster.Regime),
 		PublicRange: in.Cluster.PublicRange,
-		Heads:       []cloud.Head{{Name: id.Name, Net: in.Net, Version: in.Version, Shares: in.Cluster.Shares}}})
+		Heads:       []cloud.Head{{Name: id.Name, Net: in.Net, Version: in.Version}}})
 }
 
 // A reach says who reaches a host: those of its zone, and if it is their head those

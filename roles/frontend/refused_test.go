@@ -97,14 +97,9 @@ func TestSeveralHeads(t *testing.T) {
 		return h.Call(t.Context(), "POST", plan.HelloPath, in, nil)
 	}
 	same := plan.ClusterHello{Regime: plan.Edge, Shares: true}
-	if err := h1.head(""); err != nil { // of version 0.9.0
-		t.Fatal(err)
-	}
-	refused(t, hello(h2, same), "already has the head h1, and h1 runs a version of eucad that allows only one")
 	if err := errors.Join(hello(h1, same), hello(h2, same)); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, h3.head(""), "h3 runs a version of eucad that allows only one")
 	refused(t, hello(h3, plan.ClusterHello{Regime: plan.Head, Shares: true}), "restart h3 with --public-routing edge")
 	ranged := same
 	ranged.PublicRange = netip.MustParsePrefix("203.0.113.0/25")

@@ -2,7 +2,6 @@ package frontend
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/http"
 	"testing"
@@ -42,8 +41,5 @@ func TestSpaceOfRemoteHead(t *testing.T) {
 	defer b.Close()
 	if used, total, err := ask(volume.Handler(volume.Here{Server: b})); total == 0 || err != nil {
 		t.Errorf("a directory: got %d of %d (%v)", used, total, err)
-	}
-	if _, _, err := ask(http.NewServeMux()); !errors.Is(err, errors.ErrUnsupported) {
-		t.Errorf("a head without the call: got %v, want ErrUnsupported", err)
 	}
 }

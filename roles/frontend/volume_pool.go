@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"reflect"
-	"slices"
 
 	"eucad/roles/frontend/storage"
 	"eucad/roles/peer"
@@ -29,8 +28,8 @@ func keepPool(next *cloud.Cluster, was cloud.Cluster) {
 	next.Volumes = &pool
 }
 
-// AddVolumeServer records which pool a host has. in is nil for a host of version 0.9.0.
-func (f *FrontEnd) AddVolumeServer(ctx context.Context, zone, host string, head bool, in *plan.VolumesHello) error {
+// AddVolumeServer records which pool a host has.
+func (f *FrontEnd) AddVolumeServer(ctx context.Context, zone, host string, head bool, in plan.VolumesHello) error {
 	var k cloud.Cluster
 	var next cloud.VolumePool
 	decide := func(rx store.Rx) (changed bool, err error) {
@@ -63,11 +62,8 @@ func (f *FrontEnd) AddVolumeServer(ctx context.Context, zone, host string, head 
 
 // poolWith returns a zone's pool after a host has said which one it has.
 func poolWith(ctx context.Context, rx store.Rx, k cloud.Cluster, host string, head bool,
-	in *plan.VolumesHello) (cloud.VolumePool, error) {
-	pool, has := k.Pool(), plan.VolumesHello{}
-	if in != nil {
-		has = *in
-	}
+	has plan.VolumesHello) (cloud.VolumePool, error) {
+	pool := k.Pool()
 	shared, err := sharedPoolOf(ctx, rx, k, has)
 	if err != nil {
 		return pool, err
@@ -86,24 +82,18 @@ func poolWith(ctx context.Context, rx store.Rx, k cloud.Cluster, host string, he
 			return cloud.VolumePool{Shared: shared, Servers: []string{host}}, err
 		}
 	case shared != "" && pool.Shared == "":
-		return pool, fault("%s has --volumes rbd:POOL, but the zone's head does not have a pool in Ceph, or runs "+
-			"version 0.9.0: add it there with --volume-pool, upgrade the head, or remove the option from %[1]s", host)
+		return pool, fault("%s has --volumes rbd:POOL, but the zone's head does not have a pool in Ceph: "+
+			"add it there with --volume-pool, or remove the option from %[1]s", host)
 	case shared != "" || has.Directory:
 		return pool, fault("%s has another volume pool than %s, which serves the zone's volumes: remove --volumes from "+
 			"%[1]s, or give both the same pool in Ceph", host, others.First())
 	}
-	if pool.Has(host) {
-		if n, err := ec2.CountConfined(ctx, rx, k.Zone, host); err != nil || n > 0 {
-			return pool, cmp.Or(err, fault("%s has %d volumes that no other host can serve, and needs the zone's pool in Ceph "+
-				"while %s has it: add it again with --volume-pool", host, n, others.First()))
-		}
-	}
-	old := in == nil && pool.Shared != ""
-	if !pool.Has(host) && slices.Contains(pool.OldNodes, host) == old {
+	if !pool.Has(host) {
 		return pool, nil
 	}
-	if old {
-		others.OldNodes = append(others.OldNodes, host)
+	if n, err := ec2.CountConfined(ctx, rx, k.Zone, host); err != nil || n > 0 {
+		return pool, cmp.Or(err, fault("%s has %d volumes that no other host can serve, and needs the zone's pool in Ceph "+
+			"while %s has it: add it again with --volume-pool", host, n, others.First()))
 	}
 	return others, nil
 }
@@ -131,7 +121,7 @@ func sharedPoolOf(ctx context.Context, rx store.Rx, k cloud.Cluster, has plan.Vo
 func removeVolumeServer(ctx context.Context, tx store.Tx, host string) error {
 	clusters, err := ec2.Clusters.All(ctx, tx)
 	for _, k := range clusters {
-		if pool := k.Pool(); err == nil && (pool.Has(host) || slices.Contains(pool.OldNodes, host)) {
+		if pool := k.Pool(); err == nil && pool.Has(host) {
 			k.Volumes = new(pool.Without(host))
 			err = ec2.Clusters.Put(ctx, tx, k)
 		}

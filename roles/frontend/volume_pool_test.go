@@ -21,7 +21,7 @@ func TestVolumeServers(t *testing.T) {
 	t.Parallel()
 	ctx, s := t.Context(), newSite(t)
 	head, n1, n2 := s.join(peer.Cluster, "az1", "h1"), s.join(peer.Node, "az1", "n1"), s.join(peer.Node, "az1", "n2")
-	hello := func(h *host, pool *plan.VolumesHello) error {
+	hello := func(h *host, pool plan.VolumesHello) error {
 		in := plan.Hello{Version: testVersion, Volumes: pool}
 		if h == head {
 			in.Cluster = &plan.ClusterHello{Regime: plan.Edge}
@@ -31,23 +31,23 @@ func TestVolumeServers(t *testing.T) {
 	assign := func(h *host, above uint64) (uint64, error) {
 		return volume.Snapshots{Client: h.Client}.Assign(ctx, volume.Assignment{Volume: "vol-1", Host: "h1", Above: above})
 	}
-	ceph := &plan.VolumesHello{Secret: "one"}
+	ceph := plan.VolumesHello{Secret: "one"}
 	s.write(func(tx store.Tx) error {
 		return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),
 			ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", SizeGiB: 1,
 				State: cloud.VolumeInUse, Pool: cloud.PoolNetwork,
 				VolumeAttachment: cloud.VolumeAttachment{InstanceID: "i-1", Holder: "n1", Epoch: 1}}))
 	})
-	if err := hello(head, nil); err != nil {
+	if err := hello(head, plan.VolumesHello{}); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, hello(n1, ceph), "upgrade the head")
-	if err := errors.Join(hello(head, ceph), hello(n1, ceph), hello(n2, nil)); err != nil {
+	refused(t, hello(n1, ceph), "does not have a pool in Ceph")
+	if err := errors.Join(hello(head, ceph), hello(n1, ceph), hello(n2, plan.VolumesHello{})); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, hello(n2, &plan.VolumesHello{Secret: "other"}), "another volume pool than h1")
+	refused(t, hello(n2, plan.VolumesHello{Secret: "other"}), "another volume pool than h1")
 	pool, err := s.f.volumePool(ctx, "az1")
-	if err != nil || !slices.Equal(pool.Servers, []string{"h1", "n1"}) || !slices.Equal(pool.OldNodes, []string{"n2"}) {
+	if err != nil || !slices.Equal(pool.Servers, []string{"h1", "n1"}) {
 		t.Errorf("pool = %+v, %v", pool, err)
 	}
 	_, err = assign(n2, 0)
@@ -74,7 +74,7 @@ func TestDirectoryHasOneServer(t *testing.T) {
 			ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", Pool: cloud.PoolNetwork}))
 	})
 	add := func(head string, directory bool) error {
-		return s.f.AddVolumeServer(ctx, "az1", head, true, &plan.VolumesHello{Directory: directory})
+		return s.f.AddVolumeServer(ctx, "az1", head, true, plan.VolumesHello{Directory: directory})
 	}
 	want := func(err error, servers string) {
 		t.Helper()

@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net"
@@ -115,17 +114,13 @@ func TestRemoteConsoles(t *testing.T) {
 			}
 			useConsoles(t, head)
 			useConsoles(t, n1)
-			measuresOlderNode(t, &n1)
 
 			n1.serve(peer.NewServer(peer.ServerOptions{Credentials: n1.creds, Version: config.Version,
 				Handler: http.NewServeMux()}))
 			f.eventually(func() bool { // the head may try a connection to the old server first
 				_, attachErr := f.Attach(t.Context(), n1.instance, attach.Serial)
-				report, err := f.Minute(t.Context(), "n1", time.Now(), []string{n1.instance.ID})
-				return err == nil && len(report.Guests) == 0 && attach.Permanent(attachErr) &&
-					strings.Contains(attachErr.Error(), "upgrade")
+				return attach.Permanent(attachErr) && strings.Contains(attachErr.Error(), "upgrade")
 			}, func() string { return "a node without these routes causes a refusal" })
-			olderNodeCannotFreeze(t, n1)
 
 			n1.stop()
 			if _, err := f.Attach(t.Context(), n1.instance, attach.Serial); err == nil || attach.Permanent(err) {
@@ -196,23 +191,4 @@ func useConsoles(t *testing.T, g guestHost) {
 	if _, err := g.Attach(t.Context(), id, attach.Serial); !errors.Is(err, attach.ErrNotRunning) {
 		t.Errorf("Attach to a stopped guest = %v", err)
 	}
-}
-
-// measuresOlderNode replaces a node's server with one that has only samples.
-func measuresOlderNode(t *testing.T, n *guestHost) {
-	start, id, mux := time.Unix(600, 0), n.instance.ID, http.NewServeMux()
-	mux.HandleFunc(plan.SamplesPath+id, func(w http.ResponseWriter, _ *http.Request) {
-		var samples []cloud.Sample
-		for i := range 9 {
-			at := start.Add(time.Duration(i) * 10 * time.Second)
-			samples = append(samples, cloud.Sample{At: at, CPU: float64(i), NetworkIn: 2})
-		}
-		json.NewEncoder(w).Encode(samples)
-	})
-	n.serve(peer.NewServer(peer.ServerOptions{Credentials: n.creds, Version: config.Version, Handler: mux}))
-	n.f.eventually(func() bool {
-		r, _ := n.f.Minute(t.Context(), n.instance.Node, start, []string{id})
-		g := r.Guests[id]
-		return g != nil && g.Seconds == 60 && g.CPU == 3.5 && g.Network.RxBytes == 120
-	}, func() string { return "an older node's samples become a report" })
 }

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"strings"
 	"testing"
 
 	"eucad/roles/plan"
@@ -19,12 +18,5 @@ func freezesRemotely(t *testing.T, g guestHost) {
 		if err != nil || (got.Refusal != "") != step.refused || len(g.driver.Frozen()) != step.frozen {
 			t.Errorf("%+v: Freeze = %+v, %v, and %v is frozen", step, got, err, g.driver.Frozen())
 		}
-	}
-}
-
-func olderNodeCannotFreeze(t *testing.T, g guestHost) {
-	got, err := g.f.Freeze(t.Context(), g.instance.Node, plan.Freeze{Instance: g.instance.ID})
-	if err != nil || !strings.Contains(string(got.Refusal), "upgrade") {
-		t.Errorf("Freeze on an older node = %+v, %v", got, err)
 	}
 }

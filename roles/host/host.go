@@ -407,11 +407,11 @@ func (h *host) register(ctx context.Context, c config.Config, zone string, at cl
 	f *frontend.FrontEnd) error {
 	if c.PeerListen != "" { // others may be nodes of the zone whose head this is
 		k := cloud.Cluster{Zone: zone, Regime: c.Regime,
-			Heads: []cloud.Head{{Name: h.name, Net: at, Version: config.Version, FrontEnd: true, Shares: true}}}
+			Heads: []cloud.Head{{Name: h.name, Net: at, Version: config.Version, FrontEnd: true}}}
 		if err := f.AddCluster(ctx, k); err != nil {
 			return err
 		}
-		if err := f.AddVolumeServer(ctx, zone, h.name, true, &pool); err != nil {
+		if err := f.AddVolumeServer(ctx, zone, h.name, true, pool); err != nil {
 			return err
 		}
 	}
@@ -441,7 +441,7 @@ func (h *host) register(ctx context.Context, c config.Config, zone string, at cl
 // row is what the host can give to guests.
 func (h *host) row(ctx context.Context, c config.Config, zone string, has hyper.Host) cloud.Node {
 	n := cloud.Node{Name: h.name, Zone: zone, Arch: has.Arch, Kind: has.Kind, MachineTypes: has.MachineTypes,
-		Balancers: true, Features: features(has)}
+		Features: features(has)}
 	n.Devices, n.Units = offeredDevices(c), units(has)
 	n.CPU = cloud.NodeCPU{Setting: has.CPUModel, Reported: &has.CPU}
 	n.SetHost(h.offer(ctx, capacity(has), has), c.NodeOvercommit(c.Sharing.Memory.IsLimit()))

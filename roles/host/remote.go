@@ -440,7 +440,7 @@ func (r *remote) announce(ctx context.Context) error {
 }
 
 func (r *remote) hello(ctx context.Context) error {
-	in := plan.Hello{Version: config.Version, Net: r.tunnels.net(r.peers), Volumes: &r.volumes.hello}
+	in := plan.Hello{Version: config.Version, Net: r.tunnels.net(r.peers), Volumes: r.volumes.hello}
 	if r.host.driver != nil {
 		has, err := r.host.driver.Host(ctx)
 		if err != nil {

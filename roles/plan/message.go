@@ -44,7 +44,7 @@ type Hello struct {
 	Net     cloud.Net
 	Node    *NodeHello    `json:",omitempty"` // it runs guests
 	Cluster *ClusterHello `json:",omitempty"` // it is a zone's head
-	Volumes *VolumesHello `json:",omitempty"` // version 0.9.0 omits it
+	Volumes VolumesHello
 }
 
 // A NodeHello is what a node has to give.
@@ -67,14 +67,14 @@ type NodeHello struct {
 
 	Lending cloud.Lending `json:",omitzero"` // of a workstation; older nodes omit it
 
-	Balancers bool `json:",omitempty"` // see cloud.Node
+	Balancers bool `json:",omitempty"` // always set, because a front end of version 0.11.0 needs it
 }
 
 // A ClusterHello is how a head's zone meets the world.
 type ClusterHello struct {
 	Regime      Regime
 	PublicRange netip.Prefix `json:",omitzero"`
-	Shares      bool         `json:",omitempty"` // see cloud.Head; older heads omit it
+	Shares      bool         `json:",omitempty"` // always set, because a front end of version 0.11.0 needs it
 }
 
 // Paths of the front end's peer API. Statuses go to ReportPath, a Hello to

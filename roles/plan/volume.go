@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"errors"
 
 	"eucad/hyper"
@@ -42,8 +41,7 @@ func (h *Hosts) VolumeServer(node string, d hyper.Disk) string {
 			return name
 		}
 	}
-	z := h.Zones[h.Hosts[node].Zone]
-	return cmp.Or(z.VolumeServer, z.Head) // a front end of version 0.9.0 names only the head
+	return h.Zones[h.Hosts[node].Zone].VolumeServer
 }
 
 // ErrNoVolumeServer says that a node could not connect to a disk's volume server.

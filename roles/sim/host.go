@@ -52,7 +52,7 @@ type HostOptions struct {
 
 // Node returns the row of a node that has this much, for HostOptions.
 func Node(name, zone string, has cloud.Capacity, over cloud.Overcommit, devices ...cloud.NodeDevice) cloud.Node {
-	n := cloud.Node{Name: name, Zone: zone, Arch: "x86_64", Kind: "sim", Balancers: true, Features: cloud.AllFeatures()}
+	n := cloud.Node{Name: name, Zone: zone, Arch: "x86_64", Kind: "sim", Features: cloud.AllFeatures()}
 	n.Devices = devices
 	n.SetHost(has, over)
 	return n

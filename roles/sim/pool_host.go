@@ -42,7 +42,7 @@ func (c *Cloud) registerServers(ctx context.Context, f *frontend.FrontEnd, hosts
 			return ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: h.Zone, Regime: c.opt.Config.Regime})
 		})
 		if err == nil {
-			err = f.AddVolumeServer(ctx, h.Zone, h.Name, true, &plan.VolumesHello{Secret: h.Zone})
+			err = f.AddVolumeServer(ctx, h.Zone, h.Name, true, plan.VolumesHello{Secret: h.Zone})
 		}
 		if err != nil {
 			return err

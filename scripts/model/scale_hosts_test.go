@@ -102,7 +102,7 @@ func (f *fleet) join(role peer.Role, name, zone string, at netip.AddrPort) (*fak
 		return nil, err
 	}
 	h := &fakeHost{fleet: f, guests: map[string]string{}, hello: plan.Hello{Version: config.Version,
-		Net: resource.Net{Addr: at.String(), Tunnel: at.Addr()}, Volumes: &plan.VolumesHello{}}}
+		Net: resource.Net{Addr: at.String(), Tunnel: at.Addr()}, Volumes: plan.VolumesHello{}}}
 	h.dialer.LocalAddr = &net.TCPAddr{IP: at.Addr().AsSlice()}
 	f.byName.Store(name, h)
 	h.creds, err = peer.Join(f.ctx, peer.JoinOptions{Token: token.Token, Address: f.front.args[7], Name: name,

@@ -12,7 +12,6 @@ type Head struct {
 	Version string `json:",omitempty"`
 
 	FrontEnd bool `json:",omitempty"` // it runs inside the front end, and has that one's identity
-	Shares   bool `json:",omitempty"` // its version can share a zone with other heads
 
 	// Term and Growth are those of its Cluster, as far as it has confirmed them.
 	Term   uint64 `json:",omitempty"`

@@ -1,8 +1,6 @@
 package cloud
 
-import (
-	"time"
-)
+import "time"
 
 // A Node is a host that runs instances.
 type Node struct {
@@ -34,9 +32,6 @@ type Node struct {
 
 	CPU   NodeCPU `json:",omitzero"`
 	Units Units   `json:",omitzero"`
-
-	// Balancers says that it can run nodes of load balancers, which older releases cannot.
-	Balancers bool `json:",omitempty"`
 
 	Dedication Dedication `json:",omitzero"` // of the Dedicated Host that it is
 	Lending    Lending    `json:",omitzero"` // of the workstation that it is

@@ -4,15 +4,11 @@ import "slices"
 
 // A VolumePool says which hosts of a zone run a volume server.
 type VolumePool struct {
-	// Shared identifies a pool in Ceph, which all Servers reach. It is "" for a directory, and for a head that runs
-	// version 0.9.0: those have at most one server.
+	// Shared identifies a pool in Ceph, which all Servers reach. It is "" for a directory, which has at most one server.
 	Shared string `json:",omitempty"`
 
 	// Servers are host names, in the order in which they registered.
 	Servers []string `json:",omitempty"`
-
-	// OldNodes run version 0.9.0, and look for all volumes on the first server.
-	OldNodes []string `json:",omitempty"`
 }
 
 // Pool returns the zone's volume pool, which is empty before its first head.
@@ -52,6 +48,5 @@ func (p VolumePool) ServerOf(v *Volume) string {
 func (p VolumePool) Without(host string) VolumePool {
 	is := func(name string) bool { return name == host }
 	p.Servers = slices.DeleteFunc(slices.Clone(p.Servers), is)
-	p.OldNodes = slices.DeleteFunc(slices.Clone(p.OldNodes), is)
 	return p
 }

@@ -149,7 +149,7 @@ func (c *Controller) config(arn string) *balancer.Config {
 }
 
 // A hostState is what matters of a host's row, which is written every minute.
-type hostState struct{ exists, lost, open, closing, capable bool }
+type hostState struct{ exists, lost, open, closing bool }
 
 // compareHosts schedules the load balancers on hosts that have changed, and all that wait for something.
 func (c *Controller) compareHosts(ctx context.Context) error {
@@ -160,7 +160,7 @@ func (c *Controller) compareHosts(ctx context.Context) error {
 		}
 		states := map[string]hostState{}
 		for _, h := range hosts {
-			states[h.Name] = hostState{true, h.Lost, refusal(&h) == "", mustVacate(&h), h.Balancers}
+			states[h.Name] = hostState{true, h.Lost, refusal(&h) == "", mustVacate(&h)}
 		}
 		if c.hosts != nil && maps.Equal(states, c.hosts) {
 			return nil

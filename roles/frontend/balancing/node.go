@@ -19,7 +19,7 @@ import (
 func (r *round) step(ctx context.Context, n *elb.Node) error {
 	n.Waits = ""
 	for _, name := range n.Former {
-		if h := r.hosts[name]; h == nil || !h.Balancers { // it will never confirm
+		if r.hosts[name] == nil { // it will never confirm
 			n.Former = without(n.Former, name)
 		}
 	}
@@ -58,10 +58,6 @@ func (r *round) place(ctx context.Context, n *elb.Node) error {
 		return n.Place(ctx, r.tx, "")
 	case next == "":
 		return nil
-	case r.lb.Kind == balancer.Network && r.lb.State != elb.Active && r.lb.State != elb.Impaired:
-		if err := awaitUpgrades(ctx, r.tx.Rx, n); err != nil || n.Waits != "" {
-			return err
-		}
 	}
 	for _, name := range n.Former {
 		if h := r.hosts[name]; !h.Lost {

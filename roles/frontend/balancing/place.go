@@ -17,8 +17,6 @@ func refusal(h *cloud.Node) string {
 	switch {
 	case h.Lost || h.Fence.On:
 		return "is unreachable"
-	case !h.Balancers:
-		return "needs a newer eucad"
 	case h.IsWorkstation():
 		return "is a " + h.Lending.Kind()
 	case h.Dedication.HostID != "":
@@ -31,7 +29,7 @@ func refusal(h *cloud.Node) string {
 
 // mustVacate reports whether the nodes that a host has should leave it.
 func mustVacate(h *cloud.Node) bool {
-	return h.Drain != "" || !h.Balancers || h.IsWorkstation() || h.Dedication.HostID != ""
+	return h.Drain != "" || h.IsWorkstation() || h.Dedication.HostID != ""
 }
 
 // maxRefusals limits the hosts that a reason lists.
@@ -77,14 +75,4 @@ func chooseHost(ctx context.Context, rx store.Rx, n *elb.Node) (best string, err
 		n.Waits = "no host of the zone can take it: " + strings.Join(refusals, ", ")
 	}
 	return best, nil
-}
-
-// awaitUpgrades sets n.Waits if a host is too old to route replies back through a Network Load Balancer. Targets there
-// would pass their checks, and yet serve nobody.
-func awaitUpgrades(ctx context.Context, rx store.Rx, n *elb.Node) error {
-	hosts, err := ec2.Nodes.All(ctx, rx)
-	if at := slices.IndexFunc(hosts, func(h cloud.Node) bool { return !h.Balancers && !h.Lost }); at >= 0 {
-		n.Waits = "upgrade eucad on " + hosts[at].Name + ": Network Load Balancers need the support of all hosts"
-	}
-	return err
 }

@@ -66,7 +66,7 @@ func (r *round) run(ctx context.Context, in *report) error {
 			return err
 		}
 		if h := r.hosts[n.Host]; h != nil {
-			n.Lost, n.Running = h.Lost, n.Running && h.Balancers
+			n.Lost = h.Lost
 		}
 	}
 	for _, n := range slices.Clone(r.nodes) {

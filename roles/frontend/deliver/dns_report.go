@@ -18,9 +18,6 @@ const (
 	// syncDeadline is when a change becomes INSYNC although a live host has not confirmed it.
 	syncDeadline = time.Minute
 
-	// firstReport is how long a host that has just connected has to show that its release knows of zones.
-	firstReport = 5 * time.Second
-
 	maxHostAddrs = 64
 )
 
@@ -38,7 +35,7 @@ func (s *Sender) ReportDNS(ctx context.Context, host string, head bool, r plan.D
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := s.nodes[host]; n != nil && r.Rev <= n.dns.sent { // a higher one is from before a restore
-		n.dns.reports, n.dns.confirmed = true, max(n.dns.confirmed, r.Rev)
+		n.dns.confirmed = max(n.dns.confirmed, r.Rev)
 	}
 	if r.Addrs = r.Addrs[:min(len(r.Addrs), maxHostAddrs)]; !head {
 		r.NameServer, r.Checks = netip.Addr{}, nil
@@ -136,7 +133,7 @@ func (s *Sender) confirmedBy(n *node) uint64 {
 	switch {
 	case n == nil || n.net && (n.fresh || n.dns.first.IsZero()):
 		return 0
-	case n.dns.confirmed >= n.dns.sent, !n.dns.reports && clock.Since(s.db.Clock(), n.dns.first) >= firstReport:
+	case n.dns.confirmed >= n.dns.sent:
 		return math.MaxUint64
 	}
 	return n.dns.confirmed

@@ -44,7 +44,6 @@ type nodeDNS struct {
 
 	// Under Sender.mu:
 	first           time.Time // when it got its first update
-	reports         bool      // so it is no older release
 	sent, confirmed uint64    // revisions
 }
 

@@ -139,11 +139,6 @@ func TestChangesBecomeInSync(t *testing.T) {
 		wantPending("with a host that is reconnecting", 2*time.Second, 1)
 		c.b.dead.Store(true)
 		wantPending("with a dead host", 2*time.Second, 0)
-		c.b.dead.Store(false)
-		c.Join("b", &recorder{}, true)
-		time.Sleep(2 * firstReport)
-		c.put(addressSet(4))
-		wantPending("with an older host", 0, 0)
 	})
 }
 

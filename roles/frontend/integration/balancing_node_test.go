@@ -18,11 +18,10 @@ const steady = "active a1:serving* b1:serving*"
 
 func TestPlacement(t *testing.T) {
 	runBalancing(t, "", func(s *balancingSite) {
-		s.addHost("a-old", func(n *cloud.Node) { n.Balancers = false })
 		s.addHost("a-desk", func(n *cloud.Node) { n.Lending.State = cloud.LendingOpen })
 		s.create(balancer.Application)
 		s.want("provisioning :unplaced* :unplaced*")
-		s.contains(s.explain().Nodes[0].Waits, "a-old needs a newer eucad", "a-desk is a workstation")
+		s.contains(s.explain().Nodes[0].Waits, "a-desk is a workstation")
 		s.wait(2 * time.Minute)
 		s.call("elbv2:DescribeLoadBalancers").OK(">failed<", "The node in test-1a is waiting for an available host.")
 		s.addHost("a1", func(*cloud.Node) {})
@@ -35,8 +34,6 @@ func TestPlacement(t *testing.T) {
 		s.addHost("a2", func(*cloud.Node) {})
 		s.lb = s.call("elbv2:CreateLoadBalancer Name=second Type=network Subnets.member.1=" + s.subnets[zoneA]).
 			Field("LoadBalancerArn")
-		s.contains(s.nodes()[0].Waits, "upgrade eucad on a-old")
-		s.Must(s.FrontEnd().AddRemoteNode(s.t.Context(), cloud.Node{Name: "a-old", Zone: zoneB, Balancers: true}))
 		s.wait(0)
 		s.want("active a2:serving*")
 		ip := s.nodes()[0].PublicIP

@@ -180,10 +180,6 @@ func instanceUse(all []series.Measure, p *part) []series.Measure {
 	g := p.guest
 	all = append(all, value("CPUUtilization", "Percent", min(max(g.CPU, 0), 100)),
 		value("NetworkIn", "Bytes", g.Network.RxBytes), value("NetworkOut", "Bytes", g.Network.TxBytes))
-	if g.BytesOnly {
-		d := g.Disks[0]
-		return append(all, value("EBSReadBytes", "Bytes", d.Read.Bytes), value("EBSWriteBytes", "Bytes", d.Write.Bytes))
-	}
 	all = append(all, value("NetworkPacketsIn", "Count", g.Network.RxPackets),
 		value("NetworkPacketsOut", "Count", g.Network.TxPackets))
 	for _, names := range [...]*ioNames{ebsNames, instanceStoreNames} {

@@ -195,15 +195,9 @@ func (c *Collector) askNodes(ctx context.Context, m *minute, missing []*part, si
 }
 
 func (c *Collector) askNode(ctx context.Context, m *minute, node string, parts []*part) error {
-	instances := make([]string, 0, len(parts))
-	for _, p := range parts {
-		if p.instance != nil {
-			instances = append(instances, p.id)
-		}
-	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	report, err := c.ask(ctx, node, m.From, instances)
+	report, err := c.ask(ctx, node, m.From)
 	if err == nil && !report.Early {
 		for _, p := range parts {
 			p.take(&report)

@@ -17,7 +17,7 @@ import (
 
 // runMinute returns the measures that the nodes' reports lead to, by source and name.
 func runMinute(t *testing.T, v inventory, reports map[string]measure.Report) map[string]series.Stats {
-	c := Collector{ask: func(_ context.Context, node string, _ time.Time, _ []string) (measure.Report, error) {
+	c := Collector{ask: func(_ context.Context, node string, _ time.Time) (measure.Report, error) {
 		return reports[node], nil
 	}}
 	m := &minute{Gap: series.Gap{From: time.Unix(0, 0), To: time.Unix(60, 0)}}

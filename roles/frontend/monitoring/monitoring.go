@@ -40,8 +40,8 @@ const (
 	maxAsked   = 64              // nodes at once
 )
 
-// Ask returns a node's report of a minute. instances are those that are expected in it.
-type Ask func(ctx context.Context, node string, minute time.Time, instances []string) (measure.Report, error)
+// Ask returns a node's report of a minute.
+type Ask func(ctx context.Context, node string, minute time.Time) (measure.Report, error)
 
 // A Collector gathers the metrics of a cloud.
 type Collector struct {

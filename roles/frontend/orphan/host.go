@@ -2,7 +2,6 @@ package orphan
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 
 	"eucad/api/admin"
@@ -36,9 +35,6 @@ type Remote struct{ *peer.Client }
 // OrphanGuests implements Host.
 func (r Remote) OrphanGuests(ctx context.Context) (all []admin.OrphanGuest, err error) {
 	err = r.Call(ctx, http.MethodPost, Path+"list", struct{}{}, &all)
-	if peer.ErrorCode(err) == peer.NotFound {
-		err = fmt.Errorf("it runs an older version; run eucad orphan list there: %w", err)
-	}
 	return all, err
 }
 

@@ -141,11 +141,9 @@ func (s servers) choose(group []cloud.Volume) string {
 	}
 	idle := slices.DeleteFunc(slices.Clone(s.pool.Servers), func(host string) bool { return !s.up[host] })
 	slices.SortStableFunc(idle, func(a, b string) int { return s.load[a] - s.load[b] })
-	hasOldNode := slices.ContainsFunc(nodes, func(n string) bool { return slices.Contains(s.pool.OldNodes, n) })
 	candidates := s.withPools(slices.Concat(current, idle), group)
 	for _, prefer := range []func(host string) bool{
-		func(host string) bool { return hasOldNode && host == s.pool.First() },
-		func(host string) bool { return !hasOldNode && slices.Contains(nodes, host) },
+		func(host string) bool { return slices.Contains(nodes, host) },
 		func(host string) bool { return !s.drained[host] },
 		func(string) bool { return true },
 	} {

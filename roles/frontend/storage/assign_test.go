@@ -23,8 +23,7 @@ func served(server string, attachments ...string) cloud.Volume {
 
 func TestChooseServer(t *testing.T) {
 	s := servers{
-		pool: cloud.VolumePool{Shared: "x", Servers: []string{"a", "b", "c", "dead", "drained", "silent"},
-			OldNodes: []string{"old"}},
+		pool: cloud.VolumePool{Shared: "x", Servers: []string{"a", "b", "c", "dead", "drained", "silent"}},
 		up:   map[string]bool{"a": true, "b": true, "c": true, "drained": true},
 		down: map[string]bool{"dead": true}, drained: map[string]bool{"drained": true},
 		load: map[string]int{"a": 5, "b": 5, "c": 1},
@@ -38,7 +37,6 @@ func TestChooseServer(t *testing.T) {
 		{"new", []cloud.Volume{served("", "i@b")}, "b"},
 		{"follows its instance", []cloud.Volume{served("a", "i@b"), served("c", "i@b")}, "b"},
 		{"node without the pool", []cloud.Volume{served("b", "i@plain"), served("a", "i@plain")}, "b"},
-		{"node of version 0.9.0", []cloud.Volume{served("b", "i@old")}, "a"},
 		{"server is down", []cloud.Volume{served("dead", "i@plain")}, "c"},
 		{"server was removed", []cloud.Volume{served("gone")}, "c"},
 		{"server is restarting", []cloud.Volume{served("silent")}, "silent"},

@@ -50,9 +50,6 @@ func Samples(ctx context.Context, node *peer.Client, id string) ([]cloud.Sample,
 // Load returns what a node and its guests currently use.
 func Load(ctx context.Context, node *peer.Client) (load cloud.NodeLoad, err error) {
 	err = translate(node.Call(ctx, http.MethodGet, plan.LoadPath, nil, &load))
-	if errors.Is(err, errTooOld) {
-		err = errors.New("upgrade the node to measure its load")
-	}
 	return load, err
 }
 

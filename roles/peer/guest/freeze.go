@@ -2,10 +2,8 @@ package guest
 
 import (
 	"context"
-	"errors"
 	"net/http"
 
-	"eucad/hyper"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 )
@@ -13,9 +11,6 @@ import (
 // Freeze asks a node to freeze or thaw a guest's file systems.
 func Freeze(ctx context.Context, node *peer.Client, req plan.Freeze) (r plan.FreezeResult, err error) {
 	err = translate(node.Call(ctx, http.MethodPost, plan.FreezePath, req, &r))
-	if errors.Is(err, errTooOld) {
-		return plan.FreezeResult{Refusal: hyper.Refusal(errTooOld)}, nil
-	}
 	return r, err
 }
 

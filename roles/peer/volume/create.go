@@ -71,17 +71,10 @@ type Creation struct {
 // MayCreate asks whether a volume may be created.
 func (c Snapshots) MayCreate(ctx context.Context, want Creation) (stale []Claim, err error) {
 	err = c.Call(ctx, http.MethodPost, SnapshotPath+"may-create", want, &stale)
-	if peer.ErrorCode(err) == peer.NotFound { // the front end is of the previous version
-		return nil, c.Confirm(ctx, Claim{Spec: want.Spec})
-	}
 	return stale, decoded(err)
 }
 
 // Created reports that a volume exists.
 func (c Snapshots) Created(ctx context.Context, volume string) error {
-	err := c.Call(ctx, http.MethodPost, SnapshotPath+"created", volume, nil)
-	if peer.ErrorCode(err) == peer.NotFound {
-		return nil
-	}
-	return err
+	return c.Call(ctx, http.MethodPost, SnapshotPath+"created", volume, nil)
 }

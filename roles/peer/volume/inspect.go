@@ -12,8 +12,8 @@ import (
 	"eucad/store/block"
 )
 
-// The calls in this file concern the data of volumes. A simulated server has none, and a head of
-// the previous version does not know the calls: List, Verify and Key then return errors.ErrUnsupported.
+// The calls in this file concern the data of volumes. A simulated server has none, so List, Verify and
+// Key return errors.ErrUnsupported.
 
 // List returns all volumes of a server's pool.
 func List(ctx context.Context, s Server) (block.Listing, error) {
@@ -104,33 +104,30 @@ func restarted(ctx context.Context, s Server, lease, host string, epoch uint64) 
 // List returns the volumes that the server holds.
 func (c There) List(ctx context.Context) (block.Listing, error) {
 	a, err := c.do(ctx, "list", task{})
-	return a.Listing, unsupported(err)
+	return a.Listing, err
 }
 
 // Space returns the used and total bytes of the server's storage.
 func (c There) Space(ctx context.Context) (used, total int64, err error) {
 	a, err := c.do(ctx, "space", task{})
-	return a.Used, a.Total, unsupported(err)
+	return a.Used, a.Total, err
 }
 
 // Verify reads a part of a volume.
 func (c There) Verify(ctx context.Context, id string, offset int64) (int64, error) {
 	a, err := c.do(ctx, "verify", task{ID: id, Offset: offset})
-	return a.Done, unsupported(err)
+	return a.Done, err
 }
 
 // VolumeKey returns the key of an encrypted volume.
 func (c There) VolumeKey(ctx context.Context, id string) ([]byte, error) {
 	a, err := c.do(ctx, "key", task{ID: id})
-	return a.Key, unsupported(err)
+	return a.Key, err
 }
 
 // Restarted reports that a guest was powered off. The server knows this host by its certificate.
 func (c There) Restarted(ctx context.Context, lease, _ string, epoch uint64) error {
 	_, err := c.do(ctx, "restarted", task{ID: lease, Epoch: epoch})
-	if peer.ErrorCode(err) == peer.NotFound {
-		return nil
-	}
 	return err
 }
 

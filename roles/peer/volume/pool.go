@@ -87,7 +87,7 @@ func (h Here) Restrict(ctx context.Context, pool string, r block.Restriction) er
 // PoolSpace implements Pools.
 func (c There) PoolSpace(ctx context.Context, pool string) (used, total int64, _ error) {
 	a, err := c.do(ctx, "space", task{Pool: pool})
-	return a.Used, a.Total, unsupported(err)
+	return a.Used, a.Total, err
 }
 
 // Usage implements Pools.

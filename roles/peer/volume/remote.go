@@ -62,7 +62,7 @@ type task struct {
 	Order       block.MoveOrder   `json:",omitzero"`
 	Restriction block.Restriction `json:",omitzero"`
 
-	// Restarts says that the caller reports restarts of guests, which version 0.7.0 does not.
+	// Restarts is always set, or a server of version 0.11.0 would take "make" for a restart of the guest.
 	Restarts bool `json:",omitempty"`
 }
 
@@ -96,12 +96,7 @@ func handler(s Server, front ...peer.Role) http.Handler {
 		}), roles...))
 	}
 	on("make", func(ctx context.Context, t task) (a answer, err error) {
-		err = s.Make(ctx, t.Disk)
-		// An older node would stay refused for good. This call is its only sign of a start by the API.
-		if who := peer.Caller(ctx); err == nil && who.Role == peer.Node && !t.Restarts {
-			err = For{s, who.Name}.Restarted(ctx, t.Disk)
-		}
-		return a, err
+		return a, s.Make(ctx, t.Disk)
 	}, peer.Node, peer.Cluster, peer.FrontEnd)
 	on("delete", func(ctx context.Context, t task) (a answer, err error) { return a, s.Delete(ctx, t.ID) }, front...)
 	on("fence", func(ctx context.Context, t task) (a answer, err error) {

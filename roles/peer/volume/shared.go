@@ -231,9 +231,6 @@ func (c There) Describe(ctx context.Context, id string) (block.Info, error) {
 // Assign implements Assigner.
 func (c Snapshots) Assign(ctx context.Context, a Assignment) (epoch uint64, err error) {
 	err = c.Call(ctx, http.MethodPost, SnapshotPath+"assign", a, &epoch)
-	if errors.Is(unsupported(err), errors.ErrUnsupported) { // a front end of version 0.9.0 admits one server in a zone
-		return a.Above + 1, nil
-	}
 	return epoch, decoded(err)
 }
 

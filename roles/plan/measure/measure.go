@@ -34,10 +34,6 @@ type Guest struct {
 	CPU     float64 // percent of all its vCPUs, averaged over Seconds
 	Network fabric.Stats
 	Disks   []Disk `json:",omitempty"`
-
-	// BytesOnly marks what the front end has derived from an older node's samples. It has no counts of packets or
-	// requests, and one Disk without an ID for all.
-	BytesOnly bool `json:"-"`
 }
 
 // AddCPU extends the measured time by an interval with this load.
