@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"eucad/roles/config"
 	"eucad/store/base/cpulist"
-	"eucad/store/base/lazy"
+	"eucad/store/base/size"
 )
 
 func readSharing(c *cli.Context) (s config.Sharing, err error) {
@@ -54,19 +53,6 @@ func checkOnline(cpus cpulist.List) error {
 	return nil
 }
 
-var memorySize = lazy.Regexp(`^(\d{1,9}(?:\.\d+)?) ?([MGT])(?:I?B)?$`)
-
-// parseMiB reads a size of at least 1 MiB. It takes all units as binary, as Slurm and systemd do.
-func parseMiB(text string) (mib float64, ok bool) {
-	m := memorySize().FindStringSubmatch(strings.ToUpper(text))
-	if m == nil {
-		return 0, false
-	}
-	n, err := strconv.ParseFloat(m[1], 64)
-	mib = n * map[string]float64{"M": 1, "G": 1 << 10, "T": 1 << 20}[m[2]]
-	return mib, err == nil && mib >= 1
-}
-
 func parseNodeMemory(text string) (config.NodeMemory, error) {
 	switch text {
 	case "", "auto":
@@ -74,7 +60,7 @@ func parseNodeMemory(text string) (config.NodeMemory, error) {
 	case "all":
 		return config.MemoryAll, nil
 	}
-	if mib, ok := parseMiB(text); ok {
+	if mib, ok := size.ParseMiB(text); ok {
 		return config.NodeMemory(mib), nil
 	}
 	return 0, fmt.Errorf("--node-memory must be auto, all, or a size with a unit, such as 512M or 96G, not %q", text)
