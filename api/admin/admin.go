@@ -20,6 +20,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
 	"eucad/store/cloud/place"
+	"eucad/store/cloud/usage"
 	"eucad/store/module/console"
 	"eucad/store/module/deletion"
 	"eucad/store/module/series"
@@ -47,7 +48,7 @@ type Server struct {
 	Services    []service.Service // for their background work
 
 	Types   *cloud.Types
-	Prices  string // file of usage.Prices; "" for none
+	Prices  *usage.PriceFile
 	SLA     string // file of sla.Targets; "" for the defaults
 	Trail   *audit.Trail
 	Metrics http.Handler

@@ -23,7 +23,7 @@ func (s *Server) usage(r *http.Request) (*usage.Report, error) {
 		return nil, err
 	}
 	var report *usage.Report
-	prices, err := usage.LoadPrices(cmp.Or(r.FormValue("prices"), s.Prices))
+	prices, err := cmp.Or(usage.NewPriceFile(r.FormValue("prices")), s.Prices).Load()
 	if err == nil {
 		report, err = usage.NewReport(r.Form["by"], prices)
 	}

@@ -22,7 +22,7 @@ import (
 )
 
 // New returns Cost Explorer. Its loops record the usage that it reports.
-func New(d service.Deps, prices string, loops ...service.Loop) service.Service {
+func New(d service.Deps, prices *usage.PriceFile, loops ...service.Loop) service.Service {
 	s := &server{db: d.DB, region: d.Site.Region, prices: prices, turn: make(chan struct{}, 1)}
 	actions := service.Table[*server]{"GetCostAndUsage": service.Handle((*server).getCostAndUsage)}
 	return service.Service{Model: wire.Model, Title: "Cost Explorer", Actions: service.Bind(s, actions),
@@ -30,9 +30,10 @@ func New(d service.Deps, prices string, loops ...service.Loop) service.Service {
 }
 
 type server struct {
-	db             *store.DB
-	region, prices string
-	turn           chan struct{} // one sum at a time: it takes a reader of the store, and memory
+	db     *store.DB
+	region string
+	prices *usage.PriceFile
+	turn   chan struct{} // one sum at a time: it takes a reader of the store, and memory
 }
 
 func invalid(format string, args ...any) error {
@@ -73,7 +74,7 @@ func (s *server) getCostAndUsage(
 	if err := cmp.Or(err, kerr, ferr, check(in)); err != nil {
 		return nil, err
 	}
-	prices, err := usage.LoadPrices(s.prices)
+	prices, err := s.prices.Load()
 	if err != nil {
 		return nil, err
 	}

@@ -27,9 +27,9 @@ import (
 	"eucad/store/cloud/usage"
 )
 
-// New returns EC2. prices is a file of usage.Prices, or "". Loops that work on files and hosts come from the caller.
-func New(d service.Deps, e *action.Env, prices string, loops ...service.Loop) service.Service {
-	market := spot.NewMarket(e, func() (*usage.Prices, error) { return usage.LoadPrices(prices) })
+// New returns EC2. Loops that work on files and hosts come from the caller.
+func New(d service.Deps, e *action.Env, prices *usage.PriceFile, loops ...service.Loop) service.Service {
+	market := spot.NewMarket(e, prices.Load)
 	loops = append(loops, market.Loop(), reservation.Loop(e), (&host.Server{Env: e}).Loop(), fleet.New(e).Loop())
 	return service.Service{Model: wire.Model, Title: "EC2", Actions: actions(e, market, prices), Loops: loops,
 		Taggables: tag.Taggables(d),
@@ -41,7 +41,7 @@ func New(d service.Deps, e *action.Env, prices string, loops ...service.Loop) se
 		}}
 }
 
-func actions(e *action.Env, market *spot.Market, prices string) service.Actions {
+func actions(e *action.Env, market *spot.Market, prices *usage.PriceFile) service.Actions {
 	return service.Join(
 		service.Bind(&address.Server{Env: e}, address.Actions),
 		service.Bind(fleet.New(e), fleet.Actions),

@@ -31,6 +31,18 @@ func savedOnWindows(t *testing.T, name, text string) string {
 	return path
 }
 
+func TestBrokenPriceFileLeavesTheLastGoodOne(t *testing.T) {
+	const list = `{"Currency": "EUR", "Prices": [{"What": "instance", "Price": 4}]`
+	path := savedOnWindows(t, "prices", list+"}")
+	c := newTenant(t, "--prices", path)
+	c.prints("usage --json", `"currency": "EUR"`)
+	if err := os.WriteFile(path, []byte(list+`, "Prices": []}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.prints("usage --json", `(?s)"currency": "EUR".*last good prices apply.*Prices.. appears twice`)
+	c.prints("usage --prices "+path, `^[^{]*"Prices" appears twice`)
+}
+
 func TestFilesSavedOnWindows(t *testing.T) {
 	c := newTenant(t,
 		"--types", savedOnWindows(t, "types", `[{"Name": "x1.tiny", "CPUs": 1, "MemoryMiB": 256}]`),

@@ -174,10 +174,8 @@ func settings(c *cli.Context) (config.Config, error) {
 		return cfg, err
 	}
 	slog.SetDefault(slog.New(slog.NewTextHandler(support.LogWriter(c.App.ErrWriter), &slog.HandlerOptions{Level: level})))
-	if err := checkNames(c); err != nil && !namesAreInUse(c) {
+	if err := checkNames(c); err != nil {
 		return cfg, err
-	} else if err != nil {
-		slog.Warn(err.Error())
 	}
 	for _, text := range append(unusedSettings(c, cfg), pastedSettings(c)...) {
 		slog.Warn(text)

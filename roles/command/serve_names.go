@@ -3,13 +3,12 @@ package command
 import (
 	"fmt"
 	"net/netip"
-	"os"
 	"strings"
 	"unicode"
 
 	"github.com/urfave/cli/v2"
 
-	"eucad/roles/command/deploy"
+	"eucad/roles/config"
 	"eucad/store/base/textfile"
 )
 
@@ -23,25 +22,17 @@ func isDNSName(name string) bool {
 	return len(name) <= 253
 }
 
-// checkNames refuses the settings that become part of DNS names, if they cannot.
+// checkNames refuses the settings that become part of DNS names, if they cannot. An existing cloud keeps its region,
+// which is in every ARN and cannot change.
 func checkNames(c *cli.Context) error {
 	for _, flag := range [][2]string{{"domain", "cloud.example.edu"}, {"region", "us-east-1"}} {
-		if value := c.String(flag[0]); value != "" && !isDNSName(value) {
+		value := c.String(flag[0])
+		if value != "" && !isDNSName(value) && (flag[0] != "region" || value != config.StoredRegion(c.String("dir"))) {
 			return fmt.Errorf("--%s must be a name such as %s, without a scheme, port, spaces or quotes, not %q",
 				flag[0], flag[1], value)
 		}
 	}
 	return nil
-}
-
-// namesAreInUse reports whether this host may have run with its names before. It must then still start.
-func namesAreInUse(c *cli.Context) bool {
-	if c.Command.Name == "setup" && c.IsSet("domain") {
-		conf, _ := deploy.ReadConf() // there may be none
-		return conf.Get(deploy.Variable("domain")) == c.String("domain")
-	}
-	entries, _ := os.ReadDir(c.String("dir")) // it may not exist yet
-	return len(entries) > 0
 }
 
 // pastedSettings describes the settings that have stray characters. A file's name or a password can need them.

@@ -31,17 +31,18 @@ func TestPastedSettings(t *testing.T) {
 	}
 }
 
-func TestMalformedDomainStopsOnlyANewCloud(t *testing.T) {
+func TestExistingCloudKeepsOnlyAMalformedRegion(t *testing.T) {
 	dir := t.TempDir()
-	args := []string{"eucad", "--dir", dir, "--role", "all", "--domain", "https://cloud.example.edu"}
-	p := Program{Run: func(context.Context, config.Config) error { return nil }}
-	if err := Run(t.Context(), args, io.Discard, p); !strings.Contains(fmt.Sprint(err), "without a scheme") {
-		t.Errorf("a new cloud: %v", err)
-	}
-	if err := os.WriteFile(dir+"/region", []byte("eucad-1\n"), 0o600); err != nil {
+	if err := os.WriteFile(dir+"/region", []byte("eu:1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	args := []string{"eucad", "--dir", dir, "--role", "all", "--region", "eu:1"}
+	p := Program{Run: func(context.Context, config.Config) error { return nil }}
 	if err := Run(t.Context(), args, io.Discard, p); err != nil {
-		t.Errorf("an existing cloud: %v", err)
+		t.Errorf("its region: %v", err)
+	}
+	args = append(args, "--domain", "https://cloud.example.edu")
+	if err := Run(t.Context(), args, io.Discard, p); !strings.Contains(fmt.Sprint(err), "without a scheme") {
+		t.Errorf("a domain: %v", err)
 	}
 }

@@ -250,7 +250,7 @@ func (f *FrontEnd) build(
 		},
 		s3: &objects.Server, emptied: wakeControl.Wake, contents: contents, connect: streams, checkLogs: f.AccessLogs.Check,
 		outside: outside, count: books.count, managed: agents, clusters: f.clusters,
-		prices: cfg.Prices, usage: service.Loop{Name: "usage", Every: bookEvery, Do: books.pass},
+		prices: books.prices, usage: service.Loop{Name: "usage", Every: bookEvery, Do: books.pass},
 		messages: f.Messages, telemetry: f.Telemetry, series: f.Series, calls: calls.events,
 	})
 	services[0].Files = map[string]http.HandlerFunc{IdentityCertificatePath: f.serveIdentityCertificate} // EC2
@@ -293,7 +293,7 @@ func (f *FrontEnd) build(
 		Deletions: deletions, Authorities: &authorities{f: f}, CheckSiteRange: plan.CheckSiteRange,
 		Import: f.images.add, Orphans: f.opt.Orphans, Hosts: f.Hosts(), FrontEnds: frontEnds{f},
 		PowerSave: policy.Name() == "powersave", Drained: rescuer.Wake, CheckDeletion: f.checkDeletion,
-		Types: types, Prices: cfg.Prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
+		Types: types, Prices: books.prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
 		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,
 		Doctor: f.opt.Doctor, LastBackup: f.lastBackup, StateSpace: f.stateSpace, VolumeSpace: f.volumeSpace,
 		SinglePoints: f.singlePoints, Databases: databases, CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
@@ -318,7 +318,7 @@ func (f *FrontEnd) build(
 		f.tasks = append(f.tasks, func(ctx context.Context) error { return k.Run(ctx, wakeControl.Wake) })
 	}
 	f.tasks = append(f.tasks, monitoring.New(db, f.Telemetry, f.Series, f.Minute).Run)
-	f.tasks = append(f.tasks, periodic.New(db, f.Series, objectStore, cfg.Prices).Run)
+	f.tasks = append(f.tasks, periodic.New(db, f.Series, objectStore, books.prices).Run)
 	f.tasks = append(f.tasks, recycle.New(db, f.binStorage()).Run, contents.shares.Run)
 	if f.opt.Group != nil {
 		f.tasks = append(f.tasks, f.followGroup)

@@ -55,7 +55,7 @@ type serviceParts struct {
 	s3       *s3.Server
 	emptied  func() // wakes the deletion of accounts
 	contents ebs.Contents
-	prices   string
+	prices   *usage.PriceFile
 	usage    service.Loop
 	connect  *connect.Server
 	managed  *managed.Server

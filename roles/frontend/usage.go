@@ -38,7 +38,7 @@ const (
 type books struct {
 	db      *store.DB
 	objects *object.Store
-	prices  string        // --prices
+	prices  *usage.PriceFile
 	targets string        // --sla
 	keep    time.Duration // --keep-usage
 	types   *cloud.Types
@@ -55,8 +55,8 @@ type books struct {
 
 func newBooks(db *store.DB, objects *object.Store, cfg config.Config, types *cloud.Types,
 	zones func() []string) *books {
-	return &books{db: db, objects: objects, prices: cfg.Prices, targets: cfg.SLA, keep: cfg.KeepUsage, types: types,
-		zones: zones, rolled: db.Clock().Now()}
+	return &books{db: db, objects: objects, prices: usage.NewPriceFile(cfg.Prices), targets: cfg.SLA,
+		keep: cfg.KeepUsage, types: types, zones: zones, rolled: db.Clock().Now()}
 }
 
 // countS3 counts a call for the owner of its bucket. As at AWS, those of others that are refused cost nothing.
@@ -91,8 +91,9 @@ func (b *books) count(e usage.Event, n int64) {
 
 // checkPrices reports an unreadable price list, and logs the warnings about a readable one when they change.
 func (b *books) checkPrices() {
-	prices, err := usage.LoadPrices(b.prices)
-	b.db.Troubles().Note("--prices", err, "fix the file; until then usage is recorded but cannot be reported")
+	prices, err := b.prices.Check()
+	b.db.Troubles().Note("--prices", err,
+		"fix the file; until then the last prices that eucad has read since its start apply")
 	if err != nil {
 		return
 	}

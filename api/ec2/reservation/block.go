@@ -106,7 +106,7 @@ func (s *Server) describeCapacityBlockOfferings(
 		zones = zones[:min(len(zones), 1)]
 	}
 	slices.Sort(zones)
-	prices, err := usage.LoadPrices(s.Prices)
+	prices, err := s.Prices.Load()
 	if err != nil {
 		return nil, err
 	}

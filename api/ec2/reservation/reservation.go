@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/place"
+	"eucad/store/cloud/usage"
 	"eucad/store/module/ec2"
 )
 
@@ -30,7 +31,7 @@ var reservationActions = action.Table[*Server]{
 // A Server serves the actions of this family.
 type Server struct {
 	*action.Env
-	Prices string // a file of usage.Prices, or ""
+	Prices *usage.PriceFile
 }
 
 const (

@@ -35,7 +35,7 @@ func (p *Publisher) gauges() []gauge {
 		{"vCPUs", time.Minute, []store.Kind{ec2.KindInstance, ec2.KindCapacityReservation}, stored(readVCPUs)},
 		{"buckets", day, nil, p.readBuckets},
 	}
-	if p.prices != "" {
+	if p.prices != nil {
 		all = append(all, gauge{"charges", 6 * time.Hour, nil, p.readCharges})
 	}
 	return all

@@ -14,6 +14,7 @@ import (
 
 	"eucad/roles/loop"
 	"eucad/store"
+	"eucad/store/cloud/usage"
 	"eucad/store/module/series"
 	"eucad/store/object"
 )
@@ -25,13 +26,13 @@ type Publisher struct {
 	db      *store.DB
 	series  *series.Store
 	objects *object.Store
-	prices  string
+	prices  *usage.PriceFile
 
 	announced time.Time // the end of the last window of events
 }
 
-// New returns a Publisher that does nothing before Run. prices is a file of usage.Prices, or "".
-func New(db *store.DB, metrics *series.Store, objects *object.Store, prices string) *Publisher {
+// New returns a Publisher that does nothing before Run.
+func New(db *store.DB, metrics *series.Store, objects *object.Store, prices *usage.PriceFile) *Publisher {
 	return &Publisher{db: db, series: metrics, objects: objects, prices: prices}
 }
 

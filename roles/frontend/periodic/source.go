@@ -136,7 +136,7 @@ func (p *Publisher) readBuckets(ctx context.Context, b *batch) error {
 
 // readCharges adds up the month so far.
 func (p *Publisher) readCharges(ctx context.Context, b *batch) error {
-	prices, err := usage.LoadPrices(p.prices)
+	prices, err := p.prices.Load()
 	if err != nil || prices.Currency == "" {
 		return nil // eucad doctor reports both
 	}

@@ -16,15 +16,16 @@ type Prices struct {
 	Currency string
 	Prices   []Price // the first one that matches counts
 
-	doc   *textfile.Document  // nil without a file
-	lines []textfile.Position // of Prices
+	doc     *textfile.Document  // nil without a file
+	lines   []textfile.Position // of Prices
+	refusal error               // of a newer file; see PriceFile.Load
 }
 
 // A Price is that of one Unit of What. The other texts are patterns, such as "t3.*". Left out they
 // match all, but instances cost only while they run, and reserved slots only while they are idle.
 type Price struct {
 	What, Type, Zone, State, Market string
-	Price                           *float64 // nil counts as 0
+	Price                           *float64 // never nil
 }
 
 // LoadPrices reads a JSON file of Prices; "" has none.
@@ -92,7 +93,9 @@ func (p *Prices) normalize() error {
 			return at.Errorf("Type, Zone or State: %w", err)
 		case marketErr != nil:
 			return at.Errorf("Market: %w", marketErr)
-		case x.Price != nil && *x.Price < 0:
+		case x.Price == nil:
+			return at.Errorf(`Price is missing or null; write "Price": 0 if this %s usage is free`, x.What)
+		case *x.Price < 0:
 			return at.Errorf("the price of %s is negative", x.What)
 		case x.What == Instance:
 			x.State = cmp.Or(x.State, Running)
@@ -116,7 +119,7 @@ func (x Price) matches(k Kind) bool {
 // listed returns the price of one Unit in the first entry that matches, and whether there is one.
 func (p *Prices) listed(k Kind) (price float64, ok bool) {
 	i := slices.IndexFunc(p.Prices, func(x Price) bool { return x.matches(k) })
-	if i >= 0 && p.Prices[i].Price != nil {
+	if i >= 0 {
 		price = *p.Prices[i].Price
 	}
 	return price, i >= 0
@@ -165,6 +168,9 @@ func (p *Prices) Warnings(instanceTypes, zones []string) (all []string) {
 	warn := func(at textfile.Position, format string, args ...any) {
 		all = append(all, at.Errorf(format, args...).Error())
 	}
+	if p.refusal != nil {
+		return []string{p.refusal.Error()} // the others would name lines of a file that is gone
+	}
 	if len(p.Prices) == 0 {
 		warn(p.doc.At("Prices"), "there are no Prices, so everything is free")
 	}
@@ -189,8 +195,6 @@ func (p *Prices) Warnings(instanceTypes, zones []string) (all []string) {
 		case !applies:
 			warn(at, "this price has no effect: the first match counts, and line %d comes first",
 				p.lines[first[kinds[0]]].Line)
-		case x.Price == nil:
-			warn(at, `Price is missing or null, so this %s usage is free; write "Price": 0 if that is intended`, x.What)
 		}
 	}
 	return all

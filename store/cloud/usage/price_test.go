@@ -14,8 +14,6 @@ func TestPricesWithoutEffectAreReported(t *testing.T) {
 		`{"What": "instance", "Type": "t3.*", "Price": 1}, {"What": "instance", "Price": 0}`: "",
 		`{"What": "volume", "Zone": "a", "Price": 1}, {"What": "volume", "Price": 2}`:        "",
 
-		`{"What": "instance"}`:                             "f: line 2: Price is missing or null",
-		`{"What": "instance", "Price": null}`:              "f: line 2: Price is missing or null",
 		`{"What": "instance", "Type": "t4.*", "Price": 1}`: `Type "t4.*" matches none of: t2.nano, t3.nano`,
 		`{"What": "volume", "Zone": "b", "Price": 1}`:      `Zone "b" matches none of: a`,
 		`{"What": "traffic", "State": "out", "Price": 1}`:  `State "out" matches none of: public-in`,
@@ -52,6 +50,7 @@ func TestPartlyReadableFilesAreRefused(t *testing.T) {
 		`{"Prices": [{"What": "instance", "Price": 1, "price": 0}]}`:   `"price" appears twice`,
 		list + `{"Prices": [{"What": "vcpu", "Prise": 1}]}`:            `line 2, column 30: unknown field "Prise"`,
 		list + `{"Currency": "USD", "Prices": []}`:                     "line 2: a file can have at most 100 lists, all in one currency",
+		`{"Prices": [{"What": "instance", "Price": null}]}`:            "line 1: Price is missing or null",
 		list + "EOF": "line 2, column 1: invalid character 'E'",
 	} {
 		if _, err := parsePrices(textfile.File{Text: text}); !strings.Contains(fmt.Sprint(err), want) {
