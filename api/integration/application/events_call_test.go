@@ -48,7 +48,8 @@ func TestCallEventsHideOperatorsDetails(t *testing.T) {
 		other.Query("sts:AssumeRole", "RoleArn", role, "RoleSessionName", "try").Fails("AccessDenied")
 		time.Sleep(time.Second)
 		got := other.receive(theirs)
-		if len(got) != 1 || !strings.Contains(got[0], `"errorCode":"AccessDenied"`) || strings.Contains(got[0], "errorMessage") {
+		if len(got) != 1 || !strings.Contains(got[0], `"errorCode":"AccessDenied"`) ||
+			strings.Contains(got[0], "errorMessage") {
 			t.Errorf("the caller gets %q", got)
 		}
 		if got := fmt.Sprint(me.receive(q)); strings.Contains(got, "accessKeyId") || strings.Contains(got, "errorMessage") {
