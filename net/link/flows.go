@@ -46,13 +46,9 @@ func (n *NS) ForgetFlows(addrs map[netip.Addr]bool) error {
 
 // forgetFlows deletes the connections that match selects and names.
 func forgetFlows(c *netlink.Conn, family byte, match func(data []byte) (name []byte, ok bool)) error {
-	header := []byte{family, 0, 0, 0} // struct nfgenmsg
-	all, err := c.Execute(netlink.Message{
-		Header: netlink.Header{Type: ctGet, Flags: netlink.Request | netlink.Dump},
-		Data:   header,
-	})
+	all, err := listFlows(c, family)
 	if err != nil {
-		return fmt.Errorf("list tracked connections: %w", err)
+		return err
 	}
 	var errs []error
 	for _, m := range all {
@@ -72,6 +68,17 @@ func forgetFlows(c *netlink.Conn, family byte, match func(data []byte) (name []b
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func listFlows(c *netlink.Conn, family byte) ([]netlink.Message, error) {
+	all, err := c.Execute(netlink.Message{
+		Header: netlink.Header{Type: ctGet, Flags: netlink.Request | netlink.Dump},
+		Data:   []byte{family, 0, 0, 0}, // struct nfgenmsg
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list tracked connections: %w", err)
+	}
+	return all, nil
 }
 
 func hasFamily(addrs map[netip.Addr]bool, of byte) bool {

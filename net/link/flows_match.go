@@ -16,6 +16,24 @@ type Flow struct {
 	Dest     netip.AddrPort // as the client sent it
 	Server   netip.AddrPort // Dest after translation
 	Mark     uint32
+
+	Masqueraded bool // the server sees another address than the client's
+}
+
+// ListFlows returns the namespace's tracked IPv4 connections.
+func (n *NS) ListFlows() (all []Flow, _ error) {
+	c, err := netlink.Dial(unix.NETLINK_NETFILTER, &netlink.Config{NetNS: n.FD()})
+	if err != nil {
+		return nil, fmt.Errorf("netlink: %w", err)
+	}
+	defer c.Close()
+	messages, err := listFlows(c, unix.AF_INET)
+	for _, m := range messages {
+		if f, ok := readFlow(m.Data); ok {
+			all = append(all, f)
+		}
+	}
+	return all, err
 }
 
 // ForgetFlowsFunc makes the namespace forget the tracked connections for which match returns true.
@@ -38,21 +56,23 @@ func readFlow(data []byte) (f Flow, ok bool) {
 	if len(data) < 4 {
 		return f, false
 	}
+	var client, seenAs string
 	attrs, err := netlink.UnmarshalAttributes(data[4:])
 	for _, a := range attrs {
 		switch a.Type &^ netlink.Nested {
 		case ctaTupleOrig:
 			t, bad := readTuple(a.Data)
-			f.Protocol, f.Dest, err = t.protocol, t.dst.addrPort(), errors.Join(err, bad)
+			f.Protocol, f.Dest, client, err = t.protocol, t.dst.addrPort(), t.src.addr, errors.Join(err, bad)
 		case ctaTupleReply:
 			t, bad := readTuple(a.Data)
-			f.Server, err = t.src.addrPort(), errors.Join(err, bad)
+			f.Server, seenAs, err = t.src.addrPort(), t.dst.addr, errors.Join(err, bad)
 		case ctaMark:
 			if len(a.Data) == 4 {
 				f.Mark = binary.BigEndian.Uint32(a.Data)
 			}
 		}
 	}
+	f.Masqueraded = client != seenAs
 	return f, err == nil && f.Dest.IsValid() && f.Server.IsValid()
 }
 

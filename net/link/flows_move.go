@@ -46,12 +46,9 @@ func (n *NS) Flows(addrs map[netip.Addr]bool) (out [][]byte, err error) {
 		if !hasFamily(addrs, family) {
 			continue
 		}
-		all, err := c.Execute(netlink.Message{
-			Header: netlink.Header{Type: ctGet, Flags: netlink.Request | netlink.Dump},
-			Data:   []byte{family, 0, 0, 0}, // struct nfgenmsg
-		})
+		all, err := listFlows(c, family)
 		if err != nil {
-			return nil, fmt.Errorf("list tracked connections: %w", err)
+			return nil, err
 		}
 		for _, m := range all {
 			if _, touched := flow(m.Data, addrs); !touched {

@@ -36,6 +36,9 @@ type Program struct {
 	ShutDown ShutDownFunc
 	Firewall func(ctx context.Context, c config.Config) []admin.Finding // checks only the host's firewalls
 
+	// CheckUpgrade says what an upgrade from a version to this one changes on the host.
+	CheckUpgrade func(ctx context.Context, c config.Config, from string) []admin.Finding
+
 	Check func(ctx context.Context, c config.Config) ([]admin.Finding, error) // looks at the store
 
 	// CheckContent compares the store with the content.

@@ -24,7 +24,7 @@ func doctorCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "libvirt", Usage: "`PATH` of libvirtd's socket (default: libvirt's standard location)"},
 			pciFlag("this node"),
 			&cli.BoolFlag{Name: "firewall", Usage: "check only whether this host's firewalls block guests or eucad's ports"},
-			jsonFlag,
+			upgradeFromFlag, jsonFlag,
 		},
 		Action: func(c *cli.Context) error {
 			if i := slices.IndexFunc(c.StringSlice("role"), isUnknownRole); i >= 0 {
@@ -33,7 +33,10 @@ func doctorCommand(p Program) *cli.Command {
 			if _, err := pciDevices(c); err != nil {
 				return err
 			}
-			conf, _ := deploy.ReadConf()                                         // there may be none
+			conf, _ := deploy.ReadConf() // there may be none
+			if c.IsSet("upgrade-from") {
+				return printFindings(c, upgradeFindings(c, p, conf))
+			}
 			if err := fillIn(c, conf.With("EUCAD_REGIME", "").Get); err != nil { // valueFindings reports that variable
 				return err
 			}

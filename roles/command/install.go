@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"eucad/api/admin"
 	"eucad/roles/command/deploy"
 	"eucad/store/base/textfile"
 )
@@ -71,13 +72,14 @@ func upgradeCommand() *cli.Command {
 	return &cli.Command{
 		Name: "upgrade", ArgsUsage: "[PACKAGE…]",
 		Usage: "upgrade all hosts while their instances keep running (run on the front end)",
-		Description: "Zones are upgraded one at a time: first one node, then the other nodes, then each head. After a\n" +
+		Description: "It first lists the release's upgrade steps that affect this cloud, and asks if there are any.\n" +
+			"Zones are upgraded one at a time: first one node, then the other nodes, then each head. After a\n" +
 			"backup the front ends follow: each standby, and then the leader, which first hands the lead over.\n" +
 			"If the new version does not start on a host, that host rolls back and the upgrade stops.\n" +
 			"Without PACKAGE, the hosts get this front end's version.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "rollback", Usage: "roll back the last upgrade, even if it is incomplete"},
-			packageFlag, sshFlag, dryRunFlag, jsonFlag,
+			packageFlag, sshFlag, dryRunFlag, jsonFlag, yesFlag,
 		},
 		Action: func(c *cli.Context) error {
 			return deployed(c, func(d *deploy.Deployment) error {
@@ -113,8 +115,12 @@ func deployed(c *cli.Context, do func(*deploy.Deployment) error) error {
 	} else if ok {
 		_, b.height, _ = term.GetSize(int(out.Fd()))
 	}
+	confirm := func(steps []admin.Finding) error {
+		b.height = 0 // the board's lines are no longer the last ones
+		return confirmSteps(c, steps)
+	}
 	err := do(&deploy.Deployment{Dir: dir(c), SSH: c.String("ssh"), Packages: c.StringSlice("package"),
-		DryRun: c.Bool("dry-run"), Tell: b.tell})
+		DryRun: c.Bool("dry-run"), Tell: b.tell, Confirm: confirm})
 	if c.Bool("json") {
 		return errors.Join(printJSON(c, b.hosts), err)
 	}

@@ -3,8 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -233,22 +231,11 @@ func TestHeadIsNoRouter(t *testing.T) {
 	l.routes("", "after a restore")
 }
 
-// lastWholeHostRelease returns the binary of 0.11.0, which it builds once.
-func lastWholeHostRelease(t *testing.T) string {
-	const commit = "9ad16c91"
-	binary := filepath.Join(filepath.Dir(needs(t).eucad), commit, "eucad")
-	if _, err := os.Stat(binary); err != nil {
-		inDir(t, t.TempDir(), `git -C ../.. archive $1 | tar -C $0 -x; cd $0; CGO_ENABLED=0 go build -trimpath -o $2 .`,
-			commit, binary)
-	}
-	return binary
-}
-
 func TestUpgradedHostIsNoRouter(t *testing.T) {
 	tier.Require(t, tier.Site)
 	l := newCampusLab(t)
 	head, current := l.head, l.env
-	l.env = append(slices.Clone(current), "EUCAD_BINARY="+lastWholeHostRelease(t))
+	l.env = append(slices.Clone(current), "EUCAD_BINARY="+releasedBinary(t, "9ad16c91"))
 	head.ok("sh", "-c", startForeignDomain("theirs", ""))
 	l.start("")
 	head.launchBlank(simImage(head))

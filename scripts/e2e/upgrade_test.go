@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -8,14 +10,34 @@ import (
 	"eucad/scripts/tier"
 )
 
-// TestGuestsSurviveUpgrade upgrades two hosts from 0.11.0 in turn, while a guest on each writes to a volume of the
-// first. Those guests have no I/O thread. Until both hosts are upgraded, volume traffic stays in TLS.
+// releasedBinary returns the binary of a commit, which it builds once.
+func releasedBinary(t *testing.T, commit string) string {
+	binary := filepath.Join(filepath.Dir(needs(t).eucad), commit, "eucad")
+	if _, err := os.Stat(binary); err != nil {
+		inDir(t, t.TempDir(), `git -C ../.. archive $1 | tar -C $0 -x; cd $0; CGO_ENABLED=0 go build -trimpath -o $2 .`,
+			commit, binary)
+	}
+	return binary
+}
+
+// TestGuestsSurviveUpgrade upgrades two hosts from the last release in turn, while a guest on each writes to a volume
+// of the first. One guest also uses a server of the site, which the upgrade announces and then closes.
 func TestGuestsSurviveUpgrade(t *testing.T) {
 	tier.Require(t, tier.Site)
 	l := emptyLab(t, (*lab).printLogs)
 	current := l.env
-	l.env = append(slices.Clone(current), "EUCAD_BINARY="+lastWholeHostRelease(t))
-	l.do("up", "pair")
+	l.env = append(slices.Clone(current), "EUCAD_BINARY="+releasedBinary(t, "a8884737"))
+	layout := filepath.Join(l.dir, "layout") // without --region and --zones, whose defaults have changed
+	err := os.WriteFile(layout, []byte(`host outside -
+host mirror - lan=10.77.0.3/24
+host first  eucad-1a lan=10.77.0.1/24 -- --role all --peer-listen 10.77.0.1:8774 --public-routing head
+host second eucad-1a lan=10.77.0.2/24 -- --role node --join 10.77.0.1:8774
+`), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.do("up", layout)
+	l.serveWeb("mirror", l.dir+"/ca")
 	h := l.front("first")
 	key, group := h.access(l.dir)
 	image := h.ok("eucad", "image", "import", "--name", "tiny", l.tiny)
@@ -39,6 +61,12 @@ func TestGuestsSurviveUpgrade(t *testing.T) {
 		writers, boots = append(writers, g.write("write", volume)), append(boots, g.bootID())
 	}
 
+	const fetch = "timeout 5 wget -q -O - http://10.77.0.3/"
+	writers[0].sh(fetch)
+	if steps := h.ok(needs(t).eucad, "doctor", "--upgrade-from", "0.11.0"); !strings.Contains(steps, "10.77.0.3:80") {
+		t.Errorf("the upgrade steps do not name the guest's server:\n%s", steps)
+	}
+
 	l.env = current
 	for _, host := range hosts {
 		l.do("kill", host, "TERM")
@@ -50,6 +78,7 @@ func TestGuestsSurviveUpgrade(t *testing.T) {
 		}
 	}
 
+	writers[0].sh("! " + fetch)
 	remote := writers[1]
 	remote.restores(remote.snapshot())
 	h.ec2("modify-volume", "--volume-id", remote.vol, "--size", "2")
@@ -58,9 +87,6 @@ func TestGuestsSurviveUpgrade(t *testing.T) {
 	for n, w := range writers {
 		if w.end(); w.bootID() != boots[n] {
 			t.Errorf("%s has rebooted", w.id)
-		}
-		if has := strings.Contains(h.ok("virsh", "dumpxml", w.id), "<iothreads>"); has != (w.id == remote.id) {
-			t.Errorf("%s has an I/O thread: %v; only the migrated guest gets one", w.id, has)
 		}
 	}
 }

@@ -32,6 +32,9 @@ type Deployment struct {
 	DryRun   bool
 	Tell     func(Progress) // is called at once
 
+	// Confirm shows the upgrade steps that affect the cloud before any host is changed. Its error ends the upgrade.
+	Confirm func(steps []admin.Finding) error
+
 	api       *admin.Client
 	self      string           // this host's name
 	frontEnds []admin.FrontEnd // as they were at the beginning

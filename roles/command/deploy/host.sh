@@ -168,6 +168,21 @@ prepare() {
 	put "$1" fetch
 }
 
+# steps takes a package from standard input, and has its eucad say which of its upgrade steps affect this host.
+steps() {
+	local new status
+	set -o pipefail
+	mkdir -p $cache && new=$(mktemp $cache/new.XXXXXX) || exit
+	case $format in
+	deb) dpkg-deb --fsys-tarfile /dev/stdin ;;
+	rpm) rpm2archive - | gzip -d ;;
+	esac | tar -xO --wildcards '*usr/bin/eucad' >"$new" && chmod u+x "$new" &&
+		"$new" doctor --upgrade-from "$(installed)" --json
+	status=$?
+	rm -f "$new"
+	return $status
+}
+
 # install VERSION SUM
 install() {
 	receive "$@"
@@ -216,6 +231,15 @@ await() {
 	die "eucad failed to start: $(journalctl -q -o cat -n 1 -t eucad | sed 's/^eucad: //')"
 }
 
+is_newer() { [ "$(printf '%s\n' "$1" "$2" | sort -V | tail -1)" = "$1" ]; }
+
+# restart_older first closes the sockets that were kept for a newer eucad. An older one may not take them over, and
+# could not bind their addresses.
+restart_older() {
+	systemctl stop 'eucad-sockets-*.scope'
+	systemctl restart eucad
+}
+
 # change VERSION goes over to a prepared version, and back at once if that does not
 # start: a node that is away for long loses its guests to others.
 change() {
@@ -228,12 +252,12 @@ change() {
 		return
 	fi
 	[ -z "$was" ] || keep >/dev/null || exit
-	if why=$({ put "$1" && await $time; } 2>&1); then
+	if why=$({ put "$1" && { is_newer "$1" "$was" || restart_older; } && await $time; } 2>&1); then
 		echo "$was" >$cache/previous
 		find $cache -name 'eucad-*' ! -name "eucad-$was.$format" ! -name "eucad-$1.$format" -delete
 		return
 	fi
-	put "$was" && systemctl restart eucad && await $time && die "$why; rolled back to $was"
+	put "$was" && restart_older && await $time && die "$why; rolled back to $was"
 }
 
 firewall() { eucad doctor --firewall --json; }

@@ -69,6 +69,7 @@ func (d *Deployment) Upgrade(ctx context.Context) error {
 	version := packages[0].Version
 	order := waves(c, d.frontEnds, compareVersions(version, c.Version) < 0)
 	return d.roll(ctx, c, order, change{
+		steps:  func(j *job) error { return j.findSteps(ctx, packages) },
 		due:    func(h admin.Host) bool { return h.Version != version },
 		target: version,
 		version: func(f facts) (string, error) {
@@ -113,6 +114,7 @@ func (d *Deployment) GoBack(ctx context.Context) error {
 type change struct {
 	due     func(admin.Host) bool
 	version func(facts) (string, error)
+	steps   func(*job) error // optional: it adds the upgrade steps that affect the host to its findings
 	prepare func(*job) error // optional: it changes only the host's caches
 	record  func() error     // optional: it is called when all hosts are prepared
 	do      func(*job) error
@@ -165,9 +167,15 @@ func (d *Deployment) roll(ctx context.Context, c admin.Cloud, order [][]admin.Ho
 		if f := frontEnd(d.frontEnds, j.Host); f.Name != "" && !f.Alive {
 			return problemf("bring it back online, or run: eucad frontend remove "+j.Host, "its front end is down")
 		}
-		return j.checkChange(ctx, c, to)
+		if err := j.checkChange(ctx, c, to); err != nil || to.steps == nil {
+			return err
+		}
+		return to.steps(j)
 	})
 	if err := failures(slices.Concat(all, diskless), "nothing was changed"); err != nil || d.DryRun {
+		return err
+	}
+	if err := d.confirmSteps(all); err != nil {
 		return err
 	}
 	if err := to.prepareAll(ctx, all); err != nil {

@@ -10,7 +10,7 @@ import (
 
 // Add returns p with those commands.
 func Add(p command.Program) command.Program {
-	p.Doctor, p.Firewall = host.Doctor, host.CheckFirewall
+	p.Doctor, p.Firewall, p.CheckUpgrade = host.Doctor, host.CheckFirewall, host.CheckUpgrade
 	p.Check, p.CheckContent = host.Check, host.CheckContent
 	p.Report = host.Report
 	p.Backup, p.Restore = host.Backup, host.Restore

@@ -45,11 +45,19 @@ func listHeads(_ context.Context, _ store.Rx, c *cloud.Cluster) error {
 
 // markIMDSv2 marks the images that were pulled before their catalog entries had imds_support.
 func markIMDSv2(_ context.Context, _ store.Rx, m *cloud.Image) error {
-	switch entry, _, _ := strings.Cut(m.Origin, " "); entry {
-	case "almalinux-9", "amazon-linux-2023", "fedora-44", "ubuntu-24.04", "ubuntu-26.04":
+	if VendorRequiresIMDSv2(m) {
 		m.ImdsSupport = "v2.0"
 	}
 	return nil
+}
+
+// VendorRequiresIMDSv2 reports whether an image was pulled from one of those entries.
+func VendorRequiresIMDSv2(m *cloud.Image) bool {
+	switch entry, _, _ := strings.Cut(m.Origin, " "); entry {
+	case "almalinux-9", "amazon-linux-2023", "fedora-44", "ubuntu-24.04", "ubuntu-26.04":
+		return true
+	}
+	return false
 }
 
 // blockPublicImages gives an account the default of new ones, unless it has a public image.

@@ -1,0 +1,55 @@
+package command
+
+import (
+	"cmp"
+	"log/slog"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"eucad/api/admin"
+	"eucad/roles/command/deploy"
+	"eucad/roles/config"
+)
+
+var upgradeFromFlag = &cli.StringFlag{Name: "upgrade-from",
+	Usage: "check only what an upgrade from `VERSION` to this binary changes on this host; eucad upgrade does that"}
+
+// upgradeFindings reads the service's settings as this version will after the package has been installed.
+func upgradeFindings(c *cli.Context, p Program, conf deploy.Conf) []admin.Finding {
+	routing := cmp.Or(conf.Get("EUCAD_REGIME"), conf.Get("EUCAD_PUBLIC_ROUTING"))
+	conf = conf.With("EUCAD_REGIME", "").With("EUCAD_PUBLIC_ROUTING", routing)
+	for name, value := range conf.Variables() { // such as PGPASSWORD, which libraries read from the environment
+		if _, given := os.LookupEnv(name); !given {
+			os.Setenv(name, value)
+		}
+	}
+	var cfg config.Config
+	app := cli.App{HideHelp: true, Flags: withNumbers(serveFlags()), Action: func(c *cli.Context) (err error) {
+		if err := fillIn(c, os.Getenv); err != nil {
+			return err
+		}
+		cfg, err = readSettings(c, new(slog.Level))
+		cfg.Given = givenOptions(c)
+		return cmp.Or(err, checkNames(c))
+	}}
+	app.Flags = append(app.Flags, dirFlag)
+	if err := app.Run([]string{"eucad", "--dir", dir(c)}); err != nil {
+		return []admin.Finding{{What: "eucad " + config.Version + " would refuse this: " + err.Error(),
+			Fix: "edit " + deploy.ConfFile}}
+	}
+	found := p.CheckUpgrade(c.Context, cfg, c.String("upgrade-from"))
+	if len(found) == 0 && !c.Bool("json") {
+		return []admin.Finding{{OK: true, What: "no upgrade step affects this host"}}
+	}
+	return found
+}
+
+// confirmSteps asks the operator to accept the upgrade steps that affect the cloud.
+func confirmSteps(c *cli.Context, steps []admin.Finding) error {
+	question := destruction{summary: "The upgrade changes the following"}
+	for _, s := range steps {
+		question.items = append(question.items, s.Host+": "+s.What, "    fix: "+s.Fix)
+	}
+	return question.confirm(c)
+}
