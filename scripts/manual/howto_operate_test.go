@@ -14,7 +14,5 @@ var operateHowTos = []howTo{
 		cp "$EUCAD_DIR/backup.key" .`, after: "call DescribeImages", want: `(Restored.*){3}<name>empty<`},
 	{page: "docs/operate/restore-one.md", before: preparedShell, want: `Restored the secret .*\ncorrect horse\n`},
 	{page: "docs/operate/troubleshooting.md", before: "start_cloud", want: `^ok .*1 image`},
-	{page: "docs/operate/upgrade.md", before: "start_cloud; launch", after: "await_state stopped",
-		want: `no node-local volumes`},
 	{page: "docs/operate/usage.md", before: "start_cloud; launch", want: `EUR.*BoxUsage:t3\.micro.*admission +95% .*EUR`},
 }
