@@ -12,6 +12,7 @@ import (
 	"eucad/api/authz"
 	"eucad/api/delivery"
 	"eucad/api/events/wire"
+	"eucad/api/messaging"
 	"eucad/api/protocol"
 	"eucad/api/query"
 	"eucad/api/service"
@@ -41,6 +42,7 @@ func (s *server) putEvents(ctx context.Context, in *wire.PutEventsInput) (*wire.
 		e := s.newEvent(protocol.NewID(), outbox.Event{Account: service.Account(ctx), Source: query.Val(entry.Source),
 			DetailType: query.Val(entry.DetailType), Resources: entry.Resources,
 			Time: cmp.Or(query.Val(entry.Time), s.DB.Now())}, query.Val(entry.Detail))
+		e.trace = messaging.TraceHeader(cmp.Or(query.Val(entry.TraceHeader), service.TraceHeader(ctx)))
 		size += len(e.Source) + len(e.DetailType) + len(e.Detail) + len(strings.Join(e.Resources, " "))
 		if size > maxEventBytes {
 			return nil, invalid("Total size of the entries in the request is over the limit of %d bytes.", maxEventBytes)

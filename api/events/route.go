@@ -34,6 +34,7 @@ type event struct {
 
 	scheduled string // the ARN of the only rule that it triggers
 	forwarded bool   // from another bus
+	trace     string // for targets that are queues
 
 	// route sets these.
 	json     transform.Value
@@ -152,7 +153,7 @@ func (r *rule) delivery(target int, e *event, fits bool) delivery.Delivery {
 	d := delivery.Delivery{Account: r.AccountID, Service: principal, SourceARN: r.ARN, RoleARN: t.RoleARN,
 		Origin: t.Origin, Target: t.ARN, Group: t.MessageGroup, DeadLetter: t.DeadLetter, Explain: true,
 		Retries: cmp.Or(t.Retries, new(int64(defaultRetries))),
-		MaxAge:  time.Duration(query.Val(t.MaxAgeSeconds)) * time.Second}
+		MaxAge:  time.Duration(query.Val(t.MaxAgeSeconds)) * time.Second, TraceHeader: e.trace}
 	if !fits {
 		return refusal(d, messaging.JSON(object{"id": e.ID}), "THROTTLING",
 			fmt.Sprintf("The event's deliveries exceed %d MiB.", maxFanOut>>20))

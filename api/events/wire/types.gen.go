@@ -307,7 +307,7 @@ type PutEventsRequestEntry struct {
 	Resources    []string `item.max:"2048"`
 	Source       *string
 	Time         *time.Time
-	TraceHeader  *string `ignored:"true" max:"500" min:"1"`
+	TraceHeader  *string `max:"500" min:"1"`
 }
 
 // PutEventsResultEntry is AWS's type of that name.

@@ -36,6 +36,3 @@ package wire
 
 // Events are not for the audit trail.
 //genwire:set TestEventPatternInput.Event sensitive=true
-
-// It is for X-Ray, and no part of the event.
-//genwire:set PutEventsRequestEntry.TraceHeader ignored=true

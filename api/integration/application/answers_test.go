@@ -24,6 +24,12 @@ func TestTraceHeaderReachesQueues(t *testing.T) {
 		s.Root.REST("sns", http.MethodPost, "/", "Action=Publish&Version=2010-03-31&Message=published&TopicArn="+
 			url.QueryEscape(topic), "Content-Type", "application/x-www-form-urlencoded", "X-Amzn-Trace-Id", trace).OK()
 		expect("published")
+
+		s.Root.JSON("events:PutRule", `{"Name": "r", "EventPattern": "{\"source\": [\"shop\"]}"}`).OK()
+		s.Root.JSON("events:PutTargets", `{"Rule": "r", "Targets": [{"Id": "q", "Arn": "`+queue+`"}]}`).OK()
+		s.Root.JSON("events:PutEvents", `{"Entries": [{"Source": "shop", "DetailType": "sold", "Detail": "{}",
+			"TraceHeader": "`+trace+`"}]}`).OK()
+		expect("sold")
 	})
 }
 
