@@ -32,7 +32,7 @@ systemctl() {
 	drop_overridden
 	case $* in
 	'start eucad') "$EUCAD" "${settings[@]}" & service=$! && await_start ;;
-	'stop eucad') kill "$service" && wait "$service" ;;
+	'stop eucad') [ -z "$service" ] || { kill "$service" && wait "$service" && service=; } ;;
 	*) return 1 ;;
 	esac
 }
