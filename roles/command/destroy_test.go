@@ -24,7 +24,7 @@ var sparing = map[string]string{
 		recycle-bin status, replay, report, sim console, sim env, site-network list, sla, sso show, tasks, token list,
 		top, trace export, trace generate, usage, zone list`,
 	"it adds something, and deletes only what it has made": `account create, account domain add, account key create,
-		backup, ca replace, image import, image pull, image update-keys, install, orphan adopt, selftest, sim,
+		backup, backup key, ca replace, image import, image pull, image update-keys, install, orphan adopt, selftest, sim,
 		site-network add, sso allow, token create, zone add`,
 	"it changes a setting or ends an access, which the operator can give back": `account domain remove,
 		account key disable, account key enable, account limit, account policy remove, account policy set,
