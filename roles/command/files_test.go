@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -83,7 +84,8 @@ func TestCertificateSavedOnWindows(t *testing.T) {
 		t.Errorf("the endpoint is %s", c.cred.Endpoint)
 	}
 	c.stop()
-	err = Run(t.Context(), append(c.args, "--tls-key", save("ENCRYPTED PRIVATE KEY", key)), io.Discard, program)
+	c.args[slices.Index(c.args, "--tls-key")+1] = save("ENCRYPTED PRIVATE KEY", key)
+	err = Run(t.Context(), c.args, io.Discard, program)
 	if !strings.Contains(fmt.Sprint(err), "has a passphrase") {
 		t.Errorf("an encrypted key: %v", err)
 	}

@@ -14,7 +14,7 @@ func TestNodeMemory(t *testing.T) {
 		"auto": config.MemoryAuto, "all": config.MemoryAll, "512M": 512, "96g": 96 << 10, "1.5 GiB": 1536, "2TB": 2 << 20,
 		"96": 0, "0G": 0, "-1M": 0, "0.1M": 0, "50%": 0, "99999999999999999999T": 0,
 	} {
-		if got, err := parseNodeMemory(text); got != want || (err != nil) != (want == 0) {
+		if got, err := parseNodeMemory(text); got != want || (err != nil) != (want == 0 && text != "auto") {
 			t.Errorf("--node-memory %s = %d, %v; want %d", text, got, err, want)
 		}
 	}
