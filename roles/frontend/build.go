@@ -273,7 +273,7 @@ func (f *FrontEnd) build(
 	balancers := balancing.New(db, cfg.Site, rescuer)
 	sender := deliver.New(db, deliver.Options{Site: cfg.Site, Started: controller.Started, Fencing: rescuer.Wake,
 		OtherAPIs: f.otherAPIs, Balancing: balancers, Silence: rescuer.Silence})
-	orphans := f.newOrphans(objectStore)
+	orphans, migrator := f.newOrphans(objectStore), f.newMigrator()
 	mover := newMover(db, cfg.Dir, objects, f.images, f.opt)
 
 	if cfg.PeerListen != "" {
@@ -296,7 +296,7 @@ func (f *FrontEnd) build(
 		Types: types, Prices: books.prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
 		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,
 		Doctor: f.opt.Doctor, LastBackup: f.lastBackup, StateSpace: f.stateSpace, VolumeSpace: f.volumeSpace,
-		SinglePoints: f.singlePoints, Databases: databases, CloudOrphans: orphans, Migrate: f.newMigrator().Migrate,
+		SinglePoints: f.singlePoints, Databases: databases, CloudOrphans: orphans, Migrate: migrator.Migrate,
 		RestoreItem: restorer.Restore, Policy: policy, Load: f.nodeLoad, Traffic: []*traffic.DB{f.Messages, f.Telemetry},
 		Clusters: f.clusters, ChangeZones: f.changeZones, Series: f.Series, PreviewDrain: rescuer.PreviewDrain,
 		Repair:       f.newRepairer(objectStore).Repair,
@@ -320,6 +320,7 @@ func (f *FrontEnd) build(
 	f.tasks = append(f.tasks, monitoring.New(db, f.Telemetry, f.Series, f.Minute).Run)
 	f.tasks = append(f.tasks, periodic.New(db, f.Series, objectStore, books.prices).Run)
 	f.tasks = append(f.tasks, recycle.New(db, f.binStorage()).Run, contents.shares.Run)
+	f.tasks = append(f.tasks, migrator.Run)
 	if f.opt.Group != nil {
 		f.tasks = append(f.tasks, f.followGroup)
 	}

@@ -36,7 +36,7 @@ func (h *host) localDisks(node string) localdisk.Node {
 	return localdisk.Local{Agent: h.agent, Driver: h.driver}
 }
 
-// handleMaintenance serves what the front end needs for eucad orphan and eucad volume migrate.
+// handleMaintenance serves what the front end needs for eucad orphan and for the migration of volumes.
 func (h *host) handleMaintenance(mux *http.ServeMux) {
 	if h.driver != nil {
 		mux.Handle(orphan.Path, orphan.Handler(h))

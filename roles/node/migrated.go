@@ -52,7 +52,7 @@ func (a *Agent) checkNotMigrated(want plan.Machine) error {
 		}
 		if _, err := os.Stat(a.migratedPath(d.ID)); err == nil {
 			return fmt.Errorf("%w: %w", hyper.ErrInvalid, hyper.Refusal("volume "+d.ID+" was migrated after the backup "+
-				"that the cloud was restored from; the operator must run: eucad volume migrate "+d.ID))
+				"that the cloud was restored from; stop and start its instance"))
 		}
 	}
 	return nil

@@ -51,6 +51,9 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 		VpcID: i.VpcID, Since: i.Since, To: i.Next(), Memory: memoryImage(r),
 		Ended: i.Ending() && !i.Graceful,
 	}
+	if i.AwaitsVolumes() { // its node learns of the start afterwards
+		m.Power, m.Boot = hyper.Cut, i.Boot-1
+	}
 	if !cloud.SharesCores(i.Type) {
 		m.DedicatedCPUs = i.CPUs
 	}

@@ -2,6 +2,7 @@ package model
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,11 +15,20 @@ import (
 	"eucad/store/schema"
 )
 
-// bootLocalDisks starts the first release's fixture. It also returns the detached volume.
-func bootLocalDisks(t *testing.T) (c *cloud, m manifest, detached string) {
-	c, m = unpackRelease(t, firstRelease)
-	c.startAndRejoin(m)
-	return c, m, c.admin.field("DescribeVolumes", "volumeId", "Filter.1.Name=status", "Filter.1.Value.1=available")
+// localDisk returns the file of a volume in the first release's fixture.
+func (c *cloud) localDisk(id string) string {
+	return slices.Concat(c.files("head/node/*/"+id+".qcow2"), c.files("head/node/*/*/"+id+".qcow2"))[0]
+}
+
+// awaitMigrations waits until the node has deleted all files of volumes.
+func (c *cloud) awaitMigrations() {
+	c.t.Helper()
+	c.await("the volumes are migrated", func() error {
+		if left := slices.Concat(c.files("*/node/*/vol-*.qcow2"), c.files("*/node/*/*/vol-*.qcow2")); len(left) > 0 {
+			return fmt.Errorf("the node still has %v", left)
+		}
+		return nil
+	})
 }
 
 // wantFailure fails the test unless a command fails and says so.
@@ -29,142 +39,106 @@ func (c *cloud) wantFailure(says string, args ...string) {
 	}
 }
 
-// Actions on node-local volumes say what to do, and work after the migration.
-func TestMigratedVolumesSupportAllActions(t *testing.T) {
+// A volume that cannot be copied stays usable on its node, and moves before a later start.
+func TestVolumesMigrateBeforeTheNextStart(t *testing.T) {
 	t.Parallel()
-	c, m, detached := bootLocalDisks(t)
+	c, m := unpackRelease(t, firstRelease)
+	file := c.localDisk(m.Root)
+	whole, err := os.ReadFile(file)
+	c.must(err)
+	c.must(os.Truncate(file, int64(len(whole)-128<<10)))
+	c.startAndRejoin(m)
 	a := c.admin
 	a.ec2("StartInstances", "InstanceId.1="+m.Instance)
 	a.awaitInstance(m.Instance, "running")
+	if left := c.files("head/volumes/" + m.Root); len(left) > 0 {
+		t.Errorf("the failed copy is still in %s", left)
+	}
 	for _, call := range [][]string{
 		{"CreateSnapshot", "VolumeId=" + m.Root},
 		{"CreateImage", "InstanceId=" + m.Instance, "Name=early"},
 		{"ModifyVolume", "VolumeId=" + m.Root, "Size=2"},
-		{"AttachVolume", "VolumeId=" + detached, "InstanceId=" + m.Instance, "Device=/dev/sdp"},
 	} {
-		if _, err := a.tryEC2(call[0], call[1:]...); err == nil || !strings.Contains(err.Error(), "eucad volume migrate") {
+		if _, err := a.tryEC2(call[0], call[1:]...); err == nil || !strings.Contains(err.Error(), "stop its instance") {
 			t.Errorf("%s before the migration: %v", call[0], err)
 		}
 	}
-	c.wantFailure("2 of 3 migrations did not complete", "volume", "migrate")
-	if list := c.eucad("volume", "migrate", "--list"); strings.Count(list, "eucad instance stop "+m.Instance) != 2 ||
-		strings.Contains(list, detached) {
-		t.Errorf("the volumes of the running instance should remain:\n%s", list)
-	}
-	a.attach(detached, m.Instance, "/dev/sdp")
-	c.wantVolume(detached, m.Instance, patternDisk(m.Volumes[detached]...))
+	c.wantFailure("move by themselves", "volume", "migrate")
 
+	c.must(os.WriteFile(file, whole, 0o600))
 	a.stop(m.Instance)
-	c.eucad("volume", "migrate")
-	c.eucad("volume", "migrate", m.Root) // nothing is left to do
-	if left := slices.Concat(c.files("head/node/*/*.qcow2"), c.files("head/node/*/*/*.qcow2")); len(left) > 0 {
-		t.Errorf("the node still has %v", left)
-	}
-	image := a.ec2("CreateImage", "InstanceId="+m.Instance, "Name=migrated").ImageID
-	want := patternDisk(m.Volumes[m.Root]...)
-	a.wantSnapshot(a.awaitImage(image, "available")[rootDevice], want)
-	a.ec2("ModifyVolume", "VolumeId="+m.Root, "Size=2")
 	a.ec2("StartInstances", "InstanceId.1="+m.Instance)
 	a.awaitInstance(m.Instance, "running")
-	want.gib = 2
+	want := patternDisk(m.Volumes[m.Root]...)
 	c.wantVolume(m.Root, m.Instance, want)
+	a.wantSnapshot(a.snapshotOf(m.Root), want)
+	c.awaitMigrations()
 }
 
-// A migration that fails, is killed or is overtaken by a start leaves the node's file as the volume.
+// A start waits for the copy, also when eucad is killed meanwhile.
 func TestInterruptedMigration(t *testing.T) {
 	t.Parallel()
-	c, m, _ := bootLocalDisks(t)
-	a := c.admin
-	file := c.files("head/node/machines/*/" + m.Root + ".qcow2")[0]
+	c, m := unpackRelease(t, firstRelease)
+	file := c.localDisk(m.Root)
 	whole, err := os.ReadFile(file)
-	c.must(err)
-
-	c.must(os.Truncate(file, int64(len(whole)-128<<10)))
-	c.wantFailure("qemu-img check", "volume", "migrate", m.Root)
-	if left := c.files("head/volumes/" + m.Root); len(left) > 0 {
-		t.Errorf("the failed copy is still in %s", left)
-	}
-	c.must(os.Remove(file))
-	c.wantFailure("file is missing", "volume", "migrate", m.Root)
-
-	// Opening a named pipe blocks, which holds the migration at the start of its copy.
-	c.must(syscall.Mkfifo(file, 0o600))
-	lease := func() uint64 { return ec2.ReadReplaced(c.path("front/eucad.db")).Volumes[m.Root].Epoch }
-	hold := func() <-chan error {
-		before, ended := lease(), make(chan error, 1)
-		go func() {
-			_, err := c.try("volume", "migrate", m.Root)
-			ended <- err
-		}()
-		c.await("the migration has begun", func() error {
-			if lease() <= before {
-				return errors.New("the volume has no new lease")
-			}
-			return nil
-		})
-		return ended
-	}
-	ended := hold()
-	c.wantFailure("another migration", "volume", "migrate", m.Root)
+	c.must(errors.Join(err, os.Remove(file), syscall.Mkfifo(file, 0o600))) // opening a named pipe blocks the copy
+	c.startAndRejoin(m)
+	a := c.admin
 	a.ec2("StartInstances", "InstanceId.1="+m.Instance)
-	if err := <-ended; err == nil || !strings.Contains(err.Error(), "used or deleted during the copy") {
-		t.Fatalf("the migration of a volume whose instance starts: %v", err)
+	c.await("the migration has begun", func() error {
+		if ec2.ReadReplaced(c.path("front/eucad.db")).Volumes[m.Root].Epoch == 0 {
+			return errors.New("the volume has no lease")
+		}
+		return nil
+	})
+	if state := a.field("DescribeInstances", "name", "InstanceId.1="+m.Instance); state != "pending" {
+		t.Errorf("the instance is %s during the copy", state)
 	}
+	c.front.stop(syscall.SIGKILL)
+	c.head.stop(syscall.SIGKILL)
+	c.must(errors.Join(os.Remove(file), os.WriteFile(file, whole, 0o600)))
+	c.start(c.front)
+	c.start(c.head)
 	a.awaitInstance(m.Instance, "running")
-	a.stop(m.Instance)
-	c.crash(c.head)
-	c.awaitOrphanSearch()
-
-	ended = hold()
-	c.crash(c.front)
-	c.crash(c.head)
-	if <-ended == nil {
-		t.Fatal("the killed migration reports success")
-	}
-	c.must(os.Remove(file))
-	c.must(os.WriteFile(file, whole, 0o600))
-	c.awaitOrphanSearch()
-	c.eucad("volume", "migrate", m.Root)
-	a.wantSnapshot(a.snapshotOf(m.Root), patternDisk(m.Volumes[m.Root]...))
+	c.wantVolume(m.Root, m.Instance, patternDisk(m.Volumes[m.Root]...))
+	c.awaitMigrations()
 }
 
-// A backup from before a migration neither brings back a blank disk nor costs the writes made since.
+// A backup from before a migration neither brings back an outdated disk nor costs the writes made since.
 func TestRestoreForgetsMigration(t *testing.T) {
 	t.Parallel()
-	c, m, detached := bootLocalDisks(t)
-	a := c.admin
-	file := c.files("head/node/volumes/" + detached + ".qcow2")[0]
+	c, m := unpackRelease(t, firstRelease)
+	file := c.localDisk(m.Root)
 	stale, err := os.ReadFile(file)
-	c.must(err)
+	c.must(errors.Join(err, os.Remove(file))) // so that the backup is from before the migration
+	c.startAndRejoin(m)
+	a := c.admin
+	c.awaitDoctor("file is missing")
 	backup := c.backUpStore()
-	c.eucad("volume", "migrate")
+	c.must(os.WriteFile(file, stale, 0o600))
 	a.ec2("StartInstances", "InstanceId.1="+m.Instance)
 	a.awaitInstance(m.Instance, "running")
-	a.attach(detached, m.Instance, "/dev/sdp")
 	c.writeSeed(m.Root, m.Instance, 40)
-	c.writeSeed(detached, m.Instance, 41)
 	a.stop(m.Instance)
+	c.awaitMigrations()
 	// As if the node had been unreachable when it was to delete this file.
-	c.must(os.Rename(strings.TrimSuffix(file, "qcow2")+"migrated", file))
-	c.must(os.WriteFile(file, stale, 0o600))
+	c.must(errors.Join(os.Remove(c.path("head/node/volumes", m.Root+".migrated")), os.WriteFile(file, stale, 0o600)))
 	c.head.stop(syscall.SIGTERM)
 	c.restoreStore(backup, false)
 
+	c.awaitDoctor("eucad volume migrate --use server " + m.Root)
 	a.ec2("StartInstances", "InstanceId.1="+m.Instance)
 	a.awaitInstance(m.Instance, "stopped")
-	why := a.field("DescribeInstances", "message", "InstanceId.1="+m.Instance)
-	if !strings.Contains(why, "volume migrate") {
+	if why := a.field("DescribeInstances", "message", "InstanceId.1="+m.Instance); !strings.Contains(why, "operator") {
 		t.Errorf("the instance did not start, and says: %s", why)
 	}
-	c.wantFailure("pass --use server", "volume", "migrate")
-	c.must(os.Remove(file)) // now the server has the only copy
-	c.wantFailure("file is missing", "volume", "migrate", "--use", "node", detached)
-	c.eucad("volume", "migrate", "--use", "server", detached)
+	c.await("the operator's choice is carried out", func() error { // an automatic attempt may be running
+		_, err := c.try("volume", "migrate", "--yes", "--use", "server", m.Root)
+		return err
+	})
 	a.ec2("StartInstances", "InstanceId.1="+m.Instance)
 	a.awaitInstance(m.Instance, "running")
-	a.attach(detached, m.Instance, "/dev/sdp")
 	c.wantVolume(m.Root, m.Instance, patternDisk(append(m.Volumes[m.Root], 40)...))
-	c.wantVolume(detached, m.Instance, patternDisk(append(m.Volumes[detached], 41)...))
 }
 
 // A node that is not its zone's head is reached through the head, and sends its disk over the network.
@@ -184,7 +158,6 @@ func TestMigrationFromAnotherNode(t *testing.T) {
 		return errors.Join(err, ec2.Volumes.Put(t.Context(), tx, v))
 	}), db.Close()))
 	c.startAndRejoin(m)
-	c.wantFailure("there is no node other", "volume", "migrate", id)
 
 	head := c.head.args[slices.Index(c.head.args, "--peer-listen")+1]
 	other := &process{name: "other", dir: c.path("other"), args: []string{"--role", "node", "--hypervisor", "sim",
@@ -192,12 +165,6 @@ func TestMigrationFromAnotherNode(t *testing.T) {
 		"--token", c.tokenFile("--zone", zone)}}
 	t.Cleanup(func() { other.stop(syscall.SIGKILL) })
 	c.start(other)
-	c.await("the volume is migrated", func() error { // once the node and the head have their plans
-		_, err := c.try("volume", "migrate", id)
-		return err
-	})
+	c.awaitMigrations()
 	c.admin.wantSnapshot(c.admin.snapshotOf(id), patternDisk(m.Volumes[id]...))
-	if left := c.files("other/node/volumes/*.qcow2"); len(left) > 0 {
-		t.Errorf("the node still has %v", left)
-	}
 }

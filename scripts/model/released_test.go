@@ -282,7 +282,7 @@ func (c *cloud) verifyRelease(r release, m manifest) {
 		a.terminate(instance)
 	}
 	if r.localDisks {
-		c.eucad("volume", "migrate")
+		c.awaitMigrations()
 	}
 	a.ec2("StartInstances", "InstanceId.1="+m.Instance)
 	a.awaitInstance(m.Instance, "running")

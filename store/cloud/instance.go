@@ -153,6 +153,8 @@ type Instance struct {
 	FailedBoot           uint64    `json:",omitempty"` // see Unresponsive
 	Unstartable          bool      `json:",omitempty"` // its guest is gone, and so is a volume's data or a PCI device
 	RecoverFrom          time.Time `json:",omitzero"`  // the StatusSince of an outage in which an alarm asked for recovery
+
+	MigratesVolumes bool `json:",omitempty"` // see AwaitsVolumes
 }
 
 // Recovers reports whether the instance's owner wants it to fail over from its unreachable node.
@@ -289,6 +291,9 @@ func (i *Instance) CheckStop() error {
 	}
 	return nil
 }
+
+// AwaitsVolumes reports whether the instance's start waits for the migration of its node-local volumes.
+func (i *Instance) AwaitsVolumes() bool { return i.State == Pending && i.MigratesVolumes }
 
 // LateGuest is what an instance waits for whose guest takes its time.
 const LateGuest = "the guest OS has not shut down yet"

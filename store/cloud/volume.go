@@ -148,12 +148,8 @@ func (v *Volume) CheckOnServer() error {
 	if !v.NeedsMigration() {
 		return Faultf("UnsupportedOperation", "The volume '%s' is an instance store volume.", v.ID)
 	}
-	step := "Ask"
-	if v.InstanceID != "" {
-		step = "Stop the instance '" + v.InstanceID + "', then ask"
-	}
-	return Faultf("UnsupportedOperation", "The volume '%s' is stored on a node's local disk and must be migrated "+
-		"first. %s the cloud's operator to run: eucad volume migrate %[1]s", v.ID, step)
+	return Faultf("UnsupportedOperation", "The volume '%s' is still on a node's local disk. It moves to the volume "+
+		"server when no instance runs on it: stop its instance, and try again.", v.ID)
 }
 
 // Attachments returns what instances have of the volume.

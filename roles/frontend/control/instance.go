@@ -28,6 +28,9 @@ const (
 
 // launchLimit returns for how long an instance may be pending.
 func launchLimit(i *cloud.Instance) time.Duration {
+	if i.AwaitsVolumes() {
+		return 24 * time.Hour // to copy the largest disk
+	}
 	return launchTime + i.MemoryTime() + hyper.PinTime(i.MemoryMiB, i.Devices.Count)
 }
 
@@ -126,6 +129,8 @@ func late(i cloud.Instance, s *plan.Status, waited time.Duration) string {
 		return "its node reports: " + s.Err
 	case i.Late != "": // what was said last
 		return i.Late
+	case i.AwaitsVolumes():
+		return "its volumes are moving from its node to the volume server"
 	case i.Preempting:
 		return "preempted Spot instances have not left its node " + i.Node + " yet"
 	case i.Fencing:

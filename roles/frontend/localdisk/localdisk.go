@@ -1,5 +1,5 @@
 // Package localdisk migrates EBS volumes from qcow2 files on their nodes, where the first release kept them, to the
-// volume server of their zone.
+// volume server of their zone. That happens as soon as no guest runs on a volume, and before its instance starts again.
 //
 // The node copies the file's own clusters onto a volume that is based on the same image. The file remains the volume
 // until one store transaction switches to the verified copy, and is deleted only afterwards. A crash at any point
@@ -7,6 +7,7 @@
 package localdisk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,7 @@ import (
 const (
 	checkEvery  = time.Second      // between checks that the volume is still idle
 	cleanupTime = 30 * time.Second // to delete an abandoned copy
+	maxReserve  = 4 << 30          // bytes of the pool that a copy leaves free
 )
 
 // A Migrator runs migrations on the front end.
@@ -39,13 +41,29 @@ type Migrator struct {
 	running sync.Map // volume IDs
 }
 
+var errRunning = cloud.Faultf("IncorrectState", "another migration of it is running")
+
+// A conflict is a Fault that needs the operator, because the node's file may not be the volume.
+type conflict struct{ error }
+
+func (c conflict) Unwrap() error { return c.error }
+
+// A copyError says that the node and the server have answered, but the copy has failed.
+type copyError struct{ error }
+
+func (c copyError) Unwrap() error { return c.error }
+
+func conflictf(format string, args ...any) error {
+	return conflict{cloud.Faultf("IncorrectState", format, args...)}
+}
+
 // Migrate moves a volume to its zone's server, and returns how many bytes it copied; see admin.Migrator.
 func (m *Migrator) Migrate(ctx context.Context, id, use string) (copied int64, err error) {
 	if use != "" && use != "node" && use != "server" {
 		return 0, cloud.Faultf("InvalidParameterValue", "--use is node or server, not %q", cloud.Clip(use))
 	}
 	if _, busy := m.running.LoadOrStore(id, nil); busy {
-		return 0, cloud.Faultf("IncorrectState", "another migration of it is running")
+		return 0, errRunning
 	}
 	defer m.running.Delete(id)
 	var v cloud.Volume
@@ -54,7 +72,7 @@ func (m *Migrator) Migrate(ctx context.Context, id, use string) (copied int64, e
 		switch v, ok, err = ec2.Volumes.Find(ctx, rx, id); {
 		case err != nil:
 		case !ok || v.Hidden():
-			err = cloud.Faultf(cloud.NoSuchEntity, "there is no such EBS volume; see eucad volume migrate --list")
+			err = cloud.Faultf(cloud.NoSuchEntity, "there is no such EBS volume")
 		case v.NeedsMigration():
 			_, err = ec2.CheckIdle(ctx, rx, v)
 		}
@@ -74,8 +92,7 @@ func (m *Migrator) Migrate(ctx context.Context, id, use string) (copied int64, e
 		slog.Info("volume migrated to its volume server", "volume", id, "node", v.Node, "bytes", copied)
 	}
 	if err := node.Discard(ctx, id); err != nil {
-		return 0, fmt.Errorf("it is on the volume server, but node %s still has its old file; run the command again: %w",
-			v.Node, err)
+		return 0, fmt.Errorf("it is on the volume server, but node %s still has its old file: %w", v.Node, err)
 	}
 	crash.After("discard local file", id)
 	return copied, m.DB.Write(ctx, func(tx store.Tx) error { return ec2.FinishMigration(ctx, tx, id) })
@@ -105,16 +122,16 @@ func (m *Migrator) switchOver(ctx context.Context, node Node, v cloud.Volume, us
 	forgotten := there.ID != "" && (v.Epoch == 0 || there.Epoch > v.Epoch)
 	switch {
 	case useServer && there.Size == 0:
-		return 0, cloud.Faultf("IncorrectState", "the volume server of zone %s has no usable copy of it", v.Zone)
+		return 0, conflictf("the volume server of zone %s has no usable copy of it", v.Zone)
 	case useServer:
 	case file != present && there.ID != "":
-		return 0, cloud.Faultf("IncorrectState", "its file is missing on node %s, and the volume server has a copy; put "+
-			"the file back, or pass --use server if an earlier migration completed", v.Node)
+		return 0, conflictf("its file is missing on node %s, and the volume server has a copy; put "+
+			"the file back, or run eucad volume migrate --use server %s if an earlier migration completed", v.Node, v.ID)
 	case file != present:
-		return 0, cloud.Faultf("IncorrectState", "its file is missing on node %s; put it back, or delete the volume", v.Node)
+		return 0, conflictf("its file is missing on node %s; put it back, or delete the volume", v.Node)
 	case forgotten && use == "":
-		return 0, cloud.Faultf("IncorrectState", "both node %s and the volume server have a copy; pass --use server if "+
-			"the volume was migrated and used after the restored backup was made, otherwise --use node", v.Node)
+		return 0, conflictf("both node %s and the volume server have a copy; if the volume was migrated and used after "+
+			"the restored backup was made, run eucad volume migrate --use server %s, otherwise --use node", v.Node, v.ID)
 	}
 	var run ec2.Migration
 	err = m.DB.Write(ctx, func(tx store.Tx) (err error) {
@@ -132,7 +149,7 @@ func (m *Migrator) switchOver(ctx context.Context, node Node, v cloud.Volume, us
 			}
 		}()
 		if copied, err = m.copy(ctx, node, server, run); err != nil {
-			return 0, err
+			return 0, copyError{err}
 		}
 	}
 	crash.Before("commit migration", v.ID)
@@ -141,11 +158,15 @@ func (m *Migrator) switchOver(ctx context.Context, node Node, v cloud.Volume, us
 	return copied, err
 }
 
-// copy has the node fill a fresh volume on the server. It gives up as soon as the volume is used.
+// copy has the node fill a fresh volume on the server. It gives up as soon as the volume is used, or the pool
+// is nearly full.
 func (m *Migrator) copy(ctx context.Context, node Node, server volume.Server, run ec2.Migration) (int64, error) {
 	v := run.Volume
 	if err := deleteCopy(ctx, server, v); err != nil { // the guest may have changed the file since an earlier attempt
 		return 0, fmt.Errorf("delete the copy of an earlier attempt: %w", err)
+	}
+	if err := checkSpace(ctx, server); err != nil {
+		return 0, err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
@@ -157,7 +178,7 @@ func (m *Migrator) copy(ctx context.Context, node Node, server volume.Server, ru
 				_, err := ec2.CheckMigration(ctx, rx, run)
 				return err
 			})
-			if cloud.FaultCode(err) != "" {
+			if err = cmp.Or(err, checkSpace(ctx, server)); cloud.FaultCode(err) != "" {
 				cancel(err)
 			}
 		}
@@ -171,6 +192,15 @@ func (m *Migrator) copy(ctx context.Context, node Node, server volume.Server, ru
 		return 0, context.Cause(ctx)
 	}
 	return 0, fmt.Errorf("node %s: %w", v.Node, err)
+}
+
+// checkSpace keeps a copy that nobody has asked for from filling the pool, which would stall every guest of the zone.
+func checkSpace(ctx context.Context, server volume.Server) error {
+	used, total, err := volume.Space(ctx, server)
+	if err == nil && total-used < min(total/20, maxReserve) { // the copy itself reports a server that does not answer
+		return cloud.Faultf("IncorrectState", "the zone's pool is nearly full; add space to it")
+	}
+	return nil
 }
 
 // abandon frees the space of a copy that did not become the volume. The next attempt does so too.

@@ -2,7 +2,6 @@ package localdisk
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
@@ -47,9 +46,6 @@ type Remote struct{ *peer.Client }
 // Stat implements Node.
 func (r Remote) Stat(ctx context.Context, s Source) (state FileState, err error) {
 	err = r.Call(ctx, http.MethodPost, Path+"stat", s, &state)
-	if peer.ErrorCode(err) == peer.NotFound {
-		err = errors.New("it runs an older version of eucad: upgrade it first")
-	}
 	return state, err
 }
 

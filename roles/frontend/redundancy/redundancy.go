@@ -155,7 +155,7 @@ func (c Cloud) zones() (found []admin.Finding) {
 	}
 	if c.LocalVolumes > 0 {
 		found = append(found, single(fmt.Sprintf("volumes on their nodes' own disks: %d", c.LocalVolumes),
-			"eucad volume migrate"))
+			"stop and start their instances, which moves them to the volume server"))
 	}
 	return found
 }

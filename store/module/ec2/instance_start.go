@@ -134,6 +134,11 @@ func StartAgain(ctx context.Context, tx store.Tx, i *cloud.Instance, c place.Cho
 	if !i.Hibernation.Image.Saved {
 		i.GuestCPU = ""
 	}
+	volumes, err := VolumesOfInstance(ctx, tx.Rx, i.ID)
+	if err != nil {
+		return err
+	}
+	i.MigratesVolumes = i.State == cloud.Stopped && anyNeedsMigration(volumes)
 	i.Boot++
 	i.SetVolumeSlots()
 	i.Tenancy.Bind(c.On().Dedication)

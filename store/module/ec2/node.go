@@ -131,7 +131,7 @@ func residents(ctx context.Context, rx store.Rx, n *cloud.Node) ([]Resident, err
 	for _, v := range volumes {
 		if v.State != cloud.VolumeDeleting && v.Pool != cloud.PoolNetwork {
 			out = append(out, Resident{ID: v.ID, Account: v.AccountID, State: string(v.State),
-				What: "stays on the node's disk until you run: eucad volume migrate " + v.ID})
+				What: "stays on the node's disk until it has moved to the volume server; see eucad doctor"})
 		}
 	}
 	return out, err

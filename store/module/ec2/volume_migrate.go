@@ -9,8 +9,8 @@ import (
 )
 
 // A node-local volume moves to its zone's volume server in three durable steps. BeginMigration gives its node a
-// lease on the server; the node's file is still the volume, and the instance may start on it. CommitMigration
-// switches to the copy. FinishMigration records that the node has deleted its file.
+// lease on the server; the node's file is still the volume. CommitMigration switches to the copy. FinishMigration
+// records that the node has deleted its file. An instance that starts meanwhile waits; see Instance.AwaitsVolumes.
 
 // VolumesToMigrate returns the volumes of all accounts that have a file on a node and belong on a volume server.
 func VolumesToMigrate(ctx context.Context, rx store.Rx) ([]cloud.Volume, error) {
@@ -26,13 +26,16 @@ type Migration struct {
 	boot   uint64 // of its instance
 }
 
-// CheckIdle returns a Fault unless v is detached or its instance is stopped. It also returns how often that
-// instance has started.
+// CheckIdle returns a Fault unless v is detached or its guest is off. It also returns how often that guest has
+// started.
 func CheckIdle(ctx context.Context, rx store.Rx, v cloud.Volume) (boot uint64, err error) {
 	if v.State == cloud.VolumeDeleting {
 		return 0, cloud.Faultf("IncorrectState", "it is being deleted")
 	}
 	i, attached, err := Instances.Find(ctx, rx, v.InstanceID)
+	if i.AwaitsVolumes() {
+		return i.Boot - 1, err
+	}
 	if err == nil && attached && i.State != cloud.Stopped {
 		err = cloud.Faultf("IncorrectState", "its instance is %s; stop it first: eucad instance stop %s", i.State, i.ID)
 	}
@@ -87,7 +90,36 @@ func CommitMigration(ctx context.Context, tx store.Tx, m Migration, sizeGiB int6
 	if err := Volumes.Put(ctx, tx, v); err != nil {
 		return err
 	}
+	if v.InstanceID != "" {
+		volumes, err := VolumesOfInstance(ctx, tx.Rx, v.InstanceID)
+		if err == nil && !anyNeedsMigration(volumes) {
+			err = ResumeStart(ctx, tx, v.InstanceID, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return tx.Audit(ctx)
+}
+
+func anyNeedsMigration(volumes []cloud.Volume) bool {
+	return slices.ContainsFunc(volumes, func(v cloud.Volume) bool { return v.NeedsMigration() })
+}
+
+// ResumeStart ends an instance's wait for the migration of its volumes, if it waits. With a failure it stops again.
+func ResumeStart(ctx context.Context, tx store.Tx, id string, failure *cloud.StateReason) error {
+	i, _, err := Instances.Find(ctx, tx, id)
+	if err != nil || !i.AwaitsVolumes() {
+		return err
+	}
+	i.MigratesVolumes, i.Since, i.Late = false, tx.Now(), ""
+	if failure != nil {
+		i.Reason, i.Cut = failure, true
+		if err := i.Move(cloud.Stopping, tx.Now()); err != nil {
+			return err
+		}
+	}
+	return UpdateInstance(ctx, tx, i)
 }
 
 // FinishMigration releases the space that a migrated volume took on its node.
