@@ -152,7 +152,7 @@ func refusesNodes(t *testing.T, n, head guestHost) {
 func useConsoles(t *testing.T, g guestHost) {
 	t.Helper()
 	id := g.instance.ID
-	if r, err := g.f.Minute(t.Context(), g.instance.Node, time.Now(), nil); err != nil || r.Guests[id] == nil {
+	if r, err := g.f.Minute(t.Context(), g.instance.Node, time.Now()); err != nil || r.Guests[id] == nil {
 		t.Errorf("Minute = %+v, %v", r, err)
 	}
 	client, err := g.f.Node(t.Context(), g.instance.Node)
