@@ -10,7 +10,6 @@ require (
 	filippo.io/age v1.3.1
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/aws/aws-sdk-go-v2 v1.50.0
-	github.com/aws/smithy-go v1.30.1
 	github.com/cenkalti/backoff/v5 v5.0.3
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/chromedp/cdproto v0.161.4
@@ -74,6 +73,8 @@ require (
 	pgregory.net/rapid v1.3.0
 	rsc.io/qr v0.2.0
 )
+
+require github.com/aws/smithy-go v1.30.1 // indirect
 
 require (
 	filippo.io/hpke v0.4.0 // indirect
