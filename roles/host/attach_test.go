@@ -78,7 +78,7 @@ func (f *testFront) joinWithGuest(role peer.Role, name, at string, regime plan.R
 	if err := r.host.agent.Deliver(plan.Batch{Full: true, Machines: []plan.Machine{{Machine: m}}}); err != nil {
 		t.Fatal(err)
 	}
-	f.eventually(func() bool { return r.host.agent.Samples(id) != nil }, func() string { return "the guest runs" })
+	f.eventually(func() bool { return len(r.host.agent.Load().Guests) > 0 }, func() string { return "the guest runs" })
 	h.serve(r.server())
 	return guestHost{h, driver, cloud.Instance{ID: id, Node: self.Name}}
 }
@@ -141,9 +141,9 @@ func refusesNodes(t *testing.T, n, head guestHost) {
 	}
 	for _, c := range []*peer.Client{client(n), client(head), client(head).Under("/node/n1")} {
 		_, attachErr := guest.Attach(t.Context(), c, n.instance.ID, attach.Serial)
-		_, samplesErr := guest.Samples(t.Context(), c, n.instance.ID)
-		if peer.ErrorCode(attachErr) != peer.WrongRole || peer.ErrorCode(samplesErr) != peer.WrongRole {
-			t.Errorf("a node asks %s: Attach = %v, Samples = %v", c.Peer(), attachErr, samplesErr)
+		_, loadErr := guest.Load(t.Context(), c)
+		if peer.ErrorCode(attachErr) != peer.WrongRole || peer.ErrorCode(loadErr) != peer.WrongRole {
+			t.Errorf("a node asks %s: Attach = %v, Load = %v", c.Peer(), attachErr, loadErr)
 		}
 	}
 }

@@ -54,9 +54,9 @@ func (r *hostReading) averageMinute(earlier []hyper.HostCounters) {
 }
 
 // meanCPU returns that of at least one sample.
-func meanCPU(samples []cloud.Sample) (mean float64) {
+func meanCPU(samples []float64) (mean float64) {
 	for _, s := range samples {
-		mean += s.CPU
+		mean += s
 	}
 	return mean / float64(len(samples))
 }
@@ -77,7 +77,7 @@ func (a *Agent) Load() cloud.NodeLoad {
 			load.Guests[id] = simulatedLoad(m, wall)
 		} else if recent := m.history.since(wall.Add(-maxLoadAge)); recent != nil {
 			last := &m.history.last
-			load.Guests[id] = cloud.GuestLoad{CPUs: last.CPUs, CPU: recent[len(recent)-1].CPU, Memory: last.Memory,
+			load.Guests[id] = cloud.GuestLoad{CPUs: last.CPUs, CPU: recent[len(recent)-1], Memory: last.Memory,
 				MinuteCPU: new(meanCPU(m.history.since(wall.Add(-time.Minute))))}
 		}
 	}

@@ -8,12 +8,11 @@ import (
 	"eucad/net/fabric"
 	"eucad/roles/plan/measure"
 	"eucad/store/base/clock"
-	"eucad/store/cloud"
 )
 
 const (
 	sampleEvery = 10 * time.Second
-	maxSamples  = 360 // of each guest: one hour
+	maxSamples  = 12 // of each guest; its load needs those of one minute
 )
 
 // A history is a guest's recent resource use. It is kept in memory only.
@@ -23,10 +22,10 @@ type history struct {
 	minute measure.Guest // since the open minute began
 }
 
-// A point is a cloud.Sample in 24 bytes.
+// A point is a guest's use of its vCPUs, in percent, during the interval that ends at a time.
 type point struct {
-	unix                                            uint32
-	cpu, diskRead, diskWrite, networkIn, networkOut float32
+	at  time.Time
+	cpu float64
 }
 
 // A reading is a guest's counters at one moment.
@@ -45,25 +44,9 @@ func (h *history) add(now reading, wall time.Time) {
 	if was.at.IsZero() || !was.started.Equal(now.started) || now.CPUTime < was.CPUTime || seconds <= 0 {
 		return // another run of the guest, with counters of its own
 	}
-	rate := func(was, now uint64) float32 {
-		if now < was { // a disk was detached or a tap was replaced, so the amount is unknown
-			return 0
-		}
-		return float32(float64(now-was) / seconds)
-	}
-	p := point{
-		unix:     uint32(wall.Unix()),
-		cpu:      float32(min(100, 100*(now.CPUTime-was.CPUTime).Seconds()/seconds/float64(max(now.CPUs, 1)))),
-		diskRead: rate(was.DiskRead, now.DiskRead), diskWrite: rate(was.DiskWrite, now.DiskWrite),
-	}
-	for id, s := range now.ports {
-		if before, ok := was.ports[id]; ok {
-			p.networkIn += rate(before.RxBytes, s.RxBytes)
-			p.networkOut += rate(before.TxBytes, s.TxBytes)
-		}
-	}
+	p := point{wall, min(100, 100*(now.CPUTime-was.CPUTime).Seconds()/seconds/float64(max(now.CPUs, 1)))}
 	if seconds <= maxInterval.Seconds() {
-		h.minute.AddCPU(float64(p.cpu), seconds)
+		h.minute.AddCPU(p.cpu, seconds)
 		addUse(&h.minute, &was, &now)
 	}
 	if len(h.points) == maxSamples {
@@ -72,30 +55,14 @@ func (h *history) add(now reading, wall time.Time) {
 	h.points = append(h.points, p)
 }
 
-// since returns the samples after start.
-func (h *history) since(start time.Time) []cloud.Sample {
-	var out []cloud.Sample
+// since returns the use of the vCPUs in each sample after start.
+func (h *history) since(start time.Time) (cpu []float64) {
 	for _, p := range h.points {
-		if at := time.Unix(int64(p.unix), 0).UTC(); at.After(start) {
-			out = append(out, cloud.Sample{At: at, CPU: float64(p.cpu), DiskRead: float64(p.diskRead),
-				DiskWrite: float64(p.diskWrite), NetworkIn: float64(p.networkIn), NetworkOut: float64(p.networkOut)})
+		if p.at.After(start) {
+			cpu = append(cpu, p.cpu)
 		}
 	}
-	return out
-}
-
-// Samples returns the resource use of instance id on this node in the last hour, oldest first.
-func (a *Agent) Samples(id string) []cloud.Sample {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	switch m := a.machines[id]; {
-	case m == nil:
-		return nil
-	case a.opt.Meter == nil && m.known.State == hyper.Running:
-		return simulatedSamples(id, m.known.Since, a.clock.Wall())
-	default:
-		return m.history.since(a.clock.Wall().Add(-maxSamples * sampleEvery))
-	}
+	return cpu
 }
 
 // takeSamples adds to the history of each running guest, until ctx ends. One sample is at the end of each minute.

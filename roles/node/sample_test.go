@@ -2,13 +2,12 @@ package node
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"eucad/hyper"
-	"eucad/net/fabric"
-	"eucad/store/cloud"
 )
 
 func TestHistory(t *testing.T) {
@@ -18,27 +17,18 @@ func TestHistory(t *testing.T) {
 	for n, tt := range []struct {
 		name    string
 		cpu     time.Duration
-		disk    uint64
-		ports   map[string]fabric.Stats
 		started time.Time
-		want    *cloud.Sample
+		want    []float64
 	}{
-		{"first", time.Second, 100, map[string]fabric.Stats{"a": {RxBytes: 10}}, start, nil},
-		{"a new port", 11 * time.Second, 600, map[string]fabric.Stats{"a": {RxBytes: 30, TxBytes: 70}, "b": {RxBytes: 999}},
-			start, &cloud.Sample{CPU: 50, DiskRead: 50, DiskWrite: 100, NetworkIn: 2, NetworkOut: 7}},
-		{"a disk and a tap are gone", time.Minute, 500, map[string]fabric.Stats{"a": {}, "b": {RxBytes: 1009}},
-			start, &cloud.Sample{CPU: 100, NetworkIn: 1}},
-		{"another QEMU", time.Second, 900, nil, start, nil},
-		{"restarted", time.Hour, 1e9, nil, start.Add(time.Second), nil},
+		{"first", time.Second, start, nil},
+		{"one of two vCPUs", 11 * time.Second, start, []float64{50}},
+		{"more than all", time.Minute, start, []float64{100}},
+		{"another QEMU", time.Second, start, nil},
+		{"restarted", time.Hour, start.Add(time.Second), nil},
 	} {
 		at := start.Add(time.Duration(n) * sampleEvery)
-		h.add(reading{hyper.Counters{CPUs: 2, CPUTime: tt.cpu, DiskRead: tt.disk, DiskWrite: 2 * tt.disk}, tt.ports,
-			tt.started, at}, at)
-		got := h.since(at.Add(-time.Second))
-		if tt.want != nil {
-			tt.want.At = at
-		}
-		if (len(got) == 0) != (tt.want == nil) || tt.want != nil && got[0] != *tt.want {
+		h.add(reading{hyper.Counters{CPUs: 2, CPUTime: tt.cpu}, nil, tt.started, at}, at)
+		if got := h.since(at.Add(-time.Second)); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: samples = %+v, want %+v", tt.name, got, tt.want)
 		}
 	}
@@ -51,21 +41,17 @@ func (h halfBusy) Counters(context.Context) (map[string]hyper.Counters, error) {
 	return map[string]hyper.Counters{one: {CPUs: 1, CPUTime: time.Since(time.Time(h)) / 2}, two: {}}, nil
 }
 
-func TestSamplesOfAnHour(t *testing.T) {
+func TestSamplesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := New(Options{Meter: halfBusy(time.Now())})
 		a.machines[one] = &machine{}
 		ctx, cancel := context.WithCancel(t.Context())
 		go a.takeSamples(ctx)
 		time.Sleep(2*time.Hour + time.Second)
-		got := a.Samples(one)
-		if len(got) != maxSamples || got[0].CPU != 50 || time.Since(got[maxSamples-1].At) != time.Second {
-			t.Errorf("%d samples: %+v", len(got), got)
-		}
 		cancel()
-		time.Sleep(time.Hour)
-		if old, unknown := a.Samples(one), a.Samples(two); old != nil || unknown != nil {
-			t.Errorf("an hour later: %v; of an unknown instance: %v", old, unknown)
+		synctest.Wait()
+		if got := a.machines[one].history.since(time.Time{}); len(got) != maxSamples || got[0] != 50 {
+			t.Errorf("samples = %v", got)
 		}
 	})
 }

@@ -101,7 +101,6 @@ const (
 
 	ConsolePath = "/console/" // of a node, and an instance id
 	ScreenPath  = "/screen/"  // the same; "?wake=true" presses a key before
-	SamplesPath = "/samples/" // the same; returns a list of cloud.Sample
 	SSHKeyPath  = "/ssh-key/" // the same; takes a cloud.ManagedKey
 	AttachPath  = "/attach/"  // the same, a slash and a port; upgrades the connection
 

@@ -38,15 +38,6 @@ func Attach(ctx context.Context, node *peer.Client, id, port string) (io.ReadWri
 	return &stream{conn: c, cancel: cancel}, nil
 }
 
-// Samples returns the recent resource use of instance id on a node, oldest first.
-func Samples(ctx context.Context, node *peer.Client, id string) ([]cloud.Sample, error) {
-	var out []cloud.Sample
-	if err := node.Call(ctx, http.MethodGet, plan.SamplesPath+id, nil, &out); err != nil {
-		return nil, translate(err)
-	}
-	return out, nil
-}
-
 // Load returns what a node and its guests currently use.
 func Load(ctx context.Context, node *peer.Client) (load cloud.NodeLoad, err error) {
 	err = translate(node.Call(ctx, http.MethodGet, plan.LoadPath, nil, &load))

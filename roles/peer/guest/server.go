@@ -27,7 +27,6 @@ const (
 type Node interface {
 	Attach(ctx context.Context, id, port string) (io.ReadWriteCloser, error)
 	PushKey(id string, key cloud.ManagedKey) error
-	Samples(id string) []cloud.Sample
 	Freeze(ctx context.Context, req plan.Freeze) plan.FreezeResult
 	Load() cloud.NodeLoad
 	Minute(start time.Time) measure.Report
@@ -48,7 +47,6 @@ func Handle(mux *http.ServeMux, n Node, zone string) {
 	}
 	handle("GET "+plan.AttachPath+"{id}/{port}", serveAttach)
 	handle("POST "+plan.SSHKeyPath+"{id}", servePushKey)
-	handle("GET "+plan.SamplesPath+"{id}", serveSamples)
 	handle("GET "+plan.LoadPath, serveLoad)
 	handle("POST "+plan.FreezePath, serveFreeze)
 	handle("POST "+plan.MinutesPath, serveMinute)
@@ -57,12 +55,6 @@ func Handle(mux *http.ServeMux, n Node, zone string) {
 func serveLoad(w http.ResponseWriter, _ *http.Request, n Node) error {
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(n.Load())
-	return nil
-}
-
-func serveSamples(w http.ResponseWriter, r *http.Request, n Node) error {
-	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(n.Samples(r.PathValue("id")))
 	return nil
 }
 

@@ -1,20 +1,9 @@
 package cloud
 
-import "time"
-
-// A Sample is an instance's use of its host, averaged over the interval that ends at At.
-type Sample struct {
-	At  time.Time
-	CPU float64 // percent of all its vCPUs
-
-	// In bytes per second.
-	DiskRead, DiskWrite, NetworkIn, NetworkOut float64
-}
-
 // A NodeLoad is the latest measurement of a node and its guests.
 type NodeLoad struct {
 	Host   *HostLoad            // nil if only the guests are measured
-	Guests map[string]GuestLoad // of the running ones that have a recent Sample, by instance ID
+	Guests map[string]GuestLoad // of the running ones that have a recent sample, by instance ID
 }
 
 // A HostLoad is what all programs of a host use.
