@@ -165,7 +165,7 @@ var borrowed = map[string][]string{
 	"route53":       {"ec2.Vpcs", "ec2.EndpointsOfVpc"},
 	"api/ec2/route": {"route53.HasZoneOfService"},
 
-	"api/service/servicetest": {"iam", "ec2.Instances"}, // adds users and agents for tests
+	"api/service/servicetest": {"iam", "ec2.Instances", "console", "cloudwatch.CheckPublished"}, // sets tests up
 
 	// They establish who the caller is. The console's pages may read no table.
 	"api/console/login":   {"iam"},

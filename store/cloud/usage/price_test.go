@@ -49,7 +49,7 @@ func TestPartlyReadableFilesAreRefused(t *testing.T) {
 		`{"Prices": [{"What": "instance", "Price": 1}], "Prices": []}`: `"Prices" appears twice`,
 		`{"Prices": [{"What": "instance", "Price": 1, "price": 0}]}`:   `"price" appears twice`,
 		list + `{"Prices": [{"What": "vcpu", "Prise": 1}]}`:            `line 2, column 30: unknown field "Prise"`,
-		list + `{"Currency": "USD", "Prices": []}`:                     "line 2: a file can have at most 100 lists, all in one currency",
+		list + `{"Currency": "USD", "Prices": []}`:                     "line 2: a file can have at most 100 lists",
 		`{"Prices": [{"What": "instance", "Price": null}]}`:            "line 1: Price is missing or null",
 		list + "EOF": "line 2, column 1: invalid character 'E'",
 	} {

@@ -9,6 +9,8 @@ import (
 	"eucad/store/cloud"
 )
 
+const wrongInstanceState = "IncorrectInstanceState"
+
 func volumeAttachment() *resource.Type {
 	return &resource.Type{
 		Create: operation{Coded: "Device InstanceId VolumeId", Do: attachVolume}, Recreate: true,
@@ -34,7 +36,7 @@ func attachmentOf(ctx context.Context, s *resource.Step, volume, instance string
 func attachVolume(ctx context.Context, s *resource.Step) error {
 	instance := s.New.String("InstanceId")
 	err := s.Do(ctx, "ec2:AttachVolume", pick(s.New, "Device InstanceId VolumeId"))
-	if s.Rollback && cloud.FaultCode(err) == "IncorrectState" { // another attachment may have just started it
+	if s.Rollback && cloud.FaultCode(err) == instanceBusy { // another attachment may have just started it
 		item, _ := instanceOf(ctx, s, instance)
 		if state := item.String("State.Name"); state == "pending" || state == "running" {
 			return resource.Retry(err)
@@ -100,7 +102,7 @@ func beginDetach(ctx context.Context, s *resource.Step, volume, instance string)
 		}
 	}
 	err := s.Do(ctx, "ec2:DetachVolume", values{"VolumeId": volume, "InstanceId": instance})
-	if cloud.FaultCode(err) == "IncorrectInstanceState" {
+	if cloud.FaultCode(err) == wrongInstanceState {
 		return nil, resource.Retry(err)
 	} else if err != nil {
 		return nil, err
