@@ -87,13 +87,17 @@ func (c *call) getPolicy() error {
 	if text == "" {
 		return errNoPolicy
 	}
-	if err := c.readStore(func(rx store.Rx) error {
-		names, err := c.s.deps.Directory.Renamed(c.Context(), rx, c.policyOf(c.bucket).Bindings)
-		if err == nil {
-			text, err = policy.RenamePrincipals(text, names)
+	var names map[string]string
+	if bindings := c.policyOf(c.bucket).Bindings; len(bindings) > 0 {
+		if err := c.readStore(func(rx store.Rx) (err error) {
+			names, err = c.s.deps.Directory.Renamed(c.Context(), rx, bindings)
+			return err
+		}); err != nil {
+			return err
 		}
-		return err
-	}); err != nil {
+	}
+	text, err := policy.RenamePrincipals(text, names)
+	if err != nil {
 		return err
 	}
 	return c.writeAs("application/json", http.StatusOK, []byte(text))

@@ -120,7 +120,8 @@ func TestOldDenialsCoverNewerFeatures(t *testing.T) {
 
 func TestOldPolicyKeepsItsText(t *testing.T) {
 	t.Parallel()
-	statement := statementText("Allow", toOther, "GetObject", demoObjects, `"Bool": {"aws:SecureTransport": true}`)
+	const toRoot = `{"AWS": "arn:aws:iam::222222222222:root"}` // a bare account would be shown as this
+	statement := statementText("Allow", toRoot, "GetObject", demoObjects, `"Bool": {"aws:SecureTransport": true}`)
 	me, _, _ := withOldPolicy(t, publicAccess{}, statement)
 	me.expectText(policyText(statement), "GET /demo?policy")
 }
