@@ -150,7 +150,7 @@ func (s *server) nextVersion(
 }
 
 // nestedReference matches what other services would expand as a parameter.
-var nestedReference = lazy.Regexp(`\{\{[^{}]*\}\}`)
+var nestedReference = lazy.Regexp(`\{\{(\s*[\w/][^{}]*|\s*)\}\}`)
 
 // checkVersion lets a value that is already stored pass, so that its other settings can still change.
 func checkVersion(v, latest ssm.Version) error {
