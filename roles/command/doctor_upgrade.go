@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"log/slog"
 	"os"
+	"regexp"
 
 	"github.com/urfave/cli/v2"
 
@@ -17,6 +18,9 @@ var upgradeFromFlag = &cli.StringFlag{Name: "upgrade-from",
 
 // upgradeFindings reads the service's settings as this version will after the package has been installed.
 func upgradeFindings(c *cli.Context, p Program, conf deploy.Conf) []admin.Finding {
+	if !regexp.MustCompile(`^\d+\.\d+\.`).MatchString(c.String("upgrade-from")) {
+		return []admin.Finding{{What: "--upgrade-from needs a version, such as 0.11.0", Fix: "see eucad --version"}}
+	}
 	routing := cmp.Or(conf.Get("EUCAD_REGIME"), conf.Get("EUCAD_PUBLIC_ROUTING"))
 	conf = conf.With("EUCAD_REGIME", "").With("EUCAD_PUBLIC_ROUTING", routing)
 	for name, value := range conf.Variables() { // such as PGPASSWORD, which libraries read from the environment
@@ -38,7 +42,10 @@ func upgradeFindings(c *cli.Context, p Program, conf deploy.Conf) []admin.Findin
 		return []admin.Finding{{What: "eucad " + config.Version + " would refuse this: " + err.Error(),
 			Fix: "edit " + deploy.ConfFile}}
 	}
-	found := p.CheckUpgrade(c.Context, cfg, c.String("upgrade-from"))
+	if _, err := os.Stat(cfg.Dir); err != nil {
+		return []admin.Finding{{What: "cannot examine the state directory: " + err.Error(), Fix: "name it with --dir"}}
+	}
+	found := append([]admin.Finding{}, p.CheckUpgrade(c.Context, cfg, c.String("upgrade-from"))...) // [] in JSON
 	if len(found) == 0 && !c.Bool("json") {
 		return []admin.Finding{{OK: true, What: "no upgrade step affects this host"}}
 	}

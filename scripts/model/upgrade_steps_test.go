@@ -29,8 +29,8 @@ func TestUpgradeSteps(t *testing.T) {
 		return notes, obstacles
 	}
 	plain, obstacles := steps()
-	if obstacles != "" {
-		t.Fatalf("obstacles in an ordinary cloud: %s", obstacles)
+	if obstacles != "" || !strings.Contains(plain, "encrypt launch templates") {
+		t.Fatalf("an ordinary cloud has the notes %q and the obstacles %q", plain, obstacles)
 	}
 
 	c.editDatabase(c.path("front/eucad.db"), `
@@ -60,7 +60,7 @@ func TestUpgradeSteps(t *testing.T) {
 		notes, obstacles := steps(tt.settings...)
 		got := map[string]bool{}
 		for _, word := range []string{"printer", "internet", "mirror", "/realm", ": keyed", "unkeyed", "STARTTLS"} {
-			if strings.Contains(strings.Replace(notes, plain, "", 1), word) {
+			if strings.Contains(notes, word) {
 				got[word] = true
 			}
 		}

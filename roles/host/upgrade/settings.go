@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"eucad/api/admin"
@@ -64,8 +65,12 @@ func customerKeysOverHTTP(_ context.Context, h host) ([]admin.Finding, error) {
 		"if a proxy ends TLS, first run: eucad setup --trusted-proxies ADDRESS"), nil
 }
 
-func scheduledBackups(_ context.Context, h host) ([]admin.Finding, error) {
-	return noteIf(h.store != nil && h.FullBackup.To != "",
-		"scheduled backups will also hold the Recycle Bin's volumes, and eucad doctor will fail until their key has a "+
-			"confirmed copy", "run after the upgrade: eucad backup key"), nil
+// everyCloud has the steps for what eucad cannot examine, such as cron jobs.
+func everyCloud(_ context.Context, h host) ([]admin.Finding, error) {
+	isFrontEnd := h.store != nil
+	return slices.Concat(
+		noteIf(isFrontEnd, "eucad backup --to will copy everything, and need the space for that",
+			"after the upgrade, confirm a copy of the backups' key: see eucad backup key --help"),
+		noteIf(isFrontEnd, "scripts will need --yes for commands that destroy, such as eucad backup prune", seeChangelog),
+	), nil
 }

@@ -98,3 +98,14 @@ func nodeLocalVolumes(_ context.Context, h host) ([]admin.Finding, error) {
 	return note("these node-local volumes will move to their zone's pool when they are not in use", ids,
 		"check that the pool has space for them"), err
 }
+
+func plaintext(_ context.Context, h host) ([]admin.Finding, error) {
+	var some bool
+	if h.store == nil {
+		return nil, nil
+	}
+	err := h.store.Row(`SELECT EXISTS (SELECT 1 FROM launch_template_version) OR EXISTS (SELECT 1 FROM logs_group)`).
+		Scan(&some)
+	return noteIf(some, "the first start will encrypt launch templates and log events, and rewrite their databases",
+		"keep free space of their size; once you will not roll back, delete the plaintext copies *.before-*"), err
+}

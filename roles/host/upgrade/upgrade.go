@@ -54,7 +54,8 @@ var steps = []step{
 	{"images", metadataTokens},
 	{"stacks", stackVolumes},
 	{"volumes", nodeLocalVolumes},
-	{"backups", scheduledBackups},
+	{"launch templates and log groups", plaintext},
+	{"scripts", everyCloud},
 }
 
 // Steps returns a note for each change that tenants or the site will notice.
