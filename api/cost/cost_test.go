@@ -48,7 +48,7 @@ func served(t *testing.T) func(request string) (string, error) {
 	time.Sleep(36 * time.Hour)
 	h := &service.Handler{
 		Verify: func(*http.Request, []byte) (sigv4.Identity, error) { return sigv4.Identity{AccountID: "1"}, nil }}
-	h.Add(New(service.Deps{DB: db, Site: cloud.Site{Region: "r"}}, prices))
+	h.Add(New(service.Deps{DB: db, Site: cloud.Site{Region: "r"}}, usage.NewPriceFile(prices)))
 	return func(request string) (string, error) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/", strings.NewReader(request))
 		r.Header.Set("X-Amz-Target", "AWSInsightsIndexService.GetCostAndUsage")

@@ -79,7 +79,7 @@ func TestMarkets(t *testing.T) {
 
 		h := &service.Handler{
 			Verify: func(*http.Request, []byte) (sigv4.Identity, error) { return sigv4.Identity{AccountID: "1"}, nil }}
-		h.Add(New(service.Deps{DB: db, Site: cloud.Site{Region: "r"}}, prices))
+		h.Add(New(service.Deps{DB: db, Site: cloud.Site{Region: "r"}}, usage.NewPriceFile(prices)))
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/", strings.NewReader(`{"Granularity": "DAILY",
 			"TimePeriod": {"Start": "2000-01-01", "End": "2000-01-02"}, "Metrics": ["UsageQuantity", "UnblendedCost"],
 			"GroupBy": [{"Type": "DIMENSION", "Key": "PURCHASE_TYPE"}, {"Type": "DIMENSION", "Key": "USAGE_TYPE"}]}`))

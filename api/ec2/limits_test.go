@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"eucad/store/cloud"
 )
 
 // EC2's limits.
@@ -59,8 +61,9 @@ func testLimits(t *testing.T, c *site) {
 	}
 	fleet := "Action=CreateFleet&LaunchTemplateConfigs.1.LaunchTemplateSpecification.LaunchTemplateName=web" +
 		"&TargetCapacitySpecification.TotalTargetCapacity=1&TargetCapacitySpecification.DefaultTargetCapacityType=spot"
-	for n := range 301 {
-		fleet += fmt.Sprintf("&LaunchTemplateConfigs.1.Overrides.%d.ImageId=ami-#1", n+1)
+	for n, name := range cloud.NewTypes().Names()[:301] {
+		fleet += fmt.Sprintf("&LaunchTemplateConfigs.1.Overrides.%d.ImageId=ami-#1", n+1) +
+			fmt.Sprintf("&LaunchTemplateConfigs.1.Overrides.%d.InstanceType=%s", n+1, name)
 	}
 	c.must(run)
 	c.settle()

@@ -48,7 +48,8 @@ var rules = []struct{ pkg, may, why string }{
 	{"api/[^/]+", "OWN|" + pipeline +
 		"|api/([^/]+/wire|delivery|diskkey|messaging|pattern|iam/(directory|policydoc))|store",
 		"a service reaches another through service.Call"},
-	{"roles/frontend/localdisk", "roles/(loop|node|peer)|store|hyper$|hyper/disk", "it has both ends of a disk's migration"},
+	{"roles/frontend/localdisk", "roles/(loop|node|peer)|store|hyper$|hyper/disk",
+		"it has both ends of a disk's migration"},
 	{"roles/testguest", "OWN|hyper/disk|net/link", "it runs inside a guest"},
 	{"roles/frontend",
 		"OWN|roles/(config|loop|peer|plan|support|testguest|command/catalog)|" +

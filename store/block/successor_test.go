@@ -1,6 +1,7 @@
 package block
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 )
@@ -14,6 +15,7 @@ func TestEveryPoolNamesTheDestinations(t *testing.T) {
 	must(t, s.Make(t.Context(), Spec{ID: "vol-1", Size: BlockSize}))
 	s.moveTo("vol-1", 1)
 	s.close()
+	must(t, os.Mkdir(filepath.Join(dir, "later"), 0o700))
 	o.More = append(o.More, Location{Dir: filepath.Join(dir, "later")})
 	s = newSite(t, dir, o)
 	defer s.close()

@@ -108,7 +108,7 @@ func TestDrain(t *testing.T) {
 	s.Other.Query("ec2:DescribeInstances", "InstanceId.1", id).OK("<name>running<")
 
 	b.Get("/operator/service-levels").Has("second starts", "met").Fill("Judge", "Each day").Press("Show").Has("starts").
-		Fill("From", "2001").Fill("To", "2002").Press("Show").Has("No service was recorded").
+		Fill("From", "2001-01").Fill("To", "2002-01").Press("Show").Has("No service was recorded").
 		Fill("To", hostile).Press("Show").Has("Invalid time")
 	b.Get("/operator/service-levels?targets=/missing").Lacks("/missing")
 }

@@ -91,7 +91,7 @@ func TestEncryption(t *testing.T) {
 		s.app("AssociateKmsKey", "kmsKeyId", key).OK()
 		s.put(event(0, "secret")).OK()
 		data := bytes.Join(s.stored("data"), nil)
-		if !bytes.Contains(data, []byte("plain")) || bytes.Contains(data, []byte("secret")) {
+		if len(data) == 0 || bytes.Contains(data, []byte("plain")) || bytes.Contains(data, []byte("secret")) {
 			t.Errorf("stored: %q", data)
 		}
 		s.Root.JSON("kms:DisableKey", `{"KeyId": "`+key+`"}`).OK()

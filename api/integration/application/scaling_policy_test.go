@@ -183,7 +183,7 @@ func TestTargetTracking(t *testing.T) {
 		s.holdLoad(120, 2, 2, 5)
 
 		s.changeAccount(func(a *cloud.Account) { a.Limits = cloud.Limits{Set: map[string]int64{"alarms": 4}} })
-		s.do(putPolicy + "third" + trackCPU).Fails("LimitExceeded")
+		s.do(putPolicy + "third" + tracking + builtIn + "PredefinedMetricType=ASGAverageNetworkIn").Fails("LimitExceeded")
 		s.expectAlarms(3)
 		s.change("DeleteAutoScalingGroup" + web + "ForceDelete=true")
 		wait(time.Minute)

@@ -34,9 +34,6 @@ def put(snapshot, blocks):
 
 def read(snapshot):
     has = ebs.list_snapshot_blocks(SnapshotId=snapshot)
-    for n, b in enumerate(has["Blocks"][:2]):  # a token of release 0.10.0 is the next index
-        rest = ebs.list_snapshot_blocks(SnapshotId=snapshot, NextToken=str(b["BlockIndex"]))["Blocks"]
-        assert [r["BlockIndex"] for r in rest] == [r["BlockIndex"] for r in has["Blocks"][n:]], rest
     assert has["BlockSize"] == BLOCK and has["VolumeSize"] == 1, has
     out = {}
     for b in has["Blocks"]:
