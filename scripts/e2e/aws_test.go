@@ -127,7 +127,8 @@ func TestAWS(t *testing.T) {
 	})
 	t.Run("an older store comes back", func(t *testing.T) {
 		boot := a.sh("cat /proc/sys/kernel/random/boot_id")
-		backup := h.ok(h.eucad, "backup", "--dir", h.dir)
+		out := h.ok(h.eucad, "backup", "--dir", h.dir)
+		backup := out[strings.LastIndexByte(out, '\n')+1:]
 		late := run("late")
 		h.await("running", late)
 		h.stop(syscall.SIGTERM)

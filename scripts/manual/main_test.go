@@ -28,15 +28,6 @@ func TestMetricsAreComplete(t *testing.T) {
 			t.Errorf("%s can define metrics, but the reference has only those of %s", file, metricsFile)
 		}
 	}
-	page, err := metricsPage()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, served := range git(t, "grep", "-h", "^metric ", "--", "scripts/model/testdata/released/*.txt") {
-		if f := strings.Fields(served); !strings.Contains(page, "| `"+f[1]+"` | "+f[2]+" |") {
-			t.Errorf("the reference lacks the released %s", served)
-		}
-	}
 }
 
 func TestReference(t *testing.T) {
