@@ -129,8 +129,8 @@ func TestDNSWithoutFrontEnd(t *testing.T) {
 	c.start(c.front)
 	c.shell("mkdir $0/head; echo head >$0/head/name")
 	c.must(os.WriteFile(c.path("token"), []byte(c.eucad("token", "create", "--role", "cluster", "--zone", zone)), 0o600))
-	c.head.args = append([]string{"--role", "cluster", "--mesh", "off", "--peer-listen", "192.0.2.1:18774"},
-		c.head.args[slices.Index(c.head.args, "--join"):]...)
+	c.head.args = append([]string{"--role", "cluster", "--mesh", "off", "--peer-listen", "192.0.2.1:18774",
+		"--guests-reach", "192.0.2.0/24"}, c.head.args[slices.Index(c.head.args, "--join"):]...)
 	taken, err := net.ListenPacket("udp", "192.0.2.1:53")
 	c.must(err)
 	c.start(c.head)

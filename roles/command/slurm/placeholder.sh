@@ -1,6 +1,6 @@
 #!/bin/sh
 # A placeholder's batch script. When Slurm preempts it, it has the guests evicted, and ends once the node is empty.
-export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
+export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:"$PATH"
 
 # Slurm signals the start of GraceTime only to a job's steps, so it is missed if that was before this one began.
 # If eucad fails, the job ends all the same, and its epilog empties the node.
