@@ -80,6 +80,7 @@ func tellStory(t *testing.T, command ...string) {
 func (c *site) listen() (endpoint string, env []string) {
 	c.console = []byte("login: é<&>")
 	c.cloud.Release()
+	c.must("Action=DisableImageBlockPublicAccess") // Debian's clients lack that action
 	var id, secret string
 	c.write(func(tx store.Tx) error {
 		k, s, err := tx.NewAccessKey(c.ctx(), c.account["alice"])

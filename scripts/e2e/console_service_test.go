@@ -71,7 +71,7 @@ func TestConsoleWebService(t *testing.T) {
 func TestConsoleWebServiceOnDebian(t *testing.T) {
 	tier.Require(t, tier.Install)
 	h, image := newDebianHost(t, "--console", "127.0.0.1:8780")
-	h.ec2("disable-image-block-public-access")
+	h.api()("Action=DisableImageBlockPublicAccess") // Debian's AWS CLI lacks it
 	h.ec2("modify-image-attribute", "--image-id", image, "--launch-permission", "Add=[{Group=all}]")
 	b := newTenant(h)
 	b.Follow("Create web service")

@@ -85,6 +85,9 @@ func (a *account) peek(queue string) (map[string]string, error) {
 	return bodies, err
 }
 
+// firstBatch selects the row of item 0.
+const firstBatch = "id = (SELECT min(id) FROM logs_segment)"
+
 func fillLogs(a *account) (string, func(int) (string, error)) {
 	const names = `"logGroupName": "group", "logStreamName": "stream"`
 	a.logStream()
@@ -221,6 +224,10 @@ func TestStoredDataContract(t *testing.T) {
 			for _, name := range files {
 				f.editFile(name, func(b []byte) []byte { return bytes.ReplaceAll(b, []byte(payment(0)), []byte("pay-900")) })
 			}
+			if k.name == "logs" { // they are encrypted
+				f.editDatabase(files[0], `UPDATE logs_segment SET data = CAST(substr(data, 1, length(data) - 4) || 'lost' AS BLOB)
+					WHERE `+firstBatch)
+			}
 			f.start(f.front)
 			f.wantRepair()
 		})
@@ -243,8 +250,12 @@ func TestStoredDataContractOnPostgres(t *testing.T) {
 				c, err := db.Connect(t.Context(), postgres.Schema("eucad_"+k.repair))
 				f.must(err)
 				defer c.Close()
-				f.must(c.Exec(fmt.Sprintf(`UPDATE %s SET %s = set_byte(%[2]s, 1, get_byte(%[2]s, 1) # 1)
-					WHERE position(CAST(? AS bytea) IN %[2]s) > 0`, k.table, k.column), []byte(payment(0))))
+				where := fmt.Sprintf(`position(CAST('%s' AS bytea) IN %s) > 0`, payment(0), k.column)
+				if k.name == "logs" { // they are encrypted
+					where = firstBatch
+				}
+				f.must(c.Exec(fmt.Sprintf(`UPDATE %s SET %s = set_byte(%[2]s, 1, get_byte(%[2]s, 1) # 1) WHERE %s`,
+					k.table, k.column, where)))
 			}
 			f.wantRepair()
 		})

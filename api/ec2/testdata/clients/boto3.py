@@ -101,7 +101,6 @@ ec2.delete_snapshot(SnapshotId=copied)
 mapping = [{"DeviceName": "/dev/xvda", "Ebs": {"SnapshotId": snapshot}}, {"DeviceName": "/dev/xvdb", "Ebs": {"VolumeSize": 1, "DeleteOnTermination": False}}]
 ami = ec2.register_image(Name="web", RootDeviceName="/dev/xvda", BlockDeviceMappings=mapping)["ImageId"]
 wait("image_available", ImageIds=[ami])
-ec2.disable_image_block_public_access()
 ec2.modify_image_attribute(ImageId=ami, LaunchPermission={"Add": [{"Group": "all"}]})
 assert ec2.describe_image_attribute(ImageId=ami, Attribute="launchPermission")["LaunchPermissions"] == [{"Group": "all"}]
 described = ec2.describe_images(ImageIds=[ami])["Images"][0]
