@@ -169,18 +169,19 @@ func refusals(l *lab, head *machine, nodes []string) {
 // and for how long at most, it had no answer.
 const caller = `
 import http.client, os, time
-gaps, last, away = [], time.monotonic(), False
+refused, longest, last = 0, 0, time.monotonic()
 while not os.path.exists("/run/enough"):
     try:
         c = http.client.HTTPConnection("127.0.0.1", 8773)
         c.request("GET", "/?Action=DescribeRegions")
         c.getresponse().read()
-        gaps += [time.monotonic() - last] * away
-        last, away = time.monotonic(), False
+        longest, last = max(longest, time.monotonic() - last), time.monotonic()
+    except ConnectionRefusedError:
+        refused += 1
     except (OSError, http.client.HTTPException):
-        away = True
+        pass  # the stopping eucad had accepted it
     time.sleep(0.02)
-print("the API was away %d times, for %d ms" % (len(gaps), 1000 * max(gaps)))`
+print("the API refused %d calls, and paused for %d ms" % (refused, 1000 * longest))`
 
 var nextVersion = func() string {
 	var major, minor int
@@ -227,7 +228,7 @@ func upgrades(l *lab, head *machine, g guest, hosts int) {
 	head.ok("eucad upgrade /tmp/next.deb")
 	have(hosts, next)
 	g.from.ok("touch", "/run/enough")
-	g.from.hears(calls, "away 1 times")
+	g.from.hears(calls, "refused 0 calls")
 	t.Log(calls)
 	head.ok("eucad upgrade --rollback && eucad upgrade --rollback") // and no further
 	have(hosts, config.Version)
