@@ -165,8 +165,8 @@ func refusals(l *lab, head *machine, nodes []string) {
 	head.fails("eucad install --dry-run --ssh 'ssh -o UserKnownHostsFile=/dev/null' n1", "check its fingerprint")
 }
 
-// caller asks the API, as often as a stranger may, until the file /run/enough is there, and prints how many calls
-// were refused, and the longest time without an answer.
+// caller calls the API, as often as an unauthenticated client may, until the file /run/enough exists. It prints how
+// many calls were refused, and the longest time without an answer.
 const caller = `
 import http.client, os, time
 refused, longest, last = 0, 0, time.monotonic()
