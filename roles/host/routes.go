@@ -65,7 +65,7 @@ func (u *uplink) headClient(name string, h plan.Host) (*peer.Client, error) {
 	switch {
 	case server == id:
 		return u.joined, nil
-	case server.Role == peer.FrontEnd && (h.FrontEnd || !h.Head && server.Name == name): // a plan of 0.9.0 says neither
+	case server.Role == peer.FrontEnd && h.FrontEnd:
 		return u.joined, nil
 	case h.Addr == "":
 		return nil, fmt.Errorf("the address of %s, a head of zone %s, is not known yet", name, id.Zone)

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// epochHeader has the plan epoch of the front end behind a request. Relays pass it on, and version 0.9.0 omits it.
+// epochHeader has the plan epoch of the front end behind a request. Relays pass it on.
 const epochHeader = "Eucad-Epoch"
 
 // checkEpoch refuses a front end that has been replaced: one whose epoch is older than that of the host's plan, or

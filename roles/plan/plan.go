@@ -75,7 +75,7 @@ type Status struct {
 	// Disks are the ids of those that its guest has; nil when nothing is known of them.
 	Disks []string `json:",omitempty"`
 
-	// DiskBytes are the sizes that the guest sees of Disks, in the same order. Older nodes omit them.
+	// DiskBytes are the sizes that the guest sees of Disks, in the same order.
 	DiskBytes []int64 `json:",omitempty"`
 
 	// CPU is that of its guest. It comes with Disks; older nodes omit it.

@@ -11,7 +11,7 @@ import (
 
 // A Listing is the content of a pool.
 type Listing struct {
-	ID string `json:",omitempty"` // see Server.PoolID; version 0.10.0 sends none
+	ID string `json:",omitempty"` // see Server.PoolID
 
 	MaxSize int64  // of a volume, in bytes
 	Volumes []Info // sorted by ID

@@ -137,7 +137,7 @@ func admitServers(ctx context.Context, tx store.Tx, zone, id string) error {
 func (r router) poolID(listings []block.Listing) string {
 	id := block.CephIDPrefix + r.pool.Shared
 	for _, l := range listings {
-		if l.ID == id || l.ID == "" { // version 0.10.0 shows its pool only when it registers
+		if l.ID == id {
 			return id
 		}
 	}

@@ -23,7 +23,7 @@ func TestGrowthWaitsForGuest(t *testing.T) {
 		{"no report", cloud.Running, nil, nil, cloud.Modifying},
 		{"the old size", cloud.Running, []string{"vol-0", "vol-1"}, []int64{2 << 30, 1 << 30}, cloud.Modifying},
 		{"the new size", cloud.Running, []string{"vol-0", "vol-1"}, []int64{1 << 30, 2 << 30}, cloud.Modified},
-		{"an older node", cloud.Running, []string{"vol-1"}, nil, cloud.Modified},
+		{"no size", cloud.Running, []string{"vol-1"}, nil, cloud.Modifying},
 		{"a stopped instance", cloud.Stopped, nil, nil, cloud.Modified},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -65,7 +65,7 @@ func (h Here) prepare(ctx context.Context, want block.Spec) (pool string, err er
 // A Creation is a volume that a server is about to create.
 type Creation struct {
 	block.Spec
-	Pool string `json:",omitempty"` // see block.Server.PoolID; version 0.10.0 sends none
+	Pool string `json:",omitempty"` // see block.Server.PoolID
 }
 
 // MayCreate asks whether a volume may be created.

@@ -14,7 +14,7 @@ const volumesAtWorkOfInstance = `SELECT body FROM volume WHERE instance_id = ?1 
 	WHERE s.instance_id = ?1 AND v.instance_id <> ?1 AND +v.at_work = 1`
 
 // NoteDiskSizes records that the guest of an instance sees its disks with these sizes, which
-// completes their growth. Older nodes report no sizes; for them, having applied the plan counts.
+// completes their growth.
 func NoteDiskSizes(ctx context.Context, tx store.Tx, instance string, disks []string, sizes []int64) error {
 	volumes, err := Volumes.Query(ctx, tx, volumesAtWorkOfInstance, instance)
 	if err != nil {
@@ -22,7 +22,7 @@ func NoteDiskSizes(ctx context.Context, tx store.Tx, instance string, disks []st
 	}
 	for _, v := range volumes {
 		at := slices.Index(disks, v.ID)
-		if at < 0 || at < len(sizes) && sizes[at] < v.SizeGiB<<30 || !growing(&v) ||
+		if at < 0 || at >= len(sizes) || sizes[at] < v.SizeGiB<<30 || !growing(&v) ||
 			slices.Contains(v.Change.SeenBy, instance) {
 			continue
 		}
