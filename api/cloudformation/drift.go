@@ -62,11 +62,31 @@ func (s *server) compare(
 	if d.Actual != nil {
 		w.ActualProperties = new(secrets.json(d.Actual))
 	}
+	if !r.Applied.Traced && secrets.secrets != nil {
+		maskDrift(w)
+	}
 	return w, err
 }
 
+// maskDrift leaves only the names of properties, in which a derived secret may not be masked.
+func maskDrift(w *wire.StackResourceDrift) {
+	for _, properties := range []*string{w.ExpectedProperties, w.ActualProperties} {
+		if properties != nil {
+			*properties = maskValues(*properties)
+		}
+	}
+	for i := range w.PropertyDifferences {
+		w.PropertyDifferences[i].ExpectedValue, w.PropertyDifferences[i].ActualValue = new(mask), new(mask)
+	}
+}
+
+type storedDrift struct {
+	wire.StackResourceDrift
+	Traced bool `json:",omitempty"` // see config
+}
+
 func saveDrift(ctx context.Context, tx store.Tx, r *row, w *wire.StackResourceDrift) error {
-	sealed, err := seal(tx.Rx, "drift "+r.ID, w)
+	sealed, err := seal(tx.Rx, "drift "+r.ID, storedDrift{*w, true})
 	if err != nil || *w.StackResourceDriftStatus == notChecked {
 		return err
 	}
@@ -233,8 +253,11 @@ func (s *server) describeStackResourceDrifts(
 	var all []wire.StackResourceDrift
 	for d := range maps.Values(drifts) {
 		if filters := in.StackResourceDriftStatusFilters; len(filters) == 0 || slices.Contains(filters, d.Status) {
-			all = append(all, wire.StackResourceDrift{})
-			err = cmp.Or(err, unseal(rx, "drift "+d.ID, d.Sealed, &all[len(all)-1]))
+			var stored storedDrift
+			if err = cmp.Or(err, unseal(rx, "drift "+d.ID, d.Sealed, &stored)); !stored.Traced {
+				maskDrift(&stored.StackResourceDrift)
+			}
+			all = append(all, stored.StackResourceDrift)
 		}
 	}
 	if err != nil {

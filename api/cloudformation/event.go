@@ -45,15 +45,19 @@ func (e *event) id() string {
 
 // maskUntraced leaves only the names of properties in which a derived secret may not be masked.
 func (e *event) maskUntraced() {
-	if e.Traced || e.Properties == "" {
-		return
+	if !e.Traced && e.Properties != "" {
+		e.Properties = maskValues(e.Properties)
 	}
+}
+
+// maskValues returns a JSON object with only its names.
+func maskValues(object string) string {
 	var properties map[string]any
-	_ = json.Unmarshal([]byte(e.Properties), &properties) // otherwise none is shown
+	_ = json.Unmarshal([]byte(object), &properties) // otherwise none is shown
 	for name := range properties {
 		properties[name] = mask
 	}
-	e.Properties = resource.JSON(properties)
+	return resource.JSON(properties)
 }
 
 // report sets a resource's status, and adds the event to the batch.

@@ -18,6 +18,8 @@ func TestOldEventsShowNoDerivedSecret(t *testing.T) {
 		s := c.Stack("s").Create(hiddenPassword+valueTemplate("a", "!Ref P")+
 			"\n  Copy: {Type: AWS::SSM::Parameter, Properties: {Type: String, Value: "+derived+"}}", "P="+password)
 		s.Call("DescribeStackEvents").OK(derived)
+		s.Call("DetectStackResourceDrift", "--LogicalResourceId=Copy").OK(derived)
+		s.Call("DescribeStackResourceDrifts").OK(derived)
 		c.Must(c.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 			age := func(id string, sealed []byte) []byte {
 				plain, err := tx.Unseal(sealed, cfn.SealLabel(id))
@@ -36,8 +38,16 @@ func TestOldEventsShowNoDerivedSecret(t *testing.T) {
 				r.Sealed = age(r.ID, r.Sealed)
 				err = errors.Join(err, cfn.Resources.Put(ctx, tx, r))
 			}
-			return errors.Join(err, rowsErr)
+			drifts, driftsErr := cfn.Drifts.All(ctx, tx)
+			for _, d := range drifts {
+				d.Sealed = age("drift "+d.ID, d.Sealed)
+				err = errors.Join(err, cfn.Drifts.Put(ctx, tx, d))
+			}
+			return errors.Join(err, rowsErr, driftsErr)
 		}))
+		expectMasked(c, "a stored drift", s.Call("DescribeStackResourceDrifts").OK("IN_SYNC", "Value").Body, derived)
+		expectMasked(c, "a new drift",
+			s.Call("DetectStackResourceDrift", "--LogicalResourceId=Copy").OK("IN_SYNC", "Value").Body, derived)
 		s = c.Stack(s.Call("DescribeStacks").OK().Field("StackId")).Delete()
 		expectMasked(c, "an event", s.Call("DescribeStackEvents").OK("Copy", "DELETE_COMPLETE", "Value").Body, derived)
 	})
