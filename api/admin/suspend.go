@@ -15,8 +15,8 @@ import (
 // A Suspension tells what became of the instances of an account that was suspended.
 type Suspension struct {
 	Account  string            `json:"account"`
-	Stopping []string          `json:"stopping,omitempty"` // or stopped
-	GoOn     map[string]string `json:"go_on,omitempty"`    // by id: why it could not be stopped, or ""
+	Stopping []string          `json:"stopping,omitempty"`
+	GoOn     map[string]string `json:"go_on,omitempty"` // by id: why it could not be stopped, or ""
 }
 
 // suspend answers POST /accounts/{name}/suspend. With stop=true its instances are stopped, once
@@ -60,6 +60,7 @@ func (s *Server) suspendInstances(
 				continue
 			}
 			switch err := ec2.StopInstance(ctx, tx, &i, false, new(ec2.SuspensionReason)); {
+			case err == nil && i.State == cloud.Stopped:
 			case err == nil:
 				out.Stopping = append(out.Stopping, i.ID)
 			case cloud.FaultCode(err) != "":

@@ -112,6 +112,9 @@ func TestSuspension(t *testing.T) {
 		t.Error(ec2, s3)
 	}
 	c.prints("account suspend --stop alice", "stopping: 1, still running: 0")
+	c.until(func() bool {
+		return strings.Contains(c.eucad("account", "suspend", "--stop", "alice"), "stopping: 0, still running: 0")
+	})
 	c.prints("account resume alice", "is active")
 	if got := c.call("Action=DescribeInstances"); !strings.Contains(got, "because its account is suspended") {
 		t.Error(got)
