@@ -98,7 +98,22 @@ func casualties(ctx context.Context, rx store.Rx, node string) (all []casualty, 
 	return all, slices.DeleteFunc(alone, migrated), err
 }
 
-// Losses returns what Bury would do.
+// servedOnlyBy returns the volumes that no other host can serve.
+func servedOnlyBy(ctx context.Context, rx store.Rx, host string) ([]cloud.Volume, error) {
+	clusters, err := Clusters.All(ctx, rx)
+	at := slices.IndexFunc(clusters, func(k cloud.Cluster) bool { return k.Pool().Has(host) })
+	if at < 0 {
+		return nil, err
+	}
+	k := clusters[at]
+	set, err1 := PoolsOf(ctx, rx, k.Zone)
+	all, err2 := VolumesServedIn(ctx, rx, k.Zone)
+	return slices.DeleteFunc(all, func(v cloud.Volume) bool {
+		return v.State == cloud.VolumeDeleting || len(k.Pool().Servers) > 1 && !set.ConfinedTo(host, &v)
+	}), errors.Join(err1, err2)
+}
+
+// Losses returns what Bury and the host's removal would do.
 func Losses(ctx context.Context, rx store.Rx, node string) ([]Loss, error) {
 	all, alone, err := casualties(ctx, rx, node)
 	out := []Loss{}
@@ -111,7 +126,11 @@ func Losses(ctx context.Context, rx store.Rx, node string) ([]Loss, error) {
 	for _, v := range alone {
 		out = append(out, Loss{v.ID, v.AccountID, "is deleted"})
 	}
-	return out, err
+	served, servedErr := servedOnlyBy(ctx, rx, node)
+	for _, v := range served {
+		out = append(out, Loss{v.ID, v.AccountID, "is unavailable until another host has its pool, or it is restored"})
+	}
+	return out, errors.Join(err, servedErr)
 }
 
 // Bury gives up what is stored on a node that is permanently lost. Instances whose root disk is elsewhere survive,

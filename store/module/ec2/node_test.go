@@ -106,6 +106,25 @@ func TestBury(t *testing.T) {
 	}
 }
 
+func TestLossesOfVolumeServer(t *testing.T) {
+	db, ctx := open(t), t.Context()
+	for want, servers := range [][]string{{"h1", "h2"}, {"h1"}} {
+		err := db.Write(ctx, func(tx store.Tx) error {
+			v := cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "z", State: cloud.VolumeAvailable, Pool: cloud.PoolNetwork}
+			err := errors.Join(Volumes.Put(ctx, tx, v),
+				Clusters.Put(ctx, tx, cloud.Cluster{Zone: "z", Volumes: &cloud.VolumePool{Servers: servers}}))
+			losses, listErr := Losses(ctx, tx.Rx, "h1")
+			if len(losses) != want {
+				t.Errorf("with the servers %v, the losses are %v", servers, losses)
+			}
+			return errors.Join(err, listErr)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // A node is not forgotten while an instance is on it, however late that came.
 func TestNodeInUseStays(t *testing.T) {
 	db, ctx := open(t), t.Context()
