@@ -22,6 +22,7 @@ type Guests interface {
 	PushKey(i cloud.Instance, key cloud.ManagedKey) error
 	Minute(ctx context.Context, node string, start time.Time) (measure.Report, error)
 	Freeze(ctx context.Context, node string, req plan.Freeze) (plan.FreezeResult, error)
+	InstanceStore(node string, req plan.InstanceStoreRequest) (plan.InstanceStore, error)
 	Load(node string) (cloud.NodeLoad, error)
 }
 
@@ -87,6 +88,22 @@ func (f *FrontEnd) Freeze(ctx context.Context, name string, req plan.Freeze) (pl
 		return plan.FreezeResult{}, err
 	}
 	return guest.Freeze(ctx, node, req)
+}
+
+// instanceStore measures a node's disks, and may restrict them.
+func (f *FrontEnd) instanceStore(
+	ctx context.Context, name string, req plan.InstanceStoreRequest,
+) (plan.InstanceStore, error) {
+	if f.opt.Guests != nil {
+		if s, err := f.opt.Guests.InstanceStore(name, req); !errors.Is(err, ErrNotHere) {
+			return s, err
+		}
+	}
+	node, err := f.Node(ctx, name)
+	if err != nil {
+		return plan.InstanceStore{}, err
+	}
+	return guest.InstanceStore(ctx, node, req)
 }
 
 // nodeLoad asks a node what it and its guests currently use.

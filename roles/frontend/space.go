@@ -37,7 +37,8 @@ func (f *FrontEnd) binStorage() recycle.Storage {
 }
 
 func (f *FrontEnd) newShares(objects *object.Store) *share.Guard {
-	o := share.Options{Zones: f.clusters, Server: f.volumes, Objects: objects, ImagePath: f.opt.ImagePath}
+	o := share.Options{Zones: f.clusters, Server: f.volumes, InstanceStore: f.instanceStore, Objects: objects,
+		ImagePath: f.opt.ImagePath}
 	if f.cfg.Objects == "" {
 		o.Dir = filepath.Join(f.cfg.Dir, "objects")
 	}

@@ -43,6 +43,14 @@ func (h *host) Freeze(ctx context.Context, node string, req plan.Freeze) (plan.F
 	return h.agent.Freeze(ctx, req), nil
 }
 
+// InstanceStore measures this host's own disks, and may restrict them; see frontend.Guests.
+func (h *host) InstanceStore(node string, req plan.InstanceStoreRequest) (plan.InstanceStore, error) {
+	if node != h.name {
+		return plan.InstanceStore{}, frontend.ErrNotHere
+	}
+	return h.agent.InstanceStore(req)
+}
+
 // Load returns what this host and its guests currently use; see frontend.Guests.
 func (h *host) Load(node string) (cloud.NodeLoad, error) {
 	if node != h.name {

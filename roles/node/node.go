@@ -146,6 +146,7 @@ type Agent struct {
 	freezes  freezes
 	images   images
 	sockets  sockets
+	share    diskShare
 	ended    ended
 
 	balancers   balancers
@@ -166,7 +167,7 @@ type machine struct {
 	ended   bool         // the plan's end was carried out
 	since   time.Time    // when it was queued
 	queued  bool
-	paused  bool // its guest may be paused for want of a lease
+	paused  bool // its guest may be paused for want of a lease, or for overShare
 	lost    bool // its volume server has lost writes of its guest
 	busy    bool // a worker has it
 	again   bool // queue it again when the worker is done
@@ -181,6 +182,8 @@ type machine struct {
 	passed  bool           // it goes on there
 	stays   *cloud.Other   // the node that it can't go on on, and why; nil: none
 	console *cloud.Console // what it had written when it was removed; nil before
+
+	overShare bool // its guest stays paused, because its instance store may not grow
 
 	memory      plan.MemoryStatus // of the image in want
 	memoryTries int               // that have failed
@@ -202,7 +205,7 @@ func New(opt Options) *Agent {
 	a := &Agent{
 		opt: opt, clock: clock.Or(opt.Clock), log: slog.With("node", opt.Name), changed: make(chan struct{}, 1),
 		machines: map[string]*machine{}, others: map[string]hyper.Status{}, byAddr: map[addrKey]string{},
-		profilesChanged: make(loop.Signal, 1),
+		profilesChanged: make(loop.Signal, 1), share: diskShare{changed: make(loop.Signal, 1)},
 	}
 	a.lease.start = a.clock.Now()
 	a.some = sync.NewCond(&a.mu)
@@ -297,6 +300,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	if newer != "" {
 		a.log.Warn(errHeld.Error(), "instance", newer)
 	}
+	g.Go(func() error { return a.keepShare(ctx) })
 	if a.opt.Leased {
 		g.Go(func() error { return a.keepLease(ctx) })
 	}

@@ -14,7 +14,7 @@ import (
 // pauseTime bounds one try to pause guests, and one to power off those that could not be paused.
 const pauseTime = 5 * time.Second
 
-var errPaused = errors.New("the guest is paused until its node has a lease again")
+var errPaused = errors.New("the guest is paused until its node has a lease or disk space again")
 
 // pause freezes guests without waiting for workers, which may be waiting for the head. It is
 // repeated at every look at an expired lease, which also undoes a resume that came too late.
@@ -84,17 +84,22 @@ func (a *Agent) isPaused(id string) (paused bool) {
 // state, and whether the plan can be applied now.
 func (a *Agent) resume(ctx context.Context, want plan.Machine, known hyper.Status) (hyper.Status, bool, error) {
 	alive := known.State == hyper.Running || known.State == hyper.Still
-	var paused, leased bool
+	var paused, leased, overShare bool
 	a.update(want.ID, func(m *machine) {
 		m.paused = m.paused && alive
-		paused = m.paused
+		paused, overShare = m.paused, m.overShare
 		leased, _ = a.lease.allows(a.clock.Now())
+		leased = leased || isConfined(want)
 		a.lease.owed = a.lease.owed || paused && !leased
 	})
 	if !paused || want.Power == hyper.Cut {
 		return known, true, nil
 	}
-	if !leased {
+	if overShare && want.Power == hyper.Off { // it could fill the disk instead of shutting down
+		known, err := a.powerOff(ctx, known)
+		return known, false, err
+	}
+	if !leased || overShare {
 		return known, false, nil
 	}
 	switch held, err := a.holdsVolumes(ctx, want); {
@@ -123,7 +128,7 @@ func (a *Agent) resume(ctx context.Context, want plan.Machine, known hyper.Statu
 // root volume. A failover takes all volumes of an instance before it starts elsewhere. The error
 // is hyper.ErrWritesLost if the server lost writes to any of its volumes.
 func (a *Agent) holdsVolumes(ctx context.Context, want plan.Machine) (held bool, err error) {
-	if a.opt.Moves == nil || len(want.Disks) == 0 {
+	if a.opt.Moves == nil || len(want.Disks) == 0 || isConfined(want) {
 		return true, nil
 	}
 	err = a.within(ctx, plan.LeaseTime, func(ctx context.Context) (err error) {

@@ -315,6 +315,14 @@ func (g guests) Freeze(ctx context.Context, node string, req plan.Freeze) (plan.
 	return a.Freeze(ctx, req), nil
 }
 
+func (g guests) InstanceStore(node string, req plan.InstanceStoreRequest) (plan.InstanceStore, error) {
+	a, err := g.agent(cloud.Instance{Node: node})
+	if err != nil {
+		return plan.InstanceStore{}, err
+	}
+	return a.InstanceStore(req)
+}
+
 func (g guests) agent(i cloud.Instance) (*node.Agent, error) {
 	h := g.c.Host(i.Node)
 	if h == nil {

@@ -1,10 +1,11 @@
-// Package share keeps accounts from filling a disk with volumes, snapshots or images, alone or together.
+// Package share keeps accounts from filling a disk with volumes, instance store, snapshots or images, alone or
+// together.
 //
 // In the second half of the Recycle Bin's reserve, an account may add data only within its quota disk-share. By default
 // it must hold less than remains free, so the largest accounts stop first. The bin evicts in all of that reserve, so it
 // acts before them. Only stored bytes count. Nothing is counted while there is plenty of space.
 //
-// A volume server enforces the rule itself, from a list of volumes that it gets ahead of time and that expires
+// A volume server or node enforces the rule itself, from a list of volumes that it gets ahead of time and that expires
 // (volumes.go). The front end checks snapshot blocks and imports as they arrive (snapshots.go), against a cached count
 // of the state directory (count.go).
 package share
@@ -19,6 +20,7 @@ import (
 	"eucad/roles/frontend/recycle"
 	"eucad/roles/loop"
 	"eucad/roles/peer/volume"
+	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/object"
@@ -31,6 +33,8 @@ type Options struct {
 	Zones  func() []string
 	Server func(ctx context.Context, zone string) (volume.Server, error)
 
+	InstanceStore func(ctx context.Context, node string, req plan.InstanceStoreRequest) (plan.InstanceStore, error)
+
 	Dir       string // of Objects, in the state directory; "" if an external backend has the objects and snapshots
 	Objects   *object.Store
 	ImagePath func(hash string) (string, bool)
@@ -40,7 +44,7 @@ type Options struct {
 type Guard struct {
 	db    *store.DB
 	opt   Options
-	zones map[string]*zone // by name and pool; only the pass uses them
+	zones map[string]*zone // by name and pool, or by node; only the pass uses them
 
 	local   sync.Map // by *zone: the holdings of its volumes, if they share the state directory's file system
 	refused sync.Map // by account: the bytes of its import, if any, when it was last refused
@@ -67,7 +71,7 @@ func (g *Guard) pass(ctx context.Context) error {
 		if !g.db.Clock().Now().Before(z.next) {
 			all.Go(func() {
 				if err := g.watch(ctx, z); err != nil { // package storage reports a server that is down
-					slog.Debug("cannot check the shares of a zone's volume storage", "zone", z.name, "err", err)
+					slog.Debug("cannot check the shares of a disk", "zone", z.name, "node", z.node, "err", err)
 					z.next = g.db.Clock().Now().Add(lease / 3)
 				}
 			})

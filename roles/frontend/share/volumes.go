@@ -20,19 +20,47 @@ const (
 	callTimeout = 30 * time.Second // Ceph takes a while to measure many volumes
 )
 
-// A zone is what the pass remembers of one of a zone's volume pools.
+// A zone is what the pass remembers of one of a zone's volume pools, or of a node's instance store.
 type zone struct {
-	name       string
+	name, node string          // it has one of them
 	pool       ec2.StoragePool // without an ID, the only one
 	next       time.Time       // when it is measured again; monotonic
 	restricted bool
 }
 
+// A server has pools; see volume.Pools.
+type server interface {
+	PoolSpace(ctx context.Context, pool string) (used, total int64, err error)
+	Usage(ctx context.Context, pool string) (block.Usage, error)
+	Restrict(ctx context.Context, pool string, r block.Restriction) error
+}
+
+func (g *Guard) serverOf(ctx context.Context, z *zone) (server, error) {
+	if z.node != "" {
+		return nodeDisk{z.node, g.opt.InstanceStore}, nil
+	}
+	found, err := g.opt.Server(ctx, z.name)
+	if err != nil {
+		return nil, err
+	}
+	return volume.AsPools(found)
+}
+
+func (z *zone) volumes(ctx context.Context, rx store.Rx) ([]cloud.Volume, error) {
+	if z.node != "" {
+		return ec2.InstanceStoreOn(ctx, rx, z.node)
+	}
+	return ec2.VolumesServedIn(ctx, rx, z.name)
+}
+
 func (z *zone) trouble() string {
+	if z.node != "" {
+		return "the instance store on " + z.node + " of the account "
+	}
 	return "the volumes in " + strings.TrimSpace(z.name+" "+z.pool.Location) + " of the account "
 }
 
-// followPools gives g.zones an entry for each pool.
+// followPools gives g.zones an entry for each pool, and for each node with instance store in use.
 func (g *Guard) followPools(ctx context.Context) error {
 	names, current := g.opt.Zones(), map[string]*zone{}
 	err := g.db.Read(ctx, func(rx store.Rx) error {
@@ -46,7 +74,11 @@ func (g *Guard) followPools(ctx context.Context) error {
 				current[name+id] = cmp.Or(g.zones[name+id], &zone{name: name, pool: pool})
 			}
 		}
-		return nil
+		nodes, err := ec2.NodesWithDisks(ctx, rx)
+		for _, name := range nodes {
+			current["/"+name] = cmp.Or(g.zones["/"+name], &zone{node: name})
+		}
+		return err
 	})
 	if err != nil {
 		return err
@@ -83,14 +115,10 @@ func (g *Guard) watch(ctx context.Context, z *zone) error {
 }
 
 // measure returns no usage while the zone has plenty of space.
-func (g *Guard) measure(ctx context.Context, z *zone) (_ volume.Pools, s space, _ *block.Usage, _ error) {
+func (g *Guard) measure(ctx context.Context, z *zone) (_ server, s space, _ *block.Usage, _ error) {
 	ctx, cancel := g.db.Clock().WithTimeout(ctx, callTimeout)
 	defer cancel()
-	found, err := g.opt.Server(ctx, z.name)
-	if err != nil {
-		return nil, s, nil, err
-	}
-	server, err := volume.AsPools(found)
+	server, err := g.serverOf(ctx, z)
 	if err != nil {
 		return nil, s, nil, err
 	}
@@ -115,7 +143,7 @@ func (g *Guard) decide(ctx context.Context, z *zone, s space, usage *block.Usage
 	var limits map[string]cloud.Limits
 	err = g.db.Read(ctx, func(rx store.Rx) (err error) {
 		if limits, err = allLimits(ctx, rx); err == nil {
-			volumes, err = ec2.VolumesServedIn(ctx, rx, z.name)
+			volumes, err = z.volumes(ctx, rx)
 		}
 		return err
 	})

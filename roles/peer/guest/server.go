@@ -28,6 +28,7 @@ type Node interface {
 	Attach(ctx context.Context, id, port string) (io.ReadWriteCloser, error)
 	PushKey(id string, key cloud.ManagedKey) error
 	Freeze(ctx context.Context, req plan.Freeze) plan.FreezeResult
+	InstanceStore(req plan.InstanceStoreRequest) (plan.InstanceStore, error)
 	Load() cloud.NodeLoad
 	Minute(start time.Time) measure.Report
 }
@@ -49,6 +50,7 @@ func Handle(mux *http.ServeMux, n Node, zone string) {
 	handle("POST "+plan.SSHKeyPath+"{id}", servePushKey)
 	handle("GET "+plan.LoadPath, serveLoad)
 	handle("POST "+plan.FreezePath, serveFreeze)
+	handle("POST "+plan.InstanceStorePath, serveInstanceStore)
 	handle("POST "+plan.MinutesPath, serveMinute)
 }
 

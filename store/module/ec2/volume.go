@@ -107,6 +107,19 @@ func VolumesOfSnapshot(ctx context.Context, rx store.Rx, id string) ([]cloud.Vol
 
 var volumesAlone = Volumes.Where("node = ? AND instance_id = ''")
 
+var instanceStoreOn = Volumes.Where(`instance_id <> '' AND type = '` + cloud.InstanceStore + `'
+  AND instance_id IN (SELECT id FROM instance WHERE node = ? AND state <> 'terminated')`)
+
+// InstanceStoreOn returns a node's instance store volumes, of every account.
+func InstanceStoreOn(ctx context.Context, rx store.Rx, node string) ([]cloud.Volume, error) {
+	return Volumes.Query(ctx, rx, instanceStoreOn, node)
+}
+
+// NodesWithDisks returns the nodes whose own disk has volumes.
+func NodesWithDisks(ctx context.Context, rx store.Rx) ([]string, error) {
+	return rx.Column(ctx, `SELECT node FROM node_use WHERE disk_gib > 0`)
+}
+
 // VolumesDeleting returns the volumes that the node has yet to delete.
 func VolumesDeleting(ctx context.Context, rx store.Rx, node string) ([]cloud.Volume, error) {
 	all, err := Volumes.Query(ctx, rx, volumesAlone, node)
