@@ -136,7 +136,8 @@ func TestSlurmBursting(t *testing.T) {
 	b.do("kill", "front")
 	job = ctl.ok("sbatch", "--parsable", "-p", "cloud", "-w", "cloud5", "-o", "/dev/null", "--wrap", "true")
 	b.shows("JobState=PENDING.*Restarts=1", "scontrol show job "+job)
-	ctl.ok("grep", "EndpointConnectionError", "/etc/slurm/slurmctld.log")
+	// The API's socket stays open for a while, in case eucad is only restarting.
+	ctl.ok("grep", "-E", "(ReadTimeout|ConnectionClosed|EndpointConnection)Error", "/etc/slurm/slurmctld.log")
 }
 
 // A real Debian guest fetches the key, joins the cluster over the site network, and runs a job.
