@@ -26,6 +26,7 @@ import (
 	"eucad/hyper"
 	"eucad/hyper/disk"
 	"eucad/hyper/libvirt"
+	"eucad/hyper/selinux"
 	"eucad/hyper/sim"
 	"eucad/net/balancer"
 	"eucad/net/fabric"
@@ -280,8 +281,8 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 		no.UnlimitedDisks = true
 		no.Network, err = h.openSim(o)
 	} else {
-		no.SocketKeeper = h.sockets.Store
-		no.Network, err = h.openReal(ctx, c, o)
+		no.Network, err = h.openReal(ctx, c, o) // which may install the SELinux module
+		no.SocketKeeper = h.sockets.forVolumes(selinux.Inspect(c.Dir))
 	}
 	if err == nil {
 		no.ReportBalancers = o.balancers

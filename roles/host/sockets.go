@@ -8,8 +8,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"eucad/hyper/selinux"
 	"eucad/net/keeper"
 	"eucad/roles/config"
+	"eucad/roles/node"
 	"eucad/store/base/trouble"
 )
 
@@ -65,6 +67,18 @@ func (s keptSockets) listenAPI(address string) (net.Listener, error) {
 	l, err := api.Listen(address)
 	api.Keep(err == nil)
 	return l, err
+}
+
+// forVolumes returns nil while SELinux lacks eucad's module. A socket gets its label when it is created, so guests
+// could not connect to a kept one once the host enforces the module.
+func (s keptSockets) forVolumes(state selinux.State) node.SocketKeeper {
+	if !state.Enabled || state.Loaded {
+		return s.Store
+	}
+	for _, path := range s.UnixPaths() {
+		s.RemoveUnix(path)
+	}
+	return nil
 }
 
 func (s keptSockets) close() error {
