@@ -242,7 +242,8 @@ func TestBalancerUnderSystemd(t *testing.T) {
 
 // balancerUnderSystemd runs a worker from the packaged service of server, and restarts and upgrades that under load.
 func balancerUnderSystemd(t *testing.T, api, server *machine) {
-	b := api.newALB(api.webNetwork())
+	subnets, group := api.webNetwork()
+	b := api.newALB(strings.Fields(subnets)[0], group) // each zone would have a worker
 	workers := func() string { return server.ok(workerPIDs + " || true") }
 	worker := workers()
 	facts := server.ok("cd /proc/" + worker + "; cat status cgroup; systemctl show 'eucad-balancer-*.scope'")
