@@ -79,5 +79,7 @@ func TestStockLargeServer(t *testing.T) {
 	for id, want := range map[string]string{id: "false", nested: "true"} {
 		s.awaitOutput(want, "virsh qemu-monitor-command --hmp "+id+" 'qom-get /machine/unattached/device[0] svm'")
 	}
-	s.awaitOutput("0", "journalctl -u eucad | grep -c 'cannot describe' || true")
+	if failures := s.ok("journalctl -u eucad | grep 'cannot describe' || true"); failures != "" {
+		t.Errorf("the node could not describe each guest's CPU:\n%s", failures)
+	}
 }

@@ -154,12 +154,12 @@ func TestAnotherCephPool(t *testing.T) {
 	a.awaitVolume(waiting, "available")
 }
 
-// The previous release's head names no pool, so the front end recognizes the pool by its volumes.
+// During an upgrade, the front end also refuses the empty pool of a head that still runs the last release.
 func TestUnmountedPoolOfOlderHead(t *testing.T) {
 	tier.Require(t, tier.Long)
 	t.Parallel()
 	c := newCloud(t)
-	current, old := c.binary, releasedBinary(t, postgresRelease)
+	current, old := c.binary, releasedBinary(t, lastRelease)
 	c.binary = old
 	a := c.boot().admin
 	c.binary = current
