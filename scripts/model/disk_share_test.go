@@ -156,7 +156,7 @@ func TestDiskShareOfSnapshots(t *testing.T) {
 
 	c.eucad("account", "create", "carol")
 	c.account("carol").putSnapshot(randomDisk(2), false)
-	c.eucad("backup", "--all", "--snapshot-volumes", "--to", c.path("backups"))
+	c.eucad("backup", "--to", c.path("backups"), "--work-dir", t.TempDir())
 
 	leave(7)
 	c.eucad("account", "limit", bob.Account, "disk-share=unlimited")
