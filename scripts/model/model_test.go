@@ -198,10 +198,16 @@ func (m *model) deleteEverything() {
 // removeKeptImageFiles removes the files of deleted images that a restore found before they were collected. It
 // cannot tell them from those of newer images, and so keeps them as orphans.
 func (m *model) removeKeptImageFiles() {
-	for id := range strings.FieldsSeq(m.eucad("orphan", "list")) {
-		if len(m.files("front/images/"+id+".*")) > 0 || strings.HasPrefix(id, "ami-") {
-			m.t.Log(m.eucad("orphan", "remove", "--yes", id))
+	isFile := func(id string) bool { // a file is listed by its hash, or under an image or snapshot that had it
+		return len(m.files("front/images/"+id+".*")) > 0 || strings.HasPrefix(id, "ami-") || strings.HasPrefix(id, "snap-")
+	}
+	for {
+		ids := strings.Fields(m.eucad("orphan", "list")) // removing an image also removes its snapshots
+		n := slices.IndexFunc(ids, isFile)
+		if n < 0 {
+			return
 		}
+		m.t.Log(m.eucad("orphan", "remove", "--yes", ids[n]))
 	}
 }
 
