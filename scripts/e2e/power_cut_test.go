@@ -92,7 +92,7 @@ func TestGroupSurvivesAPowerCut(t *testing.T) {
 	page.Has(volumes...)
 	page.Until(fmt.Sprintf(`([...document.querySelectorAll("tr")].find(row => row.innerText.includes(%q))
 		.querySelector("button").click(), true)`, volumes[1]))
-	page.Has("Restored " + volumes[1])
+	page.Await("body", "Restored "+volumes[1])
 	reader := login(b.api.ec2("run-instances", "--image-id", image, "--instance-type", "t2.nano", "--key-name", "mine",
 		"--security-group-ids", group, "--placement", "AvailabilityZone=az2", "--query", "Instances[0].InstanceId"))
 	reader.attach(volumes[1], "/dev/sdf")
