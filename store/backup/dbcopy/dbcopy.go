@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"eucad/store/base/crash"
+	"eucad/store/sql/capture"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqldb"
 	"eucad/store/sql/sqlite"
@@ -158,6 +159,9 @@ func (p Part) exportFile(ctx context.Context, from *postgres.Conn, sum *Summary)
 		return err
 	}
 	if err := p.copy(ctx, from, to, sum); err != nil {
+		return err
+	}
+	if err := capture.CopyPosition(from, to); err != nil {
 		return err
 	}
 	return to.Commit()

@@ -65,7 +65,7 @@ func (t table) each(ctx context.Context, c sqldb.Conn, fn func(row []any) error)
 			scanned[n] = new(sql.NullInt64)
 		}
 	}
-	return stream(c, fmt.Sprintf(`SELECT %s FROM %s`, t.columnList(), quote(t.name)), func(r sqldb.Row) error {
+	return sqldb.Each(c, fmt.Sprintf(`SELECT %s FROM %s`, t.columnList(), quote(t.name)), func(r sqldb.Row) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -94,23 +94,6 @@ func (c column) value(scanned any) any {
 	default:
 		return []byte(b)
 	}
-}
-
-func stream(c sqldb.Conn, query string, fn func(sqldb.Row) error) error {
-	if pg, ok := c.(*postgres.Conn); ok {
-		return pg.Stream(query, fn)
-	}
-	rows, err := c.Query(query)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		if err := fn(rows); err != nil {
-			return err
-		}
-	}
-	return rows.Err()
 }
 
 // A checksum adds up the SHA-256 of rows, so that it does not depend on their order and neither engine has to sort.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"eucad/store/sql/capture"
 	"eucad/store/sql/sqldb"
 )
 
@@ -30,7 +31,8 @@ func readTables(lite, pg sqldb.Conn) ([]table, error) {
 	}
 	// Each engine has its own list of migrations.
 	names, err := texts(lite, `SELECT name FROM sqlite_schema
-		WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name <> 'migration' ORDER BY name`)
+		WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB ? AND name <> 'migration' ORDER BY name`,
+		capture.Prefix+"*")
 	if err == nil {
 		names, err = parentsFirst(lite, names)
 	}

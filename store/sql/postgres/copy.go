@@ -15,14 +15,18 @@ const copyBatch = 1 << 20
 
 // Stream calls fn for each row of a query as it arrives, so that a table of any size takes little memory.
 // fn must not use the connection.
-func (c *Conn) Stream(query string, fn func(sqldb.Row) error) error {
+func (c *Conn) Stream(query string, fn func(sqldb.Row) error, args ...any) error {
 	var failed error // of fn, which is not the database's fault
 	err := c.fenced(func(s *session) error {
 		st, err := s.describe(query)
 		if err != nil {
 			return err
 		}
-		result := s.pg.ExecParams(context.Background(), st.sql, nil, nil, nil, st.resultFormats)
+		values, err := st.encode(args)
+		if err != nil {
+			return err
+		}
+		result := s.pg.ExecParams(context.Background(), st.sql, values, st.paramOIDs, st.paramFormats, st.resultFormats)
 		for row := (&rows{oids: st.resultOIDs}); failed == nil && result.NextRow(); {
 			row.current = result.Values()
 			failed = fn(row)

@@ -101,19 +101,27 @@ func (s *session) batch() *pgconn.Batch {
 // queueControl queues a statement that begins or ends a transaction. It needs no round trip to be prepared.
 func (s *session) queueControl(sql string) { s.batch().ExecParams(sql, nil, nil, nil, nil) }
 
+func (st *statement) encode(args []any) (values [][]byte, err error) {
+	if len(args) != len(st.paramFormats) {
+		return nil, fmt.Errorf("the statement takes %d arguments, not %d", len(st.paramFormats), len(args))
+	}
+	values = make([][]byte, len(args))
+	for i, arg := range args {
+		if values[i], err = encode(arg, st.paramFormats[i]); err != nil {
+			return nil, fmt.Errorf("argument %d: %w", i+1, err)
+		}
+	}
+	return values, nil
+}
+
 func (s *session) queue(query string, args []any) (*statement, error) {
 	st, err := s.prepare(query)
 	if err != nil {
 		return nil, err
 	}
-	if len(args) != len(st.paramFormats) {
-		return nil, fmt.Errorf("the statement takes %d arguments, not %d", len(st.paramFormats), len(args))
-	}
-	values := make([][]byte, len(args))
-	for i, arg := range args {
-		if values[i], err = encode(arg, st.paramFormats[i]); err != nil {
-			return nil, fmt.Errorf("argument %d: %w", i+1, err)
-		}
+	values, err := st.encode(args)
+	if err != nil {
+		return nil, err
 	}
 	if st.name == "" {
 		s.batch().ExecParams(st.sql, values, st.paramOIDs, st.paramFormats, st.resultFormats)

@@ -1,17 +1,10 @@
 package sqlite
 
-import (
-	"modernc.org/libc"
-	sqlite3 "modernc.org/sqlite/lib"
-)
+import sqlite3 "modernc.org/sqlite/lib"
 
 // KeepPlans turns on SQLite's query planner stability guarantee. Without it, SQLite compiles a statement again at
 // every call if a bound value might permit another partial index, which takes longer than running it.
-func (c *Conn) KeepPlans() error {
-	args := libc.NewVaList(int32(1), uintptr(0))
-	defer libc.Xfree(c.tls, args)
-	return c.check(sqlite3.Xsqlite3_db_config(c.tls, c.db, sqlite3.SQLITE_DBCONFIG_ENABLE_QPSG, args))
-}
+func (c *Conn) KeepPlans() error { return c.configure(sqlite3.SQLITE_DBCONFIG_ENABLE_QPSG, 1) }
 
 // Counts say what a statement has cost.
 type Counts struct {

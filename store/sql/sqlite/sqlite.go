@@ -82,6 +82,7 @@ func (c *Conn) Close() error {
 	for _, s := range c.stmts {
 		s.finalize()
 	}
+	watches.Delete(c.db)
 	err := c.check(sqlite3.Xsqlite3_close_v2(c.tls, c.db))
 	libc.Xfree(c.tls, c.out)
 	c.tls.Close()
@@ -90,6 +91,15 @@ func (c *Conn) Close() error {
 
 // FreeCache empties the page cache of a connection that has no transaction.
 func (c *Conn) FreeCache() { sqlite3.Xsqlite3_db_release_memory(c.tls, c.db) }
+
+// IgnoreTriggers keeps the connection's writes from firing the database's triggers.
+func (c *Conn) IgnoreTriggers() error { return c.configure(sqlite3.SQLITE_DBCONFIG_ENABLE_TRIGGER, 0) }
+
+func (c *Conn) configure(option, value int32) error {
+	args := libc.NewVaList(value, uintptr(0))
+	defer libc.Xfree(c.tls, args)
+	return c.check(sqlite3.Xsqlite3_db_config(c.tls, c.db, option, args))
+}
 
 // check makes an error of a result code.
 func (c *Conn) check(rc int32) error {
