@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"eucad/store/base/crash"
+	"eucad/store/sql/capture"
 )
 
 // The numbered files of migrate/ (SQLite) and migrate/postgres/ are applied in order, once each, and never
@@ -30,6 +31,11 @@ func migrate(ctx context.Context, c *conn) error {
 	if len(pending) > 0 && !isNew && c.file != nil {
 		if err := keepCopy(c, pending[0].name); err != nil {
 			return fmt.Errorf("save a copy before migrating (the store is unchanged): %w", err)
+		}
+	}
+	if len(pending) > 0 {
+		if err := capture.Stop(c.Conn); err != nil {
+			return err
 		}
 	}
 	for _, m := range pending {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"eucad/store/base/crash"
+	"eucad/store/sql/capture"
 	"eucad/store/sql/postgres"
 )
 
@@ -110,6 +111,9 @@ func migrateData(ctx context.Context, c *conn) error {
 		return err
 	}
 	return c.transaction(func() error {
+		if err := capture.Stop(c.Conn); err != nil {
+			return err
+		}
 		for _, m := range pending {
 			if !isNew {
 				if err := m.run(ctx, tx); err != nil {

@@ -21,6 +21,9 @@ type RestoreOptions struct {
 	// BringBack names the accounts and rows that the operator wants as in the backup, whatever their policies say.
 	BringBack []string
 
+	// Saved is the store of the backup that holds the data, if the log has brought the records beyond it.
+	Saved *ReplacedStore
+
 	ImageHashes    []string             // of the image files that the restored cloud has
 	HaveSnapshots  bool                 // the content of snapshots is available
 	LacksSnapshot  func(id string) bool // reports whether the content of one is known to be gone

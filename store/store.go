@@ -33,6 +33,7 @@ import (
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
+	"eucad/store/sql/capture"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqlite"
 )
@@ -53,6 +54,9 @@ type DB struct {
 	modules []Module
 	states  []State
 	scratch *scratch // nil for a durable store
+
+	captures bool // see WithCapture
+	recorder *capture.Recorder
 
 	seal   sealer
 	read   idleReaders
@@ -169,6 +173,9 @@ func (db *DB) start() error {
 		return err
 	}
 	if err := db.openMeter(ctx, w); err != nil {
+		return err
+	}
+	if db.recorder, err = capture.Open(w.Conn, db.captures, "the store", &db.troubles, "migration"); err != nil {
 		return err
 	}
 	var rev sql.NullInt64
@@ -388,10 +395,14 @@ func (db *DB) batch(c *conn, first *write) {
 		err = c.exec(ctx, `DELETE FROM change WHERE rev < ?`, int64(rev)-changeMax)
 	}
 	if err == nil {
+		err = db.recorder.BeforeCommit(c.Conn)
+	}
+	if err == nil {
 		crash.Before("commit", "")
 		err = c.Commit()
 		crash.After("commit", "")
 	}
+	db.recorder.Ended(err)
 	if err == nil {
 		db.meter.last = metered
 	} else {

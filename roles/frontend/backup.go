@@ -49,34 +49,37 @@ type recordBackups struct {
 	paused []string // those that were made since deletions were paused
 }
 
-// backUpEvery makes a backup when a KMS key is created or rotated, and whenever the last one, or else the start, is
+// run makes a backup when a KMS key is created or rotated, and whenever the last one, or else the start, is
 // so long ago and something has changed since.
-func (f *FrontEnd) backUpEvery(ctx context.Context, every time.Duration) error {
-	b, started := &recordBackups{FrontEnd: f}, time.Now()
-	all, _ := backup.List(filepath.Join(f.cfg.Dir, backup.Dir)) // the first backup reports an error
+func (b *recordBackups) run(ctx context.Context, every time.Duration) error {
+	started := time.Now()
+	b.mu.Lock()
+	all, _ := backup.List(filepath.Join(b.cfg.Dir, backup.Dir)) // the first backup reports an error
 	for _, path := range all {
 		if made, _ := backup.Made(path); !backup.InFuture(made, started) {
 			b.last = made
 			break
 		}
 	}
+	since := b.last
+	b.mu.Unlock()
 	pass := func(ctx context.Context, newKey bool) error {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.newKey = b.newKey || newKey
 		due := time.Since(cmp.Or(b.last, started)).Abs() >= every && b.currentRev() != b.rev
 		if (due || b.newKey) && (b.failed == nil || time.Since(b.tried) >= every/again) {
-			b.failed, b.tried = b.backUp(ctx), time.Now()
+			_, b.failed = b.backUp(ctx)
+			b.tried = time.Now()
 		}
 		return b.failed
 	}
-	timed := loop.New(clock.System, f.db.Troubles(), "backup", min(every, backupLook),
+	timed := loop.New(clock.System, b.db.Troubles(), "backup", min(every, backupLook),
 		func(ctx context.Context) error { return pass(ctx, false) })
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
-	since := b.last
 	watcher.Go(func() {
-		watchKeyMaterial(ctx, f.db, since, func() {
+		watchKeyMaterial(ctx, b.db, since, func() {
 			if pass(ctx, true) != nil {
 				timed.Wake() // it reports the failure and retries
 			}
@@ -87,11 +90,17 @@ func (f *FrontEnd) backUpEvery(ctx context.Context, every time.Duration) error {
 
 func (b *recordBackups) currentRev() uint64 { return b.db.Rev() + b.objects.Store.Rev() }
 
-func (b *recordBackups) backUp(ctx context.Context) error {
+// backUpNow makes a backup outside the schedule.
+func (b *recordBackups) backUpNow(ctx context.Context) (path string, _ error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.backUp(ctx)
+}
+
+func (b *recordBackups) backUp(ctx context.Context) (path string, err error) {
 	began, rev := time.Now(), b.currentRev()
-	path, err := backup.Make(ctx, b.cfg.Dir, b.sharedDatabase(), began)
-	if err != nil {
-		return err
+	if path, err = backup.Make(ctx, b.cfg.Dir, b.sharedDatabase(), began); err != nil {
+		return "", err
 	}
 	slog.Info("backup created", "path", path)
 	defer debug.FreeOSMemory() // for an hour nothing needs as much
@@ -100,9 +109,9 @@ func (b *recordBackups) backUp(ctx context.Context) error {
 	// A pause protects the backups from before it. Those of the pause itself must not fill the disk.
 	b.paused = append(b.paused, path)
 	if err := deletion.Gated(b.db, func(context.Context) error { b.paused = nil; return nil })(ctx); err != nil {
-		return err
+		return path, err
 	}
-	return backup.PruneHourly(b.cfg.Dir, b.paused, time.Now())
+	return path, backup.PruneHourly(b.cfg.Dir, b.paused, time.Now())
 }
 
 // watchKeyMaterial calls found whenever a KMS key has new material, until ctx ends. At first, that is material from

@@ -100,7 +100,8 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 			return nil, err
 		}
 	}
-	f.db, err = schema.Open(filepath.Join(cfg.Dir, StoreFile), store.WithClock(opt.Clock), store.WithPostgres(opt.Term))
+	f.db, err = schema.Open(filepath.Join(cfg.Dir, StoreFile), store.WithClock(opt.Clock), store.WithPostgres(opt.Term),
+		store.WithCapture(cfg.BackupEvery > 0))
 	if err != nil {
 		return nil, err
 	}
@@ -283,6 +284,9 @@ func (f *FrontEnd) build(
 	}
 	databases := newDatabaseMover(f)
 	backups := &backupSchedule{FrontEnd: f, support: newBackupSupport(db, objectStore, f.checkSnapshotRoom)}
+	f.backups = &recordBackups{FrontEnd: f}
+	f.log = backup.NewLogger(backup.LogOptions{Dir: cfg.Dir, Target: cfg.FullBackup.To, Store: db, Index: objectStore,
+		BackUp: f.backups.backUpNow})
 	restorer := &recovery.Restorer{DB: db, Objects: objectStore, Dir: cfg.Dir, Zones: f.zones,
 		BucketSettings: objects.RestoredSettings, RevivedSettings: s3.Revived, AddImageFile: f.images.restore,
 		Databases: []*traffic.DB{f.Messages, f.Telemetry}, Suspended: calls.suspended.read}

@@ -164,6 +164,8 @@ type FrontEnd struct {
 	pools    *storage.Pools
 	images   *imageFiles
 	calls    *calls
+	backups  *recordBackups
+	log      *backup.Logger                // nil if the changes are not recorded
 	tasks    []func(context.Context) error // controllers and other work that belongs to no service
 
 	identityKey identityKey
@@ -317,8 +319,9 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 		g.Go(func() error { return task(ctx) })
 	}
 	if f.cfg.BackupEvery > 0 {
-		g.Go(func() error { return f.backUpEvery(ctx, f.cfg.BackupEvery) })
+		g.Go(func() error { return f.backups.run(ctx, f.cfg.BackupEvery) })
 	}
+	defer f.log.Start(ctx)() // it ends after the last write
 	if f.peers != nil {
 		g.Go(func() error { return f.peers.run(ctx) })
 	}

@@ -24,6 +24,9 @@ func (f *FrontEnd) gauges(ctx context.Context, set metric.Set) {
 	} else if err == nil {
 		set(metric.LastFullBackup, float64(max(0, last.Made.Unix())))
 	}
+	for place, lag := range f.log.Lags() {
+		set(metric.LogLag, lag.Seconds(), place)
+	}
 	if err := f.admin.Gauges(ctx, set); err != nil && ctx.Err() == nil {
 		slog.Warn("cannot collect the cloud's metrics", "err", err)
 	}

@@ -46,7 +46,8 @@ func openObjectStore(ctx context.Context, cfg config.Config, db *store.DB, term 
 	if err != nil {
 		return nil, err
 	}
-	opt := object.Options{Troubles: db.Troubles(), Restored: restored, Sealer: db, Term: term}
+	opt := object.Options{Troubles: db.Troubles(), Restored: restored, Sealer: db, Term: term,
+		Capture: cfg.BackupEvery > 0}
 	if cfg.Objects != "" {
 		b, err := remote.Open(cfg.Objects, os.Getenv)
 		if err != nil {

@@ -132,6 +132,7 @@ func (r *report) list(text string, names []string) {
 
 // outcome is the part of the report that a dry run has too.
 func (r *report) outcome(done backup.Restored, o backup.RestoreOptions) {
+	r.log(done.Log)
 	r.changes(done.Store)
 	r.records(done)
 	r.traffic(done, o)
@@ -164,9 +165,12 @@ func (r *report) records(done backup.Restored) {
 		r.say("There was no usable object index of this cloud, so buckets and objects are as in the backup. If this " +
 			"host has their disk and it is only unmounted, mount it and repeat the restore.")
 		r.say("The buckets' policies and lifecycle rules are the backup's too: have their owners repeat later changes.")
+	case backup.IndexLogged:
+		r.say("There was no usable object index of this cloud, so buckets and objects are as in the log. If this " +
+			"host has their disk and it is only unmounted, mount it and repeat the restore.")
 	case backup.IndexKept:
 		r.say("Buckets and objects were left as they are.")
-		if done.Full {
+		if done.Full && done.Log == nil {
 			r.say("To bring back those that were deleted after the backup, repeat the restore without --skip-objects.")
 		}
 	case backup.IndexMerged:

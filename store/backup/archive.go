@@ -71,6 +71,9 @@ func write(w io.Writer, to age.Recipient, dir, tmp string, m *manifest, settings
 			return err
 		}
 	}
+	if err := add(archive, positionFile, filepath.Join(tmp, positionFile), 0o600); err != nil {
+		return err
+	}
 	images, err := listImages(filepath.Join(dir, imagesDir))
 	if err != nil {
 		return err
@@ -151,6 +154,7 @@ func unseal(r io.Reader, key age.Identity) (*zstd.Decoder, error) {
 type listing struct {
 	images   []Image
 	manifest *manifest // nil unless it is a full backup
+	position position
 }
 
 // extract writes what is in the backup r to the directory dir, which it makes. It skips other databases than files.
@@ -176,6 +180,8 @@ func extract(r io.Reader, key age.Identity, dir string, files scope) (l listing,
 			err = json.NewDecoder(archive).Decode(&l.images)
 		case h.Name == manifestFile:
 			err = json.NewDecoder(archive).Decode(&l.manifest)
+		case h.Name == positionFile:
+			err = json.NewDecoder(archive).Decode(&l.position)
 		case isDatabase(h.Name) && !files.has(h.Name):
 		case slices.Contains(members(), h.Name):
 			err = writeFile(filepath.Join(dir, h.Name), archive)

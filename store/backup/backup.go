@@ -214,7 +214,10 @@ func copyDatabases(
 	ctx context.Context, dir string, db *postgres.Database, tmp string, files scope,
 ) (failed dbcopy.Unreadable, err error) {
 	if db != nil { // one snapshot has them all
-		return export(ctx, db, files(tmp))
+		if failed, err = export(ctx, db, files(tmp)); err != nil {
+			return nil, err
+		}
+		return failed, notePosition(tmp)
 	}
 	for range copyAttempts {
 		if err := store.Copy(filepath.Join(dir, StoreFile), filepath.Join(tmp, StoreFile)); err != nil {
@@ -224,6 +227,9 @@ func copyDatabases(
 			failed = copyTraffic(dir, tmp)
 		}
 		if err := copyIndex(dir, tmp); err != nil {
+			return nil, err
+		}
+		if err := notePosition(tmp); err != nil {
 			return nil, err
 		}
 		if complete, err := addNewerKMSKeys(ctx, dir, tmp); err != nil || complete {

@@ -17,19 +17,20 @@ import (
 	"eucad/store/base/clock"
 )
 
-// A repository is one cloud's part of a target. Packs and locks are in folders named after
+// A repository is one cloud's part of a target. Packs, locks and logs are in folders named after
 // the cloud's key, so that clouds that share a target never prune each other's data.
 type repository struct {
 	target
 	place        string
 	key          *age.X25519Identity
 	packs, locks string // folders
+	log          logFolder
 }
 
 func openRepository(place string, key *age.X25519Identity) (*repository, error) {
 	t, err := openTarget(place)
 	id := shortHash(key.Recipient().String())
-	return &repository{t, place, key, "packs/" + id + "/", "locks/" + id + "/"}, err
+	return &repository{t, place, key, "packs/" + id + "/", "locks/" + id + "/", logFolder{t, "log/" + id + "/"}}, err
 }
 
 func shortHash(s string) string {

@@ -79,15 +79,17 @@ type RestoreOptions struct {
 	// Installed, unless it is nil, is called when the directory has the restored files.
 	Installed func(context.Context) error
 
-	place   string // of the packs
+	place   string // of the packs and the log
 	current string // the directory with the databases that are replaced
 	history history
+	saved   string // the directory with the backup's own databases, if the log has replaced them
 }
 
 // A Restored describes the outcome of a restore.
 type Restored struct {
 	Store store.RestoreReport
 	Doubt Doubt    // if Store is in doubt
+	Log   *Logged  // nil if the records are the backup's
 	Hosts []string // see store.Rx.IsolatedFrom
 
 	Kept    string  // the directory with what was there before; "": there was nothing
@@ -147,7 +149,7 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 	}
 	at := nextStamp(dir, now)
 	tmp, old := filepath.Join(dir, readying+at), filepath.Join(dir, replaced+at)
-	for _, suffix := range []string{"", "-current", "-" + formerDir} {
+	for _, suffix := range []string{"", "-current", "-" + formerDir, "-" + savedDir, "-" + baseDir} {
 		defer os.RemoveAll(tmp + suffix)
 	}
 	if err := out.prepare(ctx, dir, tmp, old, r, key, &o); err != nil {
@@ -234,9 +236,6 @@ func (out *Restored) prepare(
 ) error {
 	o.Progress.start("reading the store and the object index", 0)
 	l, err := extract(r, key, tmp, Databases)
-	if err == nil {
-		err = sound(ctx, filepath.Join(tmp, StoreFile))
-	}
 	if err != nil {
 		return fmt.Errorf("read the backup: %w", err)
 	}
@@ -256,6 +255,14 @@ func (out *Restored) prepare(
 		}
 	}
 	out.OtherCloud, _ = isOtherCloud(dir, tmp) // a new host has no key
+	if len(o.BringBack) == 0 && (out.OtherCloud || !isIntact(ctx, dir, o.current)) {
+		if err := out.replayLog(ctx, dir, tmp, key, &l, o); err != nil {
+			return fmt.Errorf("read the continuous log: %w", err)
+		}
+	}
+	if err := sound(ctx, filepath.Join(tmp, StoreFile)); err != nil {
+		return fmt.Errorf("read the backup: %w", err)
+	}
 	out.RefusedStorage = refusedStorage(ctx, dir, o.current)
 	o.history = readHistory(dir, tmp, o.current, former)
 	if err := out.planTraffic(ctx, dir, tmp, former, *o); err != nil {
@@ -282,7 +289,13 @@ func (out *Restored) stage(
 	if err := recordDeletedKeys(ctx, tmp); err != nil {
 		return fmt.Errorf("check the keys of the backup's objects: %w", err)
 	}
-	index, err := out.planIndex(tmp, withBlobs, &o)
+	var index *object.Index
+	var err error
+	if o.saved != "" {
+		index, err = out.planLoggedIndex(ctx, dir, tmp, &o)
+	} else {
+		index, err = out.planIndex(tmp, withBlobs, &o)
+	}
 	if err != nil {
 		return err
 	}
@@ -301,7 +314,7 @@ func (out *Restored) stage(
 	if o.DryRun {
 		return nil
 	}
-	if out.Index == IndexRestored || o.Export != nil {
+	if there(Databases(tmp).Index) || o.Export != nil {
 		if err := file.MakeDir(filepath.Join(dir, objectsDir), 0o700); err != nil {
 			return err
 		}
@@ -347,7 +360,7 @@ func takeOver(ctx context.Context, dir, withIndex string) error {
 		return err
 	}
 	err = db.Write(ctx, func(tx store.Tx) error {
-		return errors.Join(tx.EndIsolation(ctx, ""), deletion.EndRehearsal(ctx, tx))
+		return errors.Join(tx.EndIsolation(ctx, ""), deletion.EndRehearsal(ctx, tx), tx.RaiseEpoch(ctx))
 	})
 	if err := errors.Join(err, db.Close()); err != nil {
 		return err

@@ -23,6 +23,7 @@ const (
 	IndexKept                        // the directory's own stays as it is
 	IndexMerged                      // it also gets what only the backup has
 	IndexRestored                    // the backup's is used
+	IndexLogged                      // the newest logged one is used
 )
 
 // planIndex leaves the index that the cloud should get at indexFile in tmp, or none if its own

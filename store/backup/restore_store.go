@@ -16,6 +16,9 @@ func (out *Restored) renew(ctx context.Context, tmp, dir string, o RestoreOption
 		Recent: store.ReplacedFiles(o.history.recent), Outdated: store.ReplacedFiles(o.history.outdated),
 		Lost: o.history.lost, BringBack: o.BringBack, HaveSnapshots: haveSnapshots,
 	}
+	if o.saved != "" {
+		options.Saved = new(store.ReplacedFile(filepath.Join(o.saved, StoreFile)))
+	}
 	if options.ImageHashes, err = imageHashes(dir, tmp, o.current); err != nil {
 		return err
 	}

@@ -10,6 +10,8 @@ import (
 	"os"
 
 	"eucad/store/base/file"
+	"eucad/store/sql/capture"
+	"eucad/store/sql/sqldb"
 	"eucad/store/sql/sqlite"
 )
 
@@ -42,7 +44,7 @@ func OpenIndex(name string) (*Index, error) {
 }
 
 // Close closes the index.
-func (x *Index) Close() error { return x.c.Close() }
+func (x *Index) Close() error { return errors.Join(capture.StopIfWritten(x.c), x.c.Close()) }
 
 // CopyTo writes a consistent copy to a new file, without syncing it. The store may be running.
 func (x *Index) CopyTo(name string) error {
@@ -175,6 +177,21 @@ func (x *Index) IsCopy() (bool, error) {
 	return o.inherited > 0, err
 }
 
+// CopyOriginal is CopyTo for a copy that will replace x.
+func (x *Index) CopyOriginal(name string) error {
+	if _, err := x.IsCopy(); err != nil { // the copy inherits x's standing
+		return err
+	}
+	if err := x.CopyTo(name); err != nil {
+		return err
+	}
+	copied, err := OpenIndex(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(MarkOriginal(copied.c), copied.Close())
+}
+
 // TakeOver declares that the original of a copied index is gone, so that the copy may
 // delete the blobs that it inherited. The store must not be running.
 func (x *Index) TakeOver() error {
@@ -191,3 +208,11 @@ func (s *Store) ReadBlob(ctx context.Context, id, start, n int64) (io.ReadCloser
 
 // Rev returns a number that grows with each commit since Open.
 func (s *Store) Rev() uint64 { return s.rev.Load() }
+
+// Recorder returns nil unless the index records its changes; see Options.Capture.
+func (s *Store) Recorder() *capture.Recorder { return s.recorder }
+
+// Snapshot calls fn with a consistent view of the index.
+func (s *Store) Snapshot(ctx context.Context, fn func(sqldb.Conn) error) error {
+	return s.view(ctx, fn)
+}

@@ -53,7 +53,7 @@ func (x *Index) Merge(backup *Index, to string) (taken []string, err error) {
 		return nil, err
 	}
 	err = transaction(m.c, func() error {
-		if err := m.c.Script(mergeRows + recount); err != nil {
+		if err := m.c.Script(mergeRows + addContent + recount); err != nil {
 			return err
 		}
 		if backupNewer { // it may come from a cloud that runs elsewhere, with blobs that x has never seen
@@ -100,11 +100,15 @@ UPDATE main.disk SET state = 2
 	WHERE repaired AND name IN (SELECT name FROM backup.disk WHERE state = 1 AND NOT repaired);
 DELETE FROM main.extent WHERE disk IN (SELECT name FROM main.disk WHERE state <> 1);
 DELETE FROM main.disk WHERE state <> 1;
+CREATE TEMP TABLE adding AS SELECT name FROM backup.disk WHERE state = 1 EXCEPT SELECT name FROM main.disk;
+`
+
+// addContent adds the backup's disks that are in the table adding, and all its blobs.
+const addContent = `
 CREATE TEMP TABLE shift AS SELECT COALESCE(MAX(id), 0) AS n FROM main.chunk;
-INSERT INTO main.extent (disk, at, chunk) SELECT disk, at, chunk + n FROM backup.extent, shift
-	WHERE disk IN (SELECT name FROM backup.disk WHERE state = 1 EXCEPT SELECT name FROM main.disk);
-INSERT OR IGNORE INTO main.disk (name, size, state, based, repaired)
-	SELECT name, size, state, based, repaired FROM backup.disk WHERE state = 1;
+INSERT INTO main.extent (disk, at, chunk) SELECT disk, at, chunk + n FROM backup.extent, shift WHERE disk IN adding;
+INSERT INTO main.disk (name, size, state, based, repaired)
+	SELECT name, size, state, based, repaired FROM backup.disk WHERE name IN adding;
 INSERT INTO main.block (chunk, at, blob) SELECT chunk + n, at, blob FROM backup.block, shift
 	WHERE chunk + n IN (SELECT chunk FROM main.extent);
 

@@ -25,6 +25,7 @@ import (
 	"eucad/store/base/file"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
+	"eucad/store/sql/capture"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqldb"
 )
@@ -46,6 +47,9 @@ type Options struct {
 
 	// Term puts the index into its PostgreSQL database, and the store works until it ends; nil: SQLite.
 	Term *postgres.Term
+
+	// Capture records the index's changes for a continuous log. Opening it without ends that log.
+	Capture bool
 }
 
 // A Store is an open store of objects. Its methods may be called at once.
@@ -56,6 +60,7 @@ type Store struct {
 	blobs    Blobs
 	sealer   Sealer
 	troubles *trouble.List
+	recorder *capture.Recorder
 
 	buckets  sync.Map // name → *Bucket, as committed
 	settings sync.Map // accountSetting → string, as committed
@@ -108,8 +113,14 @@ func Open(dir string, o Options) (*Store, error) {
 		s.life, s.end = context.WithCancel(o.Term.Context())
 		w, err = s.openPostgres(o.Restored)
 	}
-	if err == nil && o.Blobs == nil {
-		if err = s.comeHome(w, here); err != nil {
+	if err == nil {
+		if o.Blobs == nil {
+			err = s.comeHome(w, here)
+		}
+		if err == nil { // only PostgreSQL has the tables state and hold, which no backup copies
+			s.recorder, err = capture.Open(w, o.Capture, "the object index", o.Troubles, "state", "hold")
+		}
+		if err != nil {
 			err = errors.Join(err, w.Close())
 		}
 	}

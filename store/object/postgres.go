@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"eucad/store/cloud"
+	"eucad/store/sql/capture"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqldb"
 )
@@ -195,6 +196,9 @@ func upgradePostgres(c sqldb.Conn) error {
 	}
 	if version > latest {
 		return errNewerIndex
+	}
+	if err := capture.Stop(c); err != nil { // its triggers may name columns that a schema removes
+		return err
 	}
 	for _, text := range postgresSchemas[version:] {
 		if err := c.Script(text); err != nil {

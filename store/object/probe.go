@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"eucad/store/sql/capture"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqldb"
 )
@@ -67,7 +68,7 @@ func (p *Probe) Close() error {
 	if p.c == nil {
 		return nil
 	}
-	return p.c.Close()
+	return errors.Join(capture.StopIfWritten(p.c), p.c.Close())
 }
 
 // sampleSize keeps a start quick, however many files there are.

@@ -94,10 +94,14 @@ func (s *Store) batch(c sqldb.Conn, first *write) {
 		err = t.recordLastID(last)
 	}
 	if err == nil {
+		err = s.recorder.BeforeCommit(c)
+	}
+	if err == nil {
 		crash.Before("commit", "objects")
 		err = t.Commit()
 		crash.After("commit", "objects")
 	}
+	s.recorder.Ended(err)
 	if err != nil {
 		_ = t.Rollback() // SQLite may have done so by itself
 		for _, w := range all {

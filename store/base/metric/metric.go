@@ -79,6 +79,8 @@ var (
 
 	LastFullBackup = gauge("last_full_backup_timestamp_seconds",
 		"Unix time at which the last complete full backup began; 0 if there is none, or it is damaged or missing.")
+	LogLag = gauge("log_lag_seconds",
+		"Age of the oldest change that the continuous log cannot yet restore from a place: local or target.", "place")
 )
 
 // Service levels over the last 24 hours. Operators choose the names of accounts.

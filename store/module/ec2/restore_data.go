@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -56,10 +57,55 @@ func failLostSnapshots(ctx context.Context, r *store.Restoration) error {
 		}
 		return fail(*s, &deleted, "that lacks the data of this deleted snapshot")
 	}))
+	if r.Saved != nil && err == nil {
+		var newer []string
+		all, err = Snapshots.All(ctx, r)
+		for _, s := range all {
+			if s.State == cloud.SnapshotCompleted && s.Hash == "" && r.LacksSnapshot(s.ID) {
+				err = cmp.Or(err, fail(s, &newer, "that is older than this snapshot"))
+			}
+		}
+		r.NoteList("MISSING: these snapshots are newer than the backup, and are now in the state error", newer)
+	}
 	r.NoteList("These snapshots were pending and are now in the state error", pending)
 	r.NoteList("MISSING: only a full backup has the data of these deleted snapshots, which are now in the state error",
 		deleted)
 	return err
+}
+
+// NeededSnapshots returns the IDs of a store file's snapshots, and of those that an earlier backup took of its volumes.
+func NeededSnapshots(newest, saved store.ReplacedStore) ([]string, error) {
+	own, err1 := store.ReadReplacedRows(Snapshots, newest)
+	volumes, err2 := store.ReadReplacedRows(Volumes, newest)
+	earlier, err3 := store.ReadReplacedRows(Snapshots, saved)
+	maps.DeleteFunc(earlier, func(_ string, s cloud.Snapshot) bool {
+		return !IsBackupSnapshot(&s) || !holdsData(volumes[s.VolumeID])
+	})
+	maps.Copy(own, earlier)
+	return slices.Collect(maps.Keys(own)), cmp.Or(err1, err2, err3)
+}
+
+// returnSavedSnapshots lets lost volumes be recreated although their owners or a later backup have deleted these.
+func returnSavedSnapshots(ctx context.Context, r *store.Restoration) error {
+	if r.Saved == nil {
+		return nil
+	}
+	saved, err := store.ReadReplacedRows(Snapshots, *r.Saved)
+	if err != nil {
+		return err
+	}
+	for _, s := range saved {
+		v, _, err1 := Volumes.Find(ctx, r, s.VolumeID)
+		_, exists, err2 := Snapshots.Find(ctx, r, s.ID)
+		if exists || err1 != nil || err2 != nil || !IsBackupSnapshot(&s) || !holdsData(v) || r.LacksSnapshot(s.ID) {
+			continue // eucad check names damaged rows
+		}
+		s.Public, s.ShareWith, s.Lock, s.Recycled = false, nil, nil, v.Recycled
+		if err := cmp.Or(Snapshots.Put(ctx, r.Tx, s), r.Exec(ctx, `DELETE FROM snapshot_gone WHERE id = ?`, s.ID)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // setFallbacks names the snapshot from which each volume is recreated if it is lost.

@@ -64,8 +64,8 @@ var restoreRules = []store.RestoreRule{
 	keepRoutes, keepSubnetRouteTables, keepMainRouteTables, keepNatGatewaysDeleted, keepAddressesMoved,
 	keepInterfaceGroups, keepSubnetAcls, keepEndpointsRestricted, dropUngrantedAssociations, noteAWSNames,
 	keepSnapshotsHidden, keepTransfersEnded, keepHostsRemoved, keepNewerTPMs, keepNewerGuestCA,
-	keepUnknownImages, outdateHostState, isolateFromHosts, failLostSnapshots, setFallbacks, protectKeptVolumes,
-	keepHalted, keepUnconfirmedEntries, revokeTokensInDoubt, cancelMoves,
+	keepUnknownImages, outdateHostState, isolateFromHosts, returnSavedSnapshots, failLostSnapshots, setFallbacks,
+	protectKeptVolumes, keepHalted, keepUnconfirmedEntries, revokeTokensInDoubt, cancelMoves,
 }
 
 func mergeInstance(i, newest *cloud.Instance) {
