@@ -110,12 +110,13 @@ func (c *cloud) startSimulator(args ...string) {
 }
 
 // newSimulator starts a simulator of a binary; "" is the binary under test.
-func newSimulator(b *testing.B, binary string) *simulator {
+func newSimulator(b *testing.B, binary string, args ...string) *simulator {
 	s := &simulator{cloud: newCloud(b)}
 	if binary != "" {
 		s.binary = binary
 	}
-	s.startSimulator("--sim-zones", strconv.Itoa(launchZones), "--sim-nodes", "8", "--public-range", "100.64.0.0/12")
+	s.startSimulator(append(args, "--sim-zones", strconv.Itoa(launchZones), "--sim-nodes", "8", "--public-range",
+		"100.64.0.0/12")...)
 	raw := make([]byte, 1<<20)
 	raw[510], raw[511] = 0x55, 0xaa
 	s.must(os.WriteFile(s.path("disk.raw"), raw, 0o600))

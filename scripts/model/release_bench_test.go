@@ -43,6 +43,10 @@ func bothSimulators(b *testing.B) (both [2]*simulator) {
 // alternate measures both sides once per iteration, and reports the mean of the binary under test and its ratio to the
 // release's. The median of the iterations' ratios varies less, but leaves out rare work such as garbage collection.
 func alternate(b *testing.B, unit string, measure func(side int) float64) {
+	alternateAs(b, unit, "x-release", measure)
+}
+
+func alternateAs(b *testing.B, unit, ratio string, measure func(side int) float64) {
 	measure(0) // to fill caches and prepare statements
 	measure(1)
 	var sum [2]float64
@@ -57,7 +61,7 @@ func alternate(b *testing.B, unit string, measure func(side int) float64) {
 	b.ReportMetric(ratios[len(ratios)/2], "x-median")
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(sum[1]/float64(b.N), unit)
-	b.ReportMetric(sum[1]/sum[0], "x-release")
+	b.ReportMetric(sum[1]/sum[0], ratio)
 }
 
 // BenchmarkReleaseLaunches includes the work until the instances are running.
