@@ -95,7 +95,7 @@ func (tx Tx) DeleteAccount(ctx context.Context, a cloud.Account) error {
 		}
 	}
 	tx.Meter(usage.Event{Op: usage.Deleted, Account: a.ID})
-	return nil
+	return tx.c.exec(ctx, `DELETE FROM setting WHERE key = ?`, markSetting+a.ID)
 }
 
 // A Left is what must end before an account can go, such as an instance that is not
@@ -112,6 +112,9 @@ type Left struct {
 func (tx Tx) CloseAccount(ctx context.Context, a *cloud.Account) error {
 	if a.State != cloud.AccountActive {
 		return nil
+	}
+	if err := a.CheckNotHeld(); err != nil { // no host would hear of its instances' end
+		return err
 	}
 	keys, err := AccessKeys.List(ctx, tx, a.ID)
 	if err != nil {

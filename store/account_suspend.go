@@ -20,9 +20,17 @@ const (
 
 // SetSuspension suspends or resumes an account, and calls each module's hook.
 func (tx Tx) SetSuspension(ctx context.Context, a *cloud.Account, s Suspension) error {
-	if s == Resumed && !a.Suspended {
+	switch {
+	case a.Held && s != Suspended:
+		return a.CheckNotHeld()
+	case s == Resumed && !a.Suspended:
 		return nil
 	}
+	a.StaysSuspended = a.Held
+	return tx.applySuspension(ctx, a, s)
+}
+
+func (tx Tx) applySuspension(ctx context.Context, a *cloud.Account, s Suspension) error {
 	for _, m := range tx.c.modules {
 		if m.Suspended == nil {
 			continue

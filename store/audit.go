@@ -14,6 +14,7 @@ func (tx Tx) Audit(ctx context.Context) error {
 	if c.Action == "" {
 		return nil
 	}
+	tx.c.marker.audited = true
 	var principal []byte
 	if c.Principal != nil {
 		principal, _ = json.Marshal(c.Principal.Summary()) // strings and times cannot fail

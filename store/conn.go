@@ -41,6 +41,8 @@ type conn struct {
 	used    []byte // its events of usage
 	mark    bool   // it is to note the meter's reading
 
+	marker marker
+
 	written map[Kind]uint64 // revision of the last change of each kind, pendingRev while it is not durable
 	pending []Kind          // those at pendingRev
 
@@ -171,7 +173,12 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 		return err
 	}
 	saved := c.saveMemory()
-	err := w.run(Tx{Rx{c: c, now: now}})
+	c.marker.audited, c.marker.owners = false, c.marker.owners[:0]
+	tx := Tx{Rx{c: c, now: now}}
+	err := w.run(tx)
+	if err == nil {
+		err = tx.markChanges(w.ctx)
+	}
 	if err == nil && cloud.CallFrom(w.ctx).DryRun {
 		err = cloud.ErrDryRun
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"eucad/store/base/crash"
+	"eucad/store/base/trouble"
 	"eucad/store/sql/capture"
 )
 
@@ -62,8 +64,7 @@ func pendingMigrations(ctx context.Context, c *conn) (pending []migration, isNew
 	}
 	for name := range known {
 		if !slices.Contains(files, name) {
-			return nil, false, fmt.Errorf("the store was written by a newer eucad (it has the migration %s); start the "+
-				"newer version", name)
+			return nil, false, fmt.Errorf("%w (it has the migration %s); start the newer version", errNewer, name)
 		}
 	}
 	for _, name := range files {
@@ -126,4 +127,17 @@ func otherVersion(ctx context.Context, rx Rx) (bool, error) {
 	}
 	has, err := rx.texts(ctx, `SELECT name FROM migration ORDER BY name`)
 	return err == nil && !slices.Equal(has, files), err
+}
+
+var errNewer = errors.New("the store was written by a newer eucad")
+
+// IsNewer reports whether a store file has a migration that this release lacks.
+func IsNewer(ctx context.Context, name string) bool {
+	c, err := newConn(name, sealer{}, &trouble.List{Quiet: true})
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	_, _, err = pendingMigrations(ctx, c)
+	return errors.Is(err, errNewer)
 }

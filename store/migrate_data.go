@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"reflect"
-	"slices"
 	"strings"
 
 	"eucad/store/base/crash"
@@ -76,7 +74,7 @@ func (m DataMigration) convertRow(ctx context.Context, rx Rx, row any) (string, 
 // pendingDataMigrations returns those that a store lacks, given a function that reads its settings.
 func pendingDataMigrations(modules []Module, setting func(string) (string, error)) (pending []DataMigration, _ error) {
 	all := []DataMigration{
-		{name: sealedSetting, run: sealOld, erases: string(kindSetting)},
+		{name: sealedSetting, run: sealOld, erases: "setting"},
 		{name: "migrated/client-tokens", run: sealTokens, erases: "client_token"},
 	}
 	for _, m := range modules {
@@ -150,28 +148,6 @@ func (db *DB) erasePlaintext(ctx context.Context, c *conn) error {
 		return nil
 	}
 	return tx.PutSetting(ctx, eraseSetting, "")
-}
-
-// migrator returns a function that converts a body of the source as Open would. Otherwise a restore would take the rows
-// of an earlier release's store for changes, and could keep them unconverted.
-func (s *source) migrator(rx Rx) func(t *table, body string) string {
-	pending, _ := pendingDataMigrations(rx.c.modules, s.setting) // without its settings, the store is taken as it is
-	pending = slices.DeleteFunc(pending, func(m DataMigration) bool { return m.table == nil })
-	return func(t *table, body string) string {
-		for _, m := range pending {
-			if m.table != t {
-				continue
-			}
-			row := reflect.New(t.slice.Elem()).Interface()
-			if Decode([]byte(body), row) != nil { // the caller notes the damage
-				return body
-			}
-			if converted, _ := m.convertRow(context.Background(), rx, row); converted != "" {
-				body = converted
-			}
-		}
-		return body
-	}
 }
 
 // EditJSON changes the value at a path in a document whose type belongs to an API. It adds the members that are absent.

@@ -12,7 +12,7 @@ import (
 
 // A Module is the part of the store that belongs to one service. Its package, store/module/NAME, declares the tables;
 // its migrations are in store/migrate; store/schema lists it, and hooks run in the order of that list. All hooks but
-// ARN and Restore are optional.
+// ARN are optional.
 //
 // The rows of a module are deleted with their account, counted against its quotas, reported
 // in the change feed and examined by Check. A module gets no connection of its own.
@@ -58,14 +58,18 @@ type Module struct {
 	// DeleteAccount runs before an account's remaining rows are deleted, for which no write hook of a table runs.
 	DeleteAccount func(ctx context.Context, tx Tx, account string) error
 
-	// Suspended runs when the operator suspends or resumes an account, and after a restore for each suspended one. It
-	// may run several times during one suspension.
+	// Suspended runs when the operator suspends or resumes an account, and when a restore holds one. It may run several
+	// times during one suspension.
 	Suspended func(ctx context.Context, tx Tx, account string, s Suspension) error
 
-	// Restore has the policy of each SQL table. The rules in Recover run before the policies, and add what data outside
-	// the store needs. Those in Restored run after them. See DB.Restore.
-	Restore           []RestorePolicy
-	Recover, Restored []RestoreRule
+	// Newest names the SQL tables that a restore never rolls back, because they describe hosts or data.
+	Newest []Kind
+
+	// Restored runs when a restore replaces the records. Refilled follows it, and also runs when only data returns.
+	Restored, Refilled []RestoreRule
+
+	// Bookkeeping names those of Tables whose rows are no resources to their owner.
+	Bookkeeping []Kind
 
 	// Revival says how deleted rows return into the running cloud.
 	Revival RevivalPolicy

@@ -1,10 +1,14 @@
 package store
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"maps"
 	"os"
+	"reflect"
+	"slices"
 
 	"eucad/store/sql/sqlite"
 )
@@ -90,4 +94,24 @@ func Salvage[T any](c *sqlite.Conn, kind Kind, into map[string]T) error {
 		}
 	}
 	return rows.Err()
+}
+
+// RecoverRows adds the readable rows that an account has in a replaced store, and returns their IDs.
+func (tx Tx) RecoverRows(ctx context.Context, from ReplacedStore, table AnyTable, account string) ([]string, error) {
+	t, bodies := table.untyped(), map[string]json.RawMessage{}
+	ReadEachFile([]ReplacedStore{from}, func(c *sqlite.Conn) error { return Salvage(c, t.Kind, bodies) })
+	var ids []string
+	for _, id := range slices.Sorted(maps.Keys(bodies)) {
+		row := reflect.New(t.slice.Elem()).Interface()
+		if Decode(bodies[id], row) != nil {
+			continue
+		}
+		if _, owner := t.key(row); owner == account {
+			if err := t.write(ctx, tx, Replacing, t.upsert, row); err != nil {
+				return nil, err
+			}
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
 }

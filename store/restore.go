@@ -4,25 +4,38 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
+	"strings"
 	"time"
 )
 
 const restoredSetting = "restored" // when the store was last restored from a backup
 
-// RestoreOptions describe the surroundings of a backup that is being restored.
+// Records says which records a restore gives the cloud.
+type Records int
+
+// The choices.
+const (
+	RewoundRecords Records = iota // those of an earlier moment, so later changes are undone
+	LoggedRecords                 // the newest ones, up to the log's lag
+	CurrentRecords                // the cloud keeps its store, and only data returns
+)
+
+// RestoreOptions describe the surroundings of a store that is being restored.
 type RestoreOptions struct {
-	// Recent are the replaced stores that were still in use when the backup was made, or later, and Outdated the
-	// others. Both are sorted newest first. Lost says that the store that was last in use is not among them.
-	Recent, Outdated []ReplacedStore
-	Lost             bool
+	Records Records
 
-	// BringBack names the accounts and rows that the operator wants as in the backup, whatever their policies say.
-	BringBack []string
+	// Newest is the latest readable state that follows the restored one, if there is any. Last says that the cloud has
+	// had none after it. Others are the directory's remaining stores, newest first, which supply only key material.
+	Newest ReplacedStore
+	Last   bool
+	Others []ReplacedStore
 
-	// Saved is the store of the backup that holds the data, if the log has brought the records beyond it.
-	Saved *ReplacedStore
+	// IndexRewound says that buckets have the permissions of an earlier moment.
+	IndexRewound bool
+
+	// Saved is the store of the backup that holds the data, if its snapshots may be needed to recreate volumes.
+	Saved ReplacedStore
 
 	ImageHashes    []string             // of the image files that the restored cloud has
 	HaveSnapshots  bool                 // the content of snapshots is available
@@ -35,147 +48,86 @@ type Restoration struct {
 	Tx
 	RestoreOptions
 
-	history     *history
-	comparisons map[Kind]*comparison
-	accessTags  map[string]bool
-	report      RestoreReport
+	changed map[string]bool // the accounts that have changed something later; "" stands for the cloud
+	report  RestoreReport
 }
 
-// A RestoreRule does what a RestorePolicy cannot, because it spans rows or tables.
+// A RestoreReport is what the operator has to know about restored records.
+type RestoreReport struct {
+	Moment time.Time // of their last change
+	Held   []string  // the names of the accounts that the restore has held
+	Blind  bool      // nothing shows which accounts changed after the Moment
+	Notes  []string  // sentences from the modules' rules
+}
+
+// A RestoreRule adapts restored records to what has moved on outside the store: hosts, data and keys.
 type RestoreRule func(context.Context, *Restoration) error
 
-// Restore readies db, which is a backup's store in SQLite, to replace the cloud's. It first finds the newest known
-// version of every row. Then each module in turn recovers its data, has its policies applied, and runs its rules. The
-// report compares the result with the backup and with the newest versions. After an error, discard db.
+// Restore readies db, which is a copy of a store in SQLite, to replace the cloud's. After an error, discard db.
 func (db *DB) Restore(ctx context.Context, o RestoreOptions) (report RestoreReport, err error) {
 	if db.Postgres() {
 		return report, errors.New("a restore must be prepared in SQLite")
 	}
-	policies, err := RestorePolicies(db.modules...)
-	if err != nil {
-		return report, err
-	}
-	policies = slices.DeleteFunc(policies, func(p RestorePolicy) bool { return p.query == "" })
 	err = db.Write(ctx, func(tx Tx) error {
-		r := &Restoration{Tx: tx, RestoreOptions: o, comparisons: map[Kind]*comparison{}, accessTags: map[string]bool{}}
-		err := tx.c.withoutSavepoint(func() error { return r.run(ctx, policies) })
+		r := &Restoration{Tx: tx, RestoreOptions: o}
+		err := tx.c.withoutSavepoint(func() error { return r.run(ctx, db) })
 		report = r.report
 		return err
 	})
 	return report, err
 }
 
-func (r *Restoration) run(ctx context.Context, policies []RestorePolicy) (err error) {
-	if r.history, err = openHistory(r.Tx, slices.Concat(r.Recent, r.Outdated), r.Lost); err != nil {
-		return fmt.Errorf("read the backup's lineage: %w", err)
-	}
-	defer r.history.close()
-	for i := range policies {
-		r.comparisons[policies[i].Kind] = r.history.compare(&policies[i], r.findAccessTags)
-	}
-	if err := r.reportDoubt(ctx); err != nil {
+func (r *Restoration) run(ctx context.Context, db *DB) error {
+	var wall int64
+	err := r.Row(ctx, `SELECT COALESCE((SELECT wall FROM change ORDER BY rev DESC LIMIT 1), 0)`).Scan(&wall)
+	if err != nil {
 		return err
 	}
-	if err := errors.Join(r.RaiseEpoch(ctx), r.PutSetting(ctx, restoredSetting, r.now.Format(time.RFC3339))); err != nil {
+	r.report.Moment = time.UnixMilli(wall).UTC()
+	rules := []RestoreRule{dropForeignStore, findChangedAccounts, raiseEpoch}
+	if r.Records != CurrentRecords {
+		rules = append(rules, db.keepNewestUsage, keepNewestTables, keepNewestSecrets)
+	}
+	if err := r.apply(ctx, "store", rules); err != nil {
 		return err
 	}
-	if err := r.bringingBack(ctx, r.restoreModules); err != nil {
-		return err
-	}
-	for _, p := range policies {
-		rows, complete := r.history.backup.readRows(&p)
-		if !complete {
-			return fmt.Errorf("the restored table %s cannot be read", p.Kind)
+	for _, m := range r.c.modules {
+		if rules = m.Refilled; r.Records != CurrentRecords {
+			rules = slices.Concat(m.Restored, m.Refilled)
 		}
-		c := r.comparisons[p.Kind]
-		if err := errors.Join(r.reportRows(ctx, c, rows), r.saveBaseline(ctx, c, rows)); err != nil {
+		if err := r.apply(ctx, m.Name, rules); err != nil {
 			return err
 		}
 	}
-	return r.saveLineage(ctx)
+	return r.holdAccounts(ctx)
 }
 
-func (r *Restoration) restoreModules(ctx context.Context) error {
-	engine := Module{Name: "accounts", Restore: enginePolicies(),
-		Restored: []RestoreRule{keepAccountsDeleted, settleAccounts, keepSecretSettings, keepAccessTags}}
-	last := Module{Name: "accounts", Restored: []RestoreRule{repeatSuspensions, recordKeysInDoubt}}
-	for _, m := range slices.Concat([]Module{engine}, r.c.modules, []Module{last}) {
-		rules := slices.Clone(m.Recover)
-		if m.Encrypted != nil {
-			rules = append(rules, m.Encrypted.recover)
-		}
-		for _, p := range m.Restore {
-			if p.table != nil {
-				rules = append(rules, r.comparisons[p.Kind].apply)
-			}
-		}
-		for _, rule := range append(rules, m.Restored...) {
-			if err := rule(ctx, r); err != nil {
-				return fmt.Errorf("%s: %w", m.Name, err)
-			}
+func (r *Restoration) apply(ctx context.Context, owner string, rules []RestoreRule) error {
+	for _, rule := range rules {
+		if err := rule(ctx, r); err != nil {
+			return fmt.Errorf("%s: %w", owner, err)
 		}
 	}
 	return nil
 }
 
-// apply carries out a table's policy.
-func (c *comparison) apply(ctx context.Context, r *Restoration) error {
-	t := c.table
-	put := func(row any) error {
-		return r.Try(ctx, func() error { return t.write(ctx, r.Tx, Replacing, t.upsert, row) })
+func raiseEpoch(ctx context.Context, r *Restoration) error {
+	if err := r.RaiseEpoch(ctx); err != nil || r.Records == CurrentRecords {
+		return err
 	}
-	var conflicts []any // their unique names belong to rows that may yet be renamed or deleted
-	for id, d := range c.sorted() {
-		row, err := c.decide(ctx, r, id, d)
-		if row != nil && err == nil {
-			err = put(row)
-		}
-		if violatesUnique(err) {
-			conflicts, err = append(conflicts, row), t.delete(ctx, r.Tx, row)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for _, row := range conflicts {
-		if err := put(row); err != nil && !violatesUnique(err) { // the report names it as dropped
-			return err
-		}
-	}
-	return nil
+	return r.PutSetting(ctx, restoredSetting, r.now.Format(time.RFC3339))
 }
 
-// decide deletes a row that stays deleted. For any other it returns what to store, or nil if the row is right.
-func (c *comparison) decide(ctx context.Context, r *Restoration, id string, d *difference) (any, error) {
-	if d.broughtBack {
-		return nil, nil
+// Notef adds a sentence to the report.
+func (r *Restoration) Notef(format string, args ...any) {
+	r.report.Notes = append(r.report.Notes, fmt.Sprintf(format, args...))
+}
+
+// NoteList adds "TEXT: NAME, NAME." to the report, unless there are no names.
+func (r *Restoration) NoteList(text string, names []string) {
+	if len(names) > 0 {
+		r.Notef("%s: %s.", text, strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", "))
 	}
-	newest, _ := c.decode(d.newest) // compare has decoded it
-	row, before := reflect.New(c.rowType()).Interface(), reflect.New(c.rowType()).Interface()
-	switch found, err := c.table.find(ctx, r, id, row); {
-	case Damaged(err):
-		return nil, nil // an unreadable row has no effect, and eucad check names it
-	case err != nil, !found && (d.newest == "" || !c.keepsNew):
-		return nil, err
-	case found && d.newest == "" && c.staysDeleted:
-		return nil, c.table.delete(ctx, r.Tx, row)
-	case !found:
-		row = newest
-	default:
-		if c.merge != nil {
-			c.merge(row, newest)
-		}
-		r.mergeAccessTags(row, newest)
-		if _, err := c.table.find(ctx, r, id, before); err != nil || reflect.DeepEqual(row, before) {
-			return nil, err
-		}
-	}
-	if _, account := c.table.key(row); account != "" {
-		if _, ok, err := Accounts.Find(ctx, r, account); !ok { // its owner is newer than the backup
-			return nil, errors.Join(err, r.c.exec(ctx, c.table.remove, id))
-		}
-	}
-	return row, nil
 }
 
 // Restored reports whether the store was ever restored from a backup.

@@ -34,27 +34,57 @@ type revivedRow struct {
 	tags  []cloud.Tag
 }
 
-// ReadRevival finds an item in a backup's store by its ID, its ARN, or a name that only it has.
-func (rx Rx) ReadRevival(ctx context.Context, item Item, name string) (*Revival, error) {
-	v := &Revival{Item: item, Returning: map[Kind]int64{}, LeftOut: map[Kind]int64{}}
-	t := item.Table.untyped()
-	ids, err := rx.texts(ctx, "SELECT id FROM "+string(t.Kind)+" WHERE id = ?1 OR body ->> 'Name' = ?1 ORDER BY id", name)
+// FindInBackup returns the ID of a row, given its ID, its ARN, or a name or Name tag that only it has.
+func (rx Rx) FindInBackup(ctx context.Context, table AnyTable, noun, name string) (string, error) {
+	ids, err := rx.texts(ctx, "SELECT id FROM "+string(table.untyped().Kind)+` AS t WHERE id = ?1 OR body ->> 'Name' = ?1
+		OR (SELECT value FROM tag WHERE account_id = t.account_id AND resource_id = t.id AND key = 'Name') = ?1
+		ORDER BY id`, name)
 	switch {
 	case err != nil:
-		return nil, err
+		return "", err
 	case slices.Contains(ids, name): // a tenant may have named its own resource after that ID
-		v.ID = name
+		return name, nil
 	case len(ids) == 0:
-		return nil, fmt.Errorf("the backup has no %s %q", item.Noun, name)
+		return "", fmt.Errorf("the backup has no %s %q; eucad backup show lists its contents", noun, name)
 	case len(ids) > 1:
-		return nil, fmt.Errorf("the backup has several %ss named %q; use one of these instead: %s", item.Noun, name,
+		return "", fmt.Errorf("the backup has several %ss named %q; use one of these instead: %s", noun, name,
 			strings.Join(ids, ", "))
-	default:
-		v.ID = ids[0]
+	}
+	return ids[0], nil
+}
+
+// A Named is a row as an operator knows it.
+type Named struct{ ID, Account, Name string }
+
+// ListNamed returns all rows of a table, with their names or Name tags.
+func (rx Rx) ListNamed(ctx context.Context, table AnyTable) (all []Named, _ error) {
+	rows, err := rx.Query(ctx, `SELECT id, account_id, COALESCE(body ->> 'Name',
+		(SELECT value FROM tag WHERE account_id = t.account_id AND resource_id = t.id AND key = 'Name'), '')
+		FROM `+string(table.untyped().Kind)+` AS t ORDER BY id`)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var n Named
+		if err := rows.Scan(&n.ID, &n.Account, &n.Name); err != nil {
+			return nil, err
+		}
+		all = append(all, n)
+	}
+	return all, rows.Err()
+}
+
+// ReadRevival finds an item in a backup's store; see FindInBackup.
+func (rx Rx) ReadRevival(ctx context.Context, item Item, name string) (_ *Revival, err error) {
+	v := &Revival{Item: item, Returning: map[Kind]int64{}, LeftOut: map[Kind]int64{}}
+	t := item.Table.untyped()
+	if v.ID, err = rx.FindInBackup(ctx, item.Table, item.Noun, name); err != nil {
+		return nil, err
 	}
 	err = rx.Row(ctx, "SELECT account_id, COALESCE(body ->> 'Name', '') FROM "+string(t.Kind)+" WHERE id = ?", v.ID).
 		Scan(&v.Owner, &v.Name)
-	if err == nil && t.Kind != KindAccount {
+	if err == nil && !item.Rebuilt {
 		if err = v.Add(ctx, rx, item.Table, v.ID); err == nil && len(v.rows) == 0 {
 			err = fmt.Errorf("the %s %s was unfinished or had failed when the backup was made; use another", item.Noun, v.ID)
 		}
@@ -71,18 +101,17 @@ func (v *Revival) Add(ctx context.Context, backup Rx, t AnyTable, ids ...string)
 }
 
 func (v *Revival) add(ctx context.Context, backup Rx, t *table, cond string, args ...any) error {
-	module, policy := backup.policyOf(t)
 	out, rows := t.newList()
 	err := t.rows(ctx, backup, out, t.where(cond), args...)
 	for i := 0; err == nil && i < rows.Len(); i++ {
 		row, counts := revivedRow{table: t, value: rows.at(i)}, v.LeftOut
-		if module.revive(policy, row.value) {
+		if backup.revive(t, row.value) {
 			if id, _ := t.key(row.value); len(t.Prefixes) > 0 {
 				row.tags, err = backup.Tags(ctx, v.Owner, "", id)
 			}
 			v.rows, counts = append(v.rows, row), v.Returning
 		}
-		if policy.isResource() {
+		if backup.isResource(t) {
 			counts[t.Kind]++
 		}
 	}
@@ -97,6 +126,7 @@ func addAccountRows(ctx context.Context, backup Rx, v *Revival) error {
 		return fmt.Errorf("the account %s was already being deleted when the backup was made; use an earlier one", a.Name)
 	}
 	a.Suspended, a.SessionEpoch, a.SerialConsole, a.DeleteAt = true, rand.Text(), false, time.Time{}
+	a.Held, a.StaysSuspended = false, false
 	v.Account = &a
 	for _, t := range tablesOf(backup.c.modules) {
 		if err == nil && t.Kind != KindAccount {
@@ -148,7 +178,7 @@ func (v *Revival) Apply(ctx context.Context, tx Tx) (taken []string, err error) 
 		if ok, err := row.put(ctx, tx); err != nil {
 			return nil, err
 		} else if !ok {
-			taken = append(taken, RestoredRow{Kind: row.table.Kind, ID: id}.String())
+			taken = append(taken, strings.ReplaceAll(string(row.table.Kind), "_", " ")+" "+id)
 		}
 	}
 	return taken, nil

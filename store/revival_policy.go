@@ -1,21 +1,19 @@
 package store
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"slices"
 )
 
 // A RevivalPolicy says how a module's deleted rows return from a backup into the running cloud, alone or with their
-// account.
+// account. A table without a rule stays deleted.
 //
-// With the zero value they follow their RestorePolicy, as in a restore of the whole cloud: grants, orders and
-// bookkeeping stay deleted, and any other row returns without what it had granted.
+// Nothing shows what its owner changed between the backup and the deletion. So a row must return without the access
+// that it granted, and without the orders that it gave.
 type RevivalPolicy struct {
-	// Rules override that for some tables.
 	Rules []RevivalRule
-
-	// OnlyRules leaves out all other tables. Set it if their rows need instances or networks, which do not return.
-	OnlyRules bool
 
 	// Items are the resource types that can return alone.
 	Items []Item
@@ -32,7 +30,7 @@ func Revive(t AnyTable) RevivalRule {
 	return RevivalRule{t.untyped(), func(any) bool { return true }}
 }
 
-// ReviveIf returns a rule for the rows that adjust accepts. It may change them, and runs after the function of Merge.
+// ReviveIf returns a rule for the rows that adjust accepts. It may change them.
 func ReviveIf[T any](t *Table[T], adjust func(*T) bool) RevivalRule {
 	return RevivalRule{t.untyped(), func(row any) bool { return adjust(row.(*T)) }}
 }
@@ -43,12 +41,26 @@ type Item struct {
 	Table AnyTable
 	Note  string // a sentence for the operator about how such resources return
 
+	// Rebuilt says that the caller makes the item's own row, which no rule lets return.
+	Rebuilt bool
+
 	// AddParts, if it is set, adds the rows that the resource in v needs.
 	AddParts func(ctx context.Context, backup Rx, v *Revival) error
 }
 
+// Missing returns the IDs of the items that an account has in a backup, and no longer has.
+func (i *Item) Missing(ctx context.Context, backup, now Rx, account string) ([]string, error) {
+	query := "SELECT id FROM " + string(i.Table.untyped().Kind) + " WHERE account_id = ? ORDER BY id"
+	saved, err1 := backup.texts(ctx, query, account)
+	current, err2 := now.texts(ctx, query, account)
+	return slices.DeleteFunc(saved, func(id string) bool {
+		_, exists := slices.BinarySearch(current, id)
+		return exists
+	}), cmp.Or(err1, err2)
+}
+
 // AccountItem is an account with the rows of all modules.
-var AccountItem = Item{Noun: "account", Table: Accounts, AddParts: addAccountRows}
+var AccountItem = Item{Noun: "account", Table: Accounts, Rebuilt: true, AddParts: addAccountRows}
 
 // A TrafficOwner is a row that has data in a traffic database.
 type TrafficOwner interface {
@@ -56,37 +68,26 @@ type TrafficOwner interface {
 }
 
 // revive turns a row of a backup into the one that returns, and reports whether it does.
-func (m *Module) revive(p *RestorePolicy, row any) bool {
-	if p.merge != nil && !p.staysDeleted {
-		deleted, _ := p.decode("") // the zero value cannot fail
-		p.merge(row, deleted)
-	}
-	if n := slices.IndexFunc(m.Revival.Rules, func(r RevivalRule) bool { return r.table.Kind == p.Kind }); n >= 0 {
-		return m.Revival.Rules[n].adjust(row)
-	}
-	return !m.Revival.OnlyRules && p.table != nil && !p.staysDeleted
-}
-
-// policyOf returns the module and the restore policy of a table.
-func (rx Rx) policyOf(t *table) (*Module, *RestorePolicy) {
-	for _, m := range append([]Module{{Restore: enginePolicies()}}, rx.c.modules...) {
-		if n := slices.IndexFunc(m.Restore, func(p RestorePolicy) bool { return p.Kind == t.Kind }); n >= 0 {
-			return &m, &m.Restore[n]
+func (rx Rx) revive(t *table, row any) bool {
+	for _, m := range rx.c.modules {
+		if n := slices.IndexFunc(m.Revival.Rules, func(r RevivalRule) bool { return r.table == t }); n >= 0 {
+			return m.Revival.Rules[n].adjust(row)
 		}
 	}
-	return &Module{}, new(Bookkeeping(t.Kind)) // RestorePolicies refuses such a table
+	return false
 }
 
-// isResource reports whether the rows of the table mean something to their owner.
-func (p *RestorePolicy) isResource() bool {
-	return p.table != nil && !p.silent && p.Kind != KindAccount
+// isResource reports whether the rows of a table mean something to their owner.
+func (rx Rx) isResource(t *table) bool {
+	return t.Kind != KindAccount &&
+		!slices.ContainsFunc(rx.c.modules, func(m Module) bool { return slices.Contains(m.Bookkeeping, t.Kind) })
 }
 
 // CountResources returns how many rows an account has of each kind, apart from bookkeeping.
 func (rx Rx) CountResources(ctx context.Context, account string) (map[Kind]int64, error) {
 	counts := map[Kind]int64{}
 	for _, t := range tablesOf(rx.c.modules) {
-		if _, p := rx.policyOf(t); !p.isResource() {
+		if !rx.isResource(t) {
 			continue
 		}
 		var n int64
@@ -98,4 +99,26 @@ func (rx Rx) CountResources(ctx context.Context, account string) (map[Kind]int64
 		}
 	}
 	return counts, nil
+}
+
+// DenyStatements returns a policy document without its other statements, or "" if it denies nothing.
+func DenyStatements(policy string) string {
+	var document map[string]json.RawMessage
+	if json.Unmarshal([]byte(policy), &document) != nil {
+		return ""
+	}
+	var statements []json.RawMessage
+	if json.Unmarshal(document["Statement"], &statements) != nil {
+		statements = []json.RawMessage{document["Statement"]}
+	}
+	statements = slices.DeleteFunc(statements, func(text json.RawMessage) bool {
+		var s struct{ Effect string }
+		return json.Unmarshal(text, &s) != nil || s.Effect != "Deny"
+	})
+	if len(statements) == 0 {
+		return ""
+	}
+	document["Statement"], _ = json.Marshal(statements) // all parts have just been parsed
+	text, _ := json.Marshal(document)
+	return string(text)
 }

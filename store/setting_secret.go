@@ -38,27 +38,22 @@ func (db *DB) SecretSetting(ctx context.Context, key string, create func() ([]by
 	return db.Unseal(sealed, key)
 }
 
-// keepSecretSetting gives a restored store a SecretSetting that was first used after the backup, from the first of the
-// replaced store files that has it intact.
-func (tx Tx) keepSecretSetting(ctx context.Context, key string, replaced []ReplacedStore) error {
-	kept, err := tx.Setting(ctx, key)
-	if err != nil || kept != "" {
+// keepSecretSetting gives a restored store a SecretSetting that was first used later.
+func (r *Restoration) keepSecretSetting(ctx context.Context, key string) error {
+	stored, err := r.Setting(ctx, key)
+	if err != nil || stored != "" {
 		return err
 	}
-	ReadEachFile(replaced, func(c *sqlite.Conn) error {
-		var stored string
+	intact := r.ReadNewest(func(c *sqlite.Conn) error {
 		if err := c.Row(`SELECT value FROM setting WHERE key = ?`, key).Scan(&stored); err != nil {
 			return err
 		}
-		sealed, _ := hex.DecodeString(stored) // Unseal reports any damage, and another cloud's secret
-		_, err := tx.Unseal(sealed, key)
-		if err == nil && kept == "" {
-			kept = stored
-		}
+		sealed, _ := hex.DecodeString(stored) // Unseal reports any damage
+		_, err := r.Unseal(sealed, key)
 		return err
 	})
-	if kept == "" {
+	if !intact {
 		return nil
 	}
-	return tx.PutSetting(ctx, key, kept)
+	return r.PutSetting(ctx, key, stored)
 }

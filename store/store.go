@@ -13,6 +13,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -172,7 +173,7 @@ func (db *DB) start() error {
 	if err := db.erasePlaintext(ctx, w); err != nil {
 		return err
 	}
-	if err := db.openMeter(ctx, w); err != nil {
+	if err := cmp.Or(beginMarks(ctx, w), db.openMeter(ctx, w)); err != nil {
 		return err
 	}
 	if db.recorder, err = capture.Open(w.Conn, db.captures, "the store", &db.troubles, "migration"); err != nil {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -132,12 +133,49 @@ func (t *table) decodeRow(ctx context.Context, c *conn, id string, v any) (ok bo
 }
 
 func (t *table) get(ctx context.Context, r Reader, account, id string, v any) error {
-	ok, err := t.find(ctx, r, id, v)
-	if err == nil && (!ok || !t.sees(account, v)) {
+	ok, err := t.findUsable(ctx, r, account, id, v)
+	if err == nil && !ok {
 		reflect.ValueOf(v).Elem().SetZero()
 		return cloud.NotFound(id)
 	}
 	return err
+}
+
+// findUsable is find for a row that account sees. What a held account has shared is withheld, because it may have
+// ended that sharing.
+func (t *table) findUsable(ctx context.Context, r Reader, account, id string, v any) (bool, error) {
+	if ok, err := t.find(ctx, r, id, v); !ok || !t.sees(account, v) {
+		return false, err
+	}
+	_, owner := t.key(v)
+	if owner == account || owner == "" {
+		return true, nil
+	}
+	held, err := r.reader().IsHeld(ctx, owner)
+	return !held && err == nil, err
+}
+
+// withhold removes from a list what findUsable would not find.
+func (t *table) withhold(ctx context.Context, r Reader, account string, l rowList) error {
+	if t.visible == nil {
+		return nil
+	}
+	held, kept := map[string]bool{account: false, "": false}, 0
+	for i := range l.Len() {
+		_, owner := t.key(l.at(i))
+		if _, known := held[owner]; !known {
+			var err error
+			if held[owner], err = r.reader().IsHeld(ctx, owner); err != nil {
+				return err
+			}
+		}
+		if !held[owner] {
+			l.Index(kept).Set(l.Index(i))
+			kept++
+		}
+	}
+	l.truncate(kept)
+	return nil
 }
 
 func (t *table) sees(account string, v any) bool {
@@ -151,8 +189,8 @@ func (t *table) sees(account string, v any) bool {
 // addVisible appends the row id to l if it exists and account sees it.
 func (t *table) addVisible(ctx context.Context, r Reader, account, id string, l rowList) (bool, error) {
 	v := l.add()
-	ok, err := t.find(ctx, r, id, v)
-	if ok = ok && t.sees(account, v); !ok {
+	ok, err := t.findUsable(ctx, r, account, id, v)
+	if !ok {
 		l.truncate(l.Len() - 1)
 	}
 	return ok, err
@@ -160,7 +198,7 @@ func (t *table) addVisible(ctx context.Context, r Reader, account, id string, l 
 
 func (t *table) list(ctx context.Context, r Reader, account string, ids []string, out any) error {
 	if len(ids) == 0 {
-		return t.query(ctx, r, out, t.of, account)
+		return cmp.Or(t.query(ctx, r, out, t.of, account), t.withhold(ctx, r, account, listAt(out)))
 	}
 	l := listAt(out)
 	l.Grow(len(ids))
@@ -337,6 +375,7 @@ func (t *table) written(ctx context.Context, tx Tx, w Writing, v any) error {
 	id, account := t.key(v)
 	if t.Unlisted {
 		tx.c.noteWritten(t.Kind)
+		tx.c.marker.noteOwner(account)
 	} else {
 		tx.touchAs(account, t.Kind, id, is)
 	}

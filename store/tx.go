@@ -98,6 +98,7 @@ var ErrTooOld = errors.New("the revision is no longer in the change feed")
 func (tx Tx) touchAs(account string, kind Kind, id, is string) {
 	c := tx.c
 	c.noteWritten(kind)
+	c.marker.noteOwner(account)
 	if c.changed++; len(c.changes) > 0 {
 		c.changes = append(c.changes, '\n')
 	}

@@ -124,6 +124,10 @@ func (s *Server) changeInstance(
 	err = s.DB.Write(ctx, func(tx store.Tx) error {
 		i, err := findInstance(ctx, tx.Rx, id)
 		if err == nil {
+			owner, _, _ := store.Accounts.Find(ctx, tx, i.AccountID) // damage must not keep an instance running
+			err = owner.CheckNotHeld()
+		}
+		if err == nil {
 			err = change(tx, &i)
 		}
 		if err != nil {

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"net/http"
 	"time"
@@ -104,19 +103,6 @@ func (s *Server) disableKey(r *http.Request) (Key, error) {
 		k.Inactive = true
 		return store.AccessKeys.Put(ctx, tx, *k)
 	})
-}
-
-func (s *Server) disableKeysInDoubt(r *http.Request) (out []Key, err error) {
-	ctx := audited(r, "DisableAccessKeysInDoubt")
-	err = s.DB.Write(ctx, func(tx store.Tx) error {
-		keys, err := tx.DisableKeysInDoubt(ctx)
-		out = make([]Key, len(keys))
-		for i, k := range keys {
-			out[i] = newKey(k, "")
-		}
-		return errors.Join(err, tx.Audit(ctx))
-	})
-	return out, err
 }
 
 func (s *Server) enableKey(r *http.Request) (Key, error) {

@@ -19,6 +19,9 @@ type ItemRestore struct {
 	// Noun and ID are the item.Name of anything but a bucket or a volume.
 	Noun string `json:"noun,omitempty"`
 	ID   string `json:"id,omitempty"`
+
+	Deleted bool `json:"deleted,omitempty"` // the account exists, and gets the data that it has lost
+	DryRun  bool `json:"dry_run,omitempty"` // Dir has only the databases
 }
 
 func (s *Server) restoreItem(r *http.Request) (Outcome, error) {
@@ -27,7 +30,7 @@ func (s *Server) restoreItem(r *http.Request) (Outcome, error) {
 		return Outcome{}, err
 	}
 	drain(r.Body) // only then does the server notice a client that is gone
-	if in.Dir == "" {
+	if in.Dir == "" || in.DryRun {
 		return s.RestoreItem(r.Context(), in)
 	}
 	r.SetPathValue("kind", in.Noun) // for the audit trail

@@ -10,6 +10,7 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/policy"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/kms"
@@ -89,7 +90,7 @@ func (a *access) authorize(ctx context.Context, rx store.Rx, k *kms.Key, u use) 
 		return authz.ErrNoPrincipal
 	}
 	p, err := a.permissionOn(ctx, rx, k, u)
-	if err != nil {
+	if err = cmp.Or(err, service.CheckNotHeld(ctx, rx, k.AccountID)); err != nil {
 		return err
 	}
 	if d := c.Decide(&p); !d.Allowed && !d.Explicit {

@@ -61,3 +61,15 @@ func CheckOwner(ctx context.Context, rx store.Rx, owner string) error {
 	}
 	return err
 }
+
+// CheckNotHeld keeps others from using what an account has shared, while a restore may have revived that sharing.
+func CheckNotHeld(ctx context.Context, rx store.Rx, owner string) error {
+	if owner == Account(ctx) {
+		return nil
+	}
+	held, err := rx.IsHeld(ctx, owner)
+	if held {
+		return cloud.Faultf(authz.From(ctx).DeniedCode(), "The account that owns the resource is held after a restore.")
+	}
+	return err
+}

@@ -1,6 +1,7 @@
 package sns
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -90,7 +91,7 @@ func (s *server) open(ctx context.Context, rx store.Rx, action, arn string, keys
 	if err != nil {
 		return nil, err
 	}
-	return t, t.allow(ctx, action, keys...)
+	return t, cmp.Or(t.allow(ctx, action, keys...), service.CheckNotHeld(ctx, rx, t.AccountID))
 }
 
 // openSubscription returns a subscription and its topic, if the caller may perform the action. Accounts other than the

@@ -49,8 +49,9 @@ func backupCommand(p Program) *cli.Command {
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
 			jsonFlag,
 		},
-		Subcommands: []*cli.Command{backupKeyCommand(), backupListCommand(), backupPruneCommand(), backupVerifyCommand()},
-		Action:      func(c *cli.Context) error { return runBackup(c, p) },
+		Subcommands: []*cli.Command{backupKeyCommand(), backupListCommand(), backupPruneCommand(), backupShowCommand(),
+			backupVerifyCommand()},
+		Action: func(c *cli.Context) error { return runBackup(c, p) },
 	}
 }
 

@@ -57,10 +57,7 @@ func naming(summary string, run cli.ActionFunc) func(*cli.Context) (destruction,
 // confirm uses standard error, so that the question is visible when the output is piped, and --json stays JSON.
 func (d destruction) confirm(c *cli.Context) error {
 	out, answer := c.App.ErrWriter, cmp.Or(d.answer, "yes")
-	fmt.Fprintf(out, "%s:\n", harmless(d.summary, "\n"))
-	for _, item := range d.items {
-		fmt.Fprintln(out, " ", harmless(item, ""))
-	}
+	d.list(out)
 	switch {
 	case c.Bool("yes"):
 		return nil
@@ -72,6 +69,13 @@ func (d destruction) confirm(c *cli.Context) error {
 		return fmt.Errorf("nothing was changed, because you did not type %s", answer)
 	}
 	return nil
+}
+
+func (d destruction) list(out io.Writer) {
+	fmt.Fprintf(out, "%s:\n", harmless(d.summary, "\n"))
+	for _, item := range d.items {
+		fmt.Fprintln(out, " ", harmless(item, ""))
+	}
 }
 
 // isInteractive reports whether a person can see a question and answer it. A background job could not read the answer.

@@ -17,7 +17,8 @@ import (
 // sparing lists the commands that need no confirmation, by the reason. All others must be built with destroying.
 var sparing = map[string]string{
 	"it only reads, or writes a file that the operator names": `account domain list, account key list, account list,
-		account policy show, account show, audit, automation status, backup list, backup verify, ca export, ca list,
+		account policy show, account show, audit, automation status, backup list, backup show, backup verify, ca export,
+		ca list,
 		cdk-template, check, console, credentials, deletions status, doctor, events, explain, frontend list,
 		image catalog, image list, instance console, instances, members, metrics, node capacity, node groups,
 		node lending, node list, orphan list, pool list, pool status, print, rebalance preview, recycle-bin list,

@@ -61,6 +61,7 @@ var examples = []struct{ command, lines string }{
 	{"eucad restore", `
    eucad restore --dry-run FILE.backup                       # only the report
    eucad restore FILE.backup                                 # in place
+   eucad restore --rewind 2027-01-05T09:00:00Z FILE.backup   # undo later changes of the records
    eucad restore --take-over --key backup.key FILE.backup    # on a new host
    eucad restore --volume vol-0123456789abcdef0 FILE.backup  # one volume, while eucad runs
    eucad restore --account alice FILE.backup                 # one deleted account, likewise`},

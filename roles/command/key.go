@@ -2,7 +2,6 @@ package command
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/url"
 	"text/tabwriter"
@@ -46,44 +45,12 @@ func keyCommand() *cli.Command {
 					&cli.BoolFlag{Name: "users", Usage: "list the keys of IAM users too, not only the root user's"},
 					jsonFlag,
 				}, Action: listKeys},
-			withInDoubt(change("disable", "deactivate an access key",
-				"disabled: requests signed with it are rejected", "POST", "/disable")),
+			change("disable", "deactivate an access key",
+				"disabled: requests signed with it are rejected", "POST", "/disable"),
 			change("enable", "reactivate an access key", "enabled", "POST", "/enable"),
 			destroying(naming("This permanently deletes the access key", remove.Action), remove),
 		},
 	}
-}
-
-// withInDoubt adds --in-doubt to the command that disables one key.
-func withInDoubt(disable *cli.Command) *cli.Command {
-	disableOne := disable.Action
-	disable.Flags = append(disable.Flags, &cli.BoolFlag{Name: "in-doubt",
-		Usage: "instead of one key, disable all that may have been revoked in a store that the last restore could not read"})
-	disable.Action = func(c *cli.Context) error {
-		switch {
-		case !c.Bool("in-doubt"):
-			return disableOne(c)
-		case c.Args().Present():
-			return errors.New("--in-doubt cannot be combined with an access key ID")
-		}
-		var keys []admin.Key
-		if err := admin.NewClient(dir(c)).Call(c.Context, "POST", "/keys/disable-in-doubt", &keys); err != nil {
-			return err
-		}
-		if c.Bool("json") {
-			return printJSON(c, keys)
-		}
-		for _, k := range keys {
-			fmt.Fprintf(c.App.Writer, "access key %s is disabled\n", k.ID)
-		}
-		if len(keys) == 0 {
-			fmt.Fprintln(c.App.Writer, "no active access key is in doubt")
-		} else {
-			fmt.Fprintln(c.App.Writer, "To give access again: eucad account key create ACCOUNT, or eucad account key enable ID")
-		}
-		return nil
-	}
-	return disable
 }
 
 func createKey(c *cli.Context) error {

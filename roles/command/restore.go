@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -20,11 +21,12 @@ func restoreCommand(p Program) *cli.Command {
 	return &cli.Command{
 		Name:      "restore",
 		Usage:     "restore the cloud from a backup (first stop eucad on all front ends), or one part of it",
-		ArgsUsage: "FILE|s3://BUCKET/KEY",
-		Description: "The replaced store and keys are kept in replaced-TIME in --dir. Guests, volumes and objects\n" +
-			"that are newer than the backup are left alone; eucad orphan list shows them.\n\n" +
-			"Revocations, protections and withdrawn schedules that are newer than the backup stay in force.\n" +
-			"The report names each change that is kept or rolled back.\n\n" +
+		ArgsUsage: "[TIME] FILE|s3://BUCKET/KEY",
+		Description: "Without options, the cloud gets the newest state that the continuous log has, and the\n" +
+			"backup's copy of any lost data. An intact, current store is kept. What is replaced stays in\n" +
+			"replaced-TIME in --dir.\n\n" +
+			"--rewind gives the store the records of TIME, or else those of the backup. Objects, volumes,\n" +
+			"messages and telemetry stay. Accounts with later changes are held until --confirm.\n\n" +
 			"A restore into another directory is safe to run beside the live cloud: it deletes nothing\n" +
 			"from a shared --objects bucket, and contacts no host that has not connected to it.\n" +
 			"--take-over lifts both limits. It also works later, without FILE.\n\n" +
@@ -34,8 +36,10 @@ func restoreCommand(p Program) *cli.Command {
 		Flags: append([]cli.Flag{
 			backupKeyFlag(),
 			&cli.BoolFlag{Name: "dry-run", Usage: "print the report and change nothing; eucad may be running"},
-			&cli.StringSliceFlag{Name: "bring-back", Usage: "restore the account, resource or bucket `ID` as the backup " +
-				"has it, even if it was deleted or restricted since (repeatable)"},
+			&cli.BoolFlag{Name: "rewind", Usage: "undo the changes of the records after TIME, or after the backup"},
+			&cli.BoolFlag{Name: "confirm", Usage: "show the calls that a restore has undone, and lift its holds on " +
+				"the accounts that you name instead of FILE, or on all"},
+			yesFlag,
 			&cli.BoolFlag{Name: "take-over", Usage: "declare that the original front end is permanently gone"},
 			&cli.BoolFlag{Name: "partial", Usage: "restore a full backup even if some of its content is lost"},
 			&cli.BoolFlag{Name: "skip-objects",
@@ -45,27 +49,24 @@ func restoreCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "database", Usage: "restore into `postgres://USER@HOST,…/NAME`, or into sqlite " +
 				"(default: the database of --dir)"},
 			passwordFileFlag(),
-			&cli.StringFlag{Name: "widened-buckets", Usage: "`ACTION` for deleted objects of buckets whose access has " +
-				"widened since the backup: skip or restore (default: list them and stop)"},
 			&cli.StringFlag{Name: "bucket", Usage: "restore only the bucket `NAME`, as a new private bucket"},
 			&cli.StringFlag{Name: "as", Usage: "`NAME` of the new bucket (default: its former name)"},
-			&cli.StringFlag{Name: "volume", Usage: "restore only the volume `ID`, as a new volume"},
+			&cli.StringFlag{Name: "volume", Usage: "restore only the volume `NAME|ID`, as a new volume"},
+			&cli.StringFlag{Name: "deleted", Usage: "restore all data that the existing `ACCOUNT` has lost since the backup"},
 			&cli.StringFlag{Name: "database-only",
 				Usage: "replace only the database `NAME`, messages or telemetry; first stop eucad on all front ends"},
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
 		}, itemFlags()...),
-		Action: func(c *cli.Context) (err error) {
+		Action: func(c *cli.Context) error {
 			if err := checkRestoreFlags(c); err != nil {
 				return err
 			}
-			from := ""
-			if c.Args().Present() || !c.Bool("take-over") || c.Bool("dry-run") || c.IsSet("bring-back") {
-				if from, err = argument(c); err != nil {
-					return err
-				}
-				if from == "" {
-					return errors.New("the name of the backup is empty")
-				}
+			if c.Bool("confirm") {
+				return confirmRestore(c)
+			}
+			from, to, err := restoreArguments(c)
+			if err != nil {
+				return err
 			}
 			progress := newProgress(c)
 			cfg := here(c)
@@ -74,9 +75,8 @@ func restoreCommand(p Program) *cli.Command {
 			lines, err := p.Restore(c.Context, cfg, from, backup.RestoreOptions{KeyFile: c.String("key"),
 				TakeOver: c.Bool("take-over"), Partial: c.Bool("partial"), SkipObjects: c.Bool("skip-objects"),
 				Bucket: c.String("bucket"), As: c.String("as"), Volume: c.String("volume"),
-				Item: chosenItem(c), DatabaseOnly: c.String("database-only"),
-				DryRun: c.Bool("dry-run"), BringBack: c.StringSlice("bring-back"),
-				OnWidened: c.String("widened-buckets"), Progress: progress.show})
+				Item: chosenItem(c), Deleted: c.IsSet("deleted"), DatabaseOnly: c.String("database-only"),
+				DryRun: c.Bool("dry-run"), Rewind: c.Bool("rewind"), RewindTo: to, Progress: progress.show})
 			progress.end()
 			for _, line := range lines {
 				fmt.Fprintln(c.App.Writer, harmless(line, ""))
@@ -89,12 +89,30 @@ func restoreCommand(p Program) *cli.Command {
 	}
 }
 
-func checkRestoreFlags(c *cli.Context) error {
-	if v := c.String("widened-buckets"); v != "" && v != backup.WidenedSkip && v != backup.WidenedRestore {
-		return fmt.Errorf("--widened-buckets must be skip or restore, not %q", v)
+// restoreArguments returns the backup, and the time of a rewind.
+func restoreArguments(c *cli.Context) (from string, to time.Time, err error) {
+	switch args := c.Args().Slice(); {
+	case len(args) == 0 && c.Bool("take-over") && !c.Bool("dry-run") && !c.Bool("rewind"):
+		return "", to, nil
+	case len(args) == 2 && c.Bool("rewind"):
+		if to, err = time.Parse(time.RFC3339, args[0]); err != nil || to.After(time.Now()) {
+			return "", to, fmt.Errorf("%q is not a past time such as 2027-01-05T14:30:00Z", args[0])
+		}
+		from = args[1]
+	default:
+		from, err = argument(c)
 	}
-	if slices.Contains(c.StringSlice("bring-back"), "") {
-		return errors.New("--bring-back is empty")
+	if err == nil && from == "" {
+		err = errors.New("the name of the backup is empty")
+	}
+	return from, to, err
+}
+
+func checkRestoreFlags(c *cli.Context) error {
+	for _, name := range c.LocalFlagNames() {
+		if c.Bool("confirm") && !slices.Contains([]string{"confirm", "yes", "dry-run", "dir"}, name) {
+			return fmt.Errorf("--confirm cannot be combined with --%s", name)
+		}
 	}
 	if c.IsSet("as") && !c.IsSet("bucket") {
 		return errors.New("--as needs --bucket")

@@ -23,6 +23,9 @@ func itemFlags() (flags []cli.Flag) {
 }
 
 func chosenItem(c *cli.Context) item.Name {
+	if c.IsSet("deleted") {
+		return item.Name{Noun: store.AccountItem.Noun, ID: c.String("deleted")}
+	}
 	for _, i := range schema.Items() {
 		if c.IsSet(itemFlag(i)) {
 			return item.Name{Noun: i.Noun, ID: c.String(itemFlag(i))}
@@ -33,7 +36,7 @@ func chosenItem(c *cli.Context) item.Name {
 
 // checkPartFlags checks the options that restore one part of a backup.
 func checkPartFlags(c *cli.Context) error {
-	parts := []string{"volume", "bucket", "database-only"}
+	parts := []string{"volume", "bucket", "deleted", "database-only"}
 	for _, i := range schema.Items() {
 		parts = append(parts, itemFlag(i))
 	}
@@ -45,8 +48,10 @@ func checkPartFlags(c *cli.Context) error {
 	if c.String(part) == "" { // an unset shell variable must not restore the whole cloud
 		return fmt.Errorf("--%s is empty", part)
 	}
-	others := append(parts[n+1:], "take-over", "skip-objects", "objects", "database", "widened-buckets", "dry-run",
-		"bring-back")
+	others := append(parts[n+1:], "take-over", "skip-objects", "objects", "database", "rewind")
+	if part == "database-only" {
+		others = append(others, "dry-run")
+	}
 	if part == "volume" {
 		others = append(others, "partial")
 	}

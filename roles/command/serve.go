@@ -139,7 +139,8 @@ func serveFlags() []cli.Flag {
 			Usage: "`on|off`: encrypt instance traffic between hosts with WireGuard; turn it off only on a trusted network, " +
 				"and on all hosts"},
 		&cli.DurationFlag{Name: "backup-every", Value: d.BackupEvery,
-			Usage: "`INTERVAL` between the front end's automatic backups to backups in --dir; 0 disables them"},
+			Usage: "`INTERVAL` between the front end's automatic backups to backups in --dir; 0 disables them " +
+				"and the continuous log"},
 		&cli.StringFlag{Name: "full-backup-to", Usage: "make scheduled full backups in `TARGET`: an existing " +
 			"directory, s3://BUCKET/PREFIX or none"},
 		&cli.DurationFlag{Name: "full-backup-every", Value: d.FullBackup.Every,

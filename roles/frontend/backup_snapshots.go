@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
+	"eucad/store/module/dlm"
 	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
@@ -221,6 +222,9 @@ func (r *snapshotRun) start(
 	var started ec2.BackupSnapshots
 	err := r.db.Write(ctx, func(tx store.Tx) (err error) {
 		started, err = ec2.AddBackupSnapshots(ctx, tx, group)
+		for _, s := range started.Added {
+			err = cmp.Or(err, dlm.RequestFreeze(ctx, tx, s))
+		}
 		return err
 	})
 	if err != nil {

@@ -29,6 +29,7 @@ import (
 	"eucad/roles/frontend/deliver"
 	"eucad/roles/frontend/flowlog"
 	"eucad/roles/frontend/monitoring"
+	"eucad/roles/frontend/orphan"
 	"eucad/roles/frontend/periodic"
 	"eucad/roles/frontend/recovery"
 	"eucad/roles/frontend/recycle"
@@ -272,9 +273,11 @@ func (f *FrontEnd) build(
 	controller := control.New(db, control.Options{Removed: rescuer.Wake, Wake: wakeControl,
 		Blockers: blockers, Policy: policy, PublicRange: cfg.PublicRange})
 	balancers := balancing.New(db, cfg.Site, rescuer)
-	sender := deliver.New(db, deliver.Options{Site: cfg.Site, Started: controller.Started, Fencing: rescuer.Wake,
-		OtherAPIs: f.otherAPIs, Balancing: balancers, Silence: rescuer.Silence})
 	orphans, migrator := f.newOrphans(objectStore), f.newMigrator()
+	locator := &orphan.Locator{Manager: orphans}
+	sender := deliver.New(db, deliver.Options{Site: cfg.Site, Started: controller.Started, Fencing: rescuer.Wake,
+		OtherAPIs: f.otherAPIs, Balancing: balancers, Silence: rescuer.Silence, Ready: locator.Ready})
+	locator.Connected, locator.Located = sender.Subscribed, sender.Wake
 	mover := newMover(db, cfg.Dir, objects, f.images, f.opt)
 
 	if cfg.PeerListen != "" {
@@ -315,7 +318,7 @@ func (f *FrontEnd) build(
 		controller.Run, sender.Run, rescuer.Run, keeper.Run, f.pools.Run, mover.Run, calls.trail.Run, gate.run,
 		func(ctx context.Context) error { return objects.endpoints.run(ctx, f.whileLeading) },
 		orphans.Reconcile, rescuer.Consolidate, f.admin.RunCheckups, streams.Run, f.syncImages, f.syncTrail,
-		databases.run, restorer.Clean, backups.run, deletions.Run, balancers.Run, tester.Clean, agents.Run,
+		databases.run, restorer.Clean, backups.run, deletions.Run, balancers.Run, tester.Clean, agents.Run, locator.Run,
 		loop.New(db.Clock(), db.Troubles(), "closed accounts", time.Hour, f.admin.DeleteClosedAccounts).Run,
 	}
 	for _, k := range f.upkeep {

@@ -19,7 +19,7 @@ func TestIsolationLastsUntilTheHostConnects(t *testing.T) {
 	s.stop()
 	path, err := backup.Make(t.Context(), s.cfg.Dir, nil, time.Now())
 	if err == nil {
-		_, err = backup.RestoreFrom(t.Context(), s.cfg.Dir, path, backup.RestoreOptions{}, time.Now())
+		_, err = backup.RestoreFrom(t.Context(), s.cfg.Dir, path, backup.RestoreOptions{Rewind: true}, time.Now())
 	}
 	if err != nil {
 		t.Fatal(err)

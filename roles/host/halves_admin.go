@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"eucad/api/admin"
+	"eucad/hyper"
 	"eucad/roles/config"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
@@ -41,6 +42,14 @@ func (h *headHalf) Orphans(ctx context.Context) ([]string, error) {
 func (h *headHalf) OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error) {
 	if host := h.host.Load(); host != nil {
 		return host.OrphanGuests(ctx)
+	}
+	return nil, errNodeStarting()
+}
+
+// PlannedDisks implements admin.Orphans.
+func (h *headHalf) PlannedDisks(ctx context.Context) (map[string][]hyper.Disk, error) {
+	if host := h.host.Load(); host != nil {
+		return host.PlannedDisks(ctx)
 	}
 	return nil, errNodeStarting()
 }

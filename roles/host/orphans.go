@@ -28,6 +28,11 @@ func (h *host) OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error) {
 	return guests, err
 }
 
+// PlannedDisks implements admin.Orphans.
+func (h *host) PlannedDisks(context.Context) (map[string][]hyper.Disk, error) {
+	return h.agent.PlannedDisks()
+}
+
 // localDisks returns this host's side of volume migrations if it is the named node, and otherwise nil.
 func (h *host) localDisks(node string) localdisk.Node {
 	if node != h.name {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"eucad/api/admin"
-	"eucad/api/s3"
 	"eucad/roles/config"
 	"eucad/roles/frontend/database"
+	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/base/file"
 	backend "eucad/store/object/remote"
@@ -45,7 +45,6 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 	if err := CheckNewStore(c); err != nil {
 		return nil, err
 	}
-	o.Widened, o.Revived = s3.Widened, s3.Revived
 	if external, err := backend.Open(c.Objects, os.Getenv); c.Objects != "" && err == nil { // the report has the error
 		o.External = external
 	}
@@ -57,7 +56,7 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 	if o.DryRun {
 		r.say("Dry run: this is the report of restoring %s.", from)
 		r.outcome(done, o)
-		r.doubt(done)
+		r.holds(done.Store)
 		r.say("Nothing was changed. A dry run does not read objects, snapshots or images; eucad backup verify does.")
 		return r, nil
 	}
@@ -80,7 +79,7 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 	if c.Database != "" {
 		r.say("Start this front end before the others: only it has the files that the restore has written.")
 	}
-	r.doubt(done)
+	r.holds(done.Store)
 	r.say("Start eucad, then run eucad check.")
 	return r, nil
 }
@@ -88,7 +87,8 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 // restoreItem restores one resource or account into the running cloud.
 func restoreItem(ctx context.Context, c config.Config, from string, o backup.RestoreOptions) ([]string, error) {
 	client := admin.NewClient(c.Dir)
-	in := admin.ItemRestore{Bucket: o.Bucket, As: o.As, Partial: o.Partial, Noun: o.Item.Noun, ID: o.Item.ID}
+	in := admin.ItemRestore{Bucket: o.Bucket, As: o.As, Partial: o.Partial, Noun: o.Item.Noun, ID: o.Item.ID,
+		Deleted: o.Deleted, DryRun: o.DryRun}
 	if _, err := client.RestoreItem(ctx, in); err != nil { // before reading the whole backup
 		return nil, err
 	}
@@ -98,6 +98,9 @@ func restoreItem(ctx context.Context, c config.Config, from string, o backup.Res
 		out, err = client.RestoreItem(ctx, in)
 		return err
 	})
+	if err == nil && o.DryRun {
+		out.Lines = append(out.Lines, "Nothing was changed. A dry run does not read the data; eucad backup verify does.")
+	}
 	return out.Lines, err
 }
 
@@ -132,11 +135,10 @@ func (r *report) list(text string, names []string) {
 
 // outcome is the part of the report that a dry run has too.
 func (r *report) outcome(done backup.Restored, o backup.RestoreOptions) {
-	r.log(done.Log)
-	r.changes(done.Store)
+	r.moment(done)
+	*r = append(*r, done.Store.Notes...)
 	r.records(done)
 	r.traffic(done, o)
-	r.widened(done, o.OnWidened)
 	r.kmsKeys(done)
 	r.content(done)
 	if done.LostPool != "" {
@@ -155,8 +157,10 @@ func (r *report) records(done backup.Restored) {
 		r.say("Warning: the restore found that %s. If its disk is only unmounted, mount it and repeat the restore before "+
 			"you start eucad, or data that is newer than the backup can be lost.", done.RefusedStorage)
 	}
-	r.say("Data newer than the backup is kept: eucad orphan list shows it, and eucad orphan adopt or remove settles " +
-		"each item.")
+	if done.Records != store.CurrentRecords {
+		r.say("Data newer than the records is kept: eucad orphan list shows it, and eucad orphan adopt or remove " +
+			"settles each item.")
+	}
 	switch done.Index {
 	case backup.IndexAbsent:
 		r.say("MISSING: the backup has no object index, so there are no buckets, objects or snapshot contents. " +
@@ -169,18 +173,9 @@ func (r *report) records(done backup.Restored) {
 		r.say("There was no usable object index of this cloud, so buckets and objects are as in the log. If this " +
 			"host has their disk and it is only unmounted, mount it and repeat the restore.")
 	case backup.IndexKept:
-		r.say("Buckets and objects were left as they are.")
-		if done.Full && done.Log == nil {
-			r.say("To bring back those that were deleted after the backup, repeat the restore without --skip-objects.")
-		}
-	case backup.IndexMerged:
-		r.say("Buckets, objects and snapshots that were deleted after the backup are back; newer ones were left as they are.")
+		r.say("Buckets and objects were left as they are, apart from lost content.")
 	}
-	for _, name := range done.TakenBuckets {
-		r.say("MISSING: the bucket %s was not restored, because another account now has a bucket of that name.", name)
-	}
-	r.list("These deleted buckets are back, but private and without lifecycle rules or notifications", done.RevivedBuckets)
-	r.list("These buckets have the backup's permissions and settings", done.BucketsBroughtBack)
+	r.lostObjects(done)
 }
 
 func (r *report) traffic(done backup.Restored, o backup.RestoreOptions) {
@@ -217,20 +212,10 @@ func (r *report) traffic(done backup.Restored, o backup.RestoreOptions) {
 
 func (r *report) kmsKeys(done backup.Restored) {
 	if done.KMSUnreadable != nil {
-		r.say("Warning: the KMS keys of the replaced store cannot be read (%v). Parameters, keys and rotations that "+
+		r.say("Warning: the KMS keys of the replaced store cannot be read (%v). Keys and rotations that "+
 			"are newer than the backup may be lost, and with them the aws:kms objects, "+
 			"snapshots and ciphertexts that they encrypted. If there is a newer backup, restore it before you start eucad.",
 			done.KMSUnreadable)
-	}
-}
-
-func (r *report) widened(done backup.Restored, action string) {
-	for _, bucket := range done.Widened {
-		if action == backup.WidenedSkip {
-			r.say("Deleted objects were left out of the bucket %s; eucad restore --bucket makes a private copy.", bucket)
-		} else {
-			r.say("Warning: deleted objects are back in the bucket %s.", bucket)
-		}
 	}
 }
 

@@ -46,7 +46,8 @@ func (b *balancers) deliver(batch plan.Batch) {
 		b.removed = append(b.removed, balancer.Node{ID: id, VpcID: b.nodes[id].VpcID})
 	}
 	maps.DeleteFunc(b.nodes, func(id string, _ balancer.Node) bool {
-		return batch.Full && !slices.Contains(batch.BalancersKept, id) || slices.Contains(batch.BalancersGone, id)
+		omitted := batch.Full && !batch.Partial && !slices.Contains(batch.BalancersKept, id)
+		return omitted || slices.Contains(batch.BalancersGone, id)
 	})
 	for _, id := range batch.BalancersKept {
 		if _, known := b.nodes[id]; !known { // it may run since before eucad started

@@ -70,7 +70,7 @@ func (n *network) deliver(b plan.Batch) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	dirty := map[string]bool{}
-	if b.Full { // whole documents follow
+	if b.Full && !b.Partial { // whole documents follow
 		for id := range n.vpcs {
 			delete(n.vpcs, id)
 			dirty[id] = true

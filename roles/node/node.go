@@ -109,6 +109,11 @@ const routine = 5 * time.Minute
 
 // An Agent applies the plan of one node.
 type Agent struct {
+	restored struct {
+		sync.Once
+		err error
+	}
+
 	opt   Options
 	clock clock.Clock
 	log   *slog.Logger
@@ -167,6 +172,7 @@ type machine struct {
 	ended   bool         // the plan's end was carried out
 	since   time.Time    // when it was queued
 	queued  bool
+	kept    bool // the last plan was Partial, and lacked it
 	paused  bool // its guest may be paused for want of a lease, or for overShare
 	lost    bool // its volume server has lost writes of its guest
 	busy    bool // a worker has it
@@ -241,7 +247,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	defer a.moving.Wait()
 	defer a.sockets.close()
 	if a.opt.Keep != "" {
-		if err := a.restore(a.opt.Keep); err != nil {
+		if err := a.restoreOnce(); err != nil {
 			return err
 		}
 		g.Go(func() error { return a.keepPlan(ctx) })
@@ -325,6 +331,9 @@ var ErrOlder = errors.New("rejected a stale plan")
 // Take is Deliver for what comes over the wire: a plan that is older than what
 // this host has is refused.
 func (a *Agent) Take(m plan.Message) error {
+	if err := a.restoreFor(m.Batch); err != nil {
+		return err
+	}
 	a.takeMu.Lock()
 	defer a.takeMu.Unlock()
 	a.mu.Lock()
@@ -346,7 +355,12 @@ func (a *Agent) Take(m plan.Message) error {
 
 // Deliver merges b into the plan and returns at once. It returns plan.ErrBase
 // when b does not follow on what was delivered before: the whole plan is needed.
-func (a *Agent) Deliver(b plan.Batch) error { return a.deliver(b, true) }
+func (a *Agent) Deliver(b plan.Batch) error {
+	if err := a.restoreFor(b); err != nil {
+		return err
+	}
+	return a.deliver(b, true)
+}
 
 // deliver is Deliver for a plan that a front end has told now, or for the kept one.
 func (a *Agent) deliver(b plan.Batch, told bool) error {
@@ -354,6 +368,9 @@ func (a *Agent) deliver(b plan.Batch, told bool) error {
 		a.opt.Names.Deliver(b.DNS)
 		a.net.learnHostAddrs(b.DNS.Data.Hosts)
 		return nil
+	}
+	if b.Partial {
+		a.holdUnplanned()
 	}
 	if err := a.net.deliver(b); err != nil {
 		return err
@@ -367,7 +384,11 @@ func (a *Agent) deliver(b plan.Batch, told bool) error {
 	defer a.mu.Unlock()
 	a.balancers.deliver(b)
 	a.noteBalancerTaps(b.Balancers)
-	if b.Full {
+	if b.Partial {
+		a.sessions++
+		a.keepMachines()
+		defer a.release()
+	} else if b.Full {
 		a.sessions++
 		a.untrackMissing(b.Machines)
 		if told { // at once with what it wants of machines: a worker goes by both
@@ -392,7 +413,7 @@ func (a *Agent) deliver(b plan.Batch, told bool) error {
 			m.stays = nil
 		}
 		m.followMemory(&w)
-		m.want, m.retries, m.ended = w, 0, m.ended && w.Ended
+		m.want, m.retries, m.ended, m.kept = w, 0, m.ended && w.Ended, false
 		m.setEviction(m.eviction)
 		a.enqueue(w.ID, m)
 	}

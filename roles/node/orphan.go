@@ -20,7 +20,7 @@ func (a *Agent) Orphans(ctx context.Context) ([]string, error) {
 	defer a.mu.Unlock()
 	var out []string
 	for _, s := range all {
-		if a.machines[s.ID] == nil {
+		if m := a.machines[s.ID]; m == nil || m.kept {
 			out = append(out, s.ID)
 		}
 	}
@@ -37,6 +37,13 @@ func (a *Agent) RemoveOrphan(ctx context.Context, id string) error {
 		return fmt.Errorf("%.80q is not an orphaned guest on this host", id)
 	}
 	a.log.Info("removing an orphaned guest at the operator's request", "instance", id)
+	a.mu.Lock()
+	if m := a.machines[id]; m != nil { // or a worker would start it again
+		a.untrack(id, m)
+		a.told++
+		a.keepLater()
+	}
+	a.mu.Unlock()
 	if err := a.opt.Driver.Remove(ctx, id); err != nil {
 		return err
 	}

@@ -20,6 +20,9 @@ type Batch struct {
 	Rev  uint64 `json:",omitempty"` // of the store, up to which all is told
 	Full bool   `json:",omitempty"` // this is the whole plan: nothing else is in it
 
+	// Partial says that a Full plan leaves out what a restore holds. The host keeps whatever else it has.
+	Partial bool `json:",omitempty"`
+
 	Machines []Machine    `json:",omitempty"`
 	Forget   []string     `json:",omitempty"` // instances that are terminated: nobody asks for them again
 	Hosts    *HostsUpdate `json:",omitempty"`

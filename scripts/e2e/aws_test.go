@@ -132,8 +132,9 @@ func TestAWS(t *testing.T) {
 		late := run("late")
 		h.await("running", late)
 		h.stop(syscall.SIGTERM)
-		h.ok(h.eucad, "restore", "--dir", h.dir, backup)
+		h.ok(h.eucad, "restore", "--dir", h.dir, "--rewind", backup)
 		h.start()
+		h.ok(h.eucad, "restore", "--dir", h.dir, "--confirm", "--yes")
 		h.ec2Fails("InvalidInstanceID.NotFound", "describe-instances", "--instance-ids", late)
 		var orphans []string
 		h.eventually("the guest and the volume that the store does not know are named", func() error {

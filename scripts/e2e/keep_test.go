@@ -48,6 +48,7 @@ func TestFileSurvivesCopyAndRestore(t *testing.T) {
 	}
 	t.Log(h.ok(h.eucad, "restore", "--dir", h.dir, "--take-over", backup))
 	h.start()
+	h.ok(h.eucad, "restore", "--dir", h.dir, "--confirm", "--yes")
 	g.up()
 	if got := g.sh("cat /root/later"); got != boot || g.bootID() == boot {
 		t.Errorf("the restored volume has %q, want %q in a new boot", got, boot)

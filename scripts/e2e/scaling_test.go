@@ -130,8 +130,9 @@ func groupHealsAfterRestore(t *testing.T, deleteVolume bool) {
 	orphan := successor(first)
 
 	h.stop(syscall.SIGTERM)
-	t.Log(h.ok(h.eucad, "restore", "--dir", h.dir, out[strings.LastIndex(out, "\n")+1:]))
+	t.Log(h.ok(h.eucad, "restore", "--dir", h.dir, "--rewind", out[strings.LastIndex(out, "\n")+1:]))
 	h.start()
+	h.ok(h.eucad, "restore", "--dir", h.dir, "--confirm", "--yes")
 	if deleteVolume {
 		successor(first)
 	} else {

@@ -180,6 +180,7 @@ func TestTPMInBackup(t *testing.T) {
 	}
 	h.ok(h.eucad, "restore", "--key", backupKey, "--take-over", backup)
 	h.start()
+	h.ok(h.eucad, "restore", "--confirm", "--yes")
 	g.check("a restore")
 }
 

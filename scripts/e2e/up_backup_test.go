@@ -23,7 +23,7 @@ func TestQuickStartBackup(t *testing.T) {
 	for _, lose := range []string{`scripts/up --stop; rm -r "$EUCAD_DIR"`, "scripts/up --down"} {
 		run(login + " '" + bootID + " >/note; sync; cat /note' >note")
 		run("build/eucad backup --to backups >backup")
-		run(lose + `; build/eucad restore "$(cat backup)"; scripts/up --restart`)
+		run(lose + `; build/eucad restore "$(cat backup)"; scripts/up --restart; build/eucad restore --confirm --yes`)
 		// A guest that still runs is restarted when it next reads its disk.
 		run(`until timeout 60 bash -c "$(declare -f ssh)"'; "$@"' - ` + login + ` 'echo 3 >/proc/sys/vm/drop_caches
 			cat /note && ! ` + bootID + ` | grep -qf /note' >restored; do sleep 1; done; cmp note restored`)

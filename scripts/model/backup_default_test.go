@@ -47,7 +47,7 @@ func TestShortBackupSurvivesTheStateDirectory(t *testing.T) {
 	}
 
 	c.wantParts(c.eucad("backup", "verify", c.path("backups")), backup+": full")
-	if out := c.eucad("restore", backup); strings.Contains(out, "MISSING") {
+	if out := c.restoreCloud(backup); strings.Contains(out, "MISSING") {
 		t.Errorf("restore:\n%s", out)
 	}
 	c.start(c.front)
@@ -88,7 +88,7 @@ func TestRestoreWaitsForAMountedPool(t *testing.T) {
 	c.front.stop(syscall.SIGKILL)
 	c.head.stop(syscall.SIGKILL)
 	c.must(errors.Join(syscall.Unmount(pool, syscall.MNT_DETACH), os.RemoveAll(c.front.dir)))
-	c.eucad("restore", backup)
+	c.restoreCloud(backup)
 	c.must(os.Mkdir(pool, 0o700))
 	c.start(c.front)
 	c.start(c.head)
@@ -192,7 +192,7 @@ func TestBackupHoldsTheSettings(t *testing.T) {
 	c.must(errors.Join(os.Remove(prices), os.Remove(c.path("etc/eucad/hook"))))
 	for _, backup := range c.files("backups/*.backup") {
 		c.must(os.RemoveAll(c.front.dir))
-		c.wantParts(c.eucad("restore", backup), "differ from the backup's in: /etc/eucad/hook, "+prices+".")
+		c.wantParts(c.restoreCloud(backup), "differ from the backup's in: /etc/eucad/hook, "+prices+".")
 		saved, err1 := os.ReadFile(c.path("front/restored-settings", prices))
 		hook, err2 := os.Stat(c.path("front/restored-settings/etc/eucad/hook"))
 		if c.must(errors.Join(err1, err2)); string(saved) != "{}" || hook.Mode() != 0o700 {

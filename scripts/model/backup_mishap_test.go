@@ -44,7 +44,7 @@ func TestNewKeyMaterialIsBackedUpAtOnce(t *testing.T) {
 	for _, name := range append(c.files("front/eucad.db-*"), c.path("front/eucad.db")) {
 		c.must(os.Remove(name))
 	}
-	c.eucad("restore", backup)
+	c.restoreCloud(backup)
 	c.start(c.front)
 	a.wantObjectData("/bucket/object", data)
 }
@@ -82,7 +82,7 @@ func TestBackupOfAFullStateDisk(t *testing.T) {
 		t.Errorf("unencrypted files remain in the target: %v", left)
 	}
 	s := c.spare()
-	s.eucad("restore", "--key", c.path("front/backup.key"), full)
+	s.restoreCloud("--key", c.path("front/backup.key"), full)
 	s.start(s.front)
 	s.account("admin").wantObjectData("/bucket/object", data)
 }
@@ -115,7 +115,7 @@ func TestScheduledBackupOfPostgres(t *testing.T) {
 	c.eucad("backup", "verify", backup)
 	s := newCloud(t)
 	s.front.env = c.front.env
-	c.wantParts(s.eucad("restore", "--key", c.path("front/backup.key"), backup), volume, "snap-")
+	c.wantParts(s.restoreCloud("--key", c.path("front/backup.key"), backup), volume, "snap-")
 	s.start(s.front)
 	s.account("admin").wantObjectData("/bucket/object", data)
 }

@@ -120,7 +120,7 @@ func TestScheduledBackupPrunesAFullTarget(t *testing.T) {
 		return nil
 	})
 	s := c.spare()
-	s.eucad("restore", "--key", c.path("front/backup.key"), c.files("backups/*.backup")[1])
+	s.restoreCloud("--key", c.path("front/backup.key"), c.files("backups/*.backup")[1])
 	s.start(s.front)
 	s.account("admin").wantObjectData("/bucket/object", data[:1<<20])
 }

@@ -90,7 +90,7 @@ func TestRestoreWithExternalBackend(t *testing.T) {
 	full := c.eucad("backup", "--skip-volumes", "--to", "s3://far/backups")
 	key := c.loseFrontEnd()
 
-	c.wantParts(c.eucad("restore", "--key", key, backup), "same --objects", "--take-over")
+	c.wantParts(c.restoreCloud("--key", key, backup), "same --objects", "--take-over")
 	c.eucad("restore", "--take-over")
 	c.start(c.front)
 	a.wantSnapshot(snapshot, content)
@@ -112,7 +112,7 @@ func TestRestoreWithExternalBackend(t *testing.T) {
 	// The full backup does not need the backend.
 	s := newCloud(t)
 	s.front.env = c.front.env
-	s.eucad("restore", "--key", key, full)
+	s.restoreCloud("--key", key, full)
 	s.start(s.front)
 	s.account("admin").wantObjectData("/bucket/large", data)
 	s.account("admin").wantObjectData("/bucket/kms", data)
@@ -139,7 +139,7 @@ func TestRehearsalLeavesTheLiveCloudAlone(t *testing.T) {
 
 	rehearsals := []*cloud{restored, copied}
 	for _, s := range rehearsals {
-		c.wantParts(s.eucad("restore", "--key", c.path("front/backup.key"), backup), "contacts a host only after")
+		c.wantParts(s.restoreCloud("--key", c.path("front/backup.key"), backup), "contacts a host only after")
 		s.start(s.front)
 		b := s.account("admin")
 		b.wantObjectData("/bucket/0", randomBytes(0, 50<<10))
@@ -223,7 +223,7 @@ func TestRestoreRecreatesLostVolumes(t *testing.T) {
 			c.must(os.RemoveAll(name))
 		}
 	}
-	if out := c.eucad("restore", "--key", c.loseFrontEnd(), backup); strings.Contains(out, "MISSING") {
+	if out := c.restoreCloud("--key", c.loseFrontEnd(), backup); strings.Contains(out, "MISSING") {
 		t.Errorf("restore:\n%s", out)
 	}
 	c.start(c.front)

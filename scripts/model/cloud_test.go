@@ -88,6 +88,7 @@ type process struct {
 	args, env []string
 	cmd       *exec.Cmd
 	exited    chan struct{}
+	rewound   bool // see restoreCloud
 }
 
 var (
@@ -201,6 +202,11 @@ func (c *cloud) start(p *process) {
 		}
 		return admin.NewClient(p.dir).Call(c.t.Context(), "GET", "/orphans", new(any))
 	})
+	if p.rewound {
+		c.awaitLead()
+		c.eucad("restore", "--confirm", "--yes")
+		p.rewound = false
+	}
 }
 
 func (p *process) stop(signal syscall.Signal) {

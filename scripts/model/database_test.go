@@ -28,7 +28,7 @@ func TestReleasedCloudThroughPostgres(t *testing.T) {
 	saved := c.eucad("backup", "--skip-volumes", "--to", c.path("backups"))
 
 	key := c.loseFrontEnd()
-	out := c.eucad("restore", "--take-over", "--key", key, "--database", pgtest.URL(t), saved)
+	out := c.restoreCloud("--take-over", "--key", key, "--database", pgtest.URL(t), saved)
 	if strings.Contains(out, "MISSING") {
 		t.Errorf("restore:\n%s", out)
 	}
@@ -39,7 +39,7 @@ func TestReleasedCloudThroughPostgres(t *testing.T) {
 
 	// As docs/reference/failures.md advises after a loss of commits.
 	c.front.stop(syscall.SIGTERM)
-	c.eucad("restore", c.eucad("backup"))
+	c.restoreCloud(c.eucad("backup"))
 	c.start(c.front)
 	c.awaitOrphanSearch()
 

@@ -78,7 +78,7 @@ func TestRestoreOfBalancers(t *testing.T) {
 	z := bob.createZone("app")
 	c.eucad("account", "suspend", "bob", "--stop")
 	c.front.stop(syscall.SIGTERM)
-	c.wantParts(c.eucad("restore", backup), "net/newer/", z.name)
+	c.wantParts(c.restoreCloud(backup), "net/newer/", z.name)
 	c.start(c.front)
 	c.awaitOutput(c.binary+" --dir $0/front explain older", "its account is suspended")
 }

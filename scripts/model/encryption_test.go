@@ -28,7 +28,7 @@ func TestEncryptedObjectsSurviveRestore(t *testing.T) {
 	backup := c.eucad("backup", "--all", "--to", c.path("backups"))
 
 	s := newCloud(t)
-	s.eucad("restore", "--key", c.loseFrontEnd(), backup)
+	s.restoreCloud("--key", c.loseFrontEnd(), backup)
 	s.start(s.front)
 	a = s.account("admin")
 	a.wantObjectData("/bucket/large", large)

@@ -101,7 +101,7 @@ func TestKMSKeys(t *testing.T) {
 	backup := c.eucad("backup", "--all", "--snapshot-volumes", "--to", c.path("backups"))
 
 	s := newCloud(t)
-	s.eucad("restore", "--key", c.path("front/backup.key"), backup[strings.LastIndexByte(backup, '\n')+1:])
+	s.restoreCloud("--key", c.path("front/backup.key"), backup[strings.LastIndexByte(backup, '\n')+1:])
 	s.start(s.front)
 	restored := s.account("admin")
 	restored.wantLocked(snapshot)
@@ -202,5 +202,5 @@ func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 
 	c.front.stop(syscall.SIGTERM)
 	c.must(os.WriteFile(c.path("front/eucad.db"), pattern(7, 8192), 0o600))
-	c.wantParts(c.eucad("restore", backup), "the KMS keys of the replaced store cannot be read")
+	c.wantParts(c.restoreCloud(backup), "the KMS keys of the replaced store cannot be read")
 }

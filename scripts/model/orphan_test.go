@@ -24,17 +24,15 @@ func (c *cloud) backUpStore() string {
 	return files[0]
 }
 
-// restoreStore restores a backup and starts the cloud. With lost, the store is deleted first, so that no record of
-// newer data survives.
+// restoreStore rewinds to a backup and starts the cloud. With lost, the store and its log are deleted first, so that no
+// record of newer data survives.
 func (c *cloud) restoreStore(backup string, lost bool) {
 	c.t.Helper()
 	c.front.stop(syscall.SIGTERM)
 	if lost {
-		for _, name := range append(c.files("front/eucad.db-*"), c.path("front/eucad.db")) {
-			c.must(os.Remove(name))
-		}
+		c.loseStore()
 	}
-	c.eucad("restore", backup)
+	c.restoreCloud("--rewind", backup)
 	c.start(c.front)
 	if c.head.cmd == nil {
 		c.start(c.head)
@@ -247,7 +245,7 @@ func TestGrownVolumeAfterRestore(t *testing.T) {
 	// The snapshot is requested before the front end can ask the volume server.
 	c.head.stop(syscall.SIGTERM)
 	c.front.stop(syscall.SIGTERM)
-	c.eucad("restore", backup)
+	c.restoreCloud(backup)
 	c.start(c.front)
 	var request sync.WaitGroup
 	defer request.Wait()

@@ -16,7 +16,7 @@ func TestPruneKeepsTheOnlyCopy(t *testing.T) {
 	good := backUp(c)
 
 	rehearsal := c.spare()
-	rehearsal.eucad("restore", "--key", c.path("front/backup.key"), empty)
+	rehearsal.restoreCloud("--key", c.path("front/backup.key"), empty)
 	backUp(rehearsal)
 
 	c.front.stop(syscall.SIGTERM)

@@ -27,7 +27,7 @@ func testFullBackup(t *testing.T, r release) {
 	c, m := unpackRelease(t, r)
 	c.rewritePacks(c.dir, encryptPack)
 	c.must(os.RemoveAll(c.path("head/volumes")))
-	out := c.eucad("restore", "--take-over", "--key", c.loseFrontEnd(), c.files("backup/full/*.backup")[0])
+	out := c.restoreCloud("--take-over", "--key", c.loseFrontEnd(), c.files("backup/full/*.backup")[0])
 	if strings.Contains(out, "MISSING") {
 		t.Errorf("restore:\n%s", out)
 	}

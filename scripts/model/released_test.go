@@ -151,7 +151,7 @@ func TestReleasedBackups(t *testing.T) {
 			for _, name := range append(c.files("lost/messages.db*"), c.files("lost/telemetry.db*")...) { // nor these
 				c.must(os.Rename(name, filepath.Join(c.front.dir, filepath.Base(name))))
 			}
-			c.eucad("restore", "--key", filepath.Join(lost, "backup.key"), c.files("backup/*.backup")[0])
+			c.restoreCloud("--key", filepath.Join(lost, "backup.key"), c.files("backup/*.backup")[0])
 			for _, name := range []string{"eucad.db.key", "ca/ca.pem", "mesh.key", "name"} {
 				want, err := os.ReadFile(filepath.Join(lost, name))
 				if got, _ := os.ReadFile(filepath.Join(c.front.dir, name)); err == nil && !bytes.Equal(got, want) {

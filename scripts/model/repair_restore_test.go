@@ -13,10 +13,11 @@ import (
 	"eucad/store/sql/sqlite"
 )
 
+// loseStore stops the front end, and deletes its store and its local log.
 func (c *cloud) loseStore() {
 	c.front.stop(syscall.SIGTERM)
-	for _, name := range append(c.files("front/eucad.db-*"), c.path("front/eucad.db")) {
-		c.must(os.Remove(name))
+	for _, name := range append(c.files("front/eucad.db-*"), c.path("front/eucad.db"), c.path("front/backups/log")) {
+		c.must(os.RemoveAll(name))
 	}
 }
 
@@ -142,7 +143,7 @@ func TestRepairOfDatabaseThatRestoreSetAside(t *testing.T) {
 		return b
 	})
 	c.wantParts(c.eucad("restore", "--dry-run", records), "eucad storage repair messages before")
-	c.wantParts(c.eucad("restore", records), "messages.db* back", "eucad storage repair messages")
+	c.wantParts(c.restoreCloud(records), "messages.db* back", "eucad storage repair messages")
 	for _, name := range c.files("front/replaced-*/messages.db*") {
 		c.must(os.Rename(name, c.path("front", filepath.Base(name))))
 	}
@@ -173,7 +174,7 @@ func TestOperatorCallsKeepTheirParametersInACrash(t *testing.T) {
 		c.wantOutput("audit --changes", ".*"+call[1]+".*")
 	}
 	c.loseStore()
-	c.wantParts(c.eucad("restore", records), "sessions are revoked, as the audit trail shows: alice")
+	c.wantParts(c.restoreCloud(records), "sessions are revoked, as the audit trail shows: alice")
 	c.must(c.inDatabase("eucad.db", func(db *sqlite.Conn) error {
 		return db.Row(`SELECT id FROM account WHERE name = 'alice' AND body ->> 'SessionEpoch' <> ''`).Scan(new(string))
 	}))

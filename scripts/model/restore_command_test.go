@@ -2,7 +2,6 @@ package model
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -38,24 +37,24 @@ func testRestoreDryRun(c *cloud, state func() []string) {
 	a := c.startWithBucket()
 	a.call("s3", "PUT", "/bucket/deleted", randomBytes(1, 50<<10))
 	c.eucad("account", "create", "bob")
-	bob, key := c.account("bob"), a.addRootKey()
+	key := a.addRootKey()
 	records, full := c.backUpStore(), c.eucad("backup", "--all", "--to", c.path("backups"))
 	a.call("s3", "DELETE", "/bucket/deleted", nil)
 	c.eucad("account", "key", "disable", key.AccessKeyID)
 	c.eucad("account", "delete", "--now", "--yes", "bob")
 	vpc := a.field("CreateVpc", "vpcId", "CidrBlock=10.0.0.0/16")
 
-	reports := map[string]string{"while eucad runs": c.eucad("restore", "--dry-run", full)}
+	reports := map[string]string{"while eucad runs": c.eucad("restore", "--dry-run", "--rewind", full)}
 	a.ec2("DescribeVpcs", "VpcId.1="+vpc)
 	a.wantFailure("/bucket/deleted", "NoSuchKey")
 	c.front.stop(syscall.SIGTERM)
 	c.wantUnchanged(state, func() {
-		reports["of the records"] = c.eucad("restore", "--dry-run", records)
-		reports["of the full backup"] = c.eucad("restore", "--dry-run", full)
+		reports["of the records"] = c.eucad("restore", "--dry-run", "--rewind", records)
+		reports["of the full backup"] = c.eucad("restore", "--dry-run", "--rewind", full)
 	})
 
-	report := c.eucad("restore", full)
-	for _, id := range []string{key.AccessKeyID, bob.Account, vpc} {
+	report := c.restoreCloud("--rewind", full)
+	for _, id := range []string{"are held: admin, bob."} {
 		c.wantParts(report, id)
 		for name, dry := range reports {
 			if got, want := linesWith(dry, id), linesWith(report, id); !slices.Equal(got, want) {
@@ -108,66 +107,30 @@ func (c *cloud) wantAccess(clients map[string]*account, want bool) {
 	}
 }
 
-func TestRestoreWithoutReplacedStore(t *testing.T) {
+func TestRestoreRefillsOnlyWhatIsLost(t *testing.T) {
 	t.Parallel()
-	for name, wrongFirst := range map[string]bool{"plain": false, "wrong backup first": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			testRestoreWithoutReplacedStore(newCloud(t), wrongFirst)
-		})
-	}
-}
-
-func testRestoreWithoutReplacedStore(c *cloud, wrongFirst bool) {
-	a := c.startWithBucket()
-	wrong := c.backUpStore()
-	revoked := map[string]*account{}
-	for _, name := range []string{"deleted", "disabled", "iam-deleted", "iam-disabled"} {
-		revoked[name] = a.addAdministrator(name)
-	}
-	inDoubt := map[string]*account{"root": a, "user": a.addAdministrator("user")}
-	c.eucad("account", "create", "suspended")
-	suspended := c.account("suspended")
-	right := c.backUpStore()
-
-	c.eucad("account", "suspend", "suspended")
-	c.eucad("account", "suspend", "admin")
-	c.eucad("account", "resume", "admin")
-	c.eucad("account", "key", "delete", "--yes", revoked["deleted"].AccessKeyID)
-	c.eucad("account", "key", "disable", revoked["disabled"].AccessKeyID)
-	a.iam("DeleteAccessKey", "UserName=iam-deleted", "AccessKeyId="+revoked["iam-deleted"].AccessKeyID)
-	a.iam("UpdateAccessKey", "UserName=iam-disabled", "AccessKeyId="+revoked["iam-disabled"].AccessKeyID,
-		"Status=Inactive")
-	a.iam("DetachUserPolicy", "UserName=user", administratorPolicy)
-	c.await("the audit files have the last call", func() error {
-		for _, name := range c.files("front/audit/*") {
-			if data, _ := os.ReadFile(name); strings.Contains(string(data), "DetachUserPolicy") {
-				return nil
-			}
-		}
-		return errors.New("it is only in the store")
-	})
+	c := newCloud(t)
+	a, data := c.startWithBucket(), randomBytes(1, 50<<10)
+	a.call("s3", "PUT", "/bucket/kept", data)
+	a.call("s3", "PUT", "/bucket/deleted", randomBytes(2, 50<<10))
+	image, _ := c.importImage("deleted", randomDisk(1))
+	records, full := c.backUpStore(), c.backUpAll()
+	a.call("s3", "DELETE", "/bucket/deleted", nil)
+	a.ec2("DeregisterImage", "ImageId="+image)
+	a.putSecret("secret", "newer than the backup")
 	c.front.stop(syscall.SIGTERM)
-	for _, name := range append(c.files("front/eucad.db-*"), c.path("front/eucad.db")) {
-		c.must(os.Remove(name))
-	}
-	if wrongFirst {
-		c.eucad("restore", wrong)
-	}
+	c.wantUnchanged(c.stateFiles, func() {
+		for _, backup := range []string{records, full} {
+			c.wantError("restore "+backup, "nothing was changed", "--rewind", "--volume")
+		}
+	})
 
-	report := c.restoreAndStart(right)
-	c.wantParts(report, "cannot know", "DetachUserPolicy", "eucad account key disable --in-doubt")
-	for _, key := range revoked {
-		c.wantParts(report, key.AccessKeyID)
+	c.damageBlobs()
+	if out := c.restoreAndStart(full); !strings.Contains(out, "records stay as they are") || strings.Contains(out, "held") {
+		t.Errorf("restore:\n%s", out)
 	}
-	c.wantAccess(revoked, false)
-	c.wantAccess(inDoubt, true)
-	if _, err := suspended.tryEC2("DescribeVpcs"); err == nil {
-		c.t.Error("the restore has lifted a suspension that the audit trail shows")
-	}
-
-	newer := a.addAdministrator("newer")
-	c.eucad("account", "key", "disable", "--in-doubt")
-	c.wantAccess(inDoubt, false)
-	c.wantAccess(map[string]*account{"newer user": newer, "new root key": a.addRootKey()}, true)
+	a.wantObjectData("/bucket/kept", data)
+	a.wantFailure("/bucket/deleted", "NoSuchKey")
+	a.wantSecret("secret", "newer than the backup")
+	c.eucad("check", "--deep")
 }

@@ -311,7 +311,7 @@ func testRestoreDeletedItems(c *cloud) {
 	n.deleteQueueAndGroup()
 	for option, id := range map[string]string{"--image": "golden", "--snapshot": snapshot, "--secret": "password",
 		"--queue": a.arnOf("sqs", "queue.fifo"), "--log-group": a.arnOf("logs", "log-group:group")} {
-		c.eucad("restore", option, id, backup)
+		c.restoreCloud(option, id, backup)
 	}
 	wantBack()
 

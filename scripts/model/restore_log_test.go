@@ -74,7 +74,7 @@ func TestRestoreFromTheTargetsLog(t *testing.T) {
 		c.must(os.RemoveAll(c.path(name)))
 	}
 
-	c.wantParts(c.eucad("restore", "--take-over", backup), "from the continuous log", snapshot,
+	c.wantParts(c.restoreCloud("--take-over", backup), "from the continuous log", snapshot,
 		"s3://bucket/new is newer than the backup.", "s3://bucket/overwritten is newer than the backup; it has its version")
 	c.start(c.front)
 	c.start(c.head)

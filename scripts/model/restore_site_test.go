@@ -1,12 +1,11 @@
 package model
 
 import (
-	"strings"
 	"syscall"
 	"testing"
 )
 
-func TestRestoreKeepsSiteGrantsRevoked(t *testing.T) {
+func TestRewindKeepsTheRangesOfSiteNetworks(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t).boot()
 	vpc := c.account("admin").VpcID
@@ -19,10 +18,7 @@ func TestRestoreKeepsSiteGrantsRevoked(t *testing.T) {
 	c.eucad("site-network", "set", "stays", "--ranges", "192.168.40.9/32")
 	c.front.stop(syscall.SIGTERM)
 
-	c.wantParts(c.eucad("restore", backup), "stay revoked: "+vpc, "(stays): Ranges")
+	c.wantParts(c.restoreCloud("--rewind", backup), "are held: admin.")
 	c.start(c.front)
-	shown := c.eucad("site-network", "list")
-	if c.wantParts(shown, "via 192.168.40.2", "192.168.40.9/32"); strings.Contains(shown, "via 192.168.41.2") {
-		t.Errorf("the restore has revived a grant:\n%s", shown)
-	}
+	c.wantParts(c.eucad("site-network", "list"), "via 192.168.40.2", "192.168.40.9/32")
 }

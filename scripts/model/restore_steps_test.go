@@ -31,7 +31,7 @@ func (m *model) restoreWrongThenRight() string {
 	m.putEncryptedObject(m.admin.createKey())
 
 	m.front.stop(syscall.SIGKILL)
-	m.eucad("restore", wrong)
+	m.restoreCloud(wrong)
 	started := m.coin()
 	if started {
 		m.start(m.front)
@@ -77,7 +77,7 @@ func (m *model) interruptRestore() string {
 	m.killAtNewFile("front/"+stage, "restore", backup)
 	repeated := m.coin()
 	if repeated {
-		m.eucad("restore", backup)
+		m.restoreCloud(backup)
 	}
 	m.start(m.front)
 	m.awaitOrphanSearch()

@@ -38,14 +38,27 @@ func (c *cloud) wantError(command string, parts ...string) {
 	c.wantParts(fmt.Sprint(err), parts...)
 }
 
-// restoreAndStart restores with these arguments while the front end is stopped, and returns the output.
+// restoreCloud restores with these arguments, and returns the output. The next start confirms the restore.
+func (c *cloud) restoreCloud(args ...string) string {
+	c.t.Helper()
+	out := c.eucad(append([]string{"restore"}, args...)...)
+	c.front.rewound = c.front.rewound || strings.Contains(out, "eucad restore --confirm")
+	return out
+}
+
+// restoreAndStart is restoreCloud for a running front end.
 func (c *cloud) restoreAndStart(args ...string) string {
 	c.t.Helper()
 	c.front.stop(syscall.SIGTERM)
-	out := c.eucad(append([]string{"restore"}, args...)...)
+	out := c.restoreCloud(args...)
 	c.start(c.front)
-	c.await("the front end leads", func() error { _, err := c.try("account", "list"); return err })
+	c.awaitLead()
 	return out
+}
+
+func (c *cloud) awaitLead() {
+	c.t.Helper()
+	c.await("the front end leads", func() error { _, err := c.try("account", "list"); return err })
 }
 
 // startWithBucket starts only the front end, and creates /bucket.
@@ -119,7 +132,7 @@ func testSecretsSurviveRestores(c *cloud) (right string) {
 	c.run("cp", c.path("front/backup.key"), c.dir)
 	other := newCloud(c.t)
 	other.startWithBucket()
-	c.eucad("restore", "--key", other.path("front/backup.key"), other.backUpStore())
+	c.restoreCloud("--key", other.path("front/backup.key"), other.backUpStore())
 
 	c.restoreAndStart("--key", c.path("backup.key"), right)
 	carol.wantObjectData("/carol/object", data)
@@ -173,31 +186,6 @@ func TestUndecryptableDataIsNamed(t *testing.T) {
 	a.wantObjectData("/copy/lost", pattern(3, 100))
 	a.wantObjectData("/bucket/lost", pattern(3, 100))
 	c.eucad("backup", "--all", "--to", c.path("backups"))
-}
-
-func TestRestoreAsksBeforeExposingObjects(t *testing.T) {
-	t.Parallel()
-	c := newCloud(t)
-	a := c.startWithBucket()
-	data := randomBytes(1, 50<<10)
-	a.call("s3", "PUT", "/closed", nil)
-	for _, path := range []string{"/bucket/private", "/bucket/page", "/closed/private"} {
-		a.call("s3", "PUT", path, data)
-	}
-	backup := c.eucad("backup", "--all", "--to", c.path("backups"))
-	a.call("s3", "DELETE", "/bucket/private", nil)
-	a.call("s3", "DELETE", "/closed/private", nil)
-	a.makePublic("bucket")
-
-	c.front.stop(syscall.SIGTERM)
-	c.wantError("restore "+backup, "bucket (its policy has a new or changed Allow statement; deleted versions: 1)")
-	c.restoreAndStart("--widened-buckets=skip", backup)
-	a.wantFailure("/bucket/private", "NoSuchKey")
-	a.wantObjectData("/bucket/page", data)
-	a.wantObjectData("/closed/private", data)
-	c.restoreAndStart("--widened-buckets=restore", backup)
-	a.wantObjectData("/bucket/private", data)
-	a.wantPublic("/bucket/private", true)
 }
 
 func TestSkipObjectsFetchesWhatTheBucketLacks(t *testing.T) {

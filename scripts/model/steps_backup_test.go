@@ -21,7 +21,7 @@ func (m *model) putLargeObject() {
 func (m *model) wantRestorable(backup string, objects []*object) {
 	m.t.Helper()
 	s := m.spare()
-	s.eucad("restore", "--key", m.path("front/backup.key"), backup)
+	s.restoreCloud("--key", m.path("front/backup.key"), backup)
 	s.start(s.front)
 	accounts := map[*account]*account{m.admin: s.account("admin"), m.bob: s.account("bob")}
 	for _, o := range objects {

@@ -490,7 +490,7 @@ func (m *model) restore() string {
 	m.front.stop(syscall.SIGKILL)
 	m.must(os.Rename(m.path("front/backup.key"), m.path("backup.key")))
 	m.must(os.RemoveAll(m.front.dir))
-	m.eucad("restore", "--key", m.path("backup.key"), backup)
+	m.restoreCloud("--key", m.path("backup.key"), backup)
 	m.start(m.front)
 	m.snapshots, m.objects = snapshots, objects
 	for _, i := range m.instances {

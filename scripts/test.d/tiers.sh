@@ -32,7 +32,7 @@ bench     | long   | browser minio plugin slurm tofu guests | scripts/bench *ben
 
 # These packages belong to a tier as a whole.
 guest_packages=(./hyper/libvirt ./hyper/libvirt/libvirttest ./net/linux ./scripts/image)
-postgres_packages=(./roles/frontend/{database,lead,member} ./store/{backup/dbcopy,sql/postgres,traffic})
+postgres_packages=(./roles/frontend/{database,lead,member} ./store/{backup/dbcopy,sql/{capture,postgres},traffic})
 tool_packages=(./scripts/{model,manual,tofu} ./hyper/disk ./roles/command ./store/backup)
 
 # The tools tier runs these instead of the default tier. Clients spend their time in other programs. Sweeps repeat a

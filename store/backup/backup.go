@@ -413,23 +413,24 @@ func Settled(dir string) error {
 // start would: one of an older eucad is brought up to date. What its rows say is as
 // it was.
 func sound(ctx context.Context, name string) error {
-	db, err := schema.Open(name)
-	if err != nil {
-		return err
-	}
-	if err := db.Close(); err != nil {
-		return err
-	}
-	problems, err := schema.Check(ctx, name)
-	if err != nil {
-		return err
-	}
+	problems, err := openAndCheck(ctx, name)
 	for _, p := range problems {
 		if p.Fatal {
 			return errors.New(p.Text)
 		}
 	}
-	return nil
+	return err
+}
+
+func openAndCheck(ctx context.Context, name string) ([]store.Problem, error) {
+	db, err := schema.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := db.Close(); err != nil {
+		return nil, err
+	}
+	return schema.Check(ctx, name)
 }
 
 // List returns the backups in the directory dir, the newest first.

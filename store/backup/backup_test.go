@@ -22,7 +22,6 @@ import (
 	"eucad/store/backup/dbcopy"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
-	"eucad/store/object"
 	"eucad/store/schema"
 	"eucad/store/sql/sqlite"
 )
@@ -34,7 +33,6 @@ type frontEnd struct {
 	t           *testing.T
 	dir         string
 	key, secret string
-	mistake     string // a backup that is restored before each other one
 }
 
 func newFrontEnd(t *testing.T) *frontEnd {
@@ -52,9 +50,6 @@ func newFrontEnd(t *testing.T) *frontEnd {
 				UserData: []byte("the user's password")}),
 			tx.PutSetting(t.Context(), "gossip-lan", "0123456789abcdef"))
 	})
-	if strings.HasPrefix(t.Name(), "TestWithWrongBackupFirst/") {
-		f.mistake = f.backUp(day.Add(-time.Hour))
-	}
 	return f
 }
 
@@ -116,32 +111,11 @@ func (f *frontEnd) backUp(at time.Time) string {
 
 func (f *frontEnd) restore(path, key string) Restored {
 	f.t.Helper()
-	o := RestoreOptions{KeyFile: key, Revived: func(b *object.Bucket) map[string]string { return b.Settings }}
-	if f.mistake != "" && strings.HasPrefix(path, f.dir) {
-		_, err := RestoreFrom(f.t.Context(), f.dir, f.mistake, o, day.Add(time.Hour))
-		must(f.t, err)
-	}
-	out, err := RestoreFrom(f.t.Context(), f.dir, path, o, day.Add(time.Hour))
+	out, err := RestoreFrom(f.t.Context(), f.dir, path, RestoreOptions{KeyFile: key, Rewind: true}, day.Add(time.Hour))
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	return out
-}
-
-// noted reports whether a note of the report contains a text.
-func (out Restored) noted(text string) bool {
-	return strings.Contains(strings.Join(out.Store.Notes, "\n"), text)
-}
-
-// named returns the sorted IDs of the rows that have one of the outcomes.
-func (out Restored) named(outcomes ...store.Outcome) (ids []string) {
-	for _, row := range out.Store.Rows {
-		if slices.Contains(outcomes, row.Outcome) {
-			ids = append(ids, row.ID)
-		}
-	}
-	slices.Sort(ids)
-	return ids
 }
 
 // A backup brings everything back, on the same host and on another one, and tells
@@ -175,7 +149,7 @@ func TestRestore(t *testing.T) {
 	if name, _ := os.ReadFile(filepath.Join(f.dir, "name")); string(name) != "host-1" {
 		t.Errorf("the host's name is %q", name)
 	}
-	if !done.noted("2 files belong to images") || len(done.Missing) != 0 {
+	if !strings.Contains(strings.Join(done.Store.Notes, " "), "2 files belong to images") || len(done.Missing) != 0 {
 		t.Errorf("restored %+v; want two unknown contents, and none missing", done)
 	}
 	if was := ec2.ReadReplaced(filepath.Join(done.Kept, StoreFile)).Instances; was["i-2"].ID == "" {
@@ -194,7 +168,7 @@ func TestRestore(t *testing.T) {
 		t.Errorf("the replaced name is %q, %v", was, err)
 	}
 
-	other := &frontEnd{t, t.TempDir(), f.key, f.secret, ""}
+	other := &frontEnd{t, t.TempDir(), f.key, f.secret}
 	done = other.restore(path, filepath.Join(f.dir, KeyFile))
 	if region, err := os.ReadFile(filepath.Join(other.dir, "region")); string(region) != "us-east-1" {
 		t.Errorf("the restored region is %q, %v", region, err)

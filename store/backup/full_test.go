@@ -141,7 +141,7 @@ func (s *site) full() Result {
 
 // empty returns a stopped site in an empty directory that expects the current content of s.
 func (s *site) empty() *site {
-	other := &site{frontEnd: &frontEnd{s.t, s.t.TempDir(), s.key, s.secret, ""}, model: maps.Clone(s.model)}
+	other := &site{frontEnd: &frontEnd{s.t, s.t.TempDir(), s.key, s.secret}, model: maps.Clone(s.model)}
 	s.t.Cleanup(other.stop)
 	return other
 }
@@ -385,7 +385,7 @@ func TestFullRestoreInPlace(t *testing.T) {
 	s.putFile("audit/changes-000001.jsonl", []byte("{\"event\": 1}\n{\"event\": 2}\n"))
 	must(t, os.RemoveAll(filepath.Join(s.dir, imagesDir)))
 	s.stop()
-	if done := s.restore(r.Path, ""); done.Index != IndexMerged || done.Copy {
+	if done := s.restore(r.Path, ""); done.Index != IndexKept || done.Copy {
 		t.Errorf("restored %+v", done)
 	}
 	s.model["large"] = large

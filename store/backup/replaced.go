@@ -44,39 +44,25 @@ func nextStamp(dir string, now time.Time) string {
 	return now.UTC().Format(stamp)
 }
 
-// A history is the stores that a directory has had, newest first.
-type history struct {
-	recent   []string // those that were still in use when the backup was made, or later
-	outdated []string // those that had been replaced by then
-	lost     bool     // there is no current one
-}
-
-// readHistory returns the history of dir relative to the backup in tmp, which has not been renewed yet. current are
-// the directories with the databases that this restore replaces.
-func readHistory(dir, tmp string, current ...string) (h history) {
+// storesOf returns the store files that dir has or has had, newest first. current are the directories with the
+// databases that this restore replaces.
+func storesOf(dir string, current ...string) (files []string) {
 	for _, at := range append(current, dir) {
-		if name := filepath.Join(at, StoreFile); there(name) && !slices.Contains(h.recent, name) {
-			h.recent = append(h.recent, name)
+		if name := filepath.Join(at, StoreFile); there(name) && !slices.Contains(files, name) {
+			files = append(files, name)
 		}
 	}
-	h.lost = len(h.recent) == 0
-	backup, _ := store.ReadEpoch(filepath.Join(tmp, StoreFile)) // the store has been checked
-	for _, name := range slices.Backward(ReplacedStores(dir)) {
-		if epoch, err := store.ReadEpoch(name); err != nil || epoch < backup {
-			h.outdated = append(h.outdated, name)
-		} else {
-			h.recent = append(h.recent, name)
-		}
-	}
-	return h
+	earlier := ReplacedStores(dir)
+	slices.Reverse(earlier)
+	return append(files, earlier...)
 }
 
 // unreadableKeys returns why the KMS keys of the store in current cannot all be read.
-func (h history) unreadableKeys(current string) (err error) {
+func unreadableKeys(current string) (err error) {
 	switch name := filepath.Join(current, StoreFile); {
 	case there(name):
 		_, err = kms.ReadSource(store.ReplacedFile(name))
-	case h.lost && (there(name+store.KeySuffix) || there(filepath.Join(current, indexFile))): // this is no new host
+	case there(name+store.KeySuffix) || there(filepath.Join(current, indexFile)): // this is no new host
 		err = errors.New(name + " is missing")
 	}
 	return err
@@ -114,9 +100,9 @@ func recordDeletedKeys(ctx context.Context, tmp string) error {
 
 // ownIndex opens the sound index of a backup's cloud, or returns nil. That is the index in current or, if the backup
 // of another cloud was restored by mistake, the one that was set aside then.
-func (h history) ownIndex(current string, backup *object.Index) (_ *object.Index, dir string, backupNewer bool) {
+func ownIndex(current string, stores []string, backup *object.Index) (_ *object.Index, backupNewer bool) {
 	dirs := []string{current}
-	for _, name := range h.recent {
+	for _, name := range stores {
 		dirs = append(dirs, filepath.Dir(name))
 	}
 	for _, dir := range dirs {
@@ -129,11 +115,11 @@ func (h history) ownIndex(current string, backup *object.Index) (_ *object.Index
 		}
 		same, backupNewer, err := own.Compare(backup)
 		if err == nil && same && own.Verify() == nil {
-			return own, dir, backupNewer
+			return own, backupNewer
 		}
 		if own.Close(); err != nil || same { // it is damaged, and an older one may name blobs that are gone
 			break
 		}
 	}
-	return nil, "", false
+	return nil, false
 }

@@ -18,6 +18,7 @@ import (
 	"eucad/store"
 	"eucad/store/backup/dbcopy"
 	"eucad/store/backup/item"
+	"eucad/store/backup/redo"
 	"eucad/store/base/crash"
 	"eucad/store/base/file"
 	"eucad/store/module/deletion"
@@ -45,27 +46,25 @@ type RestoreOptions struct {
 	DryRun      bool   // only find out what the restore would do; eucad may be running
 	Progress    Progress
 
-	BringBack []string // see store.RestoreOptions; it may also name buckets
+	// Rewind replaces the store even if it is intact: by that of the time RewindTo or, if that is zero, by the backup's.
+	Rewind   bool
+	RewindTo time.Time
 
 	External object.Blobs // the external S3 backend; nil if it is unknown
-
-	// Widened says how access to a bucket has widened since the backup, or returns "". OnWidened says what becomes
-	// of the deleted objects of such a bucket: WidenedRestore, WidenedSkip, or "" to refuse the restore.
-	Widened   func(then, now object.Access) string
-	OnWidened string
-
-	// Revived returns the settings with which a deleted bucket comes back.
-	Revived func(saved *object.Bucket) map[string]string
 
 	// Bucket, Volume or Item selects what ExtractItem unpacks. As is the new name of the bucket.
 	Bucket, As, Volume string
 	Item               item.Name
+	Deleted            bool // only what the account Item has lost
 
 	// DatabaseOnly names the one traffic database to restore; see StageDatabase.
 	DatabaseOnly string
 
 	// OneOfSeveral says that the directory has used PostgreSQL, so the backup may be another front end's.
 	OneOfSeveral bool
+
+	// ChangesEngine says that the cloud moves to another database, so even a cloud that has lost nothing is restored.
+	ChangesEngine bool
 
 	// Export writes the databases that the restore replaces, if they are not the directory's own.
 	Export func(context.Context, dbcopy.Files) error
@@ -79,18 +78,20 @@ type RestoreOptions struct {
 	// Installed, unless it is nil, is called when the directory has the restored files.
 	Installed func(context.Context) error
 
-	place   string // of the packs and the log
-	current string // the directory with the databases that are replaced
-	history history
-	saved   string // the directory with the backup's own databases, if the log has replaced them
+	place   string   // of the packs and the log
+	current string   // the directory with the databases that are replaced
+	others  []string // the store files that dir has or has had, newest first
+	records store.RestoreOptions
+	saved   string // the directory with the backup's own store and index
 }
 
 // A Restored describes the outcome of a restore.
 type Restored struct {
-	Store store.RestoreReport
-	Doubt Doubt    // if Store is in doubt
-	Log   *Logged  // nil if the records are the backup's
-	Hosts []string // see store.Rx.IsolatedFrom
+	Records store.Records
+	Store   store.RestoreReport
+	Log     *Logged  // nil unless the log has supplied the records
+	Damage  error    // why the cloud's own store was replaced, if it had one
+	Hosts   []string // see store.Rx.IsolatedFrom
 
 	Kept    string  // the directory with what was there before; "": there was nothing
 	Full    bool    // the backup has content, not only records
@@ -109,14 +110,14 @@ type Restored struct {
 
 	Traffic []RestoredTraffic // of the databases that the cloud has used
 
-	Index        IndexAction
-	TakenBuckets []string // were not restored, because another account now has their name
-	Widened      []string // buckets with deleted objects and wider access, each with the reason
-	Unlisted     error    // why SkipObjects could not find out what the external backend lacks
-	External     bool     // the backed-up cloud kept its blobs in an S3 backend
-	Copy         bool     // see object.Index.IsCopy
+	Index       IndexAction
+	LoggedIndex redo.Replayed // if that is IndexLogged
+	LostObjects []object.LostObject
+	Unlisted    error // why SkipObjects could not find out what the external backend lacks
+	External    bool  // the backed-up cloud kept its blobs in an S3 backend
+	Copy        bool  // see object.Index.IsCopy
 
-	RevivedBuckets, BucketsBroughtBack []string // see restrictRevived
+	mends bool // the cloud has lost something besides files that the backup has
 }
 
 // RestoreFrom restores the backup at a path or s3://BUCKET/KEY into the directory dir of a
@@ -149,8 +150,9 @@ func restore(ctx context.Context, dir string, r io.Reader, o RestoreOptions, now
 	}
 	at := nextStamp(dir, now)
 	tmp, old := filepath.Join(dir, readying+at), filepath.Join(dir, replaced+at)
-	for _, suffix := range []string{"", "-current", "-" + formerDir, "-" + savedDir, "-" + baseDir} {
-		defer os.RemoveAll(tmp + suffix)
+	defer os.RemoveAll(tmp)
+	for _, work := range []string{"current", formerDir, savedDir, ownDir, loggedDir, rewoundDir} {
+		defer os.RemoveAll(tmp + "-" + work)
 	}
 	if err := out.prepare(ctx, dir, tmp, old, r, key, &o); err != nil {
 		return out, explainFullRestore(err, dir)
@@ -255,18 +257,18 @@ func (out *Restored) prepare(
 		}
 	}
 	out.OtherCloud, _ = isOtherCloud(dir, tmp) // a new host has no key
-	if len(o.BringBack) == 0 && (out.OtherCloud || !isIntact(ctx, dir, o.current)) {
-		if err := out.replayLog(ctx, dir, tmp, key, &l, o); err != nil {
-			return fmt.Errorf("read the continuous log: %w", err)
-		}
-	}
-	if err := sound(ctx, filepath.Join(tmp, StoreFile)); err != nil {
-		return fmt.Errorf("read the backup: %w", err)
+	o.others = storesOf(dir, o.current, former)
+	if err := out.chooseRecords(ctx, dir, tmp, key, &l, o); err != nil {
+		return err
 	}
 	out.RefusedStorage = refusedStorage(ctx, dir, o.current)
-	o.history = readHistory(dir, tmp, o.current, former)
 	if err := out.planTraffic(ctx, dir, tmp, former, *o); err != nil {
 		return err
+	}
+	if out.Records == store.CurrentRecords {
+		if err := out.findLosses(ctx, dir, tmp, l.manifest, o); err != nil {
+			return err
+		}
 	}
 	if err := out.stage(ctx, dir, tmp, old, key, l.manifest, *o); err != nil {
 		return err
@@ -289,13 +291,7 @@ func (out *Restored) stage(
 	if err := recordDeletedKeys(ctx, tmp); err != nil {
 		return fmt.Errorf("check the keys of the backup's objects: %w", err)
 	}
-	var index *object.Index
-	var err error
-	if o.saved != "" {
-		index, err = out.planLoggedIndex(ctx, dir, tmp, &o)
-	} else {
-		index, err = out.planIndex(tmp, withBlobs, &o)
-	}
+	index, err := out.planIndex(ctx, dir, tmp, &o)
 	if err != nil {
 		return err
 	}
@@ -303,13 +299,17 @@ func (out *Restored) stage(
 		defer index.Close()
 	}
 	// Without its blobs, a snapshot would replace a lost volume with an unreadable one.
-	haveSnapshots := withBlobs || out.External || out.Index == IndexKept || out.Index == IndexMerged ||
+	haveSnapshots := withBlobs || out.External || out.Index == IndexKept ||
 		object.HasFiles(filepath.Join(dir, objectsDir, object.BlobsDir))
 	if err := out.renew(ctx, tmp, dir, o, haveSnapshots); err != nil {
 		return fmt.Errorf("prepare the restored store: %w", err)
 	}
 	if err := out.refillTraffic(ctx, dir, tmp, o); err != nil {
 		return err
+	}
+	needless := out.Records == store.CurrentRecords && !out.mends
+	if needless && !out.Full {
+		return ErrNothingLost
 	}
 	if o.DryRun {
 		return nil
@@ -322,7 +322,11 @@ func (out *Restored) stage(
 	if !out.Full {
 		return nil
 	}
-	u := &unpacker{manifest: m, dir: dir, replaced: old, progress: o.Progress}
+	u := &unpacker{manifest: &manifest{Packs: m.Packs, Bytes: m.Bytes}, dir: dir, replaced: old, progress: o.Progress,
+		mustMend: needless}
+	if u.manifest.Files, err = neededFiles(ctx, tmp, m.Files); err != nil {
+		return err
+	}
 	if withBlobs && out.External {
 		u.spaceAdvice = "if the --objects bucket is intact, --skip-objects leaves objects and snapshots there"
 	}

@@ -42,6 +42,7 @@ type unpacker struct {
 	replaced string // directory for files that are in the way
 	progress Progress
 
+	mustMend    bool   // return ErrNothingLost if the directory has all objects, snapshots and images
 	spaceAdvice string // for an operator whose disk is too small
 
 	mu         sync.Mutex
@@ -135,6 +136,9 @@ func (u *unpacker) stage(ctx context.Context) (total int64, err error) {
 		}
 		return os.WriteFile(name, nil, 0o600)
 	})
+	if _, images := needed[imagesDir]; err == nil && u.mustMend && !images && needed[objectsDir] == 0 {
+		return 0, ErrNothingLost
+	}
 	for folder, size := range needed {
 		if at := filepath.Join(u.dir, folder); err == nil && errors.Is(file.CheckRoom(at, size), file.ErrNoRoom) {
 			err = fmt.Errorf("not enough free space for %d MiB in %s, in addition to the disk's reserve; %s",

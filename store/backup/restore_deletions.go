@@ -23,7 +23,11 @@ func (out *Restored) pauseDeletions(ctx context.Context, db *store.DB, tmp, dir,
 	inPlace := bytes.Equal(own, restored) || len(own) != len(restored) && there(replaced)
 	rehearsal := !inPlace || deletion.IsRehearsal(replaced)
 	return db.Write(ctx, func(tx store.Tx) (err error) {
+		before, loadErr := deletion.Load(ctx, tx.Rx)
+		if out.Records == store.RewoundRecords && there(replaced) {
+			before.Hold = deletion.HoldIn(replaced)
+		}
 		out.Deletions, err = deletion.AfterRestore(ctx, tx, rehearsal)
-		return errors.Join(err, deletion.KeepHold(ctx, tx, replaced))
+		return errors.Join(loadErr, err, deletion.KeepHold(ctx, tx, before.Hold))
 	})
 }

@@ -1,9 +1,13 @@
 package backup
 
 import (
+	"context"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // imageHashes returns the images whose content the restored cloud has: as a file in dir, or in the object index.
@@ -42,4 +46,23 @@ func missingImages(listed []Image, dir, tmp, current string) (missing []Image, e
 func (m Image) hash() string {
 	hash, _, _ := strings.Cut(m.File, ".")
 	return hash
+}
+
+// neededFiles leaves out the images that the store in tmp has deleted.
+func neededFiles(ctx context.Context, tmp string, all []content) (needed []content, _ error) {
+	err := store.Inspect(ctx, records(tmp).Store, func(rx store.Rx) (err error) {
+		for _, c := range all {
+			used := !strings.HasPrefix(c.Name, imagesDir+"/")
+			if !used {
+				if used, err = ec2.HashUsed(ctx, rx, c.sha256()); err != nil {
+					return err
+				}
+			}
+			if used {
+				needed = append(needed, c)
+			}
+		}
+		return nil
+	})
+	return needed, err
 }

@@ -1,37 +1,33 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
+	"eucad/store"
+	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
 // An IndexAction says what a restore did with the object index.
 type IndexAction int
 
-// A restore never discards a sound index of the same cloud: it names objects and snapshots
-// that are newer than the backup.
+// The actions, in the order of growing loss.
 const (
 	IndexAbsent   IndexAction = iota // the backup has none, and the directory's is absent or empty
-	IndexKept                        // the directory's own stays as it is
-	IndexMerged                      // it also gets what only the backup has
-	IndexRestored                    // the backup's is used
+	IndexKept                        // the directory's own is sound and current
 	IndexLogged                      // the newest logged one is used
+	IndexRestored                    // the backup's is used
 )
 
-// planIndex leaves the index that the cloud should get at indexFile in tmp, or none if its own
-// stays. withFiles says that the backup's blobs will be restored. It returns the backup's
-// index, which names those blobs, or nil.
-func (out *Restored) planIndex(tmp string, withFiles bool, o *RestoreOptions) (_ *object.Index, err error) {
-	planned := filepath.Join(tmp, indexFile)
-	if _, err := os.Stat(planned); err != nil {
+// planIndex leaves the index that the cloud is to get in tmp. That is the newest one, in which the backup fills in the
+// content that is lost. It returns the backup's index, which then names only the blobs to restore, or nil.
+func (out *Restored) planIndex(ctx context.Context, dir, tmp string, o *RestoreOptions) (*object.Index, error) {
+	if !there(records(tmp).Index) {
 		own, err := openIndex(o.current)
 		if own == nil {
 			return nil, err
@@ -41,84 +37,78 @@ func (out *Restored) planIndex(tmp string, withFiles bool, o *RestoreOptions) (_
 		}
 		return nil, own.Close()
 	}
-	backup, err := object.OpenIndex(planned)
+	newest, err := out.stageNewestIndex(tmp, o)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("object index: %w", err)
 	}
-	if out.External, err = backup.External(); err == nil {
-		err = backup.PrepareRestore(withFiles)
+	defer newest.Close()
+	out.mends = out.mends || out.Index != IndexKept
+	o.records.IndexRewound = out.Index == IndexRestored || out.Index == IndexLogged && out.LoggedIndex.Short != nil
+	saved, err := openIndex(o.saved)
+	if saved == nil || !out.Full || o.SkipObjects && !out.External {
+		return saved, err
 	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("object index: %w", err), backup.Close())
+	if err := out.fallBack(ctx, dir, tmp, newest, saved, o); err != nil {
+		return nil, errors.Join(err, saved.Close())
 	}
-	out.Index = IndexRestored
-	own, ownDir, backupNewer := o.history.ownIndex(o.current, backup)
-	if own == nil {
-		return backup, nil
-	}
-	defer own.Close()
-
-	aside := planned + ".backup"
-	if err := errors.Join(backup.Close(), os.Rename(planned, aside)); err != nil {
-		return nil, err
-	}
-	if backup, err = object.OpenIndex(aside); err != nil {
-		return nil, err
-	}
-	if withFiles || backupNewer { // otherwise what was deleted since would come back without its content
-		out.Index, err = IndexMerged, out.mergeIndex(own, backup, tmp, o)
-	} else if out.Index = IndexKept; ownDir != o.current {
-		if err = own.CopyTo(planned); err == nil {
-			err = SyncDatabases(tmp)
-		}
-	}
-	if err != nil {
-		return nil, errors.Join(err, backup.Close())
-	}
-	return backup, nil
+	return saved, nil
 }
 
-// The values of RestoreOptions.OnWidened.
-const (
-	WidenedRestore = "restore"
-	WidenedSkip    = "skip"
-)
-
-// mergeIndex merges two indexes into that of tmp. Buckets keep their current permissions, and an owner may have
-// deleted objects before widening those, so the operator decides whether such objects come back.
-func (out *Restored) mergeIndex(own, backup *object.Index, tmp string, o *RestoreOptions) (err error) {
-	to := filepath.Join(tmp, indexFile)
-	if o.DryRun { // merging migrates the cloud's own index
-		if err := own.CopyTo(to + ".own"); err != nil {
-			return err
+func (out *Restored) fallBack(ctx context.Context, dir, tmp string, newest, saved *object.Index, o *RestoreOptions) error {
+	has := func(f object.File) bool { return object.HasFile(filepath.Join(dir, objectsDir), f) }
+	if local := has; out.External {
+		var absent map[int64]bool
+		if absent, out.Unlisted = absentBlobs(ctx, tmp, *o); out.Unlisted != nil {
+			absent = nil // what the bucket may have is not given up
 		}
-		if own, err = object.OpenIndex(to + ".own"); err != nil {
-			return err
-		}
-		defer own.Close()
+		has = func(f object.File) bool { return !absent[f.ID] || local(f) }
 	}
-	err = own.ScreenRefills(backup, func(r object.Refill) bool {
-		if maps.Equal(r.Then.Settings, r.Now.Settings) && maps.Equal(r.Then.Account, r.Now.Account) {
-			return true
+	var needs object.Needs
+	for _, t := range out.Traffic {
+		if !t.Kept || out.Records == store.RewoundRecords { // deleted log groups return with their chunks
+			needs.Folders = append(needs.Folders, string(t.Name))
 		}
-		why := o.Widened(r.Then, r.Now)
-		if why != "" {
-			out.Widened = append(out.Widened, fmt.Sprintf("%s (%s; deleted versions: %d)", r.Now.Name, why, r.Versions))
-		}
-		return why == "" || o.OnWidened == WidenedRestore
-	})
-	if err != nil {
-		return fmt.Errorf("compare the permissions of buckets: %w", err)
 	}
-	if slices.Sort(out.Widened); len(out.Widened) > 0 && o.OnWidened == "" {
-		return fmt.Errorf("the restore would bring back deleted objects in buckets whose access has widened since the "+
-			"backup:\n  %s\nNothing was changed. Add --widened-buckets=skip to leave those objects out, or "+
-			"--widened-buckets=restore to expose them", strings.Join(out.Widened, "\n  "))
-	}
-	if out.TakenBuckets, err = own.Merge(backup, to); err != nil {
+	var err error
+	if needs.Disks, err = ec2.NeededSnapshots(store.ReplacedFile(records(tmp).Store), o.records.Saved); err != nil {
 		return err
 	}
-	return out.restrictRevived(own, backup, tmp, o)
+	done, err := newest.FallBack(saved, has, needs)
+	out.LostObjects, out.mends = done.Lost, out.mends || done.Mended
+	return err
+}
+
+// stageNewestIndex replaces the index in tmp by a copy of the cloud's own, unless that is damaged or older, and opens it.
+func (out *Restored) stageNewestIndex(tmp string, o *RestoreOptions) (*object.Index, error) {
+	name := records(tmp).Index
+	staged, err := object.OpenIndex(name)
+	if err != nil {
+		return nil, err
+	}
+	own, stagedNewer := ownIndex(o.current, o.others, staged)
+	if own != nil {
+		defer own.Close()
+	}
+	if out.External, err = staged.External(); err == nil && (own == nil || stagedNewer) {
+		if out.Index = IndexRestored; !out.LoggedIndex.Time.IsZero() {
+			out.Index = IndexLogged
+		}
+		if err = staged.PrepareRestore(out.Full && !o.SkipObjects); err == nil {
+			return staged, nil
+		}
+	}
+	if err := cmp.Or(err, staged.Close(), os.Remove(name)); err != nil {
+		return nil, err
+	}
+	out.Index = IndexKept
+	copyTo := own.CopyOriginal
+	if o.DryRun { // the other would migrate the running cloud's index
+		copyTo = own.CopyTo
+	}
+	if err := cmp.Or(copyTo(name), syncFile(name)); err != nil {
+		return nil, err
+	}
+	return object.OpenIndex(name)
 }
 
 // absentBlobs returns the blobs that the restored cloud needs, and that its external backend lacks.

@@ -91,7 +91,7 @@ func extractPart(ctx context.Context, dir, at string, o RestoreOptions, choose c
 		u.manifest.Files = slices.DeleteFunc(m.Files, func(c content) bool { return !slices.Contains(images, c.sha256()) })
 		u.repo, err = openRepository(placeOf(at), key)
 	}
-	if err == nil {
+	if err == nil && !o.DryRun {
 		err = u.run(ctx, o.Partial)
 	}
 	if err := errors.Join(err, index.Close()); err != nil {
@@ -134,17 +134,13 @@ func selectItem(ctx context.Context, tmp string, index *object.Index, o RestoreO
 	}
 	var newest cloud.Snapshot
 	err = store.Inspect(ctx, filepath.Join(tmp, StoreFile), func(rx store.Rx) error {
-		v, found, err := ec2.Volumes.Find(ctx, rx, o.Volume)
-		if !found {
-			return cmp.Or(err, fmt.Errorf("the backup has no volume %q", o.Volume))
+		id, err := rx.FindInBackup(ctx, ec2.Volumes, "volume", o.Volume)
+		if err != nil {
+			return err
 		}
-		all, err := ec2.Snapshots.All(ctx, rx)
-		for _, s := range all {
-			if s.VolumeID == v.ID && s.State == cloud.SnapshotCompleted && s.Created.After(newest.Created) {
-				newest = s
-			}
-		}
-		if err == nil && newest.ID == "" && v.Recycled != nil {
+		v, _, err1 := ec2.Volumes.Find(ctx, rx, id)
+		all, err2 := item.NewestSnapshots(ctx, rx)
+		if newest, err = all[id], cmp.Or(err1, err2); err == nil && newest.ID == "" && v.Recycled != nil {
 			return fmt.Errorf("%s was already deleted; see eucad recycle-bin list, or use an earlier backup", v.ID)
 		}
 		return err

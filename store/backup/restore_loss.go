@@ -31,7 +31,7 @@ func (out *Restored) keepLosses(ctx context.Context, db *store.DB, tmp string, o
 
 // keptAllStorage reports whether the cloud continues with the data that it had before the restore.
 func (out *Restored) keptAllStorage() bool {
-	return !out.Store.InDoubt() && !out.OtherCloud && out.RefusedStorage == "" && out.Index < IndexRestored &&
+	return !out.Store.Blind && !out.OtherCloud && out.RefusedStorage == "" && out.Index <= IndexKept &&
 		!slices.ContainsFunc(out.Traffic, func(t RestoredTraffic) bool { return !t.Kept })
 }
 

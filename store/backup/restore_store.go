@@ -12,13 +12,8 @@ import (
 
 // renew prepares the restored store in tmp to replace the one in o.current, for the front end in dir.
 func (out *Restored) renew(ctx context.Context, tmp, dir string, o RestoreOptions, haveSnapshots bool) (err error) {
-	options := store.RestoreOptions{
-		Recent: store.ReplacedFiles(o.history.recent), Outdated: store.ReplacedFiles(o.history.outdated),
-		Lost: o.history.lost, BringBack: o.BringBack, HaveSnapshots: haveSnapshots,
-	}
-	if o.saved != "" {
-		options.Saved = new(store.ReplacedFile(filepath.Join(o.saved, StoreFile)))
-	}
+	options := o.records
+	options.Others, options.HaveSnapshots = store.ReplacedFiles(o.others), haveSnapshots
 	if options.ImageHashes, err = imageHashes(dir, tmp, o.current); err != nil {
 		return err
 	}
@@ -32,14 +27,11 @@ func (out *Restored) renew(ctx context.Context, tmp, dir string, o RestoreOption
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	if err := out.applyPolicies(ctx, db, cmp.Or(firstWith(indexFile, tmp, o.current), tmp), options); err != nil {
+	if err := out.applyRules(ctx, db, cmp.Or(firstWith(indexFile, tmp, o.current), tmp), options); err != nil {
 		return err
 	}
-	out.KMSUnreadable = errors.Join(out.KMSUnreadable, o.history.unreadableKeys(o.current))
-	if out.Store.InDoubt() {
-		if err := out.consultAudit(ctx, db, dir, o.BringBack); err != nil {
-			return err
-		}
+	if out.Records == store.RewoundRecords && (out.Log == nil || o.Rewind) {
+		out.KMSUnreadable = errors.Join(out.KMSUnreadable, unreadableKeys(o.current))
 	}
 	if err := out.pauseDeletions(ctx, db, tmp, dir, o.current); err != nil || o.DryRun {
 		return err
@@ -50,8 +42,8 @@ func (out *Restored) renew(ctx context.Context, tmp, dir string, o RestoreOption
 	return bindRestored(ctx, db, dir, tmp, o.current)
 }
 
-// applyPolicies runs the store's restore. The restored cloud's object index is in withIndex, if it has one.
-func (out *Restored) applyPolicies(ctx context.Context, db *store.DB, withIndex string, o store.RestoreOptions) error {
+// applyRules runs the store's restore. The restored cloud's object index is in withIndex, if it has one.
+func (out *Restored) applyRules(ctx context.Context, db *store.DB, withIndex string, o store.RestoreOptions) error {
 	o.LacksSnapshot = func(string) bool { return false }
 	if index, _ := openIndex(withIndex); index != nil { // damage is reported after the store is restored
 		defer index.Close()

@@ -38,7 +38,7 @@ func (out *Restored) planTraffic(ctx context.Context, dir, tmp, former string, o
 			return fmt.Errorf("read %s of the backup: %w", l.Name.Title(), err)
 		}
 		own := firstWith(l.Name.File(), o.current, former, dir)
-		if other, earlier := o.history.otherCloud(dir, tmp); other && !onlyKeyIsForeign(l, own, dir, tmp) {
+		if other, earlier := otherCloud(dir, tmp, o.others); other && !onlyKeyIsForeign(l, own, dir, tmp) {
 			if own != "" {
 				done.SetAside = traffic.ErrForeign
 			}
@@ -92,7 +92,7 @@ func onlyKeyIsForeign(l traffic.Layout, own, dir, tmp string) bool {
 
 // otherCloud reports whether dir holds another cloud than the backup in tmp. A key that is lost or truncated says
 // nothing. earlier has the directory where the backup's cloud was set aside, if a mistaken restore has replaced it.
-func (h history) otherCloud(dir, tmp string) (other bool, earlier []string) {
+func otherCloud(dir, tmp string, stores []string) (other bool, earlier []string) {
 	key := func(dir string) []byte {
 		b, _ := os.ReadFile(filepath.Join(dir, StoreFile+store.KeySuffix))
 		return b
@@ -100,7 +100,7 @@ func (h history) otherCloud(dir, tmp string) (other bool, earlier []string) {
 	if own := key(dir); len(own) != len(key(tmp)) || bytes.Equal(own, key(tmp)) {
 		return false, nil
 	}
-	for _, name := range h.recent {
+	for _, name := range stores {
 		if at := filepath.Dir(name); bytes.Equal(key(at), key(tmp)) {
 			return true, []string{at}
 		}

@@ -24,6 +24,11 @@ type Account struct {
 
 	Suspended bool `json:",omitempty"` // its calls are refused, and what it has stays
 
+	// Held says that a restore has undone its changes, and has suspended it until the operator confirms that.
+	// StaysSuspended says that the operator has suspended it too.
+	Held           bool `json:",omitempty"`
+	StaysSuspended bool `json:",omitempty"`
+
 	// DeleteAt is when a closed account is deleted. It is suspended until then, and resuming it clears this.
 	DeleteAt time.Time `json:",omitzero"`
 
@@ -78,6 +83,9 @@ const (
 
 // Standing tells in a word how the account is.
 func (a *Account) Standing() string {
+	if a.State == AccountActive && a.Held {
+		return "held"
+	}
 	if a.State == AccountActive && a.Suspended {
 		return "suspended"
 	}
@@ -88,6 +96,14 @@ func (a *Account) Standing() string {
 func (a *Account) CheckActive() error {
 	if a.State != AccountActive || a.Suspended {
 		return Faultf("Blocked", "The account %s is %s. Ask the operator of this cloud.", a.ID, a.Standing())
+	}
+	return nil
+}
+
+// CheckNotHeld returns a Fault for an operator's order that a hold would keep from taking effect.
+func (a *Account) CheckNotHeld() error {
+	if a.Held {
+		return Faultf("IncorrectState", "A restore holds the account %s. First run eucad restore --confirm %[1]s.", a.Name)
 	}
 	return nil
 }

@@ -118,6 +118,9 @@ type Volume struct {
 	// Missing is when its server was found to have no usable data for it.
 	Missing time.Time `json:",omitzero"`
 
+	// Refused is when its server was found to have a later lease than its attachment, which it therefore refuses.
+	Refused time.Time `json:",omitzero"`
+
 	// RestoreFrom is the snapshot that replaces its data if that is missing after a restore, and
 	// Replaced says that this has happened: guests that had the old data open must restart.
 	RestoreFrom string `json:",omitempty"`
@@ -129,7 +132,7 @@ type Volume struct {
 
 	Recycled *Recycled `json:",omitempty"` // set while it is in the Recycle Bin
 
-	// WasRecycled says that a restore has taken it out of the bin. It returns there when its instance is terminated again.
+	// WasRecycled says that a restore of 0.11.0 has taken it out of the bin, to which it returns with its termination.
 	WasRecycled bool `json:",omitempty"`
 }
 
@@ -182,6 +185,7 @@ func (v *Volume) TurnTo(instance string) bool {
 // Free ends the volume's own attachment. If there are others the first of them takes its place.
 func (v *Volume) Free() {
 	last := v.NextEpoch() - 1
+	v.Refused = time.Time{}
 	if len(v.Others) > 0 {
 		v.VolumeAttachment, v.Others, v.LastEpoch = v.Others[0], v.Others[1:], last
 		return
@@ -200,7 +204,7 @@ func (v *Volume) NextEpoch() uint64 {
 
 // Lend gives the lease of the volume's own attachment to a node ("": to nobody).
 func (v *Volume) Lend(node string) {
-	v.Holder, v.Epoch = node, v.NextEpoch()
+	v.Holder, v.Epoch, v.Refused = node, v.NextEpoch(), time.Time{}
 }
 
 // Lease names the lease of the volume's own attachment at its server: of a volume that several

@@ -40,6 +40,7 @@ type BucketImport struct {
 	Name     string
 	Settings map[string]string
 
+	Skip    func(*Version) bool         // leaves out a version; may be nil
 	Check   func(*Version) error        // returns why a version would be unreadable
 	Damaged func(*Version, error) error // returns nil to leave out an unreadable version
 }
@@ -59,6 +60,9 @@ func (s *Store) ImportBucket(ctx context.Context, in BucketImport) error {
 		g.SetLimit(importWorkers)
 		for _, v := range l.Versions {
 			g.Go(func() error {
+				if in.Skip != nil && in.Skip(&v) {
+					return nil
+				}
 				if err := in.Check(&v); err != nil {
 					return in.Damaged(&v, err)
 				}

@@ -184,9 +184,7 @@ func TestRestoreOfAnOldBackupMigratesIt(t *testing.T) {
 				s.must(s.db.Close())
 				s.open(s.file)
 			}
-			if rows := s.restore(backup).Rows; len(rows) > 0 {
-				t.Errorf("the report has changes that nobody made: %v", rows)
-			}
+			s.rewind(backup)
 			if get(s, dlm.Policies, "policy-1").Origin == nil || get(s, ec2.TemplateVersions, "lt-1/1").Data != nil {
 				t.Error("the restored rows are not migrated")
 			}

@@ -2,8 +2,6 @@ package schema
 
 import (
 	"context"
-	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -27,16 +25,11 @@ func TestRestoreRevivesNoReusableToken(t *testing.T) {
 	boot("new")
 	generation := s.column(`SELECT identity FROM host_denied`)
 
-	notes := strings.Join(s.restore(backup).Notes, "\n")
-	if !strings.Contains(notes, "--reusable): n3.") || strings.Contains(notes, "locked out") {
-		t.Errorf("the report says: %s", notes)
-	}
-	s.want(valid, "kept")
+	s.rewind(backup)
+	s.want(valid, "kept", "newer")
 	s.want(`SELECT key FROM host_key`, "new")
 	s.want(`SELECT max(identity) FROM host_denied`, generation...)
 
-	s.replaced = nil
-	_, err := s.tryRestore(backup, func(replaced string) error { return os.WriteFile(replaced, []byte("lost"), 0o600) })
-	s.must(err)
+	s.rewind(backup, ruin)
 	s.want(valid)
 }

@@ -10,25 +10,24 @@ import (
 	"testing"
 
 	"eucad/store"
+	"eucad/store/cloud"
 )
 
-// A site is a store with its backups and the stores that restores have replaced.
+// A site is a store with its backups.
 type site struct {
 	*testing.T
 	modules []store.Module
 	dir     string
 	files   int
 
-	db       *store.DB
-	file     string
-	replaced []string // newest first
+	db   *store.DB
+	file string
 }
 
 func newSite(t *testing.T, modules []store.Module) *site {
 	s := &site{T: t, modules: modules, dir: t.TempDir()}
 	s.open(s.newName())
 	t.Cleanup(func() { s.must(s.db.Close()) })
-	s.write(func(ctx context.Context, tx store.Tx) error { return tx.PutSetting(ctx, "page-key", s.dir) })
 	return s
 }
 
@@ -61,33 +60,30 @@ func (s *site) backUp() string {
 	return name
 }
 
-// tryRestore replaces the store. mishap, unless it is nil, gets the file of the replaced one first.
-func (s *site) tryRestore(backup string, mishap func(string) error, bringBack ...string) (store.RestoreReport, error) {
+// rewind replaces the store. mishaps get the file of the replaced one first.
+func (s *site) rewind(backup string, mishaps ...func(string) error) store.RestoreReport {
+	s.Helper()
 	name, old := s.newName(), s.file
 	data, err := os.ReadFile(backup)
 	s.must(errors.Join(err, os.WriteFile(name, data, 0o600), os.Link(old+store.KeySuffix, name+store.KeySuffix),
 		s.db.Close()))
 	s.open(name)
-	if mishap != nil {
+	for _, mishap := range mishaps {
 		s.must(mishap(old))
 	}
-	replaced := slices.Insert(slices.Clone(s.replaced), 0, old)
-	report, err := s.db.Restore(s.Context(), store.RestoreOptions{Recent: store.ReplacedFiles(replaced),
-		BringBack: bringBack, LacksSnapshot: func(string) bool { return false }})
-	if err != nil {
-		s.must(s.db.Close())
-		s.open(old)
-	} else {
-		s.replaced = replaced
-	}
-	return report, err
-}
-
-func (s *site) restore(backup string, bringBack ...string) store.RestoreReport {
-	s.Helper()
-	report, err := s.tryRestore(backup, nil, bringBack...)
+	report, err := s.db.Restore(s.Context(), store.RestoreOptions{Newest: store.ReplacedFile(old), Last: true,
+		LacksSnapshot: func(string) bool { return false }})
 	s.must(err)
 	return report
+}
+
+func ruin(name string) error { return os.WriteFile(name, []byte("damaged"), 0o600) }
+
+// call writes as an audited call of an account, or of the operator for "".
+func (s *site) call(account string, fn func(context.Context, store.Tx) error) {
+	s.Helper()
+	ctx := cloud.WithCall(s.Context(), cloud.Call{AccountID: account, Service: "test", Action: "Change"})
+	s.must(s.db.Write(ctx, func(tx store.Tx) error { return errors.Join(fn(ctx, tx), tx.Audit(ctx)) }))
 }
 
 func (s *site) column(query string, args ...any) (values []string) {

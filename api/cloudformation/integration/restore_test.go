@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"eucad/api/cloudformation/cfntest"
 	"eucad/roles/sim"
 	"eucad/store/backup"
+	"eucad/store/backup/backuptest"
 )
 
 // simulateRestores gives a test a function that makes a backup, and returns one that restores it in place.
@@ -20,8 +22,9 @@ func simulateRestores(t *testing.T, test func(c *cfntest.Cloud, backUp func() (r
 			return func() {
 				c.Must(c.Stop())
 				time.Sleep(time.Second) // the replaced files are named by the time
-				_, err := backup.RestoreFrom(c.T.Context(), dir, path, backup.RestoreOptions{}, time.Now())
+				_, err := backup.RestoreFrom(c.T.Context(), dir, path, backup.RestoreOptions{Rewind: true}, time.Now())
 				c.Must(err)
+				c.Must(backuptest.ConfirmRewind(c.T.Context(), filepath.Join(dir, backup.StoreFile)))
 				c.Must(c.Start(c.T.Context()))
 			}
 		})
@@ -44,45 +47,6 @@ func TestRestoreStopsAnOperation(t *testing.T) {
 	})
 }
 
-func TestRestoredStackKeepsNewerResourcesOfItsNames(t *testing.T) {
-	const named = `
-  Queue: {Type: AWS::SQS::Queue, Properties: {QueueName: q}}
-  Policy:
-    Type: AWS::SQS::QueuePolicy
-    Properties:
-      Queues: [!Ref Queue]
-      PolicyDocument: {Statement: [{Sid: Kept, Effect: Deny, Principal: "*", Action: "sqs:PurgeQueue", Resource: "*"}]}
-  Group: {Type: AWS::Logs::LogGroup, Properties: {LogGroupName: g}}
-  Stream: {Type: AWS::Logs::LogStream, Properties: {LogGroupName: !Ref Group, LogStreamName: s}}
-  Bucket: {Type: AWS::S3::Bucket, Properties: {BucketName: bucket}}
-  BucketPolicy:
-    Type: AWS::S3::BucketPolicy
-    Properties:
-      Bucket: !Ref Bucket
-      PolicyDocument:
-        Statement: [{Sid: Kept, Effect: Deny, Principal: "*", Action: "s3:PutObject", Resource: !Sub "${Bucket.Arn}/*"}]`
-	const unique = "\n  Unique: {Type: AWS::SSM::Parameter, Properties: {Name: unique, Type: String, Value: x}}"
-	simulateRestores(t, func(c *cfntest.Cloud, backUp func() func()) {
-		old := c.Stack("old").Create(valueTemplate("p", "older", named, unique))
-		restore := backUp()
-		old.Delete()
-		queue := c.Stack("new").Create(valueTemplate("p", "newer", named)).PhysicalID("Queue")
-		queue = `{"QueueUrl": "` + queue + `", `
-		c.Root.JSON("sqs:SendMessage", queue+`"MessageBody": "newer"}`).OK()
-		restore()
-		restore() // the replaced store now has the old stack's resources too
-		expectValue(c, "unique", "x")
-
-		old.Delete().Expect("DELETE_COMPLETE", "Queue DELETE_SKIPPED", "may be newer")
-		expectValue(c, "unique", "")
-		expectValue(c, "p", "newer")
-		c.Root.JSON("sqs:ReceiveMessage", queue+`"WaitTimeSeconds": 1}`).OK("newer")
-		c.Root.JSON("sqs:GetQueueAttributes", queue+`"AttributeNames": ["Policy"]}`).OK("Kept")
-		c.Root.JSON("logs:DescribeLogStreams", `{"logGroupName": "g"}`).OK(`"logStreamName":"s"`)
-		c.Root.REST("s3", "GET", "/bucket?policy=", "").OK("Kept")
-	})
-}
-
 func TestUpdateFinishesACleanupThatARestoreHasStopped(t *testing.T) {
 	simulateRestores(t, func(c *cfntest.Cloud, backUp func() func()) {
 		const vpc = "\n  Vpc: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.0.0.0/16}}"
@@ -102,20 +66,5 @@ func TestUpdateFinishesACleanupThatARestoreHasStopped(t *testing.T) {
 		s.Call("ExecuteChangeSet", "--ChangeSetName=c").OK()
 		s.Expect("UPDATE_COMPLETE")
 		c.Root.Query("ec2:DescribeVpcs", "VpcId.1", id).Fails("InvalidVpcID.NotFound")
-	})
-}
-
-func TestRestoredTemplateDoesNotLiftRetain(t *testing.T) {
-	const kept = "\n  Kept: {Type: AWS::SSM::Parameter, Properties: {Name: kept, Type: String, Value: x}"
-	simulateRestores(t, func(c *cfntest.Cloud, backUp func() func()) {
-		s := c.Stack("s").Create(valueTemplate("p", "1", kept+"}"))
-		restore := backUp()
-		s.Start("UpdateStack", valueTemplate("p", "1", kept+", DeletionPolicy: Retain}")).OK()
-		s.Expect("UPDATE_COMPLETE")
-		restore()
-		s.Start("UpdateStack", valueTemplate("p", "2", kept+"}")).OK()
-		s.Expect("UPDATE_COMPLETE")
-		s.Delete()
-		expectValue(c, "kept", "x")
 	})
 }

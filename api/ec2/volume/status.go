@@ -44,6 +44,9 @@ func eventsOf(v *ec2.VolumeStatus) []wire.VolumeStatusEvent {
 	case !v.Unreachable.IsZero():
 		return event("io-performance:stalled", &v.Unreachable,
 			"I/O is paused: the volume's server is unreachable.")
+	case !v.Refused.IsZero():
+		return event("io-performance:stalled", &v.Refused,
+			"I/O is paused: the volume's server refuses this attachment. Stop the instance, and start it again.")
 	case !v.Stalled.IsZero():
 		return event("io-performance:stalled", &v.Stalled,
 			"I/O is paused: the zone's volume disk is full, or a block of the volume's snapshot has not arrived.")

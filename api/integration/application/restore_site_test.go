@@ -1,15 +1,14 @@
 package application
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"eucad/roles/config"
 	"eucad/roles/host"
 	"eucad/roles/sim"
-	"eucad/scripts/tier"
 	"eucad/store/backup"
+	"eucad/store/backup/backuptest"
 	"eucad/store/schema"
 )
 
@@ -17,38 +16,21 @@ import (
 type restoreSite struct {
 	*scalingSite
 	config config.Config
-
-	wrong    string // a backup that the operator restores first by mistake, or ""
-	runWrong bool   // whether eucad runs before the operator notices
 }
 
-// simulateRestores runs a test with a plain restore, and with a backup from before the test restored first.
 func simulateRestores(t *testing.T, test func(*restoreSite)) {
 	t.Parallel()
-	for _, tt := range []struct {
-		name            string
-		wrong, runWrong bool
-	}{{"plain", false, false}, {"wrong backup first", true, false}, {"wrong backup has run", true, true}} {
-		t.Run(tt.name, func(t *testing.T) {
-			if !tt.runWrong && !tier.Full() {
-				t.Skip("in another tier: restores are costly, so only scripts/test long runs the simpler sequences")
-			}
-			s := &restoreSite{runWrong: tt.runWrong}
-			simulate(t, func(site *scalingSite) {
-				s.scalingSite = site
-				if tt.wrong {
-					s.wrong = s.backUp()
-				}
-				test(s)
-				if problems, err := schema.Check(s.t.Context(), s.StoreFile()); err != nil || len(problems) > 0 {
-					s.t.Errorf("eucad check: %v, %v", problems, err)
-				}
-			}, func(o *sim.Options) {
-				o.Config.Database = ""
-				s.config = o.Config
-			})
-		})
-	}
+	s := &restoreSite{}
+	simulate(t, func(site *scalingSite) {
+		s.scalingSite = site
+		test(s)
+		if problems, err := schema.Check(s.t.Context(), s.StoreFile()); err != nil || len(problems) > 0 {
+			s.t.Errorf("eucad check: %v, %v", problems, err)
+		}
+	}, func(o *sim.Options) {
+		o.Config.Database = ""
+		s.config = o.Config
+	})
 }
 
 func (s *restoreSite) backUp() string {
@@ -60,33 +42,27 @@ func (s *restoreSite) backUp() string {
 	return path
 }
 
-// restore restores a backup, whose report must have these names, and lets the cloud react.
-func (s *restoreSite) restore(path string, names ...string) {
+// rewind leaves the front end stopped, and the accounts that have changed held.
+func (s *restoreSite) rewind(path string) {
 	s.t.Helper()
-	if s.wrong != "" {
-		s.stopAndRestore(s.wrong)
-	}
-	if s.runWrong {
-		s.Must(s.Start(s.t.Context()))
-		wait(10 * time.Second)
-	}
-	report := s.stopAndRestore(path)
-	for _, name := range names {
-		if !strings.Contains(report, name) {
-			s.t.Errorf("the report lacks %s:\n%s", name, report)
-		}
-	}
+	s.Must(s.Stop())
+	wait(time.Second) // replaced stores are named by the time
+	_, err := host.Restore(s.t.Context(), s.config, path, backup.RestoreOptions{Rewind: true})
+	s.Must(err)
+}
+
+// confirm lifts all holds, and lets the cloud react.
+func (s *restoreSite) confirm() {
+	s.t.Helper()
+	s.Must(backuptest.ConfirmRewind(s.t.Context(), s.StoreFile()))
 	s.Must(s.Start(s.t.Context()))
 	wait(30 * time.Second)
 }
 
-func (s *restoreSite) stopAndRestore(path string) (report string) {
+func (s *restoreSite) restore(path string) {
 	s.t.Helper()
-	s.Must(s.Stop())
-	wait(time.Second) // replaced stores are named by the time
-	lines, err := host.Restore(s.t.Context(), s.config, path, backup.RestoreOptions{})
-	s.Must(err)
-	return strings.Join(lines, "\n")
+	s.rewind(path)
+	s.confirm()
 }
 
 // expectIntact requires that instances are running, and still have their volumes.

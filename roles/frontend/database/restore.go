@@ -38,7 +38,7 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 		return backup.Restored{}, err
 	}
 	c.Database, c.DatabasePasswordFile = cmp.Or(c.Database, recorded.Database, SQLite), recorded.DatabasePasswordFile
-	o.OneOfSeveral = recorded.Database != ""
+	o.OneOfSeveral, o.ChangesEngine = recorded.Database != "", c.Database != cmp.Or(recorded.Database, SQLite)
 	var err error
 	switch {
 	case c.Database != SQLite:

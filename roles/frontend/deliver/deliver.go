@@ -48,6 +48,7 @@ type Sender struct {
 	rev  uint64    // up to which the pass has followed the change feed
 
 	balancers *balancing.Plans // of the pass
+	holds     holds            // of the pass
 
 	dns    dnsState
 	insync *loop.Loop
@@ -71,6 +72,9 @@ type Options struct {
 	// Fencing is called, when it is not nil, when there is an instance that its
 	// node may be told of only when no other has it any more.
 	Fencing func()
+
+	// Ready, if not nil, reports whether a node may get a plan. Call Wake when that changes.
+	Ready func(node string) bool
 
 	// Silence returns for how long nothing was heard of a host.
 	Silence func(host string) time.Duration
@@ -109,6 +113,9 @@ func (s *Sender) Join(name string, n Node, net bool) {
 	s.pass.Wake()
 }
 
+// Wake starts a pass.
+func (s *Sender) Wake() { s.pass.Wake() }
+
 // Subscribed reports whether the node name is between Join and Leave.
 func (s *Sender) Subscribed(name string) bool {
 	s.mu.Lock()
@@ -145,6 +152,9 @@ func (s *Sender) follow(ctx context.Context) error {
 		err := s.send(ctx, nil, func(rx store.Rx) (*dirty, error) {
 			changes, err := rx.Changes(ctx, s.rev, changesMax)
 			if err == nil {
+				err = s.holds.follow(ctx, rx, changes)
+			}
+			if err == nil {
 				err = s.dns.master.follow(ctx, rx, changes)
 			}
 			if err == nil && len(changes) == 0 && !s.docs.hasHosts { // Reach needs them before any host connects
@@ -172,7 +182,7 @@ func (s *Sender) follow(ctx context.Context) error {
 		if err != nil {
 			s.docs.nodes = nil // hosts have not been sent what was read
 		}
-		if errors.Is(err, store.ErrTooOld) {
+		if errors.Is(err, store.ErrTooOld) || errors.Is(err, errHoldLifted) {
 			return s.startOver(ctx)
 		}
 		if err != nil || d.next == 0 {
@@ -189,6 +199,7 @@ func (s *Sender) startOver(ctx context.Context) error {
 	s.docs = newDocuments(s.opt.Site, s.db.Troubles(), s.rows)
 	s.rows.reset()
 	s.balancers.Reset()
+	s.holds = holds{}
 	s.dns.master = newDNSMaster(s.opt.Site)
 	s.pass.Wake() // the next pass loads it
 	s.mu.Lock()
@@ -206,8 +217,9 @@ func (s *Sender) startOver(ctx context.Context) error {
 // of an earlier revision than it was told.
 func (s *Sender) sendWhole(ctx context.Context) error {
 	for name, n := range s.joined(nil) {
+		ready := s.opt.Ready == nil || s.opt.Ready(name)
 		s.mu.Lock()
-		fresh := n.fresh
+		fresh := n.fresh && ready
 		if fresh {
 			n.fresh, n.hosts = false, 0
 			clear(n.vpcs)
@@ -232,6 +244,9 @@ func (s *Sender) sendWholeTo(ctx context.Context, name string) error {
 		s.rows.reset()
 		d := newDirty()
 		d.next = s.rev
+		if err := s.holds.load(ctx, rx); err != nil {
+			return nil, err
+		}
 		all, err := ec2.InstancesOnNode(ctx, rx, name)
 		if err != nil {
 			return nil, err

@@ -249,6 +249,7 @@ func (s *Sender) send(ctx context.Context, only []string, find func(store.Rx) (*
 			continue
 		}
 		b.Rev = d.next
+		s.withhold(b)
 		s.noteForDNS(n, b)
 		if err := n.Deliver(*b); err != nil {
 			slog.Warn("resending the full plan to a node", "node", name, "err", err)
@@ -270,6 +271,8 @@ func (s *Sender) addInstance(ctx context.Context, rx store.Rx, id string, d dirt
 		d.ifaces[n] = true // whether its host has it on its hands
 	}
 	switch {
+	case s.holds.accounts[i.AccountID]:
+		return nil
 	case i.Fencing: // its node is told when no other has it
 		if s.opt.Fencing != nil {
 			s.opt.Fencing()
@@ -422,7 +425,7 @@ func (s *Sender) addNetwork(nodes map[string]*node, fresh bool, to func(string) 
 		}
 	}
 	for id, doc := range s.docs.vpcs {
-		if !doc.Changed() && len(again) == 0 {
+		if !doc.Changed() && len(again) == 0 || s.holdsVpc(id) {
 			continue
 		}
 		for name, n := range all {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"eucad/api/admin"
+	"eucad/hyper"
 	"eucad/roles/peer"
 )
 
@@ -15,6 +16,7 @@ const Path = "/orphans/"
 type Host interface {
 	OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error)
 	RemoveOrphan(ctx context.Context, id string) error
+	PlannedDisks(ctx context.Context) (map[string][]hyper.Disk, error)
 }
 
 // Handler serves h at Path.
@@ -25,6 +27,9 @@ func Handler(h Host) http.Handler {
 	}))
 	mux.Handle("POST "+Path+"remove", peer.Handle(func(ctx context.Context, id string) (struct{}, error) {
 		return struct{}{}, h.RemoveOrphan(ctx, id)
+	}))
+	mux.Handle("POST "+Path+"disks", peer.Handle(func(ctx context.Context, _ struct{}) (map[string][]hyper.Disk, error) {
+		return h.PlannedDisks(ctx)
 	}))
 	return mux
 }
@@ -41,4 +46,10 @@ func (r Remote) OrphanGuests(ctx context.Context) (all []admin.OrphanGuest, err 
 // RemoveOrphan implements Host.
 func (r Remote) RemoveOrphan(ctx context.Context, id string) error {
 	return r.Call(ctx, http.MethodPost, Path+"remove", id, nil)
+}
+
+// PlannedDisks implements Host.
+func (r Remote) PlannedDisks(ctx context.Context) (all map[string][]hyper.Disk, err error) {
+	err = r.Call(ctx, http.MethodPost, Path+"disks", struct{}{}, &all)
+	return all, err
 }

@@ -19,8 +19,7 @@ func (a *adoption) instance(ctx context.Context, o *orphan) error {
 	case err != nil:
 		return err
 	case exists:
-		return refuse("The database lists %s as %s on node %s: it moved after the backup. Remove this guest, stop the "+
-			"instance, drain node %[3]s, and start the instance.", o.ID, known.State, known.Node)
+		return refuse("The database lists %s as %s on node %s: this is a stale copy. Remove it.", o.ID, known.State, known.Node)
 	case i.ID == "" || len(i.Interfaces) == 0:
 		return refuse("No record describes the guest %s. %s", o.ID, instead)
 	case a.opt.Account != "" && a.opt.Account != i.AccountID:
@@ -61,6 +60,9 @@ func (a *adoption) instance(ctx context.Context, o *orphan) error {
 		return err
 	}
 	if err := a.adopted(ctx, "instance", i.ID, i.AccountID); err != nil || i.State != cloud.Running {
+		return err
+	}
+	if w, err := a.tx.Rewind(ctx); w != nil || err != nil { // its node has kept its network
 		return err
 	}
 	return a.reconnect(ctx, &i)

@@ -83,29 +83,34 @@ func (a *adoption) mergeKeys(ctx context.Context, match func(kms.Key) bool) erro
 	return err
 }
 
-// restoreSecrets gives a recreated account its account policy, its KMS keys and the values under them.
+// restoreSecrets gives a recreated account its account policy, its retention rules, its KMS keys and the values under
+// them, from the newest replaced store that has it.
 func (a *adoption) restoreSecrets(ctx context.Context, account string) error {
 	if err := a.mergeKeys(ctx, func(k kms.Key) bool { return k.AccountID == account }); err != nil {
 		return err
 	}
-	files := store.ReplacedFiles(a.m.replacedStores())
-	slices.Reverse(files)
-	if err := iam.RecoverAccountPolicy(ctx, a.tx, files, account); err != nil {
-		return err
+	for _, from := range slices.Backward(store.ReplacedFiles(a.m.replacedStores())) {
+		if accounts, _ := store.ReadReplacedRows(store.Accounts, from); accounts[account].ID != "" {
+			return a.recoverRows(ctx, from, account) // the restore has reported damage
+		}
 	}
-	if err := rbin.RecoverRules(ctx, a.tx, files, account); err != nil {
-		return err
-	}
+	return nil
+}
+
+func (a *adoption) recoverRows(ctx context.Context, from store.ReplacedStore, account string) error {
+	tables, nouns := []store.AnyTable{iam.AccountPolicies, rbin.Rules}, map[store.AnyTable]string{}
 	for _, m := range schema.Encrypting() {
-		merged, err := m.Encrypted.Merge(ctx, a.tx, files, account)
+		tables, nouns[m.Encrypted.Tables[0]] = append(tables, m.Encrypted.Tables...), m.Encrypted.Noun
+	}
+	for _, t := range tables {
+		ids, err := a.tx.RecoverRows(ctx, from, t, account)
 		if err != nil {
 			return err
 		}
-		for _, name := range merged.Kept {
-			a.out.say("restored the %s %s", merged.Noun, name)
-		}
-		for _, name := range merged.Unreadable {
-			a.out.say("the %s %s cannot be decrypted, and was left out", merged.Noun, name)
+		for _, id := range ids {
+			if nouns[t] != "" {
+				a.out.say("restored the %s %s", nouns[t], id)
+			}
 		}
 	}
 	return nil

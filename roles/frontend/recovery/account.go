@@ -54,6 +54,9 @@ func (j *job) checkAccount(ctx context.Context, rx store.Rx) {
 
 // addObjectKeys adds the KMS keys of objects that the cloud cannot decrypt yet.
 func (j *job) addObjectKeys(ctx context.Context) error {
+	if j.Account == nil {
+		return nil
+	}
 	return datakey.CheckObjects(ctx, j.DB.Read, j.from.objects, func(f datakey.Failure) {
 		if f.KeyID != "" {
 			j.KeyIDs[f.KeyID] = true

@@ -12,14 +12,21 @@ import (
 	"eucad/store/object"
 )
 
-func (r *Restorer) bucket(ctx context.Context, from source, in admin.ItemRestore) (lines []string, err error) {
+// bucket leaves out the versions that skip accepts, unless it is nil.
+func (r *Restorer) bucket(
+	ctx context.Context, from source, in admin.ItemRestore, skip func(*object.Version) bool,
+) (lines []string, err error) {
 	b, err := from.objects.Bucket(in.Bucket)
 	if err != nil {
 		return nil, err
 	}
-	job := object.BucketImport{From: from.objects, Source: b, Name: cmp.Or(in.As, b.Name)}
+	job := object.BucketImport{From: from.objects, Source: b, Name: cmp.Or(in.As, b.Name), Skip: skip}
 	if job.Settings, err = r.BucketSettings(b, job.Name); err != nil {
 		return nil, err
+	}
+	if in.DryRun {
+		return []string{fmt.Sprintf("Would restore the bucket %s as %s for account %s.", b.Name, job.Name, b.Owner)},
+			r.DB.Read(ctx, func(rx store.Rx) error { return checkOwner(ctx, rx, b.Owner) })
 	}
 	lost := map[string]bool{}
 	err = datakey.CheckObjects(ctx, r.DB.Read, from.objects, func(f datakey.Failure) { lost[f.KeyID] = !f.Deleted })

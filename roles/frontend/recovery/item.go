@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"eucad/api/admin"
 	"eucad/store"
@@ -34,6 +35,9 @@ func (r *Restorer) item(ctx context.Context, from source, in admin.ItemRestore) 
 		return nil, err
 	}
 	j := &job{Restorer: r, Plan: plan, from: from, partial: in.Partial}
+	if in.DryRun {
+		return j.preview(ctx)
+	}
 	defer r.DB.HoldSweeps()()
 	for _, step := range []func(context.Context) error{j.check, j.copyDisks, j.copyImages, j.copyTraffic, j.copyBuckets} {
 		if err := step(ctx); err != nil {
@@ -53,12 +57,29 @@ func (r *Restorer) item(ctx context.Context, from source, in admin.ItemRestore) 
 	for _, text := range j.Missing {
 		j.say("MISSING: %s.", text)
 	}
+	if j.Instance != nil {
+		j.say("%s", j.Note)
+	}
 	if j.Account == nil {
 		j.say("Restored the %s %s, without the access that it had granted to others.", j.Noun, j.ID)
 		return j.lines, nil
 	}
 	j.reportAccount()
 	return j.lines, r.Suspended(ctx)
+}
+
+func (j *job) preview(ctx context.Context) ([]string, error) {
+	j.say("Would restore the %s %s of account %s.", j.Noun, j.ID, j.Owner)
+	for _, v := range j.Volumes {
+		j.say("  with %s as of %s", v.ID, v.Snapshot.Created.Format(time.RFC3339))
+	}
+	if j.Account != nil {
+		j.count("These would return:", j.Returning)
+	}
+	for _, text := range j.Missing {
+		j.say("MISSING: %s.", text)
+	}
+	return j.lines, j.DB.Read(ctx, func(rx store.Rx) error { return j.checkAbsent(ctx, rx) })
 }
 
 func (j *job) say(format string, args ...any) {
@@ -112,6 +133,9 @@ func (j *job) checkAbsent(ctx context.Context, rx store.Rx) error {
 	if err := checkOwner(ctx, rx, j.Owner); err != nil {
 		return err
 	}
+	if j.Instance != nil {
+		return j.Instance.CheckGone(ctx, rx)
+	}
 	return j.CheckAbsent(ctx, rx)
 }
 
@@ -158,6 +182,9 @@ func (j *job) addRows(ctx context.Context, tx store.Tx) (err error) {
 	}
 	if j.Account != nil {
 		err = errors.Join(j.addVolumes(ctx, tx), tx.SetSuspension(ctx, j.Account, store.Suspended))
+	}
+	if j.Instance != nil {
+		err = j.addInstance(ctx, tx)
 	}
 	return errors.Join(err, tx.Audit(ctx))
 }

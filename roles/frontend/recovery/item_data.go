@@ -64,6 +64,12 @@ func (j *job) lose(content string) {
 			j.miss("the backup lacks the data of %s", s.ID)
 		}
 	}
+	for _, v := range j.Volumes {
+		if v.Snapshot.ID == content {
+			v.Snapshot.State = cloud.SnapshotError
+			j.miss("the backup lacks the data of %s", content)
+		}
+	}
 	for _, m := range store.RevivedRows[*cloud.Image](j.Revival) {
 		if m.Hash == content {
 			m.State, m.Why = cloud.ImageFailed, why

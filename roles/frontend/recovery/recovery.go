@@ -90,12 +90,14 @@ func (r *Restorer) Restore(ctx context.Context, in admin.ItemRestore) (out admin
 	}
 	defer r.discard(context.WithoutCancel(ctx))
 	switch from := (source{files.TrafficDir, files.Store, objects}); {
+	case in.Deleted:
+		out.Lines, err = r.deleted(ctx, from, in)
 	case in.Noun != "":
 		out.Lines, err = r.item(ctx, from, in)
 	case in.Bucket != "":
-		out.Lines, err = r.bucket(ctx, from, in)
+		out.Lines, err = r.bucket(ctx, from, in, nil)
 	default:
-		out.Lines, err = r.volume(ctx, from, in.Snapshot)
+		out.Lines, err = r.volume(ctx, from, in.Snapshot, in.DryRun)
 	}
 	return out, err
 }

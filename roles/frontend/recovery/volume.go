@@ -17,12 +17,17 @@ import (
 
 // volume creates a volume from a backup's snapshot. The blocks become a deleted snapshot, which no account sees, and
 // which is collected with the volume.
-func (r *Restorer) volume(ctx context.Context, from source, snapshot string) (lines []string, err error) {
+func (r *Restorer) volume(ctx context.Context, from source, snapshot string, dryRun bool) (lines []string, err error) {
 	records := ec2.ReadReplaced(from.storeFile)
 	s := records.Snapshots[snapshot]
 	was := records.Volumes[s.VolumeID]
 	if !slices.Contains(r.Zones(), was.Zone) {
 		return nil, refuse("The volume's zone %s no longer exists.", was.Zone)
+	}
+	if dryRun {
+		return []string{fmt.Sprintf("Would restore %s as of %s for account %s, as a new volume.", was.ID,
+				s.Created.Format(time.RFC3339), was.AccountID)},
+			r.DB.Read(ctx, func(rx store.Rx) error { return checkOwner(ctx, rx, was.AccountID) })
 	}
 	checkKey := func(rx store.Rx) error { return kms.CheckDiskKey(ctx, rx, s.DiskKey()) }
 	err = r.DB.Read(ctx, checkKey)

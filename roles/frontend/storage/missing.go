@@ -46,6 +46,7 @@ func (k *Keeper) survey(ctx context.Context, zone string) error {
 	}
 	disagrees := func(v cloud.Volume) bool { return outdated(v, held) || view.corrects(&v, held[v.ID]) }
 	var rows []cloud.Volume // that are not in order
+	var leases []string     // of volumes whose Refused is outdated
 	var known, count int64
 	err = k.db.Read(ctx, func(rx store.Rx) (err error) {
 		if known, err = ec2.VolumeLimit(ctx, rx, zone); err != nil {
@@ -55,12 +56,15 @@ func (k *Keeper) survey(ctx context.Context, zone string) error {
 			if count++; disagrees(*v) || damage(*v, held) != nil {
 				rows = append(rows, *v)
 			}
+			if isRefused(v, held[v.ID]) == v.Refused.IsZero() {
+				leases = append(leases, v.ID)
+			}
 		})
 	})
 	if err == nil && known != limit {
 		err = k.db.Write(ctx, func(tx store.Tx) error { return ec2.PutVolumeLimit(ctx, tx, zone, limit) })
 	}
-	if err != nil {
+	if err = cmp.Or(err, k.noteRefusals(ctx, leases, held)); err != nil {
 		return err
 	}
 	k.surveyed.Store(zone, k.db.Now().Add(k.surveyInterval(zone, count)))

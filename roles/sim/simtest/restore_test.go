@@ -11,6 +11,7 @@ import (
 	"eucad/hyper"
 	"eucad/roles/sim"
 	"eucad/store/backup"
+	"eucad/store/backup/backuptest"
 	"eucad/store/cloud"
 	"eucad/store/schema"
 )
@@ -77,7 +78,10 @@ func TestRestoredStore(t *testing.T) {
 		if err := c.Stop(); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := backup.RestoreFrom(ctx, dir, path, backup.RestoreOptions{}, time.Now()); err != nil {
+		if _, err := backup.RestoreFrom(ctx, dir, path, backup.RestoreOptions{Rewind: true}, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		if err := backuptest.ConfirmRewind(ctx, c.StoreFile()); err != nil {
 			t.Fatal(err)
 		}
 		f = f.begin()

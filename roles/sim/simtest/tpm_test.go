@@ -22,6 +22,7 @@ import (
 	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/backup/backuptest"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
 	"eucad/store/schema"
@@ -189,8 +190,8 @@ var tpmSteps = []struct {
 		m.guestWrites(h)
 		time.Sleep(time.Second)
 		m.must(errors.Join(err, m.cloud.Stop()))
-		_, err = backup.RestoreFrom(m.t.Context(), m.dir, path, backup.RestoreOptions{}, time.Now())
-		m.must(err)
+		_, err = backup.RestoreFrom(m.t.Context(), m.dir, path, backup.RestoreOptions{Rewind: true}, time.Now())
+		m.must(errors.Join(err, backuptest.ConfirmRewind(m.t.Context(), m.cloud.StoreFile())))
 		m.frontEnd = m.begin()
 	}},
 }

@@ -29,11 +29,12 @@ type Name struct {
 // A Plan is what returns with an item.
 type Plan struct {
 	*store.Revival
-	Content object.Selection
-	Volumes []Volume
-	Traffic []Traffic
-	KeyIDs  map[string]bool // of the KMS keys that its data needs, apart from that in buckets
-	Missing []string        // what the backup lacks
+	Instance *ec2.SavedInstance // for ec2.InstanceItem
+	Content  object.Selection
+	Volumes  []Volume
+	Traffic  []Traffic
+	KeyIDs   map[string]bool // of the KMS keys that its data needs, apart from that in buckets
+	Missing  []string        // what the backup lacks
 }
 
 // A Volume is recreated from a snapshot.
@@ -65,6 +66,9 @@ func Read(ctx context.Context, storeFile, dir string, name Name) (*Plan, error) 
 		p.addDisks()
 		if p.Account != nil {
 			p.Content.Owner, err = p.Owner, p.addVolumes(ctx, rx)
+		}
+		if name.Noun == ec2.InstanceItem.Noun {
+			err = p.addInstance(ctx, rx)
 		}
 		for _, l := range schema.Traffic() {
 			err = errors.Join(err, p.addTraffic(ctx, rx, l, dir))
@@ -114,6 +118,43 @@ func (p *Plan) addVolumes(ctx context.Context, rx store.Rx) error {
 		delete(p.LeftOut, ec2.KindVolume)
 	}
 	return errors.Join(err1, err2, err3)
+}
+
+func (p *Plan) addInstance(ctx context.Context, rx store.Rx) (err error) {
+	if p.Instance, err = ec2.ReadSavedInstance(ctx, rx, p.ID); err != nil {
+		return err
+	}
+	volumes, err1 := ec2.VolumesOfInstance(ctx, rx, p.ID)
+	newest, err2 := NewestSnapshots(ctx, rx)
+	tags, err3 := rx.TagsByResource(ctx, p.Owner, "vol-")
+	for _, v := range volumes {
+		s, ok := newest[v.ID]
+		switch {
+		case v.Type == cloud.InstanceStore || v.Hidden():
+		case !ok && v.Device == p.Instance.RootDevice:
+			return fmt.Errorf("the backup has no snapshot of the root volume %s", v.ID)
+		case !ok:
+			p.Missing = append(p.Missing, "the backup has no snapshot of "+v.ID)
+		default:
+			p.Volumes, p.Content.Disks = append(p.Volumes, Volume{v, &s, tags[v.ID]}), append(p.Content.Disks, s.ID)
+			if s.KMSKey != "" {
+				p.KeyIDs[path.Base(s.KMSKey)] = true
+			}
+		}
+	}
+	return errors.Join(err1, err2, err3)
+}
+
+// NewestSnapshots returns the newest completed snapshot of each volume.
+func NewestSnapshots(ctx context.Context, rx store.Rx) (map[string]cloud.Snapshot, error) {
+	newest := map[string]cloud.Snapshot{}
+	all, err := ec2.Snapshots.All(ctx, rx)
+	for _, s := range all {
+		if s.State == cloud.SnapshotCompleted && s.Created.After(newest[s.VolumeID].Created) {
+			newest[s.VolumeID] = s
+		}
+	}
+	return newest, err
 }
 
 func (p *Plan) addModuleKeys(ctx context.Context, rx store.Rx) (err error) {

@@ -37,12 +37,12 @@ var Module = store.Module{
 		{Kind: QuotaConfigurations, Service: "autoscaling", Code: "L-6B80B8FA", Name: "Launch configurations per region",
 			Default: 200, Unit: "launch configurations", Per: "account", Fault: "LimitExceeded"},
 	},
-	Invariants: []func(context.Context, store.Rx) ([]string, error){checkGroups},
-	Migrations: migrations,
-	Restore:    restorePolicies,
-	Restored:   restoreRules,
-	Revival:    revival,
-	Suspended:  restartDeadlines,
+	Invariants:  []func(context.Context, store.Rx) ([]string, error){checkGroups},
+	Migrations:  migrations,
+	Bookkeeping: []store.Kind{KindActivity, KindRefresh},
+	Restored:    restoreRules,
+	Revival:     revival,
+	Suspended:   restartDeadlines,
 	ARN: func(_, _, id string) string {
 		if !strings.HasPrefix(id, "arn:") {
 			return ""

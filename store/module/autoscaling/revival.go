@@ -3,4 +3,4 @@ package autoscaling
 import "eucad/store"
 
 // Groups need their subnets and instances.
-var revival = store.RevivalPolicy{OnlyRules: true, Rules: []store.RevivalRule{store.Revive(Configurations)}}
+var revival = store.RevivalPolicy{Rules: []store.RevivalRule{store.Revive(Configurations)}}

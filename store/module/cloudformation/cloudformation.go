@@ -47,10 +47,8 @@ var Module = store.Module{
 			Fault: "LimitExceededException"},
 		NestedTemplateQuota,
 	},
-	Invariants: []func(context.Context, store.Rx) ([]string, error){checkStacks},
-	Restore:    restorePolicies,
-	Restored:   restoreRules,
-	Revival:    revival,
+	Invariants:  []func(context.Context, store.Rx) ([]string, error){checkStacks},
+	Bookkeeping: []store.Kind{Resources.Kind, EventBatches.Kind, KindVersion, KindImport, KindSignal, KindDrift},
 	ARN: func(_, _, id string) string {
 		if strings.HasPrefix(id, "arn:") {
 			return id

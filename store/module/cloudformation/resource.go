@@ -27,10 +27,10 @@ type Resource struct {
 	Incomplete bool `json:",omitempty"` // its creation has not succeeded
 	Dirty      bool `json:",omitempty"` // an update has changed it in part
 
-	// Superseded is set by a restore. The physical ID may stand for a newer resource, which the stack must not delete.
+	// Superseded was set by a restore of 0.11.0. The physical ID may stand for a newer resource, which the stack must not delete.
 	Superseded bool `json:",omitempty"`
 
-	// PoliciesKept says that a restore has kept stronger policies than the restored template has.
+	// PoliciesKept says that a restore of 0.11.0 has kept stronger policies than the restored template has.
 	PoliciesKept bool `json:",omitempty"`
 
 	// Retired says why it no longer stands for its logical ID, and RetiredIn in which pass that happened.

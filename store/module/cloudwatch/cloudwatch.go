@@ -36,8 +36,8 @@ var Module = store.Module{
 		{Kind: QuotaHistory, Name: "Items kept in the history of CloudWatch alarms", Default: 20_000, Unit: "items",
 			Per: "account", Fault: limitExceeded},
 	},
-	Restore:   restorePolicies,
-	Restored:  restoreRules,
-	Suspended: noteSuspension,
-	ARN:       func(_, _, id string) string { return id },
+	Bookkeeping: []store.Kind{KindAction, KindHistory},
+	Revival:     store.RevivalPolicy{Rules: []store.RevivalRule{store.Revive(Dashboards)}},
+	Suspended:   noteSuspension,
+	ARN:         func(_, _, id string) string { return id },
 }

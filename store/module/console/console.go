@@ -10,8 +10,9 @@ import (
 
 // Module is the console's part of the store.
 var Module = store.Module{Name: "console", Tables: []store.AnyTable{Sessions, Providers, Rules},
-	Restore: restorePolicies,
-	ARN:     func(_, _, _ string) string { return "" }} // a session is no resource of an API
+	Newest:      []store.Kind{Providers.Kind, Rules.Kind}, // no hold stops an operator from signing in
+	Bookkeeping: []store.Kind{Sessions.Kind},
+	ARN:         func(_, _, _ string) string { return "" }} // a session is no resource of an API
 
 const notForHosts = "only the front end serves the console"
 

@@ -14,13 +14,16 @@ import (
 // missing or unreadable does not.
 func IsRehearsal(file string) bool { return stateIn(file).Rehearsal }
 
-// KeepHold carries the operator's hold over from such a file.
-func KeepHold(ctx context.Context, tx store.Tx, file string) error {
+// HoldIn returns the operator's reason to hold automation in such a file, or "".
+func HoldIn(file string) string { return stateIn(file).Hold }
+
+// KeepHold gives a restored store that hold.
+func KeepHold(ctx context.Context, tx store.Tx, reason string) error {
 	s, err := Load(ctx, tx.Rx)
 	if err != nil {
 		return err
 	}
-	s.Hold = stateIn(file).Hold
+	s.Hold = reason
 	return s.save(ctx, tx)
 }
 

@@ -26,11 +26,10 @@ var Module = store.Module{
 	Tables: []store.AnyTable{Policies, Backups},
 	Quotas: []cloud.Quota{{Kind: QuotaPolicies, Name: "Policies per Region", Default: 100, Unit: "lifecycle policies",
 		Per: "account", Fault: "LimitExceededException"}},
-	Invariants: []func(context.Context, store.Rx) ([]string, error){checkBackups},
-	Migrations: migrations,
-	Restore:    restorePolicies,
-	Restored:   restoreRules,
-	ARN:        ARN,
+	Invariants:  []func(context.Context, store.Rx) ([]string, error){checkBackups},
+	Migrations:  migrations,
+	Bookkeeping: []store.Kind{KindBackup},
+	ARN:         ARN,
 }
 
 // ARN returns the name of a policy.

@@ -16,6 +16,11 @@ const FrozenTag = "aws:dlm:frozen"
 // FreezePending asks the storage controller to freeze the guest's file systems for a snapshot.
 const FreezePending = "pending"
 
+// RequestFreeze gives a new snapshot FreezePending.
+func RequestFreeze(ctx context.Context, tx store.Tx, s cloud.Snapshot) error {
+	return tx.PutTag(ctx, s.AccountID, cloud.Tag{ResourceID: s.ID, Key: FrozenTag, Value: FreezePending})
+}
+
 // AwaitsFreeze reports whether a snapshot asks for a freeze that nobody has attempted.
 func AwaitsFreeze(ctx context.Context, rx store.Rx, s cloud.Snapshot) (bool, error) {
 	tags, err := rx.Tags(ctx, s.AccountID, "", s.ID)

@@ -117,12 +117,12 @@ func PutGuestCA(ctx context.Context, tx store.Tx, ca authority.State) error {
 	return tx.PutSetting(ctx, authority.Guests.Setting(), string(ca.Secret()))
 }
 
-// keepNewerGuestCA gives a restored store the newest readable guests' CA of the stores that it replaces. Running guests
-// trust that one, and the former key may be compromised.
+// keepNewerGuestCA gives a restored store the newest guests' CA. Running guests trust that one, and the former key may
+// be compromised.
 func keepNewerGuestCA(ctx context.Context, r *store.Restoration) error {
 	newest, ok, _ := GuestCA(ctx, r.Rx) // a damaged one is replaced too
 	superseded := false
-	store.ReadEachFile(r.Recent, func(c *sqlite.Conn) error {
+	r.ReadNewest(func(c *sqlite.Conn) error {
 		key, sealed := authority.Guests.Setting(), ""
 		if err := c.Row(`SELECT value FROM setting WHERE key = ?`, key).Scan(&sealed); err != nil {
 			return err

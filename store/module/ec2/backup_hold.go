@@ -52,9 +52,9 @@ func VolumesWithoutBackupSnapshot(ctx context.Context, rx store.Rx) (ids []strin
 	if err != nil {
 		return nil, err
 	}
-	all, err := Volumes.All(ctx, rx)
+	all, err := backupVolumes(ctx, rx)
 	for _, v := range all {
-		if _, ok := newest[v.ID]; !ok && holdsData(v) {
+		if _, ok := newest[v.ID]; !ok {
 			ids = append(ids, v.ID)
 		}
 	}

@@ -28,27 +28,45 @@ func holdsData(v cloud.Volume) bool {
 	return !v.Hidden() && (v.State == cloud.VolumeAvailable || v.State == cloud.VolumeInUse)
 }
 
-// EachBackupVolume calls fn for each volume that holds data, and says whether its next snapshot will be incremental.
+// NoBackupTag keeps a volume out of backups, if its value is "false".
+const NoBackupTag = "eucad:backup"
+
+// excludedVolumes returns the set of the volumes that NoBackupTag excludes.
+func excludedVolumes(ctx context.Context, rx store.Rx) (map[string]bool, error) {
+	ids, err := rx.Column(ctx, `SELECT resource_id FROM tag WHERE key = ? AND lower(value) = 'false'`, NoBackupTag)
+	excluded := map[string]bool{}
+	for _, id := range ids {
+		excluded[id] = true
+	}
+	return excluded, err
+}
+
+// backupVolumes returns the volumes that a backup must have.
+func backupVolumes(ctx context.Context, rx store.Rx) ([]cloud.Volume, error) {
+	excluded, err1 := excludedVolumes(ctx, rx)
+	all, err2 := Volumes.All(ctx, rx)
+	return slices.DeleteFunc(all, func(v cloud.Volume) bool { return !holdsData(v) || excluded[v.ID] }), cmp.Or(err1, err2)
+}
+
+// EachBackupVolume calls fn for each volume that a backup must have, and says whether its next snapshot will be
+// incremental.
 func EachBackupVolume(ctx context.Context, rx store.Rx, fn func(v cloud.Volume, hasSnapshot bool)) error {
 	snapshots, err1 := Snapshots.All(ctx, rx)
-	volumes, err2 := Volumes.All(ctx, rx)
+	volumes, err2 := backupVolumes(ctx, rx)
 	has := map[string]bool{}
 	for _, s := range snapshots {
 		has[s.VolumeID] = has[s.VolumeID] || s.State == cloud.SnapshotCompleted
 	}
 	for _, v := range volumes {
-		if holdsData(v) {
-			fn(v, has[v.ID])
-		}
+		fn(v, has[v.ID])
 	}
 	return cmp.Or(err1, err2)
 }
 
-// VolumeGroups returns all volumes that hold data, in groups that must be
+// VolumeGroups returns the volumes that a backup must have, in groups that must be
 // snapshotted at one instant: those of an instance, and of instances that share a volume.
 func VolumeGroups(ctx context.Context, rx store.Rx) (groups [][]cloud.Volume, err error) {
-	all, err := Volumes.All(ctx, rx)
-	all = slices.DeleteFunc(all, func(v cloud.Volume) bool { return !holdsData(v) })
+	all, err := backupVolumes(ctx, rx)
 	parent := map[string]string{} // a union-find of volumes and instances
 	root := func(id string) string {
 		for parent[id] != "" {
@@ -156,8 +174,9 @@ func ExpireBackupSnapshots(ctx context.Context, tx store.Tx, fresh map[string]st
 	for volume, s := range newest {
 		keep[volume], all = cmp.Or(fresh[volume], s.ID), append(all, s)
 	}
-	images, err := Images.All(ctx, tx)
-	if err != nil {
+	excluded, err1 := excludedVolumes(ctx, tx.Rx)
+	images, err2 := Images.All(ctx, tx)
+	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}
 	inImage := map[string]bool{}
@@ -168,7 +187,7 @@ func ExpireBackupSnapshots(ctx context.Context, tx store.Tx, fresh map[string]st
 	}
 	for _, s := range all {
 		v, exists, err := Volumes.Find(ctx, tx, s.VolumeID)
-		kept := exists && v.State != cloud.VolumeDeleting && keep[v.ID] == s.ID
+		kept := exists && v.State != cloud.VolumeDeleting && keep[v.ID] == s.ID && !excluded[v.ID]
 		claimed := inImage[s.ID] || s.Public || len(s.ShareWith) > 0 || s.Lock != nil
 		switch {
 		case err != nil, s.AtWork():

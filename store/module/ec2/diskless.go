@@ -66,19 +66,11 @@ func RevokeReusableTokens(ctx context.Context, tx store.Tx, match func(cloud.Joi
 // revokeTokensInDoubt revokes the reusable tokens whose revocation the restore could have missed. Unlike single-use
 // tokens, they may never expire.
 func revokeTokensInDoubt(ctx context.Context, r *store.Restoration) error {
-	nodes, err := RevokeReusableTokens(ctx, r.Tx, func(t cloud.JoinToken) bool { return r.InDoubt(KindJoinToken, t.ID) })
-	for c := range store.ChangesOf(r, JoinTokens) {
-		if t := c.Newest; c.Backup == nil && t.Node != "" && t.Revoked.IsZero() { // the restore drops it
-			nodes = append(nodes, t.Node)
-		}
-	}
+	nodes, err := RevokeReusableTokens(ctx, r.Tx, func(cloud.JoinToken) bool {
+		return r.Records == store.RewoundRecords && !r.Last
+	})
 	r.NoteList("These diskless nodes need new tokens before they reboot (eucad token create --reusable)", nodes)
 	return err
-}
-
-func isGeneration(entry string) bool {
-	_, ok := cloud.ParseGeneration(entry)
-	return ok
 }
 
 // RecoverInPlace recovers an instance that is still assigned to a fenced node which has come back without its state.

@@ -29,7 +29,9 @@ var Module = store.Module{
 	Invariants: []func(context.Context, store.Rx) ([]string, error){
 		checkUse, checkCapacity, checkReservations, checkDevices, checkHosts,
 	},
-	Restore:       restorePolicies,
+	Bookkeeping:   []store.Kind{PoolSets.Kind, KindDeviceClaim, KindStray},
+	Newest:        []store.Kind{"host_denied", "host_key", KindJoinToken, PoolSets.Kind},
+	Refilled:      refillRules,
 	Restored:      restoreRules,
 	Revival:       revival,
 	ARN:           resourceARN,

@@ -138,6 +138,14 @@ func StartAgain(ctx context.Context, tx store.Tx, i *cloud.Instance, c place.Cho
 	if err != nil {
 		return err
 	}
+	for _, v := range volumes {
+		if !v.Refused.IsZero() {
+			v.Lend(i.Node)
+			if err := Volumes.Put(ctx, tx, v); err != nil {
+				return err
+			}
+		}
+	}
 	i.MigratesVolumes = i.State == cloud.Stopped && anyNeedsMigration(volumes)
 	i.Boot++
 	i.SetVolumeSlots()

@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"math/bits"
@@ -214,7 +215,7 @@ func publicPool(ctx context.Context, tx store.Tx, p netip.Prefix) (*pool, error)
 		return o, nil
 	}
 	o := newPool(p, 1, 1)
-	if err := fill(ctx, tx, o, `SELECT ip FROM address`); err != nil {
+	if err := cmp.Or(fill(ctx, tx, o, `SELECT ip FROM address`), keepHostsAddresses(ctx, tx, o)); err != nil {
 		return nil, err
 	}
 	if all.public == nil {

@@ -38,46 +38,36 @@ func keepUnknownImages(ctx context.Context, r *store.Restoration) error {
 	return r.PutSetting(ctx, keptSetting, strings.Join(append(strings.Fields(before), unknown...), " "))
 }
 
-// failLostSnapshots tells owners which snapshots have no data: those that were pending, and deleted ones whose blocks
-// the backup does not bring back.
+// failLostSnapshots tells owners which snapshots have no data.
 func failLostSnapshots(ctx context.Context, r *store.Restoration) error {
-	var pending, deleted []string
+	var pending, lost []string
 	fail := func(s cloud.Snapshot, ids *[]string, why string) error {
 		s.State, s.Why, *ids = cloud.SnapshotError, "the cloud was restored from a backup "+why, append(*ids, s.ID)
 		return Snapshots.Put(ctx, r.Tx, s)
 	}
-	all, err := SnapshotsAtWork(ctx, r.Rx)
-	for _, s := range all {
+	atWork, err1 := SnapshotsAtWork(ctx, r.Rx)
+	all, err2 := Snapshots.All(ctx, r)
+	err := cmp.Or(err1, err2)
+	for _, s := range atWork {
 		err = cmp.Or(err, fail(s, &pending, "in which the snapshot was still pending"))
 	}
-	err = cmp.Or(err, store.EachRestored(ctx, r, Snapshots, func(s, newest *cloud.Snapshot) error {
-		gone := newest == nil || newest.State == cloud.SnapshotError
-		if !gone || s.State != cloud.SnapshotCompleted || s.Hash != "" || !r.LacksSnapshot(s.ID) {
-			return nil
+	for _, s := range all {
+		if s.State == cloud.SnapshotCompleted && s.Hash == "" && r.LacksSnapshot(s.ID) {
+			err = cmp.Or(err, fail(s, &lost, "that lacks the data of this snapshot"))
 		}
-		return fail(*s, &deleted, "that lacks the data of this deleted snapshot")
-	}))
-	if r.Saved != nil && err == nil {
-		var newer []string
-		all, err = Snapshots.All(ctx, r)
-		for _, s := range all {
-			if s.State == cloud.SnapshotCompleted && s.Hash == "" && r.LacksSnapshot(s.ID) {
-				err = cmp.Or(err, fail(s, &newer, "that is older than this snapshot"))
-			}
-		}
-		r.NoteList("MISSING: these snapshots are newer than the backup, and are now in the state error", newer)
 	}
 	r.NoteList("These snapshots were pending and are now in the state error", pending)
-	r.NoteList("MISSING: only a full backup has the data of these deleted snapshots, which are now in the state error",
-		deleted)
+	r.NoteList("MISSING: neither the cloud nor this backup has the data of these snapshots, which are now in the state "+
+		"error", lost)
 	return err
 }
 
 // NeededSnapshots returns the IDs of a store file's snapshots, and of those that an earlier backup took of its volumes.
-func NeededSnapshots(newest, saved store.ReplacedStore) ([]string, error) {
-	own, err1 := store.ReadReplacedRows(Snapshots, newest)
-	volumes, err2 := store.ReadReplacedRows(Volumes, newest)
-	earlier, err3 := store.ReadReplacedRows(Snapshots, saved)
+// See store.RestoreOptions for saved.
+func NeededSnapshots(restored, saved store.ReplacedStore) ([]string, error) {
+	own, err1 := store.ReadReplacedRows(Snapshots, restored)
+	volumes, err2 := store.ReadReplacedRows(Volumes, restored)
+	earlier, err3 := savedSnapshots(saved)
 	maps.DeleteFunc(earlier, func(_ string, s cloud.Snapshot) bool {
 		return !IsBackupSnapshot(&s) || !holdsData(volumes[s.VolumeID])
 	})
@@ -85,12 +75,16 @@ func NeededSnapshots(newest, saved store.ReplacedStore) ([]string, error) {
 	return slices.Collect(maps.Keys(own)), cmp.Or(err1, err2, err3)
 }
 
+func savedSnapshots(saved store.ReplacedStore) (map[string]cloud.Snapshot, error) {
+	if saved == (store.ReplacedStore{}) {
+		return nil, nil
+	}
+	return store.ReadReplacedRows(Snapshots, saved)
+}
+
 // returnSavedSnapshots lets lost volumes be recreated although their owners or a later backup have deleted these.
 func returnSavedSnapshots(ctx context.Context, r *store.Restoration) error {
-	if r.Saved == nil {
-		return nil
-	}
-	saved, err := store.ReadReplacedRows(Snapshots, *r.Saved)
+	saved, err := savedSnapshots(r.Saved)
 	if err != nil {
 		return err
 	}
@@ -136,31 +130,21 @@ func setFallbacks(ctx context.Context, r *store.Restoration) error {
 	return nil
 }
 
-// protectKeptVolumes keeps a restored store from deleting volumes whose owners chose to keep them after the backup.
-// A volume whose newest DeleteOnTermination is unknown becomes Unconfirmed.
+// protectKeptVolumes keeps a restored store from deleting volumes whose owners may have chosen to keep them since.
 func protectKeptVolumes(ctx context.Context, r *store.Restoration) error {
 	unconfirmed := 0
 	all, err := Volumes.All(ctx, r)
 	for _, v := range all {
-		if err != nil || v.Hidden() || !v.Turn(func(a *cloud.VolumeAttachment) bool { return a.DeleteOnTermination }) {
-			continue
-		}
-		c := store.ChangeOf(r, Volumes, v.ID)
-		n := c.Newest
-		if v.Pool == cloud.PoolNetwork && (r.InDoubt(KindVolume, v.ID) || c.Deleted() || n != nil && n.Unconfirmed) {
+		if err == nil && v.Pool == cloud.PoolNetwork && r.InDoubt(v.AccountID) && !v.Hidden() &&
+			v.Turn(func(a *cloud.VolumeAttachment) bool { return a.DeleteOnTermination }) {
 			v.Unconfirmed = true
 			unconfirmed++
 			err = Volumes.Put(ctx, r.Tx, v)
 		}
-		if err == nil && n != nil {
-			err = keepAttachments(ctx, r.Tx, v, func(instance string) bool {
-				return n.State != cloud.VolumeDeleting && n.Recycled == nil && (!n.TurnTo(instance) || !n.DeleteOnTermination)
-			})
-		}
 	}
 	if unconfirmed > 0 {
-		r.Notef("The backup cannot tell whether owners have since chosen to keep %d attached volumes. Those that still "+
-			"exist get DeleteOnTermination=false.", unconfirmed)
+		r.Notef("Owners may since have chosen to keep %d attached volumes. Those that still exist get "+
+			"DeleteOnTermination=false.", unconfirmed)
 	}
 	return err
 }
@@ -172,13 +156,8 @@ func ConfirmVolume(ctx context.Context, tx store.Tx, v cloud.Volume, hasData boo
 	if err := Volumes.Put(ctx, tx, v); err != nil {
 		return err
 	}
-	return keepAttachments(ctx, tx, v, func(string) bool { return hasData })
-}
-
-// keepAttachments clears DeleteOnTermination on the attachments of v to the instances that keep selects.
-func keepAttachments(ctx context.Context, tx store.Tx, v cloud.Volume, keep func(instance string) bool) error {
 	for _, a := range v.Attachments() {
-		if !a.DeleteOnTermination || !keep(a.InstanceID) {
+		if !a.DeleteOnTermination || !hasData {
 			continue
 		}
 		i, _, err := Instances.Find(ctx, tx, a.InstanceID)

@@ -3,44 +3,10 @@ package ec2
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"eucad/store"
 	"eucad/store/cloud"
 )
-
-const (
-	kindDeniedHost store.Kind = "host_denied"
-	kindHostKey    store.Kind = "host_key"
-)
-
-// mergeNode keeps a cordon, and cordons a removed node. It does not resume a drain that has ended.
-func mergeNode(n, newest *cloud.Node) {
-	n.Cordoned = newest.Cordoned || newest.Name == ""
-	if n.Drain != "" {
-		n.Drain = newest.Drain
-	}
-}
-
-// keepHostsRemoved keeps removed hosts out, and does not give their names back to their keys.
-func keepHostsRemoved(ctx context.Context, r *store.Restoration) (err error) {
-	var removed []string
-	for c := range r.ValueChanges(kindDeniedHost) {
-		if c.Newest != nil {
-			removed = append(removed, c.ID)
-		}
-	}
-	r.NoteList("These removed hosts stay locked out; if eucad node list shows one, remove it again",
-		slices.DeleteFunc(slices.Clone(removed), isGeneration))
-	for c := range r.ValueChanges(kindHostKey) {
-		if c.Deleted() {
-			err = errors.Join(err, FreeHost(ctx, r.Tx, c.ID))
-		} else {
-			err = errors.Join(err, r.Exec(ctx, `UPDATE host_key SET key = ? WHERE identity = ?`, *c.Newest, c.ID))
-		}
-	}
-	return errors.Join(err, DenyHosts(ctx, r.Tx, removed...))
-}
 
 // outdateHostState gives up what hosts may have moved on from. What was left of instances on their former nodes is no
 // longer removed, because the instances may be back there.

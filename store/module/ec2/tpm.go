@@ -59,12 +59,12 @@ func deleteTPM(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
 	return tx.Exec(ctx, `DELETE FROM tpm WHERE id = ?`, i.ID)
 }
 
-// keepNewerTPMs gives a restored store the newer TPM states in the store files that it replaces, as far as they are
-// readable. Volumes are not rolled back, and may need keys that were sealed after the backup.
+// keepNewerTPMs gives a restored store the newest readable TPM states. Volumes are not rolled back, and may need keys
+// that were sealed later.
 func keepNewerTPMs(ctx context.Context, r *store.Restoration) error {
 	tx := r.Tx
 	ids, err := tx.Column(ctx, `SELECT id FROM tpm`)
-	store.ReadEachFile(r.Recent, func(c *sqlite.Conn) (damage error) {
+	r.ReadNewest(func(c *sqlite.Conn) (damage error) {
 		for n := 0; err == nil && n < len(ids); n++ {
 			t, unreadable := replacedTPM(tx.Rx, c, ids[n])
 			if damage = cmp.Or(damage, unreadable); unreadable == nil {

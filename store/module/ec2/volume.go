@@ -20,7 +20,9 @@ var Volumes = store.BuildTable(
 	column("type", func(v *cloud.Volume) any { return v.Type }),
 	column("hash", func(v *cloud.Volume) any { return v.Hash }),
 	column("at_work", func(v *cloud.Volume) any { return v.AtWork() }),
-	column("impaired", func(v *cloud.Volume) any { return !v.Stalled.IsZero() || !v.Missing.IsZero() }),
+	column("impaired", func(v *cloud.Volume) any {
+		return !v.Stalled.IsZero() || !v.Missing.IsZero() || !v.Refused.IsZero()
+	}),
 	column("move_rank", func(v *cloud.Volume) any { return v.MoveRank() }),
 	column("bin_due", func(v *cloud.Volume) any { return binDue(v.Recycled) }),
 	column("safety_net", func(v *cloud.Volume) any { return v.Recycled.InSafetyNet() }),

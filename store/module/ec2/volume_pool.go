@@ -165,7 +165,7 @@ func cancelMoves(ctx context.Context, r *store.Restoration) error {
 	var ids []string
 	all, err := Volumes.Query(ctx, r.Rx, Volumes.Where("move_rank > 0"))
 	for _, v := range all {
-		if err == nil && (v.Change == nil || v.Change.State != cloud.Optimizing) {
+		if err == nil && r.Records == store.RewoundRecords && (v.Change == nil || v.Change.State != cloud.Optimizing) {
 			v.Move, ids = nil, append(ids, v.ID)
 			err = Volumes.Put(ctx, r.Tx, v)
 		}

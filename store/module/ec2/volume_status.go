@@ -52,7 +52,7 @@ type VolumeStatus struct {
 
 // ImpairedSince returns since when the volume has been unable to complete I/O, or the zero time.
 func (v *VolumeStatus) ImpairedSince() (since time.Time) {
-	for _, t := range []time.Time{v.Missing, v.Stalled, v.Unreachable} {
+	for _, t := range []time.Time{v.Missing, v.Stalled, v.Refused, v.Unreachable} {
 		if !t.IsZero() && (since.IsZero() || t.Before(since)) {
 			since = t
 		}

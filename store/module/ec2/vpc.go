@@ -24,8 +24,11 @@ var Vpcs = store.BuildTable(
 	case v.VNI != 0:
 		return nil
 	}
-	return tx.Row(ctx, `SELECT COALESCE(MAX(vni), 0) + 1 FROM vpc`).Scan(&v.VNI)
+	return tx.Row(ctx, `SELECT (`+lastVNI+`) + 1`).Scan(&v.VNI)
 }).Table()
+
+const lastVNI = `SELECT COALESCE(MAX(vni), 0) FROM (SELECT MAX(vni) AS vni FROM vpc
+	UNION ALL SELECT CAST(value AS bigint) FROM setting WHERE key = '` + vniSetting + `') AS known`
 
 // Subnets are the parts of VPCs in zones.
 var Subnets = store.BuildTable(

@@ -29,12 +29,10 @@ var Module = store.Module{
 	SigningName: "elasticloadbalancing",
 	Tables: []store.AnyTable{LoadBalancers, Listeners, Rules, TargetGroups, Targets, Nodes, Healths,
 		FormerLogSources},
-	Quotas:     quotas,
-	Invariants: []func(context.Context, store.Rx) ([]string, error){checkParents, checkConfigs, checkNodes},
-	Restore:    restorePolicies,
-	Restored:   restoreRules,
-	Revival:    revival,
-	Suspended:  followSuspension,
+	Quotas:      quotas,
+	Invariants:  []func(context.Context, store.Rx) ([]string, error){checkParents, checkConfigs, checkNodes},
+	Bookkeeping: []store.Kind{KindNode, KindHealth, KindLogSource},
+	Suspended:   followSuspension,
 	ARN: func(_, _, id string) string {
 		if !strings.HasPrefix(id, "arn:") {
 			return ""

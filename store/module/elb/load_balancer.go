@@ -110,7 +110,7 @@ func (lb *LoadBalancer) Add(ctx context.Context, tx store.Tx, site cloud.Site) e
 
 // Delete removes lb with its nodes, listeners and rules. Its target groups remain.
 func (lb *LoadBalancer) Delete(ctx context.Context, tx store.Tx) error {
-	if Attributes(lb.Attributes).on(deletionProtection) {
+	if Attributes(lb.Attributes).on("deletion_protection.enabled") {
 		return cloud.Faultf("OperationNotPermitted",
 			"Load balancer '%s' cannot be deleted because deletion protection is enabled", lb.ARN)
 	}

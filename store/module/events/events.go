@@ -40,11 +40,10 @@ var Module = store.Module{
 			Fault: "LimitExceededException"},
 		ComparisonQuota,
 	},
-	Invariants: []func(context.Context, store.Rx) ([]string, error){checkParents},
-	Migrations: migrations,
-	Restore:    restorePolicies,
-	Restored:   restoreRules,
-	ARN:        func(_, _, id string) string { return id },
+	Invariants:  []func(context.Context, store.Rx) ([]string, error){checkParents},
+	Migrations:  migrations,
+	Bookkeeping: []store.Kind{KindSchedule},
+	ARN:         func(_, _, id string) string { return id },
 }
 
 // A Bus is an event bus.

@@ -30,10 +30,8 @@ var Module = store.Module{
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkAliases, checkEntities, checkPolicies,
 		checkCredentials},
-	Restore:  restorePolicies,
-	Restored: restoreRules,
-	Revival:  revival,
-	ARN:      resourceARN,
+	Revival: revival,
+	ARN:     resourceARN,
 }
 
 func quota(kind, name string, limit int64) cloud.Quota {

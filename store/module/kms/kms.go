@@ -36,9 +36,7 @@ var Module = store.Module{
 	KeyWrapper: diskWrapper{},
 	Observers:  []store.Observer{outbox.Observer(keys.Kind, keyEvents)},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkKeys, checkReferences},
-	Recover:    []store.RestoreRule{recoverKeys},
-	Restore:    restorePolicies,
-	Restored:   restoreRules,
+	Restored:   []store.RestoreRule{recoverKeys},
 	Revival:    revival,
 	ARN: func(region, account, id string) string {
 		if alias, ok := strings.CutPrefix(id, account+"/"); ok {

@@ -11,6 +11,9 @@ var revival = store.RevivalPolicy{Rules: []store.RevivalRule{store.ReviveIf(keys
 
 func reviveKey(k *Key) bool {
 	_ = k.CancelDeletion() // it fails only if none is pending
+	if k.State == Enabled && !k.Managed() {
+		k.State = Disabled
+	}
 	return true
 }
 

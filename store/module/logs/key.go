@@ -73,29 +73,3 @@ func eachKeyUse(ctx context.Context, r store.Reader, fn func(account, name, keyI
 		}
 	})
 }
-
-// readReplaced keeps the groups and data keys that a restored store lacks, because their events outlive the restore.
-func readReplaced(file store.ReplacedStore) (found []*store.ReplacedResource, err error) {
-	all, err := store.ReadReplacedRows(Groups, file)
-	for _, g := range all {
-		found = append(found,
-			&store.ReplacedResource{Account: g.AccountID, Name: g.AccountID + "/" + g.Name, KeepIfNewer: g.keepIfNewer})
-	}
-	return found, err
-}
-
-func (g *Group) keepIfNewer(ctx context.Context, tx store.Tx) (bool, error) {
-	own, exists, err := Groups.Find(ctx, tx, g.ARN)
-	if err != nil {
-		return false, err
-	}
-	if !exists {
-		return true, Groups.Put(ctx, tx, *g)
-	}
-	missing := slices.DeleteFunc(slices.Clone(g.Keys), func(k DataKey) bool { return own.key(k.ID) != nil })
-	if own.ID != g.ID || len(missing) == 0 {
-		return false, nil
-	}
-	own.Keys = append(own.Keys, missing...)
-	return false, Groups.Put(ctx, tx, own) // its newer events need these keys, but its settings stay the backup's
-}

@@ -19,6 +19,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/traffic"
 )
 
 // Error codes.
@@ -54,9 +55,8 @@ var Module = store.Module{
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkKeys},
 	Encrypted: &store.Encrypted{Noun: "log group", EachKeyUse: eachKeyUse, EachUndecryptable: eachUndecryptable,
-		OnlyNew: true, ReadReplaced: readReplaced},
-	Restore:  restorePolicies,
-	Restored: restoreRules,
+		Tables: []store.AnyTable{Groups}},
+	Restored: []store.RestoreRule{store.KeepOwners(Groups, string(traffic.Telemetry)), keepNewestKeys},
 	Revival:  revival,
 	ARN: func(_, _, id string) string {
 		if !strings.HasPrefix(id, "arn:") { // a policy for the whole account has none

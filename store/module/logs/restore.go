@@ -2,27 +2,21 @@ package logs
 
 import (
 	"context"
+	"slices"
 
 	"eucad/store"
-	"eucad/store/traffic"
 )
 
-var restorePolicies = []store.RestorePolicy{store.Merge(Groups, mergeGroup), store.KeepNewest(Policies)}
-
-var restoreRules = []store.RestoreRule{keepRecreated}
-
-func mergeGroup(g, newest *Group) {
-	if newest.ARN == "" || newest.ID != g.ID {
-		return
+// keepNewestKeys gives groups the data keys of their newer events.
+func keepNewestKeys(ctx context.Context, r *store.Restoration) error {
+	newest, _ := store.ReadReplacedRows(Groups, r.Newest) // the restore reports damage
+	all, err := Groups.All(ctx, r)
+	for _, g := range all {
+		missing := slices.DeleteFunc(newest[g.ARN].Keys, func(k DataKey) bool { return g.key(k.ID) != nil })
+		if err == nil && newest[g.ARN].ID == g.ID && len(missing) > 0 {
+			g.Keys = append(g.Keys, missing...)
+			err = Groups.Put(ctx, r.Tx, g)
+		}
 	}
-	g.Protected = g.Protected || newest.Protected
-	if g.RetentionDays > 0 && (newest.RetentionDays == 0 || newest.RetentionDays > g.RetentionDays) {
-		g.RetentionDays = newest.RetentionDays
-	}
-}
-
-// keepRecreated takes the groups that were deleted and created again since the backup, if the telemetry database is
-// kept. That has their events, and no longer those of their predecessors.
-func keepRecreated(ctx context.Context, r *store.Restoration) error {
-	return store.KeepRecreated(ctx, r, Groups, string(traffic.Telemetry), func(g *Group) string { return g.ID })
+	return err
 }

@@ -22,10 +22,11 @@ const Kind store.Kind = "outbox_entry"
 
 // Module is the outbox's part of the store.
 var Module = store.Module{
-	Name:    "outbox",
-	Tables:  []store.AnyTable{entries},
-	Restore: restorePolicies,
-	ARN:     func(_, _, _ string) string { return "" },
+	Name:        "outbox",
+	Tables:      []store.AnyTable{entries},
+	Bookkeeping: []store.Kind{Kind},
+	Newest:      []store.Kind{Kind}, // a notification that was delivered is not sent again
+	ARN:         func(_, _, _ string) string { return "" },
 }
 
 var entries = store.NewTable(

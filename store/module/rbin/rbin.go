@@ -29,7 +29,7 @@ var Module = store.Module{
 		Per: "account", Fault: "ServiceQuotaExceededException"}},
 	Observers:  []store.Observer{outbox.Observer(KindRule, lockEvents)},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkRules},
-	Restore:    []store.RestorePolicy{store.KeepNewest(Rules), store.KeepNewest(settings).Ignoring("Evictions")},
+	Restored:   []store.RestoreRule{keepLockedRules},
 	ARN:        ARN,
 }
 

@@ -65,21 +65,19 @@ func Retention(ctx context.Context, tx store.Tx, account, resourceType, id strin
 	return time.Duration(days) * 24 * time.Hour, err
 }
 
-// RecoverRules adds the rules of an account that a restore has dropped, from the first of the stores that has it.
-func RecoverRules(ctx context.Context, tx store.Tx, replaced []store.ReplacedStore, account string) (err error) {
-	for _, from := range replaced { // the restore has reported damage
-		if accounts, _ := store.ReadReplacedRows(store.Accounts, from); accounts[account].ID == "" {
-			continue
+// keepLockedRules keeps a restore from lifting a lock.
+func keepLockedRules(ctx context.Context, r *store.Restoration) error {
+	newest, _ := store.ReadReplacedRows(Rules, r.Newest) // the restore reports damage
+	for _, rule := range newest {
+		_, owned, err := store.Accounts.Find(ctx, r, rule.AccountID)
+		if owned && rule.UnlockDelayDays > 0 {
+			err = Rules.Put(ctx, r.Tx, rule)
 		}
-		rules, _ := store.ReadReplacedRows(Rules, from)
-		for _, r := range rules {
-			if err == nil && r.AccountID == account {
-				err = Rules.Put(ctx, tx, r)
-			}
+		if err != nil {
+			return err
 		}
-		break
 	}
-	return err
+	return nil
 }
 
 func checkRules(ctx context.Context, rx store.Rx) (problems []string, err error) {

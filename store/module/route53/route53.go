@@ -39,12 +39,12 @@ var (
 
 // Module is Route 53's part of the store.
 var Module = store.Module{
-	Name:       "route53",
-	Tables:     []store.AnyTable{Zones, Records, Changes, HealthChecks, Statuses, Domains},
-	Quotas:     []cloud.Quota{ZoneQuota, RecordQuota, VpcQuota, HealthCheckQuota, byteQuota},
-	Invariants: []func(context.Context, store.Rx) ([]string, error){checkRecords},
-	Restore:    restorePolicies,
-	Revival:    revival,
+	Name:        "route53",
+	Tables:      []store.AnyTable{Zones, Records, Changes, HealthChecks, Statuses, Domains},
+	Quotas:      []cloud.Quota{ZoneQuota, RecordQuota, VpcQuota, HealthCheckQuota, byteQuota},
+	Invariants:  []func(context.Context, store.Rx) ([]string, error){checkRecords},
+	Bookkeeping: []store.Kind{KindChange, KindStatus},
+	Revival:     revival,
 	ARN: func(_, _, id string) string {
 		switch {
 		case strings.Contains(id, "."), strings.HasPrefix(id, "C"): // a record set or a change; its zone changes too

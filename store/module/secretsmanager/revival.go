@@ -14,7 +14,7 @@ var revival = store.RevivalPolicy{
 
 // reviveSecret cancels a scheduled deletion, whose date may have passed.
 func reviveSecret(s *Secret) bool {
-	s.Deleted, s.Expires = time.Time{}, time.Time{}
+	s.Deleted, s.Expires, s.Policy = time.Time{}, time.Time{}, store.DenyStatements(s.Policy)
 	return true
 }
 

@@ -25,8 +25,6 @@ type Secret struct {
 	Accessed         time.Time `json:",omitzero"` // the day
 	Deleted, Expires time.Time `json:",omitzero"` // the recovery window
 
-	// Revision orders the copies of a secret in different stores. It follows the clock, but never decreases.
-	Revision int64
 }
 
 var (
@@ -62,7 +60,7 @@ func (s *Secret) Add(ctx context.Context, tx store.Tx) error {
 
 // Save stores a change that must also be possible for an account that exceeds its storage quota.
 func (s *Secret) Save(ctx context.Context, tx store.Tx) error {
-	s.Changed, s.Revision = tx.Now(), max(s.Revision+1, tx.Now().UnixMicro())
+	s.Changed = tx.Now()
 	return secrets.Put(ctx, tx, *s)
 }
 

@@ -29,9 +29,9 @@ var Module = store.Module{
 	Observers:  []store.Observer{outbox.Observer(secrets.Kind, labelEvents)},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){checkValues},
 	Encrypted: &store.Encrypted{Noun: "secret", EachKeyUse: eachKeyUse, EachUndecryptable: eachUndecryptable,
-		ReadReplaced: readReplaced},
-	Restore: restorePolicies,
-	Revival: revival,
+		Tables: []store.AnyTable{secrets, values}},
+	Bookkeeping: []store.Kind{values.Kind},
+	Revival:     revival,
 	ARN: func(_, _, id string) string {
 		if !strings.HasPrefix(id, "arn:") { // a value has none
 			return ""

@@ -34,9 +34,7 @@ var Module = store.Module{
 			Fault: "SubscriptionLimitExceeded"},
 		FanOutQuota, EmailQuota,
 	},
-	Restore:  restorePolicies,
-	Restored: restoreRules,
-	ARN:      func(_, _, id string) string { return id },
+	ARN: func(_, _, id string) string { return id },
 }
 
 const notForHosts = "only the front end delivers notifications"

@@ -5,8 +5,14 @@ import (
 	"eucad/store/traffic"
 )
 
-var revival = store.RevivalPolicy{Items: []store.Item{{Noun: "queue", Table: Queues,
-	Note: "A restored queue delivers all of the backup's messages, also those that were consumed after it."}}}
+var revival = store.RevivalPolicy{
+	Rules: []store.RevivalRule{store.ReviveIf(Queues, func(q *Queue) bool {
+		q.Policy = store.DenyStatements(q.Policy)
+		return true
+	})},
+	Items: []store.Item{{Noun: "queue", Table: Queues,
+		Note: "A restored queue delivers all of the backup's messages, also those that were consumed after it."}},
+}
 
 // TrafficID implements store.TrafficOwner.
 func (q *Queue) TrafficID() string { return q.ID }

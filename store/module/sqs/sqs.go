@@ -16,6 +16,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/traffic"
 )
 
 // QuotaQueues limits the queues of an account.
@@ -32,10 +33,15 @@ var Module = store.Module{
 	Quotas: []cloud.Quota{
 		{Kind: QuotaQueues, Name: "Queues", Default: 1000, Unit: "queues", Per: "account", Fault: "OverLimit"}, ByteQuota},
 	Encrypted: &encrypted,
-	Restore:   restorePolicies,
-	Restored:  restoreRules,
+	Restored:  []store.RestoreRule{store.KeepOwners(Queues, string(traffic.Messages))},
 	Revival:   revival,
 	ARN:       func(_, _, id string) string { return id },
+}
+
+// The store holds no data keys of queues; see DataKeys.
+var encrypted = store.Encrypted{Noun: "queue", Tables: []store.AnyTable{Queues},
+	EachKeyUse:        func(context.Context, store.Reader, func(_, _, _ string)) error { return nil },
+	EachUndecryptable: func(context.Context, store.Rx, func(string, bool, error)) error { return nil },
 }
 
 // Queues are keyed by ARN.

@@ -7,18 +7,6 @@ import (
 	"eucad/store"
 )
 
-var restorePolicies = []store.RestorePolicy{
-	// Newer parameters and versions are kept all the same, because the module is Encrypted.
-	store.RollBack(parameters), store.Bookkeeping(versions.Kind),
-
-	// Documents limit what their users may run, and turn on the logging of sessions.
-	store.KeepNewest(Documents), store.KeepNewest(documentVersions).Silently(),
-
-	store.Follow(Associations).Ignoring("Due", "Planned", "LastRun", "Error", "Restored"),
-	store.Bookkeeping(AssociationTargets.Kind), store.Bookkeeping(Agents.Kind), store.Bookkeeping(Sessions.Kind),
-	store.Bookkeeping(Commands.Kind), store.Bookkeeping(commandInputs.Kind), store.Bookkeeping(Invocations.Kind),
-}
-
 // abandonCommands ends the backup's unfinished commands. Any of them may have run since, and agents remember that for
 // only 30 minutes.
 func abandonCommands(ctx context.Context, r *store.Restoration) error {

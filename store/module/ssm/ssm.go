@@ -53,8 +53,9 @@ var Module = store.Module{
 	References: []store.Reference{{Kind: Invocations.Kind, Value: ByCommand, To: Commands.Kind},
 		{Kind: Commands.Kind, Value: "id", To: commandInputs.Kind}},
 	Encrypted: &store.Encrypted{Noun: "parameter", EachKeyUse: eachKeyUse, EachUndecryptable: eachUndecryptable,
-		ReadReplaced: readReplaced},
-	Restore:  restorePolicies,
+		Tables: []store.AnyTable{parameters, versions}},
+	Bookkeeping: []store.Kind{versions.Kind, documentVersions.Kind, AssociationTargets.Kind, Agents.Kind,
+		Sessions.Kind, Commands.Kind, commandInputs.Kind, Invocations.Kind},
 	Restored: []store.RestoreRule{abandonCommands, skipAssociationRuns, endSessions},
 	Revival:  revival,
 	ARN: func(region, account, id string) string {

@@ -61,7 +61,7 @@ func (r *Rows) Close() {
 }
 
 // Scan copies the columns of the row to where dest points: strings, numbers,
-// booleans, []byte, sql.NullInt64, or *sql.RawBytes, which is not copied and
+// booleans, []byte, sql.NullInt64, any, or *sql.RawBytes, which is not copied and
 // good until the next row.
 func (r *Rows) Scan(dest ...any) error {
 	if r.over {
@@ -84,6 +84,18 @@ func (s *stmt) scan(i int32, dest any) error {
 	kind := sqlite3.Xsqlite3_column_type(tls, s.p, i)
 	null := kind == sqlite3.SQLITE_NULL
 	switch d := dest.(type) {
+	case *any:
+		switch kind {
+		case sqlite3.SQLITE_NULL:
+			*d = nil
+		case sqlite3.SQLITE_INTEGER:
+			*d = sqlite3.Xsqlite3_column_int64(tls, s.p, i)
+		case sqlite3.SQLITE_BLOB:
+			*d = append([]byte{}, s.bytes(i, false)...)
+		default:
+			*d = string(s.bytes(i, false))
+		}
+		return nil
 	case *sql.RawBytes:
 		*d = s.bytes(i, null)
 		return nil

@@ -1,0 +1,243 @@
+package orphan
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"eucad/hyper"
+	"eucad/store"
+	"eucad/store/backup/identity"
+	"eucad/store/base/backoff"
+	"eucad/store/base/clock"
+	"eucad/store/block"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+)
+
+const (
+	// othersTime is how long the nodes that have answered wait for the others, which may have their guests.
+	othersTime = 10 * time.Second
+
+	// answerTime is how long a connected node goes without a plan if it, or its volume server, does not answer.
+	answerTime = time.Minute
+)
+
+// A Locator has restored records follow the guests, before their nodes get plans. Each node says which disks it has
+// given to which guest. Only a lease that the volume server confirms counts, so a node cannot claim another's guest.
+type Locator struct {
+	*Manager
+	Connected func(node string) bool
+	Located   func() // is called when Ready may have changed
+
+	mu        sync.Mutex
+	loaded    bool
+	unlocated []string
+	impatient bool
+}
+
+// Ready reports whether a node may get a plan.
+func (l *Locator) Ready(node string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.loaded && (len(l.unlocated) == 0 || l.impatient && !slices.Contains(l.unlocated, node))
+}
+
+func (l *Locator) update(change func()) {
+	l.mu.Lock()
+	change()
+	l.mu.Unlock()
+	l.Located()
+}
+
+// Run returns when all nodes are located.
+func (l *Locator) Run(ctx context.Context) error {
+	var nodes []string
+	err := l.DB.Read(ctx, func(rx store.Rx) (err error) {
+		nodes, err = ec2.UnlocatedNodes(ctx, rx)
+		return err
+	})
+	if err != nil && ctx.Err() == nil { // a damaged store must not keep plans from hosts
+		slog.Warn("cannot read which nodes a restore has yet to ask for their guests", "err", err)
+	}
+	if l.update(func() { l.loaded, l.unlocated = true, slices.Clone(nodes) }); len(nodes) == 0 {
+		return nil
+	}
+	defer l.DB.Clock().AfterFunc(othersTime, func() { l.update(func() { l.impatient = true }) }).Stop()
+	var all sync.WaitGroup
+	for _, node := range nodes {
+		all.Go(func() { l.await(ctx, node) })
+	}
+	all.Wait()
+	return nil
+}
+
+func (l *Locator) await(ctx context.Context, node string) {
+	c := l.DB.Clock()
+	for wait, absent := minRetry, c.Now(); ; wait = backoff.Next(wait, minRetry, maxRetry) {
+		err := l.locate(ctx, node)
+		if !l.Connected(node) {
+			absent = c.Now()
+		}
+		if err != nil && clock.Since(c, absent) > answerTime {
+			slog.Warn("cannot compare a node's guests with the restored records; any that have moved lose their disks",
+				"node", node, "err", err)
+			err = nil
+		}
+		if err == nil {
+			err = l.DB.Write(ctx, func(tx store.Tx) error { return ec2.MarkLocated(ctx, tx, node) })
+		}
+		if err == nil {
+			l.update(func() { l.unlocated = slices.DeleteFunc(l.unlocated, func(n string) bool { return n == node }) })
+		}
+		if err == nil || !clock.Sleep(ctx, c, wait) {
+			return
+		}
+	}
+}
+
+func (l *Locator) locate(ctx context.Context, node string) error {
+	asking, cancel := l.DB.Clock().WithTimeout(ctx, askTime)
+	defer cancel()
+	h, err := l.Host(asking, node)
+	if h == nil {
+		return err
+	}
+	guests, err := h.PlannedDisks(asking)
+	pools := map[string]map[string]block.Info{}
+	for _, id := range slices.Sorted(maps.Keys(guests)) {
+		err = cmp.Or(err, l.follow(ctx, node, id, guests[id], pools))
+	}
+	return err
+}
+
+// follow corrects the record of one guest. pools caches the listings of zones.
+func (l *Locator) follow(
+	ctx context.Context, node, id string, planned []hyper.Disk, pools map[string]map[string]block.Info,
+) error {
+	var i cloud.Instance
+	var recorded []cloud.Volume
+	err := l.DB.Read(ctx, func(rx store.Rx) (err error) {
+		if i, _, err = ec2.Instances.Find(ctx, rx, id); err == nil {
+			recorded, err = ec2.VolumesOfInstance(ctx, rx, id)
+		}
+		return err
+	})
+	recorded = slices.DeleteFunc(recorded, func(v cloud.Volume) bool { return v.Pool != cloud.PoolNetwork })
+	if err != nil || i.ID == "" || i.Ending() || i.Node == node && sameLeases(recorded, planned) {
+		return err
+	}
+	zone := l.ClusterOf(i.Zone)
+	if pools[zone] == nil {
+		if pools[zone], err = l.pool(ctx, zone); identity.IsMismatch(err) || errors.Is(err, errors.ErrUnsupported) {
+			return nil // its guests have no disks to keep
+		} else if err != nil {
+			delete(pools, zone)
+			return err
+		}
+	}
+	disks, gone := compareLeases(node, recorded, planned, pools[zone])
+	hasRoot := len(planned) > 0 && len(disks) > 0 && disks[0].ID == planned[0].ID
+	if i.Node != node && !hasRoot { // it is a stale copy
+		return nil
+	}
+	return l.record(ctx, node, id, disks, gone)
+}
+
+func sameLeases(recorded []cloud.Volume, planned []hyper.Disk) bool {
+	return len(recorded) == len(planned) && !slices.ContainsFunc(planned, func(d hyper.Disk) bool {
+		return !slices.ContainsFunc(recorded, func(v cloud.Volume) bool { return v.ID == d.ID && v.Epoch == d.Epoch })
+	})
+}
+
+// compareLeases returns the planned disks that the node has the leases of, and the recorded ones that its guest has
+// lost. A lease that is older than its record is one that the node has yet to hear the end of.
+func compareLeases(
+	node string, recorded []cloud.Volume, planned []hyper.Disk, pool map[string]block.Info,
+) (disks []ec2.LeasedDisk, gone []string) {
+	for _, d := range planned {
+		at := slices.IndexFunc(recorded, func(v cloud.Volume) bool { return v.ID == d.ID })
+		leased := pool[d.ID].Holder == node && pool[d.ID].Epoch == d.Epoch
+		if d.Lease != "" { // the listing has only the highest of a shared volume's leases
+			leased = at >= 0 && d.Epoch <= pool[d.ID].Epoch
+		}
+		if leased && (at < 0 || d.Epoch >= recorded[at].Epoch) {
+			letters := strings.TrimPrefix(d.Target, "vd")
+			disks = append(disks, ec2.LeasedDisk{ID: d.ID, Epoch: d.Epoch, Device: "/dev/sd" + letters, Slot: slotOf(letters)})
+		}
+	}
+	for _, v := range recorded {
+		has := slices.ContainsFunc(planned, func(d hyper.Disk) bool { return d.ID == v.ID })
+		if !has && !v.MultiAttach && pool[v.ID].Epoch > v.Epoch {
+			gone = append(gone, v.ID)
+		}
+	}
+	return disks, gone
+}
+
+// slotOf is the inverse of hyper.DiskLetters, counted from 1.
+func slotOf(letters string) (slot int) {
+	for _, letter := range letters {
+		slot = slot*26 + int(letter-'a') + 1
+	}
+	return slot
+}
+
+// record stores where a guest is. It adopts the volumes that were created for it after the restored moment.
+func (l *Locator) record(ctx context.Context, node, id string, disks []ec2.LeasedDisk, gone []string) error {
+	l.Manager.mu.Lock()
+	defer l.Manager.mu.Unlock()
+	a := &adoption{m: l.Manager, keys: map[string][]byte{}, survey: &survey{}}
+	var unknown []string
+	err := l.DB.Read(ctx, func(rx store.Rx) error {
+		for _, d := range disks {
+			if _, found, err := ec2.Volumes.Find(ctx, rx, d.ID); err != nil {
+				return err
+			} else if !found {
+				unknown = append(unknown, d.ID)
+			}
+		}
+		return nil
+	})
+	if err == nil && len(unknown) > 0 {
+		a.survey, err = l.survey(ctx)
+	}
+	for _, volume := range unknown {
+		if err == nil && a.find(volume) != nil {
+			err = a.askServer(ctx, a.find(volume))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	var refused []string
+	err = l.DB.Write(ctx, func(tx store.Tx) error {
+		i, _, err := ec2.Instances.Find(ctx, tx, id)
+		for _, volume := range unknown {
+			if o := a.find(volume); err == nil && o != nil {
+				a.tx, o.Account = tx, cmp.Or(o.Account, i.AccountID)
+				if err = tx.Try(ctx, func() error { _, err := a.volume(ctx, o); return err }); cloud.FaultCode(err) != "" {
+					err = nil // FollowGuest names it
+				}
+			}
+		}
+		if err == nil {
+			refused, err = ec2.FollowGuest(ctx, tx, i, node, disks, gone)
+		}
+		return err
+	})
+	if err == nil {
+		slog.Info("a restored record follows its guest", "instance", id, "node", node, "detached", gone)
+	}
+	if len(refused) > 0 {
+		slog.Warn("a guest has disks that its restored record cannot get; see eucad orphan list", "instance", id,
+			"volumes", refused)
+	}
+	return err
+}

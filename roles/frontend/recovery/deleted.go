@@ -1,0 +1,128 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"eucad/api/admin"
+	"eucad/store"
+	"eucad/store/backup/item"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+	"eucad/store/object"
+	"eucad/store/schema"
+)
+
+// deleted restores, one by one, the items that an account has in the backup and no longer has in the cloud. One that
+// cannot return does not stop the others.
+func (r *Restorer) deleted(ctx context.Context, from source, in admin.ItemRestore) ([]string, error) {
+	account, err := item.Read(ctx, from.storeFile, from.dir, item.Name{Noun: in.Noun, ID: in.ID})
+	if err != nil {
+		return nil, err
+	}
+	var items []item.Name
+	var volumes []item.Volume
+	err = r.DB.Read(ctx, func(rx store.Rx) error {
+		var errs [3]error
+		errs[0] = checkOwner(ctx, rx, account.Owner)
+		items, errs[1] = lostItems(ctx, rx, from, account.Owner)
+		volumes, errs[2] = lostVolumes(ctx, rx, account.Volumes)
+		return cmp.Or(errs[:]...)
+	})
+	if err != nil {
+		return nil, err
+	}
+	var lines, failed []string
+	note := func(said []string, err error) {
+		if lines = append(lines, said...); err != nil {
+			failed = append(failed, err.Error())
+		}
+	}
+	for _, name := range items {
+		note(r.item(ctx, from, admin.ItemRestore{Noun: name.Noun, ID: name.ID, Partial: in.Partial, DryRun: in.DryRun}))
+	}
+	for _, v := range volumes {
+		note(r.volume(ctx, from, v.Snapshot.ID, in.DryRun))
+	}
+	for _, b := range from.objects.Buckets(account.Owner) {
+		note(r.lostObjects(ctx, from, b, in))
+	}
+	if len(lines)+len(failed) == 0 {
+		lines = append(lines, "The account has lost nothing that this backup has.")
+	}
+	if len(failed) > 0 {
+		return nil, refuse("%s\nThese could not be restored:\n  %s", strings.Join(lines, "\n"), strings.Join(failed, "\n  "))
+	}
+	return lines, nil
+}
+
+// lostItems leaves out what is in the Recycle Bin, which its owner can restore. Snapshots come before their images.
+func lostItems(ctx context.Context, now store.Rx, from source, owner string) (lost []item.Name, _ error) {
+	err := schema.Inspector(from.storeFile)(ctx, func(backup store.Rx) error {
+		for _, kind := range slices.DeleteFunc(schema.Items(), func(i store.Item) bool { return i.Rebuilt }) {
+			ids, err := kind.Missing(ctx, backup, now, owner)
+			if err != nil {
+				return err
+			}
+			for _, id := range ids {
+				s, _, _ := ec2.Snapshots.Find(ctx, backup, id) // the backup has been checked
+				m, _, _ := ec2.Images.Find(ctx, backup, id)
+				if !ec2.IsBackupSnapshot(&s) && s.Recycled == nil && m.Recycled == nil && s.State != cloud.SnapshotError {
+					lost = append(lost, item.Name{Noun: kind.Noun, ID: id})
+				}
+			}
+		}
+		return nil
+	})
+	return lost, err
+}
+
+func lostVolumes(ctx context.Context, now store.Rx, saved []item.Volume) (lost []item.Volume, _ error) {
+	for _, v := range saved {
+		current, exists, err := ec2.Volumes.Find(ctx, now, v.ID)
+		if err != nil {
+			return nil, err
+		}
+		if v.Recycled == nil && (!exists || current.State == cloud.VolumeDeleting) {
+			lost = append(lost, v)
+		}
+	}
+	return lost, nil
+}
+
+// lostObjects restores a deleted bucket. The deleted objects of one that exists get a private bucket of their own,
+// because their owner may have deleted them before widening its access.
+func (r *Restorer) lostObjects(ctx context.Context, from source, b *object.Bucket, in admin.ItemRestore) ([]string, error) {
+	in = admin.ItemRestore{Bucket: b.Name, Partial: in.Partial, DryRun: in.DryRun}
+	now, err := r.Objects.Bucket(b.Name)
+	if err != nil {
+		return r.bucket(ctx, from, in, nil)
+	}
+	const suffix = "-restored"
+	in.As = strings.TrimRight(b.Name[:min(len(b.Name), 63-len(suffix))], ".") + suffix
+	exists := func(v *object.Version) bool {
+		_, err := r.Objects.Find(ctx, now, v.Name, v.ID)
+		return v.Marker || now.Owner == b.Owner && err == nil
+	}
+	if lost, err := hasVersion(ctx, from.objects, b, func(v *object.Version) bool { return !exists(v) }); !lost {
+		return nil, err
+	}
+	if _, err := r.Objects.Bucket(in.As); err == nil {
+		return nil, fmt.Errorf("the bucket %s has lost objects, but %s exists; use --bucket and --as", b.Name, in.As)
+	}
+	return r.bucket(ctx, from, in, exists)
+}
+
+func hasVersion(ctx context.Context, s *object.Store, b *object.Bucket, match func(*object.Version) bool) (bool, error) {
+	for q := (object.Query{Most: 1000, All: true}); ; {
+		l, err := s.List(ctx, b, q)
+		found := slices.ContainsFunc(l.Versions, func(v object.Version) bool { return match(&v) })
+		if found || err != nil || !l.More {
+			return found, err
+		}
+		q.After, q.AfterID = l.Last, l.LastID
+	}
+}

@@ -1,0 +1,36 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+	"eucad/store/module/kms"
+)
+
+// addInstance adds a terminated instance with new volumes. Their snapshots stay deleted, as in Restorer.volume.
+func (j *job) addInstance(ctx context.Context, tx store.Tx) (err error) {
+	var volumes []cloud.Volume
+	for _, was := range j.Volumes {
+		s := was.Snapshot
+		if s.State != cloud.SnapshotCompleted || kms.CheckDiskKey(ctx, tx.Rx, s.DiskKey()) != nil {
+			if was.Device == j.Instance.RootDevice {
+				return refuse("The snapshot of the root volume %s is unreadable. Use another backup.", was.ID)
+			}
+			j.miss("the snapshot of %s is unreadable", was.ID)
+			continue
+		}
+		v := newVolume(was.Volume, *s, s.ID)
+		v.Device, err = was.Device, cmp.Or(err, ec2.CheckVolumeSize(ctx, tx.Rx, &v))
+		for _, t := range was.Tags {
+			t.ResourceID = v.ID
+			err = cmp.Or(err, tx.PutTag(ctx, v.AccountID, t))
+		}
+		volumes = append(volumes, v)
+		j.say("%s (%s) returns as %s, as of %s.", was.ID, was.Device, v.ID, s.Created.Format(time.RFC3339))
+	}
+	return cmp.Or(err, j.Instance.Add(ctx, tx, volumes))
+}
