@@ -26,9 +26,13 @@ func (r *Restoration) ReadNewest(read func(*sqlite.Conn) error) bool {
 
 // dropForeignStore forgets a Newest that cannot be shown to be this cloud's. Its key may be lost, so its sealed values
 // decide.
-func dropForeignStore(_ context.Context, r *Restoration) error {
+func dropForeignStore(ctx context.Context, r *Restoration) error {
+	since, err := r.Setting(ctx, markedSince)
 	own := r.ReadNewest(func(c *sqlite.Conn) error {
 		var sealed string
+		if c.Row(`SELECT key FROM setting WHERE key = ? AND value = ?`, markedSince, since).Scan(&sealed) == nil {
+			return nil
+		}
 		if c.Row(`SELECT value FROM setting WHERE key = ?`, keyCheckSetting).Scan(&sealed) == nil {
 			_, err := r.SettingKey().Unseal(keyCheckSetting, sealed)
 			return err
@@ -45,7 +49,7 @@ func dropForeignStore(_ context.Context, r *Restoration) error {
 	if !own {
 		r.Newest, r.Last = ReplacedStore{}, false
 	}
-	return nil
+	return err
 }
 
 // keepNewestTables replaces the audit trail and the tables of Module.Newest.

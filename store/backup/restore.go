@@ -324,8 +324,10 @@ func (out *Restored) stage(
 	}
 	u := &unpacker{manifest: &manifest{Packs: m.Packs, Bytes: m.Bytes}, dir: dir, replaced: old, progress: o.Progress,
 		mustMend: needless}
-	if u.manifest.Files, err = neededFiles(ctx, tmp, m.Files); err != nil {
-		return err
+	if u.manifest.Files = m.Files; out.Records == store.CurrentRecords {
+		if u.manifest.Files, err = neededFiles(ctx, tmp, m.Files); err != nil {
+			return err
+		}
 	}
 	if withBlobs && out.External {
 		u.spaceAdvice = "if the --objects bucket is intact, --skip-objects leaves objects and snapshots there"

@@ -211,6 +211,9 @@ func stageRecords(tmp, saved, chosen string, end *Logged) error {
 			return err
 		}
 	}
+	if !there(records(tmp).Index) {
+		return syncFile(records(tmp).Store)
+	}
 	return SyncDatabases(tmp)
 }
 
