@@ -22,6 +22,9 @@ type ItemRestore struct {
 
 	Deleted bool `json:"deleted,omitempty"` // the account exists, and gets the data that it has lost
 	DryRun  bool `json:"dry_run,omitempty"` // Dir has only the databases
+
+	// Tenant is the account that asks, unless the operator does. It must be the owner, and its quotas apply.
+	Tenant string `json:"-"`
 }
 
 func (s *Server) restoreItem(r *http.Request) (Outcome, error) {

@@ -18,6 +18,7 @@ import (
 	"eucad/api/console/instance"
 	"eucad/api/console/login"
 	"eucad/api/console/page"
+	"eucad/api/console/restore"
 	"eucad/api/console/session"
 	"eucad/api/console/static"
 	"eucad/api/console/stream"
@@ -40,13 +41,14 @@ type Options struct {
 	Instances instance.Sources
 	Balancers balancer.Sources
 	Imports   *image.Imports
+	Restores  restore.Source
 	Host      page.HostNetwork
 }
 
 // New returns the console's handler.
 func New(o Options) http.Handler {
 	pages := &page.Mux{API: o.API, Site: o.Site, Authenticate: o.Sessions.Authenticate, Host: o.Host, Now: o.Now,
-		Revision: func() uint64 { return o.Revision() + o.Imports.Revision() }}
+		Revision: func() uint64 { return o.Revision() + o.Imports.Revision() + o.Restores.Revision() }}
 	register(pages, o)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+static.Prefix, func(w http.ResponseWriter, r *http.Request) {

@@ -30,6 +30,7 @@ import (
 	"eucad/api/console/quota"
 	"eucad/api/console/recyclebin"
 	"eucad/api/console/reservation"
+	"eucad/api/console/restore"
 	"eucad/api/console/scaling"
 	"eucad/api/console/search"
 	"eucad/api/console/secret"
@@ -68,6 +69,7 @@ func register(m *page.Mux, o Options) {
 	kms.Register(tenant)
 	lifecycle.Register(tenant)
 	recyclebin.Register(tenant)
+	restore.Register(tenant, o.Restores)
 	loggroup.Register(tenant)
 	parameter.Register(tenant)
 	secret.Register(tenant)

@@ -25,7 +25,7 @@ func checkScheduledTarget(to string) error {
 // readFullBackup reads the schedule of full backups.
 func readFullBackup(c *cli.Context, s *config.FullBackup) error {
 	*s = config.FullBackup{To: c.String("full-backup-to"), Every: c.Duration("full-backup-every"),
-		Keep: c.String("full-backup-keep"), Settings: deploy.SettingsOf(c.String("dir"))}
+		Keep: c.String("full-backup-keep"), Tenants: c.Bool("tenant-restores"), Settings: deploy.SettingsOf(c.String("dir"))}
 	if s.To == noBackups {
 		s.To = ""
 	}

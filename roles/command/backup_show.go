@@ -46,7 +46,7 @@ func showBackup(c *cli.Context) error {
 	t.row("ACCOUNT", "KIND", "ID", "NAME", "ATTACHED", "DATA")
 	for _, e := range all {
 		data := ""
-		if e.Kind == "volume" {
+		if e.Kind == "volume" || e.Kind == "instance" {
 			if data = "none"; full && !e.Data.IsZero() {
 				data = e.Data.Format(time.RFC3339)
 			}

@@ -147,6 +147,8 @@ func serveFlags() []cli.Flag {
 			Usage: "`INTERVAL` between full backups; eucad warns if the last one is older than twice this"},
 		&cli.StringFlag{Name: "full-backup-keep", Value: d.FullBackup.Keep,
 			Usage: "`RULES` for pruning --full-backup-to: counts of last, daily, weekly and monthly; all disables pruning"},
+		&cli.BoolFlag{Name: "tenant-restores",
+			Usage: "let tenants restore their own volumes and instances from --full-backup-to, in the console"},
 		&cli.StringFlag{Name: "prices", Usage: "JSON `FILE` with prices for usage reports; changes apply without a restart"},
 		&cli.StringFlag{Name: "sla", Usage: "JSON `FILE` with service-level targets; changes apply without a restart"},
 		&cli.IntFlag{Name: "usage-days", Value: int(d.KeepUsage / day), Usage: "number of `DAYS` to keep usage records"},
@@ -207,7 +209,7 @@ func unusedSettings(c *cli.Context, cfg config.Config) (all []string) {
 	report(cfg.Proxy == nil, "without --proxy", "proxy-bypass", "proxy-password-file")
 	report(cfg.Lend.Idle == 0, "without --lend-idle", "lend-load")
 	report(cfg.Lend.Batch == nil || len(cfg.PCIDevices) == 0, "without --lend-batch and --pci-devices", "lend-rebind")
-	report(cfg.FullBackup.To == "", "without --full-backup-to", "full-backup-keep")
+	report(cfg.FullBackup.To == "", "without --full-backup-to", "full-backup-keep", "tenant-restores")
 	return all
 }
 

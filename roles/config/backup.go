@@ -8,5 +8,15 @@ type FullBackup struct {
 	Every time.Duration // the last full backup is overdue after twice this, whoever made it
 	Keep  string        // see backup.ParsePolicy
 
+	Tenants bool // may restore their volumes and instances from To
+
 	Settings []string // see backup.Options
+}
+
+// ForTenants returns the target from which tenants may restore, or "".
+func (b FullBackup) ForTenants() string {
+	if b.Tenants {
+		return b.To
+	}
+	return ""
 }

@@ -156,6 +156,7 @@ func (a *authorities) change(
 	if err := kind.Save(a.f.cfg.Dir, s); err != nil {
 		return fmt.Errorf("save the CA: %w; fix that, restart eucad and run eucad ca list", err)
 	}
+	a.f.log.NoteNewCA()
 	if p := a.f.peers; p != nil && kind == authority.Hosts {
 		defer p.changed.broadcast()
 		return p.creds.Renew(ctx, p.authority.RenewOwn)

@@ -293,6 +293,7 @@ func (f *FrontEnd) build(
 	restorer := &recovery.Restorer{DB: db, Objects: objectStore, Dir: cfg.Dir, Zones: f.zones,
 		BucketSettings: objects.RestoredSettings, RevivedSettings: s3.Revived, AddImageFile: f.images.restore,
 		Databases: []*traffic.DB{f.Messages, f.Telemetry}, Suspended: calls.suspended.read}
+	f.restores = recovery.NewTenants(restorer, cfg.FullBackup.ForTenants(), calls.trail)
 	f.admin = &admin.Server{
 		Pools: admin.VolumePools{List: keeper.Pools, Space: f.poolSpace, Wake: keeper.WakeMoves},
 
@@ -327,7 +328,7 @@ func (f *FrontEnd) build(
 	f.tasks = append(f.tasks, monitoring.New(db, f.Telemetry, f.Series, f.Minute).Run)
 	f.tasks = append(f.tasks, periodic.New(db, f.Series, objectStore, books.prices).Run)
 	f.tasks = append(f.tasks, recycle.New(db, f.binStorage()).Run, contents.shares.Run)
-	f.tasks = append(f.tasks, migrator.Run)
+	f.tasks = append(f.tasks, migrator.Run, f.restores.Run)
 	if f.opt.Group != nil {
 		f.tasks = append(f.tasks, f.followGroup)
 	}

@@ -32,6 +32,7 @@ import (
 	"eucad/roles/frontend/deliver"
 	"eucad/roles/frontend/flowlog"
 	"eucad/roles/frontend/localdisk"
+	"eucad/roles/frontend/recovery"
 	"eucad/roles/frontend/rescue"
 	"eucad/roles/frontend/storage"
 	"eucad/roles/frontend/upkeep"
@@ -165,7 +166,8 @@ type FrontEnd struct {
 	images   *imageFiles
 	calls    *calls
 	backups  *recordBackups
-	log      *backup.Logger                // nil if the changes are not recorded
+	log      *backup.Logger // nil if the changes are not recorded
+	restores *recovery.Tenants
 	tasks    []func(context.Context) error // controllers and other work that belongs to no service
 
 	identityKey identityKey

@@ -45,6 +45,7 @@ func (f *FrontEnd) buildWebConsole(api *service.Handler, gate *gate, agents *man
 		Instances: f.instanceSources(),
 		Balancers: f.balancerSources(),
 		Imports:   f.imageImports(),
+		Restores:  f.restores,
 		Host:      f.hostNetwork(),
 	})
 }

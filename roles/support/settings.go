@@ -18,7 +18,7 @@ const publicOptions = `role dir region listen console serial-ssh tls-cert tls-ke
 	cpu-model numa dedicated-cpus huge-pages nested-virtualization sim-cpus
 	guests-reach host-routing hypervisor libvirt policy types pci-devices cpu-overcommit memory-overcommit
 	disk-overcommit node-cpus node-memory lend-windows lend-idle lend-load lend-batch volumes volume-pool
-	unencrypted-buckets
+	unencrypted-buckets tenant-restores
 	database-traffic-gib backup-every full-backup-every full-backup-keep log metrics prices sla usage-days smtp-from
 	lend-rebind sns-reach proxy-bypass sim-zones sim-nodes sim-speed zones`
 

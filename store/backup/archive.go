@@ -32,18 +32,19 @@ func members() (all []string) {
 	return append(all, keyMembers...)
 }
 
+// caMembers sign the certificates of hosts, which would have to join again, and that of the API, which clients trust.
+var caMembers = []string{"ca/ca.pem", "api/ca.pem", "api/ca.key"}
+
 // keyMembers are the members besides the databases.
-var keyMembers = []string{
+var keyMembers = append([]string{
 	StoreFile + store.KeySuffix,
-	"name",                     // of the host, as a node
-	"region",                   // in which the cloud was created
-	"ca/ca.pem",                // signs hosts' certificates: without it each has to join again
-	"api/ca.pem", "api/ca.key", // signs the API's own certificate: its clients have it in their bundles
+	"name",                                   // of the host, as a node
+	"region",                                 // in which the cloud was created
 	"mesh.key",                               // of the host in the mesh
 	"node/metadata.key", "node/identity.pem", // by which guests know their metadata service
 	confirmedFile,
 	"up.env", "first-key.pem", // of scripts/up: its settings, and the SSH key of its instance
-}
+}, caMembers...)
 
 // An Image is the content of an image, which has to be brought back in another way.
 type Image struct {

@@ -217,7 +217,7 @@ func copyDatabases(
 		if failed, err = export(ctx, db, files(tmp)); err != nil {
 			return nil, err
 		}
-		return failed, notePosition(tmp)
+		return failed, notePosition(dir, tmp)
 	}
 	for range copyAttempts {
 		if err := store.Copy(filepath.Join(dir, StoreFile), filepath.Join(tmp, StoreFile)); err != nil {
@@ -229,7 +229,7 @@ func copyDatabases(
 		if err := copyIndex(dir, tmp); err != nil {
 			return nil, err
 		}
-		if err := notePosition(tmp); err != nil {
+		if err := notePosition(dir, tmp); err != nil {
 			return nil, err
 		}
 		if complete, err := addNewerKMSKeys(ctx, dir, tmp); err != nil || complete {

@@ -392,7 +392,7 @@ func TestAnotherFrontEndKeepsItsIdentity(t *testing.T) {
 	for name, text := range want {
 		f.write(name, text)
 	}
-	o := RestoreOptions{Import: func(context.Context, dbcopy.Files) error { return nil }}
+	o := RestoreOptions{Rewind: true, Import: func(context.Context, dbcopy.Files) error { return nil }}
 	_, err = RestoreFrom(t.Context(), f.dir, path, o, day)
 	must(t, err)
 	for name, text := range want {

@@ -19,16 +19,17 @@ import (
 
 // A Listed is something in a backup that can be restored alone.
 type Listed struct {
-	Account  string    `json:"account"` // its owner's name; "" for the cloud
-	Kind     string    `json:"kind"`    // the option of eucad restore, with spaces
-	ID       string    `json:"id"`
-	Name     string    `json:"name,omitempty"`
-	Instance string    `json:"instance,omitempty"` // of a volume
-	Device   string    `json:"device,omitempty"`
-	Data     time.Time `json:"data,omitzero"` // of a volume's newest snapshot
+	Account   string    `json:"account"` // its owner's name; "" for the cloud
+	AccountID string    `json:"account_id,omitempty"`
+	Kind      string    `json:"kind"` // the option of eucad restore, with spaces
+	ID        string    `json:"id"`
+	Name      string    `json:"name,omitempty"`
+	Instance  string    `json:"instance,omitempty"` // of a volume
+	Device    string    `json:"device,omitempty"`
+	Data      time.Time `json:"data,omitzero"` // of the newest snapshot of a volume, or of an instance's root
 }
 
-// Contents lists a backup by owner. It unpacks the databases in the temporary directory.
+// Contents lists a backup by owner.
 func Contents(ctx context.Context, dir, at, keyFile string) (all []Listed, full bool, _ error) {
 	key, err := findKey(dir, cmp.Or(keyFile, keyFileFor(ctx, dir, at)))
 	if err != nil {
@@ -39,7 +40,7 @@ func Contents(ctx context.Context, dir, at, keyFile string) (all []Listed, full 
 		return nil, false, err
 	}
 	defer r.Close()
-	work, err := os.MkdirTemp("", "eucad-show-")
+	work, err := os.MkdirTemp(scratchIn(dir), readying+"show-")
 	if err != nil {
 		return nil, false, err
 	}
@@ -61,7 +62,7 @@ func Contents(ctx context.Context, dir, at, keyFile string) (all []Listed, full 
 			names[a.ID] = a.Name
 		}
 		for _, e := range append(rows, buckets...) {
-			e.Account = cmp.Or(names[e.Account], e.Account)
+			e.Account = cmp.Or(names[e.AccountID], e.AccountID)
 			all = append(all, e)
 		}
 		return errors.Join(err1, err2, err3)
@@ -77,7 +78,7 @@ func listRows(ctx context.Context, rx store.Rx) (all []Listed, _ error) {
 	for _, kind := range append(schema.Items(), store.Item{Noun: "volume", Table: ec2.Volumes}) {
 		rows, listErr := rx.ListNamed(ctx, kind.Table)
 		for _, row := range rows {
-			e, shown := Listed{Account: row.Account, Kind: kind.Noun, ID: row.ID, Name: row.Name}, true
+			e, shown := Listed{AccountID: row.Account, Kind: kind.Noun, ID: row.ID, Name: row.Name}, true
 			switch kind.Table { // sound has read all rows
 			case ec2.Volumes:
 				v, _, _ := ec2.Volumes.Find(ctx, rx, e.ID)
@@ -85,7 +86,9 @@ func listRows(ctx context.Context, rx store.Rx) (all []Listed, _ error) {
 				shown = v.Type != cloud.InstanceStore && (!v.Hidden() || v.Recycled != nil)
 			case ec2.Instances:
 				i, _, _ := ec2.Instances.Find(ctx, rx, e.ID)
-				shown = !i.Ending()
+				if shown = !i.Ending(); len(i.Volumes) > 0 {
+					e.Data = newest[i.Volumes[0].VolumeID].Created
+				}
 			case ec2.Snapshots:
 				s, _, _ := ec2.Snapshots.Find(ctx, rx, e.ID)
 				shown = s.State == cloud.SnapshotCompleted && !ec2.IsBackupSnapshot(&s)
@@ -113,7 +116,7 @@ func listBuckets(ctx context.Context, tmp string) (all []Listed, _ error) {
 	}
 	defer objects.Close()
 	for _, b := range objects.Buckets("") {
-		all = append(all, Listed{Account: b.Owner, Kind: "bucket", ID: b.Name})
+		all = append(all, Listed{AccountID: b.Owner, Kind: "bucket", ID: b.Name})
 	}
 	return all, nil
 }

@@ -373,12 +373,11 @@ func TestDamagedPackIsRefusedAndReplaced(t *testing.T) {
 	}
 }
 
-// A restore in place brings back what was deleted, and keeps what is newer.
+// A restore in place brings back what was lost, and keeps what is newer.
 func TestFullRestoreInPlace(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	r := s.full()
-	large := s.model["large"]
 	s.delete("large")
 	s.put("block", noise(6, 200_000))
 	s.put("newer", noise(7, 200_000))
@@ -388,9 +387,11 @@ func TestFullRestoreInPlace(t *testing.T) {
 	if done := s.restore(r.Path, ""); done.Index != IndexKept || done.Copy {
 		t.Errorf("restored %+v", done)
 	}
-	s.model["large"] = large
 	s.start()
 	s.check()
+	if _, err := s.read("large"); cloud.FaultCode(err) != "NoSuchKey" {
+		t.Errorf("a deleted object: %v", err)
+	}
 }
 
 func TestRestoreKeepsOnlyASoundIndexOfTheSameCloud(t *testing.T) {

@@ -232,6 +232,17 @@ func (l *Logger) gate(ctx context.Context) (gate deletion.State, _ error) {
 	return gate, err
 }
 
+// NoteNewCA has both places get a backup with the CA files as they are now.
+func (l *Logger) NoteNewCA() {
+	if l == nil {
+		return
+	}
+	l.local.wakeUp()
+	if l.target != nil {
+		l.target.wakeUp()
+	}
+}
+
 // Lags returns how far a restore from each place would go back. The keys are "local" and "target".
 func (l *Logger) Lags() map[string]time.Duration {
 	if l == nil {

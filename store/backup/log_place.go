@@ -80,10 +80,14 @@ func (p *logPlace) reach(at ends, err error) {
 		p.checked = [2]string{}
 	}
 	if p.checked != at.files() {
-		select {
-		case p.wake <- struct{}{}:
-		default:
-		}
+		p.wakeUp()
+	}
+}
+
+func (p *logPlace) wakeUp() {
+	select {
+	case p.wake <- struct{}{}:
+	default:
 	}
 }
 
@@ -116,6 +120,7 @@ func (p *logPlace) keep(ctx context.Context) {
 	look := time.NewTicker(logLook)
 	defer look.Stop()
 	var rested, pruned time.Time
+	var checkedCAs string
 	for {
 		select {
 		case <-ctx.Done():
@@ -131,8 +136,10 @@ func (p *logPlace) keep(ctx context.Context) {
 			continue
 		}
 		var err error
-		if due && failed == nil {
-			err = p.ensureBase(ctx, at)
+		if cas := digestCAs(p.Dir); (due || cas != checkedCAs) && failed == nil {
+			if err = p.ensureBase(ctx, at); err == nil {
+				checkedCAs = cas
+			}
 		}
 		if p == p.local || failed == nil && time.Since(pruned) > 24*time.Hour {
 			pruneErr := p.prune(ctx)
@@ -166,7 +173,7 @@ func (p *logPlace) ensureBase(ctx context.Context, at ends) error {
 
 func (p *logPlace) hasBase(ctx context.Context, at ends) (bool, error) {
 	all, err := p.repo.bases(ctx)
-	if err != nil || len(all) == 0 {
+	if err != nil || len(all) == 0 || all[0].CAs != digestCAs(p.Dir) {
 		return false, err
 	}
 	for n, from := range []int64{all[0].Store, all[0].Index} {

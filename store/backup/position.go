@@ -24,16 +24,27 @@ const positionFile = "position.json"
 type position struct {
 	Epoch        int64
 	Store, Index capture.Position
-	Rehearsal    bool `json:",omitempty"`
+	Rehearsal    bool   `json:",omitempty"`
+	CAs          string // see digestCAs
+}
+
+// digestCAs identifies the CA files in dir. They are not in the log, so a new CA needs a new backup.
+func digestCAs(dir string) string {
+	var all []byte
+	for _, name := range caMembers {
+		content, _ := os.ReadFile(filepath.Join(dir, name)) // a backup reports one that is unreadable
+		all = append(all, content...)
+	}
+	return shortHash(string(all))
 }
 
 func (p position) compare(other position) int {
 	return cmp.Or(cmp.Compare(p.Epoch, other.Epoch), cmp.Compare(p.Store, other.Store), cmp.Compare(p.Index, other.Index))
 }
 
-// notePosition writes positionFile for the databases in tmp. Opening them as a store would lose their positions.
-func notePosition(tmp string) error {
-	files, p := records(tmp), position{}
+// notePosition writes positionFile for dir's databases in tmp. Opening them as a store would lose their positions.
+func notePosition(dir, tmp string) error {
+	files, p := records(tmp), position{CAs: digestCAs(dir)}
 	read := func(name string, into *capture.Position) error {
 		if !there(name) {
 			return nil

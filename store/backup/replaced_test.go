@@ -3,6 +3,7 @@ package backup
 import (
 	"encoding/json"
 	"errors"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -110,7 +111,7 @@ func TestInterruptedImport(t *testing.T) {
 	s.check()
 }
 
-func TestDeletedObjectReturnsWithoutItsACL(t *testing.T) {
+func TestOlderVersionReturnsWithoutItsACL(t *testing.T) {
 	t.Parallel()
 	s, ctx := newSite(t), t.Context()
 	const public = `{"p":"public-read"}`
@@ -118,11 +119,12 @@ func TestDeletedObjectReturnsWithoutItsACL(t *testing.T) {
 		must(t, s.objects.SetMeta(ctx, s.bucket(), name, "", func(v *object.Version) error { v.Meta = public; return nil }))
 	}
 	backup := s.full().Path
-	s.delete("small")
+	s.put("block", noise(6, 200_000))
 	s.stop()
+	must(t, os.RemoveAll(filepath.Join(s.dir, objectsDir, object.BlobsDir)))
 	s.restore(backup, "")
 	s.start()
-	for name, want := range map[string]string{"block": public, "small": "{}"} {
+	for name, want := range map[string]string{"small": public, "block": "{}"} {
 		must(t, s.objects.SetMeta(ctx, s.bucket(), name, "", func(v *object.Version) error {
 			if v.Meta != want {
 				t.Errorf("%s has the metadata %s, want %s", name, v.Meta, want)

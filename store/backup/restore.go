@@ -24,6 +24,7 @@ import (
 	"eucad/store/module/deletion"
 	"eucad/store/object"
 	"eucad/store/schema"
+	"eucad/store/sql/capture"
 	"eucad/store/sql/sqlite"
 )
 
@@ -83,6 +84,8 @@ type RestoreOptions struct {
 	others  []string // the store files that dir has or has had, newest first
 	records store.RestoreOptions
 	saved   string // the directory with the backup's own store and index
+
+	newestIndex capture.Position // that the backup and the log have
 }
 
 // A Restored describes the outcome of a restore.
@@ -207,10 +210,7 @@ func dryRun(ctx context.Context, dir string, r io.Reader, o RestoreOptions) (out
 	if err != nil {
 		return out, err
 	}
-	parent := dir // the unpacked backup has secrets, and may be too large for /tmp
-	if !there(dir) {
-		parent = os.TempDir()
-	}
+	parent := scratchIn(dir)
 	work, err := os.MkdirTemp(parent, readying+"dry-run-")
 	if err != nil {
 		return out, err
@@ -218,6 +218,14 @@ func dryRun(ctx context.Context, dir string, r io.Reader, o RestoreOptions) (out
 	defer os.RemoveAll(work)
 	err = out.prepare(ctx, dir, filepath.Join(work, "backup"), "", r, key, &o)
 	return out, explainFullRestore(err, parent)
+}
+
+// scratchIn returns where to unpack a backup for a look. It has secrets, and may be too large for /tmp.
+func scratchIn(dir string) string {
+	if there(dir) {
+		return dir
+	}
+	return os.TempDir()
 }
 
 // explainFullRestore adds the remedy if the disk became full while a restore was being prepared in dir.

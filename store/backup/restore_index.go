@@ -89,7 +89,7 @@ func (out *Restored) stageNewestIndex(tmp string, o *RestoreOptions) (*object.In
 	if own != nil {
 		defer own.Close()
 	}
-	if out.External, err = staged.External(); err == nil && (own == nil || stagedNewer) {
+	if out.External, err = staged.External(); err == nil && (own == nil || stagedNewer || own.IsBefore(o.newestIndex)) {
 		if out.Index = IndexRestored; !out.LoggedIndex.Time.IsZero() {
 			out.Index = IndexLogged
 		}

@@ -108,6 +108,7 @@ func (out *Restored) chooseRecords(
 	if out.Records = o.records.Records; end != nil {
 		l.images, out.LoggedIndex = end.images, end.Index
 	}
+	o.newestIndex = max(l.position.Index, out.LoggedIndex.Position)
 	if err := stageRecords(tmp, o.saved, chosen, end); err != nil {
 		return err
 	}

@@ -1,10 +1,7 @@
 package object
 
 import (
-	"bytes"
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -97,30 +94,5 @@ func TestRetentionIsOnlyExtended(t *testing.T) {
 		if (err == nil) != tt.ok || v.Lock.Mode != want.Mode || !v.Lock.Until.Equal(want.Until) || v.Lock.Hold != want.Hold {
 			t.Errorf("%+v: %v, and the lock is %+v", tt, err, v.Lock)
 		}
-	}
-}
-
-func TestMergeKeepsLocksAndTags(t *testing.T) {
-	t.Parallel()
-	r, key := newLockingRig(t), DataKey(random(KeySize))
-	lock := Lock{Mode: Governance, Until: time.Now().Add(time.Hour).Truncate(time.Millisecond).UTC(), Hold: HoldOff}
-	v, err := r.s.Put(t.Context(), r.b, New{Name: "k", Body: bytes.NewReader(noise(99)), Size: 99, Key: key, Lock: lock,
-		Seal: sealed("k")})
-	r.must(err)
-	backup := r.index(r.copyIndex())
-	_, err = r.s.Delete(t.Context(), r.b, Target{Name: "k", ID: v.ID, Bypass: true})
-	r.must(errors.Join(err, r.s.Close()))
-
-	index, merged := filepath.Join(r.dir, IndexFile), filepath.Join(r.dir, "merged")
-	x, err := OpenIndex(index)
-	r.must(err)
-	_, err = x.Merge(backup, merged)
-	r.must(errors.Join(err, x.Close(), os.Rename(merged, index)))
-	r.open()
-	if got, err := r.readEncrypted("k", key, 0, 99); err != nil || !bytes.Equal(got, noise(99)) {
-		t.Errorf("the restored object is wrong: %v", err)
-	}
-	if v, err := r.s.Find(t.Context(), r.b, "k", ""); err != nil || v.Lock != lock {
-		t.Errorf("the restored lock is %+v, %v; want %+v", v.Lock, err, lock)
 	}
 }

@@ -1,18 +1,15 @@
 package object
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
 	"eucad/scripts/tier"
 	"eucad/store/base/trouble"
-	"eucad/store/cloud"
 	"eucad/store/sql/sqldb"
 )
 
@@ -132,7 +129,7 @@ func TestOlderCopyLeavesTheOriginalsBlobsAlone(t *testing.T) {
 }
 
 // A rehearsal's own uploads may have higher ids than what the original has written since.
-func TestRepeatedRehearsalLeavesTheOriginalsBlobsAlone(t *testing.T) {
+func TestRehearsalsIndexIsOlderThanTheNextBackup(t *testing.T) {
 	t.Parallel()
 	live := newSharedRig(t)
 	live.put("old", noise(50_000))
@@ -140,17 +137,9 @@ func TestRepeatedRehearsalLeavesTheOriginalsBlobsAlone(t *testing.T) {
 	rehearsal.put("own", noise(50_001))
 	live.put("new", noise(50_002))
 
-	live.must(rehearsal.s.Close())
-	name := filepath.Join(rehearsal.dir, IndexFile)
-	x, err := OpenIndex(name)
-	live.must(err)
-	_, err = x.Merge(live.index(live.copyIndex()), name+".merged")
-	live.must(errors.Join(err, x.Close(), os.Rename(name+".merged", name)))
-	rehearsal.open()
-	rehearsal.has("new", "", noise(50_002))
-	rehearsal.delete("new")
-	rehearsal.drainRemovals()
-	live.has("new", "", noise(50_002))
+	if same, newer, err := live.index(rehearsal.dir).Compare(live.index(live.copyIndex())); !same || !newer || err != nil {
+		t.Errorf("Compare = %v, %v, %v", same, newer, err)
+	}
 }
 
 func TestBlobIDsAreNotReused(t *testing.T) {
@@ -211,74 +200,5 @@ func TestIndexIsCopiedBeforeMigration(t *testing.T) {
 	r.must(x.c.Row(`SELECT user_version, data FROM pragma_user_version, blob`).Scan(&version, &data))
 	if version != 1 || string(data) != "small" {
 		t.Errorf("the copy has version %d and the object %q", version, data)
-	}
-}
-
-func TestMerge(t *testing.T) {
-	t.Parallel()
-	ctx, r := t.Context(), newRig(t)
-	disk := func(name string, seeds ...int) {
-		_, err := r.s.Disks().Begin(ctx, name, "", 4*DiskBlock)
-		r.must(err)
-		for n, seed := range seeds {
-			r.must(r.s.Disks().WriteBlock(ctx, name, int64(n), noise(DiskBlock + seed)[:DiskBlock]))
-		}
-		r.must(r.s.Disks().End(ctx, name))
-	}
-	r.put("same", noise(50_000))
-	r.put("changed", noise(50_001))
-	parts := r.upload("deleted", 100_000, 10, 200_000)
-	r.must(r.s.CreateBucket(ctx, "taken", "me", nil, nil))
-	disk("snap-deleted", 1, 2)
-	backup := r.index(r.copyIndex())
-	hold, err := Hold(r.dir) // stands in for restoring the files
-	r.must(err)
-
-	r.put("changed", noise(50_002))
-	r.put("new", noise(3))
-	r.delete("deleted")
-	taken, err := r.s.Bucket("taken")
-	r.must(err)
-	r.must(r.s.DeleteBucket(ctx, taken))
-	r.must(r.s.CreateBucket(ctx, "taken", "other", nil, nil))
-	r.must(r.s.write(ctx, func(t *tx) error {
-		chunks, err := numbers(t.Conn, `DELETE FROM extent RETURNING chunk`)
-		r.must(err)
-		r.must(t.Exec(`DELETE FROM disk`))
-		return t.dropChunk(chunks[0])
-	}))
-	disk("snap-new", 2, 3)
-	r.must(r.s.Close())
-
-	x, err := OpenIndex(filepath.Join(r.dir, IndexFile))
-	r.must(err)
-	if same, newer, err := x.Compare(backup); !same || newer || err != nil {
-		t.Errorf("Compare = %v, %v, %v", same, newer, err)
-	}
-	left, err := x.Merge(backup, filepath.Join(r.dir, "merged"))
-	if err != nil || !slices.Equal(left, []string{"taken"}) {
-		t.Fatalf("Merge = %v, %v", left, err)
-	}
-	r.must(x.Close())
-	r.must(os.Rename(filepath.Join(r.dir, "merged"), filepath.Join(r.dir, IndexFile)))
-	r.must(hold.Close())
-	r.open()
-
-	want := map[string][]byte{"same": noise(50_000), "changed": noise(50_002), "new": noise(3), "deleted": parts}
-	r.idle(8, Use{1, 50_000 + 50_002 + 3 + 300_010})
-	for name, data := range want {
-		r.has(name, "", data)
-		r.delete(name)
-	}
-	for name, seed := range map[string]int{"snap-deleted": 2, "snap-new": 3} {
-		got, err := r.s.Disks().ReadBlock(ctx, name, 1)
-		if err != nil || !bytes.Equal(got, noise(DiskBlock + seed)[:DiskBlock]) {
-			t.Errorf("block 1 of %s is wrong: %v", name, err)
-		}
-		r.must(r.s.Disks().Delete(ctx, name))
-	}
-	r.idle(0, Use{1, 0})
-	if _, err := r.read("same", "", 0, -1); cloud.FaultCode(err) != "NoSuchKey" {
-		t.Errorf("a deleted object: %v", err)
 	}
 }

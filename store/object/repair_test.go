@@ -76,11 +76,11 @@ func TestRepairedDisk(t *testing.T) {
 	if has, err := d.BeginIfSound(ctx, "next", "disk", 1<<30); has || err != nil {
 		t.Errorf("a repaired parent is used: %v, %v", has, err)
 	}
-	merged := t.TempDir()
-	_, err = r.index(r.dir).Merge(backup, filepath.Join(merged, IndexFile))
+	restored := r.index(r.copyIndex())
+	_, err = restored.FallBack(backup, func(File) bool { return true }, Needs{Disks: []string{"disk"}})
 	r.must(err)
-	if b, err := findBlock(r.index(merged).c, "disk", 5); b == nil {
-		t.Errorf("the merge lacks the block: %v", err)
+	if b, err := findBlock(restored.c, "disk", 5); b == nil {
+		t.Errorf("the restored index lacks the block: %v", err)
 	}
 }
 

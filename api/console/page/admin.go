@@ -9,11 +9,15 @@ import (
 
 // AdminContext returns the context for a call of the admin API, which names the operator in the audit trail.
 func (r *Request) AdminContext() context.Context {
-	address, _, err := net.SplitHostPort(r.RemoteAddr)
-	if err != nil {
-		address = r.RemoteAddr
-	}
-	caller := admin.ConsoleCaller{Session: r.Session.ID, Address: address, UserAgent: r.UserAgent(),
+	caller := admin.ConsoleCaller{Session: r.Session.ID, Address: r.remoteHost(), UserAgent: r.UserAgent(),
 		Person: r.Session.Person}
 	return admin.FromConsole(r.Context(), caller)
+}
+
+func (r *Request) remoteHost() string {
+	address, _, err := net.SplitHostPort(r.RemoteAddr)
+	if err != nil {
+		return r.RemoteAddr
+	}
+	return address
 }

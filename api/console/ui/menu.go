@@ -37,6 +37,7 @@ var tenantMenus = []Menu{
 		{"Snapshots", "/snapshots", "docs/use/volumes.md", "ec2:DescribeSnapshots"},
 		{"Lifecycle policies", "/lifecycle-policies", "docs/use/scheduled-snapshots.md", "dlm:GetLifecyclePolicies"},
 		{"Recycle Bin", "/recycle-bin", "docs/use/recycle-bin.md", "ec2:ListSnapshotsInRecycleBin"},
+		{"Backups", "/backups", "docs/use/console.md#restore-from-a-backup", "backup:ListRecoveryPointsByBackupVault"},
 		{"Buckets", "/buckets", "docs/use/s3.md", "s3:ListAllMyBuckets"},
 		{"Parameters", "/parameters", "docs/use/secrets.md", "ssm:DescribeParameters"},
 		{"Secrets", "/secrets", "docs/use/secrets.md", "secretsmanager:ListSecrets"},

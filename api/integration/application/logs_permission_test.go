@@ -2,18 +2,11 @@ package application
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"eucad/api/service/servicetest"
-	"eucad/store"
-	"eucad/store/module/logs"
-	"eucad/store/sql/postgres/pgtest"
 )
 
 func TestIdentityPolicies(t *testing.T) {
@@ -102,33 +95,5 @@ func TestEncryption(t *testing.T) {
 		s.filter("plain", "endTime", time.Now().UnixMilli()-1)
 		s.Root.JSON("kms:EnableKey", `{"KeyId": "`+key+`"}`).OK()
 		s.filter("plainsecretagain")
-	})
-}
-
-// Events outlive a restore of the store alone, so their groups and data keys must too.
-func TestRestoreKeepsGroupsAndKeys(t *testing.T) {
-	if pgtest.Selected() {
-		t.Skip("it reads the store's file")
-	}
-	run(t, func(t *testing.T, s *logsSite) {
-		s.app("AssociateKmsKey", "kmsKeyId", s.addKey()).OK()
-		s.put(event(0, "secret")).OK()
-		s.Must(s.Stop())
-		replaced := filepath.Join(t.TempDir(), "replaced.db")
-		data, err := os.ReadFile(s.StoreFile())
-		s.Must(errors.Join(err, os.WriteFile(replaced, data, 0o600), s.Start(t.Context())))
-		for kept, rollBack := range []func(context.Context, store.Tx, logs.Group) error{logs.Groups.Put, logs.Groups.Delete} {
-			s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
-				g, _, err1 := logs.Groups.Find(ctx, tx, s.arn)
-				g.KeyARN, g.Keys = "", nil
-				err2 := rollBack(ctx, tx, g)
-				merged, err3 := logs.Module.Encrypted.Merge(ctx, tx, store.ReplacedFiles([]string{replaced}), "")
-				if len(merged.Kept) != kept { // a group that only gets keys still loses its newer settings
-					t.Errorf("reported as kept: %q, want %d", merged.Kept, kept)
-				}
-				return errors.Join(err1, err2, err3)
-			}))
-			s.filter("secret")
-		}
 	})
 }

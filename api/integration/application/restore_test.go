@@ -77,3 +77,27 @@ func (s *restoreSite) addCertificateAndRecord(label string) (certificate string,
 		certificates.upload(certificate, "new.example", elliptic.P256()).OK()
 	}
 }
+
+// Events outlive a rewind, so their groups and data keys must too.
+func TestRewindKeepsLogGroupsAndKeys(t *testing.T) {
+	for name, newer := range map[string]bool{"a newer key": false, "a newer group": true} {
+		t.Run(name, func(t *testing.T) {
+			simulateRestores(t, func(r *restoreSite) {
+				s := &logsSite{Site: r.Site, t: r.t}
+				create := func() { s.app("CreateLogGroup").OK(); s.web("CreateLogStream").OK() }
+				key := s.addKey()
+				if !newer {
+					create()
+				}
+				saved := r.backUp()
+				if newer {
+					create()
+				}
+				s.app("AssociateKmsKey", "kmsKeyId", key).OK()
+				s.put(event(0, "secret")).OK()
+				r.restore(saved)
+				s.filter("secret")
+			})
+		})
+	}
+}

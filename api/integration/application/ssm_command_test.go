@@ -112,11 +112,11 @@ func TestCommandsAndSessionsEndWithARestore(t *testing.T) {
 		a.connect().finish("Success", "")
 		late.connect().finish("Success", "")
 
-		r.restore(path, id)
+		r.restore(path)
 		a.connect().expectNothing()
 		late.connect().expectNothing()
 		a.expect(id, "Terminated", "restored")
-		s.ssm("DescribeAssociation", `"AssociationId": %q`, withdrawn).Fails("AssociationDoesNotExist")
+		s.ssm("DescribeAssociation", `"AssociationId": %q`, withdrawn).OK()
 		session.expectNoResume()
 		session.reconnectAgent()
 		session.expectClosed(session.shell, "")

@@ -2,6 +2,7 @@ package orphan
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"eucad/api/admin"
@@ -48,8 +49,13 @@ func (r Remote) RemoveOrphan(ctx context.Context, id string) error {
 	return r.Call(ctx, http.MethodPost, Path+"remove", id, nil)
 }
 
+var errOlder = errors.New("its version cannot hold accounts, so it gets no changes during a rewind")
+
 // PlannedDisks implements Host.
 func (r Remote) PlannedDisks(ctx context.Context) (all map[string][]hyper.Disk, err error) {
 	err = r.Call(ctx, http.MethodPost, Path+"disks", struct{}{}, &all)
+	if e, ok := errors.AsType[*peer.Error](err); ok && e.Status == http.StatusNotFound {
+		err = errOlder
+	}
 	return all, err
 }

@@ -80,12 +80,15 @@ func (l *Locator) Run(ctx context.Context) error {
 
 func (l *Locator) await(ctx context.Context, node string) {
 	c := l.DB.Clock()
+	defer l.DB.Troubles().Note("the node "+node, nil, "")
 	for wait, absent := minRetry, c.Now(); ; wait = backoff.Next(wait, minRetry, maxRetry) {
 		err := l.locate(ctx, node)
 		if !l.Connected(node) {
 			absent = c.Now()
 		}
-		if err != nil && clock.Since(c, absent) > answerTime {
+		if errors.Is(err, errOlder) {
+			err = l.awaitConfirmation(ctx, node)
+		} else if err != nil && clock.Since(c, absent) > answerTime {
 			slog.Warn("cannot compare a node's guests with the restored records; any that have moved lose their disks",
 				"node", node, "err", err)
 			err = nil
@@ -100,6 +103,18 @@ func (l *Locator) await(ctx context.Context, node string) {
 			return
 		}
 	}
+}
+
+// awaitConfirmation fails during a rewind. A node of 0.11.0 would take the network of the guests that its plan omits.
+func (l *Locator) awaitConfirmation(ctx context.Context, node string) error {
+	return l.DB.Read(ctx, func(rx store.Rx) error {
+		w, err := rx.Rewind(ctx)
+		if w == nil {
+			return err
+		}
+		l.DB.Troubles().Note("the node "+node, errOlder, "upgrade it, or run eucad restore --confirm")
+		return errOlder
+	})
 }
 
 func (l *Locator) locate(ctx context.Context, node string) error {

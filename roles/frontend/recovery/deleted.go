@@ -45,7 +45,7 @@ func (r *Restorer) deleted(ctx context.Context, from source, in admin.ItemRestor
 		note(r.item(ctx, from, admin.ItemRestore{Noun: name.Noun, ID: name.ID, Partial: in.Partial, DryRun: in.DryRun}))
 	}
 	for _, v := range volumes {
-		note(r.volume(ctx, from, v.Snapshot.ID, in.DryRun))
+		note(r.volume(ctx, from, admin.ItemRestore{Snapshot: v.Snapshot.ID, DryRun: in.DryRun}))
 	}
 	for _, b := range from.objects.Buckets(account.Owner) {
 		note(r.lostObjects(ctx, from, b, in))

@@ -32,5 +32,20 @@ func (j *job) addInstance(ctx context.Context, tx store.Tx) (err error) {
 		volumes = append(volumes, v)
 		j.say("%s (%s) returns as %s, as of %s.", was.ID, was.Device, v.ID, s.Created.Format(time.RFC3339))
 	}
+	for _, id := range j.Excluded {
+		j.say("%s does not return: its tag %s keeps it out of backups.", id, ec2.NoBackupTag)
+	}
 	return cmp.Or(err, j.Instance.Add(ctx, tx, volumes))
+}
+
+func (j *job) checkInstance(ctx context.Context, rx store.Rx) error {
+	var volumes []cloud.Volume
+	for _, v := range j.Volumes {
+		volumes = append(volumes, v.Volume)
+	}
+	err := cmp.Or(checkTenant(ctx, rx, j.tenant, volumes...), j.Instance.CheckGone(ctx, rx))
+	if err == nil && j.tenant != "" {
+		err = rx.Allow(ctx, j.tenant, cloud.QuotaInterfaces, 1)
+	}
+	return err
 }

@@ -26,6 +26,7 @@ type job struct {
 	*item.Plan
 	from    source
 	partial bool
+	tenant  string   // see admin.ItemRestore
 	lines   []string // to print
 }
 
@@ -34,7 +35,7 @@ func (r *Restorer) item(ctx context.Context, from source, in admin.ItemRestore) 
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Restorer: r, Plan: plan, from: from, partial: in.Partial}
+	j := &job{Restorer: r, Plan: plan, from: from, partial: in.Partial, tenant: in.Tenant}
 	if in.DryRun {
 		return j.preview(ctx)
 	}
@@ -44,8 +45,11 @@ func (r *Restorer) item(ctx context.Context, from source, in admin.ItemRestore) 
 			return nil, err
 		}
 		if len(j.Missing) > 0 && !j.partial {
-			return nil, refuse("The %s was not restored, because %s. Use --partial to restore the rest.", j.Noun,
-				strings.Join(j.Missing, "; "))
+			advice := "Use --partial to restore the rest"
+			if j.tenant != "" {
+				advice = "Restore its other volumes one by one"
+			}
+			return nil, refuse("The %s was not restored, because %s. %s.", j.Noun, strings.Join(j.Missing, "; "), advice)
 		}
 	}
 	crash.Before("add the rows of", j.ID)
@@ -134,7 +138,7 @@ func (j *job) checkAbsent(ctx context.Context, rx store.Rx) error {
 		return err
 	}
 	if j.Instance != nil {
-		return j.Instance.CheckGone(ctx, rx)
+		return j.checkInstance(ctx, rx)
 	}
 	return j.CheckAbsent(ctx, rx)
 }

@@ -97,7 +97,7 @@ func (r *Restorer) Restore(ctx context.Context, in admin.ItemRestore) (out admin
 	case in.Bucket != "":
 		out.Lines, err = r.bucket(ctx, from, in, nil)
 	default:
-		out.Lines, err = r.volume(ctx, from, in.Snapshot, in.DryRun)
+		out.Lines, err = r.volume(ctx, from, in)
 	}
 	return out, err
 }
@@ -130,6 +130,28 @@ func checkOwner(ctx context.Context, r store.Reader, owner string) error {
 		err = refuse("The owner, account %s, no longer exists. Restore it with --account %[1]s.", owner)
 	}
 	return err
+}
+
+// checkTenant confirms that a tenant who asks for volumes owns them, and may have as many more.
+func checkTenant(ctx context.Context, rx store.Rx, tenant string, volumes ...cloud.Volume) error {
+	if tenant == "" {
+		return nil
+	}
+	if a, _, err := store.Accounts.Find(ctx, rx, tenant); err != nil || a.Suspended {
+		return cmp.Or(err, refuse("The account is suspended."))
+	}
+	more := map[string]int64{}
+	for _, v := range volumes {
+		if v.AccountID != tenant {
+			return cloud.NotFound(v.ID)
+		}
+		quota := cloud.StorageQuota(v.Type)
+		more[quota] += v.SizeGiB
+		if err := rx.Allow(ctx, tenant, quota, more[quota]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func refuse(format string, args ...any) error { return cloud.Faultf("IncorrectState", format, args...) }

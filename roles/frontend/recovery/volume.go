@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"eucad/api/admin"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -17,17 +18,19 @@ import (
 
 // volume creates a volume from a backup's snapshot. The blocks become a deleted snapshot, which no account sees, and
 // which is collected with the volume.
-func (r *Restorer) volume(ctx context.Context, from source, snapshot string, dryRun bool) (lines []string, err error) {
+func (r *Restorer) volume(ctx context.Context, from source, in admin.ItemRestore) (lines []string, err error) {
 	records := ec2.ReadReplaced(from.storeFile)
-	s := records.Snapshots[snapshot]
+	s := records.Snapshots[in.Snapshot]
 	was := records.Volumes[s.VolumeID]
 	if !slices.Contains(r.Zones(), was.Zone) {
 		return nil, refuse("The volume's zone %s no longer exists.", was.Zone)
 	}
-	if dryRun {
+	if in.DryRun {
 		return []string{fmt.Sprintf("Would restore %s as of %s for account %s, as a new volume.", was.ID,
 				s.Created.Format(time.RFC3339), was.AccountID)},
-			r.DB.Read(ctx, func(rx store.Rx) error { return checkOwner(ctx, rx, was.AccountID) })
+			r.DB.Read(ctx, func(rx store.Rx) error {
+				return cmp.Or(checkOwner(ctx, rx, was.AccountID), checkTenant(ctx, rx, in.Tenant, was))
+			})
 	}
 	checkKey := func(rx store.Rx) error { return kms.CheckDiskKey(ctx, rx, s.DiskKey()) }
 	err = r.DB.Read(ctx, checkKey)
@@ -43,10 +46,16 @@ func (r *Restorer) volume(ctx context.Context, from source, snapshot string, dry
 		return nil, err
 	}
 	ctx = context.WithoutCancel(ctx) // or the blocks would stay as an orphan
-	err = r.DB.Write(ctx, func(tx store.Tx) error {
-		err := addVolume(ctx, tx, v, was.ID, records.Tags[was.ID])
+	var refused error
+	err = r.DB.Write(ctx, func(tx store.Tx) (err error) {
+		if refused = checkTenant(ctx, tx.Rx, in.Tenant, was); refused == nil {
+			err = addVolume(ctx, tx, v, was.ID, records.Tags[was.ID])
+		}
 		return errors.Join(err, ec2.DiscardSnapshot(ctx, tx, v.SnapshotID), tx.Audit(ctx))
 	})
+	if err == nil && refused != nil {
+		return nil, refused
+	}
 	if err != nil {
 		return nil, fmt.Errorf("add the volume; eucad orphan list may show its data as %s: %w", v.SnapshotID, err)
 	}

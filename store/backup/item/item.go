@@ -34,6 +34,7 @@ type Plan struct {
 	Volumes  []Volume
 	Traffic  []Traffic
 	KeyIDs   map[string]bool // of the KMS keys that its data needs, apart from that in buckets
+	Excluded []string        // the volumes of an instance that its owner has kept out of backups
 	Missing  []string        // what the backup lacks
 }
 
@@ -127,12 +128,15 @@ func (p *Plan) addInstance(ctx context.Context, rx store.Rx) (err error) {
 	volumes, err1 := ec2.VolumesOfInstance(ctx, rx, p.ID)
 	newest, err2 := NewestSnapshots(ctx, rx)
 	tags, err3 := rx.TagsByResource(ctx, p.Owner, "vol-")
+	excluded, err4 := ec2.ExcludedVolumes(ctx, rx)
 	for _, v := range volumes {
 		s, ok := newest[v.ID]
 		switch {
 		case v.Type == cloud.InstanceStore || v.Hidden():
 		case !ok && v.Device == p.Instance.RootDevice:
 			return fmt.Errorf("the backup has no snapshot of the root volume %s", v.ID)
+		case !ok && excluded[v.ID]:
+			p.Excluded = append(p.Excluded, v.ID)
 		case !ok:
 			p.Missing = append(p.Missing, "the backup has no snapshot of "+v.ID)
 		default:
@@ -142,7 +146,7 @@ func (p *Plan) addInstance(ctx context.Context, rx store.Rx) (err error) {
 			}
 		}
 	}
-	return errors.Join(err1, err2, err3)
+	return errors.Join(err1, err2, err3, err4)
 }
 
 // NewestSnapshots returns the newest completed snapshot of each volume.

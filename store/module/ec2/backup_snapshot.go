@@ -31,8 +31,8 @@ func holdsData(v cloud.Volume) bool {
 // NoBackupTag keeps a volume out of backups, if its value is "false".
 const NoBackupTag = "eucad:backup"
 
-// excludedVolumes returns the set of the volumes that NoBackupTag excludes.
-func excludedVolumes(ctx context.Context, rx store.Rx) (map[string]bool, error) {
+// ExcludedVolumes returns the set of the volumes that NoBackupTag excludes.
+func ExcludedVolumes(ctx context.Context, rx store.Rx) (map[string]bool, error) {
 	ids, err := rx.Column(ctx, `SELECT resource_id FROM tag WHERE key = ? AND lower(value) = 'false'`, NoBackupTag)
 	excluded := map[string]bool{}
 	for _, id := range ids {
@@ -43,7 +43,7 @@ func excludedVolumes(ctx context.Context, rx store.Rx) (map[string]bool, error) 
 
 // backupVolumes returns the volumes that a backup must have.
 func backupVolumes(ctx context.Context, rx store.Rx) ([]cloud.Volume, error) {
-	excluded, err1 := excludedVolumes(ctx, rx)
+	excluded, err1 := ExcludedVolumes(ctx, rx)
 	all, err2 := Volumes.All(ctx, rx)
 	return slices.DeleteFunc(all, func(v cloud.Volume) bool { return !holdsData(v) || excluded[v.ID] }), cmp.Or(err1, err2)
 }
@@ -174,7 +174,7 @@ func ExpireBackupSnapshots(ctx context.Context, tx store.Tx, fresh map[string]st
 	for volume, s := range newest {
 		keep[volume], all = cmp.Or(fresh[volume], s.ID), append(all, s)
 	}
-	excluded, err1 := excludedVolumes(ctx, tx.Rx)
+	excluded, err1 := ExcludedVolumes(ctx, tx.Rx)
 	images, err2 := Images.All(ctx, tx)
 	if err := cmp.Or(err1, err2); err != nil {
 		return err

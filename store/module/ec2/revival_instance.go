@@ -57,9 +57,9 @@ func (s *SavedInstance) CheckGone(ctx context.Context, rx store.Rx) error {
 		return err
 	case exists && now.State != cloud.Terminated || len(strays) > 0:
 		return cloud.Faultf("IncorrectState", "The instance %s exists, and a restore replaces nothing. Terminate it "+
-			"first, or restore its volumes with --volume.", s.ID)
+			"first, or restore only its volumes.", s.ID)
 	case !hasSubnet:
-		return cloud.Faultf("IncorrectState", "The subnet %s of %s is deleted. Restore its volumes with --volume.",
+		return cloud.Faultf("IncorrectState", "The subnet %s of %s is deleted. Restore only its volumes.",
 			s.SubnetID, s.ID)
 	}
 	return nil
