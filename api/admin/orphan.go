@@ -21,9 +21,7 @@ type HostOrphans interface {
 type Orphans interface {
 	HostOrphans
 	OrphanGuests(ctx context.Context) ([]OrphanGuest, error)
-
-	// PlannedDisks returns the disks on volume servers that the host's plan gives to each guest.
-	PlannedDisks(ctx context.Context) (map[string][]hyper.Disk, error)
+	Holdings(ctx context.Context) (hyper.Holdings, error)
 }
 
 // An OrphanGuest is what a host knows about a guest that its plan does not have.

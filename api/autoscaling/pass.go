@@ -2,6 +2,7 @@ package autoscaling
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"reflect"
@@ -12,6 +13,7 @@ import (
 	"eucad/api/autoscaling/decide"
 	"eucad/api/ec2/fleet"
 	"eucad/api/service"
+	"eucad/net/balancer"
 	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
@@ -178,7 +180,7 @@ func (p *pass) readHosts(ctx context.Context) error {
 			spot[m.ID], p.watch = new(*m.Instance), append(p.watch, m.Instance.Node)
 		}
 	}
-	if err != nil || len(spot) == 0 {
+	if err = cmp.Or(err, p.noteRefusedDisks(ctx)); err != nil || len(spot) == 0 {
 		return err
 	}
 	err = fleet.AddRecommendations(ctx, p.tx.Rx, spot)
@@ -186,6 +188,21 @@ func (p *pass) readHosts(ctx context.Context) error {
 		m.AtRisk = spot[m.ID] != nil && !spot[m.ID].Spot.Rebalance.IsZero()
 	}
 	return err
+}
+
+// noteRefusedDisks excuses the failing members whose data is intact, and whom only a restore keeps from it.
+func (p *pass) noteRefusedDisks(ctx context.Context) error {
+	return each(p.Members, func(m *member) error {
+		if !m.Instance.Unresponsive() && m.Target != balancer.Unhealthy {
+			return nil
+		}
+		volumes, err := ec2.VolumesOfInstance(ctx, p.tx.Rx, m.ID)
+		if slices.ContainsFunc(volumes, func(v cloud.Volume) bool { return !v.Refused.IsZero() }) {
+			m.Isolated = true
+			p.recheck()
+		}
+		return err
+	})
 }
 
 // noteRecoveries gives a recovered member a new grace period, and the traffic sources that were attached meanwhile.

@@ -83,7 +83,7 @@ func TestScheduledFullBackups(t *testing.T) {
 
 	// After a restore, backups continue and pruning waits.
 	c.stop()
-	c.eucad("restore", "--quiet", second)
+	c.eucad("restore", "--quiet", "--rewind", second)
 	due()
 	third := awaitNext(second)
 	c.until(func() (saved bool) {

@@ -32,10 +32,14 @@ func TestBackupAndRestore(t *testing.T) {
 	if late := strings.TrimSpace(c.eucad("backup")); filepath.Dir(late) != filepath.Join(c.dir, "backups") {
 		t.Errorf("the backup of a stopped cloud is at %s", late)
 	}
-	if out := c.eucad("restore", path); !strings.Contains(out, "Start eucad") {
+	if _, err := c.try("restore", path); err == nil || !strings.Contains(err.Error(), "add --rewind") {
+		t.Errorf("restore of a cloud that has lost nothing: %v", err)
+	}
+	if out := c.eucad("restore", "--rewind", path); !strings.Contains(out, "Start eucad") {
 		t.Errorf("restore: %s", out)
 	}
 	c.start()
+	c.eucad("restore", "--confirm", "--yes")
 	if out := c.eucad("account", "list"); !strings.Contains(out, "alice") || strings.Contains(out, "bob") {
 		t.Errorf("accounts after the restore:\n%s", out)
 	}
@@ -98,6 +102,7 @@ func TestFullBackupIntoEmptyDirectory(t *testing.T) {
 		t.Errorf("restore:\n%s", out)
 	}
 	c.start()
+	c.eucad("restore", "--confirm", "--yes")
 	c.await(instance, "running")
 	c.eucad("check")
 }

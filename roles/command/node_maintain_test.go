@@ -203,7 +203,7 @@ func TestMaintainRefuses(t *testing.T) {
 
 	backup := strings.TrimSpace(c.eucad("backup"))
 	c.stop()
-	c.eucad("restore", backup)
+	c.eucad("restore", "--rewind", backup)
 	c.start()
 	c.expect(`No maintenance is unfinished`, c.line("true", "--resume")...)
 }

@@ -46,12 +46,12 @@ func (h *headHalf) OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error
 	return nil, errNodeStarting()
 }
 
-// PlannedDisks implements admin.Orphans.
-func (h *headHalf) PlannedDisks(ctx context.Context) (map[string][]hyper.Disk, error) {
+// Holdings implements admin.Orphans.
+func (h *headHalf) Holdings(ctx context.Context) (hyper.Holdings, error) {
 	if host := h.host.Load(); host != nil {
-		return host.PlannedDisks(ctx)
+		return host.Holdings(ctx)
 	}
-	return nil, errNodeStarting()
+	return hyper.Holdings{}, errNodeStarting()
 }
 
 // RemoveOrphan implements admin.Orphans.

@@ -28,9 +28,9 @@ func (h *host) OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error) {
 	return guests, err
 }
 
-// PlannedDisks implements admin.Orphans.
-func (h *host) PlannedDisks(context.Context) (map[string][]hyper.Disk, error) {
-	return h.agent.PlannedDisks()
+// Holdings implements admin.Orphans.
+func (h *host) Holdings(context.Context) (hyper.Holdings, error) {
+	return h.agent.Holdings()
 }
 
 // localDisks returns this host's side of volume migrations if it is the named node, and otherwise nil.

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"maps"
+	"net/netip"
 	"slices"
 
 	"eucad/hyper"
@@ -42,18 +44,32 @@ func (a *Agent) keepMachines() {
 	}
 }
 
-// PlannedDisks returns the disks on volume servers of each guest that the plan has here.
-func (a *Agent) PlannedDisks() (map[string][]hyper.Disk, error) {
+// Holdings returns those of the current plan.
+func (a *Agent) Holdings() (hyper.Holdings, error) {
 	if err := a.restoreOnce(); err != nil {
-		return nil, err
+		return hyper.Holdings{}, err
 	}
+	h := hyper.Holdings{Disks: map[string][]hyper.Disk{}, Addresses: a.net.publicAddresses()}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	all := map[string][]hyper.Disk{}
 	for id, m := range a.machines {
 		if !m.want.Ended {
-			all[id] = slices.DeleteFunc(slices.Clone(m.want.Disks), func(d hyper.Disk) bool { return d.Epoch == 0 })
+			h.Disks[id] = slices.DeleteFunc(slices.Clone(m.want.Disks), func(d hyper.Disk) bool { return d.Epoch == 0 })
 		}
 	}
-	return all, nil
+	return h, nil
+}
+
+func (n *network) publicAddresses() (all []netip.Addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, vpc := range n.vpcs {
+		for _, iface := range vpc.Ifaces {
+			all = slices.AppendSeq(all, maps.Keys(iface.Port.Publics()))
+		}
+		for _, nat := range vpc.Nats {
+			all = append(all, nat.Source)
+		}
+	}
+	return all
 }

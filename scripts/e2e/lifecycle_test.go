@@ -49,6 +49,12 @@ func TestScheduledSnapshots(t *testing.T) {
 		t.Errorf("the unsynced file has %q without a freeze and %q with one; want %q only with one", without, with, text)
 	}
 
+	t.Log("a backup freezes the guest too")
+	h.ok(h.eucad, "backup", "--dir", h.dir, "--to", h.Dir+"/backups")
+	h.says("true", "describe-snapshots", "--filters", "Name=description,Values=Created by eucad backup*",
+		"Name=tag:aws:dlm:frozen,Values=true", "--query", "Snapshots[0].Tags[?Key=='aws:dlm:frozen'].Value | [0]")
+	g.thaws()
+
 	t.Log("eucad is killed, and the guest freezes without it")
 	policy := g.holdFreeze()
 	h.stop(syscall.SIGKILL)

@@ -74,6 +74,6 @@ func TestClosedAccountIsDeletedLater(t *testing.T) {
 	c.awaitUpkeep("the account is deleted", func() bool { return !strings.Contains(states(), "due") })
 	c.wantParts(states(), "reopened:active", "waiting:closed, to be deleted on")
 
-	c.wantParts(c.restoreAndStart("--bring-back", "due", backup), "closed accounts will not be deleted")
-	c.wantParts(states(), "due:suspended", "waiting:suspended")
+	c.wantParts(c.restoreAndStart("--rewind", backup), "closed accounts will not be deleted")
+	c.wantParts(states(), "due:suspended", "waiting:closed")
 }

@@ -72,7 +72,7 @@ func TestReplaceHostsCA(t *testing.T) {
 
 	current := c.eucad("ca", "list")
 	c.front.stop(syscall.SIGTERM)
-	c.restoreCloud(backup)
+	c.restoreCloud("--rewind", backup)
 	c.start(c.front)
 	c.wantParts(c.eucad("ca", "list"), current)
 	wantService()
@@ -135,7 +135,7 @@ func TestReplaceCAsOfThreeHosts(t *testing.T) {
 	for _, p := range c.hosts {
 		p.stop(syscall.SIGTERM)
 	}
-	c.restoreCloud(backup)
+	c.restoreCloud("--rewind", backup)
 	for _, p := range c.hosts {
 		c.start(p)
 	}

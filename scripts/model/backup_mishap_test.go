@@ -139,7 +139,7 @@ func TestBackupsPruneNothingAfterARestore(t *testing.T) {
 	for _, second := range "01234567" {
 		c.run("cp", first, c.path("front/backups/eucad-20200101T00000"+string(second)+"Z.backup"))
 	}
-	c.restoreAndStart(first)
+	c.restoreAndStart("--rewind", first)
 	for range 2 { // the front end's second backup follows the prune of its first
 		newest := slices.Max(c.files("front/backups/*.backup"))
 		c.account("admin").createKey()

@@ -122,7 +122,7 @@ func TestRestorePausesExpiry(t *testing.T) {
 	restore := func(state string, args ...string) {
 		t.Helper()
 		c.front.stop(syscall.SIGTERM)
-		out := c.eucad(append([]string{"restore"}, args...)...)
+		out := c.restoreCloud(args...)
 		c.start(c.front)
 		c.awaitExpiry()
 		a.wantObjectData("/old/report", data)
@@ -131,7 +131,7 @@ func TestRestorePausesExpiry(t *testing.T) {
 			c.wantParts(out, state)
 		}
 	}
-	restore("paused for 7 days", backup)
+	restore("paused for 7 days", "--rewind", backup)
 	restore("is a rehearsal", "--key", c.loseFrontEnd(), backup)
 	restore("is a rehearsal", backup) // another backup in the same rehearsal
 	_, err := c.try("deletions", "resume")

@@ -39,7 +39,7 @@ func TestReleasedCloudThroughPostgres(t *testing.T) {
 
 	// As docs/reference/failures.md advises after a loss of commits.
 	c.front.stop(syscall.SIGTERM)
-	c.restoreCloud(c.eucad("backup"))
+	c.restoreCloud("--rewind", c.eucad("backup"))
 	c.start(c.front)
 	c.awaitOrphanSearch()
 

@@ -75,10 +75,6 @@ func TestRestoreOfBalancers(t *testing.T) {
 	bob.createBalancer("older")
 	backup := c.eucad("backup")
 	bob.createBalancer("newer")
-	z := bob.createZone("app")
-	c.eucad("account", "suspend", "bob", "--stop")
-	c.front.stop(syscall.SIGTERM)
-	c.wantParts(c.restoreCloud(backup), "net/newer/", z.name)
-	c.start(c.front)
+	c.wantParts(c.rewind(backup), "are held: bob.")
 	c.awaitOutput(c.binary+" --dir $0/front explain older", "its account is suspended")
 }

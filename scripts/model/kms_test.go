@@ -200,7 +200,7 @@ func TestOrphansUnderNewerKMSKeys(t *testing.T) {
 	a.wantLocked(a.snapshotOf(volume))
 	c.wantCheckPasses()
 
-	c.front.stop(syscall.SIGTERM)
+	c.loseStore()
 	c.must(os.WriteFile(c.path("front/eucad.db"), pattern(7, 8192), 0o600))
 	c.wantParts(c.restoreCloud(backup), "the KMS keys of the replaced store cannot be read")
 }

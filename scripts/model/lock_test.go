@@ -40,7 +40,7 @@ func TestLockingBucketOfDeletedAccountOutlastsPause(t *testing.T) {
 	bob := c.account("bob")
 	bob.call("s3", "PUT", "/bucket", nil, "X-Amz-Bucket-Object-Lock-Enabled=true")
 	bob.call("s3", "PUT", "/bucket/key", randomBytes(1, 50<<10))
-	c.restoreAndStart(c.eucad("backup")) // pauses deletions
+	c.restoreAndStart("--rewind", c.eucad("backup")) // pauses deletions
 	c.eucad("account", "delete", "--now", "--yes", "--no-wait", "bob")
 	wantAnswer := func(code string) {
 		t.Helper()

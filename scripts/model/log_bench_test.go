@@ -2,6 +2,7 @@ package model
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -10,11 +11,40 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"eucad/store/sql/postgres/pgtest"
 )
 
 // BenchmarkLogLaunches compares the CPU time of a launch with that in a simulator without the continuous log.
 func BenchmarkLogLaunches(b *testing.B) {
-	both := [2]*simulator{newSimulator(b, "", "--backup-every", "0"), newSimulator(b, "")}
+	compareLaunches(b, [2]*simulator{newSimulator(b, "", "--backup-every", "0"), newSimulator(b, "")}, nil)
+}
+
+// BenchmarkLogLaunchesInPostgres adds the CPU time of the database server.
+func BenchmarkLogLaunchesInPostgres(b *testing.B) {
+	both := [2]*simulator{newSimulator(b, "", "--database", pgtest.URL(b), "--backup-every", "0"),
+		newSimulator(b, "", "--database", pgtest.URL(b))}
+	compareLaunches(b, both, func() (total time.Duration) {
+		names, _ := filepath.Glob("/proc/[0-9]*/comm")
+		for _, name := range names {
+			if comm, _ := os.ReadFile(name); string(comm) == "postgres\n" {
+				var ran time.Duration
+				stat, _ := os.ReadFile(filepath.Join(filepath.Dir(name), "schedstat"))
+				fmt.Sscan(string(stat), &ran)
+				total += ran
+			}
+		}
+		return total
+	})
+}
+
+func compareLaunches(b *testing.B, both [2]*simulator, server func() time.Duration) {
+	spent := func(s *simulator) time.Duration {
+		if server == nil {
+			return s.cpuTime()
+		}
+		return s.cpuTime() + server()
+	}
 	for _, clients := range []struct {
 		name            string
 		count, launches int
@@ -23,10 +53,10 @@ func BenchmarkLogLaunches(b *testing.B) {
 			alternateAs(b, "µs-cpu/launch", "x-unlogged", func(side int) float64 {
 				s := both[side]
 				s.t = b
-				before := s.cpuTime()
+				before := spent(s)
 				s.launchBy(clients.count, 10*clients.launches, 1)
 				time.Sleep(1100 * time.Millisecond) // for the piece that has the last launches
-				return float64((s.cpuTime() - before).Microseconds()) / float64(10*clients.launches)
+				return float64((spent(s) - before).Microseconds()) / float64(10*clients.launches)
 			})
 		})
 	}
@@ -75,4 +105,33 @@ func BenchmarkLitestream(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric((own-ownBefore)/float64(s.launched), "B/launch")
 	b.ReportMetric((own-ownBefore)/(peers-peersBefore), "x-litestream")
+}
+
+// BenchmarkIdleLog extrapolates from three idle minutes of ten node processes, each with a guest.
+func BenchmarkIdleLog(b *testing.B) {
+	const nodes, idle = 10, 3 * time.Minute
+	c := newCloud(b).boot()
+	image, _ := c.importImage("image", patternDisk(seedImage))
+	for n := 1; n < nodes; n++ {
+		c.addNode(n)
+	}
+	for range nodes {
+		c.admin.launch(image)
+	}
+	size := func() (total int64) {
+		c.awaitLog()
+		for _, name := range c.files("front/backups/log/*/*.log") {
+			info, err := os.Stat(name)
+			c.must(err)
+			total += info.Size()
+		}
+		return total
+	}
+	time.Sleep(10 * time.Second)
+	before := size()
+	for b.Loop() {
+		time.Sleep(idle)
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(float64(size()-before)/float64(b.N)*float64(24*time.Hour/idle)/(1<<20), "MiB/day")
 }

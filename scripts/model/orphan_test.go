@@ -245,7 +245,7 @@ func TestGrownVolumeAfterRestore(t *testing.T) {
 	// The snapshot is requested before the front end can ask the volume server.
 	c.head.stop(syscall.SIGTERM)
 	c.front.stop(syscall.SIGTERM)
-	c.restoreCloud(backup)
+	c.restoreCloud("--rewind", backup)
 	c.start(c.front)
 	var request sync.WaitGroup
 	defer request.Wait()
@@ -289,16 +289,13 @@ func TestKeptVolumeSurvivesRestore(t *testing.T) {
 			a.awaitVolume(kept, "available")
 			a.wantSnapshot(a.snapshotOf(kept), patternDisk(seedImage, 10))
 
-			// Where the replaced store shows that nothing changed, the setting stands. Otherwise the owner sees that
-			// it is off, and can turn it on again.
+			// The owner sees that the setting is off, and can turn it on again.
 			other := "VolumeId.1=" + others[rootDevice]
-			a.awaitState("DeleteOnTermination", fmt.Sprint(!lost), func() string {
+			a.awaitState("DeleteOnTermination", "false", func() string {
 				return a.field("DescribeVolumes", "deleteOnTermination", other)
 			})
-			if lost {
-				a.ec2("ModifyInstanceAttribute", "InstanceId="+untouched, "BlockDeviceMapping.1.DeviceName="+rootDevice,
-					"BlockDeviceMapping.1.Ebs.DeleteOnTermination=true")
-			}
+			a.ec2("ModifyInstanceAttribute", "InstanceId="+untouched, "BlockDeviceMapping.1.DeviceName="+rootDevice,
+				"BlockDeviceMapping.1.Ebs.DeleteOnTermination=true")
 			a.terminate(untouched)
 			c.await("the other volume is deleted", func() error {
 				if left := c.files("head/volumes/" + others[rootDevice]); len(left) > 0 {

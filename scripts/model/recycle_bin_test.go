@@ -55,7 +55,7 @@ func TestRecycleBinKeepsBytes(t *testing.T) {
 	a.ec2("DeleteSnapshot", "SnapshotId="+snapshot)
 	a.ec2("DeregisterImage", "ImageId="+image)
 
-	c.restoreAndStart(c.eucad("backup", "--all", "--snapshot-volumes", "--to", c.path("backups")))
+	c.restoreAndStart("--rewind", c.eucad("backup", "--all", "--snapshot-volumes", "--to", c.path("backups")))
 	c.awaitOrphanSearch()
 	c.eucad("deletions", "resume")
 	c.wantCheckPasses()
@@ -165,7 +165,7 @@ func TestProtectionsOutlastARestore(t *testing.T) {
 	a.ec2("LockSnapshot", "SnapshotId="+locked, "LockMode=compliance", "LockDuration=1")
 	a.ec2("DeleteSnapshot", "SnapshotId="+retained)
 
-	c.restoreAndStart(backup)
+	c.restoreAndStart("--rewind", backup)
 	c.awaitOrphanSearch()
 	c.wantError("orphan remove --yes "+locked, "is locked until")
 	c.wantError("orphan remove --yes "+retained, "kept by a retention rule")

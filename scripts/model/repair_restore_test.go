@@ -15,8 +15,14 @@ import (
 
 // loseStore stops the front end, and deletes its store and its local log.
 func (c *cloud) loseStore() {
+	c.loseStoreOnly()
+	c.must(os.RemoveAll(c.path("front/backups/log")))
+}
+
+// loseStoreOnly leaves the log.
+func (c *cloud) loseStoreOnly() {
 	c.front.stop(syscall.SIGTERM)
-	for _, name := range append(c.files("front/eucad.db-*"), c.path("front/eucad.db"), c.path("front/backups/log")) {
+	for _, name := range append(c.files("front/eucad.db-*"), c.path("front/eucad.db")) {
 		c.must(os.RemoveAll(name))
 	}
 }
@@ -46,14 +52,14 @@ func TestRestoreRemembersRepair(t *testing.T) {
 			content := disk{gib: 1}.write(0, randomBytes(1, blockSize))
 			id := a.putSnapshot(content, false)
 			displaced := c.backUpAll()
-			c.restoreAndStart(c.backUpStore()) // this one loses nothing
+			c.restoreAndStart("--rewind", c.backUpStore()) // this one loses nothing
 			intact, records := c.backUpAll(), c.backUpStore()
 			c.damageBlobs()
 			c.eucad("storage", "repair", "snapshots", "--yes")
 			if lost {
 				c.loseStore()
 			}
-			c.restoreAndStart(records)
+			c.restoreAndStart("--rewind", records)
 			a.wantRepairMessage(id, true)
 			c.backUpAll()
 			c.wantParts(c.eucad("backup", "prune", "--yes", "--keep-last=1", c.path("backups")), displaced, "backups kept: 2")
@@ -174,7 +180,7 @@ func TestOperatorCallsKeepTheirParametersInACrash(t *testing.T) {
 		c.wantOutput("audit --changes", ".*"+call[1]+".*")
 	}
 	c.loseStore()
-	c.wantParts(c.restoreCloud(records), "sessions are revoked, as the audit trail shows: alice")
+	c.wantParts(c.restoreCloud(records), "all are held: admin, alice.")
 	c.must(c.inDatabase("eucad.db", func(db *sqlite.Conn) error {
 		return db.Row(`SELECT id FROM account WHERE name = 'alice' AND body ->> 'SessionEpoch' <> ''`).Scan(new(string))
 	}))

@@ -5,7 +5,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 
@@ -32,7 +31,7 @@ func BenchmarkRestoreGrowth(b *testing.B) {
 }
 
 // prepareRestore backs up instances that each have a volume, an interface and two tags. It then protects, tags and
-// terminates 1 % of them each. Every call of restore starts from that state.
+// terminates 1 % of them each, and replaces 10 %. Every call of restore loses that store, and replays its log.
 func prepareRestore(b *testing.B, instances int) (restore func() (took time.Duration, peakKiB int64)) {
 	const perCall = 100
 	s := newSimulator(b, "")
@@ -51,15 +50,23 @@ func prepareRestore(b *testing.B, instances int) (restore func() (took time.Dura
 		a.ec2("CreateTags", "ResourceId.1="+ids[1], "Tag.1.Key=team", "Tag.1.Value=green")
 		a.ec2("TerminateInstances", "InstanceId.1="+ids[2])
 	}
+	for n, ids := range batches[:len(batches)/10] {
+		var gone []string
+		for at, id := range ids[1:] {
+			gone = append(gone, fmt.Sprintf("InstanceId.%d=%s", at+1, id))
+		}
+		s.accounts[n%launchClients].ec2("TerminateInstances", gone...)
+		s.launchTagged(n%launchClients, n/launchClients%launchZones, perCall)
+	}
 	s.awaitRunning()
-	s.front.stop(syscall.SIGTERM)
+	s.loseStoreOnly()
 	s.must(os.Rename(s.front.dir, s.path("original")))
 	return func() (time.Duration, int64) {
 		s.must(os.RemoveAll(s.front.dir))
 		s.run("cp", "-a", s.path("original"), s.front.dir)
 		took, peak := s.measure("sh", "-c", `exec "$@" >"$0"`, s.path("report"),
 			s.binary, "--dir", s.front.dir, "restore", backup)
-		s.wantParts(s.run("cat", s.path("report")), batches[0][0]) // so it has read the replaced store
+		s.wantParts(s.run("cat", s.path("report")), "from the continuous log")
 		return took, peak
 	}
 }

@@ -20,7 +20,7 @@ func TestRestoreInstanceByName(t *testing.T) {
 	a.tag(g.instance, "Name", "database")
 	a.tag(g.root, "Name", "system")
 	backup, saved := c.eucad("backup", "--to", c.path("backups")), g.content
-	c.wantOutput("backup show "+backup, "admin +instance +"+g.instance+" +database +20.*",
+	c.wantOutput("backup show "+backup, "admin +instance +"+g.instance+" +database .* 20.*",
 		"admin +volume +"+g.root+" +system +"+g.instance+" "+rootDevice+" +20.*", "admin +volume +"+scratch+" .* none$")
 	g.use()
 	c.wantError("restore --instance database "+backup, "exists")

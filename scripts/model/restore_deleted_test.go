@@ -216,7 +216,7 @@ func testRefill(c *cloud) {
 	other.send(tenantItems + 1)
 	other.takeMessages("queue.fifo")
 
-	c.restoreAndStart("--bring-back", "deleted", backup)
+	c.restoreAndStart("--rewind", backup)
 	careless.wantItems(tenantItems, tenantItems)
 	deleted.wantItems(tenantItems, tenantItems)
 	other.wantItems(0, tenantItems+1)

@@ -43,7 +43,7 @@ func TestRestoredVolumeSurvivesAWholeRestore(t *testing.T) {
 	a.awaitVolume(restored, "available")
 	base := a.field("DescribeVolumes", "snapshotId", "VolumeId.1="+restored)
 
-	c.restoreAndStart(backup)
+	c.restoreAndStart("--rewind", backup)
 	c.awaitOrphanSearch()
 	c.wantParts(c.eucad("orphan", "list", "--long"), base, "deleted base of "+restored)
 	c.eucad("deletions", "resume")

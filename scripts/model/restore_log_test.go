@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -110,12 +109,7 @@ func TestRestoreFromTheLocalLog(t *testing.T) {
 	a.call("s3", "DELETE", "/bucket/deleted", nil)
 	a.call("s3", "PUT", "/bucket/new", data)
 	c.eucad("account", "key", "disable", c.bob.AccessKeyID)
-	c.front.stop(syscall.SIGTERM) // it logs its last changes
-	for _, name := range c.files("front/eucad.db*") {
-		if filepath.Ext(name) != ".key" {
-			c.must(os.Remove(name))
-		}
-	}
+	c.loseStoreOnly()
 	if out := c.restoreAndStart(backup); strings.Contains(out, "MISSING") {
 		t.Errorf("restore:\n%s", out)
 	}

@@ -42,7 +42,7 @@ func TestRestoreWarnsOfUnmountedImages(t *testing.T) {
 	mount := c.unmount("front/images")
 	c.wantParts(c.restoreCloud(backup), "the image directory", "mount it and repeat the restore")
 	mount()
-	if out := c.restoreCloud(backup); strings.Contains(out, "mount it") || !strings.Contains(out, "they are kept") {
-		t.Errorf("the repeated restore does not keep the newer image:\n%s", out)
-	}
+	c.wantError("restore "+backup, "nothing was changed")
+	c.start(c.front)
+	c.wantOutput("check --deep", "ok .* 1 image")
 }

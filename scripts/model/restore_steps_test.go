@@ -31,7 +31,7 @@ func (m *model) restoreWrongThenRight() string {
 	m.putEncryptedObject(m.admin.createKey())
 
 	m.front.stop(syscall.SIGKILL)
-	m.restoreCloud(wrong)
+	m.restoreCloud("--rewind", wrong)
 	started := m.coin()
 	if started {
 		m.start(m.front)
@@ -74,13 +74,15 @@ func (m *model) interruptRestore() string {
 	m.front.stop(syscall.SIGKILL)
 	stages := []string{".restoring-*/eucad.db", "restore-*", "replaced-*/eucad.db", "replaced-*/objects/index.db"}
 	stage := stages[m.rand.IntN(len(stages))]
-	m.killAtNewFile("front/"+stage, "restore", backup)
+	m.killAtNewFile("front/"+stage, "restore", "--rewind", backup)
 	repeated := m.coin()
 	if repeated {
-		m.restoreCloud(backup)
+		m.restoreCloud("--rewind", backup)
 	}
+	m.front.rewound = false
 	m.start(m.front)
 	m.awaitOrphanSearch()
+	m.try("restore", "--confirm", "--yes") // the kill may have come before the restore was decided
 	return fmt.Sprintf("at %s; repeated: %t", stage, repeated)
 }
 

@@ -25,7 +25,7 @@ func TestRestoreAfterStop(t *testing.T) {
 	do("StopInstances", stopped, "stopped")
 	do("StopInstances", running, "stopped")
 	c.front.stop(syscall.SIGKILL)
-	c.restoreCloud(out[strings.LastIndexByte(out, '\n')+1:])
+	c.restoreCloud("--rewind", out[strings.LastIndexByte(out, '\n')+1:])
 	c.start(c.front)
 
 	do("StartInstances", stopped, "running")

@@ -3,10 +3,10 @@ package model
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"eucad/scripts/tier"
 	"eucad/store/sql/postgres/pgtest"
@@ -105,7 +105,7 @@ func TestSecretsSurviveRestoresInPostgres(t *testing.T) {
 	a.wantSecret("latest", "only in the former database")
 }
 
-// testSecretsSurviveRestores restores a backup that is too old, one of another cloud, and then the right one.
+// testSecretsSurviveRestores rewinds too far, restores another cloud, and then undoes both.
 func testSecretsSurviveRestores(c *cloud) (right string) {
 	a := c.startWithBucket()
 	key := a.createKey()
@@ -123,18 +123,20 @@ func testSecretsSurviveRestores(c *cloud) (right string) {
 	a.call("s3", "PUT", "/bucket/sealed", data, "X-Amz-Server-Side-Encryption=AES256")
 	a.putSecret("changed", "new")
 	a.putSecret("created", "later")
-	a.putSecret("deleted", "soon")
+	c.awaitLog()
+	time.Sleep(2 * time.Second) // the option has whole seconds
+	newest := time.Now().Format(time.RFC3339)
 
-	c.wantParts(c.restoreAndStart(tooOld), a.Account+"/changed", a.Account+"/created", carol.Account+"/hers",
-		"MISSING: object carol/object cannot be decrypted")
-	a.call("ssm", "POST", "/", []byte(`{"Name":"deleted"}`), "X-Amz-Target=AmazonSSM.DeleteParameter")
+	c.wantParts(c.restoreAndStart("--rewind", tooOld), carol.Account, "MISSING: object carol/object cannot be decrypted")
+	a.wantSecret("changed", "old")
+	a.wantObjectData("/bucket/rotated", data)
 	c.front.stop(syscall.SIGTERM)
 	c.run("cp", c.path("front/backup.key"), c.dir)
 	other := newCloud(c.t)
 	other.startWithBucket()
 	c.restoreCloud("--key", other.path("front/backup.key"), other.backUpStore())
 
-	c.restoreAndStart("--key", c.path("backup.key"), right)
+	c.restoreAndStart("--key", c.path("backup.key"), "--rewind", newest, right)
 	carol.wantObjectData("/carol/object", data)
 	carol.wantSecret("hers", "carol's")
 	a.wantObjectData("/bucket/rotated", data)
@@ -142,8 +144,6 @@ func testSecretsSurviveRestores(c *cloud) (right string) {
 	a.wantSecret("changed", "new")
 	a.wantSecret("changed:1", "old")
 	a.wantSecret("created", "later")
-	_, err := a.rest("ssm", "POST", "/", []byte(`{"Name":"deleted"}`), "X-Amz-Target=AmazonSSM.GetParameter")
-	c.wantParts(fmt.Sprint(err), "ParameterNotFound")
 	c.eucad("check", "--deep")
 	return right
 }
@@ -171,10 +171,7 @@ func TestUndecryptableDataIsNamed(t *testing.T) {
 	a.putUnder(key, "/bucket/lost", pattern(3, 100))
 	after := c.eucad("backup", "--all", "--to", c.path("backups"))
 
-	c.front.stop(syscall.SIGTERM)
-	for _, name := range append(c.files("front/eucad.db-*"), c.path("front/eucad.db")) {
-		c.must(os.Remove(name))
-	}
+	c.loseStore()
 	c.wantParts(c.restoreAndStart(before), "MISSING: object bucket/lost cannot be decrypted")
 	c.wantOutput("check --deep", "BAD   object bucket/lost cannot be decrypted", "ok .* 1 snapshot, 1 object$",
 		"note  object bucket/shredded .* was deleted", "note  snapshot "+snapshot, "note  parameter "+a.Account+"/p")
@@ -204,11 +201,11 @@ func TestSkipObjectsFetchesWhatTheBucketLacks(t *testing.T) {
 		}
 		return nil
 	})
-	args := []string{"restore", "--take-over", "--skip-objects", "--key", c.loseFrontEnd(), backup}
+	args := []string{"--take-over", "--skip-objects", "--key", c.loseFrontEnd(), backup}
 	repeated := c.spare()
-	c.wantParts(repeated.eucad(args...), "repeat the restore with --objects")
+	c.wantParts(repeated.restoreCloud(args...), "repeat the restore with --objects")
 	for _, s := range []*cloud{repeated, c} {
-		s.eucad(append(args, "--objects", "s3://far/cloud")...)
+		s.restoreCloud(append(args, "--objects", "s3://far/cloud")...)
 		if got := s.files("front/objects/blobs/??/*"); len(got) != 1 {
 			t.Errorf("the restore has fetched %v, want one blob", got)
 		}

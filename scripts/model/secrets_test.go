@@ -30,8 +30,10 @@ func TestSecretsManagerRecovery(t *testing.T) {
 	a.secrets("CreateSecret", `"Name": "created", "SecretString": "later", "KmsKeyId": "`+key+`"`)
 	a.secrets("PutSecretValue", `"SecretId": "changed", "SecretString": "new"`)
 	a.secrets("DeleteSecret", `"SecretId": "deleted", "ForceDeleteWithoutRecovery": true`)
-	c.wantParts(c.restoreAndStart(backup), "Secrets that were created or changed", a.Account+"/changed")
-	for name, value := range map[string]string{"changed": "new", "created": "later", "deleted": "back", "same": "same"} {
+	c.loseStoreOnly()
+	c.restoreAndStart(backup)
+	c.wantParts(fmt.Sprint(a.tryJSON(nil, "secretsmanager:GetSecretValue", `"SecretId": "deleted"`)), "ResourceNotFound")
+	for name, value := range map[string]string{"changed": "new", "created": "later", "same": "same"} {
 		c.wantParts(a.secrets("GetSecretValue", `"SecretId": "`+name+`"`), `"SecretString":"`+value+`"`)
 	}
 	c.wantParts(a.secrets("GetSecretValue", `"SecretId": "changed", "VersionStage": "AWSPREVIOUS"`), `"old"`)

@@ -79,7 +79,7 @@ func TestLostMemoryImage(t *testing.T) {
 	a.ec2("StopInstances", "InstanceId.1="+id, "Force=true")
 	a.awaitInstance(id, "stopped")
 	c.front.stop(syscall.SIGKILL)
-	c.restoreCloud(out[strings.LastIndexByte(out, '\n')+1:])
+	c.restoreCloud("--rewind", out[strings.LastIndexByte(out, '\n')+1:])
 	c.start(c.front)
 	a.wantReason(id, "restored from a backup")
 	a.resume(id, "restored from a backup")

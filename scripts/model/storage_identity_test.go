@@ -75,7 +75,7 @@ func TestUnmountedPoolAfterRestore(t *testing.T) {
 		c.head.stop(syscall.SIGKILL)
 		c.front.stop(syscall.SIGKILL)
 		mount = c.unmount("head/volumes")
-		c.restoreCloud(records)
+		c.restoreCloud("--rewind", records)
 		c.start(c.front)
 		c.start(c.head)
 		c.wantPoolRefused(a, root)

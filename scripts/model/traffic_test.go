@@ -136,8 +136,8 @@ func TestTrafficSurvivesRestores(t *testing.T) {
 	c.await("the store's outbox is empty", func() error { return alarm.drain(a) })
 	h.streams = append(h.streams, &streamHistory{stream: a.queueStream("newer")})
 	send()
-	c.wantParts(c.restoreAndStart(hourly), "The backup has no messages database; the current one was left",
-		"Queues that were created after", a.Account+"/newer")
+	c.wantParts(c.restoreAndStart("--rewind", hourly), "The backup has no messages database; the current one was left",
+		"stay with their data", a.arnOf("sqs", "newer"))
 	send()
 
 	c.front.stop(syscall.SIGKILL)
@@ -174,16 +174,14 @@ func TestRestoreAfterRecreation(t *testing.T) {
 	fill(2)
 	c.eucad("account", "create", "bob")
 	c.account("bob").queueStream("adoptable")
-	if said := c.restoreAndStart(full); strings.Contains(said, "create them again") {
-		t.Errorf("nothing has to be created again, but the restore says:\n%s", said)
-	}
+	c.restoreAndStart("--rewind", full)
 	want(2)
 
 	c.front.stop(syscall.SIGTERM)
 	for _, name := range append(c.files("front/messages.db*"), c.files("front/telemetry.db*")...) {
 		c.must(os.Remove(name))
 	}
-	c.restoreAndStart(full)
+	c.restoreAndStart("--rewind", full)
 	want(1)
 }
 
@@ -221,8 +219,7 @@ func TestKeysOfMessages(t *testing.T) {
 	c.wantParts(fmt.Sprint(err), "the queue "+queue)
 	c.wantCheckPasses()
 
-	c.front.stop(syscall.SIGTERM)
-	c.must(os.Remove(c.path("front/eucad.db")))
+	c.loseStore()
 	c.restoreAndStart(hourly)
 	for _, command := range [][]string{{"check"}, {"backup", "--all", "--to", c.path("backups")}} {
 		_, err = c.try(command...)

@@ -38,7 +38,7 @@ type Member struct {
 	asg.Member
 	Instance *cloud.Instance
 	Target   balancer.State // the worst of Healthy, Initial and Unhealthy, or "" if no load balancer uses it
-	Isolated bool           // its host has not connected since a restore
+	Isolated bool           // since a restore, its host has not connected, or a volume server refuses its disk
 	AtRisk   bool           // it has a rebalance recommendation
 
 	Clock *deletion.Clock // of its zone; nil if it has just joined

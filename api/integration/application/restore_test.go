@@ -1,12 +1,15 @@
 package application
 
 import (
+	"context"
 	"crypto/elliptic"
+	"errors"
 	"net/http"
 	"path"
 	"testing"
 	"time"
 
+	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
 )
@@ -83,7 +86,7 @@ func TestRewindKeepsLogGroupsAndKeys(t *testing.T) {
 	for name, newer := range map[string]bool{"a newer key": false, "a newer group": true} {
 		t.Run(name, func(t *testing.T) {
 			simulateRestores(t, func(r *restoreSite) {
-				s := &logsSite{Site: r.Site, t: r.t}
+				s := &logsSite{Site: r.Site, t: r.t.(*testing.T)}
 				create := func() { s.app("CreateLogGroup").OK(); s.web("CreateLogStream").OK() }
 				key := s.addKey()
 				if !newer {
@@ -100,4 +103,22 @@ func TestRewindKeepsLogGroupsAndKeys(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRefusedDiskFailsItsCheckAndReplacesNothing(t *testing.T) {
+	simulateRestores(t, func(s *restoreSite) {
+		member := s.create(1, "")[0]
+		s.expect(byState, "1 InService")
+		volume := s.do("ec2:DescribeInstances InstanceId.1=" + member.ID).OK().Field("volumeId")
+		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+			v, _, err1 := ec2.Volumes.Find(ctx, tx, volume)
+			i, _, err2 := ec2.Instances.Find(ctx, tx, member.ID)
+			v.Epoch-- // as in records that are older than the server's lease
+			v.Refused, i.FailedBoot = tx.Now(), i.Boot
+			return errors.Join(err1, err2, ec2.Volumes.Put(ctx, tx, v), ec2.Instances.Put(ctx, tx, i))
+		}))
+		wait(20 * time.Minute)
+		s.do("ec2:DescribeInstanceStatus InstanceId.1=" + member.ID).OK("<attachedEbsStatus><details><item><impairedSince>")
+		s.expectIntact(member)
+	})
 }

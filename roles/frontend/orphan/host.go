@@ -17,7 +17,7 @@ const Path = "/orphans/"
 type Host interface {
 	OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error)
 	RemoveOrphan(ctx context.Context, id string) error
-	PlannedDisks(ctx context.Context) (map[string][]hyper.Disk, error)
+	Holdings(ctx context.Context) (hyper.Holdings, error)
 }
 
 // Handler serves h at Path.
@@ -29,8 +29,8 @@ func Handler(h Host) http.Handler {
 	mux.Handle("POST "+Path+"remove", peer.Handle(func(ctx context.Context, id string) (struct{}, error) {
 		return struct{}{}, h.RemoveOrphan(ctx, id)
 	}))
-	mux.Handle("POST "+Path+"disks", peer.Handle(func(ctx context.Context, _ struct{}) (map[string][]hyper.Disk, error) {
-		return h.PlannedDisks(ctx)
+	mux.Handle("POST "+Path+"holdings", peer.Handle(func(ctx context.Context, _ struct{}) (hyper.Holdings, error) {
+		return h.Holdings(ctx)
 	}))
 	return mux
 }
@@ -51,9 +51,9 @@ func (r Remote) RemoveOrphan(ctx context.Context, id string) error {
 
 var errOlder = errors.New("its version cannot hold accounts, so it gets no changes during a rewind")
 
-// PlannedDisks implements Host.
-func (r Remote) PlannedDisks(ctx context.Context) (all map[string][]hyper.Disk, err error) {
-	err = r.Call(ctx, http.MethodPost, Path+"disks", struct{}{}, &all)
+// Holdings implements Host.
+func (r Remote) Holdings(ctx context.Context) (all hyper.Holdings, err error) {
+	err = r.Call(ctx, http.MethodPost, Path+"holdings", struct{}{}, &all)
 	if e, ok := errors.AsType[*peer.Error](err); ok && e.Status == http.StatusNotFound {
 		err = errOlder
 	}

@@ -124,10 +124,13 @@ func (l *Locator) locate(ctx context.Context, node string) error {
 	if h == nil {
 		return err
 	}
-	guests, err := h.PlannedDisks(asking)
+	holdings, err := h.Holdings(asking)
+	if err == nil {
+		err = l.DB.Write(ctx, func(tx store.Tx) error { return ec2.ReserveAddresses(ctx, tx, holdings.Addresses) })
+	}
 	pools := map[string]map[string]block.Info{}
-	for _, id := range slices.Sorted(maps.Keys(guests)) {
-		err = cmp.Or(err, l.follow(ctx, node, id, guests[id], pools))
+	for _, id := range slices.Sorted(maps.Keys(holdings.Disks)) {
+		err = cmp.Or(err, l.follow(ctx, node, id, holdings.Disks[id], pools))
 	}
 	return err
 }

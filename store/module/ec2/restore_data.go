@@ -47,12 +47,13 @@ func failLostSnapshots(ctx context.Context, r *store.Restoration) error {
 	}
 	atWork, err1 := SnapshotsAtWork(ctx, r.Rx)
 	all, err2 := Snapshots.All(ctx, r)
-	err := cmp.Or(err1, err2)
+	refilled, err3 := CopyRepairDue(ctx, r.Rx) // the first start fills the empty copies of 0.7.0
+	err := cmp.Or(err1, err2, err3)
 	for _, s := range atWork {
 		err = cmp.Or(err, fail(s, &pending, "in which the snapshot was still pending"))
 	}
 	for _, s := range all {
-		if s.State == cloud.SnapshotCompleted && s.Hash == "" && r.LacksSnapshot(s.ID) {
+		if s.State == cloud.SnapshotCompleted && s.Hash == "" && !(refilled && s.IsCopy()) && r.LacksSnapshot(s.ID) {
 			err = cmp.Or(err, fail(s, &lost, "that lacks the data of this snapshot"))
 		}
 	}

@@ -101,7 +101,8 @@ func followDisk(ctx context.Context, tx store.Tx, instance string, d LeasedDisk)
 		return err
 	}
 	v, found, err := Volumes.Find(ctx, tx, d.ID)
-	if err != nil || !found || v.AccountID != i.AccountID || v.Hidden() {
+	// With the server's lease, the migration of a node-local record would replace the server's newer copy.
+	if err != nil || !found || v.AccountID != i.AccountID || v.Hidden() || v.Pool != cloud.PoolNetwork {
 		return cmp.Or(err, cloud.NotFound(d.ID))
 	}
 	if !v.TurnTo(i.ID) {

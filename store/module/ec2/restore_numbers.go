@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -39,19 +40,34 @@ func skipUsedAddresses(ctx context.Context, r *store.Restoration) error {
 		return c.Row(`SELECT COALESCE(group_concat(ip, ' '), '') FROM (SELECT ip FROM address
 			UNION SELECT value FROM setting WHERE key = ?)`, hostsAddressesSetting).Scan(&later)
 	})
-	var foreign []string
-	for text := range strings.FieldsSeq(later) {
-		ip, damage := netip.ParseAddr(text)
-		if damage != nil {
-			continue
-		}
-		if _, own, err := FindAddress(ctx, r.Rx, ip); err != nil {
-			return err
-		} else if !own {
-			foreign = append(foreign, text)
+	return cmp.Or(r.PutSetting(ctx, hostsAddressesSetting, ""), ReserveAddresses(ctx, r.Tx, parseAddresses(later)))
+}
+
+// ReserveAddresses keeps those that the store lacks out of the pools, until a store.Rewind ends.
+func ReserveAddresses(ctx context.Context, tx store.Tx, used []netip.Addr) error {
+	text, err := tx.Setting(ctx, hostsAddressesSetting)
+	before := strings.Fields(text)
+	all := slices.Clone(before)
+	for _, ip := range used {
+		_, own, findErr := FindAddress(ctx, tx.Rx, ip)
+		if err = cmp.Or(err, findErr); !own && ip.IsValid() {
+			all = append(all, ip.String())
 		}
 	}
-	return r.PutSetting(ctx, hostsAddressesSetting, strings.Join(foreign, " "))
+	if all = slices.Compact(slices.Sorted(slices.Values(all))); err != nil || len(all) == len(before) {
+		return err
+	}
+	return tx.PutSetting(ctx, hostsAddressesSetting, strings.Join(all, " "))
+}
+
+// parseAddresses leaves out damaged ones.
+func parseAddresses(text string) (all []netip.Addr) {
+	for word := range strings.FieldsSeq(text) {
+		if ip, err := netip.ParseAddr(word); err == nil {
+			all = append(all, ip)
+		}
+	}
+	return all
 }
 
 // keepHostsAddresses takes those addresses out of a pool.
@@ -60,10 +76,8 @@ func keepHostsAddresses(ctx context.Context, tx store.Tx, o *pool) error {
 		return err
 	}
 	all, err := tx.Setting(ctx, hostsAddressesSetting)
-	for text := range strings.FieldsSeq(all) {
-		if ip, damage := netip.ParseAddr(text); damage == nil {
-			o.keep(netip.PrefixFrom(ip, ip.BitLen()))
-		}
+	for _, ip := range parseAddresses(all) {
+		o.keep(netip.PrefixFrom(ip, ip.BitLen()))
 	}
 	return err
 }
