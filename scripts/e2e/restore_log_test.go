@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -33,6 +34,8 @@ func TestRestoreFromTheLog(t *testing.T) {
 	first := newWriter()
 	h.ok("eucad", "account", "create", "leaked")
 	leaked := regexp.MustCompile(`\bAKI\w+`).FindString(h.ok("eucad", "account", "key", "list", "leaked"))
+	icmp := []string{"--group-id", group, "--protocol", "icmp", "--port", "-1", "--cidr", "0.0.0.0/0"}
+	h.ec2(append([]string{"authorize-security-group-ingress"}, icmp...)...)
 	out := h.ok("eucad", "backup", "--to", target)
 	backup := out[strings.LastIndex(out, "\n")+1:]
 
@@ -60,10 +63,8 @@ func TestRestoreFromTheLog(t *testing.T) {
 	l.do("start", "first")
 
 	h.eventually("the check passes", func() error { _, err := h.try("eucad", "check"); return err })
-	for _, g := range []writer{first, second} {
-		g.flushed()
-		g.end()
-	}
+	first.flushed()
+	second.flushed()
 	if on := nodeOf(h, first.id); on != to || first.bootID()+second.bootID() != boots {
 		t.Errorf("a guest has restarted, or %s is on %s instead of %s", first.id, on, to)
 	}
@@ -73,4 +74,35 @@ func TestRestoreFromTheLog(t *testing.T) {
 	if orphans := h.ok("eucad", "orphan", "list", "--json"); strings.Contains(orphans, `"id"`) {
 		t.Errorf("there are orphans: %s", orphans)
 	}
+
+	t.Log("a rewind leaves guests and firewalls as they are, until it is confirmed")
+	awaitPing := func(answers bool) {
+		h.eventually(fmt.Sprint("a ping is answered: ", answers), func() error {
+			if out, err := h.try("ping", "-c", "1", "-W", "2", first.public); (err == nil) != answers {
+				return errors.New(out)
+			}
+			return nil
+		})
+	}
+	h.ec2(append([]string{"revoke-security-group-ingress"}, icmp...)...)
+	awaitPing(false)
+	l.do("kill", "first", "TERM")
+	h.ok("eucad", "restore", "--rewind", backup)
+	l.do("start", "first")
+	h.eventually("both nodes have their plans", func() error {
+		orphans, _ := h.try("eucad", "orphan", "list")
+		if !strings.Contains(orphans, second.id) || nodeOf(h, first.id) != to {
+			return errors.New(orphans)
+		}
+		return nil
+	})
+	if _, err := h.try("ping", "-c", "3", "-W", "2", first.public); err == nil {
+		t.Error("the revoked rule is back")
+	}
+	second.flushed()
+	second.end()
+	h.ok("eucad", "restore", "--confirm", "--yes")
+	awaitPing(true)
+	first.flushed()
+	first.end()
 }

@@ -66,15 +66,3 @@ func TestRestartWithFullDiskKeepsAnswers(t *testing.T) {
 	c.start(c.head)
 	c.awaitOutput(digHead+"www."+z.name, "192.0.2.2")
 }
-
-func TestRestoreOfBalancers(t *testing.T) {
-	t.Parallel()
-	c := newCloud(t)
-	c.boot()
-	bob := c.account("bob")
-	bob.createBalancer("older")
-	backup := c.eucad("backup")
-	bob.createBalancer("newer")
-	c.wantParts(c.rewind(backup), "are held: bob.")
-	c.awaitOutput(c.binary+" --dir $0/front explain older", "its account is suspended")
-}

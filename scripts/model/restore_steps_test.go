@@ -24,10 +24,10 @@ func (m *model) restoreWrongThenRight() string {
 	m.eucad("account", "create", name)
 	a := m.account(name)
 	a.call("s3", "PUT", bucketOf(a), nil)
+	a.putSecret("password", name)
 	right := m.backUpStore()
 	path, data := bucketOf(a)+"/secret", randomBytes(m.rand.Uint64(), 100)
 	a.putUnder("alias/aws/s3", path, data)
-	a.putSecret("password", name)
 	m.putEncryptedObject(m.admin.createKey())
 
 	m.front.stop(syscall.SIGKILL)

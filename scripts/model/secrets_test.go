@@ -32,7 +32,9 @@ func TestSecretsManagerRecovery(t *testing.T) {
 	a.secrets("DeleteSecret", `"SecretId": "deleted", "ForceDeleteWithoutRecovery": true`)
 	c.loseStoreOnly()
 	c.restoreAndStart(backup)
-	c.wantParts(fmt.Sprint(a.tryJSON(nil, "secretsmanager:GetSecretValue", `"SecretId": "deleted"`)), "ResourceNotFound")
+	if all := a.secrets("ListSecrets", `"IncludePlannedDeletion": true`); strings.Contains(all, `"deleted"`) {
+		t.Errorf("the deleted secret is back: %s", all)
+	}
 	for name, value := range map[string]string{"changed": "new", "created": "later", "same": "same"} {
 		c.wantParts(a.secrets("GetSecretValue", `"SecretId": "`+name+`"`), `"SecretString":"`+value+`"`)
 	}

@@ -69,9 +69,9 @@ func unreadableKeys(current string) (err error) {
 }
 
 // recordDeletedKeys gives tombstones to the KMS keys that 0.10.0 or earlier has deleted from the backup in tmp.
-// Once its store is marked as restored, they would pass for lost.
-func recordDeletedKeys(ctx context.Context, tmp string) error {
-	index, err := openIndex(tmp)
+// Once its store is marked as restored, they would pass for lost. saved has the backup's index.
+func recordDeletedKeys(ctx context.Context, tmp, saved string) error {
+	index, err := openIndex(saved)
 	if index == nil {
 		return err
 	}

@@ -296,8 +296,10 @@ func (out *Restored) stage(
 ) error {
 	out.Full = m != nil
 	withBlobs := out.Full && !o.SkipObjects
-	if err := recordDeletedKeys(ctx, tmp); err != nil {
-		return fmt.Errorf("check the keys of the backup's objects: %w", err)
+	if out.Records == store.RewoundRecords && out.Log == nil { // the store is the backup's own
+		if err := recordDeletedKeys(ctx, tmp, o.saved); err != nil {
+			return fmt.Errorf("check the keys of the backup's objects: %w", err)
+		}
 	}
 	index, err := out.planIndex(ctx, dir, tmp, &o)
 	if err != nil {
