@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"slices"
 
-	"eucad/hyper"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -21,7 +20,6 @@ type HostOrphans interface {
 type Orphans interface {
 	HostOrphans
 	OrphanGuests(ctx context.Context) ([]OrphanGuest, error)
-	Holdings(ctx context.Context) (hyper.Holdings, error)
 }
 
 // An OrphanGuest is what a host knows about a guest that its plan does not have.

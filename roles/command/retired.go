@@ -8,11 +8,12 @@ import (
 
 // retired says what replaces the options and commands that earlier releases accepted.
 var retired = map[string]string{
-	"eucad --regime":                       "use --public-routing",
-	"eucad --sim-pool":                     "leave it out, because volumes are always on the volume server",
-	"eucad node room":                      "use eucad node capacity",
-	"eucad replay --warmup":                "use --warm-up",
-	"eucad restore --bring-back":           "use --rewind for earlier records, or --account and the other items for what was deleted",
+	"eucad --regime":        "use --public-routing",
+	"eucad --sim-pool":      "leave it out, because volumes are always on the volume server",
+	"eucad node room":       "use eucad node capacity",
+	"eucad replay --warmup": "use --warm-up",
+	"eucad restore --bring-back": "use --rewind for earlier records, or " +
+		"--account and the other items for what was deleted",
 	"eucad restore --widened-buckets":      "leave it out; deleted objects return only in a private copy, with --bucket",
 	"eucad account key disable --in-doubt": "a restore holds the accounts instead; see eucad restore --confirm",
 	"eucad token create --life":            "use --ttl",

@@ -32,6 +32,7 @@ import (
 	"eucad/roles/frontend/deliver"
 	"eucad/roles/frontend/flowlog"
 	"eucad/roles/frontend/localdisk"
+	"eucad/roles/frontend/orphan"
 	"eucad/roles/frontend/recovery"
 	"eucad/roles/frontend/rescue"
 	"eucad/roles/frontend/storage"
@@ -98,7 +99,7 @@ type Options struct {
 
 	Gauges func(metric.Set) // of this host's node; nil for none
 
-	Orphans admin.Orphans // of this host; nil for one without guests
+	Orphans orphan.OwnHost // of this host; nil for one without guests
 
 	// Doctor checks this host, as eucad doctor does. It is nil on a simulated one.
 	Doctor func(context.Context) []admin.Finding

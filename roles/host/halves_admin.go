@@ -46,7 +46,7 @@ func (h *headHalf) OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error
 	return nil, errNodeStarting()
 }
 
-// Holdings implements admin.Orphans.
+// Holdings implements orphan.Host.
 func (h *headHalf) Holdings(ctx context.Context) (hyper.Holdings, error) {
 	if host := h.host.Load(); host != nil {
 		return host.Holdings(ctx)

@@ -28,7 +28,7 @@ func (h *host) OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error) {
 	return guests, err
 }
 
-// Holdings implements admin.Orphans.
+// Holdings implements orphan.Host.
 func (h *host) Holdings(context.Context) (hyper.Holdings, error) {
 	return h.agent.Holdings()
 }

@@ -126,7 +126,8 @@ func TestRestoreRefillsOnlyWhatIsLost(t *testing.T) {
 	})
 
 	c.damageBlobs()
-	if out := c.restoreAndStart(full); !strings.Contains(out, "records stay as they are") || strings.Contains(out, "held") {
+	out := c.restoreAndStart(full)
+	if !strings.Contains(out, "records stay as they are") || strings.Contains(out, "held") {
 		t.Errorf("restore:\n%s", out)
 	}
 	a.wantObjectData("/bucket/kept", data)

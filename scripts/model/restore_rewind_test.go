@@ -211,7 +211,8 @@ func (c *cloud) resourceGrants() []grant {
 			a.ec2("ModifySnapshotAttribute", "SnapshotId="+snapshot, "CreateVolumePermission.Remove.1.Group=all")
 		}},
 		{"SSH rule", group, func() bool {
-			return a.hasAccess() && strings.Contains(fmt.Sprint(a.leaves("DescribeSecurityGroups", "GroupId.1="+group)), "fromPort=22")
+			return a.hasAccess() &&
+				strings.Contains(fmt.Sprint(a.leaves("DescribeSecurityGroups", "GroupId.1="+group)), "fromPort=22")
 		}, func() { a.ec2("RevokeSecurityGroupIngress", ssh...) }},
 		{"subscription", subscription, func() bool { return a.hasAccess() && findSubscription() != "" }, func() {
 			c.must(a.trySNS("Unsubscribe", "SubscriptionArn="+subscription))
@@ -222,7 +223,8 @@ func (c *cloud) resourceGrants() []grant {
 // allowed reports whether a call succeeded. Any error other than a refusal of the caller ends the test.
 func (c *cloud) allowed(err error) bool {
 	c.t.Helper()
-	for _, code := range []string{"AuthFailure", "UnauthorizedOperation", "AccessDenied", "InvalidClientTokenId", "Blocked"} {
+	for _, code := range []string{"AuthFailure", "UnauthorizedOperation", "AccessDenied", "InvalidClientTokenId",
+		"Blocked"} {
 		if err != nil && strings.Contains(err.Error(), code) {
 			return false
 		}

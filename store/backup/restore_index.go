@@ -54,7 +54,9 @@ func (out *Restored) planIndex(ctx context.Context, dir, tmp string, o *RestoreO
 	return saved, nil
 }
 
-func (out *Restored) fallBack(ctx context.Context, dir, tmp string, newest, saved *object.Index, o *RestoreOptions) error {
+func (out *Restored) fallBack(
+	ctx context.Context, dir, tmp string, newest, saved *object.Index, o *RestoreOptions,
+) error {
 	has := func(f object.File) bool { return object.HasFile(filepath.Join(dir, objectsDir), f) }
 	if local := has; out.External {
 		var absent map[int64]bool
@@ -78,7 +80,7 @@ func (out *Restored) fallBack(ctx context.Context, dir, tmp string, newest, save
 	return err
 }
 
-// stageNewestIndex replaces the index in tmp by a copy of the cloud's own, unless that is damaged or older, and opens it.
+// stageNewestIndex replaces the index in tmp by a copy of the cloud's own, unless that is damaged or older.
 func (out *Restored) stageNewestIndex(tmp string, o *RestoreOptions) (*object.Index, error) {
 	name := records(tmp).Index
 	staged, err := object.OpenIndex(name)

@@ -35,15 +35,12 @@ var ErrNothingLost = errors.New("the store is intact and current, and this backu
 	"To undo wrong changes of the records, add --rewind.\n" +
 	"If volumes are lost, start eucad once so that it finds which, and restore a full backup")
 
-// A state is a store file, and where it stands in the cloud's history.
-type state struct {
-	file       string
-	epoch, rev int64
-}
+// A state is where a store stands in the cloud's history.
+type state struct{ epoch, rev int64 }
 
 // stateOf takes a store whose position is unreadable for a late one, because a store is rarely older than its backup.
 func stateOf(file string) state {
-	s := state{file, math.MaxInt64, math.MaxInt64}
+	s := state{math.MaxInt64, math.MaxInt64}
 	if epoch, err := store.ReadEpoch(file); err == nil {
 		s.epoch = epoch
 	}
@@ -57,7 +54,7 @@ func (s state) before(other state) bool {
 	return cmp.Or(cmp.Compare(s.epoch, other.epoch), cmp.Compare(s.rev, other.rev)) < 0
 }
 
-// chooseRecords leaves in tmp the store that the cloud is to get, and the newest index that the backup and the log have.
+// chooseRecords leaves in tmp the store that the cloud is to get, and the newest index of the backup and the log.
 // The backup's own go to o.saved.
 func (out *Restored) chooseRecords(
 	ctx context.Context, dir, tmp string, key *age.X25519Identity, l *listing, o *RestoreOptions,

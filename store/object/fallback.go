@@ -53,10 +53,8 @@ func (x *Index) FallBack(backup *Index, has func(File) bool, needs Needs) (out F
 		return out, err
 	}
 	defer func() { err = errors.Join(err, x.c.Exec(`DETACH backup`)) }()
-	input, _ := json.Marshal(struct { // numbers and strings cannot fail
-		Needs
-		Absent []int64
-	}{needs, absent})
+	// Numbers and strings cannot fail.
+	input, _ := json.Marshal(map[string]any{"Disks": needs.Disks, "Folders": needs.Folders, "Absent": absent})
 	err = transaction(x.c, func() error {
 		if err := x.c.Exec(`CREATE TEMP TABLE input AS SELECT ? AS json`, string(input)); err != nil {
 			return err

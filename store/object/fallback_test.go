@@ -60,7 +60,8 @@ func TestFallBack(t *testing.T) {
 
 	done := r.fallBack(backup, Needs{Disks: []string{"snap-needed"}}, overwritten.blob, added.blob)
 	r.must(hold.Close())
-	if len(done.Lost) != 2 || done.Lost[0].Older.IsZero() || done.Lost[1] != (LostObject{r.b.Name, "new and lost", time.Time{}}) {
+	if len(done.Lost) != 2 || done.Lost[0].Older.IsZero() ||
+		done.Lost[1] != (LostObject{r.b.Name, "new and lost", time.Time{}}) {
 		t.Errorf("FallBack = %+v", done)
 	}
 	for _, name := range []string{"deleted", "new and lost"} {

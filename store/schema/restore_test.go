@@ -118,7 +118,8 @@ func TestHoldOutlastsOtherOrders(t *testing.T) {
 func TestRewindKeepsLocks(t *testing.T) {
 	s := siteOfAlice(t)
 	lock := &cloud.SnapshotLock{Mode: cloud.LockCompliance, Days: 9}
-	locked, lifted := cloud.Snapshot{ID: "snap-1", AccountID: "a"}, cloud.Snapshot{ID: "snap-2", AccountID: "a", Lock: lock}
+	locked := cloud.Snapshot{ID: "snap-1", AccountID: "a"}
+	lifted := cloud.Snapshot{ID: "snap-2", AccountID: "a", Lock: lock}
 	put(s, ec2.Snapshots, locked, lifted)
 	backup := s.backUp()
 	locked.Lock, lifted.Lock = lock, nil

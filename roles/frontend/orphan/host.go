@@ -20,6 +20,12 @@ type Host interface {
 	Holdings(ctx context.Context) (hyper.Holdings, error)
 }
 
+// An OwnHost is the node in a front end's process, which the admin API serves too.
+type OwnHost interface {
+	Host
+	admin.Orphans
+}
+
 // Handler serves h at Path.
 func Handler(h Host) http.Handler {
 	mux := http.NewServeMux()

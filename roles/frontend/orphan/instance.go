@@ -19,7 +19,8 @@ func (a *adoption) instance(ctx context.Context, o *orphan) error {
 	case err != nil:
 		return err
 	case exists:
-		return refuse("The database lists %s as %s on node %s: this is a stale copy. Remove it.", o.ID, known.State, known.Node)
+		return refuse("The database lists %s as %s on node %s: this is a stale copy. Remove it.", o.ID, known.State,
+			known.Node)
 	case i.ID == "" || len(i.Interfaces) == 0:
 		return refuse("No record describes the guest %s. %s", o.ID, instead)
 	case a.opt.Account != "" && a.opt.Account != i.AccountID:

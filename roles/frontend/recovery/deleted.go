@@ -95,7 +95,9 @@ func lostVolumes(ctx context.Context, now store.Rx, saved []item.Volume) (lost [
 
 // lostObjects restores a deleted bucket. The deleted objects of one that exists get a private bucket of their own,
 // because their owner may have deleted them before widening its access.
-func (r *Restorer) lostObjects(ctx context.Context, from source, b *object.Bucket, in admin.ItemRestore) ([]string, error) {
+func (r *Restorer) lostObjects(
+	ctx context.Context, from source, b *object.Bucket, in admin.ItemRestore,
+) ([]string, error) {
 	in = admin.ItemRestore{Bucket: b.Name, Partial: in.Partial, DryRun: in.DryRun}
 	now, err := r.Objects.Bucket(b.Name)
 	if err != nil {
@@ -116,7 +118,9 @@ func (r *Restorer) lostObjects(ctx context.Context, from source, b *object.Bucke
 	return r.bucket(ctx, from, in, exists)
 }
 
-func hasVersion(ctx context.Context, s *object.Store, b *object.Bucket, match func(*object.Version) bool) (bool, error) {
+func hasVersion(
+	ctx context.Context, s *object.Store, b *object.Bucket, match func(*object.Version) bool,
+) (bool, error) {
 	for q := (object.Query{Most: 1000, All: true}); ; {
 		l, err := s.List(ctx, b, q)
 		found := slices.ContainsFunc(l.Versions, func(v object.Version) bool { return match(&v) })

@@ -190,7 +190,8 @@ func TestReplayToATime(t *testing.T) {
 	s.add(1, 2)
 	then := s.now
 	s.add(3)
-	if got, out, err := s.restore(backup, s.target, then); !slices.Equal(got, []int{1, 2}) || err != nil || out.Short != nil {
+	if got, out, err := s.restore(backup, s.target, then); !slices.Equal(got, []int{1, 2}) || err != nil ||
+		out.Short != nil {
 		t.Errorf("restored %v, %+v, %v; want 1 and 2", got, out, err)
 	}
 }
@@ -243,7 +244,9 @@ func TestDamageEndsTheReplay(t *testing.T) {
 		"reordered": {want: []int{1, 2, 3, 4}, damage: func(s *site, files []string) {
 			must(s, os.Rename(files[4], files[3]))
 		}},
-		"renamed": {want: []int{1, 2}, damage: func(s *site, files []string) { must(s, os.Rename(files[0]+".copy", files[1])) }},
+		"renamed": {want: []int{1, 2}, damage: func(s *site, files []string) {
+			must(s, os.Rename(files[0]+".copy", files[1]))
+		}},
 		"foreign": {want: []int{1, 2, 3, 4, 5, 6}, damage: func(s *site, _ []string) {
 			other := Log{Database: "store", Key: make([]byte, 32)}.NewWriter(s, string(s.target), 9)
 			defer other.Close()

@@ -8,7 +8,7 @@ import (
 	"eucad/store/sql/sqlite"
 )
 
-// keepNewestCloudCA gives a restored store the newest CA. Clients trust that one, and the former key may be compromised.
+// keepNewestCloudCA gives a restored store the CA that clients trust. The former key may be compromised.
 func keepNewestCloudCA(ctx context.Context, r *store.Restoration) error {
 	var newest *CloudCA
 	r.ReadNewest(func(c *sqlite.Conn) error {

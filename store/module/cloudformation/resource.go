@@ -27,7 +27,8 @@ type Resource struct {
 	Incomplete bool `json:",omitempty"` // its creation has not succeeded
 	Dirty      bool `json:",omitempty"` // an update has changed it in part
 
-	// Superseded was set by a restore of 0.11.0. The physical ID may stand for a newer resource, which the stack must not delete.
+	// Superseded was set by a restore of 0.11.0. The physical ID may stand for a newer resource, which the stack
+	// must not delete.
 	Superseded bool `json:",omitempty"`
 
 	// PoliciesKept says that a restore of 0.11.0 has kept stronger policies than the restored template has.

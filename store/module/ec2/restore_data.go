@@ -96,7 +96,7 @@ func returnSavedSnapshots(ctx context.Context, r *store.Restoration) error {
 			continue // eucad check names damaged rows
 		}
 		s.Public, s.ShareWith, s.Lock, s.Recycled = false, nil, nil, v.Recycled
-		if err := cmp.Or(Snapshots.Put(ctx, r.Tx, s), r.Exec(ctx, `DELETE FROM snapshot_gone WHERE id = ?`, s.ID)); err != nil {
+		if err := cmp.Or(Snapshots.Put(ctx, r.Tx, s), ForgetSnapshot(ctx, r.Tx, s.ID)); err != nil {
 			return err
 		}
 	}

@@ -126,7 +126,8 @@ func (s *SavedInstance) settings() cloud.Instance {
 // addInterface gives i its former private address if that is free, and those of its security groups that exist.
 func (s *SavedInstance) addInterface(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
 	subnet, _, err1 := Subnets.Find(ctx, tx, i.SubnetID)
-	groups, err2 := tx.Column(ctx, `SELECT id FROM `+string(KindGroup)+` WHERE id `+store.InList, store.List(s.primary.Groups))
+	groups, err2 := tx.Column(ctx, `SELECT id FROM `+string(KindGroup)+` WHERE id `+store.InList,
+		store.List(s.primary.Groups))
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}

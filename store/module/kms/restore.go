@@ -19,8 +19,9 @@ func recoverKeys(ctx context.Context, r *store.Restoration) error {
 	if n := len(merged.Added) + len(merged.Updated); n > 0 {
 		r.Notef("KMS keys that were created, rotated or saved from deletion later are kept: %d.", n)
 	}
-	r.NoteList("These KMS keys belong to accounts that are newer than the restored records, and come back when eucad orphan adopt "+
-		"ACCOUNT-ID recreates the account. Until then, keep every replaced-TIME directory", merged.Ownerless)
+	r.NoteList("These KMS keys belong to accounts that are newer than the restored records, and come back when "+
+		"eucad orphan adopt ACCOUNT-ID recreates the account. Until then, keep every replaced-TIME directory",
+		merged.Ownerless)
 	r.NoteList("MISSING: the replaced store has damaged material for these KMS keys, so objects that they "+
 		"encrypted later may be unreadable", merged.Damaged)
 	return err
