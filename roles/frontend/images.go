@@ -12,6 +12,7 @@ import (
 
 	"eucad/roles/frontend/storage"
 	"eucad/store"
+	"eucad/store/base/clock"
 	"eucad/store/base/crash"
 	"eucad/store/base/marker"
 	"eucad/store/module/deletion"
@@ -22,9 +23,25 @@ import (
 // a file must have: an import keeps the file before it writes the row.
 const collectEvery = time.Hour
 
-// imageCollector returns collectImages as a pass that waits while deletions are paused.
+// errBackupRuns ends a collection, because the backup may still need an unused image.
+var errBackupRuns = errors.New("a backup is running")
+
+// imageCollector returns collectImages as a pass that waits while deletions are paused. It repeats after a backup,
+// because backups also come at a start and hourly, and could meet every pass.
 func (f *FrontEnd) imageCollector() func(context.Context) error {
-	return deletion.Gated(f.db, func(ctx context.Context) error { return f.db.Sweep(ctx, f.collectImages) })
+	pass := deletion.Gated(f.db, func(ctx context.Context) error { return f.db.Sweep(ctx, f.collectImages) })
+	return func(ctx context.Context) error {
+		for {
+			if err := pass(ctx); !errors.Is(err, errBackupRuns) {
+				return err
+			}
+			for held := true; held; held = f.objects.Store.Held() {
+				if !clock.Sleep(ctx, clock.System, time.Second) {
+					return ctx.Err()
+				}
+			}
+		}
+	}
 }
 
 // collectImages deletes the contents that no image, snapshot or volume needs
@@ -87,8 +104,14 @@ func (f *FrontEnd) keepsImage(ctx context.Context, hash string) (bool, error) {
 	if used, err := f.imageRecorded(ctx, hash); err != nil || used {
 		return true, err
 	}
-	// A restored store may not know every guest and volume, and a running backup may still need the file.
-	return f.opt.IsBase != nil && f.opt.IsBase(hash) || f.serversNeed(ctx, hash) || f.objects.Store.Held(), nil
+	// A restored store may not know every guest and volume.
+	if f.opt.IsBase != nil && f.opt.IsBase(hash) || f.serversNeed(ctx, hash) {
+		return true, nil
+	}
+	if f.objects.Store.Held() {
+		return true, errBackupRuns
+	}
+	return false, nil
 }
 
 // imageRecorded reports whether the store needs the content of an image.

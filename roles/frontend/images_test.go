@@ -13,6 +13,7 @@ import (
 	"eucad/store"
 	"eucad/store/module/deletion"
 	"eucad/store/module/ec2"
+	"eucad/store/object"
 )
 
 // An openFile is an Image of which only Close is called.
@@ -23,8 +24,8 @@ type openFile struct {
 
 func (f openFile) Close() error { return f.file.Close() }
 
-// An unused image file stays until empty copies are repaired and deletions are not paused. Then it is removed and
-// closed.
+// An unused image file stays until empty copies are repaired, deletions are not paused, and no backup runs.
+// Then it is removed and closed.
 func TestCollectImages(t *testing.T) {
 	t.Parallel()
 	ctx, hash := t.Context(), strings.Repeat("ab", 32)
@@ -58,7 +59,16 @@ func TestCollectImages(t *testing.T) {
 	if _, missing := os.Stat(name); err != nil || missing != nil {
 		t.Fatalf("while deletions are paused: %v, %v", err, missing)
 	}
-	err = errors.Join(f.db.Write(ctx, func(tx store.Tx) error { return deletion.Disable(ctx, tx) }), collect(ctx))
+	backUp, err := object.Hold(filepath.Join(s.cfg.Dir, "objects"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = errors.Join(f.db.Write(ctx, func(tx store.Tx) error { return deletion.Disable(ctx, tx) }), f.collectImages(ctx))
+	if _, missing := os.Stat(name); !errors.Is(err, errBackupRuns) || missing != nil {
+		t.Errorf("during a backup: %v, %v", err, missing)
+	}
+	time.AfterFunc(100*time.Millisecond, func() { backUp.Close() })
+	err = collect(ctx)
 	if _, missing := os.Stat(name); err != nil || !errors.Is(missing, fs.ErrNotExist) {
 		t.Errorf("after the repair: %v, %v", err, missing)
 	}

@@ -54,7 +54,7 @@ func (f *FrontEnd) uploadImages(ctx context.Context) error {
 			continue
 		}
 		keep, failed := f.keepsImage(ctx, hash)
-		if failed == nil && keep {
+		if keep && (failed == nil || errors.Is(failed, errBackupRuns)) {
 			failed = f.images.stored.Put(ctx, filepath.Join(f.images.dir, file.Name()), nil)
 		}
 		if failed != nil && !errors.Is(failed, fs.ErrNotExist) { // it may have been collected
