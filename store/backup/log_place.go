@@ -115,12 +115,18 @@ func (p *logPlace) lag() (_ time.Duration, why error) {
 	return max(elapsed(p.behind), elapsed(p.baseless)), why
 }
 
+// A lineage is what a backup must share with the cloud to serve as the base of its log.
+type lineage struct {
+	cas       string
+	rehearsal bool
+}
+
 // keep looks after the place until ctx ends.
 func (p *logPlace) keep(ctx context.Context) {
 	look := time.NewTicker(logLook)
 	defer look.Stop()
 	var rested, pruned time.Time
-	var checkedCAs string
+	var checkedFor lineage
 	for {
 		select {
 		case <-ctx.Done():
@@ -135,10 +141,10 @@ func (p *logPlace) keep(ctx context.Context) {
 		if at == (ends{}) || began.Before(rested) {
 			continue
 		}
-		var err error
-		if cas := digestCAs(p.Dir); (due || cas != checkedCAs) && failed == nil {
+		gate, err := p.gate(ctx)
+		if now := (lineage{digestCAs(p.Dir), gate.Rehearsal}); (due || now != checkedFor) && failed == nil {
 			if err = p.ensureBase(ctx, at); err == nil {
-				checkedCAs = cas
+				checkedFor = now
 			}
 		}
 		if p == p.local || failed == nil && time.Since(pruned) > 24*time.Hour {
