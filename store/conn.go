@@ -206,11 +206,12 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 
 // withoutSavepoint runs fn outside the savepoint of the open write, so a failure does not undo it. Inside one, SQLite
 // walks the savepoint's whole journal after each statement, and a very large write takes quadratic time.
-func (c *conn) withoutSavepoint(fn func() error) error {
+func (c *conn) withoutSavepoint(fn func() error) (err error) {
 	if err := c.Exec(`RELEASE w`); err != nil {
 		return err
 	}
-	return errors.Join(fn(), c.Exec(`SAVEPOINT w`))
+	defer func() { err = errors.Join(err, c.Exec(`SAVEPOINT w`)) }() // also after a panic, whose message would be lost
+	return fn()
 }
 
 // undo rolls back to a savepoint and releases it. If that fails, the whole transaction is lost.

@@ -39,7 +39,7 @@ type RestoreOptions struct {
 
 	ImageHashes    []string             // of the image files that the restored cloud has
 	HaveSnapshots  bool                 // the content of snapshots is available
-	LacksSnapshot  func(id string) bool // reports whether the content of one is known to be gone
+	LacksSnapshot  func(id string) bool // reports whether the content of one is known to be gone; may be nil
 	KeptTrafficDBs []string             // the names of the traffic databases that are not rolled back
 }
 
@@ -67,6 +67,9 @@ type RestoreRule func(context.Context, *Restoration) error
 func (db *DB) Restore(ctx context.Context, o RestoreOptions) (report RestoreReport, err error) {
 	if db.Postgres() {
 		return report, errors.New("a restore must be prepared in SQLite")
+	}
+	if o.LacksSnapshot == nil {
+		o.LacksSnapshot = func(string) bool { return false }
 	}
 	err = db.Write(ctx, func(tx Tx) error {
 		r := &Restoration{Tx: tx, RestoreOptions: o}

@@ -44,7 +44,6 @@ func (out *Restored) renew(ctx context.Context, tmp, dir string, o RestoreOption
 
 // applyRules runs the store's restore. The restored cloud's object index is in withIndex, if it has one.
 func (out *Restored) applyRules(ctx context.Context, db *store.DB, withIndex string, o store.RestoreOptions) error {
-	o.LacksSnapshot = func(string) bool { return false }
 	if index, _ := openIndex(withIndex); index != nil { // damage is reported after the store is restored
 		defer index.Close()
 		o.LacksSnapshot = func(id string) bool {

@@ -71,8 +71,7 @@ func (s *site) rewind(backup string, mishaps ...func(string) error) store.Restor
 	for _, mishap := range mishaps {
 		s.must(mishap(old))
 	}
-	report, err := s.db.Restore(s.Context(), store.RestoreOptions{Newest: store.ReplacedFile(old), Last: true,
-		LacksSnapshot: func(string) bool { return false }})
+	report, err := s.db.Restore(s.Context(), store.RestoreOptions{Newest: store.ReplacedFile(old), Last: true})
 	s.must(err)
 	return report
 }
