@@ -36,8 +36,8 @@ type Server struct {
 	Site    cloud.Site
 	Zones   func() []string
 	Import  Importer
-	Orphans Orphans // nil: this host has no guests
-	Hosts   Hosts   // nil: the cloud takes no other hosts
+	Orphans HostOrphans // nil: this host has no guests
+	Hosts   Hosts       // nil: the cloud takes no other hosts
 
 	// Clusters are the Zones that are not aliases. ChangeZones commits a change of either.
 	Clusters    func() []string

@@ -16,12 +16,6 @@ type HostOrphans interface {
 	RemoveOrphan(ctx context.Context, id string) error
 }
 
-// Orphans also describes those guests, so that a front end can adopt them.
-type Orphans interface {
-	HostOrphans
-	OrphanGuests(ctx context.Context) ([]OrphanGuest, error)
-}
-
 // An OrphanGuest is what a host knows about a guest that its plan does not have.
 type OrphanGuest struct {
 	ID      string

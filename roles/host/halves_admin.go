@@ -7,6 +7,7 @@ import (
 	"eucad/api/admin"
 	"eucad/hyper"
 	"eucad/roles/config"
+	"eucad/roles/frontend/orphan"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
 )
@@ -18,7 +19,7 @@ type headHalf struct {
 	host     atomic.Pointer[host] // nil until the node is open
 }
 
-var _ admin.Orphans = (*headHalf)(nil)
+var _ orphan.OwnHost = (*headHalf)(nil)
 
 func (h *headHalf) gauges(set metric.Set) {
 	if host := h.host.Load(); host != nil {
@@ -30,7 +31,7 @@ func errNodeStarting() error {
 	return cloud.Faultf("IncorrectState", "This host's node has not started yet; see eucad doctor.")
 }
 
-// Orphans implements admin.Orphans.
+// Orphans implements admin.HostOrphans.
 func (h *headHalf) Orphans(ctx context.Context) ([]string, error) {
 	if host := h.host.Load(); host != nil {
 		return host.Orphans(ctx)
@@ -38,7 +39,7 @@ func (h *headHalf) Orphans(ctx context.Context) ([]string, error) {
 	return nil, errNodeStarting()
 }
 
-// OrphanGuests implements admin.Orphans.
+// OrphanGuests implements orphan.Host.
 func (h *headHalf) OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error) {
 	if host := h.host.Load(); host != nil {
 		return host.OrphanGuests(ctx)
@@ -54,7 +55,7 @@ func (h *headHalf) Holdings(ctx context.Context) (hyper.Holdings, error) {
 	return hyper.Holdings{}, errNodeStarting()
 }
 
-// RemoveOrphan implements admin.Orphans.
+// RemoveOrphan implements admin.HostOrphans.
 func (h *headHalf) RemoveOrphan(ctx context.Context, id string) error {
 	if host := h.host.Load(); host != nil {
 		return host.RemoveOrphan(ctx, id)

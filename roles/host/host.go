@@ -105,7 +105,7 @@ func (h *host) siteProblems(byName map[string]error) {
 		"bring its interface up on this host, or correct its settings with eucad site-network set")
 }
 
-// Orphans and RemoveOrphan are those of the agent; see admin.Orphans. It comes after
+// Orphans and RemoveOrphan are those of the agent; see admin.HostOrphans. It comes after
 // the front end that serves them.
 func (h *host) Orphans(ctx context.Context) ([]string, error) { return h.agent.Orphans(ctx) }
 

@@ -11,7 +11,7 @@ import (
 	"eucad/roles/frontend/orphan"
 )
 
-// OrphanGuests describes the guests that the plan does not know; see admin.Orphans.
+// OrphanGuests describes the guests that the plan does not know; see orphan.Host.
 func (h *host) OrphanGuests(ctx context.Context) ([]admin.OrphanGuest, error) {
 	ids, err := h.agent.Orphans(ctx)
 	if err != nil || len(ids) == 0 {

@@ -19,7 +19,6 @@ type restoreSite struct {
 }
 
 func simulateRestores(t *testing.T, test func(*restoreSite)) {
-	t.Parallel()
 	s := &restoreSite{}
 	simulate(t, func(site *scalingSite) {
 		s.scalingSite = site

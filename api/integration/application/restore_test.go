@@ -86,7 +86,8 @@ func TestRewindKeepsLogGroupsAndKeys(t *testing.T) {
 	for name, newer := range map[string]bool{"a newer key": false, "a newer group": true} {
 		t.Run(name, func(t *testing.T) {
 			simulateRestores(t, func(r *restoreSite) {
-				s := &logsSite{Site: r.Site, t: r.t.(*testing.T)}
+				s := &logsSite{Site: r.Site, t: r.t.(*testing.T),
+					arn: "arn:aws:logs:test-1:" + r.Root.Account + ":log-group:app"}
 				create := func() { s.app("CreateLogGroup").OK(); s.web("CreateLogStream").OK() }
 				key := s.addKey()
 				if !newer {

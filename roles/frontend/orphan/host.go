@@ -23,7 +23,7 @@ type Host interface {
 // An OwnHost is the node in a front end's process, which the admin API serves too.
 type OwnHost interface {
 	Host
-	admin.Orphans
+	admin.HostOrphans
 }
 
 // Handler serves h at Path.
