@@ -45,6 +45,11 @@ eucad() {
 		systemctl start eucad
 		;;
 	--role) exec "$EUCAD" "$@" ;; # in the background, where $! must be the server itself
+	restore)
+		# A whole restore refuses a cloud that has lost nothing.
+		if [[ -n ${lose_store-} && $* != *--dir* ]]; then rm "$EUCAD_DIR/eucad.db"; fi
+		"$EUCAD" "$@"
+		;;
 	*) "$EUCAD" "$@" ;;
 	esac
 }
