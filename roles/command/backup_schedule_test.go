@@ -69,12 +69,21 @@ func TestScheduledFullBackups(t *testing.T) {
 	due()
 	c.awaitBackupTrouble("no longer has its backups")
 
+	var keyFile string
 	awaitNext := func(after string) string {
 		t.Helper()
 		c.until(func() bool { return c.lastBackup().Path > after })
 		return c.lastBackup().Path
 	}
-	backups := func() []string { all, _ := backup.List(target); return all }
+	backups := func() (full []string) { // the log adds backups of the records
+		all, _ := backup.Entries(t.Context(), c.dir, target, keyFile)
+		for _, e := range all {
+			if e.Kind == backup.KindFull {
+				full = append(full, e.Path)
+			}
+		}
+		return full
+	}
 	c.restartWithSetting("full-backup-schedule", "")
 	first := awaitNext("")
 	due()
@@ -96,11 +105,11 @@ func TestScheduledFullBackups(t *testing.T) {
 	})
 
 	c.stop()
-	key := filepath.Join(t.TempDir(), "key")
-	if err := errors.Join(os.Rename(filepath.Join(c.dir, backup.KeyFile), key), os.RemoveAll(c.dir)); err != nil {
+	keyFile = filepath.Join(t.TempDir(), "key")
+	if err := errors.Join(os.Rename(filepath.Join(c.dir, backup.KeyFile), keyFile), os.RemoveAll(c.dir)); err != nil {
 		t.Fatal(err)
 	}
-	c.eucad("restore", "--quiet", "--key", key, third)
+	c.eucad("restore", "--quiet", "--key", keyFile, third)
 	due()
 	c.awaitBackupTrouble("rehearsal")
 	if got := backups(); !slices.Equal(got, []string{third, second}) {

@@ -37,7 +37,7 @@ var sparing = map[string]string{
 		node drain, node maintain, node reclaim, pool cancel, pool move, pool pause, pool resume, shutdown-guests,
 		sim fail, sim healthy, sim impair, sim interrupt, sim load, sim recover, sim unhealthy, slurm borrow,
 		slurm epilog, slurm evict, slurm prolog`,
-	"it keeps what it replaces":                          `database migrate, restore`,
+	"it keeps what it replaces":                          `database migrate`,
 	"it lets deletions proceed that others have ordered": `automation release, deletions resume`,
 }
 

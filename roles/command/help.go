@@ -35,7 +35,7 @@ var optionTasks = []task{
 	{"Share a host with other work", "host-routing node-cpus node-memory proxy*"},
 	{"Configure CPUs and memory", "cpu-model numa dedicated-cpus huge-pages nested-virtualization"},
 	{"Store data", "volumes volume-pool objects unencrypted-buckets database*"},
-	{"Schedule backups", "backup-every full-backup-*"},
+	{"Schedule backups", "backup-every full-backup-* tenant-restores"},
 	{"Monitor and report", "log metrics prices sla usage-days"},
 	{"Send notifications", "smtp* sns-reach"},
 	{"Simulate hosts", "sim-*"},
