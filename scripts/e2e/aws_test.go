@@ -216,6 +216,13 @@ func TestAWS(t *testing.T) {
 			base64.StdEncoding.EncodeToString(nil), "--enclave-options", "Enabled=true")
 	})
 	h.terminate(one)
+	kept := strings.Fields(h.ec2("describe-volumes", "--query", "Volumes[].VolumeId"))
+	if len(kept) != 2 {
+		t.Errorf("the volumes %v are left, want the two whose DeleteOnTermination the rewind has cleared", kept)
+	}
+	for _, id := range kept {
+		h.ec2("delete-volume", "--volume-id", id)
+	}
 	h.ec2("release-address", "--allocation-id", h.ec2("describe-addresses", "--query", "Addresses[0].AllocationId"))
 	h.clean()
 }
