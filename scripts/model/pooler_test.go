@@ -67,7 +67,7 @@ func TestPgBouncer(t *testing.T) {
 	c.must(conn.Script(`DROP TABLE short_lease; DO $$ DECLARE o record; BEGIN
 		FOR o IN SELECT i.* FROM pg_depend, pg_identify_object(classid, objid, 0) i
 			WHERE refobjid IN ('eucad_store'::regnamespace, 'eucad_objects'::regnamespace) AND type <> 'sequence'
-				AND identity !~ 'outbox_entry|high_water' ORDER BY 1
+				AND identity !~ 'outbox_entry|high_water|capture_' ORDER BY 1
 		LOOP EXECUTE format('ALTER %s %s SET SCHEMA eucad', o.type, o.identity); END LOOP; END $$`))
 	refused(direct, "upgrade.md#move-tables-out-of-the-schema-eucad")
 	page, err := os.ReadFile("../../docs/operate/upgrade.md")

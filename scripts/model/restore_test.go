@@ -136,7 +136,7 @@ func testSecretsSurviveRestores(c *cloud) (right string) {
 	other.startWithBucket()
 	c.restoreCloud("--key", other.path("front/backup.key"), other.backUpStore())
 
-	c.restoreAndStart("--key", c.path("backup.key"), "--rewind", newest, right)
+	c.restoreAndStart("--key", c.path("backup.key"), "--take-over", "--rewind", newest, right)
 	carol.wantObjectData("/carol/object", data)
 	carol.wantSecret("hers", "carol's")
 	a.wantObjectData("/bucket/rotated", data)

@@ -121,9 +121,14 @@ func (out *Restored) chooseRecords(
 	return nil
 }
 
+// ownStoreDir is o.current, unless the cloud leaves its former database for an empty one.
+func (o *RestoreOptions) ownStoreDir(tmp string) string {
+	return cmp.Or(firstWith(StoreFile, o.current, tmp+"-"+formerDir), o.current)
+}
+
 // ownStore returns the file with the live cloud's store, or "". If it is intact, that is a migrated copy.
 func (out *Restored) ownStore(ctx context.Context, tmp string, o *RestoreOptions) (file string, intact bool, _ error) {
-	file = records(o.current).Store
+	file = records(o.ownStoreDir(tmp)).Store
 	if !there(file) || deletion.IsRehearsal(file) {
 		return "", false, nil
 	}

@@ -33,7 +33,7 @@ func (out *Restored) renew(ctx context.Context, tmp, dir string, o RestoreOption
 	if out.Records == store.RewoundRecords && (out.Log == nil || o.Rewind) {
 		out.KMSUnreadable = errors.Join(out.KMSUnreadable, unreadableKeys(o.current))
 	}
-	if err := out.pauseDeletions(ctx, db, tmp, dir, o.current); err != nil || o.DryRun {
+	if err := out.pauseDeletions(ctx, db, tmp, dir, o.ownStoreDir(tmp)); err != nil || o.DryRun {
 		return err
 	}
 	if err := out.keepLosses(ctx, db, tmp, o); err != nil {

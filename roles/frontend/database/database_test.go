@@ -23,6 +23,7 @@ import (
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/backup"
+	"eucad/store/backup/backuptest"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
 	"eucad/store/schema"
@@ -342,11 +343,12 @@ func TestBackupCheckAndRestoreOnPostgres(t *testing.T) {
 		r.must(err)
 		restore := func(into string) error {
 			_, err := database.Restore(t.Context(), config.Config{Dir: r.dir, Database: into}, full.Path,
-				backup.RestoreOptions{})
+				backup.RestoreOptions{Rewind: true})
 			return err
 		}
 		r.addChunk()
 		r.s3("DELETE", "/bucket/1", nil)
+		delete(r.objects, "/bucket/1")
 		r.s3("PUT", "/bucket/newer", []byte("newer"))
 		r.objects["/bucket/newer"] = []byte("newer")
 		r.ok(r.tryEC2("CreateKeyPair&KeyName=newer"))
@@ -372,6 +374,8 @@ func TestBackupCheckAndRestoreOnPostgres(t *testing.T) {
 			if err := writer.Exec(`DELETE FROM tag`); err == nil {
 				t.Error("the silent leader can still write")
 			}
+			r.restart(into.url)
+			r.must(errors.Join(r.cloud.Write(t.Context(), backuptest.Confirm), r.cloud.Stop()))
 			r.restart(into.url)
 			if state := r.state(); strings.Count(state, "<name>running<") != 2 {
 				t.Errorf("after the restore into %q: %s", into.flag, state)

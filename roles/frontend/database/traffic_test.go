@@ -170,7 +170,8 @@ func TestRestoreChoosesTraffic(t *testing.T) {
 			t.Errorf("the new host has %d chunks, want 2, and the problems %v", len(archived), found)
 		}
 
-		r.contains(r.restore(r.dir, hourly), "kept kept")
+		_, err = database.Restore(t.Context(), config.Config{Dir: r.dir}, hourly, backup.RestoreOptions{})
+		r.refused(err, "nothing was changed")
 		r.restart("")
 		r.state()
 

@@ -15,11 +15,14 @@ func ConfirmRewind(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(db.Write(ctx, func(tx store.Tx) error {
-		held, err := tx.HeldAccounts(ctx)
-		for _, a := range held {
-			err = errors.Join(err, tx.LiftHold(ctx, &a))
-		}
-		return errors.Join(err, tx.EndRewind(ctx))
-	}), db.Close())
+	return errors.Join(db.Write(ctx, func(tx store.Tx) error { return Confirm(ctx, tx) }), db.Close())
+}
+
+// Confirm does the same in a transaction.
+func Confirm(ctx context.Context, tx store.Tx) error {
+	held, err := tx.HeldAccounts(ctx)
+	for _, a := range held {
+		err = errors.Join(err, tx.LiftHold(ctx, &a))
+	}
+	return errors.Join(err, tx.EndRewind(ctx))
 }
