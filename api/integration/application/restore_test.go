@@ -2,10 +2,7 @@ package application
 
 import (
 	"context"
-	"crypto/elliptic"
 	"errors"
-	"net/http"
-	"path"
 	"testing"
 	"time"
 
@@ -58,27 +55,6 @@ func TestRestoreKeepsRefreshCancelled(t *testing.T) {
 		s.expectIntact(members...)
 		s.do("DescribeInstanceRefreshes" + web).OK("<Status>Cancelled<")
 	})
-}
-
-func (s *restoreSite) addCertificateAndRecord(label string) (certificate string, changeBoth func()) {
-	const zones = "/2013-04-01/hostedzone"
-	domain := "app." + s.Root.Account + ".eucad.internal"
-	zone := path.Base(s.Root.REST("route53", http.MethodPost, zones, "<CreateHostedZoneRequest><Name>"+domain+
-		"</Name><CallerReference>app</CallerReference></CreateHostedZoneRequest>").OK().Header.Get("Location"))
-	setRecord := func(address string) {
-		s.Root.REST("route53", http.MethodPost, zones+"/"+zone+"/rrset", `<ChangeResourceRecordSetsRequest>
-			<ChangeBatch><Changes><Change><Action>UPSERT</Action><ResourceRecordSet>
-			<Name>`+label+"."+domain+`</Name><Type>A</Type><TTL>60</TTL>
-			<ResourceRecords><ResourceRecord><Value>`+address+`</Value></ResourceRecord></ResourceRecords>
-			</ResourceRecordSet></Change></Changes></ChangeBatch></ChangeResourceRecordSetsRequest>`).OK()
-	}
-	setRecord("192.0.2.1")
-	certificates := &acmSite{Site: s.Site}
-	certificate = arnOf(certificates.upload("", "old.example", elliptic.P256()))
-	return certificate, func() {
-		setRecord("192.0.2.2")
-		certificates.upload(certificate, "new.example", elliptic.P256()).OK()
-	}
 }
 
 // Events outlive a rewind, so their groups and data keys must too.
