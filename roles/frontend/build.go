@@ -327,7 +327,7 @@ func (f *FrontEnd) build(
 	}
 	f.tasks = append(f.tasks, monitoring.New(db, f.Telemetry, f.Series, f.Minute).Run)
 	f.tasks = append(f.tasks, periodic.New(db, f.Series, objectStore, books.prices).Run)
-	f.tasks = append(f.tasks, recycle.New(db, f.binStorage()).Run, contents.shares.Run)
+	f.tasks = append(f.tasks, recycle.New(db, f.binStorage()).Run, contents.shares.Run, calls.suspended.follow)
 	f.tasks = append(f.tasks, migrator.Run, f.restores.Run)
 	if f.opt.Group != nil {
 		f.tasks = append(f.tasks, f.followGroup)

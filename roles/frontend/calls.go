@@ -3,6 +3,7 @@ package frontend
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -19,7 +20,9 @@ import (
 	"eucad/api/query"
 	"eucad/api/throttle"
 	"eucad/roles/config"
+	"eucad/roles/loop"
 	"eucad/store"
+	"eucad/store/base/clock"
 	"eucad/store/base/metric"
 	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
@@ -229,8 +232,20 @@ func (s *suspensions) read(ctx context.Context) error {
 			}
 		}
 		s.ids.Store(&ids)
+		var unconfirmed error
+		if w, _ := rx.Rewind(ctx); w != nil { // eucad restore --confirm reports a damaged one
+			unconfirmed = errors.New("it has undone the changes after " + w.Moment.Format(time.RFC3339) +
+				", and holds their accounts")
+		}
+		s.db.Troubles().Note("the restore", unconfirmed, "review and accept it with eucad restore --confirm")
 		return nil
 	})
+}
+
+// follow covers the writers of accounts that do not call read themselves.
+func (s *suspensions) follow(ctx context.Context) error {
+	return loop.New(clock.System, s.db.Troubles(), "suspensions", time.Hour, s.read).
+		WakeOn(s.db.Watch(store.KindAccount)).Run(ctx)
 }
 
 func (s *suspensions) has(account string) bool { return slices.Contains(*s.ids.Load(), account) }

@@ -149,6 +149,9 @@ func (a *adoption) account(ctx context.Context, want string) (string, error) {
 		return "", err
 	}
 	a.out.say("recreated the account %s (%s) with a new access key: eucad credentials --account %[1]s", account.Name, want)
+	if account.Suspended {
+		a.out.say("it was suspended, and stays so: eucad account resume %s", account.Name)
+	}
 	for _, b := range a.m.Objects.Buckets(want) {
 		a.out.say("adopted the bucket %s for account %s", b.Name, want)
 	}
