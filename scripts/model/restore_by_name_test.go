@@ -78,5 +78,8 @@ func TestRestoreAllThatAnAccountHasLost(t *testing.T) {
 	a.wantPublic("/bucket-restored/deleted", false)
 	a.wantFailure("/bucket-restored/kept", "NoSuchKey")
 	a.wantFailure("/bucket/deleted", "NoSuchKey")
+	if out, _ := c.try("restore", "--deleted", "admin", backup); len(a.ec2("DescribeVolumes").Volumes) != 1 {
+		t.Errorf("a repeated restore has copied the volume again:\n%s", out)
+	}
 	c.eucad("check", "--deep")
 }

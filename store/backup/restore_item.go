@@ -97,7 +97,9 @@ func extractPart(ctx context.Context, dir, at string, o RestoreOptions, choose c
 	if err := errors.Join(err, index.Close()); err != nil {
 		return err
 	}
-	o.Progress.start("copying the data into the cloud", 0)
+	if !o.DryRun {
+		o.Progress.start("copying the data into the cloud", 0)
+	}
 	return fn(tmp)
 }
 

@@ -29,7 +29,7 @@ func (r *Restorer) deleted(ctx context.Context, from source, in admin.ItemRestor
 		var errs [3]error
 		errs[0] = checkOwner(ctx, rx, account.Owner)
 		items, errs[1] = lostItems(ctx, rx, from, account.Owner)
-		volumes, errs[2] = lostVolumes(ctx, rx, account.Volumes)
+		volumes, errs[2] = lostVolumes(ctx, rx, account.Owner, account.Volumes)
 		return cmp.Or(errs[:]...)
 	})
 	if err != nil {
@@ -54,7 +54,8 @@ func (r *Restorer) deleted(ctx context.Context, from source, in admin.ItemRestor
 		lines = append(lines, "The account has lost nothing that this backup has.")
 	}
 	if len(failed) > 0 {
-		return nil, refuse("%s\nThese could not be restored:\n  %s", strings.Join(lines, "\n"), strings.Join(failed, "\n  "))
+		return nil, refuse("Some items could not be restored:\n  %s\n%s", strings.Join(failed, "\n  "),
+			strings.Join(lines, "\n"))
 	}
 	return lines, nil
 }
@@ -80,13 +81,28 @@ func lostItems(ctx context.Context, now store.Rx, from source, owner string) (lo
 	return lost, err
 }
 
-func lostVolumes(ctx context.Context, now store.Rx, saved []item.Volume) (lost []item.Volume, _ error) {
-	for _, v := range saved {
-		current, exists, err := ec2.Volumes.Find(ctx, now, v.ID)
-		if err != nil {
-			return nil, err
+// lostVolumes leaves out those that an earlier restore has brought back under new IDs.
+func lostVolumes(ctx context.Context, now store.Rx, owner string, saved []item.Volume) (lost []item.Volume, _ error) {
+	tags, err := now.Tags(ctx, owner, "vol-")
+	if err != nil {
+		return nil, err
+	}
+	copies := map[string][]string{}
+	for _, t := range tags {
+		if t.Key == sourceTag {
+			copies[t.Value] = append(copies[t.Value], t.ResourceID)
 		}
-		if v.Recycled == nil && (!exists || current.State == cloud.VolumeDeleting) {
+	}
+	for _, v := range saved {
+		gone := v.Recycled == nil
+		for _, id := range append(copies[v.ID], v.ID) {
+			current, exists, err := ec2.Volumes.Find(ctx, now, id)
+			if err != nil {
+				return nil, err
+			}
+			gone = gone && (!exists || current.State == cloud.VolumeDeleting)
+		}
+		if gone {
 			lost = append(lost, v)
 		}
 	}

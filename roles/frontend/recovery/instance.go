@@ -25,10 +25,7 @@ func (j *job) addInstance(ctx context.Context, tx store.Tx) (err error) {
 		}
 		v := newVolume(was.Volume, *s, s.ID)
 		v.Device, err = was.Device, cmp.Or(err, ec2.CheckVolumeSize(ctx, tx.Rx, &v))
-		for _, t := range was.Tags {
-			t.ResourceID = v.ID
-			err = cmp.Or(err, tx.PutTag(ctx, v.AccountID, t))
-		}
+		err = cmp.Or(err, tagVolume(ctx, tx, v, was.ID, was.Tags))
 		volumes = append(volumes, v)
 		j.say("%s (%s) returns as %s, as of %s.", was.ID, was.Device, v.ID, s.Created.Format(time.RFC3339))
 	}

@@ -81,10 +81,16 @@ func addVolume(ctx context.Context, tx store.Tx, v cloud.Volume, original string
 		return err
 	}
 	v.Created = tx.Now()
-	err = ec2.Volumes.Add(ctx, tx, v)
-	for _, t := range tags {
+	return errors.Join(ec2.Volumes.Add(ctx, tx, v), tagVolume(ctx, tx, v, original, tags))
+}
+
+// sourceTag names the volume that a restored one is a copy of. AWS Backup has the same key.
+const sourceTag = "aws:backup:source-resource"
+
+func tagVolume(ctx context.Context, tx store.Tx, v cloud.Volume, original string, tags []cloud.Tag) (err error) {
+	for _, t := range append(slices.Clip(tags), cloud.Tag{Key: sourceTag, Value: original}) {
 		t.ResourceID = v.ID
-		err = errors.Join(err, tx.PutTag(ctx, v.AccountID, t))
+		err = cmp.Or(err, tx.PutTag(ctx, v.AccountID, t))
 	}
 	return err
 }
