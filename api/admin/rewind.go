@@ -19,8 +19,16 @@ const maxUndone = 10_000
 type Rewind struct {
 	Moment   time.Time     `json:"moment"`
 	Accounts []string      `json:"accounts"`
+	Stay     []string      `json:"stay"`    // those of them that stay suspended
 	Undone   []audit.Event `json:"undone"`  // their calls and the operator's, from the audit trail
 	Clipped  bool          `json:"clipped"` // earlier ones are left out
+}
+
+func (w *Rewind) add(a *cloud.Account) {
+	w.Accounts = append(w.Accounts, a.Name)
+	if a.StaysSuspended {
+		w.Stay = append(w.Stay, a.Name)
+	}
 }
 
 // showRewind answers GET /rewind, for the accounts that it names or else for all.
@@ -36,7 +44,8 @@ func (s *Server) showRewind(r *http.Request) (out Rewind, _ error) {
 	}
 	concerns := map[string]bool{"": true}
 	for _, a := range held {
-		concerns[a.ID], out.Accounts = true, append(out.Accounts, a.Name)
+		concerns[a.ID] = true
+		out.add(&a)
 	}
 	q := audit.Query{From: w.Moment.Truncate(time.Second), To: w.Restored.Add(time.Second), Changes: true}
 	calls, err := s.Trail.Search(r.Context(), q, maxUndone)
@@ -57,7 +66,8 @@ func (s *Server) confirmRewind(r *http.Request) (out Rewind, _ error) {
 		}
 		out = Rewind{Moment: w.Moment}
 		for _, a := range held {
-			out.Accounts, err = append(out.Accounts, a.Name), cmp.Or(err, tx.LiftHold(ctx, &a))
+			out.add(&a)
+			err = cmp.Or(err, tx.LiftHold(ctx, &a))
 		}
 		if len(names) == 0 {
 			err = cmp.Or(err, tx.EndRewind(ctx))

@@ -22,9 +22,7 @@ func confirmRestore(c *cli.Context) error {
 	if err := client.Call(c.Context, "GET", "/rewind"+query, &w); err != nil {
 		return err
 	}
-	d := destruction{summary: fmt.Sprintf("This accepts the records of %s for the accounts %s. Keys, permissions and "+
-		"schedules that were withdrawn later work again. The audit trail shows these undone calls",
-		w.Moment.Format(time.RFC3339), cmp.Or(strings.Join(w.Accounts, ", "), "that are left"))}
+	d := destruction{summary: describeConfirmation(&w)}
 	if w.Clipped {
 		d.items = append(d.items, "(eucad audit --changes shows the earlier ones)")
 	}
@@ -48,7 +46,11 @@ func confirmRestore(c *cli.Context) error {
 		return err
 	}
 	for _, name := range w.Accounts {
-		fmt.Fprintf(c.App.Writer, "account %s is no longer held\n", name)
+		state := "is active"
+		if slices.Contains(w.Stay, name) {
+			state = "stays suspended"
+		}
+		fmt.Fprintf(c.App.Writer, "account %s is no longer held, and %s\n", name, state)
 	}
 	if c.Args().Present() {
 		fmt.Fprintln(c.App.Writer, "To finish the restore, run eucad restore --confirm without accounts.")
@@ -56,6 +58,19 @@ func confirmRestore(c *cli.Context) error {
 		fmt.Fprintln(c.App.Writer, "The restore is confirmed.")
 	}
 	return nil
+}
+
+func describeConfirmation(w *admin.Rewind) string {
+	text := "This accepts the records of " + w.Moment.Format(time.RFC3339) + "."
+	active := slices.DeleteFunc(slices.Clone(w.Accounts), func(name string) bool { return slices.Contains(w.Stay, name) })
+	if len(active) > 0 {
+		text += " These accounts become active, even if they were suspended later: " + strings.Join(active, ", ") + "."
+	}
+	if len(w.Stay) > 0 {
+		text += " These stay suspended: " + strings.Join(w.Stay, ", ") + "."
+	}
+	return text + " Keys, permissions and schedules that were withdrawn later work again. The audit trail shows " +
+		"these calls from that second on"
 }
 
 func describeUndone(e *audit.Event) string {
