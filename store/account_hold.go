@@ -10,12 +10,15 @@ import (
 	"eucad/store/cloud"
 )
 
-const rewindSetting = "rewind"
+const (
+	rewindSetting = "rewind"
+	logEndSetting = "log-end" // the time of the records, if the last restore took them for the newest ones
+)
 
 // A Rewind is a restore that has undone changes, and that the operator has yet to confirm. Meanwhile the accounts that
 // made them are held, and hosts remove no guest or network that the records lack.
 type Rewind struct {
-	Moment   time.Time // of the records' last change
+	Moment   time.Time // of the records
 	Restored time.Time
 }
 
@@ -31,6 +34,11 @@ func (rx Rx) Rewind(ctx context.Context) (w *Rewind, _ error) {
 
 // holdAccounts holds the accounts that are in doubt, and begins a Rewind if there are any.
 func (r *Restoration) holdAccounts(ctx context.Context) error {
+	for _, m := range r.c.modules {
+		if err := r.apply(ctx, m.Name, m.Held); err != nil {
+			return err
+		}
+	}
 	all, err := Accounts.All(ctx, r)
 	if err != nil {
 		return err
@@ -66,6 +74,29 @@ func (r *Restoration) holdAccounts(ctx context.Context) error {
 	}
 	text, _ := json.Marshal(w) // times of this era cannot fail
 	return r.PutSetting(ctx, rewindSetting, string(text))
+}
+
+func noteLogEnd(ctx context.Context, r *Restoration) error {
+	end := ""
+	if r.Records == LoggedRecords {
+		end = r.report.Moment.Format(time.RFC3339)
+	}
+	return r.PutSetting(ctx, logEndSetting, end)
+}
+
+// HoldIfLogEndsBefore holds all accounts if the last restore has taken a log for complete that ends before a time. It
+// returns by how much, or 0. A missing end looks like an idle cloud, so only hosts can show it.
+func (tx Tx) HoldIfLogEndsBefore(ctx context.Context, t time.Time) (time.Duration, error) {
+	text, err := tx.Setting(ctx, logEndSetting)
+	if text == "" {
+		return 0, err
+	}
+	end, err := time.Parse(time.RFC3339, text)
+	if err != nil || !end.Before(t) {
+		return 0, err
+	}
+	r := &Restoration{Tx: tx, report: RestoreReport{Moment: end, Blind: true}}
+	return t.Sub(end), cmp.Or(r.holdAccounts(ctx), tx.PutSetting(ctx, logEndSetting, ""))
 }
 
 // HeldAccounts returns the accounts that a Rewind holds.

@@ -68,6 +68,9 @@ type Module struct {
 	// Restored runs when a restore replaces the records. Refilled follows it, and also runs when only data returns.
 	Restored, Refilled []RestoreRule
 
+	// Held protects the data of the accounts that are InDoubt. It may also run in the live store, without a Newest.
+	Held []RestoreRule
+
 	// Bookkeeping names those of Tables whose rows are no resources to their owner.
 	Bookkeeping []Kind
 

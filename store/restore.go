@@ -24,6 +24,7 @@ const (
 // RestoreOptions describe the surroundings of a store that is being restored.
 type RestoreOptions struct {
 	Records Records
+	AsOf    time.Time // when the backup was made or the log was cut; zero if that is unknown
 
 	// Newest is the latest readable state that follows the restored one, if there is any. Last says that the cloud has
 	// had none after it. Others are the directory's remaining stores, newest first, which supply only key material.
@@ -54,7 +55,7 @@ type Restoration struct {
 
 // A RestoreReport is what the operator has to know about restored records.
 type RestoreReport struct {
-	Moment time.Time // of their last change
+	Moment time.Time // of the records
 	Held   []string  // the names of the accounts that the restore has held
 	Blind  bool      // nothing shows which accounts changed after the Moment
 	Notes  []string  // sentences from the modules' rules
@@ -86,8 +87,8 @@ func (r *Restoration) run(ctx context.Context, db *DB) error {
 	if err != nil {
 		return err
 	}
-	r.report.Moment = time.UnixMilli(wall).UTC()
-	rules := []RestoreRule{dropForeignStore, findChangedAccounts, raiseEpoch}
+	r.report.Moment = time.UnixMilli(max(wall, r.AsOf.UnixMilli())).UTC()
+	rules := []RestoreRule{dropForeignStore, findChangedAccounts, raiseEpoch, noteLogEnd}
 	if r.Records != CurrentRecords {
 		rules = append(rules, db.keepNewestUsage, keepNewestTables, keepNewestSecrets)
 	}

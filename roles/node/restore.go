@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"eucad/hyper"
 	"eucad/roles/plan"
@@ -44,12 +45,19 @@ func (a *Agent) keepMachines() {
 	}
 }
 
+// NoteContact records that the front end which has sent the plan is alive. The time is the wall's, which also passes
+// while the host sleeps.
+func (a *Agent) NoteContact() { a.contact.Store(time.Now().UnixMilli()) }
+
 // Holdings returns those of the current plan.
 func (a *Agent) Holdings() (hyper.Holdings, error) {
 	if err := a.restoreOnce(); err != nil {
 		return hyper.Holdings{}, err
 	}
 	h := hyper.Holdings{Disks: map[string][]hyper.Disk{}, Addresses: a.net.publicAddresses()}
+	if at := a.contact.Load(); at != 0 {
+		h.Silence = time.Since(time.UnixMilli(at))
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for id, m := range a.machines {

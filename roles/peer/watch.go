@@ -36,7 +36,14 @@ var errSilent = fmt.Errorf("no data received for %v", silence)
 func (c *Client) Watch(
 	ctx context.Context, path, since string, f func(position string, data json.RawMessage) error,
 ) error {
-	w := watch{path: path, since: since, f: f}
+	return c.WatchAlive(ctx, path, since, f, func() {})
+}
+
+// WatchAlive is Watch, but also calls alive for each sign of life on a stream of which f has taken a line.
+func (c *Client) WatchAlive(
+	ctx context.Context, path, since string, f func(position string, data json.RawMessage) error, alive func(),
+) error {
+	w := watch{path: path, since: since, f: f, alive: alive}
 	wait := watchRetryMin
 	for {
 		w.c = c.route()
@@ -79,6 +86,7 @@ type watch struct {
 	path   string
 	since  string
 	f      func(string, json.RawMessage) error
+	alive  func()
 	heard  bool  // this connection said something
 	failed error // of f
 }
@@ -109,11 +117,14 @@ func (w *watch) once(ctx context.Context) error {
 	defer res.Body.Close()
 	s := bufio.NewScanner(res.Body)
 	s.Buffer(nil, maxBody)
-	for s.Scan() {
+	for taken := false; s.Scan(); {
 		w.heard = true
 		alarm.Stop() // not while f works
 		if err := w.take(s.Bytes()); err != nil {
 			return err
+		}
+		if taken = taken || len(s.Bytes()) > 0; taken {
+			w.alive()
 		}
 		alarm.Reset(silence)
 	}

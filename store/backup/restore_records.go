@@ -102,6 +102,9 @@ func (out *Restored) chooseRecords(
 		}
 		chosen = records(out.Log.dir).Store
 	}
+	if out.Log != nil {
+		o.records.AsOf = out.Log.Store.Time
+	}
 	if out.Records = o.records.Records; end != nil {
 		l.images, out.LoggedIndex = end.images, end.Index
 	}

@@ -11,25 +11,24 @@ import (
 	"eucad/store"
 )
 
-// holds are what a store.Rewind keeps out of plans. Only a restore adds any, so a running front end sees them shrink.
+// holds are what a store.Rewind keeps out of plans. One begins before a node gets its whole plan, or not at all.
 type holds struct {
-	loaded, rewound bool
-	accounts        map[string]bool
+	rewound  bool
+	accounts map[string]bool
 }
 
 var errHoldLifted = errors.New("hosts need the plans of an account that was held")
 
 func (h *holds) load(ctx context.Context, rx store.Rx) error {
-	if h.loaded {
+	if h.rewound {
 		return nil
 	}
 	w, err := rx.Rewind(ctx)
 	if w == nil {
-		h.loaded = err == nil
 		return err
 	}
 	held, err := rx.HeldAccounts(ctx)
-	*h = holds{loaded: err == nil, rewound: true, accounts: map[string]bool{}}
+	*h = holds{rewound: err == nil, accounts: map[string]bool{}}
 	for _, a := range held {
 		h.accounts[a.ID] = true
 	}

@@ -14,6 +14,7 @@ import (
 	"eucad/hyper"
 	"eucad/store"
 	"eucad/store/backup/identity"
+	"eucad/store/backup/redo"
 	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/block"
@@ -128,9 +129,26 @@ func (l *Locator) locate(ctx context.Context, node string) error {
 	if err == nil {
 		err = l.DB.Write(ctx, func(tx store.Tx) error { return ec2.ReserveAddresses(ctx, tx, holdings.Addresses) })
 	}
+	if err == nil && holdings.Silence > 0 {
+		err = l.compareWithLog(ctx, node, holdings.Silence)
+	}
 	pools := map[string]map[string]block.Info{}
 	for _, id := range slices.Sorted(maps.Keys(holdings.Disks)) {
 		err = cmp.Or(err, l.follow(ctx, node, id, holdings.Disks[id], pools))
+	}
+	return err
+}
+
+// compareWithLog turns the restore into a rewind if a node has heard the old front end after the end of its log.
+func (l *Locator) compareWithLog(ctx context.Context, node string, silence time.Duration) error {
+	var lost time.Duration
+	err := l.DB.Write(ctx, func(tx store.Tx) (err error) {
+		lost, err = tx.HoldIfLogEndsBefore(ctx, tx.Now().Add(-silence-2*redo.Heartbeat))
+		return err
+	})
+	if err == nil && lost > 0 {
+		slog.Error("the cloud ran on after the end of the restored log, so all accounts are held", "node", node,
+			"lost", (lost + 2*redo.Heartbeat).Round(time.Second), "fix", "see eucad restore --confirm --dry-run")
 	}
 	return err
 }

@@ -33,6 +33,7 @@ var Module = store.Module{
 	Newest:        []store.Kind{"host_denied", "host_key", KindJoinToken, PoolSets.Kind},
 	Refilled:      refillRules,
 	Restored:      restoreRules,
+	Held:          heldRules,
 	Revival:       revival,
 	ARN:           resourceARN,
 	Observers:     eventObservers(),

@@ -8,9 +8,10 @@ import (
 
 var restoreRules = []store.RestoreRule{
 	keepNewerTPMs, keepNewerGuestCA, keepSnapshotLocks, keepUnknownImages, outdateHostState, isolateFromHosts,
-	skipUsedVNIs, skipUsedAddresses, protectKeptVolumes, keepUnconfirmedEntries, revokeTokensInDoubt,
-	cancelMoves, keepSiteNetworks, awaitLocations,
+	skipUsedVNIs, skipUsedAddresses, revokeTokensInDoubt, cancelMoves, keepSiteNetworks, awaitLocations,
 }
+
+var heldRules = []store.RestoreRule{protectKeptVolumes, keepUnconfirmedEntries}
 
 var refillRules = []store.RestoreRule{returnSavedSnapshots, failLostSnapshots, setFallbacks}
 
