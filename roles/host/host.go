@@ -181,7 +181,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	defer func() { err = errors.Join(err, w.close()) }()
 	h.troubles = f.DB().Troubles()
 	routes := volumeRoutes{h, volumes.Server, f.Node}
-	err = h.open(ctx, c, hostOptions{name: name, tunnels: w, machines: true, leased: true,
+	err = h.open(ctx, c, hostOptions{name: name, tunnels: w, machines: true, leased: true, local: true,
 		report:  func(ctx context.Context, s []plan.Status) error { return f.Control.ReportFrom(ctx, name, s) },
 		volumes: routes, moves: moves{routes, f.Node},
 		flows:   func(ctx context.Context, in plan.Flows) error { return f.FlowLogs.Take(ctx, name, in) },
@@ -231,7 +231,7 @@ type hostOptions struct {
 	tunnels  *tunnels // by which guests' packets go from host to host
 	machines bool     // it runs guests
 	leased   bool     // it is to renew a lease; see node.Options
-	keep     string   // file below the host's directory that keeps the plan
+	local    bool     // see node.Options
 	image    func(ctx context.Context, hash string) (string, error)
 	volumes  node.Volumes // of the zone
 	moves    node.Moves   // to other nodes
@@ -297,9 +297,7 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 		no.TPMs, _ = h.driver.(hyper.TPMHost)
 		no.SyncTPM = o.tpm
 	}
-	if o.keep != "" {
-		no.Keep = filepath.Join(h.dir, o.keep)
-	}
+	no.Keep, no.Local = filepath.Join(h.dir, keepFile), o.local
 	h.agent = node.New(no)
 	return nil
 }

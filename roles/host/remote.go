@@ -183,7 +183,7 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 func (r *remote) openHost(ctx context.Context) error {
 	routes := volumeRoutes{&r.host, r.volumes.Server, r.neighbour}
 	o := hostOptions{
-		name: r.creds.Identity().Name, tunnels: r.tunnels, keep: keepFile, leased: true,
+		name: r.creds.Identity().Name, tunnels: r.tunnels, leased: true,
 		image: r.cache.Get, volumes: routes, moves: moves{routes, r.neighbour},
 		report: func(ctx context.Context, s []plan.Status) error {
 			return r.up.Call(ctx, "POST", plan.ReportPath, s, nil)
@@ -322,7 +322,7 @@ func (r *remote) follow(ctx context.Context) error {
 	for wait := loop.RetryMin; ; {
 		start := time.Now()
 		var refused error
-		err := r.up.Watch(ctx, plan.PlanPath, "", func(_ string, data json.RawMessage) error {
+		err := r.up.WatchAlive(ctx, plan.PlanPath, "", func(_ string, data json.RawMessage) error {
 			var m plan.Message
 			if err := json.Unmarshal(data, &m); err != nil {
 				return err
@@ -335,7 +335,7 @@ func (r *remote) follow(ctx context.Context) error {
 				return r.routeToHeads()
 			}
 			return nil
-		})
+		}, r.host.agent.NoteContact)
 		if ctx.Err() != nil {
 			return nil
 		}

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -94,6 +95,10 @@ type Options struct {
 	Workers int    // machines that are worked on at once; default 4
 	Keep    string // file to keep the plan in; "" keeps none
 
+	// Local says that the front end is in this process. The kept plan then serves only after a restore, whose records
+	// may lack guests or hold their accounts.
+	Local bool
+
 	// Leased says that guests which may be started elsewhere (plan.Machine's
 	// Movable) run only while Renewed is called, which tells that the zone's
 	// head has granted a lease; see plan.StopAfter.
@@ -109,6 +114,7 @@ const routine = 5 * time.Minute
 
 // An Agent applies the plan of one node.
 type Agent struct {
+	contact  atomic.Int64 // see NoteContact
 	restored struct {
 		sync.Once
 		err error
@@ -246,10 +252,12 @@ func (a *Agent) Run(ctx context.Context) error {
 	defer a.images.all.Wait()
 	defer a.moving.Wait()
 	defer a.sockets.close()
-	if a.opt.Keep != "" {
+	if !a.opt.Local {
 		if err := a.restoreOnce(); err != nil {
 			return err
 		}
+	}
+	if a.opt.Keep != "" {
 		g.Go(func() error { return a.keepPlan(ctx) })
 	}
 	if a.opt.Names != nil {

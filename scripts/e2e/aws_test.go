@@ -134,6 +134,8 @@ func TestAWS(t *testing.T) {
 		h.stop(syscall.SIGTERM)
 		h.ok(h.eucad, "restore", "--dir", h.dir, "--rewind", backup)
 		h.start()
+		a.up()
+		a.sh("echo the account is held >/root/held; timeout 60 sync")
 		h.ok(h.eucad, "restore", "--dir", h.dir, "--confirm", "--yes")
 		h.ec2Fails("InvalidInstanceID.NotFound", "describe-instances", "--instance-ids", late)
 		var orphans []string
