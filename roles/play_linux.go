@@ -9,6 +9,7 @@ import (
 	"eucad/roles/frontend/database"
 	"eucad/roles/host"
 	"eucad/roles/sim"
+	"eucad/store/backup"
 )
 
 // checkPlatform accepts every role.
@@ -37,6 +38,11 @@ func play(ctx context.Context, c config.Config) error {
 	}
 	if err := host.CheckNewStore(c); err != nil {
 		return err
+	}
+	if c.Database == "" {
+		if err := backup.RefuseOldStore(ctx, c.Dir); err != nil {
+			return err
+		}
 	}
 	switch {
 	case role == "frontend":

@@ -40,7 +40,8 @@ func Restore(ctx context.Context, c config.Config, from string, o backup.Restore
 		if err := database.TakeOver(ctx, c); err != nil {
 			return nil, err
 		}
-		return []string{c.Dir + " now replaces the cloud that it was restored or copied from. Start eucad."}, nil
+		return []string{c.Dir + " now replaces the cloud that it was restored or copied from. Its records stay as they " +
+			"are: to get the original's later changes, restore its backup into an empty directory instead. Start eucad."}, nil
 	}
 	if err := CheckNewStore(c); err != nil {
 		return nil, err
@@ -195,7 +196,7 @@ func (r *report) traffic(done backup.Restored, o backup.RestoreOptions) {
 		case t.InBackup:
 			r.say("The %s database is as in the backup: newer data is gone, and deleted data is back.", t.Name)
 		default:
-			r.say("MISSING: the %s database starts empty. A full backup has it.", t.Name)
+			r.say("MISSING: the %s database starts empty. A full backup has it, unless it was still unused.", t.Name)
 		}
 		if t.Damaged && o.DryRun {
 			r.say("To keep its readable data, run eucad storage repair %s before the restore.", t.Name)

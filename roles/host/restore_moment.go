@@ -18,6 +18,10 @@ func (r *report) moment(done backup.Restored) {
 		r.say("The store is intact and current, so its records stay as they are.")
 	case done.Log != nil:
 		r.replayed("records", done.Log.Store)
+		if done.Records == store.LoggedRecords {
+			r.say("Check that the cloud stopped within a minute or so of that time. If it ran on, the log lacks its " +
+				"end, and later revocations and suspensions are undone.")
+		}
 	default:
 		r.say("The records are the backup's, as of %s.", done.Store.Moment.Format(time.RFC3339))
 	}
@@ -30,7 +34,7 @@ func (r *report) lostObjects(done backup.Restored) {
 	}
 	for _, o := range done.LostObjects {
 		if o.Older.IsZero() {
-			r.say("MISSING: s3://%s/%s is newer than the backup.", o.Bucket, o.Name)
+			r.say("MISSING: s3://%s/%s is newer than the backup, and is gone.", o.Bucket, o.Name)
 		} else {
 			r.say("MISSING: s3://%s/%s is newer than the backup; it has its version of %s.", o.Bucket, o.Name,
 				o.Older.Format(time.RFC3339))

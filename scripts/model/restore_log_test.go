@@ -74,7 +74,8 @@ func TestRestoreFromTheTargetsLog(t *testing.T) {
 	}
 
 	c.wantParts(c.restoreCloud("--take-over", backup), "from the continuous log", snapshot,
-		"s3://bucket/new is newer than the backup.", "s3://bucket/overwritten is newer than the backup; it has its version")
+		"s3://bucket/new is newer than the backup, and is gone.",
+		"s3://bucket/overwritten is newer than the backup; it has its version")
 	c.start(c.front)
 	c.start(c.head)
 	c.await("the check passes", func() error { _, err := c.try("check", "--deep"); return err })

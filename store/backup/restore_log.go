@@ -129,8 +129,10 @@ func (log *foundLog) replay(ctx context.Context, dir string, b base, to time.Tim
 	}
 	if err == nil && there(files.Index) && to.IsZero() {
 		if logged.Index, err = log.files[1].Replay(ctx, files.Index, b.Index, to); errors.Is(err, redo.ErrNoLog) {
-			logged.Index, err = redo.Replayed{Time: b.made, Until: logged.Store.Time, Short: err}, nil
+			logged.Index, err = redo.Replayed{Until: logged.Store.Time, Short: err}, nil
 		}
+		logged.Index.Time = cmp.Or(logged.Index.Time, b.made)
 	}
+	logged.Store.Time = cmp.Or(logged.Store.Time, b.made)
 	return logged, err
 }

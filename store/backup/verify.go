@@ -27,6 +27,7 @@ type Verified struct {
 }
 
 // Verify reads the backup at a location, or all of the cloud's backups in a directory or S3 prefix, with their packs.
+// In the second case, it also reads the continuous log.
 // It needs no disk space, and holds no content in memory. keyFile is as for Entries. If a backup is damaged or
 // incomplete, Verify returns the results and an error.
 func Verify(ctx context.Context, dir, at, keyFile string, progress Progress) ([]Verified, error) {
@@ -54,6 +55,9 @@ func Verify(ctx context.Context, dir, at, keyFile string, progress Progress) ([]
 	if bad := own - count(out, func(v Verified) bool { return v.OK }); err == nil && bad > 0 {
 		err = fmt.Errorf("%d of %d backups are damaged or incomplete; make a new backup and verify it, and then "+
 			"delete their %s files", bad, own, suffix)
+	}
+	if err == nil && only == "" {
+		err = repo.verifyLog(ctx)
 	}
 	return out, err
 }

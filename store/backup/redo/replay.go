@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 // A Replayed says how far a log has brought a copy of its database.
 type Replayed struct {
 	Position capture.Position
-	Time     time.Time // of the last piece that was read
+	Time     time.Time // of the last piece that was read; zero if the log does not reach the copy
 	Torn     bool      // an incomplete piece follows it
 
 	// Short says why changes after Time are lost although the database was in use. It is nil if the log was read to its
@@ -26,6 +27,8 @@ type Replayed struct {
 
 // ErrNoLog says that no log continues a backup. Its copy of the database is unchanged.
 var ErrNoLog = errors.New("no log continues this backup")
+
+var errBehind = errors.New("it does not reach the newest backup")
 
 // errEnough ends a replay at the time that was asked for.
 var errEnough = errors.New("the time is reached")
@@ -53,13 +56,16 @@ func (x *Files) Replay(ctx context.Context, name string, from capture.Position, 
 		return Replayed{}, err
 	}
 	out, err := x.follow(ctx, chain, r)
-	if err == nil && !r.found {
-		err = ErrNoLog
-	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return Replayed{}, err
+	case r.found:
+		out.Position, out.Time = r.at, r.time
+	case out.Short != nil || r.at < from:
+		out = Replayed{Position: from, Short: cmp.Or(out.Short, errBehind), Until: x.lastUse()}
+	default:
+		return Replayed{}, ErrNoLog
 	}
-	out.Position, out.Time = r.at, r.time
 	return out, cmp.Or(capture.Stop(&sqlite.Engine{Conn: c}), c.Exec(`COMMIT`))
 }
 
@@ -75,8 +81,8 @@ func (x *Files) follow(ctx context.Context, chain []*file, r *replay) (out Repla
 		case err == nil:
 		case errors.Is(err, errEnough):
 			return out, nil
-		case f == head && errors.Is(err, errTorn) && f.modified.Sub(r.time) < 2*Heartbeat:
-			out.Torn = true // as a crash leaves it, within the usual lag
+		case f == head && f.isWhole() && errors.Is(err, errTorn) && f.modified.Sub(r.time) < 2*Heartbeat:
+			out.Torn = true // as a crash leaves it, within the usual lag; parts appear complete or not at all
 		case isDamage(err):
 			return Replayed{Short: fmt.Errorf("%s: %w", f.name, err), Until: x.lastUse()}, nil
 		default:
@@ -105,7 +111,7 @@ func (x *Files) lastUse() (last time.Time) {
 
 type replay struct {
 	c    *sqlite.Conn
-	rows *capture.Replayer
+	rows *capture.Replayer // nil only reads
 	from capture.Position
 	to   time.Time
 
@@ -126,6 +132,8 @@ func (r *replay) piece(s stamp, in *frameReader) error {
 	}
 	var err error
 	switch {
+	case r.rows == nil:
+		_, err = io.Copy(io.Discard, in)
 	case len(s.Commits) == 0:
 	case through <= r.from:
 		err = r.rows.Skip(in)
