@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -18,6 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"eucad/api/sigv4/sigv4test"
+	"eucad/store/sql/postgres"
+	"eucad/store/sql/sqldb"
 	"eucad/store/sql/sqlite"
 )
 
@@ -181,14 +184,27 @@ func (s *simulator) fill(instances int) {
 // awaitRunning waits until no instance is pending. It reads the store, because DescribeInstances would add the cost of
 // reading every instance to that of the launches.
 func (s *simulator) awaitRunning() {
-	db, err := sqlite.Open(s.path("front/eucad.db"), waitMax)
-	s.must(err)
+	db := s.openStore()
 	defer db.Close()
 	const query = `SELECT EXISTS (SELECT 1 FROM instance
 		WHERE state = 'pending' OR state = 'stopping' OR state = 'shutting-down')`
 	for pending := true; pending; time.Sleep(10 * time.Millisecond) {
 		s.must(db.Row(query).Scan(&pending))
 	}
+}
+
+func (s *simulator) openStore() sqldb.Conn {
+	at := slices.Index(s.front.args, "--database")
+	if at < 0 {
+		db, err := sqlite.Open(s.path("front/eucad.db"), waitMax)
+		s.must(err)
+		return &sqlite.Engine{Conn: db}
+	}
+	server, err := postgres.Parse(s.front.args[at+1], "")
+	s.must(err)
+	db, err := server.Connect(s.t.Context(), postgres.Store)
+	s.must(err)
+	return db
 }
 
 func runInstances(client *http.Client, a *account, form string) error {
