@@ -215,11 +215,13 @@ type suspensions struct {
 	db  *store.DB
 	mu  sync.Mutex // one read at a time, so that the last one is the newest
 	ids atomic.Pointer[[]string]
+	rev atomic.Uint64 // of the accounts, before ids were read
 }
 
 func (s *suspensions) read(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	rev := s.db.RevOf(store.KindAccount)
 	return s.db.Read(ctx, func(rx store.Rx) error {
 		all, err := store.Accounts.All(ctx, rx)
 		if err != nil {
@@ -232,6 +234,7 @@ func (s *suspensions) read(ctx context.Context) error {
 			}
 		}
 		s.ids.Store(&ids)
+		s.rev.Store(rev)
 		var unconfirmed error
 		if w, _ := rx.Rewind(ctx); w != nil { // eucad restore --confirm reports a damaged one
 			unconfirmed = errors.New("it has undone the changes after " + w.Moment.Format(time.RFC3339) +
@@ -252,6 +255,9 @@ func (s *suspensions) has(account string) bool { return slices.Contains(*s.ids.L
 
 // admit says whether an account may make a call now.
 func (c *calls) admit(ctx context.Context, r *query.Request) error {
+	if s := &c.suspended; s.rev.Load() != s.db.RevOf(store.KindAccount) {
+		_ = s.read(ctx) // follow reports a failure
+	}
 	if c.suspended.has(r.Account) {
 		return cloud.Faultf("Blocked", "The account %s is suspended. Ask the operator of this cloud.", r.Account)
 	}

@@ -47,7 +47,7 @@ func (a *Agent) keepMachines() {
 
 // NoteContact records that the front end which has sent the plan is alive. The time is the wall's, which also passes
 // while the host sleeps.
-func (a *Agent) NoteContact() { a.contact.Store(time.Now().UnixMilli()) }
+func (a *Agent) NoteContact() { a.contact.Store(a.clock.Wall().UnixMilli()) }
 
 // Holdings returns those of the current plan.
 func (a *Agent) Holdings() (hyper.Holdings, error) {
@@ -56,7 +56,7 @@ func (a *Agent) Holdings() (hyper.Holdings, error) {
 	}
 	h := hyper.Holdings{Disks: map[string][]hyper.Disk{}, Addresses: a.net.publicAddresses()}
 	if at := a.contact.Load(); at != 0 {
-		h.Silence = time.Since(time.UnixMilli(at))
+		h.Silence = a.clock.Wall().Sub(time.UnixMilli(at))
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
