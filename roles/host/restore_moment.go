@@ -57,9 +57,10 @@ func (r *report) holds(done store.RestoreReport) {
 
 func (r *report) replayed(what string, done redo.Replayed) {
 	r.say("The %s are as of %s, from the continuous log.", what, done.Time.Format(time.RFC3339))
-	if done.Short != nil {
-		r.say("Warning: the log of the %s ends early, and about %v of changes are lost: %v.", what,
-			max(done.Until.Sub(done.Time), 0).Round(time.Second), done.Short)
+	if lost := done.Until.Sub(done.Time).Round(time.Second); done.Short != nil && lost >= 0 {
+		r.say("Warning: the log of the %s ends early, and about %v of changes are lost: %v.", what, lost, done.Short)
+	} else if done.Short != nil {
+		r.say("Warning: the log of the %s ends early, and any later changes are lost: %v.", what, done.Short)
 	} else if done.Torn {
 		r.say("Note: the last piece of that log is incomplete, as after a crash, and was left out.")
 	}

@@ -131,8 +131,17 @@ func (log *foundLog) replay(ctx context.Context, dir string, b base, to time.Tim
 		if logged.Index, err = log.files[1].Replay(ctx, files.Index, b.Index, to); errors.Is(err, redo.ErrNoLog) {
 			logged.Index, err = redo.Replayed{Until: logged.Store.Time, Short: err}, nil
 		}
-		logged.Index.Time = cmp.Or(logged.Index.Time, b.made)
+		b.complete(&logged.Index)
 	}
-	logged.Store.Time = cmp.Or(logged.Store.Time, b.made)
+	b.complete(&logged.Store)
 	return logged, err
+}
+
+// complete dates a replay that has not reached b. A crash just after a backup leaves the log a moment behind it, which
+// is within the usual lag.
+func (b base) complete(r *redo.Replayed) {
+	r.Time = cmp.Or(r.Time, b.made)
+	if errors.Is(r.Short, redo.ErrBehind) && b.made.Sub(r.Until) < 2*redo.Heartbeat {
+		r.Short = nil
+	}
 }

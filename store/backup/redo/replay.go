@@ -28,7 +28,8 @@ type Replayed struct {
 // ErrNoLog says that no log continues a backup. Its copy of the database is unchanged.
 var ErrNoLog = errors.New("no log continues this backup")
 
-var errBehind = errors.New("it does not reach the newest backup")
+// ErrBehind is the Short of a log that is intact, but older than the copy.
+var ErrBehind = errors.New("it does not reach the newest backup")
 
 // errEnough ends a replay at the time that was asked for.
 var errEnough = errors.New("the time is reached")
@@ -61,8 +62,10 @@ func (x *Files) Replay(ctx context.Context, name string, from capture.Position, 
 		return Replayed{}, err
 	case r.found:
 		out.Position, out.Time = r.at, r.time
-	case out.Short != nil || r.at < from:
-		out = Replayed{Position: from, Short: cmp.Or(out.Short, errBehind), Until: x.lastUse()}
+	case out.Short != nil:
+		out.Position = from
+	case r.at < from:
+		out = Replayed{Position: from, Short: ErrBehind, Until: r.time}
 	default:
 		return Replayed{}, ErrNoLog
 	}
