@@ -202,7 +202,10 @@ func (r *report) traffic(done backup.Restored, o backup.RestoreOptions) {
 			r.say("To keep its readable data, run eucad storage repair %s before the restore.", t.Name)
 		} else if t.Damaged {
 			r.say("To recover its readable data instead, do not start eucad yet: move %s* back into the state directory, "+
-				"run eucad storage repair %s, and repeat the restore.", filepath.Join(done.Kept, t.Name.File()), t.Name)
+				"and run eucad storage repair %s.", filepath.Join(done.Kept, t.Name.File()), t.Name)
+			if o.Rewind {
+				r.say("Then repeat the rewind, which keeps the newer queues and log groups.")
+			}
 		}
 	}
 	if slices.ContainsFunc(done.Traffic, func(t backup.RestoredTraffic) bool { return t.Kept }) {

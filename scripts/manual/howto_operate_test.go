@@ -11,8 +11,9 @@ var operateHowTos = []howTo{
 	{page: "docs/operate/monitoring.md", before: "start_cloud; launch; call DeleteKeyPair || true",
 		after: "await_state terminated", want: `t3\.micro.*\neucad_.*RunInstances +OK .*DeleteKeyPair +MissingParameter`},
 	{page: "docs/operate/restore.md", before: `start_cloud; eucad backup; eucad backup --all --to "$PWD/mnt/backups"
-		cp "$EUCAD_DIR/backup.key" .; lose_store=1`, after: "call DescribeImages",
-		want: `(Restored.*){3}<name>empty<`},
+		cp "$EUCAD_DIR/backup.key" .; lose_store=1`,
+		after: "eucad restore --confirm --yes || true; call DescribeImages", // the log's first backup may have been cut off
+		want:  `(Restored.*){3}<name>empty<`},
 	{page: "docs/operate/restore-one.md", before: preparedShell, want: `Restored the secret .*\ncorrect horse\n`},
 	{page: "docs/operate/troubleshooting.md", before: "start_cloud", want: `^ok .*1 image`},
 	{page: "docs/operate/usage.md", before: "start_cloud; launch", want: `EUR.*BoxUsage:t3\.micro.*admission +95% .*EUR`},

@@ -123,6 +123,7 @@ func TestCheckListsUnreferencedContent(t *testing.T) {
 	c.account("carol").call("s3", "PUT", "/carols", nil)
 	c.front.stop(syscall.SIGTERM)
 	c.must(os.WriteFile(c.path("front/eucad.db"), older, 0o600))
+	c.must(os.RemoveAll(c.path("front/backups/log"))) // which would give the old copy away
 	c.must(os.MkdirAll(c.path("front/objects/blobs/07"), 0o700))
 	c.must(os.WriteFile(c.path("front/objects/blobs/07/7"), []byte("stray"), 0o600))
 

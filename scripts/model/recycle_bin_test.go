@@ -175,7 +175,8 @@ func TestProtectionsOutlastARestore(t *testing.T) {
 	c.account("carol").ec2("DeleteSnapshot", "SnapshotId="+retained)
 	c.admin.ec2("TerminateInstances", "InstanceId.1="+instance)
 	c.admin.awaitInstance(instance, "terminated")
-	c.wantParts(c.eucad("recycle-bin", "list"), retained, volumes[rootDevice])
+	c.wantParts(c.eucad("recycle-bin", "list"), retained)
+	c.admin.awaitVolume(volumes[rootDevice], "available") // the hold has cleared DeleteOnTermination
 }
 
 func TestRestoredAccountKeepsItsBin(t *testing.T) {

@@ -154,7 +154,7 @@ func TestRepairOfDatabaseThatRestoreSetAside(t *testing.T) {
 		c.must(os.Rename(name, c.path("front", filepath.Base(name))))
 	}
 	c.eucad("storage", "repair", "messages", "--yes")
-	c.restoreAndStart(records)
+	c.start(c.front)
 	a.wantQueueLength("queue", 3)
 	a.wantQueueLength("newer", 2)
 	c.eucad("check", "--deep")
@@ -180,10 +180,9 @@ func TestOperatorCallsKeepTheirParametersInACrash(t *testing.T) {
 		c.wantOutput("audit --changes", ".*"+call[1]+".*")
 	}
 	c.loseStore()
-	c.wantParts(c.restoreCloud(records), "all are held: admin, alice.")
-	c.must(c.inDatabase("eucad.db", func(db *sqlite.Conn) error {
-		return db.Row(`SELECT id FROM account WHERE name = 'alice' AND body ->> 'SessionEpoch' <> ''`).Scan(new(string))
-	}))
+	c.wantParts(c.eucad("restore", records), "all are held: admin, alice.")
+	c.start(c.front)
+	c.wantError("restore --confirm", "RevokeSessions name=alice")
 }
 
 func TestObjectSharesLeaveSpaceForMessages(t *testing.T) {
