@@ -11,8 +11,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/acm/wire"
 	"eucad/api/authz"
@@ -104,7 +103,7 @@ func (s *server) newCertificate(
 ) (*acm.Certificate, error) {
 	account := service.Account(ctx)
 	c := &acm.Certificate{AccountID: account, Created: rx.Now(),
-		ARN: "arn:aws:acm:" + s.Site.Region + ":" + account + ":certificate/" + uuid.NewString()}
+		ARN: "arn:aws:acm:" + s.Site.Region + ":" + account + ":certificate/" + uuid.New().String()}
 	err := authorize(ctx, action, c, list.Keys(), keys)
 	if err == nil && len(list) > 0 {
 		err = authorize(ctx, "AddTagsToCertificate", c, list.Keys())

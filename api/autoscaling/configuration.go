@@ -6,8 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/authz"
 	"eucad/api/autoscaling/wire"
@@ -41,7 +40,7 @@ func (s *server) createConfiguration(
 	ctx context.Context, tx store.Tx, in *wire.CreateLaunchConfigurationInput,
 ) (*wire.CreateLaunchConfigurationOutput, error) {
 	name := *in.LaunchConfigurationName
-	c := asg.Configuration{ARN: s.arn(ctx, "launchConfiguration", uuid.NewString(), name), Name: name,
+	c := asg.Configuration{ARN: s.arn(ctx, "launchConfiguration", uuid.New().String(), name), Name: name,
 		AccountID: service.Account(ctx), Created: tx.Now()}
 	if err := cmp.Or(authorize(ctx, c.ARN, nil, configurationKeys(in)), checkName(name)); err != nil {
 		return nil, err

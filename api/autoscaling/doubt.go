@@ -3,8 +3,7 @@ package autoscaling
 import (
 	"context"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/autoscaling/decide"
 	asg "eucad/store/module/autoscaling"
@@ -53,7 +52,7 @@ func (p *pass) postpone(ctx context.Context, m *member, cause, why string) error
 		return nil
 	}
 	m.Postponed = why
-	return p.record(ctx, asg.Activity{ID: uuid.NewString(), Started: p.Now, Zone: m.Zone, Cause: cause,
+	return p.record(ctx, asg.Activity{ID: uuid.New().String(), Started: p.Now, Zone: m.Zone, Cause: cause,
 		Description: "Postponing the termination of EC2 instance: " + m.ID}, m.ID, decide.Cancelled,
 		"The group keeps the instance and its volumes, because "+why+".")
 }

@@ -6,8 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/authz"
 	"eucad/api/autoscaling/wire"
@@ -42,7 +41,7 @@ func (s *server) prepareGroup(ctx context.Context, in *wire.CreateAutoScalingGro
 	c := &creation{settings: settingsOf(in),
 		sources: slices.Concat(in.TrafficSources, sourcesOf(classicType, in.LoadBalancerNames),
 			sourcesOf(targetGroupType, in.TargetGroupARNs)),
-		group: asg.Group{ID: s.arn(ctx, "autoScalingGroup", uuid.NewString(), name), AccountID: service.Account(ctx),
+		group: asg.Group{ID: s.arn(ctx, "autoScalingGroup", uuid.New().String(), name), AccountID: service.Account(ctx),
 			Name: name, DefaultCooldown: 5 * time.Minute, HealthCheckType: "EC2", TerminationPolicies: []string{"Default"}}}
 	g := &c.group
 	if err := authorize(ctx, g.ID, nil, settingKeys(c.settings), sourceKeys(c.sources),

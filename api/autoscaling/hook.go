@@ -4,8 +4,7 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/authz"
 	"eucad/api/autoscaling/decide"
@@ -172,7 +171,7 @@ func (p *pass) startActions(ctx context.Context, m *member) error {
 	}
 	for _, h := range p.Group.Hooks {
 		if h.Transition == transitionOf(m.Activity) {
-			a := asg.Action{Hook: h.Name, Token: uuid.NewString(), Deadline: p.Now.Add(h.Timeout)}
+			a := asg.Action{Hook: h.Name, Token: uuid.New().String(), Deadline: p.Now.Add(h.Timeout)}
 			m.Actions = append(m.Actions, a)
 			if err := p.reportAction(ctx, m, h, a.Token); err != nil {
 				return err

@@ -4,8 +4,7 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/autoscaling/decide"
 	"eucad/store/cloud"
@@ -61,7 +60,7 @@ func (p *pass) begin(ctx context.Context, m *member, state asg.State, a asg.Acti
 			return err
 		}
 	}
-	a.ID, a.Started, a.Zone, a.Subnet = uuid.NewString(), p.Now, m.Zone, m.Instance.SubnetID
+	a.ID, a.Started, a.Zone, a.Subnet = uuid.New().String(), p.Now, m.Zone, m.Instance.SubnetID
 	a.Description += ": " + m.ID
 	m.State, m.Since, m.Activity, m.Actions, m.Replacement = state, p.Now, &a, nil, nil
 	if m.Drained.After(p.Now) { // a guest that knew its fate might stop serving

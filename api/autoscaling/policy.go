@@ -6,8 +6,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/autoscaling/wire"
 	"eucad/api/query"
@@ -33,7 +32,7 @@ var adjustmentTypes = []string{asg.ChangeInCapacity, asg.ExactCapacity, asg.Perc
 
 // partARN returns a new ARN for a policy or a scheduled action.
 func (s *server) partARN(g *asg.Group, kind, name string) string {
-	return "arn:aws:autoscaling:" + s.Site.Region + ":" + g.AccountID + ":" + kind + ":" + uuid.NewString() +
+	return "arn:aws:autoscaling:" + s.Site.Region + ":" + g.AccountID + ":" + kind + ":" + uuid.New().String() +
 		":autoScalingGroupName/" + g.Name + ":" + name
 }
 

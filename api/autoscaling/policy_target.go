@@ -8,8 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/autoscaling/wire"
 	"eucad/api/query"
@@ -52,7 +51,7 @@ func (r *policyRequest) parseTarget(c *wire.TargetTrackingConfiguration) (err er
 		return invalid("The period must be 10, 30 or 60 seconds.")
 	}
 	alarmName := func(side string) string { // of at most 255 characters
-		return fmt.Sprintf("TargetTracking-%.190s-Alarm%s-%s", r.policy.GroupName, side, uuid.NewString())
+		return fmt.Sprintf("TargetTracking-%.190s-Alarm%s-%s", r.policy.GroupName, side, uuid.New().String())
 	}
 	t := &asg.Target{Value: *c.TargetValue, High: alarmName("High")}
 	if c.DisableScaleIn = new(query.Val(c.DisableScaleIn)); !*c.DisableScaleIn {

@@ -5,8 +5,7 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/autoscaling/decide"
 	"eucad/api/autoscaling/wire"
@@ -65,7 +64,7 @@ func (s *server) startRefresh(
 }
 
 func newRefresh(g *asg.Group, in wire.RefreshPreferences, now time.Time) (*asg.Refresh, error) {
-	r := &asg.Refresh{ID: uuid.NewString(), AccountID: g.AccountID, Group: g.ID, Status: decide.Pending, Started: now,
+	r := &asg.Refresh{ID: uuid.New().String(), AccountID: g.AccountID, Group: g.ID, Status: decide.Pending, Started: now,
 		Progressed: now, Healthy: decide.HealthyRange(g), Warmup: *cmp.Or(g.DefaultInstanceWarmup, &g.GracePeriod),
 		Checkpoints: in.CheckpointPercentages, CheckpointDelay: time.Hour, SkipMatching: query.Val(in.SkipMatching),
 		AutoRollback: query.Val(in.AutoRollback), Alarms: query.Val(in.AlarmSpecification).Alarms,

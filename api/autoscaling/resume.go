@@ -2,8 +2,7 @@ package autoscaling
 
 import (
 	"context"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/autoscaling/decide"
 	"eucad/store/cloud"
@@ -18,7 +17,7 @@ func (p *pass) startHalted(ctx context.Context) error {
 			!p.BackingOff(m.StartBackoff)
 	})
 	return each(halted, func(m *member) error {
-		a := asg.Activity{ID: uuid.NewString(), Started: p.Now, Description: "Starting EC2 instance: " + m.ID,
+		a := asg.Activity{ID: uuid.New().String(), Started: p.Now, Description: "Starting EC2 instance: " + m.ID,
 			Cause: asg.Cause(p.Now, "the account was no longer suspended"), Ended: p.Now, Status: decide.Successful,
 			AccountID: m.AccountID, Group: m.Group, GroupName: p.Group.Name}
 		err := p.tx.Try(ctx, func() error { return p.start(ctx, m) })

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/autoscaling/decide"
 	asg "eucad/store/module/autoscaling"
@@ -130,7 +129,8 @@ func (p *pass) backOff(b *asg.Backoff) string {
 
 // launchFailed backs off, and records why.
 func (p *pass) launchFailed(ctx context.Context, b *asg.Backoff, warm bool, cause, reason string) error {
-	return p.record(ctx, asg.Activity{ID: uuid.NewString(), Started: p.Now, Cause: cmp.Or(cause, reason), Origin: inEC2,
+	return p.record(ctx, asg.Activity{ID: uuid.New().String(), Started: p.Now, Cause: cmp.Or(cause, reason),
+		Origin:      inEC2,
 		Destination: placeOf(warm), Description: "Launching a new EC2 instance.  Status Reason: " + reason},
 		"", decide.Failed, reason+p.backOff(b))
 }

@@ -5,8 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/autoscaling/decide"
 	"eucad/store"
@@ -41,7 +40,8 @@ func postponeSchedule(ctx context.Context, tx store.Tx, g *asg.Group, due []asg.
 		}
 		a.Postponed = true
 		err = errors.Join(asg.ScheduledActions.Put(ctx, tx, a), asg.Activities.Add(ctx, tx, asg.Activity{
-			ID: uuid.NewString(), AccountID: g.AccountID, Group: g.ID, GroupName: g.Name, Started: tx.Now(), Ended: tx.Now(),
+			ID: uuid.New().String(), AccountID: g.AccountID, Group: g.ID, GroupName: g.Name, Started: tx.Now(),
+			Ended:  tx.Now(),
 			Status: decide.Cancelled, Description: "Postponing scheduled action " + a.Name,
 			Message: "The action waits, because " + deletion.Pause.Reason() + ".",
 			Cause:   asg.Cause(tx.Now(), "the scheduled action %s was due", a.Name)}))

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/store"
 	asg "eucad/store/module/autoscaling"
@@ -100,7 +99,7 @@ func runScheduled(ctx context.Context, tx store.Tx, g *asg.Group, a *asg.Schedul
 	least, most := *cmp.Or(a.Min, &g.Min), *cmp.Or(a.Max, &g.Max)
 	desired := *cmp.Or(a.Desired, new(min(max(g.Desired, least), most)))
 	if conflict := checkSizes(least, most, desired); conflict != nil {
-		return asg.Activities.Add(ctx, tx, asg.Activity{ID: uuid.NewString(), AccountID: g.AccountID,
+		return asg.Activities.Add(ctx, tx, asg.Activity{ID: uuid.New().String(), AccountID: g.AccountID,
 			Group: g.ID, GroupName: g.Name, Started: tx.Now(), Ended: tx.Now(), Status: "Failed",
 			Description: "Executing scheduled action " + a.Name, Message: faultOf(conflict).Msg,
 			Cause: asg.Cause(tx.Now(), "the scheduled action %s was due", a.Name)})

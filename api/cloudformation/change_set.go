@@ -5,8 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/authz"
 	"eucad/api/cloudformation/wire"
@@ -113,7 +112,7 @@ func (s *server) createChangeSet(
 func (s *server) addChangeSet(ctx context.Context, tx store.Tx, st *cfn.Stack, c cfn.ChangeSet, p *proposal) (
 	_ string, err error,
 ) {
-	c.ID = s.arn(st.AccountID, "changeSet/"+c.Name+"/"+uuid.NewString())
+	c.ID = s.arn(st.AccountID, "changeSet/"+c.Name+"/"+uuid.New().String())
 	c.Settings, c.Version, c.Traced = p.version.Settings, p.version.id, true
 	changes := slices.Clone(p.changes)
 	slices.SortStableFunc(changes, func(a, b wire.ResourceChange) int {

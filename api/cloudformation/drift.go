@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/cloudformation/resource"
 	"eucad/api/cloudformation/wire"
@@ -149,7 +148,7 @@ func (s *server) detectStackDrift(
 		return nil, invalid("Drift detection is already in progress for stack [%s]", st.Name)
 	}
 	rows, err := cfn.ResourcesOf(ctx, tx.Rx, st.ID)
-	st.Detection = &cfn.Detection{ID: uuid.NewString(), Caller: callerOf(ctx), Started: tx.Now()}
+	st.Detection = &cfn.Detection{ID: uuid.New().String(), Caller: callerOf(ctx), Started: tx.Now()}
 	for _, r := range rows {
 		if r.Retired == "" && (len(in.LogicalResourceIds) == 0 || slices.Contains(in.LogicalResourceIds, r.LogicalID)) {
 			st.Detection.Left = append(st.Detection.Left, r.LogicalID)

@@ -30,7 +30,7 @@ func nestedStack() *resource.Type {
 		Delete: with((*host).deleteChild), Attributes: map[string]string{"StackId": "ID"}}
 }
 
-// stableUUID returns a UUID that is the same in each run of a step.
+// stableUUID returns a UUID that is the same in each run of a step. The standard library has no version 5.
 func stableUUID(seed string) string { return uuid.NewSHA1(uuid.NameSpaceOID, []byte(seed)).String() }
 
 func (s *server) newChild(parent *cfn.Stack, name, seed string) *cfn.Stack {

@@ -6,8 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/cloudformation/resource"
 	"eucad/api/service"
@@ -27,7 +26,7 @@ const userInitiated = "User Initiated"
 
 // newOperation returns an operation that the caller of ctx asks for.
 func newOperation(ctx context.Context, kind string) cfn.Operation {
-	return cfn.Operation{ID: uuid.NewString(), Type: kind, Token: service.ClientToken(ctx), Caller: callerOf(ctx)}
+	return cfn.Operation{ID: uuid.New().String(), Type: kind, Token: service.ClientToken(ctx), Caller: callerOf(ctx)}
 }
 
 // start begins an operation, and saves the stack.

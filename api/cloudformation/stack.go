@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/authz"
 	"eucad/api/cloudformation/wire"
@@ -124,7 +123,7 @@ func (s *server) newStack(ctx context.Context, name string) (*cfn.Stack, error) 
 			pattern)
 	}
 	account := service.Account(ctx)
-	return &cfn.Stack{ID: s.arn(account, "stack/"+name+"/"+uuid.NewString()), AccountID: account, Name: name,
+	return &cfn.Stack{ID: s.arn(account, "stack/"+name+"/"+uuid.New().String()), AccountID: account, Name: name,
 		Status: cfn.ReviewInProgress}, nil
 }
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 )
 
 // retryWhile repeats try for as long as it fails with a transient error, up to a time limit.
@@ -16,5 +16,5 @@ func retryWhile(ctx context.Context, transient error, limit time.Duration, try f
 		}
 		return struct{}{}, err
 	}, backoff.WithBackOff(backoff.NewConstantBackOff(20*time.Millisecond)), backoff.WithMaxElapsedTime(limit))
-	return err
+	return backoff.LastError(err)
 }

@@ -12,8 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // MaxSize limits a received frame. The agent keeps its own below 142,000 bytes.

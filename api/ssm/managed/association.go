@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/authz"
 	"eucad/api/query"
@@ -68,7 +67,7 @@ func (s *Server) openEither(ctx context.Context, rx store.Rx, id, instance, name
 func (s *Server) createAssociation(
 	ctx context.Context, tx store.Tx, in *wire.CreateAssociationInput,
 ) (*wire.CreateAssociationOutput, error) {
-	a := &ssm.Association{ID: uuid.NewString(), AccountID: service.Account(ctx), Instance: query.Val(in.InstanceId),
+	a := &ssm.Association{ID: uuid.New().String(), AccountID: service.Account(ctx), Instance: query.Val(in.InstanceId),
 		Created: tx.Now()}
 	arn, added := s.arn(a.AccountID, "association/"+a.ID), tags.From(in.Tags)
 	existing, err := associationOf(ctx, tx.Rx, in.InstanceId, in.Name)

@@ -8,8 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/authz"
 	"eucad/api/query"
@@ -51,7 +50,7 @@ func newPlan(c ssm.Command, content *document.Content, parameters map[string][]s
 	if err != nil {
 		return nil, err
 	}
-	c.ID, c.ExecutionTimeout = uuid.NewString(), content.ExecutionTimeout(values)
+	c.ID, c.ExecutionTimeout = uuid.New().String(), content.ExecutionTimeout(values)
 	c.DeliveryTimeout = cmp.Or(c.DeliveryTimeout, defaultDeliveryTimeout)
 	c.Steps = service.Convert(content.Steps(), func(s *document.Step) string { return s.Name })
 	job := channel.JSON(channel.Job{CommandID: c.ID, DocumentName: c.DocumentName, DocumentContent: content.ForAgent(),

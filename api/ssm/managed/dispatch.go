@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"context"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/api/query"
 	"eucad/api/ssm/broker"
@@ -173,7 +172,8 @@ func (d *dispatcher) deliver(ctx context.Context, v *ssm.Invocation, i *cloud.In
 	job := channel.Envelope{SchemaVersion: 1, JobID: channel.JobID(v.Command, i.ID), Topic: channel.TopicSend,
 		Content: d.job}
 	if v.State == ssm.Cancelling {
-		job = channel.Envelope{SchemaVersion: 1, JobID: channel.JobID(uuid.NewString(), i.ID), Topic: channel.TopicCancel,
+		job = channel.Envelope{SchemaVersion: 1, JobID: channel.JobID(uuid.New().String(), i.ID),
+			Topic:   channel.TopicCancel,
 			Content: string(channel.JSON(channel.Cancel{JobID: job.JobID}))}
 	}
 	v.Due = now.Add(min(max(age, firstResend), ssm.MaxWait))

@@ -5,8 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -66,7 +65,7 @@ var (
 )
 
 // newID returns IDs that sort by t, and then in the order of the calls.
-func newID(t time.Time) string { return idAt(t) + "-" + uuid.Must(uuid.NewV7()).String() }
+func newID(t time.Time) string { return idAt(t) + "-" + uuid.NewV7().String() }
 
 func idAt(t time.Time) string { return fmt.Sprintf("%015d", max(t.UnixMilli(), 0)) }
 

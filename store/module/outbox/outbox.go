@@ -9,8 +9,7 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -94,7 +93,7 @@ func Send(ctx context.Context, tx store.Tx, m Message) error { return entries.Ad
 // Entry returns a new entry for e.
 func (e Event) Entry() (Entry, error) {
 	detail, err := json.Marshal(e.Detail)
-	return Entry{ID: newID(), Account: e.Account, Event: &e, EventID: uuid.NewString(), Detail: string(detail)}, err
+	return Entry{ID: newID(), Account: e.Account, Event: &e, EventID: uuid.New().String(), Detail: string(detail)}, err
 }
 
 // Entry returns a new entry for m.

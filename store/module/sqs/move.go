@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"eucad/store/sql/sqldb"
 	"eucad/store/traffic"
@@ -142,7 +141,7 @@ func (q *Queue) moveBatch(tx traffic.Tx, t *Move, goal int64, destinations map[s
 			return nil
 		}
 		size += m.size
-		renewed := Message{Seq: m.Seq, Group: m.Group, Data: m.Data, size: m.size, ID: uuid.NewString(), Sent: now,
+		renewed := Message{Seq: m.Seq, Group: m.Group, Data: m.Data, size: m.size, ID: uuid.New().String(), Sent: now,
 			Visible: now + 1000*to.Delay}
 		if err := q.move(tx, &renewed, to); err != nil {
 			return err
