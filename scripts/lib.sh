@@ -6,10 +6,11 @@
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 build=$root/build
-go_version=1.26.8
+go_version=1.27.5
+node_version=26
 opentofu_version=1.11.5
 aws_provider_version=6.46.0
-javascript_sdk_version=3.1184.0
+javascript_sdk_version=3.1197.0
 javascript_sdk_date=2026-12-24 # pins its dependencies, which do not fit together while AWS publishes a release
 
 step() { printf '\033[1m==> %s\033[0m\n' "$*" >&2; }
@@ -100,11 +101,24 @@ install_opentofu() {
 		"terraform-provider-aws=$aws_provider_version" >/dev/null || { rm -rf "$dir" && return 1; }
 }
 
+node_is_current() { (($(node -p 'parseInt(process.versions.node)' 2>/dev/null || echo 0) >= node_version)); }
+
+# install_node puts a Node.js of at least node_version on the PATH. Debian's own is too old.
+install_node() {
+	node_is_current && return
+	PATH=$build/node/bin:$PATH
+	node_is_current && return
+	step "installing Node.js $node_version"
+	rm -rf "$build/node"
+	micromamba create -qy -p "$build/node" -c conda-forge "nodejs=$node_version" >/dev/null ||
+		die "cannot install Node.js with micromamba; install Node.js $node_version or later and try again"
+}
+
 # install_javascript_sdk installs the EC2 client of the AWS SDK for JavaScript.
 install_javascript_sdk() {
+	install_node
 	local dir=$build/javascript
 	grep -qsF "\"version\": \"$javascript_sdk_version\"" "$dir/node_modules/@aws-sdk/client-ec2/package.json" && return
-	command -v npm >/dev/null || packages npm
 	step "installing the AWS SDK for JavaScript $javascript_sdk_version"
 	mkdir -p "$dir"
 	npm install --prefix "$dir" --loglevel error --no-package-lock --no-audit --no-fund --ignore-scripts \
@@ -114,9 +128,9 @@ install_javascript_sdk() {
 
 # install_cdk installs the AWS CDK in the versions that its example pins.
 install_cdk() {
+	install_node
 	local dir=$build/cdk from=$root/docs/examples/cdk/package.json
 	[ -d "$dir/node_modules" ] && cmp -s "$from" "$dir/package.json" && return
-	command -v npm >/dev/null || packages npm
 	step "installing the AWS CDK"
 	mkdir -p "$dir"
 	cp "$from" "$dir"
@@ -132,10 +146,10 @@ browser_packages() {
 
 # install_node_modules installs the packages of scripts/browser/package.json, and checks their hashes.
 install_node_modules() {
+	install_node
 	local dir=$build/browser from=$root/scripts/browser
 	node_modules=$dir/node_modules
 	[ -d "$node_modules" ] && cmp -s "$from/package-lock.json" "$dir/package-lock.json" && return
-	command -v npm >/dev/null || packages npm
 	step "installing the console's libraries and checkers"
 	mkdir -p "$dir"
 	cp "$from"/package{,-lock}.json "$dir"
@@ -181,7 +195,7 @@ install_go() {
 	export PATH=$build/go/bin:$PATH GOTOOLCHAIN=local
 }
 
-# newer VERSION succeeds when VERSION ("go1.26.8") is go_version or later.
+# newer VERSION succeeds when VERSION ("go1.27.5") is go_version or later.
 newer() { [ -n "$1" ] && [ "$(printf '%s\n' "go$go_version" "$1" | sort -V | head -1)" = "go$go_version" ]; }
 
 # build_eucad makes build/eucad, static and stripped.

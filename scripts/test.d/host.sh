@@ -2,7 +2,7 @@
 # Finds out what this machine can run. With a limitation, scripts/test installs no system packages, boots no guests,
 # skips the tests that lack a tool, and reports the tier as PARTIAL.
 
-gojq=github.com/itchyny/gojq/cmd/gojq@v0.12.17
+gojq=github.com/itchyny/gojq/cmd/gojq@v0.12.22
 
 examine_host() {
 	limitation=''
@@ -35,6 +35,8 @@ leave_out() { echo "=== LEFT OUT: $*" >>"$logs/notes"; }
 has() {
 	[ -z "$limitation" ] || command -v "$1" >/dev/null || ! leave_out "what needs $1, which is not installed"
 }
+
+has_node() { [ -z "$limitation" ] || node_is_current || ! leave_out "what needs Node.js $node_version"; }
 
 # runnable_packages filters a list of packages. Tests assume that root can create namespaces and configure them.
 runnable_packages() {

@@ -9,10 +9,10 @@ need_postgres() { packages postgresql; }
 need_cgo() { packages gcc libc6-dev; }
 need_linters() { packages shellcheck flake8 mypy zstd; }
 need_eucad() { go build -ldflags '-s -w' -o "$EUCAD_BINARY" .; }
-need_node() { if has npm; then install_node_modules; fi; }
-need_browser() { if has npm; then browser_packages; fi; }
-need_clients() { client_packages && if has npm; then install_javascript_sdk; fi; }
-need_cdk() { if has npm; then install_cdk; fi; }
+need_node() { if has_node; then install_node_modules; fi; }
+need_browser() { if has_node; then browser_packages; fi; }
+need_clients() { client_packages && if has_node; then install_javascript_sdk; fi; }
+need_cdk() { if has_node; then install_cdk; fi; }
 need_tofu() { install_opentofu || step "cannot install OpenTofu, so its tests will be skipped"; }
 need_plugin() { install_session_plugin; }
 need_dig() { packages bind9-dnsutils openssl; }

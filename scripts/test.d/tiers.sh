@@ -60,7 +60,7 @@ tier_lint() {
 	timed "type-checking for macOS" go_test macos -run '^TestMacOS$' ./scripts/check
 	if has shellcheck; then timed "linting shell scripts" lint_shell; fi
 	if has flake8 && has mypy; then timed "linting Python" lint_python; fi
-	if has npm; then timed "linting JavaScript" lint_scripts; fi
+	if has_node; then timed "linting JavaScript" lint_scripts; fi
 	timed "checking generated files" generated
 }
 
