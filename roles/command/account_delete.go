@@ -1,12 +1,13 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/cloud"
@@ -23,7 +24,7 @@ func deleteAccountCommand() *cli.Command {
 			&cli.BoolFlag{Name: "now", Usage: "delete it at once; this cannot be undone"},
 			&cli.BoolFlag{Name: "no-wait", Usage: "with --now, start the deletion and exit; eucad account list shows its " +
 				"progress"},
-			jsonFlag,
+			jsonFlag(),
 		},
 	})
 }
@@ -34,27 +35,27 @@ func closeAccountCommand() *cli.Command {
 		Usage: "suspend an account and stop its instances now, and delete it later",
 		Description: "Until the deletion begins, eucad account resume reopens the account, and closing it again sets a\n" +
 			"new date. The deletion waits while deletions are paused.",
-		Flags: []cli.Flag{&cli.IntFlag{Name: "days", Value: admin.ClosedDays, Usage: "delete it after `N` days"}, jsonFlag},
+		Flags: []cli.Flag{&cli.IntFlag{Name: "days", Value: admin.ClosedDays, Usage: "delete it after `N` days"}, jsonFlag()},
 	})
 }
 
 // planAccountDeletion serves delete and close. Both then use the account's ID, which no other account can take.
-func planAccountDeletion(c *cli.Context) (destruction, error) {
+func planAccountDeletion(ctx context.Context, c *cli.Command) (destruction, error) {
 	name, err := argument(c)
 	if err != nil {
 		return destruction{}, err
 	}
-	v, err := fetch[admin.Inventory](c, "/accounts/"+url.PathEscape(name)+"/inventory")
+	v, err := fetch[admin.Inventory](ctx, c, "/accounts/"+url.PathEscape(name)+"/inventory")
 	a, query, when := v.Account, "", "after "+v.DeleteAt.Format(time.RFC3339)
 	d := destruction{answer: a.Name, items: v.Lines()}
-	d.run = func(c *cli.Context) error { return closeAccount(c, a.ID, query) }
+	d.run = func(ctx context.Context, c *cli.Command) error { return closeAccount(ctx, c, a.ID, query) }
 	switch {
-	case c.Command.Name == "close":
+	case c.Name == "close":
 		query, when = given(c, "days").Encode(), fmt.Sprintf("after %d days", c.Int("days"))
 	case a.State != cloud.AccountActive: // it is being deleted already
-		return destruction{run: func(c *cli.Context) error { return deleteAccount(c, a.ID) }}, err
+		return destruction{run: func(ctx context.Context, c *cli.Command) error { return deleteAccount(ctx, c, a.ID) }}, err
 	case c.Bool("now"):
-		d.run, when = func(c *cli.Context) error { return deleteAccount(c, a.ID) }, "now"
+		d.run, when = func(ctx context.Context, c *cli.Command) error { return deleteAccount(ctx, c, a.ID) }, "now"
 	}
 	if a.Name == "admin" {
 		d.summary = "Warning: commands such as eucad credentials and eucad console use this account by default.\n"
@@ -64,8 +65,8 @@ func planAccountDeletion(c *cli.Context) (destruction, error) {
 	return d, err
 }
 
-func closeAccount(c *cli.Context, id, query string) error {
-	return show(c, "POST", "/accounts/"+id+"/close?"+query, func(t table, s admin.Closure) {
+func closeAccount(ctx context.Context, c *cli.Command, id, query string) error {
+	return show(ctx, c, "POST", "/accounts/"+id+"/close?"+query, func(t table, s admin.Closure) {
 		showSuspension(t, s.Suspension)
 		t.row(fmt.Sprintf("it will be deleted after %s, unless you run: eucad account resume %s",
 			s.DeleteAt.Format(time.RFC3339), s.Account))
@@ -76,10 +77,10 @@ func closeAccount(c *cli.Context, id, query string) error {
 const followEvery = 200 * time.Millisecond
 
 // deleteAccount has an account deleted, and shows how far that is until it is gone.
-func deleteAccount(c *cli.Context, id string) error {
-	cl, out, quiet := admin.NewClient(dir(c)), c.App.Writer, c.Bool("json")
+func deleteAccount(ctx context.Context, c *cli.Command, id string) error {
+	cl, out, quiet := admin.NewClient(dir(c)), c.Writer, c.Bool("json")
 	var a admin.Account
-	if err := cl.Call(c.Context, "DELETE", "/accounts/"+id, &a); err != nil {
+	if err := cl.Call(ctx, "DELETE", "/accounts/"+id, &a); err != nil {
 		return err
 	}
 	for last := ""; !c.Bool("no-wait"); {
@@ -89,13 +90,13 @@ func deleteAccount(c *cli.Context, id string) error {
 		}
 		t := time.NewTimer(followEvery)
 		select {
-		case <-c.Context.Done():
+		case <-ctx.Done():
 			t.Stop()
-			return fmt.Errorf("stopped waiting; account %s is still being deleted: %w", a.Name, c.Context.Err())
+			return fmt.Errorf("stopped waiting; account %s is still being deleted: %w", a.Name, ctx.Err())
 		case <-t.C:
 		}
 		var now admin.Account
-		err := cl.Call(c.Context, "GET", "/accounts/"+a.ID, &now) // its name may be another's by then
+		err := cl.Call(ctx, "GET", "/accounts/"+a.ID, &now) // its name may be another's by then
 		if e, ok := errors.AsType[*admin.Error](err); ok && e.Code == cloud.NoSuchEntity {
 			if a.State, a.Instances, a.Volumes, a.Late = cloud.AccountDeleted, 0, 0, ""; !quiet {
 				fmt.Fprintf(out, "account %s (%s) is gone, with all it owned\n", a.Name, a.ID)

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -9,7 +10,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/textfile"
@@ -17,23 +18,23 @@ import (
 
 func showAccountCommand() *cli.Command {
 	return &cli.Command{Name: "show", Usage: "list an account's IAM users and roles, with their policies and last use",
-		ArgsUsage: "NAME|ID", Flags: []cli.Flag{jsonFlag}, Action: showAccount}
+		ArgsUsage: "NAME|ID", Flags: []cli.Flag{jsonFlag()}, Action: showAccount}
 }
 
-func showAccount(c *cli.Context) error {
+func showAccount(ctx context.Context, c *cli.Command) error {
 	name, err := argument(c)
 	if err != nil {
 		return err
 	}
 	var a admin.Identities
 	route := "/accounts/" + url.PathEscape(name) + "/identities"
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", route, &a); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "GET", route, &a); err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, a)
 	}
-	w := tabwriter.NewWriter(c.App.Writer, 0, 8, 2, ' ', 0)
+	w := tabwriter.NewWriter(c.Writer, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "TYPE\tNAME\tACTIVE KEYS\tLAST USED\tGROUPS\tPOLICIES")
 	for _, id := range a.Identities {
 		used, policies := "never", id.Inline
@@ -56,15 +57,15 @@ func accountPolicyCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "policy",
 		Usage: "limit all users and roles of an account, including its root user",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{Name: "set", Usage: "set or replace an account's policy", ArgsUsage: "ACCOUNT FILE",
 				Description: "FILE is an IAM policy in JSON, or - for standard input. Like a service control policy on AWS,\n" +
 					"it grants nothing: a call needs both its caller's own permissions and an Allow in this policy.",
-				Flags: []cli.Flag{jsonFlag}, Action: setAccountPolicy},
-			{Name: "show", Usage: "print an account's policy", ArgsUsage: "ACCOUNT", Flags: []cli.Flag{jsonFlag},
-				Action: func(c *cli.Context) error { return callAccountPolicy(c, "GET") }},
-			{Name: "remove", Usage: "remove an account's policy", ArgsUsage: "ACCOUNT", Flags: []cli.Flag{jsonFlag},
-				Action: func(c *cli.Context) error { return callAccountPolicy(c, "DELETE") }},
+				Flags: []cli.Flag{jsonFlag()}, Action: setAccountPolicy},
+			{Name: "show", Usage: "print an account's policy", ArgsUsage: "ACCOUNT", Flags: []cli.Flag{jsonFlag()},
+				Action: func(ctx context.Context, c *cli.Command) error { return callAccountPolicy(ctx, c, "GET") }},
+			{Name: "remove", Usage: "remove an account's policy", ArgsUsage: "ACCOUNT", Flags: []cli.Flag{jsonFlag()},
+				Action: func(ctx context.Context, c *cli.Command) error { return callAccountPolicy(ctx, c, "DELETE") }},
 		},
 	}
 }
@@ -73,20 +74,20 @@ func accountPolicyRoute(account string) string {
 	return "/accounts/" + url.PathEscape(account) + "/policy"
 }
 
-func setAccountPolicy(c *cli.Context) (err error) {
+func setAccountPolicy(ctx context.Context, c *cli.Command) (err error) {
 	if c.NArg() != 2 {
-		return fmt.Errorf("usage: %s [options] %s", c.Command.HelpName, c.Command.ArgsUsage)
+		return fmt.Errorf("usage: %s [options] %s", c.FullName(), c.ArgsUsage)
 	}
 	var f textfile.File
 	if name := c.Args().Get(1); name == "-" {
-		f, err = textfile.Decode("standard input", c.App.Reader)
+		f, err = textfile.Decode("standard input", c.Reader)
 	} else {
 		f, err = textfile.Read(name)
 	}
 	if err != nil {
 		return err
 	}
-	body, err := admin.NewClient(dir(c)).Do(c.Context, "PUT", accountPolicyRoute(c.Args().First()),
+	body, err := admin.NewClient(dir(c)).Do(ctx, "PUT", accountPolicyRoute(c.Args().First()),
 		strings.NewReader(f.Text), 0)
 	if err != nil {
 		return err
@@ -99,23 +100,23 @@ func setAccountPolicy(c *cli.Context) (err error) {
 	if c.Bool("json") {
 		return printJSON(c, p)
 	}
-	fmt.Fprintf(c.App.Writer, "the policy now limits account %s\n", p.Name)
+	fmt.Fprintf(c.Writer, "the policy now limits account %s\n", p.Name)
 	return nil
 }
 
 // callAccountPolicy sends a request without a body, and prints the policy that the account then has.
-func callAccountPolicy(c *cli.Context, method string) error {
+func callAccountPolicy(ctx context.Context, c *cli.Command, method string) error {
 	name, err := argument(c)
 	if err != nil {
 		return err
 	}
 	var p admin.AccountPolicy
-	if err := admin.NewClient(dir(c)).Call(c.Context, method, accountPolicyRoute(name), &p); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, method, accountPolicyRoute(name), &p); err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, p)
 	}
-	fmt.Fprintln(c.App.Writer, cmp.Or(strings.TrimRight(p.Document, "\n"), "account "+p.Name+" has no policy"))
+	fmt.Fprintln(c.Writer, cmp.Or(strings.TrimRight(p.Document, "\n"), "account "+p.Name+" has no policy"))
 	return nil
 }

@@ -1,10 +1,11 @@
 package command
 
 import (
+	"context"
 	"net/url"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -17,13 +18,14 @@ func revokeSessionsCommand() *cli.Command {
 			"passwords can still start new sessions, so disable a leaked one first. Background work, such as groups,\n" +
 			"fleets and scheduled snapshots, stops unless the access key that requested it is active. The command\n" +
 			"lists what stops and what continues.",
-		Flags: []cli.Flag{jsonFlag},
-		Action: func(c *cli.Context) error {
+		Flags: []cli.Flag{jsonFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error {
 			name, err := argument(c)
 			if err != nil {
 				return err
 			}
-			return show(c, "POST", "/accounts/"+url.PathEscape(name)+"/revoke-sessions", func(t table, r admin.Revocation) {
+			path := "/accounts/" + url.PathEscape(name) + "/revoke-sessions"
+			return show(ctx, c, "POST", path, func(t table, r admin.Revocation) {
 				t.row("revoked all sessions of account " + r.Name + "; its instances get new credentials within a minute")
 				workTable(t, r.Work)
 			})

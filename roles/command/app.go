@@ -3,8 +3,8 @@ package command
 import (
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // App returns the definitions of all commands and options, for generating documentation. It cannot run them.
-func App() *cli.App { return newApp(io.Discard, Program{}) }
+func App() *cli.Command { return newApp(io.Discard, Program{}) }

@@ -2,12 +2,13 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -22,16 +23,16 @@ func auditCommand() *cli.Command {
 			&cli.StringFlag{Name: "action", Usage: "show only actions that match `PATTERN`, such as Delete*"},
 			&cli.BoolFlag{Name: "failed", Usage: "show only calls that returned an error"},
 			&cli.BoolFlag{Name: "changes", Usage: "show only calls that changed a resource"},
-			lastFlag, jsonFlag,
+			lastFlag, jsonFlag(),
 		},
 		Action: searchTrail,
 	}
 }
 
-func searchTrail(c *cli.Context) error {
+func searchTrail(ctx context.Context, c *cli.Command) error {
 	q := given(c, "from", "to", "account", "action", "failed", "changes", "last")
 	q.Set("text", strings.Join(c.Args().Slice(), " "))
-	return show(c, "GET", "/audit?"+q.Encode(), func(t table, found admin.Calls) {
+	return show(ctx, c, "GET", "/audit?"+q.Encode(), func(t table, found admin.Calls) {
 		t.row("TIME", "WHO", "FROM", "ACTION", "RESULT", "REQUEST", "ABOUT")
 		for _, e := range found.Records {
 			who := cmp.Or(e.Who.Account, strings.TrimSpace(strings.ToLower(e.Who.Type)+" "+e.Who.User+e.Who.Key))
@@ -50,13 +51,13 @@ func metricsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "metrics",
 		Usage: "print this host's metrics in Prometheus format",
-		Action: func(c *cli.Context) error {
-			body, err := admin.NewClient(dir(c)).Do(c.Context, "GET", "/metrics", nil, 0)
+		Action: func(ctx context.Context, c *cli.Command) error {
+			body, err := admin.NewClient(dir(c)).Do(ctx, "GET", "/metrics", nil, 0)
 			if err != nil {
 				return err
 			}
 			defer body.Close()
-			_, err = io.Copy(c.App.Writer, body)
+			_, err = io.Copy(c.Writer, body)
 			return err
 		},
 	}

@@ -2,9 +2,10 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -12,21 +13,25 @@ import (
 func automationCommand() *cli.Command {
 	return &cli.Command{
 		Name: "automation", Usage: "hold automatic terminations, deletions and timeouts during maintenance",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name: "status", Usage: "show where automation waits, and why",
-			Flags:  []cli.Flag{jsonFlag},
-			Action: func(c *cli.Context) error { return show(c, "GET", "/automation", automationTable) },
+			Flags: []cli.Flag{jsonFlag()},
+			Action: func(ctx context.Context, c *cli.Command) error {
+				return show(ctx, c, "GET", "/automation", automationTable)
+			},
 		}, {
 			Name: "hold", Usage: "keep groups, fleets, alarms, rollbacks and retention from deleting anything",
 			Description: "Clients' own calls still work, and groups still launch. The hold lasts until you release it.",
-			Flags:       []cli.Flag{jsonFlag, &cli.StringFlag{Name: "reason", Usage: "`TEXT` for other operators"}},
-			Action: func(c *cli.Context) error {
-				return show(c, "POST", "/automation/hold?"+given(c, "reason").Encode(), automationTable)
+			Flags:       []cli.Flag{jsonFlag(), &cli.StringFlag{Name: "reason", Usage: "`TEXT` for other operators"}},
+			Action: func(ctx context.Context, c *cli.Command) error {
+				return show(ctx, c, "POST", "/automation/hold?"+given(c, "reason").Encode(), automationTable)
 			},
 		}, {
 			Name: "release", Usage: "end the hold; timeouts and retention continue where they stopped",
-			Flags:  []cli.Flag{jsonFlag},
-			Action: func(c *cli.Context) error { return show(c, "POST", "/automation/release", automationTable) },
+			Flags: []cli.Flag{jsonFlag()},
+			Action: func(ctx context.Context, c *cli.Command) error {
+				return show(ctx, c, "POST", "/automation/release", automationTable)
+			},
 		}},
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
@@ -47,15 +47,15 @@ func backupCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "work-dir", Usage: "`DIRECTORY` for unencrypted temporary files if the disk of --dir " +
 				"lacks space"},
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
-			jsonFlag,
+			jsonFlag(),
 		},
-		Subcommands: []*cli.Command{backupKeyCommand(), backupListCommand(), backupPruneCommand(), backupShowCommand(),
+		Commands: []*cli.Command{backupKeyCommand(), backupListCommand(), backupPruneCommand(), backupShowCommand(),
 			backupVerifyCommand()},
-		Action: func(c *cli.Context) error { return runBackup(c, p) },
+		Action: func(ctx context.Context, c *cli.Command) error { return runBackup(ctx, c, p) },
 	}
 }
 
-func checkBackupFlags(c *cli.Context) error {
+func checkBackupFlags(c *cli.Command) error {
 	if c.IsSet("to") && c.String("to") == "" { // as from an unset variable in a script
 		return errors.New("--to is empty")
 	}
@@ -79,7 +79,7 @@ func checkBackupFlags(c *cli.Context) error {
 	return noArguments(c)
 }
 
-func runBackup(c *cli.Context, p Program) error {
+func runBackup(ctx context.Context, c *cli.Command, p Program) error {
 	if err := checkBackupFlags(c); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func runBackup(c *cli.Context, p Program) error {
 	o := backup.Options{To: c.String("to"), RecordsOnly: c.Bool("records-only") || !c.IsSet("to"),
 		SkipVolumes: c.Bool("skip-volumes"), Settings: deploy.SettingsOf(dir(c)), SpareDir: c.String("work-dir"),
 		Progress: progress.show}
-	result, err := p.Backup(c.Context, withObjects(c), o)
+	result, err := p.Backup(ctx, withObjects(c), o)
 	progress.end()
 	if result.Path == "" {
 		return err
@@ -103,19 +103,19 @@ func runBackup(c *cli.Context, p Program) error {
 	} else if !c.Bool("records-only") {
 		progress.note("this backup holds only records, on the cloud's own disk; eucad backup --to TARGET holds all data")
 	}
-	fmt.Fprintln(c.App.Writer, result.Path)
+	fmt.Fprintln(c.Writer, result.Path)
 	return err
 }
 
 // here returns the settings of a command that works on this host's directory.
-func here(c *cli.Context) config.Config {
+func here(c *cli.Command) config.Config {
 	cfg := config.Default()
 	cfg.Dir = dir(c)
 	return cfg
 }
 
 // withObjects is here with the external S3 backend that the command line or the environment names.
-func withObjects(c *cli.Context) config.Config {
+func withObjects(c *cli.Command) config.Config {
 	cfg := here(c)
 	cfg.Objects = cmp.Or(c.String("objects"), os.Getenv(deploy.Variable("objects")))
 	return cfg

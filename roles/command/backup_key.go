@@ -1,9 +1,10 @@
 package command
 
 import (
+	"context"
 	"fmt"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/store/backup"
 	"eucad/store/base/textfile"
@@ -16,11 +17,11 @@ func backupKeyCommand() *cli.Command {
 		Description: "Without this key, nobody can restore a backup. Store it away from this host and from the backups,\n" +
 			"for example in a password manager. Backups and eucad doctor warn until you confirm that copy.",
 		Flags: []cli.Flag{&cli.StringFlag{Name: "confirm", Usage: "check your copy of the key in `FILE`, or /dev/stdin"}},
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			if !c.IsSet("confirm") {
 				key, err := backup.Key(dir(c))
 				if err == nil {
-					fmt.Fprintln(c.App.Writer, key)
+					fmt.Fprintln(c.Writer, key)
 				}
 				return err
 			}
@@ -29,7 +30,7 @@ func backupKeyCommand() *cli.Command {
 				err = backup.ConfirmKeyCopy(dir(c), copied)
 			}
 			if err == nil {
-				fmt.Fprintln(c.App.Writer, "the copy is this cloud's backup key")
+				fmt.Fprintln(c.Writer, "the copy is this cloud's backup key")
 			}
 			return err
 		},

@@ -1,11 +1,12 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/store/backup"
 )
@@ -15,20 +16,20 @@ func backupListCommand() *cli.Command {
 		Name:      "list",
 		Usage:     "list the backups in a directory or bucket, newest first (default: backups in --dir)",
 		ArgsUsage: "[DIRECTORY|s3://BUCKET/PREFIX]",
-		Flags:     []cli.Flag{backupKeyFlag(), jsonFlag},
-		Action: func(c *cli.Context) error {
+		Flags:     []cli.Flag{backupKeyFlag(), jsonFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error {
 			place, err := backupLocation(c)
 			if err != nil {
 				return err
 			}
-			all, err := backup.Entries(c.Context, dir(c), place, c.String("key"))
+			all, err := backup.Entries(ctx, dir(c), place, c.String("key"))
 			if err != nil {
 				return err
 			}
 			if c.Bool("json") {
 				return printJSON(c, append([]backup.Entry{}, all...))
 			}
-			t := newTable(c.App.Writer)
+			t := newTable(c.Writer)
 			t.row("TIME", "KIND", "SIZE", "BACKUP")
 			for _, e := range all {
 				t.row(e.Time.Format(time.RFC3339), e.Label(), byteSize(e.Bytes), e.Path)
@@ -39,7 +40,7 @@ func backupListCommand() *cli.Command {
 }
 
 // backupLocation returns the command's argument, or else the directory of the hourly backups.
-func backupLocation(c *cli.Context) (string, error) {
+func backupLocation(c *cli.Command) (string, error) {
 	if c.Args().Present() {
 		return argument(c)
 	}
@@ -61,18 +62,18 @@ func backupPruneCommand() *cli.Command {
 			&cli.IntFlag{Name: "keep-monthly", Usage: "keep the newest backup of each of the last `N` months that have one"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would be deleted, without verifying"},
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
-			backupKeyFlag(), jsonFlag,
+			backupKeyFlag(), jsonFlag(),
 		},
 	})
 }
 
-func pruneOptions(c *cli.Context) backup.PruneOptions {
+func pruneOptions(c *cli.Command) backup.PruneOptions {
 	return backup.PruneOptions{KeyFile: c.String("key"), DryRun: c.Bool("dry-run"),
 		Keep: backup.Policy{Last: c.Int("keep-last"), Daily: c.Int("keep-daily"), Weekly: c.Int("keep-weekly"),
 			Monthly: c.Int("keep-monthly")}}
 }
 
-func planPrune(c *cli.Context) (destruction, error) {
+func planPrune(ctx context.Context, c *cli.Command) (destruction, error) {
 	d := destruction{run: pruneBackups}
 	place, err := argument(c)
 	if err != nil || c.Bool("dry-run") || c.Bool("yes") { // the prune lists the backups itself
@@ -80,7 +81,7 @@ func planPrune(c *cli.Context) (destruction, error) {
 	}
 	o := pruneOptions(c)
 	o.DryRun = true
-	found, err := backup.Prune(c.Context, dir(c), place, o)
+	found, err := backup.Prune(ctx, dir(c), place, o)
 	d.summary = fmt.Sprintf("This keeps %d backups, and permanently deletes", found.Kept)
 	for _, e := range found.Removed {
 		d.items = append(d.items, e.Path)
@@ -89,12 +90,12 @@ func planPrune(c *cli.Context) (destruction, error) {
 	return d, err
 }
 
-func pruneBackups(c *cli.Context) error {
+func pruneBackups(ctx context.Context, c *cli.Command) error {
 	progress, o := newProgress(c), pruneOptions(c)
 	o.Progress = progress.show
-	done, err := backup.Prune(c.Context, dir(c), c.Args().First(), o)
+	done, err := backup.Prune(ctx, dir(c), c.Args().First(), o)
 	progress.end()
-	reportVerdict(c, done.Verified)
+	reportVerdict(ctx, c, done.Verified)
 	if err != nil {
 		return err
 	}
@@ -102,15 +103,15 @@ func pruneBackups(c *cli.Context) error {
 		return printJSON(c, done)
 	}
 	for _, e := range done.Future {
-		fmt.Fprintln(c.App.Writer, "not counted, because its date is in the future:", harmless(e.Path, ""))
+		fmt.Fprintln(c.Writer, "not counted, because its date is in the future:", harmless(e.Path, ""))
 	}
 	verb := "deleted"
 	if c.Bool("dry-run") {
 		verb = "would delete"
 	}
 	for _, e := range done.Removed {
-		fmt.Fprintln(c.App.Writer, verb, harmless(e.Path, ""))
+		fmt.Fprintln(c.Writer, verb, harmless(e.Path, ""))
 	}
-	fmt.Fprintf(c.App.Writer, "%s %s of unused data; backups kept: %d\n", verb, byteSize(done.Freed), done.Kept)
+	fmt.Fprintf(c.Writer, "%s %s of unused data; backups kept: %d\n", verb, byteSize(done.Freed), done.Kept)
 	return nil
 }

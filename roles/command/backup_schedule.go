@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
@@ -23,7 +23,7 @@ func checkScheduledTarget(to string) error {
 }
 
 // readFullBackup reads the schedule of full backups.
-func readFullBackup(c *cli.Context, s *config.FullBackup) error {
+func readFullBackup(c *cli.Command, s *config.FullBackup) error {
 	*s = config.FullBackup{To: c.String("full-backup-to"), Every: c.Duration("full-backup-every"),
 		Keep: c.String("full-backup-keep"), Tenants: c.Bool("tenant-restores"), Settings: deploy.SettingsOf(c.String("dir"))}
 	if s.To == noBackups {

@@ -1,12 +1,13 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/store/backup"
 )
@@ -17,17 +18,17 @@ func backupShowCommand() *cli.Command {
 		Usage:     "list what eucad restore can take out of a backup, by owner, name and instance",
 		ArgsUsage: "FILE|s3://BUCKET/KEY",
 		Flags: []cli.Flag{&cli.StringFlag{Name: "account", Usage: "list only the account `NAME`"}, backupKeyFlag(),
-			jsonFlag},
+			jsonFlag()},
 		Action: showBackup,
 	}
 }
 
-func showBackup(c *cli.Context) error {
+func showBackup(ctx context.Context, c *cli.Command) error {
 	at, err := argument(c)
 	if err != nil {
 		return err
 	}
-	all, full, err := backup.Contents(c.Context, dir(c), at, c.String("key"))
+	all, full, err := backup.Contents(ctx, dir(c), at, c.String("key"))
 	if err != nil {
 		return err
 	}
@@ -37,12 +38,12 @@ func showBackup(c *cli.Context) error {
 		}
 	}
 	if !full {
-		fmt.Fprintln(c.App.ErrWriter, "This backup has only records. Single items need a full one.")
+		fmt.Fprintln(c.ErrWriter, "This backup has only records. Single items need a full one.")
 	}
 	if c.Bool("json") {
 		return printJSON(c, all)
 	}
-	t := newTable(c.App.Writer)
+	t := newTable(c.Writer)
 	t.row("ACCOUNT", "KIND", "ID", "NAME", "ATTACHED", "DATA")
 	for _, e := range all {
 		data := ""

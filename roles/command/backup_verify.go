@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/backup"
@@ -20,16 +20,16 @@ func backupVerifyCommand() *cli.Command {
 		ArgsUsage: "[BACKUP|DIRECTORY|s3://BUCKET/PREFIX]",
 		Description: "Verification needs no disk space, and does not write to the target. The exit status is 1 if a\n" +
 			"backup is damaged or incomplete. On the front end, the next backup then replaces damaged packs.",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"}, backupKeyFlag(), jsonFlag},
-		Action: func(c *cli.Context) error {
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"}, backupKeyFlag(), jsonFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error {
 			at, err := backupLocation(c)
 			if err != nil {
 				return err
 			}
 			progress := newProgress(c)
-			all, err := backup.Verify(c.Context, dir(c), at, c.String("key"), progress.show)
+			all, err := backup.Verify(ctx, dir(c), at, c.String("key"), progress.show)
 			progress.end()
-			reportVerdict(c, all)
+			reportVerdict(ctx, c, all)
 			if c.Bool("json") && len(all) > 0 {
 				return errors.Join(err, printJSON(c, all))
 			}
@@ -40,7 +40,7 @@ func backupVerifyCommand() *cli.Command {
 				} else if v.Kind == backup.KindForeign {
 					verdict = "skip"
 				}
-				fmt.Fprintf(c.App.Writer, "%-4s %s\n", verdict, harmless(v.Path+": "+detail, ""))
+				fmt.Fprintf(c.Writer, "%-4s %s\n", verdict, harmless(v.Path+": "+detail, ""))
 			}
 			return err
 		},
@@ -51,8 +51,8 @@ func backupVerifyCommand() *cli.Command {
 const verdictTime = 10 * time.Second
 
 // reportVerdict tells this host's front end, if one is running, whether its last full backup is intact.
-func reportVerdict(c *cli.Context, all []backup.Verified) {
-	ctx, cancel := context.WithTimeout(c.Context, verdictTime)
+func reportVerdict(ctx context.Context, c *cli.Command, all []backup.Verified) {
+	ctx, cancel := context.WithTimeout(ctx, verdictTime)
 	defer cancel()
 	client := admin.NewClient(dir(c))
 	var last admin.LastBackup
@@ -64,7 +64,7 @@ func reportVerdict(c *cli.Context, all []backup.Verified) {
 			continue
 		}
 		if err := client.RecordVerdict(ctx, admin.BackupVerdict{Path: last.Path, Damage: v.Error}); err != nil {
-			fmt.Fprintln(c.App.ErrWriter, "eucad doctor and the console will not show this result:", err)
+			fmt.Fprintln(c.ErrWriter, "eucad doctor and the console will not show this result:", err)
 		}
 	}
 }

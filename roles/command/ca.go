@@ -2,13 +2,14 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -16,19 +17,19 @@ import (
 func caCommand() *cli.Command {
 	return &cli.Command{
 		Name: "ca", Usage: "show and replace the certificate authorities (CAs) of the API, hosts, guests and ACM",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name: "list", Usage: "list the valid CAs, and the hosts that a replacement waits for",
-			Flags:  []cli.Flag{jsonFlag},
-			Action: func(c *cli.Context) error { return show(c, "GET", "/cas", caTable) },
+			Flags:  []cli.Flag{jsonFlag()},
+			Action: func(ctx context.Context, c *cli.Command) error { return show(ctx, c, "GET", "/cas", caTable) },
 		}, {
 			Name: "export", ArgsUsage: "[api|acm]",
 			Usage: "print the newest CA certificate of the API (the default) or of ACM, for browsers", Action: exportCA,
 		}, {
 			Name: "replace", ArgsUsage: "api|hosts|guests|acm",
 			Usage: "create a new CA; the old one stays valid until eucad ca finish",
-			Flags: []cli.Flag{jsonFlag},
-			Action: func(c *cli.Context) error {
-				return changeCA(c, "/replace", map[string]string{
+			Flags: []cli.Flag{jsonFlag()},
+			Action: func(ctx context.Context, c *cli.Command) error {
+				return changeCA(ctx, c, "/replace", map[string]string{
 					"api": "Give clients the new ca-bundle.pem, and browsers the output of eucad ca export. " +
 						"Then run eucad ca finish api.",
 					"hosts":  "Hosts now renew their certificates. Then run eucad ca finish hosts.",
@@ -39,10 +40,10 @@ func caCommand() *cli.Command {
 			},
 		}, {
 			Name: "finish", ArgsUsage: "api|hosts|guests|acm", Usage: "finish a replacement: use only the new CA",
-			Flags: []cli.Flag{jsonFlag, &cli.BoolFlag{Name: "force", Usage: "do not wait for hosts that are down"}},
-			Action: func(c *cli.Context) error {
+			Flags: []cli.Flag{jsonFlag(), &cli.BoolFlag{Name: "force", Usage: "do not wait for hosts that are down"}},
+			Action: func(ctx context.Context, c *cli.Command) error {
 				const backUp = "Make a backup now: earlier ones lack this change."
-				return changeCA(c, "/finish?"+given(c, "force").Encode(), map[string]string{
+				return changeCA(ctx, c, "/finish?"+given(c, "force").Encode(), map[string]string{
 					"api":    "Give clients ca-bundle.pem again, and remove the old CA from browsers. " + backUp,
 					"hosts":  backUp,
 					"guests": "Instances trust the old CA until their next stop and start. " + backUp,
@@ -54,12 +55,12 @@ func caCommand() *cli.Command {
 }
 
 // changeCA takes a step of a replacement, and prints what the operator does next for that kind of CA.
-func changeCA(c *cli.Context, step string, next map[string]string) error {
+func changeCA(ctx context.Context, c *cli.Command, step string, next map[string]string) error {
 	kind, err := argument(c)
 	if err != nil {
 		return err
 	}
-	return show(c, "POST", "/cas/"+url.PathEscape(kind)+step, func(t table, all []admin.CA) {
+	return show(ctx, c, "POST", "/cas/"+url.PathEscape(kind)+step, func(t table, all []admin.CA) {
 		caTable(t, all)
 		t.row()
 		t.row(next[kind])
@@ -76,15 +77,15 @@ func caTable(t table, all []admin.CA) {
 	}
 }
 
-func exportCA(c *cli.Context) error {
+func exportCA(ctx context.Context, c *cli.Command) error {
 	kind := cmp.Or(c.Args().First(), "api")
 	var all []admin.CA
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", "/cas", &all); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "GET", "/cas", &all); err != nil {
 		return err
 	}
 	for _, ca := range slices.Backward(all) {
 		if ca.Kind == kind {
-			_, err := fmt.Fprint(c.App.Writer, ca.Certificate)
+			_, err := fmt.Fprint(c.Writer, ca.Certificate)
 			return err
 		}
 	}

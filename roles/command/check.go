@@ -2,11 +2,12 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
@@ -24,22 +25,22 @@ func checkCommand(p Program) *cli.Command {
 				Usage: "external S3 backend, `s3://BUCKET/PREFIX`, if eucad is stopped (default: the service's setting)"},
 			&cli.StringFlag{Name: "volumes",
 				Usage: "this host's volume `DIRECTORY`, if eucad is stopped (default: the service's setting)"},
-			jsonFlag,
+			jsonFlag(),
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			cfg := here(c)
 			cfg.Objects, cfg.Volumes = serviceSetting(c, "objects"), serviceSetting(c, "volumes")
-			found, err := p.Check(c.Context, cfg)
+			found, err := p.Check(ctx, cfg)
 			if err != nil {
 				return err
 			}
-			return printFindings(c, append(found, p.CheckContent(c.Context, cfg, c.Bool("deep"))...))
+			return printFindings(c, append(found, p.CheckContent(ctx, cfg, c.Bool("deep"))...))
 		},
 	}
 }
 
 // serviceSetting returns the value of a flag, of its variable, or of the service's setting if --dir is the service's.
-func serviceSetting(c *cli.Context, flag string) string {
+func serviceSetting(c *cli.Command, flag string) string {
 	conf, _ := deploy.ReadConf() // there may be none
 	name := deploy.Variable(flag)
 	if dir(c) != cmp.Or(conf.Get(deploy.Variable("dir")), dirFlag.Value) {
@@ -49,7 +50,7 @@ func serviceSetting(c *cli.Context, flag string) string {
 }
 
 // printFindings prints the findings of a check. A failed one is an error.
-func printFindings(c *cli.Context, found []admin.Finding) error {
+func printFindings(c *cli.Command, found []admin.Finding) error {
 	if c.Bool("json") {
 		return printJSON(c, found)
 	}
@@ -70,9 +71,9 @@ func printFindings(c *cli.Context, found []admin.Finding) error {
 			bad++
 		}
 		// Tenants choose the keys of objects, which findings quote.
-		fmt.Fprintln(c.App.Writer, verdict, harmless(strings.ReplaceAll(f.What, "\n", "; "), ""))
+		fmt.Fprintln(c.Writer, verdict, harmless(strings.ReplaceAll(f.What, "\n", "; "), ""))
 		if f.Fix != "" {
-			fmt.Fprintln(c.App.Writer, "      fix:", harmless(f.Fix, ""))
+			fmt.Fprintln(c.Writer, "      fix:", harmless(f.Fix, ""))
 		}
 	}
 	if bad > 0 {

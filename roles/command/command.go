@@ -10,11 +10,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"slices"
-	"strings"
 	"sync"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
@@ -69,12 +67,12 @@ func Run(ctx context.Context, args []string, out io.Writer, p Program) error {
 	return runApp(ctx, newApp(out, p), args)
 }
 
-func runApp(ctx context.Context, app *cli.App, args []string) error {
-	app.Before = useServiceProxy
+func runApp(ctx context.Context, app *cli.Command, args []string) error {
+	app.Before, app.ExitErrHandler = useServiceProxy, exitWithChild
 	args = fromPreviousInstaller(args)
 	err := checkOptions(app, args)
 	if err == nil {
-		err = app.RunContext(ctx, optionsFirst(app, args))
+		err = app.Run(ctx, args)
 	}
 	if err != nil && printsVariables(args) {
 		disableCredentials(app.Writer)
@@ -82,8 +80,8 @@ func runApp(ctx context.Context, app *cli.App, args []string) error {
 	return err
 }
 
-func newApp(out io.Writer, p Program) *cli.App {
-	app := &cli.App{
+func newApp(out io.Writer, p Program) *cli.Command {
+	app := &cli.Command{
 		Name:      "eucad",
 		Usage:     "a self-hosted cloud that serves Amazon EC2 and the AWS services around it",
 		UsageText: "eucad COMMAND [options] [arguments]\neucad --role ROLE [server options]",
@@ -94,14 +92,14 @@ func newApp(out io.Writer, p Program) *cli.App {
 		Writer:          out,
 		OnUsageError:    usageError,
 		Flags:           withNumbers(append([]cli.Flag{new(*dirFlag)}, serveFlags()...)),
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if err := fillIn(c, os.Getenv); err != nil {
 				return err
 			}
 			if c.Args().Present() || !c.IsSet("role") {
-				return noCommand(c)
+				return noCommand(ctx, c)
 			}
-			return serve(c, p)
+			return serve(ctx, c, p)
 		},
 		Commands: []*cli.Command{accountCommand(), auditCommand(), backupCommand(p), caCommand(), checkCommand(p),
 			databaseCommand(p), consoleCommand(), ssoCommand(), credentialsCommand(), deletionsCommand(), doctorCommand(p),
@@ -128,85 +126,35 @@ func newApp(out io.Writer, p Program) *cli.App {
 // complete lets --dir stand behind any command, and makes commands refuse what they would not read.
 func complete(commands []*cli.Command) {
 	for _, c := range commands {
-		c.HideHelpCommand, c.OnUsageError = true, usageError
-		if len(c.Subcommands) > 0 {
-			complete(c.Subcommands)
+		c.HideHelpCommand = true
+		if len(c.Commands) > 0 {
+			complete(c.Commands)
 			if c.Action == nil {
 				c.Action = noCommand
 				continue
 			}
 		}
-		c.Flags, c.Action = append(withNumbers(c.Flags), new(*dirFlag)), checked(c.Action)
+		c.Flags, c.Action = withNumbers(append(c.Flags, new(*dirFlag))), checked(c.Action)
 	}
 }
 
 // noCommand is what a command with others below it does by itself.
-func noCommand(c *cli.Context) error {
+func noCommand(_ context.Context, c *cli.Command) error {
 	if c.Args().Present() {
-		return fmt.Errorf("unknown command %q; run %s --help for a list", c.Args().First(), c.Command.HelpName)
+		return fmt.Errorf("unknown command %q; run %s --help for a list", c.Args().First(), c.FullName())
 	}
-	if c.Command.Name == c.App.Name {
-		return cli.ShowAppHelp(c)
+	if c == c.Root() {
+		return cli.ShowRootCommandHelp(c)
 	}
 	return cli.ShowSubcommandHelp(c)
 }
 
-// optionsFirst returns args with the options of the command moved before its
-// arguments: the cli package wants them there, people do not.
-func optionsFirst(app *cli.App, args []string) []string {
-	flags, commands := app.Flags, app.Commands
-	at := 1
-	for at < len(args) && len(commands) > 0 { // find the command
-		if args[at] == "--" {
-			return args
-		}
-		if strings.HasPrefix(args[at], "-") {
-			at += width(flags, args[at])
-			continue
-		}
-		i := slices.IndexFunc(commands, func(c *cli.Command) bool { return c.HasName(args[at]) })
-		if i < 0 {
-			return args
-		}
-		flags, commands = commands[i].Flags, commands[i].Subcommands
-		at++
-	}
-	if at >= len(args) {
-		return args
-	}
-	var options, rest []string
-	for n := 0; at < len(args); at += n {
-		switch n = 1; {
-		case args[at] == "--":
-			return slices.Concat(args[:len(args)-len(rest)-len(options)-(len(args)-at)], options, args[at:at+1], rest,
-				args[at+1:])
-		case strings.HasPrefix(args[at], "-") && args[at] != "-":
-			n = min(width(flags, args[at]), len(args)-at)
-			options = append(options, args[at:at+n]...)
-		default:
-			rest = append(rest, args[at])
-		}
-	}
-	return slices.Concat(args[:len(args)-len(rest)-len(options)], options, rest)
-}
-
-// width returns how many arguments an option takes up: two when its value follows it.
-func width(flags []cli.Flag, option string) int {
-	name := strings.TrimLeft(option, "-")
-	for _, f := range flags {
-		if f.(cli.DocGenerationFlag).TakesValue() && slices.Contains(f.Names(), name) {
-			return 2
-		}
-	}
-	return 1
-}
-
-// dirFlag is copied for each command, because the cli package stores the value of its variable in it.
+// dirFlag is copied for each command, because the cli package stores the value in it.
 var dirFlag = &cli.StringFlag{Name: "dir", Value: "/var/lib/eucad", Usage: "state `DIRECTORY` of this host",
-	EnvVars: []string{"EUCAD_DIR"}}
+	Sources: cli.EnvVars("EUCAD_DIR")}
 
 // dir returns the --dir that was given anywhere on the command line, or else EUCAD_DIR, or else that of the service.
-func dir(c *cli.Context) string {
+func dir(c *cli.Command) string {
 	variable := os.Getenv(deploy.Variable("dir")) // it counts as set at every level
 	for _, p := range c.Lineage() {
 		if p.IsSet("dir") && p.String("dir") != variable {
@@ -217,7 +165,7 @@ func dir(c *cli.Context) string {
 	return cmp.Or(variable, conf.Get(deploy.Variable("dir")), dirFlag.Value)
 }
 
-func serve(c *cli.Context, p Program) error {
+func serve(ctx context.Context, c *cli.Command, p Program) error {
 	cfg, err := settings(c)
 	if err != nil {
 		return err
@@ -227,16 +175,16 @@ func serve(c *cli.Context, p Program) error {
 		if err := deploy.CheckCloud(cfg); err != nil {
 			return err
 		}
-		ctx, cancel := context.WithCancel(c.Context)
+		ctx, cancel := context.WithCancel(ctx)
 		var recorder sync.WaitGroup
 		recorder.Go(func() { deploy.RecordCloudOnceCreated(ctx, cfg.Dir) })
 		defer recorder.Wait()
 		defer cancel()
 	}
-	err = p.Run(c.Context, cfg)
+	err = p.Run(ctx, cfg)
 	if wrong, ok := errors.AsType[*config.RegionError](err); ok && !c.IsSet("region") { // only the store knew it
 		cfg.Region = wrong.Stored
-		return p.Run(c.Context, cfg)
+		return p.Run(ctx, cfg)
 	}
 	return err
 }

@@ -1,27 +1,47 @@
 package command
 
 import (
+	"context"
+	"fmt"
 	"io"
-	"slices"
+	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/urfave/cli/v3"
 )
 
-func TestOptionsFirst(t *testing.T) {
-	app := newApp(io.Discard, program)
+func TestOptionsStandAnywhere(t *testing.T) {
 	for in, want := range map[string]string{
-		"eucad --role all":                                    "eucad --role all",
-		"eucad account create bob --json":                     "eucad account create --json bob",
-		"eucad --dir /x account create bob --json":            "eucad --dir /x account create --json bob",
-		"eucad account create bob --dir /x":                   "eucad account create --dir /x bob",
-		"eucad image import f.img --name n --public --kernel": "eucad image import --name n --public --kernel f.img",
-		"eucad image import --name n -- -f":                   "eucad image import --name n -- -f",
-		"eucad account":                                       "eucad account",
-		"eucad nonsense --json":                               "eucad nonsense --json",
+		"eucad account create bob --json":          "[bob] true",
+		"eucad --dir /x account create --json bob": "[bob] true",
+		"eucad account create bob --dir /x":        "[bob] false",
+		"eucad account create --json -- -f":        "[-f] true",
+		"eucad account create -- --json":           "[--json] false",
 	} {
-		if got := optionsFirst(app, strings.Fields(in)); !slices.Equal(got, strings.Fields(want)) {
-			t.Errorf("%s: got %s, want %s", in, strings.Join(got, " "), want)
+		app, got := newApp(io.Discard, program), ""
+		app.Command("account").Command("create").Action = func(_ context.Context, c *cli.Command) error {
+			got = fmt.Sprint(c.Args().Slice(), " ", c.Bool("json"))
+			return nil
 		}
+		if err := runApp(t.Context(), app, strings.Fields(in)); got != want || err != nil {
+			t.Errorf("%s: got %s, %v; want %s", in, got, err, want)
+		}
+	}
+}
+
+// The cli package lets subcommands inherit options, and exits with the status of any program in an error's chain.
+func TestNoDefaultsOfTheLibrary(t *testing.T) {
+	for _, line := range []string{"eucad account list --role all", "eucad backup list --to x", "eucad sim env --nodes 1"} {
+		err := Run(t.Context(), strings.Fields(line), io.Discard, program)
+		if err == nil || !strings.Contains(err.Error(), "not defined") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+	app, failed := newApp(io.Discard, program), fmt.Errorf("ssh: %w", exec.Command("false").Run())
+	app.Command("members").Action = func(context.Context, *cli.Command) error { return failed }
+	if err := runApp(t.Context(), app, []string{"eucad", "members"}); err != failed {
+		t.Errorf("got %v, want %v", err, failed)
 	}
 }
 

@@ -1,11 +1,12 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -24,7 +25,7 @@ func consoleCommand() *cli.Command {
 	}
 }
 
-func printLoginLink(c *cli.Context) error {
+func printLoginLink(ctx context.Context, c *cli.Command) error {
 	query := url.Values{}
 	for _, name := range []string{"account", "user"} {
 		// An unset shell variable must not turn a tenant's link into an operator's.
@@ -37,9 +38,9 @@ func printLoginLink(c *cli.Context) error {
 		return errors.New("eucad console takes no arguments; name an account with --account")
 	}
 	var link admin.LoginLink
-	if err := admin.NewClient(dir(c)).Call(c.Context, "POST", "/login-links?"+query.Encode(), &link); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "POST", "/login-links?"+query.Encode(), &link); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(c.App.Writer, link.URL)
+	_, err := fmt.Fprintln(c.Writer, link.URL)
 	return err
 }

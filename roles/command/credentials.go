@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -10,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/api/catalog"
@@ -31,22 +32,22 @@ func credentialsCommand() *cli.Command {
 			&cli.BoolFlag{Name: "write", Usage: "write the profile to ~/.aws/config"},
 			&cli.BoolFlag{Name: "env", Usage: "print shell variables: eval \"$(eucad credentials --env)\""},
 			&cli.DurationFlag{Name: "wait", Value: 2 * time.Second, Usage: "wait this `DURATION` for eucad to start"},
-			jsonFlag,
+			jsonFlag(),
 		},
 		Action: credentials,
 	}
 }
 
-func credentials(c *cli.Context) error {
+func credentials(ctx context.Context, c *cli.Command) error {
 	var cr admin.Credentials
 	path := "/accounts/" + url.PathEscape(c.String("account")) + "/credentials"
-	err := retryWhile(c.Context, admin.ErrNotRunning, c.Duration("wait"), func() error {
-		return admin.NewClient(dir(c)).Call(c.Context, "GET", path, &cr)
+	err := retryWhile(ctx, admin.ErrNotRunning, c.Duration("wait"), func() error {
+		return admin.NewClient(dir(c)).Call(ctx, "GET", path, &cr)
 	})
 	if err != nil {
 		return err
 	}
-	switch out := c.App.Writer; {
+	switch out := c.Writer; {
 	case c.Bool("json"):
 		return printJSON(c, cr)
 	case c.Bool("env"):

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 )
@@ -25,28 +25,30 @@ type destruction struct {
 	run     cli.ActionFunc
 }
 
-var yesFlag = &cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation; required without a terminal"}
+func yesFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation; required without a terminal"}
+}
 
 // destroying gives cmd the action of a command that destroys: it lists what plan has found, and runs it only after a
 // typed answer or with --yes. TestEveryCommandIsClassified finds the commands that lack it.
-func destroying(plan func(*cli.Context) (destruction, error), cmd *cli.Command) *cli.Command {
-	cmd.Flags = append(cmd.Flags, yesFlag)
-	cmd.Action = func(c *cli.Context) error {
-		d, err := plan(c)
+func destroying(plan func(context.Context, *cli.Command) (destruction, error), cmd *cli.Command) *cli.Command {
+	cmd.Flags = append(cmd.Flags, yesFlag())
+	cmd.Action = func(ctx context.Context, c *cli.Command) error {
+		d, err := plan(ctx, c)
 		if err == nil && d.summary != "" {
-			err = d.confirm(c)
+			err = d.confirm(ctx, c)
 		}
 		if err != nil {
 			return err
 		}
-		return d.run(c)
+		return d.run(ctx, c)
 	}
 	return cmd
 }
 
 // naming returns the plan of a command whose arguments are what it destroys.
-func naming(summary string, run cli.ActionFunc) func(*cli.Context) (destruction, error) {
-	return func(c *cli.Context) (destruction, error) {
+func naming(summary string, run cli.ActionFunc) func(context.Context, *cli.Command) (destruction, error) {
+	return func(_ context.Context, c *cli.Command) (destruction, error) {
 		if c.Bool("dry-run") || !c.Args().Present() { // run reports the missing argument
 			return destruction{run: run}, nil
 		}
@@ -55,8 +57,8 @@ func naming(summary string, run cli.ActionFunc) func(*cli.Context) (destruction,
 }
 
 // confirm uses standard error, so that the question is visible when the output is piped, and --json stays JSON.
-func (d destruction) confirm(c *cli.Context) error {
-	out, answer := c.App.ErrWriter, cmp.Or(d.answer, "yes")
+func (d destruction) confirm(ctx context.Context, c *cli.Command) error {
+	out, answer := c.ErrWriter, cmp.Or(d.answer, "yes")
 	d.list(out)
 	switch {
 	case c.Bool("yes"):
@@ -65,7 +67,7 @@ func (d destruction) confirm(c *cli.Context) error {
 		return errors.New("nothing was changed: add --yes to confirm, or run the command on a terminal")
 	}
 	fmt.Fprintf(out, "Type %s to continue: ", harmless(answer, ""))
-	if readLine(c.Context, c.App.Reader) != answer {
+	if readLine(ctx, c.Reader) != answer {
 		return fmt.Errorf("nothing was changed, because you did not type %s", answer)
 	}
 	return nil
@@ -79,9 +81,9 @@ func (d destruction) list(out io.Writer) {
 }
 
 // isInteractive reports whether a person can see a question and answer it. A background job could not read the answer.
-func isInteractive(c *cli.Context) bool {
-	in, _ := c.App.Reader.(*os.File)
-	out, _ := c.App.ErrWriter.(*os.File)
+func isInteractive(c *cli.Command) bool {
+	in, _ := c.Reader.(*os.File)
+	out, _ := c.ErrWriter.(*os.File)
 	if in == nil || out == nil || !term.IsTerminal(int(in.Fd())) || !term.IsTerminal(int(out.Fd())) {
 		return false
 	}

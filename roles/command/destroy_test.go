@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/config"
@@ -52,10 +52,10 @@ func TestEveryCommandIsClassified(t *testing.T) {
 		}
 	}
 	for name, c := range all {
-		if len(c.Subcommands) > 0 && len(c.Flags) == 0 { // it only shows its help
+		if len(c.Commands) > 0 && len(c.Flags) == 0 { // it only shows its help
 			continue
 		}
-		switch asks := slices.Contains(c.Flags, cli.Flag(yesFlag)); {
+		switch asks := slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return f.String() == yesFlag().String() }); {
 		case !asks && hasOption(c, "yes"):
 			t.Errorf("%s has its own --yes; build it with destroying", name)
 		case asks == spares[name]:

@@ -1,11 +1,12 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
@@ -24,9 +25,9 @@ func doctorCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "libvirt", Usage: "`PATH` of libvirtd's socket (default: libvirt's standard location)"},
 			pciFlag("this node"),
 			&cli.BoolFlag{Name: "firewall", Usage: "check only whether this host's firewalls block guests or eucad's ports"},
-			upgradeFromFlag, jsonFlag,
+			new(*upgradeFromFlag), jsonFlag(),
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if i := slices.IndexFunc(c.StringSlice("role"), isUnknownRole); i >= 0 {
 				return fmt.Errorf("--role must be all, frontend, cluster or node, not %q", c.StringSlice("role")[i])
 			}
@@ -35,7 +36,7 @@ func doctorCommand(p Program) *cli.Command {
 			}
 			conf, _ := deploy.ReadConf() // there may be none
 			if c.IsSet("upgrade-from") {
-				return printFindings(c, upgradeFindings(c, p, conf))
+				return printFindings(c, upgradeFindings(ctx, c, p, conf))
 			}
 			if err := fillIn(c, conf.With("EUCAD_REGIME", "").Get); err != nil { // valueFindings reports that variable
 				return err
@@ -50,16 +51,16 @@ func doctorCommand(p Program) *cli.Command {
 				cfg.Hypervisor = "sim"
 			}
 			if c.Bool("firewall") {
-				return printFindings(c, p.Firewall(c.Context, cfg))
+				return printFindings(c, p.Firewall(ctx, cfg))
 			}
 			var others []admin.Finding
 			if c.Bool("cloud") {
-				if err := admin.NewClient(cfg.Dir).Call(c.Context, "GET", "/cloud/doctor", &others); err != nil {
+				if err := admin.NewClient(cfg.Dir).Call(ctx, "GET", "/cloud/doctor", &others); err != nil {
 					others = []admin.Finding{{What: "cannot check the other hosts: " + err.Error()}}
 				}
 			}
-			return printFindings(c, slices.Concat(p.Doctor(c.Context, cfg), confFindings(), valueFindings(conf),
-				zoneFindings(c.Context, cfg.Dir), others))
+			return printFindings(c, slices.Concat(p.Doctor(ctx, cfg), confFindings(), valueFindings(conf),
+				zoneFindings(ctx, cfg.Dir), others))
 		},
 	}
 }
@@ -72,7 +73,7 @@ const editConf = "edit the file, then run: systemctl restart eucad"
 
 // valueFindings reads the service's settings as its next start will, and reports those that are invalid or unused.
 func valueFindings(conf deploy.Conf) (found []admin.Finding) {
-	read := func(c *cli.Context) error {
+	read := func(_ context.Context, c *cli.Command) error {
 		if err := fillIn(c, conf.Get); err != nil {
 			return err
 		}
@@ -85,8 +86,8 @@ func valueFindings(conf deploy.Conf) (found []admin.Finding) {
 		}
 		return checkNames(c)
 	}
-	app := cli.App{HideHelp: true, Flags: withNumbers(serveFlags()), Action: read}
-	if err := app.Run([]string{"eucad"}); err != nil {
+	app := cli.Command{HideHelp: true, Flags: withNumbers(serveFlags()), Action: read}
+	if err := app.Run(context.Background(), []string{"eucad"}); err != nil { // doctor's would make it a subcommand
 		return []admin.Finding{{What: deploy.ConfFile + ": " + err.Error(), Fix: editConf}}
 	}
 	return found

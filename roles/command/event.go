@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/clock"
@@ -18,32 +18,32 @@ func eventsCommand() *cli.Command {
 		Name:  "events",
 		Usage: "show recent state changes of resources",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing new events"},
-			accountFlag, lastFlag, jsonFlag},
+			accountFlag, lastFlag, jsonFlag()},
 		Action: showEvents,
 	}
 }
 
-func showEvents(c *cli.Context) error {
+func showEvents(ctx context.Context, c *cli.Command) error {
 	f := feed{client: admin.NewClient(dir(c)), query: given(c, "account"), last: admin.Seen{}}
-	news, err := f.read(c.Context)
+	news, err := f.read(ctx)
 	if err != nil {
 		return err
 	}
 	for news = news[len(news)-min(max(c.Int("last"), 0), len(news)):]; ; {
 		for _, e := range news {
 			if c.Bool("json") {
-				writeJSON(c.App.Writer, e, "")
+				writeJSON(c.Writer, e, "")
 				continue
 			}
-			fmt.Fprintf(c.App.Writer, "%s  %-12s  %-14s  %-26s  %s\n", e.At.Format(time.DateTime), orDash(e.Account), e.Kind,
+			fmt.Fprintf(c.Writer, "%s  %-12s  %-14s  %-26s  %s\n", e.At.Format(time.DateTime), orDash(e.Account), e.Kind,
 				harmless(e.ID, ""), harmless(e.Is, ""))
 		}
-		if !c.Bool("follow") || !clock.Sleep(c.Context, clock.System, followEvery) {
+		if !c.Bool("follow") || !clock.Sleep(ctx, clock.System, followEvery) {
 			return nil
 		}
 		was := err
-		if news, err = f.read(c.Context); err != nil && was == nil && c.Context.Err() == nil {
-			fmt.Fprintln(c.App.ErrWriter, "waiting for eucad:", err)
+		if news, err = f.read(ctx); err != nil && was == nil && ctx.Err() == nil {
+			fmt.Fprintln(c.ErrWriter, "waiting for eucad:", err)
 		}
 	}
 }

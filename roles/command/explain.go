@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,7 +12,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/lazy"
@@ -30,34 +31,34 @@ func explainCommand() *cli.Command {
 			"For a stack, it shows the first failure and the unfinished resources. For an Auto Scaling\n" +
 			"group, it shows the instances and the latest activities. If a load balancer or target group\n" +
 			"has the same name, write stack/NAME or group/NAME.",
-		Flags:  []cli.Flag{jsonFlag},
+		Flags:  []cli.Flag{jsonFlag()},
 		Action: explain,
 	}
 }
 
-func explain(c *cli.Context) error {
+func explain(ctx context.Context, c *cli.Command) error {
 	id, err := argument(c)
 	if err != nil {
 		return err
 	}
 	if requestID.MatchString(id) {
-		return explainRequest(c, id)
+		return explainRequest(ctx, c, id)
 	}
 	if !instanceOrVolumeID.MatchString(id) {
-		err := explainBalancer(c, id)
+		err := explainBalancer(ctx, c, id)
 		if e, ok := errors.AsType[*admin.Error](err); ok && e.Code == cloud.NoSuchEntity {
-			return explainOwner(c, id)
+			return explainOwner(ctx, c, id)
 		}
 		return err
 	}
 	var e admin.Explanation
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", "/instances/"+url.PathEscape(id)+"/explain", &e); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "GET", "/instances/"+url.PathEscape(id)+"/explain", &e); err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, e)
 	}
-	out := c.App.Writer
+	out := c.Writer
 	state := e.State
 	if e.Node != "" {
 		state += " on node " + e.Node
@@ -139,10 +140,10 @@ var instanceOrVolumeID = lazy.Regexp(`^(i|vol)-[0-9a-f]*$`)
 var requestID = lazy.Regexp(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 // explainRequest shows the outcome of an API call. A refused launch leaves nothing but its audit record.
-func explainRequest(c *cli.Context, id string) error {
+func explainRequest(ctx context.Context, c *cli.Command, id string) error {
 	var found admin.Calls
 	q := url.Values{"text": {id}, "last": {"100"}} // later calls may quote the ID
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", "/audit?"+q.Encode(), &found); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "GET", "/audit?"+q.Encode(), &found); err != nil {
 		return err
 	}
 	n := slices.IndexFunc(found.Records, func(e audit.Event) bool { return e.RequestID == id })
@@ -172,7 +173,7 @@ func explainRequest(c *cli.Context, id string) error {
 		lines = append(lines, "Changed "+r.ARN)
 	}
 	for _, line := range lines {
-		fmt.Fprintln(c.App.Writer, harmless(line, ""))
+		fmt.Fprintln(c.Writer, harmless(line, ""))
 	}
 	return nil
 }

@@ -1,28 +1,29 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/url"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/net/balancer"
 	"eucad/store/module/elb"
 )
 
-func explainBalancer(c *cli.Context, name string) error {
+func explainBalancer(ctx context.Context, c *cli.Command, name string) error {
 	var e admin.BalancerExplanation
 	path := "/balancers/explain?name=" + url.QueryEscape(name)
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", path, &e); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "GET", path, &e); err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, e)
 	}
-	out := c.App.Writer
+	out := c.Writer
 	if e.Balancer == "" {
 		fmt.Fprintf(out, "No load balancer of account %s uses this target group.\n", e.Account)
 	} else {

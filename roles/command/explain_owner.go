@@ -1,29 +1,30 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/url"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
 
-func explainOwner(c *cli.Context, name string) error {
+func explainOwner(ctx context.Context, c *cli.Command, name string) error {
 	var e admin.OwnerExplanation
 	path := "/owners/explain?name=" + url.QueryEscape(name)
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", path, &e); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "GET", path, &e); err != nil {
 		return err
 	}
 	switch {
 	case c.Bool("json"):
 		return printJSON(c, e)
 	case e.Stack != nil:
-		printStack(c.App.Writer, e.Stack)
+		printStack(c.Writer, e.Stack)
 	default:
-		printGroup(c.App.Writer, e.Group)
+		printGroup(c.Writer, e.Group)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // A task is a heading of the help, with the names of its commands or options in order. Names may have wildcards.
@@ -51,12 +51,12 @@ type Group[T any] struct {
 }
 
 // CommandGroups returns the top-level commands in the order of the help.
-func CommandGroups(app *cli.App) []Group[*cli.Command] {
+func CommandGroups(app *cli.Command) []Group[*cli.Command] {
 	return groupByTask(commandTasks, app.VisibleCommands())
 }
 
 // OptionGroups returns the server's options in the order of the help.
-func OptionGroups(app *cli.App) []Group[cli.Flag] {
+func OptionGroups(app *cli.Command) []Group[cli.Flag] {
 	return groupByTask(optionTasks, app.VisibleFlags())
 }
 
@@ -85,7 +85,7 @@ func groupByTask[T interface{ Names() []string }](tasks []task, items []T) (grou
 func DescribeOption(f cli.Flag) (syntax, usage string) {
 	syntax, usage, _ = strings.Cut(f.String(), "\t")
 	syntax, _, _ = strings.Cut(syntax, " [") // a repeatable flag names itself twice
-	return syntax, strings.TrimSuffix(usage, " (default: false)")
+	return syntax, usage
 }
 
 const helpHead = `NAME:
@@ -99,7 +99,7 @@ DESCRIPTION:
 `
 
 // setHelp adds the examples, and groups the help of eucad itself and of eucad setup, which has the same options.
-func setHelp(app *cli.App) {
+func setHelp(app *cli.Command) {
 	addExamples(app)
 
 	var commands, options strings.Builder
@@ -116,7 +116,8 @@ func setHelp(app *cli.App) {
 			writeEntry(&options, syntax, usage, optionColumn)
 		}
 	}
-	app.CustomAppHelpTemplate = helpHead + "\nCOMMANDS:" + commands.String() + "\nSERVER OPTIONS:" + options.String() +
+	app.CustomRootCommandHelpTemplate = helpHead + "\nCOMMANDS:" + commands.String() +
+		"\nSERVER OPTIONS:" + options.String() +
 		"\nOTHER OPTIONS:\n   --help, -h\tshow this help, or that of a command: eucad COMMAND --help\n" +
 		"   --version, -v\tprint the version\n"
 	app.Command("setup").CustomHelpTemplate = helpHead + "\nOPTIONS:" + options.String()

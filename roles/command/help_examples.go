@@ -3,7 +3,7 @@ package command
 import (
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // examples end the descriptions of the main commands. TestHelpExamples in scripts/manual checks them.
@@ -86,7 +86,7 @@ var examples = []struct{ command, lines string }{
    eucad zone add us-east-1d --alias-of us-east-1c`},
 }
 
-func addExamples(app *cli.App) {
+func addExamples(app *cli.Command) {
 	app.Description = withExamples(app.Description, app.Name)
 	for _, c := range app.Commands {
 		c.Description = withExamples(c.Description, app.Name+" "+c.Name)

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -11,7 +12,7 @@ import (
 	"time"
 
 	"github.com/schollz/progressbar/v3"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"eucad/api/admin"
@@ -22,15 +23,15 @@ func imageCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "image",
 		Usage: "import disk images and publish stock images",
-		Subcommands: []*cli.Command{pullCommand(), catalogCommand(), importCommand(), updateKeysCommand(),
+		Commands: []*cli.Command{pullCommand(), catalogCommand(), importCommand(), updateKeysCommand(),
 			{Name: "list", Usage: "list the images of all accounts and vendors", Action: listImages,
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "all",
-					Usage: "include accounts' images in --json, which otherwise has only published images"}, jsonFlag}},
+					Usage: "include accounts' images in --json, which otherwise has only published images"}, jsonFlag()}},
 			destroying(planImageRemoval, &cli.Command{
 				Name: "remove", Usage: "remove a published image and its snapshot", ArgsUsage: "IMAGE-ID",
 				Description: "Instances and volumes that were made from the image keep working.\n" +
 					"Its public parameters return to the previous image, or are deleted if there is none.",
-				Flags: []cli.Flag{jsonFlag}}),
+				Flags: []cli.Flag{jsonFlag()}}),
 		},
 	}
 }
@@ -71,13 +72,13 @@ func importCommand() *cli.Command {
 			&cli.BoolFlag{Name: "nocloud", Usage: "give instances their key and user data on a NoCloud seed disk"},
 			&cli.StringFlag{Name: "sha256", Usage: "refuse the file unless it has this `SUM` before decompression"},
 			&cli.StringFlag{Name: "sha512", Usage: "like --sha256, for a SHA-512 `SUM`"},
-			jsonFlag,
+			jsonFlag(),
 		},
 		Action: importImage,
 	}
 }
 
-func importImage(c *cli.Context) error {
+func importImage(ctx context.Context, c *cli.Command) error {
 	name, err := argument(c)
 	if err != nil {
 		return err
@@ -107,7 +108,7 @@ func importImage(c *cli.Context) error {
 		q.Set("bios", "true")
 	}
 	bars := &bars{quiet: c.Bool("json") || !term.IsTerminal(int(os.Stderr.Fd()))}
-	result, err := catalog.Importer{Client: admin.NewClient(dir(c)), Show: bars.show}.Import(c.Context, name, route, q)
+	result, err := catalog.Importer{Client: admin.NewClient(dir(c)), Show: bars.show}.Import(ctx, name, route, q)
 	bars.end()
 	if err != nil {
 		return err
@@ -115,24 +116,24 @@ func importImage(c *cli.Context) error {
 	return printImported(c, result)
 }
 
-func printImported(c *cli.Context, result admin.Progress) error {
+func printImported(c *cli.Command, result admin.Progress) error {
 	if result.Notice != "" {
-		fmt.Fprintln(c.App.ErrWriter, harmless(result.Notice, "\n"))
+		fmt.Fprintln(c.ErrWriter, harmless(result.Notice, "\n"))
 	}
 	m := result.Image
 	if c.Bool("json") {
 		return printJSON(c, m)
 	}
-	_, err := fmt.Fprintln(c.App.Writer, m.ID)
+	_, err := fmt.Fprintln(c.Writer, m.ID)
 	return err
 }
 
-func listImages(c *cli.Context) error {
+func listImages(ctx context.Context, c *cli.Command) error {
 	route := admin.PublishedImagesPath
 	if c.Bool("all") || !c.Bool("json") { // programs rely on getting only what "image remove" accepts
 		route += "?accounts=true"
 	}
-	return show(c, "GET", route, func(t table, all []admin.PublishedImage) {
+	return show(ctx, c, "GET", route, func(t table, all []admin.PublishedImage) {
 		t.row("IMAGE", "OWNER", "ALIAS", "CREATED", "NAME", "PARAMETERS")
 		for _, m := range all {
 			t.row(m.ID, cmp.Or(m.Vendor.ID, m.AccountID), m.Vendor.Alias, m.Created.Format(time.DateOnly), m.Name,
@@ -141,12 +142,12 @@ func listImages(c *cli.Context) error {
 	})
 }
 
-func planImageRemoval(c *cli.Context) (destruction, error) {
+func planImageRemoval(ctx context.Context, c *cli.Command) (destruction, error) {
 	item, err := argument(c)
 	if err != nil {
 		return destruction{}, err
 	}
-	all, err := fetch[[]admin.PublishedImage](c, admin.PublishedImagesPath)
+	all, err := fetch[[]admin.PublishedImage](ctx, c, admin.PublishedImagesPath)
 	if i := slices.IndexFunc(all, func(m admin.PublishedImage) bool { return m.ID == item }); i >= 0 {
 		item += " (" + all[i].Name + ")"
 	}
@@ -154,12 +155,12 @@ func planImageRemoval(c *cli.Context) (destruction, error) {
 		run: removePublished}, err
 }
 
-func removePublished(c *cli.Context) error {
+func removePublished(ctx context.Context, c *cli.Command) error {
 	id, err := argument(c)
 	if err != nil {
 		return err
 	}
-	return show(c, "DELETE", admin.PublishedImagesPath+"/"+url.PathEscape(id), func(t table, m admin.RemovedImage) {
+	return show(ctx, c, "DELETE", admin.PublishedImagesPath+"/"+url.PathEscape(id), func(t table, m admin.RemovedImage) {
 		t.row(fmt.Sprintf("removed %s (%s)", m.ID, m.Name))
 		for _, user := range m.UsedBy {
 			t.row("warning: " + user + " has instances of this image; its launches fail until it uses another")

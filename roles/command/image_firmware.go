@@ -1,13 +1,14 @@
 package command
 
 import (
+	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
 	"net/url"
 	"os"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/cloud/uefi"
@@ -17,7 +18,7 @@ import (
 const maxUEFIFile = 4 << 20
 
 // addFirmware adds the TPM and Secure Boot options to the parameters of an import.
-func addFirmware(c *cli.Context, q url.Values) error {
+func addFirmware(c *cli.Command, q url.Values) error {
 	for _, flag := range []string{"tpm", "secure-boot"} {
 		if c.Bool(flag) {
 			q.Set(flag, "true")
@@ -58,15 +59,15 @@ func updateKeysCommand() *cli.Command {
 	return &cli.Command{Name: "update-keys", Usage: "add Microsoft's Secure Boot CAs of 2023 to an image",
 		Description: "Each CA is added only if the image trusts its predecessor of 2011.\n" +
 			"Existing instances keep their keys.",
-		ArgsUsage: "IMAGE-ID", Flags: []cli.Flag{jsonFlag}, Action: updateKeys}
+		ArgsUsage: "IMAGE-ID", Flags: []cli.Flag{jsonFlag()}, Action: updateKeys}
 }
 
-func updateKeys(c *cli.Context) error {
+func updateKeys(ctx context.Context, c *cli.Command) error {
 	id, err := argument(c)
 	if err != nil {
 		return err
 	}
-	return show(c, "POST", "/images/"+url.PathEscape(id)+"/update-keys", func(t table, keys admin.UpdatedKeys) {
+	return show(ctx, c, "POST", "/images/"+url.PathEscape(id)+"/update-keys", func(t table, keys admin.UpdatedKeys) {
 		if len(keys.Added) == 0 {
 			t.row(keys.Image + " is unchanged: it has the CAs of 2023, or does not trust those of 2011")
 		}

@@ -1,13 +1,14 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"sync"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"eucad/api/admin"
@@ -39,9 +40,9 @@ func installCommand() *cli.Command {
 			zoneFlag, setFlag,
 			&cli.StringFlag{Name: "hosts",
 				Usage: "`FILE` with one host per line: HOST [role=ROLE] [zone=ZONE] [SETTING=VALUE…]"},
-			packageFlag, sshFlag, dryRunFlag, jsonFlag,
+			packageFlag, sshFlag, dryRunFlag, jsonFlag(),
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			var list []textfile.Line
 			for _, host := range c.Args().Slice() {
 				list = append(list, textfile.Line{Text: host})
@@ -58,7 +59,7 @@ func installCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return deployed(c, func(d *deploy.Deployment) error { return d.Install(c.Context, targets) })
+			return deployed(ctx, c, func(d *deploy.Deployment) error { return d.Install(ctx, targets) })
 		},
 	}
 }
@@ -79,14 +80,14 @@ func upgradeCommand() *cli.Command {
 			"Without PACKAGE, the hosts get this front end's version.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "rollback", Usage: "roll back the last upgrade, even if it is incomplete"},
-			packageFlag, sshFlag, dryRunFlag, jsonFlag, yesFlag,
+			packageFlag, sshFlag, dryRunFlag, jsonFlag(), yesFlag(),
 		},
-		Action: func(c *cli.Context) error {
-			return deployed(c, func(d *deploy.Deployment) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
+			return deployed(ctx, c, func(d *deploy.Deployment) error {
 				if d.Packages = append(d.Packages, c.Args().Slice()...); c.Bool("rollback") {
-					return d.GoBack(c.Context)
+					return d.GoBack(ctx)
 				}
-				return d.Upgrade(c.Context)
+				return d.Upgrade(ctx)
 			})
 		},
 	}
@@ -96,28 +97,28 @@ func uninstallCommand() *cli.Command {
 	return destroying(naming("This deletes eucad's package, settings and state from", uninstall), &cli.Command{
 		Name: "uninstall", ArgsUsage: "HOST…",
 		Usage: "remove empty hosts from the cloud and uninstall eucad from them (run on the front end)",
-		Flags: []cli.Flag{sshFlag, dryRunFlag, jsonFlag},
+		Flags: []cli.Flag{sshFlag, dryRunFlag, jsonFlag()},
 	})
 }
 
-func uninstall(c *cli.Context) error {
+func uninstall(ctx context.Context, c *cli.Command) error {
 	if !c.Args().Present() {
 		return errors.New("usage: eucad uninstall [options] HOST…")
 	}
-	return deployed(c, func(d *deploy.Deployment) error { return d.Uninstall(c.Context, c.Args().Slice()) })
+	return deployed(ctx, c, func(d *deploy.Deployment) error { return d.Uninstall(ctx, c.Args().Slice()) })
 }
 
 // deployed does something with hosts, and shows how far each one is.
-func deployed(c *cli.Context, do func(*deploy.Deployment) error) error {
-	b := board{out: c.App.Writer}
+func deployed(ctx context.Context, c *cli.Command, do func(*deploy.Deployment) error) error {
+	b := board{out: c.Writer}
 	if out, ok := terminal(c); c.Bool("json") {
-		b.out = c.App.ErrWriter
+		b.out = c.ErrWriter
 	} else if ok {
 		_, b.height, _ = term.GetSize(int(out.Fd()))
 	}
 	confirm := func(steps []admin.Finding) error {
 		b.height = 0 // the board's lines are no longer the last ones
-		return confirmSteps(c, steps)
+		return confirmSteps(ctx, c, steps)
 	}
 	err := do(&deploy.Deployment{Dir: dir(c), SSH: c.String("ssh"), Packages: c.StringSlice("package"),
 		DryRun: c.Bool("dry-run"), Tell: b.tell, Confirm: confirm})

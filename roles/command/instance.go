@@ -1,11 +1,12 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -19,14 +20,14 @@ func instancesCommand() *cli.Command {
 				"admin's"},
 			accountFlag,
 			&cli.StringFlag{Name: "node", Usage: "list the instances of all accounts on node `NAME`"},
-			&cli.StringFlag{Name: "state", Usage: "list only instances in `STATE`, such as running or stopped"}, jsonFlag,
+			&cli.StringFlag{Name: "state", Usage: "list only instances in `STATE`, such as running or stopped"}, jsonFlag(),
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			q := given(c, "account", "node", "state")
 			if !c.Bool("all-accounts") && !c.IsSet("account") && !c.IsSet("node") {
 				q.Set("account", "admin")
 			}
-			return show(c, "GET", "/instances?"+q.Encode(), instanceRows)
+			return show(ctx, c, "GET", "/instances?"+q.Encode(), instanceRows)
 		},
 	}
 }
@@ -39,28 +40,30 @@ func instanceRows(t table, all []admin.Instance) {
 }
 
 func instanceCommand() *cli.Command {
-	force := func(usage string) []cli.Flag { return []cli.Flag{&cli.BoolFlag{Name: "force", Usage: usage}, jsonFlag} }
+	force := func(usage string) []cli.Flag {
+		return []cli.Flag{&cli.BoolFlag{Name: "force", Usage: usage}, jsonFlag()}
+	}
 	return &cli.Command{
 		Name:  "instance",
 		Usage: "stop, terminate, migrate or inspect an instance of any account",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{Name: "stop", Usage: "stop an instance", ArgsUsage: "ID", Action: changeInstance,
 				Flags: force("skip the guest's shutdown, and override stop protection")},
 			destroying(planTermination, &cli.Command{Name: "terminate", Usage: "terminate an instance", ArgsUsage: "ID",
 				Flags: force("skip the guest's shutdown, and override termination protection")}),
 			migrateInstanceCommand(),
 			{Name: "console", Usage: "print an instance's latest console output", ArgsUsage: "ID", Action: showConsole,
-				Flags: []cli.Flag{jsonFlag}},
+				Flags: []cli.Flag{jsonFlag()}},
 		},
 	}
 }
 
-func planTermination(c *cli.Context) (destruction, error) {
+func planTermination(ctx context.Context, c *cli.Command) (destruction, error) {
 	id, err := argument(c)
 	if err != nil {
 		return destruction{}, err
 	}
-	i, err := fetch[admin.InstanceDetail](c, "/instances/"+url.PathEscape(id))
+	i, err := fetch[admin.InstanceDetail](ctx, c, "/instances/"+url.PathEscape(id))
 	items := []string{strings.TrimSpace(fmt.Sprintf("%s of %s, %s %s", i.ID, i.Account, i.State, i.Tags["Name"]))}
 	for _, v := range i.Volumes {
 		if v.DeleteOnTermination {
@@ -72,21 +75,21 @@ func planTermination(c *cli.Context) (destruction, error) {
 }
 
 // changeInstance serves stop and terminate.
-func changeInstance(c *cli.Context) error {
+func changeInstance(ctx context.Context, c *cli.Command) error {
 	id, err := argument(c)
 	if err != nil {
 		return err
 	}
-	return show(c, "POST", "/instances/"+url.PathEscape(id)+"/"+c.Command.Name+"?"+given(c, "force").Encode(),
+	return show(ctx, c, "POST", "/instances/"+url.PathEscape(id)+"/"+c.Name+"?"+given(c, "force").Encode(),
 		func(t table, i admin.Instance) { t.row(i.ID + " of " + i.Account + " is " + i.State) })
 }
 
-func showConsole(c *cli.Context) error {
+func showConsole(ctx context.Context, c *cli.Command) error {
 	id, err := argument(c)
 	if err != nil {
 		return err
 	}
-	return show(c, "GET", "/instances/"+url.PathEscape(id)+"/console", func(_ table, out admin.Console) {
-		fmt.Fprint(c.App.Writer, harmless(out.Output, "\n\t"))
+	return show(ctx, c, "GET", "/instances/"+url.PathEscape(id)+"/console", func(_ table, out admin.Console) {
+		fmt.Fprint(c.Writer, harmless(out.Output, "\n\t"))
 	})
 }

@@ -1,11 +1,12 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/clock"
@@ -20,24 +21,24 @@ func migrateInstanceCommand() *cli.Command {
 			"If the migration fails, the instance keeps running on its node.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "the destination `NODE` (default: the scheduling policy chooses)"},
-			jsonFlag,
+			jsonFlag(),
 		},
 		Action: migrateInstance,
 	}
 }
 
-func migrateInstance(c *cli.Context) error {
+func migrateInstance(ctx context.Context, c *cli.Command) error {
 	id, err := argument(c)
 	if err != nil {
 		return err
 	}
 	client, path := admin.NewClient(dir(c)), "/instances/"+url.PathEscape(id)
-	if err := client.Call(c.Context, "POST", path+"/migrate?"+given(c, "to").Encode(), &admin.Instance{}); err != nil {
+	if err := client.Call(ctx, "POST", path+"/migrate?"+given(c, "to").Encode(), &admin.Instance{}); err != nil {
 		return err
 	}
-	for printed := ""; clock.Sleep(c.Context, clock.System, migrationPollEvery); {
+	for printed := ""; clock.Sleep(ctx, clock.System, migrationPollEvery); {
 		var i admin.InstanceDetail
-		if err := client.Call(c.Context, "GET", path, &i); err != nil {
+		if err := client.Call(ctx, "GET", path, &i); err != nil {
 			return fmt.Errorf("the migration has started, but its outcome is unknown; see eucad explain %s: %w", id, err)
 		}
 		if i.Migration == nil {
@@ -51,13 +52,13 @@ func migrateInstance(c *cli.Context) error {
 			if c.Bool("json") {
 				return printJSON(c, i)
 			}
-			_, err := fmt.Fprintln(c.App.Writer, text)
+			_, err := fmt.Fprintln(c.Writer, text)
 			return err
 		}
 		if text += " " + bar(i.Migration.Percent); text != printed {
-			fmt.Fprintln(c.App.ErrWriter, text)
+			fmt.Fprintln(c.ErrWriter, text)
 			printed = text
 		}
 	}
-	return c.Context.Err()
+	return ctx.Err()
 }

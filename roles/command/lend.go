@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/node/lend"
@@ -23,7 +24,7 @@ const (
 )
 
 // lendingRule reads the --lend flags.
-func lendingRule(c *cli.Context) (r lend.Rule, err error) {
+func lendingRule(c *cli.Command) (r lend.Rule, err error) {
 	r.Idle, r.Load = c.Duration("lend-idle"), c.Float64("lend-load")
 	if text := c.String("lend-windows"); text != "" {
 		if r.Windows, err = lend.ParseWindows(text); err != nil {
@@ -50,8 +51,8 @@ func reclaimCommand(shutDown ShutDownFunc) *cli.Command {
 		Name:  "reclaim",
 		Usage: "take this node back from its Spot instances until eucad node lend; works without the front end",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "wait",
-			Usage: "succeed only once all guests are gone, and end them if eucad is not running"}, jsonFlag},
-		Action: func(c *cli.Context) error { return reclaimNode(c, shutDown) },
+			Usage: "succeed only once all guests are gone, and end them if eucad is not running"}, jsonFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error { return reclaimNode(ctx, c, shutDown) },
 	}
 }
 
@@ -61,12 +62,12 @@ func lendCommand() *cli.Command {
 		Usage: "undo eucad node reclaim: lend this workstation again as its settings allow, or open this batch node",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "job", Usage: "`ID` of the placeholder job that holds this whole batch node"},
-			&cli.DurationFlag{Name: "for", Usage: "the `DURATION` that the job has left", DefaultText: "no limit"}, jsonFlag},
-		Action: func(c *cli.Context) error {
+			&cli.DurationFlag{Name: "for", Usage: "the `DURATION` that the job has left", DefaultText: "no limit"}, jsonFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.IsSet("job") || c.IsSet("for") || isBatchNode(c) {
-				return lendBatchNode(c)
+				return lendBatchNode(ctx, c)
 			}
-			return setReclaimed(c, false)
+			return setReclaimed(ctx, c, false)
 		},
 	}
 }
@@ -75,8 +76,8 @@ func lendingCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "lending",
 		Usage: "show whether this workstation or batch node is lent now; works without the front end",
-		Flags: []cli.Flag{jsonFlag},
-		Action: func(c *cli.Context) error {
+		Flags: []cli.Flag{jsonFlag()},
+		Action: func(_ context.Context, c *cli.Command) error {
 			s, err := readLending(dir(c))
 			if err != nil {
 				return err
@@ -106,7 +107,7 @@ func daemonRuns(dir string) bool {
 }
 
 // setReclaimed records the owner's wish, and waits until the daemon has acted on it.
-func setReclaimed(c *cli.Context, reclaimed bool) error {
+func setReclaimed(ctx context.Context, c *cli.Command, reclaimed bool) error {
 	dir := dir(c)
 	if _, err := readLending(dir); err != nil {
 		return err
@@ -126,18 +127,18 @@ func setReclaimed(c *cli.Context, reclaimed bool) error {
 		if (s.Reason == lend.Reclaimed) == reclaimed {
 			return printLending(c, s)
 		}
-		if !clock.Sleep(c.Context, clock.System, 100*time.Millisecond) {
+		if !clock.Sleep(ctx, clock.System, 100*time.Millisecond) {
 			break
 		}
 	}
 	return errors.New("the change is saved, but eucad has not confirmed it; see journalctl -u eucad")
 }
 
-func printLending(c *cli.Context, s cloud.Lending) error {
+func printLending(c *cli.Command, s cloud.Lending) error {
 	if c.Bool("json") {
 		return printJSON(c, admin.NewLending(s))
 	}
-	w := c.App.Writer
+	w := c.Writer
 	at := func(t time.Time) string { return t.Local().Format("Mon 15:04:05 MST") }
 	fmt.Fprintln(w, "this", s.Kind(), "is", admin.NewLending(s).Status())
 	if c.Bool("wait") {

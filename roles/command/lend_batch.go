@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/node/lend"
 )
@@ -17,7 +18,7 @@ import (
 var errBatchNeedsRoot = errors.New("only root can lend or reclaim a batch node; run this command with sudo")
 
 // readBatchRule adds --lend-batch and --lend-rebind to a rule.
-func readBatchRule(c *cli.Context, r *lend.Rule) error {
+func readBatchRule(c *cli.Command, r *lend.Rule) error {
 	if !c.Bool("lend-batch") {
 		return nil
 	}
@@ -35,7 +36,7 @@ func readBatchRule(c *cli.Context, r *lend.Rule) error {
 }
 
 // isBatchNode needs no state directory, unless eucad has not started since the host booted.
-func isBatchNode(c *cli.Context) bool {
+func isBatchNode(c *cli.Command) bool {
 	if lend.HostGate().Enabled() {
 		return true
 	}
@@ -44,7 +45,7 @@ func isBatchNode(c *cli.Context) bool {
 }
 
 // lendBatchNode also works before eucad has started.
-func lendBatchNode(c *cli.Context) error {
+func lendBatchNode(ctx context.Context, c *cli.Command) error {
 	var until time.Time
 	if c.IsSet("for") {
 		until = time.Now().Add(c.Duration("for"))
@@ -59,7 +60,7 @@ func lendBatchNode(c *cli.Context) error {
 		return errBatchNeedsRoot
 	}
 	g := lend.HostGate()
-	if err := g.Grant(c.Context, c.String("job"), until); err != nil {
+	if err := g.Grant(ctx, c.String("job"), until); err != nil {
 		return err
 	}
 	if !isBatchNode(c) {
@@ -71,7 +72,7 @@ func lendBatchNode(c *cli.Context) error {
 	return printLending(c, g.State(time.Now()))
 }
 
-func reclaimBatchNode(c *cli.Context) error {
+func reclaimBatchNode(ctx context.Context, c *cli.Command) error {
 	if os.Geteuid() != 0 {
 		return errBatchNeedsRoot
 	}
@@ -79,7 +80,7 @@ func reclaimBatchNode(c *cli.Context) error {
 	err := g.Revoke()
 	if err == nil && c.Bool("wait") {
 		var killed []string
-		if killed, err = g.Reclaim(c.Context); len(killed) > 0 {
+		if killed, err = g.Reclaim(ctx); len(killed) > 0 {
 			warn(c, "warning: killed %s, which eucad did not evict", strings.Join(killed, ", "))
 		}
 	}

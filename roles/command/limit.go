@@ -1,12 +1,13 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"text/tabwriter"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -17,11 +18,11 @@ func limitCommand() *cli.Command {
 		Description: "Without KIND=N, the command shows the account's quotas and current usage. N is a number,\n" +
 			"\"unlimited\" or \"default\". Either word without KIND= applies to all quotas. New accounts get\n" +
 			"EC2's default quotas; the admin account is unlimited. Lowering a quota does not delete resources.",
-		Flags: []cli.Flag{jsonFlag}, Action: limitAccount,
+		Flags: []cli.Flag{jsonFlag()}, Action: limitAccount,
 	}
 }
 
-func limitAccount(c *cli.Context) error {
+func limitAccount(ctx context.Context, c *cli.Command) error {
 	args := c.Args().Slice()
 	if len(args) == 0 {
 		return errors.New("usage: eucad account limit [options] NAME|ID [KIND=N...]")
@@ -31,13 +32,13 @@ func limitAccount(c *cli.Context) error {
 		method, path = "POST", path+"?"+url.Values{"set": args[1:]}.Encode()
 	}
 	var all []admin.Limit
-	if err := admin.NewClient(dir(c)).Call(c.Context, method, path, &all); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, method, path, &all); err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, all)
 	}
-	w := tabwriter.NewWriter(c.App.Writer, 0, 8, 2, ' ', 0)
+	w := tabwriter.NewWriter(c.Writer, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "KIND\tLIMIT\tUSED\tDEFAULT\tWHAT")
 	for _, l := range all {
 		limit, used := "unlimited", "-"

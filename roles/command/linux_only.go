@@ -1,10 +1,11 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // hostCommands work on a real host or install one. The others simulate, or only call a running eucad.
@@ -15,8 +16,8 @@ var hostCommands = []string{"backup", "check", "database", "doctor", "install", 
 func refuseHostCommands(commands []*cli.Command) {
 	for _, c := range commands {
 		if slices.Contains(hostCommands, c.Name) {
-			c.Before = func(*cli.Context) error {
-				return fmt.Errorf("%s needs Linux; on this system, use eucad sim, replay or trace", c.Name)
+			c.Before = func(context.Context, *cli.Command) (context.Context, error) {
+				return nil, fmt.Errorf("%s needs Linux; on this system, use eucad sim, replay or trace", c.Name)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"slices"
@@ -8,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -17,9 +18,9 @@ func membersCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "members",
 		Usage: "list the live hosts in the gossip pool: front ends, heads, and the nodes of the front end's zone",
-		Flags: []cli.Flag{jsonFlag},
-		Action: func(c *cli.Context) error {
-			return show(c, "GET", "/members", func(t table, all []admin.Member) {
+		Flags: []cli.Flag{jsonFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error {
+			return show(ctx, c, "GET", "/members", func(t table, all []admin.Member) {
 				t.row("ROLE", "NAME", "ZONE", "ADDRESS", "VERSION")
 				for _, m := range all {
 					t.row(m.Role, m.Name, m.Zone, m.Address, m.Version)
@@ -30,7 +31,7 @@ func membersCommand() *cli.Command {
 }
 
 // drainNode empties a node, tells how that goes, and what still keeps it in use.
-func drainNode(c *cli.Context) error {
+func drainNode(ctx context.Context, c *cli.Command) error {
 	name, err := argument(c)
 	if err != nil {
 		return err
@@ -42,7 +43,7 @@ func drainNode(c *cli.Context) error {
 	}
 	var left []admin.Resident
 	client, said := admin.NewClient(dir(c)), map[string]string{}
-	if err := client.Call(c.Context, "POST", path+how, &left); err != nil {
+	if err := client.Call(ctx, "POST", path+how, &left); err != nil {
 		return err
 	}
 	for slices.ContainsFunc(left, func(r admin.Resident) bool { return r.Leaves }) {
@@ -51,17 +52,17 @@ func drainNode(c *cli.Context) error {
 				r.What += " " + bar(r.Percent)
 			}
 			if r.Leaves && said[r.ID] != r.What {
-				fmt.Fprintf(c.App.ErrWriter, "%s %s\n", r.ID, harmless(r.What, ""))
+				fmt.Fprintf(c.ErrWriter, "%s %s\n", r.ID, harmless(r.What, ""))
 				said[r.ID] = r.What
 			}
 		}
 		select {
-		case <-c.Context.Done(): // it goes on without us
-			return c.Context.Err()
+		case <-ctx.Done(): // it goes on without us
+			return ctx.Err()
 		case <-time.After(time.Second):
 		}
 		left = nil
-		if err := client.Call(c.Context, "GET", path, &left); err != nil {
+		if err := client.Call(ctx, "GET", path, &left); err != nil {
 			return err
 		}
 	}
@@ -69,10 +70,10 @@ func drainNode(c *cli.Context) error {
 		return printJSON(c, left)
 	}
 	if len(left) == 0 {
-		fmt.Fprintf(c.App.Writer, "node %s is empty; to remove it, run: eucad node remove %s\n", name, name)
+		fmt.Fprintf(c.Writer, "node %s is empty; to remove it, run: eucad node remove %s\n", name, name)
 		return nil
 	}
-	w := tabwriter.NewWriter(c.App.Writer, 0, 8, 2, ' ', 0)
+	w := tabwriter.NewWriter(c.Writer, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "ID\tACCOUNT\tSTATE\tWHAT")
 	for _, r := range left {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", r.ID, r.Account, r.State, orDash(harmless(r.What, "")))
@@ -81,13 +82,13 @@ func drainNode(c *cli.Context) error {
 }
 
 // planNodeRemoval asks only for --lost: the cloud refuses to remove a node that still has something.
-func planNodeRemoval(c *cli.Context) (destruction, error) {
+func planNodeRemoval(ctx context.Context, c *cli.Command) (destruction, error) {
 	name, err := argument(c)
 	d := destruction{answer: name, run: removeNode}
 	if err != nil || !c.Bool("lost") {
 		return d, err
 	}
-	losses, err := fetch[[]admin.Loss](c, "/nodes/"+url.PathEscape(name)+"/losses")
+	losses, err := fetch[[]admin.Loss](ctx, c, "/nodes/"+url.PathEscape(name)+"/losses")
 	d.summary = "This permanently gives up the host " + name + " and the data that is stored on it"
 	for _, l := range losses {
 		d.items = append(d.items, fmt.Sprintf("%s of %s %s", l.ID, l.Account, l.What))
@@ -98,17 +99,17 @@ func planNodeRemoval(c *cli.Context) (destruction, error) {
 	return d, err
 }
 
-func removeNode(c *cli.Context) error {
+func removeNode(ctx context.Context, c *cli.Command) error {
 	name, err := argument(c)
 	if err != nil {
 		return err
 	}
 	var n admin.Member
-	if err := admin.NewClient(dir(c)).Call(c.Context, "DELETE",
+	if err := admin.NewClient(dir(c)).Call(ctx, "DELETE",
 		"/nodes/"+url.PathEscape(name)+"?lost="+strconv.FormatBool(c.Bool("lost")), &n); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.App.Writer, "%s was removed from the cloud; to delete its local state, run eucad purge --yes on it\n",
+	fmt.Fprintf(c.Writer, "%s was removed from the cloud; to delete its local state, run eucad purge --yes on it\n",
 		name)
 	return nil
 }

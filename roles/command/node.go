@@ -1,13 +1,14 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"slices"
 	"text/tabwriter"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -16,20 +17,20 @@ func nodeCommand(p Program) *cli.Command {
 	return &cli.Command{
 		Name:  "node",
 		Usage: "list, drain and remove nodes, and reclaim a workstation or batch node",
-		Subcommands: []*cli.Command{
-			{Name: "list", Usage: "list nodes with their capacity and usage", Flags: []cli.Flag{jsonFlag},
+		Commands: []*cli.Command{
+			{Name: "list", Usage: "list nodes with their capacity and usage", Flags: []cli.Flag{jsonFlag()},
 				Action: listNodes},
 			{Name: "capacity",
 				Usage:     "show how many more instances of each type fit in each zone, or on one node",
 				ArgsUsage: "[NAME]", Action: showRoom,
 				Flags: []cli.Flag{&cli.StringFlag{Name: "type", Usage: "show only instance types that match `PATTERN`, such as " +
 					"t3.*"},
-					jsonFlag}},
+					jsonFlag()}},
 			approveCommand(), groupsCommand(), baselineCommand(),
 			{Name: "cordon", Usage: "stop placing new instances on a node; existing instances stay", ArgsUsage: "NAME",
-				Flags: []cli.Flag{jsonFlag}, Action: cordonNode},
+				Flags: []cli.Flag{jsonFlag()}, Action: cordonNode},
 			{Name: "uncordon", Usage: "resume placing instances on a node", ArgsUsage: "NAME",
-				Flags: []cli.Flag{jsonFlag}, Action: cordonNode},
+				Flags: []cli.Flag{jsonFlag()}, Action: cordonNode},
 			{
 				Name: "drain", ArgsUsage: "NAME",
 				Usage: "cordon a node and move its instances away, by live migration if possible and otherwise by a restart",
@@ -37,7 +38,7 @@ func nodeCommand(p Program) *cli.Command {
 					&cli.BoolFlag{Name: "dry-run", Usage: "only list what would live-migrate, restart or stay, and why"},
 					&cli.BoolFlag{Name: "live", Usage: "use only live migration; instances that cannot be live-migrated stay"},
 					&cli.BoolFlag{Name: "restart", Usage: "shut down all running instances and start them on other nodes"},
-					&cli.BoolFlag{Name: "stop", Usage: "stop all instances instead of moving them"}, jsonFlag},
+					&cli.BoolFlag{Name: "stop", Usage: "stop all instances instead of moving them"}, jsonFlag()},
 				Action: drainOrPreview,
 			},
 			reclaimCommand(p.ShutDown), lendCommand(), lendingCommand(), maintainCommand(),
@@ -49,15 +50,15 @@ func nodeCommand(p Program) *cli.Command {
 	}
 }
 
-func listNodes(c *cli.Context) error {
+func listNodes(ctx context.Context, c *cli.Command) error {
 	var all []admin.Node
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", "/nodes", &all); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "GET", "/nodes", &all); err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, all)
 	}
-	w := tabwriter.NewWriter(c.App.Writer, 0, 8, 2, ' ', 0)
+	w := tabwriter.NewWriter(c.Writer, 0, 8, 2, ' ', 0)
 	head := func(string) string { return "" } // the column is only for clouds with several heads in a zone
 	if slices.ContainsFunc(all, func(n admin.Node) bool { return n.Head != "" }) {
 		head = func(text string) string { return orDash(text) + "\t" }
@@ -76,10 +77,10 @@ func listNodes(c *cli.Context) error {
 	return w.Flush()
 }
 
-func showRoom(c *cli.Context) error {
+func showRoom(ctx context.Context, c *cli.Command) error {
 	q := given(c, "type")
 	q.Set("node", c.Args().First())
-	return show(c, "GET", "/room?"+q.Encode(), func(t table, all []admin.Room) {
+	return show(ctx, c, "GET", "/room?"+q.Encode(), func(t table, all []admin.Room) {
 		t.row("ZONE", "TYPE", "FREE", "MAX", "CPUS", "MEMORY MIB")
 		for _, r := range all {
 			t.row(r.Zone, r.Type, r.Free, r.Max, r.CPUs, r.MemoryMiB)
@@ -103,13 +104,13 @@ func ago(t time.Time) string {
 }
 
 // cordonNode serves cordon and uncordon.
-func cordonNode(c *cli.Context) error {
+func cordonNode(ctx context.Context, c *cli.Command) error {
 	name, err := argument(c)
 	if err != nil {
 		return err
 	}
 	var n admin.Node
-	if err := admin.NewClient(dir(c)).Call(c.Context, "POST", "/nodes/"+url.PathEscape(name)+"/"+c.Command.Name,
+	if err := admin.NewClient(dir(c)).Call(ctx, "POST", "/nodes/"+url.PathEscape(name)+"/"+c.Name,
 		&n); err != nil {
 		return err
 	}
@@ -120,6 +121,6 @@ func cordonNode(c *cli.Context) error {
 	if n.Cordoned {
 		takes = fmt.Sprintf("accepts no new instances; instances still on it: %d", n.Instances)
 	}
-	fmt.Fprintf(c.App.Writer, "node %s %s\n", n.Name, takes)
+	fmt.Fprintf(c.Writer, "node %s %s\n", n.Name, takes)
 	return nil
 }

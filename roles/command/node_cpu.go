@@ -1,21 +1,22 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
 
 func groupsCommand() *cli.Command {
 	return &cli.Command{Name: "groups", Usage: "list the migration groups, with their nodes' CPUs and their baselines",
-		Flags: []cli.Flag{jsonFlag}, Action: listMigrationGroups}
+		Flags: []cli.Flag{jsonFlag()}, Action: listMigrationGroups}
 }
 
-func listMigrationGroups(c *cli.Context) error {
-	return show(c, "GET", "/migration-groups", func(t table, groups []admin.MigrationGroup) {
+func listMigrationGroups(ctx context.Context, c *cli.Command) error {
+	return show(ctx, c, "GET", "/migration-groups", func(t table, groups []admin.MigrationGroup) {
 		t.row("GROUP", "BASELINE", "NODE", "CPU", "GUESTS GET", "NOTE")
 		for _, g := range groups {
 			for _, n := range g.Nodes {
@@ -32,17 +33,17 @@ func listMigrationGroups(c *cli.Context) error {
 func baselineCommand() *cli.Command {
 	return &cli.Command{Name: "baseline", ArgsUsage: "GROUP", Action: updateBaseline,
 		Usage: "set a migration group's CPU baseline to what all its nodes have now",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "only show what would change"}, jsonFlag}}
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "only show what would change"}, jsonFlag()}}
 }
 
-func updateBaseline(c *cli.Context) error {
+func updateBaseline(ctx context.Context, c *cli.Command) error {
 	group, err := argument(c)
 	if err != nil {
 		return err
 	}
 	q := given(c, "dry-run")
 	q.Set("group", group)
-	return show(c, "POST", "/migration-groups/baseline?"+q.Encode(), func(t table, b admin.BaselineChange) {
+	return show(ctx, c, "POST", "/migration-groups/baseline?"+q.Encode(), func(t table, b admin.BaselineChange) {
 		if b.From == b.To && len(b.Added)+len(b.Removed) == 0 {
 			t.row("the baseline " + b.To + " is up to date")
 			return

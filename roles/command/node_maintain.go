@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
@@ -33,13 +33,13 @@ func maintainCommand() *cli.Command {
 			&cli.BoolFlag{Name: "no-selftest", Usage: "return nodes to service without a self-test"},
 			&cli.BoolFlag{Name: "resume", Usage: "continue the run that has stopped"},
 			&cli.BoolFlag{Name: "abandon", Usage: "forget the run that has stopped; its node stays cordoned"},
-			sshFlag, dryRunFlag, jsonFlag,
+			sshFlag, dryRunFlag, jsonFlag(),
 		},
 		Action: maintainNodes,
 	}
 }
 
-func maintainNodes(c *cli.Context) error {
+func maintainNodes(ctx context.Context, c *cli.Command) error {
 	nodes, err := nodeArguments(c)
 	o := deploy.MaintainOptions{Nodes: nodes, Run: c.String("run"), Ready: c.String("ready"),
 		Timeout: c.Duration("timeout"), Resume: c.Bool("resume"), Abandon: c.Bool("abandon"),
@@ -69,7 +69,7 @@ func maintainNodes(c *cli.Context) error {
 			return selfTestFindings(report), nil
 		}
 	}
-	return deployed(c, func(d *deploy.Deployment) error { return d.Maintain(c.Context, o) })
+	return deployed(ctx, c, func(d *deploy.Deployment) error { return d.Maintain(ctx, o) })
 }
 
 // selfTestFindings explains a test that did not pass.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/sns/email"
 	"eucad/roles/config"
@@ -15,7 +15,7 @@ func snsReachFlag() cli.Flag {
 		"Connect providers may use beyond --guests-reach, such as 127.0.0.1/32; separate several with commas"}
 }
 
-func readNotifications(c *cli.Context) (config.Notifications, error) {
+func readNotifications(c *cli.Command) (config.Notifications, error) {
 	n := config.Notifications{SMTP: c.String("smtp"), SMTPFrom: c.String("smtp-from"),
 		SMTPPasswordFile: c.String("smtp-password-file")}
 	for _, text := range strings.Fields(strings.ReplaceAll(c.String("sns-reach"), ",", " ")) {

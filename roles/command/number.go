@@ -2,61 +2,53 @@ package command
 
 import (
 	"errors"
-	"flag"
 	"math/big"
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/store/base/clock"
 )
 
 type documentedFlag interface {
+	cli.Flag
 	cli.DocGenerationFlag
 	cli.VisibleFlag
 	cli.RequiredFlag
 }
 
-// A numberFlag reads what package flag does not: durations in days, percentages, and 010 as ten.
+// A numberFlag reads what package strconv does not: durations in days, percentages, and 010 as ten. Like any flag
+// without the method IsLocal, subcommands do not inherit it.
 type numberFlag struct {
 	documentedFlag
 	respell func(string) (string, error)
 }
 
-// Apply implements cli.Flag.
-func (f *numberFlag) Apply(set *flag.FlagSet) error {
-	if err := f.documentedFlag.Apply(set); err != nil {
-		return err
-	}
-	for _, name := range f.Names() {
-		defined := set.Lookup(name)
-		defined.Value = numberValue{defined.Value.(flag.Getter), f.respell}
-	}
-	return nil
-}
-
-type numberValue struct {
-	flag.Getter
-	respell func(string) (string, error)
-}
-
-// Set implements flag.Value.
-func (v numberValue) Set(text string) error {
-	text, err := v.respell(text)
+// Set implements cli.Flag.
+func (f *numberFlag) Set(name, text string) error {
+	text, err := f.respell(text)
 	if err != nil {
 		return err
 	}
-	return v.Getter.Set(text)
+	return f.documentedFlag.Set(name, text)
 }
 
-// withNumbers returns the flags, with a numberFlag in place of each duration, share and whole number.
+// withNumbers returns the flags, with a numberFlag in place of each duration, share and whole number. It also keeps
+// subcommands from inheriting any of them, because they would accept it and not read it.
 func withNumbers(flags []cli.Flag) (out []cli.Flag) {
 	for _, f := range flags {
 		switch typed := f.(type) {
+		case *cli.BoolFlag:
+			typed.Local = true
+		case *cli.StringFlag:
+			typed.Local = true
+		case *cli.StringSliceFlag:
+			typed.Local, typed.Config.TrimSpace = true, true
 		case *cli.DurationFlag:
 			f = &numberFlag{typed, respellDuration}
 		case *cli.Float64Flag:
+			typed.Local = true
 			if strings.Contains(typed.Usage, "`SHARE`") || strings.Contains(typed.Usage, "`RATIO`") {
 				f = &numberFlag{typed, respellShare}
 			}

@@ -2,19 +2,25 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // checkOptions refuses the options that the cli package would accept and then drop: all but the last of a repeated
-// one, and those before the name of their command. It also names the replacement of a retired option or command.
-func checkOptions(app *cli.App, args []string) error {
-	cmd, path := &cli.Command{Flags: app.Flags, Subcommands: app.Commands}, "eucad"
+// one, and those before the name of their command. It also names the replacement of a retired option or command, and
+// keeps what follows "--" from selecting a subcommand.
+func checkOptions(app *cli.Command, args []string) error {
+	cmd, path := app, "eucad"
 	values, early := map[string]string{}, "" // early is an option of cmd that no subcommand reads
-	for at := 1; at < len(args) && args[at] != "--"; at++ {
+	for at := 1; at < len(args); at++ {
+		if args[at] == "--" {
+			cmd.Commands = nil // the program of eucad sim may have the name of a subcommand
+			break
+		}
 		if !strings.HasPrefix(args[at], "-") {
 			if err := refuseRetired(path, args[at]); err != nil {
 				return err
@@ -41,7 +47,7 @@ func checkOptions(app *cli.App, args []string) error {
 		if i < 0 {
 			continue // the cli package reports it
 		}
-		if !inline && width(cmd.Flags, args[at]) == 2 && at+1 < len(args) {
+		if !inline && cmd.Flags[i].(cli.DocGenerationFlag).TakesValue() && at+1 < len(args) {
 			at++
 			value = args[at]
 		}
@@ -89,25 +95,25 @@ var dependencies = []struct{ command, options, without, with, unless string }{
 
 // checked returns an action that first refuses surplus arguments, and options that would have no effect.
 func checked(action cli.ActionFunc) cli.ActionFunc {
-	return func(c *cli.Context) error {
+	return func(ctx context.Context, c *cli.Command) error {
 		if err := cmp.Or(noArguments(c), checkDependencies(c)); err != nil {
 			return err
 		}
-		return action(c)
+		return action(ctx, c)
 	}
 }
 
 // noArguments refuses arguments beyond those of the command's usage.
-func noArguments(c *cli.Context) error {
-	usage := c.Command.ArgsUsage
+func noArguments(c *cli.Command) error {
+	usage := c.ArgsUsage
 	if n := len(strings.Fields(usage)); c.NArg() > n && !strings.ContainsAny(usage, ".…") {
 		return fmt.Errorf("unexpected argument %q; usage: %s", c.Args().Get(n),
-			strings.TrimSpace(c.Command.HelpName+" [options] "+usage))
+			strings.TrimSpace(c.FullName()+" [options] "+usage))
 	}
 	return nil
 }
 
-func checkDependencies(c *cli.Context) error {
+func checkDependencies(c *cli.Command) error {
 	isOn := func(name string) bool {
 		return name == arguments && c.Args().Present() || c.IsSet(name) && c.Value(name) != false
 	}
@@ -115,7 +121,7 @@ func checkDependencies(c *cli.Context) error {
 	for _, d := range dependencies {
 		with, without := strings.Fields(d.with), strings.Fields(d.without)
 		for name := range strings.FieldsSeq(d.options) {
-			if "eucad "+d.command != c.Command.HelpName || !isOn(name) || d.unless != "" && isOn(d.unless) {
+			if "eucad "+d.command != c.FullName() || !isOn(name) || d.unless != "" && isOn(d.unless) {
 				continue
 			}
 			if i := slices.IndexFunc(with, isOn); i >= 0 {
@@ -130,11 +136,11 @@ func checkDependencies(c *cli.Context) error {
 }
 
 // usageError keeps the help out of standard output, which a shell may evaluate or a program may parse.
-func usageError(c *cli.Context, err error, _ bool) error {
-	return fmt.Errorf("%w; see %s --help", err, c.Command.HelpName)
+func usageError(_ context.Context, c *cli.Command, err error, _ bool) error {
+	return fmt.Errorf("%w; see %s --help", err, c.FullName())
 }
 
 // warn reports what was skipped or assumed. --quiet does not hide it.
-func warn(c *cli.Context, format string, args ...any) {
-	fmt.Fprintln(c.App.ErrWriter, harmless(fmt.Sprintf(format, args...), ""))
+func warn(c *cli.Command, format string, args ...any) {
+	fmt.Fprintln(c.ErrWriter, harmless(fmt.Sprintf(format, args...), ""))
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
@@ -123,7 +123,7 @@ func allCommands() map[string]*cli.Command {
 	add = func(prefix string, commands []*cli.Command) {
 		for _, c := range commands {
 			all[prefix+c.Name] = c
-			add(prefix+c.Name+" ", c.Subcommands)
+			add(prefix+c.Name+" ", c.Commands)
 		}
 	}
 	add("", App().Commands)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/cloud"
@@ -15,7 +15,7 @@ func pciFlag(whose string) cli.Flag {
 		"instances, `MODEL=ADDRESS,…`, such as a100=0000:3b:00.0"}
 }
 
-func pciDevices(c *cli.Context) ([]cloud.NodeDevice, error) {
+func pciDevices(c *cli.Command) ([]cloud.NodeDevice, error) {
 	devices, err := cloud.ParseNodeDevices(c.String("pci-devices"))
 	if err != nil {
 		return nil, fmt.Errorf("--pci-devices: %w", err)

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -9,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/size"
@@ -21,27 +22,27 @@ func poolCommand() *cli.Command {
 	limit := &cli.StringFlag{Name: "limit",
 		Usage: "the `SIZE` per second that all moves of the zone share from now on, such as 100M, or none"}
 	steer := func(method, path string) cli.ActionFunc {
-		return func(c *cli.Context) error {
+		return func(ctx context.Context, c *cli.Command) error {
 			q, err := moveQuery(c)
 			if err != nil {
 				return err
 			}
-			return show(c, method, "/pools/moves"+path+"?"+q.Encode(), printMoves)
+			return show(ctx, c, method, "/pools/moves"+path+"?"+q.Encode(), printMoves)
 		}
 	}
 	return &cli.Command{
 		Name: "pool", Usage: "move volumes between storage pools while they are in use, and map volume types to pools",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
-				Name: "list", Usage: "list the pools of all zones", Flags: []cli.Flag{jsonFlag},
-				Action: func(c *cli.Context) error { return show(c, "GET", "/pools", printPools) },
+				Name: "list", Usage: "list the pools of all zones", Flags: []cli.Flag{jsonFlag()},
+				Action: func(ctx context.Context, c *cli.Command) error { return show(ctx, c, "GET", "/pools", printPools) },
 			},
 			{
 				Name: "map", Usage: "choose the pool for new and modified volumes of some types",
-				Flags: []cli.Flag{zone, to, jsonFlag, &cli.StringFlag{Name: "type", Required: true,
+				Flags: []cli.Flag{zone, to, jsonFlag(), &cli.StringFlag{Name: "type", Required: true,
 					Usage: "comma-separated volume `TYPES`; default stands for all that are not mapped"}},
-				Action: func(c *cli.Context) error {
-					return show(c, "POST", "/pools/map?"+given(c, "zone", "to", "type").Encode(), printPools)
+				Action: func(ctx context.Context, c *cli.Command) error {
+					return show(ctx, c, "POST", "/pools/map?"+given(c, "zone", "to", "type").Encode(), printPools)
 				},
 			},
 			{
@@ -52,29 +53,29 @@ func poolCommand() *cli.Command {
 					&cli.StringFlag{Name: "from", Usage: "move the volumes in this `POOL`"},
 					&cli.StringFlag{Name: "type", Usage: "move the volumes of these comma-separated `TYPES`"}, limit,
 					&cli.BoolFlag{Name: "dry-run", Usage: "only list the volumes that would move"},
-					&cli.BoolFlag{Name: "no-wait", Usage: "return once the moves are queued"}, jsonFlag},
+					&cli.BoolFlag{Name: "no-wait", Usage: "return once the moves are queued"}, jsonFlag()},
 				Action: moveVolumes,
 			},
-			{Name: "status", Usage: "show the unfinished moves", Flags: []cli.Flag{zone, jsonFlag}, Action: steer("GET", "")},
+			{Name: "status", Usage: "show the unfinished moves", Flags: []cli.Flag{zone, jsonFlag()}, Action: steer("GET", "")},
 			{
 				Name: "pause", Usage: "pause the moves of a zone",
-				Flags: []cli.Flag{zone, jsonFlag}, Action: steer("POST", "/pause"),
+				Flags: []cli.Flag{zone, jsonFlag()}, Action: steer("POST", "/pause"),
 			},
 			{
 				Name: "resume", Usage: "resume the moves of a zone, or change their limit",
-				Flags: []cli.Flag{zone, limit, jsonFlag}, Action: steer("POST", "/resume"),
+				Flags: []cli.Flag{zone, limit, jsonFlag()}, Action: steer("POST", "/resume"),
 			},
 			{
 				Name: "cancel", Usage: "cancel some moves, or those of a zone", ArgsUsage: "[VOLUME...]",
 				Description: "Volumes that have moved stay in their new pool. The pool for new volumes does not change.",
-				Flags:       []cli.Flag{zone, jsonFlag}, Action: steer("POST", "/cancel"),
+				Flags:       []cli.Flag{zone, jsonFlag()}, Action: steer("POST", "/cancel"),
 			},
 		},
 	}
 }
 
 // moveQuery returns the volumes, --zone, --limit and the named options.
-func moveQuery(c *cli.Context, options ...string) (url.Values, error) {
+func moveQuery(c *cli.Command, options ...string) (url.Values, error) {
 	q := given(c, append(options, "zone")...)
 	q["volume"] = c.Args().Slice()
 	if slices.Contains(q["volume"], "") { // an unset variable must not select the whole zone

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -8,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/clock"
@@ -17,7 +18,7 @@ import (
 // moveOutage is how long eucad pool move waits for a front end that restarts.
 const moveOutage = 2 * time.Minute
 
-func moveVolumes(c *cli.Context) error {
+func moveVolumes(ctx context.Context, c *cli.Command) error {
 	q, err := moveQuery(c, "to", "from", "type", "dry-run")
 	switch filtered := q.Get("from")+q.Get("type") != ""; {
 	case err != nil:
@@ -28,7 +29,7 @@ func moveVolumes(c *cli.Context) error {
 		return errors.New("name the volumes to move, or select them with --zone, --from or --type")
 	}
 	var order admin.Ordered
-	if err := admin.NewClient(dir(c)).Call(c.Context, "POST", "/pools/moves?"+q.Encode(), &order); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "POST", "/pools/moves?"+q.Encode(), &order); err != nil {
 		return err
 	}
 	result := fmt.Sprintf("volumes moved to %s: %d", order.To, len(order.Volumes))
@@ -38,7 +39,7 @@ func moveVolumes(c *cli.Context) error {
 	case c.Bool("no-wait"):
 		result = fmt.Sprintf("volumes queued for %s: %d; see eucad pool status", order.To, len(order.Volumes))
 	default:
-		if err := awaitMoves(c, order, q); err != nil {
+		if err := awaitMoves(ctx, c, order, q); err != nil {
 			return err
 		}
 	}
@@ -48,12 +49,12 @@ func moveVolumes(c *cli.Context) error {
 	if c.Bool("json") {
 		return printJSON(c, order)
 	}
-	fmt.Fprintln(c.App.Writer, result)
+	fmt.Fprintln(c.Writer, result)
 	return nil
 }
 
 // awaitMoves shows the progress of the moves that the query q has ordered, and returns nil once all have succeeded.
-func awaitMoves(c *cli.Context, order admin.Ordered, q url.Values) error {
+func awaitMoves(ctx context.Context, c *cli.Command, order admin.Ordered, q url.Values) error {
 	client, p, ours := admin.NewClient(dir(c)), newProgress(c), map[string]bool{}
 	defer p.end()
 	for _, id := range order.Volumes {
@@ -62,13 +63,13 @@ func awaitMoves(c *cli.Context, order admin.Ordered, q url.Values) error {
 	// A move that has ended may have been canceled, so the same selection must then be empty.
 	q.Set("dry-run", "true")
 	interval := 200*time.Millisecond + time.Duration(len(ours))*time.Millisecond
-	for answered := time.Now(); clock.Sleep(c.Context, clock.System, interval); {
+	for answered := time.Now(); clock.Sleep(ctx, clock.System, interval); {
 		var zone admin.ZoneMoves
 		var left admin.Ordered
-		err := client.Call(c.Context, "GET", "/pools/moves?zone="+url.QueryEscape(order.Zone), &zone)
+		err := client.Call(ctx, "GET", "/pools/moves?zone="+url.QueryEscape(order.Zone), &zone)
 		moves := slices.DeleteFunc(zone.Moves, func(m admin.VolumeMove) bool { return !ours[m.Volume] })
 		if err == nil && len(moves) == 0 {
-			err = client.Call(c.Context, "POST", "/pools/moves?"+q.Encode(), &left)
+			err = client.Call(ctx, "POST", "/pools/moves?"+q.Encode(), &left)
 			if _, refused := errors.AsType[*admin.Error](err); refused {
 				return fmt.Errorf("the moves have ended, but their result cannot be checked: %w", err)
 			}

@@ -1,12 +1,15 @@
 package command
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	docs "github.com/urfave/cli-docs/v3"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/command/slurm"
@@ -17,23 +20,23 @@ func printCommand() *cli.Command {
 	return &cli.Command{
 		Name: "print", ArgsUsage: "bash|zsh|man|conf|slurm-hook",
 		Usage: "print shell completions, the man page, the default configuration file, or Slurm's hook",
-		Action: func(c *cli.Context) (err error) {
+		Action: func(_ context.Context, c *cli.Command) (err error) {
 			var text string
 			switch c.Args().First() {
 			case "bash":
-				text = fmt.Sprintf(bashCompletion, choices("", c.App.Flags, c.App.Commands))
+				text = fmt.Sprintf(bashCompletion, choices("", c.Root().Flags, c.Root().Commands))
 			case "zsh":
-				text = fmt.Sprintf(zshCompletion, choices("", c.App.Flags, c.App.Commands))
+				text = fmt.Sprintf(zshCompletion, choices("", c.Root().Flags, c.Root().Commands))
 			case "man":
-				text, err = c.App.ToMan()
+				text, err = docs.ToManWithSection(c.Root(), 8)
 			case "conf":
 				text = freshConf()
 			case "slurm-hook":
 				text = slurm.Script
 			default:
-				err = errors.New("usage: eucad print " + c.Command.ArgsUsage)
+				err = errors.New("usage: eucad print " + c.ArgsUsage)
 			}
-			fmt.Fprint(c.App.Writer, text)
+			fmt.Fprint(c.Writer, text)
 			return err
 		},
 	}
@@ -59,7 +62,7 @@ const zshCompletion = `#compdef eucad
 func choices(command string, flags []cli.Flag, below []*cli.Command) (cases string) {
 	var words []string
 	for _, c := range below {
-		cases += choices(command+c.Name+" ", c.Flags, c.Subcommands)
+		cases += choices(command+c.Name+" ", c.Flags, c.Commands)
 		words = append(words, c.Name)
 	}
 	for _, f := range flags {
@@ -76,7 +79,7 @@ func freshConf() string {
 	for _, f := range append(serveFlags(), dirFlag) {
 		if name, doc := f.Names()[0], f.(cli.DocGenerationFlag); !strings.HasPrefix(name, "sim-") {
 			text += "\n" + lines.ReplaceAllString(strings.ReplaceAll(doc.GetUsage(), "`", ""), "# $1\n")
-			text += "#" + deploy.Variable(name) + "=" + strings.Trim(doc.GetDefaultText(), `"`) + "\n"
+			text += "#" + deploy.Variable(name) + "=" + strings.Trim(cmp.Or(doc.GetDefaultText(), doc.GetValue()), `"`) + "\n"
 		}
 	}
 	return string(deploy.Conf(text).With("EUCAD_ROLE", "all").With("EUCAD_METRICS", "127.0.0.1:8778"))

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"eucad/api/admin"
@@ -25,7 +25,7 @@ type progress struct {
 	last time.Time
 }
 
-func newProgress(c *cli.Context) *progress {
+func newProgress(c *cli.Command) *progress {
 	switch {
 	case c.Bool("quiet"):
 		return &progress{out: io.Discard}

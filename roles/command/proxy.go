@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/netip"
 	"os"
@@ -9,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/net/outbound"
 	"eucad/roles/command/deploy"
@@ -34,10 +35,10 @@ func readProxy(setting func(name string) string, instances ...netip.Prefix) (*ou
 var downloadingCommands = []string{"backup", "check", "image", "pxe", "restore", "storage"}
 
 // useServiceProxy gives those commands the service's proxy, unless the operator's shell names one.
-func useServiceProxy(c *cli.Context) error {
+func useServiceProxy(ctx context.Context, c *cli.Command) (context.Context, error) {
 	inShell := cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy")) != ""
 	if inShell || !slices.Contains(downloadingCommands, c.Args().First()) {
-		return nil
+		return ctx, nil
 	}
 	conf, _ := deploy.ReadConf() // there may be none
 	proxy, err := readProxy(func(name string) string {
@@ -46,5 +47,5 @@ func useServiceProxy(c *cli.Context) error {
 	if err == nil {
 		outbound.Use(proxy)
 	}
-	return err
+	return ctx, err
 }

@@ -1,10 +1,11 @@
 package command
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
@@ -20,7 +21,7 @@ func purgeCommand(p Program) *cli.Command {
 	})
 }
 
-func (p Program) planPurge(c *cli.Context) (destruction, error) {
+func (p Program) planPurge(ctx context.Context, c *cli.Command) (destruction, error) {
 	cfg := config.Default()
 	cfg.Dir, cfg.Libvirt = dir(c), c.String("libvirt")
 	items := []string{"eucad's guests, with their local disks", "eucad's network devices and firewall rules"}
@@ -29,8 +30,8 @@ func (p Program) planPurge(c *cli.Context) (destruction, error) {
 		items = append(items, filepath.Join(cfg.Dir, e.Name()))
 	}
 	return destruction{summary: "This permanently deletes all instances, images and accounts on this host", items: items,
-		run: func(c *cli.Context) error {
-			if err := p.Purge(c.Context, cfg); err != nil {
+		run: func(ctx context.Context, c *cli.Command) error {
+			if err := p.Purge(ctx, cfg); err != nil {
 				return err
 			}
 			return deploy.ForgetCloud(cfg.Dir)

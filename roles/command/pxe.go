@@ -1,12 +1,13 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
@@ -53,7 +54,7 @@ func pxeCommand() *cli.Command {
 
 const erasesMachines = "This lets eucad pxe erase the first disk of"
 
-func planPXE(c *cli.Context) (destruction, error) {
+func planPXE(_ context.Context, c *cli.Command) (destruction, error) {
 	d := destruction{run: servePXE}
 	if c.String("machines") == "" { // eucad node approve asks
 		return d, nil
@@ -69,7 +70,7 @@ func planPXE(c *cli.Context) (destruction, error) {
 	return d, nil
 }
 
-func servePXE(c *cli.Context) error {
+func servePXE(ctx context.Context, c *cli.Command) error {
 	targets, err := deploy.ParseTargets([]textfile.Line{{Text: "machines"}},
 		"role=node zone="+c.String("zone")+" "+c.String("set"), isSetting)
 	if err != nil {
@@ -91,11 +92,11 @@ func servePXE(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("--preseed: %w", err)
 	}
-	packages, err := deploy.ReadPackages(c.Context, c.StringSlice("package"))
+	packages, err := deploy.ReadPackages(ctx, c.StringSlice("package"))
 	if err != nil {
 		return err
 	}
-	return pxe.Run(c.Context, pxe.Options{Dir: dir(c), Device: c.String("interface"), Port: c.Int("port"),
+	return pxe.Run(ctx, pxe.Options{Dir: dir(c), Device: c.String("interface"), Port: c.Int("port"),
 		Range: c.String("range"), Router: c.String("router"), DNS: c.String("dns"), Machines: c.String("machines"),
 		Loaders: c.String("ipxe"), Mirror: c.String("mirror"), Suite: c.String("suite"), Installer: c.String("installer"),
 		Append: c.String("append"), Preseed: preseed, SSHKeys: keys, Target: targets[0], Package: packages[0],
@@ -109,26 +110,26 @@ func approveCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "name", Usage: "host `NAME` of the node (default: derived from its MAC address)"}, zoneFlag,
 			&cli.BoolFlag{Name: "again", Usage: "reinstall a machine that is already installed"},
-			&cli.BoolFlag{Name: "withdraw", Usage: "withdraw the approval, so that the machine is not erased"}, jsonFlag,
+			&cli.BoolFlag{Name: "withdraw", Usage: "withdraw the approval, so that the machine is not erased"}, jsonFlag(),
 		},
 	})
 }
 
-func planApproval(c *cli.Context) (destruction, error) {
+func planApproval(ctx context.Context, c *cli.Command) (destruction, error) {
 	if c.Bool("withdraw") {
 		return destruction{run: approve}, nil
 	}
-	return naming(erasesMachines, approve)(c)
+	return naming(erasesMachines, approve)(ctx, c)
 }
 
-func approveMachines(c *cli.Context, register pxe.Register) error {
+func approveMachines(ctx context.Context, c *cli.Command, register pxe.Register) error {
 	var cloud admin.Cloud
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", "/cloud", &cloud); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "GET", "/cloud", &cloud); err != nil {
 		return err
 	}
 	for _, mac := range c.Args().Slice() {
 		want := pxe.Machine{MAC: mac, Name: c.String("name"), Zone: c.String("zone")}
-		m, err := register.Approve(c.Context, cloud, want, c.Bool("again"))
+		m, err := register.Approve(ctx, cloud, want, c.Bool("again"))
 		if err != nil {
 			return err
 		}
@@ -139,40 +140,40 @@ func approveMachines(c *cli.Context, register pxe.Register) error {
 	return nil
 }
 
-func withdrawMachines(c *cli.Context, register pxe.Register) error {
+func withdrawMachines(ctx context.Context, c *cli.Command, register pxe.Register) error {
 	if !c.Args().Present() || c.Bool("again") || c.IsSet("name") || c.IsSet("zone") {
 		return errors.New("usage: eucad node approve --withdraw MAC…")
 	}
 	for _, mac := range c.Args().Slice() {
-		m, err := register.Withdraw(c.Context, mac)
+		m, err := register.Withdraw(ctx, mac)
 		if err != nil {
 			return err
 		}
 		if m.Listed {
-			fmt.Fprintf(c.App.ErrWriter, "warning: also remove %s from --machines, or the next start of eucad pxe "+
+			fmt.Fprintf(c.ErrWriter, "warning: also remove %s from --machines, or the next start of eucad pxe "+
 				"approves it again\n", m.MAC)
 		}
 	}
 	return nil
 }
 
-func approve(c *cli.Context) error {
+func approve(ctx context.Context, c *cli.Command) error {
 	register := pxe.Register(dir(c))
 	change := approveMachines
 	if c.Bool("withdraw") {
 		change = withdrawMachines
 	}
-	if err := change(c, register); err != nil {
+	if err := change(ctx, c, register); err != nil {
 		return err
 	}
-	all, err := register.List(c.Context)
+	all, err := register.List(ctx)
 	if err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, all)
 	}
-	t := newTable(c.App.Writer)
+	t := newTable(c.Writer)
 	t.row("MAC", "NAME", "ZONE", "ADDRESS", "STATE", "SINCE")
 	for _, m := range all {
 		t.row(m.MAC, m.Name, m.Zone, string(m.Address.AppendTo(nil)), m.State, ago(m.Since))
@@ -180,7 +181,7 @@ func approve(c *cli.Context) error {
 	err = t.Flush()
 	for _, m := range all {
 		if m.Problem != "" {
-			fmt.Fprintf(c.App.Writer, "%s: the installation failed: %s\n", m.MAC, harmless(m.Problem, ""))
+			fmt.Fprintf(c.Writer, "%s: the installation failed: %s\n", m.MAC, harmless(m.Problem, ""))
 		}
 	}
 	return err

@@ -1,9 +1,10 @@
 package command
 
 import (
+	"context"
 	"fmt"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -14,13 +15,13 @@ const policyUsage = "placement `POLICY`: spread, greedy, roundrobin, powersave, 
 func rebalanceCommand() *cli.Command {
 	return &cli.Command{
 		Name: "rebalance", Usage: "preview the live migrations that relieve busy nodes",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name: "preview", Usage: "show each node's measured load, and what the policy balance would move and why",
 			Description: "It moves nothing. To rebalance, start the front end with --policy balance.",
-			Flags: []cli.Flag{jsonFlag, &cli.StringFlag{Name: "threshold", DefaultText: "the policy's",
+			Flags: []cli.Flag{jsonFlag(), &cli.StringFlag{Name: "threshold", DefaultText: "the policy's",
 				Usage: "CPU load in `PERCENT` above which a node is overloaded"}},
-			Action: func(c *cli.Context) error {
-				return show(c, "GET", "/rebalance?"+given(c, "threshold").Encode(), rebalanceTable)
+			Action: func(ctx context.Context, c *cli.Command) error {
+				return show(ctx, c, "GET", "/rebalance?"+given(c, "threshold").Encode(), rebalanceTable)
 			},
 		}},
 	}

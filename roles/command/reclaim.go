@@ -1,12 +1,13 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
@@ -15,26 +16,26 @@ import (
 	"eucad/store/cloud"
 )
 
-func reclaimNode(c *cli.Context, shutDown ShutDownFunc) error {
+func reclaimNode(ctx context.Context, c *cli.Command, shutDown ShutDownFunc) error {
 	switch {
 	case isBatchNode(c):
-		return reclaimBatchNode(c)
+		return reclaimBatchNode(ctx, c)
 	case !c.Bool("wait"):
-		return setReclaimed(c, true)
+		return setReclaimed(ctx, c, true)
 	}
 	_, notLent := readLending(dir(c))
 	if notLent == nil {
-		return emptyWorkstation(c, shutDown)
+		return emptyWorkstation(ctx, c, shutDown)
 	}
 	// This may be a batch node whose eucad has never started, which must not fail a job's hook.
 	if guests, err := lend.HostGate().Guests(); err != nil || len(guests) > 0 || daemonRuns(dir(c)) {
 		return errors.Join(notLent, err)
 	}
-	return reclaimBatchNode(c)
+	return reclaimBatchNode(ctx, c)
 }
 
 // emptyWorkstation reclaims a workstation, and waits until it has no guest.
-func emptyWorkstation(c *cli.Context, shutDown ShutDownFunc) error {
+func emptyWorkstation(ctx context.Context, c *cli.Command, shutDown ShutDownFunc) error {
 	dir := dir(c)
 	if err := lend.SetReclaimed(dir, true); err != nil {
 		return err
@@ -46,9 +47,9 @@ func emptyWorkstation(c *cli.Context, shutDown ShutDownFunc) error {
 		if daemonRuns(dir) {
 			heard = time.Now()
 		} else if time.Since(heard) > lend.DaemonTimeout && shutDown != nil {
-			return shutDownReclaimed(c, shutDown)
+			return shutDownReclaimed(ctx, c, shutDown)
 		}
-		if !clock.Sleep(c.Context, clock.System, 100*time.Millisecond) {
+		if !clock.Sleep(ctx, clock.System, 100*time.Millisecond) {
 			break
 		}
 	}
@@ -56,11 +57,11 @@ func emptyWorkstation(c *cli.Context, shutDown ShutDownFunc) error {
 		"Spot instances, so drain the node, or see journalctl -u eucad")
 }
 
-func shutDownReclaimed(c *cli.Context, shutDown ShutDownFunc) error {
+func shutDownReclaimed(ctx context.Context, c *cli.Command, shutDown ShutDownFunc) error {
 	conf, _ := deploy.ReadConf() // there may be none
 	cfg := config.Default()
 	cfg.Dir, cfg.Libvirt = dir(c), conf.Get(deploy.Variable("libvirt"))
-	clean, forced, err := shutDown(c.Context, cfg)
+	clean, forced, err := shutDown(ctx, cfg)
 	if err != nil {
 		return fmt.Errorf("eucad is not running, and its guests cannot be shut down: %w", err)
 	}

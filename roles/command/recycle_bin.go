@@ -2,13 +2,14 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -16,15 +17,19 @@ import (
 func recycleBinCommand() *cli.Command {
 	return &cli.Command{
 		Name: "recycle-bin", Usage: "manage the safety net that keeps deleted volumes, snapshots and images",
-		Subcommands: []*cli.Command{{
-			Name: "status", Usage: "show the settings, and how much the bin holds", Flags: []cli.Flag{jsonFlag},
-			Action: func(c *cli.Context) error { return show(c, "GET", "/recycle-bin", printRecycleBin) },
+		Commands: []*cli.Command{{
+			Name: "status", Usage: "show the settings, and how much the bin holds", Flags: []cli.Flag{jsonFlag()},
+			Action: func(ctx context.Context, c *cli.Command) error {
+				return show(ctx, c, "GET", "/recycle-bin", printRecycleBin)
+			},
 		}, {
-			Name: "list", Usage: "list the entries of all accounts, oldest first", Flags: []cli.Flag{jsonFlag},
-			Action: func(c *cli.Context) error { return show(c, "GET", "/recycle-bin/entries", printBinEntries) },
+			Name: "list", Usage: "list the entries of all accounts, oldest first", Flags: []cli.Flag{jsonFlag()},
+			Action: func(ctx context.Context, c *cli.Command) error {
+				return show(ctx, c, "GET", "/recycle-bin/entries", printBinEntries)
+			},
 		}, {
 			Name: "set", Usage: "change the safety net for future deletions", Action: setSafetyNet,
-			Flags: []cli.Flag{jsonFlag,
+			Flags: []cli.Flag{jsonFlag(),
 				&cli.StringFlag{Name: "period", Usage: "keep deleted data for this `DURATION`, such as 12h or 7d, or off"},
 				&cli.BoolFlag{Name: "clients", Usage: "also keep what clients delete themselves; --clients=false ends that"}},
 		}, destroying(planBinPurge, &cli.Command{
@@ -72,48 +77,48 @@ func printBinEntries(t table, all []admin.BinEntry) {
 	}
 }
 
-func setSafetyNet(c *cli.Context) error {
+func setSafetyNet(ctx context.Context, c *cli.Command) error {
 	names := slices.DeleteFunc([]string{"period", "clients"}, func(name string) bool { return !c.IsSet(name) })
 	if len(names) == 0 {
 		return errors.New("nothing to set: pass --period or --clients")
 	}
-	return show(c, "POST", "/recycle-bin?"+given(c, names...).Encode(), printRecycleBin)
+	return show(ctx, c, "POST", "/recycle-bin?"+given(c, names...).Encode(), printRecycleBin)
 }
 
-func planBinPurge(c *cli.Context) (destruction, error) {
+func planBinPurge(ctx context.Context, c *cli.Command) (destruction, error) {
 	ids := c.Args().Slice()
 	if c.Bool("all") == (len(ids) > 0) {
 		return destruction{}, errors.New("pass either the IDs of entries or --all")
 	}
-	all, err := fetch[[]admin.BinEntry](c, "/recycle-bin/entries")
+	all, err := fetch[[]admin.BinEntry](ctx, c, "/recycle-bin/entries")
 	details := map[string]string{}
 	for _, e := range all {
 		details[e.ID] = fmt.Sprintf(" of %s, %d GiB", e.Account, e.SizeGiB)
 		switch {
 		case !c.Bool("all"):
 		case e.ByRule:
-			fmt.Fprintln(c.App.Writer, e.ID, "stays: a retention rule keeps it")
+			fmt.Fprintln(c.Writer, e.ID, "stays: a retention rule keeps it")
 		case e.Expires.IsZero() && !e.Missing:
-			fmt.Fprintln(c.App.Writer, e.ID, "stays unless you name it: its owner may have used it after the restored backup")
+			fmt.Fprintln(c.Writer, e.ID, "stays unless you name it: its owner may have used it after the restored backup")
 		default:
 			ids = append(ids, e.ID)
 		}
 	}
 	d := destruction{summary: fmt.Sprintf("This permanently deletes %d of the Recycle Bin's entries", len(ids)),
-		run: func(c *cli.Context) error { return purgeBinEntries(c, ids) }}
+		run: func(ctx context.Context, c *cli.Command) error { return purgeBinEntries(ctx, c, ids) }}
 	for _, id := range ids {
 		d.items = append(d.items, id+details[id])
 	}
 	return d, err
 }
 
-func purgeBinEntries(c *cli.Context, ids []string) error {
+func purgeBinEntries(ctx context.Context, c *cli.Command, ids []string) error {
 	client := admin.NewClient(dir(c))
 	for _, id := range ids {
-		if err := client.Call(c.Context, "DELETE", "/recycle-bin/entries/"+url.PathEscape(id), &struct{}{}); err != nil {
+		if err := client.Call(ctx, "DELETE", "/recycle-bin/entries/"+url.PathEscape(id), &struct{}{}); err != nil {
 			return err
 		}
-		fmt.Fprintln(c.App.Writer, id, "is purged")
+		fmt.Fprintln(c.Writer, id, "is purged")
 	}
 	return nil
 }

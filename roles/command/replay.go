@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/replay"
 	"eucad/roles/replay/borrow"
@@ -43,9 +44,9 @@ func replayCommand() *cli.Command {
 			&cli.BoolFlag{Name: "gpus", Usage: "read the GPU columns of --nodes and of a trace in the format openb"},
 			&cli.BoolFlag{Name: "cpu-load",
 				Usage: "model the VMs' CPU load, and report unmet demand; a policy that uses measured load implies it"},
-			&cli.StringSliceFlag{Name: "policy", Value: cli.NewStringSlice(place.DefaultPolicy.Name()),
+			&cli.StringSliceFlag{Name: "policy", Value: []string{place.DefaultPolicy.Name()},
 				Usage: "`POLICY` to replay, a built-in one or FILE.star; repeat the option to compare several"},
-			&cli.StringSliceFlag{Name: "seed", Value: cli.NewStringSlice("1"),
+			&cli.StringSliceFlag{Name: "seed", Value: []string{"1"},
 				Usage: "`NUMBER` that seeds all random choices; repeat it, or give a range such as 1-10, for confidence intervals"},
 			&cli.IntFlag{Name: "parallel", DefaultText: "one for each CPU", Usage: "`NUMBER` of runs at a time"},
 			&cli.DurationFlag{Name: "warm-up", Usage: "leave this `TIME` at the start of each run out of the results"},
@@ -73,7 +74,7 @@ func replayCommand() *cli.Command {
 			&cli.StringFlag{Name: "report", Usage: "write a page with a table and plots to `FILE.html`"},
 			&cli.StringFlag{Name: "events", Usage: "write what happens to each VM to `FILE.csv`"},
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
-			jsonFlag,
+			jsonFlag(),
 			&cli.BoolFlag{Name: "generate",
 				Usage: "generate a trace for each seed from the options below; --duration lifts the default of --vms"},
 		}, append(workloadFlags(), batchLogFlags()...)...),
@@ -81,25 +82,25 @@ func replayCommand() *cli.Command {
 	}
 }
 
-func runReplay(c *cli.Context) (err error) {
+func runReplay(ctx context.Context, c *cli.Command) (err error) {
 	// The controllers log each change of state, as in a live cloud.
 	defer slog.SetLogLoggerLevel(slog.SetLogLoggerLevel(slog.LevelWarn))
 	if c.IsSet("batch-log") { // migrations to nodes that close fail routinely
 		slog.SetLogLoggerLevel(slog.LevelError)
 	}
 	defer func() {
-		if err != nil && c.Context.Err() != nil {
+		if err != nil && ctx.Err() != nil {
 			err = errors.New("the replay was interrupted")
 		}
 	}()
 	if onlyBatchLog(c) {
-		return estimateBorrowing(c)
+		return estimateBorrowing(ctx, c)
 	}
-	e, err := newExperiment(c)
+	e, err := newExperiment(ctx, c)
 	if err != nil {
 		return err
 	}
-	results, err := runExperiment(c, e)
+	results, err := runExperiment(ctx, c, e)
 	if err != nil {
 		return err
 	}
@@ -136,10 +137,10 @@ func policyFailures(policies []replay.NamedPolicy, summary replay.Summary) (err 
 	return err
 }
 
-func writeReplay(c *cli.Context, o replay.Options, results []replay.Result, summary replay.Summary) (err error) {
+func writeReplay(c *cli.Command, o replay.Options, results []replay.Result, summary replay.Summary) (err error) {
 	switch {
 	case !c.Bool("json"):
-		err = report.WriteText(c.App.Writer, summary, o.Backup != nil || len(o.Failures) > 0)
+		err = report.WriteText(c.Writer, summary, o.Backup != nil || len(o.Failures) > 0)
 	case len(summary.Seeds) > 1:
 		err = printJSON(c, map[string]any{"results": results, "summary": summary})
 	case len(results) == 1:
@@ -165,7 +166,7 @@ func writeReplay(c *cli.Context, o replay.Options, results []replay.Result, summ
 }
 
 // replayOptions checks the command line, before anything that takes long.
-func replayOptions(c *cli.Context) (o replay.Options, err error) {
+func replayOptions(c *cli.Command) (o replay.Options, err error) {
 	o = replay.Options{
 		CPUOvercommit: c.Float64("cpu-overcommit"), MemoryOvercommit: c.Float64("memory-overcommit"),
 		BootTime: c.Duration("boot-time"), ShutdownTime: c.Duration("shutdown-time"),
@@ -203,7 +204,7 @@ func replayOptions(c *cli.Context) (o replay.Options, err error) {
 }
 
 // checkReplayOutput refuses an output file that cannot be created, or that would replace another file of the replay.
-func checkReplayOutput(c *cli.Context, flag string) error {
+func checkReplayOutput(c *cli.Command, flag string) error {
 	file := c.String(flag)
 	if file == "" {
 		return nil
@@ -232,7 +233,7 @@ func checkReplayOutput(c *cli.Context, flag string) error {
 }
 
 // newExperiment reads all inputs except the trace, which can take long.
-func newExperiment(c *cli.Context) (*replay.Experiment, error) {
+func newExperiment(ctx context.Context, c *cli.Command) (*replay.Experiment, error) {
 	o, err := replayOptions(c)
 	if err != nil {
 		return nil, err
@@ -244,21 +245,21 @@ func newExperiment(c *cli.Context) (*replay.Experiment, error) {
 	if repeated {
 		warn(c, "warning: a seed is given more than once; it runs only once")
 	}
-	e := &replay.Experiment{Options: o, Seeds: seeds, Printed: c.App.ErrWriter,
+	e := &replay.Experiment{Options: o, Seeds: seeds, Printed: c.ErrWriter,
 		Parallel: cmp.Or(c.Int("parallel"), runtime.GOMAXPROCS(0))}
 	if e.Parallel < 1 {
 		return nil, errors.New("--parallel must be at least 1")
 	}
-	if err := errors.Join(readNodeList(c, e), readWorkload(c, e), readPolicies(c, e)); err != nil {
+	if err := errors.Join(readNodeList(ctx, c, e), readWorkload(c, e), readPolicies(c, e)); err != nil {
 		return nil, err
 	}
-	return e, addBatchNodes(c, &e.Options)
+	return e, addBatchNodes(ctx, c, &e.Options)
 }
 
-func runExperiment(c *cli.Context, e *replay.Experiment) (_ []replay.Result, err error) {
+func runExperiment(ctx context.Context, c *cli.Command, e *replay.Experiment) (_ []replay.Result, err error) {
 	total := 0
 	if c.String("trace") != "" {
-		reader, err := openTrace(c, e)
+		reader, err := openTrace(ctx, c, e)
 		if err != nil {
 			return nil, err
 		}
@@ -288,7 +289,7 @@ func runExperiment(c *cli.Context, e *replay.Experiment) (_ []replay.Result, err
 				elapsed.Hours()/24)
 		}
 	}
-	return e.Run(c.Context)
+	return e.Run(ctx)
 }
 
 const replayProgressEvery = 3 * time.Second

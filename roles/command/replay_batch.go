@@ -2,12 +2,13 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/slurm"
 	"eucad/roles/replay"
@@ -33,12 +34,12 @@ func batchLogFlags() []cli.Flag {
 }
 
 // onlyBatchLog reports whether the replay has a batch log, but no guests.
-func onlyBatchLog(c *cli.Context) bool {
+func onlyBatchLog(c *cli.Command) bool {
 	return c.String("batch-log") != "" && c.String("trace") == "" && !c.Bool("generate") && c.String("from-backup") == ""
 }
 
 // readBatchLog adds the log of --batch-log to o, if there is one.
-func readBatchLog(c *cli.Context, o *replay.Options) (err error) {
+func readBatchLog(ctx context.Context, c *cli.Command, o *replay.Options) (err error) {
 	file := c.String("batch-log")
 	if file == "" {
 		for _, f := range batchLogFlags()[1:] {
@@ -65,7 +66,7 @@ func readBatchLog(c *cli.Context, o *replay.Options) (err error) {
 	if info, err := os.Stat(file); err == nil && info.Size() > largeTrace {
 		newProgress(c).note("checking and sorting %s (%s)", file, byteSize(info.Size()))
 	}
-	if o.Batch.Log, err = trace.ReadBatchLog(c.Context, file, read); err != nil {
+	if o.Batch.Log, err = trace.ReadBatchLog(ctx, file, read); err != nil {
 		return err
 	}
 	for _, note := range o.Batch.Log.Notes {
@@ -76,8 +77,8 @@ func readBatchLog(c *cli.Context, o *replay.Options) (err error) {
 }
 
 // addBatchNodes reads the batch log, and adds those of its nodes that --nodes lacks.
-func addBatchNodes(c *cli.Context, o *replay.Options) error {
-	if err := readBatchLog(c, o); err != nil || o.Batch.Log == nil {
+func addBatchNodes(ctx context.Context, c *cli.Command, o *replay.Options) error {
+	if err := readBatchLog(ctx, c, o); err != nil || o.Batch.Log == nil {
 		return err
 	}
 	size, err := parseVMSize(c.String("node-size"))
@@ -117,13 +118,13 @@ func batchCaveats(o replay.Options, first replay.Result) (all []string) {
 }
 
 // estimateBorrowing answers from the batch log alone.
-func estimateBorrowing(c *cli.Context) error {
+func estimateBorrowing(ctx context.Context, c *cli.Command) error {
 	usable := map[string]bool{"duration": true, "warm-up": true, "spot-notice": true, "shutdown-time": true,
 		"quiet": true, "json": true, "dir": true}
 	for _, f := range batchLogFlags() {
 		usable[f.Names()[0]] = true
 	}
-	for _, f := range c.Command.Flags {
+	for _, f := range c.Flags {
 		if name := f.Names()[0]; c.IsSet(name) && !usable[name] {
 			return fmt.Errorf("--%s has no effect on a batch log alone; leave it out, or add --trace or --generate", name)
 		}
@@ -132,11 +133,11 @@ func estimateBorrowing(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := readBatchLog(c, &o); err != nil {
+	if err := readBatchLog(ctx, c, &o); err != nil {
 		return err
 	}
 	eviction := o.SpotNotice + o.ShutdownTime
-	result, err := borrow.Estimate(c.Context, o.Batch, o.WarmUp, cmp.Or(o.Duration, o.Batch.Log.Duration()), eviction)
+	result, err := borrow.Estimate(ctx, o.Batch, o.WarmUp, cmp.Or(o.Duration, o.Batch.Log.Duration()), eviction)
 	switch {
 	case err != nil:
 		return err
@@ -144,5 +145,5 @@ func estimateBorrowing(c *cli.Context) error {
 		return printJSON(c, map[string]any{"batch": result, "eviction_seconds": eviction.Seconds(),
 			"provenance": o.Provenance})
 	}
-	return report.WriteEstimate(c.App.Writer, result, eviction, o.Provenance)
+	return report.WriteEstimate(c.Writer, result, eviction, o.Provenance)
 }

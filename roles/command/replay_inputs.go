@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"math"
@@ -9,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/replay"
 	"eucad/roles/replay/trace"
@@ -49,7 +50,7 @@ func parseSeeds(args []string) (seeds []uint64, repeated bool, err error) {
 }
 
 // readPolicies adds those of --policy to e.
-func readPolicies(c *cli.Context, e *replay.Experiment) error {
+func readPolicies(c *cli.Command, e *replay.Experiment) error {
 	names, count := c.StringSlice("policy"), map[string]int{}
 	for _, name := range names {
 		p, err := place.Find(name, place.Deterministic())
@@ -76,7 +77,7 @@ func readPolicies(c *cli.Context, e *replay.Experiment) error {
 	return nil
 }
 
-func traceOptions(c *cli.Context, cpuLoad bool) (all []trace.Option) {
+func traceOptions(c *cli.Command, cpuLoad bool) (all []trace.Option) {
 	if c.Bool("gpus") {
 		all = append(all, trace.WithGPUs)
 	}
@@ -87,12 +88,12 @@ func traceOptions(c *cli.Context, cpuLoad bool) (all []trace.Option) {
 }
 
 // readNodeList adds the nodes of --nodes to e.
-func readNodeList(c *cli.Context, e *replay.Experiment) error {
+func readNodeList(ctx context.Context, c *cli.Command, e *replay.Experiment) error {
 	file := c.String("nodes")
 	if file == "" {
 		return nil
 	}
-	list, err := trace.ReadNodes(c.Context, file, traceOptions(c, false)...)
+	list, err := trace.ReadNodes(ctx, file, traceOptions(c, false)...)
 	for _, note := range list.Notes {
 		warn(c, "%s: %s", file, note)
 	}
@@ -102,7 +103,7 @@ func readNodeList(c *cli.Context, e *replay.Experiment) error {
 }
 
 // readWorkload makes e generate a trace for each seed, if --generate asks for that.
-func readWorkload(c *cli.Context, e *replay.Experiment) error {
+func readWorkload(c *cli.Command, e *replay.Experiment) error {
 	if !c.Bool("generate") {
 		return nil
 	}
@@ -128,12 +129,12 @@ func readWorkload(c *cli.Context, e *replay.Experiment) error {
 const largeTrace = 8 << 20
 
 // openTrace makes the file of --trace the source of e.
-func openTrace(c *cli.Context, e *replay.Experiment) (*trace.Reader, error) {
+func openTrace(ctx context.Context, c *cli.Command, e *replay.Experiment) (*trace.Reader, error) {
 	file := c.String("trace")
 	if info, err := os.Stat(file); err == nil && info.Size() > largeTrace {
 		newProgress(c).note("checking and sorting %s (%s)", file, byteSize(info.Size()))
 	}
-	reader, err := trace.Open(c.Context, file, c.String("format"), traceOptions(c, e.Options.CPULoad)...)
+	reader, err := trace.Open(ctx, file, c.String("format"), traceOptions(c, e.Options.CPULoad)...)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sync/errgroup"
 
 	"eucad/api/admin"
@@ -43,9 +43,9 @@ func reportCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "hosts", Usage: "cover only this host and those in `LIST`, such as head,n[01-16]"},
 			&cli.DurationFlag{Name: "timeout", Value: 5 * time.Minute,
 				Usage: "`DURATION` after which the remaining hosts are left out"},
-			jsonFlag,
+			jsonFlag(),
 		},
-		Action: func(c *cli.Context) error { return writeReport(c, p) },
+		Action: func(ctx context.Context, c *cli.Command) error { return writeReport(ctx, c, p) },
 	}
 }
 
@@ -59,7 +59,7 @@ type reporter struct {
 	bundle    *support.Bundle
 }
 
-func newReporter(c *cli.Context) (r *reporter, err error) {
+func newReporter(c *cli.Command) (r *reporter, err error) {
 	r = &reporter{dir: dir(c), api: admin.NewClient(dir(c))}
 	switch {
 	case c.Duration("timeout") <= 0:
@@ -82,13 +82,13 @@ func newReporter(c *cli.Context) (r *reporter, err error) {
 	return r, nil
 }
 
-func writeReport(c *cli.Context, p Program) error {
+func writeReport(ctx context.Context, c *cli.Command, p Program) error {
 	r, err := newReporter(c)
 	if err != nil {
 		return err
 	}
 	path := cmp.Or(c.String("out"), "eucad-report-"+time.Now().Format("20060102-150405")+".tar.gz")
-	missing, err := r.write(c, p, path)
+	missing, err := r.write(ctx, c, p, path)
 	switch {
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted; no report was written")
@@ -100,31 +100,33 @@ func writeReport(c *cli.Context, p Program) error {
 	for _, gap := range missing {
 		warn(c, "missing %s: %s", gap.What, gap.Why)
 	}
-	fmt.Fprintln(c.App.Writer, path)
+	fmt.Fprintln(c.Writer, path)
 	return nil
 }
 
-func (r *reporter) write(c *cli.Context, p Program, path string) (missing []support.Gap, err error) {
+func (r *reporter) write(
+	ctx context.Context, c *cli.Command, p Program, path string,
+) (missing []support.Gap, err error) {
 	if r.bundle, err = support.Create(path, r.scrub); err != nil {
 		return nil, err
 	}
 	defer r.bundle.Close()
 	warn(c, "collecting; each host profiles its CPU for a few seconds")
-	ctx, cancel := context.WithTimeoutCause(c.Context, c.Duration("timeout"), errors.New("--timeout was reached"))
+	limited, cancel := context.WithTimeoutCause(ctx, c.Duration("timeout"), errors.New("--timeout was reached"))
 	defer cancel()
-	g, ctx := errgroup.WithContext(ctx)
+	g, work := errgroup.WithContext(limited)
 	g.SetLimit(reportsAtOnce)
-	g.Go(func() error { return r.addSelf(ctx, p.Report) })
+	g.Go(func() error { return r.addSelf(work, p.Report) })
 	if !c.Bool("local") {
-		others, isFrontEnd := r.otherHosts(ctx)
+		others, isFrontEnd := r.otherHosts(work)
 		if isFrontEnd {
-			g.Go(func() error { return r.addCloud(ctx) })
+			g.Go(func() error { return r.addCloud(work) })
 		}
 		for _, name := range others {
-			g.Go(func() error { return r.addHost(ctx, name) })
+			g.Go(func() error { return r.addHost(work, name) })
 		}
 	}
-	if err := cmp.Or(g.Wait(), c.Context.Err()); err != nil {
+	if err := cmp.Or(g.Wait(), ctx.Err()); err != nil {
 		return nil, err
 	}
 	return r.bundle.Finish(version())
@@ -216,9 +218,9 @@ func listSource[T any](api *admin.Client, name, path string, omit func(T) bool) 
 }
 
 // givenOptions returns the options that are set, by the names of their variables.
-func givenOptions(c *cli.Context) map[string]string {
+func givenOptions(c *cli.Command) map[string]string {
 	given := map[string]string{}
-	for _, f := range c.Command.Flags {
+	for _, f := range c.Flags {
 		if name := f.Names()[0]; c.IsSet(name) {
 			given[deploy.Variable(name)] = flagText(c, name)
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
@@ -39,7 +39,7 @@ func restoreCommand(p Program) *cli.Command {
 			&cli.BoolFlag{Name: "rewind", Usage: "undo the changes of the records after TIME, or after the backup"},
 			&cli.BoolFlag{Name: "confirm", Usage: "show the calls that a restore has undone, and lift its holds on " +
 				"the accounts that you name instead of FILE, or on all"},
-			yesFlag,
+			yesFlag(),
 			&cli.BoolFlag{Name: "take-over", Usage: "declare that the original front end is permanently gone"},
 			&cli.BoolFlag{Name: "partial", Usage: "restore a full backup even if some of its content is lost"},
 			&cli.BoolFlag{Name: "skip-objects",
@@ -57,12 +57,12 @@ func restoreCommand(p Program) *cli.Command {
 				Usage: "replace only the database `NAME`, messages or telemetry; first stop eucad on all front ends"},
 			&cli.BoolFlag{Name: "quiet", Usage: "do not show progress"},
 		}, itemFlags()...),
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if err := checkRestoreFlags(c); err != nil {
 				return err
 			}
 			if c.Bool("confirm") {
-				return confirmRestore(c)
+				return confirmRestore(ctx, c)
 			}
 			from, to, err := restoreArguments(c)
 			if err != nil {
@@ -72,14 +72,14 @@ func restoreCommand(p Program) *cli.Command {
 			cfg := here(c)
 			cfg.Objects = serviceSetting(c, "objects")
 			cfg.Database, cfg.DatabasePasswordFile = c.String("database"), c.String("database-password-file")
-			lines, err := p.Restore(c.Context, cfg, from, backup.RestoreOptions{KeyFile: c.String("key"),
+			lines, err := p.Restore(ctx, cfg, from, backup.RestoreOptions{KeyFile: c.String("key"),
 				TakeOver: c.Bool("take-over"), Partial: c.Bool("partial"), SkipObjects: c.Bool("skip-objects"),
 				Bucket: c.String("bucket"), As: c.String("as"), Volume: c.String("volume"),
 				Item: chosenItem(c), Deleted: c.IsSet("deleted"), DatabaseOnly: c.String("database-only"),
 				DryRun: c.Bool("dry-run"), Rewind: c.Bool("rewind"), RewindTo: to, Progress: progress.show})
 			progress.end()
 			for _, line := range lines {
-				fmt.Fprintln(c.App.Writer, harmless(line, ""))
+				fmt.Fprintln(c.Writer, harmless(line, ""))
 			}
 			if err != nil || c.Bool("dry-run") {
 				return err
@@ -90,7 +90,7 @@ func restoreCommand(p Program) *cli.Command {
 }
 
 // restoreArguments returns the backup, and the time of a rewind.
-func restoreArguments(c *cli.Context) (from string, to time.Time, err error) {
+func restoreArguments(c *cli.Command) (from string, to time.Time, err error) {
 	switch args := c.Args().Slice(); {
 	case len(args) == 0 && c.Bool("take-over") && !c.Bool("dry-run") && !c.Bool("rewind"):
 		return "", to, nil
@@ -108,7 +108,7 @@ func restoreArguments(c *cli.Context) (from string, to time.Time, err error) {
 	return from, to, err
 }
 
-func checkRestoreFlags(c *cli.Context) error {
+func checkRestoreFlags(c *cli.Command) error {
 	for _, name := range c.LocalFlagNames() {
 		if c.Bool("confirm") && !slices.Contains([]string{"confirm", "yes", "dry-run", "dir"}, name) {
 			return fmt.Errorf("--confirm cannot be combined with --%s", name)

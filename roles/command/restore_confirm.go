@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"net/url"
@@ -9,17 +10,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/cloud/audit"
 )
 
 // confirmRestore asks first, because lifting a hold revives whatever the undone calls had revoked.
-func confirmRestore(c *cli.Context) error {
+func confirmRestore(ctx context.Context, c *cli.Command) error {
 	client, query := admin.NewClient(dir(c)), "?"+url.Values{"account": c.Args().Slice()}.Encode()
 	var w admin.Rewind
-	if err := client.Call(c.Context, "GET", "/rewind"+query, &w); err != nil {
+	if err := client.Call(ctx, "GET", "/rewind"+query, &w); err != nil {
 		return err
 	}
 	d := destruction{summary: describeConfirmation(&w)}
@@ -36,13 +37,13 @@ func confirmRestore(c *cli.Context) error {
 		d.items = append(d.items, "Guests that eucad orphan list shows lose their network, unless you adopt them first.")
 	}
 	if c.Bool("dry-run") {
-		d.list(c.App.Writer)
+		d.list(c.Writer)
 		return nil
 	}
-	if err := d.confirm(c); err != nil {
+	if err := d.confirm(ctx, c); err != nil {
 		return err
 	}
-	if err := client.Call(c.Context, "POST", "/rewind/confirm"+query, &w); err != nil {
+	if err := client.Call(ctx, "POST", "/rewind/confirm"+query, &w); err != nil {
 		return err
 	}
 	for _, name := range w.Accounts {
@@ -50,12 +51,12 @@ func confirmRestore(c *cli.Context) error {
 		if slices.Contains(w.Stay, name) {
 			state = "stays suspended"
 		}
-		fmt.Fprintf(c.App.Writer, "account %s is no longer held, and %s\n", name, state)
+		fmt.Fprintf(c.Writer, "account %s is no longer held, and %s\n", name, state)
 	}
 	if c.Args().Present() {
-		fmt.Fprintln(c.App.Writer, "To finish the restore, run eucad restore --confirm without accounts.")
+		fmt.Fprintln(c.Writer, "To finish the restore, run eucad restore --confirm without accounts.")
 	} else {
-		fmt.Fprintln(c.App.Writer, "The restore is confirmed.")
+		fmt.Fprintln(c.Writer, "The restore is confirmed.")
 	}
 	return nil
 }

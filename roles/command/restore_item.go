@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/store"
 	"eucad/store/backup/item"
@@ -22,7 +22,7 @@ func itemFlags() (flags []cli.Flag) {
 	return flags
 }
 
-func chosenItem(c *cli.Context) item.Name {
+func chosenItem(c *cli.Command) item.Name {
 	if c.IsSet("deleted") {
 		return item.Name{Noun: store.AccountItem.Noun, ID: c.String("deleted")}
 	}
@@ -35,7 +35,7 @@ func chosenItem(c *cli.Context) item.Name {
 }
 
 // checkPartFlags checks the options that restore one part of a backup.
-func checkPartFlags(c *cli.Context) error {
+func checkPartFlags(c *cli.Command) error {
 	parts := []string{"volume", "bucket", "deleted", "database-only"}
 	for _, i := range schema.Items() {
 		parts = append(parts, itemFlag(i))

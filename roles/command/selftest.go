@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/clock"
@@ -34,14 +34,14 @@ func selfTestCommand() *cli.Command {
 				Usage: "`DURATION` that a boot or a migration may take, at least 1m; other checks get a tenth of it"},
 			&cli.StringFlag{Name: "kernel",
 				Usage: "`DIRECTORY` with an unpacked kernel package for the guests (default: the front end's own kernel)"},
-			jsonFlag,
+			jsonFlag(),
 		},
 		Action: selfTest,
 	}
 }
 
 // nodeArguments expands the arguments, which are host lists such as n[01-16].
-func nodeArguments(c *cli.Context) (all []string, _ error) {
+func nodeArguments(c *cli.Command) (all []string, _ error) {
 	for _, list := range c.Args().Slice() {
 		names, err := hostlist.Expand(list)
 		if err != nil {
@@ -52,7 +52,7 @@ func nodeArguments(c *cli.Context) (all []string, _ error) {
 	return all, nil
 }
 
-func selfTest(c *cli.Context) error {
+func selfTest(ctx context.Context, c *cli.Command) error {
 	nodes, err := nodeArguments(c)
 	if err != nil {
 		return err
@@ -65,15 +65,15 @@ func selfTest(c *cli.Context) error {
 		}
 		q.Set("kernel", path)
 	}
-	report, err := followSelfTest(c.Context, admin.NewClient(dir(c)), q,
-		func(step string) { fmt.Fprintln(c.App.ErrWriter, step) })
+	report, err := followSelfTest(ctx, admin.NewClient(dir(c)), q,
+		func(step string) { fmt.Fprintln(c.ErrWriter, step) })
 	if err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		err = printJSON(c, report)
 	} else {
-		err = printSelfTest(c.App.Writer, report)
+		err = printSelfTest(c.Writer, report)
 	}
 	if err == nil && !report.Passed {
 		err = errors.New("the self-test did not pass")

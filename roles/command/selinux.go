@@ -1,11 +1,12 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/hyper/selinux"
 	"eucad/roles/command/deploy"
@@ -17,24 +18,24 @@ func selinuxCommand(p Program) *cli.Command {
 		Usage: "install or renew eucad's SELinux module on this node, and repair the labels of guests' files",
 		Description: "eucad setup and package upgrades install the module by themselves. Guests keep running.\n" +
 			"If eucad was started without the module, restart it afterwards.",
-		Action: func(c *cli.Context) error {
-			did, err := setUpSELinux(c, p)
+		Action: func(ctx context.Context, c *cli.Command) error {
+			did, err := setUpSELinux(ctx, c, p)
 			if err == nil {
-				fmt.Fprintln(c.App.Writer, did)
+				fmt.Fprintln(c.Writer, did)
 			}
 			return err
 		},
 	}
 }
 
-func setUpSELinux(c *cli.Context, p Program) (did string, err error) {
+func setUpSELinux(ctx context.Context, c *cli.Command, p Program) (did string, err error) {
 	if os.Geteuid() != 0 {
 		return "", errors.New("eucad setup-selinux needs root")
 	}
 	if conf, err := deploy.ReadConf(); err == nil && !conf.RunsGuests() {
 		return "no SELinux module is needed: the settings in " + deploy.ConfFile + " run no guests", nil
 	}
-	installed, err := selinux.Install(c.Context, dir(c))
+	installed, err := selinux.Install(ctx, dir(c))
 	if err != nil {
 		return "", err
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/net/guard"
 	"eucad/roles/command/deploy"
@@ -170,13 +170,13 @@ const day = 24 * time.Hour
 const maxOvercommit = 1000
 
 // settings reads the flags, starts the log, and reports the settings that have no effect.
-func settings(c *cli.Context) (config.Config, error) {
+func settings(c *cli.Command) (config.Config, error) {
 	var level slog.Level
 	cfg, err := readSettings(c, &level)
 	if err != nil {
 		return cfg, err
 	}
-	slog.SetDefault(slog.New(slog.NewTextHandler(support.LogWriter(c.App.ErrWriter), &slog.HandlerOptions{Level: level})))
+	slog.SetDefault(slog.New(slog.NewTextHandler(support.LogWriter(c.ErrWriter), &slog.HandlerOptions{Level: level})))
 	if err := checkNames(c); err != nil {
 		return cfg, err
 	}
@@ -186,7 +186,7 @@ func settings(c *cli.Context) (config.Config, error) {
 	return cfg, nil
 }
 
-func unusedSettings(c *cli.Context, cfg config.Config) (all []string) {
+func unusedSettings(c *cli.Command, cfg config.Config) (all []string) {
 	remote := len(cfg.Roles) > 0 && !slices.Contains(cfg.Roles, "all") && !slices.Contains(cfg.Roles, "frontend")
 	report := func(unused bool, when string, names ...string) {
 		for _, name := range names {
@@ -213,7 +213,7 @@ func unusedSettings(c *cli.Context, cfg config.Config) (all []string) {
 	return all
 }
 
-func readSettings(c *cli.Context, level *slog.Level) (config.Config, error) {
+func readSettings(c *cli.Command, level *slog.Level) (config.Config, error) {
 	cfg := config.Default()
 	cfg.Roles = c.StringSlice("role")
 	cfg.Dir = c.String("dir")

@@ -3,7 +3,7 @@ package command
 import (
 	"fmt"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/config"
 	"eucad/store/base/cpumodel"
@@ -19,7 +19,7 @@ func simCPUsFlag(name string) cli.Flag {
 		"EPYC-Milan,EPYC-Rome"}
 }
 
-func readCPUOptions(c *cli.Context, s *config.Sharing) error {
+func readCPUOptions(c *cli.Command, s *config.Sharing) error {
 	s.CPUModel = c.String("cpu-model")
 	s.DedicatedCPUs, s.Nested = c.Bool("dedicated-cpus"), c.Bool("nested-virtualization")
 	if s.CPUModel != "" && !cpumodel.IsName(s.CPUModel) {

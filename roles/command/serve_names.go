@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/config"
 	"eucad/store/base/textfile"
@@ -24,7 +24,7 @@ func isDNSName(name string) bool {
 
 // checkNames refuses the settings that become part of DNS names, if they cannot. An existing cloud keeps its region,
 // which is in every ARN and cannot change.
-func checkNames(c *cli.Context) error {
+func checkNames(c *cli.Command) error {
 	for _, flag := range [][2]string{{"domain", "cloud.example.edu"}, {"region", "us-east-1"}} {
 		value := c.String(flag[0])
 		if value != "" && !isDNSName(value) && (flag[0] != "region" || value != config.StoredRegion(c.String("dir"))) {
@@ -36,7 +36,7 @@ func checkNames(c *cli.Context) error {
 }
 
 // pastedSettings describes the settings that have stray characters. A file's name or a password can need them.
-func pastedSettings(c *cli.Context) (all []string) {
+func pastedSettings(c *cli.Command) (all []string) {
 	for _, f := range serveFlags() {
 		if f, ok := f.(*cli.StringFlag); ok {
 			if err := textfile.Diagnose(c.String(f.Name)); err != nil {

@@ -8,14 +8,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
 )
 
 // readVolumePools reads --volume-pool, without one that --volumes names.
-func readVolumePools(c *cli.Context, cfg *config.Config) error {
+func readVolumePools(c *cli.Command, cfg *config.Config) error {
 	var all []string
 	isNode := slices.Equal(cfg.Roles, []string{"node"})
 	for _, location := range c.StringSlice("volume-pool") {

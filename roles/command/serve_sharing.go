@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/config"
 	"eucad/store/base/cpulist"
 	"eucad/store/base/size"
 )
 
-func readSharing(c *cli.Context) (s config.Sharing, err error) {
+func readSharing(c *cli.Command) (s config.Sharing, err error) {
 	s.Routing = c.String("host-routing")
 	if !slices.Contains([]string{"", "auto", "on", "off"}, s.Routing) {
 		return s, fmt.Errorf("--host-routing must be auto, on or off, not %q", s.Routing)

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
@@ -39,36 +40,36 @@ func setupCommand() *cli.Command {
 	}
 }
 
-func setUp(c *cli.Context) error {
+func setUp(ctx context.Context, c *cli.Command) error {
 	was, err := deploy.ReadConf()
 	if err != nil {
 		return fmt.Errorf("eucad setup needs root and the installed eucad package: %w", err)
 	}
-	conf, token, err := configure(c, was)
+	conf, token, err := configure(ctx, c, was)
 	if err != nil {
 		return err
 	}
-	did, err := deploy.SetUp(c.Context, conf, token)
+	did, err := deploy.SetUp(ctx, conf, token)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(c.App.Writer, did)
+	fmt.Fprintln(c.Writer, did)
 	if address := conf.Get(deploy.Variable("console")); address != "" {
-		fmt.Fprintf(c.App.Writer, "the web console is on %s; for a link that logs you in, run: eucad console\n", address)
+		fmt.Fprintf(c.Writer, "the web console is on %s; for a link that logs you in, run: eucad console\n", address)
 	}
 	if _, err := os.Stat("/run/systemd/system"); err != nil { // in an installer's chroot the firewall is not the host's
-		return askForKeyCopy(c, was, conf)
+		return askForKeyCopy(ctx, c, was, conf)
 	}
-	for _, f := range deploy.FirewallProblems(c.Context) {
-		fmt.Fprintf(c.App.Writer, "warning: %s\n      fix: %s\n", f.What, f.Fix)
+	for _, f := range deploy.FirewallProblems(ctx) {
+		fmt.Fprintf(c.Writer, "warning: %s\n      fix: %s\n", f.What, f.Fix)
 	}
-	return askForKeyCopy(c, was, conf)
+	return askForKeyCopy(ctx, c, was, conf)
 }
 
 // configure returns conf with the options of the command line, once it has checked them. The token is not stored.
-func configure(c *cli.Context, conf deploy.Conf) (_ deploy.Conf, token string, err error) {
+func configure(ctx context.Context, c *cli.Command, conf deploy.Conf) (_ deploy.Conf, token string, err error) {
 	was := conf
-	for _, f := range c.Command.Flags {
+	for _, f := range c.Flags {
 		name := f.Names()[0]
 		if root := c.Lineage()[1]; root.IsSet(name) && !c.IsSet(name) { // as in eucad --region NAME setup
 			if err := c.Set(name, flagText(root, name)); err != nil {
@@ -98,7 +99,7 @@ func configure(c *cli.Context, conf deploy.Conf) (_ deploy.Conf, token string, e
 	if err := checkNewPools(cfg, was); err != nil {
 		return "", "", err
 	}
-	if conf, err = chooseBackupTarget(c, cfg, was, conf); err != nil {
+	if conf, err = chooseBackupTarget(ctx, c, cfg, was, conf); err != nil {
 		return "", "", err
 	}
 	if !c.IsSet("region") && cfg.Region != config.Default().Region { // further front ends copy it from there
@@ -153,7 +154,7 @@ func withConsoles(conf deploy.Conf, listen string) deploy.Conf {
 }
 
 // flagText returns the value of a flag as its variable has it.
-func flagText(c *cli.Context, name string) string {
+func flagText(c *cli.Command, name string) string {
 	if name == "role" || name == "volume-pool" {
 		return strings.Join(c.StringSlice(name), ",")
 	}
@@ -188,14 +189,14 @@ func checkRegion(was, conf deploy.Conf) error {
 }
 
 // fillIn gives the flags of a command that were not given the values of their variables.
-func fillIn(c *cli.Context, variable func(string) string) error {
+func fillIn(c *cli.Command, variable func(string) string) error {
 	if variable("EUCAD_REGIME") != "" {
 		return errors.New("EUCAD_REGIME no longer exists; rename it to EUCAD_PUBLIC_ROUTING")
 	}
-	for _, f := range c.Command.Flags {
+	for _, f := range c.Flags {
 		name := f.Names()[0]
 		from := deploy.Variable(name)
-		if c.IsSet(name) || f == cli.VersionFlag || f == cli.HelpFlag || variable(from) == "" {
+		if c.IsSet(name) || name == "version" || name == "help" || variable(from) == "" {
 			continue
 		}
 		if err := c.Set(name, variable(from)); err != nil {

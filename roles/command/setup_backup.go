@@ -1,12 +1,13 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
@@ -18,7 +19,9 @@ var targetVariable = deploy.Variable("full-backup-to")
 
 // chooseBackupTarget asks the operator of a new cloud for a target, and checks one that differs from was. Further front
 // ends repeat the settings of the first.
-func chooseBackupTarget(c *cli.Context, cfg config.Config, was, conf deploy.Conf) (deploy.Conf, error) {
+func chooseBackupTarget(
+	ctx context.Context, c *cli.Command, cfg config.Config, was, conf deploy.Conf,
+) (deploy.Conf, error) {
 	if cfg.Join != "" || !isFrontEnd(cfg) {
 		return conf, nil
 	}
@@ -27,9 +30,9 @@ func chooseBackupTarget(c *cli.Context, cfg config.Config, was, conf deploy.Conf
 			warn(c, "warning: no backups will leave this host's disk; set --full-backup-to to a target, or to none")
 			return conf, nil
 		}
-		fmt.Fprint(c.App.ErrWriter, "Where should daily backups go? Type a directory on another disk, "+
+		fmt.Fprint(c.ErrWriter, "Where should daily backups go? Type a directory on another disk, "+
 			"s3://BUCKET/PREFIX, or none: ")
-		answer := readLine(c.Context, c.App.Reader)
+		answer := readLine(ctx, c.Reader)
 		if answer == "" {
 			return "", errors.New("nothing was changed; answer with a target or none, or pass --full-backup-to")
 		}
@@ -56,7 +59,7 @@ func chooseBackupTarget(c *cli.Context, cfg config.Config, was, conf deploy.Conf
 }
 
 // askForKeyCopy has the operator copy the key of backups that conf has just scheduled.
-func askForKeyCopy(c *cli.Context, was, conf deploy.Conf) error {
+func askForKeyCopy(ctx context.Context, c *cli.Command, was, conf deploy.Conf) error {
 	to, dir := conf.Get(targetVariable), conf.StateDir()
 	if to == "" || to == was.Get(targetVariable) || conf.Get(deploy.Variable("join")) != "" || !isInteractive(c) ||
 		backup.Settled(dir) != nil || backup.KeyCopyConfirmed(dir) {
@@ -66,9 +69,9 @@ func askForKeyCopy(c *cli.Context, was, conf deploy.Conf) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(c.App.ErrWriter, "\nOnly this key decrypts the backups:\n\n    %s\n\nStore it away from this host and "+
+	fmt.Fprintf(c.ErrWriter, "\nOnly this key decrypts the backups:\n\n    %s\n\nStore it away from this host and "+
 		"the backups, for example in a password manager.\nThen paste it from there: ", key)
-	answer := textfile.File{Name: "the answer", Text: readLine(c.Context, c.App.Reader)}
+	answer := textfile.File{Name: "the answer", Text: readLine(ctx, c.Reader)}
 	if backup.ConfirmKeyCopy(dir, answer) != nil {
 		return errors.New("the backups are scheduled, but that is not their key; " + backup.KeyAdvice)
 	}

@@ -1,13 +1,14 @@
 package command
 
 import (
+	"context"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command/deploy"
 )
@@ -15,11 +16,11 @@ import (
 // trySetup returns what a setup command would store instead of conf. It does not touch this host's service.
 func trySetup(t *testing.T, conf deploy.Conf, args ...string) (next deploy.Conf, err error) {
 	app := newApp(io.Discard, Program{})
-	app.Command("setup").Action = func(c *cli.Context) (err error) {
-		next, _, err = configure(c, conf)
+	app.Command("setup").Action = func(ctx context.Context, c *cli.Command) (err error) {
+		next, _, err = configure(ctx, c, conf)
 		return err
 	}
-	err = app.RunContext(t.Context(), optionsFirst(app, append([]string{"eucad"}, args...)))
+	err = app.Run(t.Context(), append([]string{"eucad"}, args...))
 	return next, err
 }
 

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,34 +10,34 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/inert"
 )
 
 // show asks the eucad of this host, and prints its answer: with --json as it is, else as a table.
-func show[T any](c *cli.Context, method, path string, fill func(table, T)) error {
+func show[T any](ctx context.Context, c *cli.Command, method, path string, fill func(table, T)) error {
 	var answer T
-	if err := admin.NewClient(dir(c)).Call(c.Context, method, path, &answer); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, method, path, &answer); err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, answer)
 	}
-	t := newTable(c.App.Writer)
+	t := newTable(c.Writer)
 	fill(t, answer)
 	return t.Flush()
 }
 
 // fetch reads something from the eucad of this host.
-func fetch[T any](c *cli.Context, path string) (answer T, err error) {
-	err = admin.NewClient(dir(c)).Call(c.Context, "GET", path, &answer)
+func fetch[T any](ctx context.Context, c *cli.Command, path string) (answer T, err error) {
+	err = admin.NewClient(dir(c)).Call(ctx, "GET", path, &answer)
 	return answer, err
 }
 
 // given returns the flags of these names as a query.
-func given(c *cli.Context, names ...string) url.Values {
+func given(c *cli.Command, names ...string) url.Values {
 	q := url.Values{}
 	for _, name := range names {
 		q.Set(name, fmt.Sprint(c.Value(name)))

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/config"
 	"eucad/roles/sim/devserver"
@@ -55,25 +55,18 @@ func simCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "log", Value: "warn", Usage: "log `LEVEL`: debug, info, warn or error"},
 		}),
 		HideHelpCommand: true,
-		OnUsageError:    usageError,
-		Subcommands:     simControlCommands(),
-		Before: func(c *cli.Context) error {
-			if runsCommand(c) { // it may have the name of a subcommand
-				c.Command.Subcommands = nil
-			}
-			return nil
-		},
-		Action: checked(func(c *cli.Context) error { return simulate(c, p) }),
+		Commands:        simControlCommands(),
+		Action:          checked(func(ctx context.Context, c *cli.Command) error { return simulate(ctx, c, p) }),
 	}
 }
 
 // runsCommand reports whether "--" stands before the arguments of eucad sim.
-func runsCommand(c *cli.Context) bool {
+func runsCommand(c *cli.Command) bool {
 	all := c.Lineage()[1].Args()
 	return all.Get(all.Len()-c.NArg()-1) == "--"
 }
 
-func simulate(c *cli.Context, p Program) error {
+func simulate(ctx context.Context, c *cli.Command, p Program) error {
 	switch args := c.Args().Slice(); {
 	case len(args) > 0 && !runsCommand(c):
 		return fmt.Errorf("unknown command %q; to run a program against the simulator, use: eucad sim -- %s", args[0],
@@ -86,7 +79,7 @@ func simulate(c *cli.Context, p Program) error {
 		return err
 	}
 	// A closed terminal or pipe must not leave the temporary state behind.
-	ctx, stop := signal.NotifyContext(c.Context, stopSignals()...)
+	ctx, stop := signal.NotifyContext(ctx, stopSignals()...)
 	defer stop()
 	pipes := make(chan os.Signal, 1)
 	signal.Notify(pipes, syscall.SIGPIPE)
@@ -101,7 +94,7 @@ func simulate(c *cli.Context, p Program) error {
 		}
 		info := s.Info()
 		if runsCommand(c) {
-			fmt.Fprintf(c.App.ErrWriter, "eucad sim: API %s, console %s\n", info.Endpoint, link.URL)
+			fmt.Fprintf(c.ErrWriter, "eucad sim: API %s, console %s\n", info.Endpoint, link.URL)
 			env := environment(os.Environ(), simStaleVariables(), simVariables(info))
 			status, err = runChild(ctx, c, env, p.Umask)
 			return err
@@ -111,18 +104,31 @@ func simulate(c *cli.Context, p Program) error {
 		return nil
 	})
 	if err == nil && status != 0 {
-		return cli.Exit("", status)
+		return childStatus(status)
 	}
 	return err
 }
 
+// A childStatus is the exit status of the program that eucad sim has run.
+type childStatus int
+
+func (s childStatus) Error() string { return fmt.Sprint("exit status ", int(s)) }
+
+// exitWithChild replaces the cli package's handler, which would also exit with the status of ssh or any other program
+// in an error's chain.
+func exitWithChild(_ context.Context, _ *cli.Command, err error) {
+	if status, ok := errors.AsType[childStatus](err); ok {
+		os.Exit(int(status))
+	}
+}
+
 // printSimBanner prints only comments and commands, so that all of it can be pasted into a shell.
-func printSimBanner(c *cli.Context, info devserver.Info, link string, temporary bool) {
+func printSimBanner(c *cli.Command, info devserver.Info, link string, temporary bool) {
 	state := "is kept"
 	if temporary {
 		state = "is then deleted"
 	}
-	fmt.Fprintf(c.App.Writer, "# The simulator is ready. Configure your AWS clients in another terminal:\n\n%s\n"+
+	fmt.Fprintf(c.Writer, "# The simulator is ready. Configure your AWS clients in another terminal:\n\n%s\n"+
 		"# AWS CLI versions before 2.13 also need: --endpoint-url %s\n"+
 		"# Web console (the link works once; eucad sim console prints another):\n#   %s\n"+
 		"# Press Ctrl-C to stop. The state %s.\n",
@@ -146,7 +152,7 @@ func simStaleVariables() string {
 }
 
 // simOptions reads the flags, and starts the log.
-func simOptions(c *cli.Context) (devserver.Options, error) {
+func simOptions(c *cli.Command) (devserver.Options, error) {
 	o := devserver.Options{Config: config.Default(), NodeCPUs: c.Int("node-vcpus"), NodeMemoryGiB: c.Int("node-memory"),
 		AllowRemote: c.Bool("allow-remote"), CDK: c.Bool("cdk")}
 	o.Roles, o.Hypervisor, o.BackupEvery = []string{"all"}, "sim", 0
@@ -180,7 +186,7 @@ func simOptions(c *cli.Context) (devserver.Options, error) {
 	case level.UnmarshalText([]byte(c.String("log"))) != nil:
 		return o, fmt.Errorf("--log must be debug, info, warn or error, not %q", c.String("log"))
 	}
-	var log slog.Handler = slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: level})
+	var log slog.Handler = slog.NewTextHandler(c.ErrWriter, &slog.HandlerOptions{Level: level})
 	if place.IsScript(o.Policy) && !c.IsSet("log") {
 		log = withPolicyOutput{log}
 	}

@@ -9,7 +9,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sys/unix"
 )
 
@@ -22,7 +22,7 @@ func stopSignals() []os.Signal {
 }
 
 // runChild runs the arguments as a command, passes signals on to it, and returns its status as a shell would.
-func runChild(ctx context.Context, c *cli.Context, env []string, umask int) (status int, err error) {
+func runChild(ctx context.Context, c *cli.Command, env []string, umask int) (status int, err error) {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, stopSignals()...)
 	defer signal.Stop(signals)
@@ -30,7 +30,7 @@ func runChild(ctx context.Context, c *cli.Context, env []string, umask int) (sta
 		return 0, errors.New("interrupted before the command started")
 	}
 	cmd := exec.Command(c.Args().First(), c.Args().Tail()...)
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, os.Stdin, c.App.Writer, c.App.ErrWriter
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, os.Stdin, c.Writer, c.ErrWriter
 	ours := syscall.Umask(umask)
 	err = cmd.Start()
 	syscall.Umask(ours)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/config"
@@ -35,10 +36,10 @@ func simControlCommands() []*cli.Command {
 			Usage: "set an instance's CPU load, or the total that a group's instances share"},
 	}
 	for _, c := range all {
-		c.HideHelpCommand, c.Action, c.OnUsageError = true, checked(c.Action), usageError
+		c.HideHelpCommand, c.Action = true, checked(c.Action)
 		c.Flags = append(c.Flags, withNumbers([]cli.Flag{
 			&cli.StringFlag{Name: "endpoint", Value: "http://" + config.Default().Listen, Usage: "`URL` of the simulator",
-				EnvVars: []string{"AWS_ENDPOINT_URL"}},
+				Sources: cli.EnvVars("AWS_ENDPOINT_URL")},
 			&cli.DurationFlag{Name: "wait", Value: 5 * time.Second, Usage: "wait this `DURATION` for the simulator to start"},
 		})...)
 	}
@@ -46,62 +47,64 @@ func simControlCommands() []*cli.Command {
 }
 
 // planSimReset asks only if the simulator keeps its state. A temporary one loses all of it when it exits anyway.
-func planSimReset(c *cli.Context) (destruction, error) {
-	d := destruction{run: func(c *cli.Context) error { return callSim(c, "POST", "reset", new(any)) }}
+func planSimReset(ctx context.Context, c *cli.Command) (destruction, error) {
+	d := destruction{run: func(ctx context.Context, c *cli.Command) error {
+		return callSim(ctx, c, "POST", "reset", new(any))
+	}}
 	var info devserver.Info
-	err := callSim(c, "GET", "info", &info)
+	err := callSim(ctx, c, "GET", "info", &info)
 	if !info.Temporary {
 		d.summary, d.items = "This permanently deletes all resources and accounts of the simulator in", []string{info.Dir}
 	}
 	return d, err
 }
 
-func changeSim(c *cli.Context) error {
+func changeSim(ctx context.Context, c *cli.Command) error {
 	name, err := argument(c)
 	if err != nil {
 		return err
 	}
 	if strings.Trim(name, "./") == "" { // it would not reach the command's route
-		return fmt.Errorf("%q is not a name; usage: %s %s", name, c.Command.HelpName, c.Command.ArgsUsage)
+		return fmt.Errorf("%q is not a name; usage: %s %s", name, c.FullName(), c.ArgsUsage)
 	}
-	return callSim(c, "POST", c.Command.Name+"/"+url.PathEscape(name), new(any))
+	return callSim(ctx, c, "POST", c.Name+"/"+url.PathEscape(name), new(any))
 }
 
-func setSimLoad(c *cli.Context) error {
+func setSimLoad(ctx context.Context, c *cli.Command) error {
 	if c.NArg() != 2 {
-		return fmt.Errorf("usage: %s [options] %s", c.Command.HelpName, c.Command.ArgsUsage)
+		return fmt.Errorf("usage: %s [options] %s", c.FullName(), c.ArgsUsage)
 	}
-	return callSim(c, "POST", "load/"+url.PathEscape(c.Args().Get(0)+"/"+c.Args().Get(1)), new(any))
+	return callSim(ctx, c, "POST", "load/"+url.PathEscape(c.Args().Get(0)+"/"+c.Args().Get(1)), new(any))
 }
 
-func printSimVariables(c *cli.Context) error {
+func printSimVariables(ctx context.Context, c *cli.Command) error {
 	var info devserver.Info
-	if err := callSim(c, "GET", "info", &info); err != nil {
+	if err := callSim(ctx, c, "GET", "info", &info); err != nil {
 		return err
 	}
 	info.Endpoint = c.String("endpoint") // it works from here, also through a container's published port
-	_, err := fmt.Fprint(c.App.Writer, exports(simStaleVariables(), simVariables(info)))
+	_, err := fmt.Fprint(c.Writer, exports(simStaleVariables(), simVariables(info)))
 	return err
 }
 
-func printSimLoginLink(c *cli.Context) error {
+func printSimLoginLink(ctx context.Context, c *cli.Command) error {
 	var link admin.LoginLink
-	if err := callSim(c, "POST", "login-link", &link); err != nil {
+	if err := callSim(ctx, c, "POST", "login-link", &link); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(c.App.Writer, link.URL)
+	_, err := fmt.Fprintln(c.Writer, link.URL)
 	return err
 }
 
-func callSim(c *cli.Context, method, path string, out any) error {
+func callSim(ctx context.Context, c *cli.Command, method, path string, out any) error {
 	endpoint := strings.TrimSuffix(c.String("endpoint"), "/")
-	r, err := http.NewRequestWithContext(c.Context, method, endpoint+devserver.ControlPath+path, nil)
+	r, err := http.NewRequestWithContext(ctx, method, endpoint+devserver.ControlPath+path, nil)
 	if err != nil || !isHTTPURL(endpoint) {
 		return fmt.Errorf("--endpoint must be a URL such as http://127.0.0.1:8773, not %q", endpoint)
 	}
 	r.SetBasicAuth(devserver.Key, devserver.Key)
 	var res *http.Response
-	if err := retryWhile(c.Context, syscall.ECONNREFUSED, c.Duration("wait"), func() (err error) {
+	if err := retryWhile(ctx, syscall.ECONNREFUSED, c.Duration("wait"), func() (err error) {
 		res, err = (&http.Client{Timeout: 2 * time.Minute}).Do(r)
 		return err
 	}); err != nil {

@@ -1,19 +1,20 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
 
 func siteNetworkCommand() *cli.Command {
-	plain := []cli.Flag{jsonFlag}
+	plain := []cli.Flag{jsonFlag()}
 	settings := []cli.Flag{
 		&cli.StringFlag{Name: "interface", Usage: "the `DEVICE`, such as a VLAN's, that each head of the zone has there"},
 		&cli.StringFlag{Name: "address", Usage: "an unused `ADDRESS/LENGTH` on that network, for the gateway"},
@@ -21,16 +22,18 @@ func siteNetworkCommand() *cli.Command {
 			Usage: "the comma-separated `CIDRS` that VPCs reach (at first: the address's subnet)"},
 		&cli.StringFlag{Name: "router", Usage: "the next hop's `ADDRESS` for ranges beyond the subnet, or none"},
 		&cli.StringFlag{Name: "zone", Usage: "the `ZONE` whose heads connect it, if there are several"},
-		jsonFlag,
+		jsonFlag(),
 	}
 	return &cli.Command{
 		Name: "site-network", Usage: "connect VPCs to your own networks without NAT",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{Name: "add", Usage: "define a site network", ArgsUsage: "NAME", Flags: settings, Action: putSiteNetwork("POST")},
 			{Name: "set", Usage: "change some of a site network's settings", ArgsUsage: "NAME", Flags: settings,
 				Action: putSiteNetwork("PATCH")},
 			{Name: "list", Usage: "list the site networks, their grants and the return routes", Flags: plain,
-				Action: func(c *cli.Context) error { return show(c, "GET", "/site-networks", printSiteNetworks) }},
+				Action: func(ctx context.Context, c *cli.Command) error {
+					return show(ctx, c, "GET", "/site-networks", printSiteNetworks)
+				}},
 			{Name: "grant", Usage: "allow a VPC to use a site network", ArgsUsage: "NAME VPC-ID", Flags: plain,
 				Description: "The grant covers the VPC's present IPv4 blocks. Repeat it to cover blocks that were added since.",
 				Action:      changeSiteGrant("PUT", printSiteGrant)},
@@ -47,13 +50,13 @@ func siteNetworkCommand() *cli.Command {
 func siteNetworkPath(name string) string { return "/site-networks/" + url.PathEscape(name) }
 
 func putSiteNetwork(method string) cli.ActionFunc {
-	return func(c *cli.Context) error {
+	return func(ctx context.Context, c *cli.Command) error {
 		name, err := argument(c)
 		if err != nil {
 			return err
 		}
 		query := given(c, "interface", "address", "ranges", "router", "zone")
-		return show(c, method, siteNetworkPath(name)+"?"+query.Encode(), func(t table, n admin.SiteNetwork) {
+		return show(ctx, c, method, siteNetworkPath(name)+"?"+query.Encode(), func(t table, n admin.SiteNetwork) {
 			printSiteNetworks(t, []admin.SiteNetwork{n})
 			t.row()
 			t.row("eucad doctor --cloud reports heads that cannot use the interface or the address")
@@ -61,21 +64,21 @@ func putSiteNetwork(method string) cli.ActionFunc {
 	}
 }
 
-func removeSiteNetwork(c *cli.Context) error {
+func removeSiteNetwork(ctx context.Context, c *cli.Command) error {
 	name, err := argument(c)
 	if err != nil {
 		return err
 	}
-	return show(c, "DELETE", siteNetworkPath(name), func(t table, n admin.SiteNetwork) { t.row("removed " + n.Name) })
+	return show(ctx, c, "DELETE", siteNetworkPath(name), func(t table, n admin.SiteNetwork) { t.row("removed " + n.Name) })
 }
 
 func changeSiteGrant(method string, done func(t table, n admin.SiteNetwork, vpc string)) cli.ActionFunc {
-	return func(c *cli.Context) error {
+	return func(ctx context.Context, c *cli.Command) error {
 		name, vpc := c.Args().Get(0), c.Args().Get(1)
 		if c.NArg() != 2 || name == "" || vpc == "" {
-			return fmt.Errorf("usage: %s [options] %s", c.Command.HelpName, c.Command.ArgsUsage)
+			return fmt.Errorf("usage: %s [options] %s", c.FullName(), c.ArgsUsage)
 		}
-		return show(c, method, siteNetworkPath(name)+"/grants/"+url.PathEscape(vpc),
+		return show(ctx, c, method, siteNetworkPath(name)+"/grants/"+url.PathEscape(vpc),
 			func(t table, n admin.SiteNetwork) { done(t, n, vpc) })
 	}
 }

@@ -1,11 +1,12 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/cloud/sla"
@@ -21,13 +22,13 @@ func slaCommand() *cli.Command {
 			&cli.StringFlag{Name: "from", Usage: timeUsage + " (default: this month)"}, toFlag, accountFlag,
 			&cli.StringFlag{Name: "by", Usage: "judge each `PERIOD` separately: month, day or hour"},
 			&cli.StringFlag{Name: "targets", Usage: "JSON `FILE` with targets to use instead of the front end's"},
-			jsonFlag,
+			jsonFlag(),
 		},
 		Action: showSLA,
 	}
 }
 
-func showSLA(c *cli.Context) error {
+func showSLA(ctx context.Context, c *cli.Command) error {
 	q := given(c, "from", "to", "account", "by")
 	if !c.IsSet("from") && !c.IsSet("to") {
 		q.Set("from", time.Now().UTC().Format("2006-01"))
@@ -35,9 +36,9 @@ func showSLA(c *cli.Context) error {
 	if err := setFile(c, q, "targets"); err != nil {
 		return err
 	}
-	return show(c, "GET", "/sla?"+q.Encode(), func(t table, r sla.Report) {
+	return show(ctx, c, "GET", "/sla?"+q.Encode(), func(t table, r sla.Report) {
 		for _, w := range r.Warnings {
-			fmt.Fprintln(c.App.ErrWriter, "warning:", harmless(w, ""))
+			fmt.Fprintln(c.ErrWriter, "warning:", harmless(w, ""))
 		}
 		slaResults(t, r.Results, c.String("by") != "")
 		if slices.ContainsFunc(r.Results, func(x *sla.Result) bool { return x.Missed > 0 }) {

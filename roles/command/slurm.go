@@ -8,7 +8,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/command/slurm"
@@ -23,7 +23,7 @@ func slurmCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "slurm",
 		Usage: "borrow idle Slurm nodes for Spot instances",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name: "borrow", ArgsUsage: "[-- SBATCH-OPTION…]",
 				Usage: "keep as many placeholder jobs as Spot instances need",
@@ -38,16 +38,16 @@ func slurmCommand() *cli.Command {
 				Action: runBorrower,
 			},
 			{Name: "prolog", Usage: "open this node for a placeholder, or empty it for any other job (Slurm's hook runs this)",
-				Action: func(c *cli.Context) error { return hook.Prolog(c.Context) }},
+				Action: func(ctx context.Context, c *cli.Command) error { return hook.Prolog(ctx) }},
 			{Name: "evict", Usage: "empty this node when Slurm preempts its placeholder (the placeholder runs this)",
-				Action: func(c *cli.Context) error { return hook.Evict(c.Context) }},
+				Action: func(ctx context.Context, c *cli.Command) error { return hook.Evict(ctx) }},
 			{Name: "epilog", Usage: "empty this node when its placeholder has ended (Slurm's hook runs this)",
-				Action: func(c *cli.Context) error { return hook.Epilog(c.Context) }},
+				Action: func(ctx context.Context, c *cli.Command) error { return hook.Epilog(ctx) }},
 		},
 	}
 }
 
-func runBorrower(c *cli.Context) error {
+func runBorrower(ctx context.Context, c *cli.Command) error {
 	client := admin.NewClient(dir(c))
 	b := slurm.Borrower{Min: c.Int("min"), Max: c.Int("max"), Idle: c.Duration("idle"), Options: c.Args().Slice(),
 		Slurm: slurm.Exec, Cloud: func(ctx context.Context) (state admin.Borrowing, err error) {
@@ -64,7 +64,7 @@ func runBorrower(c *cli.Context) error {
 	case os.Geteuid() != 0:
 		return errors.New("only root's placeholders open a node; run this command with sudo")
 	}
-	err := b.Run(c.Context)
+	err := b.Run(ctx)
 	if errors.Is(err, exec.ErrNotFound) {
 		return fmt.Errorf("%w; install Slurm's client commands on this host", err)
 	}

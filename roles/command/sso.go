@@ -3,12 +3,13 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/url"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/textfile"
@@ -18,7 +19,7 @@ func ssoCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "sso",
 		Usage: "set up single sign-on to the web console with OpenID Connect",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{Name: "set", Usage: "set the identity provider, or replace all its settings", Action: setSSO,
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "issuer", Usage: "the provider's issuer `URL`"},
@@ -29,10 +30,10 @@ func ssoCommand() *cli.Command {
 					&cli.StringFlag{Name: "scopes", Value: "email,profile",
 						Usage: "request this `LIST` of scopes besides openid; some providers need groups"},
 					&cli.BoolFlag{Name: "keep-rules", Usage: "apply the existing rules to a different issuer"},
-					jsonFlag,
+					jsonFlag(),
 				}},
-			{Name: "show", Usage: "show the redirect URL, the provider and the rules", Flags: []cli.Flag{jsonFlag},
-				Action: func(c *cli.Context) error { return show(c, "GET", "/sso", printSSO) }},
+			{Name: "show", Usage: "show the redirect URL, the provider and the rules", Flags: []cli.Flag{jsonFlag()},
+				Action: func(ctx context.Context, c *cli.Command) error { return show(ctx, c, "GET", "/sso", printSSO) }},
 			{Name: "allow", Usage: "add a rule that admits people to a role, or as operators", ArgsUsage: "CLAIM=VALUE",
 				Description: "The claim must equal VALUE, or be a list that contains it. email counts only if it is verified.",
 				Action:      addSSORule,
@@ -40,17 +41,17 @@ func ssoCommand() *cli.Command {
 					&cli.StringFlag{Name: "account", Usage: "admit them to the account with this `NAME` or ID"},
 					&cli.StringFlag{Name: "role", Usage: "give them the account's IAM role with this `NAME`"},
 					&cli.BoolFlag{Name: "operator", Usage: "admit them as operators of the whole cloud"},
-					jsonFlag,
+					jsonFlag(),
 				}},
 			{Name: "revoke", Usage: "remove a rule and end its sessions", ArgsUsage: "RULE-ID",
-				Flags: []cli.Flag{jsonFlag}, Action: removeSSORule},
-			destroying(planSSORemoval, &cli.Command{Name: "remove", Flags: []cli.Flag{jsonFlag},
+				Flags: []cli.Flag{jsonFlag()}, Action: removeSSORule},
+			destroying(planSSORemoval, &cli.Command{Name: "remove", Flags: []cli.Flag{jsonFlag()},
 				Usage: "remove the provider and all rules, and end their sessions"}),
 		},
 	}
 }
 
-func setSSO(c *cli.Context) error {
+func setSSO(ctx context.Context, c *cli.Command) error {
 	secret, err1 := readFlagFile(c, "client-secret-file")
 	ca, err2 := readFlagFile(c, "ca-file")
 	files, err3 := json.Marshal(admin.SSOFiles{ClientSecret: secret, CA: ca})
@@ -58,22 +59,22 @@ func setSSO(c *cli.Context) error {
 		return err
 	}
 	query := given(c, "issuer", "client-id", "scopes", "keep-rules")
-	body, err := admin.NewClient(dir(c)).Do(c.Context, "PUT", "/sso?"+query.Encode(), bytes.NewReader(files), 0)
+	body, err := admin.NewClient(dir(c)).Do(ctx, "PUT", "/sso?"+query.Encode(), bytes.NewReader(files), 0)
 	if err != nil {
 		return err
 	}
 	body.Close()
-	return show(c, "GET", "/sso", printSSO)
+	return show(ctx, c, "GET", "/sso", printSSO)
 }
 
 // readFlagFile returns the trimmed text of the file that a flag names, or "" without the flag.
-func readFlagFile(c *cli.Context, flag string) (text string, err error) {
+func readFlagFile(c *cli.Command, flag string) (text string, err error) {
 	var f textfile.File
 	switch name := c.String(flag); {
 	case !c.IsSet(flag):
 		return "", nil
 	case name == "-":
-		f, err = textfile.Decode("standard input", c.App.Reader)
+		f, err = textfile.Decode("standard input", c.Reader)
 	default:
 		f, err = textfile.Read(name)
 	}
@@ -86,7 +87,7 @@ func readFlagFile(c *cli.Context, flag string) (text string, err error) {
 	return text, nil
 }
 
-func addSSORule(c *cli.Context) error {
+func addSSORule(ctx context.Context, c *cli.Command) error {
 	match, err := argument(c)
 	if err != nil {
 		return err
@@ -95,27 +96,27 @@ func addSSORule(c *cli.Context) error {
 	query := given(c, "account", "role", "operator")
 	query.Set("claim", strings.TrimSpace(claim))
 	query.Set("value", strings.TrimSpace(value))
-	return show(c, "POST", "/sso/rules?"+query.Encode(), func(t table, r admin.SSORule) { printSSORules(t, r) })
+	return show(ctx, c, "POST", "/sso/rules?"+query.Encode(), func(t table, r admin.SSORule) { printSSORules(t, r) })
 }
 
-func removeSSORule(c *cli.Context) error {
+func removeSSORule(ctx context.Context, c *cli.Command) error {
 	id, err := argument(c)
 	if err != nil {
 		return err
 	}
-	return show(c, "DELETE", "/sso/rules/"+url.PathEscape(id), func(t table, r admin.SSORule) {
+	return show(ctx, c, "DELETE", "/sso/rules/"+url.PathEscape(id), func(t table, r admin.SSORule) {
 		t.row("removed the rule for " + r.Claim + "=" + r.Value + " and ended its sessions")
 	})
 }
 
-func planSSORemoval(c *cli.Context) (destruction, error) {
-	s, err := fetch[admin.SSO](c, "/sso")
+func planSSORemoval(ctx context.Context, c *cli.Command) (destruction, error) {
+	s, err := fetch[admin.SSO](ctx, c, "/sso")
 	items := []string{"the provider " + orDash(s.Issuer) + ", with its client secret"}
 	for _, r := range s.Rules {
 		items = append(items, "the rule "+r.ID+" for "+r.Claim+"="+r.Value)
 	}
 	return destruction{summary: "This turns single sign-on off, and deletes", items: items,
-		run: func(c *cli.Context) error { return show(c, "DELETE", "/sso", printSSO) }}, err
+		run: func(ctx context.Context, c *cli.Command) error { return show(ctx, c, "DELETE", "/sso", printSSO) }}, err
 }
 
 func printSSO(t table, s admin.SSO) {

@@ -1,10 +1,11 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -21,12 +22,12 @@ func storageCommand(p Program) *cli.Command {
 	return &cli.Command{
 		Name:  "storage",
 		Usage: "continue after stored data is damaged, or its storage is lost for good",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name:  "accept",
 			Usage: "give up the data of lost storage, and use the empty or different storage that is in its place",
 			Description: "eucad refuses storage that is not the cloud's own. If a disk is only unmounted, mount it instead.\n" +
 				"Run this command on the front end. It deletes nothing.",
-			Subcommands: []*cli.Command{
+			Commands: []*cli.Command{
 				stopped("bucket", "allow the next start with an empty --objects bucket, or with none"),
 				stopped("images", "accept the image directory"),
 				stopped("messages", "replace a lost or damaged messages database with an empty one"),
@@ -40,7 +41,7 @@ func storageCommand(p Program) *cli.Command {
 	}
 }
 
-func (p Program) planAcceptance(c *cli.Context) (destruction, error) {
+func (p Program) planAcceptance(_ context.Context, c *cli.Command) (destruction, error) {
 	lost := map[string]string{
 		"bucket":    "the large objects and snapshots of the former --objects bucket",
 		"images":    "the image files that the directory lacks",
@@ -48,30 +49,30 @@ func (p Program) planAcceptance(c *cli.Context) (destruction, error) {
 		"objects":   "the S3 objects and snapshots that the index or the directory lacks",
 		"telemetry": "all log events and metrics",
 	}
-	return destruction{summary: "This gives up, for all accounts", items: []string{lost[c.Command.Name]},
+	return destruction{summary: "This gives up, for all accounts", items: []string{lost[c.Name]},
 		run: p.acceptStorage}, nil
 }
 
-func (p Program) acceptStorage(c *cli.Context) error {
+func (p Program) acceptStorage(ctx context.Context, c *cli.Command) error {
 	cfg := here(c)
 	cfg.Database, cfg.DatabasePasswordFile = c.String("database"), c.String("database-password-file")
-	if err := p.AcceptStorage(c.Context, cfg, c.Command.Name); err != nil {
+	if err := p.AcceptStorage(ctx, cfg, c.Name); err != nil {
 		return err
 	}
-	fmt.Fprintln(c.App.Writer, "Accepted. Start eucad, then run eucad check. Earlier backups may hold the "+
+	fmt.Fprintln(c.Writer, "Accepted. Start eucad, then run eucad check. Earlier backups may hold the "+
 		"only copy of the lost data: do not prune them.")
 	return nil
 }
 
-func acceptPool(c *cli.Context) error {
+func acceptPool(ctx context.Context, c *cli.Command) error {
 	zone, err := argument(c)
 	if err != nil {
 		return err
 	}
 	var out admin.Outcome
-	err = admin.NewClient(dir(c)).Call(c.Context, "POST", "/zones/"+url.PathEscape(zone)+"/pool/accept", &out)
+	err = admin.NewClient(dir(c)).Call(ctx, "POST", "/zones/"+url.PathEscape(zone)+"/pool/accept", &out)
 	for _, line := range out.Lines {
-		fmt.Fprintln(c.App.Writer, harmless(line, ""))
+		fmt.Fprintln(c.Writer, harmless(line, ""))
 	}
 	return err
 }

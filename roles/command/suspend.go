@@ -1,12 +1,13 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/url"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/cloud"
@@ -16,14 +17,14 @@ func suspendCommand() *cli.Command {
 	return &cli.Command{
 		Name: "suspend", ArgsUsage: "NAME|ID",
 		Usage: "reject an account's API calls and all requests to its buckets; its resources are kept",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "stop", Usage: "also stop its instances and load balancers"}, jsonFlag},
-		Action: func(c *cli.Context) error {
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "stop", Usage: "also stop its instances and load balancers"}, jsonFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error {
 			name, err := argument(c)
 			if err != nil {
 				return err
 			}
 			path := "/accounts/" + url.PathEscape(name) + "/suspend?" + given(c, "stop").Encode()
-			return show(c, "POST", path, showSuspension)
+			return show(ctx, c, "POST", path, showSuspension)
 		},
 	}
 }
@@ -42,13 +43,13 @@ func resumeCommand() *cli.Command {
 	return &cli.Command{
 		Name: "resume", ArgsUsage: "NAME|ID",
 		Usage: "reactivate a suspended or closed account",
-		Flags: []cli.Flag{jsonFlag},
-		Action: func(c *cli.Context) error {
+		Flags: []cli.Flag{jsonFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error {
 			name, err := argument(c)
 			if err != nil {
 				return err
 			}
-			return show(c, "POST", "/accounts/"+url.PathEscape(name)+"/resume", func(t table, a cloud.Account) {
+			return show(ctx, c, "POST", "/accounts/"+url.PathEscape(name)+"/resume", func(t table, a cloud.Account) {
 				t.row("account " + a.Name + " is active; stopped instances stay stopped until their owner or group starts them")
 			})
 		},

@@ -1,13 +1,14 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"text/tabwriter"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/cloud"
@@ -17,7 +18,7 @@ func tokenCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "token",
 		Usage: "manage join tokens for new hosts",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:  "create",
 				Usage: "print a join token for: eucad --role ROLE --join HOST:8774 --token FILE",
@@ -31,23 +32,23 @@ func tokenCommand() *cli.Command {
 						"the token expires only if you give --ttl"},
 					&cli.StringFlag{Name: "out", Usage: "with --reusable, write each token to NAME.token in `DIRECTORY`"},
 					&cli.DurationFlag{Name: "ttl", Value: 24 * time.Hour, Usage: "`DURATION` for which the token is valid"},
-					jsonFlag,
+					jsonFlag(),
 				},
 				Action: createToken,
 			},
 			{Name: "list", Usage: "list join tokens and the hosts that used them",
-				Flags: []cli.Flag{jsonFlag}, Action: listTokens},
+				Flags: []cli.Flag{jsonFlag()}, Action: listTokens},
 			{Name: "revoke", Usage: "revoke an unused or reusable join token", ArgsUsage: "ID", Action: revokeToken},
 		},
 	}
 }
 
-func createToken(c *cli.Context) error {
+func createToken(ctx context.Context, c *cli.Command) error {
 	if c.String("role") != "frontend" && !c.IsSet("zone") {
 		return errors.New("--zone is required for the token of a node or head")
 	}
 	if c.Bool("reusable") {
-		return createReusableTokens(c)
+		return createReusableTokens(ctx, c)
 	}
 	if c.IsSet("out") {
 		return errors.New("--out needs --reusable; redirect a single-use token to a file instead")
@@ -55,25 +56,25 @@ func createToken(c *cli.Context) error {
 	q := url.Values{"role": {c.String("role")}, "zone": {c.String("zone")},
 		"life": {c.Duration("ttl").String()}, "name": {c.String("name")}}
 	var t admin.Token
-	if err := admin.NewClient(dir(c)).Call(c.Context, "POST", "/tokens?"+q.Encode(), &t); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "POST", "/tokens?"+q.Encode(), &t); err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, t)
 	}
-	fmt.Fprintln(c.App.Writer, t.Token)
+	fmt.Fprintln(c.Writer, t.Token)
 	return nil
 }
 
-func listTokens(c *cli.Context) error {
+func listTokens(ctx context.Context, c *cli.Command) error {
 	var all []cloud.JoinToken
-	if err := admin.NewClient(dir(c)).Call(c.Context, "GET", "/tokens", &all); err != nil {
+	if err := admin.NewClient(dir(c)).Call(ctx, "GET", "/tokens", &all); err != nil {
 		return err
 	}
 	if c.Bool("json") {
 		return printJSON(c, all)
 	}
-	w := tabwriter.NewWriter(c.App.Writer, 0, 8, 2, ' ', 0)
+	w := tabwriter.NewWriter(c.Writer, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "ID\tROLE\tZONE\tSTATE")
 	for _, t := range all {
 		state := "valid until " + t.Expires.Format("2006-01-02 15:04")
@@ -92,11 +93,11 @@ func listTokens(c *cli.Context) error {
 	return w.Flush()
 }
 
-func revokeToken(c *cli.Context) error {
+func revokeToken(ctx context.Context, c *cli.Command) error {
 	id, err := argument(c)
 	if err != nil {
 		return err
 	}
 	var t admin.Token
-	return admin.NewClient(dir(c)).Call(c.Context, "DELETE", "/tokens/"+url.PathEscape(id), &t)
+	return admin.NewClient(dir(c)).Call(ctx, "DELETE", "/tokens/"+url.PathEscape(id), &t)
 }

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/file"
@@ -17,7 +17,7 @@ import (
 	"eucad/store/cloud"
 )
 
-func createReusableTokens(c *cli.Context) error {
+func createReusableTokens(ctx context.Context, c *cli.Command) error {
 	out := c.String("out")
 	names, err := hostlist.Expand(c.String("name"))
 	switch {
@@ -36,22 +36,22 @@ func createReusableTokens(c *cli.Context) error {
 	}
 	api := admin.NewClient(dir(c))
 	var tokens []admin.NodeToken
-	if err := api.Call(c.Context, "POST", "/tokens/reusable?"+q.Encode(), &tokens); err != nil {
+	if err := api.Call(ctx, "POST", "/tokens/reusable?"+q.Encode(), &tokens); err != nil {
 		return err
 	}
 	if out != "" {
 		if err := writeTokens(out, tokens); err != nil {
-			return errors.Join(fmt.Errorf("--out: %w", err), discardTokens(context.WithoutCancel(c.Context), api, tokens))
+			return errors.Join(fmt.Errorf("--out: %w", err), discardTokens(context.WithoutCancel(ctx), api, tokens))
 		}
 	}
 	switch {
 	case c.Bool("json"):
 		return printJSON(c, tokens)
 	case out == "":
-		fmt.Fprintln(c.App.Writer, tokens[0].Token)
+		fmt.Fprintln(c.Writer, tokens[0].Token)
 	default:
 		for _, t := range tokens {
-			fmt.Fprintln(c.App.Writer, t.File)
+			fmt.Fprintln(c.Writer, t.File)
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math"
 	"os"
@@ -9,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"eucad/api/admin"
@@ -21,35 +22,35 @@ func topCommand() *cli.Command {
 		Name:  "top",
 		Usage: "show a live view of zone and node usage, and of instances in transition",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "once", Usage: "print once and exit (the default without a " +
-			"terminal)"}, jsonFlag},
-		Action: func(c *cli.Context) error {
+			"terminal)"}, jsonFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if out, ok := terminal(c); ok && !c.Bool("once") && !c.Bool("json") {
-				return watch(c, out)
+				return watch(ctx, c, out)
 			}
-			return show(c, "GET", "/overview", func(t table, o admin.Overview) { overviewRows(t, o, len(o.Waiting)) })
+			return show(ctx, c, "GET", "/overview", func(t table, o admin.Overview) { overviewRows(t, o, len(o.Waiting)) })
 		},
 	}
 }
 
 // terminal returns where a command prints, if that is a terminal.
-func terminal(c *cli.Context) (*os.File, bool) {
-	out, ok := c.App.Writer.(*os.File)
+func terminal(c *cli.Command) (*os.File, bool) {
+	out, ok := c.Writer.(*os.File)
 	return out, ok && term.IsTerminal(int(out.Fd()))
 }
 
 // watch draws as much of the overview as the terminal has room for, each second.
-func watch(c *cli.Context, out *os.File) error {
+func watch(ctx context.Context, c *cli.Command, out *os.File) error {
 	const ownScreen, oldScreen = "\033[?1049h\033[?7l", "\033[?7h\033[?1049l" // on ours, long lines are cut off
 	fmt.Fprint(out, ownScreen)
 	defer fmt.Fprint(out, oldScreen)
 	client := admin.NewClient(dir(c))
-	for again := true; again; again = clock.Sleep(c.Context, clock.System, time.Second) {
+	for again := true; again; again = clock.Sleep(ctx, clock.System, time.Second) {
 		_, height, _ := term.GetSize(int(out.Fd()))
 		height = cmp.Or(height, 24)
 		var o admin.Overview
 		var text strings.Builder
 		t := newTable(&text)
-		if err := client.Call(c.Context, "GET", "/overview", &o); err != nil {
+		if err := client.Call(ctx, "GET", "/overview", &o); err != nil {
 			t.row(err)
 		} else {
 			overviewRows(t, o, height/4)

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/roles/replay/trace"
@@ -28,7 +28,7 @@ func traceCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "trace",
 		Usage: "make traces for eucad replay",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name:        "export",
 			Usage:       "write this cloud's history as a trace, without tenants' names or IDs",
 			Description: "Each launch or start of an instance that reached the state running becomes one VM.",
@@ -76,7 +76,7 @@ func workloadFlags() []cli.Flag {
 }
 
 // workloadOf returns the workload of workloadFlags, without a seed.
-func workloadOf(c *cli.Context) (trace.Workload, error) {
+func workloadOf(c *cli.Command) (trace.Workload, error) {
 	w := trace.Workload{VMs: c.Int("vms"), PerHour: c.Float64("per-hour"),
 		DailyCycle: c.Float64("daily-cycle"), Lifetime: c.Duration("lifetime"), Distribution: c.String("distribution"),
 		SpotShare: c.Float64("spot"), Accounts: c.Int("accounts"), CPULoad: c.Bool("cpu-load")}
@@ -91,7 +91,7 @@ func workloadOf(c *cli.Context) (trace.Workload, error) {
 }
 
 // nodesFor returns the nodes of workloadFlags.
-func nodesFor(c *cli.Context, w trace.Workload) ([]trace.Node, error) {
+func nodesFor(c *cli.Command, w trace.Workload) ([]trace.Node, error) {
 	size, err := parseVMSize(c.String("node-size"))
 	if err != nil {
 		return nil, fmt.Errorf("--node-size: %w", err)
@@ -102,7 +102,7 @@ func nodesFor(c *cli.Context, w trace.Workload) ([]trace.Node, error) {
 	return w.Nodes(size, c.Float64("load"))
 }
 
-func generateTrace(c *cli.Context) error {
+func generateTrace(ctx context.Context, c *cli.Command) error {
 	w, err := workloadOf(c)
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func generateTrace(c *cli.Context) error {
 	} else if c.IsSet("node-size") || c.IsSet("load") {
 		return errors.New("--node-size and --load need --nodes-output")
 	}
-	return writeTrace(c, vms.Next, nodes)
+	return writeTrace(ctx, c, vms.Next, nodes)
 }
 
 var vmSizeForm = regexp.MustCompile(`^(\d{1,7})x(\d{1,7}(?:\.\d+)?)(?::(\d{1,7}(?:\.\d+)?))?$`)
@@ -138,12 +138,12 @@ func parseVMSize(text string) (trace.Size, error) {
 		Weight: number(cmp.Or(m[3], "1"))}, nil
 }
 
-func exportTrace(c *cli.Context) error {
+func exportTrace(ctx context.Context, c *cli.Command) error {
 	client := admin.NewClient(dir(c))
 	var nodes []trace.Node
 	if c.IsSet("nodes-output") {
 		var all []admin.Node
-		if err := client.Call(c.Context, "GET", "/nodes", &all); err != nil {
+		if err := client.Call(ctx, "GET", "/nodes", &all); err != nil {
 			return err
 		}
 		if len(all) == 0 {
@@ -161,7 +161,7 @@ func exportTrace(c *cli.Context) error {
 				MemoryMiB: n.Capacity.MemoryMiB})
 		}
 	}
-	body, err := client.Do(c.Context, "GET", "/history?"+given(c, "from", "to", "cpu-load").Encode(), nil, 0)
+	body, err := client.Do(ctx, "GET", "/history?"+given(c, "from", "to", "cpu-load").Encode(), nil, 0)
 	if err != nil {
 		return err
 	}
@@ -201,7 +201,7 @@ func exportTrace(c *cli.Context) error {
 		warn(c, "warning: %d of %d VMs have no recorded CPU load", unmeasured, sorted.Len())
 	}
 	count := 0
-	return writeTrace(c, func() (trace.VM, error) {
+	return writeTrace(ctx, c, func() (trace.VM, error) {
 		vm, err := sorted.Next()
 		count++
 		vm.ID = "vm-" + strconv.Itoa(count)
@@ -224,7 +224,7 @@ func (s interruptible) Next() (trace.VM, error) {
 }
 
 // writeTrace writes the files of --output and --nodes-output.
-func writeTrace(c *cli.Context, next func() (trace.VM, error), nodes []trace.Node) error {
+func writeTrace(ctx context.Context, c *cli.Command, next func() (trace.VM, error), nodes []trace.Node) error {
 	if c.IsSet("nodes-output") {
 		path := c.String("nodes-output")
 		if filepath.Clean(path) == filepath.Clean(c.String("output")) {
@@ -235,13 +235,13 @@ func writeTrace(c *cli.Context, next func() (trace.VM, error), nodes []trace.Nod
 		}
 	}
 	write := func(w io.Writer) error {
-		return trace.Write(w, interruptible{func() error { return context.Cause(c.Context) }, next},
+		return trace.Write(w, interruptible{func() error { return context.Cause(ctx) }, next},
 			traceOptions(c, c.Bool("cpu-load"))...)
 	}
 	if path := c.String("output"); path != "" && path != "-" {
 		return writeWhole(path, write)
 	}
-	return write(c.App.Writer)
+	return write(c.Writer)
 }
 
 // writeWhole replaces a regular file only once write has succeeded, because half a trace looks like a whole one.

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/store/base/inert"
 	"eucad/store/base/textfile"
@@ -29,13 +30,13 @@ func usageCommand() *cli.Command {
 			&cli.StringFlag{Name: "by", Value: "account", Usage: "`COLUMNS` to group by, separated by commas: account, type, " +
 				"zone, market, tag, tag:KEY, hour, day, month"},
 			&cli.StringFlag{Name: "prices", Usage: "JSON `FILE` with prices to use instead of the front end's"},
-			&cli.BoolFlag{Name: "csv", Usage: "print CSV"}, jsonFlag,
+			&cli.BoolFlag{Name: "csv", Usage: "print CSV"}, jsonFlag(),
 		},
 		Action: showUsage,
 	}
 }
 
-func showUsage(c *cli.Context) error {
+func showUsage(ctx context.Context, c *cli.Command) error {
 	if c.Bool("csv") && c.Bool("json") {
 		return errors.New("--csv cannot be combined with --json")
 	}
@@ -52,12 +53,12 @@ func showUsage(c *cli.Context) error {
 		return err
 	}
 	var written error
-	err := show(c, "GET", "/usage?"+q.Encode(), func(t table, r usage.Report) {
+	err := show(ctx, c, "GET", "/usage?"+q.Encode(), func(t table, r usage.Report) {
 		for _, w := range r.Warnings {
-			fmt.Fprintln(c.App.ErrWriter, "warning:", harmless(w, ""))
+			fmt.Fprintln(c.ErrWriter, "warning:", harmless(w, ""))
 		}
 		if c.Bool("csv") {
-			written = writeCSV(c.App.Writer, usageRows(r, 9))
+			written = writeCSV(c.Writer, usageRows(r, 9))
 			return
 		}
 		for n, row := range usageRows(r, 4) {
@@ -74,7 +75,7 @@ func showUsage(c *cli.Context) error {
 }
 
 // setFile passes the file that a flag names, if it is set, to the front end.
-func setFile(c *cli.Context, q url.Values, flag string) error {
+func setFile(c *cli.Command, q url.Values, flag string) error {
 	if !c.IsSet(flag) {
 		return nil
 	}

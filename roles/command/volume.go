@@ -1,11 +1,12 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 	"eucad/store/base/size"
@@ -15,20 +16,20 @@ func volumeCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "volume",
 		Usage: "settle a conflict between two copies of a volume",
-		Subcommands: []*cli.Command{destroying(chooseCopy, &cli.Command{
+		Commands: []*cli.Command{destroying(chooseCopy, &cli.Command{
 			Name: "migrate", ArgsUsage: "ID",
 			Usage:       "choose which copy of a node-local volume to keep",
 			Description: "Run it only if eucad doctor says so. Other node-local volumes move to the volume server by themselves.",
 			Flags: []cli.Flag{
 				&cli.StringFlag{Name: "use", Usage: "the `COPY` to keep: node or server"},
 				&cli.BoolFlag{Name: "list", Hidden: true}, // for the error below
-				jsonFlag,
+				jsonFlag(),
 			},
 		})},
 	}
 }
 
-func chooseCopy(c *cli.Context) (destruction, error) {
+func chooseCopy(ctx context.Context, c *cli.Command) (destruction, error) {
 	other, ok := map[string]string{"node": "volume server", "server": "node"}[c.String("use")]
 	if !ok || c.Bool("list") {
 		return destruction{}, errors.New("node-local volumes now move by themselves once their instances stop, and eucad " +
@@ -36,9 +37,9 @@ func chooseCopy(c *cli.Context) (destruction, error) {
 	}
 	id, err := argument(c)
 	return destruction{summary: "This deletes the " + other + "'s copy of the volume", items: []string{id},
-		run: func(c *cli.Context) error {
+		run: func(ctx context.Context, c *cli.Command) error {
 			path := "/volumes/" + url.PathEscape(id) + "/migrate?" + given(c, "use").Encode()
-			return show(c, "POST", path, func(t table, m admin.Migrated) {
+			return show(ctx, c, "POST", path, func(t table, m admin.Migrated) {
 				t.row(fmt.Sprintf("%s is on the volume server (%s copied)", m.ID, size.Text(m.Bytes)))
 			})
 		}}, err

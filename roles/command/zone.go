@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
 )
@@ -13,33 +13,33 @@ import (
 func zoneCommand() *cli.Command {
 	return &cli.Command{
 		Name: "zone", Usage: "list availability zones, and add zones that need no hosts of their own",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name: "add", Usage: "add an alias zone, which runs on the hosts of another zone", ArgsUsage: "ZONE",
 				Description: "Each default VPC gets a subnet in it. Configurations that use all zones will plan changes.",
-				Flags: []cli.Flag{jsonFlag,
+				Flags: []cli.Flag{jsonFlag(),
 					&cli.StringFlag{Name: "alias-of", Usage: "the `ZONE` whose hosts serve it, if several have hosts"}},
 				Action: changeZone("PUT"),
 			},
 			{
-				Name: "list", Usage: "list the zones, and show which fail together", Flags: []cli.Flag{jsonFlag},
-				Action: func(c *cli.Context) error { return show(c, "GET", "/zones", printZoneList) },
+				Name: "list", Usage: "list the zones, and show which fail together", Flags: []cli.Flag{jsonFlag()},
+				Action: func(ctx context.Context, c *cli.Command) error { return show(ctx, c, "GET", "/zones", printZoneList) },
 			},
 			destroying(naming("This deletes every account's default subnet in the zone", changeZone("DELETE")), &cli.Command{
 				Name: "remove", Usage: "remove an unused alias zone and its default subnets", ArgsUsage: "ZONE",
-				Flags: []cli.Flag{jsonFlag},
+				Flags: []cli.Flag{jsonFlag()},
 			}),
 		},
 	}
 }
 
 func changeZone(method string) cli.ActionFunc {
-	return func(c *cli.Context) error {
+	return func(ctx context.Context, c *cli.Command) error {
 		zone, err := argument(c)
 		if err != nil {
 			return err
 		}
-		return show(c, method, "/zones/"+url.PathEscape(zone)+"?"+given(c, "alias-of").Encode(), printZoneList)
+		return show(ctx, c, method, "/zones/"+url.PathEscape(zone)+"?"+given(c, "alias-of").Encode(), printZoneList)
 	}
 }
 

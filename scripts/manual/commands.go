@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command"
 )
@@ -17,7 +17,7 @@ This page has the same text as ~eucad --help~ and ~man eucad~. With ~--role~, ~e
 [server options](#server-options). Otherwise it runs one of these commands. Every command also accepts ~--dir~.
 `
 
-func commandsPage(app *cli.App) string {
+func commandsPage(app *cli.Command) string {
 	var b strings.Builder
 	b.WriteString(strings.ReplaceAll(commandsIntroduction, "~", "`"))
 	writeDescription(&b, app.Description)
@@ -43,7 +43,7 @@ func commandsPage(app *cli.App) string {
 }
 
 // writeCommand describes c and its subcommands.
-func writeCommand(b *strings.Builder, app *cli.App, c *cli.Command, level, parent string) {
+func writeCommand(b *strings.Builder, app *cli.Command, c *cli.Command, level, parent string) {
 	name := parent + " " + c.Name
 	fmt.Fprintf(b, "\n%s %s\n\n%s.\n", level, name, prose(c.Usage))
 	if len(c.Flags) > 0 { // a mere group of subcommands has none
@@ -74,7 +74,7 @@ func writeDescription(b *strings.Builder, description string) {
 	}
 }
 
-func hasServerOptions(app *cli.App, c *cli.Command) bool {
+func hasServerOptions(app *cli.Command, c *cli.Command) bool {
 	return !slices.ContainsFunc(app.Flags, func(f cli.Flag) bool { return findFlag(c.Flags, f.Names()[0]) == nil })
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"eucad/roles/command"
 )
@@ -36,8 +36,8 @@ func commandLines(code string) [][]string {
 
 // validate checks that args name an existing command and its options. Arguments and values may be
 // missing, because prose often omits them.
-func validate(app *cli.App, args []string) error {
-	c := &cli.Command{Name: app.Name, Flags: append(slices.Clip(app.Flags), cli.VersionFlag), Subcommands: app.Commands}
+func validate(app *cli.Command, args []string) error {
+	c := &cli.Command{Name: app.Name, Flags: append(slices.Clip(app.Flags), cli.VersionFlag), Commands: app.Commands}
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		if arg == "--" && c.ArgsUsage != "" { // the rest is another program's
@@ -103,7 +103,7 @@ func TestHelpExamples(t *testing.T) {
 			}
 		}
 		for _, c := range below {
-			check(c.Description, c.Subcommands)
+			check(c.Description, c.Commands)
 		}
 	}
 	if check(app.Description, app.Commands); count < 30 {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 func TestReferenceIsCurrent(t *testing.T) {
@@ -33,9 +33,9 @@ func TestMetricsAreComplete(t *testing.T) {
 func TestReference(t *testing.T) {
 	t.Parallel()
 	listen := &cli.StringFlag{Name: "listen", Value: ":80", Usage: "listen on `ADDRESS`"}
-	got := commandsPage(&cli.App{Name: "eucad", Flags: []cli.Flag{listen}, Commands: []*cli.Command{
+	got := commandsPage(&cli.Command{Name: "eucad", Flags: []cli.Flag{listen}, Commands: []*cli.Command{
 		{Name: "setup", Usage: "set up", Flags: []cli.Flag{listen}},
-		{Name: "node", Usage: "manage nodes", Subcommands: []*cli.Command{{
+		{Name: "node", Usage: "manage nodes", Commands: []*cli.Command{{
 			Name: "drain", Usage: "empty a node", ArgsUsage: "NAME", Description: "Example:\n\n   eucad node drain n1",
 			Flags: []cli.Flag{&cli.BoolFlag{Name: "live", Aliases: []string{"l"}, Usage: "match a|b or t3.*"}},
 		}}},
