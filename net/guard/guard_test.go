@@ -198,6 +198,7 @@ func TestSlow(t *testing.T) {
 				ours.Close()
 				close(l)
 				s.Close()
+				time.Sleep(time.Second) // net/http lingers before it closes a connection with an unread body
 			})
 		})
 	}
