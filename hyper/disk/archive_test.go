@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,6 +47,21 @@ func received(t testing.TB, b []byte) ([]byte, error) {
 	}
 	defer f.Close()
 	return os.ReadFile(f.Name())
+}
+
+func TestEveryTruncationOfLZ4(t *testing.T) {
+	t.Parallel()
+	frame := pack(t, testDisk()[:100], "lz4")
+	two := slices.Concat(frame, frame)
+	for n := len(lz4Magic); n < len(two); n++ {
+		r, _, err := Decompress(t.Context(), bytes.NewReader(two[:n]))
+		if err == nil {
+			_, err = io.ReadAll(r)
+		}
+		if (err == nil) != (n == len(frame)) {
+			t.Errorf("%d of %d bytes: %v", n, len(two), err)
+		}
+	}
 }
 
 // Every wrapping gives back the same bytes, and is refused when it is truncated or damaged.

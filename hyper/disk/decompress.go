@@ -59,7 +59,7 @@ func unpack(ctx context.Context, r *bufio.Reader) (content io.ReadCloser, packin
 	case bytes.HasPrefix(magic, []byte("BZh")):
 		return io.NopCloser(bzip2Streams{bzip2.NewReader(r), r}), "bzip2", nil
 	case bytes.HasPrefix(magic, lz4Magic):
-		return io.NopCloser(&lz4Frames{lz4.NewReader(unfinished{r}), r}), "lz4", nil
+		return io.NopCloser(lz4.NewReader(r)), "lz4", nil
 	}
 	return io.NopCloser(r), "", nil
 }
@@ -114,30 +114,6 @@ func (z bzip2Streams) Read(b []byte) (int, error) {
 		err = skipTrailer(z.r, func(t []byte) bool { return bytes.Contains(t, []byte("1AY&SY")) }) // a block's magic
 	}
 	return n, err
-}
-
-// lz4Frames reads all frames of an lz4 file.
-type lz4Frames struct {
-	z *lz4.Reader
-	r *bufio.Reader
-}
-
-func (l *lz4Frames) Read(b []byte) (int, error) {
-	n, err := l.z.Read(b)
-	if _, more := l.r.Peek(1); more == nil && errors.Is(err, io.EOF) {
-		l.z = lz4.NewReader(unfinished{l.r})
-		return n, nil
-	}
-	return n, err
-}
-
-// An unfinished reader is one whose end is an error. The lz4 library would take the end of a
-// truncated file for the end of a frame.
-type unfinished struct{ io.Reader }
-
-func (u unfinished) Read(b []byte) (int, error) {
-	n, err := u.Reader.Read(b)
-	return n, notEOF(err)
 }
 
 func notEOF(err error) error {
