@@ -19,6 +19,7 @@ func readKey(name string, may bool) (*age.X25519Identity, error) {
 	f, err := textfile.Read(name)
 	if errors.Is(err, fs.ErrNotExist) && may {
 		var k *age.X25519Identity
+		//lint:ignore SA1019 operators open backups with the age of their distribution, which lacks hybrid keys
 		if k, err = age.GenerateX25519Identity(); err != nil {
 			return nil, err
 		}

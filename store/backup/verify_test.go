@@ -171,6 +171,7 @@ func TestHourlyPruneKeepsGoodBackups(t *testing.T) {
 
 func TestLargeFileIsRefusedUnread(t *testing.T) {
 	t.Parallel()
+	//lint:ignore SA1019 as in readKey
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
 	const size = 1 << 20
