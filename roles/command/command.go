@@ -91,7 +91,7 @@ func newApp(out io.Writer, p Program) *cli.Command {
 		Version:         version(),
 		Writer:          out,
 		OnUsageError:    usageError,
-		Flags:           withNumbers(append([]cli.Flag{new(*dirFlag)}, serveFlags()...)),
+		Flags:           prepareFlags(append([]cli.Flag{new(*dirFlag)}, serveFlags()...)),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if err := fillIn(c, os.Getenv); err != nil {
 				return err
@@ -134,7 +134,7 @@ func complete(commands []*cli.Command) {
 				continue
 			}
 		}
-		c.Flags, c.Action = withNumbers(append(c.Flags, new(*dirFlag))), checked(c.Action)
+		c.Flags, c.Action = prepareFlags(append(c.Flags, new(*dirFlag))), checked(c.Action)
 	}
 }
 

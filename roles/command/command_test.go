@@ -38,6 +38,14 @@ func TestNoDefaultsOfTheLibrary(t *testing.T) {
 			t.Errorf("%s: %v", line, err)
 		}
 	}
+	App().Walk(func(c *cli.Command) error {
+		for _, f := range c.Flags {
+			if local, can := f.(cli.LocalFlag); can && !local.IsLocal() {
+				t.Errorf("subcommands of %s would inherit %v; add its type to prepareFlags", c.Name, f.Names())
+			}
+		}
+		return nil
+	})
 	app, failed := newApp(io.Discard, program), fmt.Errorf("ssh: %w", exec.Command("false").Run())
 	app.Command("members").Action = func(context.Context, *cli.Command) error { return failed }
 	if err := runApp(t.Context(), app, []string{"eucad", "members"}); err != failed {

@@ -86,7 +86,7 @@ func valueFindings(conf deploy.Conf) (found []admin.Finding) {
 		}
 		return checkNames(c)
 	}
-	app := cli.Command{HideHelp: true, Flags: withNumbers(serveFlags()), Action: read}
+	app := cli.Command{HideHelp: true, Flags: prepareFlags(serveFlags()), Action: read}
 	if err := app.Run(context.Background(), []string{"eucad"}); err != nil { // doctor's would make it a subcommand
 		return []admin.Finding{{What: deploy.ConfFile + ": " + err.Error(), Fix: editConf}}
 	}

@@ -30,7 +30,7 @@ func upgradeFindings(ctx context.Context, c *cli.Command, p Program, conf deploy
 		}
 	}
 	var cfg config.Config
-	app := cli.Command{HideHelp: true, Flags: withNumbers(append(serveFlags(), new(*dirFlag)))}
+	app := cli.Command{HideHelp: true, Flags: prepareFlags(append(serveFlags(), new(*dirFlag)))}
 	app.Action = func(_ context.Context, c *cli.Command) (err error) {
 		if err := fillIn(c, os.Getenv); err != nil {
 			return err

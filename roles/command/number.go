@@ -34,9 +34,9 @@ func (f *numberFlag) Set(name, text string) error {
 	return f.documentedFlag.Set(name, text)
 }
 
-// withNumbers returns the flags, with a numberFlag in place of each duration, share and whole number. It also keeps
-// subcommands from inheriting any of them, because they would accept it and not read it.
-func withNumbers(flags []cli.Flag) (out []cli.Flag) {
+// prepareFlags returns the flags, with a numberFlag in place of each duration, share and whole number. It also
+// keeps subcommands from inheriting any of them, because they would accept it and not read it.
+func prepareFlags(flags []cli.Flag) (out []cli.Flag) {
 	for _, f := range flags {
 		switch typed := f.(type) {
 		case *cli.BoolFlag:

@@ -32,7 +32,7 @@ func simCommand(p Program) *cli.Command {
 		UsageText: "eucad sim [options]\neucad sim [options] -- COMMAND [arguments]\neucad sim SUBCOMMAND [arguments]",
 		Description: "It accepts the keys test/test, and has placeholder images and the web console. With a COMMAND, it\n" +
 			"listens on a free port, runs the command with AWS's variables set, and exits with the command's status.",
-		Flags: withNumbers([]cli.Flag{
+		Flags: prepareFlags([]cli.Flag{
 			&cli.StringFlag{Name: "listen", Value: d.Listen, Usage: "listen `ADDRESS` of the API; port 0 is a free one"},
 			&cli.StringFlag{Name: "region", Usage: "`NAME` of the region (default: " + config.DefaultRegion + ")"},
 			&cli.StringFlag{Name: "dir", Usage: "keep the state in this `DIRECTORY` (default: a temporary one)"},

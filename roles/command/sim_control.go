@@ -37,7 +37,7 @@ func simControlCommands() []*cli.Command {
 	}
 	for _, c := range all {
 		c.HideHelpCommand, c.Action = true, checked(c.Action)
-		c.Flags = append(c.Flags, withNumbers([]cli.Flag{
+		c.Flags = append(c.Flags, prepareFlags([]cli.Flag{
 			&cli.StringFlag{Name: "endpoint", Value: "http://" + config.Default().Listen, Usage: "`URL` of the simulator",
 				Sources: cli.EnvVars("AWS_ENDPOINT_URL")},
 			&cli.DurationFlag{Name: "wait", Value: 5 * time.Second, Usage: "wait this `DURATION` for the simulator to start"},
