@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"sync"
 
 	"github.com/urfave/cli/v3"
@@ -114,7 +115,7 @@ func newApp(out io.Writer, p Program) *cli.Command {
 			tasksCommand(), tokenCommand(), topCommand(), traceCommand(), uninstallCommand(), upgradeCommand(),
 			usageCommand(), volumeCommand(), poolCommand()},
 	}
-	complete(app.Commands)
+	complete(app.Name, app.Commands)
 	app.Commands = append(app.Commands, simCommand(p)) // it has its own --dir
 	if p.SimulatorOnly {
 		refuseHostCommands(app.Commands)
@@ -124,15 +125,18 @@ func newApp(out io.Writer, p Program) *cli.Command {
 }
 
 // complete lets --dir stand behind any command, and makes commands refuse what they would not read.
-func complete(commands []*cli.Command) {
+func complete(parent string, commands []*cli.Command) {
 	for _, c := range commands {
 		c.HideHelpCommand = true
 		if len(c.Commands) > 0 {
-			complete(c.Commands)
+			path := parent + " " + c.Name
+			complete(path, c.Commands)
+			c.UsageText = path + " COMMAND [options] [arguments]"
 			if c.Action == nil {
 				c.Action = noCommand
 				continue
 			}
+			c.UsageText = strings.TrimSpace(path+" [options] "+c.ArgsUsage) + "\n" + c.UsageText
 		}
 		c.Flags, c.Action = prepareFlags(append(c.Flags, new(*dirFlag))), checked(c.Action)
 	}
@@ -141,12 +145,16 @@ func complete(commands []*cli.Command) {
 // noCommand is what a command with others below it does by itself.
 func noCommand(_ context.Context, c *cli.Command) error {
 	if c.Args().Present() {
-		return fmt.Errorf("unknown command %q; run %s --help for a list", c.Args().First(), c.FullName())
+		return unknownCommand(c.FullName(), c.Args().First())
 	}
 	if c == c.Root() {
 		return cli.ShowRootCommandHelp(c)
 	}
 	return cli.ShowSubcommandHelp(c)
+}
+
+func unknownCommand(parent, name string) error {
+	return fmt.Errorf("unknown command %q; run %s --help for a list", name, parent)
 }
 
 // dirFlag is copied for each command, because the cli package stores the value in it.

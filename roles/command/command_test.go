@@ -40,7 +40,7 @@ func TestNoDefaultsOfTheLibrary(t *testing.T) {
 	}
 	App().Walk(func(c *cli.Command) error {
 		for _, f := range c.Flags {
-			if local, can := f.(cli.LocalFlag); can && !local.IsLocal() {
+			if local, can := f.(cli.LocalFlag); can && !local.IsLocal() && len(c.Commands) > 0 {
 				t.Errorf("subcommands of %s would inherit %v; add its type to prepareFlags", c.Name, f.Names())
 			}
 		}
@@ -59,6 +59,8 @@ func TestStrayArguments(t *testing.T) {
 		"eucad credentials --env alice": `unexpected argument "alice"; usage: eucad credentials`,
 		"eucad account list bob":        `unexpected argument "bob"; usage: eucad account list`,
 		"eucad account lst":             `unknown command "lst"`,
+		"eucad nonsense --help":         `unknown command "nonsense"`,
+		"eucad account lst -h":          `unknown command "lst"`,
 		"eucad nonsense":                `unknown command "nonsense"`,
 	} {
 		err := Run(t.Context(), strings.Fields(args), io.Discard, program)

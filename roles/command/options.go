@@ -26,6 +26,10 @@ func checkOptions(app *cli.Command, args []string) error {
 				return err
 			}
 			sub := cmd.Command(args[at])
+			// With --help, the cli package would show the parent's help and succeed.
+			if sub == nil && (cmd == app || len(cmd.Flags) == 0) && slices.ContainsFunc(args[at:], isHelp) {
+				return unknownCommand(path, args[at])
+			}
 			if sub == nil {
 				cmd = &cli.Command{Flags: cmd.Flags} // the arguments have begun
 				continue
@@ -64,6 +68,8 @@ func checkOptions(app *cli.Command, args []string) error {
 	}
 	return nil
 }
+
+func isHelp(arg string) bool { return arg == "--help" || arg == "-h" }
 
 // arguments stands for a command's arguments in dependencies.
 const arguments = "arguments"
