@@ -309,7 +309,7 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 		}
 		g.Go(func() error { return serve(ctx, api, way) })
 		g.Go(func() error {
-			return serve(ctx, &http.Server{Handler: f.admin.Handler(), ReadHeaderTimeout: headerTime}, local)
+			return serve(ctx, &http.Server{Handler: f.Admin(), ReadHeaderTimeout: headerTime}, local)
 		})
 		g.Go(func() error { return ServeMetrics(ctx, f.cfg.Metrics, f.db.Troubles(), f.admin.Metrics) })
 	}

@@ -76,11 +76,11 @@ func (f *FrontEnd) headNamed(ctx context.Context, zone, name string) (*peer.Clie
 	if !ok {
 		return nil, fmt.Errorf("zone %s has %w", zone, storage.ErrNoHead)
 	}
-	return f.peers.headAt(zone, h)
+	return f.peers.headAt(ctx, zone, h)
 }
 
-func (p *peers) headAt(zone string, h cloud.Head) (*peer.Client, error) {
-	return p.client(h.Net.Addr, peer.Identity{Role: peer.Cluster, Name: h.Name, Zone: zone})
+func (p *peers) headAt(ctx context.Context, zone string, h cloud.Head) (*peer.Client, error) {
+	return p.client(ctx, h.Net.Addr, peer.Identity{Role: peer.Cluster, Name: h.Name, Zone: zone})
 }
 
 // node returns a client of a head, or of a node. A node is reached through a head of its zone, unless this process is
@@ -101,7 +101,7 @@ func (p *peers) node(ctx context.Context, name string) (*peer.Client, error) {
 	var own cloud.Cluster
 	for _, k := range zones {
 		if h, ok := k.FindHead(name); ok {
-			return p.headAt(k.Zone, h)
+			return p.headAt(ctx, k.Zone, h)
 		}
 		if k.Zone == n.Zone {
 			own = k
@@ -111,9 +111,9 @@ func (p *peers) node(ctx context.Context, name string) (*peer.Client, error) {
 		return nil, fmt.Errorf("there is no node %s", name)
 	}
 	if own.Head == "" || p.f.head(n.Zone) != nil {
-		return p.client(n.Net.Addr, peer.Identity{Role: peer.Node, Name: name, Zone: n.Zone})
+		return p.client(ctx, n.Net.Addr, peer.Identity{Role: peer.Node, Name: name, Zone: n.Zone})
 	}
-	c, err := p.headAt(n.Zone, p.relayOf(own))
+	c, err := p.headAt(ctx, n.Zone, p.relayOf(own))
 	if err != nil {
 		return nil, err
 	}

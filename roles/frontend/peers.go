@@ -315,8 +315,8 @@ func (f *FrontEnd) Node(ctx context.Context, name string) (*peer.Client, error) 
 
 var errNoWay = errors.New("the host has not reported its address")
 
-func (p *peers) client(addr string, id peer.Identity) (*peer.Client, error) {
-	if err := p.isolation.check(id.Name); err != nil {
+func (p *peers) client(ctx context.Context, addr string, id peer.Identity) (*peer.Client, error) {
+	if err := p.isolation.await(ctx, id.Name); err != nil {
 		return nil, err
 	}
 	if addr == "" {

@@ -25,7 +25,7 @@ func TestSpaceOfRemoteHead(t *testing.T) {
 			t.Fatal(err)
 		}
 		go peer.NewServer(peer.ServerOptions{Credentials: head, Version: testVersion, Handler: h}).Serve(t.Context(), l)
-		c, err := s.f.peers.client(l.Addr().String(), head.Identity())
+		c, err := s.f.peers.client(t.Context(), l.Addr().String(), head.Identity())
 		if err != nil {
 			t.Fatal(err)
 		}

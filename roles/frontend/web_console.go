@@ -54,4 +54,4 @@ func (f *FrontEnd) buildWebConsole(api *service.Handler, gate *gate, agents *man
 func (f *FrontEnd) WebConsole() http.Handler { return f.webConsole }
 
 // Admin returns the handler of the admin socket.
-func (f *FrontEnd) Admin() http.Handler { return f.admin.Handler() }
+func (f *FrontEnd) Admin() http.Handler { return awaitingHosts(f.admin.Handler()) }

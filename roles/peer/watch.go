@@ -23,6 +23,9 @@ const (
 	// restarted, the last do not trouble one that is down.
 	watchRetryMin = 200 * time.Millisecond
 	watchRetryMax = 15 * time.Second
+
+	// ReconnectTime is how soon a watch finds a peer that is back: the longest pause, its jitter, and a handshake.
+	ReconnectTime = watchRetryMax*5/4 + time.Second
 )
 
 var errSilent = fmt.Errorf("no data received for %v", silence)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // moveTo restarts the guest on the only node that is not cordoned.
@@ -110,4 +111,28 @@ func (c *cloud) awaitMatch(command, pattern string) {
 		}
 		return nil
 	})
+}
+
+// The manual has the operator run these commands right after the start, when hosts still wait for their next attempt to
+// connect.
+func TestCommandsAfterRestoreWaitForHosts(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t).boot()
+	newDiskUser(c)
+	backup := c.backUpStore()
+	c.loseStoreOnly()
+	head := c.head.cmd.Process
+	c.must(head.Signal(syscall.SIGSTOP))
+	c.restoreAndStart(backup)
+	defer time.AfterFunc(time.Second, func() { head.Signal(syscall.SIGCONT) }).Stop()
+
+	checked := make(chan error, 1)
+	go func() {
+		_, err := c.try("check", "--deep")
+		checked <- err
+	}()
+	if list := c.orphans(); len(list.Unchecked) > 0 {
+		t.Errorf("not searched for orphans: %v", list.Unchecked)
+	}
+	c.must(<-checked)
 }
