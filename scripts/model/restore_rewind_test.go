@@ -224,7 +224,7 @@ func (c *cloud) resourceGrants() []grant {
 func (c *cloud) allowed(err error) bool {
 	c.t.Helper()
 	for _, code := range []string{"AuthFailure", "UnauthorizedOperation", "AccessDenied", "InvalidClientTokenId",
-		"Blocked"} {
+		"AuthorizationError", "Blocked"} {
 		if err != nil && strings.Contains(err.Error(), code) {
 			return false
 		}
