@@ -48,7 +48,7 @@ func (a *account) shareWith(other *account) []grant {
 	topic := "TopicArn=" + a.arnOf("sns", "shared")
 	c.must(a.trySNS("CreateTopic", "Name=shared"))
 	c.must(a.trySNS("AddPermission", topic, "Label=other", "AWSAccountId.member.1="+other.Account,
-		"ActionName.member.1=Publish"))
+		"ActionName.member.1=Publish", "ActionName.member.2=GetTopicAttributes"))
 
 	var secret struct{ ARN string }
 	c.must(json.Unmarshal([]byte(a.secrets("CreateSecret", `"Name": "shared", "SecretString": "text"`)), &secret))
@@ -74,7 +74,8 @@ func (a *account) shareWith(other *account) []grant {
 				"X-Amz-Target=TrentService.PutKeyPolicy")
 		}},
 		{"topic policy", topic, func() bool {
-			return c.allowed(other.trySNS("Publish", topic, "Message=text"))
+			return c.allowed(other.trySNS("Publish", topic, "Message=text")) ||
+				c.allowed(other.trySNS("GetTopicAttributes", topic))
 		}, func() { c.must(a.trySNS("RemovePermission", topic, "Label=other")) }},
 		{"secret policy", secret.ARN, func() bool {
 			return tryJSON("secretsmanager", "secretsmanager.DescribeSecret", `"SecretId": %q`, secret.ARN)
