@@ -185,6 +185,8 @@ func (inv *inventory) hasVolume(id string, n need) error {
 	switch info, listed := pool[id]; {
 	case !answered: // or it is on a node, or is still to be created
 		return errUnchecked
+	case !listed && n.fallback:
+		return errUnchecked
 	case !listed:
 		return fmt.Errorf("the volume server of zone %s does not have it", n.zone)
 	case info.Damaged != "":

@@ -26,6 +26,7 @@ type need struct {
 	zone     string
 	minSize  int64
 	onNode   bool
+	fallback bool   // if it is lost, it is about to be recreated from a snapshot
 	memoryOf string // the instance whose memory image it holds
 }
 
@@ -80,7 +81,7 @@ func (r *records) readVolumes(ctx context.Context, rx store.Rx) error {
 		if v.State == cloud.VolumeDeleting || v.State == cloud.VolumeError || givenUp {
 			continue
 		}
-		n := need{kind: Volume, onNode: v.Pool != cloud.PoolNetwork}
+		n := need{kind: Volume, onNode: v.Pool != cloud.PoolNetwork, fallback: v.RestoreFrom != "" && v.Missing.IsZero()}
 		if v.Type == cloud.MemoryVolume {
 			n.memoryOf = v.InstanceID
 		}
