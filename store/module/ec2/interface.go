@@ -53,6 +53,11 @@ func claimedAddrs(n *cloud.Interface) []netip.Addr {
 // In an IPv6-only subnet it gets at least one IPv6 address instead.
 func NewInterface(ctx context.Context, tx store.Tx, s cloud.Subnet, n *cloud.Interface, more, moreIPv6 int) error {
 	n.ID = cloud.NewID("eni")
+	return addInterface(ctx, tx, s, n, more, moreIPv6)
+}
+
+// addInterface is NewInterface for one that has its ID.
+func addInterface(ctx context.Context, tx store.Tx, s cloud.Subnet, n *cloud.Interface, more, moreIPv6 int) error {
 	n.VpcID, n.SubnetID, n.Zone = s.VpcID, s.ID, s.Zone
 	n.MAC = cloud.MAC(n.ID)
 	var err error

@@ -123,12 +123,15 @@ func (s *SavedInstance) settings() cloud.Instance {
 		EnaSupport: s.EnaSupport, SriovNetSupport: s.SriovNetSupport, Hypervisor: s.Hypervisor}
 }
 
-// addInterface gives i its former private address if that is free, and those of its security groups that exist.
+// addInterface gives i its former interface ID and private address if they are free, and those of its security groups
+// that exist. The ID decides the MAC address, which the guest's configuration may name, and the tap that older records
+// expect.
 func (s *SavedInstance) addInterface(ctx context.Context, tx store.Tx, i *cloud.Instance) error {
 	subnet, _, err1 := Subnets.Find(ctx, tx, i.SubnetID)
 	groups, err2 := tx.Column(ctx, `SELECT id FROM `+string(KindGroup)+` WHERE id `+store.InList,
 		store.List(s.primary.Groups))
-	if err := cmp.Or(err1, err2); err != nil {
+	_, outlived, err3 := Interfaces.Find(ctx, tx, s.primary.ID)
+	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
 	}
 	if len(groups) == 0 {
@@ -140,6 +143,10 @@ func (s *SavedInstance) addInterface(ctx context.Context, tx store.Tx, i *cloud.
 	}
 	n := cloud.Interface{AccountID: i.AccountID, Groups: groups, InstanceID: i.ID, AttachmentID: cloud.NewID("eni-attach"),
 		Attached: tx.Now(), DeleteOnTermination: true, PrivateDNS: s.primary.PrivateDNS}
+	n.ID = s.primary.ID
+	if outlived || n.ID == "" {
+		n.ID = cloud.NewID("eni")
+	}
 	if s.primary.PrivateIP.IsValid() {
 		user, err := hasPrivate(ctx, tx.Rx, i.VpcID, i.SubnetID, s.primary.PrivateIP)
 		if err != nil {
@@ -149,7 +156,7 @@ func (s *SavedInstance) addInterface(ctx context.Context, tx store.Tx, i *cloud.
 			n.PrivateIP = s.primary.PrivateIP
 		}
 	}
-	err := NewInterface(ctx, tx, subnet, &n, 0, min(len(s.primary.IPv6), 1))
+	err := addInterface(ctx, tx, subnet, &n, 0, min(len(s.primary.IPv6), 1))
 	i.Interfaces, i.PrivateIP = []string{n.ID}, n.PrivateIP
 	return err
 }
