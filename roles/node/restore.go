@@ -54,7 +54,7 @@ func (a *Agent) Holdings() (hyper.Holdings, error) {
 	if err := a.restoreOnce(); err != nil {
 		return hyper.Holdings{}, err
 	}
-	h := hyper.Holdings{Disks: map[string][]hyper.Disk{}, Addresses: a.net.publicAddresses()}
+	h := hyper.Holdings{Guests: map[string]hyper.PlannedGuest{}, Addresses: a.net.publicAddresses()}
 	if at := a.contact.Load(); at != 0 {
 		h.Silence = a.clock.Wall().Sub(time.UnixMilli(at))
 	}
@@ -62,7 +62,8 @@ func (a *Agent) Holdings() (hyper.Holdings, error) {
 	defer a.mu.Unlock()
 	for id, m := range a.machines {
 		if !m.want.Ended {
-			h.Disks[id] = slices.DeleteFunc(slices.Clone(m.want.Disks), func(d hyper.Disk) bool { return d.Epoch == 0 })
+			h.Guests[id] = hyper.PlannedGuest{Running: m.want.Power != hyper.Cut, Boot: m.want.Boot, Meta: m.want.Meta,
+				Disks: slices.DeleteFunc(slices.Clone(m.want.Disks), func(d hyper.Disk) bool { return d.Epoch == 0 })}
 		}
 	}
 	return h, nil

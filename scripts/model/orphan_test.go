@@ -331,7 +331,7 @@ func TestRemoveUnindexedBlobs(t *testing.T) {
 	c.must(compareBytes(a.call("s3", "GET", "/bucket/older", nil), pattern(1, 300<<10)))
 }
 
-// An orphaned snapshot is settled before the volume that was created from it, which keeps its data either way.
+// A volume keeps its data whether its orphaned snapshot is adopted or removed later.
 func TestAdoptVolumeOfOrphanedSnapshot(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t).boot()
@@ -344,13 +344,14 @@ func TestAdoptVolumeOfOrphanedSnapshot(t *testing.T) {
 	}
 	c.restoreStore(backup, false)
 	for id := range volumes {
-		c.wantFailure("Adopt or remove that snapshot", "orphan", "adopt", id)
+		c.eucad("orphan", "adopt", id)
 	}
+	c.eucad("deletions", "resume")
+	c.awaitOrphans(adopted, removed)
 	c.eucad("orphan", "adopt", adopted)
 	c.eucad("orphan", "remove", "--yes", removed)
 	a.wantSnapshot(adopted, patternDisk(10))
 	for id, seed := range volumes {
-		c.eucad("orphan", "adopt", id)
 		a.wantSnapshot(a.snapshotOf(id), patternDisk(seed))
 	}
 	c.awaitOrphans()

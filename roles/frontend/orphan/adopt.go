@@ -211,11 +211,6 @@ func (a *adoption) volume(ctx context.Context, o *orphan) (v cloud.Volume, err e
 	if info.Damaged != "" || info.Size == 0 {
 		return v, refuse("The volume server cannot read %s: %s", o.ID, cmp.Or(info.Damaged, "it is gone"))
 	}
-	// A snapshot that only a volume names looks like a deleted one, and would drop out of the list.
-	if base := a.find(info.Base); base != nil && base.hash == "" {
-		return v, refuse("The volume %s was created from the orphan %s. Adopt or remove that snapshot, or its image, first; "+
-			"the volume keeps its data either way.", o.ID, base.ID)
-	}
 	if r.ID == "" {
 		r = cloud.Volume{Type: "gp3", IOPS: 3000, Throughput: 125, Created: a.tx.Now()}
 	}

@@ -1,12 +1,16 @@
 package orphan
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"eucad/api/admin"
+	"eucad/hyper"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -26,6 +30,7 @@ func (m *Manager) findGuests(ctx context.Context, s *survey) error {
 		return err
 	}
 	guests, errs := make([][]admin.OrphanGuest, len(nodes)), make([]error, len(nodes))
+	plans := make([]hyper.Holdings, len(nodes))
 	var g errgroup.Group
 	g.SetLimit(maxAsked)
 	for n, node := range nodes {
@@ -34,7 +39,7 @@ func (m *Manager) findGuests(ctx context.Context, s *survey) error {
 			defer cancel()
 			var h Host
 			if h, errs[n] = m.Host(ctx, node.Name); h != nil {
-				guests[n], errs[n] = h.OrphanGuests(ctx)
+				plans[n], guests[n], errs[n] = askGuests(ctx, h)
 			}
 			return nil
 		})
@@ -45,7 +50,11 @@ func (m *Manager) findGuests(ctx context.Context, s *survey) error {
 			if errs[n] != nil {
 				s.unchecked = append(s.unchecked, fmt.Sprintf("the guests of node %s: %v", node.Name, errs[n]))
 			}
-			for _, guest := range guests[n] {
+			newer, err := s.addPlan(ctx, rx, plans[n], guests[n])
+			if err != nil {
+				return err
+			}
+			for _, guest := range append(guests[n], newer...) {
 				i, _, err := ec2.Instances.Find(ctx, rx, guest.ID)
 				if err != nil {
 					return err
@@ -59,4 +68,36 @@ func (m *Manager) findGuests(ctx context.Context, s *survey) error {
 		}
 		return nil
 	})
+}
+
+// askGuests reads the plan first, so that a guest that leaves it meanwhile is among the orphans.
+func askGuests(ctx context.Context, h Host) (hyper.Holdings, []admin.OrphanGuest, error) {
+	plan, planErr := h.Holdings(ctx)
+	if errors.Is(planErr, errOlder) {
+		planErr = nil
+	}
+	guests, err := h.OrphanGuests(ctx)
+	return plan, guests, cmp.Or(err, planErr)
+}
+
+// addPlan notes which volumes a node's guests use. It returns the guests without a record that the node does not list
+// as orphans, because it still has the plan from before the restore.
+func (s *survey) addPlan(
+	ctx context.Context, rx store.Rx, plan hyper.Holdings, listed []admin.OrphanGuest,
+) (newer []admin.OrphanGuest, _ error) {
+	for id, g := range plan.Guests {
+		for _, d := range g.Disks {
+			if g.Running {
+				s.users[d.ID] = id
+			}
+		}
+		_, known, err := ec2.Instances.Find(ctx, rx, id)
+		if err != nil {
+			return nil, err
+		}
+		if !known && !slices.ContainsFunc(listed, func(o admin.OrphanGuest) bool { return o.ID == id }) {
+			newer = append(newer, admin.OrphanGuest{ID: id, Running: g.Running, Boot: g.Boot, Record: g.Meta})
+		}
+	}
+	return newer, nil
 }

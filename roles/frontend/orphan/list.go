@@ -42,6 +42,7 @@ type survey struct {
 	orphans   []orphan
 	unchecked []string
 	volumes   map[string]block.Info // all that the servers of orphans' zones have
+	users     map[string]string     // running guests, by their volumes
 	records   ec2.Replaced
 }
 
@@ -57,7 +58,7 @@ var kindOrder = []string{admin.OrphanInstance, admin.OrphanVolume, admin.OrphanI
 	admin.OrphanBucket}
 
 func (m *Manager) survey(ctx context.Context) (*survey, error) {
-	s := &survey{volumes: map[string]block.Info{}}
+	s := &survey{volumes: map[string]block.Info{}, users: map[string]string{}}
 	items, unchecked, err := m.Unreferenced(ctx)
 	if err != nil {
 		return nil, err
@@ -119,6 +120,9 @@ func (s *survey) describeGuest(o *orphan) {
 	}
 	for _, v := range o.instance.Volumes {
 		details = append(details, v.VolumeID)
+		if o.guest.Running {
+			s.users[v.VolumeID] = o.ID
+		}
 	}
 	o.Account, o.Details = o.instance.AccountID, strings.Join(details, ", ")
 }
@@ -143,6 +147,9 @@ func (m *Manager) addItem(ctx context.Context, s *survey, it content.Item) error
 			o.Details = "created from " + it.Base
 		} else if s.records.Volumes[it.ID].Type == cloud.MemoryVolume {
 			o.Details = "hibernated memory; it can only be removed"
+		}
+		if user := s.users[it.ID]; user != "" {
+			o.Details = strings.TrimSuffix("in use by "+user+"; "+o.Details, "; ")
 		}
 	case content.Snapshot:
 		r := s.records.Snapshots[it.ID]

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -133,8 +132,8 @@ func (l *Locator) locate(ctx context.Context, node string) error {
 		err = l.compareWithLog(ctx, node, holdings.Silence)
 	}
 	pools := map[string]map[string]block.Info{}
-	for _, id := range slices.Sorted(maps.Keys(holdings.Disks)) {
-		err = cmp.Or(err, l.follow(ctx, node, id, holdings.Disks[id], pools))
+	for _, id := range slices.Sorted(maps.Keys(holdings.Guests)) {
+		err = cmp.Or(err, l.follow(ctx, node, id, holdings.Guests[id], pools))
 	}
 	return err
 }
@@ -155,7 +154,7 @@ func (l *Locator) compareWithLog(ctx context.Context, node string, silence time.
 
 // follow corrects the record of one guest. pools caches the listings of zones.
 func (l *Locator) follow(
-	ctx context.Context, node, id string, planned []hyper.Disk, pools map[string]map[string]block.Info,
+	ctx context.Context, node, id string, planned hyper.PlannedGuest, pools map[string]map[string]block.Info,
 ) error {
 	var i cloud.Instance
 	var recorded []cloud.Volume
@@ -166,7 +165,7 @@ func (l *Locator) follow(
 		return err
 	})
 	recorded = slices.DeleteFunc(recorded, func(v cloud.Volume) bool { return v.Pool != cloud.PoolNetwork })
-	if err != nil || i.ID == "" || i.Ending() || i.Node == node && sameLeases(recorded, planned) {
+	if err != nil || i.ID == "" || i.Ending() || i.Node == node && sameLeases(recorded, planned.Disks) {
 		return err
 	}
 	zone := l.ClusterOf(i.Zone)
@@ -178,65 +177,25 @@ func (l *Locator) follow(
 			return err
 		}
 	}
-	disks, gone := compareLeases(node, recorded, planned, pools[zone])
-	hasRoot := len(planned) > 0 && len(disks) > 0 && disks[0].ID == planned[0].ID
+	g, hasRoot := compareLeases(node, recorded, planned, pools[zone])
 	if i.Node != node && !hasRoot { // it is a stale copy
 		return nil
 	}
-	return l.record(ctx, node, id, disks, gone)
-}
-
-func sameLeases(recorded []cloud.Volume, planned []hyper.Disk) bool {
-	return len(recorded) == len(planned) && !slices.ContainsFunc(planned, func(d hyper.Disk) bool {
-		return !slices.ContainsFunc(recorded, func(v cloud.Volume) bool { return v.ID == d.ID && v.Epoch == d.Epoch })
-	})
-}
-
-// compareLeases returns the planned disks that the node has the leases of, and the recorded ones that its guest has
-// lost. A lease that is older than its record is one that the node has yet to hear the end of.
-func compareLeases(
-	node string, recorded []cloud.Volume, planned []hyper.Disk, pool map[string]block.Info,
-) (disks []ec2.LeasedDisk, gone []string) {
-	for _, d := range planned {
-		at := slices.IndexFunc(recorded, func(v cloud.Volume) bool { return v.ID == d.ID })
-		leased := pool[d.ID].Holder == node && pool[d.ID].Epoch == d.Epoch
-		if d.Lease != "" { // the listing has only the highest of a shared volume's leases
-			leased = at >= 0 && d.Epoch <= pool[d.ID].Epoch
-		}
-		if leased && (at < 0 || d.Epoch >= recorded[at].Epoch) {
-			letters := strings.TrimPrefix(d.Target, "vd")
-			disks = append(disks, ec2.LeasedDisk{ID: d.ID, Epoch: d.Epoch, Device: "/dev/sd" + letters, Slot: slotOf(letters)})
-		}
-	}
-	for _, v := range recorded {
-		has := slices.ContainsFunc(planned, func(d hyper.Disk) bool { return d.ID == v.ID })
-		if !has && !v.MultiAttach && pool[v.ID].Epoch > v.Epoch {
-			gone = append(gone, v.ID)
-		}
-	}
-	return disks, gone
-}
-
-// slotOf is the inverse of hyper.DiskLetters, counted from 1.
-func slotOf(letters string) (slot int) {
-	for _, letter := range letters {
-		slot = slot*26 + int(letter-'a') + 1
-	}
-	return slot
+	return l.record(ctx, id, g)
 }
 
 // record stores where a guest is. It adopts the volumes that were created for it after the restored moment.
-func (l *Locator) record(ctx context.Context, node, id string, disks []ec2.LeasedDisk, gone []string) error {
+func (l *Locator) record(ctx context.Context, id string, g ec2.LocatedGuest) error {
 	l.Manager.mu.Lock()
 	defer l.Manager.mu.Unlock()
 	a := &adoption{m: l.Manager, keys: map[string][]byte{}, survey: &survey{}}
 	var unknown []string
 	err := l.DB.Read(ctx, func(rx store.Rx) error {
-		for _, d := range disks {
-			if _, found, err := ec2.Volumes.Find(ctx, rx, d.ID); err != nil {
+		for _, d := range g.Disks {
+			if _, found, err := ec2.Volumes.Find(ctx, rx, d.VolumeID); err != nil {
 				return err
 			} else if !found {
-				unknown = append(unknown, d.ID)
+				unknown = append(unknown, d.VolumeID)
 			}
 		}
 		return nil
@@ -264,12 +223,12 @@ func (l *Locator) record(ctx context.Context, node, id string, disks []ec2.Lease
 			}
 		}
 		if err == nil {
-			refused, err = ec2.FollowGuest(ctx, tx, i, node, disks, gone)
+			refused, err = ec2.FollowGuest(ctx, tx, i, g)
 		}
 		return err
 	})
 	if err == nil {
-		slog.Info("a restored record follows its guest", "instance", id, "node", node, "detached", gone)
+		slog.Info("a restored record follows its guest", "instance", id, "node", g.Node, "detached", g.Gone)
 	}
 	if len(refused) > 0 {
 		slog.Warn("a guest has disks that its restored record cannot get; see eucad orphan list", "instance", id,

@@ -37,6 +37,8 @@ func (m *Manager) Remove(ctx context.Context, id string) (admin.Outcome, error) 
 		err = refuse("%s is %s. Adopt it, or remove it after that.", o.ID, why)
 	case o.Kind == admin.OrphanInstance:
 		err = m.removeGuest(ctx, s, o, &out)
+	case s.users[o.ID] != "": // its server refuses only while the guest is connected
+		err = refuse("The guest %s uses %s: remove that guest first.", s.users[o.ID], o.ID)
 	case o.Kind == admin.OrphanVolume:
 		err = m.removeVolume(ctx, o, &out)
 	case o.Kind == admin.OrphanBucket:

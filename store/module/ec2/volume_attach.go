@@ -53,24 +53,29 @@ func AttachVolume(ctx context.Context, tx store.Tx, i *cloud.Instance, v *cloud.
 	for used[slot] {
 		slot++
 	}
-	epoch := v.NextEpoch()
-	v.State, v.Others = cloud.VolumeInUse, have
-	v.VolumeAttachment = cloud.VolumeAttachment{InstanceID: i.ID, Device: device, Attached: tx.Now(),
-		Attachment: cloud.Attaching, Holder: i.Node, Epoch: epoch}
-	if i.State == cloud.Stopped {
-		v.Attachment = ""
-	}
-	m := cloud.Mapping{Device: device, VolumeID: v.ID, Attached: v.Attached, Slot: slot}
+	m := cloud.Mapping{Device: device, VolumeID: v.ID, Attached: tx.Now(), Slot: slot}
 	m.Virtio = i.Emulated() && i.State != cloud.Stopped
 	if err := i.CheckHotPlug(m); err != nil {
 		return err
 	}
-	if device == i.RootDevice { // which comes first
+	attach(i, v, m)
+	if i.State != cloud.Stopped {
+		v.Attachment = cloud.Attaching
+	}
+	return errors.Join(Volumes.Put(ctx, tx, *v), Instances.Put(ctx, tx, *i))
+}
+
+// attach adds a mapping to i, and turns v to its new attachment. The caller stores both.
+func attach(i *cloud.Instance, v *cloud.Volume, m cloud.Mapping) {
+	epoch := v.NextEpoch()
+	v.State, v.Others = cloud.VolumeInUse, v.Attachments()
+	v.VolumeAttachment = cloud.VolumeAttachment{InstanceID: i.ID, Device: m.Device, Attached: m.Attached,
+		Holder: i.Node, Epoch: epoch}
+	if m.Device == i.RootDevice { // which comes first
 		i.Volumes = slices.Insert(i.Volumes, 0, m)
 	} else {
 		i.Volumes = append(i.Volumes, m)
 	}
-	return errors.Join(Volumes.Put(ctx, tx, *v), Instances.Put(ctx, tx, *i))
 }
 
 // DetachVolume takes a volume from the instance that it is turned to. A guest that runs has to let go of it, or
