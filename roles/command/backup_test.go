@@ -35,6 +35,20 @@ func TestBackupAndRestore(t *testing.T) {
 	if _, err := c.try("restore", path); err == nil || !strings.Contains(err.Error(), "add --rewind") {
 		t.Errorf("restore of a cloud that has lost nothing: %v", err)
 	}
+	const past, future = "2020-01-01T00:00:00Z", "2999-01-01T00:00:00Z"
+	for _, tt := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{past, path}, "eucad restore --rewind " + past + " FILE"},
+		{[]string{"--rewind", past}, "eucad restore --rewind " + past + " FILE"},
+		{[]string{path, "--rewind", future}, future + `" is not a past time`},
+		{[]string{"--rewind", "yesterday", path}, `"yesterday" is not a past time`},
+	} {
+		if _, err := c.try(append([]string{"restore"}, tt.args...)...); err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("restore %q: %v, want %q", tt.args, err, tt.want)
+		}
+	}
 	if out := c.eucad("restore", "--rewind", path); !strings.Contains(out, "Start eucad") {
 		t.Errorf("restore: %s", out)
 	}

@@ -91,14 +91,22 @@ func restoreCommand(p Program) *cli.Command {
 
 // restoreArguments returns the backup, and the time of a rewind.
 func restoreArguments(c *cli.Command) (from string, to time.Time, err error) {
-	switch args := c.Args().Slice(); {
+	args := c.Args().Slice()
+	timeAt := slices.IndexFunc(args, func(arg string) bool {
+		_, err := time.Parse(time.RFC3339, arg)
+		return err == nil
+	})
+	switch {
 	case len(args) == 0 && c.Bool("take-over") && !c.Bool("dry-run") && !c.Bool("rewind"):
 		return "", to, nil
+	case timeAt >= 0 && (len(args) == 1 || !c.Bool("rewind")):
+		return "", to, fmt.Errorf("a time needs --rewind and a backup: eucad restore --rewind %s FILE", args[timeAt])
 	case len(args) == 2 && c.Bool("rewind"):
-		if to, err = time.Parse(time.RFC3339, args[0]); err != nil || to.After(time.Now()) {
-			return "", to, fmt.Errorf("%q is not a past time such as 2027-01-05T14:30:00Z", args[0])
+		timeAt = max(timeAt, 0)
+		if to, err = time.Parse(time.RFC3339, args[timeAt]); err != nil || to.After(time.Now()) {
+			return "", to, fmt.Errorf("%q is not a past time such as 2027-01-05T14:30:00Z", args[timeAt])
 		}
-		from = args[1]
+		from = args[1-timeAt]
 	default:
 		from, err = argument(c)
 	}

@@ -254,7 +254,7 @@ func (r *report) checkContent(ctx context.Context, c config.Config) {
 }
 
 func (r *report) isolation(c config.Config, done backup.Restored) {
-	if slices.ContainsFunc(done.Hosts, func(name string) bool {
+	if done.Deletions.Rehearsal && slices.ContainsFunc(done.Hosts, func(name string) bool {
 		own, _ := nodeName(c.Dir) // without it, the note may be needless
 		return name != own
 	}) {

@@ -89,7 +89,7 @@ func TestRewindToATime(t *testing.T) {
 	a.wantSecret("secret", "right")
 	a.wantObjectData("/bucket/newer", []byte("stays"))
 
-	c.restoreAndStart("--rewind", wrong, backup) // the abandoned branch
+	c.restoreAndStart(backup, "--rewind", wrong) // the abandoned branch
 	a.wantSecret("secret", "wrong")
 	c.front.stop(syscall.SIGTERM)
 	c.wantError("restore --rewind 2020-01-01T00:00:00Z "+backup, "does not reach back")
