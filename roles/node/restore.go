@@ -62,7 +62,7 @@ func (a *Agent) Holdings() (hyper.Holdings, error) {
 	defer a.mu.Unlock()
 	for id, m := range a.machines {
 		if !m.want.Ended {
-			h.Guests[id] = hyper.PlannedGuest{Running: m.want.Power != hyper.Cut, Boot: m.want.Boot, Meta: m.want.Meta,
+			h.Guests[id] = hyper.PlannedGuest{Running: m.want.Power == hyper.On, Boot: m.want.Boot, Meta: m.want.Meta,
 				Disks: slices.DeleteFunc(slices.Clone(m.want.Disks), func(d hyper.Disk) bool { return d.Epoch == 0 })}
 		}
 	}

@@ -120,7 +120,9 @@ func (g *LocatedGuest) followDisk(ctx context.Context, tx store.Tx, instance str
 		return err
 	}
 	v, found, err := Volumes.Find(ctx, tx, d.VolumeID)
-	v.Recycled = nil // its owner has restored it since
+	if g.Running {
+		v.Recycled = nil // its owner has restored it since
+	}
 	// With the server's lease, the migration of a node-local record would replace the server's newer copy.
 	if err != nil || !found || v.AccountID != i.AccountID || v.Hidden() || v.Pool != cloud.PoolNetwork ||
 		v.State == cloud.VolumeDeleting {
