@@ -45,7 +45,8 @@ func TestBackupAndRestore(t *testing.T) {
 		{[]string{path, "--rewind", future}, future + `" is not a past time`},
 		{[]string{"--rewind", "yesterday", path}, `"yesterday" is not a past time`},
 	} {
-		if _, err := c.try(append([]string{"restore"}, tt.args...)...); err == nil || !strings.Contains(err.Error(), tt.want) {
+		_, err := c.try(append([]string{"restore"}, tt.args...)...)
+		if err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("restore %q: %v, want %q", tt.args, err, tt.want)
 		}
 	}

@@ -169,11 +169,17 @@ func (a *account) launch(image string, params ...string) (id string, volumes map
 	id = a.ec2("RunInstances", append(params, "ImageId="+image, "InstanceType=t2.nano", "MinCount=1", "MaxCount=1")...).
 		InstanceID
 	a.awaitInstance(id, "running")
-	volumes = map[string]string{}
+	return id, a.devices(id)
+}
+
+// devices returns the volumes of an instance by their device names.
+func (a *account) devices(id string) map[string]string {
+	a.c.t.Helper()
+	volumes := map[string]string{}
 	for _, v := range a.ec2("DescribeVolumes", "Filter.1.Name=attachment.instance-id", "Filter.1.Value.1="+id).Volumes {
 		volumes[v.Device] = v.ID
 	}
-	return id, volumes
+	return volumes
 }
 
 func (a *account) attach(volume, instance, device string) {

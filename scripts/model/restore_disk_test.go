@@ -9,16 +9,6 @@ import (
 	"testing"
 )
 
-// devices returns the volumes of an instance by their device names.
-func (a *account) devices(instance string) map[string]string {
-	a.c.t.Helper()
-	all := map[string]string{}
-	for _, v := range a.ec2("DescribeVolumes", "Filter.1.Name=attachment.instance-id", "Filter.1.Value.1="+instance).Volumes {
-		all[v.Device] = v.ID
-	}
-	return all
-}
-
 func (a *account) detach(volume string) {
 	a.c.t.Helper()
 	a.ec2("DetachVolume", "VolumeId="+volume)
