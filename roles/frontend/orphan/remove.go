@@ -38,7 +38,7 @@ func (m *Manager) Remove(ctx context.Context, id string) (admin.Outcome, error) 
 	case o.Kind == admin.OrphanInstance:
 		err = m.removeGuest(ctx, s, o, &out)
 	case s.users[o.ID] != "": // its server refuses only while the guest is connected
-		err = refuse("The guest %s uses %s: remove that guest first.", s.users[o.ID], o.ID)
+		err = refuse("%s is in use by %s. Remove the guest that uses it first.", o.ID, s.users[o.ID])
 	case o.Kind == admin.OrphanVolume:
 		err = m.removeVolume(ctx, o, &out)
 	case o.Kind == admin.OrphanBucket:
