@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"regexp"
+	"syscall"
 	"testing"
 )
 
@@ -109,6 +110,18 @@ func TestOrphanedGuestProtectsItsVolume(t *testing.T) {
 	c.wantError("orphan remove --yes "+g.root, g.instance)
 	c.eucad("restore", "--confirm", "--yes")
 	c.wantError("orphan remove --yes "+g.root, g.instance)
-	c.await("the guest is removed", func() error { _, err := c.try("orphan", "remove", "--yes", g.instance); return err })
+	c.eucad("orphan", "remove", "--yes", g.instance)
+	c.eucad("orphan", "remove", "--yes", g.root)
+}
+
+// A node that is down keeps the others from getting plans for some seconds.
+func TestRemoveOrphanBeforeItsNodeHasAPlan(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t).boot()
+	backup := c.backUpStore()
+	g := newDiskUser(c)
+	c.addNode(1).stop(syscall.SIGKILL)
+	c.rewind(backup)
+	c.eucad("orphan", "remove", "--yes", g.instance)
 	c.eucad("orphan", "remove", "--yes", g.root)
 }

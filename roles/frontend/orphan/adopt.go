@@ -32,6 +32,9 @@ type adoption struct {
 
 // Adopt gives an orphan a record in the store, under the ID that it had.
 func (m *Manager) Adopt(ctx context.Context, id string, opt admin.Adoption) (admin.Outcome, error) {
+	if err := m.awaitPlan(ctx, id); err != nil {
+		return admin.Outcome{}, err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if id == telemetryChunks {

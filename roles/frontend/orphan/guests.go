@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"eucad/api/admin"
 	"eucad/hyper"
 	"eucad/store"
+	"eucad/store/base/backoff"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
 )
@@ -54,7 +57,7 @@ func (m *Manager) findGuests(ctx context.Context, s *survey) error {
 			if err != nil {
 				return err
 			}
-			for _, guest := range append(guests[n], newer...) {
+			for at, guest := range append(guests[n], newer...) {
 				i, _, err := ec2.Instances.Find(ctx, rx, guest.ID)
 				if err != nil {
 					return err
@@ -62,12 +65,33 @@ func (m *Manager) findGuests(ctx context.Context, s *survey) error {
 				if i.State != cloud.Terminated && (i.Node == node.Name || i.Next() == node.Name) {
 					continue // the node has yet to receive its plan
 				}
-				s.orphans = append(s.orphans, orphan{guest: guest,
+				s.orphans = append(s.orphans, orphan{guest: guest, planned: at >= len(guests[n]),
 					Orphan: admin.Orphan{ID: guest.ID, Kind: admin.OrphanInstance, Location: node.Name}})
 			}
 		}
 		return nil
 	})
+}
+
+// awaitPlan waits until the node of a guest knows that it is an orphan. m.mu must be free, because the Locator needs it
+// before that node gets a plan.
+func (m *Manager) awaitPlan(ctx context.Context, id string) error {
+	if !strings.HasPrefix(id, "i-") {
+		return nil
+	}
+	c := m.DB.Clock()
+	for wait, began := minRetry, c.Now(); ; wait = backoff.Next(wait, minRetry, maxRetry) {
+		s := &survey{users: map[string]string{}}
+		err := m.findGuests(ctx, s)
+		o := s.find(id)
+		if err != nil || o == nil || !o.planned {
+			return err
+		}
+		if clock.Since(c, began) > othersTime+askTime || !clock.Sleep(ctx, c, wait) {
+			return refuse("The node %s has yet to get its plan from the restored records. Try again in a minute.",
+				o.Location)
+		}
+	}
 }
 
 // askGuests reads the plan first, so that a guest that leaves it meanwhile is among the orphans.

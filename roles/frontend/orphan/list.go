@@ -30,6 +30,7 @@ const (
 type orphan struct {
 	admin.Orphan
 	guest      admin.OrphanGuest
+	planned    bool           // the node of the guest still has its plan from before the restore
 	instance   cloud.Instance // of a guest; zero if it has no record
 	hash       string         // of an image file
 	base       string         // of a volume: the snapshot or image file that it was created from

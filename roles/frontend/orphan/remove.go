@@ -15,6 +15,9 @@ import (
 
 // Remove deletes an orphan and its data.
 func (m *Manager) Remove(ctx context.Context, id string) (admin.Outcome, error) {
+	if err := m.awaitPlan(ctx, id); err != nil {
+		return admin.Outcome{}, err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := m.VerifyStorage(ctx); err != nil {
