@@ -34,6 +34,7 @@ import (
 	"eucad/roles/frontend/recovery"
 	"eucad/roles/frontend/recycle"
 	"eucad/roles/frontend/rescue"
+	"eucad/roles/frontend/runner"
 	"eucad/roles/frontend/selfcheck"
 	"eucad/roles/frontend/storage"
 	"eucad/roles/loop"
@@ -322,6 +323,9 @@ func (f *FrontEnd) build(
 		databases.run, restorer.Clean, backups.run, deletions.Run, balancers.Run, tester.Clean, agents.Run, locator.Run,
 		loop.New(db.Clock(), db.Troubles(), "closed accounts", time.Hour, f.admin.DeleteClosedAccounts).Run,
 	}
+	f.tasks = append(f.tasks, func(ctx context.Context) error {
+		return runner.Run(ctx, runner.Services(deps, services...)...)
+	})
 	for _, k := range f.upkeep {
 		f.tasks = append(f.tasks, func(ctx context.Context) error { return k.Run(ctx, wakeControl.Wake) })
 	}

@@ -313,11 +313,6 @@ func (f *FrontEnd) Run(ctx context.Context) error {
 		})
 		g.Go(func() error { return ServeMetrics(ctx, f.cfg.Metrics, f.db.Troubles(), f.admin.Metrics) })
 	}
-	for _, s := range f.services {
-		for _, l := range s.Loops {
-			g.Go(func() error { return runLoop(ctx, f.db, l) })
-		}
-	}
 	for _, task := range f.tasks {
 		g.Go(func() error { return task(ctx) })
 	}

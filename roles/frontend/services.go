@@ -1,11 +1,6 @@
 package frontend
 
 import (
-	"context"
-	"fmt"
-	"runtime/debug"
-	"time"
-
 	"eucad/api/acm"
 	"eucad/api/autoscaling"
 	"eucad/api/cloudformation"
@@ -38,10 +33,7 @@ import (
 	"eucad/api/tagging"
 	"eucad/roles/frontend/deliver"
 	"eucad/roles/loop"
-	"eucad/store"
-	"eucad/store/base/clock"
 	"eucad/store/cloud/usage"
-	"eucad/store/module/deletion"
 	elbstore "eucad/store/module/elb"
 	"eucad/store/module/series"
 	"eucad/store/traffic"
@@ -107,33 +99,6 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 
 // Services returns the services that the front end serves.
 func (f *FrontEnd) Services() []service.Service { return f.services }
-
-// runLoop runs a loop of a service until ctx ends.
-func runLoop(ctx context.Context, db *store.DB, l service.Loop) error {
-	c := db.Clock()
-	if l.RealTime {
-		c = clock.System
-	}
-	run := loop.New(c, db.Troubles(), l.Name, l.Every, l.Do)
-	if l.Until != nil {
-		run = loop.Until(c, db.Troubles(), l.Name, l.Every, recovering(l.Until))
-	}
-	written := db.Watch(l.On...)
-	return run.WakeOn(l.Wake).RunOn(deletion.Automatic(ctx), func() <-chan struct{} { return written })
-}
-
-// recovering turns a pass's panic into an error. These passes evaluate tenants' stored rules, so a panic would
-// otherwise stop the front end again after each restart.
-func recovering(pass func(context.Context) (time.Time, error)) func(context.Context) (time.Time, error) {
-	return func(ctx context.Context) (next time.Time, err error) {
-		defer func() {
-			if p := recover(); p != nil {
-				err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
-			}
-		}()
-		return pass(ctx)
-	}
-}
 
 // EndPolls makes long polls return, before a handover or a shutdown.
 func (f *FrontEnd) EndPolls() { f.api.(*service.Handler).EndPolls() }

@@ -1,4 +1,4 @@
-package frontend
+package runner
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 func TestServiceLoopSurvivesPanic(t *testing.T) {
 	t.Parallel()
-	db, err := schema.Open(filepath.Join(t.TempDir(), StoreFile))
+	db, err := schema.Open(filepath.Join(t.TempDir(), "store"))
 	if err != nil {
 		t.Fatal(err)
 	}
