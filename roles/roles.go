@@ -21,7 +21,7 @@ import (
 
 	"eucad/net/outbound"
 	"eucad/roles/config"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/gate"
 	"eucad/roles/sim/devserver"
 	"eucad/store/base/file"
 	"eucad/store/base/platform"
@@ -34,7 +34,7 @@ func Run(ctx context.Context, c config.Config) error {
 	}
 	outbound.Use(c.Proxy)
 	defer tuneGC()()
-	defer frontend.KeepSpareProcessor()()
+	defer gate.KeepSpareProcessor()()
 	// Secrets are in memory, and a core that somebody sends us would tell them.
 	if err := platform.DisableCoreDumps(); err != nil {
 		return fmt.Errorf("disable core dumps: %w", err)

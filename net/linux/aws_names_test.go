@@ -34,7 +34,7 @@ func newNamedVpc(t testing.TB) *namedVpc {
 	r := newRegion(t, 1, plan.Edge, false, func(r *region, o *linux.Options) {
 		o.Resolver = worldDNS
 		o.S3 = func(ctx context.Context, c net.Conn, vpc string) {
-			r.cloud.FrontEnd().ServeS3(ctx, c, vpc, netip.MustParseAddrPort(c.RemoteAddr().String()).Addr())
+			r.cloud.FrontEnd().Endpoints.ServeS3(ctx, c, vpc, netip.MustParseAddrPort(c.RemoteAddr().String()).Addr())
 		}
 	})
 	v := &namedVpc{dualVpc: r.dualVpc(0), root: servicetest.RootOf(t, r.cloud, r.account)}

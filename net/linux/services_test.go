@@ -339,7 +339,7 @@ func TestInterfaceEndpoint(t *testing.T) {
 	r := newRegion(t, 2, plan.Edge, false, func(r *region, o *linux.Options) {
 		o.Resolver = worldDNS
 		o.S3 = func(ctx context.Context, c net.Conn, vpc string) {
-			r.cloud.FrontEnd().ServeS3(ctx, c, vpc, netip.MustParseAddrPort(c.RemoteAddr().String()).Addr())
+			r.cloud.FrontEnd().Endpoints.ServeS3(ctx, c, vpc, netip.MustParseAddrPort(c.RemoteAddr().String()).Addr())
 		}
 	})
 	v := r.dualVpc(0)

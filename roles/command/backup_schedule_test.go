@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"eucad/api/admin"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/backups"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/base/trouble"
@@ -142,7 +142,7 @@ func TestOnlyABackupWithAllVolumesCounts(t *testing.T) {
 		}
 	}
 	backUp := func(meddle func()) (backup.Result, error) {
-		return frontend.BackUpFully(t.Context(), c.dir, backup.Options{To: target}, meddledBackup{client, meddle}, nil)
+		return backups.BackUpFully(t.Context(), c.dir, backup.Options{To: target}, meddledBackup{client, meddle}, nil)
 	}
 
 	made, err := backUp(func() {

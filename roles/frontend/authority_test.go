@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/x509"
 	"errors"
+	"net"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -11,6 +12,8 @@ import (
 	"testing"
 
 	"eucad/roles/config"
+	"eucad/roles/frontend/listen"
+	"eucad/roles/frontend/listen/listentest"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/store/cloud"
@@ -36,7 +39,7 @@ func TestReplaceAPICA(t *testing.T) {
 	if _, err := peer.OpenCA(filepath.Join(s.cfg.Dir, "api")); err != nil { // as 0.10.0 did
 		t.Fatal(err)
 	}
-	old := pool(t, filepath.Join(s.cfg.Dir, authority.APICertFile))
+	old := listentest.Pool(t, filepath.Join(s.cfg.Dir, authority.APICertFile))
 	s.start()
 	published := func() (pools []*x509.CertPool) {
 		for _, name := range []string{authority.APICertFile, authority.BundleFile} {
@@ -44,22 +47,26 @@ func TestReplaceAPICA(t *testing.T) {
 			if b, _ := os.ReadFile(path); bytes.Contains(b, []byte("PRIVATE KEY")) {
 				t.Errorf("%s has a private key", name)
 			}
-			pools = append(pools, pool(t, path))
+			pools = append(pools, listentest.Pool(t, path))
 		}
 		return pools
 	}
 	upgraded := published()
-	server, _ := secured(t, config.Config{Dir: s.cfg.Dir}, outside)
+	outside := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 8773} // only to choose TLS
+	server, _, err := (&listen.Sockets{Config: config.Config{Dir: s.cfg.Dir}}).Certificates(outside)
+	if err != nil {
+		t.Fatal(err)
+	}
 	wantTrust := func(want bool, pools ...*x509.CertPool) {
 		t.Helper()
 		for n, roots := range pools {
-			if _, err := shake(t, server, "localhost", roots); (err == nil) != want {
+			if _, err := listentest.Shake(t, server, "localhost", roots); (err == nil) != want {
 				t.Errorf("client %d: %v, want trust = %v", n, err, want)
 			}
 		}
 	}
 	wantTrust(true, append(upgraded, old)...)
-	retired, _ := shake(t, server, "localhost", old)
+	retired, _ := listentest.Shake(t, server, "localhost", old)
 
 	s.changeCA("api/finish", "not being replaced")
 	bundle := filepath.Join(s.cfg.Dir, authority.BundleFile)
@@ -97,14 +104,14 @@ func TestReplacedHostsCAAdmitsNobody(t *testing.T) {
 	}
 	lease := func(c *peer.Client) error { return c.Call(ctx, "POST", plan.LeasePath, struct{}{}, nil) }
 	node, token := s.join(peer.Node, "az1", "n1"), s.token(peer.Node, "az1")
-	unregistered, err := s.f.peers.authority.Credentials(ctx, "copy") // as from a copy of the CA's key
+	unregistered, err := s.f.Hosts.Peers.Authority.Credentials(ctx, "copy") // as from a copy of the CA's key
 	want(err, "")
 	connected := s.client(node.creds, testVersion)
 	want(lease(connected), "")
 
-	want(s.f.AddRemoteNode(ctx, cloud.Node{Name: "n1", Zone: "az1", Version: "1.1.0"}), "")
+	want(s.f.Hosts.AddRemoteNode(ctx, cloud.Node{Name: "n1", Zone: "az1", Version: "1.1.0"}), "")
 	s.changeCA("hosts/replace", "upgrade or remove")
-	want(s.f.AddRemoteNode(ctx, cloud.Node{Name: "n1", Zone: "az1", Version: testVersion}), "")
+	want(s.f.Hosts.AddRemoteNode(ctx, cloud.Node{Name: "n1", Zone: "az1", Version: testVersion}), "")
 	s.changeCA("hosts/replace", `"waiting":["n1"]`)
 	want(lease(node.Client), "")
 	s.changeCA("hosts/finish", "--force")

@@ -16,8 +16,7 @@ func TestHostWithBalancersIsRemovedOnlyWhenLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.write(func(tx store.Tx) error { return elb.Nodes.Add(ctx, tx, elb.Node{ID: "eni-1", Host: "s1"}) })
-	if err := s.f.peers.RemoveHost(ctx, "s1"); cloud.FaultCode(err) != "DependencyViolation" {
+	if err := s.f.Hosts.Peers.RemoveHost(ctx, "s1"); cloud.FaultCode(err) != "DependencyViolation" {
 		t.Fatalf("removing a reachable host: %v", err)
 	}
-	s.write(func(tx store.Tx) error { return checkNoBalancers(ctx, tx.Rx, &cloud.Node{Name: "s1", Lost: true}) })
 }

@@ -2,16 +2,8 @@ package frontend
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
-	"errors"
-	"fmt"
-	"log/slog"
-	"net"
 	"net/http"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"eucad/api/admin"
@@ -21,376 +13,188 @@ import (
 	"eucad/api/service"
 	"eucad/api/ssm/managed"
 	"eucad/net/fabric"
-	"eucad/roles/config"
 	"eucad/roles/frontend/accesslog"
+	"eucad/roles/frontend/backups"
 	"eucad/roles/frontend/balancing"
 	"eucad/roles/frontend/control"
-	"eucad/roles/frontend/database"
 	"eucad/roles/frontend/deliver"
+	"eucad/roles/frontend/disks"
+	"eucad/roles/frontend/endpoint"
 	"eucad/roles/frontend/flowlog"
+	"eucad/roles/frontend/gate"
+	"eucad/roles/frontend/guests"
+	"eucad/roles/frontend/hosts"
+	"eucad/roles/frontend/meter"
 	"eucad/roles/frontend/monitoring"
 	"eucad/roles/frontend/orphan"
-	"eucad/roles/frontend/periodic"
+	"eucad/roles/frontend/pools"
 	"eucad/roles/frontend/recovery"
-	"eucad/roles/frontend/recycle"
 	"eucad/roles/frontend/rescue"
-	"eucad/roles/frontend/runner"
 	"eucad/roles/frontend/selfcheck"
 	"eucad/roles/frontend/storage"
+	"eucad/roles/frontend/web"
 	"eucad/roles/loop"
 	"eucad/roles/plan"
-	"eucad/store"
-	"eucad/store/backup"
-	"eucad/store/base/file"
-	"eucad/store/base/textfile"
 	"eucad/store/cloud"
-	"eucad/store/cloud/authority"
 	"eucad/store/cloud/place"
 	"eucad/store/module/deletion"
 	"eucad/store/module/ec2"
 	"eucad/store/module/series"
 	"eucad/store/object"
-	"eucad/store/schema"
 	"eucad/store/traffic"
 )
 
-// Open builds the front end and claims the API's address; Run then serves. Production, the
-// simulator and all tests get the same parts in the same order: the stores, authentication,
-// the services and the controllers.
-func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err error) {
-	if err := opt.check(); err != nil {
-		return nil, err
-	}
-	types, err := loadTypes(cfg.TypesFile)
-	if err != nil {
-		return nil, err
-	}
-	for _, t := range opt.Development.Types {
-		types.Add(t)
-	}
-	policy, err := place.Find(cfg.Policy)
-	if err != nil {
-		return nil, err
-	}
-	if err := file.MakeDir(filepath.Join(cfg.Dir, "images"), 0o711); err != nil {
-		return nil, err
-	}
-	if err := backup.Finish(cfg.Dir); err != nil {
-		return nil, err
-	}
-	if err := authority.Upgrade(cfg.Dir); err != nil {
-		return nil, err
-	}
-	if opt.Term != nil {
-		if err := database.RefuseEmpty(ctx, cfg.Dir, opt.Term.Database()); err != nil {
-			return nil, err
-		}
-	}
-
-	var opened []func() error // closed in reverse order if a later step fails
-	defer func() {
-		if err != nil {
-			for _, undo := range slices.Backward(opened) {
-				err = errors.Join(err, undo())
-			}
-		}
-	}()
-	f := &FrontEnd{cfg: cfg, opt: opt}
-	opened = append(opened, f.hangUp)
-	if !opt.Silent {
-		if err := f.listen(ctx); err != nil {
-			return nil, err
-		}
-	}
-	f.db, err = schema.Open(filepath.Join(cfg.Dir, StoreFile), store.WithClock(opt.Clock), store.WithPostgres(opt.Term),
-		store.WithCapture(cfg.BackupEvery > 0))
-	if err != nil {
-		return nil, err
-	}
-	opened = append(opened, f.db.Close)
-	recordRegion, err := f.checkRegion(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := f.publish(ctx, cfg); err != nil {
-		return nil, err
-	}
-	if !opt.Silent && cfg.SerialSSH != "" {
-		if err := f.openSerialSSH(ctx); err != nil {
-			return nil, err
-		}
-	}
-	objectStore, err := openObjectStore(ctx, f.cfg, f.db, opt.Term)
-	if err != nil {
-		return nil, err
-	}
-	opened = append(opened, objectStore.Close)
-	if err := f.openTraffic(ctx, objectStore); err != nil {
-		return nil, err
-	}
-	opened = append(opened, f.Messages.Close, f.Telemetry.Close)
-	if err := f.build(ctx, objectStore, types, policy); err != nil {
-		return nil, err
-	}
-	if cfg.Database != "" {
-		if err := cfg.RecordDatabase(); err != nil { // a full disk must not prevent a takeover
-			slog.Warn("cannot record the database in the state directory, where eucad backup and check look", "err", err)
-		}
-	}
-	if opt.Listeners != nil {
-		opt.Listeners.useCertificates(f)
-	}
-	if err := recordRegion(); err != nil { // a full disk must not prevent a start
-		slog.Warn("cannot record the region; the next start tries again", "err", err)
-	}
-	return f, nil
-}
-
-// check returns an error that names the required options that are missing.
-func (o *Options) check() error {
-	var missing []string
-	for name, absent := range map[string]bool{
-		"Name": o.Name == "", "Version": o.Version == "",
-		"Import": o.Import == nil, "OpenImage": o.OpenImage == nil, "ImagePath": o.ImagePath == nil,
-		"IsBase":     o.Guests != nil && o.IsBase == nil, // or base images of local guests would be collected
-		"LocalDisks": o.Guests != nil && o.LocalDisks == nil,
-	} {
-		if absent {
-			missing = append(missing, name)
-		}
-	}
-	if len(missing) == 0 {
-		return nil
-	}
-	slices.Sort(missing)
-	return fmt.Errorf("build the front end: missing %s", strings.Join(missing, ", "))
-}
-
-// listen claims the API's address, and derives the endpoint from it unless one is configured.
-func (f *FrontEnd) listen(ctx context.Context) (err error) {
-	if f.listener, err = f.claim(f.cfg.Listen, func(l *Listeners) net.Listener { return l.api }); err != nil {
-		return fmt.Errorf("listen for the API: %w", err)
-	}
-	if f.tls, f.bundle, err = f.certificates(f.listener.Addr()); err != nil {
-		return err
-	}
-	if f.cfg.Endpoint == "" {
-		f.cfg.Endpoint = endpoint(f.listener.Addr(), f.tls != nil)
-	}
-	f.cfg.Site.API = apiAddr(ctx, f.cfg.Endpoint, f.cfg.PeerListen)
-	return f.listenForConsole()
-}
-
-// build makes everything above the stores. Each part is a local variable until the end, so
-// that using one before it is made does not compile. Of f it uses only the settings, the
-// store, and the routes to zones and hosts.
+// build makes everything above the stores. Each step uses only the fields that those before it have set.
 func (f *FrontEnd) build(
 	ctx context.Context, objectStore *object.Store, types *cloud.Types, policy place.Policy,
 ) error {
-	db, cfg := f.db, f.cfg
-	ec2.WatchPolicy(db, policy)
-	var pageKey string
-	err := db.Write(ctx, func(tx store.Tx) (err error) {
-		if pageKey, err = setting(ctx, tx, "page-key", newPageKey); err != nil {
-			return err
-		}
-		if f.opt.Group != nil { // hosts then refuse the plans of earlier leaders
-			if err := tx.RaiseEpoch(ctx); err != nil {
-				return err
-			}
-		}
-		if err := followDomain(ctx, tx, cfg.Site); err != nil {
-			return err
-		}
-		return f.firstAccount(ctx, tx)
-	})
+	ec2.WatchPolicy(f.db, policy)
+	pageKey, err := f.prepareStore(ctx)
 	if err != nil {
 		return err
 	}
-	cfg.AWSZoneIDs = f.cfg.AWSZoneIDs // which firstAccount has read
-	deletions := deletion.Watch(ctx, db)
-	f.images = newImageFiles(filepath.Join(cfg.Dir, "images"), objectStore, f.opt, db.Troubles())
-	contents := &contents{Disks: objectStore.Disks(), db: db, open: f.opt.OpenImage, files: f.images,
-		images: map[string]Image{}, shares: f.newShares(objectStore), clusterOf: f.clusterOf}
+	f.deletions, f.wakeControl = deletion.Watch(ctx, f.db), make(loop.Signal, 1)
+	if err := f.buildParts(ctx, objectStore, types, []byte(pageKey)); err != nil {
+		return err
+	}
+	if err := f.buildServices(types, policy); err != nil {
+		return err
+	}
+	f.buildControllers(policy)
+	if err := f.Hosts.Open(ctx, f.Controllers); err != nil {
+		return err
+	}
+	f.buildAdmin(types, policy)
+	f.buildWebConsole()
+	return nil
+}
 
-	// Authentication, and what else every call passes through.
-	books := newBooks(db, objectStore, cfg, types, f.zones)
-	calls, err := openCalls(ctx, db, cfg, books, objectStore.Folder("audit"), f.opt.Term != nil)
+func (f *FrontEnd) buildParts(ctx context.Context, objects *object.Store, types *cloud.Types, pageKey []byte) error {
+	db, cfg, o := f.db, f.cfg, f.opt
+	f.Books, f.Guests = meter.New(db, objects, cfg, types, f.zones), guests.New(db, cfg, o.Guests)
+	g, err := gate.Open(ctx, gate.Options{DB: db, Config: cfg, Books: f.Books, Guests: f.Guests,
+		Archive: objects.Folder("audit"), Shared: o.Term != nil, Faults: o.Development.Faults})
 	if err != nil {
 		return err
 	}
-	gate := newGate(db, calls.authorizer.directory)
-	f.opt.Development.adapt(gate.verifier)
-	calls.faults = f.opt.Development.Faults
+	o.Development.adapt(g.Verifier)
+	f.gate, f.api, f.objects = g, g.NewHandler(pageKey), newObjects(db, cfg, objects, g)
+	f.Endpoints = endpoint.New(db, cfg, f.api, &f.objects.Server)
+	f.Pools = pools.New(pools.Options{DB: db, Dir: cfg.Dir, Name: o.Name, Term: o.Term, Zones: f.zones,
+		VolumeServer: o.VolumeServer})
+	f.Disks = disks.New(disks.Options{DB: db, Config: cfg, Term: o.Term, S3: &f.objects.Server, Messages: f.Messages,
+		Telemetry: f.Telemetry, Zones: f.zones, Guests: f.Guests, Gate: g, Pools: f.Pools,
+		IsBase: o.IsBase, ImagePath: o.ImagePath, OpenImage: o.OpenImage, Import: o.Import, Export: o.Export})
+	f.backups = backups.New(backups.Options{DB: db, Config: cfg, Term: o.Term, Objects: objects, Zones: f.zones,
+		Pools: f.Pools})
+	f.Hosts = hosts.New(hosts.Options{DB: db, Config: cfg, Name: o.Name, Version: o.Version, OwnZones: o.Zones,
+		Term: o.Term, Group: o.Group, Head: o.Head, Moves: o.Moves, Forwarded: o.Forwarded, Zones: f.zones,
+		Books: f.Books, Guests: f.Guests, Endpoints: f.Endpoints, Pools: f.Pools, Disks: f.Disks, Log: f.backups.Log})
+	f.Guests.Hosts, f.Pools.Hosts = f.Hosts, f.Hosts // the only link to a later part
+	return nil
+}
 
-	// Services.
-	f.Series = series.New(f.Telemetry, db, books.count)
-	objects := newObjects(db, cfg, objectStore, contents, gate, calls)
+func (f *FrontEnd) buildServices(types *cloud.Types, policy place.Policy) error {
+	db, cfg, objects, books, contents := f.db, f.cfg, f.objects, f.Books, f.Disks.Contents
+	f.Series = series.New(f.Telemetry, db, books.Count)
 	f.AccessLogs = accesslog.New(db, &objects.Server)
-	repair := storage.Repair{DB: db, Contents: contents, Disks: contents.Disks, Trail: calls.trail}
-	wakeControl := make(loop.Signal, 1)
-	signers := stackGuests{f, gate}
-	api := &service.Handler{Verify: signers.verify, Look: signers.look, Admit: calls.admit, Done: calls.done,
-		Identify: gate.noting(calls.authorizer.identify), PageKey: []byte(pageKey), Healthy: f.healthy, Budget: newBudget()}
-	deps := service.Deps{DB: db, Site: cfg.Site, Directory: calls.authorizer.directory, Client: api,
-		Keys: kms.NewKeys(cfg.Site.Region), Budget: api.Budget}
-	flowLogs := flowlog.New(deps, filepath.Join(cfg.Dir, "flow-logs"), objects.DeliverFlowLog)
-	streams := f.newConnect(gate, calls)
-	agents := managed.New(managed.Options{Deps: deps, Series: f.Series, Trail: calls.trail, Count: books.count,
+	repair := storage.Repair{DB: db, Contents: contents, Disks: contents.Disks, Trail: f.gate.Trail}
+	f.deps = service.Deps{DB: db, Site: cfg.Site, Directory: f.gate.Directory, Client: f.api,
+		Keys: kms.NewKeys(cfg.Site.Region), Budget: f.api.Budget}
+	f.FlowLogs = flowlog.New(f.deps, filepath.Join(cfg.Dir, "flow-logs"), objects.DeliverFlowLog)
+	f.streams = f.newConnect()
+	f.agents = managed.New(managed.Options{Deps: f.deps, Series: f.Series, Trail: f.gate.Trail, Count: books.Count,
 		RelayAddress: fabric.APIRelay})
 	outside, err := f.outside()
 	if err != nil {
 		return err
 	}
-	services := newServices(deps, serviceParts{
-		ec2: &action.Env{DB: db, Guests: f, BucketOwner: objects.bucketOwner, AcceptsFlowLog: objects.AcceptsFlowLog,
-			CheckObjectAccess: objects.CheckAccess,
-			Cfg:               action.Config{Site: cfg.Site, Zones: f.zones, Types: types, Policy: policy}},
+	f.services = newServices(f.deps, serviceParts{
+		ec2: &action.Env{DB: db, Guests: f.Guests, BucketOwner: objects.bucketOwner,
+			AcceptsFlowLog: objects.AcceptsFlowLog, CheckObjectAccess: objects.CheckAccess,
+			Cfg: action.Config{Site: cfg.Site, Zones: f.zones.Names, Types: types, Policy: policy}},
 		ec2Loops: []service.Loop{
-			{Name: "flow logs", Every: f.flowLogInterval(), Do: flowLogs.Finish},
-			{Name: "images", Every: collectEvery, RealTime: true, Do: f.imageCollector()},
+			{Name: "flow logs", Every: f.flowLogInterval(), Do: f.FlowLogs.Finish},
+			{Name: "images", Every: disks.CollectEvery, RealTime: true, Do: f.Disks.ImageCollector()},
 			{Name: "snapshot repair", Every: time.Hour, RealTime: true, Do: repair.Run},
 		},
-		s3: &objects.Server, emptied: wakeControl.Wake, contents: contents, connect: streams, checkLogs: f.AccessLogs.Check,
-		outside: outside, count: books.count, managed: agents, clusters: f.clusters,
-		prices: books.prices, usage: service.Loop{Name: "usage", Every: bookEvery, Do: books.pass},
-		messages: f.Messages, telemetry: f.Telemetry, series: f.Series, calls: calls.events,
+		s3: &objects.Server, emptied: f.wakeControl.Wake, contents: contents, connect: f.streams,
+		checkLogs: f.AccessLogs.Check, outside: outside, count: books.Count, managed: f.agents, clusters: f.zones.Clusters,
+		prices: books.Prices, usage: service.Loop{Name: "usage", Every: meter.BookEvery, Do: books.Pass},
+		messages: f.Messages, telemetry: f.Telemetry, series: f.Series, calls: f.gate.Events,
 	})
-	services[0].Files = map[string]http.HandlerFunc{IdentityCertificatePath: f.serveIdentityCertificate} // EC2
-	api.Add(services...)
+	ec2 := &f.services[0]
+	ec2.Files = map[string]http.HandlerFunc{guests.IdentityCertificatePath: f.Guests.ServeIdentityCertificate}
+	f.api.Add(f.services...)
+	return nil
+}
+
+// flowLogInterval returns how often flow logs are delivered. With a database, short files go straight
+// to their buckets: a second copy of an unfinished file could be delivered twice after a takeover.
+func (f *FrontEnd) flowLogInterval() time.Duration {
+	if f.opt.Term != nil {
+		return gate.UploadEvery
+	}
+	return flowlog.FinishEvery
+}
+
+func (f *FrontEnd) buildControllers(policy place.Policy) {
+	db, cfg := f.db, f.cfg
 	var blockers []control.Blocker
-	for _, s := range services {
+	for _, s := range f.services {
 		blockers = append(blockers, s.Blockers...)
 	}
 	for _, k := range f.upkeep {
 		blockers = append(blockers, k.Blocker)
 	}
-
-	// Controllers.
-	rescuer := rescue.New(db, rescue.Options{Policy: policy, Fencer: fencer{f}, Load: f.nodeLoad})
-	f.pools = storage.NewPools(db, f.volumeServer)
-	keeper := storage.New(db, storage.Options{Server: f.volumes, Zones: f.clusters, Policy: policy, Contents: contents,
-		Freeze: f.Freeze})
-	controller := control.New(db, control.Options{Removed: rescuer.Wake, Wake: wakeControl,
+	f.Rescuer = rescue.New(db, rescue.Options{Policy: policy, Fencer: f.Hosts, Load: f.Guests.NodeLoad})
+	f.keeper = storage.New(db, storage.Options{Server: f.Pools.Server, Zones: f.zones.Clusters, Policy: policy,
+		Contents: f.Disks.Contents, Freeze: f.Guests.Freeze})
+	f.Control = control.New(db, control.Options{Removed: f.Rescuer.Wake, Wake: f.wakeControl,
 		Blockers: blockers, Policy: policy, PublicRange: cfg.PublicRange})
-	balancers := balancing.New(db, cfg.Site, rescuer)
-	orphans, migrator := f.newOrphans(objectStore), f.newMigrator()
-	locator := &orphan.Locator{Manager: orphans}
-	sender := deliver.New(db, deliver.Options{Site: cfg.Site, Started: controller.Started, Fencing: rescuer.Wake,
-		OtherAPIs: f.otherAPIs, Balancing: balancers, Silence: rescuer.Silence, Ready: locator.Ready})
-	locator.Connected, locator.Located = sender.Subscribed, sender.Wake
-	mover := newMover(db, cfg.Dir, objects, f.images, f.opt)
+	f.Balancing = balancing.New(db, cfg.Site, f.Rescuer)
+	f.locator, f.migrator = &orphan.Locator{Manager: f.newOrphans()}, f.newMigrator()
+	f.Sender = deliver.New(db, deliver.Options{Site: cfg.Site, Started: f.Control.Started, Fencing: f.Rescuer.Wake,
+		OtherAPIs: f.Hosts.OtherAPIs, Balancing: f.Balancing, Silence: f.Rescuer.Silence, Ready: f.locator.Ready})
+	f.locator.Connected, f.locator.Located = f.Sender.Subscribed, f.Sender.Wake
+	f.collector = monitoring.New(db, f.Telemetry, f.Series, f.Guests.Minute)
+}
 
-	if cfg.PeerListen != "" {
-		if err := f.openPeers(ctx); err != nil {
-			return err
-		}
-	}
-	databases := newDatabaseMover(f)
-	backups := &backupSchedule{FrontEnd: f, support: newBackupSupport(db, objectStore, f.checkSnapshotRoom)}
-	f.backups = &recordBackups{FrontEnd: f}
-	f.log = backup.NewLogger(backup.LogOptions{Dir: cfg.Dir, Target: cfg.FullBackup.To, Store: db, Index: objectStore,
-		BackUp: f.backups.backUpNow})
-	restorer := &recovery.Restorer{DB: db, Objects: objectStore, Dir: cfg.Dir, Zones: f.zones,
-		BucketSettings: objects.RestoredSettings, RevivedSettings: s3.Revived, AddImageFile: f.images.restore,
-		Databases: []*traffic.DB{f.Messages, f.Telemetry}, Suspended: calls.suspended.read}
-	f.restores = recovery.NewTenants(restorer, cfg.FullBackup.ForTenants(), calls.trail)
+func (f *FrontEnd) buildAdmin(types *cloud.Types, policy place.Policy) {
+	db, cfg, objects, databases := f.db, f.cfg, f.objects, []*traffic.DB{f.Messages, f.Telemetry}
+	f.databases = f.newDatabaseMover()
+	f.restorer = &recovery.Restorer{DB: db, Objects: objects.Store, Dir: cfg.Dir, Zones: f.zones.Names,
+		BucketSettings: objects.RestoredSettings, RevivedSettings: s3.Revived, AddImageFile: f.Disks.Images.Restore,
+		Databases: databases, Suspended: f.gate.ReadSuspensions}
+	f.restores = recovery.NewTenants(f.restorer, cfg.FullBackup.ForTenants(), f.gate.Trail)
 	f.admin = &admin.Server{
-		Pools: admin.VolumePools{List: keeper.Pools, Space: f.poolSpace, Wake: keeper.WakeMoves},
+		DB: db, Site: cfg.Site, CABundle: f.Sockets.CABundle, Services: f.services, Types: types, Policy: policy,
+		PowerSave: policy.Name() == "powersave", SLA: cfg.SLA, Prices: f.Books.Prices, Doctor: f.opt.Doctor,
+		Deletions: f.deletions, CheckDeletion: f.checkDeletion, CheckSiteRange: plan.CheckSiteRange,
+		Traffic: databases, Series: f.Series, Databases: f.databases, Metrics: Metrics(db.Troubles(), f.gauges),
 
-		DB: db, Site: cfg.Site, Zones: f.zones, CABundle: f.bundle, AcceptPool: f.acceptPool, Services: services,
-		Deletions: deletions, Authorities: &authorities{f: f}, CheckSiteRange: plan.CheckSiteRange,
-		Import: f.images.add, Orphans: f.opt.Orphans, Hosts: f.Hosts(), FrontEnds: frontEnds{f},
-		PowerSave: policy.Name() == "powersave", Drained: rescuer.Wake, CheckDeletion: f.checkDeletion,
-		Types: types, Prices: books.prices, Trail: calls.trail, Console: f.Console, Suspended: calls.suspended.read,
-		SLA: cfg.SLA, Metrics: Metrics(db.Troubles(), f.gauges), NoteKeyUse: gate.write,
-		Doctor: f.opt.Doctor, LastBackup: f.lastBackup, StateSpace: f.stateSpace, VolumeSpace: f.volumeSpace,
-		SinglePoints: f.singlePoints, Databases: databases, CloudOrphans: orphans, Migrate: migrator.Migrate,
-		RestoreItem: restorer.Restore, Policy: policy, Load: f.nodeLoad, Traffic: []*traffic.DB{f.Messages, f.Telemetry},
-		Clusters: f.clusters, ChangeZones: f.changeZones, Series: f.Series, PreviewDrain: rescuer.PreviewDrain,
-		Repair:       f.newRepairer(objectStore).Repair,
-		CheckContent: f.checkContent(objectStore), Backup: admin.BackupHandler(backups.support),
-		CountBuckets: func(account string) int { return len(objectStore.Buckets(account)) },
+		Zones: f.zones.Names, Clusters: f.zones.Clusters, ChangeZones: f.zones.Change,
+		Console: f.Guests.Console, Load: f.Guests.NodeLoad,
+		Trail: f.gate.Trail, Suspended: f.gate.ReadSuspensions, NoteKeyUse: f.gate.WriteKeyUses,
+		AcceptPool: f.Pools.AcceptPool, VolumeSpace: f.Pools.ZoneSpace,
+		Pools:  admin.VolumePools{List: f.keeper.Pools, Space: f.Pools.Space, Wake: f.keeper.WakeMoves},
+		Import: f.Disks.Images.Add, StateSpace: f.Disks.StateSpace, CheckContent: f.Disks.ContentCheck(),
+		Repair: f.Disks.NewRepairer().Repair,
+		Backup: admin.BackupHandler(f.backups.Support), LastBackup: f.backups.Last, RestoreItem: f.restorer.Restore,
+		Hosts: f.Hosts.Admin(), FrontEnds: f.Hosts.FrontEnds(), Authorities: f.Hosts.Authorities(),
+		SinglePoints: f.Hosts.SinglePoints, Drained: f.Rescuer.Wake, PreviewDrain: f.Rescuer.PreviewDrain,
+		Orphans: f.opt.Orphans, CloudOrphans: f.locator.Manager, Migrate: f.migrator.Migrate,
+		CountBuckets: func(account string) int { return len(objects.Store.Buckets(account)) },
 	}
-	tester := selfcheck.New(selfcheck.Options{Admin: f.admin, API: api, Attach: f.Attach, Dir: cfg.Dir})
-	f.admin.SelfTest, f.admin.DiagnoseAgent = tester.Run, agents.Diagnose
-	f.api, f.services, f.objects, f.calls, f.streams = api, services, objects, calls, streams
-	f.Control, f.Sender, f.Rescuer, f.FlowLogs, f.Balancing = controller, sender, rescuer, flowLogs, balancers
-	f.tasks = []func(context.Context) error{
-		controller.Run, sender.Run, rescuer.Run, keeper.Run, f.pools.Run, mover.Run, calls.trail.Run, gate.run,
-		func(ctx context.Context) error { return objects.endpoints.run(ctx, f.whileLeading) },
-		orphans.Reconcile, rescuer.Consolidate, f.admin.RunCheckups, streams.Run, f.syncImages, f.syncTrail,
-		databases.run, restorer.Clean, backups.run, deletions.Run, balancers.Run, tester.Clean, agents.Run, locator.Run,
-		loop.New(db.Clock(), db.Troubles(), "closed accounts", time.Hour, f.admin.DeleteClosedAccounts).Run,
-	}
-	f.tasks = append(f.tasks, func(ctx context.Context) error {
-		return runner.Run(ctx, runner.Services(deps, services...)...)
-	})
-	for _, k := range f.upkeep {
-		f.tasks = append(f.tasks, func(ctx context.Context) error { return k.Run(ctx, wakeControl.Wake) })
-	}
-	f.tasks = append(f.tasks, monitoring.New(db, f.Telemetry, f.Series, f.Minute).Run)
-	f.tasks = append(f.tasks, periodic.New(db, f.Series, objectStore, books.prices).Run)
-	f.tasks = append(f.tasks, recycle.New(db, f.binStorage()).Run, contents.shares.Run, calls.suspended.follow)
-	f.tasks = append(f.tasks, migrator.Run, f.restores.Run)
-	if f.opt.Group != nil {
-		f.tasks = append(f.tasks, f.followGroup)
-	}
-	if s := f.ssh; s != nil {
-		f.tasks = append(f.tasks, func(ctx context.Context) error { return streams.ServeSSH(ctx, s.listener, s.hostKey) })
-	}
-	f.buildWebConsole(api, gate, agents)
-	return nil
+	f.tester = selfcheck.New(selfcheck.Options{Admin: f.admin, API: f.api, Attach: f.Guests.Attach, Dir: cfg.Dir})
+	f.admin.SelfTest, f.admin.DiagnoseAgent = f.tester.Run, f.agents.Diagnose
 }
 
-// newPageKey returns a key that authenticates pagination tokens.
-func newPageKey() string {
-	var b [32]byte
-	rand.Read(b[:])
-	return hex.EncodeToString(b[:])
-}
-
-// loadTypes returns EC2's instance types and those of the site's file, if it has one.
-func loadTypes(file string) (*cloud.Types, error) {
-	if file == "" {
-		return cloud.NewTypes(), nil
-	}
-	f, err := textfile.Read(file)
-	if err != nil {
-		return nil, fmt.Errorf("--types: %w", err)
-	}
-	types, err := cloud.LoadTypes(f)
-	if err != nil {
-		return nil, fmt.Errorf("--types: %w", err)
-	}
-	return types, nil
-}
-
-// firstAccount makes the account "admin" in an empty store, and gives every
-// default VPC a subnet in each zone there is now.
-func (f *FrontEnd) firstAccount(ctx context.Context, tx store.Tx) error {
-	none, err := store.Accounts.None(ctx, tx)
-	if err != nil {
-		return err
-	}
-	if none || !f.cfg.Defaulted.AWSNames {
-		if err := ec2.SetDefaultAWSNames(ctx, tx, f.cfg.AWSNames); err != nil {
-			return err
-		}
-	}
-	if err := f.openZones(ctx, tx, none); err != nil {
-		return err
-	}
-	if err := f.checkCloudRange(ctx, tx.Rx); err != nil {
-		return err
-	}
-	if seed := f.opt.Development.Seed; none && seed != nil {
-		return seed(ctx, tx)
-	}
-	if none {
-		a, _, _, err := admin.AddAccount(ctx, tx, "admin", f.zones())
-		a.Limits.Unlimited = true // it is the operator's own
-		return errors.Join(err, store.Accounts.Put(ctx, tx, a))
-	}
-	return f.addSubnets(ctx, tx)
+func (f *FrontEnd) buildWebConsole() {
+	address, hostKey := f.SerialSSH()
+	f.web = web.New(web.Options{DB: f.db, Config: f.cfg, CABundle: f.Sockets.CABundle, API: f.api, Admin: f.admin,
+		Gate: f.gate, Series: f.Series, AccessLogs: f.AccessLogs, Restores: f.restores,
+		Connect: f.streams, Agents: f.agents, SSHAddress: address, SSHHostKey: hostKey,
+		Shared: f.opt.Group != nil, Simulated: f.opt.Clock != nil,
+		Alias: f.opt.Development.Alias, AliasOf: f.opt.Development.AliasOf})
 }

@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"eucad/roles/config"
+	"eucad/roles/frontend/listen"
 	"eucad/store/cloud/place"
 	"eucad/store/cloud/sla"
 	"eucad/store/cloud/usage"
@@ -19,7 +20,7 @@ func CheckFiles(c config.Config) (refused []error) {
 	check(usage.LoadPrices(c.Prices))
 	check(sla.LoadTargets(c.SLA))
 	if c.API.TLSCert != "" {
-		check(loadKeyPair(c.API.TLSCert, c.API.TLSKey))
+		check(listen.LoadKeyPair(c.API.TLSCert, c.API.TLSKey))
 	}
 	return refused
 }

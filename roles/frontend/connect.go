@@ -5,35 +5,27 @@ import (
 	"crypto/ed25519"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"net"
 
 	"golang.org/x/crypto/ssh"
 
 	"eucad/api/authz"
 	"eucad/api/connect"
-	"eucad/api/console/stream"
 	"eucad/api/iam/directory"
 	"eucad/api/sigv4"
-	"eucad/api/ssm/managed"
+	"eucad/roles/frontend/zones"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
 	"eucad/store/module/ec2"
 )
 
-// serialSSH is the SSH server for serial consoles.
-type serialSSH struct {
-	listener net.Listener
-	hostKey  ssh.Signer
-}
-
 // openSerialSSH claims the address of --serial-ssh. The host key is in the store, so that it survives a restore
 // on another host.
 func (f *FrontEnd) openSerialSSH(ctx context.Context) error {
 	var text string
 	err := f.db.Write(ctx, func(tx store.Tx) (err error) {
-		text, err = setting(ctx, tx, "ssh-host-key", newPageKey)
+		text, err = zones.EnsureSetting(ctx, tx, "ssh-host-key", newPageKey)
 		return err
 	})
 	if err != nil {
@@ -47,54 +39,28 @@ func (f *FrontEnd) openSerialSSH(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l, err := f.claim(f.cfg.SerialSSH, func(l *Listeners) net.Listener { return l.SSH })
-	if err != nil {
-		return fmt.Errorf("listen for --serial-ssh: %w", err)
-	}
-	f.ssh = &serialSSH{l, hostKey}
-	return nil
+	f.hostKey = hostKey
+	return f.Sockets.ListenSSH()
 }
 
 // SerialSSH returns the address and the public key of the SSH server for serial consoles, or nil if there is none.
 func (f *FrontEnd) SerialSSH() (net.Addr, ssh.PublicKey) {
-	if f.ssh == nil {
+	if f.hostKey == nil {
 		return nil, nil
 	}
-	return f.ssh.listener.Addr(), f.ssh.hostKey.PublicKey()
+	return f.Sockets.SSH.Addr(), f.hostKey.PublicKey()
 }
 
-// streamOptions returns what the web console's serial console, screen and shell need.
-func (f *FrontEnd) streamOptions(sessions *managed.Server) stream.Options {
-	address, hostKey := f.SerialSSH()
-	return stream.Options{Connect: f.streams, ConsoleURL: f.cfg.ConsoleURL, SSHAddress: address, SSHHostKey: hostKey,
-		Sessions: sessions}
-}
-
-func (f *FrontEnd) newConnect(g *gate, c *calls) *connect.Server {
-	return connect.NewServer(connect.Options{DB: f.db, Region: f.cfg.Region, Trail: c.trail, Attach: f.Attach,
-		PushKey: f.PushKey, GuestCA: f.ensureGuestCA,
+func (f *FrontEnd) newConnect() *connect.Server {
+	return connect.NewServer(connect.Options{DB: f.db, Region: f.cfg.Region, Trail: f.gate.Trail, Attach: f.Guests.Attach,
+		PushKey: f.Guests.PushKey, GuestCA: f.ensureGuestCA,
 		Identify: func(ctx context.Context, call cloud.Call) (*authz.Identity, error) {
-			id, err := g.reidentify(ctx, c.authorizer.directory, call)
+			id, err := f.gate.Reidentify(ctx, call)
 			if errors.Is(err, sigv4.ErrNoKey) || errors.Is(err, directory.ErrDeleted) {
 				return nil, cloud.Faultf("AuthFailure", "Your credentials have expired or were revoked.")
 			}
 			return id, err
 		}})
-}
-
-// reidentify returns the current identity of an earlier call's signer. The web console ends its own sessions.
-func (g *gate) reidentify(ctx context.Context, d *directory.Directory, call cloud.Call) (*authz.Identity, error) {
-	switch p := call.Principal; {
-	case p == nil || p.Session == nil:
-		credential, err := g.verifier.Key(ctx, call.AccessKey)
-		if err != nil {
-			return nil, err
-		}
-		call.Principal = credential.Principal // the directory's cache knows this one
-	case !p.FromConsole() && !g.db.Now().Before(p.Session.Expires):
-		return nil, sigv4.ErrNoKey
-	}
-	return d.Identity(ctx, call.AccessKey, call.AccountID, call.Principal)
 }
 
 // ensureGuestCA writes only if the CA is missing, so that logins work while the disk is full.

@@ -13,6 +13,11 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/config"
 	"eucad/roles/frontend/database"
+	"eucad/roles/frontend/disks"
+	"eucad/roles/frontend/meter"
+	"eucad/store"
+	"eucad/store/module/series"
+	"eucad/store/traffic"
 )
 
 // commitTime bounds the last step of a migration, which outlasts the command that began it.
@@ -20,7 +25,15 @@ const commitTime = 30 * time.Second
 
 // A databaseMover implements admin.Databases.
 type databaseMover struct {
-	f *FrontEnd
+	cfg                 config.Config
+	opt                 Options
+	db                  *store.DB
+	objects             *objects
+	messages, telemetry *traffic.DB
+	series              *series.Store
+	books               *meter.Books
+	disks               *disks.Disks
+	frontEnds           admin.FrontEnds
 
 	life context.Context // ends with Run
 	end  context.CancelFunc
@@ -29,8 +42,9 @@ type databaseMover struct {
 	restarting atomic.Bool // the writers are paused for good
 }
 
-func newDatabaseMover(f *FrontEnd) *databaseMover {
-	m := &databaseMover{f: f}
+func (f *FrontEnd) newDatabaseMover() *databaseMover {
+	m := &databaseMover{cfg: f.cfg, opt: f.opt, db: f.db, objects: f.objects, messages: f.Messages,
+		telemetry: f.Telemetry, series: f.Series, books: f.Books, disks: f.Disks, frontEnds: f.Hosts.FrontEnds()}
 	m.life, m.end = context.WithCancel(context.Background())
 	return m
 }
@@ -52,7 +66,7 @@ func (m *databaseMover) Engine() string {
 	switch {
 	case m.restarting.Load():
 		return ""
-	case m.f.opt.Term != nil:
+	case m.opt.Term != nil:
 		return "postgres"
 	}
 	return database.SQLite
@@ -77,9 +91,8 @@ func (m *databaseMover) Migrate(
 	if err != nil {
 		return report, err
 	}
-	f := m.f
 	step("pausing writes, and copying and verifying the databases")
-	resumes := []func(){f.Messages.Pause(), f.Telemetry.Pause(), f.objects.Store.Pause(), f.db.Pause()}
+	resumes := []func(){m.messages.Pause(), m.telemetry.Pause(), m.objects.Store.Pause(), m.db.Pause()}
 	if report, err = migration.Copy(ctx); err == nil {
 		err = m.refuseOtherFrontEnds() // one may have joined meanwhile
 	}
@@ -105,10 +118,9 @@ func (m *databaseMover) Migrate(
 func (m *databaseMover) prepare(
 	ctx context.Context, to admin.DatabaseTarget, step func(string),
 ) (migration *database.Migration, err error) {
-	f := m.f
 	switch {
-	case (to.URL == "") == (f.opt.Term == nil):
-		return nil, database.AlreadyThere(f.cfg.Database)
+	case (to.URL == "") == (m.opt.Term == nil):
+		return nil, database.AlreadyThere(m.cfg.Database)
 	case to.URL == "":
 		migration, err = m.prepareSQLite(ctx, step)
 	default:
@@ -118,44 +130,42 @@ func (m *databaseMover) prepare(
 		return nil, err
 	}
 	// Run would write these after the pause has begun.
-	if err := f.Series.Flush(ctx); err != nil { // a full disk may be the reason for the migration
+	if err := m.series.Flush(ctx); err != nil { // a full disk may be the reason for the migration
 		slog.Warn("the last minutes of metrics were not saved", "err", err)
 	}
-	return migration, errors.Join(f.objects.DeliverLogs(ctx), f.calls.books.note(ctx, true))
+	return migration, errors.Join(m.objects.DeliverLogs(ctx), m.books.Note(ctx, true))
 }
 
 func (m *databaseMover) preparePostgres(
 	ctx context.Context, to admin.DatabaseTarget, step func(string),
 ) (*database.Migration, error) {
-	f := m.f
-	if err := database.CheckHosts(ctx, f.db, f.opt.Name, f.opt.Version); err != nil {
+	if err := database.CheckHosts(ctx, m.db, m.opt.Name, m.opt.Version); err != nil {
 		return nil, err
 	}
-	migration, err := database.ToPostgres(ctx, f.cfg.Dir, to)
+	migration, err := database.ToPostgres(ctx, m.cfg.Dir, to)
 	if err != nil {
 		return nil, err
 	}
 	step("storing images in the object store")
-	return migration, f.shareFiles(ctx)
+	return migration, m.disks.ShareFiles(ctx)
 }
 
 func (m *databaseMover) prepareSQLite(ctx context.Context, step func(string)) (*database.Migration, error) {
-	f := m.f
 	if err := m.refuseOtherFrontEnds(); err != nil {
 		return nil, err
 	}
-	migration, err := database.ToSQLite(f.cfg.Dir, f.opt.Term, f.cfg.DatabasePasswordFile)
+	migration, err := database.ToSQLite(m.cfg.Dir, m.opt.Term, m.cfg.DatabasePasswordFile)
 	if err != nil {
 		return nil, err
 	}
 	step("fetching images and audit files")
-	return migration, f.fetchFiles(ctx)
+	return migration, m.disks.FetchFiles(ctx)
 }
 
 func (m *databaseMover) refuseOtherFrontEnds() error {
 	var others []string
-	for _, member := range (frontEnds{m.f}).List() {
-		if member.Name != m.f.opt.Name {
+	for _, member := range m.frontEnds.List() {
+		if member.Name != m.opt.Name {
 			others = append(others, member.Name)
 		}
 	}
@@ -163,5 +173,5 @@ func (m *databaseMover) refuseOtherFrontEnds() error {
 		return nil
 	}
 	return fmt.Errorf("SQLite serves one front end, but besides the leader %s this cloud has %s; stop each of the "+
-		"others, and run eucad frontend remove for it", m.f.opt.Name, strings.Join(others, ", "))
+		"others, and run eucad frontend remove for it", m.opt.Name, strings.Join(others, ", "))
 }

@@ -2,10 +2,9 @@ package frontend
 
 import (
 	"context"
-	"net/http"
 
-	"eucad/api/query"
 	"eucad/api/sigv4"
+	"eucad/roles/frontend/gate"
 	"eucad/store"
 	"eucad/store/cloud"
 )
@@ -22,13 +21,7 @@ type Development struct {
 	Scope func(region, service string) (problem string) // see sigv4.Verifier
 	Types []cloud.Type                                  // additional instance types
 
-	Faults Faults // may be nil
-}
-
-// Faults let a simulation fail API calls, or act when one ends. They also see calls between services.
-type Faults interface {
-	Admit(context.Context, *query.Request) error
-	Done(*http.Request, *query.Request)
+	Faults gate.Faults // may be nil
 }
 
 func (d Development) adapt(v *sigv4.Verifier) {

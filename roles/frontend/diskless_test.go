@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"eucad/roles/cluster"
+	"eucad/roles/frontend/hosts"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/store"
@@ -29,12 +30,12 @@ func (c *skippingClock) expireLeases()  { c.skipped.Add(int64(plan.MoveAfter)) }
 func newDisklessSite(t *testing.T) (*site, *skippingClock) {
 	c := &skippingClock{Clock: clock.System}
 	head := cluster.NewLeases(c, nil)
-	return newSite(t, func(o *Options) { o.Clock, o.Head = c, func(string) Head { return head } }), c
+	return newSite(t, func(o *Options) { o.Clock, o.Head = c, func(string) hosts.Head { return head } }), c
 }
 
 func (s *site) reusable(name string, life time.Duration) peer.JoinOptions {
 	s.t.Helper()
-	tokens, err := s.f.peers.CreateReusableTokens(s.t.Context(), "az1", []string{name}, life)
+	tokens, err := s.f.Hosts.Peers.CreateReusableTokens(s.t.Context(), "az1", []string{name}, life)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -109,25 +110,25 @@ func TestReusableToken(t *testing.T) {
 	s.wantCode("the predecessor after a restart", first.node(), peer.Denied)
 	s.wantCode("the predecessor's renewal", first.creds.Renew(ctx, first.Renew), peer.Denied)
 	second := &host{s: s, creds: <-winners}
-	s.wantCode("the successor's renewal", second.creds.Renew(ctx, s.f.peers.authority.Renew), "")
+	s.wantCode("the successor's renewal", second.creds.Renew(ctx, s.f.Hosts.Peers.Authority.Renew), "")
 	second.Client = s.client(second.creds, testVersion)
 	s.wantCode("the successor", second.node(), "")
 	s.write(func(tx store.Tx) error {
 		n, _, _ := ec2.Nodes.Find(ctx, tx, "d1")
 		diskless, err := ec2.DisklessNodes(ctx, tx.Rx)
-		if denied := s.f.peers.deny.Entries(); !n.Cordoned || !diskless["d1"] || len(denied) != 1 {
+		if denied := s.f.Hosts.Peers.Authority.Deny.Entries(); !n.Cordoned || !diskless["d1"] || len(denied) != 1 {
 			t.Errorf("cordoned: %v, diskless: %v, deny list: %q", n.Cordoned, diskless, denied)
 		}
 		return err
 	})
 
-	s.wantCode("removal", s.f.peers.RemoveHost(ctx, "d1"), "")
+	s.wantCode("removal", s.f.Hosts.Peers.RemoveHost(ctx, "d1"), "")
 	s.wantRefusal("after the removal", token, peer.TokenRevoked)
 	s.wantCode("a new token", s.boot(s.reusable("d1", 0)).node(), "")
 	s.wantCode("the removed host after that", second.node(), peer.Denied)
 
-	s.wantCode("removal", s.f.peers.RemoveHost(ctx, "d1"), "")
-	once, err := s.f.peers.CreateToken(ctx, "node", "az1", "d1", time.Hour)
+	s.wantCode("removal", s.f.Hosts.Peers.RemoveHost(ctx, "d1"), "")
+	once, err := s.f.Hosts.Peers.CreateToken(ctx, "node", "az1", "d1", time.Hour)
 	s.wantCode("a single-use token", err, "")
 	s.wantCode("the node with a disk", s.boot(peer.JoinOptions{Name: "d1", Token: once}).node(), "")
 }
@@ -139,7 +140,7 @@ func TestReusableTokenRefusals(t *testing.T) {
 	s.join(peer.Cluster, "az1", "head")
 	s.join(peer.Node, "az2", "far")
 	for _, name := range []string{"head", "far", s.opt.Name, "../x"} {
-		if _, err := s.f.peers.CreateReusableTokens(ctx, "az1", []string{name}, 0); err == nil {
+		if _, err := s.f.Hosts.Peers.CreateReusableTokens(ctx, "az1", []string{name}, 0); err == nil {
 			t.Errorf("%s got a reusable token", name)
 		}
 	}
@@ -153,20 +154,20 @@ func TestReusableTokenRefusals(t *testing.T) {
 	parsed, _ := peer.ParseToken(token.Token)
 	parsed.Role = peer.Cluster
 	s.wantRefusal("as a head", peer.JoinOptions{Name: "d1", Token: parsed.String()}, peer.WrongRole)
-	s.wantCode("revocation", s.f.peers.RevokeToken(ctx, parsed.ID), "")
+	s.wantCode("revocation", s.f.Hosts.Peers.RevokeToken(ctx, parsed.ID), "")
 	s.wantRefusal("revoked", token, peer.TokenRevoked)
 }
 
 func TestReusableTokenOutlivesCA(t *testing.T) {
 	t.Parallel()
 	s, clk := newDisklessSite(t)
-	token, cas := s.reusable("d1", 0), &authorities{f: s.f}
+	token, cas := s.reusable("d1", 0), s.f.admin.Authorities
 	first := s.boot(token)
 	s.wantCode("replace", cas.Begin(t.Context(), authority.Hosts, nil), "")
 	s.wantCode("finish", cas.Finish(t.Context(), authority.Hosts, nil, true), "")
 	clk.expireLeases()
 	s.wantCode("the next boot", s.boot(token).node(), "")
-	s.wantCode("the predecessor's renewal", first.creds.Renew(t.Context(), s.f.peers.authority.Renew), peer.Denied)
+	s.wantCode("the predecessor's renewal", first.creds.Renew(t.Context(), s.f.Hosts.Peers.Authority.Renew), peer.Denied)
 }
 
 func TestDoctorNamesNodesWithoutToken(t *testing.T) {
@@ -176,7 +177,7 @@ func TestDoctorNamesNodesWithoutToken(t *testing.T) {
 		token := s.reusable(name, life)
 		if s.boot(token); name == "replaced" || name == "revoked" {
 			parsed, _ := peer.ParseToken(token.Token)
-			s.wantCode("revocation", s.f.peers.RevokeToken(t.Context(), parsed.ID), "")
+			s.wantCode("revocation", s.f.Hosts.Peers.RevokeToken(t.Context(), parsed.ID), "")
 		}
 	}
 	s.reusable("replaced", 1000*time.Hour)

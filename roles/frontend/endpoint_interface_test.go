@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"eucad/api/catalog"
-	"eucad/store/cloud"
 )
 
 func TestEveryServiceHasEndpoints(t *testing.T) {
@@ -17,19 +16,5 @@ func TestEveryServiceHasEndpoints(t *testing.T) {
 	served = append(served, catalog.AgentNames...)
 	if slices.Sort(served); !slices.Equal(slices.Compact(served), catalog.Names()) {
 		t.Errorf("the front end serves %v, but the catalog has %v", served, catalog.Names())
-	}
-}
-
-func TestS3HostOfEndpoint(t *testing.T) {
-	t.Parallel()
-	e := cloud.Endpoint{ID: "vpce-0123456789abcdef0", Service: "s3", PrivateDNS: true}
-	own, public := e.Host("test-1", ""), "s3.test-1.amazonaws.com"
-	for host, want := range map[string]string{
-		public: public, "logs." + public + ":443": public, "a.b." + public: public,
-		"bucket." + own: "bucket." + own, "logs.bucket." + own: "bucket." + own, own: own, "10.0.0.5": "",
-	} {
-		if got := s3Host(host, e.DNS("test-1", "test-1a").All()); got != want {
-			t.Errorf("s3Host(%q) = %q, want %q", host, got, want)
-		}
 	}
 }

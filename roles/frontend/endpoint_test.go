@@ -52,7 +52,7 @@ func TestEndpoint(t *testing.T) {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
-			go s.f.ServeS3(ctx, theirs, vpc.ID, from.CIDR.Addr().Next().Next().Next().Next())
+			go s.f.Endpoints.ServeS3(ctx, theirs, vpc.ID, from.CIDR.Addr().Next().Next().Next().Next())
 			return ours, nil
 		}}}
 	asks := func(method, bucket, path, body string, want int) {

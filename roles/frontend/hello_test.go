@@ -1,6 +1,8 @@
 package frontend
 
 import (
+	"encoding/json"
+	"errors"
 	"net/netip"
 	"strings"
 	"testing"
@@ -19,20 +21,24 @@ func (h *host) hello(key string, tunnel netip.Addr, cpus int) error {
 	return h.Call(h.s.t.Context(), "POST", plan.HelloPath, in, nil)
 }
 
+// meshAddr returns the address in the mesh that the front end gives a host.
+func (s *site) meshAddr(h *host) netip.Addr {
+	s.t.Helper()
+	var more plan.Welcome
+	w, err := s.f.Hosts.Peers.Authority.WelcomeOf(s.t.Context(), h.id)
+	if err := errors.Join(err, json.Unmarshal(w.More, &more)); err != nil {
+		s.t.Fatal(err)
+	}
+	return more.Mesh
+}
+
 // One host that lies of itself, or is the copy of another, is refused and named,
 // and what is told of the others stays as it is.
 func TestLyingHost(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	key := func(c string) string { return strings.Repeat(c, 42) + "E=" }
-	address := func(h *host) netip.Addr {
-		t.Helper()
-		at, err := s.f.meshAddr(t.Context(), h.id, netip.Addr{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return at
-	}
+	address := s.meshAddr
 	honest, liar := s.join(peer.Node, "az1", "honest"), s.join(peer.Node, "az1", "liar")
 	if address(honest) == address(liar) {
 		t.Fatalf("two hosts have the address %s", address(honest))
@@ -61,18 +67,15 @@ func TestMeshAddressesOutliveRestore(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	h, late := s.join(peer.Node, "az1", "n1"), s.join(peer.Node, "az1", "n2")
-	at, err := s.f.meshAddr(t.Context(), h.id, netip.Addr{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.write(func(tx store.Tx) error { return tx.PutSetting(t.Context(), meshSetting+h.id.String(), "") })
-	s.write(func(tx store.Tx) error { return tx.PutSetting(t.Context(), meshSetting+late.id.String(), "") })
+	at := s.meshAddr(h)
+	s.write(func(tx store.Tx) error { return tx.PutSetting(t.Context(), "mesh "+h.id.String(), "") })
+	s.write(func(tx store.Tx) error { return tx.PutSetting(t.Context(), "mesh "+late.id.String(), "") })
 	s.write(func(tx store.Tx) error { return tx.PutSetting(t.Context(), "mesh-last", at.Prev().String()) })
 	if err := h.hello(strings.Repeat("A", 42)+"E=", at, 1); err != nil {
 		t.Errorf("the host with its address: %v", err)
 	}
-	if other, err := s.f.meshAddr(t.Context(), late.id, netip.Addr{}); err != nil || other == at {
-		t.Errorf("another host gets %s, %v", other, err)
+	if other := s.meshAddr(late); other == at {
+		t.Errorf("another host gets %s", other)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/imds"
+	"eucad/roles/frontend/guests"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/store"
@@ -23,9 +24,12 @@ import (
 
 func publishedCertificate(t *testing.T, f *FrontEnd) *x509.Certificate {
 	t.Helper()
-	f.identityKey.signer = nil // as after a restart
-	w := httptest.NewRecorder()
-	f.api.ServeHTTP(w, httptest.NewRequest("GET", IdentityCertificatePath, nil))
+	r := httptest.NewRequest("GET", guests.IdentityCertificatePath, nil)
+	w, restarted := httptest.NewRecorder(), httptest.NewRecorder()
+	f.api.ServeHTTP(w, r)
+	if guests.New(f.db, f.cfg, nil).ServeIdentityCertificate(restarted, r); restarted.Body.String() != w.Body.String() {
+		t.Errorf("after a restart the certificate is %s, want %s", restarted.Body, w.Body)
+	}
 	block, rest := pem.Decode(w.Body.Bytes())
 	if block == nil || len(rest) > 0 {
 		t.Fatalf("got %d %s, want one certificate", w.Code, w.Body)
@@ -75,7 +79,7 @@ func TestUpgradeKeepsIdentityCertificate(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.identitySigner(t.Context()); err == nil || !strings.Contains(err.Error(), name) {
+	if _, err := f.Guests.IdentitySigner(t.Context()); err == nil || !strings.Contains(err.Error(), name) {
 		t.Errorf("with a damaged file: %v, want an error that names it", err)
 	}
 	secret, err := imds.NewSigner(time.Now())

@@ -10,19 +10,22 @@ import (
 	"testing"
 	"time"
 
+	"eucad/roles/frontend/disks"
 	"eucad/store"
 	"eucad/store/module/deletion"
 	"eucad/store/module/ec2"
 	"eucad/store/object"
 )
 
-// An openFile is an Image of which only Close is called.
+// An openFile is an Image that is never read.
 type openFile struct {
-	Image
+	disks.Image
 	file *os.File
 }
 
-func (f openFile) Close() error { return f.file.Close() }
+func (f openFile) Size() int64               { return 0 }
+func (f openFile) Has(int64) ([]byte, error) { return nil, nil }
+func (f openFile) Close() error              { return f.file.Close() }
 
 // An unused image file stays until empty copies are repaired, deletions are not paused, and no backup runs.
 // Then it is removed and closed.
@@ -30,7 +33,9 @@ func TestCollectImages(t *testing.T) {
 	t.Parallel()
 	ctx, hash := t.Context(), strings.Repeat("ab", 32)
 	var file *os.File
-	s := newSite(t, func(o *Options) { o.OpenImage = func(string) (Image, error) { return openFile{file: file}, nil } })
+	s := newSite(t, func(o *Options) {
+		o.OpenImage = func(string) (disks.Image, error) { return openFile{file: file}, nil }
+	})
 	s.stop()
 	s.opt.Silent, s.cfg.PeerListen = true, ""
 	f, err := Open(ctx, s.cfg, s.opt) // it does not run, so only this test collects and repairs
@@ -42,16 +47,17 @@ func TestCollectImages(t *testing.T) {
 	if file, err = os.Create(name); err != nil {
 		t.Fatal(err)
 	}
-	_, err = f.objects.contents.image(ctx, hash)
-	err = errors.Join(err, os.Chtimes(name, time.Time{}, time.Now().Add(-2*collectEvery)),
-		f.db.Write(ctx, func(tx store.Tx) error { return tx.PutSetting(ctx, "repair-copies", "due") }), f.collectImages(ctx))
+	_, _, err = f.Disks.Contents.Blocks(ctx, hash) // which opens the file
+	err = errors.Join(err, os.Chtimes(name, time.Time{}, time.Now().Add(-2*disks.CollectEvery)),
+		f.db.Write(ctx, func(tx store.Tx) error { return tx.PutSetting(ctx, "repair-copies", "due") }),
+		f.Disks.CollectImages(ctx))
 	if _, missing := os.Stat(name); err != nil || missing != nil {
 		t.Fatalf("before the repair: %v, %v", err, missing)
 	}
 	if found, err := f.admin.CheckContent(ctx, true); !strings.Contains(fmt.Sprint(found), "backups are incomplete") {
 		t.Errorf("the file does not match its name, but the check reports %v, %v", found, err)
 	}
-	collect := f.imageCollector()
+	collect := f.Disks.ImageCollector()
 	err = errors.Join(f.db.Write(ctx, func(tx store.Tx) error {
 		_, err := deletion.AfterRestore(ctx, tx, false)
 		return errors.Join(err, ec2.EndCopyRepair(ctx, tx))
@@ -63,8 +69,9 @@ func TestCollectImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = errors.Join(f.db.Write(ctx, func(tx store.Tx) error { return deletion.Disable(ctx, tx) }), f.collectImages(ctx))
-	if _, missing := os.Stat(name); !errors.Is(err, errBackupRuns) || missing != nil {
+	err = errors.Join(f.db.Write(ctx, func(tx store.Tx) error { return deletion.Disable(ctx, tx) }),
+		f.Disks.CollectImages(ctx))
+	if _, missing := os.Stat(name); !errors.Is(err, disks.ErrBackupRuns) || missing != nil {
 		t.Errorf("during a backup: %v, %v", err, missing)
 	}
 	time.AfterFunc(100*time.Millisecond, func() { backUp.Close() })

@@ -1,26 +1,23 @@
 package frontend
 
 import (
-	"context"
+	"encoding/json"
 	"errors"
-	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"eucad/roles/peer"
-	"eucad/store"
+	"eucad/roles/plan"
 	"eucad/store/backup"
-	"eucad/store/module/deletion"
-	"eucad/store/schema"
 )
 
 // A restored front end stays isolated across restarts, and a host that has connected stays known.
 func TestIsolationLastsUntilTheHostConnects(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	if err := s.join(peer.Cluster, "eucad-1b", "head").head(""); err != nil {
+	head := s.join(peer.Cluster, "eucad-1b", "head")
+	if err := head.head(""); err != nil {
 		t.Fatal(err)
 	}
 	s.stop()
@@ -34,7 +31,7 @@ func TestIsolationLastsUntilTheHostConnects(t *testing.T) {
 	restart := func() error {
 		s.stop()
 		s.start()
-		_, err := s.f.headNamed(t.Context(), "eucad-1b", "")
+		_, err := s.f.Hosts.Node(t.Context(), "head")
 		return err
 	}
 	for range 2 {
@@ -42,54 +39,12 @@ func TestIsolationLastsUntilTheHostConnects(t *testing.T) {
 			t.Errorf("a client of a head that has not connected: %v", err)
 		}
 	}
-	s.f.peers.isolation.connected(t.Context(), s.f.db, "head")
+	told := errors.New("told")
+	err = head.Watch(t.Context(), plan.PlanPath, "", func(string, json.RawMessage) error { return told })
+	if err != told {
+		t.Fatal(err)
+	}
 	if err := restart(); err != nil {
 		t.Errorf("after the head has connected: %v", err)
-	}
-}
-
-func TestIsolationBoundsTheWaitForAHost(t *testing.T) {
-	t.Parallel()
-	const never = time.Hour
-	for _, tt := range []struct {
-		name                string
-		operator, rehearsal bool
-		connects, want      time.Duration
-	}{
-		{"it connects", true, false, 3 * time.Second, 3 * time.Second},
-		{"it is down", true, false, never, peer.ReconnectTime},
-		{"background work", false, false, never, 0},
-		{"a rehearsal", true, true, never, 0},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				db, err := schema.Open(filepath.Join(t.TempDir(), StoreFile))
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer db.Close()
-				ctx := t.Context()
-				var i isolation
-				err = db.Write(ctx, func(tx store.Tx) error {
-					_, err := deletion.AfterRestore(ctx, tx, tt.rehearsal)
-					return errors.Join(err, tx.Isolate(ctx, []string{"head", "other"}), i.load(ctx, tx.Rx))
-				})
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer time.AfterFunc(time.Second, func() { i.connected(ctx, db, "other") }).Stop()
-				defer time.AfterFunc(tt.connects, func() { i.connected(ctx, db, "head") }).Stop()
-				defer synctest.Wait()
-
-				start, request := time.Now(), ctx
-				if tt.operator {
-					request = context.WithValue(ctx, awaitHostsKey{}, true)
-				}
-				err = i.await(request, "head")
-				if got := time.Since(start); got != tt.want || (err == nil) != (tt.connects != never) {
-					t.Errorf("await returned %v after %s, want it after %s", err, got, tt.want)
-				}
-			})
-		})
 	}
 }

@@ -15,7 +15,7 @@ import (
 func TestOnlyFrontEndsGetKeys(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	_, err := s.f.peers.CreateToken(t.Context(), "frontend", "", "", time.Hour)
+	_, err := s.f.Hosts.Peers.CreateToken(t.Context(), "frontend", "", "", time.Hour)
 	if !strings.Contains(fmt.Sprint(err), "eucad database migrate") {
 		t.Errorf("a front end's token on SQLite: %v", err)
 	}
@@ -40,7 +40,7 @@ func TestHeadSharesNameWithFrontEnd(t *testing.T) {
 		_, err := ec2.ClaimHost(t.Context(), tx, front.String(), key)
 		return err
 	})
-	before, err := s.f.peers.authority.WelcomeOf(t.Context(), front)
+	before, err := s.f.Hosts.Peers.Authority.WelcomeOf(t.Context(), front)
 	if err != nil {
 		t.Fatal(err)
 	}

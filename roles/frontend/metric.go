@@ -3,10 +3,8 @@ package frontend
 import (
 	"context"
 	"log/slog"
-	"net"
 	"net/http"
 
-	"eucad/net/guard"
 	"eucad/roles/config"
 	"eucad/store/base/metric"
 	"eucad/store/base/trouble"
@@ -19,12 +17,12 @@ func (f *FrontEnd) gauges(ctx context.Context, set metric.Set) {
 	if f.opt.Gauges != nil {
 		f.opt.Gauges(set)
 	}
-	if last, err := f.lastBackup(ctx); err == nil && last.Problem() != "" {
+	if last, err := f.backups.Last(ctx); err == nil && last.Problem() != "" {
 		set(metric.LastFullBackup, 0)
 	} else if err == nil {
 		set(metric.LastFullBackup, float64(max(0, last.Made.Unix())))
 	}
-	for place, lag := range f.log.Lags() {
+	for place, lag := range f.backups.Log.Lags() {
 		set(metric.LogLag, lag.Seconds(), place)
 	}
 	if err := f.admin.Gauges(ctx, set); err != nil && ctx.Err() == nil {
@@ -42,20 +40,4 @@ func Metrics(troubles *trouble.List, look func(context.Context, metric.Set)) htt
 		set(metric.Troubles, float64(len(troubles.All())))
 		look(ctx, set)
 	})
-}
-
-// ServeMetrics serves them to whoever reaches an address, until ctx ends; "" is none. An address that
-// can't be had is no reason for guests to be without their eucad.
-func ServeMetrics(ctx context.Context, addr string, troubles *trouble.List, metrics http.Handler) error {
-	if addr == "" {
-		return nil
-	}
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		troubles.Set("the metrics listener", err, "choose another address for --metrics")
-		return nil
-	}
-	mux, door := http.NewServeMux(), guard.New()
-	mux.Handle("GET /metrics", metrics)
-	return serve(ctx, door.Server(mux), door.Listen(l, guard.Source))
 }

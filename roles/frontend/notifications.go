@@ -21,7 +21,7 @@ func (f *FrontEnd) TenantReach() (outbound.Reach, error) {
 	r, unknown := f.Sender.Reach()
 	r.All, r.Allowed, r.Opened = f.cfg.ReachAll, f.cfg.Reach, f.cfg.Notifications.Reach
 	r.Hosts = append(r.Hosts, f.cfg.Site.API.Addr())
-	for _, api := range f.otherAPIs() {
+	for _, api := range f.Hosts.OtherAPIs() {
 		r.Hosts = append(r.Hosts, api.Addr())
 	}
 	var err error

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"eucad/api/s3"
 	"eucad/net/guard"
 	"eucad/roles/config"
+	"eucad/roles/frontend/gate"
 	"eucad/store"
 	"eucad/store/backup/identity"
 	"eucad/store/cloud"
@@ -25,12 +25,12 @@ import (
 // objects are what S3's clients have in this cloud.
 type objects struct {
 	s3.Server
-	db        *store.DB
-	endpoints *endpoints
-	contents  *contents
-	limitMu   sync.Mutex
-	limits    map[string]knownLimits // by account
+	db      *store.DB
+	limitMu sync.Mutex
+	limits  map[string]knownLimits // by account
 }
+
+const maxKnownLimits = 1 << 16
 
 type knownLimits struct {
 	cloud.Limits
@@ -70,13 +70,11 @@ func openObjectStore(ctx context.Context, cfg config.Config, db *store.DB, term 
 
 // newObjects returns S3. It is served at the address of the other APIs: every S3 client
 // identifies itself as one, so one port and one certificate are enough.
-func newObjects(
-	db *store.DB, cfg config.Config, all *object.Store, contents *contents, gate *gate, calls *calls,
-) *objects {
-	o := &objects{db: db, contents: contents, limits: map[string]knownLimits{}}
-	o.Server = s3.Server{Store: all, Region: cfg.Region, Open: gate.Open, OpenForm: gate.OpenForm,
-		Limits: o.limitsOf, Admit: calls.admit, Suspended: calls.suspended.has, Done: calls.done, Welcome: guard.Welcome,
-		AccessLogs: new(s3.AccessLogs), Identify: calls.authorizer.identifyForS3, PlainBuckets: cfg.PlainBuckets}
+func newObjects(db *store.DB, cfg config.Config, all *object.Store, g *gate.Gate) *objects {
+	o := &objects{db: db, limits: map[string]knownLimits{}}
+	o.Server = s3.Server{Store: all, Region: cfg.Region, Limits: o.limitsOf, Welcome: guard.Welcome,
+		AccessLogs: new(s3.AccessLogs), PlainBuckets: cfg.PlainBuckets}
+	g.Protect(&o.Server)
 	if u, err := url.Parse(cfg.Endpoint); err == nil {
 		o.Host = u.Hostname()
 	}
@@ -86,7 +84,6 @@ func newObjects(
 	if cfg.Objects == "" {
 		o.Dir = filepath.Join(cfg.Dir, "objects")
 	}
-	o.endpoints = &endpoints{db: db, server: &o.Server, conns: make(chan net.Conn)}
 	return o
 }
 
@@ -110,7 +107,7 @@ func (o *objects) limitsOf(ctx context.Context, account string) (cloud.Limits, e
 	known.rev = rev
 	o.limitMu.Lock()
 	defer o.limitMu.Unlock()
-	if len(o.limits) >= keyringMax {
+	if len(o.limits) >= maxKnownLimits {
 		clear(o.limits)
 	}
 	o.limits[account] = known
@@ -142,5 +139,14 @@ func (f *FrontEnd) checkDeletion(ctx context.Context, account string) error {
 	if err := f.db.Read(ctx, func(rx store.Rx) error { return ec2.CheckNoLocks(ctx, rx, account) }); err != nil {
 		return err
 	}
-	return f.checkSharedKeys(ctx, account)
+	return f.Disks.CheckSharedKeys(ctx, account)
+}
+
+// wasRestored reports whether the store was ever restored from a backup.
+func wasRestored(ctx context.Context, db *store.DB) (restored bool, err error) {
+	err = db.Read(ctx, func(rx store.Rx) (err error) {
+		restored, err = rx.Restored(ctx)
+		return err
+	})
+	return restored, err
 }

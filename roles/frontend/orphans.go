@@ -6,17 +6,16 @@ import (
 	"eucad/api/s3"
 	"eucad/roles/frontend/localdisk"
 	"eucad/roles/frontend/orphan"
-	"eucad/store/object"
 )
 
 // newOrphans returns what lists, adopts and removes the orphans of the whole cloud.
-func (f *FrontEnd) newOrphans(objects *object.Store) *orphan.Manager {
+func (f *FrontEnd) newOrphans() *orphan.Manager {
 	return &orphan.Manager{
-		ClusterOf: f.clusterOf,
-		DB:        f.db, Objects: objects, Dir: f.cfg.Dir, Zones: f.zones, Server: f.volumes, Host: f.orphanHost,
-		Unreferenced: f.newChecker(objects).Unreferenced, BucketKeys: s3.KMSKeysOf, ImagePath: f.images.path,
+		DB: f.db, Objects: f.objects.Store, Dir: f.cfg.Dir, Zones: f.zones.Names, ClusterOf: f.zones.ClusterOf,
+		Server: f.Pools.Server, Host: f.orphanHost,
+		Unreferenced: f.Disks.NewChecker().Unreferenced, BucketKeys: s3.KMSKeysOf, ImagePath: f.Disks.Images.Path,
 		IsBase:        func(hash string) bool { return f.opt.IsBase != nil && f.opt.IsBase(hash) },
-		VerifyStorage: f.verifyStorage, Started: f.db.Now(), Telemetry: f.Telemetry,
+		VerifyStorage: f.Pools.VerifyStorage, Started: f.db.Now(), Telemetry: f.Telemetry,
 		ImageSize: func(hash string) (int64, error) {
 			m, err := f.opt.OpenImage(hash)
 			if err != nil {
@@ -35,7 +34,7 @@ func (f *FrontEnd) orphanHost(ctx context.Context, node string) (orphan.Host, er
 	if f.ownDisks(node) != nil { // simulated guests do not outlive the process
 		return nil, nil
 	}
-	c, err := f.Node(ctx, node)
+	c, err := f.Hosts.Node(ctx, node)
 	if err != nil {
 		return nil, err
 	}
@@ -44,12 +43,12 @@ func (f *FrontEnd) orphanHost(ctx context.Context, node string) (orphan.Host, er
 
 // newMigrator returns what moves node-local volumes to volume servers.
 func (f *FrontEnd) newMigrator() *localdisk.Migrator {
-	return &localdisk.Migrator{DB: f.db, Server: f.volumes,
+	return &localdisk.Migrator{DB: f.db, Server: f.Pools.Server,
 		Node: func(ctx context.Context, node string) (localdisk.Node, error) {
 			if own := f.ownDisks(node); own != nil {
 				return own, nil
 			}
-			c, err := f.Node(ctx, node)
+			c, err := f.Hosts.Node(ctx, node)
 			return localdisk.Remote{Client: c}, err
 		}}
 }

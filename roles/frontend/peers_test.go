@@ -6,9 +6,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"net"
-	"net/http"
-	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -16,7 +13,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"eucad/roles/peer"
-	"eucad/roles/peer/gossip"
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -84,11 +80,11 @@ func TestSessionsResume(t *testing.T) {
 	}
 	// Nothing new: who knows it all is told nothing before something changes.
 	more, _ := watch[peer.Welcome](h, plan.WelcomePath, told)
-	if _, err := s.f.peers.CreateToken(t.Context(), "node", "az1", "", time.Hour); err != nil {
+	if _, err := s.f.Hosts.Peers.CreateToken(t.Context(), "node", "az1", "", time.Hour); err != nil {
 		t.Fatal(err)
 	}
 	s.join(peer.Node, "az1", "s2")
-	if err := s.f.peers.RemoveHost(t.Context(), "s2"); err != nil {
+	if err := s.f.Hosts.Peers.RemoveHost(t.Context(), "s2"); err != nil {
 		t.Fatal(err)
 	}
 	for name, ch := range map[string]<-chan peer.Welcome{"kept": welcomes, "new": more} {
@@ -164,10 +160,10 @@ func TestGossipKeysTurn(t *testing.T) {
 		}
 		return w
 	}
-	next := func(ctx context.Context) error { return s.f.peers.change(ctx, (*keySet).nextRound) }
+	next := func(ctx context.Context) error { return s.f.Hosts.Peers.NextKeyRound(ctx) }
 	remove := func(name string) {
 		t.Helper()
-		if err := s.f.peers.RemoveHost(t.Context(), name); err != nil {
+		if err := s.f.Hosts.Peers.RemoveHost(t.Context(), name); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -230,30 +226,6 @@ func TestOtherMinorVersions(t *testing.T) {
 	}
 	for version, words := range map[string]string{"1.0.9": "eucad 1.0.9 is too old for 1.2.0: upgrade it to 1.1 first"} {
 		refused(t, s.client(creds, version).Call(t.Context(), "POST", plan.LeasePath, struct{}{}, nil), words)
-	}
-}
-
-// A front end that listens at all its addresses is in the cloud's gossip with the
-// one at which the first head reaches it.
-func TestGossipAddress(t *testing.T) {
-	t.Parallel()
-	own := netip.MustParseAddrPort(loopback())
-	pools, err := gossip.OpenPools(gossip.PoolOptions{Identity: peer.Identity{Role: peer.FrontEnd, Name: "f"},
-		Addr: netip.AddrPortFrom(netip.IPv4Unspecified(), own.Port()),
-		Late: true, Version: testVersion, Welcome: peer.Welcome{WAN: [][]byte{gossip.NewKey()}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer pools.Close()
-	p := &peers{pools: pools}
-	if got := p.Members(); len(got) != 0 {
-		t.Errorf("before it knows its address it says that it is at %v", got)
-	}
-	for range 2 {
-		p.learnAddress(context.WithValue(t.Context(), http.LocalAddrContextKey, net.TCPAddrFromAddrPort(own)))
-	}
-	if got := p.Members(); len(got) != 1 || got[0].Address != own.String() {
-		t.Errorf("it says that it is at %v, want %s", got, own)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"eucad/api/sigv4/sigv4test"
 	"eucad/hyper"
 	"eucad/roles/cluster"
+	"eucad/roles/frontend/hosts"
 	"eucad/roles/peer"
 	"eucad/roles/peer/volume"
 	"eucad/store"
@@ -41,7 +42,7 @@ func newPoolSite(t *testing.T) *poolSite {
 	p.openPool(t)
 	t.Cleanup(func() { p.here.Close() })
 	head := cluster.NewLeases(nil, p.here)
-	p.site = newSite(t, func(o *Options) { o.Zones, o.Head = []string{"az1"}, func(string) Head { return head } })
+	p.site = newSite(t, func(o *Options) { o.Zones, o.Head = []string{"az1"}, func(string) hosts.Head { return head } })
 	up := volume.Snapshots{Client: p.join(peer.Cluster, "az1", "h1").Client}
 	p.node = volume.For{Server: volume.There{Client: p.join(peer.Node, "az1", "n1").Client}, Host: "n1"}
 	p.restart(func() { p.here.Cloud = up })
@@ -278,7 +279,7 @@ func TestNodeLearnsOfLostWrites(t *testing.T) {
 func TestCopyToUnknownSnapshot(t *testing.T) {
 	t.Parallel()
 	p := newPoolSite(t)
-	for _, s := range []volume.Target{{Snapshots: p.f.Snapshots()}, {Snapshots: p.here.Cloud}} {
+	for _, s := range []volume.Target{{Snapshots: p.f.Disks.Snapshots()}, {Snapshots: p.here.Cloud}} {
 		write := s.WriteBlock(t.Context(), "snap-1", 0, make([]byte, block.BlockSize))
 		end := s.End(t.Context(), "snap-1")
 		if !errors.Is(write, block.ErrNoSnapshot) || !errors.Is(end, block.ErrNoSnapshot) {

@@ -27,7 +27,7 @@ func TestJoinRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.f.peers.RevokeToken(t.Context(), parsed.ID); err != nil {
+	if err := s.f.Hosts.Peers.RevokeToken(t.Context(), parsed.ID); err != nil {
 		t.Fatal(err)
 	}
 	az2, err := peer.ParseToken(s.token(peer.Node, "az1"))
@@ -80,7 +80,7 @@ func TestOtherCloud(t *testing.T) {
 	eventually(t, func() bool { return logged.has("a host rejected this host's certificate") })
 
 	stranger := other.join(peer.Node, "az1", "n1")
-	c := peer.NewClient(peer.ClientOptions{Address: s.cfg.PeerListen, Peer: s.f.peers.creds.Identity(),
+	c := peer.NewClient(peer.ClientOptions{Address: s.cfg.PeerListen, Peer: s.identity(),
 		Credentials: stranger.creds, Version: testVersion})
 	defer c.Close()
 	if err := c.Call(t.Context(), "POST", plan.LeasePath, struct{}{}, nil); peer.ErrorCode(err) != peer.OtherCloud {
@@ -106,11 +106,12 @@ func TestSeveralHeads(t *testing.T) {
 	refused(t, hello(h3, ranged), "restart h3 without --public-range")
 	refused(t, s.join(peer.Node, "az1", "n1").head(""), "is not the head of a zone")
 
-	if err := s.f.peers.RemoveHost(t.Context(), "h1"); err == nil || !strings.Contains(err.Error(), "is the gateway") {
+	err := s.f.Hosts.Peers.RemoveHost(t.Context(), "h1")
+	if err == nil || !strings.Contains(err.Error(), "is the gateway") {
 		t.Errorf("removing a live gateway: %v", err)
 	}
 	for _, name := range []string{"h2", "h1"} {
-		if err := s.f.peers.RemoveHost(t.Context(), name); err != nil {
+		if err := s.f.Hosts.Peers.RemoveHost(t.Context(), name); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -163,7 +164,7 @@ func TestPublicRangeInUse(t *testing.T) {
 	if err := h.head("203.0.113.0/24"); err != nil {
 		t.Errorf("a larger one: %v", err)
 	}
-	if err := s.f.peers.RemoveHost(t.Context(), "u1"); err != nil {
+	if err := s.f.Hosts.Peers.RemoveHost(t.Context(), "u1"); err != nil {
 		t.Fatal(err)
 	}
 	next := s.join(peer.Cluster, "az1", "u2")

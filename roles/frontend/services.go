@@ -101,4 +101,4 @@ func newServices(d service.Deps, p serviceParts) []service.Service {
 func (f *FrontEnd) Services() []service.Service { return f.services }
 
 // EndPolls makes long polls return, before a handover or a shutdown.
-func (f *FrontEnd) EndPolls() { f.api.(*service.Handler).EndPolls() }
+func (f *FrontEnd) EndPolls() { f.api.EndPolls() }

@@ -23,6 +23,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
+	"eucad/roles/frontend/disks"
 	"eucad/store"
 	"eucad/store/block"
 	"eucad/store/cloud"
@@ -60,7 +61,7 @@ func lead(t *testing.T, db *postgres.Database, dir string) *leader {
 	path := func(hash string) string { return filepath.Join(dir, "images", hash+".bin") }
 	f, err := Open(t.Context(), cfg, Options{Name: "front", Version: testVersion, Silent: true, Term: pgtest.Term(t, db),
 		ImagePath: func(hash string) (string, bool) { _, err := os.Stat(path(hash)); return path(hash), err == nil },
-		OpenImage: func(hash string) (Image, error) { f, err := os.Open(path(hash)); return rawFile{f}, err },
+		OpenImage: func(hash string) (disks.Image, error) { f, err := os.Open(path(hash)); return rawFile{f}, err },
 		Import: func(_ context.Context, r io.Reader, _ int64, _ string, _ func(string, int64, int64)) (admin.Content, error) {
 			data, err := io.ReadAll(r)
 			hash, path := imageFile(dir, data)
@@ -137,7 +138,7 @@ func TestNextLeaderHasAllFiles(t *testing.T) {
 	migratedHash, path := imageFile(dirA, migrated)
 	a.must(os.WriteFile(path, migrated, 0o600))
 	a = lead(t, db, dirA)
-	eventually(t, func() bool { _, ok, _ := a.images.stored.Find(ctx, migratedHash); return ok })
+	eventually(t, func() bool { _, ok, _ := a.objects.Store.Images().Find(ctx, migratedHash); return ok })
 	var account string
 	a.must(a.db.Write(ctx, func(tx store.Tx) error {
 		all, err := store.Accounts.All(ctx, tx)
@@ -148,7 +149,7 @@ func TestNextLeaderHasAllFiles(t *testing.T) {
 	open := filepath.Join(dirA, "flow-logs", "open")
 	a.must(os.MkdirAll(open, 0o700), os.WriteFile(filepath.Join(dirA, "lines"), []byte("ACCEPT\n"), 0o600),
 		os.Rename(filepath.Join(dirA, "lines"), filepath.Join(open, "fl-1")))
-	a.calls.trail.Add(audit.New(cloud.Call{Service: "ec2", Action: "DescribeVpcs", RequestID: "read"}, time.Now()))
+	a.gate.Trail.Add(audit.New(cloud.Call{Service: "ec2", Action: "DescribeVpcs", RequestID: "read"}, time.Now()))
 	a.stop()
 
 	key, err := os.ReadFile(filepath.Join(dirA, StoreFile+".key"))
@@ -167,7 +168,7 @@ func TestNextLeaderHasAllFiles(t *testing.T) {
 
 	peers := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.SetPathValue("hash", migratedHash)
-		(&peers{f: b.FrontEnd}).image(w, r)
+		b.Disks.HandleImage(w, r)
 	}))
 	defer peers.Close()
 	resp, err := http.Get(peers.URL)
@@ -178,20 +179,20 @@ func TestNextLeaderHasAllFiles(t *testing.T) {
 	}
 	hash, cached := imageFile(dirB, imported)
 	refusing.Store(true)
-	if _, err := b.objects.contents.ReadBlock(ctx, hash, 0); err == nil || errors.Is(err, errImageUnreadable) {
+	if _, err := b.Disks.Contents.ReadBlock(ctx, hash, 0); err == nil || errors.Is(err, disks.ErrImageUnreadable) {
 		t.Errorf("without the S3 backend: %v, want an error that is retried", err)
 	}
 	refusing.Store(false)
 	b.checkBlock(hash, imported)
 	b.must(os.Truncate(cached, 10))
-	if _, err := b.objects.contents.ReadBlock(ctx, hash, 0); err == nil {
+	if _, err := b.Disks.Contents.ReadBlock(ctx, hash, 0); err == nil {
 		t.Error("a damaged cache is read")
 	}
 	b.checkBlock(hash, imported)
 
-	b.must(b.collectStoredImages(ctx, time.Now().Add(time.Hour)), b.fetchFiles(ctx))
-	stored, err := b.images.stored.List(ctx)
-	files, _ := os.ReadDir(b.images.dir)
+	b.must(b.Disks.CollectStoredImages(ctx, time.Now().Add(time.Hour)), b.Disks.FetchFiles(ctx))
+	stored, err := b.objects.Store.Images().List(ctx)
+	files, _ := os.ReadDir(filepath.Join(dirB, "images"))
 	if unusedHash, _ := imageFile("", unused); err != nil || len(stored) != 2 || stored[unusedHash].Size > 0 ||
 		len(files) != 2 {
 		t.Errorf("after the collection the store has %v, %v, and the directory %v", stored, err, files)
@@ -203,7 +204,7 @@ func TestNextLeaderHasAllFiles(t *testing.T) {
 	b.opt.Term.End(errors.New("its host lost power"))
 	a = lead(t, db, dirA)
 	eventually(t, func() bool {
-		found, err := a.calls.trail.Search(ctx, audit.Query{Action: "CreateVpc"}, 9)
+		found, err := a.gate.Trail.Search(ctx, audit.Query{Action: "CreateVpc"}, 9)
 		return err == nil && len(found) == 1
 	})
 	a.checkLogs()
@@ -211,7 +212,7 @@ func TestNextLeaderHasAllFiles(t *testing.T) {
 
 func (l *leader) checkBlock(hash string, want []byte) {
 	l.t.Helper()
-	if got, err := l.objects.contents.ReadBlock(l.t.Context(), hash, 0); err != nil || !bytes.Equal(got, want) {
+	if got, err := l.Disks.Contents.ReadBlock(l.t.Context(), hash, 0); err != nil || !bytes.Equal(got, want) {
 		l.t.Errorf("the image has %d other bytes, %v", len(got), err)
 	}
 }
@@ -220,7 +221,7 @@ func (l *leader) checkBlock(hash string, want []byte) {
 func (l *leader) checkLogs() {
 	l.t.Helper()
 	ctx := l.t.Context()
-	if found, err := l.calls.trail.Search(ctx, audit.Query{Action: "DescribeVpcs"}, 9); err != nil || len(found) != 1 {
+	if found, err := l.gate.Trail.Search(ctx, audit.Query{Action: "DescribeVpcs"}, 9); err != nil || len(found) != 1 {
 		l.t.Errorf("the trail has %+v, %v", found, err)
 	}
 	bucket, err := l.objects.Store.Bucket("logs")

@@ -17,6 +17,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
+	"eucad/roles/frontend/disks"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/scripts/tier"
@@ -86,7 +87,7 @@ func newSite(t testing.TB, change ...func(*Options)) *site {
 	s := &site{t: t, cfg: cfg, opt: Options{
 		Name: "front-" + fmt.Sprint(nextHost.Add(1)), Version: testVersion,
 		ImagePath: func(string) (string, bool) { return "", false },
-		OpenImage: func(string) (Image, error) { return nil, os.ErrNotExist },
+		OpenImage: func(string) (disks.Image, error) { return nil, os.ErrNotExist },
 		Import: func(context.Context, io.Reader, int64, string, func(string, int64, int64)) (admin.Content, error) {
 			return admin.Content{}, errors.ErrUnsupported
 		},
@@ -128,7 +129,7 @@ func (s *site) start() {
 
 func (s *site) token(role peer.Role, zone string) string {
 	s.t.Helper()
-	t, err := s.f.peers.CreateToken(s.t.Context(), string(role), zone, "", time.Hour)
+	t, err := s.f.Hosts.Peers.CreateToken(s.t.Context(), string(role), zone, "", time.Hour)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -164,11 +165,13 @@ func (s *site) join(role peer.Role, zone, name string) *host {
 }
 
 func (s *site) client(creds *peer.Credentials, version string) *peer.Client {
-	c := peer.NewClient(peer.ClientOptions{Address: s.cfg.PeerListen, Peer: s.f.peers.creds.Identity(),
+	c := peer.NewClient(peer.ClientOptions{Address: s.cfg.PeerListen, Peer: s.identity(),
 		Credentials: creds, Version: version})
 	s.t.Cleanup(c.Close)
 	return c
 }
+
+func (s *site) identity() peer.Identity { return peer.Identity{Role: peer.FrontEnd, Name: s.opt.Name} }
 
 // head has the host say that it is its zone's head, with these public addresses.
 func (h *host) head(own string) error {

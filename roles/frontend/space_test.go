@@ -25,10 +25,13 @@ func TestSpaceOfRemoteHead(t *testing.T) {
 			t.Fatal(err)
 		}
 		go peer.NewServer(peer.ServerOptions{Credentials: head, Version: testVersion, Handler: h}).Serve(t.Context(), l)
-		c, err := s.f.peers.client(t.Context(), l.Addr().String(), head.Identity())
+		own, err := s.f.Hosts.Peers.Authority.Credentials(t.Context(), s.opt.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
+		c := peer.NewClient(peer.ClientOptions{Address: l.Addr().String(), Peer: head.Identity(), Credentials: own,
+			Version: testVersion})
+		defer c.Close()
 		return volume.Space(t.Context(), volume.There{Client: c})
 	}
 	if used, total, err := ask(volume.Handler(fixedSpace{})); used != 3 || total != 7 || err != nil {

@@ -127,7 +127,7 @@ func BenchmarkStrangers(b *testing.B) {
 			runtime.ReadMemStats(&before)
 			ctx, cancel := context.WithCancel(b.Context())
 			crowd := exec.CommandContext(ctx, "taskset", "-c", fmt.Sprint(theirs), os.Args[0])
-			crowd.Env = []string{fmt.Sprintf("%s=%s %s %s", attackVar, a.kind, s.f.listener.Addr(), cred.AccessKeyID)}
+			crowd.Env = []string{fmt.Sprintf("%s=%s %s %s", attackVar, a.kind, s.f.Sockets.API.Addr(), cred.AccessKeyID)}
 			crowd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 			if err := crowd.Start(); err != nil {
 				b.Fatal(err)

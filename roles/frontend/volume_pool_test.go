@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"eucad/roles/frontend/pools"
 	"eucad/roles/peer"
 	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
@@ -46,11 +47,10 @@ func TestVolumeServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused(t, hello(n2, plan.VolumesHello{Secret: "other"}), "another volume pool than h1")
-	pool, err := s.f.volumePool(ctx, "az1")
-	if err != nil || !slices.Equal(pool.Servers, []string{"h1", "n1"}) {
-		t.Errorf("pool = %+v, %v", pool, err)
+	if pool := new(s.cluster("az1")).Pool(); !slices.Equal(pool.Servers, []string{"h1", "n1"}) {
+		t.Errorf("pool = %+v", pool)
 	}
-	_, err = assign(n2, 0)
+	_, err := assign(n2, 0)
 	refused(t, err, "may not call")
 	if _, err := assign(n1, 0); !errors.Is(err, block.ErrMoved) {
 		t.Errorf("a node takes a volume of version 0.9.0 from the head without a handover: %v", err)
@@ -74,12 +74,11 @@ func TestDirectoryHasOneServer(t *testing.T) {
 			ec2.Volumes.Put(ctx, tx, cloud.Volume{ID: "vol-1", AccountID: "a", Zone: "az1", Pool: cloud.PoolNetwork}))
 	})
 	add := func(head string, directory bool) error {
-		return s.f.AddVolumeServer(ctx, "az1", head, true, plan.VolumesHello{Directory: directory})
+		return s.f.Pools.AddVolumeServer(ctx, "az1", head, true, plan.VolumesHello{Directory: directory})
 	}
 	want := func(err error, servers string) {
 		t.Helper()
-		pool, readErr := s.f.volumePool(ctx, "az1")
-		if err = errors.Join(err, readErr); err != nil || fmt.Sprint(pool.Servers) != servers {
+		if pool := new(s.cluster("az1")).Pool(); err != nil || fmt.Sprint(pool.Servers) != servers {
 			t.Errorf("servers = %v, %v, want %s", pool.Servers, err, servers)
 		}
 	}
@@ -87,7 +86,7 @@ func TestDirectoryHasOneServer(t *testing.T) {
 	if err := add("h3", true); err == nil || !strings.Contains(err.Error(), "another volume pool than h1") {
 		t.Errorf("a second head with a directory: %v", err)
 	}
-	s.write(func(tx store.Tx) error { return removeVolumeServer(ctx, tx, "h1") })
+	s.write(func(tx store.Tx) error { return pools.RemoveVolumeServer(ctx, tx, "h1") })
 	want(add("h2", false), "[]")
 	// Nodes now ask the gateway, whose directory would strand what their guests write.
 	_, err := volume.Snapshots{Client: gateway.Client}.MayCreate(ctx, volume.Creation{Spec: block.Spec{ID: "vol-1"}})

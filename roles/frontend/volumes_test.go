@@ -8,6 +8,7 @@ import (
 
 	"eucad/hyper"
 	"eucad/roles/cluster"
+	"eucad/roles/frontend/hosts"
 	"eucad/roles/peer"
 	"eucad/roles/peer/volume"
 	"eucad/store"
@@ -27,7 +28,7 @@ func TestNodeClaimsVolumes(t *testing.T) {
 	defer b.Close()
 	here := &volume.Here{Server: b}
 	head := cluster.NewLeases(nil, here)
-	s := newSite(t, func(o *Options) { o.Head = func(string) Head { return head } })
+	s := newSite(t, func(o *Options) { o.Head = func(string) hosts.Head { return head } })
 	here.Cloud = volume.Snapshots{Client: s.join(peer.Cluster, "az1", "h1").Client}
 	s.write(func(tx store.Tx) error {
 		return errors.Join(store.Accounts.Put(ctx, tx, cloud.Account{ID: "a", Name: "a"}),

@@ -54,7 +54,7 @@ func TestHeadTakesOverAlias(t *testing.T) {
 	s.write(func(tx store.Tx) error { return ec2.Volumes.Put(t.Context(), tx, v) })
 	refused(t, hello(), "the account a has vol-1 there")
 	refused(t, node.node(), "lab-1c is an alias of lab-1a")
-	if _, err := s.f.Hosts().CreateToken(t.Context(), "cluster", "lab-1c", "", time.Hour); err == nil ||
+	if _, err := s.f.Hosts.Admin().CreateToken(t.Context(), "cluster", "lab-1c", "", time.Hour); err == nil ||
 		!strings.Contains(err.Error(), "join the head to a new zone") {
 		t.Errorf("a token for a zone in use: %v", err)
 	}
@@ -66,9 +66,9 @@ func TestHeadTakesOverAlias(t *testing.T) {
 		}
 	}
 	addressesFrom("")
-	if !slices.Equal(s.f.zones(), []string{"lab-1a", "lab-1b", "lab-1c"}) ||
-		!slices.Equal(s.f.clusters(), []string{"lab-1a", "lab-1c"}) {
-		t.Errorf("the zones are %q, and the clusters %q", s.f.zones(), s.f.clusters())
+	if !slices.Equal(s.f.zones.Names(), []string{"lab-1a", "lab-1b", "lab-1c"}) ||
+		!slices.Equal(s.f.zones.Clusters(), []string{"lab-1a", "lab-1c"}) {
+		t.Errorf("the zones are %q, and the clusters %q", s.f.zones.Names(), s.f.zones.Clusters())
 	}
 }
 
@@ -92,10 +92,10 @@ func TestVolumeInAlias(t *testing.T) {
 func TestExistingCloudKeepsItsZones(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, func(o *Options) { o.Zones = []string{"eucad-1a"} })
-	s.write(func(tx store.Tx) error { return tx.PutSetting(t.Context(), awsZoneIDsSetting, "") }) // as released
+	s.write(func(tx store.Tx) error { return tx.PutSetting(t.Context(), "aws-zone-ids", "") }) // as released
 	s.stop()
 	s.cfg.Zones = 3
-	if s.start(); len(s.f.zones()) != 1 || s.f.admin.Site.AWSZoneIDs {
-		t.Errorf("the zones are %q, with AWS's IDs: %t", s.f.zones(), s.f.admin.Site.AWSZoneIDs)
+	if s.start(); len(s.f.zones.Names()) != 1 || s.f.admin.Site.AWSZoneIDs {
+		t.Errorf("the zones are %q, with AWS's IDs: %t", s.f.zones.Names(), s.f.admin.Site.AWSZoneIDs)
 	}
 }

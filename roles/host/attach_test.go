@@ -33,14 +33,14 @@ type guestHost struct {
 
 // Attach goes through the front end.
 func (g guestHost) Attach(ctx context.Context, id, port string) (io.ReadWriteCloser, error) {
-	return g.f.Attach(ctx, cloud.Instance{ID: id, Node: g.instance.Node}, port)
+	return g.f.Guests.Attach(ctx, cloud.Instance{ID: id, Node: g.instance.Node}, port)
 }
 
 // joinWithGuest has a host join at another, and gives it the peer server of RunRemote. hosts has all addresses.
 func (f *testFront) joinWithGuest(role peer.Role, name, at string, regime plan.Regime, hosts plan.Hosts) guestHost {
 	t := f.t
 	t.Helper()
-	token, err := f.Hosts().CreateToken(t.Context(), string(role), "az1", "", time.Hour)
+	token, err := f.Hosts.Admin().CreateToken(t.Context(), string(role), "az1", "", time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,11 +105,11 @@ func TestRemoteConsoles(t *testing.T) {
 			n1 := f.joinWithGuest(peer.Node, "n1", head.addr.String(), regime, hosts)
 			refusesNodes(t, n1, head)
 			freezesRemotely(t, n1)
-			if err := f.PushKey(t.Context(), n1.instance, cloud.ManagedKey{}); err != nil {
+			if err := f.Guests.PushKey(t.Context(), n1.instance, cloud.ManagedKey{}); err != nil {
 				t.Errorf("PushKey = %v", err)
 			}
 			absent := cloud.Instance{ID: "i-0", Node: "n1"}
-			if err := f.PushKey(t.Context(), absent, cloud.ManagedKey{}); !errors.Is(err, attach.ErrNotRunning) {
+			if err := f.Guests.PushKey(t.Context(), absent, cloud.ManagedKey{}); !errors.Is(err, attach.ErrNotRunning) {
 				t.Errorf("PushKey for an absent guest = %v", err)
 			}
 			useConsoles(t, head)
@@ -118,12 +118,12 @@ func TestRemoteConsoles(t *testing.T) {
 			n1.serve(peer.NewServer(peer.ServerOptions{Credentials: n1.creds, Version: config.Version,
 				Handler: http.NewServeMux()}))
 			f.eventually(func() bool { // the head may try a connection to the old server first
-				_, attachErr := f.Attach(t.Context(), n1.instance, attach.Serial)
+				_, attachErr := f.Guests.Attach(t.Context(), n1.instance, attach.Serial)
 				return attach.Permanent(attachErr) && strings.Contains(attachErr.Error(), "upgrade")
 			}, func() string { return "a node without these routes causes a refusal" })
 
 			n1.stop()
-			if _, err := f.Attach(t.Context(), n1.instance, attach.Serial); err == nil || attach.Permanent(err) {
+			if _, err := f.Guests.Attach(t.Context(), n1.instance, attach.Serial); err == nil || attach.Permanent(err) {
 				t.Errorf("Attach on a node that is down = %v, want an error that is worth a retry", err)
 			}
 		})
@@ -152,10 +152,10 @@ func refusesNodes(t *testing.T, n, head guestHost) {
 func useConsoles(t *testing.T, g guestHost) {
 	t.Helper()
 	id := g.instance.ID
-	if r, err := g.f.Minute(t.Context(), g.instance.Node, time.Now()); err != nil || r.Guests[id] == nil {
+	if r, err := g.f.Guests.Minute(t.Context(), g.instance.Node, time.Now()); err != nil || r.Guests[id] == nil {
 		t.Errorf("Minute = %+v, %v", r, err)
 	}
-	client, err := g.f.Node(t.Context(), g.instance.Node)
+	client, err := g.f.Hosts.Node(t.Context(), g.instance.Node)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +172,7 @@ func useConsoles(t *testing.T, g guestHost) {
 		t.Errorf("the older stream ended with %v, want ErrReplaced", err)
 	}
 	hypertest.Type(t, second, "echo a   b\r", "a b\r\n")
-	if out, _, err := g.f.Console(t.Context(), g.instance); !strings.Contains(string(out), "a b\r\n") ||
+	if out, _, err := g.f.Guests.Console(t.Context(), g.instance); !strings.Contains(string(out), "a b\r\n") ||
 		strings.Contains(string(out), "too late") {
 		t.Errorf("Console = %q, %v", out, err)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/backups"
 	"eucad/roles/frontend/database"
 	"eucad/store/backup"
 	s3 "eucad/store/object/remote"
@@ -34,7 +34,7 @@ func Backup(ctx context.Context, c config.Config, o backup.Options) (backup.Resu
 	if err != nil {
 		return backup.Result{}, err
 	}
-	return frontend.BackUpFully(ctx, c.Dir, o, admin.NewClient(c.Dir), blobs)
+	return backups.BackUpFully(ctx, c.Dir, o, admin.NewClient(c.Dir), blobs)
 }
 
 // doctorBackup reports the last full backup, if a front end answers in dir. Doctor reports one that does not.

@@ -17,6 +17,8 @@ import (
 	"eucad/roles/config"
 	"eucad/roles/frontend"
 	"eucad/roles/frontend/database"
+	"eucad/roles/frontend/disks"
+	"eucad/roles/frontend/pools"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/backup/content"
@@ -96,7 +98,7 @@ func checkStopped(ctx context.Context, c config.Config, dir string, deep bool) (
 		return identity.FrontEnd{Dir: c.Dir, IndexDir: dir}.Verify(ctx, rx)
 	})
 	if err != nil {
-		return frontend.StorageFindings(err)
+		return pools.StorageFindings(err)
 	}
 	var external object.Blobs
 	if c.Objects != "" {
@@ -114,7 +116,7 @@ func checkStopped(ctx context.Context, c config.Config, dir string, deep bool) (
 	read := schema.Inspector(filepath.Join(dir, frontend.StoreFile))
 	checker := &content.Checker{Read: read, Objects: objects, ImageDir: filepath.Join(c.Dir, "images"),
 		Pools: stoppedPools{c, read}}
-	return frontend.CheckContent(ctx, checker, deep)
+	return disks.CheckContent(ctx, checker, deep)
 }
 
 // stoppedPools reach the volume directory of this host while no volume server runs on it.

@@ -14,7 +14,7 @@ func freezesRemotely(t *testing.T, g guestHost) {
 		frozen        int
 	}{{"a", false, false, 1}, {"b", true, true, 1}, {"a", true, false, 0}, {"a", true, true, 0}} {
 		req := plan.Freeze{Instance: g.instance.ID, Token: step.token, Thaw: step.thaw}
-		got, err := g.f.Freeze(t.Context(), g.instance.Node, req)
+		got, err := g.f.Guests.Freeze(t.Context(), g.instance.Node, req)
 		if err != nil || (got.Refusal != "") != step.refused || len(g.driver.Frozen()) != step.frozen {
 			t.Errorf("%+v: Freeze = %+v, %v, and %v is frozen", step, got, err, g.driver.Frozen())
 		}

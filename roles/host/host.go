@@ -35,6 +35,9 @@ import (
 	"eucad/roles/cluster"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/disks"
+	"eucad/roles/frontend/guests"
+	"eucad/roles/frontend/hosts"
 	"eucad/roles/loop"
 	"eucad/roles/node"
 	"eucad/roles/node/lend"
@@ -76,7 +79,7 @@ type host struct {
 // Console returns what an instance of this host wrote; see action.Guests.
 func (h *host) Console(ctx context.Context, i cloud.Instance) ([]byte, time.Time, error) {
 	if i.Node != h.name {
-		return nil, time.Time{}, frontend.ErrNotHere
+		return nil, time.Time{}, guests.ErrNotHere
 	}
 	return h.agent.Console(ctx, i.ID)
 }
@@ -84,7 +87,7 @@ func (h *host) Console(ctx context.Context, i cloud.Instance) ([]byte, time.Time
 // Screenshot returns what the display of an instance of this host shows; see action.Guests.
 func (h *host) Screenshot(ctx context.Context, i cloud.Instance, wake bool) ([]byte, error) {
 	if i.Node != h.name {
-		return nil, frontend.ErrNotHere
+		return nil, guests.ErrNotHere
 	}
 	return h.agent.Screenshot(ctx, i.ID, wake)
 }
@@ -143,7 +146,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	var leases *cluster.Leases // nobody asks for it before f.Run
 	f, err := frontend.Open(ctx, c, frontend.Options{
 		Name: name, Version: config.Version, Zones: []string{zone}, Guests: h, Doctor: ownDoctor(c, name),
-		Head: func(of string) frontend.Head {
+		Head: func(of string) hosts.Head {
 			if of != zone {
 				return nil
 			}
@@ -160,7 +163,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	volumes, err := openVolumes(ctx, c, name, f.Snapshots(), f.DB().Troubles())
+	volumes, err := openVolumes(ctx, c, name, f.Disks.Snapshots(), f.DB().Troubles())
 	if err != nil {
 		return err
 	}
@@ -170,7 +173,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	if err != nil {
 		return err
 	}
-	inMesh, err := f.Mesh(ctx)
+	inMesh, err := f.Hosts.Mesh(ctx)
 	if err != nil {
 		return err
 	}
@@ -180,23 +183,25 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, w.close()) }()
 	h.troubles = f.DB().Troubles()
-	routes := volumeRoutes{h, volumes.Server, f.Node}
+	routes := volumeRoutes{h, volumes.Server, f.Hosts.Node}
 	err = h.open(ctx, c, hostOptions{name: name, tunnels: w, machines: true, leased: true, local: true,
 		report:  func(ctx context.Context, s []plan.Status) error { return f.Control.ReportFrom(ctx, name, s) },
-		volumes: routes, moves: moves{routes, f.Node},
+		volumes: routes, moves: moves{routes, f.Hosts.Node},
 		flows:   func(ctx context.Context, in plan.Flows) error { return f.FlowLogs.Take(ctx, name, in) },
-		traffic: func(ctx context.Context, t plan.Traffic) error { return f.TakeTraffic(ctx, name, zone, t) },
-		s3:      f.ServeS3,
+		traffic: func(ctx context.Context, t plan.Traffic) error { return f.Books.TakeTraffic(ctx, name, zone, t) },
+		s3:      f.Endpoints.ServeS3,
 		dns:     func(ctx context.Context, r plan.DNSReport) error { return f.Sender.ReportDNS(ctx, name, true, r) },
 
 		balancers: func(ctx context.Context, s []balancer.Status) error { return f.Balancing.Report(ctx, name, s) },
 		accessLog: func(ctx context.Context, l plan.AccessLog) error { return f.AccessLogs.Take(ctx, name, l) },
-		tpm:       func(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, error) { return f.SyncTPM(ctx, name, u) },
+		tpm: func(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, error) {
+			return f.Guests.SyncTPM(ctx, name, u)
+		},
 		identity: func(ctx context.Context, instance string) (imds.SignedDocument, error) {
-			return f.SignIdentity(ctx, name, instance)
+			return f.Guests.SignIdentity(ctx, name, instance)
 		},
 		roles: func(ctx context.Context, held plan.HeldRoles) (plan.Roles, error) {
-			return f.InstanceRoles(ctx, name, held)
+			return f.Guests.InstanceRoles(ctx, name, held)
 		},
 		image: func(_ context.Context, hash string) (string, error) {
 			path, ok := images.Path(hash)
@@ -407,10 +412,10 @@ func (h *host) register(ctx context.Context, c config.Config, zone string, at cl
 	if c.PeerListen != "" { // others may be nodes of the zone whose head this is
 		k := cloud.Cluster{Zone: zone, Regime: c.Regime,
 			Heads: []cloud.Head{{Name: h.name, Net: at, Version: config.Version, FrontEnd: true}}}
-		if err := f.AddCluster(ctx, k); err != nil {
+		if err := f.Hosts.AddCluster(ctx, k); err != nil {
 			return err
 		}
-		if err := f.AddVolumeServer(ctx, zone, h.name, true, pool); err != nil {
+		if err := f.Pools.AddVolumeServer(ctx, zone, h.name, true, pool); err != nil {
 			return err
 		}
 	}
@@ -420,7 +425,7 @@ func (h *host) register(ctx context.Context, c config.Config, zone string, at cl
 		if err == nil {
 			n := h.row(ctx, c, zone, has)
 			n.Version, n.Net, n.Lending = config.Version, at, h.lender.State()
-			err = f.AddNode(ctx, n)
+			err = f.Hosts.AddNode(ctx, n)
 			if err == nil && !said {
 				slog.Info("node is in service", "node", h.name, "kind", has.Kind, "cpus", n.CPUs, "memory_mib",
 					n.MemoryMiB, "disk_gib", n.DiskGiB)
@@ -486,8 +491,8 @@ func apiPort(listen string) []uint16 {
 }
 
 // openFrom returns what opens images that are in s.
-func openFrom(s *disk.Store) func(hash string) (frontend.Image, error) {
-	return func(hash string) (frontend.Image, error) {
+func openFrom(s *disk.Store) func(hash string) (disks.Image, error) {
+	return func(hash string) (disks.Image, error) {
 		path, ok := s.Path(hash)
 		if !ok {
 			return nil, fmt.Errorf("the image file %s is missing", hash)

@@ -24,7 +24,7 @@ func localGrantors(f *frontend.FrontEnd, own *cluster.Leases, zone, me string) n
 			if name == me {
 				return own.Grant(me, in)
 			}
-			c, err := f.Node(ctx, name)
+			c, err := f.Hosts.Node(ctx, name)
 			if err != nil {
 				return plan.Grant{}, err
 			}

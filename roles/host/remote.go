@@ -28,6 +28,7 @@ import (
 	"eucad/roles/cluster"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/listen"
 	"eucad/roles/loop"
 	"eucad/roles/node"
 	"eucad/roles/peer"
@@ -153,14 +154,14 @@ func (r *remote) play(ctx context.Context, creds *peer.Credentials) (err error) 
 		r.half.host.Store(&r.host)
 		defer r.half.host.Store(nil)
 	} else {
-		local, err := frontend.ListenUnix(filepath.Join(c.Dir, "eucad.sock"))
+		local, err := listen.Unix(filepath.Join(c.Dir, "eucad.sock"))
 		if err != nil {
 			return err
 		}
 		defer local.Close()
 		metrics := frontend.Metrics(&r.troubles, func(_ context.Context, set metric.Set) { r.host.agent.Gauges(set) })
 		g.Go(func() error { return r.local(ctx, local, metrics) })
-		g.Go(func() error { return frontend.ServeMetrics(ctx, c.Metrics, &r.troubles, metrics) })
+		g.Go(func() error { return listen.ServeMetrics(ctx, c.Metrics, &r.troubles, metrics) })
 	}
 	g.Go(func() error { return r.run(ctx) })
 	g.Go(func() error { return r.host.agent.Run(ctx) })

@@ -12,7 +12,7 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/listen"
 	"eucad/roles/peer"
 	"eucad/roles/support"
 )
@@ -43,7 +43,7 @@ func Report(ctx context.Context, c config.Config, more ...support.Source) []supp
 
 // ServeReport answers support.Fetch until stop is called. The caller holds the lock of the state directory.
 func ServeReport(c config.Config) (stop func()) {
-	l, err := frontend.ListenUnix(filepath.Join(c.Dir, support.Socket))
+	l, err := listen.Unix(filepath.Join(c.Dir, support.Socket))
 	if err != nil { // no reason to leave guests without their eucad
 		slog.Warn("eucad report cannot reach this process", "err", err)
 		return func() {}

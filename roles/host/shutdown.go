@@ -17,7 +17,7 @@ import (
 
 	"eucad/hyper/libvirt"
 	"eucad/roles/config"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/listen"
 	"eucad/roles/node"
 	"eucad/store/base/file"
 )
@@ -32,7 +32,7 @@ const startWait = time.Minute
 
 // serveShutdown answers ShutDownGuests until ctx ends.
 func (h *host) serveShutdown(ctx context.Context, dir string) error {
-	l, err := frontend.ListenUnix(filepath.Join(dir, nodeSocket))
+	l, err := listen.Unix(filepath.Join(dir, nodeSocket))
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"eucad/roles/config"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/listen"
 	"eucad/store/base/file"
 )
 
@@ -35,7 +35,7 @@ func TestShutdownWaitsForStartingDaemon(t *testing.T) {
 	})}
 	defer daemon.Close()
 	defer time.AfterFunc(file.LockWait*3/2, func() {
-		if l, err := frontend.ListenUnix(filepath.Join(dir, nodeSocket)); err == nil {
+		if l, err := listen.Unix(filepath.Join(dir, nodeSocket)); err == nil {
 			daemon.Serve(l)
 		}
 	}).Stop()

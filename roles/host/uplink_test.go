@@ -100,7 +100,7 @@ type testHost struct {
 // join has a host of az1 join at another one.
 func (f *testFront) join(role peer.Role, name string, at netip.AddrPort) *testHost {
 	f.t.Helper()
-	token, err := f.Hosts().CreateToken(f.t.Context(), string(role), "az1", "", time.Hour)
+	token, err := f.Hosts.Admin().CreateToken(f.t.Context(), string(role), "az1", "", time.Hour)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -168,11 +168,11 @@ func (f *testFront) gossips(head *testHost) {
 	f.t.Helper()
 	f.eventually(func() bool {
 		seen := false
-		for _, m := range f.Hosts().Members() {
+		for _, m := range f.Hosts.Admin().Members() {
 			seen = seen || m.Name == "h1" && m.Address == head.addr.String()
 		}
 		return seen && len(head.pools.Members()) == 5 // it is in two pools
-	}, func() string { return fmt.Sprint(f.Hosts().Members(), head.pools.Members()) })
+	}, func() string { return fmt.Sprint(f.Hosts.Admin().Members(), head.pools.Members()) })
 }
 
 func (f *testFront) eventually(is func() bool, else_ func() string) {
@@ -316,7 +316,7 @@ func TestRemovedHostIsOutEverywhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	key := string(other.creds.Welcome().LAN[0])
-	if err := f.Hosts().RemoveHost(t.Context(), "n1"); err != nil {
+	if err := f.Hosts.Admin().RemoveHost(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
 	for name, ask := range map[string]func() error{
@@ -351,7 +351,7 @@ func TestJoinsAgainWithAnotherToken(t *testing.T) {
 	// token has a new one in the file, and returns it.
 	token := func() string {
 		t.Helper()
-		s, err := f.Hosts().CreateToken(t.Context(), "node", "az1", "", time.Hour)
+		s, err := f.Hosts.Admin().CreateToken(t.Context(), "node", "az1", "", time.Hour)
 		if err != nil {
 			t.Fatal(err)
 		}

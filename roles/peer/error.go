@@ -51,6 +51,11 @@ func Errorf(status int, code, format string, args ...any) error {
 	return &Error{status, code, fmt.Sprintf(format, args...)}
 }
 
+// Conflictf returns a refusal that a host shows its operator.
+func Conflictf(format string, args ...any) error {
+	return Errorf(http.StatusConflict, "Conflict", format, args...)
+}
+
 // ErrorCode returns the code of the *Error in err's chain, or "".
 func ErrorCode(err error) string {
 	if e, ok := errors.AsType[*Error](err); ok {

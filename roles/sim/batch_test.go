@@ -155,7 +155,7 @@ func TestWorkstationConfirmsThatItIsEmpty(t *testing.T) {
 // A misspelled setting or an older release must not put guests beside jobs.
 func TestFormerBatchNodeIsCordoned(t *testing.T) {
 	inBatchFarm(t, func(t *testing.T, f *farm, _ *lend.Gate) {
-		f.check(f.cloud.FrontEnd().AddRemoteNode(t.Context(), sim.Node("batch", "eucad-1a",
+		f.check(f.cloud.FrontEnd().Hosts.AddRemoteNode(t.Context(), sim.Node("batch", "eucad-1a",
 			cloud.Capacity{CPUs: 4, MemoryMiB: 8192, DiskGiB: 100}, cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})))
 		f.refuses("")
 	})

@@ -16,6 +16,7 @@ import (
 	"eucad/roles/cluster"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/listen"
 	"eucad/roles/frontend/localdisk"
 	"eucad/roles/frontend/rescue"
 	"eucad/roles/node"
@@ -46,7 +47,7 @@ type Options struct {
 	Listen bool
 
 	// Listeners and Development are passed to the front end; see frontend.Options.
-	Listeners   *frontend.Listeners
+	Listeners   *listen.Listeners
 	Development frontend.Development
 
 	// Lossy says that nodes are lost to a front end that does not hear them, as
@@ -137,7 +138,7 @@ func (c *Cloud) Start(ctx context.Context) (err error) {
 		return err
 	}
 	hosts := c.Hosts()
-	if err := errors.Join(f.RecordNeverStored(ctx), c.register(ctx, f, hosts)); err != nil {
+	if err := errors.Join(f.Disks.RecordNeverStored(ctx), c.register(ctx, f, hosts)); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	life := &frontEnd{FrontEnd: f, term: o.Term}

@@ -22,7 +22,7 @@ const (
 func (c *Cloud) lead(ctx context.Context) error {
 	start := func(ctx context.Context, f *frontend.FrontEnd) (stop func() error, _ error) {
 		hosts, life := c.Hosts(), &frontEnd{FrontEnd: f}
-		if err := errors.Join(f.RecordNeverStored(ctx), c.register(ctx, f, hosts)); err != nil {
+		if err := errors.Join(f.Disks.RecordNeverStored(ctx), c.register(ctx, f, hosts)); err != nil {
 			return nil, err
 		}
 		c.connect(life, hosts)

@@ -202,7 +202,7 @@ func TestDeviceQuotasReservationsAndPreemption(t *testing.T) {
 
 		// The slot leaves a node that has withdrawn its devices.
 		s.addNode("spare", firstGPU)
-		s.Must(s.FrontEnd().AddRemoteNode(s.t.Context(), gpuNode("gpu")))
+		s.Must(s.FrontEnd().Hosts.AddRemoteNode(s.t.Context(), gpuNode("gpu")))
 		s.run("g.one").Fails(noCapacity)
 		s.runsWith(s.launch("g.one"+intoReservation+reservation), "spare", firstGPU)
 	})
@@ -246,7 +246,7 @@ func TestMissingAndBusyDevices(t *testing.T) {
 
 		row := gpuNode("gpu", firstGPU, secondGPU)
 		row.Devices[0].Problem = "is missing"
-		s.Must(s.FrontEnd().AddRemoteNode(s.t.Context(), row))
+		s.Must(s.FrontEnd().Hosts.AddRemoteNode(s.t.Context(), row))
 		s.run("g.two").Fails(noCapacity)
 		s.Operator().Get("/operator/nodes/gpu").Has("It is missing.")
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"eucad/roles/cluster"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/hosts"
 	"eucad/roles/frontend/rescue"
 	"eucad/roles/peer/volume"
 	"eucad/roles/plan"
@@ -73,7 +73,7 @@ func (w wayTo) Volumes() volume.Server {
 	return nil
 }
 
-func (c *Cloud) headOf(zone string) frontend.Head {
+func (c *Cloud) headOf(zone string) hosts.Head {
 	if !slices.Contains(c.opt.Zones, zone) {
 		return nil
 	}

@@ -27,7 +27,7 @@ func (c *Cloud) registerHeads(ctx context.Context, f *frontend.FrontEnd, hosts [
 		if !h.opt.Head {
 			continue
 		}
-		err := f.AddCluster(ctx, cloud.Cluster{Zone: h.Zone, Regime: c.opt.Config.Regime,
+		err := f.Hosts.AddCluster(ctx, cloud.Cluster{Zone: h.Zone, Regime: c.opt.Config.Regime,
 			Heads: []cloud.Head{{Name: h.Name, Net: h.opt.Node.Net}}})
 		if err != nil {
 			return err

@@ -174,9 +174,9 @@ func (c *Cloud) register(ctx context.Context, f *frontend.FrontEnd, hosts []*Hos
 	case len(rows) == 0:
 		return nil
 	case c.opt.Lossy:
-		return f.AddRemoteNode(ctx, rows...)
+		return f.Hosts.AddRemoteNode(ctx, rows...)
 	}
-	return f.AddNode(ctx, rows...)
+	return f.Hosts.AddNode(ctx, rows...)
 }
 
 // Register has the front end know the node of h as a new one, after its row was deleted.

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 
 	"eucad/api/admin"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/disks"
 	"eucad/store/base/file"
 	"eucad/store/cloud"
 )
@@ -68,7 +68,7 @@ func (c *Cloud) imagePath(hash string) (string, bool) {
 	return c.imageFile(hash), err == nil
 }
 
-func (c *Cloud) openImage(hash string) (frontend.Image, error) {
+func (c *Cloud) openImage(hash string) (disks.Image, error) {
 	f, err := os.Open(c.imageFile(hash))
 	if err != nil {
 		return nil, fmt.Errorf("open image: %w", err)
@@ -109,7 +109,7 @@ func (m rawImage) Has(blockSize int64) ([]byte, error) {
 	return has, nil
 }
 
-// exportImage implements frontend.Exporter for raw disks.
+// exportImage implements disks.Exporter for raw disks.
 func (c *Cloud) exportImage(
 	ctx context.Context, size int64, format string, write func(io.WriterAt) error, _ func(string, int64, int64),
 ) (*os.File, error) {

@@ -143,7 +143,7 @@ func (h *Host) roles(ctx context.Context, held plan.HeldRoles) (plan.Roles, erro
 		return nil, errNoWay
 	}
 	defer leave()
-	return f.InstanceRoles(ctx, h.Name, held)
+	return f.Guests.InstanceRoles(ctx, h.Name, held)
 }
 
 // syncTPM exchanges an instance's TPM state with the front end.
@@ -156,7 +156,7 @@ func (h *Host) syncTPM(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, er
 		return plan.TPMReply{}, errNoWay
 	}
 	defer leave()
-	return f.SyncTPM(ctx, h.Name, u)
+	return f.Guests.SyncTPM(ctx, h.Name, u)
 }
 
 // live tells the front end and the head that the host is there, until ctx ends.

@@ -4,7 +4,7 @@ import (
 	"eucad/store/cloud"
 )
 
-// PushKey gives an SSH key to an instance's node; see frontend.Guests.
+// PushKey gives an SSH key to an instance's node; see guests.Local.
 func (g guests) PushKey(i cloud.Instance, key cloud.ManagedKey) error {
 	a, err := g.agent(i)
 	if err != nil {

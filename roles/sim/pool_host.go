@@ -42,7 +42,7 @@ func (c *Cloud) registerServers(ctx context.Context, f *frontend.FrontEnd, hosts
 			return ec2.Clusters.Put(ctx, tx, cloud.Cluster{Zone: h.Zone, Regime: c.opt.Config.Regime})
 		})
 		if err == nil {
-			err = f.AddVolumeServer(ctx, h.Zone, h.Name, true, plan.VolumesHello{Secret: h.Zone})
+			err = f.Pools.AddVolumeServer(ctx, h.Zone, h.Name, true, plan.VolumesHello{Secret: h.Zone})
 		}
 		if err != nil {
 			return err
@@ -81,7 +81,7 @@ func (a assigner) Assign(ctx context.Context, in volume.Assignment) (uint64, err
 		return 0, errNoWay
 	}
 	defer leave()
-	return f.Snapshots().Assign(ctx, in)
+	return f.Disks.Snapshots().Assign(ctx, in)
 }
 
 // serverOf returns the host that serves a disk of a shared pool, if h reaches it.

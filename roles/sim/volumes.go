@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/hosts"
 	"eucad/roles/peer/volume"
 	"eucad/store"
 	"eucad/store/module/ec2"
 )
 
 // blankHead returns the head of a zone as the front end sees it, or nil.
-func (c *Cloud) blankHead(zone string) frontend.Head {
+func (c *Cloud) blankHead(zone string) hosts.Head {
 	h := c.headOf(zone)
 	if h == nil {
 		return nil
@@ -21,7 +21,7 @@ func (c *Cloud) blankHead(zone string) frontend.Head {
 
 // A blankHead is a head whose volume server stores its snapshots.
 type blankHead struct {
-	frontend.Head
+	hosts.Head
 	c    *Cloud
 	zone string
 }
@@ -85,8 +85,8 @@ func (v blankVolumes) Progress(ctx context.Context, id, snapshot string) (done, 
 	if err != nil || !exists {
 		return done, total, err
 	}
-	if _, err := f.Snapshots().Begin(ctx, snapshot, "", sizeGiB<<30); err != nil {
+	if _, err := f.Disks.Snapshots().Begin(ctx, snapshot, "", sizeGiB<<30); err != nil {
 		return 0, 0, err
 	}
-	return done, total, f.Snapshots().End(ctx, snapshot)
+	return done, total, f.Disks.Snapshots().End(ctx, snapshot)
 }

@@ -57,7 +57,7 @@ func (h *Host) hello(ctx context.Context) bool {
 	case h.cut.Load():
 		return false
 	case h.c.opt.Lossy:
-		return f.AddRemoteNode(ctx, h.row()) == nil
+		return f.Hosts.AddRemoteNode(ctx, h.row()) == nil
 	}
-	return f.AddNode(ctx, h.row()) == nil
+	return f.Hosts.AddNode(ctx, h.row()) == nil
 }

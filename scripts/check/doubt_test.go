@@ -24,6 +24,8 @@ var harmlessLoops = map[string]string{
 	"api/ec2":      "it collects the loops of its families",
 	"api/events":   "it only emits events",
 	"api/ec2/host": "it moves and forgets Dedicated Hosts",
+
+	"roles/frontend": "it collects the loops of its parts",
 }
 
 func TestExemptionsFromDoubtAreListed(t *testing.T) {

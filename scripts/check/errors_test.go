@@ -73,11 +73,11 @@ func modelled(t *testing.T) map[string]map[string]int {
 
 // sayS3 are where S3's may. IAM and STS share some of them.
 var sayS3 = []string{
-	"api/console/search/query.go",                          // AccessDenied is also IAM's code
-	"api/sqs/access.go",                                    // and SQS's
-	"roles/frontend/stack_guest.go", "api/cloudformation/", // and CloudFormation's
-	"api/s3/", "store/object/", "store/cloud/quota.go", "roles/frontend/endpoint_interface.go",
-	"roles/frontend/authorize.go", "api/iam/", "api/sts/", "api/protocol/model.go"}
+	"api/console/search/query.go",                               // AccessDenied is also IAM's code
+	"api/sqs/access.go",                                         // and SQS's
+	"roles/frontend/gate/stack_guest.go", "api/cloudformation/", // and CloudFormation's
+	"api/s3/", "store/object/", "store/cloud/quota.go", "roles/frontend/endpoint/endpoint_interface.go",
+	"roles/frontend/gate/authorize.go", "api/iam/", "api/sts/", "api/protocol/model.go"}
 
 // computed are the calls whose code is no literal, with who holds it to the list.
 var computed = map[string]string{

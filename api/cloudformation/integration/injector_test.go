@@ -57,7 +57,7 @@ func (in *injector) arm(fail func(action string, n int) error) (attempts map[str
 	return attempts, injected
 }
 
-// Admit implements frontend.Faults.
+// Admit implements gate.Faults.
 func (in *injector) Admit(ctx context.Context, r *query.Request) (err error) {
 	if ctx.Value(testRequest{}) != nil || query.FromContext(ctx).Service != "cloudformation" {
 		return nil
@@ -78,7 +78,7 @@ func (in *injector) Admit(ctx context.Context, r *query.Request) (err error) {
 
 var isRead = regexp.MustCompile(`:(Describe|Get|Head|List)`).MatchString
 
-// Done implements frontend.Faults.
+// Done implements gate.Faults.
 func (in *injector) Done(r *http.Request, req *query.Request) {
 	action := req.Service + ":" + req.Action
 	if r.Context().Value(testRequest{}) != nil || !strings.HasPrefix(r.UserAgent(), "cloudformation.") ||

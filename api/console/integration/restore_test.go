@@ -12,7 +12,7 @@ import (
 	"eucad/api/console/consoletest"
 	"eucad/api/service/servicetest"
 	"eucad/roles/config"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/backups"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/backup"
@@ -41,7 +41,7 @@ func TestTenantsRestoreTheirOwn(t *testing.T) {
 	s.Root.Query("ec2:CreateTags", "ResourceId.1", volume, "Tag.1.Key", "Name", "Tag.1.Value", consoletest.Hostile).OK()
 	s.AwaitAnswer("running", "ec2:DescribeInstances")
 	s.AwaitAnswer("available", "ec2:DescribeVolumes")
-	made, err := frontend.BackUpFully(t.Context(), dir, backup.Options{To: target},
+	made, err := backups.BackUpFully(t.Context(), dir, backup.Options{To: target},
 		admin.NewLocalClient(s.FrontEnd().Admin()), nil)
 	s.Must(err)
 	at, _ := backup.Made(made.Path)

@@ -25,7 +25,7 @@ func TestRevokeSessions(t *testing.T) {
 		held := plan.HeldRoles{id: {}}
 
 		for range 2 { // the clock stands still, so the second round starts at the instant of the revocation
-			roles, err := s.FrontEnd().InstanceRoles(s.t.Context(), "n1", held)
+			roles, err := s.FrontEnd().Guests.InstanceRoles(s.t.Context(), "n1", held)
 			if roles[id] == nil {
 				s.t.Fatalf("the instance gets no new credentials: %v", err)
 			}

@@ -121,7 +121,7 @@ func TestDeletedAccountLeavesNoSnapshotBlocks(t *testing.T) {
 		s.admin("DELETE", "/accounts/second", "")
 		stored := func() bool {
 			time.Sleep(3 * time.Minute)
-			_, _, err := s.FrontEnd().Snapshots().Blocks(s.t.Context(), id)
+			_, _, err := s.FrontEnd().Disks.Snapshots().Blocks(s.t.Context(), id)
 			return err == nil
 		}
 		if !stored() {

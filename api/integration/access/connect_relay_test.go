@@ -40,7 +40,7 @@ func TestStalledClientIsEnded(t *testing.T) {
 	s := newConnectSite(t)
 	id := s.launch(s.Root, 1)[0]
 	ends := func(message string, cause func(*connect.Server)) {
-		server := connect.NewServer(connect.Options{DB: s.FrontEnd().DB(), Attach: s.FrontEnd().Attach,
+		server := connect.NewServer(connect.Options{DB: s.FrontEnd().DB(), Attach: s.FrontEnd().Guests.Attach,
 			Trail: audit.Open(t.TempDir(), "test-1", nil),
 			Identify: func(context.Context, cloud.Call) (*authz.Identity, error) {
 				return &authz.Identity{Account: s.Root.Account}, nil

@@ -131,7 +131,7 @@ func TestInstanceCredentials(t *testing.T) {
 			t.Errorf("the saved plan should have the instance but not its credentials: %s", kept)
 		}
 		other := map[string]string{"n1": "n2", "n2": "n1"}[g.Node]
-		if roles, err := g.FrontEnd().InstanceRoles(t.Context(), other, plan.HeldRoles{g.id: {}}); len(roles) > 0 ||
+		if roles, err := g.FrontEnd().Guests.InstanceRoles(t.Context(), other, plan.HeldRoles{g.id: {}}); len(roles) > 0 ||
 			err != nil {
 			t.Errorf("another node gets %d credentials, %v", len(roles), err)
 		}

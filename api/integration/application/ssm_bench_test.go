@@ -151,7 +151,8 @@ func (c *abandonedConn) Close() error {
 func (s *agentSite) remoteGuests(last *atomic.Pointer[abandonedConn]) *http.Client {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c, err := peer.Upgrade(w, r, "s3"); err == nil {
-			s.FrontEnd().ServeS3(r.Context(), servicetest.RelayConn{Conn: c, Port: 443}, s.vpc, netip.MustParseAddr("10.0.0.9"))
+			s.FrontEnd().Endpoints.ServeS3(r.Context(), servicetest.RelayConn{Conn: c, Port: 443}, s.vpc,
+				netip.MustParseAddr("10.0.0.9"))
 		}
 	}))
 	s.t.Cleanup(server.Close)

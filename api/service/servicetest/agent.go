@@ -44,11 +44,11 @@ func (s *Site) Agent(id string) *agenttest.Agent {
 		i, _, err = ec2.Instances.Find(ctx, rx, id)
 		return err
 	}))
-	roles, err := s.FrontEnd().InstanceRoles(ctx, i.Node, plan.HeldRoles{id: {}})
+	roles, err := s.FrontEnd().Guests.InstanceRoles(ctx, i.Node, plan.HeldRoles{id: {}})
 	s.Must(err)
 	dial := func(context.Context, string, string) (net.Conn, error) {
 		guest, host := net.Pipe()
-		go s.FrontEnd().ServeS3(ctx, RelayConn{host, 80}, i.VpcID, i.PrivateIP)
+		go s.FrontEnd().Endpoints.ServeS3(ctx, RelayConn{host, 80}, i.VpcID, i.PrivateIP)
 		return guest, nil
 	}
 	c := roles[id].V2

@@ -67,9 +67,9 @@ func TestAWSNamesSetting(t *testing.T) {
 	node := sim.Node("old", "test-1a", cloud.Capacity{CPUs: 1, MemoryMiB: 1024, DiskGiB: 1}, cloud.Overcommit{})
 	older := node
 	older.Features = 0
-	s.Must(s.FrontEnd().AddRemoteNode(t.Context(), older))
+	s.Must(s.FrontEnd().Hosts.AddRemoteNode(t.Context(), older))
 	tagVpc(s, old, cloud.AWSNamesTag, "global").Fails("UnsupportedOperation", "upgraded")
-	s.Must(s.FrontEnd().AddRemoteNode(t.Context(), node))
+	s.Must(s.FrontEnd().Hosts.AddRemoteNode(t.Context(), node))
 
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 		return ec2.SetDefaultAWSNames(ctx, tx, "global")
@@ -81,7 +81,7 @@ func TestAWSNamesSetting(t *testing.T) {
 	has(vpc, "")
 	s.Root.Query("ec2:DeleteTags", "ResourceId.1", vpc).OK()
 	has(vpc, "global")
-	if err := s.FrontEnd().AddRemoteNode(t.Context(), older); err == nil || !strings.Contains(err.Error(), vpc) {
+	if err := s.FrontEnd().Hosts.AddRemoteNode(t.Context(), older); err == nil || !strings.Contains(err.Error(), vpc) {
 		t.Errorf("an older node registers: %v", err)
 	}
 	s.Root.Query("ec2:DeleteVpc", "VpcId", vpc).OK()
@@ -123,7 +123,7 @@ func TestAWSNamesPolicies(t *testing.T) {
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots},
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
-			go s.FrontEnd().ServeS3(t.Context(), relayConn{theirs}, vpc, netip.MustParseAddr("172.31.0.9"))
+			go s.FrontEnd().Endpoints.ServeS3(t.Context(), relayConn{theirs}, vpc, netip.MustParseAddr("172.31.0.9"))
 			return ours, nil
 		}}
 	defer transport.CloseIdleConnections()

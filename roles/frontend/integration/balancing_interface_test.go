@@ -49,7 +49,7 @@ func TestFlowLogsAndUsage(t *testing.T) {
 		s.Root.REST("s3", "PUT", "/logs", "").OK()
 		log := s.call("ec2:CreateFlowLogs ResourceType=VPC TrafficType=ALL LogDestinationType=s3 " +
 			"LogDestination=arn:aws:s3:::logs ResourceId.1=" + s.vpc).Field("item")
-		s.Must(s.FrontEnd().TakeTraffic(s.t.Context(), "a1", zoneA,
+		s.Must(s.FrontEnd().Books.TakeTraffic(s.t.Context(), "a1", zoneA,
 			plan.Traffic{Number: 1, Bytes: map[string]map[string]uint64{id: {fabric.TrafficKinds[0]: 1 << 30}}}))
 		s.wait(2 * time.Minute)
 		lines, err := os.ReadFile(filepath.Join(filepath.Dir(s.StoreFile()), "flow-logs", "open", log))

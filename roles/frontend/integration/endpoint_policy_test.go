@@ -38,7 +38,7 @@ func addEndpoint(t *testing.T, s *servicetest.Site, service, policy string) func
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
-			go s.FrontEnd().ServeS3(t.Context(), endpointConn{theirs, to}, vpc, to.Next())
+			go s.FrontEnd().Endpoints.ServeS3(t.Context(), endpointConn{theirs, to}, vpc, to.Next())
 			return ours, nil
 		}}}
 	return func(c *servicetest.Client, form, want string) {

@@ -44,7 +44,7 @@ func TestEndpointsOfUnservedServices(t *testing.T) {
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots},
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
-			go s.FrontEnd().ServeS3(t.Context(), connToEndpoint{theirs, ip}, vpc, netip.MustParseAddr("172.31.0.9"))
+			go s.FrontEnd().Endpoints.ServeS3(t.Context(), connToEndpoint{theirs, ip}, vpc, netip.MustParseAddr("172.31.0.9"))
 			return ours, nil
 		}}
 	defer transport.CloseIdleConnections()

@@ -464,7 +464,7 @@ func TestNewNodeIsReachable(t *testing.T) {
 		s.sleep(2 * plan.LeaseTime)
 		row := sim.Node("n1", zone, cloud.Capacity{CPUs: 2, MemoryMiB: 2048, DiskGiB: 100},
 			cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})
-		if err := s.cloud.FrontEnd().AddRemoteNode(t.Context(), row); err != nil {
+		if err := s.cloud.FrontEnd().Hosts.AddRemoteNode(t.Context(), row); err != nil {
 			t.Fatal(err)
 		}
 		lostAfter := func(d time.Duration) bool {

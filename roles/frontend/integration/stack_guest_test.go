@@ -60,7 +60,7 @@ func guestIn(c *cfntest.Cloud, id string) stackGuest {
 		i, _, err = ec2.Instances.Find(ctx, rx, id)
 		return err
 	}))
-	signed, err := c.FrontEnd().SignIdentity(c.T.Context(), i.Node, id)
+	signed, err := c.FrontEnd().Guests.SignIdentity(c.T.Context(), i.Node, id)
 	c.Must(err)
 	encode := base64.StdEncoding.EncodeToString
 	return stackGuest{c, id, "CFN_V1 " + encode(signed.Document) + ":" + encode(signed.Signature)}
@@ -141,7 +141,8 @@ func TestStackGuestAtAWSName(t *testing.T) {
 			transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots},
 				DialContext: func(context.Context, string, string) (net.Conn, error) {
 					ours, theirs := net.Pipe()
-					go c.FrontEnd().ServeS3(c.T.Context(), secureConn{theirs, to}, vpc, netip.MustParseAddr("172.31.0.9"))
+					go c.FrontEnd().Endpoints.ServeS3(c.T.Context(), secureConn{theirs, to}, vpc,
+						netip.MustParseAddr("172.31.0.9"))
 					return ours, nil
 				}}
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -37,6 +37,7 @@ import (
 
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/listen"
 	"eucad/roles/loop"
 	"eucad/roles/peer"
 	"eucad/store/base/trouble"
@@ -70,7 +71,7 @@ type member struct {
 	address   string // of the peer API; the election finds it
 	db        *postgres.Database
 	troubles  *trouble.List
-	listeners *frontend.Listeners // nil if the front end is silent
+	listeners *listen.Listeners // nil if the front end is silent
 	dial      func(context.Context, postgres.Leader) (net.Conn, error)
 
 	poll   loop.Signal // asks the election to read the leader row soon
@@ -126,7 +127,7 @@ func (m *member) run(ctx context.Context) error {
 			defer stop()
 			return m.listeners.Serve(serving, m.handler(apiService), m.handler(consoleService), m.adminHandler())
 		})
-		servers.Go(func() error { return frontend.ServeMetrics(serving, m.cfg.Metrics, m.troubles, m.metricsHandler()) })
+		servers.Go(func() error { return listen.ServeMetrics(serving, m.cfg.Metrics, m.troubles, m.metricsHandler()) })
 		if m.listeners.SSH != nil {
 			servers.Go(func() error { return m.serveSSH(serving, m.listeners.SSH) })
 		}

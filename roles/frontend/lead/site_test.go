@@ -19,6 +19,7 @@ import (
 	"eucad/api/sigv4/sigv4test"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/disks"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -76,7 +77,7 @@ func (s *site) options(name string) Options {
 	return Options{
 		FrontEnd: frontend.Options{Name: name, Version: config.Version, Zones: []string{zone},
 			ImagePath: func(string) (string, bool) { return "", false },
-			OpenImage: func(string) (frontend.Image, error) { return nil, os.ErrNotExist },
+			OpenImage: func(string) (disks.Image, error) { return nil, os.ErrNotExist },
 			Import: func(_ context.Context, r io.Reader, size int64, _ string, progress func(string, int64, int64)) (
 				admin.Content, error,
 			) {
@@ -88,7 +89,7 @@ func (s *site) options(name string) Options {
 			s.seeded.Do(func() { err = f.DB().Write(ctx, func(tx store.Tx) error { return s.seed(ctx, tx) }) })
 			n := cloud.Node{Name: "node", Zone: zone, Arch: "x86_64", Kind: "sim"}
 			n.SetHost(cloud.Capacity{CPUs: 4096, MemoryMiB: 16 << 20, DiskGiB: 1 << 20}, config.Default().Overcommit)
-			return func() error { return nil }, errors.Join(err, f.AddNode(ctx, n))
+			return func() error { return nil }, errors.Join(err, f.Hosts.AddNode(ctx, n))
 		},
 	}
 }

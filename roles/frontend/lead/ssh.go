@@ -39,7 +39,7 @@ func (m *member) serveSSH(ctx context.Context, l net.Listener) error {
 			slog.Debug("cannot accept an SSH connection", "err", err)
 			sleep(ctx, retryEvery, nil)
 		case t != nil:
-			t.frontEnd.ServeSerialSSH(c)
+			t.frontEnd.Sockets.ServeSerialSSH(c)
 		default:
 			others.push(c)
 		}
@@ -53,7 +53,7 @@ func (m *member) routeSSH(ctx context.Context, c net.Conn) {
 			return rt.leader.forwardSSH(ctx, c)
 		}
 		leave()
-		rt.term.frontEnd.ServeSerialSSH(c)
+		rt.term.frontEnd.Sockets.ServeSerialSSH(c)
 		return true
 	})
 	if !ok {
@@ -94,7 +94,7 @@ func (t *term) acceptSSH(w http.ResponseWriter, o origin) {
 		c.Close()
 		return
 	}
-	t.frontEnd.ServeSerialSSH(sourcedConn{c, net.TCPAddrFromAddrPort(source)})
+	t.frontEnd.Sockets.ServeSerialSSH(sourcedConn{c, net.TCPAddrFromAddrPort(source)})
 }
 
 // A sourcedConn has the address of the client behind a standby.

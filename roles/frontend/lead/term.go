@@ -30,7 +30,7 @@ const (
 
 var errLeaseExpired = fmt.Errorf("the database confirmed no heartbeat for %v", leaseTime)
 
-// A term is a member's time as the leader. It is the frontend.Group of its front end.
+// A term is a member's time as the leader. It is the hosts.Group of its front end.
 type term struct {
 	*postgres.Term
 	m *member
@@ -90,7 +90,7 @@ func (t *term) Leads() bool {
 	return now.Sub(l.sent) < limit && now.Round(0).Sub(l.sent.Round(0)) < limit && t.Context().Err() == nil
 }
 
-// AwaitLease implements frontend.Group.
+// AwaitLease implements hosts.Group.
 func (t *term) AwaitLease(ctx context.Context) bool {
 	for !t.Leads() {
 		if ctx.Err() != nil || t.Context().Err() != nil {
@@ -147,7 +147,7 @@ func (t *term) serve(candidate context.Context, gossip *sync.WaitGroup) (success
 		}
 	}()
 	gossip.Go(func() {
-		if err := f.Gossip(ctx); err != nil {
+		if err := f.Hosts.Gossip(ctx); err != nil {
 			t.End(err)
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"eucad/api/admin"
 	"eucad/api/service"
 	"eucad/api/sns"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/guests"
 	"eucad/store/cloud"
 )
 
@@ -53,7 +53,7 @@ func (s *Server) withControl(api http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Signals to CloudFormation's wait handles are PUTs, which the control API does not use.
 		if p := r.URL.Path; !strings.HasPrefix(p, ControlPath) || p == service.HealthPath || p == sns.CertificatePath ||
-			p == frontend.IdentityCertificatePath || r.Method == http.MethodPut {
+			p == guests.IdentityCertificatePath || r.Method == http.MethodPut {
 			api.ServeHTTP(w, r)
 		} else if user, password, _ := r.BasicAuth(); user == Key && password == Key {
 			control.ServeHTTP(w, r)

@@ -18,6 +18,7 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/config"
 	"eucad/roles/frontend"
+	"eucad/roles/frontend/listen"
 	"eucad/roles/sim"
 )
 
@@ -50,7 +51,7 @@ type Server struct {
 	opt       Options
 	temporary bool
 	zones     []string
-	listeners *frontend.Listeners
+	listeners *listen.Listeners
 	fail      context.CancelCauseFunc
 
 	control sync.Mutex   // held by each call of the control API

@@ -177,7 +177,7 @@ var tpmSteps = []struct {
 		m.awaitMove(h)
 		stale, _ := h.Driver.TPM(m.id)
 		for _, node := range []string{h.Name, m.host().Name} {
-			reply, err := m.cloud.FrontEnd().SyncTPM(m.t.Context(), node, plan.TPMUpdate{ID: m.id, State: stale})
+			reply, err := m.cloud.FrontEnd().Guests.SyncTPM(m.t.Context(), node, plan.TPMUpdate{ID: m.id, State: stale})
 			if m.must(err); reply.Refused == "" {
 				m.t.Errorf("a stale copy was accepted from %s", node)
 			}
@@ -234,7 +234,8 @@ func TestDamagedTPM(t *testing.T) {
 			"n0":   {ID: m.id, Fetch: true},
 			h.Name: {ID: m.id, State: hyper.TPMState{TPMVersion: hyper.TPMVersion{Generation: 99}}},
 		} {
-			if reply, err := m.cloud.FrontEnd().SyncTPM(t.Context(), node, u); reply.Refused == "" || reply.Key != nil {
+			reply, err := m.cloud.FrontEnd().Guests.SyncTPM(t.Context(), node, u)
+			if reply.Refused == "" || reply.Key != nil {
 				t.Errorf("%+v from %s was not refused (%v)", u, node, err)
 			}
 		}
