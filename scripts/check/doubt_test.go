@@ -25,7 +25,8 @@ var harmlessLoops = map[string]string{
 	"api/events":   "it only emits events",
 	"api/ec2/host": "it moves and forgets Dedicated Hosts",
 
-	"roles/frontend": "it collects the loops of its parts",
+	"roles/frontend":        "it collects the loops of its parts",
+	"roles/frontend/runner": "it runs the loops of others",
 }
 
 func TestExemptionsFromDoubtAreListed(t *testing.T) {
