@@ -38,8 +38,7 @@ func (t *table) page(ctx context.Context, r Reader, account string, p *Part, out
 	}
 	err := t.rows(ctx, r, out, t.next, account, p.From, cmp.Or(p.Most, math.MaxInt))
 	if Damaged(err) && !r.reader().c.writes {
-		p.More = false
-		return t.sound(ctx, r, out, p.From, t.of, account)
+		err = t.sound(ctx, r, out, t.next, account, p.From, cmp.Or(p.Most, math.MaxInt))
 	}
 	p.Advance(l.Len(), func() string {
 		id, _ := t.key(l.at(l.Len() - 1))

@@ -226,7 +226,7 @@ func (t *table) list(ctx context.Context, r Reader, account string, ids []string
 func (t *table) every(ctx context.Context, r Reader, out any) error {
 	err := t.rows(ctx, r, out, t.all)
 	if Damaged(err) {
-		err = t.sound(ctx, r, out, "", t.all)
+		err = t.sound(ctx, r, out, t.all)
 		r.reader().c.writeOn() // a Tx has only read the damage
 	}
 	return err
@@ -247,7 +247,7 @@ func (t *table) none(ctx context.Context, r Reader) (bool, error) {
 func (t *table) query(ctx context.Context, r Reader, out any, query string, args ...any) error {
 	err := t.rows(ctx, r, out, query, args...)
 	if Damaged(err) && !r.reader().c.writes && !r.reader().strict {
-		return t.sound(ctx, r, out, "", query, args...)
+		return t.sound(ctx, r, out, query, args...)
 	}
 	return err
 }
@@ -294,29 +294,6 @@ func (t *table) rows(ctx context.Context, r Reader, out any, query string, args 
 	if err != nil {
 		l.truncate(had)
 		return fmt.Errorf("read %s: %w", t.Kind, err)
-	}
-	return nil
-}
-
-// sound reads what rows does, from an id on, as far as it can be read: it asks for each row of the table alone, by the
-// index of ids. It is slow, and for a store that has to be repaired anyway.
-func (t *table) sound(ctx context.Context, r Reader, out any, from, query string, args ...any) error {
-	ids, err := r.reader().texts(ctx, "SELECT id FROM "+string(t.Kind)+" WHERE id >= ? ORDER BY id", from)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", t.Kind, err)
-	}
-	head, cond, _ := strings.Cut(strings.TrimSuffix(query, " ORDER BY id"), " WHERE ")
-	if cond != "" {
-		cond = "(" + cond + ") AND "
-	}
-	for _, id := range ids {
-		err := t.rows(ctx, r, out, head+" WHERE "+cond+"id = ?", append(slices.Clip(args), id)...) // args may have numbers
-		if Damaged(err) {
-			t.leftOut(r.reader().c, id, err)
-		} else if err != nil {
-			listAt(out).SetZero()
-			return err
-		}
 	}
 	return nil
 }
