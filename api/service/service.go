@@ -43,7 +43,8 @@ type Service struct {
 	// An output that is an http.Handler writes its own response, and may upgrade the connection.
 	AgentAPIs []Service
 
-	Loops []Loop
+	Controllers []Controller
+	Loops       []Loop
 
 	// Work tells the operator what a revocation stops, and what continues. It is nil for a service without any.
 	Work WorkLister
@@ -116,7 +117,8 @@ func (s *Service) fault(code, message string) error {
 	return cloud.Faultf(cmp.Or(code, s.Codes.Invalid, "ValidationException"), "%s", message)
 }
 
-// A Loop is background work that the front end runs at start, periodically, and when woken.
+// A Loop is background work that does not fit a Controller, and so must apply those rules itself. scripts/check lists
+// each with its reason. The front end runs it at start, periodically, and when woken.
 // Do reads the stored state, so that a restart and a missed wake-up need no special handling.
 type Loop struct {
 	Name  string // in metrics and in eucad doctor

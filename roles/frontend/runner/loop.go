@@ -23,13 +23,7 @@ func runLoop(ctx context.Context, db *store.DB, l service.Loop) error {
 		return recovering(func() error { return l.Do(ctx) })
 	})
 	if l.Until != nil {
-		run = loop.Until(c, db.Troubles(), l.Name, l.Every, func(ctx context.Context) (next time.Time, err error) {
-			err = recovering(func() (err error) {
-				next, err = l.Until(ctx)
-				return err
-			})
-			return next, err
-		})
+		run = loop.Until(c, db.Troubles(), l.Name, l.Every, recoveringPass(l.Until))
 	}
 	written := db.Watch(l.On...)
 	return run.WakeOn(l.Wake).RunOn(deletion.Automatic(ctx), func() <-chan struct{} { return written })
@@ -44,4 +38,14 @@ func recovering(do func() error) (err error) {
 		}
 	}()
 	return do()
+}
+
+func recoveringPass(pass func(context.Context) (time.Time, error)) func(context.Context) (time.Time, error) {
+	return func(ctx context.Context) (next time.Time, err error) {
+		err = recovering(func() (err error) {
+			next, err = pass(ctx)
+			return err
+		})
+		return next, err
+	}
 }

@@ -1,5 +1,5 @@
 // Package runner runs the front end's background work: its own tasks, and the loops and controllers that services
-// declare.
+// declare. service.Controller describes the rules that it applies to work for tenants.
 package runner
 
 import (
@@ -36,10 +36,15 @@ func Run(ctx context.Context, tasks ...Task) error {
 // Services returns the tasks for the background work of services.
 func Services(d service.Deps, services ...service.Service) []Task {
 	var tasks []Task
+	var controllers []*controller
 	for _, s := range services {
 		for _, l := range s.Loops {
 			tasks = append(tasks, Task{l.Name, func(ctx context.Context) error { return runLoop(ctx, d.DB, l) }})
 		}
+		for _, declared := range s.Controllers {
+			c := newController(d, declared)
+			tasks, controllers = append(tasks, Task{c.Name, c.run}), append(controllers, c)
+		}
 	}
-	return tasks
+	return append(tasks, Task{"clock", func(ctx context.Context) error { return watchClock(ctx, d.DB, controllers) }})
 }

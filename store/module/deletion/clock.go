@@ -149,6 +149,16 @@ func (c Clock) Skipped(date time.Time) bool {
 	return c.only(func(d doubt) bool { return !date.After(d.From) }).Stopped(Pause) != ""
 }
 
+// PausedSince returns when the pause began that lasts now, or the zero time.
+func (c Clock) PausedSince() (since time.Time) {
+	for _, d := range c.doubts {
+		if d.Cause == Pause && d.lasts(c.now) {
+			since = later(since, d.From)
+		}
+	}
+	return since
+}
+
 // Interrupted reports whether an outage or a hold has lasted beyond start.
 func (c Clock) Interrupted(start time.Time) bool {
 	return slices.ContainsFunc(c.doubts, func(d doubt) bool {
