@@ -8,6 +8,7 @@ import (
 
 	"eucad/api/query"
 	"eucad/api/secretsmanager/wire"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	sm "eucad/store/module/secretsmanager"
@@ -57,21 +58,11 @@ func (s *server) restoreSecret(
 	return &wire.RestoreSecretOutput{ARN: &secret.ARN, Name: &secret.Name}, secret.Save(ctx, tx)
 }
 
-// deleteExpired destroys secrets after their recovery window. It reads first, so that an idle cloud does not write.
-func (s *server) deleteExpired(ctx context.Context) error {
-	var due []sm.Secret
-	find := func(rx store.Rx) (err error) {
-		due, err = sm.Expired(ctx, rx)
-		return err
-	}
-	if err := s.DB.Read(ctx, find); err != nil || len(due) == 0 {
-		return err
-	}
-	return s.DB.Write(ctx, func(tx store.Tx) error {
-		err := find(tx.Rx)
-		for i := 0; i < len(due) && err == nil; i++ {
-			err = due[i].Delete(ctx, tx)
-		}
-		return err
-	})
+// expiry destroys secrets after their recovery window.
+func (s *server) expiry() service.Controller {
+	return service.Controller{Name: "secrets", On: []store.Kind{sm.KindSecret}, Every: time.Minute, Due: sm.Expiring,
+		Suspended: service.Wait, InDoubt: service.Wait,
+		Step: func(ctx context.Context, secret store.Due) error {
+			return s.DB.Write(ctx, func(tx store.Tx) error { return sm.DeleteIfExpired(ctx, tx, secret.ID) })
+		}}
 }

@@ -4,8 +4,6 @@
 package secretsmanager
 
 import (
-	"time"
-
 	"eucad/api/secretsmanager/wire"
 	"eucad/api/service"
 )
@@ -42,7 +40,7 @@ func New(d service.Deps) service.Service {
 		Codes: service.Codes{Unsupported: invalidParameter, PageToken: "InvalidNextTokenException"},
 		Options: map[string]service.Options{
 			"BatchGetSecretValue": {PageSize: 20}, "DescribeSecret": {Rate: 40_000}, "GetSecretValue": {Rate: 10_000}},
-		Loops: []service.Loop{{Name: "secrets", Every: time.Minute, Do: s.deleteExpired}},
+		Controllers: []service.Controller{s.expiry()},
 	}
 }
 

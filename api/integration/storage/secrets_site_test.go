@@ -63,11 +63,7 @@ func (s *secretsSite) pass(days int64, confirmed bool) {
 		_, err := deletion.Watch(s.t.Context(), s.FrontEnd().DB()).Resume(s.t.Context(), false)
 		s.Must(err)
 	}
-	for _, service := range s.FrontEnd().Services() {
-		if service.Name == "secretsmanager" {
-			s.Must(service.Loops[0].Do(s.t.Context()))
-		}
-	}
+	s.StepController("secrets")
 }
 
 func (s *secretsSite) changeAccount(change func(*cloud.Account)) {

@@ -27,10 +27,7 @@ type Secret struct {
 
 }
 
-var (
-	named   = secrets.Where("account_id = ? AND name = ?")
-	expired = secrets.Where("account_id = ? AND expires > 0 AND expires <= ?") + " LIMIT ?"
-)
+var named = secrets.Where("account_id = ? AND name = ?")
 
 // Find returns the secret with that complete ARN, and whether it exists.
 func Find(ctx context.Context, r store.Reader, arn string) (*Secret, bool, error) {
@@ -82,21 +79,19 @@ func (s *Secret) Delete(ctx context.Context, tx store.Tx) error {
 	return secrets.Delete(ctx, tx, *s)
 }
 
-// Expired returns the first secrets whose recovery window has ended, not counting the time in doubt.
-func Expired(ctx context.Context, rx store.Rx) (all []Secret, err error) {
-	accounts, err := rx.Column(ctx, `SELECT DISTINCT account_id FROM secretsmanager_secret
-		WHERE expires > 0 AND expires <= ?`, rx.Now().UnixMilli())
-	for _, account := range accounts {
-		now, err := deletion.Horizon(ctx, rx, account)
-		if err != nil {
-			return nil, err
-		}
-		some, err := secrets.Query(ctx, rx, expired, account, now.UnixMilli(), expiryBatch)
-		if all = append(all, some...); err != nil || len(all) >= expiryBatch {
-			return all, err
-		}
-	}
-	return all, err
+// Expiring lists the secrets in their recovery window, for a controller.
+func Expiring(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.DueIn(ctx, KindSecret, "id", "expires")
 }
 
-const expiryBatch = 100
+// DeleteIfExpired destroys a secret whose recovery window has ended, not counting the time in doubt.
+func DeleteIfExpired(ctx context.Context, tx store.Tx, arn string) error {
+	s, ok, err := secrets.Find(ctx, tx, arn)
+	if !ok || s.Expires.IsZero() {
+		return err
+	}
+	if now, err := deletion.Horizon(ctx, tx.Rx, s.AccountID); s.Expires.UnixMilli() > now.UnixMilli() {
+		return err
+	}
+	return s.Delete(ctx, tx)
+}

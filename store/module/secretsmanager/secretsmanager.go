@@ -44,8 +44,11 @@ const notForHosts = "only the API reads secrets"
 
 var usesBytes = store.Use{Kind: "'" + quotaBytes + "'", N: "octet_length(row.body)"}
 
+// KindSecret is the table of secrets.
+const KindSecret store.Kind = "secretsmanager_secret"
+
 var secrets = store.NewTable(
-	store.Noun{Kind: "secretsmanager_secret", NotForHosts: notForHosts,
+	store.Noun{Kind: KindSecret, NotForHosts: notForHosts,
 		Uses: []store.Use{{Kind: "'" + quotaSecrets + "'", N: "1"}, usesBytes}},
 	func(s *Secret) (id, account string) { return s.ARN, s.AccountID },
 	store.Column[Secret]{Name: "name", Value: func(s *Secret) any { return s.Name }},
