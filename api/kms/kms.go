@@ -5,20 +5,17 @@ package kms
 
 import (
 	"strings"
-	"time"
 
 	"eucad/api/authz"
 	"eucad/api/kms/wire"
 	"eucad/api/service"
 	"eucad/api/throttle"
-	"eucad/store/module/deletion"
 )
 
 type server struct {
 	service.Deps
 	*access
-	pool      throttle.KeyPool
-	replanner deletion.Replanner
+	pool throttle.KeyPool
 }
 
 // New returns KMS.
@@ -79,8 +76,8 @@ func New(d service.Deps) service.Service {
 		Title: "Key Management Service", Model: wire.Model, Permissions: permissions, ResourcePolicies: true,
 		Taggables: taggables(d),
 		Actions:   service.Bind(s, operations), Options: options(),
-		Codes: service.Codes{Unsupported: "UnsupportedOperationException", PageToken: "InvalidMarkerException"},
-		Loops: []service.Loop{{Name: "KMS keys", Every: time.Minute, Do: s.advance}},
+		Codes:       service.Codes{Unsupported: "UnsupportedOperationException", PageToken: "InvalidMarkerException"},
+		Controllers: []service.Controller{s.schedule()},
 	}
 }
 

@@ -3,12 +3,12 @@ package kms
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
+	"time"
 
 	"eucad/api/kms/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/module/kms"
 )
@@ -31,24 +31,20 @@ func cancelKeyDeletion(
 	return &wire.CancelKeyDeletionOutput{KeyId: &k.ARN}, k.CancelDeletion()
 }
 
-// advance rotates and deletes the keys that are due, each in a transaction of its own.
-func (s *server) advance(ctx context.Context) error {
-	var due []kms.Key
-	failed := s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		due, err = kms.Due(ctx, rx)
+// schedule rotates and deletes keys.
+func (s *server) schedule() service.Controller {
+	return service.Controller{Name: "KMS keys", On: []store.Kind{kms.KindKey}, Every: time.Minute, Due: kms.Due,
+		Step: s.advance, Replan: kms.Replan, Suspended: service.Wait, InDoubt: service.Continue}
+}
+
+func (s *server) advance(ctx context.Context, key store.Due) error {
+	var deleted bool
+	err := s.DB.Write(ctx, func(tx store.Tx) (err error) {
+		deleted, err = kms.Advance(ctx, tx, key.ID)
 		return err
 	})
-	for _, k := range due {
-		var deleted bool
-		err := s.DB.Write(ctx, func(tx store.Tx) (err error) {
-			deleted, err = kms.Advance(ctx, tx, k.ID)
-			return err
-		})
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("rotate or delete %s: %w", k.ARN, err))
-		} else if deleted {
-			slog.Info("KMS key deleted", "account", k.AccountID, "key", k.ID)
-		}
+	if err == nil && deleted {
+		slog.Info("KMS key deleted", "account", key.Account, "key", key.ID)
 	}
-	return errors.Join(failed, s.replanner.Run(ctx, s.DB, kms.Replan))
+	return err
 }

@@ -65,11 +65,7 @@ func (s *kmsSite) pass(days int64) {
 	s.days.Add(days)
 	_, err := deletion.Watch(s.t.Context(), s.FrontEnd().DB()).Resume(s.t.Context(), false) // this is no wrong clock
 	s.Must(err)
-	for _, service := range s.FrontEnd().Services() {
-		if service.SDKID == "kms" {
-			s.Must(service.Loops[0].Do(s.t.Context()))
-		}
-	}
+	s.StepController("KMS keys")
 }
 
 // newKey creates a key in the first account, and returns the member that names it by its ARN.

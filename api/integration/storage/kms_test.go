@@ -146,18 +146,25 @@ func TestRotation(t *testing.T) {
 	kmsCall(s.Root, "DisableKey", key).OK()
 	kmsCall(s.Root, "RotateKeyOnDemand", key).Fails("DisabledException")
 	s.pass(90)
+	expect := func(want ...string) {
+		t.Helper()
+		if got := s.list("ListKeyRotations", "RotationType", key); !slices.Equal(got, want) {
+			t.Errorf("rotations = %v, want %v", got, want)
+		}
+	}
+	expect("AUTOMATIC", "ON_DEMAND")
 	kmsCall(s.Root, "EnableKey", key).OK()
+	s.pass(0) // as on AWS, it makes up for the missed rotation at once
+	blobs = append(blobs, encrypt(s.Root, key))
 	kmsCall(s.Root, "DisableKeyRotation", key).OK()
 	s.pass(90)
-	if got := s.list("ListKeyRotations", "RotationType", key); !slices.Equal(got, []string{"AUTOMATIC", "ON_DEMAND"}) {
-		t.Errorf("rotations = %v", got)
-	}
+	expect("AUTOMATIC", "ON_DEMAND", "AUTOMATIC")
 	ids := s.list("ListKeyRotations", "KeyMaterialId",
 		with{"KeyId": key["KeyId"], "IncludeKeyMaterial": "ALL_KEY_MATERIAL"})
 	if len(slices.Compact(ids)) != len(blobs) {
 		t.Fatalf("material IDs = %v", ids)
 	}
-	kmsCall(s.Root, "DescribeKey", key).OK(`"CurrentKeyMaterialId":"` + ids[2])
+	kmsCall(s.Root, "DescribeKey", key).OK(`"CurrentKeyMaterialId":"` + ids[3])
 	for rotation, blob := range blobs {
 		kmsCall(s.Root, "Decrypt", blob).OK(hello, ids[rotation])
 		if b, _ := base64.StdEncoding.DecodeString(blob["CiphertextBlob"].(string)); int(b[20]) != rotation {

@@ -42,8 +42,11 @@ type Key struct {
 	Deletion     time.Time  `json:",omitzero"` // while it is pending
 }
 
+// KindKey is the table of keys.
+const KindKey store.Kind = "kms_key"
+
 var keys = store.NewTable(
-	store.Noun{Kind: "kms_key", NotForHosts: notForHosts, Tombstones: true,
+	store.Noun{Kind: KindKey, NotForHosts: notForHosts, Tombstones: true,
 		Uses: []store.Use{{Kind: "'" + quotaKeys + "'", N: "(1 - row.managed)"}}},
 	func(k *Key) (id, account string) { return k.ID, k.AccountID },
 	store.Column[Key]{Name: "managed", Value: func(k *Key) any { return k.Managed() }},

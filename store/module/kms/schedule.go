@@ -13,8 +13,6 @@ import (
 // after the backup was made, and needs time to do so again.
 const afterRestore = 7 * day
 
-var keysDue = keys.Where("due BETWEEN 1 AND ?1")
-
 // ScheduleDeletion makes k unusable, and due for deletion in so many days.
 func (k *Key) ScheduleDeletion(days int, now time.Time) error {
 	if err := k.CheckNotPending(); err != nil {
@@ -44,9 +42,11 @@ func (k *Key) due() int64 {
 	return 0
 }
 
-// Due returns the keys whose rotation or deletion is due.
-func Due(ctx context.Context, rx store.Rx) ([]Key, error) {
-	return keys.Query(ctx, rx, keysDue, rx.Now().Unix())
+// Due lists the keys whose rotation or deletion is due, and the next one, for a controller.
+func Due(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.Due(ctx, `SELECT id, account_id, due * 1000 FROM kms_key
+		WHERE due BETWEEN 1 AND COALESCE((SELECT MIN(due) FROM kms_key WHERE due > ?1), ?1) ORDER BY due, id`,
+		rx.Now().Unix())
 }
 
 // Advance rotates or deletes a key if that is still due, and reports whether it deleted it.
