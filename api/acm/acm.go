@@ -10,7 +10,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 	"uuid"
 
 	"eucad/api/acm/wire"
@@ -55,8 +54,8 @@ func New(d service.Deps, wake chan struct{}) service.Service {
 		Actions:   service.Bind(&server{d, wake}, actions),
 		Codes:     service.Codes{ClientToken: invalidParameter, PageToken: invalidArgs},
 		Options:   map[string]service.Options{"ListCertificates": {PageSize: 1000}},
-		Loops: []service.Loop{{Name: "certificates", Every: time.Minute, Wake: wake, Do: (&issuer{Deps: d}).pass,
-			On: []store.Kind{acm.KindAuthority}}},
+
+		Controllers: []service.Controller{(&issuer{Deps: d}).controller(wake)},
 	}
 }
 

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto"
-	"fmt"
-	"sync/atomic"
+	"maps"
+	"slices"
+	"sync"
 
 	"eucad/api/service"
 	"eucad/store"
@@ -16,7 +17,11 @@ import (
 // An issuer issues and renews requested certificates, and ends the waits for their validation.
 type issuer struct {
 	service.Deps
-	domains atomic.Uint64 // 1 + the revisions of the domains and CAs with which all certificates were last compared
+
+	mu         sync.Mutex
+	domains    uint64                // 1 + the revisions of the domains and CAs, when stale was filled
+	stale      map[string]store.Due  // the certificates that have yet to be compared with those
+	validators map[string]*validator // by account, since the last list; a step takes its own out
 }
 
 // A step is what a certificate needs.
@@ -28,28 +33,54 @@ const (
 	sign // and save
 )
 
-func (s *issuer) pass(ctx context.Context) error {
-	limitErr := s.limitCA(ctx) // the accounts' CAs must still sign
-	domains := s.DB.RevOf(route53.KindDomain) + s.DB.RevOf(acm.KindAuthority) + 1
-	var due []acm.Certificate
-	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		due, err = acm.ListDue(ctx, rx, s.domains.Load() != domains)
-		return err
-	})
-	v := &validator{site: s.Site} // a record in a zone that it has missed causes another pass
-	for _, c := range due {
-		failure := s.advance(ctx, v, c)
-		if store.Unusable(failure) {
-			return failure
+// cloudCA is the item for limitCA. It is always due.
+var cloudCA = store.Due{ID: "the cloud's CA"}
+
+func (s *issuer) controller(wake <-chan struct{}) service.Controller {
+	return service.Controller{Name: "certificates", On: []store.Kind{acm.KindAuthority}, Wake: wake, Due: s.due,
+		Step: s.step, Suspended: service.Continue, InDoubt: service.Continue}
+}
+
+// due adds all certificates after a change of the domains or CAs.
+func (s *issuer) due(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.validators = map[string]*validator{} // a record in a zone that one has missed causes another list
+	if domains := s.revisions(); domains != s.domains {
+		all, err := acm.AllDue(ctx, rx)
+		if err != nil {
+			return nil, err
 		}
-		if failure != nil && err == nil { // the others must still be renewed
-			err = fmt.Errorf("issue %s: %w", c.ARN, failure)
+		s.domains, s.stale = domains, map[string]store.Due{}
+		for _, c := range all {
+			s.stale[c.ID] = c
 		}
 	}
-	if err == nil {
-		s.domains.Store(domains)
+	due, err := acm.Due(ctx, rx)
+	return slices.AppendSeq(slices.Insert(due, 0, cloudCA), maps.Values(s.stale)), err
+}
+
+func (s *issuer) revisions() uint64 {
+	return s.DB.RevOf(route53.KindDomain) + s.DB.RevOf(acm.KindAuthority) + 1
+}
+
+func (s *issuer) step(ctx context.Context, item store.Due) error {
+	if item == cloudCA {
+		return s.limitCA(ctx)
 	}
-	return cmp.Or(limitErr, err)
+	s.mu.Lock()
+	domains, validators := s.domains, s.validators
+	v := cmp.Or(validators[item.Account], &validator{site: s.Site})
+	delete(validators, item.Account)
+	s.mu.Unlock()
+	err := s.advance(ctx, v, item.ID)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	validators[item.Account] = v
+	if err == nil && domains == s.domains {
+		delete(s.stale, item.ID)
+	}
+	return err
 }
 
 // limitCA makes the cloud's CA follow domains that have changed with --domain, an account's deletion or a restore. It
@@ -75,10 +106,13 @@ func (s *issuer) limitCA(ctx context.Context) error {
 }
 
 // advance decides twice, so that it generates a key only when it needs one, and outside the write transaction.
-func (s *issuer) advance(ctx context.Context, v *validator, c acm.Certificate) error {
+func (s *issuer) advance(ctx context.Context, v *validator, arn string) error {
+	var c acm.Certificate
 	var planned step
 	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		planned, err = s.decide(ctx, rx, v, &c)
+		if c, _, err = acm.Certificates.Find(ctx, rx, arn); err == nil && !c.Due().IsZero() {
+			planned, err = s.decide(ctx, rx, v, &c)
+		}
 		return err
 	})
 	if err != nil || planned == wait {

@@ -55,7 +55,7 @@ func (s *Server) describeACM(ctx context.Context) (out []CA, err error) {
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		ca, err1 := acm.ReadCloudCA(ctx, rx)
 		trusted, err2 := ca.Trusted()
-		certificates, err3 := acm.ListDue(ctx, rx, true)
+		certificates, err3 := acm.ListRenewable(ctx, rx)
 		out = describeTrusted(acmKind, trusted)
 		for _, c := range certificates {
 			if len(out) > 0 && ca.MustReissue(&c, rx.Now()) {

@@ -59,11 +59,8 @@ func (s *acmSite) check() string {
 // pass advances the calendar and runs the service's loop once.
 func (s *acmSite) pass(days int64) {
 	s.days.Add(days)
-	for _, service := range s.FrontEnd().Services() {
-		if service.Name == "acm" {
-			s.Must(service.Loops[0].Do(s.t.Context()))
-		}
-	}
+	s.StepController("certificates") // a change of the cloud's CA makes the certificates due
+	s.StepController("certificates")
 }
 
 // acmCall sends an action on a certificate, unless arn is "". Members are pairs of name and value.

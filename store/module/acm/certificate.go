@@ -2,7 +2,6 @@ package acm
 
 import (
 	"context"
-	"math"
 	"time"
 
 	"eucad/store"
@@ -99,13 +98,19 @@ func (c *Certificate) Due() time.Time {
 	return c.Expires.Add(-renewalTime)
 }
 
-var dueBy = Certificates.Where("due > 0 AND due <= ?")
+var renewable = Certificates.Where("due > 0")
 
-// ListDue returns the certificates that are due now, or with all, those that ever will be.
-func ListDue(ctx context.Context, rx store.Rx, all bool) ([]Certificate, error) {
-	by := rx.Now().UnixMilli()
-	if all {
-		by = math.MaxInt64
-	}
-	return Certificates.Query(ctx, rx, dueBy, by)
+// ListRenewable returns the certificates that eucad issues and renews.
+func ListRenewable(ctx context.Context, rx store.Rx) ([]Certificate, error) {
+	return Certificates.Query(ctx, rx, renewable)
+}
+
+// AllDue lists the same certificates for a controller, as if they were due now.
+func AllDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.Due(ctx, `SELECT id, account_id, 0 FROM acm_certificate WHERE due > 0`)
+}
+
+// Due lists the certificates that are to be issued or renewed, for a controller.
+func Due(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.DueIn(ctx, KindCertificate, "id", "due")
 }
