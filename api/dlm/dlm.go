@@ -57,7 +57,7 @@ func New(d service.Deps, ec2 *action.Env, metrics *series.Store) service.Service
 		Taggables:   taggables(d),
 		Work:        listWork,
 		Permissions: permissions, Codes: service.Codes{Invalid: invalidRequest},
-		Loops: []service.Loop{{Name: "lifecycle policies", Until: s.pass, On: []store.Kind{dlm.KindPolicy}}}}
+		Controllers: []service.Controller{s.controller()}}
 }
 
 func (s *server) arn(p *dlm.Policy) string { return dlm.ARN(s.Site.Region, p.AccountID, p.ID) }

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// recheck limits sleeps while a policy waits, because no timer notices a change of the clock or the end of a pause.
+	// recheck is how long a policy waits for its role, or for the end of a pause.
 	recheck = 10 * time.Minute
 
 	// maxSetback is how far the clock may go back without a new plan. Beyond it, repeating a time of day is better than
@@ -23,31 +23,33 @@ const (
 	maxSetback = time.Hour
 )
 
-// pass takes one step of the policy that is due first. Its write wakes the loop for the next.
-func (s *server) pass(ctx context.Context) (time.Time, error) {
+func (s *server) controller() service.Controller {
+	return service.Controller{Name: "lifecycle policies", On: []store.Kind{dlm.KindPolicy}, Step: s.advance,
+		Suspended: service.Continue, InDoubt: service.Continue,
+		Due: func(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+			return dlm.Due(ctx, rx, rx.Now().Add(maxSetback))
+		}}
+}
+
+// advance takes one step of a policy. Its write causes the next.
+func (s *server) advance(ctx context.Context, item store.Due) error {
 	var row dlm.Policy
-	var setBack bool
-	now := s.DB.Now()
 	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		if row, setBack, err = dlm.PlannedAfter(ctx, rx, rx.Now().Add(maxSetback)); err == nil && !setBack {
-			row, _, err = dlm.FirstDue(ctx, rx)
-		}
+		row, _, err = dlm.Policies.Find(ctx, rx, item.ID)
 		return err
 	})
-	switch {
+	switch now := s.DB.Now(); {
 	case err != nil:
-		return now, err
-	case setBack:
-		return now, s.change(ctx, &row, func(store.Tx, *policy) error { return nil }) // save makes the new plan
-	case row.Due.IsZero():
-		return time.Time{}, nil
-	case row.Due.After(now):
-		return earliest(row.Due, now.Add(recheck)), nil
+		return err
+	case row.Planned.After(now.Add(maxSetback)):
+		return s.change(ctx, &row, func(store.Tx, *policy) error { return nil }) // save makes the new plan
+	case row.Due.IsZero() || row.Due.After(now):
+		return nil
 	}
-	if err := s.step(ctx, &row); err != nil {
-		return now, errors.Join(fmt.Errorf("%s: %w", row.ID, err), s.postpone(ctx, row.ID))
+	if err = s.step(ctx, &row); err == nil || store.Unusable(err) {
+		return err
 	}
-	return now, nil
+	return errors.Join(err, s.noteDelay(ctx, row.ID))
 }
 
 func (s *server) step(ctx context.Context, row *dlm.Policy) error {
@@ -149,15 +151,15 @@ func (p *policy) awaitRole(now time.Time, refusal string) {
 	p.ReviewError, p.Review, p.Retry = refusal, now, now.Add(recheck)
 }
 
-// postpone keeps a policy that fails for a reason of ours from holding up the others.
-func (s *server) postpone(ctx context.Context, id string) error {
+// noteDelay tells the owner of a policy that fails for a reason of ours. The next review clears the message.
+func (s *server) noteDelay(ctx context.Context, id string) error {
+	const delayed = "An internal error delays this policy. If it lasts, ask the operator of this cloud."
 	return s.DB.Write(ctx, func(tx store.Tx) error {
 		p, _, err := dlm.Policies.Find(ctx, tx, id)
-		if p.Due.IsZero() {
+		if p.Due.IsZero() || p.ReviewError == delayed {
 			return err
 		}
-		p.Due, p.Review = tx.Now().Add(time.Minute), tx.Now()
-		p.ReviewError = "An internal error delays this policy. If it lasts, ask the operator of this cloud."
+		p.Review, p.ReviewError = tx.Now(), delayed
 		return dlm.Policies.Put(ctx, tx, p)
 	})
 }

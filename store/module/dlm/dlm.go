@@ -105,14 +105,14 @@ var Backups = store.NewTable(
 	store.Column[Backup]{Name: "run", Value: func(b *Backup) any { return b.Run }},
 )
 
-// FirstDue returns the policy whose work is due first, if there is any policy.
-func FirstDue(ctx context.Context, rx store.Rx) (Policy, bool, error) {
-	return Policies.First(ctx, rx, `SELECT body FROM dlm_policy ORDER BY due LIMIT 1`)
-}
-
-// PlannedAfter returns a policy whose times were computed after t, if there is one.
-func PlannedAfter(ctx context.Context, rx store.Rx, t time.Time) (Policy, bool, error) {
-	return Policies.First(ctx, rx, `SELECT body FROM dlm_policy WHERE planned > ? LIMIT 1`, t.UnixMilli())
+// Due lists the policies that have work, for a controller. Those whose times were computed after a limit come first.
+func Due(ctx context.Context, rx store.Rx, plannedBy time.Time) ([]store.Due, error) {
+	early, err := rx.Due(ctx, `SELECT id, account_id, 0 FROM dlm_policy WHERE planned > ?`, plannedBy.UnixMilli())
+	if err != nil {
+		return nil, err
+	}
+	due, err := rx.DueIn(ctx, KindPolicy, "id", "due")
+	return append(early, due...), err
 }
 
 // Targets returns the volumes or instances of which a policy has backups.
