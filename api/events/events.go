@@ -12,10 +12,7 @@ import (
 	"eucad/api/events/wire"
 	"eucad/api/messaging"
 	"eucad/api/service"
-	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/module/deletion"
-	"eucad/store/module/events"
 )
 
 type server struct {
@@ -23,8 +20,6 @@ type server struct {
 	deliveries *delivery.Queue
 	rules      ruleCache
 	calls      *Calls
-
-	replanner deletion.Replanner
 }
 
 var actions = service.Table[*server]{
@@ -68,8 +63,7 @@ func New(d messaging.Deps, deliveries *delivery.Queue, calls *Calls) service.Ser
 		Work:        listWork,
 		Permissions: permissions(), ResourcePolicies: true,
 		Options: map[string]service.Options{"PutEvents": {DataPlane: true, MaxBody: 8 * maxEventBytes}},
-		Loops: append(deliveries.Loops(), s.callLoop(),
-			service.Loop{Name: "event schedules", Until: s.runSchedules, On: []store.Kind{events.KindSchedule}}),
+		Loops:   append(deliveries.Loops(), s.callLoop()), Controllers: []service.Controller{s.scheduleController()},
 	}
 }
 

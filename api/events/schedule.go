@@ -4,17 +4,14 @@ import (
 	"context"
 	"time"
 
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/base/cron"
 	"eucad/store/module/events"
 	"eucad/store/module/outbox"
 )
 
-const (
-	scheduleBatch = 100
-	maxCatchUp    = time.Hour   // of the earlier times that an outage missed, only the first is run
-	maxWait       = time.Minute // in case the wall clock is set
-)
+const maxCatchUp = time.Hour // of the earlier times that an outage missed, only the first is run
 
 // setSchedule validates a rule's schedule, and starts or stops it. An unchanged one keeps its next time, unless
 // that was planned while the clock was ahead.
@@ -54,35 +51,32 @@ func saveSchedule(ctx context.Context, tx store.Tx, row events.Schedule) error {
 	return events.Schedules.Put(ctx, tx, row)
 }
 
-// runSchedules runs a batch of the schedules that are due. Its write wakes it for the next.
-func (s *server) runSchedules(ctx context.Context) (next time.Time, err error) {
-	if err := s.replanner.Run(ctx, s.DB, replanSchedules); err != nil {
-		return next, err
+func (s *server) scheduleController() service.Controller {
+	return service.Controller{Name: "event schedules", On: []store.Kind{events.KindSchedule}, Due: events.SchedulesDue,
+		Replan: replanSchedules, Recurs: nextTime, Suspended: service.Continue, InDoubt: service.Wait,
+		Step: func(ctx context.Context, rule store.Due) error {
+			return s.DB.Write(ctx, func(tx store.Tx) error { return runSchedule(ctx, tx, rule.ID) })
+		}}
+}
+
+func nextTime(ctx context.Context, rx store.Rx, rule store.Due, after time.Time) (time.Time, error) {
+	row, ok, err := events.Schedules.Find(ctx, rx, rule.ID)
+	if !ok {
+		return time.Time{}, err
 	}
-	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		first, err := events.NextSchedules(ctx, rx, 1)
-		if len(first) > 0 {
-			next = first[0].Due
-		}
-		return err
-	})
-	if limit := s.DB.Now().Add(maxWait); next.After(limit) {
-		next = limit
+	schedule, err := cron.ParseAWS(row.Expression, row.Due)
+	if err != nil {
+		return time.Time{}, err
 	}
-	if err != nil || next.IsZero() || next.After(s.DB.Now()) {
-		return next, err
-	}
-	return next, s.DB.Write(ctx, func(tx store.Tx) error {
-		rows, err := events.NextSchedules(ctx, tx, scheduleBatch)
-		for i := 0; err == nil && i < len(rows) && !rows[i].Due.After(tx.Now()); i++ {
-			err = runSchedule(ctx, tx, rows[i])
-		}
-		return err
-	})
+	return schedule.Next(after), nil
 }
 
 // runSchedule emits an event and advances the schedule in one transaction, so that each time is run once.
-func runSchedule(ctx context.Context, tx store.Tx, row events.Schedule) error {
+func runSchedule(ctx context.Context, tx store.Tx, rule string) error {
+	row, ok, err := events.Schedules.Find(ctx, tx, rule)
+	if !ok || row.Due.After(tx.Now()) {
+		return err
+	}
 	schedule, err := cron.ParseAWS(row.Expression, row.Due)
 	if err != nil {
 		return err

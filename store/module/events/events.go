@@ -123,9 +123,9 @@ func RulesOf(ctx context.Context, r store.Reader, account, bus string) ([]Rule, 
 	return Rules.Query(ctx, r, rulesOfBus, account, bus)
 }
 
-// NextSchedules returns the n schedules that are due first.
-func NextSchedules(ctx context.Context, r store.Reader, n int) ([]Schedule, error) {
-	return Schedules.Query(ctx, r, `SELECT body FROM events_schedule ORDER BY due LIMIT ?`, n)
+// SchedulesDue lists the schedules for a controller.
+func SchedulesDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.DueIn(ctx, KindSchedule, "id", "due")
 }
 
 func checkParents(ctx context.Context, rx store.Rx) ([]string, error) {
