@@ -32,7 +32,6 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
-	"eucad/store/module/deletion"
 	"eucad/store/module/series"
 )
 
@@ -44,8 +43,6 @@ type server struct {
 	fleets     *fleet.Server
 	instances  *instance.Server
 	deliveries *delivery.Queue
-
-	replanner deletion.Replanner
 }
 
 // New returns EC2 Auto Scaling.
@@ -69,8 +66,8 @@ func New(d service.Deps, ec2 *action.Env, deliveries *delivery.Queue, metrics *s
 			"UpdateAutoScalingGroup": {KeepEmpty: []string{"PlacementGroup", "VPCZoneIdentifier",
 				"MixedInstancesPolicy.InstancesDistribution.SpotMaxPrice", "MixedInstancesPolicy.LaunchTemplate.Overrides"}},
 		},
+		Controllers: []service.Controller{s.scheduleController()},
 		Loops: []service.Loop{s.groupLoop(),
-			{Name: "scheduled actions", Until: s.runSchedules, On: []store.Kind{asg.KindScheduledAction}},
 			{Name: "group metrics", Until: (&metricReporter{db: d.DB, series: metrics}).pass, On: []store.Kind{asg.KindGroup}},
 		},
 	}

@@ -8,43 +8,17 @@ import (
 	"time"
 	"uuid"
 
+	"eucad/api/service"
 	"eucad/store"
 	asg "eucad/store/module/autoscaling"
 )
 
-const (
-	scheduleRetry = 10 * time.Second
-	scheduleCheck = time.Minute // the longest wait, in case the wall clock is set
-)
-
-// runSchedules runs the scheduled actions that are due, and returns when to look again.
-func (s *server) runSchedules(ctx context.Context) (next time.Time, err error) {
-	if err := s.replanner.Run(ctx, s.DB, replanSchedules); err != nil {
-		return next, err
-	}
-	var due []asg.ScheduledAction
-	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		due, next, err = asg.DueActions(ctx, rx)
-		return err
-	})
-	if limit := s.DB.Now().Add(scheduleCheck); next.After(limit) || next.IsZero() && len(due) > 0 {
-		next = limit
-	}
-	done := map[string]bool{}
-	for _, a := range due {
-		if done[a.Group] {
-			continue
-		}
-		done[a.Group] = true
-		err := s.DB.Write(ctx, func(tx store.Tx) error { return runSchedule(ctx, tx, a.Group) })
-		if store.Unusable(err) || ctx.Err() != nil {
-			return next, err
-		}
-		if s.DB.Troubles().Note("the scheduled actions of "+a.Group, err, ""); err != nil {
-			next = s.DB.Now().Add(scheduleRetry)
-		}
-	}
-	return next, err
+func (s *server) scheduleController() service.Controller {
+	return service.Controller{Name: "scheduled actions", On: []store.Kind{asg.KindScheduledAction}, Due: asg.SchedulesDue,
+		Replan: replanSchedules, Suspended: service.Continue, InDoubt: service.Continue,
+		Step: func(ctx context.Context, group store.Due) error {
+			return s.DB.Write(ctx, func(tx store.Tx) error { return runSchedule(ctx, tx, group.ID) })
+		}}
 }
 
 // runSchedule runs a group's due actions in the transaction that advances them, and so exactly once. After an outage,

@@ -2,7 +2,6 @@ package autoscaling
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"eucad/store"
@@ -33,29 +32,16 @@ var ScheduledActions = store.NewTable(store.Noun{Kind: KindScheduledAction, NotL
 	store.Column[ScheduledAction]{Name: "group_id", Value: func(a *ScheduledAction) any { return a.Group }},
 	store.Column[ScheduledAction]{Name: "due", Value: func(a *ScheduledAction) any { return a.Next.UnixMilli() }})
 
-var (
-	scheduleOfGroup = ScheduledActions.Where("group_id = ?")
-	scheduledBy     = ScheduledActions.Where("due <= ?")
-)
+var scheduleOfGroup = ScheduledActions.Where("group_id = ?")
 
 // ScheduleOf returns a group's scheduled actions.
 func ScheduleOf(ctx context.Context, r store.Reader, group string) ([]ScheduledAction, error) {
 	return ScheduledActions.Query(ctx, r, scheduleOfGroup, group)
 }
 
-// DueActions returns the actions that are due, and when the next of the others is, or the zero time.
-func DueActions(ctx context.Context, rx store.Rx) (due []ScheduledAction, next time.Time, err error) {
-	now := rx.Now().UnixMilli()
-	if due, err = ScheduledActions.Query(ctx, rx, scheduledBy, now); err != nil {
-		return nil, next, err
-	}
-	later, err := rx.Column(ctx, `SELECT CAST(a.due AS TEXT) FROM autoscaling_scheduled_action a WHERE a.due > ?
-		ORDER BY a.due LIMIT 1`, now)
-	if len(later) == 0 {
-		return due, next, err
-	}
-	ms, err := strconv.ParseInt(later[0], 10, 64)
-	return due, time.UnixMilli(ms), err
+// SchedulesDue lists the groups by their scheduled actions, for a controller.
+func SchedulesDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.DueIn(ctx, KindScheduledAction, "group_id", "due")
 }
 
 // Advance moves Next beyond now, or to the zero time at the schedule's end. It returns the last time that it passed.
