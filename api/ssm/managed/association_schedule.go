@@ -1,12 +1,12 @@
 package managed
 
 import (
-	"cmp"
 	"context"
 	"strings"
 	"time"
 
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/base/cron"
 	"eucad/store/base/textfile"
@@ -66,27 +66,27 @@ func checkSchedule(a *ssm.Association) error {
 	return err
 }
 
-// runSchedules starts the runs that are due. Several missed ones make one run.
-func (s *Server) runSchedules(ctx context.Context) (next time.Time, err error) {
-	var first []ssm.Association
-	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		first, err = ssm.NextAssociations(ctx, rx)
-		return err
-	})
-	for _, a := range first {
-		if now := s.DB.Now(); a.Due.After(now) && !a.Planned.After(now) {
-			return now.Add(min(a.Due.Sub(now), minInterval)), err // in case the clock is set
-		}
-		ctx := query.WithAccount(ctx, "ssm", a.AccountID)
-		err = cmp.Or(err, s.DB.Write(ctx, func(tx store.Tx) error { return s.runScheduled(ctx, tx, a.AccountID, a.ID) }))
-		next = s.DB.Now()
-	}
-	return next, err
+func (s *Server) associationController() service.Controller {
+	return service.Controller{Name: "associations", On: []store.Kind{ssm.Associations.Kind}, Due: ssm.AssociationsDue,
+		Recurs: recurrence, Suspended: service.Continue, InDoubt: service.Wait,
+		Step: func(ctx context.Context, item store.Due) error {
+			ctx = query.WithAccount(ctx, "ssm", item.Account)
+			return s.DB.Write(ctx, func(tx store.Tx) error { return s.runScheduled(ctx, tx, item.ID) })
+		}}
 }
 
-func (s *Server) runScheduled(ctx context.Context, tx store.Tx, account, id string) error {
-	a, ok, err := ssm.FindAssociation(ctx, tx, account, id)
-	if !ok {
+func recurrence(ctx context.Context, rx store.Rx, item store.Due, after time.Time) (time.Time, error) {
+	a, _, err := ssm.Associations.Find(ctx, rx, item.ID)
+	if err != nil || !a.Due.After(a.Restored) { // its step only plans the next run
+		return a.Due, err
+	}
+	return nextRun(&a, after)
+}
+
+// runScheduled starts an association's run if that is due. Several missed ones make one run.
+func (s *Server) runScheduled(ctx context.Context, tx store.Tx, rowID string) error {
+	a, _, err := ssm.Associations.Find(ctx, tx, rowID)
+	if err != nil || a.Due.IsZero() || a.Due.After(tx.Now()) && !a.Planned.After(tx.Now()) {
 		return err
 	}
 	due := a.Due.After(a.Restored) && !a.Due.After(tx.Now())

@@ -80,10 +80,15 @@ func FindAssociation(ctx context.Context, r store.Reader, account, id string) (A
 	return Associations.Find(ctx, r, resourceID(account, "association", id))
 }
 
-// NextAssociations returns the scheduled associations that are due first, after any planned by a clock that was ahead.
-func NextAssociations(ctx context.Context, rx store.Rx) ([]Association, error) {
-	return Associations.Query(ctx, rx, `SELECT body FROM ssm_association WHERE due > 0
-		ORDER BY CASE WHEN planned > ? THEN 0 ELSE due END LIMIT 20`, millis(rx.Now()))
+// AssociationsDue lists the associations for a controller, after any that were planned by a clock that was ahead.
+func AssociationsDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	early, err := rx.Due(ctx, `SELECT id, account_id, 0 FROM ssm_association WHERE due > ?1 AND due > 0 AND planned > ?1`,
+		millis(rx.Now()))
+	if err != nil {
+		return nil, err
+	}
+	due, err := rx.DueIn(ctx, Associations.Kind, "id", "due")
+	return append(early, due...), err
 }
 
 // Parameters decrypts the association's parameters.
