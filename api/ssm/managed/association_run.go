@@ -76,19 +76,26 @@ func noteRefusal(ctx context.Context, tx store.Tx, a *ssm.Association, err error
 	return ssm.Associations.Put(ctx, tx, *a)
 }
 
-// followDocument runs the associations whose version of a document, $DEFAULT or $LATEST, has just changed.
-func (s *Server) followDocument(ctx context.Context, tx store.Tx, d *ssm.Document, selector string) error {
+// followDocument makes the associations due whose version of a document, $DEFAULT or $LATEST, has just changed.
+// Preparing their runs here would hold up the other accounts' writes.
+func followDocument(ctx context.Context, tx store.Tx, d *ssm.Document, selector string) error {
 	all, err := ssm.Associations.List(ctx, tx, d.AccountID)
 	for _, a := range all {
-		if err != nil || a.DocumentName != d.Name || a.DocumentVersion != selector || a.OnlyOnSchedule {
-			continue
-		}
-		var agents []ssm.Agent
-		if agents, err = selectAgents(ctx, tx.Rx, a.AccountID, a.Targets); err == nil {
-			err = noteRefusal(ctx, tx, &a, s.runOn(ctx, tx, &a, agents...))
+		if err == nil && a.DocumentName == d.Name && a.DocumentVersion == selector && !a.OnlyOnSchedule && !a.Follows {
+			a.Due, a.Planned, a.Follows = tx.Now(), tx.Now(), true
+			err = ssm.Associations.Put(ctx, tx, a)
 		}
 	}
 	return err
+}
+
+// runEverywhere is runAssociation for a new document, which the waiting instances need too.
+func (s *Server) runEverywhere(ctx context.Context, tx store.Tx, a *ssm.Association) error {
+	agents, err := selectAgents(ctx, tx.Rx, a.AccountID, a.Targets)
+	if err != nil {
+		return err
+	}
+	return s.runOn(ctx, tx, a, agents...)
 }
 
 // joinAssociations runs those that select an agent's instance, and have not run there.

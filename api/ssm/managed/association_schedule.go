@@ -46,7 +46,7 @@ func nextRun(a *ssm.Association, after time.Time) (time.Time, error) {
 }
 
 func planNext(a *ssm.Association, now time.Time) (err error) {
-	a.Planned = now
+	a.Planned, a.Follows = now, false
 	a.Due, err = nextRun(a, now)
 	return err
 }
@@ -89,12 +89,15 @@ func (s *Server) runScheduled(ctx context.Context, tx store.Tx, rowID string) er
 	if err != nil || a.Due.IsZero() || a.Due.After(tx.Now()) && !a.Planned.After(tx.Now()) {
 		return err
 	}
-	due := a.Due.After(a.Restored) && !a.Due.After(tx.Now())
+	due, run := a.Due.After(a.Restored) && (a.Follows || !a.Due.After(tx.Now())), s.runAssociation
+	if a.Follows {
+		run = s.runEverywhere
+	}
 	if err := planNext(&a, tx.Now()); err != nil {
 		return err
 	}
 	if !due {
 		return ssm.Associations.Put(ctx, tx, a)
 	}
-	return noteRefusal(ctx, tx, &a, s.runAssociation(ctx, tx, &a))
+	return noteRefusal(ctx, tx, &a, run(ctx, tx, &a))
 }

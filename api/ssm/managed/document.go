@@ -95,7 +95,7 @@ func (s *Server) updateDocument(
 	}
 	description, err := addVersion(ctx, tx, d, *in.Content, in.DocumentFormat, in.VersionName, in.DisplayName)
 	if err == nil {
-		err = s.followDocument(ctx, tx, &d, latestVersion)
+		err = followDocument(ctx, tx, &d, latestVersion)
 	}
 	return &wire.UpdateDocumentOutput{DocumentDescription: description}, err
 }
@@ -111,7 +111,7 @@ func (s *Server) updateDocumentDefaultVersion(
 	if err == nil && v.Number != d.Default {
 		d.Default = v.Number
 		if err = ssm.Documents.Put(ctx, tx, d); err == nil {
-			err = s.followDocument(ctx, tx, &d, defaultVersion)
+			err = followDocument(ctx, tx, &d, defaultVersion)
 		}
 	}
 	return &wire.UpdateDocumentDefaultVersionOutput{Description: &wire.DocumentDefaultVersionDescription{Name: &d.Name,

@@ -27,6 +27,7 @@ type Association struct {
 
 	Due     time.Time `json:",omitzero"` // the next scheduled run
 	Planned time.Time // when Due was computed
+	Follows bool      `json:",omitempty"` // Due is instead when its document changed
 	LastRun time.Time `json:",omitzero"`
 	Error   string    `json:",omitempty"` // why that run could not start
 
