@@ -3,10 +3,12 @@ package managed
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 	"uuid"
 
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/ssm/broker"
 	"eucad/api/ssm/channel"
 	"eucad/store"
@@ -26,25 +28,25 @@ const (
 	// replyGrace covers a result that was lost in a takeover: the agent repeats it only every five minutes.
 	replyGrace = 6 * time.Minute
 
-	dispatchBatch = 50 // invocations in one pass, so that launches get their turn at the store
+	dispatchBatch = 50 // invocations in one transaction, so that launches get their turn at the store
 )
 
-// dispatch takes a step of the invocations that are due.
-func (s *Server) dispatch(ctx context.Context) (next time.Time, err error) {
+func (s *Server) commandController() service.Controller {
+	return service.Controller{Name: "commands", On: []store.Kind{ssm.Invocations.Kind}, Due: ssm.CommandsDue,
+		Step: s.dispatch, Suspended: service.Continue, InDoubt: service.Continue}
+}
+
+// dispatch takes a step of a command's invocations that are due.
+func (s *Server) dispatch(ctx context.Context, command store.Due) error {
 	var due []ssm.Invocation
-	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		due, next, err = ssm.DueInvocations(ctx, rx, dispatchBatch)
+	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		due, err = ssm.DueInvocations(ctx, rx, command.ID)
 		return err
 	})
-	for len(due) > 0 {
-		n := 1
-		for n < len(due) && due[n].Command == due[0].Command {
-			n++
-		}
-		err = cmp.Or(err, s.dispatchCommand(query.WithAccount(ctx, "ssm", due[0].AccountID), due[:n]))
-		due = due[n:]
+	for batch := range slices.Chunk(due, dispatchBatch) {
+		err = cmp.Or(err, s.dispatchCommand(query.WithAccount(ctx, "ssm", command.Account), batch))
 	}
-	return next, err
+	return err
 }
 
 // A dispatcher takes steps of one command's invocations, in one transaction.

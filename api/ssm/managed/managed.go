@@ -73,9 +73,8 @@ func (s *Server) Extend(to *service.Service) {
 	to.Options["ListInstanceAssociations"], to.Options["UpdateInstanceInformation"] = ofAgents, ofAgents
 	to.Actions, to.Work = service.Join(to.Actions, actions), listWork
 	to.AgentAPIs, to.Files = []service.Service{s.agentAPI(), s.pollingAPI()}, s.userChannel()
-	to.Controllers = []service.Controller{s.associationController()}
+	to.Controllers = []service.Controller{s.commandController(), s.associationController()}
 	to.Loops = []service.Loop{
-		{Name: "commands", Until: s.dispatch, On: []store.Kind{ssm.Invocations.Kind}},
 		{Name: "sessions", Until: s.watchSessions, Wake: s.sessionChanged,
 			On: []store.Kind{ssm.Sessions.Kind, store.KindAccount}},
 		{Name: "command history", Until: s.sweep, On: []store.Kind{ssm.Agents.Kind, ssm.Commands.Kind}},

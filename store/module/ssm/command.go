@@ -147,19 +147,21 @@ func FindInvocation(ctx context.Context, r store.Reader, command, instance strin
 // MaxWait bounds how far ahead an invocation is due. A later time shows that the clock was set back.
 const MaxWait = time.Minute
 
-// DueInvocations returns up to limit invocations that are due, and when the first of all is.
-func DueInvocations(ctx context.Context, rx store.Rx, limit int) (due []Invocation, next time.Time, err error) {
-	const open = `SELECT body FROM ssm_invocation WHERE due > 0 `
-	now := rx.Now()
-	due, err = Invocations.Query(ctx, rx, open+`AND due <= ? ORDER BY due LIMIT ?`, millis(now), limit)
-	if err == nil && len(due) == 0 {
-		due, err = Invocations.Query(ctx, rx, open+`AND due > ? LIMIT ?`, millis(now.Add(2*MaxWait)), limit)
+// CommandsDue lists the commands by their invocations, for a controller. A time too far ahead is from a wrong clock.
+func CommandsDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	early, err := rx.Due(ctx, `SELECT command_id, account_id, 0 FROM ssm_invocation WHERE due > 0 AND due > ?`,
+		millis(rx.Now().Add(2*MaxWait)))
+	if err != nil {
+		return nil, err
 	}
-	if err != nil || len(due) > 0 {
-		return due, now, err
-	}
-	first, _, err := Invocations.First(ctx, rx, open+`AND due > ? ORDER BY due LIMIT 1`, millis(now))
-	return nil, first.Due, err
+	due, err := rx.DueIn(ctx, Invocations.Kind, ByCommand, "due")
+	return append(early, due...), err
+}
+
+// DueInvocations returns those for which CommandsDue has listed a command.
+func DueInvocations(ctx context.Context, rx store.Rx, command string) ([]Invocation, error) {
+	return Invocations.Query(ctx, rx, `SELECT body FROM ssm_invocation WHERE command_id = ? AND due > 0
+		AND (due <= ? OR due > ?) ORDER BY due, id`, command, millis(rx.Now()), millis(rx.Now().Add(2*MaxWait)))
 }
 
 // OpenInvocations returns those of an instance that are neither queued nor ended.
