@@ -11,7 +11,6 @@ import (
 	"context"
 	"net/netip"
 	"sync"
-	"time"
 
 	"eucad/api/authz"
 	"eucad/api/service"
@@ -40,7 +39,6 @@ type Server struct {
 	Options
 	broker         *broker.Broker
 	sessionChanged chan struct{}
-	swept          time.Time // only sweep uses it
 
 	mu       sync.Mutex
 	agents   map[string]*agent   // by instance
@@ -73,11 +71,10 @@ func (s *Server) Extend(to *service.Service) {
 	to.Options["ListInstanceAssociations"], to.Options["UpdateInstanceInformation"] = ofAgents, ofAgents
 	to.Actions, to.Work = service.Join(to.Actions, actions), listWork
 	to.AgentAPIs, to.Files = []service.Service{s.agentAPI(), s.pollingAPI()}, s.userChannel()
-	to.Controllers = []service.Controller{s.commandController(), s.associationController()}
+	to.Controllers = []service.Controller{s.commandController(), s.associationController(), s.historyController()}
 	to.Loops = []service.Loop{
 		{Name: "sessions", Until: s.watchSessions, Wake: s.sessionChanged,
 			On: []store.Kind{ssm.Sessions.Kind, store.KindAccount}},
-		{Name: "command history", Until: s.sweep, On: []store.Kind{ssm.Agents.Kind, ssm.Commands.Kind}},
 	}
 }
 

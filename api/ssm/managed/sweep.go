@@ -7,46 +7,47 @@ import (
 	"slices"
 	"time"
 
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/module/ssm"
 )
 
-const sweepEvery = time.Hour
+// allAgents is the item that forgets the agents of terminated instances.
+var allAgents = store.Due{ID: "the agents"}
 
-// sweep forgets expired history and the agents of terminated instances. Writes only wake it from its sleep in a cloud
-// that has neither.
-func (s *Server) sweep(ctx context.Context) (time.Time, error) {
-	if now := s.DB.Now(); now.Sub(s.swept).Abs() < sweepEvery {
-		return s.swept.Add(sweepEvery), nil
+func (s *Server) historyController() service.Controller {
+	return service.Controller{Name: "command history", Every: time.Hour, Step: s.sweep,
+		Suspended: service.Wait, InDoubt: service.Wait,
+		Due: func(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+			accounts, err := ssm.AccountsWithOldHistory(ctx, rx)
+			return append(accounts, allAgents), err
+		}}
+}
+
+// sweep forgets an account's expired history.
+func (s *Server) sweep(ctx context.Context, item store.Due) (err error) {
+	if item == allAgents {
+		return s.sweepAgents(ctx)
 	}
-	var (
-		used     bool
-		accounts []string
-		gone     []ssm.Agent
-	)
+	for more := true; more && err == nil; {
+		err = s.DB.Write(ctx, func(tx store.Tx) (err error) {
+			more, err = ssm.ExpireHistory(ctx, tx, item.Account)
+			return err
+		})
+	}
+	return err
+}
+
+func (s *Server) sweepAgents(ctx context.Context) error {
+	var gone []ssm.Agent
 	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		var errs [3]error
-		used, errs[0] = ssm.HasHistory(ctx, rx)
-		accounts, errs[1] = ssm.AccountsWithOldHistory(ctx, rx)
-		gone, errs[2] = s.goneAgents(ctx, rx)
-		return cmp.Or(errs[:]...)
+		gone, err = s.goneAgents(ctx, rx)
+		return err
 	})
 	for batch := range slices.Chunk(gone, 100) {
 		err = cmp.Or(err, s.forgetAgents(ctx, batch))
 	}
-	for _, account := range accounts {
-		for more := true; more && err == nil; {
-			err = s.DB.Write(ctx, func(tx store.Tx) (err error) {
-				more, err = ssm.ExpireHistory(ctx, tx, account)
-				return err
-			})
-		}
-	}
-	if err != nil || !used {
-		return time.Time{}, err
-	}
-	s.swept = s.DB.Now()
-	return s.swept.Add(sweepEvery), nil
+	return err
 }
 
 // goneAgents includes those of deleted accounts, which are only in memory.

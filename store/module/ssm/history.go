@@ -59,9 +59,9 @@ func MakeSpace(ctx context.Context, tx store.Tx, account string, more int) error
 	return nil // later calls continue
 }
 
-// AccountsWithOldHistory returns those for which ExpireHistory may have work.
-func AccountsWithOldHistory(ctx context.Context, rx store.Rx) ([]string, error) {
-	return rx.Column(ctx, `SELECT id FROM account a
+// AccountsWithOldHistory lists those for which ExpireHistory may have work, for a controller.
+func AccountsWithOldHistory(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.Due(ctx, `SELECT id, id, 0 FROM account a
 		WHERE EXISTS (SELECT 1 FROM ssm_command WHERE account_id = a.id AND ended > 0 AND ended <= ?1)
 		OR EXISTS (SELECT 1 FROM ssm_session WHERE account_id = a.id AND ended > 0 AND ended <= ?1)`,
 		millis(rx.Now().Add(-retention)))
@@ -96,11 +96,4 @@ func deleteOldest(ctx context.Context, tx store.Tx, account string, cutoff int64
 	}
 	return 1 + c.Total(), cmp.Or(tx.Exec(ctx, `DELETE FROM ssm_invocation WHERE command_id = ?`, c.ID),
 		commandInputs.Delete(ctx, tx, sealedInput{ID: c.ID, AccountID: account}), Commands.Delete(ctx, tx, c))
-}
-
-// HasHistory reports whether anything is stored that will have to be removed.
-func HasHistory(ctx context.Context, rx store.Rx) (bool, error) {
-	found, err := rx.Column(ctx, `SELECT 'yes' WHERE EXISTS (SELECT 1 FROM ssm_agent)
-		OR EXISTS (SELECT 1 FROM ssm_command) OR EXISTS (SELECT 1 FROM ssm_session)`)
-	return len(found) > 0, err
 }
