@@ -72,44 +72,44 @@ func (s *server) confirmation(t *topic, sub *subscriber, d *delivery.Delivery) *
 	return e
 }
 
-// maintain asks endpoints for confirmation, and deletes the subscriptions of those that never gave it. Each of its
-// writes starts another pass.
-func (s *server) maintain(ctx context.Context) (next time.Time, err error) {
-	var asking []sns.Subscription
-	var first sns.Subscription
-	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		if first, _, err = sns.NextToExpire(ctx, rx); first.ARN != "" {
-			asking, err = sns.Asking(ctx, rx)
-		}
-		return err
-	})
-	if err == nil && len(asking) > 0 {
-		err = s.ask(ctx, asking)
-	}
-	if err != nil || !first.Expired(s.DB.Now()) {
-		return first.Expires, err
-	}
-	return s.DB.Now().Add(time.Hour), s.DB.Write(ctx, func(tx store.Tx) error {
-		if paused, err := deletion.Paused(ctx, tx.Rx); paused {
+func (s *server) subscriptionController() service.Controller {
+	return service.Controller{Name: "subscriptions", On: []store.Kind{sns.Subscriptions.Kind}, Due: sns.SubscriptionsDue,
+		Step: s.maintain, Suspended: service.Continue, InDoubt: service.Continue}
+}
+
+// maintain asks an endpoint for confirmation, or deletes its subscription if it never gave it.
+func (s *server) maintain(ctx context.Context, item store.Due) error {
+	var sub sns.Subscription
+	var expired bool
+	read := func(rx store.Rx) (err error) {
+		if sub, _, err = sns.Subscriptions.Find(ctx, rx, item.ID); err != nil {
 			return err
 		}
-		return sns.DeleteExpired(ctx, tx)
+		paused, err := deletion.Paused(ctx, rx)
+		expired = !paused && sub.Expired(rx.Now())
+		return err
+	}
+	switch err := s.DB.Read(ctx, read); {
+	case err != nil:
+		return err
+	case sub.Ask:
+		return s.ask(ctx, &sub)
+	case !expired:
+		return nil
+	}
+	return s.DB.Write(ctx, func(tx store.Tx) error {
+		if err := read(tx.Rx); err != nil || !expired {
+			return err
+		}
+		return sns.Subscriptions.Delete(ctx, tx, sub)
 	})
 }
 
-// ask starts the deliveries before it clears their marks, so a crash can only repeat a request.
-func (s *server) ask(ctx context.Context, all []sns.Subscription) error {
-	err := s.Messages.Write(ctx, func(tx traffic.Tx) error {
-		for _, sub := range all {
-			// An account without room must not hold up the others. Its subscriber can ask again.
-			if err := s.deliveries.Enqueue(tx, newDelivery(&sub)); err != nil && !errors.Is(err, delivery.ErrFull) {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
+// ask starts the delivery before it clears the mark, so a crash can only repeat a request.
+func (s *server) ask(ctx context.Context, sub *sns.Subscription) error {
+	err := s.Messages.Write(ctx, func(tx traffic.Tx) error { return s.deliveries.Enqueue(tx, newDelivery(sub)) })
+	if err != nil && !errors.Is(err, delivery.ErrFull) { // the subscriber of an account without room can ask again
 		return err
 	}
-	return s.DB.Write(ctx, func(tx store.Tx) error { return sns.MarkAsked(ctx, tx, all) })
+	return s.DB.Write(ctx, func(tx store.Tx) error { return sns.MarkAsked(ctx, tx, sub) })
 }

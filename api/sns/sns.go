@@ -94,8 +94,9 @@ func New(d messaging.Deps, deliveries *delivery.Queue, o Outside) service.Servic
 			"ConfirmSubscription": {Unsigned: true}, "Unsubscribe": {Unsigned: true},
 			"CreateTopic": {KeepEmpty: []string{"*"}}, "TagResource": {KeepEmpty: []string{"*"}}},
 		Files: map[string]http.HandlerFunc{CertificatePath: s.signer.serveCertificate},
-		Loops: []service.Loop{{Name: "subscriptions", Until: s.maintain, On: []store.Kind{sns.Subscriptions.Kind}},
-			{Name: "mail password", Until: s.checkMailPassword}},
+
+		Controllers: []service.Controller{s.subscriptionController()},
+		Loops:       []service.Loop{{Name: "mail password", Until: s.checkMailPassword}},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/sql/sqldb"
 )
 
 // The states of a subscription.
@@ -58,35 +59,29 @@ func (s *Subscription) Expired(now time.Time) bool {
 	return !s.Expires.IsZero() && !now.Before(s.Expires)
 }
 
-const unconfirmed = `SELECT body FROM sns_subscription WHERE expires > 0 `
-
-// Asking returns a batch of the subscriptions that AskForConfirmation has marked.
-func Asking(ctx context.Context, r store.Reader) ([]Subscription, error) {
-	return Subscriptions.Query(ctx, r, unconfirmed+`AND body -> 'Ask' = 'true' ORDER BY expires LIMIT 100`)
-}
-
-// MarkAsked clears the marks that Asking has returned, but not newer ones.
-func MarkAsked(ctx context.Context, tx store.Tx, asked []Subscription) error {
-	for _, old := range asked {
-		s, _, err := Subscriptions.Find(ctx, tx, old.ARN)
-		if s.Ask = false; err == nil && s.Expires.Equal(old.Expires) {
-			err = Subscriptions.Put(ctx, tx, s)
-		}
-		if err != nil {
-			return err
-		}
+// SubscriptionsDue lists for a controller those that AskForConfirmation has marked, and then those that expire.
+func SubscriptionsDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	marked := `body -> 'Ask' = 'true'`
+	if rx.Dialect() == sqldb.SQLite { // where a damaged body would fail the query
+		marked = `CASE WHEN json_valid(CAST(body AS TEXT)) THEN ` + marked + ` END`
 	}
-	return nil
+	asking, err := rx.Due(ctx, `SELECT id, account_id, 0 FROM sns_subscription WHERE expires > 0 AND `+marked+
+		` ORDER BY expires`)
+	if err != nil {
+		return nil, err
+	}
+	expiring, err := rx.DueIn(ctx, Subscriptions.Kind, "id", "expires")
+	return append(asking, expiring...), err
 }
 
-// NextToExpire returns the unconfirmed subscription that expires first, and whether there is one.
-func NextToExpire(ctx context.Context, r store.Reader) (Subscription, bool, error) {
-	return Subscriptions.First(ctx, r, unconfirmed+`ORDER BY expires LIMIT 1`)
-}
-
-// DeleteExpired deletes a batch of expired subscriptions.
-func DeleteExpired(ctx context.Context, tx store.Tx) error {
-	return deleteSubscriptions(ctx, tx, unconfirmed+`AND expires <= ? LIMIT 100`, tx.Now().UnixMilli())
+// MarkAsked clears the mark that a subscription had when it was read, but not a newer one.
+func MarkAsked(ctx context.Context, tx store.Tx, asked *Subscription) error {
+	s, _, err := Subscriptions.Find(ctx, tx, asked.ARN)
+	if err != nil || !s.Expires.Equal(asked.Expires) {
+		return err
+	}
+	s.Ask = false
+	return Subscriptions.Put(ctx, tx, s)
 }
 
 func deleteSubscriptions(ctx context.Context, tx store.Tx, query string, arg any) error {
