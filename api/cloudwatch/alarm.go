@@ -47,9 +47,9 @@ func (s *Server) withAlarms(svc service.Service, deliveries *delivery.Queue, sca
 	}
 	deliveries.Observe(servicePrincipal, a.recordDelivery)
 	e := &evaluator{alarmServer: a, series: s.Series}
+	svc.Controllers = append(svc.Controllers, a.actionController())
 	svc.Loops = append(svc.Loops,
 		service.Loop{Name: "alarms", Until: e.pass, On: []store.Kind{cloudwatch.KindAlarm}},
-		service.Loop{Name: "alarm actions", Until: a.runInstanceActions, On: []store.Kind{cloudwatch.KindAction}},
 		service.Loop{Name: "alarm history", Until: a.expireHistory, On: []store.Kind{cloudwatch.KindHistory}})
 	return svc
 }

@@ -2,7 +2,6 @@ package cloudwatch
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -19,9 +18,8 @@ import (
 )
 
 const (
-	instanceActionRetry = 5 * time.Second
-	instanceActionTime  = 15 * time.Minute // after this, the state that asked for the action may be long gone
-	recoveryTime        = 5 * time.Minute  // for guests to boot after an outage, and for their metrics to arrive
+	instanceActionTime = 15 * time.Minute // after this, the state that asked for the action may be long gone
+	recoveryTime       = 5 * time.Minute  // for guests to boot after an outage, and for their metrics to arrive
 )
 
 // instanceVerb returns what an EC2 action does, or "" if the ARN is not of one.
@@ -111,26 +109,22 @@ func (p *approval) check(a *cloudwatch.Alarm) error {
 	return nil
 }
 
-// runInstanceActions runs the stored EC2 actions. One that must be retried holds up only its own account's.
-func (s *alarmServer) runInstanceActions(ctx context.Context) (retry time.Time, err error) {
-	var all []cloudwatch.InstanceAction
-	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		all, err = cloudwatch.InstanceActions.All(ctx, rx)
-		return err
-	})
-	waiting := map[string]bool{}
-	for _, a := range all {
-		if waiting[a.Alarm.AccountID] {
-			continue
-		}
-		if failure := s.runInstanceAction(ctx, &a); failure != nil {
-			waiting[a.Alarm.AccountID], retry = true, s.DB.Now().Add(instanceActionRetry)
-			if cloud.FaultCode(failure) != cloud.TooManyCalls {
-				err = errors.Join(err, failure)
+// actionController runs the stored EC2 actions.
+func (s *alarmServer) actionController() service.Controller {
+	return service.Controller{Name: "alarm actions", On: []store.Kind{cloudwatch.KindAction},
+		Due: cloudwatch.InstanceActionsDue, Suspended: service.Continue, InDoubt: service.Continue,
+		Step: func(ctx context.Context, item store.Due) error {
+			var a cloudwatch.InstanceAction
+			var pending bool
+			err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
+				a, pending, err = cloudwatch.InstanceActions.Find(ctx, rx, item.ID)
+				return err
+			})
+			if !pending {
+				return err
 			}
-		}
-	}
-	return retry, err
+			return s.runInstanceAction(ctx, &a)
+		}}
 }
 
 // runInstanceAction returns an error if the action must be retried.

@@ -54,3 +54,8 @@ type Scaler interface {
 	WouldScale(context.Context, store.Rx, []*Trigger) (bool, error)
 	Scale(context.Context, store.Tx, []*Trigger) error
 }
+
+// InstanceActionsDue lists all actions for a controller.
+func InstanceActionsDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.Due(ctx, `SELECT id, account_id, 0 FROM `+string(KindAction)+` ORDER BY id`)
+}
