@@ -35,32 +35,22 @@ const (
 	serviceError   = "service-error"
 )
 
-// Loop returns the loop that starts, maintains, expires and forgets fleets.
-func (s *Server) Loop() service.Loop {
-	var replanner deletion.Replanner
-	return service.Loop{Name: "fleets", Every: passEvery, Do: func(ctx context.Context) error {
-		return errors.Join(replanner.Run(ctx, s.DB, replan), s.reconcileAll(ctx))
-	}}
+// Controller starts, maintains, expires and forgets fleets.
+func (s *Server) Controller() service.Controller {
+	return service.Controller{Name: "fleets", On: []store.Kind{ec2.KindFleet}, Every: passEvery, Due: ec2.FleetsDue,
+		Step: s.attend, Replan: replan, Suspended: service.Wait, InDoubt: service.Continue}
 }
 
-func (s *Server) reconcileAll(ctx context.Context) error {
-	var due []string
-	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		ids, err := ec2.FleetsDue(ctx, rx)
-		for _, id := range ids {
-			steady, more := isSteady(ctx, rx, id)
-			if err = errors.Join(err, more); !steady && more == nil {
-				due = append(due, id)
-			}
-		}
+func (s *Server) attend(ctx context.Context, item store.Due) error {
+	var steady bool
+	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		steady, err = isSteady(ctx, rx, item.ID)
 		return err
 	})
-	for _, id := range due {
-		if more := s.DB.Write(ctx, func(tx store.Tx) error { return s.step(ctx, tx, id) }); more != nil {
-			err = errors.Join(err, fmt.Errorf("%s: %w", id, more))
-		}
+	if err != nil || steady {
+		return err
 	}
-	return err
+	return s.DB.Write(ctx, func(tx store.Tx) error { return s.step(ctx, tx, item.ID) })
 }
 
 // isSteady reports whether a fleet needs nothing, so that a pass over fleets at their target writes nothing.
@@ -92,7 +82,7 @@ func (s *Server) step(ctx context.Context, tx store.Tx, id string) error {
 		return ec2.Fleets.Delete(ctx, tx, row)
 	}
 	if err := tx.CheckAccountActive(ctx, row.AccountID); cloud.FaultCode(err) != "" {
-		return nil // the fleet waits for a suspension to end, or goes with its account
+		return nil // since the runner has looked; nothing may launch after a suspension
 	}
 	f, err := decode(tx.Rx, row)
 	if err != nil {

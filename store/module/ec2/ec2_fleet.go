@@ -26,7 +26,12 @@ var Fleets = store.BuildTable(
 	column("due", func(f *cloud.Fleet) any { return f.Due.UnixMilli() }),
 ).Stated(func(f *cloud.Fleet) string { return string(f.State) }).Table()
 
-// FleetsDue returns the ids of the fleets that may need attention now.
-func FleetsDue(ctx context.Context, rx store.Rx) ([]string, error) {
-	return rx.Column(ctx, `SELECT id FROM fleet WHERE due <= ? ORDER BY due, id`, rx.Now().UnixMilli())
+// FleetsDue lists the fleets for a controller. One without a time watches its instances, and is always due.
+func FleetsDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	watching, err := rx.Due(ctx, `SELECT id, account_id, 0 FROM fleet WHERE due <= 0 ORDER BY due, id`)
+	if err != nil {
+		return nil, err
+	}
+	due, err := rx.DueIn(ctx, KindFleet, "id", "due")
+	return append(watching, due...), err
 }
