@@ -19,9 +19,10 @@ import (
 // keepReleased is how long DescribeHosts lists a released host.
 const keepReleased = time.Hour
 
-// Loop returns the loop that moves hosts off nodes that are out of service, and releases those of deleted accounts.
-func (s *Server) Loop() service.Loop {
-	return service.Loop{Name: "dedicated hosts", Every: 5 * time.Second, Do: s.reconcileAll}
+// Controller moves hosts off nodes that are out of service, and releases those of deleted accounts.
+func (s *Server) Controller() service.Controller {
+	return service.Controller{Name: "dedicated hosts", On: []store.Kind{ec2.KindDedicatedHost}, Every: 5 * time.Second,
+		Due: ec2.HostsDue, Step: s.step, Suspended: service.Continue, InDoubt: service.Continue}
 }
 
 // Blocker keeps an account until its hosts are released, because their nodes would otherwise stay dedicated.
@@ -35,34 +36,35 @@ func Blocker(ctx context.Context, rx store.Rx, account string) (left []store.Lef
 	return left, err
 }
 
-func (s *Server) reconcileAll(ctx context.Context) error {
-	var due []string
-	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		hosts, err := ec2.DedicatedHosts.All(ctx, rx)
-		for _, h := range hosts {
-			settled, more := isSettled(ctx, rx, &h)
-			if err = errors.Join(err, more); !settled {
-				due = append(due, h.ID)
-			}
+func (s *Server) step(ctx context.Context, item store.Due) error {
+	var h cloud.DedicatedHost
+	settled := true
+	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		var exists bool
+		if h, exists, err = ec2.DedicatedHosts.Find(ctx, rx, item.ID); exists {
+			settled, err = isSettled(ctx, rx, &h)
 		}
 		return err
 	})
-	impaired := map[string]error{}
-	for _, id := range due {
-		err = errors.Join(err, s.DB.Write(ctx, func(tx store.Tx) error {
-			h, ok, err := ec2.DedicatedHosts.Find(ctx, tx, id)
-			if err != nil || !ok {
+	if err == nil && !settled {
+		err = s.DB.Write(ctx, func(tx store.Tx) (err error) {
+			var exists bool
+			if h, exists, err = ec2.DedicatedHosts.Find(ctx, tx, item.ID); !exists {
 				return err
 			}
-			if err = reconcile(ctx, tx, &h); h.State == cloud.HostImpaired {
-				impaired[id] = errors.New(h.Cause)
-			}
-			return err
-		}))
+			return reconcile(ctx, tx, &h)
+		})
 	}
-	s.DB.Troubles().Among("Dedicated Host", impaired,
+	if err != nil {
+		return err
+	}
+	var impaired error
+	if h.State == cloud.HostImpaired {
+		impaired = errors.New(h.Cause)
+	}
+	s.DB.Troubles().Note("the Dedicated Host "+item.ID, impaired,
 		"bring its node back into service, or add or empty a node of at least that size in its zone")
-	return err
+	return nil
 }
 
 // isSettled reports whether h needs no attention, so that a pass over healthy hosts writes nothing.

@@ -157,3 +157,8 @@ func checkHosts(ctx context.Context, rx store.Rx) ([]string, error) {
 		WHERE n.host <> '' AND n.host NOT IN (SELECT id FROM dedicated_host WHERE state <> 'released')
 		LIMIT 20`)
 }
+
+// HostsDue lists all Dedicated Hosts for a controller, because any of their nodes can fail.
+func HostsDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.Due(ctx, `SELECT id, account_id, 0 FROM dedicated_host ORDER BY id`)
+}
