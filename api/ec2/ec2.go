@@ -30,8 +30,9 @@ import (
 // New returns EC2. Loops that work on files and hosts come from the caller.
 func New(d service.Deps, e *action.Env, prices *usage.PriceFile, loops ...service.Loop) service.Service {
 	market := spot.NewMarket(e, prices.Load)
-	loops = append(loops, market.Loop(), reservation.Loop(e))
-	controllers := []service.Controller{fleet.New(e).Controller(), (&host.Server{Env: e}).Controller()}
+	loops = append(loops, market.Loop())
+	controllers := []service.Controller{fleet.New(e).Controller(), (&host.Server{Env: e}).Controller(),
+		reservation.Controller(e)}
 	return service.Service{Model: wire.Model, Title: "EC2", Actions: actions(e, market, prices), Loops: loops,
 		Controllers: controllers,
 

@@ -21,7 +21,7 @@ func (r *run) reservationPass(ctx context.Context) pass {
 		return r.db.Write(ctx, func(tx store.Tx) error {
 			due, next, err := ec2.ReservationsDue(ctx, tx.Rx)
 			for k := 0; err == nil && k < len(due); k++ {
-				err = ec2.StepReservation(ctx, tx, due[k])
+				err = ec2.StepReservation(ctx, tx, due[k].ID)
 			}
 			if r.queue.cancel(deadline); err != nil || next.IsZero() {
 				return err

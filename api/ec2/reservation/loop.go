@@ -3,6 +3,7 @@ package reservation
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"eucad/api/ec2/action"
@@ -13,48 +14,43 @@ import (
 	"eucad/store/module/ec2"
 )
 
-// Loop starts and ends reservations, moves their slots, and reports breaches to eucad doctor.
-func Loop(e *action.Env) service.Loop {
+// Controller starts and ends reservations, moves their slots, and reports breaches to eucad doctor.
+func Controller(e *action.Env) service.Controller {
 	k := &keeper{Server: Server{Env: e}}
-	return service.Loop{Name: "capacity reservations", Every: 5 * time.Second, Do: k.pass}
+	return service.Controller{Name: "capacity reservations", On: []store.Kind{ec2.KindCapacityReservation},
+		Every: 5 * time.Second, Due: k.due, Step: k.step, Suspended: service.Continue, InDoubt: service.Continue}
 }
 
-// A keeper remembers its last complete pass, and does nothing until the store changes or a deadline comes.
+// allSlots is the item for repair, which weighs all accounts' reservations against each other.
+var allSlots = store.Due{ID: "the reserved slots"}
+
+// A keeper remembers its last repair, and does not repeat it until the store changes.
 type keeper struct {
 	Server
-	done bool
-	rev  uint64
-	next time.Time // zero if there are no reservations
+	rev      uint64
+	breached atomic.Bool
 }
 
-func (k *keeper) pass(ctx context.Context) error {
+func (k *keeper) due(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	due, next, err := ec2.ReservationsDue(ctx, rx)
+	if !next.IsZero() || k.breached.Load() { // its rest also ends the sleep until the next date
+		due = append(due, allSlots)
+	}
+	return due, err
+}
+
+func (k *keeper) step(ctx context.Context, item store.Due) error {
+	if item != allSlots {
+		return k.DB.Write(ctx, func(tx store.Tx) error { return step(ctx, tx, item.ID) })
+	}
 	rev := k.DB.Rev()
-	if k.done && rev == k.rev && (k.next.IsZero() || k.DB.Now().Before(k.next)) {
+	if rev == k.rev {
 		return nil
 	}
-	k.done, k.rev = false, rev
-	var due []string
-	err := k.DB.Read(ctx, func(rx store.Rx) (err error) {
-		due, k.next, err = ec2.ReservationsDue(ctx, rx)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	failed := map[string]error{}
-	for _, id := range due {
-		err := k.DB.Write(ctx, func(tx store.Tx) error { return step(ctx, tx, id) })
-		if store.Unusable(err) {
-			return err
-		} else if err != nil {
-			failed[id] = err
-		}
-	}
-	k.DB.Troubles().Among("updating the Capacity Reservation ", failed, "")
 	if err := k.repair(ctx); err != nil {
 		return err
 	}
-	k.done = len(due) == 0 // a step may have failed or waited
+	k.rev = rev
 	return nil
 }
 
@@ -75,19 +71,18 @@ func step(ctx context.Context, tx store.Tx, id string) error {
 // repair moves slots, and reports the reservations that still lack some.
 func (k *keeper) repair(ctx context.Context) error {
 	var breached []cloud.CapacityReservation
-	if !k.next.IsZero() {
-		err := k.DB.Write(ctx, func(tx store.Tx) error { return ec2.RepairReservations(ctx, tx, k.policy()) })
-		if err != nil {
-			return err
-		}
-		err = k.DB.Read(ctx, func(rx store.Rx) (err error) {
-			breached, err = ec2.ReservationsBreached(ctx, rx)
-			return err
-		})
-		if err != nil {
-			return err
-		}
+	err := k.DB.Write(ctx, func(tx store.Tx) error { return ec2.RepairReservations(ctx, tx, k.policy()) })
+	if err != nil {
+		return err
 	}
+	err = k.DB.Read(ctx, func(rx store.Rx) (err error) {
+		breached, err = ec2.ReservationsBreached(ctx, rx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	k.breached.Store(len(breached) > 0)
 	problems := map[string]error{}
 	for _, r := range breached {
 		problems[r.ID] = fmt.Errorf("%d of the %d %s slots that account %s has reserved in %s are missing: %s",

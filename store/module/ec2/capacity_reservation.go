@@ -1,8 +1,10 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"eucad/store"
@@ -220,16 +222,17 @@ func cancelReservations(ctx context.Context, tx store.Tx, account string) error 
 
 // ReservationsDue returns the reservations that StepReservation would change now, and when the next one starts,
 // expires or is deleted. next is zero if there are no reservations.
-func ReservationsDue(ctx context.Context, rx store.Rx) (ids []string, next time.Time, err error) {
+func ReservationsDue(ctx context.Context, rx store.Rx) (items []store.Due, next time.Time, err error) {
 	var due int64
 	err = rx.Row(ctx, `SELECT COALESCE(MIN(due), 0) FROM capacity_reservation`).Scan(&due)
 	if err != nil || due == 0 {
 		return nil, next, err
 	}
-	ids, err = rx.Column(ctx, `SELECT id FROM (SELECT id FROM capacity_reservation WHERE due <= ?
-		UNION ALL SELECT id FROM capacity_reservation WHERE `+isSet(rx, "freed")+`) due GROUP BY id ORDER BY id`,
+	items, err = rx.Due(ctx, `SELECT id, account_id, due FROM capacity_reservation WHERE due <= ?
+		UNION ALL SELECT id, account_id, 0 FROM capacity_reservation WHERE `+isSet(rx, "freed")+` AND due > ?1`,
 		rx.Now().UnixMilli())
-	return ids, time.UnixMilli(min(due, rx.Now().AddDate(1, 0, 0).UnixMilli())), err
+	slices.SortFunc(items, func(a, b store.Due) int { return cmp.Compare(a.ID, b.ID) })
+	return items, time.UnixMilli(min(due, rx.Now().AddDate(1, 0, 0).UnixMilli())), err
 }
 
 // StepReservation starts, expires or deletes a reservation whose time has come, and fills its idle slots with
