@@ -19,11 +19,9 @@ var exemptions = map[string]string{
 
 // harmlessLoops are the packages whose loops delete no data of tenants, and enforce none of their deadlines.
 var harmlessLoops = map[string]string{
-	"api/acm":      "it issues and renews certificates, whose dates clients compare with their own clocks",
-	"api/cost":     "it books usage",
-	"api/ec2":      "it collects the loops of its families",
-	"api/events":   "it only emits events",
-	"api/ec2/host": "it moves and forgets Dedicated Hosts",
+	"api/cost":   "it books usage",
+	"api/ec2":    "it collects the loops of its families",
+	"api/events": "it only emits events",
 
 	"roles/frontend":        "it collects the loops of its parts",
 	"roles/frontend/runner": "it runs the loops of others",
