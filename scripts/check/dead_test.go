@@ -41,7 +41,6 @@ var alive = map[string]string{
 	"api/sns.envelope":                    "fields are read by subscribers, as JSON",
 	"store/cloud.Fleet.LacksSpot":         "a query reads it",
 	"store/cloud.Transfer.Hashes":         "a query reads it",
-	"store/module/sns.Subscription.Ask":   "a query reads it",
 	"api/s3":                              "fields are read by who parses the answers, which are XML",
 	"api/authz":                           "fields are read by who decodes a denial, which is JSON",
 	"api/service":                         "what services are given, whether or not today's need it",
