@@ -17,8 +17,18 @@ import (
 // an instance, the subnet of an interface) it reads from its table.
 
 // Get returns the resource id of the caller's. An id that is not of the form of
-// the noun's is a Fault, as is one of what does not exist or is another's.
+// the noun's is a Fault, as is one of what does not exist or is another's. With a
+// store.Tx, so is one of what a service manages.
 func Get[T any](ctx context.Context, r store.Reader, t *store.Table[T], id string) (T, error) {
+	v, err := Refer(ctx, r, t, id)
+	if err != nil {
+		return v, err
+	}
+	return v, refuseManaged(ctx, r, v)
+}
+
+// Refer is Get for a resource that the call names but does not change, so a service may manage it.
+func Refer[T any](ctx context.Context, r store.Reader, t *store.Table[T], id string) (T, error) {
 	if !slices.ContainsFunc(t.Prefixes, func(p string) bool { return cloud.CheckID(p, id) == nil }) {
 		var none T
 		return none, cloud.CheckID(t.Prefixes[0], id)
@@ -107,16 +117,23 @@ func KeyPair(ctx context.Context, rx store.Rx, name string) (cloud.KeyPair, erro
 }
 
 // ElasticIP returns the caller's Elastic IP with an address, and whether it has
-// it. An address that an instance got by itself is none.
-func ElasticIP(ctx context.Context, rx store.Rx, ip netip.Addr) (cloud.Address, bool, error) {
-	a, ok, err := ec2.AddressByIP(ctx, rx, Account(ctx), ip)
-	return a, ok && !a.Auto, err
+// it. An address that an instance got by itself is none. It refuses what Get does.
+func ElasticIP(ctx context.Context, r store.Reader, ip netip.Addr) (cloud.Address, bool, error) {
+	a, ok, err := ec2.AddressByIP(ctx, r, Account(ctx), ip)
+	if err != nil || !ok || a.Auto {
+		return a, false, err
+	}
+	return a, true, refuseManaged(ctx, r, a)
 }
 
-// Association returns the caller's Elastic IP with an association, and whether there is one.
-func Association(ctx context.Context, rx store.Rx, id string) (cloud.Address, bool, error) {
-	a, ok, err := ec2.AddressByAssociation(ctx, rx, Account(ctx), id)
-	return a, ok && !a.Auto, err
+// Association returns the caller's Elastic IP with an association, and whether there is one. It refuses what Get
+// does.
+func Association(ctx context.Context, r store.Reader, id string) (cloud.Address, bool, error) {
+	a, ok, err := ec2.AddressByAssociation(ctx, r, Account(ctx), id)
+	if err != nil || !ok || a.Auto {
+		return a, false, err
+	}
+	return a, true, refuseManaged(ctx, r, a)
 }
 
 // Reservation returns the caller's instances that one launch made.

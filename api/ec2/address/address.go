@@ -44,25 +44,25 @@ func elasticIPs(
 
 // findAddress returns the Elastic IP that a request names by its allocation id
 // or, in the way of EC2's early days, by the address itself.
-func findAddress(ctx context.Context, rx store.Rx, allocation, ip *string) (cloud.Address, error) {
+func findAddress(ctx context.Context, r store.Reader, allocation, ip *string) (cloud.Address, error) {
 	switch {
 	case query.Val(allocation) != "" && query.Val(ip) != "":
 		return cloud.Address{}, cloud.Faultf("InvalidParameterCombination",
 			"You may specify public IP or allocation id, but not both in the same call")
 	case query.Val(allocation) != "":
-		return action.Get(ctx, rx, ec2.Addresses, *allocation)
+		return action.Get(ctx, r, ec2.Addresses, *allocation)
 	case query.Val(ip) != "":
-		return addressByIP(ctx, rx, *ip)
+		return addressByIP(ctx, r, *ip)
 	}
 	return cloud.Address{}, cloud.Faultf("MissingParameter", "Either public IP or allocation id must be specified")
 }
 
-func addressByIP(ctx context.Context, rx store.Rx, ip string) (cloud.Address, error) {
+func addressByIP(ctx context.Context, r store.Reader, ip string) (cloud.Address, error) {
 	addr, err := action.ParseIPv4("publicIp", ip)
 	if err != nil {
 		return cloud.Address{}, cloud.Faultf("InvalidAddress.Malformed", "Invalid IP address: %q", cloud.Clip(ip))
 	}
-	a, ok, err := action.ElasticIP(ctx, rx, addr)
+	a, ok, err := action.ElasticIP(ctx, r, addr)
 	if err == nil && !ok {
 		err = cloud.Faultf(cloud.NoAddress, "Address '%s' not found.", addr)
 	}
@@ -128,7 +128,7 @@ func publicIP(ctx context.Context, tx store.Tx, r cloud.PublicRange, want netip.
 func (s *Server) releaseAddress(
 	ctx context.Context, tx store.Tx, in *wire.ReleaseAddressInput,
 ) (*wire.ReleaseAddressOutput, error) {
-	a, err := findAddress(ctx, tx.Rx, in.AllocationId, in.PublicIp)
+	a, err := findAddress(ctx, tx, in.AllocationId, in.PublicIp)
 	if err != nil {
 		return nil, err
 	}

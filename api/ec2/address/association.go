@@ -31,11 +31,11 @@ func (s *Server) associateAddress(
 		}
 	}
 	stay := in.AllowReassociation != nil && !*in.AllowReassociation
-	a, err := findAddress(ctx, tx.Rx, in.AllocationId, in.PublicIp)
+	a, err := findAddress(ctx, tx, in.AllocationId, in.PublicIp)
 	if err != nil {
 		return nil, err
 	}
-	n, err := associable(ctx, tx.Rx, query.Val(in.InstanceId), query.Val(in.NetworkInterfaceId))
+	n, err := associable(ctx, tx, query.Val(in.InstanceId), query.Val(in.NetworkInterfaceId))
 	if err != nil {
 		return nil, err
 	}
@@ -49,9 +49,6 @@ func (s *Server) associateAddress(
 	if err := s.sameGroup(ctx, tx.Rx, &a, &n); err != nil {
 		return nil, err
 	}
-	if err := checkMovable(ctx, tx.Rx, &a); err != nil {
-		return nil, err
-	}
 	if err := ec2.Associate(ctx, tx, &a, &n, ip, stay, s.Cfg.PublicRange); err != nil {
 		return nil, err
 	}
@@ -61,27 +58,23 @@ func (s *Server) associateAddress(
 // associable returns the interface to associate an address with: the named one, or the only one
 // of an instance. If a request names both, the instance counts, as on EC2. Terraform sends the
 // interface of the previous association, which may no longer exist, along with a new instance.
-func associable(ctx context.Context, rx store.Rx, instance, eni string) (n cloud.Interface, err error) {
+func associable(ctx context.Context, tx store.Tx, instance, eni string) (n cloud.Interface, err error) {
 	switch {
 	case instance != "":
-		n, err = OnlyInterface(ctx, rx, instance)
+		n, err = OnlyInterface(ctx, tx.Rx, instance)
 	case eni != "":
-		n, err = action.Get(ctx, rx, ec2.Interfaces, eni)
+		n, err = action.Get(ctx, tx, ec2.Interfaces, eni)
 	default:
 		return n, cloud.Faultf("MissingParameter", "Either instance ID or network interface id must be specified")
 	}
 	if err != nil {
 		return n, err
 	}
-	if n.Manager != "" {
-		return n, cloud.Faultf("AuthFailure", "You do not have permission to access the specified resource: "+
-			"the network interface %s is managed by %s.", n.ID, n.Manager)
-	}
 	if n.IPv6Only() {
 		return n, cloud.Faultf("InvalidParameterValue",
 			"The network interface %s is IPv6-only and cannot have a public IPv4 address.", n.ID)
 	}
-	gateways, err := action.List(ctx, rx, ec2.Gateways)
+	gateways, err := action.List(ctx, tx, ec2.Gateways)
 	if err == nil && !slices.ContainsFunc(gateways, func(g cloud.Gateway) bool { return g.VpcID == n.VpcID }) {
 		err = cloud.Faultf("Gateway.NotAttached", "Network %s is not attached to any internet gateway", n.VpcID)
 	}
@@ -142,18 +135,15 @@ func (s *Server) disassociateAddress(
 	var a cloud.Address
 	var err error
 	if assoc == "" {
-		a, err = addressByIP(ctx, tx.Rx, *in.PublicIp)
+		a, err = addressByIP(ctx, tx, *in.PublicIp)
 	} else {
 		var ok bool
-		a, ok, err = action.Association(ctx, tx.Rx, assoc)
+		a, ok, err = action.Association(ctx, tx, assoc)
 		if err == nil && !ok {
 			err = cloud.NotFound(assoc)
 		}
 	}
 	if err != nil {
-		return nil, err
-	}
-	if err := checkMovable(ctx, tx.Rx, &a); err != nil {
 		return nil, err
 	}
 	if a.AssociationID != "" {
@@ -162,17 +152,4 @@ func (s *Server) disassociateAddress(
 		}
 	}
 	return nil, nil
-}
-
-// checkMovable refuses to take an Elastic IP from a load balancer, whose DNS name has it.
-func checkMovable(ctx context.Context, rx store.Rx, a *cloud.Address) error {
-	if a.InterfaceID == "" || a.InstanceID != "" {
-		return nil
-	}
-	n, err := action.Get(ctx, rx, ec2.Interfaces, a.InterfaceID)
-	if err == nil && n.OfBalancer() {
-		err = cloud.Faultf("AuthFailure", "You do not have permission to access the specified resource: "+
-			"the address %s is used by %s.", a.IP, n.Manager)
-	}
-	return err
 }

@@ -209,7 +209,7 @@ func (l *launch) subnetsFor(ctx context.Context, tx store.Tx, zones []string) ([
 	n := l.nics[0]
 	id := n.subnetID
 	if n.existing != "" {
-		eni, err := action.Get(ctx, tx, ec2.Interfaces, n.existing)
+		eni, err := action.Refer(ctx, tx, ec2.Interfaces, n.existing)
 		if err != nil {
 			return nil, err
 		}
@@ -306,7 +306,7 @@ func (l *launch) getsPublicIP(n *nicSpec, subnet *cloud.Subnet, pool cloud.Publi
 // freeInterface returns an interface that can be attached.
 func freeInterface(ctx context.Context, tx store.Tx, id string) (cloud.Interface, error) {
 	eni, err := action.Get(ctx, tx, ec2.Interfaces, id)
-	if err == nil && (eni.InstanceID != "" || eni.Manager != "") {
+	if err == nil && eni.InstanceID != "" {
 		err = cloud.Faultf("InvalidNetworkInterface.InUse", "Interface: [%s] in use.", id)
 	}
 	return eni, err

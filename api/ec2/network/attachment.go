@@ -2,6 +2,7 @@ package network
 
 import (
 	"context"
+	"slices"
 
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
@@ -56,13 +57,13 @@ func (s *Server) detachNetworkInterface(
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range all {
-		if n.AttachmentID == id && n.OfBalancer() {
-			return nil, cloud.Faultf("OperationNotPermitted", "The interface %s is managed by %s.", n.ID, n.Manager)
-		}
-		if n.AttachmentID == id {
-			return nil, ec2.DetachInterface(ctx, tx, &n)
-		}
+	at := slices.IndexFunc(all, func(n cloud.Interface) bool { return n.AttachmentID == id })
+	if at < 0 {
+		return nil, cloud.NotFound(id)
 	}
-	return nil, cloud.NotFound(id)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, all[at].ID) // List does not refuse a managed one
+	if err != nil {
+		return nil, err
+	}
+	return nil, ec2.DetachInterface(ctx, tx, &n)
 }

@@ -135,7 +135,7 @@ func addFlowLog(ctx context.Context, tx store.Tx, kind string, l cloud.FlowLog) 
 		l.VpcID = v.VpcID
 	case "NetworkInterface":
 		var v cloud.Interface
-		v, err = action.Get(ctx, tx, ec2.Interfaces, l.Resource)
+		v, err = action.Refer(ctx, tx, ec2.Interfaces, l.Resource)
 		l.VpcID = v.VpcID
 	default:
 		return action.Unsupported("A flow log for the ResourceType " + cloud.Clip(kind))

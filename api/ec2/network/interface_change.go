@@ -118,7 +118,7 @@ func (s *Server) resetNetworkInterfaceAttribute(
 	if in.SourceDestCheck == nil {
 		return nil, action.Missing("sourceDestCheck")
 	}
-	n, err := ownInterface(ctx, tx, *in.NetworkInterfaceId)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, *in.NetworkInterfaceId)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ func (s *Server) modifyNetworkInterfaceAttribute(
 	if err != nil {
 		return nil, err
 	}
-	n, err := ownInterface(ctx, tx, id)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, id)
 	if err != nil {
 		return nil, err
 	}

@@ -97,7 +97,7 @@ func (s *Server) assignIpv6Addresses(
 	if err != nil {
 		return nil, err
 	}
-	n, err := ownInterface(ctx, tx, *in.NetworkInterfaceId)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, *in.NetworkInterfaceId)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (s *Server) unassignIpv6Addresses(
 		}
 		ips = append(ips, ip)
 	}
-	n, err := ownInterface(ctx, tx, *in.NetworkInterfaceId)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, *in.NetworkInterfaceId)
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,7 @@ func (s *Server) assignPrivateIpAddresses(
 	if err != nil {
 		return nil, err
 	}
-	n, err := ownInterface(ctx, tx, *in.NetworkInterfaceId)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, *in.NetworkInterfaceId)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (s *Server) unassignPrivateIpAddresses(
 	if err != nil {
 		return nil, err
 	}
-	n, err := ownInterface(ctx, tx, *in.NetworkInterfaceId)
+	n, err := action.Get(ctx, tx, ec2.Interfaces, *in.NetworkInterfaceId)
 	if err != nil {
 		return nil, err
 	}
@@ -94,15 +94,4 @@ func parseIPs(texts []string) ([]netip.Addr, error) {
 		out = append(out, ip)
 	}
 	return out, nil
-}
-
-// ownInterface returns an interface that the caller may change: no NAT gateway or endpoint manages it.
-func ownInterface(ctx context.Context, tx store.Tx, id string) (cloud.Interface, error) {
-	n, err := action.Get(ctx, tx, ec2.Interfaces, id)
-	if err == nil && n.Manager != "" {
-		err = cloud.Faultf("OperationNotPermitted", "The interface %s is managed by %s and cannot be modified directly.",
-			n.ID,
-			n.Manager)
-	}
-	return n, err
 }

@@ -304,7 +304,7 @@ func (w way) find(ctx context.Context, tx store.Tx, t *cloud.RouteTable, to dest
 		id = i.Interfaces[0]
 		fallthrough
 	case "networkInterfaceId":
-		n, err := action.Get(ctx, tx, ec2.Interfaces, id)
+		n, err := action.Refer(ctx, tx, ec2.Interfaces, id)
 		if err != nil {
 			return "", err
 		}

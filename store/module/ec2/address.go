@@ -65,13 +65,13 @@ var (
 )
 
 // AddressByIP returns the address ip of account, and whether it has it.
-func AddressByIP(ctx context.Context, rx store.Rx, account string, ip netip.Addr) (cloud.Address, bool, error) {
-	return Addresses.First(ctx, rx, addressByIP, ip.String(), account)
+func AddressByIP(ctx context.Context, r store.Reader, account string, ip netip.Addr) (cloud.Address, bool, error) {
+	return Addresses.First(ctx, r, addressByIP, ip.String(), account)
 }
 
 // AddressByAssociation returns the address of account with this association id, and whether there is one.
-func AddressByAssociation(ctx context.Context, rx store.Rx, account, association string) (cloud.Address, bool, error) {
-	return Addresses.First(ctx, rx, addressByAssociation, association, account)
+func AddressByAssociation(ctx context.Context, r store.Reader, account, id string) (cloud.Address, bool, error) {
+	return Addresses.First(ctx, r, addressByAssociation, id, account)
 }
 
 // AddressesOfInterface returns the public addresses that lead to an interface.

@@ -14,7 +14,7 @@ func AttachInterface(
 	ctx context.Context, tx store.Tx, i *cloud.Instance, n *cloud.Interface, index int64, most int,
 ) error {
 	switch {
-	case n.InstanceID != "" || n.Manager != "":
+	case n.InstanceID != "":
 		return cloud.Faultf("InvalidNetworkInterface.InUse", "Interface: [%s] in use.", n.ID)
 	case n.VpcID != i.VpcID || n.Zone != i.Zone:
 		return cloud.Faultf("InvalidParameterCombination",

@@ -25,6 +25,7 @@ var Module = store.Module{
 		{Find: checkSealed, Fix: store.FixDamage, Fatal: true},
 		{Find: checkLaws, Fix: store.FixBug},
 		{Find: checkFirmware, Fix: fixFirmware},
+		{Find: checkNatAddresses, Fix: fixNatAddress},
 	},
 	Invariants: []func(context.Context, store.Rx) ([]string, error){
 		checkUse, checkCapacity, checkReservations, checkDevices, checkHosts,

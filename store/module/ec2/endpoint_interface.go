@@ -100,7 +100,6 @@ func AddEndpointInterface(
 // RemoveEndpointInterface deletes an interface of an endpoint. The caller stores or deletes e.
 func RemoveEndpointInterface(ctx context.Context, tx store.Tx, e *cloud.Endpoint, n cloud.Interface) error {
 	e.Interfaces = slices.DeleteFunc(slices.Clone(e.Interfaces), func(id string) bool { return id == n.ID })
-	n.Manager = ""
 	return EndInterface(ctx, tx, n)
 }
 

@@ -285,9 +285,8 @@ func joinGroups(ctx context.Context, tx store.Tx, n *cloud.Interface) error {
 // EndInterface deletes an interface that no instance has. Elastic addresses
 // that lead to it lead nowhere then.
 func EndInterface(ctx context.Context, tx store.Tx, n cloud.Interface) error {
-	if n.InstanceID != "" || n.Manager != "" {
-		return cloud.Faultf("InvalidParameterValue", "Network interface '%s' is currently in use by %s.", n.ID,
-			n.InstanceID+n.Manager)
+	if n.InstanceID != "" {
+		return cloud.Faultf("InvalidParameterValue", "Network interface '%s' is currently in use by %s.", n.ID, n.InstanceID)
 	}
 	if n.OfBalancer() {
 		if err := giveBackPublic(ctx, tx, n.ID); err != nil {

@@ -93,11 +93,22 @@ func EndNatGateway(ctx context.Context, tx store.Tx, g cloud.NatGateway) error {
 		if len(as) > 0 {
 			g.Was = &as[0]
 		}
-		g.PrivateIP, eni.Manager = eni.PrivateIP, ""
+		g.PrivateIP = eni.PrivateIP
 		if err := EndInterface(ctx, tx, eni); err != nil {
 			return err
 		}
 	}
 	g.Ended = tx.Now()
 	return NatGateways.Put(ctx, tx, g)
+}
+
+const fixNatAddress = "have its owner create a new NAT gateway, point the routes at that with aws ec2 replace-route, " +
+	"and delete the old one"
+
+// checkNatAddresses finds the NAT gateways whose Elastic IP was taken away, which releases before 0.12.0 allowed.
+func checkNatAddresses(ctx context.Context, rx store.Rx) ([]string, error) {
+	return rx.Column(ctx, `SELECT 'the NAT gateway ' || g.id || ' of the account ' || g.account_id ||
+		' has lost its Elastic IP, so it reaches nothing' FROM nat_gateway g WHERE g.vpc_id <> '' AND NOT EXISTS
+		(SELECT 1 FROM address a WHERE a.interface_id <> '' AND a.interface_id = g.body ->> '$.InterfaceID') LIMIT ?`,
+		store.MaxProblems)
 }

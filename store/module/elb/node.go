@@ -112,7 +112,6 @@ func (n *Node) Delete(ctx context.Context, tx store.Tx) error {
 	}
 	eni, ok, err := ec2.Interfaces.Find(ctx, tx, n.ID)
 	if ok {
-		eni.Manager = ""
 		err = ec2.EndInterface(ctx, tx, eni)
 	}
 	if err != nil {
