@@ -115,6 +115,7 @@ func (s *server) continueUpdateRollback(
 		return nil, err
 	}
 	op := newOperation(ctx, "CONTINUE_ROLLBACK")
+	op.TagsOnly = st.Operation.TagsOnly
 	op.Skip, op.RetainExceptOnCreate = in.ResourcesToSkip, st.Operation.RetainExceptOnCreate
 	st.RoleARN = cmp.Or(query.Val(in.RoleARN), st.RoleARN)
 	return nil, s.start(ctx, tx, st, op, cfn.UpdateRollbackInProgress)
@@ -139,6 +140,7 @@ func (s *server) rollbackStack(
 		return nil, err
 	}
 	op := newOperation(ctx, "ROLLBACK")
+	op.TagsOnly = st.Operation.TagsOnly
 	op.RetainExceptOnCreate, st.RoleARN = query.Val(in.RetainExceptOnCreate), cmp.Or(query.Val(in.RoleARN), st.RoleARN)
 	return &wire.RollbackStackOutput{StackId: &st.ID, OperationId: &op.ID}, s.start(ctx, tx, st, op, rollbackStatus(st))
 }

@@ -65,6 +65,9 @@ func (r *run) begin(ctx context.Context, def *template.Resource, live *row) erro
 		live.Pass, r.done[def.Name] = r.pass, true
 		return nil
 	}
+	if r.stack.Operation.TagsOnly {
+		return r.beginTagging(def, live)
+	}
 	k := kindOf(def.Type)
 	next, err := r.config(ctx, def)
 	if err != nil {
@@ -157,13 +160,19 @@ func (r *run) beginChange(def *template.Resource, live *row, next *config, a act
 		live = r.newRow(def.Name, def.Type)
 		reason = "Requested update requires the creation of a new physical resource; hence creating one."
 	default:
-		if live.From = startingPoint(kindOf(def.Type), live, next); !live.Dirty {
-			live.Prior, live.PriorNeeds = live.From, live.Needs
-		}
+		live.startUpdate(kindOf(def.Type), next)
 	}
 	live.Applied, live.Needs = *next, r.needs(def)
 	live.SetPolicies(def.DeletionPolicy, def.UpdateReplacePolicy)
 	r.beginStep(live, a, status, reason)
+}
+
+// startUpdate records what an update in place starts from.
+func (r *row) startUpdate(k *kind, next *config) {
+	r.From = startingPoint(k, r, next)
+	if !r.Dirty {
+		r.Prior, r.PriorNeeds = r.From, r.Needs
+	}
 }
 
 func (r *run) newRow(logicalID, typeName string) *row {

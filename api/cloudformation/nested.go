@@ -54,13 +54,9 @@ func (s *server) childRequest(
 	body, err := s.readObject(ctx, p.String("TemplateURL"), r.text)
 	in := &request{body: body, parameters: map[string]*string{}, hidden: map[string]bool{}, unknown: map[string]bool{},
 		secrets: slices.Collect(maps.Keys(r.secrets)), settings: cfn.Settings{Capabilities: parent.Capabilities,
-			Tags: map[string]string{}, NotificationARNs: parent.NotificationARNs}}
+			Tags: childTags(parent.Tags, p), NotificationARNs: parent.NotificationARNs}}
 	if p.Has("NotificationARNs") && !resource.HasUnknown(p["NotificationARNs"]) {
 		in.settings.NotificationARNs = p.Strings("NotificationARNs")
-	}
-	maps.Copy(in.settings.Tags, parent.Tags)
-	for _, tag := range p.Maps("Tags") {
-		in.settings.Tags[tag.String("Key")] = tag.String("Value")
 	}
 	if len(in.settings.Tags) > tags.Max {
 		return nil, invalid("A stack can have at most %d tags.", tags.Max)
@@ -78,6 +74,16 @@ func (s *server) childRequest(
 		in.parameters[name] = &text
 	}
 	return in, err
+}
+
+// childTags returns the tags of a nested stack with these properties.
+func childTags(inherited map[string]string, p resource.Values) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, inherited)
+	for _, tag := range p.Maps("Tags") {
+		all[tag.String("Key")] = tag.String("Value")
+	}
+	return all
 }
 
 // previewNested checks a nested stack's template, if that is known yet. It returns what happens to the resource.
@@ -125,7 +131,7 @@ func allowChild(ctx context.Context, action string, child *cfn.Stack) error {
 func (h *host) childOperation(kind string) cfn.Operation {
 	own := &h.stack.Operation
 	return cfn.Operation{ID: stableUUID(h.step.Token), Type: kind, Token: own.Token, Caller: own.Caller,
-		OnFailure: doNothing, Force: own.Force, RetainExceptOnCreate: own.RetainExceptOnCreate}
+		OnFailure: doNothing, Force: own.Force, RetainExceptOnCreate: own.RetainExceptOnCreate, TagsOnly: own.TagsOnly}
 }
 
 // changeChild creates, updates or rolls back a nested stack, and waits for the result.
@@ -183,15 +189,7 @@ func (h *host) startChild(ctx context.Context, s *resource.Step, child *cfn.Stac
 			return err
 		}
 	}
-	in, err := h.childRequest(ctx, &h.stack.Settings, s.New, &h.redactor)
-	if err != nil {
-		return err
-	}
-	clear(in.unknown) // the text of a resolved secret may look like a reference
-	if err := checkTopics(ctx, h.stack, in.settings.NotificationARNs, h.Site.Region); err != nil {
-		return err
-	}
-	p, err := h.propose(ctx, ctx, child, in)
+	p, err := h.proposeChild(ctx, s, child)
 	if err != nil {
 		return err
 	}
@@ -210,6 +208,21 @@ func (h *host) startChild(ctx context.Context, s *resource.Step, child *cfn.Stac
 		*child = *st
 		return err
 	})
+}
+
+func (h *host) proposeChild(ctx context.Context, s *resource.Step, child *cfn.Stack) (*proposal, error) {
+	if h.stack.Operation.TagsOnly {
+		return h.proposeChildTags(ctx, s, child)
+	}
+	in, err := h.childRequest(ctx, &h.stack.Settings, s.New, &h.redactor)
+	if err != nil {
+		return nil, err
+	}
+	clear(in.unknown) // the text of a resolved secret may look like a reference
+	if err := checkTopics(ctx, h.stack, in.settings.NotificationARNs, h.Site.Region); err != nil {
+		return nil, err
+	}
+	return h.propose(ctx, ctx, child, in)
 }
 
 // rollBackChild takes a nested stack back to its last stable version, from wherever the failed update has left it.

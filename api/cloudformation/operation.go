@@ -203,6 +203,9 @@ func (r *run) endFailed(ctx context.Context, tx store.Tx, st *cfn.Stack, reason 
 
 // concludeConvergence publishes the outputs, and retires the resources that the template lacks.
 func (r *run) concludeConvergence(ctx context.Context) (ending, error) {
+	if r.stack.Operation.TagsOnly {
+		return r.endConvergence, nil
+	}
 	env := r.environment(ctx)
 	outputs, err := env.outputs()
 	rollback := r.stack.Status == cfn.UpdateRollbackInProgress
@@ -242,15 +245,19 @@ func (r *run) concludeConvergence(ctx context.Context) (ending, error) {
 		if st.Outputs = outputs; err != nil {
 			return err
 		}
-		switch st.Status {
-		case cfn.CreateInProgress:
-			st.Current, st.Target, st.Stable = st.Target, "", st.Pass
-			return r.enter(ctx, tx, st, cfn.CreateComplete, "")
-		case cfn.UpdateInProgress:
-			return r.enter(ctx, tx, st, cfn.UpdateCleanup, "")
-		}
-		return r.enter(ctx, tx, st, cfn.UpdateRollbackCleanup, "")
+		return r.endConvergence(ctx, tx, st)
 	}, nil
+}
+
+func (r *run) endConvergence(ctx context.Context, tx store.Tx, st *cfn.Stack) error {
+	switch st.Status {
+	case cfn.CreateInProgress:
+		st.Current, st.Target, st.Stable = st.Target, "", st.Pass
+		return r.enter(ctx, tx, st, cfn.CreateComplete, "")
+	case cfn.UpdateInProgress:
+		return r.enter(ctx, tx, st, cfn.UpdateCleanup, "")
+	}
+	return r.enter(ctx, tx, st, cfn.UpdateRollbackCleanup, "")
 }
 
 func (r *run) endCleanup(ctx context.Context, tx store.Tx, st *cfn.Stack) error {

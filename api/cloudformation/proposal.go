@@ -68,6 +68,7 @@ type proposal struct {
 	leftover []*row   // of a cleanup that a restore has stopped
 	redactor redactor
 	problems []problem
+	tagsOnly bool // see proposeTags
 
 	changes []wire.ResourceChange
 	configs map[string]*config   // by logical ID
@@ -288,7 +289,7 @@ func (p *proposal) refusal(other error) error {
 
 // changed reports whether the proposal differs from the stack in any way.
 func (p *proposal) changed() bool {
-	if p.previous == nil || len(p.changes) > 0 || p.stack.Status.Failed() {
+	if p.previous == nil || p.tagsOnly || len(p.changes) > 0 || p.stack.Status.Failed() {
 		return true
 	}
 	old, next := &p.previous.Settings, &p.version.Settings

@@ -67,7 +67,11 @@ func (s *server) submit(ctx context.Context, sub submission, check func(*cfn.Sta
 	if err != nil {
 		return nil, nil, err
 	}
-	p, refusal = s.propose(acting, ctx, st, in)
+	if ctx.Value(tagsOnlyKey{}) != nil {
+		p, refusal = s.proposeTags(ctx, st, in.settings.Tags)
+	} else {
+		p, refusal = s.propose(acting, ctx, st, in)
+	}
 	return p, refusal, nil
 }
 
@@ -157,6 +161,7 @@ func (s *server) accept(ctx context.Context, tx store.Tx, st *cfn.Stack, op cfn.
 	if err := p.version.save(ctx, tx, st); err != nil {
 		return err
 	}
+	op.TagsOnly = p.tagsOnly
 	return s.startChange(ctx, tx, st, op, p.version)
 }
 

@@ -98,7 +98,8 @@ func (s *server) stepFor(st *cfn.Stack, r *row, h resource.Host) resource.Step {
 		Unique: r.unique(), ID: r.PhysicalID, Attributes: r.Attributes, New: r.Applied.values(),
 		Inherited: inherit(&r.Applied), CreationPolicy: r.Applied.CreationPolicy, UpdatePolicy: r.Applied.UpdatePolicy,
 		Rollback: st.Status == cfn.UpdateRollbackInProgress || r.Retired == cfn.Discarded || st.Operation.Undoes,
-		Dirty:    r.Dirty, Now: s.DB.Now(), Host: h, Journal: resource.Journal{}}
+		Now:      s.DB.Now(), Host: h, Journal: resource.Journal{}}
+	step.Dirty = r.Dirty && !st.Operation.TagsOnly // some types recreate a dirty resource
 	maps.Copy(step.Journal, r.Journal)
 	if r.Step != nil {
 		step.ID, step.Token, step.Started = r.Step.From, r.Step.Token, r.Step.Started

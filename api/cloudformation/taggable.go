@@ -30,7 +30,7 @@ func taggables(d service.Deps) []service.Taggable {
 	}}
 }
 
-// updateTags starts an update with a stack's previous template and parameters, the only way to change its tags.
+// updateTags goes through UpdateStack for its permissions and its audit record. See tagging.go for the update itself.
 func updateTags(ctx context.Context, h *service.Handler, id string, add map[string]string, remove []string) error {
 	found, err := service.Call[wire.DescribeStacksOutput](ctx, h, &wire.DescribeStacksInput{StackName: &id}, "")
 	if err != nil {
@@ -46,10 +46,7 @@ func updateTags(ctx context.Context, h *service.Handler, id string, add map[stri
 	if maps.Equal(before, after) {
 		return nil
 	}
-	_, err = service.Call[wire.UpdateStackOutput](ctx, h, &wire.UpdateStackInput{StackName: &id,
-		UsePreviousTemplate: new(true), Capabilities: stack.Capabilities, Tags: tags.To[wire.Tag](after),
-		Parameters: service.Convert(stack.Parameters, func(p *wire.Parameter) wire.Parameter {
-			return wire.Parameter{ParameterKey: p.ParameterKey, UsePreviousValue: new(true)}
-		})}, "")
+	_, err = service.Call[wire.UpdateStackOutput](context.WithValue(ctx, tagsOnlyKey{}, true), h,
+		&wire.UpdateStackInput{StackName: &id, UsePreviousTemplate: new(true), Tags: tags.To[wire.Tag](after)}, "")
 	return err
 }

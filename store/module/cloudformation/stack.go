@@ -121,6 +121,9 @@ type Operation struct {
 	Force                bool     `json:",omitempty"` // resources that cannot be deleted are retained
 	RetainExceptOnCreate bool     `json:",omitempty"`
 
+	// TagsOnly says that the update, and its rollback, leave each resource's properties as they were last applied.
+	TagsOnly bool `json:",omitempty"`
+
 	Undoes bool `json:",omitempty"` // it deletes a nested stack whose creation the parent rolls back
 
 	Abort string `json:",omitempty"` // why the current pass is to fail, apart from failed resources
