@@ -73,6 +73,8 @@ type Server struct {
 	// CountBuckets returns how many buckets an account has.
 	CountBuckets func(account string) int
 
+	ObjectLocks ObjectLocks // nil: the cloud has no buckets
+
 	Databases Databases
 
 	Pools VolumePools
@@ -230,6 +232,8 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /accounts/{name}/revoke-sessions", answer(s.revokeSessions))
 	mux.Handle("POST /accounts/{name}/resume", answer(s.resume))
 	mux.Handle("POST /accounts/{name}/kms-keys/{id}/reset-policy", answer(s.resetKeyPolicy))
+	mux.Handle("GET /accounts/{name}/locks", answer(s.listLocks))
+	mux.Handle("POST /accounts/{name}/locks/lift", answer(s.liftLock))
 	mux.Handle("GET /instances", answer(s.listInstances))
 	mux.Handle("GET /instances/{id}", answer(s.getInstance))
 	mux.Handle("POST /instances/{id}/migrate", answer(s.migrateInstance))

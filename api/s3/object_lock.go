@@ -67,6 +67,9 @@ func (c *call) putLockConfig() error {
 		case query.Val(d.Days) > 365*maxRetentionYears || query.Val(d.Years) > maxRetentionYears:
 			return cloud.Faultf("InvalidArgument", "Default retention period is too large.")
 		}
+		if err := c.allowLock(time.Now().UTC().AddDate(query.Val(d.Years), 0, query.Val(d.Days))); err != nil {
+			return err
+		}
 	}
 	return c.set(object.LockSetting, documentText(in))
 }
@@ -109,7 +112,13 @@ func (c *call) requestedLock() (l object.Lock, err error) {
 	if l.Until = l.Until.UTC().Truncate(time.Millisecond); !l.Until.After(time.Now()) {
 		return l, errPastRetention
 	}
-	return l, nil
+	return l, c.allowLock(l.Until)
+}
+
+// allowLock checks the end of a retention against the quota of the bucket's owner.
+func (c *call) allowLock(until time.Time) error {
+	limits, err := c.s.Limits(c.Context(), c.bucket.Owner)
+	return cmp.Or(err, limits.AllowLock("ServiceQuotaExceededException", time.Now(), until))
 }
 
 // takeLock removes the requested lock from m, and returns it with the bucket's default retention
@@ -188,6 +197,10 @@ func (c *call) putRetention() error {
 		return malformedXML("Retention needs a Mode of GOVERNANCE or COMPLIANCE, and a RetainUntilDate")
 	case c.bucket.Locking() && !until.After(time.Now()):
 		return errPastRetention
+	case c.bucket.Locking():
+		if err := c.allowLock(until); err != nil {
+			return err
+		}
 	}
 	return c.changeLock(func(l *object.Lock) { l.Mode, l.Until = in.Mode, until })
 }

@@ -34,6 +34,7 @@ func accountCommand() *cli.Command {
 			suspendCommand(),
 			resumeCommand(),
 			resetKeyPolicyCommand(),
+			liftLocksCommand(),
 		},
 	}
 }

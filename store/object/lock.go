@@ -99,3 +99,54 @@ func (s *Store) CountLocked(ctx context.Context, b *Bucket) (n int64, err error)
 	})
 	return n, err
 }
+
+// LockedBuckets returns CountLocked for each bucket of an account that has locked versions, by name.
+func (s *Store) LockedBuckets(ctx context.Context, account string) (map[string]int64, error) {
+	locked := map[string]int64{}
+	for _, b := range s.Buckets(account) {
+		n, err := s.CountLocked(ctx, b)
+		if err != nil {
+			return nil, err
+		}
+		if n > 0 {
+			locked[b.Name] = n
+		}
+	}
+	return locked, nil
+}
+
+// LiftLocks ends, for the operator, the retention and the legal hold of every version in a bucket of an account.
+func (s *Store) LiftLocks(ctx context.Context, account, bucket string) error {
+	b, err := s.Bucket(bucket)
+	if err != nil {
+		return err
+	}
+	if b.Owner != account {
+		return cloud.Faultf("NoSuchBucket", "The account %s has no bucket %s.", account, bucket)
+	}
+	q := Query{Most: 1000, All: true} // per transaction, so that other writers get their turn
+	for {
+		l, err := s.List(ctx, b, q)
+		if err == nil {
+			err = s.write(ctx, func(t *tx) error { return t.liftLocks(b, l.Versions) })
+		}
+		if err != nil || !l.More {
+			return err
+		}
+		q.After, q.AfterID, q.Resumed = l.Last, l.LastID, true
+	}
+}
+
+func (t *tx) liftLocks(b *Bucket, versions []Version) error {
+	for _, v := range versions {
+		if v.Lock == (Lock{}) {
+			continue
+		}
+		err := t.Exec(`UPDATE version SET retention = '', retain_until = 0, legal_hold = ''
+			WHERE bucket = ? AND name = ? AND age = ?`, b.id, v.Name, v.age)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -96,3 +96,20 @@ func TestRetentionIsOnlyExtended(t *testing.T) {
 		}
 	}
 }
+
+func TestLiftLocks(t *testing.T) {
+	t.Parallel()
+	r := newLockingRig(t)
+	const versions = 1001 // more than one transaction lifts
+	for range versions {
+		r.putLocked(Lock{Mode: Compliance, Until: time.Now().Add(time.Hour), Hold: HoldOn})
+	}
+	if err := r.s.LiftLocks(t.Context(), "another", r.b.Name); err == nil {
+		t.Error("the locks were lifted for an account that does not own the bucket")
+	}
+	if locked, err := r.s.LockedBuckets(t.Context(), r.b.Owner); locked[r.b.Name] != versions || err != nil {
+		t.Errorf("LockedBuckets = %v, %v", locked, err)
+	}
+	r.must(r.s.LiftLocks(t.Context(), r.b.Owner, r.b.Name))
+	r.must(r.s.PurgeBucket(t.Context(), r.b))
+}

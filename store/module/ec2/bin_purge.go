@@ -85,7 +85,8 @@ func PurgeBinEntry(ctx context.Context, tx store.Tx, id string) error {
 	case e == nil:
 		return cloud.Faultf("InvalidParameterValue", "%s is not in the Recycle Bin.", cloud.Clip(id))
 	case !e.Recycled.InSafetyNet():
-		return cloud.Faultf("OperationNotPermitted", "A retention rule of the account %s keeps %s until at least %s.",
+		return cloud.Faultf("OperationNotPermitted", "A retention rule of the account %s keeps %s until at least %s. To "+
+			"override it, run: eucad account lift-locks %[1]s %[2]s",
 			e.AccountID, id, e.Recycled.RuleUntil.Format(time.RFC3339))
 	case e.Purged():
 		return nil

@@ -19,7 +19,7 @@ var Module = store.Module{
 	Tables:         allTables,
 	AccountTables:  []string{"console", "released_address"},
 	NoAccountIndex: []string{"node", "console"},
-	Quotas:         cloud.Quotas(),
+	Quotas:         append(cloud.Quotas(), cloud.LockQuota),
 	References:     references,
 	Checkers: []store.Checker{
 		{Find: checkSealed, Fix: store.FixDamage, Fatal: true},

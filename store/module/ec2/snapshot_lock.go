@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -73,6 +74,10 @@ func LockSnapshot(ctx context.Context, tx store.Tx, s *cloud.Snapshot, next clou
 		return cloud.Faultf("InvalidParameterValue", "The lock would have expired at %s. Its duration counts from the "+
 			"time when the snapshot was first locked.", end.Format(time.RFC3339))
 	}
+	limits, err := tx.Limits(ctx, s.AccountID)
+	if err := cmp.Or(err, limits.AllowLock(cloud.LockTooLong, now, next.Expires(now))); err != nil {
+		return err
+	}
 	s.Lock = &next
 	startLock(s, now)
 	return Snapshots.Put(ctx, tx, *s)
@@ -100,15 +105,25 @@ func UnlockSnapshot(ctx context.Context, tx store.Tx, s cloud.Snapshot) error {
 
 var lockedSnapshots = Snapshots.Where("account_id = ? AND body ->> '$.Lock.Mode' <> ''")
 
-// CheckNoLocks returns a Fault if the deletion of an account would delete a locked snapshot.
-func CheckNoLocks(ctx context.Context, rx store.Rx, account string) error {
+// LockedSnapshots returns an account's snapshots whose locks are in force.
+func LockedSnapshots(ctx context.Context, rx store.Rx, account string) (locked []cloud.Snapshot, _ error) {
 	all, err := Snapshots.Query(ctx, rx, lockedSnapshots, account)
 	for _, s := range all {
 		if state, err := LockState(ctx, rx, &s); err != nil {
-			return err
+			return nil, err
 		} else if state != cloud.LockExpired {
-			return lockedFault(rx, &s, "its account cannot be deleted. Unlock it, or suspend the account until then")
+			locked = append(locked, s)
 		}
 	}
-	return err
+	return locked, err
+}
+
+// CheckNoLocks returns a Fault if the deletion of an account would delete a locked snapshot.
+func CheckNoLocks(ctx context.Context, rx store.Rx, account string) error {
+	locked, err := LockedSnapshots(ctx, rx, account)
+	if len(locked) == 0 {
+		return err
+	}
+	return lockedFault(rx, &locked[0], "its account cannot be deleted. Suspend the account until then, or override "+
+		"its locks with 'eucad account lift-locks "+account+"'")
 }
