@@ -95,7 +95,7 @@ func (tx Tx) DeleteAccount(ctx context.Context, a cloud.Account) error {
 		}
 	}
 	tx.Meter(usage.Event{Op: usage.Deleted, Account: a.ID})
-	return tx.c.exec(ctx, `DELETE FROM setting WHERE key = ?`, markSetting+a.ID)
+	return tx.c.exec(ctx, `DELETE FROM setting WHERE key IN (?, ?)`, markSetting+a.ID, loggedSetting+a.ID)
 }
 
 // A Left is what must end before an account can go, such as an instance that is not

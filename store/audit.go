@@ -15,6 +15,9 @@ func (tx Tx) Audit(ctx context.Context) error {
 		return nil
 	}
 	tx.c.marker.audited = true
+	if err := tx.trimAudit(ctx); err != nil {
+		return err
+	}
 	var principal []byte
 	if c.Principal != nil {
 		principal, _ = json.Marshal(c.Principal.Summary()) // strings and times cannot fail
@@ -22,6 +25,29 @@ func (tx Tx) Audit(ctx context.Context) error {
 	return tx.c.exec(ctx, `INSERT INTO audit (at, account_id, access_key, service, action, request_id, source, principal)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
 		tx.now.UnixMilli(), c.AccountID, c.AccessKey, c.Service, c.Action, c.RequestID, c.Source, string(principal))
+}
+
+// An account cannot delete its lines of the audit trail, so they do not count as its rows. Instead the table keeps only
+// the newest lines. The audit files have the others.
+const (
+	minAuditLines, maxAuditLines = 32_000, 10_000_000 // a new leader reads up to the minimum
+
+	diskPerAuditLine = 5 << 10 // twenty times its size
+	auditCut         = 1000    // calls between two trims
+)
+
+func auditLinesOn(disk int64) int64 {
+	return min(max(disk/diskPerAuditLine, minAuditLines), maxAuditLines)
+}
+
+// trimAudit deletes a few of the oldest lines, if there are too many.
+func (tx Tx) trimAudit(ctx context.Context) error {
+	c := tx.c
+	if c.audited++; c.audited%auditCut != 0 || c.auditLines == 0 {
+		return nil
+	}
+	return c.exec(ctx, `DELETE FROM audit WHERE rowid < (SELECT MIN(rowid) FROM audit) + ?
+		AND rowid <= (SELECT MAX(rowid) FROM audit) - ?`, 2*auditCut, c.auditLines)
 }
 
 // CallsTooOld reports whether there is a client token older than tokens, or a

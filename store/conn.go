@@ -42,6 +42,11 @@ type conn struct {
 	mark    bool   // it is to note the meter's reading
 
 	marker marker
+	tally  tally
+
+	audited, auditLines int64 // of the writer; see Tx.trimAudit
+
+	countQuery string // of a reader; see DB.countRows
 
 	written map[Kind]uint64 // revision of the last change of each kind, pendingRev while it is not durable
 	pending []Kind          // those at pendingRev
@@ -118,6 +123,7 @@ func (db *DB) newReader() (*conn, error) {
 // exec runs a statement that writes. On PostgreSQL it is queued, and a later call may return its error.
 func (c *conn) exec(_ context.Context, query string, args ...any) error {
 	c.writeCount++
+	c.tally.Written += sizeOf(args)
 	return c.Queue(query, args...)
 }
 
@@ -172,12 +178,16 @@ func (c *conn) savepoint(w *write, now time.Time) error {
 	if err := c.exec(w.ctx, `SAVEPOINT w`); err != nil {
 		return err
 	}
+	c.tally.Written = 0
 	saved := c.saveMemory()
 	c.marker.audited, c.marker.owners = false, c.marker.owners[:0]
 	tx := Tx{Rx{c: c, now: now}}
 	err := w.run(tx)
 	if err == nil {
 		err = tx.markChanges(w.ctx)
+	}
+	if err == nil {
+		err = tx.charge(w.ctx)
 	}
 	if err == nil && cloud.CallFrom(w.ctx).DryRun {
 		err = cloud.ErrDryRun

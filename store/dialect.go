@@ -17,6 +17,8 @@ type dialect struct {
 	ledger     string // creates the table migration
 	tables     string // selects the names of all tables
 
+	byteColumns string // selects tbl and col, the names of each column of text or bytes
+
 	useTriggers string // selects statements that drop the triggers of quota.go
 	trigger     string // creates one, from name, event, table, condition and statements
 
@@ -32,6 +34,9 @@ var dialects = [...]dialect{
 		ledger:     `CREATE TABLE IF NOT EXISTS migration (name TEXT PRIMARY KEY, hash TEXT NOT NULL) STRICT`,
 		tables:     `SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY name`,
 
+		byteColumns: `SELECT t.name AS tbl, c.name AS col FROM sqlite_schema AS t, pragma_table_info(t.name) AS c
+			WHERE t.type = 'table' AND upper(c.type) IN ('TEXT', 'BLOB')`,
+
 		useTriggers: `SELECT 'DROP TRIGGER ' || name FROM sqlite_schema WHERE type = 'trigger' AND name GLOB 'use_*'`,
 		trigger:     "CREATE TRIGGER %s AFTER %s ON %s WHEN %s BEGIN %s END;\n",
 
@@ -46,6 +51,11 @@ var dialects = [...]dialect{
 		migrations: "migrate/postgres/*.sql",
 		ledger:     `CREATE TABLE IF NOT EXISTS migration (name text COLLATE "C" PRIMARY KEY, hash text NOT NULL)`,
 		tables:     `SELECT tablename` + ownTables + ` ORDER BY 1`,
+
+		byteColumns: `SELECT CAST(relname AS text) AS tbl, CAST(attname AS text) AS col
+			FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid
+			WHERE relnamespace = CAST(current_schema() AS regnamespace) AND relkind = 'r' AND attnum > 0
+				AND format_type(atttypid, NULL) IN ('text', 'bytea')`,
 
 		useTriggers: `SELECT 'DROP FUNCTION ' || proname || ' CASCADE' FROM pg_proc
 			WHERE pronamespace = current_schema()::regnamespace AND starts_with(proname, 'use_')`,

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"eucad/store/cloud"
+	"eucad/store/cloud/charge"
 	"eucad/store/cloud/usage"
 )
 
@@ -132,12 +133,13 @@ func checkInvariants(ctx context.Context, rx Rx) (problems []string, err error) 
 	return problems, nil
 }
 
-// Quotas returns those of all modules. The caller must not modify them.
+// Quotas returns those of all modules, and of the engine. The caller must not modify them.
 func (rx Rx) Quotas() []cloud.Quota {
 	if rx.c.quotas == nil {
 		for _, m := range rx.c.modules {
 			rx.c.quotas = append(rx.c.quotas, m.Quotas...)
 		}
+		rx.c.quotas = append(rx.c.quotas, charge.Quotas()...)
 	}
 	return slices.Clip(rx.c.quotas)
 }

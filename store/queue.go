@@ -111,6 +111,13 @@ func (q *queue) others(l *line, now time.Time) bool {
 	return false
 }
 
+// hasCompany is others for an account.
+func (q *queue) hasCompany(account string, now time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.others(q.lines[account], now)
+}
+
 // done notes that a write of an account took so long, until now. It forgets the
 // lines of accounts that have not written for a while.
 func (q *queue) done(account string, took time.Duration, now time.Time) {

@@ -48,6 +48,7 @@ func (rx Rx) Counts(ctx context.Context, query string, args ...any) (map[string]
 
 // Exec runs a statement that writes. On PostgreSQL it is queued, and a later call may return its error.
 func (tx Tx) Exec(ctx context.Context, query string, args ...any) error {
+	tx.c.tally.measureRaw(query, args)
 	return tx.c.exec(ctx, query, args...)
 }
 
@@ -61,6 +62,8 @@ func (tx Tx) InsertNew(ctx context.Context, query string, args ...any) (bool, er
 		return err == nil, err
 	}
 	tx.c.writeCount++
+	tx.c.tally.Written += sizeOf(args)
+	tx.c.tally.measureRaw(query, args)
 	added, err := tx.texts(ctx, query+` ON CONFLICT DO NOTHING RETURNING ''`, args...) // an error would abort
 	return len(added) > 0, err
 }

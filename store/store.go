@@ -33,6 +33,7 @@ import (
 	"eucad/store/base/crash"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
+	"eucad/store/cloud/charge"
 	"eucad/store/cloud/usage"
 	"eucad/store/sql/capture"
 	"eucad/store/sql/postgres"
@@ -65,6 +66,7 @@ type DB struct {
 	each   seats // of accounts, at the readers
 	write  *conn // of the writer
 	queue  *queue
+	ledger *charge.Ledger
 	rev    atomic.Uint64 // of the last committed change
 	clock  clock.Clock
 	meter  meter
@@ -90,6 +92,7 @@ type DB struct {
 type write struct {
 	ctx     context.Context
 	account string // whose it is
+	payer   *charge.Write
 	fn      func(Tx) error
 	changes string // its lines of the feed, if its caller wants to know
 	err     error
@@ -126,6 +129,7 @@ func Open(name string, options ...Option) (*DB, error) {
 	for _, o := range options {
 		o(d)
 	}
+	d.ledger = charge.New("the store", d.clock, &d.troubles)
 	if d.term != nil {
 		name = "the store in " + d.term.Database().String()
 	} else {
@@ -281,6 +285,8 @@ var errClosed = cloud.Faultf("Unavailable", "The service is shutting down; try a
 // durable. After an error nothing of it stays, unless MayHaveCommitted says so. fn may run later and on another
 // goroutine, must be quick, and must not call the DB again.
 //
+// The account of the Call or the budget.Work in ctx is charged, and may be refused after fn has run (package charge).
+//
 // When ctx carries a Call that is a dry run, nothing stays and a success is ErrDryRun.
 func (db *DB) Write(ctx context.Context, fn func(Tx) error) error {
 	if db.scratch != nil {
@@ -288,7 +294,7 @@ func (db *DB) Write(ctx context.Context, fn func(Tx) error) error {
 	}
 	budget.Writing(ctx)
 	defer budget.Yield(ctx)
-	err := stale.Queue(ctx, func() error { return db.submit(ctx, fn) })
+	err := stale.Queue(ctx, func() error { return db.submitCharged(ctx, fn) })
 	if err == nil {
 		stale.Started(ctx)
 	}
@@ -296,8 +302,8 @@ func (db *DB) Write(ctx context.Context, fn func(Tx) error) error {
 }
 
 // submit queues a write, and waits for its result.
-func (db *DB) submit(ctx context.Context, fn func(Tx) error) error {
-	w := &write{ctx: ctx, fn: fn, done: make(chan struct{})}
+func (db *DB) submit(ctx context.Context, payer *charge.Write, fn func(Tx) error) error {
+	w := &write{ctx: ctx, payer: payer, fn: fn, done: make(chan struct{})}
 	select {
 	case <-db.stop:
 		return errClosed
@@ -323,6 +329,7 @@ func (db *DB) submit(ctx context.Context, fn func(Tx) error) error {
 // writer runs the queue until the DB closes.
 func (db *DB) writer(c *conn) {
 	defer close(db.done)
+	c.auditLines = auditLinesOn(db.diskSize())
 	idle := time.NewTimer(cacheTime)
 	defer idle.Stop()
 	for {
@@ -371,7 +378,7 @@ func (db *DB) batch(c *conn, first *write) {
 		all = append(all, w)
 		if err == nil {
 			if w.err = stale.Check(w.ctx); w.err == nil {
-				w.err = db.fault(c.savepoint(w, db.Now()))
+				w.err = db.fault(db.runCharged(c, w))
 			}
 			if lost(w.err) { // the engine may have rolled back everything by itself
 				err = w.err
@@ -379,7 +386,7 @@ func (db *DB) batch(c *conn, first *write) {
 		}
 		before := now
 		now = time.Now()
-		db.queue.done(w.account, now.Sub(before), now)
+		db.chargeTime(w, now.Sub(before), now)
 		shared = shared || w.account != first.account
 		if w = nil; len(all) < c.dialect.batchMax && (!shared || now.Sub(start) < limit) {
 			w, now = db.more(now)
@@ -404,6 +411,7 @@ func (db *DB) batch(c *conn, first *write) {
 		crash.After("commit", "")
 	}
 	db.recorder.Ended(err)
+	db.ledger.Committed()
 	if err == nil {
 		db.meter.last = metered
 	} else {

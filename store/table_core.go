@@ -332,7 +332,7 @@ func (t *table) write(ctx context.Context, tx Tx, w Writing, query string, v any
 		args = append(args, c.value(v))
 	}
 	args = append(append(args, body), more...)
-	if err := tx.c.exec(ctx, query, args...); err != nil {
+	if err := t.exec(ctx, tx, v, body, query, args...); err != nil {
 		return fmt.Errorf("put %s %s: %w", t.Kind, id, err)
 	}
 	return t.written(ctx, tx, w, v)
@@ -383,7 +383,7 @@ func (t *table) delete(ctx context.Context, tx Tx, v any) error {
 			return err
 		}
 	}
-	if err := tx.c.exec(ctx, t.remove, id); err != nil {
+	if err := t.exec(ctx, tx, v, "", t.remove, id); err != nil {
 		return fmt.Errorf("delete %s %s: %w", t.Kind, id, err)
 	}
 	if err := t.PutTombstone(ctx, tx, id); err != nil {

@@ -79,7 +79,7 @@ func (rx Rx) tags(ctx context.Context, out *[]cloud.Tag, query string, args ...a
 
 // PutTag adds t to a resource of account, or replaces its value.
 func (tx Tx) PutTag(ctx context.Context, account string, t cloud.Tag) error {
-	if err := tx.c.exec(ctx, `INSERT INTO tag (account_id, resource_id, key, value) VALUES (?, ?, ?, ?)
+	if err := tx.Exec(ctx, `INSERT INTO tag (account_id, resource_id, key, value) VALUES (?, ?, ?, ?)
 		ON CONFLICT (account_id, resource_id, key) DO UPDATE SET value = excluded.value`,
 		account, t.ResourceID, t.Key, t.Value); err != nil {
 		return err

@@ -1,6 +1,10 @@
 package store
 
-import "context"
+import (
+	"context"
+
+	"eucad/store/cloud/charge"
+)
 
 // Try runs fn in a nested savepoint. If fn fails, its writes are rolled back and the transaction can go on.
 func (tx Tx) Try(_ context.Context, fn func() error) error {
@@ -29,10 +33,11 @@ func (tx Tx) Try(_ context.Context, fn func() error) error {
 type memoryMark struct {
 	Savepoint
 	changes, changed, used int
+	effect                 charge.Effect
 }
 
 func (c *conn) saveMemory() memoryMark {
-	m := memoryMark{Savepoint{c.depth, c.writeCount}, len(c.changes), c.changed, len(c.used)}
+	m := memoryMark{Savepoint{c.depth, c.writeCount}, len(c.changes), c.changed, len(c.used), c.tally.Effect}
 	for _, s := range c.states {
 		s.Savepoint(m.Savepoint)
 	}
@@ -41,6 +46,7 @@ func (c *conn) saveMemory() memoryMark {
 
 func (c *conn) rollBackMemory(m memoryMark) {
 	c.changes, c.changed, c.used = c.changes[:m.changes], m.changed, c.used[:m.used]
+	c.tally.Effect = m.effect
 	for _, s := range c.states {
 		s.RollBack(m.Savepoint)
 	}

@@ -33,6 +33,7 @@ func (s *Server) limits(r *http.Request) (out []Limit, err error) {
 		return err
 	})
 	s.addTrafficUse(ctx, a.ID, out)
+	s.addStoreUse(ctx, a.ID, out)
 	return out, err
 }
 
@@ -58,6 +59,7 @@ func (s *Server) setLimits(r *http.Request) (out []Limit, err error) {
 		return tx.Audit(ctx)
 	})
 	s.addTrafficUse(ctx, a.ID, out)
+	s.addStoreUse(ctx, a.ID, out)
 	return out, err
 }
 
@@ -98,6 +100,24 @@ func (s *Server) addTrafficUse(ctx context.Context, account string, limits []Lim
 		}
 		if err := db.Read(ctx, add); err != nil {
 			slog.Warn("the use of an account's quotas is incomplete", "account", account, "err", err)
+		}
+	}
+}
+
+// addStoreUse adds the size of an account's rows and changes, rounded up. Counting them must not hold the writer.
+func (s *Server) addStoreUse(ctx context.Context, account string, limits []Limit) {
+	if len(limits) == 0 {
+		return
+	}
+	rows, logged, err := s.DB.Charged(ctx, account)
+	if err != nil {
+		slog.Warn("the use of an account's quotas is incomplete", "account", account, "err", err)
+		return
+	}
+	used := map[string]int64{cloud.QuotaStoreMiB: rows, cloud.QuotaStoreWrites: logged}
+	for i := range limits {
+		if bytes, ok := used[limits[i].Kind]; ok {
+			limits[i].Used = new((bytes + 1<<20 - 1) >> 20)
 		}
 	}
 }

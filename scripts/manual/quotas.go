@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"eucad/store/cloud"
+	"eucad/store/cloud/charge"
 	"eucad/store/schema"
 )
 
@@ -38,6 +39,8 @@ func quotasPage() string {
 			writeQuotas(&b, cmp.Or(titles[m.Name], strings.ToUpper(m.Name)), m.Quotas, m.Name == "ec2" || m.Name == "elb")
 		}
 	}
+	writeQuotas(&b, "Records of all services", charge.Quotas(), false)
+	b.WriteString("\nSome services have another code for these. See [Records](../operate/throttling.md#records).\n")
 	return b.String()
 }
 

@@ -72,6 +72,13 @@ const (
 	QuotaRequests           = "request-rate"
 )
 
+// Kinds of the quotas that store/cloud/charge defines for all services.
+const (
+	QuotaStoreMiB    = "store-mib"
+	QuotaStoreWrites = "store-write-mib"
+	QuotaStoreShare  = "store-share"
+)
+
 // GenerousRate is by how much an account may ask more often than EC2 lets it.
 const GenerousRate = 20
 
@@ -179,7 +186,7 @@ var quotas = []Quota{
 // Counted reports whether the store counts what an account has of it. What is in
 // buckets is counted there.
 func (q *Quota) Counted() bool {
-	return q.Per == "account" &&
+	return q.Per == "account" && q.Kind != QuotaStoreMiB && q.Kind != QuotaStoreWrites && q.Kind != QuotaStoreShare &&
 		!slices.Contains([]string{QuotaRequests, QuotaBuckets, QuotaObjects, QuotaDiskShare, QuotaDatabaseShare}, q.Kind)
 }
 
