@@ -294,6 +294,7 @@ func (c *call) admit() (err error) {
 	if err := c.authorize(); err != nil {
 		return err
 	}
+	c.chargeOwner()
 	if c.who.AccountID == "" {
 		if c.op.right != "" {
 			c.s.Welcome(c.Context())

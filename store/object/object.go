@@ -22,9 +22,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"eucad/store/base/clock"
 	"eucad/store/base/file"
 	"eucad/store/base/trouble"
 	"eucad/store/cloud"
+	"eucad/store/cloud/charge"
 	"eucad/store/sql/capture"
 	"eucad/store/sql/postgres"
 	"eucad/store/sql/sqldb"
@@ -61,6 +63,8 @@ type Store struct {
 	sealer   Sealer
 	troubles *trouble.List
 	recorder *capture.Recorder
+	ledger   *charge.Ledger
+	diskSize int64
 
 	buckets  sync.Map // name → *Bucket, as committed
 	settings sync.Map // accountSetting → string, as committed
@@ -100,6 +104,7 @@ func Open(dir string, o Options) (*Store, error) {
 	}
 	s := &Store{dir: dir, term: o.Term, troubles: o.Troubles, sealer: o.Sealer, writes: make(chan *write),
 		reads: newReads(), notified: make(chan struct{}, 1)}
+	s.ledger, s.diskSize = charge.New("the object index", clock.System, o.Troubles), charge.DiskSize(dir)
 	here := files{filepath.Join(dir, BlobsDir)}
 	name := filepath.Join(dir, IndexFile)
 	var w sqldb.Conn

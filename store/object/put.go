@@ -118,6 +118,7 @@ func (t *tx) put(b *Bucket, v *Version, check func(*Version) error, allow Allow)
 	if err := t.insert(b, v, allow); err != nil {
 		return err
 	}
+	t.bill.noteVersion(v, now)
 	return t.notify(v, false)
 }
 
@@ -183,6 +184,7 @@ func (t *tx) remove(b *Bucket, v *Version, bypass bool) error {
 	if err := t.drop(v.blob); err != nil {
 		return err
 	}
+	t.bill.noteRemoved(v, t.now)
 	t.then = append(t.then, func() { t.s.troubles.Clear(nameOf(b, v)) })
 	if v.Size == 0 {
 		return nil

@@ -275,6 +275,7 @@ func (t *tx) abort(b *Bucket, name, id string) error {
 	if err != nil {
 		return err
 	}
+	t.bill.noteAborted()
 	return errors.Join(t.dropParts(b, all), t.forgetUpload(b, name, id))
 }
 

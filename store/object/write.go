@@ -33,16 +33,20 @@ type tx struct {
 	then []func() // is called then
 
 	notifier Notifier // of the current write, or nil
+	bill     *bill    // likewise
 }
 
 // Exec may wait for the next query or the commit, which then returns the error.
-func (t *tx) Exec(query string, args ...any) error { return t.Queue(query, args...) }
+func (t *tx) Exec(query string, args ...any) error {
+	t.bill.noteStatement(query, args)
+	return t.Queue(query, args...)
+}
 
 // write calls fn with the leave to write, and returns once that is durable. When fn
 // fails nothing of it stays. It runs on another goroutine, and must be quick.
 func (s *Store) write(ctx context.Context, fn func(*tx) error) error {
 	// It does not call stale.Started: an upload may reserve IDs long before it replaces an object.
-	return stale.Queue(ctx, func() error { return s.submit(ctx, fn) })
+	return stale.Queue(ctx, func() error { return s.submitCharged(ctx, fn) })
 }
 
 // submit queues a write, and waits for its result.
@@ -102,6 +106,7 @@ func (s *Store) batch(c sqldb.Conn, first *write) {
 		crash.After("commit", "objects")
 	}
 	s.recorder.Ended(err)
+	s.ledger.Committed()
 	if err != nil {
 		_ = t.Rollback() // SQLite may have done so by itself
 		for _, w := range all {
