@@ -83,12 +83,10 @@ func (f *FrontEnd) buildParts(ctx context.Context, objects *object.Store, types 
 	f.Pools = pools.New(pools.Options{DB: db, Dir: cfg.Dir, Name: o.Name, Term: o.Term, Zones: f.zones,
 		VolumeServer: o.VolumeServer})
 	f.Disks = disks.New(disks.Options{DB: db, Config: cfg, Term: o.Term, S3: &f.objects.Server, Messages: f.Messages,
-		Telemetry: f.Telemetry, Zones: f.zones, Guests: f.Guests, Gate: g, Pools: f.Pools,
-		IsBase: o.IsBase, ImagePath: o.ImagePath, OpenImage: o.OpenImage, Import: o.Import, Export: o.Export})
+		Telemetry: f.Telemetry, Zones: f.zones, Guests: f.Guests, Gate: g, Pools: f.Pools, ImageDir: o.ImageDir})
 	f.backups = backups.New(backups.Options{DB: db, Config: cfg, Term: o.Term, Objects: objects, Zones: f.zones,
 		Pools: f.Pools})
-	f.Hosts = hosts.New(hosts.Options{DB: db, Config: cfg, Name: o.Name, Version: o.Version, OwnZones: o.Zones,
-		Term: o.Term, Group: o.Group, Head: o.Head, Moves: o.Moves, Forwarded: o.Forwarded, Zones: f.zones,
+	f.Hosts = hosts.New(hosts.Options{DB: db, Config: cfg, Self: o.Self, OwnZones: o.Zones, Term: o.Term, Zones: f.zones,
 		Books: f.Books, Guests: f.Guests, Endpoints: f.Endpoints, Pools: f.Pools, Disks: f.Disks, Log: f.backups.Log})
 	f.Guests.Hosts, f.Pools.Hosts = f.Hosts, f.Hosts // the only link to a later part
 	return nil
@@ -109,20 +107,15 @@ func (f *FrontEnd) buildServices(types *cloud.Types, policy place.Policy) error 
 	if err != nil {
 		return err
 	}
-	f.services = newServices(f.deps, serviceParts{
-		ec2: &action.Env{DB: db, Guests: f.Guests, BucketOwner: objects.bucketOwner,
-			AcceptsFlowLog: objects.AcceptsFlowLog, CheckObjectAccess: objects.CheckAccess,
-			Cfg: action.Config{Site: cfg.Site, Zones: f.zones.Names, Types: types, Policy: policy}},
-		ec2Loops: []service.Loop{
-			{Name: "flow logs", Every: f.flowLogInterval(), Do: f.FlowLogs.Finish},
-			{Name: "images", Every: disks.CollectEvery, RealTime: true, Do: f.Disks.ImageCollector()},
-			{Name: "snapshot repair", Every: time.Hour, RealTime: true, Do: repair.Run},
-		},
-		s3: &objects.Server, emptied: f.wakeControl.Wake, contents: contents, connect: f.streams,
-		checkLogs: f.AccessLogs.Check, outside: outside, count: books.Count, managed: f.agents, clusters: f.zones.Clusters,
-		prices: books.Prices, usage: service.Loop{Name: "usage", Every: meter.BookEvery, Do: books.Pass},
-		messages: f.Messages, telemetry: f.Telemetry, series: f.Series, calls: f.gate.Events,
-	})
+	env := &action.Env{DB: db, Guests: f.Guests, BucketOwner: objects.bucketOwner,
+		AcceptsFlowLog: objects.AcceptsFlowLog, CheckObjectAccess: objects.CheckAccess,
+		Cfg: action.Config{Site: cfg.Site, Zones: f.zones.Names, Types: types, Policy: policy}}
+	ec2Loops := []service.Loop{
+		{Name: "flow logs", Every: f.flowLogInterval(), Do: f.FlowLogs.Finish},
+		{Name: "images", Every: disks.CollectEvery, RealTime: true, Do: f.Disks.ImageCollector()},
+		{Name: "snapshot repair", Every: time.Hour, RealTime: true, Do: repair.Run},
+	}
+	f.services = f.newServices(env, ec2Loops, outside)
 	ec2 := &f.services[0]
 	ec2.Files = map[string]http.HandlerFunc{guests.IdentityCertificatePath: f.Guests.ServeIdentityCertificate}
 	f.api.Add(f.services...)

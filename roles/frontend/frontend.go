@@ -9,10 +9,8 @@ package frontend
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 
-	"golang.org/x/crypto/acme/autocert"
 	"golang.org/x/crypto/ssh"
 
 	"eucad/api/admin"
@@ -52,9 +50,11 @@ import (
 
 // Options are what a FrontEnd works with beside the settings of its process.
 type Options struct {
-	Name    string   // of this host
-	Version string   // of eucad, which other hosts are told
-	Zones   []string // that there are from the first start on, in order; clusters that join bring theirs
+	hosts.Self
+	listen.Sources
+	disks.ImageDir
+
+	Zones []string // that there are from the first start on, in order; clusters that join bring theirs
 
 	// Clock is what the cloud goes by; nil: clock.System. What has to do with the
 	// world outside does not: requests' signatures, certificates, files, sockets.
@@ -63,38 +63,14 @@ type Options struct {
 	// Term is this front end's term as the leader of a cloud in PostgreSQL; nil for a cloud in SQLite.
 	Term *postgres.Term
 
-	// Head returns the head of a zone that this process plays too, or nil; it is
-	// nil itself when there is none.
-	Head func(zone string) hosts.Head
-
 	// VolumeServer returns the server of a shared pool on a simulated host. It is nil in a real cloud.
 	VolumeServer func(host string) (volume.Server, error)
 
 	// Development adapts the front end to eucad sim. No setting of a real cloud leads to it.
 	Development Development
 
-	// Silent opens no sockets: requests arrive in this process, through API. Nothing else changes.
-	Silent bool
-
-	// Group is the election that this front end has won; nil: it is the cloud's only one.
-	Group hosts.Group
-
-	// Listeners are the sockets of a member of a Group, which roles/frontend/lead serves; nil: Open and Run do that.
-	Listeners *listen.Listeners
-
-	// ListenAPI opens the API's listener in place of net.Listen, so that it can outlive the process.
-	ListenAPI func(address string) (net.Listener, error)
-
-	// Forwarded serves plan.ForwardPath, by which the other members of the Group pass calls on.
-	Forwarded http.Handler
-
-	// ACME keeps the account and the certificates of --acme; nil: a directory does.
-	ACME autocert.Cache
-
 	// Guests are those of this process, guests.ErrNotHere for others; nil when it has none.
 	Guests guests.Local
-
-	Moves http.Handler // takes guests that come to this host from others; nil for one without guests
 
 	Gauges func(metric.Set) // of this host's node; nil for none
 
@@ -106,32 +82,6 @@ type Options struct {
 	// LocalDisks returns the disks of a node that runs in this process, and nil for any other
 	// node. It is nil on a host without guests.
 	LocalDisks func(node string) localdisk.Node
-
-	// IsBase reports whether a disk on this host is based on the content of an image;
-	// nil for a host without guests.
-	IsBase func(hash string) bool
-
-	// ImagePath returns the file that holds an image's content. Required.
-	ImagePath func(hash string) (string, bool)
-
-	// OpenImage opens an image's content for reading as a disk. Required.
-	OpenImage func(hash string) (disks.Image, error)
-
-	// Import stores a disk image, kernel or ramdisk in the image directory. Required.
-	Import admin.Importer
-
-	// Export makes a file of a disk, in a format that EC2 exports; see disk.Store.
-	// Without it, export tasks fail.
-	Export disks.Exporter
-}
-
-func (o *Options) sockets() listen.Options {
-	return listen.Options{Silent: o.Silent, Listeners: o.Listeners, ListenAPI: o.ListenAPI, ACME: o.ACME}
-}
-
-// Listen claims the sockets that outlast the front ends of a process, for Options.Listeners.
-func Listen(ctx context.Context, cfg config.Config, opt Options) (*listen.Listeners, error) {
-	return listen.Listen(ctx, cfg, opt.sockets())
 }
 
 // A FrontEnd is the API side of a cloud.

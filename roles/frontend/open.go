@@ -60,7 +60,7 @@ func Open(ctx context.Context, cfg config.Config, opt Options) (_ *FrontEnd, err
 			}
 		}
 	}()
-	sockets, err := listen.Open(ctx, cfg, opt.sockets())
+	sockets, err := listen.Open(ctx, cfg, opt.Sources)
 	if err != nil {
 		return nil, err
 	}

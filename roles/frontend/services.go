@@ -28,71 +28,46 @@ import (
 	"eucad/api/sns"
 	"eucad/api/sqs"
 	"eucad/api/ssm"
-	"eucad/api/ssm/managed"
 	"eucad/api/sts"
 	"eucad/api/tagging"
 	"eucad/roles/frontend/deliver"
+	"eucad/roles/frontend/meter"
 	"eucad/roles/loop"
-	"eucad/store/cloud/usage"
-	elbstore "eucad/store/module/elb"
-	"eucad/store/module/series"
-	"eucad/store/traffic"
 )
-
-// serviceParts are what single services need beyond service.Deps.
-type serviceParts struct {
-	ec2      *action.Env
-	clusters func() []string
-	ec2Loops []service.Loop
-	s3       *s3.Server
-	emptied  func() // wakes the deletion of accounts
-	contents ebs.Contents
-	prices   *usage.PriceFile
-	usage    service.Loop
-	connect  *connect.Server
-	managed  *managed.Server
-	calls    *events.Calls
-
-	checkLogs elbstore.LogCheck
-	outside   sns.Outside
-	count     func(usage.Event, int64)
-
-	messages, telemetry *traffic.DB
-	series              *series.Store
-}
 
 // newServices is the only list of services. Routing, background loops, the deletion of accounts
 // and docs/reference/actions.md derive from it. EC2 is first: it gets requests that name no service.
-func newServices(d service.Deps, p serviceParts) []service.Service {
-	p.ec2.Parameter, p.ec2.Directory, p.ec2.Keys = ssm.Reader(d), d.Directory, d.Keys
-	deliveries := delivery.New(d, p.messages)
-	messages := messaging.Deps{Deps: d, Messages: p.messages, Series: p.series, Count: p.count}
+func (f *FrontEnd) newServices(env *action.Env, ec2Loops []service.Loop, outside sns.Outside) []service.Service {
+	d := f.deps
+	env.Parameter, env.Directory, env.Keys = ssm.Reader(d), d.Directory, d.Keys
+	deliveries := delivery.New(d, f.Messages)
+	messages := messaging.Deps{Deps: d, Messages: f.Messages, Series: f.Series, Count: f.Books.Count}
 	recordsChanged := make(loop.Signal, 1)
 	all := []service.Service{
-		ec2.New(d, p.ec2, p.prices, p.ec2Loops...),
-		autoscaling.New(d, p.ec2, deliveries, p.series),
-		connect.New(p.connect),
-		ebs.New(d, p.contents),
-		dlm.New(d, p.ec2, p.series),
+		ec2.New(d, env, f.Books.Prices, ec2Loops...),
+		autoscaling.New(d, env, deliveries, f.Series),
+		connect.New(f.streams),
+		ebs.New(d, f.Disks.Contents),
+		dlm.New(d, env, f.Series),
 		rbin.New(d),
-		s3.New(d, p.s3, deliveries, p.emptied),
-		elb.New(d, p.checkLogs),
-		elbv2.New(d, p.clusters, p.checkLogs),
-		events.New(messages, deliveries, p.calls),
-		cloudwatch.New(d, p.series, deliveries, autoscaling.Scaler{}),
+		s3.New(d, &f.objects.Server, deliveries, f.wakeControl.Wake),
+		elb.New(d, f.AccessLogs.Check),
+		elbv2.New(d, f.zones.Clusters, f.AccessLogs.Check),
+		events.New(messages, deliveries, f.gate.Events),
+		cloudwatch.New(d, f.Series, deliveries, autoscaling.Scaler{}),
 		sqs.New(messages),
-		sns.New(messages, deliveries, p.outside),
+		sns.New(messages, deliveries, outside),
 		iam.New(d),
-		sts.New(d, p.outside.Web.Guard),
+		sts.New(d, outside.Web.Guard),
 		kms.New(d),
 		acm.New(d, recordsChanged),
 		route53.New(d, deliver.AnswerDNS, recordsChanged.Wake),
-		ssm.New(d, p.managed),
+		ssm.New(d, f.agents),
 		secretsmanager.New(d),
-		logs.New(d, p.telemetry, p.series),
+		logs.New(d, f.Telemetry, f.Series),
 		cloudformation.New(d),
 		quotas.New(d),
-		cost.New(d, p.prices, p.usage),
+		cost.New(d, f.Books.Prices, service.Loop{Name: "usage", Every: meter.BookEvery, Do: f.Books.Pass}),
 	}
 	return append(all, tagging.New(d, all))
 }

@@ -21,8 +21,18 @@ import (
 	"eucad/store/traffic"
 )
 
+// An ImageDir works on the image files of this host. Import, ImagePath and OpenImage are required.
+type ImageDir struct {
+	Import    admin.Importer                   // stores a disk image, kernel or ramdisk
+	ImagePath func(hash string) (string, bool) // returns the file that holds an image's content
+	OpenImage func(hash string) (Image, error) // opens that content for reading as a disk
+	IsBase    func(hash string) bool           // reports whether a disk here is based on it; nil without guests
+	Export    Exporter                         // without it, export tasks fail
+}
+
 // Options are what Disks use.
 type Options struct {
+	ImageDir
 	DB                  *store.DB
 	Config              config.Config
 	Term                *postgres.Term
@@ -32,13 +42,6 @@ type Options struct {
 	Guests              *guests.Guests
 	Gate                *gate.Gate
 	Pools               *pools.Pools
-
-	// These work on this host's image directory; see frontend.Options.
-	IsBase    func(hash string) bool
-	ImagePath func(hash string) (string, bool)
-	OpenImage func(hash string) (Image, error)
-	Import    admin.Importer
-	Export    Exporter
 }
 
 // Disks are the images and snapshots of a cloud.

@@ -37,18 +37,26 @@ type Head interface {
 	Volumes() volume.Server
 }
 
+// Self describes this process as one of the cloud's hosts.
+type Self struct {
+	Name    string // of this host
+	Version string // of eucad, which other hosts are told
+	Group   Group  // the election that this front end has won; nil: it is the cloud's only one
+
+	// Head returns the head of a zone that this process plays too, or nil; it is nil itself when there is none.
+	Head func(zone string) Head
+
+	Moves     http.Handler // takes guests that come to this host from others; nil for one without guests
+	Forwarded http.Handler // serves plan.ForwardPath, by which the other members of the Group pass calls on
+}
+
 // Options are what Hosts use.
 type Options struct {
-	DB     *store.DB
-	Config config.Config
-
-	// These describe this process; see frontend.Options.
-	Name, Version    string
-	OwnZones         []string
-	Term             *postgres.Term
-	Group            Group
-	Head             func(zone string) Head
-	Moves, Forwarded http.Handler
+	Self
+	DB       *store.DB
+	Config   config.Config
+	OwnZones []string
+	Term     *postgres.Term
 
 	Zones     *zones.Zones
 	Books     *meter.Books

@@ -29,7 +29,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/sigv4/sigv4test"
-	"eucad/roles/frontend"
+	"eucad/roles/frontend/listen"
 	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/store/sql/postgres"
@@ -69,7 +69,7 @@ func (s *site) startServers(secure bool, names ...string) (all []*server) {
 		ctx, cancel := context.WithCancel(context.Background())
 		v.database = pgtest.NewLink(db)
 		v.member, v.admin = newMember(c, o, v.database.Database), admin.NewClient(c.Dir)
-		v.listeners, err = frontend.Listen(ctx, c, o.FrontEnd)
+		v.listeners, err = listen.Listen(ctx, c, o.FrontEnd.Sources)
 		s.must(err)
 		done := make(chan error)
 		go func() { done <- v.run(ctx) }()

@@ -90,7 +90,7 @@ func Run(ctx context.Context, c config.Config, o Options) error {
 		return err
 	}
 	m := newMember(c, o, db)
-	if m.listeners, err = frontend.Listen(ctx, c, o.FrontEnd); err != nil {
+	if m.listeners, err = listen.Listen(ctx, c, o.FrontEnd.Sources); err != nil {
 		return err
 	}
 	defer m.listeners.Close()

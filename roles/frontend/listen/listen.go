@@ -30,12 +30,14 @@ const (
 	headerTime   = 10 * time.Second // for administrators' requests
 )
 
-// Options say where sockets and certificates come from; see frontend.Options.
-type Options struct {
-	Silent    bool
-	Listeners *Listeners
+// Sources say where a front end's sockets and certificates come from.
+type Sources struct {
+	Silent    bool           // opens no sockets: requests arrive in this process. Nothing else changes.
+	Listeners *Listeners     // of a member of a group, which roles/frontend/lead serves; nil: it opens its own
+	ACME      autocert.Cache // keeps the account and the certificates of --acme; nil: a directory does
+
+	// ListenAPI opens the API's listener in place of net.Listen, so that it can outlive the process.
 	ListenAPI func(address string) (net.Listener, error)
-	ACME      autocert.Cache
 }
 
 // Sockets are those of one front end: its own, or stand-ins for the process's Listeners.
@@ -45,13 +47,13 @@ type Sockets struct {
 	CABundle string        // file with the API's CA; "" when clients know it without
 	Troubles *trouble.List // must be set before it serves
 
-	opt Options
+	opt Sources
 	tls *tls.Config  // of the API; nil: plain HTTP
 	web *webListener // nil without --console
 }
 
 // Open claims the addresses of the API and the web console.
-func Open(ctx context.Context, cfg config.Config, opt Options) (*Sockets, error) {
+func Open(ctx context.Context, cfg config.Config, opt Sources) (*Sockets, error) {
 	s := &Sockets{Config: cfg, opt: opt}
 	if opt.Silent {
 		return s, nil

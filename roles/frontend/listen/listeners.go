@@ -31,7 +31,7 @@ type Listeners struct {
 }
 
 // Listen claims the addresses of the API, the web console and serial SSH, and the admin socket. It needs no database.
-func Listen(ctx context.Context, cfg config.Config, opt Options) (_ *Listeners, err error) {
+func Listen(ctx context.Context, cfg config.Config, opt Sources) (_ *Listeners, err error) {
 	s, l := &Sockets{Config: cfg, opt: opt}, &Listeners{proxies: cfg.TrustedProxies}
 	defer func() {
 		if err != nil {

@@ -17,7 +17,6 @@ import (
 
 	"eucad/api/admin"
 	"eucad/roles/config"
-	"eucad/roles/frontend"
 	"eucad/roles/frontend/listen"
 	"eucad/roles/sim"
 )
@@ -134,7 +133,7 @@ func (o *Options) resolveAddresses() error {
 
 func (s *Server) listen(ctx context.Context) (err error) {
 	s.opt.InsecureHTTP = true // TLS would protect nothing: the keys are public
-	if s.listeners, err = frontend.Listen(ctx, s.opt.Config, frontend.Options{}); err != nil {
+	if s.listeners, err = listen.Listen(ctx, s.opt.Config, listen.Sources{}); err != nil {
 		return fmt.Errorf("%w; if another program has the port, try --listen 127.0.0.1:0", err)
 	}
 	api, console := s.listeners.Ports()
