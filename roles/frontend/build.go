@@ -173,7 +173,7 @@ func (f *FrontEnd) buildAdmin(types *cloud.Types, policy place.Policy) {
 		Pools:  admin.VolumePools{List: f.keeper.Pools, Space: f.Pools.Space, Wake: f.keeper.WakeMoves},
 		Import: f.Disks.Images.Add, StateSpace: f.Disks.StateSpace, CheckContent: f.Disks.ContentCheck(),
 		Repair: f.Disks.NewRepairer().Repair,
-		Backup: admin.BackupHandler(f.backups.Support), LastBackup: f.backups.Last, RestoreItem: f.restorer.Restore,
+		Backup: admin.BackupHandler(f.backups), LastBackup: f.backups.Last, RestoreItem: f.restorer.Restore,
 		Hosts: f.Hosts.Admin(), FrontEnds: f.Hosts.FrontEnds(), Authorities: f.Hosts.Authorities(),
 		SinglePoints: f.Hosts.SinglePoints, Drained: f.Rescuer.Wake, PreviewDrain: f.Rescuer.PreviewDrain,
 		Orphans: f.opt.Orphans, CloudOrphans: f.locator.Manager, Migrate: f.migrator.Migrate,

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"eucad/api/admin"
 	"eucad/roles/config"
 	"eucad/roles/frontend/pools"
 	"eucad/roles/frontend/runner"
@@ -36,19 +35,19 @@ type Options struct {
 	Pools   *pools.Pools
 }
 
-// Backups are those of a cloud.
+// Backups are those of a cloud. They implement admin.Backups, for eucad backup and for the schedule.
 type Backups struct {
 	Options
-	Support admin.Backups  // of eucad backup and of the schedule
-	Log     *backup.Logger // nil if the changes are not recorded
+	Log *backup.Logger // nil if the changes are not recorded
 
 	records *recordBackups
+	turn    chan struct{} // one run of SnapshotVolumes at a time
 }
 
 // New returns the backups of a cloud. The caller starts Log, which must outlast all writers.
 func New(o Options) *Backups {
-	b := &Backups{Options: o}
-	b.Support, b.records = newBackupSupport(o.DB, o.Objects, b.checkSnapshotRoom), &recordBackups{Backups: b}
+	b := &Backups{Options: o, turn: make(chan struct{}, 1)}
+	b.records = &recordBackups{Backups: b}
 	b.Log = backup.NewLogger(backup.LogOptions{Dir: o.Config.Dir, Target: o.Config.FullBackup.To, Store: o.DB,
 		Index: o.Objects, BackUp: b.records.backUpNow})
 	return b

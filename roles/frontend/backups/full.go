@@ -57,9 +57,9 @@ func (v backupVolumes) Release(ctx context.Context) {
 }
 
 // RecordFullBackup implements admin.Backups.
-func (b *backupSupport) RecordFullBackup(ctx context.Context, made admin.FullBackup) error {
+func (b *Backups) RecordFullBackup(ctx context.Context, made admin.FullBackup) error {
 	var omitted bool
-	err := b.db.Read(ctx, func(rx store.Rx) error {
+	err := b.DB.Read(ctx, func(rx store.Rx) error {
 		var last admin.FullBackup
 		_ = readBackupSetting(ctx, rx, lastBackupSetting, &last) // this write repairs it
 		made.KeyCopied = made.KeyCopied || last.KeyCopied        // it may have been confirmed on another front end
@@ -70,12 +70,12 @@ func (b *backupSupport) RecordFullBackup(ctx context.Context, made admin.FullBac
 	if err != nil || omitted {
 		return err
 	}
-	return saveBackupSetting(ctx, b.db, lastBackupSetting, made)
+	return saveBackupSetting(ctx, b.DB, lastBackupSetting, made)
 }
 
 // RecordVerdict implements admin.Backups.
-func (b *backupSupport) RecordVerdict(ctx context.Context, v admin.BackupVerdict) error {
-	return updateLastBackup(ctx, b.db, v.Path, func(last *admin.FullBackup) {
+func (b *Backups) RecordVerdict(ctx context.Context, v admin.BackupVerdict) error {
+	return updateLastBackup(ctx, b.DB, v.Path, func(last *admin.FullBackup) {
 		last.Damage, last.Missing = v.Damage, false
 	})
 }

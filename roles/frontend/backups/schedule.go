@@ -121,13 +121,13 @@ func (s *backupSchedule) backUp(ctx context.Context, state *scheduleState) error
 		return err
 	}
 	state.Began, state.Problem = time.Now(), ""
-	made, err := BackUpFully(ctx, s.Config.Dir, o, s.Support, s.Support.ReadBlob)
+	made, err := BackUpFully(ctx, s.Config.Dir, o, s.Backups, s.ReadBlob)
 	prune := deletion.Gated(s.DB, func(ctx context.Context) error { return s.prune(ctx, state) })
 	if made.Path == "" && backup.IsDiskFull(err) && time.Since(s.pruned) >= s.Config.FullBackup.Every {
 		if pruneErr := prune(ctx); pruneErr != nil {
 			return errors.Join(err, pruneErr)
 		}
-		made, err = BackUpFully(ctx, s.Config.Dir, o, s.Support, s.Support.ReadBlob)
+		made, err = BackUpFully(ctx, s.Config.Dir, o, s.Backups, s.ReadBlob)
 	}
 	if made.Path == "" {
 		return err
@@ -150,7 +150,7 @@ func (s *backupSchedule) prune(ctx context.Context, state *scheduleState) error 
 	s.pruned = time.Now()
 	done, err := backup.Prune(ctx, s.Config.Dir, state.To, backup.PruneOptions{Keep: keep})
 	for _, v := range done.Verified {
-		err = errors.Join(err, s.Support.RecordVerdict(ctx, admin.BackupVerdict{Path: v.Path, Damage: v.Error}))
+		err = errors.Join(err, s.RecordVerdict(ctx, admin.BackupVerdict{Path: v.Path, Damage: v.Error}))
 	}
 	if err != nil {
 		return fmt.Errorf("prune %s: %w", state.To, err)

@@ -15,7 +15,6 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/module/dlm"
 	"eucad/store/module/ec2"
-	"eucad/store/object"
 )
 
 const (
@@ -26,26 +25,13 @@ const (
 	snapshotHold     = 10 * time.Minute // for the backup to copy the store; it ends the hold of a killed one
 )
 
-// backupSupport implements admin.Backups.
-type backupSupport struct {
-	objects *object.Store
-	db      *store.DB
-	turn    chan struct{} // one run at a time
-
-	checkRoom func(context.Context) error // for the snapshots
-}
-
-func newBackupSupport(db *store.DB, objects *object.Store, checkRoom func(context.Context) error) admin.Backups {
-	return &backupSupport{objects, db, make(chan struct{}, 1), checkRoom}
-}
-
 // ReadBlob implements admin.Backups.
-func (b *backupSupport) ReadBlob(ctx context.Context, id, start, n int64) (io.ReadCloser, error) {
-	return b.objects.ReadBlob(ctx, id, start, n)
+func (b *Backups) ReadBlob(ctx context.Context, id, start, n int64) (io.ReadCloser, error) {
+	return b.Objects.ReadBlob(ctx, id, start, n)
 }
 
 // SnapshotVolumes implements admin.Backups.
-func (b *backupSupport) SnapshotVolumes(
+func (b *Backups) SnapshotVolumes(
 	ctx context.Context, progress func(done, total int64),
 ) (admin.SnapshotReport, error) {
 	select {
@@ -54,12 +40,12 @@ func (b *backupSupport) SnapshotVolumes(
 	case <-ctx.Done():
 		return admin.SnapshotReport{}, ctx.Err()
 	}
-	if err := b.checkRoom(ctx); err != nil {
+	if err := b.checkSnapshotRoom(ctx); err != nil {
 		return admin.SnapshotReport{}, err
 	}
-	r := &snapshotRun{db: b.db, running: map[string]cloud.Snapshot{}, fresh: map[string]string{},
+	r := &snapshotRun{db: b.DB, running: map[string]cloud.Snapshot{}, fresh: map[string]string{},
 		advanced: map[string]advance{}, unanswered: map[string]int{}}
-	err := b.db.Read(ctx, func(rx store.Rx) (err error) {
+	err := b.DB.Read(ctx, func(rx store.Rx) (err error) {
 		if r.aliases, err = ec2.ZoneAliases(ctx, rx); err == nil {
 			r.waiting, err = ec2.VolumeGroups(ctx, rx)
 		}
@@ -71,7 +57,7 @@ func (b *backupSupport) SnapshotVolumes(
 	}
 	var held time.Time
 	for err == nil && len(r.waiting)+len(r.running) > 0 {
-		if now := b.db.Now(); now.Sub(held).Abs() > snapshotHold/10 {
+		if now := b.DB.Now(); now.Sub(held).Abs() > snapshotHold/10 {
 			held, err = now, b.hold(ctx, snapshotHold)
 		}
 		if err == nil {
@@ -79,12 +65,12 @@ func (b *backupSupport) SnapshotVolumes(
 		}
 		if err == nil {
 			progress(total-r.remaining(), total)
-			clock.Sleep(ctx, b.db.Clock(), snapshotPoll)
+			clock.Sleep(ctx, b.DB.Clock(), snapshotPoll)
 			err = ctx.Err()
 		}
 	}
 	ctx = context.WithoutCancel(ctx) // interrupted runs must not pile up snapshots either
-	expired := b.db.Write(ctx, func(tx store.Tx) error { return ec2.ExpireBackupSnapshots(ctx, tx, r.fresh) })
+	expired := b.DB.Write(ctx, func(tx store.Tx) error { return ec2.ExpireBackupSnapshots(ctx, tx, r.fresh) })
 	if err = cmp.Or(err, expired); err != nil {
 		_ = b.ReleaseSnapshots(ctx) // the hold expires otherwise
 	}
@@ -92,10 +78,10 @@ func (b *backupSupport) SnapshotVolumes(
 }
 
 // ReleaseSnapshots implements admin.Backups.
-func (b *backupSupport) ReleaseSnapshots(ctx context.Context) error { return b.hold(ctx, 0) }
+func (b *Backups) ReleaseSnapshots(ctx context.Context) error { return b.hold(ctx, 0) }
 
-func (b *backupSupport) hold(ctx context.Context, d time.Duration) error {
-	return b.db.Write(ctx, func(tx store.Tx) error { return ec2.HoldBackupSnapshots(ctx, tx, d) })
+func (b *Backups) hold(ctx context.Context, d time.Duration) error {
+	return b.DB.Write(ctx, func(tx store.Tx) error { return ec2.HoldBackupSnapshots(ctx, tx, d) })
 }
 
 // A snapshotRun snapshots all volumes, a few groups at a time.

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"eucad/roles/config"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/cloud"
@@ -19,9 +20,12 @@ import (
 	"eucad/store/schema"
 )
 
-// The test plays the volume servers: zone "up" completes snapshots, and zone "down" never answers.
-func hasRoom(context.Context) error { return nil }
+// withRoom returns backups whose snapshots go to an external backend, which is never full.
+func withRoom(db *store.DB) *Backups {
+	return &Backups{DB: db, Config: config.Config{Objects: "s3://snapshots"}, turn: make(chan struct{}, 1)}
+}
 
+// The test plays the volume servers: zone "up" completes snapshots, and zone "down" never answers.
 func TestSnapshotVolumes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -62,7 +66,7 @@ func TestSnapshotVolumes(t *testing.T) {
 
 		run := func() map[string]cloud.Snapshot {
 			t.Helper()
-			report, err := newBackupSupport(db, nil, hasRoom).SnapshotVolumes(ctx, func(int64, int64) {
+			report, err := withRoom(db).SnapshotVolumes(ctx, func(int64, int64) {
 				time.Sleep(10 * time.Second)
 				write(func(tx store.Tx) error { return completeSnapshots(ctx, tx, "up") })
 			})
@@ -151,7 +155,7 @@ func TestBackupWaitsForQueuedSnapshots(t *testing.T) {
 		})
 
 		oldest := queue[1]
-		report, err := newBackupSupport(db, nil, hasRoom).SnapshotVolumes(ctx, func(int64, int64) {
+		report, err := withRoom(db).SnapshotVolumes(ctx, func(int64, int64) {
 			time.Sleep(snapshotStallMax / 2)
 			write(func(tx store.Tx) error {
 				if oldest.Percent += 20; oldest.Percent < 100 {

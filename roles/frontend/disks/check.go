@@ -134,3 +134,8 @@ func (d *Disks) NewRepairer() *repair.Repairer {
 	return &repair.Repairer{DB: d.DB, Objects: d.S3.Store, Traffic: []*traffic.DB{d.Messages, d.Telemetry},
 		VerifyStorage: d.Pools.VerifyStorage}
 }
+
+// RecordNeverStored is content.Checker.RecordNeverStored for this cloud, which must be a simulated one.
+func (d *Disks) RecordNeverStored(ctx context.Context) error {
+	return d.NewChecker().RecordNeverStored(ctx, d.DB)
+}

@@ -27,7 +27,8 @@ import (
 type ImageFiles struct {
 	dir      string
 	stored   object.Images
-	shared   bool // imports go to the object store
+	shared   bool         // imports go to the object store
+	check    func() error // of the directory, unless that is only a cache
 	importer admin.Importer
 	cached   func(hash string) (path string, ok bool)
 
@@ -50,7 +51,7 @@ func newImageFiles(dir string, opt Options) *ImageFiles {
 	m := &ImageFiles{dir: dir, stored: opt.S3.Store.Images(), shared: opt.Term != nil, importer: opt.Import,
 		cached: opt.ImagePath, downloads: map[string]*download{}, suspect: map[string]bool{}}
 	if !m.shared {
-		m.importer = guardImports(opt.Import, identity.Guard(dir, "the image directory", opt.DB.Troubles()))
+		m.check = identity.Guard(dir, "the image directory", opt.DB.Troubles())
 	}
 	m.life, m.cancel = context.WithCancel(context.Background())
 	return m
@@ -68,8 +69,15 @@ func (m *ImageFiles) Close() {
 func (m *ImageFiles) Add(
 	ctx context.Context, r io.Reader, size int64, kind string, progress func(step string, done, total int64),
 ) (admin.Content, error) {
+	if !m.shared { // the disk must be the right one before and after the import
+		if err := m.check(); err != nil {
+			return admin.Content{}, err
+		}
+		c, err := m.importer(ctx, r, size, kind, progress)
+		return c, cmp.Or(m.check(), err)
+	}
 	c, err := m.importer(ctx, r, size, kind, progress)
-	if err != nil || !m.shared {
+	if err != nil {
 		return c, err
 	}
 	for _, hash := range c.Hashes() {
@@ -141,7 +149,21 @@ func (m *ImageFiles) download(ctx context.Context, hash string) error {
 	if err != nil || !ok {
 		return err
 	}
-	if err := file.CheckRoom(m.dir, image.Size); err != nil {
+	var unread error
+	err = m.write(image.File, image.Size, func(out io.Writer) error {
+		unread = m.stored.Get(ctx, image, out)
+		return unread
+	})
+	if object.Lost(unread) || errors.Is(unread, fs.ErrNotExist) {
+		slog.Error("the object store has no sound copy of an image file; import it again", "hash", hash, "err", unread)
+		return nil
+	}
+	return err
+}
+
+// write adds a file to the directory, once fill has succeeded.
+func (m *ImageFiles) write(name string, size int64, fill func(io.Writer) error) error {
+	if err := file.CheckRoom(m.dir, size); err != nil {
 		return err
 	}
 	out, err := os.CreateTemp(m.dir, ".new-") // disk.OpenStore removes these after a crash
@@ -150,14 +172,10 @@ func (m *ImageFiles) download(ctx context.Context, hash string) error {
 	}
 	defer os.Remove(out.Name())
 	defer out.Close()
-	switch err := m.stored.Get(ctx, image, out); {
-	case object.Lost(err) || errors.Is(err, fs.ErrNotExist):
-		slog.Error("the object store has no sound copy of an image file; import it again", "hash", hash, "err", err)
-		return nil
-	case err != nil:
+	if err := fill(out); err != nil {
 		return err
 	}
-	return file.Publish(out, filepath.Join(m.dir, image.File))
+	return file.Publish(out, filepath.Join(m.dir, name))
 }
 
 // serveStored sends a host an image that is not cached. It streams, because the host would time out
@@ -178,19 +196,6 @@ func (m *ImageFiles) serveStored(w http.ResponseWriter, r *http.Request, hash st
 	}
 }
 
-// guardImports fails an import unless check passes before and after it.
-func guardImports(importer admin.Importer, check func() error) admin.Importer {
-	return func(
-		ctx context.Context, r io.Reader, size int64, kind string, progress func(step string, done, total int64),
-	) (admin.Content, error) {
-		if err := check(); err != nil {
-			return admin.Content{}, err
-		}
-		c, err := importer(ctx, r, size, kind, progress)
-		return c, cmp.Or(check(), err)
-	}
-}
-
 // HandleImage sends a host the content of an image.
 func (d *Disks) HandleImage(w http.ResponseWriter, r *http.Request) {
 	path, ok := d.ImagePath(r.PathValue("hash"))
@@ -208,4 +213,28 @@ func (d *Disks) HandleImage(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Length", strconv.FormatInt(info.Size(), 10))
 	}
 	io.Copy(guard.Patient(w), f)
+}
+
+// Restore stores a verified image file from a backup. Unlike an import it converts nothing, so the hash stays.
+func (m *ImageFiles) Restore(ctx context.Context, path string) error {
+	if m.shared {
+		return m.stored.Put(ctx, path, nil)
+	}
+	hash, _ := object.ImageHash(filepath.Base(path))
+	if _, ok := m.cached(hash); ok {
+		return nil
+	}
+	in, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	info, err := in.Stat()
+	if err != nil {
+		return err
+	}
+	return m.write(info.Name(), info.Size(), func(out io.Writer) error {
+		_, err := io.Copy(out, in)
+		return err
+	})
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"strings"
 
-	"eucad/api/s3"
 	"eucad/roles/frontend/transfer"
 	"eucad/store/base/file"
 	"eucad/store/block"
@@ -16,7 +15,6 @@ import (
 
 // newMover returns what brings disks from objects, and images to them.
 func (d *Disks) newMover() *transfer.Mover {
-	e := &exporter{dir: d.Config.Dir, objects: d.S3, contents: d.Contents, convert: d.Export}
 	return transfer.New(d.DB, transfer.Options{
 		Open: func(ctx context.Context, account, bucket, key string) (io.ReadCloser, int64, error) {
 			r, size, err := d.S3.Fetch(ctx, account, bucket, key)
@@ -30,7 +28,7 @@ func (d *Disks) newMover() *transfer.Mover {
 		) (transfer.Content, error) {
 			return d.Images.Add(ctx, r, size, kind, say)
 		},
-		Export: e.export,
+		Export: d.export,
 	})
 }
 
@@ -38,35 +36,27 @@ func (d *Disks) newMover() *transfer.Mover {
 type Exporter func(ctx context.Context, size int64, format string, write func(io.WriterAt) error,
 	progress func(step string, done, total int64)) (*os.File, error)
 
-// An exporter runs export tasks.
-type exporter struct {
-	dir      string // the state directory, which holds the temporary file
-	objects  *s3.Server
-	contents *Contents
-	convert  Exporter // nil if this host cannot export
-}
-
 // export puts a disk into a bucket; see transfer.Options.
-func (e *exporter) export(
+func (d *Disks) export(
 	ctx context.Context, t cloud.Transfer, content string, key []byte, say transfer.Progress,
 ) error {
-	if e.convert == nil {
+	if d.Export == nil {
 		return cloud.Faultf("UnsupportedOperation", "This cloud cannot export images.")
 	}
 	name := t.Key + t.ID + "." + strings.ToLower(t.Format)
-	if err := e.objects.CheckExport(ctx, t.AccountID, t.Bucket, name); err != nil { // before the slow conversion
+	if err := d.S3.CheckExport(ctx, t.AccountID, t.Bucket, name); err != nil { // before the slow conversion
 		return err
 	}
-	size, has, err := e.contents.Blocks(ctx, content)
+	size, has, err := d.Contents.Blocks(ctx, content)
 	if err != nil {
 		return err
 	}
-	out, err := e.convert(ctx, size, t.Format, func(w io.WriterAt) error {
+	out, err := d.Export(ctx, size, t.Format, func(w io.WriterAt) error {
 		for n := range size / block.BlockSize {
 			if has[n/8]&(1<<(n%8)) == 0 {
 				continue
 			}
-			if err := e.exportBlock(ctx, w, content, key, n); err != nil {
+			if err := d.exportBlock(ctx, w, content, key, n); err != nil {
 				return err
 			}
 			say("reading", n*block.BlockSize, size)
@@ -81,15 +71,15 @@ func (e *exporter) export(
 	if err != nil {
 		return err
 	}
-	return e.objects.DeliverExport(ctx, t.AccountID, t.Bucket, name, &told{Reader: out, total: fi.Size(), say: say})
+	return d.S3.DeliverExport(ctx, t.AccountID, t.Bucket, name, &told{Reader: out, total: fi.Size(), say: say})
 }
 
 // exportBlock writes one block of a disk where it belongs.
-func (e *exporter) exportBlock(ctx context.Context, w io.WriterAt, content string, key []byte, n int64) error {
-	if err := file.CheckRoom(e.dir, block.BlockSize); err != nil {
+func (d *Disks) exportBlock(ctx context.Context, w io.WriterAt, content string, key []byte, n int64) error {
+	if err := file.CheckRoom(d.Config.Dir, block.BlockSize); err != nil {
 		return err
 	}
-	b, err := e.contents.ReadBlock(ctx, content, n)
+	b, err := d.Contents.ReadBlock(ctx, content, n)
 	if err == nil && key != nil {
 		err = block.DecryptBlock(key, b, n)
 	}

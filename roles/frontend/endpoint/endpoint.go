@@ -115,7 +115,7 @@ func (e *Server) Tasks(wrap func(http.Handler) http.Handler) []runner.Task {
 			}
 			return context.WithValue(ctx, guestKey{}, c)
 		}
-		return listen.Serve(ctx, s, listen.NewHanded(e.conns))
+		return listen.Serve(ctx, s, listen.NewHanded(&net.TCPAddr{}, e.conns))
 	}}}
 }
 

@@ -10,31 +10,19 @@ import (
 	"eucad/api/iam/directory"
 	"eucad/api/query"
 	"eucad/api/sigv4"
-	"eucad/api/sts/token"
-	"eucad/store"
 	"eucad/store/cloud"
 )
 
-// An authorizer connects requests to their callers' policies.
-type authorizer struct {
-	db        *store.DB
-	region    string
-	directory *directory.Directory
-	encode    func(account string, explanation any) string
-}
-
-func newAuthorizer(db *store.DB, region string) *authorizer {
-	return &authorizer{db: db, region: region, directory: directory.New(db),
-		encode: func(account string, explanation any) string { return token.EncodeMessage(db, account, explanation) }}
-}
-
 // identify returns the context of a request with its caller; see service.Handler.
-func (a *authorizer) identify(r *http.Request, req *query.Request) (_ context.Context, err error) {
+func (c *Gate) identify(r *http.Request, req *query.Request) (_ context.Context, err error) {
+	if req.AccessKeyID != "" { // verify cannot note the key's use, because it does not know the service
+		c.signatures.note(sigv4.Identity{AccessKeyID: req.AccessKeyID, Principal: req.Principal}, caller(r), req.Service)
+	}
 	id := new(authz.Identity)
 	if isStackGuest(req.Principal) {
-		id, err = a.identifyStackGuest(r.Context(), req)
+		id, err = c.identifyStackGuest(r.Context(), req)
 	} else if req.Account != "" {
-		id, err = a.directory.Identity(r.Context(), req.AccessKeyID, req.Account, req.Principal)
+		id, err = c.Directory.Identity(r.Context(), req.AccessKeyID, req.Account, req.Principal)
 	}
 	switch {
 	case errors.Is(err, directory.ErrDeleted) && req.Service == "ec2":
@@ -44,14 +32,14 @@ func (a *authorizer) identify(r *http.Request, req *query.Request) (_ context.Co
 	case err != nil:
 		return nil, err
 	}
-	c := authz.NewHTTPCaller(id, req.Service, a.region, r, a.db.Now())
-	c.Encode = a.encode
-	return authz.With(r.Context(), c), nil
+	who := authz.NewHTTPCaller(id, req.Service, c.site.Region, r, c.db.Now())
+	who.Encode = c.encode
+	return authz.With(r.Context(), who), nil
 }
 
 // identifyForS3 returns the policies of a signer; see s3.Server.
-func (a *authorizer) identifyForS3(ctx context.Context, who sigv4.Identity) (*authz.Identity, error) {
-	id, err := a.directory.Identity(ctx, cmp.Or(who.AccessKeyID, who.AccountID), who.AccountID, who.Principal)
+func (c *Gate) identifyForS3(ctx context.Context, who sigv4.Identity) (*authz.Identity, error) {
+	id, err := c.Directory.Identity(ctx, cmp.Or(who.AccessKeyID, who.AccountID), who.AccountID, who.Principal)
 	switch {
 	case !errors.Is(err, directory.ErrDeleted):
 		return id, err

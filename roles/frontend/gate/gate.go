@@ -24,7 +24,9 @@ import (
 	"eucad/api/s3"
 	"eucad/api/service"
 	"eucad/api/sigv4"
+	"eucad/api/sts/token"
 	"eucad/api/throttle"
+	"eucad/net/guard"
 	"eucad/roles/config"
 	"eucad/roles/frontend/guests"
 	"eucad/roles/frontend/meter"
@@ -67,26 +69,28 @@ type Gate struct {
 	Archived  bool // the object store has files of the trail
 
 	db         *store.DB
-	region     string
+	site       cloud.Site
 	books      *meter.Books
 	signatures *signatures
-	signers    stackGuests
+	guests     *guests.Guests
 	throttle   throttle.Throttle
 	throttled  throttleLog
 	suspended  suspensions
-	authorizer *authorizer
 	faults     Faults
 	unchecked  []audit.Event // the last calls before this start, until Reconstruct has compared them with the archive
+
+	encode func(account string, explanation any) string // made once, not for each call
 }
 
 // Open opens the audit trail, and reads which accounts are suspended.
 func Open(ctx context.Context, o Options) (_ *Gate, err error) {
 	db, cfg := o.DB, o.Config
-	c := &Gate{db: db, region: cfg.Region, books: o.Books, faults: o.Faults,
+	c := &Gate{db: db, site: cfg.Site, books: o.Books, guests: o.Guests, faults: o.Faults, Directory: directory.New(db),
 		Trail: audit.Open(filepath.Join(cfg.Dir, "audit"), cfg.Region, db.Troubles())}
-	c.throttle.Factor, c.suspended.db, c.authorizer = c.requestRate, db, newAuthorizer(db, cfg.Region)
-	c.Directory, c.signatures = c.authorizer.directory, newSignatures(db, c.authorizer.directory)
-	c.Verifier, c.signers = c.signatures.verifier, stackGuests{db, cfg.Site, o.Guests, c.signatures}
+	c.throttle.Factor, c.suspended.db = c.requestRate, db
+	c.encode = func(account string, explanation any) string { return token.EncodeMessage(db, account, explanation) }
+	c.signatures = newSignatures(db, c.Directory)
+	c.Verifier = c.signatures.verifier
 	if o.Shared {
 		c.Archived, err = true, c.Trail.Share(ctx, o.Archive)
 	} else {
@@ -114,13 +118,13 @@ func (c *Gate) Tasks() []runner.Task {
 
 // NewHandler returns a handler behind the gate, without services. pageKey authenticates its pagination tokens.
 func (c *Gate) NewHandler(pageKey []byte) *service.Handler {
-	return &service.Handler{Verify: c.signers.verify, Look: c.signers.look, Admit: c.admit, Done: c.done,
-		Identify: c.signatures.noting(c.authorizer.identify), PageKey: pageKey, Healthy: c.healthy, Budget: newBudget()}
+	return &service.Handler{Verify: c.verify, Look: c.look, Admit: c.admit, Done: c.done,
+		Identify: c.identify, PageKey: pageKey, Healthy: c.healthy, Budget: newBudget()}
 }
 
 // Protect puts S3, which has a pipeline of its own, behind the gate.
 func (c *Gate) Protect(s *s3.Server) {
-	s.Open, s.OpenForm, s.Identify = c.signatures.Open, c.signatures.OpenForm, c.authorizer.identifyForS3
+	s.Open, s.OpenForm, s.Identify = c.signatures.Open, c.signatures.OpenForm, c.identifyForS3
 	s.Admit, s.Suspended, s.Done = c.admit, c.suspended.has, c.done
 }
 
@@ -226,7 +230,7 @@ func (c *Gate) resources(req *query.Request, e *audit.Event) (all []audit.Resour
 	var arns []string
 	slices.Sort(req.Changed)
 	for _, id := range req.Changed {
-		if arn := c.db.ARN(req.Service, c.region, req.Account, id); arn != "" {
+		if arn := c.db.ARN(req.Service, c.site.Region, req.Account, id); arn != "" {
 			arns = append(arns, arn)
 		}
 	}
@@ -337,4 +341,14 @@ func (c *Gate) admit(ctx context.Context, r *query.Request) error {
 		}
 	}
 	return c.throttle.Admit(ctx, r)
+}
+
+// healthy checks only that the store can be read. A lost node or a full disk is no reason for a load balancer to drop
+// the front end, which tenants then need in order to free space or to launch elsewhere.
+func (c *Gate) healthy(ctx context.Context) error {
+	guard.Welcome(ctx) // or checks that reuse a connection would be delayed like refused requests
+	return c.db.Read(ctx, func(rx store.Rx) error {
+		_, err := store.Accounts.None(ctx, rx)
+		return err
+	})
 }

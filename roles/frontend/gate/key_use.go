@@ -59,13 +59,6 @@ type use struct {
 	ofRole  bool
 }
 
-// Look refuses a request for what its head shows; see service.Handler.
-func (g *signatures) Look(r *http.Request) (named bool, err error) {
-	named, err = g.verifier.Look(r)
-	g.tell(r, nil, err)
-	return named, err
-}
-
 // Verify tells who has signed a request; see service.Handler.
 func (g *signatures) Verify(r *http.Request, body []byte) (sigv4.Identity, error) {
 	who, err := g.verifier.Verify(r, body)
@@ -97,19 +90,6 @@ func (g *signatures) OpenForm(ctx context.Context, form map[string]string) (sigv
 		guard.Trust(ctx)
 	}
 	return who, err
-}
-
-type identifier = func(*http.Request, *query.Request) (context.Context, error)
-
-// noting returns identify, which also notes the use of the request's key. Verify cannot, because it does
-// not know the service.
-func (g *signatures) noting(identify identifier) identifier {
-	return func(r *http.Request, req *query.Request) (context.Context, error) {
-		if req.AccessKeyID != "" {
-			g.note(sigv4.Identity{AccessKeyID: req.AccessKeyID, Principal: req.Principal}, caller(r), req.Service)
-		}
-		return identify(r, req)
-	}
 }
 
 // note remembers a use. Temporary keys are not stored and there is no limit to their number, so that of a role

@@ -13,7 +13,6 @@ import (
 	"eucad/api/query"
 	"eucad/api/sigv4"
 	"eucad/net/guard"
-	"eucad/roles/frontend/guests"
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -28,35 +27,29 @@ const stackGuestRole = "aws:ec2-instance"
 // have shown to a third party.
 var stackGuestActions = []string{"cloudformation:DescribeStackResource", "cloudformation:SignalResource"}
 
-// stackGuests authenticates cfn-init and cfn-signal in a stack's instances, and leaves other requests to signatures.
-type stackGuests struct {
-	db         *store.DB
-	site       cloud.Site
-	guests     *guests.Guests
-	signatures *signatures
-}
-
 // look refuses a request for what its head shows; see service.Handler.
-func (g stackGuests) look(r *http.Request) (named bool, err error) {
+func (c *Gate) look(r *http.Request) (named bool, err error) {
 	if sigv4.HasDocument(r) {
 		return false, nil
 	}
-	return g.signatures.Look(r)
+	named, err = c.Verifier.Look(r)
+	c.signatures.tell(r, nil, err)
+	return named, err
 }
 
-// verify tells who has sent a request; see service.Handler.
-func (g stackGuests) verify(r *http.Request, body []byte) (who sigv4.Identity, err error) {
+// verify tells who has sent a request; see service.Handler. cfn-init and cfn-signal send a document, not a signature.
+func (c *Gate) verify(r *http.Request, body []byte) (who sigv4.Identity, err error) {
 	if !sigv4.HasDocument(r) {
-		return g.signatures.Verify(r, body)
+		return c.signatures.Verify(r, body)
 	}
 	document, signature, err := sigv4.Document(r)
 	if err != nil {
-		g.signatures.tell(r, nil, err)
+		c.signatures.tell(r, nil, err)
 		return who, err
 	}
-	p, err := g.principal(r.Context(), document, signature)
+	p, err := c.principal(r.Context(), document, signature)
 	if cloud.FaultCode(err) != "" {
-		g.signatures.say(caller(r), "", err.Error(), time.Now())
+		c.signatures.say(caller(r), "", err.Error(), time.Now())
 	}
 	if err != nil {
 		return who, err
@@ -66,8 +59,8 @@ func (g stackGuests) verify(r *http.Request, body []byte) (who sigv4.Identity, e
 }
 
 // principal returns the instance of a document. It avoids InvalidClientTokenId, which cfn-init retries forever.
-func (g stackGuests) principal(ctx context.Context, document, signature []byte) (p *cloud.Principal, err error) {
-	signer, err := g.guests.IdentitySigner(ctx)
+func (c *Gate) principal(ctx context.Context, document, signature []byte) (p *cloud.Principal, err error) {
+	signer, err := c.guests.IdentitySigner(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -75,13 +68,13 @@ func (g stackGuests) principal(ctx context.Context, document, signature []byte) 
 	if id == "" {
 		return nil, cloud.Faultf(cloud.AccessDenied, "The instance identity document was not signed by this cloud.")
 	}
-	err = g.db.Read(ctx, func(rx store.Rx) error {
+	err = c.db.Read(ctx, func(rx store.Rx) error {
 		i, ok, err := ec2.Instances.Find(ctx, rx, id)
 		if err != nil {
 			return err
 		}
 		live := ok && (i.State == cloud.Pending || i.State == cloud.Running)
-		if !live || !imds.IsCurrent(document, plan.IdentityMetadata(g.site, i)) {
+		if !live || !imds.IsCurrent(document, plan.IdentityMetadata(c.site, i)) {
 			return cloud.Faultf(cloud.AccessDenied, "The instance %s is not running, or has a newer identity document.", id)
 		}
 		// IAM has no entity with this ID, so code that loads the principal from there fails instead of finding the root user.
@@ -98,7 +91,7 @@ func isStackGuest(p *cloud.Principal) bool {
 }
 
 // identifyStackGuest returns the policies of an instance: its actions on its own stack, within the account's policy.
-func (a *authorizer) identifyStackGuest(ctx context.Context, req *query.Request) (*authz.Identity, error) {
+func (c *Gate) identifyStackGuest(ctx context.Context, req *query.Request) (*authz.Identity, error) {
 	p := req.Principal
 	arn, userID := p.Identity(p.Account)
 	// A policy would not do for this, because some actions need no permission, and a resource's policy may allow anyone.
@@ -106,11 +99,11 @@ func (a *authorizer) identifyStackGuest(ctx context.Context, req *query.Request)
 		return nil, cloud.Faultf(cloud.AccessDenied, "User: %s is not authorized to perform: %s because an instance "+
 			"identity document permits only DescribeStackResource and SignalResource", arn, cloud.Clip(action))
 	}
-	root, err := a.directory.Identity(ctx, p.Account, p.Account, nil)
+	root, err := c.Directory.Identity(ctx, p.Account, p.Account, nil)
 	if err != nil {
 		return nil, err
 	}
-	own, err := a.ownStackPolicy(ctx, p.Account, p.Session.Name)
+	own, err := c.ownStackPolicy(ctx, p.Account, p.Session.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -125,9 +118,9 @@ func (a *authorizer) identifyStackGuest(ctx context.Context, req *query.Request)
 }
 
 // ownStackPolicy allows the stack in an instance's tag. Tenants cannot set tags that begin with aws:.
-func (a *authorizer) ownStackPolicy(ctx context.Context, account, instance string) (*policy.Policy, error) {
+func (c *Gate) ownStackPolicy(ctx context.Context, account, instance string) (*policy.Policy, error) {
 	var tags []cloud.Tag
-	err := a.db.Read(ctx, func(rx store.Rx) (err error) {
+	err := c.db.Read(ctx, func(rx store.Rx) (err error) {
 		tags, err = rx.Tags(ctx, account, "", instance)
 		return err
 	})

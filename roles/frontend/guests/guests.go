@@ -55,98 +55,74 @@ func New(db *store.DB, cfg config.Config, local Local) *Guests {
 	return &Guests{db: db, cfg: cfg, local: local}
 }
 
+// ask calls here if a node runs in this process, and otherwise there.
+func (g *Guests) ask[T any](
+	ctx context.Context, node string, here func() (T, error), there func(*peer.Client) (T, error),
+) (none T, _ error) {
+	if g.local != nil {
+		if answer, err := here(); !errors.Is(err, ErrNotHere) {
+			return answer, err
+		}
+	}
+	c, err := g.Hosts.Node(ctx, node)
+	if err != nil {
+		return none, err
+	}
+	return there(c)
+}
+
 // Attach connects to attach.Serial or attach.Screen of a running instance. The caller closes the stream, which
 // also ends with ctx. Package attach describes the errors of the call and of the stream.
 func (g *Guests) Attach(ctx context.Context, i cloud.Instance, port string) (io.ReadWriteCloser, error) {
 	if i.Node == "" {
 		return nil, attach.ErrNotRunning
 	}
-	if g.local != nil {
-		if s, err := g.local.Attach(ctx, i, port); !errors.Is(err, ErrNotHere) {
-			return s, err
+	here := func() (io.ReadWriteCloser, error) { return g.local.Attach(ctx, i, port) }
+	return g.ask(ctx, i.Node, here, func(node *peer.Client) (io.ReadWriteCloser, error) {
+		s, err := guest.Attach(ctx, node, i.ID, port)
+		if err != nil {
+			return nil, fmt.Errorf("attach to %s on %s: %w", i.ID, i.Node, err)
 		}
-	}
-	node, err := g.Hosts.Node(ctx, i.Node)
-	if err != nil {
-		return nil, err
-	}
-	s, err := guest.Attach(ctx, node, i.ID, port)
-	if err != nil {
-		return nil, fmt.Errorf("attach to %s on %s: %w", i.ID, i.Node, err)
-	}
-	return s, nil
+		return s, nil
+	})
 }
 
 // PushKey adds an SSH key to a running instance's metadata.
 func (g *Guests) PushKey(ctx context.Context, i cloud.Instance, key cloud.ManagedKey) error {
-	if g.local != nil {
-		if err := g.local.PushKey(i, key); !errors.Is(err, ErrNotHere) {
-			return err
-		}
-	}
-	node, err := g.Hosts.Node(ctx, i.Node)
-	if err != nil {
-		return err
-	}
-	return guest.PushKey(ctx, node, i.ID, key)
+	_, err := g.ask(ctx, i.Node,
+		func() (any, error) { return nil, g.local.PushKey(i, key) },
+		func(node *peer.Client) (any, error) { return nil, guest.PushKey(ctx, node, i.ID, key) })
+	return err
 }
 
 // Minute asks a node what it has measured; see monitoring.Ask.
 func (g *Guests) Minute(ctx context.Context, name string, start time.Time) (measure.Report, error) {
-	if g.local != nil {
-		if report, err := g.local.Minute(ctx, name, start); !errors.Is(err, ErrNotHere) {
-			return report, err
-		}
-	}
-	node, err := g.Hosts.Node(ctx, name)
-	if err != nil {
-		return measure.Report{}, err
-	}
-	return guest.Minute(ctx, node, start)
+	return g.ask(ctx, name,
+		func() (measure.Report, error) { return g.local.Minute(ctx, name, start) },
+		func(node *peer.Client) (measure.Report, error) { return guest.Minute(ctx, node, start) })
 }
 
 // Freeze asks a node to freeze or thaw a guest's file systems.
 func (g *Guests) Freeze(ctx context.Context, name string, req plan.Freeze) (plan.FreezeResult, error) {
-	if g.local != nil {
-		if result, err := g.local.Freeze(ctx, name, req); !errors.Is(err, ErrNotHere) {
-			return result, err
-		}
-	}
-	node, err := g.Hosts.Node(ctx, name)
-	if err != nil {
-		return plan.FreezeResult{}, err
-	}
-	return guest.Freeze(ctx, node, req)
+	return g.ask(ctx, name,
+		func() (plan.FreezeResult, error) { return g.local.Freeze(ctx, name, req) },
+		func(node *peer.Client) (plan.FreezeResult, error) { return guest.Freeze(ctx, node, req) })
 }
 
 // InstanceStore measures a node's disks, and may restrict them.
 func (g *Guests) InstanceStore(
 	ctx context.Context, name string, req plan.InstanceStoreRequest,
 ) (plan.InstanceStore, error) {
-	if g.local != nil {
-		if s, err := g.local.InstanceStore(name, req); !errors.Is(err, ErrNotHere) {
-			return s, err
-		}
-	}
-	node, err := g.Hosts.Node(ctx, name)
-	if err != nil {
-		return plan.InstanceStore{}, err
-	}
-	return guest.InstanceStore(ctx, node, req)
+	return g.ask(ctx, name,
+		func() (plan.InstanceStore, error) { return g.local.InstanceStore(name, req) },
+		func(node *peer.Client) (plan.InstanceStore, error) { return guest.InstanceStore(ctx, node, req) })
 }
 
 // NodeLoad asks a node what it and its guests currently use.
 func (g *Guests) NodeLoad(ctx context.Context, name string) (cloud.NodeLoad, error) {
-	if g.local != nil {
-		if load, err := g.local.Load(name); !errors.Is(err, ErrNotHere) {
-			return load, err
-		}
-	}
-	node, err := g.Hosts.Node(ctx, name)
-	if err != nil {
-		return cloud.NodeLoad{}, err
-	}
-	return guest.Load(ctx, node)
+	return g.ask(ctx, name,
+		func() (cloud.NodeLoad, error) { return g.local.Load(name) },
+		func(node *peer.Client) (cloud.NodeLoad, error) { return guest.Load(ctx, node) })
 }
 
 // Console asks the node of an instance, by way of its zone's head if the zone

@@ -87,11 +87,6 @@ func (g *Guests) SignIdentity(ctx context.Context, node, instance string) (imds.
 	return signer.Sign(plan.IdentityMetadata(g.cfg.Site, i))
 }
 
-// HandleIdentity is SignIdentity for the calling node.
-func (g *Guests) HandleIdentity(ctx context.Context, instance string) (imds.SignedDocument, error) {
-	return g.SignIdentity(ctx, peer.Caller(ctx).Name, instance)
-}
-
 // ServeIdentityCertificate serves IdentityCertificatePath.
 func (g *Guests) ServeIdentityCertificate(w http.ResponseWriter, r *http.Request) {
 	signer, err := g.IdentitySigner(r.Context())

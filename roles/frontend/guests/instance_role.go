@@ -5,7 +5,6 @@ import (
 	"log/slog"
 
 	"eucad/api/sts"
-	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/module/ec2"
@@ -34,9 +33,4 @@ func (g *Guests) InstanceRoles(ctx context.Context, node string, held plan.HeldR
 		return nil
 	})
 	return roles, err
-}
-
-// HandleRoles is InstanceRoles for the calling node.
-func (g *Guests) HandleRoles(ctx context.Context, held plan.HeldRoles) (plan.Roles, error) {
-	return g.InstanceRoles(ctx, peer.Caller(ctx).Name, held)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"eucad/hyper"
-	"eucad/roles/peer"
 	"eucad/roles/plan"
 	"eucad/store"
 	"eucad/store/module/ec2"
@@ -58,9 +57,4 @@ func syncTPM(ctx context.Context, tx store.Tx, node string, in plan.TPMUpdate) (
 		out.TPMStart = hyper.TPMStart{Key: ec2.TPMKey(tx.Rx, i.ID), State: newest}
 	}
 	return out, nil
-}
-
-// HandleTPM is SyncTPM for the calling node.
-func (g *Guests) HandleTPM(ctx context.Context, in plan.TPMUpdate) (plan.TPMReply, error) {
-	return g.SyncTPM(ctx, peer.Caller(ctx).Name, in)
 }

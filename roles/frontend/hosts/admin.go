@@ -73,7 +73,7 @@ func (p *Peers) Terms() admin.Terms {
 
 // Doctor asks another host what is wrong with it; see admin.Hosts.
 func (p *Peers) Doctor(ctx context.Context, h admin.Host) (found []admin.Finding, err error) {
-	c, err := p.node(ctx, h.Name)
+	c, err := p.Node(ctx, h.Name)
 	if err == nil {
 		err = c.Call(ctx, "GET", plan.DoctorPath, nil, &found)
 	}

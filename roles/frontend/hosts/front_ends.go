@@ -50,16 +50,15 @@ var errOneFrontEnd = cloud.Faultf("UnsupportedOperation",
 
 // List leaves out a removed front end that has started again, and registered again.
 func (e frontEnds) List() []admin.FrontEnd {
-	hs := e.Hosts
-	if hs.Group == nil {
-		return []admin.FrontEnd{{Name: hs.Name, Address: hs.Config.PeerListen, Version: hs.Version, Leader: true,
+	if e.Group == nil {
+		return []admin.FrontEnd{{Name: e.Name, Address: e.Config.PeerListen, Version: e.Version, Leader: true,
 			Alive: true, LastSeen: time.Now().UTC()}}
 	}
 	var denied []string
-	if hs.Peers != nil {
-		denied = hs.Peers.deny.Entries()
+	if e.Peers != nil {
+		denied = e.Peers.deny.Entries()
 	}
-	return slices.DeleteFunc(hs.Group.Members(), func(m admin.FrontEnd) bool {
+	return slices.DeleteFunc(e.Group.Members(), func(m admin.FrontEnd) bool {
 		return slices.Contains(denied, frontEndIdentity(m.Name))
 	})
 }
@@ -105,8 +104,7 @@ func (e frontEnds) Handover(name string) (admin.FrontEnd, error) {
 
 // Remove denies the identity first, so that a failure in between leaves no front end that is forgotten but admitted.
 func (e frontEnds) Remove(ctx context.Context, name string) error {
-	hs := e.Hosts
-	if hs.Group == nil {
+	if e.Group == nil {
 		return errOneFrontEnd
 	}
 	m, err := e.find(name)
@@ -117,7 +115,7 @@ func (e frontEnds) Remove(ctx context.Context, name string) error {
 		return cloud.Faultf("IncorrectState", "The front end %s is running. Stop eucad on it first.", name)
 	}
 	id := frontEndIdentity(name)
-	err = hs.DB.Write(ctx, func(tx store.Tx) error {
+	err = e.DB.Write(ctx, func(tx store.Tx) error {
 		if err := ec2.FreeHost(ctx, tx, id); err != nil {
 			return err
 		}
@@ -126,7 +124,7 @@ func (e frontEnds) Remove(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if p := hs.Peers; p != nil {
+	if p := e.Peers; p != nil {
 		if err := p.readDenied(ctx); err != nil {
 			return err
 		}
@@ -134,7 +132,7 @@ func (e frontEnds) Remove(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	return hs.Group.Unregister(ctx, name)
+	return e.Group.Unregister(ctx, name)
 }
 
 // welcomeFrontEnds returns the front ends that hosts try in turn, the leader first.

@@ -84,9 +84,13 @@ func (p *Peers) headAt(ctx context.Context, zone string, h cloud.Head) (*peer.Cl
 	return p.client(ctx, h.Net.Addr, peer.Identity{Role: peer.Cluster, Name: h.Name, Zone: zone})
 }
 
-// node returns a client of a head, or of a node. A node is reached through a head of its zone, unless this process is
-// one or the zone has none.
-func (p *Peers) node(ctx context.Context, name string) (*peer.Client, error) {
+// Node returns a client of a head or a node on another host. A node is reached through a head of its zone, unless this
+// process is one or the zone has none.
+func (hs *Hosts) Node(ctx context.Context, name string) (*peer.Client, error) {
+	p := hs.Peers
+	if p == nil {
+		return nil, errNoWay
+	}
 	var n cloud.Node
 	var isNode bool
 	var zones []cloud.Cluster

@@ -120,9 +120,9 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+plan.AccessLogPath, peer.Handle(p.accessLog))
 	mux.HandleFunc("POST "+plan.TrafficPath, peer.Handle(p.Books.HandleTraffic))
 	mux.HandleFunc("POST "+plan.BalancersPath, peer.Handle(p.balancers))
-	mux.HandleFunc("POST "+plan.IdentityPath, peer.Handle(p.Guests.HandleIdentity))
-	mux.HandleFunc("POST "+plan.RolesPath, peer.Handle(p.Guests.HandleRoles))
-	mux.HandleFunc("POST "+plan.TPMPath, peer.Handle(p.Guests.HandleTPM))
+	mux.HandleFunc("POST "+plan.IdentityPath, forCaller(p.Guests.SignIdentity))
+	mux.HandleFunc("POST "+plan.RolesPath, forCaller(p.Guests.InstanceRoles))
+	mux.HandleFunc("POST "+plan.TPMPath, forCaller(p.Guests.SyncTPM))
 	mux.HandleFunc("POST "+plan.DNSPath, peer.Handle(p.dns))
 	mux.HandleFunc("POST "+plan.HelloPath, peer.Handle(p.hello))
 	mux.HandleFunc("POST "+plan.LeasePath, peer.Handle(p.lease))
@@ -143,6 +143,11 @@ func (p *Peers) handler() http.Handler {
 		all.Handle("GET "+plan.ForwardPath, peer.Only(p.Forwarded, peer.FrontEnd))
 	}
 	return all
+}
+
+// forCaller passes f the name in the caller's certificate, so that no host can ask for another.
+func forCaller[In, Out any](f func(ctx context.Context, host string, in In) (Out, error)) http.HandlerFunc {
+	return peer.Handle(func(ctx context.Context, in In) (Out, error) { return f(ctx, peer.Caller(ctx).Name, in) })
 }
 
 func (p *Peers) run(ctx context.Context) error {
@@ -237,14 +242,6 @@ func (p *Peers) volumes(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	volume.Handler(h.Volumes()).ServeHTTP(w, r)
-}
-
-// Node returns a client of a node or a head on another host.
-func (hs *Hosts) Node(ctx context.Context, name string) (*peer.Client, error) {
-	if hs.Peers == nil {
-		return nil, errNoWay
-	}
-	return hs.Peers.node(ctx, name)
 }
 
 var errNoWay = errors.New("the host has not reported its address")

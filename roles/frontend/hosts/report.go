@@ -22,7 +22,7 @@ func (p *Peers) Report(ctx context.Context, name string) (parts json.RawMessage,
 		}
 		return json.Marshal(own)
 	}
-	c, err := p.node(ctx, name)
+	c, err := p.Node(ctx, name)
 	if err == nil {
 		err = c.Call(ctx, http.MethodGet, support.Path, nil, &parts)
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"eucad/net/balancer"
+	"eucad/roles/loop"
 	"eucad/roles/plan"
 )
 
@@ -31,11 +32,11 @@ type session struct {
 	mu    sync.Mutex
 	queue []plan.Batch
 	over  bool
-	wake  chan struct{}
+	wake  loop.Signal
 }
 
 func newSession(epoch uint64) *session {
-	return &session{epoch: epoch, wake: make(chan struct{}, 1)}
+	return &session{epoch: epoch, wake: make(loop.Signal, 1)}
 }
 
 // Deliver queues b; see deliver.Node.
@@ -48,10 +49,7 @@ func (s *session) Deliver(b plan.Batch) error {
 	if !s.over {
 		s.queue = append(s.queue, b)
 	}
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.wake.Wake()
 	return nil
 }
 

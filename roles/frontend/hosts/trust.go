@@ -17,11 +17,6 @@ type trust struct {
 	own string // name of this host, when it is a node; else ""
 }
 
-var (
-	_ peer.TokenStore = trust{}
-	_ peer.NameStore  = trust{}
-)
-
 func record(t cloud.JoinToken) peer.TokenRecord {
 	return peer.TokenRecord{ID: t.ID, Hash: t.Hash, Role: peer.Role(t.Role), Zone: t.Zone, Created: t.Created,
 		Expires: t.Expires, Used: t.Used, UsedBy: t.UsedBy, Revoked: t.Revoked, Node: t.Node}

@@ -12,11 +12,13 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/crypto/acme/autocert"
 
+	"eucad/api/protocol"
 	"eucad/net/guard"
 	"eucad/net/stale"
 	"eucad/roles/config"
@@ -47,9 +49,9 @@ type Sockets struct {
 	CABundle string        // file with the API's CA; "" when clients know it without
 	Troubles *trouble.List // must be set before it serves
 
-	opt Sources
-	tls *tls.Config  // of the API; nil: plain HTTP
-	web *webListener // nil without --console
+	opt             Sources
+	console         net.Listener // nil without --console
+	tls, consoleTLS *tls.Config  // nil: plain HTTP
 }
 
 // Open claims the addresses of the API and the web console.
@@ -96,8 +98,10 @@ func (s *Sockets) Tasks(api, console, admin, metrics http.Handler) ([]runner.Tas
 	if err != nil {
 		return nil, fmt.Errorf("listen on the admin socket: %w", err)
 	}
+	proxies := guard.Proxies(s.Config.TrustedProxies)
+	api, console = proxies.Handler(api), proxies.Handler(console)
 	tasks := []runner.Task{
-		{Name: "API server", Run: func(ctx context.Context) error { return s.servePublic(ctx, s.API, s.tls, api) }},
+		{Name: "API server", Run: func(ctx context.Context) error { return servePublic(ctx, s.API, s.tls, api) }},
 		{Name: "admin server", Run: func(ctx context.Context) error {
 			return Serve(ctx, &http.Server{Handler: admin, ReadHeaderTimeout: headerTime}, local)
 		}},
@@ -105,28 +109,28 @@ func (s *Sockets) Tasks(api, console, admin, metrics http.Handler) ([]runner.Tas
 			return ServeMetrics(ctx, s.Config.Metrics, s.Troubles, metrics)
 		}},
 	}
-	if s.web == nil {
+	if s.console == nil {
 		return tasks, nil
 	}
 	return append(tasks, runner.Task{Name: "console server", Run: func(ctx context.Context) error {
 		slog.Info("serving the web console; eucad console prints a login link", "url", s.Config.ConsoleURL)
-		return s.servePublic(ctx, s.web.listener, s.web.tls, console)
+		return servePublic(ctx, s.console, s.consoleTLS, console)
 	}}), nil
 }
 
 // servePublic gives each socket a guard of its own, so that a flood of one port leaves the other usable.
-func (s *Sockets) servePublic(ctx context.Context, l net.Listener, secure *tls.Config, h http.Handler) error {
+func servePublic(ctx context.Context, l net.Listener, secure *tls.Config, h http.Handler) error {
 	g := guard.New()
 	if l = g.Listen(l, guard.Source); secure != nil {
 		l = tls.NewListener(l, secure)
 	}
-	return Serve(ctx, g.Server(guard.Proxies(s.Config.TrustedProxies).Handler(h)), l)
+	return Serve(ctx, g.Server(h), l)
 }
 
 // Close closes the sockets.
 func (s *Sockets) Close() error {
-	if s.web != nil {
-		s.web.listener.Close() // its server may have closed it already
+	if s.console != nil {
+		s.console.Close() // its server may have closed it already
 	}
 	if s.SSH != nil {
 		s.SSH.Close() // its server may have closed it already
@@ -167,9 +171,9 @@ func ServeMetrics(ctx context.Context, addr string, troubles *trouble.List, metr
 		troubles.Set("the metrics listener", err, "choose another address for --metrics")
 		return nil
 	}
-	mux, door := http.NewServeMux(), guard.New()
+	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", metrics)
-	return Serve(ctx, door.Server(mux), door.Listen(l, guard.Source))
+	return servePublic(ctx, l, nil, mux)
 }
 
 // Unix listens on the socket name, which only our user may open. A
@@ -205,4 +209,14 @@ func endpoint(a net.Addr, secure bool) string {
 		}
 	}
 	return scheme + "://" + a.String() + "/"
+}
+
+// refuseStale answers a browser in plain text, and any other client with the retryable error of its service.
+func refuseStale(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Retry-After", "1")
+	if strings.HasPrefix(r.Header.Get("Accept"), "text/html") {
+		http.Error(w, stale.Message, http.StatusServiceUnavailable)
+		return
+	}
+	protocol.Unavailable(w, r, stale.Message)
 }

@@ -42,9 +42,7 @@ func Listen(ctx context.Context, cfg config.Config, opt Sources) (_ *Listeners, 
 	if err := s.listen(ctx); err != nil {
 		return nil, err
 	}
-	if l.api, l.CABundle = s.API, s.CABundle; s.web != nil {
-		l.console = s.web.listener
-	}
+	l.api, l.console, l.CABundle = s.API, s.console, s.CABundle
 	l.UseCertificates(s)
 	if cfg.SerialSSH != "" {
 		if l.SSH, err = net.Listen("tcp", cfg.SerialSSH); err != nil {
@@ -68,22 +66,20 @@ func (l *Listeners) Ports() (api, console int) {
 
 // UseCertificates makes new connections use the certificates of s.
 func (l *Listeners) UseCertificates(s *Sockets) {
-	if l.apiTLS.Store(s.tls); s.web != nil {
-		l.consoleTLS.Store(s.web.tls)
-	}
+	l.apiTLS.Store(s.tls)
+	l.consoleTLS.Store(s.consoleTLS)
 }
 
 // Serve serves HTTP until ctx ends, and then lets the calls under way finish.
 func (l *Listeners) Serve(ctx context.Context, api, console, admin http.Handler) error {
 	g, ctx := errgroup.WithContext(ctx)
 	public := func(socket net.Listener, current *atomic.Pointer[tls.Config], h http.Handler) {
-		limits := guard.New()
-		socket = limits.Listen(socket, guard.Source)
+		var secure *tls.Config
 		if current.Load() != nil {
-			socket = tls.NewListener(socket, &tls.Config{MinVersion: tls.VersionTLS12,
-				GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current.Load(), nil }})
+			secure = &tls.Config{MinVersion: tls.VersionTLS12,
+				GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current.Load(), nil }}
 		}
-		g.Go(func() error { return Serve(ctx, limits.Server(l.proxies.Handler(h)), socket) })
+		g.Go(func() error { return servePublic(ctx, socket, secure, l.proxies.Handler(h)) })
 	}
 	public(l.api, &l.apiTLS, api)
 	if l.console != nil {
@@ -115,19 +111,20 @@ func (s *Sockets) claim(addr string, pick func(*Listeners) net.Listener) (net.Li
 	if socket == nil {
 		return nil, errors.New("the process does not listen there")
 	}
-	return &borrowed{NewHanded(make(chan net.Conn)), socket.Addr()}, nil
+	return NewHanded(socket.Addr(), make(chan net.Conn)), nil
 }
 
 // Handed is a listener whose connections others have accepted.
 type Handed struct {
+	addr   net.Addr
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-// NewHanded returns a listener that accepts what is sent to conns.
-func NewHanded(conns chan net.Conn) *Handed {
-	return &Handed{conns: conns, closed: make(chan struct{})}
+// NewHanded returns a listener that claims to be at addr, and accepts what is sent to conns.
+func NewHanded(addr net.Addr, conns chan net.Conn) *Handed {
+	return &Handed{addr: addr, conns: conns, closed: make(chan struct{})}
 }
 
 // Accept implements net.Listener.
@@ -147,25 +144,15 @@ func (l *Handed) Close() error {
 }
 
 // Addr implements net.Listener.
-func (l *Handed) Addr() net.Addr { return &net.TCPAddr{} }
-
-// A borrowed listener stands for one of Listeners during a term.
-type borrowed struct {
-	*Handed
-	addr net.Addr
-}
-
-func (b *borrowed) Addr() net.Addr { return b.addr }
+func (l *Handed) Addr() net.Addr { return l.addr }
 
 // ServeSerialSSH passes a connection of Listeners.SSH, of this or another front end, to the SSH server.
 func (s *Sockets) ServeSerialSSH(c net.Conn) {
-	if s.SSH != nil {
-		if b, ok := s.SSH.(*borrowed); ok {
-			select {
-			case b.conns <- c:
-				return
-			case <-b.closed:
-			}
+	if l, ok := s.SSH.(*Handed); ok {
+		select {
+		case l.conns <- c:
+			return
+		case <-l.closed:
 		}
 	}
 	c.Close()

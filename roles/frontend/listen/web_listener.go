@@ -11,12 +11,6 @@ import (
 	"strings"
 )
 
-// webListener is where the web console is served.
-type webListener struct {
-	listener net.Listener
-	tls      *tls.Config // nil: plain HTTP
-}
-
 // listenForConsole claims the address of --console, if there is one. The API's listener must exist.
 func (s *Sockets) listenForConsole() error {
 	if s.Config.Console == "" {
@@ -29,12 +23,12 @@ func (s *Sockets) listenForConsole() error {
 	if err != nil {
 		return fmt.Errorf("listen for --console: %w", err)
 	}
-	s.web = &webListener{listener: l}
+	s.console = l
 	at := l.Addr().(*net.TCPAddr).AddrPort()
-	if s.web.tls, err = s.consoleCertificates(at.Addr()); err != nil {
+	if s.consoleTLS, err = s.consoleCertificates(at.Addr()); err != nil {
 		return err
 	}
-	s.Config.ConsoleURL, err = s.consoleURL(at, s.web.tls != nil)
+	s.Config.ConsoleURL, err = s.consoleURL(at, s.consoleTLS != nil)
 	return err
 }
 
