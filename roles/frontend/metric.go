@@ -33,6 +33,17 @@ func (f *FrontEnd) gauges(ctx context.Context, set metric.Set) {
 	}
 }
 
+func (f *FrontEnd) trafficGauges(set metric.Set) {
+	for _, k := range f.upkeep {
+		up := 0.0
+		if k.DB.Up() {
+			up = 1
+		}
+		set(metric.DatabaseUp, up, string(k.DB.Name))
+		set(metric.DatabaseBytes, float64(k.DB.Size()), string(k.DB.Name))
+	}
+}
+
 // Metrics returns the handler of /metrics of a host, whatever its roles.
 func Metrics(troubles *trouble.List, look func(context.Context, metric.Set)) http.Handler {
 	return metric.Handler(func(ctx context.Context, set metric.Set) {

@@ -17,6 +17,7 @@ import (
 	"eucad/roles/frontend/hosts"
 	"eucad/roles/frontend/listen"
 	"eucad/roles/frontend/member"
+	"eucad/roles/frontend/upkeep"
 	"eucad/roles/frontend/zones"
 	"eucad/store"
 	"eucad/store/backup"
@@ -25,7 +26,10 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
 	"eucad/store/cloud/place"
+	"eucad/store/cloud/sla"
+	"eucad/store/cloud/usage"
 	"eucad/store/module/ec2"
+	"eucad/store/object"
 	"eucad/store/schema"
 	"eucad/store/sql/postgres"
 )
@@ -224,4 +228,35 @@ func (f *FrontEnd) publish(ctx context.Context, given config.Config) error {
 		return nil
 	}
 	return f.db.Write(ctx, func(tx store.Tx) error { return member.Publish(ctx, tx, given, f.opt.Name) })
+}
+
+// openTraffic opens the databases of messages and telemetry.
+func (f *FrontEnd) openTraffic(ctx context.Context, objects *object.Store) error {
+	messages, err := upkeep.Open(ctx, schema.Messages(), f.cfg, f.opt.Term, f.db, objects)
+	if err != nil {
+		return err
+	}
+	telemetry, err := upkeep.Open(ctx, schema.Telemetry(), f.cfg, f.opt.Term, f.db, objects)
+	if err != nil {
+		return err
+	}
+	f.Messages, f.Telemetry, f.upkeep = messages.DB, telemetry.DB, []*upkeep.Keeper{messages, telemetry}
+	return nil
+}
+
+// CheckFiles reads the operator's files as a front end does, and returns the errors of those that it would refuse.
+func CheckFiles(c config.Config) (refused []error) {
+	check := func(_ any, err error) {
+		if err != nil {
+			refused = append(refused, err)
+		}
+	}
+	check(loadTypes(c.TypesFile))
+	check(place.Find(c.Policy))
+	check(usage.LoadPrices(c.Prices))
+	check(sla.LoadTargets(c.SLA))
+	if c.API.TLSCert != "" {
+		check(listen.LoadKeyPair(c.API.TLSCert, c.API.TLSKey))
+	}
+	return refused
 }

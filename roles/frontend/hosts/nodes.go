@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/elb"
 )
 
 // AddNode adds or updates the rows of nodes that this process plays itself.
@@ -94,4 +95,15 @@ func checkServesAWSNames(ctx context.Context, rx store.Rx, n *cloud.Node) error 
 	}
 	return peer.Conflictf("%s uses AWS's host names, which this version of eucad cannot serve: upgrade the node %s",
 		vpcs[0].ID, n.Name)
+}
+
+// checkNoBalancers refuses to remove a reachable host with nodes of load balancers. It would get no further plan, and
+// so keep answering for their addresses.
+func checkNoBalancers(ctx context.Context, rx store.Rx, host *cloud.Node) error {
+	nodes, err := elb.NodeIDsOn(ctx, rx, host.Name)
+	if err != nil || host.Lost || len(nodes) == 0 {
+		return err
+	}
+	return cloud.Faultf("DependencyViolation", "Node %s still runs load balancers: move them with eucad node drain %[1]s.",
+		host.Name)
 }

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"eucad/net/balancer"
 	"eucad/roles/frontend/member"
 	"eucad/roles/peer"
 	"eucad/roles/peer/gossip"
@@ -200,6 +201,11 @@ func (p *Peers) report(ctx context.Context, all []plan.Status) (struct{}, error)
 // flows takes what the caller's ports sent and were sent.
 func (p *Peers) flows(ctx context.Context, in plan.Flows) (out struct{}, err error) {
 	return out, p.FlowLogs.Take(ctx, peer.Caller(ctx).Name, in)
+}
+
+// balancers takes the statuses of the caller's load balancer nodes.
+func (p *Peers) balancers(ctx context.Context, all []balancer.Status) (out struct{}, err error) {
+	return out, p.Balancing.Report(ctx, peer.Caller(ctx).Name, all)
 }
 
 // dns takes what the caller answers from, or the results of its health checks.

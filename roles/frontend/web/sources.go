@@ -2,15 +2,19 @@ package web
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"time"
 
 	"eucad/api/admin"
+	"eucad/api/console/balancer"
+	"eucad/api/console/image"
 	"eucad/api/console/instance"
 	"eucad/roles/command/catalog"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/elb"
 	"eucad/store/module/series"
 )
 
@@ -86,4 +90,43 @@ func (w *Console) instanceMetrics(
 		return nil, err
 	}
 	return w.Series.Evaluate(ctx, i.AccountID, plan, from, to)
+}
+
+func (w *Console) balancerSources() balancer.Sources {
+	return balancer.Sources{Diagnose: w.diagnoseTargets, Examine: w.examineBalancer, LogFailure: w.AccessLogs.Failure}
+}
+
+func (w *Console) diagnoseTargets(ctx context.Context, arn string) (all []elb.Diagnosis, err error) {
+	err = w.DB.Read(ctx, func(rx store.Rx) (err error) {
+		all, err = elb.Diagnose(ctx, rx, arn)
+		return err
+	})
+	return all, err
+}
+
+func (w *Console) examineBalancer(ctx context.Context, arn string) (report elb.Report, err error) {
+	err = w.DB.Read(ctx, func(rx store.Rx) (err error) {
+		report, err = elb.Examine(ctx, rx, arn)
+		return err
+	})
+	return report, err
+}
+
+// imageImports returns what pulls and uploads images for the web console. It offers only the built-in catalog,
+// because another one can name files on this host.
+func imageImports(operator http.Handler) *image.Imports {
+	client := admin.NewLocalClient(operator)
+	return &image.Imports{Admin: client, Catalog: func(ctx context.Context) (all []image.Stock, err error) {
+		c, err := catalog.Load(ctx, "")
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range c.Images {
+			all = append(all, image.Stock{Name: e.Name,
+				Pull: func(ctx context.Context, mirror string, to image.Reporter) (admin.Progress, error) {
+					return catalog.Importer{Client: client, Show: to.Show, Note: to.Note}.Pull(ctx, &e, mirror)
+				}})
+		}
+		return all, nil
+	}}
 }
