@@ -236,3 +236,34 @@ func TestCrowdAtTheDoor(t *testing.T) {
 		}
 	}
 }
+
+func TestKernelHoldsLittleForAStalledReader(t *testing.T) {
+	l, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	g, taken := New(), make(chan int, 1)
+	s := g.Server(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		defer close(taken)
+		c, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		defer c.Close()
+		c.SetWriteDeadline(time.Now().Add(100 * time.Millisecond))
+		n, _ := c.Write(make([]byte, 4<<20))
+		taken <- n
+	}))
+	var ended sync.WaitGroup
+	defer ended.Wait()
+	defer s.Close()
+	ended.Go(func() { s.Serve(g.Listen(l, Source)) })
+	client := visit(t, "127.0.0.1", l.Addr().String())
+	if _, err := io.WriteString(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	if n := <-taken; n > 1<<20 {
+		t.Errorf("the sockets have taken %d KiB", n>>10)
+	}
+}

@@ -2,12 +2,15 @@ package guard
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -18,6 +21,10 @@ const (
 	// A body has bodyTime, and more for what has come of it, but is never silent for longer.
 	bodyTime = 10 * time.Second
 	bodyRate = 8 << 10 // bytes a second
+
+	// maxUnsent limits what the kernel holds for a slow reader. A few hundred full send buffers would use up the
+	// host's memory for TCP, which stalls all connections.
+	maxUnsent = 128 << 10
 
 	// WriteTime is how long one write may wait for who reads.
 	WriteTime = 30 * time.Second
@@ -34,9 +41,21 @@ func (g *Guard) Server(h http.Handler) *http.Server {
 		ReadHeaderTimeout: headerTime,
 		IdleTimeout:       idleTime,
 		MaxHeaderBytes:    maxHeader,
-		ConnContext:       Context,
+		ConnContext:       limitUnsent,
 		ErrorLog:          slog.NewLogLogger(slog.Default().Handler(), slog.LevelDebug),
 	}
+}
+
+// limitUnsent is Context, and applies maxUnsent to the connection.
+func limitUnsent(ctx context.Context, c net.Conn) context.Context {
+	ctx = Context(ctx, c)
+	if c, ok := ctx.Value(connKey{}).(*conn); ok && c.raw != nil {
+		// This fails only for a closed connection.
+		_ = c.raw.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)
+		})
+	}
+	return ctx
 }
 
 // bounded bounds the time that whoever sends the request, or reads the answer, takes.
