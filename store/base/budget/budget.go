@@ -3,7 +3,7 @@
 // Each API call and each step of background work is a Work, which travels in its context. It declares its costs before
 // it causes them: Hold for a request's body, Reserve for working memory, and Spend for CPU time. Small costs are free,
 // so ordinary calls never wait. Costly work takes turns on half of the processors (schedule.go). Run finds the actions
-// that are costly without saying so (measure.go).
+// that are costly without saying so (measure.go). A large answer outlives its Work, as a Response (response.go).
 //
 // Declared costs are counted, not timed, and work waits only for other work. So no result in virtual time depends on
 // the machine's speed.
@@ -59,16 +59,23 @@ type Budget struct {
 	slots  int // turns at once
 	costs  costs
 
+	responses atomic.Int64 // bytes of all unsent ones; changes under the lock
+
 	mu sync.Mutex
 	usage
 	accounts map[string]*account // those with costly work
 	waiters  []*waiter           // in the order of arrival
 	served   uint64              // turns so far
+
+	recipients map[string]*recipient
+	expected   map[accountKey]int64
+	slow       map[string]period // by account: when its slow clients have held up a call
 }
 
 // New returns a Budget that reports each wait.
 func New(waited func(account string, d time.Duration)) *Budget {
-	return &Budget{waited: waited, slots: max(1, runtime.GOMAXPROCS(0)/2), accounts: map[string]*account{}}
+	return &Budget{waited: waited, slots: max(1, runtime.GOMAXPROCS(0)/2), accounts: map[string]*account{},
+		recipients: map[string]*recipient{}, expected: map[accountKey]int64{}, slow: map[string]period{}}
 }
 
 // A Work is a call or a step of background work, or a part of one. Several goroutines may share it.

@@ -29,6 +29,9 @@ func inRig(t *testing.T, test func(*rig)) {
 		if r.memory != 0 || r.bodies != 0 || r.turns != 0 || len(r.holders)+len(r.accounts)+len(r.waiters) != 0 {
 			t.Errorf("%+v is left, with %d accounts and %d waiters", r.usage, len(r.accounts), len(r.waiters))
 		}
+		if r.responses.Load() != 0 || len(r.recipients) != 0 {
+			t.Errorf("%d bytes of responses are left, for %d accounts", r.responses.Load(), len(r.recipients))
+		}
 	})
 }
 

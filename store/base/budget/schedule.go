@@ -29,9 +29,10 @@ type turn struct {
 // A waiter wants memory or, if bytes is 0, a turn.
 type waiter struct {
 	*Work
-	bytes int64
-	ready chan struct{}
-	done  bool
+	bytes    int64
+	response *Response // that the memory is for; nil for working memory
+	ready    chan struct{}
+	done     bool
 }
 
 // update makes a change that may let waiters continue.
@@ -108,7 +109,12 @@ func (j *job) endTurn() {
 }
 
 func (w *Work) wait(ctx context.Context, bytes int64) error {
-	b, q := w.budget, &waiter{Work: w, bytes: bytes, ready: make(chan struct{})}
+	return w.await(ctx, &waiter{Work: w, bytes: bytes})
+}
+
+func (w *Work) await(ctx context.Context, q *waiter) error {
+	b := w.budget
+	q.ready = make(chan struct{})
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if w.ended.Load() {
@@ -163,9 +169,12 @@ func (q *waiter) sleep(ctx context.Context) {
 }
 
 func (q *waiter) grant() {
-	if q.bytes > 0 {
+	switch {
+	case q.response != nil:
+		q.response.resize(q.bytes)
+	case q.bytes > 0:
 		q.add(q.bytes, 0)
-	} else {
+	default:
 		q.beginTurn()
 	}
 	q.wake()
@@ -184,6 +193,7 @@ func (b *Budget) dispatch() {
 		}
 	}
 	b.grantMemory()
+	b.grantResponses()
 	b.grantTurns()
 	b.waiters = slices.DeleteFunc(b.waiters, func(q *waiter) bool { return q.done })
 }
@@ -195,7 +205,7 @@ func (b *Budget) grantMemory() {
 	}
 	for _, q := range b.waiters {
 		switch {
-		case q.done || q.bytes == 0:
+		case q.done || q.bytes == 0 || q.response != nil:
 		case q.kind == SharedLoop:
 			q.grant()
 		case !q.account.admits(q, accountMemory):
