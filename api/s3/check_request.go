@@ -18,6 +18,9 @@ func (c *call) run() error {
 	if err := cmp.Or(c.checkHeaders(), c.checkObjectQuery(), c.checkXMLBody()); err != nil {
 		return err
 	}
+	if err := c.awaitAnswer(); err != nil {
+		return err
+	}
 	return c.explainMarker(c.op.do(c))
 }
 

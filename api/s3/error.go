@@ -144,10 +144,16 @@ func (c *call) answer(status int, v any) error {
 func (c *call) write(status int, b []byte) error { return c.writeAs("application/xml", status, b) }
 
 func (c *call) writeAs(contentType string, status int, b []byte) error {
+	if !c.holdAnswer(b) {
+		if status < http.StatusBadRequest {
+			return budget.ErrExceeded
+		}
+		return c.empty(status)
+	}
 	c.w.Header().Set("Content-Type", contentType)
 	c.w.Header().Set("Content-Length", strconv.Itoa(len(b)))
 	c.w.WriteHeader(status)
-	_, err := c.w.Write(b)
+	_, err := c.response.Send(c.w).Write(b)
 	if err != nil {
 		slog.Debug("the client disconnected", "req", c.id, "err", err)
 	}

@@ -127,7 +127,10 @@ func (c *call) sendObject(o *object.Object, m *meta) (err error) {
 	if c.Method == http.MethodHead || n == 0 {
 		return c.empty(status)
 	}
-	out := &lateWriter{ResponseWriter: c.w, status: status, sent: &c.sent}
+	if err := c.holdDownload(o, n); err != nil {
+		return err
+	}
+	out := &lateWriter{ResponseWriter: c.response.Send(c.w), status: status, sent: &c.sent}
 	if err = o.Read(c.Context(), out, start, n); err != nil && out.begun {
 		c.code = c.faultOf(err).Code // which has it logged
 		panic(http.ErrAbortHandler)  // the client sees that it is not all

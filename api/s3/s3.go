@@ -107,6 +107,8 @@ type call struct {
 	textRead bool
 	work     *budget.Work
 
+	response *budget.Response // see unsent
+
 	website bool       // it is for a website endpoint
 	log     *logWriter // nil unless the bucket has access logging
 
@@ -145,6 +147,7 @@ func newRequestID() string {
 // done tells of a call that is over.
 func (c *call) done(begun time.Time) {
 	c.work.End()
+	c.response.End()
 	req := query.Request{ID: c.id, Service: "s3", Action: c.action(), Known: c.op != nil, Code: c.code,
 		Account: c.who.AccountID, AccessKeyID: c.who.AccessKeyID, Principal: c.who.Principal, Refusal: c.refusal,
 		Objects: &query.Objects{Bucket: c.name, Key: c.key, Owner: c.who.AccountID, In: c.received, Out: c.sent}}

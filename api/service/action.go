@@ -66,6 +66,9 @@ func Handle[S, In, Out any](do func(S, context.Context, In) (Out, error)) Action
 func Read[S Server, In, Out any](do func(S, context.Context, store.Rx, In) (Out, error)) Action[S] {
 	run := func(s S, ctx context.Context, in any) (out any, err error) {
 		err = s.Store().Read(ctx, func(rx store.Rx) (err error) {
+			if callOf(ctx).turnedOutLarge() {
+				return errLarge
+			}
 			out, err = do(s, ctx, rx, in.(In))
 			return err
 		})

@@ -17,7 +17,7 @@ const Anonymous = "anonymous"
 
 // OverBudget is the message of the throttling error for budget.ErrExceeded.
 const OverBudget = "Rate exceeded. This account is using its whole share of the cloud's memory and CPU time. " +
-	"Send fewer or smaller requests at once, and try again."
+	"Send fewer or smaller requests at once, read their responses promptly, and try again."
 
 // graceTime lets a quick call finish without finding out whether its client has gone, or has only stopped sending.
 const graceTime = 20 * time.Millisecond

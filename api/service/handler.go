@@ -100,9 +100,13 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	r = r.WithContext(ctx)
 	c, out, err := h.serve(client, w, r, cancel)
+	defer c.response.End()
 	x := c.exchange
 	if h.Done != nil {
 		defer func() { h.Done(r, &c.Request, time.Since(start)) }()
+	}
+	if _, inProcess := w.(query.Receiver); !inProcess {
+		w = c.response.Send(w)
 	}
 	if own, ok := out.(http.Handler); ok && err == nil {
 		own.ServeHTTP(w, r)
@@ -115,7 +119,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		"code", c.Code)
 }
 
-// serve runs a call within its account's budget. That is released before the response, which a client can delay.
+// serve runs a call within its account's budget. Only the call's response still counts afterwards.
 func (h *Handler) serve(client context.Context, w http.ResponseWriter, r *http.Request, cancel func()) (
 	c *call, out any, err error,
 ) {
@@ -125,7 +129,8 @@ func (h *Handler) serve(client context.Context, w http.ResponseWriter, r *http.R
 	if err == nil {
 		who, body, err = h.signer(w, r, x)
 	}
-	budgeted, work := h.Budget.Begin(r.Context(), cmp.Or(who.AccountID, Anonymous), budget.Request)
+	account := cmp.Or(who.AccountID, Anonymous)
+	budgeted, work := h.Budget.Begin(r.Context(), account, budget.Request)
 	defer work.End()
 	var reads atomic.Bool
 	if work != nil {
@@ -140,6 +145,7 @@ func (h *Handler) serve(client context.Context, w http.ResponseWriter, r *http.R
 	}
 	c, err = h.newCall(x), x.Model.AuthFault(err)
 	c.client, c.polls, c.host, c.secure = client, h.polls, r.Host, r.TLS != nil
+	c.response = h.Budget.NewResponse(client, account)
 	c.Account, c.AccessKeyID, c.Principal = who.AccountID, who.AccessKeyID, who.Principal
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
 	c.RemoteAddr = cmp.Or(host, r.RemoteAddr)

@@ -31,6 +31,9 @@ type call struct {
 	host          string
 	secure        bool
 
+	response *budget.Response // of a call from the network
+	unsized  bool             // its answer is being built without a reservation, and can be built again
+
 	paged    bool
 	nextPage *string
 }
@@ -74,10 +77,7 @@ func (h *Handler) run(ctx context.Context, c *call) (out any, err error) {
 			return nil, err
 		}
 	}
-	err = budget.Run(ctx, c.Action, func() (err error) {
-		out, err = c.handle(ctx, action)
-		return err
-	})
+	out, err = c.build(ctx, action)
 	switch {
 	case dry && (err == nil || errors.Is(err, cloud.ErrDryRun)):
 		return nil, dryRunSucceeded()

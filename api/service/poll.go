@@ -19,6 +19,7 @@ func (h *Handler) EndPolls() { h.endPolls() }
 func Polling(ctx context.Context) (wait context.Context, stop func()) {
 	budget.Idle(ctx)
 	c := callOf(ctx)
+	c.response.Release()
 	if c.client == nil {
 		return context.WithCancel(ctx)
 	}

@@ -132,7 +132,7 @@ func (f files) Read(_ context.Context, id, start, n int64) (io.ReadCloser, error
 	if err != nil {
 		return nil, err
 	}
-	if n >= readAheadMin {
+	if n >= ReadAheadMin {
 		platform.HintSequential(in, start, n)
 	}
 	return struct {

@@ -17,6 +17,8 @@ type Object struct {
 	Version
 	Key DataKey // must be set before an encrypted object is read
 
+	NoReadAhead bool // Read then needs only ReadMemory
+
 	s     *Store
 	what  string // its name, for people
 	begun int64

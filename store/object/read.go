@@ -42,7 +42,7 @@ func (o *Object) readBlocks(ctx context.Context, w io.Writer, b *blob, start, n 
 	}
 	blocks := &blockReader{in: r, verify: verify, at: first, end: last}
 	next := blocks.next
-	if last-first >= readAheadMin {
+	if last-first >= ReadAheadMin && !o.NoReadAhead {
 		var stop func()
 		next, stop = blocks.readAhead()
 		defer stop()
@@ -84,9 +84,13 @@ func (r *blockReader) next() verifiedBlock {
 	return verifiedBlock{buf, err}
 }
 
+const readAheadBlocks = 8
+
+// Sizes of a read, in bytes.
 const (
-	readAheadMin    = 1 << 20 // bytes that are worth a goroutine
-	readAheadBlocks = 8
+	ReadAheadMin    = 1 << 20 // that are worth a goroutine
+	ReadMemory      = blockSize
+	ReadAheadMemory = (readAheadBlocks + 2) * blockSize
 )
 
 // readAhead calls next on another goroutine, so that reading and verifying overlap with sending.

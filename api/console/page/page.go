@@ -15,6 +15,7 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/console/ui"
+	"eucad/store/base/budget"
 	"eucad/store/cloud"
 )
 
@@ -55,8 +56,9 @@ type Request struct {
 	Session *Session
 	Site    cloud.Site
 
-	w   http.ResponseWriter
-	mux *Mux
+	w        http.ResponseWriter
+	mux      *Mux
+	response *budget.Response // counts the answers to the page's calls, and then the page
 }
 
 // A Builder returns the page for a request. It changes nothing.
@@ -88,7 +90,9 @@ func (o Router) Handle(pattern string, h Handler) {
 	o.mux.routes.HandleFunc(pattern, func(w http.ResponseWriter, hr *http.Request) {
 		// With these set, no method of hr parses the body, which it would do without a limit. Only parseForm does.
 		hr.Form, hr.PostForm, hr.MultipartForm = hr.URL.Query(), url.Values{}, &multipart.Form{}
-		r := &Request{Request: hr, Site: o.mux.Site, w: w, mux: o.mux}
+		ctx, response := budget.NewPage(hr.Context())
+		defer response.End()
+		r := &Request{Request: hr.WithContext(ctx), Site: o.mux.Site, w: w, mux: o.mux, response: response}
 		err := o.admit(r)
 		if err == nil {
 			err = h(w, r)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"eucad/api/console/ui"
+	"eucad/store/base/budget"
 	"eucad/store/cloud"
 )
 
@@ -34,6 +35,10 @@ func (r *Request) render(status int, p *ui.Page, rendered int64) error {
 	if err := f.Render(&b); err != nil {
 		return err
 	}
+	if !r.response.Hold(budget.Key{}, int64(b.Cap()), budget.Overdraft) {
+		return cloud.Faultf(cloud.Unavailable, "This page cannot be shown now, because the account's clients have too "+
+			"many responses to read. Any change that you have submitted may have been made.")
+	}
 	h := r.w.Header()
 	if p.InlineStyles {
 		h.Set("Content-Security-Policy", ContentSecurityPolicy+" 'unsafe-inline'")
@@ -41,7 +46,7 @@ func (r *Request) render(status int, p *ui.Page, rendered int64) error {
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Content-Length", strconv.Itoa(b.Len()))
 	r.w.WriteHeader(status)
-	r.w.Write(b.Bytes())
+	r.response.Send(r.w).Write(b.Bytes())
 	return nil
 }
 
