@@ -40,7 +40,9 @@ var loads = []load{
 	{"nested-stacks", (*loader).nestedStacks}, {"waiting-stacks", (*loader).waitingStacks},
 	{"validations", (*loader).validations}, {"fan-out", (*loader).fanOut}, {"costly-search", (*loader).costlySearch},
 	{"metric-filters", (*loader).metricFilters}, {"abandoned-searches", (*loader).abandonedSearches},
-	{"wildcards", (*loader).wildcards}, {"group", (*loader).group},
+	{"wildcards", (*loader).wildcards}, {"group", (*loader).group}, {"slow-readers", (*loader).slowReaders},
+	{"paused-readers", (*loader).pausedReaders}, {"slow-downloads", (*loader).slowDownloads},
+	{"growing-rows", (*loader).growingRows},
 }
 
 // BenchmarkLoads runs each load, and then all at once, in a front end that is capped at 1 GiB. It compares the 99th
@@ -50,6 +52,7 @@ func BenchmarkLoads(b *testing.B) {
 		b.Run(l.name, func(b *testing.B) { measureLoads(b, l) })
 	}
 	b.Run("all", func(b *testing.B) { measureLoads(b, loads...) })
+	b.Run("slow-accounts", func(b *testing.B) { measureLoads(b, load{prepare: (*loader).slowAccounts}) })
 }
 
 func measureLoads(b *testing.B, all ...load) {
@@ -97,18 +100,27 @@ func (l *latencies) p99(kind int) float64 {
 // A loader is an account whose calls may be made concurrently.
 type loader struct {
 	*account
+	site    *simulator
 	image   string
+	groups  int // that addRules has made
 	client  *http.Client
 	refused atomic.Int64
 }
 
 func newLoader(s *simulator, n int) *loader {
-	return &loader{account: s.accounts[n], image: s.images[n],
+	return &loader{account: s.accounts[n], site: s, image: s.images[n],
 		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 200}}}
 }
 
 // request returns a function that calls an action, whose members are pairs of name and value.
 func (t *loader) request(action string, members ...any) func(context.Context) (string, error) {
+	return t.requestWith(io.ReadAll, action, members...)
+}
+
+// requestWith is request for a client that reads a successful response in its own way.
+func (t *loader) requestWith(
+	read func(io.Reader) ([]byte, error), action string, members ...any,
+) func(context.Context) (string, error) {
 	service, name, _ := strings.Cut(action, ":")
 	api := catalog.Find(service)
 	form, object := url.Values{"Action": {name}, "Version": {api.Version}}, map[string]any{}
@@ -130,17 +142,22 @@ func (t *loader) request(action string, members ...any) func(context.Context) (s
 		}
 		r.Header = header.Clone()
 		sigv4test.SignFor(api.Name, r, sum, t.AccessKeyID, t.SecretAccessKey)
-		resp, err := t.client.Do(r)
-		if err != nil {
-			return "", err
-		}
-		defer resp.Body.Close()
-		answer, err := io.ReadAll(resp.Body)
-		if resp.StatusCode != http.StatusOK {
-			err = fmt.Errorf("%s: %s: %.400s", action, resp.Status, answer)
-		}
-		return string(answer), err
+		return t.exchange(action, r, read)
 	}
+}
+
+func (t *loader) exchange(action string, r *http.Request, read func(io.Reader) ([]byte, error)) (string, error) {
+	resp, err := t.client.Do(r)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		answer, _ := io.ReadAll(resp.Body)
+		return string(answer), fmt.Errorf("%s: %s: %.400s", action, resp.Status, answer)
+	}
+	answer, err := read(resp.Body)
+	return string(answer), err
 }
 
 // do makes a call that must succeed.
@@ -152,14 +169,17 @@ func (t *loader) do(action string, members ...any) string {
 	return answer
 }
 
-// burst makes n calls at once, which may be throttled.
+// burst makes n calls at once, which may be throttled or exceed a limit.
 func (t *loader) burst(ctx context.Context, n int, action string, members ...any) {
-	call := t.request(action, members...)
+	t.atOnce(ctx, n, t.request(action, members...))
+}
+
+func (t *loader) atOnce(ctx context.Context, n int, call func(context.Context) (string, error)) {
 	loadtest.AtOnce(n, func() {
 		switch answer, err := call(ctx); {
 		case err == nil || ctx.Err() != nil || t.c.t.Failed():
-		case strings.Contains(answer, "Throttl"), strings.Contains(answer, "RequestLimitExceeded"),
-			strings.Contains(answer, "comparisons-per-event"):
+		case strings.Contains(answer, "Throttl"), strings.Contains(answer, "LimitExceeded"),
+			strings.Contains(answer, "SlowDown"), strings.Contains(answer, "comparisons-per-event"):
 			t.refused.Add(1)
 		default:
 			t.c.t.Error(err)
@@ -205,7 +225,15 @@ func (t *loader) probe(into *latencies, runs ...func()) {
 
 // until repeats a call until done accepts its answer, so that a load includes its background work.
 func (t *loader) until(done func(answer string) bool, action string, members ...any) {
-	for start := time.Now(); !done(t.do(action, members...)) && !t.c.t.Failed(); time.Sleep(time.Second) {
+	call, answer := t.request(action, members...), ""
+	for start := time.Now(); !t.c.t.Failed(); time.Sleep(time.Second) {
+		t.atOnce(t.c.t.Context(), 1, func(ctx context.Context) (_ string, err error) { // slow readers may throttle it
+			answer, err = call(ctx)
+			return answer, err
+		})
+		if done(answer) {
+			return
+		}
 		if time.Since(start) > 10*time.Minute {
 			t.c.t.Errorf("%s %v shows no end of the load", action, members)
 		}

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -23,9 +25,9 @@ import (
 // The benchmarks in this file compare the binary under test with that of the last release. They measure the CPU time of
 // the eucad process in short alternating turns, so that other load on the machine affects both alike.
 
-// bothBinaries returns the release's binary and the one under test.
+// bothBinaries returns the binary of the release, or of the commit in EUCAD_BASELINE, and the one under test.
 func bothBinaries(b *testing.B) [2]string {
-	released := releasedBinary(b, lastRelease)
+	released := releasedBinary(b, release{commit: cmp.Or(os.Getenv("EUCAD_BASELINE"), lastRelease.commit)})
 	current, err := testBinary()
 	if err != nil {
 		b.Fatal(err)
@@ -129,6 +131,28 @@ func BenchmarkReleaseCalls(b *testing.B) {
 			})
 		})
 	}
+}
+
+// BenchmarkReleaseIdle measures a cloud of 300 accounts without requests. Both sides idle during the same seconds, so
+// a minute or more includes their periodic work alike.
+func BenchmarkReleaseIdle(b *testing.B) {
+	const accounts = 300
+	both := bothSimulators(b)
+	for _, s := range both {
+		for n := len(s.accounts); n < accounts; n++ {
+			s.eucad("account", "create", fmt.Sprint("idle", n))
+		}
+		s.fill(0)
+	}
+	time.Sleep(time.Minute) // for the work that follows the creation
+	before := [2]time.Duration{both[0].cpuTime(), both[1].cpuTime()}
+	for b.Loop() {
+		time.Sleep(2 * time.Second)
+	}
+	released, current := both[0].cpuTime()-before[0], both[1].cpuTime()-before[1]
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(1000*current.Seconds()/b.Elapsed().Seconds(), "ms-cpu/s")
+	b.ReportMetric(current.Seconds()/released.Seconds(), "x-release")
 }
 
 var (
