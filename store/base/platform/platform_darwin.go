@@ -99,3 +99,9 @@ func Unacknowledged(fd int) (int, error) {
 func SetAckTimeout(fd int, d time.Duration) error {
 	return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_RXT_CONNDROPTIME, max(1, int(d.Seconds())))
 }
+
+// Allocate fails. Only a real cloud's databases have reserves.
+func Allocate(int, int64, int64) error { return errors.ErrUnsupported }
+
+// PunchHole fails, as Allocate does.
+func PunchHole(int, int64, int64) error { return errors.ErrUnsupported }

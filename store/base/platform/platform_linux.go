@@ -98,3 +98,11 @@ func Unacknowledged(fd int) (int, error) { return unix.IoctlGetInt(fd, unix.SIOC
 func SetAckTimeout(fd int, d time.Duration) error {
 	return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(d.Milliseconds()))
 }
+
+// Allocate gives a file disk space for a range, and extends it if need be.
+func Allocate(fd int, off, n int64) error { return unix.Fallocate(fd, 0, off, n) }
+
+// PunchHole frees the disk space of a range, which then reads as zeros.
+func PunchHole(fd int, off, n int64) error {
+	return unix.Fallocate(fd, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, off, n)
+}

@@ -44,7 +44,7 @@ func (e *Engine) Begin() error {
 	if e.ReadOnly {
 		return e.Exec(`BEGIN`)
 	}
-	return e.Exec(`BEGIN IMMEDIATE`)
+	return e.begin()
 }
 
 // All writes wait while a checkpoint copies the log's distinct pages. Small writes mostly repeat the same pages, but
@@ -61,8 +61,15 @@ func (e *Engine) Commit() error {
 		e.largeBytes = 0
 		_ = e.Exec(`PRAGMA wal_checkpoint`) // the commit is durable without it
 	}
+	e.ended()
 	return err
 }
 
 // Rollback implements sqldb.Conn.
-func (e *Engine) Rollback() error { return e.Exec(`ROLLBACK`) }
+func (e *Engine) Rollback() error {
+	err := e.Exec(`ROLLBACK`)
+	if !e.ReadOnly {
+		e.ended()
+	}
+	return err
+}

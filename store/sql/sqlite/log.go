@@ -67,7 +67,8 @@ type log struct {
 	from    int64                       // where in the file buf begins
 	n       int                         // how much of buf is waiting
 
-	temporary bool // see MarkTemporary
+	temporary bool     // see MarkTemporary
+	reserve   *reserve // may be nil
 }
 
 // logs finds the log of a sqlite3_file.
@@ -80,9 +81,23 @@ func logOf(file uintptr) *log {
 
 // openFile opens any file below, and puts our methods before those of a log.
 func openFile(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr) int32 {
-	rc := function[func(tls *libc.TLS, vfs, name, file uintptr, flags int32, out uintptr) int32](
-		at[sqlite3.Tsqlite3_vfs](base).FxOpen)(tls, base, name, file, flags, outFlags)
-	if rc != sqlite3.SQLITE_OK || flags&sqlite3.SQLITE_OPEN_WAL == 0 {
+	open := function[func(tls *libc.TLS, vfs, name, file uintptr, flags int32, out uintptr) int32](
+		at[sqlite3.Tsqlite3_vfs](base).FxOpen)
+	rc := open(tls, base, name, file, flags, outFlags)
+	if flags&(sqlite3.SQLITE_OPEN_WAL|sqlite3.SQLITE_OPEN_MAIN_JOURNAL) == 0 {
+		return rc
+	}
+	reserve := reserveOfLog(tls, name)
+	for rc == sqlite3.SQLITE_CANTOPEN && reserve.take(0) { // on some file systems even an empty file needs space
+		rc = open(tls, base, name, file, flags, outFlags)
+	}
+	if rc != sqlite3.SQLITE_OK {
+		return rc
+	}
+	if flags&sqlite3.SQLITE_OPEN_WAL == 0 {
+		if reserve != nil {
+			reserve.serve(tls, file)
+		}
 		return rc
 	}
 	f := at[sqlite3.Tsqlite3_file](file)
@@ -98,7 +113,7 @@ func openFile(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintpt
 	m.FxTruncate = pointer(truncateLog)
 	m.FxSync = pointer(syncLog)
 	m.FxFileSize = pointer(sizeOfLog)
-	l.temporary = isTemporary(libc.GoString(name))
+	l.temporary, l.reserve = isTemporary(libc.GoString(name)), reserve
 	logs.Store(file, l)
 	f.FpMethods = l.methods
 	return rc
@@ -156,7 +171,9 @@ func (l *log) write(file, data uintptr, n int32, at int64) int32 {
 		switch {
 		case err == syscall.EINTR:
 		case err == syscall.ENOSPC || err == syscall.EDQUOT || err == nil && done == 0:
-			return sqlite3.SQLITE_FULL
+			if !l.reserve.take(int64(len(rest))) {
+				return sqlite3.SQLITE_FULL
+			}
 		case err != nil:
 			return sqlite3.SQLITE_IOERR_WRITE
 		default:

@@ -3,7 +3,7 @@
 // would do for one connection that one goroutine uses at a time, for a third
 // of the price: nothing is allocated for a statement that runs again, nothing
 // waits for a context, and no lock is taken. It also writes SQLite's log in
-// few pieces (see log.go).
+// few pieces (see log.go), and keeps space for a full disk (see reserve.go).
 package sqlite
 
 import (
@@ -34,6 +34,9 @@ type Conn struct {
 	stmts map[string]*stmt
 
 	largeBytes int // see Engine.Commit
+
+	reserve *reserve // nil unless the database has one
+	writer  writer
 }
 
 // Open opens the database in the file name, which it makes if there is none.
@@ -46,6 +49,7 @@ func Open(name string, wait time.Duration) (*Conn, error) {
 	c.out = allocate[uintptr](c.tls)
 	err := c.open(name)
 	if err == nil {
+		c.useReserve(name)
 		err = c.check(sqlite3.Xsqlite3_busy_timeout(c.tls, c.db, int32(wait.Milliseconds())))
 	}
 	if err == nil {
@@ -84,6 +88,9 @@ func (c *Conn) Close() error {
 	}
 	watches.Delete(c.db)
 	err := c.check(sqlite3.Xsqlite3_close_v2(c.tls, c.db))
+	if c.reserve != nil {
+		c.reserve.close()
+	}
 	libc.Xfree(c.tls, c.out)
 	c.tls.Close()
 	return err
