@@ -39,6 +39,7 @@ func play(ctx context.Context, c config.Config) error {
 	if err := host.CheckNewStore(c); err != nil {
 		return err
 	}
+	defer keepReserves(c)()
 	if c.Database == "" {
 		if err := backup.RefuseOldStore(ctx, c.Dir); err != nil {
 			return err

@@ -75,27 +75,42 @@ func (tx Tx) AddAccount(ctx context.Context, name string) (cloud.Account, error)
 // DeleteAccount forgets the account with every row that still belongs to it,
 // but the audit trail and its usage, which are the cloud's. Its instances must be terminated before.
 func (tx Tx) DeleteAccount(ctx context.Context, a cloud.Account) error {
-	plain := []string{"tag", "client_token", "account_use"}
-	for _, m := range tx.c.modules {
-		plain = append(plain, m.AccountTables...)
-		if m.DeleteAccount != nil {
-			if err := m.DeleteAccount(ctx, tx, a.ID); err != nil {
-				return err
-			}
-		}
+	if err := tx.beforeAccountDeletion(ctx, a.ID); err != nil {
+		return err
 	}
 	for _, n := range tablesOf(tx.c.modules) {
 		if err := n.deleteAll(ctx, tx, a.ID); err != nil {
 			return err
 		}
 	}
-	for _, t := range plain {
+	for _, t := range plainAccountTables(tx.c.modules) {
 		if err := tx.c.exec(ctx, "DELETE FROM "+t+" WHERE account_id = ?", a.ID); err != nil {
 			return err
 		}
 	}
 	tx.Meter(usage.Event{Op: usage.Deleted, Account: a.ID})
 	return tx.c.exec(ctx, `DELETE FROM setting WHERE key IN (?, ?)`, markSetting+a.ID, loggedSetting+a.ID)
+}
+
+// beforeAccountDeletion calls each module's hook.
+func (tx Tx) beforeAccountDeletion(ctx context.Context, account string) error {
+	for _, m := range tx.c.modules {
+		if m.DeleteAccount != nil {
+			if err := m.DeleteAccount(ctx, tx, account); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// plainAccountTables returns the tables that have rows of accounts, but no Noun.
+func plainAccountTables(modules []Module) []string {
+	plain := []string{"tag", "client_token", "account_use"}
+	for _, m := range modules {
+		plain = append(plain, m.AccountTables...)
+	}
+	return plain
 }
 
 // A Left is what must end before an account can go, such as an instance that is not

@@ -193,6 +193,7 @@ func (db *DB) start() error {
 	}
 	if w.file != nil { // migrations have cached pages of every table; the readers can use that memory
 		w.file.FreeCache()
+		db.watchDisk(w.file)
 	}
 	if err := db.startReaders(); err != nil {
 		return err
@@ -294,7 +295,7 @@ func (db *DB) Write(ctx context.Context, fn func(Tx) error) error {
 	}
 	budget.Writing(ctx)
 	defer budget.Yield(ctx)
-	err := stale.Queue(ctx, func() error { return db.submitCharged(ctx, fn) })
+	err := stale.Queue(ctx, func() error { return db.submitCharged(ctx, withinReserve(ctx, fn)) })
 	if err == nil {
 		stale.Started(ctx)
 	}
@@ -342,6 +343,7 @@ func (db *DB) writer(c *conn) {
 		if w != nil {
 			if !db.refusePaused(w) {
 				db.batch(c, w)
+				c.releaseSpace()
 			}
 			idle.Reset(cacheTime)
 			continue
@@ -354,6 +356,7 @@ func (db *DB) writer(c *conn) {
 		case <-db.queue.more:
 		case <-rested:
 		case <-idle.C:
+			c.releaseSpace() // a reader may have prevented it
 			if c.file != nil {
 				c.file.FreeCache()
 				db.read.freeCaches()

@@ -21,6 +21,7 @@ func (s *Store) SetAccountSetting(ctx context.Context, account, name, value stri
 	key := accountSetting{account, name}
 	return s.write(ctx, func(t *tx) error {
 		if value == "" {
+			t.removes()
 			t.then = append(t.then, func() { s.settings.Delete(key) })
 			return t.Exec(`DELETE FROM account_setting WHERE account = ? AND name = ?`, account, name)
 		}

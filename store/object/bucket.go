@@ -172,12 +172,15 @@ func (s *Store) SetBucket(ctx context.Context, b *Bucket, change func(*Bucket) e
 		if now.Settings = maps.Clone(now.Settings); now.Settings == nil {
 			now.Settings = map[string]string{}
 		}
-		locking := now.Locking()
+		locking, size := now.Locking(), len(settingsText(now.Settings))
 		if err := change(now); err != nil {
 			return err
 		}
 		if err := checkLocking(locking, now); err != nil {
 			return err
+		}
+		if len(settingsText(now.Settings)) < size {
+			t.removes()
 		}
 		t.then = append(t.then, func() { s.buckets.Store(b.Name, now) })
 		return t.Exec(`UPDATE bucket SET versions = ?, settings = ? WHERE id = ?`, now.Versions, settingsText(now.Settings),
@@ -197,6 +200,7 @@ func (s *Store) DeleteBucket(ctx context.Context, b *Bucket) (err error) {
 // deleteBucket reports whether there is more to do: others need not wait for all uploads.
 func (s *Store) deleteBucket(ctx context.Context, b *Bucket) (more bool, err error) {
 	err = s.write(ctx, func(t *tx) error {
+		t.removes()
 		if _, err := t.current(b); err != nil {
 			return err
 		}

@@ -231,6 +231,7 @@ func (d Disks) Delete(ctx context.Context, name string) error {
 	}
 	for more := true; more; {
 		err := d.s.write(ctx, func(t *tx) error {
+			t.removes()
 			if err := t.Exec(`UPDATE disk SET state = ? WHERE name = ?`, diskGoing, name); err != nil {
 				return err
 			}

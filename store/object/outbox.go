@@ -69,6 +69,7 @@ func (s *Store) QueryOutbox(ctx context.Context, query string, args ...any) (all
 // DeleteFromOutbox implements outbox.Source.
 func (s *Store) DeleteFromOutbox(ctx context.Context, ids []string) error {
 	return s.write(ctx, func(t *tx) error {
+		t.removes()
 		for _, id := range ids {
 			if err := t.Exec(`DELETE FROM outbox_entry WHERE id = ?`, id); err != nil {
 				return err

@@ -206,6 +206,9 @@ func (s *Store) SetMeta(ctx context.Context, b *Bucket, name, id string, change 
 		if err := change(v); err != nil || v.Meta == before {
 			return err
 		}
+		if len(v.Meta) < len(before) {
+			t.removes()
+		}
 		if err := t.notify(v, false); err != nil {
 			return err
 		}
@@ -276,6 +279,7 @@ func (s *Store) DeleteEach(ctx context.Context, b *Bucket, all []Target) ([]Dele
 }
 
 func (t *tx) delete(b *Bucket, keeps Versioning, target Target) (v Version, err error) {
+	t.removes()
 	now, err := find(t.Conn, b, target.Name, target.ID)
 	if err != nil {
 		return v, err

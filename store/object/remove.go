@@ -137,6 +137,7 @@ func (s *Store) remove(ids []int64) error {
 		return err
 	}
 	return s.write(s.life, func(t *tx) error {
+		t.removes()
 		for _, id := range ids {
 			if err := t.forget(id); err != nil {
 				return err

@@ -266,6 +266,7 @@ func (s *Store) Abort(ctx context.Context, b *Bucket, name, id string) error {
 		if _, err := findUpload(t.Conn, b, name, id); err != nil {
 			return err
 		}
+		t.removes()
 		return t.abort(b, name, id)
 	})
 }

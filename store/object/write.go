@@ -32,8 +32,9 @@ type tx struct {
 	gone []int64  // files that nothing names once this is committed
 	then []func() // is called then
 
-	notifier Notifier // of the current write, or nil
-	bill     *bill    // likewise
+	notifier Notifier        // of the current write, or nil
+	bill     *bill           // likewise
+	priority sqlite.Priority // of the current write; see removes
 }
 
 // Exec may wait for the next query or the commit, which then returns the error.
@@ -135,6 +136,23 @@ func (s *Store) checkIndexSpace(n int64) error {
 	return full(file.CheckRoom(s.dir, n))
 }
 
+// removes lets the current write use the index's reserve on a full disk.
+func (t *tx) removes() { t.priority = sqlite.Essential }
+
+// withinReserve calls fn, and fails if that has used more of the reserve than it may.
+func (t *tx) withinReserve(fn func(*tx) error) error {
+	lite, ok := t.Conn.(*sqlite.Engine)
+	if !ok {
+		return fn(t)
+	}
+	t.priority = sqlite.Ordinary
+	err := lite.Admit(func() error { return fn(t) }, func() sqlite.Priority { return t.priority })
+	if errors.Is(err, sqlite.ErrReserved) {
+		return errFull
+	}
+	return err
+}
+
 // run does w as the nth write of the open transaction. What it returns is wrong with all of that.
 func (t *tx) run(w *write, n int) (fatal error) {
 	if w.err = stale.Check(w.ctx); w.err != nil {
@@ -142,7 +160,7 @@ func (t *tx) run(w *write, n int) (fatal error) {
 	}
 	t.notifier, _ = w.ctx.Value(notifierKey{}).(Notifier)
 	gone, then := len(t.gone), len(t.then)
-	if w.err, fatal = groupcommit.Run(t.Conn, n, func() error { return retryable(w.fn(t)) }); w.err != nil {
+	if w.err, fatal = groupcommit.Run(t.Conn, n, func() error { return retryable(t.withinReserve(w.fn)) }); w.err != nil {
 		t.gone, t.then = t.gone[:gone], t.then[:then]
 	}
 	return fatal

@@ -112,6 +112,9 @@ func stepAccount(a cloud.Account, r *remainder, waited time.Duration, now time.T
 // applyAccount has what is left of an account end, or removes it.
 func applyAccount(ctx context.Context, tx store.Tx, was, next cloud.Account, r *remainder) (bool, error) {
 	if next.State == cloud.AccountDeleted {
+		if shrunk, err := tx.ShrinkAccount(ctx, next.ID); shrunk || err != nil { // the next pass goes on
+			return false, err
+		}
 		slog.Info("account deleted", "account", next.ID)
 		return false, tx.DeleteAccount(ctx, next)
 	}
